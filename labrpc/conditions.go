@@ -66,17 +66,17 @@ func (c Conditions) mustBeValid() {
 	}
 }
 
-// A Fate has the delays of the copies of one message. An empty fate means that the message
+// A Delivery has the delays of the copies of one message. An empty delivery means that the message
 // is lost.
-type Fate []time.Duration
+type Delivery []time.Duration
 
 // String returns "is lost", or "arrives after 200µs and 1.5s".
-func (f Fate) String() string {
-	if len(f) == 0 {
+func (delays Delivery) String() string {
+	if len(delays) == 0 {
 		return "is lost"
 	}
 	var after []string
-	for _, d := range f {
+	for _, d := range delays {
 		after = append(after, d.String())
 	}
 	return "arrives after " + strings.Join(after, " and ")

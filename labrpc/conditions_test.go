@@ -19,7 +19,7 @@ func requireFraction(t *testing.T, what string, p float64, hits, of int) {
 	require.InDelta(t, p, float64(hits)/float64(of), deviation, what)
 }
 
-func TestFateFractions(t *testing.T) {
+func TestDeliveryFractions(t *testing.T) {
 	const samples = 100_000
 	tests := map[string]Conditions{
 		"reliable":   Reliable,
@@ -69,8 +69,8 @@ func TestFateFractions(t *testing.T) {
 	}
 }
 
-// TestFatesOfCopiesDiffer checks that each copy of a datagram has its own delay.
-func TestFatesOfCopiesDiffer(t *testing.T) {
+// TestDeliveriesOfCopiesDiffer checks that each copy of a datagram has its own delay.
+func TestDeliveriesOfCopiesDiffer(t *testing.T) {
 	c := Conditions{Jitter: time.Second, Duplicate: 1}
 	before := 0
 	for i := range 10_000 {
@@ -82,9 +82,9 @@ func TestFatesOfCopiesDiffer(t *testing.T) {
 	requireFraction(t, "the first copy comes first", 0.5, before, 10_000)
 }
 
-// fates sends 1,000 notes from replica 0 to 1. The result has the number of copies of each note
+// deliveries sends 1,000 notes from replica 0 to 1. The result has the number of copies of each note
 // that arrived: 0, 1 or 2.
-func fates(t *testing.T, seed uint64, text func(i int) string) (all string) {
+func deliveries(t *testing.T, seed uint64, text func(i int) string) (all string) {
 	withNetwork(t, Config{Seed: seed, Conditions: Conditions{Loss: 0.3, Duplicate: 0.3}}, func(w *testNetwork) {
 		for i := range 1000 {
 			before := len(w.server(1).noted())
@@ -96,29 +96,29 @@ func fates(t *testing.T, seed uint64, text func(i int) string) (all string) {
 	return all
 }
 
-// TestFateDependsOn checks that a fate depends only on the seed, the content, and the number of
+// TestDeliveryDependsOn checks that a delivery depends only on the seed, the content, and the number of
 // equal messages before.
-func TestFateDependsOn(t *testing.T) {
+func TestDeliveryDependsOn(t *testing.T) {
 	same := func(int) string { return "same" }
-	base := fates(t, 1, same)
-	require.Equal(t, base, fates(t, 1, same))
-	require.Subset(t, strings.Split(base, ""), []string{"0", "1", "2"}, "equal messages always have the same fate")
-	require.NotEqual(t, base, fates(t, 2, same), "the fate does not depend on the seed")
-	require.NotEqual(t, base, fates(t, 1, func(int) string { return "other" }), "the fate does not depend on the content")
+	base := deliveries(t, 1, same)
+	require.Equal(t, base, deliveries(t, 1, same))
+	require.Subset(t, strings.Split(base, ""), []string{"0", "1", "2"}, "equal messages always have the same delivery")
+	require.NotEqual(t, base, deliveries(t, 2, same), "the delivery does not depend on the seed")
+	require.NotEqual(t, base, deliveries(t, 1, func(int) string { return "other" }), "the delivery does not depend on the content")
 
-	interleaved := fates(t, 1, func(i int) string { return []string{"same", "other"}[i%2] })
+	interleaved := deliveries(t, 1, func(i int) string { return []string{"same", "other"}[i%2] })
 	var every2nd string
 	for i := 0; i < len(interleaved); i += 2 {
 		every2nd += interleaved[i : i+1]
 	}
-	require.Equal(t, base[:500], every2nd, "the fate depends on other messages")
+	require.Equal(t, base[:500], every2nd, "the delivery depends on other messages")
 }
 
-// TestGivenFates sends the same notes twice. The second time, three of them have fixed fates. The
+// TestGivenDeliveries sends the same notes twice. The second time, three of them have fixed deliveries. The
 // trace of the first run has their IDs.
-func TestGivenFates(t *testing.T) {
-	noted := func(given map[uint64]Fate) (sent []uint64, noted []string) {
-		withNetwork(t, Config{Conditions: steady, Fates: given}, func(w *testNetwork) {
+func TestGivenDeliveries(t *testing.T) {
+	noted := func(given map[uint64]Delivery) (sent []uint64, noted []string) {
+		withNetwork(t, Config{Conditions: steady, Deliveries: given}, func(w *testNetwork) {
 			for _, text := range []string{"a", "b", "c", "d"} {
 				w.note(text)
 				w.Sleep(10 * time.Millisecond)
@@ -135,15 +135,15 @@ func TestGivenFates(t *testing.T) {
 	}
 	sent, all := noted(nil)
 	require.Equal(t, []string{"a", "b", "c", "d"}, all)
-	again, some := noted(map[uint64]Fate{
+	again, some := noted(map[uint64]Delivery{
 		sent[0]: {25 * time.Millisecond},
 		sent[1]: {},
 		sent[3]: {0, time.Millisecond},
 	})
 	require.Equal(t, sent, again)
 	require.Equal(t, []string{"c", "a", "d", "d"}, some)
-	require.Equal(t, "is lost", Fate{}.String())
-	require.Equal(t, "arrives after 25ms and 1s", Fate{25 * time.Millisecond, time.Second}.String())
+	require.Equal(t, "is lost", Delivery{}.String())
+	require.Equal(t, "arrives after 25ms and 1s", Delivery{25 * time.Millisecond, time.Second}.String())
 }
 
 // TestMessageIDs changes each part of a message on which its ID depends.

@@ -82,7 +82,7 @@ func (n *Network) departLocked(d *datagram, now time.Duration) {
 // transmitLocked decides when copies of a message arrive.
 func (n *Network) transmitLocked(link *Link, now time.Duration, d *datagram) {
 	drawn, copies := link.conditions.draw(d.info.ID)
-	delays, given := n.config.Fates[d.info.ID]
+	delays, given := n.config.Deliveries[d.info.ID]
 	if !given {
 		delays = drawn[:copies]
 	}

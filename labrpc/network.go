@@ -29,9 +29,9 @@ type Config struct {
 	// AtMostOnce means that the request of a Call arrives at most once, even if the
 	// conditions duplicate messages.
 	AtMostOnce bool
-	// Fates say what happens to single messages, by [trace.Message.ID]. For these messages
+	// Deliveries say what happens to single messages, by [trace.Message.ID]. For these messages
 	// they replace the conditions.
-	Fates map[uint64]Fate
+	Deliveries map[uint64]Delivery
 	// Contents means that [trace.Message.Content] is set. This costs time and memory, and
 	// does not change the run.
 	Contents bool

@@ -128,8 +128,8 @@ type Outcome struct {
 // Abandoned reports whether raftcheck abandoned the run. Its goroutines may still run.
 func (o Outcome) Abandoned() bool { return o.End != Returned }
 
-// lastWords is the start of the panic message of a process that uses too much memory.
-const lastWords = "raftcheck gives up: "
+// givesUp is the start of the panic message of a process that uses too much memory.
+const givesUp = "raftcheck gives up: "
 
 // dieIfTooLarge ends the process if an abandoned run makes it use twice the allowed memory.
 // The run cannot be stopped, and it could use all memory of the machine. That is worse than to lose
@@ -138,15 +138,15 @@ func (o Outcome) dieIfTooLarge(limit int, ended chan struct{}) {
 	for ; !isClosed(ended); time.Sleep(lookEvery) {
 		if tooMuchMemory(2*limit) != "" {
 			panic(fmt.Sprintf("%s%s: %s; raftcheck abandoned the run, but it does not stop and now uses %d MiB of memory and %d goroutines",
-				lastWords, o.End, strings.Join(o.Facts, "; "), memoryHeld(), runtime.NumGoroutine()))
+				givesUp, o.End, strings.Join(o.Facts, "; "), memoryHeld(), runtime.NumGoroutine()))
 		}
 	}
 }
 
-// LastWords returns the outcome of a run whose process ended itself because of its memory. It
+// OutcomeOfPanic returns the outcome of a run whose process ended itself because of its memory. It
 // parses the runtime's message about the panic, and returns false for other panics.
-func LastWords(message string) (o Outcome, ok bool) {
-	text, ok := strings.CutPrefix(message, "panic: "+lastWords)
+func OutcomeOfPanic(message string) (o Outcome, ok bool) {
+	text, ok := strings.CutPrefix(message, "panic: "+givesUp)
 	end, fact, _ := strings.Cut(text, ": ")
 	o = Outcome{End: End(end), Facts: []string{fact}}
 	return o, ok && o.Abandoned()

@@ -103,13 +103,13 @@ func TestRunReturnsAfterItsGoroutines(t *testing.T) {
 	require.Equal(t, Outcome{End: Returned, At: 7}, o)
 }
 
-func TestLastWords(t *testing.T) {
-	_, ok := LastWords("panic: something else: it broke")
+func TestOutcomeOfPanic(t *testing.T) {
+	_, ok := OutcomeOfPanic("panic: something else: it broke")
 	require.False(t, ok)
-	o, ok := LastWords("panic: " + lastWords + "too large: the process uses too much; and more")
+	o, ok := OutcomeOfPanic("panic: " + givesUp + "too large: the process uses too much; and more")
 	require.True(t, ok)
 	require.Equal(t, Outcome{End: TooLarge, Facts: []string{"the process uses too much; and more"}}, o)
-	_, ok = LastWords("panic: " + lastWords + "returned: all is well")
+	_, ok = OutcomeOfPanic("panic: " + givesUp + "returned: all is well")
 	require.False(t, ok, "the tested code has printed this")
 }
 

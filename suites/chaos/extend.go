@@ -14,8 +14,8 @@ import (
 
 // with returns the schedule with what add adds. add has its own random source, so the rest of the
 // schedule stays the same.
-func (s Schedule) with(source uint64, pace float64, add func(g *generator)) Schedule {
-	g := &generator{Schedule: s, rand: rand.New(rand.NewPCG(s.Seed, source)), pace: pace}
+func (s Schedule) with(source uint64, scale float64, add func(g *generator)) Schedule {
+	g := &generator{Schedule: s, rand: rand.New(rand.NewPCG(s.Seed, source)), scale: scale}
 	g.Actions, g.Operations = slices.Clone(s.Actions), slices.Clone(s.Operations)
 	add(g)
 	g.sort()
@@ -35,8 +35,8 @@ func (s Schedule) stalling() Schedule {
 
 // transferring adds transfers of leadership. In some periods, two replicas take turns as leader
 // about ten times in a second.
-func (s Schedule) transferring(pace float64) Schedule {
-	return s.with(0x7a45fe4, pace, func(g *generator) {
+func (s Schedule) transferring(scale float64) Schedule {
+	return s.with(0x7a45fe4, scale, func(g *generator) {
 		for at := g.span(10*time.Millisecond, 3*time.Second); at < g.Length; at += g.span(5*time.Millisecond, 3*time.Second) {
 			first, times := g.replica(), 1
 			pair := []Target{Target(first), Target((first + 1) % g.Replicas)}
@@ -52,8 +52,8 @@ func (s Schedule) transferring(pace float64) Schedule {
 }
 
 // changing adds changes of members that the implementation supports, some in quick succession.
-func (s Schedule) changing(pace float64, features raftiface.Features) Schedule {
-	return s.with(0xc4a9e, pace, func(g *generator) {
+func (s Schedule) changing(scale float64, features raftiface.Features) Schedule {
+	return s.with(0xc4a9e, scale, func(g *generator) {
 		for at := g.span(10*time.Millisecond, 2*time.Second); at < g.Length; at += g.span(5*time.Millisecond, 700*time.Millisecond) {
 			replica := Target(g.replica())
 			switch n := g.rand.IntN(10); {
@@ -84,8 +84,8 @@ func sorted(list []int) []int {
 
 // reading adds a client for each replica. It reads only from this replica, after a fault that may
 // replace a leader. So a former leader is asked while others accept writes.
-func (s Schedule) reading(pace float64) Schedule {
-	return s.with(0x4ead, pace, func(g *generator) {
+func (s Schedule) reading(scale float64) Schedule {
+	return s.with(0x4ead, scale, func(g *generator) {
 		begins := slices.DeleteFunc(slices.Clone(s.Actions), func(a Action) bool {
 			return !slices.Contains([]Kind{Isolate, Partition, Cut, Pause, Transfer}, a.Do)
 		})

@@ -33,8 +33,8 @@ func (s Schedule) Encode() []byte {
 		fmt.Fprintf(&b, "\t\"snapshot_every\": %d,\n", s.SnapshotEvery)
 	}
 	fmt.Fprintf(&b, "\t\"length\": %q,\n", s.Length)
-	if len(s.Fates) > 0 {
-		encodeList(&b, "fates", s.Fates)
+	if len(s.Deliveries) > 0 {
+		encodeList(&b, "deliveries", s.Deliveries)
 		b.WriteString(",\n")
 	}
 	encodeList(&b, "actions", s.Actions)

@@ -24,8 +24,8 @@ const mostWriters = 6
 // features, timing and cluster sizes.
 func Generate(seed uint64, impl raftiface.Implementation) Schedule {
 	g := &generator{
-		rand: rand.New(rand.NewPCG(seed, 0xc4a05)),
-		pace: float64(impl.Timing.WithDefaults().Election) / float64(raftiface.Timing{}.WithDefaults().Election),
+		rand:  rand.New(rand.NewPCG(seed, 0xc4a05)),
+		scale: float64(impl.Timing.WithDefaults().Election) / float64(raftiface.Timing{}.WithDefaults().Election),
 	}
 	g.Seed = seed
 	g.Replicas = sizeFor(impl, []int{3, 3, 3, 3, 4, 5, 5, 5, 5, 7}[g.rand.IntN(10)])
@@ -43,13 +43,13 @@ func Generate(seed uint64, impl raftiface.Implementation) Schedule {
 	g.sort()
 	s := g.Schedule
 	if impl.Features.LeaderTransfer {
-		s = s.transferring(g.pace)
+		s = s.transferring(g.scale)
 	}
 	if impl.Features.Membership {
-		s = s.changing(g.pace, impl.Features)
+		s = s.changing(g.scale, impl.Features)
 	}
 	if impl.Features.ReadIndex {
-		s = s.reading(g.pace)
+		s = s.reading(g.scale)
 	}
 	return s.filling().hanging().idling()
 }
@@ -73,17 +73,17 @@ func sizeFor(impl raftiface.Implementation, replicas int) int {
 // A generator draws a schedule.
 type generator struct {
 	Schedule
-	rand *rand.Rand
-	pace float64 // the implementation's election time, as a multiple of the default
+	rand  *rand.Rand
+	scale float64 // the implementation's election time, as a multiple of the default
 }
 
-// span draws a duration, scaled by pace. The logarithm is uniformly distributed, so short
+// span draws a duration, scaled to the implementation. The logarithm is uniformly distributed, so short
 // durations are as common as long ones.
 func (g *generator) span(least, most time.Duration) Moment {
-	return Moment(time.Duration(g.pace * g.between(least, most)).Round(10 * time.Microsecond))
+	return Moment(time.Duration(g.scale * g.between(least, most)).Round(10 * time.Microsecond))
 }
 
-// between is like span, but without the pace.
+// between is like span, but not scaled.
 func (g *generator) between(least, most time.Duration) (nanoseconds float64) {
 	return float64(least) * math.Pow(float64(most)/float64(least), g.rand.Float64())
 }
@@ -103,7 +103,7 @@ func (g *generator) tail() Moment {
 	if g.Seed%2 == 0 {
 		return 0
 	}
-	own := &generator{rand: rand.New(rand.NewPCG(g.Seed, 0x7a11)), pace: g.pace}
+	own := &generator{rand: rand.New(rand.NewPCG(g.Seed, 0x7a11)), scale: g.scale}
 	return own.span(500*time.Millisecond, 4*time.Second)
 }
 

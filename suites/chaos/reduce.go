@@ -32,15 +32,15 @@ func (s Schedule) reduce(r runner.Reduction) runner.Reduced {
 	}
 }
 
-// given returns a text with the number of fixed fates.
+// given returns a text with the number of fixed deliveries.
 func (s Schedule) given() string {
-	switch n := len(s.Fates); n {
+	switch n := len(s.Deliveries); n {
 	case 0:
 		return ""
 	case 1:
-		return ", and one message with a fixed fate"
+		return ", and one message with a fixed delivery"
 	default:
-		return fmt.Sprintf(", and %d messages with a fixed fate", n)
+		return fmt.Sprintf(", and %d messages with a fixed delivery", n)
 	}
 }
 
@@ -56,7 +56,7 @@ func (d *reducer) round() {
 	for before := -1; before != d.size() && !d.Spent(); {
 		before = d.size()
 		d.calmer()
-		d.fewerFates()
+		d.fewerDeliveries()
 		d.fewerReplicas()
 		d.fewerMoments()
 		d.fewerActions()
@@ -81,8 +81,8 @@ func (d *reducer) calmer() {
 	}
 }
 
-// parts returns the number of actions, operations and fates.
-func (s Schedule) parts() int { return len(s.Actions) + len(s.Operations) + len(s.Fates) }
+// parts returns the number of actions, operations and deliveries.
+func (s Schedule) parts() int { return len(s.Actions) + len(s.Operations) + len(s.Deliveries) }
 
 // size returns the size that the reducer minimizes.
 func (d *reducer) size() int {
@@ -145,10 +145,10 @@ func (d *reducer) fewerActions() {
 	})
 }
 
-func (d *reducer) fewerFates() {
-	d.fewer(func() int { return len(d.best.Fates) }, func(from, to int) Schedule {
+func (d *reducer) fewerDeliveries() {
+	d.fewer(func() int { return len(d.best.Deliveries) }, func(from, to int) Schedule {
 		candidate := d.best
-		candidate.Fates = slices.Delete(slices.Clone(d.best.Fates), from, to)
+		candidate.Deliveries = slices.Delete(slices.Clone(d.best.Deliveries), from, to)
 		return candidate
 	})
 }
@@ -268,7 +268,7 @@ func (s Schedule) timed(other func(Moment) Moment) Schedule {
 const maxMisses = 200
 
 // reduceRandomly removes random parts and also changes the seed. A removed part changes the
-// timing of everything after it, and so timeouts and the fates of messages. If a failure needs a
+// timing of everything after it, and so timeouts and the deliveries of messages. If a failure needs a
 // rare coincidence, it disappears with almost any part, whether the part matters or not. So a
 // smaller schedule needs another seed.
 func (d *reducer) reduceRandomly() {
@@ -291,7 +291,7 @@ func (s Schedule) randomlyReduced(rng *rand.Rand) Schedule {
 	case part < len(s.Actions)+len(s.Operations):
 		s.Operations = fewer(rng, s.Operations)
 	case part < s.parts():
-		s.Fates = fewer(rng, s.Fates)
+		s.Deliveries = fewer(rng, s.Deliveries)
 	case rng.IntN(2) == 0:
 		s = s.moved(from, stretch)
 	default:
@@ -316,9 +316,9 @@ func fewer[T any](rng *rand.Rand, list []T) []T {
 	return rest
 }
 
-// pin removes random network conditions and instead gives each message the fate that it had. With
-// random conditions, each removed part changes the fates of all later messages. Fixed fates do
-// not change. So the fates that remain at the end belong to messages that matter. If the result
+// pin removes random network conditions and instead gives each message the delivery that it had. With
+// random conditions, each removed part changes the deliveries of all later messages. Fixed deliveries do
+// not change. So the deliveries that remain at the end belong to messages that matter. If the result
 // does not have fewer parts than before, pin reverts it.
 func (d *reducer) pin() {
 	before := d.best
@@ -340,8 +340,8 @@ func (d *reducer) pin() {
 	}
 }
 
-// pinned returns the schedule with the fates of the messages in a run. Messages on a cut link get
-// no fate, because the cut is an action.
+// pinned returns the schedule with the deliveries of the messages in a run. Messages on a cut link get
+// no delivery, because the cut is an action.
 func (s Schedule) pinned(events []trace.Event) Schedule {
 	s.Actions = slices.DeleteFunc(slices.Clone(s.Actions), func(a Action) bool { return a.Do == Network })
 	sent := map[uint64]time.Duration{}
@@ -361,10 +361,10 @@ func (s Schedule) pinned(events []trace.Event) Schedule {
 			delete(sent, e.Message.ID)
 		}
 	}
-	s.Fates = nil
+	s.Deliveries = nil
 	for _, message := range slices.Sorted(maps.Keys(sent)) {
-		s.Fates = append(s.Fates, Fate{Message: Message(message), Arrives: arrives[message]})
+		s.Deliveries = append(s.Deliveries, Delivery{Message: Message(message), Arrives: arrives[message]})
 	}
-	slices.SortStableFunc(s.Fates, func(a, b Fate) int { return cmp.Compare(sent[uint64(a.Message)], sent[uint64(b.Message)]) })
+	slices.SortStableFunc(s.Deliveries, func(a, b Delivery) int { return cmp.Compare(sent[uint64(a.Message)], sent[uint64(b.Message)]) })
 	return s
 }

@@ -13,7 +13,7 @@ import (
 // A Schedule describes a cluster, its clients and its faults. Together with the Raft under test
 // it determines a run.
 type Schedule struct {
-	// Seed determines the fates of messages and the random numbers of replicas.
+	// Seed determines the deliveries of messages and the random numbers of replicas.
 	Seed uint64 `json:"seed"`
 	// Replicas is the size of the cluster.
 	Replicas int `json:"replicas"`
@@ -24,8 +24,8 @@ type Schedule struct {
 	SnapshotEvery int `json:"snapshot_every,omitempty"`
 	// Length is the duration of faults and operations.
 	Length Moment `json:"length"`
-	// Fates are the fixed fates of single messages.
-	Fates []Fate `json:"fates,omitempty"`
+	// Deliveries are the fixed deliveries of single messages.
+	Deliveries []Delivery `json:"deliveries,omitempty"`
 	// Actions are the actions on the cluster, ordered by time.
 	Actions []Action `json:"actions"`
 	// Operations are the operations of clients, ordered by time. If a client still waits for an
@@ -112,14 +112,14 @@ func (s Schedule) Validate() error {
 		return err
 	}
 	seen := map[Message]bool{}
-	for i, f := range s.Fates {
-		if err := f.bounded(); err != nil {
-			return fmt.Errorf("fate %d of %d: %w", i+1, len(s.Fates), err)
+	for i, d := range s.Deliveries {
+		if err := d.bounded(); err != nil {
+			return fmt.Errorf("delivery %d of %d: %w", i+1, len(s.Deliveries), err)
 		}
-		if seen[f.Message] {
-			return fmt.Errorf("fate %d of %d: message %v already has one", i+1, len(s.Fates), f.Message)
+		if seen[d.Message] {
+			return fmt.Errorf("delivery %d of %d: message %v already has one", i+1, len(s.Deliveries), d.Message)
 		}
-		seen[f.Message] = true
+		seen[d.Message] = true
 	}
 	last := Moment(0)
 	for i, a := range s.Actions {
@@ -151,10 +151,10 @@ func (s Schedule) Validate() error {
 // String returns the time in the format of package time.
 func (m Moment) String() string { return time.Duration(m).String() }
 
-// A Fate decides what happens to one message, independent of the network's conditions.
-type Fate struct {
+// A Delivery decides what happens to one message, independent of the network's conditions.
+type Delivery struct {
 	// Message identifies the message. If the run differs before the message is sent, the message
-	// may not exist, and the fate has no effect.
+	// may not exist, and the delivery has no effect.
 	Message Message `json:"message"`
 	// Arrives has the delay of each copy that arrives. If it is empty, the message is lost.
 	Arrives []Moment `json:"arrives,omitempty"`
@@ -181,20 +181,20 @@ func (m *Message) UnmarshalText(text []byte) error {
 	return nil
 }
 
-// fates converts the fates for the network.
-func (s Schedule) fates() map[uint64]labrpc.Fate {
-	if len(s.Fates) == 0 {
+// deliveries converts the deliveries for the network.
+func (s Schedule) deliveries() map[uint64]labrpc.Delivery {
+	if len(s.Deliveries) == 0 {
 		return nil
 	}
-	fates := map[uint64]labrpc.Fate{}
-	for _, f := range s.Fates {
-		arrives := labrpc.Fate{}
-		for _, after := range f.Arrives {
+	deliveries := map[uint64]labrpc.Delivery{}
+	for _, d := range s.Deliveries {
+		arrives := labrpc.Delivery{}
+		for _, after := range d.Arrives {
 			arrives = append(arrives, time.Duration(after))
 		}
-		fates[uint64(f.Message)] = arrives
+		deliveries[uint64(d.Message)] = arrives
 	}
-	return fates
+	return deliveries
 }
 
 // These are the limits of a schedule. Larger ones would take days or too much memory. [Generate]
@@ -216,7 +216,7 @@ func (s Schedule) bounded() error {
 	return cmp.Or(
 		atMost("replicas", s.Replicas, mostReplicas),
 		atMost("length", s.Length, longest),
-		atMost("the number of fates", len(s.Fates), mostParts),
+		atMost("the number of deliveries", len(s.Deliveries), mostParts),
 		atMost("the number of actions", len(s.Actions), mostParts),
 		atMost("the number of operations", len(s.Operations), mostParts),
 	)
@@ -240,10 +240,10 @@ func (a Action) bounded(replicas int) error {
 	return err
 }
 
-// bounded returns an error if the fate exceeds a limit.
-func (f Fate) bounded() error {
-	err := atMost("the number of copies", len(f.Arrives), mostCopies)
-	for _, after := range f.Arrives {
+// bounded returns an error if the delivery exceeds a limit.
+func (d Delivery) bounded() error {
+	err := atMost("the number of copies", len(d.Arrives), mostCopies)
+	for _, after := range d.Arrives {
 		err = cmp.Or(err, atMost("arrives", after, longest))
 	}
 	return err

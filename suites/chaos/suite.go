@@ -63,7 +63,7 @@ func (s Schedule) Scenario() runner.Scenario {
 	sc.Seed = &s.Seed
 	sc.Replicas, sc.Members = s.Replicas, s.Members
 	sc.SnapshotEvery = s.SnapshotEvery
-	sc.Fates = s.fates()
+	sc.Deliveries = s.deliveries()
 	sc.Needs = s.needs()
 	sc.Stalls = s.does(Stall)
 	sc.Run = s.run

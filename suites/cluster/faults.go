@@ -282,18 +282,6 @@ func (s *Sim) healLinks() {
 	}
 }
 
-// An Absence is a fault that keeps a node from taking part, and the end of that fault.
-type Absence struct {
-	Leave, ComeBack func(c *Cluster, replicas ...int)
-}
-
-var (
-	// Away disconnects a replica, which keeps running.
-	Away = Absence{(*Cluster).Disconnect, (*Cluster).Connect}
-	// Down crashes a replica.
-	Down = Absence{(*Cluster).Crash, (*Cluster).Restart}
-)
-
 // Nemesis chooses a random fault: it disconnects a node, heals all links, restarts a node, or
 // cuts off a minority. Each of the further faults is as likely, and gets a random node. All nodes
 // must be running, and are running afterwards.
@@ -314,14 +302,14 @@ func (s *Sim) Nemesis(further ...func(node int)) {
 	}
 }
 
-// A pace delays the service of a replica for each message from the apply channel.
-type pace struct {
-	latest atomic.Pointer[slowness]
+// A serviceDelay delays the service of a replica for each message from the apply channel.
+type serviceDelay struct {
+	latest atomic.Pointer[delaySetting]
 }
 
-type slowness struct {
+type delaySetting struct {
 	takes   time.Duration
-	changed chan struct{} // closed when the pace changes
+	changed chan struct{} // closed when the delay changes
 }
 
 // SlowService makes the service of a replica take d for every message from the apply channel. 0
@@ -329,19 +317,19 @@ type slowness struct {
 func (c *Cluster) SlowService(replica int, d time.Duration) {
 	c.step()
 	c.fault("the service of replica %d takes %v a message", replica, d)
-	c.pace[replica].set(d)
+	c.delays[replica].set(d)
 }
 
-func (p *pace) set(d time.Duration) {
-	if before := p.latest.Swap(&slowness{d, make(chan struct{})}); before != nil {
+func (d *serviceDelay) set(takes time.Duration) {
+	if before := d.latest.Swap(&delaySetting{takes, make(chan struct{})}); before != nil {
 		close(before.changed)
 	}
 }
 
-// wait delays the service for one message. If the pace changes meanwhile, wait ends a moment later,
+// wait delays the service for one message. If the delay changes meanwhile, wait ends a moment later,
 // at another instant for each replica.
-func (p *pace) wait(s *Sim, replica int) {
-	slow := p.latest.Load()
+func (d *serviceDelay) wait(s *Sim, replica int) {
+	slow := d.latest.Load()
 	if slow == nil || slow.takes == 0 {
 		return
 	}

@@ -144,7 +144,7 @@ func (r *replica) applyLoop(made chan struct{}) {
 }
 
 func (r *replica) deliver(msg raftiface.ApplyMsg) {
-	r.c.pace[r.number].wait(r.c.Sim, r.number)
+	r.c.delays[r.number].wait(r.c.Sim, r.number)
 	if r.isDown() {
 		return
 	}

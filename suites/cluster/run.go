@@ -29,8 +29,8 @@ type Config struct {
 	// SnapshotEvery is after how many indexes the service of each replica takes a snapshot. 0
 	// means never.
 	SnapshotEvery int
-	// Fates say what happens to single messages, by [trace.Message.ID].
-	Fates map[uint64]labrpc.Fate
+	// Deliveries say what happens to single messages, by [trace.Message.ID].
+	Deliveries map[uint64]labrpc.Delivery
 	// Contents means that the trace has the contents of messages for people.
 	Contents bool
 	// Ignored are the message rules that are not checked.
@@ -58,14 +58,14 @@ func (c Config) members() int { return cmp.Or(c.Members, c.Replicas) }
 // Partition and others.
 type Cluster struct {
 	*Sim
-	pace     []pace       // of the services, by replica
-	commands atomic.Int64 // number of commands so far
-	texts    sync.Map     // Command → its name in the trace
-	started  sync.Map     // name of a command → the number of its operation in the history
+	delays   []serviceDelay // of the services, by replica
+	commands atomic.Int64   // number of commands so far
+	texts    sync.Map       // Command → its name in the trace
+	started  sync.Map       // name of a command → the number of its operation in the history
 }
 
 func newCluster(config Config) *Cluster {
-	c := &Cluster{Sim: newSim(config), pace: make([]pace, config.Replicas)}
+	c := &Cluster{Sim: newSim(config), delays: make([]serviceDelay, config.Replicas)}
 	c.Sim.boot = c.boot
 	return c
 }
@@ -171,8 +171,8 @@ func (c *Cluster) settle() {
 	c.step()
 	c.fault("settle: faults stop, all replicas are up")
 	c.stopFaults()
-	for i := range c.pace {
-		c.pace[i].set(0)
+	for i := range c.delays {
+		c.delays[i].set(0)
 	}
 	c.RestartAll()
 	timeout := settleTimeout + c.Timeout()

@@ -80,7 +80,7 @@ func (s *Sim) open() {
 	s.closing = make(chan struct{})
 	s.net = labrpc.New(labrpc.Config{
 		Replicas: s.config.Replicas + s.config.clients, Seed: s.config.Seed, Conditions: labrpc.Reliable, AtMostOnce: s.config.Implementation.CallsAtMostOnce,
-		Fates: s.config.Fates, Contents: s.config.Contents, Read: s.reader(), Record: s.observer.Add, Report: s.report,
+		Deliveries: s.config.Deliveries, Contents: s.config.Contents, Read: s.reader(), Record: s.observer.Add, Report: s.report,
 	})
 	s.stopped = s.observer.Begin(s.net.Now)
 	s.recorder = checker.NewRecorder(s.Now)

@@ -192,7 +192,7 @@ func (e exit) failure() *rules.Failure {
 		before = fmt.Sprintf("%s%q", afterPrinting, output[strings.LastIndex(output, "\n")+1:])
 	}
 	f := &rules.Failure{Property: rules.NoExit}
-	outcome, gaveUp := bubble.LastWords(crash)
+	outcome, gaveUp := bubble.OutcomeOfPanic(crash)
 	switch {
 	case errors.Is(e.err, errSilent):
 		f.Property = rules.ContractStuck

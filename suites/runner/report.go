@@ -141,12 +141,12 @@ func (e *execution) mainEvents() []string {
 	for _, event := range e.result.Trace.Events() {
 		switch {
 		case event.Kind == trace.Sent:
-			if fate, given := e.scenario.Fates[event.Message.ID]; given {
+			if delivery, given := e.scenario.Deliveries[event.Message.ID]; given {
 				reply := ""
 				if event.Message.Request != nil {
 					reply = " reply"
 				}
-				all = append(all, line{event.At, fmt.Sprintf("message from replica %d to %d %v: %s%s %s", event.From, event.To, fate, event.Message.Method, reply, event.Message.Content)})
+				all = append(all, line{event.At, fmt.Sprintf("message from replica %d to %d %v: %s%s %s", event.From, event.To, delivery, event.Message.Method, reply, event.Message.Content)})
 			}
 		case event.Kind == trace.Stalled:
 			all = append(all, line{event.At, fmt.Sprintf("replica %d %s", event.From, event.Text)})

@@ -322,7 +322,7 @@ func (s *test) execute(sc Scenario, seed uint64, contents bool) *execution {
 func (s *test) play(sc Scenario, seed uint64, contents bool) *rules.Result {
 	limits := bubble.Limits{Timeout: cmp.Or(s.impl.Timeout, timeout), Memory: memory}
 	config := cluster.Config{
-		Implementation: s.impl, Replicas: sc.Replicas, Members: sc.Members, Seed: seed, SnapshotEvery: sc.SnapshotEvery, Fates: sc.Fates,
+		Implementation: s.impl, Replicas: sc.Replicas, Members: sc.Members, Seed: seed, SnapshotEvery: sc.SnapshotEvery, Deliveries: sc.Deliveries,
 		Contents: contents, Limits: limits, Ignored: s.ignored, MaxRaftState: sc.MaxRaftState, Groups: sc.Groups, Watch: watch(),
 	}
 	if s.service != nil {

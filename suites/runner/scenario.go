@@ -50,9 +50,9 @@ type Scenario struct {
 	// SnapshotEvery is the distance, in log indexes, between two snapshots of a replica. 0
 	// means no snapshots. The replicas take them at different indexes.
 	SnapshotEvery int
-	// Fates says what happens to single messages, by the ID of their [trace.Message]. It has
+	// Deliveries says what happens to single messages, by the ID of their [trace.Message]. It has
 	// priority over the conditions of the network.
-	Fates map[uint64]labrpc.Fate
+	Deliveries map[uint64]labrpc.Delivery
 	// Run is the scenario itself. It calls methods of the cluster, on one goroutine. The
 	// first failure ends it.
 	Run func(c *cluster.Cluster)

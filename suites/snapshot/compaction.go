@@ -61,7 +61,7 @@ func basic(c *cluster.Cluster) {
 
 // laggards makes one replica after another miss about an interval of commands. Every third time
 // it is the leader.
-func laggards(c *cluster.Cluster, network labrpc.Conditions, how cluster.Absence) {
+func laggards(c *cluster.Cluster, network labrpc.Conditions, fault, undo func(replicas ...int)) {
 	c.SetNetwork(network)
 	c.CommitWithin(timeout, c.Size())
 	for round := range 30 {
@@ -69,13 +69,13 @@ func laggards(c *cluster.Cluster, network labrpc.Conditions, how cluster.Absence
 		if round%3 != 1 {
 			replica = c.NextAfter(replica, 1)
 		}
-		how.Leave(c, replica)
+		fault(replica)
 		c.CommitWithin(timeout, c.Size()-1)
 		startSome(c)
 		c.CommitWithin(timeout, c.Size()-1)
 		checkCompacted(c, c.Others(replica)...)
 
-		how.ComeBack(c, replica)
+		undo(replica)
 		c.CommitWithin(timeout, c.Size())
 		checkCompacted(c)
 	}

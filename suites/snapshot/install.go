@@ -282,7 +282,7 @@ func installAfterBurst(c *cluster.Cluster) {
 // command.
 func largeState(c *cluster.Cluster) {
 	const state, commands = 200 << 10, 30
-	pace := min(c.Heartbeat(), raftiface.DefaultHeartbeat) // some Rafts repeat requests sooner than heartbeats
+	beat := min(c.Heartbeat(), raftiface.DefaultHeartbeat) // some Rafts repeat requests sooner than heartbeats
 	c.Commit(c.Size())
 	c.NewClient().Put("large", strings.Repeat("x", state))
 	for range 3 {
@@ -293,17 +293,17 @@ func largeState(c *cluster.Cluster) {
 		for range 2 * interval {
 			c.Commit(c.Size() - 1)
 		}
-		c.SetLink(leader, behind, labrpc.Conditions{Delay: pace / 2})
+		c.SetLink(leader, behind, labrpc.Conditions{Delay: beat / 2})
 		_, before := c.Traffic()
 		begin := c.Now()
 		c.Restart(behind)
 		for range commands {
 			c.Start(leader)
-			c.Sleep(pace / 10)
+			c.Sleep(beat / 10)
 		}
 		checkCatchesUp(c, leader, behind)
 		_, after := c.Traffic()
-		sends := 2 + int((c.Now()-begin)/pace) // a reply that takes longer may be lost
+		sends := 2 + int((c.Now()-begin)/beat) // a reply that takes longer may be lost
 		c.CheckCost("bytes sent while a replica received a snapshot of 200 KB", after-before, (sends+1)*state)
 		c.SetNetwork(labrpc.Reliable)
 	}

@@ -40,7 +40,7 @@ var Suite = runner.Suite{
 			Replicas:      3,
 			Needs:         snapshots,
 			SnapshotEvery: interval,
-			Run:           func(c *cluster.Cluster) { laggards(c, labrpc.Reliable, cluster.Away) },
+			Run:           func(c *cluster.Cluster) { laggards(c, labrpc.Reliable, c.Disconnect, c.Connect) },
 		},
 		{
 			Name:          "InstallUnreliable",
@@ -49,7 +49,7 @@ var Suite = runner.Suite{
 			Replicas:      3,
 			Needs:         snapshots,
 			SnapshotEvery: interval,
-			Run:           func(c *cluster.Cluster) { laggards(c, labrpc.Unreliable, cluster.Away) },
+			Run:           func(c *cluster.Cluster) { laggards(c, labrpc.Unreliable, c.Disconnect, c.Connect) },
 		},
 		{
 			Name:          "InstallCrash",
@@ -58,7 +58,7 @@ var Suite = runner.Suite{
 			Replicas:      3,
 			Needs:         snapshots,
 			SnapshotEvery: interval,
-			Run:           func(c *cluster.Cluster) { laggards(c, labrpc.Reliable, cluster.Down) },
+			Run:           func(c *cluster.Cluster) { laggards(c, labrpc.Reliable, c.Crash, c.Restart) },
 		},
 		{
 			Name:          "InstallUnreliableCrash",
@@ -67,7 +67,7 @@ var Suite = runner.Suite{
 			Replicas:      3,
 			Needs:         snapshots,
 			SnapshotEvery: interval,
-			Run:           func(c *cluster.Cluster) { laggards(c, labrpc.Unreliable, cluster.Down) },
+			Run:           func(c *cluster.Cluster) { laggards(c, labrpc.Unreliable, c.Crash, c.Restart) },
 		},
 		{
 			Name:          "AllCrash",

@@ -242,7 +242,7 @@ func (v value) members(replicas int) raftiface.Membership {
 }
 
 // json parses any value and returns it without spaces and with sorted fields. The network
-// decides the fate of a message by its content, so the form must not depend on the node.
+// decides the delivery of a message by its content, so the form must not depend on the node.
 func (v value) json() []byte {
 	decoder := json.NewDecoder(bytes.NewReader(v.raw))
 	decoder.UseNumber()
