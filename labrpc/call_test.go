@@ -7,8 +7,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/raftcheck/raftcheck/trace"
 	"github.com/stretchr/testify/require"
+
+	"github.com/raftcheck/raftcheck/trace"
 )
 
 // slack is how much later than expected an event may happen, because each event has its own

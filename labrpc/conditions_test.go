@@ -6,9 +6,10 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/raftcheck/raftcheck/internal/digest"
 	"github.com/raftcheck/raftcheck/trace"
-	"github.com/stretchr/testify/require"
 )
 
 // requireFraction fails if the share of hits is more than five standard deviations from p. By

@@ -10,8 +10,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/raftcheck/raftcheck/internal/digest"
 	"github.com/stretchr/testify/require"
+
+	"github.com/raftcheck/raftcheck/internal/digest"
 )
 
 type (

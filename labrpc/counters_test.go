@@ -9,8 +9,6 @@ import (
 
 func TestCounters(t *testing.T) {
 	withNetwork(t, Config{Replicas: 3, Conditions: Conditions{Delay: time.Millisecond, Duplicate: 1}}, func(w *testNetwork) {
-		require.Empty(t, w.Counters())
-
 		// Pings and pongs have two bytes: a varint and a nil list. A note with n letters has n+1
 		// bytes.
 		_, ok, _ := w.ping(1)
@@ -27,14 +25,9 @@ func TestCounters(t *testing.T) {
 		w.peer(1, 0).Send("server.Note", &note{"never sent"})
 		w.Sleep(time.Second)
 
-		require.Equal(t, []Counter{
-			{From: 0, To: 1, Method: "server.Note", Messages: 3, Bytes: 4 + 1 + 5},
-			{From: 0, To: 1, Method: "server.Ping", Messages: 1, Bytes: 2},
-			{From: 1, To: 0, Method: "server.Ping", Messages: 0, Bytes: 2 * 2}, // replies to both copies
-			{From: 2, To: 0, Method: "server.Note", Messages: 1, Bytes: 4},
-		}, w.Counters())
+		require.Equal(t, []int{4, 0, 1}, []int{w.Sent(0), w.Sent(1), w.Sent(2)}, "replies do not count")
 		messages, bytes := w.Total()
 		require.Equal(t, 5, messages)
-		require.Equal(t, 10+2+4+4, bytes)
+		require.Equal(t, 10+2+4+4, bytes, "notes, the ping, replies to both copies, the cut note")
 	})
 }

@@ -8,8 +8,9 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/raftcheck/raftcheck/trace"
 	"github.com/stretchr/testify/require"
+
+	"github.com/raftcheck/raftcheck/trace"
 )
 
 // A gossip is a replica that uses the network like a Raft. It sends to all others at the same

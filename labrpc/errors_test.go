@@ -6,8 +6,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/raftcheck/raftcheck/trace"
 	"github.com/stretchr/testify/require"
+
+	"github.com/raftcheck/raftcheck/trace"
 )
 
 // An errorServer has handlers that return an error, as in net/rpc. They return it for odd numbers.

@@ -1,9 +1,6 @@
 package labrpc
 
 import (
-	"cmp"
-	"slices"
-
 	"github.com/raftcheck/raftcheck/trace"
 )
 
@@ -15,7 +12,6 @@ type Link struct {
 	cut        bool
 	holding    bool
 	held       []*datagram // copies that wait, in order of arrival
-	counters   []*Counter  // one for each method that was used
 }
 
 // SetConditions sets what happens to messages that enter the link from now on. It panics if
@@ -32,13 +28,6 @@ func (l *Link) Cut() { l.change(func() { l.cut = true }) }
 
 // Mend undoes Cut.
 func (l *Link) Mend() { l.change(func() { l.cut = false }) }
-
-// IsCut reports whether the link is cut.
-func (l *Link) IsCut() bool {
-	l.net.mu.Lock()
-	defer l.net.mu.Unlock()
-	return l.cut
-}
 
 // Hold makes messages wait at the end of the link until Release.
 func (l *Link) Hold() { l.change(func() { l.holding = true }) }
@@ -82,61 +71,4 @@ func (l *Link) change(change func()) {
 	if after := l.stateLocked(); after != before {
 		l.net.record(trace.Event{At: l.net.Now(), Kind: trace.LinkChanged, From: l.from, To: l.to, Text: after})
 	}
-}
-
-// Counter says how often a method was used on a link. A call counts as one message on the
-// caller's link, even if the network duplicates it. The bytes of its reply count for the
-// opposite link.
-type Counter struct {
-	From, To int
-	Method   string
-	Messages int
-	Bytes    int
-}
-
-func (l *Link) countLocked(d *datagram) {
-	c := l.counterLocked(d.info.Method)
-	if !d.isReply() {
-		c.Messages++
-	}
-	c.Bytes += d.info.Size
-}
-
-func (l *Link) counterLocked(method string) *Counter {
-	for _, c := range l.counters { // a Raft has few methods
-		if c.Method == method {
-			return c
-		}
-	}
-	c := &Counter{From: l.from, To: l.to, Method: method}
-	l.counters = append(l.counters, c)
-	return c
-}
-
-// Counters returns the counters of all links and methods that were used, ordered by link
-// and method.
-func (n *Network) Counters() []Counter {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	var all []Counter
-	for _, row := range n.links {
-		for _, l := range row {
-			for _, c := range l.counters {
-				all = append(all, *c)
-			}
-		}
-	}
-	slices.SortFunc(all, func(a, b Counter) int {
-		return cmp.Or(cmp.Compare(a.From, b.From), cmp.Compare(a.To, b.To), cmp.Compare(a.Method, b.Method))
-	})
-	return all
-}
-
-// Total returns the number of messages and bytes on all links.
-func (n *Network) Total() (messages, bytes int) {
-	for _, c := range n.Counters() {
-		messages += c.Messages
-		bytes += c.Bytes
-	}
-	return messages, bytes
 }

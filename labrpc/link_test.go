@@ -5,8 +5,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/raftcheck/raftcheck/trace"
 	"github.com/stretchr/testify/require"
+
+	"github.com/raftcheck/raftcheck/trace"
 )
 
 // noteEvery sends numbered notes from replica 0 to 1, with a pause after each.

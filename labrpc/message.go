@@ -47,7 +47,10 @@ func (n *Network) sendLocked(d *datagram) {
 	}
 	n.occurrences[hash]++
 	d.info.ID = uint64(hash.Number(n.occurrences[hash]))
-	n.links[d.from][d.to].countLocked(d)
+	n.bytes += d.info.Size
+	if !d.isReply() {
+		n.messages[d.from]++
+	}
 	n.recordLocked(trace.Sent, d.sent, d)
 	if n.deferred[d.from] {
 		n.departAfterLocked(0, d)

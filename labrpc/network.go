@@ -73,6 +73,8 @@ type Network struct {
 	links       [][]*Link  // by sender and receiver
 	nodes       []*Node    // the latest of each replica
 	deferred    []bool     // by replica; see DeferSends
+	messages    []int      // by sender, without replies
+	bytes       int        // of all messages and replies
 	failWithin  time.Duration
 	occurrences map[digest.Hash]uint64 // how often a content was sent on a link
 }
@@ -91,6 +93,7 @@ func New(config Config) *Network {
 		config:      config,
 		schedule:    newSchedule(),
 		deferred:    make([]bool, config.Replicas),
+		messages:    make([]int, config.Replicas),
 		failWithin:  defaultFailWithin,
 		occurrences: map[digest.Hash]uint64{},
 	}
@@ -113,8 +116,22 @@ func (n *Network) Close() { n.schedule.close() }
 // Now returns the time since the network was made.
 func (n *Network) Now() time.Duration { return n.schedule.now() }
 
-// Replicas returns the number of replicas.
-func (n *Network) Replicas() int { return len(n.links) }
+// Sent returns the number of messages that a replica has sent, without replies and without the copies that the network makes.
+func (n *Network) Sent(replica int) int {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	return n.messages[replica]
+}
+
+// Total returns the sum of Sent for all replicas, and the bytes of these messages and of their replies.
+func (n *Network) Total() (messages, bytes int) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	for _, sent := range n.messages {
+		messages += sent
+	}
+	return messages, n.bytes
+}
 
 // Link returns the link from one replica to another. It panics if there is no such replica.
 func (n *Network) Link(from, to int) *Link { return n.links[from][to] }

@@ -123,7 +123,7 @@ func (node *Node) methodFor(d *datagram) (method, error) {
 
 // Peers returns the node's connections to all replicas, including itself.
 func (node *Node) Peers() []raftiface.Peer {
-	peers := make([]raftiface.Peer, node.net.Replicas())
+	peers := make([]raftiface.Peer, node.net.config.Replicas)
 	for to := range peers {
 		peers[to] = &peer{node: node, to: to}
 	}

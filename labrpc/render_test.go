@@ -4,8 +4,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/raftcheck/raftcheck/trace"
 	"github.com/stretchr/testify/require"
+
+	"github.com/raftcheck/raftcheck/trace"
 )
 
 type shy struct{ Number int }

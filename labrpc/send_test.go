@@ -58,7 +58,8 @@ func TestSendInTheInstantOfAHalt(t *testing.T) {
 			w.Sleep(time.Second)
 			require.Empty(t, w.server(1).noted())
 			require.Equal(t, "send lost", w.eventKinds())
-			traces = append(traces, fmt.Sprint(w.events(), w.Counters()))
+			messages, bytes := w.Total()
+			traces = append(traces, fmt.Sprint(w.events(), messages, bytes))
 		})
 	}
 	require.Equal(t, traces[0], traces[1])
@@ -135,8 +136,8 @@ func TestSteadyLinkKeepsOrder(t *testing.T) {
 func TestLinksAreDirected(t *testing.T) {
 	withNetwork(t, Config{Replicas: 3, Conditions: steady}, func(w *testNetwork) {
 		w.Link(0, 1).Cut()
-		require.True(t, w.Link(0, 1).IsCut())
-		require.False(t, w.Link(1, 0).IsCut())
+		require.True(t, w.Link(0, 1).cut)
+		require.False(t, w.Link(1, 0).cut)
 		for from := range 3 {
 			for to := range 3 {
 				w.peer(from, to).Send("server.Note", &note{fmt.Sprintf("%d→%d", from, to)})

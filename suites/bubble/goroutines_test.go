@@ -170,7 +170,7 @@ func TestCulprit(t *testing.T) {
 		{"a/raft.(*Raft).Snapshot", []string{"a/raft.(*Log[...]).cut", "a/raft.(*Raft).Snapshot", "a/kvraft.(*KVServer).applyLoop"}},
 		{"a/raft.(*Raft).readPersist", []string{"a/raft.(*Raft).readPersist", "a/raft.Make", "a/kvraft.StartKVServer", "github.com/raftcheck/raftcheck/suites/cluster.(*Services).boot"}},
 		{"a/raft.decode", []string{"a/raft.decode", "a/raft.Make"}},
-		{"a/kvraft.(*Clerk).Get", []string{"a/kvraft.(*Clerk).Get", "github.com/raftcheck/raftcheck/suites/cluster.(*ServiceClient).operate"}},
+		{"a/kvraft.(*Clerk).Get", []string{"a/kvraft.(*Clerk).Get", "github.com/raftcheck/raftcheck/suites/cluster.(*serviceClient).operate"}},
 	} {
 		dump := "goroutine 71 [running]:\npanic({0x7a3a20?, 0xc0001b2048?})\n\t/usr/local/go/src/runtime/panic.go:783 +0x132\n"
 		for _, function := range c.stack {

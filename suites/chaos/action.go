@@ -53,8 +53,9 @@ type verb struct {
 // A target is what the actions change: a cluster of Rafts, or the servers of a service.
 type target struct {
 	*cluster.Sim
-	rafts  *cluster.Cluster // nil for a service
-	leader func() (replica int, ok bool)
+	rafts     *cluster.Cluster // nil for a service
+	leader    func() (replica int, ok bool)
+	newClient func() *cluster.Client
 }
 
 var verbs = map[Kind]verb{

@@ -66,8 +66,9 @@ func (s Schedule) Scenario() runner.Scenario {
 	sc.Deliveries = s.deliveries()
 	sc.Needs = s.needs()
 	sc.Stalls = s.does(Stall)
-	sc.Run = s.run
-	sc.Service, sc.MaxRaftState = s.runOnService, []int{0, 1, 1000}[s.Seed%3]
+	sc.Run = func(c *cluster.Cluster) { s.run(target{c.Sim, c, c.Leader, c.NewClient}) }
+	sc.Service = func(c *cluster.Services) { s.run(target{c.Sim, nil, c.Leader, c.NewClient}) }
+	sc.MaxRaftState = []int{0, 1, 1000}[s.Seed%3]
 	sc.Reduce = s.reduce
 	return sc
 }
@@ -131,25 +132,19 @@ func fromFile(path, name string) (runner.Scenario, error) {
 	return sc, nil
 }
 
-// run runs the operations and actions of the schedule.
-func (s Schedule) run(c *cluster.Cluster) {
+// run runs the operations and actions of the schedule, and returns at its end.
+func (s Schedule) run(c target) {
 	for _, own := range s.byClient() {
-		client := c.NewClient()
+		client := c.newClient()
 		c.Go(func() {
-			s.performOperations(c.Sim, own, func(op Operation) {
-				if op.Replica != nil {
-					client.DoAt(*op.Replica, op.Input)
-				} else {
-					client.Do(op.Input)
+			for _, op := range own {
+				if sleepUntil(c.Sim, op.At); c.Now() > time.Duration(s.Length) {
+					return
 				}
-			})
+				op.perform(c, client)
+			}
 		})
 	}
-	s.perform(target{c.Sim, c, c.Leader})
-}
-
-// perform performs the actions, and returns at the end of the schedule.
-func (s Schedule) perform(c target) {
 	for _, a := range s.Actions {
 		sleepUntil(c.Sim, a.At)
 		a.perform(c)
@@ -157,32 +152,16 @@ func (s Schedule) perform(c target) {
 	sleepUntil(c.Sim, s.Length)
 }
 
-// runOnService is run for whole services. Their clients write instead of compare-and-set. After each write, the client
-// reads the key. Otherwise too many orders of concurrent writes are possible for Porcupine.
-func (s Schedule) runOnService(c *cluster.Services) {
-	for _, own := range s.byClient() {
-		client := c.NewClient()
-		c.Go(func() {
-			s.performOperations(c.Sim, own, func(op Operation) {
-				in := op.Input
-				client.Do(in)
-				if in.Kind != checker.Get {
-					client.Get(in.Key)
-				}
-			})
-		})
+// perform performs the operation. The client of a service also reads the key after a write. Otherwise too many orders of
+// concurrent writes are possible for Porcupine.
+func (op Operation) perform(c target, client *cluster.Client) {
+	if op.Replica != nil {
+		client.DoAt(*op.Replica, op.Input)
+	} else {
+		client.Do(op.Input)
 	}
-	s.perform(target{c.Sim, nil, c.Leader})
-}
-
-// performOperations performs the operations of a client, one after another, until the end of the schedule.
-func (s Schedule) performOperations(c *cluster.Sim, own []Operation, do func(Operation)) {
-	for _, op := range own {
-		sleepUntil(c, op.At)
-		if c.Now() > time.Duration(s.Length) {
-			return
-		}
-		do(op)
+	if c.rafts == nil && op.Kind != checker.Get {
+		client.Get(op.Key)
 	}
 }
 

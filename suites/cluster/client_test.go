@@ -110,7 +110,7 @@ func TestClientFindsNextLeader(t *testing.T) {
 		client := c.NewClient()
 		require.True(t, client.Put("x", "a"))
 		old := c.CheckOneLeader()
-		require.Equal(t, old, client.target)
+		require.Equal(t, old, client.executor.(*storeClient).target)
 		c.Disconnect(old)
 		c.CheckOneLeader(c.Others(old)...)
 		require.False(t, client.Put("x", "b"), "unknown")

@@ -142,7 +142,7 @@ func (r *replica) recordStart(text string, index, term int, isLeader bool) {
 		r.c.started.Delete(text)
 		r.c.record(trace.Declined, r.number, trace.Event{Text: text})
 	case index < 1 || term < 0:
-		r.c.violated(rules.StartIndex, fmt.Sprintf(
+		r.c.report(rules.StartIndex, fmt.Sprintf(
 			"Start(%s) on replica %d returned index %d, term %d and true; indexes start at 1, and terms are not negative", text, r.number, index, term))
 	default:
 		r.c.record(trace.Accepted, r.number, trace.Event{Text: text, Index: index, Term: term})

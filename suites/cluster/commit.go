@@ -131,9 +131,9 @@ func (c *Cluster) CommitWithin(timeout time.Duration, n int) (index int) {
 func exactly(n int) func() int { return func() int { return n } }
 
 // commitWithin is Commit for a number of members that may change.
-func (c *Cluster) commitWithin(timeout time.Duration, value string, many func() int) (index int) {
+func (c *Cluster) commitWithin(timeout time.Duration, value string, atLeast func() int) (index int) {
 	if c.config.Implementation.ElectionsOnly {
-		c.followWithin(timeout, many())
+		c.followWithin(timeout, atLeast())
 		return 0
 	}
 	deadline := c.Now() + timeout
@@ -148,7 +148,7 @@ func (c *Cluster) commitWithin(timeout time.Duration, value string, many func() 
 		attempts = append(attempts, p)
 		c.awaited.Store(int64(p.Index))
 		c.Until(deadline-c.Now(), func() bool {
-			index = c.appliedAny(attempts, many())
+			index = c.appliedAny(attempts, atLeast())
 			return index > 0 || c.mayBeLost(p)
 		})
 		if index > 0 {
@@ -156,14 +156,14 @@ func (c *Cluster) commitWithin(timeout time.Duration, value string, many func() 
 		}
 		last = fmt.Sprintf("replica %d accepted it at index %d in term %d, and %d replicas have applied up to there", p.Replica, p.Index, p.Term, c.appliedOn(p.Index))
 	}
-	facts := []string{fmt.Sprintf("no command was applied by %d of %d replicas within %v; last attempt: %s", many(), c.everyMember(), timeout, last)}
+	facts := []string{fmt.Sprintf("no command was applied by %d of %d replicas within %v; last attempt: %s", atLeast(), c.everyMember(), timeout, last)}
 	facts = append(facts, c.obstacles()...) // before the next command changes them
 	facts = append(facts, c.describeStates(c.connected()), fmt.Sprintf("connected: %v; applied up to: %s", c.connected(), c.describeApplied()))
 	// If an entry is missing or at a wrong index, the next one shows it, and a safety property
 	// fails instead.
 	c.startOnLeader("")
 	c.Sleep(2 * time.Second)
-	c.violated(c.missing(attempts...), facts...)
+	c.report(c.missing(attempts...), facts...)
 	c.stopIfFailed()
 	return 0
 }

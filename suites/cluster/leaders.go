@@ -3,7 +3,6 @@ package cluster
 import (
 	"fmt"
 	"strings"
-	"time"
 
 	"github.com/raftcheck/raftcheck/raftiface"
 	"github.com/raftcheck/raftcheck/suites/rules"
@@ -213,68 +212,16 @@ func (c *Cluster) CheckSucceeds(leader, next int) {
 
 // monitor asks all replicas for their state again and again.
 func (c *Cluster) monitor() {
-	beats := &heartbeats{leaderships: make([]leadership, c.Size())}
 	for c.ended.Load() == 0 && !c.isStopping() {
 		c.net.Sleep(pollEvery)
 		c.clock.Store(int64(c.Now()))
-		for i := range c.nodes {
-			r := c.running(i)
-			if r == nil {
-				beats.leaderships[i] = leadership{}
-				continue
+		for i, n := range c.nodes {
+			if r := c.running(i); r != nil {
+				c.state(r)
 			}
-			term, leader := c.state(r)
-			c.checkHeartbeats(beats, i, rules.State{Term: term, Leader: leader})
+			if c.IsUp(i) { // it can crash while it answers
+				c.observer.CheckHeartbeats(i, c.timing.Heartbeat, c.stalls.on.Load() || n.storage.isSlow())
+			}
 		}
 	}
-}
-
-// silentBeats is how many times as long as other new leaders, and as a heartbeat interval, a
-// leader must have been silent.
-const silentBeats = 3
-
-// heartbeats observes when new leaders send their first message. A leader that sends none loses
-// its leadership, because the others receive nothing from it. Raft does not say how soon the
-// first message must follow, so a leader is compared with others of the run.
-type heartbeats struct {
-	leaderships []leadership  // by replica
-	sent        bool          // some leader has sent a message
-	slowest     time.Duration // the longest time until the first message
-}
-
-// A leadership is the time in which a replica is leader of a term.
-type leadership struct {
-	term   int // 0 if the replica is not leader
-	since  time.Duration
-	sent   bool
-	halted bool // slow storage or delayed goroutines may have kept it from sending
-}
-
-// checkHeartbeats is called regularly with the state of a running replica. When a leadership has
-// ended, it checks that the leader sent a message.
-func (c *Cluster) checkHeartbeats(h *heartbeats, replica int, s rules.State) {
-	l := &h.leaderships[replica]
-	lasted := c.Now() - l.since
-	led, unread := c.lastLed(replica), rules.Ask(c.observer, func(c *rules.Checker) bool { return len(c.Unread) > 0 })
-	switch {
-	case l.term == 0 || l.sent:
-	case unread || led >= l.term:
-		l.sent, h.sent = true, true
-		h.slowest = max(h.slowest, lasted)
-	case s.Leader && s.Term == l.term:
-	case h.sent && !l.halted && lasted > silentBeats*max(h.slowest, c.timing.Heartbeat):
-		facts := []string{fmt.Sprintf("replica %d was leader of term %d from %.6fs to %.6fs, but sent no message in this time",
-			replica, l.term, l.since.Seconds(), c.Now().Seconds())}
-		if led > 0 {
-			facts = append(facts, fmt.Sprintf("it sent heartbeats as leader of term %d. Probably their timer or goroutine ended with that term, and did not start again", led))
-		}
-		c.violated(rules.Heartbeats, facts...)
-	}
-	switch {
-	case !s.Leader:
-		*l = leadership{}
-	case s.Term != l.term:
-		*l = leadership{term: s.Term, since: c.Now()}
-	}
-	l.halted = l.halted || c.stalls.on.Load() || c.nodes[replica].storage.isSlow() || c.mayVoteAlone()
 }

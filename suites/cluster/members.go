@@ -32,7 +32,7 @@ func (c *Cluster) stepIfAlone() {
 func (r *replica) configure(msg raftiface.ApplyMsg) {
 	index, members := msg.MembershipIndex, msg.Membership
 	if err := members.Validate(r.c.Size()); err != nil {
-		r.c.violated(rules.ContractApplyMsg, fmt.Sprintf("replica %d delivered an invalid configuration at index %d: %v", r.number, index, err))
+		r.c.report(rules.ContractApplyMsg, fmt.Sprintf("replica %d delivered an invalid configuration at index %d: %v", r.number, index, err))
 		return
 	}
 	r.c.record(trace.Configured, r.number, trace.Event{Index: index, Members: &members})

@@ -2,7 +2,6 @@ package cluster
 
 import (
 	"cmp"
-	"errors"
 	"fmt"
 	"runtime/debug"
 	"sync/atomic"
@@ -70,7 +69,7 @@ func (s *Sim) start(n *node) {
 		in.restored = s.Now()
 	}
 	n.latest.Store(in)
-	s.boot(in)
+	s.system.boot(in)
 	if !in.state.CompareAndSwap(starting, up) { // it crashed meanwhile
 		s.stop(in)
 	}
@@ -149,9 +148,9 @@ func (s *Sim) call(timeout time.Duration, node int, name string, f func()) {
 	defer func() {
 		switch v := recover(); {
 		case v != nil:
-			s.panicked(debug.Stack(), "replica %d panicked in %s: %v", node, name, v)
+			s.reportPanic(debug.Stack(), "replica %d panicked in %s: %v", node, name, v)
 		case !returned && !s.nodes[node].latest.Load().isDown(): // A peer may end the goroutines of a killed replica.
-			s.panicked(debug.Stack(), "%s of replica %d %s", name, node, labrpc.Goexit)
+			s.reportPanic(debug.Stack(), "%s of replica %d %s", name, node, labrpc.Goexit)
 		}
 	}()
 	f()
@@ -195,28 +194,7 @@ func (s *Sim) watchCalls() {
 		if where := bubble.Inside(c.name); where != "" {
 			facts = append(facts, "its goroutine is in state "+where)
 		}
-		s.setFailure(rules.Failure{Property: rules.ContractStuck, At: s.Now(), Detail: bubble.Others(), Facts: facts})
-	}
-}
-
-// panicked records a panic of the implementation.
-func (s *Sim) panicked(stack []byte, fact string, args ...any) {
-	s.setFailure(rules.Failure{Property: rules.NoPanic, At: s.Now(), Detail: string(stack), Facts: []string{fmt.Sprintf(fact, args...)}})
-}
-
-// report receives the errors of nodes from the network.
-func (s *Sim) report(node int, err error) {
-	var p *labrpc.PanicError
-	var f *labrpc.FloodError
-	switch {
-	case errors.As(err, &p):
-		s.panicked(p.Stack, "replica %d panicked in %s: %v", node, p.Method, p.Value)
-	case errors.As(err, &f) && f.Within > 0:
-		s.violated(rules.Efficiency, fmt.Sprintf("replica %d %v", node, f))
-	case errors.As(err, &f):
-		s.violated(rules.ContractStuck, fmt.Sprintf("replica %d %v", node, f))
-	default:
-		s.violated(rules.ContractRPC, fmt.Sprintf("replica %d: %v", node, err))
+		s.reportDetail(rules.ContractStuck, bubble.Others(), facts...)
 	}
 }
 

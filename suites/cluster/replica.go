@@ -156,7 +156,7 @@ func (r *replica) deliver(msg raftiface.ApplyMsg) {
 	case [3]bool{false, false, true}:
 		r.configure(msg)
 	default:
-		r.c.violated(rules.ContractApplyMsg, fmt.Sprintf("replica %d delivered a message with CommandValid %t, SnapshotValid %t and MembershipValid %t (CommandIndex %d, SnapshotIndex %d, MembershipIndex %d)",
+		r.c.report(rules.ContractApplyMsg, fmt.Sprintf("replica %d delivered a message with CommandValid %t, SnapshotValid %t and MembershipValid %t (CommandIndex %d, SnapshotIndex %d, MembershipIndex %d)",
 			r.number, msg.CommandValid, msg.SnapshotValid, msg.MembershipValid, msg.CommandIndex, msg.SnapshotIndex, msg.MembershipIndex))
 	}
 }
@@ -164,7 +164,7 @@ func (r *replica) deliver(msg raftiface.ApplyMsg) {
 func (r *replica) apply(msg raftiface.ApplyMsg) {
 	cmd, ok := msg.Command.(Command)
 	if !ok {
-		r.c.violated(rules.StartIndex, fmt.Sprintf("replica %d applied a command at index %d that was never passed to Start: %T %v",
+		r.c.report(rules.StartIndex, fmt.Sprintf("replica %d applied a command at index %d that was never passed to Start: %T %v",
 			r.number, msg.CommandIndex, msg.Command, msg.Command))
 		return
 	}
@@ -204,7 +204,7 @@ func (r *replica) install(msg raftiface.ApplyMsg) {
 		return
 	}
 	if holds := rules.Ask(r.c.observer, func(c *rules.Checker) raftiface.Membership { return c.MembersAt(msg.SnapshotIndex) }); r.c.config.Implementation.Features.Membership && !msg.Membership.Equal(holds) {
-		r.c.violated(rules.SnapshotContent, fmt.Sprintf("replica %d delivered a snapshot up to index %d with the configuration %v; the configuration at that index is %v",
+		r.c.report(rules.SnapshotContent, fmt.Sprintf("replica %d delivered a snapshot up to index %d with the configuration %v; the configuration at that index is %v",
 			r.number, msg.SnapshotIndex, msg.Membership, holds))
 	}
 	service, err := restore(msg.Snapshot)
@@ -213,7 +213,7 @@ func (r *replica) install(msg raftiface.ApplyMsg) {
 		if err == nil {
 			index = service.applied
 		}
-		r.c.violated(rules.SnapshotContent, fmt.Sprintf("replica %d delivered a snapshot with SnapshotIndex %d, but its %d bytes are the state at index %d (%v)",
+		r.c.report(rules.SnapshotContent, fmt.Sprintf("replica %d delivered a snapshot with SnapshotIndex %d, but its %d bytes are the state at index %d (%v)",
 			r.number, msg.SnapshotIndex, len(msg.Snapshot), index, err))
 		return
 	}

@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -51,4 +52,18 @@ func FailureOf(o bubble.Outcome) *rules.Failure {
 		f.Property = rules.Harness
 	}
 	return &f
+}
+
+// erasedSnapshot is the cause of failures of replicas that save their state without their snapshot.
+const erasedSnapshot = "Erased Snapshot"
+
+// findErasedSnapshot names the cause of a failure if a replica lost its snapshot in a crash.
+func (s *Sim) findErasedSnapshot(f *rules.Failure) {
+	for _, n := range s.nodes {
+		if place := n.storage.lostSnapshot(); place != "" {
+			f.Cause = erasedSnapshot
+			f.Facts = slices.Insert(f.Facts, 0, fmt.Sprintf("replica %d lost its snapshot in a crash: it had saved its state with an empty snapshot in %s", n.number, place))
+			return
+		}
+	}
 }

@@ -3,7 +3,6 @@ package cluster
 import (
 	"cmp"
 	"fmt"
-	"slices"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -65,8 +64,8 @@ type Cluster struct {
 }
 
 func newCluster(config Config) *Cluster {
-	c := &Cluster{Sim: newSim(config), delays: make([]serviceDelay, config.Replicas)}
-	c.Sim.boot = c.boot
+	c := &Cluster{delays: make([]serviceDelay, config.Replicas)}
+	c.Sim = newSim(config, c)
 	return c
 }
 
@@ -75,10 +74,7 @@ func newCluster(config Config) *Cluster {
 func Run(t *testing.T, config Config, scenario func(c *Cluster)) *rules.Result {
 	c := newCluster(config)
 	return c.inBubble(t, func() {
-		c.play(c.monitor, func() {
-			scenario(c)
-			c.settle()
-		})
+		c.play(func() { scenario(c) })
 		c.completeHistory()
 	})
 }
@@ -94,33 +90,19 @@ func (s *Sim) inBubble(t *testing.T, run func()) *rules.Result {
 	return r
 }
 
-// erasedSnapshot is the cause of failures of replicas that save their state without their snapshot.
-const erasedSnapshot = "Erased Snapshot"
-
-// findErasedSnapshot names the cause of a failure if a replica lost its snapshot in a crash.
-func (s *Sim) findErasedSnapshot(f *rules.Failure) {
-	for _, n := range s.nodes {
-		if place := n.storage.lostSnapshot(); place != "" {
-			f.Cause = erasedSnapshot
-			f.Facts = slices.Insert(f.Facts, 0, fmt.Sprintf("replica %d lost its snapshot in a crash: it had saved its state with an empty snapshot in %s", n.number, place))
-			return
-		}
-	}
-}
-
 // progress is called by the watchdog outside of the bubble.
 func (s *Sim) progress() bubble.Progress {
 	return bubble.Progress{Now: time.Duration(s.clock.Load()), Judged: s.isStopping(), Events: s.observer.Len(), Printed: int(s.printed.Load())}
 }
 
-// play runs a scenario in the bubble, with a function that watches it. Then it stops all nodes. After a
+// play runs a scenario in the bubble. Then it stops all nodes. After a
 // failure, they are killed at another instant. Otherwise Go would choose which of them still act.
-func (s *Sim) play(watch, scenario func()) {
+func (s *Sim) play(scenario func()) {
 	s.open()
 	defer s.net.Close()
 	defer bubble.Receive(func(line string) { s.logf(labrpc.Current(), "%s", line) })()
 	s.background.Go(s.watchCalls)
-	s.background.Go(watch)
+	s.background.Go(s.system.monitor)
 	timeout := max(time.Hour, 720*s.timing.Election) // some scenarios have hundreds of elections
 	ended := s.waitFor(func() {
 		for _, n := range s.nodes {
@@ -129,9 +111,10 @@ func (s *Sim) play(watch, scenario func()) {
 		}
 		s.begun = s.Now()
 		scenario()
+		s.system.settle()
 	}, timeout, s.stopped)
 	if !ended {
-		s.violated(rules.Harness, fmt.Sprintf("the scenario has not ended after %v", timeout))
+		s.report(rules.Harness, fmt.Sprintf("the scenario has not ended after %v", timeout))
 	}
 	if s.isStopping() {
 		s.net.Sleep(0)
@@ -222,26 +205,8 @@ func (s *Sim) shutdown() {
 	s.waitFor(s.background.Wait, s.killGrace(), nil)
 }
 
-// CheckProgress is Check for a state that the cluster must reach. It fails the scenario with
-// [rules.Progress].
-func (c *Cluster) CheckProgress(ok bool, format string, args ...any) {
-	c.stopIfFailed()
-	if !ok {
-		c.fail(rules.Progress, fmt.Sprintf(format, args...))
-	}
-}
-
 // TrailingEntries returns how many entries before a snapshot the replicas keep on purpose.
 func (c *Cluster) TrailingEntries() int { return c.config.Implementation.TrailingEntries }
-
-// Errorf and FailNow make a Cluster a testify TestingT: require.Equal(c, …) fails the scenario with
-// its claim.
-func (c *Cluster) Errorf(format string, args ...any) {
-	c.violated(rules.Claim, fmt.Sprintf(format, args...))
-}
-
-// FailNow ends the scenario. See [Cluster.Errorf].
-func (c *Cluster) FailNow() { c.fail(rules.Claim, "FailNow was called without a message") }
 
 // checkMessages checks at the end of a scenario that the nodes have communicated. A run without
 // messages shows nothing, whatever the replicas say.

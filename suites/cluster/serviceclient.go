@@ -18,14 +18,11 @@ import (
 	"github.com/raftcheck/raftcheck/trace"
 )
 
-// ServiceClient is a client of the service under test. Its operations are recorded in the history. It
-// is used by one goroutine at a time.
-type ServiceClient struct {
+// A serviceClient executes the operations of a [Client] with the client under test.
+type serviceClient struct {
+	*Client
 	c        *Services
-	id       int
-	rand     *rand.Rand
-	client   raftiface.Client
-	count    int          // of random operations
+	tested   raftiface.Client
 	controls bool         // belongs to a Controller
 	doing    atomic.Value // the current operation as a string; "" between operations
 	contacts []contact    // by server
@@ -39,19 +36,20 @@ type contact struct {
 }
 
 // NewClient returns a client.
-func (c *Services) NewClient() *ServiceClient {
+func (c *Services) NewClient() *Client {
 	cl, env := c.newClient(false)
-	cl.client = c.service.NewClient(env)
-	return cl
+	cl.tested = c.service.NewClient(env)
+	return cl.Client
 }
 
 // newClient returns a client without the code under test, and its links.
-func (c *Services) newClient(controls bool) (cl *ServiceClient, env raftiface.ClientEnv) {
+func (c *Services) newClient(controls bool) (cl *serviceClient, env raftiface.ClientEnv) {
 	id := int(c.clients.count.Add(1)) - 1
 	if id >= maxClients {
 		c.fail(rules.Harness, fmt.Sprintf("the scenario has more than %d clients", maxClients))
 	}
-	cl = &ServiceClient{c: c, id: id, controls: controls, rand: rand.New(rand.NewPCG(c.config.Seed, uint64(id))), contacts: make([]contact, c.Size())}
+	cl = &serviceClient{c: c, controls: controls, contacts: make([]contact, c.Size())}
+	cl.Client = &Client{sim: c.Sim, id: id, rand: rand.New(rand.NewPCG(c.config.Seed, uint64(id))), executor: cl}
 	cl.doing.Store("")
 	labrpc.Enter(c.Size() + id)
 	c.byID[id].Store(cl)
@@ -68,7 +66,7 @@ func (c *Services) newClient(controls bool) (cl *ServiceClient, env raftiface.Cl
 // the run ends the goroutine.
 type clientPeer struct {
 	raftiface.Peer
-	client *ServiceClient
+	client *serviceClient
 	server int
 }
 
@@ -91,30 +89,14 @@ func (p clientPeer) Call(method string, args, reply any) bool {
 	return ok
 }
 
-// Get reads a key.
-func (cl *ServiceClient) Get(key string) (value string) {
-	return cl.Do(checker.Input{Kind: checker.Get, Key: key}).Value
-}
-
-// Put writes a key.
-func (cl *ServiceClient) Put(key, value string) {
-	cl.Do(checker.Input{Kind: checker.Put, Key: key, Value: value})
-}
-
-// Append appends to the value of a key.
-func (cl *ServiceClient) Append(key, value string) {
-	cl.Do(checker.Input{Kind: checker.Append, Key: key, Value: value})
-}
-
-// Do executes an operation and waits for the answer. If the run fails meanwhile, it ends the scenario. It puts the value
-// if the client lacks the operation: no client has compare-and-set, and only a [raftiface.Appender] appends.
-func (cl *ServiceClient) Do(input checker.Input) (output checker.Output) {
+// execute puts the value if the client lacks the operation: no client has
+// compare-and-set, and only a [raftiface.Appender] appends.
+func (cl *serviceClient) execute(_ int, input checker.Input) (output checker.Output, ok bool) {
 	c := cl.c
-	if _, appends := cl.client.(raftiface.Appender); input.Kind == checker.CompareAndSet || input.Kind == checker.Append && !appends {
+	if _, appends := cl.tested.(raftiface.Appender); input.Kind == checker.CompareAndSet || input.Kind == checker.Append && !appends {
 		input = checker.Input{Kind: checker.Put, Key: input.Key, Value: input.Value}
 	}
-	c.Sleep(time.Duration(cl.rand.IntN(int(time.Millisecond)))) // an instant of its own
-	operation := c.recorder.Call(cl.id, -1, input)
+	operation := c.recorder.Call(cl.id, anyReplica, input)
 	c.observer.Write(cl.id, input.Key, input.Value)
 	err, answered := cl.call(input, func() (err error) {
 		output, err = cl.operate(input)
@@ -131,12 +113,11 @@ func (cl *ServiceClient) Do(input checker.Input) (output checker.Output) {
 	default:
 		c.recorder.NeverHappened(operation)
 	}
-	c.stopIfFailed()
-	return output
+	return output, answered && err == nil
 }
 
 // call calls the client under test and waits for the answer, unless the run fails meanwhile.
-func (cl *ServiceClient) call(what any, f func() error) (err error, answered bool) {
+func (cl *serviceClient) call(what any, f func() error) (err error, answered bool) {
 	c := cl.c
 	for i := range cl.contacts {
 		cl.contacts[i].requests.Store(0)
@@ -152,9 +133,9 @@ func (cl *ServiceClient) call(what any, f func() error) (err error, answered boo
 		defer func() {
 			switch v := recover(); {
 			case v != nil:
-				c.panicked(debug.Stack(), "client %d panicked during %v: %v", cl.id, what, v)
+				c.reportPanic(debug.Stack(), "client %d panicked during %v: %v", cl.id, what, v)
 			case !returned && c.ended.Load() == 0:
-				c.panicked(debug.Stack(), "client %d %s during %v", cl.id, labrpc.Goexit, what)
+				c.reportPanic(debug.Stack(), "client %d %s during %v", cl.id, labrpc.Goexit, what)
 			}
 		}()
 		err := f()
@@ -175,7 +156,7 @@ func (cl *ServiceClient) call(what any, f func() error) (err error, answered boo
 }
 
 // asked says which servers the client has asked during the current operation, and what they replied.
-func (cl *ServiceClient) asked() string {
+func (cl *serviceClient) asked() string {
 	var requests []string
 	servers := map[string][]string{} // by reply
 	for i := range cl.contacts {
@@ -214,40 +195,29 @@ func (c *Services) restored(server int, before time.Duration) string {
 	return ""
 }
 
-func (cl *ServiceClient) operate(input checker.Input) (output checker.Output, err error) {
+func (cl *serviceClient) operate(input checker.Input) (output checker.Output, err error) {
 	switch input.Kind {
 	case checker.Get:
-		output.Value, err = cl.client.Get(input.Key)
+		output.Value, err = cl.tested.Get(input.Key)
 		output.Found = output.Value != ""
 	case checker.Put:
-		err = cl.client.Put(input.Key, input.Value)
+		err = cl.tested.Put(input.Key, input.Value)
 	case checker.Append:
-		err = cl.client.(raftiface.Appender).Append(input.Key, input.Value)
+		err = cl.tested.(raftiface.Appender).Append(input.Key, input.Value)
 		output.Hidden = true
 	}
 	return output, err
 }
 
-// StartClients starts n clients that read and write random keys until StopClients. keys is the number
-// of keys.
-func (c *Services) StartClients(n, keys int) {
-	for range n {
-		cl := c.NewClient()
-		c.startClient(uint64(cl.id)+1, cl.rand, func() { cl.doRandom(keys) })
-	}
-}
-
-func (cl *ServiceClient) doRandom(keys int) {
-	key := fmt.Sprint(cl.rand.IntN(keys)) // some services choose the shard by the first letter
-	cl.count++
-	value := fmt.Sprintf("<%d.%d>", cl.id, cl.count)
-	switch n := cl.rand.IntN(10); {
-	case n < 4:
-		cl.Get(key)
-	case n < 7:
-		cl.Put(key, value)
+func (cl *serviceClient) random(keys, n int) checker.Input {
+	key, value := fmt.Sprint(cl.rand.IntN(keys)), fmt.Sprintf("<%d.%d>", cl.id, n) // some services choose the shard by the first letter
+	switch kind := cl.rand.IntN(10); {
+	case kind < 4:
+		return checker.Input{Kind: checker.Get, Key: key}
+	case kind < 7:
+		return checker.Input{Kind: checker.Put, Key: key, Value: value}
 	default:
-		cl.Append(key, value)
+		return checker.Input{Kind: checker.Append, Key: key, Value: value}
 	}
 }
 

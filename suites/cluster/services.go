@@ -20,7 +20,7 @@ import (
 type Services struct {
 	*Sim
 	service raftiface.Service
-	byID    [maxClients]atomic.Pointer[ServiceClient] // the clients
+	byID    [maxClients]atomic.Pointer[serviceClient] // the clients
 }
 
 const (
@@ -36,14 +36,9 @@ const (
 func RunService(t *testing.T, service raftiface.Service, config Config, scenario func(c *Services)) *rules.Result {
 	config.Implementation, config.clients = service.Implementation(), maxClients
 	config.arrange(service)
-	c := &Services{Sim: newSim(config), service: service}
-	c.Sim.boot = c.boot
-	r := c.inBubble(t, func() {
-		c.play(c.watchLeaders, func() {
-			scenario(c)
-			c.settle()
-		})
-	})
+	c := &Services{service: service}
+	c.Sim = newSim(config, c)
+	r := c.inBubble(t, func() { c.play(func() { scenario(c) }) })
 	for _, n := range c.nodes {
 		if n.files != nil {
 			n.files.Close()
@@ -55,7 +50,8 @@ func RunService(t *testing.T, service raftiface.Service, config Config, scenario
 			r.Failure.Facts = append(r.Failure.Facts, c.describeGroups())
 		}
 	}
-	if f := r.Failure; f != nil && f.Cause == "" && f.Property == rules.Linearizability && r.Rules.Sent > 0 && r.Rules.First == nil && r.Rules.Tolerated == nil && len(r.Rules.Unread) == 0 {
+	allValid := r.Rules.Sent > 0 && r.Rules.First == nil && r.Rules.Tolerated == nil && len(r.Rules.Unread) == 0
+	if f := r.Failure; f != nil && f.Cause == "" && f.Property == rules.Linearizability && allValid {
 		text := "all messages between the servers are valid. So the bug is in the service, or in what its Raft saves or applies"
 		if wrong := r.Check.Contradiction; wrong != nil {
 			last := wrong.Operations[len(wrong.Operations)-1]
@@ -76,7 +72,7 @@ func (c *Services) boot(in *instance) {
 		Logf: func(format string, args ...any) { c.logf(in.number, format, args...) },
 		Fail: func(err error) {
 			if !in.isDown() {
-				c.violated(rules.ServerError, fmt.Sprintf("server %d: %v", in.number, err))
+				c.report(rules.ServerError, fmt.Sprintf("server %d: %v", in.number, err))
 			}
 		},
 	}
@@ -93,8 +89,8 @@ func (c *Services) boot(in *instance) {
 	c.serve(in, server.Receivers()...)
 }
 
-// watchLeaders records which servers send messages as leader, for the reports.
-func (c *Services) watchLeaders() {
+// monitor records which servers send messages as leader, for the reports.
+func (c *Services) monitor() {
 	for !isClosed(c.closing) {
 		c.net.Sleep(watchEvery + time.Microsecond)
 		for i := range c.nodes {
@@ -200,4 +196,9 @@ func (c *Services) settle() {
 		}
 	}, "reads of all keys")
 	c.checkMessages()
+}
+
+// lastLed returns the latest term in which a server sent a message as leader, or 0.
+func (c *Services) lastLed(server int) (term int) {
+	return rules.Ask(c.observer, func(c *rules.Checker) int { return c.Led(server) })
 }

@@ -70,7 +70,7 @@ func TestAsked(t *testing.T) {
 		c.Crash(0)
 		client := c.NewClient()
 		client.Put("a", "1")
-		asked = client.asked()
+		asked = client.executor.(*serviceClient).asked()
 	})
 	require.Equal(t, `it has sent these requests: 4 to server 0, 4 to server 1, 4 to server 2, 4 to server 3, 3 to server 4
   the last reply of server 0: none

@@ -59,7 +59,7 @@ func (c *Services) describeGroups() string {
 
 // A Controller is a client that changes which groups store the shards. It is used by one goroutine at a time.
 type Controller struct {
-	client     *ServiceClient
+	client     *serviceClient
 	controller raftiface.Controller
 }
 

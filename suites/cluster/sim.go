@@ -40,9 +40,9 @@ type Sim struct {
 	timing   raftiface.Timing
 	net      *labrpc.Network
 	nodes    []*node
-	boot     func(in *instance) // starts the program on a node, and sets its functions
-	places   sync.Map           // method name → where its code is
-	calls    sync.Map           // *pendingCall → nil
+	system   system
+	places   sync.Map // method name → where its code is
+	calls    sync.Map // *pendingCall → nil
 	stalls   stalls
 
 	recorder   *checker.Recorder // of the operations of clients
@@ -57,7 +57,18 @@ type Sim struct {
 	awaited    atomic.Int64   // the index of the last command that replicas should apply
 }
 
-func newSim(config Config) *Sim {
+// A system is what runs on the nodes of a [Sim]: a [Cluster] or [Services].
+type system interface {
+	NewClient() *Client
+	// boot starts the program on a node, and sets the functions of the instance.
+	boot(in *instance)
+	// monitor records the terms and leaders until the run ends.
+	monitor()
+	// settle ends every scenario that has not failed.
+	settle()
+}
+
+func newSim(config Config, system system) *Sim {
 	s := &Sim{
 		Rand: rand.New(rand.NewPCG(config.Seed, 0x5c)),
 		observer: rules.Observe(rules.Config{
@@ -65,6 +76,7 @@ func newSim(config Config) *Sim {
 			Groups: config.groups, Clients: config.clients, Compacts: config.MaxRaftState > 0,
 		}),
 		config: config,
+		system: system,
 		timing: config.Implementation.Timing.WithDefaults(),
 	}
 	for i := range config.Replicas {
@@ -80,7 +92,7 @@ func (s *Sim) open() {
 	s.closing = make(chan struct{})
 	s.net = labrpc.New(labrpc.Config{
 		Replicas: s.config.Replicas + s.config.clients, Seed: s.config.Seed, Conditions: labrpc.Reliable, AtMostOnce: s.config.Implementation.CallsAtMostOnce,
-		Deliveries: s.config.Deliveries, Contents: s.config.Contents, Read: s.reader(), Record: s.observer.Add, Report: s.report,
+		Deliveries: s.config.Deliveries, Contents: s.config.Contents, Read: s.reader(), Record: s.observer.Add, Report: s.reportRPC,
 	})
 	s.stopped = s.observer.Begin(s.net.Now)
 	s.recorder = checker.NewRecorder(s.Now)
@@ -252,79 +264,29 @@ func (s *Sim) InBackground(functions ...func()) (wait func()) {
 	return running.Wait
 }
 
-// stopScenario is the value of panics that end the scenario after a failure.
-type stopScenario struct{}
-
-// stopIfFailed ends the scenario if there was a failure.
-func (s *Sim) stopIfFailed() {
-	if s.isStopping() {
-		panic(stopScenario{})
-	}
-}
-
-// obstacles returns the likely reasons why a cluster makes no progress, as far as the events show them.
-func (s *Sim) obstacles() []string {
-	now := rules.Conditions{Now: s.Now(), Awaited: int(s.awaited.Load()), Heartbeat: s.Heartbeat(), ElectionTimeout: s.ElectionTimeout()}
-	for i := range s.nodes {
-		now.Connected = append(now.Connected, s.Connected(i))
-	}
-	return rules.Ask(s.observer, func(c *rules.Checker) []string { return c.Obstacles(now) })
-}
-
-// fail records a failure and ends the scenario. If a cluster makes no progress, the likely reasons follow the first fact.
-func (s *Sim) fail(property rules.Property, facts ...string) {
-	if property.Class() == rules.Liveness {
-		facts = slices.Insert(facts, min(1, len(facts)), s.obstacles()...)
-	}
-	s.violated(property, facts...)
-	panic(stopScenario{})
-}
-
-// Check fails the scenario with its claim unless ok. The text says what was expected and what came.
-func (s *Sim) Check(ok bool, format string, args ...any) {
-	s.stopIfFailed()
-	if !ok {
-		s.fail(rules.Claim, fmt.Sprintf(format, args...))
-	}
-}
-
-// CheckCost fails the scenario with [rules.Efficiency] if got is more than most.
-func (s *Sim) CheckCost(what string, got, most int) {
-	s.stopIfFailed()
-	if got > most {
-		s.fail(rules.Efficiency, fmt.Sprintf("%s: %d, want at most %d", what, got, most))
-	}
-}
-
-// guard runs a part of the scenario. It catches the panic of [Sim.stopIfFailed], and records any other end
-// as a failure: without it, the rest of the scenario would be missing, and the run would pass.
-func (s *Sim) guard(f func()) {
-	returned := false
-	defer func() {
-		v := recover()
-		_, stopped := v.(stopScenario)
-		switch {
-		case returned || stopped && s.isStopping():
-		case v == nil:
-			s.panicked(debug.Stack(), "code that the scenario called %s", labrpc.Goexit)
-		default:
-			s.setFailure(rules.Failure{Property: rules.Harness, At: s.Now(), Facts: []string{fmt.Sprintf("the scenario panicked: %v", v)}, Detail: string(debug.Stack())})
-		}
-	}()
-	f()
-	returned = true
-}
-
 // Traffic returns the number of messages and bytes so far. A request and its reply count as
 // one message.
 func (s *Sim) Traffic() (messages, bytes int) { return s.net.Total() }
 
 // Sent returns the number of messages that a node has sent so far, without replies.
-func (s *Sim) Sent(node int) (messages int) {
-	for _, counter := range s.net.Counters() {
-		if counter.From == node {
-			messages += counter.Messages
-		}
+func (s *Sim) Sent(node int) (messages int) { return s.net.Sent(node) }
+
+// record records an event of a node that happens now. -1 stands for no node.
+func (s *Sim) record(kind trace.Kind, node int, e trace.Event) {
+	e.At, e.Kind, e.From, e.To = s.Now(), kind, node, -1
+	s.observer.Add(e)
+}
+
+func isClosed(ch chan struct{}) bool {
+	select {
+	case <-ch:
+		return true
+	default:
+		return false
 	}
-	return messages
+}
+
+// lastShown returns the last state that a replica has shown.
+func (s *Sim) lastShown(replica int) rules.State {
+	return rules.Ask(s.observer, func(c *rules.Checker) rules.State { return c.StateOf(replica) })
 }

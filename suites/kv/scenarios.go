@@ -151,7 +151,7 @@ func repeatedAfterSnapshot(c *cluster.Services) {
 
 // staleReads has readers that ask a former leader first.
 func staleReads(c *cluster.Services) {
-	readers, writer := []*cluster.ServiceClient{c.NewClient(), c.NewClient()}, c.NewClient()
+	readers, writer := []*cluster.Client{c.NewClient(), c.NewClient()}, c.NewClient()
 	for i := range 5 {
 		writer.Put("x", fmt.Sprint("old ", i))
 		for _, r := range readers {
@@ -199,7 +199,7 @@ func readsAfterRestart(c *cluster.Services) {
 			c.SetLink(i, j, labrpc.Conditions{Delay: c.Heartbeat() / 4})
 		}
 	}
-	writer, readers := c.NewClient(), []*cluster.ServiceClient{c.NewClient(), c.NewClient(), c.NewClient()}
+	writer, readers := c.NewClient(), []*cluster.Client{c.NewClient(), c.NewClient(), c.NewClient()}
 	for i := range 5 {
 		writer.Append("x", fmt.Sprintf("<%d>", i))
 		c.CrashAll()
@@ -269,7 +269,7 @@ func waitForFormerLeader(c *cluster.Services, writes, size int) (wait time.Durat
 // laggingServer loses most of the messages that a leader sends to a follower. Readers ask this follower
 // first. It may answer if it knows that it has executed all earlier writes.
 func laggingServer(c *cluster.Services) {
-	writer, readers := c.NewClient(), []*cluster.ServiceClient{c.NewClient(), c.NewClient()}
+	writer, readers := c.NewClient(), []*cluster.Client{c.NewClient(), c.NewClient()}
 	for i := range 5 {
 		leader := c.WaitForLeader()
 		late := c.NextAfter(leader, 1)

@@ -54,7 +54,7 @@ func (c *configurations) refuse() {
 func (c *configurations) latest() configuration { return c.applied[len(c.applied)-1] }
 
 // explain returns why no requested change leads from the latest configuration to the next one, or "".
-// Package checker checks that all replicas apply the same configuration at an index.
+// safety.go checks that all replicas apply the same configuration at an index.
 func (c *configurations) explain(index int, to raftiface.Membership) string {
 	latest := c.latest()
 	if index <= latest.index || to.Equal(latest.members) {

@@ -29,7 +29,9 @@ type model struct {
 
 	// heartbeat is the shortest time between two equal heartbeats to a follower, or 0.
 	heartbeat time.Duration
-	stalled   bool // goroutines may act on an election timeout that is long over
+	// slowestLeader is the longest time from an election to the first message of its leader, or 0.
+	slowestLeader time.Duration
+	stalled       bool // goroutines may act on an election timeout that is long over
 
 	votesRead, acksRead bool // some votes or acknowledgements could be read
 	commitsShown        bool // leaders send their commit index
@@ -78,6 +80,7 @@ type replica struct {
 	installed Entry        // the last entry of the snapshots that it received
 	received  int          // the index of the last snapshot that it received since its start
 
+	leadership leadership
 	elections  [2]election   // the last one that it started, and the one before
 	preVotes   bool          // it has sent a request that is not in Figure 2
 	committed  int           // a lower bound of its commit index since its start
@@ -225,6 +228,7 @@ func (m *model) halt(number int, at time.Duration) {
 	r := m.replicas[number]
 	r.halted, r.haltedAt, r.beforeCrash, r.has = true, at, r.highest, r.acknowledged
 	r.firstTerm, r.applied, r.led, r.committed, r.received, r.contacts = 0, 0, 0, 0, 0, [2]time.Duration{}
+	r.leadership = leadership{}
 	maps.DeleteFunc(r.votes, func(term int, given vote) bool {
 		l := m.leaders[term]
 		return given.candidate == number && (l == nil || l.replica != number)

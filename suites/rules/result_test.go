@@ -4,9 +4,10 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/raftcheck/raftcheck/raftiface"
 	"github.com/raftcheck/raftcheck/trace"
-	"github.com/stretchr/testify/require"
 )
 
 func TestClass(t *testing.T) {

@@ -5,9 +5,10 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/raftcheck/raftcheck/raftiface"
 	"github.com/raftcheck/raftcheck/trace"
-	"github.com/stretchr/testify/require"
 )
 
 func ms(n int) time.Duration { return time.Duration(n) * time.Millisecond }

@@ -36,7 +36,7 @@ func write(c *cluster.Services, n, size int) {
 }
 
 // available returns which keys can be read soon. Some clients of the labs give up after 15 seconds.
-func available(c *cluster.Services, readers []*cluster.ServiceClient) (keys []bool) {
+func available(c *cluster.Services, readers []*cluster.Client) (keys []bool) {
 	answered := make([]atomic.Bool, len(readers))
 	for i, r := range readers {
 		c.Go(func() {
@@ -51,7 +51,7 @@ func available(c *cluster.Services, readers []*cluster.ServiceClient) (keys []bo
 	return keys
 }
 
-func readers(c *cluster.Services, n int) (all []*cluster.ServiceClient) {
+func readers(c *cluster.Services, n int) (all []*cluster.Client) {
 	for range n {
 		all = append(all, c.NewClient())
 	}
