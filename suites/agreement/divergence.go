@@ -38,8 +38,7 @@ func longDivergence(c *cluster.Cluster) {
 	for range terms {
 		commitMany(c, pair, entries)
 		leader := c.CheckOneLeader(pair...)
-		c.Crash(leader)
-		c.Restart(leader)
+		c.Reboot(leader)
 	}
 	c.Commit(2)
 	c.SetNetwork(labrpc.Conditions{Delay: delay})
@@ -70,8 +69,7 @@ func longDivergence(c *cluster.Cluster) {
 // towards a quorum (thesis, section 10.2.1).
 func leadAlone(c *cluster.Cluster, lone, voter, commands int) (ok bool) {
 	c.CutLink(lone, voter)
-	c.Crash(lone)
-	c.Restart(lone)
+	c.Reboot(lone)
 	c.Sleep(c.Heartbeat()) // messages in flight are lost
 	c.HoldLink(lone, voter)
 	c.MendLink(lone, voter)

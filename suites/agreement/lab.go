@@ -1,7 +1,6 @@
 package agreement
 
 import (
-	"sync"
 	"time"
 
 	"github.com/raftcheck/raftcheck/suites/cluster"
@@ -32,9 +31,7 @@ func followerFailure(c *cluster.Cluster) {
 
 	leader := c.CheckOneLeader()
 	c.Disconnect(c.Others(leader)...)
-	if p, ok := c.Start(leader); ok {
-		c.CheckNotApplied(p, c.ElectionTimeout())
-	}
+	c.CheckNoCommit(leader)
 }
 
 func leaderFailure(c *cluster.Cluster) {
@@ -86,9 +83,7 @@ func failNoAgree(c *cluster.Cluster) {
 	leader := c.CheckOneLeader()
 	away := []int{c.NextAfter(leader, 1), c.NextAfter(leader, 2), c.NextAfter(leader, 3)}
 	c.Disconnect(away...)
-	if p, ok := c.Start(leader); ok {
-		c.CheckNotApplied(p, c.ElectionTimeout())
-	}
+	c.CheckNoCommit(leader)
 
 	c.Connect(away...)
 	c.CheckOneLeader()
@@ -101,15 +96,11 @@ func concurrentStarts(c *cluster.Cluster) {
 	inOneTerm(c, func(leader int) (complete bool) {
 		taken := make([]cluster.Proposal, starts)
 		done := make([]bool, starts)
-		var ended sync.WaitGroup
-		ended.Add(starts)
+		var calls []func()
 		for i := range starts {
-			c.Go(func() {
-				defer ended.Done()
-				taken[i], done[i] = c.Start(leader)
-			})
+			calls = append(calls, func() { taken[i], done[i] = c.Start(leader) })
 		}
-		ended.Wait()
+		c.InBackground(calls...)()
 		at := map[int]bool{}
 		for i, p := range taken {
 			if !done[i] || p.Term != taken[0].Term || !applied(c, p) {

@@ -78,8 +78,7 @@ func rejection(c *cluster.Cluster) {
 		stepwise(c, steps, func(pair []int) {
 			commitMany(c, pair, 50)
 			leader := c.CheckOneLeader(pair...)
-			c.Crash(leader)
-			c.Restart(leader) // the next leader's log already has these entries
+			c.Reboot(leader) // the next leader's log already has these entries
 			c.CheckOneLeader(pair...)
 		})
 	}

@@ -1,15 +1,11 @@
 package agreement
 
 import (
-	"time"
-
 	"github.com/raftcheck/raftcheck/suites/cluster"
 )
 
-const (
-	// attempts is how often steps that need the same leader are repeated.
-	attempts = 10
-)
+// attempts is how often steps that need the same leader are repeated.
+const attempts = 10
 
 // inOneTerm runs steps that need the same leader until their end. Raft may elect another leader at
 // any time, so it repeats the steps until they are complete.
@@ -35,13 +31,8 @@ func isCompleted(c *cluster.Cluster, steps func(leader int) (complete bool)) boo
 func applied(c *cluster.Cluster, p cluster.Proposal) bool { return appliedBy(c, p, c.Size()) }
 
 // appliedBy is applied for n replicas.
-func appliedBy(c *cluster.Cluster, p cluster.Proposal, n int) bool {
-	return appliedWithin(c, p, n, c.Timeout())
-}
-
-// appliedWithin is appliedBy with a different timeout.
-func appliedWithin(c *cluster.Cluster, p cluster.Proposal, n int, within time.Duration) (done bool) {
-	c.Until(within, func() bool {
+func appliedBy(c *cluster.Cluster, p cluster.Proposal, n int) (done bool) {
+	c.Until(c.Timeout(), func() bool {
 		done = c.WaitApplied(p, n, 0)
 		return done || !stillLeads(c, p)
 	})

@@ -294,3 +294,10 @@ func (c *Cluster) CheckNotApplied(p Proposal, within time.Duration) {
 		return false
 	})
 }
+
+// CheckNoCommit gives a command to a replica that cannot reach a quorum. If the replica accepts it, no replica may apply it.
+func (c *Cluster) CheckNoCommit(replica int) {
+	if p, ok := c.Start(replica); ok {
+		c.CheckNotApplied(p, c.ElectionTimeout())
+	}
+}

@@ -144,12 +144,3 @@ func withLocks(f rules.Failure) rules.Failure {
 	f.Facts = slices.Insert(slices.Clone(f.Facts), at, locks...)
 	return f
 }
-
-// Errorf and FailNow make a Cluster a testify TestingT: require.Equal(c, …) fails the scenario with
-// its claim.
-func (c *Cluster) Errorf(format string, args ...any) {
-	c.report(rules.Claim, fmt.Sprintf(format, args...))
-}
-
-// FailNow ends the scenario. See [Cluster.Errorf].
-func (c *Cluster) FailNow() { c.fail(rules.Claim, "FailNow was called without a message") }

@@ -57,6 +57,14 @@ func (s *Sim) Restart(nodes ...int) {
 	}
 }
 
+// Reboot crashes nodes and restarts them at once. A node may be down already, for example after its crash point.
+func (s *Sim) Reboot(nodes ...int) {
+	if up := slices.DeleteFunc(slices.Clone(nodes), func(i int) bool { return !s.IsUp(i) }); len(up) > 0 {
+		s.Crash(up...)
+	}
+	s.Restart(nodes...)
+}
+
 // Wipe erases the disks of nodes that are down. A voter that comes back without its disk has forgotten its votes
 // and the entries that it acknowledged, so Raft can lose committed entries then. Remove the node from the members
 // first. Its next instance starts as one that has not joined yet.
@@ -292,8 +300,7 @@ func (s *Sim) Nemesis(further ...func(node int)) {
 	case 1:
 		s.Heal()
 	case 2:
-		s.Crash(node)
-		s.Restart(node)
+		s.Reboot(node)
 	case 3:
 		order, minority := s.Rand.Perm(s.Size()), (s.Size()-1)/2
 		s.Partition(order[:minority], order[minority:])

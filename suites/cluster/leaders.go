@@ -170,8 +170,7 @@ func (c *Cluster) Elect(replica int, voters ...int) bool {
 		if elected {
 			return true
 		}
-		c.Crash(voters...)
-		c.Restart(voters...)
+		c.Reboot(voters...)
 	}
 	c.fault("the votes of %v did not make %d the leader", voters, replica)
 	return false

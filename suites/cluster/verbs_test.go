@@ -58,9 +58,6 @@ func TestChecksFailTheScenario(t *testing.T) {
 		c.CheckCost("bytes", 10, 10)
 		c.CheckCost("bytes", 11, 10)
 	}))
-	facts := mustFail(t, rules.Claim, func(c *Cluster) { require.Equal(c, 1, 2, "one and two") })
-	require.Contains(t, facts, "one and two")
-	require.Contains(t, facts, "expected: 1")
 }
 
 func TestFirstFailureIsKept(t *testing.T) {
@@ -76,7 +73,7 @@ func TestFailureInAnotherGoroutine(t *testing.T) {
 	require.Contains(t, mustFail(t, rules.Claim, func(c *Cluster) {
 		c.Go(func() {
 			c.Sleep(time.Second)
-			require.Fail(c, "elsewhere")
+			c.Check(false, "elsewhere")
 		})
 		c.Sleep(time.Minute)
 		after = true

@@ -19,7 +19,7 @@ func muteLeader(c *cluster.Cluster) {
 			c.CutLink(leader, i)
 		}
 		c.CheckLeaderAfter(term, c.Others(leader)...)
-		checkDeposed(c, leader, term)
+		c.CheckStepsDown(leader, term, "the others elected a leader in a later term; it receives their messages")
 		c.Commit(2)
 		c.Heal()
 		c.StopClients()
@@ -46,7 +46,7 @@ func bridge(c *cluster.Cluster) {
 			replaced := c.Until(6*c.ElectionTimeout(), func() bool { return leadsAfter(c, term, c.Others(leader)...) })
 			c.CheckProgress(replaced, "no replica became leader of a later term within %v after the leader of term %d, replica %d, lost its quorum",
 				6*c.ElectionTimeout(), term, leader)
-			checkDeposed(c, leader, term)
+			c.CheckStepsDown(leader, term, "the others elected a leader in a later term; it receives the messages of replica %d", c.NextAfter(leader, 1))
 		}
 
 		// From here on the leader may change at any time.
@@ -62,14 +62,6 @@ func bridge(c *cluster.Cluster) {
 // one.
 func leadsAfter(c *cluster.Cluster, term int, replicas ...int) bool {
 	return slices.ContainsFunc(replicas, func(i int) bool { return c.IsLeader(i) && c.Term(i) > term })
-}
-
-// checkDeposed checks that an old leader steps down if it receives messages from replicas in a
-// later term.
-func checkDeposed(c *cluster.Cluster, leader, term int) {
-	steppedDown := c.Until(c.ElectionTimeout(), func() bool { return !c.IsLeader(leader) || c.Term(leader) > term })
-	c.CheckProgress(steppedDown, "replica %d is still leader of term %d, %v after other replicas elected a leader in a later term; it receives messages from some of them",
-		leader, term, c.ElectionTimeout())
 }
 
 // staleHeartbeats disconnects a leader, so that it does not notice the new leader. After the new
@@ -141,8 +133,7 @@ func isolatedReplicaReturns(c *cluster.Cluster) {
 		c.Disconnect(leader)
 		c.CheckLeaderAfter(term, c.Others(leader)...)
 		c.Commit(2)
-		steppedDown := c.Until(c.ElectionTimeout(), func() bool { return !c.IsLeader(leader) })
-		c.CheckProgress(steppedDown, "replica %d is still leader of term %d, %v after it was disconnected from all others", leader, term, c.ElectionTimeout())
+		c.CheckStepsDown(leader, term, "it was disconnected from all others")
 		c.Connect(leader)
 	}
 }

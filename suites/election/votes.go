@@ -17,8 +17,7 @@ func voteSurvivesCrash(c *cluster.Cluster) {
 		candidates := c.Others(voter)
 		c.CutLink(candidates[0], candidates[1])
 		c.CutLink(candidates[1], candidates[0])
-		c.Crash(voter)
-		c.Restart(voter)
+		c.Reboot(voter)
 		switch save := 1 + c.Rand.IntN(2); c.Rand.IntN(4) {
 		case 0:
 			c.CrashBeforeSave(voter, save)
@@ -52,8 +51,7 @@ func lateVoteRequests(c *cluster.Cluster) {
 		term := c.Term(old)
 		late := c.NextAfter(old, 1)
 		voters := c.Others(late)
-		c.Crash(old)
-		c.Restart(old) // now it follows no leader
+		c.Reboot(old) // now it follows no leader
 		c.Partition(voters)
 		for _, i := range voters {
 			c.MendLink(late, i)
@@ -83,8 +81,7 @@ func votesOfEarlierTerms(c *cluster.Cluster) {
 		late, other := c.NextAfter(voter, 1), c.NextAfter(voter, 2)
 		c.CutLink(late, other)
 		c.CutLink(other, late)
-		c.Crash(voter)
-		c.Restart(voter)
+		c.Reboot(voter)
 		c.HoldLink(voter, late)
 
 		c.Until(c.ElectionTimeout(), func() bool { return leadsAfter(c, term, voter, other) })
@@ -107,8 +104,7 @@ func votesMeetLaterTerm(c *cluster.Cluster) {
 		early, late := c.NextAfter(voter, 1), c.NextAfter(voter, 2)
 		c.Disconnect(late)
 		c.Until(c.ElectionTimeout(), func() bool { return c.Term(late) > term+2 })
-		c.Crash(voter)
-		c.Restart(voter) // now it follows no leader
+		c.Reboot(voter) // now it follows no leader
 		c.Partition([]int{early, voter})
 		c.HoldLink(voter, early)
 		c.HoldLink(late, early)

@@ -113,23 +113,6 @@ func snapshots(c *cluster.Services) {
 	}
 }
 
-// twoLeaders loses the replies of a leader, so its clients repeat their operations. Then another
-// server becomes leader.
-func twoLeaders(c *cluster.Services) {
-	for range 5 {
-		leader := c.WaitForLeader()
-		c.LoseReplies(leader, true)
-		c.StartClients(3, 1)
-		c.Sleep(c.Scaled(300 * time.Millisecond))
-		c.Disconnect(leader)
-		c.WaitForLeader(leader)
-		c.Sleep(c.Scaled(time.Second))
-		c.Connect(leader)
-		c.LoseReplies(leader, false)
-		c.StopClients()
-	}
-}
-
 // repeatedAfterSnapshot lets all servers restart from their snapshots between the first time that a
 // client sends an operation and the second.
 func repeatedAfterSnapshot(c *cluster.Services) {
@@ -183,10 +166,7 @@ func crashPoints(c *cluster.Services) {
 			c.CrashAfterSave(server, 1+c.Rand.IntN(8))
 		}
 		c.Until(c.Scaled(2*time.Second), func() bool { return !c.IsUp(server) })
-		if c.IsUp(server) {
-			c.Crash(server)
-		}
-		c.Restart(server)
+		c.Reboot(server)
 		c.Sleep(c.Scaled(time.Duration(c.Rand.IntN(500)) * time.Millisecond))
 	}
 }

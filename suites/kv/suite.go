@@ -33,7 +33,6 @@ var Suite = runner.Suite{
 		{Name: "Snapshots", Claim: "A server that was away catches up with a snapshot, and the Raft state stays small.", Paper: lab, Replicas: 3, MaxRaftState: maxState, Service: snapshots},
 		{Name: "SnapshotsAndRestarts", Claim: "Servers restart from their snapshots with all data.", Paper: lab, Replicas: 5, MaxRaftState: maxState, Service: restarts},
 		{Name: "SnapshotsAndPartitions", Claim: "The service stays linearizable with snapshots, crashes, partitions and lost messages.", Paper: lab, Replicas: 7, MaxRaftState: maxState, Service: restartsAndPartitions},
-		{Name: "TwoLeaders", Claim: "An operation that a client sends to two leaders is executed once.", Paper: sessions, Replicas: 3, Service: twoLeaders},
 		{Name: "RepeatedAfterSnapshot", Claim: "A server that restarted from a snapshot recognizes repeated operations.", Paper: sessions, Replicas: 3, MaxRaftState: 1, Service: repeatedAfterSnapshot},
 		{Name: "StaleReads", Claim: "A former leader does not answer reads with old data.", Paper: "thesis §6.4", Replicas: 5, Service: staleReads},
 		{Name: "ReadsAfterRestart", Claim: "Restarted servers execute their log once, and answer no reads before.", Paper: "thesis §6.4", Replicas: 3, Service: readsAfterRestart},

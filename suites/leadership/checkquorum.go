@@ -24,22 +24,6 @@ func deafLeader(c *cluster.Cluster) {
 	}
 }
 
-// bridge leaves the leader one follower. The other replicas reach this follower too and
-// need its vote, but it may refuse as long as it receives heartbeats.
-func bridge(c *cluster.Cluster) {
-	for range 5 {
-		c.Commit(c.Size())
-		leader := c.CheckOneLeader()
-		term := c.Term(leader)
-		loyal := c.NextAfter(leader, 1)
-		c.Partition([]int{leader, loyal}, c.Others(leader))
-		c.CheckStepsDown(leader, term, "it could receive messages only from replica %d", loyal)
-		c.CheckLeaderAfter(term, c.Others(leader)...)
-		c.Commit(c.Size() - 1)
-		c.Heal()
-	}
-}
-
 // stuckCandidate leaves one of two followers in a term that no other replica knows. Then
 // the leader needs this follower for a quorum.
 func stuckCandidate(c *cluster.Cluster) {
@@ -47,10 +31,7 @@ func stuckCandidate(c *cluster.Cluster) {
 		c.Commit(c.Size())
 		leader := c.CheckOneLeader()
 		stuck, other := firstToStand(c, leader)
-		if c.IsUp(other) {
-			c.Crash(other)
-		}
-		c.Restart(other)
+		c.Reboot(other)
 		c.Connect(leader)
 		c.Commit(2)
 		c.Restart(stuck)

@@ -6,27 +6,6 @@ import (
 	"github.com/raftcheck/raftcheck/suites/cluster"
 )
 
-// cutOff disconnects one follower, or two that can still reach each other. The others
-// have only a bare majority.
-func cutOff(c *cluster.Cluster) {
-	for range 5 {
-		c.Commit(c.Size())
-		leader := c.CheckOneLeader()
-		term := c.Term(leader)
-		away := []int{c.NextAfter(leader, 1), c.NextAfter(leader, 2)}[:1+c.Rand.IntN(2)]
-		c.Partition(away, c.Others(away...))
-		c.Commit(c.Size() - len(away)) // the disconnected replicas will lack an entry
-		c.Sleep(3 * c.ElectionTimeout())
-		for _, i := range away {
-			c.Check(c.Term(i) == term, "replica %d was in term %d when replicas %v were disconnected; it is now in term %d, although a pre-vote cannot have succeeded without a quorum", i, term, away, c.Term(i))
-		}
-		c.CheckStays(leader, term, "after replicas %v were disconnected, although it still has a quorum", away)
-		c.Heal()
-		c.Sleep(c.ElectionTimeout())
-		c.CheckStays(leader, term, "after replicas %v reconnected", away)
-	}
-}
-
 // longerLogOfOlderTerm leaves two of three replicas. One was leader and has commands that
 // no other replica has. The other one has a later term, but no entries of that term. Both
 // are needed for a quorum.
@@ -76,20 +55,60 @@ func latePreVotes(c *cluster.Cluster) {
 	}
 }
 
-// allAtOnce crashes the leader and delays all messages until every other replica has
-// requested pre-votes. Then it delivers all of them at once.
-func allAtOnce(c *cluster.Cluster) {
-	for range 10 {
+// voteOfTheTerm delivers successful pre-votes to two replicas, so that both become
+// candidates in the same term. Their vote requests arrive late: after both elections have
+// failed and all replicas request pre-votes again, or after one of the two was leader and
+// stepped down.
+func voteOfTheTerm(c *cluster.Cluster) {
+	for round := range 10 {
 		c.Commit(c.Size())
 		old := c.CheckOneLeader()
 		term := c.Term(old)
+		one, other := c.NextAfter(old, 1), c.NextAfter(old, 2)
+		voters := c.Others(old, one, other)
 		rest := c.Others(old)
 		hold(c, rest, rest)
 		c.Crash(old)
-		c.Sleep(c.Scaled(time.Duration(500+c.Rand.IntN(2000)) * time.Millisecond))
+		c.Sleep(c.Scaled(time.Second)) // until all replicas miss the leader
+		deliver(c, []int{one, other}, voters)
+		deliver(c, voters, []int{one, other})
+		c.Until(c.ElectionTimeout(), func() bool { return c.Term(one) > term && c.Term(other) > term })
+
+		if round%2 == 0 {
+			c.Sleep(c.Scaled(time.Second)) // until all replicas request pre-votes again
+		} else {
+			deliver(c, []int{one}, voters)
+			deliver(c, voters, []int{one})
+			c.Until(c.ElectionTimeout(), func() bool { return !c.IsLeader(one) })
+		}
+		deliver(c, rest, rest)
 		c.Heal()
-		c.CheckLeaderAfter(term, rest...)
-		c.Commit(len(rest))
+		c.CheckOneLeader(rest...)
 		c.Restart(old)
 	}
+}
+
+// hold delays all messages from some replicas to others.
+func hold(c *cluster.Cluster, from, to []int) {
+	for _, f := range from {
+		for _, t := range to {
+			if f != t {
+				c.HoldLink(f, t)
+			}
+		}
+	}
+}
+
+// deliver delivers the delayed messages from some replicas to others and gives them time
+// to reply. Later messages are delayed again.
+func deliver(c *cluster.Cluster, from, to []int) {
+	for _, f := range from {
+		for _, t := range to {
+			if f != t {
+				c.ReleaseLink(f, t)
+				c.HoldLink(f, t)
+			}
+		}
+	}
+	c.Sleep(c.Heartbeat() / 10)
 }

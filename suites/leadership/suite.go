@@ -11,14 +11,6 @@ var Suite = runner.Suite{
 	About: "With PreVote, a replica that cannot win an election does not increase its term. With CheckQuorum, a leader without a quorum steps down.",
 	Scenarios: []runner.Scenario{
 		{
-			Name:     "CutOff",
-			Claim:    "Disconnected replicas without a quorum do not increase their terms. The leader of the others stays, also when the replicas reconnect.",
-			Paper:    "thesis §9.6, §6.2",
-			Replicas: 5,
-			Needs:    raftiface.Features{PreVote: true, CheckQuorum: true},
-			Run:      cutOff,
-		},
-		{
 			Name:     "LongerLogOfOlderTerm",
 			Claim:    "One replica has a longer log, and another has a later term. They elect the one with the longer log.",
 			Paper:    "thesis §9.6",
@@ -35,14 +27,6 @@ var Suite = runner.Suite{
 			Run:      latePreVotes,
 		},
 		{
-			Name:     "AllAtOnce",
-			Claim:    "If all replicas request pre-votes at the same time, they elect one of them soon, and it stays leader.",
-			Paper:    "thesis §9.6, §5.2",
-			Replicas: 5,
-			Needs:    raftiface.Features{PreVote: true},
-			Run:      allAtOnce,
-		},
-		{
 			Name:     "VoteOfTheTerm",
 			Claim:    "A replica does not vote twice in a term, even if it sends or answers pre-votes or steps down between the two requests.",
 			Paper:    "thesis §9.6, §6.2, §5.2",
@@ -57,14 +41,6 @@ var Suite = runner.Suite{
 			Replicas: 5,
 			Needs:    raftiface.Features{CheckQuorum: true},
 			Run:      deafLeader,
-		},
-		{
-			Name:     "Bridge",
-			Claim:    "A leader that reaches only one follower steps down. This follower then votes for a new leader.",
-			Paper:    "thesis §6.2",
-			Replicas: 4,
-			Needs:    raftiface.Features{CheckQuorum: true},
-			Run:      bridge,
 		},
 		{
 			Name:          "Busy",

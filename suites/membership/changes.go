@@ -2,6 +2,7 @@ package membership
 
 import (
 	"slices"
+	"time"
 
 	"github.com/raftcheck/raftcheck/labrpc"
 	"github.com/raftcheck/raftcheck/raftiface"
@@ -65,21 +66,6 @@ func changeQuietly(c *cluster.Cluster, leader int, to raftiface.Membership) {
 		over := c.Until(c.Timeout(), func() bool { return c.Members().Equal(to) || !c.IsLeader(leader) })
 		c.CheckProgress(over, "replica %d, the leader, has not changed the members to %v, %v after it accepted this change; no replica is disconnected", leader, to, c.Timeout())
 	}
-}
-
-// onBadNetwork adds and removes members while the network drops, duplicates and delays
-// messages.
-func onBadNetwork(c *cluster.Cluster) {
-	c.SetNetwork(labrpc.Unreliable)
-	c.StartClients(2, 3)
-	for _, i := range []int{3, 4} {
-		c.Join(i)
-	}
-	for _, i := range []int{0, 1, 2} {
-		c.Remove(i)
-		c.Join(i)
-	}
-	c.StopClients()
 }
 
 // oneAtATime requests a second change while the first one cannot be committed.
@@ -158,5 +144,70 @@ func adds(c *cluster.Cluster, replica int, to []int) {
 	if c.IsLeader(replica) {
 		c.AskChange(replica, voters(to...))
 		c.Start(replica)
+	}
+}
+
+// countedIsSaved crashes a leader that has committed a change, and restarts it together
+// with a replica that does not know the change.
+func countedIsSaved(c *cluster.Cluster) {
+	for range 4 {
+		c.Change(voters(0, 1, 2))
+		c.CommitOnMembers()
+		leader := c.CheckOneLeader()
+		others := without([]int{0, 1, 2}, leader)
+		c.Disconnect(others[0])
+		if c.AskChange(leader, voters(0, 1, 2, 3)) {
+			c.Until(c.ElectionTimeout(), func() bool { return c.Members().Has(3) })
+		}
+		c.Crash(leader)
+		c.Partition([]int{leader, others[0]}, []int{others[1], 3})
+		c.Restart(leader)
+		for range 20 {
+			for _, i := range []int{leader, others[0]} {
+				c.Start(i)
+			}
+			c.Sleep(c.ElectionTimeout() / 20)
+		}
+		c.Heal()
+		c.CommitOnMembers()
+	}
+}
+
+// storm requests random changes while links break, replicas crash, and the network drops,
+// duplicates and delays messages.
+func storm(c *cluster.Cluster) {
+	c.SetNetwork(labrpc.Unreliable)
+	c.StartClients(3, 3)
+	for range 40 {
+		for range 1 + c.Rand.IntN(3) {
+			askForOne(c)
+			c.Sleep(c.Scaled(time.Duration(c.Rand.IntN(300)) * time.Millisecond))
+		}
+		c.Nemesis(func(one int) { crashAtSave(c, one) })
+	}
+	c.StopClients()
+}
+
+// crashAtSave crashes a replica after one of its next saves, or after 300 ms, and
+// restarts it.
+func crashAtSave(c *cluster.Cluster, replica int) {
+	c.CrashAfterSave(replica, 1+c.Rand.IntN(3))
+	c.Sleep(c.Scaled(300 * time.Millisecond))
+	c.Reboot(replica)
+}
+
+// askForOne asks the leader to add or remove a random replica. At least three voters
+// remain.
+func askForOne(c *cluster.Cluster) {
+	leader, ok := c.Leader()
+	if !ok {
+		return
+	}
+	m, one := c.Members(), c.Rand.IntN(c.Size())
+	switch {
+	case !m.Has(one):
+		c.AskChange(leader, m.WithVoter(one))
+	case len(m.Voters) > 3:
+		c.AskChange(leader, m.Without(one))
 	}
 }

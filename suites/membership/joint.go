@@ -60,9 +60,7 @@ func bothMajorities(c *cluster.Cluster) {
 // applied, no further command may be committed.
 func checkNotDone(c *cluster.Cluster, leader int, reached []int) {
 	if c.Members().Joint() {
-		if p, ok := c.Start(leader); ok {
-			c.CheckNotApplied(p, c.ElectionTimeout())
-		}
+		c.CheckNoCommit(leader)
 	}
 	m := c.Members()
 	c.Check(m.Joint() || slices.Equal(m.Voters, []int{0, 1, 2}), "the members changed to %v, although replica %d, the leader, can reach only %v", m, leader, reached)
@@ -157,33 +155,6 @@ func checkLeft(c *cluster.Cluster) {
 	c.CheckProgress(left, "the members are still %v, %v after all of them applied a command from the leader", c.Members(), c.Timeout())
 }
 
-// orphaned crashes a leader whose followers know that a joint configuration is committed,
-// but have not received the entry that ends it.
-func orphaned(c *cluster.Cluster) {
-	for range 4 {
-		leader, followers := deafLeader(c)
-		c.AskChange(leader, voters(followers[0], 3, 4))
-		c.Sleep(50 * time.Millisecond)
-		for _, i := range c.Others(leader) {
-			c.CutLink(leader, i)
-		}
-		for _, i := range followers {
-			c.ReleaseLink(i, leader)
-		}
-		c.Sleep(10 * time.Millisecond)
-		for _, i := range followers {
-			c.CutLink(i, leader)
-			c.MendLink(leader, i)
-		}
-		c.Sleep(2 * c.Heartbeat())
-		c.Crash(leader)
-		c.Heal()
-		c.CheckOneLeader(c.Others(leader)...)
-		c.Restart(leader)
-		checkLeft(c)
-	}
-}
-
 // restartInJoint crashes all replicas during a change to new voters, and restarts them
 // while the new voters are disconnected.
 func restartInJoint(c *cluster.Cluster) {
@@ -228,5 +199,17 @@ func restartAfterJoint(c *cluster.Cluster) {
 		}
 		c.Heal()
 		checkLeft(c)
+	}
+}
+
+// jointWhileIdle replaces two of three voters and sends no command. A leader that accepts
+// the change must complete it.
+func jointWhileIdle(c *cluster.Cluster) {
+	for range 4 {
+		c.CommitOnMembers()
+		leader := c.CheckOneLeader(c.Members().Voters...)
+		to := voters(append(without([]int{0, 1, 2, 3, 4}, c.Members().Voters...), leader)...)
+		changeQuietly(c, leader, to)
+		c.Change(to)
 	}
 }

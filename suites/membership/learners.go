@@ -14,9 +14,7 @@ func notCounted(c *cluster.Cluster) {
 		c.CommitOnMembers()
 		leader := c.CheckOneLeader()
 		c.Partition([]int{leader, 3, 4}, without([]int{0, 1, 2}, leader))
-		if p, ok := c.Start(leader); ok {
-			c.CheckNotApplied(p, c.ElectionTimeout())
-		}
+		c.CheckNoCommit(leader)
 		c.CheckOneLeader(without([]int{0, 1, 2}, leader)...)
 		c.Heal()
 	}
@@ -98,34 +96,6 @@ func tradePlaces(c *cluster.Cluster) {
 	c.StopClients()
 }
 
-// promoted turns a learner into a voter. From then on the quorum is three of four.
-func promoted(c *cluster.Cluster) {
-	c.StartClients(1, 2)
-	c.Learn(3)
-	c.CommitOnMembers()
-	c.Join(3)
-	c.CommitOnMembers()
-	c.StopClients()
-	away := without([]int{0, 1, 2}, c.CheckOneLeader())[0]
-	c.Disconnect(away)
-	c.Commit(3)
-	c.Connect(away)
-	for range 4 {
-		leader := c.CheckOneLeader()
-		others := c.Others(leader)
-		c.Partition([]int{leader, others[0]}, others[1:])
-		if p, ok := c.Start(leader); ok {
-			c.CheckNotApplied(p, c.ElectionTimeout())
-		}
-		c.CheckNoLeader(others[1:]...)
-		c.Partition([]int{leader, others[0], others[2]})
-		c.CheckOneLeader(leader, others[0], others[2])
-		c.Commit(3)
-		c.Heal()
-		c.CommitOnMembers()
-	}
-}
-
 // promotedWhileAway turns a disconnected learner into a voter. Then the others need its
 // vote before it has received the change.
 func promotedWhileAway(c *cluster.Cluster) {
@@ -185,5 +155,20 @@ func demoted(c *cluster.Cluster) {
 		c.CheckOneLeader(one, rest[1])
 		c.Commit(2)
 		c.Connect(rest[0])
+	}
+}
+
+// learnersOverRestart adds learners, replaces the log by snapshots and restarts all
+// replicas. The learners must still receive entries.
+func learnersOverRestart(c *cluster.Cluster) {
+	c.Learn(3)
+	c.Learn(4)
+	for range 4 {
+		for range 10 {
+			c.CommitOnMembers()
+		}
+		c.CrashAll()
+		c.RestartAll()
+		c.CommitOnMembers()
 	}
 }

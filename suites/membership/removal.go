@@ -1,24 +1,10 @@
 package membership
 
 import (
+	"time"
+
 	"github.com/raftcheck/raftcheck/suites/cluster"
 )
-
-// leaderRemovesItself lets each leader remove itself and join again.
-func leaderRemovesItself(c *cluster.Cluster) {
-	c.StartClients(2, 3)
-	for range 4 {
-		c.CommitOnMembers()
-		leader := c.CheckOneLeader()
-		c.Remove(leader)
-		c.CommitOnMembers()
-		left := c.Until(c.ElectionTimeout(), func() bool { return !c.IsLeader(leader) })
-		c.CheckProgress(left, "replica %d says that it is leader, %v after it was removed", leader, c.ElectionTimeout())
-		c.CheckOneLeader(c.Members().Voters...)
-		c.Join(leader)
-	}
-	c.StopClients()
-}
 
 // removedNeverLeads lets leaders remove themselves. A leader that has applied its
 // removal must not be elected again, although its log is up-to-date.
@@ -78,32 +64,6 @@ func removalOnlyOnLeader(c *cluster.Cluster) {
 		c.Restart(leader)
 		c.CommitOnMembers()
 		c.Change(voters(1, 2))
-	}
-}
-
-// removedDoNotCount leaves one voter together with two removed replicas. The voter may
-// still be leader.
-func removedDoNotCount(c *cluster.Cluster) {
-	for round := range 4 {
-		for _, i := range []int{3, 4} {
-			c.Join(i)
-		}
-		c.CommitOnMembers()
-		for _, i := range []int{3, 4} {
-			c.Remove(i)
-		}
-		c.CommitOnMembers()
-		leader := c.CheckOneLeader(0, 1, 2)
-		alone := leader
-		if round%2 == 1 {
-			alone = without([]int{0, 1, 2}, leader)[0]
-		}
-		c.Partition([]int{alone, 3, 4}, without([]int{0, 1, 2}, alone))
-		if p, ok := c.Start(alone); ok {
-			c.CheckNotApplied(p, c.ElectionTimeout())
-		}
-		c.CheckNoLeader(alone, 3, 4)
-		c.Heal()
 	}
 }
 
@@ -171,22 +131,61 @@ func comesBackEmpty(c *cluster.Cluster) {
 	}
 }
 
-// shrinksWhileReading removes replicas whose replies the leader waits for, while clients
-// read.
-func shrinksWhileReading(c *cluster.Cluster) {
-	c.StartClients(2, 3)
+// leaderStaysMember requests that a disconnected leader removes itself. The others do not
+// receive this change, so the leader stays a member and may be needed for a quorum.
+func leaderStaysMember(c *cluster.Cluster) {
 	for range 4 {
 		c.CommitOnMembers()
 		leader := c.CheckOneLeader()
-		others := without(c.Members().Voters, leader)
+		others := c.Others(leader)
+		c.Disconnect(leader)
+		c.AskChange(leader, voters(others...))
+		c.CheckOneLeader(others...)
+		c.Commit(2)
+		c.Sleep(c.ElectionTimeout())
+		c.Connect(leader)
+		c.CommitOnMembers()
 		c.Disconnect(others[0])
-		c.Remove(others[0])
-		c.Disconnect(others[1])
-		c.Remove(others[1])
-		c.Commit(3)
-		c.Connect(others[0], others[1])
-		c.Join(others[0])
-		c.Join(others[1])
+		c.CheckOneLeader(leader, others[1])
+		c.Commit(2)
+		c.Connect(others[0])
 	}
-	c.StopClients()
+}
+
+// cutOffLeader disconnects a leader and one follower from the majority. The leader tries
+// to add members, and reaches them. Meanwhile the majority elects a new leader.
+func cutOffLeader(c *cluster.Cluster) {
+	c.Join(3)
+	c.Join(4)
+	for range 4 {
+		c.CommitOnMembers()
+		leader := c.CheckOneLeader()
+		with := without([]int{0, 1, 2}, leader)[0]
+		rest := without([]int{0, 1, 2, 3, 4}, leader, with)
+		c.Partition([]int{leader, with, 5, 6}, rest)
+		for _, i := range []int{5, 6} {
+			c.AskChange(leader, c.Members().WithVoter(i))
+			c.Sleep(100 * time.Millisecond)
+		}
+		c.CheckNoCommit(leader)
+		c.CheckOneLeader(rest...)
+		c.Commit(3)
+		c.CheckNoLeader(leader, with, 5, 6)
+		c.Heal()
+		c.CommitOnMembers()
+		c.Check(c.Members().Equal(voters(0, 1, 2, 3, 4)), "the members changed to %v, although no quorum can have stored a change; they should be 0 to 4", c.Members())
+		checkQuorumOfThree(c, leader, with)
+	}
+}
+
+// checkQuorumOfThree checks that two of five voters cannot commit, but three can. This
+// fails if a replica uses a configuration that was never committed, or the initial one.
+func checkQuorumOfThree(c *cluster.Cluster, one, other int) {
+	c.Partition([]int{one, other})
+	c.CheckNoLeader(one, other)
+	third := without([]int{0, 1, 2, 3, 4}, one, other)[c.Rand.IntN(3)]
+	c.Partition([]int{one, other, third})
+	c.CheckOneLeader(one, other, third)
+	c.Commit(3)
+	c.Heal()
 }

@@ -41,9 +41,7 @@ func behindSnapshot(c *cluster.Cluster) {
 func checkNeeds(c *cluster.Cluster, one int, others ...int) {
 	c.Partition([]int{one, others[0]})
 	for _, i := range []int{one, others[0]} {
-		if p, ok := c.Start(i); ok {
-			c.CheckNotApplied(p, c.ElectionTimeout())
-		}
+		c.CheckNoCommit(i)
 	}
 	c.CheckNoLeader(one, others[0])
 	c.Partition(append([]int{one}, others...))

@@ -1,6 +1,7 @@
 package membership
 
 import (
+	"github.com/raftcheck/raftcheck/labrpc"
 	"github.com/raftcheck/raftcheck/suites/cluster"
 )
 
@@ -22,20 +23,41 @@ func transferToNonVoter(c *cluster.Cluster) {
 	}
 }
 
-// successorRemoved requests a transfer to a disconnected replica and then removes this
-// replica.
-func successorRemoved(c *cluster.Cluster) {
+// transferInJoint transfers leadership while a joint configuration is not committed yet.
+// The next leader must end the joint configuration.
+func transferInJoint(c *cluster.Cluster) {
+	for range 4 {
+		c.CommitOnMembers()
+		members := c.Members().Voters
+		leader := c.CheckOneLeader(members...)
+		next := without(members, leader)[0]
+		to := voters(append(without([]int{0, 1, 2, 3, 4}, members...), next)...)
+		c.SetNetwork(labrpc.Conditions{Delay: c.Heartbeat() / 5})
+		c.AskChange(leader, to)
+		c.Transfer(leader, next)
+		c.Until(c.ElectionTimeout(), func() bool { return c.IsLeader(next) })
+		c.SetNetwork(labrpc.Reliable)
+		c.Commit(2) // a leader may need a command of its own term to commit the change
+		ended := c.Until(c.Timeout(), func() bool { return !c.Members().Joint() })
+		c.CheckProgress(ended, "the cluster is still in the joint configuration %v, %v after leadership was transferred to replica %d", c.Members(), c.Timeout(), next)
+		c.Change(to)
+	}
+}
+
+// successorDemoted turns a disconnected replica into a learner during a transfer of
+// leadership to it. When it reconnects, it must not start an election.
+func successorDemoted(c *cluster.Cluster) {
 	for range 4 {
 		c.CommitOnMembers()
 		leader := c.CheckOneLeader()
-		next := without(c.Members().Voters, leader)[0]
+		term, next := c.Term(leader), without(c.Members().Voters, leader)[0]
 		c.Disconnect(next)
 		c.Transfer(leader, next)
-		c.Remove(next)
-		c.CommitOnMembers()
+		c.Learn(next)
 		c.Connect(next)
-		c.CheckOneLeader(c.Members().Voters...)
 		c.CommitOnMembers()
+		c.Sleep(c.ElectionTimeout() / 4)
+		c.CheckStays(leader, term, "after a transfer of leadership to replica %d, which became a learner before it received the request", next)
 		c.Join(next)
 	}
 }

@@ -15,8 +15,7 @@ func persist1(c *cluster.Cluster) {
 	c.Commit(3)
 
 	leader := c.CheckOneLeader()
-	c.Crash(leader)
-	c.Restart(leader)
+	c.Reboot(leader)
 	c.Commit(3)
 
 	leader = c.CheckOneLeader()

@@ -40,3 +40,61 @@ func slowElections(c *cluster.Cluster) {
 	}
 	c.StopClients()
 }
+
+// replacedFirst restarts a follower whose log has one entry after its snapshot. A new
+// leader overwrites this entry. Everything that the follower stores from then on must
+// survive another crash.
+func replacedFirst(c *cluster.Cluster) {
+	for range 5 {
+		c.Commit(c.Size())
+		stale := c.CheckOneLeader()
+		term := c.Term(stale)
+		follower := c.NextAfter(stale, 1)
+		others := c.Others(stale, follower)
+		c.Reboot(follower)
+		c.Partition([]int{stale, follower}, others)
+		c.Start(stale)
+		newer := c.CheckLeaderAfter(term, others...)
+		c.Partition([]int{stale, follower}) // entries from newer are in no snapshot yet
+		c.Start(newer)
+
+		c.SlowService(follower, c.Timeout()) // and it takes no snapshot of them
+		c.Heal()
+		c.Commit(c.Size() - 1)
+		c.Sleep(2 * c.Heartbeat())
+		c.Crash(follower)
+		c.SlowService(follower, 0)
+		c.Restart(follower)
+	}
+}
+
+// saves is how many saves of a replica, one after another, are crash points.
+const saves = 6
+
+// everySnapshotSave crashes a replica before and after each of its next saves, while all replicas take snapshots and one
+// of them needs a snapshot to catch up.
+func everySnapshotSave(c *cluster.Cluster) {
+	const many = 4 * snapshotEvery
+	for k := 1; k <= saves; k++ {
+		for _, crashAt := range []func(replica, k int){c.CrashBeforeSave, c.CrashAfterSave} {
+			for n := range c.Size() {
+				c.Commit(3)
+				leader := c.CheckOneLeader()
+				behind := c.NextAfter(leader, 1)
+				c.Crash(behind)
+				for range many {
+					c.Commit(2)
+				}
+				c.Restart(behind)
+				victim := c.NextAfter(leader, n)
+				crashAt(victim, k)
+				for i := 0; i < many && c.IsUp(victim); i++ {
+					c.StartMany(leader, 1)
+					c.Sleep(upTo(c, c.Heartbeat()/4))
+				}
+				c.Reboot(victim)
+			}
+		}
+	}
+	c.Commit(3)
+}

@@ -78,8 +78,7 @@ func forgetfulVoters(c *cluster.Cluster) {
 		c.Sleep(percent(c, election, 80, 220))
 		c.Disconnect(old)
 		if round%4 > 0 {
-			c.Crash(voter)
-			c.Restart(voter)
+			c.Reboot(voter)
 		}
 		w.putManyTo(c.CheckLeaderAfter(term, eager, voter), 10)
 		w.pauseReaders()

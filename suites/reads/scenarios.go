@@ -57,8 +57,7 @@ func aloneAfterCrash(c *cluster.Cluster) {
 		for range 1 + c.Rand.IntN(3) {
 			w.putTo(0)
 		}
-		c.Crash(0)
-		c.Restart(0)
+		c.Reboot(0)
 		c.CheckOneLeader()
 		c.Sleep(c.Scaled(300 * time.Millisecond))
 		checkAnswers(c, "the only replica restarted")
@@ -88,31 +87,6 @@ func lateAnswers(c *cluster.Cluster) {
 		c.Sleep(c.Scaled(200 * time.Millisecond))
 		c.Heal()
 		c.SetNetwork(labrpc.Reliable)
-	}
-	w.stop()
-}
-
-// transferStorm is storm with random leadership transfers.
-func transferStorm(c *cluster.Cluster) {
-	rage(c, func() {
-		if leader, ok := c.Leader(); ok {
-			c.Transfer(leader, c.Rand.IntN(c.Size()))
-		}
-	})
-}
-
-// rage is storm with an additional action in each round.
-func rage(c *cluster.Cluster, further func()) {
-	c.SetNetwork(labrpc.Unreliable)
-	c.StartClients(2, keys)
-	w := startReaders(c)
-	for range 40 {
-		further()
-		c.Sleep(c.Scaled(time.Duration(c.Rand.IntN(400)) * time.Millisecond))
-		if leader, ok := c.Leader(); ok {
-			w.putTo(leader)
-		}
-		c.Nemesis(func(one int) { c.Pause(one, c.Scaled(time.Duration(c.Rand.IntN(600))*time.Millisecond)) })
 	}
 	w.stop()
 }

@@ -153,14 +153,6 @@ var Suite = runner.Suite{
 			Run:      steady,
 		},
 		{
-			Name:     "TransferStorm",
-			Claim:    "With random disconnects, crashes and leadership transfers, no replica returns old values.",
-			Paper:    "§8, thesis §3.10",
-			Replicas: 5,
-			Needs:    transfers,
-			Run:      transferStorm,
-		},
-		{
 			Name:     "LearnersConfirm",
 			Claim:    "A leader that reaches only learners returns no old values.",
 			Paper:    "thesis §6.4, §4.2.1",

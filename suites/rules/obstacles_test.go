@@ -125,3 +125,44 @@ func TestElections(t *testing.T) {
 	p.message(trace.Sent, 0, 1, raftiface.Message{Kind: raftiface.MessageRequestVote, Term: 7})
 	require.Equal(t, [2]election{{at: time.Second, term: 7}, sixth}, p.replicas[0].elections)
 }
+
+// TestObstaclesOfFollower has a follower that has applied entry 3 of term 1, and a leader that does not get further with it.
+func TestObstaclesOfFollower(t *testing.T) {
+	reject := func(l messageLog, prevTerm int) {
+		request := raftiface.Message{Kind: raftiface.MessageAppendEntries, Term: 5, Prev: Entry{Index: 3, Term: prevTerm}, Entries: []Entry{{Index: 4, Term: 5}}}
+		for range manyRejected {
+			l.message(trace.Sent, 0, 1, request)
+			l.event(trace.Sent, 1, 0, &trace.Message{Raft: &raftiface.Message{Kind: raftiface.MessageAppendEntriesReply, Term: 5}, Request: &trace.Message{Raft: &request}})
+		}
+	}
+	for _, c := range []struct {
+		name     string
+		messages func(messageLog)
+		want     string // the last fact
+	}{
+		{"the follower is wrong", func(l messageLog) { reject(l, 1) }, `^the last request follows entry 3 \(term 1\), which replica 1 has applied. So it must accept`},
+		{"the leader names a wrong term", func(l messageLog) { reject(l, 2) }, `entry 3 \(term 2\), but the entry that replica 1 has applied there has term 1`},
+		{"the rejections are of an earlier leadership", func(l messageLog) {
+			reject(l, 1)
+			l.message(trace.Sent, 0, 1, raftiface.Message{Kind: raftiface.MessageAppendEntries, Term: 6})
+		}, `^$`},
+		{"the leader repeats a snapshot", func(l messageLog) {
+			for range 30 {
+				l.message(trace.Sent, 0, 1, raftiface.Message{Kind: raftiface.MessageInstallSnapshot, Term: 5, Last: Entry{Index: 3, Term: 1}})
+			}
+		}, `^replica 0, the leader, has sent 30 snapshots in a row to replica 1, .* so the leader must send the entries after it`},
+	} {
+		l := newMessageLog(2)
+		for _, e := range []trace.Event{
+			{Kind: trace.Accepted, From: 0, Text: "a", Index: 3, Term: 1},
+			{Kind: trace.Applied, From: 0, Text: "a", Index: 3},
+			{Kind: trace.Applied, From: 1, Text: "a", Index: 3},
+			{Kind: trace.Shown, From: 0, Term: 5, Leader: true},
+		} {
+			require.Nil(t, l.checker.checkNow(e))
+		}
+		c.messages(l)
+		facts := append([]string{""}, l.checker.Obstacles(Conditions{Now: time.Second, Connected: []bool{true, true}, ElectionTimeout: time.Minute})...)
+		require.Regexp(t, c.want, facts[len(facts)-1], c.name)
+	}
+}

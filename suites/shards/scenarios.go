@@ -143,8 +143,7 @@ func outdated(c *cluster.Services) {
 		controller.Move(shard, 2)
 		c.Sleep(time.Duration(c.Rand.IntN(int(pause / 2))))
 		if leader, ok := c.LeaderOf(1); ok {
-			c.Crash(leader)
-			c.Restart(leader)
+			c.Reboot(leader)
 		}
 		setLinks(c, 1, 2, labrpc.Reliable)
 		c.Sleep(c.Scaled(pause))
@@ -335,10 +334,7 @@ func crashPoints(c *cluster.Services) {
 		server := group[c.Rand.IntN(len(group))]
 		c.CrashAfterSave(server, 1+c.Rand.IntN(8))
 		c.Until(c.Scaled(2*time.Second), func() bool { return !c.IsUp(server) })
-		if c.IsUp(server) {
-			c.Crash(server)
-		}
-		c.Restart(server)
+		c.Reboot(server)
 	}
 	changed()
 }
@@ -375,8 +371,7 @@ func fault(c *cluster.Services) {
 	case kind == 1 || len(group) == 1:
 		c.Disconnect(server)
 	case kind == 2:
-		c.Crash(server)
-		c.Restart(server)
+		c.Reboot(server)
 	default:
 		c.Crash(group...)
 		c.Sleep(time.Duration(c.Rand.IntN(int(pause))))

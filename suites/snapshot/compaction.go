@@ -159,8 +159,7 @@ func crashAfterInstall(c *cluster.Cluster) {
 		}
 		c.Connect(stale)
 		checkCatchesUp(c, leader, stale)
-		c.Crash(stale)
-		c.Restart(stale)
+		c.Reboot(stale)
 		checkCatchesUp(c, leader, stale)
 	}
 }

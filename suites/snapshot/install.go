@@ -187,8 +187,7 @@ func voteBeforeInstall(c *cluster.Cluster) {
 		for range 2 * interval {
 			index = c.Commit(2)
 		}
-		c.Crash(leader)
-		c.Restart(leader) // now it follows no leader
+		c.Reboot(leader) // now it follows no leader
 		c.Partition([]int{leader, voter})
 		c.Restart(voter)
 		c.MendLink(late, voter)

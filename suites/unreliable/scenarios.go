@@ -7,6 +7,95 @@ import (
 	"github.com/raftcheck/raftcheck/suites/cluster"
 )
 
+// timeout is how long a commit may take on a network that loses messages, so
+// that no unlucky run fails a correct Raft.
+const timeout = time.Minute
+
+func unreliableAgree(c *cluster.Cluster) {
+	c.SetNetwork(labrpc.Unreliable)
+	var taken []cluster.Proposal
+	for range 49 {
+		leader := c.CheckOneLeader()
+		for range 4 {
+			if p, ok := c.Start(leader); ok {
+				taken = append(taken, p)
+			}
+		}
+		c.CommitWithin(timeout, 1)
+	}
+	// Like a client, repeat the commands that were lost with their leader.
+	for _, p := range taken {
+		if !c.WaitApplied(p, 1, 2*time.Second) {
+			c.CommitWithin(timeout, 1)
+		}
+	}
+	c.CommitWithin(timeout, c.Size())
+}
+
+// reordering delays a third of all messages by up to two seconds, which is
+// several elections, and delivers a fifth of them twice.
+var reordering = labrpc.Conditions{Delay: 100 * time.Microsecond, Jitter: 26 * time.Millisecond, Loss: 0.1,
+	Duplicate: 0.2, Late: 0.3, LateBy: 2 * time.Second}
+
+func figure8(c *cluster.Cluster) {
+	c.SetNetwork(labrpc.Unreliable)
+	c.CommitWithin(timeout, 1)
+	away := map[int]bool{}
+	for round := range 1000 {
+		if round == 200 {
+			network := reordering
+			network.LateBy = c.Scaled(network.LateBy)
+			c.SetNetwork(network)
+		}
+		leader := -1
+		for i := range c.Size() {
+			if _, ok := c.Start(i); ok && !away[i] {
+				leader = i
+			}
+		}
+		if c.Rand.IntN(10) == 0 {
+			c.Sleep(c.Scaled(time.Duration(c.Rand.IntN(500)) * time.Millisecond))
+		} else {
+			c.Sleep(time.Duration(c.Rand.IntN(13)) * time.Millisecond)
+		}
+		if leader >= 0 && c.Rand.IntN(2) == 0 {
+			c.Disconnect(leader)
+			away[leader] = true
+		}
+		if back := c.Rand.IntN(c.Size()); c.Size()-len(away) < 3 && away[back] {
+			c.Connect(back)
+			delete(away, back)
+		}
+	}
+	c.Connect(c.Others()...)
+	c.SetNetwork(labrpc.Unreliable)
+	c.CommitWithin(timeout, c.Size())
+}
+
+func churn(c *cluster.Cluster, network labrpc.Conditions) {
+	c.SetNetwork(network)
+	c.StartClients(3, 4)
+	for range 20 {
+		if c.Rand.IntN(5) == 0 {
+			c.Disconnect(c.Rand.IntN(c.Size()))
+		}
+		if i := c.Rand.IntN(c.Size()); c.Rand.IntN(2) == 0 {
+			if !c.IsUp(i) {
+				c.Restart(i)
+			}
+			c.Connect(i)
+		}
+		if i := c.Rand.IntN(c.Size()); c.Rand.IntN(5) == 0 && c.IsUp(i) {
+			c.Crash(i)
+		}
+		c.Sleep(c.Scaled(700 * time.Millisecond))
+	}
+	c.StopClients()
+	c.RestartAll()
+	c.Heal()
+	c.CommitWithin(timeout, c.Size())
+}
+
 // pause stops leaders for seconds while they still receive commands, like a long garbage
 // collection or the migration of a virtual machine. Afterwards they send all their
 // messages at once, in a term that may be over.
@@ -23,39 +112,6 @@ func pause(c *cluster.Cluster) {
 			c.Pause(c.NextAfter(leader, 1+c.Rand.IntN(4)), c.Scaled(time.Duration(c.Rand.IntN(2000))*time.Millisecond))
 		}
 		c.Sleep(c.Scaled(time.Duration(c.Rand.IntN(4000)) * time.Millisecond))
-	}
-	c.StopClients()
-	c.CommitWithin(timeout, c.Size())
-}
-
-// swizzle blocks the links of some replicas, one replica after the other, and unblocks
-// them in a different order. No message is lost, but many arrive in a different order,
-// late or twice.
-func swizzle(c *cluster.Cluster) {
-	c.SetNetwork(labrpc.Conditions{Jitter: 20 * time.Millisecond, Duplicate: 0.3, Late: 0.2, LateBy: 600 * time.Millisecond})
-	c.StartClients(3, 5)
-	for range 20 {
-		some := c.Rand.Perm(c.Size())[:2+c.Rand.IntN(3)]
-		for _, replica := range some {
-			for _, other := range c.Rand.Perm(c.Size()) {
-				c.HoldLink(replica, other)
-				c.Sleep(c.Scaled(time.Duration(c.Rand.IntN(50)) * time.Millisecond))
-				c.HoldLink(other, replica)
-				c.Sleep(c.Scaled(time.Duration(c.Rand.IntN(50)) * time.Millisecond))
-			}
-			c.Start(replica) // which accepts it if it still thinks that it is leader
-		}
-		c.Sleep(c.Scaled(time.Duration(c.Rand.IntN(1500)) * time.Millisecond))
-		for _, i := range c.Rand.Perm(len(some)) {
-			for _, other := range c.Rand.Perm(c.Size()) {
-				c.ReleaseLink(other, some[i])
-				c.Sleep(c.Scaled(time.Duration(c.Rand.IntN(50)) * time.Millisecond))
-				c.ReleaseLink(some[i], other)
-				c.Sleep(c.Scaled(time.Duration(c.Rand.IntN(50)) * time.Millisecond))
-			}
-			c.Start(some[i])
-		}
-		c.Sleep(c.Scaled(time.Duration(c.Rand.IntN(1000)) * time.Millisecond))
 	}
 	c.StopClients()
 	c.CommitWithin(timeout, c.Size())

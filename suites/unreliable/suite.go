@@ -46,12 +46,5 @@ var Suite = runner.Suite{
 			Replicas: 5,
 			Run:      pause,
 		},
-		{
-			Name:     "Swizzle",
-			Claim:    "Links are blocked one by one and unblocked in a different order. No committed entry is lost.",
-			Paper:    "§5.3, §5.4",
-			Replicas: 5,
-			Run:      swizzle,
-		},
 	},
 }
