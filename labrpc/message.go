@@ -19,6 +19,8 @@ type datagram struct {
 	call      *call        // nil if the message belongs to no call
 	failed    bool         // the handler returned an error instead of this reply
 	sent      time.Duration
+	delivery  Delivery // if changed
+	changed   bool     // by [Config.Change]
 }
 
 func (d *datagram) isReply() bool { return d.info.Request != nil }
@@ -52,6 +54,9 @@ func (n *Network) sendLocked(d *datagram) {
 		n.messages[d.from]++
 	}
 	n.recordLocked(trace.Sent, d.sent, d)
+	if n.config.Change != nil {
+		d.delivery, d.changed = n.config.Change(d.from, d.to, d.info)
+	}
 	if n.deferred[d.from] {
 		n.departAfterLocked(0, d)
 		return
@@ -75,7 +80,7 @@ func (n *Network) departLocked(d *datagram, now time.Duration) {
 		n.loseLocked(trace.Lost, now, d)
 	case wait > 0:
 		n.departAfterLocked(wait, d)
-	case link.cut:
+	case link.cut && !d.changed:
 		n.loseLocked(trace.Cut, now, d)
 	default:
 		n.transmitLocked(link, now, d)
@@ -86,7 +91,9 @@ func (n *Network) departLocked(d *datagram, now time.Duration) {
 func (n *Network) transmitLocked(link *Link, now time.Duration, d *datagram) {
 	drawn, copies := link.conditions.draw(d.info.ID)
 	delays, given := n.config.Deliveries[d.info.ID]
-	if !given {
+	if d.changed {
+		delays = d.delivery
+	} else if !given {
 		delays = drawn[:copies]
 	}
 	if len(delays) == 0 {
@@ -133,7 +140,7 @@ func (n *Network) leave(d *datagram) (target *Node) {
 }
 
 func (n *Network) leaveLocked(link *Link, now time.Duration, d *datagram) (target *Node) {
-	if link.cut {
+	if link.cut && !d.changed {
 		n.loseLocked(trace.Cut, now, d)
 		return nil
 	}

@@ -100,6 +100,7 @@ type Event struct {
 	Since       time.Duration // when the call began whose result is Shown or Read
 	Text        string
 	Members     *raftiface.Membership
+	Optional    bool // a change can skip the Fault
 
 	// Saves is how often the sender of a Sent message or the receiver of a Delivered
 	// message had persisted its state before, or a leader before it Accepted a command. It

@@ -20,6 +20,7 @@ import (
 	"github.com/raftcheck/raftcheck/internal/rewrite"
 	"github.com/raftcheck/raftcheck/suites"
 	"github.com/raftcheck/raftcheck/suites/chaos"
+	"github.com/raftcheck/raftcheck/suites/cluster"
 	"github.com/raftcheck/raftcheck/suites/kv"
 	"github.com/raftcheck/raftcheck/suites/results"
 	"github.com/raftcheck/raftcheck/suites/runner"
@@ -33,6 +34,7 @@ type Flags struct {
 	Out      string // the directory for results; "" for a new temporary directory
 	Schedule string // a file; "" for none
 	Ignore   string // message rules, separated by commas
+	Change   string // see [cluster.ParseChanges]
 
 	// Services adds the suites for services to those that users can choose from.
 	Services bool
@@ -47,6 +49,7 @@ func (f *Flags) Define(flags *flag.FlagSet) {
 	flags.IntVar(&f.Seeds, "seeds", 1, "run each scenario with `N` seeds")
 	flags.StringVar(&f.Out, "o", "", "write results and reports to `DIR` (default: a new temporary directory)")
 	flags.StringVar(&f.Ignore, "ignore", "", "`RULES` for messages that are not checked, separated by commas, such as \"One Vote\"")
+	flags.StringVar(&f.Change, "change", "", "`CHANGES` to one run, such as \"0.9s: crash 1; 1.002775s: lose 1->2\"")
 	flags.StringVar(&f.Schedule, "schedule", "", "run only the schedule in `FILE`, which a failure of suite chaos left")
 }
 
@@ -97,6 +100,9 @@ func (f *Flags) Check(may func(runner.Scenario) bool) (err error) {
 	switch {
 	case f.Seeds < 1:
 		return fmt.Errorf("-seeds must be at least 1, got %d", f.Seeds)
+	}
+	if _, err := cluster.ParseChanges(f.Change); err != nil {
+		return fmt.Errorf("-change: %w", err)
 	}
 	if f.Schedule != "" {
 		if _, err := chaos.ReadFile(f.Schedule); err != nil {

@@ -151,8 +151,8 @@ func (f *Flags) run(ctx context.Context, job Job, temp process.Temp, stdout io.W
 	}
 	command := temp.Command(ctx, job.Environ, self, "-test.timeout=0", "-test.run="+strings.Join(tests, "|"), fmt.Sprint("-test.parallel=", processors/procs),
 		"-raft.artifacts="+f.Out, fmt.Sprint("-raft.procs=", procs), fmt.Sprint("-raft.seed=", f.Seed), fmt.Sprint("-raft.seeds=", f.Seeds),
-		"-raft.schedule="+f.Schedule, "-raft.ignore="+f.Ignore, fmt.Sprint("-raft.isolate=", !job.Verbose))
-	command.Env = append(append(command.Env, runner.ReplayVar+"="+job.Replay, job.Variable+"="+string(subject),
+		"-raft.schedule="+f.Schedule, "-raft.ignore="+f.Ignore, "-raft.change="+f.Change, fmt.Sprint("-raft.isolate=", !job.Verbose))
+	command.Env = append(append(command.Env, runner.ReplayVar+"="+job.Replay, job.Variable+"="+string(subject), runner.ServeVar+"="+os.Getenv(runner.ServeVar),
 		"GOMAXPROCS="+cmp.Or(os.Getenv("GOMAXPROCS"), "1")), job.Env...) // the other processors run other scenarios
 	command.Stdout, command.Stderr = output, io.MultiWriter(output, printer{stdout})
 	return output, command.Run()

@@ -22,7 +22,7 @@ func (s *Sim) report(property rules.Property, facts ...string) {
 
 // reportDetail is report for a failure with a stack or a list of goroutines.
 func (s *Sim) reportDetail(property rules.Property, detail string, facts ...string) {
-	s.observer.Fail(withLocks(rules.Failure{Property: property, At: s.Now(), Facts: facts, Detail: detail}))
+	s.observer.Fail(s.excuse(withLocks(rules.Failure{Property: property, At: s.Now(), Facts: facts, Detail: detail})))
 }
 
 // reportPanic reports a panic of the implementation.

@@ -33,10 +33,14 @@ func (s *Sim) mustBeUp(node int, method string) *instance {
 // Crash stops nodes. Their disks keep what they saved.
 func (s *Sim) Crash(nodes ...int) {
 	for _, i := range nodes {
-		s.mustBeUp(i, "Crash")
+		if !s.isChanged() {
+			s.mustBeUp(i, "Crash")
+		}
 	}
 	s.pauseBriefly()
-	s.fault("crash %v", nodes)
+	if !s.inject("crash %v", nodes) {
+		return
+	}
 	for _, i := range nodes {
 		if in := s.nodes[i].running(); in != nil { // it has not reached a crash point meanwhile
 			s.crash(in)
@@ -50,6 +54,9 @@ func (s *Sim) Restart(nodes ...int) {
 	for _, i := range nodes {
 		s.pauseBriefly()
 		s.nodes[i].storage.removeCrashPoint()
+		if s.isChanged() && !s.nodes[i].latest.Load().isDown() {
+			continue
+		}
 		if s.IsUp(i) {
 			s.fail(rules.Harness, fmt.Sprintf("the scenario restarts replica %d, which is running", i))
 		}
@@ -113,7 +120,9 @@ func (s *Sim) setCrashPoint(method string, node, k int, before bool) {
 	}
 	s.step()
 	in := s.mustBeUp(node, method)
-	s.fault("replica %d will crash just %s its save number %d from now", node, when, k)
+	if !s.inject("replica %d will crash just %s its save number %d from now", node, when, k) {
+		return
+	}
 	s.nodes[node].storage.setCrashPoint(k, before, func() {
 		if s.crash(in) {
 			s.fault("crash [%d] at its crash point, just %s a save", node, when)
@@ -126,7 +135,9 @@ func (s *Sim) setCrashPoint(method string, node, k int, before bool) {
 // network for this time.
 func (s *Sim) SlowStorage(node int, d time.Duration) {
 	s.step()
-	s.fault("saves of replica %d take up to %v", node, d)
+	if !s.inject("saves of replica %d take up to %v", node, d) {
+		return
+	}
 	s.net.DeferSends(node) // it may send in the instant in which it saves
 	if d == 0 {
 		s.nodes[node].storage.afterSaves(nil)
@@ -146,22 +157,28 @@ func (s *Sim) SlowStorage(node int, d time.Duration) {
 // does not notice it.
 func (s *Sim) Pause(node int, d time.Duration) {
 	s.step()
-	s.fault("pause %d for %v", node, d)
+	if !s.inject("pause %d for %v", node, d) {
+		return
+	}
 	s.net.Stall(node, d)
 }
 
 // SetNetwork sets the conditions of all links.
 func (s *Sim) SetNetwork(conditions labrpc.Conditions) {
 	s.step()
-	s.fault("network: delay %v to %v, loss %.0f%%, duplicates %.0f%%, late %.0f%% by up to %v", conditions.Delay, conditions.Delay+conditions.Jitter,
-		100*conditions.Loss, 100*conditions.Duplicate, 100*conditions.Late, conditions.LateBy)
+	if !s.inject("network: delay %v to %v, loss %.0f%%, duplicates %.0f%%, late %.0f%% by up to %v", conditions.Delay, conditions.Delay+conditions.Jitter,
+		100*conditions.Loss, 100*conditions.Duplicate, 100*conditions.Late, conditions.LateBy) {
+		return
+	}
 	s.net.SetConditions(conditions)
 }
 
 // SetLink sets the conditions of the link from one node to another.
 func (s *Sim) SetLink(from, to int, conditions labrpc.Conditions) {
 	s.step()
-	s.fault("link %d→%d: loss %.0f%%, delay %v to %v", from, to, 100*conditions.Loss, conditions.Delay, conditions.Delay+conditions.Jitter)
+	if !s.inject("link %d→%d: loss %.0f%%, delay %v to %v", from, to, 100*conditions.Loss, conditions.Delay, conditions.Delay+conditions.Jitter) {
+		return
+	}
 	s.net.Link(from, to).SetConditions(conditions)
 }
 
@@ -179,7 +196,9 @@ func (s *Sim) ReleaseLink(from, to int) { s.changeLink("release", from, to, (*la
 
 func (s *Sim) changeLink(name string, from, to int, change func(*labrpc.Link)) {
 	s.step()
-	s.fault("%s %d→%d", name, from, to)
+	if !s.inject("%s %d→%d", name, from, to) {
+		return
+	}
 	change(s.net.Link(from, to))
 }
 
@@ -187,7 +206,9 @@ func (s *Sim) changeLink(name string, from, to int, change func(*labrpc.Link)) {
 // between the others.
 func (s *Sim) Disconnect(nodes ...int) {
 	s.step()
-	s.fault("disconnect %v", nodes)
+	if !s.inject("disconnect %v", nodes) {
+		return
+	}
 	s.setDisconnected(true, nodes)
 }
 
@@ -244,7 +265,9 @@ func (s *Sim) connected() (all []int) {
 // groups. Partition undoes Disconnect and earlier partitions.
 func (s *Sim) Partition(groups ...[]int) {
 	s.step()
-	s.fault("partition %v", groups)
+	if !s.inject("partition %v", groups) {
+		return
+	}
 	s.connectAll()
 	s.setLinks(func(i, j int) (cut bool) {
 		return !slices.ContainsFunc(groups, func(group []int) bool { return slices.Contains(group, i) && slices.Contains(group, j) })
@@ -255,7 +278,9 @@ func (s *Sim) Partition(groups ...[]int) {
 // and earlier partitions.
 func (s *Sim) Star(centre int, nodes ...int) {
 	s.step()
-	s.fault("star: %d reaches %v", centre, nodes)
+	if !s.inject("star: %d reaches %v", centre, nodes) {
+		return
+	}
 	s.connectAll()
 	s.setLinks(func(i, j int) (cut bool) {
 		return !(i == centre && slices.Contains(nodes, j) || j == centre && slices.Contains(nodes, i))
@@ -271,6 +296,7 @@ func (s *Sim) Heal() {
 
 // stopFaults ends all faults except that nodes are down.
 func (s *Sim) stopFaults() {
+	s.changes.settling.Store(int64(s.Now()))
 	s.stalls.stop()
 	s.healLinks()
 	s.net.SetConditions(labrpc.Reliable)

@@ -30,6 +30,8 @@ type Config struct {
 	SnapshotEvery int
 	// Deliveries say what happens to single messages, by [trace.Message.ID].
 	Deliveries map[uint64]labrpc.Delivery
+	// Changes make the run differ from the scenario.
+	Changes []Change
 	// Contents means that the trace has the contents of messages for people.
 	Contents bool
 	// Ignored are the message rules that are not checked.
@@ -87,6 +89,7 @@ func (s *Sim) inBubble(t *testing.T, run func()) *rules.Result {
 		s.findErasedSnapshot(r.Failure)
 	}
 	r.Explain()
+	s.checkChanges(r)
 	return r
 }
 
@@ -101,6 +104,7 @@ func (s *Sim) play(scenario func()) {
 	s.open()
 	defer s.net.Close()
 	defer bubble.Receive(func(line string) { s.logf(labrpc.Current(), "%s", line) })()
+	s.scheduleChanges()
 	s.background.Go(s.watchCalls)
 	s.background.Go(s.system.monitor)
 	timeout := max(time.Hour, 720*s.timing.Election) // some scenarios have hundreds of elections

@@ -44,6 +44,7 @@ type Sim struct {
 	places   sync.Map // method name → where its code is
 	calls    sync.Map // *pendingCall → nil
 	stalls   stalls
+	changes  changes
 
 	recorder   *checker.Recorder // of the operations of clients
 	clients    clients
@@ -75,9 +76,10 @@ func newSim(config Config, system system) *Sim {
 			Replicas: config.Replicas, Members: raftiface.AllVoters(config.members()), Ignored: config.Ignored, Watch: config.Watch,
 			Groups: config.groups, Clients: config.clients, Compacts: config.MaxRaftState > 0,
 		}),
-		config: config,
-		system: system,
-		timing: config.Implementation.Timing.WithDefaults(),
+		config:  config,
+		system:  system,
+		changes: changes{made: make([]atomic.Bool, len(config.Changes))},
+		timing:  config.Implementation.Timing.WithDefaults(),
 	}
 	for i := range config.Replicas {
 		n := &node{number: i}
@@ -92,7 +94,7 @@ func (s *Sim) open() {
 	s.closing = make(chan struct{})
 	s.net = labrpc.New(labrpc.Config{
 		Replicas: s.config.Replicas + s.config.clients, Seed: s.config.Seed, Conditions: labrpc.Reliable, AtMostOnce: s.config.Implementation.CallsAtMostOnce,
-		Deliveries: s.config.Deliveries, Contents: s.config.Contents, Read: s.reader(), Record: s.observer.Add, Report: s.reportRPC,
+		Deliveries: s.config.Deliveries, Change: s.changeMessage, Contents: s.config.Contents, Read: s.reader(), Record: s.observer.Add, Report: s.reportRPC,
 	})
 	s.stopped = s.observer.Begin(s.net.Now)
 	s.recorder = checker.NewRecorder(s.Now)

@@ -217,14 +217,12 @@ func (r *Results) Verdict() Verdict {
 // checker could not decide, or the machine ended the process.
 func (r Run) inconclusive() bool {
 	switch r.Failure.Property {
-	case rules.Undecided, rules.Harness:
-		return true
 	case rules.NoExit, rules.NoPanic, rules.ContractStuck:
 		return slices.ContainsFunc(r.Failure.Facts, func(fact string) bool {
 			return slices.ContainsFunc(endedFromOutside, func(cause string) bool { return strings.Contains(fact, cause) })
 		})
 	}
-	return false
+	return r.Failure.Property.Class() == rules.NoVerdict
 }
 
 // endedFromOutside are parts of facts about a process that ended because the machine had too

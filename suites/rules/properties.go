@@ -131,6 +131,9 @@ const (
 	// NoRace needs -raft.isolate; without it, a data race fails the test.
 	NoRace  Property = "Data Race"
 	Harness Property = "Harness"
+	// Expectation and UnmatchedChange need -raft.change.
+	Expectation     Property = "Unmet Expectation"
+	UnmatchedChange Property = "Unmatched Change"
 )
 
 // properties has the class and the claim of each property. A claim names the section of the extended Raft paper or, if
@@ -184,5 +187,7 @@ var properties = map[Property]struct {
 	NoExit:           {Contract, "the implementation ended its process"},
 	NoRace:           {Contract, "two goroutines accessed the same memory without synchronization, and one of them wrote (go test -race)"},
 	Undecided:        {NoVerdict, "Porcupine could not decide in bounded time whether the history is linearizable"},
+	Expectation:      {NoVerdict, "after a change, the run did not go as the scenario expects; a correct Raft may do the same"},
+	UnmatchedChange:  {NoVerdict, "a change matches nothing: at its time the run has no such message, fault or running replica"},
 	Harness:          {NoVerdict, "raftcheck itself failed; this run says nothing about the implementation"},
 }

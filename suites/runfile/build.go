@@ -2,6 +2,7 @@ package runfile
 
 import (
 	"fmt"
+	"strings"
 
 	"github.com/raftcheck/raftcheck/checker"
 	"github.com/raftcheck/raftcheck/raftiface"
@@ -72,7 +73,7 @@ func momentOf(r *rules.Result) *Moment {
 
 // EventOf returns an event as the file has it.
 func EventOf(e trace.Event) Event {
-	r := Event{At: e.At, Kind: e.Kind, From: e.From, To: e.To, Index: e.Index, Term: e.Term, Leader: e.Leader}
+	r := Event{At: e.At, Kind: e.Kind, From: e.From, To: e.To, Index: e.Index, Term: e.Term, Leader: e.Leader, Optional: e.Optional}
 	m := e.Message
 	if m == nil {
 		r.Text = e.Description()
@@ -82,7 +83,28 @@ func EventOf(e trace.Event) Event {
 	if m.Raft != nil {
 		r.Short = short(m.Raft)
 	}
+	if m.Raft != nil && e.Kind == trace.Sent {
+		var terms []string
+		for _, entry := range m.Raft.Entries {
+			terms = append(terms, fmt.Sprint(entry.Term))
+		}
+		r.Terms, r.Index = strings.Join(terms, " "), acknowledged(m)
+	}
 	return r
+}
+
+// acknowledged returns the last index that a reply acknowledges, or 0.
+func acknowledged(m *trace.Message) int {
+	if m.Request == nil || m.Request.Raft == nil {
+		return m.Raft.Match
+	}
+	switch request := m.Request.Raft; {
+	case m.Raft.Kind == raftiface.MessageInstallSnapshotReply && m.Raft.Term <= request.Term:
+		return request.Last.Index
+	case m.Raft.Kind == raftiface.MessageAppendEntriesReply && m.Raft.Yes:
+		return request.Prev.Index + len(request.Entries)
+	}
+	return 0
 }
 
 // messagesOf returns the result of the message rules, nil if no message was sent.

@@ -132,6 +132,10 @@ type Event struct {
 	Index    int           `json:"i,omitempty"`   // the log index that the text names
 	Term     int           `json:"term,omitzero"` // the term that the text names
 	Leader   bool          `json:"lead,omitzero"` // for the kind "state": the replica is the leader
+	Optional bool          `json:"skip,omitzero"` // a change can skip the fault
+	// Terms has the terms of the entries of a message that is sent, such as "1 1 2". If the message acknowledges
+	// entries or a snapshot, Index is the last index of these.
+	Terms string `json:"terms,omitempty"`
 }
 
 // Operation is a client's operation.

@@ -199,6 +199,9 @@ func (s *test) replayCommand(tests string, first, seeds uint64) string {
 		if len(s.ignored) > 0 {
 			flags = append(flags, "-ignore="+s.ignoredNames())
 		}
+		if *changeFlag != "" {
+			flags = append(flags, "-change="+*changeFlag)
+		}
 		command := replayWith(flags...)
 		if seeds > 1 {
 			command = "GOMAXPROCS=1 " + command
@@ -215,6 +218,9 @@ func (s *test) replayCommand(tests string, first, seeds uint64) string {
 	}
 	if len(s.ignored) > 0 {
 		command += " " + process.Shell("-raft.ignore="+s.ignoredNames())
+	}
+	if *changeFlag != "" {
+		command += " " + process.Shell("-raft.change="+*changeFlag)
 	}
 	return command
 }

@@ -135,6 +135,7 @@ type test struct {
 	suite    string
 	scenario Scenario
 	ignored  []rules.Property // message rules that do not fail a run
+	changes  []cluster.Change
 	began    time.Time
 	crashes  atomic.Int64 // number of seeds that ended their process
 }
@@ -154,8 +155,15 @@ func (s *test) run() {
 		s.Fatal(err)
 	}
 	first, seeds := s.seeds()
+	if s.changes, err = parseChanges(seeds); err != nil {
+		s.Fatal("-raft.change: ", err)
+	}
 	if isChild() {
 		s.answer(first, seeds)
+		return
+	}
+	if socket := os.Getenv(ServeVar); socket != "" {
+		s.serve(socket, first)
 		return
 	}
 	batch := &results.Batch{Name: nameOf(s.impl) + " " + s.fullName(), First: first, Count: seeds}
@@ -166,7 +174,7 @@ func (s *test) run() {
 	}
 	ran, failed, stopped := uint64(0), 0, false
 	full := quota{}
-	unseen := slices.DeleteFunc(slices.Clone(s.impl.Known), func(k raftiface.KnownIssue) bool { return k.Scenario != s.fullName() || k.Rare })
+	unseen := slices.DeleteFunc(slices.Clone(s.impl.Known), func(k raftiface.KnownIssue) bool { return k.Scenario != s.fullName() || k.Rare || isWhatIf() })
 	for r := range s.runs(first, seeds) {
 		ran++
 		r.Known = s.reasonToIgnore(r.Failure)
@@ -267,12 +275,12 @@ func (s *test) here(first, end uint64) iter.Seq[run] {
 
 // runSeed runs one seed, and describes a failure if the quota allows it.
 func (s *test) runSeed(seed uint64, full quota) run {
-	e := s.execute(s.scenario, seed, false)
+	e := s.execute(s.scenario, seed, isWhatIf())
 	r := run{Run: e.Run}
 	r.Known = s.reasonToIgnore(r.Failure)
 	if r.Failure != nil && full.take(r.Known) {
-		r.Text, r.Files, r.Repeatable = e.describe(), e.files(), !e.result.Abandoned
-	} else if r.Failure == nil && s.keepsPassed() {
+		r.Text, r.Files, r.Repeatable = e.describe(), e.files(), !e.result.Abandoned && !isWhatIf()
+	} else if r.Failure == nil && (s.keepsPassed() || isWhatIf()) {
 		r.Files = e.files()
 	}
 	return r
@@ -323,7 +331,7 @@ func (s *test) play(sc Scenario, seed uint64, contents bool) *rules.Result {
 	limits := bubble.Limits{Timeout: cmp.Or(s.impl.Timeout, timeout), Memory: memory}
 	config := cluster.Config{
 		Implementation: s.impl, Replicas: sc.Replicas, Members: sc.Members, Seed: seed, SnapshotEvery: sc.SnapshotEvery, Deliveries: sc.Deliveries,
-		Contents: contents, Limits: limits, Ignored: s.ignored, MaxRaftState: sc.MaxRaftState, Groups: sc.Groups, Watch: watch(),
+		Contents: contents, Limits: limits, Ignored: s.ignored, MaxRaftState: sc.MaxRaftState, Groups: sc.Groups, Watch: watch(), Changes: s.changes,
 	}
 	if s.service != nil {
 		return cluster.RunService(s.T, *s.service, config, sc.Service)
