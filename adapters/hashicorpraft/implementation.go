@@ -10,13 +10,10 @@ import (
 	"github.com/raftcheck/raftcheck/raftiface"
 )
 
-// version is the version of the library in go.mod.
-const version = "v1.8.0"
-
 // Implementation describes the library with its defaults, which include pre-vote.
 func Implementation() raftiface.Implementation {
 	return raftiface.Implementation{
-		Name: "hashicorp/raft", Version: version, Efficient: true,
+		Name: "hashicorp/raft", Version: version(), Efficient: true,
 		Make: maker(func(*raft.Config) {}),
 		Features: raftiface.Features{Snapshots: true, PreVote: true, CheckQuorum: true, ReadIndex: true, LeaderTransfer: true,
 			Membership: true, Learners: true, UnlockedSaves: true},
@@ -71,6 +68,5 @@ func configuration(env raftiface.Env) *raft.Config {
 	config.SnapshotThreshold = math.MaxUint64
 	config.TrailingLogs = 0
 	config.ShutdownOnRemove = false
-	config.NoLegacyTelemetry = true
 	return config
 }

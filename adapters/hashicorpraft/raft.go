@@ -97,9 +97,9 @@ func (r *Raft) RPCReceiver() any { return r.node }
 // GetState implements [raftiface.Raft]. The library returns term and role separately, so GetState
 // repeats the calls until the term is the same before and after.
 func (r *Raft) GetState() (term int, isLeader bool) {
-	for before := r.raft.CurrentTerm(); ; {
+	for before := r.currentTerm(); ; {
 		leader := r.raft.State() == raft.Leader
-		now := r.raft.CurrentTerm()
+		now := r.currentTerm()
 		if now == before {
 			return int(now), leader
 		}

@@ -16,9 +16,9 @@ func (r *Raft) ReadIndex() (index int, ok bool) {
 	if r.raft.State() != raft.Leader {
 		return 0, false
 	}
-	term, commit := r.raft.CurrentTerm(), r.raft.CommitIndex()
+	term, commit := r.currentTerm(), r.raft.CommitIndex()
 	delivered, of := r.node.disk.read().deliveredUpTo(commit)
-	if of != term || !r.verify() || r.raft.CurrentTerm() != term {
+	if of != term || !r.verify() || r.currentTerm() != term {
 		return 0, false
 	}
 	return int(delivered), true
