@@ -1,7 +1,6 @@
 package main
 
 import (
-	"bufio"
 	"bytes"
 	"context"
 	"errors"
@@ -9,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"regexp"
 	"slices"
 
 	"github.com/raftcheck/raftcheck/checker"
@@ -39,7 +39,7 @@ func checkHistory(args []string, stdout io.Writer) (exit int, err error) {
 	case len(files) != 1:
 		return launch.NotChecked, fmt.Errorf("want one history, got %d\nusage: %s", len(files), checkUsage)
 	}
-	h, err := readHistory(files[0])
+	h, hasTimes, err := readHistory(files[0])
 	if err != nil {
 		return launch.NotChecked, err
 	}
@@ -52,7 +52,11 @@ func checkHistory(args []string, stdout io.Writer) (exit int, err error) {
 			return launch.NotChecked, fmt.Errorf("-o: %w", err)
 		}
 	}
-	fmt.Fprintln(stdout, r.Explain())
+	text := r.Explain()
+	if !hasTimes && r.Verdict == checker.Illegal {
+		text = wholeSeconds.ReplaceAllString(text, "line $1")
+	}
+	fmt.Fprintln(stdout, text)
 	switch r.Verdict {
 	case checker.Ok:
 		return launch.Passed, nil
@@ -62,36 +66,34 @@ func checkHistory(args []string, stdout io.Writer) (exit int, err error) {
 	return launch.NotChecked, nil
 }
 
+// wholeSeconds matches the times that [checker.ReadEDN] makes of line numbers.
+var wholeSeconds = regexp.MustCompile(`\b(\d+)\.000\d*s\b`)
+
 // readHistory reads a file in either format. Operations of raftcheck have a client, and Jepsen's
 // events a process.
-func readHistory(name string) (checker.History, error) {
-	file := os.Stdin
-	if name != "-" {
-		var err error
-		if file, err = os.Open(name); err != nil {
-			return nil, err
-		}
-		defer file.Close()
+func readHistory(name string) (h checker.History, hasTimes bool, err error) {
+	var text []byte
+	if name == "-" {
+		text, err = io.ReadAll(os.Stdin)
+	} else {
+		text, err = os.ReadFile(name)
 	}
-	r := bufio.NewReaderSize(file, 64<<10)
-	begin, err := r.Peek(4 << 10)
-	if err != nil && !errors.Is(err, io.EOF) {
-		return nil, fmt.Errorf("%s: %w", name, err)
-	}
-	read := checker.ReadEDN
-	if isOurs(begin) {
-		read = checker.ReadHistory
-	}
-	h, err := read(r)
 	if err != nil {
-		return nil, fmt.Errorf("%s: %w", name, err)
+		return nil, false, err
 	}
-	return h, nil
+	read, hasTimes := checker.ReadEDN, bytes.Contains(text, []byte(":time ")) || bytes.Contains(text, []byte(`"time":`))
+	if isOurs(text) {
+		read, hasTimes = checker.ReadHistory, true
+	}
+	if h, err = read(bytes.NewReader(text)); err != nil {
+		return nil, false, fmt.Errorf("%s: %w", name, err)
+	}
+	return h, hasTimes, nil
 }
 
 // isOurs reports whether the first line that is not a comment has an operation as raftcheck writes it.
-func isOurs(begin []byte) bool {
-	for line := range bytes.Lines(begin) {
+func isOurs(text []byte) bool {
+	for line := range bytes.Lines(text) {
 		line = bytes.TrimSpace(line)
 		if len(line) > 0 && line[0] != '#' {
 			return line[0] == '{' && bytes.Contains(line, []byte(`"client"`))

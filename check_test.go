@@ -13,10 +13,14 @@ import (
 
 func TestCheck(t *testing.T) {
 	const edn = "checker/testdata/edn/"
-	noHistory := filepath.Join(t.TempDir(), "notes.txt")
-	require.NoError(t, os.WriteFile(noHistory, []byte("Shopping list\n"), 0o666))
-	jsonl := filepath.Join(t.TempDir(), "history.jsonl")
-	require.NoError(t, os.WriteFile(jsonl, []byte(`{"id":1,"client":0,"replica":0,"call":"1s","return":"2s","input":{"kind":"get","key":"x"},"outcome":"done","output":{}}`+"\n"), 0o666))
+	file := func(text string) string {
+		name := filepath.Join(t.TempDir(), "history")
+		require.NoError(t, os.WriteFile(name, []byte(text), 0o666))
+		return name
+	}
+	noHistory := file("Shopping list\n")
+	jsonl := file(`{"id":1,"client":0,"replica":0,"call":"1s","return":"2s","input":{"kind":"get","key":"x"},"outcome":"done","output":{}}`)
+	const call = `{"process":0,"type":"invoke","f":"get","key":"x","time":3000000000}`
 	for _, c := range []struct {
 		args []string
 		exit int
@@ -25,7 +29,9 @@ func TestCheck(t *testing.T) {
 		{[]string{edn + "linearizable.edn"}, launch.Passed, "linearizable (operations: "},
 		{[]string{edn + "keyed.edn"}, launch.Passed, "linearizable (operations: "},
 		{[]string{jsonl}, launch.Passed, "linearizable (operations: 1)"},
-		{[]string{edn + "stale-read.edn"}, launch.Failed, `get(register) by client 1, [0.007s, 0.008s], returned "1"`},
+		{[]string{edn + "stale-read.edn"}, launch.Failed, `get(register) by client 1, [line 7, line 8], returned "1"`},
+		{[]string{file(call + `{"process":0,"type":"ok","f":"get","key":"x","value":"a","time":4000000000}`)}, launch.Failed, "[3.000s, 4.000s]"},
+		{[]string{file(call)}, launch.NotChecked, "none of 1 operations has a result"},
 		{[]string{noHistory}, launch.NotChecked, noHistory + ": line 1: "},
 		{[]string{"missing.edn"}, launch.NotChecked, "open missing.edn"},
 		{nil, launch.NotChecked, "want one history, got 0"},

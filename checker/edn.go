@@ -20,7 +20,7 @@ import (
 // or as the first part of a value ([key value], the form of jepsen.independent). A :get that returns ""
 // has found no key. Of the types of a completion, :ok is [Done], :fail is [NeverHappened] and :info is
 // [Unknown]. Processes without a number, such as :nemesis, are skipped. An event without a :time, in
-// nanoseconds, has the number of its line as milliseconds.
+// nanoseconds, has the number of its line as seconds.
 func ReadEDN(r io.Reader) (History, error) {
 	text, err := io.ReadAll(r)
 	if err != nil {
@@ -28,6 +28,7 @@ func ReadEDN(r io.Reader) (History, error) {
 	}
 	p := &ednParser{text: text}
 	events := eventReader{pending: map[int]int{}}
+	line, counted := 1, 0 // the line of the last event, and its position
 	for {
 		value, err := p.next()
 		if err == io.EOF {
@@ -45,7 +46,7 @@ func ReadEDN(r io.Reader) (History, error) {
 			if !isMap {
 				return nil, fmt.Errorf("line %d: want an event such as {:process 0, :type :invoke, :f :read, :value nil}, got %q", p.line(p.at), fmt.Sprint(value))
 			}
-			line := p.line(event.at)
+			line, counted = line+bytes.Count(text[counted:event.at], []byte("\n")), event.at
 			if err := events.add(event, line); err != nil {
 				return nil, fmt.Errorf("line %d: %w", line, err)
 			}
@@ -72,7 +73,7 @@ func (r *eventReader) add(e ednMap, line int) error {
 		}
 		return nil // :nemesis
 	}
-	at := time.Duration(line) * time.Millisecond
+	at := time.Duration(line) * time.Second
 	if ns, recorded := e.fields[":time"].(int); recorded {
 		at = time.Duration(ns)
 	}

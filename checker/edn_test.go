@@ -24,12 +24,12 @@ func TestReadEDN(t *testing.T) {
 
 func TestReadEDNOperations(t *testing.T) {
 	h, err := ReadEDN(strings.NewReader(`#jepsen.history.Op{:process 3, :type :invoke, :f :cas, :key "k", :value [1, 2]}
-		#_{:process 9} {:process 4, :type :invoke, :f :read, :key "k", :tags #{a "b\"]"}} {:process 3 :type :ok :f :cas :key "k" :value [1 2] :time 5000000}`))
+		#_{:process 9} {:process 4, :type :invoke, :f :read, :key "k", :tags #{a "b\"]"}} {:process 3 :type :ok :f :cas :key "k" :value [1 2] :time 5000000000}`))
 	require.NoError(t, err)
 	require.Equal(t, History{
 		{ID: 1, Client: 3, Replica: -1, Input: Input{Kind: CompareAndSet, Key: "k", Expect: "1", Value: "2"}, Output: Output{Value: "1", Found: true, Swapped: true},
-			Call: time.Millisecond, Return: 5 * time.Millisecond, Outcome: Done},
-		{ID: 2, Client: 4, Replica: -1, Input: Input{Kind: Get, Key: "k"}, Call: 2 * time.Millisecond, Outcome: Unknown},
+			Call: time.Second, Return: 5 * time.Second, Outcome: Done},
+		{ID: 2, Client: 4, Replica: -1, Input: Input{Kind: Get, Key: "k"}, Call: 2 * time.Second, Outcome: Unknown},
 	}, h)
 }
 

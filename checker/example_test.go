@@ -2,6 +2,7 @@ package checker_test
 
 import (
 	"fmt"
+	"sync"
 	"time"
 
 	"github.com/raftcheck/raftcheck/checker"
@@ -30,17 +31,45 @@ func ExampleCheck() {
 	//   #3 get(x) by client 2 on replica 0, [0.500s, 0.600s], returned "a"
 }
 
-// The client of a put gave up. The put may still take effect, and does.
-func ExampleRecorder() {
-	var now time.Duration
-	r := checker.NewRecorder(func() time.Duration { now += 100 * time.Millisecond; return now })
-	id := r.Call(0, 2, checker.Input{Kind: checker.Put, Key: "x", Value: "a"})
-	r.Unknown(id)
-	id = r.Call(1, 0, checker.Input{Kind: checker.Get, Key: "x"})
-	r.Return(id, checker.Output{}, 0)
-	id = r.Call(1, 0, checker.Input{Kind: checker.Get, Key: "x"})
-	r.Return(id, checker.Output{Value: "a", Found: true}, 0)
+// A store stands for the client of your service.
+type store struct{ data sync.Map }
 
-	fmt.Println(checker.Check(r.History(), checker.DefaultTime).Verdict)
-	// Output: ok
+func (s *store) Put(key, value string) error { s.data.Store(key, value); return nil }
+
+func (s *store) Get(key string) (value string, found bool, err error) {
+	v, found := s.data.Load(key)
+	value, _ = v.(string)
+	return value, found, nil
+}
+
+// An integration test records its clients on the real clock. An operation without a Return may have taken effect.
+func ExampleRecorder() {
+	var service store
+	start := time.Now()
+	recorder := checker.NewRecorder(func() time.Duration { return time.Since(start) })
+	put := func(client int, key, value string) {
+		id := recorder.Call(client, -1, checker.Input{Kind: checker.Put, Key: key, Value: value})
+		if err := service.Put(key, value); err == nil {
+			recorder.Return(id, checker.Output{}, 0)
+		}
+	}
+	get := func(client int, key string) {
+		id := recorder.Call(client, -1, checker.Input{Kind: checker.Get, Key: key})
+		if value, found, err := service.Get(key); err == nil {
+			recorder.Return(id, checker.Output{Value: value, Found: found}, 0)
+		}
+	}
+
+	var clients sync.WaitGroup
+	for client := range 3 {
+		clients.Go(func() {
+			for i := range 10 {
+				put(client, "x", fmt.Sprint(client, ".", i))
+				get(client, "x")
+			}
+		})
+	}
+	clients.Wait()
+	fmt.Println(checker.Check(recorder.History(), checker.DefaultTime).Explain())
+	// Output: linearizable (operations: 60)
 }
