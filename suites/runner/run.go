@@ -70,6 +70,11 @@ func runSuite(t *testing.T, impl raftiface.Implementation, service *raftiface.Se
 		t.Parallel() // a command of raftcheck runs all suites in this process, which only waits for others
 	}
 	collectLess()
+	chooseArtifacts.Do(func() {
+		if *artifactsFlag == "" && flag.Lookup("test.artifacts").Value.String() == "true" {
+			*artifactsFlag = t.ArtifactDir()
+		}
+	})
 	if err := suite.Validate(); err != nil {
 		t.Fatal(err)
 	}
@@ -101,6 +106,9 @@ func runSuite(t *testing.T, impl raftiface.Implementation, service *raftiface.Se
 		})
 	}
 }
+
+// chooseArtifacts chooses the directory for go test -artifacts. All suites share it, so that one page has all results.
+var chooseArtifacts sync.Once
 
 // collectLess makes the garbage collector run when the heap is five times what was
 // reachable, unless GOGC is set. A run needs little memory, and frees it only at its end.
