@@ -16,7 +16,7 @@ import (
 )
 
 // TestLatest runs go run …@latest in an empty directory. A module proxy in a directory has
-// this checkout as the latest version.
+// this checkout as the latest version. With -trimpath the program does not know where its source is, like a released one.
 func TestLatest(t *testing.T) {
 	if testing.Short() {
 		t.Skip("compiles everything again")
@@ -25,7 +25,7 @@ func TestLatest(t *testing.T) {
 	require.NoError(t, err)
 	cache, err := exec.Command("go", "env", "GOMODCACHE").Output()
 	require.NoError(t, err)
-	command := exec.Command("go", "run", rewrite.Raftcheck+"@latest", "lab", "-run=election/InitialElection", lab)
+	command := exec.Command("go", "run", "-trimpath", rewrite.Raftcheck+"@latest", "lab", "-run=election/InitialElection", lab)
 	command.Dir = t.TempDir()
 	command.Env = append(os.Environ(), "GOMODCACHE="+t.TempDir(), "GOFLAGS=-modcacherw", "GOSUMDB=off",
 		"GOPROXY=file://"+moduleProxy(t)+",file://"+filepath.Join(strings.TrimSpace(string(cache)), "cache", "download"))

@@ -4,17 +4,21 @@
 package launch
 
 import (
+	"encoding/json"
 	"errors"
 	"flag"
 	"fmt"
 	"io"
 	"io/fs"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"regexp"
 	"runtime"
+	"runtime/debug"
 	"slices"
 	"strings"
+	"sync"
 
 	"github.com/raftcheck/raftcheck/internal/process"
 	"github.com/raftcheck/raftcheck/internal/rewrite"
@@ -199,11 +203,20 @@ func (f *Flags) available(may func(runner.Scenario) bool) (all []suite) {
 	return all
 }
 
-// Source returns the directory of the module that this program was built from.
-func Source() string {
+// Source returns the directory of the module that this program was built from. A released program was built on
+// another machine, with -trimpath, so the go command downloads the module.
+var Source = sync.OnceValue(func() string {
 	_, file, _, _ := runtime.Caller(0)
-	return filepath.Dir(filepath.Dir(filepath.Dir(file)))
-}
+	module := struct{ Dir string }{filepath.Dir(filepath.Dir(filepath.Dir(file)))}
+	if info, ok := debug.ReadBuildInfo(); ok && !filepath.IsAbs(file) {
+		download := exec.Command("go", "mod", "download", "-json", rewrite.Raftcheck+"@"+info.Main.Version)
+		download.Dir = os.TempDir() // not in the user's module
+		if output, err := download.Output(); err == nil {
+			json.Unmarshal(output, &module)
+		}
+	}
+	return module.Dir
+})
 
 // Replay returns the shell command that runs a subcommand, with the flags that change
 // how a scenario runs. It works in any directory.
@@ -211,6 +224,8 @@ func (f *Flags) Replay(subcommand ...string) string {
 	words := []string{"go", "-C", Source(), "run", "."}
 	if _, version, released := strings.Cut(filepath.Base(Source()), "@"); released {
 		words = []string{"go", "run", rewrite.Raftcheck + "@" + version}
+	} else if !filepath.IsAbs(Source()) {
+		words = []string{"raftcheck"}
 	}
 	words = append(words, subcommand...)
 	if f.Schedule != "" {
