@@ -1,52 +1,62 @@
 package lab
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 
 	"github.com/raftcheck/raftcheck/suites/results"
+	"github.com/raftcheck/raftcheck/suites/snapshot"
 )
 
-// gradeFile has the results for Gradescope: a test with one point for each scenario. See
-// https://gradescope-autograders.readthedocs.io/en/latest/specs/.
-const gradeFile = "gradescope.json"
+const (
+	// gradeFile has the name and the format that Gradescope expects. See
+	// https://gradescope-autograders.readthedocs.io/en/latest/specs/.
+	gradeFile = "results.json"
+	// penalty is how many of 100 points a violated property costs.
+	penalty = 20
+)
 
 type grade struct {
+	Score  int         `json:"score"`
 	Output string      `json:"output"`
-	Tests  []gradeTest `json:"tests"`
+	Tests  []violation `json:"tests"`
 }
 
-type gradeTest struct {
-	Name     string `json:"name"`
-	Score    int    `json:"score"`
-	MaxScore int    `json:"max_score"`
-	Output   string `json:"output,omitempty"`
+type violation struct {
+	Name   string `json:"name"`
+	Status string `json:"status"`
+	Output string `json:"output"`
 }
 
-// writeGrade writes the file into the directory of the results. A scenario gets no point if its process had a problem,
-// even if it passed, or if the whole result is "not checked".
+// writeGrade writes the file into the directory of the results. One bug fails many scenarios, so each property counts once.
 func writeGrade(dir string, r *results.Results) error {
-	g := grade{Output: string(r.Verdict()), Tests: []gradeTest{}}
-	for _, p := range r.Problems {
-		g.Output += fmt.Sprintf("\n%s: %s", p.Where, p.Text)
-	}
-	for _, note := range r.Notes {
-		g.Output += "\nNote: " + note
-	}
-	for _, row := range r.Rows() {
-		t := gradeTest{Name: row.Suite + "/" + row.Scenario, Score: 1, MaxScore: 1}
-		hadProblem := slices.ContainsFunc(r.Problems, func(p results.Problem) bool { return p.Where == t.Name || p.Where == row.Suite }) ||
-			slices.ContainsFunc(r.Missing, func(b results.Batch) bool { return b.Name == t.Name })
-		switch {
-		case row.Failed > 0:
-			t.Score, t.Output = 0, row.First.Failure.String()
-		case hadProblem || r.Verdict() == results.NotChecked:
-			t.Score, t.Output = 0, string(results.NotChecked)
+	var summary strings.Builder
+	r.WriteScore(&summary)
+	g := grade{Output: summary.String(), Tests: []violation{}}
+	add := func(name, output string) {
+		if !slices.ContainsFunc(g.Tests, func(v violation) bool { return v.Name == name }) {
+			g.Tests = append(g.Tests, violation{name, "failed", output})
 		}
-		g.Tests = append(g.Tests, t)
+	}
+	for _, group := range r.Groups() {
+		run := group.Runs[0]
+		add(cmp.Or(run.Failure.Cause, string(run.Failure.Property)),
+			fmt.Sprintf("%s, seed %d: %s\n%s\nreplay: %s", run.Name(), run.Seed, group.Claim, strings.Join(group.Facts, "\n"), run.Replay))
+	}
+	if slices.ContainsFunc(r.Skipped, func(s results.Skipped) bool {
+		return s.Suite == snapshot.Suite.Name && slices.Contains(s.Lacking, "Snapshots")
+	}) {
+		add("Snapshots", "the Raft has no method Snapshot, or its body is empty")
+	}
+	if r.Verdict() != results.NotChecked && len(r.Problems)+len(r.Missing) == 0 {
+		// A Raft that does nothing violates few properties, so half of the scenarios must pass for full points.
+		passed, failed := r.Counts()
+		g.Score = max(0, min(100-penalty*len(g.Tests), 200*passed/(passed+failed)))
 	}
 	data, err := json.MarshalIndent(g, "", "\t")
 	if err != nil {

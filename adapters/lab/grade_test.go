@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -13,22 +15,34 @@ import (
 	"github.com/raftcheck/raftcheck/suites/rules"
 )
 
-// TestPointsNeedResults tests the points of scenarios that passed, but whose processes had problems.
-func TestPointsNeedResults(t *testing.T) {
-	passed := func(suite, scenario string) results.Line {
-		return results.Line{Run: &results.Run{Suite: suite, Scenario: scenario, Seed: 1}}
-	}
-	failed := passed("snapshot", "C")
-	failed.Run.Failure = &rules.Failure{Property: rules.CommitLiveness}
-	lines := []results.Line{passed("election", "A"), passed("election", "B"), passed("kv", "A"), passed("reads", "A"), failed,
-		{Problem: &results.Problem{Where: "election/A", Text: "the child process answered for another scenario"}},
-		{Problem: &results.Problem{Where: "kv", Text: "the test process was ended"}},
-		{Started: &results.Batch{Name: "reads/A", First: 1, Count: 2}}}
-	for want, lines := range map[string][]results.Line{"[0 1 0 0 0]": lines, "[0 0]": {lines[0], lines[1], {Problem: &results.Problem{Where: "interrupted"}}}} {
-		dir := t.TempDir()
-		for _, line := range lines {
-			require.NoError(t, results.Append(dir, line))
+func TestScore(t *testing.T) {
+	scenarios := 0
+	runs := func(n int, failure *rules.Failure) (lines []results.Line) {
+		for range n {
+			scenarios++
+			name := fmt.Sprint(scenarios)
+			lines = append(lines, results.Line{Run: &results.Run{Suite: "election", Scenario: name, Seed: 1, Failure: failure, Signature: name}})
 		}
+		return lines
+	}
+	passed := runs(10, nil)
+	vote := &rules.Failure{Property: rules.OneVote, Facts: slices.Repeat([]string{strings.Repeat("a long fact\n", 50)}, 50)}
+	stalled := &rules.Failure{Property: rules.CommitLiveness}
+	for name, c := range map[string]struct {
+		lines []results.Line
+		score int
+	}{
+		"correct":                   {passed, 100},
+		"one bug in many scenarios": {slices.Concat(passed, runs(9, vote)), 80},
+		"a bug and its consequence": {slices.Concat(passed, runs(3, vote), runs(1, &rules.Failure{Property: rules.ElectionSafety, Cause: string(rules.OneVote)})), 80},
+		"two bugs":                  {slices.Concat(passed, runs(1, vote), runs(1, stalled)), 60},
+		"does almost nothing":       {slices.Concat(passed, runs(90, stalled)), 20},
+		"no snapshots":              {append(runs(1, nil), results.Line{Skipped: &results.Skipped{Suite: "snapshot", Lacking: []string{"Snapshots"}}}), 80},
+		"a process had a problem":   {append(slices.Concat(passed, runs(1, vote)), results.Line{Problem: &results.Problem{Where: "kv"}}), 0},
+		"a process did not finish":  {append(slices.Concat(passed, runs(1, vote)), results.Line{Started: &results.Batch{Name: "reads/A", First: 1, Count: 2}}), 0},
+	} {
+		dir := t.TempDir()
+		require.NoError(t, results.Append(dir, c.lines...))
 		r, err := results.Read(dir)
 		require.NoError(t, err)
 		require.NoError(t, writeGrade(dir, r))
@@ -36,10 +50,9 @@ func TestPointsNeedResults(t *testing.T) {
 		require.NoError(t, err)
 		var g grade
 		require.NoError(t, json.Unmarshal(data, &g))
-		var scores []int
-		for _, test := range g.Tests {
-			scores = append(scores, test.Score)
+		require.Equal(t, c.score, g.Score, name)
+		for _, v := range g.Tests {
+			require.Less(t, strings.Count(v.Output, "\n"), 29, name)
 		}
-		require.Equal(t, want, fmt.Sprint(scores))
 	}
 }
