@@ -18,7 +18,6 @@ import (
 	"github.com/raftcheck/raftcheck/exact"
 	"github.com/raftcheck/raftcheck/internal/launch"
 	signals "github.com/raftcheck/raftcheck/internal/process"
-	"github.com/raftcheck/raftcheck/internal/rewrite"
 )
 
 // A subcommand has an example of its arguments, and a function that returns the exit code.
@@ -65,7 +64,7 @@ func run(ctx context.Context, args []string, stdout, stderr io.Writer) (exit int
 func help(w io.Writer) {
 	fmt.Fprintln(w, "raftcheck tests implementations of Raft.")
 	for _, s := range subcommands {
-		fmt.Fprintf(w, "\n%s: %s\n    go run %s@latest %s %s\n", s.name, s.does, rewrite.Raftcheck, s.name, s.example)
+		fmt.Fprintf(w, "\n%s: %s\n    raftcheck %s %s\n", s.name, s.does, s.name, s.example)
 	}
 	fmt.Fprintln(w, "\nThe flag -h after a subcommand lists its flags.")
 }

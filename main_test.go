@@ -31,7 +31,7 @@ func TestHelp(t *testing.T) {
 		require.Contains(t, out.String(), c.out)
 		require.Empty(t, other.String())
 		if len(c.args) < 2 {
-			require.Contains(t, out.String(), "@latest lab ~/6.5840/src\n")
+			require.Contains(t, out.String(), "raftcheck lab ~/6.5840/src\n")
 		}
 	}
 }

@@ -47,9 +47,7 @@ func TestKubernetesJob(t *testing.T) {
 }
 
 func TestGitHubWorkflow(t *testing.T) {
-	action := at(t, parsed(t, "github/action.yml"), "inputs")
-	jobs := at(t, parsed(t, "github/workflow.yml"), "jobs")
-	for name := range at(t, jobs, "test", "steps", 2, "with").(map[string]any) {
-		require.Contains(t, action, name)
-	}
+	job := at(t, parsed(t, "github/workflow.yml"), "jobs", "test")
+	shards := len(at(t, job, "strategy", "matrix", "shard").([]any))
+	require.Contains(t, at(t, job, "steps", 2, "run"), "-shard ${{ matrix.shard }}/"+strconv.Itoa(shards)+" ", "the number of shards is the number of jobs")
 }

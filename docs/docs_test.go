@@ -23,7 +23,7 @@ var (
 	fileLink = regexp.MustCompile(`\]\(([^):#]*)(?:#([^)]*))?\)`)
 	heading  = regexp.MustCompile(`(?m)^#+ (.*)$`)
 	// command is a command of raftcheck in a block or in a sentence.
-	command  = regexp.MustCompile("(?:go run (?:\\.|github.com/raftcheck/raftcheck\\S*)|go tool raftcheck) ([a-z]+)( [^`\n#]*)?[`\n#]")
+	command  = regexp.MustCompile("(?:go run (?:\\.|github.com/raftcheck/raftcheck\\S*)|go tool raftcheck|(?:`|\n    )raftcheck) ([a-z]+)( [^`\n#]*)?[`\n#]")
 	testFlag = regexp.MustCompile(`-(raft\.\w+)`)
 )
 

@@ -12,29 +12,30 @@ jobs:
       matrix:
         shard: [1, 2, 3, 4]
     steps:
-      - uses: actions/checkout@v6
-      - uses: actions/setup-go@v6
+      - uses: actions/checkout@v7
+      - uses: actions/setup-go@v7
         with:
           go-version-file: go.mod
-      - uses: raftcheck/raftcheck/ci/github@main
+      - run: go tool raftcheck ci -seeds 400 -shard ${{ matrix.shard }}/4 -o out ./...
+      - uses: actions/upload-artifact@v7
+        if: ${{ !cancelled() }}
         with:
-          flags: -seeds 400 -shard ${{ matrix.shard }}/4
           name: raftcheck-${{ matrix.shard }}
+          path: out
   merge:
     needs: test
     if: ${{ !cancelled() }}
     runs-on: ubuntu-latest
     steps:
-      - uses: actions/checkout@v6
-      - uses: actions/setup-go@v6
+      - uses: actions/checkout@v7
+      - uses: actions/setup-go@v7
         with:
           go-version-file: go.mod
-      - uses: actions/download-artifact@v7
+      - uses: actions/download-artifact@v8
         with:
           pattern: raftcheck-*
           path: shards
-      - name: Merge
-        run: go run github.com/raftcheck/raftcheck report -o report.html shards
+      - run: go tool raftcheck report -o report.html shards
       - uses: actions/upload-artifact@v7
         if: ${{ !cancelled() }}
         with:

@@ -1,7 +1,7 @@
 # An Indexed Job: eight pods, each with an eighth of 8000 seeds. The image holds Go, your
 # module in /src and the modules that it needs. Merge the results when all pods are done:
 #
-#	go run github.com/raftcheck/raftcheck report /out
+#	go tool raftcheck report /out
 apiVersion: batch/v1
 kind: Job
 metadata:
@@ -31,12 +31,10 @@ spec:
         - name: raftcheck
           image: registry.example.com/your/raft:latest
           workingDir: /src
-          # Build the command first: go run would turn every failure into exit code 1.
           command: [sh, -c]
           args:
             - |
-              go build -o /tmp/raftcheck github.com/raftcheck/raftcheck &&
-              exec /tmp/raftcheck ci -seeds=8000 -shard=$((JOB_COMPLETION_INDEX + 1))/8 -o "/out/$JOB_COMPLETION_INDEX" ./...
+              exec go tool raftcheck ci -seeds=8000 -shard=$((JOB_COMPLETION_INDEX + 1))/8 -o "/out/$JOB_COMPLETION_INDEX" ./...
           resources:
             requests: {cpu: "2", memory: 2Gi}
             limits: {memory: 4Gi}

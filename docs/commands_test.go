@@ -1,0 +1,80 @@
+package docs
+
+import (
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+// shellLine is a command in a block. Commands with docker need another machine.
+var shellLine = regexp.MustCompile(`(?m)^    ((?:go |raftcheck |git |jq |cd |for \w+ in |~/).*)$`)
+
+// fewer makes long commands short. A later -run of the same command takes precedence.
+var fewer = strings.NewReplacer(
+	"seeds=1000", "seeds=2", "seeds=100", "seeds=2", "-seeds 400", "-seeds 2", "-seeds 20", "-seeds 1", "-for 10m", "-for 5s", "for=10s", "for=10ms",
+	"raftcheck lab ", "raftcheck lab -run InitialElection ",
+	"run -- ", "run -run InitialElection -- ",
+	"/|agreement/|persistence/|unreliable/|snapshot/", "/InitialElection", "-run kv/", "-run kv/OneClient",
+	"go test . ", "go test . -run TestRaft/election/InitialElection ",
+	"raftcheck ci ", "raftcheck ci -run TestRaft/election/InitialElection ",
+	"./mutants   ", "./mutants -run Patches/corpus/commit/at-once ",
+	"corpus/election ", "corpus/election/vote-not-saved ", "Patches/variants", "Patches/variants/back-up-by-one",
+)
+
+// setup makes the files that the manual assumes, in the home directory $1. The user's module is "mine".
+const setup = `
+mkdir -p "$1/raftcheck" "$1/mine/class" "$1/6.5840" "$1/tmp/patches"
+git ls-files -co --exclude-standard | tar -c -T - | tar -x -C "$1/raftcheck"
+cp examples/external/*.go examples/process/python/node.py "$1/mine"
+cp checker/testdata/edn/linearizable.edn "$1/mine/history.edn"
+cp mutants/corpus/election/vote-not-saved.patch "$1/tmp/patches"
+for dir in 6.5840/src mine/submission mine/class/alice; do cp -r adapters/lab/testdata/2024/src "$1/$dir"; done
+go -C "$1/mine" mod init example.com/mine
+`
+
+// TestCommandsRun runs the commands in the blocks of the manual as a new user would, in a copy of this checkout.
+// A command must succeed, or exit with code 1 if its comment is "fails".
+func TestCommandsRun(t *testing.T) {
+	if testing.Short() {
+		t.Skip("compiles everything again")
+	}
+	home := t.TempDir()
+	shell := func(t *testing.T, dir, script string) (output string, exit int) {
+		command := exec.Command("bash", "-ec", script, "bash", home)
+		command.Dir = dir
+		command.Env = append(os.Environ(), "GOBIN="+home+"/bin", "PATH="+home+"/bin:"+os.Getenv("PATH"))
+		out, err := command.CombinedOutput()
+		require.NotNil(t, command.ProcessState, "%v", err)
+		return string(out), command.ProcessState.ExitCode()
+	}
+	output, exit := shell(t, "..", setup)
+	require.Zero(t, exit, output)
+	paths := strings.NewReplacer("~/", home+"/", "$HOME/", home+"/", "/tmp/", home+"/tmp/")
+	printed := map[string]string{}
+	for _, page := range []string{"../README.md", "go.md", "lab.md", "protocol.md", "failures.md", "testing.md", "ci.md"} {
+		dir := filepath.Join(home, "mine")
+		for _, m := range shellLine.FindAllStringSubmatch(read(t, page), -1) {
+			line := paths.Replace(fewer.Replace(m[1]))
+			if to, ok := strings.CutPrefix(line, "cd "); ok {
+				dir = to
+				continue
+			}
+			output, exit := shell(t, dir, line)
+			t.Logf("%s: %s", page, line)
+			require.Equal(t, strings.Count(line, "# fails"), exit, output)
+			require.NotContains(t, output, "no tests to run")
+			printed[page] += output
+		}
+	}
+	require.Equal(t, 2, strings.Count(printed["lab.md"], "score: 100\n"), printed["lab.md"])
+
+	_, history, _ := strings.Cut(read(t, "failures.md"), "```json\n")
+	history, _, _ = strings.Cut(history, "```")
+	output, _ = shell(t, home, "raftcheck check - <<'END'\n"+history+"END")
+	require.Equal(t, "linearizable (operations: 2)\n", output)
+}
