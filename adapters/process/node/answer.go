@@ -12,55 +12,12 @@ type Answer struct {
 	Leader  bool
 	Index   int  // of the command; 0 unless the event is Start and the node accepts it
 	OK      bool // whether the node accepts a Transfer or a Change
-	Actions []Action
+	actions []action
 }
 
-// An Action is an action of the protocol, as a pointer to one of the types below.
-type Action any
-
-// The actions.
-type (
-	// SaveAction stores the node's state, and a snapshot if there is one.
-	SaveAction struct {
-		State    []byte // JSON
-		Snapshot []byte // nil keeps the stored snapshot
-	}
-	// SendAction sends a datagram.
-	SendAction struct {
-		To   int
-		Body []byte // JSON
-	}
-	// TimerAction sets a timer. It replaces a timer with the same name.
-	TimerAction struct {
-		ID    string
-		After time.Duration
-	}
-	// StopAction stops a timer.
-	StopAction struct{ ID string }
-	// ApplyAction passes a committed command to the service.
-	ApplyAction struct {
-		Index   int
-		Command any
-	}
-	// InstallAction passes a snapshot to the service.
-	InstallAction struct {
-		Index    int
-		Snapshot []byte
-		Members  raftiface.Membership
-	}
-	// ConfigurationAction passes a committed configuration to the service.
-	ConfigurationAction struct {
-		Index   int
-		Members raftiface.Membership
-	}
-	// ReadAction answers a Read.
-	ReadAction struct {
-		ID, Index int
-		OK        bool
-	}
-	// LogAction adds a line to the replica's log.
-	LogAction struct{ Text string }
-)
+// An action performs an action of the protocol. The caller holds r.mu. If the replica crashes at a save, the later actions
+// have no effect, because the network and the disk of a crashed replica ignore them.
+type action func(r *Raft)
 
 // Decode parses the answer to an event. The cluster has the given number of replicas.
 // Decode returns a [Mistake] if the answer does not follow the protocol.
@@ -78,60 +35,72 @@ func Decode(line []byte, to Event, replicas int) (a Answer, err error) {
 	if v, found := o.findIn(to.Event, "ok", Transfer, Change); found {
 		a.OK = v.boolean()
 	}
-	for _, action := range o.each("actions") {
-		a.Actions = append(a.Actions, action.action(replicas))
+	for _, v := range o.each("actions") {
+		a.actions = append(a.actions, v.action(replicas))
 	}
 	return a, nil
 }
 
-// actions has a function for each action that parses its fields.
-var actions = map[string]func(v value, replicas int) Action{
-	"save": func(v value, _ int) Action {
+// actions has a function for each action that parses its fields. No action is performed before the whole answer is parsed.
+var actions = map[string]func(v value, replicas int) action{
+	"save": func(v value, _ int) action {
 		o := v.object("state", "snapshot")
-		save := &SaveAction{State: o.get("state").raw}
+		state := o.get("state").raw
 		if s, found := o.find("snapshot"); found {
-			save.Snapshot = s.bytes()
+			snapshot := s.bytes()
+			return func(r *Raft) { r.env.Persister.Save(state, snapshot) }
 		}
-		return save
+		return func(r *Raft) { r.env.Persister.Save(state, r.env.Persister.ReadSnapshot()) }
 	},
-	"send": func(v value, replicas int) Action {
+	"send": func(v value, replicas int) action {
 		o := v.object("to", "body")
-		return &SendAction{To: o.get("to").replica(replicas), Body: o.get("body").json()}
+		to, body := o.get("to").replica(replicas), o.get("body").json()
+		return func(r *Raft) { r.env.Peers[to].Send("Raft.Receive", &Message{From: r.env.Me, Body: body}) }
 	},
-	"timer": func(v value, _ int) Action {
+	"timer": func(v value, _ int) action {
 		o := v.object("id", "after")
-		return &TimerAction{ID: o.get("id").name(), After: time.Duration(o.get("after").integer(1))}
+		id, after := o.get("id").name(), time.Duration(o.get("after").integer(1))
+		return func(r *Raft) { r.timers.set(id, time.Now().Add(after)) }
 	},
-	"stop": func(v value, _ int) Action { return &StopAction{v.object("id").get("id").name()} },
-	"apply": func(v value, _ int) Action {
+	"stop": func(v value, _ int) action {
+		id := v.object("id").get("id").name()
+		return func(r *Raft) { r.timers.stop(id) }
+	},
+	"apply": func(v value, _ int) action {
 		o := v.object("index", "command")
-		return &ApplyAction{Index: o.get("index").integer(1), Command: o.get("command").command()}
+		return deliver(raftiface.ApplyMsg{CommandValid: true, CommandIndex: o.get("index").integer(1), Command: o.get("command").command()})
 	},
-	"install": func(v value, replicas int) Action {
+	"install": func(v value, replicas int) action {
 		o := v.object("index", "snapshot", "members")
-		install := &InstallAction{Index: o.get("index").integer(1), Snapshot: o.get("snapshot").bytes()}
+		msg := raftiface.ApplyMsg{SnapshotValid: true, SnapshotIndex: o.get("index").integer(1), Snapshot: o.get("snapshot").bytes()}
 		if m, found := o.find("members"); found {
-			install.Members = m.members(replicas)
+			msg.Membership = m.members(replicas)
 		}
-		return install
+		return deliver(msg)
 	},
-	"configuration": func(v value, replicas int) Action {
+	"configuration": func(v value, replicas int) action {
 		o := v.object("index", "members")
-		return &ConfigurationAction{o.get("index").integer(1), o.get("members").members(replicas)}
+		return deliver(raftiface.ApplyMsg{MembershipValid: true, MembershipIndex: o.get("index").integer(1), Membership: o.get("members").members(replicas)})
 	},
-	"read": func(v value, _ int) Action {
+	"read": func(v value, _ int) action {
 		o := v.object("id", "index", "ok")
-		r := &ReadAction{ID: o.get("id").integer(1), OK: o.get("ok").boolean()}
-		if r.OK {
-			r.Index = o.get("index").integer(0)
+		id, result := o.get("id").integer(1), readResult{ok: o.get("ok").boolean()}
+		if result.ok {
+			result.index = o.get("index").integer(0)
 		}
-		return r
+		return func(r *Raft) { r.reads.answer(id, result) }
 	},
-	"log": func(v value, _ int) Action { return &LogAction{v.text()} },
+	"log": func(v value, _ int) action {
+		text := v.text()
+		return func(r *Raft) { r.env.Logf("%s", text) }
+	},
 }
 
+// deliver returns the action that passes a message to the service.
+func deliver(msg raftiface.ApplyMsg) action { return func(r *Raft) { r.queue.add(msg) } }
+
 // action parses an object whose only field is the name of an action.
-func (v value) action(replicas int) Action {
+func (v value) action(replicas int) action {
 	o := v.anyObject()
 	for name, inner := range o.fields {
 		if read := actions[name]; read != nil && len(o.fields) == 1 {

@@ -28,18 +28,12 @@ func FuzzDecode(f *testing.F) {
 			requireMistake(t, err)
 		}
 		for _, event := range []string{node.Init, node.Start, node.Transfer} {
-			a, err := node.Decode(line, node.Event{Event: event}, 3)
+			_, err := node.Decode(line, node.Event{Event: event}, 3)
 			if err != nil {
 				requireMistake(t, err)
 				continue
 			}
 			require.True(t, json.Valid(line))
-			for _, action := range a.Actions {
-				if send, ok := action.(*node.SendAction); ok {
-					require.True(t, json.Valid(send.Body))
-					require.Contains(t, []int{0, 1, 2}, send.To)
-				}
-			}
 		}
 	})
 }

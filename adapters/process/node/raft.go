@@ -109,8 +109,8 @@ func (r *Raft) send(e Event) (a Answer, err error) {
 	if err != nil {
 		return Answer{}, r.fail(fmt.Errorf("(%v): %w", e, err))
 	}
-	for _, action := range a.Actions {
-		r.perform(action)
+	for _, perform := range a.actions {
+		perform(r)
 	}
 	r.term, r.leader = a.Term, a.Leader
 	r.resetAlarm()
@@ -122,38 +122,6 @@ func (r *Raft) send(e Event) (a Answer, err error) {
 func (r *Raft) fail(err error) error {
 	r.broken = fmt.Errorf("node %v, event %d %w\n%s", r.process.command, r.events, err, r.process.ExitReport())
 	return r.broken
-}
-
-// perform carries out an action. If the replica crashes at a save, the later actions have no
-// effect, because the network and the disk of a crashed replica ignore them. The caller
-// holds r.mu.
-func (r *Raft) perform(action Action) {
-	switch a := action.(type) {
-	case *SaveAction:
-		snapshot := a.Snapshot
-		if snapshot == nil {
-			snapshot = r.env.Persister.ReadSnapshot()
-		}
-		r.env.Persister.Save(a.State, snapshot)
-	case *SendAction:
-		r.env.Peers[a.To].Send("Raft.Receive", &Message{From: r.env.Me, Body: a.Body})
-	case *TimerAction:
-		r.timers.set(a.ID, time.Now().Add(a.After))
-	case *StopAction:
-		r.timers.stop(a.ID)
-	case *ApplyAction:
-		r.queue.add(raftiface.ApplyMsg{CommandValid: true, CommandIndex: a.Index, Command: a.Command})
-	case *InstallAction:
-		r.queue.add(raftiface.ApplyMsg{SnapshotValid: true, SnapshotIndex: a.Index, Snapshot: a.Snapshot, Membership: a.Members})
-	case *ConfigurationAction:
-		r.queue.add(raftiface.ApplyMsg{MembershipValid: true, MembershipIndex: a.Index, Membership: a.Members})
-	case *ReadAction:
-		r.reads.answer(*a)
-	case *LogAction:
-		r.env.Logf("%s", a.Text)
-	default:
-		panic(fmt.Sprintf("node: unknown action: %T", action))
-	}
 }
 
 // resetAlarm sets the alarm to the next timer. The caller holds r.mu.
@@ -248,25 +216,31 @@ func (r *Raft) isKilled() bool {
 const readTimeout = 5 * time.Second
 
 // reads has the calls of ReadIndex that wait for an answer, by the id in the event.
-type reads map[int]chan<- ReadAction
+type reads map[int]chan<- readResult
+
+// A readResult is what ReadIndex returns.
+type readResult struct {
+	index int
+	ok    bool
+}
 
 // answer answers a read, unless it has timed out.
-func (rs reads) answer(a ReadAction) {
-	if waiting, ok := rs[a.ID]; ok {
-		waiting <- a // the channel has a buffer
-		delete(rs, a.ID)
+func (rs reads) answer(id int, result readResult) {
+	if waiting, ok := rs[id]; ok {
+		waiting <- result // the channel has a buffer
+		delete(rs, id)
 	}
 }
 
 // ReadIndex implements [raftiface.ReadIndexer].
 func (r *Raft) ReadIndex() (index int, ok bool) {
-	answer := make(chan ReadAction, 1)
+	answer := make(chan readResult, 1)
 	id := r.beginRead(answer)
 	timer := time.NewTimer(readTimeout)
 	defer timer.Stop()
 	select {
 	case a := <-answer:
-		return a.Index, a.OK
+		return a.index, a.ok
 	case <-timer.C:
 	case <-r.killed:
 	}
@@ -276,7 +250,7 @@ func (r *Raft) ReadIndex() (index int, ok bool) {
 	return 0, false
 }
 
-func (r *Raft) beginRead(answer chan<- ReadAction) (id int) {
+func (r *Raft) beginRead(answer chan<- readResult) (id int) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.lastRead++
