@@ -20,10 +20,7 @@ const checkUsage = "raftcheck check [flags] HISTORY   (of Jepsen or raftcheck, a
 // check is the command raftcheck check. Its exit code is 2 if the result is unknown.
 func check(_ context.Context, args []string, stdout, stderr io.Writer) (exit int) {
 	exit, err := checkHistory(args, stdout)
-	if err != nil {
-		fmt.Fprintln(stderr, "raftcheck check:", err)
-	}
-	return exit
+	return launch.Finish("check", exit, err, stderr)
 }
 
 func checkHistory(args []string, stdout io.Writer) (exit int, err error) {
@@ -32,10 +29,8 @@ func checkHistory(args []string, stdout io.Writer) (exit int, err error) {
 	page := flags.String("o", "", "HTML `file` for a drawing of the history")
 	files, err := launch.Parse(flags, args, checkUsage, stdout)
 	switch {
-	case errors.Is(err, flag.ErrHelp):
-		return launch.Passed, nil
 	case err != nil:
-		return launch.NotChecked, err
+		return 0, err
 	case len(files) != 1:
 		return launch.NotChecked, fmt.Errorf("want one history, got %d\nusage: %s", len(files), checkUsage)
 	}

@@ -113,19 +113,13 @@ func (o *options) batch() results.Batch {
 // one failed, 2 if something could not be checked.
 func Main(ctx context.Context, args []string, stdout, stderr io.Writer) int {
 	exit, err := run(ctx, args, stdout, stderr)
-	if err != nil {
-		fmt.Fprintln(stderr, "raftcheck ci:", err)
-	}
-	return exit
+	return launch.Finish("ci", exit, err, stderr)
 }
 
 func run(ctx context.Context, args []string, stdout, stderr io.Writer) (exit int, err error) {
 	o, err := parse(args, stdout)
-	switch {
-	case errors.Is(err, flag.ErrHelp):
-		return launch.Passed, nil
-	case err != nil:
-		return launch.NotChecked, err
+	if err != nil {
+		return 0, err
 	}
 	keep := o.dir != ""
 	if o.dir, err = results.NewDir(o.dir, "raftcheck-ci-"); err != nil {
@@ -143,7 +137,7 @@ func run(ctx context.Context, args []string, stdout, stderr io.Writer) (exit int
 		page = filepath.Join(o.dir, report.PageName)
 	}
 	exit, err = summarize(stdout, r, page, o.verbose)
-	if exit == launch.Passed && !keep {
+	if exit == launch.Passed && err == nil && !keep {
 		os.RemoveAll(o.dir)
 	}
 	return exit, err
@@ -212,9 +206,5 @@ func summarize(stdout io.Writer, r *results.Results, page string, verbose bool) 
 		}
 	}
 	r.WriteScore(w)
-	err = errors.Join(err, reportToGitHub(w, r))
-	if exit = launch.Exit(r.Verdict()); exit == launch.Passed && err != nil {
-		exit = launch.NotChecked
-	}
-	return exit, err
+	return launch.Exit(r.Verdict()), errors.Join(err, reportToGitHub(w, r))
 }

@@ -2,7 +2,6 @@ package ci
 
 import (
 	"context"
-	"errors"
 	"flag"
 	"fmt"
 	"io"
@@ -18,10 +17,7 @@ const reportUsage = "raftcheck report [flags] DIR...   (directories of -o or -ra
 // code is the same as if one machine had run everything.
 func Report(_ context.Context, args []string, stdout, stderr io.Writer) int {
 	exit, err := merge(args, stdout)
-	if err != nil {
-		fmt.Fprintln(stderr, launch.Printable(fmt.Sprint("raftcheck report: ", err)))
-	}
-	return exit
+	return launch.Finish("report", exit, err, stderr)
 }
 
 func merge(args []string, stdout io.Writer) (exit int, err error) {
@@ -30,10 +26,8 @@ func merge(args []string, stdout io.Writer) (exit int, err error) {
 	verbose := flags.Bool("v", false, "print a line for each scenario")
 	dirs, err := launch.Parse(flags, args, reportUsage, stdout)
 	switch {
-	case errors.Is(err, flag.ErrHelp):
-		return launch.Passed, nil
 	case err != nil:
-		return launch.NotChecked, err
+		return 0, err
 	case len(dirs) == 0:
 		return launch.NotChecked, fmt.Errorf("want a directory with results\nusage: %s", reportUsage)
 	}

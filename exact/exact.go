@@ -22,26 +22,16 @@ const usage = "raftcheck exact -- COMMAND [ARGUMENTS]   (such as go test ./...)"
 // or 2 if it cannot run the command.
 func Main(ctx context.Context, args []string, stdout, stderr io.Writer) (exit int) {
 	exit, err := run(ctx, args, stdout, stderr)
-	if err != nil {
-		fmt.Fprintln(stderr, "raftcheck exact:", err)
-	}
-	return exit
+	return launch.Finish("exact", exit, err, stderr)
 }
 
 func run(ctx context.Context, args []string, stdout, stderr io.Writer) (exit int, err error) {
 	flags := flag.NewFlagSet("exact", flag.ContinueOnError)
 	command, err := launch.ParseCommand(flags, args, usage, stdout)
-	switch {
-	case errors.Is(err, flag.ErrHelp):
-		return launch.Passed, nil
-	case err != nil:
-		return launch.NotChecked, err
-	}
-	exit, err = runWith(ctx, command, stdout, stderr)
 	if err != nil {
-		return launch.NotChecked, err
+		return 0, err
 	}
-	return exit, nil
+	return runWith(ctx, command, stdout, stderr)
 }
 
 // runWith runs a command with the changed runtime.

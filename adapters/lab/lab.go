@@ -49,17 +49,10 @@ type options struct {
 // Main is the subcommand. It returns the exit code.
 func Main(ctx context.Context, args []string, stdout, stderr io.Writer) (exit int) {
 	o, err := parse(args, stdout)
-	switch {
-	case errors.Is(err, flag.ErrHelp):
-		return launch.Passed
-	case err == nil:
+	if err == nil {
 		exit, err = o.test(ctx, stdout)
 	}
-	if err != nil {
-		fmt.Fprintln(stderr, launch.Printable(fmt.Sprint("raftcheck lab: ", err)))
-		return launch.NotChecked
-	}
-	return exit
+	return launch.Finish("lab", exit, err, stderr)
 }
 
 func parse(args []string, stdout io.Writer) (o options, err error) {

@@ -5,9 +5,7 @@ package process
 
 import (
 	"context"
-	"errors"
 	"flag"
-	"fmt"
 	"io"
 	"os"
 	"path/filepath"
@@ -34,10 +32,7 @@ const shortScenarios = "election/InitialElection|agreement/BasicAgree|persistenc
 // Main is the subcommand. It returns the exit code.
 func Main(ctx context.Context, args []string, stdout, stderr io.Writer) (exit int) {
 	exit, err := run(ctx, args, stdout)
-	if err != nil {
-		fmt.Fprintln(stderr, launch.Printable(fmt.Sprint("raftcheck run: ", err)))
-	}
-	return exit
+	return launch.Finish("run", exit, err, stderr)
 }
 
 func run(ctx context.Context, args []string, stdout io.Writer) (exit int, err error) {
@@ -48,11 +43,8 @@ func run(ctx context.Context, args []string, stdout io.Writer) (exit int, err er
 	verbose := flags.Bool("v", false, "print all events and answers")
 	known := flags.Bool("known", false, "failures that the program declares as known do not count")
 	words, err := launch.ParseCommand(flags, args, usage, stdout)
-	switch {
-	case errors.Is(err, flag.ErrHelp):
-		return launch.Passed, nil
-	case err != nil:
-		return launch.NotChecked, err
+	if err != nil {
+		return 0, err
 	}
 	command := node.Command{Path: words[0], Args: words[1:], Timeout: timeout}
 	if *check {

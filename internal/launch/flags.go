@@ -101,8 +101,7 @@ func ParseCommand(flags *flag.FlagSet, args []string, usage string, stdout io.Wr
 // returns true. It creates the directory for results if the user names one, and
 // deletes the results of an earlier run there.
 func (f *Flags) Check(may func(runner.Scenario) bool) (err error) {
-	switch {
-	case f.Seeds < 1:
+	if f.Seeds < 1 {
 		return fmt.Errorf("-seeds must be at least 1, got %d", f.Seeds)
 	}
 	if _, err := cluster.ParseChanges(f.Change); err != nil {

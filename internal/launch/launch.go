@@ -5,6 +5,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"flag"
 	"fmt"
 	"io"
 	"os"
@@ -37,6 +38,15 @@ func Exit(v results.Verdict) int {
 		return Failed
 	}
 	return NotChecked
+}
+
+// Finish prints the error of a subcommand, and returns its exit code. A subcommand with an error has not passed.
+func Finish(name string, exit int, err error, stderr io.Writer) int {
+	if err == nil || errors.Is(err, flag.ErrHelp) {
+		return exit
+	}
+	fmt.Fprintf(stderr, "raftcheck %s: %s\n", name, Printable(err.Error()))
+	return cmp.Or(exit, NotChecked)
 }
 
 // TestName is the name of the test that calls [suites.Run] in the test binary.

@@ -38,9 +38,7 @@ func (r *Results) Groups() (all []Group) {
 	}
 	rule := func(g Group) int { return ignored[string(g.Runs[0].Failure.Property)] }
 	failed := slices.DeleteFunc(slices.Clone(r.Runs), func(run Run) bool { return !run.Failed() })
-	slices.SortStableFunc(failed, func(a, b Run) int {
-		return cmp.Or(cmp.Compare(a.complexity(), b.complexity()), cmp.Compare(a.Events, b.Events))
-	})
+	slices.SortStableFunc(failed, CompareSimplicity)
 	for _, run := range failed {
 		i := slices.IndexFunc(all, func(g Group) bool { return g.Signature == run.Signature })
 		if i < 0 {
@@ -63,6 +61,11 @@ func (r *Results) Groups() (all []Group) {
 		return cmp.Or(-cmp.Compare(rule(a), rule(b)), cmp.Compare(a.Runs[0].consequence(), b.Runs[0].consequence()), -cmp.Compare(len(a.Runs), len(b.Runs)))
 	})
 	return all
+}
+
+// CompareSimplicity orders failed runs. The one that is easiest to read comes first.
+func CompareSimplicity(a, b Run) int {
+	return cmp.Or(cmp.Compare(a.complexity(), b.complexity()), cmp.Compare(a.Events, b.Events))
 }
 
 // complexity is higher if more happens in a run. It is the highest for runs without a trace, which ended their process.

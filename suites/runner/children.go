@@ -89,7 +89,7 @@ func (s *test) inChildren(first, end uint64, n int) iter.Seq[run] {
 				}
 			}
 			if p.err != nil && !stopped {
-				fail(s.T, s.fullName(), p.err.Error())
+				reportProblem(s.T, s.fullName(), p.err.Error())
 				cancel()
 			}
 		}

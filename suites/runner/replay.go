@@ -48,7 +48,7 @@ func (s *test) replay(failed run) (run, string) {
 		}
 	}
 	differs := "not replayed: " + firstDifference(failed, second)
-	if !bubble.IsExact() && os.Getenv(ReplayVar) == "" {
+	if !bubble.IsExact() && !isCommand() {
 		differs += "\n    to let each seed repeat: " + exactPrefix + "go test " + testedPackage()
 	}
 	return failed, differs
@@ -160,7 +160,7 @@ const maxTestsHere = 10
 
 // addTestHere adds a test, and returns a pattern for -test.run that matches the latest tests.
 func addTestHere(name string) (pattern string) {
-	if os.Getenv(ReplayVar) != "" {
+	if isCommand() {
 		return exactly(name) // replay lines cannot name several scenarios
 	}
 	testsHere.Lock()
@@ -187,10 +187,13 @@ const (
 	exactPrefix = "go run " + rewrite.Raftcheck + " exact -- "
 )
 
+// isCommand reports whether a subcommand of raftcheck runs the suites, and not go test.
+func isCommand() bool { return os.Getenv(ReplayVar) != "" }
+
 // replayCommand returns the command that runs tests with seeds in one process. It works
 // anywhere in the module.
 func (s *test) replayCommand(tests string, first, seeds uint64) string {
-	if os.Getenv(ReplayVar) != "" {
+	if isCommand() {
 		_, scenario, _ := strings.Cut(s.Name(), "/")
 		flags := []string{"-run=" + scenario, fmt.Sprint("-seed=", first)}
 		if seeds > 1 {
@@ -227,7 +230,7 @@ func (s *test) replayCommand(tests string, first, seeds uint64) string {
 
 // replaySmaller returns the command that runs a reduced scenario from a file.
 func (s *test) replaySmaller(test string, seed uint64, flag, file string) string {
-	if os.Getenv(ReplayVar) != "" {
+	if isCommand() {
 		flags := []string{"-" + strings.TrimPrefix(flag, "-raft.") + "=" + file}
 		if s.service != nil {
 			flags = append(flags, "-run="+s.suite+"/")

@@ -57,7 +57,8 @@ func (s *test) keep(r *run) {
 // fullReport writes the artifacts of a failed run and returns its report.
 func (s *test) fullReport(r *run) string {
 	shown, replayed := *r, ""
-	if r.Repeatable && !ResultsOnly {
+	// A command shows only the simplest run with each signature. The replay commands of the others add their details.
+	if r.Repeatable && !ResultsOnly && (!isCommand() || summaryOf(s.impl).isSimplest(r.Run)) {
 		shown, replayed = s.replay(*r)
 	}
 	text := shown.Text
@@ -202,14 +203,14 @@ const clearLine = "\r\x1b[K"
 
 // add counts a run. Each second it replaces the line on the terminal. A command of raftcheck also prints the first failure
 // with each signature and, without a terminal, a line now and then.
-func (p *progress) add(r results.Run, isCommand bool) {
+func (p *progress) add(r results.Run) {
 	p.Lock()
 	defer p.Unlock()
 	p.runs++
 	if r.Failed() {
 		p.failed++
 	}
-	if isCommand && r.Failed() && !p.signatures[r.Signature] {
+	if isCommand() && r.Failed() && !p.signatures[r.Signature] {
 		p.signatures[r.Signature], p.shown = true, time.Now()
 		fmt.Fprint(terminal(), clearLine)
 		fmt.Fprintf(os.Stderr, "failed: %s, seed %d: %s\n", r.Name(), r.Seed, r.Signature)
@@ -218,7 +219,7 @@ func (p *progress) add(r results.Run, isCommand bool) {
 	switch since := time.Since(p.shown); {
 	case terminal() != nil && since > time.Second:
 		fmt.Fprint(terminal(), clearLine, line)
-	case terminal() == nil && isCommand && since > 20*time.Second:
+	case terminal() == nil && isCommand() && since > 20*time.Second:
 		fmt.Fprintln(os.Stderr, line)
 	default:
 		return

@@ -59,9 +59,10 @@ func TestSignatures(t *testing.T) {
 	require.Empty(t, signatureOf(nil, ""), "it passed")
 }
 
-func TestTallyStopsIfAllRunsFailAlike(t *testing.T) {
+func TestSummaryStopsIfAllRunsFailAlike(t *testing.T) {
 	failed := func(p rules.Property, facts ...string) results.Run {
-		return results.Run{Failure: &rules.Failure{Property: p, Facts: facts}}
+		f := &rules.Failure{Property: p, Facts: facts}
+		return results.Run{Failure: f, Signature: signatureOf(f, "")}
 	}
 	spins := failed(rules.ContractStuck, "virtual time has not advanced for 8s", "a goroutine runs in an endless loop, in raft.loop (raft.go:20)")
 	later := failed(rules.ContractStuck, "virtual time has not advanced for 9s", "a goroutine runs in an endless loop, in raft.loop (raft.go:21)")
@@ -82,7 +83,7 @@ func TestTallyStopsIfAllRunsFailAlike(t *testing.T) {
 		"another property":      {[]results.Run{claim, claim, claim}, false},
 		"known issues":          {[]results.Run{known, known, known}, false},
 	} {
-		all := newTally()
+		all := newSummary()
 		for _, r := range c.runs {
 			all.add(r)
 		}
@@ -94,7 +95,7 @@ func TestRulesThatManyScenariosBreakAreIgnored(t *testing.T) {
 	breaks := func(scenario string, seed uint64) results.Run {
 		return results.Run{Scenario: scenario, Seed: seed, Failure: &rules.Failure{Property: rules.OneVote, Facts: []string{"x"}}}
 	}
-	all := newTally()
+	all := newSummary()
 	for _, r := range []results.Run{breaks("A", 1), breaks("A", 2), breaks("A", 3), breaks("B", 1)} {
 		all.add(r)
 	}
@@ -105,4 +106,15 @@ func TestRulesThatManyScenariosBreakAreIgnored(t *testing.T) {
 	require.Empty(t, all.brokenRules(), "a known issue does not count")
 	all.add(breaks("C", 1))
 	require.Equal(t, []rules.Property{rules.OneVote}, all.brokenRules())
+}
+
+func TestOnlySimplerFailuresAreRepeated(t *testing.T) {
+	all := newSummary()
+	for i, c := range []struct {
+		signature      string
+		faults, events int
+		want           bool
+	}{{"a", 5, 100, true}, {"a", 6, 50, false}, {"b", 9, 900, true}, {"a", 5, 101, false}, {"a", 5, 99, true}, {"a", 4, 500, true}, {"a", 5, 10, false}} {
+		require.Equal(t, c.want, all.isSimplest(results.Run{Signature: c.signature, Faults: c.faults, Events: c.events}), "run %d", i)
+	}
 }

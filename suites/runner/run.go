@@ -66,8 +66,9 @@ func RunService(t *testing.T, service raftiface.Service, suite Suite) {
 
 func runSuite(t *testing.T, impl raftiface.Implementation, service *raftiface.Service, suite Suite) {
 	t.Helper()
-	if *isolateFlag && os.Getenv(ReplayVar) != "" && !isChild() {
-		t.Parallel() // a command of raftcheck runs all suites in this process, which only waits for others
+	atOnce := *isolateFlag && isCommand() && !isChild() // this process only waits for those of the scenarios
+	if atOnce {
+		t.Parallel()
 	}
 	collectLess()
 	chooseArtifacts.Do(func() {
@@ -91,24 +92,41 @@ func runSuite(t *testing.T, impl raftiface.Implementation, service *raftiface.Se
 		}
 		scenarios = slices.Concat(pinned, scenarios)
 	}
+	slots := make(chan struct{}, 1)
+	if atOnce {
+		slots = sharedSlots()
+	}
+	var running sync.WaitGroup
+	defer running.Wait()
 	for i, sc := range scenarios {
-		reason := tallyOf(impl).reasonToStop()
+		slots <- struct{}{}
+		reason := summaryOf(impl).reasonToStop()
 		if err := interruption(); err != nil {
 			reason = fmt.Sprintf("interrupted (%v)", err)
 		}
 		if reason != "" {
-			fail(t, suite.Name, fmt.Sprintf("%s: %d scenarios of suite %s did not run", reason, len(scenarios)-i, suite.Name))
+			<-slots
+			reportProblem(t, suite.Name, fmt.Sprintf("%s: %d scenarios of suite %s did not run", reason, len(scenarios)-i, suite.Name))
 			break
 		}
-		t.Run(sc.Name, func(t *testing.T) {
-			s := &test{T: t, impl: impl, service: service, suite: suite.Name, scenario: sc, began: time.Now()}
-			s.run()
+		running.Go(func() {
+			defer func() { <-slots }()
+			t.Run(sc.Name, func(t *testing.T) {
+				s := &test{T: t, impl: impl, service: service, suite: suite.Name, scenario: sc, began: time.Now()}
+				s.run()
+			})
 		})
 	}
 }
 
 // chooseArtifacts chooses the directory for go test -artifacts. All suites share it, so that one page has all results.
 var chooseArtifacts sync.Once
+
+// sharedSlots has an element for each scenario that is running, of any suite. So all processors work until the end, also if
+// only one suite is left.
+var sharedSlots = sync.OnceValue(func() chan struct{} {
+	return make(chan struct{}, flag.Lookup("test.parallel").Value.(flag.Getter).Get().(int))
+})
 
 // collectLess makes the garbage collector run when the heap is five times what was
 // reachable, unless GOGC is set. A run needs little memory, and frees it only at its end.
@@ -118,8 +136,8 @@ var collectLess = sync.OnceFunc(func() {
 	}
 })
 
-// fail fails the test for a reason that is not the result of a run, and records it.
-func fail(t *testing.T, where, text string) {
+// reportProblem fails the test for a reason that is not the result of a run, and records it.
+func reportProblem(t *testing.T, where, text string) {
 	t.Helper()
 	t.Error(text)
 	record(t, results.Line{Problem: &results.Problem{Where: where, Text: text}})
@@ -157,9 +175,9 @@ func (s *test) run() {
 		record(s.T, results.Line{Skipped: &results.Skipped{Suite: s.suite, Scenario: s.scenario.Name, Reason: reason, Lacking: lacking}})
 		s.Skip(reason)
 	}
-	tally := tallyOf(s.impl)
+	summary := summaryOf(s.impl)
 	var err error
-	if s.ignored, err = ignoredRules(tally); err != nil {
+	if s.ignored, err = ignoredRules(summary); err != nil {
 		s.Fatal(err)
 	}
 	first, seeds := s.seeds()
@@ -176,8 +194,7 @@ func (s *test) run() {
 	}
 	batch := &results.Batch{Name: nameOf(s.impl) + " " + s.fullName(), First: first, Count: seeds}
 	record(s.T, results.Line{Started: batch})
-	isCommand := os.Getenv(ReplayVar) != ""
-	if seeds != 1 && !isCommand {
+	if seeds != 1 && !isCommand() {
 		defer fmt.Fprint(terminal(), clearLine)
 	}
 	ran, failed, stopped := uint64(0), 0, false
@@ -196,11 +213,11 @@ func (s *test) run() {
 			s.report(&r, full.take(r.Known))
 		}
 		record(s.T, results.Line{Run: &r.Run})
-		tally.add(r.Run)
-		if isCommand || seeds != 1 {
-			shown.add(r.Run, isCommand)
+		summary.add(r.Run)
+		if isCommand() || seeds != 1 {
+			shown.add(r.Run)
 		}
-		if stopped = r.Failed() && failFast() || tally.reasonToStop() != ""; stopped {
+		if stopped = r.Failed() && failFast() || summary.reasonToStop() != ""; stopped {
 			break
 		}
 	}
@@ -212,7 +229,7 @@ func (s *test) run() {
 		s.Fatalf("only %d of %d seeds ran", ran, seeds)
 	}
 	for _, k := range unseen {
-		fail(s.T, s.fullName(), fmt.Sprintf("%s did not fail as the known issue says (%s: %s). If only some seeds fail, set Rare; otherwise delete the known issue.", s.fullName(), k.Property, k.Reason))
+		reportProblem(s.T, s.fullName(), fmt.Sprintf("%s did not fail as the known issue says (%s: %s). If only some seeds fail, set Rare; otherwise delete the known issue.", s.fullName(), k.Property, k.Reason))
 	}
 	if ran > 1 {
 		s.Logf("%d of %d seeds failed", failed, ran)
