@@ -1,26 +1,22 @@
 package hashicorpraft
 
 import (
-	"runtime/debug"
+	"path"
+	"reflect"
+	"runtime"
 	"strconv"
+	"strings"
+
+	"github.com/hashicorp/raft"
 )
 
-// version returns the version of the library in this program, or the fork that replaces it.
+// version returns the version of the library in this program, or the directory of a fork. It uses the path
+// of a source file, because the build information of a test has no dependencies.
 func version() string {
-	if info, ok := debug.ReadBuildInfo(); ok {
-		for _, m := range info.Deps {
-			switch {
-			case m.Path != "github.com/hashicorp/raft":
-			case m.Replace == nil:
-				return m.Version
-			case m.Replace.Path == m.Path:
-				return m.Replace.Version
-			default:
-				return m.Replace.Path + " " + m.Replace.Version
-			}
-		}
-	}
-	return ""
+	f := runtime.FuncForPC(reflect.ValueOf(raft.NewRaft).Pointer())
+	file, _ := f.FileLine(f.Entry())
+	dir := path.Dir(file)
+	return dir[strings.LastIndex(dir, "@")+1:]
 }
 
 // currentTerm returns the library's term. CurrentTerm is faster than Stats, but exists only since v1.7.2.
