@@ -26,6 +26,8 @@ type model struct {
 	// commitNext is 1 if the commit index of leaders is that of the first entry that is not
 	// committed, and otherwise 0.
 	commitNext int
+	// bootstrapped is the last entry that a candidate had in a term before that term had a leader.
+	bootstrapped Entry
 
 	// heartbeat is the shortest time between two equal heartbeats to a follower, or 0.
 	heartbeat time.Duration
@@ -327,6 +329,9 @@ func (m *model) send(s sent) {
 	switch s.Kind {
 	case raftiface.MessageRequestVote:
 		r.has.update(r, statement{s.Term - 1, s.Last, s.event}) // the leader of this term may overwrite it
+		if s.Last.Term == s.Term && m.leaders[s.Term] == nil {
+			m.bootstrapped = s.Last
+		}
 		if latest := r.elections[0]; s.Term > latest.term {
 			r.elections = [2]election{{at: s.event.At, term: s.Term, applied: r.applied, last: s.Last.Index}, latest}
 		}
@@ -495,7 +500,8 @@ func (r *replica) lacks(term int, last Entry) bool {
 func (m *model) mayHave(replica int, entry Entry) bool {
 	r := m.replicas[replica]
 	_, got := r.got[entry]
-	return entry.Index <= 0 || m.leaders[entry.Term] == nil || got || entry.Index <= r.installed.Index || m.mayHaveLed(entry.Term, replica)
+	initial := m.leaders[entry.Term] == nil || entry.Term == m.bootstrapped.Term && entry.Index <= m.bootstrapped.Index
+	return entry.Index <= 0 || initial || got || entry.Index <= r.installed.Index || m.mayHaveLed(entry.Term, replica)
 }
 
 // mayHaveLed reports whether a replica may have been leader of a term. A leader that was the only voter

@@ -296,6 +296,10 @@ func TestRules(t *testing.T) {
 			s.elect(0, 3, entry(1, 1), 1, 3)
 			s.request(0, 4, appendEntries(3, entry(9, 2), 1, 3), yes(3))
 		}},
+		{"entries after an entry from before the run, whose term gets a leader", "", func(s *script) {
+			s.elect(0, 2, entry(1, 2), 1, 3)
+			s.request(0, 4, appendEntries(2, entry(1, 2), 1, 2), yes(2))
+		}},
 		{"entries after a snapshot", "", func(s *script) {
 			s.request(0, 2, installSnapshot(1, entry(1, 1)), no(1))
 			s.request(0, 2, appendEntries(1, entry(1, 1), 1, 1), yes(1))
