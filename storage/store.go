@@ -22,7 +22,7 @@ type Store interface {
 	Save(change State) error
 	// Load returns what the store has.
 	Load() (State, error)
-	// Close ends all goroutines of the store.
+	// Close ends all goroutines of the store within a minute.
 	Close() error
 }
 

@@ -112,6 +112,7 @@ func (r *run) fails(t *testing.T) bool {
 			}
 		}
 		r.close()
+		time.Sleep(time.Minute) // Goroutines may end a little after Close, as those of goleveldb do.
 		returned = true
 	})
 	why := strings.Join(outcome.Facts, "; ")

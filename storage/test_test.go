@@ -13,6 +13,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/assert"
 )
@@ -251,6 +252,20 @@ func TestCorrectStores(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			Test(t, func(dir string) (Store, error) { return open(dir, "") })
 		})
+	}
+}
+
+func TestGoroutinesAfterClose(t *testing.T) {
+	if !Prepare(t) {
+		return
+	}
+	for delay, leaks := range map[time.Duration]bool{time.Second: false, 1000 * time.Hour: true} {
+		r := newRun(1, func(dir string) (Store, error) {
+			go time.Sleep(delay)
+			return openAppending(dir, "")
+		})
+		r.steps = r.steps[:1]
+		assert.Equal(t, leaks, r.fails(t), r.failure)
 	}
 }
 
