@@ -3,7 +3,6 @@ package labrpc
 import (
 	"fmt"
 	"math"
-	"strings"
 	"time"
 
 	"github.com/raftcheck/raftcheck/internal/digest"
@@ -69,18 +68,6 @@ func (c Conditions) mustBeValid() {
 // A Delivery has the delays of the copies of one message. An empty delivery means that the message
 // is lost.
 type Delivery []time.Duration
-
-// String returns "is lost", or "arrives after 200µs and 1.5s".
-func (delays Delivery) String() string {
-	if len(delays) == 0 {
-		return "is lost"
-	}
-	var after []string
-	for _, d := range delays {
-		after = append(after, d.String())
-	}
-	return "arrives after " + strings.Join(after, " and ")
-}
 
 // draw returns how many copies of a message arrive, and the delay of each. It depends only
 // on the message's ID.

@@ -119,7 +119,11 @@ func TestDeliveryDependsOn(t *testing.T) {
 // trace of the first run has their IDs.
 func TestGivenDeliveries(t *testing.T) {
 	noted := func(given map[uint64]Delivery) (sent []uint64, noted []string) {
-		withNetwork(t, Config{Conditions: steady, Deliveries: given}, func(w *testNetwork) {
+		change := func(_, _ int, m *trace.Message) (Delivery, bool) {
+			delivery, ok := given[m.ID]
+			return delivery, ok
+		}
+		withNetwork(t, Config{Conditions: steady, Change: change}, func(w *testNetwork) {
 			for _, text := range []string{"a", "b", "c", "d"} {
 				w.note(text)
 				w.Sleep(10 * time.Millisecond)
@@ -143,8 +147,6 @@ func TestGivenDeliveries(t *testing.T) {
 	})
 	require.Equal(t, sent, again)
 	require.Equal(t, []string{"c", "a", "d", "d"}, some)
-	require.Equal(t, "is lost", Delivery{}.String())
-	require.Equal(t, "arrives after 25ms and 1s", Delivery{25 * time.Millisecond, time.Second}.String())
 }
 
 // TestMessageIDs changes each part of a message on which its ID depends.

@@ -90,11 +90,9 @@ func (n *Network) departLocked(d *datagram, now time.Duration) {
 // transmitLocked decides when copies of a message arrive.
 func (n *Network) transmitLocked(link *Link, now time.Duration, d *datagram) {
 	drawn, copies := link.conditions.draw(d.info.ID)
-	delays, given := n.config.Deliveries[d.info.ID]
+	delays := drawn[:copies]
 	if d.changed {
 		delays = d.delivery
-	} else if !given {
-		delays = drawn[:copies]
 	}
 	if len(delays) == 0 {
 		n.loseLocked(trace.Lost, now, d)

@@ -29,11 +29,8 @@ type Config struct {
 	// AtMostOnce means that the request of a Call arrives at most once, even if the
 	// conditions duplicate messages.
 	AtMostOnce bool
-	// Deliveries say what happens to single messages, by [trace.Message.ID]. For these messages
-	// they replace the conditions.
-	Deliveries map[uint64]Delivery
 	// Change may be nil. It is called with each message that is sent, and must not block or use the network. If it
-	// changes the message, its result replaces the conditions and Deliveries, and the message also passes a cut link.
+	// changes the message, its result replaces the conditions, and the message also passes a cut link.
 	Change func(from, to int, m *trace.Message) (delivery Delivery, changed bool)
 	// Contents means that [trace.Message.Content] is set. This costs time and memory, and
 	// does not change the run.

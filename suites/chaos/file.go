@@ -33,10 +33,6 @@ func (s Schedule) Encode() []byte {
 		fmt.Fprintf(&b, "\t\"snapshot_every\": %d,\n", s.SnapshotEvery)
 	}
 	fmt.Fprintf(&b, "\t\"length\": %q,\n", s.Length)
-	if len(s.Deliveries) > 0 {
-		encodeList(&b, "deliveries", s.Deliveries)
-		b.WriteString(",\n")
-	}
 	encodeList(&b, "actions", s.Actions)
 	b.WriteString(",\n")
 	encodeList(&b, "operations", s.Operations)

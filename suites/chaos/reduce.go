@@ -1,15 +1,12 @@
 package chaos
 
 import (
-	"cmp"
 	"fmt"
-	"maps"
 	"math/rand/v2"
 	"slices"
 	"time"
 
 	"github.com/raftcheck/raftcheck/suites/runner"
-	"github.com/raftcheck/raftcheck/trace"
 )
 
 // reduce searches for a smaller schedule that violates the same property. It uses delta debugging
@@ -20,27 +17,14 @@ func (s Schedule) reduce(r runner.Reduction) runner.Reduced {
 	d.cutOff(r.Failure.At)
 	d.round()
 	d.reduceRandomly()
-	d.pin()
 	d.shortenActions()
 	return runner.Reduced{
 		Scenario: d.best.Scenario(),
 		Content:  d.best.Encode(),
 		Test:     FileScenario,
 		Flag:     "-raft.schedule",
-		Summary: fmt.Sprintf("from %d replicas, %d actions and %d operations to %d, %d and %d%s, in %d runs",
-			s.Replicas, len(s.Actions), len(s.Operations), d.best.Replicas, len(d.best.Actions), len(d.best.Operations), d.best.given(), d.runs),
-	}
-}
-
-// given returns a text with the number of fixed deliveries.
-func (s Schedule) given() string {
-	switch n := len(s.Deliveries); n {
-	case 0:
-		return ""
-	case 1:
-		return ", and one message with a fixed delivery"
-	default:
-		return fmt.Sprintf(", and %d messages with a fixed delivery", n)
+		Summary: fmt.Sprintf("from %d replicas, %d actions and %d operations to %d, %d and %d, in %d runs",
+			s.Replicas, len(s.Actions), len(s.Operations), d.best.Replicas, len(d.best.Actions), len(d.best.Operations), d.runs),
 	}
 }
 
@@ -56,7 +40,6 @@ func (d *reducer) round() {
 	for before := -1; before != d.size() && !d.Spent(); {
 		before = d.size()
 		d.calmer()
-		d.fewerDeliveries()
 		d.fewerReplicas()
 		d.fewerMoments()
 		d.fewerActions()
@@ -81,8 +64,8 @@ func (d *reducer) calmer() {
 	}
 }
 
-// parts returns the number of actions, operations and deliveries.
-func (s Schedule) parts() int { return len(s.Actions) + len(s.Operations) + len(s.Deliveries) }
+// parts returns the number of actions and operations.
+func (s Schedule) parts() int { return len(s.Actions) + len(s.Operations) }
 
 // size returns the size that the reducer minimizes.
 func (d *reducer) size() int {
@@ -141,14 +124,6 @@ func (d *reducer) fewerActions() {
 	d.fewer(func() int { return len(d.best.Actions) }, func(from, to int) Schedule {
 		candidate := d.best
 		candidate.Actions = slices.Delete(slices.Clone(d.best.Actions), from, to)
-		return candidate
-	})
-}
-
-func (d *reducer) fewerDeliveries() {
-	d.fewer(func() int { return len(d.best.Deliveries) }, func(from, to int) Schedule {
-		candidate := d.best
-		candidate.Deliveries = slices.Delete(slices.Clone(d.best.Deliveries), from, to)
 		return candidate
 	})
 }
@@ -268,7 +243,7 @@ func (s Schedule) timed(other func(Moment) Moment) Schedule {
 const maxMisses = 200
 
 // reduceRandomly removes random parts and also changes the seed. A removed part changes the
-// timing of everything after it, and so timeouts and the deliveries of messages. If a failure needs a
+// timing of everything after it, and so timeouts and which messages are lost. If a failure needs a
 // rare coincidence, it disappears with almost any part, whether the part matters or not. So a
 // smaller schedule needs another seed.
 func (d *reducer) reduceRandomly() {
@@ -288,10 +263,8 @@ func (s Schedule) randomlyReduced(rng *rand.Rand) Schedule {
 	switch part := rng.IntN(3*s.parts()) / 2; {
 	case part < len(s.Actions):
 		s.Actions = fewer(rng, s.Actions)
-	case part < len(s.Actions)+len(s.Operations):
-		s.Operations = fewer(rng, s.Operations)
 	case part < s.parts():
-		s.Deliveries = fewer(rng, s.Deliveries)
+		s.Operations = fewer(rng, s.Operations)
 	case rng.IntN(2) == 0:
 		s = s.moved(from, stretch)
 	default:
@@ -314,57 +287,4 @@ func fewer[T any](rng *rand.Rand, list []T) []T {
 		rest[i] = list[k]
 	}
 	return rest
-}
-
-// pin removes random network conditions and instead gives each message the delivery that it had. With
-// random conditions, each removed part changes the deliveries of all later messages. Fixed deliveries do
-// not change. So the deliveries that remain at the end belong to messages that matter. If the result
-// does not have fewer parts than before, pin reverts it.
-func (d *reducer) pin() {
-	before := d.best
-	if !d.best.does(Network) || d.Spent() {
-		return
-	}
-	failed := d.Fails(d.best.Scenario())
-	d.runs++
-	if failed == nil {
-		return
-	}
-	if !d.try(d.best.pinned(failed.Trace.Events())) {
-		return
-	}
-	d.round()
-	d.reduceRandomly()
-	if d.best.parts() >= before.parts() {
-		d.best = before
-	}
-}
-
-// pinned returns the schedule with the deliveries of the messages in a run. Messages on a cut link get
-// no delivery, because the cut is an action.
-func (s Schedule) pinned(events []trace.Event) Schedule {
-	s.Actions = slices.DeleteFunc(slices.Clone(s.Actions), func(a Action) bool { return a.Do == Network })
-	sent := map[uint64]time.Duration{}
-	arrives := map[uint64][]Moment{}
-	held := map[uint64]bool{} // at the end of its link, until an action releases it
-	for _, e := range events {
-		switch e.Kind {
-		case trace.Sent:
-			sent[e.Message.ID] = e.At
-			arrives[e.Message.ID] = nil
-		case trace.Delivered, trace.Held, trace.Unreachable:
-			if !held[e.Message.ID] || e.Kind == trace.Held {
-				arrives[e.Message.ID] = append(arrives[e.Message.ID], Moment(e.At-sent[e.Message.ID]))
-			}
-			held[e.Message.ID] = held[e.Message.ID] || e.Kind == trace.Held
-		case trace.Cut:
-			delete(sent, e.Message.ID)
-		}
-	}
-	s.Deliveries = nil
-	for _, message := range slices.Sorted(maps.Keys(sent)) {
-		s.Deliveries = append(s.Deliveries, Delivery{Message: Message(message), Arrives: arrives[message]})
-	}
-	slices.SortStableFunc(s.Deliveries, func(a, b Delivery) int { return cmp.Compare(sent[uint64(a.Message)], sent[uint64(b.Message)]) })
-	return s
 }

@@ -84,51 +84,8 @@ func TestReduceKeepsWhatFails(t *testing.T) {
 	require.Regexp(t, `^from 7 replicas, \d+ actions and \d+ operations to 3, 1 and 1, in \d+ runs$`, r.Summary)
 }
 
-// TestReducePinsDeliveries has a failure that needs one lost message. The reduced schedule has the
-// delivery of this message instead of a network that loses many.
-func TestReducePinsDeliveries(t *testing.T) {
-	const lost = 7
-	events := []trace.Event{eventOf(0, trace.Sent, lost), eventOf(1, trace.Lost, lost)}
-	for id := range uint64(5) {
-		events = append(events, eventOf(1, trace.Sent, 10+id))
-	}
-	for id := range uint64(5) {
-		events = append(events, eventOf(3, trace.Delivered, 10+id))
-	}
-	loses := func(s Schedule) (Moment, bool) {
-		given := slices.ContainsFunc(s.Deliveries, func(f Delivery) bool { return f.Message == lost && f.Arrives == nil })
-		return s.Length, given || s.does(Network) && s.does(Crash)
-	}
-	whole := big(t, loses)
-	r := symptom(loses).reduction(t, whole, 20_000)
-	fails := r.Fails
-	r.Fails = func(sc runner.Scenario) *rules.Result {
-		a := fails(sc)
-		if a != nil {
-			a.Trace = &trace.Log{}
-			for _, e := range events {
-				a.Trace.Add(e)
-			}
-		}
-		return a
-	}
-	small, err := Decode(whole.reduce(r).Content)
-	require.NoError(t, err)
-	require.Equal(t, []Delivery{{Message: lost}}, small.Deliveries)
-	require.Empty(t, small.Actions)
-	require.Regexp(t, `operations to 3, 0 and 0, and one message with a fixed delivery, in \d+ runs$`, whole.reduce(r).Summary)
-}
-
 func eventOf(at Moment, kind trace.Kind, message uint64) trace.Event {
 	return trace.Event{At: time.Duration(at), Kind: kind, Message: &trace.Message{ID: message}}
-}
-
-func TestPinnedDeliveries(t *testing.T) {
-	require.Equal(t, []Delivery{{1, []Moment{4, 9}}, {3, nil}, {4, []Moment{2}}}, Schedule{}.pinned([]trace.Event{
-		eventOf(1, trace.Sent, 1), eventOf(1, trace.Sent, 2), eventOf(2, trace.Sent, 3), eventOf(3, trace.Sent, 4),
-		eventOf(3, trace.Cut, 2), eventOf(3, trace.Lost, 3), eventOf(5, trace.Delivered, 1), eventOf(5, trace.Held, 4),
-		eventOf(9, trace.Delivered, 4), eventOf(10, trace.Delivered, 1),
-	}).Deliveries, "message 1 arrives twice, 2 meets a cut link, 3 is lost, 4 is held")
 }
 
 // stallForLong fails if locks stall for at least 100 ms.

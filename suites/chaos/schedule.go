@@ -13,7 +13,7 @@ import (
 // A Schedule describes a cluster, its clients and its faults. Together with the Raft under test
 // it determines a run.
 type Schedule struct {
-	// Seed determines the deliveries of messages and the random numbers of replicas.
+	// Seed determines what happens to messages, and the random numbers of replicas.
 	Seed uint64 `json:"seed"`
 	// Replicas is the size of the cluster.
 	Replicas int `json:"replicas"`
@@ -24,8 +24,6 @@ type Schedule struct {
 	SnapshotEvery int `json:"snapshot_every,omitempty"`
 	// Length is the duration of faults and operations.
 	Length Moment `json:"length"`
-	// Deliveries are the fixed deliveries of single messages.
-	Deliveries []Delivery `json:"deliveries,omitempty"`
 	// Actions are the actions on the cluster, ordered by time.
 	Actions []Action `json:"actions"`
 	// Operations are the operations of clients, ordered by time. If a client still waits for an
@@ -111,16 +109,6 @@ func (s Schedule) Validate() error {
 	if err := s.bounded(); err != nil {
 		return err
 	}
-	seen := map[Message]bool{}
-	for i, d := range s.Deliveries {
-		if err := d.bounded(); err != nil {
-			return fmt.Errorf("delivery %d of %d: %w", i+1, len(s.Deliveries), err)
-		}
-		if seen[d.Message] {
-			return fmt.Errorf("delivery %d of %d: message %v already has one", i+1, len(s.Deliveries), d.Message)
-		}
-		seen[d.Message] = true
-	}
 	last := Moment(0)
 	for i, a := range s.Actions {
 		if a.At < last {
@@ -151,52 +139,6 @@ func (s Schedule) Validate() error {
 // String returns the time in the format of package time.
 func (m Moment) String() string { return time.Duration(m).String() }
 
-// A Delivery decides what happens to one message, independent of the network's conditions.
-type Delivery struct {
-	// Message identifies the message. If the run differs before the message is sent, the message
-	// may not exist, and the delivery has no effect.
-	Message Message `json:"message"`
-	// Arrives has the delay of each copy that arrives. If it is empty, the message is lost.
-	Arrives []Moment `json:"arrives,omitempty"`
-}
-
-// Message identifies a message of a run, see [trace.Message]. Runs with the same seed
-// give a message the same number if they are equal until it is sent. Files and traces show it in
-// hexadecimal.
-type Message uint64
-
-// String returns the number in hexadecimal, as in traces.
-func (m Message) String() string { return fmt.Sprintf("%016x", uint64(m)) }
-
-// MarshalText implements [encoding.TextMarshaler].
-func (m Message) MarshalText() ([]byte, error) { return []byte(m.String()), nil }
-
-// UnmarshalText implements [encoding.TextUnmarshaler].
-func (m *Message) UnmarshalText(text []byte) error {
-	n, err := strconv.ParseUint(string(text), 16, 64)
-	if err != nil {
-		return fmt.Errorf("want the number of a message in hexadecimal, got %q", text)
-	}
-	*m = Message(n)
-	return nil
-}
-
-// deliveries converts the deliveries for the network.
-func (s Schedule) deliveries() map[uint64]labrpc.Delivery {
-	if len(s.Deliveries) == 0 {
-		return nil
-	}
-	deliveries := map[uint64]labrpc.Delivery{}
-	for _, d := range s.Deliveries {
-		arrives := labrpc.Delivery{}
-		for _, after := range d.Arrives {
-			arrives = append(arrives, time.Duration(after))
-		}
-		deliveries[uint64(d.Message)] = arrives
-	}
-	return deliveries
-}
-
 // These are the limits of a schedule. Larger ones would take days or too much memory. [Generate]
 // stays far below them.
 const (
@@ -205,7 +147,6 @@ const (
 	mostParts     = 100_000 // actions; the same limit holds for operations
 	mostCount     = 10_000  // commands, saves before a crash, or calls of Lock for one that stalls
 	mostKilobytes = 10_000  // of the commands of an action
-	mostCopies    = 100     // of a message
 	mostText      = 64 << 10
 	mostBytes     = 64 << 20 // of a file
 	longest       = Moment(24 * time.Hour)
@@ -216,7 +157,6 @@ func (s Schedule) bounded() error {
 	return cmp.Or(
 		atMost("replicas", s.Replicas, mostReplicas),
 		atMost("length", s.Length, longest),
-		atMost("the number of deliveries", len(s.Deliveries), mostParts),
 		atMost("the number of actions", len(s.Actions), mostParts),
 		atMost("the number of operations", len(s.Operations), mostParts),
 	)
@@ -236,15 +176,6 @@ func (a Action) bounded(replicas int) error {
 	}
 	if c := a.Conditions; c != nil {
 		err = cmp.Or(err, atMost("delay", c.Delay, longest), atMost("jitter", c.Jitter, longest), atMost("late_by", c.LateBy, longest))
-	}
-	return err
-}
-
-// bounded returns an error if the delivery exceeds a limit.
-func (d Delivery) bounded() error {
-	err := atMost("the number of copies", len(d.Arrives), mostCopies)
-	for _, after := range d.Arrives {
-		err = cmp.Or(err, atMost("arrives", after, longest))
 	}
 	return err
 }

@@ -63,7 +63,6 @@ func (s Schedule) Scenario() runner.Scenario {
 	sc.Seed = &s.Seed
 	sc.Replicas, sc.Members = s.Replicas, s.Members
 	sc.SnapshotEvery = s.SnapshotEvery
-	sc.Deliveries = s.deliveries()
 	sc.Needs = s.needs()
 	sc.Stalls = s.does(Stall)
 	sc.Run = func(c *cluster.Cluster) { s.run(target{c.Sim, c, c.Leader, c.NewClient}) }

@@ -28,8 +28,6 @@ type Config struct {
 	// SnapshotEvery is after how many indexes the service of each replica takes a snapshot. 0
 	// means never.
 	SnapshotEvery int
-	// Deliveries say what happens to single messages, by [trace.Message.ID].
-	Deliveries map[uint64]labrpc.Delivery
 	// Changes make the run differ from the scenario.
 	Changes []Change
 	// Contents means that the trace has the contents of messages for people.

@@ -94,7 +94,7 @@ func (s *Sim) open() {
 	s.closing = make(chan struct{})
 	s.net = labrpc.New(labrpc.Config{
 		Replicas: s.config.Replicas + s.config.clients, Seed: s.config.Seed, Conditions: labrpc.Reliable, AtMostOnce: s.config.Implementation.CallsAtMostOnce,
-		Deliveries: s.config.Deliveries, Change: s.changeMessage, Contents: s.config.Contents, Read: s.reader(), Record: s.observer.Add, Report: s.reportRPC,
+		Change: s.changeMessage, Contents: s.config.Contents, Read: s.reader(), Record: s.observer.Add, Report: s.reportRPC,
 	})
 	s.stopped = s.observer.Begin(s.net.Now)
 	s.recorder = checker.NewRecorder(s.Now)

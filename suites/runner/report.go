@@ -128,8 +128,8 @@ func describeMessages(c rules.Checker, f *rules.Failure) string {
 // maxEvents is the number of lines that mainEvents returns: a screen.
 const maxEvents = 40
 
-// mainEvents lists faults, leaders, the messages that the scenario delays or loses, client
-// operations, and the failure, in the order of time. It leaves out the middle of a long list.
+// mainEvents lists faults, leaders, client operations and the failure, in the order of time. It leaves out the
+// middle of a long list.
 func (e *execution) mainEvents() []string {
 	type line struct {
 		at   time.Duration
@@ -141,14 +141,6 @@ func (e *execution) mainEvents() []string {
 	}
 	for _, event := range e.result.Trace.Events() {
 		switch {
-		case event.Kind == trace.Sent:
-			if delivery, given := e.scenario.Deliveries[event.Message.ID]; given {
-				reply := ""
-				if event.Message.Request != nil {
-					reply = " reply"
-				}
-				all = append(all, line{event.At, fmt.Sprintf("message from replica %d to %d %v: %s%s %s", event.From, event.To, delivery, event.Message.Method, reply, event.Message.Content)})
-			}
 		case event.Kind == trace.Stalled:
 			all = append(all, line{event.At, fmt.Sprintf("replica %d %s", event.From, event.Text)})
 		case event.Kind == trace.Shown && event.Leader:

@@ -355,7 +355,7 @@ func (s *test) execute(sc Scenario, seed uint64, contents bool) *execution {
 func (s *test) play(sc Scenario, seed uint64, contents bool) *rules.Result {
 	limits := bubble.Limits{Timeout: cmp.Or(s.impl.Timeout, timeout), Memory: memory}
 	config := cluster.Config{
-		Implementation: s.impl, Replicas: sc.Replicas, Members: sc.Members, Seed: seed, SnapshotEvery: sc.SnapshotEvery, Deliveries: sc.Deliveries,
+		Implementation: s.impl, Replicas: sc.Replicas, Members: sc.Members, Seed: seed, SnapshotEvery: sc.SnapshotEvery,
 		Contents: contents, Limits: limits, Ignored: s.ignored, MaxRaftState: sc.MaxRaftState, Groups: sc.Groups, Watch: watch(), Changes: s.changes,
 	}
 	if s.service != nil {

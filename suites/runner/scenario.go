@@ -3,7 +3,6 @@ package runner
 import (
 	"fmt"
 
-	"github.com/raftcheck/raftcheck/labrpc"
 	"github.com/raftcheck/raftcheck/raftiface"
 	"github.com/raftcheck/raftcheck/suites/cluster"
 	"github.com/raftcheck/raftcheck/suites/rules"
@@ -50,9 +49,6 @@ type Scenario struct {
 	// SnapshotEvery is the distance, in log indexes, between two snapshots of a replica. 0
 	// means no snapshots. The replicas take them at different indexes.
 	SnapshotEvery int
-	// Deliveries says what happens to single messages, by the ID of their [trace.Message]. It has
-	// priority over the conditions of the network.
-	Deliveries map[uint64]labrpc.Delivery
 	// Run is the scenario itself. It calls methods of the cluster, on one goroutine. The
 	// first failure ends it.
 	Run func(c *cluster.Cluster)
