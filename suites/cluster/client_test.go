@@ -190,3 +190,18 @@ func TestAnotherCommandAtTheIndex(t *testing.T) {
 	require.Positive(t, op.Return, "the client did not receive the result")
 	require.Less(t, op.Return, clientTimeout, "the client received the result only when it gave up")
 }
+
+func TestReadsThroughTheLogSlowDown(t *testing.T) {
+	mustPass(t, func(c *Cluster) {
+		client, leader := c.NewClient(), c.CheckOneLeader()
+		read := func(n int) time.Duration {
+			begin := c.Now()
+			for range n {
+				client.GetFrom(leader, "x")
+			}
+			return c.Now() - begin
+		}
+		require.Less(t, read(49), time.Second)
+		require.Greater(t, read(50), 5*time.Second)
+	})
+}

@@ -22,6 +22,7 @@ type storeClient struct {
 	*Client
 	c      *Cluster
 	target int // the replica that accepted its latest command
+	logged int // number of its reads from one replica that went through the log
 }
 
 // NewClient returns a client.
@@ -63,7 +64,18 @@ func (cl *storeClient) execute(replica int, input checker.Input) (output checker
 		res, _ = cl.try(operation, replica, input, timeout)
 	}
 	cl.c.recordResult(operation, res)
+	if replica != anyReplica && input.Kind == checker.Get && res.outcome == checker.Done && !cl.c.config.Implementation.Features.ReadIndex {
+		cl.slowDown()
+	}
 	return res.output, res.outcome == checker.Done
+}
+
+// slowDown waits after a read that went through the log, and longer after each 50 of them. Scenarios read all the time to find
+// short periods with old values. But these periods need ReadIndex, and many Rafts save their whole log for each entry.
+func (cl *storeClient) slowDown() {
+	if cl.logged++; cl.logged >= 50 {
+		cl.sleep(time.Duration(cl.logged/50) * 100 * time.Millisecond)
+	}
 }
 
 // tryAll tries one replica after the other until one accepts the command, and tries again if the command is
