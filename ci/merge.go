@@ -1,10 +1,14 @@
 package ci
 
 import (
+	"bufio"
 	"context"
+	"errors"
 	"flag"
 	"fmt"
 	"io"
+	"os"
+	"strings"
 
 	"github.com/raftcheck/raftcheck/ci/report"
 	"github.com/raftcheck/raftcheck/internal/launch"
@@ -15,15 +19,16 @@ const reportUsage = "raftcheck report [flags] DIR...   (directories of -o or -ra
 
 // Report is the command raftcheck report. It merges the results of several machines. Its exit
 // code is the same as if one machine had run everything.
-func Report(_ context.Context, args []string, stdout, stderr io.Writer) int {
-	exit, err := merge(args, stdout)
+func Report(ctx context.Context, args []string, stdout, stderr io.Writer) int {
+	exit, err := merge(ctx, args, stdout)
 	return launch.Finish("report", exit, err, stderr)
 }
 
-func merge(args []string, stdout io.Writer) (exit int, err error) {
+func merge(ctx context.Context, args []string, stdout io.Writer) (exit int, err error) {
 	flags := flag.NewFlagSet("report", flag.ContinueOnError)
 	page := flags.String("o", report.PageName, "`file` for the page")
 	verbose := flags.Bool("v", false, "print a line for each scenario")
+	serves := flags.Bool("serve", false, "serve the page on this machine, so that you can change runs in their timelines")
 	dirs, err := launch.Parse(flags, args, reportUsage, stdout)
 	switch {
 	case err != nil:
@@ -35,5 +40,37 @@ func merge(args []string, stdout io.Writer) (exit int, err error) {
 	if err != nil {
 		return launch.NotChecked, err
 	}
-	return summarize(stdout, r, *page, *verbose)
+	if !*serves {
+		return summarize(stdout, r, *page, *verbose)
+	}
+	if err := serve(ctx, r, os.Stdin, stdout); err != nil {
+		return launch.NotChecked, err
+	}
+	return launch.Passed, nil
+}
+
+// serve serves the page after the user has approved the replay commands. Results may come from anybody.
+func serve(ctx context.Context, r *results.Results, stdin io.Reader, stdout io.Writer) error {
+	server, err := report.NewServer(r)
+	if err != nil {
+		return err
+	}
+	fmt.Fprintln(stdout, "To repeat runs, the page runs these commands from the results, with your rights:")
+	for _, command := range server.Commands() {
+		fmt.Fprintf(stdout, "    %+q\n", command)
+	}
+	fmt.Fprint(stdout, "Do you trust them? [y/N] ")
+	answer := make(chan string, 1)
+	go func() {
+		line, _ := bufio.NewReader(stdin).ReadString('\n')
+		answer <- strings.TrimSpace(line)
+	}()
+	select {
+	case <-ctx.Done():
+	case text := <-answer:
+		if text == "y" || text == "yes" {
+			return server.Serve(ctx, func(url string) { fmt.Fprintf(stdout, "\nOpen %s\nCtrl-C ends the server.\n", url) })
+		}
+	}
+	return errors.New("not approved. Without -serve, report makes a page that runs nothing")
 }

@@ -10,9 +10,11 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	example "github.com/raftcheck/raftcheck/examples/kv"
 	"github.com/raftcheck/raftcheck/raft"
 	"github.com/raftcheck/raftcheck/suites/bubble"
 	"github.com/raftcheck/raftcheck/suites/cluster"
+	"github.com/raftcheck/raftcheck/suites/kv"
 	"github.com/raftcheck/raftcheck/suites/rules"
 	"github.com/raftcheck/raftcheck/suites/runner"
 	"github.com/raftcheck/raftcheck/trace"
@@ -30,6 +32,7 @@ func TestChangesAccuseNoCorrectRaft(t *testing.T) {
 			}
 		}
 	}
+	all = append(all, kv.Suite.Scenarios...)
 	for seed := range uint64(8 * flag.Lookup("raft.seeds").Value.(flag.Getter).Get().(int)) {
 		random := rand.New(rand.NewPCG(seed, 0))
 		sc := all[random.IntN(len(all))]
@@ -40,15 +43,19 @@ func TestChangesAccuseNoCorrectRaft(t *testing.T) {
 			run := func(text string) *rules.Result {
 				changes, err := cluster.ParseChanges(text)
 				require.NoError(t, err)
-				return cluster.Run(t, cluster.Config{Implementation: impl, Replicas: sc.Replicas, Members: sc.Members, Seed: seed, SnapshotEvery: sc.SnapshotEvery,
-					Changes: changes, Limits: bubble.Limits{Timeout: time.Minute, Memory: 2048}}, sc.Run)
+				config := cluster.Config{Implementation: impl, Replicas: sc.Replicas, Members: sc.Members, Seed: seed, SnapshotEvery: sc.SnapshotEvery,
+					MaxRaftState: sc.MaxRaftState, Changes: changes, Limits: bubble.Limits{Timeout: time.Minute, Memory: 2048}}
+				if sc.Run == nil {
+					return cluster.RunService(t, example.Service(), config, sc.Service)
+				}
+				return cluster.Run(t, config, sc.Run)
 			}
 			before, text, latest := run(""), "", time.Duration(0)
 			for range 3 {
 				events := slices.DeleteFunc(before.Trace.Events(), func(e trace.Event) bool {
 					return e.At < latest+time.Millisecond || e.At > before.Virtual-time.Millisecond
 				})
-				at, change := randomChange(random, events)
+				at, change := randomChange(random, events, sc.Run == nil)
 				if change == "" || before.Failure != nil || before.Trace.Len() > len(before.Trace.Events()) {
 					return
 				}
@@ -68,8 +75,11 @@ func TestChangesAccuseNoCorrectRaft(t *testing.T) {
 }
 
 // randomChange returns a change at one of the events, or "".
-func randomChange(random *rand.Rand, events []trace.Event) (at time.Duration, change string) {
+func randomChange(random *rand.Rand, events []trace.Event, isService bool) (at time.Duration, change string) {
 	kind := random.IntN(11)
+	if kind == 2 && isService { // the network does not duplicate its calls
+		kind = 1
+	}
 	events = slices.DeleteFunc(events, func(e trace.Event) bool { return kind < 8 && e.Kind != trace.Sent || kind >= 8 && !e.Optional })
 	if len(events) == 0 {
 		return 0, ""

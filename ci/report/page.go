@@ -32,7 +32,7 @@ const PageName = "report.html"
 // scripts are the page's, in the order in which they need each other.
 var scripts = []string{
 	"format.js", "model.js", "layout.js", "paint.js", "rails.js", "pick.js",
-	"view.js", "panel.js", "timeline.js", "results.js",
+	"view.js", "panel.js", "state.js", "timeline.js", "whatif.js", "results.js",
 }
 
 const (
@@ -58,12 +58,12 @@ type page struct {
 	// Timelines has the path of the report of each run with a timeline. If the runner found a
 	// smaller run that fails in the same way, that one follows with the same path.
 	Timelines []string `json:"timelines"`
+	Served    bool     `json:"served"` // by a [Server]
 
-	runs []string // compressed run files, for Timelines
+	runs, replays []string // compressed run files and replay commands, for Timelines
 }
 
-// Write writes the page of results to a file.
-func Write(path string, r *results.Results) error {
+func newPage(r *results.Results) (*page, error) {
 	p := &page{
 		Verdict: r.Verdict(), Score: r.Score(), Origins: r.Origins, Began: r.Began, Ended: r.Ended,
 		Groups: r.Groups(), Problems: r.Problems, Notes: r.AllNotes(), Rows: r.Rows(), Skipped: r.Skipped,
@@ -71,7 +71,13 @@ func Write(path string, r *results.Results) error {
 	for _, b := range r.Missing {
 		p.Problems = append(p.Problems, results.Problem{Where: "not finished", Text: b.String()})
 	}
-	if err := p.addTimelines(r); err != nil {
+	return p, p.addTimelines(r)
+}
+
+// Write writes the page of results to a file.
+func Write(path string, r *results.Results) error {
+	p, err := newPage(r)
+	if err != nil {
 		return err
 	}
 	if err := os.MkdirAll(filepath.Dir(path), 0o777); err != nil {
@@ -121,7 +127,7 @@ func (p *page) addTimelines(r *results.Results) error {
 					len(reports)-i, len(reports), filepath.Dir(report)))
 				return nil
 			}
-			p.Timelines, p.runs = append(p.Timelines, report), append(p.runs, run)
+			p.Timelines, p.runs, p.replays = append(p.Timelines, report), append(p.runs, run), append(p.replays, f.Replay)
 		}
 	}
 	return nil
@@ -193,6 +199,9 @@ func (p *page) write(w io.Writer) error {
 	}
 	parts.Policy = fmt.Sprintf("default-src 'none'; script-src %s; style-src %s; base-uri 'none'; form-action 'none'",
 		strings.Join(allowed, " "), hash(parts.Style))
+	if p.Served {
+		parts.Policy += "; connect-src 'self'"
+	}
 	return pageTemplate.Execute(w, parts)
 }
 

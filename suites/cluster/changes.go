@@ -54,7 +54,7 @@ func parseChange(text string) (c Change, ok bool) {
 		ok = ok && err == nil && d >= 0 && d <= 24*time.Hour
 		return d
 	}
-	at, text, _ := strings.Cut(text, ": ")
+	at, text, _ := strings.Cut(typed(text), ": ")
 	for _, form := range changeForms {
 		if m := form.FindStringSubmatch(text); m != nil {
 			c = Change{at: duration(at), text: text, verb: m[1], detail: m[4]}
@@ -68,6 +68,9 @@ func parseChange(text string) (c Change, ok bool) {
 	}
 	return c, false
 }
+
+// typed replaces the arrows of traces by those of keyboards.
+func typed(text string) string { return strings.ReplaceAll(text, "→", "->") }
 
 // isAt reports whether a time is that of the change. Reports round times to microseconds.
 func (c Change) isAt(t time.Duration) bool { return (t - c.at).Abs() <= time.Microsecond/2 }
@@ -139,7 +142,7 @@ func (s *Sim) changeMessage(from, to int, m *trace.Message) (delivery labrpc.Del
 // inject records a fault and reports whether the caller should make it: a change may skip it.
 func (s *Sim) inject(format string, args ...any) bool {
 	text := fmt.Sprintf(format, args...)
-	i := slices.IndexFunc(s.config.Changes, func(c Change) bool { return c.verb == "skip" && c.detail == text && c.isAt(s.Now()) })
+	i := slices.IndexFunc(s.config.Changes, func(c Change) bool { return c.verb == "skip" && c.detail == typed(text) && c.isAt(s.Now()) })
 	if i >= 0 {
 		s.recordChange(i)
 	} else {

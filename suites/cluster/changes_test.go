@@ -71,7 +71,7 @@ func TestChangesOfMessages(t *testing.T) {
 }
 
 func TestCutOutlastsConnect(t *testing.T) {
-	r := runChanged(t, "1s: cut 0->2; 1s: cut 1->2")
+	r := runChanged(t, "1s: cut 0->2; 1s: cut 1→2")
 	require.Empty(t, eventsOf(r, trace.Delivered, func(e trace.Event) bool { return e.To == 2 && e.At > 1100*time.Millisecond }))
 	require.Equal(t, rules.Expectation, r.Failure.Property)
 	require.Contains(t, r.Failure.Facts[0], "Liveness")

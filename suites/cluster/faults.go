@@ -50,11 +50,13 @@ func (s *Sim) Crash(nodes ...int) {
 
 // Restart starts crashed nodes with what they saved.
 func (s *Sim) Restart(nodes ...int) {
-	s.fault("restart %v", nodes)
+	if !s.isChanged() || slices.ContainsFunc(nodes, func(i int) bool { return !s.IsUp(i) }) {
+		s.fault("restart %v", nodes)
+	}
 	for _, i := range nodes {
 		s.pauseBriefly()
 		s.nodes[i].storage.removeCrashPoint()
-		if s.isChanged() && !s.nodes[i].latest.Load().isDown() {
+		if s.isChanged() && !s.nodes[i].latest.Load().isDown() { // a change restarted it, or skipped its crash
 			continue
 		}
 		if s.IsUp(i) {

@@ -35,15 +35,18 @@ raftcheck.format = (() => {
     return e;
   }
 
+  // code shows a command. Lines break between its words, and not after the hyphen of a flag.
+  const code = (text) => el("code", {}, text.split(" ").map((word, i) => [i > 0 && " ", el("span", {}, word)]));
+
   // command shows a command with a button that copies it.
   function command(text) {
     const copy = el("button", { type: "button", onclick: () => {
-      getSelection().selectAllChildren(code);
+      getSelection().selectAllChildren(words);
       if (navigator.clipboard) navigator.clipboard.writeText(text).then(() => { copy.textContent = "Copied"; }, () => {});
     } }, "Copy");
-    const code = el("code", {}, text);
-    return el("p", { class: "command" }, "Replay: ", code, " ", copy);
+    const words = code(text);
+    return el("p", { class: "command" }, "Replay:", words, copy);
   }
 
-  return { ns, seconds, span, count, plural, el, command };
+  return { ns, seconds, span, count, plural, el, code, command };
 })();

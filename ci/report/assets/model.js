@@ -16,8 +16,8 @@ raftcheck.model = (() => {
     const invalid = run.messages && run.messages.invalid, over = Math.max(run.numbers.virtual_ns, invalid ? invalid.event.t : 0);
     const events = run.events.filter((e) => e.t < over || (e.t === over && e.k !== "halt")).map((e) => ({ ...e, t: e.t / ns }));
     const m = {
-      run, replicas: run.replicas,
-      faults: events.filter((e) => e.k === "fault").map((e) => ({ t: e.t, text: e.x })),
+      run, events, replicas: run.replicas,
+      faults: events.filter((e) => e.k === "fault").map((e) => ({ t: e.t, text: e.x, skip: e.skip })),
       flights: flights(events),
       marks: perReplica(run.replicas, events.filter((e) => ["boot", "halt", "start", "apply", "snapshot", "install"].includes(e.k))),
       moment: run.moment && !(invalid && invalid.event.t === run.moment.at && !run.moment.facts) && {
@@ -188,7 +188,7 @@ raftcheck.model = (() => {
       const g = e.r ? "replies" : group[e.k] || "states";
       const groups = [...new Set([e.f, e.to].map(m.group))].filter((g) => g !== undefined).map((g) => ` g${g}`);
       const who = (e.to >= 0 ? `${e.f} → ${e.to}` : String(e.f)) + groups.join("");
-      const text = e.d ? `${e.k} ${e.x}${e.r ? " reply" : ""}` : `${word(e.k)} ${e.x || ""}`.trim();
+      const text = e.d ? `${e.k} ${e.s || e.x + (e.r ? " reply" : "")}` : `${word(e.k)} ${e.x || ""}`.trim();
       all.push({ t: e.t, lane: e.k === "deliver" || e.k === "down" ? e.to : e.f, lanes: e.to >= 0 ? [e.f, e.to] : [e.f], group: g, who, text, content: e.c, event: e });
     }
     for (const f of m.faults) all.push({ t: f.t, lane: -1, lanes: [], group: "faults", who: "fault", text: f.text });

@@ -103,10 +103,12 @@ raftcheck.paint = (() => {
       const y = lay.faults + (i % 2) * lay.faultRow + 7;
       ctx.fillStyle = c.warn;
       diamond(ctx, px, y, 4);
-      v.boxes.push({ x0: px - 6, x1: px + 6, y0: y - 7, y1: y + 7, item: { fault: f } });
       const next = i + 2 < model.faults.length ? x(model.faults[i + 2].t) : Infinity;
       ctx.fillStyle = c.ink;
-      text(ctx, f.text, px + 8, y, Math.min(next - px - 18, v.width - px - 12, 400));
+      const beside = model.faults[i - 2], label = beside && f.t - beside.t < 1e-6 ? `${beside.text}, ${f.text}` : f.text;
+      const room = Math.min(next - px - 18, v.width - px - 12, 400);
+      const width = text(ctx, label, px + 8, y, room) ? Math.min(room, ctx.measureText(label).width) : 0;
+      v.boxes.push({ x0: px - 6, x1: px + 6 + width, y0: y - 7, y1: y + 6, item: { fault: f } });
       ctx.strokeStyle = c.warn;
       ctx.globalAlpha = 0.35;
       line(ctx, Math.round(px) + 0.5, y + 5, Math.round(px) + 0.5, lay.height);

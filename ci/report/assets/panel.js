@@ -12,14 +12,14 @@ raftcheck.panel = (() => {
     const element = el("aside", { "aria-label": "Details" }, chosen, list, live);
     show();
 
-    function show(step, flight) {
+    function show(step, flight, offers = "") {
       if (!step) {
         chosen.replaceChildren(el("p", { class: "quiet" }, "Click an arrow, a mark or an operation, or press n for the next event."));
         return;
       }
       const words = flight ? raftcheck.pick.words({ flight }, model) : step.operation ? raftcheck.pick.words({ operation: step.operation }, model)
         : { title: `${/^\d/.test(step.who) ? "replica " : ""}${step.who} ${step.text}`, lines: [`at ${seconds(step.t)}`] };
-      chosen.replaceChildren(el("b", {}, words.title), ...words.lines.map((l) => el("div", {}, l)), words.content ? el("pre", {}, words.content) : "");
+      chosen.replaceChildren(el("b", {}, words.title), ...words.lines.map((l) => el("div", {}, l)), words.content ? el("pre", {}, words.content) : "", offers);
       say(`${seconds(step.t)}: ${step.who}, ${step.text}. ${words.lines.join(". ")}`);
     }
 
@@ -76,7 +76,7 @@ raftcheck.panel = (() => {
   // numbers says how much the run has, what raftcheck understood, and what the page left out.
   function numbers({ run, end }) {
     const n = run.numbers, m = run.messages;
-    return el("p", { class: "quiet" }, `${span(end)} of virtual time, ${plural(n.events, "event")}, ${plural(n.messages, "message")}, ${plural(n.judged, "checked operation")}. `,
+    return el("p", { class: "quiet" }, `${span(end)} of virtual time, ${plural(n.events, "event")}, ${plural(n.messages, "request")}, ${plural(n.judged, "checked operation")}. `,
       run.dropped > 0 && el("b", {}, `${plural(run.dropped, "event")} left out here. `),
       m && !m.invalid && `${count(m.read)} of ${count(m.sent)} messages were understood` + (m.read < m.sent / 2 ? ": the message rules were not checked." : "; all of them are valid."));
   }

@@ -181,9 +181,9 @@
   }
 
   // flag draws a line over all lanes at a time, and what it is beside its top.
-  function flag(v, t, label, leftwards) {
+  function flag(v, t, label, leftwards, colour = v.c.bad, top = v.lay.axis - 22) {
     const { ctx, c, lay } = v, px = Math.round(v.x(t)) + 0.5;
-    ctx.strokeStyle = c.bad;
+    ctx.strokeStyle = colour;
     ctx.lineWidth = 2;
     ctx.setLineDash([6, 4]);
     line(ctx, px, lay.axis - 6, px, lay.height);
@@ -192,10 +192,10 @@
     ctx.textBaseline = "middle";
     const w = ctx.measureText(label).width + 10;
     const left = leftwards || px + w > v.width ? px - w : px;
-    ctx.fillStyle = c.bad;
-    ctx.fillRect(left, lay.axis - 22, w, 16);
+    ctx.fillStyle = colour;
+    ctx.fillRect(left, top, w, 16);
     ctx.fillStyle = c.panel;
-    ctx.fillText(label, left + 5, lay.axis - 13);
+    ctx.fillText(label, left + 5, top + 9);
   }
 
   // wrongStep draws the line of the first invalid message, and marks its message and those
@@ -259,9 +259,10 @@
     v.boxes.push({ x0: px - 9, x1: px + 9, y0: y - 9, y1: y + 9, item });
   }
 
-  // selection draws where the selected step is.
+  // selection draws where the selected step is, and where the run parts from another one.
   function selection(v) {
     const s = v.selected;
+    if (v.model.parts !== undefined) flag(v, v.model.parts, "the runs part", true, v.c.ink, v.lay.height - 18);
     if (!s) return;
     const { ctx, c, lay } = v, px = Math.round(v.x(s.t)) + 0.5;
     ctx.strokeStyle = c.accent;

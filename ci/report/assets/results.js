@@ -2,7 +2,7 @@
 // The page of results: the causes of the failures first, then notes and all scenarios. A link
 // replaces it by the timeline of one run.
 (() => {
-  const { el, count, plural, command } = raftcheck.format;
+  const { el, count, plural, code, command } = raftcheck.format;
   const page = JSON.parse(document.getElementById("page").textContent);
   const main = document.querySelector("main");
   const results = el("div", { class: "results" }, head(), page.groups && page.groups.map(cause), (page.problems || []).map(problem),
@@ -18,12 +18,16 @@
       const words = filter.value.toLowerCase().split(/\s+/);
       for (const e of results.querySelectorAll(".item")) e.hidden = !words.every((w) => e.textContent.toLowerCase().includes(w));
     } });
+    const failed = (page.rows || []).filter((r) => r.failed).length, packages = new Set((page.rows || []).map((r) => r.first.test.split(" ")[0]));
+    const duration = took < 1 ? "less than a second" : took < 100 ? plural(took, "second") : plural(Math.round(took / 60), "minute");
+    const isPartial = page.origins?.length === 1 && page.origins[0].command.startsWith("go test") && packages.size > 1; // only the first package records its command
     return el("header", {},
-      el("h1", { class: page.verdict === "passed" ? "ok" : "bad" }, page.score),
-      quiet(...names),
-      quiet(took >= 0 && began.getFullYear() > 1 && `${began.toLocaleString(undefined, { dateStyle: "medium", timeStyle: "short" })}, took ${took < 100 ? plural(took, "second") : plural(Math.round(took / 60), "minute")}`,
+      el("h1", { class: page.verdict === "passed" ? "ok" : "bad" },
+        page.verdict === "failed" ? `${failed} of ${plural(page.rows.length, "scenario")} failed, with ${plural(page.groups.length, "cause")}` : page.score),
+      quiet(...names, page.verdict === "failed" && page.skipped && `${page.skipped.length} skipped`),
+      quiet(took >= 0 && began.getFullYear() > 1 && `${began.toLocaleString(undefined, { dateStyle: "medium", timeStyle: "short" })}, took ${duration}`,
         ...new Set((page.origins || []).map((o) => `raftcheck ${o.raftcheck} · ${o.go}`))),
-      (page.origins || []).map((o) => el("p", { class: "quiet" }, el("code", {}, o.command))),
+      (page.origins || []).map((o) => el("p", { class: "quiet" }, code(o.command), isPartial && ` and ${plural(packages.size - 1, "more package")}`)),
       filter);
   }
 
@@ -77,20 +81,22 @@
     if (results.isConnected) top = scrollY;
     if (raftcheck.current) raftcheck.current.close();
     raftcheck.current = undefined;
-    if (!data) {
+    if (!page.timelines?.[i]) {
       main.replaceChildren(results);
       return scrollTo(0, top);
     }
     const back = el("p", {}, el("a", { href: "#" }, "← All results"),
-      i > 0 && page.timelines[i - 1] === page.timelines[i] && [" · This smaller run fails in the same way as ", el("a", { href: `#run/${i - 1}` }, "the whole run")]);
-    main.replaceChildren(back);
+      i > 0 && page.timelines[i - 1] === page.timelines[i] && [" · This smaller run fails in the same way as ", el("a", { href: `#run/${i - 1}` }, "the whole run")],
+      !page.served && el("span", { class: "quiet" }, " · What if a message were lost? raftcheck report -serve lets you change this run."));
+    main.replaceChildren(back, data ? "" : "Running…");
     try {
-      const packed = Uint8Array.from(atob(data.textContent), (c) => c.charCodeAt(0));
-      const run = await new Response(new Response(packed).body.pipeThrough(new DecompressionStream("gzip"))).json();
+      const packed = data && Uint8Array.from(atob(data.textContent), (c) => c.charCodeAt(0));
+      const run = await (data ? new Response(new Response(packed).body.pipeThrough(new DecompressionStream("gzip"))).json() : raftcheck.whatif.ask(i, []));
       if (!back.isConnected) return; // the reader has gone on
-      raftcheck.current = raftcheck.timeline.make(run, main);
+      main.replaceChildren(back);
+      raftcheck.current = page.served ? raftcheck.whatif.make(run, i, main) : raftcheck.timeline.make(run, main);
     } catch (e) {
-      back.after(el("p", { class: "bad" }, `The timeline cannot be shown: ${e}`));
+      back.after(el("pre", { class: "bad" }, `The timeline cannot be shown: ${e}`));
       throw e;
     }
     scrollTo(0, 0);

@@ -5,7 +5,8 @@ raftcheck.timeline = (() => {
   const { upTo } = raftcheck.model;
   const kinds = [["requests", "Requests"], ["replies", "Replies"], ["log", "Log"], ["states", "States"], ["clients", "Clients"], ["faults", "Faults"], ["output", "Output"]];
 
-  function make(run, host) {
+  // make adds a timeline to an element. offer returns what to show with a selection, and other a timeline that shows the same times.
+  function make(run, host, { offer, other } = {}) {
     const model = raftcheck.model.build(run);
     const shown = { replicas: new Set(Array(model.replicas).keys()), kinds: new Set(kinds.map((k) => k[0])) };
     const canvas = el("canvas", { tabindex: "0", role: "application", class: "timeline", "aria-describedby": "keys",
@@ -14,8 +15,24 @@ raftcheck.timeline = (() => {
     const stage = el("div", { class: "stage" }, canvas, tip);
     const panel = raftcheck.panel.make(model, select);
     const v = { ctx: canvas.getContext("2d", { alpha: false }), model, shown, boxes: [], selected: undefined };
-    const view = raftcheck.view.make(canvas, model, 104, () => ask());
-    let asked = false, index = -1; // of the selected step
+    const view = raftcheck.view.make(canvas, model, 104, moved);
+    const states = el("div", { class: "scroll states" });
+    let asked = false, following = false, index = -1; // of the selected step
+
+    // chosen is the time for the states of the replicas.
+    const chosen = () => (v.selected || model.focus || { t: model.end }).t;
+
+    function moved() {
+      ask();
+      if (!following && v.x) other?.()?.follow(view.scale().domain(), chosen());
+    }
+
+    function follow(domain, t) {
+      following = true;
+      view.show(...domain);
+      if (t !== chosen()) clear({ t });
+      following = false;
+    }
 
     function relayout() {
       v.lay = raftcheck.layout.make(model, shown);
@@ -42,7 +59,8 @@ raftcheck.timeline = (() => {
       v.c = v.c || raftcheck.paint.colours(document.documentElement);
       v.ctx.setTransform(scale, 0, 0, scale, 0, 0);
       raftcheck.paint.frame(v);
-      panel.around(index >= 0 ? v.selected.t : middle(), index, isShown);
+      panel.around(v.selected ? v.selected.t : middle(), index, isShown);
+      if (v.statesAt !== chosen()) states.replaceChildren(raftcheck.state.table(model, (v.statesAt = chosen())));
     }
 
     // middle is the time that matters in view: the focus, or else the middle.
@@ -56,10 +74,10 @@ raftcheck.timeline = (() => {
     function select(step) {
       index = model.steps.indexOf(step);
       const id = step.event && step.event.d;
-      v.selected = { t: step.t, lane: step.lane, flight: id && model.flights.find((f) => f.id === id && (f.t1 === step.t || step.event.k === "send")) };
-      panel.show(step, v.selected.flight);
+      v.selected = { t: step.t, since: step.since, lane: step.lane, flight: id && model.flights.find((f) => f.id === id && (f.t1 === step.t || step.event.k === "send")) };
+      panel.show(step, v.selected.flight, offer?.(v.selected));
       view.reveal(step.t);
-      ask();
+      moved();
     }
 
     // next selects the next step that is shown, or the one before.
@@ -69,11 +87,11 @@ raftcheck.timeline = (() => {
       if (model.steps[i]) select(model.steps[i]);
     }
 
-    function clear() {
+    function clear(selected) {
       index = -1;
-      v.selected = undefined;
+      v.selected = selected;
       panel.show();
-      ask();
+      moved();
     }
 
     function focusOn(t) {
@@ -124,11 +142,13 @@ raftcheck.timeline = (() => {
     canvas.addEventListener("pointerleave", hideTip);
     canvas.addEventListener("click", (e) => {
       const item = !view.dragged() && raftcheck.pick.at(v, e.offsetX, e.offsetY);
-      const step = item && stepOf(item);
+      const step = item && stepOf(item, v.x.time(e.offsetX));
       if (step) select(step);
     });
 
-    function stepOf({ flight, operation, fault, mark, fact }) {
+    function stepOf({ flight, operation, fault, mark, fact, role, cut, replica }, at) {
+      if (role) return { t: at, since: role.t0, lane: replica, who: String(replica), text: `in term ${role.term}` };
+      if (cut) return { t: at, since: cut.t0, lane: -1, who: "fault", text: cut.text };
       if (flight) return model.steps.find((s) => s.event && s.event.d === flight.id && s.event.k === "send");
       if (operation) return model.steps.find((s) => s.operation === operation);
       if (mark) return model.steps.find((s) => s.event === mark);
@@ -166,13 +186,13 @@ raftcheck.timeline = (() => {
       el("span", { role: "group", "aria-label": "Kinds shown" }, el("span", { class: "label" }, "Show"), kinds.map(([kind, label]) => toggle(shown.kinds, [kind], label))));
 
     host.append(raftcheck.panel.explain(model, focusOn, selectMessage), el("div", { class: "run" },
-      el("div", {}, bar, stage, filters, raftcheck.panel.numbers(model), raftcheck.panel.legend()), panel.element));
+      el("div", {}, bar, stage, states, filters, raftcheck.panel.numbers(model), raftcheck.panel.legend()), panel.element));
     relayout();
     view.show(...raftcheck.view.around(model, model.focus));
     const observer = new ResizeObserver(() => stage.clientWidth !== view.width() && relayout());
     observer.observe(stage);
     return {
-      model, canvas, domain: () => view.scale().domain(), show: view.show,
+      model, canvas, chosen, follow, domain: () => view.scale().domain(), show: view.show,
       boxes: () => v.boxes, flightsInView: () => v.inView, selected: () => v.selected,
       recolour: () => { v.c = undefined; ask(); }, drawNow: draw, close: () => observer.disconnect(),
     };

@@ -69,7 +69,7 @@ func start(t *testing.T) context.Context {
 	return running
 }
 
-// A browser shows one page from a file.
+// A browser shows one page.
 type browser struct {
 	t   *testing.T
 	ctx context.Context
@@ -99,13 +99,18 @@ func open(t *testing.T, runs ...*runfile.File) *browser {
 	require.NoError(t, err)
 	path := filepath.Join(dir, report.PageName)
 	require.NoError(t, report.Write(path, r))
+	return openURL(t, "file://"+path)
+}
 
+// openURL opens a page in a new tab.
+func openURL(t *testing.T, url string) *browser {
+	t.Helper()
 	ctx, cancel := chromedp.NewContext(start(t))
 	t.Cleanup(cancel)
 	ctx, cancel = context.WithTimeout(ctx, timeout)
 	t.Cleanup(cancel)
 	b := &browser{t: t, ctx: ctx}
-	b.do(chromedp.Navigate("file://"+path), chromedp.WaitVisible(chromedp.CSS("main > *")))
+	b.do(chromedp.Navigate(url), chromedp.WaitVisible(chromedp.CSS("main > *")))
 	b.do(chromedp.Evaluate[chromedp.Void](`window.wrong = []; window.addEventListener("error", e => window.wrong.push(e.message)); null`))
 	return b
 }

@@ -2,6 +2,7 @@ package browsertest
 
 import (
 	"fmt"
+	"slices"
 	"testing"
 
 	"github.com/chromedp/cdproto/input"
@@ -9,7 +10,10 @@ import (
 	"github.com/chromedp/chromedp/kb"
 	"github.com/stretchr/testify/require"
 
+	"github.com/raftcheck/raftcheck/raft"
+	"github.com/raftcheck/raftcheck/suites/cluster"
 	"github.com/raftcheck/raftcheck/suites/runfile"
+	"github.com/raftcheck/raftcheck/trace"
 )
 
 // The page starts with the cause of the failure, and a link leads to the timeline of the run.
@@ -17,8 +21,8 @@ func TestResults(t *testing.T) {
 	f := twoLeaders(t)
 	b := open(t, f, busy(t))
 	text := get[string](b, `document.body.innerText`)
-	require.Regexp(t, `(?s)^failed: 1 of 2 scenarios passed\n.*broken.*took .*go test .*`+
-		`1\. Election Safety\n.*said it is the leader of term.*Replay: go test .*Failed in 1 scenario, with seed \d+: demo/TwoLeaders\n.*Scenarios.*✕ failed Election Safety.*demo/Busy\t✓ passed`, text)
+	require.Regexp(t, `(?s)^1 of 2 scenarios failed, with 1 cause\n.*broken.*took .*go test .*`+
+		`1\. Election Safety\n.*said it is the leader of term.*Replay:\sgo test .*Failed in 1 scenario, with seed \d+: demo/TwoLeaders\n.*Scenarios.*✕ failed Election Safety.*demo/Busy\t✓ passed`, text)
 	require.Equal(t, "demo/Busy", get[string](b, `document.querySelector('td a[href="#run/1"]').innerText`), "a run that passed has a timeline, too")
 	b.scheme("light")
 	b.screenshot("report-results-light")
@@ -147,6 +151,34 @@ func TestContradiction(t *testing.T) {
 	require.ElementsMatch(t, f.Moment.Operations, marked)
 	b.scheme("light")
 	b.screenshot("report-contradiction")
+}
+
+// TestStates shows the end of a run in which a leader's entries were overwritten. Then all replicas have the same log.
+func TestStates(t *testing.T) {
+	f := runFile(t, raft.Implementation(), "Overwritten", 3, func(c *cluster.Cluster) {
+		c.Commit(3)
+		old := c.CheckOneLeader()
+		c.Disconnect(old)
+		c.StartMany(old, 30)
+		c.Commit(2)
+		c.Connect(old)
+	})
+	applied := make([]int, 3)
+	for _, e := range f.Events {
+		if e.Kind == trace.Applied {
+			applied[e.From] = e.Index
+		}
+	}
+	b := open(t, f)
+	b.openRun(0)
+	rows := get[[][]string](b, `[...document.querySelectorAll(".states tr")].slice(1).map(r => [...r.cells].map(c => c.innerText))`)
+	require.Len(t, rows, 3)
+	for i, row := range rows {
+		want := f.Status[i]
+		require.Equal(t, want.Leader, row[1] == "leader", row)
+		require.Equal(t, []string{fmt.Sprint(want.Term), fmt.Sprint(applied[i])}, []string{row[2], row[6]}, row)
+		require.Equal(t, fmt.Sprintf("1: T1, 2–%d: T2", slices.Max(applied)), row[4])
+	}
 }
 
 // The page shows commands as text: HTML in them creates no elements, and scripts do not run.
