@@ -8,7 +8,8 @@
 //     Each message is compared with a model of the replicas (model.go, members.go), which follows from the earlier
 //     messages: their votes, what they acknowledged, and what they received.
 //
-// The simulator asks the same model for facts, and obstacles.go finds there why a cluster makes no progress.
+// The simulator asks the same model for facts. There heartbeats.go finds silent leaders, and obstacles.go why a cluster makes
+// no progress.
 // properties.go lists all properties.
 //
 // # What the rules for messages assume
