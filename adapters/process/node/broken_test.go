@@ -64,6 +64,7 @@ var faults = map[string]fault{
 	"a fraction":              {node.Start, instead(`{"term":1.5,"leader":true}`), rules.NoPanic, `term: expected an integer of at least 0, got 1.5`},
 	"another field":           {node.Start, instead(`{"term":1,"leader":true,"action":[]}`), rules.NoPanic, "expected only the fields term, leader, index, ok, actions, got the field action"},
 	"index of a follower":     {node.Start, instead(`{"term":1,"leader":false,"index":3}`), rules.NoPanic, "index: expected 0 or no index, because only a leader accepts a command and leader is false, got 3"},
+	"timer in milliseconds":   {node.Init, doing(`{"timer":{"id":"t","after":350}}`), rules.ContractMake, "the longest timer expires after only 350ns; all times are in nanoseconds"},
 	"index for init":          {node.Init, instead(`{"term":1,"leader":true,"index":3}`), rules.ContractMake, "index: expected no such field in the answer to init; it is for start, got 3"},
 	"no action":               {node.Start, doing(`{"sleep":3}`), rules.NoPanic, `actions[0]: expected an object with one of the fields save, send, timer, stop, apply, install, configuration, read and log, got {"sleep":3}`},
 	"two actions in one":      {node.Start, doing(`{"log":"a","stop":{"id":"b"}}`), rules.NoPanic, `actions[0]: expected an object with one of the fields`},

@@ -66,9 +66,9 @@ var variants = map[string]map[string]string{
 		node.Hello:  `{"protocol":1,"name":"test","version":"1","resets":true}`,
 		node.Change: `{"term":1,"leader":true,"ok":true}`,
 	},
-	spinning: {node.Init: `{"term":1,"leader":true,"actions":[{"save":{"state":{}}},{"timer":{"id":"beat","after":100}}]}`},
+	spinning: {node.Init: `{"term":1,"leader":true,"actions":[{"save":{"state":{}}},{"timer":{"id":"beat","after":1000000}}]}`},
 	"breaking": {
-		node.Init:     `{"term":1,"leader":true,"actions":[{"timer":{"id":"t","after":1000}}]}`,
+		node.Init:     `{"term":1,"leader":true,"actions":[{"timer":{"id":"t","after":1000000}}]}`,
 		node.TimedOut: `[]`,
 	},
 }

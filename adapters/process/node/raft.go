@@ -112,6 +112,9 @@ func (r *Raft) send(e Event) (a Answer, err error) {
 	for _, perform := range a.actions {
 		perform(r)
 	}
+	if n := len(r.timers); e.Event == Init && n > 0 && time.Until(r.timers[n-1].due) < firingWindow/maxFirings {
+		return Answer{}, r.fail(fmt.Errorf("(%v): the longest timer expires after only %v; all times are in nanoseconds", e, time.Until(r.timers[n-1].due)))
+	}
 	r.term, r.leader = a.Term, a.Leader
 	r.resetAlarm()
 	return a, nil

@@ -57,8 +57,8 @@ func inBubble(t *testing.T, mode string, saved *disk, f func(s *single)) {
 // accepting are the answers of a node that accepts everything, answers one read, and logs its
 // timers.
 var accepting = map[string]string{
-	node.Init: `{"term":1,"leader":true,"actions":[{"timer":{"id":"b","after":2000}},{"timer":{"id":"a","after":2000}},` +
-		`{"timer":{"id":"c","after":1000}},{"timer":{"id":"never","after":500}},{"stop":{"id":"never"}}]}`,
+	node.Init: `{"term":1,"leader":true,"actions":[{"timer":{"id":"b","after":2000000}},{"timer":{"id":"a","after":2000000}},` +
+		`{"timer":{"id":"c","after":1000000}},{"timer":{"id":"never","after":500}},{"stop":{"id":"never"}}]}`,
 	node.TimedOut: `{"term":1,"leader":true,"actions":[{"log":"TIMER"}]}`,
 	node.Snapshot: `{"term":1,"leader":true,"actions":[{"save":{"state":[1,2],"snapshot":"AAE="}},{"save":{"state":[3]}}]}`,
 	node.Read:     `{"term":2,"leader":true,"actions":[{"read":{"id":7,"ok":true,"index":1}},{"read":{"id":1,"ok":true,"index":5}}]}`,
@@ -120,7 +120,7 @@ func TestErrorAfterATimer(t *testing.T) {
 	inBubble(t, "breaking", new(disk), func(s *single) {
 		time.Sleep(time.Second)
 		require.PanicsWithError(t, fmt.Sprintf("node %v, event 2 (timer \"t\"): expected an object, got []\n"+
-			"  event:  {\"now\":1000,\"event\":\"timer\",\"timer\":\"t\"}\n  answer: []\n"+
+			"  event:  {\"now\":1000000,\"event\":\"timer\",\"timer\":\"t\"}\n  answer: []\n"+
 			"the process was killed, and wrote nothing to standard error", testNode(t, "breaking")), func() { s.GetState() })
 	})
 }
