@@ -19,7 +19,7 @@ var fewer = strings.NewReplacer(
 	"seeds=1000", "seeds=2", "seeds=100", "seeds=2", "-seeds 400", "-seeds 2", "-seeds 20", "-seeds 1", "-for 10m", "-for 5s", "for=10s", "for=10ms",
 	"raftcheck lab ", "raftcheck lab -run InitialElection ",
 	"run -- ", "run -run InitialElection -- ",
-	"/|agreement/|persistence/|unreliable/|snapshot/", "/InitialElection", "-run kv/", "-run kv/OneClient",
+	"/|agreement/|reads/|persistence/|unreliable/|snapshot/|chaos/", "/InitialElection", "-run kv/", "-run kv/OneClient",
 	"go test . ", "go test . -run TestRaft/election/InitialElection ",
 	"raftcheck ci ", "raftcheck ci -run TestRaft/election/InitialElection ",
 	"./mutants   ", "./mutants -run Patches/corpus/commit/at-once ",
