@@ -19,6 +19,7 @@ import (
 	"time"
 
 	"github.com/raftcheck/raftcheck/suites"
+	"github.com/raftcheck/raftcheck/suites/chaos"
 	"github.com/raftcheck/raftcheck/suites/results"
 	"github.com/raftcheck/raftcheck/suites/rules"
 	"github.com/raftcheck/raftcheck/suites/runner"
@@ -78,6 +79,9 @@ func findPatches() ([]*patch, error) {
 // testBug fails the test if no seed shows the bug.
 func testBug(t *testing.T, binary string, p *patch) {
 	seeds := seedsOr(10)
+	if p.scenario == "chaos/Swarm" {
+		seeds = seedsOr(chaos.Swarm().Seeds) // as in a user's run
+	}
 	other := "the scenario passed"
 	for seed := 1; seed <= seeds; seed++ {
 		r := run(t, binary, p, p.scenario, seed, 1, "-raft.isolate", "-test.failfast")

@@ -22,7 +22,7 @@ import (
 func TestFullReference(t *testing.T) {
 	for _, s := range suites.All() {
 		for _, sc := range s.Scenarios {
-			if sc.Stalls || raft.Implementation().Features.Lacking(sc.Needs) != nil {
+			if raft.Implementation().Features.Lacking(sc.Needs) != nil {
 				continue
 			}
 			t.Run(s.Name+"/"+sc.Name, func(t *testing.T) { requirePasses(t, raft.Full(), s.Name, sc, max(1, sc.Seeds)) })
@@ -35,9 +35,6 @@ func TestFullReference(t *testing.T) {
 func TestLeasedReference(t *testing.T) {
 	for _, s := range []runner.Suite{reads.Suite, leadership.Suite, transfer.Suite, chaos.Suite} {
 		for _, sc := range s.Scenarios {
-			if sc.Stalls {
-				continue
-			}
 			t.Run(s.Name+"/"+sc.Name, func(t *testing.T) { requirePasses(t, raft.Leased(), s.Name, sc, 1) })
 		}
 	}

@@ -27,7 +27,7 @@ func TestChangesAccuseNoCorrectRaft(t *testing.T) {
 	var all []runner.Scenario
 	for _, suite := range All() {
 		for _, sc := range suite.Scenarios {
-			if !sc.Stalls && impl.Features.Lacking(sc.Needs) == nil {
+			if impl.Features.Lacking(sc.Needs) == nil {
 				all = append(all, sc)
 			}
 		}

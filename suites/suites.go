@@ -19,7 +19,6 @@ import (
 	"github.com/raftcheck/raftcheck/suites/runner"
 	"github.com/raftcheck/raftcheck/suites/shards"
 	"github.com/raftcheck/raftcheck/suites/snapshot"
-	"github.com/raftcheck/raftcheck/suites/stalls"
 	"github.com/raftcheck/raftcheck/suites/transfer"
 	"github.com/raftcheck/raftcheck/suites/unreliable"
 )
@@ -37,7 +36,6 @@ func All() []runner.Suite {
 		snapshot.Suite,
 		reads.Suite,
 		chaos.Suite,
-		stalls.Suite,
 	}
 }
 

@@ -50,9 +50,6 @@ func reference(sc runner.Scenario) raftiface.Implementation {
 func TestEveryMessageIsRead(t *testing.T) {
 	for _, suite := range All() {
 		sc := suite.Scenarios[0]
-		if sc.Stalls {
-			continue
-		}
 		t.Run(suite.Name+"/"+sc.Name, func(t *testing.T) {
 			_, r := runner.RunSeed(t, reference(sc), suite.Name, sc, 3)
 			require.NotZero(t, r.Rules.Sent)
@@ -73,7 +70,7 @@ func TestSameSeedSameTrace(t *testing.T) {
 		for _, sc := range suite.Scenarios {
 			n++
 			alone := sc.Replicas == 1 // it commits in the instant of the request
-			if n%everyNth != 1 && !alone || sc.Stalls {
+			if n%everyNth != 1 && !alone {
 				continue
 			}
 			t.Run(suite.Name+"/"+sc.Name, func(t *testing.T) {

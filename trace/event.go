@@ -27,7 +27,7 @@ const (
 
 	Fault       // the scenario did what Text says
 	LinkChanged // the link from From to To changed to the state Text
-	Stalled     // goroutines of replica From wait before they lock; Text says where and how long
+	Stalled     // goroutines of replica From have waited before they locked a mutex; Text says where and how long
 	Shown       // GetState of replica From returned Term and Leader
 	Starting    // Start of replica From was called with the command Text
 	Declined    // Start of replica From refused the command Text

@@ -109,8 +109,8 @@ func (r *Raft) GetState() (term int, isLeader bool) {
 
 // startTimeout is how long Start and ChangeMembership wait until the library's main goroutine
 // accepts a request, and again until it stores the entry. In virtual time, both happen at once,
-// or not at all if that goroutine is blocked.
-const startTimeout = 100 * time.Microsecond
+// after a short delay before a lock, or not at all if that goroutine is blocked.
+const startTimeout = 40 * time.Millisecond
 
 // Start implements [raftiface.Raft]. A leader that waits for its disk refuses commands.
 func (r *Raft) Start(cmd any) (index, term int, isLeader bool) {
@@ -132,7 +132,7 @@ func (r *Raft) placeOf(future raft.Future, placed <-chan place) (p place, ok boo
 		return p, true
 	case <-time.After(startTimeout):
 	}
-	// The library has refused the request, and the future has an error. On the wall clock, the
+	// The library has refused the request, and the future has an error. During long delays, the
 	// library may only be slow. Then Error waits for it.
 	if err := future.Error(); err != nil {
 		r.logf("not appended: %v", err)

@@ -56,7 +56,7 @@ var runtimeEdits = []struct{ file, old, new string }{
 
 	// Each goroutine has some data of raftcheck. It inherits the number of its node.
 	{"runtime/runtime2.go", "\tbubble  *synctestBubble\n", "\tbubble  *synctestBubble\ncalls goroutineCalls\n"},
-	{"runtime/proc.go", "\t\tnewg.bubble = callergp.bubble\n", "\t\tnewg.bubble = callergp.bubble\nnewg.calls.node = callergp.calls.node\n"},
+	{"runtime/proc.go", "\t\tnewg.bubble = callergp.bubble\n", "\t\tnewg.bubble = callergp.bubble\nnewg.calls.node, newg.calls.step = callergp.calls.node, callergp.calls.step\n"},
 
 	// Time passes in loops that do not wait.
 	{"runtime/time.go", "\t\tsec = bubble.now / (", "\t\tcountCall()\nsec = bubble.now / ("},
@@ -72,7 +72,7 @@ var runtimeEdits = []struct{ file, old, new string }{
 	{"runtime/sema.go", "skipframes, waitReasonSyncRWMutexLock)", "skipframes, lockReason(waitReasonSyncRWMutexLock))"},
 	// a mutex is handed over after a millisecond of virtual time, not of real time
 	{"runtime/sema.go", "func internal_sync_nanotime() int64 {\n", "func internal_sync_nanotime() int64 {\nif b := getg().bubble; b != nil {\nreturn b.now\n}\n"},
-	{"runtime/synctest.go", "type synctestBubble struct {\n", "type synctestBubble struct {\nlocking func(at [4]uintptr)\n"},
+	{"runtime/synctest.go", "type synctestBubble struct {\n", "type synctestBubble struct {\nlocking func(at [4]uintptr, before int) int\n"},
 	// the holder of a mutex
 	{"internal/sync/mutex.go", "\tsema  uint32\n", "\tsema  uint32\nholder Holder\n"},
 	{"internal/sync/mutex.go", "func (m *Mutex) Lock() {\n", "func (m *Mutex) Lock() {\nLocking(&m.holder)\ndefer Locked(&m.holder)\n"},

@@ -1,6 +1,9 @@
 package broken
 
 import (
+	"fmt"
+	"os"
+	"slices"
 	"sync"
 	"testing"
 	"time"
@@ -76,11 +79,12 @@ func TestExactStalls(t *testing.T) {
 				}
 			}}
 		})
-		result, _ := runner.RunSeed(t, impl, "broken", scenario("Stalls", func(c *cluster.Cluster) {
+		run, result := runner.RunSeed(t, impl, "broken", scenario("Stalls", func(c *cluster.Cluster) {
 			c.StallLocks(n, 100*time.Second)
 			c.Sleep(200 * time.Second)
 		}), seed)
-		require.Nil(t, result.Failure)
+		require.Nil(t, run.Failure)
+		require.Regexp(t, `waited \d+ms at exact_test\.go:\d+`, fmt.Sprint(result.Delays()))
 		return delays
 	}
 	first := run(1, 4)
@@ -95,6 +99,35 @@ func TestExactStalls(t *testing.T) {
 		}
 	}
 	require.InDelta(t, 25, stalls, 12, "one lock in four of 100")
+}
+
+// TestExactShortStalls has a scenario that does not ask for stalls, and a GetState with many locks.
+func TestExactShortStalls(t *testing.T) {
+	if !bubble.IsExact() {
+		t.Skip("go test ./exact runs this test")
+	}
+	var first, all []time.Duration // how long the first lock of each call took, and all its locks
+	impl := implementation(func(raftiface.Env) breakage {
+		return breakage{state: func(r *Raft) (int, bool) {
+			var a, b, c, d sync.Mutex
+			begin := time.Now()
+			a.Lock()
+			first = append(first, time.Since(begin))
+			b.Lock()
+			c.Lock()
+			d.Lock()
+			all = append(all, time.Since(begin))
+			_, _ = os.Stdout.Write(nil) // package storage locks a mutex for each write
+			return r.Raft.GetState()
+		}}
+	})
+	run, result := runner.RunSeed(t, impl, "broken", scenario("Idle", func(c *cluster.Cluster) { c.Sleep(time.Minute) }), 1)
+	require.Nil(t, run.Failure)
+	for _, e := range result.Delays() {
+		require.NotContains(t, e.Text, "calls.go", "only locks of the implementation are delayed")
+	}
+	require.Zero(t, slices.Max(first))
+	require.InDelta(t, 30, slices.Max(all).Milliseconds(), 1, "a call waits once at most")
 }
 
 // serialised holds a mutex while it sends to the service. Another goroutine also needs the mutex.

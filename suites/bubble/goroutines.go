@@ -208,7 +208,7 @@ func (g goroutine) isCalledIn(method string) bool {
 }
 
 // own has raftcheck's packages that run goroutines during a run.
-var own = []string{"/suites/", "/labrpc.", "/checker.", "/adapters/lab/glue."}
+var own = []string{"/suites/", "/labrpc.", "/checker.", "/trace.", "/storage.", "/adapters/lab/glue."}
 
 func isOwnFunction(function string) bool {
 	path, ok := strings.CutPrefix(function, "github.com/raftcheck/raftcheck")

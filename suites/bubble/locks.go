@@ -31,7 +31,7 @@ var (
 	//go:linkname lockWaits runtime.bubbleWaits
 	lockWaits func() []lockWait
 	//go:linkname locking runtime.bubbleLocking
-	locking func(f func(at callers))
+	locking func(f func(at callers, before step) step)
 	//go:linkname loops runtime.bubbleLoops
 	loops [16]struct {
 		start  uintptr
@@ -190,15 +190,29 @@ type LockPlace struct {
 	ID uint64
 }
 
-// DelayLocks calls f on each goroutine of the implementation, in the caller's bubble, that is about to lock a mutex. f may let
-// it sleep. It needs the runtime of raftcheck exact.
-func DelayLocks(f func(LockPlace)) {
+// A step is the latest thing that a goroutine, or the one that started it, has done at this instant.
+type step int
+
+const (
+	woke    step = iota
+	called       // raftcheck has called a handler or another method; the runtime sets this
+	locked       // it has locked a mutex of the implementation
+	delayed      // it has waited before such a lock
+)
+
+// DelayLocks calls delay on goroutines of the implementation, in the caller's bubble, that are about to lock a mutex. again says
+// that the goroutine has just locked a mutex, so it may rely on state that it has read then. delay reports whether it has let the
+// goroutine sleep. DelayLocks needs the runtime of raftcheck exact.
+//
+// Two kinds of locks are left out. A delay before the first lock of a call would only make this call later. And a goroutine that
+// was just delayed continues until it blocks, so that code with many locks is not delayed longer than other code.
+func DelayLocks(delay func(at LockPlace, again bool) (slept bool)) {
 	if locking == nil {
 		return
 	}
 	var mu sync.Mutex
 	known := map[callers]LockPlace{}
-	locking(func(at callers) {
+	locking(func(at callers, before step) step {
 		mu.Lock()
 		place, ok := known[at]
 		if !ok {
@@ -206,9 +220,13 @@ func DelayLocks(f func(LockPlace)) {
 			known[at] = place
 		}
 		mu.Unlock()
-		if place.ID != 0 {
-			f(place)
+		switch {
+		case place.ID == 0 || before == delayed:
+			return before
+		case before != called && delay(place, before == locked):
+			return delayed
 		}
+		return locked
 	})
 }
 

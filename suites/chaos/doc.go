@@ -8,7 +8,7 @@
 // et al., Swarm Testing, 2012). So rare combinations get whole runs, and frequent faults do not
 // hide others.
 //
-// With the runtime of raftcheck exact, a second scenario adds delays before mutexes are locked.
+// With the runtime of raftcheck exact, half of the schedules also delay goroutines before they lock mutexes.
 //
 // The generator returns a [Schedule], a list of actions and client operations with their times. A
 // schedule can be written to a file and run with -raft.schedule=FILE. If a schedule fails, it is

@@ -22,9 +22,12 @@ func (s Schedule) with(source uint64, scale float64, add func(g *generator)) Sch
 	return g.Schedule
 }
 
-// stalling adds periods in which locks stall.
+// stalling adds periods in which locks stall, for half of the seeds.
 func (s Schedule) stalling() Schedule {
 	return s.with(0x57a11, 1, func(g *generator) {
+		if g.rand.IntN(2) == 0 {
+			return
+		}
 		for at := g.span(time.Millisecond, 3*time.Second); at < g.Length; {
 			lasts := g.span(200*time.Millisecond, 8*time.Second)
 			g.add(at, Action{Do: Stall, Count: []int{5, 10, 20, 50}[g.rand.IntN(4)], For: lasts})

@@ -51,7 +51,7 @@ func Generate(seed uint64, impl raftiface.Implementation) Schedule {
 	if impl.Features.ReadIndex {
 		s = s.reading(g.scale)
 	}
-	return s.filling().hanging().idling()
+	return s.filling().hanging().stalling().idling()
 }
 
 // sort orders the actions and operations by time.

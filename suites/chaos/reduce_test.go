@@ -98,7 +98,7 @@ func stallForLong(s Schedule) (Moment, bool) {
 }
 
 func TestReduceShortensStalls(t *testing.T) {
-	whole := big(t, crashThenRead).stalling()
+	whole := big(t, stallForLong)
 	small, err := Decode(whole.reduce(symptom(stallForLong).reduction(t, whole, 20_000)).Content)
 	require.NoError(t, err)
 	require.Len(t, small.Actions, 1)

@@ -28,7 +28,7 @@ func declares(features raftiface.Features) raftiface.Implementation {
 
 func TestScheduleRoundTrip(t *testing.T) {
 	for seed := range uint64(50) {
-		s := Generate(seed, declares(everything)).stalling()
+		s := Generate(seed, declares(everything))
 		require.NoError(t, s.Validate(), "seed %d", seed)
 		again, err := Decode(s.Encode())
 		require.NoError(t, err, "seed %d", seed)
@@ -48,7 +48,7 @@ func TestSeedsDiffer(t *testing.T) {
 		seen[string(s.Encode())] = true
 		sizes[cmp.Or(s.Members, s.Replicas)]++
 		snapshots[s.SnapshotEvery > 0]++
-		for _, a := range s.stalling().Actions {
+		for _, a := range s.Actions {
 			kinds[a.Do]++
 		}
 		anywhere := 0
@@ -117,25 +117,6 @@ func TestChangesMatchFeatures(t *testing.T) {
 			}
 			require.Equal(t, features, needs, "seed %d", seed)
 		}
-	}
-}
-
-// TestStallsKeepTheRest checks that stalls do not change the rest of a schedule.
-func TestStallsKeepTheRest(t *testing.T) {
-	counts := map[int]bool{}
-	for seed := range uint64(200) {
-		s := Generate(seed, raft.Implementation())
-		require.False(t, s.Scenario().Stalls)
-		stalling := s.stalling()
-		require.True(t, stalling.Scenario().Stalls, "seed %d", seed)
-		stalling.Actions = slices.DeleteFunc(stalling.Actions, func(a Action) bool {
-			counts[a.Count] = counts[a.Count] || a.Do == Stall
-			return a.Do == Stall
-		})
-		require.Equal(t, s, stalling, "seed %d", seed)
-	}
-	for _, n := range []int{5, 10, 20, 50} {
-		require.True(t, counts[n], "one lock in %d", n)
 	}
 }
 

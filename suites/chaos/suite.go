@@ -27,7 +27,7 @@ var common = runner.Scenario{
 var Suite = runner.Suite{
 	Name:      "chaos",
 	About:     "Random clusters, clients and faults, generated from the seed.",
-	Scenarios: []runner.Scenario{Swarm(), stalls()},
+	Scenarios: []runner.Scenario{Swarm()},
 	Pinned:    pinned,
 }
 
@@ -42,21 +42,6 @@ func Swarm() runner.Scenario {
 	return sc
 }
 
-// stalls returns the scenario that adds stalls to the schedules of swarm.
-func stalls() runner.Scenario {
-	sc := Swarm()
-	sc.Name = "Stalls"
-	sc.Claim = "Client operations are linearizable during random faults and delays of goroutines before they lock."
-	sc.Seeds = 20
-	sc.Stalls = true
-	sc.Vary = func(seed uint64, impl raftiface.Implementation) runner.Scenario {
-		sc := Generate(seed, impl).stalling().Scenario()
-		sc.Name = "Stalls"
-		return sc
-	}
-	return sc
-}
-
 // Scenario returns the schedule as a scenario.
 func (s Schedule) Scenario() runner.Scenario {
 	sc := common
@@ -64,7 +49,6 @@ func (s Schedule) Scenario() runner.Scenario {
 	sc.Replicas, sc.Members = s.Replicas, s.Members
 	sc.SnapshotEvery = s.SnapshotEvery
 	sc.Needs = s.needs()
-	sc.Stalls = s.does(Stall)
 	sc.Run = func(c *cluster.Cluster) { s.run(target{c.Sim, c, c.Leader, c.NewClient}) }
 	sc.Service = func(c *cluster.Services) { s.run(target{c.Sim, nil, c.Leader, c.NewClient}) }
 	sc.MaxRaftState = []int{0, 1, 1000}[s.Seed%3]
@@ -131,8 +115,10 @@ func fromFile(path, name string) (runner.Scenario, error) {
 	return sc, nil
 }
 
-// run runs the operations and actions of the schedule, and returns at its end.
+// run runs the operations and actions of the schedule, and returns at its end. Only actions
+// delay locks, so that a reduced schedule shows whether the delays matter.
 func (s Schedule) run(c target) {
+	c.StopStalls()
 	for _, own := range s.byClient() {
 		client := c.newClient()
 		c.Go(func() {

@@ -299,7 +299,7 @@ func (s *Sim) Heal() {
 // stopFaults ends all faults except that nodes are down.
 func (s *Sim) stopFaults() {
 	s.changes.settling.Store(int64(s.Now()))
-	s.stalls.stop()
+	s.StopStalls()
 	s.healLinks()
 	s.net.SetConditions(labrpc.Reliable)
 	for _, n := range s.nodes {

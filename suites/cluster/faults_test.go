@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/raftcheck/raftcheck/raftiface"
+	"github.com/raftcheck/raftcheck/suites/bubble"
 	"github.com/raftcheck/raftcheck/suites/rules"
 )
 
@@ -45,7 +46,7 @@ func (p sleepy) GetState() (term int, isLeader bool) {
 
 // TestExactCallsMayTakeLongerDuringStalls has calls that take 20 s. Package exact runs this test with the changed runtime.
 func TestExactCallsMayTakeLongerDuringStalls(t *testing.T) {
-	if !CanStall() {
+	if !bubble.IsExact() {
 		t.Skip("go test ./exact runs this test")
 	}
 	impl := fakeImplementation()

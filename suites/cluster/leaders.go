@@ -219,7 +219,7 @@ func (c *Cluster) monitor() {
 				c.state(r)
 			}
 			if c.IsUp(i) { // it can crash while it answers
-				c.observer.CheckHeartbeats(i, c.timing.Heartbeat, c.stalls.on.Load() || n.storage.isSlow() || c.isChanged())
+				c.observer.CheckHeartbeats(i, c.timing.Heartbeat, c.stalls.areLong() || n.storage.isSlow() || c.isChanged())
 			}
 		}
 	}

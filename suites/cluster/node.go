@@ -132,7 +132,7 @@ func (c *pendingCall) overdue() string {
 // failure.
 func (s *Sim) callNow(node int, name string, f func()) {
 	timeout := callTimeout
-	if s.stalls.on.Load() {
+	if s.stalls.areLong() {
 		timeout = stalledTimeout
 	}
 	s.call(timeout, node, name, f)

@@ -112,6 +112,7 @@ func (s *Sim) play(scenario func()) {
 			s.start(n)
 		}
 		s.begun = s.Now()
+		s.stalls.begin()
 		scenario()
 		s.system.settle()
 	}, timeout, s.stopped)
@@ -196,7 +197,7 @@ func (s *Sim) killGrace() time.Duration { return max(10*time.Second, s.ElectionT
 // that wait for the implementation.
 func (s *Sim) shutdown() {
 	s.ended.Store(int64(s.Now()))
-	s.stalls.stop()
+	s.StopStalls()
 	for _, n := range s.nodes {
 		if in := n.latest.Load(); in != nil {
 			s.crash(in)

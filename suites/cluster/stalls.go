@@ -2,77 +2,96 @@ package cluster
 
 import (
 	"fmt"
+	"math"
 	"math/rand/v2"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/raftcheck/raftcheck/labrpc"
+	"github.com/raftcheck/raftcheck/raftiface"
 	"github.com/raftcheck/raftcheck/suites/bubble"
-	"github.com/raftcheck/raftcheck/suites/rules"
 	"github.com/raftcheck/raftcheck/trace"
 )
 
-// mostStall is the longest delay of a lock, except if elections are slow. Most elections are
-// faster.
-const mostStall = 400 * time.Millisecond
-
-// CanStall reports whether locks of the implementation can be delayed. This needs the runtime of
-// raftcheck exact.
-func CanStall() bool { return bubble.IsExact() }
-
-// stalls delays goroutines before they lock.
+// stalls delays goroutines before they lock a mutex, as on a busy machine or during a garbage collection. State that a
+// goroutine has checked may change if it unlocks before it acts. This needs the runtime of raftcheck exact.
 type stalls struct {
-	sim *Sim
-	on  atomic.Bool  // some locks may be delayed
-	end atomic.Int64 // the time of the last delay
-	all sync.Map     // of the delays that have not ended: stall → chan struct{}, closed at the end
+	sim  *Sim
+	mode atomic.Pointer[stallMode] // nil if no lock is delayed
+	all  sync.Map                  // of the delays that have not ended: stall → chan struct{}, closed at the end
 }
 
-// A stall is the delay of all goroutines that come to a line of code at one instant. Go chooses
-// their order, so they all wait for the same time. They belong to one replica, because no two share an instant.
+// A stallMode delays one lock in oneIn by at most longest, until end.
+type stallMode struct {
+	oneIn        int
+	longest, end time.Duration
+}
+
+// longStall is the longest delay after [Sim.StallLocks], except if elections are slow. Most elections are faster.
+const longStall = 400 * time.Millisecond
+
+// A stall is the delay of all goroutines that come to a line of code at one instant. They belong to one replica, because no
+// two share an instant.
 type stall struct {
 	place bubble.LockPlace
 	since time.Duration
 }
 
-// StallLocks delays one lock in n by up to 400 ms, for d from now. It replaces an earlier call,
-// and needs [CanStall].
+// StallLocks delays one lock in n by up to 400 ms, for d from now. After that, no lock is delayed. It has no effect without
+// the runtime of raftcheck exact.
 func (s *Sim) StallLocks(n int, d time.Duration) {
 	s.step()
-	if !CanStall() {
-		s.fail(rules.Harness, "the scenario delays goroutines before they lock, which only works with raftcheck exact")
+	if bubble.IsExact() {
+		longest := s.Scaled(longStall)
+		s.fault("one lock in %d stalls for up to %v, for %v", n, longest, d)
+		s.stalls.mode.Store(&stallMode{n, longest, s.Now() + d})
 	}
-	s.fault("one lock in %d stalls for up to %v, for %v", n, mostStall, d)
-	s.stalls.begin(n, d)
 }
 
-// begin chooses the locks by the seed, the line of code and the instant, which no two nodes share.
-func (s *stalls) begin(n int, d time.Duration) {
-	s.on.Store(true)
-	s.end.Store(int64(s.sim.Now() + d))
-	bubble.DelayLocks(func(place bubble.LockPlace) {
-		at := stall{place, s.sim.Now()}
-		drawn := rand.NewPCG(s.sim.config.Seed^place.ID, uint64(at.since))
-		if int64(at.since) < s.end.Load() && drawn.Uint64()%uint64(n) == 0 {
-			s.wait(at, drawn.Uint64())
-		}
-	})
+// StopStalls ends the delays of locks, also the short ones with which every scenario begins.
+func (s *Sim) StopStalls() { s.stalls.mode.Store(nil) }
+
+// areLong reports whether calls and elections may take much longer than without stalls.
+func (s *stalls) areLong() bool {
+	mode := s.mode.Load()
+	return mode != nil && mode.longest > raftiface.DefaultHeartbeat
 }
 
-// stop delays no further locks.
-func (s *stalls) stop() {
-	s.on.Store(false)
-	s.end.Store(0)
+// begin starts the short stalls of every scenario. They are much shorter than the time between two heartbeats, so they cause
+// no election.
+func (s *stalls) begin() {
+	heartbeat := min(s.sim.timing.Heartbeat, raftiface.DefaultHeartbeat)
+	s.mode.Store(&stallMode{oneIn: 50, longest: max(time.Millisecond, heartbeat*3/10), end: math.MaxInt64})
+	bubble.DelayLocks(s.delay)
+}
+
+// delay may let a goroutine wait. The seed, the line of code and the instant decide this. A goroutine that locks again is
+// delayed more often, because most bugs of this kind need it.
+func (s *stalls) delay(place bubble.LockPlace, again bool) (slept bool) {
+	mode, at := s.mode.Load(), stall{place, s.sim.Now()}
+	if mode == nil || at.since >= mode.end {
+		return false
+	}
+	oneIn := mode.oneIn
+	if again {
+		oneIn = max(2, oneIn/5)
+	}
+	drawn := rand.NewPCG(s.sim.config.Seed^place.ID, uint64(at.since))
+	if drawn.Uint64()%uint64(oneIn) != 0 {
+		return false
+	}
+	s.wait(at, drawn.Uint64(), mode.longest)
+	return true
 }
 
 // wait returns at the end of a stall. The network gives the end an instant of its own.
-func (s *stalls) wait(at stall, drawn uint64) {
+func (s *stalls) wait(at stall, drawn uint64, longest time.Duration) {
 	ended, others := s.all.LoadOrStore(at, make(chan struct{}))
 	if !others {
-		lasts := s.sim.Scaled(time.Duration(1+drawn%uint64(mostStall/time.Millisecond)) * time.Millisecond)
-		s.sim.record(trace.Stalled, labrpc.Current(), trace.Event{Text: fmt.Sprintf("waits %v at %s", lasts, at.place.Line)})
+		lasts, replica := time.Duration(1+drawn%uint64(longest/time.Millisecond))*time.Millisecond, labrpc.Current()
 		s.sim.net.AfterAs(drawn, lasts, func() {
+			s.sim.record(trace.Stalled, replica, trace.Event{Text: fmt.Sprintf("waited %v at %s", lasts, at.place.Line)})
 			close(ended.(chan struct{}))
 			s.all.Delete(at)
 		})

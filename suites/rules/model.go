@@ -33,7 +33,6 @@ type model struct {
 	heartbeat time.Duration
 	// slowestLeader is the longest time from an election to the first message of its leader, or 0.
 	slowestLeader time.Duration
-	stalled       bool // goroutines may act on an election timeout that is long over
 
 	votesRead, acksRead bool // some votes or acknowledgements could be read
 	commitsShown        bool // leaders send their commit index
@@ -207,6 +206,8 @@ func (m *model) update(e trace.Event) {
 		for _, acks := range m.acks {
 			acks[e.From] = 0
 		}
+	case trace.Stalled:
+		m.replicas[e.From].contacts = [2]time.Duration{} // a goroutine may act on an election timeout that is over
 	case trace.Compacted:
 		m.replicas[e.From].compacted = e.Index
 	case trace.Asked:

@@ -44,6 +44,9 @@ type Result struct {
 // Faults returns the events of what the scenario did to the cluster.
 func (r *Result) Faults() []trace.Event { return r.events(trace.Fault) }
 
+// Delays returns the events of goroutines that were delayed before they locked a mutex.
+func (r *Result) Delays() []trace.Event { return r.events(trace.Stalled) }
+
 // Lines returns the events of lines that replicas printed.
 func (r *Result) Lines() []trace.Event { return r.events(trace.Printed) }
 

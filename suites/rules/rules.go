@@ -199,9 +199,6 @@ func (c *Checker) Check(e trace.Event) *InvalidMessage {
 		return nil
 	}
 	if e.From < 0 {
-		for _, m := range c.models {
-			m.stalled = m.stalled || e.Kind == trace.Stalled
-		}
 		return nil
 	}
 	m := c.models[e.From]
@@ -348,7 +345,7 @@ func checkTimeout(m *model, s sent) *InvalidMessage {
 	r := m.replicas[s.from]
 	beat := min(m.heartbeat, raftiface.DefaultHeartbeat)
 	since := s.event.At - r.contacts[1]
-	if s.Kind != raftiface.MessageRequestVote || s.Term != r.leaderTerm+1 || r.contacts[0] == 0 || m.stalled ||
+	if s.Kind != raftiface.MessageRequestVote || s.Term != r.leaderTerm+1 || r.contacts[0] == 0 ||
 		since == 0 || since >= beat || s.event.At-r.contacts[0] >= 2*beat {
 		return nil
 	}

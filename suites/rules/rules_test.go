@@ -397,8 +397,10 @@ func TestRules(t *testing.T) {
 			s.request(2, 4, requestVote(2, Entry{}), no(2))
 		}},
 		{"a candidate whose goroutines were delayed", "", func(s *script) {
-			s.add(trace.Stalled, -1, -1, nil)
-			s.rejectHeartbeats(30 * time.Millisecond)
+			s.rejectHeartbeats(0)
+			s.at += 30 * time.Millisecond
+			s.add(trace.Stalled, 2, -1, nil)
+			s.request(2, 4, requestVote(2, Entry{}), no(2))
 		}},
 		{"committed too far", CommitQuorum, func(s *script) { s.request(0, 1, appendEntries(1, entry(1, 1), 2, 1), nil) }},
 		{"committed by a leader that has persisted its entry", "", func(s *script) { s.commitAccepted(1) }},

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/raftcheck/raftcheck/checker"
+	"github.com/raftcheck/raftcheck/raftiface"
 	"github.com/raftcheck/raftcheck/suites/results"
 	"github.com/raftcheck/raftcheck/suites/rules"
 	"github.com/raftcheck/raftcheck/suites/runfile"
@@ -90,6 +91,9 @@ func (e *execution) describe() string {
 			fmt.Fprintf(&b, "    %12.6fs  %s\n", f.At.Seconds(), f.Text)
 		}
 	}
+	if delay := e.lastDelay(); delay != "" {
+		fmt.Fprintf(&b, "  delay:     %s\n", delay)
+	}
 	b.WriteString(describeMessages(e.result.Rules, e.Failure))
 	for _, hint := range e.Hints {
 		fmt.Fprintf(&b, "  hint:      %s\n", hint)
@@ -98,6 +102,16 @@ func (e *execution) describe() string {
 	fmt.Fprintf(&b, "  scenario:  %s (%s)\n", e.scenario.Claim, e.scenario.Paper)
 	fmt.Fprintf(&b, "  replay:    %s\n", e.Replay)
 	return b.String()
+}
+
+// lastDelay describes the last delay before a lock if the failure followed within a heartbeat interval.
+func (e *execution) lastDelay() string {
+	for _, d := range slices.Backward(e.result.Delays()) {
+		if since := e.Failure.At - d.At; since >= 0 && since < raftiface.DefaultHeartbeat {
+			return fmt.Sprintf("replica %d %s until %.6fs, and other goroutines ran meanwhile", d.From, d.Text, d.At.Seconds())
+		}
+	}
+	return ""
 }
 
 // describeMessages describes the first invalid message of a failed run. If all messages are

@@ -5,11 +5,9 @@ import (
 	"path"
 	"regexp"
 	"strings"
-	"testing"
 
 	"github.com/raftcheck/raftcheck/raftiface"
 	"github.com/raftcheck/raftcheck/suites/bubble"
-	"github.com/raftcheck/raftcheck/suites/cluster"
 	"github.com/raftcheck/raftcheck/suites/results"
 	"github.com/raftcheck/raftcheck/suites/rules"
 	"github.com/raftcheck/raftcheck/trace"
@@ -67,10 +65,6 @@ func (s *test) reasonToSkip() (reason string, lacking []string) {
 		return fmt.Sprintf("%s needs the feature %s, which %s does not declare", s.fullName(), strings.Join(lacking, ", "), impl.Name), lacking
 	case impl.ElectionsOnly && !sc.ElectionsOnly:
 		return fmt.Sprintf("%s needs a log, but %s only elects leaders", s.fullName(), impl.Name), nil
-	case sc.Stalls && !cluster.CanStall() && Program == nil:
-		return fmt.Sprintf("%s delays goroutines before they lock, which only works with: raftcheck exact -- go test", s.fullName()), nil
-	case sc.Stalls && testing.Short():
-		return s.fullName() + " takes minutes with some libraries, so it is skipped with -short", nil
 	case sc.Vary == nil && !impl.Supports(sc.Replicas):
 		return fmt.Sprintf("%s needs %d replicas, but %s supports only clusters of %v", s.fullName(), sc.Replicas, impl.Name, impl.Sizes), nil
 	}

@@ -216,8 +216,6 @@ func TestReasonsToSkip(t *testing.T) {
 	young := raftiface.Implementation{Name: "young", ElectionsOnly: true}
 	require.Equal(t, "s/Log needs a log, but young only elects leaders", reason(young, Scenario{Name: "Log", Replicas: 3}))
 	require.Empty(t, reason(young, Scenario{Name: "Vote", Replicas: 3, ElectionsOnly: true}))
-	require.Equal(t, "s/Late delays goroutines before they lock, which only works with: raftcheck exact -- go test",
-		reason(raftiface.Implementation{Name: "plain"}, Scenario{Name: "Late", Replicas: 3, Stalls: true}))
 }
 
 func TestKnownIssues(t *testing.T) {

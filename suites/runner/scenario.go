@@ -43,9 +43,6 @@ type Scenario struct {
 	// Volatile says that no replica crashes, so a Raft that does not persist its state can
 	// pass. This is also true with ElectionsOnly.
 	Volatile bool
-	// Stalls says that the scenario delays goroutines before they lock. It is skipped
-	// without the runtime of raftcheck exact.
-	Stalls bool
 	// SnapshotEvery is the distance, in log indexes, between two snapshots of a replica. 0
 	// means no snapshots. The replicas take them at different indexes.
 	SnapshotEvery int

@@ -19,6 +19,15 @@ type lockWait struct {
 	taken     [4]uintptr
 }
 
+// A lockStep is the latest thing that a goroutine, or the one that started it, has done at an instant. Package bubble has the kinds.
+type lockStep struct {
+	instant int64
+	kind    int
+}
+
+// stepCalled is the kind of step at the beginning of a call from raftcheck.
+const stepCalled = 1
+
 // The test program also has these variables.
 var (
 	// bubbleWaits returns the goroutines of the caller's bubble that wait for a mutex.
@@ -26,10 +35,10 @@ var (
 	//go:linkname bubbleWaits
 	bubbleWaits func() []lockWait = lockWaits
 	// bubbleLocking sets the function that is called before a goroutine of the caller's bubble locks a mutex. It may let the
-	// goroutine sleep.
+	// goroutine sleep. It gets the goroutine's step at this instant, and returns the new one.
 	//
 	//go:linkname bubbleLocking
-	bubbleLocking func(f func(at [4]uintptr)) = func(f func(at [4]uintptr)) { getg().bubble.locking = f }
+	bubbleLocking func(f func(at [4]uintptr, before int) int) = func(f func(at [4]uintptr, before int) int) { getg().bubble.locking = f }
 )
 
 //go:linkname syncLocking internal/sync.Locking
@@ -47,7 +56,11 @@ func syncLocking(h *lockHolder) {
 		c.hooked = true
 		var at [4]uintptr
 		fpTracebackPCs(unsafe.Pointer(getcallerfp()), at[:])
-		f(at)
+		if c.step.instant != gp.bubble.now {
+			c.step.kind = 0
+		}
+		c.step.kind = f(at, c.step.kind)
+		c.step.instant = gp.bubble.now
 		c.hooked = false
 	}
 	c.wants, c.since = h, gp.bubble.now

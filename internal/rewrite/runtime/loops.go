@@ -29,6 +29,7 @@ type goroutineCalls struct {
 	wants  *lockHolder // of the mutex that it waits for
 	since  int64       // when it called Lock
 	hooked bool        // it is in bubbleLocking
+	step   lockStep
 
 	node int // see bubbleNode
 }
@@ -38,11 +39,11 @@ type goroutineCalls struct {
 //
 //go:linkname bubbleNode
 var bubbleNode func(number int) int = func(number int) int {
-	c := &getg().calls
-	if number != 0 {
-		c.node = number
+	gp := getg()
+	if number != 0 && gp.bubble != nil {
+		gp.calls.node, gp.calls.step = number, lockStep{gp.bubble.now, stepCalled}
 	}
-	return c.node
+	return gp.calls.node
 }
 
 // A goroutineLoop is where a goroutine has looped. Package bubble has the same type.
