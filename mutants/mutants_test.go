@@ -19,10 +19,13 @@ import (
 	"time"
 
 	"github.com/raftcheck/raftcheck/suites"
+	"github.com/raftcheck/raftcheck/suites/agreement"
 	"github.com/raftcheck/raftcheck/suites/chaos"
+	"github.com/raftcheck/raftcheck/suites/election"
 	"github.com/raftcheck/raftcheck/suites/results"
 	"github.com/raftcheck/raftcheck/suites/rules"
 	"github.com/raftcheck/raftcheck/suites/runner"
+	"github.com/raftcheck/raftcheck/suites/snapshot"
 )
 
 var (
@@ -40,7 +43,7 @@ func TestPatches(t *testing.T) {
 	var selected []*patch
 	dir := t.TempDir()
 	compileSelected := sync.OnceValues(func() (string, error) { return build(dir, selected) })
-	for _, p := range patches {
+	for i, p := range patches {
 		t.Run(p.name, func(t *testing.T) {
 			selected = append(selected, p)
 			t.Parallel() // returns after all selected subtests have reached this line
@@ -52,7 +55,7 @@ func TestPatches(t *testing.T) {
 				t.Fatal(p.err)
 			}
 			if p.correct != "" {
-				testCorrect(t, binary, p)
+				testCorrect(t, binary, p, i)
 			} else {
 				testBug(t, binary, p)
 			}
@@ -103,13 +106,28 @@ func testBug(t *testing.T, binary string, p *patch) {
 	t.Errorf("not caught: %s\nwant: %s, with a seed from 1 to %d\ngot:  %s\nrepeat: %s", p.what, want, seeds, other, repeat(t))
 }
 
-// testCorrect fails the test if a scenario fails.
-func testCorrect(t *testing.T, binary string, p *patch) {
-	scenarios := "(election|agreement|snapshot)"
-	if *patchesFlag != "" || p.isService() {
-		scenarios = ""
+// scenariosFor returns the pattern of the scenarios that the nth patch must pass, or "" for all. With -short, correct Rafts
+// take turns: each runs every third scenario.
+func scenariosFor(p *patch, n int) string {
+	const basic = "(election|agreement|snapshot)"
+	switch {
+	case *patchesFlag != "" || p.isService():
+		return ""
+	case !testing.Short():
+		return basic
 	}
-	r := run(t, binary, p, scenarios, 1, seedsOr(1))
+	var names []string
+	for i, sc := range slices.Concat(election.Suite.Scenarios, agreement.Suite.Scenarios, snapshot.Suite.Scenarios) {
+		if i%3 == n%3 {
+			names = append(names, sc.Name)
+		}
+	}
+	return basic + "/(" + strings.Join(names, "|") + ")"
+}
+
+// testCorrect fails the test if a scenario fails with the nth patch.
+func testCorrect(t *testing.T, binary string, p *patch, n int) {
+	r := run(t, binary, p, scenariosFor(p, n), 1, seedsOr(1))
 	if r.Verdict() == results.Passed {
 		return
 	}
