@@ -94,7 +94,9 @@ var known = slices.Concat(
 	anywhere(rejectsAfterSnapshot, "Catch-Up Liveness", "Commit Liveness"),
 	anywhere(removedNeverCandidate, "Commit Liveness"),
 	inScenarios(slowBacktracking, "Efficiency", "agreement/LongDivergence"),
-	inScenarios(obeysLateTimeoutNow, "Election Timeout", "transfer/LateRequest"),
+	// After a delay before a lock, a request for votes is valid, and only the end of the leadership shows the bug.
+	inScenarios(rare(obeysLateTimeoutNow), "Election Timeout", "transfer/LateRequest"),
+	inScenarios(rare(obeysLateTimeoutNow), "Progress", "transfer/LateRequest"),
 	inScenarios(transferNeverEnds, "Progress", "transfer/Lagging", "transfer/BehindSnapshot"),
 	anywhere(transferLeaks, "Goroutine Leak"),
 	inScenarios(countsEarlierReplies, "Read Index", "reads/LateAnswers", "reads/Handover"),
