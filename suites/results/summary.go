@@ -63,7 +63,7 @@ func (r *Results) Groups() (all []Group) {
 	return all
 }
 
-// CompareSimplicity orders failed runs. The one that is easiest to read comes first.
+// CompareSimplicity orders failed runs by how much happens in them, the simplest first.
 func CompareSimplicity(a, b Run) int {
 	return cmp.Or(cmp.Compare(a.complexity(), b.complexity()), cmp.Compare(a.Events, b.Events))
 }

@@ -20,7 +20,8 @@
 // The runner repeats a failed run in a new process. There the trace also has the contents
 // of messages. If the scenario can be reduced, that process also searches for a smaller one
 // that fails in the same way. If the run does not fail there, the runner repeats the runs
-// before it as well: package variables and pools may keep data between runs.
+// before it as well: package variables and pools may keep data between runs. A subcommand of
+// raftcheck repeats a run only if it is the simplest one with its signature so far.
 //
 // # Processes
 //
