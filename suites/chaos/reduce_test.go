@@ -11,7 +11,6 @@ import (
 	"github.com/raftcheck/raftcheck/raft"
 	"github.com/raftcheck/raftcheck/suites/rules"
 	"github.com/raftcheck/raftcheck/suites/runner"
-	"github.com/raftcheck/raftcheck/trace"
 )
 
 // A symptom decides whether a schedule fails, without a run.
@@ -82,10 +81,6 @@ func TestReduceKeepsWhatFails(t *testing.T) {
 	_, fails := crashThenRead(small)
 	require.True(t, fails)
 	require.Regexp(t, `^from 7 replicas, \d+ actions and \d+ operations to 3, 1 and 1, in \d+ runs$`, r.Summary)
-}
-
-func eventOf(at Moment, kind trace.Kind, message uint64) trace.Event {
-	return trace.Event{At: time.Duration(at), Kind: kind, Message: &trace.Message{ID: message}}
 }
 
 // stallForLong fails if locks stall for at least 100 ms.
