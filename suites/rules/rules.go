@@ -345,8 +345,9 @@ func checkTimeout(m *model, s sent) *InvalidMessage {
 	r := m.replicas[s.from]
 	beat := min(m.heartbeat, raftiface.DefaultHeartbeat)
 	since := s.event.At - r.contacts[1]
-	if s.Kind != raftiface.MessageRequestVote || s.Term != r.leaderTerm+1 || r.contacts[0] == 0 ||
-		since == 0 || since >= beat || s.event.At-r.contacts[0] >= 2*beat {
+	leavesLeader := s.Kind == raftiface.MessageRequestVote && s.Term == r.leaderTerm+1
+	answeredTwice := r.contacts[0] > 0 && s.event.At-r.contacts[0] < 2*beat
+	if !leavesLeader || !answeredTwice || since == 0 || since >= beat {
 		return nil
 	}
 	return s.invalid(nil, "replica %d requests votes in term %d, but answered messages of the leader of term %d at %.6fs and %.6fs. Each of them must restart the election timer, also if the replica rejects its entries",

@@ -203,13 +203,13 @@ raftcheck.model = (() => {
 
   // describe says in lines what became of a message.
   function describeFlight(f) {
-    const fate = {
+    const delivery = {
       deliver: `arrived at ${seconds(f.t1)}, ${span(f.t1 - f.t0)} later`,
       lost: "lost on the way", cut: `met a cut link at ${seconds(f.t1)}`,
       down: `found replica ${f.to} down at ${seconds(f.t1)}`,
       held: `held back since ${seconds(f.t1)}`, open: "still under way at the end",
     }[f.how];
-    const lines = [`sent at ${seconds(f.t0)}`, fate];
+    const lines = [`sent at ${seconds(f.t0)}`, delivery];
     if (f.late) lines.push("late: much slower than most");
     if (f.copies > 1) lines.push(`doubled: this is copy ${f.copy} of ${f.copies}`);
     if (f.held && f.how !== "held") lines.push(`was held back from ${seconds(f.held)}`);
