@@ -64,6 +64,17 @@ func TestPassingNode(t *testing.T) {
 	require.Contains(t, stdout, "passed: 1 of 1 scenario passed\n")
 }
 
+func TestChangedNode(t *testing.T) {
+	exit, stdout, stderr := command(t, append([]string{"-run", "election/InitialElection", "-change", "0.1s: crash 7", "-o", t.TempDir()}, example(t)...)...)
+	require.Equal(t, launch.NotChecked, exit, "%s%s", stdout, stderr)
+	require.Contains(t, stdout, "a change matches nothing")
+	require.Contains(t, stdout, "-seed=1 '-change=0.1s: crash 7' -- ")
+
+	exit, _, stderr = command(t, append([]string{"-change", "crash 1"}, example(t)...)...)
+	require.Equal(t, launch.NotChecked, exit)
+	require.Contains(t, stderr, "-change: want a time and a change")
+}
+
 func TestFailingNode(t *testing.T) {
 	args := append([]string{"-run", "election/InitialElection", "-seed", "3", "-o", t.TempDir()}, allLead...)
 	exit, stdout, stderr := command(t, args...)

@@ -105,7 +105,7 @@ func (s *test) runChild(ctx context.Context, c child, got func(run) error) (exit
 // that say which tests and seeds to run, and where.
 func (s *test) childArgs(c child) []string {
 	timeout := time.Duration(0)
-	if deadline, ok := s.Deadline(); ok {
+	if deadline, ok := s.Deadline(); ok && os.Getenv(ServeVar) == "" { // a click may come just before the deadline
 		timeout = max(time.Second, time.Until(deadline))
 	}
 	args := []string{"-test.run=" + c.pattern, "-test.count=1", "-test.paniconexit0", fmt.Sprint("-test.timeout=", timeout),

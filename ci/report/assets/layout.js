@@ -40,6 +40,7 @@ raftcheck.layout = (() => {
         if (op.client !== client) continue;
         let row = ends.findIndex((end) => end <= op.t0);
         if (row < 0) row = ends.length < 4 ? ends.length : ends.length - 1;
+        op.overlaps = ends[row] > op.t0;
         ends[row] = op.t1;
         op.y = top + row * pitch;
         op.h = pitch - 3;

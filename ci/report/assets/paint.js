@@ -164,7 +164,7 @@ raftcheck.paint = (() => {
       ctx.fillStyle = op.bad ? c.bad : c.accent;
       diamond(ctx, Math.min(Math.max(x(op.point), px0 + 1), px1 - 1), op.y + op.h, 3);
     }
-    if (op.h < 12) return;
+    if (op.h < 12 || (op.overlaps && !op.bad)) return;
     const from = Math.max(px0, gutter) + (op.bad ? 14 : 5);
     let label = op.input + (op.outcome === "done" ? " " + op.answer : op.outcome === "unknown" ? " ?" : " never");
     if (op.index) label += ` @${op.index}`;

@@ -29,7 +29,7 @@ raftcheck.timeline = (() => {
 
     function follow(domain, t) {
       following = true;
-      view.show(...domain);
+      view.show(...domain, true);
       if (t !== chosen()) clear({ t });
       following = false;
     }

@@ -13,10 +13,10 @@ raftcheck.view = (() => {
       changed();
     }
 
-    // show brings a stretch of time into view.
-    function show(a, b) {
-      const length = Math.min(Math.max(b - a, closest), model.end + 2 * margin);
-      from = Math.max(-margin, Math.min((a + b - length) / 2, model.end + margin - length));
+    // show brings a stretch of time into view. Unless it is exact, the view stays near the run.
+    function show(a, b, exact) {
+      const length = exact ? b - a : Math.min(Math.max(b - a, closest), model.end + 2 * margin);
+      from = exact ? a : Math.max(-margin, Math.min((a + b - length) / 2, model.end + margin - length));
       to = from + length;
       changed();
     }

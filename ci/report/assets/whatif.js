@@ -95,7 +95,7 @@ raftcheck.whatif = (() => {
       try {
         const runs = await Promise.all([repeated, changes.length ? ask(number, changes) : repeated]);
         if (!isWanted()) return;
-        const parts = difference(runs, () => true), message = difference(runs, (e) => e.k === "send");
+        const parts = difference(runs, () => true), first = (label, found) => el("p", {}, found ? `${label}: ${found.text}` : "");
         if (runs[0].numbers.trace !== run.numbers.trace || parts?.t < Math.min(...changes.map(parseFloat)) - 1e-6) {
           title.after(el("p", { class: "bad" }, "This run does not repeat, so a difference may have other causes than your change. Has the code changed? For Go code, use raftcheck exact."));
         }
@@ -103,12 +103,14 @@ raftcheck.whatif = (() => {
         const [style, sentence] = outcome(...runs);
         card.classList.add(style);
         title.textContent = sentence;
-        title.after(el("pre", {}, runs[1].failure?.facts.slice(0, 3).join("\n") || ""), el("p", {}, parts ? `The runs part here: ${parts.text}` : "The runs have the same events."),
-          el("p", {}, message ? `First message that differs: ${message.text}` : ""));
+        title.after(el("pre", {}, runs[1].failure?.facts.slice(0, 3).join("\n") || ""), parts ? first("The runs part here", parts) : "The runs have the same events.",
+          first("First message that differs", difference(runs, (e) => e.k === "send")), first("First leader that differs", difference(runs, (e) => e.lead)));
         changed = timeline(runs[1], below, "And what if?", (change) => show([...new Set([...changes, change])]), () => original);
         below.append(below.firstChild); // the details of the failure follow the timeline, so that both timelines are close
         changed.model.parts = original.model.parts = parts?.t;
         original.recolour();
+        const [from, to] = original.domain();
+        if (parts?.t < from || parts?.t > to) original.show(parts.t - 0.05, parts.t + 0.5);
         changed.follow(original.domain(), original.chosen());
         changed.canvas.scrollIntoView({ block: "nearest" });
       } catch (error) {
