@@ -57,8 +57,9 @@ raftcheck.state = (() => {
 
   function table(model, t) {
     const row = (cell, cells) => el("tr", {}, cells.map((c) => el(cell, {}, c || "–")));
+    const { read = 0, sent = 0 } = model.run.messages || {}; // without the messages, overwritten entries would stay
     return el("table", {}, row("th", [`At ${seconds(t)}`, "Role", "Term", "Voted for", "Log", "Commit", "Applied", "Last printed lines"]),
-      at(model, t).map((r, i) => row("td", [model.name(i), r.role, r.term, [...r.votes].join(" and "), describe(r.log), Math.max(r.commit, r.applied), r.applied, r.lines.slice(-2).join("\n")])));
+      at(model, t).map((r, i) => row("td", [model.name(i), r.role, r.term, [...r.votes].join(" and "), read < sent / 2 ? "?" : describe(r.log), Math.max(r.commit, r.applied), r.applied, r.lines.slice(-2).join("\n")])));
   }
 
   return { table };

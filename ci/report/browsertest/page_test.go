@@ -106,6 +106,7 @@ func TestNoInvalidMessage(t *testing.T) {
 	b = open(t, f)
 	b.openRun(0)
 	require.Contains(t, get[string](b, `document.body.innerText`), "3 of 400 messages were understood: the message rules were not checked.")
+	require.Contains(t, get[string](b, `document.querySelector(".states").innerText`), "\t?\t", "the logs are not known")
 }
 
 // The key m shows the time of the failure, and both facts.
