@@ -82,6 +82,7 @@ type replica struct {
 	received  int          // the index of the last snapshot that it received since its start
 
 	leadership leadership
+	replicated int           // the latest term in which it sent entries, a heartbeat or a snapshot
 	elections  [2]election   // the last one that it started, and the one before
 	preVotes   bool          // it has sent a request that is not in Figure 2
 	committed  int           // a lower bound of its commit index since its start

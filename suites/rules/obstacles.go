@@ -54,6 +54,7 @@ func (m *model) count(s sent) {
 	sender := m.replicas[s.from]
 	switch s.Kind {
 	case raftiface.MessageAppendEntries, raftiface.MessageInstallSnapshot:
+		sender.replicated = max(sender.replicated, s.Term)
 		if s.Kind == raftiface.MessageAppendEntries && s.Term > sender.led {
 			sender.led = s.Term
 			for _, r := range m.replicas {
