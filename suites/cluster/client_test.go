@@ -25,7 +25,7 @@ func outcomes(r *rules.Result, key string) (all []checker.Outcome) {
 }
 
 func TestClientLearnsResults(t *testing.T) {
-	r := mustPass(t, func(c *Cluster) {
+	r := referencePasses(t, func(c *Cluster) {
 		client := c.NewClient()
 		output, ok := client.Get("x")
 		require.True(t, ok)
@@ -49,7 +49,7 @@ func TestClientLearnsResults(t *testing.T) {
 }
 
 func TestOperationsOfAClientAreNotConcurrent(t *testing.T) {
-	r := mustPass(t, func(c *Cluster) {
+	r := referencePasses(t, func(c *Cluster) {
 		client := c.NewClient()
 		for range 10 {
 			client.Put("x", "a")
@@ -61,7 +61,7 @@ func TestOperationsOfAClientAreNotConcurrent(t *testing.T) {
 }
 
 func TestRefusedOperationNeverHappened(t *testing.T) {
-	r := mustPass(t, func(c *Cluster) {
+	r := referencePasses(t, func(c *Cluster) {
 		require.False(t, c.NewClient().PutTo(c.NextAfter(c.CheckOneLeader(), 1), "x", "a"))
 	})
 	require.Equal(t, checker.NeverHappened, outcomes(r, "x")[0])
@@ -69,7 +69,7 @@ func TestRefusedOperationNeverHappened(t *testing.T) {
 
 func TestOperationOfADeposedLeader(t *testing.T) {
 	var during, after checker.Outcome
-	r := mustPass(t, func(c *Cluster) {
+	r := referencePasses(t, func(c *Cluster) {
 		c.Commit(3)
 		old := c.CheckOneLeader()
 		c.Disconnect(old)
@@ -86,7 +86,7 @@ func TestOperationOfADeposedLeader(t *testing.T) {
 }
 
 func TestOperationOfACrashedLeader(t *testing.T) {
-	r := mustPass(t, func(c *Cluster) {
+	r := referencePasses(t, func(c *Cluster) {
 		c.Commit(3)
 		leader := c.CheckOneLeader()
 		c.SetNetwork(labrpc.Conditions{Delay: 20 * time.Millisecond})
@@ -106,7 +106,7 @@ func TestOperationOfACrashedLeader(t *testing.T) {
 }
 
 func TestClientFindsNextLeader(t *testing.T) {
-	mustPass(t, func(c *Cluster) {
+	referencePasses(t, func(c *Cluster) {
 		client := c.NewClient()
 		require.True(t, client.Put("x", "a"))
 		old := c.CheckOneLeader()
@@ -119,7 +119,7 @@ func TestClientFindsNextLeader(t *testing.T) {
 }
 
 func TestStartClients(t *testing.T) {
-	r := mustPass(t, func(c *Cluster) {
+	r := referencePasses(t, func(c *Cluster) {
 		c.StartClients(3, 2)
 		c.Sleep(2 * time.Second)
 		c.StopClients()
@@ -138,7 +138,7 @@ func TestStartClients(t *testing.T) {
 }
 
 func TestSettleReadsEveryKey(t *testing.T) {
-	r := mustPass(t, func(c *Cluster) { c.NewClient().Put("x", "a") })
+	r := referencePasses(t, func(c *Cluster) { c.NewClient().Put("x", "a") })
 	all := outcomes(r, "x")
 	require.Len(t, all, 2, "the write, and a read at the end")
 	require.Equal(t, checker.Get, r.History[len(r.History)-1].Input.Kind)
@@ -163,16 +163,16 @@ func TestGoIsDeterministic(t *testing.T) {
 		c.Restart(leader)
 	}
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))
-	first := mustPass(t, scenario)
+	first := referencePasses(t, scenario)
 	for i := range 6 {
 		runtime.GOMAXPROCS(1 + i)
-		again := mustPass(t, scenario)
+		again := referencePasses(t, scenario)
 		require.Equal(t, first.Trace.Hash(), again.Trace.Hash())
 	}
 }
 
 func TestAnotherCommandAtTheIndex(t *testing.T) {
-	r := mustPass(t, func(c *Cluster) {
+	r := referencePasses(t, func(c *Cluster) {
 		c.Commit(3)
 		old := c.CheckOneLeader()
 		term := c.Term(old)
@@ -192,7 +192,7 @@ func TestAnotherCommandAtTheIndex(t *testing.T) {
 }
 
 func TestReadsThroughTheLogSlowDown(t *testing.T) {
-	mustPass(t, func(c *Cluster) {
+	referencePasses(t, func(c *Cluster) {
 		client, leader := c.NewClient(), c.CheckOneLeader()
 		read := func(n int) time.Duration {
 			begin := c.Now()

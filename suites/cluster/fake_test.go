@@ -12,7 +12,7 @@ import (
 )
 
 // A fakeCluster has replicas that share a log in memory, and only send each other its length. The first
-// replica that is running is the leader. So the tests of this package do not depend on a Raft.
+// replica that is running is the leader. So most tests of this package do not depend on a Raft.
 type fakeCluster struct {
 	mu   sync.Mutex
 	up   []bool

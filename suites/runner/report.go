@@ -120,6 +120,9 @@ func describeMessages(c rules.Checker, f *rules.Failure) string {
 	switch {
 	case c.First != nil:
 		text := "  first invalid message, after the messages that it contradicts:\n"
+		if len(c.First.Against) == 0 {
+			text = "  first invalid message:\n"
+		}
 		if !slices.Contains(f.Facts, c.First.Facts[0]) {
 			text = fmt.Sprintf("  first invalid message: %s\n    %s\n", c.First.Breaks(), strings.Join(c.First.Facts, "\n    "))
 		}
@@ -196,7 +199,7 @@ type progress struct {
 	signatures   map[string]bool // of the failures
 }
 
-var shown = progress{began: time.Now(), shown: time.Now(), signatures: map[string]bool{}}
+var allRuns = progress{began: time.Now(), shown: time.Now(), signatures: map[string]bool{}}
 
 // terminal returns the terminal of this process, or nil. Standard output would not do, because go test holds it back.
 var terminal = sync.OnceValue(func() *os.File {

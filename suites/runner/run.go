@@ -215,7 +215,7 @@ func (s *test) run() {
 		record(s.T, results.Line{Run: &r.Run})
 		summary.add(r.Run)
 		if isCommand() || seeds != 1 {
-			shown.add(r.Run)
+			allRuns.add(r.Run)
 		}
 		if stopped = r.Failed() && failFast() || summary.reasonToStop() != ""; stopped {
 			break

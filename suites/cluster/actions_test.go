@@ -14,16 +14,16 @@ import (
 	"github.com/raftcheck/raftcheck/trace"
 )
 
-// mustPass runs a scenario with the reference Raft, and returns the result.
-func mustPass(t *testing.T, scenario func(c *Cluster)) *rules.Result {
+// referencePasses runs a scenario with the reference Raft, and returns the result.
+func referencePasses(t *testing.T, scenario func(c *Cluster)) *rules.Result {
 	t.Helper()
 	r := Run(t, configFor(raft.Implementation()), scenario)
 	require.Nil(t, r.Failure, "%v", r.Failure)
 	return r
 }
 
-// mustFail runs a scenario with a fakeCluster, and returns the facts of the failure.
-func mustFail(t *testing.T, property rules.Property, scenario func(c *Cluster)) (facts string) {
+// fakeFails runs a scenario with a fakeCluster, and returns the facts of the failure.
+func fakeFails(t *testing.T, property rules.Property, scenario func(c *Cluster)) (facts string) {
 	t.Helper()
 	r := runFake(t, scenario)
 	require.NotNil(t, r.Failure)
@@ -53,15 +53,15 @@ func TestSleepAndUntil(t *testing.T) {
 }
 
 func TestChecksFailTheScenario(t *testing.T) {
-	require.Equal(t, "7 is not 8", mustFail(t, rules.Claim, func(c *Cluster) { c.Check(7 == 8, "%d is not %d", 7, 8) }))
-	require.Equal(t, "bytes: 11, want at most 10", mustFail(t, rules.Efficiency, func(c *Cluster) {
+	require.Equal(t, "7 is not 8", fakeFails(t, rules.Claim, func(c *Cluster) { c.Check(7 == 8, "%d is not %d", 7, 8) }))
+	require.Equal(t, "bytes: 11, want at most 10", fakeFails(t, rules.Efficiency, func(c *Cluster) {
 		c.CheckCost("bytes", 10, 10)
 		c.CheckCost("bytes", 11, 10)
 	}))
 }
 
 func TestFirstFailureIsKept(t *testing.T) {
-	require.Equal(t, "first", mustFail(t, rules.Claim, func(c *Cluster) {
+	require.Equal(t, "first", fakeFails(t, rules.Claim, func(c *Cluster) {
 		defer func() { c.Check(false, "in a deferred call") }()
 		c.Check(false, "first")
 		t.Error("the scenario did not end")
@@ -70,7 +70,7 @@ func TestFirstFailureIsKept(t *testing.T) {
 
 func TestFailureInAnotherGoroutine(t *testing.T) {
 	after := false
-	require.Contains(t, mustFail(t, rules.Claim, func(c *Cluster) {
+	require.Contains(t, fakeFails(t, rules.Claim, func(c *Cluster) {
 		c.Go(func() {
 			c.Sleep(time.Second)
 			c.Check(false, "elsewhere")
@@ -82,18 +82,18 @@ func TestFailureInAnotherGoroutine(t *testing.T) {
 }
 
 func TestPanicInScenario(t *testing.T) {
-	require.Equal(t, "the scenario panicked: whoops", mustFail(t, rules.Harness, func(*Cluster) { panic("whoops") }))
-	require.Equal(t, "the scenario panicked: whoops", mustFail(t, rules.Harness, func(c *Cluster) {
+	require.Equal(t, "the scenario panicked: whoops", fakeFails(t, rules.Harness, func(*Cluster) { panic("whoops") }))
+	require.Equal(t, "the scenario panicked: whoops", fakeFails(t, rules.Harness, func(c *Cluster) {
 		c.Go(func() { panic("whoops") })
 		c.Sleep(time.Second)
 	}))
 }
 
 func TestInvalidScenarios(t *testing.T) {
-	require.Equal(t, "the scenario calls Crash of replica 1, which is down", mustFail(t, rules.Harness, func(c *Cluster) { c.Crash(1); c.Crash(1) }))
-	require.Equal(t, "the scenario restarts replica 1, which is running", mustFail(t, rules.Harness, func(c *Cluster) { c.Restart(1) }))
-	require.Equal(t, "the scenario calls Term of replica 2, which is down", mustFail(t, rules.Harness, func(c *Cluster) { c.Crash(2); c.Term(2) }))
-	require.Contains(t, mustFail(t, rules.Harness, func(c *Cluster) {
+	require.Equal(t, "the scenario calls Crash of replica 1, which is down", fakeFails(t, rules.Harness, func(c *Cluster) { c.Crash(1); c.Crash(1) }))
+	require.Equal(t, "the scenario restarts replica 1, which is running", fakeFails(t, rules.Harness, func(c *Cluster) { c.Restart(1) }))
+	require.Equal(t, "the scenario calls Term of replica 2, which is down", fakeFails(t, rules.Harness, func(c *Cluster) { c.Crash(2); c.Term(2) }))
+	require.Contains(t, fakeFails(t, rules.Harness, func(c *Cluster) {
 		for i := range c.Size() {
 			c.Crash(i) // an hour of heartbeats costs seconds
 		}
@@ -102,7 +102,7 @@ func TestInvalidScenarios(t *testing.T) {
 }
 
 func TestCommit(t *testing.T) {
-	mustPass(t, func(c *Cluster) {
+	referencePasses(t, func(c *Cluster) {
 		first := c.Commit(3)
 		require.Equal(t, first+1, c.CommitValue("x", 3))
 		for i := range c.Size() {
@@ -128,7 +128,7 @@ func TestTimeout(t *testing.T) {
 
 // TestSlowServiceEnds checks that the service does not finish a long wait after SlowService(…, 0).
 func TestSlowServiceEnds(t *testing.T) {
-	mustPass(t, func(c *Cluster) {
+	referencePasses(t, func(c *Cluster) {
 		c.SlowService(2, time.Hour)
 		index := c.Commit(2)
 		c.SlowService(2, 0)
@@ -169,7 +169,7 @@ func TestElectionsOnly(t *testing.T) {
 }
 
 func TestProposals(t *testing.T) {
-	mustPass(t, func(c *Cluster) {
+	referencePasses(t, func(c *Cluster) {
 		leader := c.CheckOneLeader()
 		_, ok := c.Start(c.NextAfter(leader, 1))
 		require.False(t, ok, "a follower accepts no command")
@@ -195,7 +195,7 @@ func TestProposals(t *testing.T) {
 
 func TestCheckNotAppliedFails(t *testing.T) {
 	require.Regexp(t, `the command that replica 0 accepted at index 1 in term \d was applied, but no quorum can have stored it`,
-		mustFail(t, rules.CommitQuorum, func(c *Cluster) {
+		fakeFails(t, rules.CommitQuorum, func(c *Cluster) {
 			p, _ := c.Start(0)
 			c.CheckNotApplied(p, time.Second)
 		}))
@@ -203,7 +203,7 @@ func TestCheckNotAppliedFails(t *testing.T) {
 
 func TestLeaderChecks(t *testing.T) {
 	require.Regexp(t, `replica 1 says it is leader of term \d, but only \[1 2\] of 3 replicas `,
-		mustFail(t, rules.ElectionQuorum, func(c *Cluster) {
+		fakeFails(t, rules.ElectionQuorum, func(c *Cluster) {
 			c.Go(func() {
 				c.Sleep(time.Second)
 				c.Crash(0)
@@ -212,7 +212,7 @@ func TestLeaderChecks(t *testing.T) {
 		}))
 	r := runFake(t, func(c *Cluster) { c.CheckNoLeader() })
 	require.Nil(t, r.Failure, "the replica was leader before: %v", r.Failure)
-	mustPass(t, func(c *Cluster) {
+	referencePasses(t, func(c *Cluster) {
 		leader := c.CheckOneLeader()
 		require.True(t, c.IsLeader(leader))
 		require.Equal(t, c.Term(leader), c.CheckTerms())
@@ -224,12 +224,12 @@ func TestLeaderChecks(t *testing.T) {
 }
 
 func TestCheckStaysAndResigns(t *testing.T) {
-	require.Regexp(t, `^replica 1 is no longer leader of term \d when replica 2 came$`, mustFail(t, rules.Progress, func(c *Cluster) {
+	require.Regexp(t, `^replica 1 is no longer leader of term \d when replica 2 came$`, fakeFails(t, rules.Progress, func(c *Cluster) {
 		term := c.Term(0)
 		c.CheckStays(0, term, "when nothing happened")
 		c.CheckStays(1, term, "when replica %d came", 2)
 	}))
-	require.Regexp(t, `^replica 0 is still leader of term \d, 10s after it lost replica 2$`, mustFail(t, rules.Progress, func(c *Cluster) {
+	require.Regexp(t, `^replica 0 is still leader of term \d, 10s after it lost replica 2$`, fakeFails(t, rules.Progress, func(c *Cluster) {
 		c.CheckStepsDown(1, c.Term(1), "it never led")
 		c.CheckStepsDown(0, c.Term(0)-1, "it led an earlier term")
 		c.CheckStepsDown(0, c.Term(0), "it lost replica %d", 2)
@@ -237,7 +237,7 @@ func TestCheckStaysAndResigns(t *testing.T) {
 }
 
 func TestCrashKeepsSavedState(t *testing.T) {
-	mustPass(t, func(c *Cluster) {
+	referencePasses(t, func(c *Cluster) {
 		index := c.Commit(3)
 		c.CrashAll()
 		for i := range c.Size() {
@@ -252,7 +252,7 @@ func TestCrashKeepsSavedState(t *testing.T) {
 }
 
 func TestCrashPointOfAReplica(t *testing.T) {
-	mustPass(t, func(c *Cluster) {
+	referencePasses(t, func(c *Cluster) {
 		leader := c.CheckOneLeader()
 		size := c.RaftStateSize(leader)
 		c.CrashBeforeSave(leader, 1)
@@ -323,7 +323,7 @@ func TestNetworkFaults(t *testing.T) {
 }
 
 func TestPauseAndSlowStorage(t *testing.T) {
-	mustPass(t, func(c *Cluster) {
+	referencePasses(t, func(c *Cluster) {
 		leader := c.CheckOneLeader()
 		c.Pause(leader, time.Second)
 		p, ok := c.Start(leader)
@@ -333,7 +333,7 @@ func TestPauseAndSlowStorage(t *testing.T) {
 		require.Empty(t, c.committed(p.Index))
 	})
 	wait := func(slow time.Duration) (took time.Duration) {
-		mustPass(t, func(c *Cluster) {
+		referencePasses(t, func(c *Cluster) {
 			c.Commit(3)
 			leader := c.CheckOneLeader()
 			for i := range c.Size() {
@@ -350,7 +350,7 @@ func TestPauseAndSlowStorage(t *testing.T) {
 }
 
 func TestSlowService(t *testing.T) {
-	mustPass(t, func(c *Cluster) {
+	referencePasses(t, func(c *Cluster) {
 		c.Commit(3)
 		c.SlowService(2, 300*time.Millisecond)
 		begin := c.Now()
