@@ -147,7 +147,7 @@ func (e ednMap) input(key string, value any) (in Input, err error) {
 	pair, _ := value.([]any)
 	switch {
 	case in.Kind == "":
-		err = fmt.Errorf("want the :f :read, :write, :cas, :get, :put or :append, got %v", e.fields[":f"])
+		err = fmt.Errorf("want read, write, cas, get, put or append in the field f, got %v", e.fields[":f"])
 	case (in.Kind == Put || in.Kind == Append) && value == nil:
 		err = fmt.Errorf("want the value of a %v, got nil", e.fields[":f"])
 	case in.Kind == Put || in.Kind == Append:

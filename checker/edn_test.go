@@ -66,7 +66,7 @@ func TestReadEDNNamesWhatIsWrong(t *testing.T) {
 		invoke + "{:process 0, :type :ok, :f :write, :value 1}":  "line 2: process 0 invoked a get, but the event has the :f :write",
 		invoke + "{:process 0, :type :done, :f :read, :value 1}": "want the :type :invoke, :ok, :fail or :info, got :done",
 		"{:process 0, :type :ok, :f :read, :value 1}":            "line 1: process 0 has an event of type :ok, but has not invoked an operation",
-		"{:process 0, :type :invoke, :f :enqueue, :value 1}":     "want the :f :read, :write, :cas, :get, :put or :append, got :enqueue",
+		"{:process 0, :type :invoke, :f :enqueue, :value 1}":     "want read, write, cas, get, put or append in the field f, got :enqueue",
 		"{:process 0, :type :invoke, :f :cas, :value 1}":         "want the :value of a :cas as [old new], got 1",
 		"{:process 0, :type :invoke, :f :write, :value nil}":     "want the value of a :write, got nil",
 		"{:process 0, :type :invoke, :f :write, :value \"never ": "a string does not end",

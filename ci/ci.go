@@ -155,7 +155,7 @@ func (o *options) runAll(ctx context.Context, stderr io.Writer) error {
 		return err
 	}
 	began := time.Now()
-	fmt.Fprintf(stderr, "ci: %v; results in %s\n", batch, o.dir)
+	fmt.Fprintf(stderr, "Testing %s. Results: %s\n", strings.TrimPrefix(batch.String(), "raftcheck ci "), o.dir)
 	if err := o.goTest(ctx, temp, stderr, batch.First, batch.Count, 0); err != nil {
 		return err
 	}

@@ -259,6 +259,7 @@ func TestReportIsOptional(t *testing.T) {
 
 func TestMisusedServe(t *testing.T) {
 	unnamed := struct{ handlers }{}
+	const hint = ". If another type has the handlers of a Raft, add the method RPCReceiver() any"
 	tests := []struct {
 		name      string
 		receivers []any
@@ -268,9 +269,9 @@ func TestMisusedServe(t *testing.T) {
 		{"no type name", []any{&unnamed},
 			"labrpc: cannot serve a *struct { labrpc.handlers }: RPC names start with the name of a type, and it has none"},
 		{"no method", []any{&secretive{}},
-			"labrpc: *labrpc.secretive has no exported method of RPC shape, func(args *Args, reply *Reply) or func(message *Message), which may return an error"},
+			"labrpc: *labrpc.secretive has no exported method of RPC shape, func(args *Args, reply *Reply) or func(message *Message), which may return an error" + hint},
 		{"methods of the pointer", []any{server{}},
-			"labrpc: labrpc.server has no exported method of RPC shape, " + methodShape},
+			"labrpc: labrpc.server has no exported method of RPC shape, " + methodShape + hint},
 		{"two of a name", []any{handlers{}, &handlers{}}, "labrpc: two receivers serve handlers.AnswerChannel"},
 	}
 	for _, test := range tests {

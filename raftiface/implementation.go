@@ -151,7 +151,7 @@ func (f Features) Lacking(needed Features) (names []string) {
 }
 
 // Timing limits how long a scenario waits, in virtual time on a network without
-// faults. A zero field has the 6.824 lab's value.
+// faults. A zero field has its default.
 type Timing struct {
 	// Election is the longest time from the loss of a leader until a quorum of
 	// connected replicas has a new one. The default is 5 s.

@@ -162,8 +162,10 @@ func (r Run) Failed() bool { return r.Failure != nil && r.Known == "" }
 // the trace.
 func (r Run) String() string {
 	result := "... Passed --"
-	if r.Failure != nil {
+	if r.Failed() {
 		result = "... FAILED --"
+	} else if r.Failure != nil {
+		result = "... Known  --"
 	}
 	return fmt.Sprintf("%s %5.1f %2d %6d %9d %5d   seed %d, %d operations checked, trace %s",
 		result, r.Virtual.Seconds(), r.Replicas, r.Messages, r.Bytes, r.Commits, r.Seed, r.Operations, r.Trace)

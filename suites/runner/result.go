@@ -87,7 +87,7 @@ func (s *test) reasonToIgnore(f *rules.Failure) string {
 		}
 	}
 	if !s.impl.Efficient && f.Property.Class() == rules.Cost {
-		return "high costs do not fail this implementation, because it does not declare to be Efficient"
+		return "high costs fail only a Raft that sets Implementation.Efficient"
 	}
 	return ""
 }
