@@ -151,6 +151,9 @@ func (o *options) runAll(ctx context.Context, stderr io.Writer) error {
 	}
 	defer temp.Remove()
 	batch := o.batch()
+	if err := o.dropOtherPackages(ctx, temp, stderr); err != nil {
+		return err
+	}
 	if err := results.Append(o.dir, results.Line{Started: &batch}); err != nil {
 		return err
 	}

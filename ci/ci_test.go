@@ -76,6 +76,7 @@ func module(t *testing.T) {
 	for name, text := range map[string]string{
 		"go.mod": "module example.com/gate\n\ngo 1.26\n\nrequire github.com/raftcheck/raftcheck v0.0.0\n\n" +
 			"require github.com/anishathalye/porcupine v1.3.1 // indirect\n\nreplace github.com/raftcheck/raftcheck => " + root + "\n",
+		"other/other_test.go": "package other\n",
 		"gate_test.go": `package gate
 
 import (
@@ -106,6 +107,7 @@ func TestOther(t *testing.T) {
 	}
 }
 `} {
+		require.NoError(t, os.MkdirAll(filepath.Dir(filepath.Join(dir, name)), 0o777))
 		require.NoError(t, os.WriteFile(filepath.Join(dir, name), []byte(text), 0o666))
 	}
 	sum, err := os.ReadFile(filepath.Join(root, "go.sum"))

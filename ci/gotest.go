@@ -14,9 +14,34 @@ import (
 	"time"
 
 	"github.com/raftcheck/raftcheck/internal/process"
+	"github.com/raftcheck/raftcheck/internal/rewrite"
 	"github.com/raftcheck/raftcheck/suites/results"
 	"github.com/raftcheck/raftcheck/suites/runner"
 )
+
+// dropOtherPackages removes the packages whose tests do not import the suites. They would refuse the flags -raft.….
+func (o *options) dropOtherPackages(ctx context.Context, temp process.Temp, stderr io.Writer) error {
+	const format = `{{.ImportPath}}{{if or .Error .DepsErrors}} broken{{end}} {{join .Deps " "}}`
+	list, err := temp.Command(ctx, nil, "go", append([]string{"list", "-e", "-test", "-f", format}, o.packages...)...).Output()
+	if err != nil || strings.Contains(string(list), " broken ") {
+		return nil // go test explains it
+	}
+	var kept []string
+	for line := range strings.Lines(string(list)) {
+		fields := strings.Fields(line)
+		switch pkg, isTest := strings.CutSuffix(fields[0], ".test"); {
+		case isTest && slices.Contains(fields, rewrite.Raftcheck+"/suites/runner"):
+			kept = append(kept, pkg)
+		case isTest:
+			fmt.Fprintf(stderr, "ci: %s has no scenarios; run its tests with go test\n", pkg)
+		}
+	}
+	if kept == nil {
+		return fmt.Errorf("want a test that calls suites.Run or suites.RunService, found none in %s", strings.Join(o.packages, " "))
+	}
+	o.packages = kept
+	return nil
+}
 
 // goTest runs the tests of the packages, with a number of seeds or for a given time per scenario.
 // It records failures outside of scenarios as problems.

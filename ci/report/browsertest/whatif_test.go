@@ -77,7 +77,9 @@ func TestWhatIf(t *testing.T) {
 	b.do(chromedp.EmulateViewport(1400, 1850))
 	b.do(chromedp.Click(chromedp.CSS(".card a")), chromedp.WaitVisible(chromedp.CSS("canvas.timeline")))
 	b.settle()
-	states := func(i int) string { return get[string](b, fmt.Sprintf(`document.querySelectorAll(".states")[%d].innerText`, i)) }
+	states := func(i int) string {
+		return get[string](b, fmt.Sprintf(`document.querySelectorAll(".states")[%d].innerText`, i))
+	}
 	require.Contains(t, states(0), "replica 1\tfollower\t2\t0 and 2\t1: T1\t")
 	b.clickItem(original, `item.fault?.text === "crash [1]"`)
 	b.click("Skip crash [1]")
