@@ -74,7 +74,7 @@ var (
 	}
 	transferNeverEnds = raftiface.KnownIssue{
 		Reason:  "a transfer waits for the goroutine that replicates to the new leader, which may have ended, so the transfer never ends, and the replica refuses commands whenever it leads",
-		Address: "https://github.com/hashicorp/raft/blob/v1.8.0/raft.go#L1003",
+		Address: "https://github.com/hashicorp/raft/issues/696",
 		Rare:    true,
 	}
 	transferLeaks = raftiface.KnownIssue{
