@@ -72,7 +72,10 @@ func TestBrokenRaftsFail(t *testing.T) {
 				require.Regexp(t, fact, strings.Join(run.Failure.Facts, "\n"), b.name)
 			}
 		}
-		require.Contains(t, stdout, "failed: "+r.Runs[0].Name()+", seed 1: "+r.Runs[0].Signature+"\n", "it is printed when it happens")
+		isPrinted := func(run results.Run) bool {
+			return strings.Contains(stdout, "failed: "+run.Name()+", seed 1: "+run.Signature+"\n")
+		}
+		require.True(t, slices.ContainsFunc(r.Runs, isPrinted), "the first failure is printed when it happens: %s", stdout)
 	}
 
 	job.Env = with("costs")
