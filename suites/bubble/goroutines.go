@@ -210,10 +210,13 @@ func (g goroutine) isCalledIn(method string) bool {
 // own has raftcheck's packages that run goroutines during a run.
 var own = []string{"/suites/", "/labrpc.", "/checker.", "/trace.", "/storage.", "/adapters/lab/glue."}
 
+// ownInLabs has parts of the names of raftcheck's functions in the module of a student.
+var ownInLabs = []string{"/labrpc.(*ClientEnd).", ".(*Persister).", "/raftcheck_suites."}
+
 func isOwnFunction(function string) bool {
 	path, ok := strings.CutPrefix(function, "github.com/raftcheck/raftcheck")
-	if !ok { // stand-ins for types of the labs are in the module of a student
-		return strings.Contains(function, "/labrpc.(*ClientEnd).") || strings.Contains(function, ".(*Persister).")
+	if !ok {
+		return slices.ContainsFunc(ownInLabs, func(name string) bool { return strings.Contains(function, name) })
 	}
 	return slices.ContainsFunc(own, func(pkg string) bool { return strings.HasPrefix(path, pkg) })
 }
