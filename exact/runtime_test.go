@@ -11,6 +11,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/raftcheck/raftcheck/labrpc"
 	"github.com/raftcheck/raftcheck/suites/bubble"
 )
 
@@ -278,5 +279,16 @@ func TestExactLongestWait(t *testing.T) {
 		timer := time.NewTimer(math.MaxInt64)
 		time.Sleep(time.Hour)
 		require.True(t, timer.Stop(), "the timer has not fired")
+	})
+}
+
+func TestExactTimersKnowTheirReplica(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		fired := make(chan int)
+		for replica := range 2 {
+			labrpc.Enter(replica)
+			time.AfterFunc(time.Duration(replica+1)*time.Second, func() { fired <- labrpc.Current() })
+		}
+		require.Equal(t, []int{0, 1}, []int{<-fired, <-fired})
 	})
 }

@@ -57,6 +57,10 @@ var runtimeEdits = []struct{ file, old, new string }{
 	// Each goroutine has some data of raftcheck. It inherits the number of its node.
 	{"runtime/runtime2.go", "\tbubble  *synctestBubble\n", "\tbubble  *synctestBubble\ncalls goroutineCalls\n"},
 	{"runtime/proc.go", "\t\tnewg.bubble = callergp.bubble\n", "\t\tnewg.bubble = callergp.bubble\nnewg.calls.node, newg.calls.step = callergp.calls.node, callergp.calls.step\n"},
+	// so does the goroutine of time.AfterFunc
+	{"runtime/time.go", "\tisFake bool ", "\tnode int\nisFake bool "},
+	{"runtime/time.go", "\tif bubble := getg().bubble; bubble != nil {\n\t\tt.isFake = true\n", "\tif bubble := getg().bubble; bubble != nil {\nt.isFake, t.node = true, getg().calls.node\n"},
+	{"runtime/time.go", "\t\tgp.bubble = bubble\n\t\tbubble.changegstatus(gp, _Gdead, _Grunning)\n", "\t\tgp.bubble, gp.calls.node = bubble, t.node\n\t\tbubble.changegstatus(gp, _Gdead, _Grunning)\n"},
 
 	// Time passes in loops that do not wait.
 	{"runtime/time.go", "\t\tsec = bubble.now / (", "\t\tcountCall()\nsec = bubble.now / ("},

@@ -199,11 +199,6 @@ func (c *Checker) Check(e trace.Event) *InvalidMessage {
 		return nil
 	}
 	if e.From < 0 {
-		if e.Kind == trace.Stalled { // a goroutine of time.AfterFunc may belong to any replica
-			for e.From = range c.models {
-				c.models[e.From].update(e)
-			}
-		}
 		return nil
 	}
 	m := c.models[e.From]

@@ -402,12 +402,6 @@ func TestRules(t *testing.T) {
 			s.add(trace.Stalled, 2, -1, nil)
 			s.request(2, 4, requestVote(2, Entry{}), no(2))
 		}},
-		{"a candidate after the delay of a goroutine whose replica is unknown", "", func(s *script) {
-			s.rejectHeartbeats(0)
-			s.at += 30 * time.Millisecond
-			s.events = append(s.events, trace.Event{At: s.at, Kind: trace.Stalled, From: -1, To: -1})
-			s.request(2, 4, requestVote(2, Entry{}), no(2))
-		}},
 		{"committed too far", CommitQuorum, func(s *script) { s.request(0, 1, appendEntries(1, entry(1, 1), 2, 1), nil) }},
 		{"committed by a leader that has persisted its entry", "", func(s *script) { s.commitAccepted(1) }},
 		{"committed by a leader that has not persisted its entry", PersistBeforeReply, func(s *script) { s.commitAccepted(0) }},
