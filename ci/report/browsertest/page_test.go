@@ -300,33 +300,25 @@ func TestThemes(t *testing.T) {
 	require.NotEqual(t, light, dark)
 }
 
-// The page draws a run of 10,000 events fast enough for smooth motion, because it draws only the
-// events in view. The limit is for the fastest frame, which other processes do not delay.
+// The page draws a run of 10,000 events smoothly, because it draws only the messages in view, and omits
+// details if they are many. The test counts lines on the canvas: the time of a frame depends on the machine's load.
 func TestSmooth(t *testing.T) {
-	f := busy(t)
-	b := open(t, f)
+	b := open(t, busy(t))
 	b.openRun(0)
-	measure := `(() => {
-		const c = raftcheck.current, times = [];
-		const [from, to] = %s;
-		for (let i = 0; i < 60; i++) {
-			const shift = (to - from) * 0.002 * i;
-			c.show(from + shift, to + shift);
-			const begin = performance.now();
+	lines := func(from, to float64) int {
+		return get[int](b, fmt.Sprintf(`(() => {
+			const c = raftcheck.current, ctx = c.canvas.getContext("2d");
+			let lines = 0;
+			c.show(c.model.end * %f, c.model.end * %f);
+			ctx.lineTo = () => lines++;
 			c.drawNow();
-			times.push(performance.now() - begin);
-		}
-		times.sort((a, b) => a - b);
-		return {Least: times[0], Median: times[30], Worst: times[59], Flights: c.flightsInView(), All: c.model.flights.length};
-	})()`
-	for name, stretch := range map[string]string{
-		"whole run": `[0, c.model.end]`, "a tenth": `[c.model.end * 0.4, c.model.end * 0.5]`, "a hundredth": `[c.model.end * 0.4, c.model.end * 0.41]`,
-	} {
-		got := get[struct{ Least, Median, Worst, Flights, All float64 }](b, fmt.Sprintf(measure, stretch))
-		t.Logf("%d events, %s in view (%.0f flights): a frame takes %.1f ms, at best %.1f ms, at worst %.1f ms", len(f.Events), name, got.Flights, got.Median, got.Least, got.Worst)
-		require.Less(t, got.Least, 50.0, name)
-		if name == "a hundredth" {
-			require.Less(t, got.Flights, got.All/10)
-		}
+			delete ctx.lineTo;
+			return lines;
+		})()`, from, to))
 	}
+	messages, whole, part := get[int](b, `raftcheck.current.model.flights.length`), lines(0, 1), lines(0.4, 0.41)
+	t.Logf("%d messages: %d lines for the whole run, %d for a hundredth", messages, whole, part)
+	require.Less(t, whole, 3*messages, "an arrow with its head has three lines")
+	require.Positive(t, part)
+	require.Less(t, part, whole/10)
 }
