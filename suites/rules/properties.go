@@ -144,6 +144,6 @@ var properties = map[Property]struct {
 	NoRace:           {Contract, "two goroutines accessed the same memory without synchronization, and one of them wrote (go test -race)"},
 	Undecided:        {NoVerdict, "Porcupine could not decide in bounded time whether the history is linearizable"},
 	Expectation:      {NoVerdict, "after a change, the run did not go as the scenario expects; a correct Raft may do the same"},
-	UnmatchedChange:  {NoVerdict, "a change matches nothing: at its time the run has no such message, fault or running replica"},
+	UnmatchedChange:  {NoVerdict, "a change matches nothing: at its time the run has no such message, fault or running replica. An earlier change may have moved it, and times need all six digits after the point"},
 	Harness:          {NoVerdict, "raftcheck itself failed; this run says nothing about the implementation"},
 }

@@ -73,7 +73,7 @@ raftcheck.model = (() => {
       const copies = ends.filter((e) => e.k === "deliver").length;
       const base = {
         from: send.f, to: send.to, t0: send.t, method: send.x || "", reply: !!send.r, size: send.n || 0,
-        content: send.c || "", id: send.d, copies, group: send.r ? "replies" : "requests",
+        name: send.s || send.x, content: send.c || "", id: send.d, copies, group: send.r ? "replies" : "requests",
       };
       if (ends.length === 0) all.push({ ...base, t1: held.length ? held[0].t : send.t, how: held.length ? "held" : "open", copy: 1 });
       ends.forEach((e, i) => all.push({ ...base, t1: e.t, how: e.k, copy: i + 1, held: held[i] && held[i].t }));

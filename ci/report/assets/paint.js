@@ -105,10 +105,10 @@ raftcheck.paint = (() => {
       diamond(ctx, px, y, 4);
       const next = i + 2 < model.faults.length ? x(model.faults[i + 2].t) : Infinity;
       ctx.fillStyle = c.ink;
-      const beside = model.faults[i - 2], label = beside && f.t - beside.t < 1e-6 ? `${beside.text}, ${f.text}` : f.text;
+      const beside = f.t - model.faults[i - 2]?.t < 1e-6 && model.faults[i - 2], label = beside ? `${beside.text}, ${f.text}` : f.text;
       const room = Math.min(next - px - 18, v.width - px - 12, 400);
       const width = text(ctx, label, px + 8, y, room) ? Math.min(room, ctx.measureText(label).width) : 0;
-      v.boxes.push({ x0: px - 6, x1: px + 6 + width, y0: y - 7, y1: y + 6, item: { fault: f } });
+      v.boxes.push({ x0: px - 6, x1: px + 6 + width, y0: y - 7, y1: y + 6, item: { fault: beside || f } });
       ctx.strokeStyle = c.warn;
       ctx.globalAlpha = 0.35;
       line(ctx, Math.round(px) + 0.5, y + 5, Math.round(px) + 0.5, lay.height);

@@ -28,6 +28,7 @@
       quiet(took >= 0 && began.getFullYear() > 1 && `${began.toLocaleString(undefined, { dateStyle: "medium", timeStyle: "short" })}, took ${duration}`,
         ...new Set((page.origins || []).map((o) => `raftcheck ${o.raftcheck} · ${o.go}`))),
       (page.origins || []).map((o) => el("p", { class: "quiet" }, code(o.command), isPartial && ` and ${plural(packages.size - 1, "more package")}`)),
+      page.served && el("p", {}, el("b", {}, "What if?"), " Open the timeline of a run. There you can lose a message or skip a crash, and see the run again."),
       filter);
   }
 

@@ -153,7 +153,7 @@ raftcheck.timeline = (() => {
       if (operation) return model.steps.find((s) => s.operation === operation);
       if (mark) return model.steps.find((s) => s.event === mark);
       const t = (fault || fact || {}).t;
-      return model.steps.find((s) => s.t === t);
+      return model.steps.find((s) => s.t === t && (!fault || s.text === fault.text));
     }
 
     // selectMessage selects the sending of a message, or shows when it was if the page

@@ -75,19 +75,25 @@ func TestWhatIf(t *testing.T) {
 	b := serveUnsavedVote(t)
 	b.scheme("light")
 	b.do(chromedp.EmulateViewport(1400, 1850))
+	require.Contains(t, get[string](b, `document.querySelector("header").innerText`), "What if?")
 	b.do(chromedp.Click(chromedp.CSS(".card a")), chromedp.WaitVisible(chromedp.CSS("canvas.timeline")))
 	b.settle()
 	states := func(i int) string {
 		return get[string](b, fmt.Sprintf(`document.querySelectorAll(".states")[%d].innerText`, i))
 	}
 	require.Contains(t, states(0), "replica 1\tfollower\t2\t0 and 2\t1: T1\t")
+	b.screenshot("timeline")
+	b.click("Find one change that avoids the failure")
+	require.Contains(t, b.answer(), "skip crash [1]The failure at")
 	b.clickItem(original, `item.fault?.text === "crash [1]"`)
+	require.Equal(t, "fault crash [1]", get[string](b, `document.querySelector(".chosen b").innerText`))
 	b.click("Skip crash [1]")
 	text := b.answer()
 	b.screenshot("whatif")
-	require.Regexp(t, `The runs part here: (\S+) halt 1 in the original`, text)
-	require.Regexp(t, `First message that differs: \S+ send 1 → 2 granted T2 in the original, \S+ send 1 → 2 refused T2 now`, text)
-	require.Regexp(t, `^One Vote fails again, but at`, text, "the scenario crashes a voter in each round")
+	require.Contains(t, text, "The runs part here: in the original, replica 1 crashes at")
+	require.Regexp(t, `replica 1 sends "granted T2" to 2 at \S+ Now replica 1 sends "refused T2" to 2`, text)
+	require.Regexp(t, `in the original, the run had ended at \S+ Now replica \d leads term 3`, text)
+	require.Regexp(t, `^The failure at \S+ is gone. One Vote fails later`, text, "the scenario crashes a voter in each round")
 	require.NotContains(t, text, "does not repeat")
 	require.Regexp(t, `Replay:\sgo test .* '-raft.change=\S+: skip crash \[1\]'`, get[string](b, `document.querySelector(".changed").innerText`))
 
@@ -97,21 +103,27 @@ func TestWhatIf(t *testing.T) {
 
 	b.clickItem(changed, `item.role?.role === "leader" && item.role.term === 2`)
 	b.click("Restart replica 0")
-	require.Regexp(t, `Undo \S+ skip crash \[1\]Undo \S+ restart 0`, b.answer())
+	require.Regexp(t, `(?s)without the last change, replica \d leads term.*Undo \S+ skip crash \[1\]Undo \S+ restart 0`, b.answer())
 	b.do(chromedp.Click(`//button[contains(., "skip crash")]`))
 	require.NotContains(t, b.answer(), "skip crash")
 
-	for changes, want := range map[string]string{
-		"0.95s: cut 0->2": "The same failure stays: One Vote.",
-		"0.5s: crash 2":   "No verdict: after a change",
-		"0.5s: lose 1->1": "No verdict: a change matches nothing",
-		"crash 1":         `want a time and a change`,
+	for _, c := range [][2]string{
+		{"0.5s: crash 2", "No verdict: after a change"},
+		{"0.5s: lose 1->1", "An earlier change may have moved it"},
+		{"crash 1", "Write each change with its time"},
+		{"0.95s: cut 0->2", "The same failure stays: One Vote."},
 	} {
 		b.do(chromedp.Evaluate[chromedp.Void](`document.querySelector(".whatif input").select()`))
-		b.press(changes + kb.Enter)
-		require.Contains(t, b.answer(), want)
+		b.press(c[0] + kb.Enter)
+		require.Contains(t, b.answer(), c[1])
 	}
-	b.click("Find one change that avoids the failure")
-	b.do(chromedp.WaitVisible(`//section[contains(@class, "whatif")]/p[contains(., "skip crash [1]One Vote fails again")]`))
+	b.click("Find one more change that avoids the failure")
+	text = b.answer()
+	require.Regexp(t, `(?s)^Tried all \d+ faults and messages.*lose \d->\d \(vote\? T2`, text)
+	require.NotContains(t, text, "earlier")
+	times := get[[]float64](b, `[...document.querySelectorAll(".whatif div p")].map(p => -parseFloat(p.innerText.split(" at ").pop()))`)
+	require.IsNonDecreasing(t, times, "the latest failure is first")
 	b.screenshot("whatif-search")
+	b.do(chromedp.Click(`//button[contains(., "(vote? T2")]`))
+	require.Regexp(t, `Undo 0.95s: cut 0->2Undo \S+ lose`, b.answer(), "the search keeps the changes")
 }
