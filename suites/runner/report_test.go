@@ -100,7 +100,7 @@ func TestDescribeMessages(t *testing.T) {
     replica 1 votes twice
         0.000000s  send     1→2  Vote (0 bytes, 0000000000000000)  {Granted:true}
 `, describeMessages(rules.Checker{Read: 1, Sent: 100, First: step}, other))
-	require.Equal(t, `  first invalid message, after the messages that it contradicts:
+	require.Equal(t, `  first invalid message:
         0.000000s  send     1→2  Vote (0 bytes, 0000000000000000)  {Granted:true}
 `, describeMessages(rules.Checker{Read: 1, Sent: 100, First: step}, &rules.Failure{Property: rules.OneVote, Facts: step.Facts}), "the failure has the facts")
 }
