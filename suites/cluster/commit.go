@@ -104,17 +104,22 @@ func (c *Cluster) Timeout() time.Duration {
 // end of the log of the slowest replica.
 func (c *Cluster) lag() time.Duration {
 	highest := rules.Ask(c.observer, (*rules.Checker).HighestIndex)
-	lowest := highest
+	return time.Duration(highest-c.leastApplied(highest)) * c.Heartbeat()
+}
+
+// leastApplied returns the index that the slowest connected replica has applied, but at most limit.
+func (c *Cluster) leastApplied(limit int) int {
 	for _, i := range c.connected() {
-		lowest = min(lowest, c.Applied(i))
+		limit = min(limit, c.Applied(i))
 	}
-	return time.Duration(highest-lowest) * c.Heartbeat()
+	return limit
 }
 
 // Commit starts a command with a new value and waits until at least n members have applied it. If
 // a leader loses the command, Commit starts it again. It returns the index. If it takes longer
-// than [Cluster.Timeout], the scenario fails. With an implementation that only elects leaders,
-// Commit waits until n replicas follow one leader, and returns 0.
+// than [Cluster.Timeout], the scenario fails, unless the slowest replica is catching up. With an
+// implementation that only elects leaders, Commit waits until n replicas follow one leader, and
+// returns 0.
 func (c *Cluster) Commit(n int) (index int) { return c.CommitValue("", n) }
 
 // CommitValue is Commit with a given value. "" stands for a new one.
@@ -147,10 +152,18 @@ func (c *Cluster) commitWithin(timeout time.Duration, value string, atLeast func
 		}
 		attempts = append(attempts, p)
 		c.awaited.Store(int64(p.Index))
-		c.Until(deadline-c.Now(), func() bool {
+		isDecided := func() bool {
 			index = c.appliedAny(attempts, atLeast())
 			return index > 0 || c.mayBeLost(p)
-		})
+		}
+		// If requests overtake each other, a leader may search for the end of a log more than once.
+		for least := c.leastApplied(p.Index); !c.Until(deadline-c.Now(), isDecided); least = c.leastApplied(p.Index) {
+			if c.missing(p) != rules.CatchUpLiveness || c.leastApplied(p.Index) <= least {
+				break
+			}
+			more := c.Timeout()
+			deadline, timeout = deadline+more, timeout+more
+		}
 		if index > 0 {
 			return index
 		}
