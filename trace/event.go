@@ -198,7 +198,7 @@ func (e Event) addTo(h digest.Hash) digest.Hash {
 	if e.Message != nil {
 		return h.Number(e.Message.ID)
 	}
-	h = h.Number(uint64(e.Index)).Number(uint64(e.Term)).Number(uint64(e.Since)).Bool(e.Leader).Text(e.Text)
+	h = h.Number(uint64(e.Index)).Number(uint64(e.Term)).Number(uint64(e.Since)).Bool(e.Leader).Bool(e.Optional).Text(e.Text)
 	if e.Members != nil {
 		h = h.Text(e.Members.String())
 	}
