@@ -208,7 +208,7 @@ func (g goroutine) isCalledIn(method string) bool {
 }
 
 // own has raftcheck's packages that run goroutines during a run.
-var own = []string{"/suites/", "/labrpc.", "/checker.", "/trace.", "/storage.", "/adapters/lab/glue."}
+var own = []string{"/suites/", "/labrpc.", "/checker.", "/trace.", "/storage.(*", "/adapters/lab/glue."}
 
 // ownInLabs has parts of the names of raftcheck's functions in the module of a student.
 var ownInLabs = []string{"/labrpc.(*ClientEnd).", ".(*Persister).", "/raftcheck_suites."}
