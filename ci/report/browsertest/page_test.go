@@ -233,6 +233,7 @@ func TestKeyboard(t *testing.T) {
 	require.InDelta(t, (to-from)/1.5, z-a, (to-from)/100, "closer")
 	b.press(kb.ArrowDown)
 
+	b.press(kb.Home) // the page opens at the failure, after which there may be no step
 	b.press("n")
 	first := get[float64](b, `raftcheck.current.selected().t`)
 	b.press("n")
