@@ -294,7 +294,7 @@ func (p *ednParser) list(end byte) ([]any, error) {
 		case err == closing(end):
 			return values, nil
 		case err == io.EOF:
-			return nil, fmt.Errorf("the list that starts in line %d does not end with %q", p.line(begin), end)
+			return nil, fmt.Errorf("the bracket in line %d is not closed by %q", p.line(begin), end)
 		case err != nil:
 			return nil, err
 		}

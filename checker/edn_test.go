@@ -58,7 +58,7 @@ func TestReadEDNNamesWhatIsWrong(t *testing.T) {
 	for text, want := range map[string]string{
 		"":                     "the history has no operations",
 		"; nothing\n\nhello\n": "line 3: want an event such as {:process 0, :type :invoke, :f :read, :value nil}, got \"hello\"",
-		"\n[" + invoke:         "the list that starts in line 2 does not end with ']'",
+		"\n[" + invoke:         "the bracket in line 2 is not closed by ']'",
 		"{:type :invoke}":      "line 1: the event {:process <nil>, :type :invoke, :f <nil>, :value <nil>} has no :process",
 		"{:process}":           "line 1: a map has a key without a value",
 		"]":                    "line 1: unexpected ']'",

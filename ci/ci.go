@@ -132,6 +132,9 @@ func run(ctx context.Context, args []string, stdout, stderr io.Writer) (exit int
 	if err != nil {
 		return launch.NotChecked, err
 	}
+	if o.run != "" && len(r.Runs)+len(r.Skipped)+len(r.Problems)+len(r.Missing) == 0 {
+		return launch.NotChecked, fmt.Errorf("-run: want a pattern that begins with the name of your test, such as TestRaft/election; no scenario matches %q", o.run)
+	}
 	page := ""
 	if keep || r.Verdict() != results.Passed {
 		page = filepath.Join(o.dir, report.PageName)
@@ -158,7 +161,7 @@ func (o *options) runAll(ctx context.Context, stderr io.Writer) error {
 		return err
 	}
 	began := time.Now()
-	fmt.Fprintf(stderr, "Testing %s. Results: %s\n", strings.TrimPrefix(batch.String(), "raftcheck ci "), o.dir)
+	fmt.Fprintf(stderr, "Testing %s\nResults: %s\n", strings.TrimPrefix(batch.String(), "raftcheck ci "), o.dir)
 	if err := o.goTest(ctx, temp, stderr, batch.First, batch.Count, 0); err != nil {
 		return err
 	}

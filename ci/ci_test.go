@@ -151,6 +151,11 @@ func TestGate(t *testing.T) {
 		require.Equal(t, launch.NotChecked, r.exit)
 		require.Regexp(t, `example.com/gate TestOther: (?s).*this error has nothing to do with Raft`, r.out)
 	})
+	t.Run("no scenario matches", func(t *testing.T) {
+		r := command(t, Main, "-run=election/")
+		require.Equal(t, launch.NotChecked, r.exit)
+		require.Contains(t, r.errors, `no scenario matches "election/"`)
+	})
 	t.Run("time", func(t *testing.T) {
 		dir, began := t.TempDir(), time.Now()
 		command(t, Main, "-run=TestRaft/InitialElection")

@@ -100,7 +100,8 @@ type ClientEnv struct {
 }
 
 // A Client sends one operation at a time. Its methods return when the operation has taken effect.
-// Until then they try one server after the other, for as long as it takes.
+// Until then they try one server after the other, for as long as it takes. If the servers cannot
+// recognize a repeated write, a client returns [ErrMaybe] and does not repeat it.
 type Client interface {
 	// Get returns the value of a key, or "" if the key does not exist. The suites never write
 	// an empty value.

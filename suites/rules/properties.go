@@ -131,7 +131,7 @@ var properties = map[Property]struct {
 	ServiceLiveness:  {Liveness, "without faults, a service answers its clients in bounded time"},
 	Claim:            {Safety, "the cluster does what the scenario requires"},
 	Efficiency:       {Cost, "the replicas need no more messages, bytes or storage than the bound"},
-	ContractMake:     {Contract, "Make did not return a Raft (raftiface.Implementation)"},
+	ContractMake:     {Contract, "Make failed, or raftcheck cannot use its result (raftiface.Implementation)"},
 	ContractApplyMsg: {Contract, "a replica delivered an invalid ApplyMsg (raftiface, messages)"},
 	ContractRPC:      {Contract, "a replica called an unknown method or sent a value that cannot be encoded (raftiface, RPCs)"},
 	ContractStuck:    {Contract, "a replica deadlocks, spins, computes for too long or blocks a method that must return (raftiface, waiting and locks)"},

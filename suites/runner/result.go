@@ -66,7 +66,8 @@ func (s *test) reasonToSkip() (reason string, lacking []string) {
 	case impl.ElectionsOnly && !sc.ElectionsOnly:
 		return fmt.Sprintf("%s needs a log, but %s only elects leaders", s.fullName(), impl.Name), nil
 	case sc.Vary == nil && !impl.Supports(sc.Replicas):
-		return fmt.Sprintf("%s needs %d replicas, but %s supports only clusters of %v", s.fullName(), sc.Replicas, impl.Name, impl.Sizes), nil
+		return fmt.Sprintf("%s needs %d replicas, but %s supports only clusters of %v", s.fullName(), sc.Replicas, impl.Name, impl.Sizes),
+			[]string{fmt.Sprint("clusters of ", sc.Replicas)}
 	}
 	return "", nil
 }
