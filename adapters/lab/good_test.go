@@ -37,6 +37,21 @@ func TestGoodCheckoutsPass(t *testing.T) {
 	}
 }
 
+// TestRaceDetector has a correct Raft, and one whose GetState takes no lock.
+func TestRaceDetector(t *testing.T) {
+	if testing.Short() {
+		t.Skip("compiles the standard library with the race detector")
+	}
+	dir := checkoutOf(t, "2024")
+	r, stdout := execute(t, built(t, dir, "-race"), "-run", "election/ReElection")
+	require.Equal(t, results.Passed, r.Verdict(), stdout)
+
+	const state = "	return r.disk.Term, r.role == leader\n"
+	replaceIn(t, filepath.Join(dir, "src", "raft", "raft.go"), "	r.mu.Lock()\n	defer r.mu.Unlock()\n"+state, state)
+	_, stdout = execute(t, built(t, dir, "-race"), "-run", "election/ReElection")
+	require.Contains(t, stdout, "Data Race in raft.(*Raft).")
+}
+
 func traces(r *results.Results) (all []string) {
 	for _, run := range r.Runs {
 		all = append(all, run.Name()+" "+run.Trace)

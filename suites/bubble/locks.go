@@ -190,6 +190,9 @@ type LockPlace struct {
 	ID uint64
 }
 
+// lockPlaces has the LockPlace of callers. A mutex would order all goroutines, and hide races from the detector.
+var lockPlaces sync.Map
+
 // A step is the latest thing that a goroutine, or the one that started it, has done at this instant.
 type step int
 
@@ -202,7 +205,7 @@ const (
 
 // DelayLocks calls delay on goroutines of the implementation, in the caller's bubble, that are about to lock a mutex. again says
 // that the goroutine has just locked a mutex, so it may rely on state that it has read then. delay reports whether it has let the
-// goroutine sleep. DelayLocks needs the runtime of raftcheck exact.
+// goroutine sleep. DelayLocks needs the runtime of raftcheck exact, and must be called before other goroutines start.
 //
 // Two kinds of locks are left out. A delay before the first lock of a call would only make this call later. And a goroutine that
 // was just delayed continues until it blocks, so that code with many locks is not delayed longer than other code.
@@ -210,17 +213,13 @@ func DelayLocks(delay func(at LockPlace, again bool) (slept bool)) {
 	if locking == nil {
 		return
 	}
-	var mu sync.Mutex
-	known := map[callers]LockPlace{}
 	locking(func(at callers, before step) step {
-		mu.Lock()
-		place, ok := known[at]
+		known, ok := lockPlaces.Load(at)
 		if !ok {
-			place = at.lockPlace()
-			known[at] = place
+			known = at.lockPlace()
+			lockPlaces.Store(at, known)
 		}
-		mu.Unlock()
-		switch {
+		switch place := known.(LockPlace); {
 		case place.ID == 0 || before == delayed:
 			return before
 		case before != called && delay(place, before == locked):

@@ -91,6 +91,8 @@ func newSim(config Config, system system) *Sim {
 
 // open starts the network. It is called in the bubble, to which its channels belong.
 func (s *Sim) open() {
+	s.stalls.sim = s
+	bubble.DelayLocks(s.stalls.delay)
 	s.closing = make(chan struct{})
 	s.net = labrpc.New(labrpc.Config{
 		Replicas: s.config.Replicas + s.config.clients, Seed: s.config.Seed, Conditions: labrpc.Reliable, AtMostOnce: s.config.Implementation.CallsAtMostOnce,
@@ -98,7 +100,6 @@ func (s *Sim) open() {
 	})
 	s.stopped = s.observer.Begin(s.net.Now)
 	s.recorder = checker.NewRecorder(s.Now)
-	s.stalls.sim = s
 }
 
 // reader returns the function that reads messages. If the trace has contents, it also finds the

@@ -63,7 +63,6 @@ func (s *stalls) areLong() bool {
 func (s *stalls) begin() {
 	heartbeat := min(s.sim.timing.Heartbeat, raftiface.DefaultHeartbeat)
 	s.mode.Store(&stallMode{oneIn: 50, longest: max(time.Millisecond, heartbeat*3/10), end: math.MaxInt64})
-	bubble.DelayLocks(s.delay)
 }
 
 // delay may let a goroutine wait. The seed, the line of code and the instant decide this. A goroutine that locks again is
