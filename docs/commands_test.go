@@ -56,7 +56,7 @@ func TestCommandsRun(t *testing.T) {
 	require.Zero(t, exit, output)
 	paths := strings.NewReplacer("~/", home+"/", "$HOME/", home+"/", "/tmp/", home+"/tmp/")
 	printed := map[string]string{}
-	for _, page := range []string{"../README.md", "go.md", "lab.md", "protocol.md", "failures.md", "testing.md", "ci.md"} {
+	for _, page := range []string{"../README.md", "go.md", "lab.md", "protocol.md", "failures.md", "../mutants/README.md", "ci.md"} {
 		dir := filepath.Join(home, "mine")
 		for _, m := range shellLine.FindAllStringSubmatch(read(t, page), -1) {
 			line := paths.Replace(fewer.Replace(m[1]))

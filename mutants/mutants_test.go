@@ -1,7 +1,7 @@
 // Package mutants tests the suites with patched copies of the reference Raft.
 //
 // Each patch in corpus/ adds a bug that a scenario must catch. Each patch in variants/
-// makes another correct Raft, which must pass. See docs/testing.md.
+// makes another correct Raft, which must pass. See README.md.
 //
 // After a change to raft/, run refresh.py to update the patches.
 package mutants

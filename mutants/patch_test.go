@@ -12,7 +12,7 @@ import (
 	"github.com/raftcheck/raftcheck/suites/rules"
 )
 
-// A patch changes the reference Raft. The fields are those of its header, see docs/testing.md.
+// A patch changes the reference Raft. The fields are those of its header, see README.md.
 type patch struct {
 	name string // the path below the folder of patches, such as "corpus/election/vote-not-saved"
 	path string
