@@ -39,6 +39,9 @@ type Result struct {
 	Key string
 	// Operations is the number of operations that were checked.
 	Operations int
+	// Histories is the number of keys whose history was checked. ByPorcupine is how many of these
+	// histories Porcupine decided.
+	Histories, ByPorcupine int
 	// Contradiction explains the verdict Illegal. Otherwise it is nil.
 	Contradiction *Contradiction
 
@@ -75,7 +78,11 @@ func Check(h History, limit time.Duration) Result {
 	}
 	for _, ops := range keys {
 		share := time.Until(deadline) / 2 // the rest is for other keys
-		verdict, c := checkKey(ops, share)
+		verdict, c, byPorcupine := checkKey(ops, share)
+		result.Histories++
+		if byPorcupine {
+			result.ByPorcupine++
+		}
 		if verdict == Ok || verdict == result.Verdict {
 			continue
 		}
@@ -91,16 +98,17 @@ func Check(h History, limit time.Duration) Result {
 }
 
 // checkKey decides the history of one key.
-func checkKey(ops History, limit time.Duration) (Verdict, *Contradiction) {
+func checkKey(ops History, limit time.Duration) (verdict Verdict, c *Contradiction, byPorcupine bool) {
 	ops = reveal(ops)
-	verdict, c := checkUnique(ops)
+	verdict, c = checkUnique(ops)
 	if verdict == Undecided {
 		verdict = search(ops, limit, memory)
+		byPorcupine = verdict != Undecided
 		if verdict == Illegal {
 			c = unexplained(ops)
 		}
 	}
-	return verdict, c
+	return verdict, c, byPorcupine
 }
 
 // byKey returns the history of each key, the shortest first. It omits operations without effect:

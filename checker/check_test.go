@@ -154,12 +154,14 @@ func withIDs(parts ...History) (h History) {
 func TestUndecided(t *testing.T) {
 	result := Check(hardHistory("x", 8), DefaultTime)
 	require.Equal(t, Illegal, result.Verdict)
+	require.Equal(t, []int{1, 1}, []int{result.Histories, result.ByPorcupine})
 	require.Contains(t, result.Explain(), `key x is not linearizable: no order of the operations explains that get(x) returned "1"`)
 	require.Contains(t, result.Explain(), `#10 get(x) by client 8 on replica 0, [0.130s, 0.140s], returned "1"`)
 
 	result = Check(hardHistory("x", 40), 50*time.Millisecond)
 	require.Equal(t, Undecided, result.Verdict)
 	require.Equal(t, "x", result.Key)
+	require.Equal(t, []int{1, 0}, []int{result.Histories, result.ByPorcupine})
 	require.Regexp(t, `key x is undecided: Porcupine ran out of time \(\d+ms\) or memory \(1024 MiB\) with 42 operations`, result.Explain())
 	require.NoError(t, result.WriteHTML(&bytes.Buffer{}, nil))
 }

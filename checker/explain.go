@@ -69,7 +69,7 @@ func explain(ops History, c *Contradiction, limit time.Duration) *Contradiction 
 	slices.Sort(returns)
 	c.At = returns[len(returns)-1]
 	sort.Search(len(returns), func(i int) bool {
-		verdict, earlier := checkKey(ops.until(returns[i]), time.Until(deadline)/2)
+		verdict, earlier, _ := checkKey(ops.until(returns[i]), time.Until(deadline)/2)
 		if verdict == Illegal {
 			c = earlier
 			c.At = returns[i]
