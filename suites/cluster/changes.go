@@ -111,6 +111,7 @@ func (s *Sim) makeChange(i int, c Change) {
 	s.recordChange(i)
 	switch {
 	case c.verb == "cut": // see changeMessage
+		s.countFault()
 	case c.detail != "":
 		n.storage.setCrashPoint(1, c.detail == "before", func() { s.crash(in) })
 	case c.verb == "crash":
@@ -133,6 +134,7 @@ func (s *Sim) changeMessage(from, to int, m *trace.Message) (delivery labrpc.Del
 		case len(c.delivery) > 1 && m.Request == nil && s.config.Implementation.CallsAtMostOnce:
 		case (c.verb == "lose" || c.verb == "deliver") && c.isAt(s.Now()) && (c.detail == "" || c.detail == fmt.Sprintf("%016x", m.ID)):
 			s.recordChange(i)
+			s.countFault()
 			delivery, changed = c.delivery, true
 		}
 	}

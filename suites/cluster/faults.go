@@ -84,6 +84,7 @@ func (s *Sim) Wipe(nodes ...int) {
 		if s.IsUp(i) {
 			s.fail(rules.Harness, fmt.Sprintf("the scenario wipes the disk of replica %d, which is running", i))
 		}
+		s.countFault()
 		s.nodes[i].wiped = true
 		s.nodes[i].storage.wipe()
 		s.record(trace.Wiped, i, trace.Event{})
@@ -145,7 +146,9 @@ func (s *Sim) SlowStorage(node int, d time.Duration) {
 		s.nodes[node].storage.afterSaves(nil)
 		return
 	}
+	count := s.countFaultOnce()
 	s.nodes[node].storage.afterSaves(func(saves int) {
+		count()
 		took := s.drawn(d, node, saves)
 		if s.config.Implementation.Features.UnlockedSaves {
 			s.net.Sleep(took)
@@ -162,6 +165,9 @@ func (s *Sim) Pause(node int, d time.Duration) {
 	if !s.inject("pause %d for %v", node, d) {
 		return
 	}
+	if d > 0 && s.IsUp(node) {
+		s.countFault()
+	}
 	s.net.Stall(node, d)
 }
 
@@ -172,6 +178,9 @@ func (s *Sim) SetNetwork(conditions labrpc.Conditions) {
 		100*conditions.Loss, 100*conditions.Duplicate, 100*conditions.Late, conditions.LateBy) {
 		return
 	}
+	if conditions != labrpc.Reliable {
+		s.countFault()
+	}
 	s.net.SetConditions(conditions)
 }
 
@@ -181,17 +190,24 @@ func (s *Sim) SetLink(from, to int, conditions labrpc.Conditions) {
 	if !s.inject("link %d→%d: loss %.0f%%, delay %v to %v", from, to, 100*conditions.Loss, conditions.Delay, conditions.Delay+conditions.Jitter) {
 		return
 	}
+	if conditions != labrpc.Reliable {
+		s.countFault()
+	}
 	s.net.Link(from, to).SetConditions(conditions)
 }
 
 // CutLink cuts the link from one node to another, in this direction.
-func (s *Sim) CutLink(from, to int) { s.changeLink("cut", from, to, (*labrpc.Link).Cut) }
+func (s *Sim) CutLink(from, to int) {
+	s.blockLinks(func() { s.changeLink("cut", from, to, (*labrpc.Link).Cut) })
+}
 
 // MendLink undoes CutLink.
 func (s *Sim) MendLink(from, to int) { s.changeLink("mend", from, to, (*labrpc.Link).Mend) }
 
 // HoldLink makes messages wait at the end of the link from one node to another.
-func (s *Sim) HoldLink(from, to int) { s.changeLink("hold", from, to, (*labrpc.Link).Hold) }
+func (s *Sim) HoldLink(from, to int) {
+	s.blockLinks(func() { s.changeLink("hold", from, to, (*labrpc.Link).Hold) })
+}
 
 // ReleaseLink undoes HoldLink. The messages that waited arrive now.
 func (s *Sim) ReleaseLink(from, to int) { s.changeLink("release", from, to, (*labrpc.Link).Release) }
@@ -230,17 +246,19 @@ func (s *Sim) setDisconnected(disconnected bool, nodes []int) {
 
 // setLinks cuts the links for which the function returns true, and restores the others.
 func (s *Sim) setLinks(cut func(from, to int) bool) {
-	for i := range s.nodes {
-		for j := range s.nodes {
-			switch {
-			case i == j:
-			case cut(i, j):
-				s.net.Link(i, j).Cut()
-			default:
-				s.net.Link(i, j).Mend()
+	s.blockLinks(func() {
+		for i := range s.nodes {
+			for j := range s.nodes {
+				switch {
+				case i == j:
+				case cut(i, j):
+					s.net.Link(i, j).Cut()
+				default:
+					s.net.Link(i, j).Mend()
+				}
 			}
 		}
-	}
+	})
 }
 
 // connectAll marks all nodes as connected. It does not change links.
@@ -345,6 +363,7 @@ type serviceDelay struct {
 type delaySetting struct {
 	takes   time.Duration
 	changed chan struct{} // closed when the delay changes
+	count   func()        // counts the fault
 }
 
 // SlowService makes the service of a replica take d for every message from the apply channel. 0
@@ -352,11 +371,11 @@ type delaySetting struct {
 func (c *Cluster) SlowService(replica int, d time.Duration) {
 	c.step()
 	c.fault("the service of replica %d takes %v a message", replica, d)
-	c.delays[replica].set(d)
+	c.delays[replica].set(c.Sim, d)
 }
 
-func (d *serviceDelay) set(takes time.Duration) {
-	if before := d.latest.Swap(&delaySetting{takes, make(chan struct{})}); before != nil {
+func (d *serviceDelay) set(s *Sim, takes time.Duration) {
+	if before := d.latest.Swap(&delaySetting{takes, make(chan struct{}), s.countFaultOnce()}); before != nil {
 		close(before.changed)
 	}
 }
@@ -368,6 +387,7 @@ func (d *serviceDelay) wait(s *Sim, replica int) {
 	if slow == nil || slow.takes == 0 {
 		return
 	}
+	slow.count()
 	done, cancel := s.timer(0, slow.takes)
 	select {
 	case <-done:

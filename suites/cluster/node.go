@@ -82,6 +82,9 @@ func (s *Sim) crash(in *instance) bool {
 	if before == down {
 		return false
 	}
+	if s.ended.Load() == 0 {
+		s.countFault()
+	}
 	in.disk.close()
 	if files := s.nodes[in.number].files; files != nil {
 		files.losePower(s, in)

@@ -22,6 +22,10 @@ func (s *Sim) result(outcome bubble.Outcome) *rules.Result {
 	}
 	r := s.observer.End(f)
 	r.Replicas, r.Abandoned, r.Virtual, r.Hints, r.Leaked = s.Size(), outcome.Abandoned(), time.Duration(s.ended.Load()), hints(), outcome.Left
+	r.FaultsInEffect = int(s.evidence.faults.Load())
+	if why := s.evidence.notReached.Load(); why != nil {
+		r.NotReached = *why
+	}
 	if s.recorder != nil {
 		r.History = s.recorder.History()
 		r.Messages, r.Bytes = s.net.Total()

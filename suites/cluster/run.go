@@ -113,7 +113,7 @@ func (s *Sim) play(scenario func()) {
 		}
 		s.begun = s.Now()
 		s.stalls.begin()
-		scenario()
+		runSteps(scenario)
 		s.system.settle()
 	}, timeout, s.stopped)
 	if !ended {
@@ -158,7 +158,7 @@ func (c *Cluster) settle() {
 	c.fault("settle: faults stop, all replicas are up")
 	c.stopFaults()
 	for i := range c.delays {
-		c.delays[i].set(0)
+		c.delays[i].set(c.Sim, 0)
 	}
 	c.RestartAll()
 	timeout := settleTimeout + c.Timeout()

@@ -133,6 +133,7 @@ func (c *Services) setLoss(lose bool, what string, link func(client int) *labrpc
 	conditions := labrpc.Reliable
 	if lose {
 		conditions.Loss, what = 1, "do not "+what
+		c.countFault()
 	}
 	c.fault("clients %s", what)
 	for i := range c.byID {

@@ -101,10 +101,12 @@ func (ct *Controller) setLinks(state string, change func(*labrpc.Link)) {
 	c, node := ct.client.c, ct.client.c.Size()+ct.client.id
 	c.step()
 	c.fault("controller %d: %s", ct.client.id, state)
-	for i := range c.nodes {
-		change(c.net.Link(node, i))
-		change(c.net.Link(i, node))
-	}
+	c.blockLinks(func() {
+		for i := range c.nodes {
+			change(c.net.Link(node, i))
+			change(c.net.Link(i, node))
+		}
+	})
 }
 
 func (ct *Controller) do(what string, change func()) {

@@ -45,6 +45,7 @@ type Sim struct {
 	calls    sync.Map // *pendingCall → nil
 	stalls   stalls
 	changes  changes
+	evidence evidence
 
 	recorder   *checker.Recorder // of the operations of clients
 	clients    clients
@@ -96,7 +97,8 @@ func (s *Sim) open() {
 	s.closing = make(chan struct{})
 	s.net = labrpc.New(labrpc.Config{
 		Replicas: s.config.Replicas + s.config.clients, Seed: s.config.Seed, Conditions: labrpc.Reliable, AtMostOnce: s.config.Implementation.CallsAtMostOnce,
-		Change: s.changeMessage, Contents: s.config.Contents, Read: s.reader(), Record: s.observer.Add, Report: s.reportRPC,
+		Change: s.changeMessage, Contents: s.config.Contents, Read: s.reader(), Record: s.recordNetwork,
+		Report: s.reportRPC,
 	})
 	s.stopped = s.observer.Begin(s.net.Now)
 	s.recorder = checker.NewRecorder(s.Now)
@@ -249,7 +251,7 @@ func (s *Sim) Go(f func()) {
 	s.scenario.Go(func() {
 		s.guard(func() {
 			s.Sleep(begin)
-			f()
+			runSteps(f)
 		})
 	})
 }

@@ -26,6 +26,7 @@ type stalls struct {
 type stallMode struct {
 	oneIn        int
 	longest, end time.Duration
+	count        func() // counts the fault; nil for the short stalls of every scenario
 }
 
 // longStall is the longest delay after [Sim.StallLocks], except if elections are slow. Most elections are faster.
@@ -45,7 +46,7 @@ func (s *Sim) StallLocks(n int, d time.Duration) {
 	if bubble.IsExact() {
 		longest := s.Scaled(longStall)
 		s.fault("one lock in %d stalls for up to %v, for %v", n, longest, d)
-		s.stalls.mode.Store(&stallMode{n, longest, s.Now() + d})
+		s.stalls.mode.Store(&stallMode{n, longest, s.Now() + d, s.countFaultOnce()})
 	}
 }
 
@@ -79,6 +80,9 @@ func (s *stalls) delay(place bubble.LockPlace, again bool) (slept bool) {
 	drawn := rand.NewPCG(s.sim.config.Seed^place.ID, uint64(at.since))
 	if drawn.Uint64()%uint64(oneIn) != 0 {
 		return false
+	}
+	if mode.count != nil {
+		mode.count()
 	}
 	s.wait(at, drawn.Uint64(), mode.longest)
 	return true

@@ -21,6 +21,11 @@ type Result struct {
 	Failure *Failure
 	// Abandoned means that the run was given up. Its goroutines may still be running.
 	Abandoned bool
+	// NotReached says why the scenario did not reach the situation that it tests. It is "" if the scenario did.
+	NotReached string
+	// FaultsInEffect is the number of faults that took effect: a node crashed, a link was cut, a save was delayed.
+	// Repairs, skipped faults and crash points that no save reached do not count.
+	FaultsInEffect int
 	// Virtual is how long the scenario took in virtual time.
 	Virtual time.Duration
 	// Trace has the events of the run.
