@@ -118,7 +118,7 @@ type Message struct {
 	Request *Message // the request that a reply answers, or nil
 	// Raft is the content in the terms of the Raft paper, nil if it cannot be read.
 	Raft *raftiface.Message
-	// Unread describes a request that cannot be read.
+	// Unread describes a message that cannot be read. It is empty for the reply to such a request.
 	Unread string
 	// Clock is the vector clock of the sender: how many writes of each node it may know.
 	Clock []int

@@ -32,7 +32,7 @@ func (o *Observer) CheckHeartbeats(replica int, heartbeat time.Duration, isDelay
 	l, led := &m.replicas[replica].leadership, m.replicas[replica].led
 	switch lasted := now - l.since; {
 	case l.term == 0 || l.sent:
-	case len(c.Unread) > 0 || m.replicas[replica].replicated >= l.term:
+	case c.reading.unread&(appendRequests|snapshotRequests) != 0 || m.replicas[replica].replicated >= l.term:
 		l.sent, m.slowestLeader = true, max(m.slowestLeader, lasted)
 	case shown == State{l.term, true}:
 	case m.slowestLeader > 0 && !l.excused && lasted > silentBeats*max(m.slowestLeader, heartbeat):

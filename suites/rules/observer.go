@@ -154,6 +154,7 @@ func (o *Observer) End(f *Failure) *Result {
 		o.failure = f
 	}
 	r := &Result{Failure: o.failure, Trace: &o.log, Rules: *o.checker}
+	r.Rules.noteOmissions()
 	if o.checker.safety != nil {
 		r.Commits = o.checker.safety.commits
 	}

@@ -15,7 +15,7 @@ import (
 type Translator func(method string, content any, reply bool) (m raftiface.Message, ok bool)
 
 // Reader returns a function that sets the field Raft of a message, or the field Unread if it
-// cannot read a request. The function is safe for concurrent use. Without a translator, it
+// cannot read the message. The function is safe for concurrent use. Without a translator, it
 // reads messages by the names of their fields.
 func Reader(translate Translator) func(m *trace.Message, content any) {
 	if translate == nil {
@@ -24,6 +24,9 @@ func Reader(translate Translator) func(m *trace.Message, content any) {
 	return func(m *trace.Message, content any) {
 		if m.Request != nil {
 			m.Raft = readReply(translate, m, content)
+			if m.Raft == nil && m.Request.Raft != nil {
+				m.Unread = "the reply of " + m.Method + describeType(content)
+			}
 			return
 		}
 		if raft, ok := translate(m.Method, content, false); ok {
@@ -80,6 +83,14 @@ func describeContent(method string, content any) string {
 	}
 	descriptions.Store(key, text)
 	return text
+}
+
+// describeType describes the fields of a value, or its type.
+func describeType(content any) string {
+	if v := indirect(reflect.ValueOf(content)); v.Kind() == reflect.Struct {
+		return describeFields(v.Type(), true)
+	}
+	return fmt.Sprintf("(%T)", content)
 }
 
 // needed are the fields without which a request cannot be read.

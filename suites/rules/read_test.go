@@ -143,7 +143,7 @@ func TestReadReplies(t *testing.T) {
 	read := func(request *raftiface.Message, content any) *raftiface.Message {
 		m := trace.Message{Method: "Raft.RequestVote", Request: &trace.Message{Raft: request}}
 		Reader(nil)(&m, content)
-		require.Empty(t, m.Unread)
+		require.Equal(t, request != nil && m.Raft == nil, m.Unread != "")
 		return m.Raft
 	}
 	request := message(raftiface.MessageRequestVote, 3, raftiface.Message{Last: entry(7, 2)})

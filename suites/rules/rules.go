@@ -34,7 +34,6 @@ import (
 	"fmt"
 	"math"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/raftcheck/raftcheck/raftiface"
@@ -49,23 +48,25 @@ type rule struct {
 	// could not be read.
 	needsAll bool
 	check    func(m *model, s sent) *InvalidMessage
+	// reads has the parts of messages without which check misses bugs.
+	reads parts
 }
 
 // rules are in the order in which a message is checked. The first rule that it breaks names the bug, so a
 // rule comes before those that are broken as a consequence.
 var rules = []rule{
-	{TermMonotonicity, false, checkTerm},
-	{AcknowledgedEntries, true, checkAcknowledged},
-	{ElectionTimeout, true, checkTimeout},
-	{ElectionRestriction, true, checkRestriction},
-	{OneVote, false, checkOneVote},
-	{ElectionSafety, false, checkOneLeader},
-	{ElectionQuorum, true, checkElectionQuorum},
-	{LeaderAppendOnly, false, checkAppendOnly},
-	{LogMatching, false, checkLogMatching},
-	{ConsistencyCheck, true, checkConsistency},
-	{PersistBeforeReply, true, checkPersisted},
-	{CommitQuorum, true, checkCommitQuorum},
+	{TermMonotonicity, false, checkTerm, allMessages},
+	{AcknowledgedEntries, true, checkAcknowledged, voteRequests | appending | snapshotRequests},
+	{ElectionTimeout, true, checkTimeout, voteRequests | appending},
+	{ElectionRestriction, true, checkRestriction, voting | appending},
+	{OneVote, false, checkOneVote, voting},
+	{ElectionSafety, false, checkOneLeader, appendRequests},
+	{ElectionQuorum, true, checkElectionQuorum, voting | appendRequests},
+	{LeaderAppendOnly, false, checkAppendOnly, appendRequests | snapshotRequests},
+	{LogMatching, false, checkLogMatching, appendRequests},
+	{ConsistencyCheck, true, checkConsistency, appending},
+	{PersistBeforeReply, true, checkPersisted, voting | appending | commitIndexes},
+	{CommitQuorum, true, checkCommitQuorum, appending | installing | commitIndexes},
 }
 
 // Rules returns the properties for which messages are checked.
@@ -117,7 +118,7 @@ type Checker struct {
 	First *InvalidMessage
 	// Read is how many of the Sent messages could be read.
 	Read, Sent int
-	// Unread describes the kinds of requests that could not be read.
+	// Unread describes the kinds of messages and the fields that could not be read. See also [Checker.Off].
 	Unread []string
 
 	// Tolerated is the first message that breaks an ignored rule, or nil.
@@ -131,8 +132,8 @@ type Checker struct {
 	spoke  time.Duration // when the first message was sent
 	safety *safety       // nil for a service
 	models []*model      // by replica, that of its cluster
-	// raft is the type that receives the messages of the Raft. It is known from the first message that can be read.
-	raft string
+
+	reading reading
 }
 
 func newChecker(config Config) *Checker {
@@ -216,23 +217,6 @@ func (c *Checker) Check(e trace.Event) *InvalidMessage {
 		sender.preVotes = true
 	}
 	return c.First
-}
-
-func (c *Checker) count(m *trace.Message) {
-	receiver, _, _ := strings.Cut(m.Method, ".")
-	if m.Raft != nil && c.raft == "" {
-		c.raft = receiver
-	}
-	if m.Raft == nil && c.config.Groups != nil && c.raft != "" && c.raft != receiver {
-		return
-	}
-	c.Sent++
-	switch {
-	case m.Raft != nil:
-		c.Read++
-	case m.Unread != "" && !slices.Contains(c.Unread, m.Unread):
-		c.Unread = append(c.Unread, m.Unread)
-	}
 }
 
 func (c *Checker) check(m *model, s sent) *InvalidMessage {

@@ -1,0 +1,84 @@
+package rules
+
+import (
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/raftcheck/raftcheck/raftiface"
+	"github.com/raftcheck/raftcheck/trace"
+)
+
+// resultOf observes an election and a commit. change edits each message first.
+func resultOf(change func(m *trace.Message), ignored ...Property) *Result {
+	s := elected()
+	o := Observe(Config{Replicas: 5, Members: raftiface.AllVoters(5), Ignored: ignored})
+	o.Begin(func() time.Duration { return time.Hour })
+	o.checker.safety.commits = 1
+	for _, e := range s.events {
+		if e.Kind == trace.Sent {
+			change(e.Message)
+		}
+		o.checker.Check(e)
+	}
+	return o.End(nil)
+}
+
+// unreadable returns a change after which a kind of message cannot be read.
+func unreadable(kind raftiface.MessageKind, method string) func(m *trace.Message) {
+	return func(m *trace.Message) {
+		switch {
+		case m.Raft.Kind == kind:
+			m.Method, m.Raft, m.Unread = method, nil, method+"{}"
+		case m.Request != nil && m.Request.Raft == nil:
+			m.Method, m.Raft = method, nil
+		}
+	}
+}
+
+func allRulesBut(on ...Property) []Property {
+	return slices.DeleteFunc(Rules(), func(p Property) bool { return slices.Contains(on, p) })
+}
+
+func TestRulesThatAreOff(t *testing.T) {
+	for _, c := range []struct {
+		name   string
+		change func(m *trace.Message)
+		unread []string
+		off    []Property
+	}{
+		{"everything is readable", func(*trace.Message) {}, nil, nil},
+		{"nothing is readable", func(m *trace.Message) { m.Raft, m.Unread = nil, "Step{}" },
+			[]string{"Step{}"}, Rules()},
+		{"votes", unreadable(raftiface.MessageRequestVoteReply, "Vote"),
+			[]string{"Vote{}"}, allRulesBut(ElectionSafety, LeaderAppendOnly, LogMatching)},
+		{"entries", unreadable(raftiface.MessageAppendEntries, "Append"),
+			[]string{"Append{}"}, allRulesBut(OneVote)},
+		{"acknowledgements", unreadable(raftiface.MessageAppendEntriesReply, "Append"),
+			[]string{"Append{}"}, allRulesBut(OneVote, ElectionSafety, LeaderAppendOnly, LogMatching)},
+		{"a method that does not show the kind", unreadable(raftiface.MessageRequestVote, "Step"),
+			[]string{"Step{}"}, Rules()},
+		{"no commit index", func(m *trace.Message) { m.Raft.Commit = -1 },
+			[]string{"the commit index in AppendEntries (LeaderCommit)"},
+			[]Property{PersistBeforeReply, CommitQuorum}},
+		{"datagrams without an index", func(m *trace.Message) { m.Request = nil },
+			[]string{"the index that a reply to AppendEntries acknowledges (MatchIndex)"},
+			allRulesBut(OneVote, ElectionSafety, ElectionQuorum, LeaderAppendOnly, LogMatching)},
+		{"everything is read as another message", func(m *trace.Message) { m.Raft = &raftiface.Message{} },
+			[]string{"the votes that elected the leader", "the messages of the leader"}, Rules()},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			r := resultOf(c.change)
+			require.Nil(t, r.Rules.First)
+			require.Equal(t, c.unread, r.Rules.Unread)
+			require.Equal(t, c.off, r.Rules.Off())
+		})
+	}
+}
+
+func TestIgnoredRulesAreNotOff(t *testing.T) {
+	r := resultOf(func(m *trace.Message) { m.Raft.Commit = -1 }, CommitQuorum)
+	require.Equal(t, []Property{PersistBeforeReply}, r.Rules.Off())
+}
