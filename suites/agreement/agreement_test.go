@@ -8,4 +8,4 @@ import (
 	"github.com/raftcheck/raftcheck/suites/runner"
 )
 
-func TestAgreement(t *testing.T) { runner.Run(t, raft.Implementation(), agreement.Suite) }
+func TestAgreement4B(t *testing.T) { runner.Run(t, raft.Implementation(), agreement.Suite) }

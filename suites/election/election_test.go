@@ -8,4 +8,4 @@ import (
 	"github.com/raftcheck/raftcheck/suites/runner"
 )
 
-func TestElection(t *testing.T) { runner.Run(t, raft.Implementation(), election.Suite) }
+func TestElection4A(t *testing.T) { runner.Run(t, raft.Implementation(), election.Suite) }

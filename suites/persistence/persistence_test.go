@@ -8,4 +8,4 @@ import (
 	"github.com/raftcheck/raftcheck/suites/runner"
 )
 
-func TestPersistence(t *testing.T) { runner.Run(t, raft.Implementation(), persistence.Suite) }
+func TestPersistence4C(t *testing.T) { runner.Run(t, raft.Implementation(), persistence.Suite) }

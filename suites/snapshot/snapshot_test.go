@@ -8,4 +8,4 @@ import (
 	"github.com/raftcheck/raftcheck/suites/snapshot"
 )
 
-func TestSnapshot(t *testing.T) { runner.Run(t, raft.Implementation(), snapshot.Suite) }
+func TestSnapshot4D(t *testing.T) { runner.Run(t, raft.Implementation(), snapshot.Suite) }

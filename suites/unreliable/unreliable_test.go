@@ -8,4 +8,4 @@ import (
 	"github.com/raftcheck/raftcheck/suites/unreliable"
 )
 
-func TestUnreliable(t *testing.T) { runner.Run(t, raft.Implementation(), unreliable.Suite) }
+func TestUnreliable4C(t *testing.T) { runner.Run(t, raft.Implementation(), unreliable.Suite) }

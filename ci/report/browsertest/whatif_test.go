@@ -27,7 +27,7 @@ func serveUnsavedVote(t *testing.T) *browser {
 	require.NoError(t, err, "%s", out)
 	require.NoError(t, os.WriteFile(overlay, fmt.Appendf(nil, `{"Replace": {%q: %q}}`, source, patched), 0o666))
 	t.Setenv("GOFLAGS", os.Getenv("GOFLAGS")+" -overlay="+overlay)
-	out, _ = exec.Command("go", "test", "github.com/raftcheck/raftcheck/suites/election", "-run", "TestElection/VoteSurvivesCrash", "-raft.artifacts="+dir).CombinedOutput()
+	out, _ = exec.Command("go", "test", "github.com/raftcheck/raftcheck/suites/election", "-run", "TestElection4A/VoteSurvivesCrash", "-raft.artifacts="+dir).CombinedOutput()
 	require.Contains(t, string(out), "One Vote violated")
 
 	r, err := results.Read(dir)
