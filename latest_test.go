@@ -13,14 +13,13 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/raftcheck/raftcheck/internal/rewrite"
+	"github.com/raftcheck/raftcheck/internal/testenv"
 )
 
 // TestLatest runs go run …@latest in an empty directory. A module proxy in a directory has
 // this checkout as the latest version. With -trimpath the program does not know where its source is, like a released one.
 func TestLatest(t *testing.T) {
-	if testing.Short() {
-		t.Skip("compiles everything again")
-	}
+	testenv.Long(t, "compiles everything again")
 	lab, err := filepath.Abs("adapters/lab/testdata/2024/src")
 	require.NoError(t, err)
 	cache, err := exec.Command("go", "env", "GOMODCACHE").Output()

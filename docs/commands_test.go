@@ -9,6 +9,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/raftcheck/raftcheck/internal/testenv"
 )
 
 // shellLine is a command in a block. Commands with docker need another machine.
@@ -40,9 +42,7 @@ go -C "$1/mine" mod init example.com/mine
 // TestCommandsRun runs the commands in the blocks of the manual as a new user would, in a copy of this checkout.
 // A command must succeed, or exit with code 1 if its comment is "fails".
 func TestCommandsRun(t *testing.T) {
-	if testing.Short() {
-		t.Skip("compiles everything again")
-	}
+	testenv.Long(t, "compiles everything again")
 	home := t.TempDir()
 	shell := func(t *testing.T, dir, script string) (output string, exit int) {
 		command := exec.Command("bash", "-ec", script, "bash", home)

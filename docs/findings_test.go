@@ -12,6 +12,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/raftcheck/raftcheck/internal/testenv"
 	"github.com/raftcheck/raftcheck/suites/results"
 )
 
@@ -81,9 +82,7 @@ func TestFindingsNameScenarios(t *testing.T) {
 
 // TestFindings runs the command of each cell. .ci/full installs the libraries.
 func TestFindings(t *testing.T) {
-	if testing.Short() {
-		t.Skip("takes minutes")
-	}
+	testenv.Long(t, "takes minutes")
 	bin := t.TempDir()
 	output, err := exec.Command("go", "build", "-o", filepath.Join(bin, "raftcheck"), "..").CombinedOutput()
 	require.NoError(t, err, "%s", output)
@@ -99,7 +98,7 @@ func TestFindings(t *testing.T) {
 				flag = "-o"
 				_, node, _ := strings.Cut(c.command, " -- ")
 				if output, err := shell(node); err != nil { // a node exits at the end of its input
-					t.Skipf("the library is not installed: %v\n%s", err, output)
+					testenv.Missing(t, "the library is not installed: %v\n%s", err, output)
 				}
 			}
 			// The exit code depends on whether the glue declares the failure as known.

@@ -18,6 +18,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/raftcheck/raftcheck/internal/testenv"
 	"github.com/raftcheck/raftcheck/suites"
 	"github.com/raftcheck/raftcheck/suites/agreement"
 	"github.com/raftcheck/raftcheck/suites/chaos"
@@ -106,14 +107,14 @@ func testBug(t *testing.T, binary string, p *patch) {
 	t.Errorf("not caught: %s\nwant: %s, with a seed from 1 to %d\ngot:  %s\nrepeat: %s", p.what, want, seeds, other, repeat(t))
 }
 
-// scenariosFor returns the pattern of the scenarios that the nth patch must pass, or "" for all. With -short, correct Rafts
-// take turns: each runs every third scenario.
-func scenariosFor(p *patch, n int) string {
+// scenariosFor returns the pattern of the scenarios that the nth patch must pass, or "" for all.
+// Except in the long tests, correct Rafts take turns: each runs every third scenario.
+func scenariosFor(t *testing.T, p *patch, n int) string {
 	const basic = "(election|agreement|snapshot)"
 	switch {
 	case *patchesFlag != "" || p.isService():
 		return ""
-	case !testing.Short():
+	case testenv.IsLong(t):
 		return basic
 	}
 	var names []string
@@ -127,7 +128,7 @@ func scenariosFor(p *patch, n int) string {
 
 // testCorrect fails the test if a scenario fails with the nth patch.
 func testCorrect(t *testing.T, binary string, p *patch, n int) {
-	r := run(t, binary, p, scenariosFor(p, n), 1, seedsOr(1))
+	r := run(t, binary, p, scenariosFor(t, p, n), 1, seedsOr(1))
 	if r.Verdict() == results.Passed {
 		return
 	}

@@ -17,6 +17,8 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+
+	"github.com/raftcheck/raftcheck/internal/testenv"
 )
 
 // powerLosses have everything that can be left of some changes. TestFileSystems compares them with ext4 and XFS.
@@ -149,7 +151,8 @@ func TestPowerLoss(t *testing.T) {
 
 // TestFileSystems makes the changes of powerLosses on real file systems, and shuts these down without a sync.
 func TestFileSystems(t *testing.T) {
-	if testing.Short() || os.Getuid() != 0 {
+	testenv.Long(t, "makes file systems")
+	if os.Getuid() != 0 {
 		t.Skip("needs root, because it mounts file systems")
 	}
 	for _, system := range []string{"ext4", "xfs"} {

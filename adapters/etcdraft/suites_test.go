@@ -4,15 +4,14 @@ import (
 	"testing"
 
 	"github.com/raftcheck/raftcheck/adapters/etcdraft"
+	"github.com/raftcheck/raftcheck/internal/testenv"
 	"github.com/raftcheck/raftcheck/suites"
 )
 
 func TestRaft(t *testing.T) { suites.Run(t, etcdraft.Implementation()) }
 
 func TestRaftWithPreVote(t *testing.T) {
-	if testing.Short() {
-		t.Skip("takes half a minute")
-	}
+	testenv.Long(t, "takes half a minute")
 	suites.Run(t, etcdraft.WithPreVote())
 }
 

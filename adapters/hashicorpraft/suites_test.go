@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"github.com/raftcheck/raftcheck/adapters/hashicorpraft"
+	"github.com/raftcheck/raftcheck/internal/testenv"
 	"github.com/raftcheck/raftcheck/suites"
 )
 
@@ -11,9 +12,7 @@ func TestRaft(t *testing.T) { suites.Run(t, hashicorpraft.Implementation()) }
 
 // TestRaftWithoutPreVote runs the suites in which elections matter.
 func TestRaftWithoutPreVote(t *testing.T) {
-	if testing.Short() {
-		t.Skip("takes two minutes")
-	}
+	testenv.Long(t, "takes two minutes")
 	suites.Run(t, hashicorpraft.WithoutPreVote(), "election", "leadership", "persistence", "membership", "transfer", "chaos")
 }
 

@@ -6,6 +6,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/raftcheck/raftcheck/internal/testenv"
 )
 
 func TestVersion(t *testing.T) {
@@ -16,9 +18,7 @@ func TestVersion(t *testing.T) {
 
 // TestOldestVersion runs a scenario with the version of the library in go.mod.
 func TestOldestVersion(t *testing.T) {
-	if testing.Short() {
-		t.Skip("compiles the library again")
-	}
+	testenv.Long(t, "compiles the library again")
 	command := exec.Command("go", "test", "-run=^TestVersion$|^TestRaft$/election/ReElection", ".")
 	command.Env = append(os.Environ(), "GOWORK=off")
 	output, err := command.CombinedOutput()

@@ -16,6 +16,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/raftcheck/raftcheck/internal/process"
+	"github.com/raftcheck/raftcheck/internal/testenv"
 	"github.com/raftcheck/raftcheck/suites/results"
 )
 
@@ -407,7 +408,7 @@ func TestSandbox(t *testing.T) {
 	writeFile(t, secret, "")
 	command := sandbox(dir, writable)
 	if command == nil {
-		t.Skip("bwrap of the package bubblewrap does not work")
+		testenv.Missing(t, "bwrap of the package bubblewrap does not work")
 	}
 	script := `cat "$0" || touch "$1/file" || grep -v lo: /proc/net/dev | grep : || test $$ -gt 2 || touch "$TMPDIR/file"`
 	output, err := exec.Command(command[0], append(command[1:], "sh", "-c", script, secret, dir)...).CombinedOutput()

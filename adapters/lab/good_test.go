@@ -8,6 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/raftcheck/raftcheck/internal/testenv"
 	"github.com/raftcheck/raftcheck/suites/results"
 )
 
@@ -39,9 +40,7 @@ func TestGoodCheckoutsPass(t *testing.T) {
 
 // TestRaceDetector has a correct Raft, and one whose GetState takes no lock.
 func TestRaceDetector(t *testing.T) {
-	if testing.Short() {
-		t.Skip("compiles the standard library with the race detector")
-	}
+	testenv.Long(t, "compiles the standard library with the race detector")
 	dir := checkoutOf(t, "2024")
 	r, stdout := execute(t, built(t, dir, "-race"), "-run", "election/ReElection")
 	require.Equal(t, results.Passed, r.Verdict(), stdout)

@@ -15,6 +15,7 @@ import (
 
 	"github.com/raftcheck/raftcheck/internal/launch"
 	"github.com/raftcheck/raftcheck/internal/process"
+	"github.com/raftcheck/raftcheck/internal/testenv"
 )
 
 // commandEnv makes the test binary run the command.
@@ -52,7 +53,7 @@ const pythonNode = "../../examples/process/python/node.py"
 func example(t *testing.T) []string {
 	python, err := exec.LookPath("python3")
 	if err != nil {
-		t.Skipf("the example needs Python: %v", err)
+		testenv.Missing(t, "the example needs Python: %v", err)
 	}
 	return []string{"--", python, pythonNode}
 }

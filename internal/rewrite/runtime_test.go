@@ -8,6 +8,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/raftcheck/raftcheck/internal/testenv"
 )
 
 // TestVersionsThatFit checks this version of Go. CI runs it with several.
@@ -32,9 +34,7 @@ func TestRuntimeOfAnotherVersion(t *testing.T) {
 		require.ErrorContains(t, err, "toolchain not available")
 	})
 	t.Run("online", func(t *testing.T) {
-		if testing.Short() {
-			t.Skip("downloads a version of Go")
-		}
+		testenv.Long(t, "downloads a version of Go")
 		toolchain, err := Exact(t.TempDir())
 		require.NoError(t, err)
 		require.Contains(t, toolchain.Note, "raftcheck compiles with "+fitting)

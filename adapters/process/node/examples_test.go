@@ -9,17 +9,16 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/raftcheck/raftcheck/adapters/process/node"
+	"github.com/raftcheck/raftcheck/internal/testenv"
 	"github.com/raftcheck/raftcheck/suites"
 )
 
 // examples is the folder of the examples.
 const examples = "../../../examples/process"
 
-// need skips a test if a program is missing, or in short mode.
+// need skips a test if a program is missing, and unless the long tests run.
 func need(t *testing.T, program string) {
-	if testing.Short() {
-		t.Skip("takes long")
-	}
+	testenv.Long(t, "compiles an example")
 	if _, err := exec.LookPath(program); err != nil {
 		t.Skipf("the example needs a program: %v", err)
 	}

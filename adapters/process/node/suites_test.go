@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/raftcheck/raftcheck/adapters/process/node"
+	"github.com/raftcheck/raftcheck/internal/testenv"
 	"github.com/raftcheck/raftcheck/suites"
 	"github.com/raftcheck/raftcheck/suites/results"
 	"github.com/raftcheck/raftcheck/suites/runner"
@@ -20,19 +21,19 @@ import (
 func python(t *testing.T) node.Command {
 	out, err := exec.Command("python3", "-c", "import sys; print(sys.executable)").Output()
 	if err != nil {
-		t.Skipf("the example needs Python: %v", err)
+		testenv.Missing(t, "the example needs Python: %v", err)
 	}
 	script, err := filepath.Abs("../../../examples/process/python/node.py")
 	require.NoError(t, err)
 	return node.Command{Path: strings.TrimSpace(string(out)), Args: []string{script}}
 }
 
-// TestPython runs two suites with the example in Python, and with -short one.
+// TestPython runs one suite with the example in Python, and two as a long test.
 func TestPython(t *testing.T) {
 	impl, err := node.Implementation(python(t))
 	require.NoError(t, err)
 	names := []string{"election", "snapshot"}
-	if testing.Short() {
+	if !testenv.IsLong(t) {
 		names = names[:1]
 	}
 	suites.Run(t, impl, names...)

@@ -16,6 +16,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/raftcheck/raftcheck/ci/report"
+	"github.com/raftcheck/raftcheck/internal/testenv"
 	"github.com/raftcheck/raftcheck/suites/results"
 	"github.com/raftcheck/raftcheck/suites/rules"
 	"github.com/raftcheck/raftcheck/suites/runfile"
@@ -58,12 +59,8 @@ func TestMain(m *testing.M) {
 
 // start returns the context of the browser, which the first test starts.
 func start(t *testing.T) context.Context {
-	const missing = "no Chromium: install the package chromium, or set CHROMIUM to its path"
-	switch {
-	case running == nil && os.Getenv("CI") != "":
-		t.Fatal(missing)
-	case running == nil:
-		t.Skip(missing)
+	if running == nil {
+		testenv.Missing(t, "no Chromium: install the package chromium, or set CHROMIUM to its path")
 	}
 	require.NoError(t, chromedp.Do(running))
 	return running

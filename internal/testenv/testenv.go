@@ -1,0 +1,56 @@
+// Package testenv decides which of the project's own tests run.
+//
+// By default, go test skips the long tests, and tests that need a program that is missing. The
+// environment variable RAFTCHECK_TESTS changes this. It has these words, separated by commas:
+//
+//	long    run the long tests, too, as .ci/full does
+//	strict  fail a test if something that it needs is missing, as .ci/run and .ci/full do
+package testenv
+
+import (
+	"fmt"
+	"os"
+	"slices"
+	"strings"
+	"testing"
+)
+
+const variable = "RAFTCHECK_TESTS"
+
+// IsLong reports whether the long tests run.
+func IsLong(t testing.TB) bool {
+	t.Helper()
+	return has(t, "long")
+}
+
+// Long skips the test unless the long tests run. The reason says what takes the time.
+func Long(t testing.TB, reason string) {
+	t.Helper()
+	if !IsLong(t) {
+		t.Skipf("%s; set %s=long to run it", reason, variable)
+	}
+}
+
+// Missing ends a test that needs something that this machine does not have. It skips the test, or
+// fails it in CI, where a skipped test would go unnoticed.
+func Missing(t testing.TB, format string, args ...any) {
+	t.Helper()
+	reason := fmt.Sprintf(format, args...)
+	if has(t, "strict") {
+		t.Fatalf("%s; with %s=strict, this test must run", reason, variable)
+	}
+	t.Skip(reason)
+}
+
+// has reports whether the variable has a word. An unknown word fails the test, so that a typing error
+// does not turn tests off.
+func has(t testing.TB, word string) bool {
+	t.Helper()
+	words := strings.FieldsFunc(os.Getenv(variable), func(r rune) bool { return r == ',' })
+	for _, w := range words {
+		if w != "long" && w != "strict" {
+			t.Fatalf(`%s: want "long", "strict" or "long,strict", got %q`, variable, os.Getenv(variable))
+		}
+	}
+	return slices.Contains(words, word)
+}

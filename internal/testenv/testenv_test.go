@@ -1,0 +1,43 @@
+package testenv
+
+import (
+	"runtime"
+	"sync"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+)
+
+// A recorder records how a test ends.
+type recorder struct {
+	testing.TB
+	end string
+}
+
+func (r *recorder) Skip(...any)           { r.stop("skipped") }
+func (r *recorder) Skipf(string, ...any)  { r.stop("skipped") }
+func (r *recorder) Fatalf(string, ...any) { r.stop("failed") }
+
+func (r *recorder) stop(end string) {
+	r.end = end
+	runtime.Goexit()
+}
+
+func TestWords(t *testing.T) {
+	for _, c := range []struct{ words, long, missing string }{
+		{"", "skipped", "skipped"},
+		{"long", "ran", "skipped"},
+		{"strict", "skipped", "failed"},
+		{"long,strict", "ran", "failed"},
+		{"1", "failed", "failed"},
+	} {
+		t.Setenv(variable, c.words)
+		long, missing := &recorder{t, "ran"}, &recorder{t, "ran"}
+		var wg sync.WaitGroup
+		wg.Go(func() { Long(long, "takes an hour") })
+		wg.Go(func() { Missing(missing, "no Python") })
+		wg.Wait()
+		assert.Equal(t, c.long, long.end, "a long test with %q", c.words)
+		assert.Equal(t, c.missing, missing.end, "a test without its program with %q", c.words)
+	}
+}
