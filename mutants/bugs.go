@@ -1,6 +1,7 @@
 package mutants
 
 import (
+	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -13,29 +14,54 @@ import (
 	"github.com/raftcheck/raftcheck/suites/results"
 )
 
+// bugSeeds is the number of seeds that may be needed to catch a bug.
+const bugSeeds = 10
+
 // CatchBug changes the service in the current directory, and runs its TestService. A scenario must fail with
-// seed 1. caughtBy is its name and the property that it must name. change has texts of the service, each
+// one of ten seeds. caughtBy is its name and the property that it must name. change has texts of the service, each
 // followed by its replacement. The files stay as they are.
 //
 // It is for services in other modules, because a patch in corpus/ cannot use their libraries.
 func CatchBug(t *testing.T, what, caughtBy string, change ...string) {
 	t.Run(what, func(t *testing.T) {
-		artifacts := t.ArtifactDir()
 		scenario, property, _ := strings.Cut(caughtBy, ", ")
-		toolchain, err := rewrite.Exact(t.TempDir())
-		require.NoError(t, err)
-		addChanges(t, toolchain, change)
-		overlay, err := toolchain.WriteOverlay(t.TempDir())
-		require.NoError(t, err)
-		command := exec.Command(toolchain.Go, "test", "-vet=off", "-overlay="+overlay, "-run=^TestService$/^"+strings.ReplaceAll(scenario, "/", "$/^")+"$",
-			"-raft.artifacts="+artifacts, ".")
-		command.Env = append(os.Environ(), toolchain.Env...)
-		output, _ := command.CombinedOutput()
-		r, err := results.Read(artifacts)
-		require.NoError(t, err, "%s", output)
-		require.NotNil(t, r.Runs[0].Failure, "the scenario passed")
-		require.EqualValues(t, property, r.Runs[0].Failure.Property, "%v", r.Runs[0].Failure)
+		binary := buildChanged(t, change)
+		pattern := "^TestService$/^" + strings.ReplaceAll(scenario, "/", "$/^") + "$"
+		got := "the scenario passed"
+		for seed := 1; seed <= bugSeeds; seed++ {
+			artifacts := filepath.Join(t.ArtifactDir(), fmt.Sprint("seed", seed))
+			output, _ := exec.Command(binary, "-test.run="+pattern, fmt.Sprint("-raft.seed=", seed),
+				"-raft.artifacts="+artifacts).CombinedOutput()
+			r, err := results.Read(artifacts)
+			require.NoError(t, err, "%s", output)
+			require.NotEmpty(t, r.Runs, "%s", output)
+			if failure := r.Runs[0].Failure; failure != nil {
+				got = fmt.Sprintf("with seed %d, %v", seed, failure)
+				if string(failure.Property) == property {
+					t.Log(got)
+					return
+				}
+			}
+		}
+		t.Errorf("not caught\nwant: %s fails with %s, with a seed from 1 to %d\ngot:  %s",
+			scenario, property, bugSeeds, got)
 	})
+}
+
+// buildChanged returns the test binary of the package in this directory, with the change and the changed runtime.
+func buildChanged(t *testing.T, change []string) (binary string) {
+	dir := t.TempDir()
+	toolchain, err := rewrite.Exact(dir)
+	require.NoError(t, err)
+	addChanges(t, toolchain, change)
+	overlay, err := toolchain.WriteOverlay(dir)
+	require.NoError(t, err)
+	binary = filepath.Join(dir, "service.test")
+	command := exec.Command(toolchain.Go, "test", "-c", "-vet=off", "-ldflags=-s -w", "-overlay="+overlay, "-o="+binary)
+	command.Env = append(os.Environ(), toolchain.Env...)
+	output, err := command.CombinedOutput()
+	require.NoError(t, err, "%s", output)
+	return binary
 }
 
 // addChanges lets the toolchain compile changed copies of the sources in this directory.

@@ -82,7 +82,7 @@ func findPatches() ([]*patch, error) {
 
 // testBug fails the test if no seed shows the bug.
 func testBug(t *testing.T, binary string, p *patch) {
-	seeds := seedsOr(10)
+	seeds := seedsOr(bugSeeds)
 	if p.scenario == "chaos/Swarm" {
 		seeds = seedsOr(chaos.Swarm().Seeds) // as in a user's run
 	}

@@ -64,8 +64,7 @@ func TestBrokenRaftsFail(t *testing.T) {
 	for _, b := range bugs {
 		job := job
 		job.Env = with(b.name)
-		r, stdout := execute(t, job, "-run", b.run)
-		require.Equal(t, results.Failed, r.Verdict(), "%s: %s", b.name, stdout)
+		seed, r, stdout := catch(t, job, b.run, "")
 		for _, run := range r.Runs {
 			require.Regexp(t, b.signature, run.Signature, b.name)
 			for _, fact := range b.facts {
@@ -73,7 +72,7 @@ func TestBrokenRaftsFail(t *testing.T) {
 			}
 		}
 		isPrinted := func(run results.Run) bool {
-			return strings.Contains(stdout, "failed: "+run.Name()+", seed 1: "+run.Signature+"\n")
+			return strings.Contains(stdout, "failed: "+run.Name()+", seed "+seed+": "+run.Signature+"\n")
 		}
 		require.True(t, slices.ContainsFunc(r.Runs, isPrinted), "the first failure is printed when it happens: %s", stdout)
 	}
@@ -97,22 +96,21 @@ func TestBrokenRaftsFail(t *testing.T) {
 // schedule that the runner found.
 func TestPrintedCommandsReplayFailures(t *testing.T) {
 	for _, c := range []struct {
-		suite, file, old, new, seed, property string
-		scenarios                             []string // whose commands run
+		suite, file, old, new, property string
+		scenarios                       []string // whose commands run
 	}{
-		{"chaos", "raft/raft.go", "r.votes <= len(r.peers)/2", "r.votes <= len(r.peers)", "4", "Commit Liveness", []string{"Schedule", "Swarm"}},
-		{"kv", "kvraft/server.go", "	if !isLeader {\n", "	if reply.OK, reply.Value = isLeader && args.Kind == \"Get\", kv.State.(*Store).Data[args.Key]; !isLeader || reply.OK {\n", "3", "Linearizability", []string{"Schedule"}},
+		{"chaos", "raft/raft.go", "r.votes <= len(r.peers)/2", "r.votes <= len(r.peers)", "Commit Liveness", []string{"Schedule", "Swarm"}},
+		{"kv", "kvraft/server.go", "	if !isLeader {\n", "	if reply.OK, reply.Value = isLeader && args.Kind == \"Get\", kv.State.(*Store).Data[args.Key]; !isLeader || reply.OK {\n", "Linearizability", []string{"Schedule"}},
 	} {
 		t.Run(c.suite, func(t *testing.T) {
 			t.Parallel()
 			dir := checkoutOf(t, "2024")
 			replaceIn(t, filepath.Join(dir, "src", filepath.FromSlash(c.file)), c.old, c.new)
-			exit, stdout, stderr := lab(t, dir, "-run", c.suite+"/Swarm", "-seed", c.seed)
-			require.Equal(t, 1, exit, stdout+stderr)
+			seed, _, stdout := catch(t, built(t, dir), c.suite+"/Swarm", "(?s)"+c.property+".*-schedule=")
 			commands := regexp.MustCompile(`(?m)^(?: +replay: +)?(go .* lab .*)$`).FindAllStringSubmatch(stdout, -1)
 			require.Len(t, commands, 2, stdout)
 			require.Contains(t, commands[0][1], "-schedule=")
-			require.Contains(t, commands[1][1], " -run="+c.suite+"/Swarm -seed="+c.seed)
+			require.Contains(t, commands[1][1], " -run="+c.suite+"/Swarm -seed="+seed)
 			for i, scenario := range c.scenarios {
 				shell := exec.Command("sh", "-c", commands[i][1])
 				shell.Dir = t.TempDir()

@@ -5,6 +5,8 @@ import (
 	"context"
 	"os"
 	"path/filepath"
+	"regexp"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -59,6 +61,22 @@ func execute(t *testing.T, job launch.Job, args ...string) (r *results.Results, 
 	require.NoError(t, err)
 	require.Equal(t, launch.Exit(r.Verdict()), exit)
 	return r, out.String()
+}
+
+// catch runs scenarios with one seed after the other, until they fail and the output matches a pattern. So a test
+// of a bug does not depend on one lucky seed.
+func catch(t *testing.T, job launch.Job, run, pattern string) (seed string, r *results.Results, stdout string) {
+	t.Helper()
+	const seeds = 10
+	for i := range seeds {
+		seed = strconv.Itoa(i + 1)
+		r, stdout = execute(t, job, "-run", run, "-seed", seed)
+		if r.Verdict() == results.Failed && regexp.MustCompile(pattern).MatchString(stdout) {
+			return seed, r, stdout
+		}
+	}
+	t.Fatalf("want: %s fails and prints %s, with a seed from 1 to %d\nthe last seed: %s", run, pattern, seeds, stdout)
+	return "", nil, ""
 }
 
 // checkoutOf copies a checkout of testdata and changes its raft.go. Each pair of texts is

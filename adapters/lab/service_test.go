@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"strings"
+	"regexp"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -18,7 +18,7 @@ func TestBrokenServicesFail(t *testing.T) {
 	for _, c := range []struct{ name, year, file, old, new, run, fact string }{
 		{"repeats operations", "2024", "kvraft/server.go", "op.Number > s.Last[op.Client]", "op.Number > 0", "kv/ConcurrentAppends", "took effect twice"},
 		{"forgets the snapshot", "2024", "kvraft/server.go", "	kv.restore(persister.ReadSnapshot())\n", "", "kv/SnapshotsAndRestarts", "the bug is in the service, or in what its Raft saves or applies"},
-		{"keeps old keys", "2024", "kvraft/server.go", "kv.State = reflect.New(reflect.TypeOf(kv.State).Elem()).Interface().(State)", "_ = reflect.TypeOf(kv.State)", "shards/MissedChanges -seed=3", "Note: Decode kept old values of a shardkv.State, in 6.5840/kvraft.(*KVServer).restore ("},
+		{"keeps old keys", "2024", "kvraft/server.go", "kv.State = reflect.New(reflect.TypeOf(kv.State).Elem()).Interface().(State)", "_ = reflect.TypeOf(kv.State)", "shards/MissedChanges", "Note: Decode kept old values of a shardkv.State, in 6.5840/kvraft.(*KVServer).restore ("},
 		{"asks one server", "2024", "kvraft/client.go", "ck.leader = (ck.leader + 1) % len(ck.servers)", "", "kv/OneClient", "it has sent all its requests to one server"},
 		{"ignores versions", "2026", "kvraft1/server.go", "args.Version != value.Version", "args.Version > value.Version", "kv/ConcurrentAppends", "had taken effect"},
 		{"wrong error", "2026", "kvraft1/client.go", "		return rpc.ErrMaybe", "		return \"ErrOther\"", "kv/ConcurrentAppends", `returned the error "ErrOther", but the lab allows only OK`},
@@ -31,9 +31,7 @@ func TestBrokenServicesFail(t *testing.T) {
 			t.Parallel()
 			dir := checkoutOf(t, c.year)
 			replaceIn(t, filepath.Join(dir, "src", filepath.FromSlash(c.file)), c.old, c.new)
-			r, stdout := execute(t, built(t, dir), strings.Fields("-run "+c.run)...)
-			require.Equal(t, results.Failed, r.Verdict(), stdout)
-			require.Contains(t, stdout, c.fact)
+			catch(t, built(t, dir), c.run, regexp.QuoteMeta(c.fact))
 		})
 	}
 }

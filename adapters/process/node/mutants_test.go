@@ -37,9 +37,17 @@ func TestMutants(t *testing.T) {
 			impl, err := node.Implementation(node.Command{Path: command.Path, Args: []string{patched(t, patch)}})
 			require.NoError(t, err)
 			suite, sc := scenario(t, string(header[1]))
-			r, _ := runner.RunSeed(t, impl, suite, sc, 1)
-			require.NotNil(t, r.Failure, "%s passes", header[1])
-			require.Equal(t, rules.Property(header[2]), r.Failure.Property, "%v", r.Failure)
+			var last *rules.Failure
+			for seed := range uint64(10) {
+				r, _ := runner.RunSeed(t, impl, suite, sc, seed+1)
+				if r.Failure == nil {
+					continue
+				}
+				if last = r.Failure; last.Property == rules.Property(header[2]) {
+					return
+				}
+			}
+			t.Errorf("want: %s fails with %s, with a seed from 1 to 10\nthe last failure: %v", header[1], header[2], last)
 		})
 	}
 }
