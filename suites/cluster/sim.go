@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/raftcheck/raftcheck/checker"
+	"github.com/raftcheck/raftcheck/internal/fields"
 	"github.com/raftcheck/raftcheck/labrpc"
 	"github.com/raftcheck/raftcheck/raftiface"
 	"github.com/raftcheck/raftcheck/suites/bubble"
@@ -107,7 +108,7 @@ func (s *Sim) open() {
 // reader returns the function that reads messages. If the trace has contents, it also finds the
 // code that sends a message.
 func (s *Sim) reader() func(m *trace.Message, content any) {
-	read := rules.Reader(s.config.Implementation.Translate)
+	read := fields.Reader(s.config.Implementation.Translate)
 	if !s.config.Contents {
 		return read
 	}

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/raftcheck/raftcheck/internal/fields"
 	"github.com/raftcheck/raftcheck/raftiface"
 	"github.com/raftcheck/raftcheck/trace"
 )
@@ -100,12 +101,12 @@ func mayBe(m *trace.Message) parts {
 	if m.Request != nil && m.Request.Raft != nil {
 		return cmp.Or(partsByKind[m.Request.Raft.Kind+1], allMessages)
 	}
-	switch kind := kindOf(m.Method); {
-	case kind == raftiface.MessageRequestVote:
+	switch fields.KindOf(m.Method) {
+	case raftiface.MessageRequestVote:
 		return voting
-	case kind == raftiface.MessageInstallSnapshot:
+	case raftiface.MessageInstallSnapshot:
 		return installing
-	case strings.Contains(normalize(m.Method), "append"):
+	case raftiface.MessageAppendEntries:
 		return appending
 	}
 	return allMessages

@@ -9,8 +9,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/raftcheck/raftcheck/internal/fields"
 	"github.com/raftcheck/raftcheck/raftiface"
-	"github.com/raftcheck/raftcheck/suites/rules"
 )
 
 // runTimeout is how long a run may make no progress in real time. It is longer than
@@ -147,5 +147,5 @@ func translate(_ string, content any, _ bool) (meaning raftiface.Message, ok boo
 	if decoder.Decode(&body) != nil {
 		return meaning, false
 	}
-	return rules.ReadObject(body)
+	return fields.ReadObject(body)
 }

@@ -1,4 +1,4 @@
-package rules
+package fields
 
 import (
 	"encoding/json"

@@ -1,4 +1,6 @@
-package rules
+// Package fields reads the messages of an implementation in the terms of Figure 2 of the Raft paper. It finds
+// their meaning from the names of methods, types and fields. Package rules checks the result.
+package fields
 
 import (
 	"cmp"
@@ -73,7 +75,7 @@ func describeContent(method string, content any) string {
 	text := method + describeFields(t, true)
 	var missing []string
 	for _, n := range needed[kindOf(method)] {
-		if !fieldsOf(t).has(n.field) {
+		if !layoutOf(t).has(n.field) {
 			missing = append(missing, n.name)
 		}
 	}
@@ -124,7 +126,7 @@ func byNames(method string, content any, reply bool) (m raftiface.Message, ok bo
 	if !v.IsValid() {
 		return m, kind == raftiface.MessageOther
 	}
-	f := fieldsOf(v.Type())
+	f := layoutOf(v.Type())
 	m.Commit = -1
 	if m.Term, ok = f.number(v, term); !ok {
 		return m, false
@@ -138,7 +140,7 @@ func byNames(method string, content any, reply bool) (m raftiface.Message, ok bo
 	return f.request(v, m, kind)
 }
 
-func (f *fields) request(v reflect.Value, m raftiface.Message, kind raftiface.MessageKind) (read raftiface.Message, ok bool) {
+func (f *layout) request(v reflect.Value, m raftiface.Message, kind raftiface.MessageKind) (read raftiface.Message, ok bool) {
 	if f.has(prevLogIndex, prevLogTerm) {
 		if kind != anyMethod {
 			return m, false // sent to the wrong method
@@ -158,8 +160,8 @@ func (f *fields) request(v reflect.Value, m raftiface.Message, kind raftiface.Me
 // lastIncluded returns the last entry of a snapshot, whose index and term are in a struct or in a
 // part of it. The message itself also has the term of its sender, so a part may call the term of the
 // entry just Term.
-func lastIncluded(v reflect.Value, entryTerm field) (last Entry, ok bool) {
-	if last, ok = fieldsOf(v.Type()).entry(v, lastIncludedIndex, entryTerm); ok {
+func lastIncluded(v reflect.Value, entryTerm field) (last raftiface.EntryID, ok bool) {
+	if last, ok = layoutOf(v.Type()).entry(v, lastIncludedIndex, entryTerm); ok {
 		return last, true
 	}
 	for i := range v.NumField() {
@@ -171,11 +173,11 @@ func lastIncluded(v reflect.Value, entryTerm field) (last Entry, ok bool) {
 			}
 		}
 	}
-	return Entry{}, false
+	return raftiface.EntryID{}, false
 }
 
 // appendEntries completes an AppendEntries request.
-func (f *fields) appendEntries(v reflect.Value, m raftiface.Message) (read raftiface.Message, ok bool) {
+func (f *layout) appendEntries(v reflect.Value, m raftiface.Message) (read raftiface.Message, ok bool) {
 	m.Kind = raftiface.MessageAppendEntries
 	if m.Prev, ok = f.entry(v, prevLogIndex, prevLogTerm); !ok {
 		return m, false
@@ -202,22 +204,22 @@ func (f *fields) appendEntries(v reflect.Value, m raftiface.Message) (read rafti
 
 // readEntry reads an entry at a place in the log. It ignores an index in the entry, because some
 // implementations number only the commands there.
-func readEntry(v reflect.Value, place int) (e Entry, ok bool) {
+func readEntry(v reflect.Value, place int) (e raftiface.EntryID, ok bool) {
 	for _, name := range []field{term, entryTerm} {
 		if part := structWith(indirect(v), name); part.IsValid() {
-			number, ok := fieldsOf(part.Type()).number(part, name)
-			return Entry{Index: place, Term: number}, ok
+			number, ok := layoutOf(part.Type()).number(part, name)
+			return raftiface.EntryID{Index: place, Term: number}, ok
 		}
 	}
 	if part := indirect(v); part.Kind() == reflect.Struct {
-		if number := fieldsOf(part.Type()).only; number != nil {
-			return Entry{Index: place, Term: int(part.FieldByIndex(number).Int())}, true
+		if number := layoutOf(part.Type()).only; number != nil {
+			return raftiface.EntryID{Index: place, Term: int(part.FieldByIndex(number).Int())}, true
 		}
 	}
-	return Entry{}, false
+	return raftiface.EntryID{}, false
 }
 
-func (f *fields) reply(v reflect.Value, m raftiface.Message, kind raftiface.MessageKind) (read raftiface.Message, ok bool) {
+func (f *layout) reply(v reflect.Value, m raftiface.Message, kind raftiface.MessageKind) (read raftiface.Message, ok bool) {
 	switch kind {
 	case raftiface.MessageRequestVote:
 		m.Kind = raftiface.MessageRequestVoteReply
@@ -254,4 +256,15 @@ func kindOf(method string) raftiface.MessageKind {
 	}
 	kinds.Store(method, kind)
 	return kind
+}
+
+// KindOf returns the kind of request that the name of a method suggests. It returns MessageOther for other names.
+func KindOf(method string) raftiface.MessageKind {
+	if kind := kindOf(method); kind != anyMethod {
+		return kind
+	}
+	if strings.Contains(normalize(method), "append") {
+		return raftiface.MessageAppendEntries
+	}
+	return raftiface.MessageOther
 }

@@ -1,4 +1,4 @@
-package rules
+package fields
 
 import (
 	"maps"
@@ -7,6 +7,8 @@ import (
 	"strings"
 	"sync"
 	"unicode"
+
+	"github.com/raftcheck/raftcheck/raftiface"
 )
 
 // A field is a field of the messages in Figure 2.
@@ -57,8 +59,8 @@ func normalize(name string) string {
 	}, name)
 }
 
-// fields describes which fields of a struct type are in Figure 2.
-type fields struct {
+// A layout describes which fields of a struct type are in Figure 2.
+type layout struct {
 	// index is the [reflect.StructField.Index] of each field, or nil. The field may be in an
 	// embedded struct.
 	index [fieldCount][]int
@@ -69,11 +71,11 @@ type fields struct {
 	only []int
 }
 
-var known sync.Map // of *fields, by type
+var known sync.Map // of *layout, by type
 
-func fieldsOf(t reflect.Type) *fields {
+func layoutOf(t reflect.Type) *layout {
 	if f, ok := known.Load(t); ok {
-		return f.(*fields)
+		return f.(*layout)
 	}
 	spelt := map[string]reflect.StructField{}
 	var numbers [][]int
@@ -84,7 +86,7 @@ func fieldsOf(t reflect.Type) *fields {
 			numbers = append(numbers, field.Index)
 		}
 	}
-	f, unmatched := &fields{}, maps.Clone(spelt)
+	f, unmatched := &layout{}, maps.Clone(spelt)
 	if len(numbers) == 1 {
 		f.only = numbers[0]
 	}
@@ -194,7 +196,7 @@ func distance(a, b string) int {
 }
 
 // has reports whether there are fields of all names.
-func (f *fields) has(names ...field) bool {
+func (f *layout) has(names ...field) bool {
 	for _, name := range names {
 		if f.index[name] == nil {
 			return false
@@ -204,7 +206,7 @@ func (f *fields) has(names ...field) bool {
 }
 
 // value returns the value of a field. ok is false if the struct does not have it.
-func (f *fields) value(v reflect.Value, name field) (at reflect.Value, ok bool) {
+func (f *layout) value(v reflect.Value, name field) (at reflect.Value, ok bool) {
 	switch path := f.index[name]; len(path) {
 	case 0:
 		return at, false
@@ -218,7 +220,7 @@ func (f *fields) value(v reflect.Value, name field) (at reflect.Value, ok bool) 
 
 // number returns the value of a field. ok is false if the struct does not have it, or if it is not a
 // number.
-func (f *fields) number(v reflect.Value, name field) (n int, ok bool) {
+func (f *layout) number(v reflect.Value, name field) (n int, ok bool) {
 	at, ok := f.value(v, name)
 	if !ok {
 		return 0, false
@@ -233,14 +235,14 @@ func (f *fields) number(v reflect.Value, name field) (n int, ok bool) {
 }
 
 // entry returns an entry whose index and term are in two fields.
-func (f *fields) entry(v reflect.Value, index, term field) (e Entry, ok bool) {
+func (f *layout) entry(v reflect.Value, index, term field) (e raftiface.EntryID, ok bool) {
 	i, known := f.number(v, index)
 	t, also := f.number(v, term)
-	return Entry{Index: i, Term: t}, known && also
+	return raftiface.EntryID{Index: i, Term: t}, known && also
 }
 
 // bool is number for a field that is a bool.
-func (f *fields) bool(v reflect.Value, name field) (yes, ok bool) {
+func (f *layout) bool(v reflect.Value, name field) (yes, ok bool) {
 	at, ok := f.value(v, name)
 	if !ok || at.Kind() != reflect.Bool {
 		return false, false
@@ -262,11 +264,11 @@ func structWith(v reflect.Value, name field) reflect.Value {
 	if v.Kind() != reflect.Struct {
 		return reflect.Value{}
 	}
-	if fieldsOf(v.Type()).has(name) {
+	if layoutOf(v.Type()).has(name) {
 		return v
 	}
 	for i := range v.NumField() {
-		if part := indirect(v.Field(i)); part.Kind() == reflect.Struct && fieldsOf(part.Type()).has(name) {
+		if part := indirect(v.Field(i)); part.Kind() == reflect.Struct && layoutOf(part.Type()).has(name) {
 			return part
 		}
 	}

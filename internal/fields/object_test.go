@@ -1,4 +1,4 @@
-package rules
+package fields
 
 import (
 	"encoding/json"
@@ -22,7 +22,7 @@ func TestReadObject(t *testing.T) {
 		{"another spelling", `{"Type":"request_vote","candidate_term":3,"last_log_index":7,"LAST_TERM":2}`, vote, true},
 		{"a vote", `{"type":"RequestVoteReply","term":3,"voteGranted":true}`, raftiface.Message{Kind: raftiface.MessageRequestVoteReply, Term: 3, Yes: true, Commit: -1}, true},
 		{"entries", `{"type":"AppendEntries","term":3,"prevLogIndex":4,"prevLogTerm":2,"entries":[{"term":2,"command":"x"},{"Term":3}],"leaderCommit":4}`,
-			raftiface.Message{Kind: raftiface.MessageAppendEntries, Term: 3, Prev: entry(4, 2), Entries: []Entry{entry(5, 2), entry(6, 3)}, Commit: 4}, true},
+			raftiface.Message{Kind: raftiface.MessageAppendEntries, Term: 3, Prev: entry(4, 2), Entries: []raftiface.EntryID{entry(5, 2), entry(6, 3)}, Commit: 4}, true},
 		{"a heartbeat", `{"type":"heartbeat","term":3,"prevLogIndex":0,"prevLogTerm":0,"entries":[],"leaderCommit":0}`, raftiface.Message{Kind: raftiface.MessageAppendEntries, Term: 3}, true},
 		{"an acknowledgement", `{"type":"append_entries_response","term":3,"success":true,"matchIndex":6}`,
 			raftiface.Message{Kind: raftiface.MessageAppendEntriesReply, Term: 3, Yes: true, Match: 6, Commit: -1}, true},

@@ -1,4 +1,4 @@
-package rules
+package fields
 
 import (
 	"errors"
@@ -9,6 +9,8 @@ import (
 	"github.com/raftcheck/raftcheck/raftiface"
 	"github.com/raftcheck/raftcheck/trace"
 )
+
+func entry(index, term int) raftiface.EntryID { return raftiface.EntryID{Index: index, Term: term} }
 
 // message returns a message with a kind and a term.
 func message(kind raftiface.MessageKind, term int, m raftiface.Message) *raftiface.Message {
@@ -36,7 +38,7 @@ func TestRead(t *testing.T) {
 			Entries                                  []*command
 			LeaderCommit                             int64
 		}{3, 4, 2, []*command{{Term: 2}, {Term: 3}}, 4},
-			message(raftiface.MessageAppendEntries, 3, raftiface.Message{Prev: entry(4, 2), Entries: []Entry{entry(5, 2), entry(6, 3)}, Commit: 4})},
+			message(raftiface.MessageAppendEntries, 3, raftiface.Message{Prev: entry(4, 2), Entries: []raftiface.EntryID{entry(5, 2), entry(6, 3)}, Commit: 4})},
 		{"embedded", "RequestVote", struct{ *embedded }{&embedded{3, 7, 2}}, request},
 		{"embedded nil", "RequestVote", struct{ *embedded }{}, nil},
 		{"wrapped", "RequestVote", struct {
@@ -53,7 +55,7 @@ func TestRead(t *testing.T) {
 			Index, Team int
 			Command     any
 		}{{5, 2, nil}}},
-			message(raftiface.MessageAppendEntries, 3, raftiface.Message{Prev: entry(4, 2), Entries: []Entry{entry(5, 2)}, Commit: -1})},
+			message(raftiface.MessageAppendEntries, 3, raftiface.Message{Prev: entry(4, 2), Entries: []raftiface.EntryID{entry(5, 2)}, Commit: -1})},
 		{"a snapshot with metadata", "Raft.InstallSnapshot", struct {
 			Term     int
 			Snapshot struct {
@@ -70,23 +72,23 @@ func TestRead(t *testing.T) {
 			LeaderTerm, PrevLogIndex, PrevLogTerm int
 			Logs                                  []raftMsg
 		}{3, 4, 2, []raftMsg{{CommandIndex: 5, CommandTerm: 2}}},
-			message(raftiface.MessageAppendEntries, 3, raftiface.Message{Prev: entry(4, 2), Entries: []Entry{entry(5, 2)}, Commit: -1})},
+			message(raftiface.MessageAppendEntries, 3, raftiface.Message{Prev: entry(4, 2), Entries: []raftiface.EntryID{entry(5, 2)}, Commit: -1})},
 		{"misspelt", "Raft.AppendEntries", struct {
 			Term, PreLogIndex, PrevLogTrem int
 			Entires                        []command
 			LeaderComit                    int
 		}{3, 4, 2, []command{{Term: 2}}, 4},
-			message(raftiface.MessageAppendEntries, 3, raftiface.Message{Prev: entry(4, 2), Entries: []Entry{entry(5, 2)}, Commit: 4})},
+			message(raftiface.MessageAppendEntries, 3, raftiface.Message{Prev: entry(4, 2), Entries: []raftiface.EntryID{entry(5, 2)}, Commit: 4})},
 		{"entries by their type", "Raft.AppendEntries", struct {
 			Term, PrevLogIndex, PrevLogTerm, LeaderCommit int
 			Commands                                      []*command
 		}{3, 4, 2, 4, []*command{{Term: 2}}},
-			message(raftiface.MessageAppendEntries, 3, raftiface.Message{Prev: entry(4, 2), Entries: []Entry{entry(5, 2)}, Commit: 4})},
+			message(raftiface.MessageAppendEntries, 3, raftiface.Message{Prev: entry(4, 2), Entries: []raftiface.EntryID{entry(5, 2)}, Commit: 4})},
 		{"entries with a log term", "Raft.AppendEntries", struct {
 			Term, PrevLogIndex, PrevLogTerm, LeaderCommit int
 			Entries                                       []struct{ LogIndex, LogTerm int }
 		}{3, 4, 2, 4, []struct{ LogIndex, LogTerm int }{{5, 2}}},
-			message(raftiface.MessageAppendEntries, 3, raftiface.Message{Prev: entry(4, 2), Entries: []Entry{entry(5, 2)}, Commit: 4})},
+			message(raftiface.MessageAppendEntries, 3, raftiface.Message{Prev: entry(4, 2), Entries: []raftiface.EntryID{entry(5, 2)}, Commit: 4})},
 		{"compressed entries", "Raft.AppendEntries", struct {
 			Term, PrevLogIndex, PrevLogTerm, LeaderCommit int
 			Packed                                        []byte
