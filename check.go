@@ -9,7 +9,6 @@ import (
 	"io"
 	"os"
 	"regexp"
-	"slices"
 
 	"github.com/raftcheck/raftcheck/checker"
 	"github.com/raftcheck/raftcheck/internal/launch"
@@ -37,9 +36,6 @@ func checkHistory(args []string, stdout io.Writer) (exit int, err error) {
 	h, hasTimes, err := readHistory(files[0])
 	if err != nil {
 		return launch.NotChecked, err
-	}
-	if !slices.ContainsFunc(h, func(op checker.Operation) bool { return op.Outcome == checker.Done }) {
-		return launch.NotChecked, fmt.Errorf("%s: none of %d operations has a result, so there is nothing to check", files[0], len(h))
 	}
 	r := checker.Check(h, *limit)
 	if *page != "" {

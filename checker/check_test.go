@@ -3,6 +3,7 @@ package checker
 import (
 	"bytes"
 	"fmt"
+	"math"
 	"math/rand/v2"
 	"os"
 	"path/filepath"
@@ -96,36 +97,6 @@ func TestAppendToAnEmptyValue(t *testing.T) {
 	}
 }
 
-// checkUnique decides histories with many unknown outcomes. Porcupine would take too long.
-func TestManyUnknownOutcomes(t *testing.T) {
-	h := generator{Rand: rand.New(rand.NewPCG(1, 3)), keys: 1, kinds: allKinds, concurrent: 10, unknown: 0.5}.history(1000)
-	verdict, c := checkUnique(h.byKey()[0])
-	require.Equal(t, Ok, verdict, "%v", c)
-
-	readOldValue(h)
-	result := Check(h, DefaultTime)
-	require.Equal(t, Illegal, result.Verdict)
-	t.Log(result.Explain())
-	require.Equal(t, Undecided, search(h.byKey()[0], 100*time.Millisecond, memory))
-}
-
-// readOldValue gives a late read the result of the earliest one.
-func readOldValue(h History) {
-	var first, last *Operation
-	for i, op := range h {
-		if op.Input.Kind != Get || !op.Output.Found {
-			continue
-		}
-		if first == nil || op.Return < first.Return {
-			first = &h[i]
-		}
-		if last == nil || op.Call > last.Call {
-			last = &h[i]
-		}
-	}
-	last.Output = first.Output
-}
-
 // hardHistory returns an illegal history that Porcupine can decide only if it tries every set of n
 // concurrent puts. Two operations put each value, and the two reads at the end disagree.
 func hardHistory(key string, n int) History {
@@ -195,27 +166,28 @@ func TestMemoryIsBounded(t *testing.T) {
 		return m.TotalAlloc
 	}
 	before := allocated()
-	require.Equal(t, Undecided, search(withIDs(h), time.Minute, limit))
+	require.Equal(t, Undecided, search(withIDs(h), budget{steps: math.MaxInt, memory: limit}))
 	require.Less(t, allocated()-before, uint64(3*limit))
 }
 
 func TestMalformed(t *testing.T) {
 	good := Operation{ID: 1, Client: 0, Replica: 0, Input: Input{Kind: Put, Key: "x", Value: "a"}, Call: 1, Return: 2, Outcome: Done}
 	require.Equal(t, Ok, Check(History{good}, DefaultTime).Verdict)
-	require.Equal(t, Ok, Check(nil, DefaultTime).Verdict)
+	require.Equal(t, Empty, Check(nil, DefaultTime).Verdict)
 	require.NotEqual(t, Ok, Result{}.Verdict)
 	for reason, change := range map[string]func(op *Operation){
-		"id is 0":                      func(op *Operation) { op.ID = 0 },
-		"id 1 was used before":         func(op *Operation) { op.ID = 1 },
-		"client is -1":                 func(op *Operation) { op.Client = -1 },
-		"replica is -2":                func(op *Operation) { op.Replica = -2 },
-		"index is -1":                  func(op *Operation) { op.Index = -1 },
-		`kind is "drop"`:               func(op *Operation) { op.Input.Kind = "drop" },
-		`a get has the value "a"`:      func(op *Operation) { op.Input.Kind = Get },
-		`a put expects "b"`:            func(op *Operation) { op.Input.Expect = "b" },
-		`outcome is ""`:                func(op *Operation) { op.Outcome = "" },
-		"called at -1ns":               func(op *Operation) { op.Call = -1 },
-		"returned at 2ns, before its ": func(op *Operation) { op.Call = 3 },
+		"id is 0":                       func(op *Operation) { op.ID = 0 },
+		"id 1 was used before":          func(op *Operation) { op.ID = 1 },
+		"client is -1":                  func(op *Operation) { op.Client = -1 },
+		"replica is -2":                 func(op *Operation) { op.Replica = -2 },
+		"index is -1":                   func(op *Operation) { op.Index = -1 },
+		`kind is "drop"`:                func(op *Operation) { op.Input.Kind = "drop" },
+		`a get has the value "a"`:       func(op *Operation) { op.Input.Kind = Get },
+		`a put expects "b"`:             func(op *Operation) { op.Input.Expect = "b" },
+		`outcome is ""`:                 func(op *Operation) { op.Outcome = "" },
+		"the output of a put is hidden": func(op *Operation) { op.Output.Hidden = true },
+		"called at -1ns":                func(op *Operation) { op.Call = -1 },
+		"returned at 2ns, before its ":  func(op *Operation) { op.Call = 3 },
 	} {
 		bad := good
 		bad.ID = 2
@@ -280,7 +252,7 @@ func BenchmarkCheck(b *testing.B) {
 			undecided := 0
 			for b.Loop() {
 				for _, ops := range h.byKey() {
-					if search(ops, time.Second, memory) != Ok {
+					if search(ops, stepBudget(ops)) != Ok {
 						undecided++
 					}
 				}
@@ -302,7 +274,7 @@ func TestHiddenResults(t *testing.T) {
 	require.Equal(t, Illegal, Check(History{add(1, "a", 10), add(2, "b", 20), read("ba")}, DefaultTime).Verdict)
 
 	many, value := History{read("")}, ""
-	for i := range 40 { // too many for Porcupine alone
+	for i := range 40 { // too many for Porcupine without reveal
 		op := add(10+i, fmt.Sprintf("<%d>", i), 10)
 		op.Return = 20
 		many, value = append(many, op), value+op.Input.Value

@@ -7,8 +7,9 @@
 //		t.Error(result.Explain())
 //	}
 //
-// Check is fast if clients write each value only once. It finds more if the test records that an
-// operation without a result certainly never happened.
+// Porcupine checks every history. If clients write each value only once, a second checker confirms its
+// verdict and names the operations that contradict each other. Check finds more if the test records that
+// an operation without a result certainly never happened.
 //
 // [History.Write] writes a history as JSON lines, and [ReadHistory] reads it:
 //

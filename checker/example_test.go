@@ -29,6 +29,7 @@ func ExampleCheck() {
 	//   #1 put(x, "a") by client 0 on replica 0, [0.100s, 0.200s], returned
 	//   #2 put(x, "b") by client 1 on replica 0, [0.300s, 0.400s], returned
 	//   #3 get(x) by client 2 on replica 0, [0.500s, 0.600s], returned "a"
+	//   decided by Porcupine, and confirmed by raftcheck's fast checker
 }
 
 // A store stands for the client of your service.
@@ -71,5 +72,5 @@ func ExampleRecorder() {
 	}
 	clients.Wait()
 	fmt.Println(checker.Check(recorder.History(), checker.DefaultTime).Explain())
-	// Output: linearizable (operations: 60)
+	// Output: linearizable (operations: 60), decided by Porcupine
 }

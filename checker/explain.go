@@ -24,11 +24,14 @@ type Contradiction struct {
 func newContradiction(claim string, ops ...*Operation) *Contradiction {
 	c := &Contradiction{Claim: claim}
 	for _, op := range ops {
-		if op != nil && !slices.ContainsFunc(c.Operations, func(other Operation) bool { return other.ID == op.ID }) {
+		if op != nil {
 			c.Operations = append(c.Operations, *op)
 		}
 	}
-	slices.SortFunc(c.Operations, func(a, b Operation) int { return cmp.Or(cmp.Compare(a.Call, b.Call), cmp.Compare(a.ID, b.ID)) })
+	slices.SortFunc(c.Operations, func(a, b Operation) int {
+		return cmp.Or(cmp.Compare(a.Call, b.Call), cmp.Compare(a.ID, b.ID))
+	})
+	c.Operations = slices.CompactFunc(c.Operations, func(a, b Operation) bool { return a.ID == b.ID })
 	return c
 }
 
@@ -46,22 +49,52 @@ func (c *Contradiction) String() string {
 func (r Result) Explain() string {
 	switch r.Verdict {
 	case Ok:
-		return fmt.Sprintf("linearizable (operations: %d)", r.Operations)
+		return fmt.Sprintf("linearizable (operations: %d), decided by %s", r.Operations, r.deciders())
 	case Illegal:
-		return fmt.Sprintf("key %s is not linearizable: %v", name(r.Key), r.Contradiction)
+		return fmt.Sprintf("key %s is not linearizable: %v\n  decided by %s", name(r.Key), r.Contradiction, r.deciders())
 	}
 	return r.reason
 }
 
+// deciders names the procedures that the verdict Ok or Illegal rests on.
+func (r Result) deciders() string {
+	switch {
+	case r.Verdict == Ok && r.ByPorcupine < r.Histories:
+		return fmt.Sprintf("Porcupine for %d of %d keys, and by raftcheck's fast checker where Porcupine ran out of steps",
+			r.ByPorcupine, r.Histories)
+	case r.opinions.porcupine == Undecided:
+		return "raftcheck's fast checker; Porcupine ran out of steps"
+	case r.opinions.fast == Illegal:
+		return "Porcupine, and confirmed by raftcheck's fast checker"
+	}
+	return "Porcupine"
+}
+
+// describeDispute returns both verdicts on a key.
+func (o opinions) describeDispute(key string) string {
+	says := map[Verdict]string{Ok: "linearizable", Illegal: "not linearizable"}
+	text := fmt.Sprintf("the two checks of key %s disagree. This is a bug in raftcheck: please report it with the history"+
+		"\n  Porcupine: %s\n  raftcheck's fast checker: %s", name(key), says[o.porcupine], says[o.fast])
+	if o.contradiction != nil {
+		text += ": " + o.contradiction.String()
+	}
+	return text
+}
+
 // explain returns the earliest contradiction in an illegal history of one key. c is one in the whole
-// history.
+// history, or nil if only Porcupine has decided.
 //
 // A history stays illegal when operations are added. So a binary search finds the first return after
 // which it is illegal. Without the later operations there is less to understand.
 func explain(ops History, c *Contradiction, limit time.Duration) *Contradiction {
 	deadline := time.Now().Add(limit)
+	if c == nil {
+		c = unexplained(ops)
+	}
 	var returns []time.Duration
+	byID := map[int]Operation{}
 	for _, op := range ops {
+		byID[op.ID] = op
 		if op.Outcome == Done {
 			returns = append(returns, op.Return)
 		}
@@ -69,7 +102,11 @@ func explain(ops History, c *Contradiction, limit time.Duration) *Contradiction 
 	slices.Sort(returns)
 	c.At = returns[len(returns)-1]
 	sort.Search(len(returns), func(i int) bool {
-		verdict, earlier, _ := checkKey(ops.until(returns[i]), time.Until(deadline)/2)
+		known := ops.until(returns[i])
+		verdict, earlier := checkFast(known)
+		if verdict == Undecided {
+			verdict, earlier = search(reveal(known), timeBudget(time.Until(deadline)/2)), unexplained(known)
+		}
 		if verdict == Illegal {
 			c = earlier
 			c.At = returns[i]
@@ -82,7 +119,7 @@ func explain(ops History, c *Contradiction, limit time.Duration) *Contradiction 
 		}
 	}
 	for i, op := range c.Operations { // as they ended later
-		c.Operations[i] = ops[slices.IndexFunc(ops, func(full Operation) bool { return full.ID == op.ID })]
+		c.Operations[i] = byID[op.ID]
 	}
 	return c
 }
@@ -107,17 +144,10 @@ func (h History) until(at time.Duration) History {
 // wrongRead explains why a read cannot have returned its value, if values such as "<3>" show all writes
 // that led to it. It returns nil if the reason is not simple.
 func wrongRead(ops History, read *Operation) *Contradiction {
-	if read.Input.Kind != Get {
+	writes := bracketedWrites(ops)
+	swaps := slices.ContainsFunc(ops, func(op Operation) bool { return op.Input.Kind == CompareAndSet })
+	if read.Input.Kind != Get || writes == nil || swaps {
 		return nil
-	}
-	writes := map[string]*Operation{}
-	for i := range ops {
-		if op := &ops[i]; op.Input.Kind != Get {
-			if op.Input.Kind == CompareAndSet || !isBracketed(op.Input.Value) || writes[op.Input.Value] != nil {
-				return nil
-			}
-			writes[op.Input.Value] = op
-		}
 	}
 	seen := map[string]bool{}
 	var base *Operation // the write that the appends in the value follow

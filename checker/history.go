@@ -74,6 +74,11 @@ func (op Operation) Answer() string {
 	return op.Output.describe(op.Input)
 }
 
+// showsValue reports whether the operation returned the state of its key.
+func (op Operation) showsValue() bool {
+	return op.Outcome == Done && op.Input.Kind != Put && !op.Output.Hidden
+}
+
 // Validate returns an error if the operation cannot have happened as recorded.
 func (op Operation) Validate() error {
 	switch in := op.Input; {
@@ -93,6 +98,8 @@ func (op Operation) Validate() error {
 		return fmt.Errorf("a %s expects %s; only a cas expects a value", in.Kind, quote(in.Expect))
 	case !slices.Contains([]Outcome{Done, NeverHappened, Unknown}, op.Outcome):
 		return fmt.Errorf("outcome is %q, want done, never or unknown", string(op.Outcome))
+	case op.Output.Hidden && (in.Kind != Append || op.Output != Output{Hidden: true}):
+		return fmt.Errorf("the output of a %s is hidden; only an append without any other output can hide it", in.Kind)
 	case op.Call < 0:
 		return fmt.Errorf("called at %v, before the run", op.Call)
 	case op.Outcome == Done && op.Return < op.Call:

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"html"
 	"io"
+	"math"
 	"slices"
 	"time"
 
@@ -68,7 +69,7 @@ func (r Result) WriteHTML(w io.Writer, notes []Annotation) error {
 		}
 		return html.EscapeString(state.(State).String())
 	}
-	limited, _ := limitMemory(m, len(h), 64<<20)
+	limited, _ := budget{steps: math.MaxInt, memory: 64 << 20}.limit(m, len(h))
 	_, info := porcupine.CheckOperationsVerbose(limited, nil, 2*time.Second)
 	if c := r.Contradiction; c != nil {
 		info.AddAnnotations([]porcupine.Annotation{{Tag: "checker", Start: int64(c.At), End: int64(c.At), Description: "contradiction", Details: r.Explain()}})

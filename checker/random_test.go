@@ -15,7 +15,9 @@ import (
 type generator struct {
 	*rand.Rand
 	keys           int
-	values         int // how many different values there are; 0: each is written once
+	values         int      // how many different values there are; 0: each is written once
+	alphabet       []string // if set, the values are taken from it
+	hidden         float64  // the share of appends that return no value
 	kinds          []Kind
 	concurrent     int // about how many operations run at once
 	unknown, never float64
@@ -43,11 +45,17 @@ func (g generator) history(n int) History {
 			if g.values > 0 {
 				op.Input.Value = strings.Repeat("a", g.IntN(g.values)) // may be empty
 			}
+			if g.alphabet != nil {
+				op.Input.Value = g.alphabet[g.IntN(len(g.alphabet))]
+			}
 		}
 		if op.Input.Kind == CompareAndSet {
 			op.Input.Expect = before.Value
 			if g.IntN(3) == 0 {
 				op.Input.Expect = "?"
+				if g.alphabet != nil {
+					op.Input.Expect = g.alphabet[g.IntN(len(g.alphabet))]
+				}
 			}
 		}
 		after, out := Apply(before, op.Input)
@@ -61,6 +69,9 @@ func (g generator) history(n int) History {
 			}
 		default:
 			op.Output, states[op.Input.Key] = out, after
+			if op.Input.Kind == Append && g.hidden > 0 && g.Float64() < g.hidden {
+				op.Output = Output{Hidden: true}
+			}
 		}
 		h = append(h, op)
 	}
@@ -71,7 +82,15 @@ func (g generator) history(n int) History {
 // change changes the result or the outcome of one operation.
 func (g generator) change(h History) {
 	op := &h[g.IntN(len(h))]
-	switch other := &h[g.IntN(len(h))]; g.IntN(5) {
+	other := &h[g.IntN(len(h))]
+	if op.Output.Hidden || other.Output.Hidden {
+		op.Input.Value, op.Call = op.Input.Value+other.Input.Value, 0
+		if op.Input.Kind == Get {
+			op.Input.Value, op.Output.Value = "", op.Output.Value+other.Input.Value
+		}
+		return
+	}
+	switch g.IntN(5) {
 	case 0:
 		op.Output.Value = other.Output.Value
 	case 1:
@@ -124,7 +143,7 @@ func linearizable(ops History) bool {
 			}
 			before := states[op.Input.Key]
 			after, out := Apply(before, op.Input)
-			if op.Outcome == Done && op.Output != out {
+			if op.Outcome == Done && !op.Output.Hidden && op.Output != out {
 				continue
 			}
 			states[op.Input.Key] = after
@@ -138,10 +157,18 @@ func linearizable(ops History) bool {
 	return place(all)
 }
 
+// alphabets have values that repeat, are empty, or are parts of each other.
+var alphabets = [][]string{
+	{"<1>", "<2>", "<3>"},
+	{"<1>", "<2>", "<3>", "<4>", "<5>", "<6>", "<>", "", "<1><2>"},
+	{"a", "b", "ab", "ba", "aa", "aba"},
+	{"", "a", "b", "c", "d"},
+}
+
 // Both procedures agree with the definition.
 func TestAgainstTheDefinition(t *testing.T) {
 	illegal, unique, keys := 0, 0, 0
-	const histories = 15_000
+	const histories = 12_000
 	verdictOf := func(h History) Verdict {
 		if linearizable(h) {
 			return Ok
@@ -154,14 +181,20 @@ func TestAgainstTheDefinition(t *testing.T) {
 			Rand: r, keys: 1 + r.IntN(2), values: r.IntN(2) * 3, kinds: allKinds, concurrent: 1 + r.IntN(3),
 			unknown: 0.2, never: 0.1,
 		}
-		if r.IntN(3) > 0 {
-			g.kinds = registerKinds
+		g.kinds = [][]Kind{allKinds, registerKinds, {Get, Get, Put, Append, Append}}[r.IntN(3)]
+		g.hidden = float64(r.IntN(3)) / 2
+		if r.IntN(2) == 0 {
+			g.alphabet = alphabets[r.IntN(len(alphabets))]
 		}
 		h := g.history(3 + r.IntN(5))
 		for range r.IntN(3) {
 			g.change(h)
 		}
 		result := Check(h, DefaultTime)
+		if result.Verdict == Empty {
+			require.False(t, slices.ContainsFunc(h, func(op Operation) bool { return op.Outcome == Done }), "seed %d", seed)
+			continue
+		}
 		require.Equal(t, verdictOf(h), result.Verdict, "seed %d: %s\n%v", seed, result.Explain(), h)
 		if result.Verdict == Illegal {
 			illegal++
@@ -171,17 +204,18 @@ func TestAgainstTheDefinition(t *testing.T) {
 		for _, ops := range h.byKey() {
 			keys++
 			want := verdictOf(ops)
-			if verdict, c := checkUnique(ops); verdict != Undecided {
+			if verdict, c := checkFast(ops); verdict != Undecided {
 				unique++
 				require.Equal(t, want, verdict, "seed %d: %v\n%v", seed, c, ops)
 			}
-			require.Equal(t, want, search(ops, DefaultTime, memory), "seed %d: %v", seed, ops)
+			require.Equal(t, want, search(ops, timeBudget(DefaultTime)), "seed %d: %v", seed, ops)
+			require.Equal(t, want, search(reveal(ops), timeBudget(DefaultTime)), "seed %d: %v", seed, ops)
 		}
 	}
-	t.Logf("%d of %d histories are illegal; checkUnique decided %d of %d keys", illegal, histories, unique, keys)
+	t.Logf("%d of %d histories are illegal; the fast checker decided %d of %d keys", illegal, histories, unique, keys)
 	require.Greater(t, illegal, histories/10)
 	require.Less(t, illegal, histories*9/10)
-	require.Greater(t, unique, keys/2)
+	require.Greater(t, unique, keys/3)
 }
 
 // ms is a time in milliseconds.

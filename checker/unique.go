@@ -9,6 +9,9 @@ import (
 	"time"
 )
 
+// checkFast is the fast checker.
+func checkFast(ops History) (Verdict, *Contradiction) { return checkUnique(reveal(ops)) }
+
 // checkUnique decides whether the history of one key is linearizable. It returns Undecided if more
 // than one write may have led to a state that an operation found, or if an append returned no value.
 //
@@ -63,26 +66,43 @@ func checkUnique(ops History) (Verdict, *Contradiction) {
 }
 
 // reveal returns a history with the results of appends that returned no value, as far as reads show
-// them. It needs values such as "<3>", which cannot overlap: then a value that was read shows which
-// appends led to it, and in which order.
+// them. It needs values such as "<3>", which cannot overlap, and each must be written once. Then a value
+// that was read shows which appends led to it, and in which order.
 func reveal(ops History) History {
-	hidden := func(op Operation) bool { return op.Output.Hidden }
-	overlaps := func(op Operation) bool { return op.Input.Kind != Get && !isBracketed(op.Input.Value) }
-	if !slices.ContainsFunc(ops, hidden) || slices.ContainsFunc(ops, overlaps) {
+	if !slices.ContainsFunc(ops, func(op Operation) bool { return op.Output.Hidden }) {
 		return ops
 	}
-	ops = slices.Clone(ops)
-	for i := range ops {
-		for _, read := range ops {
-			if !ops[i].Output.Hidden {
-				break
-			}
-			if before, _, found := strings.Cut(read.Output.Value, ops[i].Input.Value); found && read.Input.Kind == Get {
-				ops[i].Output = Output{Value: before + ops[i].Input.Value, Found: before != ""}
+	revealed := slices.Clone(ops)
+	writes := bracketedWrites(revealed)
+	for _, read := range ops {
+		if read.Input.Kind != Get {
+			continue
+		}
+		end := 0
+		for part := range strings.SplitAfterSeq(read.Output.Value, ">") {
+			end += len(part)
+			if write := writes[part]; write != nil && write.Output.Hidden {
+				write.Output = Output{Value: read.Output.Value[:end], Found: end > len(part)}
 			}
 		}
 	}
-	return ops
+	return revealed
+}
+
+// bracketedWrites returns the writes by their value. It returns nil unless all values differ and look
+// like "<3>".
+func bracketedWrites(ops History) map[string]*Operation {
+	writes := map[string]*Operation{}
+	for i, op := range ops {
+		if op.Input.Kind == Get {
+			continue
+		}
+		if !isBracketed(op.Input.Value) || writes[op.Input.Value] != nil {
+			return nil
+		}
+		writes[op.Input.Value] = &ops[i]
+	}
+	return writes
 }
 
 func isBracketed(value string) bool {

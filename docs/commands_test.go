@@ -76,5 +76,5 @@ func TestCommandsRun(t *testing.T) {
 	_, history, _ := strings.Cut(read(t, "failures.md"), "```json\n")
 	history, _, _ = strings.Cut(history, "```")
 	output, _ = shell(t, home, "raftcheck check - <<'END'\n"+history+"END")
-	require.Equal(t, "linearizable (operations: 2)\n", output)
+	require.Equal(t, "linearizable (operations: 2), decided by Porcupine\n", output)
 }

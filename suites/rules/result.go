@@ -30,7 +30,7 @@ type Result struct {
 	Virtual time.Duration
 	// Trace has the events of the run.
 	Trace *trace.Log
-	// History is what the clients did, and Check the result of Porcupine. The history of an
+	// History is what the clients did, and Check says whether it is linearizable. The history of an
 	// abandoned run is not checked.
 	History checker.History
 	Check   checker.Result
@@ -68,27 +68,37 @@ func (r *Result) events(kind trace.Kind) (all []trace.Event) {
 	return all
 }
 
-// CheckHistory checks the history with Porcupine. It must be called outside of a bubble, because it needs real time.
+// CheckHistory checks that the history is linearizable. It needs real time, so call it outside of a bubble.
 func (r *Result) CheckHistory() {
-	if r.Abandoned {
-		return
+	if !r.Abandoned {
+		r.Check = checker.Check(r.History, checker.DefaultTime)
+		r.addCheck()
 	}
-	r.Check = checker.Check(r.History, checker.DefaultTime)
-	f := Failure{Property: Linearizability, At: r.Virtual, Facts: []string{r.Check.Explain()}}
-	if r.Check.Verdict != checker.Illegal {
-		f.Property = Undecided
-	} else {
+}
+
+// addCheck makes a failure of the result of the check. If the run has failed already, one of the two
+// failures becomes a fact of the other.
+func (r *Result) addCheck() {
+	f := Failure{Property: Harness, At: r.Virtual, Facts: []string{r.Check.Explain()}}
+	switch r.Check.Verdict {
+	case checker.Ok, checker.Empty: // A Raft that only elects has no clients.
+		return
+	case checker.Illegal:
+		f.Property = Linearizability
 		f.Facts = append(f.Facts, r.describeLeaders(r.Check.Contradiction.At))
+	case checker.Undecided:
+		f.Property = Undecided
 	}
 	switch before := r.Failure; {
-	case r.Check.Verdict == checker.Ok:
 	case before == nil:
 		r.Failure = &f
-	case f.Property == Linearizability && (before.Property.Class() != Safety || before.Property == Claim):
+	case r.Check.Verdict == checker.Disputed, // The other failure may be a known issue, which passes.
+		before.Property.Class() == Cost, // A run may pass in spite of its costs.
+		f.Property == Linearizability && (before.Property.Class() != Safety || before.Property == Claim):
 		f.Facts = append(f.Facts, "the run also failed with: "+before.String())
 		r.Failure = &f
 	default:
-		before.Facts = append(before.Facts, "Porcupine: "+f.Facts[0])
+		before.Facts = append(before.Facts, "history of the clients: "+f.Facts[0])
 	}
 }
 

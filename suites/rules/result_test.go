@@ -6,6 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/raftcheck/raftcheck/checker"
 	"github.com/raftcheck/raftcheck/raftiface"
 	"github.com/raftcheck/raftcheck/trace"
 )
@@ -27,6 +28,29 @@ func TestClass(t *testing.T) {
 	}
 	for p := range properties {
 		require.NotEmpty(t, p.Claim(), "%s has no claim", p)
+	}
+}
+
+// A check without a verdict is not a pass, also after a failure that the runner may tolerate.
+func TestHistoryWithoutVerdict(t *testing.T) {
+	for verdict, want := range map[checker.Verdict]Property{
+		checker.Undecided: Undecided, checker.Disputed: Harness, checker.Malformed: Harness,
+	} {
+		for _, before := range []*Failure{nil, {Property: Efficiency}} {
+			r := &Result{Failure: before, Check: checker.Result{Verdict: verdict}}
+			r.addCheck()
+			require.Equal(t, want, r.Failure.Property, verdict)
+			require.Equal(t, NoVerdict, r.Failure.Property.Class(), verdict)
+		}
+		r := &Result{Failure: &Failure{Property: ElectionSafety}, Check: checker.Result{Verdict: verdict}}
+		r.addCheck()
+		if verdict == checker.Disputed {
+			require.Equal(t, Harness, r.Failure.Property)
+			require.Contains(t, r.Failure.Facts[1], ElectionSafety)
+		} else {
+			require.Equal(t, ElectionSafety, r.Failure.Property, verdict)
+			require.Len(t, r.Failure.Facts, 1, verdict)
+		}
 	}
 }
 

@@ -1,0 +1,171 @@
+package checker
+
+import (
+	"math"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"github.com/anishathalye/porcupine"
+)
+
+// A budget limits a search of Porcupine.
+type budget struct {
+	steps  int           // of the model
+	memory int           // bytes for the states that Porcupine has seen
+	time   time.Duration // real time; 0 means no limit
+}
+
+// maxMemory is the memory of a search that nothing else can replace. The process may take twice
+// that, because Go collects garbage only when the heap has grown.
+const maxMemory = 1 << 30
+
+// timeBudget returns the budget for a history that only Porcupine can decide.
+func timeBudget(limit time.Duration) budget {
+	return budget{steps: math.MaxInt, memory: maxMemory, time: max(limit, 1)}
+}
+
+// stepBudget returns the budget that is enough for nearly all histories. It has no real time, so the
+// result does not depend on the load of the machine.
+func stepBudget(ops History) budget {
+	b := budget{steps: 200_000, memory: 128 << 20}
+	for _, op := range ops {
+		b.steps += 50 * steps(len(op.Input.Value)+len(op.Output.Value))
+	}
+	return b
+}
+
+// steps returns what a step of the model counts if it handles a number of bytes.
+func steps(bytes int) int { return 1 + bytes/1024 }
+
+// search checks the history of one key with Porcupine. It shares only [Apply] with the fast checker.
+//
+// Porcupine tries orders of concurrent operations. An operation with unknown outcome is concurrent with all
+// that follow. So search leaves out what no client can have seen, which does not change the verdict.
+func search(ops History, b budget) Verdict {
+	seen := visibleIn(ops)
+	ops = slices.DeleteFunc(slices.Clone(ops), seen.isNeedless)
+	m, isExhausted := b.limit(seen.mergeStates(model()), len(ops))
+	switch result := porcupine.CheckOperationsTimeout(m, operations(ops), b.time); {
+	case result == porcupine.Ok:
+		return Ok
+	case result == porcupine.Illegal && !isExhausted():
+		return Illegal
+	}
+	return Undecided
+}
+
+// visible has the values of a key that can make a difference to a result.
+type visible struct {
+	values  []string // that an operation returned or expected, sorted
+	appends bool     // a value can grow into one of them
+}
+
+func visibleIn(ops History) visible {
+	var v visible
+	for _, op := range ops {
+		v.appends = v.appends || op.Input.Kind == Append
+		if op.Input.Kind == CompareAndSet {
+			v.values = append(v.values, op.Input.Expect)
+		}
+		if op.showsValue() {
+			v.values = append(v.values, op.Output.Value)
+		}
+	}
+	slices.Sort(v.values)
+	v.values = slices.Compact(v.values)
+	return v
+}
+
+// has reports whether a value is visible, or can become visible by appends.
+func (v visible) has(value string) bool {
+	i, found := slices.BinarySearch(v.values, value)
+	return found || v.appends && i < len(v.values) && strings.HasPrefix(v.values[i], value)
+}
+
+// isNeedless reports whether an operation has an unknown outcome, and cannot lead to a visible value. If
+// it took effect, no operation showed the value before the next put. So an order is also right without it.
+func (v visible) isNeedless(op Operation) bool {
+	switch {
+	case op.Outcome == Done:
+		return false
+	case op.Input.Kind == Append:
+		return !slices.ContainsFunc(v.values, func(value string) bool { return strings.Contains(value, op.Input.Value) })
+	}
+	return !v.has(op.Input.Value)
+}
+
+// invisible is the state of a key whose value is not visible.
+type invisible struct{}
+
+// mergeStates returns a model with one state for all values that are not visible. They allow the same
+// operations: those that show no value. Otherwise n concurrent appends would lead to n! states.
+func (v visible) mergeStates(m porcupine.Model) porcupine.Model {
+	step := m.Step
+	m.Step = func(state, input, output any) (bool, any) {
+		if state == (invisible{}) {
+			if input.(Input).Kind != Put {
+				return output == nil, state
+			}
+			state = State{}
+		}
+		ok, next := step(state, input, output)
+		if ok && next.(State).Exists && !v.has(next.(State).Value) {
+			next = invisible{}
+		}
+		return ok, next
+	}
+	return m
+}
+
+// limit returns a model that refuses each step after the steps or the memory are used up. Porcupine keeps
+// each state that it has seen, with one bit for each operation. Without a limit, a long history takes
+// gigabytes within seconds.
+func (b budget) limit(m porcupine.Model, operations int) (limited porcupine.Model, isExhausted func() bool) {
+	const overhead = 200 // the bytes of a kept state besides the bits and the value
+	size := func(state any) int {
+		s, _ := state.(State)
+		return overhead + operations/8 + len(s.Value)
+	}
+	var stepsLeft, memoryLeft atomic.Int64 // Porcupine has a goroutine for each key
+	var exhausted atomic.Bool
+	stepsLeft.Store(int64(b.steps))
+	memoryLeft.Store(int64(b.memory))
+	step, equal := m.Step, m.Equal
+	m.Step = func(state, input, output any) (bool, any) {
+		if stepsLeft.Load() <= 0 || memoryLeft.Load() <= 0 {
+			exhausted.Store(true)
+			return false, state
+		}
+		ok, next := step(state, input, output)
+		stepsLeft.Add(-int64(steps(size(next))))
+		if ok {
+			memoryLeft.Add(-int64(size(next)))
+		}
+		return ok, next
+	}
+	m.Equal = func(x, y any) bool {
+		same := equal(x, y)
+		if same {
+			memoryLeft.Add(int64(size(x))) // Porcupine has seen the state before and does not keep it again
+		}
+		return same
+	}
+	return m, exhausted.Load
+}
+
+// operations returns a history for Porcupine.
+func operations(h History) []porcupine.Operation {
+	ops := make([]porcupine.Operation, len(h))
+	for i, op := range h {
+		ops[i] = porcupine.Operation{ClientId: op.Client, Input: op.Input, Call: int64(op.Call), Return: math.MaxInt64}
+		if op.Outcome == Done {
+			ops[i].Return = int64(op.Return)
+			if !op.Output.Hidden {
+				ops[i].Output = op.Output
+			}
+		}
+	}
+	return ops
+}
