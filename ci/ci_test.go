@@ -135,7 +135,7 @@ func TestGate(t *testing.T) {
 		require.Equal(t, launch.Failed, r.exit, "the command does not use the ten minutes")
 		require.Contains(t, r.out, "1. Panic in gate.TestRaft.func1 (gate_test.go:18)")
 		require.Contains(t, r.out, "::error title=election/")
-		require.Contains(t, r.out, "replay:    go test example.com/gate -run '^TestRaft$/^InitialElection$'")
+		require.Contains(t, r.out, " exact -- go test example.com/gate -run '^TestRaft$/^InitialElection$'")
 		require.FileExists(t, filepath.Join(dir, "report.html"))
 		require.FileExists(t, filepath.Join(dir, "election-InitialElection-seed1", "report.md"))
 		summary, err := os.ReadFile(os.Getenv("GITHUB_STEP_SUMMARY"))

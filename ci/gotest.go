@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"os"
 	"path/filepath"
 	"runtime"
 	"slices"
@@ -72,7 +73,14 @@ func (o *options) goTest(ctx context.Context, temp process.Temp, stderr io.Write
 	if each > 0 {
 		args = append(args, fmt.Sprint("-raft.for=", each))
 	}
-	command := temp.Command(ctx, nil, "go", args...)
+	toolchain, err := rewrite.Go(temp.Dir)
+	if err != nil {
+		return err
+	}
+	if toolchain.Note != "" {
+		fmt.Fprintln(stderr, "ci:", toolchain.Note)
+	}
+	command := temp.Command(ctx, append(os.Environ(), toolchain.Env...), toolchain.Go, args...)
 	var messages process.Tail
 	command.Stderr = &messages
 	output, err := command.StdoutPipe()

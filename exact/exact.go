@@ -8,7 +8,6 @@ import (
 	"io"
 	"os"
 	"os/exec"
-	"strings"
 	"time"
 
 	"github.com/raftcheck/raftcheck/internal/launch"
@@ -41,31 +40,19 @@ func runWith(ctx context.Context, args []string, stdout, stderr io.Writer) (exit
 		return 0, err
 	}
 	defer os.RemoveAll(temp)
-	flags, err := exec.CommandContext(ctx, "go", "env", "GOFLAGS").Output()
-	if err != nil {
-		return 0, fmt.Errorf("go env GOFLAGS: %w", err)
-	}
-	if strings.Contains(string(flags), "-overlay") {
-		return 0, errors.New("GOFLAGS has an -overlay already, and the go command accepts only one")
-	}
-	toolchain, err := rewrite.Exact(temp)
+	toolchain, err := rewrite.Go(temp)
 	if err != nil {
 		return 0, err
 	}
 	if toolchain.Note != "" {
 		fmt.Fprintln(stderr, "raftcheck exact:", toolchain.Note)
 	}
-	overlay, err := toolchain.WriteOverlay(temp)
-	if err != nil {
-		return 0, err
-	}
 	if args[0] == "go" {
 		args[0] = toolchain.Go
 	}
 	command := exec.CommandContext(ctx, args[0], args[1:]...)
 	command.Stdout, command.Stderr = stdout, stderr
-	command.Env = append(append(os.Environ(), toolchain.Env...),
-		"GOFLAGS="+strings.TrimSpace(string(flags))+" '-overlay="+overlay+"'")
+	command.Env = append(os.Environ(), toolchain.Env...)
 	process.AskAllToEnd(command)
 	command.WaitDelay = 10 * time.Second
 	err = command.Run()

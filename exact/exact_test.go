@@ -189,7 +189,7 @@ func TestErrors(t *testing.T) {
 		{"", "", "exact: want a command after --"},
 		{"", "-locks ./... -- go version", "flag provided but not defined: -locks"},
 		{"", "-- no-such-command", `exact: exec: "no-such-command": executable file not found`},
-		{"-overlay=o.json", "-- go version", "exact: GOFLAGS has an -overlay already"},
+		{"-overlay=o.json", "-- go version", "exact: the overlay in GOFLAGS: open o.json: "},
 	} {
 		t.Setenv("GOFLAGS", c.flags)
 		exit, stdout, stderr := runExact(t, ".", strings.Fields(c.args)...)

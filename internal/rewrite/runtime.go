@@ -108,6 +108,8 @@ type Toolchain struct {
 	Env   []string          // variables that it needs
 	Files map[string]string // replacements by the path of the originals
 	Note  string            // why it is not the installed version, or ""
+
+	flags string // GOFLAGS of the user
 }
 
 // Exact returns the current version of Go with a runtime in which a run in virtual time always repeats if
@@ -128,7 +130,7 @@ func Exact(dir string) (*Toolchain, error) {
 
 // edit makes the toolchain of the go command that runs with env.
 func edit(dir string, env ...string) (*Toolchain, error) {
-	command := exec.Command("go", "env", "GOROOT", "GOMODCACHE")
+	command := exec.Command("go", "env", "-json", "GOROOT", "GOMODCACHE", "GOFLAGS")
 	command.Env = append(os.Environ(), env...)
 	out, err := command.Output()
 	if err != nil {
@@ -137,8 +139,12 @@ func edit(dir string, env ...string) (*Toolchain, error) {
 		}
 		return nil, fmt.Errorf("go env: %w", err)
 	}
-	t := &Toolchain{Go: "go", Files: map[string]string{}}
-	goroot, cache, _ := strings.Cut(strings.TrimSpace(string(out)), "\n")
+	var values struct{ GOROOT, GOMODCACHE, GOFLAGS string }
+	if err := json.Unmarshal(out, &values); err != nil {
+		return nil, fmt.Errorf("go env: %w", err)
+	}
+	t := &Toolchain{Go: "go", Files: map[string]string{}, flags: values.GOFLAGS}
+	goroot, cache := values.GOROOT, values.GOMODCACHE
 	if IsBelow(goroot, cache) { // the go command has downloaded this version, and does not replace files there
 		link := filepath.Join(dir, filepath.Base(goroot))
 		if err := os.Symlink(goroot, link); err != nil {

@@ -1,0 +1,64 @@
+package rewrite
+
+import (
+	"encoding/json"
+	"fmt"
+	"maps"
+	"os"
+	"regexp"
+	"strings"
+)
+
+// Go is like [Exact], but the Env of the result also has the overlay. So every go command with these variables
+// compiles with the changed runtime. An overlay that GOFLAGS already names stays in effect for all other files.
+//
+// Go writes to a new directory below dir.
+func Go(dir string) (*Toolchain, error) {
+	dir, err := os.MkdirTemp(dir, "runtime-")
+	if err != nil {
+		return nil, err
+	}
+	t, err := Exact(dir)
+	if err != nil {
+		return nil, err
+	}
+	files, err := overlayIn(t.flags)
+	if err != nil {
+		return nil, fmt.Errorf("the overlay in GOFLAGS: %w", err)
+	}
+	maps.Copy(files, t.Files)
+	t.Files = files
+	overlay, err := t.WriteOverlay(dir)
+	if err != nil {
+		return nil, err
+	}
+	t.Env = append(t.Env, "GOFLAGS="+strings.TrimSpace(t.flags+" '-overlay="+overlay+"'")) // the last one counts
+	return t, nil
+}
+
+// goFlag matches a flag in GOFLAGS.
+var goFlag = regexp.MustCompile(`'[^']*'|"[^"]*"|\S+`)
+
+// overlayIn returns the replacements of the overlay that a value of GOFLAGS names. The map is not nil.
+func overlayIn(flags string) (files map[string]string, err error) {
+	path := ""
+	for _, flag := range goFlag.FindAllString(flags, -1) {
+		if value, ok := strings.CutPrefix(strings.TrimLeft(strings.Trim(flag, `'"`), "-"), "overlay="); ok {
+			path = value
+		}
+	}
+	files = map[string]string{}
+	if path == "" {
+		return files, nil
+	}
+	data, err := os.ReadFile(path)
+	if err != nil {
+		return nil, err
+	}
+	var overlay struct{ Replace map[string]string }
+	if err := json.Unmarshal(data, &overlay); err != nil {
+		return nil, fmt.Errorf("%s: %w", path, err)
+	}
+	maps.Copy(files, overlay.Replace)
+	return files, nil
+}
