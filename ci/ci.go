@@ -17,6 +17,7 @@ import (
 	"github.com/raftcheck/raftcheck/ci/report"
 	"github.com/raftcheck/raftcheck/internal/launch"
 	"github.com/raftcheck/raftcheck/internal/process"
+	"github.com/raftcheck/raftcheck/internal/terminal"
 	"github.com/raftcheck/raftcheck/suites/results"
 )
 
@@ -93,7 +94,15 @@ const shardSeeds = 1_000_000
 
 // batch returns the seeds of this machine.
 func (o *options) batch() results.Batch {
-	b := results.Batch{Name: "raftcheck ci " + strings.Join(o.packages, " "), First: o.seed, Count: o.seeds, Shard: int(o.shard.number), Shards: int(o.shard.of)}
+	// Only shards with the same name belong together.
+	name := "raftcheck ci "
+	if o.shard.of > 0 && o.seeds > 0 {
+		name += fmt.Sprintf("-seeds=%d ", o.seeds)
+	}
+	b := results.Batch{
+		Name: name + strings.Join(o.packages, " "), First: o.seed, Count: o.seeds,
+		Shard: int(o.shard.number), Shards: int(o.shard.of),
+	}
 	switch {
 	case o.shard.of == 0:
 	case o.time > 0:
@@ -122,9 +131,12 @@ func run(ctx context.Context, args []string, stdout, stderr io.Writer) (exit int
 		return 0, err
 	}
 	keep := o.dir != ""
-	if o.dir, err = results.NewDir(o.dir, "raftcheck-ci-"); err != nil {
+	dir, err := results.OpenDir(o.dir)
+	if err != nil {
 		return launch.NotChecked, fmt.Errorf("-o: %w", err)
 	}
+	defer dir.Close()
+	o.dir = dir.Path
 	if err := o.runAll(ctx, stderr); err != nil {
 		return launch.NotChecked, err
 	}
@@ -132,12 +144,9 @@ func run(ctx context.Context, args []string, stdout, stderr io.Writer) (exit int
 	if err != nil {
 		return launch.NotChecked, err
 	}
-	if o.run != "" && len(r.Runs)+len(r.Skipped)+len(r.Problems)+len(r.Missing) == 0 {
-		return launch.NotChecked, fmt.Errorf("-run: want a pattern that begins with the name of your test, such as TestRaft/election; no scenario matches %q", o.run)
-	}
 	page := ""
 	if keep || r.Verdict() != results.Passed {
-		page = filepath.Join(o.dir, report.PageName)
+		page = filepath.Join(o.dir, results.PageName)
 	}
 	exit, err = summarize(stdout, r, page, o.verbose)
 	if exit == launch.Passed && err == nil && !keep {
@@ -154,14 +163,22 @@ func (o *options) runAll(ctx context.Context, stderr io.Writer) error {
 	}
 	defer temp.Remove()
 	batch := o.batch()
-	if err := o.dropOtherPackages(ctx, temp, stderr); err != nil {
+	tested, err := testedPackages(ctx, temp, o.packages, stderr)
+	if err != nil {
 		return err
+	} else if tested != nil {
+		o.packages = tested
 	}
 	if err := results.Append(o.dir, results.Line{Started: &batch}); err != nil {
 		return err
 	}
 	began := time.Now()
-	fmt.Fprintf(stderr, "Testing %s\nResults: %s\n", strings.TrimPrefix(batch.String(), "raftcheck ci "), o.dir)
+	fmt.Fprintf(stderr, "Running %v\nResults: %s\n", batch, o.dir)
+	stopProgress, err := showProgress(o.dir, stderr)
+	if err != nil {
+		return err
+	}
+	defer stopProgress()
 	if err := o.goTest(ctx, temp, stderr, batch.First, batch.Count, 0); err != nil {
 		return err
 	}
@@ -174,7 +191,17 @@ func (o *options) runAll(ctx context.Context, stderr io.Writer) error {
 		fmt.Fprintf(stderr, "ci: interrupted (%v)\n", context.Cause(ctx))
 		return nil // the results show that the batch has not finished
 	}
-	return results.Append(o.dir, results.Line{Finished: &batch})
+	r, err := results.Read(o.dir)
+	if err != nil {
+		return err
+	}
+	var lines []results.Line
+	if len(r.Problems) == 0 { // otherwise these explain why nothing ran
+		for _, p := range idlePackages(tested, r, o.run) {
+			lines = append(lines, results.Line{Problem: &p})
+		}
+	}
+	return results.Append(o.dir, append(lines, results.Line{Finished: &batch})...)
 }
 
 // fill runs more seeds of every scenario in the remaining time. It does nothing if the first
@@ -197,10 +224,6 @@ func (o *options) fill(ctx context.Context, temp process.Temp, stderr io.Writer,
 // not empty.
 func summarize(stdout io.Writer, r *results.Results, page string, verbose bool) (exit int, err error) {
 	w := new(strings.Builder)
-	defer func() {
-		_, failed := io.WriteString(stdout, launch.Printable(w.String()))
-		err = errors.Join(err, failed)
-	}()
 	if verbose {
 		r.WriteTable(w)
 		fmt.Fprintln(w)
@@ -211,6 +234,7 @@ func summarize(stdout io.Writer, r *results.Results, page string, verbose bool) 
 			fmt.Fprintf(w, "Page with timelines: %s\n", page)
 		}
 	}
-	r.WriteScore(w)
-	return launch.Exit(r.Verdict()), errors.Join(err, reportToGitHub(w, r))
+	r.WriteSummary(w)
+	_, unwritten := io.WriteString(stdout, terminal.Printable(w.String()))
+	return launch.Exit(r.Verdict()), errors.Join(err, unwritten, reportToGitHub(stdout, r))
 }

@@ -77,6 +77,30 @@ func module(t *testing.T) {
 		"go.mod": "module example.com/gate\n\ngo 1.26\n\nrequire github.com/raftcheck/raftcheck v0.0.0\n\n" +
 			"require github.com/anishathalye/porcupine v1.3.1 // indirect\n\nreplace github.com/raftcheck/raftcheck => " + root + "\n",
 		"other/other_test.go": "package other\n",
+		"second/second_test.go": `package second
+
+import (
+	"os"
+	"testing"
+
+	"github.com/raftcheck/raftcheck/raft"
+	"github.com/raftcheck/raftcheck/suites/election"
+	"github.com/raftcheck/raftcheck/suites/runner"
+)
+
+func TestMain(m *testing.M) {
+	if os.Getenv("GATE_TEST") != "exits" {
+		m.Run()
+	}
+}
+
+func TestSecond(t *testing.T) {
+	if os.Getenv("GATE_TEST") == "skips" {
+		t.Skip()
+	}
+	runner.Run(t, raft.Implementation(), runner.Suite{Name: "election", Scenarios: election.Suite.Scenarios[:1]})
+}
+`,
 		"gate_test.go": `package gate
 
 import (
@@ -122,8 +146,9 @@ func TestGate(t *testing.T) {
 	t.Run("passes", func(t *testing.T) {
 		r := command(t, Main, "-v")
 		require.Equal(t, launch.Passed, r.exit)
-		require.Regexp(t, `election +InitialElection +\d+ +1 .* passed\n`, r.out)
+		require.Regexp(t, `election +ReElection +\d+ +1 .* passed\n`, r.out)
 		require.Contains(t, r.out, "passed: 2 of 2 scenarios passed\n")
+		require.Regexp(t, `3 runs with seed 1; \d+ faults took effect; .*\n.*Porcupine decided`, r.out)
 		require.NotContains(t, r.out, "timelines:", "the page is deleted with the results")
 	})
 	t.Run("fails", func(t *testing.T) {
@@ -154,13 +179,24 @@ func TestGate(t *testing.T) {
 	t.Run("no scenario matches", func(t *testing.T) {
 		r := command(t, Main, "-run=election/")
 		require.Equal(t, launch.NotChecked, r.exit)
-		require.Contains(t, r.errors, `no scenario matches "election/"`)
+		require.Contains(t, r.out, "no scenario was checked in this package with -run election/")
+	})
+	t.Run("a package runs nothing", func(t *testing.T) {
+		for _, how := range []string{"exits", "skips"} {
+			t.Setenv("GATE_TEST", how)
+			r := command(t, Main)
+			require.Equal(t, launch.NotChecked, r.exit)
+			require.Contains(t, r.out, "example.com/gate/second: no scenario was checked in this package")
+		}
+		r := command(t, Main, ".", "./other/")
+		require.Equal(t, launch.NotChecked, r.exit)
+		require.Contains(t, r.errors, "found none in ./other/")
 	})
 	t.Run("time", func(t *testing.T) {
 		dir, began := t.TempDir(), time.Now()
-		command(t, Main, "-run=TestRaft/InitialElection")
+		command(t, Main, "-run=TestRaft/InitialElection", ".")
 		oneSeed := time.Since(began) // mostly the time for the build
-		r := command(t, Main, fmt.Sprint("-for=", 4*oneSeed), "-run=TestRaft/InitialElection", "-o="+dir)
+		r := command(t, Main, fmt.Sprint("-for=", 4*oneSeed), "-run=TestRaft/InitialElection", "-o="+dir, ".")
 		require.Equal(t, launch.Passed, r.exit)
 		all, err := results.Read(dir)
 		require.NoError(t, err)
@@ -169,7 +205,7 @@ func TestGate(t *testing.T) {
 	t.Run("shards", func(t *testing.T) {
 		dir := t.TempDir()
 		for _, shard := range []string{"1/2", "2/2"} {
-			require.Equal(t, launch.Passed, command(t, Main, "-seeds=5", "-shard="+shard, "-run=TestRaft/InitialElection", "-o="+filepath.Join(dir, shard[:1])).exit)
+			require.Equal(t, launch.Passed, command(t, Main, "-seeds=5", "-shard="+shard, "-run=TestRaft/InitialElection", "-o="+filepath.Join(dir, shard[:1]), ".").exit)
 		}
 		page := filepath.Join(dir, "page.html")
 		r := command(t, Report, "-v", "-o="+page, dir)

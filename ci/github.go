@@ -6,6 +6,7 @@ import (
 	"os"
 	"strings"
 
+	"github.com/raftcheck/raftcheck/internal/terminal"
 	"github.com/raftcheck/raftcheck/suites/results"
 )
 
@@ -42,6 +43,7 @@ func annotate(w io.Writer, r *results.Results) {
 	left := maxAnnotations
 	write := func(title, text string) {
 		if left--; left >= 0 {
+			title, text = terminal.Printable(title), terminal.Printable(text)
 			fmt.Fprintf(w, "::error title=%s::%s\n", propertyEscaper.Replace(title), dataEscaper.Replace(text))
 		}
 	}
@@ -49,7 +51,7 @@ func annotate(w io.Writer, r *results.Results) {
 		run := g.Runs[0]
 		write(fmt.Sprintf("%s: %s, seed %d", run.Name(), g.Signature, run.Seed), strings.Join(run.Failure.Facts, "\n")+"\nreplay: "+run.Replay)
 	}
-	for _, p := range r.Problems {
+	for _, p := range r.Gaps() {
 		write(p.Where, p.Text)
 	}
 }
@@ -64,8 +66,8 @@ var (
 func summary(r *results.Results) string {
 	var text strings.Builder
 	r.WriteGroups(&text)
-	r.WriteScore(&text)
-	return "## raftcheck\n\n" + block(text.String(), maxSummary/2) + "\n"
+	r.WriteSummary(&text)
+	return "## raftcheck\n\n" + block(terminal.Printable(text.String()), maxSummary/2) + "\n"
 }
 
 // block returns the text as a Markdown code block. It truncates long texts and replaces code

@@ -46,9 +46,14 @@ func TestSummaryFitsIntoAMebibyte(t *testing.T) {
 func TestReportEscapes(t *testing.T) {
 	dir := t.TempDir()
 	require.NoError(t, results.Append(dir, results.Line{Run: &results.Run{Suite: "election", Scenario: "A", Seed: 1,
-		Failure: &rules.Failure{Property: "One Vote", Facts: []string{"\x1b[31mred"}}, Signature: "One Vote", Replay: "go test p; rm -rf ~ #"}}))
+		Failure: &rules.Failure{Property: "One Vote", Facts: []string{"\x1b[31mred\n::warning::x"}}, Signature: "One Vote", Replay: "go test p; rm -rf ~ #"}}))
+	t.Setenv("GITHUB_ACTIONS", "true")
+	t.Setenv("GITHUB_STEP_SUMMARY", "")
 	var stdout, stderr bytes.Buffer
 	require.Equal(t, launch.Failed, Report(t.Context(), []string{"-o", "", dir}, &stdout, &stderr), "%s", &stderr)
 	require.Contains(t, stdout.String(), "   replay:    'go test p; rm -rf ~ #'\n")
 	require.Contains(t, stdout.String(), "·[31mred")
+	require.NotContains(t, stdout.String(), "\x1b")
+	require.NotContains(t, stdout.String(), "::warning")
+	require.Contains(t, stdout.String(), "\n::error title=")
 }

@@ -20,30 +20,6 @@ import (
 	"github.com/raftcheck/raftcheck/suites/runner"
 )
 
-// dropOtherPackages removes the packages whose tests do not import the suites. They would refuse the flags -raft.….
-func (o *options) dropOtherPackages(ctx context.Context, temp process.Temp, stderr io.Writer) error {
-	const format = `{{.ImportPath}}{{if or .Error .DepsErrors}} broken{{end}} {{join .Deps " "}}`
-	list, err := temp.Command(ctx, nil, "go", append([]string{"list", "-e", "-test", "-f", format}, o.packages...)...).Output()
-	if err != nil || strings.Contains(string(list), " broken ") {
-		return nil // go test explains it
-	}
-	var kept []string
-	for line := range strings.Lines(string(list)) {
-		fields := strings.Fields(line)
-		switch pkg, isTest := strings.CutSuffix(fields[0], ".test"); {
-		case isTest && slices.Contains(fields, rewrite.Raftcheck+"/suites/runner"):
-			kept = append(kept, pkg)
-		case isTest:
-			fmt.Fprintf(stderr, "ci: %s has no scenarios; run its tests with go test\n", pkg)
-		}
-	}
-	if kept == nil {
-		return fmt.Errorf("want a test that calls suites.Run or suites.RunService, found none in %s", strings.Join(o.packages, " "))
-	}
-	o.packages = kept
-	return nil
-}
-
 // goTest runs the tests of the packages, with a number of seeds or for a given time per scenario.
 // It records failures outside of scenarios as problems.
 func (o *options) goTest(ctx context.Context, temp process.Temp, stderr io.Writer, first, seeds uint64, each time.Duration) error {
@@ -90,7 +66,7 @@ func (o *options) goTest(ctx context.Context, temp process.Temp, stderr io.Write
 	if err := command.Start(); err != nil {
 		return fmt.Errorf("go test: %w", err)
 	}
-	tests := testOutput{texts: map[string]string{}, progress: stderr}
+	tests := testOutput{texts: map[string]string{}}
 	readErr := tests.read(output)
 	testErr := command.Wait()
 	if ctx.Err() != nil {
@@ -104,19 +80,21 @@ func (o *options) goTest(ctx context.Context, temp process.Temp, stderr io.Write
 	if readErr != nil || testErr != nil && len(tests.failed) == 0 {
 		problems = append(problems, results.Problem{Where: "go test", Text: strings.TrimSpace(fmt.Sprintf("%v\n%s", errors.Join(readErr, testErr), messages.LastLines()))})
 	}
+	var lines []results.Line
 	for _, p := range problems {
-		if err := results.Append(dir, results.Line{Problem: &p}); err != nil {
-			return err
-		}
+		lines = append(lines, results.Line{Problem: &p})
 	}
-	return nil
+	for _, name := range tests.skipped {
+		lines = append(lines, results.Line{Note: name + " was skipped. If it has scenarios, these did not run"})
+	}
+	return results.Append(dir, lines...)
 }
 
 // testOutput has the parts of the output of go test -json that explain failures.
 type testOutput struct {
-	texts    map[string]string // the end of what each test or package printed
-	failed   []string          // tests, packages, and builds
-	progress io.Writer
+	texts   map[string]string // the end of what each test or package printed
+	failed  []string          // tests, packages, and builds
+	skipped []string          // tests, without subtests
 }
 
 // event is a line of go test -json; see go doc test2json.
@@ -149,9 +127,10 @@ func (o *testOutput) read(output io.Reader) error {
 			if e.FailedBuild == "" {
 				o.failed = append(o.failed, e.name())
 			}
-		}
-		if e.Test == "" && (e.Action == "pass" || e.Action == "fail") {
-			fmt.Fprintf(o.progress, "ci: %s %sed\n", e.Package, e.Action)
+		case "skip":
+			if e.Test != "" && !strings.Contains(e.Test, "/") {
+				o.skipped = append(o.skipped, e.name())
+			}
 		}
 	}
 	return lines.Err()

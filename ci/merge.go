@@ -26,7 +26,7 @@ func Report(ctx context.Context, args []string, stdout, stderr io.Writer) int {
 
 func merge(ctx context.Context, args []string, stdout io.Writer) (exit int, err error) {
 	flags := flag.NewFlagSet("report", flag.ContinueOnError)
-	page := flags.String("o", report.PageName, "`file` for the page")
+	page := flags.String("o", results.PageName, "`file` for the page")
 	verbose := flags.Bool("v", false, "print a line for each scenario")
 	serves := flags.Bool("serve", false, "serve the page on this machine, so that you can change runs in their timelines")
 	dirs, err := launch.Parse(flags, args, reportUsage, stdout)
@@ -46,7 +46,7 @@ func merge(ctx context.Context, args []string, stdout io.Writer) (exit int, err 
 	if err := serve(ctx, r, os.Stdin, stdout); err != nil {
 		return launch.NotChecked, err
 	}
-	return launch.Passed, nil
+	return launch.Exit(r.Verdict()), nil
 }
 
 // serve serves the page after the user has approved the replay commands. Results may come from anybody.

@@ -46,6 +46,7 @@ func Run(t *testing.T, impl raftiface.Implementation, names ...string) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	defer runner.Summarize(t)()
 	for _, s := range chosen {
 		t.Run(s.Name, func(t *testing.T) { runner.Run(t, impl, s) })
 	}

@@ -36,7 +36,7 @@ type violation struct {
 // writeGrade writes the file into the directory of the results. One bug fails many scenarios, so each property counts once.
 func writeGrade(dir string, r *results.Results) error {
 	var summary strings.Builder
-	r.WriteScore(&summary)
+	r.WriteSummary(&summary)
 	g := grade{Output: summary.String(), Tests: []violation{}}
 	add := func(name, output string) {
 		if !slices.ContainsFunc(g.Tests, func(v violation) bool { return v.Name == name }) {
@@ -53,10 +53,12 @@ func writeGrade(dir string, r *results.Results) error {
 	}) {
 		add("Snapshots", "the Raft has no method Snapshot, or its body is empty")
 	}
-	if r.Verdict() != results.NotChecked && len(r.Problems)+len(r.Missing) == 0 {
+	ran := *r
+	ran.Skipped = nil // a service that does not build takes no points from the Raft
+	if ran.Verdict() != results.NotChecked && len(r.Problems)+len(r.Missing) == 0 {
 		// A Raft that does nothing violates few properties, so half of the scenarios must pass for full points.
-		passed, failed := r.Counts()
-		g.Score = max(0, min(100-penalty*len(g.Tests), 200*passed/(passed+failed)))
+		e := r.Evidence()
+		g.Score = max(0, min(100-penalty*len(g.Tests), 200*(e.Ran-e.Scenarios[results.ScenarioFailed])/e.Ran))
 	}
 	data, err := json.MarshalIndent(g, "", "\t")
 	if err != nil {

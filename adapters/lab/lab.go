@@ -49,6 +49,7 @@ type options struct {
 // Main is the subcommand. It returns the exit code.
 func Main(ctx context.Context, args []string, stdout, stderr io.Writer) (exit int) {
 	o, err := parse(args, stdout)
+	defer o.Close()
 	if err == nil {
 		exit, err = o.test(ctx, stdout)
 	}
@@ -170,16 +171,24 @@ func (o *options) prepare(ctx context.Context, temp process.Temp) (job launch.Jo
 	}
 	s := subject{Program: b.program(), Description: description}
 	tested := []string{c.raftDir()}
+	var skipped []results.Skipped
 	for _, suite := range []string{kv.Single.Name, kv.Suite.Name, shards.Suite.Name} {
 		switch found := c.serviceFor(suite); {
 		case !o.Has(suite):
 		case found != nil && found.problem == "":
 			s.Services = append(s.Services, describedService{c.dir(found), suite})
 			tested = append(tested, path.Base(found.pkg))
-		case !o.Drop(suite):
-			return job, errors.New("nothing to test. " + c.missing(suite))
-		case found != nil && found.problem != unwritten:
-			notes = append(notes, c.missing(suite))
+		default:
+			dropped, areLeft := o.Drop(suite)
+			if !areLeft {
+				return job, errors.New("nothing to test. " + c.missing(suite))
+			}
+			for _, name := range dropped {
+				skipped = append(skipped, results.Skipped{
+					Suite: suite, Scenario: name, Reason: c.missing(suite), Lacking: []string{"service for suite " + suite},
+					Broken: found != nil && found.problem != unwritten,
+				})
+			}
 		}
 	}
 	job = launch.Job{
@@ -189,6 +198,7 @@ func (o *options) prepare(ctx context.Context, temp process.Temp) (job launch.Jo
 		Environ:  b.environ,
 		Env:      b.environ, // graded code always has one processor, see newBuilder
 		Replay:   o.replay(),
+		Skipped:  skipped,
 		Notes: func(r *results.Results) []string {
 			if o.part == "" && commitsNothing(r) {
 				return append(notes, "No scenario committed a command. If your Raft only elects leaders so far, use -part A.")

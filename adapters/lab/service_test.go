@@ -76,9 +76,10 @@ func TestCheckoutsWithoutService(t *testing.T) {
 	dir := checkoutOf(t, "2024")
 	server := filepath.Join(dir, "src", "kvraft", "server.go")
 	replaceIn(t, server, "kv.Mu.Lock()\n	index", "undefined()\n	index")
-	_, stdout, _ := lab(t, dir, "-run", "InitialElection$|OneClient")
-	require.Regexp(t, `Note: The key-value server in kvraft is not tested: it does not build: .*server.go:\d+:\d+: undefined: undefined\n`, stdout)
-	require.Contains(t, stdout, "\npassed: ")
+	exit, stdout, _ := lab(t, dir, "-run", "(InitialElection$|OneClient)")
+	require.Equal(t, 2, exit)
+	require.Regexp(t, `not tested: The key-value server in kvraft is not tested: it does not build: .*server.go:\d+:\d+: undefined: undefined\n`, stdout)
+	require.Contains(t, stdout, "\nnot checked: 2 of 2 scenarios passed, 1 skipped")
 
 	replaceIn(t, server, "undefined()\n", "")
 	replaceIn(t, filepath.Join(dir, "src", "kvraft", "client.go"), "Get(key string) string { return", "Get(key string, again bool) string { return")

@@ -48,8 +48,9 @@ func run(ctx context.Context, args []string, stdout io.Writer) (exit int, err er
 	}
 	command := node.Command{Path: words[0], Args: words[1:], Timeout: timeout}
 	if *check {
-		f.Run = shortScenarios
+		f.Run, f.Lenient = shortScenarios, true
 	}
+	defer f.Close()
 	if err := f.Check(func(runner.Scenario) bool { return true }); err != nil {
 		return launch.NotChecked, err
 	}

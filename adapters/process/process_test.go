@@ -103,7 +103,7 @@ func TestKnownFailures(t *testing.T) {
 		known, says string
 		exit        int
 	}{
-		{`"property":"Election Safety","facts":"the leader of term 1$","address":"https://example.com/1"`, "Note: Election Safety failed, but does not count: known issue: all lead https://example.com/1 (1 run)\n", launch.Passed},
+		{`"property":"Election Safety","facts":"the leader of term 1$","address":"https://example.com/1"`, "Note: Election Safety failed, but does not count: known issue: all lead https://example.com/1 (1 run)\n", launch.NotChecked},
 		{`"property":"Election Safety","facts":"the leader of term 2"`, "did not fail as the known issue says (Election Safety: all lead)", launch.Failed},
 		{`"property":"One Vote","rare":true`, "failed: 0 of 1 scenario passed\n", launch.Failed},
 		{`"property":"Elections"`, `election/InitialElection names the unknown property "Elections"`, launch.NotChecked},
@@ -141,6 +141,10 @@ func TestUnusablePrograms(t *testing.T) {
 	exit, stdout, stderr := command(t, append([]string{"-run", "membership/On", "-o", t.TempDir()}, allLead...)...)
 	require.Equal(t, launch.NotChecked, exit, stderr)
 	require.Regexp(t, `\nnot checked: 0 of 0 scenarios passed, \d+ skipped \(no Membership\)\n$`, stdout)
+
+	exit, stdout, _ = command(t, append([]string{"-run", "InitialElection|membership/", "-o", t.TempDir()}, example(t)...)...)
+	require.Equal(t, launch.NotChecked, exit, stdout)
+	require.Contains(t, stdout, "-run membership/: no scenario of these was checked\n")
 }
 
 func TestInterrupted(t *testing.T) {
@@ -164,4 +168,17 @@ func TestEventsAndAnswersArePrinted(t *testing.T) {
 	require.Equal(t, launch.Failed, exit, stdout)
 	require.Regexp(t, `(?m)^0 ← {"now":0,"event":"init",.*}\n0 → {"term":1,"leader":0}$`, stdout)
 	require.Regexp(t, `leader: expected true or false, got 0\n *event:  {"now":0,"event":"init",.*}\n *answer: {"term":1,"leader":0}\n`, stdout)
+}
+
+// TestKilledNode tells a node that the machine kills from one that only says so.
+func TestKilledNode(t *testing.T) {
+	for end, want := range map[string]int{
+		"kill -9 $$": launch.NotChecked,
+		"echo 'out of memory (signal: killed)' >&2; exit 1": launch.Failed,
+	} {
+		node := `while read -r line; do case $line in *hello*) echo '` + hello + `';; *) ` + end + `;; esac; done`
+		exit, stdout, stderr := command(t, "-run", "election/InitialElection", "-o", t.TempDir(), "--", "sh", "-c", node)
+		require.Equal(t, want, exit, "%s%s", stdout, stderr)
+		require.Contains(t, stdout, "the process ended by itself")
+	}
 }

@@ -26,9 +26,6 @@ import (
 //go:embed assets
 var assets embed.FS
 
-// PageName is the usual file name of the page.
-const PageName = "report.html"
-
 // scripts are the page's, in the order in which they need each other.
 var scripts = []string{
 	"format.js", "model.js", "layout.js", "paint.js", "rails.js", "pick.js",
@@ -46,7 +43,7 @@ const (
 // A page has the data of report.html.
 type page struct {
 	Verdict  results.Verdict   `json:"verdict"`
-	Score    string            `json:"score"`
+	Summary  []string          `json:"summary"`
 	Origins  []results.Origin  `json:"origins"`
 	Began    time.Time         `json:"began"`
 	Ended    time.Time         `json:"ended"`
@@ -65,11 +62,8 @@ type page struct {
 
 func newPage(r *results.Results) (*page, error) {
 	p := &page{
-		Verdict: r.Verdict(), Score: r.Score(), Origins: r.Origins, Began: r.Began, Ended: r.Ended,
-		Groups: r.Groups(), Problems: r.Problems, Notes: r.AllNotes(), Rows: r.Rows(), Skipped: r.Skipped,
-	}
-	for _, b := range r.Missing {
-		p.Problems = append(p.Problems, results.Problem{Where: "not finished", Text: b.String()})
+		Verdict: r.Verdict(), Summary: r.Summary(), Origins: r.Origins, Began: r.Began, Ended: r.Ended,
+		Groups: r.Groups(), Problems: r.Gaps(), Notes: r.AllNotes(), Rows: r.Rows(), Skipped: r.Skipped,
 	}
 	return p, p.addTimelines(r)
 }

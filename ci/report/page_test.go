@@ -38,7 +38,7 @@ func pageOf(t *testing.T, r results.Results, files ...runfile.File) string {
 		r.Runs = append(r.Runs, results.Run{Suite: f.Suite, Scenario: f.Scenario, Signature: fmt.Sprint(f.Scenario, i), Replay: f.Replay,
 			Report: filepath.Join(at, "report.md"), Failure: &rules.Failure{Property: rules.OneVote, Facts: []string{f.Scenario}}})
 	}
-	page := filepath.Join(dir, "new", PageName)
+	page := filepath.Join(dir, "new", results.PageName)
 	require.NoError(t, Write(page, &r))
 	html, err := os.ReadFile(page)
 	require.NoError(t, err)
@@ -178,5 +178,5 @@ func TestWrite(t *testing.T) {
 	require.Equal(t, []string{r.Runs[0].Report, r.Runs[0].Report}, p.Timelines)
 
 	require.NoError(t, os.WriteFile(filepath.Join(dir, runfile.Name), []byte(`{"schema":`), 0o666))
-	require.ErrorContains(t, Write(filepath.Join(dir, PageName), r), "run.json is not a run file")
+	require.ErrorContains(t, Write(filepath.Join(dir, results.PageName), r), "run.json is not a run file")
 }

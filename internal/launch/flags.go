@@ -9,11 +9,9 @@ import (
 	"flag"
 	"fmt"
 	"io"
-	"io/fs"
 	"os"
 	"os/exec"
 	"path/filepath"
-	"regexp"
 	"runtime"
 	"runtime/debug"
 	"slices"
@@ -43,7 +41,12 @@ type Flags struct {
 	// Services adds the suites for services to those that users can choose from.
 	Services bool
 
+	// Lenient means that a part of Run may match only scenarios that the implementation does not support.
+	Lenient bool
+
+	wishes []wish
 	chosen []suite
+	dir    *results.Dir
 }
 
 // Define defines the flags.
@@ -123,14 +126,23 @@ func (f *Flags) Check(may func(runner.Scenario) bool) (err error) {
 	if f.chosen, err = f.choose(may); err != nil || f.Out == "" {
 		return err
 	}
-	err = os.Remove(filepath.Join(f.Out, results.FileName))
-	if err == nil || errors.Is(err, fs.ErrNotExist) {
-		err = results.Append(f.Out)
-	}
-	if err != nil {
+	return f.openDir()
+}
+
+// openDir opens the directory for results.
+func (f *Flags) openDir() (err error) {
+	if f.dir, err = results.OpenDir(f.Out); err != nil {
 		return fmt.Errorf("-o: %w", err)
 	}
+	f.Out = f.dir.Path
 	return nil
+}
+
+// Close unlocks the directory for results, if there is one.
+func (f *Flags) Close() {
+	if f.dir != nil {
+		f.dir.Close()
+	}
 }
 
 // A suite has the scenarios of one suite that are to run.
@@ -139,32 +151,43 @@ type suite struct {
 	scenarios []string
 }
 
-// choose returns the scenarios that -run matches. Its pattern is for the name of a scenario, with or without its suite. The
-// full name of a scenario matches only that scenario.
+// choose returns the scenarios that -run matches. It is an error if an alternative of the pattern matches nothing.
 func (f *Flags) choose(may func(runner.Scenario) bool) (all []suite, err error) {
-	// Patterns for go test may have ^ and $ beside the slash.
-	pattern, err := regexp.Compile(strings.NewReplacer("$/^", "/", "$/", "/", "/^", "/").Replace(f.Run))
-	if err != nil {
-		return nil, fmt.Errorf("-run %s: %w", f.Run, err)
-	}
-	for _, s := range f.available(may) {
-		chosen := suite{name: s.name}
+	available := f.available(may)
+	var names []string
+	for _, s := range available {
 		for _, name := range s.scenarios {
-			if s.name+"/"+name == f.Run {
-				return []suite{{s.name, []string{name}}}, nil
-			}
-			if pattern.MatchString(s.name+"/"+name) || pattern.MatchString(name) {
-				chosen.scenarios = append(chosen.scenarios, name)
-			}
-		}
-		if len(chosen.scenarios) > 0 {
-			all = append(all, chosen)
+			names = append(names, s.name+"/"+name)
 		}
 	}
-	if all == nil {
-		return nil, fmt.Errorf("-run %s matches no scenario; docs/scenarios.md lists them", f.Run)
+	if f.wishes, err = wishes(f.Run, names); err != nil {
+		return nil, err
+	}
+	for _, s := range available {
+		s.scenarios = slices.DeleteFunc(s.scenarios, func(name string) bool {
+			return !slices.ContainsFunc(f.wishes, func(w wish) bool { return slices.Contains(w.scenarios, s.name+"/"+name) })
+		})
+		if len(s.scenarios) > 0 {
+			all = append(all, s)
+		}
 	}
 	return all, nil
+}
+
+// unmet returns a problem for each alternative of -run of which no scenario was checked.
+func (f *Flags) unmet(r *results.Results) (lines []results.Line) {
+	if f.Lenient || len(f.wishes) == 1 { // then the verdict needs evidence anyway
+		return nil
+	}
+	for _, w := range f.wishes {
+		if !slices.ContainsFunc(r.Runs, func(run results.Run) bool {
+			return slices.Contains(w.scenarios, run.Name()) && (run.IsEvidence() || run.Failure != nil)
+		}) {
+			problem := &results.Problem{Where: "-run " + w.pattern, Text: "no scenario of these was checked"}
+			lines = append(lines, results.Line{Problem: problem})
+		}
+	}
+	return lines
 }
 
 // Has reports whether the user chose scenarios of a suite.
@@ -172,10 +195,12 @@ func (f *Flags) Has(name string) bool {
 	return slices.ContainsFunc(f.chosen, func(s suite) bool { return s.name == name })
 }
 
-// Drop removes the scenarios of a suite. It reports whether others are left.
-func (f *Flags) Drop(name string) bool {
-	f.chosen = slices.DeleteFunc(f.chosen, func(s suite) bool { return s.name == name })
-	return len(f.chosen) > 0
+// Drop removes the scenarios of a suite and returns their names. It reports whether others are left.
+func (f *Flags) Drop(name string) (dropped []string, areLeft bool) {
+	if i := slices.IndexFunc(f.chosen, func(s suite) bool { return s.name == name }); i >= 0 {
+		dropped, f.chosen = f.chosen[i].scenarios, slices.Delete(f.chosen, i, i+1)
+	}
+	return dropped, len(f.chosen) > 0
 }
 
 // available returns the scenarios to choose from.

@@ -16,6 +16,7 @@ import (
 	"testing"
 
 	"github.com/raftcheck/raftcheck/internal/process"
+	"github.com/raftcheck/raftcheck/internal/terminal"
 	"github.com/raftcheck/raftcheck/raftiface"
 	"github.com/raftcheck/raftcheck/suites"
 	"github.com/raftcheck/raftcheck/suites/results"
@@ -45,7 +46,7 @@ func Finish(name string, exit int, err error, stderr io.Writer) int {
 	if err == nil || errors.Is(err, flag.ErrHelp) {
 		return exit
 	}
-	fmt.Fprintf(stderr, "raftcheck %s: %s\n", name, Printable(err.Error()))
+	fmt.Fprintf(stderr, "raftcheck %s: %s\n", name, terminal.Printable(err.Error()))
 	return cmp.Or(exit, NotChecked)
 }
 
@@ -89,6 +90,8 @@ type Job struct {
 	Replay string
 	// Verbose runs the scenarios in that process, one after the other, and prints what they print.
 	Verbose bool
+	// Skipped has the scenarios that [Flags.Drop] removed, if users should know about them.
+	Skipped []results.Skipped
 	// Notes returns what users should know when they read the results.
 	Notes func(*results.Results) []string
 }
@@ -102,21 +105,22 @@ func (f *Flags) Execute(ctx context.Context, job Job, stdout io.Writer) (exit in
 	}
 	defer temp.Remove()
 	if f.Out == "" {
-		if f.Out, err = os.MkdirTemp("", "raftcheck-"); err != nil {
+		if err := f.openDir(); err != nil {
 			return NotChecked, err
 		}
-		if err := results.Append(f.Out); err != nil {
-			return NotChecked, err
-		}
+	}
+	batch := &results.Batch{Name: job.Tested, First: f.Seed, Count: uint64(f.Seeds)}
+	if err := results.Append(f.Out, results.Line{Started: batch}); err != nil {
+		return NotChecked, err
 	}
 	total := 0
 	for _, s := range f.chosen {
 		total += len(s.scenarios)
 	}
-	fmt.Fprintf(stdout, "Testing %s with %s. Results: %s\n", Printable(job.Tested), count(total, "scenario"), f.Out)
+	fmt.Fprintf(stdout, "Testing %s with %s. Results: %s\n", terminal.Printable(job.Tested), count(total, "scenario"), f.Out)
 	output, ended := f.run(ctx, job, temp, stdout)
 	if job.Verbose {
-		fmt.Fprint(stdout, Printable(output.String()))
+		fmt.Fprint(stdout, terminal.Printable(output.String()))
 	}
 	r, err := results.Read(f.Out)
 	if err != nil {
@@ -129,17 +133,23 @@ func (f *Flags) Execute(ctx context.Context, job Job, stdout io.Writer) (exit in
 	case !endedByItself(ended) || done < total && r.Problems == nil:
 		problem = results.Problem{Where: "the test process ended early", Text: fmt.Sprintf("%v, with results for %d of %s. Its last output:\n%s", cmp.Or(ended, errors.New("exit status 0")), done, count(total, "scenario"), output.LastLines())}
 	}
+	lines := []results.Line{{Finished: batch}}
 	if problem.Where != "" {
-		r.Problems = append(r.Problems, problem)
-		if err := results.Append(f.Out, results.Line{Problem: &problem}); err != nil {
-			return NotChecked, err
-		}
+		lines = append(lines, results.Line{Problem: &problem})
+	} else {
+		lines = append(lines, f.unmet(r)...)
 	}
-	r.Notes = job.Notes(r)
-	for _, note := range r.Notes {
-		if err := results.Append(f.Out, results.Line{Note: note}); err != nil {
-			return NotChecked, err
-		}
+	for _, skipped := range job.Skipped {
+		lines = append(lines, results.Line{Skipped: &skipped})
+	}
+	for _, note := range job.Notes(r) {
+		lines = append(lines, results.Line{Note: note})
+	}
+	if err := results.Append(f.Out, lines...); err != nil {
+		return NotChecked, err
+	}
+	if r, err = results.Read(f.Out); err != nil {
+		return NotChecked, err
 	}
 	return Exit(r.Verdict()), summarize(f.Out, r, stdout)
 }

@@ -78,8 +78,9 @@ func TestWrongFlags(t *testing.T) {
 		{"-schedule none.json", "-schedule: open none.json: "},
 		{"-schedule " + damaged, "replicas is 1000000, want "},
 		{"-schedule " + good + " -run ReElection", "-run ReElection matches no scenario"},
-		{"-o " + damaged, "-o: remove " + damaged + "/runs.jsonl: not a directory"},
+		{"-o " + damaged, "-o: mkdir " + damaged + ": not a directory"},
 		{"-run (", "-run (: error parsing regexp"},
+		{"-run ReElection|BasicAgrie", "-run BasicAgrie matches no scenario"},
 		{"-run a/b/c", "-run a/b/c matches no scenario; docs/scenarios.md lists them"},
 	} {
 		f, _ := parse(t, strings.Fields(c.args)...)

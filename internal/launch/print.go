@@ -7,9 +7,9 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
-	"unicode"
 
 	"github.com/raftcheck/raftcheck/ci/report"
+	"github.com/raftcheck/raftcheck/internal/terminal"
 	"github.com/raftcheck/raftcheck/suites/results"
 	"github.com/raftcheck/raftcheck/suites/runfile"
 )
@@ -18,23 +18,19 @@ import (
 type printer struct{ io.Writer }
 
 func (p printer) Write(text []byte) (int, error) {
-	_, err := io.WriteString(p.Writer, Printable(string(text)))
+	_, err := io.WriteString(p.Writer, terminal.Printable(string(text)))
 	return len(text), err
 }
 
-const (
-	// tableFile has a line for each scenario.
-	tableFile = "scenarios.txt"
-	// longReport is from how many lines on only the path of a report is printed.
-	longReport = 120
-)
+// longReport is from how many lines on only the path of a report is printed.
+const longReport = 120
 
 // summarize writes the table to a file in dir and prints the rest: the report to read
 // first, failures, notes and the score.
 func summarize(dir string, r *results.Results, stdout io.Writer) error {
 	var table, text strings.Builder
 	r.WriteTable(&table)
-	if err := os.WriteFile(filepath.Join(dir, tableFile), []byte(table.String()), 0o666); err != nil {
+	if err := os.WriteFile(filepath.Join(dir, results.TableName), []byte(table.String()), 0o666); err != nil {
 		return err
 	}
 	fmt.Fprintln(&text)
@@ -43,14 +39,14 @@ func summarize(dir string, r *results.Results, stdout io.Writer) error {
 		writeReport(&text, groups[0].Runs[0].Report)
 	}
 	r.WriteGroups(&text)
-	page := filepath.Join(dir, report.PageName)
+	page := filepath.Join(dir, results.PageName)
 	if err := report.Write(page, r); err != nil {
 		return err
 	}
 	fmt.Fprintf(&text, "Page with timelines: %s\n", page)
-	fmt.Fprintf(&text, "Table of all scenarios: %s\n", filepath.Join(dir, tableFile))
-	r.WriteScore(&text)
-	_, err := io.WriteString(stdout, Printable(text.String()))
+	fmt.Fprintf(&text, "Table of all scenarios: %s\n", filepath.Join(dir, results.TableName))
+	r.WriteSummary(&text)
+	_, err := io.WriteString(stdout, terminal.Printable(text.String()))
 	return err
 }
 
@@ -61,7 +57,7 @@ func writeReport(text *strings.Builder, path string) {
 	if _, err := os.Stat(smaller); err == nil {
 		path = smaller
 	}
-	report, err := os.ReadFile(path)
+	report, err := runfile.ReadFile(path)
 	if err != nil {
 		return // the process ended before it wrote one
 	}
@@ -72,16 +68,6 @@ func writeReport(text *strings.Builder, path string) {
 		command, _, _ = strings.Cut(command, "\n")
 		fmt.Fprintf(text, "go %s\n\n", command)
 	}
-}
-
-// Printable replaces control characters, such as those that change a terminal's colors.
-func Printable(text string) string {
-	return strings.Map(func(r rune) rune {
-		if unicode.IsControl(r) && r != '\n' && r != '\t' {
-			return '·'
-		}
-		return r
-	}, text)
 }
 
 func count(n int, what string) string {

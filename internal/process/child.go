@@ -2,7 +2,6 @@ package process
 
 import (
 	"cmp"
-	"context"
 	"errors"
 	"os"
 	"os/exec"
@@ -10,8 +9,20 @@ import (
 	"slices"
 	"strings"
 	"sync"
-	"time"
+	"syscall"
 )
+
+// ErrLocked is the error of [Lock].
+var ErrLocked = errors.New("the directory is locked")
+
+// ErrKilled says that SIGKILL from another program ended a process. Linux sends this signal if memory runs out.
+var ErrKilled = errors.New("something else killed the process, perhaps because the machine ran out of memory")
+
+// WasKilled reports whether SIGKILL ended a process.
+func WasKilled(state *os.ProcessState) bool {
+	status, ok := state.Sys().(syscall.WaitStatus)
+	return ok && status.Signaled() && status.Signal() == syscall.SIGKILL
+}
 
 // A Child is a running command with pipes for its input and output. It is [InGroup], and ends
 // when this process ends.
@@ -114,29 +125,3 @@ func LastLines(text string) string {
 	lines := strings.Split(strings.TrimSpace(strings.ToValidUTF8(text, "?")), "\n")
 	return strings.Join(lines[max(0, len(lines)-12):], "\n")
 }
-
-// A Temp is a directory for the temporary files of a command and of all processes that it
-// starts. A process that is killed cannot remove its own files.
-type Temp struct {
-	Dir string
-}
-
-// NewTemp creates a directory whose name starts with prefix.
-func NewTemp(prefix string) (Temp, error) {
-	dir, err := os.MkdirTemp("", prefix)
-	return Temp{dir}, err
-}
-
-// Command returns a command that uses the directory. The end of ctx kills it with all its child processes. If environ is
-// nil, the command has the environment of this process.
-func (t Temp) Command(ctx context.Context, environ []string, name string, args ...string) *exec.Cmd {
-	c := exec.CommandContext(ctx, name, args...)
-	c.Env = environ
-	c.Env = append(c.Environ(), "TMPDIR="+t.Dir, "TMP="+t.Dir, "TEMP="+t.Dir)
-	EndWithAll(c)
-	c.WaitDelay = time.Second
-	return c
-}
-
-// Remove removes the directory with all files.
-func (t Temp) Remove() error { return os.RemoveAll(t.Dir) }

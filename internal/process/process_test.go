@@ -10,7 +10,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"strings"
+	"runtime"
 	"syscall"
 	"testing"
 	"time"
@@ -55,14 +55,28 @@ var parts = map[string]func(){
 			fmt.Println("still there")
 		}
 	},
-	// writer writes until a signal asks it to end, and then writes to its output and to stderr.
+	// writer has a temporary directory and a leaf, and writes for ever.
 	"writer": func() {
 		ctx := UntilAsked(io.Discard)
-		for ctx.Err() == nil {
+		temp, _ := NewTemp("writer-")
+		leaf := temp.Command(ctx, append(os.Environ(), partEnv+"=leaf"), os.Args[0])
+		leaf.Stdin, leaf.ExtraFiles = os.Stdin, []*os.File{os.NewFile(3, "life")}
+		if leaf.Start() != nil {
+			return
+		}
+		for {
 			fmt.Println("here")
 		}
-		_, err := fmt.Println("bye")
-		fmt.Fprintln(os.Stderr, context.Cause(ctx), "and still alive:", err)
+	},
+	// server writes to a pipe without a reader, as to the socket of a client that has gone. Then it waits for a signal.
+	"server": func() {
+		ctx := UntilAsked(io.Discard)
+		from, to, _ := os.Pipe()
+		from.Close()
+		to.WriteString("answer")
+		fmt.Println("here")
+		<-ctx.Done()
+		fmt.Println("asked:", context.Cause(ctx))
 	},
 }
 
@@ -199,17 +213,49 @@ func TestNohup(t *testing.T) {
 	require.Equal(t, "asked: terminated\n", line(t, lines))
 }
 
-// TestClosedOutput closes the output of a command, as the command head does.
-func TestClosedOutput(t *testing.T) {
-	c := part(t.Context(), "writer")
-	var stderr strings.Builder
-	c.Stderr = &stderr
-	out, err := c.StdoutPipe()
-	require.NoError(t, err)
-	require.NoError(t, c.Start())
-	require.NoError(t, out.Close())
-	require.NoError(t, c.Wait())
-	require.Equal(t, "broken pipe and still alive: write /dev/stdout: broken pipe\n", stderr.String())
+func TestClosedSocketIsNoRequest(t *testing.T) {
+	c := part(t.Context(), "server")
+	_, lines := start(t, c)
+	require.NoError(t, c.Process.Signal(syscall.SIGTERM))
+	require.Equal(t, "asked: terminated\n", line(t, lines))
+}
+
+// TestNothingIsLeft ends a process that cannot clean up: it kills it, or closes its output as the command head does.
+func TestNothingIsLeft(t *testing.T) {
+	if runtime.GOOS != "linux" {
+		t.Skip("only Linux ends the children of a killed process")
+	}
+	for _, signal := range []string{"killed", "broken pipe"} {
+		t.Run(signal, func(t *testing.T) {
+			t.Parallel()
+			life, held, err := os.Pipe()
+			require.NoError(t, err)
+			defer life.Close()
+			in, open, err := os.Pipe()
+			require.NoError(t, err)
+			defer open.Close() // the leaf waits until this is closed
+			dir, c := t.TempDir(), part(t.Context(), "writer")
+			c.Env, c.Stdin, c.ExtraFiles = append(c.Env, "TMPDIR="+dir), in, []*os.File{held}
+			out, err := c.StdoutPipe()
+			require.NoError(t, err)
+			require.NoError(t, c.Start())
+			require.Equal(t, "here\n", line(t, bufio.NewReader(out)))
+			require.NoError(t, held.Close())
+			if signal == "killed" {
+				require.NoError(t, c.Process.Kill())
+			} else {
+				require.NoError(t, out.Close())
+			}
+			require.EqualError(t, c.Wait(), "signal: "+signal)
+
+			require.NoError(t, life.SetReadDeadline(time.Now().Add(20*time.Second)))
+			_, err = io.ReadAll(life) // the shell that removes the directory has inherited the pipe, too
+			require.NoError(t, err, "a process still holds the pipe")
+			left, err := os.ReadDir(dir)
+			require.NoError(t, err)
+			require.Empty(t, left)
+		})
+	}
 }
 
 func TestTemp(t *testing.T) {

@@ -23,14 +23,17 @@ var requests = []os.Signal{os.Interrupt, syscall.SIGTERM, syscall.SIGHUP}
 // terminal is closed.
 var oneRequest = 250 * time.Millisecond
 
-// UntilAsked returns a context that ends when a signal asks this process to end, or when its
-// output is closed. The next signal ends the process at once. UntilAsked says so on stderr.
+// UntilAsked returns a context that ends when a signal asks this process to end. The next signal
+// ends the process at once. UntilAsked says so on stderr.
+//
+// It leaves SIGPIPE to Go: a closed standard output ends the process, and a closed socket or pipe does not.
 func UntilAsked(stderr io.Writer) context.Context {
 	heeded := slices.DeleteFunc(slices.Clone(requests), signal.Ignored) // with nohup, some are ignored
 	ctx, cancel := context.WithCancelCause(context.Background())
 	signals := make(chan os.Signal, 1)
-	// Without a handler, SIGPIPE would end the process before it has cleaned up.
-	signal.Notify(signals, append(slices.Clone(heeded), syscall.SIGPIPE)...)
+	if len(heeded) > 0 { // without arguments, Notify would take all signals
+		signal.Notify(signals, heeded...)
+	}
 	go func() {
 		cancel(errors.New((<-signals).String()))
 		time.Sleep(oneRequest)

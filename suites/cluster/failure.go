@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/raftcheck/raftcheck/internal/process"
 	"github.com/raftcheck/raftcheck/labrpc"
 	"github.com/raftcheck/raftcheck/suites/bubble"
 	"github.com/raftcheck/raftcheck/suites/rules"
@@ -25,9 +26,17 @@ func (s *Sim) reportDetail(property rules.Property, detail string, facts ...stri
 	s.observer.Fail(s.excuse(withLocks(rules.Failure{Property: property, At: s.Now(), Facts: facts, Detail: detail})))
 }
 
-// reportPanic reports a panic of the implementation.
-func (s *Sim) reportPanic(stack []byte, fact string, args ...any) {
-	s.reportDetail(rules.NoPanic, string(stack), fmt.Sprintf(fact, args...))
+// reportPanic reports a panic of the implementation with its value, which is nil for runtime.Goexit.
+func (s *Sim) reportPanic(value any, stack []byte, fact string, args ...any) {
+	err, _ := value.(error)
+	s.reportError(rules.NoPanic, err, string(stack), fmt.Sprintf(fact, args...))
+}
+
+// reportError is reportDetail for a failure that may come with an error of the implementation.
+func (s *Sim) reportError(property rules.Property, err error, detail, fact string) {
+	f := rules.Failure{Property: property, At: s.Now(), Facts: []string{fact}, Detail: detail}
+	f.External = errors.Is(err, process.ErrKilled)
+	s.observer.Fail(s.excuse(f))
 }
 
 // reportRPC reports an error of a node that the network found.
@@ -36,7 +45,7 @@ func (s *Sim) reportRPC(node int, err error) {
 	var f *labrpc.FloodError
 	switch {
 	case errors.As(err, &p):
-		s.reportPanic(p.Stack, "replica %d panicked in %s: %v", node, p.Method, p.Value)
+		s.reportPanic(p.Value, p.Stack, "replica %d panicked in %s: %v", node, p.Method, p.Value)
 	case errors.As(err, &f) && f.Within > 0:
 		s.report(rules.Efficiency, fmt.Sprintf("replica %d %v", node, f))
 	case errors.As(err, &f):
@@ -104,7 +113,7 @@ func (s *Sim) guard(f func()) {
 		switch {
 		case returned || stopped && s.isStopping():
 		case v == nil:
-			s.reportPanic(debug.Stack(), "code that the scenario called %s", labrpc.Goexit)
+			s.reportPanic(nil, debug.Stack(), "code that the scenario called %s", labrpc.Goexit)
 		default:
 			s.reportDetail(rules.Harness, string(debug.Stack()), fmt.Sprintf("the scenario panicked: %v", v))
 		}

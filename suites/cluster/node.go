@@ -151,9 +151,9 @@ func (s *Sim) call(timeout time.Duration, node int, name string, f func()) {
 	defer func() {
 		switch v := recover(); {
 		case v != nil:
-			s.reportPanic(debug.Stack(), "replica %d panicked in %s: %v", node, name, v)
+			s.reportPanic(v, debug.Stack(), "replica %d panicked in %s: %v", node, name, v)
 		case !returned && !s.nodes[node].latest.Load().isDown(): // A peer may end the goroutines of a killed replica.
-			s.reportPanic(debug.Stack(), "%s of replica %d %s", name, node, labrpc.Goexit)
+			s.reportPanic(nil, debug.Stack(), "%s of replica %d %s", name, node, labrpc.Goexit)
 		}
 	}()
 	f()

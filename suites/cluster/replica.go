@@ -79,7 +79,9 @@ func (c *Cluster) makeRaft(in *instance, applyCh chan raftiface.ApplyMsg) (raft 
 	var err error
 	c.callNow(in.number, "Make", func() { raft, err = c.config.Implementation.Make(env) })
 	if err != nil {
-		c.fail(rules.ContractMake, fmt.Sprintf("Make of replica %d (start %d) returned the error: %v", in.number, in.start, err))
+		fact := fmt.Sprintf("Make of replica %d (start %d) returned the error: %v", in.number, in.start, err)
+		c.reportError(rules.ContractMake, err, "", fact)
+		c.stopIfFailed()
 	}
 	if v := reflect.ValueOf(raft); !v.IsValid() || v.Kind() == reflect.Pointer && v.IsNil() {
 		c.fail(rules.ContractMake, fmt.Sprintf("Make of replica %d (start %d) returned a nil Raft and no error", in.number, in.start))

@@ -133,9 +133,9 @@ func (cl *serviceClient) call(what any, f func() error) (err error, answered boo
 		defer func() {
 			switch v := recover(); {
 			case v != nil:
-				c.reportPanic(debug.Stack(), "client %d panicked during %v: %v", cl.id, what, v)
+				c.reportPanic(v, debug.Stack(), "client %d panicked during %v: %v", cl.id, what, v)
 			case !returned && c.ended.Load() == 0:
-				c.reportPanic(debug.Stack(), "client %d %s during %v", cl.id, labrpc.Goexit, what)
+				c.reportPanic(nil, debug.Stack(), "client %d %s during %v", cl.id, labrpc.Goexit, what)
 			}
 		}()
 		err := f()

@@ -2,19 +2,19 @@ package results
 
 import (
 	"bufio"
+	"bytes"
 	"cmp"
 	"encoding/json"
+	"errors"
 	"fmt"
-	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/raftcheck/raftcheck/internal/process"
-	"github.com/raftcheck/raftcheck/suites/rules"
+	"github.com/raftcheck/raftcheck/suites/runfile"
 )
 
 // Results are the contents of one or more files.
@@ -42,16 +42,20 @@ func Read(dirs ...string) (*Results, error) {
 	return r.results(), nil
 }
 
-// Merge is like [Read], for the results of several machines. It adds the shards that left no
-// results to Missing.
+// Merge is like [Read], for the results of several machines. It adds a problem for each shard that left no results,
+// or did not run a scenario that the others ran.
 func Merge(dirs ...string) (*Results, error) {
 	r, err := readAll(dirs)
 	if err != nil {
 		return nil, err
 	}
-	r.started = append(r.started, r.otherShards()...)
-	return r.results(), nil
+	all := r.results()
+	all.Problems = append(all.Problems, shardProblems(r.lines)...)
+	return all, nil
 }
+
+// Of returns the results that consist of these lines.
+func Of(lines ...Line) *Results { return (&reader{lines: lines}).results() }
 
 func readAll(dirs []string) (*reader, error) {
 	r := &reader{}
@@ -75,48 +79,98 @@ func readAll(dirs []string) (*reader, error) {
 
 // A reader collects the lines of several files.
 type reader struct {
-	files             int
-	lines             []Line
-	started, finished []Batch
+	files int
+	lines []Line
 }
 
+// Results may come from anybody. These limits keep the work of reading them small.
+const (
+	maxLine   = 64 << 20 // bytes
+	maxShards = 10_000
+)
+
 func (r *reader) read(path string) error {
+	if info, err := os.Lstat(path); err != nil {
+		return err
+	} else if !info.Mode().IsRegular() {
+		return fmt.Errorf("%s: want a regular file, got one of mode %v", path, info.Mode())
+	}
 	r.files++
 	f, err := os.Open(path)
 	if err != nil {
 		return err
 	}
 	defer f.Close()
-	lines := bufio.NewReader(f)
-	for n := 1; ; n++ {
-		text, err := lines.ReadBytes('\n')
-		if err == io.EOF { // the process may have died while it wrote the last line
-			return nil
-		}
+	lines := bufio.NewScanner(f)
+	lines.Buffer(nil, maxLine)
+	lines.Split(wholeLines)
+	n := 1
+	for ; lines.Scan(); n++ {
+		line, err := parseLine(lines.Bytes(), filepath.Dir(path))
 		if err != nil {
-			return err
-		}
-		var line Line
-		if err := json.Unmarshal(text, &line); err != nil {
-			return fmt.Errorf("%s:%d: want a result as one line of JSON: %w", path, n, err)
-		}
-		if line.Run != nil && !process.IsCommand(line.Run.Replay) {
-			line.Run.Replay = process.Shell(line.Run.Replay)
-		}
-		switch {
-		case line.Started != nil:
-			r.started = append(r.started, *line.Started)
-		case line.Finished != nil:
-			r.finished = append(r.finished, *line.Finished)
-		case line.Run != nil && line.Run.Report != "" && !filepath.IsAbs(line.Run.Report):
-			line.Run.Report = filepath.Join(filepath.Dir(path), line.Run.Report)
+			return fmt.Errorf("%s:%d: %w", path, n, err)
 		}
 		r.lines = append(r.lines, line)
 	}
+	if errors.Is(lines.Err(), bufio.ErrTooLong) {
+		return fmt.Errorf("%s:%d: want a line of at most %d MiB, got a longer one", path, n, maxLine>>20)
+	}
+	return lines.Err()
+}
+
+// wholeLines is a [bufio.SplitFunc] that drops a last line without an end. The process died while it wrote this line,
+// so its batch has not finished.
+func wholeLines(data []byte, _ bool) (advance int, line []byte, err error) {
+	if i := bytes.IndexByte(data, '\n'); i >= 0 {
+		return i + 1, data[:i], nil
+	}
+	return 0, nil, nil
+}
+
+// parseLine parses a line of the file in dir.
+func parseLine(text []byte, dir string) (line Line, err error) {
+	if err := json.Unmarshal(text, &line); err != nil {
+		return line, fmt.Errorf("want a result as one line of JSON: %w", err)
+	}
+	if b := cmp.Or(line.Started, line.Finished); b != nil && b.Shards|b.Shard != 0 {
+		if b.Shard < 1 || b.Shard > b.Shards || b.Shards > maxShards {
+			return line, fmt.Errorf("want one of at most %d shards, got shard %d of %d", maxShards, b.Shard, b.Shards)
+		}
+	}
+	run := line.Run
+	if run == nil {
+		return line, nil
+	}
+	if !process.IsCommand(run.Replay) {
+		run.Replay = process.Shell(run.Replay)
+	}
+	if run.Report != "" {
+		if !isBelow(dir, run.Report) {
+			return line, fmt.Errorf("want a report in a directory below %s, got %q", dir, run.Report)
+		}
+		run.Report = filepath.Join(dir, run.Report)
+	}
+	return line, nil
+}
+
+// isBelow reports whether all files of a run are below dir, given the relative path of its report. Symbolic links
+// could lead anywhere.
+func isBelow(dir, report string) bool {
+	if !filepath.IsLocal(report) || filepath.Dir(report) == "." || filepath.Base(report) != runfile.ReportName {
+		return false
+	}
+	for path := filepath.Join(filepath.Dir(report), runfile.SmallerDir); path != "."; path = filepath.Dir(path) {
+		if info, err := os.Lstat(filepath.Join(dir, path)); err == nil && !info.IsDir() {
+			return false
+		}
+	}
+	return true
 }
 
 func (r *reader) results() *Results {
 	all := &Results{}
+	var started []Batch
+	done := map[Batch]bool{}
 	for _, line := range r.lines {
 		if all.Began.IsZero() || line.Time.Before(all.Began) {
 			all.Began = line.Time
@@ -127,6 +181,10 @@ func (r *reader) results() *Results {
 		switch {
 		case line.Origin != nil && !slices.Contains(all.Origins, *line.Origin):
 			all.Origins = append(all.Origins, *line.Origin)
+		case line.Started != nil:
+			started = append(started, *line.Started)
+		case line.Finished != nil:
+			done[*line.Finished] = true
 		case line.Run != nil:
 			all.Runs = append(all.Runs, *line.Run)
 		case line.Skipped != nil && !slices.ContainsFunc(all.Skipped, line.Skipped.same):
@@ -139,33 +197,21 @@ func (r *reader) results() *Results {
 	}
 	slices.SortStableFunc(all.Runs, compare)
 	all.Runs = slices.CompactFunc(all.Runs, Run.same)
-	for _, b := range r.started {
-		if !slices.Contains(r.finished, b) && !slices.Contains(all.Missing, b) {
-			all.Missing = append(all.Missing, b)
-		}
-	}
-	return all
-}
-
-// otherShards returns the shards that left no results.
-func (r *reader) otherShards() (all []Batch) {
-	for _, b := range r.started {
-		for shard := 1; shard <= b.Shards; shard++ {
-			has := func(other Batch) bool { return other.Shards == b.Shards && other.Shard == shard }
-			if !slices.ContainsFunc(r.started, has) {
-				all = append(all, Batch{Name: b.Name, Shard: shard, Shards: b.Shards})
-			}
+	for _, b := range started {
+		if !done[b] {
+			all.Missing, done[b] = append(all.Missing, b), true
 		}
 	}
 	return all
 }
 
 func (s Skipped) same(other Skipped) bool {
-	return s.Suite == other.Suite && s.Scenario == other.Scenario
+	return s.Implementation == other.Implementation && s.Suite == other.Suite && s.Scenario == other.Scenario
 }
 
 func (r Run) same(other Run) bool {
-	return r.Implementation == other.Implementation && r.Name() == other.Name() && r.Seed == other.Seed
+	return r.Implementation == other.Implementation && r.Name() == other.Name() && r.Seed == other.Seed &&
+		r.Test == other.Test
 }
 
 // compare orders runs. If the same run has several results, a failure comes first.
@@ -180,51 +226,6 @@ func compare(a, b Run) int {
 		return 2
 	}
 	return cmp.Or(cmp.Compare(a.Implementation, b.Implementation), cmp.Compare(a.Suite, b.Suite),
-		cmp.Compare(a.Scenario, b.Scenario), cmp.Compare(a.Seed, b.Seed), cmp.Compare(badness(a), badness(b)))
+		cmp.Compare(a.Scenario, b.Scenario), cmp.Compare(a.Seed, b.Seed), cmp.Compare(a.Test, b.Test),
+		cmp.Compare(badness(a), badness(b)))
 }
-
-// A Verdict summarizes results.
-type Verdict string
-
-const (
-	// Passed means that everything that started has finished, and nothing failed.
-	Passed Verdict = "passed"
-	// Failed means that a run failed.
-	Failed Verdict = "failed"
-	// NotChecked means that no run failed, but some runs are missing or have no result.
-	NotChecked Verdict = "not checked"
-)
-
-// Verdict summarizes the results. A failure counts more than missing results.
-func (r *Results) Verdict() Verdict {
-	v := Passed
-	if len(r.Runs) == 0 || len(r.Problems) > 0 || len(r.Missing) > 0 {
-		v = NotChecked
-	}
-	for _, run := range r.Runs {
-		switch {
-		case !run.Failed():
-		case run.inconclusive():
-			v = NotChecked
-		default:
-			return Failed
-		}
-	}
-	return v
-}
-
-// inconclusive reports whether the implementation may not be the cause of the failure: the
-// checker could not decide, or the machine ended the process.
-func (r Run) inconclusive() bool {
-	switch r.Failure.Property {
-	case rules.NoExit, rules.NoPanic, rules.ContractStuck:
-		return slices.ContainsFunc(r.Failure.Facts, func(fact string) bool {
-			return slices.ContainsFunc(endedFromOutside, func(cause string) bool { return strings.Contains(fact, cause) })
-		})
-	}
-	return r.Failure.Property.Class() == rules.NoVerdict
-}
-
-// endedFromOutside are parts of facts about a process that ended because the machine had too
-// little memory or time.
-var endedFromOutside = []string{"(signal: killed)", "out of memory", "cannot allocate memory", "(go test -timeout) was exceeded"}

@@ -8,8 +8,6 @@ package results
 
 import (
 	"cmp"
-	"encoding/json"
-	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -21,7 +19,6 @@ import (
 
 	"github.com/raftcheck/raftcheck/internal/process"
 	"github.com/raftcheck/raftcheck/suites/rules"
-	"github.com/raftcheck/raftcheck/suites/runfile"
 )
 
 // FileName is the name of the file in a directory of artifacts.
@@ -78,11 +75,13 @@ func origin() *Origin {
 	return o
 }
 
-// A Batch is a scenario, or a whole command, with a range of seeds.
+// A Batch is a scenario, a test or a whole command, with a range of seeds.
 type Batch struct {
-	Name  string `json:"name"`
-	First uint64 `json:"first"` // seed
-	Count uint64 `json:"count"` // 0 means as many seeds as fit into the given time
+	Name string `json:"name"`
+	// Scenario is the full name of the scenario, if the batch has only one.
+	Scenario string `json:"scenario,omitempty"`
+	First    uint64 `json:"first"` // seed
+	Count    uint64 `json:"count"` // 0 means as many seeds as fit into the given time
 	// Shard is this machine's number, from 1 to Shards, if several share the work.
 	Shard  int `json:"shard,omitempty"`
 	Shards int `json:"shards,omitempty"`
@@ -120,7 +119,8 @@ type Run struct {
 	Known string `json:"known,omitempty"`
 	// Signature is equal for failures that probably have the same cause.
 	Signature string `json:"signature,omitempty"`
-	// Report is the path of the run's report, and Replay the command that repeats it.
+	// Report is the path of the run's report, and Replay the command that repeats it. In the file, the path is
+	// relative, and below the directory of the file.
 	Report string `json:"report,omitempty"`
 	Replay string `json:"replay,omitempty"`
 
@@ -132,19 +132,30 @@ type Run struct {
 	Messages int `json:"messages"`
 	Bytes    int `json:"bytes"`
 	Commits  int `json:"commits"`
-	// Operations is the number of client operations that Porcupine checked.
-	Operations int `json:"operations"`
 	// Leaked is the number of goroutines that remained after all replicas were killed.
 	Leaked int `json:"leaked_goroutines,omitempty"`
-	// Unread has the kinds of messages that raftcheck could not read. Then most message rules are
-	// off.
-	Unread []string `json:"unread,omitempty"`
-	// Ignored has the message rules that were off in this run.
-	Ignored []string `json:"ignored,omitempty"`
 	// Hints name likely mistakes that do not fail a run by themselves.
 	Hints []string `json:"hints,omitempty"`
-	// Faults is how often the scenario of a failed run changed the cluster.
-	Faults int `json:"faults,omitempty"`
+
+	// NotReached says why the scenario did not reach the situation that it tests. It is "" if it did.
+	NotReached string `json:"not_reached,omitempty"`
+	// Faults is the number of faults that took effect.
+	Faults int `json:"faults"`
+	// MessagesSeen is the number of requests and replies between replicas. The message rules checked
+	// MessagesRead of them. Unread describes the kinds of the others.
+	MessagesSeen int      `json:"messages_seen"`
+	MessagesRead int      `json:"messages_read"`
+	Unread       []string `json:"unread,omitempty"`
+	// RulesOff has the message rules that unread messages turned off, wholly or in part. Ignored has those that
+	// the user or earlier failures turned off.
+	RulesOff []rules.Property `json:"rules_off,omitempty"`
+	Ignored  []rules.Property `json:"ignored,omitempty"`
+	// Operations is the number of client operations that were checked for linearizability. They form Histories, one
+	// for each key. Porcupine decided ByPorcupine of these.
+	Operations  int `json:"operations"`
+	Histories   int `json:"histories"`
+	ByPorcupine int `json:"by_porcupine"`
+
 	// Events is the number of events in the trace, and Trace is its hash. Runs with the same hash
 	// had the same events at the same times.
 	Events int    `json:"events"`
@@ -167,17 +178,25 @@ func (r Run) String() string {
 	} else if r.Failure != nil {
 		result = "... Known  --"
 	}
-	return fmt.Sprintf("%s %5.1f %2d %6d %9d %5d   seed %d, %d operations checked, trace %s",
+	line := fmt.Sprintf("%s %5.1f %2d %6d %9d %5d   seed %d, %d operations checked, trace %s",
 		result, r.Virtual.Seconds(), r.Replicas, r.Messages, r.Bytes, r.Commits, r.Seed, r.Operations, r.Trace)
+	if r.Failure == nil && r.NotReached != "" {
+		line += "; not reached: " + r.NotReached
+	}
+	return line
 }
 
-// A Skipped scenario did not run.
+// A Skipped scenario did not run, because the implementation does not support it.
 type Skipped struct {
-	Suite    string `json:"suite"`
-	Scenario string `json:"scenario"`
-	Reason   string `json:"reason"`
+	// Implementation is the name and version of the Raft under test.
+	Implementation string `json:"implementation,omitempty"`
+	Suite          string `json:"suite"`
+	Scenario       string `json:"scenario"`
+	Reason         string `json:"reason"`
 	// Lacking has the missing features of the implementation, if these are the reason.
 	Lacking []string `json:"lacking,omitempty"`
+	// Broken means that the implementation has code for the scenario, but this code cannot run.
+	Broken bool `json:"broken,omitempty"`
 }
 
 // A Problem is a failure that is not the result of a run, such as code that does not compile, or
@@ -185,69 +204,4 @@ type Skipped struct {
 type Problem struct {
 	Where string `json:"where"` // a package, a test or a scenario
 	Text  string `json:"text"`
-}
-
-// NewDir returns an empty directory for results. It creates dir if needed, and removes earlier
-// results. If dir is "", it creates a temporary directory.
-func NewDir(dir, pattern string) (string, error) {
-	if dir == "" {
-		return os.MkdirTemp("", pattern)
-	}
-	if err := os.MkdirAll(dir, 0o777); err != nil {
-		return "", err
-	}
-	old, err := filepath.Glob(filepath.Join(dir, "*", runfile.Name))
-	if err != nil {
-		return "", err
-	}
-	errs := []error{os.RemoveAll(filepath.Join(dir, FileName))}
-	for _, file := range old {
-		errs = append(errs, os.RemoveAll(filepath.Dir(file)))
-	}
-	return dir, errors.Join(errs...)
-}
-
-// forFile returns the run for the file in dir. The path of the report is relative, so that the
-// directory can be moved. The detail of a failure is only in the report.
-func (r Run) forFile(dir string) *Run {
-	if full, err := filepath.Abs(dir); err == nil {
-		if path, err := filepath.Rel(full, r.Report); err == nil && filepath.IsLocal(path) {
-			r.Report = path
-		}
-	}
-	if r.Failure != nil {
-		failure := *r.Failure
-		failure.Detail = ""
-		r.Failure = &failure
-	}
-	return &r
-}
-
-// Append adds lines to the file in a directory. It creates both if needed.
-func Append(dir string, lines ...Line) error {
-	if err := os.MkdirAll(dir, 0o777); err != nil {
-		return err
-	}
-	f, err := os.OpenFile(filepath.Join(dir, FileName), os.O_APPEND|os.O_CREATE|os.O_WRONLY, 0o666)
-	if err != nil {
-		return err
-	}
-	defer f.Close()
-	var text strings.Builder
-	encoder := json.NewEncoder(&text)
-	encoder.SetEscapeHTML(false)
-	if info, err := f.Stat(); err == nil && info.Size() == 0 {
-		lines = append([]Line{{Origin: origin()}}, lines...)
-	}
-	for _, line := range lines {
-		line.Time = time.Now().UTC().Truncate(time.Second)
-		if line.Run != nil {
-			line.Run = line.Run.forFile(dir)
-		}
-		if err := encoder.Encode(line); err != nil {
-			return fmt.Errorf("results: %w", err)
-		}
-	}
-	_, err = f.WriteString(text.String()) // one write, so that lines of other processes do not mix with these
-	return err
 }

@@ -15,6 +15,8 @@ type Failure struct {
 	// Cause names a bug that probably led to the failure, or is "". It is a message rule if a
 	// message broke that rule before, and the run ignored it.
 	Cause string `json:",omitempty"`
+	// External means that the machine ended the run, for example for lack of memory. The implementation may be correct.
+	External bool `json:",omitempty"`
 	// Facts are the observations that contradict each other. Each has one line or a few.
 	Facts []string
 	// Detail is a long text: goroutines or a stack.

@@ -6,7 +6,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
-	"os"
 	"slices"
 	"time"
 
@@ -17,12 +16,6 @@ import (
 
 // Schema is the version of the format. New fields do not change it.
 const Schema = "raftcheck/run/1"
-
-// Name is the name of the file in the directory of a run.
-const Name = "run.json"
-
-// SmallerDir is the directory for the run of a reduced scenario, below that of the whole one.
-const SmallerDir = "shrunk"
 
 // A File has the result of a run, and its events in order. Times are nanoseconds since the
 // start of the run.
@@ -203,7 +196,7 @@ func (f *File) Write(w io.Writer) error {
 
 // Read reads what [File.Write] wrote to a file.
 func Read(path string) (*File, error) {
-	data, err := os.ReadFile(path)
+	data, err := ReadFile(path)
 	if err != nil {
 		return nil, fmt.Errorf("runfile: read run file: %w", err)
 	}

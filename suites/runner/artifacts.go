@@ -2,7 +2,6 @@ package runner
 
 import (
 	"bytes"
-	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -13,15 +12,6 @@ import (
 	"github.com/raftcheck/raftcheck/suites/runfile"
 )
 
-// The files about a run. A child process cannot name others.
-const (
-	reportFile   = "report.md" // for people
-	traceFile    = "trace.txt"
-	scheduleFile = "schedule.json" // a reduced scenario
-)
-
-var artifactFiles = []string{reportFile, runfile.Name, traceFile, "history.jsonl", "goroutines.txt", "replicas.log", scheduleFile}
-
 // files returns the files about a run. The report has more sections, if any are given.
 func (e *execution) files(more ...section) map[string][]byte {
 	data := e.runFile()
@@ -30,27 +20,27 @@ func (e *execution) files(more ...section) map[string][]byte {
 	}
 	var run, history bytes.Buffer
 	data.Write(&run)
-	files := map[string][]byte{reportFile: []byte(markdown(data, more...)), runfile.Name: run.Bytes()}
+	files := map[string][]byte{runfile.ReportName: []byte(markdown(data, more...)), runfile.Name: run.Bytes()}
 	if e.result.Trace != nil {
 		var trace bytes.Buffer
 		for _, event := range e.result.Trace.Events() {
 			fmt.Fprintln(&trace, event)
 		}
-		files[traceFile] = trace.Bytes()
+		files[runfile.TraceName] = trace.Bytes()
 	}
 	if len(e.result.History) > 0 {
 		e.result.History.Write(&history)
-		files["history.jsonl"] = history.Bytes()
+		files[runfile.HistoryName] = history.Bytes()
 	}
 	if e.Failure != nil && e.Failure.Detail != "" {
-		files["goroutines.txt"] = []byte(e.Failure.Detail)
+		files[runfile.GoroutinesName] = []byte(e.Failure.Detail)
 	}
 	if lines := e.result.Lines(); len(lines) > 0 {
 		var log bytes.Buffer
 		for _, l := range lines {
 			fmt.Fprintf(&log, "%12.6fs  %d  %s\n", l.At.Seconds(), l.From, l.Text)
 		}
-		files["replicas.log"] = log.Bytes()
+		files[runfile.LogName] = log.Bytes()
 	}
 	return files
 }
@@ -85,15 +75,4 @@ var reportsDir = sync.OnceValue(func() string {
 // artifactsDir returns the directory for the files about a run.
 func artifactsDir(r results.Run) string {
 	return filepath.Join(reportsDir(), fmt.Sprintf("%s-%s-seed%d", r.Suite, r.Scenario, r.Seed))
-}
-
-// writeFiles writes the files about a run to a directory.
-func writeFiles(dir string, files map[string][]byte) error {
-	err := os.MkdirAll(dir, 0o777)
-	for _, name := range artifactFiles {
-		if data, ok := files[name]; ok {
-			err = errors.Join(err, os.WriteFile(filepath.Join(dir, name), data, 0o666))
-		}
-	}
-	return err
 }

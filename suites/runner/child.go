@@ -77,7 +77,8 @@ func (s *test) runChild(ctx context.Context, c child, got func(run) error) (exit
 	command.WaitDelay = time.Second
 	command.Stdout, command.Stderr = &output, &output
 	command.ExtraFiles = []*os.File{to} // resultsFD
-	err = command.Start()
+	process.EndWithThread(command)
+	process.Lasting(func() { err = command.Start() })
 	to.Close()
 	if err != nil {
 		return exit{}, err
@@ -104,11 +105,7 @@ func (s *test) runChild(ctx context.Context, c child, got func(run) error) (exit
 // childArgs returns the arguments of a child process: the flags of this one, except those
 // that say which tests and seeds to run, and where.
 func (s *test) childArgs(c child) []string {
-	timeout := time.Duration(0)
-	if deadline, ok := s.Deadline(); ok && os.Getenv(ServeVar) == "" { // a click may come just before the deadline
-		timeout = max(time.Second, time.Until(deadline))
-	}
-	args := []string{"-test.run=" + c.pattern, "-test.count=1", "-test.paniconexit0", fmt.Sprint("-test.timeout=", timeout),
+	args := []string{"-test.run=" + c.pattern, "-test.count=1", "-test.paniconexit0", "-test.timeout=0",
 		fmt.Sprint("-raft.seed=", c.first), fmt.Sprint("-raft.seeds=", c.seeds)}
 	flag.Visit(func(f *flag.Flag) {
 		own := []string{"raft.seed", "raft.seeds", "raft.for", "raft.procs", "raft.isolate", "raft.ignore", "raft.artifacts"}
@@ -176,6 +173,9 @@ func readRuns(from io.ReadCloser, ended <-chan struct{}, timeout time.Duration, 
 // crashLine matches the start of the message with which the Go runtime ends a process.
 var crashLine = regexp.MustCompile(`(?m)^(panic: |fatal error: )`)
 
+// outOfMemory matches the message of the Go runtime if the system refuses to give it memory.
+var outOfMemory = regexp.MustCompile(`^fatal error: (runtime: )?(out of memory|cannot allocate memory)`)
+
 // failure returns what the implementation did to its process.
 func (e exit) failure() *rules.Failure {
 	crash, stack := "", ""
@@ -192,14 +192,16 @@ func (e exit) failure() *rules.Failure {
 		before = fmt.Sprintf("%s%q", afterPrinting, output[strings.LastIndex(output, "\n")+1:])
 	}
 	f := &rules.Failure{Property: rules.NoExit}
+	var ended *exec.ExitError
 	outcome, gaveUp := bubble.OutcomeOfPanic(crash)
 	switch {
 	case errors.Is(e.err, errSilent):
 		f.Property = rules.ContractStuck
 		f.Facts = []string{e.err.Error() + "; raftcheck killed it", last}
-	case strings.Contains(crash, "test timed out"):
-		f.Property = rules.ContractStuck
-		f.Facts = []string{"the time limit for all tests (go test -timeout) was exceeded"}
+	case errors.As(e.err, &ended) && process.WasKilled(ended.ProcessState):
+		f.External, f.Facts = true, []string{process.ErrKilled.Error(), last}
+	case outOfMemory.MatchString(crash):
+		f.External, f.Facts = true, []string{"the machine ran out of memory: " + crash + in}
 	case strings.Contains(crash, "unexpected call to os.Exit(0) during test"):
 		f.Facts = []string{"the implementation ended the process with os.Exit(0)" + in}
 	case gaveUp:

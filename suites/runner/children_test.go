@@ -16,8 +16,10 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/raftcheck/raftcheck/suites/rules"
 	"github.com/stretchr/testify/require"
+
+	"github.com/raftcheck/raftcheck/suites/rules"
+	"github.com/raftcheck/raftcheck/suites/runfile"
 )
 
 // differs matches text that differs between two processes.
@@ -61,7 +63,7 @@ func TestEventsBeforeAnExit(t *testing.T) {
 	out, passed := runTests(t, "Exits", "-raft.isolate", "-raft.artifacts="+dir)
 	require.False(t, passed)
 	require.Regexp(t, `child/Exits, seed 1: Exit at \d\.\d+s`, out)
-	report := read(t, filepath.Join(dir, "child-Exits-seed1", reportFile), "")
+	report := read(t, filepath.Join(dir, "child-Exits-seed1", runfile.ReportName), "")
 	require.Contains(t, report, "accepted T")
 	require.Regexp(t, `\| \d \| leader \|`, report)
 }

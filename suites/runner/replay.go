@@ -119,11 +119,11 @@ func (s *test) reduce(e *execution) *run {
 	if !isSame(smaller.result) {
 		return &run{Text: found.Summary + ", but this run does not replay"}
 	}
-	file := filepath.Join(artifactsDir(e.Run), runfile.SmallerDir, scheduleFile)
+	file := filepath.Join(artifactsDir(e.Run), runfile.SmallerDir, runfile.ScheduleName)
 	smaller.Replay = s.replaySmaller(path.Dir(s.Name())+"/"+found.Test, smaller.Seed, found.Flag, file)
 	events := strings.Join(smaller.mainEvents(), "\n")
-	r := &run{Run: smaller.Run, Files: smaller.files(section{"Events", events}, section{scheduleFile, string(found.Content)})}
-	r.Files[scheduleFile] = found.Content
+	r := &run{Run: smaller.Run, Files: smaller.files(section{"Events", events}, section{runfile.ScheduleName, string(found.Content)})}
+	r.Files[runfile.ScheduleName] = found.Content
 	r.Text = fmt.Sprintf("%s, in %.1f s\n  replay:    %s\n  events:\n    %s", found.Summary, time.Since(begin).Seconds(), smaller.Replay, strings.ReplaceAll(events, "\n", "\n    "))
 	return r
 }
@@ -137,7 +137,7 @@ func firstDifference(first, second run) string {
 		}
 		return fmt.Sprintf("the second run has the same trace (%d events) but %s, so the cause is not visible in the events", first.Events, result)
 	}
-	a, b := bytes.Split(first.Files[traceFile], []byte("\n")), bytes.Split(second.Files[traceFile], []byte("\n"))
+	a, b := bytes.Split(first.Files[runfile.TraceName], []byte("\n")), bytes.Split(second.Files[runfile.TraceName], []byte("\n"))
 	if len(a) <= first.Events || len(b) <= second.Events {
 		return "the traces differ, but they are too long to compare"
 	}

@@ -15,6 +15,7 @@ import (
 	"github.com/raftcheck/raftcheck/raft"
 	"github.com/raftcheck/raftcheck/raftiface"
 	"github.com/raftcheck/raftcheck/suites/rules"
+	"github.com/raftcheck/raftcheck/suites/runfile"
 )
 
 // A Raft is the reference with a bug that only shows after another run in the same process: a
@@ -136,7 +137,7 @@ func TestSmallerScenario(t *testing.T) {
 
 func TestFirstDifference(t *testing.T) {
 	traced := func(hash string, events int, trace string) run {
-		r := run{Files: map[string][]byte{traceFile: []byte(trace)}}
+		r := run{Files: map[string][]byte{runfile.TraceName: []byte(trace)}}
 		r.Trace, r.Events = hash, events
 		return r
 	}

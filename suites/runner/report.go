@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/raftcheck/raftcheck/checker"
+	"github.com/raftcheck/raftcheck/internal/terminal"
 	"github.com/raftcheck/raftcheck/raftiface"
 	"github.com/raftcheck/raftcheck/suites/results"
 	"github.com/raftcheck/raftcheck/suites/rules"
@@ -27,7 +28,7 @@ func (s *test) report(r *run, full bool) {
 		text = s.fullReport(r)
 	}
 	if r.Known != "" {
-		s.Logf("does not count: %s\n%s", r.Known, text)
+		s.Logf("does not count: %s\n%s", r.Known, terminal.Printable(text))
 		return
 	}
 	s.Attr("raftcheck.property", string(r.Failure.Property))
@@ -35,7 +36,7 @@ func (s *test) report(r *run, full bool) {
 	if r.Replay != "" {
 		s.Attr("raftcheck.replay", r.Replay)
 	}
-	s.Error(text)
+	s.Error(terminal.Printable(text))
 }
 
 // keepsPassed reports whether a run that passes leaves files, too: with -v, a directory for them, and one seed.
@@ -47,11 +48,11 @@ func (s *test) keepsPassed() bool {
 // keep writes the files of a run that passed.
 func (s *test) keep(r *run) {
 	dir := artifactsDir(r.Run)
-	if err := writeFiles(dir, r.Files); err != nil {
+	if err := runfile.WriteDir(dir, r.Files); err != nil {
 		s.Errorf("runner: -raft.artifacts: %v", err)
 		return
 	}
-	r.Report = filepath.Join(dir, reportFile)
+	r.Report = filepath.Join(dir, runfile.ReportName)
 	s.Logf("report: %s", r.Report)
 }
 
@@ -67,14 +68,14 @@ func (s *test) fullReport(r *run) string {
 		text += fmt.Sprintf("  replayed:  %s\n", replayed)
 	}
 	dir := artifactsDir(r.Run)
-	if err := writeFiles(dir, shown.Files); err != nil {
+	if err := runfile.WriteDir(dir, shown.Files); err != nil {
 		return text + fmt.Sprintf("  report:    could not be written: %v\n%s", err, r.Failure.Detail)
 	}
-	r.Failure, r.Replay, r.Report = shown.Failure, shown.Replay, filepath.Join(dir, reportFile)
+	r.Failure, r.Replay, r.Report = shown.Failure, shown.Replay, filepath.Join(dir, runfile.ReportName)
 	text += "  report:    " + r.Report
 	if smaller := shown.Smaller; smaller != nil {
 		text += "\n  shrunk:    " + smaller.Text
-		if err := writeFiles(filepath.Join(dir, runfile.SmallerDir), smaller.Files); err != nil {
+		if err := runfile.WriteDir(filepath.Join(dir, runfile.SmallerDir), smaller.Files); err != nil {
 			text += fmt.Sprintf("\n  artifacts: could not be written: %v", err)
 		}
 	}
@@ -201,8 +202,8 @@ type progress struct {
 
 var allRuns = progress{began: time.Now(), shown: time.Now(), signatures: map[string]bool{}}
 
-// terminal returns the terminal of this process, or nil. Standard output would not do, because go test holds it back.
-var terminal = sync.OnceValue(func() *os.File {
+// tty returns the terminal of this process, or nil. Standard output would not do, because go test holds it back.
+var tty = sync.OnceValue(func() *os.File {
 	f, _ := os.OpenFile("/dev/tty", os.O_WRONLY, 0)
 	return f
 })
@@ -221,14 +222,14 @@ func (p *progress) add(r results.Run) {
 	}
 	if isCommand() && r.Failed() && !p.signatures[r.Signature] {
 		p.signatures[r.Signature], p.shown = true, time.Now()
-		fmt.Fprint(terminal(), clearLine)
+		fmt.Fprint(tty(), clearLine)
 		fmt.Fprintf(os.Stderr, "failed: %s, seed %d: %s\n", r.Name(), r.Seed, r.Signature)
 	}
 	line := fmt.Sprintf("%v: %s, seed %d; %d runs, %d failed", time.Since(p.began).Round(time.Second), r.Name(), r.Seed, p.runs, p.failed)
 	switch since := time.Since(p.shown); {
-	case terminal() != nil && since > time.Second:
-		fmt.Fprint(terminal(), clearLine, line)
-	case terminal() == nil && isCommand() && since > 20*time.Second:
+	case tty() != nil && since > time.Second:
+		fmt.Fprint(tty(), clearLine, line)
+	case tty() == nil && isCommand() && since > 20*time.Second:
 		fmt.Fprintln(os.Stderr, line)
 	default:
 		return

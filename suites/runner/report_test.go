@@ -37,11 +37,11 @@ func TestReport(t *testing.T) {
 	blanks := regexp.MustCompile(`[ \t]+`)
 	require.Contains(t, blanks.ReplaceAllString(got, " "), blanks.ReplaceAllString(want, " "))
 
-	report := read(t, dir, reportFile)
+	report := read(t, dir, runfile.ReportName)
 	require.Contains(t, report, "# child/Fails, seed 3: Claim violated")
 	require.Contains(t, report, "two is 3")
 	require.Contains(t, report, "go test github.com/")
-	events := read(t, dir, traceFile)
+	events := read(t, dir, runfile.TraceName)
 	require.Contains(t, events, "crash [2]")
 	require.Contains(t, events, `put(k1, "v1") at index 1`)
 	history, err := checker.ReadHistory(strings.NewReader(read(t, dir, "history.jsonl")))
@@ -76,18 +76,6 @@ func TestReport(t *testing.T) {
 	require.NotEmpty(t, kinds[trace.Delivered].Content)
 	require.Contains(t, kinds, trace.Halted)
 	require.Positive(t, kinds[trace.Shown].Term)
-}
-
-// TestWriteFiles has a child process name a file outside of the directory.
-func TestWriteFiles(t *testing.T) {
-	dir := filepath.Join(t.TempDir(), "a", "b")
-	require.NoError(t, writeFiles(dir, map[string][]byte{"../x": nil, "x": nil, traceFile: []byte("trace")}))
-	files, err := filepath.Glob(filepath.Join(dir, "..", "*"))
-	require.NoError(t, err)
-	require.Equal(t, []string{dir}, files)
-	files, err = filepath.Glob(filepath.Join(dir, "*"))
-	require.NoError(t, err)
-	require.Equal(t, []string{filepath.Join(dir, traceFile)}, files)
 }
 
 func TestDescribeMessages(t *testing.T) {

@@ -52,6 +52,7 @@ func Run(t *testing.T, impl raftiface.Implementation, suite Suite) {
 	if err := impl.Validate(); err != nil {
 		t.Fatal(err)
 	}
+	defer Summarize(t)()
 	runSuite(t, impl, nil, suite)
 }
 
@@ -61,6 +62,7 @@ func RunService(t *testing.T, service raftiface.Service, suite Suite) {
 	if err := service.Validate(); err != nil {
 		t.Fatal(err)
 	}
+	defer Summarize(t)()
 	runSuite(t, service.Implementation(), &service, suite)
 }
 
@@ -145,11 +147,41 @@ func reportProblem(t *testing.T, where, text string) {
 
 // record adds a line to runs.jsonl if there is a directory for results.
 func record(t *testing.T, line results.Line) {
+	recorded.Lock()
+	recorded.lines = append(recorded.lines, line)
+	recorded.Unlock()
 	if *artifactsFlag == "" || isChild() {
 		return
 	}
 	if err := results.Append(*artifactsFlag, line); err != nil {
 		t.Errorf("runner: -raft.artifacts: %v", err)
+	}
+}
+
+// recorded has the lines of this process since the last summary, and the number of calls of Summarize that are open.
+var recorded struct {
+	sync.Mutex
+	lines []results.Line
+	open  int
+}
+
+// Summarize returns a function that prints the evidence of the runs from now on. Of nested calls, the outermost prints.
+func Summarize(t *testing.T) (end func()) {
+	if isCommand() || isChild() {
+		return func() {}
+	}
+	recorded.Lock()
+	defer recorded.Unlock()
+	recorded.open++
+	return func() {
+		recorded.Lock()
+		defer recorded.Unlock()
+		if recorded.open--; recorded.open > 0 || len(recorded.lines) == 0 {
+			return
+		}
+		// go test shows standard output also without -v, if it tests the current directory.
+		fmt.Println(strings.Join(results.Of(recorded.lines...).Summary(), "\n"))
+		recorded.lines = nil
 	}
 }
 
@@ -172,7 +204,7 @@ func (s *test) fullName() string { return s.suite + "/" + s.scenario.Name }
 // run runs the scenario with all seeds and reports the results.
 func (s *test) run() {
 	if reason, lacking := s.reasonToSkip(); reason != "" {
-		record(s.T, results.Line{Skipped: &results.Skipped{Suite: s.suite, Scenario: s.scenario.Name, Reason: reason, Lacking: lacking}})
+		record(s.T, results.Line{Skipped: &results.Skipped{Implementation: nameOf(s.impl), Suite: s.suite, Scenario: s.scenario.Name, Reason: reason, Lacking: lacking}})
 		s.Skip(reason)
 	}
 	summary := summaryOf(s.impl)
@@ -192,10 +224,10 @@ func (s *test) run() {
 		s.serve(socket, first)
 		return
 	}
-	batch := &results.Batch{Name: nameOf(s.impl) + " " + s.fullName(), First: first, Count: seeds}
+	batch := &results.Batch{Name: testedPackage() + " " + s.Name(), Scenario: s.fullName(), First: first, Count: seeds}
 	record(s.T, results.Line{Started: batch})
 	if seeds != 1 && !isCommand() {
-		defer fmt.Fprint(terminal(), clearLine)
+		defer fmt.Fprint(tty(), clearLine)
 	}
 	ran, failed, stopped := uint64(0), 0, false
 	full := quota{}
@@ -339,12 +371,8 @@ func (s *test) execute(sc Scenario, seed uint64, contents bool) *execution {
 	r.Scenario, r.Virtual, r.Wall = name, a.Virtual, time.Since(begin)
 	r.Messages, r.Bytes, r.Commits, r.Operations = a.Messages, a.Bytes, a.Commits, a.Check.Operations
 	r.Leaked, r.Hints, r.Unread = a.Leaked, a.Hints, a.Rules.Unread
-	for _, p := range s.ignored {
-		r.Ignored = append(r.Ignored, string(p))
-	}
-	if a.Failure != nil {
-		r.Faults = len(a.Faults())
-	}
+	r.NotReached, r.Faults, r.Histories, r.ByPorcupine = a.NotReached, a.FaultsInEffect, a.Check.Histories, a.Check.ByPorcupine
+	r.MessagesSeen, r.MessagesRead, r.RulesOff, r.Ignored = a.Rules.Sent, a.Rules.Read, a.Rules.Off(), s.ignored
 	if a.Trace != nil {
 		r.Events, r.Trace = a.Trace.Len(), fmt.Sprintf("%016x", a.Trace.Hash())
 	}

@@ -17,6 +17,7 @@ import (
 	"github.com/raftcheck/raftcheck/raftiface"
 	"github.com/raftcheck/raftcheck/suites/cluster"
 	"github.com/raftcheck/raftcheck/suites/results"
+	"github.com/raftcheck/raftcheck/suites/runfile"
 )
 
 // childEnv makes TestChild run.
@@ -194,7 +195,7 @@ func TestRunPasses(t *testing.T) {
 	require.Equal(t, "child/Passes", r.Runs[0].Name())
 	require.Equal(t, uint64(7), r.Runs[0].Seed)
 	require.Nil(t, r.Runs[0].Failure)
-	report, err := os.ReadFile(filepath.Join(dir, "child-Passes-seed7", reportFile))
+	report, err := os.ReadFile(filepath.Join(dir, "child-Passes-seed7", runfile.ReportName))
 	require.NoError(t, err)
 	require.Contains(t, string(report), "# child/Passes, seed 7: passed\n")
 }

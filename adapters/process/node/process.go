@@ -55,8 +55,9 @@ type Process struct {
 
 	run   *process.Child
 	lines *bufio.Reader
-	// exited is whether the process ended without a kill. It is valid after ended is closed.
-	exited bool
+	// exited is whether the process ended its output before End, and overdue whether it was then killed after the
+	// grace. They are valid after ended is closed.
+	exited, overdue bool
 }
 
 // errKilled means that End was called during [Process.Ask].
@@ -136,6 +137,11 @@ func (p *Process) ExitReport() string {
 	return fmt.Sprintf("the process %s, and wrote nothing to standard error", how)
 }
 
+// wasKilledFromOutside reports whether SIGKILL from another program ended the process. It must follow ExitReport.
+func (p *Process) wasKilledFromOutside() bool {
+	return p.exited && !p.overdue && process.WasKilled(p.run.ProcessState)
+}
+
 // wait waits until the process is killed or closes its output, and reaps it.
 func (p *Process) wait() {
 	defer close(p.ended)
@@ -146,8 +152,8 @@ func (p *Process) wait() {
 	}
 	p.run.In.Close()
 	timer := time.AfterFunc(grace, func() { process.KillGroup(p.run.Cmd) })
-	defer timer.Stop()
 	p.run.Wait() // its state has the result
+	p.overdue = !timer.Stop()
 	p.run.Out.Close()
 }
 

@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/raftcheck/raftcheck/internal/process"
 	"github.com/raftcheck/raftcheck/raftiface"
 )
 
@@ -124,6 +125,9 @@ func (r *Raft) send(e Event) (a Answer, err error) {
 // holds r.mu.
 func (r *Raft) fail(err error) error {
 	r.broken = fmt.Errorf("node %v, event %d %w\n%s", r.process.command, r.events, err, r.process.ExitReport())
+	if r.process.wasKilledFromOutside() {
+		r.broken = fmt.Errorf("%w\n%w", r.broken, process.ErrKilled)
+	}
 	return r.broken
 }
 

@@ -94,7 +94,7 @@ func open(t *testing.T, runs ...*runfile.File) *browser {
 	require.NoError(t, results.Append(dir, lines...))
 	r, err := results.Read(dir)
 	require.NoError(t, err)
-	path := filepath.Join(dir, report.PageName)
+	path := filepath.Join(dir, results.PageName)
 	require.NoError(t, report.Write(path, r))
 	return openURL(t, "file://"+path)
 }

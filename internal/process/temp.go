@@ -1,0 +1,60 @@
+package process
+
+import (
+	"context"
+	"os"
+	"os/exec"
+	"time"
+)
+
+// A Temp is a directory for the temporary files of a command and of all processes that it starts. The directory is
+// removed even if this process is killed.
+type Temp struct {
+	Dir string
+
+	dismiss func() // ends the process that would remove Dir
+}
+
+// NewTemp creates a directory whose name starts with prefix.
+func NewTemp(prefix string) (Temp, error) {
+	dir, err := os.MkdirTemp("", prefix)
+	if err != nil {
+		return Temp{}, err
+	}
+	return Temp{dir, removeAfterExit(dir)}, nil
+}
+
+// removeAfterExit starts a shell that removes a directory when this process has ended: then the input of the shell
+// ends. The second try is for files that child processes created while they ended. Without a shell, the directory of
+// a killed process stays.
+func removeAfterExit(dir string) (dismiss func()) {
+	shell := exec.Command("sh", "-c", `read -r line; rm -rf -- "$0"; sleep 1; rm -rf -- "$0"`, dir)
+	InGroup(shell) // signals to the group of this process must not end it
+	if _, err := shell.StdinPipe(); err != nil || shell.Start() != nil {
+		return func() {}
+	}
+	return func() {
+		shell.Process.Kill()
+		shell.Wait()
+	}
+}
+
+// Command returns a command that uses the directory, and ends with this process. The end of ctx kills it with all its
+// child processes. If environ is nil, the command has the environment of this process.
+func (t Temp) Command(ctx context.Context, environ []string, name string, args ...string) *exec.Cmd {
+	c := exec.CommandContext(ctx, name, args...)
+	c.Env = environ
+	c.Env = append(c.Environ(), "TMPDIR="+t.Dir, "TMP="+t.Dir, "TEMP="+t.Dir)
+	EndWithAll(c)
+	EndWithThread(c)
+	c.WaitDelay = time.Second
+	return c
+}
+
+// Remove removes the directory with all files.
+func (t Temp) Remove() error {
+	if t.dismiss != nil {
+		defer t.dismiss()
+	}
+	return os.RemoveAll(t.Dir)
+}

@@ -1,0 +1,121 @@
+package results
+
+import (
+	"fmt"
+	"io"
+	"text/tabwriter"
+	"time"
+)
+
+// A Row summarizes the runs of one scenario. The figures are those of [Run].
+type Row struct {
+	Implementation string `json:"implementation"`
+	Suite          string `json:"suite"`
+	Scenario       string `json:"scenario"`
+	Replicas       int    `json:"replicas"`
+	Status         Status `json:"status"`
+	// Invariant: Seeds = Passed + Failed + Known + NotReached.
+	Seeds      int `json:"seeds"`
+	Passed     int `json:"passed"`
+	Failed     int `json:"failed"`      // runs whose failure counts
+	Known      int `json:"known"`       // runs whose failure does not count
+	NotReached int `json:"not_reached"` // runs without a failure that did not reach the situation
+	// First is the first failure that counts, or else the first other failure, or else the first run.
+	First      *Run          `json:"first"`
+	Virtual    time.Duration `json:"virtual_ns"`
+	Wall       time.Duration `json:"wall_ns"`
+	Messages   int           `json:"messages"`
+	Bytes      int           `json:"bytes"`
+	Commits    int           `json:"commits"`
+	Operations int           `json:"operations"`
+}
+
+// A Status is the result of a scenario with all its seeds.
+type Status string
+
+// A scenario has the first status that one of its runs has.
+const (
+	ScenarioFailed     Status = "failed"
+	ScenarioPassed     Status = "passed"
+	ScenarioKnown      Status = "known"
+	ScenarioNotReached Status = "not reached"
+)
+
+// Rows returns a row for each scenario that ran.
+func (r *Results) Rows() (rows []*Row) {
+	var row *Row
+	for _, run := range r.Runs {
+		if row == nil || row.Implementation != run.Implementation || row.First.Name() != run.Name() {
+			row = &Row{Implementation: run.Implementation, Suite: run.Suite, Scenario: run.Scenario, First: &run}
+			rows = append(rows, row)
+		}
+		row.add(run)
+	}
+	return rows
+}
+
+func (w *Row) add(r Run) {
+	w.Seeds++
+	w.Replicas = max(w.Replicas, r.Replicas)
+	w.Virtual += r.Virtual
+	w.Wall += r.Wall
+	w.Messages += r.Messages
+	w.Bytes += r.Bytes
+	w.Commits += r.Commits
+	w.Operations += r.Operations
+	switch {
+	case r.Failed():
+		if w.Failed++; w.Failed == 1 {
+			w.First = &r
+		}
+	case r.Failure != nil:
+		if w.Known++; w.Known == 1 && w.Failed == 0 {
+			w.First = &r
+		}
+	case r.NotReached != "":
+		w.NotReached++
+	default:
+		w.Passed++
+	}
+	switch {
+	case w.Failed > 0:
+		w.Status = ScenarioFailed
+	case w.Passed > 0:
+		w.Status = ScenarioPassed
+	case w.Known > 0:
+		w.Status = ScenarioKnown
+	default:
+		w.Status = ScenarioNotReached
+	}
+}
+
+// result returns a short summary of the runs.
+func (w *Row) result() string {
+	first := w.First
+	switch {
+	case w.Status == ScenarioFailed:
+		return fmt.Sprintf("FAILED %d of %d: %s, seed %d", w.Failed, w.Seeds, first.Failure.Property, first.Seed)
+	case w.Status == ScenarioKnown:
+		return fmt.Sprintf("failed, but does not count: %s", first.Failure.Property)
+	case w.Status == ScenarioNotReached:
+		return "not reached: " + first.NotReached
+	case w.Known > 0:
+		return fmt.Sprintf("passed; %d of %d failed as expected: %s", w.Known, w.Seeds, first.Failure.Property)
+	case w.NotReached > 0:
+		return fmt.Sprintf("passed; %d of %d did not reach the situation", w.NotReached, w.Seeds)
+	}
+	return "passed"
+}
+
+// WriteTable writes a line for each scenario.
+func (r *Results) WriteTable(w io.Writer) {
+	table := tabwriter.NewWriter(w, 0, 0, 2, ' ', tabwriter.AlignRight)
+	fmt.Fprintln(table,
+		"suite\tscenario\treplicas\tseeds\tvirtual s\twall s\tmessages\tbytes\tcommits\toperations\t  result")
+	for _, row := range r.Rows() {
+		fmt.Fprintf(table, "%s\t%s\t%d\t%d\t%.1f\t%.2f\t%d\t%d\t%d\t%d\t  %s\n",
+			row.Suite, row.Scenario, row.Replicas, row.Seeds, row.Virtual.Seconds(), row.Wall.Seconds(),
+			row.Messages, row.Bytes, row.Commits, row.Operations, row.result())
+	}
+	table.Flush()
+}

@@ -1,0 +1,66 @@
+package runfile
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+)
+
+// The files in the directory of a run.
+const (
+	Name           = "run.json"
+	ReportName     = "report.md"
+	TraceName      = "trace.txt"
+	HistoryName    = "history.jsonl"
+	GoroutinesName = "goroutines.txt"
+	LogName        = "replicas.log"
+	ScheduleName   = "schedule.json" // a reduced scenario
+	// SmallerDir is the directory for the run of a reduced scenario, below that of the whole one.
+	SmallerDir = "shrunk"
+)
+
+var names = []string{Name, ReportName, TraceName, HistoryName, GoroutinesName, LogName, ScheduleName}
+
+// WriteDir writes the files of a run to its directory, in place of those of an earlier run. It ignores files with
+// other names than those above, because the names may come from the process of an implementation.
+func WriteDir(dir string, files map[string][]byte) error {
+	Remove(dir)
+	err := os.MkdirAll(dir, 0o777)
+	for _, name := range names {
+		if data, ok := files[name]; ok {
+			err = errors.Join(err, os.WriteFile(filepath.Join(dir, name), data, 0o666))
+		}
+	}
+	return err
+}
+
+// Remove removes the files of a run, and then their directory if it is empty. It ignores errors: a file that stays
+// is in no results.
+func Remove(dir string) {
+	for _, dir := range []string{filepath.Join(dir, SmallerDir), dir} {
+		if info, err := os.Lstat(dir); err != nil || !info.IsDir() {
+			continue
+		}
+		for _, name := range names {
+			os.Remove(filepath.Join(dir, name))
+		}
+		os.Remove(dir)
+	}
+}
+
+// maxFile is the size in bytes of the largest file that ReadFile reads.
+const maxFile = 512 << 20
+
+// ReadFile reads a file of a run. The file may come from anybody, so it must not be a link, a pipe or huge.
+func ReadFile(path string) ([]byte, error) {
+	info, err := os.Lstat(path)
+	if err != nil {
+		return nil, err
+	}
+	if !info.Mode().IsRegular() || info.Size() > maxFile {
+		return nil, fmt.Errorf("%s: want a regular file of at most %d MiB, got one of mode %v with %d bytes",
+			path, maxFile>>20, info.Mode(), info.Size())
+	}
+	return os.ReadFile(path)
+}
