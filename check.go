@@ -3,12 +3,11 @@ package main
 import (
 	"bytes"
 	"context"
-	"errors"
 	"flag"
 	"fmt"
 	"io"
 	"os"
-	"regexp"
+	"time"
 
 	"github.com/raftcheck/raftcheck/checker"
 	"github.com/raftcheck/raftcheck/internal/launch"
@@ -17,14 +16,14 @@ import (
 const checkUsage = "raftcheck check [flags] HISTORY   (of Jepsen or raftcheck, as EDN or JSON; - for standard input)"
 
 // check is the command raftcheck check. Its exit code is 2 if the result is unknown.
-func check(_ context.Context, args []string, stdout, stderr io.Writer) (exit int) {
-	exit, err := checkHistory(args, stdout)
+func check(ctx context.Context, args []string, stdout, stderr io.Writer) (exit int) {
+	exit, err := checkHistory(ctx, args, stdout)
 	return launch.Finish("check", exit, err, stderr)
 }
 
-func checkHistory(args []string, stdout io.Writer) (exit int, err error) {
+func checkHistory(ctx context.Context, args []string, stdout io.Writer) (exit int, err error) {
 	flags := flag.NewFlagSet("check", flag.ContinueOnError)
-	limit := flags.Duration("for", checker.DefaultTime, "give up after this `time`")
+	limit := flags.Duration("for", checker.DefaultTime, "give up the search after this `time`")
 	page := flags.String("o", "", "HTML `file` for a drawing of the history")
 	files, err := launch.Parse(flags, args, checkUsage, stdout)
 	switch {
@@ -32,22 +31,30 @@ func checkHistory(args []string, stdout io.Writer) (exit int, err error) {
 		return 0, err
 	case len(files) != 1:
 		return launch.NotChecked, fmt.Errorf("want one history, got %d\nusage: %s", len(files), checkUsage)
+	case *limit <= 0:
+		return launch.NotChecked, fmt.Errorf("-for: want a time above 0, got %v", *limit)
+	case isSameFile(*page, files[0]):
+		return launch.NotChecked, fmt.Errorf("-o: the drawing would replace the history %s", files[0])
 	}
-	h, hasTimes, err := readHistory(files[0])
+	h, err := await(ctx, func() (checker.History, error) { return readHistory(files[0]) })
 	if err != nil {
 		return launch.NotChecked, err
 	}
-	r := checker.Check(h, *limit)
+	// The limit of Check covers only Porcupine's long searches. The rest can be slow on a huge history.
+	longest := 2*min(*limit, 1000*time.Hour) + checker.DefaultTime
+	tooSlow := fmt.Errorf("undecided after %v; -for gives more time", longest)
+	ctx, cancel := context.WithTimeoutCause(ctx, longest, tooSlow)
+	defer cancel()
+	r, err := await(ctx, func() (checker.Result, error) { return checker.Check(h, *limit), nil })
+	if err != nil {
+		return launch.NotChecked, err
+	}
+	fmt.Fprintln(stdout, r.Explain())
 	if *page != "" {
 		if err := draw(*page, r); err != nil {
 			return launch.NotChecked, fmt.Errorf("-o: %w", err)
 		}
 	}
-	text := r.Explain()
-	if !hasTimes && r.Verdict == checker.Illegal {
-		text = wholeSeconds.ReplaceAllString(text, "line $1")
-	}
-	fmt.Fprintln(stdout, text)
 	switch r.Verdict {
 	case checker.Ok:
 		return launch.Passed, nil
@@ -57,46 +64,47 @@ func checkHistory(args []string, stdout io.Writer) (exit int, err error) {
 	return launch.NotChecked, nil
 }
 
-// wholeSeconds matches the times that [checker.ReadEDN] makes of line numbers.
-var wholeSeconds = regexp.MustCompile(`\b(\d+)\.000\d*s\b`)
-
-// readHistory reads a file in either format. Operations of raftcheck have a client, and Jepsen's
-// events a process.
-func readHistory(name string) (h checker.History, hasTimes bool, err error) {
-	var text []byte
-	if name == "-" {
-		text, err = io.ReadAll(os.Stdin)
-	} else {
-		text, err = os.ReadFile(name)
+// await returns the result of f, or an error when the context ends. Then f runs until the process exits.
+func await[T any](ctx context.Context, f func() (T, error)) (none T, _ error) {
+	var result T
+	done := make(chan error, 1)
+	go func() {
+		var err error
+		result, err = f()
+		done <- err
+	}()
+	select {
+	case err := <-done:
+		return result, err
+	case <-ctx.Done():
+		return none, context.Cause(ctx)
 	}
-	if err != nil {
-		return nil, false, err
-	}
-	read, hasTimes := checker.ReadEDN, bytes.Contains(text, []byte(":time ")) || bytes.Contains(text, []byte(`"time":`))
-	if isOurs(text) {
-		read, hasTimes = checker.ReadHistory, true
-	}
-	if h, err = read(bytes.NewReader(text)); err != nil {
-		return nil, false, fmt.Errorf("%s: %w", name, err)
-	}
-	return h, hasTimes, nil
 }
 
-// isOurs reports whether the first line that is not a comment has an operation as raftcheck writes it.
-func isOurs(text []byte) bool {
-	for line := range bytes.Lines(text) {
-		line = bytes.TrimSpace(line)
-		if len(line) > 0 && line[0] != '#' {
-			return line[0] == '{' && bytes.Contains(line, []byte(`"client"`))
+func isSameFile(a, b string) bool {
+	first, errA := os.Stat(a)
+	second, errB := os.Stat(b)
+	return errA == nil && errB == nil && os.SameFile(first, second)
+}
+
+func readHistory(name string) (h checker.History, err error) {
+	f := os.Stdin
+	if name != "-" {
+		if f, err = os.Open(name); err != nil {
+			return nil, err
 		}
+		defer f.Close()
 	}
-	return false
+	if h, err = checker.ReadHistory(f); err != nil {
+		return nil, fmt.Errorf("%s: %w", name, err)
+	}
+	return h, nil
 }
 
 func draw(name string, r checker.Result) error {
-	f, err := os.Create(name)
-	if err != nil {
+	var page bytes.Buffer
+	if err := r.WriteHTML(&page); err != nil {
 		return err
 	}
-	return errors.Join(r.WriteHTML(f, nil), f.Close())
+	return os.WriteFile(name, page.Bytes(), 0o666)
 }

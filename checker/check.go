@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"sync"
 	"time"
 )
 
@@ -44,11 +45,15 @@ type Result struct {
 	opinions opinions // on Key
 	reason   string   // of a verdict other than Ok and Illegal
 	history  History  // of Key, or of all keys
+	initial  History  // a put for each initial value that was inferred
 }
 
 // Check decides whether a history is linearizable: whether each operation seems to take effect at
 // one moment between its call and its return, as [Apply] specifies (Herlihy and Wing, 1990). An
 // operation with unknown outcome may take effect at any time after its call, or never.
+//
+// No key exists at the start. Only in a history of Jepsen, a key may start with 0, or with a value that
+// no operation writes. [Result.Explain] then names this assumption.
 //
 // A history is linearizable if the history of each key is. Two independent procedures check each key:
 //
@@ -79,13 +84,26 @@ func check(h History, limit time.Duration, fast fastChecker) Result {
 		r.Verdict = Empty
 		r.reason = fmt.Sprintf("none of %d operations has a result, so there is nothing to check", len(h))
 	}
+	written := sync.OnceValue(h.writes)
 	for i, ops := range keys {
 		share := time.Until(deadline)
 		if i < len(keys)-1 {
 			share /= 2 // the rest is for other keys
 		}
-		o := checkKey(ops, share, fast)
-		r.count(ops, o)
+		end := time.Now().Add(share)
+		decide := func(ops History) opinions { return checkKey(ops, time.Until(end), fast) }
+		r.Operations += len(ops)
+		o := decide(ops)
+		if o.verdict() == Illegal && ops[0].source.callLine > 0 {
+			ops, o = inferInitial(ops, o, initialValues(ops, written()), decide)
+			if ops[0].source.initial {
+				r.initial = append(r.initial, ops[0])
+			}
+		}
+		r.Histories++
+		if o.porcupine != Undecided {
+			r.ByPorcupine++
+		}
 		verdict := o.verdict()
 		if verdict == Ok || verdict == r.Verdict {
 			continue
@@ -99,19 +117,10 @@ func check(h History, limit time.Duration, fast fastChecker) Result {
 			r.reason = o.describeDispute(r.Key)
 			return r
 		}
-		r.reason = fmt.Sprintf("key %s is undecided: Porcupine ran out of time (%v) or memory (%d MiB) with %d operations",
-			name(r.Key), max(0, share).Round(time.Millisecond), maxMemory>>20, len(ops))
+		const format = "key %s is undecided: Porcupine ran out of time (%v) or memory (%d MiB) with %d operations"
+		r.reason = fmt.Sprintf(format, name(r.Key), max(0, share).Round(time.Millisecond), maxMemory>>20, len(ops))
 	}
 	return r
-}
-
-// count adds the history of a key to the numbers of the result.
-func (r *Result) count(ops History, o opinions) {
-	r.Operations += len(ops)
-	r.Histories++
-	if o.porcupine != Undecided {
-		r.ByPorcupine++
-	}
 }
 
 // opinions are what the two procedures say about the history of one key: Ok, Illegal or Undecided.

@@ -56,12 +56,15 @@ func TestContradictions(t *testing.T) {
 		at         time.Duration
 		operations []int
 	}{
-		"append_impossible":  {`this result is impossible for every value of the key`, ms(30), []int{2}},
-		"append_lost":        {`two writes found "a", but the first of them replaced it`, ms(50), []int{1, 2, 3}},
-		"append_seen_twice":  {`get(x) returned "01", but "01" had not been written`, ms(40), []int{4}},
-		"flicker":            {`the key must have held "b" from 0.020s to 0.050s, but "a" at a moment from 0.030s to 0.040s`, ms(60), []int{1, 2, 3, 4, 5}},
-		"two_views":          {`the key must have held "a" from 0.025s to 0.040s, but "b" from 0.030s to 0.040s`, ms(50), []int{1, 2, 3, 4}},
-		"stale_read":         {`the key must have held "a" from 0.010s to 1.200s, but "b" at a moment from 1.000s to 1.100s`, ms(1230), []int{1, 2, 3}},
+		"append_impossible": {`this result is impossible for every value of the key`, ms(30), []int{2}},
+		"append_lost":       {`two writes found "a", but the first of them replaced it`, ms(50), []int{1, 2, 3}},
+		"append_seen_twice": {`get(x) returned "01", but "01" had not been written`, ms(40), []int{4}},
+		"flicker": {`the key must have held "b" from 0.020s to 0.050s, but "a" at a moment from 0.030s to 0.040s`,
+			ms(60), []int{1, 2, 3, 4, 5}},
+		"two_views": {`the key must have held "a" from 0.025s to 0.040s, but "b" from 0.030s to 0.040s`, ms(50),
+			[]int{1, 2, 3, 4}},
+		"stale_read": {`the key must have held "a" from 0.010s to 1.200s, but "b" at a moment from 1.000s to 1.100s`,
+			ms(1230), []int{1, 2, 3}},
 		"lost_update":        {`two writes found "0", but the first of them replaced it`, ms(60), []int{1, 2, 3}},
 		"lost_put":           {`the key disappeared, but no operation removes keys`, ms(30), []int{1, 2}},
 		"read_of_the_future": {`get(x) returned "b", but "b" had not been written`, ms(30), []int{2}},
@@ -86,7 +89,8 @@ func TestAppendToAnEmptyValue(t *testing.T) {
 		h := History{
 			{ID: 1, Outcome: Done, Call: ms(1), Return: ms(2), Input: between},
 			{ID: 2, Outcome: Unknown, Call: ms(3), Input: Input{Kind: Append, Key: "x", Value: "a"}},
-			{ID: 3, Outcome: Done, Call: ms(4), Return: ms(5), Input: Input{Kind: Get, Key: "x"}, Output: Output{Value: "a", Found: true}},
+			{ID: 3, Outcome: Done, Call: ms(4), Return: ms(5), Input: Input{Kind: Get, Key: "x"},
+				Output: Output{Value: "a", Found: true}},
 		}
 		want := Illegal
 		if linearizable(h) {
@@ -102,7 +106,8 @@ func TestAppendToAnEmptyValue(t *testing.T) {
 func hardHistory(key string, n int) History {
 	var h History
 	for i := range n {
-		h = append(h, Operation{Client: i, Outcome: Done, Return: ms(100), Input: Input{Kind: Put, Key: key, Value: fmt.Sprint(i / 2)}})
+		h = append(h, Operation{Client: i, Outcome: Done, Return: ms(100),
+			Input: Input{Kind: Put, Key: key, Value: fmt.Sprint(i / 2)}})
 	}
 	for i := range 2 {
 		h = append(h, Operation{Client: n, Outcome: Done, Call: ms(110 + 20*i), Return: ms(120 + 20*i),
@@ -126,7 +131,8 @@ func TestUndecided(t *testing.T) {
 	result := Check(hardHistory("x", 8), DefaultTime)
 	require.Equal(t, Illegal, result.Verdict)
 	require.Equal(t, []int{1, 1}, []int{result.Histories, result.ByPorcupine})
-	require.Contains(t, result.Explain(), `key x is not linearizable: no order of the operations explains that get(x) returned "1"`)
+	require.Contains(t, result.Explain(),
+		`key x is not linearizable: no order of the operations explains that get(x) returned "1"`)
 	require.Contains(t, result.Explain(), `#10 get(x) by client 8 on replica 0, [0.130s, 0.140s], returned "1"`)
 
 	result = Check(hardHistory("x", 40), 50*time.Millisecond)
@@ -134,13 +140,14 @@ func TestUndecided(t *testing.T) {
 	require.Equal(t, "x", result.Key)
 	require.Equal(t, []int{1, 0}, []int{result.Histories, result.ByPorcupine})
 	require.Regexp(t, `key x is undecided: Porcupine ran out of time \(\d+ms\) or memory \(1024 MiB\) with 42 operations`, result.Explain())
-	require.NoError(t, result.WriteHTML(&bytes.Buffer{}, nil))
+	require.NoError(t, result.WriteHTML(&bytes.Buffer{}))
 }
 
 func TestIllegalBeatsUndecided(t *testing.T) {
 	longer := hardHistory("y", 8)
 	for i := range 40 {
-		longer = append(longer, Operation{Outcome: Done, Call: ms(1000 + i), Return: ms(1000 + i), Input: Input{Kind: Put, Key: "y", Value: "z"}})
+		longer = append(longer, Operation{Outcome: Done, Call: ms(1000 + i), Return: ms(1000 + i),
+			Input: Input{Kind: Put, Key: "y", Value: "z"}})
 	}
 	for _, illegal := range []History{hardHistory("y", 8), longer} {
 		result := Check(withIDs(hardHistory("x", 40), illegal), time.Second)
@@ -154,7 +161,8 @@ func TestMemoryIsBounded(t *testing.T) {
 	const limit = 32 << 20
 	var h History
 	for i := range 8000 {
-		h = append(h, Operation{Outcome: Done, Call: ms(i), Return: ms(i), Input: Input{Kind: Put, Key: "x", Value: fmt.Sprint(i % 5)}})
+		h = append(h, Operation{Outcome: Done, Call: ms(i), Return: ms(i),
+			Input: Input{Kind: Put, Key: "x", Value: fmt.Sprint(i % 5)}})
 	}
 	for _, op := range hardHistory("x", 40) {
 		op.Call, op.Return = op.Call+ms(9000), op.Return+ms(9000)
@@ -171,7 +179,8 @@ func TestMemoryIsBounded(t *testing.T) {
 }
 
 func TestMalformed(t *testing.T) {
-	good := Operation{ID: 1, Client: 0, Replica: 0, Input: Input{Kind: Put, Key: "x", Value: "a"}, Call: 1, Return: 2, Outcome: Done}
+	good := Operation{ID: 1, Client: 0, Replica: 0, Input: Input{Kind: Put, Key: "x", Value: "a"}, Call: 1, Return: 2,
+		Outcome: Done}
 	require.Equal(t, Ok, Check(History{good}, DefaultTime).Verdict)
 	require.Equal(t, Empty, Check(nil, DefaultTime).Verdict)
 	require.NotEqual(t, Ok, Result{}.Verdict)
@@ -195,35 +204,45 @@ func TestMalformed(t *testing.T) {
 		result := Check(History{good, bad}, DefaultTime)
 		require.Equal(t, Malformed, result.Verdict, reason)
 		require.Contains(t, result.Explain(), reason)
-		require.Error(t, result.WriteHTML(&bytes.Buffer{}, nil))
+		require.Error(t, result.WriteHTML(&bytes.Buffer{}))
 	}
 }
 
 func TestWriteHTML(t *testing.T) {
-	notes := []Annotation{{ms(10), "disconnect 0 and 1"}, {ms(60), "heal"}}
-	histories, _ := recorded(t)
+	histories, verdicts := recorded(t)
 	for name, h := range histories {
 		var page bytes.Buffer
-		require.NoError(t, Check(h, DefaultTime).WriteHTML(&page, notes), name)
-		require.Contains(t, page.String(), "disconnect 0 and 1")
+		require.NoError(t, Check(h, DefaultTime).WriteHTML(&page), name)
+		require.Equal(t, verdicts[name] == Illegal, strings.Contains(page.String(), "is not linearizable"), name)
 		require.Contains(t, page.String(), "</html>")
 	}
 
-	long := generator{Rand: rand.New(rand.NewPCG(1, 3)), keys: 2, kinds: allKinds, concurrent: 3, unknown: 0.1}.history(2000)
+	long := generator{Rand: rand.New(rand.NewPCG(1, 3)), keys: 2, kinds: allKinds, concurrent: 3,
+		unknown: 0.1}.history(2000)
 	var page bytes.Buffer
-	require.NoError(t, Check(long, DefaultTime).WriteHTML(&page, notes))
+	require.NoError(t, Check(long, DefaultTime).WriteHTML(&page))
 	require.Contains(t, page.String(), "1750 earlier operations are not shown")
 	require.Less(t, page.Len(), 8<<20)
-	require.Error(t, Result{}.WriteHTML(&bytes.Buffer{}, nil))
+	require.Error(t, Result{}.WriteHTML(&bytes.Buffer{}))
+}
+
+// The page has a row for each number up to the highest client.
+func TestWriteHTMLRenumbersHighClients(t *testing.T) {
+	h := sequence(put("a"), get("a"))
+	h[1].Client = 1 << 40
+	var page bytes.Buffer
+	require.NoError(t, Check(h, DefaultTime).WriteHTML(&page))
+	require.Equal(t, []string{`"ClientId":0`, `"ClientId":1`},
+		regexp.MustCompile(`"ClientId":\d+`).FindAllString(page.String(), -1))
 }
 
 func TestWriteHTMLEscapes(t *testing.T) {
 	const script = "<img src=x onerror=alert(1)>"
 	history := History{{ID: 1, Input: Input{Kind: Put, Key: script, Value: script}, Return: ms(1), Outcome: Done}}
 	var page bytes.Buffer
-	require.NoError(t, Check(history, DefaultTime).WriteHTML(&page, nil))
+	require.NoError(t, Check(history, DefaultTime).WriteHTML(&page))
 	// The page inserts these two as HTML.
-	require.NotEmpty(t, regexp.MustCompile(`"(Metadata|StateDescription)":"[^"]*&lt;img`).FindAllString(strings.ReplaceAll(page.String(), `\u0026`, "&"), -1))
+	require.Regexp(t, `"(Metadata|StateDescription)":"[^"]*(&|\\u0026)lt;img`, page.String())
 	require.NotRegexp(t, `"(Metadata|StateDescription)":"[^"]*(<|\\u003c)img`, page.String())
 }
 
@@ -236,7 +255,8 @@ func BenchmarkCheck(b *testing.B) {
 		{"1k operations, 1 key", 1000, generator{keys: 1, kinds: allKinds, concurrent: 5}},
 		{"1k operations, 1 key, 10 unknown", 1000, generator{keys: 1, kinds: allKinds, concurrent: 5, unknown: 0.01}},
 		{"1k operations, 1 key, 300 unknown", 1000, generator{keys: 1, kinds: allKinds, concurrent: 5, unknown: 0.3}},
-		{"100k operations, 100 keys, 2k unknown", 100_000, generator{keys: 100, kinds: allKinds, concurrent: 20, unknown: 0.02}},
+		{"100k operations, 100 keys, 2k unknown", 100_000,
+			generator{keys: 100, kinds: allKinds, concurrent: 20, unknown: 0.02}},
 		{"1k operations, 1 key, 4 values", 1000, generator{keys: 1, kinds: registerKinds, concurrent: 5, values: 4}},
 	} {
 		bb.Rand = rand.New(rand.NewPCG(1, 4))
@@ -265,10 +285,12 @@ func BenchmarkCheck(b *testing.B) {
 // TestHiddenResults has appends that return no value, as those of the labs.
 func TestHiddenResults(t *testing.T) {
 	add := func(id int, value string, at time.Duration) Operation {
-		return Operation{ID: id, Input: Input{Kind: Append, Key: "x", Value: value}, Output: Output{Hidden: true}, Call: at, Return: at + 1, Outcome: Done}
+		return Operation{ID: id, Input: Input{Kind: Append, Key: "x", Value: value}, Output: Output{Hidden: true},
+			Call: at, Return: at + 1, Outcome: Done}
 	}
 	read := func(value string) Operation {
-		return Operation{ID: 9, Input: Input{Kind: Get, Key: "x"}, Output: Output{Value: value, Found: true}, Call: 30, Return: 31, Outcome: Done}
+		return Operation{ID: 9, Input: Input{Kind: Get, Key: "x"}, Output: Output{Value: value, Found: true},
+			Call: 30, Return: 31, Outcome: Done}
 	}
 	require.Equal(t, Ok, Check(History{add(1, "a", 10), add(2, "b", 20), read("ab")}, DefaultTime).Verdict)
 	require.Equal(t, Illegal, Check(History{add(1, "a", 10), add(2, "b", 20), read("ba")}, DefaultTime).Verdict)
@@ -288,7 +310,8 @@ func TestHiddenResults(t *testing.T) {
 // TestWrongReads has values that show what was lost or executed twice.
 func TestWrongReads(t *testing.T) {
 	op := func(id int, kind Kind, value string, at time.Duration) Operation {
-		o := Operation{ID: id, Input: Input{Kind: kind, Key: "x", Value: value}, Call: at, Return: at + 1, Outcome: Done}
+		o := Operation{ID: id, Input: Input{Kind: kind, Key: "x", Value: value}, Call: at, Return: at + 1,
+			Outcome: Done}
 		if kind == Append {
 			o.Output.Hidden = true
 		} else if kind == Get {
@@ -303,9 +326,11 @@ func TestWrongReads(t *testing.T) {
 	}{
 		{`get(x) returned "<1>", but append(x, "<2>") had taken effect`, History{op(3, Get, "<1>", 30)}},
 		{`get(x) returned "<2>", but put(x, "<1>") had taken effect`, History{op(3, Get, "<2>", 30)}},
-		{`get(x) returned "<1>", which is older than the value that an earlier read returned`, History{op(3, Get, "<1><2>", 30), op(4, Get, "<1>", 40)}},
+		{`get(x) returned "<1>", which is older than the value that an earlier read returned`,
+			History{op(3, Get, "<1><2>", 30), op(4, Get, "<1>", 40)}},
 		{`append(x, "<2>") took effect twice`, History{op(3, Get, "<1><2><2>", 30)}},
-		{`append(x, "<2>") took effect twice: before and after put(x, "<3>")`, History{op(3, Get, "<1><2>", 30), op(4, Put, "<3>", 40), op(5, Get, "<3><2>", 50)}},
+		{`append(x, "<2>") took effect twice: before and after put(x, "<3>")`,
+			History{op(3, Get, "<1><2>", 30), op(4, Put, "<3>", 40), op(5, Get, "<3><2>", 50)}},
 	} {
 		result := Check(append(History{put, add}, c.rest...), DefaultTime)
 		require.NotNil(t, result.Contradiction, c.claim)

@@ -14,7 +14,7 @@
 // [History.Write] writes a history as JSON lines, and [ReadHistory] reads it:
 //
 //	# a comment
-//	{"id":1,"client":0,"replica":2,"call":"1.2s","return":"1.23s","input":{"kind":"get","key":"x"},"outcome":"done","output":{"value":"a","found":true},"index":7}
+//	{"id":1,"client":0,"replica":2,"call":"1.2s","input":{"kind":"put","key":"x","value":"a"},"outcome":"unknown"}
 //
-// [ReadEDN] reads the histories of Jepsen and Knossos.
+// ReadHistory also reads the histories of Jepsen and Knossos.
 package checker

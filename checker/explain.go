@@ -35,11 +35,18 @@ func newContradiction(claim string, ops ...*Operation) *Contradiction {
 	return c
 }
 
+// maxListed is how many operations the text of a contradiction lists.
+const maxListed = 20
+
 // String returns the claim, then one line for each operation.
 func (c *Contradiction) String() string {
 	var b strings.Builder
 	b.WriteString(c.Claim)
-	for _, op := range c.Operations {
+	for i, op := range c.Operations {
+		if i == maxListed {
+			fmt.Fprintf(&b, "\n  and %d more", len(c.Operations)-i)
+			break
+		}
 		fmt.Fprintf(&b, "\n  #%d %s", op.ID, op)
 	}
 	return b.String()
@@ -49,19 +56,35 @@ func (c *Contradiction) String() string {
 func (r Result) Explain() string {
 	switch r.Verdict {
 	case Ok:
-		return fmt.Sprintf("linearizable (operations: %d), decided by %s", r.Operations, r.deciders())
+		return fmt.Sprintf("linearizable (operations: %d), decided by %s", r.Operations, r.deciders()) + r.notes()
 	case Illegal:
-		return fmt.Sprintf("key %s is not linearizable: %v\n  decided by %s", name(r.Key), r.Contradiction, r.deciders())
+		claim := fmt.Sprintf("key %s is not linearizable: %v", name(r.Key), r.Contradiction)
+		return claim + "\n  decided by " + r.deciders()
 	}
 	return r.reason
+}
+
+// notes returns a line for each limit of the verdict Ok.
+func (r Result) notes() (text string) {
+	if len(r.initial) > 0 {
+		in := r.initial[0].Input
+		text = fmt.Sprintf("\nnote: this assumes the initial value %s for key %s", quote(in.Value), name(in.Key))
+	}
+	if len(r.initial) > 1 {
+		text += fmt.Sprintf(", and initial values for %d more", len(r.initial)-1)
+	}
+	if !slices.ContainsFunc(r.history, Operation.showsValue) {
+		text += "\nnote: no operation returned a value, so a lost write would not show"
+	}
+	return text
 }
 
 // deciders names the procedures that the verdict Ok or Illegal rests on.
 func (r Result) deciders() string {
 	switch {
 	case r.Verdict == Ok && r.ByPorcupine < r.Histories:
-		return fmt.Sprintf("Porcupine for %d of %d keys, and by raftcheck's fast checker where Porcupine ran out of steps",
-			r.ByPorcupine, r.Histories)
+		return fmt.Sprintf("Porcupine for %d of %d keys, ", r.ByPorcupine, r.Histories) +
+			"and by raftcheck's fast checker where Porcupine ran out of steps"
 	case r.opinions.porcupine == Undecided:
 		return "raftcheck's fast checker; Porcupine ran out of steps"
 	case r.opinions.fast == Illegal:
@@ -73,8 +96,8 @@ func (r Result) deciders() string {
 // describeDispute returns both verdicts on a key.
 func (o opinions) describeDispute(key string) string {
 	says := map[Verdict]string{Ok: "linearizable", Illegal: "not linearizable"}
-	text := fmt.Sprintf("the two checks of key %s disagree. This is a bug in raftcheck: please report it with the history"+
-		"\n  Porcupine: %s\n  raftcheck's fast checker: %s", name(key), says[o.porcupine], says[o.fast])
+	text := fmt.Sprintf("the two checks of key %s disagree. Please report this bug of raftcheck", name(key)) +
+		fmt.Sprintf("\n  Porcupine: %s\n  raftcheck's fast checker: %s", says[o.porcupine], says[o.fast])
 	if o.contradiction != nil {
 		text += ": " + o.contradiction.String()
 	}
@@ -113,7 +136,8 @@ func explain(ops History, c *Contradiction, limit time.Duration) *Contradiction 
 		}
 		return verdict == Illegal
 	})
-	if i := slices.IndexFunc(ops, func(op Operation) bool { return op.Outcome == Done && op.Return == c.At }); i >= 0 {
+	isLast := func(op Operation) bool { return op.Outcome == Done && op.Return == c.At }
+	if i := slices.IndexFunc(ops, isLast); i >= 0 {
 		if simple := wrongRead(ops.until(c.At), &ops[i]); simple != nil {
 			simple.At, c = c.At, simple
 		}
@@ -167,15 +191,19 @@ func wrongRead(ops History, read *Operation) *Contradiction {
 			continue
 		}
 		for i := range ops {
-			if earlier := &ops[i]; earlier.Outcome == Done && earlier.Input.Kind == Get && earlier.Return < base.Call && strings.Contains(earlier.Output.Value, part) {
-				return newContradiction(fmt.Sprintf("%s took effect twice: before and after %s", write.Input, base.Input), write, earlier, base, read)
+			if earlier := &ops[i]; earlier.isReadBefore(base) && strings.Contains(earlier.Output.Value, part) {
+				claim := fmt.Sprintf("%s took effect twice: before and after %s", write.Input, base.Input)
+				return newContradiction(claim, write, earlier, base, read)
 			}
 		}
 	}
+	answer := fmt.Sprintf("%s %s", read.Input, read.Answer())
 	for i := range ops {
-		earlier, value := &ops[i], read.Output.Value
-		if earlier.Input.Kind == Get && earlier.Return < read.Call && earlier.Output.Value != value && strings.HasPrefix(earlier.Output.Value, value) {
-			return newContradiction(fmt.Sprintf("%s %s, which is older than the value that an earlier read returned", read.Input, read.Answer()), base, earlier, read)
+		earlier := &ops[i]
+		more, hasPrefix := strings.CutPrefix(earlier.Output.Value, read.Output.Value)
+		if earlier.isReadBefore(read) && hasPrefix && more != "" {
+			claim := answer + ", which is older than the value that an earlier read returned"
+			return newContradiction(claim, base, earlier, read)
 		}
 	}
 	for i := range ops {
@@ -185,10 +213,15 @@ func wrongRead(ops History, read *Operation) *Contradiction {
 		}
 		after := base == nil || base.Outcome == Done && write.Call > base.Return
 		if after || base.Input.Kind == Append && write.Return < base.Call { // the appends follow no other write
-			return newContradiction(fmt.Sprintf("%s %s, but %s had taken effect", read.Input, read.Answer(), write.Input), base, write, read)
+			return newContradiction(fmt.Sprintf("%s, but %s had taken effect", answer, write.Input), base, write, read)
 		}
 	}
 	return nil
+}
+
+// isReadBefore reports whether the operation is a read that returned before another one was called.
+func (op *Operation) isReadBefore(other *Operation) bool {
+	return op.Input.Kind == Get && op.Outcome == Done && op.Return < other.Call
 }
 
 // maxWrites is how many writes a contradiction shows that Porcupine found.
@@ -208,5 +241,6 @@ func unexplained(ops History) *Contradiction {
 			shown = append(shown, op)
 		}
 	}
-	return newContradiction(fmt.Sprintf("no order of the operations explains that %s %s", last.Input, last.Answer()), append(shown, last)...)
+	claim := fmt.Sprintf("no order of the operations explains that %s %s", last.Input, last.Answer())
+	return newContradiction(claim, append(shown, last)...)
 }

@@ -1,12 +1,7 @@
 package checker
 
 import (
-	"bufio"
-	"bytes"
-	"encoding/json"
-	"errors"
 	"fmt"
-	"io"
 	"slices"
 	"strconv"
 	"strings"
@@ -42,10 +37,40 @@ type Operation struct {
 	// Index is the log index at which the operation took effect, or 0. It is shown to people and
 	// not checked.
 	Index int
+
+	source source
 }
+
+// A source says where an operation of a Jepsen history is in its file. It is zero for other operations.
+type source struct {
+	callLine, returnLine int
+	untimed              bool // Call and Return only show the order of events
+	initial              bool // the operation is not in the file, and stands for the value at the start
+}
+
+// called returns the time of the call for people.
+func (op Operation) called() string { return op.source.describe(op.Call, op.source.callLine) }
+
+// returned returns the time of the return for people.
+func (op Operation) returned() string { return op.source.describe(op.Return, op.source.returnLine) }
+
+func (s source) describe(at time.Duration, line int) string {
+	switch {
+	case s.initial:
+		return theStart
+	case s.untimed:
+		return fmt.Sprint("line ", line)
+	}
+	return seconds(at)
+}
+
+const theStart = "the start"
 
 // String describes the operation in one line.
 func (op Operation) String() string {
+	if op.source.initial {
+		return "the initial value " + quote(op.Input.Value)
+	}
 	var b strings.Builder
 	fmt.Fprintf(&b, "%s by client %d", op.Input, op.Client)
 	if op.Replica >= 0 {
@@ -53,11 +78,11 @@ func (op Operation) String() string {
 	}
 	switch op.Outcome {
 	case Done:
-		fmt.Fprintf(&b, ", [%s, %s], %s", seconds(op.Call), seconds(op.Return), op.Answer())
+		fmt.Fprintf(&b, ", [%s, %s], %s", op.called(), op.returned(), op.Answer())
 	case NeverHappened:
-		fmt.Fprintf(&b, ", called at %s, never took effect", seconds(op.Call))
+		fmt.Fprintf(&b, ", called at %s, never took effect", op.called())
 	default:
-		fmt.Fprintf(&b, ", called at %s, outcome unknown", seconds(op.Call))
+		fmt.Fprintf(&b, ", called at %s, outcome unknown", op.called())
 	}
 	if op.Index > 0 {
 		fmt.Fprintf(&b, " (log index %d)", op.Index)
@@ -91,13 +116,13 @@ func (op Operation) Validate() error {
 	case op.Index < 0:
 		return fmt.Errorf("index is %d, want 1 or more, or 0 for not known", op.Index)
 	case !slices.Contains([]Kind{Get, Put, Append, CompareAndSet}, in.Kind):
-		return fmt.Errorf("kind is %q, want get, put, append or cas", string(in.Kind))
+		return fmt.Errorf("kind is %s, want get, put, append or cas", quote(string(in.Kind)))
 	case in.Kind == Get && in.Value != "":
 		return fmt.Errorf("a get has the value %s, want none", quote(in.Value))
 	case in.Kind != CompareAndSet && in.Expect != "":
 		return fmt.Errorf("a %s expects %s; only a cas expects a value", in.Kind, quote(in.Expect))
 	case !slices.Contains([]Outcome{Done, NeverHappened, Unknown}, op.Outcome):
-		return fmt.Errorf("outcome is %q, want done, never or unknown", string(op.Outcome))
+		return fmt.Errorf("outcome is %s, want done, never or unknown", quote(string(op.Outcome)))
 	case op.Output.Hidden && (in.Kind != Append || op.Output != Output{Hidden: true}):
 		return fmt.Errorf("the output of a %s is hidden; only an append without any other output can hide it", in.Kind)
 	case op.Call < 0:
@@ -222,84 +247,4 @@ func (r *Recorder) History() History {
 		}
 	}
 	return h
-}
-
-// A line is an operation in a file of JSON lines.
-type line struct {
-	ID      int      `json:"id"`
-	Client  int      `json:"client"`
-	Replica int      `json:"replica"`
-	Call    duration `json:"call"`
-	Return  duration `json:"return,omitzero"`
-	Input   Input    `json:"input"`
-	Outcome Outcome  `json:"outcome"`
-	Output  Output   `json:"output,omitzero"`
-	Index   int      `json:"index,omitempty"`
-}
-
-// A duration is written as in Go, such as "1.2s".
-type duration time.Duration
-
-func (d duration) MarshalText() ([]byte, error) { return []byte(time.Duration(d).String()), nil }
-
-func (d *duration) UnmarshalText(text []byte) error {
-	parsed, err := time.ParseDuration(string(text))
-	*d = duration(parsed)
-	return err
-}
-
-// Write writes the history as JSON lines, for [ReadHistory].
-func (h History) Write(w io.Writer) error {
-	buf := bufio.NewWriter(w)
-	enc := json.NewEncoder(buf)
-	enc.SetEscapeHTML(false)
-	for _, op := range h {
-		l := line{op.ID, op.Client, op.Replica, duration(op.Call), duration(op.Return), op.Input, op.Outcome, op.Output, op.Index}
-		if err := enc.Encode(l); err != nil {
-			return fmt.Errorf("checker: write operation %d: %w", op.ID, err)
-		}
-	}
-	return buf.Flush()
-}
-
-// maxLine is the length of the longest line that ReadHistory reads.
-const maxLine = 16 << 20
-
-// ReadHistory reads a history that [History.Write] wrote. It ignores empty lines, and lines that
-// begin with #.
-func ReadHistory(r io.Reader) (History, error) {
-	scan := bufio.NewScanner(r)
-	scan.Buffer(nil, maxLine)
-	var h History
-	n := 0
-	for scan.Scan() {
-		n++
-		text := bytes.TrimSpace(scan.Bytes())
-		if len(text) == 0 || text[0] == '#' {
-			continue
-		}
-		op, err := parseLine(text)
-		if err != nil {
-			return nil, fmt.Errorf("checker: history line %d: %w", n, err)
-		}
-		h = append(h, op)
-	}
-	if err := scan.Err(); err != nil {
-		return nil, fmt.Errorf("checker: history line %d: %w", n+1, err)
-	}
-	return h, h.validate()
-}
-
-func parseLine(text []byte) (Operation, error) {
-	l := line{Client: -1, Replica: -2, Call: -1} // a missing field stays invalid
-	dec := json.NewDecoder(bytes.NewReader(text))
-	dec.DisallowUnknownFields()
-	if err := dec.Decode(&l); err != nil {
-		return Operation{}, fmt.Errorf("want one operation as a JSON object: %w", err)
-	}
-	if _, err := dec.Token(); !errors.Is(err, io.EOF) {
-		return Operation{}, fmt.Errorf("want one operation, found more after it: %s", quote(string(text[dec.InputOffset():])))
-	}
-	op := Operation{l.ID, l.Client, l.Replica, l.Input, l.Output, time.Duration(l.Call), time.Duration(l.Return), l.Outcome, l.Index}
-	return op, op.Validate()
 }

@@ -38,8 +38,11 @@ func TestRecorder(t *testing.T) {
 
 	h[0].Client = 99
 	require.Zero(t, r.History()[0].Client, "History must return a copy")
-	for _, after := range []func(){func() { r.Return(1, Output{}, 0) }, func() { r.NeverHappened(1) }, func() { r.Unknown(1) }} {
-		require.PanicsWithValue(t, `checker: operation 1 has a result already: put(x, "a") by client 0 on replica 1, [0.001s, 0.006s], returned (log index 7)`, after)
+	for _, after := range []func(){
+		func() { r.Return(1, Output{}, 0) }, func() { r.NeverHappened(1) }, func() { r.Unknown(1) },
+	} {
+		require.PanicsWithValue(t, `checker: operation 1 has a result already: `+
+			`put(x, "a") by client 0 on replica 1, [0.001s, 0.006s], returned (log index 7)`, after)
 	}
 	require.PanicsWithValue(t, "checker: no operation has ID 6; Call has returned 1 to 5", func() { r.Unknown(6) })
 }
@@ -63,7 +66,8 @@ func TestRecorderIsSafeForConcurrentUse(t *testing.T) {
 }
 
 func TestWriteAndReadHistory(t *testing.T) {
-	h := generator{Rand: rand.New(rand.NewPCG(1, 5)), keys: 3, kinds: allKinds, concurrent: 3, unknown: 0.2, never: 0.2}.history(200)
+	h := generator{Rand: rand.New(rand.NewPCG(1, 5)), keys: 3, kinds: allKinds, concurrent: 3, unknown: 0.2,
+		never: 0.2}.history(200)
 	h[0].Call, h[0].Return, h[0].Outcome = 1, 1_000_000_001, Done
 	h[1].Input = Input{Kind: CompareAndSet, Key: "<&>\n", Value: "\"", Expect: "#"}
 	var text bytes.Buffer
@@ -76,16 +80,19 @@ func TestWriteAndReadHistory(t *testing.T) {
 func TestWriteHistory(t *testing.T) {
 	var text bytes.Buffer
 	require.NoError(t, History{
-		{ID: 1, Client: 2, Replica: -1, Input: Input{Kind: Get, Key: "x"}, Output: Output{Value: "a", Found: true}, Call: ms(1200), Return: ms(1230), Outcome: Done, Index: 7},
+		{ID: 1, Client: 2, Replica: -1, Input: Input{Kind: Get, Key: "x"}, Output: Output{Value: "a", Found: true},
+			Call: ms(1200), Return: ms(1230), Outcome: Done, Index: 7},
 		{ID: 2, Input: Input{Kind: Put, Key: "x", Value: "b"}, Outcome: Unknown},
 	}.Write(&text))
-	require.Equal(t, `{"id":1,"client":2,"replica":-1,"call":"1.2s","return":"1.23s","input":{"kind":"get","key":"x"},"outcome":"done","output":{"value":"a","found":true},"index":7}
-{"id":2,"client":0,"replica":0,"call":"0s","input":{"kind":"put","key":"x","value":"b"},"outcome":"unknown"}
-`, text.String())
+	require.Equal(t, `{"id":1,"client":2,"replica":-1,"call":"1.2s","return":"1.23s",`+
+		`"input":{"kind":"get","key":"x"},"outcome":"done","output":{"value":"a","found":true},"index":7}`+"\n"+
+		`{"id":2,"client":0,"replica":0,"call":"0s",`+
+		`"input":{"kind":"put","key":"x","value":"b"},"outcome":"unknown"}`+"\n", text.String())
 }
 
 func TestReadHistoryReportsMistakes(t *testing.T) {
-	const good = `{"id":1,"client":0,"replica":0,"call":"1ms","return":"2ms","input":{"kind":"get","key":"x"},"outcome":"done"}`
+	const good = `{"id":1,"client":0,"replica":0,"call":"1ms","return":"2ms",` +
+		`"input":{"kind":"get","key":"x"},"outcome":"done"}`
 	for _, tt := range []struct{ old, new, want string }{
 		{`"id":1,`, ``, `id is 0, want 1 or more`},
 		{`"client":0,`, ``, `client is -1`},
@@ -94,8 +101,13 @@ func TestReadHistoryReportsMistakes(t *testing.T) {
 		{`"return":"2ms",`, ``, `returned at 0s, before its call at 1ms`},
 		{`"input":{"kind":"get","key":"x"},`, ``, `kind is ""`},
 		{`"outcome":"done"`, `"outcome":"perhaps"`, `outcome is "perhaps", want done, never or unknown`},
-		{`"call":"1ms"`, `"call":"1"`, `missing unit in duration`},
+		{`"call":"1ms"`, `"call":"1"`, `want a time such as "1.2s", got "1"`},
 		{`"kind":"get"`, `"kind":"get","valeu":"x"`, `unknown field "valeu"`},
+		{`"key":"x"`, `"key":"x","key":"y"`, `a map has the key "key" twice`},
+		{`"key":"x"`, `"key":"\ud800"`, `half of a surrogate pair`},
+		{`"key":"x"`, "\"key\":\"\xff\"", `want UTF-8`},
+		{`"done"`, `"unknown","output":{"value":"a","found":true}`, `has an output, so its outcome must be done`},
+		{`"done"`, `"done","output":{"hidden":true}`, `the output of a get is hidden`},
 		{`}`, `}}`, `want one operation`},
 		{good, good + good, `want one operation, found more after it`},
 		{good, `[1]`, `want one operation as a JSON object`},
@@ -104,16 +116,18 @@ func TestReadHistoryReportsMistakes(t *testing.T) {
 		require.NotEqual(t, good, line)
 		_, err := ReadHistory(strings.NewReader("# a comment\n\n" + line))
 		require.ErrorContains(t, err, tt.want, line)
-		require.ErrorContains(t, err, "checker: history line 3: ")
+		require.ErrorContains(t, err, "line 3: ")
 	}
 	_, err := ReadHistory(strings.NewReader(good + "\n" + good))
-	require.ErrorContains(t, err, "id 1 was used before")
+	require.ErrorContains(t, err, "line 2: id 1 was used before, in line 1")
 }
 
 func FuzzReadHistory(f *testing.F) {
-	f.Add([]byte(`{"id":1,"client":0,"replica":0,"call":"1ms","return":"2ms","input":{"kind":"get","key":"x"},"outcome":"done"}`))
+	f.Add([]byte(`{"id":1,"client":0,"replica":0,"call":"1ms","return":"2ms",` +
+		`"input":{"kind":"get","key":"x"},"outcome":"done"}`))
 	f.Add([]byte("# nothing\n\n{}"))
-	f.Add([]byte(`{"id":1,"client":0,"replica":-1,"call":"0s","input":{"kind":"cas","key":"x","expect":"a"},"outcome":"unknown","index":3}`))
+	f.Add([]byte(`{"id":1,"client":0,"replica":-1,"call":"0s",` +
+		`"input":{"kind":"cas","key":"x","expect":"a"},"outcome":"unknown","index":3}`))
 	f.Fuzz(func(t *testing.T, text []byte) {
 		h, err := ReadHistory(bytes.NewReader(text))
 		if err != nil {

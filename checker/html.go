@@ -13,43 +13,53 @@ import (
 	"github.com/anishathalye/porcupine"
 )
 
-// Annotation is an event in the drawing of a history, such as a fault.
-type Annotation struct {
-	At   time.Duration // since the start of the run
-	Text string
-}
-
 // maxDrawn is how many operations a drawing shows. The size of the file grows with their square.
 const maxDrawn = 250
 
 // WriteHTML writes Porcupine's drawing of the history as one HTML file. If the history is illegal or
 // undecided, the drawing shows only the key in question, up to the contradiction. Of a long history
 // it shows the last operations.
-func (r Result) WriteHTML(w io.Writer, notes []Annotation) error {
+func (r Result) WriteHTML(w io.Writer) error {
 	if r.Verdict == Malformed || r.Verdict == "" {
 		return errors.New("checker: cannot draw the history: " + cmp.Or(r.reason, "it was not checked"))
 	}
 	h := r.history
+	if r.Verdict == Ok {
+		h = slices.Concat(r.initial, h)
+	}
+	var notes []porcupine.Annotation
+	note := func(at time.Duration, text, details string) {
+		notes = append(notes, porcupine.Annotation{
+			Tag: "checker", Start: int64(at), End: int64(at), Description: text, Details: details,
+		})
+	}
 	if r.Contradiction != nil {
 		h = h.until(r.Contradiction.At)
+		note(r.Contradiction.At, "contradiction", r.Explain())
 	}
 	h = slices.SortedStableFunc(slices.Values(h), func(a, b Operation) int { return cmp.Compare(a.Call, b.Call) })
 	m := model()
 	if omitted := len(h) - maxDrawn; omitted > 0 {
 		h = h[omitted:]
-		notes = append(notes, Annotation{h[0].Call, fmt.Sprintf("%d earlier operations are not shown", omitted)})
+		note(h[0].Call, fmt.Sprintf("%d earlier operations are not shown", omitted), "")
 		allowUnknownState(&m)
 	}
 	var end time.Duration
+	var clients []int
 	for _, op := range h {
-		end = max(end, op.Call, op.Return)
+		end, clients = max(end, op.Call, op.Return), append(clients, op.Client)
 	}
+	slices.Sort(clients)
+	clients = slices.Compact(clients)
 	parts := h.byKey()
 	m.Partition = func([]porcupine.Operation) (all [][]porcupine.Operation) {
 		for _, part := range parts {
 			ops := operations(part)
 			for i, op := range part {
 				ops[i].Return = min(ops[i].Return, int64(end+time.Millisecond))
+				if clients[len(clients)-1] > maxDrawn { // The page has a row for each number up to the highest.
+					ops[i].ClientId = slices.Index(clients, op.Client)
+				}
 				ops[i].Metadata = html.EscapeString(fmt.Sprintf("#%d %s", op.ID, op))
 			}
 			all = append(all, ops)
@@ -71,12 +81,7 @@ func (r Result) WriteHTML(w io.Writer, notes []Annotation) error {
 	}
 	limited, _ := budget{steps: math.MaxInt, memory: 64 << 20}.limit(m, len(h))
 	_, info := porcupine.CheckOperationsVerbose(limited, nil, 2*time.Second)
-	if c := r.Contradiction; c != nil {
-		info.AddAnnotations([]porcupine.Annotation{{Tag: "checker", Start: int64(c.At), End: int64(c.At), Description: "contradiction", Details: r.Explain()}})
-	}
-	for _, n := range notes {
-		info.AddAnnotations([]porcupine.Annotation{{Tag: "events", Start: int64(n.At), End: int64(n.At), Description: n.Text}})
-	}
+	info.AddAnnotations(notes)
 	if err := porcupine.Visualize(m, info, w); err != nil {
 		return fmt.Errorf("checker: draw the history: %w", err)
 	}

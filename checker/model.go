@@ -164,10 +164,10 @@ func quote(s string) string {
 	return fmt.Sprintf("%q…%q (%d bytes)", s[:maxQuoted/3], s[len(s)-maxQuoted/3:], len(s))
 }
 
-// name quotes a key if it is empty or has special characters.
+// name quotes a key if it is empty, is long, or has special characters.
 func name(key string) string {
-	if key == "" || strings.ContainsAny(key, " \t\n\",()") {
-		return quote(key)
+	if quoted := quote(key); key == "" || strings.ContainsAny(key, " ,()") || quoted != `"`+key+`"` {
+		return quoted
 	}
 	return key
 }

@@ -91,7 +91,8 @@ func (v visible) isNeedless(op Operation) bool {
 	case op.Outcome == Done:
 		return false
 	case op.Input.Kind == Append:
-		return !slices.ContainsFunc(v.values, func(value string) bool { return strings.Contains(value, op.Input.Value) })
+		shows := func(value string) bool { return strings.Contains(value, op.Input.Value) }
+		return !slices.ContainsFunc(v.values, shows)
 	}
 	return !v.has(op.Input.Value)
 }

@@ -29,7 +29,8 @@ func get(value string) Input      { return Input{Kind: Get, Value: value} }
 func appendTo(value string) Input { return Input{Kind: Append, Value: value} }
 
 func TestPorcupineDecidesWhatTheFastCheckerCan(t *testing.T) {
-	h := generator{Rand: rand.New(rand.NewPCG(1, 3)), keys: 5, kinds: allKinds, concurrent: 3, unknown: 0.05}.history(500)
+	h := generator{Rand: rand.New(rand.NewPCG(1, 3)), keys: 5, kinds: allKinds, concurrent: 3,
+		unknown: 0.05}.history(500)
 	r := Check(h, 0)
 	require.Equal(t, Ok, r.Verdict, "the fast checker can decide, so real time does not matter")
 	require.Equal(t, []int{5, 5}, []int{r.Histories, r.ByPorcupine})
@@ -49,7 +50,8 @@ func TestDisagreementIsNoPass(t *testing.T) {
 	})
 	require.Equal(t, Disputed, r.Verdict)
 	require.Nil(t, r.Contradiction)
-	require.Contains(t, r.Explain(), "Porcupine: linearizable\n  raftcheck's fast checker: not linearizable: a wrong claim")
+	require.Contains(t, r.Explain(),
+		"Porcupine: linearizable\n  raftcheck's fast checker: not linearizable: a wrong claim")
 }
 
 // Porcupine tries the puts in the order of their calls, and needs 2^39 steps to make the first one the last.
@@ -59,7 +61,8 @@ func TestFastCheckerDecidesIfPorcupineRunsOutOfSteps(t *testing.T) {
 		h = append(h, Operation{Input: Input{Kind: Put, Key: "x", Value: fmt.Sprint(i)}, Call: ms(i), Return: ms(100)})
 	}
 	read := func(value string, at time.Duration) History {
-		return History{{Input: Input{Kind: Get, Key: "x"}, Output: Output{Value: value, Found: true}, Call: at, Return: at}}
+		return History{{Input: Input{Kind: Get, Key: "x"}, Output: Output{Value: value, Found: true}, Call: at,
+			Return: at}}
 	}
 	done := func(parts ...History) History {
 		all := withIDs(parts...)

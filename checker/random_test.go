@@ -192,14 +192,16 @@ func TestAgainstTheDefinition(t *testing.T) {
 		}
 		result := Check(h, DefaultTime)
 		if result.Verdict == Empty {
-			require.False(t, slices.ContainsFunc(h, func(op Operation) bool { return op.Outcome == Done }), "seed %d", seed)
+			isDone := func(op Operation) bool { return op.Outcome == Done }
+			require.False(t, slices.ContainsFunc(h, isDone), "seed %d", seed)
 			continue
 		}
 		require.Equal(t, verdictOf(h), result.Verdict, "seed %d: %s\n%v", seed, result.Explain(), h)
 		if result.Verdict == Illegal {
 			illegal++
 			at := result.Contradiction.At
-			require.False(t, linearizable(h.until(at)), "seed %d: the history is still linearizable at %v\n%v\n%s", seed, at, h, result.Explain())
+			require.False(t, linearizable(h.until(at)), "seed %d: the history is still linearizable at %v\n%v\n%s",
+				seed, at, h, result.Explain())
 		}
 		for _, ops := range h.byKey() {
 			keys++

@@ -166,7 +166,8 @@ func (vs *versions) find(state State, reader *Operation) (*version, *Contradicti
 	}
 	switch len(found) {
 	case 0:
-		return nil, newContradiction(fmt.Sprintf("%s %s, but %v had not been written", reader.Input, reader.Answer(), state), reader)
+		claim := fmt.Sprintf("%s %s, but %v had not been written", reader.Input, reader.Answer(), state)
+		return nil, newContradiction(claim, reader)
 	case 1:
 	default:
 		return nil, nil
@@ -201,7 +202,8 @@ func (vs *versions) find(state State, reader *Operation) (*version, *Contradicti
 // replace records that a write found this version.
 func (v *version) replace(next *version) *Contradiction {
 	if v.next != nil {
-		return newContradiction(fmt.Sprintf("two writes found %v, but the first of them replaced it", v.state), v.write, v.next.write, next.write)
+		claim := fmt.Sprintf("two writes found %v, but the first of them replaced it", v.state)
+		return newContradiction(claim, v.write, v.next.write, next.write)
 	}
 	v.next, next.isNext = next, true
 	return nil
@@ -290,7 +292,7 @@ func (p *period) add(v *version, ops ...*Operation) *Contradiction {
 			return newContradiction(disappeared, op, p.last)
 		default:
 			return newContradiction(fmt.Sprintf("the key had %v by %s, but the older value %v after %s",
-				v.state, seconds(op.Return), p.lastOf.state, seconds(p.over)), p.lastOf.write, v.write, op, p.last)
+				v.state, op.returned(), p.lastOf.state, p.last.called()), p.lastOf.write, v.write, op, p.last)
 		}
 		if op.Return < p.begun {
 			p.first, p.firstOf, p.begun = op, v, op.Return
@@ -322,8 +324,12 @@ func (p *period) String() string {
 	if p.firstOf != p.lastOf {
 		values = fmt.Sprintf("values from %v to %v", p.firstOf.state, p.lastOf.state)
 	}
-	if p.lasts() {
-		return fmt.Sprintf("%s from %s to %s", values, seconds(max(0, p.begun)), seconds(p.over))
+	begun := theStart
+	if p.first != nil {
+		begun = p.first.returned()
 	}
-	return fmt.Sprintf("%s at a moment from %s to %s", values, seconds(p.over), seconds(p.begun))
+	if p.lasts() {
+		return fmt.Sprintf("%s from %s to %s", values, begun, p.last.called())
+	}
+	return fmt.Sprintf("%s at a moment from %s to %s", values, p.last.called(), begun)
 }

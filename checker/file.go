@@ -1,0 +1,168 @@
+package checker
+
+import (
+	"bufio"
+	"bytes"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"regexp"
+	"time"
+	"unicode/utf8"
+)
+
+// The limits of [ReadHistory] bound its memory and its stack.
+const (
+	maxFile  = 256 << 20 // bytes
+	maxEvent = 16 << 20  // bytes of an event or an operation
+	maxDepth = 100       // brackets around a value
+)
+
+// ReadHistory reads a history in one of two formats. An error names the line.
+//
+// The first format is that of [History.Write]. Empty lines and lines that begin with # are ignored.
+//
+// The second is that of Jepsen, Knossos and Porcupine's tests: maps in EDN or JSON, in the order of
+// events, one after the other or in a vector.
+//
+//	{:process 0, :type :invoke, :f :cas, :value [1 2]}
+//	{"process": 0, "type": "ok", "f": "cas", "value": [1, 2]}
+//
+// Functions are :read, :write and :cas, or :get, :put and :append. A register may have a key, as :key
+// or as the first part of a value ([key value], the form of jepsen.independent). Of the types of a
+// completion, :ok is [Done], :fail is [NeverHappened] and :info is [Unknown]. Only the events of the
+// process :nemesis are skipped. Unless every event has a :time, in nanoseconds, explanations name
+// lines. This format does not say what a key holds at the start, so [Check] may infer that.
+func ReadHistory(r io.Reader) (History, error) {
+	text, err := io.ReadAll(io.LimitReader(r, maxFile+1))
+	if err != nil {
+		return nil, err
+	}
+	if len(text) > maxFile {
+		return nil, fmt.Errorf("the history is larger than %d MiB; split it by key", maxFile>>20)
+	}
+	text = bytes.TrimPrefix(text, []byte("\ufeff"))
+	n := 0
+	for line := range bytes.Lines(text) {
+		if n++; !utf8.Valid(line) { // A decoder would make equal values of different ones.
+			return nil, fmt.Errorf("line %d: want UTF-8, got %s", n, quote(string(line)))
+		}
+	}
+	switch {
+	case isOurs(text):
+		return readLines(text)
+	case beginsAsJSON.Match(text):
+		return readEvents(text, newJSONParser(text))
+	}
+	return readEvents(text, &ednParser{text: text})
+}
+
+var (
+	beginsAsJSON      = regexp.MustCompile(`^[\s\[]*\{\s*"`)
+	beginsWithComment = regexp.MustCompile(`^\s*#(\s|$)`)
+)
+
+// isOurs reports whether a text begins like one of [History.Write], or with a comment that EDN does not allow.
+func isOurs(text []byte) bool {
+	for line := range bytes.Lines(text) {
+		if line = bytes.TrimSpace(line); len(line) > 0 && line[0] != '#' {
+			var first struct{ Process, Input json.RawMessage }
+			if len(line) <= maxEvent && json.Unmarshal(line, &first) == nil {
+				return first.Process == nil && (first.Input != nil || beginsWithComment.Match(text))
+			}
+			break
+		}
+	}
+	return beginsWithComment.Match(text)
+}
+
+// A line is an operation in a file of JSON lines.
+type line struct {
+	ID      int      `json:"id"`
+	Client  int      `json:"client"`
+	Replica int      `json:"replica"`
+	Call    duration `json:"call"`
+	Return  duration `json:"return,omitzero"`
+	Input   Input    `json:"input"`
+	Outcome Outcome  `json:"outcome"`
+	Output  Output   `json:"output,omitzero"`
+	Index   int      `json:"index,omitempty"`
+}
+
+// A duration is written as in Go, such as "1.2s".
+type duration time.Duration
+
+func (d duration) MarshalText() ([]byte, error) { return []byte(time.Duration(d).String()), nil }
+
+func (d *duration) UnmarshalText(text []byte) error {
+	parsed, err := time.ParseDuration(string(text))
+	if err != nil {
+		return fmt.Errorf(`want a time such as "1.2s", got %s`, quote(string(text)))
+	}
+	*d = duration(parsed)
+	return nil
+}
+
+// Write writes the history as JSON lines, for [ReadHistory].
+func (h History) Write(w io.Writer) error {
+	buf := bufio.NewWriter(w)
+	enc := json.NewEncoder(buf)
+	enc.SetEscapeHTML(false)
+	for _, op := range h {
+		l := line{
+			op.ID, op.Client, op.Replica, duration(op.Call), duration(op.Return),
+			op.Input, op.Outcome, op.Output, op.Index,
+		}
+		if err := enc.Encode(l); err != nil {
+			return fmt.Errorf("checker: write operation %d: %w", op.ID, err)
+		}
+	}
+	return buf.Flush()
+}
+
+// readLines reads what [History.Write] wrote.
+func readLines(text []byte) (h History, err error) {
+	lines := map[int]int{} // by ID
+	n := 0
+	for line := range bytes.Lines(text) {
+		n++
+		if line = bytes.TrimSpace(line); len(line) == 0 || line[0] == '#' {
+			continue
+		}
+		op, err := parseLine(line)
+		if err == nil && lines[op.ID] > 0 {
+			err = fmt.Errorf("id %d was used before, in line %d", op.ID, lines[op.ID])
+		}
+		if err != nil {
+			return nil, fmt.Errorf("line %d: %w", n, err)
+		}
+		h, lines[op.ID] = append(h, op), n
+	}
+	return h, nil
+}
+
+func parseLine(text []byte) (Operation, error) {
+	// Decode does not refuse a repeated field or half of a surrogate pair.
+	p := newJSONParser(text)
+	if _, err := p.value(0); err != nil {
+		return Operation{}, fmt.Errorf("want one operation as a JSON object: %w", err)
+	}
+	if rest := text[p.position():]; len(rest) > 0 {
+		return Operation{}, fmt.Errorf("want one operation, found more after it: %s", quote(string(rest)))
+	}
+	l := line{Client: -1, Replica: -2, Call: -1} // a missing field stays invalid
+	dec := json.NewDecoder(bytes.NewReader(text))
+	dec.DisallowUnknownFields()
+	if err := dec.Decode(&l); err != nil {
+		return Operation{}, fmt.Errorf("want one operation as a JSON object: %.200s", err)
+	}
+	op := Operation{
+		ID: l.ID, Client: l.Client, Replica: l.Replica, Input: l.Input, Output: l.Output,
+		Call: time.Duration(l.Call), Return: time.Duration(l.Return), Outcome: l.Outcome, Index: l.Index,
+	}
+	if err := op.Validate(); err != nil || op.Outcome == Done || op.Output == (Output{}) {
+		return op, err
+	}
+	return op, errors.New("the operation has an output, so its outcome must be done")
+}
