@@ -120,6 +120,8 @@ type Message struct {
 	Raft *raftiface.Message
 	// Unread describes a message that cannot be read. It is empty for the reply to such a request.
 	Unread string
+	// Guesses say how fields were read whose names or values are not the paper's: "Granted as VoteGranted".
+	Guesses []string
 	// Clock is the vector clock of the sender: how many writes of each node it may know.
 	Clock []int
 	// Content is the content for people, and Place the function that sent the message, with

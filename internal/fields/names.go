@@ -3,15 +3,14 @@ package fields
 import (
 	"maps"
 	"reflect"
+	"regexp"
 	"slices"
 	"strings"
 	"sync"
 	"unicode"
-
-	"github.com/raftcheck/raftcheck/raftiface"
 )
 
-// A field is a field of the messages in Figure 2.
+// A field is a field of the messages in Figure 2, or one that implementations often have in its place.
 type field int
 
 const (
@@ -28,26 +27,64 @@ const (
 	success
 	preVote
 	entryTerm
+	// The names from here on must be spelt correctly.
+	matchIndex
+	rejected
+	status
+	messageType
 	fieldCount
 )
 
-// spellings are the names of fields in lower case, without underscores and digits. The paper's name
-// is the first.
-var spellings = [fieldCount][]string{
-	term:              {"term", "currentterm", "leaderterm", "candidateterm", "followerterm", "voterterm", "peerterm", "replyterm"},
-	lastLogIndex:      {"lastlogindex", "lastindex"},
-	lastLogTerm:       {"lastlogterm", "lastterm"},
-	prevLogIndex:      {"prevlogindex", "prevlogentry", "previndex", "previouslogindex", "prev"},
-	prevLogTerm:       {"prevlogterm", "prevterm", "previouslogterm"},
-	entries:           {"entries", "logentries", "logs", "log", "entry"},
-	leaderCommit:      {"leadercommit", "leadercommitindex", "leadercommitidx", "commitindex", "commit"},
-	lastIncludedIndex: {"lastincludedindex", "lastincludedlogindex", "lastincludeindex", "lastincindex", "lastsnapshotindex", "lastsnapindex", "snapshotindex", "lastlogindex", "index"},
-	lastIncludedTerm:  {"lastincludedterm", "lastincludedindexterm", "lastincludeterm", "lastincterm", "lastsnapshotterm", "lastsnapterm", "snapshotterm", "lastlogterm", "indexterm"},
-	voteGranted:       {"votegranted", "granted", "voted", "grant", "votegrant", "votedgranted", "votedinfavour"},
-	success:           {"success", "succ", "ok", "successful"},
-	preVote:           {"prevote", "isprevote", "pre"},
-	entryTerm:         {"logterm", "entryterm", "logentryterm", "commandterm"},
+// paperNames are the usual names of the fields.
+var paperNames = [fieldCount]string{
+	term: "Term", lastLogIndex: "LastLogIndex", lastLogTerm: "LastLogTerm", prevLogIndex: "PrevLogIndex",
+	prevLogTerm: "PrevLogTerm", entries: "Entries", leaderCommit: "LeaderCommit",
+	lastIncludedIndex: "LastIncludedIndex", lastIncludedTerm: "LastIncludedTerm", voteGranted: "VoteGranted",
+	success: "Success", preVote: "PreVote", entryTerm: "LogTerm", matchIndex: "MatchIndex", rejected: "Reject",
+	status: "Status", messageType: "Type",
 }
+
+// spellings are the names of fields in the form that normalize returns. An earlier one is preferred.
+var spellings = [fieldCount][]string{
+	term: {"term", "currentterm", "leaderterm", "candidateterm", "followerterm", "voterterm", "peerterm", "replyterm"},
+
+	lastLogIndex: {"lastlogindex", "lastindex"},
+	lastLogTerm:  {"lastlogterm", "lastterm"},
+	prevLogIndex: {"prevlogindex", "prevlogentry", "previndex", "previouslogindex", "prev"},
+	prevLogTerm:  {"prevlogterm", "prevterm", "previouslogterm"},
+	entries:      {"entries", "logentries", "logs", "log", "entry"},
+	leaderCommit: {"leadercommit", "leadercommitindex", "leadercommitidx", "commitindex", "commit"},
+
+	lastIncludedIndex: {"lastincludedindex", "lastincludedlogindex", "lastincludeindex", "lastincindex",
+		"lastsnapshotindex", "lastsnapindex", "snapshotindex", "lastlogindex", "index"},
+	lastIncludedTerm: {"lastincludedterm", "lastincludedindexterm", "lastincludeterm", "lastincterm",
+		"lastsnapshotterm", "lastsnapterm", "snapshotterm", "lastlogterm", "indexterm"},
+
+	voteGranted: {"votegranted", "granted", "voted", "grant", "votegrant", "votedgranted", "votedinfavour"},
+	success:     {"success", "succ", "accepted", "ok", "successful"},
+	preVote:     {"prevote", "isprevote", "pre"},
+	entryTerm:   {"logterm", "entryterm", "logentryterm", "commandterm"},
+	matchIndex:  {"matchindex", "match"},
+	rejected:    {"reject", "rejected", "refused", "denied"},
+	status:      {"status", "result", "outcome", "code"},
+	messageType: {"type", "kind", "msgtype", "messagetype", "msgkind", "messagekind", "rpctype", "requesttype",
+		"votetype", "rpc", "method"},
+}
+
+// onlyBools are spellings whose number may be a replica, an index or a count.
+var onlyBools = []string{"voted", "accepted", "rejected", "pre"}
+
+// These patterns match names in the form that normalize returns.
+var (
+	// headerName is a struct whose fields count as those of the message.
+	headerName = regexp.MustCompile(`^(rpc|msg|message|raft)?(header|head|hdr|base|common)$`)
+	// shortText is a string that is too short to contain entries.
+	shortText = regexp.MustCompile(`(id|addr|address|name|leader|from|to|sender|src|dst|dest)$`)
+	// notATerm is a field of a log entry that cannot be its term, or contain it.
+	notATerm = regexp.MustCompile(`index|idx|command|cmd|value|data|type|kind|time|seq|^op$|^key$|id$`)
+	// negated is the opposite of a name that it resembles, such as NotGranted.
+	negated = regexp.MustCompile(`^(no|un)`)
+)
 
 // normalize returns the letters of a name in lower case, to compare spellings.
 func normalize(name string) string {
@@ -59,81 +96,163 @@ func normalize(name string) string {
 	}, name)
 }
 
-// A layout describes which fields of a struct type are in Figure 2.
+// A layout says which fields of a struct type have a known meaning.
 type layout struct {
-	// index is the [reflect.StructField.Index] of each field, or nil. The field may be in an
-	// embedded struct.
-	index [fieldCount][]int
+	// fields has a nil Index for each field that the struct lacks. A field may be in a struct below.
+	fields [fieldCount]reflect.StructField
+	// guesses is empty for each field that has its usual name.
+	guesses [fieldCount]string
 	// opaque means that a field with another name may contain entries.
 	opaque bool
-	// only is the index of the field if only one is an integer, without those called index. In an
-	// entry of a log, this must be the term.
-	only []int
+	// shared means that the struct has the fields of several kinds of messages.
+	shared bool
+	// terms counts the fields that may be the term of the sender, and bools those that may be an answer.
+	terms, bools int
+
+	// entryTerm is the index of the term if the struct is an entry of a log, or nil.
+	entryTerm  []int
+	entryGuess string
 }
 
-var known sync.Map // of *layout, by type
+var layouts sync.Map // by type
 
 func layoutOf(t reflect.Type) *layout {
-	if f, ok := known.Load(t); ok {
-		return f.(*layout)
+	if l, ok := layouts.Load(t); ok {
+		return l.(*layout)
 	}
-	spelt := map[string]reflect.StructField{}
-	var numbers [][]int
-	for _, field := range reflect.VisibleFields(t) {
-		name := normalize(field.Name)
-		spelt[name] = field
-		if field.Type.Kind() == reflect.Int && !strings.Contains(name, "index") {
-			numbers = append(numbers, field.Index)
+	l, spelt := &layout{}, spell(t)
+	l.match(spelt)
+	for name, f := range spelt {
+		if slices.Contains(spellings[term], name) {
+			l.terms++
+		}
+		if pointee(f.Type).Kind() == reflect.Bool && f.Name != l.fields[preVote].Name {
+			l.bools++
 		}
 	}
-	f, unmatched := &layout{}, maps.Clone(spelt)
-	if len(numbers) == 1 {
-		f.only = numbers[0]
+	kinds := []bool{l.has(prevLogIndex, prevLogTerm), l.has(lastLogIndex, lastLogTerm), l.hasSnapshot(),
+		l.has(voteGranted) || l.has(success) || l.has(rejected)}
+	l.shared = len(slices.DeleteFunc(kinds, func(has bool) bool { return !has })) > 1
+	l.findEntryTerm(t)
+	layouts.Store(t, l)
+	return l
+}
+
+// spell returns the fields of a struct by their normalized names. The fields of a header replace the header. A
+// struct such as PrevLog{Index, Term} counts as PrevLogIndex and PrevLogTerm.
+func spell(t reflect.Type) map[string]reflect.StructField {
+	spelt, below := map[string]reflect.StructField{}, map[string]reflect.StructField{}
+	for _, outer := range exported(t) {
+		name, isReplaced := normalize(outer.Name), false
+		if part := pointee(outer.Type); part.Kind() == reflect.Struct {
+			for _, f := range exported(part) {
+				inner := normalize(f.Name)
+				f.Name, f.Index = outer.Name+"."+f.Name, slices.Concat(outer.Index, f.Index)
+				switch {
+				case headerName.MatchString(name):
+					below[inner], isReplaced = f, true
+				case slices.ContainsFunc(spellings[lastLogIndex:entries], func(all []string) bool {
+					return slices.Contains(all, name+inner)
+				}):
+					below[name+inner], isReplaced = f, true
+				}
+			}
+		}
+		if !isReplaced {
+			spelt[name] = outer
+		}
 	}
+	maps.Copy(below, spelt)
+	return below
+}
+
+// match finds the fields by their spellings, and then by similar names and by their types.
+func (l *layout) match(spelt map[string]reflect.StructField) {
+	unmatched := maps.Clone(spelt)
 	match := func(name field, spelling string) {
-		f.index[name] = spelt[spelling].Index
+		l.fields[name] = spelt[spelling]
+		if normalize(spelt[spelling].Name) != spellings[name][0] {
+			l.guesses[name] = spelt[spelling].Name + " as " + paperNames[name]
+		}
 		delete(unmatched, spelling)
 	}
 	for name := range fieldCount {
-		for _, spelling := range spellings[name] {
-			if _, ok := spelt[spelling]; ok { // one field may have several of the names
+		for _, spelling := range spellings[name] { // one field may have several of the names
+			f, ok := spelt[spelling]
+			if ok && (!slices.Contains(onlyBools, spelling) || pointee(f.Type).Kind() == reflect.Bool) {
 				match(name, spelling)
 				break
 			}
 		}
 	}
-	for name := range fieldCount {
-		if f.index[name] == nil {
-			if spelling, ok := misspelt(name, unmatched); ok {
-				match(name, spelling)
+	for name := range matchIndex {
+		if spelling, ok := misspelt(name, unmatched); ok && !l.has(name) {
+			match(name, spelling)
+		}
+	}
+	for _, name := range slices.Sorted(maps.Keys(unmatched)) {
+		switch t := pointee(unmatched[name].Type); {
+		case !l.has(entries) && isLog(t):
+			match(entries, name)
+		case t.Kind() == reflect.String:
+			l.opaque = l.opaque || !shortText.MatchString(name)
+		case t.Kind() != reflect.Bool && !isInteger(t.Kind()):
+			l.opaque = true
+		}
+	}
+}
+
+// findEntryTerm finds the term in a struct that is an entry of a log. Without a known name, it must be the only
+// number that can be a term.
+func (l *layout) findEntryTerm(t reflect.Type) {
+	var numbers, below []reflect.StructField
+	for _, f := range exported(t) {
+		switch part, name := pointee(f.Type), normalize(f.Name); {
+		case isInteger(part.Kind()) && !notATerm.MatchString(name):
+			numbers = append(numbers, f)
+		case part.Kind() == reflect.Struct && (name == "id" || !notATerm.MatchString(name)):
+			if inner, ok := spell(part)["term"]; ok {
+				f.Name, f.Index = f.Name+"."+inner.Name, slices.Concat(f.Index, inner.Index)
+				below = append(below, f)
 			}
 		}
 	}
-	for name, field := range unmatched {
-		if f.index[entries] == nil && isLog(field.Type) {
-			match(entries, name)
-			continue
-		}
-		switch field.Type.Kind() {
-		case reflect.Slice, reflect.Array, reflect.Map, reflect.Interface, reflect.Pointer:
-			f.opaque = true
-		}
+	var f reflect.StructField
+	switch {
+	case l.has(term):
+		f = l.fields[term]
+	case l.has(entryTerm):
+		f = l.fields[entryTerm]
+	case len(below) == 1:
+		f = below[0]
+	case len(numbers) == 1:
+		f = numbers[0]
+	default:
+		return
 	}
-	known.Store(t, f)
-	return f
+	l.entryTerm = f.Index
+	if normalize(f.Name) != "term" {
+		l.entryGuess = f.Name + " as the term of an entry"
+	}
+}
+
+// has reports whether there are fields of all names.
+func (l *layout) has(names ...field) bool {
+	return !slices.ContainsFunc(names, func(name field) bool { return l.fields[name].Index == nil })
+}
+
+// hasSnapshot reports whether the struct has fields that only InstallSnapshot uses.
+func (l *layout) hasSnapshot() bool {
+	return l.has(lastIncludedIndex, lastIncludedTerm) && l.fields[lastIncludedTerm].Name != l.fields[lastLogTerm].Name
 }
 
 // isLog reports whether a type is a slice of structs that have a term.
 func isLog(t reflect.Type) bool {
-	if t.Kind() != reflect.Slice {
+	if t.Kind() != reflect.Slice || pointee(t.Elem()).Kind() != reflect.Struct {
 		return false
 	}
-	element := t.Elem()
-	if element.Kind() == reflect.Pointer {
-		element = element.Elem()
-	}
-	return element.Kind() == reflect.Struct && slices.ContainsFunc(reflect.VisibleFields(element), func(field reflect.StructField) bool {
-		name := normalize(field.Name)
+	return slices.ContainsFunc(exported(pointee(t.Elem())), func(f reflect.StructField) bool {
+		name := normalize(f.Name)
 		return slices.Contains(spellings[term], name) || slices.Contains(spellings[entryTerm], name)
 	})
 }
@@ -153,8 +272,9 @@ func misspelt(name field, unmatched map[string]reflect.StructField) (spelling st
 		}
 		for _, candidate := range slices.Sorted(maps.Keys(unmatched)) {
 			sender, hasSender := strings.CutSuffix(candidate, correct)
-			hasSender = hasSender && slices.Contains(senders, sender)
-			if len(correct) >= shortest && len(candidate) >= shortest-1 && (distance(candidate, correct) <= most || hasSender) && canBe(name, unmatched[candidate].Type.Kind()) {
+			isSimilar := distance(candidate, correct) <= most || hasSender && slices.Contains(senders, sender)
+			isLong := len(correct) >= shortest && len(candidate) >= shortest-1
+			if isLong && isSimilar && !negated.MatchString(candidate) && canBe(name, unmatched[candidate].Type) {
 				return candidate, true
 			}
 		}
@@ -162,15 +282,16 @@ func misspelt(name field, unmatched map[string]reflect.StructField) (spelling st
 	return "", false
 }
 
-// canBe reports whether a field with a name can be of a kind.
-func canBe(name field, kind reflect.Kind) bool {
+// canBe reports whether a misspelt field can have a type.
+func canBe(name field, t reflect.Type) bool {
+	kind := pointee(t).Kind()
 	switch name {
 	case entries:
 		return kind == reflect.Slice
 	case voteGranted, success, preVote:
 		return kind == reflect.Bool
 	}
-	return reflect.Int <= kind && kind <= reflect.Uint64
+	return isInteger(kind)
 }
 
 // distance returns how many letters must be inserted, deleted or replaced to turn one
@@ -193,84 +314,4 @@ func distance(a, b string) int {
 		}
 	}
 	return row[len(b)]
-}
-
-// has reports whether there are fields of all names.
-func (f *layout) has(names ...field) bool {
-	for _, name := range names {
-		if f.index[name] == nil {
-			return false
-		}
-	}
-	return true
-}
-
-// value returns the value of a field. ok is false if the struct does not have it.
-func (f *layout) value(v reflect.Value, name field) (at reflect.Value, ok bool) {
-	switch path := f.index[name]; len(path) {
-	case 0:
-		return at, false
-	case 1:
-		return v.Field(path[0]), true
-	default:
-		at, err := v.FieldByIndexErr(path)
-		return at, err == nil
-	}
-}
-
-// number returns the value of a field. ok is false if the struct does not have it, or if it is not a
-// number.
-func (f *layout) number(v reflect.Value, name field) (n int, ok bool) {
-	at, ok := f.value(v, name)
-	if !ok {
-		return 0, false
-	}
-	switch {
-	case at.CanInt():
-		return int(at.Int()), true
-	case at.CanUint():
-		return int(at.Uint()), true
-	}
-	return 0, false
-}
-
-// entry returns an entry whose index and term are in two fields.
-func (f *layout) entry(v reflect.Value, index, term field) (e raftiface.EntryID, ok bool) {
-	i, known := f.number(v, index)
-	t, also := f.number(v, term)
-	return raftiface.EntryID{Index: i, Term: t}, known && also
-}
-
-// bool is number for a field that is a bool.
-func (f *layout) bool(v reflect.Value, name field) (yes, ok bool) {
-	at, ok := f.value(v, name)
-	if !ok || at.Kind() != reflect.Bool {
-		return false, false
-	}
-	return at.Bool(), true
-}
-
-// indirect follows pointers.
-func indirect(v reflect.Value) reflect.Value {
-	for v.Kind() == reflect.Pointer && !v.IsNil() {
-		v = v.Elem()
-	}
-	return v
-}
-
-// structWith returns the struct that has a field: the message, or a struct in it. The result is
-// invalid if there is no such struct.
-func structWith(v reflect.Value, name field) reflect.Value {
-	if v.Kind() != reflect.Struct {
-		return reflect.Value{}
-	}
-	if layoutOf(v.Type()).has(name) {
-		return v
-	}
-	for i := range v.NumField() {
-		if part := indirect(v.Field(i)); part.Kind() == reflect.Struct && layoutOf(part.Type()).has(name) {
-			return part
-		}
-	}
-	return reflect.Value{}
 }

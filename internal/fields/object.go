@@ -17,25 +17,28 @@ import (
 func ReadObject(body map[string]any) (m raftiface.Message, ok bool) {
 	named := normalized(body)
 	text, _ := named["type"].(string)
-	kind := normalize(text)
-	mentions := func(word string) bool { return strings.Contains(kind, word) }
-	if !slices.ContainsFunc(rpcs, mentions) {
+	h := hintOf(text)
+	if !h.known {
 		return m, false
 	}
-	reply := slices.ContainsFunc(replies, func(end string) bool { return strings.HasSuffix(kind, end) })
-	m, ok = byNames(kind, structOf(named), reply)
-	if reply && (m.Yes || m.Kind == raftiface.MessageInstallSnapshotReply) {
-		m.Match, _ = number(named, "matchindex", "match")
-	}
-	return m, ok
+	b := findBody(structOf(named))
+	b.hidden = mayHideEntries(named)
+	r := b.readDatagram(h.messageKind())
+	return r.Message, r.ok
 }
 
-var (
-	// rpcs are words in the types of messages that can be read.
-	rpcs = []string{"vote", "append", "heartbeat", "install", "snapshot", "timeoutnow"}
-	// replies are the last words in the types of replies.
-	replies = []string{"reply", "response", "resp", "result", "ack"}
-)
+// mayHideEntries reports whether an object has no field for entries, but a list or an object with another name.
+func mayHideEntries(named map[string]any) (may bool) {
+	for name, v := range named {
+		if slices.Contains(spellings[entries], name) {
+			return false
+		}
+		list, _ := v.([]any)
+		_, isObject := v.(map[string]any)
+		may = may || len(list) > 0 || isObject
+	}
+	return may
+}
 
 // normalized returns the fields of an object by their normalized names. If two names are equal then,
 // it uses the last one in alphabetical order.
@@ -60,21 +63,24 @@ func number(named map[string]any, names ...string) (n int, ok bool) {
 }
 
 // An objectEntry is the part of a log entry that is read.
-type objectEntry struct{ Term int }
+type objectEntry struct {
+	Term    int
+	HasMore bool // a field beside the term and the index is not null
+}
 
 // structOf returns a struct with the fields of an object that are in Figure 2.
 func structOf(named map[string]any) any {
 	var fields []reflect.StructField
 	var values []reflect.Value
-	for _, spellings := range spellings {
+	for name, spellings := range spellings {
 		for _, spelling := range spellings {
 			v, there := named[spelling]
 			if !there {
 				continue
 			}
-			if known := valueOf(v); known.IsValid() {
-				name := strings.ToUpper(spellings[0][:1]) + spellings[0][1:]
-				fields = append(fields, reflect.StructField{Name: name, Type: known.Type()})
+			_, isBool := v.(bool)
+			if known := valueOf(v); known.IsValid() && (isBool || !slices.Contains(onlyBools, spelling)) {
+				fields = append(fields, reflect.StructField{Name: paperNames[name], Type: known.Type()})
 				values = append(values, known)
 			}
 			break
@@ -95,7 +101,7 @@ func valueOf(v any) reflect.Value {
 		if n, err := v.Int64(); err == nil {
 			return reflect.ValueOf(int(n))
 		}
-	case bool:
+	case bool, string, map[string]any:
 		return reflect.ValueOf(v)
 	case []any:
 		entries := []objectEntry{}
@@ -105,9 +111,19 @@ func valueOf(v any) reflect.Value {
 			if !ok {
 				return reflect.ValueOf([]any{entry})
 			}
-			entries = append(entries, objectEntry{n})
+			entries = append(entries, objectEntry{n, hasMore(body)})
 		}
 		return reflect.ValueOf(entries)
 	}
 	return reflect.Value{}
+}
+
+// hasMore reports whether an entry has a value beside its term and its index.
+func hasMore(entry map[string]any) bool {
+	for name, v := range normalized(entry) {
+		if v != nil && !slices.Contains(spellings[term], name) && !strings.Contains(name, "index") {
+			return true
+		}
+	}
+	return false
 }

@@ -39,6 +39,12 @@ func TestReadObject(t *testing.T) {
 		{"a term that is a text", `{"type":"RequestVoteReply","term":"3","voteGranted":true}`, raftiface.Message{}, false},
 		{"a term that is a fraction", `{"type":"RequestVoteReply","term":3.5,"voteGranted":true}`, raftiface.Message{}, false},
 		{"entries without a term", `{"type":"AppendEntries","term":3,"prevLogIndex":4,"prevLogTerm":2,"entries":["x"]}`, raftiface.Message{}, false},
+		{"entries in a text", `{"type":"Append","term":3,"prevLogIndex":4,"prevLogTerm":2,"entries":"AAA="}`,
+			raftiface.Message{}, false},
+		{"entries with another name", `{"type":"Append","term":3,"prevLogIndex":4,"prevLogTerm":2,"batch":[[3]]}`,
+			raftiface.Message{}, false},
+		{"a placeholder", `{"type":"Append","term":3,"prevLogIndex":4,"prevLogTerm":2,"entries":[{"term":-1}]}`,
+			raftiface.Message{Kind: raftiface.MessageAppendEntries, Term: 3, Prev: entry(4, 2), Commit: -1}, true},
 		{"an empty object", `{}`, raftiface.Message{}, false},
 	} {
 		t.Run(c.name, func(t *testing.T) {

@@ -186,10 +186,11 @@ func TestUnreadMessages(t *testing.T) {
 	require.Equal(t, "Raft.AppendEntries{Epoch int, Data []string} without Term, PrevLogIndex, PrevLogTerm", m.Unread)
 	other := trace.Message{Method: "Raft.Forward"}
 	Reader(nil)(&other, &args{})
-	require.Equal(t, "Raft.Forward{Epoch int, Data []string}", other.Unread)
+	require.Equal(t, "Raft.Forward{Epoch int, Data []string} without Term", other.Unread)
 	Reader(nil)(&m, struct {
 		Term, PrevLogIndex, PrevLogTerm int
 		Entries                         []struct{ A, B int }
 	}{Entries: make([]struct{ A, B int }, 1)})
-	require.Equal(t, "Raft.AppendEntries{Term int, PrevLogIndex int, PrevLogTerm int, Entries []struct{A int, B int}}", m.Unread)
+	require.Equal(t, "Raft.AppendEntries{Term int, PrevLogIndex int, PrevLogTerm int, Entries []struct{A int, B int}}"+
+		", whose entries have no Term", m.Unread)
 }

@@ -27,7 +27,7 @@
 // since it received an entry or a request for its vote, it cannot have persisted them.
 //
 // If some messages cannot be read, only those rules are checked that compare two messages.
-// The others could fail because of a message that was not read.
+// The others could fail because of a message that was not read. [Checker.Off] lists the rules that missed something.
 package rules
 
 import (
@@ -138,6 +138,7 @@ type Checker struct {
 
 func newChecker(config Config) *Checker {
 	c := &Checker{config: config, shown: make([]State, config.Replicas)}
+	c.reading.guesses = map[raftiface.MessageKind][]string{}
 	if config.Groups == nil {
 		c.safety = newSafety(config.Replicas)
 		c.models = slices.Repeat([]*model{newModel(c.shown, config.Members)}, config.Replicas)
@@ -209,7 +210,7 @@ func (c *Checker) Check(e trace.Event) *InvalidMessage {
 	}
 	sender := m.replicas[e.From]
 	sender.pairs[e.To].ignored = 0 // any message is an answer
-	if m.knows(e) {
+	if m.knows(e) && !c.reading.doubts(e.Message) {
 		s := m.read(e)
 		c.First = c.check(m, s)
 		m.send(s)
@@ -233,6 +234,7 @@ func (c *Checker) check(m *model, s sent) *InvalidMessage {
 		if place := s.event.Message.Place; place != "" {
 			invalid.Facts = append(invalid.Facts, "the message was sent by "+place)
 		}
+		invalid.because(c.reading.describeGuesses(r.reads))
 		if !ignored {
 			return invalid
 		}

@@ -2,6 +2,7 @@ package rules
 
 import (
 	"cmp"
+	"maps"
 	"slices"
 	"strings"
 
@@ -52,7 +53,47 @@ type reading struct {
 	entries bool
 	// unmatched means that a datagram acknowledged entries without an index.
 	unmatched bool
+	// unclear has the kinds of replies of which one could not be read. That casts doubt on the guesses about the
+	// others: if VoteGranted can be 2, then 1 may mean no.
+	unclear parts
+	// guesses has the first [trace.Message.Guesses] of each kind of message.
+	guesses map[raftiface.MessageKind][]string
 }
+
+// maxTexts limits the lists of unread messages and of guesses, whose texts may contain values.
+const maxTexts = 12
+
+// addText adds a new text to a list that is not full.
+func addText(list []string, text string) []string {
+	if text == "" || len(list) == maxTexts || slices.Contains(list, text) {
+		return list
+	}
+	return append(list, text)
+}
+
+// doubts reports whether a message was read by a guess that another message has put in doubt.
+func (r *reading) doubts(m *trace.Message) bool {
+	return len(m.Guesses) > 0 && r.unclear&partsByKind[m.Raft.Kind] != 0
+}
+
+// describeGuesses returns a fact about the guesses by which some kinds of messages were read, or "".
+func (r *reading) describeGuesses(of parts) string {
+	var all []string
+	for _, kind := range slices.Sorted(maps.Keys(r.guesses)) {
+		for _, text := range r.guesses[kind] {
+			if of&partsByKind[kind] != 0 {
+				all = addText(all, text)
+			}
+		}
+	}
+	if len(all) == 0 {
+		return ""
+	}
+	return "this failure rests on a guess: raftcheck read " + strings.Join(all, "; ") + ". If that is wrong: " + Advice
+}
+
+// Advice says what to do about messages that raftcheck cannot read, or reads wrongly.
+const Advice = "use the names and types of Figure 2 of the paper in the messages, or set Implementation.Translate"
 
 // count counts a message that is sent.
 func (c *Checker) count(m *trace.Message) {
@@ -71,14 +112,18 @@ func (c *Checker) count(m *trace.Message) {
 		return
 	}
 	r.unread |= mayBe(m)
-	if m.Unread != "" && !slices.Contains(c.Unread, m.Unread) {
-		c.Unread = append(c.Unread, m.Unread)
+	if m.Request != nil && m.Request.Raft != nil {
+		r.unclear |= mayBe(m)
 	}
+	c.Unread = addText(c.Unread, m.Unread)
 }
 
 // add records a message that was read.
 func (r *reading) add(m *trace.Message) {
 	raft, isReply := m.Raft, m.Request != nil
+	for _, text := range m.Guesses {
+		r.guesses[raft.Kind] = addText(r.guesses[raft.Kind], text)
+	}
 	switch raft.Kind {
 	case raftiface.MessageOther:
 		r.others = r.others || !isReply

@@ -82,3 +82,36 @@ func TestIgnoredRulesAreNotOff(t *testing.T) {
 	r := resultOf(func(m *trace.Message) { m.Raft.Commit = -1 }, CommitQuorum)
 	require.Equal(t, []Property{PersistBeforeReply}, r.Rules.Off())
 }
+
+// voteTwice lets replica 1 vote a second time in term 1. Each vote is read by a guess.
+func voteTwice(s *script) *Checker {
+	s.request(2, 1, requestVote(1, entry(1, 1)), yes(1))
+	c := newChecker(Config{Replicas: 5, Members: raftiface.AllVoters(5)})
+	for _, e := range s.events {
+		switch m := e.Message; {
+		case m.Raft == nil:
+		case m.Raft.Kind == raftiface.MessageRequestVoteReply:
+			m.Guesses = []string{"Ok as VoteGranted"}
+		case m.Raft.Kind == raftiface.MessageAppendEntries:
+			m.Guesses = []string{"Logs as Entries"}
+		}
+		c.Check(e)
+	}
+	return c
+}
+
+func TestFailureNamesItsGuesses(t *testing.T) {
+	facts := voteTwice(elected()).First.Facts
+	require.Equal(t, "this failure rests on a guess: raftcheck read Ok as VoteGranted. If that is wrong: "+Advice,
+		facts[len(facts)-1])
+	require.Contains(t, Advice, "Translate")
+}
+
+func TestUnclearAnswerEndsTheGuess(t *testing.T) {
+	s, request := elected(), requestVote(1, Entry{})
+	s.request(0, 4, request, nil)
+	s.add(trace.Sent, 4, 0, &trace.Message{Request: request, Unread: "the reply of Vote{Ok int}"})
+	c := voteTwice(s)
+	require.Nil(t, c.First)
+	require.Contains(t, c.Off(), OneVote)
+}

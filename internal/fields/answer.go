@@ -1,0 +1,84 @@
+package fields
+
+import (
+	"fmt"
+	"reflect"
+	"regexp"
+
+	"github.com/raftcheck/raftcheck/raftiface"
+)
+
+// The texts of answers, such as VOTE_GRANTED or ErrLogMismatch, in the form that normalize returns.
+var (
+	grants  = regexp.MustCompile(`^(vote|status|result|reply|code)*(grant|granted|accept|accepted|yes)$`)
+	affirms = regexp.MustCompile(`^(vote|append|entries|status|result|reply|code)*(ok|success|succeeded|true)$`)
+	denies  = regexp.MustCompile(`^(vote|append|entries|status|result|reply|code)*(no|false)$|` +
+		`not(ok|grant|accept|match)|reject|refuse|denied|deny|fail|mismatch|conflict|inconsistent|stale|outdated`)
+)
+
+// answer reads whether a reply grants a vote or accepts entries.
+func (b *body) answer(kind raftiface.MessageKind) (yes bool, reason string) {
+	isVote, paper := kind == raftiface.MessageRequestVoteReply, success
+	if isVote {
+		paper = voteGranted
+	}
+	// A general name counts only if no other field can be the answer: Success may just mean that the call worked.
+	name := paper
+	switch {
+	case b.has(paper):
+	case b.has(rejected):
+		name = rejected
+	case b.has(success) && b.isOnlyAnswer(success):
+		name = success
+	case b.has(status) && b.isOnlyAnswer(status):
+		name = status
+	default:
+		return false, " without " + paperNames[paper]
+	}
+	v, _ := b.value(name)
+	yes, how, ok := truthOf(v, name, isVote)
+	switch spelt := b.fields[name].Name; {
+	case !ok:
+		return false, fmt.Sprintf(", whose %s has a value that is not clearly yes or no", spelt)
+	case b.IsZero():
+		return false, "" // the handler did not fill in the reply
+	case name == rejected:
+		b.guess(spelt + " as the opposite of " + paperNames[paper] + how)
+		return !yes, ""
+	case name != paper || b.guesses[name] != "":
+		b.guess(spelt + " as " + paperNames[paper] + how)
+	case how != "":
+		b.guess(spelt + how)
+	}
+	return yes, ""
+}
+
+// isOnlyAnswer reports whether a struct has no bool and no status beside a field.
+func (l *layout) isOnlyAnswer(name field) bool {
+	others := l.bools
+	if pointee(l.fields[name].Type).Kind() == reflect.Bool {
+		others--
+	}
+	return others == 0 && (name == status || !l.has(status))
+}
+
+// truthOf reads the value of a field that says yes or no. how describes a value that is not a bool.
+func truthOf(v reflect.Value, name field, isVote bool) (yes bool, how string, ok bool) {
+	if v.Kind() == reflect.Bool {
+		return v.Bool(), "", true
+	}
+	if text, isText := textOf(v); isText && name != rejected {
+		switch word := normalize(text); {
+		case grants.MatchString(word), affirms.MatchString(word) && (name != status || !isVote):
+			return true, fmt.Sprintf(" with %q for true", text), true
+		case denies.MatchString(word), text == "" && name != status:
+			return false, fmt.Sprintf(" with %.30q for false", text), true
+		}
+		return false, "", false
+	}
+	// The constants of a named type can have any order, and a status of 0 often means success.
+	if n, isNumber := integer(v); isNumber && v.Type().PkgPath() == "" && name != status {
+		return n == 1, " with 1 for true and 0 for false", n == 0 || n == 1
+	}
+	return false, "", false
+}

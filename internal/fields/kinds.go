@@ -1,0 +1,148 @@
+package fields
+
+import (
+	"fmt"
+	"reflect"
+	"regexp"
+	"strings"
+	"sync"
+
+	"github.com/raftcheck/raftcheck/raftiface"
+)
+
+// A hint is what the name of a method, of a type or of a constant says about the kind of a message.
+type hint struct {
+	// kind is the kind of the request. It is MessageOther for pre-votes and for TimeoutNow (thesis, section 3.10).
+	kind raftiface.MessageKind
+	// known means that the name contains a kind, and exact that it contains nothing else.
+	known, exact bool
+	reply        bool
+}
+
+var (
+	exactName = regexp.MustCompile(`^(msg|message|type|kind|rpc|raft|handle|on|send|receive|recv|process)*` +
+		`(pre)?(request)?(pre)?(vote|app|append(entries|entry|log)?|heartbeat|(install)?snap(shot)?|timeoutnow)` +
+		`(request|req|args)?(reply|response|resp|result|ack)?(msg|message|type|rpc|handler)*$`)
+	replyName = regexp.MustCompile(`(reply|response|resp|result|ack)(msg|message|type|rpc|handler)*$`)
+)
+
+var hints sync.Map // by name
+
+// hintOf returns what a name says, such as MsgVoteResp or APPEND_ENTRIES.
+func hintOf(text string) hint {
+	if h, ok := hints.Load(text); ok {
+		return h.(hint)
+	}
+	name := normalize(text)
+	h := hint{known: true, exact: exactName.MatchString(name), reply: replyName.MatchString(name)}
+	has := func(word string) bool { return strings.Contains(name, word) }
+	_, afterPre, _ := strings.Cut(name, "pre")
+	switch {
+	case strings.Contains(afterPre, "vote") || has("timeoutnow"):
+	case has("snap") || has("install"):
+		h.kind = raftiface.MessageInstallSnapshot
+	case has("vote"):
+		h.kind = raftiface.MessageRequestVote
+	case has("append") || has("heartbeat") || h.exact:
+		h.kind = raftiface.MessageAppendEntries
+	default:
+		return hint{} // not stored, because a field may have any number of texts
+	}
+	hints.Store(text, h)
+	return h
+}
+
+// hintOfMethod returns what a name such as Raft.RequestVote says. The name of the receiver counts only if that of
+// the method says nothing.
+func hintOfMethod(method string) hint {
+	receiver, name, _ := strings.Cut(method, ".")
+	if h := hintOf(name); h.known {
+		return h
+	}
+	h := hintOf(receiver)
+	if name != "" {
+		h.exact, h.reply = false, false
+	}
+	return h
+}
+
+// KindOf returns the kind of request that the name of a method suggests. It returns MessageOther for other names.
+func KindOf(method string) raftiface.MessageKind { return hintOfMethod(method).kind }
+
+func isRequest(kind raftiface.MessageKind) bool {
+	return kind == raftiface.MessageRequestVote || kind == raftiface.MessageAppendEntries ||
+		kind == raftiface.MessageInstallSnapshot
+}
+
+// findKind returns the kind of a request or datagram, or the reason why it is unknown. A field such as Type decides
+// first. The names of the method and of the Go type follow, and then the fields.
+func (b *body) findKind(method hint) (kind raftiface.MessageKind, reason string) {
+	h := method
+	if named := hintOf(b.Type().Name()); !h.known && named.exact {
+		h = named
+	}
+	if b.tag.IsValid() {
+		text, isText := textOf(b.tag)
+		switch tag := hintOf(text); {
+		case tag.exact && (!method.known || method.kind == tag.kind || tag.kind == raftiface.MessageOther):
+			b.guess(b.tagName + " as the kind of the message")
+			return tag.messageKind(), ""
+		case h.known && h.kind != raftiface.MessageRequestVote && !b.shared && !tag.exact:
+			// The field distinguishes variants of one RPC. For votes, a variant may be a pre-vote.
+		case isText:
+			return 0, fmt.Sprintf(", whose %s %.30q does not show its kind", b.tagName, text)
+		default:
+			return 0, fmt.Sprintf(", whose %s has no String method that shows its kind", b.tagName)
+		}
+	}
+	switch {
+	case b.shared && !h.exact:
+		return 0, ", which has fields of several kinds of messages and no field Type"
+	case !h.known && b.has(prevLogIndex, prevLogTerm):
+		return raftiface.MessageAppendEntries, ""
+	case !h.known:
+		return 0, ", whose kind is unknown"
+	case !b.shared || h.reply:
+		// A handler of requests may have a name such as VoteResponse, so the fields must agree.
+		h.reply = (h.reply || hintOf(b.Type().Name()).reply) && b.mayReplyTo(h.kind)
+	}
+	return h.messageKind(), ""
+}
+
+// messageKind returns the kind of the request or of its reply.
+func (h hint) messageKind() raftiface.MessageKind {
+	if h.reply && h.kind != raftiface.MessageOther {
+		return h.kind + 1
+	}
+	return h.kind
+}
+
+// mayReplyTo reports whether a struct has the fields of a reply to a kind of request.
+func (l *layout) mayReplyTo(request raftiface.MessageKind) bool {
+	if request == raftiface.MessageInstallSnapshot {
+		return l.shared || !l.opaque
+	}
+	return l.has(voteGranted) || l.has(success) || l.has(rejected) || l.has(status)
+}
+
+// textOf returns a string, or the name of a constant whose type has a String method.
+func textOf(v reflect.Value) (text string, ok bool) {
+	switch {
+	case v.Kind() == reflect.String:
+		return v.String(), true
+	case !isInteger(v.Kind()) || !v.CanInterface() || v.Type().PkgPath() == "":
+		return "", false
+	}
+	pointer := reflect.New(v.Type()) // it has the methods of both kinds of receivers
+	pointer.Elem().Set(v)
+	constant, ok := pointer.Interface().(fmt.Stringer)
+	if !ok {
+		return "", false
+	}
+	defer func() {
+		if recover() != nil { // the implementation may never call String with this value
+			text, ok = "", false
+		}
+	}()
+	return constant.String(), true
+}

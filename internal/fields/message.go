@@ -1,0 +1,275 @@
+package fields
+
+import (
+	"reflect"
+	"strings"
+
+	"github.com/raftcheck/raftcheck/raftiface"
+)
+
+// A body is the struct that has the term of a message. It is the message itself, or a part of it.
+type body struct {
+	reflect.Value
+	*layout
+	// tag is the field that says the kind of the message, such as Type. It is invalid if there is no such field.
+	tag     reflect.Value
+	tagName string
+	preVote bool // a field marks the message as a pre-vote
+	// hidden means that a struct around the body has fields that may contain entries.
+	hidden  bool
+	guessed []string
+}
+
+// maxDepth is the number of structs that may be around a body. A oneof of protobuf needs two.
+const maxDepth = 2
+
+// findBody returns the body of a message. The body is invalid if the message has no struct with a term, or several.
+func findBody(content any) (b body) {
+	v := indirect(reflect.ValueOf(content))
+	for depth := 0; depth <= maxDepth && v.Kind() == reflect.Struct; depth++ {
+		b.Value, b.layout = v, layoutOf(v.Type())
+		if tag, ok := b.value(messageType); ok {
+			b.tag, b.tagName = tag, b.fields[messageType].Name
+		}
+		if pre, ok := b.value(preVote); ok && !pre.IsZero() {
+			b.preVote = true
+		}
+		if b.has(term) {
+			return b
+		}
+		var others bool
+		v, others = onlyPart(v, maxDepth-depth)
+		b.hidden = b.hidden || others
+	}
+	b.Value = reflect.Value{}
+	return b
+}
+
+// onlyPart returns the field of a struct that contains a term, at most depth structs below it. Of several such
+// fields, all others must be empty. others reports whether another field may contain entries.
+func onlyPart(v reflect.Value, depth int) (part reflect.Value, others bool) {
+	var all, filled []reflect.Value
+	for i := range v.NumField() {
+		if f := v.Type().Field(i); !f.IsExported() && !f.Anonymous {
+			continue
+		}
+		field := indirect(v.Field(i))
+		if !hasTerm(field, depth-1) {
+			others = others || field.Kind() == reflect.Slice
+			continue
+		}
+		if all = append(all, field); !field.IsZero() {
+			filled = append(filled, field)
+		}
+	}
+	switch {
+	case len(all) == 1:
+		return all[0], others
+	case len(filled) == 1:
+		return filled[0], others
+	}
+	return reflect.Value{}, others
+}
+
+// hasTerm reports whether a value is a struct with a term, or contains one at most depth structs below it.
+func hasTerm(v reflect.Value, depth int) bool {
+	if v.Kind() != reflect.Struct || depth < 0 {
+		return false
+	}
+	if layoutOf(v.Type()).has(term) {
+		return true
+	}
+	part, _ := onlyPart(v, depth)
+	return part.IsValid()
+}
+
+// readRequest reads a request or a datagram.
+func readRequest(method string, content any) reading {
+	h, b := hintOfMethod(method), findBody(content)
+	switch {
+	case h.known && h.kind == raftiface.MessageOther:
+		return b.read(raftiface.MessageOther)
+	case !b.IsValid() && h.known:
+		return unread(b.without(h.kind))
+	case !b.IsValid():
+		return unread(" without Term")
+	case b.preVote:
+		return b.read(raftiface.MessageOther)
+	}
+	kind, reason := b.findKind(h)
+	if reason != "" {
+		return unread(reason)
+	}
+	return b.readDatagram(kind)
+}
+
+// readDatagram is read for a message that may be a reply without a call. Such a reply says what it acknowledges.
+func (b *body) readDatagram(kind raftiface.MessageKind) reading {
+	r := b.read(kind)
+	if r.ok && (r.Yes && kind == raftiface.MessageAppendEntriesReply || kind == raftiface.MessageInstallSnapshotReply) {
+		r.Match, _ = b.number(matchIndex)
+		r.guesses = b.guessed
+	}
+	return r
+}
+
+// readReply reads the reply to a call. Its kind follows from the request.
+func readReply(content any, kind raftiface.MessageKind) reading {
+	if v := indirect(reflect.ValueOf(content)); v.Kind() == reflect.Struct && v.NumField() == 0 {
+		return reading{ok: true} // the answer is a message of its own
+	}
+	b := findBody(content)
+	return b.read(kind)
+}
+
+// read reads the fields that a kind of message has.
+func (b *body) read(kind raftiface.MessageKind) reading {
+	if !b.IsValid() {
+		return reading{ok: kind == raftiface.MessageOther, reason: b.without(kind)}
+	}
+	m := raftiface.Message{Kind: kind, Commit: -1}
+	var ok bool
+	var reason string
+	m.Term, ok = b.number(term)
+	switch {
+	case kind == raftiface.MessageOther || b.preVote:
+		m.Kind, ok = raftiface.MessageOther, true
+	case !ok:
+	case b.shared && b.terms > 1:
+		reason = ", which has several fields for the term of the sender"
+	case kind == raftiface.MessageRequestVote:
+		m.Last, ok = b.entry(lastLogIndex, lastLogTerm)
+	case kind == raftiface.MessageAppendEntries:
+		reason = b.appendEntries(&m)
+	case kind == raftiface.MessageInstallSnapshot:
+		m.Last, ok = b.lastIncluded()
+	case kind != raftiface.MessageInstallSnapshotReply:
+		m.Yes, reason = b.answer(kind)
+	}
+	if !ok {
+		reason = b.without(kind)
+	}
+	return reading{Message: m, ok: reason == "", reason: reason, guesses: b.guessed}
+}
+
+// needed are the numbers without which a request cannot be read, beside its term.
+var needed = map[raftiface.MessageKind][]field{
+	raftiface.MessageRequestVote:     {lastLogIndex, lastLogTerm},
+	raftiface.MessageAppendEntries:   {prevLogIndex, prevLogTerm},
+	raftiface.MessageInstallSnapshot: {lastIncludedIndex, lastIncludedTerm},
+}
+
+// without names the fields that a message lacks for a kind, or that are not numbers.
+func (b *body) without(kind raftiface.MessageKind) string {
+	var missing, all []string
+	for _, name := range append([]field{term}, needed[kind]...) {
+		all = append(all, paperNames[name])
+		if b.layout == nil || !b.has(name) {
+			missing = append(missing, paperNames[name])
+		}
+	}
+	if len(missing) == 0 {
+		return " without a number in each of " + strings.Join(all, ", ")
+	}
+	return " without " + strings.Join(missing, ", ")
+}
+
+// lastIncluded returns the last entry of a snapshot.
+func (b *body) lastIncluded() (last raftiface.EntryID, ok bool) {
+	// In a struct for several kinds, LastLogIndex belongs to RequestVote.
+	if !b.shared || b.hasSnapshot() {
+		if last, ok = b.entry(lastIncludedIndex, lastIncludedTerm); ok {
+			return last, true
+		}
+	}
+	return b.lastIncludedBelow(b.Value, maxDepth)
+}
+
+// lastIncludedBelow looks for the last entry of a snapshot in the parts of a struct. The message itself has the
+// term of its sender, so a part may call the term of the entry just Term.
+func (b *body) lastIncludedBelow(v reflect.Value, depth int) (last raftiface.EntryID, ok bool) {
+	for i := 0; i < v.NumField() && depth > 0; i++ {
+		name, value := v.Type().Field(i).Name, indirect(v.Field(i))
+		mayBeOther := depth == maxDepth && b.shared && hintOf(name).kind != raftiface.MessageInstallSnapshot
+		if value.Kind() != reflect.Struct || mayBeOther {
+			continue
+		}
+		part := body{Value: value, layout: layoutOf(value.Type())}
+		for _, entryTerm := range []field{lastIncludedTerm, term} {
+			if last, ok = part.entry(lastIncludedIndex, entryTerm); ok {
+				b.guess(name + " as the last entry of the snapshot")
+				return last, true
+			}
+		}
+		if last, ok = b.lastIncludedBelow(value, depth-1); ok {
+			return last, true
+		}
+	}
+	return last, false
+}
+
+// appendEntries completes an AppendEntries request. It returns the reason if the request cannot be read.
+func (b *body) appendEntries(m *raftiface.Message) (reason string) {
+	var ok bool
+	if m.Prev, ok = b.entry(prevLogIndex, prevLogTerm); !ok {
+		return b.without(m.Kind)
+	}
+	if commit, ok := b.number(leaderCommit); ok {
+		m.Commit = commit
+	}
+	list, ok := b.value(entries)
+	switch {
+	case !ok && !b.opaque && !b.hidden:
+		return "" // heartbeats may have a type of their own
+	case !ok || list.Kind() != reflect.Slice:
+		return " without a slice Entries"
+	}
+	b.guess(b.guesses[entries])
+	first := m.Prev.Index + 1
+	for n := range list.Len() {
+		// An index in the entry is ignored, because some implementations number only the commands there.
+		e, value := raftiface.EntryID{Index: first + n}, indirect(list.Index(n))
+		if e.Term, ok = b.termOfEntry(value); !ok {
+			return ", whose entries have no Term"
+		}
+		isPlaceholder := e.Term < 0 || e.Term == 0 && m.Term > 0 && isBlank(value)
+		switch {
+		case isPlaceholder && list.Len() == 1:
+			b.guess("a single entry without a valid term as a placeholder in a heartbeat")
+		case isPlaceholder && n == 0 && e.Index == 0:
+			m.Prev = e // the log begins with a placeholder
+		case e.Term < 0:
+			return ", which mixes entries with placeholders of a negative term"
+		default:
+			m.Entries = append(m.Entries, e)
+		}
+	}
+	return ""
+}
+
+// termOfEntry returns the term of an entry of a log.
+func (b *body) termOfEntry(v reflect.Value) (n int, ok bool) {
+	if v.Kind() != reflect.Struct {
+		return 0, false
+	}
+	l := layoutOf(v.Type())
+	b.guess(l.entryGuess)
+	if l.entryTerm == nil {
+		return 0, false
+	}
+	at, err := v.FieldByIndexErr(l.entryTerm)
+	if err != nil {
+		return 0, false
+	}
+	return integer(orZero(at))
+}
+
+// isBlank reports whether all fields of an entry are empty, except for an index.
+func isBlank(entry reflect.Value) bool {
+	for i := range entry.NumField() {
+		if !entry.Field(i).IsZero() && !strings.Contains(normalize(entry.Type().Field(i).Name), "index") {
+			return false
+		}
+	}
+	return true
+}
