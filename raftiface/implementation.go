@@ -76,8 +76,8 @@ type Implementation struct {
 	// run to find those that no correct Raft sends.
 	//
 	// Translate may be nil if the fields of the messages have the names of Figure
-	// 2, in any spelling. It is called on the goroutines that send, and must not
-	// keep references to the content.
+	// 2, in any spelling. A result names the messages that could not be read. Translate
+	// is called on the goroutines that send, and must not keep references to the content.
 	Translate func(method string, content any, reply bool) (m Message, ok bool)
 	// CallsAtMostOnce means that the Raft relies on a transport, such as gRPC or HTTP,
 	// that handles the request of a [Peer.Call] at most once. The network then never

@@ -129,6 +129,7 @@ func (c *Checker) Obstacles(now Conditions) (facts []string) {
 			continue
 		}
 		o := obstacles{Conditions: now, model: m, safety: c.safety, current: m.members.latest().members}
+		o.votesUnread = c.reading.unclear&voteReplies != 0
 		o.Connected = slices.Clone(now.Connected)
 		for other := range o.Connected {
 			o.Connected[other] = o.Connected[other] && c.models[other] == m
@@ -148,7 +149,7 @@ func (o *obstacles) find() []string {
 		o.add("replicas became leader %d times in %.1fs, so no leader stays. Perhaps leaders send heartbeats too rarely, heartbeats do not reset the election timer, or the timeout is too short", o.elected, o.Now.Seconds())
 	}
 	readable := slices.ContainsFunc(o.replicas, func(r *replica) bool { return r.elections[0].term > 0 })
-	if readable && !slices.ContainsFunc(o.current.Members(), o.leads) {
+	if readable && !o.votesUnread && !slices.ContainsFunc(o.current.Members(), o.leads) {
 		o.findElections()
 	}
 	return o.facts
@@ -161,6 +162,8 @@ type obstacles struct {
 	safety  *safety              // or nil
 	current raftiface.Membership // the latest configuration that any replica has applied
 	facts   []string
+
+	votesUnread bool // then the model lacks votes that a candidate received
 }
 
 func (o *obstacles) add(format string, args ...any) {

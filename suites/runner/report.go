@@ -115,8 +115,8 @@ func (e *execution) lastDelay() string {
 	return ""
 }
 
-// describeMessages describes the first invalid message of a failed run. If all messages are
-// valid, it says how many could be read.
+// describeMessages describes the first invalid message of a failed run. Without such a message,
+// it says how much was checked.
 func describeMessages(c rules.Checker, f *rules.Failure) string {
 	switch {
 	case c.First != nil:
@@ -133,14 +133,28 @@ func describeMessages(c rules.Checker, f *rules.Failure) string {
 		return text
 	case c.Sent == 0:
 		return ""
-	case c.Read < c.Sent/2:
-		text := fmt.Sprintf("  messages:  only %d of %d could be read, so the rules for messages were not checked\n", c.Read, c.Sent)
-		for _, u := range c.Unread {
-			text += fmt.Sprintf("    unknown: %s\n", u)
-		}
+	case c.Tolerated != nil:
+		return fmt.Sprintf("  messages:  a message broke the ignored rule %s\n", c.Tolerated.Rule) + describeUnread(c)
+	case c.Read == c.Sent && len(c.Unread) == 0:
+		return fmt.Sprintf("  messages:  %d of %d could be read, all valid\n", c.Read, c.Sent)
+	}
+	return fmt.Sprintf("  messages:  %d of %d could be read\n", c.Read, c.Sent) + describeUnread(c)
+}
+
+// describeUnread names what could not be read, the rules that missed it, and the remedy.
+func describeUnread(c rules.Checker) (text string) {
+	for _, unread := range c.Unread {
+		text += fmt.Sprintf("    cannot read %s\n", unread)
+	}
+	var off []string
+	for _, rule := range c.Off() {
+		off = append(off, string(rule))
+	}
+	if len(off) == 0 {
 		return text
 	}
-	return fmt.Sprintf("  messages:  %d of %d could be read, all valid\n", c.Read, c.Sent)
+	text += fmt.Sprintf("    not checked, or only in part: %s\n", strings.Join(off, ", "))
+	return text + fmt.Sprintf("    to check these rules, %s\n", rules.Advice)
 }
 
 // maxEvents is the number of lines that mainEvents returns: a screen.

@@ -81,8 +81,15 @@ func TestReport(t *testing.T) {
 func TestDescribeMessages(t *testing.T) {
 	other := &rules.Failure{Property: rules.OneVote, Facts: []string{"replica 2 votes twice"}}
 	require.Empty(t, describeMessages(rules.Checker{}, other))
-	require.Equal(t, "  messages:  only 49 of 100 could be read, so the rules for messages were not checked\n", describeMessages(rules.Checker{Read: 49, Sent: 100}, other))
-	require.Equal(t, "  messages:  90 of 100 could be read, all valid\n", describeMessages(rules.Checker{Read: 90, Sent: 100}, other))
+	require.Equal(t, "  messages:  9 of 9 could be read, all valid\n",
+		describeMessages(rules.Checker{Read: 9, Sent: 9}, other))
+	require.Equal(t, "  messages:  a message broke the ignored rule One Vote\n",
+		describeMessages(rules.Checker{Read: 9, Sent: 9, Tolerated: &rules.InvalidMessage{Rule: rules.OneVote}}, other))
+	partly := describeMessages(rules.Checker{Read: 90, Sent: 100, Unread: []string{"Raft.Vote{Epoch int}"}}, other)
+	require.Contains(t, partly, `  messages:  90 of 100 could be read
+    cannot read Raft.Vote{Epoch int}
+    not checked, or only in part: Acknowledged Entries, Election Timeout, `)
+	require.Contains(t, partly, "set Implementation.Translate\n")
 	step := &rules.InvalidMessage{Rule: rules.OneVote, Facts: []string{"replica 1 votes twice"}, Event: trace.Event{Kind: trace.Sent, From: 1, To: 2, Message: &trace.Message{Method: "Vote", Content: "{Granted:true}"}}}
 	require.Equal(t, `  first invalid message: One Vote: a replica votes for at most one candidate in a term, including itself (§5.2)
     replica 1 votes twice

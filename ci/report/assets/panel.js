@@ -78,7 +78,7 @@ raftcheck.panel = (() => {
     const n = run.numbers, m = run.messages;
     return el("p", { class: "quiet" }, `${span(end)} of virtual time, ${plural(n.events, "event")}, ${plural(n.messages, "request")}, ${plural(n.judged, "checked operation")}. `,
       run.dropped > 0 && el("b", {}, `${plural(run.dropped, "event")} left out here. `),
-      m && !m.invalid && `${count(m.read)} of ${count(m.sent)} messages were understood` + (m.read < m.sent / 2 ? ": the message rules were not checked." : "; all of them are valid."));
+      m && !m.invalid && `${count(m.read)} of ${count(m.sent)} messages were understood` + (m.read < m.sent ? ": most message rules were not checked." : "; all of them are valid."));
   }
 
   // legend explains marks by shape as well as by colour.

@@ -105,7 +105,7 @@ func TestNoInvalidMessage(t *testing.T) {
 	f.Messages = &runfile.Messages{Read: 3, Sent: 400}
 	b = open(t, f)
 	b.openRun(0)
-	require.Contains(t, get[string](b, `document.body.innerText`), "3 of 400 messages were understood: the message rules were not checked.")
+	require.Contains(t, get[string](b, `document.body.innerText`), "3 of 400 messages were understood: most message rules were not checked.")
 	require.Contains(t, get[string](b, `document.querySelector(".states").innerText`), "\t?\t", "the logs are not known")
 }
 
