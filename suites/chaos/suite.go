@@ -119,6 +119,7 @@ func fromFile(path, name string) (runner.Scenario, error) {
 // delay locks, so that a reduced schedule shows whether the delays matter.
 func (s Schedule) run(c target) {
 	c.StopStalls()
+	c.AllowOutage(time.Duration(s.Length) - c.Now())
 	for _, own := range s.byClient() {
 		client := c.newClient()
 		c.Go(func() {

@@ -56,8 +56,8 @@
 //
 // # Locks
 //
-// The package has three mutexes: of the observer, of each disk, and of the service on each
-// replica. A goroutine never holds two of them. The network may call the observer while it
+// The package has four mutexes: of the observer, of each disk, of the service on each
+// replica, and of the unanswered requests. A goroutine never holds two of them. The network may call the observer while it
 // holds its own mutex, so the observer never calls the network. No code sleeps or calls the
 // implementation while it holds a mutex, because in a synctest bubble a goroutine that waits
 // for a mutex stops the time.

@@ -65,5 +65,6 @@ func (s *Sim) recordNetwork(e trace.Event) {
 	if e.Kind == trace.LinkChanged && e.Text != labrpc.LinkOpen {
 		s.evidence.blocked.Add(1)
 	}
+	s.system.observe(e)
 	s.observer.Add(e)
 }

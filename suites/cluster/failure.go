@@ -65,6 +65,12 @@ func (s *Sim) fail(property rules.Property, facts ...string) {
 	panic(stopScenario{})
 }
 
+// failAt is fail for something that happened at an earlier time, and is only now known to be wrong.
+func (s *Sim) failAt(at time.Duration, property rules.Property, facts ...string) {
+	s.observer.Fail(s.excuse(withLocks(rules.Failure{Property: property, At: at, Facts: facts})))
+	panic(stopScenario{})
+}
+
 // Check fails the scenario with its claim unless ok. The text says what was expected and what came.
 func (s *Sim) Check(ok bool, format string, args ...any) {
 	s.stopIfFailed()

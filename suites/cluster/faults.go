@@ -30,8 +30,16 @@ func (s *Sim) mustBeUp(node int, method string) *instance {
 	return in
 }
 
+// mustPersist fails the run if a volatile scenario crashes a node. Otherwise a Raft without persistence would be blamed.
+func (s *Sim) mustPersist(method string) {
+	if s.config.Volatile {
+		s.fail(rules.Harness, fmt.Sprintf("the scenario calls %s, but declares that no replica crashes", method))
+	}
+}
+
 // Crash stops nodes. Their disks keep what they saved.
 func (s *Sim) Crash(nodes ...int) {
+	s.mustPersist("Crash")
 	for _, i := range nodes {
 		if !s.isChanged() {
 			s.mustBeUp(i, "Crash")
@@ -117,6 +125,7 @@ func (s *Sim) CrashBeforeSave(node, k int) { s.setCrashPoint("CrashBeforeSave", 
 func (s *Sim) CrashAfterSave(node, k int) { s.setCrashPoint("CrashAfterSave", node, k, false) }
 
 func (s *Sim) setCrashPoint(method string, node, k int, before bool) {
+	s.mustPersist(method)
 	when := "after"
 	if before {
 		when = "before"
@@ -168,6 +177,7 @@ func (s *Sim) Pause(node int, d time.Duration) {
 	if d > 0 && s.IsUp(node) {
 		s.countFault()
 	}
+	s.AllowOutage(d)
 	s.net.Stall(node, d)
 }
 

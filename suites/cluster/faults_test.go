@@ -7,6 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/raftcheck/raftcheck/raft"
 	"github.com/raftcheck/raftcheck/raftiface"
 	"github.com/raftcheck/raftcheck/suites/bubble"
 	"github.com/raftcheck/raftcheck/suites/rules"
@@ -70,5 +71,44 @@ func TestExactCallsMayTakeLongerDuringStalls(t *testing.T) {
 			require.Equal(t, rules.ContractStuck, r.Failure.Property)
 			require.Contains(t, r.Failure.Facts[0], "has not returned after 5s; it must return immediately")
 		}
+	}
+}
+
+func TestVolatileScenarioMustNotCrash(t *testing.T) {
+	config := configFor(raft.Implementation())
+	config.Volatile = true
+	for _, crash := range []func(c *Cluster){
+		func(c *Cluster) { c.Reboot(0) },
+		func(c *Cluster) { c.CrashAfterSave(0, 1) },
+	} {
+		r := Run(t, config, crash)
+		require.NotNil(t, r.Failure)
+		require.Equal(t, rules.Harness, r.Failure.Property, "%v", r.Failure)
+	}
+}
+
+func TestElectRestartsNoReplicaInAVolatileScenario(t *testing.T) {
+	config := configFor(raft.Implementation())
+	config.Volatile = true
+	r := Run(t, config, func(c *Cluster) {
+		behind := c.NextAfter(c.CheckOneLeader(), 1)
+		c.Disconnect(behind)
+		c.Commit(2)
+		c.Require(c.Elect(behind, c.Others(behind)[0]), "lost")
+	})
+	require.Nil(t, r.Failure, "%v", r.Failure)
+	require.Equal(t, "lost", r.NotReached, "Elect has used all its attempts")
+}
+
+func TestPauseDoesNotCountForTimeouts(t *testing.T) {
+	for _, wait := range []func(c *Cluster){
+		func(c *Cluster) { c.CheckOneLeader() },
+		func(c *Cluster) { c.Commit(3) },
+	} {
+		referencePasses(t, func(c *Cluster) {
+			c.Pause(0, 30*time.Second)
+			c.Pause(1, 30*time.Second)
+			wait(c)
+		})
 	}
 }

@@ -71,7 +71,7 @@ func (c *Cluster) CheckLeaderAfter(term int, among ...int) (leader int) {
 	if len(among) == 0 {
 		among = c.connected()
 	}
-	found := c.Until(c.ElectionTimeout(), func() bool {
+	found := c.Until(c.afterOutage(c.ElectionTimeout()), func() bool {
 		newest, newestTerm := c.newestLeader(among)
 		leader = newest
 		return newest >= 0 && newestTerm > term
@@ -152,13 +152,13 @@ func (c *Cluster) describeStates(among []int) string {
 	return strings.Join(states, ", ")
 }
 
-// electAttempts is how often Elect restarts the voters.
+// electAttempts is how many times Elect waits for an election.
 const electAttempts = 8
 
 // Elect tries to make a replica leader with the votes of the given ones, and reports whether it
 // succeeded. It leaves them in a star around the replica, so that no other replica can win. The
 // replica wins only if its log is as up-to-date as theirs. If this takes long, Elect restarts the
-// voters, so that the replica starts the next election.
+// voters, so that the replica starts the next election. In a volatile scenario, it only waits.
 func (c *Cluster) Elect(replica int, voters ...int) bool {
 	c.Star(replica, voters...)
 	among := append([]int{replica}, voters...)
@@ -170,7 +170,9 @@ func (c *Cluster) Elect(replica int, voters ...int) bool {
 		if elected {
 			return true
 		}
-		c.Reboot(voters...)
+		if !c.config.Volatile {
+			c.Reboot(voters...)
+		}
 	}
 	c.fault("the votes of %v did not make %d the leader", voters, replica)
 	return false

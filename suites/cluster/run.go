@@ -28,6 +28,8 @@ type Config struct {
 	// SnapshotEvery is after how many indexes the service of each replica takes a snapshot. 0
 	// means never.
 	SnapshotEvery int
+	// Volatile means that the scenario must not crash replicas, because the Raft may not persist its state.
+	Volatile bool
 	// Changes make the run differ from the scenario.
 	Changes []Change
 	// Contents means that the trace has the contents of messages for people.
@@ -68,6 +70,9 @@ func newCluster(config Config) *Cluster {
 	c.Sim = newSim(config, c)
 	return c
 }
+
+// observe does nothing: the clients of a Cluster do not use the network.
+func (c *Cluster) observe(trace.Event) {}
 
 // Run runs a scenario and checks the result. The methods of the cluster end the scenario at the
 // first failure.

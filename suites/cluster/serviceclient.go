@@ -27,13 +27,25 @@ type serviceClient struct {
 	doing    atomic.Value // the current operation as a string; "" between operations
 	contacts []contact    // by server
 	answerer atomic.Int64 // the server that replied last, or -1
+
+	operations atomic.Int64 // how many have begun
 }
 
 // A contact is what a client has exchanged with a server during the current operation.
 type contact struct {
 	requests atomic.Int64
 	reply    atomic.Value // the last one as a string, or ""
+	repeats  atomic.Int64 // how many replies in a row were equal to the last one
+	sent     atomic.Int64 // the time of the last request
+	slowed   atomic.Bool  // a request has waited, see [clientPeer.slowDown]
 }
+
+const (
+	// manyRequests is how many requests an operation may send to a server at any rate.
+	manyRequests = 100
+	// requestGap is the least time between further requests.
+	requestGap = 50 * time.Millisecond
+)
 
 // NewClient returns a client.
 func (c *Services) NewClient() *Client {
@@ -72,8 +84,12 @@ type clientPeer struct {
 
 func (p clientPeer) Call(method string, args, reply any) bool {
 	contact := &p.client.contacts[p.server]
-	contact.requests.Add(1)
+	if contact.requests.Add(1) > manyRequests {
+		p.slowDown(contact)
+	}
+	contact.sent.Store(int64(p.client.c.Now()))
 	request := method + labrpc.Render(args) // the client may change args during the call
+	noReply := p.client.watchCall(p.server, method)
 	ok := p.Peer.Call(method, args, reply)
 	if p.client.c.ended.Load() != 0 {
 		runtime.Goexit()
@@ -81,12 +97,28 @@ func (p clientPeer) Call(method string, args, reply any) bool {
 	answer := "no reply"
 	if ok {
 		answer = labrpc.Render(reply)
-		contact.reply.Store(answer)
+		if contact.reply.Swap(answer) != answer {
+			contact.repeats.Store(0)
+		}
+		contact.repeats.Add(1)
 		p.client.answerer.Store(int64(p.server))
+	} else {
+		noReply()
 	}
 	c := p.client.c
 	c.record(trace.Printed, p.server, trace.Event{Text: fmt.Sprintf("to client %d: %s for %s", p.client.id, answer, request)})
 	return ok
+}
+
+// slowDown delays a request of a client that retries without a pause. Such a client is correct, but its requests until
+// the timeout would take minutes of real time.
+func (p clientPeer) slowDown(contact *contact) {
+	c := p.client.c
+	if wait := time.Duration(contact.sent.Load()) + requestGap - c.Now(); wait > 0 {
+		contact.slowed.Store(true)
+		over, _ := c.timer(uint64(p.client.id+1)<<32|uint64(p.server), wait)
+		<-over
+	}
 }
 
 // execute puts the value if the client lacks the operation: no client has
@@ -122,7 +154,9 @@ func (cl *serviceClient) call(what any, f func() error) (err error, answered boo
 	for i := range cl.contacts {
 		cl.contacts[i].requests.Store(0)
 		cl.contacts[i].reply.Store("")
+		cl.contacts[i].slowed.Store(false)
 	}
+	cl.operations.Add(1)
 	cl.answerer.Store(-1)
 	cl.doing.Store(fmt.Sprint(what))
 	defer cl.doing.Store("")
@@ -142,16 +176,31 @@ func (cl *serviceClient) call(what any, f func() error) (err error, answered boo
 		returned = true
 		done <- err
 	}()
-	timeout := answerTimeout + c.ElectionTimeout()
-	late, cancel := c.timer(uint64(cl.id)+1, timeout)
-	defer cancel()
-	select {
-	case <-late:
-		c.fail(rules.ServiceLiveness, fmt.Sprintf("client %d has received no answer to %v for %v", cl.id, what, timeout), "in this time, "+cl.asked())
-	case err := <-done:
-		return err, true
-	case <-c.stopped:
+	return cl.await(what, done)
+}
+
+// await waits for the answer. The timeout starts again with each fault and each repair.
+func (cl *serviceClient) await(what any, done <-chan error) (err error, answered bool) {
+	c := cl.c
+	begin, timeout := c.Now(), answerTimeout+c.ElectionTimeout()
+	for left := timeout; left > 0; left = timeout - c.sinceOutage() {
+		late, cancel := c.timer(uint64(cl.id)+1, left)
+		select {
+		case <-late:
+		case err := <-done:
+			cancel()
+			return err, true
+		case <-c.stopped:
+			cancel()
+			return nil, false
+		}
 	}
+	waited := (c.Now() - begin).Round(time.Second)
+	fact := fmt.Sprintf("client %d has received no answer to %v for %v", cl.id, what, waited)
+	if waited > timeout {
+		fact += fmt.Sprintf(". The last fault, repair or change was %v ago", timeout)
+	}
+	c.fail(rules.ServiceLiveness, fact, "in this time, "+cl.asked())
 	return nil, false
 }
 
@@ -176,12 +225,28 @@ func (cl *serviceClient) asked() string {
 	for _, reply := range sortedKeys(servers) {
 		text += fmt.Sprintf("\n  the last reply of %s: %s", strings.Join(servers[reply], ", "), cmp.Or(reply, "none"))
 	}
+	text += cl.describeRetries()
 	for i := range cl.contacts {
 		if cl.contacts[i].reply.Load() != "" {
 			text += cl.c.restored(i, cl.c.Now())
 		}
 	}
 	return text
+}
+
+// describeRetries returns a line about a client that was slowed down, with its most frequent reply, or "".
+func (cl *serviceClient) describeRetries() string {
+	server, most := -1, int64(1)
+	for i := range cl.contacts {
+		if contact := &cl.contacts[i]; contact.slowed.Load() && contact.repeats.Load() > most {
+			server, most = i, contact.repeats.Load()
+		}
+	}
+	if server < 0 {
+		return ""
+	}
+	return fmt.Sprintf("\n  server %d gave the reply %s %d times in a row. The client retries without a pause, so raftcheck"+
+		" slowed it down to one request in %v", server, cl.contacts[server].reply.Load(), most, requestGap)
 }
 
 // restored returns a line that says when a server restarted from a snapshot. It returns "" if the server did not, or

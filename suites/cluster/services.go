@@ -21,13 +21,15 @@ type Services struct {
 	*Sim
 	service raftiface.Service
 	byID    [maxClients]atomic.Pointer[serviceClient] // the clients
+
+	unanswered unanswered
 }
 
 const (
 	// maxClients is how many clients a run may have.
 	maxClients = 24
-	// answerTimeout is how long a client waits for an answer: longer than the faults of any
-	// scenario.
+	// answerTimeout is how long a client waits for an answer after the last fault or repair. A scenario whose faults
+	// prevent answers for longer calls [Sim.AllowOutage].
 	answerTimeout = time.Minute
 )
 
@@ -37,6 +39,7 @@ func RunService(t *testing.T, service raftiface.Service, config Config, scenario
 	config.Implementation, config.clients = service.Implementation(), maxClients
 	config.arrange(service)
 	c := &Services{service: service}
+	c.unanswered.handling = map[*trace.Message]trace.Event{}
 	c.Sim = newSim(config, c)
 	r := c.inBubble(t, func() { c.play(func() { scenario(c) }) })
 	for _, n := range c.nodes {
@@ -44,6 +47,7 @@ func RunService(t *testing.T, service raftiface.Service, config Config, scenario
 			n.files.Close()
 		}
 	}
+	c.explainUnanswered(r)
 	if c.Groups() > 0 {
 		r.Groups = c.config.groups
 		if r.Failure != nil {
@@ -163,7 +167,7 @@ func (c *Services) WaitForLeader(except ...int) (leader int) {
 // within fails the run if something takes too long although no faults are left.
 func (c *Services) within(wait func(), what string) {
 	timeout := settleTimeout + c.ElectionTimeout()
-	if !c.waitFor(wait, timeout, c.stopped) {
+	if !c.waitFor(wait, c.afterOutage(timeout), c.stopped) {
 		facts := []string{fmt.Sprintf("%s have not ended %v after the faults stopped", what, timeout)}
 		for id := range c.byID {
 			if cl := c.byID[id].Load(); cl != nil && cl.doing.Load() != "" {
@@ -197,6 +201,7 @@ func (c *Services) settle() {
 		}
 	}, "reads of all keys")
 	c.checkMessages()
+	c.checkAnswered()
 }
 
 // lastLed returns the latest term in which a server sent a message as leader, or 0.

@@ -57,6 +57,7 @@ type Sim struct {
 	clock      atomic.Int64   // the virtual time, for the watchdog outside of the bubble
 	ended      atomic.Int64   // the virtual time at the end of the scenario, or 0
 	printed    atomic.Int64   // bytes that replicas printed
+	outageEnd  atomic.Int64   // the time of the latest fault or repair, or the end of an allowed outage
 	awaited    atomic.Int64   // the index of the last command that replicas should apply
 }
 
@@ -67,6 +68,8 @@ type system interface {
 	boot(in *instance)
 	// monitor records the terms and leaders until the run ends.
 	monitor()
+	// observe receives each event of the network, also of clients. It must not block.
+	observe(e trace.Event)
 	// settle ends every scenario that has not failed.
 	settle()
 }
@@ -280,6 +283,9 @@ func (s *Sim) Sent(node int) (messages int) { return s.net.Sent(node) }
 // record records an event of a node that happens now. -1 stands for no node.
 func (s *Sim) record(kind trace.Kind, node int, e trace.Event) {
 	e.At, e.Kind, e.From, e.To = s.Now(), kind, node, -1
+	if kind == trace.Fault {
+		s.AllowOutage(0)
+	}
 	s.observer.Add(e)
 }
 

@@ -62,8 +62,12 @@ func (s *stalls) areLong() bool {
 // begin starts the short stalls of every scenario. They are much shorter than the time between two heartbeats, so they cause
 // no election.
 func (s *stalls) begin() {
-	heartbeat := min(s.sim.timing.Heartbeat, raftiface.DefaultHeartbeat)
-	s.mode.Store(&stallMode{oneIn: 50, longest: max(time.Millisecond, heartbeat*3/10), end: math.MaxInt64})
+	s.mode.Store(&stallMode{oneIn: 50, longest: s.short(), end: math.MaxInt64})
+}
+
+// short returns the longest delay of the short stalls.
+func (s *stalls) short() time.Duration {
+	return max(time.Millisecond, min(s.sim.timing.Heartbeat, raftiface.DefaultHeartbeat)*3/10)
 }
 
 // delay may let a goroutine wait. The seed, the line of code and the instant decide this. A goroutine that locks again is

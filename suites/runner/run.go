@@ -385,6 +385,7 @@ func (s *test) play(sc Scenario, seed uint64, contents bool) *rules.Result {
 	config := cluster.Config{
 		Implementation: s.impl, Replicas: sc.Replicas, Members: sc.Members, Seed: seed, SnapshotEvery: sc.SnapshotEvery,
 		Contents: contents, Limits: limits, Ignored: s.ignored, MaxRaftState: sc.MaxRaftState, Groups: sc.Groups, Watch: watch(), Changes: s.changes,
+		Volatile: sc.Volatile || sc.ElectionsOnly,
 	}
 	if s.service != nil {
 		return cluster.RunService(s.T, *s.service, config, sc.Service)

@@ -41,7 +41,7 @@ type Scenario struct {
 	// except with Commit, and no replica crashes. So it can test a Raft without a log.
 	ElectionsOnly bool
 	// Volatile says that no replica crashes, so a Raft that does not persist its state can
-	// pass. This is also true with ElectionsOnly.
+	// pass. This is also true with ElectionsOnly. A crash in such a scenario is an error of the harness.
 	Volatile bool
 	// SnapshotEvery is the distance, in log indexes, between two snapshots of a replica. 0
 	// means no snapshots. The replicas take them at different indexes.
