@@ -73,7 +73,7 @@ type LeaderTransferrer interface {
 	// one, and returns at once. It returns false and does nothing if the replica is
 	// not the leader, if to is this replica or not in the cluster, or if a transfer
 	// is already in progress, even to the same replica. It may return false during
-	// a membership change.
+	// a membership change, and while the other replica lacks entries.
 	//
 	// True is not a promise: the other replica may be down or lose the election.
 	// Until another leader is elected, this one continues to replicate. It may

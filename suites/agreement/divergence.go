@@ -27,9 +27,7 @@ func longDivergence(c *cluster.Cluster) {
 		return false
 	})
 	for range terms - 1 {
-		if !leadAlone(c, lone, voter, entries) {
-			return
-		}
+		c.Require(leadAlone(c, lone, voter, entries), "replica %d lost an election, so the logs did not diverge", lone)
 	}
 	c.Crash(lone)
 	c.Heal()
@@ -54,9 +52,7 @@ func longDivergence(c *cluster.Cluster) {
 	c.Restart(lone)
 	// The cost check below reports a longer time.
 	c.Until(2*terms*entries*2*delay, func() bool { return c.WaitApplied(last, 3, 0) || !stillLeads(c, last) })
-	if !ok || !stillLeads(c, last) {
-		return // an election made the measurement useless
-	}
+	c.Require(ok && stillLeads(c, last), "the leader changed while the round trips were counted")
 	took := c.Now() - begin - 2*c.Heartbeat()
 	c.CheckCost(fmt.Sprintf("round trips until %d entries of %d terms were replaced", terms*entries, terms),
 		int(took/(2*delay)), 2*usual+2*terms+entries+20)

@@ -31,7 +31,7 @@ func followerFailure(c *cluster.Cluster) {
 
 	leader := c.CheckOneLeader()
 	c.Disconnect(c.Others(leader)...)
-	c.CheckNoCommit(leader)
+	c.Require(c.CheckNoCommit(leader), "the leader without a quorum refused the command")
 }
 
 func leaderFailure(c *cluster.Cluster) {
@@ -46,6 +46,7 @@ func leaderFailure(c *cluster.Cluster) {
 	for replica := range c.Size() {
 		taken = append(taken, c.StartMany(replica, 4)...)
 	}
+	c.Require(len(taken) > 0, "no leader without a quorum accepted a command")
 	c.Sleep(c.ElectionTimeout())
 	for _, p := range taken {
 		c.CheckNotApplied(p, 0)
@@ -83,12 +84,13 @@ func failNoAgree(c *cluster.Cluster) {
 	leader := c.CheckOneLeader()
 	away := []int{c.NextAfter(leader, 1), c.NextAfter(leader, 2), c.NextAfter(leader, 3)}
 	c.Disconnect(away...)
-	c.CheckNoCommit(leader)
+	accepted := c.CheckNoCommit(leader)
 
 	c.Connect(away...)
 	c.CheckOneLeader()
 	c.Commit(5)
 	c.Commit(5)
+	c.Require(accepted, "the leader without a quorum refused the command")
 }
 
 func concurrentStarts(c *cluster.Cluster) {
@@ -118,7 +120,7 @@ func rejoin(c *cluster.Cluster) {
 	c.Commit(3)
 	first := c.CheckOneLeader()
 	c.Disconnect(first)
-	c.StartMany(first, 3)
+	lost := c.StartMany(first, 3)
 
 	c.Commit(2)
 	second := c.CheckOneLeader()
@@ -128,6 +130,7 @@ func rejoin(c *cluster.Cluster) {
 
 	c.Connect(second)
 	c.Commit(3)
+	c.Require(len(lost) > 0, "the disconnected leader refused the commands")
 }
 
 func backup(c *cluster.Cluster) {
@@ -138,7 +141,7 @@ func backup(c *cluster.Cluster) {
 	right := c.Others(left...)
 
 	c.Partition(left, right)
-	c.StartMany(first, many) // on two replicas of five
+	lostFirst := c.StartMany(first, many) // on two replicas of five
 	commitMany(c, right, many)
 
 	second := c.CheckOneLeader(right...)
@@ -148,7 +151,7 @@ func backup(c *cluster.Cluster) {
 	}
 	pair := []int{second, c.Others(append(left, second, lone)...)[0]}
 	c.Partition(pair, []int{lone})
-	c.StartMany(second, many) // on two others
+	lostSecond := c.StartMany(second, many) // on two others
 	c.Sleep(c.Scaled(500 * time.Millisecond))
 
 	third := append([]int{lone}, left...)
@@ -157,6 +160,7 @@ func backup(c *cluster.Cluster) {
 
 	c.Heal()
 	c.Commit(5)
+	c.Require(len(lostFirst) > 0 && len(lostSecond) > 0, "a leader in a minority refused the commands")
 }
 
 // commitMany commits n commands on a quorum of replicas that can reach only each other.

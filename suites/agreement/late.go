@@ -17,6 +17,7 @@ func doubled(c *cluster.Cluster) labrpc.Conditions {
 // messages. Soon after, the follower forms a quorum with a third replica that has
 // received none of the entries.
 func lateAppends(c *cluster.Cluster) {
+	reached := false
 	for range 15 {
 		c.Heal()
 		c.SetNetwork(labrpc.Reliable)
@@ -35,19 +36,23 @@ func lateAppends(c *cluster.Cluster) {
 			}
 			c.Sleep(time.Duration(c.Rand.Int64N(int64(20 * time.Millisecond))))
 		}
-		c.WaitApplied(last, 2, c.Scaled(time.Second))
+		if c.WaitApplied(last, 2, c.Scaled(time.Second)) {
+			reached = true
+		}
 		c.Sleep(c.Scaled(time.Duration(c.Rand.Int64N(int64(300 * time.Millisecond)))))
 
 		c.Partition([]int{follower, third})
 		c.SetNetwork(labrpc.Reliable)
 		commitMany(c, []int{follower, third}, 3)
 	}
+	c.Require(reached, "the leader and its follower never committed over the links that duplicate messages")
 }
 
 // oldReplies delays a follower's acknowledgements. Meanwhile their leader steps down, its
 // entries are overwritten, and it is elected again. The acknowledgements must not count
 // for the new entries at the same indexes.
 func oldReplies(c *cluster.Cluster) {
+	reached := false
 	for range 3 {
 		c.Heal()
 		c.Commit(5)
@@ -72,7 +77,8 @@ func oldReplies(c *cluster.Cluster) {
 		}
 		partner := voters[0]
 		c.Partition([]int{leader, partner})
-		c.StartMany(leader, 40) // stored on two of five, and more than were acknowledged
+		taken := c.StartMany(leader, 40) // stored on two of five, and more than were acknowledged
+		reached = reached || len(taken) > 0
 		c.MendLink(follower, leader)
 		c.ReleaseLink(follower, leader)
 		c.Sleep(2 * c.Heartbeat())
@@ -81,12 +87,14 @@ func oldReplies(c *cluster.Cluster) {
 		c.Partition(quorum)
 		commitMany(c, quorum, 1)
 	}
+	c.Require(reached, "the leader with the delayed acknowledgements was never elected again")
 }
 
 // reelectedLeader lets a leader step down after one follower has acknowledged many of its
 // entries, which are then overwritten. The leader is elected again and reuses the
 // indexes. Only two of five replicas have the new entries.
 func reelectedLeader(c *cluster.Cluster) {
+	reached := false
 	for range 3 {
 		c.Heal()
 		c.Commit(5)
@@ -105,7 +113,9 @@ func reelectedLeader(c *cluster.Cluster) {
 		}
 		c.Partition([]int{leader, rest[0]})
 		if taken := c.StartMany(leader, 5); len(taken) > 0 {
+			reached = true
 			c.CheckNotApplied(taken[0], c.ElectionTimeout())
 		}
 	}
+	c.Require(reached, "the former leader was never elected again")
 }

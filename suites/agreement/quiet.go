@@ -28,8 +28,9 @@ func lostAppend(c *cluster.Cluster) {
 // last command again if the leader stays. If a restarted replica starts an election before
 // a heartbeat arrives, the next leader may wait for a command of its own term (§5.4.2).
 func restartsWhileIdle(c *cluster.Cluster) {
+	reached := false
 	for _, back := range [][]int{{1}, {2}, {1, 2}} {
-		isCompleted(c, func(leader int) (complete bool) {
+		completed := isCompleted(c, func(leader int) (complete bool) {
 			last, ok := c.Start(leader)
 			if !ok || !applied(c, last) {
 				return false
@@ -42,7 +43,9 @@ func restartsWhileIdle(c *cluster.Cluster) {
 			}
 			return applied(c, last)
 		})
+		reached = reached || completed
 	}
+	c.Require(reached, "the leader changed after each restart of a follower")
 }
 
 // quietMinutes sends no command for two minutes, and then crashes the leader.
@@ -69,10 +72,9 @@ func longAbsence(c *cluster.Cluster) {
 	}
 	c.Connect(away...)
 	c.Commit(c.Size())
-	if c.Elect(old, rest[:4]...) {
-		c.Heal()
-		c.Commit(c.Size())
-	}
+	c.Require(c.Elect(old, rest[:4]...), "the old leader, replica %d, was not elected again", old)
+	c.Heal()
+	c.Commit(c.Size())
 }
 
 // largeCommands commits commands of very different sizes. A disconnected follower and

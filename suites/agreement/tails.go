@@ -21,12 +21,12 @@ func staleTail(c *cluster.Cluster) {
 	old := c.CheckOneLeader()
 	c.StartMany(old, shared)
 	c.Commit(5)
-	partLogs(c, old)
+	parted := partLogs(c, old)
 	c.Connect(old)
 	c.Commit(5)
 
 	old = c.CheckOneLeader()
-	partLogs(c, old)
+	parted = partLogs(c, old) || parted
 	leader := c.CheckOneLeader(c.Others(old)...)
 	c.Crash(leader)
 	c.CheckOneLeader(c.Others(old, leader)...)
@@ -34,27 +34,32 @@ func staleTail(c *cluster.Cluster) {
 	c.Commit(4)
 	c.Restart(leader)
 	c.Commit(5)
+	c.Require(parted, "the disconnected leaders refused the commands")
 }
 
 // partLogs disconnects a leader and gives it entries that it cannot commit, while the
 // others commit more.
-func partLogs(c *cluster.Cluster, leader int) {
+func partLogs(c *cluster.Cluster, leader int) (parted bool) {
 	c.Disconnect(leader)
-	c.StartMany(leader, stale)
+	parted = len(c.StartMany(leader, stale)) > 0
 	commitMany(c, c.Others(leader), fresh)
+	return parted
 }
 
 // replacedTail gives a follower many uncommitted entries, of which a new leader
 // overwrites the first ones. Then the old leader, which has even more uncommitted
 // entries, requests the follower's vote.
 func replacedTail(c *cluster.Cluster) {
+	reached := false
 	for range 3 {
 		c.Heal()
 		c.Commit(5)
 		old := c.CheckOneLeader()
 		partner, rest := c.NextAfter(old, 1), c.Others(old, c.NextAfter(old, 1))
 		c.Partition([]int{old, partner}, rest)
-		c.StartMany(old, stale)
+		if len(c.StartMany(old, stale)) > 0 {
+			reached = true
+		}
 		c.Sleep(2 * c.Heartbeat()) // the partner receives them too
 		leader := c.CheckOneLeader(rest...)
 		second, late := c.Others(old, partner, leader)[0], c.Others(old, partner, leader)[1]
@@ -69,38 +74,42 @@ func replacedTail(c *cluster.Cluster) {
 		c.Partition(last)
 		commitMany(c, last, 1)
 	}
+	c.Require(reached, "the leader in the minority never accepted a command")
 }
 
 // rejection lets a follower with many conflicting entries reject a leader's entries and
 // return the length of its log.
 func rejection(c *cluster.Cluster) {
+	reached := false
 	for steps := 1; steps <= 3; steps++ {
-		stepwise(c, steps, func(pair []int) {
+		conflicts := stepwise(c, steps, func(pair []int) {
 			commitMany(c, pair, 50)
 			leader := c.CheckOneLeader(pair...)
 			c.Reboot(leader) // the next leader's log already has these entries
 			c.CheckOneLeader(pair...)
 		})
+		reached = reached || conflicts
 	}
+	c.Require(reached, "the disconnected leaders refused the commands, so no logs conflicted")
 }
 
 // stepwise connects a leader whose entries no other replica has to a replica with
 // conflicting entries, and delivers the leader's messages in several steps. Then this
 // replica forms a quorum with the third one. All entries that the leader has applied must
 // still exist.
-func stepwise(c *cluster.Cluster, steps int, elect func(pair []int)) {
+func stepwise(c *cluster.Cluster, steps int, elect func(pair []int)) (conflicts bool) {
 	c.Heal()
 	c.Commit(3)
 	old := c.CheckOneLeader()
 	pair := c.Others(old)
 	c.Disconnect(old)
-	c.StartMany(old, stale)
+	ofOld := c.StartMany(old, stale)
 	elect(pair)
 
 	leader := c.CheckOneLeader(pair...)
 	third := c.Others(old, leader)[0]
 	c.Partition([]int{leader})
-	c.StartMany(leader, fresh)
+	ofLeader := c.StartMany(leader, fresh)
 	c.HoldLink(leader, old)
 	c.Partition([]int{leader, old})
 	for range steps {
@@ -114,4 +123,5 @@ func stepwise(c *cluster.Cluster, steps int, elect func(pair []int)) {
 
 	c.Partition([]int{old, third})
 	commitMany(c, []int{old, third}, 1)
+	return len(ofOld) > 0 && len(ofLeader) > 0
 }

@@ -223,12 +223,18 @@ func TestLeaderChecks(t *testing.T) {
 	})
 }
 
-func TestCheckStaysAndResigns(t *testing.T) {
-	require.Regexp(t, `^replica 1 is no longer leader of term \d when replica 2 came$`, fakeFails(t, rules.Progress, func(c *Cluster) {
+func TestCheckStaysFailsAtTheSecondElection(t *testing.T) {
+	facts := fakeFails(t, rules.Progress, func(c *Cluster) {
 		term := c.Term(0)
-		c.CheckStays(0, term, "when nothing happened")
+		require.True(t, c.CheckStays(0, term, "when nothing happened"))
+		require.False(t, c.CheckStays(2, term, "in the first round"))
 		c.CheckStays(1, term, "when replica %d came", 2)
-	}))
+	})
+	require.Regexp(t, `^replica 1 is no longer leader of term \d when replica 2 came\nthis also .* in the first round\n`,
+		facts)
+}
+
+func TestCheckStepsDown(t *testing.T) {
 	require.Regexp(t, `^replica 0 is still leader of term \d, 10s after it lost replica 2$`, fakeFails(t, rules.Progress, func(c *Cluster) {
 		c.CheckStepsDown(1, c.Term(1), "it never led")
 		c.CheckStepsDown(0, c.Term(0)-1, "it led an earlier term")

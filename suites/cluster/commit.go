@@ -309,9 +309,12 @@ func (c *Cluster) CheckNotApplied(p Proposal, within time.Duration) {
 	})
 }
 
-// CheckNoCommit gives a command to a replica that cannot reach a quorum. If the replica accepts it, no replica may apply it.
-func (c *Cluster) CheckNoCommit(replica int) {
-	if p, ok := c.Start(replica); ok {
+// CheckNoCommit gives a command to a replica that cannot reach a quorum. If the replica accepts it, no replica
+// may apply it.
+func (c *Cluster) CheckNoCommit(replica int) (accepted bool) {
+	p, accepted := c.Start(replica)
+	if accepted {
 		c.CheckNotApplied(p, c.ElectionTimeout())
 	}
+	return accepted
 }

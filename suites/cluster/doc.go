@@ -28,6 +28,9 @@
 // replica.go, which receives it from the apply channel, and rules/safety.go, which checks it.
 // Package runner describes the way of a failure to its report.
 //
+// A correct Raft may prevent the situation that a scenario wants to test: another replica wins the
+// election, or a leader refuses a command. The scenario says so with [Sim.Require].
+//
 // A client learns the result of an operation, or that it certainly never happened, or nothing.
 // In the last case it may still take effect later. At the end, the log shows what happened,
 // and the history is completed.
@@ -57,8 +60,8 @@
 // # Locks
 //
 // The package has four mutexes: of the observer, of each disk, of the service on each
-// replica, and of the unanswered requests. A goroutine never holds two of them. The network may call the observer while it
-// holds its own mutex, so the observer never calls the network. No code sleeps or calls the
-// implementation while it holds a mutex, because in a synctest bubble a goroutine that waits
-// for a mutex stops the time.
+// replica, and of the unanswered requests. A goroutine never holds two of them. The network may
+// call the observer while it holds its own mutex, so the observer never calls the network. No
+// code sleeps or calls the implementation while it holds a mutex, because in a synctest bubble a
+// goroutine that waits for a mutex stops the time.
 package cluster

@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 
 	"github.com/raftcheck/raftcheck/labrpc"
+	"github.com/raftcheck/raftcheck/raftiface"
 	"github.com/raftcheck/raftcheck/trace"
 )
 
@@ -14,6 +15,7 @@ type evidence struct {
 	notReached atomic.Pointer[string] // the text of the first Require that did not hold
 	faults     atomic.Int64           // number of faults that took effect
 	blocked    atomic.Int64           // how often a link was cut or began to hold messages
+	installed  atomic.Bool            // a replica has received a snapshot, or may have
 }
 
 // skipSteps is the value of panics that end the steps of a scenario without a failure.
@@ -32,6 +34,13 @@ func (s *Sim) Require(ok bool, format string, args ...any) {
 	s.evidence.notReached.CompareAndSwap(nil, &why)
 	s.fault("not reached: %s", why)
 	panic(skipSteps{})
+}
+
+// RequireInstall is Require for a scenario in which a replica must have received a snapshot from a leader. A Raft may
+// keep enough entries to avoid this.
+func (s *Sim) RequireInstall() {
+	s.step()
+	s.Require(s.evidence.installed.Load(), "no replica received a snapshot")
 }
 
 // runSteps runs steps of the scenario until they return or [Sim.Require] skips the rest.
@@ -64,6 +73,9 @@ func (s *Sim) blockLinks(change func()) {
 func (s *Sim) recordNetwork(e trace.Event) {
 	if e.Kind == trace.LinkChanged && e.Text != labrpc.LinkOpen {
 		s.evidence.blocked.Add(1)
+	}
+	if e.Kind == trace.Delivered && e.Message.Raft != nil && e.Message.Raft.Kind == raftiface.MessageInstallSnapshot {
+		s.evidence.installed.Store(true)
 	}
 	s.system.observe(e)
 	s.observer.Add(e)

@@ -30,7 +30,8 @@ func (s *Sim) mustBeUp(node int, method string) *instance {
 	return in
 }
 
-// mustPersist fails the run if a volatile scenario crashes a node. Otherwise a Raft without persistence would be blamed.
+// mustPersist fails the run if a volatile scenario crashes a node. Otherwise a Raft without persistence would
+// be blamed.
 func (s *Sim) mustPersist(method string) {
 	if s.config.Volatile {
 		s.fail(rules.Harness, fmt.Sprintf("the scenario calls %s, but declares that no replica crashes", method))

@@ -104,12 +104,6 @@ func (c *Cluster) CheckNoLeader(among ...int) {
 	})
 }
 
-// CheckStays checks that a replica is still leader of a term. meanwhile says what happened, as
-// "since …" or "when …".
-func (c *Cluster) CheckStays(leader, term int, meanwhile string, args ...any) {
-	c.CheckProgress(c.IsLeader(leader) && c.Term(leader) == term, "replica %d is no longer leader of term %d "+meanwhile, append([]any{leader, term}, args...)...)
-}
-
 // CheckStepsDown waits until a replica is no longer leader of a term. since says what happened, as
 // "it …".
 func (c *Cluster) CheckStepsDown(leader, term int, since string, args ...any) {
@@ -199,16 +193,35 @@ func (c *Cluster) Transfer(replica, to int) (accepted bool) {
 	return accepted
 }
 
-// CheckTransfer is Transfer for a leader that has no reason to refuse.
-func (c *Cluster) CheckTransfer(leader, to int) {
-	c.Check(c.Transfer(leader, to), "replica %d, the leader, refuses to transfer leadership to replica %d", leader, to)
+// CheckTransfer asks a leader until it accepts to transfer its leadership to a replica that it can reach. A leader may
+// refuse while that replica lacks entries. CheckTransfer returns false if the leader is replaced first.
+func (c *Cluster) CheckTransfer(leader, to int) (accepted bool) {
+	term, begin := c.Term(leader), c.Now()
+	for c.Leads(leader, term) {
+		if c.Transfer(leader, to) {
+			return true
+		}
+		c.CheckProgress(c.Now()-begin < c.ElectionTimeout(),
+			"replica %d, the leader, has refused for %v to transfer leadership to replica %d",
+			leader, c.ElectionTimeout(), to)
+		c.Sleep(pollEvery + c.drawn(c.Heartbeat(), int(c.Now())))
+	}
+	return false
 }
 
-// CheckSucceeds waits until a replica is leader instead of the one that transfers its leadership
-// to it.
-func (c *Cluster) CheckSucceeds(leader, next int) {
-	leads := c.Until(c.ElectionTimeout(), func() bool { return c.IsLeader(next) && !c.IsLeader(leader) })
-	c.CheckProgress(leads, "replica %d is not leader, %v after replica %d was asked to transfer leadership to it", next, c.ElectionTimeout(), leader)
+// CheckSucceeds waits until a replica is leader instead of the one that transfers its leadership to it, and reports
+// whether it is. If the old leader stays, the scenario fails. Another result of an election counts as in
+// [Cluster.CheckStays].
+func (c *Cluster) CheckSucceeds(leader, next int) (succeeded bool) {
+	term := c.Term(leader)
+	if c.Until(c.ElectionTimeout(), func() bool { return c.IsLeader(next) && !c.IsLeader(leader) }) {
+		return true
+	}
+	fact := fmt.Sprintf("replica %d is not leader, %v after replica %d was asked to transfer leadership to it",
+		next, c.ElectionTimeout(), leader)
+	c.CheckProgress(!c.Leads(leader, term), "%s", fact)
+	c.unexpectedElection(fact)
+	return false
 }
 
 // monitor asks all replicas for their state again and again.

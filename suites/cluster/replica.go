@@ -201,6 +201,7 @@ func (r *replica) snapshotIfDue(before, index int) {
 }
 
 func (r *replica) install(msg raftiface.ApplyMsg) {
+	r.c.evidence.installed.Store(true)
 	r.c.record(trace.Installed, r.number, trace.Event{Index: msg.SnapshotIndex, Text: nameOf(msg.Snapshot)})
 	if r.c.isStopping() {
 		return

@@ -63,6 +63,8 @@ type Cluster struct {
 	commands atomic.Int64   // number of commands so far
 	texts    sync.Map       // Command → its name in the trace
 	started  sync.Map       // name of a command → the number of its operation in the history
+
+	firstElection string // describes the first unexpected election, or ""; see [Cluster.CheckStays]
 }
 
 func newCluster(config Config) *Cluster {

@@ -245,8 +245,8 @@ func (cl *serviceClient) describeRetries() string {
 	if server < 0 {
 		return ""
 	}
-	return fmt.Sprintf("\n  server %d gave the reply %s %d times in a row. The client retries without a pause, so raftcheck"+
-		" slowed it down to one request in %v", server, cl.contacts[server].reply.Load(), most, requestGap)
+	return fmt.Sprintf("\n  server %d gave the reply %s %d times in a row. The client retries without a pause, "+
+		"so raftcheck slowed it down to one request in %v", server, cl.contacts[server].reply.Load(), most, requestGap)
 }
 
 // restored returns a line that says when a server restarted from a snapshot. It returns "" if the server did not, or

@@ -93,6 +93,16 @@ func (c *Services) boot(in *instance) {
 	c.serve(in, server.Receivers()...)
 }
 
+// observe receives the events of the network.
+func (c *Services) observe(e trace.Event) {
+	switch {
+	case max(e.From, e.To) >= c.Size():
+		c.followRequest(e)
+	case e.Kind == trace.Delivered && e.Message.Request == nil && e.Message.Raft == nil && c.areInOneGroup(e.From, e.To):
+		c.evidence.installed.Store(true) // a message that cannot be read may be a snapshot
+	}
+}
+
 // monitor records which servers send messages as leader, for the reports.
 func (c *Services) monitor() {
 	for !isClosed(c.closing) {

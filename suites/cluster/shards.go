@@ -33,6 +33,12 @@ func (c *Services) place(node int) (group, number int) {
 	return group, node - c.config.groups[group][0]
 }
 
+// areInOneGroup reports whether two nodes belong to the same group.
+func (c *Services) areInOneGroup(a, b int) bool {
+	group, _ := c.place(a)
+	return slices.Contains(c.Group(group), b)
+}
+
 // links returns a node's links to the servers of all groups.
 func (c *Services) links(node *labrpc.Node) (links [][]raftiface.Peer) {
 	peers := node.Peers()

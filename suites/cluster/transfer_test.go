@@ -39,7 +39,7 @@ func TestTransferThatFails(t *testing.T) {
 		property rules.Property
 		says     string
 	}{
-		false: {rules.Claim, "replica 0, the leader, refuses to transfer leadership to replica 1"},
+		false: {rules.Progress, "replica 0, the leader, has refused for 10s to transfer leadership to replica 1"},
 		true:  {rules.Progress, "replica 1 is not leader, 10s after replica 0 was asked to transfer leadership to it"},
 	} {
 		impl := fakeImplementation()
@@ -51,6 +51,6 @@ func TestTransferThatFails(t *testing.T) {
 		r := Run(t, configFor(impl), scenario)
 		require.NotNil(t, r.Failure)
 		require.Equal(t, want.property, r.Failure.Property)
-		require.Equal(t, []string{want.says}, r.Failure.Facts)
+		require.Equal(t, want.says, r.Failure.Facts[0])
 	}
 }

@@ -38,9 +38,9 @@ type failedCall struct {
 // isFaultless reports whether no fault has taken effect so far.
 func (s *Sim) isFaultless() bool { return s.evidence.faults.Load() == 0 }
 
-// observe follows the requests of clients from their delivery to their reply.
-func (c *Services) observe(e trace.Event) {
-	if !c.isFaultless() || max(e.From, e.To) < c.Size() {
+// followRequest follows the requests of clients from their delivery to their reply.
+func (c *Services) followRequest(e trace.Event) {
+	if !c.isFaultless() {
 		return
 	}
 	u := &c.unanswered
@@ -119,10 +119,12 @@ func (c *Services) checkAnswered() {
 
 func (c *Services) describeUnanswered(call failedCall) []string {
 	facts := []string{fmt.Sprintf(
-		"server %d never answered %s of client %d, which called %s at %.6fs. The server was leader, and there was no fault",
+		"server %d never answered %s of client %d, which called %s at %.6fs. "+
+			"The server was leader, and there was no fault",
 		call.server, call.what, call.client, call.method, call.begin.Seconds())}
 	if where := bubble.Inside(call.method[strings.LastIndex(call.method, ".")+1:]); where != "" {
-		facts = append(facts, fmt.Sprintf("%.0fs later, a handler is still in state %s", (c.Now()-call.begin).Seconds(), where))
+		waited := (c.Now() - call.begin).Round(time.Second)
+		facts = append(facts, fmt.Sprintf("%v later, a handler is still in state %s", waited, where))
 	}
 	return append(facts,
 		fmt.Sprintf("the network ended the call after %.0fs. Without this limit, the client would wait for ever",
@@ -137,8 +139,8 @@ func (c *Services) explainUnanswered(r *rules.Result) {
 		return
 	}
 	for _, e := range r.Delays() {
-		// An event has the end of its delay.
-		if since := e.At - call.delivered; e.From == call.server && since > 0 && since <= c.stalls.short()+time.Millisecond {
+		since := e.At - call.delivered // the event is at the end of the delay
+		if e.From == call.server && since > 0 && since <= c.stalls.short()+time.Millisecond {
 			fact := fmt.Sprintf("just after the request arrived, a goroutine of server %d %s", call.server, e.Text)
 			r.Failure.Facts = slices.Insert(r.Failure.Facts, 1, fact)
 			return

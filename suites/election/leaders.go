@@ -30,6 +30,7 @@ func muteLeader(c *cluster.Cluster) {
 // bridge leaves the leader one follower. The other two replicas reach this follower too
 // and need it for a quorum.
 func bridge(c *cluster.Cluster) {
+	reached := false
 	for range 3 {
 		c.Commit(c.Size())
 		leader := c.CheckOneLeader()
@@ -41,6 +42,7 @@ func bridge(c *cluster.Cluster) {
 		// The follower may refuse to vote while it receives heartbeats (§6). Then
 		// nothing happens. Once it is in a later term, its replies contain that term.
 		if c.Until(c.ElectionTimeout(), func() bool { return c.Term(c.NextAfter(leader, 1)) > term }) {
+			reached = true
 			// The old leader takes part in the elections as soon as it learns of them,
 			// so the first few may fail.
 			replaced := c.Until(6*c.ElectionTimeout(), func() bool { return leadsAfter(c, term, c.Others(leader)...) })
@@ -56,6 +58,7 @@ func bridge(c *cluster.Cluster) {
 		c.StopClients()
 		c.Commit(c.Size())
 	}
+	c.Require(reached, "the follower between the two sides never left the term of its leader")
 }
 
 // leadsAfter reports whether one of the replicas is leader of a later term than the given
@@ -67,6 +70,7 @@ func leadsAfter(c *cluster.Cluster, term int, replicas ...int) bool {
 // staleHeartbeats disconnects a leader, so that it does not notice the new leader. After the new
 // leader crashes, the others receive only the old leader's heartbeats.
 func staleHeartbeats(c *cluster.Cluster) {
+	reached := false
 	for range 5 {
 		c.Commit(c.Size())
 		stale := c.CheckOneLeader()
@@ -78,6 +82,7 @@ func staleHeartbeats(c *cluster.Cluster) {
 		newer := c.CheckLeaderAfter(term, others...) // it may have been replaced meanwhile
 		term = c.Term(newer)
 
+		reached = reached || c.IsLeader(stale)
 		c.Crash(newer)
 		rest := c.Others(stale, newer)
 		for _, i := range rest {
@@ -89,11 +94,13 @@ func staleHeartbeats(c *cluster.Cluster) {
 		c.Heal()
 		c.Restart(newer)
 	}
+	c.Require(reached, "the disconnected leader always stepped down, so it sent no old heartbeats")
 }
 
 // votesOfTwoTerms lets a candidate reach one voter and then, in a later term, another
 // one. With its own vote it has three of five votes, but not in one term.
 func votesOfTwoTerms(c *cluster.Cluster) {
+	reached := false
 	for range 10 {
 		c.Commit(c.Size())
 		leader := c.CheckOneLeader()
@@ -107,10 +114,12 @@ func votesOfTwoTerms(c *cluster.Cluster) {
 		if c.Until(c.ElectionTimeout(), func() bool { return c.Term(candidate) > voted }) && !c.IsLeader(second) {
 			c.Partition([]int{candidate, second}, c.Others(candidate, first, second))
 			c.CheckNoLeader(candidate, second)
+			reached = true
 		}
 		c.Heal()
 		c.CheckOneLeader()
 	}
+	c.Require(reached, "no candidate without a quorum started a second election")
 }
 
 // isolatedReplicaReturns disconnects a follower for half a minute. With PreVote its term
@@ -125,11 +134,16 @@ func isolatedReplicaReturns(c *cluster.Cluster) {
 		follower := c.NextAfter(leader, 1)
 		c.Disconnect(follower)
 		c.Sleep(30 * time.Second)
+		c.CheckStays(leader, term, "while replica %d was disconnected, although it always had a quorum", follower)
+		leader = c.CheckOneLeader()
+		term = c.Term(leader)
 		c.Connect(follower)
 		c.Sleep(c.ElectionTimeout())
 		c.CheckStays(leader, term, "after replica %d reconnected, although it always had a quorum", follower)
 
 		// Now the leader does fail, and the followers must elect a new one in time.
+		leader = c.CheckOneLeader()
+		term = c.Term(leader)
 		c.Disconnect(leader)
 		c.CheckLeaderAfter(term, c.Others(leader)...)
 		c.Commit(2)

@@ -11,6 +11,7 @@ import (
 // voter votes for the first one, crashes and restarts. Then the second one requests its
 // vote in the same term.
 func voteSurvivesCrash(c *cluster.Cluster) {
+	reached := false
 	for range 30 {
 		c.Commit(c.Size()) // both candidates are as up-to-date as the voter
 		voter := c.CheckOneLeader()
@@ -32,6 +33,7 @@ func voteSurvivesCrash(c *cluster.Cluster) {
 			}
 			return c.IsLeader(winner) || !c.IsUp(voter)
 		})
+		reached = reached || c.IsLeader(winner)
 		if c.IsUp(voter) {
 			c.Crash(voter)
 		}
@@ -40,11 +42,13 @@ func voteSurvivesCrash(c *cluster.Cluster) {
 		c.CheckOneLeader(voter, loser)
 		c.Heal()
 	}
+	c.Require(reached, "the voter never elected one of the two candidates before its crash")
 }
 
 // lateVoteRequests delays the vote requests of one candidate until another one has been
 // elected in the same term.
 func lateVoteRequests(c *cluster.Cluster) {
+	reached := false
 	for range 20 {
 		c.Commit(c.Size())
 		old := c.CheckOneLeader()
@@ -59,7 +63,9 @@ func lateVoteRequests(c *cluster.Cluster) {
 		}
 
 		winner := c.CheckLeaderAfter(term, voters...)
-		c.Until(c.ElectionTimeout(), func() bool { return c.Term(late) >= c.Term(winner) })
+		if c.Until(c.ElectionTimeout(), func() bool { return c.Term(late) >= c.Term(winner) }) {
+			reached = true
+		}
 		for _, i := range voters {
 			c.MendLink(i, late)
 			c.ReleaseLink(late, i)
@@ -68,12 +74,14 @@ func lateVoteRequests(c *cluster.Cluster) {
 		c.Heal()
 		c.CheckOneLeader()
 	}
+	c.Require(reached, "the delayed candidate never came to the term of the winner")
 }
 
 // votesOfEarlierTerms connects a voter to two candidates that cannot reach each other. It
 // delays the voter's reply to the first one until the voter has voted for the second one
 // in a later term that the first one has also reached.
 func votesOfEarlierTerms(c *cluster.Cluster) {
+	reached := false
 	for range 40 {
 		c.Commit(c.Size())
 		voter := c.CheckOneLeader()
@@ -84,19 +92,22 @@ func votesOfEarlierTerms(c *cluster.Cluster) {
 		c.Reboot(voter)
 		c.HoldLink(voter, late)
 
-		c.Until(c.ElectionTimeout(), func() bool { return leadsAfter(c, term, voter, other) })
-		c.Until(c.ElectionTimeout(), func() bool { return c.Term(late) >= max(c.Term(other), c.Term(voter)) })
+		elected := c.Until(c.ElectionTimeout(), func() bool { return leadsAfter(c, term, voter, other) })
+		level := c.Until(c.ElectionTimeout(), func() bool { return c.Term(late) >= max(c.Term(other), c.Term(voter)) })
+		reached = reached || elected && level
 		c.ReleaseLink(voter, late)
 		c.Sleep(100 * time.Millisecond)
 		c.Heal()
 		c.CheckOneLeader()
 	}
+	c.Require(reached, "the candidate with the delayed vote never came to the term of another leader")
 }
 
 // votesMeetLaterTerm delivers a vote to a candidate, and right after it a vote request
 // with a later term. The candidate has won the earlier term but has no votes in the later
 // one.
 func votesMeetLaterTerm(c *cluster.Cluster) {
+	reached := false
 	for range 10 {
 		c.Commit(c.Size())
 		voter := c.CheckOneLeader()
@@ -111,10 +122,11 @@ func votesMeetLaterTerm(c *cluster.Cluster) {
 		c.MendLink(late, early)
 
 		ahead := c.Term(late)
-		c.Until(c.ElectionTimeout(), func() bool {
+		inFlight := c.Until(c.ElectionTimeout(), func() bool {
 			asked := c.Term(early)
 			return asked > term && c.Term(voter) == asked && c.Term(late) > max(asked, ahead)
 		})
+		reached = reached || inFlight
 		c.MendLink(early, late)
 		c.ReleaseLink(voter, early)
 		c.Sleep(2 * time.Millisecond)
@@ -128,11 +140,13 @@ func votesMeetLaterTerm(c *cluster.Cluster) {
 		c.Heal()
 		c.CheckOneLeader()
 	}
+	c.Require(reached, "a vote and a request of a later term were never in flight together")
 }
 
 // lateVoteReplies delays the replies of a candidate's only voter over many terms. Then it
 // delivers all of them at once, and each twice.
 func lateVoteReplies(c *cluster.Cluster) {
+	reached := false
 	for range 6 {
 		c.Commit(c.Size())
 		leader := c.CheckOneLeader()
@@ -140,18 +154,22 @@ func lateVoteReplies(c *cluster.Cluster) {
 		c.Partition([]int{candidate, voter}, c.Others(candidate, voter))
 		c.SetLink(voter, candidate, labrpc.Conditions{Jitter: 20 * time.Millisecond, Duplicate: 1})
 		c.HoldLink(voter, candidate)
+		sent := c.Sent(candidate)
 		c.Sleep(c.ElectionTimeout() / 2)
+		reached = reached || c.Sent(candidate) > sent
 
 		c.ReleaseLink(voter, candidate)
 		c.CheckNoLeader(candidate, voter)
 		c.SetLink(voter, candidate, labrpc.Reliable)
 		c.Heal()
 	}
+	c.Require(reached, "the replica in the minority never requested a vote")
 }
 
 // evenSplit partitions a cluster of four into halves. Two replicas are not a majority,
 // neither for an election nor for a commit.
 func evenSplit(c *cluster.Cluster) {
+	reached := false
 	for range 5 {
 		c.Commit(c.Size())
 		leader := c.CheckOneLeader()
@@ -161,23 +179,27 @@ func evenSplit(c *cluster.Cluster) {
 		p, accepted := c.Start(leader)
 		c.CheckNoLeader(others...)
 		if accepted {
+			reached = true
 			c.CheckNotApplied(p, time.Second)
 		}
 		c.Heal()
 		c.CheckOneLeader()
 	}
+	c.Require(reached, "the leader of one half never accepted a command")
 }
 
 // firstVoteReplyLost drops the reply to a candidate's first vote request.
 func firstVoteReplyLost(c *cluster.Cluster) {
+	reached := false
 	for range 10 {
 		c.Commit(c.Size())
 		leader := c.CheckOneLeader()
 		candidate, voter := c.NextAfter(leader, 1), c.NextAfter(leader, 2)
 		c.Disconnect(leader)
 		c.CutLink(voter, candidate)
-		before := c.Term(candidate)
+		before, sent := c.Term(candidate), c.Sent(candidate)
 		c.Until(c.ElectionTimeout(), func() bool { return c.Term(candidate) > before })
+		reached = reached || c.Sent(candidate) > sent // with PreVote, its term stays
 		c.Sleep(10 * time.Millisecond)
 		c.MendLink(voter, candidate)
 
@@ -185,11 +207,13 @@ func firstVoteReplyLost(c *cluster.Cluster) {
 		c.Commit(2)
 		c.Connect(leader)
 	}
+	c.Require(reached, "no replica requested a vote while the replies to it were lost")
 }
 
 // longerOlderLog gives two of five replicas a log that is longer than the others' but
 // ends in an older term. Then it disconnects the current leader.
 func longerOlderLog(c *cluster.Cluster) {
+	reached := false
 	for range 10 {
 		c.Commit(c.Size())
 		stale := c.CheckOneLeader()
@@ -198,7 +222,9 @@ func longerOlderLog(c *cluster.Cluster) {
 		others := c.Others(stale, ally)
 		c.Partition([]int{stale, ally}, others)
 		for range 20 {
-			c.Start(stale)
+			if _, ok := c.Start(stale); ok {
+				reached = true
+			}
 		}
 		newer := c.CheckLeaderAfter(term, others...)
 		term = c.Term(newer)
@@ -211,4 +237,5 @@ func longerOlderLog(c *cluster.Cluster) {
 		c.Start(next)
 		c.Heal()
 	}
+	c.Require(reached, "the leader in the minority never accepted a command")
 }

@@ -60,6 +60,14 @@ func minority(c *cluster.Services) {
 	c.Heal()
 	waiting()
 	client.Get("x")
+	requireKnownLeader(c)
+}
+
+// requireKnownLeader ends a scenario whose faults were aimed at the leader. If no message names a leader, they hit
+// any server.
+func requireKnownLeader(c *cluster.Services) {
+	_, known := c.Leader()
+	c.Require(known, "no message showed which server was leader")
 }
 
 func partitions(c *cluster.Services) {
@@ -106,11 +114,13 @@ func snapshots(c *cluster.Services) {
 			client.Put(fmt.Sprint("k", i%5), fmt.Sprint(round, ".", i))
 		}
 		for _, server := range c.Others(away) {
+			c.Until(c.ElectionTimeout(), func() bool { return c.RaftStateSize(server) <= 8*maxState }) // it may lag
 			c.CheckCost(fmt.Sprintf("bytes of saved Raft state on server %d", server), c.RaftStateSize(server), 8*maxState)
 		}
 		c.Connect(away)
 		c.Sleep(c.Scaled(time.Second))
 	}
+	c.RequireInstall()
 }
 
 // repeatedAfterSnapshot lets all servers restart from their snapshots between the first time that a
@@ -152,12 +162,14 @@ func staleReads(c *cluster.Services) {
 		read()
 		c.Sleep(c.Scaled(time.Second))
 	}
+	requireKnownLeader(c)
 }
 
 // crashPoints crashes one server after another at one of its next saves, or after two seconds.
 func crashPoints(c *cluster.Services) {
 	c.WaitForLeader()
 	c.StartClients(4, 2)
+	reached := false
 	for i := range 15 {
 		server := i % c.Size()
 		if c.Rand.IntN(2) == 0 {
@@ -165,10 +177,13 @@ func crashPoints(c *cluster.Services) {
 		} else {
 			c.CrashAfterSave(server, 1+c.Rand.IntN(8))
 		}
-		c.Until(c.Scaled(2*time.Second), func() bool { return !c.IsUp(server) })
+		if c.Until(c.Scaled(2*time.Second), func() bool { return !c.IsUp(server) }) {
+			reached = true
+		}
 		c.Reboot(server)
 		c.Sleep(c.Scaled(time.Duration(c.Rand.IntN(500)) * time.Millisecond))
 	}
+	c.Require(reached, "no server came to a crash point")
 }
 
 // readsAfterRestart restarts all servers and reads at once. The messages between servers are slow, so a
@@ -208,6 +223,7 @@ func neededAfterSnapshot(c *cluster.Services) {
 		client.Put("x", fmt.Sprint(round))
 		c.Restart(other)
 	}
+	c.RequireInstall()
 }
 
 // waitingForSnapshot compares how long a client waits for a leader that was cut off and returns. First the leader
@@ -219,6 +235,8 @@ func waitingForSnapshot(c *cluster.Services) {
 	c.Check(snapshot <= 2*entries+c.Scaled(5*time.Second),
 		"a leader was cut off while a client waited for its answer. When it was connected again, it received the missing entries in a snapshot, and the client waited for another %.1fs. "+
 			"Without a snapshot the client waited for %.1fs. A server that installs a snapshot must answer the clients that wait for an entry in it", snapshot.Seconds(), entries.Seconds())
+	requireKnownLeader(c)
+	c.RequireInstall()
 }
 
 // waitForFormerLeader cuts off a leader that a client waits for, writes values of some size at the others, and connects
@@ -269,4 +287,5 @@ func laggingServer(c *cluster.Services) {
 		}
 		c.SetLink(leader, late, labrpc.Reliable)
 	}
+	requireKnownLeader(c)
 }

@@ -65,6 +65,7 @@ func firstToStand(c *cluster.Cluster, leader int) (stuck, other int) {
 // are slow to install it. The other two are disconnected only after the installation has
 // started, because a leader may contact unresponsive followers less often.
 func busy(c *cluster.Cluster) {
+	reached := false
 	for range 4 {
 		c.Commit(c.Size())
 		leader := c.CheckOneLeader()
@@ -75,20 +76,29 @@ func busy(c *cluster.Cluster) {
 		for range 38 {
 			c.Commit(3)
 		}
+		if !c.IsLeader(leader) { // its successor would be disconnected
+			c.Connect(behind...)
+			continue
+		}
 		for _, i := range behind {
 			c.SlowService(i, c.Scaled(1250*time.Millisecond))
 		}
 		term := c.Term(leader)
 		c.Connect(behind...)
-		c.Until(c.Timeout(), func() bool {
+		installing := c.Until(c.Timeout(), func() bool {
 			return !slices.ContainsFunc(behind, func(i int) bool { return c.Applied(i) <= before })
 		})
-		c.Disconnect(gone...)
-		c.Sleep(2 * c.ElectionTimeout())
-		c.CheckStays(leader, term, "although replicas %v were only busy with its snapshot", behind)
+		if installing && c.Leads(leader, term) {
+			reached = true
+			c.Disconnect(gone...)
+			c.Sleep(2 * c.ElectionTimeout())
+			c.CheckStays(leader, term, "although replicas %v were only busy with its snapshot", behind)
+		}
 		for _, i := range behind {
 			c.SlowService(i, 0)
 		}
 		c.Connect(gone...)
 	}
+	c.Require(reached, "no leader stayed until its followers installed the snapshot")
+	c.RequireInstall()
 }

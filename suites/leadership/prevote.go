@@ -10,21 +10,24 @@ import (
 // no other replica has. The other one has a later term, but no entries of that term. Both
 // are needed for a quorum.
 func longerLogOfOlderTerm(c *cluster.Cluster) {
+	reached := false
 	for round := range 6 {
 		c.Commit(c.Size())
 		old := c.CheckOneLeader()
 		term := c.Term(old)
 		later, third := -1, -1
+		var taken []cluster.Proposal
 		if round%2 == 0 {
 			later, third = firstToStand(c, old)
-			c.StartMany(old, 3)
+			taken = c.StartMany(old, 3)
 		} else {
 			c.Disconnect(old)
-			c.StartMany(old, 3)
+			taken = c.StartMany(old, 3)
 			later = c.CheckLeaderAfter(term, c.Others(old)...)
 			third = c.Others(old, later)[0]
 			c.Crash(later)
 		}
+		reached = reached || len(taken) > 0
 		if c.IsUp(third) {
 			c.Crash(third)
 		}
@@ -34,6 +37,7 @@ func longerLogOfOlderTerm(c *cluster.Cluster) {
 		c.CheckLeaderAfter(term, old, later)
 		c.Restart(third)
 	}
+	c.Require(reached, "the disconnected leader never accepted a command")
 }
 
 // latePreVotes delays the messages of one replica until another one is leader.
@@ -60,6 +64,7 @@ func latePreVotes(c *cluster.Cluster) {
 // failed and all replicas request pre-votes again, or after one of the two was leader and
 // stepped down.
 func voteOfTheTerm(c *cluster.Cluster) {
+	reached := false
 	for round := range 10 {
 		c.Commit(c.Size())
 		old := c.CheckOneLeader()
@@ -72,7 +77,9 @@ func voteOfTheTerm(c *cluster.Cluster) {
 		c.Sleep(c.Scaled(time.Second)) // until all replicas miss the leader
 		deliver(c, []int{one, other}, voters)
 		deliver(c, voters, []int{one, other})
-		c.Until(c.ElectionTimeout(), func() bool { return c.Term(one) > term && c.Term(other) > term })
+		if c.Until(c.ElectionTimeout(), func() bool { return c.Term(one) > term && c.Term(other) > term }) {
+			reached = true
+		}
 
 		if round%2 == 0 {
 			c.Sleep(c.Scaled(time.Second)) // until all replicas request pre-votes again
@@ -86,6 +93,7 @@ func voteOfTheTerm(c *cluster.Cluster) {
 		c.CheckOneLeader(rest...)
 		c.Restart(old)
 	}
+	c.Require(reached, "two replicas never became candidates together")
 }
 
 // hold delays all messages from some replicas to others.

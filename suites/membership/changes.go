@@ -61,15 +61,18 @@ func removeQuietly(c *cluster.Cluster, replica int) {
 
 // changeQuietly requests a change. If the leader accepts it and stays leader, it must
 // complete the change without a further command.
-func changeQuietly(c *cluster.Cluster, leader int, to raftiface.Membership) {
-	if c.AskChange(leader, to) {
+func changeQuietly(c *cluster.Cluster, leader int, to raftiface.Membership) (accepted bool) {
+	accepted = c.AskChange(leader, to)
+	if accepted {
 		over := c.Until(c.Timeout(), func() bool { return c.Members().Equal(to) || !c.IsLeader(leader) })
 		c.CheckProgress(over, "replica %d, the leader, has not changed the members to %v, %v after it accepted this change; no replica is disconnected", leader, to, c.Timeout())
 	}
+	return accepted
 }
 
 // oneAtATime requests a second change while the first one cannot be committed.
 func oneAtATime(c *cluster.Cluster) {
+	reached := false
 	for range 5 {
 		c.CommitOnMembers()
 		leader := c.CheckOneLeader()
@@ -77,6 +80,7 @@ func oneAtATime(c *cluster.Cluster) {
 		c.Disconnect(c.Others(leader)...)
 		c.Check(!c.AskChange(follower, voters(0, 1, 2, 3)), "replica %d follows replica %d, but accepts a membership change", follower, leader)
 		if c.AskChange(leader, voters(0, 1, 2, 3)) {
+			reached = true
 			c.Check(!c.AskChange(leader, voters(0, 1, 2, 4)), "replica %d accepts a second membership change, adding replica 4, before the first one is committed, adding replica 3", leader)
 		}
 		c.Heal()
@@ -84,6 +88,7 @@ func oneAtATime(c *cluster.Cluster) {
 		c.CheckOneLeader()
 		c.Change(voters(0, 1, 2))
 	}
+	c.Require(reached, "the disconnected leader never accepted a first change")
 }
 
 // candidateUnknown disconnects one member and replaces all others. Then one of the new
@@ -117,13 +122,16 @@ func candidateUnknown(c *cluster.Cluster) {
 // know this change and removes another replica. Neither has committed an entry in its own
 // term. The cluster has four members.
 func twoLeaders(c *cluster.Cluster) {
+	reached := false
 	for range 4 {
 		c.Change(voters(0, 1, 2, 3))
 		c.CommitOnMembers()
 		first := c.CheckOneLeader()
 		others := without([]int{0, 1, 2, 3}, first)
 		c.Partition([]int{first, 4}, others)
-		c.AskChange(first, voters(0, 1, 2, 3, 4))
+		if c.AskChange(first, voters(0, 1, 2, 3, 4)) {
+			reached = true
+		}
 		second := c.CheckOneLeader(others...)
 		others = without(others, second)
 		c.Partition([]int{first, 4, others[0]}, []int{second, others[1]})
@@ -137,6 +145,7 @@ func twoLeaders(c *cluster.Cluster) {
 		c.Heal()
 		c.CommitOnMembers()
 	}
+	c.Require(reached, "the first leader never accepted its change")
 }
 
 // adds sends a change and a command to a replica if it says that it is leader.
@@ -150,6 +159,7 @@ func adds(c *cluster.Cluster, replica int, to []int) {
 // countedIsSaved crashes a leader that has committed a change, and restarts it together
 // with a replica that does not know the change.
 func countedIsSaved(c *cluster.Cluster) {
+	reached := false
 	for range 4 {
 		c.Change(voters(0, 1, 2))
 		c.CommitOnMembers()
@@ -157,7 +167,8 @@ func countedIsSaved(c *cluster.Cluster) {
 		others := without([]int{0, 1, 2}, leader)
 		c.Disconnect(others[0])
 		if c.AskChange(leader, voters(0, 1, 2, 3)) {
-			c.Until(c.ElectionTimeout(), func() bool { return c.Members().Has(3) })
+			committed := c.Until(c.ElectionTimeout(), func() bool { return c.Members().Has(3) })
+			reached = reached || committed
 		}
 		c.Crash(leader)
 		c.Partition([]int{leader, others[0]}, []int{others[1], 3})
@@ -171,6 +182,7 @@ func countedIsSaved(c *cluster.Cluster) {
 		c.Heal()
 		c.CommitOnMembers()
 	}
+	c.Require(reached, "no leader committed the change while a follower was disconnected")
 }
 
 // storm requests random changes while links break, replicas crash, and the network drops,
@@ -178,14 +190,18 @@ func countedIsSaved(c *cluster.Cluster) {
 func storm(c *cluster.Cluster) {
 	c.SetNetwork(labrpc.Unreliable)
 	c.StartClients(3, 3)
+	reached := false
 	for range 40 {
 		for range 1 + c.Rand.IntN(3) {
-			askForOne(c)
+			if askForOne(c) {
+				reached = true
+			}
 			c.Sleep(c.Scaled(time.Duration(c.Rand.IntN(300)) * time.Millisecond))
 		}
 		c.Nemesis(func(one int) { crashAtSave(c, one) })
 	}
 	c.StopClients()
+	c.Require(reached, "no leader accepted a change")
 }
 
 // crashAtSave crashes a replica after one of its next saves, or after 300 ms, and
@@ -198,16 +214,17 @@ func crashAtSave(c *cluster.Cluster, replica int) {
 
 // askForOne asks the leader to add or remove a random replica. At least three voters
 // remain.
-func askForOne(c *cluster.Cluster) {
+func askForOne(c *cluster.Cluster) (accepted bool) {
 	leader, ok := c.Leader()
 	if !ok {
-		return
+		return false
 	}
 	m, one := c.Members(), c.Rand.IntN(c.Size())
 	switch {
 	case !m.Has(one):
-		c.AskChange(leader, m.WithVoter(one))
+		return c.AskChange(leader, m.WithVoter(one))
 	case len(m.Voters) > 3:
-		c.AskChange(leader, m.Without(one))
+		return c.AskChange(leader, m.Without(one))
 	}
+	return false
 }

@@ -35,24 +35,27 @@ func replaceAll(c *cluster.Cluster) {
 // old voters, then the new ones, then no other replica, when the leader is the only new
 // voter.
 func bothMajorities(c *cluster.Cluster) {
+	reached := false
 	for round := range 9 {
 		c.Change(voters(0, 1, 2))
 		c.CommitOnMembers()
 		leader := c.CheckOneLeader()
-		reached := [][]int{without([]int{0, 1, 2}, leader), {3, 4}, nil}[round%3]
+		side := [][]int{without([]int{0, 1, 2}, leader), {3, 4}, nil}[round%3]
 		to := voters(leader, 3, 4)
-		if reached == nil {
+		if side == nil {
 			to = voters(leader)
 		}
-		c.Partition(append([]int{leader}, reached...))
+		c.Partition(append([]int{leader}, side...))
 		if c.AskChange(leader, to) {
 			c.Sleep(100 * time.Millisecond)
-			checkNotDone(c, leader, reached)
+			checkNotDone(c, leader, side)
+			reached = true
 		}
 		c.Heal()
 		c.Change(voters(leader, 3, 4))
 		c.CommitOnMembers()
 	}
+	c.Require(reached, "no leader accepted a change while it reached only one side")
 }
 
 // checkNotDone checks that a change from voters 0, 1 and 2 has not finished, because only
@@ -69,12 +72,15 @@ func checkNotDone(c *cluster.Cluster, leader int, reached []int) {
 // electedByBoth sends a joint configuration only to the new voters and then disconnects
 // them from the old ones.
 func electedByBoth(c *cluster.Cluster) {
+	reached := false
 	for range 4 {
 		c.Change(voters(0, 1, 2))
 		c.CommitOnMembers()
 		leader := c.CheckOneLeader()
 		c.Partition([]int{leader, 3, 4, 5})
-		c.AskChange(leader, voters(3, 4, 5))
+		if c.AskChange(leader, voters(3, 4, 5)) {
+			reached = true
+		}
 		c.Sleep(100 * time.Millisecond)
 		c.Partition([]int{3, 4, 5})
 		c.CheckNoLeader(3, 4, 5)
@@ -82,6 +88,7 @@ func electedByBoth(c *cluster.Cluster) {
 		c.Change(voters(3, 4, 5))
 		c.CommitOnMembers()
 	}
+	c.Require(reached, "no leader accepted the change while some voters were unreachable")
 }
 
 // deafLeader makes replicas 0, 1 and 2 the voters and delays all messages from the
@@ -100,6 +107,7 @@ func deafLeader(c *cluster.Cluster) (leader int, followers []int) {
 // commitBefore lets the old voters acknowledge only the entry before a joint
 // configuration.
 func commitBefore(c *cluster.Cluster) {
+	reached := false
 	for range 4 {
 		leader, followers := deafLeader(c)
 		c.Start(leader)
@@ -107,7 +115,9 @@ func commitBefore(c *cluster.Cluster) {
 		for _, i := range followers {
 			c.CutLink(leader, i)
 		}
-		c.AskChange(leader, voters(3, 4, 5))
+		if c.AskChange(leader, voters(3, 4, 5)) {
+			reached = true
+		}
 		for _, i := range followers {
 			c.ReleaseLink(i, leader)
 		}
@@ -117,12 +127,14 @@ func commitBefore(c *cluster.Cluster) {
 		c.Change(voters(3, 4, 5))
 		c.CommitOnMembers()
 	}
+	c.Require(reached, "no leader accepted the change while some voters were unreachable")
 }
 
 // leaderDies crashes the leader during a change with a joint configuration: after one of
 // its next saves, or after it has applied the joint configuration.
 func leaderDies(c *cluster.Cluster) {
 	c.StartClients(1, 2)
+	reached := false
 	for round := range 8 {
 		to := voters(0, 1, 2)
 		if round%2 == 0 {
@@ -134,6 +146,7 @@ func leaderDies(c *cluster.Cluster) {
 			c.CrashAfterSave(leader, 1+round/2)
 		}
 		if c.AskChange(leader, to) {
+			reached = true
 			c.Until(time.Second, func() bool { return c.Members().Joint() || !c.IsUp(leader) })
 		}
 		if c.IsUp(leader) {
@@ -145,6 +158,7 @@ func leaderDies(c *cluster.Cluster) {
 		c.Change(to)
 	}
 	c.StopClients()
+	c.Require(reached, "no leader accepted the change before its crash")
 }
 
 // checkLeft checks that the cluster leaves a joint configuration without a further
@@ -158,12 +172,15 @@ func checkLeft(c *cluster.Cluster) {
 // restartInJoint crashes all replicas during a change to new voters, and restarts them
 // while the new voters are disconnected.
 func restartInJoint(c *cluster.Cluster) {
+	reached := false
 	for round := range 4 {
 		c.Change(voters(0, 1, 2))
 		c.CommitOnMembers()
 		leader := c.CheckOneLeader()
 		c.Disconnect(3, 4, 5)
-		c.AskChange(leader, voters(3, 4, 5))
+		if c.AskChange(leader, voters(3, 4, 5)) {
+			reached = true
+		}
 		c.Sleep(time.Duration(round) * 40 * time.Millisecond)
 		c.CrashAll()
 		c.RestartAll()
@@ -173,12 +190,14 @@ func restartInJoint(c *cluster.Cluster) {
 		c.Change(voters(3, 4, 5))
 		c.CommitOnMembers()
 	}
+	c.Require(reached, "no leader accepted the change while some voters were unreachable")
 }
 
 // restartAfterJoint commits a joint configuration, and disconnects the new voters before they
 // receive the entry that ends it. After a restart of all replicas, first only the old voters
 // reach each other, and then only the new ones.
 func restartAfterJoint(c *cluster.Cluster) {
+	reached := false
 	for range 2 {
 		leader, followers := deafLeader(c)
 		c.AskChange(leader, voters(3, 4, 5))
@@ -189,6 +208,7 @@ func restartAfterJoint(c *cluster.Cluster) {
 		}
 		c.Sleep(3 * c.Heartbeat())
 		isJoint := c.Members().Joint()
+		reached = reached || isJoint
 		c.CrashAll()
 		for _, side := range [][]int{{0, 1, 2}, {3, 4, 5}} {
 			c.Partition(side) // before the restart, so that no vote arrives from the other side
@@ -200,16 +220,21 @@ func restartAfterJoint(c *cluster.Cluster) {
 		c.Heal()
 		checkLeft(c)
 	}
+	c.Require(reached, "the replicas never crashed in a committed joint configuration")
 }
 
 // jointWhileIdle replaces two of three voters and sends no command. A leader that accepts
 // the change must complete it.
 func jointWhileIdle(c *cluster.Cluster) {
+	reached := false
 	for range 4 {
 		c.CommitOnMembers()
 		leader := c.CheckOneLeader(c.Members().Voters...)
 		to := voters(append(without([]int{0, 1, 2, 3, 4}, c.Members().Voters...), leader)...)
-		changeQuietly(c, leader, to)
+		if changeQuietly(c, leader, to) {
+			reached = true
+		}
 		c.Change(to)
 	}
+	c.Require(reached, "no leader accepted the change without a further command")
 }

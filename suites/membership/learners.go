@@ -10,14 +10,18 @@ import (
 func notCounted(c *cluster.Cluster) {
 	c.Learn(3)
 	c.Learn(4)
+	reached := false
 	for range 4 {
 		c.CommitOnMembers()
 		leader := c.CheckOneLeader()
 		c.Partition([]int{leader, 3, 4}, without([]int{0, 1, 2}, leader))
-		c.CheckNoCommit(leader)
+		if c.CheckNoCommit(leader) {
+			reached = true
+		}
 		c.CheckOneLeader(without([]int{0, 1, 2}, leader)...)
 		c.Heal()
 	}
+	c.Require(reached, "no leader accepted a command while it reached only learners")
 }
 
 // neverStands leaves learners without a leader, together with one voter, and then alone.
@@ -99,6 +103,7 @@ func tradePlaces(c *cluster.Cluster) {
 // promotedWhileAway turns a disconnected learner into a voter. Then the others need its
 // vote before it has received the change.
 func promotedWhileAway(c *cluster.Cluster) {
+	reached := false
 	for range 4 {
 		c.Learn(3)
 		c.CommitOnMembers()
@@ -109,6 +114,7 @@ func promotedWhileAway(c *cluster.Cluster) {
 			c.Connect(3)
 			continue
 		}
+		reached = true
 		c.Crash(leader)
 		c.Connect(3)
 		c.CheckOneLeader(append(without([]int{0, 1, 2}, leader), 3)...)
@@ -116,6 +122,7 @@ func promotedWhileAway(c *cluster.Cluster) {
 		c.Restart(leader)
 		c.CommitOnMembers()
 	}
+	c.Require(reached, "no leader made a disconnected learner a voter")
 }
 
 // promotedAway requests that a disconnected learner becomes a voter, and reports whether
@@ -156,6 +163,7 @@ func demoted(c *cluster.Cluster) {
 		c.Commit(2)
 		c.Connect(rest[0])
 	}
+	c.RequireInstall()
 }
 
 // learnersOverRestart adds learners, replaces the log by snapshots and restarts all

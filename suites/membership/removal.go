@@ -9,12 +9,14 @@ import (
 // removedNeverLeads lets leaders remove themselves. A leader that has applied its
 // removal must not be elected again, although its log is up-to-date.
 func removedNeverLeads(c *cluster.Cluster) {
+	reached := false
 	for range 12 {
 		index := c.CommitOnMembers()
 		leader := c.CheckOneLeader()
 		term := c.Term(leader)
 		rest := c.Others(leader)
 		if c.AskChange(leader, voters(rest...)) && c.Until(c.ElectionTimeout(), func() bool { return c.Applied(leader) > index }) {
+			reached = true
 			c.Until(c.ElectionTimeout(), func() bool {
 				c.Check(!c.IsLeader(leader) || c.Term(leader) == term, "replica %d is leader of a later term than %d, in which it applied its own removal", leader, term)
 				_, led := c.Leader()
@@ -24,18 +26,22 @@ func removedNeverLeads(c *cluster.Cluster) {
 		c.Remove(leader)
 		c.Join(leader)
 	}
+	c.Require(reached, "no leader applied its own removal")
 }
 
 // leaderIsNeeded requests that a disconnected leader removes itself. Then it reconnects
 // replicas among which the leader has the longest log, so that only the leader can win.
 func leaderIsNeeded(c *cluster.Cluster) {
+	reached := false
 	for range 4 {
 		c.Change(voters(0, 1, 2, 3))
 		c.CommitOnMembers()
 		leader := c.CheckOneLeader()
 		others := c.Others(leader)
 		c.Disconnect(0, 1, 2, 3)
-		c.AskChange(leader, voters(others...))
+		if c.AskChange(leader, voters(others...)) {
+			reached = true
+		}
 		c.Sleep(c.ElectionTimeout())
 		c.Partition([]int{leader, others[0]})
 		c.CheckNoLeader(leader, others[0])
@@ -44,6 +50,7 @@ func leaderIsNeeded(c *cluster.Cluster) {
 		c.Commit(2)
 		c.Heal()
 	}
+	c.Require(reached, "no disconnected leader accepted its own removal")
 }
 
 // removalOnlyOnLeader lets the leader of two voters remove itself, crash and restart. Only its
@@ -53,18 +60,22 @@ func removalOnlyOnLeader(c *cluster.Cluster) {
 	c.Join(1)
 	c.Join(2)
 	c.Remove(0)
+	reached := false
 	for range 4 {
 		c.CommitOnMembers()
 		leader := c.CheckOneLeader(1, 2)
 		other := 3 - leader
 		c.Disconnect(other)
-		c.AskChange(leader, voters(other))
+		if c.AskChange(leader, voters(other)) {
+			reached = true
+		}
 		c.Crash(leader)
 		c.Connect(other)
 		c.Restart(leader)
 		c.CommitOnMembers()
 		c.Change(voters(1, 2))
 	}
+	c.Require(reached, "no disconnected leader accepted its own removal")
 }
 
 // removedWhileAway removes a disconnected replica, which does not know of its removal,
@@ -106,11 +117,13 @@ func comesBack(c *cluster.Cluster) {
 		c.CommitOnMembers()
 	}
 	c.StopClients()
+	c.RequireInstall()
 }
 
 // comesBackEmpty removes a replica, replaces its disk and adds it again. An acknowledgement from before arrives after
 // that, while the leader is the same.
 func comesBackEmpty(c *cluster.Cluster) {
+	reached := false
 	for range 3 {
 		c.CommitOnMembers()
 		leader := c.CheckOneLeader(c.Members().Voters...)
@@ -121,7 +134,9 @@ func comesBackEmpty(c *cluster.Cluster) {
 		c.Remove(gone)
 		c.Crash(gone)
 		c.Wipe(gone)
-		c.AskChange(leader, c.Members().WithVoter(gone))
+		if c.AskChange(leader, c.Members().WithVoter(gone)) {
+			reached = true
+		}
 		c.Sleep(c.Heartbeat() / 5)
 		c.ReleaseLink(gone, leader)
 		c.Sleep(c.Heartbeat() / 5)
@@ -129,17 +144,21 @@ func comesBackEmpty(c *cluster.Cluster) {
 		c.Join(gone)
 		c.CommitOnMembers()
 	}
+	c.Require(reached, "the same leader never added the replica again before the old acknowledgement arrived")
 }
 
 // leaderStaysMember requests that a disconnected leader removes itself. The others do not
 // receive this change, so the leader stays a member and may be needed for a quorum.
 func leaderStaysMember(c *cluster.Cluster) {
+	reached := false
 	for range 4 {
 		c.CommitOnMembers()
 		leader := c.CheckOneLeader()
 		others := c.Others(leader)
 		c.Disconnect(leader)
-		c.AskChange(leader, voters(others...))
+		if c.AskChange(leader, voters(others...)) {
+			reached = true
+		}
 		c.CheckOneLeader(others...)
 		c.Commit(2)
 		c.Sleep(c.ElectionTimeout())
@@ -150,6 +169,7 @@ func leaderStaysMember(c *cluster.Cluster) {
 		c.Commit(2)
 		c.Connect(others[0])
 	}
+	c.Require(reached, "no disconnected leader accepted its own removal")
 }
 
 // cutOffLeader disconnects a leader and one follower from the majority. The leader tries
@@ -157,6 +177,7 @@ func leaderStaysMember(c *cluster.Cluster) {
 func cutOffLeader(c *cluster.Cluster) {
 	c.Join(3)
 	c.Join(4)
+	reached := false
 	for range 4 {
 		c.CommitOnMembers()
 		leader := c.CheckOneLeader()
@@ -164,7 +185,9 @@ func cutOffLeader(c *cluster.Cluster) {
 		rest := without([]int{0, 1, 2, 3, 4}, leader, with)
 		c.Partition([]int{leader, with, 5, 6}, rest)
 		for _, i := range []int{5, 6} {
-			c.AskChange(leader, c.Members().WithVoter(i))
+			if c.AskChange(leader, c.Members().WithVoter(i)) {
+				reached = true
+			}
 			c.Sleep(100 * time.Millisecond)
 		}
 		c.CheckNoCommit(leader)
@@ -176,6 +199,7 @@ func cutOffLeader(c *cluster.Cluster) {
 		c.Check(c.Members().Equal(voters(0, 1, 2, 3, 4)), "the members changed to %v, although no quorum can have stored a change; they should be 0 to 4", c.Members())
 		checkQuorumOfThree(c, leader, with)
 	}
+	c.Require(reached, "no leader in a minority accepted a change")
 }
 
 // checkQuorumOfThree checks that two of five voters cannot commit, but three can. This

@@ -11,6 +11,7 @@ import (
 // configuration, which has a larger quorum. In some rounds, the snapshot ends before the
 // index of the change, and in some all replicas restart.
 func behindSnapshot(c *cluster.Cluster) {
+	reached := false
 	for round := range 4 {
 		c.Change(voters(0, 1, 2))
 		c.CommitOnMembers()
@@ -20,7 +21,9 @@ func behindSnapshot(c *cluster.Cluster) {
 		if round%2 == 0 {
 			c.StartMany(leader, 60)
 		}
-		c.AskChange(leader, voters(leader, others[0]))
+		if c.AskChange(leader, voters(leader, others[0])) {
+			reached = true
+		}
 		c.CheckOneLeader(others...)
 		c.Join(4)
 		for range 20 {
@@ -35,6 +38,8 @@ func behindSnapshot(c *cluster.Cluster) {
 		}
 		checkNeeds(c, leader, others...)
 	}
+	c.Require(reached, "no disconnected leader accepted a change")
+	c.RequireInstall()
 }
 
 // checkNeeds checks that three of four voters can commit, but two cannot.
@@ -73,11 +78,13 @@ func grownBehindSnapshot(c *cluster.Cluster) {
 		c.Remove(4)
 		c.Remove(3)
 	}
+	c.RequireInstall()
 }
 
 // aheadOfSnapshot requests a change right after a command, and reconnects a replica that
 // needs a snapshot. The snapshot may end between the two entries.
 func aheadOfSnapshot(c *cluster.Cluster) {
+	reached := false
 	for i := range c.Size() {
 		c.SlowService(i, 20*time.Millisecond)
 	}
@@ -94,10 +101,14 @@ func aheadOfSnapshot(c *cluster.Cluster) {
 			c.Commit(2)
 		}
 		c.Start(leader)
-		c.AskChange(leader, to)
+		if c.AskChange(leader, to) {
+			reached = true
+		}
 		c.Sleep(100 * time.Millisecond)
 		c.Connect(away)
 		c.CommitOnMembers()
 		c.Change(to)
 	}
+	c.Require(reached, "no leader accepted a change right after a command")
+	c.RequireInstall()
 }

@@ -77,6 +77,7 @@ var slow = labrpc.Conditions{Delay: 200 * time.Microsecond, Jitter: 30 * time.Mi
 func figure8(c *cluster.Cluster) {
 	c.SetNetwork(slow)
 	c.Commit(1)
+	crashes := 0
 	for range 200 {
 		leader := -1
 		c.Until(c.ElectionTimeout()/5, func() bool {
@@ -99,6 +100,7 @@ func figure8(c *cluster.Cluster) {
 		if leader >= 0 {
 			c.Disconnect(leader)
 			c.Crash(leader)
+			crashes++
 		}
 		if down := away(c); len(down) > 2 || len(down) == 2 && c.Rand.IntN(2) == 0 {
 			next := down[c.Rand.IntN(len(down))]
@@ -109,6 +111,7 @@ func figure8(c *cluster.Cluster) {
 	c.Heal()
 	c.RestartAll()
 	c.Commit(5)
+	c.Require(crashes >= 3, "only %d leaders were elected and crashed; Figure 8 needs three", crashes)
 }
 
 // anyLeader returns a replica that says that it is leader, or -1.

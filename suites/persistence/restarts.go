@@ -10,16 +10,20 @@ import (
 // no other leader until the disk works again.
 func hangingStorage(c *cluster.Cluster) {
 	const hang = 10 * time.Second
+	reached := false
 	for range 3 {
 		c.Commit(c.Size())
 		leader := c.CheckOneLeader()
 		c.SlowStorage(leader, hang)
-		c.StartMany(leader, 3)
+		if len(c.StartMany(leader, 3)) > 0 {
+			reached = true
+		}
 		c.Sleep(hang)
 		c.SlowStorage(leader, 0)
 		c.Sleep(hang) // the last save may still hang
 	}
 	c.Commit(c.Size())
+	c.Require(reached, "the leader with the hanging disk never accepted a command")
 }
 
 // slowElections changes leaders often while every save takes about as long as an
@@ -45,6 +49,7 @@ func slowElections(c *cluster.Cluster) {
 // leader overwrites this entry. Everything that the follower stores from then on must
 // survive another crash.
 func replacedFirst(c *cluster.Cluster) {
+	reached := false
 	for range 5 {
 		c.Commit(c.Size())
 		stale := c.CheckOneLeader()
@@ -53,10 +58,11 @@ func replacedFirst(c *cluster.Cluster) {
 		others := c.Others(stale, follower)
 		c.Reboot(follower)
 		c.Partition([]int{stale, follower}, others)
-		c.Start(stale)
+		_, first := c.Start(stale)
 		newer := c.CheckLeaderAfter(term, others...)
 		c.Partition([]int{stale, follower}) // entries from newer are in no snapshot yet
-		c.Start(newer)
+		_, second := c.Start(newer)
+		reached = reached || first && second
 
 		c.SlowService(follower, c.Timeout()) // and it takes no snapshot of them
 		c.Heal()
@@ -66,6 +72,7 @@ func replacedFirst(c *cluster.Cluster) {
 		c.SlowService(follower, 0)
 		c.Restart(follower)
 	}
+	c.Require(reached, "two leaders never accepted different commands")
 }
 
 // saves is how many saves of a replica, one after another, are crash points.
@@ -75,6 +82,7 @@ const saves = 6
 // of them needs a snapshot to catch up.
 func everySnapshotSave(c *cluster.Cluster) {
 	const many = 4 * snapshotEvery
+	reached := false
 	for k := 1; k <= saves; k++ {
 		for _, crashAt := range []func(replica, k int){c.CrashBeforeSave, c.CrashAfterSave} {
 			for n := range c.Size() {
@@ -92,9 +100,12 @@ func everySnapshotSave(c *cluster.Cluster) {
 					c.StartMany(leader, 1)
 					c.Sleep(upTo(c, c.Heartbeat()/4))
 				}
+				reached = reached || !c.IsUp(victim)
 				c.Reboot(victim)
 			}
 		}
 	}
 	c.Commit(3)
+	c.Require(reached, "no replica came to a crash point")
+	c.RequireInstall()
 }

@@ -14,6 +14,7 @@ import (
 func earlierAnswers(c *cluster.Cluster) {
 	election := electionTime(c)
 	w := startReadersAt(c, 8)
+	reached := false
 	for range 14 {
 		c.CommitWithin(timeout, c.Size())
 		old := c.CheckOneLeader()
@@ -28,7 +29,9 @@ func earlierAnswers(c *cluster.Cluster) {
 		}
 		next := c.CheckLeaderAfter(term, c.Others(old)...)
 		for range 12 {
-			w.putManyTo(next, 1)
+			if w.putManyTo(next, 1) {
+				reached = true
+			}
 			w.readOnce(old)
 		}
 		w.pauseReaders()
@@ -36,6 +39,7 @@ func earlierAnswers(c *cluster.Cluster) {
 		c.SetNetwork(labrpc.Reliable)
 	}
 	w.stop()
+	c.Require(reached, "the new leader never acknowledged a write while clients read from the old one")
 }
 
 // formerLeader is earlierAnswers for a leader that is also asked to transfer leadership or
@@ -43,6 +47,7 @@ func earlierAnswers(c *cluster.Cluster) {
 func formerLeader(c *cluster.Cluster) {
 	late := electionTime(c) * 3 / 2
 	w := startReadersAt(c, 8)
+	reached := false
 	for round := range 12 {
 		c.CommitWithin(timeout, c.Size())
 		old := c.CheckOneLeader()
@@ -62,7 +67,9 @@ func formerLeader(c *cluster.Cluster) {
 		}
 		next := c.CheckLeaderAfter(term, c.Others(old)...)
 		for n := range 12 {
-			w.putManyTo(next, 1)
+			if w.putManyTo(next, 1) {
+				reached = true
+			}
 			w.readOnce(old)
 			c.Sleep(c.Heartbeat() / 10)
 			switch {
@@ -78,6 +85,7 @@ func formerLeader(c *cluster.Cluster) {
 		c.SetNetwork(labrpc.Reliable)
 	}
 	w.stop()
+	c.Require(reached, "the new leader never acknowledged a write while clients read from the old one")
 }
 
 // delayMore delays all messages to a replica more and more, up to the given time. The
@@ -95,6 +103,7 @@ func delayMore(c *cluster.Cluster, replica int, most time.Duration) {
 func answersAfterPause(c *cluster.Cluster) {
 	election := electionTime(c)
 	w := startReadersAt(c, 8)
+	reached := false
 	for range 10 {
 		c.CommitWithin(timeout, c.Size())
 		old := c.CheckOneLeader()
@@ -103,7 +112,9 @@ func answersAfterPause(c *cluster.Cluster) {
 		c.Sleep(c.Scaled(300 * time.Millisecond))
 		pause := percent(c, election, 130, 200)
 		c.Pause(old, pause)
-		c.Until(pause, func() bool { return c.CheckOneLeader() != old })
+		if c.Until(pause, func() bool { return c.CheckOneLeader() != old }) {
+			reached = true
+		}
 		for range 12 {
 			w.putManyTo(c.CheckOneLeader(), 1)
 		}
@@ -111,6 +122,7 @@ func answersAfterPause(c *cluster.Cluster) {
 		c.SetNetwork(labrpc.Reliable)
 	}
 	w.stop()
+	c.Require(reached, "no other leader was elected during a pause")
 }
 
 // delayTo delays all messages to a replica.
@@ -124,6 +136,7 @@ func delayTo(c *cluster.Cluster, replica int, conditions labrpc.Conditions) {
 // the others elect.
 func oneWay(c *cluster.Cluster) {
 	w := startReadersAt(c, 5)
+	reached := false
 	for round := range 9 {
 		c.CommitWithin(timeout, c.Size())
 		old := c.CheckOneLeader()
@@ -142,11 +155,14 @@ func oneWay(c *cluster.Cluster) {
 			c.CutLink(ally, old)
 		} // else it has one follower, which also reaches the others
 		w.readFrom(old)
-		w.putManyTo(c.CheckLeaderAfter(term, c.Others(old)...), 15)
+		if w.putManyTo(c.CheckLeaderAfter(term, c.Others(old)...), 15) {
+			reached = true
+		}
 		w.pauseReaders()
 		c.Heal()
 	}
 	w.stop()
+	c.Require(reached, "the new leader never acknowledged a write while clients read from the old one")
 }
 
 // quorumGone takes the quorum away from a leader while clients read from it. One round
@@ -207,22 +223,23 @@ func firstCommit(c *cluster.Cluster) {
 func learnersConfirm(c *cluster.Cluster) {
 	c.Learn(3)
 	c.Learn(4)
-	without(c, func(int) {})
+	without(c, func(int) bool { return true })
 }
 
 // newVotersConfirm lets a leader reach only replicas that are to replace the other voters.
 // The change cannot be committed. The other voters elect a new leader, which accepts
 // writes, while clients read from the old one.
 func newVotersConfirm(c *cluster.Cluster) {
-	without(c, func(leader int) {
-		c.AskChange(leader, raftiface.Membership{Voters: []int{leader, 3, 4}})
+	without(c, func(leader int) bool {
+		return c.AskChange(leader, raftiface.Membership{Voters: []int{leader, 3, 4}})
 	})
 }
 
 // without separates a leader and the replicas 3 and 4 from the other voters several times.
 // Each time it calls then with that leader.
-func without(c *cluster.Cluster, then func(leader int)) {
+func without(c *cluster.Cluster, then func(leader int) (ready bool)) {
 	w := startReadersAt(c, 8)
+	reached := false
 	for range 10 {
 		c.CommitOnMembers()
 		old := c.CheckOneLeader()
@@ -230,11 +247,14 @@ func without(c *cluster.Cluster, then func(leader int)) {
 		w.putTo(old)
 		others := c.Others(old, 3, 4)
 		c.Partition([]int{old, 3, 4}, others)
-		then(old)
+		ready := then(old)
 		w.readFrom(old)
-		w.putManyTo(c.CheckLeaderAfter(term, others...), 12)
+		if w.putManyTo(c.CheckLeaderAfter(term, others...), 12) && ready {
+			reached = true
+		}
 		w.pauseReaders()
 		c.Heal()
 	}
 	w.stop()
+	c.Require(reached, "the new leader never acknowledged a write while clients read from the old one")
 }

@@ -71,21 +71,26 @@ func steady(c *cluster.Cluster) {
 // afterFailedTransfer asks a leader to transfer leadership to a replica that is down. The
 // leader gives up on the transfer, and must answer reads again.
 func afterFailedTransfer(c *cluster.Cluster) {
+	reached := false
 	for range 4 {
 		c.Commit(c.Size())
 		leader := c.CheckOneLeader()
 		gone := c.NextAfter(leader, 1)
 		c.Crash(gone)
-		c.Transfer(leader, gone)
+		if c.Transfer(leader, gone) {
+			reached = true
+		}
 		checkAnswers(c, "a failed transfer of leadership")
 		c.Restart(gone)
 	}
+	c.Require(reached, "no leader accepted a transfer to a replica that was down")
 }
 
 // undeliveredSnapshot sends a replica a snapshot while its slow service has not applied
 // earlier entries yet. Then this replica becomes leader, and clients read from it.
 func undeliveredSnapshot(c *cluster.Cluster) {
 	w := startReadersAt(c, 6)
+	reached := false
 	for range 4 {
 		c.CommitWithin(timeout, c.Size())
 		leader := c.CheckOneLeader()
@@ -103,6 +108,7 @@ func undeliveredSnapshot(c *cluster.Cluster) {
 		c.Sleep(2 * c.Heartbeat()) // it receives the snapshot
 		c.Crash(leader)
 		if c.Elect(behind, third) {
+			reached = true
 			w.readFrom(behind)
 			c.Sleep(c.Scaled(5 * time.Second))
 		}
@@ -112,4 +118,6 @@ func undeliveredSnapshot(c *cluster.Cluster) {
 		c.Restart(leader)
 	}
 	w.stop()
+	c.Require(reached, "the replica with the undelivered snapshot was never elected")
+	c.RequireInstall()
 }

@@ -19,6 +19,7 @@ func slowReplies(c *cluster.Cluster) labrpc.Conditions {
 // read from the old leader, which learns of the new term late.
 func handover(c *cluster.Cluster) {
 	w := startReadersAt(c, 6)
+	reached := false
 	for range 9 {
 		c.CommitWithin(timeout, c.Size())
 		old := c.CheckOneLeader()
@@ -27,9 +28,12 @@ func handover(c *cluster.Cluster) {
 		w.readFrom(old)
 		c.Sleep(c.Scaled(400 * time.Millisecond))
 		c.Transfer(old, next)
-		writeAt(c, w, next, c.Scaled(time.Second))
+		if writeAt(c, w, next, c.Scaled(time.Second)) {
+			reached = true
+		}
 	}
 	w.stop()
+	c.Require(reached, "the new leader never acknowledged a write while clients read from the old one")
 }
 
 // lateHandover delays the TimeoutNow request of a transfer until the leader has given up
@@ -37,6 +41,7 @@ func handover(c *cluster.Cluster) {
 func lateHandover(c *cluster.Cluster) {
 	election := electionTime(c)
 	w := startReadersAt(c, 6)
+	reached := false
 	for range 9 {
 		c.CommitWithin(timeout, c.Size())
 		old := c.CheckOneLeader()
@@ -47,19 +52,23 @@ func lateHandover(c *cluster.Cluster) {
 		c.Sleep(late + election) // it receives all heartbeats, but late
 		w.readFrom(old)
 		c.Transfer(old, next)
-		writeAt(c, w, next, 4*election)
+		if writeAt(c, w, next, 4*election) {
+			reached = true
+		}
 	}
 	w.stop()
+	c.Require(reached, "the new leader never acknowledged a write while clients read from the old one")
 }
 
 // writeAt writes to a replica if it becomes leader within the limit, and then restores the
 // network.
-func writeAt(c *cluster.Cluster, w *workload, next int, limit time.Duration) {
+func writeAt(c *cluster.Cluster, w *workload, next int, limit time.Duration) (written bool) {
 	if c.Until(limit, func() bool { return c.IsLeader(next) }) {
-		w.putManyTo(next, 12)
+		written = w.putManyTo(next, 12)
 	}
 	w.pauseReaders()
 	c.SetNetwork(labrpc.Reliable)
+	return written
 }
 
 // forgetfulVoters cuts the link from the leader to one follower, which then requests
@@ -68,6 +77,7 @@ func writeAt(c *cluster.Cluster, w *workload, next int, limit time.Duration) {
 func forgetfulVoters(c *cluster.Cluster) {
 	election := electionTime(c)
 	w := startReadersAt(c, 6)
+	reached := false
 	for round := range 12 {
 		c.CommitWithin(timeout, c.Size())
 		old := c.CheckOneLeader()
@@ -80,9 +90,12 @@ func forgetfulVoters(c *cluster.Cluster) {
 		if round%4 > 0 {
 			c.Reboot(voter)
 		}
-		w.putManyTo(c.CheckLeaderAfter(term, eager, voter), 10)
+		if w.putManyTo(c.CheckLeaderAfter(term, eager, voter), 10) {
+			reached = true
+		}
 		w.pauseReaders()
 		c.Heal()
 	}
 	w.stop()
+	c.Require(reached, "the new leader never acknowledged a write while clients read from the old one")
 }

@@ -22,6 +22,9 @@ type workload struct {
 	writes int
 	source atomic.Int64 // the replica from which the readers read, or -1
 	ended  atomic.Bool
+
+	written int         // writes that were acknowledged
+	asked   atomic.Bool // a reader has asked a replica
 }
 
 // startReaders starts a reader for each replica. It reads until stop is called, whether
@@ -51,6 +54,7 @@ func (w *workload) startReader(every time.Duration, first int, target func() int
 		for n := first; !w.ended.Load(); n++ {
 			w.c.Sleep(every)
 			if replica := target(); replica >= 0 {
+				w.asked.Store(true)
 				reader.GetFrom(replica, key(n))
 			}
 		}
@@ -76,19 +80,27 @@ func (w *workload) readOnce(replica int) {
 // putTo writes a new value to the next key on one replica and waits for the reply.
 func (w *workload) putTo(replica int) {
 	w.writes++
-	w.writer.PutTo(replica, key(w.writes), fmt.Sprintf("w%d", w.writes))
+	if w.writer.PutTo(replica, key(w.writes), fmt.Sprintf("w%d", w.writes)) {
+		w.written++
+	}
 }
 
-// putManyTo writes several new values on one replica, one after the other.
-func (w *workload) putManyTo(replica, writes int) {
+// putManyTo writes several new values on one replica, one after the other. It reports whether one was acknowledged.
+func (w *workload) putManyTo(replica, writes int) (written bool) {
+	before := w.written
 	for range writes {
 		w.putTo(replica)
 		w.c.Sleep(time.Duration(w.c.Rand.IntN(30)) * time.Millisecond)
 	}
+	return w.written > before
 }
 
-// stop ends the readers.
-func (w *workload) stop() { w.ended.Store(true) }
+// stop ends the readers. A scenario calls Require only after it, because the run waits for the readers.
+func (w *workload) stop() {
+	w.ended.Store(true)
+	w.c.Require(w.written > 0, "no write was acknowledged, so no read could return an old value")
+	w.c.Require(w.asked.Load(), "no client has read")
+}
 
 // checkAnswers checks that a leader answers reads without a preceding write.
 func checkAnswers(c *cluster.Cluster, since string) {

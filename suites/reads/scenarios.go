@@ -33,19 +33,23 @@ func oldSide(c *cluster.Cluster) {
 // writes.
 func pausedLeader(c *cluster.Cluster) {
 	w := startReaders(c)
+	reached := false
 	for range 6 {
 		c.CommitWithin(timeout, c.Size())
 		old := c.CheckOneLeader()
 		w.putTo(old)
 		pause := c.Scaled(time.Second + time.Duration(c.Rand.IntN(3000))*time.Millisecond)
 		c.Pause(old, pause)
-		c.Until(pause, func() bool { return c.CheckOneLeader() != old })
+		if c.Until(pause, func() bool { return c.CheckOneLeader() != old }) {
+			reached = true
+		}
 		for range 20 {
 			w.putTo(c.CheckOneLeader())
 			c.Sleep(time.Duration(c.Rand.IntN(150)) * time.Millisecond)
 		}
 	}
 	w.stop()
+	c.Require(reached, "no other leader was elected during a pause")
 }
 
 // aloneAfterCrash crashes the only replica right after it has acknowledged a write. After
@@ -70,6 +74,7 @@ func aloneAfterCrash(c *cluster.Cluster) {
 // are delayed. First it receives those from before the election.
 func lateAnswers(c *cluster.Cluster) {
 	w := startReaders(c)
+	reached := false
 	for range 10 {
 		c.CommitWithin(timeout, c.Size())
 		old := c.CheckOneLeader()
@@ -80,6 +85,7 @@ func lateAnswers(c *cluster.Cluster) {
 		c.CutLink(next, old)
 		c.Transfer(old, next)
 		if c.Until(c.Scaled(100*time.Millisecond), func() bool { return c.IsLeader(next) }) {
+			reached = true
 			for range keys {
 				w.putTo(next)
 			}
@@ -89,4 +95,5 @@ func lateAnswers(c *cluster.Cluster) {
 		c.SetNetwork(labrpc.Reliable)
 	}
 	w.stop()
+	c.Require(reached, "the successor never became leader before the delayed replies arrived")
 }

@@ -35,8 +35,9 @@ func write(c *cluster.Services, n, size int) {
 	}
 }
 
-// available returns which keys can be read soon. Some clients of the labs give up after 15 seconds.
-func available(c *cluster.Services, readers []*cluster.Client) (keys []bool) {
+// available returns which keys can be read soon. It waits longer until they are enough, because a group may be
+// electing a leader. But some clients of the labs give up after 15 seconds.
+func available(c *cluster.Services, readers []*cluster.Client, enough func(keys []bool) bool) (keys []bool) {
 	answered := make([]atomic.Bool, len(readers))
 	for i, r := range readers {
 		c.Go(func() {
@@ -45,9 +46,13 @@ func available(c *cluster.Services, readers []*cluster.Client) (keys []bool) {
 		})
 	}
 	c.Sleep(4 * time.Second)
-	for i := range answered {
-		keys = append(keys, answered[i].Load())
-	}
+	c.Until(5*time.Second, func() bool {
+		keys = nil
+		for i := range answered {
+			keys = append(keys, answered[i].Load())
+		}
+		return enough(keys)
+	})
 	return keys
 }
 
@@ -66,7 +71,7 @@ func spread(c *cluster.Services) {
 	c.Sleep(5 * pause)
 	for _, group := range []int{1, 2} {
 		c.Crash(c.Group(group)...)
-		answered := count(available(c, readers(c, n)))
+		answered := count(available(c, readers(c, n), func(keys []bool) bool { return count(keys) > 0 }))
 		c.Check(0 < answered && answered < n, "while group %d was down, clients could read %d of %d keys. Some must belong to that group, and others to group %d", group, answered, n, 3-group)
 		c.Restart(c.Group(group)...)
 		c.Sleep(c.ElectionTimeout()) // the next clients need its leader
@@ -136,6 +141,7 @@ func outdated(c *cluster.Services) {
 	c.Sleep(pause)
 	late := labrpc.Reliable
 	late.Late, late.LateBy = 0.5, 3*time.Second
+	reached := false
 	for shard := range 6 {
 		controller.Move(shard, 1)
 		c.Sleep(pause)
@@ -144,6 +150,7 @@ func outdated(c *cluster.Services) {
 		c.Sleep(time.Duration(c.Rand.IntN(int(pause / 2))))
 		if leader, ok := c.LeaderOf(1); ok {
 			c.Reboot(leader)
+			reached = true
 		}
 		setLinks(c, 1, 2, labrpc.Reliable)
 		c.Sleep(c.Scaled(pause))
@@ -154,6 +161,7 @@ func outdated(c *cluster.Services) {
 		c.Sleep(2 * pause)
 		c.Restart(c.Group(1)...)
 	}
+	c.Require(reached, "no message showed which server led the group that sent the shard")
 }
 
 // setLinks sets the conditions of the links from one group to another.
@@ -286,15 +294,26 @@ func unaffected(c *cluster.Services) {
 	c.Sleep(pause)
 	clients := readers(c, n)
 	c.Crash(c.Group(1)...)
-	before := available(c, clients)
+	before := available(c, clients, func([]bool) bool { return true })
 	changed := c.InBackground(func() { controller.Leave(1) })
 	c.Sleep(pause)
-	after := available(c, readers(c, n))
-	for i, was := range before {
-		c.Check(!was || after[i], "while group 1 was down, clients could read key %d. But they could not read it anymore after group 1 was asked to leave, although the key belongs to group 2", i)
-	}
+	after := available(c, readers(c, n), func(keys []bool) bool { return firstLost(before, keys) < 0 })
+	lost := firstLost(before, after)
+	c.Check(lost < 0, "while group 1 was down, clients could read key %d. But they could not read it anymore "+
+		"after group 1 was asked to leave, although the key belongs to group 2", lost)
 	c.Restart(c.Group(1)...)
 	changed()
+	c.Require(count(before) > 0, "no key could be read while group 1 was down")
+}
+
+// firstLost returns the first key that is no longer available, or -1.
+func firstLost(before, after []bool) int {
+	for i, was := range before {
+		if was && !after[i] {
+			return i
+		}
+	}
+	return -1
 }
 
 // deletion moves all data through all groups.
@@ -311,13 +330,19 @@ func deletion(c *cluster.Services) {
 	c.StartClients(3, keys) // so that the servers take snapshots
 	c.Sleep(5 * pause)
 	c.StopClients()
+	const most = 2 * 3 * n * size
 	stored := 0
-	for g := range c.Groups() {
-		for _, server := range c.Group(g + 1) {
-			stored += c.RaftStateSize(server) + c.SnapshotSize(server)
+	c.Until(c.ElectionTimeout(), func() bool { // a server may lag
+		stored = 0
+		for g := range c.Groups() {
+			for _, server := range c.Group(g + 1) {
+				stored += c.RaftStateSize(server) + c.SnapshotSize(server)
+			}
 		}
-	}
-	c.CheckCost(fmt.Sprintf("bytes that three groups store for %d values of %d bytes, each on three servers", n, size), stored, 2*3*n*size)
+		return stored <= most
+	})
+	what := fmt.Sprintf("bytes that three groups store for %d values of %d bytes, each on three servers", n, size)
+	c.CheckCost(what, stored, most)
 }
 
 // crashPoints crashes one server of a group after another at one of its next saves, while shards move.
@@ -329,14 +354,18 @@ func crashPoints(c *cluster.Services) {
 			change(c, controller, 3)
 		}
 	})
+	reached := false
 	for i := range 12 {
 		group := c.Group(1 + i%3)
 		server := group[c.Rand.IntN(len(group))]
 		c.CrashAfterSave(server, 1+c.Rand.IntN(8))
-		c.Until(c.Scaled(2*time.Second), func() bool { return !c.IsUp(server) })
+		if c.Until(c.Scaled(2*time.Second), func() bool { return !c.IsUp(server) }) {
+			reached = true
+		}
 		c.Reboot(server)
 	}
 	changed()
+	c.Require(reached, "no server came to a crash point")
 }
 
 // swarm changes the configuration during random faults.

@@ -79,6 +79,7 @@ func laggards(c *cluster.Cluster, network labrpc.Conditions, fault, undo func(re
 		c.CommitWithin(timeout, c.Size())
 		checkCompacted(c)
 	}
+	c.RequireInstall()
 }
 
 func allCrash(c *cluster.Cluster) {
@@ -112,18 +113,22 @@ func initialize(c *cluster.Cluster) {
 // burst sends many commands at once and none afterwards, so that the last save of each
 // replica is its snapshot.
 func burst(c *cluster.Cluster) {
+	reached := false
 	for range 5 {
 		leader := c.CheckOneLeader()
 		accepted := c.StartMany(leader, 10*interval)
 		if len(accepted) > 0 && c.WaitApplied(accepted[len(accepted)-1], c.Size(), timeout) {
 			checkCompacted(c)
+			reached = true
 		}
 	}
+	c.Require(reached, "no burst of commands was applied by all replicas")
 }
 
 // compactedMeanwhile sends a lagging replica its snapshots over a slow link, while the leader
 // compacts its log further. So each snapshot is outdated when it arrives.
 func compactedMeanwhile(c *cluster.Cluster) {
+	reached := false
 	for range 5 {
 		c.Commit(c.Size())
 		leader := c.CheckOneLeader()
@@ -140,13 +145,18 @@ func compactedMeanwhile(c *cluster.Cluster) {
 			c.Sleep(c.Heartbeat() / 4)
 		}
 		c.SetLink(leader, behind, labrpc.Reliable) // the leader decides how long it waits for a reply
-		checkCatchesUp(c, leader, behind)
+		if checkCatchesUp(c, leader, behind) {
+			reached = true
+		}
 	}
+	c.Require(reached, "the leader was always replaced before the lagging replica caught up")
+	c.RequireInstall()
 }
 
 // crashAfterInstall sends an old leader with a longer log a snapshot of all committed
 // entries, and crashes it right after that.
 func crashAfterInstall(c *cluster.Cluster) {
+	reached := false
 	for range 5 {
 		c.Commit(c.Size())
 		stale := c.CheckOneLeader()
@@ -158,32 +168,39 @@ func crashAfterInstall(c *cluster.Cluster) {
 			c.Commit(2)
 		}
 		c.Connect(stale)
-		checkCatchesUp(c, leader, stale)
+		if checkCatchesUp(c, leader, stale) {
+			reached = true
+		}
 		c.Reboot(stale)
 		checkCatchesUp(c, leader, stale)
 	}
+	c.Require(reached, "the leader was always replaced before the old leader caught up")
+	c.RequireInstall()
 }
 
 // checkCatchesUp waits until a replica has applied everything that the leader has applied. It
 // sends no commands, because a replica must catch up without them. The check ends if the leader
 // is replaced.
-func checkCatchesUp(c *cluster.Cluster, leader, behind int) {
+func checkCatchesUp(c *cluster.Cluster, leader, behind int) (caughtUp bool) {
 	term := c.Term(leader)
-	stillLeads := func() bool { return c.IsLeader(leader) && c.Term(leader) == term }
-	done := c.Until(timeout, func() bool { return c.Applied(behind) >= c.Applied(leader) || !stillLeads() })
+	done := c.Until(timeout, func() bool { return c.Applied(behind) >= c.Applied(leader) || !c.Leads(leader, term) })
 	c.CheckProgress(done, "replica %d has applied entries up to index %d, but its leader, replica %d, up to %d; there were no faults and no commands for %v",
 		behind, c.Applied(behind), leader, c.Applied(leader), timeout)
+	return c.Applied(behind) >= c.Applied(leader)
 }
 
 // conflictAtSnapshot sends an old leader a snapshot that ends in the middle of its
 // uncommitted entries, or exactly at the last one.
 func conflictAtSnapshot(c *cluster.Cluster) {
+	reached := false
 	for range 20 {
 		c.Commit(c.Size())
 		stale := c.CheckOneLeader()
 		c.Disconnect(stale)
 		for range 1 + c.Rand.IntN(2*interval) {
-			c.Start(stale)
+			if _, ok := c.Start(stale); ok {
+				reached = true
+			}
 		}
 		for range interval + c.Rand.IntN(interval) {
 			c.Commit(2)
@@ -191,12 +208,15 @@ func conflictAtSnapshot(c *cluster.Cluster) {
 		c.Connect(stale)
 		c.Commit(c.Size())
 	}
+	c.Require(reached, "the disconnected leader never accepted a command")
+	c.RequireInstall()
 }
 
 // termChange gives the first entry after a snapshot a later term than the last entry in
 // the snapshot: the new leader appends it before its slow service takes the snapshot.
 // Then another leader overwrites the entry.
 func termChange(c *cluster.Cluster) {
+	reached := false
 	for range 30 {
 		c.Commit(c.Size())
 		old := c.CheckOneLeader()
@@ -217,7 +237,9 @@ func termChange(c *cluster.Cluster) {
 		for range 3 {
 			c.Start(next)
 		}
-		c.Until(c.Scaled(5*time.Second), func() bool { return c.Applied(next) >= index })
+		if c.Until(c.Scaled(5*time.Second), func() bool { return c.Applied(next) >= index }) {
+			reached = true
+		}
 
 		for _, i := range followers {
 			c.SlowService(i, 0)
@@ -228,12 +250,14 @@ func termChange(c *cluster.Cluster) {
 		c.Sleep(5 * c.Heartbeat()) // until the leader has found where the logs diverge
 		c.Commit(c.Size())
 	}
+	c.Require(reached, "the new leader never applied the commands of the old one while it was disconnected")
 }
 
 // everySave crashes each replica before and after each of its next saves, while entries
 // are appended, applied and compacted.
 func everySave(c *cluster.Cluster) {
 	c.StartClients(2, 4)
+	reached := false
 	for save := 1; save <= 12; save++ {
 		for replica := range c.Size() {
 			for _, crash := range []func(replica, k int){c.CrashBeforeSave, c.CrashAfterSave} {
@@ -241,10 +265,12 @@ func everySave(c *cluster.Cluster) {
 				c.Until(c.ElectionTimeout(), func() bool { return !c.IsUp(replica) })
 				c.Sleep(time.Duration(c.Rand.IntN(100)) * time.Millisecond)
 				if !c.IsUp(replica) {
+					reached = true
 					c.Restart(replica)
 				}
 				c.CommitWithin(timeout, c.Size())
 			}
 		}
 	}
+	c.Require(reached, "no replica came to a crash point")
 }

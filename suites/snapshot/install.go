@@ -38,11 +38,13 @@ func lateInstall(c *cluster.Cluster) {
 		c.Heal()
 		c.CommitWithin(timeout, c.Size())
 	}
+	c.RequireInstall()
 }
 
 // installOnLeader sends a lagging replica its snapshots twice. The late copies arrive after the
 // election of another leader, which is often this replica.
 func installOnLeader(c *cluster.Cluster) {
+	reached := false
 	for range 10 {
 		c.CommitWithin(timeout, c.Size())
 		first := c.CheckOneLeader()
@@ -58,9 +60,9 @@ func installOnLeader(c *cluster.Cluster) {
 		c.HoldLink(first, behind)
 		if term := c.Term(first); c.IsLeader(first) { // a late message may have replaced it
 			c.Pause(first, 2*c.ElectionTimeout())
-			if next, elected := laterLeader(c, term); elected {
+			if next, elected := stableSuccessor(c, term, late.LateBy/2); elected {
+				reached = true
 				term = c.Term(next)
-				c.Sleep(late.LateBy / 2)
 				c.ReleaseLink(first, behind)
 				c.Sleep(late.LateBy)
 				c.CheckStays(next, term, "after replica %d received a delayed snapshot, which replica %d had sent as leader of an earlier term", behind, first)
@@ -70,6 +72,19 @@ func installOnLeader(c *cluster.Cluster) {
 		c.SetLink(first, behind, labrpc.Reliable)
 		c.CommitWithin(timeout, c.Size())
 	}
+	c.Require(reached, "no other leader was elected while the snapshot was delayed")
+	c.RequireInstall()
+}
+
+// stableSuccessor waits for a leader of a later term than the given one, and then for d. It returns the replica that is
+// leader then, because another candidate may replace the first one.
+func stableSuccessor(c *cluster.Cluster, term int, d time.Duration) (leader int, elected bool) {
+	if _, elected = laterLeader(c, term); !elected {
+		return -1, false
+	}
+	c.Sleep(d)
+	leader, elected = c.Leader()
+	return leader, elected && c.Term(leader) > term
 }
 
 // laterLeader waits for a leader of a later term than the given one. There may be no such leader:
@@ -104,6 +119,7 @@ func slowService(c *cluster.Cluster) {
 		c.SlowService(slow, 0)
 		c.Commit(c.Size())
 	}
+	c.RequireInstall()
 }
 
 // slowLink delays messages until the leader has sent several heartbeats.
@@ -142,6 +158,7 @@ func installAfterEntries(c *cluster.Cluster) {
 		c.Heal()
 		c.Commit(c.Size())
 	}
+	c.RequireInstall()
 }
 
 // appendsAfterInstall delivers entries to a follower after a snapshot that covers some of
@@ -172,11 +189,13 @@ func appendsAfterInstall(c *cluster.Cluster) {
 		c.Sleep(2 * c.Heartbeat())
 		c.Heal()
 	}
+	c.RequireInstall()
 }
 
 // voteBeforeInstall sends a lagging voter a snapshot from the leader it voted for. Then
 // another candidate requests its vote in the same term.
 func voteBeforeInstall(c *cluster.Cluster) {
+	reached := false
 	for range 20 {
 		c.Commit(c.Size())
 		leader := c.CheckOneLeader()
@@ -194,20 +213,24 @@ func voteBeforeInstall(c *cluster.Cluster) {
 		c.HoldLink(late, voter)
 
 		winner := c.CheckLeaderAfter(term, leader, voter)
-		c.Until(c.Scaled(time.Second), func() bool { return c.Applied(voter) > index-interval })
-		c.Until(c.ElectionTimeout(), func() bool { return c.Term(late) >= c.Term(winner) })
+		installed := c.Until(c.Scaled(time.Second), func() bool { return c.Applied(voter) > index-interval })
+		level := c.Until(c.ElectionTimeout(), func() bool { return c.Term(late) >= c.Term(winner) })
+		reached = reached || installed && level
 		c.MendLink(voter, late)
 		c.ReleaseLink(late, voter)
 		c.Sleep(100 * time.Millisecond)
 		c.Heal()
 		c.CheckOneLeader()
 	}
+	c.Require(reached, "the voter never had a snapshot and a late vote request of the same term")
+	c.RequireInstall()
 }
 
 // oldInstallReply makes a lagging replica reject a snapshot because its own term is later. The
 // reply arrives after the leader has stepped down and was elected again. The replica still lacks
 // the snapshot.
 func oldInstallReply(c *cluster.Cluster) {
+	reached := false
 	for range 3 {
 		c.Commit(c.Size())
 		leader := c.CheckOneLeader()
@@ -226,7 +249,7 @@ func oldInstallReply(c *cluster.Cluster) {
 		c.ReleaseLink(behind, leader)
 		c.Sleep(c.Heartbeat() / 10) // the snapshot is in flight
 		c.HoldLink(behind, leader)
-		c.Until(c.ElectionTimeout(), func() bool { return c.Term(behind) > term })
+		later := c.Until(c.ElectionTimeout(), func() bool { return c.Term(behind) > term })
 		c.ReleaseLink(leader, behind)
 		c.Sleep(c.Heartbeat() / 10) // until the replica has rejected the snapshot
 		c.Crash(behind)
@@ -235,13 +258,17 @@ func oldInstallReply(c *cluster.Cluster) {
 		c.Partition(c.Others()) // all replicas; one link is still delayed
 		index := c.Commit(len(rest) + 1)
 		c.Until(c.Timeout(), func() bool { return c.Applied(leader) >= index })
-		c.Elect(leader, rest...)
+		if c.Elect(leader, rest...) && later {
+			reached = true
+		}
 		c.MendLink(behind, leader)
 		c.ReleaseLink(behind, leader)
 		c.Sleep(c.Heartbeat() / 10)
 		c.Heal()
 		c.Restart(behind)
 	}
+	c.Require(reached, "no leader was elected again after a replica of a later term rejected its snapshot")
+	c.RequireInstall()
 }
 
 // installAfterBurst sends a leader many commands at once, and a follower stores them in several
@@ -249,6 +276,7 @@ func oldInstallReply(c *cluster.Cluster) {
 // follower a snapshot. The snapshot arrives after the leader has committed all entries. Then the
 // two followers continue without the leader.
 func installAfterBurst(c *cluster.Cluster) {
+	reached := false
 	for range 8 {
 		c.Commit(c.Size())
 		leader := c.CheckOneLeader()
@@ -256,7 +284,9 @@ func installAfterBurst(c *cluster.Cluster) {
 		c.HoldLink(follower, leader)
 		c.SetLink(leader, follower, labrpc.Conditions{}) // in order
 		c.SetLink(leader, other, labrpc.Conditions{Loss: 0.5})
-		c.StartMany(leader, 20*interval)
+		if len(c.StartMany(leader, 20*interval)) > interval {
+			reached = true
+		}
 		c.Sleep(10 * time.Millisecond)
 		c.CutLink(leader, other)
 		c.HoldLink(leader, follower)
@@ -274,6 +304,8 @@ func installAfterBurst(c *cluster.Cluster) {
 		c.Sleep(2 * c.Heartbeat())
 		c.Heal()
 	}
+	c.Require(reached, "the leader never accepted enough commands for a snapshot")
+	c.RequireInstall()
 }
 
 // largeState gives the service a state of 200 KB. A replica receives a snapshot over a slow link
@@ -284,10 +316,11 @@ func largeState(c *cluster.Cluster) {
 	beat := min(c.Heartbeat(), raftiface.DefaultHeartbeat) // some Rafts repeat requests sooner than heartbeats
 	c.Commit(c.Size())
 	c.NewClient().Put("large", strings.Repeat("x", state))
+	reached := false
 	for range 3 {
 		c.Commit(c.Size())
 		leader := c.CheckOneLeader()
-		behind := c.NextAfter(leader, 1)
+		term, behind := c.Term(leader), c.NextAfter(leader, 1)
 		c.Crash(behind)
 		for range 2 * interval {
 			c.Commit(c.Size() - 1)
@@ -300,12 +333,17 @@ func largeState(c *cluster.Cluster) {
 			c.Start(leader)
 			c.Sleep(beat / 10)
 		}
-		checkCatchesUp(c, leader, behind)
+		caughtUp := checkCatchesUp(c, leader, behind)
 		_, after := c.Traffic()
 		sends := 2 + int((c.Now()-begin)/beat) // a reply that takes longer may be lost
-		c.CheckCost("bytes sent while a replica received a snapshot of 200 KB", after-before, (sends+1)*state)
+		if caughtUp && c.Leads(leader, term) { // another leader would send the snapshot again
+			c.CheckCost("bytes sent while a replica received a snapshot of 200 KB", after-before, (sends+1)*state)
+			reached = true
+		}
 		c.SetNetwork(labrpc.Reliable)
 	}
+	c.Require(reached, "the leader was always replaced while it sent the snapshot")
+	c.RequireInstall()
 }
 
 // firstEntriesAgain delivers the first entries again after a follower has replaced them

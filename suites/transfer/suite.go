@@ -47,7 +47,7 @@ var Suite = runner.Suite{
 			Replicas:      3,
 			Needs:         raftiface.Features{LeaderTransfer: true, Snapshots: true},
 			SnapshotEvery: 4,
-			Run:           lagging,
+			Run:           behindSnapshot,
 		},
 		{
 			Name:     "SuccessorGone",

@@ -40,7 +40,7 @@ var reordering = labrpc.Conditions{Delay: 100 * time.Microsecond, Jitter: 26 * t
 func figure8(c *cluster.Cluster) {
 	c.SetNetwork(labrpc.Unreliable)
 	c.CommitWithin(timeout, 1)
-	away := map[int]bool{}
+	away, disconnected := map[int]bool{}, 0
 	for round := range 1000 {
 		if round == 200 {
 			network := reordering
@@ -61,6 +61,7 @@ func figure8(c *cluster.Cluster) {
 		if leader >= 0 && c.Rand.IntN(2) == 0 {
 			c.Disconnect(leader)
 			away[leader] = true
+			disconnected++
 		}
 		if back := c.Rand.IntN(c.Size()); c.Size()-len(away) < 3 && away[back] {
 			c.Connect(back)
@@ -70,6 +71,7 @@ func figure8(c *cluster.Cluster) {
 	c.Connect(c.Others()...)
 	c.SetNetwork(labrpc.Unreliable)
 	c.CommitWithin(timeout, c.Size())
+	c.Require(disconnected >= 3, "only %d leaders were disconnected; Figure 8 needs three", disconnected)
 }
 
 func churn(c *cluster.Cluster, network labrpc.Conditions) {

@@ -1,0 +1,155 @@
+package suites
+
+import (
+	"slices"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	example "github.com/raftcheck/raftcheck/examples/kv"
+	"github.com/raftcheck/raftcheck/internal/testenv"
+	"github.com/raftcheck/raftcheck/raft"
+	"github.com/raftcheck/raftcheck/raftiface"
+	"github.com/raftcheck/raftcheck/suites/bubble"
+	"github.com/raftcheck/raftcheck/suites/cluster"
+	"github.com/raftcheck/raftcheck/suites/rules"
+	"github.com/raftcheck/raftcheck/suites/runner"
+)
+
+// mustPass runs a scenario that must not fail. A scenario for services runs on the example.
+func mustPass(t *testing.T, impl raftiface.Implementation, sc runner.Scenario, seed uint64) (r *rules.Result) {
+	t.Helper()
+	config := cluster.Config{
+		Implementation: impl, Replicas: sc.Replicas, Members: sc.Members, Groups: sc.Groups, Seed: seed,
+		SnapshotEvery: sc.SnapshotEvery, MaxRaftState: sc.MaxRaftState, Volatile: sc.Volatile || sc.ElectionsOnly,
+		Limits: bubble.Limits{Timeout: time.Minute, Memory: 2048},
+	}
+	switch {
+	case sc.Run != nil:
+		r = cluster.Run(t, config, sc.Run)
+	case sc.Groups > 0:
+		r = cluster.RunService(t, example.WithShards(), config, sc.Service)
+	default:
+		r = cluster.RunService(t, example.Service(), config, sc.Service)
+	}
+	require.Nil(t, r.Failure, "seed %d: %v", seed, r.Failure)
+	return r
+}
+
+// forScenarios has a subtest for each scenario that is not random, or only for the named ones.
+func forScenarios(t *testing.T, test func(t *testing.T, sc runner.Scenario), names ...string) {
+	found := 0
+	for _, suite := range append(All(), Services()...) {
+		for _, sc := range suite.Scenarios {
+			if name := suite.Name + "/" + sc.Name; sc.Vary == nil && (names == nil || slices.Contains(names, name)) {
+				found++
+				t.Run(name, func(t *testing.T) { test(t, sc) })
+			}
+		}
+	}
+	require.GreaterOrEqual(t, found, len(names), "a scenario of %v does not exist", names)
+}
+
+// TestReferenceReachesEachSituation wants two of three seeds, for the scenarios that need a certain result of an
+// election. The long test wants three of five, for all scenarios.
+func TestReferenceReachesEachSituation(t *testing.T) {
+	want, seeds := 2, uint64(3)
+	names := []string{"election/VotesMeetLaterTerm", "agreement/OldReplies", "agreement/ReelectedLeader",
+		"agreement/Figure8Overwritten", "agreement/Figure8Committed", "snapshot/OldInstallReply"}
+	if testenv.IsLong(t) {
+		want, seeds, names = 3, 5, nil
+	}
+	forScenarios(t, func(t *testing.T, sc runner.Scenario) {
+		impl := raft.Implementation()
+		if impl.Features.Lacking(sc.Needs) != nil {
+			impl = raft.Full()
+		}
+		var reasons []string
+		for seed, reached := uint64(1), 0; reached < want; seed++ {
+			require.LessOrEqual(t, seed, seeds, "reached with %d seeds, want %d: %q", reached, want, reasons)
+			if why := mustPass(t, impl, sc, seed).NotReached; why == "" {
+				reached++
+			} else {
+				t.Logf("seed %d: %s", seed, why)
+				reasons = append(reasons, why)
+			}
+		}
+	}, names...)
+}
+
+// A wrapped Raft is the reference with some other methods.
+type wrapped struct{ *raft.Raft }
+
+func (r wrapped) RPCReceiver() any { return r.Raft }
+
+// wrapping returns the reference with all features, changed by wrap.
+func wrapping(wrap func(r wrapped, env raftiface.Env) raftiface.Raft) raftiface.Implementation {
+	impl := raft.Full()
+	start := impl.Make
+	impl.Make = func(env raftiface.Env) (raftiface.Raft, error) {
+		r, err := start(env)
+		return wrap(wrapped{r.(*raft.Raft)}, env), err
+	}
+	return impl
+}
+
+// A rotating Raft passes its leadership on every few seconds. Raft allows an election at any time.
+type rotating struct {
+	wrapped
+	killed chan struct{}
+}
+
+func (r rotating) Kill() {
+	r.Raft.Kill()
+	close(r.killed)
+}
+
+func newRotating(reference wrapped, env raftiface.Env) raftiface.Raft {
+	r := rotating{reference, make(chan struct{})}
+	go func() {
+		for turn := 1; ; turn++ {
+			select {
+			case <-time.After(3*time.Second + time.Duration(env.Me)*time.Millisecond):
+				r.TransferLeadership((env.Me + turn) % len(env.Peers))
+			case <-r.killed:
+				return
+			}
+		}
+	}()
+	return r
+}
+
+func TestElectionsForOtherReasonsAreNotBlamed(t *testing.T) {
+	forScenarios(t, func(t *testing.T, sc runner.Scenario) { mustPass(t, wrapping(newRotating), sc, 1) },
+		"election/IsolatedReplicaReturns", "leadership/LatePreVotes", "leadership/Busy", "transfer/Around",
+		"transfer/Refused", "transfer/SuccessorGone", "transfer/LateRequest", "transfer/FarBehind",
+		"membership/RemovedWhileAway", "membership/TransferToNonVoter", "membership/SuccessorDemoted",
+		"snapshot/OldSnapshot")
+}
+
+// A hesitant Raft refuses every second transfer, like a leader that waits until its successor has all entries.
+type hesitant struct {
+	wrapped
+	requests *atomic.Int64
+}
+
+func (r hesitant) TransferLeadership(to int) bool {
+	return r.requests.Add(1)%2 == 0 && r.Raft.TransferLeadership(to)
+}
+
+func TestLeaderMayRefuseATransferForAWhile(t *testing.T) {
+	impl := wrapping(func(r wrapped, _ raftiface.Env) raftiface.Raft { return hesitant{r, new(atomic.Int64)} })
+	forScenarios(t, func(t *testing.T, sc runner.Scenario) { mustPass(t, impl, sc, 1) },
+		"transfer/Around", "transfer/Refused", "transfer/SuccessorGone", "transfer/LateRequest",
+		"membership/TransferToNonVoter")
+}
+
+// TestSituationThatIsNotReached has leaders that append a no-op, so the entry of Figure 8 is committed in step (c).
+func TestSituationThatIsNotReached(t *testing.T) {
+	forScenarios(t, func(t *testing.T, sc runner.Scenario) {
+		why := mustPass(t, raft.Full(), sc, 1).NotReached
+		require.Regexp(t, `^in step \(.\), S\d \(replica \d\) was not elected`, why)
+	}, "agreement/Figure8Overwritten")
+}
