@@ -12,7 +12,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/raftcheck/raftcheck/internal/rewrite"
+	"github.com/raftcheck/raftcheck/internal/project"
 	"github.com/raftcheck/raftcheck/internal/testenv"
 )
 
@@ -24,7 +24,7 @@ func TestLatest(t *testing.T) {
 	require.NoError(t, err)
 	cache, err := exec.Command("go", "env", "GOMODCACHE").Output()
 	require.NoError(t, err)
-	command := exec.Command("go", "run", "-trimpath", rewrite.Raftcheck+"@latest", "lab", "-run=election/InitialElection", lab)
+	command := exec.Command("go", "run", "-trimpath", project.Module+"@latest", "lab", "-run=election/InitialElection", lab)
 	command.Dir = t.TempDir()
 	command.Env = append(os.Environ(), "GOMODCACHE="+t.TempDir(), "GOFLAGS=-modcacherw", "GOSUMDB=off",
 		"GOPROXY=file://"+moduleProxy(t)+",file://"+filepath.Join(strings.TrimSpace(string(cache)), "cache", "download"))
@@ -37,7 +37,7 @@ func TestLatest(t *testing.T) {
 func moduleProxy(t *testing.T) string {
 	const version = "v0.99.0"
 	proxy := t.TempDir()
-	dir := filepath.Join(proxy, filepath.FromSlash(rewrite.Raftcheck), "@v")
+	dir := filepath.Join(proxy, filepath.FromSlash(project.Module), "@v")
 	require.NoError(t, os.MkdirAll(dir, 0o777))
 	goMod, err := os.ReadFile("go.mod")
 	require.NoError(t, err)
@@ -60,7 +60,7 @@ func moduleProxy(t *testing.T) string {
 		}
 		data, err := os.ReadFile(name)
 		require.NoError(t, err)
-		w, err := archive.Create(rewrite.Raftcheck + "@" + version + "/" + name)
+		w, err := archive.Create(project.Module + "@" + version + "/" + name)
 		require.NoError(t, err)
 		_, err = w.Write(data)
 		require.NoError(t, err)

@@ -5,9 +5,10 @@ import (
 	"strconv"
 	"testing"
 
-	"github.com/raftcheck/raftcheck/internal/launch"
 	"github.com/stretchr/testify/assert/yaml"
 	"github.com/stretchr/testify/require"
+
+	"github.com/raftcheck/raftcheck/internal/launch"
 )
 
 // parsed parses a YAML file.

@@ -14,8 +14,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/raftcheck/raftcheck/internal/goruntime"
 	"github.com/raftcheck/raftcheck/internal/process"
-	"github.com/raftcheck/raftcheck/internal/rewrite"
 	"github.com/raftcheck/raftcheck/suites/results"
 	"github.com/raftcheck/raftcheck/suites/runner"
 )
@@ -49,7 +49,7 @@ func (o *options) goTest(ctx context.Context, temp process.Temp, stderr io.Write
 	if each > 0 {
 		args = append(args, fmt.Sprint("-raft.for=", each))
 	}
-	toolchain, err := rewrite.Go(temp.Dir)
+	toolchain, err := goruntime.Go(temp.Dir)
 	if err != nil {
 		return err
 	}

@@ -11,12 +11,12 @@ import (
 	"strings"
 
 	"github.com/raftcheck/raftcheck/internal/process"
-	"github.com/raftcheck/raftcheck/internal/rewrite"
+	"github.com/raftcheck/raftcheck/internal/project"
 	"github.com/raftcheck/raftcheck/suites/results"
 )
 
 // runnerPackage is the package that defines the flags -raft.….
-const runnerPackage = rewrite.Raftcheck + "/suites/runner"
+const runnerPackage = project.Module + "/suites/runner"
 
 // A goPackage has a part of the output of go list -json.
 type goPackage struct {

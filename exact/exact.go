@@ -10,9 +10,9 @@ import (
 	"os/exec"
 	"time"
 
+	"github.com/raftcheck/raftcheck/internal/goruntime"
 	"github.com/raftcheck/raftcheck/internal/launch"
 	"github.com/raftcheck/raftcheck/internal/process"
-	"github.com/raftcheck/raftcheck/internal/rewrite"
 )
 
 const usage = "raftcheck exact -- COMMAND [ARGUMENTS]   (such as go test ./...)"
@@ -40,7 +40,7 @@ func runWith(ctx context.Context, args []string, stdout, stderr io.Writer) (exit
 		return 0, err
 	}
 	defer os.RemoveAll(temp)
-	toolchain, err := rewrite.Go(temp)
+	toolchain, err := goruntime.Go(temp)
 	if err != nil {
 		return 0, err
 	}

@@ -10,11 +10,11 @@ import (
 	"testing"
 
 	"github.com/raftcheck/raftcheck/internal/launch"
-	"github.com/raftcheck/raftcheck/internal/rewrite"
+	"github.com/raftcheck/raftcheck/internal/project"
 	"github.com/stretchr/testify/require"
 )
 
-const raftcheck = rewrite.Raftcheck
+const raftcheck = project.Module
 
 // runExact runs raftcheck exact in a directory and returns its output.
 func runExact(t *testing.T, dir string, args ...string) (exit int, stdout, stderr string) {

@@ -2,35 +2,24 @@ package labrpc
 
 import (
 	"time"
-	_ "unsafe" // for go:linkname
-)
 
-// These variables belong to the runtime of raftcheck exact. In other programs they have no effect.
-var (
-	// nodeOf returns the number of the goroutine's replica, plus one. It changes the number if the new one is not 0.
-	//
-	//go:linkname nodeOf runtime.bubbleNode
-	nodeOf func(number int) int
-	// lateness is added to all timers.
-	//
-	//go:linkname lateness runtime.bubbleLate
-	lateness time.Duration
+	"github.com/raftcheck/raftcheck/internal/goruntime/hooks"
 )
 
 // Enter says that the goroutine runs code of a replica from now on. Goroutines that it starts then belong to the replica, too.
 func Enter(replica int) {
-	if nodeOf != nil {
-		nodeOf(replica + 1)
+	if hooks.Node != nil {
+		hooks.Node(replica + 1)
 	}
 }
 
 // Current returns the replica to which the caller's goroutine belongs, or -1 if it is not known. It needs the runtime of
 // raftcheck exact.
 func Current() int {
-	if nodeOf == nil {
+	if hooks.Node == nil {
 		return -1
 	}
-	return nodeOf(0) - 1
+	return hooks.Node(0) - 1
 }
 
 // usualLateness is how late timers fire, as on a real clock. The schedule gives each event its own instant within a
@@ -42,7 +31,7 @@ const usualLateness = time.Millisecond
 //
 //go:norace
 func resetOnTime(t *time.Timer, d time.Duration) {
-	lateness = 0
+	hooks.Lateness = 0
 	t.Reset(d)
-	lateness = usualLateness
+	hooks.Lateness = usualLateness
 }

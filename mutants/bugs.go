@@ -10,7 +10,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/raftcheck/raftcheck/internal/rewrite"
+	"github.com/raftcheck/raftcheck/internal/goruntime"
 	"github.com/raftcheck/raftcheck/suites/results"
 )
 
@@ -51,7 +51,7 @@ func CatchBug(t *testing.T, what, caughtBy string, change ...string) {
 // buildChanged returns the test binary of the package in this directory, with the change and the changed runtime.
 func buildChanged(t *testing.T, change []string) (binary string) {
 	dir := t.TempDir()
-	toolchain, err := rewrite.Exact(dir)
+	toolchain, err := goruntime.Exact(dir)
 	require.NoError(t, err)
 	addChanges(t, toolchain, change)
 	overlay, err := toolchain.WriteOverlay(dir)
@@ -65,7 +65,7 @@ func buildChanged(t *testing.T, change []string) (binary string) {
 }
 
 // addChanges lets the toolchain compile changed copies of the sources in this directory.
-func addChanges(t *testing.T, toolchain *rewrite.Toolchain, change []string) {
+func addChanges(t *testing.T, toolchain *goruntime.Toolchain, change []string) {
 	dir, found := t.TempDir(), 0
 	sources, err := filepath.Glob("*.go")
 	require.NoError(t, err)

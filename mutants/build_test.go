@@ -7,7 +7,7 @@ import (
 	"path/filepath"
 	"strings"
 
-	"github.com/raftcheck/raftcheck/internal/rewrite"
+	"github.com/raftcheck/raftcheck/internal/goruntime"
 	"github.com/raftcheck/raftcheck/raftiface"
 )
 
@@ -36,7 +36,7 @@ func wasteful(impl raftiface.Implementation) raftiface.Implementation {
 // It has the changed runtime, which delays goroutines before they lock a mutex. A patch that does not apply or compile gets an
 // error and is left out.
 func build(dir string, patches []*patch) (binary string, err error) {
-	toolchain, err := rewrite.Exact(dir)
+	toolchain, err := goruntime.Exact(dir)
 	if err != nil {
 		return "", err
 	}
@@ -91,7 +91,7 @@ func (p *patch) apply(dir string, overlay map[string]string) error {
 
 // compile compiles this package with the overlay and with a file that fills the map
 // patched.
-func compile(dir, binary string, patches []*patch, toolchain *rewrite.Toolchain) (output string, err error) {
+func compile(dir, binary string, patches []*patch, toolchain *goruntime.Toolchain) (output string, err error) {
 	var imports, elements strings.Builder
 	for i, p := range patches {
 		if p.err != nil {

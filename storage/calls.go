@@ -10,14 +10,8 @@ import (
 	"strings"
 	"syscall"
 	"unsafe"
-)
 
-// The variables of the changed package syscall, see internal/rewrite/runtime/disk.go.
-var (
-	//go:linkname diskCalls syscall.diskCalls
-	diskCalls [512]uint8
-	//go:linkname diskCall syscall.diskCall
-	diskCall func(trap uintptr, args [6]uintptr, pointers [6]unsafe.Pointer) (r1 uintptr, err syscall.Errno)
+	"github.com/raftcheck/raftcheck/internal/goruntime/hooks"
 )
 
 // unsupported has renameat2 and copy_file_range. They fail, and programs then use other calls.
@@ -30,9 +24,9 @@ func init() {
 		syscall.SYS_TRUNCATE: 0b1, syscall.SYS_FTRUNCATE: 0, syscall.SYS_FALLOCATE: 0, syscall.SYS_FSYNC: 0, syscall.SYS_FDATASYNC: 0,
 		unsupported[0]: 0, unsupported[1]: 0,
 	} {
-		diskCalls[trap] = 1 | pointers<<1
+		hooks.DiskCalls[trap] = 1 | pointers<<1
 	}
-	diskCall = func(trap uintptr, args [6]uintptr, pointers [6]unsafe.Pointer) (uintptr, syscall.Errno) {
+	hooks.DiskCall = func(trap uintptr, args [6]uintptr, pointers [6]unsafe.Pointer) (uintptr, syscall.Errno) {
 		c := call{trap, args, pointers}
 		return c.handle()
 	}

@@ -13,7 +13,7 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"github.com/raftcheck/raftcheck/internal/rewrite"
+	"github.com/raftcheck/raftcheck/internal/goruntime"
 	"github.com/raftcheck/raftcheck/suites/bubble"
 )
 
@@ -41,7 +41,7 @@ func Prepare(t *testing.T) bool {
 		return false // The other program has made all repetitions.
 	}
 	dir := t.TempDir()
-	toolchain, err := rewrite.Exact(dir)
+	toolchain, err := goruntime.Exact(dir)
 	if err != nil {
 		t.Fatal(err)
 	}

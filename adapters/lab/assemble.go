@@ -11,7 +11,7 @@ import (
 	"strings"
 
 	"github.com/raftcheck/raftcheck/internal/launch"
-	"github.com/raftcheck/raftcheck/internal/rewrite"
+	"github.com/raftcheck/raftcheck/internal/project"
 )
 
 // shims replace the lab's own packages in the generated module.
@@ -81,7 +81,7 @@ func (m *module) shim(name, pkg string) error {
 	if err != nil {
 		return err
 	}
-	return m.write(path.Join(pkg, file), strings.ReplaceAll(string(text), rewrite.Raftcheck+"/adapters/lab/shims/labrpc", modulePath+"/"+m.c.rpc))
+	return m.write(path.Join(pkg, file), strings.ReplaceAll(string(text), project.Module+"/adapters/lab/shims/labrpc", modulePath+"/"+m.c.rpc))
 }
 
 // writeTester writes the stand-in for the lab's tester if that declares the Persister.
@@ -195,7 +195,7 @@ func %[11]s(t *testing.T) {
 }
 
 func TestFits(t *testing.T) { glue.ReportFit(checkout) }
-`, modulePath, rewrite.Raftcheck, m.c.raft, m.c.storedIn, m.c.raftDir(), m.c.rpc, asks, skips, m.electionsOnly, m.c.lacks("Snapshot"), launch.TestName))
+`, modulePath, project.Module, m.c.raft, m.c.storedIn, m.c.raftDir(), m.c.rpc, asks, skips, m.electionsOnly, m.c.lacks("Snapshot"), launch.TestName))
 }
 
 // writeGoMod writes the module's go.mod. It requires the raftcheck that this program was
@@ -207,16 +207,16 @@ func (m *module) writeGoMod() error {
 		return fmt.Errorf("raftcheck needs its own source to build the checkout with. Run go install in a clone, and keep the clone: %w", err)
 	}
 	var text strings.Builder
-	text.WriteString(strings.Replace(string(goMod), "module "+rewrite.Raftcheck, "module "+modulePath, 1))
-	fmt.Fprintf(&text, "require %s v0.0.0\nreplace %[1]s => %q\n", rewrite.Raftcheck, launch.Source())
+	text.WriteString(strings.Replace(string(goMod), "module "+project.Module, "module "+modulePath, 1))
+	fmt.Fprintf(&text, "require %s v0.0.0\nreplace %[1]s => %q\n", project.Module, launch.Source())
 	if own := m.c.goMod; own != nil && !m.c.graded {
 		for _, r := range own.Require {
-			if r.Path != rewrite.Raftcheck {
+			if r.Path != project.Module {
 				fmt.Fprintf(&text, "require %s %s\n", r.Path, r.Version)
 			}
 		}
 		for _, r := range own.Replace {
-			if r.Old.Path == rewrite.Raftcheck {
+			if r.Old.Path == project.Module {
 				continue // the checkout is not tested by its own copy of raftcheck
 			}
 			to := r.New.Path

@@ -15,8 +15,8 @@ import (
 	"time"
 
 	"github.com/raftcheck/raftcheck/adapters/lab/glue"
+	"github.com/raftcheck/raftcheck/internal/goruntime"
 	"github.com/raftcheck/raftcheck/internal/process"
-	"github.com/raftcheck/raftcheck/internal/rewrite"
 )
 
 // A builder compiles the generated module.
@@ -25,7 +25,7 @@ type builder struct {
 	dir  string // the module's directory; the go command rejects a module directly in TMPDIR
 	race bool
 
-	toolchain *rewrite.Toolchain
+	toolchain *goruntime.Toolchain
 	overlay   string // for the toolchain
 
 	graded bool // see [checkout]
@@ -39,7 +39,7 @@ type builder struct {
 func newBuilder(temp process.Temp, race, graded bool) (*builder, error) {
 	b := &builder{temp: temp, dir: filepath.Join(temp.Dir, "module"), race: race, graded: graded, writable: filepath.Join(temp.Dir, "files")}
 	var err error
-	if b.toolchain, err = rewrite.Exact(temp.Dir); err != nil {
+	if b.toolchain, err = goruntime.Exact(temp.Dir); err != nil {
 		return nil, err
 	}
 	if b.overlay, err = b.toolchain.WriteOverlay(temp.Dir); err != nil {

@@ -15,8 +15,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-
-	"github.com/raftcheck/raftcheck/internal/rewrite"
 )
 
 // A checkout is a student's copy of the lab. Packages are named by their directories below
@@ -58,7 +56,7 @@ func detect(dir string, graded bool) (*checkout, error) {
 	if err := c.readModule(src, dir); err != nil {
 		return nil, err
 	}
-	if !graded && rewrite.IsBelow(dir, c.root) {
+	if !graded && isBelow(dir, c.root) {
 		c.top = c.root
 	}
 	students, labs, err := readPackage(c.top, raft)

@@ -11,8 +11,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-
-	"github.com/raftcheck/raftcheck/internal/rewrite"
 )
 
 // A goMod has a part of the output of go mod edit -json.
@@ -34,7 +32,7 @@ func (c *checkout) readModule(src, asked string) error {
 	for _, dir := range upwards(src, asked) {
 		name := filepath.Join(dir, "go.mod")
 		info, err := os.Lstat(name)
-		if err != nil || !info.Mode().IsRegular() || info.Size() > maxSource || c.graded && !rewrite.IsBelow(dir, asked) {
+		if err != nil || !info.Mode().IsRegular() || info.Size() > maxSource || c.graded && !isBelow(dir, asked) {
 			continue
 		}
 		out, err := exec.Command("go", "mod", "edit", "-json", name).Output()
@@ -113,4 +111,10 @@ func (c *checkout) local(from, imported string) (pkg string, ok bool) {
 func isStandard(imported string) bool {
 	out, err := exec.Command("go", "list", "-f", "{{.Standard}}", imported).Output()
 	return err == nil && strings.TrimSpace(string(out)) == "true"
+}
+
+// isBelow reports whether a path is in a directory.
+func isBelow(path, dir string) bool {
+	rel, err := filepath.Rel(dir, path)
+	return err == nil && filepath.IsLocal(rel)
 }

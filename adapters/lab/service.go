@@ -14,7 +14,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/raftcheck/raftcheck/internal/rewrite"
+	"github.com/raftcheck/raftcheck/internal/project"
 	"github.com/raftcheck/raftcheck/suites/kv"
 	"github.com/raftcheck/raftcheck/suites/shards"
 )
@@ -175,7 +175,7 @@ func (m *module) exportRaft(p studentPackage, server string) error {
 // imports returns the beginning of a test file that describes a service. others are names and packages of the
 // checkout.
 func (m *module) imports(others ...string) string {
-	text := fmt.Sprintf("package raftcheck\n\nimport (\n\t%q\n", rewrite.Raftcheck+"/adapters/lab/glue")
+	text := fmt.Sprintf("package raftcheck\n\nimport (\n\t%q\n", project.Module+"/adapters/lab/glue")
 	for i := 0; i < len(others); i += 2 {
 		text += fmt.Sprintf("\t%s %q\n", others[i], modulePath+"/"+others[i+1])
 	}

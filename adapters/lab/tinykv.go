@@ -7,12 +7,12 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/raftcheck/raftcheck/internal/rewrite"
+	"github.com/raftcheck/raftcheck/internal/project"
 )
 
 // protobuf is the only package of another module that TinyKV's Raft needs. It uses package unsafe, so the
 // Raft gets a stand-in.
-const protobuf, protobufStandIn = "github.com/golang/protobuf/proto", rewrite.Raftcheck + "/adapters/lab/shims/protobuf"
+const protobuf, protobufStandIn = "github.com/golang/protobuf/proto", project.Module + "/adapters/lab/shims/protobuf"
 
 // detectTinyKV returns the Raft of a TinyKV checkout, or nil.
 func detectTinyKV(dir string) *checkout {

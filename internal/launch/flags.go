@@ -19,7 +19,7 @@ import (
 	"sync"
 
 	"github.com/raftcheck/raftcheck/internal/process"
-	"github.com/raftcheck/raftcheck/internal/rewrite"
+	"github.com/raftcheck/raftcheck/internal/project"
 	"github.com/raftcheck/raftcheck/suites"
 	"github.com/raftcheck/raftcheck/suites/chaos"
 	"github.com/raftcheck/raftcheck/suites/cluster"
@@ -233,7 +233,7 @@ var Source = sync.OnceValue(func() string {
 	_, file, _, _ := runtime.Caller(0)
 	module := struct{ Dir string }{filepath.Dir(filepath.Dir(filepath.Dir(file)))}
 	if info, ok := debug.ReadBuildInfo(); ok && !filepath.IsAbs(file) {
-		download := exec.Command("go", "mod", "download", "-json", rewrite.Raftcheck+"@"+info.Main.Version)
+		download := exec.Command("go", "mod", "download", "-json", project.Module+"@"+info.Main.Version)
 		download.Dir = os.TempDir() // not in the user's module
 		if output, err := download.Output(); err == nil {
 			json.Unmarshal(output, &module)
@@ -247,7 +247,7 @@ var Source = sync.OnceValue(func() string {
 func (f *Flags) Replay(subcommand ...string) string {
 	words := []string{"go", "-C", Source(), "run", "."}
 	if _, version, released := strings.Cut(filepath.Base(Source()), "@"); released {
-		words = []string{"go", "run", rewrite.Raftcheck + "@" + version}
+		words = []string{"go", "run", project.Module + "@" + version}
 	} else if !filepath.IsAbs(Source()) {
 		words = []string{"raftcheck"}
 	}

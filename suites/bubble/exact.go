@@ -6,16 +6,11 @@ import (
 	"runtime/metrics"
 	"testing"
 	"testing/cryptotest"
-	_ "unsafe" // for go:linkname
+
+	"github.com/raftcheck/raftcheck/internal/goruntime/hooks"
 )
 
-// runtimeSeed is the state of Go's random choices in a bubble. It stays 0 and has no effect unless this
-// program has the runtime of raftcheck exact (package rewrite).
-//
-//go:linkname runtimeSeed runtime.bubbleSeed
-var runtimeSeed uint64
-
-var isExact = runtimeSeed != 0
+var isExact = hooks.Seed != 0
 
 // IsExact reports whether a run always repeats with the same seed, because this program has the
 // runtime of raftcheck exact.
@@ -31,7 +26,7 @@ func seedAll(t *testing.T, seed uint64) (end func()) {
 	if !isExact {
 		return func() {}
 	}
-	runtimeSeed = seed
+	hooks.Seed = seed
 	processors, percent, limit := runtime.GOMAXPROCS(1), debug.SetGCPercent(-1), debug.SetMemoryLimit(most)
 	return func() {
 		debug.SetMemoryLimit(limit)

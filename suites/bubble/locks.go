@@ -4,82 +4,35 @@ import (
 	"cmp"
 	"fmt"
 	"hash/fnv"
-	"iter"
 	"path"
-	"runtime"
 	"slices"
 	"strings"
 	"sync"
 	"time"
-	"unsafe" // also for go:linkname
+
+	"github.com/raftcheck/raftcheck/internal/goruntime/hooks"
 )
-
-// callers are return addresses on the stack of a goroutine, the innermost first.
-type callers [4]uintptr
-
-// A lockWait is a goroutine that waits for a mutex of package sync.
-type lockWait struct {
-	mutex     unsafe.Pointer
-	goroutine uint64
-	lasts     time.Duration
-	holder    uint64  // the goroutine that has locked the mutex
-	taken     callers // where it has
-}
-
-// These variables belong to the runtime of raftcheck exact. In other programs they stay zero.
-var (
-	//go:linkname lockWaits runtime.bubbleWaits
-	lockWaits func() []lockWait
-	//go:linkname locking runtime.bubbleLocking
-	locking func(f func(at callers, before step) step)
-	//go:linkname loops runtime.bubbleLoops
-	loops [16]struct {
-		start  uintptr
-		at     callers
-		chance bool
-	}
-	//go:linkname pauseLoop runtime.bubblePause
-	pauseLoop bool
-)
-
-//go:linkname expand runtime.pprof_fpunwindExpand
-func expand(dst, src []uintptr) int
-
-// frames yields the frames of the callers, with inlined functions.
-func (at callers) frames() iter.Seq[runtime.Frame] {
-	return func(yield func(runtime.Frame) bool) {
-		var all [16]uintptr
-		n := expand(all[:], slices.Insert(at[:], 0, 0)) // the first element is the number of frames to skip
-		frames := runtime.CallersFrames(all[:n])
-		for more := true; more; {
-			var f runtime.Frame
-			if f, more = frames.Next(); f.Function != "" && !yield(f) {
-				return
-			}
-		}
-	}
-}
 
 // Locks describes mutexes for which goroutines of the caller's bubble have waited at least as long as given, the longest
 // wait first. In a deadlock, the holder of each mutex waits for another one. It needs the runtime of raftcheck exact.
 func Locks(long time.Duration) (all []string) {
-	if lockWaits == nil {
+	if hooks.LockWaits == nil {
 		return nil
 	}
-	waits := slices.DeleteFunc(lockWaits(), func(w lockWait) bool { return w.lasts < long })
+	waits := slices.DeleteFunc(hooks.LockWaits(), func(w hooks.LockWait) bool { return w.Lasts < long })
 	if len(waits) == 0 {
 		return nil
 	}
-	slices.SortStableFunc(waits, func(a, b lockWait) int {
-		return cmp.Or(cmp.Compare(b.lasts, a.lasts), cmp.Compare(a.goroutine, b.goroutine))
+	slices.SortStableFunc(waits, func(a, b hooks.LockWait) int {
+		return cmp.Or(cmp.Compare(b.Lasts, a.Lasts), cmp.Compare(a.Goroutine, b.Goroutine))
 	})
 	goroutines := map[uint64]goroutine{}
 	for _, g := range allGoroutines() {
 		goroutines[uint64(g.id)] = g
 	}
 	for i, w := range waits {
-		if !slices.ContainsFunc(waits[:i], func(earlier lockWait) bool { return earlier.mutex == w.mutex }) {
-			same := slices.DeleteFunc(slices.Clone(waits), func(other lockWait) bool { return other.mutex != w.mutex })
+		if !slices.ContainsFunc(waits[:i], func(earlier hooks.LockWait) bool { return earlier.Mutex == w.Mutex }) {
+			same := slices.DeleteFunc(slices.Clone(waits), func(other hooks.LockWait) bool { return other.Mutex != w.Mutex })
 			all = append(all, describeMutex(same, goroutines))
 		}
 	}
@@ -87,14 +40,14 @@ func Locks(long time.Duration) (all []string) {
 }
 
 // describeMutex describes the holder of a mutex and its waiters.
-func describeMutex(waits []lockWait, goroutines map[uint64]goroutine) string {
+func describeMutex(waits []hooks.LockWait, goroutines map[uint64]goroutine) string {
 	var b strings.Builder
 	var taken goroutine
-	for f := range waits[0].taken.frames() {
+	for f := range waits[0].Taken.Frames() {
 		taken.stack = append(taken.stack, frame{function: f.Function, position: fmt.Sprintf("%s:%d", f.File, f.Line)})
 	}
 	fmt.Fprintf(&b, "a mutex is held since %s", taken.lockPlace())
-	switch holder, exists := goroutines[waits[0].holder]; {
+	switch holder, exists := goroutines[waits[0].Holder]; {
 	case !exists:
 		b.WriteString("\n  the goroutine that locked it has ended")
 	case holder.isLooping():
@@ -103,9 +56,9 @@ func describeMutex(waits []lockWait, goroutines map[uint64]goroutine) string {
 		fmt.Fprintf(&b, "\n  the holder waits in %q at %v", holder.state, holder.where())
 	}
 	var places []string
-	byPlace := map[string][]lockWait{}
+	byPlace := map[string][]hooks.LockWait{}
 	for _, w := range waits {
-		place := goroutines[w.goroutine].lockPlace()
+		place := goroutines[w.Goroutine].lockPlace()
 		if byPlace[place] == nil {
 			places = append(places, place)
 		}
@@ -113,9 +66,9 @@ func describeMutex(waits []lockWait, goroutines map[uint64]goroutine) string {
 	}
 	for _, place := range places {
 		if all := byPlace[place]; len(all) == 1 {
-			fmt.Fprintf(&b, "\n  a goroutine has waited for it for %v in %s", all[0].lasts.Round(time.Millisecond), place)
+			fmt.Fprintf(&b, "\n  a goroutine has waited for it for %v in %s", all[0].Lasts.Round(time.Millisecond), place)
 		} else {
-			fmt.Fprintf(&b, "\n  %d goroutines have waited for it, the first for %v, in %s", len(all), all[0].lasts.Round(time.Millisecond), place)
+			fmt.Fprintf(&b, "\n  %d goroutines have waited for it, the first for %v, in %s", len(all), all[0].Lasts.Round(time.Millisecond), place)
 		}
 	}
 	return b.String()
@@ -142,8 +95,8 @@ func (g goroutine) lockPlace() string {
 
 // isLooping reports whether the goroutine is in a loop without waiting. The runtime lets such a loop sleep from time to time.
 func (g goroutine) isLooping() bool {
-	for i := range loops {
-		for f := range loops[i].at.frames() {
+	for i := range hooks.Loops {
+		for f := range hooks.Loops[i].At.Frames() {
 			if !isStandard(f.Function) {
 				if g.where().String() == fmt.Sprintf("%s (%s:%d)", f.Function, f.File, f.Line) {
 					return true
@@ -158,16 +111,16 @@ func (g goroutine) isLooping() bool {
 // Loops returns where goroutines have looped without waiting since the last call. It needs the runtime of raftcheck exact,
 // in which such loops do not stop virtual time.
 func Loops() (places []string) {
-	for i := range loops {
+	for i := range hooks.Loops {
 		var named []string // the loop can be in the caller
-		for f := range loops[i].at.frames() {
+		for f := range hooks.Loops[i].At.Frames() {
 			if isStandard(f.Function) {
 				continue
 			}
 			if isOwnFunction(f.Function) || len(named) == 2 {
 				break
 			}
-			if loops[i].chance && f.Func != nil { // the line in the loop is a matter of chance
+			if hooks.Loops[i].Chance && f.Func != nil { // the line in the loop is a matter of chance
 				f.File, f.Line = f.Func.FileLine(f.Entry)
 			}
 			named = append(named, fmt.Sprintf("%s (%s:%d)", f.Function, f.File, f.Line))
@@ -175,7 +128,7 @@ func Loops() (places []string) {
 		if len(named) > 0 {
 			places = append(places, strings.Join(named, ", called by "))
 		}
-		loops[i].start, loops[i].at, loops[i].chance = 0, callers{}, false
+		hooks.Loops[i] = hooks.Loop{}
 	}
 	slices.Sort(places)
 	return slices.Compact(places)
@@ -193,16 +146,6 @@ type LockPlace struct {
 // lockPlaces has the LockPlace of callers. A mutex would order all goroutines, and hide races from the detector.
 var lockPlaces sync.Map
 
-// A step is the latest thing that a goroutine, or the one that started it, has done at this instant.
-type step int
-
-const (
-	woke    step = iota
-	called       // raftcheck has called a handler or another method; the runtime sets this
-	locked       // it has locked a mutex of the implementation
-	delayed      // it has waited before such a lock
-)
-
 // DelayLocks calls delay on goroutines of the implementation, in the caller's bubble, that are about to lock a mutex. again says
 // that the goroutine has just locked a mutex, so it may rely on state that it has read then. delay reports whether it has let the
 // goroutine sleep. DelayLocks needs the runtime of raftcheck exact, and must be called before other goroutines start.
@@ -210,29 +153,29 @@ const (
 // Two kinds of locks are left out. A delay before the first lock of a call would only make this call later. And a goroutine that
 // was just delayed continues until it blocks, so that code with many locks is not delayed longer than other code.
 func DelayLocks(delay func(at LockPlace, again bool) (slept bool)) {
-	if locking == nil {
+	if hooks.Locking == nil {
 		return
 	}
-	locking(func(at callers, before step) step {
+	hooks.Locking(func(at hooks.Callers, before hooks.Step) hooks.Step {
 		known, ok := lockPlaces.Load(at)
 		if !ok {
-			known = at.lockPlace()
+			known = lockPlaceOf(at)
 			lockPlaces.Store(at, known)
 		}
 		switch place := known.(LockPlace); {
-		case place.ID == 0 || before == delayed:
+		case place.ID == 0 || before == hooks.Delayed:
 			return before
-		case before != called && delay(place, before == locked):
-			return delayed
+		case before != hooks.Called && delay(place, before == hooks.Locked):
+			return hooks.Delayed
 		}
-		return locked
+		return hooks.Locked
 	})
 }
 
-// lockPlace returns the zero LockPlace if raftcheck or the standard library locks the mutex.
-func (at callers) lockPlace() (p LockPlace) {
+// lockPlaceOf returns the zero LockPlace if raftcheck or the standard library locks the mutex.
+func lockPlaceOf(at hooks.Callers) (p LockPlace) {
 	id := fnv.New64a()
-	for f := range at.frames() {
+	for f := range at.Frames() {
 		switch {
 		case p.Line == "" && (strings.HasPrefix(f.Function, "sync.") || strings.HasPrefix(f.Function, "internal/sync.")):
 			continue

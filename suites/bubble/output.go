@@ -7,14 +7,9 @@ import (
 	"strings"
 	"sync"
 	"sync/atomic"
-	_ "unsafe" // for go:linkname
-)
 
-// written is called by the runtime of raftcheck exact for what the program writes to standard output and standard error. In
-// other programs it has no effect.
-//
-//go:linkname written os.bubblePrinted
-var written func(text []byte)
+	"github.com/raftcheck/raftcheck/internal/goruntime/hooks"
+)
 
 var receiver atomic.Pointer[func(line string)]
 
@@ -28,7 +23,7 @@ func Receive(f func(line string)) (stop func()) {
 
 var capture = sync.OnceFunc(func() {
 	if isExact {
-		written = pass
+		hooks.Printed = pass
 	} else {
 		log.SetOutput(writer{log.Writer()})
 	}

@@ -7,6 +7,8 @@ import (
 	"runtime/metrics"
 	"slices"
 	"time"
+
+	"github.com/raftcheck/raftcheck/internal/goruntime/hooks"
 )
 
 const (
@@ -92,7 +94,7 @@ func (w *watchdog) look(now time.Time) *Outcome {
 		w.still.Restart(now)
 		w.stillCPU = cpu
 	}
-	pauseLoop = pauseLoop || cpu-w.stillCPU > loopTimeout
+	hooks.Pause = hooks.Pause || cpu-w.stillCPU > loopTimeout
 	switch timeout := w.timeout(); {
 	case w.stuck(now, cpu, timeout):
 		return w.stuckOutcome(timeout)

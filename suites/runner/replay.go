@@ -17,7 +17,7 @@ import (
 	"time"
 
 	"github.com/raftcheck/raftcheck/internal/process"
-	"github.com/raftcheck/raftcheck/internal/rewrite"
+	"github.com/raftcheck/raftcheck/internal/project"
 	"github.com/raftcheck/raftcheck/suites/bubble"
 	"github.com/raftcheck/raftcheck/suites/rules"
 	"github.com/raftcheck/raftcheck/suites/runfile"
@@ -184,7 +184,7 @@ const (
 	// go test. Flags such as -run and -seed are added to it, before " -- " if it has that.
 	ReplayVar = "RAFTCHECK_REPLAY"
 
-	exactPrefix = "go run " + rewrite.Raftcheck + " exact -- "
+	exactPrefix = "go run " + project.Module + " exact -- "
 )
 
 // isCommand reports whether a subcommand of raftcheck runs the suites, and not go test.

@@ -10,7 +10,7 @@ type lockHolder struct {
 	at        [4]uintptr // callers of Lock
 }
 
-// A lockWait is a goroutine that waits for a mutex. Package bubble has the same type.
+// A lockWait is a goroutine that waits for a mutex. It is hooks.LockWait.
 type lockWait struct {
 	mutex     unsafe.Pointer
 	goroutine uint64
@@ -19,7 +19,8 @@ type lockWait struct {
 	taken     [4]uintptr
 }
 
-// A lockStep is the latest thing that a goroutine, or the one that started it, has done at an instant. Package bubble has the kinds.
+// A lockStep is the latest thing that a goroutine, or the one that started it, has done at an instant.
+// The kind is a hooks.Step.
 type lockStep struct {
 	instant int64
 	kind    int
@@ -28,18 +29,18 @@ type lockStep struct {
 // stepCalled is the kind of step at the beginning of a call from raftcheck.
 const stepCalled = 1
 
-// The test program also has these variables.
-var (
-	// bubbleWaits returns the goroutines of the caller's bubble that wait for a mutex.
-	//
-	//go:linkname bubbleWaits
-	bubbleWaits func() []lockWait = lockWaits
-	// bubbleLocking sets the function that is called before a goroutine of the caller's bubble locks a mutex. It may let the
-	// goroutine sleep. It gets the goroutine's step at this instant, and returns the new one.
-	//
-	//go:linkname bubbleLocking
-	bubbleLocking func(f func(at [4]uintptr, before int) int) = func(f func(at [4]uintptr, before int) int) { getg().bubble.locking = f }
-)
+// bubbleWaits is hooks.LockWaits.
+//
+//go:linkname bubbleWaits
+var bubbleWaits func() []lockWait = lockWaits
+
+// bubbleLocking is hooks.Locking.
+//
+//go:linkname bubbleLocking
+var bubbleLocking func(f lockHook) = func(f lockHook) { getg().bubble.locking = f }
+
+// A lockHook is called before a goroutine locks a mutex. It gets the goroutine's step, and returns the new one.
+type lockHook = func(at [4]uintptr, before int) int
 
 //go:linkname syncLocking internal/sync.Locking
 func syncLocking(h *lockHolder) {

@@ -34,8 +34,7 @@ type goroutineCalls struct {
 	node int // see bubbleNode
 }
 
-// bubbleNode returns the number that the goroutine has got in an earlier call, or that the goroutine had that started it. It
-// changes the number if the new one is not 0. The test program also has this variable.
+// bubbleNode is hooks.Node.
 //
 //go:linkname bubbleNode
 var bubbleNode func(number int) int = func(number int) int {
@@ -46,14 +45,14 @@ var bubbleNode func(number int) int = func(number int) int {
 	return gp.calls.node
 }
 
-// A goroutineLoop is where a goroutine has looped. Package bubble has the same type.
+// A goroutineLoop is where a goroutine has looped. It is hooks.Loop.
 type goroutineLoop struct {
 	start  uintptr // the function of the go statement
 	at     [4]uintptr
 	chance bool // the place in the loop is a matter of chance
 }
 
-// bubbleLoops has the first loops that were found. The test program also has this variable.
+// bubbleLoops has the first loops that were found. It is hooks.Loops.
 //
 //go:linkname bubbleLoops
 var bubbleLoops [16]goroutineLoop
@@ -99,14 +98,14 @@ func addLoop(loop goroutineLoop) {
 	}
 }
 
-// bubblePause lets the goroutine in a bubble pause that runs. The test program also has this variable. It sets it
-// if time stands still, because the runtime does not know how much processor time a goroutine got.
+// bubblePause lets the running goroutine of a bubble pause. It is hooks.Pause. The watchdog sets it if time stands
+// still, because the runtime does not know how much processor time a goroutine got.
 //
 //go:linkname bubblePause
 var bubblePause bool
 
-// mustPreempt reports whether the goroutine on a processor has run so long that others run before it continues. The scheduler
-// calls it every 10 ms or more often. If the goroutine loops, mustPreempt lets it pause.
+// mustPreempt reports whether the goroutine on a processor has run so long that others run before it continues. The
+// scheduler calls it every 10 ms or more often. If the goroutine loops, mustPreempt lets it pause.
 func mustPreempt(pp *p, tick *sysmontick, now int64, again *int) bool {
 	mp := pp.m.ptr()
 	if mp == nil {
@@ -159,7 +158,7 @@ func pauseLoop(gp *g) {
 }
 
 // bubbleLate is added to all timers in bubbles, because a timer on a real clock always fires a little late. Otherwise
-// a loop that waits until a deadline has passed might never end. The test program also has this variable.
+// a loop that waits until a deadline has passed might never end. It is hooks.Lateness.
 //
 //go:linkname bubbleLate
 var bubbleLate int64 = 1000 * 1000

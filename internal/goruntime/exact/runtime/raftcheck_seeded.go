@@ -4,8 +4,7 @@ package runtime
 
 import _ "unsafe" // for go:linkname
 
-// bubbleSeed is the state of the random numbers in bubbles. The test program has a variable of
-// the same name, with which it sets a seed.
+// bubbleSeed is the state of the random numbers in bubbles. It is hooks.Seed.
 //
 //go:linkname bubbleSeed
 var bubbleSeed uint64 = 1

@@ -7,8 +7,7 @@ import (
 	_ "unsafe" // for go:linkname
 )
 
-// bubblePrinted is called for what goroutines in a bubble write to standard output and standard error. The test program also
-// has this variable.
+// bubblePrinted is hooks.Printed.
 //
 //go:linkname bubblePrinted
 var bubblePrinted func(text []byte)

@@ -1,4 +1,4 @@
-package rewrite
+package goruntime
 
 import (
 	"os"
@@ -14,23 +14,28 @@ import (
 
 // TestVersionsThatFit checks this version of Go. CI runs it with several.
 func TestVersionsThatFit(t *testing.T) {
-	toolchain, err := Exact(t.TempDir())
+	all, err := sets.ReadDir(".")
 	require.NoError(t, err)
-	require.Empty(t, toolchain.Note)
+	require.NotEmpty(t, all)
+	for _, set := range all {
+		_, err := edit(set.Name(), t.TempDir())
+		require.NoError(t, err)
+	}
 }
 
 // TestRuntimeOfAnotherVersion has a standard library that raftcheck does not know.
 func TestRuntimeOfAnotherVersion(t *testing.T) {
 	goroot := t.TempDir()
-	source := filepath.Join(goroot, "src", "runtime", "select.go")
+	source := filepath.Join(goroot, "src", "syscall", "syscall_linux.go")
 	require.NoError(t, os.MkdirAll(filepath.Dir(source), 0o777))
-	require.NoError(t, os.WriteFile(source, []byte("package runtime\n"), 0o666))
+	require.NoError(t, os.WriteFile(source, []byte("package syscall\n"), 0o666))
 	t.Setenv("GOROOT", goroot)
 	t.Run("offline", func(t *testing.T) {
 		t.Setenv("GOPROXY", "off")
 		t.Setenv("GOMODCACHE", t.TempDir())
 		_, err := Exact(t.TempDir())
-		require.ErrorContains(t, err, `raftcheck does not know the runtime of this version of Go: expected "cheaprandn(uint32(norder + 1))" once in `+source+", found it 0 times\nraftcheck needs "+fitting+" instead: ")
+		require.ErrorIs(t, err, errUnknownRuntime)
+		require.ErrorContains(t, err, " once in "+source+", found it 0 times\nraftcheck needs "+fitting+" instead: ")
 		require.ErrorContains(t, err, "toolchain not available")
 	})
 	t.Run("online", func(t *testing.T) {

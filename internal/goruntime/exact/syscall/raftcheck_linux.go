@@ -4,7 +4,8 @@ package syscall
 
 import "unsafe"
 
-// Package storage of raftcheck sets these variables. It makes the system calls that change files.
+// These variables are hooks.DiskCalls and hooks.DiskCall. The simulated disk sets them, and makes the
+// system calls that change files.
 
 // diskCalls is not 0 for the numbers of these system calls. The bit 2<<i means that argument i is a pointer.
 //

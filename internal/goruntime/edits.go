@@ -1,0 +1,106 @@
+package goruntime
+
+import (
+	"embed"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path"
+	"path/filepath"
+	"strings"
+)
+
+// sets has a folder for each set of edits.
+//
+//go:embed exact
+var sets embed.FS
+
+// errUnknownRuntime means that a set of edits does not fit a version of Go.
+var errUnknownRuntime = errors.New("raftcheck does not know the runtime of this version of Go")
+
+// A hunk replaces whole lines in a file of the standard library.
+type hunk struct {
+	place    string // in its diff, such as "exact/locks.diff:12"
+	file     string // such as "runtime/proc.go"
+	old, new string // each line ends with a newline
+}
+
+// changedFiles returns the text of each file that a set adds to the standard library in src, or changes there. The
+// keys are paths below src, with slashes.
+func changedFiles(set, src string) (texts map[string]string, err error) {
+	texts = map[string]string{}
+	return texts, fs.WalkDir(sets, set, func(name string, entry fs.DirEntry, err error) error {
+		if err != nil || entry.IsDir() {
+			return err
+		}
+		text, err := sets.ReadFile(name)
+		if err != nil {
+			return err
+		}
+		if path.Ext(name) != ".diff" {
+			texts[strings.TrimPrefix(name, set+"/")] = strings.TrimPrefix(string(text), "//go:build ignore\n")
+			return nil
+		}
+		hunks, err := parseDiff(name, string(text))
+		if err != nil {
+			return err
+		}
+		for _, h := range hunks {
+			if err := h.apply(src, texts); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+}
+
+// parseDiff parses a diff in the form that the documentation of this package describes.
+func parseDiff(name, text string) (hunks []*hunk, err error) {
+	var h *hunk
+	file := ""
+	for i, line := range strings.Split(strings.ReplaceAll(text, "\r\n", "\n"), "\n") {
+		place := fmt.Sprintf("%s:%d", name, i+1)
+		switch {
+		case line == "" || line[0] == '#':
+		case strings.HasPrefix(line, "--- "):
+			file, h = strings.TrimPrefix(line, "--- "), nil
+		case strings.HasPrefix(line, "@@") && file != "":
+			h = &hunk{place: place, file: file}
+			hunks = append(hunks, h)
+		case h != nil && strings.Contains(" -+", line[:1]):
+			if line[0] != '+' {
+				h.old += line[1:] + "\n"
+			}
+			if line[0] != '-' {
+				h.new += line[1:] + "\n"
+			}
+		default:
+			return nil, fmt.Errorf(`%s: want "--- FILE", then "@@", then lines that begin with " ", "-" or "+"; got %q`,
+				place, line)
+		}
+	}
+	return hunks, nil
+}
+
+// apply changes the text of the hunk's file. If texts lacks the file, apply reads it from src.
+func (h *hunk) apply(src string, texts map[string]string) error {
+	original := filepath.Join(src, filepath.FromSlash(h.file))
+	text, changed := texts[h.file]
+	if !changed {
+		data, err := os.ReadFile(original)
+		if errors.Is(err, fs.ErrNotExist) {
+			return fmt.Errorf("%w: %s: %w", errUnknownRuntime, h.place, err)
+		}
+		if err != nil {
+			return err
+		}
+		text = string(data)
+	}
+	if n := strings.Count(text, "\n"+h.old); n != 1 {
+		return fmt.Errorf("%w: %s: expected %q once in %s, found it %d times",
+			errUnknownRuntime, h.place, strings.TrimSpace(h.old), original, n)
+	}
+	texts[h.file] = strings.Replace(text, "\n"+h.old, "\n"+h.new, 1)
+	return nil
+}

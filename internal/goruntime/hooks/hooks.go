@@ -1,0 +1,119 @@
+// Package hooks has the variables that the changed runtime shares with raftcheck. The linker gives each of them the
+// same address as the variable that its go:linkname names. In a program with Go's usual runtime, they stay zero and
+// have no effect.
+//
+// The types here are copies of those in the changed runtime. TestHooksMatchTheRuntime compares them. This package
+// imports only the standard library.
+package hooks
+
+import (
+	"iter"
+	"runtime"
+	"slices"
+	"syscall"
+	"time"
+	"unsafe" // also for go:linkname
+)
+
+// Seed is the state of Go's random choices in a bubble. The changed runtime starts with 1.
+//
+//go:linkname Seed runtime.bubbleSeed
+var Seed uint64
+
+// Node returns the number of the goroutine's node, or 0. It changes the number if the new one is not 0. New goroutines
+// inherit the number.
+//
+//go:linkname Node runtime.bubbleNode
+var Node func(number int) int
+
+// Lateness is added to all timers in bubbles.
+//
+//go:linkname Lateness runtime.bubbleLate
+var Lateness time.Duration
+
+// Printed is called with what goroutines in a bubble write to standard output and standard error.
+//
+//go:linkname Printed os.bubblePrinted
+var Printed func(text []byte)
+
+// A LockWait is a goroutine that waits for a mutex of package sync.
+type LockWait struct {
+	Mutex     unsafe.Pointer // identifies the mutex
+	Goroutine uint64
+	Lasts     time.Duration
+	Holder    uint64  // the goroutine that has locked the mutex
+	Taken     Callers // where it has
+}
+
+// LockWaits returns the goroutines of the caller's bubble that wait for a mutex.
+//
+//go:linkname LockWaits runtime.bubbleWaits
+var LockWaits func() []LockWait
+
+// A Step is the latest thing that a goroutine, or the one that started it, has done at this instant.
+type Step int
+
+// The runtime sets the first two steps.
+const (
+	Woke    Step = iota // it has done nothing else
+	Called              // raftcheck has called a handler or another method
+	Locked              // it has locked a mutex of the implementation
+	Delayed             // it has waited before such a lock
+)
+
+// Locking sets the function that is called before a goroutine of the caller's bubble locks a mutex. That function may
+// let the goroutine sleep. It gets the goroutine's step, and returns the new one.
+//
+//go:linkname Locking runtime.bubbleLocking
+var Locking func(f func(at Callers, before Step) Step)
+
+// A Loop is where a goroutine has looped without waiting.
+type Loop struct {
+	Start  uintptr // the function of the go statement
+	At     Callers
+	Chance bool // the place in the loop is a matter of chance
+}
+
+// Loops has the first loops that the runtime has found.
+//
+//go:linkname Loops runtime.bubbleLoops
+var Loops [16]Loop
+
+// Pause asks the runtime to let the running goroutine of a bubble sleep. The runtime then resets it.
+//
+//go:linkname Pause runtime.bubblePause
+var Pause bool
+
+// DiskCalls is not 0 for the numbers of the system calls that [DiskCall] makes. The bit 2<<i means that argument i is
+// a pointer. Only Linux has it.
+//
+//go:linkname DiskCalls syscall.diskCalls
+var DiskCalls [512]uint8
+
+// DiskCall makes a system call in place of package syscall.
+//
+//go:linkname DiskCall syscall.diskCall
+var DiskCall func(trap uintptr, args [6]uintptr, pointers [6]unsafe.Pointer) (r1 uintptr, err syscall.Errno)
+
+// Callers are return addresses on the stack of a goroutine, the innermost first.
+type Callers [4]uintptr
+
+// Frames yields the frames of the callers, with inlined functions.
+func (at Callers) Frames() iter.Seq[runtime.Frame] {
+	return func(yield func(runtime.Frame) bool) {
+		var all [16]uintptr
+		n := expand(all[:], slices.Insert(at[:], 0, 0)) // the first element is the number of frames to skip
+		frames := runtime.CallersFrames(all[:n])
+		for more := true; more; {
+			var f runtime.Frame
+			if f, more = frames.Next(); f.Function != "" && !yield(f) {
+				return
+			}
+		}
+	}
+}
+
+// expand is also in Go's usual runtime.
+//
+//go:linkname expand runtime.pprof_fpunwindExpand
+func expand(dst, src []uintptr) int

@@ -1,0 +1,101 @@
+package goruntime
+
+import (
+	"bytes"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+)
+
+// fitting is a version of Go that the edits fit. It replaces versions with another runtime.
+const fitting = "go1.27.5"
+
+// A Toolchain is a version of Go whose standard library is partly replaced.
+type Toolchain struct {
+	Go    string            // the go command
+	Env   []string          // variables that it needs
+	Files map[string]string // replacements by the path of the originals
+	Note  string            // why it is not the installed version, or ""
+
+	flags string // GOFLAGS of the user
+}
+
+// Exact returns the current version of Go with a runtime in which a run in virtual time always repeats if
+// it has the same seed. It writes files to dir. If the current version has another runtime, the go command
+// downloads one that fits.
+func Exact(dir string) (*Toolchain, error) { return withEdits("exact", dir) }
+
+// withEdits returns a version of Go that a set of edits fits, with these edits.
+func withEdits(set, dir string) (*Toolchain, error) {
+	t, unfit := edit(set, dir)
+	if unfit == nil {
+		return t, nil
+	}
+	t, err := edit(set, dir, "GOTOOLCHAIN="+fitting, "GOROOT=")
+	if err != nil {
+		return nil, fmt.Errorf("%w\nraftcheck needs %s instead: %w", unfit, fitting, err)
+	}
+	t.Note = "raftcheck compiles with " + fitting + ", because it does not know the runtime of the installed version of Go"
+	return t, nil
+}
+
+// edit makes the toolchain of the go command that runs with env.
+func edit(set, dir string, env ...string) (*Toolchain, error) {
+	settings, err := goEnv(env)
+	if err != nil {
+		return nil, fmt.Errorf("go env: %w", err)
+	}
+	t := &Toolchain{Go: "go", Files: map[string]string{}, flags: settings.GOFLAGS}
+	goroot := settings.GOROOT
+	// The go command does not replace files in a version that it has downloaded, except through a link.
+	if rel, err := filepath.Rel(settings.GOMODCACHE, goroot); err == nil && filepath.IsLocal(rel) {
+		link := filepath.Join(dir, filepath.Base(goroot))
+		if err := os.Symlink(goroot, link); err != nil {
+			return nil, err
+		}
+		goroot, t.Go = link, filepath.Join(link, "bin", "go")
+		path := filepath.Dir(t.Go) + string(filepath.ListSeparator) + os.Getenv("PATH")
+		t.Env = []string{"GOROOT=" + link, "GOTOOLCHAIN=local", "PATH=" + path}
+	}
+	src := filepath.Join(goroot, "src")
+	texts, err := changedFiles(set, src)
+	if err != nil {
+		return nil, err
+	}
+	for file, text := range texts {
+		to := filepath.Join(dir, strings.ReplaceAll(file, "/", "-"))
+		if err := os.WriteFile(to, []byte(text), 0o666); err != nil {
+			return nil, err
+		}
+		t.Files[filepath.Join(src, filepath.FromSlash(file))] = to
+	}
+	return t, nil
+}
+
+// goEnv returns the settings of the go command that runs with env.
+func goEnv(env []string) (settings struct{ GOROOT, GOMODCACHE, GOFLAGS string }, err error) {
+	command := exec.Command("go", "env", "-json", "GOROOT", "GOMODCACHE", "GOFLAGS")
+	command.Env = append(os.Environ(), env...)
+	out, err := command.Output()
+	if failed := new(exec.ExitError); errors.As(err, &failed) {
+		err = fmt.Errorf("%w: %s", err, bytes.TrimSpace(failed.Stderr))
+	}
+	if err == nil {
+		err = json.Unmarshal(out, &settings)
+	}
+	return settings, err
+}
+
+// WriteOverlay writes a file to dir for the flag -overlay of the go command.
+func (t *Toolchain) WriteOverlay(dir string) (path string, err error) {
+	data, err := json.Marshal(map[string]any{"Replace": t.Files})
+	if err != nil {
+		return "", err
+	}
+	path = filepath.Join(dir, "overlay.json")
+	return path, os.WriteFile(path, data, 0o666)
+}
