@@ -8,6 +8,7 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+	"unsafe"
 
 	"github.com/stretchr/testify/require"
 
@@ -33,6 +34,45 @@ func inBubble(t *testing.T, f func(t *testing.T)) {
 var lockers = map[string]func() sync.Locker{
 	"Mutex":   func() sync.Locker { return new(sync.Mutex) },
 	"RWMutex": func() sync.Locker { return new(sync.RWMutex) },
+}
+
+// TestExactSizes has the sizes in Go's usual runtime. Some libraries do not compile with larger ones.
+func TestExactSizes(t *testing.T) {
+	require.EqualValues(t, 8, unsafe.Sizeof(sync.Mutex{}))
+	require.EqualValues(t, 24, unsafe.Sizeof(sync.RWMutex{}))
+}
+
+// TestExactManyMutexes holds more mutexes than the runtime's table has buckets, and unlocks most of them.
+func TestExactManyMutexes(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		others, a := make([]sync.RWMutex, 20_000), new(account)
+		for i := range others {
+			if others[i].Lock(); i == len(others)/2 {
+				a.lock()
+			}
+		}
+		for i := range others {
+			others[i].Unlock()
+		}
+		go a.mu.Lock()
+		time.Sleep(time.Second)
+		require.Regexp(t, `^a mutex is held since Lock in \S*\(\*account\)\.lock `, bubble.Locks(time.Second)[0])
+		a.mu.Unlock()
+	})
+}
+
+func TestExactCopyOfALockedMutex(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		a, b := new(account), new(account)
+		a.lock()
+		defer a.mu.Unlock()
+		reflect.ValueOf(b).Elem().Set(reflect.ValueOf(a).Elem()) // go vet refuses *b = *a
+		go b.lock()
+		time.Sleep(time.Second)
+		require.Regexp(t, `^a mutex is held since it was copied .*\n  a goroutine has waited .* in Lock in \S*\.lock `,
+			bubble.Locks(time.Second)[0])
+		b.mu.Unlock()
+	})
 }
 
 func TestExactTimePassesWhileGoroutinesWait(t *testing.T) {

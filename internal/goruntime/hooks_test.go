@@ -104,3 +104,31 @@ func TestHooksMatchTheRuntime(t *testing.T) {
 		require.Equal(t, packages[pkg].layout(packages[pkg][name]), hooks.layout(hooks[own]), "hooks.%s", own)
 	}
 }
+
+// TestPublicTypesKeepTheirLayout checks the types of each changed file. Programs depend on their sizes: they pad
+// structs, or keep a mutex in memory of their own. Only unexported types of package runtime may get fields.
+func TestPublicTypesKeepTheirLayout(t *testing.T) {
+	all, err := sets.ReadDir(".")
+	require.NoError(t, err)
+	var compared []string
+	for _, set := range all {
+		src, texts := installed(t, set.Name())
+		for file, text := range texts {
+			original, err := os.ReadFile(filepath.Join(src, file))
+			if os.IsNotExist(err) {
+				continue
+			}
+			require.NoError(t, err)
+			before, after := declarations{}, declarations{}
+			before.add(t, string(original))
+			after.add(t, text)
+			for name, e := range before {
+				if _, ok := e.(*ast.StructType); ok && (ast.IsExported(name) || path.Dir(file) != "runtime") {
+					require.Equal(t, types.ExprString(e), types.ExprString(after[name]), "%s in %s", name, file)
+					compared = append(compared, name)
+				}
+			}
+		}
+	}
+	require.Subset(t, compared, []string{"Mutex", "RWMutex"})
+}

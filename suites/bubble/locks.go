@@ -46,8 +46,13 @@ func describeMutex(waits []hooks.LockWait, goroutines map[uint64]goroutine) stri
 	for f := range waits[0].Taken.Frames() {
 		taken.stack = append(taken.stack, frame{function: f.Function, position: fmt.Sprintf("%s:%d", f.File, f.Line)})
 	}
-	fmt.Fprintf(&b, "a mutex is held since %s", taken.lockPlace())
+	since := taken.lockPlace()
+	if taken.stack == nil {
+		since = "it was copied from a locked mutex, for example by a method without a pointer receiver"
+	}
+	fmt.Fprintf(&b, "a mutex is held since %s", since)
 	switch holder, exists := goroutines[waits[0].Holder]; {
+	case taken.stack == nil:
 	case !exists:
 		b.WriteString("\n  the goroutine that locked it has ended")
 	case holder.isLooping():

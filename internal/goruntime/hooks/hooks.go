@@ -42,7 +42,7 @@ type LockWait struct {
 	Goroutine uint64
 	Lasts     time.Duration
 	Holder    uint64  // the goroutine that has locked the mutex
-	Taken     Callers // where it has
+	Taken     Callers // where it has; zero if the mutex is a copy of a locked one
 }
 
 // LockWaits returns the goroutines of the caller's bubble that wait for a mutex.

@@ -4,12 +4,6 @@ package runtime
 
 import "unsafe"
 
-// A lockHolder is in each mutex of package sync. It says which goroutine has locked the mutex, and where.
-type lockHolder struct {
-	goroutine uint64     // 0 for a goroutine outside of bubbles
-	at        [4]uintptr // callers of Lock
-}
-
 // A lockWait is a goroutine that waits for a mutex. It is hooks.LockWait.
 type lockWait struct {
 	mutex     unsafe.Pointer
@@ -43,14 +37,14 @@ var bubbleLocking func(f lockHook) = func(f lockHook) { getg().bubble.locking = 
 type lockHook = func(at [4]uintptr, before int) int
 
 //go:linkname syncLocking internal/sync.Locking
-func syncLocking(h *lockHolder) {
+func syncLocking(mutex unsafe.Pointer) *lockHolder {
 	gp := getg()
 	if gp.bubble == nil {
-		return
+		return useHolder(mutex)
 	}
 	c := callsOf(gp)
 	if c.wants != nil { // an RWMutex locks a Mutex, too
-		return
+		return useHolder(mutex)
 	}
 	countCall()
 	if f := gp.bubble.locking; f != nil && !c.hooked {
@@ -64,7 +58,8 @@ func syncLocking(h *lockHolder) {
 		c.step.instant = gp.bubble.now
 		c.hooked = false
 	}
-	c.wants, c.since = h, gp.bubble.now
+	c.wants, c.since = useHolder(mutex), gp.bubble.now
+	return c.wants
 }
 
 //go:linkname syncLocked internal/sync.Locked

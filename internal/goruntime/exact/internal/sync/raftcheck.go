@@ -2,32 +2,35 @@
 
 package sync
 
-import _ "unsafe" // for go:linkname
+import "unsafe" // also for go:linkname
 
-// A Holder says which goroutine has locked a mutex, and where. Package runtime has the same type.
-type Holder struct {
-	goroutine uint64
-	at        [4]uintptr
-}
-
-// Locking is called before a goroutine locks a mutex. Package runtime implements it.
+// Locking is called before a goroutine locks a mutex. It returns the argument for Locked. Package runtime implements
+// the functions without a body.
 //
 //go:linkname Locking
-func Locking(h *Holder)
+func Locking(mutex unsafe.Pointer) (holder unsafe.Pointer)
 
-// Locked is called after that.
+// Locked is called when the goroutine has the mutex.
 //
 //go:linkname Locked
-func Locked(h *Holder)
+func Locked(holder unsafe.Pointer)
 
-// LockedIf is Locked for methods that may fail to lock.
-func LockedIf(h *Holder, locked *bool) {
+// LockedIf replaces Locking and Locked in methods that may fail to lock.
+func LockedIf(mutex unsafe.Pointer, locked *bool) {
 	if *locked {
-		Locked(h)
+		Locked(useHolder(mutex))
 	} else {
 		countCall()
 	}
 }
+
+// Unlocked is called after a goroutine has unlocked a mutex.
+//
+//go:linkname Unlocked
+func Unlocked(mutex unsafe.Pointer)
+
+//go:linkname useHolder
+func useHolder(mutex unsafe.Pointer) (holder unsafe.Pointer)
 
 //go:linkname countCall runtime.countCall
 func countCall()
