@@ -1,0 +1,49 @@
+//go:build ignore
+
+package runtime
+
+// requestsToYield is how many requests for preemption a time slice in a bubble ignores.
+const requestsToYield = 10
+
+// A timeSlice is the time in which the schedtick of a processor stays the same.
+type timeSlice struct {
+	schedtick uint32
+	requests  int // for preemption, that goroutines have received
+}
+
+// continueSlice is called on the system stack when a goroutine is preempted. If the goroutine continues,
+// continueSlice does not return.
+//
+// The monitor thread asks for preemption after a second of real time, and then every 10 ms. On a busy machine, the
+// thread may have waited for that whole second. A goroutine receives a request only while it runs. So many requests
+// show that it has really computed for long.
+func continueSlice(gp *g) {
+	pp := gp.m.p.ptr()
+	if gp.bubble == nil || sched.gcwaiting.Load() || pp.runSafePointFn != 0 {
+		return
+	}
+	s := &pp.sysmontick.slice
+	if s.schedtick != pp.schedtick {
+		*s = timeSlice{schedtick: pp.schedtick}
+	}
+	if s.requests++; s.requests <= requestsToYield {
+		gp.preempt, gp.syncSafePoint, gp.stackguard0 = false, false, gp.stack.lo+stackGuard // as in execute
+		gogo(&gp.sched)
+	}
+}
+
+// joinGlobalQueue puts a goroutine at the end of the global queue if that is the end of the line. It reports whether it
+// has done so.
+//
+// The global queue has goroutines that called Gosched, and those for which the queue of the processor had no room. Go
+// takes one of them at every 61st time slice. That count includes the watchdog and earlier runs, so it varies. In a
+// single line, such goroutines do not change the order of the others.
+func joinGlobalQueue(pp *p, gp *g) bool {
+	if gomaxprocs > 1 || sched.runq.empty() && pp.runqtail-pp.runqhead < uint32(len(pp.runq)) {
+		return false
+	}
+	lock(&sched.lock)
+	globrunqput(gp)
+	unlock(&sched.lock)
+	return true
+}
