@@ -197,10 +197,7 @@ func (n *Network) record(e trace.Event) {
 // describe completes the description of a message that is being sent.
 func (n *Network) describe(m *trace.Message, content any) *trace.Message {
 	if n.config.Contents {
-		m.Content = Render(content)
-		if err, failed := content.(error); failed {
-			m.Content = fmt.Sprint("error: ", err)
-		}
+		m.Content = renderAside(content)
 	}
 	if n.config.Read != nil {
 		n.config.Read(m, content)

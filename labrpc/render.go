@@ -7,6 +7,8 @@ import (
 	"strconv"
 	"strings"
 	"unicode/utf8"
+
+	"github.com/raftcheck/raftcheck/internal/goruntime/hooks"
 )
 
 const (
@@ -29,6 +31,30 @@ func Render(v any) string {
 	return r.text()
 }
 
+// renderAside renders a message, or the error of a handler, without an effect on the run. Only some runs of a seed
+// have contents, and methods such as String belong to the implementation. So they get a copy of the message, as a
+// receiver does, and the changed runtime hides their locks and random numbers from the run.
+func renderAside(content any) (text string) {
+	render := func() {
+		defer func() {
+			if recover() != nil {
+				text = fmt.Sprintf("a %T that cannot be shown", content)
+			}
+		}()
+		if err, failed := content.(error); failed {
+			text = "error: " + err.Error()
+		} else if own, err := newMessage(content); err == nil {
+			text = Render(own.value.Interface())
+		}
+	}
+	if hooks.Aside == nil {
+		render()
+	} else {
+		hooks.Aside(render)
+	}
+	return text
+}
+
 type renderer struct{ strings.Builder }
 
 // full reports whether only renderRoom is left.
@@ -47,8 +73,7 @@ func (r *renderer) value(v reflect.Value) {
 		r.WriteString("nil")
 		return
 	}
-	if s, ok := v.Interface().(fmt.Stringer); ok && !isNil(v) {
-		r.WriteString(fmt.Sprint(s)) // survives a String that panics
+	if s, ok := v.Interface().(fmt.Stringer); ok && !isNil(v) && r.stringer(s) {
 		return
 	}
 	switch v.Kind() {
@@ -65,6 +90,13 @@ func (r *renderer) value(v reflect.Value) {
 	default:
 		fmt.Fprint(r, v)
 	}
+}
+
+// stringer writes the result of String. It returns false if String panics.
+func (r *renderer) stringer(s fmt.Stringer) (ok bool) {
+	defer func() { ok = recover() == nil }()
+	r.WriteString(s.String())
+	return true
 }
 
 // isNil reports whether v is nil. Many String methods panic then.

@@ -46,7 +46,7 @@ func TestRender(t *testing.T) {
 		{"a named byte type", []flag{'o', 'k'}, `"ok"`},
 		{"an array of bytes", [2]byte{'o', 'k'}, `"ok"`},
 		{"a large map", wide(33), "map of 33 entries"},
-		{"a String that panics", shy{-1}, "%!v(PANIC=String method: no)"},
+		{"a String that panics", shy{-1}, "{Number:-1}"},
 	} {
 		t.Run(c.name, func(t *testing.T) { require.Equal(t, c.want, Render(c.v)) })
 	}

@@ -67,6 +67,12 @@ const (
 //go:linkname Locking runtime.bubbleLocking
 var Locking func(f func(at Callers, before Step) Step)
 
+// Aside calls f so that the run does not notice it. The locks of f are not delayed, its calls do not count as a loop,
+// and later code gets the same random numbers as without f. If f locks a mutex that is in use, it panics.
+//
+//go:linkname Aside runtime.bubbleAside
+var Aside func(f func())
+
 // A Loop is where a goroutine has looped without waiting.
 type Loop struct {
 	Start  uintptr // the function of the go statement

@@ -56,6 +56,14 @@ func useHolder(mutex unsafe.Pointer) *lockHolder {
 	return h
 }
 
+// isUsedInBubble reports whether a goroutine of a bubble holds a mutex.
+func isUsedInBubble(mutex unsafe.Pointer) bool {
+	b, link := findHolder(mutex)
+	used := *link != nil && (*link).goroutine != 0
+	unlock(&b.lock)
+	return used
+}
+
 // syncUnlocked removes a user from a mutex. A copy of a locked mutex may have none.
 //
 //go:linkname syncUnlocked internal/sync.Unlocked

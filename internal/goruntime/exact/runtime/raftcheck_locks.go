@@ -36,6 +36,21 @@ var bubbleLocking func(f lockHook) = func(f lockHook) { getg().bubble.locking = 
 // A lockHook is called before a goroutine locks a mutex. It gets the goroutine's step, and returns the new one.
 type lockHook = func(at [4]uintptr, before int) int
 
+// bubbleAside is hooks.Aside.
+//
+//go:linkname bubbleAside
+var bubbleAside func(f func()) = runAside
+
+func runAside(f func()) {
+	if gp := getg(); gp.bubble != nil {
+		c := callsOf(gp)
+		seed, instant, count, hooked, aside := bubbleSeed, c.instant, c.count, c.hooked, c.aside
+		defer func() { bubbleSeed, c.instant, c.count, c.hooked, c.aside = seed, instant, count, hooked, aside }()
+		c.hooked, c.aside = true, true
+	}
+	f()
+}
+
 //go:linkname syncLocking internal/sync.Locking
 func syncLocking(mutex unsafe.Pointer) *lockHolder {
 	gp := getg()
@@ -45,6 +60,9 @@ func syncLocking(mutex unsafe.Pointer) *lockHolder {
 	c := callsOf(gp)
 	if c.wants != nil { // an RWMutex locks a Mutex, too
 		return useHolder(mutex)
+	}
+	if c.aside && isUsedInBubble(mutex) {
+		panic("raftcheck: this code must not wait for a mutex")
 	}
 	countCall()
 	if f := gp.bubble.locking; f != nil && !c.hooked {

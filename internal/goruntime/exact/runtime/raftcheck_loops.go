@@ -28,7 +28,8 @@ type goroutineCalls struct {
 
 	wants  *lockHolder // of the mutex that it waits for
 	since  int64       // when it called Lock
-	hooked bool        // it is in bubbleLocking
+	hooked bool        // it is in bubbleLocking or bubbleAside
+	aside  bool        // it is in bubbleAside
 	step   lockStep
 
 	node int // see bubbleNode
@@ -61,7 +62,8 @@ var bubbleLoops [16]goroutineLoop
 func callsOf(gp *g) *goroutineCalls {
 	c := &gp.calls
 	if c.goroutine != gp.goid {
-		c.goroutine, c.count, c.loops, c.ranLong, c.wants, c.hooked = gp.goid, 0, false, false, nil, false
+		c.goroutine, c.count, c.wants = gp.goid, 0, nil
+		c.loops, c.ranLong, c.hooked, c.aside = false, false, false, false
 	}
 	return c
 }
