@@ -1,7 +1,26 @@
-# An Indexed Job: eight pods, each with an eighth of 8000 seeds. The image holds Go, your
-# module in /src and the modules that it needs. Merge the results when all pods are done:
+# Runs 8000 seeds in eight pods, and merges their results. You need Kubernetes 1.29, and a storage class with
+# ReadWriteMany. Copy this folder to kubernetes/ in a module that has raftcheck as a tool, and replace the name of the
+# image in this file.
 #
-#	go tool raftcheck report /out
+# 1. Make the image. If go.mod refers to a clone of raftcheck, run go mod vendor first.
+#
+#	docker build -f kubernetes/Dockerfile -t registry.example.com/your/raft:latest .
+#	docker push registry.example.com/your/raft:latest
+#
+# 2. Remove the jobs and the results of an earlier run. Start the pods, and wait until all have ended.
+#
+#	kubectl delete --ignore-not-found -f kubernetes/job.yaml
+#	kubectl apply -f kubernetes/job.yaml
+#	until kubectl get job raftcheck -o jsonpath='{.status.conditions[*].type}' | grep -qwE 'Complete|Failed'
+#	do sleep 10; done
+#
+# 3. Merge the results. The last command succeeds only if all seeds ran and passed. The volume then has report.html.
+#
+#	kubectl patch job raftcheck-report -p '{"spec": {"suspend": false}}'
+#	until kubectl get job raftcheck-report -o jsonpath='{.status.conditions[*].type}' | grep -qwE 'Complete|Failed'
+#	do sleep 10; done
+#	kubectl logs job/raftcheck-report
+#	kubectl wait --for=condition=Complete --timeout=0 job/raftcheck-report
 apiVersion: batch/v1
 kind: Job
 metadata:
@@ -34,7 +53,8 @@ spec:
           command: [sh, -c]
           args:
             - |
-              exec go tool raftcheck ci -seeds=8000 -shard=$((JOB_COMPLETION_INDEX + 1))/8 -o "/out/$JOB_COMPLETION_INDEX" ./...
+              exec go tool raftcheck ci -seeds=8000 -shard=$((JOB_COMPLETION_INDEX + 1))/8 \
+                -o "/out/$JOB_COMPLETION_INDEX" ./...
           resources:
             requests: {cpu: "2", memory: 2Gi}
             limits: {memory: 4Gi}
@@ -45,3 +65,40 @@ spec:
         - name: out
           persistentVolumeClaim:
             claimName: raftcheck
+---
+# The step that merges. It is suspended, because Kubernetes cannot start one job after another.
+apiVersion: batch/v1
+kind: Job
+metadata:
+  name: raftcheck-report
+spec:
+  suspend: true
+  backoffLimit: 0
+  template:
+    spec:
+      restartPolicy: Never
+      containers:
+        - name: raftcheck
+          image: registry.example.com/your/raft:latest
+          workingDir: /src
+          command: [sh, -c]
+          args:
+            - exec go tool raftcheck report -o /out/report.html /out
+          volumeMounts:
+            - name: out
+              mountPath: /out
+      volumes:
+        - name: out
+          persistentVolumeClaim:
+            claimName: raftcheck
+---
+# The volume for the results. Pods on several nodes write to it.
+apiVersion: v1
+kind: PersistentVolumeClaim
+metadata:
+  name: raftcheck
+spec:
+  accessModes: [ReadWriteMany]
+  resources:
+    requests:
+      storage: 10Gi

@@ -7,3 +7,5 @@ require github.com/raftcheck/raftcheck v0.0.0
 require github.com/anishathalye/porcupine v1.3.1 // indirect
 
 replace github.com/raftcheck/raftcheck => ../..
+
+tool github.com/raftcheck/raftcheck
