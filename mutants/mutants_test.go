@@ -23,14 +23,17 @@ import (
 	"github.com/raftcheck/raftcheck/suites/agreement"
 	"github.com/raftcheck/raftcheck/suites/chaos"
 	"github.com/raftcheck/raftcheck/suites/election"
+	"github.com/raftcheck/raftcheck/suites/kv"
 	"github.com/raftcheck/raftcheck/suites/results"
 	"github.com/raftcheck/raftcheck/suites/rules"
 	"github.com/raftcheck/raftcheck/suites/runner"
+	"github.com/raftcheck/raftcheck/suites/shards"
 	"github.com/raftcheck/raftcheck/suites/snapshot"
 )
 
 var (
 	patchesFlag = flag.String("patches", "", "test the patches in this folder, and run all scenarios on correct Rafts. A relative path starts at the root of the module")
+	seedFlag    = flag.Int("seed", 1, "the first seed")
 	seedsFlag   = flag.Int("seeds", 0, "number of seeds: a bug must be caught with one of them (default 10), a correct Raft must pass all (default 1)")
 )
 
@@ -46,6 +49,9 @@ func TestPatches(t *testing.T) {
 	compileSelected := sync.OnceValues(func() (string, error) { return build(dir, selected) })
 	for i, p := range patches {
 		t.Run(p.name, func(t *testing.T) {
+			if isSample() && i%sampled != 0 {
+				testenv.Long(t, "by default a sample of the patches runs, and -run Patches/ selects all")
+			}
 			selected = append(selected, p)
 			t.Parallel() // returns after all selected subtests have reached this line
 			binary, err := compileSelected()
@@ -62,6 +68,14 @@ func TestPatches(t *testing.T) {
 			}
 		})
 	}
+}
+
+// sampled is the distance between the patches of the sample. Compiling all of them takes minutes.
+const sampled = 12
+
+// isSample reports whether the user has not selected patches.
+func isSample() bool {
+	return *patchesFlag == "" && !strings.Contains(flag.Lookup("test.run").Value.String(), "/")
 }
 
 func findPatches() ([]*patch, error) {
@@ -87,7 +101,7 @@ func testBug(t *testing.T, binary string, p *patch) {
 		seeds = seedsOr(chaos.Swarm().Seeds) // as in a user's run
 	}
 	other := "the scenario passed"
-	for seed := 1; seed <= seeds; seed++ {
+	for seed := *seedFlag; seed < *seedFlag+seeds; seed++ {
 		r := run(t, binary, p, p.scenario, seed, 1, "-raft.isolate", "-test.failfast")
 		for _, run := range r.Runs {
 			if run.Failure == nil || run.Failure.Property.Class() == rules.NoVerdict {
@@ -104,31 +118,39 @@ func testBug(t *testing.T, binary string, p *patch) {
 	if p.scenario != "" {
 		want = fmt.Sprintf("%s fails with %s", p.scenario, p.property)
 	}
-	t.Errorf("not caught: %s\nwant: %s, with a seed from 1 to %d\ngot:  %s\nrepeat: %s", p.what, want, seeds, other, repeat(t))
+	t.Errorf("not caught: %s\nwant: %s, with one of %d seeds\ngot:  %s\nrepeat: %s", p.what, want, seeds, other, repeat(t))
 }
 
+// turns is the number of correct Rafts that share the scenarios, except in the long tests.
+const turns = 6
+
 // scenariosFor returns the pattern of the scenarios that the nth patch must pass, or "" for all.
-// Except in the long tests, correct Rafts take turns: each runs every third scenario.
 func scenariosFor(t *testing.T, p *patch, n int) string {
-	const basic = "(election|agreement|snapshot)"
-	switch {
-	case *patchesFlag != "" || p.isService():
+	if *patchesFlag != "" || testenv.IsLong(t) {
 		return ""
-	case testenv.IsLong(t):
-		return basic
 	}
-	var names []string
-	for i, sc := range slices.Concat(election.Suite.Scenarios, agreement.Suite.Scenarios, snapshot.Suite.Scenarios) {
-		if i%3 == n%3 {
-			names = append(names, sc.Name)
+	chosen := []runner.Suite{election.Suite, agreement.Suite, snapshot.Suite}
+	switch p.needs {
+	case "service":
+		chosen = []runner.Suite{kv.Suite}
+	case "shards":
+		chosen = []runner.Suite{shards.Suite}
+	}
+	var suiteNames, names []string
+	for _, suite := range chosen {
+		suiteNames = append(suiteNames, suite.Name)
+		for _, sc := range suite.Scenarios {
+			if n++; n%turns == 0 {
+				names = append(names, sc.Name)
+			}
 		}
 	}
-	return basic + "/(" + strings.Join(names, "|") + ")"
+	return "(" + strings.Join(suiteNames, "|") + ")/(" + strings.Join(names, "|") + ")"
 }
 
 // testCorrect fails the test if a scenario fails with the nth patch.
 func testCorrect(t *testing.T, binary string, p *patch, n int) {
-	r := run(t, binary, p, scenariosFor(t, p, n), 1, seedsOr(1))
+	r := run(t, binary, p, scenariosFor(t, p, n), *seedFlag, seedsOr(1))
 	if r.Verdict() == results.Passed {
 		return
 	}
@@ -153,6 +175,12 @@ func repeat(t *testing.T) string {
 	command := "go test ./mutants -v -artifacts -run '^" + strings.ReplaceAll(t.Name(), "/", "$/^") + "$'"
 	if *patchesFlag != "" {
 		command += " -patches=" + *patchesFlag
+	}
+	if *seedFlag != 1 {
+		command += fmt.Sprint(" -seed=", *seedFlag)
+	}
+	if testenv.IsLong(t) {
+		command = "RAFTCHECK_TESTS=long " + command
 	}
 	if *seedsFlag > 0 {
 		command += fmt.Sprint(" -seeds=", *seedsFlag)
