@@ -12,6 +12,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/raftcheck/raftcheck/internal/testenv"
 	"github.com/raftcheck/raftcheck/suites/results"
 )
 
@@ -103,6 +104,9 @@ func TestPrintedCommandsReplayFailures(t *testing.T) {
 		{"kv", "kvraft/server.go", "	if !isLeader {\n", "	if reply.OK, reply.Value = isLeader && args.Kind == \"Get\", kv.State.(*Store).Data[args.Key]; !isLeader || reply.OK {\n", "Linearizability", []string{"Schedule"}},
 	} {
 		t.Run(c.suite, func(t *testing.T) {
+			if c.suite == "kv" {
+				testenv.Long(t, "shrinks a schedule of a service")
+			}
 			t.Parallel()
 			dir := checkoutOf(t, "2024")
 			replaceIn(t, filepath.Join(dir, "src", filepath.FromSlash(c.file)), c.old, c.new)

@@ -114,7 +114,7 @@ func (b *builder) build(ctx context.Context) (output []byte, err error) {
 			return []byte(p.unclear.Error()), errors.New("it has errors")
 		}
 	}
-	args := []string{"-c", "-overlay=" + b.overlay, "-ldflags=-w", "-o", binary, "./" + testPackage}
+	args := []string{"-c", "-vet=off", "-overlay=" + b.overlay, "-ldflags=-s -w", "-o", binary, "./" + testPackage}
 	if b.race {
 		args = append([]string{"-race"}, args...)
 	}

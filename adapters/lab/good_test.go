@@ -16,7 +16,7 @@ import (
 // all suites, the others with those that depend most on the form. The traces must not
 // depend on the number of processors. These Rafts use the global source of math/rand, and
 // that of 2026 has no Kill. The snapshots of the services are maps, which encoding/gob
-// writes in random order.
+// writes in random order. Except in the long tests, a few scenarios stand for the suites.
 func TestGoodCheckoutsPass(t *testing.T) {
 	for year, suite := range map[string]string{"2020": "persistence/", "2022": "snapshot/", "2024": "", "2026": "(persistence|single|kv|shards)/"} {
 		t.Run(year, func(t *testing.T) {
@@ -24,12 +24,16 @@ func TestGoodCheckoutsPass(t *testing.T) {
 			dir := filepath.Join("testdata", year)
 			before := contents(t, dir)
 			job := built(t, dir, "-grade")
+			few := suite + "^(Persist2|Install|OneClient|Snapshots|Deletion)$"
+			if !testenv.IsLong(t) {
+				suite = few
+			}
 			r, stdout := execute(t, job, "-run", suite)
 			require.Equal(t, results.Passed, r.Verdict(), stdout)
 			require.Equal(t, before, contents(t, dir), "the checkout was changed")
 
 			job.Env = append(job.Env, "GOMAXPROCS=4")
-			again, stdout := execute(t, job, "-run", suite+"^(Persist2|Install|Snapshots|Deletion)$")
+			again, stdout := execute(t, job, "-run", few)
 			require.Equal(t, results.Passed, again.Verdict(), stdout)
 			for _, run := range again.Runs {
 				require.Contains(t, traces(r), run.Name()+" "+run.Trace)

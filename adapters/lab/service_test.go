@@ -6,15 +6,20 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/raftcheck/raftcheck/internal/testenv"
 	"github.com/raftcheck/raftcheck/suites/results"
 )
 
 // TestBrokenServicesFail tests bugs of servers and clients on a correct Raft.
 func TestBrokenServicesFail(t *testing.T) {
+	// The corpus of package mutants has bugs of these kinds, too.
+	inCorpus := []string{"forgets the snapshot", "forgets clients of moved shards", "serves shards that it has sent",
+		"serves frozen shards"}
 	for _, c := range []struct{ name, year, file, old, new, run, fact string }{
 		{"repeats operations", "2024", "kvraft/server.go", "op.Number > s.Last[op.Client]", "op.Number > 0", "kv/ConcurrentAppends", "took effect twice"},
 		{"forgets the snapshot", "2024", "kvraft/server.go", "	kv.restore(persister.ReadSnapshot())\n", "", "kv/SnapshotsAndRestarts", "the bug is in the service, or in what its Raft saves or applies"},
@@ -28,6 +33,9 @@ func TestBrokenServicesFail(t *testing.T) {
 		{"does not ask the next group", "2026", "shardkv1/client.go", " && reply.Err != rpc.ErrWrongGroup {", " {", "shards/CrashPoints", `returned the error "ErrWrongGroup", but the lab allows only OK`},
 	} {
 		t.Run(c.name, func(t *testing.T) {
+			if slices.Contains(inCorpus, c.name) {
+				testenv.Long(t, "builds a lab and runs its services")
+			}
 			t.Parallel()
 			dir := checkoutOf(t, c.year)
 			replaceIn(t, filepath.Join(dir, "src", filepath.FromSlash(c.file)), c.old, c.new)
@@ -45,6 +53,9 @@ func TestKillAsInTheLabs(t *testing.T) {
 	}
 	for year, most := range map[string]int{"2024": 1, "2025": 1, "2026": 0} {
 		t.Run(year, func(t *testing.T) {
+			if year != "2026" {
+				testenv.Long(t, "builds a lab and runs its services")
+			}
 			t.Parallel()
 			form := "2026"
 			changes := [][]string{

@@ -7,13 +7,18 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/raftcheck/raftcheck/internal/testenv"
 	"github.com/raftcheck/raftcheck/suites/results"
 )
 
 // TestTinyKV tests a correct Raft in the shape of TinyKV, and a Raft that forgets its votes.
 func TestTinyKV(t *testing.T) {
 	t.Parallel()
-	r, stdout := execute(t, built(t, filepath.Join("testdata", "tinykv")), "-run", "snapshot/")
+	scenarios := "snapshot/^Install(Crash)?$"
+	if testenv.IsLong(t) {
+		scenarios = "snapshot/"
+	}
+	r, stdout := execute(t, built(t, filepath.Join("testdata", "tinykv")), "-run", scenarios)
 	require.Equal(t, results.Passed, r.Verdict(), stdout)
 
 	dir := t.TempDir()
