@@ -3,6 +3,7 @@
 package storage
 
 import (
+	"fmt"
 	"io/fs"
 	"maps"
 	"math/rand/v2"
@@ -210,4 +211,18 @@ func (d dir) writeBack() {
 		defer f.Close()
 		return syscall.SyncFileRange(int(f.Fd()), 0, 0, 7) // waits for the end
 	}))
+}
+
+// BenchmarkWritesWithoutSync must take the same time for each byte, whatever the size.
+func BenchmarkWritesWithoutSync(b *testing.B) {
+	for _, mebibytes := range []int{8, 64} {
+		b.Run(fmt.Sprint(mebibytes, "MiB"), func(b *testing.B) {
+			data := make([]byte, mebibytes<<20)
+			b.SetBytes(int64(len(data)))
+			for b.Loop() {
+				f := &file{disk: &Disk{}, pages: map[int64][]byte{}}
+				f.write(0, data)
+			}
+		})
+	}
 }

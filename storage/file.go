@@ -91,8 +91,8 @@ func (f *file) write(at int64, data []byte) {
 		if f.pages[page] == nil {
 			f.pages[page], allocates = make([]byte, pageSize), true
 		}
-		for i, w := range f.writes {
-			if f.failed != nil && w.at/pageSize == page {
+		for i := 0; f.failed != nil && i < len(f.writes); i++ {
+			if f.writes[i].at/pageSize == page {
 				f.writes[i].failed = false // The next sync writes the whole page.
 			}
 		}
