@@ -32,8 +32,8 @@ func Exact(dir string) (*Toolchain, error) { return withEdits("exact", dir) }
 // withEdits returns a version of Go that a set of edits fits, with these edits.
 func withEdits(set, dir string) (*Toolchain, error) {
 	t, unfit := edit(set, dir)
-	if unfit == nil {
-		return t, nil
+	if !errors.Is(unfit, errUnknownRuntime) {
+		return t, unfit
 	}
 	t, err := edit(set, dir, "GOTOOLCHAIN="+fitting, "GOROOT=")
 	if err != nil {

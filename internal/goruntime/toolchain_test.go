@@ -50,3 +50,10 @@ func TestRuntimeOfAnotherVersion(t *testing.T) {
 		require.True(t, strings.HasPrefix(string(version), "go version "+fitting+" "), "%s", version)
 	})
 }
+
+// TestErrorOfTheDiskIsNoOtherVersion cannot write the changed files, as on a full disk.
+func TestErrorOfTheDiskIsNoOtherVersion(t *testing.T) {
+	_, err := Exact(filepath.Join(t.TempDir(), "missing"))
+	require.ErrorIs(t, err, os.ErrNotExist)
+	require.NotContains(t, err.Error(), fitting+" instead")
+}
