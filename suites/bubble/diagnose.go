@@ -75,10 +75,20 @@ func diagnose(dumps [][]goroutine) string {
 		return fmt.Sprintf("a goroutine waits for something that was created outside the test bubble, such as a channel in a package variable: in %q at %v", g.state, g.where())
 	case len(locked) > 0:
 		g := preferImplementation(locked)[0]
-		return fmt.Sprintf("a goroutine blocks while it holds a mutex:\n  %d goroutine(s) wait for a mutex, for example in %v%s",
-			len(locked), g.where(), likelyHolders(g, durable))
+		return fmt.Sprintf("a goroutine blocks while it holds a mutex:\n"+
+			"  %d goroutine(s) wait for a mutex, for example in %v%s%s",
+			len(locked), g.where(), likelyHolders(g, durable), mutexAdvice())
 	}
 	return fmt.Sprintf("none of the %d goroutines of the scenario is an obvious cause", len(last))
+}
+
+// mutexAdvice says that the runtime may be the cause if a run is stuck at a mutex.
+func mutexAdvice() string {
+	if isExact {
+		return ""
+	}
+	return "\n  your code may be correct: with plain go test, virtual time stops while a goroutine waits for a mutex." +
+		"\n  It goes on with: go tool raftcheck exact -- go test"
 }
 
 // spinners returns the goroutines that ran in the most dumps. Each has only the part of its

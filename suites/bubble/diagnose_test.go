@@ -23,8 +23,9 @@ func TestDiagnoseMutex(t *testing.T) {
 	idle := parseGoroutines(dump)[1:]
 	require.Equal(t, `a goroutine blocks while it holds a mutex:
   1 goroutine(s) wait for a mutex, for example in example.com/raft.(*Raft).GetState (/home/me/raft/raft.go:30)
-  the holder is probably in "chan send" at example.com/raft.(*Raft).apply (/home/me/raft/apply.go:7)`,
+  the holder is probably in "chan send" at example.com/raft.(*Raft).apply (/home/me/raft/apply.go:7)`+mutexAdvice(),
 		diagnose([][]goroutine{inBubble(idle, 3)}))
+	require.Equal(t, !isExact, strings.Contains(mutexAdvice(), "raftcheck exact -- go test"))
 }
 
 func TestDiagnoseMutexPrefersTheSameReplica(t *testing.T) {
@@ -41,7 +42,7 @@ example.com/raft.(*Raft).other(0xc000098760)
 func TestDiagnoseMutexWithoutAHolder(t *testing.T) {
 	alone := parseGoroutines(dump)[3:]
 	require.Equal(t, `a goroutine blocks while it holds a mutex:
-  1 goroutine(s) wait for a mutex, for example in example.com/raft.(*Raft).GetState (/home/me/raft/raft.go:30)`,
+  1 goroutine(s) wait for a mutex, for example in example.com/raft.(*Raft).GetState (/home/me/raft/raft.go:30)`+mutexAdvice(),
 		diagnose([][]goroutine{alone}))
 }
 
@@ -51,8 +52,8 @@ func TestDiagnoseOtherStates(t *testing.T) {
 		"syscall":             `a goroutine waits for I/O, which does not work in virtual time, in example.com/raft.(*Raft).apply (/home/me/raft/apply.go:7)`,
 		"chan receive":        `a goroutine waits for something that was created outside the test bubble, such as a channel in a package variable: in "chan receive" at example.com/raft.(*Raft).apply (/home/me/raft/apply.go:7)`,
 		"chan send (durable)": `none of the 1 goroutines of the scenario is an obvious cause`,
-		"sync.Mutex.Lock":     "a goroutine blocks while it holds a mutex:\n  1 goroutine(s) wait for a mutex, for example in example.com/raft.(*Raft).apply (/home/me/raft/apply.go:7)",
-		"sync.RWMutex.RLock":  "a goroutine blocks while it holds a mutex:\n  1 goroutine(s) wait for a mutex, for example in example.com/raft.(*Raft).apply (/home/me/raft/apply.go:7)",
+		"sync.Mutex.Lock":     "a goroutine blocks while it holds a mutex:\n  1 goroutine(s) wait for a mutex, for example in example.com/raft.(*Raft).apply (/home/me/raft/apply.go:7)" + mutexAdvice(),
+		"sync.RWMutex.RLock":  "a goroutine blocks while it holds a mutex:\n  1 goroutine(s) wait for a mutex, for example in example.com/raft.(*Raft).apply (/home/me/raft/apply.go:7)" + mutexAdvice(),
 	} {
 		text := strings.ReplaceAll(dump, "[chan send (durable), 12 minutes, synctest bubble 3]", "["+state+", synctest bubble 3]")
 		require.Equal(t, want, diagnose([][]goroutine{parseGoroutines(text)[2:3]}), state)
