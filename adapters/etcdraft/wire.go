@@ -114,6 +114,9 @@ func (r *Raft) startFrom(s *raftpb.Snapshot) {
 // log. The rules for messages do not apply to pre-votes, transfers, and the heartbeats before a
 // read.
 func translate(_ string, content any, _ bool) (meaning raftiface.Message, ok bool) {
+	if _, isEmpty := content.(*Received); isEmpty { // the answer to a snapshot follows in a message of its own
+		return raftiface.Message{Kind: raftiface.MessageOther}, true
+	}
 	wrapped, isMessage := content.(*Message)
 	if !isMessage {
 		return meaning, false
