@@ -183,7 +183,7 @@ func (c *Cluster) settle() {
 	}
 	reader := c.NewClient()
 	for k := range scenarioKeys {
-		reader.Get(fmt.Sprintf("k%d", k))
+		c.readAtEnd(reader, fmt.Sprintf("k%d", k))
 	}
 	keys := map[string]bool{}
 	for _, op := range c.recorder.History() {
@@ -192,8 +192,18 @@ func (c *Cluster) settle() {
 		}
 	}
 	for _, key := range sortedKeys(keys) {
-		reader.Get(key)
+		c.readAtEnd(reader, key)
 	}
+}
+
+// readAtEnd reads a key after the faults have stopped. Without an answer, a lost write would go unnoticed.
+func (c *Cluster) readAtEnd(reader *Client, key string) {
+	timeout := settleTimeout + c.Timeout()
+	answered := c.Until(timeout, func() bool {
+		_, ok := reader.Get(key)
+		return ok
+	})
+	c.CheckProgress(answered, "no replica answered a read of key %s within %v, after the faults stopped", key, timeout)
 }
 
 // killGrace is how long goroutines of a killed replica may run: longer than any call takes, and
