@@ -174,7 +174,7 @@ func (o *options) runAll(ctx context.Context, stderr io.Writer) error {
 	}
 	began := time.Now()
 	fmt.Fprintf(stderr, "Running %v\nResults: %s\n", batch, o.dir)
-	stopProgress, err := showProgress(o.dir, stderr)
+	stopProgress, err := results.ShowProgress(o.dir, stderr)
 	if err != nil {
 		return err
 	}

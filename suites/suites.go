@@ -39,17 +39,34 @@ func All() []runner.Suite {
 	}
 }
 
-// Run tests an implementation with the named suites, or with all suites if there are no names.
+// Run tests an implementation with the named suites, or with all suites if there are no names. It skips
+// the scenarios that need features which the implementation does not declare, and fails if that leaves nothing of a
+// named suite. At the end it prints what it has checked.
 func Run(t *testing.T, impl raftiface.Implementation, names ...string) {
 	t.Helper()
 	chosen, err := choose(names)
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer runner.Summarize(t)()
+	defer runner.Summarize()()
 	for _, s := range chosen {
+		if lacking := lackingForAll(impl, s); len(names) > 0 && lacking != nil {
+			t.Errorf("suites: the test names suite %s, but %s would skip all its scenarios: it does not declare %s",
+				s.Name, impl.Name, strings.Join(lacking, ", "))
+		}
 		t.Run(s.Name, func(t *testing.T) { runner.Run(t, impl, s) })
 	}
+}
+
+// lackingForAll returns the features that the first scenario of a suite needs, if the implementation lacks features
+// for each scenario. Otherwise it returns nil.
+func lackingForAll(impl raftiface.Implementation, s runner.Suite) []string {
+	for _, sc := range s.Scenarios {
+		if impl.Features.Lacking(sc.Needs) == nil {
+			return nil
+		}
+	}
+	return impl.Features.Lacking(s.Scenarios[0].Needs)
 }
 
 // Services returns the suites for whole services.

@@ -37,6 +37,14 @@ func TestChoose(t *testing.T) {
 	require.ErrorContains(t, err, `there is no suite "elections"; there are `)
 }
 
+func TestNamedSuiteNeedsAScenario(t *testing.T) {
+	chosen, err := choose([]string{"election", "membership"})
+	require.NoError(t, err)
+	require.Nil(t, lackingForAll(raft.Implementation(), chosen[0]), "only one scenario needs more")
+	require.Contains(t, lackingForAll(raft.Implementation(), chosen[1]), "Membership")
+	require.Nil(t, lackingForAll(raft.Full(), chosen[1]))
+}
+
 // reference returns the reference Raft, with extensions only if the scenario needs them.
 func reference(sc runner.Scenario) raftiface.Implementation {
 	if impl := raft.Implementation(); impl.Features.Lacking(sc.Needs) == nil {

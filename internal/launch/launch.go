@@ -118,7 +118,12 @@ func (f *Flags) Execute(ctx context.Context, job Job, stdout io.Writer) (exit in
 		total += len(s.scenarios)
 	}
 	fmt.Fprintf(stdout, "Testing %s with %s. Results: %s\n", terminal.Printable(job.Tested), count(total, "scenario"), f.Out)
+	stopProgress, err := results.ShowProgress(f.Out, os.Stderr)
+	if err != nil {
+		return NotChecked, err
+	}
 	output, ended := f.run(ctx, job, temp, stdout)
+	stopProgress()
 	if job.Verbose {
 		fmt.Fprint(stdout, terminal.Printable(output.String()))
 	}

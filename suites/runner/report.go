@@ -206,47 +206,15 @@ func withoutMiddle(lines []string, n int) []string {
 	return slices.Concat(lines[:head], []string{gap}, lines[len(lines)-tail:])
 }
 
-// A progress tells people what this process does.
-type progress struct {
-	sync.Mutex
-	began, shown time.Time // shown is when it wrote the latest line
-	runs, failed int
-	signatures   map[string]bool // of the failures
-}
+// announced has the signatures of the failures that this process has printed.
+var announced sync.Map
 
-var allRuns = progress{began: time.Now(), shown: time.Now(), signatures: map[string]bool{}}
-
-// tty returns the terminal of this process, or nil. Standard output would not do, because go test holds it back.
-var tty = sync.OnceValue(func() *os.File {
-	f, _ := os.OpenFile("/dev/tty", os.O_WRONLY, 0)
-	return f
-})
-
-// clearLine deletes the line of a terminal.
-const clearLine = "\r\x1b[K"
-
-// add counts a run. Each second it replaces the line on the terminal. A command of raftcheck also prints the first failure
-// with each signature and, without a terminal, a line now and then.
-func (p *progress) add(r results.Run) {
-	p.Lock()
-	defer p.Unlock()
-	p.runs++
-	if r.Failed() {
-		p.failed++
-	}
-	if isCommand() && r.Failed() && !p.signatures[r.Signature] {
-		p.signatures[r.Signature], p.shown = true, time.Now()
-		fmt.Fprint(tty(), clearLine)
-		fmt.Fprintf(os.Stderr, "failed: %s, seed %d: %s\n", r.Name(), r.Seed, r.Signature)
-	}
-	line := fmt.Sprintf("%v: %s, seed %d; %d runs, %d failed", time.Since(p.began).Round(time.Second), r.Name(), r.Seed, p.runs, p.failed)
-	switch since := time.Since(p.shown); {
-	case tty() != nil && since > time.Second:
-		fmt.Fprint(tty(), clearLine, line)
-	case tty() == nil && isCommand() && since > 20*time.Second:
-		fmt.Fprintln(os.Stderr, line)
-	default:
+// announce prints the first failure with each signature, so that users of a subcommand need not wait for its end.
+func announce(r results.Run) {
+	if !r.Failed() {
 		return
 	}
-	p.shown = time.Now()
+	if _, isOld := announced.LoadOrStore(r.Signature, true); !isOld {
+		fmt.Fprintf(os.Stderr, "failed: %s, seed %d: %s\n", r.Name(), r.Seed, r.Signature)
+	}
 }

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"flag"
 	"fmt"
+	"io"
 	"iter"
 	"math"
 	"os"
@@ -15,6 +16,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/raftcheck/raftcheck/internal/terminal"
 	"github.com/raftcheck/raftcheck/raftiface"
 	"github.com/raftcheck/raftcheck/suites/bubble"
 	"github.com/raftcheck/raftcheck/suites/cluster"
@@ -52,7 +54,7 @@ func Run(t *testing.T, impl raftiface.Implementation, suite Suite) {
 	if err := impl.Validate(); err != nil {
 		t.Fatal(err)
 	}
-	defer Summarize(t)()
+	defer Summarize()()
 	runSuite(t, impl, nil, suite)
 }
 
@@ -62,7 +64,7 @@ func RunService(t *testing.T, service raftiface.Service, suite Suite) {
 	if err := service.Validate(); err != nil {
 		t.Fatal(err)
 	}
-	defer Summarize(t)()
+	defer Summarize()()
 	runSuite(t, service.Implementation(), &service, suite)
 }
 
@@ -78,8 +80,14 @@ func runSuite(t *testing.T, impl raftiface.Implementation, service *raftiface.Se
 			*artifactsFlag = t.ArtifactDir()
 		}
 	})
+	// A process that ends between two scenarios leaves this batch unfinished.
+	batch := &results.Batch{Name: testedPackage() + " " + t.Name(), First: *seedFlag}
+	record(t, results.Line{Started: batch})
 	if err := suite.Validate(); err != nil {
 		t.Fatal(err)
+	}
+	if *seedsFlag < 1 || *seedFlag > math.MaxUint64-uint64(*seedsFlag) {
+		t.Fatalf("-raft.seeds: want at least 1, and seeds below 2^64; got %d from %d on", *seedsFlag, *seedFlag)
 	}
 	for _, k := range impl.Known {
 		if rules.Property(k.Property).Claim() == "" {
@@ -99,7 +107,6 @@ func runSuite(t *testing.T, impl raftiface.Implementation, service *raftiface.Se
 		slots = sharedSlots()
 	}
 	var running sync.WaitGroup
-	defer running.Wait()
 	for i, sc := range scenarios {
 		slots <- struct{}{}
 		reason := summaryOf(impl).reasonToStop()
@@ -119,6 +126,8 @@ func runSuite(t *testing.T, impl raftiface.Implementation, service *raftiface.Se
 			})
 		})
 	}
+	running.Wait()
+	record(t, results.Line{Finished: batch})
 }
 
 // chooseArtifacts chooses the directory for go test -artifacts. All suites share it, so that one page has all results.
@@ -147,41 +156,12 @@ func reportProblem(t *testing.T, where, text string) {
 
 // record adds a line to runs.jsonl if there is a directory for results.
 func record(t *testing.T, line results.Line) {
-	recorded.Lock()
-	recorded.lines = append(recorded.lines, line)
-	recorded.Unlock()
+	remember(line)
 	if *artifactsFlag == "" || isChild() {
 		return
 	}
 	if err := results.Append(*artifactsFlag, line); err != nil {
 		t.Errorf("runner: -raft.artifacts: %v", err)
-	}
-}
-
-// recorded has the lines of this process since the last summary, and the number of calls of Summarize that are open.
-var recorded struct {
-	sync.Mutex
-	lines []results.Line
-	open  int
-}
-
-// Summarize returns a function that prints the evidence of the runs from now on. Of nested calls, the outermost prints.
-func Summarize(t *testing.T) (end func()) {
-	if isCommand() || isChild() {
-		return func() {}
-	}
-	recorded.Lock()
-	defer recorded.Unlock()
-	recorded.open++
-	return func() {
-		recorded.Lock()
-		defer recorded.Unlock()
-		if recorded.open--; recorded.open > 0 || len(recorded.lines) == 0 {
-			return
-		}
-		// go test shows standard output also without -v, if it tests the current directory.
-		fmt.Println(strings.Join(results.Of(recorded.lines...).Summary(), "\n"))
-		recorded.lines = nil
 	}
 }
 
@@ -226,8 +206,10 @@ func (s *test) run() {
 	}
 	batch := &results.Batch{Name: testedPackage() + " " + s.Name(), Scenario: s.fullName(), First: first, Count: seeds}
 	record(s.T, results.Line{Started: batch})
-	if seeds != 1 && !isCommand() {
-		defer fmt.Fprint(tty(), clearLine)
+	var done atomic.Int64
+	if seeds != 1 && !*isolateFlag && !isCommand() { // subcommands show the progress themselves
+		describe := func() string { return fmt.Sprintf("%s, %d seeds done", s.fullName(), done.Load()) }
+		defer terminal.ShowProgress(io.Discard, describe)()
 	}
 	ran, failed, stopped := uint64(0), 0, false
 	full := quota{}
@@ -246,8 +228,9 @@ func (s *test) run() {
 		}
 		record(s.T, results.Line{Run: &r.Run})
 		summary.add(r.Run)
-		if isCommand() || seeds != 1 {
-			allRuns.add(r.Run)
+		done.Add(1)
+		if isCommand() {
+			announce(r.Run)
 		}
 		if stopped = r.Failed() && failFast() || summary.reasonToStop() != ""; stopped {
 			break
@@ -371,7 +354,8 @@ func (s *test) execute(sc Scenario, seed uint64, contents bool) *execution {
 	r.Scenario, r.Virtual, r.Wall = name, a.Virtual, time.Since(begin)
 	r.Messages, r.Bytes, r.Commits, r.Operations = a.Messages, a.Bytes, a.Commits, a.Check.Operations
 	r.Leaked, r.Hints, r.Unread = a.Leaked, a.Hints, a.Rules.Unread
-	r.NotReached, r.Faults, r.Histories, r.ByPorcupine = a.NotReached, a.FaultsInEffect, a.Check.Histories, a.Check.ByPorcupine
+	r.NotReached, r.Faults = a.NotReached, a.FaultsInEffect
+	r.Histories, r.ByPorcupine = a.Check.Histories, a.Check.ByPorcupine
 	r.MessagesSeen, r.MessagesRead, r.RulesOff, r.Ignored = a.Rules.Sent, a.Rules.Read, a.Rules.Off(), s.ignored
 	if a.Trace != nil {
 		r.Events, r.Trace = a.Trace.Len(), fmt.Sprintf("%016x", a.Trace.Hash())

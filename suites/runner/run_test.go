@@ -200,6 +200,18 @@ func TestRunPasses(t *testing.T) {
 	require.Contains(t, string(report), "# child/Passes, seed 7: passed\n")
 }
 
+func TestSummaryOfGoTest(t *testing.T) {
+	out, passed := runTests(t, "(Passes|Needs|KnownFails)", "-raft.seeds=2", "-raft.artifacts="+t.TempDir())
+	require.True(t, passed)
+	require.Regexp(t, `\n4 runs with seeds 1 to 2; \d+ faults took effect; .* all message rules were on\n`+
+		`.* Porcupine decided [1-9]\d* of \d+ histories\n`+
+		`passed: 1 of 2 scenarios passed, 1 with failures that do not count, 1 skipped \(no PreVote, ReadIndex\)\n`, out)
+
+	out, passed = runTests(t, "Passes", "-raft.seeds=0")
+	require.False(t, passed)
+	require.Contains(t, out, "-raft.seeds: want at least 1")
+}
+
 func TestReasonsToSkip(t *testing.T) {
 	out, passed := runTests(t, "Needs")
 	require.True(t, passed)
@@ -250,7 +262,7 @@ func TestReportsAfterKnownIssues(t *testing.T) {
 		require.FileExists(t, filepath.Join(dir, "child-KnownMostly-seed10", "run.json"))
 		require.FileExists(t, filepath.Join(dir, "child-KnownMostly-seed11", "run.json"))
 		require.Equal(t, 3, strings.Count(out, "  replay: "), "full reports")
-		require.Equal(t, 9, strings.Count(out, "does not count: known issue: "))
+		require.Equal(t, 9, strings.Count(out, ": does not count: known issue: "))
 	}
 }
 
@@ -304,7 +316,7 @@ func TestFailFast(t *testing.T) {
 
 		out, passed = runTests(t, "KnownFails", "-raft.seeds=3", "-test.failfast", how, "-raft.artifacts="+t.TempDir())
 		require.True(t, passed)
-		require.Equal(t, 3, strings.Count(out, "known issue: "), "known issues do not stop the test")
+		require.Equal(t, 3, strings.Count(out, "... Known "), "known issues do not stop the test")
 	}
 }
 

@@ -1,4 +1,4 @@
-package ci
+package results
 
 import (
 	"bufio"
@@ -7,14 +7,14 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"slices"
 
 	"github.com/raftcheck/raftcheck/internal/terminal"
-	"github.com/raftcheck/raftcheck/suites/results"
 )
 
-// showProgress shows what the tests have written to the results in dir, until stop is called.
-func showProgress(dir string, stderr io.Writer) (stop func(), err error) {
-	f, err := os.Open(filepath.Join(dir, results.FileName))
+// ShowProgress shows what other processes have written to the results in dir, until stop is called.
+func ShowProgress(dir string, stderr io.Writer) (stop func(), err error) {
+	f, err := os.Open(filepath.Join(dir, FileName))
 	if err != nil {
 		return nil, err
 	}
@@ -29,8 +29,8 @@ func showProgress(dir string, stderr io.Writer) (stop func(), err error) {
 // A progress counts the lines of a file of results while it grows.
 type progress struct {
 	file                     *bufio.Reader
-	partial                  []byte // a line without its end
-	latest                   string // the name of the scenario that started last
+	partial                  []byte  // a line without its end
+	running                  []Batch // of single scenarios, the oldest first
 	runs, failed, operations int
 }
 
@@ -41,11 +41,14 @@ func (p *progress) describe() string {
 		if p.partial = append(p.partial, text...); err != nil {
 			break
 		}
-		var line results.Line
+		var line Line
 		_ = json.Unmarshal(p.partial, &line) // the summary reports an invalid line
 		p.partial = nil
 		if line.Started != nil && line.Started.Scenario != "" {
-			p.latest = line.Started.Scenario
+			p.running = append(p.running, *line.Started)
+		}
+		if line.Finished != nil {
+			p.running = slices.DeleteFunc(p.running, func(b Batch) bool { return b == *line.Finished })
 		}
 		if line.Run != nil {
 			p.runs++
@@ -55,8 +58,12 @@ func (p *progress) describe() string {
 			}
 		}
 	}
-	if p.latest == "" {
-		return "building the tests"
+	if p.runs == 0 && len(p.running) == 0 {
+		return "preparing the first scenario"
 	}
-	return fmt.Sprintf("%d runs, %d failed, %d operations checked; now %s", p.runs, p.failed, p.operations, p.latest)
+	text := fmt.Sprintf("%s, %d failed, %s", count(p.runs, "run"), p.failed, count(p.operations, "operation"))
+	if len(p.running) > 0 {
+		text += "; running " + p.running[0].Scenario
+	}
+	return text
 }
