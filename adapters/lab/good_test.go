@@ -112,7 +112,8 @@ func (p *Persister) Save(state, snapshot []byte) {
 func (p *Persister) ReadRaftState() []byte { return p.state }
 func (p *Persister) ReadSnapshot() []byte  { return p.snapshot }
 `)
-	r, stdout := execute(t, built(t, dir), "-run", "BasicAgree|^InstallCrash$|SlowService|VoteSurvivesCrash")
+	const scenarios = "BasicAgree|^InstallCrash$|SlowService|VoteSurvivesCrash" // the services do not fit this Make
+	r, stdout := execute(t, built(t, dir, "-run", scenarios), "-run", scenarios)
 	require.Equal(t, results.Passed, r.Verdict(), stdout)
 	require.Len(t, r.Runs, 4, stdout)
 	require.Contains(t, stdout, "Note: Make has more parameters than in the labs (int). They are zero.\n")

@@ -89,7 +89,7 @@ func TestCheckoutsWithoutService(t *testing.T) {
 	replaceIn(t, server, "kv.Mu.Lock()\n	index", "undefined()\n	index")
 	exit, stdout, _ := lab(t, dir, "-run", "(InitialElection$|OneClient)")
 	require.Equal(t, 2, exit)
-	require.Regexp(t, `not tested: The key-value server in kvraft is not tested: it does not build: .*server.go:\d+:\d+: undefined: undefined\n`, stdout)
+	require.Regexp(t, `suite kv: The key-value server in kvraft is not tested: it does not build: .*server.go:\d+:\d+: undefined: undefined\n`, stdout)
 	require.Contains(t, stdout, "\nnot checked: 2 of 2 scenarios passed, 1 skipped")
 
 	replaceIn(t, server, "undefined()\n", "")

@@ -198,7 +198,8 @@ func (f *Flags) Has(name string) bool {
 // Drop removes the scenarios of a suite and returns their names. It reports whether others are left.
 func (f *Flags) Drop(name string) (dropped []string, areLeft bool) {
 	if i := slices.IndexFunc(f.chosen, func(s suite) bool { return s.name == name }); i >= 0 {
-		dropped, f.chosen = f.chosen[i].scenarios, slices.Delete(f.chosen, i, i+1)
+		dropped = f.chosen[i].scenarios
+		f.chosen = slices.Delete(f.chosen, i, i+1)
 	}
 	return dropped, len(f.chosen) > 0
 }

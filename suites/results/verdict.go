@@ -37,7 +37,7 @@ func (r *Results) Gaps() []Problem {
 		gaps = append(gaps, Problem{"not finished", b.String()})
 	}
 	for _, s := range r.Skipped {
-		if gap := (Problem{"not tested", s.Reason}); s.Broken && !slices.Contains(gaps, gap) {
+		if gap := (Problem{"suite " + s.Suite, s.Reason}); s.Broken && !slices.Contains(gaps, gap) {
 			gaps = append(gaps, gap)
 		}
 	}
