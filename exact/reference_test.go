@@ -8,6 +8,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/raftcheck/raftcheck/internal/testenv"
 )
 
 // tracesOf matches seed and trace of each run in the output of a test.
@@ -21,6 +23,9 @@ func TestSameSeedSameTrace(t *testing.T) {
 		"snapshot":  {"-raft.seeds=1"},
 	} {
 		t.Run(suite, func(t *testing.T) {
+			if suite != "chaos" {
+				testenv.Long(t, "runs a whole suite three times")
+			}
 			binary := filepath.Join(t.TempDir(), suite+".test")
 			exit, stdout, stderr := runExact(t, "..", "--", "go", "test", "-c", "-o", binary, "./suites/"+suite)
 			require.Zero(t, exit, "%s%s", stdout, stderr)

@@ -5,6 +5,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/raftcheck/raftcheck/internal/testenv"
 	"github.com/raftcheck/raftcheck/raft"
 	"github.com/raftcheck/raftcheck/raftiface"
 	"github.com/raftcheck/raftcheck/suites"
@@ -25,7 +26,11 @@ func TestFullReference(t *testing.T) {
 			if raft.Implementation().Features.Lacking(sc.Needs) != nil {
 				continue
 			}
-			t.Run(s.Name+"/"+sc.Name, func(t *testing.T) { requirePasses(t, raft.Full(), s.Name, sc, max(1, sc.Seeds)) })
+			seeds := max(1, sc.Seeds)
+			if !testenv.IsLong(t) {
+				seeds = min(seeds, 10)
+			}
+			t.Run(s.Name+"/"+sc.Name, func(t *testing.T) { requirePasses(t, raft.Full(), s.Name, sc, seeds) })
 		}
 	}
 }

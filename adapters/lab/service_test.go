@@ -33,6 +33,9 @@ func TestBrokenServicesFail(t *testing.T) {
 		{"does not ask the next group", "2026", "shardkv1/client.go", " && reply.Err != rpc.ErrWrongGroup {", " {", "shards/CrashPoints", `returned the error "ErrWrongGroup", but the lab allows only OK`},
 	} {
 		t.Run(c.name, func(t *testing.T) {
+			if c.name == "keeps old keys" {
+				testenv.Long(t, "needs several seeds of a slow scenario")
+			}
 			if slices.Contains(inCorpus, c.name) {
 				testenv.Long(t, "builds a lab and runs its services")
 			}
