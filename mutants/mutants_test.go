@@ -140,7 +140,7 @@ func scenariosFor(t *testing.T, p *patch, n int) string {
 	for _, suite := range chosen {
 		suiteNames = append(suiteNames, suite.Name)
 		for _, sc := range suite.Scenarios {
-			if n++; n%turns == 0 {
+			if n++; (n+*seedFlag-1)%turns == 0 { // other seeds get other scenarios
 				names = append(names, sc.Name)
 			}
 		}
