@@ -16,10 +16,15 @@ import (
 // shellLine is a command in a block. Commands with docker need another machine.
 var shellLine = regexp.MustCompile(`(?m)^    ((?:go |raftcheck |git |jq |cd |for \w+ in |~/).*)$`)
 
+// isRunByCI has the commands that .ci/run and .ci/full run themselves.
+var isRunByCI = map[string]bool{
+	"go test ./...": true, "go test ./suites/...": true, "go test -race ./suites/... -run 4A": true,
+}
+
 // fewer makes long commands short. A later -run of the same command takes precedence.
 var fewer = strings.NewReplacer(
 	"seeds=1000", "seeds=2", "seeds=100", "seeds=2", "-seeds 400", "-seeds 2", "-seeds 20", "-seeds 1", "-for 10m", "-for 5s", "for=10s", "for=10ms",
-	"raftcheck lab ", "raftcheck lab -run InitialElection ",
+	"-for 2m", "-for 5s", "raftcheck lab ", "raftcheck lab -run InitialElection ",
 	"run -- ", "run -run InitialElection -- ",
 	"/|agreement/|reads/|persistence/|unreliable/|snapshot/|chaos/", "/InitialElection", "-run kv/", "-run kv/OneClient",
 	"go test . ", "go test . -run TestRaft/election/InitialElection ",
@@ -58,8 +63,17 @@ func TestCommandsRun(t *testing.T) {
 	printed := map[string]string{}
 	for _, page := range []string{"../README.md", "go.md", "lab.md", "protocol.md", "failures.md", "../mutants/README.md", "ci.md"} {
 		dir := filepath.Join(home, "mine")
+		if page == "../README.md" {
+			dir = filepath.Join(home, "raftcheck") // until the section Install
+		}
 		for _, m := range shellLine.FindAllStringSubmatch(read(t, page), -1) {
+			if isRunByCI[m[1]] {
+				continue
+			}
 			line := paths.Replace(fewer.Replace(m[1]))
+			if strings.HasPrefix(line, "go -C "+home+"/raftcheck install") {
+				dir = filepath.Join(home, "mine")
+			}
 			if to, ok := strings.CutPrefix(line, "cd "); ok {
 				dir = to
 				continue
