@@ -10,10 +10,12 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"runtime"
 	"slices"
 	"strings"
 	"syscall"
 	"testing"
+	"time"
 	"unsafe"
 
 	"github.com/stretchr/testify/assert"
@@ -211,6 +213,28 @@ func (d dir) writeBack() {
 		defer f.Close()
 		return syscall.SyncFileRange(int(f.Fd()), 0, 0, 7) // waits for the end
 	}))
+}
+
+// TestWriteIgnoresEarlierWrites compares processor times of one thread, which do not depend on the load. A write that
+// looks at all earlier ones takes dozens of times as long.
+func TestWriteIgnoresEarlierWrites(t *testing.T) {
+	runtime.LockOSThread()
+	defer runtime.UnlockOSThread()
+	used := func() time.Duration {
+		var usage syscall.Rusage
+		require.NoError(t, syscall.Getrusage(syscall.RUSAGE_THREAD, &usage))
+		return time.Duration(usage.Utime.Nano())
+	}
+	costAfter := func(earlier int) time.Duration {
+		const count = 20_000
+		f := &file{disk: &Disk{}, pages: map[int64][]byte{}, writes: make([]write, earlier, earlier+2*count)}
+		begin := used()
+		for range count {
+			f.write(0, []byte("x"))
+		}
+		return used() - begin
+	}
+	require.Less(t, costAfter(400_000), 10*costAfter(0)+200*time.Millisecond)
 }
 
 // BenchmarkWritesWithoutSync must take the same time for each byte, whatever the size.

@@ -129,6 +129,42 @@ func TestElectionsForOtherReasonsAreNotBlamed(t *testing.T) {
 		"snapshot/OldSnapshot")
 }
 
+// handingOn returns a Raft for three replicas. A leader that has won after a timeout soon transfers its leadership, to
+// the replica that was not leader before. So a fault causes two elections, and the leader stays without faults.
+func handingOn(transfers *atomic.Int64) raftiface.Implementation {
+	var previous, handedTerm atomic.Int64
+	return wrapping(func(reference wrapped, env raftiface.Env) raftiface.Raft {
+		r, me := rotating{reference, make(chan struct{})}, int64(env.Me)
+		go func() {
+			for {
+				select {
+				case <-time.After(300*time.Millisecond + time.Duration(me)*time.Millisecond):
+				case <-r.killed:
+					return
+				}
+				switch term, leads := r.GetState(); {
+				case !leads || int64(term) < handedTerm.Load():
+				case int64(term) == handedTerm.Load():
+					previous.Store(me)
+				case r.TransferLeadership(int(3-me-previous.Load()) % 3):
+					handedTerm.Store(int64(term) + 1)
+					transfers.Add(1)
+				}
+			}
+		}()
+		return r
+	})
+}
+
+// TestElectionBeforeADelayedSnapshotIsNotBlamed replaces the new leader while the link still holds the snapshot.
+func TestElectionBeforeADelayedSnapshotIsNotBlamed(t *testing.T) {
+	forScenarios(t, func(t *testing.T, sc runner.Scenario) {
+		var transfers atomic.Int64
+		require.Empty(t, mustPass(t, handingOn(&transfers), sc, 1).NotReached)
+		require.Greater(t, transfers.Load(), int64(2))
+	}, "snapshot/OldSnapshot")
+}
+
 // A hesitant Raft refuses every second transfer, like a leader that waits until its successor has all entries.
 type hesitant struct {
 	wrapped

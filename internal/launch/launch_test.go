@@ -26,7 +26,7 @@ func TestMain(m *testing.M) {
 	case "":
 		os.Exit(m.Run())
 	case "exit":
-		fmt.Println("oh dear")
+		fmt.Println("oh dear\n::warning::\x1b[2J")
 		os.Exit(3)
 	default:
 		results.Append(dir, results.Line{Run: &results.Run{Suite: "agreement", Scenario: "BasicAgree", Seed: 1}})
@@ -108,6 +108,7 @@ func TestProcessWithoutResults(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, NotChecked, exit)
 	require.Contains(t, out.String(), "the test process ended early: exit status 3, with results for 0 of 2 scenarios. Its last output:\noh dear\n")
+	require.Contains(t, out.String(), "\n:·:warning::·[2J\n", "the output sends no commands to a terminal or to CI")
 	require.Contains(t, out.String(), "not checked: 0 of 0 scenarios passed\n")
 }
 

@@ -209,6 +209,18 @@ func TestReadRunsOfEndedProcess(t *testing.T) {
 	})
 }
 
+// TestOnlyTheRuntimeRunsOutOfMemory tells a machine without memory from an implementation that only says so.
+func TestOnlyTheRuntimeRunsOutOfMemory(t *testing.T) {
+	for output, external := range map[string]bool{
+		"fatal error: out of memory":                   true,
+		"fatal error: runtime: cannot allocate memory": true,
+		"panic: out of memory":                         false,
+		"out of memory (signal: killed)":               false,
+	} {
+		require.Equal(t, external, exit{errors.New("exit status 2"), output + "\n"}.failure().External, output)
+	}
+}
+
 func TestDataRace(t *testing.T) {
 	f := exit{errors.New("exit status 66"), `something the implementation printed
 ==================

@@ -23,6 +23,9 @@ import (
 // childEnv makes TestChild run.
 const childEnv = "RUNNER_TEST_CHILD"
 
+// panicEnv has more text for the panic of -child.panics.
+const panicEnv = "RUNNER_TEST_PANIC"
+
 // TestChild runs scenarios for the other tests, which read its output and its files.
 func TestChild(t *testing.T) {
 	if os.Getenv(childEnv) == "" {
@@ -32,7 +35,7 @@ func TestChild(t *testing.T) {
 	makeRaft := impl.Make
 	impl.Make = func(env raftiface.Env) (raftiface.Raft, error) {
 		if *panicsFlag {
-			panic("this Raft always panics")
+			panic("this Raft always panics" + os.Getenv(panicEnv))
 		}
 		env.Logf("term %d begins", 1)
 		r, err := makeRaft(env)
@@ -210,6 +213,14 @@ func TestSummaryOfGoTest(t *testing.T) {
 	out, passed = runTests(t, "Passes", "-raft.seeds=0")
 	require.False(t, passed)
 	require.Contains(t, out, "-raft.seeds: want at least 1")
+}
+
+func TestPanicSendsNoCommands(t *testing.T) {
+	t.Setenv(panicEnv, "\x1b[2J\n::warning::x")
+	out, passed := runTests(t, "Passes", "-child.panics", "-raft.artifacts="+t.TempDir())
+	require.False(t, passed)
+	require.Contains(t, out, "this Raft always panics·[2J")
+	require.NotRegexp(t, `(?m)\x1b|^\s*::`, out)
 }
 
 func TestReasonsToSkip(t *testing.T) {

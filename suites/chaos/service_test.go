@@ -1,0 +1,30 @@
+package chaos
+
+import (
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/raftcheck/raftcheck/checker"
+	"github.com/raftcheck/raftcheck/examples/kv"
+	"github.com/raftcheck/raftcheck/suites/bubble"
+	"github.com/raftcheck/raftcheck/suites/cluster"
+)
+
+// TestClientWaitsForALongPartition has a partition that lasts longer than the timeout of a client.
+func TestClientWaitsForALongPartition(t *testing.T) {
+	const length = 2 * time.Minute
+	s := Schedule{
+		Seed: 1, Replicas: 3, Length: Moment(length),
+		Actions:    []Action{{Do: Partition, Groups: [][]int{{0}, {1}, {2}}}},
+		Operations: []Operation{{At: Moment(time.Second), Input: checker.Input{Kind: checker.Get, Key: "x"}}},
+	}
+	require.NoError(t, s.Validate())
+	limits := bubble.Limits{Timeout: time.Minute, Memory: 2048}
+	config := cluster.Config{Replicas: s.Replicas, Seed: s.Seed, Limits: limits}
+	r := cluster.RunService(t, kv.Service(), config, s.Scenario().Service)
+	require.Nil(t, r.Failure, "%v", r.Failure)
+	require.Greater(t, r.Virtual, length)
+	require.Positive(t, r.Check.Operations)
+}
