@@ -207,8 +207,9 @@ func (g goroutine) isCalledIn(method string) bool {
 	return false
 }
 
-// own has raftcheck's packages that run goroutines during a run.
-var own = []string{"/suites/", "/labrpc.", "/checker.", "/trace.", "/storage.(*", "/adapters/lab/glue."}
+// own has raftcheck's packages that run during a run. Their locks are never delayed: a delay while the observer is
+// locked would stop the run for ever.
+var own = []string{"/suites/", "/internal/", "/labrpc.", "/checker.", "/trace.", "/storage.(*", "/adapters/lab/glue."}
 
 // ownInLabs has parts of the names of raftcheck's functions in the module of a student.
 var ownInLabs = []string{"/labrpc.(*ClientEnd).", ".(*Persister).", "/raftcheck_suites."}

@@ -1,14 +1,18 @@
 package bubble
 
 import (
+	"os/exec"
 	"runtime"
 	"slices"
+	"strings"
 	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/raftcheck/raftcheck/internal/project"
 )
 
 const dump = `goroutine 7 [running, synctest bubble 3]:
@@ -223,4 +227,18 @@ github.com/raftcheck/raftcheck/suites/chaos.Schedule.performOperations(0xc000020
 	require.False(t, g.isCalledIn("Start"), "Start has returned")
 	require.Empty(t, g.foreignPath())
 	require.Empty(t, Foreign("no dump"))
+}
+
+// TestPackagesOfARunAreOwn fails if the cluster imports a package that would count as code of the implementation.
+func TestPackagesOfARunAreOwn(t *testing.T) {
+	list, err := exec.Command("go", "list", "-deps", "../cluster").Output()
+	require.NoError(t, err)
+	found := 0
+	for pkg := range strings.FieldsSeq(string(list)) {
+		if strings.HasPrefix(pkg, project.Module+"/") && pkg != project.Module+"/raftiface" { // it has no locks
+			found++
+			require.True(t, isOwnFunction(pkg+".(*T).Method"), pkg)
+		}
+	}
+	require.NotZero(t, found)
 }
