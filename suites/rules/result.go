@@ -3,6 +3,7 @@ package rules
 import (
 	"cmp"
 	"fmt"
+	"runtime/debug"
 	"slices"
 	"strings"
 	"time"
@@ -71,9 +72,20 @@ func (r *Result) events(kind trace.Kind) (all []trace.Event) {
 // CheckHistory checks that the history is linearizable. It needs real time, so call it outside of a bubble.
 func (r *Result) CheckHistory() {
 	if !r.Abandoned {
-		r.Check = checker.Check(r.History, checker.DefaultTime)
-		r.addCheck()
+		r.checkWith(checker.Check)
 	}
+}
+
+// checkWith checks the history. A panic of the check is an error of raftcheck, and not of the implementation.
+func (r *Result) checkWith(check func(checker.History, time.Duration) checker.Result) {
+	defer func() {
+		if v := recover(); v != nil {
+			fact := fmt.Sprint("the check of the history panicked: ", v)
+			r.Failure = &Failure{Property: Harness, At: r.Virtual, Facts: []string{fact}, Detail: string(debug.Stack())}
+		}
+	}()
+	r.Check = check(r.History, checker.DefaultTime)
+	r.addCheck()
 }
 
 // addCheck makes a failure of the result of the check. If the run has failed already, one of the two

@@ -94,3 +94,10 @@ func TestLoweredTerm(t *testing.T) {
 	events[2].Term = 5
 	require.Empty(t, loweredTerm(events), "a later term")
 }
+
+func TestPanicOfTheCheckBlamesRaftcheck(t *testing.T) {
+	var r Result
+	r.checkWith(func(checker.History, time.Duration) checker.Result { panic("a bug") })
+	require.Equal(t, Harness, r.Failure.Property)
+	require.Equal(t, []string{"the check of the history panicked: a bug"}, r.Failure.Facts)
+}
