@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/raftcheck/raftcheck/checker"
 	"github.com/raftcheck/raftcheck/labrpc"
 	"github.com/raftcheck/raftcheck/raftiface"
 	"github.com/raftcheck/raftcheck/suites/rules"
@@ -207,11 +208,42 @@ func (c *Services) settle() {
 	reader := c.NewClient()
 	c.within(func() {
 		for _, key := range sortedKeys(keys) {
-			reader.Get(key)
+			c.succeed(func() bool { _, ok := reader.Get(key); return ok }, "read of key "+key)
+		}
+		if key, isNeeded := c.unprovenWrite(); isNeeded {
+			n := 0
+			c.succeed(func() bool { n++; return reader.Put(key, fmt.Sprint("last ", n)) }, "write of key "+key)
+			c.succeed(func() bool { _, ok := reader.Get(key); return ok }, "read of key "+key)
 		}
 	}, "reads of all keys")
 	c.checkMessages()
 	c.checkAnswered()
+}
+
+// succeed repeats an operation after the faults until it returns no error. A history of errors is linearizable, but it
+// shows nothing.
+func (c *Services) succeed(operation func() (ok bool), what string) {
+	const timeout = settleTimeout
+	for deadline := c.Now() + timeout; !operation(); c.Sleep(c.Heartbeat()) {
+		if c.Now() > deadline {
+			c.fail(rules.ServiceLiveness,
+				fmt.Sprintf("the client returned an error for each %s for %v, after the faults stopped", what, timeout))
+		}
+	}
+}
+
+// unprovenWrite returns the key of a write, if clients have tried to write and all their writes returned errors.
+func (c *Services) unprovenWrite() (key string, found bool) {
+	for _, op := range c.recorder.History() {
+		if op.Input.Kind == checker.Get {
+			continue
+		}
+		if op.Outcome == checker.Done {
+			return "", false
+		}
+		key, found = op.Input.Key, true
+	}
+	return key, found
 }
 
 // lastLed returns the latest term in which a server sent a message as leader, or 0.

@@ -119,3 +119,40 @@ func TestForgottenInSnapshot(t *testing.T) {
 		require.Regexp(t, `^to client \d: {OK:\w+ Value:".*"} for Server.Do{Client:\d+ Number:\d+ Kind:"get" `, lines[len(lines)-1].Text)
 	}
 }
+
+// A failingClient returns errors in place of some operations.
+type failingClient struct {
+	raftiface.Client
+	get, put error
+}
+
+func (c failingClient) Get(key string) (string, error) {
+	if c.get != nil {
+		return "", c.get
+	}
+	return c.Client.Get(key)
+}
+
+func (c failingClient) Put(key, value string) error {
+	if c.put != nil {
+		return c.put
+	}
+	return c.Client.Put(key, value)
+}
+
+// TestClientThatOnlyReturnsErrors has histories that are linearizable because nothing happens in them.
+func TestClientThatOnlyReturnsErrors(t *testing.T) {
+	for operation, client := range map[string]failingClient{
+		"read": {get: raftiface.ErrMaybe}, "write": {put: raftiface.ErrMaybe},
+	} {
+		service := kv.Service()
+		newClient := service.NewClient
+		service.NewClient = func(env raftiface.ClientEnv) raftiface.Client {
+			return failingClient{newClient(env), client.get, client.put}
+		}
+		r := runKV(t, 1, service, func(c *Services) { c.NewClient().Put("x", "a") })
+		require.NotNil(t, r.Failure, operation)
+		require.Equal(t, rules.ServiceLiveness, r.Failure.Property)
+		require.Contains(t, r.Failure.Facts[0], "returned an error for each "+operation+" of key x")
+	}
+}
