@@ -200,6 +200,10 @@ func (o *options) runAll(ctx context.Context, stderr io.Writer) error {
 		for _, p := range idlePackages(tested, r, o.run) {
 			lines = append(lines, results.Line{Problem: &p})
 		}
+		if ran := uint64(r.Evidence().Seeds); lines == nil && ran < batch.Count && r.Verdict() != results.Failed {
+			text := fmt.Sprintf("only %d of %d seeds ran", ran, batch.Count)
+			lines = append(lines, results.Line{Problem: &results.Problem{Where: "-seeds", Text: text}})
+		}
 	}
 	return results.Append(o.dir, append(lines, results.Line{Finished: &batch})...)
 }

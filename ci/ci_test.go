@@ -80,6 +80,7 @@ func module(t *testing.T) {
 		"second/second_test.go": `package second
 
 import (
+	"flag"
 	"os"
 	"testing"
 
@@ -89,6 +90,9 @@ import (
 )
 
 func TestMain(m *testing.M) {
+	if flag.Parse(); os.Getenv("GATE_TEST") == "one seed" {
+		flag.Set("raft.seeds", "1")
+	}
 	if os.Getenv("GATE_TEST") != "exits" {
 		m.Run()
 	}
@@ -188,6 +192,8 @@ func TestGate(t *testing.T) {
 			require.Equal(t, launch.NotChecked, r.exit)
 			require.Contains(t, r.out, "example.com/gate/second: no scenario was checked in this package")
 		}
+		t.Setenv("GATE_TEST", "one seed")
+		require.Contains(t, command(t, Main, "-seeds=3", "./second").out, "-seeds: only 1 of 3 seeds ran\n")
 		r := command(t, Main, ".", "./other/")
 		require.Equal(t, launch.NotChecked, r.exit)
 		require.Contains(t, r.errors, "found none in ./other/")

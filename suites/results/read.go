@@ -42,8 +42,8 @@ func Read(dirs ...string) (*Results, error) {
 	return r.results(), nil
 }
 
-// Merge is like [Read], for the results of several machines. It adds a problem for each shard that left no results,
-// or did not run a scenario that the others ran.
+// Merge is like [Read], for the results of several machines. It adds a problem for each file or shard without
+// results, and for each shard that did not run a scenario that the others ran.
 func Merge(dirs ...string) (*Results, error) {
 	r, err := readAll(dirs)
 	if err != nil {
@@ -51,6 +51,9 @@ func Merge(dirs ...string) (*Results, error) {
 	}
 	all := r.results()
 	all.Problems = append(all.Problems, shardProblems(r.lines)...)
+	for _, path := range r.empty {
+		all.Problems = append(all.Problems, Problem{path, "the command that created this file ended before its first run"})
+	}
 	return all, nil
 }
 
@@ -65,7 +68,14 @@ func readAll(dirs []string) (*reader, error) {
 			if err != nil || entry.Name() != FileName {
 				return err
 			}
-			return r.read(path)
+			before := len(r.lines)
+			if err := r.read(path); err != nil {
+				return err
+			}
+			if !slices.ContainsFunc(r.lines[before:], func(line Line) bool { return line.Origin == nil }) {
+				r.empty = append(r.empty, path)
+			}
+			return nil
 		})
 		if err != nil {
 			return nil, err
@@ -81,6 +91,7 @@ func readAll(dirs []string) (*reader, error) {
 type reader struct {
 	files int
 	lines []Line
+	empty []string // the files without results
 }
 
 // Results may come from anybody. These limits keep the work of reading them small.

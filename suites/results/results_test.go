@@ -95,6 +95,16 @@ func TestMerge(t *testing.T) {
 	require.Equal(t, []Problem{{"ci", "of 3 shards, these left no results: 2"}}, some.Gaps())
 }
 
+func TestEachFileNeedsResults(t *testing.T) {
+	good, empty := t.TempDir(), t.TempDir()
+	require.NoError(t, Append(good, run("A", 1, "")))
+	require.NoError(t, Append(empty))
+	r, err := Merge(good, empty)
+	require.NoError(t, err)
+	require.Equal(t, NotChecked, r.Verdict())
+	require.Equal(t, filepath.Join(empty, FileName), r.Gaps()[0].Where)
+}
+
 func TestShardsMustRunTheSame(t *testing.T) {
 	shard := func(name string, number int, scenarios ...string) string {
 		dir, batch := t.TempDir(), &Batch{Name: name, Shard: number, Shards: 2}
