@@ -14,11 +14,11 @@ import (
 	"strings"
 	"time"
 
-	"github.com/raftcheck/raftcheck/ci/report"
-	"github.com/raftcheck/raftcheck/internal/launch"
+	"github.com/raftcheck/raftcheck/internal/cli"
 	"github.com/raftcheck/raftcheck/internal/process"
+	"github.com/raftcheck/raftcheck/internal/report"
+	"github.com/raftcheck/raftcheck/internal/results"
 	"github.com/raftcheck/raftcheck/internal/terminal"
-	"github.com/raftcheck/raftcheck/suites/results"
 )
 
 type options struct {
@@ -67,7 +67,7 @@ func parse(args []string, stdout io.Writer) (o options, err error) {
 	flags.BoolVar(&o.race, "race", false, "build with the race detector")
 	flags.StringVar(&o.dir, "o", "", "`directory` for results and reports (default: a new temporary directory)")
 	flags.BoolVar(&o.verbose, "v", false, "print a line for each scenario")
-	if o.packages, err = launch.Parse(flags, args, usage, stdout); err != nil {
+	if o.packages, err = cli.Parse(flags, args, usage, stdout); err != nil {
 		return o, err
 	}
 	if len(o.packages) == 0 {
@@ -122,7 +122,7 @@ func (o *options) batch() results.Batch {
 // one failed, 2 if something could not be checked.
 func Main(ctx context.Context, args []string, stdout, stderr io.Writer) int {
 	exit, err := run(ctx, args, stdout, stderr)
-	return launch.Finish("ci", exit, err, stderr)
+	return cli.Finish("ci", exit, err, stderr)
 }
 
 func run(ctx context.Context, args []string, stdout, stderr io.Writer) (exit int, err error) {
@@ -133,23 +133,23 @@ func run(ctx context.Context, args []string, stdout, stderr io.Writer) (exit int
 	keep := o.dir != ""
 	dir, err := results.OpenDir(o.dir)
 	if err != nil {
-		return launch.NotChecked, fmt.Errorf("-o: %w", err)
+		return cli.NotChecked, fmt.Errorf("-o: %w", err)
 	}
 	defer dir.Close()
 	o.dir = dir.Path
 	if err := o.runAll(ctx, stderr); err != nil {
-		return launch.NotChecked, err
+		return cli.NotChecked, err
 	}
 	r, err := results.Read(o.dir)
 	if err != nil {
-		return launch.NotChecked, err
+		return cli.NotChecked, err
 	}
 	page := ""
 	if keep || r.Verdict() != results.Passed {
 		page = filepath.Join(o.dir, results.PageName)
 	}
 	exit, err = summarize(stdout, r, page, o.verbose)
-	if exit == launch.Passed && err == nil && !keep {
+	if exit == cli.Passed && err == nil && !keep {
 		os.RemoveAll(o.dir)
 	}
 	return exit, err
@@ -240,5 +240,5 @@ func summarize(stdout io.Writer, r *results.Results, page string, verbose bool) 
 	}
 	r.WriteSummary(w)
 	_, unwritten := io.WriteString(stdout, terminal.Printable(w.String()))
-	return launch.Exit(r.Verdict()), errors.Join(err, unwritten, reportToGitHub(stdout, r))
+	return cli.Exit(r.Verdict()), errors.Join(err, unwritten, reportToGitHub(stdout, r))
 }

@@ -12,8 +12,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/raftcheck/raftcheck/internal/launch"
-	"github.com/raftcheck/raftcheck/suites/results"
+	"github.com/raftcheck/raftcheck/internal/cli"
+	"github.com/raftcheck/raftcheck/internal/results"
 )
 
 // ran has the exit code and the output of a command.
@@ -44,10 +44,10 @@ func TestUsage(t *testing.T) {
 		{"want at least 4 -seeds", []string{"-shard=1/4", "-seeds=3"}},
 	} {
 		r := command(t, Main, c.args...)
-		require.Equal(t, launch.NotChecked, r.exit, c.args)
+		require.Equal(t, cli.NotChecked, r.exit, c.args)
 		require.Contains(t, r.errors, c.says)
 	}
-	require.Equal(t, launch.Passed, command(t, Main, "-h").exit)
+	require.Equal(t, cli.Passed, command(t, Main, "-h").exit)
 	require.Contains(t, command(t, Report).errors, "want a directory with results")
 	require.Contains(t, command(t, Report, t.TempDir()).errors, "has no runs.jsonl")
 }
@@ -85,8 +85,7 @@ import (
 	"testing"
 
 	"github.com/raftcheck/raftcheck/raft"
-	"github.com/raftcheck/raftcheck/suites/election"
-	"github.com/raftcheck/raftcheck/suites/runner"
+	"github.com/raftcheck/raftcheck/suites"
 )
 
 func TestMain(m *testing.M) {
@@ -102,7 +101,8 @@ func TestSecond(t *testing.T) {
 	if os.Getenv("GATE_TEST") == "skips" {
 		t.Skip()
 	}
-	runner.Run(t, raft.Implementation(), runner.Suite{Name: "election", Scenarios: election.Suite.Scenarios[:1]})
+	suites.RunScenarios(t, raft.Implementation(),
+		suites.Scenario{Name: "Elects", Claim: "It elects.", Replicas: 3, Run: func(c suites.Cluster) { c.CheckOneLeader() }})
 }
 `,
 		"gate_test.go": `package gate
@@ -113,8 +113,7 @@ import (
 
 	"github.com/raftcheck/raftcheck/raft"
 	"github.com/raftcheck/raftcheck/raftiface"
-	"github.com/raftcheck/raftcheck/suites/election"
-	"github.com/raftcheck/raftcheck/suites/runner"
+	"github.com/raftcheck/raftcheck/suites"
 )
 
 func TestRaft(t *testing.T) {
@@ -126,7 +125,9 @@ func TestRaft(t *testing.T) {
 		}
 		return reference(env)
 	}
-	runner.Run(t, impl, runner.Suite{Name: "election", Scenarios: election.Suite.Scenarios[:2]})
+	suites.RunScenarios(t, impl,
+		suites.Scenario{Name: "Elects", Claim: "It elects.", Replicas: 3, Run: func(c suites.Cluster) { c.CheckOneLeader() }},
+		suites.Scenario{Name: "Commits", Claim: "It commits.", Replicas: 3, Run: func(c suites.Cluster) { c.Commit(3) }})
 }
 
 func TestOther(t *testing.T) {
@@ -149,8 +150,8 @@ func TestGate(t *testing.T) {
 	module(t)
 	t.Run("passes", func(t *testing.T) {
 		r := command(t, Main, "-v")
-		require.Equal(t, launch.Passed, r.exit)
-		require.Regexp(t, `election +ReElection +\d+ +1 .* passed\n`, r.out)
+		require.Equal(t, cli.Passed, r.exit)
+		require.Regexp(t, `own +Commits +\d+ +1 .* passed\n`, r.out)
 		require.Contains(t, r.out, "passed: 2 of 2 scenarios passed\n")
 		require.Regexp(t, `3 runs with seed 1; \d+ faults took effect; .*\n.*Porcupine decided`, r.out)
 		require.NotContains(t, r.out, "timelines:", "the page is deleted with the results")
@@ -161,49 +162,49 @@ func TestGate(t *testing.T) {
 		t.Setenv("GITHUB_STEP_SUMMARY", filepath.Join(t.TempDir(), "summary.md"))
 		dir := t.TempDir()
 		r := command(t, Main, "-for=10m", "-o="+dir)
-		require.Equal(t, launch.Failed, r.exit, "the command does not use the ten minutes")
-		require.Contains(t, r.out, "1. Panic in gate.TestRaft.func1 (gate_test.go:18)")
-		require.Contains(t, r.out, "::error title=election/")
-		require.Contains(t, r.out, " exact -- go test example.com/gate -run '^TestRaft$/^InitialElection$'")
+		require.Equal(t, cli.Failed, r.exit, "the command does not use the ten minutes")
+		require.Contains(t, r.out, "1. Panic in gate.TestRaft.func1 (gate_test.go:17)")
+		require.Contains(t, r.out, "::error title=own/")
+		require.Contains(t, r.out, " exact -- go test example.com/gate -run '^TestRaft$/^")
 		require.FileExists(t, filepath.Join(dir, "report.html"))
-		require.FileExists(t, filepath.Join(dir, "election-InitialElection-seed1", "report.md"))
+		require.FileExists(t, filepath.Join(dir, "own-Elects-seed1", "report.md"))
 		summary, err := os.ReadFile(os.Getenv("GITHUB_STEP_SUMMARY"))
 		require.NoError(t, err)
 		require.Contains(t, string(summary), "1. Panic in ")
 
 		os.Unsetenv("GATE_TEST")
-		require.Equal(t, launch.Passed, command(t, Main, "-o="+dir).exit, "earlier results are deleted")
+		require.Equal(t, cli.Passed, command(t, Main, "-o="+dir).exit, "earlier results are deleted")
 	})
 	t.Run("another test fails", func(t *testing.T) {
 		t.Setenv("GATE_TEST", "other")
 		r := command(t, Main)
-		require.Equal(t, launch.NotChecked, r.exit)
+		require.Equal(t, cli.NotChecked, r.exit)
 		require.Regexp(t, `example.com/gate TestOther: (?s).*this error has nothing to do with Raft`, r.out)
 	})
 	t.Run("no scenario matches", func(t *testing.T) {
 		r := command(t, Main, "-run=election/")
-		require.Equal(t, launch.NotChecked, r.exit)
+		require.Equal(t, cli.NotChecked, r.exit)
 		require.Contains(t, r.out, "no scenario was checked in this package with -run election/")
 	})
 	t.Run("a package runs nothing", func(t *testing.T) {
 		for _, how := range []string{"exits", "skips"} {
 			t.Setenv("GATE_TEST", how)
 			r := command(t, Main)
-			require.Equal(t, launch.NotChecked, r.exit)
+			require.Equal(t, cli.NotChecked, r.exit)
 			require.Contains(t, r.out, "example.com/gate/second: no scenario was checked in this package")
 		}
 		t.Setenv("GATE_TEST", "one seed")
 		require.Contains(t, command(t, Main, "-seeds=3", "./second").out, "-seeds: only 1 of 3 seeds ran\n")
 		r := command(t, Main, ".", "./other/")
-		require.Equal(t, launch.NotChecked, r.exit)
+		require.Equal(t, cli.NotChecked, r.exit)
 		require.Contains(t, r.errors, "found none in ./other/")
 	})
 	t.Run("time", func(t *testing.T) {
 		dir, began := t.TempDir(), time.Now()
-		command(t, Main, "-run=TestRaft/InitialElection", ".")
+		command(t, Main, "-run=TestRaft/Elects", ".")
 		oneSeed := time.Since(began) // mostly the time for the build
-		r := command(t, Main, fmt.Sprint("-for=", 4*oneSeed), "-run=TestRaft/InitialElection", "-o="+dir, ".")
-		require.Equal(t, launch.Passed, r.exit)
+		r := command(t, Main, fmt.Sprint("-for=", 4*oneSeed), "-run=TestRaft/Elects", "-o="+dir, ".")
+		require.Equal(t, cli.Passed, r.exit)
 		all, err := results.Read(dir)
 		require.NoError(t, err)
 		require.Greater(t, len(all.Runs), 10)
@@ -211,19 +212,19 @@ func TestGate(t *testing.T) {
 	t.Run("shards", func(t *testing.T) {
 		dir := t.TempDir()
 		for _, shard := range []string{"1/2", "2/2"} {
-			require.Equal(t, launch.Passed, command(t, Main, "-seeds=5", "-shard="+shard, "-run=TestRaft/InitialElection", "-o="+filepath.Join(dir, shard[:1]), ".").exit)
+			require.Equal(t, cli.Passed, command(t, Main, "-seeds=5", "-shard="+shard, "-run=TestRaft/Elects", "-o="+filepath.Join(dir, shard[:1]), ".").exit)
 		}
 		page := filepath.Join(dir, "page.html")
 		r := command(t, Report, "-v", "-o="+page, dir)
-		require.Equal(t, launch.Passed, r.exit)
-		require.Regexp(t, `InitialElection +\d+ +5 `, r.out)
+		require.Equal(t, cli.Passed, r.exit)
+		require.Regexp(t, `Elects +\d+ +5 `, r.out)
 		require.FileExists(t, page)
-		require.Equal(t, launch.NotChecked, command(t, Report, "-o="+page, filepath.Join(dir, "1")).exit, "a shard is missing")
+		require.Equal(t, cli.NotChecked, command(t, Report, "-o="+page, filepath.Join(dir, "1")).exit, "a shard is missing")
 	})
 	t.Run("does not compile", func(t *testing.T) {
 		require.NoError(t, os.WriteFile("broken.go", []byte("package gate\n\nvar x = y\n"), 0o666))
 		r := command(t, Main)
-		require.Equal(t, launch.NotChecked, r.exit)
+		require.Equal(t, cli.NotChecked, r.exit)
 		require.Contains(t, r.out, "undefined: y")
 	})
 }

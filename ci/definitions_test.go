@@ -8,7 +8,7 @@ import (
 	"github.com/stretchr/testify/assert/yaml"
 	"github.com/stretchr/testify/require"
 
-	"github.com/raftcheck/raftcheck/internal/launch"
+	"github.com/raftcheck/raftcheck/internal/cli"
 )
 
 // parsed parses a YAML file.
@@ -44,7 +44,7 @@ func TestKubernetesJob(t *testing.T) {
 	require.Contains(t, script, "-shard=$((JOB_COMPLETION_INDEX + 1))/"+strconv.Itoa(at(t, spec, "completions").(int))+" ", "the number of shards is the number of pods")
 	rules := at(t, spec, "podFailurePolicy", "rules")
 	require.Equal(t, "FailIndex", at(t, rules, 0, "action"))
-	require.Equal(t, []any{launch.Failed}, at(t, rules, 0, "onExitCodes", "values"))
+	require.Equal(t, []any{cli.Failed}, at(t, rules, 0, "onExitCodes", "values"))
 }
 
 func TestGitHubWorkflow(t *testing.T) {

@@ -8,9 +8,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/raftcheck/raftcheck/internal/launch"
-	"github.com/raftcheck/raftcheck/suites/results"
-	"github.com/raftcheck/raftcheck/suites/rules"
+	"github.com/raftcheck/raftcheck/internal/cli"
+	"github.com/raftcheck/raftcheck/internal/results"
+	"github.com/raftcheck/raftcheck/internal/rules"
 )
 
 // failures returns results with n groups of failures.
@@ -50,7 +50,7 @@ func TestReportEscapes(t *testing.T) {
 	t.Setenv("GITHUB_ACTIONS", "true")
 	t.Setenv("GITHUB_STEP_SUMMARY", "")
 	var stdout, stderr bytes.Buffer
-	require.Equal(t, launch.Failed, Report(t.Context(), []string{"-o", "", dir}, &stdout, &stderr), "%s", &stderr)
+	require.Equal(t, cli.Failed, Report(t.Context(), []string{"-o", "", dir}, &stdout, &stderr), "%s", &stderr)
 	require.Contains(t, stdout.String(), "   replay:    'go test p; rm -rf ~ #'\n")
 	require.Contains(t, stdout.String(), "·[31mred")
 	require.NotContains(t, stdout.String(), "\x1b")

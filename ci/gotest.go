@@ -16,8 +16,8 @@ import (
 
 	"github.com/raftcheck/raftcheck/internal/goruntime"
 	"github.com/raftcheck/raftcheck/internal/process"
-	"github.com/raftcheck/raftcheck/suites/results"
-	"github.com/raftcheck/raftcheck/suites/runner"
+	"github.com/raftcheck/raftcheck/internal/results"
+	"github.com/raftcheck/raftcheck/internal/runner"
 )
 
 // goTest runs the tests of the packages, with a number of seeds or for a given time per scenario.

@@ -10,9 +10,9 @@ import (
 	"os"
 	"strings"
 
-	"github.com/raftcheck/raftcheck/ci/report"
-	"github.com/raftcheck/raftcheck/internal/launch"
-	"github.com/raftcheck/raftcheck/suites/results"
+	"github.com/raftcheck/raftcheck/internal/cli"
+	"github.com/raftcheck/raftcheck/internal/report"
+	"github.com/raftcheck/raftcheck/internal/results"
 )
 
 const reportUsage = "raftcheck report [flags] DIR...   (directories of -o or -raft.artifacts)"
@@ -21,7 +21,7 @@ const reportUsage = "raftcheck report [flags] DIR...   (directories of -o or -ra
 // code is the same as if one machine had run everything.
 func Report(ctx context.Context, args []string, stdout, stderr io.Writer) int {
 	exit, err := merge(ctx, args, stdout)
-	return launch.Finish("report", exit, err, stderr)
+	return cli.Finish("report", exit, err, stderr)
 }
 
 func merge(ctx context.Context, args []string, stdout io.Writer) (exit int, err error) {
@@ -29,24 +29,24 @@ func merge(ctx context.Context, args []string, stdout io.Writer) (exit int, err 
 	page := flags.String("o", results.PageName, "`file` for the page")
 	verbose := flags.Bool("v", false, "print a line for each scenario")
 	serves := flags.Bool("serve", false, "serve the page on this machine, so that you can change runs in their timelines")
-	dirs, err := launch.Parse(flags, args, reportUsage, stdout)
+	dirs, err := cli.Parse(flags, args, reportUsage, stdout)
 	switch {
 	case err != nil:
 		return 0, err
 	case len(dirs) == 0:
-		return launch.NotChecked, fmt.Errorf("want a directory with results\nusage: %s", reportUsage)
+		return cli.NotChecked, fmt.Errorf("want a directory with results\nusage: %s", reportUsage)
 	}
 	r, err := results.Merge(dirs...)
 	if err != nil {
-		return launch.NotChecked, err
+		return cli.NotChecked, err
 	}
 	if !*serves {
 		return summarize(stdout, r, *page, *verbose)
 	}
 	if err := serve(ctx, r, os.Stdin, stdout); err != nil {
-		return launch.NotChecked, err
+		return cli.NotChecked, err
 	}
-	return launch.Exit(r.Verdict()), nil
+	return cli.Exit(r.Verdict()), nil
 }
 
 // serve serves the page after the user has approved the replay commands. Results may come from anybody.

@@ -6,7 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/raftcheck/raftcheck/suites/results"
+	"github.com/raftcheck/raftcheck/internal/results"
 )
 
 func TestServeNeedsApproval(t *testing.T) {

@@ -12,11 +12,11 @@ import (
 
 	"github.com/raftcheck/raftcheck/internal/process"
 	"github.com/raftcheck/raftcheck/internal/project"
-	"github.com/raftcheck/raftcheck/suites/results"
+	"github.com/raftcheck/raftcheck/internal/results"
 )
 
 // runnerPackage is the package that defines the flags -raft.….
-const runnerPackage = project.Module + "/suites/runner"
+const runnerPackage = project.Module + "/internal/runner"
 
 // A goPackage has a part of the output of go list -json.
 type goPackage struct {

@@ -6,7 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/raftcheck/raftcheck/internal/launch"
+	"github.com/raftcheck/raftcheck/internal/cli"
 )
 
 // TestSleepUnderAMutex has a correct Raft that stops virtual time unless it has the changed runtime.
@@ -21,8 +21,7 @@ import (
 
 	"github.com/raftcheck/raftcheck/raft"
 	"github.com/raftcheck/raftcheck/raftiface"
-	"github.com/raftcheck/raftcheck/suites/election"
-	"github.com/raftcheck/raftcheck/suites/runner"
+	"github.com/raftcheck/raftcheck/suites"
 )
 
 func TestSleepy(t *testing.T) {
@@ -39,8 +38,8 @@ func TestSleepy(t *testing.T) {
 		}
 		return reference(env)
 	}
-	runner.Run(t, impl, runner.Suite{Name: "election", Scenarios: election.Suite.Scenarios[:1]})
+	suites.Run(t, impl, "election")
 }
 `), 0o666))
-	require.Equal(t, launch.Passed, command(t, Main, "-run=TestSleepy", ".").exit)
+	require.Equal(t, cli.Passed, command(t, Main, "-run=TestSleepy//InitialElection", ".").exit)
 }

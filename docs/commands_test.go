@@ -40,7 +40,7 @@ git ls-files -co --exclude-standard | tar -c -T - | tar -x -C "$1/raftcheck"
 cp examples/external/*.go examples/process/python/node.py "$1/mine"
 cp checker/testdata/edn/linearizable.edn "$1/mine/history.edn"
 cp mutants/corpus/election/vote-not-saved.patch "$1/tmp/patches"
-for dir in 6.5840/src mine/submission mine/class/alice; do cp -r adapters/lab/testdata/2024/src "$1/$dir"; done
+for dir in 6.5840/src mine/submission mine/class/alice; do cp -r cmd/raftcheck/internal/lab/testdata/2024/src "$1/$dir"; done
 go -C "$1/mine" mod init example.com/mine
 `
 

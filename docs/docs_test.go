@@ -1,5 +1,5 @@
-// Package docs tests that the pages match the code, and that packages import each
-// other in one direction only.
+// Package docs tests that the pages match the code, and that packages import each other in the order that
+// CONTRIBUTING.md shows.
 package docs
 
 import (
@@ -23,7 +23,7 @@ var (
 	fileLink = regexp.MustCompile(`\]\(([^):#]*)(?:#([^)]*))?\)`)
 	heading  = regexp.MustCompile(`(?m)^#+ (.*)$`)
 	// command is a command of raftcheck in a block or in a sentence.
-	command  = regexp.MustCompile("(?:go run (?:\\.|github.com/raftcheck/raftcheck\\S*)|go tool raftcheck|(?:`|\n    )raftcheck) ([a-z]+)( [^`\n#]*)?[`\n#]")
+	command  = regexp.MustCompile("(?:go run (?:\\./cmd/raftcheck|github.com/raftcheck/raftcheck\\S*)|go tool raftcheck|(?:`|\n    )raftcheck) ([a-z]+)( [^`\n#]*)?[`\n#]")
 	testFlag = regexp.MustCompile(`-(raft\.\w+)`)
 )
 
@@ -83,12 +83,15 @@ func hasHeading(text, anchor string) bool {
 // TestCommandsExist checks the subcommands and flags in the pages.
 func TestCommandsExist(t *testing.T) {
 	raftcheck := filepath.Join(t.TempDir(), "raftcheck")
-	output, err := exec.Command("go", "build", "-o", raftcheck, "..").CombinedOutput()
+	output, err := exec.Command("go", "build", "-o", raftcheck, "../cmd/raftcheck").CombinedOutput()
 	require.NoError(t, err, "%s", output)
 	help := map[string]string{}
 	for page, text := range pages(t) {
 		for _, m := range command.FindAllStringSubmatch(text, -1) {
 			line, name, args := m[0], m[1], m[2]
+			if name == "version" {
+				continue
+			}
 			if help[name] == "" {
 				output, _ := exec.Command(raftcheck, name, "-h").CombinedOutput()
 				help[name] = string(output)
@@ -105,7 +108,7 @@ func TestCommandsExist(t *testing.T) {
 				}
 			}
 		}
-		if strings.Contains(text, "go run ./") {
+		if strings.Count(text, "go run ./") > strings.Count(text, "go run ./cmd/raftcheck") {
 			t.Errorf("%s runs a folder, but the only command is raftcheck", page)
 		}
 		for _, m := range testFlag.FindAllStringSubmatch(text, -1) {

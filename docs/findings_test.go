@@ -12,8 +12,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/raftcheck/raftcheck/internal/results"
 	"github.com/raftcheck/raftcheck/internal/testenv"
-	"github.com/raftcheck/raftcheck/suites/results"
 )
 
 var (
@@ -84,7 +84,7 @@ func TestFindingsNameScenarios(t *testing.T) {
 func TestFindings(t *testing.T) {
 	testenv.Long(t, "takes minutes")
 	bin := t.TempDir()
-	output, err := exec.Command("go", "build", "-o", filepath.Join(bin, "raftcheck"), "..").CombinedOutput()
+	output, err := exec.Command("go", "build", "-o", filepath.Join(bin, "raftcheck"), "../cmd/raftcheck").CombinedOutput()
 	require.NoError(t, err, "%s", output)
 	shell := func(line string) ([]byte, error) {
 		command := exec.Command("bash", "-c", line)

@@ -2,8 +2,10 @@ package docs
 
 import (
 	"os/exec"
+	"path"
 	"path/filepath"
 	"regexp"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -12,23 +14,40 @@ import (
 
 const module = "github.com/raftcheck/raftcheck/"
 
-// isBelow reports whether a package is in a top-level folder.
-func isBelow(folder, pkg string) bool {
-	return strings.HasPrefix(pkg+"/", module+folder+"/")
+// layerLine is a line of the picture in CONTRIBUTING.md: a number, and the folders of this layer.
+var layerLine = regexp.MustCompile(`(?m)^    (\d+) +(\S.*)$`)
+
+// layerOf returns the layer of the longest folder that contains a package, or -1.
+func layerOf(layers map[string]int, pkg string) int {
+	for folder := strings.TrimPrefix(pkg, module); folder != "."; folder = path.Dir(folder) {
+		if layer, ok := layers[folder]; ok {
+			return layer
+		}
+	}
+	return -1
 }
 
-func TestImportDirections(t *testing.T) {
-	list, err := exec.Command("go", "list", "-f", `{{.ImportPath}} {{.Name}} {{join .Imports " "}}`, module+"...").Output()
+// TestImportsFollowTheLayers takes the layers from CONTRIBUTING.md, so the picture stays true.
+func TestImportsFollowTheLayers(t *testing.T) {
+	layers := map[string]int{}
+	for _, m := range layerLine.FindAllStringSubmatch(read(t, "../CONTRIBUTING.md"), -1) {
+		for folder := range strings.FieldsSeq(m[2]) {
+			require.DirExists(t, "../"+folder, "CONTRIBUTING.md names this folder")
+			layers[folder], _ = strconv.Atoi(m[1])
+		}
+	}
+	list, err := exec.Command("go", "list", "-f", `{{.ImportPath}} {{join .Imports " "}}`, module+"...").Output()
 	require.NoError(t, err)
 	for line := range strings.Lines(string(list)) {
 		fields := strings.Fields(line)
-		pkg, name := fields[0], fields[1]
-		for _, imported := range fields[2:] {
-			if isBelow("raft", imported) && name != "main" && !isBelow("examples", pkg) {
-				t.Errorf("%s imports %s; only tests, commands and examples may, because the suites test any Raft", pkg, imported)
+		pkg, own := fields[0], layerOf(layers, fields[0])
+		require.NotEqual(t, -1, own, "the picture in CONTRIBUTING.md has no layer for %s", pkg)
+		for _, imported := range fields[1:] {
+			if strings.HasPrefix(imported, module) && layerOf(layers, imported) > own {
+				t.Errorf("%s imports %s, which is in a higher layer", pkg, imported)
 			}
-			if isBelow("suites", pkg) && (isBelow("ci", imported) || isBelow("adapters", imported)) {
-				t.Errorf("%s imports %s; the suites must work without ci and adapters", pkg, imported)
+			if imported == module+"raft" && !strings.HasPrefix(pkg, module+"examples/") {
+				t.Errorf("%s imports %s; only tests and examples may, because the suites test any Raft", pkg, imported)
 			}
 		}
 	}

@@ -9,7 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/raftcheck/raftcheck/internal/digest"
-	"github.com/raftcheck/raftcheck/trace"
+	"github.com/raftcheck/raftcheck/labrpc/trace"
 )
 
 // requireFraction fails if the share of hits is more than five standard deviations from p. By

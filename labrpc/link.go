@@ -1,7 +1,7 @@
 package labrpc
 
 import (
-	"github.com/raftcheck/raftcheck/trace"
+	"github.com/raftcheck/raftcheck/labrpc/trace"
 )
 
 // Link is the connection from one replica to another, in this direction. Its methods are safe for concurrent use.

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/raftcheck/raftcheck/internal/digest"
-	"github.com/raftcheck/raftcheck/trace"
+	"github.com/raftcheck/raftcheck/labrpc/trace"
 )
 
 // A datagram is a message in flight on one link.

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/raftcheck/raftcheck/internal/digest"
-	"github.com/raftcheck/raftcheck/trace"
+	"github.com/raftcheck/raftcheck/labrpc/trace"
 )
 
 const (

@@ -6,7 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/raftcheck/raftcheck/trace"
+	"github.com/raftcheck/raftcheck/labrpc/trace"
 )
 
 type shy struct{ Number int }

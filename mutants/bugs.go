@@ -11,7 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/raftcheck/raftcheck/internal/goruntime"
-	"github.com/raftcheck/raftcheck/suites/results"
+	"github.com/raftcheck/raftcheck/internal/results"
 )
 
 // bugSeeds is the number of seeds that may be needed to catch a bug.

@@ -18,15 +18,15 @@ import (
 	"testing"
 	"time"
 
+	"github.com/raftcheck/raftcheck/internal/results"
+	"github.com/raftcheck/raftcheck/internal/rules"
+	"github.com/raftcheck/raftcheck/internal/runner"
 	"github.com/raftcheck/raftcheck/internal/testenv"
 	"github.com/raftcheck/raftcheck/suites"
 	"github.com/raftcheck/raftcheck/suites/agreement"
 	"github.com/raftcheck/raftcheck/suites/chaos"
 	"github.com/raftcheck/raftcheck/suites/election"
 	"github.com/raftcheck/raftcheck/suites/kv"
-	"github.com/raftcheck/raftcheck/suites/results"
-	"github.com/raftcheck/raftcheck/suites/rules"
-	"github.com/raftcheck/raftcheck/suites/runner"
 	"github.com/raftcheck/raftcheck/suites/shards"
 	"github.com/raftcheck/raftcheck/suites/snapshot"
 )

@@ -9,7 +9,7 @@ import (
 	"regexp"
 	"strings"
 
-	"github.com/raftcheck/raftcheck/suites/rules"
+	"github.com/raftcheck/raftcheck/internal/rules"
 )
 
 // A patch changes the reference Raft. The fields are those of its header, see README.md.

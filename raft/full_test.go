@@ -5,6 +5,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/raftcheck/raftcheck/internal/runner"
 	"github.com/raftcheck/raftcheck/internal/testenv"
 	"github.com/raftcheck/raftcheck/raft"
 	"github.com/raftcheck/raftcheck/raftiface"
@@ -13,7 +14,6 @@ import (
 	"github.com/raftcheck/raftcheck/suites/election"
 	"github.com/raftcheck/raftcheck/suites/leadership"
 	"github.com/raftcheck/raftcheck/suites/reads"
-	"github.com/raftcheck/raftcheck/suites/runner"
 	"github.com/raftcheck/raftcheck/suites/transfer"
 )
 

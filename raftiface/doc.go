@@ -135,7 +135,7 @@
 // handlers, implement [RPCReceiver].
 //
 // The suites also check the content of messages. A run fails at the first message that no
-// correct Raft sends. Package [github.com/raftcheck/raftcheck/suites/rules] lists the
+// correct Raft sends. Package [github.com/raftcheck/raftcheck/internal/rules] lists the
 // rules. Messages whose fields have the names of Figure 2 of the paper, in any spelling,
 // need no preparation. For other messages, set [Implementation.Translate].
 package raftiface

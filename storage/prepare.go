@@ -13,8 +13,8 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"github.com/raftcheck/raftcheck/internal/bubble"
 	"github.com/raftcheck/raftcheck/internal/goruntime"
-	"github.com/raftcheck/raftcheck/suites/bubble"
 )
 
 var (

@@ -15,7 +15,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/raftcheck/raftcheck/suites/bubble"
+	"github.com/raftcheck/raftcheck/internal/bubble"
 )
 
 const (

@@ -10,7 +10,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/raftcheck/raftcheck/suites/runner"
+	"github.com/raftcheck/raftcheck/internal/runner"
 )
 
 var update = flag.Bool("update", false, "write the files that are made from code")

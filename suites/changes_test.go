@@ -11,13 +11,13 @@ import (
 	"github.com/stretchr/testify/require"
 
 	example "github.com/raftcheck/raftcheck/examples/kv"
+	"github.com/raftcheck/raftcheck/internal/bubble"
+	"github.com/raftcheck/raftcheck/internal/cluster"
+	"github.com/raftcheck/raftcheck/internal/rules"
+	"github.com/raftcheck/raftcheck/internal/runner"
+	"github.com/raftcheck/raftcheck/labrpc/trace"
 	"github.com/raftcheck/raftcheck/raft"
-	"github.com/raftcheck/raftcheck/suites/bubble"
-	"github.com/raftcheck/raftcheck/suites/cluster"
 	"github.com/raftcheck/raftcheck/suites/kv"
-	"github.com/raftcheck/raftcheck/suites/rules"
-	"github.com/raftcheck/raftcheck/suites/runner"
-	"github.com/raftcheck/raftcheck/trace"
 )
 
 // TestChangesAccuseNoCorrectRaft adds random changes to random scenarios, one after the other, like a user of the page.

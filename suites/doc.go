@@ -12,6 +12,6 @@
 //
 //	go test -run 'TestRaft/election/ReElection' -v
 //
-// The flags of package runner, such as -raft.seeds, select the seeds. docs/scenarios.md
+// Flags such as -raft.seeds select the seeds; "go test -args -h" lists them. docs/scenarios.md
 // lists the scenarios.
 package suites

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/raftcheck/raftcheck/internal/runner"
 	"github.com/raftcheck/raftcheck/raftiface"
 	"github.com/raftcheck/raftcheck/storage"
 	"github.com/raftcheck/raftcheck/suites/agreement"
@@ -16,7 +17,6 @@ import (
 	"github.com/raftcheck/raftcheck/suites/membership"
 	"github.com/raftcheck/raftcheck/suites/persistence"
 	"github.com/raftcheck/raftcheck/suites/reads"
-	"github.com/raftcheck/raftcheck/suites/runner"
 	"github.com/raftcheck/raftcheck/suites/shards"
 	"github.com/raftcheck/raftcheck/suites/snapshot"
 	"github.com/raftcheck/raftcheck/suites/transfer"

@@ -9,11 +9,11 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 
 	"github.com/raftcheck/raftcheck/checker"
+	"github.com/raftcheck/raftcheck/internal/cluster"
+	"github.com/raftcheck/raftcheck/internal/rules"
+	"github.com/raftcheck/raftcheck/internal/runner"
 	"github.com/raftcheck/raftcheck/labrpc"
 	"github.com/raftcheck/raftcheck/raftiface"
-	"github.com/raftcheck/raftcheck/suites/cluster"
-	"github.com/raftcheck/raftcheck/suites/rules"
-	"github.com/raftcheck/raftcheck/suites/runner"
 )
 
 // TestStartReturnsTheIndex expects the first command at index 2, after the leader's empty entry.

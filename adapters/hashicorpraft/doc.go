@@ -4,7 +4,7 @@
 //
 //	go test .                          # all suites, and the adapter's own tests
 //	go test . -run 'TestRaft$' -raft.seeds=100
-//	go run github.com/raftcheck/raftcheck exact -- go test .
+//	go run github.com/raftcheck/raftcheck/cmd/raftcheck exact -- go test .
 //
 // The library has its own goroutines. It needs a transport, three stores and a state machine. The
 // adapter implements these five in the same way as the implementations that are usually used with

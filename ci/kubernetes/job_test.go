@@ -13,7 +13,7 @@ import (
 	"github.com/stretchr/testify/assert/yaml"
 	"github.com/stretchr/testify/require"
 
-	"github.com/raftcheck/raftcheck/suites/results"
+	"github.com/raftcheck/raftcheck/internal/results"
 )
 
 // An object has the fields of a Job or a PersistentVolumeClaim that the test needs.

@@ -8,4 +8,4 @@ require github.com/anishathalye/porcupine v1.3.1 // indirect
 
 replace github.com/raftcheck/raftcheck => ../..
 
-tool github.com/raftcheck/raftcheck
+tool github.com/raftcheck/raftcheck/cmd/raftcheck

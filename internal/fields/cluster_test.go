@@ -5,10 +5,10 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/raftcheck/raftcheck/internal/cluster"
+	"github.com/raftcheck/raftcheck/internal/rules"
 	"github.com/raftcheck/raftcheck/raft"
 	"github.com/raftcheck/raftcheck/raftiface"
-	"github.com/raftcheck/raftcheck/suites/cluster"
-	"github.com/raftcheck/raftcheck/suites/rules"
 )
 
 // A Message is one struct for all requests and replies. Its votes are numbers, and its heartbeats have a placeholder.

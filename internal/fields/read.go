@@ -14,8 +14,8 @@ import (
 	"strings"
 	"sync"
 
+	"github.com/raftcheck/raftcheck/labrpc/trace"
 	"github.com/raftcheck/raftcheck/raftiface"
-	"github.com/raftcheck/raftcheck/trace"
 )
 
 // A Translator is [raftiface.Implementation.Translate].

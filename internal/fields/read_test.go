@@ -6,8 +6,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/raftcheck/raftcheck/labrpc/trace"
 	"github.com/raftcheck/raftcheck/raftiface"
-	"github.com/raftcheck/raftcheck/trace"
 )
 
 func entry(index, term int) raftiface.EntryID { return raftiface.EntryID{Index: index, Term: term} }

@@ -6,9 +6,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/raftcheck/raftcheck/internal/rules"
 	"github.com/raftcheck/raftcheck/raft"
 	"github.com/raftcheck/raftcheck/raftiface"
-	"github.com/raftcheck/raftcheck/suites/rules"
 )
 
 func TestLiveness(t *testing.T) { check(t, liveness) }

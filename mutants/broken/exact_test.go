@@ -10,11 +10,11 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/raftcheck/raftcheck/internal/bubble"
+	"github.com/raftcheck/raftcheck/internal/cluster"
+	"github.com/raftcheck/raftcheck/internal/rules"
+	"github.com/raftcheck/raftcheck/internal/runner"
 	"github.com/raftcheck/raftcheck/raftiface"
-	"github.com/raftcheck/raftcheck/suites/bubble"
-	"github.com/raftcheck/raftcheck/suites/cluster"
-	"github.com/raftcheck/raftcheck/suites/rules"
-	"github.com/raftcheck/raftcheck/suites/runner"
 )
 
 // backlog makes deliveries wait for a slow service.
@@ -29,7 +29,7 @@ var backlog = scenario("Backlog", func(c *cluster.Cluster) {
 // changed runtime.
 func TestExact(t *testing.T) {
 	if !bubble.IsExact() {
-		t.Skip("go test ./exact runs this test")
+		t.Skip("go test ./cmd/raftcheck/internal/exact runs this test")
 	}
 	run := func(t *testing.T, sc runner.Scenario, broken func(raftiface.Env) breakage) *rules.Failure {
 		enough.Store(false)
@@ -61,7 +61,7 @@ func TestExact(t *testing.T) {
 // TestExactStalls has a replica that locks a mutex each second.
 func TestExactStalls(t *testing.T) {
 	if !bubble.IsExact() {
-		t.Skip("go test ./exact runs this test")
+		t.Skip("go test ./cmd/raftcheck/internal/exact runs this test")
 	}
 	run := func(seed uint64, n int) (delays []time.Duration) {
 		impl := implementation(func(env raftiface.Env) breakage {
@@ -104,7 +104,7 @@ func TestExactStalls(t *testing.T) {
 // TestExactShortStalls has a scenario that does not ask for stalls, and a GetState with many locks.
 func TestExactShortStalls(t *testing.T) {
 	if !bubble.IsExact() {
-		t.Skip("go test ./exact runs this test")
+		t.Skip("go test ./cmd/raftcheck/internal/exact runs this test")
 	}
 	var first, all []time.Duration // how long the first lock of each call took, and all its locks
 	impl := implementation(func(raftiface.Env) breakage {

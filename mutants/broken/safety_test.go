@@ -6,10 +6,10 @@ import (
 	"testing"
 	"time"
 
+	"github.com/raftcheck/raftcheck/internal/cluster"
+	"github.com/raftcheck/raftcheck/internal/rules"
 	"github.com/raftcheck/raftcheck/raft"
 	"github.com/raftcheck/raftcheck/raftiface"
-	"github.com/raftcheck/raftcheck/suites/cluster"
-	"github.com/raftcheck/raftcheck/suites/rules"
 )
 
 // These parts of regular expressions match any time, replica and command number.

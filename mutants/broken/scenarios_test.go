@@ -3,10 +3,10 @@ package broken
 import (
 	"time"
 
+	"github.com/raftcheck/raftcheck/internal/cluster"
+	"github.com/raftcheck/raftcheck/internal/runner"
 	"github.com/raftcheck/raftcheck/labrpc"
 	"github.com/raftcheck/raftcheck/raftiface"
-	"github.com/raftcheck/raftcheck/suites/cluster"
-	"github.com/raftcheck/raftcheck/suites/runner"
 )
 
 // These are the simplest scenarios in which the bugs appear.

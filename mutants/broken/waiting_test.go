@@ -9,10 +9,10 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/raftcheck/raftcheck/internal/rules"
+	"github.com/raftcheck/raftcheck/internal/runner"
 	"github.com/raftcheck/raftcheck/raft"
 	"github.com/raftcheck/raftcheck/raftiface"
-	"github.com/raftcheck/raftcheck/suites/rules"
-	"github.com/raftcheck/raftcheck/suites/runner"
 )
 
 // TestWaiting has replicas that stop virtual time or do not end. raftcheck must abandon each run,

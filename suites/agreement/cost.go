@@ -5,7 +5,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/raftcheck/raftcheck/suites/cluster"
+	"github.com/raftcheck/raftcheck/internal/cluster"
 )
 
 func rpcBytes(c *cluster.Cluster) {

@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/raftcheck/raftcheck/internal/cluster"
 	"github.com/raftcheck/raftcheck/labrpc"
-	"github.com/raftcheck/raftcheck/suites/cluster"
 )
 
 // longDivergence makes two logs diverge by hundreds of entries of many terms. Then it

@@ -3,8 +3,8 @@ package agreement
 import (
 	"time"
 
+	"github.com/raftcheck/raftcheck/internal/cluster"
 	"github.com/raftcheck/raftcheck/labrpc"
-	"github.com/raftcheck/raftcheck/suites/cluster"
 )
 
 // The servers of the paper's Figure 8, where they are called S1 to S5.

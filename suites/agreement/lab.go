@@ -3,7 +3,7 @@ package agreement
 import (
 	"time"
 
-	"github.com/raftcheck/raftcheck/suites/cluster"
+	"github.com/raftcheck/raftcheck/internal/cluster"
 )
 
 func basicAgree(c *cluster.Cluster) {

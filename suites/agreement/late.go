@@ -3,8 +3,8 @@ package agreement
 import (
 	"time"
 
+	"github.com/raftcheck/raftcheck/internal/cluster"
 	"github.com/raftcheck/raftcheck/labrpc"
-	"github.com/raftcheck/raftcheck/suites/cluster"
 )
 
 // doubled duplicates all messages. Many copies arrive about as much later as an election takes.

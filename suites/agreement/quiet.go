@@ -3,8 +3,8 @@ package agreement
 import (
 	"time"
 
+	"github.com/raftcheck/raftcheck/internal/cluster"
 	"github.com/raftcheck/raftcheck/labrpc"
-	"github.com/raftcheck/raftcheck/suites/cluster"
 )
 
 // lostAppend drops the only message with a command, to one follower or to all, and sends

@@ -4,7 +4,7 @@
 package agreement
 
 import (
-	"github.com/raftcheck/raftcheck/suites/runner"
+	"github.com/raftcheck/raftcheck/internal/runner"
 )
 
 // Suite is the table of the scenarios.

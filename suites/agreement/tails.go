@@ -1,7 +1,7 @@
 package agreement
 
 import (
-	"github.com/raftcheck/raftcheck/suites/cluster"
+	"github.com/raftcheck/raftcheck/internal/cluster"
 )
 
 const (

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/raftcheck/raftcheck/internal/cluster"
 	"github.com/raftcheck/raftcheck/raftiface"
-	"github.com/raftcheck/raftcheck/suites/cluster"
 )
 
 // Kind is the kind of an [Action].

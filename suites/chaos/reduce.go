@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/raftcheck/raftcheck/suites/runner"
+	"github.com/raftcheck/raftcheck/internal/runner"
 )
 
 // reduce searches for a smaller schedule that violates the same property. It uses delta debugging

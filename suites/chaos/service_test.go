@@ -8,8 +8,8 @@ import (
 
 	"github.com/raftcheck/raftcheck/checker"
 	"github.com/raftcheck/raftcheck/examples/kv"
-	"github.com/raftcheck/raftcheck/suites/bubble"
-	"github.com/raftcheck/raftcheck/suites/cluster"
+	"github.com/raftcheck/raftcheck/internal/bubble"
+	"github.com/raftcheck/raftcheck/internal/cluster"
 )
 
 // TestClientWaitsForALongPartition has a partition that lasts longer than the timeout of a client.

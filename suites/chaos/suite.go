@@ -9,9 +9,9 @@ import (
 	"time"
 
 	"github.com/raftcheck/raftcheck/checker"
+	"github.com/raftcheck/raftcheck/internal/cluster"
+	"github.com/raftcheck/raftcheck/internal/runner"
 	"github.com/raftcheck/raftcheck/raftiface"
-	"github.com/raftcheck/raftcheck/suites/cluster"
-	"github.com/raftcheck/raftcheck/suites/runner"
 )
 
 var scheduleFlag = flag.String("raft.schedule", "", "run the schedule in this file in suite chaos, as scenario Schedule")

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/raftcheck/raftcheck/suites/cluster"
+	"github.com/raftcheck/raftcheck/internal/cluster"
 )
 
 // muteLeader cuts all links from the leader. The others elect a new leader, and the old

@@ -7,10 +7,10 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/raftcheck/raftcheck/internal/bubble"
+	"github.com/raftcheck/raftcheck/internal/cluster"
 	"github.com/raftcheck/raftcheck/raft"
 	"github.com/raftcheck/raftcheck/raftiface"
-	"github.com/raftcheck/raftcheck/suites/bubble"
-	"github.com/raftcheck/raftcheck/suites/cluster"
 )
 
 // An unstable peer drops most AppendEntries of leaders in even terms, so that these leaders are

@@ -3,8 +3,8 @@
 package election
 
 import (
+	"github.com/raftcheck/raftcheck/internal/runner"
 	"github.com/raftcheck/raftcheck/raftiface"
-	"github.com/raftcheck/raftcheck/suites/runner"
 )
 
 // Suite has the scenarios of this package.

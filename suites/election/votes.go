@@ -3,8 +3,8 @@ package election
 import (
 	"time"
 
+	"github.com/raftcheck/raftcheck/internal/cluster"
 	"github.com/raftcheck/raftcheck/labrpc"
-	"github.com/raftcheck/raftcheck/suites/cluster"
 )
 
 // voteSurvivesCrash connects a voter to two candidates that cannot reach each other. The

@@ -3,8 +3,8 @@
 package kv
 
 import (
+	"github.com/raftcheck/raftcheck/internal/runner"
 	"github.com/raftcheck/raftcheck/suites/chaos"
-	"github.com/raftcheck/raftcheck/suites/runner"
 )
 
 // The sources of the scenarios.

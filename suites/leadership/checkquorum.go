@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/raftcheck/raftcheck/suites/cluster"
+	"github.com/raftcheck/raftcheck/internal/cluster"
 )
 
 // deafLeader cuts the links to the leader from all followers but one. They still receive

@@ -5,8 +5,8 @@
 package leadership
 
 import (
+	"github.com/raftcheck/raftcheck/internal/runner"
 	"github.com/raftcheck/raftcheck/raftiface"
-	"github.com/raftcheck/raftcheck/suites/runner"
 )
 
 // Suite is the table of the scenarios.

@@ -3,7 +3,7 @@ package membership
 import (
 	"slices"
 
-	"github.com/raftcheck/raftcheck/suites/cluster"
+	"github.com/raftcheck/raftcheck/internal/cluster"
 )
 
 // notCounted lets a leader reach only learners.

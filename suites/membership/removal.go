@@ -3,7 +3,7 @@ package membership
 import (
 	"time"
 
-	"github.com/raftcheck/raftcheck/suites/cluster"
+	"github.com/raftcheck/raftcheck/internal/cluster"
 )
 
 // removedNeverLeads lets leaders remove themselves. A leader that has applied its

@@ -3,7 +3,7 @@ package membership
 import (
 	"time"
 
-	"github.com/raftcheck/raftcheck/suites/cluster"
+	"github.com/raftcheck/raftcheck/internal/cluster"
 )
 
 // behindSnapshot disconnects a leader, which then removes a voter. This change is never

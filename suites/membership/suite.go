@@ -5,8 +5,8 @@
 package membership
 
 import (
+	"github.com/raftcheck/raftcheck/internal/runner"
 	"github.com/raftcheck/raftcheck/raftiface"
-	"github.com/raftcheck/raftcheck/suites/runner"
 )
 
 var (

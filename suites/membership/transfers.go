@@ -1,8 +1,8 @@
 package membership
 
 import (
+	"github.com/raftcheck/raftcheck/internal/cluster"
 	"github.com/raftcheck/raftcheck/labrpc"
-	"github.com/raftcheck/raftcheck/suites/cluster"
 )
 
 // transferToNonVoter requests transfers of leadership to replicas that are not voters.

@@ -3,9 +3,9 @@ package persistence_test
 import (
 	"testing"
 
+	"github.com/raftcheck/raftcheck/internal/runner"
 	"github.com/raftcheck/raftcheck/raft"
 	"github.com/raftcheck/raftcheck/suites/persistence"
-	"github.com/raftcheck/raftcheck/suites/runner"
 )
 
 func TestPersistence4C(t *testing.T) { runner.Run(t, raft.Implementation(), persistence.Suite) }

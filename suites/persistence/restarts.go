@@ -3,7 +3,7 @@ package persistence
 import (
 	"time"
 
-	"github.com/raftcheck/raftcheck/suites/cluster"
+	"github.com/raftcheck/raftcheck/internal/cluster"
 )
 
 // hangingStorage lets the disk of a leader hang. Its heartbeats may go on, so the others may elect

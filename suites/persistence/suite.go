@@ -4,8 +4,8 @@
 package persistence
 
 import (
+	"github.com/raftcheck/raftcheck/internal/runner"
 	"github.com/raftcheck/raftcheck/raftiface"
-	"github.com/raftcheck/raftcheck/suites/runner"
 )
 
 // snapshotEvery is how many commands lie between two snapshots.

@@ -3,9 +3,9 @@ package reads
 import (
 	"time"
 
+	"github.com/raftcheck/raftcheck/internal/cluster"
 	"github.com/raftcheck/raftcheck/labrpc"
 	"github.com/raftcheck/raftcheck/raftiface"
-	"github.com/raftcheck/raftcheck/suites/cluster"
 )
 
 // earlierAnswers delays the replies to a leader and cuts its outgoing links. While the

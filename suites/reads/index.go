@@ -3,7 +3,7 @@ package reads
 import (
 	"time"
 
-	"github.com/raftcheck/raftcheck/suites/cluster"
+	"github.com/raftcheck/raftcheck/internal/cluster"
 )
 
 // serviceBehind crashes a leader while the services of the others have not applied many

@@ -3,8 +3,8 @@ package reads
 import (
 	"time"
 
+	"github.com/raftcheck/raftcheck/internal/cluster"
 	"github.com/raftcheck/raftcheck/labrpc"
-	"github.com/raftcheck/raftcheck/suites/cluster"
 )
 
 // These scenarios are for leaders that answer reads by lease, without messages to other replicas

@@ -5,7 +5,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/raftcheck/raftcheck/suites/cluster"
+	"github.com/raftcheck/raftcheck/internal/cluster"
 )
 
 const (

@@ -3,8 +3,8 @@ package reads
 import (
 	"time"
 
+	"github.com/raftcheck/raftcheck/internal/cluster"
 	"github.com/raftcheck/raftcheck/labrpc"
-	"github.com/raftcheck/raftcheck/suites/cluster"
 )
 
 // oldSide disconnects a leader and one follower from the majority, and writes on the

@@ -6,8 +6,8 @@
 package reads
 
 import (
+	"github.com/raftcheck/raftcheck/internal/runner"
 	"github.com/raftcheck/raftcheck/raftiface"
-	"github.com/raftcheck/raftcheck/suites/runner"
 )
 
 // What scenarios need that are about reads beside the log.

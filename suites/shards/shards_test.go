@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"github.com/raftcheck/raftcheck/examples/kv"
-	"github.com/raftcheck/raftcheck/suites/runner"
+	"github.com/raftcheck/raftcheck/internal/runner"
 	"github.com/raftcheck/raftcheck/suites/shards"
 )
 

@@ -2,7 +2,7 @@
 // read and write while the shards move between the groups.
 package shards
 
-import "github.com/raftcheck/raftcheck/suites/runner"
+import "github.com/raftcheck/raftcheck/internal/runner"
 
 // The sources of the scenarios.
 const (

@@ -4,9 +4,9 @@ import (
 	"strings"
 	"time"
 
+	"github.com/raftcheck/raftcheck/internal/cluster"
 	"github.com/raftcheck/raftcheck/labrpc"
 	"github.com/raftcheck/raftcheck/raftiface"
-	"github.com/raftcheck/raftcheck/suites/cluster"
 )
 
 // overtaken duplicates all messages and delays many of them by so much that messages of the next

@@ -3,8 +3,8 @@ package transfer
 import (
 	"time"
 
+	"github.com/raftcheck/raftcheck/internal/cluster"
 	"github.com/raftcheck/raftcheck/labrpc"
-	"github.com/raftcheck/raftcheck/suites/cluster"
 )
 
 // around transfers leadership from one replica to the next while clients write. The old

@@ -3,8 +3,8 @@ package transfer_test
 import (
 	"testing"
 
+	"github.com/raftcheck/raftcheck/internal/runner"
 	"github.com/raftcheck/raftcheck/raft"
-	"github.com/raftcheck/raftcheck/suites/runner"
 	"github.com/raftcheck/raftcheck/suites/transfer"
 )
 

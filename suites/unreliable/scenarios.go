@@ -3,8 +3,8 @@ package unreliable
 import (
 	"time"
 
+	"github.com/raftcheck/raftcheck/internal/cluster"
 	"github.com/raftcheck/raftcheck/labrpc"
-	"github.com/raftcheck/raftcheck/suites/cluster"
 )
 
 // timeout is how long a commit may take on a network that loses messages, so

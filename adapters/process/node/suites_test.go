@@ -10,10 +10,10 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/raftcheck/raftcheck/adapters/process/node"
+	"github.com/raftcheck/raftcheck/internal/results"
+	"github.com/raftcheck/raftcheck/internal/runner"
 	"github.com/raftcheck/raftcheck/internal/testenv"
 	"github.com/raftcheck/raftcheck/suites"
-	"github.com/raftcheck/raftcheck/suites/results"
-	"github.com/raftcheck/raftcheck/suites/runner"
 )
 
 // python returns the command that runs the example. It asks Python for its path, because

@@ -11,7 +11,7 @@ LDLIBS := $(shell pkg-config --libs $(PACKAGES) 2>&1)
 ifeq ($(shell pkg-config --exists $(PACKAGES) && echo found),found)
 
 judge: node
-	go run ../../.. run -known -- ./node
+	go run ../../../cmd/raftcheck run -known -- ./node
 
 node: node.c io.c fsm.c disk.c codec.c known.c node.h Makefile
 	$(CC) $(CFLAGS) -o $@ $(filter %.c,$^) $(LDLIBS)

@@ -1,0 +1,110 @@
+package main
+
+import (
+	"bytes"
+	"context"
+	"flag"
+	"fmt"
+	"io"
+	"os"
+	"time"
+
+	"github.com/raftcheck/raftcheck/checker"
+	"github.com/raftcheck/raftcheck/internal/cli"
+)
+
+const checkUsage = "raftcheck check [flags] HISTORY   (of Jepsen or raftcheck, as EDN or JSON; - for standard input)"
+
+// check is the command raftcheck check. Its exit code is 2 if the result is unknown.
+func check(ctx context.Context, args []string, stdout, stderr io.Writer) (exit int) {
+	exit, err := checkHistory(ctx, args, stdout)
+	return cli.Finish("check", exit, err, stderr)
+}
+
+func checkHistory(ctx context.Context, args []string, stdout io.Writer) (exit int, err error) {
+	flags := flag.NewFlagSet("check", flag.ContinueOnError)
+	limit := flags.Duration("for", checker.DefaultTime, "give up the search after this `time`")
+	page := flags.String("o", "", "HTML `file` for a drawing of the history")
+	files, err := cli.Parse(flags, args, checkUsage, stdout)
+	switch {
+	case err != nil:
+		return 0, err
+	case len(files) != 1:
+		return cli.NotChecked, fmt.Errorf("want one history, got %d\nusage: %s", len(files), checkUsage)
+	case *limit <= 0:
+		return cli.NotChecked, fmt.Errorf("-for: want a time above 0, got %v", *limit)
+	case isSameFile(*page, files[0]):
+		return cli.NotChecked, fmt.Errorf("-o: the drawing would replace the history %s", files[0])
+	}
+	h, err := await(ctx, func() (checker.History, error) { return readHistory(files[0]) })
+	if err != nil {
+		return cli.NotChecked, err
+	}
+	// The limit of Check covers only Porcupine's long searches. The rest can be slow on a huge history.
+	longest := 2*min(*limit, 1000*time.Hour) + checker.DefaultTime
+	tooSlow := fmt.Errorf("undecided after %v; -for gives more time", longest)
+	ctx, cancel := context.WithTimeoutCause(ctx, longest, tooSlow)
+	defer cancel()
+	r, err := await(ctx, func() (checker.Result, error) { return checker.Check(h, *limit), nil })
+	if err != nil {
+		return cli.NotChecked, err
+	}
+	fmt.Fprintln(stdout, r.Explain())
+	if *page != "" {
+		if err := draw(*page, r); err != nil {
+			return cli.NotChecked, fmt.Errorf("-o: %w", err)
+		}
+	}
+	switch r.Verdict {
+	case checker.Ok:
+		return cli.Passed, nil
+	case checker.Illegal:
+		return cli.Failed, nil
+	}
+	return cli.NotChecked, nil
+}
+
+// await returns the result of f, or an error when the context ends. Then f runs until the process exits.
+func await[T any](ctx context.Context, f func() (T, error)) (none T, _ error) {
+	var result T
+	done := make(chan error, 1)
+	go func() {
+		var err error
+		result, err = f()
+		done <- err
+	}()
+	select {
+	case err := <-done:
+		return result, err
+	case <-ctx.Done():
+		return none, context.Cause(ctx)
+	}
+}
+
+func isSameFile(a, b string) bool {
+	first, errA := os.Stat(a)
+	second, errB := os.Stat(b)
+	return errA == nil && errB == nil && os.SameFile(first, second)
+}
+
+func readHistory(name string) (h checker.History, err error) {
+	f := os.Stdin
+	if name != "-" {
+		if f, err = os.Open(name); err != nil {
+			return nil, err
+		}
+		defer f.Close()
+	}
+	if h, err = checker.ReadHistory(f); err != nil {
+		return nil, fmt.Errorf("%s: %w", name, err)
+	}
+	return h, nil
+}
+
+func draw(name string, r checker.Result) error {
+	var page bytes.Buffer
+	if err := r.WriteHTML(&page); err != nil {
+		return err
+	}
+	return os.WriteFile(name, page.Bytes(), 0o666)
+}

@@ -1,0 +1,63 @@
+package exact
+
+import (
+	"context"
+	"errors"
+	"flag"
+	"fmt"
+	"io"
+	"os"
+	"os/exec"
+	"time"
+
+	"github.com/raftcheck/raftcheck/internal/cli"
+	"github.com/raftcheck/raftcheck/internal/goruntime"
+	"github.com/raftcheck/raftcheck/internal/process"
+)
+
+const usage = "raftcheck exact -- COMMAND [ARGUMENTS]   (such as go test ./...)"
+
+// Main is the command raftcheck exact. It returns the exit code of the command that it runs,
+// or 2 if it cannot run the command.
+func Main(ctx context.Context, args []string, stdout, stderr io.Writer) (exit int) {
+	exit, err := run(ctx, args, stdout, stderr)
+	return cli.Finish("exact", exit, err, stderr)
+}
+
+func run(ctx context.Context, args []string, stdout, stderr io.Writer) (exit int, err error) {
+	flags := flag.NewFlagSet("exact", flag.ContinueOnError)
+	command, err := cli.ParseCommand(flags, args, usage, stdout)
+	if err != nil {
+		return 0, err
+	}
+	return runWith(ctx, command, stdout, stderr)
+}
+
+// runWith runs a command with the changed runtime.
+func runWith(ctx context.Context, args []string, stdout, stderr io.Writer) (exit int, err error) {
+	temp, err := os.MkdirTemp("", "raftcheck-exact-")
+	if err != nil {
+		return 0, err
+	}
+	defer os.RemoveAll(temp)
+	toolchain, err := goruntime.Go(temp)
+	if err != nil {
+		return 0, err
+	}
+	if toolchain.Note != "" {
+		fmt.Fprintln(stderr, "raftcheck exact:", toolchain.Note)
+	}
+	if args[0] == "go" {
+		args[0] = toolchain.Go
+	}
+	command := exec.CommandContext(ctx, args[0], args[1:]...)
+	command.Stdout, command.Stderr = stdout, stderr
+	command.Env = append(os.Environ(), toolchain.Env...)
+	process.AskAllToEnd(command)
+	command.WaitDelay = 10 * time.Second
+	err = command.Run()
+	if failed := new(exec.ExitError); errors.As(err, &failed) {
+		return max(1, failed.ExitCode()), nil
+	}
+	return 0, err
+}

@@ -1,0 +1,234 @@
+// Package lab tests the Raft in a checkout of the MIT 6.824 and 6.5840 labs, of any year
+// since 2016, or of a course that builds on them. It also tests the Raft of
+// TinyKV (tinykv.go). It is the subcommand lab of raftcheck.
+//
+// It copies the student's Go files to a module in a temporary directory. There, the
+// packages of the lab (labrpc, labgob, tester1, the Persister) are replaced by stand-ins
+// that use raftcheck's network and storage. The module has a test that runs all suites.
+// Each scenario runs in a process of its own, so a hang, a panic or a log.Fatal fails
+// only that scenario. Positions in panics and errors are those in the student's files,
+// and the checkout is not changed.
+package lab
+
+import (
+	"context"
+	"errors"
+	"flag"
+	"fmt"
+	"io"
+	"path"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/raftcheck/raftcheck/adapters/lab/glue"
+	"github.com/raftcheck/raftcheck/cmd/raftcheck/internal/launch"
+	"github.com/raftcheck/raftcheck/internal/cli"
+	"github.com/raftcheck/raftcheck/internal/process"
+	"github.com/raftcheck/raftcheck/internal/results"
+	"github.com/raftcheck/raftcheck/internal/rules"
+	"github.com/raftcheck/raftcheck/internal/runner"
+	"github.com/raftcheck/raftcheck/raftiface"
+	"github.com/raftcheck/raftcheck/suites/kv"
+	"github.com/raftcheck/raftcheck/suites/shards"
+)
+
+const usage = "raftcheck lab [flags] DIRECTORY   (such as ~/6.5840/src)"
+
+// The first parts of the labs. Part A is only about elections. In both, a Raft does not
+// persist anything yet.
+const partA, partB = "A", "B"
+
+type options struct {
+	launch.Flags
+	dir   string
+	part  string
+	race  bool
+	grade bool
+}
+
+// Main is the subcommand. It returns the exit code.
+func Main(ctx context.Context, args []string, stdout, stderr io.Writer) (exit int) {
+	o, err := parse(args, stdout)
+	defer o.Close()
+	if err == nil {
+		exit, err = o.test(ctx, stdout)
+	}
+	return cli.Finish("lab", exit, err, stderr)
+}
+
+func parse(args []string, stdout io.Writer) (o options, err error) {
+	flags := flag.NewFlagSet("lab", flag.ContinueOnError)
+	o.Define(flags)
+	o.Services = true
+	flags.StringVar(&o.part, "part", "", "`PART` of the lab: run only what a Raft can do after part A or part B")
+	flags.BoolVar(&o.race, "race", false, "build with the race detector; a race is a failure")
+	flags.BoolVar(&o.grade, "grade", false, "refuse code that could forge its result or change your files")
+	dirs, err := cli.Parse(flags, args, usage, stdout)
+	if err != nil {
+		return o, err
+	}
+	switch {
+	case len(dirs) != 1:
+		return o, fmt.Errorf("expected one directory, that of a lab checkout, got %d\nusage: %s", len(dirs), usage)
+	case o.part != "" && o.part != partA && o.part != partB:
+		return o, fmt.Errorf("-part must be A or B, got %q; for later parts, -run selects suites, such as -run agreement/", o.part)
+	}
+	if o.dir, err = filepath.Abs(dirs[0]); err != nil {
+		return o, err
+	}
+	if o.part != "" {
+		o.Ignore = strings.TrimPrefix(o.Ignore+","+string(rules.PersistBeforeReply), ",")
+	}
+	err = o.Check(func(sc runner.Scenario) bool {
+		return o.part == "" || sc.ElectionsOnly || o.part == partB && sc.Volatile
+	})
+	if err != nil && o.part != "" {
+		err = fmt.Errorf("%w (-part leaves only scenarios of the suites election and agreement)", err)
+	}
+	return o, err
+}
+
+// test tests one checkout. If that is impossible, the results say why.
+func (o *options) test(ctx context.Context, stdout io.Writer) (exit int, err error) {
+	temp, err := process.NewTemp("raftcheck-lab-")
+	if err != nil {
+		return 0, err
+	}
+	defer temp.Remove()
+	job, err := o.prepare(ctx, temp)
+	if err == nil {
+		exit, err = o.Execute(ctx, job, stdout)
+	} else if o.Out != "" {
+		problem := results.Problem{Where: o.dir, Text: err.Error()}
+		err = errors.Join(err, results.Append(o.Out, results.Line{Problem: &problem}))
+	}
+	if o.Out == "" {
+		return exit, err
+	}
+	r, unread := results.Read(o.Out)
+	if unread == nil {
+		unread = writeGrade(o.Out, r) // also replaces the grade of an earlier run
+	}
+	return exit, errors.Join(err, unread)
+}
+
+// subjectEnv is set in a process that collects the results of a checkout. It is a subject
+// as JSON.
+const subjectEnv = "RAFTCHECK_LAB_SUBJECT"
+
+// A subject is the Raft of a checkout for the process that collects its results. That
+// process has no code of the student, so such code cannot change the results. It starts
+// the program for each scenario.
+type subject struct {
+	Program     []string // the command that runs the test binary
+	Description glue.Description
+	Services    []describedService
+}
+
+// A describedService is a service without its code.
+type describedService struct{ Name, Suite string }
+
+// RunSuites runs the suites, and exits, if [Main] started this process for that.
+func RunSuites() {
+	launch.RunSuites(subjectEnv, func(s subject) (raftiface.Implementation, []raftiface.Service, error) {
+		runner.Program = s.Program
+		elsewhere := errors.New("the code of a lab runs in a process of its own")
+		impl := s.Description.Implementation(func(raftiface.Env) (raftiface.Raft, error) { return nil, elsewhere })
+		var services []raftiface.Service
+		for _, described := range s.Services {
+			service := glue.DescribeService(described.Name)
+			service.Start = func(raftiface.ServerEnv) (raftiface.Server, error) { return nil, elsewhere }
+			service.NewClient = func(raftiface.ClientEnv) raftiface.Client { panic(elsewhere) }
+			switch described.Suite {
+			case kv.Single.Name:
+				service.Single = true
+			case shards.Suite.Name:
+				service.Shards = &raftiface.Shards{}
+			}
+			services = append(services, service)
+		}
+		return impl, services, nil
+	})
+}
+
+// prepare builds the test binary for a checkout.
+func (o *options) prepare(ctx context.Context, temp process.Temp) (job launch.Job, err error) {
+	c, err := detect(o.dir, o.grade)
+	if err != nil {
+		return job, err
+	}
+	b, err := newBuilder(temp, o.race, o.grade)
+	if err != nil {
+		return job, err
+	}
+	c.services = slices.DeleteFunc(c.services, func(s *service) bool { return !o.Has(s.suite) })
+	if err := assemble(c, b.dir, o.part == partA); err != nil {
+		return job, err
+	}
+	description, notes, err := b.buildAndExamine(ctx, c)
+	if err != nil {
+		return job, err
+	}
+	s := subject{Program: b.program(), Description: description}
+	tested := []string{c.raftDir()}
+	var skipped []results.Skipped
+	for _, suite := range []string{kv.Single.Name, kv.Suite.Name, shards.Suite.Name} {
+		switch found := c.serviceFor(suite); {
+		case !o.Has(suite):
+		case found != nil && found.problem == "":
+			s.Services = append(s.Services, describedService{c.dir(found), suite})
+			tested = append(tested, path.Base(found.pkg))
+		default:
+			dropped, areLeft := o.Drop(suite)
+			if !areLeft {
+				return job, errors.New("nothing to test. " + c.missing(suite))
+			}
+			for _, name := range dropped {
+				skipped = append(skipped, results.Skipped{
+					Suite: suite, Scenario: name, Reason: c.missing(suite), Lacking: []string{"service for suite " + suite},
+					Broken: found != nil && found.problem != unwritten,
+				})
+			}
+		}
+	}
+	job = launch.Job{
+		Tested:   strings.Join(tested, ", "),
+		Variable: subjectEnv,
+		Subject:  s,
+		Environ:  b.environ,
+		Env:      b.environ, // graded code always has one processor, see newBuilder
+		Replay:   o.replay(),
+		Skipped:  skipped,
+		Notes: func(r *results.Results) []string {
+			if o.part == "" && commitsNothing(r) {
+				return append(notes, "No scenario committed a command. If your Raft only elects leaders so far, use -part A.")
+			}
+			return notes
+		},
+	}
+	return job, nil
+}
+
+// commitsNothing reports whether no scenario committed a command, and some failed for it.
+func commitsNothing(r *results.Results) bool {
+	return !slices.ContainsFunc(r.Runs, func(r results.Run) bool { return r.Commits > 0 }) &&
+		slices.ContainsFunc(r.Runs, func(r results.Run) bool {
+			return r.Failure != nil && (r.Failure.Property == rules.CommitLiveness || r.Failure.Property == rules.StartIndex)
+		})
+}
+
+// replay returns the command that replay lines name.
+func (o *options) replay() string {
+	words := []string{"lab", o.dir}
+	if o.part != "" {
+		words = append(words, "-part", o.part)
+	}
+	if o.race {
+		words = append(words, "-race")
+	}
+	if o.grade {
+		words = append(words, "-grade")
+	}
+	return o.Replay(words...)
+}

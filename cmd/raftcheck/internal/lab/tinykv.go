@@ -1,0 +1,45 @@
+package lab
+
+import (
+	"go/ast"
+	"path"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/raftcheck/raftcheck/internal/project"
+)
+
+// protobuf is the only package of another module that TinyKV's Raft needs. It uses package unsafe, so the
+// Raft gets a stand-in.
+const protobuf, protobufStandIn = "github.com/golang/protobuf/proto", project.Module + "/adapters/lab/protobuf"
+
+// detectTinyKV returns the Raft of a TinyKV checkout, or nil.
+func detectTinyKV(dir string) *checkout {
+	c := &checkout{top: dir, raft: "raft", tinyKV: true}
+	files, _, _ := readPackage(dir, filepath.Join(dir, c.raft)) // findRaft reports the error
+	if !slices.ContainsFunc(files, func(s source) bool { return s.function("NewRawNode") != nil }) {
+		return nil
+	}
+	for _, s := range files {
+		// The course's own tests call these functions, which write files.
+		c.sources = append(c.sources, s.only(func(d ast.Decl) bool {
+			f, ok := d.(*ast.FuncDecl)
+			return !ok || f.Name.Name != "diffu" && f.Name.Name != "mustTemp"
+		}))
+	}
+	return c
+}
+
+// writeTinyKVTest writes the test that runs the suites.
+func (m *module) writeTinyKVTest() error {
+	text, err := shims.ReadFile("shims/tinykv/raft.go")
+	if err != nil {
+		return err
+	}
+	edits := []string{"//go:build ignore\n", "", "github.com/pingcap-incubator/tinykv", modulePath}
+	if m.c.lacks("handleSnapshot") {
+		edits = append(edits, "Snapshots: true", "Snapshots: false")
+	}
+	return m.write(path.Join(testPackage, "raft_test.go"), strings.NewReplacer(edits...).Replace(string(text)))
+}

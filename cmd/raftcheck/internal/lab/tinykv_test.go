@@ -1,0 +1,31 @@
+package lab
+
+import (
+	"os"
+	"path/filepath"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/raftcheck/raftcheck/internal/results"
+	"github.com/raftcheck/raftcheck/internal/testenv"
+)
+
+// TestTinyKV tests a correct Raft in the shape of TinyKV, and a Raft that forgets its votes.
+func TestTinyKV(t *testing.T) {
+	t.Parallel()
+	scenarios := "snapshot/^Install(Crash)?$"
+	if testenv.IsLong(t) {
+		scenarios = "snapshot/"
+	}
+	r, stdout := execute(t, built(t, filepath.Join("testdata", "tinykv")), "-run", scenarios)
+	require.Equal(t, results.Passed, r.Verdict(), stdout)
+
+	dir := t.TempDir()
+	require.NoError(t, os.CopyFS(dir, os.DirFS(filepath.Join("testdata", "tinykv"))))
+	replaceIn(t, filepath.Join(dir, "raft", "raft.go"), "r.Vote, r.elapsed = m.From, 0", "r.elapsed = 0")
+	replaceIn(t, filepath.Join(dir, "raft", "raft.go"), "func (r *Raft) tick() {", "func (r *Raft) handleSnapshot(pb.Message) {}\n\nfunc (r *Raft) tick() {")
+	r, stdout = execute(t, built(t, dir), "-run", "VoteSurvivesCrash|^Install$")
+	require.Len(t, r.Runs, 1, stdout)
+	require.Contains(t, stdout, "failed: election/VoteSurvivesCrash, seed 1: One Vote")
+}

@@ -1,0 +1,217 @@
+// Package launch runs the suites for the subcommands of raftcheck that test one
+// implementation. It has their common flags, starts the test binary, and prints failures while it
+// runs and a summary at the end.
+package launch
+
+import (
+	"encoding/json"
+	"flag"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"runtime"
+	"slices"
+	"strings"
+	"sync"
+
+	"github.com/raftcheck/raftcheck/internal/cluster"
+	"github.com/raftcheck/raftcheck/internal/process"
+	"github.com/raftcheck/raftcheck/internal/project"
+	"github.com/raftcheck/raftcheck/internal/results"
+	"github.com/raftcheck/raftcheck/internal/runner"
+	"github.com/raftcheck/raftcheck/suites"
+	"github.com/raftcheck/raftcheck/suites/chaos"
+	"github.com/raftcheck/raftcheck/suites/kv"
+)
+
+// Flags are the flags that the subcommands share.
+type Flags struct {
+	Run      string // a pattern; "" matches all scenarios
+	Seed     uint64
+	Seeds    int
+	Out      string // the directory for results; "" for a new temporary directory
+	Schedule string // a file; "" for none
+	Ignore   string // message rules, separated by commas
+	Change   string // see [cluster.ParseChanges]
+
+	// Services adds the suites for services to those that users can choose from.
+	Services bool
+
+	// Lenient means that a part of Run may match only scenarios that the implementation does not support.
+	Lenient bool
+
+	wishes []wish
+	chosen []suite
+	dir    *results.Dir
+}
+
+// Define defines the flags.
+func (f *Flags) Define(flags *flag.FlagSet) {
+	flags.StringVar(&f.Run, "run", "", "run only the scenarios that match `PATTERN`: election/, ReElection or election/ReElection")
+	flags.Uint64Var(&f.Seed, "seed", 1, "first seed")
+	flags.IntVar(&f.Seeds, "seeds", 1, "run each scenario with `N` seeds")
+	flags.StringVar(&f.Out, "o", "", "write results and reports to `DIR` (default: a new temporary directory)")
+	flags.StringVar(&f.Ignore, "ignore", "", "`RULES` for messages that are not checked, separated by commas, such as \"One Vote\"")
+	flags.StringVar(&f.Change, "change", "", "`CHANGES` to one run, such as \"0.9s: crash 1; 1.002775s: lose 1->2\"")
+	flags.StringVar(&f.Schedule, "schedule", "", "run only the schedule in `FILE`, which a failure of suite chaos left")
+}
+
+// Check validates the flags and selects the scenarios among those for which may
+// returns true. It creates the directory for results if the user names one, and
+// deletes the results of an earlier run there.
+func (f *Flags) Check(may func(runner.Scenario) bool) (err error) {
+	if f.Seeds < 1 {
+		return fmt.Errorf("-seeds must be at least 1, got %d", f.Seeds)
+	}
+	if _, err := cluster.ParseChanges(f.Change); err != nil {
+		return fmt.Errorf("-change: %w", err)
+	}
+	if f.Schedule != "" {
+		if _, err := chaos.ReadFile(f.Schedule); err != nil {
+			return fmt.Errorf("-schedule: %w", err)
+		}
+	}
+	for _, path := range []*string{&f.Out, &f.Schedule} {
+		if *path == "" {
+			continue
+		}
+		if *path, err = filepath.Abs(*path); err != nil {
+			return err
+		}
+	}
+	if f.chosen, err = f.choose(may); err != nil || f.Out == "" {
+		return err
+	}
+	return f.openDir()
+}
+
+// openDir opens the directory for results.
+func (f *Flags) openDir() (err error) {
+	if f.dir, err = results.OpenDir(f.Out); err != nil {
+		return fmt.Errorf("-o: %w", err)
+	}
+	f.Out = f.dir.Path
+	return nil
+}
+
+// Close unlocks the directory for results, if there is one.
+func (f *Flags) Close() {
+	if f.dir != nil {
+		f.dir.Close()
+	}
+}
+
+// A suite has the scenarios of one suite that are to run.
+type suite struct {
+	name      string
+	scenarios []string
+}
+
+// choose returns the scenarios that -run matches. It is an error if an alternative of the pattern matches nothing.
+func (f *Flags) choose(may func(runner.Scenario) bool) (all []suite, err error) {
+	available := f.available(may)
+	var names []string
+	for _, s := range available {
+		for _, name := range s.scenarios {
+			names = append(names, s.name+"/"+name)
+		}
+	}
+	if f.wishes, err = wishes(f.Run, names); err != nil {
+		return nil, err
+	}
+	for _, s := range available {
+		s.scenarios = slices.DeleteFunc(s.scenarios, func(name string) bool {
+			return !slices.ContainsFunc(f.wishes, func(w wish) bool { return slices.Contains(w.scenarios, s.name+"/"+name) })
+		})
+		if len(s.scenarios) > 0 {
+			all = append(all, s)
+		}
+	}
+	return all, nil
+}
+
+// unmet returns a problem for each alternative of -run of which no scenario was checked.
+func (f *Flags) unmet(r *results.Results) (lines []results.Line) {
+	if f.Lenient || len(f.wishes) == 1 { // then the verdict needs evidence anyway
+		return nil
+	}
+	for _, w := range f.wishes {
+		if !slices.ContainsFunc(r.Runs, func(run results.Run) bool {
+			return slices.Contains(w.scenarios, run.Name()) && (run.IsEvidence() || run.Failure != nil)
+		}) {
+			problem := &results.Problem{Where: "-run " + w.pattern, Text: "no scenario of these was checked"}
+			lines = append(lines, results.Line{Problem: problem})
+		}
+	}
+	return lines
+}
+
+// Has reports whether the user chose scenarios of a suite.
+func (f *Flags) Has(name string) bool {
+	return slices.ContainsFunc(f.chosen, func(s suite) bool { return s.name == name })
+}
+
+// Drop removes the scenarios of a suite and returns their names. It reports whether others are left.
+func (f *Flags) Drop(name string) (dropped []string, areLeft bool) {
+	if i := slices.IndexFunc(f.chosen, func(s suite) bool { return s.name == name }); i >= 0 {
+		dropped = f.chosen[i].scenarios
+		f.chosen = slices.Delete(f.chosen, i, i+1)
+	}
+	return dropped, len(f.chosen) > 0
+}
+
+// available returns the scenarios to choose from.
+func (f *Flags) available(may func(runner.Scenario) bool) (all []suite) {
+	if f.Schedule != "" {
+		if f.Services && strings.HasPrefix(f.Run, kv.Suite.Name+"/") {
+			return []suite{{kv.Suite.Name, []string{chaos.FileScenario}}}
+		}
+		return []suite{{chaos.Suite.Name, []string{chaos.FileScenario}}}
+	}
+	possible := suites.All()
+	if f.Services {
+		possible = append(possible, suites.Services()...)
+	}
+	for _, s := range possible {
+		available := suite{name: s.Name}
+		for _, sc := range s.Scenarios {
+			if may(sc) {
+				available.scenarios = append(available.scenarios, sc.Name)
+			}
+		}
+		all = append(all, available)
+	}
+	return all
+}
+
+// Source returns the directory of the module that this program was built from. A released program was built on
+// another machine, with -trimpath, so the go command downloads the module.
+var Source = sync.OnceValue(func() string {
+	_, file, _, _ := runtime.Caller(0)
+	module := struct{ Dir string }{filepath.Join(filepath.Dir(file), "../../../..")}
+	if !filepath.IsAbs(file) {
+		download := exec.Command("go", "mod", "download", "-json", project.Module+"@"+project.Version())
+		download.Dir = os.TempDir() // not in the user's module
+		if output, err := download.Output(); err == nil {
+			json.Unmarshal(output, &module)
+		}
+	}
+	return module.Dir
+})
+
+// Replay returns the shell command that runs a subcommand, with the flags that change
+// how a scenario runs. It works in any directory.
+func (f *Flags) Replay(subcommand ...string) string {
+	words := []string{"go", "-C", Source(), "run", "./cmd/raftcheck"}
+	if _, version, released := strings.Cut(filepath.Base(Source()), "@"); released {
+		words = []string{"go", "run", project.Command + "@" + version}
+	} else if !filepath.IsAbs(Source()) {
+		words = []string{"raftcheck"}
+	}
+	words = append(words, subcommand...)
+	if f.Schedule != "" {
+		words = append(words, "-schedule="+f.Schedule)
+	}
+	return process.Shell(words...)
+}

@@ -1,0 +1,184 @@
+package run
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/raftcheck/raftcheck/internal/cli"
+	"github.com/raftcheck/raftcheck/internal/process"
+	"github.com/raftcheck/raftcheck/internal/testenv"
+)
+
+// commandEnv makes the test binary run the command.
+const commandEnv = "PROCESS_TEST_COMMAND"
+
+func TestMain(m *testing.M) {
+	RunSuites()
+	if os.Getenv(commandEnv) != "" {
+		os.Exit(Main(process.UntilAsked(os.Stderr), os.Args[1:], os.Stdout, os.Stderr))
+	}
+	os.Exit(m.Run())
+}
+
+// command runs the subcommand and returns what it printed.
+func command(t *testing.T, args ...string) (exit int, stdout, stderr string) {
+	t.Helper()
+	var out, errs bytes.Buffer
+	exit = Main(t.Context(), args, &out, &errs)
+	return exit, out.String(), errs.String()
+}
+
+// shell is a node that answers hello, and gives the same answer to all other events.
+func shell(hello, answer string) []string {
+	return []string{"--", "sh", "-c", `while read -r line; do case $line in *hello*) echo '` + hello + `';; *) echo '` + answer + `';; esac; done`}
+}
+
+const hello = `{"protocol":1,"name":"shell","version":"1"}`
+
+// allLead is a node whose replicas all claim to lead.
+var allLead = shell(hello, `{"term":1,"leader":true}`)
+
+const pythonNode = "../../../../examples/process/python/node.py"
+
+// example returns the example in Python.
+func example(t *testing.T) []string {
+	python, err := exec.LookPath("python3")
+	if err != nil {
+		testenv.Missing(t, "the example needs Python: %v", err)
+	}
+	return []string{"--", python, pythonNode}
+}
+
+func TestPassingNode(t *testing.T) {
+	exit, stdout, stderr := command(t, append([]string{"-run", "election/InitialElection", "-o", t.TempDir()}, example(t)...)...)
+	require.Equal(t, cli.Passed, exit, "%s%s", stdout, stderr)
+	require.Contains(t, stdout, "Testing python-example 1 with 1 scenario. Results: ")
+	require.Contains(t, stdout, "passed: 1 of 1 scenario passed\n")
+}
+
+func TestChangedNode(t *testing.T) {
+	exit, stdout, stderr := command(t, append([]string{"-run", "election/InitialElection", "-change", "0.1s: crash 7", "-o", t.TempDir()}, example(t)...)...)
+	require.Equal(t, cli.NotChecked, exit, "%s%s", stdout, stderr)
+	require.Contains(t, stdout, "a change matches nothing")
+	require.Contains(t, stdout, "-seed=1 '-change=0.1s: crash 7' -- ")
+
+	exit, _, stderr = command(t, append([]string{"-change", "crash 1"}, example(t)...)...)
+	require.Equal(t, cli.NotChecked, exit)
+	require.Contains(t, stderr, "-change: want a time and a change")
+}
+
+func TestFailingNode(t *testing.T) {
+	args := append([]string{"-run", "election/InitialElection", "-seed", "3", "-o", t.TempDir()}, allLead...)
+	exit, stdout, stderr := command(t, args...)
+	require.Equal(t, cli.Failed, exit, "%s%s", stdout, stderr)
+	require.Contains(t, stdout, "failed: election/InitialElection, seed 3: Election Safety\n")
+	require.Contains(t, stdout, "failed: 0 of 1 scenario passed\n")
+
+	replay := regexp.MustCompile(`replay: +go .* run \./cmd/raftcheck run (.*)`).FindStringSubmatch(stdout)
+	require.NotNil(t, replay, stdout)
+	out, err := exec.Command("sh", "-c", "printf '%s\\n' "+replay[1]).Output() // one word per line
+	require.NoError(t, err)
+	words := strings.Split(strings.TrimSpace(string(out)), "\n")
+	require.Equal(t, append([]string{"-run=election/InitialElection", "-seed=3"}, allLead...), words)
+}
+
+func TestReplayNamesFilesByTheirPath(t *testing.T) {
+	path, err := filepath.Abs(pythonNode)
+	require.NoError(t, err)
+	require.Equal(t, []string{"python3", path, "-x"}, absolute([]string{"python3", pythonNode, "-x"}))
+}
+
+// TestKnownFailures tests nodes that declare a failure in advance.
+func TestKnownFailures(t *testing.T) {
+	for _, c := range []struct {
+		known, says string
+		exit        int
+	}{
+		{`"property":"Election Safety","facts":"the leader of term 1$","address":"https://example.com/1"`, "Note: Election Safety failed, but does not count: known issue: all lead https://example.com/1 (1 run)\n", cli.NotChecked},
+		{`"property":"Election Safety","facts":"the leader of term 2"`, "did not fail as the known issue says (Election Safety: all lead)", cli.Failed},
+		{`"property":"One Vote","rare":true`, "failed: 0 of 1 scenario passed\n", cli.Failed},
+		{`"property":"Elections"`, `election/InitialElection names the unknown property "Elections"`, cli.NotChecked},
+	} {
+		node := shell(`{"protocol":1,"name":"shell","version":"1","known":[{"scenario":"election/InitialElection","reason":"all lead",`+c.known+`}]}`, `{"term":1,"leader":true}`)
+		exit, stdout, stderr := command(t, append([]string{"-known", "-run", "election/InitialElection", "-o", t.TempDir()}, node...)...)
+		require.Equal(t, c.exit, exit, "%s%s", stdout, stderr)
+		require.Contains(t, stdout+stderr, c.says)
+
+		exit, stdout, _ = command(t, append([]string{"-run", "election/InitialElection", "-o", t.TempDir()}, node...)...)
+		require.Equal(t, cli.Failed, exit, stdout)
+		require.Contains(t, stdout, "Note: The program declares failures as known. They count, unless you add -known.\n")
+	}
+}
+
+func TestUnusablePrograms(t *testing.T) {
+	for _, c := range []struct {
+		args []string
+		says string
+	}{
+		{nil, "want a command after --\nusage: raftcheck run [flags] -- COMMAND [ARGUMENTS]"},
+		{[]string{"--"}, "want a command after --"},
+		{[]string{"python3", "-u", "node.py"}, "want a command after --"},
+		{append([]string{"node"}, allLead...), "unexpected arguments before --: node\nusage: "},
+		{append([]string{"-color"}, allLead...), "flag provided but not defined: -color"},
+		{append([]string{"-run", "Nonesuch"}, allLead...), "-run Nonesuch matches no scenario; docs/scenarios.md lists them"},
+		{[]string{"--", "/nonesuch/node"}, "start the node /nonesuch/node: "},
+		{[]string{"--", "sh", "-c", "echo no such module >&2; exit 1"}, "event hello: expected a line, but its output ended\nthe process ended by itself: exit status 1; its last lines on standard error:\n  no such module"},
+	} {
+		exit, stdout, stderr := command(t, c.args...)
+		require.Equal(t, cli.NotChecked, exit, "%s%s", stdout, stderr)
+		require.Contains(t, stderr, "raftcheck run: ")
+		require.Contains(t, stderr, c.says)
+	}
+	exit, stdout, stderr := command(t, append([]string{"-run", "membership/On", "-o", t.TempDir()}, allLead...)...)
+	require.Equal(t, cli.NotChecked, exit, stderr)
+	require.Regexp(t, `\nnot checked: 0 of 0 scenarios passed, \d+ skipped \(no Membership\)\n$`, stdout)
+
+	exit, stdout, _ = command(t, append([]string{"-run", "InitialElection|membership/", "-o", t.TempDir()}, example(t)...)...)
+	require.Equal(t, cli.NotChecked, exit, stdout)
+	require.Contains(t, stdout, "-run membership/: no scenario of these was checked\n")
+}
+
+func TestInterrupted(t *testing.T) {
+	ctx, cancel := context.WithCancelCause(t.Context())
+	cancel(errors.New("hangup"))
+	var stdout, stderr bytes.Buffer
+	exit := Main(ctx, append([]string{"-run", "^(InitialElection|ReElection)$", "-o", t.TempDir()}, allLead...), &stdout, &stderr)
+	require.Equal(t, cli.NotChecked, exit, "%s%s", &stdout, &stderr)
+	require.Contains(t, stdout.String(), "interrupted (hangup): 2 of 2 scenarios did not run\nnot checked: 0 of 0 scenarios passed\n")
+}
+
+func TestCheck(t *testing.T) {
+	exit, stdout, stderr := command(t, append([]string{"-check", "-o", t.TempDir()}, example(t)...)...)
+	require.Equal(t, cli.Passed, exit, "%s%s", stdout, stderr)
+	require.Contains(t, stdout, "passed: 4 of 4 scenarios passed, 3 skipped (no LeaderTransfer, Membership, ReadIndex)\n")
+}
+
+func TestEventsAndAnswersArePrinted(t *testing.T) {
+	args := []string{"-v", "-run", "election/InitialElection", "-o", t.TempDir()}
+	exit, stdout, _ := command(t, append(args, shell(hello, `{"term":1,"leader":0}`)...)...)
+	require.Equal(t, cli.Failed, exit, stdout)
+	require.Regexp(t, `(?m)^0 ← {"now":0,"event":"init",.*}\n0 → {"term":1,"leader":0}$`, stdout)
+	require.Regexp(t, `leader: expected true or false, got 0\n *event:  {"now":0,"event":"init",.*}\n *answer: {"term":1,"leader":0}\n`, stdout)
+}
+
+// TestKilledNode tells a node that the machine kills from one that only says so.
+func TestKilledNode(t *testing.T) {
+	for end, want := range map[string]int{
+		"kill -9 $$": cli.NotChecked,
+		"echo 'out of memory (signal: killed)' >&2; exit 1": cli.Failed,
+	} {
+		node := `while read -r line; do case $line in *hello*) echo '` + hello + `';; *) ` + end + `;; esac; done`
+		exit, stdout, stderr := command(t, "-run", "election/InitialElection", "-o", t.TempDir(), "--", "sh", "-c", node)
+		require.Equal(t, want, exit, "%s%s", stdout, stderr)
+		require.Contains(t, stdout, "the process ended by itself")
+	}
+}

@@ -1,0 +1,263 @@
+package bubble
+
+import (
+	"fmt"
+	"regexp"
+	"runtime"
+	"slices"
+	"strconv"
+	"strings"
+)
+
+// A goroutine is an entry in a dump of all goroutines.
+type goroutine struct {
+	id      int
+	state   string // "chan send", "sync.Mutex.Lock", "running", …
+	durable bool   // durably blocked: waits for time, or for a goroutine of its bubble
+	bubble  int    // number of its bubble, 0 outside bubbles
+	stack   []frame
+	maker   frame // the go statement
+}
+
+// A frame is one line of a goroutine's stack.
+type frame struct {
+	function  string // "example.com/raft.(*Raft).ticker"
+	arguments string // "0xc000123456, 0x1", "..." if the function was inlined
+	position  string // "/home/…/raft.go:123"
+}
+
+// String returns the function and the position.
+func (f frame) String() string { return fmt.Sprintf("%s (%s)", f.function, f.position) }
+
+// header matches the first line of a goroutine. It has its number, and in brackets its state. How
+// long it has waited, its bubble and its labels may follow.
+var header = regexp.MustCompile(`^goroutine (\d+)(?: gp=\S+ m=\S+(?: mp=\S+)?)? \[(.*)\]:$`)
+
+// These are the sizes of a dump of all goroutines. A broken replica may have a million goroutines.
+// A complete dump would take minutes and gigabytes, and the first ten thousand are enough for a
+// diagnosis.
+const (
+	usualDump   = 1 << 20
+	largestDump = 16 << 20
+)
+
+// allGoroutines returns the goroutines of the process, as many as a dump holds. The caller's is the
+// first, then the oldest ones follow.
+func allGoroutines() []goroutine {
+	dump := dumpGoroutines(usualDump)
+	if len(dump) == usualDump {
+		dump = dumpGoroutines(largestDump)
+	}
+	return parseGoroutines(dump)
+}
+
+// currentGoroutine returns the caller's goroutine with a part of its stack.
+func currentGoroutine() goroutine {
+	dump := make([]byte, 1<<10)
+	return parseGoroutines(string(dump[:runtime.Stack(dump, false)]))[0]
+}
+
+func dumpGoroutines(size int) string {
+	dump := make([]byte, size)
+	return string(dump[:runtime.Stack(dump, true)])
+}
+
+func parseGoroutines(dump string) []goroutine {
+	var all []goroutine
+	for block := range strings.SplitSeq(strings.TrimSpace(dump), "\n\n") {
+		lines := strings.Split(block, "\n")
+		m := header.FindStringSubmatch(lines[0])
+		if m == nil {
+			continue
+		}
+		g := goroutine{}
+		g.id, _ = strconv.Atoi(m[1])
+		g.parseState(m[2])
+		g.parseStack(lines[1:])
+		all = append(all, g)
+	}
+	return all
+}
+
+// parseState parses the text in the brackets of a header, such as "chan send (durable), 2 minutes,
+// synctest bubble 7".
+func (g *goroutine) parseState(text string) {
+	text, _, _ = strings.Cut(text, " labels:{")
+	state, rest, _ := strings.Cut(text, ", ")
+	for _, remark := range []string{" (durable)", " (scan)", " (leaked)"} {
+		short, found := strings.CutSuffix(state, remark)
+		state = short
+		g.durable = g.durable || found && remark == " (durable)"
+	}
+	g.state = state
+	for part := range strings.SplitSeq(rest, ", ") {
+		if n, ok := strings.CutPrefix(part, "synctest bubble "); ok {
+			g.bubble, _ = strconv.Atoi(n)
+		}
+	}
+}
+
+// parseStack parses pairs of lines: a function, and its position.
+func (g *goroutine) parseStack(lines []string) {
+	for i := 0; i+1 < len(lines); i += 2 {
+		position, _, _ := strings.Cut(strings.TrimSpace(lines[i+1]), " +0x")
+		if made, ok := strings.CutPrefix(lines[i], "created by "); ok {
+			made, _, _ = strings.Cut(made, " in goroutine ")
+			g.maker = frame{function: made, position: position}
+			return
+		}
+		function, arguments := splitCall(lines[i])
+		g.stack = append(g.stack, frame{function, arguments, position})
+	}
+}
+
+// splitCall splits a line such as "raft.(*Raft).tick(0xc000012345, 0x1)".
+func splitCall(line string) (function, arguments string) {
+	if i := strings.LastIndex(line, "("); i > 0 {
+		return line[:i], strings.TrimSuffix(line[i+1:], ")")
+	}
+	return line, ""
+}
+
+// bubbleGoroutines returns the goroutines of the caller's bubble, without the caller and those of
+// synctest.
+func bubbleGoroutines() []goroutine {
+	all := allGoroutines()
+	return inBubble(all[1:], all[0].bubble)
+}
+
+func inBubble(all []goroutine, bubble int) []goroutine {
+	return slices.DeleteFunc(slices.Clone(all), func(g goroutine) bool { return g.bubble != bubble || bubble == 0 || g.isSynctest() })
+}
+
+// canRun reports whether the goroutine runs or is ready to run.
+func (g goroutine) canRun() bool { return g.state == "running" || g.state == "runnable" }
+
+func (g goroutine) isSynctest() bool {
+	return slices.ContainsFunc(g.stack, func(f frame) bool {
+		return f.function == "internal/synctest.Run" || f.function == "testing/synctest.testingSynctestTest"
+	})
+}
+
+// where returns the innermost frame outside the standard library.
+func (g goroutine) where() frame {
+	for _, f := range g.stack {
+		if !isStandard(f.function) {
+			return f
+		}
+	}
+	if len(g.stack) > 0 {
+		return g.stack[0]
+	}
+	return g.maker
+}
+
+// isOwn reports whether the goroutine is in raftcheck's code, not in the implementation's.
+func (g goroutine) isOwn() bool { return isOwnFunction(g.where().function) }
+
+// foreign returns the innermost frame that belongs to the implementation. It returns false if the
+// implementation has neither called nor started anything in this goroutine.
+func (g goroutine) foreign() (f frame, ok bool) {
+	for _, f := range append(slices.Clone(g.stack), g.maker) {
+		if f.function != "" && !isStandard(f.function) && !isOwnFunction(f.function) {
+			return f, true
+		}
+	}
+	return frame{}, false
+}
+
+// culprit returns the innermost frame of the implementation that is not a helper. Each package has a main type: the
+// receiver of its outermost method on the stack, such as Raft. All other functions are helpers, such as those of a type
+// Log, or a function that formats a message and panics. They have many callers, so they do not show the cause.
+func (g goroutine) culprit() string {
+	stack := slices.DeleteFunc(slices.Clone(g.stack), func(f frame) bool { return isStandard(f.function) || isOwnFunction(f.function) })
+	mainTypes := map[string]string{} // by package
+	for _, f := range slices.Backward(stack) {
+		if pkg, receiver := f.method(); mainTypes[pkg] == "" {
+			mainTypes[pkg] = receiver
+		}
+	}
+	for _, f := range stack {
+		if pkg, receiver := f.method(); receiver != "" && receiver == mainTypes[pkg] {
+			return f.String()
+		}
+	}
+	if len(stack) > 0 {
+		return stack[0].String()
+	}
+	return ""
+}
+
+// method returns the package and the type of a method with a pointer receiver. For other functions, receiver is "".
+func (f frame) method() (pkg, receiver string) {
+	pkg, rest, _ := strings.Cut(f.function, ".(*")
+	receiver, _, _ = strings.Cut(rest, ")")
+	return pkg, receiver
+}
+
+// isCalledIn reports whether the goroutine is in a call of raftcheck to this method of the
+// implementation.
+func (g goroutine) isCalledIn(method string) bool {
+	stack := slices.DeleteFunc(slices.Clone(g.stack), func(f frame) bool { return isStandard(f.function) })
+	for i, f := range stack {
+		if i > 0 && isOwnFunction(f.function) && !isOwnFunction(stack[i-1].function) {
+			return strings.HasSuffix(stack[i-1].function, "."+method)
+		}
+	}
+	return false
+}
+
+// own has raftcheck's packages that run during a run. Their locks are never delayed: a delay while the observer is
+// locked would stop the run for ever.
+var own = []string{"/suites/", "/internal/", "/labrpc.", "/labrpc/", "/checker.", "/storage.(*", "/adapters/lab/glue."}
+
+// ownInLabs has parts of the names of raftcheck's functions in the module of a student.
+var ownInLabs = []string{"/labrpc.(*ClientEnd).", ".(*Persister).", "/raftcheck_suites."}
+
+func isOwnFunction(function string) bool {
+	path, ok := strings.CutPrefix(function, "github.com/raftcheck/raftcheck")
+	if !ok {
+		return slices.ContainsFunc(ownInLabs, func(name string) bool { return strings.Contains(function, name) })
+	}
+	return slices.ContainsFunc(own, func(pkg string) bool { return strings.HasPrefix(path, pkg) })
+}
+
+// isStandard reports whether a function belongs to the standard library.
+func isStandard(function string) bool {
+	path, _, _ := strings.Cut(function, "(")
+	first, rest, nested := strings.Cut(path, "/")
+	if nested {
+		return !strings.Contains(first, ".") && slices.Contains(standardRoots, first) && rest != ""
+	}
+	pkg, _, _ := strings.Cut(first, ".")
+	return slices.Contains(standardRoots, pkg)
+}
+
+var standardRoots = []string{"runtime", "sync", "time", "internal", "reflect", "syscall", "os", "net", "io", "bufio", "testing", "encoding", "fmt", "context", "math", "sort", "slices", "maps", "strings", "bytes", "errors", "log", "iter", "panic"}
+
+// describe returns a description of goroutines. Equal ones are listed once, with their number.
+func describe(goroutines []goroutine) string {
+	type group struct {
+		goroutine
+		n int
+	}
+	var groups []*group
+	byPlace := map[string]*group{}
+	for _, g := range goroutines {
+		key := fmt.Sprint(g.state, g.stack, g.maker)
+		if byPlace[key] == nil {
+			byPlace[key] = &group{goroutine: g}
+			groups = append(groups, byPlace[key])
+		}
+		byPlace[key].n++
+	}
+	var b strings.Builder
+	for _, g := range groups {
+		fmt.Fprintf(&b, "%d goroutine(s) [%s]\n", g.n, g.state)
+		for _, f := range g.stack {
+			fmt.Fprintf(&b, "    %s\n        %s\n", f.function, f.position)
+		}
+		fmt.Fprintf(&b, "    created by %s\n        %s\n", g.maker.function, g.maker.position)
+	}
+	return b.String()
+}

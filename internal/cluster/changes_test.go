@@ -1,0 +1,126 @@
+package cluster
+
+import (
+	"fmt"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/raftcheck/raftcheck/internal/rules"
+	"github.com/raftcheck/raftcheck/labrpc/trace"
+	"github.com/raftcheck/raftcheck/raft"
+)
+
+func TestMalformedChanges(t *testing.T) {
+	for _, text := range []string{"crash 1", "1: crash 1", "-1s: crash 1", "25h: crash 1", "1s: crash", "1s: crash -1", "1s: lose 1", "1s: lose 1->2 #abc",
+		"1s: deliver 1->2", "1s: deliver 1->2 after soon", "1s: deliver 1->2 after 1s and -1s", "1s: skip", "1s: crash 1\nx"} {
+		_, err := ParseChanges("1s: restart 2;" + text)
+		require.ErrorContains(t, err, fmt.Sprintf("got %q", text))
+	}
+}
+
+// runChanged runs a scenario with changes on the reference Raft. It disconnects replica 2 from 2 s to 3 s, and then restarts it.
+func runChanged(t *testing.T, format string, args ...any) *rules.Result {
+	config := configFor(raft.Implementation())
+	var err error
+	config.Changes, err = ParseChanges(fmt.Sprintf(format, args...))
+	require.NoError(t, err)
+	return Run(t, config, func(c *Cluster) {
+		c.Sleep(2 * time.Second)
+		c.Disconnect(2)
+		c.Sleep(time.Second)
+		c.Connect(2)
+		c.Crash(2)
+		c.Restart(2)
+		c.Commit(3)
+	})
+}
+
+// eventsOf returns the events of a kind before the end of the scenario, which match a condition.
+func eventsOf(r *rules.Result, kind trace.Kind, match func(trace.Event) bool) []trace.Event {
+	return slices.DeleteFunc(r.Trace.Events(), func(e trace.Event) bool { return e.Kind != kind || e.At >= r.Virtual || match != nil && !match(e) })
+}
+
+func TestChangesOfMessages(t *testing.T) {
+	plain := runChanged(t, "")
+	for _, c := range []struct {
+		of     trace.Kind
+		change string
+		want   []time.Duration
+	}{
+		{trace.Delivered, "lose %d->%d", nil},
+		{trace.Delivered, "deliver %d->%d after 50ms and 70ms", []time.Duration{50 * time.Millisecond, 70 * time.Millisecond}},
+		{trace.Cut, "deliver %d->%d after 5ms", []time.Duration{5 * time.Millisecond}},
+	} {
+		id := eventsOf(plain, c.of, nil)[0].Message.ID
+		isIt := func(e trace.Event) bool { return e.Message.ID == id }
+		sent := eventsOf(plain, trace.Sent, isIt)[0]
+		r := runChanged(t, "%.6fs: "+c.change, sent.At.Seconds(), sent.From, sent.To)
+		require.Nil(t, r.Failure)
+		var delays []time.Duration
+		for _, e := range eventsOf(r, trace.Delivered, isIt) {
+			delays = append(delays, (e.At - sent.At).Round(time.Millisecond))
+		}
+		require.Equal(t, c.want, delays, c.change)
+
+		r = runChanged(t, "%.6fs: lose %d->%d #%016x", sent.At.Seconds(), sent.From, sent.To, id+1)
+		require.Equal(t, rules.UnmatchedChange, r.Failure.Property, "another message of that instant")
+	}
+}
+
+func TestCutOutlastsConnect(t *testing.T) {
+	r := runChanged(t, "1s: cut 0->2; 1s: cut 1→2")
+	require.Empty(t, eventsOf(r, trace.Delivered, func(e trace.Event) bool { return e.To == 2 && e.At > 1100*time.Millisecond }))
+	require.Equal(t, rules.Expectation, r.Failure.Property)
+	require.Contains(t, r.Failure.Facts[0], "Liveness")
+}
+
+func TestChangesOfReplicas(t *testing.T) {
+	crash := eventsOf(runChanged(t, ""), trace.Halted, nil)[0].At.Seconds()
+	for change, want := range map[string]string{
+		fmt.Sprintf("%.6fs: skip crash [2]", crash): "",
+		"1s: restart 1":                      "halt 1, boot 1, halt 2, boot 2, ",
+		"1s: crash 2":                        "halt 2, boot 2, ",
+		"1s: crash 1; 1.5s: restart 1":       "halt 1, boot 1, halt 2, boot 2, ",
+		"0.1s: crash 2 before its next save": "halt 2, boot 2, ",
+	} {
+		r, got := runChanged(t, "%s", change), ""
+		require.Nil(t, r.Failure, change)
+		for _, e := range r.Trace.Events() {
+			if e.Kind <= trace.Booted && e.At > 100*time.Millisecond && e.At < r.Virtual {
+				require.True(t, got != "" || e.At < 2*time.Second, "the change comes first")
+				got += fmt.Sprintf("%v %d, ", e.Kind, e.From)
+			}
+		}
+		require.Equal(t, want, got, change)
+	}
+}
+
+func TestUnmatchedChanges(t *testing.T) {
+	for _, change := range []string{"1.000000s: lose 0->1", "1.000000s: skip crash [2]", "1.000000s: crash 3", "1.000000s: cut 0->9", "0.000000s: restart 2", "99.000000s: crash 0"} {
+		f := runChanged(t, "%s", change).Failure
+		require.Equal(t, rules.UnmatchedChange, f.Property, change)
+		require.Equal(t, change, f.Facts[0])
+		require.Regexp(t, `^the run ended at .*: passed$`, f.Facts[1])
+	}
+}
+
+// TestExcuse checks which failures count in a run with a change at 1 s.
+func TestExcuse(t *testing.T) {
+	for _, c := range []struct {
+		property rules.Property
+		settling time.Duration
+		counts   bool
+	}{
+		{rules.NoPanic, 0, true}, {rules.StartIndex, 0, true}, {rules.Claim, 0, false}, {rules.Harness, 0, false}, {rules.CommitQuorum, 0, false},
+		{rules.CommitLiveness, 0, false}, {rules.CommitLiveness, time.Second / 2, false}, {rules.CommitLiveness, 2 * time.Second, true},
+	} {
+		s := &Sim{}
+		s.changes.settling.Store(int64(c.settling))
+		require.Equal(t, c.property, s.excuse(rules.Failure{Property: c.property}).Property, "before the change")
+		s.changes.latest.Store(int64(time.Second))
+		require.Equal(t, c.counts, s.excuse(rules.Failure{Property: c.property}).Property == c.property, c)
+	}
+}

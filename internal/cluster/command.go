@@ -1,0 +1,176 @@
+package cluster
+
+import (
+	"encoding/gob"
+	"fmt"
+	"io"
+	"strconv"
+
+	"github.com/raftcheck/raftcheck/checker"
+	"github.com/raftcheck/raftcheck/internal/rules"
+	"github.com/raftcheck/raftcheck/labrpc/trace"
+)
+
+// Command is the command that the service puts into the log. encoding/gob knows it by a short
+// name, because it is sent with every entry.
+type Command struct {
+	// ID is unique in a run.
+	ID    int
+	Input checker.Input
+}
+
+func init() {
+	gob.RegisterName("kv", Command{})
+
+	// The encoding of a type contains how many types the process has encoded before. Messages
+	// may contain it, and then it affects what happens to them. So this type is encoded first.
+	if err := gob.NewEncoder(io.Discard).Encode(Command{}); err != nil {
+		panic(fmt.Sprintf("cluster: encode a command: %v", err))
+	}
+}
+
+// String returns the name of the command in the trace.
+func (cmd Command) String() string { return "#" + strconv.Itoa(cmd.ID) + " " + cmd.Input.String() }
+
+// MarshalBinary implements [encoding.BinaryMarshaler]. It is faster than the reflection of
+// encoding/gob, and implementations encode commands often.
+func (cmd Command) MarshalBinary() ([]byte, error) {
+	b := appendNumbers(nil, cmd.ID)
+	return appendTexts(b, string(cmd.Input.Kind), cmd.Input.Key, cmd.Input.Value, cmd.Input.Expect), nil
+}
+
+// UnmarshalBinary implements [encoding.BinaryUnmarshaler].
+func (cmd *Command) UnmarshalBinary(data []byte) error {
+	r := reader{rest: data}
+	*cmd = Command{r.number(), checker.Input{Kind: checker.Kind(r.text()), Key: r.text(), Value: r.text(), Expect: r.text()}}
+	return r.end()
+}
+
+// A pending command was given to Start, and its result is not known.
+type pending struct {
+	index  int          // 0 until Start has returned
+	decide func(result) // called once
+}
+
+// A result is what a replica knows about a command that was given to Start.
+type result struct {
+	outcome checker.Outcome
+	output  checker.Output
+	index   int
+}
+
+// startCommand calls Start for an operation of the history. decide is called once with the result of the
+// command, and not at all if Start returns false.
+func (r *replica) startCommand(operation int, cmd Command, decide func(result)) (index, term int, isLeader bool) {
+	r.mu.Lock()
+	if r.isDown() {
+		r.mu.Unlock()
+		return 0, 0, false
+	}
+	p := &pending{decide: decide}
+	r.pending[cmd.ID] = p
+	r.mu.Unlock()
+
+	text := r.c.textOf(cmd)
+	r.c.started.Store(text, operation) // Start may never return
+	r.c.record(trace.Starting, r.number, trace.Event{Text: text})
+	r.c.callNow(r.number, "Start", func() { index, term, isLeader = r.raft.Start(cmd) })
+	r.recordStart(text, index, term, isLeader)
+
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	_, open := r.pending[cmd.ID]
+	switch {
+	case r.isDown():
+		return index, term, true
+	case !isLeader:
+		delete(r.pending, cmd.ID)
+	case open && index <= r.installed: // a snapshot came before Start returned
+		r.decideOneLocked(cmd.ID, result{outcome: checker.Unknown})
+	case open && index <= r.service.applied:
+		r.decideOneLocked(cmd.ID, result{outcome: checker.NeverHappened})
+	case open:
+		p.index = index
+	}
+	return index, term, isLeader
+}
+
+// decideLocked ends the pending commands at an index where a command was applied. The others at
+// this index never happen. The command may also have got another index than Start returned.
+func (r *replica) decideLocked(index, command int, res result) {
+	for id, p := range r.pending {
+		switch {
+		case id == command:
+			r.decideOneLocked(id, res)
+		case p.index == index:
+			r.decideOneLocked(id, result{outcome: checker.NeverHappened})
+		}
+	}
+}
+
+// decideOneLocked ends a pending command, if there is one with this ID.
+func (r *replica) decideOneLocked(id int, res result) {
+	if p := r.pending[id]; p != nil {
+		delete(r.pending, id)
+		p.decide(res)
+	}
+}
+
+// loseCommands is called when the replica crashes.
+func (r *replica) loseCommands() {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for id := range r.pending {
+		r.decideOneLocked(id, result{outcome: checker.Unknown})
+	}
+}
+
+// textOf returns the name of a command in the trace.
+func (c *Cluster) textOf(cmd Command) string {
+	text, known := c.texts.Load(cmd)
+	if !known {
+		text, _ = c.texts.LoadOrStore(cmd, cmd.String())
+	}
+	return text.(string)
+}
+
+// recordStart records what Start returned for a command.
+func (r *replica) recordStart(text string, index, term int, isLeader bool) {
+	switch {
+	case r.isDown():
+	case !isLeader:
+		r.c.started.Delete(text)
+		r.c.record(trace.Declined, r.number, trace.Event{Text: text})
+	case index < 1 || term < 0:
+		r.c.report(rules.StartIndex, fmt.Sprintf(
+			"Start(%s) on replica %d returned index %d, term %d and true; indexes start at 1, and terms are not negative", text, r.number, index, term))
+	default:
+		r.c.record(trace.Accepted, r.number, trace.Event{Text: text, Index: index, Term: term})
+	}
+}
+
+// completeHistory adds to the history what the log shows about operations without a result. A client may have started
+// several commands for an operation, but only after the earlier ones were lost.
+func (c *Cluster) completeHistory() {
+	history := c.recorder.History()
+	effects := map[int]int{} // by operation, see [rules.Checker.Effect]
+	for text, number := range c.started.Range {
+		operation := number.(int)
+		if history[operation-1].Outcome != checker.Unknown {
+			continue
+		}
+		index := rules.Ask(c.observer, func(c *rules.Checker) int { return c.Effect(text.(string)) })
+		if other, known := effects[operation]; known {
+			index = max(index, other)
+		}
+		effects[operation] = index
+	}
+	for operation, index := range effects {
+		switch {
+		case index > 0:
+			c.recorder.TookEffect(operation, index)
+		case index < 0:
+			c.recorder.NeverHappened(operation)
+		}
+	}
+}

@@ -1,0 +1,64 @@
+package cluster
+
+import (
+	"testing"
+	"testing/synctest"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/raftcheck/raftcheck/checker"
+	"github.com/raftcheck/raftcheck/labrpc/trace"
+	"github.com/raftcheck/raftcheck/raftiface"
+)
+
+// overtakenRaft is a Raft whose Start calls meanwhile before it returns.
+type overtakenRaft struct {
+	raftiface.Raft
+	meanwhile func(command any)
+}
+
+func (r overtakenRaft) Start(command any) (index, term int, isLeader bool) {
+	r.meanwhile(command)
+	return 1, 1, true
+}
+
+// TestStartIsOvertaken lets the service reach the index of a command before Start returns.
+func TestStartIsOvertaken(t *testing.T) {
+	write := Command{1, checker.Input{Kind: checker.Put, Key: "x", Value: "v"}}
+	other := Command{2, checker.Input{Kind: checker.Put, Key: "x", Value: "w"}}
+	for name, test := range map[string]struct {
+		meanwhile func(r *replica)
+		outcome   checker.Outcome
+	}{
+		"by the command": {func(r *replica) { r.apply(raftiface.ApplyMsg{CommandIndex: 1, Command: write}) }, checker.Done},
+		"by another one": {func(r *replica) { r.apply(raftiface.ApplyMsg{CommandIndex: 1, Command: other}) }, checker.NeverHappened},
+		"by a snapshot":  {func(r *replica) { r.install(snapshotOf(write)) }, checker.Unknown},
+		"by a later entry": {func(r *replica) {
+			r.install(snapshotOf(write))
+			r.apply(raftiface.ApplyMsg{CommandIndex: 2, Command: other})
+		}, checker.Unknown},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				c := newCluster(configFor(fakeImplementation()))
+				c.open()
+				defer c.net.Close()
+				r := &replica{instance: &instance{}, c: c, service: newService(), pending: map[int]*pending{}}
+				c.record(trace.Starting, 0, trace.Event{Text: c.textOf(other)})
+				c.record(trace.Compacted, 1, trace.Event{Index: 1, Text: nameOf(snapshotOf(write).Snapshot)})
+				r.raft = overtakenRaft{meanwhile: func(any) { test.meanwhile(r) }}
+				var got []checker.Outcome
+				r.startCommand(1, write, func(res result) { got = append(got, res.outcome) })
+				require.False(t, c.isStopping())
+				require.Equal(t, []checker.Outcome{test.outcome}, got)
+			})
+		})
+	}
+}
+
+// snapshotOf returns a snapshot of a service that has executed one command.
+func snapshotOf(cmd Command) raftiface.ApplyMsg {
+	s := newService()
+	s.apply(1, cmd)
+	return raftiface.ApplyMsg{SnapshotValid: true, SnapshotIndex: 1, SnapshotTerm: 1, Snapshot: s.snapshot()}
+}

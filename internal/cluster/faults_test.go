@@ -1,0 +1,114 @@
+package cluster
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/raftcheck/raftcheck/internal/bubble"
+	"github.com/raftcheck/raftcheck/internal/rules"
+	"github.com/raftcheck/raftcheck/raft"
+	"github.com/raftcheck/raftcheck/raftiface"
+)
+
+func TestNemesis(t *testing.T) {
+	met := map[string]int{}
+	r := runFake(t, func(c *Cluster) {
+		for range 100 {
+			c.Nemesis(func(replica int) { met["further"]++; require.Less(t, replica, c.Size()) })
+			for i := range c.Size() {
+				require.True(t, c.IsUp(i))
+			}
+		}
+	})
+	require.Nil(t, r.Failure, "%v", r.Failure)
+	for _, f := range r.Faults() {
+		kind, of, _ := strings.Cut(f.Text, " ")
+		met[kind]++
+		if kind == "partition" {
+			require.Regexp(t, `^\[\[\d\] \[\d \d\]\]$`, of, "a minority of three, and the others")
+		}
+	}
+	for _, kind := range []string{"disconnect", "heal", "crash", "partition", "further"} {
+		require.InDelta(t, 20, met[kind], 12, "%s of 100 faults of five equally likely kinds: %v", kind, met)
+	}
+	require.Equal(t, met["crash"], met["restart"])
+}
+
+// sleepy is a fakeRaft whose GetState takes twenty seconds.
+type sleepy struct{ *fakeRaft }
+
+func (p sleepy) GetState() (term int, isLeader bool) {
+	time.Sleep(20 * time.Second)
+	return p.fakeRaft.GetState()
+}
+
+// TestExactCallsMayTakeLongerDuringStalls has calls that take 20 s. Package exact runs this test with the changed runtime.
+func TestExactCallsMayTakeLongerDuringStalls(t *testing.T) {
+	if !bubble.IsExact() {
+		t.Skip("go test ./cmd/raftcheck/internal/exact runs this test")
+	}
+	impl := fakeImplementation()
+	start := impl.Make
+	impl.Make = func(env raftiface.Env) (raftiface.Raft, error) {
+		r, err := start(env)
+		return sleepy{r.(*fakeRaft)}, err
+	}
+	for _, stall := range []bool{true, false} {
+		r := Run(t, configFor(impl), func(c *Cluster) {
+			if stall {
+				c.StallLocks(1_000_000, time.Hour)
+			}
+			c.Sleep(time.Minute)
+			c.fail(rules.Claim, "the scenario ended")
+		})
+		require.NotNil(t, r.Failure)
+		if stall {
+			require.Equal(t, rules.Claim, r.Failure.Property, "%v", r.Failure)
+		} else {
+			require.Equal(t, rules.ContractStuck, r.Failure.Property)
+			require.Contains(t, r.Failure.Facts[0], "has not returned after 5s; it must return immediately")
+		}
+	}
+}
+
+func TestVolatileScenarioMustNotCrash(t *testing.T) {
+	config := configFor(raft.Implementation())
+	config.Volatile = true
+	for _, crash := range []func(c *Cluster){
+		func(c *Cluster) { c.Reboot(0) },
+		func(c *Cluster) { c.CrashAfterSave(0, 1) },
+	} {
+		r := Run(t, config, crash)
+		require.NotNil(t, r.Failure)
+		require.Equal(t, rules.Harness, r.Failure.Property, "%v", r.Failure)
+	}
+}
+
+func TestElectRestartsNoReplicaInAVolatileScenario(t *testing.T) {
+	config := configFor(raft.Implementation())
+	config.Volatile = true
+	r := Run(t, config, func(c *Cluster) {
+		behind := c.NextAfter(c.CheckOneLeader(), 1)
+		c.Disconnect(behind)
+		c.Commit(2)
+		c.Require(c.Elect(behind, c.Others(behind)[0]), "lost")
+	})
+	require.Nil(t, r.Failure, "%v", r.Failure)
+	require.Equal(t, "lost", r.NotReached, "Elect has used all its attempts")
+}
+
+func TestPauseDoesNotCountForTimeouts(t *testing.T) {
+	for _, wait := range []func(c *Cluster){
+		func(c *Cluster) { c.CheckOneLeader() },
+		func(c *Cluster) { c.Commit(3) },
+	} {
+		referencePasses(t, func(c *Cluster) {
+			c.Pause(0, 30*time.Second)
+			c.Pause(1, 30*time.Second)
+			wait(c)
+		})
+	}
+}

@@ -1,0 +1,241 @@
+package cluster
+
+import (
+	"fmt"
+	"strings"
+
+	"github.com/raftcheck/raftcheck/internal/rules"
+	"github.com/raftcheck/raftcheck/labrpc/trace"
+	"github.com/raftcheck/raftcheck/raftiface"
+)
+
+// state asks a replica for its term and whether it is leader.
+func (c *Cluster) state(r *replica) (term int, leader bool) {
+	at := c.Now()
+	c.callNow(r.number, "GetState", func() { term, leader = r.raft.GetState() })
+	if r.isDown() {
+		return term, false
+	}
+	c.record(trace.Shown, r.number, trace.Event{Term: term, Leader: leader, Since: at})
+	return term, leader
+}
+
+// newestLeader returns the leader with the highest term among the given replicas, and that term. It
+// returns -1 if none is leader.
+func (c *Cluster) newestLeader(among []int) (leader, term int) {
+	leader = -1
+	for _, i := range among {
+		r := c.running(i)
+		if r == nil {
+			continue
+		}
+		if t, leads := c.state(r); leads && (leader < 0 || t > term) {
+			leader, term = i, t
+		}
+	}
+	c.stopIfFailed()
+	return leader, term
+}
+
+// Term returns the term of a replica.
+func (c *Cluster) Term(replica int) int {
+	term, _ := c.state(c.mustRun(replica, "Term"))
+	c.stopIfFailed()
+	return term
+}
+
+// IsLeader reports whether a replica says that it is leader.
+func (c *Cluster) IsLeader(replica int) bool {
+	_, leader := c.state(c.mustRun(replica, "IsLeader"))
+	c.stopIfFailed()
+	return leader
+}
+
+// isLeader is IsLeader for a replica that may be down.
+func (c *Cluster) isLeader(replica int) bool { return c.running(replica) != nil && c.IsLeader(replica) }
+
+// Leader returns the running replica that is leader of the highest term, even if it is
+// disconnected. ok is false if no replica is leader.
+func (c *Cluster) Leader() (leader int, ok bool) {
+	leader, _ = c.newestLeader(c.Others())
+	return leader, leader >= 0
+}
+
+// CheckOneLeader waits until one of the connected replicas, or of the given ones, is leader, and
+// returns it. If several are, it returns the one with the highest term.
+func (c *Cluster) CheckOneLeader(among ...int) (leader int) { return c.CheckLeaderAfter(-1, among...) }
+
+// CheckLeaderAfter is CheckOneLeader for a leader of a later term than the given one. The former
+// leader may not know yet that its term is over.
+func (c *Cluster) CheckLeaderAfter(term int, among ...int) (leader int) {
+	if len(among) == 0 {
+		among = c.connected()
+	}
+	found := c.Until(c.afterOutage(c.ElectionTimeout()), func() bool {
+		newest, newestTerm := c.newestLeader(among)
+		leader = newest
+		return newest >= 0 && newestTerm > term
+	})
+	if !found {
+		later := ""
+		if term >= 0 {
+			later = fmt.Sprintf(" of a later term than %d", term)
+		}
+		c.fail(rules.ElectionLiveness, fmt.Sprintf("replicas %v, which can all reach each other, did not elect a leader%s within %v", among, later, c.ElectionTimeout()),
+			c.describeStates(among))
+	}
+	return leader
+}
+
+// CheckNoLeader checks for the time of an election that none of the connected replicas, or of the
+// given ones, becomes leader. A replica that is leader already may stay it, because it may not
+// know that its term is over.
+func (c *Cluster) CheckNoLeader(among ...int) {
+	if len(among) == 0 {
+		among = c.connected()
+	}
+	_, won := c.newestLeader(among)
+	c.Until(c.timing.Election, func() bool {
+		leader, term := c.newestLeader(among)
+		if leader >= 0 && term > won {
+			c.fail(rules.ElectionQuorum, fmt.Sprintf("replica %d says it is leader of term %d, but only %v of %d replicas can reach each other", leader, term, among, c.Size()))
+		}
+		return false
+	})
+}
+
+// CheckStepsDown waits until a replica is no longer leader of a term. since says what happened, as
+// "it …".
+func (c *Cluster) CheckStepsDown(leader, term int, since string, args ...any) {
+	steppedDown := c.Until(c.ElectionTimeout(), func() bool { return !c.IsLeader(leader) || c.Term(leader) > term })
+	c.CheckProgress(steppedDown, "replica %d is still leader of term %d, %v after "+since, append([]any{leader, term, c.ElectionTimeout()}, args...)...)
+}
+
+// CheckTerms waits until all connected replicas are in the same term, and returns it.
+func (c *Cluster) CheckTerms() (term int) {
+	among := c.connected()
+	agree := c.Until(c.ElectionTimeout(), func() bool {
+		terms := map[int]bool{}
+		for _, i := range among {
+			if r := c.running(i); r != nil {
+				term, _ = c.state(r)
+				terms[term] = true
+			}
+		}
+		return len(terms) == 1
+	})
+	if !agree {
+		c.fail(rules.ElectionLiveness, fmt.Sprintf("the connected replicas did not agree on a term within %v", c.ElectionTimeout()), c.describeStates(among))
+	}
+	return term
+}
+
+func (c *Cluster) describeStates(among []int) string {
+	var states []string
+	for _, i := range among {
+		r := c.running(i)
+		if r == nil {
+			continue
+		}
+		if term, leader := c.state(r); leader {
+			states = append(states, fmt.Sprintf("replica %d is leader of term %d", i, term))
+		} else {
+			states = append(states, fmt.Sprintf("replica %d is in term %d", i, term))
+		}
+	}
+	return strings.Join(states, ", ")
+}
+
+// electAttempts is how many times Elect waits for an election.
+const electAttempts = 8
+
+// Elect tries to make a replica leader with the votes of the given ones, and reports whether it
+// succeeded. It leaves them in a star around the replica, so that no other replica can win. The
+// replica wins only if its log is as up-to-date as theirs. If this takes long, Elect restarts the
+// voters, so that the replica starts the next election. In a volatile scenario, it only waits.
+func (c *Cluster) Elect(replica int, voters ...int) bool {
+	c.Star(replica, voters...)
+	among := append([]int{replica}, voters...)
+	for range electAttempts {
+		elected := c.Until(c.timing.Election, func() bool {
+			leader, _ := c.newestLeader(among)
+			return leader == replica
+		})
+		if elected {
+			return true
+		}
+		if !c.config.Volatile {
+			c.Reboot(voters...)
+		}
+	}
+	c.fault("the votes of %v did not make %d the leader", voters, replica)
+	return false
+}
+
+// Transfer asks a replica to transfer its leadership, and reports whether it accepts that. The
+// implementation must declare LeaderTransfer.
+func (c *Cluster) Transfer(replica, to int) (accepted bool) {
+	c.mustBeUp(replica, "Transfer")
+	c.step()
+	r := c.running(replica)
+	if r == nil { // it has reached a crash point meanwhile
+		return false
+	}
+	c.fault("replica %d is asked to transfer leadership to %d", replica, to)
+	c.callNow(replica, "TransferLeadership", func() {
+		accepted = r.raft.(raftiface.LeaderTransferrer).TransferLeadership(to)
+	})
+	accepted = accepted && !r.isDown()
+	if !accepted {
+		c.fault("it refuses")
+	}
+	c.stopIfFailed()
+	return accepted
+}
+
+// CheckTransfer asks a leader until it accepts to transfer its leadership to a replica that it can reach. A leader may
+// refuse while that replica lacks entries. CheckTransfer returns false if the leader is replaced first.
+func (c *Cluster) CheckTransfer(leader, to int) (accepted bool) {
+	term, begin := c.Term(leader), c.Now()
+	for c.Leads(leader, term) {
+		if c.Transfer(leader, to) {
+			return true
+		}
+		c.CheckProgress(c.Now()-begin < c.ElectionTimeout(),
+			"replica %d, the leader, has refused for %v to transfer leadership to replica %d",
+			leader, c.ElectionTimeout(), to)
+		c.Sleep(pollEvery + c.drawn(c.Heartbeat(), int(c.Now())))
+	}
+	return false
+}
+
+// CheckSucceeds waits until a replica is leader instead of the one that transfers its leadership to it, and reports
+// whether it is. If the old leader stays, the scenario fails. Another result of an election counts as in
+// [Cluster.CheckStays].
+func (c *Cluster) CheckSucceeds(leader, next int) (succeeded bool) {
+	term := c.Term(leader)
+	if c.Until(c.ElectionTimeout(), func() bool { return c.IsLeader(next) && !c.IsLeader(leader) }) {
+		return true
+	}
+	fact := fmt.Sprintf("replica %d is not leader, %v after replica %d was asked to transfer leadership to it",
+		next, c.ElectionTimeout(), leader)
+	c.CheckProgress(!c.Leads(leader, term), "%s", fact)
+	c.unexpectedElection(fact)
+	return false
+}
+
+// monitor asks all replicas for their state again and again.
+func (c *Cluster) monitor() {
+	for c.ended.Load() == 0 && !c.isStopping() {
+		c.net.Sleep(pollEvery)
+		c.clock.Store(int64(c.Now()))
+		for i, n := range c.nodes {
+			if r := c.running(i); r != nil {
+				c.state(r)
+			}
+			if c.IsUp(i) { // it can crash while it answers
+				c.observer.CheckHeartbeats(i, c.timing.Heartbeat, c.stalls.areLong() || n.storage.isSlow() || c.isChanged())
+			}
+		}
+	}
+}

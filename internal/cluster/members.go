@@ -1,0 +1,111 @@
+package cluster
+
+import (
+	"fmt"
+
+	"github.com/raftcheck/raftcheck/checker"
+	"github.com/raftcheck/raftcheck/internal/rules"
+	"github.com/raftcheck/raftcheck/labrpc/trace"
+	"github.com/raftcheck/raftcheck/raftiface"
+)
+
+// Members returns the latest configuration that any replica has applied before this instant.
+func (c *Cluster) Members() raftiface.Membership {
+	return rules.Ask(c.observer, (*rules.Checker).Members)
+}
+
+// everyMember returns the number of members.
+func (c *Cluster) everyMember() int { return len(c.Members().Members()) }
+
+// mayVoteAlone reports whether a configuration with one voter may be in use somewhere.
+func (c *Cluster) mayVoteAlone() bool { return rules.Ask(c.observer, (*rules.Checker).MayVoteAlone) }
+
+// stepIfAlone is called after a request to a replica. A replica that is a quorum by itself commits
+// in the instant of the request, so the scenario must go on at another one.
+func (c *Cluster) stepIfAlone() {
+	if c.mayVoteAlone() {
+		c.step()
+	}
+}
+
+// configure receives a configuration from the apply channel.
+func (r *replica) configure(msg raftiface.ApplyMsg) {
+	index, members := msg.MembershipIndex, msg.Membership
+	if err := members.Validate(r.c.Size()); err != nil {
+		r.c.report(rules.ContractApplyMsg, fmt.Sprintf("replica %d delivered an invalid configuration at index %d: %v", r.number, index, err))
+		return
+	}
+	r.c.record(trace.Configured, r.number, trace.Event{Index: index, Members: &members})
+	if r.c.isStopping() {
+		return
+	}
+	r.mu.Lock()
+	before := r.service.applied
+	r.service.applied = index
+	r.decideLocked(index, 0, result{outcome: checker.NeverHappened})
+	r.mu.Unlock()
+	r.snapshotIfDue(before, index)
+}
+
+// AskChange asks a replica to change the members, and reports whether it accepts that. The
+// implementation must declare Membership.
+func (c *Cluster) AskChange(replica int, to raftiface.Membership) (accepted bool) {
+	c.mustBeUp(replica, "AskChange")
+	c.step()
+	c.fault("replica %d is asked to change the members to %v", replica, to)
+	c.record(trace.Asked, replica, trace.Event{Members: &to})
+	r := c.running(replica)
+	if r == nil { // it has reached a crash point meanwhile
+		return false
+	}
+	c.callNow(replica, "ChangeMembership", func() {
+		accepted = r.raft.(raftiface.MembershipChanger).ChangeMembership(to)
+	})
+	accepted = accepted && !r.isDown()
+	if !accepted && !r.isDown() {
+		c.fault("it refuses")
+		c.record(trace.Refused, replica, trace.Event{})
+	}
+	if len(to.Voters) == 1 || c.mayVoteAlone() {
+		c.step()
+	}
+	c.stopIfFailed()
+	return accepted
+}
+
+// Change changes the members. It asks the leader again until the configuration is applied. A leader
+// that refuses may need a committed entry of its own term, so Change also starts commands. If it
+// takes longer than [Cluster.Timeout], the scenario fails. Only one goroutine may change the
+// members.
+func (c *Cluster) Change(to raftiface.Membership) {
+	deadline := c.Now() + c.Timeout()
+	for !c.Members().Equal(to) {
+		if c.Now() >= deadline {
+			c.fail(rules.Progress, fmt.Sprintf("the members should change to %v, but %v after the first request they are still %v", to, c.Timeout(), c.Members()),
+				c.describeStates(c.connected()), "applied up to: "+c.describeApplied())
+		}
+		leader, _ := c.newestLeader(c.connected())
+		switch {
+		case leader < 0:
+		case c.AskChange(leader, to):
+			c.Until(c.ElectionTimeout(), func() bool { return c.Members().Equal(to) || !c.isLeader(leader) })
+		default:
+			c.Start(leader)
+		}
+		c.Sleep(5 * pollEvery)
+	}
+}
+
+// Join makes a replica a voter. See [Cluster.Change].
+func (c *Cluster) Join(replica int) { c.Change(c.Members().WithVoter(replica)) }
+
+// Learn makes a replica a learner, also if it is a voter. See [Cluster.Change].
+func (c *Cluster) Learn(replica int) { c.Change(c.Members().WithLearner(replica)) }
+
+// Remove removes a replica from the members. See [Cluster.Change].
+func (c *Cluster) Remove(replica int) { c.Change(c.Members().Without(replica)) }
+
+// CommitOnMembers is [Cluster.Commit] for all members, including learners.
+func (c *Cluster) CommitOnMembers() (index int) {
+	return c.commitWithin(c.Timeout(), "", c.everyMember)
+}

@@ -1,0 +1,183 @@
+package cluster
+
+import (
+	"fmt"
+	"runtime"
+	"runtime/debug"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/raftcheck/raftcheck/internal/rules"
+	"github.com/raftcheck/raftcheck/labrpc/trace"
+	"github.com/raftcheck/raftcheck/raft"
+	"github.com/raftcheck/raftcheck/raftiface"
+)
+
+// forgetful is a disk that saves nothing.
+type forgetful struct{ raftiface.Persister }
+
+func (forgetful) Save([]byte, []byte) {}
+
+// TestKillAfterFailure checks that the replicas are killed at an instant without other events.
+// Otherwise Go would choose which replicas still act, and the run would not repeat.
+func TestKillAfterFailure(t *testing.T) {
+	impl := raft.Implementation()
+	start := impl.Make
+	impl.Make = func(env raftiface.Env) (raftiface.Raft, error) {
+		env.Persister = forgetful{env.Persister}
+		return start(env)
+	}
+	r := Run(t, configFor(impl), func(c *Cluster) { c.CheckOneLeader() })
+	require.NotNil(t, r.Failure)
+	require.Equal(t, rules.PersistBeforeReply, r.Failure.Property)
+
+	var killed []trace.Event
+	for _, e := range r.Trace.Events() {
+		if e.Kind == trace.Halted {
+			killed = append(killed, e)
+		}
+	}
+	require.Len(t, killed, 3)
+	for _, e := range r.Trace.Events() {
+		if e.At == killed[0].At {
+			require.Equal(t, trace.Halted, e.Kind, "%v", e)
+		}
+	}
+}
+
+// once is a Raft whose Kill panics if it is called twice, as many do: it closes a channel.
+type once struct {
+	raftiface.Raft
+	raftiface.Snapshotter
+	stop   chan struct{}
+	killed atomic.Bool
+}
+
+func (r *once) RPCReceiver() any { return r.Raft }
+
+func (r *once) Kill() {
+	close(r.stop)
+	r.killed.Store(true)
+	r.Raft.Kill()
+}
+
+// TestKillIsCalledOnce crashes replicas with Crash, at crash points and in Make, and ends the run.
+func TestKillIsCalledOnce(t *testing.T) {
+	var mu sync.Mutex
+	var all []*once
+	impl := raft.Implementation()
+	makeRaft := impl.Make
+	impl.Make = func(env raftiface.Env) (raftiface.Raft, error) {
+		r, err := makeRaft(env)
+		if err != nil {
+			return nil, err
+		}
+		if len(env.Persister.ReadRaftState()) > 0 {
+			env.Persister.Save(env.Persister.ReadRaftState(), env.Persister.ReadSnapshot())
+		}
+		mu.Lock()
+		defer mu.Unlock()
+		all = append(all, &once{Raft: r, Snapshotter: r.(raftiface.Snapshotter), stop: make(chan struct{})})
+		return all[len(all)-1], nil
+	}
+	r := Run(t, configFor(impl), func(c *Cluster) {
+		c.Commit(3)
+		c.Crash(0)
+		c.Restart(0)
+		c.CrashBeforeSave(1, 1)
+		c.Commit(2)
+		c.RestartAll()
+		c.CrashAfterSave(2, 1)
+		c.Commit(2)
+		c.RestartAll()
+		c.Crash(1)
+		c.nodes[1].storage.setCrashPoint(1, true, func() { c.crash(c.nodes[1].latest.Load()) })
+		c.start(c.nodes[1]) // it saves in Make
+		require.False(t, c.IsUp(1))
+		c.Commit(2)
+	})
+	require.Nil(t, r.Failure, "%v", r.Failure)
+	require.Greater(t, len(all), 6)
+	for _, r := range all {
+		require.True(t, r.killed.Load(), "a Raft was not killed")
+	}
+}
+
+// slowToDie is a Raft whose Start waits for a goroutine that ended in a crash.
+type slowToDie struct {
+	*once
+	isUp func() bool
+}
+
+func (r slowToDie) Start(command any) (index, term int, isLeader bool) {
+	index, term, isLeader = r.Raft.Start(command)
+	if !r.isUp() {
+		time.Sleep(6 * time.Second)
+	}
+	return index, term, isLeader
+}
+
+func TestCrashEndsCalls(t *testing.T) {
+	var c *Cluster
+	impl := raft.Implementation()
+	makeRaft := impl.Make
+	impl.Make = func(env raftiface.Env) (raftiface.Raft, error) {
+		r, err := makeRaft(env)
+		return slowToDie{&once{Raft: r, Snapshotter: r.(raftiface.Snapshotter), stop: make(chan struct{})}, func() bool { return c.IsUp(env.Me) }}, err
+	}
+	r := Run(t, configFor(impl), func(cluster *Cluster) {
+		c = cluster
+		leader := c.CheckOneLeader()
+		c.CrashBeforeSave(leader, 1)
+		c.Commit(2)
+		c.Sleep(8 * time.Second)
+	})
+	require.Nil(t, r.Failure, "%v", r.Failure)
+}
+
+func TestMemoryLimit(t *testing.T) {
+	ballast := make([]byte, 64<<20)
+	debug.FreeOSMemory() // otherwise the run may begin with the garbage of other tests, and release it
+	var held runtime.MemStats
+	runtime.ReadMemStats(&held)
+	limit := int((held.Sys-held.HeapReleased)>>20) * 3 / 4 // the process itself may use twice as much
+	config := configFor(fakeImplementation())
+	config.Limits.Memory = limit
+	r := Run(t, config, func(c *Cluster) {
+		for {
+			c.Sleep(time.Second)
+		}
+	})
+	require.NotNil(t, r.Failure)
+	require.Equal(t, rules.ContractMemory, r.Failure.Property)
+	require.Regexp(t, fmt.Sprintf(`^the process uses \d+ MiB of memory and has \d+ goroutines; the limit is %d MiB$`, limit), r.Failure.Facts[0])
+	require.True(t, r.Abandoned)
+	require.Less(t, r.Virtual, time.Hour)
+	runtime.KeepAlive(ballast)
+}
+
+// BenchmarkQuietMinute measures a minute without commands or faults, with five replicas of the
+// reference Raft.
+func BenchmarkQuietMinute(b *testing.B) {
+	config := configFor(raft.Implementation())
+	config.Replicas = 5
+	benchInTest(b, func(t *testing.T) {
+		for b.Loop() {
+			if r := Run(t, config, func(c *Cluster) { c.Sleep(time.Minute) }); r.Failure != nil {
+				t.Fatal(r.Failure)
+			}
+		}
+	})
+}
+
+// benchInTest runs f as a test, because a bubble needs a testing.T.
+func benchInTest(b *testing.B, f func(t *testing.T)) {
+	all := func(_, _ string) (bool, error) { return true, nil }
+	if !testing.RunTests(all, []testing.InternalTest{{Name: b.Name(), F: f}}) {
+		b.Fatal("the run failed")
+	}
+}

@@ -1,0 +1,295 @@
+package cluster
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"runtime"
+	"runtime/debug"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"github.com/raftcheck/raftcheck/checker"
+	"github.com/raftcheck/raftcheck/internal/rules"
+	"github.com/raftcheck/raftcheck/labrpc"
+	"github.com/raftcheck/raftcheck/labrpc/trace"
+	"github.com/raftcheck/raftcheck/raftiface"
+)
+
+// A serviceClient executes the operations of a [Client] with the client under test.
+type serviceClient struct {
+	*Client
+	c        *Services
+	tested   raftiface.Client
+	controls bool         // belongs to a Controller
+	doing    atomic.Value // the current operation as a string; "" between operations
+	contacts []contact    // by server
+	answerer atomic.Int64 // the server that replied last, or -1
+
+	operations atomic.Int64 // how many have begun
+}
+
+// A contact is what a client has exchanged with a server during the current operation.
+type contact struct {
+	requests atomic.Int64
+	reply    atomic.Value // the last one as a string, or ""
+	repeats  atomic.Int64 // how many replies in a row were equal to the last one
+	sent     atomic.Int64 // the time of the last request
+	slowed   atomic.Bool  // a request has waited, see [clientPeer.slowDown]
+}
+
+const (
+	// manyRequests is how many requests an operation may send to a server at any rate.
+	manyRequests = 100
+	// requestGap is the least time between further requests.
+	requestGap = 50 * time.Millisecond
+)
+
+// NewClient returns a client.
+func (c *Services) NewClient() *Client {
+	cl, env := c.newClient(false)
+	cl.tested = c.service.NewClient(env)
+	return cl.Client
+}
+
+// newClient returns a client without the code under test, and its links.
+func (c *Services) newClient(controls bool) (cl *serviceClient, env raftiface.ClientEnv) {
+	id := int(c.clients.count.Add(1)) - 1
+	if id >= maxClients {
+		c.fail(rules.Harness, fmt.Sprintf("the scenario has more than %d clients", maxClients))
+	}
+	cl = &serviceClient{c: c, controls: controls, contacts: make([]contact, c.Size())}
+	cl.Client = &Client{sim: c.Sim, id: id, rand: rand.New(rand.NewPCG(c.config.Seed, uint64(id))), executor: cl}
+	cl.doing.Store("")
+	labrpc.Enter(c.Size() + id)
+	c.byID[id].Store(cl)
+	links := c.links(c.net.Boot(c.Size() + id))
+	for g, group := range c.config.groups {
+		for i, node := range group {
+			links[g][i] = clientPeer{links[g][i], cl, node}
+		}
+	}
+	return cl, raftiface.ClientEnv{Servers: links[0], Groups: links, Rand: rand.New(rand.NewPCG(c.config.Seed, 0xc11e47+uint64(id)))}
+}
+
+// A clientPeer is a client's link to a server. Clients repeat their requests for ever, so a call after
+// the run ends the goroutine.
+type clientPeer struct {
+	raftiface.Peer
+	client *serviceClient
+	server int
+}
+
+func (p clientPeer) Call(method string, args, reply any) bool {
+	contact := &p.client.contacts[p.server]
+	if contact.requests.Add(1) > manyRequests {
+		p.slowDown(contact)
+	}
+	contact.sent.Store(int64(p.client.c.Now()))
+	request := method + labrpc.Render(args) // the client may change args during the call
+	noReply := p.client.watchCall(p.server, method)
+	ok := p.Peer.Call(method, args, reply)
+	if p.client.c.ended.Load() != 0 {
+		runtime.Goexit()
+	}
+	answer := "no reply"
+	if ok {
+		answer = labrpc.Render(reply)
+		if contact.reply.Swap(answer) != answer {
+			contact.repeats.Store(0)
+		}
+		contact.repeats.Add(1)
+		p.client.answerer.Store(int64(p.server))
+	} else {
+		noReply()
+	}
+	c := p.client.c
+	c.record(trace.Printed, p.server, trace.Event{Text: fmt.Sprintf("to client %d: %s for %s", p.client.id, answer, request)})
+	return ok
+}
+
+// slowDown delays a request of a client that retries without a pause. Such a client is correct, but its requests until
+// the timeout would take minutes of real time.
+func (p clientPeer) slowDown(contact *contact) {
+	c := p.client.c
+	if wait := time.Duration(contact.sent.Load()) + requestGap - c.Now(); wait > 0 {
+		contact.slowed.Store(true)
+		over, _ := c.timer(uint64(p.client.id+1)<<32|uint64(p.server), wait)
+		<-over
+	}
+}
+
+// execute puts the value if the client lacks the operation: no client has
+// compare-and-set, and only a [raftiface.Appender] appends.
+func (cl *serviceClient) execute(_ int, input checker.Input) (output checker.Output, ok bool) {
+	c := cl.c
+	if _, appends := cl.tested.(raftiface.Appender); input.Kind == checker.CompareAndSet || input.Kind == checker.Append && !appends {
+		input = checker.Input{Kind: checker.Put, Key: input.Key, Value: input.Value}
+	}
+	operation := c.recorder.Call(cl.id, anyReplica, input)
+	c.observer.Write(cl.id, input.Key, input.Value)
+	err, answered := cl.call(input, func() (err error) {
+		output, err = cl.operate(input)
+		return err
+	})
+	switch {
+	case !answered:
+	case err == nil:
+		c.recorder.AnsweredBy(operation, int(cl.answerer.Load()))
+		c.recorder.Return(operation, output, 0)
+		c.observer.CheckRead(cl.id, input.Key, output.Value)
+	case errors.Is(err, raftiface.ErrMaybe):
+		c.recorder.Unknown(operation)
+	default:
+		c.recorder.NeverHappened(operation)
+	}
+	return output, answered && err == nil
+}
+
+// call calls the client under test and waits for the answer, unless the run fails meanwhile.
+func (cl *serviceClient) call(what any, f func() error) (err error, answered bool) {
+	c := cl.c
+	for i := range cl.contacts {
+		cl.contacts[i].requests.Store(0)
+		cl.contacts[i].reply.Store("")
+		cl.contacts[i].slowed.Store(false)
+	}
+	cl.operations.Add(1)
+	cl.answerer.Store(-1)
+	cl.doing.Store(fmt.Sprint(what))
+	defer cl.doing.Store("")
+	done := make(chan error, 1)
+	go func() {
+		labrpc.Enter(c.Size() + cl.id)
+		returned := false
+		defer func() {
+			switch v := recover(); {
+			case v != nil:
+				c.reportPanic(v, debug.Stack(), "client %d panicked during %v: %v", cl.id, what, v)
+			case !returned && c.ended.Load() == 0:
+				c.reportPanic(nil, debug.Stack(), "client %d %s during %v", cl.id, labrpc.Goexit, what)
+			}
+		}()
+		err := f()
+		returned = true
+		done <- err
+	}()
+	return cl.await(what, done)
+}
+
+// await waits for the answer. The timeout starts again with each fault and each repair.
+func (cl *serviceClient) await(what any, done <-chan error) (err error, answered bool) {
+	c := cl.c
+	begin, timeout := c.Now(), answerTimeout+c.ElectionTimeout()
+	for left := timeout; left > 0; left = timeout - c.sinceOutage() {
+		late, cancel := c.timer(uint64(cl.id)+1, left)
+		select {
+		case <-late:
+		case err := <-done:
+			cancel()
+			return err, true
+		case <-c.stopped:
+			cancel()
+			return nil, false
+		}
+	}
+	waited := (c.Now() - begin).Round(time.Second)
+	fact := fmt.Sprintf("client %d has received no answer to %v for %v", cl.id, what, waited)
+	if waited > timeout {
+		fact += fmt.Sprintf(". The last fault, repair or change was %v ago", timeout)
+	}
+	c.fail(rules.ServiceLiveness, fact, "in this time, "+cl.asked())
+	return nil, false
+}
+
+// asked says which servers the client has asked during the current operation, and what they replied.
+func (cl *serviceClient) asked() string {
+	var requests []string
+	servers := map[string][]string{} // by reply
+	for i := range cl.contacts {
+		if n := cl.contacts[i].requests.Load(); n > 0 {
+			requests = append(requests, fmt.Sprintf("%d to server %d", n, i))
+			reply := cl.contacts[i].reply.Load().(string)
+			servers[reply] = append(servers[reply], fmt.Sprint("server ", i))
+		}
+	}
+	text := "it has sent these requests: " + strings.Join(requests, ", ")
+	switch len(requests) {
+	case 0:
+		return "it has sent no request"
+	case 1:
+		text = fmt.Sprintf("it has sent all its requests to one server, %s. If a server is not the leader or does not answer, the client must try the next one", requests[0])
+	}
+	for _, reply := range sortedKeys(servers) {
+		text += fmt.Sprintf("\n  the last reply of %s: %s", strings.Join(servers[reply], ", "), cmp.Or(reply, "none"))
+	}
+	text += cl.describeRetries()
+	for i := range cl.contacts {
+		if cl.contacts[i].reply.Load() != "" {
+			text += cl.c.restored(i, cl.c.Now())
+		}
+	}
+	return text
+}
+
+// describeRetries returns a line about a client that was slowed down, with its most frequent reply, or "".
+func (cl *serviceClient) describeRetries() string {
+	server, most := -1, int64(1)
+	for i := range cl.contacts {
+		if contact := &cl.contacts[i]; contact.slowed.Load() && contact.repeats.Load() > most {
+			server, most = i, contact.repeats.Load()
+		}
+	}
+	if server < 0 {
+		return ""
+	}
+	return fmt.Sprintf("\n  server %d gave the reply %s %d times in a row. The client retries without a pause, "+
+		"so raftcheck slowed it down to one request in %v", server, cl.contacts[server].reply.Load(), most, requestGap)
+}
+
+// restored returns a line that says when a server restarted from a snapshot. It returns "" if the server did not, or
+// later than the given time.
+func (c *Services) restored(server int, before time.Duration) string {
+	if server >= 0 {
+		if in := c.nodes[server].latest.Load(); in != nil && 0 < in.restored && in.restored < before {
+			return fmt.Sprintf("\n  server %d restarted from a snapshot at %.6fs", server, in.restored.Seconds())
+		}
+	}
+	return ""
+}
+
+func (cl *serviceClient) operate(input checker.Input) (output checker.Output, err error) {
+	switch input.Kind {
+	case checker.Get:
+		output.Value, err = cl.tested.Get(input.Key)
+		output.Found = output.Value != ""
+	case checker.Put:
+		err = cl.tested.Put(input.Key, input.Value)
+	case checker.Append:
+		err = cl.tested.(raftiface.Appender).Append(input.Key, input.Value)
+		output.Hidden = true
+	}
+	return output, err
+}
+
+func (cl *serviceClient) random(keys, n int) checker.Input {
+	key, value := fmt.Sprint(cl.rand.IntN(keys)), fmt.Sprintf("<%d.%d>", cl.id, n) // some services choose the shard by the first letter
+	switch kind := cl.rand.IntN(10); {
+	case kind < 4:
+		return checker.Input{Kind: checker.Get, Key: key}
+	case kind < 7:
+		return checker.Input{Kind: checker.Put, Key: key, Value: value}
+	default:
+		return checker.Input{Kind: checker.Append, Key: key, Value: value}
+	}
+}
+
+// StopClients stops the clients of StartClients and waits for their last operations. Without faults,
+// each must end soon.
+func (c *Services) StopClients() {
+	c.stopIfFailed()
+	c.clients.stopped.Store(true)
+	c.within(c.clients.running.Wait, "the last operations of the clients")
+}

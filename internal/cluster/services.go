@@ -1,0 +1,252 @@
+package cluster
+
+import (
+	"cmp"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/raftcheck/raftcheck/checker"
+	"github.com/raftcheck/raftcheck/internal/rules"
+	"github.com/raftcheck/raftcheck/labrpc"
+	"github.com/raftcheck/raftcheck/labrpc/trace"
+	"github.com/raftcheck/raftcheck/raftiface"
+)
+
+// Services has complete servers with their own clients. A scenario knows only the results of clients
+// and the messages between servers. It also calls the methods of [Sim].
+type Services struct {
+	*Sim
+	service raftiface.Service
+	byID    [maxClients]atomic.Pointer[serviceClient] // the clients
+
+	unanswered unanswered
+}
+
+const (
+	// maxClients is how many clients a run may have.
+	maxClients = 24
+	// answerTimeout is how long a client waits for an answer after the last fault or repair. A scenario whose faults
+	// prevent answers for longer calls [Sim.AllowOutage].
+	answerTimeout = time.Minute
+)
+
+// RunService runs a scenario on servers of a service and returns the result, like [Run]. Then it
+// checks that the history of the clients is linearizable.
+func RunService(t *testing.T, service raftiface.Service, config Config, scenario func(c *Services)) *rules.Result {
+	config.Implementation, config.clients = service.Implementation(), maxClients
+	config.arrange(service)
+	c := &Services{service: service}
+	c.unanswered.handling = map[*trace.Message]trace.Event{}
+	c.Sim = newSim(config, c)
+	r := c.inBubble(t, func() { c.play(func() { scenario(c) }) })
+	for _, n := range c.nodes {
+		if n.files != nil {
+			n.files.Close()
+		}
+	}
+	c.explainUnanswered(r)
+	if c.Groups() > 0 {
+		r.Groups = c.config.groups
+		if r.Failure != nil {
+			r.Failure.Facts = append(r.Failure.Facts, c.describeGroups())
+		}
+	}
+	allValid := r.Rules.Sent > 0 && r.Rules.First == nil && r.Rules.Tolerated == nil && len(r.Rules.Unread) == 0
+	if f := r.Failure; f != nil && f.Cause == "" && f.Property == rules.Linearizability && allValid {
+		text := "all messages between the servers are valid. So the bug is in the service, or in what its Raft saves or applies"
+		if wrong := r.Check.Contradiction; wrong != nil {
+			last := wrong.Operations[len(wrong.Operations)-1]
+			text += c.restored(last.Replica, last.Return)
+		}
+		f.Facts = append(f.Facts, text)
+	}
+	return r
+}
+
+// boot starts a server on a node.
+func (c *Services) boot(in *instance) {
+	group, me := c.place(in.number)
+	links := c.links(in.net)
+	env := raftiface.ServerEnv{
+		Peers: links[group], Groups: links, Group: group, Me: me, Persister: in.disk, MaxRaftState: cmp.Or(c.config.MaxRaftState, -1),
+		Rand: rand.New(rand.NewPCG(c.config.Seed, uint64(in.number)<<32|uint64(in.start))),
+		Logf: func(format string, args ...any) { c.logf(in.number, format, args...) },
+		Fail: func(err error) {
+			if !in.isDown() {
+				c.report(rules.ServerError, fmt.Sprintf("server %d: %v", in.number, err))
+			}
+		},
+	}
+	if c.service.Files {
+		env.Dir = c.mount(in)
+	}
+	var server raftiface.Server
+	var err error
+	c.callNow(in.number, "Start", func() { server, err = c.service.Start(env) })
+	if err != nil || server == nil {
+		c.fail(rules.ContractMake, fmt.Sprintf("Start of server %d (start %d) returned no server, with the error: %v", in.number, in.start, err))
+	}
+	in.crashed, in.kill = func() {}, server.Kill
+	c.serve(in, server.Receivers()...)
+}
+
+// observe receives the events of the network.
+func (c *Services) observe(e trace.Event) {
+	switch {
+	case max(e.From, e.To) >= c.Size():
+		c.followRequest(e)
+	case e.Kind == trace.Delivered && e.Message.Request == nil && e.Message.Raft == nil && c.areInOneGroup(e.From, e.To):
+		c.evidence.installed.Store(true) // a message that cannot be read may be a snapshot
+	}
+}
+
+// monitor records which servers send messages as leader, for the reports.
+func (c *Services) monitor() {
+	for !isClosed(c.closing) {
+		c.net.Sleep(watchEvery + time.Microsecond)
+		for i := range c.nodes {
+			if s := c.lastShown(i); c.IsUp(i) {
+				c.record(trace.Shown, i, trace.Event{Term: s.Term, Leader: s.Leader})
+			}
+		}
+	}
+}
+
+// Leader returns the server that sent messages as the leader of the latest term. ok is false if it is
+// down, or if the messages cannot be read.
+func (c *Services) Leader() (leader int, ok bool) { return c.LeaderOf(0) }
+
+// LeaderOf is Leader for a group of a service with shards.
+func (c *Services) LeaderOf(group int) (leader int, ok bool) {
+	c.step()
+	term := 0
+	for _, i := range c.config.groups[group] {
+		if led := c.lastLed(i); led > term {
+			leader, term = i, led
+		}
+	}
+	return leader, term > 0 && c.IsUp(leader)
+}
+
+// LoseReplies makes the clients receive no replies of a server, or again all of them. The server
+// executes their operations.
+func (c *Services) LoseReplies(server int, lose bool) {
+	c.setLoss(lose, fmt.Sprintf("receive replies of server %d", server), func(client int) *labrpc.Link { return c.net.Link(server, client) })
+}
+
+// LoseRequests makes the requests of all clients to a server get lost, or again arrive.
+func (c *Services) LoseRequests(server int, lose bool) {
+	c.setLoss(lose, fmt.Sprintf("reach server %d", server), func(client int) *labrpc.Link { return c.net.Link(client, server) })
+}
+
+func (c *Services) setLoss(lose bool, what string, link func(client int) *labrpc.Link) {
+	c.step()
+	conditions := labrpc.Reliable
+	if lose {
+		conditions.Loss, what = 1, "do not "+what
+		c.countFault()
+	}
+	c.fault("clients %s", what)
+	for i := range c.byID {
+		if cl := c.byID[i].Load(); cl == nil || !cl.controls {
+			link(c.Size() + i).SetConditions(conditions)
+		}
+	}
+}
+
+// WaitForLeader waits for a leader other than the given servers, and returns it. If no server becomes leader in
+// time, the scenario fails. If no message names a leader, it returns any other server: perhaps the messages
+// cannot be read, or the first term is 0.
+func (c *Services) WaitForLeader(except ...int) (leader int) {
+	elected := c.Until(c.ElectionTimeout(), func() (ok bool) {
+		leader, ok = c.Leader()
+		return ok && !slices.Contains(except, leader)
+	})
+	if !slices.ContainsFunc(c.Others(), func(i int) bool { return c.lastLed(i) > 0 }) {
+		return c.Others(except...)[0]
+	}
+	if !elected {
+		c.fail(rules.ElectionLiveness, fmt.Sprintf("for %v, no server except %v has sent a message as leader", c.ElectionTimeout(), except))
+	}
+	return leader
+}
+
+// within fails the run if something takes too long although no faults are left.
+func (c *Services) within(wait func(), what string) {
+	timeout := settleTimeout + c.ElectionTimeout()
+	if !c.waitFor(wait, c.afterOutage(timeout), c.stopped) {
+		facts := []string{fmt.Sprintf("%s have not ended %v after the faults stopped", what, timeout)}
+		for id := range c.byID {
+			if cl := c.byID[id].Load(); cl != nil && cl.doing.Load() != "" {
+				facts = append(facts, fmt.Sprintf("client %d still waits for an answer to %v. %s", id, cl.doing.Load(), cl.asked()))
+				break
+			}
+		}
+		c.fail(rules.ServiceLiveness, facts...)
+	}
+	c.stopIfFailed()
+}
+
+// settle ends every scenario: the faults stop, all servers run, and all clients must get their answers.
+// Then a client reads every key, so that the history shows lost writes.
+func (c *Services) settle() {
+	c.stopIfFailed()
+	c.step()
+	c.fault("settle: faults stop, all servers are up")
+	c.stopFaults()
+	c.RestartAll()
+	c.within(c.scenario.Wait, "the operations of the scenario")
+	c.StopClients()
+	keys := map[string]bool{}
+	for _, op := range c.recorder.History() {
+		keys[op.Input.Key] = true
+	}
+	reader := c.NewClient()
+	c.within(func() {
+		for _, key := range sortedKeys(keys) {
+			c.succeed(func() bool { _, ok := reader.Get(key); return ok }, "read of key "+key)
+		}
+		if key, isNeeded := c.unprovenWrite(); isNeeded {
+			n := 0
+			c.succeed(func() bool { n++; return reader.Put(key, fmt.Sprint("last ", n)) }, "write of key "+key)
+			c.succeed(func() bool { _, ok := reader.Get(key); return ok }, "read of key "+key)
+		}
+	}, "reads of all keys")
+	c.checkMessages()
+	c.checkAnswered()
+}
+
+// succeed repeats an operation after the faults until it returns no error. A history of errors is linearizable, but it
+// shows nothing.
+func (c *Services) succeed(operation func() (ok bool), what string) {
+	const timeout = settleTimeout
+	for deadline := c.Now() + timeout; !operation(); c.Sleep(c.Heartbeat()) {
+		if c.Now() > deadline {
+			c.fail(rules.ServiceLiveness,
+				fmt.Sprintf("the client returned an error for each %s for %v, after the faults stopped", what, timeout))
+		}
+	}
+}
+
+// unprovenWrite returns the key of a write, if clients have tried to write and all their writes returned errors.
+func (c *Services) unprovenWrite() (key string, found bool) {
+	for _, op := range c.recorder.History() {
+		if op.Input.Kind == checker.Get {
+			continue
+		}
+		if op.Outcome == checker.Done {
+			return "", false
+		}
+		key, found = op.Input.Key, true
+	}
+	return key, found
+}
+
+// lastLed returns the latest term in which a server sent a message as leader, or 0.
+func (c *Services) lastLed(server int) (term int) {
+	return rules.Ask(c.observer, func(c *rules.Checker) int { return c.Led(server) })
+}

@@ -1,0 +1,158 @@
+package cluster
+
+import (
+	"fmt"
+	"regexp"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/raftcheck/raftcheck/checker"
+	"github.com/raftcheck/raftcheck/examples/kv"
+	"github.com/raftcheck/raftcheck/internal/bubble"
+	"github.com/raftcheck/raftcheck/internal/rules"
+	"github.com/raftcheck/raftcheck/labrpc"
+	"github.com/raftcheck/raftcheck/raftiface"
+)
+
+// runKV runs a scenario on five servers of the example.
+func runKV(t *testing.T, seed uint64, service raftiface.Service, scenario func(c *Services)) *rules.Result {
+	return RunService(t, service, Config{Replicas: 5, Seed: seed, MaxRaftState: 1000, Limits: bubble.Limits{Timeout: time.Minute, Memory: 2048}}, scenario)
+}
+
+// faulty has clients, crashes and partitions.
+func faulty(c *Services) {
+	c.SetNetwork(labrpc.Unreliable)
+	c.StartClients(5, 3)
+	for range 10 {
+		c.Sleep(time.Second)
+		c.Nemesis()
+	}
+	c.Heal()
+}
+
+func TestRunService(t *testing.T) {
+	r := runKV(t, 1, kv.Service(), faulty)
+	require.Nil(t, r.Failure)
+	require.Equal(t, checker.Ok, r.Check.Verdict)
+	require.Greater(t, r.Check.Operations, 100)
+	require.NotZero(t, r.Rules.Read)
+	require.Equal(t, r.Rules.Sent, r.Rules.Read, "messages of clients are not checked")
+	require.Equal(t, r.Trace.Hash(), runKV(t, 1, kv.Service(), faulty).Trace.Hash())
+	require.NotEqual(t, r.Trace.Hash(), runKV(t, 2, kv.Service(), faulty).Trace.Hash())
+}
+
+// TestClientWithoutAppend checks that a client receives only operations that it has.
+func TestClientWithoutAppend(t *testing.T) {
+	service := kv.Service()
+	newClient := service.NewClient
+	service.NewClient = func(env raftiface.ClientEnv) raftiface.Client {
+		return struct{ raftiface.Client }{newClient(env)}
+	}
+	r := runKV(t, 1, service, func(c *Services) {
+		client := c.NewClient()
+		client.Do(checker.Input{Kind: checker.Append, Key: "x", Value: "a"})
+		client.Do(checker.Input{Kind: checker.CompareAndSet, Key: "x", Expect: "a", Value: "b"})
+		client.Get("x")
+	})
+	require.Nil(t, r.Failure)
+	require.Equal(t, checker.Input{Kind: checker.Put, Key: "x", Value: "a"}, r.History[0].Input)
+	require.Equal(t, checker.Input{Kind: checker.Put, Key: "x", Value: "b"}, r.History[1].Input)
+	require.Equal(t, "b", r.History[2].Output.Value)
+}
+
+// TestAsked checks what a failure says about the messages of a client.
+func TestAsked(t *testing.T) {
+	var asked string
+	r := runKV(t, 1, kv.Service(), func(c *Services) {
+		c.Crash(0)
+		client := c.NewClient()
+		client.Put("a", "1")
+		asked = client.executor.(*serviceClient).asked()
+	})
+	require.Equal(t, `it has sent these requests: 4 to server 0, 4 to server 1, 4 to server 2, 4 to server 3, 3 to server 4
+  the last reply of server 0: none
+  the last reply of server 1, server 2, server 4: {OK:false Value:""}
+  the last reply of server 3: {OK:true Value:""}`, asked)
+	require.Equal(t, 3, r.History[0].Replica)
+}
+
+// emptied is a disk whose snapshots have an empty object or array after a name.
+type emptied struct {
+	raftiface.Persister
+	name string
+}
+
+func (p emptied) ReadSnapshot() []byte {
+	return regexp.MustCompile(`("`+p.name+`":[[{])[^]}]*`).ReplaceAll(p.Persister.ReadSnapshot(), []byte("$1"))
+}
+
+// TestForgottenInSnapshot has servers that lack a part of their state after a restart.
+func TestForgottenInSnapshot(t *testing.T) {
+	for name, want := range map[string]string{
+		"Owners": `(?s)has received no answer to get\(.*the last reply of .*server 5: {OK:false Value:""}\n.*  server 5 restarted from a snapshot at 0\.`,
+		"Data":   `(?s)the key disappeared.*all messages between the servers are valid.*\n  server [345] restarted from a snapshot at 0\.`,
+	} {
+		service := kv.WithShards()
+		start := service.Start
+		service.Start = func(env raftiface.ServerEnv) (raftiface.Server, error) {
+			env.Persister = emptied{env.Persister, name}
+			return start(env)
+		}
+		config := Config{Replicas: 3, Groups: 1, Seed: 1, MaxRaftState: 1000, Limits: bubble.Limits{Timeout: time.Minute, Memory: 2048}}
+		r := RunService(t, service, config, func(c *Services) {
+			c.NewController().Join(1)
+			client := c.NewClient()
+			client.Put("x", "1")
+			for i := range 20 {
+				client.Put("y", fmt.Sprint(i))
+			}
+			c.Crash(c.Group(1)...)
+			c.Restart(c.Group(1)...)
+			client.Get("x")
+		})
+		require.NotNil(t, r.Failure, name)
+		require.Regexp(t, want, strings.Join(r.Failure.Facts, "\n"))
+		lines := r.Lines()
+		require.Regexp(t, `^to client \d: {OK:\w+ Value:".*"} for Server.Do{Client:\d+ Number:\d+ Kind:"get" `, lines[len(lines)-1].Text)
+	}
+}
+
+// A failingClient returns errors in place of some operations.
+type failingClient struct {
+	raftiface.Client
+	get, put error
+}
+
+func (c failingClient) Get(key string) (string, error) {
+	if c.get != nil {
+		return "", c.get
+	}
+	return c.Client.Get(key)
+}
+
+func (c failingClient) Put(key, value string) error {
+	if c.put != nil {
+		return c.put
+	}
+	return c.Client.Put(key, value)
+}
+
+// TestClientThatOnlyReturnsErrors has histories that are linearizable because nothing happens in them.
+func TestClientThatOnlyReturnsErrors(t *testing.T) {
+	for operation, client := range map[string]failingClient{
+		"read": {get: raftiface.ErrMaybe}, "write": {put: raftiface.ErrMaybe},
+	} {
+		service := kv.Service()
+		newClient := service.NewClient
+		service.NewClient = func(env raftiface.ClientEnv) raftiface.Client {
+			return failingClient{newClient(env), client.get, client.put}
+		}
+		r := runKV(t, 1, service, func(c *Services) { c.NewClient().Put("x", "a") })
+		require.NotNil(t, r.Failure, operation)
+		require.Equal(t, rules.ServiceLiveness, r.Failure.Property)
+		require.Contains(t, r.Failure.Facts[0], "returned an error for each "+operation+" of key x")
+	}
+}

@@ -1,0 +1,129 @@
+package browsertest
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"testing"
+
+	"github.com/chromedp/chromedp"
+	"github.com/chromedp/chromedp/kb"
+	"github.com/stretchr/testify/require"
+
+	"github.com/raftcheck/raftcheck/internal/report"
+	"github.com/raftcheck/raftcheck/internal/results"
+)
+
+// serveUnsavedVote runs the scenario of the README on a Raft that does not save its votes, and opens the served page.
+func serveUnsavedVote(t *testing.T) *browser {
+	start(t)
+	dir := t.TempDir()
+	root, err := filepath.Abs("../../..")
+	require.NoError(t, err)
+	source, patched, overlay := filepath.Join(root, "raft/election.go"), filepath.Join(dir, "election.go"), filepath.Join(dir, "overlay.json")
+	out, err := exec.Command("patch", "-o", patched, source, filepath.Join(root, "mutants/corpus/election/vote-not-saved.patch")).CombinedOutput()
+	require.NoError(t, err, "%s", out)
+	require.NoError(t, os.WriteFile(overlay, fmt.Appendf(nil, `{"Replace": {%q: %q}}`, source, patched), 0o666))
+	t.Setenv("GOFLAGS", os.Getenv("GOFLAGS")+" -overlay="+overlay)
+	out, _ = exec.Command("go", "test", "github.com/raftcheck/raftcheck/suites/election", "-run", "TestElection4A/VoteSurvivesCrash", "-raft.artifacts="+dir).CombinedOutput()
+	require.Contains(t, string(out), "One Vote violated")
+
+	r, err := results.Read(dir)
+	require.NoError(t, err)
+	server, err := report.NewServer(r)
+	require.NoError(t, err)
+	ctx, cancel := context.WithCancel(context.Background())
+	url, ended := make(chan string, 1), make(chan error)
+	go func() {
+		err := server.Serve(ctx, func(address string) { url <- address })
+		close(url)
+		ended <- err
+	}()
+	t.Cleanup(func() {
+		cancel()
+		require.NoError(t, <-ended)
+	})
+	return openURL(t, <-url)
+}
+
+// clickItem clicks the last item of a timeline that matches a condition in JavaScript.
+func (b *browser) clickItem(timeline, condition string) {
+	b.t.Helper()
+	at := get[struct{ X, Y float64 }](b, fmt.Sprintf(`(() => {
+		const timeline = %s, box = timeline.boxes().findLast(({item}) => %s);
+		timeline.canvas.scrollIntoView({block: "nearest"});
+		const r = timeline.canvas.getBoundingClientRect();
+		return {X: r.x + box.x0 + 1, Y: r.y + (box.y0 + box.y1) / 2};
+	})()`, timeline, condition))
+	b.do(chromedp.MouseClickXY(at.X, at.Y))
+	b.settle()
+}
+
+// answer waits until the card of the changed run has its result, and returns its text.
+func (b *browser) answer() string {
+	b.t.Helper()
+	b.do(chromedp.WaitVisible(`//section[contains(@class, "whatif")]/h2[not(starts-with(., "Running") or starts-with(., "Trying"))]`))
+	b.settle()
+	return get[string](b, `document.querySelector(".whatif").innerText`)
+}
+
+// TestWhatIf explains the failure of the README with three clicks. Then it combines, undoes and searches changes.
+func TestWhatIf(t *testing.T) {
+	const original, changed = "raftcheck.current", "raftcheck.current.changed()"
+	b := serveUnsavedVote(t)
+	b.scheme("light")
+	b.do(chromedp.EmulateViewport(1400, 1850))
+	require.Contains(t, get[string](b, `document.querySelector("header").innerText`), "What if?")
+	b.do(chromedp.Click(chromedp.CSS(".card a")), chromedp.WaitVisible(chromedp.CSS("canvas.timeline")))
+	b.settle()
+	states := func(i int) string {
+		return get[string](b, fmt.Sprintf(`document.querySelectorAll(".states")[%d].innerText`, i))
+	}
+	require.Contains(t, states(0), "replica 1\tfollower\t2\t0 and 2\t1: T1\t")
+	b.screenshot("timeline")
+	b.click("Find one change that avoids the failure")
+	require.Contains(t, b.answer(), "skip crash [1]The failure at")
+	b.clickItem(original, `item.fault?.text === "crash [1]"`)
+	require.Equal(t, "fault crash [1]", get[string](b, `document.querySelector(".chosen b").innerText`))
+	b.click("Skip crash [1]")
+	text := b.answer()
+	b.screenshot("whatif")
+	require.Contains(t, text, "The runs part here: in the original, replica 1 crashes at")
+	require.Regexp(t, `replica 1 sends "granted T2" to 2 at \S+ Now replica 1 sends "refused T2" to 2`, text)
+	require.Regexp(t, `in the original, the run had ended at \S+ Now replica \d leads term 3`, text)
+	require.Regexp(t, `^The failure at \S+ is gone. One Vote fails later`, text, "the scenario crashes a voter in each round")
+	require.NotContains(t, text, "does not repeat")
+	require.Regexp(t, `Replay:\sgo test .* '-raft.change=\S+: skip crash \[1\]'`, get[string](b, `document.querySelector(".changed").innerText`))
+
+	b.clickItem(original, `item.sign === "▶"`)
+	require.Contains(t, states(0), "replica 1\tfollower\t2\t0 and 2\t")
+	require.Contains(t, states(1), "replica 1\tfollower\t2\t0\t", "both timelines show the chosen time")
+
+	b.clickItem(changed, `item.role?.role === "leader" && item.role.term === 2`)
+	b.click("Restart replica 0")
+	require.Regexp(t, `(?s)without the last change, replica \d leads term.*Undo \S+ skip crash \[1\]Undo \S+ restart 0`, b.answer())
+	b.do(chromedp.Click(`//button[contains(., "skip crash")]`))
+	require.NotContains(t, b.answer(), "skip crash")
+
+	for _, c := range [][2]string{
+		{"0.5s: crash 2", "No verdict: after a change"},
+		{"0.5s: lose 1->1", "An earlier change may have moved it"},
+		{"crash 1", "Write each change with its time"},
+		{"0.95s: cut 0->2", "The same failure stays: One Vote."},
+	} {
+		b.do(chromedp.Evaluate[chromedp.Void](`document.querySelector(".whatif input").select()`))
+		b.press(c[0] + kb.Enter)
+		require.Contains(t, b.answer(), c[1])
+	}
+	b.click("Find one more change that avoids the failure")
+	text = b.answer()
+	require.Regexp(t, `(?s)^Tried all \d+ faults and messages.*lose \d->\d \(vote\? T2`, text)
+	require.NotContains(t, text, "earlier")
+	times := get[[]float64](b, `[...document.querySelectorAll(".whatif div p")].map(p => -parseFloat(p.innerText.split(" at ").pop()))`)
+	require.IsNonDecreasing(t, times, "the latest failure is first")
+	b.screenshot("whatif-search")
+	b.do(chromedp.Click(`//button[contains(., "(vote? T2")]`))
+	require.Regexp(t, `Undo 0.95s: cut 0->2Undo \S+ lose`, b.answer(), "the search keeps the changes")
+}

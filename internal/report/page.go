@@ -1,0 +1,214 @@
+// Package report makes the page report.html from results: the causes of failures, a timeline of
+// each failing run, and a table of the scenarios. Its scripts are in assets/, without a build step.
+package report
+
+import (
+	"compress/gzip"
+	"crypto/sha256"
+	"embed"
+	"encoding/base64"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"text/template"
+	"time"
+
+	"github.com/raftcheck/raftcheck/internal/results"
+	"github.com/raftcheck/raftcheck/internal/runfile"
+	"github.com/raftcheck/raftcheck/labrpc/trace"
+)
+
+//go:embed assets
+var assets embed.FS
+
+// scripts are the page's, in the order in which they need each other.
+var scripts = []string{
+	"format.js", "model.js", "layout.js", "paint.js", "rails.js", "pick.js",
+	"view.js", "panel.js", "state.js", "timeline.js", "whatif.js", "results.js",
+}
+
+const (
+	// maxSize is the size of all timelines in a page, in bytes.
+	maxSize = 2_800_000
+	// maxMessages is how many events of messages a timeline has: of more, those around the moment
+	// at which it broke.
+	maxMessages = 60_000
+)
+
+// A page has the data of report.html.
+type page struct {
+	Verdict  results.Verdict   `json:"verdict"`
+	Summary  []string          `json:"summary"`
+	Origins  []results.Origin  `json:"origins"`
+	Began    time.Time         `json:"began"`
+	Ended    time.Time         `json:"ended"`
+	Groups   []results.Group   `json:"groups"`
+	Problems []results.Problem `json:"problems"`
+	Notes    []string          `json:"notes"`
+	Rows     []*results.Row    `json:"rows"`
+	Skipped  []results.Skipped `json:"skipped"`
+	// Timelines has the path of the report of each run with a timeline. If the runner found a
+	// smaller run that fails in the same way, that one follows with the same path.
+	Timelines []string `json:"timelines"`
+	Served    bool     `json:"served"` // by a [Server]
+
+	runs, replays []string // compressed run files and replay commands, for Timelines
+}
+
+func newPage(r *results.Results) (*page, error) {
+	p := &page{
+		Verdict: r.Verdict(), Summary: r.Summary(), Origins: r.Origins, Began: r.Began, Ended: r.Ended,
+		Groups: r.Groups(), Problems: r.Gaps(), Notes: r.AllNotes(), Rows: r.Rows(), Skipped: r.Skipped,
+	}
+	return p, p.addTimelines(r)
+}
+
+// Write writes the page of results to a file.
+func Write(path string, r *results.Results) error {
+	p, err := newPage(r)
+	if err != nil {
+		return err
+	}
+	if err := os.MkdirAll(filepath.Dir(path), 0o777); err != nil {
+		return err
+	}
+	f, err := os.Create(path)
+	if err != nil {
+		return err
+	}
+	return errors.Join(p.write(f), f.Close())
+}
+
+// addTimelines adds the runs that have a report, as long as the page stays small. The first run of
+// each group comes first.
+func (p *page) addTimelines(r *results.Results) error {
+	var reports []string
+	add := func(runs ...results.Run) {
+		for _, run := range runs {
+			if run.Report != "" && !slices.Contains(reports, run.Report) {
+				reports = append(reports, run.Report)
+			}
+		}
+	}
+	for _, g := range p.Groups {
+		add(g.Runs[0])
+	}
+	for _, g := range p.Groups {
+		add(g.Runs...)
+	}
+	add(r.Runs...)
+	size := 0
+	for i, report := range reports {
+		for _, dir := range []string{"", runfile.SmallerDir} {
+			f, err := runfile.Read(filepath.Join(filepath.Dir(report), dir, runfile.Name))
+			if errors.Is(err, os.ErrNotExist) { // the process may have ended before it wrote the file
+				continue
+			}
+			if err != nil {
+				return err
+			}
+			run, err := compressed(trimmed(f, maxMessages))
+			if err != nil {
+				return err
+			}
+			if size += len(run); size > maxSize && i > 0 {
+				p.Notes = append(p.Notes, fmt.Sprintf("%d of %d runs have no timeline here, so that this page stays small. Make a page of fewer scenarios to see them. Their reports are in %s and the directories beside it",
+					len(reports)-i, len(reports), filepath.Dir(report)))
+				return nil
+			}
+			p.Timelines, p.runs, p.replays = append(p.Timelines, report), append(p.runs, run), append(p.replays, f.Replay)
+		}
+	}
+	return nil
+}
+
+// trimmed returns a run with at most n messages and printed lines: most of them from
+// before its focus, or its end. All other events stay, because the state of a replica
+// follows from the events before.
+func trimmed(f *runfile.File, n int) *runfile.File {
+	limited := func(e runfile.Event) bool { return e.Datagram != "" || e.Kind == trace.Printed }
+	total, before := 0, 0
+	focus, known := f.Focus()
+	for _, e := range f.Events {
+		if limited(e) {
+			total++
+			if !known || e.At <= focus {
+				before++
+			}
+		}
+	}
+	if total <= n {
+		return f
+	}
+	first := min(max(0, before-n*4/5), total-n)
+	out := *f
+	out.Events = nil
+	i := 0
+	for _, e := range f.Events {
+		if limited(e) {
+			i++
+			if i <= first || i > first+n {
+				continue
+			}
+		}
+		out.Events = append(out.Events, e)
+	}
+	out.Dropped += total - n
+	return &out
+}
+
+// compressed returns v as JSON, compressed and in Base64.
+func compressed(v any) (string, error) {
+	var b strings.Builder
+	text := base64.NewEncoder(base64.StdEncoding, &b)
+	zip, err := gzip.NewWriterLevel(text, gzip.BestCompression)
+	if err != nil {
+		return "", err
+	}
+	err = errors.Join(json.NewEncoder(zip).Encode(v), zip.Close(), text.Close())
+	return b.String(), err
+}
+
+var pageTemplate = template.Must(template.New("page.html").ParseFS(assets, "assets/page.html"))
+
+// write writes the page as HTML.
+func (p *page) write(w io.Writer) error {
+	data, err := json.Marshal(p) // it escapes the characters that could end a script element
+	if err != nil {
+		return err
+	}
+	parts := struct {
+		Policy, Style, Page string
+		Runs, Scripts       []string
+	}{Style: asset("style.css"), Page: string(data), Runs: p.runs}
+	var allowed []string
+	for _, name := range scripts {
+		parts.Scripts = append(parts.Scripts, asset(name))
+		allowed = append(allowed, hash(asset(name)))
+	}
+	parts.Policy = fmt.Sprintf("default-src 'none'; script-src %s; style-src %s; base-uri 'none'; form-action 'none'",
+		strings.Join(allowed, " "), hash(parts.Style))
+	if p.Served {
+		parts.Policy += "; connect-src 'self'"
+	}
+	return pageTemplate.Execute(w, parts)
+}
+
+// hash returns how a Content Security Policy names an inline script or style.
+func hash(content string) string {
+	sum := sha256.Sum256([]byte(content))
+	return "'sha256-" + base64.StdEncoding.EncodeToString(sum[:]) + "'"
+}
+
+func asset(name string) string {
+	data, err := assets.ReadFile("assets/" + name)
+	if err != nil {
+		panic(err) // it is part of the program
+	}
+	return string(data)
+}

@@ -1,0 +1,178 @@
+package report
+
+import (
+	"bufio"
+	"context"
+	"crypto/rand"
+	"encoding/json"
+	"fmt"
+	"net"
+	"net/http"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"sync"
+
+	"github.com/raftcheck/raftcheck/internal/cluster"
+	"github.com/raftcheck/raftcheck/internal/process"
+	"github.com/raftcheck/raftcheck/internal/results"
+	"github.com/raftcheck/raftcheck/internal/runner"
+)
+
+// A Server serves the page, and repeats its runs with changes. A request has the number of a timeline and the changes.
+// The replay command of that run gets them through a socket, so they never become part of a command.
+type Server struct {
+	page *page
+	temp process.Temp
+
+	mu     sync.Mutex
+	replay *replay // of the latest request, or nil
+}
+
+// NewServer returns a server for results. It runs nothing yet.
+func NewServer(r *results.Results) (*Server, error) {
+	p, err := newPage(r)
+	if err != nil {
+		return nil, err
+	}
+	for _, row := range p.Rows {
+		if run := row.First; !slices.Contains(p.Timelines, run.Report) { // the page asks for this timeline
+			run.Report = run.Replay
+			p.Timelines, p.replays = append(p.Timelines, run.Report), append(p.replays, run.Replay)
+		}
+	}
+	for i, command := range p.replays {
+		if !process.IsCommand(command) {
+			return nil, fmt.Errorf("%s: want a replay command without expansions or further commands, got %+q", p.Timelines[i], command)
+		}
+	}
+	p.Served = true
+	return &Server{page: p}, nil
+}
+
+// selection matches the flags of a replay command that select the scenario and the seed. They cannot contain code.
+var selection = regexp.MustCompile(`( -run=)[\w/-]+|( -run )'[\w^$/-]+'|(seed=)\d+`)
+
+// Commands returns the commands that Serve may run, with "..." for scenarios and seeds. They come from the results, so
+// the user must approve them.
+func (s *Server) Commands() (all []string) {
+	for _, command := range s.page.replays {
+		all = append(all, selection.ReplaceAllString(command, "$1$2$3..."))
+	}
+	slices.Sort(all)
+	return slices.Compact(all)
+}
+
+// Serve listens on the loopback interface until ctx ends. It calls ready with the address of the page, which is a secret.
+func (s *Server) Serve(ctx context.Context, ready func(url string)) (err error) {
+	if s.temp, err = process.NewTemp("raftcheck-serve-"); err != nil {
+		return err
+	}
+	defer s.temp.Remove()
+	listener, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		return err
+	}
+	host, path := listener.Addr().String(), "/"+rand.Text()
+	server := &http.Server{Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		w.Header().Set("X-Frame-Options", "DENY")
+		switch {
+		case r.Host != host || r.URL.Path != path || r.Method != http.MethodGet && r.Header.Get("Origin") != "http://"+host:
+			http.Error(w, "Open the address that raftcheck printed.", http.StatusForbidden)
+		case r.Method == http.MethodGet:
+			_ = s.page.write(w) // the browser has gone
+		default:
+			if err := s.answer(ctx, w, r); err != nil {
+				http.Error(w, err.Error(), http.StatusBadRequest)
+			}
+		}
+	})}
+	defer context.AfterFunc(ctx, func() { server.Close() })()
+	ready("http://" + host + path)
+	if err := server.Serve(listener); ctx.Err() == nil {
+		return err
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.replay.stop()
+	return nil
+}
+
+// answer writes the run.json of a run with changes.
+func (s *Server) answer(ctx context.Context, w http.ResponseWriter, r *http.Request) (err error) {
+	var request struct {
+		Run     int
+		Changes string
+	}
+	if err := json.NewDecoder(http.MaxBytesReader(w, r.Body, 64<<10)).Decode(&request); err != nil {
+		return fmt.Errorf("want a run and changes as JSON: %w", err)
+	}
+	if request.Run < 0 || request.Run >= len(s.page.replays) {
+		return fmt.Errorf("want a run from 0 to %d, got %d", len(s.page.replays)-1, request.Run)
+	}
+	if _, err := cluster.ParseChanges(request.Changes); err != nil {
+		return err
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if command := s.page.replays[request.Run]; s.replay == nil || s.replay.command != command || s.replay.running.Err() != nil {
+		s.replay.stop()
+		if s.replay, err = startReplay(ctx, s.temp, command); err != nil {
+			return err
+		}
+	}
+	_ = json.NewEncoder(s.replay.conn).Encode(request.Changes) // after an error, the read fails
+	run, err := bufio.NewReader(s.replay.conn).ReadBytes('\n')
+	if err != nil {
+		return s.replay.failure()
+	}
+	w.Header().Set("Content-Type", "application/json")
+	_, _ = w.Write(run) // the browser has gone
+	return nil
+}
+
+// A replay is a replay command that waits for changes. See [runner.ServeVar].
+type replay struct {
+	command string
+	conn    net.Conn
+	output  process.Tail
+	running context.Context // ends after the command
+	kill    func()
+}
+
+func startReplay(ctx context.Context, temp process.Temp, command string) (*replay, error) {
+	listener, err := net.Listen("unix", filepath.Join(temp.Dir, "socket"))
+	if err != nil {
+		return nil, err
+	}
+	defer listener.Close()
+	r := &replay{command: command}
+	ctx, r.kill = context.WithCancel(ctx)
+	c := temp.Command(ctx, nil, "sh", "-c", command)
+	c.Env, c.Stdout, c.Stderr = append(c.Env, runner.ServeVar+"="+listener.Addr().String()), &r.output, &r.output
+	running, ended := context.WithCancelCause(context.Background())
+	r.running = running
+	go func() {
+		ended(c.Run())
+		listener.Close()
+	}()
+	if r.conn, err = listener.Accept(); err != nil {
+		return nil, r.failure()
+	}
+	context.AfterFunc(ctx, func() { r.conn.Close() }) // this also ends processes in other groups
+	return r, nil
+}
+
+// failure waits for the end of a command that did not answer, and describes it.
+func (r *replay) failure() error {
+	<-r.running.Done()
+	r.kill()
+	return fmt.Errorf("the replay command ended without a run. It must work in the directory of raftcheck report:\n%s\n%s", r.command, r.output.LastLines())
+}
+
+func (r *replay) stop() {
+	if r != nil {
+		r.kill()
+		<-r.running.Done()
+	}
+}

@@ -1,0 +1,137 @@
+package results
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"strings"
+	"time"
+
+	"github.com/raftcheck/raftcheck/internal/process"
+	"github.com/raftcheck/raftcheck/internal/runfile"
+)
+
+// The files beside [FileName] that summarize the results of a command.
+const (
+	PageName  = "report.html"
+	TableName = "scenarios.txt"
+)
+
+// A Dir is a directory for the results of one command. No other command uses it until it is closed.
+type Dir struct {
+	// Path is absolute.
+	Path string
+
+	lock *os.File
+}
+
+// OpenDir creates a directory for results if needed, locks it, and removes the results of an earlier command. It
+// leaves all other files alone. If path is "", the directory is a new temporary one.
+func OpenDir(path string) (d *Dir, err error) {
+	if path == "" {
+		path, err = os.MkdirTemp("", "raftcheck-")
+	} else {
+		err = os.MkdirAll(path, 0o777)
+	}
+	if err != nil {
+		return nil, err
+	}
+	d = &Dir{}
+	if d.Path, err = filepath.Abs(path); err != nil {
+		return nil, err
+	}
+	if d.lock, err = process.Lock(d.Path); errors.Is(err, process.ErrLocked) {
+		return nil, fmt.Errorf("another raftcheck is writing its results to %s; choose another directory", d.Path)
+	} else if err != nil {
+		return nil, err
+	}
+	if err := d.clear(); err != nil {
+		return nil, errors.Join(err, d.Close())
+	}
+	if err := Append(d.Path); err != nil {
+		return nil, errors.Join(err, d.Close())
+	}
+	return d, nil
+}
+
+// Close unlocks the directory.
+func (d *Dir) Close() error { return d.lock.Close() }
+
+// clear removes the files that the earlier results name. It returns an error if new results would overwrite a file
+// that raftcheck did not write.
+func (d *Dir) clear() error {
+	earlier := &reader{}
+	err := earlier.read(filepath.Join(d.Path, FileName))
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return fmt.Errorf("%w; remove this file, or choose another directory", err)
+	}
+	isOurs := len(earlier.lines) > 0 && earlier.lines[0].Origin != nil
+	for _, line := range earlier.lines {
+		if isOurs && line.Run != nil && line.Run.Report != "" {
+			runfile.Remove(filepath.Dir(line.Run.Report))
+		}
+	}
+	for _, name := range []string{PageName, TableName, FileName} {
+		path := filepath.Join(d.Path, name)
+		switch info, err := os.Lstat(path); {
+		case errors.Is(err, fs.ErrNotExist):
+		case err != nil:
+			return err
+		case !isOurs && info.Size() > 0:
+			return fmt.Errorf("%s is not from an earlier run in this directory; move it, or choose another one", path)
+		default:
+			if err := os.Remove(path); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// forFile returns the run for the file in dir. The path of the report is relative, so that the
+// directory can be moved. The detail of a failure is only in the report.
+func (r Run) forFile(dir string) *Run {
+	if full, err := filepath.Abs(dir); err == nil {
+		if path, err := filepath.Rel(full, r.Report); err == nil && filepath.IsLocal(path) {
+			r.Report = path
+		}
+	}
+	if r.Failure != nil {
+		failure := *r.Failure
+		failure.Detail = ""
+		r.Failure = &failure
+	}
+	return &r
+}
+
+// Append adds lines to the file in a directory. It creates both if needed.
+func Append(dir string, lines ...Line) error {
+	if err := os.MkdirAll(dir, 0o777); err != nil {
+		return err
+	}
+	f, err := os.OpenFile(filepath.Join(dir, FileName), os.O_APPEND|os.O_CREATE|os.O_WRONLY, 0o666)
+	if err != nil {
+		return err
+	}
+	defer f.Close()
+	var text strings.Builder
+	encoder := json.NewEncoder(&text)
+	encoder.SetEscapeHTML(false)
+	if info, err := f.Stat(); err == nil && info.Size() == 0 {
+		lines = append([]Line{{Origin: origin()}}, lines...)
+	}
+	for _, line := range lines {
+		line.Time = time.Now().UTC().Truncate(time.Second)
+		if line.Run != nil {
+			line.Run = line.Run.forFile(dir)
+		}
+		if err := encoder.Encode(line); err != nil {
+			return fmt.Errorf("results: %w", err)
+		}
+	}
+	_, err = f.WriteString(text.String()) // one write, so that lines of other processes do not mix with these
+	return err
+}

@@ -1,0 +1,76 @@
+package results
+
+import (
+	"os"
+	"path/filepath"
+	"runtime"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/raftcheck/raftcheck/internal/rules"
+	"github.com/raftcheck/raftcheck/internal/runfile"
+)
+
+func write(t *testing.T, path, text string) {
+	require.NoError(t, os.MkdirAll(filepath.Dir(path), 0o777))
+	require.NoError(t, os.WriteFile(path, []byte(text), 0o666))
+}
+
+func TestOpenDirRemovesOnlyItsOwnFiles(t *testing.T) {
+	dir := t.TempDir()
+	for _, name := range []string{"A", "B"} {
+		line := run(name, 1, rules.OneVote)
+		line.Run.Report = filepath.Join(dir, name, runfile.ReportName)
+		require.NoError(t, Append(dir, line))
+		write(t, line.Run.Report, "a report")
+		write(t, filepath.Join(dir, name, runfile.SmallerDir, runfile.Name), "{}")
+	}
+	write(t, filepath.Join(dir, PageName), "a page")
+	others := []string{"notes/run.json", "notes/thesis.txt", "B/thoughts.txt"}
+	for _, name := range others {
+		write(t, filepath.Join(dir, name), "mine")
+	}
+
+	d, err := OpenDir(dir)
+	require.NoError(t, err)
+	defer d.Close()
+	for _, name := range others {
+		require.FileExists(t, filepath.Join(dir, name))
+	}
+	require.NoDirExists(t, filepath.Join(dir, "A"))
+	require.NoFileExists(t, filepath.Join(dir, "B", runfile.ReportName))
+	require.NoFileExists(t, filepath.Join(dir, PageName))
+	r, err := Read(dir)
+	require.NoError(t, err)
+	require.Empty(t, r.Runs)
+}
+
+func TestOpenDirOverwritesNoOtherFiles(t *testing.T) {
+	for name, text := range map[string]string{FileName: `{"km": 10}` + "\n", PageName: "<p>", TableName: "mine"} {
+		path := filepath.Join(t.TempDir(), name)
+		write(t, path, text)
+		_, err := OpenDir(filepath.Dir(path))
+		require.ErrorContains(t, err, path+" is not from an earlier run")
+		require.FileExists(t, path)
+	}
+}
+
+func TestDirIsLocked(t *testing.T) {
+	if runtime.GOOS == "windows" {
+		t.Skip("Windows has no locks for directories")
+	}
+	first, err := OpenDir(t.TempDir())
+	require.NoError(t, err)
+	require.NoError(t, Append(first.Path, run("A", 1, rules.OneVote)))
+	_, err = OpenDir(first.Path)
+	require.ErrorContains(t, err, "another raftcheck is writing its results to "+first.Path)
+	r, err := Read(first.Path)
+	require.NoError(t, err)
+	require.Equal(t, Failed, r.Verdict())
+
+	require.NoError(t, first.Close())
+	second, err := OpenDir(first.Path)
+	require.NoError(t, err)
+	require.NoError(t, second.Close())
+}

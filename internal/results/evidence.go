@@ -1,0 +1,193 @@
+package results
+
+import (
+	"fmt"
+	"io"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/raftcheck/raftcheck/internal/rules"
+)
+
+// Evidence is the sum of what the runs have checked. The figures are those of [Run].
+type Evidence struct {
+	// Scenarios counts the scenarios that ran, by their status. Skipped counts the others, and Lacking has the
+	// features that these need.
+	Scenarios map[Status]int
+	Ran       int
+	Skipped   int
+	Lacking   []string
+	// Runs used Seeds different seeds, from FirstSeed to LastSeed.
+	Runs, Seeds         int
+	FirstSeed, LastSeed uint64
+
+	Faults                     int
+	MessagesSeen, MessagesRead int
+	// RulesOff has the message rules that were off in any run, for any reason.
+	RulesOff                           []rules.Property
+	Operations, Histories, ByPorcupine int
+}
+
+// Evidence returns the sum of what the runs have checked.
+func (r *Results) Evidence() Evidence {
+	e := Evidence{Scenarios: map[Status]int{}, Runs: len(r.Runs), Skipped: len(r.Skipped)}
+	for _, row := range r.Rows() {
+		e.Ran++
+		e.Scenarios[row.Status]++
+	}
+	for _, s := range r.Skipped {
+		e.Lacking = append(e.Lacking, s.Lacking...)
+	}
+	e.Lacking = distinct(e.Lacking)
+	var seeds []uint64
+	for _, run := range r.Runs {
+		seeds = append(seeds, run.Seed)
+		e.Faults += run.Faults
+		e.MessagesSeen += run.MessagesSeen
+		e.MessagesRead += run.MessagesRead
+		e.RulesOff = distinct(slices.Concat(e.RulesOff, run.RulesOff, run.Ignored))
+		e.Operations += run.Operations
+		e.Histories += run.Histories
+		e.ByPorcupine += run.ByPorcupine
+	}
+	if seeds = distinct(seeds); len(seeds) > 0 {
+		e.Seeds, e.FirstSeed, e.LastSeed = len(seeds), seeds[0], seeds[len(seeds)-1]
+	}
+	return e
+}
+
+// distinct sorts values and removes the repeated ones.
+func distinct[T ~string | ~uint64](values []T) []T {
+	slices.Sort(values)
+	return slices.Compact(values)
+}
+
+// Summary returns the evidence in up to two lines, and then a line with the verdict.
+func (r *Results) Summary() (lines []string) {
+	e := r.Evidence()
+	if e.Runs > 0 {
+		lines = append(lines,
+			fmt.Sprintf("%s with %s; %s took effect; %s",
+				count(e.Runs, "run"), e.seeds(), count(e.Faults, "fault"), e.messages()),
+			e.histories())
+	}
+	return append(lines, fmt.Sprintf("%s: %s", r.Verdict(), e.scenarios()))
+}
+
+func (e Evidence) seeds() string {
+	switch {
+	case e.Seeds == 1:
+		return fmt.Sprint("seed ", e.FirstSeed)
+	case e.LastSeed-e.FirstSeed == uint64(e.Seeds-1):
+		return fmt.Sprintf("seeds %d to %d", e.FirstSeed, e.LastSeed)
+	}
+	return fmt.Sprintf("%d seeds between %d and %d", e.Seeds, e.FirstSeed, e.LastSeed)
+}
+
+func (e Evidence) messages() string {
+	if e.MessagesSeen == 0 {
+		return "the message rules saw no message between replicas"
+	}
+	text := fmt.Sprintf("%d of %s read; ", e.MessagesRead, count(e.MessagesSeen, "message"))
+	if len(e.RulesOff) == 0 {
+		return text + "all message rules were on"
+	}
+	return text + fmt.Sprintf("%d of %d message rules were OFF", len(e.RulesOff), len(rules.Rules()))
+}
+
+func (e Evidence) histories() string {
+	if e.Histories == 0 {
+		return "no client operation was checked for linearizability"
+	}
+	noun := "histories"
+	if e.Histories == 1 {
+		noun = "history"
+	}
+	return fmt.Sprintf("%s checked for linearizability; Porcupine decided %d of %d %s",
+		count(e.Operations, "client operation"), e.ByPorcupine, e.Histories, noun)
+}
+
+func (e Evidence) scenarios() string {
+	text := fmt.Sprintf("%d of %s passed", e.Scenarios[ScenarioPassed], count(e.Ran, "scenario"))
+	if n := e.Scenarios[ScenarioKnown]; n > 0 {
+		text += fmt.Sprintf(", %d with failures that do not count", n)
+	}
+	if n := e.Scenarios[ScenarioNotReached]; n > 0 {
+		text += fmt.Sprintf(", %d not reached", n)
+	}
+	if e.Skipped > 0 {
+		text += fmt.Sprintf(", %d skipped", e.Skipped)
+	}
+	if len(e.Lacking) > 0 {
+		text += fmt.Sprintf(" (no %s)", strings.Join(e.Lacking, ", "))
+	}
+	return text
+}
+
+// WriteSummary writes the gaps, the notes and the summary.
+func (r *Results) WriteSummary(w io.Writer) {
+	for _, note := range r.AllNotes() {
+		fmt.Fprintf(w, "Note: %s\n", note)
+	}
+	for _, p := range r.Gaps() {
+		fmt.Fprintf(w, "%s: %s\n", p.Where, p.Text)
+	}
+	for _, line := range r.Summary() {
+		fmt.Fprintln(w, line)
+	}
+}
+
+// AllNotes returns the notes, and what is to say about runs beside the failures that count.
+func (r *Results) AllNotes() []string {
+	runs := map[string]int{} // by note
+	for _, run := range r.Runs {
+		if run.Failure != nil && run.Known != "" {
+			runs[fmt.Sprintf("%s failed, but does not count: %s", run.Failure.Property, run.Known)]++
+		}
+		for _, hint := range run.Hints {
+			runs[hint]++
+		}
+		for _, message := range run.Unread {
+			runs["raftcheck cannot read "+message]++
+		}
+		for _, rule := range run.Ignored {
+			runs[fmt.Sprintf("messages were not checked for %s, to find other bugs", rule)]++
+		}
+	}
+	all := slices.Clone(r.Notes)
+	for _, note := range slices.Sorted(maps.Keys(runs)) {
+		all = append(all, fmt.Sprintf("%s (%s)", note, count(runs[note], "run")))
+	}
+	return slices.Concat(all, r.rulesOffNote(), r.notReachedNote())
+}
+
+// rulesOffNote names the rules that unread messages turned off, if there are any.
+func (r *Results) rulesOffNote() []string {
+	var off []string
+	for _, run := range r.Runs {
+		for _, rule := range run.RulesOff {
+			off = append(off, string(rule))
+		}
+		off = distinct(off)
+	}
+	if off == nil {
+		return nil
+	}
+	return []string{fmt.Sprintf("unread messages turn off these rules, so raftcheck misses bugs: %s. To turn them on, %s",
+		strings.Join(off, ", "), rules.Advice)}
+}
+
+// notReachedNote names the scenarios that no seed brought into their situation, if there are any.
+func (r *Results) notReachedNote() []string {
+	var runs []Run
+	for _, row := range r.Rows() {
+		if row.Status == ScenarioNotReached {
+			runs = append(runs, *row.First)
+		}
+	}
+	if runs == nil {
+		return nil
+	}
+	return []string{"no seed reached the situation that these scenarios test; try more seeds: " + names(runs)}
+}

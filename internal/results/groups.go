@@ -1,0 +1,140 @@
+package results
+
+import (
+	"cmp"
+	"fmt"
+	"io"
+	"math"
+	"slices"
+	"strings"
+
+	"github.com/raftcheck/raftcheck/internal/rules"
+)
+
+// A Group has the failures with the same signature. They probably have the same cause.
+type Group struct {
+	Signature string `json:"signature"`
+	// Claim is what the runs violate. Facts are the main observations of the first run.
+	Claim string   `json:"claim"`
+	Facts []string `json:"facts"`
+	// Runs has one run of each scenario. The run with the fewest faults and replicas comes first.
+	Runs []Run `json:"runs"`
+	// Seeds has the failing seeds of each scenario.
+	Seeds map[string][]uint64 `json:"seeds"`
+}
+
+// Groups returns the failures that count, grouped by their signature. Rules that failed so often
+// that they are now off come first. Causes come before likely consequences, and then groups with
+// more scenarios come first.
+func (r *Results) Groups() (all []Group) {
+	ignored := map[rules.Property]int{} // runs by rule
+	for _, run := range r.Runs {
+		for _, rule := range run.Ignored {
+			ignored[rule]++
+		}
+	}
+	rule := func(g Group) int { return ignored[g.Runs[0].Failure.Property] }
+	failed := slices.DeleteFunc(slices.Clone(r.Runs), func(run Run) bool { return !run.Failed() })
+	slices.SortStableFunc(failed, CompareSimplicity)
+	for _, run := range failed {
+		i := slices.IndexFunc(all, func(g Group) bool { return g.Signature == run.Signature })
+		if i < 0 {
+			i, all = len(all), append(all, Group{Signature: run.Signature, Seeds: map[string][]uint64{}})
+		}
+		seeds := all[i].Seeds
+		if seeds[run.Name()] == nil {
+			all[i].Runs = append(all[i].Runs, run)
+		}
+		seeds[run.Name()] = append(seeds[run.Name()], run.Seed)
+	}
+	for i, g := range all {
+		failure := g.Runs[0].Failure
+		all[i].Claim = failure.Property.Claim()
+		for _, fact := range failure.Facts[:min(len(failure.Facts), 3)] {
+			all[i].Facts = append(all[i].Facts, firstLines(fact, 6))
+		}
+	}
+	slices.SortStableFunc(all, func(a, b Group) int {
+		return cmp.Or(-cmp.Compare(rule(a), rule(b)), cmp.Compare(a.Runs[0].consequence(), b.Runs[0].consequence()),
+			-cmp.Compare(len(a.Runs), len(b.Runs)))
+	})
+	return all
+}
+
+// CompareSimplicity orders failed runs by how much happens in them, the simplest first.
+func CompareSimplicity(a, b Run) int {
+	return cmp.Or(cmp.Compare(a.complexity(), b.complexity()), cmp.Compare(a.Events, b.Events))
+}
+
+// complexity is higher if more happens in a run. It is the highest for runs without a trace, which ended their
+// process.
+func (r Run) complexity() int {
+	if r.Events == 0 {
+		return math.MaxInt
+	}
+	return r.Faults + r.Replicas
+}
+
+// consequence returns 1 for a failure that is often the consequence of another one. For example,
+// a Raft that has panicked makes no progress.
+func (r Run) consequence() int {
+	switch r.Failure.Property.Class() {
+	case rules.Safety, rules.Contract:
+		if r.Failure.Property != rules.ContractLeak {
+			return 0
+		}
+	}
+	return 1
+}
+
+// WriteGroups writes each group with its claim, the facts of one run, and the paths to more
+// information.
+func (r *Results) WriteGroups(w io.Writer) {
+	for i, g := range r.Groups() {
+		run := g.Runs[0]
+		fmt.Fprintf(w, "%d. %s, in %s\n", i+1, g.Signature, count(len(g.Runs), "scenario"))
+		fmt.Fprintf(w, "   %s\n", g.Claim)
+		for _, fact := range g.Facts {
+			fmt.Fprintf(w, "     %s\n", strings.ReplaceAll(fact, "\n", "\n     "))
+		}
+		fmt.Fprintf(w, "   scenarios: %s\n", names(g.Runs))
+		if run.Report != "" {
+			fmt.Fprintf(w, "   report:    %s\n", run.Report)
+		}
+		fmt.Fprintf(w, "   replay:    %s\n\n", run.Replay)
+	}
+}
+
+func firstLines(text string, n int) string {
+	lines := strings.Split(text, "\n")
+	if len(lines) > n {
+		lines = append(lines[:n], "…")
+	}
+	return strings.Join(lines, "\n")
+}
+
+func names(runs []Run) string {
+	var all []string
+	for _, run := range runs {
+		all = append(all, run.Name())
+	}
+	return some(all)
+}
+
+// some lists the first names, and counts the others.
+func some(names []string) string {
+	const most = 5
+	text := strings.Join(names[:min(len(names), most)], ", ")
+	if more := len(names) - most; more > 0 {
+		text += fmt.Sprintf(" and %d more", more)
+	}
+	return text
+}
+
+// count returns a number with its noun, such as "1 run" or "2 runs".
+func count(n int, what string) string {
+	if n == 1 {
+		return "1 " + what
+	}
+	return fmt.Sprintf("%d %ss", n, what)
+}

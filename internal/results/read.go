@@ -1,0 +1,242 @@
+package results
+
+import (
+	"bufio"
+	"bytes"
+	"cmp"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"time"
+
+	"github.com/raftcheck/raftcheck/internal/process"
+	"github.com/raftcheck/raftcheck/internal/runfile"
+)
+
+// Results are the contents of one or more files.
+type Results struct {
+	// Runs are sorted by suite, scenario and seed. If the same run has several results, a
+	// failure is kept.
+	Runs     []Run
+	Skipped  []Skipped
+	Problems []Problem
+	Notes    []string
+	// Origins are the commands that created the files. They ran from Began to Ended.
+	Origins      []Origin
+	Began, Ended time.Time
+	// Missing are the batches that started and did not finish.
+	Missing []Batch
+}
+
+// Read reads the results in directories and their subdirectories. It returns an error if a
+// directory has no results.
+func Read(dirs ...string) (*Results, error) {
+	r, err := readAll(dirs)
+	if err != nil {
+		return nil, err
+	}
+	return r.results(), nil
+}
+
+// Merge is like [Read], for the results of several machines. It adds a problem for each file or shard without
+// results, and for each shard that did not run a scenario that the others ran.
+func Merge(dirs ...string) (*Results, error) {
+	r, err := readAll(dirs)
+	if err != nil {
+		return nil, err
+	}
+	all := r.results()
+	all.Problems = append(all.Problems, shardProblems(r.lines)...)
+	for _, path := range r.empty {
+		all.Problems = append(all.Problems, Problem{path, "the command that created this file ended before its first run"})
+	}
+	return all, nil
+}
+
+// Of returns the results that consist of these lines.
+func Of(lines ...Line) *Results { return (&reader{lines: lines}).results() }
+
+func readAll(dirs []string) (*reader, error) {
+	r := &reader{}
+	for _, dir := range dirs {
+		before := r.files
+		err := filepath.WalkDir(dir, func(path string, entry fs.DirEntry, err error) error {
+			if err != nil || entry.Name() != FileName {
+				return err
+			}
+			before := len(r.lines)
+			if err := r.read(path); err != nil {
+				return err
+			}
+			if !slices.ContainsFunc(r.lines[before:], func(line Line) bool { return line.Origin == nil }) {
+				r.empty = append(r.empty, path)
+			}
+			return nil
+		})
+		if err != nil {
+			return nil, err
+		}
+		if r.files == before {
+			return nil, fmt.Errorf("%s has no %s", dir, FileName)
+		}
+	}
+	return r, nil
+}
+
+// A reader collects the lines of several files.
+type reader struct {
+	files int
+	lines []Line
+	empty []string // the files without results
+}
+
+// Results may come from anybody. These limits keep the work of reading them small.
+const (
+	maxLine   = 64 << 20 // bytes
+	maxShards = 10_000
+)
+
+func (r *reader) read(path string) error {
+	if info, err := os.Lstat(path); err != nil {
+		return err
+	} else if !info.Mode().IsRegular() {
+		return fmt.Errorf("%s: want a regular file, got one of mode %v", path, info.Mode())
+	}
+	r.files++
+	f, err := os.Open(path)
+	if err != nil {
+		return err
+	}
+	defer f.Close()
+	lines := bufio.NewScanner(f)
+	lines.Buffer(nil, maxLine)
+	lines.Split(wholeLines)
+	n := 1
+	for ; lines.Scan(); n++ {
+		line, err := parseLine(lines.Bytes(), filepath.Dir(path))
+		if err != nil {
+			return fmt.Errorf("%s:%d: %w", path, n, err)
+		}
+		r.lines = append(r.lines, line)
+	}
+	if errors.Is(lines.Err(), bufio.ErrTooLong) {
+		return fmt.Errorf("%s:%d: want a line of at most %d MiB, got a longer one", path, n, maxLine>>20)
+	}
+	return lines.Err()
+}
+
+// wholeLines is a [bufio.SplitFunc] that drops a last line without an end. The process died while it wrote this line,
+// so its batch has not finished.
+func wholeLines(data []byte, _ bool) (advance int, line []byte, err error) {
+	if i := bytes.IndexByte(data, '\n'); i >= 0 {
+		return i + 1, data[:i], nil
+	}
+	return 0, nil, nil
+}
+
+// parseLine parses a line of the file in dir.
+func parseLine(text []byte, dir string) (line Line, err error) {
+	if err := json.Unmarshal(text, &line); err != nil {
+		return line, fmt.Errorf("want a result as one line of JSON: %w", err)
+	}
+	if b := cmp.Or(line.Started, line.Finished); b != nil && b.Shards|b.Shard != 0 {
+		if b.Shard < 1 || b.Shard > b.Shards || b.Shards > maxShards {
+			return line, fmt.Errorf("want one of at most %d shards, got shard %d of %d", maxShards, b.Shard, b.Shards)
+		}
+	}
+	run := line.Run
+	if run == nil {
+		return line, nil
+	}
+	if !process.IsCommand(run.Replay) {
+		run.Replay = process.Shell(run.Replay)
+	}
+	if run.Report != "" {
+		if !isBelow(dir, run.Report) {
+			return line, fmt.Errorf("want a report in a directory below %s, got %q", dir, run.Report)
+		}
+		run.Report = filepath.Join(dir, run.Report)
+	}
+	return line, nil
+}
+
+// isBelow reports whether all files of a run are below dir, given the relative path of its report. Symbolic links
+// could lead anywhere.
+func isBelow(dir, report string) bool {
+	if !filepath.IsLocal(report) || filepath.Dir(report) == "." || filepath.Base(report) != runfile.ReportName {
+		return false
+	}
+	for path := filepath.Join(filepath.Dir(report), runfile.SmallerDir); path != "."; path = filepath.Dir(path) {
+		if info, err := os.Lstat(filepath.Join(dir, path)); err == nil && !info.IsDir() {
+			return false
+		}
+	}
+	return true
+}
+
+func (r *reader) results() *Results {
+	all := &Results{}
+	var started []Batch
+	done := map[Batch]bool{}
+	for _, line := range r.lines {
+		if all.Began.IsZero() || line.Time.Before(all.Began) {
+			all.Began = line.Time
+		}
+		if line.Time.After(all.Ended) {
+			all.Ended = line.Time
+		}
+		switch {
+		case line.Origin != nil && !slices.Contains(all.Origins, *line.Origin):
+			all.Origins = append(all.Origins, *line.Origin)
+		case line.Started != nil:
+			started = append(started, *line.Started)
+		case line.Finished != nil:
+			done[*line.Finished] = true
+		case line.Run != nil:
+			all.Runs = append(all.Runs, *line.Run)
+		case line.Skipped != nil && !slices.ContainsFunc(all.Skipped, line.Skipped.same):
+			all.Skipped = append(all.Skipped, *line.Skipped)
+		case line.Problem != nil && !slices.Contains(all.Problems, *line.Problem):
+			all.Problems = append(all.Problems, *line.Problem)
+		case line.Note != "" && !slices.Contains(all.Notes, line.Note):
+			all.Notes = append(all.Notes, line.Note)
+		}
+	}
+	slices.SortStableFunc(all.Runs, compare)
+	all.Runs = slices.CompactFunc(all.Runs, Run.same)
+	for _, b := range started {
+		if !done[b] {
+			all.Missing, done[b] = append(all.Missing, b), true
+		}
+	}
+	return all
+}
+
+func (s Skipped) same(other Skipped) bool {
+	return s.Implementation == other.Implementation && s.Suite == other.Suite && s.Scenario == other.Scenario
+}
+
+func (r Run) same(other Run) bool {
+	return r.Implementation == other.Implementation && r.Name() == other.Name() && r.Seed == other.Seed &&
+		r.Test == other.Test
+}
+
+// compare orders runs. If the same run has several results, a failure comes first.
+func compare(a, b Run) int {
+	badness := func(r Run) int {
+		switch {
+		case r.Failed():
+			return 0
+		case r.Failure != nil:
+			return 1
+		}
+		return 2
+	}
+	return cmp.Or(cmp.Compare(a.Implementation, b.Implementation), cmp.Compare(a.Suite, b.Suite),
+		cmp.Compare(a.Scenario, b.Scenario), cmp.Compare(a.Seed, b.Seed), cmp.Compare(a.Test, b.Test),
+		cmp.Compare(badness(a), badness(b)))
+}

@@ -1,0 +1,123 @@
+package rules
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/raftcheck/raftcheck/labrpc/trace"
+)
+
+// A causality finds data that moved between nodes without a message. All nodes run in one process, so
+// code under test can share a package variable by mistake, or pass without a working Raft.
+//
+// It has a vector clock for each node: how many writes of each node may be known there (Fidge and
+// Mattern, 1988). A message carries the clock of its sender. Crashes change nothing, because a disk
+// keeps what a node knew.
+type causality struct {
+	clocks [][]int // by node. The slices are shared with messages, and replaced to change them.
+	writes map[write][]origin
+
+	replicas int // the first nodes; the others are clients
+}
+
+// A write is what a client wrote: the key and value of an operation, or only a command.
+type write struct{ key, value string }
+
+// An origin is the node that got a write from a client, and the number of the write there.
+type origin struct{ node, number int }
+
+func newCausality(replicas, clients int) causality {
+	nodes := replicas + clients
+	c := causality{clocks: make([][]int, nodes), writes: map[write][]origin{}, replicas: replicas}
+	for i := range c.clocks {
+		c.clocks[i] = make([]int, nodes)
+	}
+	return c
+}
+
+// begin records that a client gives a write to a node.
+func (c *causality) begin(node int, w write) {
+	clock := slices.Clone(c.clocks[node])
+	clock[node]++
+	c.clocks[node] = clock
+	c.writes[w] = append(c.writes[w], origin{node, clock[node]})
+}
+
+// update records that a message was sent or delivered, or that a replica received a command from a client.
+func (c *causality) update(e trace.Event) {
+	switch e.Kind {
+	case trace.Starting:
+		c.begin(e.From, write{value: e.Text})
+	case trace.Sent:
+		e.Message.Clock = c.clocks[e.From]
+	case trace.Delivered:
+		clock := c.clocks[e.To]
+		for i, number := range e.Message.Clock {
+			if number <= clock[i] {
+				continue
+			}
+			if &clock[0] == &c.clocks[e.To][0] {
+				clock = slices.Clone(clock)
+			}
+			clock[i] = number
+		}
+		c.clocks[e.To] = clock
+	}
+}
+
+// isKnown reports whether a node can know a write. If not, it returns a node that got it.
+func (c *causality) isKnown(node int, w write) (from int, ok bool) {
+	origins := c.writes[w]
+	for _, o := range origins {
+		if from = o.node; c.clocks[node][o.node] >= o.number {
+			return from, true
+		}
+	}
+	return from, len(origins) == 0
+}
+
+// SharedMemory explains a violation of [SharedState].
+const SharedMemory = "All nodes run in one process. Look for package variables, pointers and files that they share"
+
+// explain returns a fact if no message can have brought a command to the replica that applies it, and otherwise "".
+func (c *causality) explain(e trace.Event) string {
+	if e.Kind != trace.Applied {
+		return ""
+	}
+	from, ok := c.isKnown(e.From, write{value: e.Text})
+	if ok {
+		return ""
+	}
+	return fmt.Sprintf("replica %d applied %s at index %d. Only replica %d received this command, and no message from it has reached replica %[1]d since, directly or through others",
+		e.From, e.Text, e.Index, from)
+}
+
+// Write records that a client writes a value. Clients count from 0.
+func (o *Observer) Write(client int, key, value string) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	o.causality.begin(o.causality.replicas+client, write{key, value})
+}
+
+// CheckRead checks that messages can have brought a value to the client that read it. An append is the end of a value,
+// and several writes may fit.
+func (o *Observer) CheckRead(client int, key, value string) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	c, unknown := &o.causality, ""
+	for w := range c.writes {
+		if w.key != key || w.value == "" || !strings.HasSuffix(value, w.value) {
+			continue
+		}
+		writer, ok := c.isKnown(c.replicas+client, w)
+		if ok {
+			return
+		}
+		unknown = max(unknown, fmt.Sprintf("client %d read %q, which client %d wrote. No message from client %[3]d has reached client %[1]d since, directly or through servers",
+			client, w.value, writer-c.replicas))
+	}
+	if unknown != "" {
+		o.fail(Failure{Property: SharedState, At: o.now(), Facts: []string{unknown, SharedMemory}})
+	}
+}

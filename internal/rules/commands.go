@@ -1,0 +1,192 @@
+package rules
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/raftcheck/raftcheck/labrpc/trace"
+)
+
+// A command is what is known about a command.
+type command struct {
+	calls    []startCall   // of Start that have not returned
+	accepted []trace.Event // by leaders, usually by one
+	declined trace.Event   // the last refusal
+	// early is the first event that a replica applied the command before Start returned.
+	early trace.Event
+}
+
+// A startCall is a call of Start, with what was known about the replica before.
+type startCall struct {
+	trace.Event
+	term, highest, position trace.Event
+}
+
+// command returns what is known about a command.
+func (s *safety) command(text string) *command {
+	c := s.commands[text]
+	if c == nil {
+		c = &command{}
+		s.commands[text] = c
+	}
+	return c
+}
+
+// callOf returns the call of Start that has the result e. It is empty if the call came after the first violation.
+func (s *safety) callOf(e trace.Event) (call startCall) {
+	for _, call := range s.command(e.Text).calls {
+		if call.From == e.From {
+			return call
+		}
+	}
+	return call
+}
+
+// start records a call of Start, or checks its result.
+func (s *safety) start(e trace.Event) {
+	r, c := &s.replicas[e.From], s.command(e.Text)
+	if e.Kind == trace.Starting {
+		c.calls = append(c.calls, startCall{e, r.term, r.highest, r.position})
+		return
+	}
+	call := s.callOf(e)
+	c.calls = slices.DeleteFunc(c.calls, func(call startCall) bool { return call.From == e.From })
+	if e.Kind == trace.Declined {
+		c.declined = e
+	} else {
+		e.Leader = true
+		c.accepted = append(c.accepted, e)
+		s.highest = max(s.highest, e.Index)
+		if !r.down && call.At >= r.start { // it did not crash, perhaps before it accepted the command
+			s.accept(r, call, e)
+		}
+	}
+	if early := c.early; early.Kind != 0 && len(c.calls) == 0 {
+		c.early = trace.Event{}
+		s.checkStartIndex(early)
+	}
+}
+
+// accept checks a command that a leader accepted.
+func (s *safety) accept(r *instance, call startCall, e trace.Event) {
+	s.checkTerm(r, call.term, e)
+	s.show(r, e)
+
+	id := Entry{Index: e.Index, Term: e.Term}
+	first, ok := s.accepted[id]
+	if !ok {
+		s.accepted[id] = e
+	}
+	switch {
+	case call.highest.Kind != 0 && call.highest.Term == e.Term && call.highest.Index >= e.Index:
+		s.violated(LeaderAppendOnly, e.At, factOf(call.highest), factOf(e))
+	case ok && first.Text != e.Text && first.At >= r.start:
+		s.violated(LogMatching, e.At, factOf(first), factOf(e))
+	}
+	if e.Term > r.highest.Term || e.Term == r.highest.Term && e.Index > r.highest.Index {
+		r.highest = e
+	}
+	s.commit(r, call.position, e)
+	s.checkComplete(e)
+}
+
+// checkStartIndex checks that Start accepted a command at the index at which a replica applied it.
+func (s *safety) checkStartIndex(applied trace.Event) {
+	c := s.command(applied.Text)
+	switch {
+	case slices.ContainsFunc(c.accepted, func(e trace.Event) bool { return e.Index == applied.Index }):
+	case len(c.calls) > 0:
+		if c.early.Kind == 0 {
+			c.early = applied
+		}
+	case len(c.accepted) > 0:
+		s.violated(StartIndex, applied.At, factOf(c.accepted[len(c.accepted)-1]), factOf(applied))
+	case c.declined.Kind != 0:
+		s.violated(StartIndex, applied.At, factOf(c.declined), factOf(applied))
+	default:
+		s.violated(StartIndex, applied.At, factOf(applied, ", which was never passed to Start"))
+	}
+}
+
+// A commitment is the event that a replica applied an entry, and a later event that shows its term. The
+// replica had learned from a leader that the entry is committed, and had adopted its term. So the
+// entry was committed in the shown term or an earlier one.
+type commitment struct{ applied, seen trace.Event }
+
+// commit records a commitment, and checks the leaders of later terms. They have all entries up to
+// its index from their election on, so Start returns only higher indexes.
+//
+// The snapshot with which a replica was started does not count. A crash may have kept the snapshot,
+// but not the term in which it came.
+func (s *safety) commit(r *instance, applied, seen trace.Event) {
+	if applied.Index <= r.restored || applied.Index <= s.committed[seen.Term].applied.Index {
+		return
+	}
+	c := commitment{applied, seen}
+	s.committed[seen.Term] = c
+	missing := -1
+	for term, e := range s.lowest {
+		if term > seen.Term && e.Index <= applied.Index && (missing < 0 || term < missing) {
+			missing = term
+		}
+	}
+	if missing >= 0 {
+		s.incomplete(c, s.lowest[missing], seen.At)
+	}
+}
+
+// checkComplete checks that a leader has the entries that were committed in earlier terms.
+func (s *safety) checkComplete(e trace.Event) {
+	if lowest, ok := s.lowest[e.Term]; !ok || e.Index < lowest.Index {
+		s.lowest[e.Term] = e
+	}
+	missing := -1
+	for term, c := range s.committed {
+		if term < e.Term && c.applied.Index >= e.Index && (missing < 0 || term < missing) {
+			missing = term
+		}
+	}
+	if missing >= 0 {
+		s.incomplete(s.committed[missing], e, e.At)
+	}
+}
+
+// incomplete reports a leader that accepted a command where an entry was committed in an earlier
+// term. If the command is that entry, the leader misses nothing. Then the replica that applied it
+// did not adopt the leader's term.
+func (s *safety) incomplete(c commitment, e trace.Event, at time.Duration) {
+	property := LeaderCompleteness
+	if there, ok := s.applied[e.Index]; ok && there.Text == e.Text {
+		property = TermUpdate
+	}
+	s.violated(property, at, factOf(c.applied, fmt.Sprintf(", and was in term %d at %.6fs", c.seen.Term, c.seen.At.Seconds())), factOf(e))
+}
+
+// Effect returns the index at which a command was applied. It returns 0 if the command may still be applied, and -1 if
+// another one is at its index.
+func (c *Checker) Effect(text string) (index int) {
+	cmd := c.safety.command(text)
+	index = cmd.early.Index
+	for _, e := range cmd.accepted {
+		switch there, known := c.safety.applied[e.Index]; {
+		case !known:
+			return 0
+		case there.Text == text:
+			return e.Index
+		}
+		index = -1
+	}
+	return index
+}
+
+// CommandAt returns the command or configuration that was first applied at an index, or "".
+func (c *Checker) CommandAt(index int) string {
+	if e, known := c.safety.applied[index]; known {
+		return contentOf(e)
+	}
+	return ""
+}
+
+// HighestIndex returns the highest index that Start returned.
+func (c *Checker) HighestIndex() int { return c.safety.highest }

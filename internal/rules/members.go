@@ -1,0 +1,230 @@
+package rules
+
+import (
+	"fmt"
+	"math"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/raftcheck/raftcheck/labrpc/trace"
+	"github.com/raftcheck/raftcheck/raftiface"
+)
+
+// configurations are the configurations that replicas may use. Some implementations use a
+// configuration as soon as it is in the log, and others when it is applied.
+type configurations struct {
+	applied []configuration // by any replica, by rising index; the first is that of the start
+	changes []change        // that were requested and may still be applied
+}
+
+type configuration struct {
+	index   int
+	members raftiface.Membership
+}
+
+// A change is a request to change the members.
+type change struct {
+	to raftiface.Membership
+	// refused means that the replica returned false. If it changes the members anyway, the messages that
+	// follow are right, and the applied configuration is wrong.
+	refused bool
+	replica int
+	at      time.Duration
+}
+
+func newConfigurations(first raftiface.Membership) configurations {
+	return configurations{applied: []configuration{{members: first}}}
+}
+
+// ask records a request for a change. From now on the configuration may be in a log. The
+// joint configuration on the way there needs no entry: its quorums contain a quorum of the
+// configuration before.
+func (c *configurations) ask(e trace.Event) {
+	c.changes = append(c.changes, change{to: *e.Members, replica: e.From, at: e.At})
+}
+
+// refuse records that the last request was refused.
+func (c *configurations) refuse() {
+	if n := len(c.changes); n > 0 {
+		c.changes[n-1].refused = true
+	}
+}
+
+func (c *configurations) latest() configuration { return c.applied[len(c.applied)-1] }
+
+// explain returns why no requested change leads from the latest configuration to the next one, or "".
+// safety.go checks that all replicas apply the same configuration at an index.
+func (c *configurations) explain(index int, to raftiface.Membership) string {
+	latest := c.latest()
+	if index <= latest.index || to.Equal(latest.members) {
+		return ""
+	}
+	text := fmt.Sprintf("no requested change leads to it from %v", latest.members)
+	for _, change := range c.changes {
+		leads := to.Equal(change.to) || to.Equal(withLearners(latest.members, change.to))
+		if to.Joint() {
+			leads = slices.Equal(to.Voters, change.to.Voters) && slices.Equal(to.Outgoing, latest.members.Voters)
+		}
+		switch {
+		case leads && !change.refused:
+			return ""
+		case leads:
+			text = fmt.Sprintf("no accepted change leads to it from %v. At %.6fs replica %d refused to change the members to %v: ChangeMembership returned false, and must then do nothing",
+				latest.members, change.at.Seconds(), change.replica, change.to)
+		}
+	}
+	return text
+}
+
+// withLearners returns a configuration in which the new voters of another one are learners first.
+func withLearners(m, to raftiface.Membership) raftiface.Membership {
+	for _, voter := range to.Voters {
+		if !m.Votes(voter) {
+			m = m.WithLearner(voter)
+		}
+	}
+	return m
+}
+
+// apply records that a configuration was applied. Requests before the accepted one have then failed. Later
+// ones may have been accepted when this one was committed.
+func (c *configurations) apply(index int, members raftiface.Membership) {
+	if index <= c.latest().index {
+		return
+	}
+	c.applied = append(c.applied, configuration{index, members})
+	first := slices.IndexFunc(c.changes, func(change change) bool {
+		return !change.refused && (change.to.Equal(members) || members.Joint() && slices.Equal(change.to.Voters, members.Voters))
+	})
+	if !members.Joint() {
+		first++
+	}
+	c.changes = c.changes[max(0, first):]
+}
+
+// from returns the configurations that a replica may use which has applied the one at an
+// index.
+func (c *configurations) from(index int) (all []raftiface.Membership) {
+	for _, applied := range slices.Backward(c.applied) {
+		all = append(all, applied.members)
+		if applied.index <= index {
+			break
+		}
+	}
+	for _, change := range c.changes {
+		all = append(all, change.to)
+	}
+	return all
+}
+
+// Members returns the latest configuration that any replica has applied.
+func (c *Checker) Members() raftiface.Membership { return c.models[0].members.latest().members }
+
+// MembersAt returns the configuration at an index.
+func (c *Checker) MembersAt(index int) raftiface.Membership {
+	return c.models[0].members.at(index)
+}
+
+// at returns the configuration at an index.
+func (c *configurations) at(index int) raftiface.Membership {
+	after := slices.IndexFunc(c.applied, func(c configuration) bool { return c.index > index })
+	if after < 0 {
+		after = len(c.applied)
+	}
+	return c.applied[after-1].members
+}
+
+// MayVoteAlone reports whether a configuration with one voter may be in use.
+func (c *Checker) MayVoteAlone() bool {
+	return slices.ContainsFunc(c.models[0].members.from(0), func(m raftiface.Membership) bool { return len(m.Voters) == 1 })
+}
+
+// wrongMembers returns what is wrong with a configuration that a replica applies, or "". It must be called
+// before [Checker.Check].
+func (c *Checker) wrongMembers(e trace.Event) string {
+	if e.Kind != trace.Configured {
+		return ""
+	}
+	if wrong := c.models[e.From].members.explain(e.Index, *e.Members); wrong != "" {
+		return fmt.Sprintf("replica %d delivered configuration %v at index %d: %s", e.From, e.Members, e.Index, wrong)
+	}
+	return ""
+}
+
+// describe names configurations in a fact.
+func describe(all []raftiface.Membership) string {
+	var texts []string
+	for _, m := range all {
+		texts = append(texts, fmt.Sprint(m))
+	}
+	return strings.Join(texts, "; or ")
+}
+
+// configure records that a replica applied a configuration. The acknowledgements so far may
+// have counted in the configuration before. If the replica may have been the only voter, it
+// needed no acknowledgements, so the messages do not show what it committed.
+func (m *model) configure(e trace.Event) {
+	r := m.replicas[e.From]
+	l, reached := m.leaders[r.highest.term], m.reached(e.From, r.applied)
+	switch {
+	case reached == math.MaxInt:
+		r.alone = true
+	case l != nil && l.replica == e.From:
+		m.commit = max(m.commit, reached)
+	}
+	r.applied = e.Index
+	m.members.apply(e.Index, *e.Members)
+}
+
+// reached returns the highest index that a quorum has acknowledged, in the configurations
+// that a replica may use: of entries of the leader's own term, or of any entries if all
+// voters have them (§5.4.2).
+func (m *model) reached(replica, applied int) (highest int) {
+	for _, members := range m.members.from(applied) {
+		if members.Quorum(func(voter int) bool { return voter == replica }) {
+			return math.MaxInt // it commits alone
+		}
+		for kind, acks := range m.acks {
+			if n := kind.reached(members, acks); n < math.MaxInt {
+				highest = max(highest, n)
+			}
+		}
+	}
+	return highest
+}
+
+// acknowledgedTo returns the highest index of an entry of a term that a quorum has acknowledged to the leader
+// of that term. That leader must commit the entry (§5.3).
+func (m *model) acknowledgedTo(term, leader int) int {
+	kind, lowest := ackKind{term, true}, math.MaxInt
+	acks := m.acks[kind]
+	if acks == nil {
+		return 0
+	}
+	for _, members := range m.members.from(m.replicas[leader].applied) {
+		lowest = min(lowest, kind.reached(members, acks))
+	}
+	return lowest
+}
+
+// reached returns the highest index that a quorum has acknowledged, or all voters if entries
+// of any term count.
+func (k ackKind) reached(m raftiface.Membership, acks []int) int {
+	by := func(voters []int) int {
+		need := len(voters)
+		if k.own {
+			need = len(voters)/2 + 1
+		}
+		var each []int
+		for _, v := range voters {
+			each = append(each, acks[v])
+		}
+		slices.Sort(each)
+		return each[len(each)-need]
+	}
+	if m.Joint() {
+		return min(by(m.Voters), by(m.Outgoing))
+	}
+	return by(m.Voters)
+}

@@ -1,0 +1,249 @@
+package rules
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/raftcheck/raftcheck/labrpc/trace"
+	"github.com/raftcheck/raftcheck/raftiface"
+)
+
+func voters(of ...int) raftiface.Membership { return raftiface.Membership{Voters: of} }
+
+// change asks a replica to change the members.
+func (s *script) change(replica int, to raftiface.Membership) {
+	s.add(trace.Asked, replica, -1, nil).Members = &to
+}
+
+// refuse lets a replica refuse the last request.
+func (s *script) refuse(replica int) { s.add(trace.Refused, replica, -1, nil) }
+
+// configure lets replicas apply a configuration.
+func (s *script) configure(index int, m raftiface.Membership, replicas ...int) {
+	for _, replica := range replicas {
+		e := s.add(trace.Configured, replica, -1, nil)
+		e.Index, e.Members = index, &m
+	}
+}
+
+// sendCommit sends the commit index of the leader of term 1, without a reply.
+func (s *script) sendCommit(to, commit int) {
+	s.add(trace.Sent, 0, to, appendEntries(1, entry(1, 1), commit))
+}
+
+// TestRulesByConfiguration begins with replicas 0, 1 and 2 of five as members. Replica 0 is leader of
+// term 1, with a vote from replica 1.
+func TestRulesByConfiguration(t *testing.T) {
+	joint := raftiface.Membership{Voters: []int{2, 3, 4}, Outgoing: []int{0, 1, 2}}
+	for _, c := range []struct {
+		name     string
+		rule     Property // "" if all messages are valid
+		scenario func(s *script)
+	}{
+		{"a leader of three with a vote from a fourth replica", ElectionQuorum, func(s *script) {
+			s.elect(0, 2, entry(1, 1), 3)
+			s.request(0, 1, appendEntries(2, entry(1, 1), 0), nil)
+		}},
+		{"a leader with a quorum of a configuration that may be in its log", "", func(s *script) {
+			s.change(0, voters(0, 1))
+			s.change(0, voters(0, 3, 4))
+			s.elect(0, 2, entry(1, 1), 3)
+			s.request(0, 1, appendEntries(2, entry(1, 1), 0), nil)
+		}},
+		{"a leader of four with one other vote", ElectionQuorum, func(s *script) {
+			s.change(0, voters(0, 1, 2, 3))
+			s.configure(2, voters(0, 1, 2, 3), 0, 1)
+			s.elect(0, 2, entry(2, 1), 1)
+			s.request(0, 1, appendEntries(2, entry(2, 1), 0), nil)
+		}},
+		{"a leader with one other vote that has not applied the configuration of four", "", func(s *script) {
+			s.change(0, voters(0, 1, 2, 3))
+			s.configure(2, voters(0, 1, 2, 3), 1)
+			s.elect(0, 2, entry(1, 1), 2)
+			s.request(0, 1, appendEntries(2, entry(1, 1), 0), nil)
+		}},
+		{"a leader that applies the configuration of four after its election", "", func(s *script) {
+			s.change(0, voters(0, 1, 2, 3))
+			s.elect(0, 2, entry(1, 1), 2)
+			s.configure(2, voters(0, 1, 2, 3), 0)
+			s.request(0, 1, appendEntries(2, entry(1, 1), 0), nil)
+		}},
+		{"a leader with a vote from a removed replica", ElectionQuorum, func(s *script) {
+			s.change(0, voters(0, 1))
+			s.configure(2, voters(0, 1), 0)
+			s.elect(0, 2, entry(2, 1), 2)
+			s.request(0, 1, appendEntries(2, entry(2, 1), 0), nil)
+		}},
+		{"a leader with a vote from a removed replica after its own restart", "", func(s *script) {
+			s.change(0, voters(0, 1))
+			s.configure(2, voters(0, 1), 0)
+			s.restart(0)
+			s.elect(0, 2, entry(2, 1), 2)
+			s.request(0, 1, appendEntries(2, entry(2, 1), 0), nil)
+		}},
+		{"a leader with one vote from each side of a joint configuration", ElectionQuorum, func(s *script) {
+			s.change(0, voters(2, 3, 4))
+			s.configure(2, joint, 3)
+			s.elect(3, 2, entry(2, 1), 0)
+			s.request(3, 1, appendEntries(2, entry(2, 1), 0), nil)
+		}},
+		{"committed by one of three", CommitQuorum, func(s *script) { s.sendCommit(2, 1) }},
+		{"committed by two of three", "", func(s *script) {
+			s.request(0, 2, appendEntries(1, Entry{}, 0, 1), yes(1))
+			s.sendCommit(2, 1)
+		}},
+		{"committed with a learner", CommitQuorum, func(s *script) {
+			s.change(0, raftiface.Membership{Voters: []int{0, 1, 2}, Learners: []int{3}})
+			s.request(0, 3, appendEntries(1, Entry{}, 0, 1), yes(1))
+			s.sendCommit(2, 1)
+		}},
+		{"committed in an earlier configuration, and sent when the next one is applied", "", func(s *script) {
+			s.change(0, voters(0, 1, 2, 3))
+			s.request(0, 2, appendEntries(1, Entry{}, 0, 1, 1), yes(1))
+			s.configure(1, voters(0, 1, 2, 3), 0)
+			s.sendCommit(2, 2)
+		}},
+		{"committed by half of four", CommitQuorum, func(s *script) {
+			s.change(0, voters(0, 1, 2, 3))
+			s.configure(1, voters(0, 1, 2, 3), 0)
+			s.request(0, 2, appendEntries(1, Entry{}, 0, 1, 1), yes(1))
+			s.sendCommit(2, 2)
+		}},
+		{"committed by one side of a joint configuration", CommitQuorum, func(s *script) {
+			s.change(0, voters(2, 3, 4))
+			s.configure(1, joint, 0)
+			s.configure(1, joint, 1)
+			s.change(1, voters(2, 3, 4))
+			s.request(0, 1, appendEntries(1, Entry{}, 0, 1, 1), yes(1))
+			s.sendCommit(2, 2)
+		}},
+		{"committed by both sides of a joint configuration", "", func(s *script) {
+			s.change(0, voters(2, 3, 4))
+			s.configure(1, joint, 0)
+			for _, follower := range []int{1, 3, 4} {
+				s.request(0, follower, appendEntries(1, Entry{}, 0, 1, 1), yes(1))
+			}
+			s.sendCommit(2, 2)
+		}},
+		{"committed in a configuration that was accepted before the previous one was applied", "", func(s *script) {
+			s.change(0, voters(0, 1, 2, 3))
+			s.change(0, voters(0, 1, 3))
+			s.configure(1, voters(0, 1, 2, 3), 0, 1)
+			s.request(0, 3, appendEntries(1, Entry{}, 0, 1, 1), yes(1))
+			s.sendCommit(2, 2)
+		}},
+		{"committed in a configuration that was refused, but is in the log", "", func(s *script) {
+			s.change(0, voters(0, 1, 2, 3))
+			s.change(0, voters(0, 1, 3))
+			s.refuse(0)
+			s.configure(1, voters(0, 1, 2, 3), 0, 1)
+			s.request(0, 3, appendEntries(1, Entry{}, 0, 1, 1), yes(1))
+			s.sendCommit(2, 2)
+		}},
+		{"committed in a configuration that was lost", CommitQuorum, func(s *script) {
+			s.change(1, voters(0, 1, 3))
+			s.change(0, voters(0, 1, 2, 3))
+			s.configure(1, voters(0, 1, 2, 3), 0, 1)
+			s.request(0, 3, appendEntries(1, Entry{}, 0, 1, 1), yes(1))
+			s.sendCommit(2, 2)
+		}},
+		{"committed in the configuration after a joint one", "", func(s *script) {
+			s.change(0, voters(2, 3, 4))
+			s.configure(1, joint, 0)
+			s.request(0, 3, appendEntries(1, Entry{}, 0, 1, 1), yes(1))
+			s.request(0, 4, appendEntries(1, Entry{}, 0, 1, 1), yes(1))
+			s.sendCommit(2, 2)
+		}},
+		{"committed by the only voter", "", func(s *script) {
+			s.change(0, voters(0))
+			s.sendCommit(2, 1)
+		}},
+		{"committed by the only voter, and sent after another voter was added", "", func(s *script) {
+			s.change(0, voters(0))
+			s.configure(2, voters(0), 0)
+			s.change(0, voters(0, 1))
+			s.configure(7, voters(0, 1), 0)
+			s.sendCommit(1, 7)
+		}},
+		{"committed by the only voter, and sent in a later term", "", func(s *script) {
+			s.change(0, voters(0))
+			s.configure(2, voters(0), 0)
+			s.change(0, voters(0, 1))
+			s.configure(7, voters(0, 1), 0)
+			s.sendCommit(1, 3)
+			s.elect(0, 2, entry(7, 1), 1)
+			s.request(0, 1, appendEntries(2, entry(7, 1), 7), nil)
+		}},
+		{"committed by another replica than the only voter", CommitQuorum, func(s *script) {
+			s.change(0, voters(0))
+			s.configure(2, voters(0), 0)
+			s.change(0, voters(0, 1))
+			s.configure(7, voters(0, 1), 0, 1)
+			s.elect(1, 2, entry(7, 1), 0)
+			s.request(1, 0, appendEntries(2, entry(7, 1), 7), nil)
+		}},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			s := &script{saves: map[int]int{}}
+			s.elect(0, 1, Entry{}, 1)
+			s.request(0, 1, appendEntries(1, Entry{}, 0, 1), nil)
+			s.request(0, 1, appendEntries(1, Entry{}, 0), yes(1))
+			c.scenario(s)
+			s.requireInvalid(t, c.rule, voters(0, 1, 2))
+		})
+	}
+}
+
+// TestWrongMembers has configurations that replica 0 applies after a change from voters 0, 1 and 2.
+func TestWrongMembers(t *testing.T) {
+	const want = "replica 0 delivered configuration voters [0 1] at index 2: "
+	for _, c := range []struct {
+		name, wrong string
+		scenario    func(s *script)
+	}{
+		{"accepted", "", func(s *script) { s.change(0, voters(0, 1)) }},
+		{"not requested", want + "no requested change leads to it from voters [0 1 2]", func(s *script) { s.change(0, voters(0, 2)) }},
+		{"refused", want + "no accepted change leads to it from voters [0 1 2]. At 0.001000s replica 1 refused to change the members to voters [0 1]: ChangeMembership returned false, and must then do nothing",
+			func(s *script) { s.change(1, voters(0, 1)); s.refuse(1) }},
+		{"refused by one leader and accepted by the next", "", func(s *script) { s.change(0, voters(0, 1)); s.refuse(0); s.change(1, voters(0, 1)) }},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			s := &script{saves: map[int]int{}}
+			c.scenario(s)
+			s.configure(2, voters(0, 1), 0, 1)
+			checker, wrong := newChecker(Config{Replicas: 3, Members: voters(0, 1, 2)}), []string{}
+			for _, e := range s.events {
+				if text := checker.wrongMembers(e); text != "" {
+					wrong = append(wrong, text)
+				}
+				checker.Check(e)
+			}
+			if c.wrong == "" {
+				require.Empty(t, wrong)
+			} else {
+				require.Equal(t, []string{c.wrong}, wrong)
+			}
+			require.Equal(t, voters(0, 1), checker.Members())
+			require.Equal(t, voters(0, 1, 2), checker.MembersAt(1))
+			require.Equal(t, voters(0, 1), checker.MembersAt(2))
+		})
+	}
+}
+
+// TestVoterIsLearnerFirst has a leader that makes a new voter a learner first, and refuses a request for just
+// that meanwhile. The accepted change must still be possible.
+func TestVoterIsLearnerFirst(t *testing.T) {
+	before := voters(0, 1)
+	s := &script{saves: map[int]int{}}
+	s.change(0, voters(0, 1, 2))
+	s.change(0, before.WithLearner(2))
+	s.refuse(0)
+	s.configure(1, before.WithLearner(2), 0)
+	s.configure(2, voters(0, 1, 2), 0)
+	checker := newChecker(Config{Replicas: 3, Members: before})
+	for _, e := range s.events {
+		require.Empty(t, checker.wrongMembers(e))
+		checker.Check(e)
+	}
+}

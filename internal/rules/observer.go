@@ -1,0 +1,170 @@
+package rules
+
+import (
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/raftcheck/raftcheck/labrpc/trace"
+)
+
+// An Observer receives the events of a run while it runs. It checks them and keeps the first failure. Its methods are
+// safe for concurrent use.
+//
+// Goroutines of one instant report in any order. So what replicas return and apply is checked at once, and facts of one
+// instant are not compared. The messages of an instant are checked in order when the instant is over.
+type Observer struct {
+	now     func() time.Duration
+	stopped chan struct{} // closed at the first failure
+	failed  atomic.Bool
+	over    atomic.Bool // the run has ended or was given up
+	watch   func(trace.Event)
+
+	mu        sync.Mutex
+	log       trace.Log
+	checker   *Checker
+	failure   *Failure
+	saves     []int // by replica, how many saves have returned
+	causality causality
+}
+
+// Observe returns the observer of a run.
+func Observe(config Config) *Observer {
+	return &Observer{checker: newChecker(config), watch: config.Watch, saves: make([]int, config.Replicas), causality: newCausality(config.Replicas, config.Clients)}
+}
+
+// Begin sets the clock of the run. It must be called before all other methods, in the bubble of the run. The channel is
+// closed at the first failure.
+func (o *Observer) Begin(now func() time.Duration) (stopped <-chan struct{}) {
+	o.now, o.stopped = now, make(chan struct{})
+	return o.stopped
+}
+
+// Add adds an event, which happens now.
+func (o *Observer) Add(e trace.Event) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if o.over.Load() {
+		return
+	}
+	o.causality.update(e)
+	if max(e.From, e.To) >= len(o.saves) { // the trace has no messages of clients
+		return
+	}
+	switch e.Kind {
+	case trace.Saved:
+		o.saves[e.From]++
+		return
+	case trace.Sent, trace.Starting:
+		e.Saves = o.saves[e.From]
+	case trace.Delivered:
+		e.Saves = o.saves[e.To]
+	case trace.Accepted:
+		e.Saves = o.checker.safety.callOf(e).Saves
+	}
+	if o.isNews(e) {
+		if o.watch != nil {
+			o.watch(e)
+		}
+		o.check(o.log.Add(e))
+	}
+	if v := o.checker.checkNow(e); v != nil {
+		o.fail(o.explain(v))
+	}
+	if fact := o.causality.explain(e); fact != "" {
+		o.fail(Failure{Property: SharedState, At: e.At, Facts: []string{fact, SharedMemory}})
+	}
+}
+
+// isNews reports whether the trace gets an event. It has no calls of Start without an effect, and of the results of
+// GetState only the changes.
+func (o *Observer) isNews(e trace.Event) bool {
+	if e.Kind == trace.Shown {
+		return o.checker.shown[e.From] != State{e.Term, e.Leader}
+	}
+	return e.Kind != trace.Starting && e.Kind != trace.Declined
+}
+
+// check checks the events of an instant that is over.
+func (o *Observer) check(events []trace.Event) {
+	for _, e := range events {
+		if e.Message != nil && !o.checker.areTogether(e.From, e.To) {
+			continue // not a message of a Raft
+		}
+		if wrong := o.checker.wrongMembers(e); wrong != "" {
+			o.fail(Failure{Property: ContractApplyMsg, At: e.At, Facts: []string{wrong}})
+		}
+		if invalid := o.checker.Check(e); invalid != nil {
+			o.fail(Failure{Property: invalid.Rule, At: e.At, Facts: invalid.Facts})
+		}
+	}
+}
+
+// explain returns the failure for a violation, with its likely cause.
+func (o *Observer) explain(v *Violation) Failure {
+	f := Failure{Property: v.Property, At: v.At}
+	for _, fact := range v.Facts {
+		f.Facts = append(f.Facts, fact.String())
+	}
+	if v.Property == ElectionSafety {
+		o.check(o.log.CloseBefore(o.now()))
+		for _, fact := range v.Facts {
+			if cause := o.checker.lateVoteOf(fact.Replica); cause != "" {
+				f.Facts = append(f.Facts, cause)
+			}
+		}
+	}
+	return f
+}
+
+// Fail records a failure that the events do not show.
+func (o *Observer) Fail(f Failure) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	o.fail(f)
+}
+
+// fail records the first failure. Invalid messages of earlier instants come first.
+func (o *Observer) fail(f Failure) {
+	o.check(o.log.CloseBefore(o.now()))
+	if o.failure == nil && !o.over.Load() {
+		o.failure = &f
+		o.failed.Store(true)
+		close(o.stopped)
+	}
+}
+
+// IsOver reports whether there was a failure, or the run has ended.
+func (o *Observer) IsOver() bool { return o.failed.Load() || o.over.Load() }
+
+// Len returns the number of events so far.
+func (o *Observer) Len() int {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	return o.log.Len()
+}
+
+// End ends the run with a failure, or nil, and returns what the observer knows of the result. It may be called outside of
+// the bubble. Later events are ignored, so a run that was abandoned cannot change the result.
+func (o *Observer) End(f *Failure) *Result {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	o.over.Store(true)
+	if o.failure == nil {
+		o.failure = f
+	}
+	r := &Result{Failure: o.failure, Trace: &o.log, Rules: *o.checker}
+	r.Rules.noteOmissions()
+	if o.checker.safety != nil {
+		r.Commits = o.checker.safety.commits
+	}
+	return r
+}
+
+// Ask returns what the events before this instant show.
+func Ask[T any](o *Observer, question func(*Checker) T) T {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	o.check(o.log.CloseBefore(o.now()))
+	return question(o.checker)
+}

@@ -1,0 +1,103 @@
+package rules
+
+import (
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/raftcheck/raftcheck/checker"
+	"github.com/raftcheck/raftcheck/labrpc/trace"
+	"github.com/raftcheck/raftcheck/raftiface"
+)
+
+func TestClass(t *testing.T) {
+	for p, class := range map[Property]Class{
+		ElectionSafety:  Safety,
+		Linearizability: Safety,
+		OneVote:         Safety,
+		Claim:           Safety,
+		CommitLiveness:  Liveness,
+		Progress:        Liveness,
+		NoPanic:         Contract,
+		Efficiency:      Cost,
+		Undecided:       NoVerdict,
+		"Beauty":        "",
+	} {
+		require.Equal(t, class, p.Class(), "%s", p)
+	}
+	for p := range properties {
+		require.NotEmpty(t, p.Claim(), "%s has no claim", p)
+	}
+}
+
+// A check without a verdict is not a pass, also after a failure that the runner may tolerate.
+func TestHistoryWithoutVerdict(t *testing.T) {
+	for verdict, want := range map[checker.Verdict]Property{
+		checker.Undecided: Undecided, checker.Disputed: Harness, checker.Malformed: Harness,
+	} {
+		for _, before := range []*Failure{nil, {Property: Efficiency}} {
+			r := &Result{Failure: before, Check: checker.Result{Verdict: verdict}}
+			r.addCheck()
+			require.Equal(t, want, r.Failure.Property, verdict)
+			require.Equal(t, NoVerdict, r.Failure.Property.Class(), verdict)
+		}
+		r := &Result{Failure: &Failure{Property: ElectionSafety}, Check: checker.Result{Verdict: verdict}}
+		r.addCheck()
+		if verdict == checker.Disputed {
+			require.Equal(t, Harness, r.Failure.Property)
+			require.Contains(t, r.Failure.Facts[1], ElectionSafety)
+		} else {
+			require.Equal(t, ElectionSafety, r.Failure.Property, verdict)
+			require.Len(t, r.Failure.Facts, 1, verdict)
+		}
+	}
+}
+
+func TestTwoVotesElectTwoLeaders(t *testing.T) {
+	r := &Result{Failure: &Failure{Property: ElectionSafety, Facts: []string{"two leaders"}}}
+	r.Rules.Tolerated = &InvalidMessage{Rule: OneVote, Facts: []string{"two votes"}}
+	r.Explain()
+	require.Equal(t, string(OneVote), r.Failure.Cause)
+	require.Equal(t, []string{"two votes", "two leaders"}, r.Failure.Facts)
+}
+
+func TestDescribeLeaders(t *testing.T) {
+	events := []trace.Event{
+		{At: 1 * time.Second, Kind: trace.Shown, From: 2, Term: 1, Leader: true},
+		{At: 2 * time.Second, Kind: trace.Shown, From: 0, Term: 2, Leader: true},
+		{At: 3 * time.Second, Kind: trace.Shown, From: 2, Term: 2},
+		{At: 4 * time.Second, Kind: trace.Halted, From: 0},
+	}
+	r := &Result{Replicas: 3, Trace: &trace.Log{}}
+	for _, e := range events {
+		r.Trace.Add(e)
+	}
+	require.Equal(t, "observed leaders at 0.500000s: none", r.describeLeaders(500*time.Millisecond))
+	require.Equal(t, "observed leaders at 2.500000s: replica 0 (term 2, since 2.000000s), replica 2 (term 1, since 1.000000s)", r.describeLeaders(2500*time.Millisecond))
+	require.Equal(t, "observed leaders at 3.000000s: replica 0 (term 2, since 2.000000s)", r.describeLeaders(3*time.Second))
+	require.Equal(t, "observed leaders at 4.000000s: replica 0 (term 2, since 2.000000s)", r.describeLeaders(4*time.Second))
+	require.Equal(t, "observed leaders at 5.000000s: none", r.describeLeaders(5*time.Second))
+}
+
+func TestLoweredTerm(t *testing.T) {
+	request := &trace.Message{Raft: &raftiface.Message{Term: 3}}
+	reply := &trace.Message{Raft: &raftiface.Message{Term: 5}, Request: request}
+	events := []trace.Event{
+		{Kind: trace.Shown, From: 1, Term: 4},
+		{At: time.Second, Kind: trace.Delivered, From: 0, To: 1, Message: reply},
+		{Kind: trace.Shown, From: 1, Term: 3},
+	}
+	require.Equal(t, "at 1.000000s replica 1 received a reply of term 5 to its request of term 3, and probably went back to term 3. It may only adopt a later term than its current one", loweredTerm(events))
+	events[2].Term = 2
+	require.Empty(t, loweredTerm(events), "neither term of the reply")
+	events[2].Term = 5
+	require.Empty(t, loweredTerm(events), "a later term")
+}
+
+func TestPanicOfTheCheckBlamesRaftcheck(t *testing.T) {
+	var r Result
+	r.checkWith(func(checker.History, time.Duration) checker.Result { panic("a bug") })
+	require.Equal(t, Harness, r.Failure.Property)
+	require.Equal(t, []string{"the check of the history panicked: a bug"}, r.Failure.Facts)
+}

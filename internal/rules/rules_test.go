@@ -1,0 +1,601 @@
+package rules
+
+import (
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/raftcheck/raftcheck/labrpc/trace"
+	"github.com/raftcheck/raftcheck/raftiface"
+)
+
+// A script is a sequence of events, a millisecond apart.
+type script struct {
+	events []trace.Event
+	at     time.Duration
+	saves  map[int]int // by replica
+}
+
+// add adds an event. A message is needed only for events of messages.
+func (s *script) add(kind trace.Kind, from, to int, m *trace.Message) *trace.Event {
+	s.at += time.Millisecond
+	replica := from
+	if kind == trace.Delivered {
+		replica = to
+	}
+	s.events = append(s.events, trace.Event{At: s.at, Kind: kind, From: from, To: to, Saves: s.saves[replica], Message: m})
+	return &s.events[len(s.events)-1]
+}
+
+// request delivers a request. The receiver saves and sends a reply, unless that is nil.
+func (s *script) request(from, to int, request, reply *trace.Message) {
+	s.saves[from]++
+	s.add(trace.Sent, from, to, request)
+	s.add(trace.Delivered, from, to, request)
+	s.saves[to]++
+	s.reply(from, to, request, reply)
+}
+
+// requestUnsaved is request without saves.
+func (s *script) requestUnsaved(from, to int, request, reply *trace.Message) {
+	s.add(trace.Sent, from, to, request)
+	s.add(trace.Delivered, from, to, request)
+	s.reply(from, to, request, reply)
+}
+
+// reply delivers the reply to a request.
+func (s *script) reply(from, to int, request, reply *trace.Message) {
+	if reply != nil {
+		reply.Raft.Kind, reply.Request = request.Raft.Kind+1, request
+		s.add(trace.Sent, to, from, reply)
+		s.add(trace.Delivered, to, from, reply)
+	}
+}
+
+// send delivers a datagram.
+func (s *script) send(from, to int, raft raftiface.Message) {
+	s.saves[from]++
+	m := &trace.Message{Raft: &raft}
+	s.add(trace.Sent, from, to, m)
+	s.add(trace.Delivered, from, to, m)
+}
+
+// commitAccepted lets replica 0 accept a command, and commit it with two followers. saves is how often replica
+// 0 saves meanwhile.
+func (s *script) commitAccepted(saves int) {
+	before := s.saves[0]
+	*s.add(trace.Accepted, 0, -1, nil) = trace.Event{At: s.at, Kind: trace.Accepted, From: 0, To: -1, Index: 2, Term: 1, Saves: before}
+	for _, follower := range []int{1, 3} {
+		s.request(0, follower, appendEntries(1, entry(1, 1), 1, 1), yes(1))
+	}
+	s.saves[0] = before + saves
+	s.requestUnsaved(0, 1, appendEntries(1, entry(2, 1), 2), yes(1))
+}
+
+func (s *script) restart(replica int) {
+	s.add(trace.Halted, replica, -1, nil)
+	s.add(trace.Booted, replica, -1, nil)
+}
+
+// rejectHeartbeats lets replica 2 reject three heartbeats, 50 ms apart. After another time, unless it is 0, replica 2
+// requests votes.
+func (s *script) rejectHeartbeats(after time.Duration) {
+	for range 3 {
+		heartbeat := appendEntries(1, entry(1, 1), 1)
+		s.at += 45 * time.Millisecond
+		s.request(0, 2, heartbeat, nil)
+		s.at -= time.Millisecond // the reply leaves at once
+		s.reply(0, 2, heartbeat, no(1))
+		s.at += 2 * time.Millisecond
+	}
+	if after > 0 {
+		s.at += after
+		s.request(2, 4, requestVote(2, Entry{}), no(2))
+	}
+}
+
+// elect lets a candidate win an election.
+func (s *script) elect(candidate, term int, last Entry, voters ...int) {
+	for _, voter := range voters {
+		s.request(candidate, voter, requestVote(term, last), yes(term))
+	}
+}
+
+func entry(index, term int) Entry { return Entry{Index: index, Term: term} }
+
+func requestVote(term int, last Entry) *trace.Message {
+	return &trace.Message{Raft: &raftiface.Message{Kind: raftiface.MessageRequestVote, Term: term, Last: last}}
+}
+
+func grantVote(term int, request *trace.Message) *trace.Message {
+	return &trace.Message{Raft: &raftiface.Message{Kind: raftiface.MessageRequestVoteReply, Term: term, Yes: true}, Request: request}
+}
+
+func appendEntries(term int, prev Entry, commit int, terms ...int) *trace.Message {
+	m := &raftiface.Message{Kind: raftiface.MessageAppendEntries, Term: term, Prev: prev, Commit: commit}
+	for i, t := range terms {
+		m.Entries = append(m.Entries, entry(prev.Index+1+i, t))
+	}
+	return &trace.Message{Raft: m}
+}
+
+func installSnapshot(term int, last Entry) *trace.Message {
+	return &trace.Message{Raft: &raftiface.Message{Kind: raftiface.MessageInstallSnapshot, Term: term, Last: last, Commit: -1}}
+}
+
+func yes(term int) *trace.Message {
+	return &trace.Message{Raft: &raftiface.Message{Term: term, Yes: true}}
+}
+func no(term int) *trace.Message { return &trace.Message{Raft: &raftiface.Message{Term: term}} }
+
+// elected returns a script in which replica 0 of five is leader of term 1, with votes from 1 and 3.
+// It has replicated an entry to them, and replica 1 has received the commit index.
+func elected() *script {
+	s := &script{saves: map[int]int{}}
+	s.elect(0, 1, Entry{}, 1, 3)
+	s.request(0, 1, appendEntries(1, Entry{}, 0, 1), yes(1))
+	s.request(0, 3, appendEntries(1, Entry{}, 0, 1), yes(1))
+	s.request(0, 1, appendEntries(1, entry(1, 1), 1), yes(1))
+	return s
+}
+
+// requireInvalid checks the events. The last one must break the rule. If the rule is "", all must be
+// valid.
+func (s *script) requireInvalid(t *testing.T, rule Property, members raftiface.Membership) {
+	t.Helper()
+	c := newChecker(Config{Replicas: 5, Members: members})
+	for _, e := range s.events {
+		c.Check(e)
+	}
+	if rule == "" {
+		require.Nil(t, c.First, "%+v", c.First)
+		return
+	}
+	require.NotNil(t, c.First)
+	require.Equal(t, rule, c.First.Rule, "%v", c.First.Facts)
+	require.NotEmpty(t, c.First.Facts)
+}
+
+func TestHeartbeat(t *testing.T) {
+	s, c := elected(), newChecker(Config{Replicas: 5, Members: raftiface.AllVoters(5)})
+	s.rejectHeartbeats(0)
+	for i, e := range s.events {
+		c.Check(e)
+		if i == len(s.events)/2 {
+			require.Zero(t, c.Heartbeat())
+		}
+	}
+	require.Equal(t, 50*time.Millisecond, c.Heartbeat())
+}
+
+func TestRules(t *testing.T) {
+	for _, c := range []struct {
+		name     string
+		rule     Property // "" if all messages are valid
+		scenario func(s *script)
+	}{
+		{"no further messages", "", func(s *script) {}},
+		{"the same vote again", "", func(s *script) { s.request(0, 1, requestVote(1, Entry{}), yes(1)) }},
+		{"a vote for a second candidate", OneVote, func(s *script) { s.request(2, 1, requestVote(1, Entry{}), yes(1)) }},
+		{"a vote for a second candidate after a restart", OneVote, func(s *script) { s.restart(1); s.request(2, 1, requestVote(1, Entry{}), yes(1)) }},
+		{"a candidate votes for another candidate", OneVote, func(s *script) { s.request(2, 0, requestVote(1, Entry{}), yes(1)) }},
+		{"a vote that was lost in a crash, then a vote for another candidate", "", func(s *script) {
+			request := requestVote(2, entry(1, 1))
+			s.add(trace.Delivered, 0, 1, request)
+			s.add(trace.Halted, 1, -1, nil)
+			s.at -= time.Millisecond
+			s.add(trace.Sent, 1, 0, grantVote(2, request))
+			s.add(trace.Booted, 1, -1, nil)
+			s.request(2, 1, requestVote(2, entry(1, 1)), yes(2))
+		}},
+		{"a vote for another candidate after the first one has lost", "", func(s *script) {
+			s.elect(2, 2, entry(1, 1), 1, 4)
+			s.request(0, 3, requestVote(2, entry(1, 1)), yes(2))
+			s.request(2, 3, appendEntries(2, entry(1, 1), 1), yes(2))
+			s.request(2, 3, requestVote(2, entry(1, 1)), yes(2))
+		}},
+		{"a vote for another candidate after the first one has won", OneVote, func(s *script) {
+			s.elect(2, 2, entry(1, 1), 1, 4)
+			s.request(2, 1, appendEntries(2, entry(1, 1), 1), yes(2))
+			s.request(0, 1, requestVote(2, entry(1, 1)), yes(2))
+		}},
+		{"a leader whose votes may be in a message that was not read", "", func(s *script) {
+			s.add(trace.Sent, 1, 2, &trace.Message{})
+			s.request(2, 1, requestVote(2, entry(1, 1)), no(2))
+			s.request(2, 0, appendEntries(2, entry(1, 1), 0), nil)
+		}},
+		{"two votes, although another message was not read", OneVote, func(s *script) {
+			s.add(trace.Sent, 1, 2, &trace.Message{})
+			s.request(2, 1, requestVote(1, entry(1, 1)), yes(1))
+		}},
+		{"a leader with only its own vote", ElectionQuorum, func(s *script) {
+			s.request(2, 1, requestVote(2, Entry{}), no(2))
+			s.request(2, 0, appendEntries(2, Entry{}, 0), nil)
+		}},
+		{"a leader with its own vote, which it also requested, and another vote", ElectionQuorum, func(s *script) {
+			s.request(2, 2, requestVote(2, entry(0, 0)), yes(2))
+			s.request(2, 4, requestVote(2, entry(0, 0)), yes(2))
+			s.request(2, 0, appendEntries(2, entry(0, 0), 0), nil)
+		}},
+		{"a leader with a vote that was lost", ElectionQuorum, func(s *script) {
+			request := requestVote(2, entry(1, 1))
+			s.add(trace.Delivered, 0, 1, request)
+			s.saves[1]++
+			s.add(trace.Sent, 1, 0, grantVote(2, request))
+			s.request(0, 2, appendEntries(2, entry(1, 1), 1), nil)
+		}},
+		{"two leaders", ElectionSafety, func(s *script) { s.request(2, 1, appendEntries(1, Entry{}, 0), nil) }},
+		{"a follower sends its snapshot on behalf of the leader", "", func(s *script) {
+			s.request(1, 2, installSnapshot(1, entry(1, 1)), yes(1))
+			s.request(0, 2, appendEntries(1, entry(1, 1), 1, 1), yes(1))
+		}},
+		{"a vote for an older log", ElectionRestriction, func(s *script) { s.request(2, 1, requestVote(2, Entry{}), yes(2)) }},
+		{"a vote for a log that is as up-to-date", "", func(s *script) { s.request(2, 1, requestVote(2, entry(1, 1)), yes(2)) }},
+		{"a vote for an older log after a later leader may have overwritten the entry", "", func(s *script) {
+			s.elect(2, 2, entry(1, 1), 0, 4)
+			s.request(2, 1, appendEntries(2, Entry{}, 0), no(2)) // the replica may have removed entries
+			s.request(4, 1, requestVote(3, Entry{}), yes(3))
+		}},
+		{"a candidate that lost entries to the leader of the same term", "", func(s *script) {
+			s.request(1, 2, requestVote(3, entry(7, 1)), no(3))
+			s.elect(2, 3, entry(1, 1), 0, 4)
+			s.request(2, 1, appendEntries(3, entry(1, 1), 1, 3), yes(3))
+			s.request(0, 1, requestVote(4, entry(2, 3)), yes(4))
+		}},
+		{"a candidate that has lost an acknowledged entry", AcknowledgedEntries, func(s *script) { s.restart(1); s.request(1, 2, requestVote(2, Entry{}), nil) }},
+		{"a leader that has lost an entry that it sent", AcknowledgedEntries, func(s *script) { s.request(0, 2, requestVote(2, Entry{}), nil) }},
+		{"a leader that has lost an entry that it sent in a crash", "", func(s *script) { s.restart(0); s.request(0, 2, requestVote(2, Entry{}), nil) }},
+		{"a follower rejects entries after one that it acknowledged", AcknowledgedEntries, func(s *script) {
+			s.request(0, 1, appendEntries(1, entry(1, 1), 1, 1), no(1))
+		}},
+		{"a follower rejects entries after one that it acknowledged before a restart", AcknowledgedEntries, func(s *script) {
+			s.restart(1)
+			s.request(0, 1, appendEntries(1, entry(1, 1), 1, 1), no(1))
+		}},
+		{"a follower rejects entries of an older term", "", func(s *script) {
+			s.request(2, 1, requestVote(2, entry(1, 1)), no(2))
+			s.request(0, 1, appendEntries(1, entry(1, 1), 1, 1), no(2))
+		}},
+		{"a follower rejects entries after its own snapshot", "", func(s *script) {
+			s.events = append(s.events, trace.Event{At: s.at, Kind: trace.Compacted, From: 1, Index: 1})
+			s.request(0, 1, appendEntries(1, entry(1, 1), 1, 1), no(1))
+		}},
+		{"a rejection is sent after a later acknowledgement", "", func(s *script) {
+			early := appendEntries(1, entry(2, 1), 1, 1)
+			s.add(trace.Delivered, 0, 1, early)
+			s.request(0, 1, appendEntries(1, entry(1, 1), 1, 1), yes(1))
+			s.reply(0, 1, early, no(1))
+		}},
+		{"an entry after a snapshot whose term is 0", "", func(s *script) {
+			s.request(0, 1, appendEntries(1, entry(1, 1), 1, 1, 1), nil)
+			s.request(0, 1, appendEntries(1, entry(2, 0), 1, 1), nil)
+		}},
+		{"a vote in an older term", TermMonotonicity, func(s *script) {
+			s.request(2, 1, requestVote(5, Entry{}), no(5))
+			s.request(2, 1, requestVote(4, entry(1, 1)), yes(4))
+		}},
+		{"a vote in an older term that was requested before the term changed", "", func(s *script) {
+			early := requestVote(4, entry(1, 1))
+			s.add(trace.Delivered, 2, 1, early)
+			s.request(4, 1, requestVote(5, Entry{}), no(5))
+			s.saves[1]++
+			s.add(trace.Sent, 1, 2, grantVote(4, early))
+		}},
+		{"entries of an older term are accepted", TermMonotonicity, func(s *script) {
+			s.request(2, 1, requestVote(5, Entry{}), no(5))
+			s.request(0, 1, appendEntries(1, entry(1, 1), 1, 1), yes(1))
+		}},
+		{"a candidate in an older term after a restart", TermMonotonicity, func(s *script) {
+			s.request(2, 1, requestVote(5, entry(1, 1)), no(5))
+			s.restart(1)
+			s.request(1, 0, requestVote(2, entry(1, 1)), nil)
+		}},
+		{"entries after an entry that the replica never received", ConsistencyCheck, func(s *script) { s.request(0, 2, appendEntries(1, entry(1, 1), 1, 1), yes(1)) }},
+		{"entries after an entry from before the run", "", func(s *script) {
+			s.elect(0, 3, entry(1, 1), 1, 3)
+			s.request(0, 4, appendEntries(3, entry(9, 2), 1, 3), yes(3))
+		}},
+		{"entries after an entry from before the run, whose term gets a leader", "", func(s *script) {
+			s.elect(0, 2, entry(1, 2), 1, 3)
+			s.request(0, 4, appendEntries(2, entry(1, 2), 1, 2), yes(2))
+		}},
+		{"entries after a snapshot", "", func(s *script) {
+			s.request(0, 2, installSnapshot(1, entry(1, 1)), no(1))
+			s.request(0, 2, appendEntries(1, entry(1, 1), 1, 1), yes(1))
+		}},
+		{"the same entry after two different entries", LogMatching, func(s *script) {
+			s.request(0, 1, appendEntries(1, entry(1, 1), 1, 1, 1), nil)
+			s.elect(2, 2, entry(1, 1), 3, 4)
+			s.request(2, 3, appendEntries(2, entry(2, 7), 1, 1), nil)
+		}},
+		{"a leader that replaces an entry", LeaderAppendOnly, func(s *script) {
+			s.elect(0, 2, entry(1, 1), 1, 3)
+			s.request(0, 1, appendEntries(2, entry(1, 1), 1, 2), nil)
+			s.request(0, 1, appendEntries(2, entry(1, 2), 1, 2), nil)
+		}},
+		{"an old leader that sends an entry of a later term", "", func(s *script) {
+			s.request(0, 1, appendEntries(1, entry(1, 1), 1, 1), nil)
+			s.request(0, 1, appendEntries(1, entry(1, 1), 1, 2), nil)
+		}},
+		{"a heartbeat with a wrong previous entry", "", func(s *script) {
+			s.elect(0, 2, entry(1, 1), 1, 3)
+			s.request(0, 1, appendEntries(2, entry(2, 1), 1), yes(2))
+			s.request(0, 1, appendEntries(2, entry(1, 1), 1, 2), yes(2))
+		}},
+		{"an entry after a snapshot whose term is -1", "", func(s *script) {
+			s.request(0, 1, appendEntries(1, entry(1, 1), 1, 1, 1), nil)
+			s.request(0, 1, appendEntries(1, entry(2, -1), 1, 1), nil)
+		}},
+		{"a later leader that has another entry at the index", "", func(s *script) {
+			s.request(0, 1, appendEntries(1, entry(1, 1), 1, 1), nil)
+			s.elect(2, 2, entry(1, 1), 3, 4)
+			s.request(2, 3, appendEntries(2, entry(1, 1), 1, 2), nil)
+		}},
+		{"a snapshot with an uncommitted entry", CommitQuorum, func(s *script) { s.request(0, 2, installSnapshot(1, entry(2, 1)), nil) }},
+		{"a vote that was not saved", PersistBeforeReply, func(s *script) { s.requestUnsaved(2, 1, requestVote(2, entry(1, 1)), yes(2)) }},
+		{"a vote that was saved when it was first requested", "", func(s *script) {
+			s.request(2, 1, requestVote(2, entry(1, 1)), nil)
+			s.requestUnsaved(2, 1, requestVote(2, entry(1, 1)), yes(2))
+		}},
+		{"a vote that was not saved, after a restart", PersistBeforeReply, func(s *script) {
+			s.restart(1)
+			s.request(0, 1, appendEntries(1, entry(1, 1), 1), yes(1))
+			s.requestUnsaved(2, 1, requestVote(2, entry(1, 1)), yes(2))
+		}},
+		{"a vote that was saved before a restart", "", func(s *script) {
+			s.restart(1)
+			s.requestUnsaved(2, 1, requestVote(2, entry(1, 1)), yes(2))
+		}},
+		{"a second vote that was not saved", OneVote, func(s *script) { s.requestUnsaved(2, 1, requestVote(1, entry(1, 1)), yes(1)) }},
+		{"entries that were not saved", PersistBeforeReply, func(s *script) { s.requestUnsaved(0, 1, appendEntries(1, entry(1, 1), 1, 1), yes(1)) }},
+		{"entries that were saved when they were first received", "", func(s *script) {
+			s.request(0, 1, appendEntries(1, entry(1, 1), 1, 1), nil)
+			s.requestUnsaved(0, 1, appendEntries(1, entry(1, 1), 1, 1), yes(1))
+		}},
+		{"a heartbeat without a save", "", func(s *script) { s.requestUnsaved(0, 1, appendEntries(1, entry(1, 1), 1), yes(1)) }},
+		{"a candidate that lost the election and its own vote in a crash", "", func(s *script) {
+			s.request(2, 4, requestVote(1, entry(0, 0)), no(1))
+			s.restart(2)
+			s.request(4, 2, requestVote(1, entry(0, 0)), yes(1))
+		}},
+		{"a leader that lost its own vote in a crash", OneVote, func(s *script) {
+			s.restart(0)
+			s.request(2, 0, requestVote(1, entry(1, 1)), yes(1))
+		}},
+		{"committed with datagrams as replies", "", func(s *script) {
+			s.request(0, 1, appendEntries(1, entry(1, 1), 1, 1), nil)
+			s.request(0, 3, appendEntries(1, entry(1, 1), 1, 1), nil)
+			for _, follower := range []int{1, 3} {
+				s.send(follower, 0, raftiface.Message{Kind: raftiface.MessageAppendEntriesReply, Term: 1, Yes: true, Match: 2})
+			}
+			s.request(0, 1, appendEntries(1, entry(2, 1), 2), nil)
+		}},
+		{"committed with too few datagrams as replies", CommitQuorum, func(s *script) {
+			s.request(0, 1, appendEntries(1, entry(1, 1), 1, 1), nil)
+			s.send(1, 0, raftiface.Message{Kind: raftiface.MessageAppendEntriesReply, Term: 1, Yes: true, Match: 2})
+			s.request(0, 1, appendEntries(1, entry(2, 1), 2), nil)
+		}},
+		{"a pre-vote for a later term", "", func(s *script) {
+			s.send(1, 0, raftiface.Message{Kind: raftiface.MessageOther, Term: 2})
+			s.request(0, 1, appendEntries(1, entry(1, 1), 1, 1), yes(1))
+		}},
+		{"a vote for an older log, as a datagram", ElectionRestriction, func(s *script) {
+			s.request(2, 1, requestVote(2, entry(0, 0)), nil)
+			s.send(1, 2, raftiface.Message{Kind: raftiface.MessageRequestVoteReply, Term: 2, Yes: true})
+		}},
+		{"committed before the run", "", func(s *script) {
+			first := appendEntries(1, Entry{}, 5)
+			s.events = append([]trace.Event{{Kind: trace.Sent, From: 0, To: 1, Message: first}}, s.events...)
+			s.request(0, 1, appendEntries(1, entry(1, 1), 5, 1), nil)
+		}},
+		{"a candidate that has just rejected entries of the leader", ElectionTimeout, func(s *script) { s.rejectHeartbeats(30 * time.Millisecond) }},
+		{"a candidate after a long time without a message", "", func(s *script) { s.rejectHeartbeats(60 * time.Millisecond) }},
+		{"a candidate that the leader asked for an election", "", func(s *script) {
+			s.rejectHeartbeats(0)
+			s.send(0, 2, raftiface.Message{Kind: raftiface.MessageOther, Term: 1})
+			s.request(2, 4, requestVote(2, Entry{}), no(2))
+		}},
+		{"a candidate whose goroutines were delayed", "", func(s *script) {
+			s.rejectHeartbeats(0)
+			s.at += 30 * time.Millisecond
+			s.add(trace.Stalled, 2, -1, nil)
+			s.request(2, 4, requestVote(2, Entry{}), no(2))
+		}},
+		{"committed too far", CommitQuorum, func(s *script) { s.request(0, 1, appendEntries(1, entry(1, 1), 2, 1), nil) }},
+		{"committed by a leader that has persisted its entry", "", func(s *script) { s.commitAccepted(1) }},
+		{"committed by a leader that has not persisted its entry", PersistBeforeReply, func(s *script) { s.commitAccepted(0) }},
+		{"committed by followers, while the leader persists its entry", "", func(s *script) {
+			s.request(0, 2, appendEntries(1, Entry{}, 0, 1, 1), yes(1))
+			s.commitAccepted(0)
+		}},
+		{"committed by counting an entry of an earlier term", CommitQuorum, func(s *script) {
+			s.request(0, 1, appendEntries(1, entry(1, 1), 1, 1), nil)
+			s.elect(0, 2, entry(2, 1), 2, 4)
+			s.request(0, 1, appendEntries(2, entry(1, 1), 1, 1), yes(2))
+			s.request(0, 3, appendEntries(2, entry(1, 1), 1, 1), yes(2))
+			s.request(0, 1, appendEntries(2, entry(2, 1), 2), nil)
+		}},
+		{"an entry of an earlier term that all replicas have", "", func(s *script) {
+			s.request(0, 1, appendEntries(1, entry(1, 1), 1, 1), nil)
+			s.elect(0, 2, entry(2, 1), 2, 4)
+			for follower := 1; follower < 5; follower++ {
+				s.request(0, follower, appendEntries(2, Entry{}, 1, 1, 1), yes(2))
+			}
+			s.request(0, 1, appendEntries(2, entry(2, 1), 2), nil)
+		}},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			s := elected()
+			c.scenario(s)
+			s.requireInvalid(t, c.rule, raftiface.AllVoters(5))
+		})
+	}
+}
+
+// TestOnlyVoter has a leader that was elected without requests. Its messages show only a snapshot, but it
+// has the entries of its term.
+func TestOnlyVoter(t *testing.T) {
+	s := &script{saves: map[int]int{}}
+	s.request(0, 2, installSnapshot(1, entry(2, 1)), yes(1))
+	s.elect(2, 2, entry(2, 1), 0)
+	s.request(2, 0, appendEntries(2, entry(2, 1), 0, 2), yes(2))
+	s.requireInvalid(t, "", raftiface.Membership{Voters: []int{0}})
+}
+
+// TestCommitIndexOfNextEntry has a leader whose commit index is that of the first entry that is
+// not committed.
+func TestCommitIndexOfNextEntry(t *testing.T) {
+	s := &script{saves: map[int]int{}}
+	s.elect(0, 1, Entry{}, 1, 3)
+	s.request(0, 1, appendEntries(1, Entry{}, 1), yes(1))
+	s.request(0, 1, appendEntries(1, Entry{}, 1, 1), yes(1))
+	s.request(0, 3, appendEntries(1, Entry{}, 1, 1), yes(1))
+	s.request(0, 1, appendEntries(1, entry(1, 1), 2), yes(1))
+	s.requireInvalid(t, "", raftiface.AllVoters(5))
+	s.request(0, 1, appendEntries(1, entry(1, 1), 3, 1), yes(1))
+	s.requireInvalid(t, CommitQuorum, raftiface.AllVoters(5))
+}
+
+// TestSeparateGroups has two groups whose leaders have the same term, and a group whose leader lacks a quorum.
+func TestSeparateGroups(t *testing.T) {
+	s := &script{saves: map[int]int{}}
+	s.elect(0, 1, Entry{}, 1)
+	s.request(0, 1, appendEntries(1, Entry{}, 0, 1), yes(1))
+	s.elect(3, 1, Entry{}, 4)
+	s.request(3, 4, appendEntries(1, Entry{}, 0, 1), yes(1))
+	check := func() *InvalidMessage {
+		c := newChecker(Config{Replicas: 6, Groups: [][]int{{0, 1, 2}, {3, 4, 5}}})
+		for _, e := range s.events {
+			c.Check(e)
+		}
+		return c.First
+	}
+	require.Nil(t, check())
+	s.request(5, 4, appendEntries(2, Entry{}, 0, 2), yes(2))
+	require.Equal(t, ElectionQuorum, check().Rule)
+}
+
+// TestMessagesOfAService has messages that a service sends beside those of its Raft.
+func TestMessagesOfAService(t *testing.T) {
+	c := newChecker(Config{Replicas: 3, Groups: [][]int{{0, 1, 2}}})
+	for _, m := range []trace.Message{
+		{Method: "Raft.RequestVote", Raft: requestVote(1, Entry{}).Raft},
+		{Method: "Server.Install", Unread: "Server.Install{}"},
+		{Method: "Raft.InstallSnapshot", Unread: "Raft.InstallSnapshot{}"},
+	} {
+		c.Check(trace.Event{Kind: trace.Sent, From: 0, To: 1, Message: &m})
+	}
+	require.Equal(t, []string{"Raft.InstallSnapshot{}"}, c.Unread)
+	require.Equal(t, 2, c.Sent)
+}
+
+func TestFacts(t *testing.T) {
+	const late = "replica 0 requested no votes in term 2. It was leader of term 1: a goroutine of that term probably read the current term too late"
+	for _, c := range []struct {
+		name     string
+		scenario func(s *script)
+		facts    []string
+	}{
+		{"a candidate that has voted", func(s *script) { s.request(1, 2, requestVote(1, entry(1, 1)), no(1)) },
+			[]string{"replica 1 requests votes for itself in term 1, but voted for replica 0 in the same term at 0.003000s",
+				"either it did not set its current term to 1 when it voted, or a goroutine of an earlier election read the current term too late"}},
+		{"a replica that has lost its vote in a crash", func(s *script) { s.restart(1); s.request(2, 1, requestVote(1, entry(1, 1)), yes(1)) },
+			[]string{"replica 1 votes for replica 2 in term 1, but voted for replica 0 in the same term at 0.003000s",
+				"replica 1 crashed at 0.021000s, and probably had not persisted its vote"}},
+		{"a leader that has forgotten its vote", func(s *script) { s.request(2, 0, requestVote(1, entry(1, 1)), yes(1)) },
+			[]string{"replica 0 votes for replica 2 in term 1, but voted for replica 0 in the same term at 0.001000s",
+				"replica 0 must keep its vote until its term increases, also when it becomes leader"}},
+		{"a replica that has lost its term in a crash", func(s *script) {
+			s.request(2, 1, requestVote(5, entry(1, 1)), no(5))
+			s.restart(1)
+			s.request(1, 0, requestVote(2, entry(1, 1)), nil)
+		}, []string{"replica 1 is in term 2 after its restart, but at 0.023000s, before the restart, it was in term 5",
+			"replica 1 crashed at 0.025000s, and probably had not persisted its term"}},
+		{"a follower that removed entries because of a late request", func(s *script) {
+			s.request(0, 1, appendEntries(1, Entry{}, 0), yes(1))
+			s.request(0, 1, appendEntries(1, entry(1, 1), 1, 1), no(1))
+		}, []string{"replica 1 rejects entries after entry 1 (term 1), but acknowledged that entry to the same leader at 0.011000s",
+			"at 0.023000s replica 1 accepted a request that ends at index 0, and probably removed the entries after it. It may remove only entries that conflict with new ones (Figure 2, AppendEntries, step 3)"}},
+		{"a follower that keeps only a snapshot", func(s *script) {
+			s.request(0, 1, appendEntries(1, entry(1, 1), 1, 1), yes(1))
+			s.request(0, 1, installSnapshot(1, entry(1, 1)), yes(1))
+			s.request(0, 1, appendEntries(1, entry(2, 1), 1, 1), no(1))
+		}, []string{"replica 1 rejects entries after entry 2 (term 1), but acknowledged that entry to the same leader at 0.023000s",
+			"at 0.027000s replica 1 accepted a snapshot up to index 1, and probably removed the entries after it. It must keep them if it has the last entry of the snapshot (Figure 13, step 6)"}},
+		{"a follower that keeps only a snapshot, and accepts a heartbeat in the same instant", func(s *script) {
+			s.request(0, 1, appendEntries(1, entry(1, 1), 1, 1), yes(1))
+			snapshot, heartbeat := installSnapshot(1, entry(1, 1)), appendEntries(1, entry(1, 1), 1)
+			s.request(0, 1, snapshot, nil)
+			s.request(0, 1, heartbeat, nil)
+			now := s.at
+			for _, request := range []*trace.Message{heartbeat, snapshot, heartbeat} {
+				s.at = now
+				s.reply(0, 1, request, yes(1))
+			}
+			s.request(0, 1, appendEntries(1, entry(2, 1), 1, 1), no(1))
+		}, []string{"replica 1 rejects entries after entry 2 (term 1), but acknowledged that entry to the same leader at 0.023000s",
+			"at 0.029000s replica 1 accepted a snapshot up to index 1, and probably removed the entries after it. It must keep them if it has the last entry of the snapshot (Figure 13, step 6)"}},
+		{"a leader of the next term that was not elected", func(s *script) { s.request(0, 1, appendEntries(2, entry(1, 1), 1), nil) },
+			[]string{"replica 0 is leader of term 2 with votes from [0], which is not a quorum of voters [0 1 2 3 4]", late}},
+		{"a candidate that is leader of another term", func(s *script) {
+			s.request(2, 4, requestVote(2, entry(1, 1)), yes(2))
+			s.request(2, 4, appendEntries(3, entry(1, 1), 1), nil)
+		}, []string{"replica 2 is leader of term 3 with votes from [2], which is not a quorum of voters [0 1 2 3 4]",
+			"replica 2 requested votes in term 2, but not in term 3. Probably the term changed before it became leader, or a signal of the earlier election was still in a channel"}},
+		{"a leader of the next term without a quorum", func(s *script) {
+			s.request(0, 2, requestVote(2, entry(1, 1)), yes(2))
+			s.request(0, 1, appendEntries(2, entry(1, 1), 1), nil)
+		}, []string{"replica 0 is leader of term 2 with votes from [0 2], which is not a quorum of voters [0 1 2 3 4]"}},
+		{"a candidate that counts a vote of its earlier election", func(s *script) {
+			early := requestVote(2, entry(1, 1))
+			s.request(2, 3, early, nil)
+			s.request(2, 4, requestVote(3, entry(1, 1)), yes(3))
+			s.reply(2, 3, early, yes(2))
+			s.request(2, 4, appendEntries(3, entry(1, 1), 1), nil)
+		}, []string{"replica 2 is leader of term 3 with votes from [2 4], which is not a quorum of voters [0 1 2 3 4]",
+			"replica 2 also received a vote for term 2 after it had started the election of term 3, and probably counted it"}},
+		{"a leader that counts an acknowledgement of its earlier term", func(s *script) {
+			early := appendEntries(1, entry(1, 1), 1, 1)
+			s.request(0, 3, early, nil)
+			s.elect(0, 2, entry(2, 1), 1, 4)
+			s.request(0, 1, appendEntries(2, entry(1, 1), 1), yes(2))
+			s.reply(0, 3, early, yes(1))
+			s.request(0, 1, appendEntries(2, entry(1, 1), 2), nil)
+		}, []string{"replica 0, in term 2, says that index 2 is committed, but a quorum has acknowledged entries only up to index 1 (voters [0 1 2 3 4])",
+			"replica 0 also received an acknowledgement of term 1 after it had started the election of term 2, and probably counted it"}},
+		{"a snapshot with the leader's term", func(s *script) {
+			s.elect(0, 2, entry(1, 1), 1, 3)
+			s.request(0, 2, appendEntries(2, Entry{}, 1, 1), nil)
+			s.request(0, 2, installSnapshot(2, entry(1, 2)), nil)
+		}, []string{"replica 0, the leader of term 2, sends a snapshot up to entry 1 (term 2), but at 0.029000s, in the same term, it had an entry of term 1 at this index",
+			"the term of a snapshot must be that of its last entry, not the current term"}},
+		{"a snapshot of what is not committed", func(s *script) { s.request(0, 2, installSnapshot(1, entry(2, 1)), nil) },
+			[]string{"replica 0, in term 1, sends a snapshot up to index 2, but a quorum has acknowledged entries only up to index 1 (voters [0 1 2 3 4])",
+				"matchIndex can be at most 1 for replica 1, 0 for replica 2, 1 for replica 3, 0 for replica 4"}},
+		{"an entry of an earlier term is committed alone", func(s *script) {
+			s.request(0, 1, appendEntries(1, entry(1, 1), 1, 1), nil)
+			s.elect(0, 2, entry(2, 1), 2, 4)
+			s.request(0, 1, appendEntries(2, entry(1, 1), 1, 1), yes(2))
+			s.request(0, 3, appendEntries(2, entry(1, 1), 1, 1), yes(2))
+			s.request(0, 1, appendEntries(2, entry(2, 1), 2), nil)
+		}, []string{"replica 0, in term 2, says that index 2 is committed, but a quorum has acknowledged entries only up to index 1 (voters [0 1 2 3 4])",
+			"a quorum has stored entry 2, but the entry has an earlier term. It is committed together with the first entry of term 2 (§5.4.2)"}},
+		{"a request that starts in the follower's snapshot", func(s *script) {
+			s.events = append(s.events, trace.Event{At: s.at, Kind: trace.Compacted, From: 1, Index: 1})
+			s.requestUnsaved(0, 1, appendEntries(1, Entry{}, 1, 1, 1), yes(1))
+		}, []string{"replica 1 acknowledges entry 2 (term 1), but has not stored it: the replica has persisted nothing since it received this entry",
+			"the request starts at index 1, and replica 1 has a snapshot up to index 1. It may skip only the entries in the snapshot"}},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			s := elected()
+			c.scenario(s)
+			checker := newChecker(Config{Replicas: 5, Members: raftiface.AllVoters(5)})
+			for _, e := range s.events {
+				checker.Check(e)
+			}
+			require.NotNil(t, checker.First)
+			require.Equal(t, c.facts, checker.First.Facts)
+		})
+	}
+}

@@ -1,0 +1,341 @@
+package rules
+
+import (
+	"cmp"
+	"fmt"
+	"math"
+	"slices"
+	"sort"
+	"strings"
+	"time"
+
+	"github.com/raftcheck/raftcheck/labrpc/trace"
+)
+
+// Violation is a violated property with the facts that contradict each other.
+type Violation struct {
+	Property Property
+	At       time.Duration // when it was detected
+	Facts    []Fact        // in order of time; usually two
+}
+
+// Fact is an observation about a replica.
+type Fact struct {
+	At      time.Duration // since the start of the run
+	Replica int
+	Text    string
+}
+
+// String returns the fact as one line with its time and replica.
+func (f Fact) String() string {
+	return fmt.Sprintf("%.6fs  replica %d %s", f.At.Seconds(), f.Replica, f.Text)
+}
+
+// factOf describes an event. more is added to the text.
+func factOf(e trace.Event, more ...string) Fact {
+	text := ""
+	switch e.Kind {
+	case trace.Booted:
+		text = "was started with an empty log"
+	case trace.Restored:
+		text = fmt.Sprintf("was restarted with the snapshot at index %d", e.Index)
+	case trace.Shown:
+		text = fmt.Sprintf("said it is in term %d", e.Term)
+		if e.Leader {
+			text = fmt.Sprintf("said it is the leader of term %d", e.Term)
+		}
+	case trace.Declined:
+		text = "refused " + e.Text
+	case trace.Accepted:
+		text = fmt.Sprintf("accepted %s at index %d as the leader of term %d", e.Text, e.Index, e.Term)
+	case trace.Applied, trace.Configured:
+		text = fmt.Sprintf("applied %s at index %d", contentOf(e), e.Index)
+	case trace.Read:
+		text = fmt.Sprintf("returned index %d from ReadIndex, which was called at %.6fs", e.Index, e.Since.Seconds())
+	case trace.Compacted:
+		text = fmt.Sprintf("received a snapshot %s for index %d from its service", e.Text, e.Index)
+	case trace.Installed:
+		text = fmt.Sprintf("delivered a snapshot at index %d", e.Index)
+	}
+	return Fact{e.At, e.From, text + strings.Join(more, "")}
+}
+
+// contentOf returns the name of an applied command or configuration.
+func contentOf(e trace.Event) string {
+	if e.Kind == trace.Configured {
+		return fmt.Sprintf("the configuration with %v", e.Members)
+	}
+	return e.Text
+}
+
+// A safety checks the safety properties of a running cluster. It reads what the replicas return and apply, and
+// not their messages. It never reports a correct Raft, no matter how the replicas crash.
+//
+// Two events of the same instant have no known order, so they are compared only if a call of Start orders
+// them. A command has a text that no other command has. The methods are not safe for concurrent use.
+type safety struct {
+	replicas []instance
+	first    *Violation
+	alone    bool // a replica may be the only voter, or was. It may lose a term in a crash, and lead it again
+
+	leaders  map[int]trace.Event   // by term, what first showed its leader
+	commands map[string]*command   // by text
+	accepted map[Entry]trace.Event // what Start first returned
+	lowest   map[int]trace.Event   // by term, the command with the lowest index that Start returned
+	highest  int                   // index that Start returned
+
+	applied   map[int]trace.Event // by index, the first command or configuration that a replica applied there
+	commits   int                 // number of indexes at which a command was applied
+	newest    []trace.Event       // of commands, each with a higher index than all before
+	gaps      []gap
+	committed map[int]commitment    // by term, with the highest index
+	snapshots map[int][]trace.Event // by index, what services gave to their replicas
+}
+
+// An instance is a replica from a start to the next crash.
+type instance struct {
+	down      bool
+	restarted bool
+	start     time.Duration
+	// term is the event that showed the latest term, and earlierTerm that of an earlier instant.
+	term, earlierTerm trace.Event
+	// highest is the command with the highest index that Start accepted in the latest term.
+	highest trace.Event
+	// restored is the index of the snapshot with which the replica was started.
+	restored int
+	// position is the event that showed the latest index up to which the replica has applied entries, and
+	// earlierPosition that of an earlier instant.
+	position, earlierPosition trace.Event
+}
+
+// none is the term of a replica that has shown nothing. The first term may be -1.
+var none = trace.Event{Term: math.MinInt}
+
+func newSafety(replicas int) *safety {
+	s := &safety{
+		alone:     replicas == 1,
+		leaders:   map[int]trace.Event{},
+		commands:  map[string]*command{},
+		accepted:  map[Entry]trace.Event{},
+		lowest:    map[int]trace.Event{},
+		applied:   map[int]trace.Event{},
+		committed: map[int]commitment{},
+		snapshots: map[int][]trace.Event{},
+	}
+	for range replicas {
+		s.replicas = append(s.replicas, instance{term: none, earlierTerm: none})
+	}
+	return s
+}
+
+func (s *safety) violated(p Property, at time.Duration, facts ...Fact) {
+	if s.first == nil {
+		slices.SortStableFunc(facts, func(a, b Fact) int { return cmp.Compare(a.At, b.At) })
+		s.first = &Violation{Property: p, At: at, Facts: facts}
+	}
+}
+
+// add checks an event. It ignores what a replica does after its crash.
+func (s *safety) add(e trace.Event) {
+	switch e.Kind {
+	case trace.Booted:
+		before := s.replicas[e.From]
+		s.replicas[e.From] = instance{restarted: before.down, start: e.At, term: before.term, earlierTerm: before.earlierTerm, position: e}
+	case trace.Wiped: // it starts again in the first term
+		s.replicas[e.From].term, s.replicas[e.From].earlierTerm = none, none
+	case trace.Compacted:
+		s.snapshots[e.Index] = append(s.snapshots[e.Index], e)
+	case trace.Asked:
+		s.alone = s.alone || len(e.Members.Voters) == 1
+	case trace.Starting, trace.Declined, trace.Accepted:
+		s.start(e)
+	}
+	if e.From < 0 || s.replicas[e.From].down {
+		return
+	}
+	switch r := &s.replicas[e.From]; e.Kind {
+	case trace.Halted:
+		s.halt(r, e)
+	case trace.Restored:
+		r.restored, r.position = e.Index, e
+	case trace.Shown:
+		s.observe(r, e)
+	case trace.Applied:
+		s.checkStartIndex(e)
+		if _, known := s.applied[e.Index]; !known {
+			s.commits++
+		}
+		s.apply(r, e)
+		if n := len(s.newest); n == 0 || s.newest[n-1].Index < e.Index {
+			s.newest = append(s.newest, e)
+		}
+	case trace.Configured: // no call of Start returned it
+		s.apply(r, e)
+	case trace.Installed:
+		s.install(r, e)
+	case trace.Read:
+		s.checkRead(e)
+	}
+}
+
+// halt forgets what a replica may have lost in a crash. A replica may show a term in the instant in which it
+// saves the term, so the crash may have come between. But a leader has saved its term, because it requested
+// votes, unless it was the only voter.
+func (s *safety) halt(r *instance, e trace.Event) {
+	r.down = true
+	if r.term.At == e.At && (!r.term.Leader || s.alone) {
+		r.term = r.earlierTerm
+	}
+}
+
+// observe checks what GetState returned. The state was true at some time since the call.
+func (s *safety) observe(r *instance, e trace.Event) {
+	e.At = e.Since
+	before, position := r.term, r.position
+	if before.At >= e.At {
+		before = r.earlierTerm
+	}
+	if position.At >= e.At {
+		position = r.earlierPosition
+	}
+	if before.At < e.At {
+		s.checkTerm(r, before, e)
+	}
+	s.show(r, e)
+	if position.At < e.At {
+		s.commit(r, position, e)
+	}
+}
+
+// show checks that no other replica and no earlier instance was leader of the same term, and records
+// the term.
+func (s *safety) show(r *instance, e trace.Event) {
+	if e.Leader {
+		first, ok := s.leaders[e.Term]
+		switch {
+		case !ok:
+			s.leaders[e.Term] = e
+		case first.From != e.From:
+			s.violated(ElectionSafety, e.At, factOf(first), factOf(e))
+		case first.At < r.start && !s.alone:
+			s.violated(FollowerAtStart, e.At, factOf(first), factOf(e, ", after a restart"))
+		}
+	}
+	switch {
+	case e.Term == r.term.Term:
+		r.term.Leader = r.term.Leader || e.Leader
+	case e.Term > r.term.Term && e.At >= r.term.At:
+		if e.At > r.term.At {
+			r.earlierTerm = r.term
+		}
+		r.term = e
+	}
+}
+
+// checkTerm compares the terms of a replica at two times.
+func (s *safety) checkTerm(r *instance, before, now trace.Event) {
+	switch {
+	case before.Term <= now.Term:
+	case before.At < r.start:
+		s.violated(TermMonotonicity, now.At, factOf(before), factOf(now, ", after a restart"))
+	default:
+		s.violated(TermMonotonicity, now.At, factOf(before), factOf(now))
+	}
+}
+
+// checkRead checks what ReadIndex returned. Commands that were applied before the call may be known to clients.
+// Configurations are not, so the index may be below theirs.
+func (s *safety) checkRead(e trace.Event) {
+	before := sort.Search(len(s.newest), func(i int) bool { return s.newest[i].At >= e.Since })
+	if before > 0 && s.newest[before-1].Index > e.Index {
+		s.violated(ReadIndex, e.At, factOf(s.newest[before-1]), factOf(e))
+	}
+}
+
+// apply checks an applied command or configuration.
+func (s *safety) apply(r *instance, e trace.Event) {
+	if e.Index <= r.position.Index {
+		cause := ""
+		if r.position.Kind == trace.Installed {
+			cause = ", which the snapshot contains. Probably the replica took the command from its log before the snapshot arrived"
+		}
+		s.violated(ApplyOrder, e.At, factOf(r.position), factOf(e, cause))
+	}
+	if first, ok := s.applied[e.Index]; !ok {
+		s.applied[e.Index] = e
+		for _, g := range s.gaps {
+			if g.from < e.Index && e.Index < g.to.Index {
+				s.violated(StateMachineSafety, e.At, g.fact(), factOf(e))
+			}
+		}
+	} else if contentOf(first) != contentOf(e) {
+		s.violated(StateMachineSafety, e.At, factOf(first), factOf(e))
+	}
+	if e.Index > r.position.Index+1 {
+		isFirst := r.position.Kind == trace.Booted || r.position.Kind == trace.Restored
+		s.addGap(gap{r.position.Index, e, isFirst && r.restarted})
+	}
+	r.move(e)
+}
+
+// move records a new position.
+func (r *instance) move(e trace.Event) {
+	if r.position.At < e.At {
+		r.earlierPosition = r.position
+	}
+	r.position = e
+}
+
+// A gap is the indexes between two positions at which a replica applied no command. Then no replica
+// may apply one there.
+type gap struct {
+	from int
+	to   trace.Event
+	// restarted means that the replica has applied nothing else since its restart.
+	restarted bool
+}
+
+func (g gap) fact() Fact {
+	more := fmt.Sprintf(", but nothing at indexes %d to %d", g.from+1, g.to.Index-1)
+	if g.from+2 == g.to.Index {
+		more = fmt.Sprintf(", but nothing at index %d", g.from+1)
+	}
+	if g.restarted {
+		more += ". After a restart, it must apply everything after its snapshot again, because lastApplied is volatile (Figure 2)"
+	}
+	return factOf(g.to, more)
+}
+
+// addGap checks that no replica applied a command in the gap. All replicas have the same gaps, where
+// the log has entries that are not commands.
+func (s *safety) addGap(g gap) {
+	if slices.ContainsFunc(s.gaps, func(known gap) bool { return known.from == g.from && known.to.Index == g.to.Index }) {
+		return
+	}
+	s.gaps = append(s.gaps, g)
+	for i := g.from + 1; i < min(g.to.Index, g.from+maxGap); i++ {
+		if e, ok := s.applied[i]; ok {
+			s.violated(StateMachineSafety, g.to.At, factOf(e), g.fact())
+			return
+		}
+	}
+}
+
+// maxGap is how many indexes of a gap are checked. A wrong index may be huge.
+const maxGap = 1000
+
+// install checks a snapshot that a replica delivered. Services may take different snapshots for an index.
+func (s *safety) install(r *instance, e trace.Event) {
+	taken := s.snapshots[e.Index]
+	if !slices.ContainsFunc(taken, func(t trace.Event) bool { return t.Text == e.Text }) {
+		facts := []Fact{factOf(e, " "+e.Text+", which no service took at that index")}
+		if len(taken) > 0 {
+			facts = append(facts, factOf(taken[0]))
+		}
+		s.violated(SnapshotContent, e.At, facts...)
+	}
+	if e.Index < r.position.Index {
+		s.violated(SnapshotMonotonicity, e.At, factOf(r.position), factOf(e))
+	}
+	r.move(e)
+}

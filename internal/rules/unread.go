@@ -1,0 +1,208 @@
+package rules
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/raftcheck/raftcheck/internal/fields"
+	"github.com/raftcheck/raftcheck/labrpc/trace"
+	"github.com/raftcheck/raftcheck/raftiface"
+)
+
+// A parts value is a set of kinds of messages, and of fields that a readable message may lack.
+type parts uint
+
+const (
+	voteRequests parts = 1 << iota
+	voteReplies
+	appendRequests
+	appendReplies
+	snapshotRequests
+	snapshotReplies
+	commitIndexes // of AppendEntries
+
+	voting      = voteRequests | voteReplies
+	appending   = appendRequests | appendReplies
+	installing  = snapshotRequests | snapshotReplies
+	allMessages = voting | appending | installing
+)
+
+// partsByKind has no entry for MessageOther.
+var partsByKind = map[raftiface.MessageKind]parts{
+	raftiface.MessageRequestVote:          voteRequests,
+	raftiface.MessageRequestVoteReply:     voteReplies,
+	raftiface.MessageAppendEntries:        appendRequests,
+	raftiface.MessageAppendEntriesReply:   appendReplies,
+	raftiface.MessageInstallSnapshot:      snapshotRequests,
+	raftiface.MessageInstallSnapshotReply: snapshotReplies,
+}
+
+// A reading says which parts of the messages of a run could be read.
+type reading struct {
+	// raft is the type that receives the messages of the Raft. The first readable message shows it.
+	raft string
+	// seen has the parts that were read at least once. An acknowledgement counts only if it shows its request.
+	seen parts
+	// unread has the parts that the unread messages may be.
+	unread parts
+	// others means that a request or datagram was read as MessageOther.
+	others bool
+	// entries means that an AppendEntries had entries.
+	entries bool
+	// unmatched means that a datagram acknowledged entries without an index.
+	unmatched bool
+	// unclear has the kinds of replies of which one could not be read. That casts doubt on the guesses about the
+	// others: if VoteGranted can be 2, then 1 may mean no.
+	unclear parts
+	// guesses has the first [trace.Message.Guesses] of each kind of message.
+	guesses map[raftiface.MessageKind][]string
+}
+
+// maxTexts limits the lists of unread messages and of guesses, whose texts may contain values.
+const maxTexts = 12
+
+// addText adds a new text to a list that is not full.
+func addText(list []string, text string) []string {
+	if text == "" || len(list) == maxTexts || slices.Contains(list, text) {
+		return list
+	}
+	return append(list, text)
+}
+
+// doubts reports whether a message was read by a guess that another message has put in doubt.
+func (r *reading) doubts(m *trace.Message) bool {
+	return len(m.Guesses) > 0 && r.unclear&partsByKind[m.Raft.Kind] != 0
+}
+
+// describeGuesses returns a fact about the guesses by which some kinds of messages were read, or "".
+func (r *reading) describeGuesses(of parts) string {
+	var all []string
+	for _, kind := range slices.Sorted(maps.Keys(r.guesses)) {
+		for _, text := range r.guesses[kind] {
+			if of&partsByKind[kind] != 0 {
+				all = addText(all, text)
+			}
+		}
+	}
+	if len(all) == 0 {
+		return ""
+	}
+	return "this failure rests on a guess: raftcheck read " + strings.Join(all, "; ") + ". If that is wrong: " + Advice
+}
+
+// Advice says what to do about messages that raftcheck cannot read, or reads wrongly.
+const Advice = "use the names and types of Figure 2 of the paper in the messages, or set Implementation.Translate"
+
+// count counts a message that is sent.
+func (c *Checker) count(m *trace.Message) {
+	r := &c.reading
+	receiver, _, _ := strings.Cut(m.Method, ".")
+	if m.Raft != nil && r.raft == "" {
+		r.raft = receiver
+	}
+	if m.Raft == nil && c.config.Groups != nil && r.raft != "" && r.raft != receiver {
+		return
+	}
+	c.Sent++
+	if m.Raft != nil {
+		c.Read++
+		r.add(m)
+		return
+	}
+	r.unread |= mayBe(m)
+	if m.Request != nil && m.Request.Raft != nil {
+		r.unclear |= mayBe(m)
+	}
+	c.Unread = addText(c.Unread, m.Unread)
+}
+
+// add records a message that was read.
+func (r *reading) add(m *trace.Message) {
+	raft, isReply := m.Raft, m.Request != nil
+	for _, text := range m.Guesses {
+		r.guesses[raft.Kind] = addText(r.guesses[raft.Kind], text)
+	}
+	switch raft.Kind {
+	case raftiface.MessageOther:
+		r.others = r.others || !isReply
+	case raftiface.MessageAppendEntries:
+		r.entries = r.entries || len(raft.Entries) > 0
+		if raft.Commit >= 0 {
+			r.seen |= commitIndexes
+		}
+	case raftiface.MessageAppendEntriesReply:
+		if !isReply && raft.Match <= 0 {
+			r.unmatched = r.unmatched || raft.Yes
+			return
+		}
+	}
+	r.seen |= partsByKind[raft.Kind]
+}
+
+// mayBe returns the kinds that an unread message may have. If its method does not show the kind, it may have any.
+func mayBe(m *trace.Message) parts {
+	if m.Request != nil && m.Request.Raft != nil {
+		return cmp.Or(partsByKind[m.Request.Raft.Kind+1], allMessages)
+	}
+	switch fields.KindOf(m.Method) {
+	case raftiface.MessageRequestVote:
+		return voting
+	case raftiface.MessageInstallSnapshot:
+		return installing
+	case raftiface.MessageAppendEntries:
+		return appending
+	}
+	return allMessages
+}
+
+// An omission is a part that the run must have had, although no message showed it.
+type omission struct {
+	parts parts
+	text  string // for Checker.Unread
+}
+
+// omissions returns what the readable messages lack. They may lack a field, or they were read as MessageOther by mistake.
+func (c *Checker) omissions() (all []omission) {
+	r := c.reading
+	if c.Read == 0 || c.safety != nil && c.MayVoteAlone() { // a single voter needs no messages
+		return nil
+	}
+	// A service does not show what its Raft applies.
+	committed := c.safety != nil && c.safety.commits > 0 || c.safety == nil && r.entries
+	elected := committed || r.seen&appendRequests != 0 || c.models[0].elected > 0 || c.safety == nil && r.seen == 0
+	add := func(lacks bool, p parts, text string) {
+		if lacks && r.unread&p == 0 {
+			all = append(all, omission{p, text})
+		}
+	}
+	add(elected && r.others && r.seen&voting != voting, voting, "the votes that elected the leader")
+	add(r.others && (committed && !r.entries || elected && r.seen == 0), appending, "the messages of the leader")
+	add(committed && r.entries && r.seen&appendReplies == 0 && (r.unmatched || r.others), appendReplies,
+		"the index that a reply to AppendEntries acknowledges (MatchIndex)")
+	add(committed && r.entries && r.seen&commitIndexes == 0, commitIndexes,
+		"the commit index in AppendEntries (LeaderCommit)")
+	return all
+}
+
+// noteOmissions adds the omissions to Unread. It is called at the end of a run, when no message can follow.
+func (c *Checker) noteOmissions() {
+	c.Unread = slices.Clip(c.Unread)
+	for _, g := range c.omissions() {
+		c.Unread = append(c.Unread, g.text)
+		c.reading.unread |= g.parts
+	}
+}
+
+// Off returns the rules that were not checked, wholly or in part, because messages or fields could not be read.
+// [Checker.Unread] names these. Off is for the Checker of a [Result]. It omits the rules that the run ignored.
+func (c *Checker) Off() (off []Property) {
+	for _, r := range rules {
+		isOff := r.needsAll && c.Read < c.Sent || r.reads&c.reading.unread != 0
+		if isOff && !slices.Contains(c.config.Ignored, r.property) {
+			off = append(off, r.property)
+		}
+	}
+	return off
+}

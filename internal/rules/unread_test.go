@@ -1,0 +1,126 @@
+package rules
+
+import (
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/raftcheck/raftcheck/labrpc/trace"
+	"github.com/raftcheck/raftcheck/raftiface"
+)
+
+// resultOf observes an election and a commit. change edits each message first.
+func resultOf(change func(m *trace.Message), ignored ...Property) *Result {
+	s := elected()
+	o := Observe(Config{Replicas: 5, Members: raftiface.AllVoters(5), Ignored: ignored})
+	o.Begin(func() time.Duration { return time.Hour })
+	o.checker.safety.commits = 1
+	for _, e := range s.events {
+		if e.Kind == trace.Sent {
+			change(e.Message)
+		}
+		o.checker.Check(e)
+	}
+	return o.End(nil)
+}
+
+// unreadable returns a change after which a kind of message cannot be read.
+func unreadable(kind raftiface.MessageKind, method string) func(m *trace.Message) {
+	return func(m *trace.Message) {
+		switch {
+		case m.Raft.Kind == kind:
+			m.Method, m.Raft, m.Unread = method, nil, method+"{}"
+		case m.Request != nil && m.Request.Raft == nil:
+			m.Method, m.Raft = method, nil
+		}
+	}
+}
+
+func allRulesBut(on ...Property) []Property {
+	return slices.DeleteFunc(Rules(), func(p Property) bool { return slices.Contains(on, p) })
+}
+
+func TestRulesThatAreOff(t *testing.T) {
+	for _, c := range []struct {
+		name   string
+		change func(m *trace.Message)
+		unread []string
+		off    []Property
+	}{
+		{"everything is readable", func(*trace.Message) {}, nil, nil},
+		{"nothing is readable", func(m *trace.Message) { m.Raft, m.Unread = nil, "Step{}" },
+			[]string{"Step{}"}, Rules()},
+		{"votes", unreadable(raftiface.MessageRequestVoteReply, "Vote"),
+			[]string{"Vote{}"}, allRulesBut(ElectionSafety, LeaderAppendOnly, LogMatching)},
+		{"entries", unreadable(raftiface.MessageAppendEntries, "Append"),
+			[]string{"Append{}"}, allRulesBut(OneVote)},
+		{"acknowledgements", unreadable(raftiface.MessageAppendEntriesReply, "Append"),
+			[]string{"Append{}"}, allRulesBut(OneVote, ElectionSafety, LeaderAppendOnly, LogMatching)},
+		{"a method that does not show the kind", unreadable(raftiface.MessageRequestVote, "Step"),
+			[]string{"Step{}"}, Rules()},
+		{"no commit index", func(m *trace.Message) { m.Raft.Commit = -1 },
+			[]string{"the commit index in AppendEntries (LeaderCommit)"},
+			[]Property{PersistBeforeReply, CommitQuorum}},
+		{"datagrams without an index", func(m *trace.Message) { m.Request = nil },
+			[]string{"the index that a reply to AppendEntries acknowledges (MatchIndex)"},
+			allRulesBut(OneVote, ElectionSafety, ElectionQuorum, LeaderAppendOnly, LogMatching)},
+		{"everything is read as another message", func(m *trace.Message) { m.Raft = &raftiface.Message{} },
+			[]string{"the votes that elected the leader", "the messages of the leader"}, Rules()},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			r := resultOf(c.change)
+			require.Nil(t, r.Rules.First)
+			require.Equal(t, c.unread, r.Rules.Unread)
+			require.Equal(t, c.off, r.Rules.Off())
+		})
+	}
+}
+
+func TestIgnoredRulesAreNotOff(t *testing.T) {
+	r := resultOf(func(m *trace.Message) { m.Raft.Commit = -1 }, CommitQuorum)
+	require.Equal(t, []Property{PersistBeforeReply}, r.Rules.Off())
+}
+
+// voteTwice lets replica 1 vote a second time in term 1. Each vote is read by a guess.
+func voteTwice(s *script) *Checker {
+	s.request(2, 1, requestVote(1, entry(1, 1)), yes(1))
+	c := newChecker(Config{Replicas: 5, Members: raftiface.AllVoters(5)})
+	for _, e := range s.events {
+		switch m := e.Message; {
+		case m.Raft == nil:
+		case m.Raft.Kind == raftiface.MessageRequestVoteReply:
+			m.Guesses = []string{"Ok as VoteGranted"}
+		case m.Raft.Kind == raftiface.MessageAppendEntries:
+			m.Guesses = []string{"Logs as Entries"}
+		}
+		c.Check(e)
+	}
+	return c
+}
+
+func TestFailureNamesItsGuesses(t *testing.T) {
+	facts := voteTwice(elected()).First.Facts
+	require.Equal(t, "this failure rests on a guess: raftcheck read Ok as VoteGranted. If that is wrong: "+Advice,
+		facts[len(facts)-1])
+	require.Contains(t, Advice, "Translate")
+}
+
+func TestUnclearAnswerEndsTheGuess(t *testing.T) {
+	s, request := elected(), requestVote(1, Entry{})
+	s.request(0, 4, request, nil)
+	s.add(trace.Sent, 4, 0, &trace.Message{Request: request, Unread: "the reply of Vote{Ok int}"})
+	c := voteTwice(s)
+	require.Nil(t, c.First)
+	require.Contains(t, c.Off(), OneVote)
+}
+
+func TestElectionsWithUnreadVotesAreNotDescribed(t *testing.T) {
+	l, request := newMessageLog(3), requestVote(5, Entry{})
+	now := Conditions{Now: 2 * time.Second, Connected: []bool{true, true, true}, ElectionTimeout: time.Minute}
+	l.event(trace.Sent, 0, 1, request)
+	require.Contains(t, l.checker.Obstacles(now)[0], "votes from []")
+	l.event(trace.Sent, 1, 0, &trace.Message{Request: request, Unread: "the reply of Vote{Status int}"})
+	require.Empty(t, l.checker.Obstacles(now))
+}

@@ -1,0 +1,211 @@
+// Package runfile reads and writes run.json, which has all events of a run for programs such as
+// the report page.
+package runfile
+
+import (
+	"encoding/json"
+	"fmt"
+	"io"
+	"slices"
+	"time"
+
+	"github.com/raftcheck/raftcheck/checker"
+	"github.com/raftcheck/raftcheck/internal/rules"
+	"github.com/raftcheck/raftcheck/labrpc/trace"
+)
+
+// Schema is the version of the format. New fields do not change it.
+const Schema = "raftcheck/run/1"
+
+// A File has the result of a run, and its events in order. Times are nanoseconds since the
+// start of the run.
+type File struct {
+	Schema         string   `json:"schema"`
+	Implementation Subject  `json:"implementation"`
+	Suite          string   `json:"suite"`
+	Scenario       string   `json:"scenario"`
+	Claim          string   `json:"claim"` // the scenario's
+	Paper          string   `json:"paper"`
+	Seed           uint64   `json:"seed"`
+	Replicas       int      `json:"replicas"`
+	Groups         [][]int  `json:"groups,omitempty"` // the replicas of each Raft group, if there are several
+	Replay         string   `json:"replay"`           // a command
+	Failure        *Failure `json:"failure,omitempty"`
+	Moment         *Moment  `json:"moment,omitempty"`
+	// Messages is nil if no message was sent.
+	Messages *Messages `json:"messages,omitempty"`
+	Numbers  Numbers   `json:"numbers"`
+	// Dropped is the number of events before the first of Events: the trace of a long run
+	// has only the latest.
+	Dropped int `json:"dropped"`
+	// Status has the replicas at the time to look at first, or at the end of the scenario.
+	Status     []rules.Status `json:"status,omitempty"`
+	Events     []Event        `json:"events"`
+	Operations []Operation    `json:"operations"`
+}
+
+// Subject is the implementation under test.
+type Subject struct {
+	Name    string `json:"name"`
+	Version string `json:"version"`
+}
+
+// Failure is the reason why a run failed.
+type Failure struct {
+	Property string        `json:"property"`
+	Class    rules.Class   `json:"class"`
+	Claim    string        `json:"claim"` // the property's
+	At       time.Duration `json:"at"`    // when it was found; 0: not known
+	Facts    []string      `json:"facts"`
+	Detail   string        `json:"detail,omitempty"`
+}
+
+// Messages is the result of checking the messages of a run.
+type Messages struct {
+	// Read is the number of messages that could be read, Sent the number of all messages.
+	Read int `json:"read"`
+	Sent int `json:"sent"`
+	// Invalid is the first invalid message, nil if all are valid.
+	Invalid *InvalidMessage `json:"invalid,omitempty"`
+}
+
+// InvalidMessage is a message that no correct Raft sends.
+type InvalidMessage struct {
+	Rule  string   `json:"rule"`  // the rule that it breaks
+	Facts []string `json:"facts"` // the contradiction
+	// Event is the sending of the message. Against are the earlier events that it
+	// contradicts.
+	Event   Event   `json:"event"`
+	Against []Event `json:"against"`
+}
+
+// Moment is the time at which the property was violated, and the facts that contradict each
+// other.
+type Moment struct {
+	At time.Duration `json:"at"`
+	// Why describes the contradiction in half a sentence.
+	Why string `json:"why"`
+	// Facts are in order of time.
+	Facts []Fact `json:"facts,omitempty"`
+	// Operations are the IDs of client operations that contradict each other.
+	Operations []int `json:"operations,omitempty"`
+}
+
+// Fact is an observation of a replica.
+type Fact struct {
+	At      time.Duration `json:"at"`
+	Replica int           `json:"replica"`
+	Text    string        `json:"text"`
+}
+
+// Numbers are the figures of a run.
+type Numbers struct {
+	Virtual  time.Duration `json:"virtual_ns"`
+	Wall     time.Duration `json:"wall_ns"`
+	Messages int           `json:"messages"`
+	Bytes    int           `json:"bytes"`
+	Commits  int           `json:"commits"`
+	Judged   int           `json:"judged"`
+	Leaked   int           `json:"leaked_goroutines"`
+	Events   int           `json:"events"`
+	Trace    string        `json:"trace"` // its hash
+}
+
+// Event is a [trace.Event]. Its names are short because a run has many events.
+type Event struct {
+	At       time.Duration `json:"t"`
+	Kind     trace.Kind    `json:"k"`
+	From     int           `json:"f"`             // the replica, or the sender; -1: none
+	To       int           `json:"to"`            // the receiver; -1: not about a message
+	Datagram string        `json:"d,omitempty"`   // the same for all events of a message
+	Reply    bool          `json:"r,omitempty"`   // the message is a reply
+	Size     int           `json:"n,omitempty"`   // in bytes
+	Text     string        `json:"x,omitempty"`   // the method, or what happened
+	Content  string        `json:"c,omitempty"`   // the content of the message, if the trace has it
+	Short    string        `json:"s,omitempty"`   // the content in the terms of the paper, if it could be read
+	Index    int           `json:"i,omitempty"`   // the log index that the text names
+	Term     int           `json:"term,omitzero"` // the term that the text names
+	Leader   bool          `json:"lead,omitzero"` // for the kind "state": the replica is the leader
+	Optional bool          `json:"skip,omitzero"` // a change can skip the fault
+	// Terms has the terms of the entries of a message that is sent, such as "1 1 2". If the message acknowledges
+	// entries or a snapshot, Index is the last index of these.
+	Terms string `json:"terms,omitempty"`
+}
+
+// Operation is a client's operation.
+type Operation struct {
+	ID      int             `json:"id"`
+	Client  int             `json:"client"`
+	Replica int             `json:"replica"` // the last one that the client asked, -1: none
+	Call    time.Duration   `json:"call"`
+	Return  time.Duration   `json:"return"` // 0 if the outcome is unknown
+	Outcome checker.Outcome `json:"outcome"`
+	Index   int             `json:"index,omitempty"` // at which it took effect, if known
+	Key     string          `json:"key"`
+	Input   string          `json:"input"`            // such as put(x, "a")
+	Answer  string          `json:"answer,omitempty"` // a predicate, such as: answered "a"
+}
+
+// FirstInvalid returns the first invalid message, or nil.
+func (f *File) FirstInvalid() *InvalidMessage {
+	if f.Messages == nil {
+		return nil
+	}
+	return f.Messages.Invalid
+}
+
+// ReplicaName returns the number of a replica. If the run has several Raft groups, that of the group follows, such as "4 g1".
+func (f *File) ReplicaName(replica int) string {
+	for i, group := range f.Groups {
+		if slices.Contains(group, replica) {
+			return fmt.Sprintf("%d g%d", replica, i)
+		}
+	}
+	return fmt.Sprint(replica)
+}
+
+// Focus returns the time to look at first: that of the first invalid message, or of the
+// moment. It is not known for every run.
+func (f *File) Focus() (at time.Duration, known bool) {
+	switch s := f.FirstInvalid(); {
+	case s != nil:
+		return s.Event.At, true
+	case f.Moment != nil:
+		return f.Moment.At, true
+	}
+	return 0, false
+}
+
+// Faults returns the events of the kind [trace.Fault]: what the scenario did.
+func (f *File) Faults() (faults []Event) {
+	for _, e := range f.Events {
+		if e.Kind == trace.Fault {
+			faults = append(faults, e)
+		}
+	}
+	return faults
+}
+
+// Write writes the file as JSON.
+func (f *File) Write(w io.Writer) error {
+	if err := json.NewEncoder(w).Encode(f); err != nil {
+		return fmt.Errorf("runfile: write run file: %w", err)
+	}
+	return nil
+}
+
+// Read reads what [File.Write] wrote to a file.
+func Read(path string) (*File, error) {
+	data, err := ReadFile(path)
+	if err != nil {
+		return nil, fmt.Errorf("runfile: read run file: %w", err)
+	}
+	var f File
+	if err := json.Unmarshal(data, &f); err != nil {
+		return nil, fmt.Errorf("runfile: %s is not a run file: %w", path, err)
+	}
+	if f.Schema != Schema {
+		return nil, fmt.Errorf("runfile: %s: the schema is %q, want %q", path, f.Schema, Schema)
+	}
+	return &f, nil
+}

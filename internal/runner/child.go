@@ -1,0 +1,293 @@
+package runner
+
+import (
+	"bufio"
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"flag"
+	"fmt"
+	"io"
+	"os"
+	"os/exec"
+	"os/signal"
+	"regexp"
+	"slices"
+	"strings"
+	"syscall"
+	"time"
+
+	"github.com/raftcheck/raftcheck/internal/bubble"
+	"github.com/raftcheck/raftcheck/internal/cluster"
+	"github.com/raftcheck/raftcheck/internal/process"
+	"github.com/raftcheck/raftcheck/internal/rules"
+	"github.com/raftcheck/raftcheck/labrpc/trace"
+)
+
+// A child says what a child process runs. The process gets the fields in upper case as JSON in childVar.
+type child struct {
+	pattern      string // of tests, for -test.run
+	first, seeds uint64
+	processors   int
+	// Repeat is the test whose last seed the process repeats, and Trace the trace that this seed had. See [test.repeat].
+	Repeat, Trace string
+	// Watched says that the process also writes the events of the run.
+	Watched bool
+}
+
+// An exit is how a process ended.
+type exit struct {
+	err    error
+	output string
+}
+
+var errSilent = errors.New("the process of the run sent no sign of activity")
+
+// runChild runs a child process and calls got for each run. It kills the process if ctx ends,
+// if got returns an error, or if the process is silent for too long.
+func (s *test) runChild(ctx context.Context, c child, got func(run) error) (exit, error) {
+	program := Program
+	if program == nil {
+		self, err := os.Executable()
+		if err != nil {
+			return exit{}, err
+		}
+		program = []string{self}
+	}
+	from, to, err := os.Pipe()
+	if err != nil {
+		return exit{}, err
+	}
+	defer from.Close()
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	output := process.Tail{Size: 4 << 20}
+	command := exec.CommandContext(ctx, program[0], slices.Concat(program[1:], s.childArgs(c))...)
+	text, _ := json.Marshal(c) // it has only strings and a bool
+	command.Env = append(os.Environ(), childVar+"="+string(text), fmt.Sprint("GOMAXPROCS=", c.processors),
+		"GORACE=halt_on_error=1 "+os.Getenv("GORACE")) // so that a data race fails the seed that shows it
+	if Program != nil { // it may create files where it runs, and other runs must not see them
+		if command.Dir, err = os.MkdirTemp("", "run-"); err != nil {
+			return exit{}, err
+		}
+		defer os.RemoveAll(command.Dir)
+	}
+	command.Cancel = func() error { return command.Process.Signal(syscall.SIGQUIT) } // prints the goroutines
+	command.WaitDelay = time.Second
+	command.Stdout, command.Stderr = &output, &output
+	command.ExtraFiles = []*os.File{to} // resultsFD
+	process.EndWithThread(command)
+	process.Lasting(func() { err = command.Start() })
+	to.Close()
+	if err != nil {
+		return exit{}, err
+	}
+	ended := make(chan struct{})
+	go func() {
+		err = command.Wait()
+		close(ended)
+	}()
+	silence := 15 * cmp.Or(s.impl.Timeout, timeout) // the child's own watchdog is faster if it still works
+	if err := readRuns(from, ended, silence, got, cancel); err != nil {
+		cancel(err)
+		<-ended
+		return exit{}, err
+	}
+	<-ended
+	e := exit{err, output.String()}
+	if cause := context.Cause(ctx); cause != nil && e.err != nil {
+		e.err = cause
+	}
+	return e, nil
+}
+
+// childArgs returns the arguments of a child process: the flags of this one, except those
+// that say which tests and seeds to run, and where.
+func (s *test) childArgs(c child) []string {
+	args := []string{"-test.run=" + c.pattern, "-test.count=1", "-test.paniconexit0", "-test.timeout=0",
+		fmt.Sprint("-raft.seed=", c.first), fmt.Sprint("-raft.seeds=", c.seeds)}
+	flag.Visit(func(f *flag.Flag) {
+		own := []string{"raft.seed", "raft.seeds", "raft.for", "raft.procs", "raft.isolate", "raft.ignore", "raft.artifacts"}
+		if !slices.Contains(own, f.Name) && (f.Name == "test.short" || !strings.HasPrefix(f.Name, "test.")) {
+			args = append(args, fmt.Sprintf("-%s=%v", f.Name, f.Value))
+		}
+	})
+	if c.Repeat != "" {
+		args = append(args, "-raft.artifacts="+reportsDir())
+	} else if *forFlag > 0 {
+		args = append(args, fmt.Sprint("-raft.for=", max(1, *forFlag-time.Since(s.began))))
+	}
+	if len(s.ignored) > 0 {
+		args = append(args, "-raft.ignore="+s.ignoredNames())
+	}
+	return append(args, flag.Args()...)
+}
+
+// readRuns reads the lines of a child process until it has ended, and calls got for each run.
+// It returns the first error of got. If the process is silent for too long, it calls kill.
+func readRuns(from io.ReadCloser, ended <-chan struct{}, timeout time.Duration, got func(run) error, kill func(error)) error {
+	lines := make(chan []byte)
+	go func() {
+		defer close(lines)
+		for reader := bufio.NewReader(from); ; {
+			line, err := reader.ReadBytes('\n')
+			if err != nil {
+				return
+			}
+			lines <- line
+		}
+	}()
+	look := time.NewTicker(100 * time.Millisecond)
+	defer look.Stop()
+	var silence bubble.Stopwatch
+	var err error
+	for {
+		select {
+		case line, ok := <-lines:
+			if !ok {
+				return err
+			}
+			if len(line) > 1 && err == nil { // an empty line is a sign of activity
+				var r run
+				if err = json.Unmarshal(line, &r); err == nil {
+					err = got(r)
+				}
+				if err != nil {
+					kill(err)
+				}
+			}
+			silence.Restart(time.Now()) // after got, which may take long while more lines wait in the pipe
+		case <-ended:
+			// Normally the pipe ends here, too. But a process that the child started may hold it.
+			ended, timeout, kill = nil, time.Second, func(error) { from.Close() }
+			silence.Restart(time.Now())
+		case now := <-look.C:
+			if silence.Look(now) > timeout {
+				kill(fmt.Errorf("%w for %v", errSilent, timeout))
+			}
+		}
+	}
+}
+
+// crashLine matches the start of the message with which the Go runtime ends a process.
+var crashLine = regexp.MustCompile(`(?m)^(panic: |fatal error: )`)
+
+// outOfMemory matches the message of the Go runtime if the system refuses to give it memory.
+var outOfMemory = regexp.MustCompile(`^fatal error: (runtime: )?(out of memory|cannot allocate memory)`)
+
+// failure returns what the implementation did to its process.
+func (e exit) failure() *rules.Failure {
+	crash, stack := "", ""
+	if all := crashLine.FindAllStringIndex(e.output, -1); len(all) > 0 {
+		crash, stack, _ = strings.Cut(e.output[all[len(all)-1][0]:], "\n\n")
+	}
+	in := ""
+	if place := bubble.Place(stack); place != "" {
+		in = "\n  in " + place
+	}
+	last, before := "it printed nothing", ""
+	if output := process.LastLines(e.output); output != "" {
+		last = "its last output:\n  " + strings.ReplaceAll(output, "\n", "\n  ")
+		before = fmt.Sprintf("%s%q", afterPrinting, output[strings.LastIndex(output, "\n")+1:])
+	}
+	f := &rules.Failure{Property: rules.NoExit}
+	var ended *exec.ExitError
+	outcome, gaveUp := bubble.OutcomeOfPanic(crash)
+	switch {
+	case errors.Is(e.err, errSilent):
+		f.Property = rules.ContractStuck
+		f.Facts = []string{e.err.Error() + "; raftcheck killed it", last}
+	case errors.As(e.err, &ended) && process.WasKilled(ended.ProcessState):
+		f.External, f.Facts = true, []string{process.ErrKilled.Error(), last}
+	case outOfMemory.MatchString(crash):
+		f.External, f.Facts = true, []string{"the machine ran out of memory: " + crash + in}
+	case strings.Contains(crash, "unexpected call to os.Exit(0) during test"):
+		f.Facts = []string{"the implementation ended the process with os.Exit(0)" + in}
+	case gaveUp:
+		f = cluster.FailureOf(outcome)
+	case strings.Contains(e.output, raceWarning):
+		f.Property = rules.NoRace
+		f.Facts = racingAccesses(e.output)
+	case crash != "":
+		f.Property = rules.NoPanic
+		f.Facts = []string{"the process crashed with a " + crash + in}
+	default:
+		f.Facts = []string{fmt.Sprintf("the implementation ended the process (%v), for example with os.Exit or log.Fatal%s", e.err, before), last}
+	}
+	f.Detail = e.output
+	return f
+}
+
+// afterPrinting is before the last line of a process that ended itself.
+const afterPrinting = ", after it printed "
+
+// raceWarning is the first line of a report of the race detector.
+const raceWarning = "WARNING: DATA RACE"
+
+// raceAccess matches an access in such a report: its kind, the function, and the line.
+var raceAccess = regexp.MustCompile(`(?m)^ *([A-Z].*) at 0x\w+ by .*:\n\s+(\S+)\(\)\n\s+(\S.*) \+0x`)
+
+// racingAccesses returns the two accesses of the first race.
+func racingAccesses(output string) (facts []string) {
+	_, output, _ = strings.Cut(output, raceWarning)
+	for _, m := range raceAccess.FindAllStringSubmatch(output, 2) {
+		facts = append(facts, fmt.Sprintf("%s in %s (%s)", m[1], m[2], m[3]))
+	}
+	return facts
+}
+
+const (
+	// childVar is set in the environment of a child process. It has the [child].
+	childVar = "RAFTCHECK_CHILD"
+	// resultsFD is the file descriptor for the runs of a child process. Standard output is
+	// for the implementation.
+	resultsFD = 3
+)
+
+// isChild reports whether another process started this one to run seeds. The parent reports
+// the runs.
+func isChild() bool { return os.Getenv(childVar) != "" }
+
+// task is what another process started this one for, and toParent is for the runs.
+var (
+	task     child
+	toParent *os.File
+)
+
+func init() {
+	if isChild() {
+		_ = json.Unmarshal([]byte(os.Getenv(childVar)), &task)
+		signal.Ignore(os.Interrupt, syscall.SIGTERM, syscall.SIGHUP) // the parent handles them
+		syscall.CloseOnExec(resultsFD)
+		toParent = os.NewFile(resultsFD, "results")
+	}
+}
+
+// answer runs the seeds of a child process and writes the runs to the parent. While a run
+// takes long, it writes an empty line every second. The process ends if the parent is gone.
+func (s *test) answer(first, seeds uint64) {
+	alive := time.NewTicker(time.Second)
+	defer alive.Stop()
+	go func() {
+		for range alive.C {
+			if _, err := toParent.WriteString("\n"); err != nil {
+				os.Exit(1)
+			}
+		}
+	}()
+	for r := range s.here(first, first+seeds) {
+		if err := json.NewEncoder(toParent).Encode(r); err != nil {
+			os.Exit(1)
+		}
+	}
+}
+
+// watch returns the function that writes events for the parent, or nil if it wants none.
+func watch() func(trace.Event) {
+	if !task.Watched {
+		return nil
+	}
+	to := json.NewEncoder(toParent)
+	return func(e trace.Event) { _ = to.Encode(run{Event: &e}) } // the parent reports what it gets
+}

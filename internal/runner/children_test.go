@@ -1,0 +1,249 @@
+package runner
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"maps"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/raftcheck/raftcheck/internal/rules"
+	"github.com/raftcheck/raftcheck/internal/runfile"
+)
+
+// differs matches text that differs between two processes.
+var differs = regexp.MustCompile(`0x[0-9a-f]+|(goroutine|bubble) \d+|\(\d+\.\d\ds\)|(?i:"wall(_ns)?":)\d+|in \d+\.\d s|"time":"[^"]*"|-raft.procs=\d`)
+
+// TestSameResultsWithChildren compares the output and the files of one process and of several.
+func TestSameResultsWithChildren(t *testing.T) {
+	const some = "(Passes|Fails|FailsOften|KnownFails|KnownOther)"
+	for name, c := range map[string]struct {
+		scenarios string
+		flags     []string
+	}{
+		"seeds":    {some, []string{"-raft.seeds=9"}},
+		"failfast": {some, []string{"-raft.seeds=9", "-test.failfast"}},
+		"panics":   {some, []string{"-raft.seeds=9", "-child.panics"}},
+		"isolate":  {some, []string{"-raft.seeds=9", "-raft.isolate"}},
+		"reduce":   {"Reducible", []string{"-raft.seeds=2"}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			dir := t.TempDir()
+			results := func(procs string) (output string, files map[string]string) {
+				require.NoError(t, os.RemoveAll(dir))
+				out, _ := runTests(t, c.scenarios, append(c.flags, procs, "-raft.artifacts="+dir)...)
+				return differs.ReplaceAllString(out, "T"), filesIn(t, dir)
+			}
+			output, files := results("-raft.procs=1")
+			childOutput, childFiles := results("-raft.procs=3")
+			require.Equal(t, strings.Split(output, "\n"), strings.Split(childOutput, "\n"))
+			require.NotEmpty(t, files)
+			require.Equal(t, slices.Sorted(maps.Keys(files)), slices.Sorted(maps.Keys(childFiles)))
+			for path := range files {
+				require.True(t, files[path] == childFiles[path], "%s differs", path)
+			}
+		})
+	}
+}
+
+// TestEventsBeforeAnExit checks that the report has the messages before the implementation ended its process.
+func TestEventsBeforeAnExit(t *testing.T) {
+	dir := t.TempDir()
+	out, passed := runTests(t, "Exits", "-raft.isolate", "-raft.artifacts="+dir)
+	require.False(t, passed)
+	require.Regexp(t, `child/Exits, seed 1: Exit at \d\.\d+s`, out)
+	report := read(t, filepath.Join(dir, "child-Exits-seed1", runfile.ReportName), "")
+	require.Contains(t, report, "accepted T")
+	require.Regexp(t, `\| \d \| leader \|`, report)
+}
+
+// filesIn returns the contents of all files below a directory, except those with goroutines.
+func filesIn(t *testing.T, dir string) map[string]string {
+	files := map[string]string{}
+	require.NoError(t, filepath.WalkDir(dir, func(path string, d fs.DirEntry, err error) error {
+		if err == nil && !d.IsDir() && d.Name() != "goroutines.txt" {
+			files[path] = differs.ReplaceAllString(read(t, path, ""), "T")
+		}
+		return err
+	}))
+	return files
+}
+
+// TestWhenChildrenRunSeeds uses that the output of child processes is not shown.
+func TestWhenChildrenRunSeeds(t *testing.T) {
+	for _, c := range []struct {
+		processors string
+		flags      []string
+		here       bool
+	}{
+		{"4", []string{"-raft.seeds=3"}, true},
+		{"4", []string{"-raft.seeds=4"}, false},
+		{"1", []string{"-raft.seeds=4"}, true},
+		{"1", []string{"-raft.seeds=4", "-raft.procs=2"}, false},
+		{"4", []string{"-raft.seeds=2", "-raft.procs=2"}, false},
+		{"4", []string{"-raft.seeds=4", "-raft.procs=1"}, true},
+		{"4", []string{"-raft.procs=4"}, true},
+		{"4", []string{"-raft.isolate"}, false},
+		{"4", []string{"-raft.seeds=4", "-test.cpuprofile=" + filepath.Join(t.TempDir(), "profile")}, true},
+	} {
+		t.Setenv("GOMAXPROCS", c.processors)
+		out, passed := runTests(t, "Prints", c.flags...)
+		require.True(t, passed)
+		require.Equal(t, c.here, strings.Contains(out, "printed with seed 1\n"), "%s processors, %v", c.processors, c.flags)
+	}
+}
+
+func TestProcesses(t *testing.T) {
+	for _, c := range []struct {
+		seeds            uint64
+		processors, want int
+	}{{1, 8, 1}, {3, 8, 1}, {4, 8, 2}, {15, 8, 7}, {1000, 8, 8}, {1000, 1, 1}} {
+		require.Equal(t, c.want, Processes(c.seeds, c.processors), "%d seeds, %d processors", c.seeds, c.processors)
+	}
+}
+
+func TestPartSize(t *testing.T) {
+	for _, c := range []struct{ seeds, n, want uint64 }{{1, 1, 1}, {100, 1, 100}, {101, 1, 51}, {4, 2, 2}, {7, 2, 4}, {250, 2, 63}, {1 << 63, 2, 100}} {
+		require.Equal(t, c.want, partSize(c.seeds, c.n), "%d seeds, %d processes", c.seeds, c.n)
+	}
+}
+
+// TestTimeLimit runs seeds for a time, in this process and in others.
+func TestTimeLimit(t *testing.T) {
+	for _, procs := range []string{"-raft.procs=1", "-raft.procs=3"} {
+		out, passed := runTests(t, "Passes", "-raft.for=300ms", procs)
+		require.True(t, passed)
+		require.Regexp(t, `0 of \d+ seeds failed`, out)
+	}
+}
+
+// pipeTo returns the result of readRuns for what write writes.
+func pipeTo(timeout time.Duration, write func(io.Writer)) (seeds []uint64, killed, err error) {
+	from, to := io.Pipe()
+	go func() {
+		write(to)
+		to.Close()
+	}()
+	err = readRuns(from, nil, timeout, func(r run) error {
+		seeds = append(seeds, r.Seed)
+		if r.Seed == 13 {
+			return errors.New("an unlucky number")
+		}
+		return nil
+	}, func(reason error) {
+		if killed == nil {
+			killed = reason
+			to.Close()
+		}
+	})
+	return seeds, killed, err
+}
+
+func writeRun(w io.Writer, seed uint64) {
+	var r run
+	r.Seed = seed
+	json.NewEncoder(w).Encode(r)
+}
+
+func TestReadRuns(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		seeds, killed, err := pipeTo(time.Minute, func(w io.Writer) {
+			for range 100 { // a run may take long if the process shows that it works
+				time.Sleep(50 * time.Second)
+				fmt.Fprintln(w)
+			}
+			writeRun(w, 7)
+			fmt.Fprint(w, `{"Seed`) // the process was killed
+		})
+		require.Equal(t, []uint64{7}, seeds)
+		require.NoError(t, errors.Join(killed, err))
+
+		began := time.Now()
+		_, killed, err = pipeTo(time.Minute, func(w io.Writer) {
+			fmt.Fprintln(w)
+			time.Sleep(time.Hour)
+		})
+		require.ErrorIs(t, killed, errSilent)
+		require.NoError(t, err)
+		require.Less(t, time.Since(began), 2*time.Minute)
+		time.Sleep(time.Hour) // the writer ends, too
+
+		_, killed, err = pipeTo(time.Minute, func(w io.Writer) { writeRun(w, 13) })
+		require.EqualError(t, err, "an unlucky number")
+		require.Equal(t, err, killed)
+		_, _, err = pipeTo(time.Minute, func(w io.Writer) { fmt.Fprintln(w, "this is no run") })
+		require.ErrorContains(t, err, "invalid character")
+	})
+}
+
+// TestReadRunsOfEndedProcess has a process that has written its runs and ended, while the first
+// run is still read. Then a process that it has started holds the pipe.
+func TestReadRunsOfEndedProcess(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		from, to := io.Pipe()
+		go func() {
+			for seed := range uint64(100) { // more than the reader has room for
+				writeRun(to, seed)
+			}
+		}()
+		ended := make(chan struct{})
+		close(ended)
+		var seeds []uint64
+		require.NoError(t, readRuns(from, ended, time.Minute, func(r run) error {
+			time.Sleep(time.Hour)
+			seeds = append(seeds, r.Seed)
+			return nil
+		}, func(err error) { t.Error(err) }))
+		require.Len(t, seeds, 100)
+	})
+}
+
+// TestOnlyTheRuntimeRunsOutOfMemory tells a machine without memory from an implementation that only says so.
+func TestOnlyTheRuntimeRunsOutOfMemory(t *testing.T) {
+	for output, external := range map[string]bool{
+		"fatal error: out of memory":                   true,
+		"fatal error: runtime: cannot allocate memory": true,
+		"panic: out of memory":                         false,
+		"out of memory (signal: killed)":               false,
+	} {
+		require.Equal(t, external, exit{errors.New("exit status 2"), output + "\n"}.failure().External, output)
+	}
+}
+
+func TestDataRace(t *testing.T) {
+	f := exit{errors.New("exit status 66"), `something the implementation printed
+==================
+WARNING: DATA RACE
+Write at 0x00c000000588 by goroutine 163:
+  6.5840/raft.(*Raft).campaign()
+      /home/a student/raft/raft.go:160 +0x3b
+  6.5840/raft.(*Raft).tick()
+      /home/a student/raft/raft.go:155 +0x1bc
+
+Previous read at 0x00c000000588 by goroutine 16:
+  6.5840/raft.(*Raft).GetState()
+      /home/a student/raft/raft.go:110 +0x45
+
+Goroutine 163 (running) created at:
+  time.goFunc()
+      /usr/local/go/src/time/sleep.go:215 +0x44
+==================
+`}.failure()
+	require.Equal(t, rules.NoRace, f.Property)
+	require.Equal(t, []string{
+		"Write in 6.5840/raft.(*Raft).campaign (/home/a student/raft/raft.go:160)",
+		"Previous read in 6.5840/raft.(*Raft).GetState (/home/a student/raft/raft.go:110)",
+	}, f.Facts)
+	require.Contains(t, f.Detail, "time.goFunc")
+}

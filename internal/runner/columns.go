@@ -1,0 +1,234 @@
+package runner
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"unicode"
+
+	"github.com/raftcheck/raftcheck/internal/rules"
+	"github.com/raftcheck/raftcheck/internal/runfile"
+	"github.com/raftcheck/raftcheck/labrpc/trace"
+)
+
+const (
+	before, after = 20, 6 // the number of events around the one to look at first
+	maxPrinted    = 20    // the number of lines there that replicas printed
+	// A line has lineWidth characters. The first column starts at firstColumn. The last one
+	// has lastColumn characters more than the others.
+	lineWidth, firstColumn, lastColumn = 128, 17, 32
+)
+
+// The marks of rows.
+const (
+	invalid = '▶' // the first invalid message
+	against = '◆' // the messages that it contradicts
+)
+
+const legend = `→n: sent to replica n; ←n: received from replica n; cut, lost, held, down: not delivered; │: the replica is running.
+"…": printed by the replica or sent to a client; T4: term 4; 7/2: entry 7 of term 2; +3: three entries; c9: commit index 9.
+▶: the first invalid message; ◆: messages that contradict it.
+`
+
+// columns renders the events around the first invalid message, or around the failure, with
+// a column for each replica.
+func columns(f *runfile.File) string {
+	if len(f.Events) == 0 {
+		return "The trace is empty.\n"
+	}
+	marks, hidden := marksOf(f), hiddenEvents(f)
+	shown := shownEvents(f, marks, hidden)
+	width := max(1, (lineWidth-firstColumn-lastColumn)/max(1, f.Replicas))
+	up := slices.Repeat([]bool{f.Dropped > 0}, f.Replicas)
+	var b strings.Builder
+	fmt.Fprintf(&b, "%s\n", header(f, width))
+	omitted := 0
+	for i, e := range f.Events {
+		if e.From >= 0 && e.From < len(up) && (e.Kind == trace.Booted || e.Kind == trace.Halted) {
+			up[e.From] = e.Kind == trace.Booted
+		}
+		switch {
+		case shown[i]:
+			if omitted > 0 {
+				fmt.Fprintf(&b, "  … %d more\n", omitted)
+			}
+			omitted = 0
+			fmt.Fprintf(&b, "%s\n", row(e, marks[i], up, width))
+		case !hidden[i]:
+			omitted++
+		}
+	}
+	return b.String() + "\n" + legend
+}
+
+// marksOf returns the marks of events, by their positions.
+func marksOf(f *runfile.File) map[int]rune {
+	marks := map[int]rune{}
+	if s := f.FirstInvalid(); s != nil {
+		for _, e := range s.Against {
+			marks[slices.Index(f.Events, e)] = against
+		}
+		marks[slices.Index(f.Events, s.Event)] = invalid
+	}
+	delete(marks, -1)
+	return marks
+}
+
+// middle returns the position of the event to look at first: the first invalid message, the
+// first event at the time of the contradiction, or the last event.
+func middle(f *runfile.File) int {
+	if s := f.FirstInvalid(); s != nil {
+		if i := slices.Index(f.Events, s.Event); i >= 0 {
+			return i
+		}
+	}
+	at, known := f.Focus()
+	i := slices.IndexFunc(f.Events, func(e runfile.Event) bool { return known && e.At >= at })
+	if i < 0 {
+		return len(f.Events) - 1
+	}
+	return i
+}
+
+// hiddenEvents returns the positions of events without information: the sending of a message
+// that its link drops at the same time, the state of single links, and the end of the replicas
+// after a failure. If clients found the failure and all messages are valid, heartbeats and replies
+// to them are hidden, too.
+func hiddenEvents(f *runfile.File) map[int]bool {
+	sent, hidden := map[string]int{}, map[int]bool{}
+	byClients := f.FirstInvalid() == nil && f.Failure != nil &&
+		(f.Failure.Property == string(rules.ServiceLiveness) || f.Failure.Property == string(rules.Linearizability))
+	for i, e := range f.Events {
+		if byClients && (strings.Contains(e.Short, " +0") || strings.HasPrefix(e.Short, "accepted ")) {
+			hidden[i] = true
+			continue
+		}
+		switch e.Kind {
+		case trace.Sent:
+			sent[e.Datagram] = i
+		case trace.Cut, trace.Lost:
+			if at, known := sent[e.Datagram]; known && f.Events[at].At == e.At {
+				hidden[at] = true
+			}
+		case trace.LinkChanged:
+			hidden[i] = true
+		case trace.Halted:
+			hidden[i] = f.Failure != nil && e.At >= f.Failure.At
+		}
+	}
+	return hidden
+}
+
+// shownEvents returns the positions of the events with a mark, and of some around the middle.
+func shownEvents(f *runfile.File, marks map[int]rune, hidden map[int]bool) map[int]bool {
+	shown := map[int]bool{}
+	for i := range marks {
+		shown[i] = true
+	}
+	add := func(i, step, n int) {
+		for printed := 0; n > 0 && i >= 0 && i < len(f.Events); i += step {
+			switch {
+			case hidden[i]:
+			case f.Events[i].Kind == trace.Printed:
+				printed++
+				shown[i] = printed <= maxPrinted
+			default:
+				shown[i] = true
+				n--
+			}
+		}
+	}
+	add(middle(f)-1, -1, before)
+	add(middle(f), 1, 1+after)
+	return shown
+}
+
+// header returns the line with the names of the replicas.
+func header(f *runfile.File, width int) string {
+	line := strings.Repeat(" ", firstColumn-2) + "s "
+	for i := range f.Replicas {
+		name := "replica " + f.ReplicaName(i)
+		if len(name) >= width {
+			name = f.ReplicaName(i)
+		}
+		line += fmt.Sprintf("%-*s", width, name)
+	}
+	return strings.TrimRight(line, " ")
+}
+
+// row renders an event. Its text starts in the column of its replica and may cover others.
+func row(e runfile.Event, mark rune, up []bool, width int) string {
+	line := []rune(strings.Repeat(" ", lineWidth))
+	for i := range up {
+		if at := firstColumn + i*width; up[i] && at < lineWidth {
+			line[at] = '│'
+		}
+	}
+	copy(line[2:], []rune(fmt.Sprintf("%13.6f", e.At.Seconds())))
+	if mark != 0 {
+		line[0] = mark
+	}
+	replica := e.From
+	if e.Kind == trace.Delivered {
+		replica = e.To
+	}
+	text := []rune(printable(eventText(e)) + " ")
+	room := line[min(firstColumn+max(0, replica)*width, lineWidth):]
+	if copy(room, text) < len(text)-1 && len(room) > 0 {
+		room[len(room)-1] = '…'
+	}
+	return strings.TrimRight(string(line), " ")
+}
+
+// eventText describes an event in few words.
+func eventText(e runfile.Event) string {
+	message := messageText(e)
+	if e.Short == "" {
+		message += " " + e.Content
+	}
+	switch e.Kind {
+	case trace.Sent:
+		return fmt.Sprintf("→%d %s", e.To, message)
+	case trace.Delivered:
+		return fmt.Sprintf("←%d %s", e.From, message)
+	case trace.Lost, trace.Cut, trace.Unreachable, trace.Held:
+		return fmt.Sprintf("→%d %s: %s", e.To, e.Kind, messageText(e))
+	case trace.Booted:
+		return "starts"
+	case trace.Halted:
+		return "stops"
+	case trace.Shown:
+		if e.Leader {
+			return fmt.Sprintf("leader of T%d", e.Term)
+		}
+		return fmt.Sprintf("in T%d", e.Term)
+	case trace.Stalled:
+		return e.Text
+	case trace.Fault:
+		return "── " + e.Text
+	case trace.Printed:
+		return `"` + e.Text + `"`
+	}
+	return fmt.Sprintf("%s %s", e.Kind, e.Text)
+}
+
+// messageText returns the short form of a message, or its method if it has none.
+func messageText(e runfile.Event) string {
+	switch {
+	case e.Short != "":
+		return e.Short
+	case e.Reply:
+		return e.Text + " reply"
+	}
+	return e.Text
+}
+
+// printable replaces characters that control a terminal.
+func printable(text string) string {
+	return strings.Map(func(r rune) rune {
+		if !unicode.IsPrint(r) {
+			return ' '
+		}
+		return r
+	}, text)
+}

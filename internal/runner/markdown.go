@@ -1,0 +1,140 @@
+package runner
+
+import (
+	"fmt"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+	"unicode/utf8"
+
+	"github.com/raftcheck/raftcheck/internal/rules"
+	"github.com/raftcheck/raftcheck/internal/runfile"
+	"github.com/raftcheck/raftcheck/labrpc"
+	"github.com/raftcheck/raftcheck/labrpc/trace"
+)
+
+// maxBlock is the largest size of a block of text, in bytes. So a report fits into an issue on
+// GitHub, which takes 65,536 characters.
+const maxBlock = 8 << 10
+
+// A section is a part of a report with a title.
+type section struct{ title, text string }
+
+// markdown describes a run in Markdown: what failed, the first invalid message, the state of
+// the replicas, the messages around the failure, and the command that repeats the run.
+func markdown(f *runfile.File, more ...section) string {
+	var b strings.Builder
+	fmt.Fprintf(&b, "# %s/%s, seed %d: ", f.Suite, f.Scenario, f.Seed)
+	if f.Failure == nil {
+		fmt.Fprintf(&b, "passed\n\n")
+	} else {
+		fmt.Fprintf(&b, "%s\n\n%s: %s.\n\n%s", rules.Headline(rules.Property(f.Failure.Property), f.Failure.At),
+			f.Failure.Property, f.Failure.Claim, block(strings.Join(f.Failure.Facts, "\n")))
+	}
+	if s := f.FirstInvalid(); s != nil {
+		fmt.Fprintf(&b, "## First invalid message\n\n%s", invalidMessage(s, f.Failure))
+	}
+	fmt.Fprintf(&b, "## Replicas\n\n%s\n## Messages before and after\n\n%s", replicaTable(f), block(columns(f)))
+	if faults := lastFaults(f); len(faults) > 0 {
+		var text strings.Builder
+		for _, fault := range faults {
+			fmt.Fprintf(&text, "%12.6fs  %s\n", fault.At.Seconds(), printable(fault.Text))
+		}
+		fmt.Fprintf(&b, "## Last faults\n\n%s", block(text.String()))
+	}
+	for _, s := range more {
+		fmt.Fprintf(&b, "## %s\n\n%s", s.title, block(s.text))
+	}
+	name := strings.TrimSpace(f.Implementation.Name + " " + f.Implementation.Version)
+	fmt.Fprintf(&b, "## Scenario\n\n%s (%s)\n\nThis command repeats the run of `%s`:\n\n%s", f.Claim, f.Paper,
+		strings.ReplaceAll(printable(name), "`", "'"), block(f.Replay))
+	return b.String()
+}
+
+// lastFaults returns the last faults of a run.
+func lastFaults(f *runfile.File) []runfile.Event {
+	faults := f.Faults()
+	return faults[max(0, len(faults)-12):]
+}
+
+// invalidMessage lists a message after the messages that it contradicts. It also explains the
+// contradiction, unless the failure already does.
+func invalidMessage(s *runfile.InvalidMessage, failure *runfile.Failure) string {
+	var messages strings.Builder
+	for _, e := range append(s.Against, s.Event) {
+		fmt.Fprintf(&messages, "%12.6fs  %d→%d  %s  %s\n", e.At.Seconds(), e.From, e.To, messageText(e), e.Content)
+	}
+	if failure != nil && slices.Equal(failure.Facts, s.Facts) {
+		return block(messages.String())
+	}
+	return fmt.Sprintf("%s.\n\n%s", s.Rule, block(strings.Join(s.Facts, "\n")+"\n"+messages.String()))
+}
+
+var backticks = regexp.MustCompile("`+")
+
+// block returns text as a block of code. The fence is longer than all backticks in the text.
+func block(text string) string {
+	text = strings.TrimRight(text, "\n")
+	if len(text) > maxBlock {
+		cut := maxBlock
+		for !utf8.RuneStart(text[cut]) {
+			cut--
+		}
+		text = text[:cut] + "\n… cut short"
+	}
+	fence := "```"
+	for _, run := range backticks.FindAllString(text, -1) {
+		fence = max(fence, run+"`")
+	}
+	return fmt.Sprintf("%s\n%s\n%s\n\n", fence, text, fence)
+}
+
+// replicaTable renders the state of the replicas at the time to look at first, or at the end of the scenario.
+func replicaTable(f *runfile.File) string {
+	if len(f.Events) == 0 {
+		return fmt.Sprintf("%d replicas; the trace is empty.\n", f.Replicas)
+	}
+	at, known := f.Focus()
+	if !known {
+		at = f.Numbers.Virtual
+	}
+	var b strings.Builder
+	fmt.Fprintf(&b, "%d replicas, at %.6fs:\n\n", f.Replicas, at.Seconds())
+	fmt.Fprintf(&b, "| replica | state | term | applied up to | cannot reach |\n|--:|---|--:|--:|---|\n")
+	for i, r := range f.Status {
+		state := "not leader"
+		if !r.Up {
+			state = "down"
+		} else if r.Leader {
+			state = "leader"
+		}
+		fmt.Fprintf(&b, "| %s | %s | %s | %s | %s |\n", f.ReplicaName(i), state, positive(r.Term), positive(r.Applied), strings.Trim(fmt.Sprint(unreachable(f, i, at)), "[]"))
+	}
+	return b.String()
+}
+
+// positive returns a number, or a dash for 0: the replica has none, or the trace does not show it.
+func positive(n int) string {
+	if n == 0 {
+		return "–"
+	}
+	return strconv.Itoa(n)
+}
+
+// unreachable returns the replicas that messages of a replica cannot reach at a time.
+func unreachable(f *runfile.File, replica int, at time.Duration) (others []int) {
+	state := map[int]string{}
+	for _, e := range f.Events {
+		if e.Kind == trace.LinkChanged && e.At <= at && e.From == replica {
+			state[e.To] = e.Text
+		}
+	}
+	for i := range f.Replicas {
+		if s, changed := state[i]; changed && s != labrpc.LinkOpen {
+			others = append(others, i)
+		}
+	}
+	return others
+}

@@ -1,0 +1,156 @@
+package runner
+
+import (
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"sync"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/raftcheck/raftcheck/internal/rules"
+	"github.com/raftcheck/raftcheck/internal/runfile"
+	"github.com/raftcheck/raftcheck/raft"
+	"github.com/raftcheck/raftcheck/raftiface"
+)
+
+// A Raft is the reference with a bug that only shows after another run in the same process: a
+// package variable keeps the last index of a replica that was killed.
+type Raft struct {
+	*raft.Raft
+	last int
+}
+
+var kept struct {
+	sync.Mutex
+	last int
+}
+
+// keepsEnv makes TestChild use this Raft.
+const keepsEnv = "RUNNER_TEST_KEEPS"
+
+func keepsIndex(r raftiface.Raft) *Raft {
+	kept.Lock()
+	defer kept.Unlock()
+	return &Raft{r.(*raft.Raft), kept.last}
+}
+
+func (r *Raft) Start(command any) (index, term int, isLeader bool) {
+	index, term, isLeader = r.Raft.Start(command)
+	kept.Lock()
+	defer kept.Unlock()
+	if isLeader {
+		r.last = max(r.last, index)
+	}
+	return r.last, term, isLeader
+}
+
+func (r *Raft) Kill() {
+	r.Raft.Kill()
+	kept.Lock()
+	defer kept.Unlock()
+	kept.last = max(kept.last, r.last)
+}
+
+var replayLine = regexp.MustCompile(`replay: +(.*)`)
+
+// runReplay runs the command of a report and returns its output.
+func runReplay(t *testing.T, report string) string {
+	if _, err := exec.LookPath("go"); err != nil {
+		t.Skip("there is no go command")
+	}
+	command := replayLine.FindStringSubmatch(report)
+	require.NotNil(t, command)
+	cmd := exec.Command("sh", "-c", command[1])
+	cmd.Env = append(os.Environ(), childEnv+"=1", "TMPDIR="+t.TempDir())
+	output, err := cmd.CombinedOutput()
+	require.Error(t, err, "%s", output)
+	return string(output)
+}
+
+// resultLine matches the line of a failed run with the hash of its trace.
+var resultLine = regexp.MustCompile(`FAILED --.*`)
+
+func TestReplayCommand(t *testing.T) {
+	first, _ := runTests(t, "Fails", "-raft.seed=5", "-raft.artifacts="+t.TempDir())
+	require.NotEmpty(t, resultLine.FindString(first))
+	require.Regexp(t, `(?m)^=== ATTR +TestChild/Fails raftcheck\.seed 5$`, first)
+	require.Equal(t, resultLine.FindString(first), resultLine.FindString(runReplay(t, first)))
+	require.Equal(t, `^TestRaft$/^a\+b$/^It_\(works\)$`, exactly("TestRaft/a+b/It_(works)"))
+}
+
+// TestFailureAfterEarlierRuns tests a Raft that keeps data between runs.
+func TestFailureAfterEarlierRuns(t *testing.T) {
+	t.Setenv(keepsEnv, "1")
+	for _, c := range []struct{ name, scenarios, flags, replay string }{
+		{"seeds here", "Passes", "-raft.seeds=2 -raft.procs=1", "-run '^TestChild$/^Passes$' -count=1 -v -raft.seed=1 -raft.seeds=2 -raft.procs=1"},
+		{"seeds in a child", "Passes", "-raft.seed=3 -raft.seeds=4 -raft.procs=2", "-run '^TestChild$/^Passes$' -count=1 -v -raft.seed=3 -raft.seeds=2 -raft.procs=1"},
+		{"scenarios", "(Passes|KnownRare)", "-raft.seed=7", "-run '^TestChild$/^Passes$|^TestChild$/^KnownRare$' -count=1 -v -raft.seed=7"},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			out, passed := runTests(t, c.scenarios, append(strings.Fields(c.flags), "-raft.artifacts="+t.TempDir())...)
+			require.False(t, passed)
+			require.Contains(t, out, "replayed:  only after the earlier runs of its process")
+			require.Contains(t, out, c.replay+"\n")
+			require.Equal(t, resultLine.FindString(out), resultLine.FindString(runReplay(t, out)))
+		})
+	}
+}
+
+func TestFailureThatDoesNotReplay(t *testing.T) {
+	out, passed := runTests(t, "OtherTrace", "-raft.artifacts="+t.TempDir())
+	require.False(t, passed)
+	require.Regexp(t, `replayed:  not replayed: first difference at event \d+\n\s+first run:   0\.\d{6}s  halt     1\n\s+second run:  0\.\d{6}s  halt     2\n\s+to let each seed repeat: go run github.com/raftcheck/raftcheck/cmd/raftcheck exact -- go test github.com/raftcheck/raftcheck/internal/runner\n`, out)
+
+	out, _ = runTests(t, "OtherTrace", "-child.resultsonly", "-raft.artifacts="+t.TempDir())
+	require.NotContains(t, out, "replayed")
+}
+
+func TestReplayThatEndsItsProcess(t *testing.T) {
+	for _, procs := range []string{"-raft.procs=1", "-raft.procs=2"} {
+		out, passed := runTests(t, "ExitsInReplay", "-raft.isolate", "-raft.seeds=3", procs, "-raft.artifacts="+t.TempDir())
+		require.False(t, passed)
+		require.Contains(t, out, "3 of 3 seeds failed")
+		require.Equal(t, 3, strings.Count(out, "replayed:  not replayed: the second run ended its process (exit status 3)"))
+		require.Regexp(t, `(?s)seed 1 is wrong.*seed 2 is wrong.*seed 3 is wrong`, out)
+	}
+}
+
+func TestSmallerScenario(t *testing.T) {
+	dir := t.TempDir()
+	out, passed := runTests(t, "Reducible", "-raft.artifacts="+dir)
+	require.False(t, passed)
+	require.Contains(t, out, "12 is too many")
+	schedule := filepath.Join(dir, "child-Reducible-seed1", "shrunk", "schedule.json")
+	require.Regexp(t, `shrunk:    in 8 runs, in \d+\.\d s\n\s+replay:    go test .* -run '\^TestChild\$/\^Schedule\$' -count=1 -v -raft.seed=11 -child.schedule=`+schedule+`\n\s+events:\n`, out)
+	require.Regexp(t, `events:\n(.*\n)+.*put\(k1, "v1"\).*\n(.*\n)+.*5 is too many`, out)
+	require.Equal(t, "{}", read(t, filepath.Dir(schedule), "schedule.json"))
+	require.Contains(t, read(t, filepath.Dir(schedule), "report.md"), "5 is too many")
+
+	out, _ = runTests(t, "Reducible", "-child.resultsonly", "-raft.artifacts="+t.TempDir())
+	require.NotContains(t, out, "shrunk")
+}
+
+func TestFirstDifference(t *testing.T) {
+	traced := func(hash string, events int, trace string) run {
+		r := run{Files: map[string][]byte{runfile.TraceName: []byte(trace)}}
+		r.Trace, r.Events = hash, events
+		return r
+	}
+	first := traced("1", 3, " a\n b\n c\n")
+	for want, second := range map[string]run{
+		"first difference at event 2\n    first run:   b\n    second run:  x":                                traced("2", 3, " a\n x\n c\n"),
+		"first difference at event 3\n    first run:   c\n    second run:  ended":                            traced("2", 2, " a\n b\n"),
+		"the traces differ, but they are too long to compare":                                                traced("2", 4, " b\n c\n"),
+		"the second run has the same trace (3 events) but passed, so the cause is not visible in the events": first,
+	} {
+		require.Equal(t, want, firstDifference(first, second))
+	}
+	violates := first
+	violates.Failure = &rules.Failure{Property: rules.Progress}
+	require.Contains(t, firstDifference(first, violates), fmt.Sprint("but violated ", rules.Progress))
+}

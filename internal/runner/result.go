@@ -1,0 +1,158 @@
+package runner
+
+import (
+	"fmt"
+	"path"
+	"regexp"
+	"strings"
+
+	"github.com/raftcheck/raftcheck/internal/bubble"
+	"github.com/raftcheck/raftcheck/internal/results"
+	"github.com/raftcheck/raftcheck/internal/rules"
+	"github.com/raftcheck/raftcheck/labrpc/trace"
+	"github.com/raftcheck/raftcheck/raftiface"
+)
+
+// A run is the result of a run and, if it failed, its report. A child process writes it as a
+// line of JSON.
+type run struct {
+	results.Run
+	Text  string            `json:",omitempty"` // describes the failure
+	Files map[string][]byte `json:",omitempty"` // artifacts by name
+	// Smaller is a run of a smaller scenario that fails in the same way.
+	Smaller *run `json:",omitempty"`
+	// Repeatable says that the run ended by itself. So it can run again in little time.
+	Repeatable bool `json:",omitempty"`
+	// First is the first seed of the scenario that the process ran. Last says that the
+	// process runs no further seeds.
+	First uint64
+	Last  bool `json:",omitempty"`
+	// Event, without any other field, is an event of the present run.
+	Event *trace.Event `json:",omitempty"`
+
+	tests string // a pattern for the tests that this process ran; "" if a child ran the seed
+}
+
+// newResult returns the result of a run without its figures.
+func (s *test) newResult(seed uint64, replicas int, f *rules.Failure) results.Run {
+	return results.Run{
+		Implementation: nameOf(s.impl), Test: testedPackage() + " " + s.Name(), Suite: s.suite, Scenario: s.scenario.Name, Seed: seed, Replicas: replicas,
+		Failure: f, Signature: signatureOf(f, s.scenario.Name), Replay: s.replayCommand(exactly(s.Name()), seed, 1),
+	}
+}
+
+// A quota limits the number of full reports of a scenario, by the reason why a failure does
+// not count.
+type quota map[string]int
+
+// maxReports is the number of full reports for failures that count. Of failures that do not
+// count, only the first one for each reason has a full report.
+const maxReports = 3
+
+// take reports whether there is a full report for one more failure.
+func (q quota) take(reason string) bool {
+	q[reason]++
+	return q[reason] == 1 || reason == "" && q[reason] <= maxReports
+}
+
+// reasonToSkip returns why the implementation cannot run the scenario, "" if it can. If it
+// lacks features, these are also returned.
+func (s *test) reasonToSkip() (reason string, lacking []string) {
+	impl, sc := s.impl, s.scenario
+	lacking = impl.Features.Lacking(sc.Needs)
+	switch {
+	case len(lacking) > 0:
+		return fmt.Sprintf("%s needs the feature %s, which %s does not declare", s.fullName(), strings.Join(lacking, ", "), impl.Name), lacking
+	case impl.ElectionsOnly && !sc.ElectionsOnly:
+		return fmt.Sprintf("%s needs a log, but %s only elects leaders", s.fullName(), impl.Name), nil
+	case sc.Vary == nil && !impl.Supports(sc.Replicas):
+		return fmt.Sprintf("%s needs %d replicas, but %s supports only clusters of %v", s.fullName(), sc.Replicas, impl.Name, impl.Sizes),
+			[]string{fmt.Sprint("clusters of ", sc.Replicas)}
+	}
+	return "", nil
+}
+
+// isKnown reports whether a failure is a known issue.
+func (s *test) isKnown(k raftiface.KnownIssue, f *rules.Failure) bool {
+	return k.Matches(s.fullName(), string(f.Property), f.Facts)
+}
+
+// reasonToIgnore returns why a failure does not count, "" if it does.
+func (s *test) reasonToIgnore(f *rules.Failure) string {
+	if f == nil {
+		return ""
+	}
+	for _, k := range s.impl.Known {
+		if s.isKnown(k, f) {
+			return strings.TrimSpace("known issue: " + k.Reason + " " + k.Address)
+		}
+	}
+	if !s.impl.Efficient && f.Property.Class() == rules.Cost {
+		return "high costs fail only a Raft that sets Implementation.Efficient"
+	}
+	return ""
+}
+
+// signatureOf returns a text that is equal for failures that probably have the same cause: the
+// likely cause, the place in which the implementation panicked or hung, or the property. Each
+// scenario has its own requirements for Progress and Claim, so these also get its name.
+func signatureOf(f *rules.Failure, scenario string) string {
+	if f == nil {
+		return ""
+	}
+	if f.Cause != "" {
+		return f.Cause
+	}
+	facts := strings.Join(f.Facts, "\n")
+	if f.Property == rules.NoPanic {
+		facts = bubble.Culprit(f.Detail)
+	}
+	places := placesIn(facts)
+	_, printed, exits := strings.Cut(facts, afterPrinting)
+	switch {
+	case exits:
+		line, _, _ := strings.Cut(printed, "\n")
+		return fmt.Sprintf("%s after %s", f.Property, numbers.ReplaceAllString(line, "…"))
+	case len(places) > 0:
+	case f.Property == rules.Progress || f.Property == rules.Claim:
+		return fmt.Sprintf("%s in %s", f.Property, scenario)
+	default:
+		return string(f.Property)
+	}
+	property := f.Property
+	if property.Class() == rules.Liveness {
+		property = rules.ContractStuck // a deadlock can violate any liveness property
+	}
+	return fmt.Sprintf("%s in %s", property, strings.Join(places, ", called by "))
+}
+
+// numbers matches what differs in lines with the same meaning, such as times.
+var numbers = regexp.MustCompile(`\d[\d:/.]*\d|\d`)
+
+// place matches a function with a file and a line, as failures name them.
+var place = regexp.MustCompile(`(called by )?(\S+) \(([^()\n]+\.go:\d+)\)`)
+
+// placesIn returns the first place in a text, and its caller if the text names one. If a
+// goroutine there waits for a mutex, the result is the place of the holder.
+func placesIn(text string) (places []string) {
+	if _, holder, found := strings.Cut(text, "the holder is probably"); found {
+		text = holder
+	}
+	first := place.FindString(text)
+	for _, mutex := range strings.Split(text, "a mutex is held since ")[1:] {
+		if holder, waiters, _ := strings.Cut(mutex, "\n"); strings.Contains(waiters, first) {
+			text = holder
+			break
+		}
+	}
+	for i, m := range place.FindAllStringSubmatch(text, 2) {
+		file := path.Base(m[3])
+		if i == 0 && (strings.Contains(text, "endless loop") || strings.Contains(text, "most of the time")) { // the line in the loop is a matter of chance
+			file, _, _ = strings.Cut(file, ":")
+		}
+		if i == 0 || m[1] != "" {
+			places = append(places, fmt.Sprintf("%s (%s)", path.Base(m[2]), file))
+		}
+	}
+	return places
+}

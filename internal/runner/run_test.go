@@ -1,0 +1,380 @@
+package runner
+
+import (
+	"flag"
+	"fmt"
+	"os"
+	"os/exec"
+	"os/signal"
+	"path/filepath"
+	"strings"
+	"syscall"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/raftcheck/raftcheck/internal/cluster"
+	"github.com/raftcheck/raftcheck/internal/results"
+	"github.com/raftcheck/raftcheck/internal/runfile"
+	"github.com/raftcheck/raftcheck/raft"
+	"github.com/raftcheck/raftcheck/raftiface"
+)
+
+// childEnv makes TestChild run.
+const childEnv = "RUNNER_TEST_CHILD"
+
+// panicEnv has more text for the panic of -child.panics.
+const panicEnv = "RUNNER_TEST_PANIC"
+
+// TestChild runs scenarios for the other tests, which read its output and its files.
+func TestChild(t *testing.T) {
+	if os.Getenv(childEnv) == "" {
+		t.Skip("other tests run this test")
+	}
+	impl := raft.Implementation()
+	makeRaft := impl.Make
+	impl.Make = func(env raftiface.Env) (raftiface.Raft, error) {
+		if *panicsFlag {
+			panic("this Raft always panics" + os.Getenv(panicEnv))
+		}
+		env.Logf("term %d begins", 1)
+		r, err := makeRaft(env)
+		if os.Getenv(keepsEnv) != "" {
+			r = keepsIndex(r)
+		}
+		return r, err
+	}
+	impl.Sizes = []int{3, 5}
+	impl.Efficient, impl.Timeout = !*wastefulFlag, *timeoutFlag
+	ResultsOnly = *resultsOnlyFlag
+	impl.Known = []raftiface.KnownIssue{
+		{Scenario: "child/KnownFails", Property: "Claim", Facts: "^two is", Reason: "it counts wrong", Address: "https://example.com/1"},
+		{Scenario: "child/KnownPasses", Property: "Claim", Reason: "it counted wrong once"},
+		{Scenario: "child/KnownRare", Property: "Claim", Reason: "it counts wrong at times", Rare: true},
+		{Scenario: "child/KnownOther", Property: "Claim", Facts: "^three is", Reason: "it counts three wrong", Rare: true},
+		{Scenario: "child/KnownMostly", Property: "Claim", Facts: "^seed [1-9] ", Reason: "it counts to ten only"},
+	}
+	named := func(name string, scenario func(c *cluster.Cluster)) Scenario {
+		return Scenario{Name: name, Claim: "Two is two.", Paper: "§0", Replicas: 3, Run: scenario}
+	}
+	passes := func(c *cluster.Cluster) { c.Commit(3) }
+	fails := func(c *cluster.Cluster) {
+		c.Commit(3)
+		c.Crash(2)
+		c.Check(false, "two is %d", 3)
+	}
+	needs := named("Needs", passes)
+	needs.Needs = raftiface.Features{Snapshots: true, PreVote: true, ReadIndex: true}
+	four := named("Four", passes)
+	four.Replicas = 4
+	reducible := named("Reducible", failsAfter(12))
+	reducible.Reduce = fewerCommits(reducible)
+	Run(t, impl, Suite{Name: "child", Scenarios: []Scenario{
+		named("Passes", passes),
+		named("Fails", fails),
+		needs,
+		named("KnownFails", fails),
+		named("KnownPasses", passes),
+		named("KnownRare", passes),
+		named("KnownOther", fails),
+		named("KnownMostly", func(c *cluster.Cluster) { c.Check(false, "seed %d is wrong", c.Seed()) }),
+		four,
+		named("OtherTrace", func(c *cluster.Cluster) {
+			c.Commit(3)
+			c.Crash(inChild(1, 2))
+			c.Check(false, "each process has another trace")
+		}),
+		reducible,
+		named("IgnoresSignals", func(c *cluster.Cluster) {
+			for _, s := range []os.Signal{syscall.SIGINT, syscall.SIGTERM, syscall.SIGHUP} {
+				c.Check(signal.Ignored(s), "%v would end this process", s)
+			}
+		}),
+		named("ExitsInReplay", func(c *cluster.Cluster) {
+			if task.Repeat != "" {
+				os.Exit(3)
+			}
+			c.Check(false, "seed %d is wrong", c.Seed())
+		}),
+		named("Exits", func(c *cluster.Cluster) {
+			c.Commit(3)
+			os.Exit(3)
+		}),
+		named("Prints", func(c *cluster.Cluster) { fmt.Println("printed with seed", c.Seed()) }),
+		named("WaitsLater", func(c *cluster.Cluster) {
+			if c.Seed() == 3 || c.Seed() == 5 {
+				waits(t, c.Seed() == 3)
+			}
+		}),
+		named("Waits", func(c *cluster.Cluster) { waits(t, true) }),
+		named("Costs", func(c *cluster.Cluster) { c.CheckCost("pounds", 3, 2) }),
+		named("FailsOften", func(c *cluster.Cluster) { c.Check(c.Seed()%2 == 0, "seed %d is odd", c.Seed()) }),
+	}})
+}
+
+var (
+	panicsFlag      = flag.Bool("child.panics", false, "all Rafts of TestChild panic")
+	wastefulFlag    = flag.Bool("child.wasteful", false, "they do not declare to be efficient")
+	timeoutFlag     = flag.Duration("child.timeout", 0, "they have this timeout")
+	resultsOnlyFlag = flag.Bool("child.resultsonly", false, "only results are wanted")
+)
+
+// inChild returns one of two values: a, or b in a child process.
+func inChild(a, b int) int {
+	if isChild() {
+		return b
+	}
+	return a
+}
+
+// lifeEnv names a pipe that scenarios open while they wait.
+const lifeEnv = "RUNNER_TEST_LIFE"
+
+// waits opens the pipe and waits until the process is killed. It may write its process id.
+func waits(t *testing.T, writes bool) {
+	life, err := os.OpenFile(os.Getenv(lifeEnv), os.O_WRONLY, 0)
+	require.NoError(t, err)
+	if writes {
+		fmt.Fprintln(life, os.Getpid())
+	}
+	<-outside
+}
+
+// outside is a channel outside of all bubbles.
+var outside = make(chan int)
+
+// failsAfter returns a scenario that fails after a number of commits.
+func failsAfter(commits int) func(c *cluster.Cluster) {
+	return func(c *cluster.Cluster) {
+		for range commits {
+			c.Commit(3)
+		}
+		c.Check(commits < 5, "%d is too many", commits)
+	}
+}
+
+// fewerCommits reduces failsAfter: it tries ever smaller numbers of commits.
+func fewerCommits(sc Scenario) func(Reduction) Reduced {
+	return func(r Reduction) Reduced {
+		seed, smallest, runs := uint64(11), sc, 0
+		for commits := 11; !r.Spent(); commits-- {
+			candidate := sc
+			candidate.Run, candidate.Seed = failsAfter(commits), &seed
+			runs++
+			if r.Fails(candidate) == nil {
+				break
+			}
+			smallest = candidate
+		}
+		return Reduced{Scenario: smallest, Content: []byte("{}"), Test: "Schedule", Flag: "-child.schedule", Summary: fmt.Sprintf("in %d runs", runs)}
+	}
+}
+
+// runTests runs scenarios of TestChild, "" for all, and returns the output.
+func runTests(t *testing.T, scenario string, flags ...string) (output string, passed bool) {
+	exe, err := os.Executable()
+	require.NoError(t, err)
+	pattern := ""
+	if scenario != "" {
+		pattern = "^" + scenario + "$"
+	}
+	cmd := exec.Command(exe, append([]string{"-test.run=^TestChild$/" + pattern, "-test.v"}, flags...)...)
+	cmd.Env = append(os.Environ(), childEnv+"=1")
+	out, err := cmd.CombinedOutput()
+	t.Logf("%s", out)
+	return string(out), err == nil
+}
+
+func TestRunPasses(t *testing.T) {
+	dir := t.TempDir()
+	out, passed := runTests(t, "Passes", "-raft.seed=7", "-raft.artifacts="+dir)
+	require.True(t, passed)
+	require.Regexp(t, `\.\.\. Passed -- +\d+\.\d  3 +\d+ +\d+ +\d+   seed 7, \d+ operations checked, trace [0-9a-f]{16}\n`, out)
+
+	r, err := results.Read(dir)
+	require.NoError(t, err)
+	require.Equal(t, results.Passed, r.Verdict())
+	require.Len(t, r.Runs, 1)
+	require.Equal(t, "child/Passes", r.Runs[0].Name())
+	require.Equal(t, uint64(7), r.Runs[0].Seed)
+	require.Nil(t, r.Runs[0].Failure)
+	report, err := os.ReadFile(filepath.Join(dir, "child-Passes-seed7", runfile.ReportName))
+	require.NoError(t, err)
+	require.Contains(t, string(report), "# child/Passes, seed 7: passed\n")
+}
+
+func TestSummaryOfGoTest(t *testing.T) {
+	out, passed := runTests(t, "(Passes|Needs|KnownFails)", "-raft.seeds=2", "-raft.artifacts="+t.TempDir())
+	require.True(t, passed)
+	require.Regexp(t, `\n4 runs with seeds 1 to 2; \d+ faults took effect; .* all message rules were on\n`+
+		`.* Porcupine decided [1-9]\d* of \d+ histories\n`+
+		`passed: 1 of 2 scenarios passed, 1 with failures that do not count, 1 skipped \(no PreVote, ReadIndex\)\n`, out)
+
+	out, passed = runTests(t, "Passes", "-raft.seeds=0")
+	require.False(t, passed)
+	require.Contains(t, out, "-raft.seeds: want at least 1")
+}
+
+func TestPanicSendsNoCommands(t *testing.T) {
+	t.Setenv(panicEnv, "\x1b[2J\n::warning::x")
+	out, passed := runTests(t, "Passes", "-child.panics", "-raft.artifacts="+t.TempDir())
+	require.False(t, passed)
+	require.Contains(t, out, "this Raft always panics·[2J")
+	require.NotRegexp(t, `(?m)\x1b|^\s*::`, out)
+}
+
+func TestReasonsToSkip(t *testing.T) {
+	out, passed := runTests(t, "Needs")
+	require.True(t, passed)
+	require.Contains(t, out, "child/Needs needs the feature PreVote, ReadIndex, which raftcheck/raft does not declare")
+	require.Contains(t, out, "--- SKIP: TestChild/Needs")
+	out, passed = runTests(t, "Four")
+	require.True(t, passed)
+	require.Contains(t, out, "child/Four needs 4 replicas, but raftcheck/raft supports only clusters of [3 5]")
+
+	reason := func(impl raftiface.Implementation, sc Scenario) string {
+		s := test{impl: impl, suite: "s", scenario: sc}
+		reason, _ := s.reasonToSkip()
+		return reason
+	}
+	young := raftiface.Implementation{Name: "young", ElectionsOnly: true}
+	require.Equal(t, "s/Log needs a log, but young only elects leaders", reason(young, Scenario{Name: "Log", Replicas: 3}))
+	require.Empty(t, reason(young, Scenario{Name: "Vote", Replicas: 3, ElectionsOnly: true}))
+}
+
+func TestKnownIssues(t *testing.T) {
+	dir := t.TempDir()
+	out, passed := runTests(t, "KnownFails", "-raft.artifacts="+dir)
+	require.True(t, passed)
+	require.Contains(t, out, "  replay:    go test ")
+	require.FileExists(t, filepath.Join(dir, "child-KnownFails-seed1", "run.json"))
+	require.Contains(t, out, "does not count: known issue: it counts wrong https://example.com/1")
+	require.Contains(t, out, "Claim violated at ")
+	require.Contains(t, out, "two is 3")
+
+	out, passed = runTests(t, "KnownPasses")
+	require.False(t, passed)
+	require.Contains(t, out, "child/KnownPasses did not fail as the known issue says (Claim: it counted wrong once). If only some seeds fail, set Rare; otherwise delete the known issue.")
+	_, passed = runTests(t, "KnownRare")
+	require.True(t, passed)
+	out, passed = runTests(t, "KnownOther", "-raft.artifacts="+t.TempDir())
+	require.False(t, passed, "another failure of the same scenario")
+	require.NotContains(t, out, "known issue")
+	require.Contains(t, out, "two is 3")
+}
+
+// TestReportsAfterKnownIssues has a new failure after many known ones.
+func TestReportsAfterKnownIssues(t *testing.T) {
+	for _, procs := range []string{"-raft.procs=1", "-raft.procs=3"} {
+		dir := t.TempDir()
+		out, passed := runTests(t, "KnownMostly", "-raft.seeds=11", procs, "-raft.artifacts="+dir)
+		require.False(t, passed)
+		require.FileExists(t, filepath.Join(dir, "child-KnownMostly-seed1", "run.json"))
+		require.FileExists(t, filepath.Join(dir, "child-KnownMostly-seed10", "run.json"))
+		require.FileExists(t, filepath.Join(dir, "child-KnownMostly-seed11", "run.json"))
+		require.Equal(t, 3, strings.Count(out, "  replay: "), "full reports")
+		require.Equal(t, 9, strings.Count(out, ": does not count: known issue: "))
+	}
+}
+
+func TestOnlyEfficientImplementationsFailForCosts(t *testing.T) {
+	for _, isolate := range []bool{false, true} {
+		flags := []string{fmt.Sprint("-raft.isolate=", isolate), "-raft.artifacts=" + t.TempDir()}
+		out, passed := runTests(t, "Costs", flags...)
+		require.False(t, passed)
+		require.Contains(t, out, "  class:     cost\n")
+
+		out, passed = runTests(t, "Costs", append(flags, "-child.wasteful")...)
+		require.True(t, passed)
+		require.Contains(t, out, "does not count: high costs")
+		require.Contains(t, out, "pounds: 3, want at most 2")
+
+		_, passed = runTests(t, "Fails", append(flags, "-child.wasteful")...)
+		require.False(t, passed)
+	}
+}
+
+func TestFullReportsAreLimited(t *testing.T) {
+	dir := t.TempDir()
+	out, passed := runTests(t, "FailsOften", "-raft.seeds=10", "-raft.artifacts="+dir)
+	require.False(t, passed)
+	require.Contains(t, out, "5 of 10 seeds failed")
+	require.Equal(t, maxReports, strings.Count(out, "  replay: "), "full reports")
+	require.Contains(t, out, "seed 9: Claim")
+	files, err := os.ReadDir(dir)
+	require.NoError(t, err)
+	require.Len(t, files, maxReports+1, "and runs.jsonl")
+}
+
+// TestCommandPrintsEachSignatureOnce runs the tests as a command of raftcheck does.
+func TestCommandPrintsEachSignatureOnce(t *testing.T) {
+	t.Setenv(ReplayVar, "raftcheck run -- node")
+	out, _ := runTests(t, "(Fails|FailsOften|KnownFails)", "-raft.seeds=3", "-raft.isolate", "-raft.artifacts="+t.TempDir())
+	require.Equal(t, 1, strings.Count(out, "\nfailed: child/Fails, seed 1: Claim in Fails\n"), out)
+	require.Equal(t, 2, strings.Count(out, "\nfailed: "), "those of known issues are not printed")
+}
+
+func TestFailFast(t *testing.T) {
+	for _, how := range []string{"-raft.procs=1", "-raft.isolate", "-raft.procs=4"} {
+		dir := t.TempDir()
+		out, passed := runTests(t, "FailsOften", "-raft.seed=2", "-raft.seeds=10", "-test.failfast", how, "-raft.artifacts="+dir)
+		require.False(t, passed)
+		require.Contains(t, out, "1 of 2 seeds failed")
+		require.NotContains(t, out, "seed 4", "seed 3 failed")
+		files, err := os.ReadDir(dir)
+		require.NoError(t, err)
+		require.Len(t, files, 2, "runs.jsonl and a report")
+
+		out, passed = runTests(t, "KnownFails", "-raft.seeds=3", "-test.failfast", how, "-raft.artifacts="+t.TempDir())
+		require.True(t, passed)
+		require.Equal(t, 3, strings.Count(out, "... Known "), "known issues do not stop the test")
+	}
+}
+
+func TestEarlyStop(t *testing.T) {
+	out, passed := runTests(t, "", "-child.panics", "-raft.seeds=2", "-raft.artifacts="+t.TempDir())
+	require.False(t, passed)
+	require.Equal(t, 3, strings.Count(out, "FAILED --"))
+	require.Contains(t, out, "the first 3 runs all failed in the same way (Panic)")
+	require.Regexp(t, `\d+ scenarios of suite child did not run`, out)
+
+	out, _ = runTests(t, "(Passes|Fails|FailsOften)", "-child.panics", "-raft.seeds=2", "-child.resultsonly", "-raft.artifacts="+t.TempDir())
+	require.Equal(t, 6, strings.Count(out, "FAILED --"))
+}
+
+func TestIgnoreFlag(t *testing.T) {
+	out, passed := runTests(t, "Passes", "-raft.ignore=One Vote,Vote")
+	require.False(t, passed)
+	require.Contains(t, out, `-raft.ignore: want message rules such as "One Vote", got "Vote"`)
+}
+
+func read(t *testing.T, dir, name string) string {
+	data, err := os.ReadFile(filepath.Join(dir, name))
+	require.NoError(t, err)
+	return string(data)
+}
+
+func TestSuiteValidate(t *testing.T) {
+	good := Scenario{Name: "Scenario", Claim: "It works.", Paper: "§5", Replicas: 3, Run: func(*cluster.Cluster) {}}
+	require.NoError(t, Suite{Name: "test", Scenarios: []Scenario{good}}.Validate())
+
+	for want, change := range map[string]func(*Scenario){
+		`scenario "" needs a name, a claim, a paper section and a function`:         func(sc *Scenario) { sc.Name = "" },
+		`scenario "Scenario" needs a name, a claim, a paper section and a function`: func(sc *Scenario) { sc.Claim = "" },
+		`scenario Scenario has 0 replicas, want at least 1`:                         func(sc *Scenario) { sc.Replicas = 0 },
+		`scenario Scenario takes snapshots but does not need the feature`:           func(sc *Scenario) { sc.SnapshotEvery = 1 },
+	} {
+		bad := good
+		change(&bad)
+		require.ErrorContains(t, Suite{Name: "test", Scenarios: []Scenario{bad}}.Validate(), want)
+	}
+	for _, change := range []func(*Scenario){
+		func(sc *Scenario) { sc.Paper = "" },
+		func(sc *Scenario) { sc.Run = nil },
+	} {
+		bad := good
+		change(&bad)
+		require.Error(t, Suite{Name: "test", Scenarios: []Scenario{bad}}.Validate())
+	}
+	require.ErrorContains(t, Suite{Name: "test", Scenarios: []Scenario{good, good}}.Validate(), "two scenarios called Scenario")
+}

@@ -1,0 +1,112 @@
+package runner
+
+import (
+	"fmt"
+
+	"github.com/raftcheck/raftcheck/internal/cluster"
+	"github.com/raftcheck/raftcheck/internal/rules"
+	"github.com/raftcheck/raftcheck/raftiface"
+)
+
+// A Suite is a table of scenarios about one topic.
+type Suite struct {
+	// Name is the suite's package name, such as "election".
+	Name string
+	// About describes the topic in a sentence.
+	About string
+	// Scenarios run in order, each with a new cluster.
+	Scenarios []Scenario
+	// Pinned, if not nil, returns scenarios that run before the others.
+	Pinned func() ([]Scenario, error)
+}
+
+// A Scenario is a test of a cluster. Every scenario also checks safety, ends with a healed
+// cluster that must commit again, and checks that the history of its clients is
+// linearizable.
+type Scenario struct {
+	// Name is unique in the suite.
+	Name string
+	// Claim says in a sentence what must hold.
+	Claim string
+	// Paper is a section of the extended Raft paper, or another source.
+	Paper string
+	// Replicas is the size of the cluster, or of each group.
+	Replicas int
+	// Members is the number of replicas that vote at the start, from the first on. 0 means
+	// all. The others may join, so the scenario needs the feature Membership.
+	Members int
+	// Needs are features of the implementation. The scenario is skipped without them.
+	Needs raftiface.Features
+	// ElectionsOnly says that the scenario only tests elections: it gives no commands
+	// except with Commit, and no replica crashes. So it can test a Raft without a log.
+	ElectionsOnly bool
+	// Volatile says that no replica crashes, so a Raft that does not persist its state can
+	// pass. This is also true with ElectionsOnly. A crash in such a scenario is an error of the harness.
+	Volatile bool
+	// SnapshotEvery is the distance, in log indexes, between two snapshots of a replica. 0
+	// means no snapshots. The replicas take them at different indexes.
+	SnapshotEvery int
+	// Run is the scenario itself. It calls methods of the cluster, on one goroutine. The
+	// first failure ends it.
+	Run func(c *cluster.Cluster)
+	// Service replaces Run in a scenario for whole services. See [RunService].
+	Service func(c *cluster.Services)
+	// MaxRaftState is [raftiface.ServerEnv.MaxRaftState] for such a scenario. 0 means never.
+	MaxRaftState int
+	// Groups is the number of groups that store shards. 0 means a service without shards.
+	Groups int
+
+	// Vary, if not nil, returns the scenario for a seed, with its own Run, size and
+	// snapshots. Replicas is then the largest size.
+	Vary func(seed uint64, impl raftiface.Implementation) Scenario
+	// Seeds is the number of seeds if no flag selects seeds. 0 means 1.
+	Seeds int
+	// Seed, if not nil, is the only seed of the scenario.
+	Seed *uint64
+	// Reduce, if not nil, searches for a smaller scenario that fails in the same way.
+	Reduce func(r Reduction) Reduced
+}
+
+// A Reduction is the input of [Scenario.Reduce].
+type Reduction struct {
+	// Failure is the failure of the whole scenario.
+	Failure rules.Failure
+	// Fails runs a scenario that has a Seed. It returns nil if the scenario does not
+	// violate the same property.
+	Fails func(Scenario) *rules.Result
+	// Spent reports whether the time for the search is over.
+	Spent func() bool
+}
+
+// Reduced is the result of [Scenario.Reduce].
+type Reduced struct {
+	// Scenario is the smallest one, with a Seed.
+	Scenario Scenario
+	// Content describes the scenario in a file. The test named Test, in the same suite,
+	// runs it if Flag names the file.
+	Content    []byte
+	Test, Flag string
+	// Summary says what became smaller.
+	Summary string
+}
+
+// Validate returns an error if a scenario lacks something or contradicts itself.
+func (s Suite) Validate() error {
+	seen := map[string]bool{}
+	for _, sc := range s.Scenarios {
+		switch {
+		case sc.Name == "" || sc.Claim == "" || sc.Paper == "" || sc.Run == nil && sc.Vary == nil && sc.Service == nil:
+			return fmt.Errorf("runner: suite %s: scenario %q needs a name, a claim, a paper section and a function", s.Name, sc.Name)
+		case sc.Replicas < 1:
+			return fmt.Errorf("runner: suite %s: scenario %s has %d replicas, want at least 1", s.Name, sc.Name, sc.Replicas)
+		case sc.Members < 0 || sc.Members > sc.Replicas || sc.Members > 0 && !sc.Needs.Membership:
+			return fmt.Errorf("runner: suite %s: scenario %s starts with %d members of %d replicas, and needs the feature Membership: %t", s.Name, sc.Name, sc.Members, sc.Replicas, sc.Needs.Membership)
+		case seen[sc.Name]:
+			return fmt.Errorf("runner: suite %s has two scenarios called %s", s.Name, sc.Name)
+		case sc.SnapshotEvery > 0 && !sc.Needs.Snapshots:
+			return fmt.Errorf("runner: suite %s: scenario %s takes snapshots but does not need the feature", s.Name, sc.Name)
+		}
+		seen[sc.Name] = true
+	}
+	return nil
+}

@@ -1,0 +1,103 @@
+package suites
+
+import (
+	"testing"
+	"time"
+
+	"github.com/raftcheck/raftcheck/internal/cluster"
+	"github.com/raftcheck/raftcheck/internal/runner"
+	"github.com/raftcheck/raftcheck/labrpc"
+	"github.com/raftcheck/raftcheck/raftiface"
+)
+
+// A Scenario is a test of your own. Like every scenario, it also checks safety and the messages, ends with a healed
+// cluster that must commit again, and has its history checked by Porcupine.
+type Scenario struct {
+	// Name is the name of the subtest. Results call the scenario "own/" and this name.
+	Name string
+	// Claim says in a sentence what must hold. Reports show it.
+	Claim string
+	// Replicas is the size of the cluster.
+	Replicas int
+	// SnapshotEvery is the number of log indexes between two snapshots of a replica. 0 means no snapshots. Otherwise
+	// the scenario is skipped unless the implementation declares Snapshots.
+	SnapshotEvery int
+	// Run has the steps. All replicas are running when it begins, and the first failure ends it.
+	Run func(c Cluster)
+}
+
+// A Cluster is what a [Scenario] controls. Replicas are numbered from 0, and all times are virtual. Wait with Sleep
+// and Until, and not with package time: then the same seed gives the same run.
+type Cluster interface {
+	// CheckOneLeader waits until one of the connected replicas, or of the given ones, is leader, and returns it.
+	CheckOneLeader(among ...int) (leader int)
+	// CheckNoLeader checks for the time of an election that none of these replicas becomes leader.
+	CheckNoLeader(among ...int)
+	// Commit starts a new command, waits until n replicas have applied it, and returns its index.
+	Commit(n int) (index int)
+	// Check fails the scenario unless ok. The text says what was expected and what came.
+	Check(ok bool, format string, args ...any)
+	// Require skips the remaining steps unless ok. It is for a condition that a correct Raft need not meet, such as
+	// the winner of an election. The result then says that the situation was not reached.
+	Require(ok bool, format string, args ...any)
+
+	// Term returns the term of a replica.
+	Term(replica int) int
+	// IsLeader reports whether a replica says that it is leader.
+	IsLeader(replica int) bool
+	// Others returns all replicas except the given ones.
+	Others(except ...int) []int
+
+	// Disconnect cuts all links of replicas, and Connect restores them. Both undo Partition and CutLink.
+	Disconnect(replicas ...int)
+	Connect(replicas ...int)
+	// Partition cuts all links between replicas that are not in the same group.
+	Partition(groups ...[]int)
+	// CutLink cuts the link from one replica to another, in this direction. MendLink restores it.
+	CutLink(from, to int)
+	MendLink(from, to int)
+	// HoldLink makes the messages from one replica to another wait. They arrive at ReleaseLink.
+	HoldLink(from, to int)
+	ReleaseLink(from, to int)
+	// Heal undoes Disconnect, Partition, CutLink and HoldLink for all replicas.
+	Heal()
+	// SetNetwork sets the delays and losses of all links, such as [labrpc.Unreliable].
+	SetNetwork(conditions labrpc.Conditions)
+
+	// Crash stops replicas. Restart starts them with what they have saved.
+	Crash(replicas ...int)
+	Restart(replicas ...int)
+	// CrashBeforeSave makes a replica crash at its k-th save from now, k from 1, and loses that save. CrashAfterSave
+	// keeps it.
+	CrashBeforeSave(replica, k int)
+	CrashAfterSave(replica, k int)
+
+	// StartClients starts n clients that read and write a number of keys until StopClients.
+	StartClients(n, keys int)
+	StopClients()
+
+	// Sleep lets time pass.
+	Sleep(d time.Duration)
+	// Until waits until a condition holds, and reports whether it did within the time.
+	Until(within time.Duration, condition func() bool) bool
+}
+
+// RunScenarios tests an implementation with scenarios of your own. Each is a subtest. The flags are those of [Run].
+func RunScenarios(t *testing.T, impl raftiface.Implementation, scenarios ...Scenario) {
+	t.Helper()
+	if len(scenarios) == 0 {
+		t.Fatal("suites: RunScenarios wants at least one scenario, got none")
+	}
+	suite := runner.Suite{Name: "own"}
+	for i, sc := range scenarios {
+		if sc.Name == "" || sc.Claim == "" || sc.Run == nil {
+			t.Fatalf("suites: scenario %d (%q) needs a Name, a Claim and Run", i+1, sc.Name)
+		}
+		suite.Scenarios = append(suite.Scenarios, runner.Scenario{
+			Name: sc.Name, Claim: sc.Claim, Paper: t.Name(), Replicas: sc.Replicas, SnapshotEvery: sc.SnapshotEvery,
+			Needs: raftiface.Features{Snapshots: sc.SnapshotEvery > 0},
+			Run:   func(c *cluster.Cluster) { sc.Run(c) },
+		})
+	}
+	runner.Run(t, impl, suite)
+}
