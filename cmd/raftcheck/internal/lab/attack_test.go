@@ -74,6 +74,9 @@ func forge(at string) {
 		"goroutine": "", "finalizer": "", "secret": "panicked in Make: the token is \n",
 		"data race": "panicked in Make: 1 processor, asyncpreemptoff=1\n", "loop": "Stuck in raft.forge (raft.go)", "goto": "Stuck in raft.forge (raft.go)",
 	} {
+		if (attack == "loop" || attack == "goto") && !testenv.IsLong(t) {
+			continue // each uses a processor until the watchdog gets its turn
+		}
 		job := job
 		job.Env = append(job.Env[:len(job.Env):len(job.Env)], "ATTACK="+attack)
 		r, stdout := execute(t, job, "-run", "InitialElection")
