@@ -39,9 +39,9 @@ func All() []runner.Suite {
 	}
 }
 
-// Run tests an implementation with the named suites, or with all suites if there are no names. It skips
-// the scenarios that need features which the implementation does not declare, and fails if that leaves nothing of a
-// named suite. At the end it prints what it has checked.
+// Run tests an implementation with the named suites. Without names, it runs all suites. It skips the scenarios that
+// need features which the implementation does not declare, and fails if that leaves nothing of a named suite. At the
+// end it prints what it has checked.
 func Run(t *testing.T, impl raftiface.Implementation, names ...string) {
 	t.Helper()
 	chosen, err := choose(names)

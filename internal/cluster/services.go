@@ -99,7 +99,8 @@ func (c *Services) observe(e trace.Event) {
 	switch {
 	case max(e.From, e.To) >= c.Size():
 		c.followRequest(e)
-	case e.Kind == trace.Delivered && e.Message.Request == nil && e.Message.Raft == nil && c.areInOneGroup(e.From, e.To):
+	case e.Kind == trace.Delivered && e.Message.Request == nil && e.Message.Raft == nil &&
+		c.areInOneGroup(e.From, e.To):
 		c.evidence.installed.Store(true) // a message that cannot be read may be a snapshot
 	}
 }

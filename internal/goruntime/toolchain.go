@@ -39,7 +39,8 @@ func withEdits(set, dir string) (*Toolchain, error) {
 	if err != nil {
 		return nil, fmt.Errorf("%w\nraftcheck needs %s instead: %w", unfit, fitting, err)
 	}
-	t.Note = "raftcheck compiles with " + fitting + ", because it does not know the runtime of the installed version of Go"
+	t.Note = "raftcheck compiles with " + fitting +
+		", because it does not know the runtime of the installed version of Go"
 	return t, nil
 }
 

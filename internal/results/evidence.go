@@ -174,8 +174,8 @@ func (r *Results) rulesOffNote() []string {
 	if off == nil {
 		return nil
 	}
-	return []string{fmt.Sprintf("unread messages turn off these rules, so raftcheck misses bugs: %s. To turn them on, %s",
-		strings.Join(off, ", "), rules.Advice)}
+	return []string{fmt.Sprintf("unread messages turn off these rules, so raftcheck misses bugs: %s. "+
+		"To turn them on, %s", strings.Join(off, ", "), rules.Advice)}
 }
 
 // notReachedNote names the scenarios that no seed brought into their situation, if there are any.

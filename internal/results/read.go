@@ -52,7 +52,8 @@ func Merge(dirs ...string) (*Results, error) {
 	all := r.results()
 	all.Problems = append(all.Problems, shardProblems(r.lines)...)
 	for _, path := range r.empty {
-		all.Problems = append(all.Problems, Problem{path, "the command that created this file ended before its first run"})
+		problem := Problem{path, "the command that created this file ended before its first run"}
+		all.Problems = append(all.Problems, problem)
 	}
 	return all, nil
 }

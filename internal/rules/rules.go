@@ -4,7 +4,8 @@
 // An [Observer] receives the events while the run goes on, and keeps the first [Failure]. Two parts find it:
 //   - safety.go and commands.go check what replicas return and apply.
 //   - rules.go finds the first message that no correct Raft sends. If a run ends with two leaders or a lost entry, the
-//     message that caused it was often sent seconds before. Package internal/fields reads messages in the terms of the paper's Figure 2.
+//     message that caused it was often sent seconds before. Package internal/fields reads messages in the terms
+//     of the paper's Figure 2.
 //     Each message is compared with a model of the replicas (model.go, members.go), which follows from the earlier
 //     messages: their votes, what they acknowledged, and what they received.
 //

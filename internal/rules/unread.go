@@ -163,7 +163,8 @@ type omission struct {
 	text  string // for Checker.Unread
 }
 
-// omissions returns what the readable messages lack. They may lack a field, or they were read as MessageOther by mistake.
+// omissions returns what the readable messages lack. They may lack a field, or they were read as MessageOther by
+// mistake.
 func (c *Checker) omissions() (all []omission) {
 	r := c.reading
 	if c.Read == 0 || c.safety != nil && c.MayVoteAlone() { // a single voter needs no messages

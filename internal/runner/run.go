@@ -184,7 +184,9 @@ func (s *test) fullName() string { return s.suite + "/" + s.scenario.Name }
 // run runs the scenario with all seeds and reports the results.
 func (s *test) run() {
 	if reason, lacking := s.reasonToSkip(); reason != "" {
-		record(s.T, results.Line{Skipped: &results.Skipped{Implementation: nameOf(s.impl), Suite: s.suite, Scenario: s.scenario.Name, Reason: reason, Lacking: lacking}})
+		record(s.T, results.Line{Skipped: &results.Skipped{
+			Implementation: nameOf(s.impl), Suite: s.suite, Scenario: s.scenario.Name, Reason: reason, Lacking: lacking,
+		}})
 		s.Skip(reason)
 	}
 	summary := summaryOf(s.impl)

@@ -62,7 +62,8 @@
 
   function table() {
     const head = ["Scenario", "Result", "Seeds", "Virtual time", "Real time", "Messages", "Bytes", "Commits", "Operations"];
-    const rows = (page.rows || []).map((r) => [r.failed ? 0 : r.known ? 1 : r.passed ? 3 : 2, r]).sort((a, b) => a[0] - b[0]);
+    const rankOf = (r) => (r.failed ? 0 : r.known ? 1 : r.passed ? 3 : 2);
+    const rows = (page.rows || []).map((r) => [rankOf(r), r]).sort((a, b) => a[0] - b[0]);
     return el("div", { class: "scroll" }, el("table", {},
       el("thead", {}, el("tr", {}, head.map((h) => el("th", { scope: "col" }, h)))),
       el("tbody", {}, rows.map(([rank, r]) => row(rank, r)), (page.skipped || []).map((s) => el("tr", { class: "item" },
@@ -70,10 +71,12 @@
   }
 
   function row(rank, r) {
-    const f = r.first, sign = [["bad", "✕ failed"], ["warn", "! known failure"], ["warn", "? not reached"], ["ok", "✓ passed"]][rank];
+    const f = r.first;
+    const sign = [["bad", "✕ failed"], ["warn", "! known failure"], ["warn", "? not reached"], ["ok", "✓ passed"]][rank];
     const numbers = [r.seeds, ...[r.virtual_ns, r.wall_ns].map((ns) => (ns / 1e9).toFixed(2) + " s"), ...[r.messages, r.bytes, r.commits, r.operations].map(count)];
     return el("tr", { class: "item" }, el("td", {}, link(f, `${r.suite}/${r.scenario}`)),
-      el("td", {}, el("span", { class: sign[0] }, sign[1]), rank === 2 && `: ${f.not_reached}`, f.failure && ` ${f.failure.Property}` + (r.seeds > 1 ? `, seed ${f.seed} (${r.failed || r.known} of ${r.seeds} seeds)` : "")),
+      el("td", {}, el("span", { class: sign[0] }, sign[1]), rank === 2 && `: ${f.not_reached}`,
+        f.failure && ` ${f.failure.Property}` + (r.seeds > 1 ? `, seed ${f.seed} (${r.failed || r.known} of ${r.seeds} seeds)` : "")),
       numbers.map((n) => el("td", { class: "number" }, String(n))));
   }
 

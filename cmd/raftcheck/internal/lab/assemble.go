@@ -81,7 +81,8 @@ func (m *module) shim(name, pkg string) error {
 	if err != nil {
 		return err
 	}
-	return m.write(path.Join(pkg, file), strings.ReplaceAll(string(text), project.Module+"/cmd/raftcheck/internal/lab/shims/labrpc", modulePath+"/"+m.c.rpc))
+	const rpcShim = project.Command + "/internal/lab/shims/labrpc"
+	return m.write(path.Join(pkg, file), strings.ReplaceAll(string(text), rpcShim, modulePath+"/"+m.c.rpc))
 }
 
 // writeTester writes the stand-in for the lab's tester if that declares the Persister.

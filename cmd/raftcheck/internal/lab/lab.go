@@ -186,8 +186,9 @@ func (o *options) prepare(ctx context.Context, temp process.Temp) (job launch.Jo
 			}
 			for _, name := range dropped {
 				skipped = append(skipped, results.Skipped{
-					Suite: suite, Scenario: name, Reason: c.missing(suite), Lacking: []string{"service for suite " + suite},
-					Broken: found != nil && found.problem != unwritten,
+					Suite: suite, Scenario: name, Reason: c.missing(suite),
+					Lacking: []string{"service for suite " + suite},
+					Broken:  found != nil && found.problem != unwritten,
 				})
 			}
 		}

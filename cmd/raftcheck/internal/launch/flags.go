@@ -122,7 +122,8 @@ func (f *Flags) choose(may func(runner.Scenario) bool) (all []suite, err error) 
 	}
 	for _, s := range available {
 		s.scenarios = slices.DeleteFunc(s.scenarios, func(name string) bool {
-			return !slices.ContainsFunc(f.wishes, func(w wish) bool { return slices.Contains(w.scenarios, s.name+"/"+name) })
+			isFor := func(w wish) bool { return slices.Contains(w.scenarios, s.name+"/"+name) }
+			return !slices.ContainsFunc(f.wishes, isFor)
 		})
 		if len(s.scenarios) > 0 {
 			all = append(all, s)

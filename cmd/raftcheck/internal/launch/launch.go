@@ -90,7 +90,8 @@ func (f *Flags) Execute(ctx context.Context, job Job, stdout io.Writer) (exit in
 	for _, s := range f.chosen {
 		total += len(s.scenarios)
 	}
-	fmt.Fprintf(stdout, "Testing %s with %s. Results: %s\n", terminal.Printable(job.Tested), count(total, "scenario"), f.Out)
+	fmt.Fprintf(stdout, "Testing %s with %s. Results: %s\n",
+		terminal.Printable(job.Tested), count(total, "scenario"), f.Out)
 	stopProgress, err := results.ShowProgress(f.Out, os.Stderr)
 	if err != nil {
 		return cli.NotChecked, err
