@@ -50,8 +50,8 @@ type options struct {
 // Main is the subcommand. It returns the exit code.
 func Main(ctx context.Context, args []string, stdout, stderr io.Writer) (exit int) {
 	o, err := parse(args, stdout)
-	defer o.Close()
 	if err == nil {
+		defer o.Close()
 		exit, err = o.test(ctx, stdout)
 	}
 	return cli.Finish("lab", exit, err, stderr)
