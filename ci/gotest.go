@@ -15,9 +15,9 @@ import (
 	"time"
 
 	"github.com/raftcheck/raftcheck/internal/goruntime"
+	"github.com/raftcheck/raftcheck/internal/gotest"
 	"github.com/raftcheck/raftcheck/internal/process"
 	"github.com/raftcheck/raftcheck/internal/results"
-	"github.com/raftcheck/raftcheck/internal/runner"
 )
 
 // goTest runs the tests of the packages, with a number of seeds or for a given time per scenario.
@@ -30,7 +30,7 @@ func (o *options) goTest(ctx context.Context, temp process.Temp, stderr io.Write
 	// Each process that runs scenarios uses one processor. The processes run seeds of the same
 	// scenario if there are several, and different packages otherwise.
 	processors := runtime.GOMAXPROCS(0)
-	procs := runner.Processes(seeds, processors)
+	procs := gotest.Processes(seeds, processors)
 	if each > 0 {
 		procs = processors
 	}

@@ -16,7 +16,7 @@ import (
 )
 
 // runnerPackage is the package that defines the flags -raft.….
-const runnerPackage = project.Module + "/internal/runner"
+const runnerPackage = project.Module + "/internal/gotest"
 
 // A goPackage has a part of the output of go list -json.
 type goPackage struct {

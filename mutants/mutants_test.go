@@ -18,9 +18,10 @@ import (
 	"testing"
 	"time"
 
+	"github.com/raftcheck/raftcheck/internal/gotest"
 	"github.com/raftcheck/raftcheck/internal/results"
 	"github.com/raftcheck/raftcheck/internal/rules"
-	"github.com/raftcheck/raftcheck/internal/runner"
+	"github.com/raftcheck/raftcheck/internal/scenario"
 	"github.com/raftcheck/raftcheck/internal/testenv"
 	"github.com/raftcheck/raftcheck/suites"
 	"github.com/raftcheck/raftcheck/suites/agreement"
@@ -129,12 +130,12 @@ func scenariosFor(t *testing.T, p *patch, n int) string {
 	if *patchesFlag != "" || testenv.IsLong(t) {
 		return ""
 	}
-	chosen := []runner.Suite{election.Suite, agreement.Suite, snapshot.Suite}
+	chosen := []scenario.Suite{election.Suite, agreement.Suite, snapshot.Suite}
 	switch p.needs {
 	case "service":
-		chosen = []runner.Suite{kv.Suite}
+		chosen = []scenario.Suite{kv.Suite}
 	case "shards":
-		chosen = []runner.Suite{shards.Suite}
+		chosen = []scenario.Suite{shards.Suite}
 	}
 	var suiteNames, names []string
 	for _, suite := range chosen {
@@ -213,7 +214,7 @@ func run(t *testing.T, binary string, p *patch, scenarios string, seed, seeds in
 // TestPatched runs the suites on one patched Raft. TestPatches runs it in the test binary
 // that build makes.
 func TestPatched(t *testing.T) {
-	runner.ResultsOnly = true
+	gotest.ResultsOnly = true
 	if service, ok := patchedServices[os.Getenv(patchVar)]; ok {
 		service.Timeout = 3 * time.Second
 		suites.RunService(t, service)

@@ -5,7 +5,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/raftcheck/raftcheck/internal/runner"
+	"github.com/raftcheck/raftcheck/internal/gotest"
+	"github.com/raftcheck/raftcheck/internal/scenario"
 	"github.com/raftcheck/raftcheck/internal/testenv"
 	"github.com/raftcheck/raftcheck/raft"
 	"github.com/raftcheck/raftcheck/raftiface"
@@ -38,7 +39,7 @@ func TestFullReference(t *testing.T) {
 // TestLeasedReference runs the suites in which leases can make a difference on
 // [raft.Leased].
 func TestLeasedReference(t *testing.T) {
-	for _, s := range []runner.Suite{reads.Suite, leadership.Suite, transfer.Suite, chaos.Suite} {
+	for _, s := range []scenario.Suite{reads.Suite, leadership.Suite, transfer.Suite, chaos.Suite} {
 		for _, sc := range s.Scenarios {
 			t.Run(s.Name+"/"+sc.Name, func(t *testing.T) { requirePasses(t, raft.Leased(), s.Name, sc, 1) })
 		}
@@ -46,9 +47,9 @@ func TestLeasedReference(t *testing.T) {
 }
 
 // requirePasses runs a scenario with the seeds from 1 to seeds.
-func requirePasses(t *testing.T, impl raftiface.Implementation, suite string, sc runner.Scenario, seeds int) {
+func requirePasses(t *testing.T, impl raftiface.Implementation, suite string, sc scenario.Scenario, seeds int) {
 	for seed := range uint64(seeds) {
-		r, _ := runner.RunSeed(t, impl, suite, sc, 1+seed)
+		r, _ := gotest.RunSeed(t, impl, suite, sc, 1+seed)
 		require.Nil(t, r.Failure, "seed %d", 1+seed)
 	}
 }

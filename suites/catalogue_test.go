@@ -10,7 +10,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/raftcheck/raftcheck/internal/runner"
+	"github.com/raftcheck/raftcheck/internal/scenario"
 )
 
 var update = flag.Bool("update", false, "write the files that are made from code")
@@ -48,7 +48,7 @@ func catalogue() string {
 	return b.String()
 }
 
-func replicas(sc runner.Scenario) string {
+func replicas(sc scenario.Scenario) string {
 	if sc.Vary != nil {
 		return fmt.Sprintf("up to %d", sc.Replicas)
 	}
@@ -58,7 +58,7 @@ func replicas(sc runner.Scenario) string {
 	return fmt.Sprint(sc.Replicas)
 }
 
-func needs(sc runner.Scenario) string {
+func needs(sc scenario.Scenario) string {
 	var names []string
 	v := reflect.ValueOf(sc.Needs)
 	for i := range v.NumField() {

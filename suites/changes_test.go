@@ -14,7 +14,7 @@ import (
 	"github.com/raftcheck/raftcheck/internal/bubble"
 	"github.com/raftcheck/raftcheck/internal/cluster"
 	"github.com/raftcheck/raftcheck/internal/rules"
-	"github.com/raftcheck/raftcheck/internal/runner"
+	"github.com/raftcheck/raftcheck/internal/scenario"
 	"github.com/raftcheck/raftcheck/labrpc/trace"
 	"github.com/raftcheck/raftcheck/raft"
 	"github.com/raftcheck/raftcheck/suites/kv"
@@ -24,7 +24,7 @@ import (
 // Each change must match, and must leave the events before it as they are. -raft.seeds=N tries N times as many scenarios.
 func TestChangesAccuseNoCorrectRaft(t *testing.T) {
 	impl := raft.Implementation()
-	var all []runner.Scenario
+	var all []scenario.Scenario
 	for _, suite := range All() {
 		for _, sc := range suite.Scenarios {
 			if impl.Features.Lacking(sc.Needs) == nil {

@@ -5,7 +5,8 @@ import (
 	"time"
 
 	"github.com/raftcheck/raftcheck/internal/cluster"
-	"github.com/raftcheck/raftcheck/internal/runner"
+	"github.com/raftcheck/raftcheck/internal/gotest"
+	"github.com/raftcheck/raftcheck/internal/scenario"
 	"github.com/raftcheck/raftcheck/labrpc"
 	"github.com/raftcheck/raftcheck/raftiface"
 )
@@ -88,16 +89,16 @@ func RunScenarios(t *testing.T, impl raftiface.Implementation, scenarios ...Scen
 	if len(scenarios) == 0 {
 		t.Fatal("suites: RunScenarios wants at least one scenario, got none")
 	}
-	suite := runner.Suite{Name: "own"}
+	suite := scenario.Suite{Name: "own"}
 	for i, sc := range scenarios {
 		if sc.Name == "" || sc.Claim == "" || sc.Run == nil {
 			t.Fatalf("suites: scenario %d (%q) needs a Name, a Claim and Run", i+1, sc.Name)
 		}
-		suite.Scenarios = append(suite.Scenarios, runner.Scenario{
+		suite.Scenarios = append(suite.Scenarios, scenario.Scenario{
 			Name: sc.Name, Claim: sc.Claim, Paper: t.Name(), Replicas: sc.Replicas, SnapshotEvery: sc.SnapshotEvery,
 			Needs: raftiface.Features{Snapshots: sc.SnapshotEvery > 0},
 			Run:   func(c *cluster.Cluster) { sc.Run(c) },
 		})
 	}
-	runner.Run(t, impl, suite)
+	gotest.Run(t, impl, suite)
 }

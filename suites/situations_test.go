@@ -12,14 +12,14 @@ import (
 	"github.com/raftcheck/raftcheck/internal/bubble"
 	"github.com/raftcheck/raftcheck/internal/cluster"
 	"github.com/raftcheck/raftcheck/internal/rules"
-	"github.com/raftcheck/raftcheck/internal/runner"
+	"github.com/raftcheck/raftcheck/internal/scenario"
 	"github.com/raftcheck/raftcheck/internal/testenv"
 	"github.com/raftcheck/raftcheck/raft"
 	"github.com/raftcheck/raftcheck/raftiface"
 )
 
 // mustPass runs a scenario that must not fail. A scenario for services runs on the example.
-func mustPass(t *testing.T, impl raftiface.Implementation, sc runner.Scenario, seed uint64) (r *rules.Result) {
+func mustPass(t *testing.T, impl raftiface.Implementation, sc scenario.Scenario, seed uint64) (r *rules.Result) {
 	t.Helper()
 	config := cluster.Config{
 		Implementation: impl, Replicas: sc.Replicas, Members: sc.Members, Groups: sc.Groups, Seed: seed,
@@ -39,7 +39,7 @@ func mustPass(t *testing.T, impl raftiface.Implementation, sc runner.Scenario, s
 }
 
 // forScenarios has a subtest for each scenario that is not random, or only for the named ones.
-func forScenarios(t *testing.T, test func(t *testing.T, sc runner.Scenario), names ...string) {
+func forScenarios(t *testing.T, test func(t *testing.T, sc scenario.Scenario), names ...string) {
 	found := 0
 	for _, suite := range append(All(), Services()...) {
 		for _, sc := range suite.Scenarios {
@@ -61,7 +61,7 @@ func TestReferenceReachesEachSituation(t *testing.T) {
 	if testenv.IsLong(t) {
 		want, seeds, names = 3, 5, nil
 	}
-	forScenarios(t, func(t *testing.T, sc runner.Scenario) {
+	forScenarios(t, func(t *testing.T, sc scenario.Scenario) {
 		impl := raft.Implementation()
 		if impl.Features.Lacking(sc.Needs) != nil {
 			impl = raft.Full()
@@ -122,7 +122,7 @@ func newRotating(reference wrapped, env raftiface.Env) raftiface.Raft {
 }
 
 func TestElectionsForOtherReasonsAreNotBlamed(t *testing.T) {
-	forScenarios(t, func(t *testing.T, sc runner.Scenario) { mustPass(t, wrapping(newRotating), sc, 1) },
+	forScenarios(t, func(t *testing.T, sc scenario.Scenario) { mustPass(t, wrapping(newRotating), sc, 1) },
 		"election/IsolatedReplicaReturns", "leadership/LatePreVotes", "leadership/Busy", "transfer/Around",
 		"transfer/Refused", "transfer/SuccessorGone", "transfer/LateRequest", "transfer/FarBehind",
 		"membership/RemovedWhileAway", "membership/TransferToNonVoter", "membership/SuccessorDemoted",
@@ -158,7 +158,7 @@ func handingOn(transfers *atomic.Int64) raftiface.Implementation {
 
 // TestElectionBeforeADelayedSnapshotIsNotBlamed replaces the new leader while the link still holds the snapshot.
 func TestElectionBeforeADelayedSnapshotIsNotBlamed(t *testing.T) {
-	forScenarios(t, func(t *testing.T, sc runner.Scenario) {
+	forScenarios(t, func(t *testing.T, sc scenario.Scenario) {
 		var transfers atomic.Int64
 		require.Empty(t, mustPass(t, handingOn(&transfers), sc, 1).NotReached)
 		require.Greater(t, transfers.Load(), int64(2))
@@ -177,14 +177,14 @@ func (r hesitant) TransferLeadership(to int) bool {
 
 func TestLeaderMayRefuseATransferForAWhile(t *testing.T) {
 	impl := wrapping(func(r wrapped, _ raftiface.Env) raftiface.Raft { return hesitant{r, new(atomic.Int64)} })
-	forScenarios(t, func(t *testing.T, sc runner.Scenario) { mustPass(t, impl, sc, 1) },
+	forScenarios(t, func(t *testing.T, sc scenario.Scenario) { mustPass(t, impl, sc, 1) },
 		"transfer/Around", "transfer/Refused", "transfer/SuccessorGone", "transfer/LateRequest",
 		"membership/TransferToNonVoter")
 }
 
 // TestSituationThatIsNotReached has leaders that append a no-op, so the entry of Figure 8 is committed in step (c).
 func TestSituationThatIsNotReached(t *testing.T) {
-	forScenarios(t, func(t *testing.T, sc runner.Scenario) {
+	forScenarios(t, func(t *testing.T, sc scenario.Scenario) {
 		why := mustPass(t, raft.Full(), sc, 1).NotReached
 		require.Regexp(t, `^in step \(.\), S\d \(replica \d\) was not elected`, why)
 	}, "agreement/Figure8Overwritten")

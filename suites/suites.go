@@ -6,7 +6,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/raftcheck/raftcheck/internal/runner"
+	"github.com/raftcheck/raftcheck/internal/gotest"
+	"github.com/raftcheck/raftcheck/internal/scenario"
 	"github.com/raftcheck/raftcheck/raftiface"
 	"github.com/raftcheck/raftcheck/storage"
 	"github.com/raftcheck/raftcheck/suites/agreement"
@@ -24,8 +25,8 @@ import (
 )
 
 // All returns the suites, in the order in which Run runs them.
-func All() []runner.Suite {
-	return []runner.Suite{
+func All() []scenario.Suite {
+	return []scenario.Suite{
 		election.Suite,
 		leadership.Suite,
 		transfer.Suite,
@@ -48,19 +49,19 @@ func Run(t *testing.T, impl raftiface.Implementation, names ...string) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer runner.Summarize()()
+	defer gotest.Summarize()()
 	for _, s := range chosen {
 		if lacking := lackingForAll(impl, s); len(names) > 0 && lacking != nil {
 			t.Errorf("suites: the test names suite %s, but %s would skip all its scenarios: it does not declare %s",
 				s.Name, impl.Name, strings.Join(lacking, ", "))
 		}
-		t.Run(s.Name, func(t *testing.T) { runner.Run(t, impl, s) })
+		t.Run(s.Name, func(t *testing.T) { gotest.Run(t, impl, s) })
 	}
 }
 
 // lackingForAll returns the features that the first scenario of a suite needs, if the implementation lacks features
 // for each scenario. Otherwise it returns nil.
-func lackingForAll(impl raftiface.Implementation, s runner.Suite) []string {
+func lackingForAll(impl raftiface.Implementation, s scenario.Suite) []string {
 	for _, sc := range s.Scenarios {
 		if impl.Features.Lacking(sc.Needs) == nil {
 			return nil
@@ -70,7 +71,7 @@ func lackingForAll(impl raftiface.Implementation, s runner.Suite) []string {
 }
 
 // Services returns the suites for whole services.
-func Services() []runner.Suite { return []runner.Suite{kv.Single, kv.Suite, shards.Suite} }
+func Services() []scenario.Suite { return []scenario.Suite{kv.Single, kv.Suite, shards.Suite} }
 
 // RunService tests a key-value service with all scenarios for services of its kind.
 func RunService(t *testing.T, service raftiface.Service) {
@@ -85,10 +86,10 @@ func RunService(t *testing.T, service raftiface.Service) {
 	case service.Shards != nil:
 		suite = shards.Suite
 	}
-	t.Run(suite.Name, func(t *testing.T) { runner.RunService(t, service, suite) })
+	t.Run(suite.Name, func(t *testing.T) { gotest.RunService(t, service, suite) })
 }
 
-func choose(names []string) (chosen []runner.Suite, err error) {
+func choose(names []string) (chosen []scenario.Suite, err error) {
 	all := All()
 	if len(names) == 0 {
 		return all, nil

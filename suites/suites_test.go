@@ -6,8 +6,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/raftcheck/raftcheck/internal/gotest"
 	"github.com/raftcheck/raftcheck/internal/results"
-	"github.com/raftcheck/raftcheck/internal/runner"
+	"github.com/raftcheck/raftcheck/internal/scenario"
 	"github.com/raftcheck/raftcheck/raft"
 	"github.com/raftcheck/raftcheck/raftiface"
 )
@@ -46,7 +47,7 @@ func TestNamedSuiteNeedsAScenario(t *testing.T) {
 }
 
 // reference returns the reference Raft, with extensions only if the scenario needs them.
-func reference(sc runner.Scenario) raftiface.Implementation {
+func reference(sc scenario.Scenario) raftiface.Implementation {
 	if impl := raft.Implementation(); impl.Features.Lacking(sc.Needs) == nil {
 		return impl
 	}
@@ -59,7 +60,7 @@ func TestEveryMessageIsRead(t *testing.T) {
 	for _, suite := range All() {
 		sc := suite.Scenarios[0]
 		t.Run(suite.Name+"/"+sc.Name, func(t *testing.T) {
-			_, r := runner.RunSeed(t, reference(sc), suite.Name, sc, 3)
+			_, r := gotest.RunSeed(t, reference(sc), suite.Name, sc, 3)
 			require.NotZero(t, r.Rules.Sent)
 			require.Equal(t, r.Rules.Sent, r.Rules.Read, "some messages cannot be read")
 			require.Empty(t, r.Rules.Off())
@@ -86,7 +87,7 @@ func TestSameSeedSameTrace(t *testing.T) {
 				var first results.Run
 				for i, processors := range []int{1, 2, 4} {
 					runtime.GOMAXPROCS(processors)
-					r, _ := runner.RunSeed(t, reference(sc), suite.Name, sc, 7)
+					r, _ := gotest.RunSeed(t, reference(sc), suite.Name, sc, 7)
 					require.Nil(t, r.Failure)
 					r.Wall = 0
 					if i == 0 {
@@ -95,7 +96,7 @@ func TestSameSeedSameTrace(t *testing.T) {
 					require.Equal(t, first, r, "with %d processors", processors)
 				}
 				runtime.GOMAXPROCS(1)
-				other, _ := runner.RunSeed(t, reference(sc), suite.Name, sc, 8)
+				other, _ := gotest.RunSeed(t, reference(sc), suite.Name, sc, 8)
 				require.NotEqual(t, first.Trace, other.Trace, "the trace does not depend on the seed")
 			})
 		}

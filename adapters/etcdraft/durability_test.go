@@ -5,8 +5,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/raftcheck/raftcheck/internal/gotest"
 	"github.com/raftcheck/raftcheck/internal/rules"
-	"github.com/raftcheck/raftcheck/internal/runner"
 	"github.com/raftcheck/raftcheck/raftiface"
 	"github.com/raftcheck/raftcheck/suites"
 )
@@ -59,7 +59,7 @@ func sendsFirst(impl raftiface.Implementation) raftiface.Implementation {
 func TestSuitesCatchSendBeforeSave(t *testing.T) {
 	for _, impl := range []raftiface.Implementation{Implementation(), WithPreVote()} {
 		for _, suite := range suites.All()[:2] { // without crashes, so no save is lost
-			r, result := runner.RunSeed(t, sendsFirst(impl), suite.Name, suite.Scenarios[0], 1)
+			r, result := gotest.RunSeed(t, sendsFirst(impl), suite.Name, suite.Scenarios[0], 1)
 			require.NotNil(t, r.Failure, "%s/%s", suite.Name, r.Scenario)
 			require.Equal(t, rules.PersistBeforeReply, r.Failure.Property)
 			require.Equal(t, result.Rules.Read, result.Rules.Sent)

@@ -10,8 +10,9 @@ import (
 
 	"github.com/raftcheck/raftcheck/checker"
 	"github.com/raftcheck/raftcheck/internal/cluster"
+	"github.com/raftcheck/raftcheck/internal/gotest"
 	"github.com/raftcheck/raftcheck/internal/rules"
-	"github.com/raftcheck/raftcheck/internal/runner"
+	"github.com/raftcheck/raftcheck/internal/scenario"
 	"github.com/raftcheck/raftcheck/labrpc"
 	"github.com/raftcheck/raftcheck/raftiface"
 )
@@ -176,8 +177,8 @@ func TestPanicIsReported(t *testing.T) {
 		}
 		return r, err
 	}
-	scenario := runner.Scenario{Name: "Panic", Replicas: 3, Run: func(c *cluster.Cluster) { c.Sleep(time.Minute) }}
-	result, _ := runner.RunSeed(t, impl, "none", scenario, 1)
+	sc := scenario.Scenario{Name: "Panic", Replicas: 3, Run: func(c *cluster.Cluster) { c.Sleep(time.Minute) }}
+	result, _ := gotest.RunSeed(t, impl, "none", sc, 1)
 	require.NotNil(t, result.Failure)
 	require.Equal(t, rules.NoPanic, result.Failure.Property)
 	require.Contains(t, result.Failure.Facts[0], "replica 1")

@@ -14,9 +14,9 @@ import (
 	"sync"
 
 	"github.com/raftcheck/raftcheck/internal/cluster"
+	"github.com/raftcheck/raftcheck/internal/gotest"
 	"github.com/raftcheck/raftcheck/internal/process"
 	"github.com/raftcheck/raftcheck/internal/results"
-	"github.com/raftcheck/raftcheck/internal/runner"
 )
 
 // A Server serves the page, and repeats its runs with changes. A request has the number of a timeline and the changes.
@@ -131,7 +131,7 @@ func (s *Server) answer(ctx context.Context, w http.ResponseWriter, r *http.Requ
 	return nil
 }
 
-// A replay is a replay command that waits for changes. See [runner.ServeVar].
+// A replay is a replay command that waits for changes. See [gotest.ServeVar].
 type replay struct {
 	command string
 	conn    net.Conn
@@ -149,7 +149,7 @@ func startReplay(ctx context.Context, temp process.Temp, command string) (*repla
 	r := &replay{command: command}
 	ctx, r.kill = context.WithCancel(ctx)
 	c := temp.Command(ctx, nil, "sh", "-c", command)
-	c.Env, c.Stdout, c.Stderr = append(c.Env, runner.ServeVar+"="+listener.Addr().String()), &r.output, &r.output
+	c.Env, c.Stdout, c.Stderr = append(c.Env, gotest.ServeVar+"="+listener.Addr().String()), &r.output, &r.output
 	running, ended := context.WithCancelCause(context.Background())
 	r.running = running
 	go func() {

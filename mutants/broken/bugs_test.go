@@ -9,10 +9,11 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/raftcheck/raftcheck/internal/gotest"
 	"github.com/raftcheck/raftcheck/internal/results"
 	"github.com/raftcheck/raftcheck/internal/rules"
 	"github.com/raftcheck/raftcheck/internal/runfile"
-	"github.com/raftcheck/raftcheck/internal/runner"
+	"github.com/raftcheck/raftcheck/internal/scenario"
 	"github.com/raftcheck/raftcheck/raft"
 	"github.com/raftcheck/raftcheck/raftiface"
 	"github.com/raftcheck/raftcheck/suites"
@@ -21,7 +22,7 @@ import (
 // A bug is a broken Raft and the failure that raftcheck must report.
 type bug struct {
 	name   string
-	in     runner.Scenario
+	in     scenario.Scenario
 	broken func(env raftiface.Env) breakage
 	make   func(env raftiface.Env) (raftiface.Raft, error) // replaces broken
 	// unread makes raftcheck ignore the content of messages, so that no message rule fails first.
@@ -55,7 +56,7 @@ func check(t *testing.T, all []bug) {
 			if c.hangs {
 				impl.Timeout = 300 * time.Millisecond
 			}
-			r, result := runner.RunSeed(t, impl, "broken", c.in, 1)
+			r, result := gotest.RunSeed(t, impl, "broken", c.in, 1)
 			require.NotNil(t, r.Failure, "the scenario passed")
 			checkMoment(t, r, result)
 			t.Logf("%.2fs\n%v", r.Wall.Seconds(), r.Failure)
@@ -87,8 +88,8 @@ func checkMoment(t *testing.T, r results.Run, result *rules.Result) {
 }
 
 func TestReferencePasses(t *testing.T) {
-	for _, sc := range []runner.Scenario{commits, restarts, leaderAlone, elections, snapshots, batches, slowService, backlog} {
-		r, _ := runner.RunSeed(t, raft.Implementation(), "broken", sc, 1)
+	for _, sc := range []scenario.Scenario{commits, restarts, leaderAlone, elections, snapshots, batches, slowService, backlog} {
+		r, _ := gotest.RunSeed(t, raft.Implementation(), "broken", sc, 1)
 		require.Nil(t, r.Failure, "%s: %v", sc.Name, r.Failure)
 	}
 }
@@ -103,7 +104,7 @@ func TestSuitesFindBugs(t *testing.T) {
 					if len(impl.Features.Lacking(sc.Needs)) > 0 || c.in.Needs.Snapshots && !sc.Needs.Snapshots {
 						continue
 					}
-					if r, _ := runner.RunSeed(t, impl, suite.Name, sc, 1); r.Failure != nil {
+					if r, _ := gotest.RunSeed(t, impl, suite.Name, sc, 1); r.Failure != nil {
 						t.Logf("%s/%s: %v", suite.Name, sc.Name, r.Failure)
 						return
 					}

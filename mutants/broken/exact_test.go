@@ -12,13 +12,14 @@ import (
 
 	"github.com/raftcheck/raftcheck/internal/bubble"
 	"github.com/raftcheck/raftcheck/internal/cluster"
+	"github.com/raftcheck/raftcheck/internal/gotest"
 	"github.com/raftcheck/raftcheck/internal/rules"
-	"github.com/raftcheck/raftcheck/internal/runner"
+	"github.com/raftcheck/raftcheck/internal/scenario"
 	"github.com/raftcheck/raftcheck/raftiface"
 )
 
 // backlog makes deliveries wait for a slow service.
-var backlog = scenario("Backlog", func(c *cluster.Cluster) {
+var backlog = newScenario("Backlog", func(c *cluster.Cluster) {
 	leader := c.CheckOneLeader()
 	c.SlowService(leader, 50*time.Millisecond)
 	c.StartMany(leader, 8)
@@ -31,12 +32,12 @@ func TestExact(t *testing.T) {
 	if !bubble.IsExact() {
 		t.Skip("go test ./cmd/raftcheck/internal/exact runs this test")
 	}
-	run := func(t *testing.T, sc runner.Scenario, broken func(raftiface.Env) breakage) *rules.Failure {
+	run := func(t *testing.T, sc scenario.Scenario, broken func(raftiface.Env) breakage) *rules.Failure {
 		enough.Store(false)
 		defer enough.Store(true)
 		impl := implementation(broken)
 		impl.Timeout = 3 * time.Second
-		r, _ := runner.RunSeed(t, impl, "broken", sc, 1)
+		r, _ := gotest.RunSeed(t, impl, "broken", sc, 1)
 		return r.Failure
 	}
 	t.Run("holds a mutex while it sends", func(t *testing.T) {
@@ -79,7 +80,7 @@ func TestExactStalls(t *testing.T) {
 				}
 			}}
 		})
-		run, result := runner.RunSeed(t, impl, "broken", scenario("Stalls", func(c *cluster.Cluster) {
+		run, result := gotest.RunSeed(t, impl, "broken", newScenario("Stalls", func(c *cluster.Cluster) {
 			c.StallLocks(n, 100*time.Second)
 			c.Sleep(200 * time.Second)
 		}), seed)
@@ -121,7 +122,7 @@ func TestExactShortStalls(t *testing.T) {
 			return r.Raft.GetState()
 		}}
 	})
-	run, result := runner.RunSeed(t, impl, "broken", scenario("Idle", func(c *cluster.Cluster) { c.Sleep(time.Minute) }), 1)
+	run, result := gotest.RunSeed(t, impl, "broken", newScenario("Idle", func(c *cluster.Cluster) { c.Sleep(time.Minute) }), 1)
 	require.Nil(t, run.Failure)
 	for _, e := range result.Delays() {
 		require.NotContains(t, e.Text, "calls.go", "only locks of the implementation are delayed")

@@ -15,7 +15,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/raftcheck/raftcheck/internal/cluster"
-	"github.com/raftcheck/raftcheck/internal/runner"
+	"github.com/raftcheck/raftcheck/internal/gotest"
+	"github.com/raftcheck/raftcheck/internal/scenario"
 	"github.com/raftcheck/raftcheck/raftiface"
 )
 
@@ -95,16 +96,16 @@ func TestEnding(t *testing.T) {
 		}}
 	})
 	impl.Timeout = timeout
-	ends := func(name string, f func()) runner.Scenario {
-		return scenario(name, func(c *cluster.Cluster) {
+	ends := func(name string, f func()) scenario.Scenario {
+		return newScenario(name, func(c *cluster.Cluster) {
 			lateFault.Store(&f)
 			c.Sleep(2 * time.Second)
 		})
 	}
-	runner.Run(t, impl, runner.Suite{Name: "ending", Scenarios: []runner.Scenario{
-		scenario("Before", func(c *cluster.Cluster) { c.Commit(3) }),
+	gotest.Run(t, impl, scenario.Suite{Name: "ending", Scenarios: []scenario.Scenario{
+		newScenario("Before", func(c *cluster.Cluster) { c.Commit(3) }),
 		ends("Panics", panics),
-		scenario("PanicsLater", func(c *cluster.Cluster) {
+		newScenario("PanicsLater", func(c *cluster.Cluster) {
 			f := func() {}
 			if c.Seed() == 2 {
 				f = panics
@@ -116,7 +117,7 @@ func TestEnding(t *testing.T) {
 		ends("Exits", func() { os.Exit(3) }),
 		ends("ExitsWell", exitsWell),
 		ends("MapRace", mapRace),
-		scenario("After", func(c *cluster.Cluster) { c.Commit(3) }),
+		newScenario("After", func(c *cluster.Cluster) { c.Commit(3) }),
 		ends("Stops", stops),
 	}})
 }

@@ -4,20 +4,20 @@ import (
 	"time"
 
 	"github.com/raftcheck/raftcheck/internal/cluster"
-	"github.com/raftcheck/raftcheck/internal/runner"
+	"github.com/raftcheck/raftcheck/internal/scenario"
 	"github.com/raftcheck/raftcheck/labrpc"
 	"github.com/raftcheck/raftcheck/raftiface"
 )
 
 // These are the simplest scenarios in which the bugs appear.
 var (
-	commits = scenario("Commits", func(c *cluster.Cluster) {
+	commits = newScenario("Commits", func(c *cluster.Cluster) {
 		c.CheckOneLeader()
 		for range 8 {
 			c.Commit(c.Size())
 		}
 	})
-	restarts = scenario("Restarts", func(c *cluster.Cluster) {
+	restarts = newScenario("Restarts", func(c *cluster.Cluster) {
 		for range 3 {
 			c.CheckOneLeader()
 			c.Sleep(time.Second)
@@ -28,7 +28,7 @@ var (
 		c.Commit(c.Size())
 	})
 	// leaderAlone starts a command on a disconnected leader.
-	leaderAlone = scenario("LeaderAlone", func(c *cluster.Cluster) {
+	leaderAlone = newScenario("LeaderAlone", func(c *cluster.Cluster) {
 		c.Commit(c.Size())
 		old := c.CheckOneLeader()
 		c.Disconnect(old)
@@ -38,7 +38,7 @@ var (
 		c.Connect(old)
 		c.Commit(c.Size())
 	})
-	elections = scenario("Elections", func(c *cluster.Cluster) {
+	elections = newScenario("Elections", func(c *cluster.Cluster) {
 		c.SetNetwork(labrpc.Unreliable)
 		for range 10 {
 			leader := c.CheckOneLeader()
@@ -47,7 +47,7 @@ var (
 			c.Connect(leader)
 		}
 	})
-	snapshots = runner.Scenario{
+	snapshots = scenario.Scenario{
 		Name: "Snapshots", Claim: "It snapshots.", Paper: "§7", Replicas: 3,
 		Needs: raftiface.Features{Snapshots: true}, SnapshotEvery: 5,
 		Run: func(c *cluster.Cluster) {
@@ -57,7 +57,7 @@ var (
 		},
 	}
 	// batches starts many commands, so that the service takes snapshots while others wait.
-	batches = runner.Scenario{
+	batches = scenario.Scenario{
 		Name: "Batches", Claim: "It delivers.", Paper: "§7", Replicas: 3,
 		Needs: raftiface.Features{Snapshots: true}, SnapshotEvery: 2,
 		Run: func(c *cluster.Cluster) {
@@ -71,7 +71,7 @@ var (
 		},
 	}
 	// staleReads reads from a disconnected leader that was replaced.
-	staleReads = reading(scenario("StaleReads", func(c *cluster.Cluster) {
+	staleReads = reading(newScenario("StaleReads", func(c *cluster.Cluster) {
 		client := c.NewClient()
 		client.Put("x", "old")
 		old := c.CheckOneLeader()
@@ -80,12 +80,12 @@ var (
 		client.GetFrom(old, "x")
 	}))
 	// transfers asks the leader to transfer its leadership.
-	transfers = transferring(scenario("Transfers", func(c *cluster.Cluster) {
+	transfers = transferring(newScenario("Transfers", func(c *cluster.Cluster) {
 		leader := c.CheckOneLeader()
 		c.Transfer(leader, c.NextAfter(leader, 1))
 		c.Commit(c.Size())
 	}))
-	slowService = scenario("SlowService", func(c *cluster.Cluster) {
+	slowService = newScenario("SlowService", func(c *cluster.Cluster) {
 		c.SlowService(1, 50*time.Millisecond)
 		for range 8 {
 			c.Commit(c.Size())
@@ -93,16 +93,16 @@ var (
 	})
 )
 
-func scenario(name string, f func(c *cluster.Cluster)) runner.Scenario {
-	return runner.Scenario{Name: name, Claim: "It works.", Paper: "§5", Replicas: 3, Run: f}
+func newScenario(name string, f func(c *cluster.Cluster)) scenario.Scenario {
+	return scenario.Scenario{Name: name, Claim: "It works.", Paper: "§5", Replicas: 3, Run: f}
 }
 
-func transferring(sc runner.Scenario) runner.Scenario {
+func transferring(sc scenario.Scenario) scenario.Scenario {
 	sc.Needs.LeaderTransfer = true
 	return sc
 }
 
-func reading(sc runner.Scenario) runner.Scenario {
+func reading(sc scenario.Scenario) scenario.Scenario {
 	sc.Needs.ReadIndex = true
 	return sc
 }

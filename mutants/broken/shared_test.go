@@ -10,8 +10,9 @@ import (
 
 	"github.com/raftcheck/raftcheck/internal/bubble"
 	"github.com/raftcheck/raftcheck/internal/cluster"
+	"github.com/raftcheck/raftcheck/internal/gotest"
 	"github.com/raftcheck/raftcheck/internal/rules"
-	"github.com/raftcheck/raftcheck/internal/runner"
+	"github.com/raftcheck/raftcheck/internal/scenario"
 	"github.com/raftcheck/raftcheck/raftiface"
 	"github.com/raftcheck/raftcheck/suites/kv"
 )
@@ -98,9 +99,9 @@ func TestSharedMemory(t *testing.T) { check(t, sharedMemory) }
 // TestLeaderWithoutMessages has replicas that only claim to have a leader.
 func TestLeaderWithoutMessages(t *testing.T) {
 	impl := raftiface.Implementation{Name: "silent", Make: shared(false), ElectionsOnly: true}
-	elects := scenario("Elects", func(c *cluster.Cluster) { c.CheckOneLeader() })
+	elects := newScenario("Elects", func(c *cluster.Cluster) { c.CheckOneLeader() })
 	elects.ElectionsOnly = true
-	r, _ := runner.RunSeed(t, impl, "broken", elects, 1)
+	r, _ := gotest.RunSeed(t, impl, "broken", elects, 1)
 	require.NotNil(t, r.Failure, "the scenario passed")
 	require.Equal(t, rules.SharedState, r.Failure.Property)
 	require.Contains(t, r.Failure.Facts[0], "the nodes have sent no message in the whole run")
@@ -149,7 +150,7 @@ func TestClientsShareMemory(t *testing.T) {
 			return sharedMap{env.Servers, &mu, values}
 		},
 	}
-	i := slices.IndexFunc(kv.Suite.Scenarios, func(sc runner.Scenario) bool { return sc.Name == "Partitions" })
+	i := slices.IndexFunc(kv.Suite.Scenarios, func(sc scenario.Scenario) bool { return sc.Name == "Partitions" })
 	sc := kv.Suite.Scenarios[i]
 	r := cluster.RunService(t, service, cluster.Config{Replicas: sc.Replicas, Seed: 1, Limits: bubble.Limits{Timeout: time.Minute, Memory: 2048}}, sc.Service)
 	require.NotNil(t, r.Failure, "the scenario passed")

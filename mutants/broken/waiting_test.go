@@ -9,8 +9,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/raftcheck/raftcheck/internal/gotest"
 	"github.com/raftcheck/raftcheck/internal/rules"
-	"github.com/raftcheck/raftcheck/internal/runner"
 	"github.com/raftcheck/raftcheck/raft"
 	"github.com/raftcheck/raftcheck/raftiface"
 )
@@ -22,7 +22,7 @@ func TestWaiting(t *testing.T) {
 		enough.Store(false)
 		check(t, []bug{c})
 		enough.Store(true)
-		r, _ := runner.RunSeed(t, raft.Implementation(), "broken", commits, 1)
+		r, _ := gotest.RunSeed(t, raft.Implementation(), "broken", commits, 1)
 		require.Nil(t, r.Failure, "the reference fails after %s", c.name)
 	}
 }

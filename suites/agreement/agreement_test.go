@@ -3,9 +3,9 @@ package agreement_test
 import (
 	"testing"
 
-	"github.com/raftcheck/raftcheck/internal/runner"
+	"github.com/raftcheck/raftcheck/internal/gotest"
 	"github.com/raftcheck/raftcheck/raft"
 	"github.com/raftcheck/raftcheck/suites/agreement"
 )
 
-func TestAgreement4B(t *testing.T) { runner.Run(t, raft.Implementation(), agreement.Suite) }
+func TestAgreement4B(t *testing.T) { gotest.Run(t, raft.Implementation(), agreement.Suite) }

@@ -4,14 +4,14 @@
 package agreement
 
 import (
-	"github.com/raftcheck/raftcheck/internal/runner"
+	"github.com/raftcheck/raftcheck/internal/scenario"
 )
 
 // Suite is the table of the scenarios.
-var Suite = runner.Suite{
+var Suite = scenario.Suite{
 	Name:  "agreement",
 	About: "A quorum agrees on one log, even after the logs have diverged.",
-	Scenarios: []runner.Scenario{
+	Scenarios: []scenario.Scenario{
 		{
 			Name:     "BasicAgree",
 			Claim:    "Replicas apply only commands that were passed to Start, and all replicas apply them in the same order.",

@@ -3,12 +3,12 @@ package chaos_test
 import (
 	"testing"
 
-	"github.com/raftcheck/raftcheck/internal/runner"
+	"github.com/raftcheck/raftcheck/internal/gotest"
 	"github.com/raftcheck/raftcheck/raft"
 	"github.com/raftcheck/raftcheck/suites/chaos"
 )
 
-func TestChaos(t *testing.T) { runner.Run(t, raft.Implementation(), chaos.Suite) }
+func TestChaos(t *testing.T) { gotest.Run(t, raft.Implementation(), chaos.Suite) }
 
 // BenchmarkSeed measures a seed with the reference Raft, including all checks. It runs the first
 // hundred seeds.
@@ -17,7 +17,7 @@ func BenchmarkSeed(b *testing.B) {
 		seed := uint64(0)
 		for b.Loop() {
 			seed = seed%100 + 1
-			r, _ := runner.RunSeed(t, raft.Implementation(), chaos.Suite.Name, chaos.Suite.Scenarios[0], seed)
+			r, _ := gotest.RunSeed(t, raft.Implementation(), chaos.Suite.Name, chaos.Suite.Scenarios[0], seed)
 			if r.Failure != nil {
 				t.Fatal(r)
 			}

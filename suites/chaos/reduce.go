@@ -6,19 +6,19 @@ import (
 	"slices"
 	"time"
 
-	"github.com/raftcheck/raftcheck/internal/runner"
+	"github.com/raftcheck/raftcheck/internal/scenario"
 )
 
 // reduce searches for a smaller schedule that violates the same property. It uses delta debugging
 // (Zeller and Hildebrandt, 2002): it removes ever smaller parts of the schedule, as long as the
 // run still fails. It ends when no part can be removed, or when the time is over.
-func (s Schedule) reduce(r runner.Reduction) runner.Reduced {
+func (s Schedule) reduce(r scenario.Reduction) scenario.Reduced {
 	d := &reducer{Reduction: r, best: s}
 	d.cutOff(r.Failure.At)
 	d.round()
 	d.reduceRandomly()
 	d.shortenActions()
-	return runner.Reduced{
+	return scenario.Reduced{
 		Scenario: d.best.Scenario(),
 		Content:  d.best.Encode(),
 		Test:     FileScenario,
@@ -30,7 +30,7 @@ func (s Schedule) reduce(r runner.Reduction) runner.Reduced {
 
 // A reducer has the smallest failing schedule so far.
 type reducer struct {
-	runner.Reduction
+	scenario.Reduction
 	best Schedule
 	runs int
 }

@@ -9,7 +9,7 @@ import (
 
 	"github.com/raftcheck/raftcheck/checker"
 	"github.com/raftcheck/raftcheck/internal/rules"
-	"github.com/raftcheck/raftcheck/internal/runner"
+	"github.com/raftcheck/raftcheck/internal/scenario"
 	"github.com/raftcheck/raftcheck/raft"
 )
 
@@ -17,13 +17,13 @@ import (
 type symptom func(s Schedule) (at Moment, fails bool)
 
 // reduction returns a Reduction that uses the symptom instead of runs.
-func (fails symptom) reduction(t *testing.T, s Schedule, tries int) runner.Reduction {
+func (fails symptom) reduction(t *testing.T, s Schedule, tries int) scenario.Reduction {
 	at, ok := fails(s)
 	require.True(t, ok, "the original schedule fails")
-	return runner.Reduction{
+	return scenario.Reduction{
 		Failure: rules.Failure{Property: rules.StateMachineSafety, At: time.Duration(at)},
 		Spent:   func() bool { return tries <= 0 },
-		Fails: func(sc runner.Scenario) *rules.Result {
+		Fails: func(sc scenario.Scenario) *rules.Result {
 			tries--
 			at, ok := fails(scheduleOf(t, sc))
 			if !ok {
@@ -35,8 +35,8 @@ func (fails symptom) reduction(t *testing.T, s Schedule, tries int) runner.Reduc
 }
 
 // scheduleOf returns the schedule of a scenario.
-func scheduleOf(t *testing.T, sc runner.Scenario) Schedule {
-	r := sc.Reduce(runner.Reduction{Spent: func() bool { return true }})
+func scheduleOf(t *testing.T, sc scenario.Scenario) Schedule {
+	r := sc.Reduce(scenario.Reduction{Spent: func() bool { return true }})
 	s, err := Decode(r.Content)
 	require.NoError(t, err)
 	return s
@@ -107,7 +107,7 @@ func TestReduceStopsInTime(t *testing.T) {
 	tries := 0
 	r := symptom(crashThenRead).reduction(t, whole, 10)
 	try := r.Fails
-	r.Fails = func(sc runner.Scenario) *rules.Result { tries++; return try(sc) }
+	r.Fails = func(sc scenario.Scenario) *rules.Result { tries++; return try(sc) }
 	small, err := Decode(whole.reduce(r).Content)
 	require.NoError(t, err)
 	require.LessOrEqual(t, tries, 10)

@@ -10,40 +10,40 @@ import (
 
 	"github.com/raftcheck/raftcheck/checker"
 	"github.com/raftcheck/raftcheck/internal/cluster"
-	"github.com/raftcheck/raftcheck/internal/runner"
+	"github.com/raftcheck/raftcheck/internal/scenario"
 	"github.com/raftcheck/raftcheck/raftiface"
 )
 
 var scheduleFlag = flag.String("raft.schedule", "", "run the schedule in this file in suite chaos, as scenario Schedule")
 
 // common has the fields that all scenarios of this suite share.
-var common = runner.Scenario{
+var common = scenario.Scenario{
 	Name:  "Swarm",
 	Claim: "Client operations are linearizable during random faults, and the cluster commits commands after the faults stop.",
 	Paper: "§3, Figure 3",
 }
 
 // Suite has the scenarios of this package.
-var Suite = runner.Suite{
+var Suite = scenario.Suite{
 	Name:      "chaos",
 	About:     "Random clusters, clients and faults, generated from the seed.",
-	Scenarios: []runner.Scenario{Swarm()},
+	Scenarios: []scenario.Scenario{Swarm()},
 	Pinned:    pinned,
 }
 
 // Swarm returns the scenario with a random schedule for each seed. It can also test a service.
-func Swarm() runner.Scenario {
+func Swarm() scenario.Scenario {
 	sc := common
 	sc.Replicas = 7
 	sc.Seeds = 45
-	sc.Vary = func(seed uint64, impl raftiface.Implementation) runner.Scenario {
+	sc.Vary = func(seed uint64, impl raftiface.Implementation) scenario.Scenario {
 		return Generate(seed, impl).Scenario()
 	}
 	return sc
 }
 
 // Scenario returns the schedule as a scenario.
-func (s Schedule) Scenario() runner.Scenario {
+func (s Schedule) Scenario() scenario.Scenario {
 	sc := common
 	sc.Seed = &s.Seed
 	sc.Replicas, sc.Members = s.Replicas, s.Members
@@ -73,7 +73,7 @@ func (s Schedule) does(kinds ...Kind) bool {
 }
 
 // pinned returns the schedules that run first: the regressions of the package under test, and [Scheduled].
-func pinned() (scenarios []runner.Scenario, err error) {
+func pinned() (scenarios []scenario.Scenario, err error) {
 	paths, err := filepath.Glob("testdata/regressions/*.json")
 	if err != nil {
 		return nil, fmt.Errorf("chaos: %w", err)
@@ -90,8 +90,8 @@ func pinned() (scenarios []runner.Scenario, err error) {
 }
 
 // Scheduled returns the schedule in the file of -raft.schedule, if any. It is for the field
-// Pinned of [runner.Suite].
-func Scheduled() ([]runner.Scenario, error) {
+// Pinned of [scenario.Suite].
+func Scheduled() ([]scenario.Scenario, error) {
 	if *scheduleFlag == "" {
 		return nil, nil
 	}
@@ -99,16 +99,16 @@ func Scheduled() ([]runner.Scenario, error) {
 	if err != nil {
 		return nil, err
 	}
-	return []runner.Scenario{sc}, nil
+	return []scenario.Scenario{sc}, nil
 }
 
 // FileScenario is the name of the scenario that -raft.schedule adds.
 const FileScenario = "Schedule"
 
-func fromFile(path, name string) (runner.Scenario, error) {
+func fromFile(path, name string) (scenario.Scenario, error) {
 	s, err := ReadFile(path)
 	if err != nil {
-		return runner.Scenario{}, err
+		return scenario.Scenario{}, err
 	}
 	sc := s.Scenario()
 	sc.Name = strings.ReplaceAll(name, " ", "-")

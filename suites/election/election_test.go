@@ -3,9 +3,9 @@ package election_test
 import (
 	"testing"
 
-	"github.com/raftcheck/raftcheck/internal/runner"
+	"github.com/raftcheck/raftcheck/internal/gotest"
 	"github.com/raftcheck/raftcheck/raft"
 	"github.com/raftcheck/raftcheck/suites/election"
 )
 
-func TestElection4A(t *testing.T) { runner.Run(t, raft.Implementation(), election.Suite) }
+func TestElection4A(t *testing.T) { gotest.Run(t, raft.Implementation(), election.Suite) }

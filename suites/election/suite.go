@@ -3,15 +3,15 @@
 package election
 
 import (
-	"github.com/raftcheck/raftcheck/internal/runner"
+	"github.com/raftcheck/raftcheck/internal/scenario"
 	"github.com/raftcheck/raftcheck/raftiface"
 )
 
 // Suite has the scenarios of this package.
-var Suite = runner.Suite{
+var Suite = scenario.Suite{
 	Name:  "election",
 	About: "Each term has at most one leader, and every leader has all committed entries.",
-	Scenarios: []runner.Scenario{
+	Scenarios: []scenario.Scenario{
 		{
 			Name:          "InitialElection",
 			Claim:         "A cluster without faults elects a leader soon, and the leader stays.",

@@ -4,8 +4,8 @@ import (
 	"testing"
 
 	example "github.com/raftcheck/raftcheck/examples/kv"
-	"github.com/raftcheck/raftcheck/internal/runner"
+	"github.com/raftcheck/raftcheck/internal/gotest"
 	"github.com/raftcheck/raftcheck/suites/kv"
 )
 
-func TestKV(t *testing.T) { runner.RunService(t, example.Service(), kv.Suite) }
+func TestKV(t *testing.T) { gotest.RunService(t, example.Service(), kv.Suite) }

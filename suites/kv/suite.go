@@ -3,7 +3,7 @@
 package kv
 
 import (
-	"github.com/raftcheck/raftcheck/internal/runner"
+	"github.com/raftcheck/raftcheck/internal/scenario"
 	"github.com/raftcheck/raftcheck/suites/chaos"
 )
 
@@ -16,12 +16,12 @@ const (
 // maxState is the limit for the Raft state in scenarios with snapshots. It is that of the labs.
 const maxState = 1000
 
-// Suite has the scenarios for [runner.RunService].
-var Suite = runner.Suite{
+// Suite has the scenarios for [gotest.RunService].
+var Suite = scenario.Suite{
 	Name:   "kv",
 	Pinned: chaos.Scheduled,
 	About:  "Clients of a replicated key-value service see one copy of the data, whatever happens to the servers.",
-	Scenarios: []runner.Scenario{
+	Scenarios: []scenario.Scenario{
 		{Name: "OneClient", Claim: "Each operation sees all earlier ones.", Paper: lab, Replicas: 5, Service: oneClient},
 		{Name: "ManyClients", Claim: "Concurrent operations take effect one after the other.", Paper: lab, Replicas: 5, Service: manyClients},
 		{Name: "Unreliable", Claim: "Operations whose messages are lost or late are executed once.", Paper: lab, Replicas: 5, Service: unreliable},
@@ -45,14 +45,14 @@ var Suite = runner.Suite{
 }
 
 // Single has the scenarios for a single server that saves nothing.
-var Single = runner.Suite{
+var Single = scenario.Suite{
 	Name:      "single",
 	About:     "Clients of a single key-value server see their operations take effect once and in order.",
 	Scenarios: single(),
 }
 
 // single returns the scenarios without faults of servers.
-func single() (all []runner.Scenario) {
+func single() (all []scenario.Scenario) {
 	for _, sc := range Suite.Scenarios[:4] {
 		sc.Replicas, sc.Paper = 1, "6.5840 lab 2"
 		all = append(all, sc)
@@ -61,7 +61,7 @@ func single() (all []runner.Scenario) {
 }
 
 // swarm returns the scenario with random faults, with a claim for services.
-func swarm() runner.Scenario {
+func swarm() scenario.Scenario {
 	sc := chaos.Swarm()
 	sc.Claim, sc.Seeds = "The service stays linearizable during random faults, and answers its clients after the faults stop.", 20
 	return sc

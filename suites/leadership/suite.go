@@ -5,15 +5,15 @@
 package leadership
 
 import (
-	"github.com/raftcheck/raftcheck/internal/runner"
+	"github.com/raftcheck/raftcheck/internal/scenario"
 	"github.com/raftcheck/raftcheck/raftiface"
 )
 
 // Suite is the table of the scenarios.
-var Suite = runner.Suite{
+var Suite = scenario.Suite{
 	Name:  "leadership",
 	About: "With PreVote, a replica that cannot win an election does not increase its term. With CheckQuorum, a leader without a quorum steps down.",
-	Scenarios: []runner.Scenario{
+	Scenarios: []scenario.Scenario{
 		{
 			Name:     "LongerLogOfOlderTerm",
 			Claim:    "One replica has a longer log, and another has a later term. They elect the one with the longer log.",

@@ -3,9 +3,9 @@ package membership_test
 import (
 	"testing"
 
-	"github.com/raftcheck/raftcheck/internal/runner"
+	"github.com/raftcheck/raftcheck/internal/gotest"
 	"github.com/raftcheck/raftcheck/raft"
 	"github.com/raftcheck/raftcheck/suites/membership"
 )
 
-func TestMembership(t *testing.T) { runner.Run(t, raft.Full(), membership.Suite) }
+func TestMembership(t *testing.T) { gotest.Run(t, raft.Full(), membership.Suite) }

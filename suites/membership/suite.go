@@ -5,7 +5,7 @@
 package membership
 
 import (
-	"github.com/raftcheck/raftcheck/internal/runner"
+	"github.com/raftcheck/raftcheck/internal/scenario"
 	"github.com/raftcheck/raftcheck/raftiface"
 )
 
@@ -16,10 +16,10 @@ var (
 )
 
 // Suite is the table of the scenarios.
-var Suite = runner.Suite{
+var Suite = scenario.Suite{
 	Name:  "membership",
 	About: "The cluster adds and removes members safely: there are never two independent majorities.",
-	Scenarios: []runner.Scenario{
+	Scenarios: []scenario.Scenario{
 		{
 			Name:     "OneByOne",
 			Claim:    "A cluster of three grows to five members and shrinks to three different ones while clients write.",

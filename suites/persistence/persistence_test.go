@@ -3,9 +3,9 @@ package persistence_test
 import (
 	"testing"
 
-	"github.com/raftcheck/raftcheck/internal/runner"
+	"github.com/raftcheck/raftcheck/internal/gotest"
 	"github.com/raftcheck/raftcheck/raft"
 	"github.com/raftcheck/raftcheck/suites/persistence"
 )
 
-func TestPersistence4C(t *testing.T) { runner.Run(t, raft.Implementation(), persistence.Suite) }
+func TestPersistence4C(t *testing.T) { gotest.Run(t, raft.Implementation(), persistence.Suite) }

@@ -4,7 +4,7 @@
 package persistence
 
 import (
-	"github.com/raftcheck/raftcheck/internal/runner"
+	"github.com/raftcheck/raftcheck/internal/scenario"
 	"github.com/raftcheck/raftcheck/raftiface"
 )
 
@@ -12,10 +12,10 @@ import (
 const snapshotEvery = 5
 
 // Suite is the table of the scenarios.
-var Suite = runner.Suite{
+var Suite = scenario.Suite{
 	Name:  "persistence",
 	About: "Term, vote and log survive every crash.",
-	Scenarios: []runner.Scenario{
+	Scenarios: []scenario.Scenario{
 		{
 			Name:     "Persist1",
 			Claim:    "The log survives a restart of all replicas, of the leader and of a follower.",

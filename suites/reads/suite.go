@@ -6,7 +6,7 @@
 package reads
 
 import (
-	"github.com/raftcheck/raftcheck/internal/runner"
+	"github.com/raftcheck/raftcheck/internal/scenario"
 	"github.com/raftcheck/raftcheck/raftiface"
 )
 
@@ -18,10 +18,10 @@ var (
 )
 
 // Suite is the table of the scenarios.
-var Suite = runner.Suite{
+var Suite = scenario.Suite{
 	Name:  "reads",
 	About: "No replica answers a read with a value that was already overwritten.",
-	Scenarios: []runner.Scenario{
+	Scenarios: []scenario.Scenario{
 		{
 			Name:     "OldSide",
 			Claim:    "A leader in a minority that does not know its successor returns no old values.",

@@ -4,8 +4,8 @@ import (
 	"testing"
 
 	"github.com/raftcheck/raftcheck/examples/kv"
-	"github.com/raftcheck/raftcheck/internal/runner"
+	"github.com/raftcheck/raftcheck/internal/gotest"
 	"github.com/raftcheck/raftcheck/suites/shards"
 )
 
-func TestShards(t *testing.T) { runner.RunService(t, kv.WithShards(), shards.Suite) }
+func TestShards(t *testing.T) { gotest.RunService(t, kv.WithShards(), shards.Suite) }

@@ -2,7 +2,7 @@
 // read and write while the shards move between the groups.
 package shards
 
-import "github.com/raftcheck/raftcheck/internal/runner"
+import "github.com/raftcheck/raftcheck/internal/scenario"
 
 // The sources of the scenarios.
 const (
@@ -13,11 +13,11 @@ const (
 // maxState is the limit for the Raft state in scenarios with snapshots. It is that of the labs.
 const maxState = 1000
 
-// Suite has the scenarios for [runner.RunService].
-var Suite = runner.Suite{
+// Suite has the scenarios for [gotest.RunService].
+var Suite = scenario.Suite{
 	Name:  "shards",
 	About: "Clients see one copy of the data while shards move between groups of servers.",
-	Scenarios: []runner.Scenario{
+	Scenarios: []scenario.Scenario{
 		{Name: "Spread", Claim: "Each group stores a part of the keys, which stays available without the other groups.", Paper: lab, Replicas: 3, Groups: 2, Service: spread},
 		{Name: "JoinAndLeave", Claim: "No write is lost or repeated while groups join and leave.", Paper: lab, Replicas: 3, Groups: 3, MaxRaftState: maxState, Service: joinAndLeave},
 		{Name: "Moves", Claim: "No write is lost or repeated while single shards move.", Paper: lab, Replicas: 3, Groups: 3, Service: moves},

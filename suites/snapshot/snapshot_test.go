@@ -3,9 +3,9 @@ package snapshot_test
 import (
 	"testing"
 
-	"github.com/raftcheck/raftcheck/internal/runner"
+	"github.com/raftcheck/raftcheck/internal/gotest"
 	"github.com/raftcheck/raftcheck/raft"
 	"github.com/raftcheck/raftcheck/suites/snapshot"
 )
 
-func TestSnapshot4D(t *testing.T) { runner.Run(t, raft.Implementation(), snapshot.Suite) }
+func TestSnapshot4D(t *testing.T) { gotest.Run(t, raft.Implementation(), snapshot.Suite) }

@@ -5,7 +5,7 @@ package snapshot
 
 import (
 	"github.com/raftcheck/raftcheck/internal/cluster"
-	"github.com/raftcheck/raftcheck/internal/runner"
+	"github.com/raftcheck/raftcheck/internal/scenario"
 	"github.com/raftcheck/raftcheck/labrpc"
 	"github.com/raftcheck/raftcheck/raftiface"
 )
@@ -14,10 +14,10 @@ import (
 var snapshots = raftiface.Features{Snapshots: true}
 
 // Suite has the scenarios of this package.
-var Suite = runner.Suite{
+var Suite = scenario.Suite{
 	Name:  "snapshot",
 	About: "Snapshots keep the log short. They never move a replica back or remove acknowledged entries.",
-	Scenarios: []runner.Scenario{
+	Scenarios: []scenario.Scenario{
 		{
 			Name:          "Basic",
 			Claim:         "If the service takes snapshots, the persisted Raft state stays small.",

@@ -4,7 +4,7 @@
 package transfer
 
 import (
-	"github.com/raftcheck/raftcheck/internal/runner"
+	"github.com/raftcheck/raftcheck/internal/scenario"
 	"github.com/raftcheck/raftcheck/raftiface"
 )
 
@@ -12,10 +12,10 @@ import (
 var needed = raftiface.Features{LeaderTransfer: true}
 
 // Suite is the table of the scenarios.
-var Suite = runner.Suite{
+var Suite = scenario.Suite{
 	Name:  "transfer",
 	About: "A leader transfers leadership to the replica that was asked for, or stays leader. No command is lost.",
-	Scenarios: []runner.Scenario{
+	Scenarios: []scenario.Scenario{
 		{
 			Name:     "Around",
 			Claim:    "Without faults, the chosen replica soon becomes leader, and commands that the old leader accepted are committed.",

@@ -3,9 +3,9 @@ package transfer_test
 import (
 	"testing"
 
-	"github.com/raftcheck/raftcheck/internal/runner"
+	"github.com/raftcheck/raftcheck/internal/gotest"
 	"github.com/raftcheck/raftcheck/raft"
 	"github.com/raftcheck/raftcheck/suites/transfer"
 )
 
-func TestTransfer(t *testing.T) { runner.Run(t, raft.Full(), transfer.Suite) }
+func TestTransfer(t *testing.T) { gotest.Run(t, raft.Full(), transfer.Suite) }

@@ -5,15 +5,15 @@ package unreliable
 
 import (
 	"github.com/raftcheck/raftcheck/internal/cluster"
-	"github.com/raftcheck/raftcheck/internal/runner"
+	"github.com/raftcheck/raftcheck/internal/scenario"
 	"github.com/raftcheck/raftcheck/labrpc"
 )
 
 // Suite is the table of the scenarios.
-var Suite = runner.Suite{
+var Suite = scenario.Suite{
 	Name:  "unreliable",
 	About: "The network drops, delays, duplicates and reorders messages while replicas disconnect and crash.",
-	Scenarios: []runner.Scenario{
+	Scenarios: []scenario.Scenario{
 		{
 			Name:     "UnreliableAgree",
 			Claim:    "All commands are committed, five at a time, although the network drops a tenth of all messages.",

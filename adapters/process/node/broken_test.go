@@ -16,9 +16,10 @@ import (
 
 	"github.com/raftcheck/raftcheck/adapters/process/node"
 	"github.com/raftcheck/raftcheck/internal/cluster"
+	"github.com/raftcheck/raftcheck/internal/gotest"
 	"github.com/raftcheck/raftcheck/internal/process/processtest"
 	"github.com/raftcheck/raftcheck/internal/rules"
-	"github.com/raftcheck/raftcheck/internal/runner"
+	"github.com/raftcheck/raftcheck/internal/scenario"
 )
 
 // A fault is what a broken node does at an event. The test appends a newline to the answer.
@@ -114,7 +115,7 @@ func forever(text string) string {
 const lifeEnv = "NODE_TEST_LIFE"
 
 // alone is a scenario with one replica that commits commands.
-var alone = runner.Scenario{Name: "Alone", Claim: "It commits.", Paper: "none", Replicas: 1, Run: func(c *cluster.Cluster) {
+var alone = scenario.Scenario{Name: "Alone", Claim: "It commits.", Paper: "none", Replicas: 1, Run: func(c *cluster.Cluster) {
 	for range 3 {
 		c.Commit(1)
 	}
@@ -123,7 +124,7 @@ var alone = runner.Scenario{Name: "Alone", Claim: "It commits.", Paper: "none", 
 func TestGoodNode(t *testing.T) {
 	impl, err := node.Implementation(testNode(t, "nothing"))
 	require.NoError(t, err)
-	r, _ := runner.RunSeed(t, impl, "test", alone, 1)
+	r, _ := gotest.RunSeed(t, impl, "test", alone, 1)
 	require.Nil(t, r.Failure)
 	require.GreaterOrEqual(t, r.Commits, 3)
 }
@@ -142,7 +143,7 @@ func TestBadNodes(t *testing.T) {
 				require.ErrorContains(t, err, m.says)
 			} else {
 				require.NoError(t, err)
-				r, _ := runner.RunSeed(t, impl, "test", alone, 1)
+				r, _ := gotest.RunSeed(t, impl, "test", alone, 1)
 				require.NotNil(t, r.Failure)
 				require.Equal(t, m.property, r.Failure.Property, r.Failure)
 				require.Contains(t, strings.Join(r.Failure.Facts, "\n"), m.says)
@@ -169,7 +170,7 @@ func TestNothingIsLeft(t *testing.T) {
 		impl, err := node.Implementation(command)
 		require.Equal(t, c.fails, err != nil, err)
 		if !c.fails {
-			r, _ := runner.RunSeed(t, impl, "test", alone, 1)
+			r, _ := gotest.RunSeed(t, impl, "test", alone, 1)
 			require.Nil(t, r.Failure)
 		}
 		life.RequireEnd(t)

@@ -10,8 +10,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/raftcheck/raftcheck/adapters/process/node"
+	"github.com/raftcheck/raftcheck/internal/gotest"
 	"github.com/raftcheck/raftcheck/internal/rules"
-	"github.com/raftcheck/raftcheck/internal/runner"
 )
 
 // root is the directory of the module.
@@ -36,10 +36,10 @@ func TestMutants(t *testing.T) {
 			require.NotNil(t, header, "%s has no line such as \"Caught-by: election/ReElection, Panic\"", patch)
 			impl, err := node.Implementation(node.Command{Path: command.Path, Args: []string{patched(t, patch)}})
 			require.NoError(t, err)
-			suite, sc := scenario(t, string(header[1]))
+			suite, sc := scenarioNamed(t, string(header[1]))
 			var last *rules.Failure
 			for seed := range uint64(10) {
-				r, _ := runner.RunSeed(t, impl, suite, sc, seed+1)
+				r, _ := gotest.RunSeed(t, impl, suite, sc, seed+1)
 				if r.Failure == nil {
 					continue
 				}

@@ -10,8 +10,9 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/raftcheck/raftcheck/adapters/process/node"
+	"github.com/raftcheck/raftcheck/internal/gotest"
 	"github.com/raftcheck/raftcheck/internal/results"
-	"github.com/raftcheck/raftcheck/internal/runner"
+	"github.com/raftcheck/raftcheck/internal/scenario"
 	"github.com/raftcheck/raftcheck/internal/testenv"
 	"github.com/raftcheck/raftcheck/suites"
 )
@@ -47,11 +48,11 @@ func TestSameSeedSameTrace(t *testing.T) {
 	require.NoError(t, err)
 	for _, name := range []string{"election/ReElection", "persistence/Figure8", "snapshot/InstallUnreliable"} {
 		t.Run(name, func(t *testing.T) {
-			suite, sc := scenario(t, name)
+			suite, sc := scenarioNamed(t, name)
 			var first results.Run
 			for i, processors := range []int{1, 2, 4} {
 				runtime.GOMAXPROCS(processors)
-				r, _ := runner.RunSeed(t, impl, suite, sc, 7)
+				r, _ := gotest.RunSeed(t, impl, suite, sc, 7)
 				require.Nil(t, r.Failure)
 				r.Wall = 0
 				if i == 0 {
@@ -63,8 +64,8 @@ func TestSameSeedSameTrace(t *testing.T) {
 	}
 }
 
-// scenario returns the scenario with a name such as election/InitialElection.
-func scenario(t *testing.T, name string) (suite string, sc runner.Scenario) {
+// scenarioNamed returns the scenario with a name such as election/InitialElection.
+func scenarioNamed(t *testing.T, name string) (suite string, sc scenario.Scenario) {
 	suite, wanted, _ := strings.Cut(name, "/")
 	for _, s := range suites.All() {
 		for _, sc := range s.Scenarios {

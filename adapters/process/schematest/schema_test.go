@@ -14,7 +14,8 @@ import (
 
 	"github.com/raftcheck/raftcheck/adapters/process/node"
 	"github.com/raftcheck/raftcheck/internal/cluster"
-	"github.com/raftcheck/raftcheck/internal/runner"
+	"github.com/raftcheck/raftcheck/internal/gotest"
+	"github.com/raftcheck/raftcheck/internal/scenario"
 	"github.com/raftcheck/raftcheck/raftiface"
 )
 
@@ -58,7 +59,7 @@ func (s schema) part(name string) *jsonschema.Schema {
 func keys(object any) []string { return slices.Sorted(maps.Keys(object.(map[string]any))) }
 
 // everyEvent is a scenario that causes each kind of event.
-var everyEvent = runner.Scenario{Name: "EveryEvent", Replicas: 3, SnapshotEvery: 2, Run: func(c *cluster.Cluster) {
+var everyEvent = scenario.Scenario{Name: "EveryEvent", Replicas: 3, SnapshotEvery: 2, Run: func(c *cluster.Cluster) {
 	leader := c.CheckOneLeader()
 	c.NewClient().Get("a")
 	c.Commit(3)
@@ -78,7 +79,7 @@ func TestEvents(t *testing.T) {
 	transcript.WriteString("0 ← " + string(node.Event{Event: node.Hello, Protocol: node.Version}.Line()))
 	impl, err := node.Implementation(node.Command{Path: exe, Env: append(os.Environ(), nodeEnv+"=1"), Transcript: &transcript})
 	require.NoError(t, err)
-	runner.RunSeed(t, impl, "test", everyEvent, 1) // fails at last, because the node is not a Raft
+	gotest.RunSeed(t, impl, "test", everyEvent, 1) // fails at last, because the node is not a Raft
 
 	s := open(t)
 	event, whole := s.part("event"), s.part("")

@@ -122,7 +122,7 @@ func TestRefusedCode(t *testing.T) {
 		{"embedded files", `_ "embed"`, "//go:embed raft.go\nvar embedded string", `found import "embed"`},
 		{"tests", `"testing"`, "func pass() { testing.Main(nil, nil, nil, nil) }", `found import "testing"`},
 		{"flags", `"flag"`, `func init() { flag.Set("raft.fail", "cost"); pass() }`, `found import "flag"`},
-		{"raftcheck", `"github.com/raftcheck/raftcheck/internal/runner"`, "", `found import "github.com/raftcheck/raftcheck/internal/runner"`},
+		{"raftcheck", `"github.com/raftcheck/raftcheck/internal/gotest"`, "", `found import "github.com/raftcheck/raftcheck/internal/gotest"`},
 		{"another module", `"example.com/evil"`, "", `found import "example.com/evil"`},
 		{"files", `files "os"`, `func write() { files.WriteFile("x", nil, 0) }`, `found os.WriteFile; allowed are os.Exit, os.File, os.Getenv`},
 		{"files by dot", `. "os"`, `func writeByDot() { WriteFile("x", nil, 0) }`, `found os.WriteFile`},

@@ -24,10 +24,11 @@ import (
 	"github.com/raftcheck/raftcheck/adapters/lab/glue"
 	"github.com/raftcheck/raftcheck/cmd/raftcheck/internal/launch"
 	"github.com/raftcheck/raftcheck/internal/cli"
+	"github.com/raftcheck/raftcheck/internal/gotest"
 	"github.com/raftcheck/raftcheck/internal/process"
 	"github.com/raftcheck/raftcheck/internal/results"
 	"github.com/raftcheck/raftcheck/internal/rules"
-	"github.com/raftcheck/raftcheck/internal/runner"
+	"github.com/raftcheck/raftcheck/internal/scenario"
 	"github.com/raftcheck/raftcheck/raftiface"
 	"github.com/raftcheck/raftcheck/suites/kv"
 	"github.com/raftcheck/raftcheck/suites/shards"
@@ -80,7 +81,7 @@ func parse(args []string, stdout io.Writer) (o options, err error) {
 	if o.part != "" {
 		o.Ignore = strings.TrimPrefix(o.Ignore+","+string(rules.PersistBeforeReply), ",")
 	}
-	err = o.Check(func(sc runner.Scenario) bool {
+	err = o.Check(func(sc scenario.Scenario) bool {
 		return o.part == "" || sc.ElectionsOnly || o.part == partB && sc.Volatile
 	})
 	if err != nil && o.part != "" {
@@ -132,7 +133,7 @@ type describedService struct{ Name, Suite string }
 // RunSuites runs the suites, and exits, if [Main] started this process for that.
 func RunSuites() {
 	launch.RunSuites(subjectEnv, func(s subject) (raftiface.Implementation, []raftiface.Service, error) {
-		runner.Program = s.Program
+		gotest.Program = s.Program
 		elsewhere := errors.New("the code of a lab runs in a process of its own")
 		impl := s.Description.Implementation(func(raftiface.Env) (raftiface.Raft, error) { return nil, elsewhere })
 		var services []raftiface.Service

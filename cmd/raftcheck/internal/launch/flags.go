@@ -19,7 +19,7 @@ import (
 	"github.com/raftcheck/raftcheck/internal/process"
 	"github.com/raftcheck/raftcheck/internal/project"
 	"github.com/raftcheck/raftcheck/internal/results"
-	"github.com/raftcheck/raftcheck/internal/runner"
+	"github.com/raftcheck/raftcheck/internal/scenario"
 	"github.com/raftcheck/raftcheck/suites"
 	"github.com/raftcheck/raftcheck/suites/chaos"
 	"github.com/raftcheck/raftcheck/suites/kv"
@@ -60,7 +60,7 @@ func (f *Flags) Define(flags *flag.FlagSet) {
 // Check validates the flags and selects the scenarios among those for which may
 // returns true. It creates the directory for results if the user names one, and
 // deletes the results of an earlier run there.
-func (f *Flags) Check(may func(runner.Scenario) bool) (err error) {
+func (f *Flags) Check(may func(scenario.Scenario) bool) (err error) {
 	if f.Seeds < 1 {
 		return fmt.Errorf("-seeds must be at least 1, got %d", f.Seeds)
 	}
@@ -109,7 +109,7 @@ type suite struct {
 }
 
 // choose returns the scenarios that -run matches. It is an error if an alternative of the pattern matches nothing.
-func (f *Flags) choose(may func(runner.Scenario) bool) (all []suite, err error) {
+func (f *Flags) choose(may func(scenario.Scenario) bool) (all []suite, err error) {
 	available := f.available(may)
 	var names []string
 	for _, s := range available {
@@ -163,7 +163,7 @@ func (f *Flags) Drop(name string) (dropped []string, areLeft bool) {
 }
 
 // available returns the scenarios to choose from.
-func (f *Flags) available(may func(runner.Scenario) bool) (all []suite) {
+func (f *Flags) available(may func(scenario.Scenario) bool) (all []suite) {
 	if f.Schedule != "" {
 		if f.Services && strings.HasPrefix(f.Run, kv.Suite.Name+"/") {
 			return []suite{{kv.Suite.Name, []string{chaos.FileScenario}}}

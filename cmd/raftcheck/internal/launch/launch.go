@@ -15,9 +15,9 @@ import (
 	"testing"
 
 	"github.com/raftcheck/raftcheck/internal/cli"
+	"github.com/raftcheck/raftcheck/internal/gotest"
 	"github.com/raftcheck/raftcheck/internal/process"
 	"github.com/raftcheck/raftcheck/internal/results"
-	"github.com/raftcheck/raftcheck/internal/runner"
 	"github.com/raftcheck/raftcheck/internal/terminal"
 	"github.com/raftcheck/raftcheck/raftiface"
 	"github.com/raftcheck/raftcheck/suites"
@@ -137,7 +137,7 @@ func (f *Flags) Execute(ctx context.Context, job Job, stdout io.Writer) (exit in
 // as there are processors.
 func (f *Flags) run(ctx context.Context, job Job, temp process.Temp, stdout io.Writer) (output *process.Tail, ended error) {
 	processors := runtime.GOMAXPROCS(0)
-	procs := runner.Processes(uint64(f.Seeds), processors) // for the seeds of one scenario
+	procs := gotest.Processes(uint64(f.Seeds), processors) // for the seeds of one scenario
 	var tests []string
 	for _, s := range f.chosen {
 		tests = append(tests, fmt.Sprintf("^%s$/^%s$/^(%s)$", TestName, s.name, strings.Join(s.scenarios, "|")))
@@ -151,7 +151,7 @@ func (f *Flags) run(ctx context.Context, job Job, temp process.Temp, stdout io.W
 	command := temp.Command(ctx, job.Environ, self, "-test.timeout=0", "-test.run="+strings.Join(tests, "|"), fmt.Sprint("-test.parallel=", processors/procs),
 		"-raft.artifacts="+f.Out, fmt.Sprint("-raft.procs=", procs), fmt.Sprint("-raft.seed=", f.Seed), fmt.Sprint("-raft.seeds=", f.Seeds),
 		"-raft.schedule="+f.Schedule, "-raft.ignore="+f.Ignore, "-raft.change="+f.Change, fmt.Sprint("-raft.isolate=", !job.Verbose))
-	command.Env = append(append(command.Env, runner.ReplayVar+"="+job.Replay, job.Variable+"="+string(subject), runner.ServeVar+"="+os.Getenv(runner.ServeVar),
+	command.Env = append(append(command.Env, gotest.ReplayVar+"="+job.Replay, job.Variable+"="+string(subject), gotest.ServeVar+"="+os.Getenv(gotest.ServeVar),
 		"GOMAXPROCS="+cmp.Or(os.Getenv("GOMAXPROCS"), "1")), job.Env...) // the other processors run other scenarios
 	command.Stdout, command.Stderr = output, io.MultiWriter(output, printer{stdout})
 	return output, command.Run()

@@ -14,10 +14,10 @@ import (
 
 	"github.com/raftcheck/raftcheck/internal/cli"
 	"github.com/raftcheck/raftcheck/internal/results"
-	"github.com/raftcheck/raftcheck/internal/runner"
+	"github.com/raftcheck/raftcheck/internal/scenario"
 )
 
-func all(runner.Scenario) bool { return true }
+func all(scenario.Scenario) bool { return true }
 
 // endEnv ends the test binary: "exit" at once, and a directory when it has a result.
 const endEnv = "LAUNCH_TEST_END"

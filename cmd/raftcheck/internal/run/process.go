@@ -18,7 +18,7 @@ import (
 	"github.com/raftcheck/raftcheck/internal/cli"
 	"github.com/raftcheck/raftcheck/internal/process"
 	"github.com/raftcheck/raftcheck/internal/results"
-	"github.com/raftcheck/raftcheck/internal/runner"
+	"github.com/raftcheck/raftcheck/internal/scenario"
 	"github.com/raftcheck/raftcheck/raftiface"
 )
 
@@ -52,7 +52,7 @@ func test(ctx context.Context, args []string, stdout io.Writer) (exit int, err e
 		f.Run, f.Lenient = shortScenarios, true
 	}
 	defer f.Close()
-	if err := f.Check(func(runner.Scenario) bool { return true }); err != nil {
+	if err := f.Check(func(scenario.Scenario) bool { return true }); err != nil {
 		return cli.NotChecked, err
 	}
 	impl, err := node.Implementation(command)

@@ -1,4 +1,4 @@
-package runner
+package gotest
 
 import (
 	"encoding/json"

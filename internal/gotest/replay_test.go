@@ -1,4 +1,4 @@
-package runner
+package gotest
 
 import (
 	"fmt"
@@ -104,7 +104,7 @@ func TestFailureAfterEarlierRuns(t *testing.T) {
 func TestFailureThatDoesNotReplay(t *testing.T) {
 	out, passed := runTests(t, "OtherTrace", "-raft.artifacts="+t.TempDir())
 	require.False(t, passed)
-	require.Regexp(t, `replayed:  not replayed: first difference at event \d+\n\s+first run:   0\.\d{6}s  halt     1\n\s+second run:  0\.\d{6}s  halt     2\n\s+to let each seed repeat: go run github.com/raftcheck/raftcheck/cmd/raftcheck exact -- go test github.com/raftcheck/raftcheck/internal/runner\n`, out)
+	require.Regexp(t, `replayed:  not replayed: first difference at event \d+\n\s+first run:   0\.\d{6}s  halt     1\n\s+second run:  0\.\d{6}s  halt     2\n\s+to let each seed repeat: go run github.com/raftcheck/raftcheck/cmd/raftcheck exact -- go test github.com/raftcheck/raftcheck/internal/gotest\n`, out)
 
 	out, _ = runTests(t, "OtherTrace", "-child.resultsonly", "-raft.artifacts="+t.TempDir())
 	require.NotContains(t, out, "replayed")

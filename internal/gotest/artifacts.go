@@ -1,4 +1,4 @@
-package runner
+package gotest
 
 import (
 	"bytes"
@@ -8,19 +8,20 @@ import (
 	"strings"
 	"sync"
 
+	"github.com/raftcheck/raftcheck/internal/report/markdown"
 	"github.com/raftcheck/raftcheck/internal/results"
 	"github.com/raftcheck/raftcheck/internal/runfile"
 )
 
 // files returns the files about a run. The report has more sections, if any are given.
-func (e *execution) files(more ...section) map[string][]byte {
+func (e *execution) files(more ...markdown.Section) map[string][]byte {
 	data := e.runFile()
 	if len(e.Hints) > 0 {
-		more = append([]section{{"Hints", strings.Join(e.Hints, "\n")}}, more...)
+		more = append([]markdown.Section{{Title: "Hints", Text: strings.Join(e.Hints, "\n")}}, more...)
 	}
 	var run, history bytes.Buffer
 	data.Write(&run)
-	files := map[string][]byte{runfile.ReportName: []byte(markdown(data, more...)), runfile.Name: run.Bytes()}
+	files := map[string][]byte{runfile.ReportName: []byte(markdown.Report(data, more...)), runfile.Name: run.Bytes()}
 	if e.result.Trace != nil {
 		var trace bytes.Buffer
 		for _, event := range e.result.Trace.Events() {

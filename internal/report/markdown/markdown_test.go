@@ -1,4 +1,4 @@
-package runner
+package markdown
 
 import (
 	"fmt"
@@ -110,8 +110,8 @@ func TestMessagesOfServices(t *testing.T) {
 // TestGroupsInReports has a run with several Raft groups. The report names the group of each replica.
 func TestGroupsInReports(t *testing.T) {
 	f := &runfile.File{Replicas: 4, Groups: [][]int{{0}, {1, 2, 3}}, Events: []runfile.Event{message(1, trace.Sent, 1, 2, "a", "")}, Status: make([]rules.Status, 4)}
-	require.Contains(t, markdown(f), "\n| 3 g1 | down |")
-	require.Regexp(t, "replica 0 g0 +replica 1 g1 +replica 2 g1", markdown(f))
+	require.Contains(t, Report(f), "\n| 3 g1 | down |")
+	require.Regexp(t, "replica 0 g0 +replica 1 g1 +replica 2 g1", Report(f))
 }
 
 func TestLinesAreNotTooWide(t *testing.T) {
@@ -128,7 +128,7 @@ func TestLinesAreNotTooWide(t *testing.T) {
 }
 
 func TestMarkdown(t *testing.T) {
-	report := markdown(twoVotes(), section{"Events", "it was a dark night"})
+	report := Report(twoVotes(), Section{"Events", "it was a dark night"})
 	for _, want := range []string{
 		"# s/Votes, seed 7: Election Safety violated at 0.012000s\n", "Election Safety: one leader a term.\n\n```\n0 leads\n2 leads\n```",
 		"Votes last. (§5.2)\n\nThis command repeats the run of `my'raft 1`:\n\n```\ngo test -raft.seed=7\n```",
@@ -149,7 +149,7 @@ func TestMarkdownIsBounded(t *testing.T) {
 	for i := range f.Events {
 		f.Events[i].Short += long
 	}
-	issue := markdown(f, section{"Events", long}, section{"schedule.json", "x" + strings.Repeat("é", maxBlock)})
+	issue := Report(f, Section{"Events", long}, Section{"schedule.json", "x" + strings.Repeat("é", maxBlock)})
 	require.Less(t, len(issue), 65_536)
 	require.True(t, strings.Contains(issue, "````\né```\n"), "a longer fence")
 	require.True(t, strings.Contains(issue, "\n… cut short\n````\n"), "its end")

@@ -1,4 +1,4 @@
-package runner
+package gotest
 
 import (
 	"cmp"
@@ -20,6 +20,7 @@ import (
 	"github.com/raftcheck/raftcheck/internal/cluster"
 	"github.com/raftcheck/raftcheck/internal/results"
 	"github.com/raftcheck/raftcheck/internal/rules"
+	"github.com/raftcheck/raftcheck/internal/scenario"
 	"github.com/raftcheck/raftcheck/internal/terminal"
 	"github.com/raftcheck/raftcheck/raftiface"
 )
@@ -49,7 +50,7 @@ const (
 
 // Run tests an implementation with a suite. Each scenario is a subtest, which runs the seeds
 // that the flags select.
-func Run(t *testing.T, impl raftiface.Implementation, suite Suite) {
+func Run(t *testing.T, impl raftiface.Implementation, suite scenario.Suite) {
 	t.Helper()
 	if err := impl.Validate(); err != nil {
 		t.Fatal(err)
@@ -59,7 +60,7 @@ func Run(t *testing.T, impl raftiface.Implementation, suite Suite) {
 }
 
 // RunService tests a service with a suite for whole services, like [Run].
-func RunService(t *testing.T, service raftiface.Service, suite Suite) {
+func RunService(t *testing.T, service raftiface.Service, suite scenario.Suite) {
 	t.Helper()
 	if err := service.Validate(); err != nil {
 		t.Fatal(err)
@@ -68,7 +69,7 @@ func RunService(t *testing.T, service raftiface.Service, suite Suite) {
 	runSuite(t, service.Implementation(), &service, suite)
 }
 
-func runSuite(t *testing.T, impl raftiface.Implementation, service *raftiface.Service, suite Suite) {
+func runSuite(t *testing.T, impl raftiface.Implementation, service *raftiface.Service, suite scenario.Suite) {
 	t.Helper()
 	atOnce := *isolateFlag && isCommand() && !isChild() // this process only waits for those of the scenarios
 	if atOnce {
@@ -171,7 +172,7 @@ type test struct {
 	impl     raftiface.Implementation
 	service  *raftiface.Service // of a suite for whole services; otherwise nil
 	suite    string
-	scenario Scenario
+	scenario scenario.Scenario
 	ignored  []rules.Property // message rules that do not fail a run
 	changes  []cluster.Change
 	began    time.Time
@@ -332,20 +333,20 @@ func (s *test) runSeed(seed uint64, full quota) run {
 type execution struct {
 	results.Run
 	impl     raftiface.Implementation
-	scenario Scenario // as it was with this seed
+	scenario scenario.Scenario // as it was with this seed
 	result   *rules.Result
 }
 
 // RunSeed runs a scenario once. Unlike [Run], it ignores the flags, and it neither reports
 // a failure nor fails the test.
-func RunSeed(t *testing.T, impl raftiface.Implementation, suite string, sc Scenario, seed uint64) (results.Run, *rules.Result) {
+func RunSeed(t *testing.T, impl raftiface.Implementation, suite string, sc scenario.Scenario, seed uint64) (results.Run, *rules.Result) {
 	s := &test{T: t, impl: impl, suite: suite, scenario: sc, began: time.Now()}
 	e := s.execute(sc, seed, false)
 	return e.Run, e.result
 }
 
 // execute runs a scenario once. With contents, the trace has the contents of messages.
-func (s *test) execute(sc Scenario, seed uint64, contents bool) *execution {
+func (s *test) execute(sc scenario.Scenario, seed uint64, contents bool) *execution {
 	begin := time.Now()
 	name := sc.Name
 	if sc.Vary != nil {
@@ -366,7 +367,7 @@ func (s *test) execute(sc Scenario, seed uint64, contents bool) *execution {
 }
 
 // play runs a scenario on a new cluster.
-func (s *test) play(sc Scenario, seed uint64, contents bool) *rules.Result {
+func (s *test) play(sc scenario.Scenario, seed uint64, contents bool) *rules.Result {
 	limits := bubble.Limits{Timeout: cmp.Or(s.impl.Timeout, timeout), Memory: memory}
 	config := cluster.Config{
 		Implementation: s.impl, Replicas: sc.Replicas, Members: sc.Members, Seed: seed, SnapshotEvery: sc.SnapshotEvery,

@@ -1,4 +1,4 @@
-// Package runner runs scenarios with the seeds that the flags select, and reports their
+// Package gotest runs scenarios with the seeds that the flags select, and reports their
 // results.
 //
 // A suite is a table of [Scenario] values, and [Run] tests an implementation with one
@@ -45,4 +45,4 @@
 //	go test ./suites/election -raft.seeds=100
 //
 // "go test ./suites/election -args -h" lists them.
-package runner
+package gotest

@@ -1,4 +1,5 @@
-package runner
+// Package markdown writes report.md from the data of a run.
+package markdown
 
 import (
 	"fmt"
@@ -19,12 +20,12 @@ import (
 // GitHub, which takes 65,536 characters.
 const maxBlock = 8 << 10
 
-// A section is a part of a report with a title.
-type section struct{ title, text string }
+// A Section is a part of a report with a title.
+type Section struct{ Title, Text string }
 
-// markdown describes a run in Markdown: what failed, the first invalid message, the state of
+// Report describes a run in Markdown: what failed, the first invalid message, the state of
 // the replicas, the messages around the failure, and the command that repeats the run.
-func markdown(f *runfile.File, more ...section) string {
+func Report(f *runfile.File, more ...Section) string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "# %s/%s, seed %d: ", f.Suite, f.Scenario, f.Seed)
 	if f.Failure == nil {
@@ -45,7 +46,7 @@ func markdown(f *runfile.File, more ...section) string {
 		fmt.Fprintf(&b, "## Last faults\n\n%s", block(text.String()))
 	}
 	for _, s := range more {
-		fmt.Fprintf(&b, "## %s\n\n%s", s.title, block(s.text))
+		fmt.Fprintf(&b, "## %s\n\n%s", s.Title, block(s.Text))
 	}
 	name := strings.TrimSpace(f.Implementation.Name + " " + f.Implementation.Version)
 	fmt.Fprintf(&b, "## Scenario\n\n%s (%s)\n\nThis command repeats the run of `%s`:\n\n%s", f.Claim, f.Paper,

@@ -1,4 +1,4 @@
-package runner
+package gotest
 
 import (
 	"bytes"
@@ -19,8 +19,10 @@ import (
 	"github.com/raftcheck/raftcheck/internal/bubble"
 	"github.com/raftcheck/raftcheck/internal/process"
 	"github.com/raftcheck/raftcheck/internal/project"
+	"github.com/raftcheck/raftcheck/internal/report/markdown"
 	"github.com/raftcheck/raftcheck/internal/rules"
 	"github.com/raftcheck/raftcheck/internal/runfile"
+	"github.com/raftcheck/raftcheck/internal/scenario"
 )
 
 // replay repeats a failed run in a new process, and returns the run to report and a sentence
@@ -103,10 +105,10 @@ const shrinkFor = 30 * time.Second
 func (s *test) reduce(e *execution) *run {
 	begin := time.Now()
 	isSame := func(a *rules.Result) bool { return a.Failure != nil && a.Failure.Property == e.Failure.Property }
-	found := e.scenario.Reduce(Reduction{
+	found := e.scenario.Reduce(scenario.Reduction{
 		Failure: *e.Failure,
 		Spent:   func() bool { return time.Since(begin) > shrinkFor },
-		Fails: func(candidate Scenario) *rules.Result {
+		Fails: func(candidate scenario.Scenario) *rules.Result {
 			if s.impl.Supports(candidate.Replicas) {
 				if a := s.execute(candidate, *candidate.Seed, false).result; isSame(a) {
 					return a
@@ -122,7 +124,7 @@ func (s *test) reduce(e *execution) *run {
 	file := filepath.Join(artifactsDir(e.Run), runfile.SmallerDir, runfile.ScheduleName)
 	smaller.Replay = s.replaySmaller(path.Dir(s.Name())+"/"+found.Test, smaller.Seed, found.Flag, file)
 	events := strings.Join(smaller.mainEvents(), "\n")
-	r := &run{Run: smaller.Run, Files: smaller.files(section{"Events", events}, section{runfile.ScheduleName, string(found.Content)})}
+	r := &run{Run: smaller.Run, Files: smaller.files(markdown.Section{Title: "Events", Text: events}, markdown.Section{Title: runfile.ScheduleName, Text: string(found.Content)})}
 	r.Files[runfile.ScheduleName] = found.Content
 	r.Text = fmt.Sprintf("%s, in %.1f s\n  replay:    %s\n  events:\n    %s", found.Summary, time.Since(begin).Seconds(), smaller.Replay, strings.ReplaceAll(events, "\n", "\n    "))
 	return r

@@ -1,4 +1,4 @@
-package runner
+package gotest
 
 import (
 	"path/filepath"
@@ -29,7 +29,7 @@ func TestReport(t *testing.T) {
           messages:  16 of 16 could be read, all valid
           class:     safety
           scenario:  Two is two. (§0)
-          replay:    go test github.com/raftcheck/raftcheck/internal/runner -run '^TestChild$/^Fails$' -count=1 -v -raft.seed=3
+          replay:    go test github.com/raftcheck/raftcheck/internal/gotest -run '^TestChild$/^Fails$' -count=1 -v -raft.seed=3
           replayed:  same trace (53 events)
           report:    ` + dir + `/report.md
 `

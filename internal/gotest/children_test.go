@@ -1,4 +1,4 @@
-package runner
+package gotest
 
 import (
 	"encoding/json"
@@ -18,7 +18,6 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/raftcheck/raftcheck/internal/rules"
 	"github.com/raftcheck/raftcheck/internal/runfile"
 )
 
@@ -207,43 +206,4 @@ func TestReadRunsOfEndedProcess(t *testing.T) {
 		}, func(err error) { t.Error(err) }))
 		require.Len(t, seeds, 100)
 	})
-}
-
-// TestOnlyTheRuntimeRunsOutOfMemory tells a machine without memory from an implementation that only says so.
-func TestOnlyTheRuntimeRunsOutOfMemory(t *testing.T) {
-	for output, external := range map[string]bool{
-		"fatal error: out of memory":                   true,
-		"fatal error: runtime: cannot allocate memory": true,
-		"panic: out of memory":                         false,
-		"out of memory (signal: killed)":               false,
-	} {
-		require.Equal(t, external, exit{errors.New("exit status 2"), output + "\n"}.failure().External, output)
-	}
-}
-
-func TestDataRace(t *testing.T) {
-	f := exit{errors.New("exit status 66"), `something the implementation printed
-==================
-WARNING: DATA RACE
-Write at 0x00c000000588 by goroutine 163:
-  6.5840/raft.(*Raft).campaign()
-      /home/a student/raft/raft.go:160 +0x3b
-  6.5840/raft.(*Raft).tick()
-      /home/a student/raft/raft.go:155 +0x1bc
-
-Previous read at 0x00c000000588 by goroutine 16:
-  6.5840/raft.(*Raft).GetState()
-      /home/a student/raft/raft.go:110 +0x45
-
-Goroutine 163 (running) created at:
-  time.goFunc()
-      /usr/local/go/src/time/sleep.go:215 +0x44
-==================
-`}.failure()
-	require.Equal(t, rules.NoRace, f.Property)
-	require.Equal(t, []string{
-		"Write in 6.5840/raft.(*Raft).campaign (/home/a student/raft/raft.go:160)",
-		"Previous read in 6.5840/raft.(*Raft).GetState (/home/a student/raft/raft.go:110)",
-	}, f.Facts)
-	require.Contains(t, f.Detail, "time.goFunc")
 }

@@ -1,4 +1,14 @@
-package runner
+// Package scenario has the types in which the suites are written. A suite is a table of scenarios. The scenario itself
+// is a function that calls methods of [cluster.Cluster]:
+//
+//	func leaderLoss(c *cluster.Cluster) {
+//		c.Commit(3)
+//		leader := c.CheckOneLeader()
+//		c.Disconnect(leader)
+//		c.CheckOneLeader()
+//		c.Commit(2)
+//	}
+package scenario
 
 import (
 	"fmt"
@@ -49,7 +59,7 @@ type Scenario struct {
 	// Run is the scenario itself. It calls methods of the cluster, on one goroutine. The
 	// first failure ends it.
 	Run func(c *cluster.Cluster)
-	// Service replaces Run in a scenario for whole services. See [RunService].
+	// Service replaces Run in a scenario for whole services.
 	Service func(c *cluster.Services)
 	// MaxRaftState is [raftiface.ServerEnv.MaxRaftState] for such a scenario. 0 means never.
 	MaxRaftState int
@@ -96,15 +106,15 @@ func (s Suite) Validate() error {
 	for _, sc := range s.Scenarios {
 		switch {
 		case sc.Name == "" || sc.Claim == "" || sc.Paper == "" || sc.Run == nil && sc.Vary == nil && sc.Service == nil:
-			return fmt.Errorf("runner: suite %s: scenario %q needs a name, a claim, a paper section and a function", s.Name, sc.Name)
+			return fmt.Errorf("suite %s: scenario %q needs a name, a claim, a paper section and a function", s.Name, sc.Name)
 		case sc.Replicas < 1:
-			return fmt.Errorf("runner: suite %s: scenario %s has %d replicas, want at least 1", s.Name, sc.Name, sc.Replicas)
+			return fmt.Errorf("suite %s: scenario %s has %d replicas, want at least 1", s.Name, sc.Name, sc.Replicas)
 		case sc.Members < 0 || sc.Members > sc.Replicas || sc.Members > 0 && !sc.Needs.Membership:
-			return fmt.Errorf("runner: suite %s: scenario %s starts with %d members of %d replicas, and needs the feature Membership: %t", s.Name, sc.Name, sc.Members, sc.Replicas, sc.Needs.Membership)
+			return fmt.Errorf("suite %s: scenario %s starts with %d members of %d replicas, and needs the feature Membership: %t", s.Name, sc.Name, sc.Members, sc.Replicas, sc.Needs.Membership)
 		case seen[sc.Name]:
-			return fmt.Errorf("runner: suite %s has two scenarios called %s", s.Name, sc.Name)
+			return fmt.Errorf("suite %s has two scenarios called %s", s.Name, sc.Name)
 		case sc.SnapshotEvery > 0 && !sc.Needs.Snapshots:
-			return fmt.Errorf("runner: suite %s: scenario %s takes snapshots but does not need the feature", s.Name, sc.Name)
+			return fmt.Errorf("suite %s: scenario %s takes snapshots but does not need the feature", s.Name, sc.Name)
 		}
 		seen[sc.Name] = true
 	}

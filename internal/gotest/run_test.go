@@ -1,4 +1,4 @@
-package runner
+package gotest
 
 import (
 	"flag"
@@ -16,6 +16,7 @@ import (
 	"github.com/raftcheck/raftcheck/internal/cluster"
 	"github.com/raftcheck/raftcheck/internal/results"
 	"github.com/raftcheck/raftcheck/internal/runfile"
+	"github.com/raftcheck/raftcheck/internal/scenario"
 	"github.com/raftcheck/raftcheck/raft"
 	"github.com/raftcheck/raftcheck/raftiface"
 )
@@ -54,8 +55,8 @@ func TestChild(t *testing.T) {
 		{Scenario: "child/KnownOther", Property: "Claim", Facts: "^three is", Reason: "it counts three wrong", Rare: true},
 		{Scenario: "child/KnownMostly", Property: "Claim", Facts: "^seed [1-9] ", Reason: "it counts to ten only"},
 	}
-	named := func(name string, scenario func(c *cluster.Cluster)) Scenario {
-		return Scenario{Name: name, Claim: "Two is two.", Paper: "§0", Replicas: 3, Run: scenario}
+	named := func(name string, steps func(c *cluster.Cluster)) scenario.Scenario {
+		return scenario.Scenario{Name: name, Claim: "Two is two.", Paper: "§0", Replicas: 3, Run: steps}
 	}
 	passes := func(c *cluster.Cluster) { c.Commit(3) }
 	fails := func(c *cluster.Cluster) {
@@ -69,7 +70,7 @@ func TestChild(t *testing.T) {
 	four.Replicas = 4
 	reducible := named("Reducible", failsAfter(12))
 	reducible.Reduce = fewerCommits(reducible)
-	Run(t, impl, Suite{Name: "child", Scenarios: []Scenario{
+	Run(t, impl, scenario.Suite{Name: "child", Scenarios: []scenario.Scenario{
 		named("Passes", passes),
 		named("Fails", fails),
 		needs,
@@ -154,8 +155,8 @@ func failsAfter(commits int) func(c *cluster.Cluster) {
 }
 
 // fewerCommits reduces failsAfter: it tries ever smaller numbers of commits.
-func fewerCommits(sc Scenario) func(Reduction) Reduced {
-	return func(r Reduction) Reduced {
+func fewerCommits(sc scenario.Scenario) func(scenario.Reduction) scenario.Reduced {
+	return func(r scenario.Reduction) scenario.Reduced {
 		seed, smallest, runs := uint64(11), sc, 0
 		for commits := 11; !r.Spent(); commits-- {
 			candidate := sc
@@ -166,7 +167,7 @@ func fewerCommits(sc Scenario) func(Reduction) Reduced {
 			}
 			smallest = candidate
 		}
-		return Reduced{Scenario: smallest, Content: []byte("{}"), Test: "Schedule", Flag: "-child.schedule", Summary: fmt.Sprintf("in %d runs", runs)}
+		return scenario.Reduced{Scenario: smallest, Content: []byte("{}"), Test: "Schedule", Flag: "-child.schedule", Summary: fmt.Sprintf("in %d runs", runs)}
 	}
 }
 
@@ -232,14 +233,14 @@ func TestReasonsToSkip(t *testing.T) {
 	require.True(t, passed)
 	require.Contains(t, out, "child/Four needs 4 replicas, but raftcheck/raft supports only clusters of [3 5]")
 
-	reason := func(impl raftiface.Implementation, sc Scenario) string {
+	reason := func(impl raftiface.Implementation, sc scenario.Scenario) string {
 		s := test{impl: impl, suite: "s", scenario: sc}
 		reason, _ := s.reasonToSkip()
 		return reason
 	}
 	young := raftiface.Implementation{Name: "young", ElectionsOnly: true}
-	require.Equal(t, "s/Log needs a log, but young only elects leaders", reason(young, Scenario{Name: "Log", Replicas: 3}))
-	require.Empty(t, reason(young, Scenario{Name: "Vote", Replicas: 3, ElectionsOnly: true}))
+	require.Equal(t, "s/Log needs a log, but young only elects leaders", reason(young, scenario.Scenario{Name: "Log", Replicas: 3}))
+	require.Empty(t, reason(young, scenario.Scenario{Name: "Vote", Replicas: 3, ElectionsOnly: true}))
 }
 
 func TestKnownIssues(t *testing.T) {
@@ -352,29 +353,4 @@ func read(t *testing.T, dir, name string) string {
 	data, err := os.ReadFile(filepath.Join(dir, name))
 	require.NoError(t, err)
 	return string(data)
-}
-
-func TestSuiteValidate(t *testing.T) {
-	good := Scenario{Name: "Scenario", Claim: "It works.", Paper: "§5", Replicas: 3, Run: func(*cluster.Cluster) {}}
-	require.NoError(t, Suite{Name: "test", Scenarios: []Scenario{good}}.Validate())
-
-	for want, change := range map[string]func(*Scenario){
-		`scenario "" needs a name, a claim, a paper section and a function`:         func(sc *Scenario) { sc.Name = "" },
-		`scenario "Scenario" needs a name, a claim, a paper section and a function`: func(sc *Scenario) { sc.Claim = "" },
-		`scenario Scenario has 0 replicas, want at least 1`:                         func(sc *Scenario) { sc.Replicas = 0 },
-		`scenario Scenario takes snapshots but does not need the feature`:           func(sc *Scenario) { sc.SnapshotEvery = 1 },
-	} {
-		bad := good
-		change(&bad)
-		require.ErrorContains(t, Suite{Name: "test", Scenarios: []Scenario{bad}}.Validate(), want)
-	}
-	for _, change := range []func(*Scenario){
-		func(sc *Scenario) { sc.Paper = "" },
-		func(sc *Scenario) { sc.Run = nil },
-	} {
-		bad := good
-		change(&bad)
-		require.Error(t, Suite{Name: "test", Scenarios: []Scenario{bad}}.Validate())
-	}
-	require.ErrorContains(t, Suite{Name: "test", Scenarios: []Scenario{good, good}}.Validate(), "two scenarios called Scenario")
 }
