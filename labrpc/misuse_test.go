@@ -259,7 +259,7 @@ func TestReportIsOptional(t *testing.T) {
 
 func TestMisusedServe(t *testing.T) {
 	unnamed := struct{ handlers }{}
-	const hint = ". If another type has the handlers of a Raft, add the method RPCReceiver() any"
+	const hint = ". If another type has the handlers of a Raft, add the method Receivers() []any"
 	tests := []struct {
 		name      string
 		receivers []any

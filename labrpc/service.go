@@ -176,7 +176,7 @@ func collectMethods(receivers []any) (map[string]method, error) {
 			return nil, err
 		}
 		if len(methods) == 0 {
-			return nil, fmt.Errorf("labrpc: %T has no exported method of RPC shape, %s. If another type has the handlers of a Raft, add the method RPCReceiver() any", r, methodShape)
+			return nil, fmt.Errorf("labrpc: %T has no exported method of RPC shape, %s. If another type has the handlers of a Raft, add the method Receivers() []any", r, methodShape)
 		}
 		for _, name := range slices.Sorted(maps.Keys(methods)) {
 			if _, taken := all[name]; taken {

@@ -216,7 +216,7 @@ func run(t *testing.T, binary string, p *patch, scenarios string, seed, seeds in
 func TestPatched(t *testing.T) {
 	gotest.ResultsOnly = true
 	if service, ok := patchedServices[os.Getenv(patchVar)]; ok {
-		service.Timeout = 3 * time.Second
+		service.WallTimeout = 3 * time.Second
 		suites.RunService(t, service)
 		return
 	}
@@ -224,6 +224,6 @@ func TestPatched(t *testing.T) {
 	if !ok {
 		t.Skip("TestPatches runs this test")
 	}
-	impl.Timeout = 3 * time.Second
+	impl.WallTimeout = 3 * time.Second
 	suites.Run(t, impl)
 }

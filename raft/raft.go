@@ -72,11 +72,13 @@ func Implementation() raftiface.Implementation {
 			return r, nil
 		},
 		Features: raftiface.Features{Snapshots: true},
-		Timing: raftiface.Timing{
-			Election:  raftiface.DefaultElection,
-			Heartbeat: heartbeatInterval,
+		Options: raftiface.Options{
+			Timing: raftiface.Timing{
+				Election:  raftiface.DefaultElection,
+				Heartbeat: heartbeatInterval,
+			},
+			Efficient: true,
 		},
-		Efficient: true,
 	}
 }
 

@@ -2,7 +2,7 @@
 // test it.
 //
 // An [Implementation] describes your Raft: its name, a Make function that starts a
-// replica from an [Env], and what it supports (features, timing, known issues). The
+// replica from an [Env], and what it supports ([Features] and [Options]). The
 // suites start a cluster of replicas on a simulated network, run a replicated key-value
 // service on it, and check the results.
 //
@@ -132,10 +132,10 @@
 // like any other.
 //
 // Handlers run on goroutines of their own, several at a time. If another value has the
-// handlers, implement [RPCReceiver].
+// handlers, implement [Wrapper].
 //
 // The suites also check the content of messages. A run fails at the first message that no
 // correct Raft sends. Package [github.com/raftcheck/raftcheck/internal/rules] lists the
 // rules. Messages whose fields have the names of Figure 2 of the paper, in any spelling,
-// need no preparation. For other messages, set [Implementation.Translate].
+// need no preparation. For other messages, set [Options.Translate].
 package raftiface

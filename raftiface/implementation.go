@@ -5,9 +5,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"reflect"
-	"regexp"
 	"slices"
-	"time"
 )
 
 // Env contains everything outside the replica that it may use.
@@ -53,8 +51,6 @@ type Implementation struct {
 	// Features are what the implementation offers beyond Start and GetState.
 	// Scenarios that need other features are skipped, and the output says so.
 	Features Features
-	// Timing is what the suites may assume about elections and heartbeats.
-	Timing Timing
 	// Sizes are the cluster sizes that the implementation supports; empty means
 	// all. Scenarios with other sizes are skipped, and the output says so. For
 	// example, a lab's Raft never runs in a cluster of one, two or four.
@@ -70,33 +66,12 @@ type Implementation struct {
 	// The limit on the size of the saved state grows accordingly. With a large
 	// value, no scenario sends a snapshot, so also test with a small one.
 	TrailingEntries int
-	// Translate describes a message in the paper's terms. It gets the method, the
-	// content, and whether the message is the reply to a [Peer.Call]. It returns ok
-	// false if it does not know the message. The suites compare the messages of a
-	// run to find those that no correct Raft sends.
-	//
-	// Translate may be nil if the fields of the messages have the names of Figure
-	// 2, in any spelling. A result names the messages that could not be read. Translate
-	// is called on the goroutines that send, and must not keep references to the content.
-	Translate func(method string, content any, reply bool) (m Message, ok bool)
 	// CallsAtMostOnce means that the Raft relies on a transport, such as gRPC or HTTP,
 	// that handles the request of a [Peer.Call] at most once. The network then never
 	// duplicates these requests. It still duplicates datagrams.
 	CallsAtMostOnce bool
-	// Timeout is the real time that a run may take without progress before it
-	// fails. 0 means 8 seconds. An implementation that waits for other processes
-	// needs more. The whole run may use 20 times as much processor time.
-	Timeout time.Duration
-	// Efficient means that a scenario fails if the replicas need more messages, bytes
-	// or storage than usual implementations. Otherwise the cost is only reported,
-	// because a slow Raft can be correct.
-	Efficient bool
-	// MayLeak means that goroutines may still run after Kill has returned.
-	MayLeak bool
-	// Known lists expected failures. Their scenarios still run, and the failure is
-	// reported as known. A scenario that passes is an error unless the issue is
-	// Rare, so that the list stays correct.
-	Known []KnownIssue
+	// Options are what a Raft has in common with a [Service].
+	Options
 }
 
 // Supports reports whether the implementation supports clusters of the given size.
@@ -130,12 +105,6 @@ type Features struct {
 	// A new member can join as a learner and become a voter later. A voter can
 	// become a learner.
 	Learners bool
-	// UnlockedSaves: while a goroutine of the replica is in [Persister.Save], it
-	// holds no mutex that another goroutine waits for. The suites then simulate
-	// slow storage by a Save that takes time. Otherwise they delay the replica's
-	// messages after each Save, because virtual time cannot pass while a goroutine
-	// waits for a mutex. Most Rafts hold theirs while they save.
-	UnlockedSaves bool
 }
 
 // Lacking returns the names of the features that are needed but not declared, in
@@ -150,65 +119,6 @@ func (f Features) Lacking(needed Features) (names []string) {
 	return names
 }
 
-// Timing limits how long a scenario waits, in virtual time on a network without
-// faults. A zero field has its default.
-type Timing struct {
-	// Election is the longest time from the loss of a leader until a quorum of
-	// connected replicas has a new one. The default is 5 s.
-	Election time.Duration
-	// Heartbeat is the longest time between two messages of a leader to a follower.
-	// The default is 100 ms, or the measured time between heartbeats if that is longer.
-	Heartbeat time.Duration
-}
-
-// These are the 6.824 lab's values: a new leader within five seconds, and at most
-// ten heartbeats per second.
-const (
-	DefaultElection  = 5 * time.Second
-	DefaultHeartbeat = 100 * time.Millisecond
-)
-
-// WithDefaults returns t with the lab's values in place of zero fields.
-func (t Timing) WithDefaults() Timing {
-	if t.Election == 0 {
-		t.Election = DefaultElection
-	}
-	if t.Heartbeat == 0 {
-		t.Heartbeat = DefaultHeartbeat
-	}
-	return t
-}
-
-// KnownIssue declares that an implementation fails a scenario, how, and why. Other
-// failures of that scenario are not expected.
-type KnownIssue struct {
-	// Scenario is the scenario's full name, such as "persistence/Figure8". It is
-	// empty if the issue may appear in any scenario. Then Rare must be true.
-	Scenario string
-	// Property is the violated property as failures print it, such as "State
-	// Machine Safety".
-	Property string
-	// Facts is an optional regular expression (package regexp). At least one of the
-	// failure's facts must match it.
-	Facts string
-	// Reason explains in one sentence what is wrong.
-	Reason string
-	// Address is a link to the reported issue, if there is one.
-	Address string
-	// Rare says that the scenario fails only with some seeds, or not every time
-	// with the same seed.
-	Rare bool
-}
-
-// Matches reports whether a failure is an instance of this issue. The arguments are the
-// scenario's full name, the violated property and the failure's facts.
-func (k KnownIssue) Matches(scenario, property string, facts []string) bool {
-	if k.Scenario != "" && k.Scenario != scenario || k.Property != property {
-		return false
-	}
-	return k.Facts == "" || slices.ContainsFunc(facts, regexp.MustCompile(k.Facts).MatchString)
-}
-
 // Validate returns an error that lists everything in the description that is
 // missing or contradictory.
 func (impl Implementation) Validate() error {
@@ -220,35 +130,14 @@ func (impl Implementation) Validate() error {
 	if impl.Make == nil {
 		fail("raftiface: Implementation.Make is nil; it must start a replica")
 	}
-	if impl.Timing.Election < 0 || impl.Timing.Heartbeat < 0 {
-		fail("raftiface: Implementation.Timing has a negative duration: election %v, heartbeat %v",
-			impl.Timing.Election, impl.Timing.Heartbeat)
-	}
-	if impl.Timeout < 0 {
-		fail("raftiface: Implementation.Timeout is negative: %v", impl.Timeout)
-	}
-	t := impl.Timing.WithDefaults()
-	if t.Heartbeat >= t.Election {
-		fail("raftiface: Implementation.Timing: heartbeat %v is not below election %v", t.Heartbeat, t.Election)
-	}
 	if f := impl.Features; (f.JointConsensus || f.Learners) && !f.Membership {
-		fail("raftiface: Implementation.Features declare JointConsensus %t and Learners %t, but not Membership", f.JointConsensus, f.Learners)
+		fail("raftiface: Implementation.Features declare JointConsensus %t and Learners %t, but not Membership",
+			f.JointConsensus, f.Learners)
 	}
 	for _, n := range impl.Sizes {
 		if n < 1 {
 			fail("raftiface: Implementation.Sizes has %d; a cluster has at least one replica", n)
 		}
 	}
-	for i, k := range impl.Known {
-		if k.Property == "" || k.Reason == "" {
-			fail("raftiface: Implementation.Known[%d] needs a property and a reason; got %q and %q", i, k.Property, k.Reason)
-		}
-		if k.Scenario == "" && !k.Rare {
-			fail("raftiface: Implementation.Known[%d] names no scenario, so it must be Rare", i)
-		}
-		if _, err := regexp.Compile(k.Facts); err != nil {
-			fail("raftiface: Implementation.Known[%d].Facts is not a regular expression: %w", i, err)
-		}
-	}
-	return errors.Join(errs...)
+	return errors.Join(append(errs, impl.Options.Validate())...)
 }

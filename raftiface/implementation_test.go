@@ -48,6 +48,20 @@ func TestValidateImplementation(t *testing.T) {
 	require.ErrorContains(t, raftiface.Implementation{}.Validate(), "Make is nil")
 }
 
+func TestServiceHasTheOptionsOfARaft(t *testing.T) {
+	service := raftiface.Service{
+		Name:      "good",
+		Start:     func(raftiface.ServerEnv) (raftiface.Server, error) { return nil, errors.New("no server") },
+		NewClient: func(raftiface.ClientEnv) raftiface.Client { return nil },
+		Options:   raftiface.Options{Efficient: true, UnlockedSaves: true, WallTimeout: time.Minute},
+	}
+	require.NoError(t, service.Validate())
+	require.Equal(t, service.Options, service.Implementation().Options)
+
+	service.WallTimeout = -time.Second
+	require.ErrorContains(t, service.Validate(), "WallTimeout is negative: -1s")
+}
+
 func TestLacking(t *testing.T) {
 	has := raftiface.Features{Snapshots: true, PreVote: true}
 	require.Empty(t, has.Lacking(raftiface.Features{PreVote: true}))
@@ -87,7 +101,7 @@ func ExampleImplementation() {
 		Version:  "0.1",
 		Make:     func(env raftiface.Env) (raftiface.Raft, error) { return nil, errors.New("to be written") },
 		Features: raftiface.Features{Snapshots: true},
-		Timing:   raftiface.Timing{Election: 2 * time.Second},
+		Options:  raftiface.Options{Timing: raftiface.Timing{Election: 2 * time.Second}},
 	}
 	fmt.Println(impl.Validate())
 	// Output: <nil>

@@ -25,7 +25,7 @@ type EntryID struct{ Index, Term int }
 func (e EntryID) String() string { return fmt.Sprintf("index %d of term %d", e.Index, e.Term) }
 
 // A Message is the content of a message between replicas in the paper's terms. See
-// [Implementation.Translate].
+// [Options.Translate].
 type Message struct {
 	Kind MessageKind
 	// Term is the sender's term as given in the message.

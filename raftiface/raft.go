@@ -83,21 +83,12 @@ type LeaderTransferrer interface {
 	TransferLeadership(to int) bool
 }
 
-// RPCReceiver is implemented by a Raft whose RPC handlers are methods of another
-// value, such as the Raft that it wraps.
-type RPCReceiver interface {
-	// RPCReceiver returns the value whose methods handle the replica's RPCs. They
-	// are registered under the name of its type.
-	RPCReceiver() any
-}
-
-// ApplyWaiter is implemented by a Raft that forwards messages from another apply channel
-// to [Env.ApplyCh], such as an adapter. It must not receive the next message from that
-// channel before the service has finished the last one.
-type ApplyWaiter interface {
-	// Applied is called when the service has finished a message from [Env.ApplyCh]. It
-	// must return immediately.
-	Applied()
+// A Wrapper is a Raft whose RPC handlers are methods of other values, such as the Raft
+// that it wraps.
+type Wrapper interface {
+	// Receivers returns the values whose methods handle the replica's RPCs. Each is
+	// registered under the name of its type.
+	Receivers() []any
 }
 
 // ApplyMsg is a message from a replica to its service: a committed command, a

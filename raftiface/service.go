@@ -3,7 +3,6 @@ package raftiface
 import (
 	"errors"
 	"math/rand/v2"
-	"time"
 )
 
 // ErrMaybe is the error of a client that does not know whether its operation took effect. Any
@@ -27,13 +26,8 @@ type Service struct {
 	Files bool
 	// Shards is set if the service spreads its keys over several groups of servers.
 	Shards *Shards
-	// Timing, Translate, Timeout, MayLeak and Known are those of an [Implementation]. The
-	// messages between the servers are checked as those of a Raft.
-	Timing    Timing
-	Translate func(method string, content any, reply bool) (m Message, ok bool)
-	Timeout   time.Duration
-	MayLeak   bool
-	Known     []KnownIssue
+	// Options are the same as for a Raft. The messages between the servers are checked as those of a Raft.
+	Options
 }
 
 // Shards describes a service whose keys belong to shards. Each shard is stored by one group of servers,
@@ -117,14 +111,13 @@ type Appender interface {
 
 // Implementation describes the Raft of the service, without a way to start it.
 func (s Service) Implementation() Implementation {
-	return Implementation{Name: s.Name, Version: s.Version, Timing: s.Timing, Translate: s.Translate, Timeout: s.Timeout,
-		MayLeak: s.MayLeak, Known: s.Known, CallsAtMostOnce: true}
+	return Implementation{Name: s.Name, Version: s.Version, Options: s.Options, CallsAtMostOnce: true}
 }
 
-// Validate returns an error if the description is not complete.
+// Validate returns an error if the description is not complete, or if an option is invalid.
 func (s Service) Validate() error {
 	if s.Name == "" || s.Start == nil || s.NewClient == nil {
 		return errors.New("raftiface: a Service needs Name, Start and NewClient")
 	}
-	return nil
+	return s.Options.Validate()
 }

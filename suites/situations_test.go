@@ -82,7 +82,7 @@ func TestReferenceReachesEachSituation(t *testing.T) {
 // A wrapped Raft is the reference with some other methods.
 type wrapped struct{ *raft.Raft }
 
-func (r wrapped) RPCReceiver() any { return r.Raft }
+func (r wrapped) Receivers() []any { return []any{r.Raft} }
 
 // wrapping returns the reference with all features, changed by wrap.
 func wrapping(wrap func(r wrapped, env raftiface.Env) raftiface.Raft) raftiface.Implementation {

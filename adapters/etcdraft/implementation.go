@@ -134,9 +134,8 @@ func describe(name string, v variant) raftiface.Implementation {
 		stuck.Facts = waitsForFormer
 	}
 	return raftiface.Implementation{
-		Name:      name,
-		Version:   version,
-		Efficient: true,
+		Name:    name,
+		Version: version,
 		Make: func(env raftiface.Env) (raftiface.Raft, error) {
 			r, err := newRaft(env, v)
 			if err != nil {
@@ -144,10 +143,13 @@ func describe(name string, v variant) raftiface.Implementation {
 			}
 			return r, nil
 		},
-		Features:  v.features(),
-		Timing:    timing,
-		Translate: translate,
-		Known:     []raftiface.KnownIssue{stuck, reusesID},
+		Features: v.features(),
+		Options: raftiface.Options{
+			Timing:    timing,
+			Translate: translate,
+			Known:     []raftiface.KnownIssue{stuck, reusesID},
+			Efficient: true,
+		},
 	}
 }
 

@@ -13,12 +13,18 @@ import (
 // Implementation describes the library with its defaults, which include pre-vote.
 func Implementation() raftiface.Implementation {
 	return raftiface.Implementation{
-		Name: "hashicorp/raft", Version: version(), Efficient: true,
+		Name: "hashicorp/raft", Version: version(),
 		Make: maker(func(*raft.Config) {}),
-		Features: raftiface.Features{Snapshots: true, PreVote: true, CheckQuorum: true, ReadIndex: true, LeaderTransfer: true,
-			Membership: true, Learners: true, UnlockedSaves: true},
-		Timing: raftiface.Timing{Election: 5 * time.Second, Heartbeat: 100 * time.Millisecond},
-		Known:  known,
+		Features: raftiface.Features{
+			Snapshots: true, PreVote: true, CheckQuorum: true, ReadIndex: true, LeaderTransfer: true,
+			Membership: true, Learners: true,
+		},
+		Options: raftiface.Options{
+			Timing:        raftiface.Timing{Election: 5 * time.Second, Heartbeat: 100 * time.Millisecond},
+			UnlockedSaves: true,
+			Efficient:     true,
+			Known:         known,
+		},
 	}
 }
 

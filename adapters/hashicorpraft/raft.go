@@ -32,7 +32,7 @@ var (
 
 	_ raftiface.LeaderTransferrer = (*Raft)(nil)
 	_ raftiface.MembershipChanger = (*Raft)(nil)
-	_ raftiface.RPCReceiver       = (*Raft)(nil)
+	_ raftiface.Wrapper           = (*Raft)(nil)
 )
 
 // start starts a replica with a configuration. It sets the configuration's logger.
@@ -91,8 +91,8 @@ func (memory) ReadSnapshot() []byte  { return nil }
 func (memory) RaftStateSize() int    { return 0 }
 func (memory) SnapshotSize() int     { return 0 }
 
-// RPCReceiver implements [raftiface.RPCReceiver].
-func (r *Raft) RPCReceiver() any { return r.node }
+// Receivers implements [raftiface.Wrapper].
+func (r *Raft) Receivers() []any { return []any{r.node} }
 
 // GetState implements [raftiface.Raft]. The library returns term and role separately, so GetState
 // repeats the calls until the term is the same before and after.

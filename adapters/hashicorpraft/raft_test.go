@@ -53,7 +53,7 @@ func (c *cluster) start(t *testing.T, i int, members raftiface.Membership) {
 		Rand: rand.New(rand.NewPCG(1, uint64(i))), Logf: func(string, ...any) {}})
 	require.NoError(t, err)
 	c.rafts[i] = r.(*Raft)
-	require.NoError(t, node.Serve(c.rafts[i].RPCReceiver()))
+	require.NoError(t, node.Serve(c.rafts[i].Receivers()...))
 	go func() {
 		for {
 			select {

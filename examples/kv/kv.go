@@ -19,7 +19,10 @@ func Service() raftiface.Service { return On(raft.Implementation()) }
 // On describes the service on another Raft, which must support snapshots.
 func On(impl raftiface.Implementation) raftiface.Service {
 	return raftiface.Service{
-		Name: "kv on " + impl.Name, Version: impl.Version, Timing: impl.Timing, Translate: impl.Translate, Timeout: impl.Timeout, MayLeak: impl.MayLeak,
+		Name: "kv on " + impl.Name, Version: impl.Version,
+		Options: raftiface.Options{
+			Timing: impl.Timing, Translate: impl.Translate, WallTimeout: impl.WallTimeout, MayLeak: impl.MayLeak,
+		},
 		Start: func(env raftiface.ServerEnv) (raftiface.Server, error) { return start(env, impl) },
 		NewClient: func(env raftiface.ClientEnv) raftiface.Client {
 			return &Client{servers: env.Servers, id: env.Rand.Int64()}
@@ -97,8 +100,8 @@ func start(env raftiface.ServerEnv, impl raftiface.Implementation) (raftiface.Se
 
 // Receivers implements [raftiface.Server].
 func (s *Server) Receivers() []any {
-	if r, ok := s.raft.(raftiface.RPCReceiver); ok {
-		return []any{r.RPCReceiver(), s}
+	if r, ok := s.raft.(raftiface.Wrapper); ok {
+		return append(r.Receivers(), s)
 	}
 	return []any{s.raft, s}
 }

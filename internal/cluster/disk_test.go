@@ -80,16 +80,16 @@ func TestRemoveCrashPoint(t *testing.T) {
 
 func TestSlowStorage(t *testing.T) {
 	for _, test := range []struct {
-		name     string
-		features raftiface.Features
-		waits    bool
+		name    string
+		options raftiface.Options
+		waits   bool
 	}{
-		{"messages wait", raftiface.Features{}, false},
-		{"Save waits", raftiface.Features{UnlockedSaves: true}, true},
+		{"messages wait", raftiface.Options{}, false},
+		{"Save waits", raftiface.Options{UnlockedSaves: true}, true},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				c := newCluster(Config{Implementation: raftiface.Implementation{Features: test.features}, Replicas: 1, Seed: 1})
+				c := newCluster(Config{Implementation: raftiface.Implementation{Options: test.options}, Replicas: 1, Seed: 1})
 				c.open()
 				defer c.net.Close()
 				c.SlowStorage(0, time.Second)

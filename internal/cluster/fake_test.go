@@ -158,8 +158,8 @@ func (p *fakeRaft) Kill() {
 	}
 }
 
-// RPCReceiver implements [raftiface.RPCReceiver] for types that embed a fakeRaft.
-func (p *fakeRaft) RPCReceiver() any { return p }
+// Receivers implements [raftiface.Wrapper] for types that embed a fakeRaft.
+func (p *fakeRaft) Receivers() []any { return []any{p} }
 
 // Know handles the length of the log that another replica knows.
 func (p *fakeRaft) Know(end *int) {

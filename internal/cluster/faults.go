@@ -160,7 +160,7 @@ func (s *Sim) SlowStorage(node int, d time.Duration) {
 	s.nodes[node].storage.afterSaves(func(saves int) {
 		count()
 		took := s.drawn(d, node, saves)
-		if s.config.Implementation.Features.UnlockedSaves {
+		if s.config.Implementation.UnlockedSaves {
 			s.net.Sleep(took)
 		} else {
 			s.net.Stall(node, took)

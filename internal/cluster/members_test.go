@@ -128,7 +128,7 @@ func (r falseRefusal) ChangeMembership(to raftiface.Membership) bool {
 	return false
 }
 
-func (r falseRefusal) RPCReceiver() any { return r.Raft }
+func (r falseRefusal) Receivers() []any { return []any{r.Raft} }
 
 // TestChangeAfterRefusal elects a leader with a quorum of a configuration that the replicas refused.
 func TestChangeAfterRefusal(t *testing.T) {

@@ -17,7 +17,7 @@ type alwaysLeader struct {
 
 func (r alwaysLeader) GetState() (term int, isLeader bool) { return 1, r.me == 0 }
 
-func (r alwaysLeader) RPCReceiver() any { return r.Raft }
+func (r alwaysLeader) Receivers() []any { return []any{r.Raft} }
 
 func TestLeaderAfterRestart(t *testing.T) {
 	impl := fakeImplementation()

@@ -45,7 +45,7 @@ func (c *Cluster) boot(in *instance) {
 	in.program = r
 	close(made)
 	c.checkFeatures(r.raft)
-	c.serve(in, receiverOf(r.raft))
+	c.serve(in, receiversOf(r.raft)...)
 }
 
 // running returns a replica that is running, or nil.
@@ -112,12 +112,19 @@ func (c *Cluster) checkFeatures(raft raftiface.Raft) {
 	}
 }
 
-// receiverOf returns the value that has the Raft's RPC handlers.
-func receiverOf(raft raftiface.Raft) any {
-	if r, ok := raft.(raftiface.RPCReceiver); ok {
-		return r.RPCReceiver()
+// receiversOf returns the values that have the Raft's RPC handlers.
+func receiversOf(raft raftiface.Raft) []any {
+	if r, ok := raft.(raftiface.Wrapper); ok {
+		return r.Receivers()
 	}
-	return raft
+	return []any{raft}
+}
+
+// An ApplyWaiter is an adapter that forwards messages from another apply channel. It does not receive
+// the next message from that channel before the service has finished the last one.
+type ApplyWaiter interface {
+	// ApplyMsgDone is called when the service has finished a message. It must return at once.
+	ApplyMsgDone()
 }
 
 // applyLoop receives what the Raft delivers until the end of the run. After a crash it drops the
@@ -128,7 +135,7 @@ func (r *replica) applyLoop(made chan struct{}) {
 	case <-r.c.closing:
 		return
 	}
-	waiter, waits := r.raft.(raftiface.ApplyWaiter)
+	waiter, waits := r.raft.(ApplyWaiter)
 	for {
 		select {
 		case msg, open := <-r.applyCh:
@@ -137,7 +144,7 @@ func (r *replica) applyLoop(made chan struct{}) {
 			}
 			r.deliver(msg)
 			if waits {
-				waiter.Applied()
+				waiter.ApplyMsgDone()
 			}
 		case <-r.c.closing:
 			return

@@ -57,7 +57,7 @@ type once struct {
 	killed atomic.Bool
 }
 
-func (r *once) RPCReceiver() any { return r.Raft }
+func (r *once) Receivers() []any { return []any{r.Raft} }
 
 func (r *once) Kill() {
 	close(r.stop)

@@ -90,7 +90,7 @@ type wrapper struct {
 	receiver any
 }
 
-func (w wrapper) RPCReceiver() any { return w.receiver }
+func (w wrapper) Receivers() []any { return []any{w.receiver} }
 
 // A forgetful disk saves nothing.
 type forgetful struct{ raftiface.Persister }
@@ -99,7 +99,7 @@ func (forgetful) Save(_, _ []byte) {}
 
 // runWith commits commands with a Raft that speaks a dialect.
 func runWith[T comparable](t *testing.T, d dialect[T], saves bool) *rules.Result {
-	impl := raftiface.Implementation{Name: "dialect", Timing: raft.Implementation().Timing}
+	impl := raftiface.Implementation{Name: "dialect", Options: raftiface.Options{Timing: raft.Implementation().Timing}}
 	_, isText := any(d.vote).(string)
 	impl.Make = func(env raftiface.Env) (raftiface.Raft, error) {
 		method, peers := map[bool]string{true: "Words.Step", false: "Numbers.Step"}[isText], env.Peers

@@ -18,7 +18,7 @@ import (
 	"github.com/raftcheck/raftcheck/raftiface"
 )
 
-// A Translator is [raftiface.Implementation.Translate].
+// A Translator is [raftiface.Options.Translate].
 type Translator func(method string, content any, reply bool) (m raftiface.Message, ok bool)
 
 // Reader returns a function that sets the field Raft of a message, or the field Unread if it

@@ -85,7 +85,7 @@ func (s *test) reasonToIgnore(f *rules.Failure) string {
 		}
 	}
 	if !s.impl.Efficient && f.Property.Class() == rules.Cost {
-		return "high costs fail only a Raft that sets Implementation.Efficient"
+		return "high costs fail only a Raft that sets Options.Efficient"
 	}
 	return ""
 }

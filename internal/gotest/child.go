@@ -76,7 +76,7 @@ func (s *test) runChild(ctx context.Context, c child, got func(run) error) (exit
 		err = command.Wait()
 		close(ended)
 	}()
-	silence := 15 * cmp.Or(s.impl.Timeout, timeout) // the child's own watchdog is faster if it still works
+	silence := 15 * cmp.Or(s.impl.WallTimeout, timeout) // the child's own watchdog is faster if it still works
 	if err := readRuns(from, ended, silence, got, cancel); err != nil {
 		cancel(err)
 		<-ended

@@ -89,7 +89,7 @@ func TestDescribeMessages(t *testing.T) {
 	require.Contains(t, partly, `  messages:  90 of 100 could be read
     cannot read Raft.Vote{Epoch int}
     not checked, or only in part: Acknowledged Entries, Election Timeout, `)
-	require.Contains(t, partly, "set Implementation.Translate\n")
+	require.Contains(t, partly, "set Options.Translate\n")
 	step := &rules.InvalidMessage{Rule: rules.OneVote, Facts: []string{"replica 1 votes twice"}, Event: trace.Event{Kind: trace.Sent, From: 1, To: 2, Message: &trace.Message{Method: "Vote", Content: "{Granted:true}"}}}
 	require.Equal(t, `  first invalid message: One Vote: a replica votes for at most one candidate in a term, including itself (§5.2)
     replica 1 votes twice

@@ -42,7 +42,7 @@ var (
 var ResultsOnly bool
 
 const (
-	// timeout is the default of [raftiface.Implementation.Timeout].
+	// timeout is the default of [raftiface.Options.WallTimeout].
 	timeout = 8 * time.Second
 	// memory is how many MiB a process may use before a run fails.
 	memory = 2048
@@ -368,7 +368,7 @@ func (s *test) execute(sc scenario.Scenario, seed uint64, contents bool) *execut
 
 // play runs a scenario on a new cluster.
 func (s *test) play(sc scenario.Scenario, seed uint64, contents bool) *rules.Result {
-	limits := bubble.Limits{Timeout: cmp.Or(s.impl.Timeout, timeout), Memory: memory}
+	limits := bubble.Limits{Timeout: cmp.Or(s.impl.WallTimeout, timeout), Memory: memory}
 	config := cluster.Config{
 		Implementation: s.impl, Replicas: sc.Replicas, Members: sc.Members, Seed: seed, SnapshotEvery: sc.SnapshotEvery,
 		Contents: contents, Limits: limits, Ignored: s.ignored, MaxRaftState: sc.MaxRaftState, Groups: sc.Groups, Watch: watch(), Changes: s.changes,

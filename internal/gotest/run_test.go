@@ -46,7 +46,7 @@ func TestChild(t *testing.T) {
 		return r, err
 	}
 	impl.Sizes = []int{3, 5}
-	impl.Efficient, impl.Timeout = !*wastefulFlag, *timeoutFlag
+	impl.Efficient, impl.WallTimeout = !*wastefulFlag, *timeoutFlag
 	ResultsOnly = *resultsOnlyFlag
 	impl.Known = []raftiface.KnownIssue{
 		{Scenario: "child/KnownFails", Property: "Claim", Facts: "^two is", Reason: "it counts wrong", Address: "https://example.com/1"},

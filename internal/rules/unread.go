@@ -93,7 +93,7 @@ func (r *reading) describeGuesses(of parts) string {
 }
 
 // Advice says what to do about messages that raftcheck cannot read, or reads wrongly.
-const Advice = "use the names and types of Figure 2 of the paper in the messages, or set Implementation.Translate"
+const Advice = "use the names and types of Figure 2 of the paper in the messages, or set Options.Translate"
 
 // count counts a message that is sent.
 func (c *Checker) count(m *trace.Message) {

@@ -54,7 +54,7 @@ func check(t *testing.T, all []bug) {
 		t.Run(c.name, func(t *testing.T) {
 			impl := c.implementation()
 			if c.hangs {
-				impl.Timeout = 300 * time.Millisecond
+				impl.WallTimeout = 300 * time.Millisecond
 			}
 			r, result := gotest.RunSeed(t, impl, "broken", c.in, 1)
 			require.NotNil(t, r.Failure, "the scenario passed")

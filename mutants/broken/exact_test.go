@@ -36,7 +36,7 @@ func TestExact(t *testing.T) {
 		enough.Store(false)
 		defer enough.Store(true)
 		impl := implementation(broken)
-		impl.Timeout = 3 * time.Second
+		impl.WallTimeout = 3 * time.Second
 		r, _ := gotest.RunSeed(t, impl, "broken", sc, 1)
 		return r.Failure
 	}

@@ -95,7 +95,7 @@ func TestEnding(t *testing.T) {
 			}
 		}}
 	})
-	impl.Timeout = timeout
+	impl.WallTimeout = timeout
 	ends := func(name string, f func()) scenario.Scenario {
 		return newScenario(name, func(c *cluster.Cluster) {
 			lateFault.Store(&f)

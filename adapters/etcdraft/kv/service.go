@@ -19,8 +19,10 @@ func Service() raftiface.Service {
 		NewClient: func(env raftiface.ClientEnv) raftiface.Client {
 			return &client{servers: env.Servers, id: env.Rand.Int64()}
 		},
-		Timing:    raftiface.Timing{Election: 10 * time.Second, Heartbeat: tick},
-		Translate: etcdraft.Implementation().Translate,
+		Options: raftiface.Options{
+			Timing:    raftiface.Timing{Election: 10 * time.Second, Heartbeat: tick},
+			Translate: etcdraft.Implementation().Translate,
+		},
 	}
 }
 

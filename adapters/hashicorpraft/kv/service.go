@@ -49,8 +49,10 @@ func service(open func(*hashicorpraft.Node, raftiface.ServerEnv) (hashicorpraft.
 		NewClient: func(env raftiface.ClientEnv) raftiface.Client {
 			return &client{servers: env.Servers, id: env.Rand.Int64()}
 		},
-		Timing:  raftiface.Timing{Election: 10 * time.Second, Heartbeat: 200 * time.Millisecond},
-		MayLeak: true, // after a shutdown, the library does not answer all requests
+		Options: raftiface.Options{
+			Timing:  raftiface.Timing{Election: 10 * time.Second, Heartbeat: 200 * time.Millisecond},
+			MayLeak: true, // after a shutdown, the library does not answer all requests
+		},
 	}
 }
 

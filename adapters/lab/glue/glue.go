@@ -10,6 +10,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/raftcheck/raftcheck/internal/cluster"
 	"github.com/raftcheck/raftcheck/raftiface"
 )
 
@@ -55,7 +56,7 @@ func (d Description) Implementation(start func(raftiface.Env) (raftiface.Raft, e
 		Features:      raftiface.Features{Snapshots: d.Snapshots},
 		Sizes:         []int{3, 5, 7}, // those of the labs' own tests
 		ElectionsOnly: d.ElectionsOnly,
-		MayLeak:       true, // the labs' own tests do not check for leaks
+		Options:       raftiface.Options{MayLeak: true}, // the labs' own tests do not check for leaks
 	}
 }
 
@@ -143,9 +144,9 @@ func (r *Replica) Snapshot(index int, snapshot []byte) {
 	r.raft.(raftiface.Snapshotter).Snapshot(index, snapshot)
 }
 
-// RPCReceiver implements raftiface.RPCReceiver: the lab's handlers are methods
+// Receivers implements raftiface.Wrapper: the lab's handlers are methods
 // of its own type.
-func (r *Replica) RPCReceiver() any { return r.raft }
+func (r *Replica) Receivers() []any { return []any{r.raft} }
 
 // Kill implements raftiface.Raft. Since 2026 the lab's tester ends the process of a replica, so the type that Make returns
 // has no Kill.
@@ -185,9 +186,11 @@ func (r *Replica) forward() {
 	}
 }
 
-// Applied implements raftiface.ApplyWaiter. The lab's testers finish each message before
+var _ cluster.ApplyWaiter = (*Replica)(nil)
+
+// ApplyMsgDone implements cluster.ApplyWaiter. The lab's testers finish each message before
 // they receive the next one.
-func (r *Replica) Applied() {
+func (r *Replica) ApplyMsgDone() {
 	select {
 	case r.applied <- struct{}{}:
 	default: // killed

@@ -25,7 +25,8 @@ type Servers struct {
 
 // DescribeService returns the service without the functions that start it.
 func DescribeService(name string) raftiface.Service {
-	return raftiface.Service{Name: name, MayLeak: true} // the labs' own tests do not check for leaks
+	// The labs' own tests do not check for leaks.
+	return raftiface.Service{Name: name, Options: raftiface.Options{MayLeak: true}}
 }
 
 // Service returns the checkout's key-value server.

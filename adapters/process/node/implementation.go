@@ -26,7 +26,7 @@ func Implementation(c Command) (raftiface.Implementation, error) {
 	}
 	program := &program{command: c, resets: resets}
 	impl.Translate = translate
-	impl.Timeout = runTimeout
+	impl.WallTimeout = runTimeout
 	impl.Make = func(env raftiface.Env) (raftiface.Raft, error) {
 		r, err := newRaft(env, program)
 		if err != nil {
@@ -90,16 +90,11 @@ func DecodeHello(line []byte) (impl raftiface.Implementation, resets bool, err e
 	return impl, resets, nil
 }
 
-// adapterFeature is a feature that describes how the adapter saves, not the node.
-const adapterFeature = "UnlockedSaves"
-
 // declare sets the feature whose name is the value.
 func (v value) declare(features *raftiface.Features) {
 	var names []string
 	for _, field := range reflect.VisibleFields(reflect.TypeFor[raftiface.Features]()) {
-		if field.Name != adapterFeature {
-			names = append(names, field.Name)
-		}
+		names = append(names, field.Name)
 	}
 	name := v.text()
 	if !slices.Contains(names, name) {

@@ -157,7 +157,7 @@ type stuck struct{ raftiface.Raft; mu sync.Mutex }
 
 func (s *stuck) GetState() (int, bool) { s.mu.Lock(); return s.Raft.GetState() }
 
-func (s *stuck) RPCReceiver() any { return s.Raft }
+func (s *stuck) Receivers() []any { return []any{s.Raft} }
 
 func TestRaft(t *testing.T) {
 	impl := raftiface.Implementation{Name: "stuck", Version: "1", Make: func(env raftiface.Env) (raftiface.Raft, error) {

@@ -1,0 +1,132 @@
+package raftiface
+
+import (
+	"errors"
+	"fmt"
+	"regexp"
+	"slices"
+	"time"
+)
+
+// Options say what the suites may assume about the code under test. [Implementation] and
+// [Service] embed them. All fields are optional.
+type Options struct {
+	// Timing is what the suites may assume about elections and heartbeats.
+	Timing Timing
+	// Translate describes a message in the paper's terms. It gets the method, the
+	// content, and whether the message is the reply to a [Peer.Call]. It returns ok
+	// false if it does not know the message. The suites compare the messages of a
+	// run to find those that no correct Raft sends.
+	//
+	// Translate may be nil if the fields of the messages have the names of Figure
+	// 2, in any spelling. A result names the messages that could not be read. Translate
+	// is called on the goroutines that send, and must not keep references to the content.
+	Translate func(method string, content any, reply bool) (m Message, ok bool)
+	// WallTimeout is the real time that a run may take without progress before it
+	// fails. 0 means 8 seconds. An implementation that waits for other processes
+	// needs more. The whole run may use 20 times as much processor time.
+	WallTimeout time.Duration
+	// UnlockedSaves means that a goroutine in [Persister.Save] holds no mutex that
+	// another goroutine waits for. The suites then simulate slow storage by a Save
+	// that takes time. Otherwise they delay the replica's messages after each Save,
+	// because virtual time cannot pass while a goroutine waits for a mutex. Most
+	// Rafts hold theirs while they save.
+	UnlockedSaves bool
+	// Efficient means that a scenario fails if the replicas need more messages, bytes
+	// or storage than usual implementations. Otherwise the cost is only reported,
+	// because a slow Raft can be correct.
+	Efficient bool
+	// MayLeak means that goroutines may still run after Kill has returned.
+	MayLeak bool
+	// Known lists expected failures. Their scenarios still run, and the failure is
+	// reported as known. A scenario that passes is an error unless the issue is
+	// Rare, so that the list stays correct.
+	Known []KnownIssue
+}
+
+// Timing limits how long a scenario waits, in virtual time on a network without
+// faults. A zero field has its default.
+type Timing struct {
+	// Election is the longest time from the loss of a leader until a quorum of
+	// connected replicas has a new one. The default is 5 s.
+	Election time.Duration
+	// Heartbeat is the longest time between two messages of a leader to a follower.
+	// The default is 100 ms, or the measured time between heartbeats if that is longer.
+	Heartbeat time.Duration
+}
+
+// These are the 6.824 lab's values: a new leader within five seconds, and at most
+// ten heartbeats per second.
+const (
+	DefaultElection  = 5 * time.Second
+	DefaultHeartbeat = 100 * time.Millisecond
+)
+
+// WithDefaults returns t with the lab's values in place of zero fields.
+func (t Timing) WithDefaults() Timing {
+	if t.Election == 0 {
+		t.Election = DefaultElection
+	}
+	if t.Heartbeat == 0 {
+		t.Heartbeat = DefaultHeartbeat
+	}
+	return t
+}
+
+// KnownIssue declares that an implementation fails a scenario, how, and why. Other
+// failures of that scenario are not expected.
+type KnownIssue struct {
+	// Scenario is the scenario's full name, such as "persistence/Figure8". It is
+	// empty if the issue may appear in any scenario. Then Rare must be true.
+	Scenario string
+	// Property is the violated property as failures print it, such as "State
+	// Machine Safety".
+	Property string
+	// Facts is an optional regular expression (package regexp). At least one of the
+	// failure's facts must match it.
+	Facts string
+	// Reason explains in one sentence what is wrong.
+	Reason string
+	// Address is a link to the reported issue, if there is one.
+	Address string
+	// Rare says that the scenario fails only with some seeds, or not every time
+	// with the same seed.
+	Rare bool
+}
+
+// Matches reports whether a failure is an instance of this issue. The arguments are the
+// scenario's full name, the violated property and the failure's facts.
+func (k KnownIssue) Matches(scenario, property string, facts []string) bool {
+	if k.Scenario != "" && k.Scenario != scenario || k.Property != property {
+		return false
+	}
+	return k.Facts == "" || slices.ContainsFunc(facts, regexp.MustCompile(k.Facts).MatchString)
+}
+
+// Validate returns an error that lists all options that are invalid or contradictory.
+func (o Options) Validate() error {
+	var errs []error
+	fail := func(format string, args ...any) { errs = append(errs, fmt.Errorf(format, args...)) }
+	if o.Timing.Election < 0 || o.Timing.Heartbeat < 0 {
+		fail("raftiface: Options.Timing has a negative duration: election %v, heartbeat %v",
+			o.Timing.Election, o.Timing.Heartbeat)
+	}
+	if t := o.Timing.WithDefaults(); t.Heartbeat >= t.Election {
+		fail("raftiface: Options.Timing: heartbeat %v is not below election %v", t.Heartbeat, t.Election)
+	}
+	if o.WallTimeout < 0 {
+		fail("raftiface: Options.WallTimeout is negative: %v", o.WallTimeout)
+	}
+	for i, k := range o.Known {
+		if k.Property == "" || k.Reason == "" {
+			fail("raftiface: Options.Known[%d] needs a property and a reason; got %q and %q", i, k.Property, k.Reason)
+		}
+		if k.Scenario == "" && !k.Rare {
+			fail("raftiface: Options.Known[%d] names no scenario, so it must be Rare", i)
+		}
+		if _, err := regexp.Compile(k.Facts); err != nil {
+			fail("raftiface: Options.Known[%d].Facts is not a regular expression: %w", i, err)
+		}
+	}
+	return errors.Join(errs...)
+}
