@@ -80,13 +80,13 @@ func randomChange(random *rand.Rand, events []trace.Event, isService bool) (at t
 	if kind == 2 && isService { // the network does not duplicate its calls
 		kind = 1
 	}
-	events = slices.DeleteFunc(events, func(e trace.Event) bool { return kind < 8 && e.Kind != trace.Sent || kind >= 8 && !e.Optional })
+	events = slices.DeleteFunc(events, func(e trace.Event) bool { return kind < 8 && e.Kind != trace.Sent || kind >= 8 && e.Skip == "" })
 	if len(events) == 0 {
 		return 0, ""
 	}
 	e := events[random.IntN(len(events))]
 	if kind >= 8 {
-		return e.At, "skip " + e.Text
+		return e.At, "skip " + e.Skip
 	}
 	link, replica := fmt.Sprint(e.From, "->", e.To), fmt.Sprint(e.From)
 	return e.At, []string{"lose " + link, "deliver " + link + " after 700ms", "deliver " + link + " after 1ms and 2s", "cut " + link,

@@ -20,7 +20,7 @@ type Change struct {
 	text     string // without the time
 	verb     string
 	from, to int    // a link, or from is a replica
-	detail   string // the ID of a message, the text of a fault, or "before" or "after" a save
+	detail   string // the ID of a message, the name of a fault, or "before" or "after" a save
 	delivery labrpc.Delivery
 }
 
@@ -31,7 +31,7 @@ var changeForms = []*regexp.Regexp{
 	regexp.MustCompile(`^(cut) (\d+)->(\d+)()()$`),
 	regexp.MustCompile(`^(crash) (\d+)()(?: (before|after) its next save)?()$`),
 	regexp.MustCompile(`^(restart) (\d+)()()()$`),
-	regexp.MustCompile(`^(skip) ()()(.+)()$`),
+	regexp.MustCompile(`^(skip) ()()([a-z-]+(?: \[\d+(?: \d+)*\])?)()$`),
 }
 
 // ParseChanges reads changes that are separated by semicolons, such as "0.9s: crash 1; 1.002775s: lose 1->2".
@@ -39,8 +39,10 @@ func ParseChanges(text string) (all []Change, err error) {
 	for part := range strings.FieldsFuncSeq(text, func(r rune) bool { return r == ';' }) {
 		c, ok := parseChange(strings.TrimSpace(part))
 		if !ok {
-			return nil, fmt.Errorf(`want a time and a change, such as "0.9s: lose 1->2", got %q. The changes are: lose 1->2, deliver 1->2 after 1ms [and 5ms], `+
-				"cut 1->2, crash 1 [before|after its next save], restart 1, skip FAULT. Times are between 0 and 24h", part)
+			return nil, fmt.Errorf(`want a time and a change, such as "0.9s: lose 1->2", got %q. `+
+				"The changes are: lose 1->2, deliver 1->2 after 1ms [and 5ms], cut 1->2, "+
+				"crash 1 [before|after its next save], restart 1, and skip with a fault, as in skip crash [1]. "+
+				"Times are between 0 and 24h", part)
 		}
 		all = append(all, c)
 	}
@@ -54,7 +56,7 @@ func parseChange(text string) (c Change, ok bool) {
 		ok = ok && err == nil && d >= 0 && d <= 24*time.Hour
 		return d
 	}
-	at, text, _ := strings.Cut(typed(text), ": ")
+	at, text, _ := strings.Cut(strings.ReplaceAll(text, "→", "->"), ": ") // a user may copy the arrow of a trace
 	for _, form := range changeForms {
 		if m := form.FindStringSubmatch(text); m != nil {
 			c = Change{at: duration(at), text: text, verb: m[1], detail: m[4]}
@@ -68,9 +70,6 @@ func parseChange(text string) (c Change, ok bool) {
 	}
 	return c, false
 }
-
-// typed replaces the arrows of traces by those of keyboards.
-func typed(text string) string { return strings.ReplaceAll(text, "→", "->") }
 
 // isAt reports whether a time is that of the change. Reports round times to microseconds.
 func (c Change) isAt(t time.Duration) bool { return (t - c.at).Abs() <= time.Microsecond/2 }
@@ -89,7 +88,7 @@ func (s *Sim) isChanged() bool { return s.changes.latest.Load() > 0 }
 func (s *Sim) recordChange(i int) {
 	if !s.changes.made[i].Swap(true) {
 		s.changes.latest.Store(int64(s.Now()))
-		s.fault("change: %s", s.config.Changes[i].text)
+		s.record(trace.Fault, -1, trace.Event{Text: "change: " + s.config.Changes[i].text, Changed: true})
 	}
 }
 
@@ -132,7 +131,8 @@ func (s *Sim) changeMessage(from, to int, m *trace.Message) (delivery labrpc.Del
 		case c.verb == "cut":
 			changed = changed || s.changes.made[i].Load() && settling <= c.at
 		case len(c.delivery) > 1 && m.Request == nil && s.config.Implementation.CallsAtMostOnce:
-		case (c.verb == "lose" || c.verb == "deliver") && c.isAt(s.Now()) && (c.detail == "" || c.detail == fmt.Sprintf("%016x", m.ID)):
+		case c.verb != "lose" && c.verb != "deliver" || !c.isAt(s.Now()):
+		case c.detail == "" || c.detail == fmt.Sprintf("%016x", m.ID):
 			s.recordChange(i)
 			s.countFault()
 			delivery, changed = c.delivery, true
@@ -141,16 +141,15 @@ func (s *Sim) changeMessage(from, to int, m *trace.Message) (delivery labrpc.Del
 	return delivery, changed
 }
 
-// inject records a fault and reports whether the caller should make it: a change may skip it.
-func (s *Sim) inject(format string, args ...any) bool {
-	text := fmt.Sprintf(format, args...)
-	i := slices.IndexFunc(s.config.Changes, func(c Change) bool { return c.verb == "skip" && c.detail == typed(text) && c.isAt(s.Now()) })
-	if i >= 0 {
-		s.recordChange(i)
-	} else {
-		s.record(trace.Fault, -1, trace.Event{Text: text, Optional: true})
+// skip reports whether a change skips a fault that is due now, and records this change.
+func (s *Sim) skip(f fault) bool {
+	for i, c := range s.config.Changes {
+		if c.verb == "skip" && c.isAt(s.Now()) && c.detail == f.name() {
+			s.recordChange(i)
+			return true
+		}
 	}
-	return i < 0
+	return false
 }
 
 // excuse replaces a failure that a correct Raft may have after a change, because the scenario does not know the change.

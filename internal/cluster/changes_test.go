@@ -9,13 +9,15 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/raftcheck/raftcheck/internal/rules"
+	"github.com/raftcheck/raftcheck/labrpc"
 	"github.com/raftcheck/raftcheck/labrpc/trace"
 	"github.com/raftcheck/raftcheck/raft"
 )
 
 func TestMalformedChanges(t *testing.T) {
 	for _, text := range []string{"crash 1", "1: crash 1", "-1s: crash 1", "25h: crash 1", "1s: crash", "1s: crash -1", "1s: lose 1", "1s: lose 1->2 #abc",
-		"1s: deliver 1->2", "1s: deliver 1->2 after soon", "1s: deliver 1->2 after 1s and -1s", "1s: skip", "1s: crash 1\nx"} {
+		"1s: deliver 1->2", "1s: deliver 1->2 after soon", "1s: deliver 1->2 after 1s and -1s", "1s: skip",
+		"1s: skip pause 1 for 2s", "1s: crash 1\nx"} {
 		_, err := ParseChanges("1s: restart 2;" + text)
 		require.ErrorContains(t, err, fmt.Sprintf("got %q", text))
 	}
@@ -122,5 +124,47 @@ func TestExcuse(t *testing.T) {
 		require.Equal(t, c.property, s.excuse(rules.Failure{Property: c.property}).Property, "before the change")
 		s.changes.latest.Store(int64(time.Second))
 		require.Equal(t, c.counts, s.excuse(rules.Failure{Property: c.property}).Property == c.property, c)
+	}
+}
+
+// Each fault has a name that skips it, and no other fault of the same microsecond.
+func TestSkipByName(t *testing.T) {
+	scenario := func(c *Cluster) {
+		c.CutLink(0, 1)
+		c.CutLink(1, 0)
+		c.MendLink(0, 1)
+		c.HoldLink(0, 1)
+		c.ReleaseLink(0, 1)
+		c.SetLink(0, 2, labrpc.Reliable)
+		c.SetNetwork(labrpc.Reliable)
+		c.Pause(1, time.Millisecond)
+		c.SlowStorage(1, time.Millisecond)
+		c.CrashAfterSave(1, 100)
+		c.Disconnect(1, 2)
+		c.Partition([]int{0}, []int{1, 2})
+		c.Star(0, 1)
+		c.Crash(2)
+	}
+	namesIn := func(r *rules.Result) (names []string) {
+		for _, e := range r.Faults() {
+			if e.Skip != "" {
+				names = append(names, e.Skip)
+			}
+		}
+		return names
+	}
+	plain := referencePasses(t, scenario)
+	all := []string{"cut [0 1]", "cut [1 0]", "mend [0 1]", "hold [0 1]", "release [0 1]", "link [0 2]", "network",
+		"pause [1]", "slow-storage [1]", "crash-point [1]", "disconnect [1 2]", "partition", "star [0]", "crash [2]"}
+	require.Equal(t, all, namesIn(plain))
+	for i, e := range plain.Faults()[:len(all)] {
+		config := configFor(raft.Implementation())
+		var err error
+		config.Changes, err = ParseChanges(fmt.Sprintf("%.6fs: skip %s", e.At.Seconds(), e.Skip))
+		require.NoError(t, err)
+		r := Run(t, config, scenario)
+		require.Nil(t, r.Failure, e.Skip)
+		require.Equal(t, slices.Delete(slices.Clone(all), i, i+1), namesIn(r))
+		require.True(t, r.Faults()[i].Changed)
 	}
 }

@@ -66,7 +66,7 @@ func TestSkippedFaultIsNotInEffect(t *testing.T) {
 	fault := referencePasses(t, scenario).Faults()[0]
 	config := configFor(raft.Implementation())
 	var err error
-	config.Changes, err = ParseChanges(fault.At.String() + ": skip " + fault.Text)
+	config.Changes, err = ParseChanges(fault.At.String() + ": skip " + fault.Skip)
 	require.NoError(t, err)
 	r := Run(t, config, scenario)
 	require.Nil(t, r.Failure, "%v", r.Failure)

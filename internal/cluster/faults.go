@@ -11,7 +11,36 @@ import (
 	"github.com/raftcheck/raftcheck/labrpc/trace"
 )
 
-// fault records what the scenario does to the cluster.
+// A fault is an action of a scenario that a [Change] can skip.
+type fault struct {
+	kind  string // in lower case, without spaces
+	nodes []int  // tell it from other faults of its kind in the same microsecond; may be empty
+	text  string // for people
+}
+
+// name returns what follows "skip" in a change, such as "crash [1]".
+func (f fault) name() string {
+	if len(f.nodes) == 0 {
+		return f.kind
+	}
+	return fmt.Sprint(f.kind, " ", f.nodes)
+}
+
+// do moves to an instant of its own, records a fault, and calls inject. A change may skip the fault.
+func (s *Sim) do(f fault, inject func()) {
+	s.step()
+	s.doNow(f, inject)
+}
+
+// doNow is do for a caller that has an instant of its own already.
+func (s *Sim) doNow(f fault, inject func()) {
+	if !s.skip(f) {
+		s.record(trace.Fault, -1, trace.Event{Text: f.text, Skip: f.name()})
+		inject()
+	}
+}
+
+// fault records an action of the scenario that no change can skip, such as a repair.
 func (s *Sim) fault(format string, args ...any) {
 	s.record(trace.Fault, -1, trace.Event{Text: fmt.Sprintf(format, args...)})
 }
@@ -47,14 +76,13 @@ func (s *Sim) Crash(nodes ...int) {
 		}
 	}
 	s.pauseBriefly()
-	if !s.inject("crash %v", nodes) {
-		return
-	}
-	for _, i := range nodes {
-		if in := s.nodes[i].running(); in != nil { // it has not reached a crash point meanwhile
-			s.crash(in)
+	s.doNow(fault{"crash", nodes, fmt.Sprintf("crash %v", nodes)}, func() {
+		for _, i := range nodes {
+			if in := s.nodes[i].running(); in != nil { // it has not reached a crash point meanwhile
+				s.crash(in)
+			}
 		}
-	}
+	})
 }
 
 // Restart starts crashed nodes with what they saved.
@@ -133,13 +161,13 @@ func (s *Sim) setCrashPoint(method string, node, k int, before bool) {
 	}
 	s.step()
 	in := s.mustBeUp(node, method)
-	if !s.inject("replica %d will crash just %s its save number %d from now", node, when, k) {
-		return
-	}
-	s.nodes[node].storage.setCrashPoint(k, before, func() {
-		if s.crash(in) {
-			s.fault("crash [%d] at its crash point, just %s a save", node, when)
-		}
+	text := fmt.Sprintf("replica %d will crash just %s its save number %d from now", node, when, k)
+	s.doNow(fault{"crash-point", []int{node}, text}, func() {
+		s.nodes[node].storage.setCrashPoint(k, before, func() {
+			if s.crash(in) {
+				s.fault("crash [%d] at its crash point, just %s a save", node, when)
+			}
+		})
 	})
 }
 
@@ -147,10 +175,11 @@ func (s *Sim) setCrashPoint(method string, node, k int, before bool) {
 // implementation declares UnlockedSaves, Save waits. Otherwise the node is cut off from the
 // network for this time.
 func (s *Sim) SlowStorage(node int, d time.Duration) {
-	s.step()
-	if !s.inject("saves of replica %d take up to %v", node, d) {
-		return
-	}
+	text := fmt.Sprintf("saves of replica %d take up to %v", node, d)
+	s.do(fault{"slow-storage", []int{node}, text}, func() { s.delaySaves(node, d) })
+}
+
+func (s *Sim) delaySaves(node int, d time.Duration) {
 	s.net.DeferSends(node) // it may send in the instant in which it saves
 	if d == 0 {
 		s.nodes[node].storage.afterSaves(nil)
@@ -171,40 +200,36 @@ func (s *Sim) SlowStorage(node int, d time.Duration) {
 // Pause cuts a node off from the network for d, like a process that is not scheduled. The node
 // does not notice it.
 func (s *Sim) Pause(node int, d time.Duration) {
-	s.step()
-	if !s.inject("pause %d for %v", node, d) {
-		return
-	}
-	if d > 0 && s.IsUp(node) {
-		s.countFault()
-	}
-	s.AllowOutage(d)
-	s.net.Stall(node, d)
+	s.do(fault{"pause", []int{node}, fmt.Sprintf("pause %d for %v", node, d)}, func() {
+		if d > 0 && s.IsUp(node) {
+			s.countFault()
+		}
+		s.AllowOutage(d)
+		s.net.Stall(node, d)
+	})
 }
 
 // SetNetwork sets the conditions of all links.
-func (s *Sim) SetNetwork(conditions labrpc.Conditions) {
-	s.step()
-	if !s.inject("network: delay %v to %v, loss %.0f%%, duplicates %.0f%%, late %.0f%% by up to %v", conditions.Delay, conditions.Delay+conditions.Jitter,
-		100*conditions.Loss, 100*conditions.Duplicate, 100*conditions.Late, conditions.LateBy) {
-		return
-	}
-	if conditions != labrpc.Reliable {
-		s.countFault()
-	}
-	s.net.SetConditions(conditions)
+func (s *Sim) SetNetwork(c labrpc.Conditions) {
+	text := fmt.Sprintf("network: delay %v to %v, loss %.0f%%, duplicates %.0f%%, late %.0f%% by up to %v",
+		c.Delay, c.Delay+c.Jitter, 100*c.Loss, 100*c.Duplicate, 100*c.Late, c.LateBy)
+	s.do(fault{"network", nil, text}, func() {
+		if c != labrpc.Reliable {
+			s.countFault()
+		}
+		s.net.SetConditions(c)
+	})
 }
 
 // SetLink sets the conditions of the link from one node to another.
-func (s *Sim) SetLink(from, to int, conditions labrpc.Conditions) {
-	s.step()
-	if !s.inject("link %d→%d: loss %.0f%%, delay %v to %v", from, to, 100*conditions.Loss, conditions.Delay, conditions.Delay+conditions.Jitter) {
-		return
-	}
-	if conditions != labrpc.Reliable {
-		s.countFault()
-	}
-	s.net.Link(from, to).SetConditions(conditions)
+func (s *Sim) SetLink(from, to int, c labrpc.Conditions) {
+	text := fmt.Sprintf("link %d→%d: loss %.0f%%, delay %v to %v", from, to, 100*c.Loss, c.Delay, c.Delay+c.Jitter)
+	s.do(fault{"link", []int{from, to}, text}, func() {
+		if c != labrpc.Reliable {
+			s.countFault()
+		}
+		s.net.Link(from, to).SetConditions(c)
+	})
 }
 
 // CutLink cuts the link from one node to another, in this direction.
@@ -223,22 +248,14 @@ func (s *Sim) HoldLink(from, to int) {
 // ReleaseLink undoes HoldLink. The messages that waited arrive now.
 func (s *Sim) ReleaseLink(from, to int) { s.changeLink("release", from, to, (*labrpc.Link).Release) }
 
-func (s *Sim) changeLink(name string, from, to int, change func(*labrpc.Link)) {
-	s.step()
-	if !s.inject("%s %d→%d", name, from, to) {
-		return
-	}
-	change(s.net.Link(from, to))
+func (s *Sim) changeLink(kind string, from, to int, change func(*labrpc.Link)) {
+	s.do(fault{kind, []int{from, to}, fmt.Sprintf("%s %d→%d", kind, from, to)}, func() { change(s.net.Link(from, to)) })
 }
 
 // Disconnect cuts all links of nodes. It restores links that Partition, Star and CutLink have cut
 // between the others.
 func (s *Sim) Disconnect(nodes ...int) {
-	s.step()
-	if !s.inject("disconnect %v", nodes) {
-		return
-	}
-	s.setDisconnected(true, nodes)
+	s.do(fault{"disconnect", nodes, fmt.Sprintf("disconnect %v", nodes)}, func() { s.setDisconnected(true, nodes) })
 }
 
 // Connect undoes Disconnect. It also restores links that Partition, Star and CutLink have cut.
@@ -295,26 +312,23 @@ func (s *Sim) connected() (all []int) {
 // Partition cuts all links between nodes that are not in the same group. A node may be in two
 // groups. Partition undoes Disconnect and earlier partitions.
 func (s *Sim) Partition(groups ...[]int) {
-	s.step()
-	if !s.inject("partition %v", groups) {
-		return
-	}
-	s.connectAll()
-	s.setLinks(func(i, j int) (cut bool) {
-		return !slices.ContainsFunc(groups, func(group []int) bool { return slices.Contains(group, i) && slices.Contains(group, j) })
+	s.do(fault{"partition", nil, fmt.Sprintf("partition %v", groups)}, func() {
+		s.connectAll()
+		s.setLinks(func(i, j int) (cut bool) {
+			hasBoth := func(group []int) bool { return slices.Contains(group, i) && slices.Contains(group, j) }
+			return !slices.ContainsFunc(groups, hasBoth)
+		})
 	})
 }
 
 // Star cuts all links except those between the centre and the given nodes. It undoes Disconnect
 // and earlier partitions.
 func (s *Sim) Star(centre int, nodes ...int) {
-	s.step()
-	if !s.inject("star: %d reaches %v", centre, nodes) {
-		return
-	}
-	s.connectAll()
-	s.setLinks(func(i, j int) (cut bool) {
-		return !(i == centre && slices.Contains(nodes, j) || j == centre && slices.Contains(nodes, i))
+	s.do(fault{"star", []int{centre}, fmt.Sprintf("star: %d reaches %v", centre, nodes)}, func() {
+		s.connectAll()
+		s.setLinks(func(i, j int) (cut bool) {
+			return !(i == centre && slices.Contains(nodes, j) || j == centre && slices.Contains(nodes, i))
+		})
 	})
 }
 

@@ -73,7 +73,8 @@ func momentOf(r *rules.Result) *Moment {
 
 // EventOf returns an event as the file has it.
 func EventOf(e trace.Event) Event {
-	r := Event{At: e.At, Kind: e.Kind, From: e.From, To: e.To, Index: e.Index, Term: e.Term, Leader: e.Leader, Optional: e.Optional}
+	r := Event{At: e.At, Kind: e.Kind, From: e.From, To: e.To, Index: e.Index, Term: e.Term, Leader: e.Leader,
+		Skip: e.Skip, Changed: e.Changed}
 	m := e.Message
 	if m == nil {
 		r.Text = e.Description()

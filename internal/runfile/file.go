@@ -115,18 +115,19 @@ type Numbers struct {
 type Event struct {
 	At       time.Duration `json:"t"`
 	Kind     trace.Kind    `json:"k"`
-	From     int           `json:"f"`             // the replica, or the sender; -1: none
-	To       int           `json:"to"`            // the receiver; -1: not about a message
-	Datagram string        `json:"d,omitempty"`   // the same for all events of a message
-	Reply    bool          `json:"r,omitempty"`   // the message is a reply
-	Size     int           `json:"n,omitempty"`   // in bytes
-	Text     string        `json:"x,omitempty"`   // the method, or what happened
-	Content  string        `json:"c,omitempty"`   // the content of the message, if the trace has it
-	Short    string        `json:"s,omitempty"`   // the content in the terms of the paper, if it could be read
-	Index    int           `json:"i,omitempty"`   // the log index that the text names
-	Term     int           `json:"term,omitzero"` // the term that the text names
-	Leader   bool          `json:"lead,omitzero"` // for the kind "state": the replica is the leader
-	Optional bool          `json:"skip,omitzero"` // a change can skip the fault
+	From     int           `json:"f"`                // the replica, or the sender; -1: none
+	To       int           `json:"to"`               // the receiver; -1: not about a message
+	Datagram string        `json:"d,omitempty"`      // the same for all events of a message
+	Reply    bool          `json:"r,omitempty"`      // the message is a reply
+	Size     int           `json:"n,omitempty"`      // in bytes
+	Text     string        `json:"x,omitempty"`      // the method, or what happened
+	Content  string        `json:"c,omitempty"`      // the content of the message, if the trace has it
+	Short    string        `json:"s,omitempty"`      // the content in the terms of the paper, if it could be read
+	Index    int           `json:"i,omitempty"`      // the log index that the text names
+	Term     int           `json:"term,omitzero"`    // the term that the text names
+	Leader   bool          `json:"lead,omitzero"`    // for the kind "state": the replica is the leader
+	Skip     string        `json:"skip,omitzero"`    // the name by which a change skips the fault
+	Changed  bool          `json:"changed,omitzero"` // the fault is a change of the user
 	// Terms has the terms of the entries of a message that is sent, such as "1 1 2". If the message acknowledges
 	// entries or a snapshot, Index is the last index of these.
 	Terms string `json:"terms,omitempty"`

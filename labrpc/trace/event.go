@@ -100,7 +100,8 @@ type Event struct {
 	Since       time.Duration // when the call began whose result is Shown or Read
 	Text        string
 	Members     *raftiface.Membership
-	Optional    bool // a change can skip the Fault
+	Skip        string // the name by which a change skips the Fault, such as "crash [1]"; "" if no change can
+	Changed     bool   // the Fault is a change of the user, and not a part of the scenario
 
 	// Saves is how often the sender of a Sent message or the receiver of a Delivered
 	// message had persisted its state before, or a leader before it Accepted a command. It
@@ -200,7 +201,8 @@ func (e Event) addTo(h digest.Hash) digest.Hash {
 	if e.Message != nil {
 		return h.Number(e.Message.ID)
 	}
-	h = h.Number(uint64(e.Index)).Number(uint64(e.Term)).Number(uint64(e.Since)).Bool(e.Leader).Bool(e.Optional).Text(e.Text)
+	h = h.Number(uint64(e.Index)).Number(uint64(e.Term)).Number(uint64(e.Since)).Bool(e.Leader)
+	h = h.Bool(e.Skip != "").Text(e.Text)
 	if e.Members != nil {
 		h = h.Text(e.Members.String())
 	}

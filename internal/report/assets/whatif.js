@@ -6,7 +6,7 @@ raftcheck.whatif = (() => {
   const button = (label, onclick) => el("button", { type: "button", onclick }, label);
   const isNear = (a, b) => Math.abs(a - b) <= 1e-6;
   const hasFailed = ({ failure }) => failure && failure.class !== "no verdict";
-  const skip = (fault) => `${seconds(fault.t)}: skip ${fault.text}`;
+  const skip = (fault) => `${seconds(fault.t)}: skip ${fault.skip}`;
 
   // ofMessage returns a change of a message. It has the ID only if the link and the time are ambiguous.
   function ofMessage(model, f, verb, rest = "") {
@@ -50,7 +50,7 @@ raftcheck.whatif = (() => {
   // The end of a run stops all replicas, which is not a crash.
   function difference(runs, matches, name = "in the original") {
     const from = Math.max(...runs.map((r) => (r.dropped ? r.events[0].t : -1)));
-    const [a, b] = runs.map((r) => r.events.filter((e) => e.t > from && e.k !== "log" && !(e.k === "halt" && e.t >= r.numbers.virtual_ns) && !/^change: /.test(e.x) && matches(e)));
+    const [a, b] = runs.map((r) => r.events.filter((e) => e.t > from && e.k !== "log" && !(e.k === "halt" && e.t >= r.numbers.virtual_ns) && !e.changed && matches(e)));
     const key = (e) => e && [e.t, e.k, e.f, e.to, e.d, e.x].join();
     const text = (e, other, end) => (e ? `${describe(e)} at ${seconds(e.t / ns)}` : `the run ${other.t > end ? "had ended" : "has no further one until it ends"} at ${seconds(end / ns)}`);
     const [endA, endB] = runs.map((r) => r.numbers.virtual_ns);
