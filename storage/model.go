@@ -90,43 +90,49 @@ func content(r *rand.Rand) []byte {
 	return data
 }
 
-// These end the messages about changes that Save had stored.
+// A damage is a way in which the state of a store is wrong.
+type damage int
+
 const (
-	isLost   = " is lost"
-	tooEarly = " before it had a durable snapshot with it"
+	other        damage = iota
+	lost                // Save had stored it.
+	removedEarly        // No durable snapshot has the entry.
 )
 
 // compare compares a store with its possible states before and after a change. It returns the state that the store
 // has, or what is wrong.
-func compare(found, before, after State) (now State, wrong string) {
+func compare(found, before, after State) (now State, kind damage, wrong string) {
 	now = before
 	switch {
 	case found.Term == after.Term && (found.Vote == after.Vote || found.Vote == 0 && after.Term > before.Term):
 		now.Term, now.Vote, now.Commit = found.Term, found.Vote, after.Commit
 	case found.Term != before.Term || found.Vote != before.Vote:
-		return now, fmt.Sprintf("the store has term %d and vote %d: term %d with vote %d", found.Term, found.Vote, before.Term, before.Vote) + isLost
+		return now, lost, fmt.Sprintf("the store has term %d and vote %d: term %d with vote %d is lost",
+			found.Term, found.Vote, before.Term, before.Vote)
 	}
 	switch {
 	case equal(found.Snapshot, after.Snapshot):
 		now.Snapshot, now.Commit = after.Snapshot, after.Commit
 	case found.Snapshot.Index < before.Snapshot.Index:
-		return now, fmt.Sprintf("the store has a snapshot at entry %d: the one at entry %d", found.Snapshot.Index, before.Snapshot.Index) + isLost
+		return now, lost, fmt.Sprintf("the store has a snapshot at entry %d: the one at entry %d is lost",
+			found.Snapshot.Index, before.Snapshot.Index)
 	case !equal(found.Snapshot, before.Snapshot):
-		return now, fmt.Sprintf("the snapshot at entry %d has content that was never stored", found.Snapshot.Index)
+		return now, other, fmt.Sprintf("the snapshot at entry %d has content that was never stored", found.Snapshot.Index)
 	}
-	missing := func(index uint64) string {
+	missing := func(index uint64) (State, damage, string) {
 		if index <= after.Snapshot.Index {
-			return fmt.Sprintf("the store removed entry %d", index) + tooEarly
+			const text = "the store removed entry %d before it had a durable snapshot with it"
+			return now, removedEarly, fmt.Sprintf(text, index)
 		}
-		return fmt.Sprintf("entry %d", index) + isLost
+		return now, lost, fmt.Sprintf("entry %d is lost", index)
 	}
 	last := found.Snapshot.Index
 	for i, e := range found.Entries {
 		switch {
 		case i > 0 && e.Index <= found.Entries[i-1].Index:
-			return now, fmt.Sprintf("entry %d follows entry %d", e.Index, found.Entries[i-1].Index)
+			return now, other, fmt.Sprintf("entry %d follows entry %d", e.Index, found.Entries[i-1].Index)
 		case e.Index > last+1:
-			return now, missing(last + 1)
+			return missing(last + 1)
 		}
 		last = max(last, e.Index)
 	}
@@ -135,7 +141,7 @@ func compare(found, before, after State) (now State, wrong string) {
 		same++
 	}
 	if last < same {
-		return now, missing(last + 1)
+		return missing(last + 1)
 	}
 	wrong = "the log has entries that were never stored together"
 	for _, s := range []State{before, after} {
@@ -144,13 +150,13 @@ func compare(found, before, after State) (now State, wrong string) {
 		})
 		if i < 0 && last <= uint64(len(s.Entries)) {
 			now.Entries, now.Commit = s.Entries[:last], min(now.Commit, last)
-			return now, ""
+			return now, other, ""
 		}
 		if i >= 0 {
 			wrong = fmt.Sprintf("entry %d of term %d was replaced, or never stored", found.Entries[i].Index, found.Entries[i].Term)
 		}
 	}
-	return now, wrong
+	return now, other, wrong
 }
 
 func equal(a, b Entry) bool {

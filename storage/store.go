@@ -1,13 +1,8 @@
 // Package storage tests the code that stores the state of a Raft: write-ahead logs, log stores and snapshots.
 //
-// [Test] calls a [Store] at random, on a [Disk] that loses power. The store is ordinary code that uses the
-// files of the operating system. The runtime of raftcheck exact passes the system calls that change files
-// to this package. So the disk knows which changes were synced, and what can be left of the others:
-//
-//	names ──▶ journal: a power loss keeps the first of the changes, and all that a sync has forced
-//	content ─▶ writes: a power loss keeps any of the sectors that were written since the last sync
-//
-// These are the rules of ext4 with its default options and of XFS. docs/storage.md lists them.
+// [Test] calls a [Store] at random, on a disk that loses power. The store is ordinary code that uses the files of the
+// operating system. The test sees its system calls. So it knows which changes were synced, and what can be left of the
+// others on ext4 and XFS. docs/storage.md lists the rules.
 package storage
 
 // A Store keeps the state of a replica in files. Its methods are called one after the other.

@@ -16,6 +16,8 @@ import (
 	"time"
 
 	"github.com/raftcheck/raftcheck/internal/bubble"
+	"github.com/raftcheck/raftcheck/internal/disk"
+	"github.com/raftcheck/raftcheck/internal/disk/recorder"
 )
 
 const (
@@ -50,7 +52,7 @@ func Test(t *testing.T, open func(dir string) (Store, error)) {
 type step struct {
 	seed   uint64
 	fault  string
-	spared []string // by the power loss
+	spared []disk.Op // by the power loss
 }
 
 const (
@@ -68,24 +70,26 @@ var faults = []string{powerLoss, powerLoss, powerLoss, powerLoss, lateLoss, kill
 type run struct {
 	open          func(dir string) (Store, error)
 	steps         []step
-	disk          *Disk
-	store         Store // nil after a crash
-	before, after State // The store has one of them, or a part of the change.
+	disk          *recorder.Disk
+	random        *rand.Rand // of the current step
+	store         Store      // nil after a crash
+	before, after State      // The store has one of them, or a part of the change.
 	change        State
 
 	failure     string
-	log         []string // calls and faults since the latest start but one
-	losses      [][]Loss // by step
-	interrupted bool     // The latest power loss was during Save.
+	damage      damage
+	log         []string      // calls and faults since the latest start but one
+	losses      [][]disk.Loss // by step
+	interrupted bool          // The latest power loss was during Save.
 	powerLosses int
 	events      atomic.Int64 // for the watchdog
 
-	step              step   // the current one
-	calls             int    // its number of system calls
-	at                int    // the first of them that the fault can hit
-	kind              string // It hits only calls that begin with this.
-	crashed, injected bool   // A call of the store may fail then.
-	saves             bool   // Save is called.
+	step              step      // the current one
+	calls             int       // its number of system calls
+	at                int       // the first of them that the fault can hit
+	kind              disk.Kind // If it is not 0, the fault hits only such calls.
+	crashed, injected bool      // A call of the store may fail then.
+	saves             bool      // Save is called.
 }
 
 func newRun(seed uint64, open func(dir string) (Store, error)) *run {
@@ -98,7 +102,7 @@ func newRun(seed uint64, open func(dir string) (Store, error)) *run {
 
 // fails runs the steps.
 func (r *run) fails(t *testing.T) bool {
-	r.disk = NewDisk(nil)
+	r.disk = recorder.NewDisk()
 	r.disk.Fault = r.inject
 	defer r.disk.Close()
 	returned := false
@@ -129,12 +133,12 @@ func (r *run) fails(t *testing.T) bool {
 }
 
 // inject is called before each system call. It makes the fault of the current step.
-func (r *run) inject(call string) (err syscall.Errno) {
+func (r *run) inject(op disk.Op) (err syscall.Errno) {
 	r.events.Add(1)
-	if r.calls++; r.crashed || r.calls < r.at || !strings.HasPrefix(call, r.kind) {
+	if r.calls++; r.crashed || r.calls < r.at || r.kind != 0 && op.Kind != r.kind {
 		return 0
 	}
-	hit := r.injected
+	hit, call := r.injected, op.String()
 	switch r.step.fault {
 	case powerLoss, kill:
 		r.crash(" before " + call)
@@ -162,7 +166,7 @@ func (r *run) crash(when string) {
 		r.log = append(r.log, kill+when)
 		return
 	}
-	r.losses[len(r.losses)-1], r.interrupted = r.disk.PowerLoss(r.step.spared...), r.saves
+	r.losses[len(r.losses)-1], r.interrupted = r.disk.PowerLoss(r.random, r.step.spared...), r.saves
 	r.log = append(r.log, powerLoss+when)
 	r.powerLosses++
 }
@@ -170,10 +174,10 @@ func (r *run) crash(when string) {
 // do opens the store if it is not open, and calls Save. A crash follows most faults.
 func (r *run) do(s step) {
 	random := rand.New(rand.NewPCG(s.seed, 0))
-	r.step, r.disk.rand, r.losses = s, random, append(r.losses, nil)
-	r.at, r.kind = 1+random.IntN(r.calls+2), []string{"", "the sync"}[random.IntN(2)]
+	r.step, r.random, r.losses = s, random, append(r.losses, nil)
+	r.at, r.kind = 1+random.IntN(r.calls+2), []disk.Kind{0, disk.Sync}[random.IntN(2)]
 	if s.fault == fullDisk {
-		r.kind = "the write"
+		r.kind = disk.Write
 	}
 	r.calls, r.crashed, r.injected, r.saves = 0, false, false, false
 	defer func() {
@@ -201,7 +205,7 @@ func (r *run) do(s step) {
 		if !r.check("Load", err) {
 			return
 		}
-		if r.before, r.failure = compare(found, r.before, r.after); r.failure != "" {
+		if r.before, r.damage, r.failure = compare(found, r.before, r.after); r.failure != "" {
 			return
 		}
 	}
@@ -265,7 +269,7 @@ func (r *run) shrink(t *testing.T) *run {
 		}
 		for _, loss := range r.losses[min(i, len(r.losses)-1)] {
 			with := s
-			with.spared = append(slices.Clone(s.spared), loss.What)
+			with.spared = append(slices.Clone(s.spared), loss.Op)
 			if try(r.steps[:i], []step{with}, r.steps[i+1:]) {
 				s = with
 			}
@@ -283,9 +287,9 @@ func (r *run) report() string {
 		if len(losses) == 0 {
 			continue
 		}
-		if loss := losses[0].Text; strings.HasSuffix(r.failure, tooEarly) {
+		if loss := losses[0]; r.damage == removedEarly {
 			text = fmt.Sprintf("%s\n    lost: %s", r.failure, loss)
-		} else if r.interrupted && strings.HasSuffix(loss, onlySync) && !strings.HasSuffix(r.failure, isLost) {
+		} else if r.interrupted && loss.Op.Kind == disk.Write && loss.Rule == disk.NeedsFileSync && r.damage != lost {
 			text = fmt.Sprintf("open does not notice that a power loss interrupted Save: %s\n    lost: %s", r.failure, loss)
 		} else {
 			text = fmt.Sprintf("lost: %s\n    after this power loss, %s", loss, r.failure)

@@ -2,23 +2,26 @@ package cluster
 
 import (
 	"math/rand/v2"
-	"strings"
 	"syscall"
 
-	disks "github.com/raftcheck/raftcheck/storage"
+	disks "github.com/raftcheck/raftcheck/internal/disk"
+	"github.com/raftcheck/raftcheck/internal/disk/recorder"
 )
 
 // files are the files of a node. A sync counts as a save.
-type files struct{ *disks.Disk }
+type files struct {
+	*recorder.Disk
+	rand *rand.Rand // decides what a power loss destroys
+}
 
 // mount returns the directory with the files of an instance that starts.
 func (s *Sim) mount(in *instance) (dir string) {
 	n := s.nodes[in.number]
 	if n.files == nil {
-		n.files = &files{disks.NewDisk(rand.New(rand.NewPCG(s.config.Seed, uint64(in.number))))}
+		n.files = &files{recorder.NewDisk(), rand.New(rand.NewPCG(s.config.Seed, uint64(in.number)))}
 	}
-	n.files.Fault = func(call string) syscall.Errno {
-		if strings.HasPrefix(call, "the sync") {
+	n.files.Fault = func(call disks.Op) syscall.Errno {
+		if call.Kind == disks.Sync {
 			in.disk.beginSave()
 		}
 		return 0
@@ -29,7 +32,7 @@ func (s *Sim) mount(in *instance) (dir string) {
 
 // losePower destroys what an instance has not synced.
 func (f *files) losePower(s *Sim, in *instance) {
-	for _, loss := range f.PowerLoss() {
-		s.fault("server %d loses %s", in.number, loss.Text)
+	for _, loss := range f.PowerLoss(f.rand) {
+		s.fault("server %d loses %s", in.number, loss)
 	}
 }

@@ -3,24 +3,22 @@
 package storage
 
 import (
-	"fmt"
 	"io/fs"
 	"maps"
 	"math/rand/v2"
 	"os"
 	"os/exec"
 	"path/filepath"
-	"runtime"
 	"slices"
 	"strings"
 	"syscall"
 	"testing"
-	"time"
 	"unsafe"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/raftcheck/raftcheck/internal/disk/recorder"
 	"github.com/raftcheck/raftcheck/internal/testenv"
 )
 
@@ -130,7 +128,7 @@ func (d dir) content() string {
 func short(data []byte) string {
 	text := strings.ReplaceAll(string(data), "\x00", ".")
 	for _, letter := range "abcdefghijklmnopqrstuvwxyz." {
-		text = strings.ReplaceAll(text, strings.Repeat(string(letter), sectorSize), strings.ToUpper(string(letter)))
+		text = strings.ReplaceAll(text, strings.Repeat(string(letter), 512), strings.ToUpper(string(letter)))
 	}
 	return text
 }
@@ -142,9 +140,9 @@ func TestPowerLoss(t *testing.T) {
 	for _, c := range powerLosses {
 		found := map[string]bool{}
 		for seed := range uint64(200) {
-			d := NewDisk(rand.New(rand.NewPCG(seed, 0)))
+			d := recorder.NewDisk()
 			c.do(dir(d.Mount()))
-			d.PowerLoss()
+			d.PowerLoss(rand.New(rand.NewPCG(seed, 0)))
 			found[dir(d.Mount()).content()] = true
 			d.Close()
 		}
@@ -215,38 +213,8 @@ func (d dir) writeBack() {
 	}))
 }
 
-// TestWriteIgnoresEarlierWrites compares processor times of one thread, which do not depend on the load. A write that
-// looks at all earlier ones takes dozens of times as long.
-func TestWriteIgnoresEarlierWrites(t *testing.T) {
-	runtime.LockOSThread()
-	defer runtime.UnlockOSThread()
-	used := func() time.Duration {
-		var usage syscall.Rusage
-		require.NoError(t, syscall.Getrusage(syscall.RUSAGE_THREAD, &usage))
-		return time.Duration(usage.Utime.Nano())
-	}
-	costAfter := func(earlier int) time.Duration {
-		const count = 20_000
-		f := &file{disk: &Disk{}, pages: map[int64][]byte{}, writes: make([]write, earlier, earlier+2*count)}
-		begin := used()
-		for range count {
-			f.write(0, []byte("x"))
-		}
-		return used() - begin
-	}
-	require.Less(t, costAfter(400_000), 10*costAfter(0)+200*time.Millisecond)
-}
-
-// BenchmarkWritesWithoutSync must take the same time for each byte, whatever the size.
-func BenchmarkWritesWithoutSync(b *testing.B) {
-	for _, mebibytes := range []int{8, 64} {
-		b.Run(fmt.Sprint(mebibytes, "MiB"), func(b *testing.B) {
-			data := make([]byte, mebibytes<<20)
-			b.SetBytes(int64(len(data)))
-			for b.Loop() {
-				f := &file{disk: &Disk{}, pages: map[int64][]byte{}}
-				f.write(0, data)
-			}
-		})
+func must(err error) {
+	if err != nil {
+		panic(err)
 	}
 }

@@ -1,16 +1,16 @@
 //go:build linux && (amd64 || arm64)
 
-package storage
+package recorder
 
 import (
 	"fmt"
 	"path"
 	"runtime"
 	"slices"
-	"strings"
 	"syscall"
 	"unsafe"
 
+	"github.com/raftcheck/raftcheck/internal/disk"
 	"github.com/raftcheck/raftcheck/internal/goruntime/hooks"
 )
 
@@ -19,10 +19,11 @@ var unsupported = map[string][]uintptr{"amd64": {316, 326}, "arm64": {276, 285}}
 
 func init() {
 	for trap, pointers := range map[uintptr]uint8{ // with a bit for each argument
-		syscall.SYS_OPENAT: 0b10, syscall.SYS_MKDIRAT: 0b10, syscall.SYS_UNLINKAT: 0b10, syscall.SYS_RENAMEAT: 0b1010,
-		syscall.SYS_LINKAT: 0b1010, syscall.SYS_SYMLINKAT: 0b101, syscall.SYS_WRITE: 0b10, syscall.SYS_PWRITE64: 0b10, syscall.SYS_MMAP: 0,
-		syscall.SYS_TRUNCATE: 0b1, syscall.SYS_FTRUNCATE: 0, syscall.SYS_FALLOCATE: 0, syscall.SYS_FSYNC: 0, syscall.SYS_FDATASYNC: 0,
-		unsupported[0]: 0, unsupported[1]: 0,
+		syscall.SYS_OPENAT: 0b10, syscall.SYS_MKDIRAT: 0b10, syscall.SYS_UNLINKAT: 0b10,
+		syscall.SYS_RENAMEAT: 0b1010, syscall.SYS_LINKAT: 0b1010, syscall.SYS_SYMLINKAT: 0b101,
+		syscall.SYS_WRITE: 0b10, syscall.SYS_PWRITE64: 0b10,
+		syscall.SYS_TRUNCATE: 0b1, syscall.SYS_FTRUNCATE: 0, syscall.SYS_FALLOCATE: 0, syscall.SYS_MMAP: 0,
+		syscall.SYS_FSYNC: 0, syscall.SYS_FDATASYNC: 0, unsupported[0]: 0, unsupported[1]: 0,
 	} {
 		hooks.DiskCalls[trap] = 1 | pointers<<1
 	}
@@ -42,7 +43,7 @@ type call struct {
 // An effect is what a call does to a disk.
 type effect struct {
 	disk   *Disk
-	what   string           // such as "the sync of raft.db"
+	op     disk.Op
 	grows  bool             // It fails on a full disk.
 	record func(r1 uintptr) // is called after success
 }
@@ -57,7 +58,7 @@ func (c *call) handle() (r1 uintptr, err syscall.Errno) {
 	e, err := c.effect()
 	if e.disk != nil && e.disk.Fault != nil {
 		mu.Unlock()
-		fault := e.disk.Fault(e.what)
+		fault := e.disk.Fault(e.op)
 		mu.Lock()
 		if fault == syscall.ENOSPC && !e.grows {
 			fault = 0
@@ -69,12 +70,12 @@ func (c *call) handle() (r1 uintptr, err syscall.Errno) {
 	switch c.trap {
 	case syscall.SYS_FSYNC, syscall.SYS_FDATASYNC:
 		if err != 0 {
-			c.file(0).failSync()
+			c.file(0).FailSync(callers())
 		}
 	case syscall.SYS_WRITE, syscall.SYS_PWRITE64: // On a full disk, only the last page of the file has room.
 		if err == syscall.ENOSPC {
 			f := c.file(0)
-			if room := pages(f.length) - c.offset(f); room > 0 {
+			if room := f.Room(c.offset(f)); room > 0 {
 				c.args[2], err = min(c.args[2], uintptr(room)), 0
 			}
 		}
@@ -84,7 +85,7 @@ func (c *call) handle() (r1 uintptr, err syscall.Errno) {
 	}
 	if r1, err = c.kernel(); err == 0 && e.disk != nil {
 		e.record(r1)
-		if synced := e.disk.Synced; synced != nil && strings.HasPrefix(e.what, "the sync") {
+		if synced := e.disk.Synced; synced != nil && e.op.Kind == disk.Sync {
 			mu.Unlock()
 			synced()
 			mu.Lock()
@@ -110,49 +111,54 @@ func (c *call) kernel() (r1 uintptr, err syscall.Errno) {
 func (c *call) effect() (e effect, err syscall.Errno) {
 	switch c.trap {
 	case syscall.SYS_OPENAT, syscall.SYS_MKDIRAT, syscall.SYS_UNLINKAT, syscall.SYS_RENAMEAT:
-		if n := c.name(0); n.dir != nil {
-			e = c.change(n.dir.disk, n)
+		if n := c.name(0); n.disk != nil {
+			e = c.change(n)
 		}
 		return e, 0
 	case syscall.SYS_LINKAT, syscall.SYS_SYMLINKAT: // as on a file system without links
-		if arg := map[uintptr]int{syscall.SYS_LINKAT: 2, syscall.SYS_SYMLINKAT: 1}[c.trap]; c.name(arg).dir != nil {
+		arg := map[uintptr]int{syscall.SYS_LINKAT: 2, syscall.SYS_SYMLINKAT: 1}[c.trap]
+		if c.name(arg).disk != nil {
 			err = syscall.EPERM
 		}
 		return e, err
 	case syscall.SYS_MMAP: // This package does not see writes to memory.
-		if c.args[2]&syscall.PROT_WRITE != 0 && c.args[3]&syscall.MAP_SHARED != 0 && c.file(4) != nil {
+		if c.args[2]&syscall.PROT_WRITE != 0 && c.args[3]&syscall.MAP_SHARED != 0 && c.file(4).disk != nil {
 			err = syscall.ENODEV
 		}
 		return e, err
 	}
 	f := c.file(0)
-	if f == nil {
+	if f.disk == nil {
 		return e, 0
 	}
 	e.disk = f.disk
 	switch c.trap {
 	case syscall.SYS_WRITE, syscall.SYS_PWRITE64:
-		e.what, e.grows = fmt.Sprintf("the write of %d bytes to %s", c.args[2], f.name), c.args[2] > 0
+		e.op, e.grows = disk.Op{Kind: disk.Write, Path: f.Path(), Bytes: int64(c.args[2])}, c.args[2] > 0
 		at := c.offset(f)
 		e.record = func(n uintptr) {
-			f.write(at, unsafe.Slice((*byte)(c.pointers[1]), n))
+			f.Write(at, unsafe.Slice((*byte)(c.pointers[1]), n), callers())
 			switch c.flags() & syscall.O_SYNC {
 			case syscall.O_SYNC:
-				f.sync(f.fsync)
+				f.Sync()
 			case syscall.O_DSYNC:
-				f.sync(f.fdatasync)
+				f.SyncData()
 			}
 		}
 	case syscall.SYS_FSYNC, syscall.SYS_FDATASYNC:
-		e.what = "the sync of " + path.Join(".", f.name.String())
+		e.op = disk.Op{Kind: disk.Sync, Path: f.Path()}
 		e.record = func(uintptr) {
-			if !f.isDir && stat(descriptor(c.args[0])).Size != f.length {
-				panic("raftcheck: " + f.name.String() + " was changed by a system call that simulated disks do not support")
+			if !f.IsDir() && stat(descriptor(c.args[0])).Size != f.Size() {
+				panic("raftcheck: " + f.Path() + " was changed by a system call that simulated disks do not support")
 			}
-			f.sync(map[uintptr]int{syscall.SYS_FSYNC: f.fsync, syscall.SYS_FDATASYNC: f.fdatasync}[c.trap])
+			if c.trap == syscall.SYS_FSYNC {
+				f.Sync()
+			} else {
+				f.SyncData()
+			}
 		}
 	case syscall.SYS_FALLOCATE: // The new part is a hole, which needs no memory.
-		length := f.length
+		length := f.Size()
 		switch c.args[1] {
 		case 0:
 			length = max(length, int64(c.args[2]+c.args[3]))
@@ -163,36 +169,44 @@ func (c *call) effect() (e effect, err syscall.Errno) {
 		c.trap, c.args[1], e.grows = syscall.SYS_FTRUNCATE, uintptr(length), true
 		fallthrough
 	default:
-		e.what, e.record = "the change of the length of "+f.name.String(), func(uintptr) { f.resize(int64(c.args[1])) }
+		e.op = disk.Op{Kind: disk.Resize, Path: f.Path(), Bytes: int64(c.args[1]), Before: f.Size()}
+		e.record = func(uintptr) { f.Resize(int64(c.args[1]), callers()) }
 	}
 	return e, 0
 }
 
 // change returns the effect of a call that changes names.
-func (c *call) change(d *Disk, n name) effect {
-	f := d.names()[n]
+func (c *call) change(n name) effect {
+	d, f := n.disk, n.disk.model.Lookup(n.path)
+	creation := disk.Op{Kind: disk.Create, Path: n.path}
+	create := func(add func(string, disk.Caller) (*disk.File, error), real string) {
+		created, err := add(n.path, callers())
+		must(err)
+		files[inodeOf(stat(real))] = file{created, d}
+	}
 	switch {
 	case c.trap == syscall.SYS_MKDIRAT:
-		return effect{d, "the creation of " + n.String(), true, func(uintptr) { d.create(n, true, text(c.pointers[1])) }}
+		return effect{d, creation, true, func(uintptr) { create(d.model.Mkdir, text(c.pointers[1])) }}
 	case c.trap == syscall.SYS_UNLINKAT:
-		what := "the removal of " + n.String()
-		return effect{d, what, false, func(uintptr) { d.change(what, "its directory", f, n, name{}) }}
+		op := disk.Op{Kind: disk.Remove, Path: n.path}
+		return effect{d, op, false, func(uintptr) { _ = d.model.Remove(n.path, callers()) }}
 	case c.trap == syscall.SYS_RENAMEAT:
 		to := c.name(2)
-		what := fmt.Sprintf("the rename of %s to %s", n, to)
-		return effect{d, what, false, func(uintptr) { d.change(what, "its directory", f, n, to) }}
+		op := disk.Op{Kind: disk.Rename, Path: n.path, To: to.path}
+		return effect{d, op, false, func(uintptr) { _ = d.model.Rename(n.path, to.path, callers()) }}
 	case f == nil && c.args[2]&syscall.O_CREAT != 0:
-		return effect{d, "the creation of " + n.String(), true, func(fd uintptr) { d.create(n, false, descriptor(fd)) }}
+		return effect{d, creation, true, func(fd uintptr) { create(d.model.Create, descriptor(fd)) }}
 	case f != nil && c.args[2]&syscall.O_TRUNC != 0:
-		return effect{d, "the truncation of " + n.String(), false, func(uintptr) { f.resize(0) }}
+		op := disk.Op{Kind: disk.Resize, Path: n.path, Before: f.Size()}
+		return effect{d, op, false, func(uintptr) { f.Resize(0, callers()) }}
 	}
 	return effect{}
 }
 
 // offset returns the place in the file where the next write begins.
-func (c *call) offset(f *file) int64 {
+func (c *call) offset(f file) int64 {
 	if c.flags()&syscall.O_APPEND != 0 {
-		return f.length
+		return f.Size()
 	}
 	if c.trap == syscall.SYS_PWRITE64 {
 		return int64(c.args[3])
@@ -207,12 +221,18 @@ func (c *call) flags() uintptr {
 	return flags
 }
 
-// file returns the file for an argument that is a descriptor or a path, or nil if it is not on a disk.
-func (c *call) file(arg int) *file {
+// file returns the file for an argument that is a descriptor or a path.
+func (c *call) file(arg int) file {
 	if p := c.pointers[arg]; p != nil {
 		return fileAt(text(p))
 	}
 	return fileAt(descriptor(c.args[arg]))
+}
+
+// A name is a path on a disk. The zero value is any other path.
+type name struct {
+	disk *Disk
+	path string
 }
 
 // name returns the name for two arguments: a directory and a path.
@@ -222,14 +242,18 @@ func locate(dir uintptr, to string) name {
 	if !path.IsAbs(to) && int32(dir) >= 0 {
 		to = path.Join(descriptor(dir), to)
 	}
-	return name{fileAt(path.Dir(path.Clean(to))), path.Base(to)}
+	parent := fileAt(path.Dir(path.Clean(to)))
+	if parent.disk == nil {
+		return name{}
+	}
+	return name{parent.disk, path.Join(parent.Path(), path.Base(to))}
 }
 
 // descriptor returns a path for an open file.
 func descriptor(fd uintptr) string { return fmt.Sprintf("/proc/self/fd/%d", int32(fd)) }
 
-// fileAt returns the file with a path, or nil if it is not on a disk.
-func fileAt(path string) *file { return files[inodeOf(stat(path))] }
+// fileAt returns the file with a path.
+func fileAt(path string) file { return files[inodeOf(stat(path))] }
 
 // stat returns an empty result if there is no such file.
 func stat(path string) (st syscall.Stat_t) {

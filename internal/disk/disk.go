@@ -1,0 +1,300 @@
+// Package disk is a model of a file system that can lose power. It knows which changes were synced, and what can be
+// left of the others:
+//
+//	names ───▶ journal: a power loss keeps the first of the changes, and all that a sync has forced
+//	content ─▶ writes: a power loss keeps any of the sectors that were written since the last sync
+//
+// These are the rules of ext4 with its default options and of XFS. docs/storage.md lists them.
+//
+// The model is in memory. A process works on real files, and the user of the model reports each successful call:
+//
+//	d := disk.New()
+//	d.WriteTo(first)                    // start a process in this directory
+//	f, _ := d.Create("log", caller)     // as the process has done
+//	f.Write(0, data, caller)
+//	losses := d.PowerLoss(random)
+//	d.WriteTo(second)                   // start the next process here
+//
+// Paths are relative to the root of the disk, and have slashes. The model does not follow symbolic links. A Disk and
+// its files are not safe for concurrent use.
+package disk
+
+import (
+	"io/fs"
+	"iter"
+	"maps"
+	"math/rand/v2"
+	"path"
+	"slices"
+	"strings"
+)
+
+// A Caller names the code that made a change, such as "main.save, save.go:12". The model calls String only for the
+// text of a loss. A Caller may be nil.
+type Caller interface{ String() string }
+
+// A Disk has the files of one computer.
+type Disk struct {
+	root    *File
+	journal []change // the changes that no sync has forced
+	forced  int      // the number of earlier changes
+	kills   int
+}
+
+// A change of names, or of the length of a file, is atomic. A file system writes these changes to its journal.
+type change struct {
+	Op
+	origin
+	file, replaced *File
+	from, to       name // A name without a directory does not exist.
+}
+
+// An origin says who made a change.
+type origin struct {
+	caller Caller
+	kills  int // of the disk at that time
+}
+
+// A name is an entry in a directory.
+type name struct {
+	dir  *File
+	base string
+}
+
+func (n name) file() *File {
+	if n.dir == nil {
+		return nil
+	}
+	return n.dir.entries[n.base]
+}
+
+// set lets the name refer to a file. If the file is nil, it removes the name.
+func (n name) set(f *File) {
+	switch {
+	case n.dir == nil:
+	case f == nil:
+		delete(n.dir.entries, n.base)
+	default:
+		n.dir.entries[n.base], f.name = f, n
+	}
+}
+
+// New returns an empty disk.
+func New() *Disk {
+	d := &Disk{}
+	d.root = &File{disk: d, entries: map[string]*File{}}
+	return d
+}
+
+// Lookup returns the file or directory that a process sees at a path, or nil. The root has the path ".".
+func (d *Disk) Lookup(at string) *File {
+	f := d.root
+	if at = path.Clean(at); at == "." {
+		return f
+	}
+	for base := range strings.SplitSeq(at, "/") {
+		if f = f.entries[base]; f == nil {
+			return nil
+		}
+	}
+	return f
+}
+
+// All yields each path with its file, in a fixed order. A directory comes before its content, so the root is first.
+// A file with hard links comes once for each.
+func (d *Disk) All() iter.Seq2[string, *File] {
+	return func(yield func(string, *File) bool) {
+		var visit func(at string, f *File) bool
+		visit = func(at string, f *File) bool {
+			if !yield(at, f) {
+				return false
+			}
+			for _, base := range slices.Sorted(maps.Keys(f.entries)) {
+				if !visit(path.Join(at, base), f.entries[base]) {
+					return false
+				}
+			}
+			return true
+		}
+		visit(".", d.root)
+	}
+}
+
+// locate returns the name for a path. Its directory must exist.
+func (d *Disk) locate(at string) (name, error) {
+	at = path.Clean(at)
+	if dir := d.Lookup(path.Dir(at)); dir != nil && dir.IsDir() && at != "." && fs.ValidPath(at) {
+		return name{dir, path.Base(at)}, nil
+	}
+	return name{}, &fs.PathError{Op: "find the directory of", Path: at, Err: fs.ErrNotExist}
+}
+
+// existing returns the name of a file that must exist.
+func (d *Disk) existing(at string) (name, error) {
+	n, err := d.locate(at)
+	if err == nil && n.file() == nil {
+		err = &fs.PathError{Op: "find", Path: at, Err: fs.ErrNotExist}
+	}
+	return n, err
+}
+
+// Create records a new, empty file. Like the other methods that take a path, it returns an error if the call cannot
+// have succeeded. Then the model has missed an earlier call.
+func (d *Disk) Create(at string, by Caller) (*File, error) {
+	return d.create(at, &File{cached: content{}, durable: content{}}, by)
+}
+
+// Mkdir records a new directory.
+func (d *Disk) Mkdir(at string, by Caller) (*File, error) {
+	return d.create(at, &File{entries: map[string]*File{}}, by)
+}
+
+// Symlink records a new symbolic link. The model keeps the target as it is.
+func (d *Disk) Symlink(target, at string, by Caller) (*File, error) {
+	return d.create(at, &File{target: target}, by)
+}
+
+func (d *Disk) create(at string, f *File, by Caller) (*File, error) {
+	f.disk = d
+	if err := d.add(Op{Kind: Create, Path: path.Clean(at)}, f, at, by); err != nil {
+		return nil, err
+	}
+	f.touch(true)
+	return f, nil
+}
+
+// Link records a further name of a file.
+func (d *Disk) Link(f *File, at string, by Caller) error {
+	return d.add(Op{Kind: Link, Path: f.Path(), To: path.Clean(at)}, f, at, by)
+}
+
+// add gives a file a name that does not exist yet.
+func (d *Disk) add(op Op, f *File, at string, by Caller) error {
+	to, err := d.locate(at)
+	if err != nil {
+		return err
+	}
+	if to.file() != nil {
+		return &fs.PathError{Op: "create", Path: at, Err: fs.ErrExist}
+	}
+	d.change(op, f, name{}, to, by)
+	return nil
+}
+
+// Remove records the removal of a name. The file stays usable, as an open file does.
+func (d *Disk) Remove(at string, by Caller) error {
+	from, err := d.existing(at)
+	if err != nil {
+		return err
+	}
+	d.change(Op{Kind: Remove, Path: path.Clean(at)}, from.file(), from, name{}, by)
+	return nil
+}
+
+// Rename records that a file or directory has another name. It replaces a file that has this name.
+func (d *Disk) Rename(oldPath, newPath string, by Caller) error {
+	from, err := d.existing(oldPath)
+	if err != nil {
+		return err
+	}
+	to, err := d.locate(newPath)
+	if err != nil {
+		return err
+	}
+	if f := from.file(); f != to.file() { // The kernel does nothing if both are names of one file.
+		d.change(Op{Kind: Rename, Path: path.Clean(oldPath), To: path.Clean(newPath)}, f, from, to, by)
+		f.renamed = len(f.writes) > 0
+	}
+	return nil
+}
+
+// change makes a change, and adds it to the journal.
+func (d *Disk) change(op Op, f *File, from, to name, by Caller) {
+	d.journal = append(d.journal, change{op, origin{by, d.kills}, f, to.file(), from, to})
+	from.set(nil)
+	to.set(f)
+	for _, dir := range []*File{from.dir, to.dir} {
+		if dir != nil {
+			dir.touch(true)
+		}
+	}
+	f.touch(false)
+}
+
+// position returns the number of all changes.
+func (d *Disk) position() int { return d.forced + len(d.journal) }
+
+// force makes the changes up to a position durable.
+func (d *Disk) force(position int) {
+	if position > d.forced {
+		d.journal, d.forced = d.journal[position-d.forced:], position
+	}
+}
+
+// SyncAll records a sync of the whole file system, as by syncfs.
+func (d *Disk) SyncAll() {
+	d.force(d.position())
+	for _, f := range d.All() {
+		f.Sync()
+	}
+}
+
+// Kill records the end of the process that uses the disk. The next process reads everything that this one has
+// written. What was not synced stays so, and a later power loss can destroy it.
+func (d *Disk) Kill() { d.kills++ }
+
+// PowerLoss ends the process that uses the disk, and destroys some of the changes that were not synced. The random
+// numbers decide which. It spares the changes in the list, which has values of [Loss.Op] from an equal power loss.
+func (d *Disk) PowerLoss(r *rand.Rand, spared ...Op) (losses []Loss) {
+	kept := some(r, len(d.journal))
+	for i, c := range d.journal {
+		if slices.Contains(spared, c.Op) {
+			kept = max(kept, i+1)
+		}
+	}
+	for _, c := range d.journal[kept:] {
+		losses = append(losses, Loss{Op: c.Op, Rule: c.rule(), Caller: c.caller, Killed: c.kills < d.kills})
+	}
+	for _, c := range slices.Backward(d.journal[kept:]) {
+		c.to.set(c.replaced)
+		c.from.set(c.file)
+	}
+	survived := d.forced + kept
+	d.journal, d.forced = nil, d.position()
+	for at, f := range d.All() {
+		if f != d.root {
+			f.name, _ = d.locate(at) // The name from a link may be lost.
+		}
+		if len(f.writes) == 0 {
+			continue
+		}
+		op := Op{Kind: Write, Path: at}
+		random := rand.New(rand.NewPCG(r.Uint64(), 0)) // so that a spared file does not change the others
+		if slices.Contains(spared, op) {
+			random = nil
+		}
+		if loss := f.survive(random, survived); loss.Lost > 0 {
+			loss.Op = op
+			losses = append(losses, loss)
+		}
+	}
+	return losses
+}
+
+func (c change) rule() Rule {
+	switch c.Kind {
+	case Create:
+		return NeedsFileOrDirectorySync
+	case Resize:
+		return NeedsFileSync
+	}
+	return NeedsDirectorySync
+}
+
+// some returns a number up to n, often one of both ends. Without random numbers, it returns n.
+func some(r *rand.Rand, n int) int {
+	if r == nil {
+		return n
+	}
+	return []int{0, n, r.IntN(n + 1)}[r.IntN(3)]
+}

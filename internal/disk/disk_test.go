@@ -1,0 +1,155 @@
+package disk
+
+import (
+	"io/fs"
+	"maps"
+	"math/rand/v2"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+)
+
+type line string
+
+func (l line) String() string { return string(l) }
+
+func create(t testing.TB, d *Disk, at string) *File {
+	f, err := d.Create(at, line("create.go:1"))
+	require.NoError(t, err)
+	return f
+}
+
+// describe returns all files as a process sees them, such as "a=xy b/ b/c=".
+func describe(d *Disk) string {
+	var all []string
+	for at, f := range d.All() {
+		data := make([]byte, f.Size())
+		copy(data, f.cached[0])
+		if !f.IsDir() {
+			all = append(all, at+"="+strings.ReplaceAll(string(data), "\x00", "."))
+		} else if at != "." {
+			all = append(all, at+"/")
+		}
+	}
+	return strings.Join(all, " ")
+}
+
+// outcomes returns everything that a power loss can leave of some changes, and the texts of all losses.
+func outcomes(change func(d *Disk)) (contents, losses []string) {
+	left, lost := map[string]bool{}, map[string]bool{}
+	for seed := range uint64(300) {
+		d := New()
+		change(d)
+		for _, loss := range d.PowerLoss(rand.New(rand.NewPCG(seed, 0))) {
+			lost[loss.String()] = true
+		}
+		left[describe(d)] = true
+	}
+	return slices.Sorted(maps.Keys(left)), slices.Sorted(maps.Keys(lost))
+}
+
+func TestKillLeavesDataUnsynced(t *testing.T) {
+	killed := func(d *Disk) {
+		f := create(t, d, "a")
+		f.Sync()
+		f.Write(0, []byte("x"), line("save.go:2"))
+		d.Kill()
+		require.Equal(t, "a=x", describe(d))
+	}
+	contents, losses := outcomes(killed)
+	assert.Equal(t, []string{"a=", "a=.", "a=x"}, contents)
+	assert.Equal(t, []string{"1 of 1 unsynced bytes of a (by save.go:2); " +
+		"the process ended before a sync, and the next process did not sync what it found"}, losses)
+
+	contents, losses = outcomes(func(d *Disk) { killed(d); d.Lookup("a").SyncData() })
+	assert.Equal(t, []string{"a=x"}, contents)
+	assert.Empty(t, losses)
+}
+
+func TestLinksShareTheContent(t *testing.T) {
+	contents, losses := outcomes(func(d *Disk) {
+		f := create(t, d, "a")
+		f.Write(0, []byte("x"), nil)
+		f.Sync()
+		require.NoError(t, d.Link(f, "b", nil))
+		require.NoError(t, d.Remove("a", nil))
+	})
+	assert.Equal(t, []string{"a=x", "a=x b=x", "b=x"}, contents)
+	assert.Contains(t, losses, "the link from b to a; only a sync of its directory keeps it")
+}
+
+func TestRenameOfDirectory(t *testing.T) {
+	contents, _ := outcomes(func(d *Disk) {
+		_, err := d.Mkdir("tmp", nil)
+		require.NoError(t, err)
+		f := create(t, d, "tmp/a")
+		f.Sync()
+		require.NoError(t, d.Rename("tmp", "wal", nil))
+		require.Equal(t, "wal/a", f.Path())
+	})
+	assert.Equal(t, []string{"tmp/ tmp/a=", "wal/ wal/a="}, contents)
+}
+
+func TestFailedSync(t *testing.T) {
+	contents, losses := outcomes(func(d *Disk) {
+		f := create(t, d, "a")
+		f.Write(0, []byte("x"), nil)
+		f.FailSync(line("sync.go:3"))
+		d.SyncAll()
+	})
+	assert.Equal(t, []string{"a=."}, contents)
+	const want = "1 of 1 unsynced bytes of a; a sync (by sync.go:3) failed, and later ones do not write them again"
+	assert.Equal(t, []string{want}, losses)
+}
+
+func TestSparedChangesSurvive(t *testing.T) {
+	for seed := range uint64(50) {
+		d := New()
+		create(t, d, "a").Write(0, []byte("x"), nil)
+		losses := d.PowerLoss(rand.New(rand.NewPCG(seed, 0)), Op{Kind: Create, Path: "a"}, Op{Kind: Write, Path: "a"})
+		require.Empty(t, losses)
+		require.Equal(t, "a=x", describe(d))
+	}
+}
+
+func TestImpossibleCalls(t *testing.T) {
+	d := New()
+	f := create(t, d, "a")
+	for _, at := range []string{"b/c", "a/c", "../c", "/c", "."} {
+		_, err := d.Create(at, nil)
+		assert.ErrorIs(t, err, fs.ErrNotExist, at)
+	}
+	assert.ErrorIs(t, d.Link(f, "a", nil), fs.ErrExist)
+	assert.ErrorIs(t, d.Remove("b", nil), fs.ErrNotExist)
+	assert.ErrorIs(t, d.Rename("b", "a", nil), fs.ErrNotExist)
+	assert.Equal(t, "a=", describe(d))
+}
+
+func TestWriteTo(t *testing.T) {
+	d, dir := New(), t.TempDir()
+	f := create(t, d, "a")
+	want := make([]byte, 40*PageSize+1)
+	copy(want[3*PageSize-1:], strings.Repeat("xyz", 10*PageSize))
+	f.Write(0, []byte("old"), nil)
+	f.Resize(0, nil)
+	f.Resize(int64(len(want)), nil)
+	f.Write(3*PageSize-1, want[3*PageSize-1:33*PageSize], nil)
+	require.NoError(t, d.Link(f, "b", nil))
+
+	files, err := d.WriteTo(dir)
+	require.NoError(t, err)
+	a, b := filepath.Join(dir, "a"), filepath.Join(dir, "b")
+	assert.True(t, maps.Equal(map[string]*File{dir: d.Lookup("."), a: f, b: f}, files))
+	got, err := os.ReadFile(a)
+	require.NoError(t, err)
+	assert.Equal(t, want, got)
+	require.NoError(t, os.Truncate(a, 0))
+	got, err = os.ReadFile(b)
+	require.NoError(t, err)
+	assert.Empty(t, got, "both names belong to one file")
+}

@@ -1,0 +1,249 @@
+package disk
+
+import (
+	"bytes"
+	"math"
+	"math/rand/v2"
+	"path"
+	"slices"
+)
+
+const (
+	// PageSize is the number of bytes that the kernel writes as a whole.
+	PageSize   = 4096
+	sectorSize = 512 // is written by the disk as a whole
+)
+
+// A File is a file, a directory or a symbolic link. It stays the same when its names change.
+type File struct {
+	disk    *Disk
+	name    name             // the latest one
+	entries map[string]*File // not nil for a directory
+	target  string           // not empty for a symbolic link
+
+	cached  content // what a process reads
+	length  int64
+	durable content // what the file has without its writes
+	synced  int64   // the length of durable
+	writes  []write // since the last sync
+
+	hasFailed bool   // Some writes have failed.
+	failedBy  Caller // the latest sync that failed
+	renamed   bool   // since the first write
+
+	// fsync forces the journal up to one position, fdatasync up to another.
+	fsync, fdatasync int
+}
+
+// content has the pages of a file by their numbers. A page without an entry has zeros.
+type content map[int64][]byte
+
+// put copies data that is within one page.
+func (c content) put(at int64, data []byte) {
+	page := c[at/PageSize]
+	if page == nil {
+		page = make([]byte, PageSize)
+		c[at/PageSize] = page
+	}
+	copy(page[at%PageSize:], data)
+}
+
+// cut clears the content after an offset.
+func (c content) cut(at int64) {
+	for page, data := range c {
+		if kept := at - page*PageSize; kept <= 0 {
+			delete(c, page)
+		} else if kept < PageSize {
+			clear(data[kept:])
+		}
+	}
+}
+
+// A write changes the content of a sector, or the length of the file.
+type write struct {
+	origin
+	at     int64
+	data   []byte // nil if the length becomes at
+	tail   bool   // The data are zeros after a truncation, to the end of the page.
+	failed bool   // A sync reported an error, and later ones do not write this again.
+
+	// A truncation or an allocation is in the journal.
+	position int
+	shared   int64 // the smaller one of the old and the new length
+}
+
+// Path returns the latest path of the file, also after its removal.
+func (f *File) Path() string {
+	if f.name.dir == nil {
+		return "."
+	}
+	return path.Join(f.name.dir.Path(), f.name.base)
+}
+
+// IsDir reports whether the file is a directory.
+func (f *File) IsDir() bool { return f.entries != nil }
+
+// Size returns the length that a process sees.
+func (f *File) Size() int64 { return f.length }
+
+// touch records that the latest change in the journal is about this file. fdatasync writes only the changes that
+// a reader of the file needs.
+func (f *File) touch(needed bool) {
+	f.fsync = f.disk.position()
+	if needed {
+		f.fdatasync = f.fsync
+	}
+}
+
+// Write records new content at an offset of a regular file. It copies the data. For O_SYNC or O_DSYNC, also call
+// [File.Sync] or [File.SyncData].
+func (f *File) Write(at int64, data []byte, by Caller) {
+	data = bytes.Clone(data)
+	from, allocates := origin{by, f.disk.kills}, false
+	for len(data) > 0 {
+		page := at / PageSize
+		allocates = allocates || f.cached[page] == nil
+		for i := 0; f.hasFailed && i < len(f.writes); i++ {
+			if f.writes[i].at/PageSize == page {
+				f.writes[i].failed = false // The next sync writes the whole page.
+			}
+		}
+		n := min(len(data), int(sectorSize-at%sectorSize))
+		f.cached.put(at, data[:n])
+		f.writes = append(f.writes, write{origin: from, at: at, data: data[:n]})
+		at, data = at+int64(n), data[n:]
+		if at > f.length && (len(data) == 0 || at%PageSize == 0) {
+			f.length, allocates = at, true
+			f.writes = append(f.writes, write{origin: from, at: at})
+		}
+	}
+	f.touch(allocates)
+}
+
+// Resize records a truncation or an allocation of a regular file. A new part needs no memory.
+func (f *File) Resize(length int64, by Caller) {
+	if length == f.length {
+		return
+	}
+	f.disk.change(Op{Kind: Resize, Path: f.Path(), Bytes: length, Before: f.length}, f, name{}, name{}, by)
+	f.touch(true)
+	for i, w := range f.writes {
+		if w.failed { // The next sync keeps the new length, but not this.
+			f.writes[i].data = w.data[:min(max(length-w.at, 0), int64(len(w.data)))]
+		}
+	}
+	from := origin{by, f.disk.kills}
+	if f.cached[length/PageSize] != nil {
+		for at := length; at < min(f.length, pageEnd(length)); at = (at/sectorSize + 1) * sectorSize {
+			zeros := make([]byte, sectorSize-at%sectorSize)
+			f.writes = append(f.writes, write{origin: from, at: at, data: zeros, tail: true})
+		}
+	}
+	shared := min(length, f.length)
+	f.writes = append(f.writes, write{origin: from, at: length, position: f.disk.position(), shared: shared})
+	if length < f.length {
+		f.cached.cut(length)
+	}
+	f.length = length
+}
+
+// pageEnd returns the length of the pages that a number of bytes needs.
+func pageEnd(length int64) int64 { return (length + PageSize - 1) / PageSize * PageSize }
+
+// Room returns how many bytes fit at an offset if the disk is full. Only the pages of the file have room.
+func (f *File) Room(at int64) int64 { return max(pageEnd(f.length)-at, 0) }
+
+// Sync records an fsync of a file or directory.
+func (f *File) Sync() { f.sync(f.fsync) }
+
+// SyncData records an fdatasync. It keeps only those changes of names that a reader of the content needs.
+func (f *File) SyncData() { f.sync(f.fdatasync) }
+
+// sync makes the content durable, and the journal up to a position.
+func (f *File) sync(position int) {
+	f.disk.force(position)
+	f.writes = slices.DeleteFunc(f.writes, func(w write) bool {
+		if !w.failed {
+			f.apply(w)
+		}
+		return !w.failed
+	})
+	if len(f.writes) == 0 {
+		f.hasFailed, f.renamed = false, false
+	}
+}
+
+// FailSync records a sync that returned an error. Processes still read the new content. But later syncs write a page
+// of it only after another write to that page.
+func (f *File) FailSync(by Caller) {
+	f.hasFailed, f.failedBy = len(f.writes) > 0, by
+	for i, w := range f.writes {
+		f.writes[i].failed = w.data != nil
+	}
+}
+
+// apply makes a write durable.
+func (f *File) apply(w write) {
+	if w.data != nil {
+		f.durable.put(w.at, w.data)
+		return
+	}
+	if w.at < f.synced {
+		f.durable.cut(w.at)
+	}
+	f.synced = w.at
+}
+
+// survive applies the writes that a power loss keeps, if the journal has survived up to a position. It returns the
+// loss of the others. Without random numbers, it keeps all.
+func (f *File) survive(r *rand.Rand, position int) (loss Loss) {
+	most, torn := some(r, len(f.writes)), r != nil && r.IntN(2) == 0
+	kept := map[int64]int{} // the number of writes that have reached a sector
+	// After a lost change of the length, later ones are lost too. So are writes from this offset, in new blocks.
+	old := int64(math.MaxInt64)
+	var first *write // that is lost
+	for i, w := range f.writes {
+		sector := w.at / sectorSize
+		if w.data == nil {
+			sector = -1 // The length can survive without the content.
+		}
+		if _, drawn := kept[sector]; !drawn {
+			if kept[sector] = most; torn {
+				kept[sector] = some(r, len(f.writes))
+			}
+		}
+		if w.position > position {
+			old = min(old, pageEnd(w.shared))
+		}
+		possible := w.at < old && (w.data != nil || old == math.MaxInt64)
+		survives := possible && (r == nil || w.position > 0 || i < kept[sector] && !w.failed)
+		if survives {
+			f.apply(w)
+		}
+		if w.tail || w.position > 0 {
+			continue
+		}
+		loss.Unsynced += int64(len(w.data))
+		if !survives {
+			loss.Lost += int64(len(w.data))
+			if first == nil {
+				first = &f.writes[i]
+			}
+		}
+	}
+	if first != nil {
+		loss.Lost = max(loss.Lost, min(loss.Unsynced, f.length-f.synced))
+		loss.Caller, loss.Killed, loss.Rule = first.caller, first.kills < f.disk.kills, NeedsFileSync
+		if f.hasFailed {
+			loss.Rule, loss.FailedSync = SyncFailed, f.failedBy
+		} else if f.renamed {
+			loss.Rule = RenamedBeforeSync
+		}
+	}
+	f.durable.cut(f.synced)
+	f.cached, f.length, f.writes, f.hasFailed, f.renamed = content{}, f.synced, nil, false, false
+	for page, data := range f.durable {
+		f.cached[page] = bytes.Clone(data)
+	}
+	return loss
+}

@@ -1,0 +1,104 @@
+package disk
+
+import "fmt"
+
+// A Kind is a kind of operation on files.
+type Kind int
+
+// These operations change a disk.
+const (
+	Create Kind = iota + 1 // a file, a directory or a symbolic link
+	Remove
+	Rename
+	Link
+	Resize
+	Write
+	Sync
+)
+
+// An Op describes an operation on files.
+type Op struct {
+	Kind   Kind
+	Path   string
+	To     string // the new name, for Rename and Link
+	Bytes  int64  // the size of a Write, or the length after a Resize
+	Before int64  // the length before a Resize
+}
+
+// String returns a text such as "the rename of a to b".
+func (op Op) String() string {
+	switch op.Kind {
+	case Create:
+		return "the creation of " + op.Path
+	case Remove:
+		return "the removal of " + op.Path
+	case Rename:
+		return fmt.Sprintf("the rename of %s to %s", op.Path, op.To)
+	case Link:
+		return fmt.Sprintf("the link from %s to %s", op.To, op.Path)
+	case Resize:
+		return fmt.Sprintf("the change of %s from %d to %d bytes", op.Path, op.Before, op.Bytes)
+	case Write:
+		return fmt.Sprintf("the write of %d bytes to %s", op.Bytes, op.Path)
+	case Sync:
+		return "the sync of " + op.Path
+	}
+	return fmt.Sprintf("operation %d on %s", op.Kind, op.Path)
+}
+
+// A Rule says why a power loss may destroy a change.
+type Rule int
+
+// These are all rules.
+const (
+	NeedsFileSync            Rule = iota + 1 // content, or a length
+	NeedsDirectorySync                       // a rename, a removal or a link
+	NeedsFileOrDirectorySync                 // a new file
+	RenamedBeforeSync                        // content of a file that got its name first
+	SyncFailed                               // content that later syncs do not write again
+)
+
+// A Loss is a change that did not survive a power loss. All lost writes to a file are one Loss of the kind Write,
+// whose Op has only the path.
+type Loss struct {
+	Op     Op
+	Rule   Rule
+	Caller Caller // made the change, or the first write that is lost
+	Killed bool   // A process made the change before a [Disk.Kill], and no later process has synced it.
+
+	Lost, Unsynced int64  // numbers of bytes, for the kind Write
+	FailedSync     Caller // for the rule SyncFailed
+}
+
+// String returns a text such as "the rename of a to b (by main.save, save.go:12); only a sync of its directory keeps
+// it".
+func (l Loss) String() string {
+	what, why := l.Op.String(), "only a sync of "+l.Op.Path+" keeps it"
+	if l.Op.Kind == Write {
+		what = fmt.Sprintf("%d of %d unsynced bytes of %s", l.Lost, l.Unsynced, l.Op.Path)
+		why = "only a sync of the file keeps them"
+	}
+	switch l.Rule {
+	case NeedsDirectorySync:
+		why = "only a sync of its directory keeps it"
+	case NeedsFileOrDirectorySync:
+		why = "only a sync of it or of its directory keeps it"
+	case RenamedBeforeSync:
+		why = "the file was renamed before a sync"
+	case SyncFailed:
+		why = fmt.Sprintf("a sync%s failed, and later ones do not write them again", by(l.FailedSync))
+	}
+	if l.Killed && l.Rule != SyncFailed {
+		why = "the process ended before a sync, and the next process did not sync what it found"
+	}
+	return what + by(l.Caller) + "; " + why
+}
+
+func by(c Caller) string {
+	if c != nil {
+		if name := c.String(); name != "" {
+			return " (by " + name + ")"
+		}
+	}
+	return ""
+}

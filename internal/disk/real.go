@@ -1,0 +1,51 @@
+package disk
+
+import (
+	"errors"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+)
+
+// WriteTo writes what a process sees into a real directory, which must be empty or new. It returns the file of each
+// real path, among them dir. Parts of a file that were never written become holes.
+func (d *Disk) WriteTo(dir string) (map[string]*File, error) {
+	files, paths := map[string]*File{}, map[*File]string{}
+	for at, f := range d.All() {
+		to := filepath.Join(dir, filepath.FromSlash(at))
+		var err error
+		switch {
+		case f.IsDir():
+			err = os.MkdirAll(to, 0o700)
+		case f.target != "":
+			err = os.Symlink(f.target, to)
+		case paths[f] != "":
+			err = os.Link(paths[f], to)
+		default:
+			err = f.writeTo(to)
+		}
+		if err != nil {
+			return nil, err
+		}
+		files[to], paths[f] = f, to
+	}
+	return files, nil
+}
+
+// writeTo creates a regular file. It writes pages that follow each other with one call.
+func (f *File) writeTo(path string) error {
+	out, err := os.OpenFile(path, os.O_CREATE|os.O_WRONLY|os.O_EXCL, 0o600)
+	if err != nil {
+		return err
+	}
+	var run []byte
+	for _, page := range slices.Sorted(maps.Keys(f.cached)) {
+		run = append(run, f.cached[page]...)
+		if err == nil && (f.cached[page+1] == nil || len(run) >= 16*PageSize) {
+			_, err = out.WriteAt(run, (page+1)*PageSize-int64(len(run)))
+			run = run[:0]
+		}
+	}
+	return errors.Join(err, out.Truncate(f.length), out.Close())
+}
