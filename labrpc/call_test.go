@@ -18,7 +18,8 @@ const slack = time.Microsecond
 
 func TestCallsAtMostOnce(t *testing.T) {
 	for once, want := range map[bool]int{false: 2, true: 1} {
-		withNetwork(t, Config{AtMostOnce: once, Conditions: Conditions{Delay: time.Millisecond, Duplicate: 1}}, func(w *testNetwork) {
+		config := Config{AtMostOnce: once, Conditions: Conditions{Delay: time.Millisecond, Duplicate: 1}}
+		withNetwork(t, config, func(w *testNetwork) {
 			var handled atomic.Int32
 			w.server(1).onPing = func(*ping, *pong) { handled.Add(1) }
 			_, ok, _ := w.ping(1)
@@ -53,20 +54,24 @@ func TestCall(t *testing.T) {
 			false, false, "send down", ms + failed},
 		{"to a replica that crashes before the request arrives", func(w *testNetwork) { w.After(ms/2, w.node(1).Halt) },
 			false, false, "send down", ms + failed},
-		{"to a replica that restarts before the request arrives", func(w *testNetwork) { w.After(ms/2, func() { w.restart(1) }) },
+		{"to a replica that restarts before the request arrives",
+			func(w *testNetwork) { w.After(ms/2, func() { w.restart(1) }) },
 			false, false, "send down", ms + failed},
-		{"to a replica that starts before the request arrives", func(w *testNetwork) { w.node(1).Halt(); w.After(ms/2, func() { w.boot(1) }) },
+		{"to a replica that starts before the request arrives",
+			func(w *testNetwork) { w.node(1).Halt(); w.After(ms/2, func() { w.boot(1) }) },
 			false, false, "send down", ms + failed},
 		{"to a replica that restarts in the handler", func(w *testNetwork) {
 			w.server(1).onPing = func(*ping, *pong) { w.restart(1) }
 		}, false, true, "send deliver (send) (lost)", 2*ms + failed},
-		{"to a replica that restarts before the reply arrives", func(w *testNetwork) { w.After(3*ms/2, func() { w.restart(1) }) },
+		{"to a replica that restarts before the reply arrives",
+			func(w *testNetwork) { w.After(3*ms/2, func() { w.restart(1) }) },
 			true, true, "send deliver (send) (deliver)", 2 * ms},
 		{"over a cut link", func(w *testNetwork) { w.Link(0, 1).Cut() },
 			false, false, "send cut", failed},
 		{"over a restored link", func(w *testNetwork) { w.Link(0, 1).Cut(); w.Link(0, 1).Mend() },
 			true, true, "send deliver (send) (deliver)", 2 * ms},
-		{"over a link that is cut and restored before the request arrives", func(w *testNetwork) { w.Link(0, 1).Cut(); w.After(ms/2, w.Link(0, 1).Mend) },
+		{"over a link that is cut and restored before the request arrives",
+			func(w *testNetwork) { w.Link(0, 1).Cut(); w.After(ms/2, w.Link(0, 1).Mend) },
 			false, false, "send cut", failed},
 		{"over a link that is cut before the request arrives", func(w *testNetwork) { w.After(ms/2, w.Link(0, 1).Cut) },
 			false, false, "send cut", ms + failed},
@@ -78,19 +83,24 @@ func TestCall(t *testing.T) {
 			false, true, "send deliver (send) (lost)", ms + failed},
 		{"from a replica that is down", func(w *testNetwork) { w.node(0).Halt(); w.Sleep(ms) },
 			false, false, "", failed},
-		{"from a replica that crashes before the reply arrives", func(w *testNetwork) { w.After(3*ms/2, w.node(0).Halt) },
+		{"from a replica that crashes before the reply arrives",
+			func(w *testNetwork) { w.After(3*ms/2, w.node(0).Halt) },
 			false, true, "send deliver (send) (down)", 2*ms + failed},
-		{"from a replica that restarts before the reply arrives", func(w *testNetwork) { w.After(3*ms/2, func() { w.restart(0) }) },
+		{"from a replica that restarts before the reply arrives",
+			func(w *testNetwork) { w.After(3*ms/2, func() { w.restart(0) }) },
 			false, true, "send deliver (send) (down)", 2*ms + failed},
-		{"over a link that is held and released", func(w *testNetwork) { w.Link(0, 1).Hold(); w.After(time.Second, w.Link(0, 1).Release) },
+		{"over a link that is held and released",
+			func(w *testNetwork) { w.Link(0, 1).Hold(); w.After(time.Second, w.Link(0, 1).Release) },
 			true, true, "send held deliver (send) (deliver)", time.Second + ms},
 		{"over a link that is held", func(w *testNetwork) { w.Link(0, 1).Hold() },
 			false, false, "send held", callLimit},
 		{"whose reply is held", func(w *testNetwork) { w.Link(1, 0).Hold() },
 			false, true, "send deliver (send) (held)", callLimit},
-		{"whose handler takes long", func(w *testNetwork) { w.server(1).onPing = func(*ping, *pong) { time.Sleep(6 * time.Second) } },
+		{"whose handler takes long",
+			func(w *testNetwork) { w.server(1).onPing = func(*ping, *pong) { time.Sleep(6 * time.Second) } },
 			true, true, "send deliver (send) (deliver)", 6*time.Second + 2*ms},
-		{"whose handler takes too long", func(w *testNetwork) { w.server(1).onPing = func(*ping, *pong) { time.Sleep(8 * time.Second) } },
+		{"whose handler takes too long",
+			func(w *testNetwork) { w.server(1).onPing = func(*ping, *pong) { time.Sleep(8 * time.Second) } },
 			false, true, "send deliver", callLimit},
 		{"whose handler never returns", func(w *testNetwork) {
 			block := make(chan struct{})

@@ -105,7 +105,8 @@ func TestDeliveryDependsOn(t *testing.T) {
 	require.Equal(t, base, deliveries(t, 1, same))
 	require.Subset(t, strings.Split(base, ""), []string{"0", "1", "2"}, "equal messages always have the same delivery")
 	require.NotEqual(t, base, deliveries(t, 2, same), "the delivery does not depend on the seed")
-	require.NotEqual(t, base, deliveries(t, 1, func(int) string { return "other" }), "the delivery does not depend on the content")
+	require.NotEqual(t, base, deliveries(t, 1, func(int) string { return "other" }),
+		"the delivery does not depend on the content")
 
 	interleaved := deliveries(t, 1, func(i int) string { return []string{"same", "other"}[i%2] })
 	var every2nd string

@@ -352,7 +352,8 @@ func (m *measure) addComposite(v reflect.Value, s *shape) error {
 
 func (m *measure) addFields(v reflect.Value, fields []field) error {
 	if len(fields) == 0 && v.NumField() > 0 {
-		return fmt.Errorf("a %v cannot be sent: it has no exported fields (names that start with a capital letter)", v.Type())
+		return fmt.Errorf("a %v cannot be sent: it has no exported fields (names that start with a capital letter)",
+			v.Type())
 	}
 	for _, f := range fields {
 		err := m.add(v.Field(f.index), f.shape)

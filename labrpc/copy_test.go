@@ -124,58 +124,71 @@ func TestCopyToAnotherType(t *testing.T) {
 
 func TestCopy(t *testing.T) {
 	tests := map[string]any{
-		"bool":              true,
-		"smallest integers": scalars{I8: math.MinInt8, I16: math.MinInt16, I32: math.MinInt32, I64: math.MinInt64, I: math.MinInt},
-		"largest integers":  scalars{I8: math.MaxInt8, I16: math.MaxInt16, I32: math.MaxInt32, I64: math.MaxInt64, I: math.MaxInt, U: math.MaxUint, U8: 255, U16: 65535, U32: math.MaxUint32, U64: math.MaxUint64, Up: 9},
-		"floats":            scalars{F32: math.MaxFloat32, F64: math.SmallestNonzeroFloat64, C64: complex(1, -2), C128: complex(math.Inf(1), 3)},
-		"zero":              scalars{},
-		"string":            "héllo\x00\xff",
-		"empty string":      "",
+		"bool": true,
+		"smallest integers": scalars{
+			I8: math.MinInt8, I16: math.MinInt16, I32: math.MinInt32, I64: math.MinInt64, I: math.MinInt,
+		},
+		"largest integers": scalars{
+			I8: math.MaxInt8, I16: math.MaxInt16, I32: math.MaxInt32, I64: math.MaxInt64, I: math.MaxInt,
+			U: math.MaxUint, U8: 255, U16: 65535, U32: math.MaxUint32, U64: math.MaxUint64, Up: 9,
+		},
+		"floats": scalars{
+			F32: math.MaxFloat32, F64: math.SmallestNonzeroFloat64, C64: complex(1, -2), C128: complex(math.Inf(1), 3),
+		},
+		"zero":         scalars{},
+		"string":       "héllo\x00\xff",
+		"empty string": "",
 		"named types": struct {
 			N number
 			T text
 			B blob
 			O []octet
 		}{-5, "x", blob{1, 2}, []octet{3}},
-		"bytes":                      []byte{0, 1, 255},
-		"empty bytes":                []byte{},
-		"nil bytes":                  []byte(nil),
-		"slice":                      []int{1, 2, 3},
-		"empty slice":                []int{},
-		"nil slice":                  []int(nil),
-		"slices of slices":           [][]string{nil, {}, {"a", ""}},
-		"array":                      [3]string{"a", "", "c"},
-		"empty array":                [0]int{},
-		"array of bytes":             [4]byte{1, 2, 3, 4},
-		"slice of empty structs":     make([]struct{}, 5),
-		"map":                        map[string]int{"a": 1, "": 2},
-		"empty map":                  map[string]int{},
-		"nil map":                    map[string]int(nil),
-		"map of maps":                map[number]map[text][]byte{1: nil, 2: {}, 3: {"x": {1}}},
-		"set":                        map[[2]int]struct{}{{1, 2}: {}, {3, 4}: {}},
-		"map with interface keys":    map[any]any{1: "int", "1": "string", nil: nil, [1]int{1}: 2.5, number(1): []any{nil}},
-		"nil pointer":                struct{ P *int }{},
-		"pointer":                    struct{ P **int }{pointerTo(pointerTo(7))},
-		"interface":                  struct{ A, B, C, D, E any }{nil, 5, "x", tree{Value: 1}, &tree{Value: 2}},
-		"nil pointer in interface":   struct{ A any }{(*tree)(nil)},
-		"nil slice in interface":     struct{ A, B any }{[]int(nil), []int{}},
-		"interface with methods":     struct{ S fmt.Stringer }{time.Second},
-		"interface in interface":     []any{[]any{[]any{1, nil}, "x"}},
-		"generics":                   []any{generic[int]{1}, generic[string]{"x"}, generic[generic[int]]{generic[int]{2}}},
-		"recursive type":             tree{1, &tree{2, nil, &tree{Value: 3}}, nil},
-		"recursive type in slices":   forest{[]forest{{}, {[]forest{}}, {[]forest{{}}}}},
-		"recursive map":              nest{"a": nil, "b": {"c": {}}},
-		"recursive slice":            list{nil, {}, {{}}},
-		"deep, but not too deep":     *deepTree(maxDepth),
-		"time":                       time.Date(2024, 2, 29, 12, 34, 56, 789, time.UTC),
-		"duration":                   time.Duration(5),
-		"time in a map in a pointer": struct{ P *map[string]time.Time }{&map[string]time.Time{"x": time.Unix(1e9, 0).UTC()}},
-		"gob's own methods":          []*big.Int{big.NewInt(-1), new(big.Int).Lsh(big.NewInt(1), 200)},
-		"gob's methods by value":     map[string]big.Int{"x": *big.NewInt(77)},
-		"methods of the pointer":     []any{url.URL{Scheme: "http", Host: "raft"}, &url.URL{Path: "/x"}},
-		"fields that are not sent":   withFuncs{Before: 1, After: 2},
-		"embedded struct":            extended{Exported{1}, 2},
-		"empty struct":               struct{}{},
+		"bytes":                  []byte{0, 1, 255},
+		"empty bytes":            []byte{},
+		"nil bytes":              []byte(nil),
+		"slice":                  []int{1, 2, 3},
+		"empty slice":            []int{},
+		"nil slice":              []int(nil),
+		"slices of slices":       [][]string{nil, {}, {"a", ""}},
+		"array":                  [3]string{"a", "", "c"},
+		"empty array":            [0]int{},
+		"array of bytes":         [4]byte{1, 2, 3, 4},
+		"slice of empty structs": make([]struct{}, 5),
+		"map":                    map[string]int{"a": 1, "": 2},
+		"empty map":              map[string]int{},
+		"nil map":                map[string]int(nil),
+		"map of maps":            map[number]map[text][]byte{1: nil, 2: {}, 3: {"x": {1}}},
+		"set":                    map[[2]int]struct{}{{1, 2}: {}, {3, 4}: {}},
+		"map with interface keys": map[any]any{
+			1: "int", "1": "string", nil: nil, [1]int{1}: 2.5, number(1): []any{nil},
+		},
+		"nil pointer":              struct{ P *int }{},
+		"pointer":                  struct{ P **int }{pointerTo(pointerTo(7))},
+		"interface":                struct{ A, B, C, D, E any }{nil, 5, "x", tree{Value: 1}, &tree{Value: 2}},
+		"nil pointer in interface": struct{ A any }{(*tree)(nil)},
+		"nil slice in interface":   struct{ A, B any }{[]int(nil), []int{}},
+		"interface with methods":   struct{ S fmt.Stringer }{time.Second},
+		"interface in interface":   []any{[]any{[]any{1, nil}, "x"}},
+		"generics": []any{
+			generic[int]{1}, generic[string]{"x"}, generic[generic[int]]{generic[int]{2}},
+		},
+		"recursive type":           tree{1, &tree{2, nil, &tree{Value: 3}}, nil},
+		"recursive type in slices": forest{[]forest{{}, {[]forest{}}, {[]forest{{}}}}},
+		"recursive map":            nest{"a": nil, "b": {"c": {}}},
+		"recursive slice":          list{nil, {}, {{}}},
+		"deep, but not too deep":   *deepTree(maxDepth),
+		"time":                     time.Date(2024, 2, 29, 12, 34, 56, 789, time.UTC),
+		"duration":                 time.Duration(5),
+		"time in a map in a pointer": struct{ P *map[string]time.Time }{&map[string]time.Time{
+			"x": time.Unix(1e9, 0).UTC(),
+		}},
+		"gob's own methods":        []*big.Int{big.NewInt(-1), new(big.Int).Lsh(big.NewInt(1), 200)},
+		"gob's methods by value":   map[string]big.Int{"x": *big.NewInt(77)},
+		"methods of the pointer":   []any{url.URL{Scheme: "http", Host: "raft"}, &url.URL{Path: "/x"}},
+		"fields that are not sent": withFuncs{Before: 1, After: 2},
+		"embedded struct":          extended{Exported{1}, 2},
+		"empty struct":             struct{}{},
 	}
 	for name, v := range tests {
 		t.Run(name, func(t *testing.T) {
@@ -204,7 +217,8 @@ func TestCopiesShareNoMemory(t *testing.T) {
 		Array   [1][]int
 	}
 	full := func() parts {
-		return parts{[]byte("bytes"), []*tree{{Value: 1}}, []any{1}, tree{Value: 1}, map[string][]int{"key": {1}}, [1][]int{{1}}}
+		return parts{[]byte("bytes"), []*tree{{Value: 1}}, []any{1}, tree{Value: 1}, map[string][]int{"key": {1}},
+			[1][]int{{1}}}
 	}
 	change := func(p parts) {
 		p.Bytes[0], p.List[0].Value, p.Any.([]any)[0], p.Map["key"][0], p.Array[0][0] = 'x', 2, 2, 2, 2
@@ -232,9 +246,11 @@ func deepTree(depth int) *tree {
 func TestCopyOfSpecialValues(t *testing.T) {
 	require.True(t, math.IsNaN(arrives(t, math.NaN(), reflect.Value{}).(float64)))
 	require.True(t, math.Signbit(arrives(t, math.Copysign(0, -1), reflect.Value{}).(float64)))
-	require.Len(t, arrives(t, map[float64]int{math.NaN(): 1, math.Float64frombits(0x7ff8000000000002): 2}, reflect.Value{}), 2)
+	twoNaNs := map[float64]int{math.NaN(): 1, math.Float64frombits(0x7ff8000000000002): 2}
+	require.Len(t, arrives(t, twoNaNs, reflect.Value{}), 2)
 	require.Len(t, arrives(t, map[*int]int{pointerTo(1): 1, pointerTo(1): 2}, reflect.Value{}), 2)
-	require.Equal(t, derived{Own: 2}, arrives(t, derived{base{1}, 2}, reflect.Value{}), "an embedded struct with an unexported name is not sent")
+	require.Equal(t, derived{Own: 2}, arrives(t, derived{base{1}, 2}, reflect.Value{}),
+		"an embedded struct with an unexported name is not sent")
 
 	// Unexported fields and functions keep their values.
 	require.Equal(t, hidden{Seen: 1, unseen: 9}, arrives(t, hidden{1, 2}, reflect.ValueOf(hidden{8, 9})))
@@ -271,16 +287,21 @@ func TestCannotBeSent(t *testing.T) {
 	}{
 		{nil, "nil cannot be sent"},
 		{(*tree)(nil), "nil cannot be sent"},
-		{secretive{}, "a labrpc.secretive cannot be sent: it has no exported fields (names that start with a capital letter)"},
-		{forestOf[secretive]{make([]secretive, 1)}, "labrpc.forestOf[github.com/raftcheck/raftcheck/labrpc.secretive].Trees: " +
+		{secretive{},
 			"a labrpc.secretive cannot be sent: it has no exported fields (names that start with a capital letter)"},
+		{forestOf[secretive]{make([]secretive, 1)},
+			"labrpc.forestOf[github.com/raftcheck/raftcheck/labrpc.secretive].Trees: " +
+				"a labrpc.secretive cannot be sent: " +
+				"it has no exported fields (names that start with a capital letter)"},
 		{func() {}, "a func() cannot be sent"},
 		{[]chan int{nil}, "a chan int cannot be sent"},
 		{map[string]func(){"x": nil}, "a func() cannot be sent"},
 		{map[any]int{make(chan int): 1}, "a chan int cannot be sent"},
-		{struct{ A any }{struct{ B any }{func() {}}}, "struct { A interface {} }.A: struct { B interface {} }.B: a func() cannot be sent"},
+		{struct{ A any }{struct{ B any }{func() {}}},
+			"struct { A interface {} }.A: struct { B interface {} }.B: a func() cannot be sent"},
 		{withFuncs{}, ""},
-		{struct{ F func() }{}, "a struct { F func() } cannot be sent: it has no exported fields (names that start with a capital letter)"},
+		{struct{ F func() }{},
+			"a struct { F func() } cannot be sent: it has no exported fields (names that start with a capital letter)"},
 		{picky{7}, "labrpc.picky: seven is not sent"},
 		{loop, "a *labrpc.tree is nested more than 10000 deep; does it contain itself?"},
 		{ring, "a []labrpc.forest is nested more than 10000 deep; does it contain itself?"},
@@ -328,7 +349,12 @@ func TestEqualValuesHaveEqualHashes(t *testing.T) {
 // the recorded schedules and traces must be updated.
 func TestHashDoesNotDependOnTheProcess(t *testing.T) {
 	type local struct{ A any }
-	m, err := newMessage([]any{local{number(-3)}, tree{Value: 1, Left: &tree{}}, map[string]bool{"b": true, "a": false}, time.Unix(1e9, 0).UTC()})
+	m, err := newMessage([]any{
+		local{number(-3)},
+		tree{Value: 1, Left: &tree{}},
+		map[string]bool{"b": true, "a": false},
+		time.Unix(1e9, 0).UTC(),
+	})
 	require.NoError(t, err)
 	require.Equal(t, digest.Hash(0xd014c32b6bf1c642), m.hash)
 	require.Equal(t, 36, m.size)
@@ -337,7 +363,8 @@ func TestHashDoesNotDependOnTheProcess(t *testing.T) {
 // TestDifferentValuesHaveDifferentHashes hashes values that are easy to confuse.
 func TestDifferentValuesHaveDifferentHashes(t *testing.T) {
 	values := []any{nil, 0, int64(0), uint(0), "", []int(nil), []int{}, []int{0}, [1]int{},
-		map[int]int{}, map[int]int{1: 2}, map[int]int{2: 1}, pointerTo(0), false, 0.0, math.Copysign(0, -1), tree{}, &tree{}, struct{}{},
+		map[int]int{}, map[int]int{1: 2}, map[int]int{2: 1}, pointerTo(0), false, 0.0, math.Copysign(0, -1), tree{},
+		&tree{}, struct{}{},
 		[]string{"ab", "c"}, []string{"a", "bc"}}
 	seen := map[digest.Hash]any{}
 	for _, v := range values {

@@ -8,7 +8,8 @@ import (
 )
 
 func TestCounters(t *testing.T) {
-	withNetwork(t, Config{Replicas: 3, Conditions: Conditions{Delay: time.Millisecond, Duplicate: 1}}, func(w *testNetwork) {
+	config := Config{Replicas: 3, Conditions: Conditions{Delay: time.Millisecond, Duplicate: 1}}
+	withNetwork(t, config, func(w *testNetwork) {
 		// Pings and pongs have two bytes: a varint and a nil list. A note with n letters has n+1
 		// bytes.
 		_, ok, _ := w.ping(1)

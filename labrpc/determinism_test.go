@@ -159,7 +159,8 @@ func TestSameSeedSameTrace(t *testing.T) {
 		times      int
 	}{
 		{"hostile", Hostile, 20},
-		{"no jitter", Conditions{Delay: time.Millisecond, Loss: 0.1, Duplicate: 0.2}, 5}, // many messages are due at the same instant
+		// Many messages are due at the same instant.
+		{"no jitter", Conditions{Delay: time.Millisecond, Loss: 0.1, Duplicate: 0.2}, 5},
 		{"no delay", Conditions{Duplicate: 0.2}, 2},
 	}
 	for _, test := range tests {

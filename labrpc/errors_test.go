@@ -87,7 +87,8 @@ func TestHandlerThatReturnsAnError(t *testing.T) {
 // TestErrorReplyIsDuplicated checks that the first copy of a reply decides, also if it has an
 // error.
 func TestErrorReplyIsDuplicated(t *testing.T) {
-	withErrorServer(t, Config{Conditions: Conditions{Delay: time.Millisecond, Duplicate: 1}}, func(w *testNetwork, o *errorServer) {
+	config := Config{Conditions: Conditions{Delay: time.Millisecond, Duplicate: 1}}
+	withErrorServer(t, config, func(w *testNetwork, o *errorServer) {
 		require.False(t, w.peer(0, 1).Call("errorServer.Ask", &ping{Number: 3}, &pong{}))
 		w.Sleep(time.Second)
 		require.EqualValues(t, 2, o.asked.Load())

@@ -61,7 +61,8 @@ type node struct{ Next *node }
 //lint:ignore U1000 the test needs unexported fields
 type secretive struct{ a, b int }
 
-const handlerNames = "handlers.AnswerChannel, handlers.Ask, handlers.AskByValue, handlers.Panic, handlers.Scan, handlers.TakePicky, handlers.Tell"
+const handlerNames = "handlers.AnswerChannel, handlers.Ask, handlers.AskByValue, handlers.Panic, handlers.Scan, " +
+	"handlers.TakePicky, handlers.Tell"
 
 func TestMisusedPeers(t *testing.T) {
 	const noFields = "gob: type mismatch: no fields matched compiling decoder for "
@@ -75,16 +76,21 @@ func TestMisusedPeers(t *testing.T) {
 		reply  any // nil for a datagram
 		want   string
 	}{
-		{"handlers.Ask", fine, pong{}, "labrpc: call handlers.Ask: reply must be a pointer that is not nil, got labrpc.pong"},
-		{"handlers.Ask", fine, (*pong)(nil), "labrpc: call handlers.Ask: reply must be a pointer that is not nil, got *labrpc.pong"},
+		{"handlers.Ask", fine, pong{},
+			"labrpc: call handlers.Ask: reply must be a pointer that is not nil, got labrpc.pong"},
+		{"handlers.Ask", fine, (*pong)(nil),
+			"labrpc: call handlers.Ask: reply must be a pointer that is not nil, got *labrpc.pong"},
 		{"handlers.Ask", nil, &pong{}, "labrpc: call handlers.Ask: nil cannot be sent"},
 		{"handlers.Ask", (*ping)(nil), &pong{}, "labrpc: call handlers.Ask: nil cannot be sent"},
 		{"handlers.Tell", nil, nil, "labrpc: send handlers.Tell: nil cannot be sent"},
 		{"handlers.Ask", make(chan int), &pong{}, "labrpc: call handlers.Ask: a chan int cannot be sent"},
 		{"handlers.Ask", &secretive{}, &pong{},
-			"labrpc: call handlers.Ask: a labrpc.secretive cannot be sent: it has no exported fields (names that start with a capital letter)"},
-		{"handlers.Ask", &answerAny{Any: func() {}}, &pong{}, "labrpc: call handlers.Ask: labrpc.answerAny.Any: a func() cannot be sent"},
-		{"handlers.Tell", loop, nil, "labrpc: send handlers.Tell: a *labrpc.node is nested more than 10000 deep; does it contain itself?"},
+			"labrpc: call handlers.Ask: a labrpc.secretive cannot be sent: " +
+				"it has no exported fields (names that start with a capital letter)"},
+		{"handlers.Ask", &answerAny{Any: func() {}}, &pong{},
+			"labrpc: call handlers.Ask: labrpc.answerAny.Any: a func() cannot be sent"},
+		{"handlers.Tell", loop, nil,
+			"labrpc: send handlers.Tell: a *labrpc.node is nested more than 10000 deep; does it contain itself?"},
 		{"handlers.TakePicky", picky{7}, &pong{}, "labrpc: call handlers.TakePicky: labrpc.picky: seven is not sent"},
 		{"handlers.TakePicky", picky{9}, &pong{}, "labrpc: call handlers.TakePicky: labrpc.picky: odd"},
 
@@ -94,11 +100,16 @@ func TestMisusedPeers(t *testing.T) {
 			methodShape + "; it has " + handlerNames},
 		{"handlers.ReturnsTwo", fine, nil, `labrpc: replica 1 has no method "handlers.ReturnsTwo" of RPC shape, ` +
 			methodShape + "; it has " + handlerNames},
-		{"handlers.Ask", &note{}, &pong{}, "labrpc: handlers.Ask takes a *labrpc.ping, but was sent a *labrpc.note: " + noFields + "ping"},
-		{"handlers.Tell", fine, nil, "labrpc: handlers.Tell takes a *labrpc.note, but was sent a *labrpc.ping: " + noFields + "note"},
-		{"handlers.Ask", fine, &note{}, "labrpc: handlers.Ask answers a *labrpc.pong, but was called for a *labrpc.note: " + noFields + "note"},
-		{"handlers.Ask", fine, nil, "labrpc: handlers.Ask answers a *labrpc.pong, so it must be called, but it was sent a datagram"},
-		{"handlers.Tell", &note{}, &pong{}, "labrpc: handlers.Tell takes a datagram and answers nothing, but it was called for a *labrpc.pong"},
+		{"handlers.Ask", &note{}, &pong{},
+			"labrpc: handlers.Ask takes a *labrpc.ping, but was sent a *labrpc.note: " + noFields + "ping"},
+		{"handlers.Tell", fine, nil,
+			"labrpc: handlers.Tell takes a *labrpc.note, but was sent a *labrpc.ping: " + noFields + "note"},
+		{"handlers.Ask", fine, &note{},
+			"labrpc: handlers.Ask answers a *labrpc.pong, but was called for a *labrpc.note: " + noFields + "note"},
+		{"handlers.Ask", fine, nil,
+			"labrpc: handlers.Ask answers a *labrpc.pong, so it must be called, but it was sent a datagram"},
+		{"handlers.Tell", &note{}, &pong{},
+			"labrpc: handlers.Tell takes a datagram and answers nothing, but it was called for a *labrpc.pong"},
 		{"handlers.AnswerChannel", fine, &answerAny{},
 			"labrpc: handlers.AnswerChannel: reply *labrpc.answerAny: labrpc.answerAny.Any: a chan int cannot be sent"},
 		{"handlers.Panic", fine, &pong{}, "handlers.Panic panicked: out of luck"},
@@ -141,9 +152,12 @@ func TestOtherTypes(t *testing.T) {
 		require.True(t, w.peer(0, 1).Call("handlers.Scan", &textscanner.Scanner{}, &pong{}))
 		require.Empty(t, w.takeReports())
 		require.Equal(t, []string{
-			"handlers.AskByValue answers a *labrpc.pong, but was called for a *labrpc.doubled. Only fields with equal names are copied",
-			"handlers.AskByValue takes a *labrpc.ping, but was sent a *labrpc.number. Only fields with equal names are copied",
-			"handlers.Scan takes a *go/scanner.Scanner, but was sent a *text/scanner.Scanner. Only fields with equal names are copied",
+			"handlers.AskByValue answers a *labrpc.pong, but was called for a *labrpc.doubled. " +
+				"Only fields with equal names are copied",
+			"handlers.AskByValue takes a *labrpc.ping, but was sent a *labrpc.number. " +
+				"Only fields with equal names are copied",
+			"handlers.Scan takes a *go/scanner.Scanner, but was sent a *text/scanner.Scanner. " +
+				"Only fields with equal names are copied",
 		}, Hints())
 	})
 }
@@ -169,7 +183,9 @@ func TestReportNamesTheFaultyReplica(t *testing.T) {
 	}
 	withNetwork(t, Config{}, func(w *testNetwork) {
 		var reports []report
-		n := New(Config{Replicas: 2, Report: func(replica int, err error) { reports = append(reports, report{replica, err}) }})
+		n := New(Config{
+			Replicas: 2, Report: func(replica int, err error) { reports = append(reports, report{replica, err}) },
+		})
 		defer n.Close()
 		peer, other := n.Boot(0).Peers()[1], n.Boot(1)
 		require.NoError(t, other.Serve(handlers{}))
@@ -194,7 +210,8 @@ func TestReplicaContinuesAfterPanic(t *testing.T) {
 		w.server(1).onPing = func(args *ping, _ *pong) { _ = args.List[0] }
 		_, ok, _ := w.ping(1)
 		require.False(t, ok)
-		require.Equal(t, []string{"server.Ping panicked: runtime error: index out of range [0] with length 0"}, w.takeReports())
+		require.Equal(t, []string{"server.Ping panicked: runtime error: index out of range [0] with length 0"},
+			w.takeReports())
 		w.server(1).onPing = nil
 		_, ok, _ = w.ping(1)
 		require.True(t, ok)
@@ -267,9 +284,11 @@ func TestMisusedServe(t *testing.T) {
 	}{
 		{"nil", []any{nil}, "labrpc: cannot serve nil"},
 		{"no type name", []any{&unnamed},
-			"labrpc: cannot serve a *struct { labrpc.handlers }: RPC names start with the name of a type, and it has none"},
+			"labrpc: cannot serve a *struct { labrpc.handlers }: " +
+				"RPC names start with the name of a type, and it has none"},
 		{"no method", []any{&secretive{}},
-			"labrpc: *labrpc.secretive has no exported method of RPC shape, func(args *Args, reply *Reply) or func(message *Message), which may return an error" + hint},
+			"labrpc: *labrpc.secretive has no exported method of RPC shape, " +
+				"func(args *Args, reply *Reply) or func(message *Message), which may return an error" + hint},
 		{"methods of the pointer", []any{server{}},
 			"labrpc: labrpc.server has no exported method of RPC shape, " + methodShape + hint},
 		{"two of a name", []any{handlers{}, &handlers{}}, "labrpc: two receivers serve handlers.AnswerChannel"},
@@ -282,7 +301,8 @@ func TestMisusedServe(t *testing.T) {
 	t.Run("twice", func(t *testing.T) {
 		node := New(Config{Replicas: 1}).Boot(0)
 		require.NoError(t, node.Serve(handlers{}))
-		require.EqualError(t, node.Serve(&server{}), "labrpc: replica 0 serves already; give Serve all receivers at once")
+		require.EqualError(t, node.Serve(&server{}),
+			"labrpc: replica 0 serves already; give Serve all receivers at once")
 	})
 	t.Run("nothing", func(t *testing.T) {
 		withNetwork(t, Config{Conditions: steady}, func(w *testNetwork) {

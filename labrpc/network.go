@@ -116,7 +116,8 @@ func (n *Network) Close() { n.schedule.close() }
 // Now returns the time since the network was made.
 func (n *Network) Now() time.Duration { return n.schedule.now() }
 
-// Sent returns the number of messages that a replica has sent, without replies and without the copies that the network makes.
+// Sent returns the number of messages that a replica has sent, without replies and without the copies
+// that the network makes.
 func (n *Network) Sent(replica int) int {
 	n.mu.Lock()
 	defer n.mu.Unlock()

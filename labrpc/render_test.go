@@ -38,8 +38,10 @@ func TestRender(t *testing.T) {
 		want string
 	}{
 		{"zero", &content{}, `{Term:0 Peer:nil Any:nil List:[] ByName:map[] Bytes:"" Granted:false}`},
-		{"full", &content{3, &inner{"a\n", 1}, shy{1}, []inner{{}, {}}, map[string]int{"y": 2, "x": 1}, []byte("text"), true},
-			`{Term:3 Peer:{Text:"a\n"} Any:number List:[{Text:""} {Text:""}] ByName:map["x":1 "y":2] Bytes:"text" Granted:true}`},
+		{"full", &content{3, &inner{"a\n", 1}, shy{1}, []inner{{}, {}}, map[string]int{"y": 2, "x": 1},
+			[]byte("text"), true},
+			`{Term:3 Peer:{Text:"a\n"} Any:number List:[{Text:""} {Text:""}] ByName:map["x":1 "y":2] Bytes:"text" ` +
+				`Granted:true}`},
 		{"binary data", []byte{0, 1, 255}, "0x0001ff"},
 		{"a long string", strings.Repeat("é", 41), `"` + strings.Repeat("é", 40) + `"…(82 bytes)`},
 		{"long bytes", make([]byte, 5000), "0x" + strings.Repeat("00", 40) + "…(5000 bytes)"},
@@ -66,7 +68,9 @@ func TestRenderIsBounded(t *testing.T) {
 	long := Render(make([]int, 1_000_000))
 	require.LessOrEqual(t, len(long), renderLimit+len("…"))
 	require.Contains(t, long, "more]")
-	lines := Render([]string{strings.Repeat("x", 1000), strings.Repeat("<", 79), strings.Repeat("\x00", 79), strings.Repeat("\x00", 79)})
+	lines := Render([]string{
+		strings.Repeat("x", 1000), strings.Repeat("<", 79), strings.Repeat("\x00", 79), strings.Repeat("\x00", 79),
+	})
 	require.LessOrEqual(t, len(lines), renderLimit+len("…"))
 }
 

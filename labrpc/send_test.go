@@ -27,8 +27,10 @@ func TestSend(t *testing.T) {
 		{"goes to a replica that is down", func(w *testNetwork) { w.node(1).Halt() }, 0, "send down"},
 		{"reaches a new instance", func(w *testNetwork) { w.After(time.Millisecond/2, func() { w.restart(1) }) },
 			1, "send deliver"},
-		{"comes from a replica that is down", func(w *testNetwork) { w.node(0).Halt(); w.Sleep(time.Millisecond) }, 0, ""},
-		{"arrives after its sender has crashed", func(w *testNetwork) { w.After(time.Millisecond/2, w.node(0).Halt) }, 1, "send deliver"},
+		{"comes from a replica that is down",
+			func(w *testNetwork) { w.node(0).Halt(); w.Sleep(time.Millisecond) }, 0, ""},
+		{"arrives after its sender has crashed", func(w *testNetwork) { w.After(time.Millisecond/2, w.node(0).Halt) },
+			1, "send deliver"},
 	}
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {

@@ -38,7 +38,8 @@ func methodsOf(receiver any) (map[string]method, error) {
 	}
 	typeName := indirectType(v.Type()).Name()
 	if typeName == "" {
-		return nil, fmt.Errorf("labrpc: cannot serve a %v: RPC names start with the name of a type, and it has none", v.Type())
+		return nil, fmt.Errorf("labrpc: cannot serve a %v: RPC names start with the name of a type, and it has none",
+			v.Type())
 	}
 	methods := map[string]method{}
 	for i := range v.NumMethod() {
@@ -93,13 +94,15 @@ func (m method) checkTypes(args, reply reflect.Type) error {
 		return fmt.Errorf("labrpc: %s takes a datagram and answers nothing, but it was called for a *%v", m.name, reply)
 	case args != m.args:
 		takes, sent := distinctNames(m.args, args)
-		if err := allow(fmt.Sprintf("%s takes a *%s, but was sent a *%s", m.name, takes, sent), convertible(m.args, args)); err != nil {
+		mismatch := fmt.Sprintf("%s takes a *%s, but was sent a *%s", m.name, takes, sent)
+		if err := allow(mismatch, convertible(m.args, args)); err != nil {
 			return err
 		}
 	}
 	if reply != m.reply {
 		answers, wanted := distinctNames(m.reply, reply)
-		return allow(fmt.Sprintf("%s answers a *%s, but was called for a *%s", m.name, answers, wanted), convertible(reply, m.reply))
+		return allow(fmt.Sprintf("%s answers a *%s, but was called for a *%s", m.name, answers, wanted),
+			convertible(reply, m.reply))
 	}
 	return nil
 }
@@ -165,7 +168,8 @@ func unknownMethod(name string, replica int, methods map[string]method) error {
 	if len(methods) > 0 {
 		known = strings.Join(slices.Sorted(maps.Keys(methods)), ", ")
 	}
-	return fmt.Errorf("labrpc: replica %d has no method %q of RPC shape, %s; it has %s", replica, name, methodShape, known)
+	return fmt.Errorf("labrpc: replica %d has no method %q of RPC shape, %s; it has %s",
+		replica, name, methodShape, known)
 }
 
 func collectMethods(receivers []any) (map[string]method, error) {
@@ -176,7 +180,8 @@ func collectMethods(receivers []any) (map[string]method, error) {
 			return nil, err
 		}
 		if len(methods) == 0 {
-			return nil, fmt.Errorf("labrpc: %T has no exported method of RPC shape, %s. If another type has the handlers of a Raft, add the method Receivers() []any", r, methodShape)
+			return nil, fmt.Errorf("labrpc: %T has no exported method of RPC shape, %s. "+
+				"If another type has the handlers of a Raft, add the method Receivers() []any", r, methodShape)
 		}
 		for _, name := range slices.Sorted(maps.Keys(methods)) {
 			if _, taken := all[name]; taken {

@@ -15,8 +15,8 @@ import (
 // Kind says what happened in an [Event], and so which of its fields are used.
 type Kind uint8
 
-// The kinds of events. At one instant, causes come before effects, in this order. The trace of a run has no events of the
-// kinds Starting, Declined and Saved, which only matter to the checks.
+// The kinds of events. At one instant, causes come before effects, in this order. The trace of a run has no events of
+// the kinds Starting, Declined and Saved, which only matter to the checks.
 const (
 	Halted Kind = iota + 1 // replica From stopped
 	Booted                 // replica From started
@@ -50,9 +50,13 @@ const (
 )
 
 // names are the names of the kinds in run.json and in traces.
-var names = [...]string{Halted: "halt", Booted: "boot", Held: "held", Delivered: "deliver", Unreachable: "down",
-	Fault: "fault", LinkChanged: "link", Stalled: "stall", Shown: "state", Starting: "call", Declined: "declined", Accepted: "start",
-	Applied: "apply", Configured: "members", Read: "read", Compacted: "snapshot", Installed: "install", Restored: "restored", Asked: "asked", Refused: "refused", Wiped: "wiped", Saved: "saved", Printed: "log", Sent: "send", Cut: "cut", Lost: "lost"}
+var names = [...]string{
+	Halted: "halt", Booted: "boot", Held: "held", Delivered: "deliver", Unreachable: "down", Fault: "fault",
+	LinkChanged: "link", Stalled: "stall", Shown: "state", Starting: "call", Declined: "declined", Accepted: "start",
+	Applied: "apply", Configured: "members", Read: "read", Compacted: "snapshot", Installed: "install",
+	Restored: "restored", Asked: "asked", Refused: "refused", Wiped: "wiped", Saved: "saved", Printed: "log",
+	Sent: "send", Cut: "cut", Lost: "lost",
+}
 
 // String returns the name of the kind.
 func (k Kind) String() string { return names[k] }
@@ -172,7 +176,8 @@ func (e Event) Description() string {
 // compare orders the events of one instant. Goroutines add them in any order. Only equal
 // events, and lines of one replica, compare as equal.
 func (e Event) compare(o Event) int {
-	if c := cmp.Or(e.Kind.stage()-o.Kind.stage(), e.From-o.From, e.To-o.To, e.Index-o.Index, int(e.Kind)-int(o.Kind)); c != 0 {
+	c := cmp.Or(e.Kind.stage()-o.Kind.stage(), e.From-o.From, e.To-o.To, e.Index-o.Index, int(e.Kind)-int(o.Kind))
+	if c != 0 {
 		return c
 	}
 	switch {
@@ -188,7 +193,7 @@ func (e Event) compare(o Event) int {
 			leader = -1
 		}
 	}
-	c := cmp.Or(e.Term-o.Term, leader, cmp.Compare(e.Since, o.Since), strings.Compare(e.Text, o.Text))
+	c = cmp.Or(e.Term-o.Term, leader, cmp.Compare(e.Since, o.Since), strings.Compare(e.Text, o.Text))
 	if c == 0 && e.Members != nil {
 		c = strings.Compare(e.Members.String(), o.Members.String())
 	}

@@ -64,7 +64,9 @@ func TestLinesStayInOrder(t *testing.T) {
 
 func TestHashCoversEveryField(t *testing.T) {
 	base := Event{At: time.Second, Kind: Applied, From: 1, To: 2}
-	hashes := map[uint64]string{logOf(base).Hash(): "no field", logOf().Hash(): "no event", logOf(base, base).Hash(): "a second event"}
+	hashes := map[uint64]string{
+		logOf(base).Hash(): "no field", logOf().Hash(): "no event", logOf(base, base).Hash(): "a second event",
+	}
 	add := func(what string, e Event) {
 		h := logOf(e).Hash()
 		require.Empty(t, hashes[h], what)
@@ -143,13 +145,25 @@ func TestString(t *testing.T) {
 	at := 1500 * time.Millisecond
 	request := &Message{ID: 0xab, Method: "Raft.Vote", Size: 17}
 	for want, e := range map[string]Event{
-		"    1.500000s  send     0→2  Raft.Vote (17 bytes, 00000000000000ab)":      {Kind: Sent, From: 0, To: 2, Message: request},
-		"    1.500000s  deliver  2→0  Raft.Vote reply (0 bytes, 0000000000000001)": {Kind: Delivered, From: 2, To: 0, Message: &Message{ID: 1, Method: "Raft.Vote", Request: request}},
-		"    1.500000s  boot     3":                                        {Kind: Booted, From: 3, To: -1},
-		"    1.500000s  fault    partition [0 1] [2]":                      {Kind: Fault, From: -1, To: -1, Text: "partition [0 1] [2]"},
-		"    1.500000s  state    1    term 2, leader true":                 {Kind: Shown, From: 1, To: -1, Term: 2, Leader: true},
-		`    1.500000s  start    1    #1 put(k, "v") at index 3 in term 2`: {Kind: Accepted, From: 1, To: -1, Text: `#1 put(k, "v")`, Index: 3, Term: 2},
-		"    1.500000s  install  1    up to index 3":                       {Kind: Installed, From: 1, To: -1, Index: 3},
+		"    1.500000s  send     0→2  Raft.Vote (17 bytes, 00000000000000ab)": {
+			Kind: Sent, From: 0, To: 2, Message: request,
+		},
+		"    1.500000s  deliver  2→0  Raft.Vote reply (0 bytes, 0000000000000001)": {
+			Kind: Delivered, From: 2, To: 0, Message: &Message{ID: 1, Method: "Raft.Vote", Request: request},
+		},
+		"    1.500000s  boot     3": {Kind: Booted, From: 3, To: -1},
+		"    1.500000s  fault    partition [0 1] [2]": {
+			Kind: Fault, From: -1, To: -1, Text: "partition [0 1] [2]",
+		},
+		"    1.500000s  state    1    term 2, leader true": {
+			Kind: Shown, From: 1, To: -1, Term: 2, Leader: true,
+		},
+		`    1.500000s  start    1    #1 put(k, "v") at index 3 in term 2`: {
+			Kind: Accepted, From: 1, To: -1, Text: `#1 put(k, "v")`, Index: 3, Term: 2,
+		},
+		"    1.500000s  install  1    up to index 3": {
+			Kind: Installed, From: 1, To: -1, Index: 3,
+		},
 	} {
 		e.At = at
 		require.Equal(t, want, e.String())

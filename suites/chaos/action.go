@@ -40,7 +40,7 @@ const (
 	Learn       Kind = "learn"        // asks the leader to make a Replica a learner
 	Remove      Kind = "remove"       // asks the leader to remove a Replica
 	Change      Kind = "change"       // asks the leader for a configuration: Groups has the voters and the learners
-	Propose     Kind = "propose"      // starts Count commands on a Replica, whether it leads or not; each has at least Kilobytes KB
+	Propose     Kind = "propose"      // starts Count commands of at least Kilobytes KB on a Replica, leader or not
 )
 
 // A verb has the required fields of a kind of action, and the function that performs it.
@@ -59,33 +59,53 @@ type target struct {
 }
 
 var verbs = map[Kind]verb{
-	Network:     {conditions: true, do: func(c target, a Action, _ int) { c.SetNetwork(a.Conditions.network()) }},
-	Cut:         {link: true, do: func(c target, a Action, _ int) { c.CutLink(*a.From, *a.To) }},
-	Mend:        {link: true, do: func(c target, a Action, _ int) { c.MendLink(*a.From, *a.To) }},
-	Hold:        {link: true, do: func(c target, a Action, _ int) { c.HoldLink(*a.From, *a.To) }},
-	Release:     {link: true, do: func(c target, a Action, _ int) { c.ReleaseLink(*a.From, *a.To) }},
-	Partition:   {groups: true, do: func(c target, a Action, _ int) { c.Partition(a.Groups...) }},
-	Isolate:     {replica: true, do: func(c target, _ Action, replica int) { c.Disconnect(replica) }},
-	Connect:     {replica: true, do: func(c target, _ Action, replica int) { c.Connect(replica) }},
-	Heal:        {do: func(c target, _ Action, _ int) { c.Heal() }},
-	Crash:       {replica: true, do: whenUp(func(c target, _ Action, replica int) { c.Crash(replica) })},
-	Restart:     {replica: true, do: restart},
-	CrashAll:    {do: func(c target, _ Action, _ int) { c.CrashAll() }},
-	RestartAll:  {do: func(c target, _ Action, _ int) { c.RestartAll() }},
-	BeforeSave:  {replica: true, count: true, do: whenUp(func(c target, a Action, replica int) { c.CrashBeforeSave(replica, a.Count) })},
-	AfterSave:   {replica: true, count: true, do: whenUp(func(c target, a Action, replica int) { c.CrashAfterSave(replica, a.Count) })},
-	Pause:       {replica: true, span: true, do: func(c target, a Action, replica int) { c.Pause(replica, time.Duration(a.For)) }},
-	SlowStorage: {replica: true, span: true, do: func(c target, a Action, replica int) { c.SlowStorage(replica, time.Duration(a.For)) }},
-	SlowService: {replica: true, span: true, do: onRafts(func(c *cluster.Cluster, a Action, replica int) { c.SlowService(replica, time.Duration(a.For)) })},
-	Stall:       {count: true, span: true, do: func(c target, a Action, _ int) { c.StallLocks(a.Count, time.Duration(a.For)) }},
-	Transfer:    {replica: true, do: onRafts(transfer)},
-	Join:        {replica: true, do: asksLeader(func(m raftiface.Membership, _ Action, replica int) raftiface.Membership { return m.WithVoter(replica) })},
+	Network:    {conditions: true, do: func(c target, a Action, _ int) { c.SetNetwork(a.Conditions.network()) }},
+	Cut:        {link: true, do: func(c target, a Action, _ int) { c.CutLink(*a.From, *a.To) }},
+	Mend:       {link: true, do: func(c target, a Action, _ int) { c.MendLink(*a.From, *a.To) }},
+	Hold:       {link: true, do: func(c target, a Action, _ int) { c.HoldLink(*a.From, *a.To) }},
+	Release:    {link: true, do: func(c target, a Action, _ int) { c.ReleaseLink(*a.From, *a.To) }},
+	Partition:  {groups: true, do: func(c target, a Action, _ int) { c.Partition(a.Groups...) }},
+	Isolate:    {replica: true, do: func(c target, _ Action, replica int) { c.Disconnect(replica) }},
+	Connect:    {replica: true, do: func(c target, _ Action, replica int) { c.Connect(replica) }},
+	Heal:       {do: func(c target, _ Action, _ int) { c.Heal() }},
+	Crash:      {replica: true, do: whenUp(func(c target, _ Action, replica int) { c.Crash(replica) })},
+	Restart:    {replica: true, do: restart},
+	CrashAll:   {do: func(c target, _ Action, _ int) { c.CrashAll() }},
+	RestartAll: {do: func(c target, _ Action, _ int) { c.RestartAll() }},
+	BeforeSave: {replica: true, count: true, do: whenUp(func(c target, a Action, replica int) {
+		c.CrashBeforeSave(replica, a.Count)
+	})},
+	AfterSave: {replica: true, count: true, do: whenUp(func(c target, a Action, replica int) {
+		c.CrashAfterSave(replica, a.Count)
+	})},
+	Pause: {replica: true, span: true, do: func(c target, a Action, replica int) {
+		c.Pause(replica, time.Duration(a.For))
+	}},
+	SlowStorage: {replica: true, span: true, do: func(c target, a Action, replica int) {
+		c.SlowStorage(replica, time.Duration(a.For))
+	}},
+	SlowService: {replica: true, span: true, do: onRafts(func(c *cluster.Cluster, a Action, replica int) {
+		c.SlowService(replica, time.Duration(a.For))
+	})},
+	Stall: {count: true, span: true, do: func(c target, a Action, _ int) {
+		c.StallLocks(a.Count, time.Duration(a.For))
+	}},
+	Transfer: {replica: true, do: onRafts(transfer)},
+	Join: {replica: true, do: asksLeader(func(m raftiface.Membership, _ Action, replica int) raftiface.Membership {
+		return m.WithVoter(replica)
+	})},
 	Learn: {replica: true, do: asksLeader(func(m raftiface.Membership, _ Action, replica int) raftiface.Membership {
 		return m.WithLearner(replica)
 	})},
-	Remove:  {replica: true, do: asksLeader(func(m raftiface.Membership, _ Action, replica int) raftiface.Membership { return m.Without(replica) })},
-	Change:  {groups: true, do: asksLeader(func(_ raftiface.Membership, a Action, _ int) raftiface.Membership { return a.membership() })},
-	Propose: {replica: true, count: true, size: true, do: onRafts(func(c *cluster.Cluster, a Action, replica int) { c.StartLarge(replica, a.Count, a.Kilobytes<<10) })},
+	Remove: {replica: true, do: asksLeader(func(m raftiface.Membership, _ Action, replica int) raftiface.Membership {
+		return m.Without(replica)
+	})},
+	Change: {groups: true, do: asksLeader(func(_ raftiface.Membership, a Action, _ int) raftiface.Membership {
+		return a.membership()
+	})},
+	Propose: {replica: true, count: true, size: true, do: onRafts(func(c *cluster.Cluster, a Action, replica int) {
+		c.StartLarge(replica, a.Count, a.Kilobytes<<10)
+	})},
 }
 
 // whenUp returns a function that does nothing if the replica is down.

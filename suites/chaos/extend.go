@@ -40,7 +40,8 @@ func (s Schedule) stalling() Schedule {
 // about ten times in a second.
 func (s Schedule) transferring(scale float64) Schedule {
 	return s.with(0x7a45fe4, scale, func(g *generator) {
-		for at := g.span(10*time.Millisecond, 3*time.Second); at < g.Length; at += g.span(5*time.Millisecond, 3*time.Second) {
+		first := g.span(10*time.Millisecond, 3*time.Second)
+		for at := first; at < g.Length; at += g.span(5*time.Millisecond, 3*time.Second) {
 			first, times := g.replica(), 1
 			pair := []Target{Target(first), Target((first + 1) % g.Replicas)}
 			if g.rand.IntN(8) == 0 {
@@ -57,7 +58,8 @@ func (s Schedule) transferring(scale float64) Schedule {
 // changing adds changes of members that the implementation supports, some in quick succession.
 func (s Schedule) changing(scale float64, features raftiface.Features) Schedule {
 	return s.with(0xc4a9e, scale, func(g *generator) {
-		for at := g.span(10*time.Millisecond, 2*time.Second); at < g.Length; at += g.span(5*time.Millisecond, 700*time.Millisecond) {
+		first := g.span(10*time.Millisecond, 2*time.Second)
+		for at := first; at < g.Length; at += g.span(5*time.Millisecond, 700*time.Millisecond) {
 			replica := Target(g.replica())
 			switch n := g.rand.IntN(10); {
 			case n < 2 && features.JointConsensus:
@@ -67,7 +69,9 @@ func (s Schedule) changing(scale float64, features raftiface.Features) Schedule 
 				if features.Learners {
 					learners = g.rand.IntN(g.Replicas - voters + 1)
 				}
-				g.add(at, Action{Do: Change, Groups: [][]int{sorted(order[:voters]), sorted(order[voters : voters+learners])}})
+				g.add(at, Action{
+					Do: Change, Groups: [][]int{sorted(order[:voters]), sorted(order[voters : voters+learners])},
+				})
 			case n < 4 && features.Learners:
 				g.add(at, Action{Do: Learn, Replica: &replica})
 			case n < 7:
@@ -98,9 +102,15 @@ func (s Schedule) reading(scale float64) Schedule {
 		begin := begins[g.rand.IntN(len(begins))].At
 		end := min(g.Length, begin+g.span(500*time.Millisecond, 2*time.Second))
 		for replica := range g.Replicas {
-			for at := begin + g.span(10*time.Millisecond, 300*time.Millisecond); at < end; at += g.span(20*time.Millisecond, 200*time.Millisecond) {
+			first := begin + g.span(10*time.Millisecond, 300*time.Millisecond)
+			for at := first; at < end; at += g.span(20*time.Millisecond, 200*time.Millisecond) {
 				key := s.Operations[g.rand.IntN(len(s.Operations))].Key
-				g.Operations = append(g.Operations, Operation{At: at, Client: mostWriters + 1 + replica, Replica: &replica, Input: checker.Input{Kind: checker.Get, Key: key}})
+				g.Operations = append(g.Operations, Operation{
+					At:      at,
+					Client:  mostWriters + 1 + replica,
+					Replica: &replica,
+					Input:   checker.Input{Kind: checker.Get, Key: key},
+				})
 			}
 		}
 	})

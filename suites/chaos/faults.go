@@ -77,7 +77,8 @@ func (g *generator) swizzle(at Moment) {
 			}
 			at += g.span(100*time.Microsecond, 20*time.Millisecond)
 			g.add(at, Action{Do: Hold, From: &from, To: &to})
-			g.add(max(at, end)+g.span(time.Millisecond, 300*time.Millisecond), Action{Do: Release, From: &from, To: &to})
+			g.add(max(at, end)+g.span(time.Millisecond, 300*time.Millisecond),
+				Action{Do: Release, From: &from, To: &to})
 		}
 	}
 }

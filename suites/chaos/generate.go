@@ -67,7 +67,9 @@ func sizeFor(impl raftiface.Implementation, replicas int) int {
 		return replicas
 	}
 	distance := func(n int) int { return max(n-replicas, replicas-n) }
-	return slices.MinFunc(impl.Sizes, func(a, b int) int { return cmp.Or(cmp.Compare(distance(a), distance(b)), cmp.Compare(b, a)) })
+	return slices.MinFunc(impl.Sizes, func(a, b int) int {
+		return cmp.Or(cmp.Compare(distance(a), distance(b)), cmp.Compare(b, a))
+	})
 }
 
 // A generator draws a schedule.
@@ -133,7 +135,8 @@ func (g *generator) drawFaults(end Moment) {
 // read shows which write it has seen.
 func (g *generator) drawOperations() {
 	clients, keys := 1+g.rand.IntN(mostWriters), 1+g.rand.IntN(4)
-	mix := []int{1 + g.rand.IntN(4), g.rand.IntN(4), g.rand.IntN(4), g.rand.IntN(3)} // there is always at least one read
+	// There is always at least one read.
+	mix := []int{1 + g.rand.IntN(4), g.rand.IntN(4), g.rand.IntN(4), g.rand.IntN(3)}
 	kinds := []checker.Kind{checker.Get, checker.Put, checker.Append, checker.CompareAndSet}
 	var choice []checker.Kind
 	for i, kind := range kinds {
@@ -143,7 +146,8 @@ func (g *generator) drawOperations() {
 	for client := range clients {
 		gap := time.Duration(g.between(8*time.Millisecond, 150*time.Millisecond)).Round(10 * time.Microsecond)
 		count := 0
-		for at := g.span(gap, 10*gap); at < g.Length && len(g.Operations) < mostOperations*(client+1)/clients; at += g.span(gap/4, 2*gap) {
+		most := mostOperations * (client + 1) / clients
+		for at := g.span(gap, 10*gap); at < g.Length && len(g.Operations) < most; at += g.span(gap/4, 2*gap) {
 			count++
 			input := checker.Input{Kind: choice[g.rand.IntN(len(choice))], Key: string(rune('a' + g.rand.IntN(keys)))}
 			value := fmt.Sprintf("%d.%d", client+1, count)

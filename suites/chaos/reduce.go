@@ -24,7 +24,8 @@ func (s Schedule) reduce(r scenario.Reduction) scenario.Reduced {
 		Test:     FileScenario,
 		Flag:     "-raft.schedule",
 		Summary: fmt.Sprintf("from %d replicas, %d actions and %d operations to %d, %d and %d, in %d runs",
-			s.Replicas, len(s.Actions), len(s.Operations), d.best.Replicas, len(d.best.Actions), len(d.best.Operations), d.runs),
+			s.Replicas, len(s.Actions), len(s.Operations), d.best.Replicas, len(d.best.Actions),
+			len(d.best.Operations), d.runs),
 	}
 }
 
@@ -176,7 +177,9 @@ func (s Schedule) within(n int) Schedule {
 			kept = append(kept, a)
 		}
 	}
-	s.Operations = slices.DeleteFunc(slices.Clone(s.Operations), func(op Operation) bool { return op.Replica != nil && outside(*op.Replica) })
+	s.Operations = slices.DeleteFunc(slices.Clone(s.Operations), func(op Operation) bool {
+		return op.Replica != nil && outside(*op.Replica)
+	})
 	s.Replicas, s.Members, s.Actions = n, min(s.Members, n), kept
 	return s
 }
@@ -197,7 +200,8 @@ func (d *reducer) shorter() {
 // shortenActions halves the durations of actions.
 func (d *reducer) shortenActions() {
 	for i := 0; i < len(d.best.Actions); i++ {
-		for i < len(d.best.Actions) && d.best.Actions[i].For >= Moment(20*time.Millisecond) && d.try(d.best.withHalfDuration(i)) {
+		for i < len(d.best.Actions) && d.best.Actions[i].For >= Moment(20*time.Millisecond) &&
+			d.try(d.best.withHalfDuration(i)) {
 		}
 	}
 }

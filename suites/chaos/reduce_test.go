@@ -85,7 +85,9 @@ func TestReduceKeepsWhatFails(t *testing.T) {
 
 // stallForLong fails if locks stall for at least 100 ms.
 func stallForLong(s Schedule) (Moment, bool) {
-	i := slices.IndexFunc(s.Actions, func(a Action) bool { return a.Do == Stall && a.For >= Moment(100*time.Millisecond) })
+	i := slices.IndexFunc(s.Actions, func(a Action) bool {
+		return a.Do == Stall && a.For >= Moment(100*time.Millisecond)
+	})
 	if i < 0 {
 		return 0, false
 	}

@@ -82,7 +82,14 @@ func (c Conditions) network() labrpc.Conditions {
 }
 
 func conditionsOf(c labrpc.Conditions) *Conditions {
-	return &Conditions{Delay: Moment(c.Delay), Jitter: Moment(c.Jitter), Loss: c.Loss, Duplicate: c.Duplicate, Late: c.Late, LateBy: Moment(c.LateBy)}
+	return &Conditions{
+		Delay:     Moment(c.Delay),
+		Jitter:    Moment(c.Jitter),
+		Loss:      c.Loss,
+		Duplicate: c.Duplicate,
+		Late:      c.Late,
+		LateBy:    Moment(c.LateBy),
+	}
 }
 
 // An Operation is an operation of a client.
@@ -112,7 +119,8 @@ func (s Schedule) Validate() error {
 	last := Moment(0)
 	for i, a := range s.Actions {
 		if a.At < last {
-			return fmt.Errorf("action %d of %d: %s at %v comes after an action at %v; want actions in order of time", i+1, len(s.Actions), a.Do, a.At, last)
+			return fmt.Errorf("action %d of %d: %s at %v comes after an action at %v; want actions in order of time",
+				i+1, len(s.Actions), a.Do, a.At, last)
 		}
 		if err := cmp.Or(a.validate(s.Replicas), a.bounded(s.Replicas)); err != nil {
 			return fmt.Errorf("action %d of %d: %s: %w", i+1, len(s.Actions), a.Do, err)
@@ -122,10 +130,12 @@ func (s Schedule) Validate() error {
 	last = 0
 	for i, op := range s.Operations {
 		if op.At < last {
-			return fmt.Errorf("operation %d of %d: %v at %v comes after one at %v; want operations in order of time", i+1, len(s.Operations), op.Input, op.At, last)
+			return fmt.Errorf("operation %d of %d: %v at %v comes after one at %v; want operations in order of time",
+				i+1, len(s.Operations), op.Input, op.At, last)
 		}
 		if op.Replica != nil && (*op.Replica < 0 || *op.Replica >= s.Replicas) {
-			return fmt.Errorf("operation %d of %d: unknown replica %d, want 0 to %d", i+1, len(s.Operations), *op.Replica, s.Replicas-1)
+			return fmt.Errorf("operation %d of %d: unknown replica %d, want 0 to %d",
+				i+1, len(s.Operations), *op.Replica, s.Replicas-1)
 		}
 		probe := checker.Operation{ID: 1, Client: op.Client, Input: op.Input, Outcome: checker.Unknown}
 		if err := cmp.Or(probe.Validate(), op.bounded()); err != nil {
@@ -175,7 +185,8 @@ func (a Action) bounded(replicas int) error {
 		err = cmp.Or(err, atMost("the size of a group", len(group), replicas))
 	}
 	if c := a.Conditions; c != nil {
-		err = cmp.Or(err, atMost("delay", c.Delay, longest), atMost("jitter", c.Jitter, longest), atMost("late_by", c.LateBy, longest))
+		err = cmp.Or(err, atMost("delay", c.Delay, longest), atMost("jitter", c.Jitter, longest),
+			atMost("late_by", c.LateBy, longest))
 	}
 	return err
 }

@@ -17,7 +17,9 @@ import (
 )
 
 // everything has all features that schedules use.
-var everything = raftiface.Features{Snapshots: true, LeaderTransfer: true, Membership: true, JointConsensus: true, Learners: true, ReadIndex: true}
+var everything = raftiface.Features{
+	Snapshots: true, LeaderTransfer: true, Membership: true, JointConsensus: true, Learners: true, ReadIndex: true,
+}
 
 // declares returns the reference Raft with other features.
 func declares(features raftiface.Features) raftiface.Implementation {
@@ -44,7 +46,8 @@ func TestSeedsDiffer(t *testing.T) {
 	atOneReplica := 0
 	for seed := range uint64(200) {
 		s := Generate(seed, declares(everything))
-		require.True(t, 0 < s.Members && s.Members < s.Replicas || s.Members == 0 && s.Replicas == 7, "%d members of %d", s.Members, s.Replicas)
+		require.True(t, 0 < s.Members && s.Members < s.Replicas || s.Members == 0 && s.Replicas == 7,
+			"%d members of %d", s.Members, s.Replicas)
 		seen[string(s.Encode())] = true
 		sizes[cmp.Or(s.Members, s.Replicas)]++
 		snapshots[s.SnapshotEvery > 0]++
@@ -113,7 +116,8 @@ func TestChangesMatchFeatures(t *testing.T) {
 			needs := Generate(seed, declares(features)).Scenario().Needs
 			needs.Snapshots = true
 			if features.JointConsensus || features.Learners { // a schedule may have none of these changes
-				needs.JointConsensus, needs.Learners = needs.JointConsensus || features.JointConsensus, needs.Learners || features.Learners
+				needs.JointConsensus = needs.JointConsensus || features.JointConsensus
+				needs.Learners = needs.Learners || features.Learners
 			}
 			require.Equal(t, features, needs, "seed %d", seed)
 		}
@@ -165,40 +169,63 @@ func TestGenerateUsesSupportedSizes(t *testing.T) {
 
 func TestDecodeRefuses(t *testing.T) {
 	with := func(actions, operations string) string {
-		return `{"schema": "raftcheck/schedule/1", "seed": 1, "replicas": 3, "length": "1s",` + "\n" + `"actions": [` + actions + `], "operations": [` + operations + `]}`
+		return `{"schema": "raftcheck/schedule/1", "seed": 1, "replicas": 3, "length": "1s",` + "\n" + `"actions": [` +
+			actions + `], "operations": [` + operations + `]}`
 	}
-	_, err := Decode([]byte(with(`{"at": "1ms", "do": "crash", "replica": "leader"}`, `{"at": "0s", "client": 1, "kind": "get", "key": "a"}`)))
+	_, err := Decode([]byte(with(`{"at": "1ms", "do": "crash", "replica": "leader"}`,
+		`{"at": "0s", "client": 1, "kind": "get", "key": "a"}`)))
 	require.NoError(t, err)
 	for name, c := range map[string]struct{ text, says string }{
-		"no JSON":               {`{"schema": `, "chaos: want a schedule as a JSON object"},
-		"two":                   {with("", "") + "{}", "chaos: want one schedule, found more after it"},
-		"another schema":        {`{"schema": "raftcheck/run/1"}`, `chaos: schema is "raftcheck/run/1", want "raftcheck/schedule/1"`},
+		"no JSON": {`{"schema": `, "chaos: want a schedule as a JSON object"},
+		"two":     {with("", "") + "{}", "chaos: want one schedule, found more after it"},
+		"another schema": {`{"schema": "raftcheck/run/1"}`,
+			`chaos: schema is "raftcheck/run/1", want "raftcheck/schedule/1"`},
 		"unknown field":         {`{"schema": "raftcheck/schedule/1", "replica": 3}`, `unknown field "replica"`},
 		"no replicas":           {`{"schema": "raftcheck/schedule/1"}`, "chaos: replicas is 0, want at least 1"},
 		"wrong type":            {with(`{"at": "1ms", "do": 5}`, ""), "line 2: "},
 		"no time":               {with(`{"at": "soon", "do": "heal"}`, ""), `want a time such as "1.25s", got "soon"`},
 		"time before the start": {with(`{"at": "-1s", "do": "heal"}`, ""), `want a time of at least 0, got "-1s"`},
-		"too many members":      {`{"schema": "raftcheck/schedule/1", "replicas": 3, "members": 4, "length": "1s"}`, "members is 4, want at most the 3 replicas"},
-		"voters alone":          {with(`{"at": "1s", "do": "change", "groups": [[0, 1]]}`, ""), "got 1 groups, want two: voters and learners"},
-		"voter and learner":     {with(`{"at": "1s", "do": "change", "groups": [[0, 1], [1]]}`, ""), "replica 1 is a voter and a learner"},
-		"no such target":        {with(`{"at": "1s", "do": "crash", "replica": "follower"}`, ""), `want a replica's number or "leader", got "follower"`},
-		"no such action":        {with(`{"at": "1s", "do": "explode"}`, ""), "chaos: action 1 of 1: explode: unknown action"},
-		"no such replica":       {with(`{"at": "1s", "do": "crash", "replica": 3}`, ""), "chaos: action 1 of 1: crash: unknown replica 3, want 0 to 2"},
-		"no such group":         {with(`{"at": "1s", "do": "partition", "groups": [[0, 7]]}`, ""), "unknown replica 7"},
-		"no replica":            {with(`{"at": "1s", "do": "crash"}`, ""), `the field "replica" is missing`},
-		"extra field":           {with(`{"at": "1s", "do": "heal", "count": 2}`, ""), `the field "count" is not allowed here`},
-		"extra time":            {with(`{"at": "1s", "do": "heal", "for": "1s"}`, ""), `the field "for" is not allowed here`},
-		"count":                 {with(`{"at": "1s", "do": "propose", "replica": 0, "count": -1}`, ""), "count is -1, want at least 1"},
-		"size":                  {with(`{"at": "1s", "do": "propose", "replica": 0, "count": 1, "kilobytes": -1}`, ""), "kilobytes is -1, want at least 0"},
-		"extra size":            {with(`{"at": "1s", "do": "crash", "replica": 0, "kilobytes": 1}`, ""), `the field "kilobytes" is not allowed here`},
-		"stall":                 {with(`{"at": "1s", "do": "stall", "for": "1s"}`, ""), `action 1 of 1: stall: the field "count" is missing`},
-		"stall of a replica":    {with(`{"at": "1s", "do": "stall", "for": "1s", "count": 5, "replica": 0}`, ""), `stall: the field "replica" is not allowed here`},
-		"to itself":             {with(`{"at": "1s", "do": "cut", "from": 1, "to": 1}`, ""), "a replica cannot have a link to itself"},
-		"percentage":            {with(`{"at": "1s", "do": "network", "conditions": {"loss": 10}}`, ""), "Conditions.Loss is 10, but must be a fraction from 0 to 1"},
-		"order of actions":      {with(`{"at": "2s", "do": "heal"}, {"at": "1s", "do": "heal"}`, ""), "action 2 of 2: heal at 1s comes after an action at 2s"},
-		"order of operations":   {with("", `{"at": "2s", "client": 1, "kind": "get", "key": "a"}, {"at": "1s", "client": 1, "kind": "get", "key": "a"}`), "operation 2 of 2"},
-		"asks no such replica":  {with("", `{"at": "2s", "client": 1, "replica": 3, "kind": "get", "key": "a"}`), "operation 1 of 1: unknown replica 3, want 0 to 2"},
-		"no such operation":     {with("", `{"at": "2s", "client": 1, "kind": "delete", "key": "a"}`), `operation 1 of 1: kind is "delete", want get, put, append or cas`},
+		"too many members": {`{"schema": "raftcheck/schedule/1", "replicas": 3, "members": 4, "length": "1s"}`,
+			"members is 4, want at most the 3 replicas"},
+		"voters alone": {with(`{"at": "1s", "do": "change", "groups": [[0, 1]]}`, ""),
+			"got 1 groups, want two: voters and learners"},
+		"voter and learner": {with(`{"at": "1s", "do": "change", "groups": [[0, 1], [1]]}`, ""),
+			"replica 1 is a voter and a learner"},
+		"no such target": {with(`{"at": "1s", "do": "crash", "replica": "follower"}`, ""),
+			`want a replica's number or "leader", got "follower"`},
+		"no such action": {with(`{"at": "1s", "do": "explode"}`, ""),
+			"chaos: action 1 of 1: explode: unknown action"},
+		"no such replica": {with(`{"at": "1s", "do": "crash", "replica": 3}`, ""),
+			"chaos: action 1 of 1: crash: unknown replica 3, want 0 to 2"},
+		"no such group": {with(`{"at": "1s", "do": "partition", "groups": [[0, 7]]}`, ""), "unknown replica 7"},
+		"no replica":    {with(`{"at": "1s", "do": "crash"}`, ""), `the field "replica" is missing`},
+		"extra field": {with(`{"at": "1s", "do": "heal", "count": 2}`, ""),
+			`the field "count" is not allowed here`},
+		"extra time": {with(`{"at": "1s", "do": "heal", "for": "1s"}`, ""),
+			`the field "for" is not allowed here`},
+		"count": {with(`{"at": "1s", "do": "propose", "replica": 0, "count": -1}`, ""),
+			"count is -1, want at least 1"},
+		"size": {with(`{"at": "1s", "do": "propose", "replica": 0, "count": 1, "kilobytes": -1}`, ""),
+			"kilobytes is -1, want at least 0"},
+		"extra size": {with(`{"at": "1s", "do": "crash", "replica": 0, "kilobytes": 1}`, ""),
+			`the field "kilobytes" is not allowed here`},
+		"stall": {with(`{"at": "1s", "do": "stall", "for": "1s"}`, ""),
+			`action 1 of 1: stall: the field "count" is missing`},
+		"stall of a replica": {with(`{"at": "1s", "do": "stall", "for": "1s", "count": 5, "replica": 0}`, ""),
+			`stall: the field "replica" is not allowed here`},
+		"to itself": {with(`{"at": "1s", "do": "cut", "from": 1, "to": 1}`, ""),
+			"a replica cannot have a link to itself"},
+		"percentage": {with(`{"at": "1s", "do": "network", "conditions": {"loss": 10}}`, ""),
+			"Conditions.Loss is 10, but must be a fraction from 0 to 1"},
+		"order of actions": {with(`{"at": "2s", "do": "heal"}, {"at": "1s", "do": "heal"}`, ""),
+			"action 2 of 2: heal at 1s comes after an action at 2s"},
+		"order of operations": {with("", `{"at": "2s", "client": 1, "kind": "get", "key": "a"}, `+
+			`{"at": "1s", "client": 1, "kind": "get", "key": "a"}`),
+			"operation 2 of 2"},
+		"asks no such replica": {with("", `{"at": "2s", "client": 1, "replica": 3, "kind": "get", "key": "a"}`),
+			"operation 1 of 1: unknown replica 3, want 0 to 2"},
+		"no such operation": {with("", `{"at": "2s", "client": 1, "kind": "delete", "key": "a"}`),
+			`operation 1 of 1: kind is "delete", want get, put, append or cas`},
 	} {
 		_, err := Decode([]byte(c.text))
 		require.ErrorContains(t, err, c.says, name)
@@ -217,26 +244,41 @@ func TestDecodeChecksLimits(t *testing.T) {
 		change func(s *Schedule)
 		says   string // "" if the schedule is valid
 	}{
-		"replicas":       {func(s *Schedule) { s.Replicas = 1_000_000 }, "chaos: replicas is 1000000, want at most 64"},
-		"most replicas":  {func(s *Schedule) { s.Replicas = mostReplicas }, ""},
-		"length":         {func(s *Schedule) { s.Length = 99_999 * hour }, "chaos: length is 99999h0m0s, want at most 24h0m0s"},
-		"longest":        {func(s *Schedule) { s.Length = longest }, ""},
-		"actions":        {func(s *Schedule) { s.Actions = slices.Repeat([]Action{crash(0)}, 100_001) }, "chaos: the number of actions is 100001, want at most 100000"},
-		"most actions":   {func(s *Schedule) { s.Actions = slices.Repeat([]Action{crash(0)}, 100_000) }, ""},
-		"operations":     {func(s *Schedule) { s.Operations = slices.Repeat([]Operation{get(1, "a")}, 100_001) }, "chaos: the number of operations is 100001, want at most 100000"},
-		"time of action": {action(crash(25 * hour)), "chaos: action 1 of 1: crash: at is 25h0m0s, want at most 24h0m0s"},
-		"pause":          {action(Action{Do: Pause, Replica: &zero, For: 99_999 * hour}), "chaos: action 1 of 1: pause: for is 99999h0m0s, want at most 24h0m0s"},
-		"stall":          {action(Action{Do: Stall, Count: 5, For: 25 * hour}), "chaos: action 1 of 1: stall: for is 25h0m0s, want at most 24h0m0s"},
-		"count":          {action(Action{Do: Propose, Replica: &zero, Count: 1 << 40}), "chaos: action 1 of 1: propose: count is 1099511627776, want at most 10000"},
-		"most commands":  {action(Action{Do: Propose, Replica: &zero, Count: mostCount}), ""},
-		"kilobytes":      {action(Action{Do: Propose, Replica: &zero, Count: 100, Kilobytes: 101}), "chaos: action 1 of 1: propose: kilobytes is 101, want at most 100"},
-		"groups":         {action(Action{Do: Partition, Groups: make([][]int, 65)}), "chaos: action 1 of 1: partition: the number of groups is 65, want at most 64"},
-		"group":          {action(Action{Do: Partition, Groups: [][]int{{0, 1, 2, 0}}}), "chaos: action 1 of 1: partition: the size of a group is 4, want at most 3"},
-		"delay":          {action(Action{Do: Network, Conditions: &Conditions{Delay: 25 * hour}}), "chaos: action 1 of 1: network: delay is 25h0m0s, want at most 24h0m0s"},
-		"jitter":         {action(Action{Do: Network, Conditions: &Conditions{Jitter: 25 * hour}}), "jitter is 25h0m0s, want"},
-		"late by":        {action(Action{Do: Network, Conditions: &Conditions{LateBy: 25 * hour}}), "late_by is 25h0m0s, want"},
-		"client":         {func(s *Schedule) { s.Operations = []Operation{get(1, "a"), get(1001, "a")} }, "chaos: operation 2 of 2: client is 1001, want at most 1000"},
-		"key":            {func(s *Schedule) { s.Operations = []Operation{get(1, strings.Repeat("k", 1<<20))} }, "chaos: operation 1 of 1: the length of key is 1048576, want at most 65536"},
+		"replicas":      {func(s *Schedule) { s.Replicas = 1_000_000 }, "chaos: replicas is 1000000, want at most 64"},
+		"most replicas": {func(s *Schedule) { s.Replicas = mostReplicas }, ""},
+		"length": {func(s *Schedule) { s.Length = 99_999 * hour },
+			"chaos: length is 99999h0m0s, want at most 24h0m0s"},
+		"longest": {func(s *Schedule) { s.Length = longest }, ""},
+		"actions": {func(s *Schedule) { s.Actions = slices.Repeat([]Action{crash(0)}, 100_001) },
+			"chaos: the number of actions is 100001, want at most 100000"},
+		"most actions": {func(s *Schedule) { s.Actions = slices.Repeat([]Action{crash(0)}, 100_000) }, ""},
+		"operations": {func(s *Schedule) { s.Operations = slices.Repeat([]Operation{get(1, "a")}, 100_001) },
+			"chaos: the number of operations is 100001, want at most 100000"},
+		"time of action": {action(crash(25 * hour)),
+			"chaos: action 1 of 1: crash: at is 25h0m0s, want at most 24h0m0s"},
+		"pause": {action(Action{Do: Pause, Replica: &zero, For: 99_999 * hour}),
+			"chaos: action 1 of 1: pause: for is 99999h0m0s, want at most 24h0m0s"},
+		"stall": {action(Action{Do: Stall, Count: 5, For: 25 * hour}),
+			"chaos: action 1 of 1: stall: for is 25h0m0s, want at most 24h0m0s"},
+		"count": {action(Action{Do: Propose, Replica: &zero, Count: 1 << 40}),
+			"chaos: action 1 of 1: propose: count is 1099511627776, want at most 10000"},
+		"most commands": {action(Action{Do: Propose, Replica: &zero, Count: mostCount}), ""},
+		"kilobytes": {action(Action{Do: Propose, Replica: &zero, Count: 100, Kilobytes: 101}),
+			"chaos: action 1 of 1: propose: kilobytes is 101, want at most 100"},
+		"groups": {action(Action{Do: Partition, Groups: make([][]int, 65)}),
+			"chaos: action 1 of 1: partition: the number of groups is 65, want at most 64"},
+		"group": {action(Action{Do: Partition, Groups: [][]int{{0, 1, 2, 0}}}),
+			"chaos: action 1 of 1: partition: the size of a group is 4, want at most 3"},
+		"delay": {action(Action{Do: Network, Conditions: &Conditions{Delay: 25 * hour}}),
+			"chaos: action 1 of 1: network: delay is 25h0m0s, want at most 24h0m0s"},
+		"jitter": {action(Action{Do: Network, Conditions: &Conditions{Jitter: 25 * hour}}),
+			"jitter is 25h0m0s, want"},
+		"late by": {action(Action{Do: Network, Conditions: &Conditions{LateBy: 25 * hour}}),
+			"late_by is 25h0m0s, want"},
+		"client": {func(s *Schedule) { s.Operations = []Operation{get(1, "a"), get(1001, "a")} },
+			"chaos: operation 2 of 2: client is 1001, want at most 1000"},
+		"key": {func(s *Schedule) { s.Operations = []Operation{get(1, strings.Repeat("k", 1<<20))} },
+			"chaos: operation 1 of 1: the length of key is 1048576, want at most 65536"},
 		"value": {func(s *Schedule) {
 			op := get(1, "a")
 			op.Kind, op.Value = checker.Put, strings.Repeat("v", 1<<20)
@@ -247,7 +289,8 @@ func TestDecodeChecksLimits(t *testing.T) {
 			op.Kind, op.Expect = checker.CompareAndSet, strings.Repeat("v", 1<<20)
 			s.Operations = []Operation{op}
 		}, "the length of expect is 1048576, want at most 65536"},
-		"time of reading": {func(s *Schedule) { op := get(1, "a"); op.At = 25 * hour; s.Operations = []Operation{op} }, "chaos: operation 1 of 1: at is 25h0m0s, want at most 24h0m0s"},
+		"time of reading": {func(s *Schedule) { op := get(1, "a"); op.At = 25 * hour; s.Operations = []Operation{op} },
+			"chaos: operation 1 of 1: at is 25h0m0s, want at most 24h0m0s"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := Schedule{Replicas: 3, Length: Moment(time.Second)}
@@ -271,7 +314,8 @@ func TestReadFileStopsAtTheLimit(t *testing.T) {
 	require.NoError(t, os.WriteFile(path, nil, 0o666))
 	require.NoError(t, os.Truncate(path, 2*mostBytes))
 	_, err := ReadFile(path)
-	require.EqualError(t, err, path+": chaos: the number of bytes is 67108865, want at most 67108864", "it reads one more byte than allowed")
+	require.EqualError(t, err, path+": chaos: the number of bytes is 67108865, want at most 67108864",
+		"it reads one more byte than allowed")
 }
 
 // TestSlowImplementationsStayWithinLimits generates schedules for elections that take an hour.
@@ -285,7 +329,8 @@ func TestSlowImplementationsStayWithinLimits(t *testing.T) {
 
 func FuzzDecode(f *testing.F) {
 	f.Add(Generate(1, declares(everything)).Encode())
-	f.Add([]byte(`{"schema": "raftcheck/schedule/1", "replicas": 64, "length": "24h", "actions": [{"at": "0s", "do": "partition", "groups": [[0, 63], []]}]}`))
+	f.Add([]byte(`{"schema": "raftcheck/schedule/1", "replicas": 64, "length": "24h", "actions": [{"at": "0s", ` +
+		`"do": "partition", "groups": [[0, 63], []]}]}`))
 	f.Fuzz(func(t *testing.T, data []byte) {
 		s, err := Decode(data)
 		if err != nil {
@@ -302,13 +347,15 @@ func FuzzDecode(f *testing.F) {
 func TestWithinASmallerCluster(t *testing.T) {
 	leader, two, four := Leader, Target(2), Target(4)
 	first, last := 0, 4
-	s := Schedule{Replicas: 5, Operations: []Operation{{Client: 1}, {Client: 2, Replica: &first}, {Client: 3, Replica: &last}}, Actions: []Action{
+	operations := []Operation{{Client: 1}, {Client: 2, Replica: &first}, {Client: 3, Replica: &last}}
+	s := Schedule{Replicas: 5, Operations: operations, Actions: []Action{
 		{Do: Crash, Replica: &leader},
 		{Do: Crash, Replica: &two},
 		{Do: Crash, Replica: &four},
 		{Do: Partition, Groups: [][]int{{0, 3}, {1, 2, 4}}},
 	}}
-	require.Equal(t, Schedule{Replicas: 3, Operations: []Operation{{Client: 1}, {Client: 2, Replica: &first}}, Actions: []Action{
+	remaining := []Operation{{Client: 1}, {Client: 2, Replica: &first}}
+	require.Equal(t, Schedule{Replicas: 3, Operations: remaining, Actions: []Action{
 		{Do: Crash, Replica: &leader},
 		{Do: Crash, Replica: &two},
 		{Do: Partition, Groups: [][]int{{0}, {1, 2}}},

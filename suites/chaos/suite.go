@@ -14,12 +14,14 @@ import (
 	"github.com/raftcheck/raftcheck/raftiface"
 )
 
-var scheduleFlag = flag.String("raft.schedule", "", "run the schedule in this file in suite chaos, as scenario Schedule")
+var scheduleFlag = flag.String("raft.schedule", "",
+	"run the schedule in this file in suite chaos, as scenario Schedule")
 
 // common has the fields that all scenarios of this suite share.
 var common = scenario.Scenario{
-	Name:  "Swarm",
-	Claim: "Client operations are linearizable during random faults, and the cluster commits commands after the faults stop.",
+	Name: "Swarm",
+	Claim: "Client operations are linearizable during random faults, " +
+		"and the cluster commits commands after the faults stop.",
 	Paper: "§3, Figure 3",
 }
 
@@ -138,8 +140,8 @@ func (s Schedule) run(c target) {
 	sleepUntil(c.Sim, s.Length)
 }
 
-// perform performs the operation. The client of a service also reads the key after a write. Otherwise too many orders of
-// concurrent writes are possible for Porcupine.
+// perform performs the operation. The client of a service also reads the key after a write. Otherwise too many orders
+// of concurrent writes are possible for Porcupine.
 func (op Operation) perform(c target, client *cluster.Client) {
 	if op.Replica != nil {
 		client.DoAt(*op.Replica, op.Input)

@@ -115,7 +115,8 @@ func snapshots(c *cluster.Services) {
 		}
 		for _, server := range c.Others(away) {
 			c.Until(c.ElectionTimeout(), func() bool { return c.RaftStateSize(server) <= 8*maxState }) // it may lag
-			c.CheckCost(fmt.Sprintf("bytes of saved Raft state on server %d", server), c.RaftStateSize(server), 8*maxState)
+			c.CheckCost(fmt.Sprintf("bytes of saved Raft state on server %d", server),
+				c.RaftStateSize(server), 8*maxState)
 		}
 		c.Connect(away)
 		c.Sleep(c.Scaled(time.Second))
@@ -227,14 +228,17 @@ func neededAfterSnapshot(c *cluster.Services) {
 }
 
 // waitingForSnapshot compares how long a client waits for a leader that was cut off and returns. First the leader
-// receives the missing entries one by one, then in a snapshot. A call without an answer fails after seven seconds, so the
-// second wait is much longer if the server forgets the client. A server that gives up after five seconds passes.
+// receives the missing entries one by one, then in a snapshot. A call without an answer fails after seven seconds, so
+// the second wait is much longer if the server forgets the client. A server that gives up after five seconds passes.
 func waitingForSnapshot(c *cluster.Services) {
 	entries := waitForFormerLeader(c, 2, 1)
 	snapshot := waitForFormerLeader(c, 10, maxState/2)
 	c.Check(snapshot <= 2*entries+c.Scaled(5*time.Second),
-		"a leader was cut off while a client waited for its answer. When it was connected again, it received the missing entries in a snapshot, and the client waited for another %.1fs. "+
-			"Without a snapshot the client waited for %.1fs. A server that installs a snapshot must answer the clients that wait for an entry in it", snapshot.Seconds(), entries.Seconds())
+		"a leader was cut off while a client waited for its answer. When it was connected again, "+
+			"it received the missing entries in a snapshot, and the client waited for another %.1fs. "+
+			"Without a snapshot the client waited for %.1fs. "+
+			"A server that installs a snapshot must answer the clients that wait for an entry in it",
+		snapshot.Seconds(), entries.Seconds())
 	requireKnownLeader(c)
 	c.RequireInstall()
 }
