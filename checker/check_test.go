@@ -68,7 +68,8 @@ func TestContradictions(t *testing.T) {
 		"lost_update":        {`two writes found "0", but the first of them replaced it`, ms(60), []int{1, 2, 3}},
 		"lost_put":           {`the key disappeared, but no operation removes keys`, ms(30), []int{1, 2}},
 		"read_of_the_future": {`get(x) returned "b", but "b" had not been written`, ms(30), []int{2}},
-		"same_value_twice":   {`no order of the operations explains that get(x) returned "b"`, ms(70), []int{1, 2, 3, 5}},
+		"same_value_twice": {`no order of the operations explains that get(x) returned "b"`, ms(70),
+			[]int{1, 2, 3, 5}},
 	} {
 		c := Check(histories[name], DefaultTime).Contradiction
 		require.NotNil(t, c, name)
@@ -139,7 +140,9 @@ func TestUndecided(t *testing.T) {
 	require.Equal(t, Undecided, result.Verdict)
 	require.Equal(t, "x", result.Key)
 	require.Equal(t, []int{1, 0}, []int{result.Histories, result.ByPorcupine})
-	require.Regexp(t, `key x is undecided: Porcupine ran out of time \(\d+ms\) or memory \(1024 MiB\) with 42 operations`, result.Explain())
+	require.Regexp(t,
+		`key x is undecided: Porcupine ran out of time \(\d+ms\) or memory \(1024 MiB\) with 42 operations`,
+		result.Explain())
 	require.NoError(t, result.WriteHTML(&bytes.Buffer{}))
 }
 

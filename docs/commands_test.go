@@ -23,10 +23,12 @@ var isRunByCI = map[string]bool{
 
 // fewer makes long commands short. A later -run of the same command takes precedence.
 var fewer = strings.NewReplacer(
-	"seeds=1000", "seeds=2", "seeds=100", "seeds=2", "-seeds 400", "-seeds 2", "-seeds 20", "-seeds 1", "-for 10m", "-for 5s", "for=10s", "for=10ms",
-	"-for 2m", "-for 5s", "raftcheck lab ", "raftcheck lab -run InitialElection ",
+	"seeds=1000", "seeds=2", "seeds=100", "seeds=2", "-seeds 400", "-seeds 2", "-seeds 20", "-seeds 1",
+	"-for 10m", "-for 5s", "for=10s", "for=10ms", "-for 2m", "-for 5s",
+	"raftcheck lab ", "raftcheck lab -run InitialElection ",
 	"run -- ", "run -run InitialElection -- ",
-	"/|agreement/|reads/|persistence/|unreliable/|snapshot/|chaos/", "/InitialElection", "-run kv/", "-run kv/OneClient",
+	"/|agreement/|reads/|persistence/|unreliable/|snapshot/|chaos/", "/InitialElection",
+	"-run kv/", "-run kv/OneClient",
 	"go test . ", "go test . -run TestRaft/election/InitialElection ",
 	"raftcheck ci ", "raftcheck ci -run TestRaft/election/InitialElection ",
 	"./mutants   ", "./mutants -run Patches/corpus/commit/at-once ",
@@ -40,7 +42,9 @@ git ls-files -co --exclude-standard | tar -c -T - | tar -x -C "$1/raftcheck"
 cp examples/external/*.go examples/process/python/node.py "$1/mine"
 cp checker/testdata/edn/linearizable.edn "$1/mine/history.edn"
 cp mutants/corpus/election/vote-not-saved.patch "$1/tmp/patches"
-for dir in 6.5840/src mine/submission mine/class/alice; do cp -r cmd/raftcheck/internal/lab/testdata/2024/src "$1/$dir"; done
+for dir in 6.5840/src mine/submission mine/class/alice; do
+	cp -r cmd/raftcheck/internal/lab/testdata/2024/src "$1/$dir"
+done
 go -C "$1/mine" mod init example.com/mine
 `
 
@@ -61,7 +65,9 @@ func TestCommandsRun(t *testing.T) {
 	require.Zero(t, exit, output)
 	paths := strings.NewReplacer("~/", home+"/", "$HOME/", home+"/", "/tmp/", home+"/tmp/")
 	printed := map[string]string{}
-	for _, page := range []string{"../README.md", "go.md", "lab.md", "protocol.md", "failures.md", "../mutants/README.md", "ci.md"} {
+	for _, page := range []string{
+		"../README.md", "go.md", "lab.md", "protocol.md", "failures.md", "../mutants/README.md", "ci.md",
+	} {
 		dir := filepath.Join(home, "mine")
 		if page == "../README.md" {
 			dir = filepath.Join(home, "raftcheck") // until the section Install

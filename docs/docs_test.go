@@ -23,7 +23,8 @@ var (
 	fileLink = regexp.MustCompile(`\]\(([^):#]*)(?:#([^)]*))?\)`)
 	heading  = regexp.MustCompile(`(?m)^#+ (.*)$`)
 	// command is a command of raftcheck in a block or in a sentence.
-	command  = regexp.MustCompile("(?:go run (?:\\./cmd/raftcheck|github.com/raftcheck/raftcheck\\S*)|go tool raftcheck|(?:`|\n    )raftcheck) ([a-z]+)( [^`\n#]*)?[`\n#]")
+	command = regexp.MustCompile("(?:go run (?:\\./cmd/raftcheck|github.com/raftcheck/raftcheck\\S*)|" +
+		"go tool raftcheck|(?:`|\n    )raftcheck) ([a-z]+)( [^`\n#]*)?[`\n#]")
 	testFlag = regexp.MustCompile(`-(raft\.\w+)`)
 )
 
@@ -103,7 +104,8 @@ func TestCommandsExist(t *testing.T) {
 			args, _, _ = strings.Cut(args, " -- ")
 			for _, arg := range strings.Fields(args) {
 				option, _, _ := strings.Cut(arg, "=")
-				if strings.HasPrefix(option, "-") && !regexp.MustCompile(`(?m)^  `+option+`\b`).MatchString(help[name]) {
+				if strings.HasPrefix(option, "-") &&
+					!regexp.MustCompile(`(?m)^  `+option+`\b`).MatchString(help[name]) {
 					t.Errorf("%s: %s has no flag %s: %s", page, name, option, line)
 				}
 			}

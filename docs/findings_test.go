@@ -63,7 +63,8 @@ func cells(t *testing.T) (all []cell) {
 			if !strings.HasPrefix(flags, "-") {
 				flags, arguments = "", m[2]
 			}
-			c.command = strings.Replace(strings.Trim(library[len(library)-1], "`"), "SCENARIO", c.scenario+" "+flags, 1) + " " + arguments
+			command := strings.Trim(library[len(library)-1], "`")
+			c.command = strings.Replace(command, "SCENARIO", c.scenario+" "+flags, 1) + " " + arguments
 			all = append(all, c)
 		}
 	}
@@ -84,7 +85,8 @@ func TestFindingsNameScenarios(t *testing.T) {
 func TestFindings(t *testing.T) {
 	testenv.Long(t, "takes minutes")
 	bin := t.TempDir()
-	output, err := exec.Command("go", "build", "-o", filepath.Join(bin, "raftcheck"), "../cmd/raftcheck").CombinedOutput()
+	build := exec.Command("go", "build", "-o", filepath.Join(bin, "raftcheck"), "../cmd/raftcheck")
+	output, err := build.CombinedOutput()
 	require.NoError(t, err, "%s", output)
 	shell := func(line string) ([]byte, error) {
 		command := exec.Command("bash", "-c", line)
@@ -117,7 +119,8 @@ func TestFindings(t *testing.T) {
 func (c cell) classify(found *results.Results) (result string, failures []string) {
 	for _, r := range found.Runs {
 		if r.Failure != nil {
-			failures = append(failures, fmt.Sprintf("%s, seed %d: %s: %s", r.Implementation, r.Seed, r.Failure.Property, strings.Join(r.Failure.Facts, "; ")))
+			failures = append(failures, fmt.Sprintf("%s, seed %d: %s: %s",
+				r.Implementation, r.Seed, r.Failure.Property, strings.Join(r.Failure.Facts, "; ")))
 		}
 	}
 	switch {

@@ -24,8 +24,10 @@ func TestValidateImplementation(t *testing.T) {
 	}{
 		{"no name", func(i *raftiface.Implementation) { i.Name = "" }, "Name is empty"},
 		{"no Make", func(i *raftiface.Implementation) { i.Make = nil }, "Make is nil"},
-		{"negative timing", func(i *raftiface.Implementation) { i.Timing.Election = -time.Second }, "negative duration: election -1s"},
-		{"heartbeat not below election", func(i *raftiface.Implementation) { i.Timing.Heartbeat = 5 * time.Second }, "heartbeat 5s is not below election 5s"},
+		{"negative timing", func(i *raftiface.Implementation) { i.Timing.Election = -time.Second },
+			"negative duration: election -1s"},
+		{"heartbeat not below election", func(i *raftiface.Implementation) { i.Timing.Heartbeat = 5 * time.Second },
+			"heartbeat 5s is not below election 5s"},
 		{"known issue without reason", func(i *raftiface.Implementation) {
 			i.Known = []raftiface.KnownIssue{{Scenario: "election/InitialElection"}}
 		}, `Known[0] needs a property and a reason; got "" and ""`},
@@ -35,8 +37,10 @@ func TestValidateImplementation(t *testing.T) {
 		{"facts that are not a pattern", func(i *raftiface.Implementation) {
 			i.Known = []raftiface.KnownIssue{{Scenario: "a/B", Property: "Claim", Reason: "it is wrong", Facts: "("}}
 		}, "Known[0].Facts is not a regular expression: error parsing regexp: missing closing"},
-		{"learners without Membership", func(i *raftiface.Implementation) { i.Features.Learners = true }, "Features declare JointConsensus false and Learners true, but not Membership"},
-		{"cluster without replicas", func(i *raftiface.Implementation) { i.Sizes = []int{3, 0} }, "Sizes has 0; a cluster has at least one replica"},
+		{"learners without Membership", func(i *raftiface.Implementation) { i.Features.Learners = true },
+			"Features declare JointConsensus false and Learners true, but not Membership"},
+		{"cluster without replicas", func(i *raftiface.Implementation) { i.Sizes = []int{3, 0} },
+			"Sizes has 0; a cluster has at least one replica"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			impl := good
@@ -65,11 +69,13 @@ func TestServiceHasTheOptionsOfARaft(t *testing.T) {
 func TestLacking(t *testing.T) {
 	has := raftiface.Features{Snapshots: true, PreVote: true}
 	require.Empty(t, has.Lacking(raftiface.Features{PreVote: true}))
-	require.Equal(t, []string{"ReadIndex", "Learners"}, has.Lacking(raftiface.Features{Snapshots: true, ReadIndex: true, Learners: true}))
+	require.Equal(t, []string{"ReadIndex", "Learners"},
+		has.Lacking(raftiface.Features{Snapshots: true, ReadIndex: true, Learners: true}))
 }
 
 func TestTimingWithDefaults(t *testing.T) {
-	require.Equal(t, raftiface.Timing{Election: 5 * time.Second, Heartbeat: 100 * time.Millisecond}, raftiface.Timing{}.WithDefaults())
+	require.Equal(t, raftiface.Timing{Election: 5 * time.Second, Heartbeat: 100 * time.Millisecond},
+		raftiface.Timing{}.WithDefaults())
 	require.Equal(t, raftiface.Timing{Election: time.Second, Heartbeat: 100 * time.Millisecond},
 		raftiface.Timing{Election: time.Second}.WithDefaults())
 }

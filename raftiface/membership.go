@@ -92,7 +92,8 @@ func majority(voters []int, agrees func(int) bool) bool {
 
 // Equal reports whether m and other are the same configuration.
 func (m Membership) Equal(other Membership) bool {
-	return slices.Equal(m.Voters, other.Voters) && slices.Equal(m.Learners, other.Learners) && slices.Equal(m.Outgoing, other.Outgoing)
+	return slices.Equal(m.Voters, other.Voters) && slices.Equal(m.Learners, other.Learners) &&
+		slices.Equal(m.Outgoing, other.Outgoing)
 }
 
 // String describes the configuration for reports.
@@ -113,7 +114,8 @@ func (m Membership) Validate(replicas int) error {
 	for _, list := range [][]int{m.Voters, m.Learners, m.Outgoing} {
 		for i, replica := range list {
 			if replica < 0 || replica >= replicas || i > 0 && list[i-1] >= replica {
-				return fmt.Errorf("%v: want replicas from 0 to %d in ascending order, without duplicates", m, replicas-1)
+				return fmt.Errorf("%v: want replicas from 0 to %d in ascending order, without duplicates",
+					m, replicas-1)
 			}
 		}
 	}

@@ -66,7 +66,8 @@ func TestValidateMembership(t *testing.T) {
 		{raftiface.Membership{Voters: []int{1, 0}}, "in ascending order"},
 		{raftiface.Membership{Voters: []int{1}, Outgoing: []int{2, 2}}, "without duplicates"},
 		{raftiface.Membership{Voters: []int{0, 1}, Learners: []int{1}}, "replica 1 is a voter and a learner"},
-		{raftiface.Membership{Voters: []int{0}, Outgoing: []int{1}, Learners: []int{1}}, "replica 1 is a voter and a learner"},
+		{raftiface.Membership{Voters: []int{0}, Outgoing: []int{1}, Learners: []int{1}},
+			"replica 1 is a voter and a learner"},
 	} {
 		require.ErrorContains(t, c.m.Validate(3), c.want)
 	}

@@ -19,10 +19,14 @@ func TestShellSplitsIntoTheSameWords(t *testing.T) {
 }
 
 func TestIsCommand(t *testing.T) {
-	for _, command := range []string{"", "go test p -run '^TestRaft$/^A$' -count=1", Shell("go", "it's", "a; b", "$(c)", "`")} {
+	for _, command := range []string{
+		"", "go test p -run '^TestRaft$/^A$' -count=1", Shell("go", "it's", "a; b", "$(c)", "`"),
+	} {
 		require.True(t, IsCommand(command), command)
 	}
-	for _, text := range []string{"go test p; rm -rf ~ #", "go test $(a)", "go test `a`", "a\nb", "a 'b", "a | b", `a \"b`, "a > b", `'a\'; b`} {
+	for _, text := range []string{
+		"go test p; rm -rf ~ #", "go test $(a)", "go test `a`", "a\nb", "a 'b", "a | b", `a \"b`, "a > b", `'a\'; b`,
+	} {
 		require.False(t, IsCommand(text), text)
 	}
 }

@@ -47,7 +47,8 @@ func count(c *cluster.Cluster) {
 		if len(taken) < commands || !applied(c, taken[commands-1]) {
 			return false
 		}
-		c.CheckCost(fmt.Sprintf("messages from the leader for %d commands", commands), c.Sent(leader)-before, (4*commands+4)*followers+heartbeats(c.Now()-begin))
+		c.CheckCost(fmt.Sprintf("messages from the leader for %d commands", commands), c.Sent(leader)-before,
+			(4*commands+4)*followers+heartbeats(c.Now()-begin))
 		return true
 	})
 	inOneTerm(c, func(leader int) (complete bool) {

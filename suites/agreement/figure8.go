@@ -70,7 +70,8 @@ func figure8Committed(c *cluster.Cluster) {
 	c.Restart(s.s5)
 	c.Star(s.s5, s.s2, s.s3, s.s4)
 	c.Until(c.ElectionTimeout(), func() bool {
-		c.Check(!c.IsLeader(s.s5), "replica %d is leader of term %d, but lacks a committed entry that replicas %d and %d have stored",
+		c.Check(!c.IsLeader(s.s5),
+			"replica %d is leader of term %d, but lacks a committed entry that replicas %d and %d have stored",
 			s.s5, c.Term(s.s5), s.s2, s.s3)
 		return false
 	})

@@ -9,7 +9,8 @@ import (
 func basicAgree(c *cluster.Cluster) {
 	c.CheckOneLeader()
 	for replica := range c.Size() {
-		c.Check(c.Applied(replica) == 0, "replica %d applied index %d before the first call of Start", replica, c.Applied(replica))
+		c.Check(c.Applied(replica) == 0, "replica %d applied index %d before the first call of Start",
+			replica, c.Applied(replica))
 	}
 	last := 0
 	for range 3 {
@@ -180,5 +181,7 @@ func commitMany(c *cluster.Cluster, quorum []int, n int) {
 			left -= len(taken)
 		}
 	}
-	c.CheckProgress(false, "replicas %v, which can all reach each other, lost commands %d times and have still not committed %d of %d", quorum, lost, left, n)
+	c.CheckProgress(false,
+		"replicas %v, which can all reach each other, lost commands %d times and have still not committed %d of %d",
+		quorum, lost, left, n)
 }

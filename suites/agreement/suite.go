@@ -13,8 +13,9 @@ var Suite = scenario.Suite{
 	About: "A quorum agrees on one log, even after the logs have diverged.",
 	Scenarios: []scenario.Scenario{
 		{
-			Name:     "BasicAgree",
-			Claim:    "Replicas apply only commands that were passed to Start, and all replicas apply them in the same order.",
+			Name: "BasicAgree",
+			Claim: "Replicas apply only commands that were passed to Start, " +
+				"and all replicas apply them in the same order.",
 			Paper:    "§5.3",
 			Replicas: 3,
 			Volatile: true,
@@ -37,8 +38,9 @@ var Suite = scenario.Suite{
 			Run:      followerFailure,
 		},
 		{
-			Name:     "LeaderFailure",
-			Claim:    "After one leader fails, the others commit commands. After two of three replicas fail, nothing is committed.",
+			Name: "LeaderFailure",
+			Claim: "After one leader fails, the others commit commands. " +
+				"After two of three replicas fail, nothing is committed.",
 			Paper:    "§5.3",
 			Replicas: 3,
 			Volatile: true,
@@ -53,8 +55,9 @@ var Suite = scenario.Suite{
 			Run:      failAgree,
 		},
 		{
-			Name:     "FailNoAgree",
-			Claim:    "While three of five replicas are disconnected, nothing is committed. After they reconnect, all replicas agree.",
+			Name: "FailNoAgree",
+			Claim: "While three of five replicas are disconnected, nothing is committed. " +
+				"After they reconnect, all replicas agree.",
 			Paper:    "§5.3",
 			Replicas: 5,
 			Volatile: true,
@@ -93,30 +96,34 @@ var Suite = scenario.Suite{
 			Run:      count,
 		},
 		{
-			Name:     "StaleTail",
-			Claim:    "A disconnected leader with many uncommitted entries replaces them when it reconnects, and applies none of them.",
+			Name: "StaleTail",
+			Claim: "A disconnected leader with many uncommitted entries replaces them when it reconnects, " +
+				"and applies none of them.",
 			Paper:    "§5.3",
 			Replicas: 5,
 			Run:      staleTail,
 		},
 		{
-			Name:     "ReplacedTail",
-			Claim:    "After a follower's conflicting entries are overwritten, it compares candidates with its new log.",
+			Name: "ReplacedTail",
+			Claim: "After a follower's conflicting entries are overwritten, " +
+				"it compares candidates with its new log.",
 			Paper:    "§5.3, §5.4.1",
 			Replicas: 5,
 			Volatile: true,
 			Run:      replacedTail,
 		},
 		{
-			Name:     "Rejection",
-			Claim:    "A follower's rejection never commits entries, even if it contains the length of the follower's log.",
+			Name: "Rejection",
+			Claim: "A follower's rejection never commits entries, " +
+				"even if it contains the length of the follower's log.",
 			Paper:    "§5.3",
 			Replicas: 3,
 			Run:      rejection,
 		},
 		{
-			Name:     "LateAppends",
-			Claim:    "A duplicated or delayed AppendEntries request does not remove entries that were acknowledged later.",
+			Name: "LateAppends",
+			Claim: "A duplicated or delayed AppendEntries request does not remove entries that were " +
+				"acknowledged later.",
 			Paper:    "§5.3",
 			Replicas: 3,
 			Volatile: true,
@@ -131,23 +138,26 @@ var Suite = scenario.Suite{
 			Run:      oldReplies,
 		},
 		{
-			Name:     "ReelectedLeader",
-			Claim:    "A leader steps down and is elected again. Entries that a follower acknowledged in the earlier term do not count in the new term.",
+			Name: "ReelectedLeader",
+			Claim: "A leader steps down and is elected again. " +
+				"Entries that a follower acknowledged in the earlier term do not count in the new term.",
 			Paper:    "§5.3, Figure 2",
 			Replicas: 5,
 			Volatile: true,
 			Run:      reelectedLeader,
 		},
 		{
-			Name:     "Figure8Overwritten",
-			Claim:    "An entry from an earlier term is not committed only because a majority has stored it. It may still be overwritten.",
+			Name: "Figure8Overwritten",
+			Claim: "An entry from an earlier term is not committed only because a majority has stored it. " +
+				"It may still be overwritten.",
 			Paper:    "§5.4.2, Figure 8 (a) to (d)",
 			Replicas: 5,
 			Run:      figure8Overwritten,
 		},
 		{
-			Name:     "Figure8Committed",
-			Claim:    "When a leader commits an entry of its own term, all earlier entries are committed too. A replica that lacks them cannot become leader.",
+			Name: "Figure8Committed",
+			Claim: "When a leader commits an entry of its own term, all earlier entries are committed too. " +
+				"A replica that lacks them cannot become leader.",
 			Paper:    "§5.4.2, Figure 8 (a) to (c) and (e)",
 			Replicas: 5,
 			Run:      figure8Committed,
@@ -160,16 +170,18 @@ var Suite = scenario.Suite{
 			Run:      longDivergence,
 		},
 		{
-			Name:     "LostAppend",
-			Claim:    "If the AppendEntries request with a command is lost, the leader sends it again, even if no further command follows.",
+			Name: "LostAppend",
+			Claim: "If the AppendEntries request with a command is lost, the leader sends it again, " +
+				"even if no further command follows.",
 			Paper:    "§5.3",
 			Replicas: 3,
 			Volatile: true,
 			Run:      lostAppend,
 		},
 		{
-			Name:     "RestartsWhileIdle",
-			Claim:    "A follower that restarts applies all committed commands again, even if no further command follows.",
+			Name: "RestartsWhileIdle",
+			Claim: "A follower that restarts applies all committed commands again, " +
+				"even if no further command follows.",
 			Paper:    "§5.3, Figure 2",
 			Replicas: 3,
 			Run:      restartsWhileIdle,
@@ -182,8 +194,9 @@ var Suite = scenario.Suite{
 			Run:      quietMinutes,
 		},
 		{
-			Name:     "LongAbsence",
-			Claim:    "Four of nine replicas are away for more than a minute, and the old leader has many commands that are lost. All follow when they return, and the old leader can lead again.",
+			Name: "LongAbsence",
+			Claim: "Four of nine replicas are away for more than a minute, and the old leader has many commands that " +
+				"are lost. All follow when they return, and the old leader can lead again.",
 			Paper:    "§5.3",
 			Replicas: 9,
 			Run:      longAbsence,

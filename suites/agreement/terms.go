@@ -10,7 +10,8 @@ const attempts = 10
 // inOneTerm runs steps that need the same leader until their end. Raft may elect another leader at
 // any time, so it repeats the steps until they are complete.
 func inOneTerm(c *cluster.Cluster, steps func(leader int) (complete bool)) {
-	c.CheckProgress(isCompleted(c, steps), "in %d attempts without faults, the leader refused a command or was replaced", attempts)
+	c.CheckProgress(isCompleted(c, steps),
+		"in %d attempts without faults, the leader refused a command or was replaced", attempts)
 }
 
 // isCompleted is inOneTerm for steps with faults that may cost the leader its

@@ -46,9 +46,13 @@ func bridge(c *cluster.Cluster) {
 			// The old leader takes part in the elections as soon as it learns of them,
 			// so the first few may fail.
 			replaced := c.Until(6*c.ElectionTimeout(), func() bool { return leadsAfter(c, term, c.Others(leader)...) })
-			c.CheckProgress(replaced, "no replica became leader of a later term within %v after the leader of term %d, replica %d, lost its quorum",
+			c.CheckProgress(replaced,
+				"no replica became leader of a later term within %v after the leader of term %d, replica %d, "+
+					"lost its quorum",
 				6*c.ElectionTimeout(), term, leader)
-			c.CheckStepsDown(leader, term, "the others elected a leader in a later term; it receives the messages of replica %d", c.NextAfter(leader, 1))
+			c.CheckStepsDown(leader, term,
+				"the others elected a leader in a later term; it receives the messages of replica %d",
+				c.NextAfter(leader, 1))
 		}
 
 		// From here on the leader may change at any time.
@@ -89,7 +93,8 @@ func staleHeartbeats(c *cluster.Cluster) {
 			c.MendLink(stale, i)
 		}
 		elected := c.Until(6*c.ElectionTimeout(), func() bool { return leadsAfter(c, term, rest...) })
-		c.CheckProgress(elected, "none of replicas %[4]v became leader within %[1]v after replica %[3]d, the leader of term %[2]d, crashed; they only receive heartbeats of an older term from replica %[5]d",
+		c.CheckProgress(elected, "none of replicas %[4]v became leader within %[1]v after replica %[3]d, "+
+			"the leader of term %[2]d, crashed; they only receive heartbeats of an older term from replica %[5]d",
 			6*c.ElectionTimeout(), term, newer, rest, stale)
 		c.Heal()
 		c.Restart(newer)
@@ -161,7 +166,8 @@ func initialElection(c *cluster.Cluster) {
 		c.Sleep(idle)
 		return c.IsLeader(leader) && c.Term(leader) == term && c.CheckTerms() == term
 	})
-	c.CheckProgress(stays, "without faults, no leader stays for %v; the last one was replica %d in term %d", idle, leader, term)
+	c.CheckProgress(stays, "without faults, no leader stays for %v; the last one was replica %d in term %d",
+		idle, leader, term)
 }
 
 func reElection(c *cluster.Cluster) {

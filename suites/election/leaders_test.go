@@ -39,7 +39,8 @@ func TestStaleHeartbeatsWithUnstableLeaders(t *testing.T) {
 	}
 	for seed := range uint64(20) {
 		result := cluster.Run(t, cluster.Config{
-			Implementation: impl, Replicas: 5, Seed: seed + 1, Limits: bubble.Limits{Timeout: time.Minute, Memory: 2048},
+			Implementation: impl, Replicas: 5, Seed: seed + 1,
+			Limits: bubble.Limits{Timeout: time.Minute, Memory: 2048},
 		}, staleHeartbeats)
 		require.Nil(t, result.Failure, "seed %d: %v", seed+1, result.Failure)
 	}

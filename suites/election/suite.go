@@ -21,8 +21,9 @@ var Suite = scenario.Suite{
 			Run:           initialElection,
 		},
 		{
-			Name:          "ReElection",
-			Claim:         "If the leader is disconnected, the others elect a new one. Without a quorum there is no new leader. A leader of an older term follows when it reconnects.",
+			Name: "ReElection",
+			Claim: "If the leader is disconnected, the others elect a new one. " +
+				"Without a quorum there is no new leader. A leader of an older term follows when it reconnects.",
 			Paper:         "§5.2",
 			Replicas:      3,
 			ElectionsOnly: true,
@@ -37,23 +38,26 @@ var Suite = scenario.Suite{
 			Run:           manyElections,
 		},
 		{
-			Name:          "LongWithoutQuorum",
-			Claim:         "After minutes without a quorum, replicas that reach each other again elect a leader as soon as usual.",
+			Name: "LongWithoutQuorum",
+			Claim: "After minutes without a quorum, " +
+				"replicas that reach each other again elect a leader as soon as usual.",
 			Paper:         "§5.2",
 			Replicas:      3,
 			ElectionsOnly: true,
 			Run:           longWithoutQuorum,
 		},
 		{
-			Name:     "VoteSurvivesCrash",
-			Claim:    "A replica that votes, crashes and restarts does not vote for another candidate in the same term.",
+			Name: "VoteSurvivesCrash",
+			Claim: "A replica that votes, " +
+				"crashes and restarts does not vote for another candidate in the same term.",
 			Paper:    "§5.2, Figure 2",
 			Replicas: 3,
 			Run:      voteSurvivesCrash,
 		},
 		{
-			Name:     "LateVoteRequests",
-			Claim:    "Vote requests that arrive after the election of another candidate do not elect a second leader in that term.",
+			Name: "LateVoteRequests",
+			Claim: "Vote requests that arrive after the election of another candidate do not elect a second leader " +
+				"in that term.",
 			Paper:    "§5.2",
 			Replicas: 3,
 			Run:      lateVoteRequests,
@@ -66,8 +70,9 @@ var Suite = scenario.Suite{
 			Run:      votesOfEarlierTerms,
 		},
 		{
-			Name:     "VotesMeetLaterTerm",
-			Claim:    "A candidate that learns of a later term while it is being elected does not become leader of that term.",
+			Name: "VotesMeetLaterTerm",
+			Claim: "A candidate that learns of a later term while it is being elected does not become leader " +
+				"of that term.",
 			Paper:    "§5.1, §5.2",
 			Replicas: 3,
 			Run:      votesMeetLaterTerm,
@@ -97,8 +102,9 @@ var Suite = scenario.Suite{
 			Run:           firstVoteReplyLost,
 		},
 		{
-			Name:     "LongerOlderLog",
-			Claim:    "A candidate whose log is longer but ends in an older term does not win against voters with newer committed entries.",
+			Name: "LongerOlderLog",
+			Claim: "A candidate whose log is longer but ends in an older term does not win against voters with newer " +
+				"committed entries.",
 			Paper:    "§5.4.1",
 			Replicas: 5,
 			Volatile: true,
@@ -113,8 +119,9 @@ var Suite = scenario.Suite{
 			Run:      muteLeader,
 		},
 		{
-			Name:     "Bridge",
-			Claim:    "A leader that reaches only one follower is replaced by a replica that reaches this follower too, and learns of the new term from it.",
+			Name: "Bridge",
+			Claim: "A leader that reaches only one follower is replaced by a replica that reaches this follower too, " +
+				"and learns of the new term from it.",
 			Paper:    "§5.1, §5.2",
 			Replicas: 4,
 			Volatile: true,
@@ -136,8 +143,9 @@ var Suite = scenario.Suite{
 			Run:      staleHeartbeats,
 		},
 		{
-			Name:     "IsolatedReplicaReturns",
-			Claim:    "An isolated replica that reconnects does not replace a leader that has a quorum. A leader without a quorum steps down.",
+			Name: "IsolatedReplicaReturns",
+			Claim: "An isolated replica that reconnects does not replace a leader that has a quorum. " +
+				"A leader without a quorum steps down.",
 			Paper:    "thesis §9.6, §6.2",
 			Replicas: 3,
 			Needs:    raftiface.Features{PreVote: true, CheckQuorum: true},

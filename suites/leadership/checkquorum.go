@@ -57,7 +57,8 @@ func firstToStand(c *cluster.Cluster, leader int) (stuck, other int) {
 		}
 		return false
 	})
-	c.CheckProgress(began, "none of replicas %v started an election within %v after they lost their leader, replica %d", followers, c.ElectionTimeout(), leader)
+	c.CheckProgress(began, "none of replicas %v started an election within %v after they lost their leader, replica %d",
+		followers, c.ElectionTimeout(), leader)
 	return stuck, other
 }
 

@@ -11,12 +11,14 @@ import (
 
 // Suite is the table of the scenarios.
 var Suite = scenario.Suite{
-	Name:  "leadership",
-	About: "With PreVote, a replica that cannot win an election does not increase its term. With CheckQuorum, a leader without a quorum steps down.",
+	Name: "leadership",
+	About: "With PreVote, a replica that cannot win an election does not increase its term. " +
+		"With CheckQuorum, a leader without a quorum steps down.",
 	Scenarios: []scenario.Scenario{
 		{
-			Name:     "LongerLogOfOlderTerm",
-			Claim:    "One replica has a longer log, and another has a later term. They elect the one with the longer log.",
+			Name: "LongerLogOfOlderTerm",
+			Claim: "One replica has a longer log, and another has a later term. " +
+				"They elect the one with the longer log.",
 			Paper:    "thesis §9.6",
 			Replicas: 3,
 			Needs:    raftiface.Features{PreVote: true},
@@ -31,24 +33,27 @@ var Suite = scenario.Suite{
 			Run:      latePreVotes,
 		},
 		{
-			Name:     "VoteOfTheTerm",
-			Claim:    "A replica does not vote twice in a term, even if it sends or answers pre-votes or steps down between the two requests.",
+			Name: "VoteOfTheTerm",
+			Claim: "A replica does not vote twice in a term, " +
+				"even if it sends or answers pre-votes or steps down between the two requests.",
 			Paper:    "thesis §9.6, §6.2, §5.2",
 			Replicas: 5,
 			Needs:    raftiface.Features{PreVote: true, CheckQuorum: true},
 			Run:      voteOfTheTerm,
 		},
 		{
-			Name:     "DeafLeader",
-			Claim:    "A leader that receives replies from only a minority steps down, even if all followers receive its messages. The others elect a new leader.",
+			Name: "DeafLeader",
+			Claim: "A leader that receives replies from only a minority steps down, " +
+				"even if all followers receive its messages. The others elect a new leader.",
 			Paper:    "thesis §6.2",
 			Replicas: 5,
 			Needs:    raftiface.Features{CheckQuorum: true},
 			Run:      deafLeader,
 		},
 		{
-			Name:          "Busy",
-			Claim:         "A leader stays if the followers it needs for a quorum are busy with installing its snapshot.",
+			Name: "Busy",
+			Claim: "A leader stays if the followers it needs for a quorum are busy with installing " +
+				"its snapshot.",
 			Paper:         "thesis §6.2, §7",
 			Replicas:      5,
 			Needs:         raftiface.Features{PreVote: true, CheckQuorum: true, Snapshots: true},
@@ -56,8 +61,9 @@ var Suite = scenario.Suite{
 			Run:           busy,
 		},
 		{
-			Name:     "StuckCandidate",
-			Claim:    "A replica that started an election without reaching any other replica follows the leader again, although its own term is later.",
+			Name: "StuckCandidate",
+			Claim: "A replica that started an election without reaching any other replica follows the leader again, " +
+				"although its own term is later.",
 			Paper:    "thesis §9.6, §6.2",
 			Replicas: 3,
 			Needs:    raftiface.Features{PreVote: true, CheckQuorum: true},

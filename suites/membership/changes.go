@@ -65,7 +65,8 @@ func changeQuietly(c *cluster.Cluster, leader int, to raftiface.Membership) (acc
 	accepted = c.AskChange(leader, to)
 	if accepted {
 		over := c.Until(c.Timeout(), func() bool { return c.Members().Equal(to) || !c.IsLeader(leader) })
-		c.CheckProgress(over, "replica %d, the leader, has not changed the members to %v, %v after it accepted this change; no replica is disconnected", leader, to, c.Timeout())
+		c.CheckProgress(over, "replica %d, the leader, has not changed the members to %v, "+
+			"%v after it accepted this change; no replica is disconnected", leader, to, c.Timeout())
 	}
 	return accepted
 }
@@ -78,10 +79,12 @@ func oneAtATime(c *cluster.Cluster) {
 		leader := c.CheckOneLeader()
 		follower := c.NextAfter(leader, 1)
 		c.Disconnect(c.Others(leader)...)
-		c.Check(!c.AskChange(follower, voters(0, 1, 2, 3)), "replica %d follows replica %d, but accepts a membership change", follower, leader)
+		c.Check(!c.AskChange(follower, voters(0, 1, 2, 3)),
+			"replica %d follows replica %d, but accepts a membership change", follower, leader)
 		if c.AskChange(leader, voters(0, 1, 2, 3)) {
 			reached = true
-			c.Check(!c.AskChange(leader, voters(0, 1, 2, 4)), "replica %d accepts a second membership change, adding replica 4, before the first one is committed, adding replica 3", leader)
+			c.Check(!c.AskChange(leader, voters(0, 1, 2, 4)), "replica %d accepts a second membership change, "+
+				"adding replica 4, before the first one is committed, adding replica 3", leader)
 		}
 		c.Heal()
 		c.CommitOnMembers()

@@ -66,7 +66,8 @@ func checkNotDone(c *cluster.Cluster, leader int, reached []int) {
 		c.CheckNoCommit(leader)
 	}
 	m := c.Members()
-	c.Check(m.Joint() || slices.Equal(m.Voters, []int{0, 1, 2}), "the members changed to %v, although replica %d, the leader, can reach only %v", m, leader, reached)
+	c.Check(m.Joint() || slices.Equal(m.Voters, []int{0, 1, 2}),
+		"the members changed to %v, although replica %d, the leader, can reach only %v", m, leader, reached)
 }
 
 // electedByBoth sends a joint configuration only to the new voters and then disconnects
@@ -122,7 +123,9 @@ func commitBefore(c *cluster.Cluster) {
 			c.ReleaseLink(i, leader)
 		}
 		c.Sleep(100 * time.Millisecond)
-		c.Check(c.Members().Equal(voters(0, 1, 2)), "the members changed to %v, although replicas %v cannot have received this change from replica %d, the leader", c.Members(), followers, leader)
+		c.Check(c.Members().Equal(voters(0, 1, 2)),
+			"the members changed to %v, although replicas %v cannot have received this change from replica %d, "+
+				"the leader", c.Members(), followers, leader)
 		c.Heal()
 		c.Change(voters(3, 4, 5))
 		c.CommitOnMembers()
@@ -166,7 +169,8 @@ func leaderDies(c *cluster.Cluster) {
 func checkLeft(c *cluster.Cluster) {
 	c.CommitOnMembers()
 	left := c.Until(c.Timeout(), func() bool { return !c.Members().Joint() })
-	c.CheckProgress(left, "the members are still %v, %v after all of them applied a command from the leader", c.Members(), c.Timeout())
+	c.CheckProgress(left, "the members are still %v, %v after all of them applied a command from the leader",
+		c.Members(), c.Timeout())
 }
 
 // restartInJoint crashes all replicas during a change to new voters, and restarts them
@@ -185,7 +189,8 @@ func restartInJoint(c *cluster.Cluster) {
 		c.CrashAll()
 		c.RestartAll()
 		c.Sleep(c.Scaled(2 * time.Second))
-		c.Check(!c.Members().Equal(voters(3, 4, 5)), "the members changed to %v, although none of these replicas was reachable", c.Members())
+		c.Check(!c.Members().Equal(voters(3, 4, 5)),
+			"the members changed to %v, although none of these replicas was reachable", c.Members())
 		c.Connect(3, 4, 5)
 		c.Change(voters(3, 4, 5))
 		c.CommitOnMembers()

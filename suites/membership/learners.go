@@ -62,7 +62,8 @@ func onlyVoterReturns(c *cluster.Cluster) {
 			}
 			return c.IsLeader(voter)
 		})
-		c.CheckProgress(leads, "replica %d, the only voter, is not leader %v after its restart", voter, c.ElectionTimeout())
+		c.CheckProgress(leads, "replica %d, the only voter, is not leader %v after its restart",
+			voter, c.ElectionTimeout())
 	}
 }
 

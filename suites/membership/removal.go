@@ -15,10 +15,12 @@ func removedNeverLeads(c *cluster.Cluster) {
 		leader := c.CheckOneLeader()
 		term := c.Term(leader)
 		rest := c.Others(leader)
-		if c.AskChange(leader, voters(rest...)) && c.Until(c.ElectionTimeout(), func() bool { return c.Applied(leader) > index }) {
+		if c.AskChange(leader, voters(rest...)) &&
+			c.Until(c.ElectionTimeout(), func() bool { return c.Applied(leader) > index }) {
 			reached = true
 			c.Until(c.ElectionTimeout(), func() bool {
-				c.Check(!c.IsLeader(leader) || c.Term(leader) == term, "replica %d is leader of a later term than %d, in which it applied its own removal", leader, term)
+				c.Check(!c.IsLeader(leader) || c.Term(leader) == term,
+					"replica %d is leader of a later term than %d, in which it applied its own removal", leader, term)
 				_, led := c.Leader()
 				return led && !c.IsLeader(leader)
 			})
@@ -196,7 +198,9 @@ func cutOffLeader(c *cluster.Cluster) {
 		c.CheckNoLeader(leader, with, 5, 6)
 		c.Heal()
 		c.CommitOnMembers()
-		c.Check(c.Members().Equal(voters(0, 1, 2, 3, 4)), "the members changed to %v, although no quorum can have stored a change; they should be 0 to 4", c.Members())
+		c.Check(c.Members().Equal(voters(0, 1, 2, 3, 4)),
+			"the members changed to %v, although no quorum can have stored a change; they should be 0 to 4",
+			c.Members())
 		checkQuorumOfThree(c, leader, with)
 	}
 	c.Require(reached, "no leader in a minority accepted a change")

@@ -21,8 +21,9 @@ var Suite = scenario.Suite{
 	About: "The cluster adds and removes members safely: there are never two independent majorities.",
 	Scenarios: []scenario.Scenario{
 		{
-			Name:     "OneByOne",
-			Claim:    "A cluster of three grows to five members and shrinks to three different ones while clients write.",
+			Name: "OneByOne",
+			Claim: "A cluster of three grows to five members and shrinks to three different ones while " +
+				"clients write.",
 			Paper:    "§6, thesis §4.1",
 			Replicas: 5, Members: 3,
 			Needs: single,
@@ -37,8 +38,9 @@ var Suite = scenario.Suite{
 			Run:   toOneAndBack,
 		},
 		{
-			Name:     "OneAtATime",
-			Claim:    "A follower refuses membership changes. A leader refuses a second change until the first is committed.",
+			Name: "OneAtATime",
+			Claim: "A follower refuses membership changes. " +
+				"A leader refuses a second change until the first is committed.",
 			Paper:    "§6, thesis §4.1",
 			Replicas: 5, Members: 3,
 			Needs: single,
@@ -61,8 +63,9 @@ var Suite = scenario.Suite{
 			Run:   leaderStaysMember,
 		},
 		{
-			Name:     "LeaderIsNeeded",
-			Claim:    "If only the leader has stored its own removal, the others still elect it when its log is the most up-to-date. It does not count itself for the quorum.",
+			Name: "LeaderIsNeeded",
+			Claim: "If only the leader has stored its own removal, the others still elect it when its log is the " +
+				"most up-to-date. It does not count itself for the quorum.",
 			Paper:    "thesis §4.2.2",
 			Replicas: 4, Members: 4,
 			Needs: single,
@@ -77,24 +80,27 @@ var Suite = scenario.Suite{
 			Run:   removalOnlyOnLeader,
 		},
 		{
-			Name:     "RemovedWhileAway",
-			Claim:    "A replica that was removed while it was disconnected does not disrupt the cluster when it reconnects.",
+			Name: "RemovedWhileAway",
+			Claim: "A replica that was removed while it was disconnected does not disrupt the cluster when it " +
+				"reconnects.",
 			Paper:    "§6, thesis §4.2.3",
 			Replicas: 4, Members: 4,
 			Needs: raftiface.Features{Membership: true, PreVote: true},
 			Run:   removedWhileAway,
 		},
 		{
-			Name:     "CandidateUnknown",
-			Claim:    "A member that was disconnected while others joined votes for a candidate that it does not know yet.",
+			Name: "CandidateUnknown",
+			Claim: "A member that was disconnected while others joined votes for a candidate that it does " +
+				"not know yet.",
 			Paper:    "thesis §4.1",
 			Replicas: 5, Members: 3,
 			Needs: single,
 			Run:   candidateUnknown,
 		},
 		{
-			Name:     "ComesBackBehindSnapshot",
-			Claim:    "A removed replica joins again with the state that it had persisted, and needs a snapshot to catch up.",
+			Name: "ComesBackBehindSnapshot",
+			Claim: "A removed replica joins again with the state that it had persisted, " +
+				"and needs a snapshot to catch up.",
 			Paper:    "§6, §7",
 			Replicas: 4, Members: 4,
 			Needs:         raftiface.Features{Membership: true, Snapshots: true},
@@ -110,24 +116,27 @@ var Suite = scenario.Suite{
 			Run:   comesBackEmpty,
 		},
 		{
-			Name:     "TwoLeaders",
-			Claim:    "Two leaders of different terms each change one member before they have committed an entry in their term. No committed entry is lost.",
+			Name: "TwoLeaders",
+			Claim: "Two leaders of different terms each change one member before they have committed an entry in " +
+				"their term. No committed entry is lost.",
 			Paper:    "thesis §4.1 and its correction (raft-dev, July 2015)",
 			Replicas: 5, Members: 4,
 			Needs: single,
 			Run:   twoLeaders,
 		},
 		{
-			Name:     "CutOffLeader",
-			Claim:    "A leader in a minority cannot form a majority by adding members. Its changes are discarded when it reconnects.",
+			Name: "CutOffLeader",
+			Claim: "A leader in a minority cannot form a majority by adding members. " +
+				"Its changes are discarded when it reconnects.",
 			Paper:    "§6, §5.3",
 			Replicas: 7, Members: 3,
 			Needs: single,
 			Run:   cutOffLeader,
 		},
 		{
-			Name:     "BehindSnapshot",
-			Claim:    "A replica that stored a membership change which was never committed adopts the configuration of the snapshot it receives.",
+			Name: "BehindSnapshot",
+			Claim: "A replica that stored a membership change which was never committed adopts the configuration of " +
+				"the snapshot it receives.",
 			Paper:    "§6, §7",
 			Replicas: 5, Members: 3,
 			Needs:         raftiface.Features{Membership: true, Snapshots: true},
@@ -177,48 +186,54 @@ var Suite = scenario.Suite{
 			Run:   replaceAll,
 		},
 		{
-			Name:     "BothMajorities",
-			Claim:    "A joint configuration commits commands, and ends, only with majorities of both the old and the new voters.",
+			Name: "BothMajorities",
+			Claim: "A joint configuration commits commands, and ends, " +
+				"only with majorities of both the old and the new voters.",
 			Paper:    "§6",
 			Replicas: 5, Members: 3,
 			Needs: joint,
 			Run:   bothMajorities,
 		},
 		{
-			Name:     "ElectedByBoth",
-			Claim:    "In a joint configuration, the new voters cannot elect a leader without a majority of the old voters.",
+			Name: "ElectedByBoth",
+			Claim: "In a joint configuration, " +
+				"the new voters cannot elect a leader without a majority of the old voters.",
 			Paper:    "§6",
 			Replicas: 6, Members: 3,
 			Needs: joint,
 			Run:   electedByBoth,
 		},
 		{
-			Name:     "CommitBefore",
-			Claim:    "A joint configuration ends only after its own entry is committed, not after the entry before it.",
+			Name: "CommitBefore",
+			Claim: "A joint configuration ends only after its own entry is committed, " +
+				"not after the entry before it.",
 			Paper:    "§6",
 			Replicas: 6, Members: 3,
 			Needs: joint,
 			Run:   commitBefore,
 		},
 		{
-			Name:     "LeaderDies",
-			Claim:    "If a leader crashes during a change with a joint configuration, the next leader finishes the change or the old configuration stays.",
+			Name: "LeaderDies",
+			Claim: "If a leader crashes during a change with a joint configuration, " +
+				"the next leader finishes the change or the old configuration stays.",
 			Paper:    "§6",
 			Replicas: 5, Members: 3,
 			Needs: joint,
 			Run:   leaderDies,
 		},
 		{
-			Name:     "RestartInJoint",
-			Claim:    "All replicas crash during a change to new voters. The change finishes only after the new voters are reachable.",
+			Name: "RestartInJoint",
+			Claim: "All replicas crash during a change to new voters. " +
+				"The change finishes only after the new voters are reachable.",
 			Paper:    "§6",
 			Replicas: 6, Members: 3,
 			Needs: joint,
 			Run:   restartInJoint,
 		},
 		{
-			Name:     "RestartAfterJoint",
-			Claim:    "After all replicas restart in a joint configuration, neither the old nor the new voters elect a leader alone.",
+			Name: "RestartAfterJoint",
+			Claim: "After all replicas restart in a joint configuration, " +
+				"neither the old nor the new voters elect a leader alone.",
 			Paper:    "§6",
 			Replicas: 6, Members: 3,
 			Needs: joint,
@@ -249,8 +264,9 @@ var Suite = scenario.Suite{
 			Run:   keepNobody,
 		},
 		{
-			Name:     "TradePlaces",
-			Claim:    "Several voters become learners and several learners become voters in one step while clients write.",
+			Name: "TradePlaces",
+			Claim: "Several voters become learners and several learners become voters in one step while " +
+				"clients write.",
 			Paper:    "§6, thesis §4.2.1",
 			Replicas: 5, Members: 3,
 			Needs: raftiface.Features{Membership: true, JointConsensus: true, Learners: true},
@@ -315,8 +331,9 @@ var Suite = scenario.Suite{
 			Run:   transferInJoint,
 		},
 		{
-			Name:     "SuccessorDemoted",
-			Claim:    "A replica that becomes a learner during a transfer of leadership to it does not start an election.",
+			Name: "SuccessorDemoted",
+			Claim: "A replica that becomes a learner during a transfer of leadership to it does not start " +
+				"an election.",
 			Paper:    "thesis §3.10, §4.2.1",
 			Replicas: 3, Members: 3,
 			Needs: raftiface.Features{Membership: true, Learners: true, LeaderTransfer: true, PreVote: true},

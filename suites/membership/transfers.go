@@ -13,10 +13,13 @@ func transferToNonVoter(c *cluster.Cluster) {
 		leader := c.CheckOneLeader()
 		term := c.Term(leader)
 		for _, to := range []int{3, 4} {
-			c.Check(!c.Transfer(leader, to), "replica %d agrees to transfer leadership to replica %d, which is not a voter; the members are %v", leader, to, c.Members())
+			c.Check(!c.Transfer(leader, to),
+				"replica %d agrees to transfer leadership to replica %d, which is not a voter; the members are %v",
+				leader, to, c.Members())
 		}
 		c.Sleep(c.ElectionTimeout())
-		stays := c.CheckStays(leader, term, "after it was asked to transfer leadership to a replica that is not a voter")
+		stays := c.CheckStays(leader, term,
+			"after it was asked to transfer leadership to a replica that is not a voter")
 		next := without(c.Members().Voters, leader)[0]
 		if stays && c.CheckTransfer(leader, next) {
 			c.CheckSucceeds(leader, next)
@@ -42,7 +45,9 @@ func transferInJoint(c *cluster.Cluster) {
 		c.SetNetwork(labrpc.Reliable)
 		c.Commit(2) // a leader may need a command of its own term to commit the change
 		ended := c.Until(c.Timeout(), func() bool { return !c.Members().Joint() })
-		c.CheckProgress(ended, "the cluster is still in the joint configuration %v, %v after leadership was transferred to replica %d", c.Members(), c.Timeout(), next)
+		c.CheckProgress(ended,
+			"the cluster is still in the joint configuration %v, %v after leadership was transferred to replica %d",
+			c.Members(), c.Timeout(), next)
 		c.Change(to)
 	}
 	c.Require(reached, "no leader transferred its leadership during a change")
@@ -66,7 +71,8 @@ func successorDemoted(c *cluster.Cluster) {
 		c.Connect(next)
 		c.CommitOnMembers()
 		c.Sleep(c.ElectionTimeout() / 4)
-		c.CheckStays(leader, term, "after a transfer of leadership to replica %d, which became a learner before it received the request", next)
+		c.CheckStays(leader, term,
+			"after a transfer of leadership to replica %d, which became a learner before it received the request", next)
 		c.Join(next)
 	}
 	c.Require(reached, "no leader accepted a transfer to a disconnected replica")

@@ -78,8 +78,8 @@ func replacedFirst(c *cluster.Cluster) {
 // saves is how many saves of a replica, one after another, are crash points.
 const saves = 6
 
-// everySnapshotSave crashes a replica before and after each of its next saves, while all replicas take snapshots and one
-// of them needs a snapshot to catch up.
+// everySnapshotSave crashes a replica before and after each of its next saves, while all replicas take snapshots and
+// one of them needs a snapshot to catch up.
 func everySnapshotSave(c *cluster.Cluster) {
 	const many = 4 * snapshotEvery
 	reached := false

@@ -31,15 +31,17 @@ var Suite = scenario.Suite{
 			Run:      persist2,
 		},
 		{
-			Name:     "Persist3",
-			Claim:    "Entries that a leader and one follower committed survive a crash of both, even if the third replica missed them.",
+			Name: "Persist3",
+			Claim: "Entries that a leader and one follower committed survive a crash of both, " +
+				"even if the third replica missed them.",
 			Paper:    "§5.4, Figure 2",
 			Replicas: 3,
 			Run:      persist3,
 		},
 		{
-			Name:     "Figure8",
-			Claim:    "Replicas never apply different commands, even if leaders crash right after they accept a command.",
+			Name: "Figure8",
+			Claim: "Replicas never apply different commands, " +
+				"even if leaders crash right after they accept a command.",
 			Paper:    "§5.4.2, Figure 8",
 			Replicas: 5,
 			Run:      figure8,
@@ -52,8 +54,9 @@ var Suite = scenario.Suite{
 			Run:      hangingStorage,
 		},
 		{
-			Name:     "SlowElections",
-			Claim:    "Terms and votes stay correct while leaders change often and every save takes as long as an election.",
+			Name: "SlowElections",
+			Claim: "Terms and votes stay correct while leaders change often and every save takes as long as " +
+				"an election.",
 			Paper:    "§5.1, §5.2",
 			Replicas: 3,
 			Run:      slowElections,

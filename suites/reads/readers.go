@@ -112,7 +112,8 @@ func checkAnswers(c *cluster.Cluster, since string) {
 		}
 		return ok
 	})
-	c.CheckProgress(answered, "no leader has answered a read %v after %s, although clients asked again and again", c.Timeout(), since)
+	c.CheckProgress(answered, "no leader has answered a read %v after %s, although clients asked again and again",
+		c.Timeout(), since)
 }
 
 func key(n int) string { return fmt.Sprintf("r%d", n%keys) }

@@ -37,16 +37,18 @@ var Suite = scenario.Suite{
 			Run:      pausedLeader,
 		},
 		{
-			Name:     "LateAnswers",
-			Claim:    "A replaced leader returns no old values because of replies that its followers sent before they voted for its successor.",
+			Name: "LateAnswers",
+			Claim: "A replaced leader returns no old values because of replies that its followers sent before they " +
+				"voted for its successor.",
 			Paper:    "§8, thesis §6.4",
 			Replicas: 3,
 			Needs:    raftiface.Features{LeaderTransfer: true},
 			Run:      lateAnswers,
 		},
 		{
-			Name:     "AloneAfterCrash",
-			Claim:    "In a cluster of one, the replica answers reads after a crash only when it knows all acknowledged writes again.",
+			Name: "AloneAfterCrash",
+			Claim: "In a cluster of one, " +
+				"the replica answers reads after a crash only when it knows all acknowledged writes again.",
 			Paper:    "§8",
 			Replicas: 1,
 			Run:      aloneAfterCrash,
@@ -60,8 +62,9 @@ var Suite = scenario.Suite{
 			Run:      firstCommit,
 		},
 		{
-			Name:          "FirstCommitAfterSnapshot",
-			Claim:         "A new leader whose log is compacted answers no reads until it has committed an entry of its own term.",
+			Name: "FirstCommitAfterSnapshot",
+			Claim: "A new leader whose log is compacted answers no reads until it has committed an entry of " +
+				"its own term.",
 			Paper:         "§8, thesis §6.4",
 			Replicas:      3,
 			Needs:         snapshots,
@@ -77,17 +80,21 @@ var Suite = scenario.Suite{
 			Run:      earlierAnswers,
 		},
 		{
-			Name:          "FormerLeader",
-			Claim:         "A replaced leader returns no old values, even if it is asked to transfer leadership or to change the members, or if it just sent a snapshot.",
-			Paper:         "thesis §6.4",
-			Replicas:      3,
-			Needs:         raftiface.Features{ReadIndex: true, Snapshots: true, LeaderTransfer: true, Membership: true, JointConsensus: true},
+			Name: "FormerLeader",
+			Claim: "A replaced leader returns no old values, " +
+				"even if it is asked to transfer leadership or to change the members, or if it just sent a snapshot.",
+			Paper:    "thesis §6.4",
+			Replicas: 3,
+			Needs: raftiface.Features{
+				ReadIndex: true, Snapshots: true, LeaderTransfer: true, Membership: true, JointConsensus: true,
+			},
 			SnapshotEvery: 4,
 			Run:           formerLeader,
 		},
 		{
-			Name:     "AnswersAfterPause",
-			Claim:    "After a pause, a leader does not treat replies that were delayed by the pause as a confirmation of its leadership.",
+			Name: "AnswersAfterPause",
+			Claim: "After a pause, " +
+				"a leader does not treat replies that were delayed by the pause as a confirmation of its leadership.",
 			Paper:    "thesis §6.4",
 			Replicas: 3,
 			Needs:    needed,
@@ -102,32 +109,36 @@ var Suite = scenario.Suite{
 			Run:      oneWay,
 		},
 		{
-			Name:     "QuorumGone",
-			Claim:    "If a leader loses its quorum, pending reads end in bounded time. Reads succeed again when the quorum is back.",
+			Name: "QuorumGone",
+			Claim: "If a leader loses its quorum, pending reads end in bounded time. " +
+				"Reads succeed again when the quorum is back.",
 			Paper:    "thesis §6.4",
 			Replicas: 5,
 			Needs:    needed,
 			Run:      quorumGone,
 		},
 		{
-			Name:     "Handover",
-			Claim:    "A leader returns no old values after it transferred its leadership, even if its lease has not expired.",
+			Name: "Handover",
+			Claim: "A leader returns no old values after it transferred its leadership, " +
+				"even if its lease has not expired.",
 			Paper:    "thesis §6.4.1, §3.10",
 			Replicas: 3,
 			Needs:    transfers,
 			Run:      handover,
 		},
 		{
-			Name:     "LateHandover",
-			Claim:    "A leader gives up on a transfer, but its successor is elected later. The old leader returns no old values.",
+			Name: "LateHandover",
+			Claim: "A leader gives up on a transfer, but its successor is elected later. " +
+				"The old leader returns no old values.",
 			Paper:    "thesis §6.4.1, §3.10",
 			Replicas: 3,
 			Needs:    transfers,
 			Run:      lateHandover,
 		},
 		{
-			Name:     "ForgetfulVoters",
-			Claim:    "If voters restart and forget that they recently heard from the leader, the old leader returns no old values.",
+			Name: "ForgetfulVoters",
+			Claim: "If voters restart and forget that they recently heard from the leader, " +
+				"the old leader returns no old values.",
 			Paper:    "thesis §6.4.1, §4.2.3",
 			Replicas: 3,
 			Needs:    needed,
@@ -191,8 +202,9 @@ var Suite = scenario.Suite{
 			Run:           idle,
 		},
 		{
-			Name:          "UndeliveredSnapshot",
-			Claim:         "A leader that has received a snapshot answers reads only after its service has received it too.",
+			Name: "UndeliveredSnapshot",
+			Claim: "A leader that has received a snapshot answers reads only after its service has " +
+				"received it too.",
 			Paper:         "thesis §6.4, §7",
 			Replicas:      3,
 			Needs:         snapshots,

@@ -72,7 +72,8 @@ func spread(c *cluster.Services) {
 	for _, group := range []int{1, 2} {
 		c.Crash(c.Group(group)...)
 		answered := count(available(c, readers(c, n), func(keys []bool) bool { return count(keys) > 0 }))
-		c.Check(0 < answered && answered < n, "while group %d was down, clients could read %d of %d keys. Some must belong to that group, and others to group %d", group, answered, n, 3-group)
+		c.Check(0 < answered && answered < n, "while group %d was down, clients could read %d of %d keys. "+
+			"Some must belong to that group, and others to group %d", group, answered, n, 3-group)
 		c.Restart(c.Group(group)...)
 		c.Sleep(c.ElectionTimeout()) // the next clients need its leader
 	}

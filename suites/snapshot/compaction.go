@@ -92,7 +92,8 @@ func allCrash(c *cluster.Cluster) {
 		c.CrashAll()
 		c.RestartAll()
 		after := c.Commit(c.Size())
-		c.Check(after > before, "after all replicas restarted, a command was committed at index %d, but index %d was already committed before", after, before)
+		c.Check(after > before, "after all replicas restarted, a command was committed at index %d, "+
+			"but index %d was already committed before", after, before)
 	}
 }
 
@@ -184,7 +185,8 @@ func crashAfterInstall(c *cluster.Cluster) {
 func checkCatchesUp(c *cluster.Cluster, leader, behind int) (caughtUp bool) {
 	term := c.Term(leader)
 	done := c.Until(timeout, func() bool { return c.Applied(behind) >= c.Applied(leader) || !c.Leads(leader, term) })
-	c.CheckProgress(done, "replica %d has applied entries up to index %d, but its leader, replica %d, up to %d; there were no faults and no commands for %v",
+	c.CheckProgress(done, "replica %d has applied entries up to index %d, but its leader, replica %d, up to %d; "+
+		"there were no faults and no commands for %v",
 		behind, c.Applied(behind), leader, c.Applied(leader), timeout)
 	return c.Applied(behind) >= c.Applied(leader)
 }

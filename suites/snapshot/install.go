@@ -65,7 +65,8 @@ func installOnLeader(c *cluster.Cluster) {
 				term = c.Term(next)
 				c.ReleaseLink(first, behind)
 				c.Sleep(late.LateBy)
-				c.CheckStays(next, term, "after replica %d received a delayed snapshot, which replica %d had sent as leader of an earlier term", behind, first)
+				c.CheckStays(next, term, "after replica %d received a delayed snapshot, "+
+					"which replica %d had sent as leader of an earlier term", behind, first)
 			}
 		}
 		c.ReleaseLink(first, behind)

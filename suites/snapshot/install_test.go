@@ -31,7 +31,8 @@ func TestAppendsAfterInstallWithSlowStart(t *testing.T) {
 	}
 	for seed := range uint64(5) {
 		result := cluster.Run(t, cluster.Config{
-			Implementation: impl, Replicas: 3, Seed: seed + 1, SnapshotEvery: 4, Limits: bubble.Limits{Timeout: time.Minute, Memory: 2048},
+			Implementation: impl, Replicas: 3, Seed: seed + 1, SnapshotEvery: 4,
+			Limits: bubble.Limits{Timeout: time.Minute, Memory: 2048},
 		}, appendsAfterInstall)
 		require.Nil(t, result.Failure, "seed %d: %v", seed+1, result.Failure)
 	}

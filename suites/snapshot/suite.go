@@ -28,8 +28,9 @@ var Suite = scenario.Suite{
 			Run:           basic,
 		},
 		{
-			Name:          "Burst",
-			Claim:         "After a burst of commands the persisted Raft state becomes small again, even without further commands.",
+			Name: "Burst",
+			Claim: "After a burst of commands the persisted Raft state becomes small again, " +
+				"even without further commands.",
 			Paper:         "§7",
 			Replicas:      3,
 			Needs:         snapshots,
@@ -46,8 +47,9 @@ var Suite = scenario.Suite{
 			Run:           func(c *cluster.Cluster) { laggards(c, labrpc.Reliable, c.Disconnect, c.Connect) },
 		},
 		{
-			Name:          "InstallUnreliable",
-			Claim:         "After a disconnection during which the others compacted their logs, a replica catches up although the network drops messages.",
+			Name: "InstallUnreliable",
+			Claim: "After a disconnection during which the others compacted their logs, " +
+				"a replica catches up although the network drops messages.",
 			Paper:         "§7, Figure 13",
 			Replicas:      3,
 			Needs:         snapshots,
@@ -64,8 +66,9 @@ var Suite = scenario.Suite{
 			Run:           func(c *cluster.Cluster) { laggards(c, labrpc.Reliable, c.Crash, c.Restart) },
 		},
 		{
-			Name:          "InstallUnreliableCrash",
-			Claim:         "After a crash during which the others compacted their logs, a replica catches up although the network drops messages.",
+			Name: "InstallUnreliableCrash",
+			Claim: "After a crash during which the others compacted their logs, " +
+				"a replica catches up although the network drops messages.",
 			Paper:         "§7, Figure 13",
 			Replicas:      3,
 			Needs:         snapshots,
@@ -73,8 +76,9 @@ var Suite = scenario.Suite{
 			Run:           func(c *cluster.Cluster) { laggards(c, labrpc.Unreliable, c.Crash, c.Restart) },
 		},
 		{
-			Name:          "AllCrash",
-			Claim:         "After all replicas restart, the log continues after the snapshots, and indexes do not decrease.",
+			Name: "AllCrash",
+			Claim: "After all replicas restart, the log continues after the snapshots, " +
+				"and indexes do not decrease.",
 			Paper:         "§7",
 			Replicas:      3,
 			Needs:         snapshots,
@@ -91,8 +95,9 @@ var Suite = scenario.Suite{
 			Run:           initialize,
 		},
 		{
-			Name:          "LateInstall",
-			Claim:         "A late or duplicated snapshot does not remove entries that the replica has stored or applied since.",
+			Name: "LateInstall",
+			Claim: "A late or duplicated snapshot does not remove entries that the replica has stored or " +
+				"applied since.",
 			Paper:         "§7",
 			Replicas:      3,
 			Needs:         snapshots,
@@ -118,8 +123,9 @@ var Suite = scenario.Suite{
 			Run:           compactedMeanwhile,
 		},
 		{
-			Name:          "SlowService",
-			Claim:         "A replica receives snapshots while its slow service is still applying older entries. The service never moves back.",
+			Name: "SlowService",
+			Claim: "A replica receives snapshots while its slow service is still applying older entries. " +
+				"The service never moves back.",
 			Paper:         "§7",
 			Replicas:      3,
 			Needs:         snapshots,
@@ -136,8 +142,9 @@ var Suite = scenario.Suite{
 			Run:           installAfterEntries,
 		},
 		{
-			Name:          "AppendsAfterInstall",
-			Claim:         "If AppendEntries overlaps with an installed snapshot, the replica stores the remaining entries or does not acknowledge them.",
+			Name: "AppendsAfterInstall",
+			Claim: "If AppendEntries overlaps with an installed snapshot, " +
+				"the replica stores the remaining entries or does not acknowledge them.",
 			Paper:         "§5.3, §7",
 			Replicas:      3,
 			Needs:         snapshots,
@@ -190,8 +197,9 @@ var Suite = scenario.Suite{
 			Run:           crashAfterInstall,
 		},
 		{
-			Name:          "InstallAfterBurst",
-			Claim:         "A snapshot that arrives after many newer entries does not remove them, even if the replica does not know yet that they are committed.",
+			Name: "InstallAfterBurst",
+			Claim: "A snapshot that arrives after many newer entries does not remove them, " +
+				"even if the replica does not know yet that they are committed.",
 			Paper:         "§7",
 			Replicas:      3,
 			Needs:         snapshots,
@@ -217,8 +225,9 @@ var Suite = scenario.Suite{
 			Run:           firstEntriesAgain,
 		},
 		{
-			Name:          "LargeState",
-			Claim:         "A replica receives a snapshot of 200 KB over a slow link. The leader does not send it again with each new command.",
+			Name: "LargeState",
+			Claim: "A replica receives a snapshot of 200 KB over a slow link. " +
+				"The leader does not send it again with each new command.",
 			Paper:         "§7",
 			Replicas:      3,
 			Needs:         snapshots,

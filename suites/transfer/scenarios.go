@@ -43,7 +43,8 @@ func refused(c *cluster.Cluster) {
 		leader := c.CheckOneLeader()
 		term := c.Term(leader)
 		for _, to := range []int{leader, -1, c.Size()} {
-			c.Check(!c.Transfer(leader, to), "replica %d, the leader, agrees to transfer leadership to replica %d, but this is itself or not one of the %d replicas", leader, to, c.Size())
+			c.Check(!c.Transfer(leader, to), "replica %d, the leader, agrees to transfer leadership to replica %d, "+
+				"but this is itself or not one of the %d replicas", leader, to, c.Size())
 		}
 		for _, follower := range c.Others(leader) {
 			for to := range c.Size() {
@@ -77,7 +78,8 @@ func lagging(c *cluster.Cluster) {
 			}
 			return c.IsLeader(behind)
 		})
-		c.CheckProgress(leads, "replica %d is not leader, %v after it reconnected, although leaders were constantly asked to transfer leadership to it", behind, c.Timeout())
+		c.CheckProgress(leads, "replica %d is not leader, %v after it reconnected, "+
+			"although leaders were constantly asked to transfer leadership to it", behind, c.Timeout())
 	}
 }
 
@@ -210,7 +212,8 @@ func farBehind(c *cluster.Cluster) {
 		}
 		reached = true
 		if !c.Until(c.ElectionTimeout(), func() bool { return c.IsLeader(behind) }) {
-			c.CheckStays(leader, term, "after it was asked to transfer leadership to replica %d, which did not become leader", behind)
+			c.CheckStays(leader, term,
+				"after it was asked to transfer leadership to replica %d, which did not become leader", behind)
 		}
 	}
 	c.Require(reached, "no leader accepted a transfer to a replica that lacked entries")

@@ -17,16 +17,18 @@ var Suite = scenario.Suite{
 	About: "A leader transfers leadership to the replica that was asked for, or stays leader. No command is lost.",
 	Scenarios: []scenario.Scenario{
 		{
-			Name:     "Around",
-			Claim:    "Without faults, the chosen replica soon becomes leader, and commands that the old leader accepted are committed.",
+			Name: "Around",
+			Claim: "Without faults, the chosen replica soon becomes leader, " +
+				"and commands that the old leader accepted are committed.",
 			Paper:    "thesis §3.10",
 			Replicas: 3,
 			Needs:    needed,
 			Run:      around,
 		},
 		{
-			Name:     "Refused",
-			Claim:    "A follower refuses to transfer leadership. A leader refuses to transfer it to itself or to an unknown replica.",
+			Name: "Refused",
+			Claim: "A follower refuses to transfer leadership. " +
+				"A leader refuses to transfer it to itself or to an unknown replica.",
 			Paper:    "thesis §3.10",
 			Replicas: 3,
 			Needs:    needed,
@@ -50,8 +52,9 @@ var Suite = scenario.Suite{
 			Run:           behindSnapshot,
 		},
 		{
-			Name:     "SuccessorGone",
-			Claim:    "If the chosen replica is unreachable, the leader stays leader and can then transfer leadership to another replica. It refuses a second transfer while the first is in progress.",
+			Name: "SuccessorGone",
+			Claim: "If the chosen replica is unreachable, the leader stays leader and can then transfer leadership " +
+				"to another replica. It refuses a second transfer while the first is in progress.",
 			Paper:    "thesis §3.10",
 			Replicas: 3,
 			Needs:    needed,
@@ -74,8 +77,9 @@ var Suite = scenario.Suite{
 			Run:      storm,
 		},
 		{
-			Name:          "FarBehind",
-			Claim:         "A replica that needs a snapshot and hundreds of further entries starts no election before it has all of them.",
+			Name: "FarBehind",
+			Claim: "A replica that needs a snapshot and hundreds of further entries starts no election before it has " +
+				"all of them.",
 			Paper:         "thesis §3.10, §7",
 			Replicas:      3,
 			Needs:         raftiface.Features{LeaderTransfer: true, Snapshots: true},

@@ -22,8 +22,9 @@ var Suite = scenario.Suite{
 			Run:      unreliableAgree,
 		},
 		{
-			Name:     "Figure8Unreliable",
-			Claim:    "Replicas never apply different commands, although leaders are often disconnected with uncommitted entries and messages arrive very late.",
+			Name: "Figure8Unreliable",
+			Claim: "Replicas never apply different commands, " +
+				"although leaders are often disconnected with uncommitted entries and messages arrive very late.",
 			Paper:    "§5.4.2, Figure 8",
 			Replicas: 5,
 			Run:      figure8,
@@ -36,15 +37,17 @@ var Suite = scenario.Suite{
 			Run:      func(c *cluster.Cluster) { churn(c, labrpc.Reliable) },
 		},
 		{
-			Name:     "UnreliableChurn",
-			Claim:    "Committed commands are not lost while replicas disconnect, crash and restart, and the network drops messages.",
+			Name: "UnreliableChurn",
+			Claim: "Committed commands are not lost while replicas disconnect, crash and restart, " +
+				"and the network drops messages.",
 			Paper:    "§5.4",
 			Replicas: 5,
 			Run:      func(c *cluster.Cluster) { churn(c, labrpc.Unreliable) },
 		},
 		{
-			Name:     "Pause",
-			Claim:    "A leader that pauses for seconds and then continues does not undo entries that were committed in the meantime.",
+			Name: "Pause",
+			Claim: "A leader that pauses for seconds and then continues does not undo entries that were committed in " +
+				"the meantime.",
 			Paper:    "§5.1, §5.4",
 			Replicas: 5,
 			Run:      pause,
