@@ -4,17 +4,19 @@ import (
 	"embed"
 	"errors"
 	"fmt"
+	"maps"
 	"os"
 	"path"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/raftcheck/raftcheck/cmd/raftcheck/internal/launch"
 	"github.com/raftcheck/raftcheck/internal/project"
 )
 
-// shims replace the lab's own packages in the generated module.
+// shims are the files that raftcheck adds to the generated module: stand-ins for the lab's own packages, and the test.
 //
 //go:embed shims
 var shims embed.FS
@@ -77,12 +79,8 @@ func (m *module) shim(name, pkg string) error {
 	}
 	m.done[pkg] = true
 	file := strings.TrimSuffix(name, "1") + ".go"
-	text, err := shims.ReadFile(path.Join("shims", name, file))
-	if err != nil {
-		return err
-	}
 	const rpcShim = project.Command + "/internal/lab/shims/labrpc"
-	return m.write(path.Join(pkg, file), strings.ReplaceAll(string(text), rpcShim, modulePath+"/"+m.c.rpc))
+	return m.copyShim(path.Join(name, file), path.Join(pkg, file), rpcShim, modulePath+"/"+m.c.rpc)
 }
 
 // writeTester writes the stand-in for the lab's tester if that declares the Persister.
@@ -95,10 +93,6 @@ func (m *module) writeTester() error {
 
 // writePersister writes the Persister into the package that had the lab's.
 func (m *module) writePersister() error {
-	text, err := shims.ReadFile("shims/persister.go")
-	if err != nil {
-		return err
-	}
 	pkg := "tester"
 	if m.c.storedIn == m.c.raft {
 		pkg = m.c.sources[0].file.Name.Name
@@ -107,7 +101,7 @@ func (m *module) writePersister() error {
 	if m.c.readsCopies() {
 		edits = append(edits, "neverNil = false", "neverNil = true")
 	}
-	return m.write(path.Join(m.c.storedIn, "raftcheck_persister.go"), strings.NewReplacer(edits...).Replace(string(text)))
+	return m.copyShim("persister.go", path.Join(m.c.storedIn, "raftcheck_persister.go"), edits...)
 }
 
 // copyPackage copies the student's files of a package and the packages of the checkout
@@ -160,43 +154,49 @@ func (m *module) copyPackage(name string, sources []source) error {
 // writeTest writes the test that runs the suites, and the one that examines the types.
 func (m *module) writeTest() error {
 	asks, skips := m.c.testerHabits()
-	return m.write(path.Join(testPackage, "raft_test.go"), fmt.Sprintf(`package raftcheck
-
-import (
-	"testing"
-
-	"%[2]s/adapters/lab/glue"
-	"%[2]s/raftiface"
-	"%[2]s/suites"
-
-	labrpc "%[1]s/%[6]s"
-	raft "%[1]s/%[3]s"
-	storage "%[1]s/%[4]s"
-)
-
-var checkout = glue.Checkout{
-	Name:                 %[5]q,
-	Make:                 raft.Make,
-	NewEnd:               labrpc.NewEnd,
-	NewPersister:         storage.NewPersister,
-	AsksBeforeInstalling: %[7]t,
-	SkipsBehindSnapshots: %[8]t,
-	ElectionsOnly:        %[9]t,
-	SnapshotUnwritten:    %[10]t,
+	return m.writeTestFile(path.Join(testPackage, "raft_test.go"), testFile{
+		shim:      "raft.go",
+		directory: m.c.raftDir(),
+		packages:  map[string]string{"raft": m.c.raft},
+		constants: map[string]bool{
+			"asksBeforeInstalling": asks,
+			"skipsBehindSnapshots": skips,
+			"electionsOnly":        m.electionsOnly,
+			"snapshotUnwritten":    m.c.lacks("Snapshot"),
+		},
+	})
 }
 
-// services are added by other files.
-var services []raftiface.Service
+// A testFile is a file of shims/suites, with what it needs to know about the checkout.
+type testFile struct {
+	shim      string
+	directory string            // replaces "checkout/directory"
+	packages  map[string]string // the package that replaces "checkout/<key>", except for labrpc and storage
+	constants map[string]bool   // the values of constants that the file declares as false
+}
 
-func %[11]s(t *testing.T) {
-	suites.Run(t, glue.Implementation(checkout))
-	for _, s := range services {
-		suites.RunService(t, s)
+// writeTestFile writes a file of the test package.
+func (m *module) writeTestFile(name string, f testFile) error {
+	edits := []string{`"checkout/directory"`, strconv.Quote(f.directory)}
+	packages := map[string]string{"labrpc": m.c.rpc, "storage": m.c.storedIn}
+	maps.Copy(packages, f.packages)
+	for role, pkg := range packages {
+		edits = append(edits, strconv.Quote("checkout/"+role), strconv.Quote(modulePath+"/"+pkg))
 	}
+	for constant, value := range f.constants {
+		edits = append(edits, constant+" = false", fmt.Sprintf("%s = %t", constant, value))
+	}
+	return m.copyShim(path.Join("suites", f.shim), name, edits...)
 }
 
-func TestFits(t *testing.T) { glue.ReportFit(checkout) }
-`, modulePath, project.Module, m.c.raft, m.c.storedIn, m.c.raftDir(), m.c.rpc, asks, skips, m.electionsOnly, m.c.lacks("Snapshot"), launch.TestName))
+// copyShim writes a file of the folder shims to the module. edits are pairs of an old text and a new one.
+func (m *module) copyShim(shim, name string, edits ...string) error {
+	text, err := shims.ReadFile(path.Join("shims", shim))
+	if err != nil {
+		return err
+	}
+	code := strings.TrimPrefix(string(text), "//go:build ignore\n")
+	return m.write(name, strings.NewReplacer(edits...).Replace(code))
 }
 
 // writeGoMod writes the module's go.mod. It requires the raftcheck that this program was

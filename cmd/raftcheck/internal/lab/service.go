@@ -14,7 +14,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/raftcheck/raftcheck/internal/project"
 	"github.com/raftcheck/raftcheck/suites/kv"
 	"github.com/raftcheck/raftcheck/suites/shards"
 )
@@ -24,10 +23,11 @@ type service struct {
 	suite    string // that tests it
 	what     string // for people
 	pkg      string
-	packages []studentPackage // to copy
+	packages []studentPackage // to copy; the last one is pkg
 	problem  string           // why it cannot be tested, "" if it can
-	// test is a file of the test package, which describes the service. It is written last.
-	test func(*module) (string, error)
+	test     testFile         // describes the service to the suites
+	// withRaft is the type of a server that has its Raft in the field rf, as until 2024. Otherwise it is "".
+	withRaft string
 }
 
 // A studentPackage has the files of one package.
@@ -83,16 +83,20 @@ func (c *checkout) findServer() *service {
 		s.problem = "it does not declare StartKVServer and MakeClerk"
 		return s
 	}
-	results := typesOf(start.Type.Results)
-	if found := strings.Join(typesOf(start.Type.Params), " "); !startShape.MatchString(found) {
-		s.problem = fmt.Sprintf("expected func StartKVServer([]*labrpc.ClientEnd, int, *Persister, int), or with a tester.Tgid since 2025; found the parameters %s", found)
-	} else if len(results) != 1 {
-		s.problem = fmt.Sprintf("expected StartKVServer to return one value, found %d", len(results))
-	} else if p.isUnwritten() {
-		s.problem = unwritten
-	}
+	parameters, results := strings.Join(typesOf(start.Type.Params), " "), typesOf(start.Type.Results)
 	s.packages = []studentPackage{p}
-	s.test = func(m *module) (string, error) { return m.serverTest(s, results[0]) }
+	s.test = testFile{shim: "kv2025.go", packages: map[string]string{"server": s.pkg}}
+	switch {
+	case !startShape.MatchString(parameters):
+		s.problem = "expected func StartKVServer([]*labrpc.ClientEnd, int, *Persister, int), " +
+			"or with a tester.Tgid since 2025; found the parameters " + parameters
+	case len(results) != 1:
+		s.problem = fmt.Sprintf("expected StartKVServer to return one value, found %d", len(results))
+	case p.isUnwritten():
+		s.problem = unwritten
+	case !strings.HasPrefix(results[0], "[]"):
+		s.test.shim, s.withRaft = "kv2024.go", results[0]
+	}
 	return s
 }
 
@@ -136,8 +140,8 @@ func (c *checkout) serviceFor(suite string) *service {
 // dir returns the directory of a service in the checkout.
 func (c *checkout) dir(s *service) string { return filepath.Join(c.root, filepath.FromSlash(s.pkg)) }
 
-// testFile is the file of the test package that describes a service.
-func (s *service) testFile() string { return path.Join(testPackage, s.suite+"_test.go") }
+// testPath returns the file of the test package that describes a service.
+func (s *service) testPath() string { return path.Join(testPackage, s.suite+"_test.go") }
 
 // writeServices copies the services and describes them for the test.
 func (m *module) writeServices() error {
@@ -153,57 +157,25 @@ func (m *module) writeServices() error {
 		if s.problem != "" {
 			continue
 		}
-		text, err := s.test(m)
-		if err != nil {
+		if err := m.exportRaft(s); err != nil {
 			return err
 		}
-		if err := m.write(s.testFile(), text); err != nil {
+		s.test.directory = m.c.dir(s)
+		if err := m.writeTestFile(s.testPath(), s.test); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// exportRaft adds a function to a package of the student that returns the Raft of a server. Until 2024 the lab's tester
-// reads the field rf of the server.
-func (m *module) exportRaft(p studentPackage, server string) error {
-	return m.write(path.Join(p.name, "raftcheck_raft.go"), fmt.Sprintf(
-		"package %s\n\n// RaftcheckRaft returns the Raft of a server.\nfunc RaftcheckRaft(kv %s) interface{} { return kv.rf }\n",
-		p.sources[0].file.Name.Name, server))
-}
-
-// imports returns the beginning of a test file that describes a service. others are names and packages of the
-// checkout.
-func (m *module) imports(others ...string) string {
-	text := fmt.Sprintf("package raftcheck\n\nimport (\n\t%q\n", project.Module+"/adapters/lab/glue")
-	for i := 0; i < len(others); i += 2 {
-		text += fmt.Sprintf("\t%s %q\n", others[i], modulePath+"/"+others[i+1])
+// exportRaft adds a function to the student's package that returns the Raft of a server, if the test needs one.
+func (m *module) exportRaft(s *service) error {
+	if s.withRaft == "" {
+		return nil
 	}
-	return text + ")\n"
-}
-
-// serverTest describes the key-value server. server is the type that StartKVServer returns.
-func (m *module) serverTest(s *service, server string) (string, error) {
-	clerk, further := "server.MakeClerk", "NewClient: storage.NewClient"
-	if !strings.HasPrefix(server, "[]") {
-		clerk = "func(servers []*labrpc.ClientEnd) glue.Clerk { return server.MakeClerk(servers) }" // the compiler checks its methods
-		further = "Raft: server.RaftcheckRaft"
-		if err := m.exportRaft(s.packages[0], server); err != nil {
-			return "", err
-		}
-	}
-	return m.imports("labrpc", m.c.rpc, "server", s.pkg, "storage", m.c.storedIn) + fmt.Sprintf(`
-func init() {
-	services = append(services, glue.Service(glue.Servers{
-		Name:         %q,
-		Start:        server.StartKVServer,
-		MakeClerk:    %s,
-		NewEnd:       labrpc.NewEnd,
-		NewPersister: storage.NewPersister,
-		%s,
-	}))
-}
-`, m.c.dir(s), clerk, further), nil
+	p := s.packages[len(s.packages)-1]
+	return m.copyShim("export.go", path.Join(p.name, "raftcheck_raft.go"),
+		"package server", "package "+p.sources[0].file.Name.Name, "*KVServer", s.withRaft)
 }
 
 // buildWithServices builds the test binary. If services do not build, the binary tests only the rest.
@@ -220,7 +192,7 @@ func (b *builder) buildWithServices(ctx context.Context, c *checkout) (output []
 				broken = s
 			}
 		}
-		if err := os.Remove(filepath.Join(b.dir, filepath.FromSlash(broken.testFile()))); err != nil {
+		if err := os.Remove(filepath.Join(b.dir, filepath.FromSlash(broken.testPath()))); err != nil {
 			return nil, err
 		}
 		broken.problem = fmt.Sprintf("it does not build: %s", compilerError.Find(output))

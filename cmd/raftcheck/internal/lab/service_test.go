@@ -120,6 +120,7 @@ func TestCheckoutsWithoutService(t *testing.T) {
 func TestCheckoutsWithoutShards(t *testing.T) {
 	for _, c := range []struct{ name, year, file, old, new, problem string }{
 		{"skeleton", "2024", "shardkv/server.go", "// Kill stops", "func (kv *ShardKV) Get(args *GetArgs, reply *GetReply) {\n}\n\n// Kill stops", "shardkv is not tested: its handler Get does nothing yet"},
+		{"no server", "2024", "shardkv/server.go", ") *ShardKV {", ") {", "shardkv is not tested: expected StartServer to return one value, found 0"},
 		{"broken controller", "2024", "shardctrler/client.go", `	"sort"`, "", `shardkv is not tested: it does not build: .*shardctrler/client.go:\d+:\d+: undefined: sort`},
 		{"broken group", "2026", "shardkv1/shardgrp/server.go", "Serves bool", "", `shardkv1 is not tested: it does not build: .*shardgrp/server.go:\d+:\d+: `},
 		{"no place for the configuration", "2026", "kvsrv1/server.go", "MakeKVServer", "New", "shardkv1 is not tested: package kvsrv1, which must store the configuration, does not declare MakeKVServer"},

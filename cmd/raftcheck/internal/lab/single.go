@@ -17,9 +17,9 @@ func (c *checkout) findSingle() *service {
 	if s.pkg = p.name; !found {
 		return nil
 	}
-	start := "StartKVServer"
+	start, shim := "StartKVServer", "single2024.go"
 	if strings.HasSuffix(s.pkg, "1") {
-		start = "MakeKVServer"
+		start, shim = "MakeKVServer", "single2025.go"
 	}
 	switch {
 	case err != nil:
@@ -30,34 +30,6 @@ func (c *checkout) findSingle() *service {
 		s.problem = unwritten
 	}
 	s.packages = []studentPackage{p}
-	s.test = func(m *module) (string, error) { return m.singleTest(s, start), nil }
+	s.test = testFile{shim: shim, packages: map[string]string{"server": s.pkg}}
 	return s
-}
-
-// singleTest describes the server. In 2024, Append returns the old value, which is not checked.
-func (m *module) singleTest(s *service, start string) string {
-	imports := m.imports("labrpc", m.c.rpc, "server", s.pkg, "storage", m.c.storedIn)
-	clerk, further := "func(servers []*labrpc.ClientEnd) interface{} { return clerk{server.MakeClerk(servers[0])} }", `
-type clerk struct{ *server.Clerk }
-
-func (c clerk) Append(key, value string) { c.Clerk.Append(key, value) }
-`
-	if start == "MakeKVServer" {
-		clerk, further = "func(client *storage.Clnt, names []string) interface{} { return server.MakeClerk(client, names[0]) },\n\t\tNewClient: storage.NewClient", ""
-	}
-	return imports + fmt.Sprintf(`
-func init() {
-	s := glue.Service(glue.Servers{
-		Name: %q,
-		Start: func(servers []*labrpc.ClientEnd, me int, disk *storage.Persister, limit int) []interface{} {
-			return []interface{}{server.%s()}
-		},
-		NewEnd:       labrpc.NewEnd,
-		NewPersister: storage.NewPersister,
-		MakeClerk:    %s,
-	})
-	s.Single = true
-	services = append(services, s)
-}
-%s`, m.c.dir(s), start, clerk, further)
 }

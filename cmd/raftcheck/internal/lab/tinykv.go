@@ -5,7 +5,6 @@ import (
 	"path"
 	"path/filepath"
 	"slices"
-	"strings"
 
 	"github.com/raftcheck/raftcheck/internal/project"
 )
@@ -33,13 +32,9 @@ func detectTinyKV(dir string) *checkout {
 
 // writeTinyKVTest writes the test that runs the suites.
 func (m *module) writeTinyKVTest() error {
-	text, err := shims.ReadFile("shims/tinykv/raft.go")
-	if err != nil {
-		return err
-	}
-	edits := []string{"//go:build ignore\n", "", "github.com/pingcap-incubator/tinykv", modulePath}
+	edits := []string{"github.com/pingcap-incubator/tinykv", modulePath}
 	if m.c.lacks("handleSnapshot") {
 		edits = append(edits, "Snapshots: true", "Snapshots: false")
 	}
-	return m.write(path.Join(testPackage, "raft_test.go"), strings.NewReplacer(edits...).Replace(string(text)))
+	return m.copyShim("tinykv/raft.go", path.Join(testPackage, "raft_test.go"), edits...)
 }
