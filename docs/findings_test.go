@@ -120,7 +120,7 @@ func (c cell) classify(found *results.Results) (result string, failures []string
 	for _, r := range found.Runs {
 		if r.Failure != nil {
 			failures = append(failures, fmt.Sprintf("%s, seed %d: %s: %s",
-				r.Implementation, r.Seed, r.Failure.Property, strings.Join(r.Failure.Facts, "; ")))
+				r.Implementation, r.Seed, r.Failure.Property, strings.Join(r.Failure.Facts(), "; ")))
 		}
 	}
 	switch {

@@ -34,9 +34,12 @@ func TestValidateImplementation(t *testing.T) {
 		{"known issue without scenario", func(i *raftiface.Implementation) {
 			i.Known = []raftiface.KnownIssue{{Property: "Claim", Reason: "it is wrong"}}
 		}, "Known[0] names no scenario, so it must be Rare"},
-		{"facts that are not a pattern", func(i *raftiface.Implementation) {
-			i.Known = []raftiface.KnownIssue{{Scenario: "a/B", Property: "Claim", Reason: "it is wrong", Facts: "("}}
-		}, "Known[0].Facts is not a regular expression: error parsing regexp: missing closing"},
+		{"unknown kind of fact", func(i *raftiface.Implementation) {
+			i.Known = []raftiface.KnownIssue{{Scenario: "a/B", Property: "Claim", Reason: "it is wrong", Fact: "sad"}}
+		}, `Known[0].Fact is "sad"; want one of ["ignores-older-term" `},
+		{"quote that is not a pattern", func(i *raftiface.Implementation) {
+			i.Known = []raftiface.KnownIssue{{Scenario: "a/B", Property: "Claim", Reason: "it is wrong", Quote: "("}}
+		}, "Known[0].Quote is not a regular expression: error parsing regexp: missing closing"},
 		{"learners without Membership", func(i *raftiface.Implementation) { i.Features.Learners = true },
 			"Features declare JointConsensus false and Learners true, but not Membership"},
 		{"cluster without replicas", func(i *raftiface.Implementation) { i.Sizes = []int{3, 0} },
@@ -78,19 +81,6 @@ func TestTimingWithDefaults(t *testing.T) {
 		raftiface.Timing{}.WithDefaults())
 	require.Equal(t, raftiface.Timing{Election: time.Second, Heartbeat: 100 * time.Millisecond},
 		raftiface.Timing{Election: time.Second}.WithDefaults())
-}
-
-func TestKnownIssueMatches(t *testing.T) {
-	k := raftiface.KnownIssue{Scenario: "a/B", Property: "Claim", Facts: `^term \d+$`, Reason: "it is wrong"}
-	require.True(t, k.Matches("a/B", "Claim", []string{"before", "term 7"}))
-	require.False(t, k.Matches("a/B", "Claim", []string{"term"}))
-	require.False(t, k.Matches("a/B", "Panic", []string{"term 7"}))
-	require.False(t, k.Matches("a/C", "Claim", []string{"term 7"}))
-	k.Facts = ""
-	require.True(t, k.Matches("a/B", "Claim", nil))
-	k.Scenario = ""
-	require.True(t, k.Matches("a/C", "Claim", nil))
-	require.False(t, k.Matches("a/C", "Panic", nil))
 }
 
 func TestSupports(t *testing.T) {

@@ -73,36 +73,6 @@ func (t Timing) WithDefaults() Timing {
 	return t
 }
 
-// KnownIssue declares that an implementation fails a scenario, how, and why. Other
-// failures of that scenario are not expected.
-type KnownIssue struct {
-	// Scenario is the scenario's full name, such as "persistence/Figure8". It is
-	// empty if the issue may appear in any scenario. Then Rare must be true.
-	Scenario string
-	// Property is the violated property as failures print it, such as "State
-	// Machine Safety".
-	Property string
-	// Facts is an optional regular expression (package regexp). At least one of the
-	// failure's facts must match it.
-	Facts string
-	// Reason explains in one sentence what is wrong.
-	Reason string
-	// Address is a link to the reported issue, if there is one.
-	Address string
-	// Rare says that the scenario fails only with some seeds, or not every time
-	// with the same seed.
-	Rare bool
-}
-
-// Matches reports whether a failure is an instance of this issue. The arguments are the
-// scenario's full name, the violated property and the failure's facts.
-func (k KnownIssue) Matches(scenario, property string, facts []string) bool {
-	if k.Scenario != "" && k.Scenario != scenario || k.Property != property {
-		return false
-	}
-	return k.Facts == "" || slices.ContainsFunc(facts, regexp.MustCompile(k.Facts).MatchString)
-}
-
 // Validate returns an error that lists all options that are invalid or contradictory.
 func (o Options) Validate() error {
 	var errs []error
@@ -124,8 +94,11 @@ func (o Options) Validate() error {
 		if k.Scenario == "" && !k.Rare {
 			fail("raftiface: Options.Known[%d] names no scenario, so it must be Rare", i)
 		}
-		if _, err := regexp.Compile(k.Facts); err != nil {
-			fail("raftiface: Options.Known[%d].Facts is not a regular expression: %w", i, err)
+		if k.Fact != "" && !slices.Contains(factKinds, k.Fact) {
+			fail("raftiface: Options.Known[%d].Fact is %q; want one of %q", i, k.Fact, factKinds)
+		}
+		if _, err := regexp.Compile(k.Quote); err != nil {
+			fail("raftiface: Options.Known[%d].Quote is not a regular expression: %w", i, err)
 		}
 	}
 	return errors.Join(errs...)

@@ -27,16 +27,6 @@ var timing = raftiface.Timing{
 	Heartbeat: heartbeatTicks * tickEvery,
 }
 
-// These expressions match facts of failures.
-const (
-	// ignoresOldTerms matches replicas that ignore messages of an older term.
-	ignoresOldTerms = `did not reply to the last \d+ messages of replica \d+, which have an older term`
-	// asksFormer matches a candidate that asks the members of an old configuration for votes.
-	asksFormer = `rejected by .*; .* are not voters anymore; the members are .*, but the last configuration that it applied is`
-	// waitsForFormer matches the same replica with pre-votes, which never requests votes.
-	waitsForFormer = `has (never requested votes|not requested votes since \S+); the members are .*, but the last configuration that it applied is`
-)
-
 // Implementation describes etcd's Raft with its default configuration, without PreVote and
 // CheckQuorum.
 func Implementation() raftiface.Implementation {
@@ -44,7 +34,7 @@ func Implementation() raftiface.Implementation {
 	issue := raftiface.KnownIssue{
 		Scenario: "election/Bridge",
 		Property: "Progress",
-		Facts:    ignoresOldTerms,
+		Fact:     raftiface.FactIgnoresOlderTerm,
 		Reason: "Without CheckQuorum and PreVote, a replica does not answer messages of an older term. " +
 			"So an old leader does not learn the new term from followers, and accepts commands forever.",
 		Address: "https://github.com/etcd-io/etcd/pull/5468",
@@ -52,13 +42,16 @@ func Implementation() raftiface.Implementation {
 	known := []raftiface.KnownIssue{issue}
 	// Partitioned members, and members that do not know that they were removed, raise the term.
 	issue.Rare = true
-	for _, shown := range []struct{ scenario, property, facts string }{
-		{"chaos/Swarm", "Commit Liveness", ignoresOldTerms},
-		{"chaos/Swarm", "Catch-Up Liveness", ignoresOldTerms},
-		{"membership/CandidateUnknown", "Election Liveness", asksFormer},
-		{"membership/ElectedByBoth", "Progress", ignoresOldTerms},
+	for _, shown := range []struct {
+		scenario, property string
+		fact               raftiface.FactKind
+	}{
+		{"chaos/Swarm", "Commit Liveness", raftiface.FactIgnoresOlderTerm},
+		{"chaos/Swarm", "Catch-Up Liveness", raftiface.FactIgnoresOlderTerm},
+		{"membership/CandidateUnknown", "Election Liveness", raftiface.FactAsksFormerVoters},
+		{"membership/ElectedByBoth", "Progress", raftiface.FactIgnoresOlderTerm},
 	} {
-		issue.Scenario, issue.Property, issue.Facts = shown.scenario, shown.property, shown.facts
+		issue.Scenario, issue.Property, issue.Fact = shown.scenario, shown.property, shown.fact
 		known = append(known, issue)
 	}
 	impl.Known = slices.Concat(known, impl.Known)
@@ -69,7 +62,7 @@ func Implementation() raftiface.Implementation {
 var stuck = raftiface.KnownIssue{
 	Scenario: "chaos/Swarm",
 	Property: "Commit Liveness",
-	Facts:    asksFormer,
+	Fact:     raftiface.FactAsksFormerVoters,
 	Reason: "A leader that removes itself steps down when the change is committed. The other voters may not know that yet, and still use the old configuration. " +
 		"If none of them can win without the vote of the old leader, and their logs lack an entry that it has, it rejects them. It does not start an election itself.",
 	Address: "https://github.com/etcd-io/etcd/issues/10563",
@@ -80,7 +73,7 @@ var stuck = raftiface.KnownIssue{
 var reusesID = raftiface.KnownIssue{
 	Scenario: "membership/ComesBackEmpty",
 	Property: "Panic",
-	Facts:    `tocommit\(\d+\) is out of range`,
+	Quote:    `tocommit\(\d+\) is out of range`,
 	Reason:   "The ID of a removed replica must not be used again. The leader counts what the replica with this ID acknowledged before.",
 	Address:  "https://github.com/etcd-io/raft/blob/v3.7.0/doc.go#L167",
 }
@@ -131,7 +124,7 @@ func (v variant) features() raftiface.Features {
 func describe(name string, v variant) raftiface.Implementation {
 	stuck := stuck
 	if v.checked {
-		stuck.Facts = waitsForFormer
+		stuck.Fact = raftiface.FactWaitsInOldConfiguration // it only sends pre-votes
 	}
 	return raftiface.Implementation{
 		Name:    name,

@@ -181,8 +181,8 @@ func TestPanicIsReported(t *testing.T) {
 	result, _ := gotest.RunSeed(t, impl, "none", sc, 1)
 	require.NotNil(t, result.Failure)
 	require.Equal(t, rules.NoPanic, result.Failure.Property)
-	require.Contains(t, result.Failure.Facts[0], "replica 1")
-	require.Contains(t, result.Failure.Facts[0], message)
+	require.Contains(t, result.Failure.Facts()[0], "replica 1")
+	require.Contains(t, result.Failure.Facts()[0], message)
 	require.Less(t, result.Virtual, 2*time.Second)
 }
 

@@ -6,12 +6,6 @@ import (
 	"github.com/raftcheck/raftcheck/raftiface"
 )
 
-// rejectsAll matches failures of liveness in which a follower rejects all entries and snapshots.
-const rejectsAll = `^replica \d, .*, has rejected entries from replica \d \d+ times in a row.* It has received \d+ snapshots meanwhile`
-
-// neverCandidate matches failures of liveness in which a replica does not start an election.
-const neverCandidate = `^replica \d has (never|not) requested votes`
-
 // These are bugs of the library, with the place where each is reported or found.
 var (
 	slowBacktracking = raftiface.KnownIssue{
@@ -27,12 +21,12 @@ var (
 		Address: "https://github.com/hashicorp/raft/issues/695",
 	}
 	rejectsAfterSnapshot = raftiface.KnownIssue{
-		Facts:   rejectsAll,
+		Fact:    raftiface.FactRejectsAfterSnapshot,
 		Reason:  "a follower rejects entries after its own snapshot, so the leader repeatedly sends a snapshot, perhaps an older one",
 		Address: "https://github.com/hashicorp/raft/issues/86",
 	}
 	rejectsFirstEntries = raftiface.KnownIssue{
-		Facts:   `^the last request begins with the first entry`,
+		Fact:    raftiface.FactRejectsFirstEntry,
 		Reason:  "a follower whose log begins after its snapshot rejects all requests that begin with older entries, and the leader with trailing logs goes back to the first entry",
 		Address: "https://github.com/hashicorp/raft/blob/v1.8.0/raft.go#L1535",
 		Rare:    true,
@@ -47,7 +41,7 @@ var (
 		Address: "https://github.com/hashicorp/raft/blob/v1.8.0/raft.go#L1837",
 	}
 	keepsConflict = raftiface.KnownIssue{
-		Facts:   rejectsAll,
+		Fact:    raftiface.FactRejectsAfterSnapshot,
 		Reason:  "a follower that installs a snapshot keeps conflicting entries after it, and rejects the entries that follow",
 		Address: "https://github.com/hashicorp/raft/issues/697",
 	}
@@ -64,7 +58,7 @@ var (
 		Address: "https://github.com/hashicorp/raft/pull/526",
 	}
 	removedNeverCandidate = raftiface.KnownIssue{
-		Facts:   neverCandidate,
+		Fact:    raftiface.FactRequestsNoVotes,
 		Reason:  "if a leader steps down before its own removal is committed, it does not start an election, even if only its log is long enough to win",
 		Address: "https://github.com/hashicorp/raft/blob/v1.8.0/raft.go#L243",
 	}
@@ -78,7 +72,7 @@ var (
 		Rare:    true,
 	}
 	transferLeaks = raftiface.KnownIssue{
-		Facts:   `github\.com/hashicorp/raft\.`, // a leak of the adapter still fails
+		Quote:   `github\.com/hashicorp/raft\.`, // a leak of the adapter still fails
 		Reason:  transferNeverEnds.Reason,
 		Address: transferNeverEnds.Address,
 	}

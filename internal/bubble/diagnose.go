@@ -19,7 +19,7 @@ const (
 
 // lookInto returns the goroutines of a bubble in which virtual time has stopped, and a
 // diagnosis in one sentence.
-func lookInto(bubble int) (goroutines []goroutine, diagnosis string) {
+func lookInto(bubble int) (goroutines []goroutine, diagnosis Finding) {
 	dumps := sample(bubble, dumpCount)
 	return dumps[0], diagnose(dumps)
 }
@@ -34,13 +34,13 @@ func sample(bubble, n int) (dumps [][]goroutine) {
 }
 
 // busiest returns the function of the implementation that runs most often, with its callers.
-func busiest(dumps [][]goroutine) (path string) {
+func busiest(dumps [][]goroutine) (path Finding) {
 	runs, most := map[string]int{}, 0
 	for _, g := range slices.Concat(dumps...) {
-		if p := g.foreignPath(); p != "" && g.canRun() {
-			function, _, _ := strings.Cut(p, " ")
+		if g = g.foreignPart(); len(g.stack) > 0 && g.canRun() {
+			function := g.stack[0].function
 			if runs[function]++; runs[function] > most {
-				most, path = runs[function], p
+				most, path = runs[function], g.loopPath()
 			}
 		}
 	}
@@ -49,9 +49,11 @@ func busiest(dumps [][]goroutine) (path string) {
 
 // diagnose explains in one sentence why virtual time has stopped. The reason is always a
 // goroutine that is not durably blocked.
-func diagnose(dumps [][]goroutine) string {
+func diagnose(dumps [][]goroutine) Finding {
 	if spinning := spinners(dumps); len(spinning) > 0 {
-		return fmt.Sprintf("a goroutine runs in an endless loop without blocking, in %s\n  in each round, it must sleep or wait on a channel or a sync.Cond", preferImplementation(spinning)[0].path())
+		loop := preferImplementation(spinning)[0].loopPath()
+		return Finding{"a goroutine runs in an endless loop without blocking, in " + loop.Text +
+			"\n  in each round, it must sleep or wait on a channel or a sync.Cond", loop.Places}
 	}
 	last := dumps[len(dumps)-1]
 	var locked, outside, real, durable []goroutine
@@ -69,17 +71,37 @@ func diagnose(dumps [][]goroutine) string {
 	}
 	switch {
 	case len(real) > 0:
-		return fmt.Sprintf("a goroutine waits for I/O, which does not work in virtual time, in %v", preferImplementation(real)[0].where())
+		at := preferImplementation(real)[0].where()
+		text := fmt.Sprintf("a goroutine waits for I/O, which does not work in virtual time, in %v", at)
+		return Finding{text, placesOf(at)}
 	case len(outside) > 0:
 		g := preferImplementation(outside)[0]
-		return fmt.Sprintf("a goroutine waits for something that was created outside the test bubble, such as a channel in a package variable: in %q at %v", g.state, g.where())
+		text := fmt.Sprintf("a goroutine waits for something that was created outside the test bubble, "+
+			"such as a channel in a package variable: in %q at %v", g.state, g.where())
+		return Finding{text, placesOf(g.where())}
 	case len(locked) > 0:
-		g := preferImplementation(locked)[0]
-		return fmt.Sprintf("a goroutine blocks while it holds a mutex:\n"+
-			"  %d goroutine(s) wait for a mutex, for example in %v%s%s",
-			len(locked), g.where(), likelyHolders(g, durable), mutexAdvice())
+		return diagnoseMutex(locked, durable)
 	}
-	return fmt.Sprintf("none of the %d goroutines of the scenario is an obvious cause", len(last))
+	return Finding{Text: fmt.Sprintf("none of the %d goroutines of the scenario is an obvious cause", len(last))}
+}
+
+// diagnoseMutex blames the likely holder of a mutex, or else a goroutine that waits for it.
+func diagnoseMutex(locked, durable []goroutine) Finding {
+	blamed := preferImplementation(locked)[0]
+	text := fmt.Sprintf("a goroutine blocks while it holds a mutex:\n"+
+		"  %d goroutine(s) wait for a mutex, for example in %v", len(locked), blamed.where())
+	if holders := likelyHolders(blamed, durable); len(holders) > 0 {
+		var named []string
+		for _, g := range holders {
+			name := fmt.Sprintf("%q at %v", g.state, g.where())
+			if !slices.Contains(named, name) && len(named) < maxHolders {
+				named = append(named, name)
+			}
+		}
+		text += "\n  the holder is probably in " + strings.Join(named, "\n  or in ")
+		blamed = holders[0]
+	}
+	return Finding{text + mutexAdvice(), placesOf(blamed.where())}
 }
 
 // mutexAdvice says that the runtime may be the cause if a run is stuck at a mutex.
@@ -123,28 +145,52 @@ func spinners(dumps [][]goroutine) []goroutine {
 // maxCallers is the number of callers that path returns.
 const maxCallers = 3
 
-// path returns the place of a goroutine and its callers.
-func (g goroutine) path() string {
-	var named []string
+// callers returns the innermost frames outside the standard library, at least one.
+func (g goroutine) callers() (frames []frame) {
 	for _, f := range g.stack {
-		if !isStandard(f.function) && len(named) <= maxCallers {
-			named = append(named, f.String())
+		if !isStandard(f.function) && len(frames) <= maxCallers {
+			frames = append(frames, f)
 		}
 	}
-	if len(named) == 0 {
-		return g.where().String()
+	if len(frames) == 0 {
+		return []frame{g.where()}
 	}
-	return strings.Join(named, "\n  called by ")
+	return frames
 }
 
-// foreignPath is path with only the frames of the implementation. Without such frames, it returns
-// "".
-func (g goroutine) foreignPath() string {
+// path returns the place of a goroutine and its callers.
+func (g goroutine) path() Finding {
+	return Finding{join(g.callers(), "\n  called by "), placesOf(g.callers()...)}
+}
+
+// loopPath is path for a goroutine in a loop. The line in the loop is a matter of chance, so the place lacks it.
+func (g goroutine) loopPath() Finding {
+	frames := g.callers()
+	frames[0].position = frames[0].file()
+	return Finding{g.path().Text, placesOf(frames...)}
+}
+
+// foreignPart returns the goroutine with only the frames of the implementation.
+func (g goroutine) foreignPart() goroutine {
 	g.stack = slices.DeleteFunc(slices.Clone(g.stack), func(f frame) bool { return isStandard(f.function) || isOwnFunction(f.function) })
-	if len(g.stack) == 0 {
-		return ""
+	return g
+}
+
+// foreignPath is path with only the frames of the implementation. Without such frames, it finds nothing.
+func (g goroutine) foreignPath() Finding {
+	if g = g.foreignPart(); len(g.stack) > 0 {
+		return g.path()
 	}
-	return g.path()
+	return Finding{}
+}
+
+// join lists frames for people.
+func join(frames []frame, separator string) string {
+	var named []string
+	for _, f := range frames {
+		named = append(named, f.String())
+	}
+	return strings.Join(named, separator)
 }
 
 // common returns the outer frames that two stacks share. If the innermost of them has different
@@ -160,6 +206,9 @@ func common(a, b []frame) []frame {
 	}
 	return a
 }
+
+// file returns the position without the line.
+func (f frame) file() string { return strings.TrimSuffix(f.position, fmt.Sprint(":", f.line())) }
 
 // line returns the number of the line, or 0 if it is not known.
 func (f frame) line() int {
@@ -189,7 +238,7 @@ const maxHolders = 3
 // likelyHolders returns the goroutines that may hold the mutex for which another one waits. These
 // are goroutines of the implementation that wait for something else. If some of them are in a
 // method of the same value, it returns only those.
-func likelyHolders(waiter goroutine, durable []goroutine) string {
+func likelyHolders(waiter goroutine, durable []goroutine) []goroutine {
 	var holders, related []goroutine
 	for _, g := range durable {
 		if g.isOwn() || !slices.Contains(waits, g.state) {
@@ -206,17 +255,7 @@ func likelyHolders(waiter goroutine, durable []goroutine) string {
 	slices.SortStableFunc(holders, func(a, b goroutine) int {
 		return cmp.Compare(slices.Index(waits, a.state), slices.Index(waits, b.state))
 	})
-	var named []string
-	for _, g := range holders {
-		name := fmt.Sprintf("%q at %v", g.state, g.where())
-		if !slices.Contains(named, name) && len(named) < maxHolders {
-			named = append(named, name)
-		}
-	}
-	if len(named) == 0 {
-		return ""
-	}
-	return "\n  the holder is probably in " + strings.Join(named, "\n  or in ")
+	return holders
 }
 
 // shares reports whether both goroutines are in methods of the same value, as far as the stacks

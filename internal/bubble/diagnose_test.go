@@ -11,12 +11,12 @@ func TestDiagnoseSpin(t *testing.T) {
 	// The innermost frame differs, but the loop is always the same.
 	second := strings.NewReplacer("(*Raft).spin(...)", "(*Raft).poll(...)", "raft.go:20", "raft.go:18").Replace(dump)
 	require.Equal(t, "a goroutine runs in an endless loop without blocking, in example.com/raft.(*Raft).loop (/home/me/raft/raft.go:18)\n  in each round, it must sleep or wait on a channel or a sync.Cond",
-		diagnose([][]goroutine{parseGoroutines(dump), parseGoroutines(second)}))
+		diagnose([][]goroutine{parseGoroutines(dump), parseGoroutines(second)}).Text)
 }
 
 func TestDiagnoseSpinIgnoresShortWork(t *testing.T) {
 	passing := strings.ReplaceAll(dump, "[chan send (durable), 12 minutes, synctest bubble 3]", "[runnable, synctest bubble 3]")
-	require.Contains(t, diagnose([][]goroutine{parseGoroutines(passing), parseGoroutines(dump)}), "(*Raft).spin")
+	require.Contains(t, diagnose([][]goroutine{parseGoroutines(passing), parseGoroutines(dump)}).Text, "(*Raft).spin")
 }
 
 func TestDiagnoseMutex(t *testing.T) {
@@ -24,7 +24,7 @@ func TestDiagnoseMutex(t *testing.T) {
 	require.Equal(t, `a goroutine blocks while it holds a mutex:
   1 goroutine(s) wait for a mutex, for example in example.com/raft.(*Raft).GetState (/home/me/raft/raft.go:30)
   the holder is probably in "chan send" at example.com/raft.(*Raft).apply (/home/me/raft/apply.go:7)`+mutexAdvice(),
-		diagnose([][]goroutine{inBubble(idle, 3)}))
+		diagnose([][]goroutine{inBubble(idle, 3)}).Text)
 	require.Equal(t, !isExact, strings.Contains(mutexAdvice(), "raftcheck exact -- go test"))
 }
 
@@ -35,15 +35,15 @@ example.com/raft.(*Raft).other(0xc000098760)
 
 `
 	all := append(parseGoroutines(others), parseGoroutines(dump)[1:]...)
-	require.Contains(t, diagnose([][]goroutine{inBubble(all, 3)}), "apply.go")
-	require.NotContains(t, diagnose([][]goroutine{inBubble(all, 3)}), "other.go", "a method of another replica")
+	require.Contains(t, diagnose([][]goroutine{inBubble(all, 3)}).Text, "apply.go")
+	require.NotContains(t, diagnose([][]goroutine{inBubble(all, 3)}).Text, "other.go", "a method of another replica")
 }
 
 func TestDiagnoseMutexWithoutAHolder(t *testing.T) {
 	alone := parseGoroutines(dump)[3:]
 	require.Equal(t, `a goroutine blocks while it holds a mutex:
   1 goroutine(s) wait for a mutex, for example in example.com/raft.(*Raft).GetState (/home/me/raft/raft.go:30)`+mutexAdvice(),
-		diagnose([][]goroutine{alone}))
+		diagnose([][]goroutine{alone}).Text)
 }
 
 func TestDiagnoseOtherStates(t *testing.T) {
@@ -56,7 +56,7 @@ func TestDiagnoseOtherStates(t *testing.T) {
 		"sync.RWMutex.RLock":  "a goroutine blocks while it holds a mutex:\n  1 goroutine(s) wait for a mutex, for example in example.com/raft.(*Raft).apply (/home/me/raft/apply.go:7)" + mutexAdvice(),
 	} {
 		text := strings.ReplaceAll(dump, "[chan send (durable), 12 minutes, synctest bubble 3]", "["+state+", synctest bubble 3]")
-		require.Equal(t, want, diagnose([][]goroutine{parseGoroutines(text)[2:3]}), state)
+		require.Equal(t, want, diagnose([][]goroutine{parseGoroutines(text)[2:3]}).Text, state)
 	}
 }
 
@@ -71,6 +71,17 @@ example.com/raft.(*Raft).Append(0xc000012340)
 	/home/me/raft/raft.go:50 +0x10
 `
 	dumps := [][]goroutine{parseGoroutines(printing), parseGoroutines(dump), parseGoroutines(printing)}
-	require.Equal(t, "example.com/raft.(*Raft).printLog (/home/me/raft/log.go:8)\n  called by example.com/raft.(*Raft).Append (/home/me/raft/raft.go:50)", busiest(dumps))
-	require.Empty(t, busiest([][]goroutine{parseGoroutines(dump)[1:]}), "all goroutines wait")
+	require.Equal(t, "example.com/raft.(*Raft).printLog (/home/me/raft/log.go:8)\n  called by example.com/raft.(*Raft).Append (/home/me/raft/raft.go:50)", busiest(dumps).Text)
+	require.Empty(t, busiest([][]goroutine{parseGoroutines(dump)[1:]}).Text, "all goroutines wait")
+}
+
+// The places of a diagnosis are equal in runs with the same bug.
+func TestPlacesOfADiagnosis(t *testing.T) {
+	all := parseGoroutines(dump)
+	const raft = "example.com/raft.(*Raft)."
+	loop := []string{raft + "spin (raft.go)", raft + "loop (raft.go:20)"}
+	require.Equal(t, loop, diagnose([][]goroutine{all}).Places, "the line in a loop is a matter of chance")
+	require.Equal(t, loop, busiest([][]goroutine{all}).Places)
+	require.Equal(t, []string{raft + "apply (apply.go:7)"}, diagnose([][]goroutine{all[2:]}).Places, "the holder")
+	require.Equal(t, []string{raft + "GetState (raft.go:30)"}, diagnose([][]goroutine{all[3:]}).Places, "the waiter")
 }

@@ -2,6 +2,7 @@ package bubble
 
 import (
 	"fmt"
+	"path"
 	"regexp"
 	"runtime"
 	"slices"
@@ -28,6 +29,14 @@ type frame struct {
 
 // String returns the function and the position.
 func (f frame) String() string { return fmt.Sprintf("%s (%s)", f.function, f.position) }
+
+// placesOf returns the [Finding.Places] for a frame and its callers.
+func placesOf(frames ...frame) (places []string) {
+	for _, f := range frames[:min(2, len(frames))] {
+		places = append(places, fmt.Sprintf("%s (%s)", f.function, path.Base(f.position)))
+	}
+	return places
+}
 
 // header matches the first line of a goroutine. It has its number, and in brackets its state. How
 // long it has waited, its bubble and its labels may follow.
@@ -169,7 +178,7 @@ func (g goroutine) foreign() (f frame, ok bool) {
 // culprit returns the innermost frame of the implementation that is not a helper. Each package has a main type: the
 // receiver of its outermost method on the stack, such as Raft. All other functions are helpers, such as those of a type
 // Log, or a function that formats a message and panics. They have many callers, so they do not show the cause.
-func (g goroutine) culprit() string {
+func (g goroutine) culprit() []frame {
 	stack := slices.DeleteFunc(slices.Clone(g.stack), func(f frame) bool { return isStandard(f.function) || isOwnFunction(f.function) })
 	mainTypes := map[string]string{} // by package
 	for _, f := range slices.Backward(stack) {
@@ -179,13 +188,10 @@ func (g goroutine) culprit() string {
 	}
 	for _, f := range stack {
 		if pkg, receiver := f.method(); receiver != "" && receiver == mainTypes[pkg] {
-			return f.String()
+			return []frame{f}
 		}
 	}
-	if len(stack) > 0 {
-		return stack[0].String()
-	}
-	return ""
+	return stack[:min(1, len(stack))]
 }
 
 // method returns the package and the type of a method with a pointer receiver. For other functions, receiver is "".

@@ -180,7 +180,7 @@ func TestCulprit(t *testing.T) {
 		for _, function := range c.stack {
 			dump += function + "(0xc000012340)\n\t/x.go:7 +0x10\n"
 		}
-		require.Equal(t, c.want+" (/x.go:7)", Culprit(dump))
+		require.Equal(t, []string{c.want + " (x.go:7)"}, Culprit(dump))
 	}
 	require.Empty(t, Culprit("no dump"))
 }
@@ -221,8 +221,8 @@ github.com/raftcheck/raftcheck/suites/chaos.Schedule.performOperations(0xc000020
 	require.True(t, g.isCalledIn("Start"))
 	require.False(t, g.isCalledIn("apply"))
 	require.False(t, g.isCalledIn("art"))
-	require.Equal(t, "example.com/raft.(*Raft).apply (/src/raft/raft.go:50)\n  called by example.com/raft.(*Raft).Start (/src/raft/raft.go:10)", g.foreignPath())
-	require.Equal(t, g.foreignPath(), Foreign(dump))
+	require.Equal(t, "example.com/raft.(*Raft).apply (/src/raft/raft.go:50)\n  called by example.com/raft.(*Raft).Start (/src/raft/raft.go:10)", g.foreignPath().Text)
+	require.Equal(t, g.foreignPath().Text, Foreign(dump))
 	g.stack = g.stack[2:]
 	require.False(t, g.isCalledIn("Start"), "Start has returned")
 	require.Empty(t, g.foreignPath())

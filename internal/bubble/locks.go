@@ -13,9 +13,16 @@ import (
 	"github.com/raftcheck/raftcheck/internal/goruntime/hooks"
 )
 
+// A Lock is a mutex for which goroutines wait. Its Places are where the holder has locked it.
+type Lock struct {
+	Finding
+	// Waiters has the place of each goroutine that waits, without its caller.
+	Waiters []string
+}
+
 // Locks describes mutexes for which goroutines of the caller's bubble have waited at least as long as given, the longest
 // wait first. In a deadlock, the holder of each mutex waits for another one. It needs the runtime of raftcheck exact.
-func Locks(long time.Duration) (all []string) {
+func Locks(long time.Duration) (all []Lock) {
 	if hooks.LockWaits == nil {
 		return nil
 	}
@@ -40,17 +47,19 @@ func Locks(long time.Duration) (all []string) {
 }
 
 // describeMutex describes the holder of a mutex and its waiters.
-func describeMutex(waits []hooks.LockWait, goroutines map[uint64]goroutine) string {
+func describeMutex(waits []hooks.LockWait, goroutines map[uint64]goroutine) Lock {
 	var b strings.Builder
 	var taken goroutine
 	for f := range waits[0].Taken.Frames() {
 		taken.stack = append(taken.stack, frame{function: f.Function, position: fmt.Sprintf("%s:%d", f.File, f.Line)})
 	}
 	since := taken.lockPlace()
+	lock := Lock{Finding: Finding{Places: since.Places}}
 	if taken.stack == nil {
-		since = "it was copied from a locked mutex, for example by a method without a pointer receiver"
+		since.Text = "it was copied from a locked mutex, for example by a method without a pointer receiver"
+		lock.Places = goroutines[waits[0].Goroutine].lockPlace().Places
 	}
-	fmt.Fprintf(&b, "a mutex is held since %s", since)
+	fmt.Fprintf(&b, "a mutex is held since %s", since.Text)
 	switch holder, exists := goroutines[waits[0].Holder]; {
 	case taken.stack == nil:
 	case !exists:
@@ -63,7 +72,9 @@ func describeMutex(waits []hooks.LockWait, goroutines map[uint64]goroutine) stri
 	var places []string
 	byPlace := map[string][]hooks.LockWait{}
 	for _, w := range waits {
-		place := goroutines[w.Goroutine].lockPlace()
+		waiter := goroutines[w.Goroutine].lockPlace()
+		lock.Waiters = append(lock.Waiters, waiter.Places[:min(1, len(waiter.Places))]...)
+		place := waiter.Text
 		if byPlace[place] == nil {
 			places = append(places, place)
 		}
@@ -76,13 +87,14 @@ func describeMutex(waits []hooks.LockWait, goroutines map[uint64]goroutine) stri
 			fmt.Fprintf(&b, "\n  %d goroutines have waited for it, the first for %v, in %s", len(all), all[0].Lasts.Round(time.Millisecond), place)
 		}
 	}
-	return b.String()
+	lock.Text = b.String()
+	return lock
 }
 
 // lockPlace returns the method with which a goroutine locks a mutex, such as RLock, with its caller and the caller of that.
 // The first may be a helper that only locks.
-func (g goroutine) lockPlace() string {
-	method, named := "", []string(nil)
+func (g goroutine) lockPlace() Finding {
+	method, named := "", []frame(nil)
 	for _, f := range append(slices.Clone(g.stack), g.maker) { // the go statement counts in go mu.Lock()
 		if name, ok := strings.CutPrefix(f.function, "sync.(*"); ok && method == "" {
 			_, method, _ = strings.Cut(name, ").")
@@ -93,9 +105,9 @@ func (g goroutine) lockPlace() string {
 		if len(named) == 2 || f.function == "" || isStandard(f.function) || isOwnFunction(f.function) {
 			break
 		}
-		named = append(named, f.String())
+		named = append(named, f)
 	}
-	return cmp.Or(method, "Lock") + " in " + strings.Join(named, ", called by ")
+	return Finding{cmp.Or(method, "Lock") + " in " + join(named, ", called by "), placesOf(named...)}
 }
 
 // isLooping reports whether the goroutine is in a loop without waiting. The runtime lets such a loop sleep from time to time.

@@ -1,6 +1,7 @@
 package bubble
 
 import (
+	"encoding/json"
 	"fmt"
 	"runtime"
 	"runtime/debug"
@@ -52,48 +53,59 @@ func (o *Outcome) recordLeft(v any, bubble int) {
 	f, _ := g.foreign()
 	o.Left, o.Goroutines = len(left), describe(left)
 	o.Facts = []string{fmt.Sprintf("for example in %q at %s (%s)", g.state, f.function, f.position)}
+	o.Places = placesOf(f)
+}
+
+// A Finding is a text about goroutines, and the code that it blames.
+type Finding struct {
+	// Text is for people. It is "" if nothing was found.
+	Text string
+	// Places has a function and perhaps its caller, such as "example.com/raft.(*Raft).tick (raft.go:12)". They are
+	// equal in runs with the same bug.
+	Places []string
 }
 
 // Others describes the other goroutines of the caller's bubble.
 func Others() string { return describe(bubbleGoroutines()) }
 
 // Place returns the place of the first goroutine in a dump, with its callers. In the message with
-// which the runtime ends a process, this is the goroutine that crashed. It returns "" for an
+// which the runtime ends a process, this is the goroutine that crashed. It finds nothing in an
 // empty dump.
-func Place(dump string) string {
+func Place(dump string) Finding {
 	all := parseGoroutines(dump)
 	if len(all) == 0 {
-		return ""
+		return Finding{}
 	}
 	return all[0].path()
 }
 
-// Foreign is like [Place], but only has frames of the implementation.
+// Foreign is like the text of [Place], but only has frames of the implementation.
 func Foreign(dump string) string {
 	all := parseGoroutines(dump)
 	if len(all) == 0 {
 		return ""
 	}
-	return all[0].foreignPath()
+	return all[0].foreignPath().Text
 }
 
 // Culprit returns the place in the implementation that probably caused a panic. See [goroutine.culprit].
-func Culprit(dump string) string {
+func Culprit(dump string) (places []string) {
 	if all := parseGoroutines(dump); len(all) > 0 {
-		return all[0].culprit()
+		return placesOf(all[0].culprit()...)
 	}
-	return ""
+	return nil
 }
 
 // Inside returns the place of a goroutine in the caller's bubble that is in a call to this method
-// of the implementation. It returns "" if there is no such call.
-func Inside(method string) string {
+// of the implementation. It finds nothing if there is no such call.
+func Inside(method string) Finding {
 	for _, g := range bubbleGoroutines() {
 		if g.isCalledIn(method) {
-			return fmt.Sprintf("%q in %s", g.state, g.foreignPath())
+			path := g.foreignPath()
+			return Finding{fmt.Sprintf("%q in %s", g.state, path.Text), path.Places}
 		}
 	}
-	return ""
+	return Finding{}
 }
 
 // An End is how a run ended.
@@ -117,8 +129,10 @@ type Outcome struct {
 	End End
 	// At is the virtual time at the last check before the end.
 	At time.Duration
-	// Facts explain why the run failed.
+	// Facts begin with what happened. The others are likely causes.
 	Facts []string
+	// Places are those of a [Finding].
+	Places []string
 	// Left is the number of goroutines that remained after the function had returned.
 	Left int
 	// Goroutines describes the goroutines that remained, or those of an abandoned run.
@@ -128,8 +142,8 @@ type Outcome struct {
 // Abandoned reports whether raftcheck abandoned the run. Its goroutines may still run.
 func (o Outcome) Abandoned() bool { return o.End != Returned }
 
-// givesUp is the start of the panic message of a process that uses too much memory.
-const givesUp = "raftcheck gives up: "
+// outcomeMark is before the outcome, as JSON, in the panic of a process that uses too much memory.
+const outcomeMark = "RAFTCHECK_OUTCOME="
 
 // dieIfTooLarge ends the process if an abandoned run makes it use twice the allowed memory.
 // The run cannot be stopped, and it could use all memory of the machine. That is worse than to lose
@@ -137,19 +151,27 @@ const givesUp = "raftcheck gives up: "
 func (o Outcome) dieIfTooLarge(limit int, ended chan struct{}) {
 	for ; !isClosed(ended); time.Sleep(lookEvery) {
 		if tooMuchMemory(2*limit) != "" {
-			panic(fmt.Sprintf("%s%s: %s; raftcheck abandoned the run, but it does not stop and now uses %d MiB of memory and %d goroutines",
-				givesUp, o.End, strings.Join(o.Facts, "; "), memoryHeld(), runtime.NumGoroutine()))
+			panic(o.lastWords())
 		}
 	}
 }
 
+// lastWords returns the value of the panic: a line for people, and one for [OutcomeOfPanic].
+func (o Outcome) lastWords() string {
+	o.Facts = append(slices.Clone(o.Facts), fmt.Sprintf(
+		"raftcheck abandoned the run, but it does not stop and now uses %d MiB of memory and %d goroutines",
+		memoryHeld(), runtime.NumGoroutine()))
+	o.Goroutines = ""          // the panic prints them
+	data, _ := json.Marshal(o) // it has only strings and numbers
+	return fmt.Sprintf("raftcheck gives up: %s\n%s%s", strings.Join(o.Facts, "; "), outcomeMark, data)
+}
+
 // OutcomeOfPanic returns the outcome of a run whose process ended itself because of its memory. It
-// parses the runtime's message about the panic, and returns false for other panics.
+// takes the runtime's message about the panic, and returns false for other panics.
 func OutcomeOfPanic(message string) (o Outcome, ok bool) {
-	text, ok := strings.CutPrefix(message, "panic: "+givesUp)
-	end, fact, _ := strings.Cut(text, ": ")
-	o = Outcome{End: End(end), Facts: []string{fact}}
-	return o, ok && o.Abandoned()
+	_, data, _ := strings.Cut(message, outcomeMark)
+	err := json.NewDecoder(strings.NewReader(data)).Decode(&o)
+	return o, err == nil && slices.Contains([]End{Stuck, Slow, TooLarge, Panicked}, o.End)
 }
 
 func isClosed(ch chan struct{}) bool {

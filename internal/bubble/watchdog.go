@@ -125,18 +125,19 @@ func (w *watchdog) stuck(now time.Time, cpu, timeout time.Duration) bool {
 
 func (w *watchdog) stuckOutcome(timeout time.Duration) *Outcome {
 	goroutines, diagnosis := lookInto(w.bubble())
-	return &Outcome{End: Stuck, Goroutines: describe(goroutines),
-		Facts: []string{fmt.Sprintf("virtual time has not advanced for %v of real time", timeout), diagnosis}}
+	return &Outcome{End: Stuck, Goroutines: describe(goroutines), Places: diagnosis.Places,
+		Facts: []string{fmt.Sprintf("virtual time has not advanced for %v of real time", timeout), diagnosis.Text}}
 }
 
 // crawlingOutcome says where the run spends its time.
 func (w *watchdog) crawlingOutcome(spent time.Duration) *Outcome {
 	dumps := sample(w.bubble(), 5*dumpCount)
 	facts := []string{fmt.Sprintf("the run used %v of processor time for %.6fs of virtual time with %d events", spent.Round(time.Second), w.last.Now.Seconds(), w.last.Events)}
-	if place := busiest(dumps); place != "" {
-		facts = append(facts, "most of the time it is in "+place)
+	place := busiest(dumps)
+	if place.Text != "" {
+		facts = append(facts, "most of the time it is in "+place.Text)
 	}
-	return &Outcome{End: Slow, Goroutines: describe(dumps[0]), Facts: append(facts, w.printed()...)}
+	return &Outcome{End: Slow, Goroutines: describe(dumps[0]), Facts: append(facts, w.printed()...), Places: place.Places}
 }
 
 // printed says how much the implementation has printed, if it is much.

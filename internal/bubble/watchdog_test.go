@@ -2,6 +2,7 @@ package bubble
 
 import (
 	"runtime"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -106,10 +107,13 @@ func TestRunReturnsAfterItsGoroutines(t *testing.T) {
 func TestOutcomeOfPanic(t *testing.T) {
 	_, ok := OutcomeOfPanic("panic: something else: it broke")
 	require.False(t, ok)
-	o, ok := OutcomeOfPanic("panic: " + givesUp + "too large: the process uses too much; and more")
+	stuck := Outcome{End: Stuck, At: 7, Facts: []string{"it loops\n\nfor ever"}, Places: []string{"a.b (c.go)"}}
+	o, ok := OutcomeOfPanic("panic: " + strings.ReplaceAll(stuck.lastWords(), "\n", "\n\t") + " [recovered]")
 	require.True(t, ok)
-	require.Equal(t, Outcome{End: TooLarge, Facts: []string{"the process uses too much; and more"}}, o)
-	_, ok = OutcomeOfPanic("panic: " + givesUp + "returned: all is well")
+	require.Contains(t, o.Facts[1], "it does not stop")
+	o.Facts = o.Facts[:1]
+	require.Equal(t, stuck, o)
+	_, ok = OutcomeOfPanic("panic: " + Outcome{End: Returned}.lastWords())
 	require.False(t, ok, "the tested code has printed this")
 }
 

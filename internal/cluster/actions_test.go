@@ -28,7 +28,7 @@ func fakeFails(t *testing.T, property rules.Property, scenario func(c *Cluster))
 	r := runFake(t, scenario)
 	require.NotNil(t, r.Failure)
 	require.Equal(t, property, r.Failure.Property, "%v", r.Failure)
-	return strings.Join(r.Failure.Facts, "\n")
+	return strings.Join(r.Failure.Facts(), "\n")
 }
 
 func TestSleepAndUntil(t *testing.T) {
@@ -146,7 +146,7 @@ func TestCommitNeedsAQuorum(t *testing.T) {
 	require.NotNil(t, r.Failure)
 	require.Equal(t, rules.CommitLiveness, r.Failure.Property)
 	require.Regexp(t, `no command was applied by 2 of 3 replicas within 15s; last attempt: replica \d accepted it at index \d+ in term \d, and 0 replicas have applied up to there`,
-		r.Failure.Facts[0])
+		r.Failure.Facts()[0])
 }
 
 // TestElectionsOnly has a Raft that only elects leaders. Then Commit gives it no command, and
@@ -165,7 +165,7 @@ func TestElectionsOnly(t *testing.T) {
 	})
 	require.NotNil(t, r.Failure)
 	require.Equal(t, rules.ElectionLiveness, r.Failure.Property)
-	require.Equal(t, "no leader was elected within 15s with 3 of 3 replicas in its term", r.Failure.Facts[0])
+	require.Equal(t, "no leader was elected within 15s with 3 of 3 replicas in its term", r.Failure.Facts()[0])
 }
 
 func TestProposals(t *testing.T) {

@@ -161,7 +161,8 @@ func (s *Sim) excuse(f rules.Failure) rules.Failure {
 	mustRecover := s.changes.settling.Load() > s.changes.latest.Load() &&
 		slices.Contains([]rules.Property{rules.CommitLiveness, rules.CatchUpLiveness, rules.ServiceLiveness}, p)
 	if s.isChanged() && isExpectation && !mustRecover {
-		f.Property, f.Facts = rules.Expectation, slices.Insert(f.Facts, 0, fmt.Sprintf("without changes, this would be reported as %s:", p))
+		heading := fmt.Sprintf("without changes, this would be reported as %s:", p)
+		f.Property, f.What = rules.Expectation, append([]string{heading}, f.What...)
 	}
 	return f
 }
@@ -181,5 +182,6 @@ func (s *Sim) checkChanges(r *rules.Result) {
 	if r.Failure != nil {
 		end = rules.Headline(r.Failure.Property, 0)
 	}
-	r.Failure = &rules.Failure{Property: rules.UnmatchedChange, Facts: append(facts, fmt.Sprintf("the run ended at %.6fs: %s", r.Virtual.Seconds(), end))}
+	end = fmt.Sprintf("the run ended at %.6fs: %s", r.Virtual.Seconds(), end)
+	r.Failure = &rules.Failure{Property: rules.UnmatchedChange, What: facts, Context: []string{end}}
 }

@@ -76,7 +76,7 @@ func TestCutOutlastsConnect(t *testing.T) {
 	r := runChanged(t, "1s: cut 0->2; 1s: cut 1→2")
 	require.Empty(t, eventsOf(r, trace.Delivered, func(e trace.Event) bool { return e.To == 2 && e.At > 1100*time.Millisecond }))
 	require.Equal(t, rules.Expectation, r.Failure.Property)
-	require.Contains(t, r.Failure.Facts[0], "Liveness")
+	require.Contains(t, r.Failure.Facts()[0], "Liveness")
 }
 
 func TestChangesOfReplicas(t *testing.T) {
@@ -104,8 +104,8 @@ func TestUnmatchedChanges(t *testing.T) {
 	for _, change := range []string{"1.000000s: lose 0->1", "1.000000s: skip crash [2]", "1.000000s: crash 3", "1.000000s: cut 0->9", "0.000000s: restart 2", "99.000000s: crash 0"} {
 		f := runChanged(t, "%s", change).Failure
 		require.Equal(t, rules.UnmatchedChange, f.Property, change)
-		require.Equal(t, change, f.Facts[0])
-		require.Regexp(t, `^the run ended at .*: passed$`, f.Facts[1])
+		require.Equal(t, change, f.Facts()[0])
+		require.Regexp(t, `^the run ended at .*: passed$`, f.Facts()[1])
 	}
 }
 

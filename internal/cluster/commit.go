@@ -170,14 +170,16 @@ func (c *Cluster) commitWithin(timeout time.Duration, value string, atLeast func
 		}
 		last = fmt.Sprintf("replica %d accepted it at index %d in term %d, and %d replicas have applied up to there", p.Replica, p.Index, p.Term, c.appliedOn(p.Index))
 	}
-	facts := []string{fmt.Sprintf("no command was applied by %d of %d replicas within %v; last attempt: %s", atLeast(), c.everyMember(), timeout, last)}
-	facts = append(facts, c.obstacles()...) // before the next command changes them
-	facts = append(facts, c.describeStates(c.connected()), fmt.Sprintf("connected: %v; applied up to: %s", c.connected(), c.describeApplied()))
+	what := fmt.Sprintf("no command was applied by %d of %d replicas within %v; last attempt: %s",
+		atLeast(), c.everyMember(), timeout, last)
+	obstacles := c.obstacles() // before the next command changes them
+	states := c.describeStates(c.connected())
+	applied := fmt.Sprintf("connected: %v; applied up to: %s", c.connected(), c.describeApplied())
 	// If an entry is missing or at a wrong index, the next one shows it, and a safety property
 	// fails instead.
 	c.startOnLeader("")
 	c.Sleep(2 * time.Second)
-	c.report(c.missing(attempts...), facts...)
+	c.submit(c.failure(c.missing(attempts...), what, states, applied), obstacles)
 	c.stopIfFailed()
 	return 0
 }

@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"runtime/debug"
-	"slices"
 	"time"
 
 	"github.com/raftcheck/raftcheck/internal/bubble"
@@ -13,30 +12,53 @@ import (
 	"github.com/raftcheck/raftcheck/labrpc"
 )
 
-// A failure takes this way: report gives it to the observer, which keeps the first one. Then stopIfFailed ends each goroutine
-// of the scenario when it calls a method of the Sim.
+// A failure takes this way: submit gives it to the observer, which keeps the first one. Then stopIfFailed ends each
+// goroutine of the scenario when it calls a method of the Sim. After the run, explain.go adds causes and context.
 
 // report reports a failure that the events do not show. It may be called on any goroutine.
-func (s *Sim) report(property rules.Property, facts ...string) {
-	s.reportDetail(property, "", facts...)
+func (s *Sim) report(property rules.Property, what string, context ...string) {
+	s.submit(s.failure(property, what, context...), rules.Explanation{})
 }
 
-// reportDetail is report for a failure with a stack or a list of goroutines.
-func (s *Sim) reportDetail(property rules.Property, detail string, facts ...string) {
-	s.observer.Fail(s.excuse(withLocks(rules.Failure{Property: property, At: s.Now(), Facts: facts, Detail: detail})))
+// failure returns a failure that happens now.
+func (s *Sim) failure(property rules.Property, what string, context ...string) rules.Failure {
+	return rules.Failure{Property: property, At: s.Now(), What: []string{what}, Context: context}
 }
+
+// submit gives a failure to the observer. If it is the first one, submit keeps its scene for the explainers.
+func (s *Sim) submit(f rules.Failure, obstacles rules.Explanation) {
+	var locks []bubble.Lock
+	if f.Property == rules.ContractStuck || f.Property.Class() == rules.Liveness {
+		locks = bubble.Locks(longWait)
+	}
+	if first := s.observer.Fail(s.excuse(f)); first != nil {
+		s.scene.Store(&scene{first, locks, obstacles})
+	}
+}
+
+// longWait is how long a goroutine must wait for a lock to be listed in a failure.
+const longWait = time.Second
 
 // reportPanic reports a panic of the implementation with its value, which is nil for runtime.Goexit.
-func (s *Sim) reportPanic(value any, stack []byte, fact string, args ...any) {
-	err, _ := value.(error)
-	s.reportError(rules.NoPanic, err, string(stack), fmt.Sprintf(fact, args...))
+func (s *Sim) reportPanic(value any, stack []byte, what string, args ...any) {
+	f := s.quoting(rules.NoPanic, value, fmt.Sprintf(what, args...))
+	f.Detail, f.Places = string(stack), bubble.Culprit(string(stack))
+	s.submit(f, rules.Explanation{})
 }
 
-// reportError is reportDetail for a failure that may come with an error of the implementation.
-func (s *Sim) reportError(property rules.Property, err error, detail, fact string) {
-	f := rules.Failure{Property: property, At: s.Now(), Facts: []string{fact}, Detail: detail}
-	f.External = errors.Is(err, process.ErrKilled)
-	s.observer.Fail(s.excuse(f))
+// reportError reports an error that the implementation returned.
+func (s *Sim) reportError(property rules.Property, err error, what string) {
+	s.submit(s.quoting(property, err, what), rules.Explanation{})
+}
+
+// quoting returns a failure that comes with an error or a panic of the implementation, or with nil.
+func (s *Sim) quoting(property rules.Property, value any, what string) rules.Failure {
+	f := s.failure(property, what)
+	if value != nil {
+		err, _ := value.(error)
+		f.Quote, f.External = fmt.Sprint(value), errors.Is(err, process.ErrKilled)
+	}
+	return f
 }
 
 // reportRPC reports an error of a node that the network found.
@@ -55,19 +77,19 @@ func (s *Sim) reportRPC(node int, err error) {
 	}
 }
 
-// fail reports a failure on a goroutine of the scenario, and ends the scenario. If a cluster makes no progress, the likely
-// reasons follow the first fact.
-func (s *Sim) fail(property rules.Property, facts ...string) {
+// fail reports a failure on a goroutine of the scenario, and ends the scenario.
+func (s *Sim) fail(property rules.Property, what string, context ...string) {
+	var obstacles rules.Explanation
 	if property.Class() == rules.Liveness {
-		facts = slices.Insert(facts, min(1, len(facts)), s.obstacles()...)
+		obstacles = s.obstacles()
 	}
-	s.report(property, facts...)
+	s.submit(s.failure(property, what, context...), obstacles)
 	panic(stopScenario{})
 }
 
-// failAt is fail for something that happened at an earlier time, and is only now known to be wrong.
-func (s *Sim) failAt(at time.Duration, property rules.Property, facts ...string) {
-	s.observer.Fail(s.excuse(withLocks(rules.Failure{Property: property, At: at, Facts: facts})))
+// failWith is fail for a failure that needs other fields, such as an earlier time. It does not look for obstacles.
+func (s *Sim) failWith(f rules.Failure) {
+	s.submit(f, rules.Explanation{})
 	panic(stopScenario{})
 }
 
@@ -121,7 +143,9 @@ func (s *Sim) guard(f func()) {
 		case v == nil:
 			s.reportPanic(nil, debug.Stack(), "code that the scenario called %s", labrpc.Goexit)
 		default:
-			s.reportDetail(rules.Harness, string(debug.Stack()), fmt.Sprintf("the scenario panicked: %v", v))
+			f := s.failure(rules.Harness, fmt.Sprintf("the scenario panicked: %v", v))
+			f.Detail = string(debug.Stack())
+			s.submit(f, rules.Explanation{})
 		}
 	}()
 	f()
@@ -129,33 +153,10 @@ func (s *Sim) guard(f func()) {
 }
 
 // obstacles returns the likely reasons why a cluster makes no progress, as far as the events show them.
-func (s *Sim) obstacles() []string {
+func (s *Sim) obstacles() rules.Explanation {
 	now := rules.Conditions{Now: s.Now(), Awaited: int(s.awaited.Load()), Heartbeat: s.Heartbeat(), ElectionTimeout: s.ElectionTimeout()}
 	for i := range s.nodes {
 		now.Connected = append(now.Connected, s.Connected(i))
 	}
-	return rules.Ask(s.observer, func(c *rules.Checker) []string { return c.Obstacles(now) })
-}
-
-const (
-	// longWait is how long a goroutine must wait for a lock to be listed in a failure.
-	longWait = time.Second
-	// maxLocks is how many locks a failure lists.
-	maxLocks = 4
-)
-
-// withLocks adds the locks for which goroutines wait, if they may be the cause. For a liveness
-// failure they follow the first fact, because the others are consequences.
-func withLocks(f rules.Failure) rules.Failure {
-	if f.Property != rules.ContractStuck && f.Property.Class() != rules.Liveness {
-		return f
-	}
-	locks := bubble.Locks(longWait)
-	locks = locks[:min(len(locks), maxLocks)]
-	at := len(f.Facts)
-	if f.Property != rules.ContractStuck {
-		at = min(1, at)
-	}
-	f.Facts = slices.Insert(slices.Clone(f.Facts), at, locks...)
-	return f
+	return rules.Ask(s.observer, func(c *rules.Checker) rules.Explanation { return c.Obstacles(now) })
 }

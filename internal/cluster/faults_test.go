@@ -69,7 +69,7 @@ func TestExactCallsMayTakeLongerDuringStalls(t *testing.T) {
 			require.Equal(t, rules.Claim, r.Failure.Property, "%v", r.Failure)
 		} else {
 			require.Equal(t, rules.ContractStuck, r.Failure.Property)
-			require.Contains(t, r.Failure.Facts[0], "has not returned after 5s; it must return immediately")
+			require.Contains(t, r.Failure.Facts()[0], "has not returned after 5s; it must return immediately")
 		}
 	}
 }

@@ -104,7 +104,7 @@ func TestInvalidChanges(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			r := runWithTwoMembers(t, c.change, func(c *Cluster) { c.Change(raftiface.AllVoters(3)) })
 			require.NotNil(t, r.Failure)
-			require.Contains(t, strings.Join(r.Failure.Facts, "\n"), c.says)
+			require.Contains(t, strings.Join(r.Failure.Facts(), "\n"), c.says)
 			require.Equal(t, c.property, r.Failure.Property)
 		})
 	}
@@ -117,7 +117,7 @@ func TestJointAtTheEnd(t *testing.T) {
 	}, func(c *Cluster) { c.AskChange(0, raftiface.AllVoters(3)) })
 	require.NotNil(t, r.Failure)
 	require.Equal(t, rules.Progress, r.Failure.Property)
-	require.Contains(t, strings.Join(r.Failure.Facts, "\n"), "the cluster is still in the joint configuration voters [0 1 2], outgoing [0 1], 1m0s after the faults stopped")
+	require.Contains(t, strings.Join(r.Failure.Facts(), "\n"), "the cluster is still in the joint configuration voters [0 1 2], outgoing [0 1], 1m0s after the faults stopped")
 }
 
 // falseRefusal is a Raft that changes the members, but returns false.
@@ -153,5 +153,5 @@ func TestChangeAfterRefusal(t *testing.T) {
 	})
 	require.NotNil(t, r.Failure)
 	require.Equal(t, rules.ContractApplyMsg, r.Failure.Property, "%v", r.Failure)
-	require.Contains(t, r.Failure.Facts[0], "no accepted change leads to it")
+	require.Contains(t, r.Failure.Facts()[0], "no accepted change leads to it")
 }

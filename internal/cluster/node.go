@@ -193,11 +193,12 @@ func (s *Sim) watchCalls() {
 		if c == nil || s.isStopping() {
 			continue
 		}
-		facts := []string{c.overdue()}
-		if where := bubble.Inside(c.name); where != "" {
-			facts = append(facts, "its goroutine is in state "+where)
+		f := s.failure(rules.ContractStuck, c.overdue())
+		if where := bubble.Inside(c.name); where.Text != "" {
+			f.What, f.Places = append(f.What, "its goroutine is in state "+where.Text), where.Places
 		}
-		s.reportDetail(rules.ContractStuck, bubble.Others(), facts...)
+		f.Detail = bubble.Others()
+		s.submit(f, rules.Explanation{})
 	}
 }
 

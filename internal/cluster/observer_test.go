@@ -34,5 +34,5 @@ func TestLeaderAfterRestart(t *testing.T) {
 		c.CheckLeaderAfter(1)
 	})
 	require.Equal(t, rules.FollowerAtStart, r.Failure.Property)
-	require.Regexp(t, "replica 0 said it is the leader of term 1, after a restart$", r.Failure.Facts[1])
+	require.Regexp(t, "replica 0 said it is the leader of term 1, after a restart$", r.Failure.Facts()[1])
 }

@@ -28,7 +28,7 @@ func TestSkippedFollower(t *testing.T) {
 	}
 	r := Run(t, configFor(impl), func(c *Cluster) { c.Commit(3) })
 	require.Equal(t, rules.CatchUpLiveness, r.Failure.Property)
-	require.Regexp(t, "^replica [01], the leader, sends nothing to replica 2 anymore$", r.Failure.Facts[1])
+	require.Regexp(t, "^replica [01], the leader, sends nothing to replica 2 anymore$", r.Failure.Facts()[1])
 }
 
 // deaf is a peer that receives only vote requests.
@@ -54,7 +54,7 @@ func TestBusyLeader(t *testing.T) {
 		c.Connect(2)
 		for range 100 {
 			c.Commit(2)
-			require.NotContains(t, strings.Join(c.obstacles(), "\n"), "sends nothing")
+			require.NotContains(t, strings.Join(c.obstacles().Causes, "\n"), "sends nothing")
 		}
 	})
 	require.Nil(t, a.Failure)
@@ -90,7 +90,7 @@ func TestSilentAfterReelection(t *testing.T) {
 	})
 	require.NotNil(t, a.Failure)
 	require.Equal(t, rules.Heartbeats, a.Failure.Property)
-	require.Regexp(t, `^it sent heartbeats as leader of term \d+\. Probably`, a.Failure.Facts[1])
+	require.Regexp(t, `^it sent heartbeats as leader of term \d+\. Probably`, a.Failure.Facts()[1])
 }
 
 // firstTerm is a peer to which a leader sends in only one term.
@@ -122,7 +122,7 @@ func factsOfLostVotes(t *testing.T, impl raftiface.Implementation) []string {
 	})
 	require.NotNil(t, r.Failure)
 	require.Equal(t, rules.CommitLiveness, r.Failure.Property)
-	return r.Failure.Facts
+	return r.Failure.Facts()
 }
 
 func TestFailureDescribesElections(t *testing.T) {
@@ -166,7 +166,7 @@ func TestUnappliedEntries(t *testing.T) {
 		a := Run(t, config, scenario)
 		require.NotNil(t, a.Failure)
 		require.Equal(t, rules.CatchUpLiveness, a.Failure.Property)
-		return strings.Join(a.Failure.Facts, "\n")
+		return strings.Join(a.Failure.Facts(), "\n")
 	}
 	require.Regexp(t, `\nreplica 1 has sent or accepted the commit index \d, but applied entries only up to index 1\n`,
 		facts(0, func(c *Cluster) { c.Commit(2); c.Commit(3) }))
@@ -193,12 +193,17 @@ func TestExactLocksAreNamedFirst(t *testing.T) {
 		mu.Lock()
 		go mu.Lock()
 		time.Sleep(2 * time.Second)
-		facts := []string{"no command was applied", "replica 1 is leader"}
-		catchUp := withLocks(rules.Failure{Property: rules.CatchUpLiveness, Facts: facts})
-		require.Len(t, catchUp.Facts, 3)
-		require.Regexp(t, "^a mutex is held since Lock in ", catchUp.Facts[1])
-		require.Regexp(t, "^a mutex is held since Lock in ", withLocks(rules.Failure{Property: rules.ContractStuck, Facts: facts}).Facts[2])
-		require.Equal(t, facts, withLocks(rules.Failure{Property: rules.CommitQuorum, Facts: facts}).Facts)
+		explained := func(p rules.Property) *rules.Failure {
+			s := newCluster(configFor(raft.Implementation())).Sim
+			s.observer.Begin(func() time.Duration { return 0 })
+			f := rules.Failure{Property: p, What: []string{"what"}, Context: []string{"context"}}
+			s.submit(f, rules.Explanation{Causes: []string{"obstacle"}})
+			return s.explain(s.observer.End(nil))
+		}
+		facts := strings.Join(explained(rules.CatchUpLiveness).Facts(), "|")
+		require.Regexp(t, `^what\|a mutex is held since Lock in [^|]*\|obstacle\|context$`, facts)
+		require.Len(t, explained(rules.ContractStuck).Causes, 2)
+		require.Equal(t, []string{"obstacle"}, explained(rules.CommitQuorum).Causes)
 		mu.Unlock()
 	})
 }

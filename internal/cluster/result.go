@@ -2,7 +2,6 @@ package cluster
 
 import (
 	"fmt"
-	"slices"
 	"strings"
 	"time"
 
@@ -17,11 +16,19 @@ func (s *Sim) result(outcome bubble.Outcome) *rules.Result {
 	if f != nil {
 		s.ended.CompareAndSwap(0, int64(f.At))
 	} else if outcome.Left > 0 && !s.config.Implementation.MayLeak {
-		f = &rules.Failure{Property: rules.ContractLeak, At: outcome.At, Detail: outcome.Goroutines,
-			Facts: []string{fmt.Sprintf("%d goroutine(s) are still running %v after all replicas were killed, %s", outcome.Left, s.killGrace(), strings.Join(outcome.Facts, "; "))}}
+		what := fmt.Sprintf("%d goroutine(s) are still running %v after all replicas were killed, %s",
+			outcome.Left, s.killGrace(), strings.Join(outcome.Facts, "; "))
+		f = &rules.Failure{
+			Property: rules.ContractLeak, At: outcome.At, What: []string{what},
+			Places: outcome.Places, Detail: outcome.Goroutines,
+		}
 	}
 	r := s.observer.End(f)
-	r.Replicas, r.Abandoned, r.Virtual, r.Hints, r.Leaked = s.Size(), outcome.Abandoned(), time.Duration(s.ended.Load()), hints(), outcome.Left
+	r.Replicas, r.Virtual, r.Hints = s.Size(), time.Duration(s.ended.Load()), hints()
+	r.Abandoned, r.Leaked = outcome.Abandoned(), outcome.Left
+	if s.config.Groups > 0 {
+		r.Groups = s.config.groups
+	}
 	r.FaultsInEffect = int(s.evidence.faults.Load())
 	if why := s.evidence.notReached.Load(); why != nil {
 		r.NotReached = *why
@@ -44,7 +51,8 @@ func hints() []string {
 
 // FailureOf returns the failure of a run that did not end by itself, or nil.
 func FailureOf(o bubble.Outcome) *rules.Failure {
-	f := rules.Failure{At: o.At, Facts: o.Facts, Detail: o.Goroutines}
+	first := min(1, len(o.Facts))
+	f := rules.Failure{At: o.At, What: o.Facts[:first], Causes: o.Facts[first:], Places: o.Places, Detail: o.Goroutines}
 	switch o.End {
 	case bubble.Returned:
 		return nil
@@ -56,18 +64,4 @@ func FailureOf(o bubble.Outcome) *rules.Failure {
 		f.Property = rules.Harness
 	}
 	return &f
-}
-
-// erasedSnapshot is the cause of failures of replicas that save their state without their snapshot.
-const erasedSnapshot = "Erased Snapshot"
-
-// findErasedSnapshot names the cause of a failure if a replica lost its snapshot in a crash.
-func (s *Sim) findErasedSnapshot(f *rules.Failure) {
-	for _, n := range s.nodes {
-		if place := n.storage.lostSnapshot(); place != "" {
-			f.Cause = erasedSnapshot
-			f.Facts = slices.Insert(f.Facts, 0, fmt.Sprintf("replica %d lost its snapshot in a crash: it had saved its state with an empty snapshot in %s", n.number, place))
-			return
-		}
-	}
 }

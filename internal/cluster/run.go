@@ -91,9 +91,8 @@ func (s *Sim) inBubble(t *testing.T, run func()) *rules.Result {
 	r := s.result(bubble.Run(t, s.config.Seed, s.config.Limits, s.progress, run))
 	r.CheckHistory()
 	if r.Failure != nil {
-		s.findErasedSnapshot(r.Failure)
+		r.Failure = s.explain(r)
 	}
-	r.Explain()
 	s.checkChanges(r)
 	return r
 }
@@ -232,6 +231,9 @@ func (c *Cluster) TrailingEntries() int { return c.config.Implementation.Trailin
 // messages shows nothing, whatever the replicas say.
 func (s *Sim) checkMessages() {
 	if messages, _ := s.Traffic(); messages == 0 {
-		s.fail(rules.SharedState, "the nodes have sent no message in the whole run, so they cannot have elected a leader or copied a command", rules.SharedMemory)
+		f := s.failure(rules.SharedState,
+			"the nodes have sent no message in the whole run, so they cannot have elected a leader or copied a command")
+		f.Causes = []string{rules.SharedMemory}
+		s.failWith(f)
 	}
 }

@@ -154,7 +154,7 @@ func TestMemoryLimit(t *testing.T) {
 	})
 	require.NotNil(t, r.Failure)
 	require.Equal(t, rules.ContractMemory, r.Failure.Property)
-	require.Regexp(t, fmt.Sprintf(`^the process uses \d+ MiB of memory and has \d+ goroutines; the limit is %d MiB$`, limit), r.Failure.Facts[0])
+	require.Regexp(t, fmt.Sprintf(`^the process uses \d+ MiB of memory and has \d+ goroutines; the limit is %d MiB$`, limit), r.Failure.Facts()[0])
 	require.True(t, r.Abandoned)
 	require.Less(t, r.Virtual, time.Hour)
 	runtime.KeepAlive(ballast)

@@ -48,22 +48,6 @@ func RunService(t *testing.T, service raftiface.Service, config Config, scenario
 			n.files.Close()
 		}
 	}
-	c.explainUnanswered(r)
-	if c.Groups() > 0 {
-		r.Groups = c.config.groups
-		if r.Failure != nil {
-			r.Failure.Facts = append(r.Failure.Facts, c.describeGroups())
-		}
-	}
-	allValid := r.Rules.Sent > 0 && r.Rules.First == nil && r.Rules.Tolerated == nil && len(r.Rules.Unread) == 0
-	if f := r.Failure; f != nil && f.Cause == "" && f.Property == rules.Linearizability && allValid {
-		text := "all messages between the servers are valid. So the bug is in the service, or in what its Raft saves or applies"
-		if wrong := r.Check.Contradiction; wrong != nil {
-			last := wrong.Operations[len(wrong.Operations)-1]
-			text += c.restored(last.Replica, last.Return)
-		}
-		f.Facts = append(f.Facts, text)
-	}
 	return r
 }
 
@@ -77,7 +61,7 @@ func (c *Services) boot(in *instance) {
 		Logf: func(format string, args ...any) { c.logf(in.number, format, args...) },
 		Fail: func(err error) {
 			if !in.isDown() {
-				c.report(rules.ServerError, fmt.Sprintf("server %d: %v", in.number, err))
+				c.reportError(rules.ServerError, err, fmt.Sprintf("server %d: %v", in.number, err))
 			}
 		},
 	}
@@ -88,7 +72,8 @@ func (c *Services) boot(in *instance) {
 	var err error
 	c.callNow(in.number, "Start", func() { server, err = c.service.Start(env) })
 	if err != nil || server == nil {
-		c.fail(rules.ContractMake, fmt.Sprintf("Start of server %d (start %d) returned no server, with the error: %v", in.number, in.start, err))
+		c.failWith(c.quoting(rules.ContractMake, err,
+			fmt.Sprintf("Start of server %d (start %d) returned no server, with the error: %v", in.number, in.start, err)))
 	}
 	in.crashed, in.kill = func() {}, server.Kill
 	c.serve(in, server.Receivers()...)
@@ -187,7 +172,7 @@ func (c *Services) within(wait func(), what string) {
 				break
 			}
 		}
-		c.fail(rules.ServiceLiveness, facts...)
+		c.fail(rules.ServiceLiveness, facts[0], facts[1:]...)
 	}
 	c.stopIfFailed()
 }

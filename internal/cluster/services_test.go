@@ -114,7 +114,7 @@ func TestForgottenInSnapshot(t *testing.T) {
 			client.Get("x")
 		})
 		require.NotNil(t, r.Failure, name)
-		require.Regexp(t, want, strings.Join(r.Failure.Facts, "\n"))
+		require.Regexp(t, want, strings.Join(r.Failure.Facts(), "\n"))
 		lines := r.Lines()
 		require.Regexp(t, `^to client \d: {OK:\w+ Value:".*"} for Server.Do{Client:\d+ Number:\d+ Kind:"get" `, lines[len(lines)-1].Text)
 	}
@@ -153,6 +153,6 @@ func TestClientThatOnlyReturnsErrors(t *testing.T) {
 		r := runKV(t, 1, service, func(c *Services) { c.NewClient().Put("x", "a") })
 		require.NotNil(t, r.Failure, operation)
 		require.Equal(t, rules.ServiceLiveness, r.Failure.Property)
-		require.Contains(t, r.Failure.Facts[0], "returned an error for each "+operation+" of key x")
+		require.Contains(t, r.Failure.Facts()[0], "returned an error for each "+operation+" of key x")
 	}
 }

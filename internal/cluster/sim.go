@@ -47,6 +47,7 @@ type Sim struct {
 	stalls   stalls
 	changes  changes
 	evidence evidence
+	scene    atomic.Pointer[scene] // of the first failure, if the Sim reported it
 
 	recorder   *checker.Recorder // of the operations of clients
 	clients    clients

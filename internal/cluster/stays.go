@@ -42,8 +42,8 @@ func (c *Cluster) unexpectedElection(fact string) {
 	// A run of an hour would be an error of the harness.
 	control := min(controlFactor*at, 20*time.Minute).Round(time.Second)
 	c.Require(c.keepsLeader(control), "the leader changes also without faults")
-	c.failAt(at, rules.Progress, fact, c.firstElection,
-		fmt.Sprintf("afterwards, without faults, a leader stayed for %v", control))
+	stayed := fmt.Sprintf("afterwards, without faults, a leader stayed for %v", control)
+	c.failWith(rules.Failure{Property: rules.Progress, At: at, What: []string{fact, c.firstElection, stayed}})
 }
 
 // keepsLeader ends all faults between the voters, and reports whether they keep their leader for d.

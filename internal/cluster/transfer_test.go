@@ -51,6 +51,6 @@ func TestTransferThatFails(t *testing.T) {
 		r := Run(t, configFor(impl), scenario)
 		require.NotNil(t, r.Failure)
 		require.Equal(t, want.property, r.Failure.Property)
-		require.Equal(t, want.says, r.Failure.Facts[0])
+		require.Equal(t, want.says, r.Failure.Facts()[0])
 	}
 }

@@ -111,39 +111,42 @@ func (c *Services) checkAnswered() {
 		}
 		if c.Now()-call.begin >= answerTimeout+c.ElectionTimeout() {
 			c.unanswered.reported = &call
-			c.failAt(call.end, rules.ServiceLiveness, c.describeUnanswered(call)...)
+			c.failWith(c.failureOfCall(call))
 		}
 		c.Sleep(time.Second)
 	}
 }
 
-func (c *Services) describeUnanswered(call failedCall) []string {
-	facts := []string{fmt.Sprintf(
+func (c *Services) failureOfCall(call failedCall) rules.Failure {
+	f := rules.Failure{Property: rules.ServiceLiveness, At: call.end}
+	f.What = []string{fmt.Sprintf(
 		"server %d never answered %s of client %d, which called %s at %.6fs. "+
 			"The server was leader, and there was no fault",
 		call.server, call.what, call.client, call.method, call.begin.Seconds())}
-	if where := bubble.Inside(call.method[strings.LastIndex(call.method, ".")+1:]); where != "" {
+	if where := bubble.Inside(call.method[strings.LastIndex(call.method, ".")+1:]); where.Text != "" {
 		waited := (c.Now() - call.begin).Round(time.Second)
-		facts = append(facts, fmt.Sprintf("%v later, a handler is still in state %s", waited, where))
+		f.What = append(f.What, fmt.Sprintf("%v later, a handler is still in state %s", waited, where.Text))
+		f.Places = where.Places
 	}
-	return append(facts,
-		fmt.Sprintf("the network ended the call after %.0fs. Without this limit, the client would wait for ever",
-			(call.end-call.begin).Seconds()),
-		"a frequent cause: the command is applied before the handler begins to wait for it")
+	f.Causes = []string{"a frequent cause: the command is applied before the handler begins to wait for it"}
+	f.Context = []string{fmt.Sprintf(
+		"the network ended the call after %.0fs. Without this limit, the client would wait for ever",
+		(call.end - call.begin).Seconds())}
+	return f
 }
 
-// explainUnanswered adds the delay of a lock to the failure of a call, if the server had one right after the delivery.
-func (c *Services) explainUnanswered(r *rules.Result) {
+// explainUnanswered names the delay of a lock right after the delivery of a call that failed the run.
+func (c *Services) explainUnanswered(r *rules.Result) rules.Explanation {
 	call := c.unanswered.reported
-	if call == nil || r.Failure == nil || r.Failure.Property != rules.ServiceLiveness {
-		return
+	if call == nil || r.Failure.Property != rules.ServiceLiveness {
+		return rules.Explanation{}
 	}
 	for _, e := range r.Delays() {
 		since := e.At - call.delivered // the event is at the end of the delay
 		if e.From == call.server && since > 0 && since <= c.stalls.short()+time.Millisecond {
-			fact := fmt.Sprintf("just after the request arrived, a goroutine of server %d %s", call.server, e.Text)
-			r.Failure.Facts = slices.Insert(r.Failure.Facts, 1, fact)
-			return
+			cause := fmt.Sprintf("just after the request arrived, a goroutine of server %d %s", call.server, e.Text)
+			return rules.Explanation{Causes: []string{cause}}
 		}
 	}
+	return rules.Explanation{}
 }

@@ -73,7 +73,7 @@ func TestLeaderThatNeverAnswers(t *testing.T) {
 		require.NotNil(t, r.Failure)
 		require.Equal(t, rules.ServiceLiveness, r.Failure.Property)
 		require.Regexp(t, `^server \d never answered get\("?x"?\) of client 1, which called Server.Do at .* no fault$`,
-			r.Failure.Facts[0])
+			r.Failure.Facts()[0])
 		require.Less(t, r.Failure.At, 10*time.Second, "the failure has the time of the call")
 	}
 }
@@ -162,6 +162,6 @@ func TestClientThatRetriesWithoutAPause(t *testing.T) {
 	})
 	require.NotNil(t, r.Failure)
 	require.Regexp(t, `server \d gave the reply {OK:false Value:""} \d+ times in a row. .* without a pause`,
-		strings.Join(r.Failure.Facts, "\n"))
+		strings.Join(r.Failure.Facts(), "\n"))
 	require.Less(t, len(r.Lines()), 4000, "each line is a request")
 }

@@ -143,7 +143,7 @@ func TestUnsavedVoteThatIsANumber(t *testing.T) {
 	f := runWith(t, dialect[string]{"RequestVote", "AppendEntries"}, false).Failure
 	require.NotNil(t, f)
 	require.Equal(t, rules.PersistBeforeReply, f.Property)
-	require.Contains(t, f.Facts[0], "votes for replica")
+	require.Contains(t, f.Facts()[0], "votes for replica")
 	require.Contains(t, f.String(), "VoteGranted with 1 for true and 0 for false")
 	require.Contains(t, f.String(), "Translate")
 }

@@ -71,7 +71,7 @@ func (s *test) reasonToSkip() (reason string, lacking []string) {
 
 // isKnown reports whether a failure is a known issue.
 func (s *test) isKnown(k raftiface.KnownIssue, f *rules.Failure) bool {
-	return k.Matches(s.fullName(), string(f.Property), f.Facts)
+	return f.IsKnown(k, s.fullName())
 }
 
 // reasonToIgnore returns why a failure does not count, "" if it does.

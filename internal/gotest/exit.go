@@ -4,13 +4,13 @@ import (
 	"errors"
 	"fmt"
 	"os/exec"
+	"path"
 	"regexp"
 	"strings"
 
 	"github.com/raftcheck/raftcheck/internal/bubble"
 	"github.com/raftcheck/raftcheck/internal/cluster"
 	"github.com/raftcheck/raftcheck/internal/process"
-	"github.com/raftcheck/raftcheck/internal/results"
 	"github.com/raftcheck/raftcheck/internal/rules"
 )
 
@@ -34,14 +34,13 @@ func (e exit) failure() *rules.Failure {
 	if all := crashLine.FindAllStringIndex(e.output, -1); len(all) > 0 {
 		crash, stack, _ = strings.Cut(e.output[all[len(all)-1][0]:], "\n\n")
 	}
-	in := ""
-	if place := bubble.Place(stack); place != "" {
-		in = "\n  in " + place
+	in, place := "", bubble.Place(stack)
+	if place.Text != "" {
+		in = "\n  in " + place.Text
 	}
-	last, before := "it printed nothing", ""
-	if output := process.LastLines(e.output); output != "" {
+	output, last := process.LastLines(e.output), "it printed nothing"
+	if output != "" {
 		last = "its last output:\n  " + strings.ReplaceAll(output, "\n", "\n  ")
-		before = fmt.Sprintf("%s%q", results.AfterPrinting, output[strings.LastIndex(output, "\n")+1:])
 	}
 	f := &rules.Failure{Property: rules.NoExit}
 	var ended *exec.ExitError
@@ -49,23 +48,26 @@ func (e exit) failure() *rules.Failure {
 	switch {
 	case errors.Is(e.err, errSilent):
 		f.Property = rules.ContractStuck
-		f.Facts = []string{e.err.Error() + "; raftcheck killed it", last}
+		f.What, f.Context = []string{e.err.Error() + "; raftcheck killed it"}, []string{last}
 	case errors.As(e.err, &ended) && process.WasKilled(ended.ProcessState):
-		f.External, f.Facts = true, []string{process.ErrKilled.Error(), last}
+		f.External, f.What, f.Context = true, []string{process.ErrKilled.Error()}, []string{last}
 	case outOfMemory.MatchString(crash):
-		f.External, f.Facts = true, []string{"the machine ran out of memory: " + crash + in}
-	case strings.Contains(crash, "unexpected call to os.Exit(0) during test"):
-		f.Facts = []string{"the implementation ended the process with os.Exit(0)" + in}
+		f.External, f.What, f.Places = true, []string{"the machine ran out of memory: " + crash + in}, place.Places
+	case strings.Contains(crash, "unexpected call to os.Exit(0) during test"): // the words of package os
+		f.What, f.Places = []string{"the implementation ended the process with os.Exit(0)" + in}, place.Places
 	case gaveUp:
 		f = cluster.FailureOf(outcome)
 	case strings.Contains(e.output, raceWarning):
-		f.Property = rules.NoRace
-		f.Facts = racingAccesses(e.output)
+		f = failureOfRace(e.output)
 	case crash != "":
-		f.Property = rules.NoPanic
-		f.Facts = []string{"the process crashed with a " + crash + in}
+		f.Property, f.Quote, f.Places = rules.NoPanic, crash, bubble.Culprit(stack)
+		f.What = []string{"the process crashed with a " + crash + in}
 	default:
-		f.Facts = []string{fmt.Sprintf("the implementation ended the process (%v), for example with os.Exit or log.Fatal%s", e.err, before), last}
+		what := fmt.Sprintf("the implementation ended the process (%v), for example with os.Exit or log.Fatal", e.err)
+		if f.Quote = output[strings.LastIndex(output, "\n")+1:]; f.Quote != "" {
+			what += fmt.Sprintf(", after it printed %q", f.Quote)
+		}
+		f.What, f.Context = []string{what}, []string{last}
 	}
 	f.Detail = e.output
 	return f
@@ -77,11 +79,15 @@ const raceWarning = "WARNING: DATA RACE"
 // raceAccess matches an access in such a report: its kind, the function, and the line.
 var raceAccess = regexp.MustCompile(`(?m)^ *([A-Z].*) at 0x\w+ by .*:\n\s+(\S+)\(\)\n\s+(\S.*) \+0x`)
 
-// racingAccesses returns the two accesses of the first race.
-func racingAccesses(output string) (facts []string) {
+// failureOfRace returns the two accesses of the first race, and blames the first one.
+func failureOfRace(output string) *rules.Failure {
+	f := &rules.Failure{Property: rules.NoRace}
 	_, output, _ = strings.Cut(output, raceWarning)
-	for _, m := range raceAccess.FindAllStringSubmatch(output, 2) {
-		facts = append(facts, fmt.Sprintf("%s in %s (%s)", m[1], m[2], m[3]))
+	for i, m := range raceAccess.FindAllStringSubmatch(output, 2) {
+		f.What = append(f.What, fmt.Sprintf("%s in %s (%s)", m[1], m[2], m[3]))
+		if i == 0 {
+			f.Places = []string{fmt.Sprintf("%s (%s)", m[2], path.Base(m[3]))}
+		}
 	}
-	return facts
+	return f
 }

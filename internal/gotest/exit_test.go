@@ -44,6 +44,6 @@ Goroutine 163 (running) created at:
 	require.Equal(t, []string{
 		"Write in 6.5840/raft.(*Raft).campaign (/home/a student/raft/raft.go:160)",
 		"Previous read in 6.5840/raft.(*Raft).GetState (/home/a student/raft/raft.go:110)",
-	}, f.Facts)
+	}, f.Facts())
 	require.Contains(t, f.Detail, "time.goFunc")
 }

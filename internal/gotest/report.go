@@ -124,7 +124,7 @@ func describeMessages(c rules.Checker, f *rules.Failure) string {
 		if len(c.First.Against) == 0 {
 			text = "  first invalid message:\n"
 		}
-		if !slices.Contains(f.Facts, c.First.Facts[0]) {
+		if !slices.Contains(f.Facts(), c.First.Facts[0]) {
 			text = fmt.Sprintf("  first invalid message: %s\n    %s\n", c.First.Breaks(), strings.Join(c.First.Facts, "\n    "))
 		}
 		for _, event := range append(c.First.Against, c.First.Event) {

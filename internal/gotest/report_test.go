@@ -79,7 +79,7 @@ func TestReport(t *testing.T) {
 }
 
 func TestDescribeMessages(t *testing.T) {
-	other := &rules.Failure{Property: rules.OneVote, Facts: []string{"replica 2 votes twice"}}
+	other := &rules.Failure{Property: rules.OneVote, What: []string{"replica 2 votes twice"}}
 	require.Empty(t, describeMessages(rules.Checker{}, other))
 	require.Equal(t, "  messages:  9 of 9 could be read, all valid\n",
 		describeMessages(rules.Checker{Read: 9, Sent: 9}, other))
@@ -97,7 +97,7 @@ func TestDescribeMessages(t *testing.T) {
 `, describeMessages(rules.Checker{Read: 1, Sent: 100, First: step}, other))
 	require.Equal(t, `  first invalid message:
         0.000000s  send     1→2  Vote (0 bytes, 0000000000000000)  {Granted:true}
-`, describeMessages(rules.Checker{Read: 1, Sent: 100, First: step}, &rules.Failure{Property: rules.OneVote, Facts: step.Facts}), "the failure has the facts")
+`, describeMessages(rules.Checker{Read: 1, Sent: 100, First: step}, &rules.Failure{Property: rules.OneVote, What: step.Facts}), "the failure has the facts")
 }
 
 func TestWithoutMiddle(t *testing.T) {

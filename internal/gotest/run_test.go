@@ -49,11 +49,11 @@ func TestChild(t *testing.T) {
 	impl.Efficient, impl.WallTimeout = !*wastefulFlag, *timeoutFlag
 	ResultsOnly = *resultsOnlyFlag
 	impl.Known = []raftiface.KnownIssue{
-		{Scenario: "child/KnownFails", Property: "Claim", Facts: "^two is", Reason: "it counts wrong", Address: "https://example.com/1"},
+		{Scenario: "child/KnownFails", Property: "Claim", Reason: "it counts wrong", Address: "https://example.com/1"},
 		{Scenario: "child/KnownPasses", Property: "Claim", Reason: "it counted wrong once"},
 		{Scenario: "child/KnownRare", Property: "Claim", Reason: "it counts wrong at times", Rare: true},
-		{Scenario: "child/KnownOther", Property: "Claim", Facts: "^three is", Reason: "it counts three wrong", Rare: true},
-		{Scenario: "child/KnownMostly", Property: "Claim", Facts: "^seed [1-9] ", Reason: "it counts to ten only"},
+		{Scenario: "child/KnownOther", Property: "Claim", Quote: "two is", Reason: "it counts three wrong", Rare: true},
+		{Scenario: "child/KnownMostly", Property: "Claim", Reason: "it counts to ten only"},
 	}
 	named := func(name string, steps func(c *cluster.Cluster)) scenario.Scenario {
 		return scenario.Scenario{Name: name, Claim: "Two is two.", Paper: "§0", Replicas: 3, Run: steps}
@@ -78,7 +78,10 @@ func TestChild(t *testing.T) {
 		named("KnownPasses", passes),
 		named("KnownRare", passes),
 		named("KnownOther", fails),
-		named("KnownMostly", func(c *cluster.Cluster) { c.Check(false, "seed %d is wrong", c.Seed()) }),
+		named("KnownMostly", func(c *cluster.Cluster) {
+			c.CheckProgress(c.Seed() < 10, "seed %d is too large", c.Seed())
+			c.Check(false, "seed %d is wrong", c.Seed())
+		}),
 		four,
 		named("OtherTrace", func(c *cluster.Cluster) {
 			c.Commit(3)

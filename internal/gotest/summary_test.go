@@ -10,14 +10,14 @@ import (
 )
 
 func TestSummaryStopsIfAllRunsFailAlike(t *testing.T) {
-	failed := func(p rules.Property, facts ...string) results.Run {
-		f := &rules.Failure{Property: p, Facts: facts}
+	failed := func(p rules.Property, places ...string) results.Run {
+		f := &rules.Failure{Property: p, Places: places}
 		return results.Run{Failure: f, Signature: results.SignatureOf(f, "")}
 	}
-	spins := failed(rules.ContractStuck, "virtual time has not advanced for 8s", "a goroutine runs in an endless loop, in raft.loop (raft.go:20)")
-	later := failed(rules.ContractStuck, "virtual time has not advanced for 9s", "a goroutine runs in an endless loop, in raft.loop (raft.go:21)")
-	other := failed(rules.ContractStuck, "virtual time has not advanced for 8s", "a goroutine runs in an endless loop, in raft.tick (raft.go:20)")
-	claim := failed(rules.Claim, "it is wrong")
+	spins := failed(rules.ContractStuck, "a/raft.loop (raft.go)")
+	later := failed(rules.ContractStuck, "a/raft.loop (raft.go)")
+	other := failed(rules.ContractStuck, "a/raft.tick (raft.go)")
+	claim := failed(rules.Claim)
 	known := spins
 	known.Known = "why"
 	for name, c := range map[string]struct {
@@ -43,7 +43,7 @@ func TestSummaryStopsIfAllRunsFailAlike(t *testing.T) {
 
 func TestRulesThatManyScenariosBreakAreIgnored(t *testing.T) {
 	breaks := func(scenario string, seed uint64) results.Run {
-		return results.Run{Scenario: scenario, Seed: seed, Failure: &rules.Failure{Property: rules.OneVote, Facts: []string{"x"}}}
+		return results.Run{Scenario: scenario, Seed: seed, Failure: &rules.Failure{Property: rules.OneVote, What: []string{"x"}}}
 	}
 	all := newSummary()
 	for _, r := range []results.Run{breaks("A", 1), breaks("A", 2), breaks("A", 3), breaks("B", 1)} {

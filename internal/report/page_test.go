@@ -36,7 +36,7 @@ func pageOf(t *testing.T, r results.Results, files ...runfile.File) string {
 		require.NoError(t, f.Write(file))
 		require.NoError(t, file.Close())
 		r.Runs = append(r.Runs, results.Run{Suite: f.Suite, Scenario: f.Scenario, Signature: fmt.Sprint(f.Scenario, i), Replay: f.Replay,
-			Report: filepath.Join(at, "report.md"), Failure: &rules.Failure{Property: rules.OneVote, Facts: []string{f.Scenario}}})
+			Report: filepath.Join(at, "report.md"), Failure: &rules.Failure{Property: rules.OneVote, What: []string{f.Scenario}}})
 	}
 	page := filepath.Join(dir, "new", results.PageName)
 	require.NoError(t, Write(page, &r))

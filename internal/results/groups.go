@@ -50,7 +50,8 @@ func (r *Results) Groups() (all []Group) {
 	for i, g := range all {
 		failure := g.Runs[0].Failure
 		all[i].Claim = failure.Property.Claim()
-		for _, fact := range failure.Facts[:min(len(failure.Facts), 3)] {
+		facts := failure.Facts()
+		for _, fact := range facts[:min(len(facts), 3)] {
 			all[i].Facts = append(all[i].Facts, firstLines(fact, 6))
 		}
 	}

@@ -16,7 +16,7 @@ import (
 func run(scenario string, seed uint64, violated rules.Property) Line {
 	r := &Run{Suite: "election", Scenario: scenario, Seed: seed, Replicas: 3, Virtual: 2 * time.Second, Messages: 10, Events: 100 * int(seed)}
 	if violated != "" {
-		r.Failure = &rules.Failure{Property: violated, Facts: []string{"two is three"}, Detail: "goroutines"}
+		r.Failure = &rules.Failure{Property: violated, What: []string{"two is three"}, Detail: "goroutines"}
 		r.Signature, r.Replay = string(violated), "go test -run "+scenario
 	}
 	return Line{Run: r}
@@ -43,7 +43,7 @@ func TestVerdict(t *testing.T) {
 	killed := run("A", 2, rules.NoExit)
 	killed.Run.Failure.External = true
 	complains := run("A", 2, rules.NoPanic)
-	complains.Run.Failure.Facts = []string{"replica 1 panicked: out of memory (signal: killed)"}
+	complains.Run.Failure.What = []string{"replica 1 panicked: out of memory (signal: killed)"}
 	notReached := run("B", 1, "")
 	notReached.Run.NotReached = "no second leader"
 	costly := run("A", 3, rules.Efficiency)

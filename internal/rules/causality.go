@@ -118,6 +118,6 @@ func (o *Observer) CheckRead(client int, key, value string) {
 			client, w.value, writer-c.replicas))
 	}
 	if unknown != "" {
-		o.fail(Failure{Property: SharedState, At: o.now(), Facts: []string{unknown, SharedMemory}})
+		o.fail(Failure{Property: SharedState, At: o.now(), What: []string{unknown}, Causes: []string{SharedMemory}})
 	}
 }

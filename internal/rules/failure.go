@@ -1,33 +1,96 @@
 package rules
 
 import (
+	"cmp"
 	"fmt"
+	"regexp"
+	"slices"
 	"strings"
 	"time"
+
+	"github.com/raftcheck/raftcheck/raftiface"
 )
 
-// Failure is why a run failed.
+// Failure is why a run failed. People read its facts in a fixed order: what happened, the likely causes, and the
+// context. Each fact has one line or a few. Code reads only the other fields, so every sentence can change.
 type Failure struct {
 	// Property is what was violated.
 	Property Property
 	// At is the virtual time at which the failure was noticed, or 0 if it is unknown.
 	At time.Duration
-	// Cause names a bug that probably led to the failure, or is "". It is a message rule if a
-	// message broke that rule before, and the run ignored it.
-	Cause string `json:",omitempty"`
-	// External means that the machine ended the run, for example for lack of memory. The implementation may be correct.
-	External bool `json:",omitempty"`
-	// Facts are the observations that contradict each other. Each has one line or a few.
-	Facts []string
+
+	// What has the observations that violate the property.
+	What []string
+	// Causes has the likely causes, the most likely first.
+	Causes []string `json:",omitempty"`
+	// Context has the state of the cluster, and whatever else helps to understand the failure.
+	Context []string `json:",omitempty"`
 	// Detail is a long text: goroutines or a stack.
 	Detail string `json:",omitempty"`
+
+	// Bug names the bug that probably led to the failure, or is "". It is a message rule if a
+	// message broke that rule before, and the run ignored it.
+	Bug string `json:",omitempty"`
+	// Places has the function in which the implementation panicked or hangs, and perhaps its caller. An example is
+	// "example.com/raft.(*Raft).tick (raft.go:12)".
+	Places []string `json:",omitempty"`
+	// Quote has words of the implementation: the value of a panic, an error, or the last line before an exit.
+	Quote string `json:",omitempty"`
+	// Kinds has the kinds of those Causes that a known issue can name.
+	Kinds []raftiface.FactKind `json:",omitempty"`
+	// External means that the machine ended the run, for example for lack of memory. The implementation may be correct.
+	External bool `json:",omitempty"`
+}
+
+// An Explanation is what one explainer knows about a failure. Its fields are those of [Failure], and all are optional.
+type Explanation struct {
+	Causes, Context []string
+	Bug             string
+	Places          []string
+	Kinds           []raftiface.FactKind
+}
+
+// Explained returns the failure with these explanations in place of its own. The facts stay in the order of the
+// explanations. The first Bug and the first Places count.
+func (f Failure) Explained(all ...Explanation) *Failure {
+	f.Causes, f.Context, f.Bug, f.Places, f.Kinds = nil, nil, "", nil, nil
+	for _, e := range all {
+		f.Causes = append(f.Causes, e.Causes...)
+		f.Context = append(f.Context, e.Context...)
+		f.Kinds = append(f.Kinds, e.Kinds...)
+		f.Bug = cmp.Or(f.Bug, e.Bug)
+		if len(f.Places) == 0 {
+			f.Places = e.Places
+		}
+	}
+	return &f
+}
+
+// Explanation returns the explanation that the failure has.
+func (f Failure) Explanation() Explanation {
+	return Explanation{Causes: f.Causes, Context: f.Context, Bug: f.Bug, Places: f.Places, Kinds: f.Kinds}
+}
+
+// Facts returns all facts in the order in which people read them.
+func (f Failure) Facts() []string { return slices.Concat(f.What, f.Causes, f.Context) }
+
+// IsKnown reports whether the failure is an instance of a valid known issue. The scenario has its full name.
+func (f Failure) IsKnown(k raftiface.KnownIssue, scenario string) bool {
+	switch {
+	case k.Scenario != "" && k.Scenario != scenario, k.Property != string(f.Property):
+		return false
+	case k.Fact != "" && !slices.Contains(f.Kinds, k.Fact):
+		return false
+	}
+	quote := regexp.MustCompile(k.Quote) // an empty one matches everything
+	return quote.MatchString(f.Quote) || len(f.Places) > 0 && quote.MatchString(f.Places[0])
 }
 
 // String returns the failure as a few lines of text.
 func (f Failure) String() string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "%s: %s", Headline(f.Property, f.At), f.Property.Claim())
-	for _, fact := range f.Facts {
+	for _, fact := range f.Facts() {
 		fmt.Fprintf(&b, "\n    %s", strings.ReplaceAll(fact, "\n", "\n    "))
 	}
 	return b.String()

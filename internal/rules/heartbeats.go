@@ -41,7 +41,7 @@ func (o *Observer) CheckHeartbeats(replica int, heartbeat time.Duration, isDelay
 		if led > 0 {
 			facts = append(facts, fmt.Sprintf("it sent heartbeats as leader of term %d. Probably their timer or goroutine ended with that term, and did not start again", led))
 		}
-		o.fail(Failure{Property: Heartbeats, At: now, Facts: facts})
+		o.fail(Failure{Property: Heartbeats, At: now, What: facts[:1], Causes: facts[1:]})
 	}
 	switch {
 	case !shown.Leader:

@@ -72,7 +72,7 @@ func (o *Observer) Add(e trace.Event) {
 		o.fail(o.explain(v))
 	}
 	if fact := o.causality.explain(e); fact != "" {
-		o.fail(Failure{Property: SharedState, At: e.At, Facts: []string{fact, SharedMemory}})
+		o.fail(Failure{Property: SharedState, At: e.At, What: []string{fact}, Causes: []string{SharedMemory}})
 	}
 }
 
@@ -92,10 +92,10 @@ func (o *Observer) check(events []trace.Event) {
 			continue // not a message of a Raft
 		}
 		if wrong := o.checker.wrongMembers(e); wrong != "" {
-			o.fail(Failure{Property: ContractApplyMsg, At: e.At, Facts: []string{wrong}})
+			o.fail(Failure{Property: ContractApplyMsg, At: e.At, What: []string{wrong}})
 		}
 		if invalid := o.checker.Check(e); invalid != nil {
-			o.fail(Failure{Property: invalid.Rule, At: e.At, Facts: invalid.Facts})
+			o.fail(Failure{Property: invalid.Rule, At: e.At, What: invalid.Facts[:1], Causes: invalid.Facts[1:]})
 		}
 	}
 }
@@ -104,34 +104,37 @@ func (o *Observer) check(events []trace.Event) {
 func (o *Observer) explain(v *Violation) Failure {
 	f := Failure{Property: v.Property, At: v.At}
 	for _, fact := range v.Facts {
-		f.Facts = append(f.Facts, fact.String())
+		f.What = append(f.What, fact.String())
 	}
 	if v.Property == ElectionSafety {
 		o.check(o.log.CloseBefore(o.now()))
 		for _, fact := range v.Facts {
 			if cause := o.checker.lateVoteOf(fact.Replica); cause != "" {
-				f.Facts = append(f.Facts, cause)
+				f.Causes = append(f.Causes, cause)
 			}
 		}
 	}
 	return f
 }
 
-// Fail records a failure that the events do not show.
-func (o *Observer) Fail(f Failure) {
+// Fail records a failure that the events do not show. It returns the failure that the result will have, or nil if
+// another one came first.
+func (o *Observer) Fail(f Failure) (first *Failure) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	o.fail(f)
+	return o.fail(f)
 }
 
 // fail records the first failure. Invalid messages of earlier instants come first.
-func (o *Observer) fail(f Failure) {
+func (o *Observer) fail(f Failure) (first *Failure) {
 	o.check(o.log.CloseBefore(o.now()))
-	if o.failure == nil && !o.over.Load() {
-		o.failure = &f
-		o.failed.Store(true)
-		close(o.stopped)
+	if o.failure != nil || o.over.Load() {
+		return nil
 	}
+	o.failure = &f
+	o.failed.Store(true)
+	close(o.stopped)
+	return o.failure
 }
 
 // IsOver reports whether there was a failure, or the run has ended.

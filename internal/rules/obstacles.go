@@ -122,7 +122,7 @@ type Conditions struct {
 }
 
 // Obstacles returns the likely reasons why a cluster makes no progress, as far as the events show them.
-func (c *Checker) Obstacles(now Conditions) (facts []string) {
+func (c *Checker) Obstacles(now Conditions) (e Explanation) {
 	for i, m := range c.models {
 		voters := m.members.at(0).Voters
 		if i > 0 && m == c.models[i-1] || c.safety == nil && len(voters) == 1 { // a single server needs no Raft
@@ -134,13 +134,14 @@ func (c *Checker) Obstacles(now Conditions) (facts []string) {
 		for other := range o.Connected {
 			o.Connected[other] = o.Connected[other] && c.models[other] == m
 		}
-		facts = append(facts, o.find()...)
+		o.find()
+		e.Causes, e.Kinds = append(e.Causes, o.facts...), append(e.Kinds, o.kinds...)
 	}
-	return facts
+	return e
 }
 
-// find returns the reasons for one cluster.
-func (o *obstacles) find() []string {
+// find collects the reasons for one cluster.
+func (o *obstacles) find() {
 	o.findIgnored()
 	o.findRejected()
 	o.findNotCommitted()
@@ -152,7 +153,6 @@ func (o *obstacles) find() []string {
 	if readable && !o.votesUnread && !slices.ContainsFunc(o.current.Members(), o.leads) {
 		o.findElections()
 	}
-	return o.facts
 }
 
 // obstacles collects the reasons.
@@ -162,6 +162,7 @@ type obstacles struct {
 	safety  *safety              // or nil
 	current raftiface.Membership // the latest configuration that any replica has applied
 	facts   []string
+	kinds   []raftiface.FactKind // of the facts that have one
 
 	votesUnread bool // then the model lacks votes that a candidate received
 }
@@ -169,6 +170,9 @@ type obstacles struct {
 func (o *obstacles) add(format string, args ...any) {
 	o.facts = append(o.facts, fmt.Sprintf(format, args...))
 }
+
+// mark records that a fact of a kind was found.
+func (o *obstacles) mark(kind raftiface.FactKind) { o.kinds = append(o.kinds, kind) }
 
 // leads reports whether a replica is connected and leader.
 func (o *obstacles) leads(replica int) bool {
@@ -206,6 +210,7 @@ func (o *obstacles) findIgnored() {
 			n, older, later := o.replicas[by].pairs[from].ignored, o.shown[from].Term, o.shown[by].Term
 			if o.current.Votes(from) && o.Connected[from] && o.Connected[by] && n >= manyIgnored && older < later {
 				o.add("replica %d, in term %d, did not reply to the last %d messages of replica %d, which have an older term", by, later, n, from)
+				o.mark(raftiface.FactIgnoresOlderTerm)
 			}
 		}
 	}
@@ -237,6 +242,10 @@ func (o *obstacles) findRejected() {
 			}
 			if r.snapshots > 0 {
 				fact += fmt.Sprintf(". It has received %d snapshots meanwhile, the last one up to index %d", r.snapshots, r.snapshot)
+				o.mark(raftiface.FactRejectsAfterSnapshot)
+			}
+			if r.prev.Index == 0 {
+				o.mark(raftiface.FactRejectsFirstEntry)
 			}
 			o.facts = append(o.facts, fact)
 			if cause := r.describe(by, o.applied(by), o.termOf(r.prev.Index)); cause != "" {
@@ -316,38 +325,48 @@ func (o *obstacles) findElections() {
 		}
 	}
 	for _, i := range o.current.Members() {
-		if !o.Connected[i] || !o.current.Votes(i) {
-			continue
+		if o.Connected[i] && o.current.Votes(i) {
+			o.findElection(i)
 		}
-		fact := o.describeElection(i)
-		if r := o.replicas[i]; r.elections[0].term == 0 && r.preVotes {
-			fact += ", but has sent pre-votes"
-		}
-		if applied := o.members.at(o.applied(i)); !applied.Equal(o.current) {
-			fact += fmt.Sprintf("; the members are %v, but the last configuration that it applied is %v", o.current, applied)
-		}
-		o.facts = append(o.facts, fact)
 	}
 }
 
-// describeElection describes the last election that a replica started. It ignores an election that
-// has just begun, because more replies may arrive.
-func (o *obstacles) describeElection(candidate int) (fact string) {
-	latest := o.replicas[candidate].elections
-	e := latest[0]
+// findElection describes the last election that a voter started. It ignores an election that has just begun, because
+// more replies may arrive.
+func (o *obstacles) findElection(voter int) {
+	r := o.replicas[voter]
+	e := r.elections[0]
 	if e.at > o.Now-o.Heartbeat {
-		e = latest[1]
+		e = r.elections[1]
 	}
-	granted, refused := slices.Sorted(slices.Values(o.replicas[candidate].votesFor[e.term])), slices.Sorted(slices.Values(e.refused))
-	switch {
-	case e.term == 0:
-		return fmt.Sprintf("replica %d has never requested votes", candidate)
-	case o.Now-e.at > o.ElectionTimeout:
-		return fmt.Sprintf("replica %d has not requested votes since %.6fs", candidate, e.at.Seconds())
+	applied := o.members.at(o.applied(voter))
+	isOutdated := !applied.Equal(o.current)
+	var fact string
+	if e.term == 0 || o.Now-e.at > o.ElectionTimeout {
+		fact = fmt.Sprintf("replica %d has not requested votes since %.6fs", voter, e.at.Seconds())
+		if e.term == 0 {
+			fact = fmt.Sprintf("replica %d has never requested votes", voter)
+		}
+		o.mark(raftiface.FactRequestsNoVotes)
+		if isOutdated {
+			o.mark(raftiface.FactWaitsInOldConfiguration)
+		}
+	} else {
+		granted, refused := slices.Sorted(slices.Values(r.votesFor[e.term])), slices.Sorted(slices.Values(e.refused))
+		fact = fmt.Sprintf("replica %d last started an election at %.6fs, in term %d: votes from %v, rejected by %v",
+			voter, e.at.Seconds(), e.term, granted, refused)
+		if former := slices.DeleteFunc(refused, o.current.Votes); len(former) > 0 {
+			fact += fmt.Sprintf("; %v are not voters anymore", former)
+			if isOutdated {
+				o.mark(raftiface.FactAsksFormerVoters)
+			}
+		}
 	}
-	fact = fmt.Sprintf("replica %d last started an election at %.6fs, in term %d: votes from %v, rejected by %v", candidate, e.at.Seconds(), e.term, granted, refused)
-	if former := slices.DeleteFunc(slices.Clone(refused), o.current.Votes); len(former) > 0 {
-		fact += fmt.Sprintf("; %v are not voters anymore", former)
+	if r.elections[0].term == 0 && r.preVotes {
+		fact += ", but has sent pre-votes"
 	}
-	return fact
+	if isOutdated {
+		fact += fmt.Sprintf("; the members are %v, but the last configuration that it applied is %v", o.current, applied)
+	}
+	o.facts = append(o.facts, fact)
 }

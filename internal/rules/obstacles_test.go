@@ -1,6 +1,7 @@
 package rules
 
 import (
+	"slices"
 	"testing"
 	"time"
 
@@ -162,7 +163,60 @@ func TestObstaclesOfFollower(t *testing.T) {
 			require.Nil(t, l.checker.checkNow(e))
 		}
 		c.messages(l)
-		facts := append([]string{""}, l.checker.Obstacles(Conditions{Now: time.Second, Connected: []bool{true, true}, ElectionTimeout: time.Minute})...)
+		facts := append([]string{""}, l.checker.Obstacles(Conditions{Now: time.Second, Connected: []bool{true, true}, ElectionTimeout: time.Minute}).Causes...)
 		require.Regexp(t, c.want, facts[len(facts)-1], c.name)
+	}
+}
+
+// TestKindsOfObstacles has replicas 0 and 1, and a third one that is not connected.
+func TestKindsOfObstacles(t *testing.T) {
+	const now = time.Minute
+	reject := func(l messageLog, r rejection) {
+		l.checker.checkNow(trace.Event{Kind: trace.Shown, From: 0, Term: 5, Leader: true})
+		r.entries = manyRejected
+		l.replicas[1].pairs[0].rejected = r
+	}
+	elect := func(l messageLog, at time.Duration, refused ...int) {
+		for _, r := range l.replicas {
+			r.elections[0] = election{at: at, term: 5, refused: refused}
+		}
+	}
+	removeThird := func(l messageLog) {
+		two := raftiface.AllVoters(2)
+		l.checker.Check(trace.Event{Kind: trace.Configured, From: 2, Index: 1, Members: &two})
+	}
+	type kinds = []raftiface.FactKind
+	for name, c := range map[string]struct {
+		arrange func(messageLog)
+		want    kinds
+	}{
+		"ignored messages": {func(l messageLog) {
+			l.checker.checkNow(trace.Event{Kind: trace.Shown, From: 1, Term: 6})
+			l.replicas[1].pairs[0].ignored = manyIgnored
+		}, kinds{raftiface.FactIgnoresOlderTerm}},
+		"rejections": {func(l messageLog) { reject(l, rejection{prev: Entry{Index: 3}}) }, nil},
+		"rejections and snapshots": {
+			func(l messageLog) { reject(l, rejection{prev: Entry{Index: 3}, snapshots: 1}) },
+			kinds{raftiface.FactRejectsAfterSnapshot},
+		},
+		"rejections of the first entry": {
+			func(l messageLog) { reject(l, rejection{}) }, kinds{raftiface.FactRejectsFirstEntry},
+		},
+		"recent elections": {func(l messageLog) { elect(l, now, 2) }, nil},
+		"old elections":    {func(l messageLog) { elect(l, 0) }, kinds{raftiface.FactRequestsNoVotes}},
+		"old elections and an old configuration": {
+			func(l messageLog) { elect(l, 0); removeThird(l) },
+			kinds{raftiface.FactRequestsNoVotes, raftiface.FactWaitsInOldConfiguration},
+		},
+		"a voter rejects": {func(l messageLog) { elect(l, now, 1); removeThird(l) }, nil},
+		"a former voter rejects": {
+			func(l messageLog) { elect(l, now, 2); removeThird(l) }, kinds{raftiface.FactAsksFormerVoters},
+		},
+	} {
+		l := newMessageLog(3)
+		c.arrange(l)
+		e := l.checker.Obstacles(Conditions{Now: now, Connected: []bool{true, true, false}, ElectionTimeout: time.Second})
+		require.NotEmpty(t, e.Causes, name)
+		require.Equal(t, c.want, slices.Compact(slices.Sorted(slices.Values(e.Kinds))), name)
 	}
 }

@@ -1,11 +1,9 @@
 package rules
 
 import (
-	"cmp"
 	"fmt"
 	"runtime/debug"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/raftcheck/raftcheck/checker"
@@ -81,7 +79,7 @@ func (r *Result) checkWith(check func(checker.History, time.Duration) checker.Re
 	defer func() {
 		if v := recover(); v != nil {
 			fact := fmt.Sprint("the check of the history panicked: ", v)
-			r.Failure = &Failure{Property: Harness, At: r.Virtual, Facts: []string{fact}, Detail: string(debug.Stack())}
+			r.Failure = &Failure{Property: Harness, At: r.Virtual, What: []string{fact}, Detail: string(debug.Stack())}
 		}
 	}()
 	r.Check = check(r.History, checker.DefaultTime)
@@ -91,13 +89,12 @@ func (r *Result) checkWith(check func(checker.History, time.Duration) checker.Re
 // addCheck makes a failure of the result of the check. If the run has failed already, one of the two
 // failures becomes a fact of the other.
 func (r *Result) addCheck() {
-	f := Failure{Property: Harness, At: r.Virtual, Facts: []string{r.Check.Explain()}}
+	f := Failure{Property: Harness, At: r.Virtual, What: []string{r.Check.Explain()}}
 	switch r.Check.Verdict {
 	case checker.Ok, checker.Empty: // A Raft that only elects has no clients.
 		return
 	case checker.Illegal:
 		f.Property = Linearizability
-		f.Facts = append(f.Facts, r.describeLeaders(r.Check.Contradiction.At))
 	case checker.Undecided:
 		f.Property = Undecided
 	}
@@ -107,44 +104,10 @@ func (r *Result) addCheck() {
 	case r.Check.Verdict == checker.Disputed, // The other failure may be a known issue, which passes.
 		before.Property.Class() == Cost, // A run may pass in spite of its costs.
 		f.Property == Linearizability && (before.Property.Class() != Safety || before.Property == Claim):
-		f.Facts = append(f.Facts, "the run also failed with: "+before.String())
+		f.Context = []string{"the run also failed with: " + before.String()}
 		r.Failure = &f
 	default:
-		before.Facts = append(before.Facts, "history of the clients: "+f.Facts[0])
-	}
-}
-
-// Explain adds the likely cause to a failure: a crash in which a replica lost state, a double vote before there were
-// two leaders, or a reply after which a term decreased.
-func (r *Result) Explain() {
-	if r.Failure == nil {
-		return
-	}
-	if r.Failure.Property == TermMonotonicity || r.Failure.Property == OneVote {
-		if cause := loweredTerm(r.Trace.Events()); cause != "" {
-			r.Failure.Facts = append(r.Failure.Facts, cause)
-		}
-	}
-	if r.Failure.Cause != "" {
-		return
-	}
-	if r.Failure.Property == ReadIndex {
-		r.Failure.Facts = append(r.Failure.Facts, r.describeLeaders(r.Failure.At))
-	}
-	m := r.Rules.Tolerated
-	if m != nil && m.Rule == OneVote && r.Failure.Property == ElectionSafety {
-		r.Failure.Cause = string(m.Rule)
-		r.Failure.Facts = slices.Concat(m.Facts, r.Failure.Facts)
-	}
-	if m == nil || m.Rule != PersistBeforeReply {
-		return
-	}
-	for _, e := range r.Trace.Events() {
-		if e.Kind == trace.Halted && e.At > m.Event.At && e.At < r.Failure.At {
-			r.Failure.Cause = string(m.Rule)
-			r.Failure.Facts = append(r.Failure.Facts, fmt.Sprintf("replica %d crashed at %.6fs, and probably lost its state: %s", e.From, e.At.Seconds(), strings.Join(m.Facts, "\n")))
-			return
-		}
+		before.Context = append(before.Context, "history of the clients: "+f.What[0])
 	}
 }
 
@@ -180,41 +143,4 @@ func (r *Result) StatusAt(at time.Duration) []Status {
 		}
 	}
 	return all
-}
-
-// describeLeaders says which replicas were known to be leader at a time, and since when.
-func (r *Result) describeLeaders(at time.Duration) string {
-	var leaders []string
-	for i, s := range r.StatusAt(at) {
-		if s.Leader {
-			leaders = append(leaders, fmt.Sprintf("replica %d (term %d, since %.6fs)", i, s.Term, s.Since.Seconds()))
-		}
-	}
-	return fmt.Sprintf("observed leaders at %.6fs: %s", at.Seconds(), cmp.Or(strings.Join(leaders, ", "), "none"))
-}
-
-// loweredTerm returns the reply after which a running replica went back to an earlier term. It
-// returns "" if no replica did so, or if the reason is another one.
-func loweredTerm(events []trace.Event) string {
-	shown, later := map[int]int{}, map[int]trace.Event{} // by replica, its term, and the last reply with a later term than the request
-	for _, e := range events {
-		switch e.Kind {
-		case trace.Halted:
-			delete(shown, e.From)
-		case trace.Delivered:
-			if m := e.Message; m.Raft != nil && m.Request != nil && m.Request.Raft != nil && m.Raft.Term > m.Request.Raft.Term {
-				later[e.To] = e
-			}
-		case trace.Shown:
-			if reply := later[e.From]; e.Term < shown[e.From] && reply.Message != nil {
-				sent, received := reply.Message.Request.Raft.Term, reply.Message.Raft.Term
-				if e.Term == sent || e.Term == received {
-					return fmt.Sprintf("at %.6fs replica %d received a reply of term %d to its request of term %d, and probably went back to term %d. It may only adopt a later term than its current one",
-						reply.At.Seconds(), e.From, received, sent, e.Term)
-				}
-			}
-			shown[e.From] = e.Term
-		}
-	}
-	return ""
 }

@@ -46,20 +46,20 @@ func TestHistoryWithoutVerdict(t *testing.T) {
 		r.addCheck()
 		if verdict == checker.Disputed {
 			require.Equal(t, Harness, r.Failure.Property)
-			require.Contains(t, r.Failure.Facts[1], ElectionSafety)
+			require.Contains(t, r.Failure.Facts()[1], ElectionSafety)
 		} else {
 			require.Equal(t, ElectionSafety, r.Failure.Property, verdict)
-			require.Len(t, r.Failure.Facts, 1, verdict)
+			require.Len(t, r.Failure.Facts(), 1, verdict)
 		}
 	}
 }
 
 func TestTwoVotesElectTwoLeaders(t *testing.T) {
-	r := &Result{Failure: &Failure{Property: ElectionSafety, Facts: []string{"two leaders"}}}
+	r := &Result{Failure: &Failure{Property: ElectionSafety, What: []string{"two leaders"}}}
 	r.Rules.Tolerated = &InvalidMessage{Rule: OneVote, Facts: []string{"two votes"}}
-	r.Explain()
-	require.Equal(t, string(OneVote), r.Failure.Cause)
-	require.Equal(t, []string{"two votes", "two leaders"}, r.Failure.Facts)
+	r.Failure = r.Failure.Explained(r.ExplainDoubleVote())
+	require.Equal(t, string(OneVote), r.Failure.Bug)
+	require.Equal(t, []string{"two leaders", "two votes"}, r.Failure.Facts())
 }
 
 func TestDescribeLeaders(t *testing.T) {
@@ -99,5 +99,5 @@ func TestPanicOfTheCheckBlamesRaftcheck(t *testing.T) {
 	var r Result
 	r.checkWith(func(checker.History, time.Duration) checker.Result { panic("a bug") })
 	require.Equal(t, Harness, r.Failure.Property)
-	require.Equal(t, []string{"the check of the history panicked: a bug"}, r.Failure.Facts)
+	require.Equal(t, []string{"the check of the history panicked: a bug"}, r.Failure.Facts())
 }

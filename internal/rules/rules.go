@@ -86,7 +86,7 @@ type InvalidMessage struct {
 	// Event is the event that the message was sent.
 	Event trace.Event
 	Rule  Property
-	// Facts say what contradicts the message.
+	// Facts begin with what contradicts the message. The others are about the cause.
 	Facts []string
 	// Against are the events that contradict it, in order of time.
 	Against []trace.Event

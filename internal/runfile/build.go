@@ -40,7 +40,7 @@ func failureOf(f *rules.Failure) *Failure {
 	if f == nil {
 		return nil
 	}
-	return &Failure{string(f.Property), f.Property.Class(), f.Property.Claim(), f.At, append([]string{}, f.Facts...), f.Detail}
+	return &Failure{string(f.Property), f.Property.Class(), f.Property.Claim(), f.At, append([]string{}, f.Facts()...), f.Detail}
 }
 
 // momentOf returns the time to look at first, nil if it is not known. A history is checked after

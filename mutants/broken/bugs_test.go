@@ -62,7 +62,7 @@ func check(t *testing.T, all []bug) {
 			t.Logf("%.2fs\n%v", r.Wall.Seconds(), r.Failure)
 			require.Equal(t, c.property, r.Failure.Property)
 			for _, pattern := range c.says {
-				require.Regexp(t, regexp.MustCompile(pattern), strings.Join(r.Failure.Facts, "\n"))
+				require.Regexp(t, regexp.MustCompile(pattern), strings.Join(r.Failure.Facts(), "\n"))
 			}
 		})
 	}
@@ -81,7 +81,7 @@ func checkMoment(t *testing.T, r results.Run, result *rules.Result) {
 	switch {
 	case r.Failure.Property == rules.Linearizability:
 		require.NotEmpty(t, moment.Operations)
-	case result.Rules.Violation != nil && len(r.Failure.Facts) > 1:
+	case result.Rules.Violation != nil && len(r.Failure.Facts()) > 1:
 		require.NotEmpty(t, moment.Facts)
 		require.Equal(t, moment.At, moment.Facts[len(moment.Facts)-1].At, "the latest fact completes the contradiction")
 	}

@@ -104,7 +104,7 @@ func TestLeaderWithoutMessages(t *testing.T) {
 	r, _ := gotest.RunSeed(t, impl, "broken", elects, 1)
 	require.NotNil(t, r.Failure, "the scenario passed")
 	require.Equal(t, rules.SharedState, r.Failure.Property)
-	require.Contains(t, r.Failure.Facts[0], "the nodes have sent no message in the whole run")
+	require.Contains(t, r.Failure.Facts()[0], "the nodes have sent no message in the whole run")
 }
 
 // sharedMap is a service that is a map in memory. Its clients ask a server, and ignore the reply.
@@ -155,5 +155,5 @@ func TestClientsShareMemory(t *testing.T) {
 	r := cluster.RunService(t, service, cluster.Config{Replicas: sc.Replicas, Seed: 1, Limits: bubble.Limits{Timeout: time.Minute, Memory: 2048}}, sc.Service)
 	require.NotNil(t, r.Failure, "the scenario passed")
 	require.Equal(t, rules.SharedState, r.Failure.Property)
-	require.Regexp(t, `client \d read ".*", which client \d wrote\. No message from client \d has reached client \d since`, r.Failure.Facts[0])
+	require.Regexp(t, `client \d read ".*", which client \d wrote\. No message from client \d has reached client \d since`, r.Failure.Facts()[0])
 }

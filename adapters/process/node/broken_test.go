@@ -146,7 +146,7 @@ func TestBadNodes(t *testing.T) {
 				r, _ := gotest.RunSeed(t, impl, "test", alone, 1)
 				require.NotNil(t, r.Failure)
 				require.Equal(t, m.property, r.Failure.Property, r.Failure)
-				require.Contains(t, strings.Join(r.Failure.Facts, "\n"), m.says)
+				require.Contains(t, strings.Join(r.Failure.Facts(), "\n"), m.says)
 			}
 			life.RequireEnd(t)
 		})

@@ -104,10 +104,13 @@ func (v value) declare(features *raftiface.Features) {
 }
 
 func (v value) known() raftiface.KnownIssue {
-	o := v.object("scenario", "property", "facts", "reason", "address", "rare")
+	o := v.object("scenario", "property", "fact", "quote", "reason", "address", "rare")
 	k := raftiface.KnownIssue{Scenario: o.get("scenario").name(), Property: o.get("property").text(), Reason: o.get("reason").text()}
-	if facts, found := o.find("facts"); found {
-		k.Facts = facts.text()
+	if fact, found := o.find("fact"); found {
+		k.Fact = raftiface.FactKind(fact.text())
+	}
+	if quote, found := o.find("quote"); found {
+		k.Quote = quote.text()
 	}
 	if address, found := o.find("address"); found {
 		k.Address = address.text()

@@ -81,7 +81,7 @@ func open(t *testing.T, runs ...*runfile.File) *browser {
 		run := results.Run{Implementation: f.Implementation.Name, Suite: f.Suite, Scenario: f.Scenario, Seed: f.Seed, Replicas: f.Replicas,
 			Events: len(f.Events), Replay: f.Replay, Report: filepath.Join(dir, fmt.Sprint(i), "report.md")}
 		if f.Failure != nil {
-			run.Failure = &rules.Failure{Property: rules.Property(f.Failure.Property), Facts: f.Failure.Facts}
+			run.Failure = &rules.Failure{Property: rules.Property(f.Failure.Property), What: f.Failure.Facts}
 			run.Signature = f.Failure.Property
 		}
 		lines = append(lines, results.Line{Run: &run})

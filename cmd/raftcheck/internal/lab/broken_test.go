@@ -69,7 +69,7 @@ func TestBrokenRaftsFail(t *testing.T) {
 		for _, run := range r.Runs {
 			require.Regexp(t, b.signature, run.Signature, b.name)
 			for _, fact := range b.facts {
-				require.Regexp(t, fact, strings.Join(run.Failure.Facts, "\n"), b.name)
+				require.Regexp(t, fact, strings.Join(run.Failure.Facts(), "\n"), b.name)
 			}
 		}
 		isPrinted := func(run results.Run) bool {

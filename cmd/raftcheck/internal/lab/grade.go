@@ -45,7 +45,7 @@ func writeGrade(dir string, r *results.Results) error {
 	}
 	for _, group := range r.Groups() {
 		run := group.Runs[0]
-		add(cmp.Or(run.Failure.Cause, string(run.Failure.Property)),
+		add(cmp.Or(run.Failure.Bug, string(run.Failure.Property)),
 			fmt.Sprintf("%s, seed %d: %s\n%s\nreplay: %s", run.Name(), run.Seed, group.Claim, strings.Join(group.Facts, "\n"), run.Replay))
 	}
 	if slices.ContainsFunc(r.Skipped, func(s results.Skipped) bool {

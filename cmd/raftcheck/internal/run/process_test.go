@@ -103,8 +103,8 @@ func TestKnownFailures(t *testing.T) {
 		known, says string
 		exit        int
 	}{
-		{`"property":"Election Safety","facts":"the leader of term 1$","address":"https://example.com/1"`, "Note: Election Safety failed, but does not count: known issue: all lead https://example.com/1 (1 run)\n", cli.NotChecked},
-		{`"property":"Election Safety","facts":"the leader of term 2"`, "did not fail as the known issue says (Election Safety: all lead)", cli.Failed},
+		{`"property":"Election Safety","address":"https://example.com/1"`, "Note: Election Safety failed, but does not count: known issue: all lead https://example.com/1 (1 run)\n", cli.NotChecked},
+		{`"property":"Election Safety","fact":"requests-no-votes"`, "did not fail as the known issue says (Election Safety: all lead)", cli.Failed},
 		{`"property":"One Vote","rare":true`, "failed: 0 of 1 scenario passed\n", cli.Failed},
 		{`"property":"Elections"`, `election/InitialElection names the unknown property "Elections"`, cli.NotChecked},
 	} {

@@ -1,0 +1,129 @@
+package cluster
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/raftcheck/raftcheck/internal/bubble"
+	"github.com/raftcheck/raftcheck/internal/rules"
+)
+
+// An explainer returns what it knows about the failure of a run that has ended. It changes nothing, and it sees the
+// failure as the check reported it.
+type explainer func(s *Sim, r *rules.Result) rules.Explanation
+
+// explainers has all explainers. Causes and context appear in this order, and summaries show only the first three facts
+// of a failure. So an explainer that finds the bug comes before one that finds its consequences.
+var explainers = []explainer{
+	(*Sim).explainErasedSnapshot,
+	ofEvents((*rules.Result).ExplainDoubleVote),
+	ofEvents((*rules.Result).ExplainLostState),
+	(*Sim).explainLocks,
+	(*Sim).explainObstacles,
+	ofServices((*Services).explainUnanswered),
+	ofCheck,
+	ofEvents((*rules.Result).ExplainLoweredTerm),
+	ofServices((*Services).explainValidMessages),
+	ofEvents((*rules.Result).ExplainLeaders),
+	ofServices((*Services).explainGroups),
+}
+
+// explain returns the failure of a run with its causes and its context.
+func (s *Sim) explain(r *rules.Result) *rules.Failure {
+	var all []rules.Explanation
+	for _, explain := range explainers {
+		all = append(all, explain(s, r))
+	}
+	return r.Failure.Explained(all...)
+}
+
+// ofCheck returns what the check knew that found the failure.
+func ofCheck(_ *Sim, r *rules.Result) rules.Explanation { return r.Failure.Explanation() }
+
+// ofEvents returns an explainer that needs only the result.
+func ofEvents(explain func(*rules.Result) rules.Explanation) explainer {
+	return func(_ *Sim, r *rules.Result) rules.Explanation { return explain(r) }
+}
+
+// ofServices returns an explainer for runs of whole servers.
+func ofServices(explain func(*Services, *rules.Result) rules.Explanation) explainer {
+	return func(s *Sim, r *rules.Result) (e rules.Explanation) {
+		if c, ok := s.system.(*Services); ok {
+			e = explain(c, r)
+		}
+		return e
+	}
+}
+
+// A scene has what is gone after the run, because all replicas are killed then.
+type scene struct {
+	failure   *rules.Failure
+	locks     []bubble.Lock // for which goroutines have waited long, the longest wait first
+	obstacles rules.Explanation
+}
+
+// sceneOf returns the scene of the failure of a run. It is empty if that failure was found in the events or the history.
+func (s *Sim) sceneOf(r *rules.Result) scene {
+	if kept := s.scene.Load(); kept != nil && kept.failure == r.Failure {
+		return *kept
+	}
+	return scene{}
+}
+
+// maxLocks is how many locks a failure lists.
+const maxLocks = 4
+
+// explainLocks names the mutexes for which goroutines wait, and blames a holder. If a call does not return, only the
+// holder of the mutex for which this call waits can be blamed.
+func (s *Sim) explainLocks(r *rules.Result) (e rules.Explanation) {
+	locks, call := s.sceneOf(r).locks, r.Failure.Places
+	isAboutCall := r.Failure.Property == rules.ContractStuck && len(call) > 0
+	for _, lock := range locks[:min(len(locks), maxLocks)] {
+		e.Causes = append(e.Causes, lock.Text)
+		if e.Places == nil && (!isAboutCall || slices.Contains(lock.Waiters, call[0])) {
+			e.Places = lock.Places
+		}
+	}
+	return e
+}
+
+// explainObstacles names the reasons for a lack of progress that the messages show.
+func (s *Sim) explainObstacles(r *rules.Result) rules.Explanation { return s.sceneOf(r).obstacles }
+
+// erasedSnapshot is the bug of replicas that save their state without their snapshot.
+const erasedSnapshot = "Erased Snapshot"
+
+// explainErasedSnapshot names a replica that lost its snapshot in a crash.
+func (s *Sim) explainErasedSnapshot(*rules.Result) rules.Explanation {
+	for _, n := range s.nodes {
+		if place := n.storage.lostSnapshot(); place != "" {
+			cause := fmt.Sprintf("replica %d lost its snapshot in a crash: "+
+				"it had saved its state with an empty snapshot in %s", n.number, place)
+			return rules.Explanation{Bug: erasedSnapshot, Causes: []string{cause}}
+		}
+	}
+	return rules.Explanation{}
+}
+
+// explainValidMessages blames the service for a wrong answer, if nothing speaks against its Raft.
+func (c *Services) explainValidMessages(r *rules.Result) rules.Explanation {
+	allValid := r.Rules.Sent > 0 && r.Rules.First == nil && r.Rules.Tolerated == nil && len(r.Rules.Unread) == 0
+	if r.Failure.Property != rules.Linearizability || !allValid || c.explainErasedSnapshot(r).Bug != "" {
+		return rules.Explanation{}
+	}
+	cause := "all messages between the servers are valid. " +
+		"So the bug is in the service, or in what its Raft saves or applies"
+	if wrong := r.Check.Contradiction; wrong != nil {
+		last := wrong.Operations[len(wrong.Operations)-1]
+		cause += c.restored(last.Replica, last.Return)
+	}
+	return rules.Explanation{Causes: []string{cause}}
+}
+
+// explainGroups says which replicas belong to which group.
+func (c *Services) explainGroups(*rules.Result) (e rules.Explanation) {
+	if c.Groups() > 0 {
+		e.Context = []string{c.describeGroups()}
+	}
+	return e
+}

@@ -1,0 +1,97 @@
+package rules
+
+import (
+	"cmp"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/raftcheck/raftcheck/labrpc/trace"
+)
+
+// These explainers need only the events of a run that has failed. Package cluster has the list of all explainers.
+
+// ExplainDoubleVote names a vote for two candidates as the cause of two leaders, if the run ignored that rule.
+func (r *Result) ExplainDoubleVote() (e Explanation) {
+	if m := r.Rules.Tolerated; m != nil && m.Rule == OneVote && r.Failure.Property == ElectionSafety {
+		e.Bug, e.Causes = string(m.Rule), m.Facts
+	}
+	return e
+}
+
+// ExplainLostState names a crash after a reply that was not persisted, if the run ignored that rule.
+func (r *Result) ExplainLostState() Explanation {
+	m := r.Rules.Tolerated
+	if m == nil || m.Rule != PersistBeforeReply {
+		return Explanation{}
+	}
+	for _, e := range r.Trace.Events() {
+		if e.Kind == trace.Halted && e.At > m.Event.At && e.At < r.Failure.At {
+			cause := fmt.Sprintf("replica %d crashed at %.6fs, and probably lost its state: %s",
+				e.From, e.At.Seconds(), strings.Join(m.Facts, "\n"))
+			return Explanation{Bug: string(m.Rule), Causes: []string{cause}}
+		}
+	}
+	return Explanation{}
+}
+
+// ExplainLoweredTerm names the reply after which a term decreased.
+func (r *Result) ExplainLoweredTerm() (e Explanation) {
+	if r.Failure.Property == TermMonotonicity || r.Failure.Property == OneVote {
+		if cause := loweredTerm(r.Trace.Events()); cause != "" {
+			e.Causes = []string{cause}
+		}
+	}
+	return e
+}
+
+// ExplainLeaders names the leaders at the time of a wrong answer.
+func (r *Result) ExplainLeaders() (e Explanation) {
+	switch r.Failure.Property {
+	case ReadIndex:
+		e.Context = []string{r.describeLeaders(r.Failure.At)}
+	case Linearizability:
+		e.Context = []string{r.describeLeaders(r.Check.Contradiction.At)}
+	}
+	return e
+}
+
+// describeLeaders says which replicas were known to be leader at a time, and since when.
+func (r *Result) describeLeaders(at time.Duration) string {
+	var leaders []string
+	for i, s := range r.StatusAt(at) {
+		if s.Leader {
+			leaders = append(leaders, fmt.Sprintf("replica %d (term %d, since %.6fs)", i, s.Term, s.Since.Seconds()))
+		}
+	}
+	return fmt.Sprintf("observed leaders at %.6fs: %s", at.Seconds(), cmp.Or(strings.Join(leaders, ", "), "none"))
+}
+
+// loweredTerm returns the reply after which a running replica went back to an earlier term. It
+// returns "" if no replica did so, or if the reason is another one.
+func loweredTerm(events []trace.Event) string {
+	shown := map[int]int{}         // by replica, its term
+	later := map[int]trace.Event{} // by replica, the last reply with a later term than the request
+	for _, e := range events {
+		switch e.Kind {
+		case trace.Halted:
+			delete(shown, e.From)
+		case trace.Delivered:
+			m := e.Message
+			if m.Raft != nil && m.Request != nil && m.Request.Raft != nil && m.Raft.Term > m.Request.Raft.Term {
+				later[e.To] = e
+			}
+		case trace.Shown:
+			if reply := later[e.From]; e.Term < shown[e.From] && reply.Message != nil {
+				sent, received := reply.Message.Request.Raft.Term, reply.Message.Raft.Term
+				if e.Term == sent || e.Term == received {
+					return fmt.Sprintf("at %.6fs replica %d received a reply of term %d to its request of term %d, "+
+						"and probably went back to term %d. It may only adopt a later term than its current one",
+						reply.At.Seconds(), e.From, received, sent, e.Term)
+				}
+			}
+			shown[e.From] = e.Term
+		}
+	}
+	return ""
+}

@@ -1,0 +1,44 @@
+package rules
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/raftcheck/raftcheck/raftiface"
+)
+
+func TestFactsHaveAFixedOrder(t *testing.T) {
+	own := Failure{What: []string{"what"}, Causes: []string{"cause 2"}, Context: []string{"context 2"}, Places: []string{"b"}}
+	f := own.Explained(
+		Explanation{Context: []string{"context 1"}},
+		Explanation{Causes: []string{"cause 1"}, Bug: "first", Places: []string{"a"}},
+		own.Explanation(),
+		Explanation{Causes: []string{"cause 3"}, Bug: "second"},
+	)
+	require.Equal(t, []string{"what", "cause 1", "cause 2", "cause 3", "context 1", "context 2"}, f.Facts())
+	require.Equal(t, "first", f.Bug)
+	require.Equal(t, []string{"a"}, f.Places)
+}
+
+func TestIsKnown(t *testing.T) {
+	f := Failure{
+		Property: NoPanic, What: []string{"a sentence"}, Quote: "term 7",
+		Places: []string{"a/raft.tick (raft.go:1)", "a/adapter.run (run.go:1)"},
+		Kinds:  []raftiface.FactKind{raftiface.FactRequestsNoVotes},
+	}
+	for k, want := range map[raftiface.KnownIssue]bool{
+		{Property: "Panic"}:                                       true,
+		{Property: "Claim"}:                                       false,
+		{Property: "Panic", Scenario: "a/B"}:                      true,
+		{Property: "Panic", Scenario: "a/C"}:                      false,
+		{Property: "Panic", Fact: raftiface.FactRequestsNoVotes}:  true,
+		{Property: "Panic", Fact: raftiface.FactIgnoresOlderTerm}: false,
+		{Property: "Panic", Quote: `^term \d+$`}:                  true,
+		{Property: "Panic", Quote: `a/raft\.`}:                    true,
+		{Property: "Panic", Quote: `a/adapter\.`}:                 false,
+		{Property: "Panic", Quote: "a sentence"}:                  false,
+	} {
+		require.Equal(t, want, f.IsKnown(k, "a/B"), "%+v", k)
+	}
+}
