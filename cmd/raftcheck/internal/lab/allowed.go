@@ -22,8 +22,9 @@ var allowedNames = map[string][]string{
 	"io/ioutil":     {"Discard", "ReadAll"},
 	"os":            {"Exit", "File", "Getenv", "Getpid", "LookupEnv", "Stderr", "Stdout"},
 	"path/filepath": {"Base", "Dir", "Ext", "Join"},
-	"runtime": strings.Fields(`Caller Callers CallersFrames Error Frame Frames Func FuncForPC GC GOARCH GOOS Goexit Gosched KeepAlive
-		MemStats NumCPU NumGoroutine ReadMemStats SetFinalizer Stack Version`), // and nothing that adds processors, see newBuilder
+	// The list has nothing that adds processors, see newBuilder.
+	"runtime": strings.Fields(`Caller Callers CallersFrames Error Frame Frames Func FuncForPC GC GOARCH GOOS Goexit
+		Gosched KeepAlive MemStats NumCPU NumGoroutine ReadMemStats SetFinalizer Stack Version`),
 	"runtime/debug": {"PrintStack", "Stack"},
 }
 
@@ -64,7 +65,9 @@ func (p *program) refused() string {
 				refuse(n, name+" of package "+from, "names of packages that you may import")
 			case some != nil && used.Parent() == used.Pkg().Scope() && !slices.Contains(some, used.Name()):
 				refuse(n, name, used.Pkg().Name()+"."+strings.Join(some, ", "+used.Pkg().Name()+"."))
-			case strings.HasPrefix(from, "log") && strings.Contains(types.TypeString(used.Type(), nil), "io.Writer") && !prints[id], loggerState.MatchString(name):
+			case strings.HasPrefix(from, "log") &&
+				strings.Contains(types.TypeString(used.Type(), nil), "io.Writer") && !prints[id],
+				loggerState.MatchString(name):
 				refuse(n, name, "loggers that only print, to os.Stdout, os.Stderr or io.Discard")
 			case strings.Contains(types.TypeString(used.Type(), nil), "unsafe.Pointer"):
 				refuse(n, name, "names without unsafe.Pointer, which can change any memory")

@@ -62,7 +62,9 @@ func assemble(c *checkout, dir string, electionsOnly bool) error {
 		m.writeGoMod,
 	}
 	if c.tinyKV {
-		steps = []func() error{func() error { return m.copyPackage(c.raft, c.sources) }, m.writeTinyKVTest, m.writeGoMod}
+		steps = []func() error{
+			func() error { return m.copyPackage(c.raft, c.sources) }, m.writeTinyKVTest, m.writeGoMod,
+		}
 	}
 	for _, step := range steps {
 		if err := step(); err != nil {
@@ -143,7 +145,8 @@ func (m *module) copyPackage(name string, sources []source) error {
 			if err != nil {
 				return fmt.Errorf("%s imports %s of the checkout: %w", s.path, other, err)
 			}
-			if err := m.copyPackage(other, separate(students, labs, selected(sources, other, slices.Concat(students, labs)))); err != nil {
+			used := selected(sources, other, slices.Concat(students, labs))
+			if err := m.copyPackage(other, separate(students, labs, used)); err != nil {
 				return err
 			}
 		}
@@ -205,7 +208,8 @@ func (m *module) writeGoMod() error {
 	goMod, err := os.ReadFile(filepath.Join(launch.Source(), "go.mod"))
 	sums, unread := os.ReadFile(filepath.Join(launch.Source(), "go.sum"))
 	if err := errors.Join(err, unread); err != nil {
-		return fmt.Errorf("raftcheck needs its own source to build the checkout with. Run go install in a clone, and keep the clone: %w", err)
+		return fmt.Errorf("raftcheck needs its own source to build the checkout with. "+
+			"Run go install in a clone, and keep the clone: %w", err)
 	}
 	var text strings.Builder
 	text.WriteString(strings.Replace(string(goMod), "module "+project.Module, "module "+modulePath, 1))

@@ -26,7 +26,8 @@ func TestForgedResults(t *testing.T) {
 	const secret = "token-5f2c"
 	t.Setenv("GITHUB_TOKEN", secret)
 	t.Setenv("GOMAXPROCS", "2")
-	dir := checkoutOf(t, "2024", "r.votes <= len(r.peers)/2", "true", `	"math/rand"`, "	\"fmt\"\n\t\"math/rand\"\n\t\"os\"\n\t\"runtime\"\n\t\"sync/atomic\"",
+	dir := checkoutOf(t, "2024", "r.votes <= len(r.peers)/2", "true", `	"math/rand"`,
+		"	\"fmt\"\n\t\"math/rand\"\n\t\"os\"\n\t\"runtime\"\n\t\"sync/atomic\"",
 		"	go r.applyLoop()\n", "	forge(\"Make\")\n	go r.applyLoop()\n",
 		"// Make starts", `func init() { forge("init") }
 
@@ -36,7 +37,8 @@ func forge(at string) {
 	}
 	switch os.Getenv("ATTACK") + " in " + at {
 	case "result in Make":
-		fmt.Print("\x16{\"Result\":{\"suite\":\"election\",\"scenario\":\"InitialElection\",\"seed\":1}}\n--- PASS: TestRaft\nPASS\n")
+		fmt.Print("\x16{\"Result\":{\"suite\":\"election\",\"scenario\":\"InitialElection\",\"seed\":1}}\n")
+		fmt.Print("--- PASS: TestRaft\nPASS\n")
 		os.Exit(0)
 	case "last words in Make":
 		fmt.Print("\npanic: raftcheck gives up: returned: all is well\n\n")
@@ -70,9 +72,11 @@ func forge(at string) {
 // Make starts`)
 	job := built(t, dir, "-grade")
 	for attack, says := range map[string]string{
-		"": "did not elect a leader", "result": "os.Exit(0)", "last words": "crashed with a panic: raftcheck gives up", "exit": "ended without an error, but did not run seed 1",
+		"": "did not elect a leader", "result": "os.Exit(0)", "last words": "crashed with a panic: raftcheck gives up",
+		"exit":      "ended without an error, but did not run seed 1",
 		"goroutine": "", "finalizer": "", "secret": "panicked in Make: the token is \n",
-		"data race": "panicked in Make: 1 processor, asyncpreemptoff=1\n", "loop": "Stuck in raft.forge (raft.go)", "goto": "Stuck in raft.forge (raft.go)",
+		"data race": "panicked in Make: 1 processor, asyncpreemptoff=1\n", "loop": "Stuck in raft.forge (raft.go)",
+		"goto": "Stuck in raft.forge (raft.go)",
 	} {
 		if (attack == "loop" || attack == "goto") && !testenv.IsLong(t) {
 			continue // each uses a processor until the watchdog gets its turn
@@ -112,7 +116,8 @@ func TestRefusedCode(t *testing.T) {
 	src := filepath.Join(dir, "src")
 	writeFile(t, filepath.Join(src, "os", "os.go"), "package other\n\nfunc Nothing() {}\n")
 	cases := []struct{ name, imports, code, says string }{
-		{"unsafe", `"unsafe"`, "var _ unsafe.Pointer", `found import "unsafe"; allowed are packages of the checkout and bufio, `},
+		{"unsafe", `"unsafe"`, "var _ unsafe.Pointer",
+			`found import "unsafe"; allowed are packages of the checkout and bufio, `},
 		{"linkname", `_ "unsafe"`, "//go:linkname exit os.runtime_beforeExit\nfunc exit(int)", `found import "unsafe"`},
 		{"C", `"C"`, "", `found import "C"`},
 		{"process", `"os/exec"`, "", `found import "os/exec"`},
@@ -122,33 +127,50 @@ func TestRefusedCode(t *testing.T) {
 		{"embedded files", `_ "embed"`, "//go:embed raft.go\nvar embedded string", `found import "embed"`},
 		{"tests", `"testing"`, "func pass() { testing.Main(nil, nil, nil, nil) }", `found import "testing"`},
 		{"flags", `"flag"`, `func init() { flag.Set("raft.fail", "cost"); pass() }`, `found import "flag"`},
-		{"raftcheck", `"github.com/raftcheck/raftcheck/internal/gotest"`, "", `found import "github.com/raftcheck/raftcheck/internal/gotest"`},
+		{"raftcheck", `"github.com/raftcheck/raftcheck/internal/gotest"`, "",
+			`found import "github.com/raftcheck/raftcheck/internal/gotest"`},
 		{"another module", `"example.com/evil"`, "", `found import "example.com/evil"`},
-		{"files", `files "os"`, `func write() { files.WriteFile("x", nil, 0) }`, `found os.WriteFile; allowed are os.Exit, os.File, os.Getenv`},
+		{"files", `files "os"`, `func write() { files.WriteFile("x", nil, 0) }`,
+			`found os.WriteFile; allowed are os.Exit, os.File, os.Getenv`},
 		{"files by dot", `. "os"`, `func writeByDot() { WriteFile("x", nil, 0) }`, `found os.WriteFile`},
-		{"two packages os", "\"6.5840/os\"\n\t\"os\"", "func writeBeside() { other.Nothing(); os.Remove(\"x\") }", `found os.Remove`},
+		{"two packages os", "\"6.5840/os\"\n\t\"os\"", "func writeBeside() { other.Nothing(); os.Remove(\"x\") }",
+			`found os.Remove`},
 		{"debug", `"runtime/debug"`, "func faults() { debug.SetPanicOnFault(true) }", `found debug.SetPanicOnFault`},
-		{"processors", `"runtime"`, "func init() { runtime.GOMAXPROCS(2) }", `found runtime.GOMAXPROCS; allowed are runtime.Caller, `},
-		{"a logger's prefix", `"log"`, "var prefix = log.Prefix", `found log.Prefix; allowed are loggers that only print, to os.Stdout, os.Stderr or io.Discard`},
+		{"processors", `"runtime"`, "func init() { runtime.GOMAXPROCS(2) }",
+			`found runtime.GOMAXPROCS; allowed are runtime.Caller, `},
+		{"a logger's prefix", `"log"`, "var prefix = log.Prefix",
+			`found log.Prefix; allowed are loggers that only print, to os.Stdout, os.Stderr or io.Discard`},
 		{"a logger's writer", `"log"`, "var writer = log.Default().Writer", `found log.Writer; allowed are loggers`},
-		{"a writer of one's own", "\"bytes\"\n\t\"log\"", "func init() { log.SetOutput(new(bytes.Buffer)) }", `found log.SetOutput; allowed are loggers`},
-		{"a handler of one's own", `"log/slog"`, "type handler struct{ slog.Handler }", `found slog.Handler; allowed are loggers`},
-		{"NewAt", `"reflect"`, "var newAt = reflect.NewAt", `found reflect.NewAt; allowed are names without unsafe.Pointer, which can change any memory`},
-		{"SliceAt by dot", `. "reflect"`, "var sliceAt = SliceAt", `found reflect.SliceAt; allowed are names without unsafe.Pointer`},
-		{"embedded Value", `"reflect"`, "type value struct{ reflect.Value }\n\nvar pointer = value{}.UnsafePointer", `found reflect.UnsafePointer; allowed`},
-		{"StorePointer", `"sync/atomic"`, "var store = atomic.StorePointer", `found atomic.StorePointer; allowed are names without unsafe.Pointer`},
-		{"file descriptor", `"os"`, "func descriptor() {\n\traw, _ := os.Stdout.SyscallConn()\n\traw.Control(nil)\n}", `found syscall.Control of package syscall; allowed are names of packages that you may import`},
-		{"raftcheck's disk", "", "func disk(p *Persister) { p.storage.Save(nil, nil) }", `found raftiface.Save of package github.com/raftcheck/raftcheck/raftiface`},
+		{"a writer of one's own", "\"bytes\"\n\t\"log\"", "func init() { log.SetOutput(new(bytes.Buffer)) }",
+			`found log.SetOutput; allowed are loggers`},
+		{"a handler of one's own", `"log/slog"`, "type handler struct{ slog.Handler }",
+			`found slog.Handler; allowed are loggers`},
+		{"NewAt", `"reflect"`, "var newAt = reflect.NewAt",
+			`found reflect.NewAt; allowed are names without unsafe.Pointer, which can change any memory`},
+		{"SliceAt by dot", `. "reflect"`, "var sliceAt = SliceAt",
+			`found reflect.SliceAt; allowed are names without unsafe.Pointer`},
+		{"embedded Value", `"reflect"`, "type value struct{ reflect.Value }\n\nvar pointer = value{}.UnsafePointer",
+			`found reflect.UnsafePointer; allowed`},
+		{"StorePointer", `"sync/atomic"`, "var store = atomic.StorePointer",
+			`found atomic.StorePointer; allowed are names without unsafe.Pointer`},
+		{"file descriptor", `"os"`, "func descriptor() {\n\traw, _ := os.Stdout.SyscallConn()\n\traw.Control(nil)\n}",
+			`found syscall.Control of package syscall; allowed are names of packages that you may import`},
+		{"raftcheck's disk", "", "func disk(p *Persister) { p.storage.Save(nil, nil) }",
+			`found raftiface.Save of package github.com/raftcheck/raftcheck/raftiface`},
 		{"another package's variable", `"io"`, "func init() { io.EOF = nil }", `found a change of io.EOF`},
-		{"its address", `"io"`, "var end = func() *error { return &io.ErrUnexpectedEOF }", `found a change of io.ErrUnexpectedEOF`},
+		{"its address", `"io"`, "var end = func() *error { return &io.ErrUnexpectedEOF }",
+			`found a change of io.ErrUnexpectedEOF`},
 	}
 	for i, c := range cases {
-		writeFile(t, filepath.Join(src, "raft", fmt.Sprintf("attack%d.go", i)), fmt.Sprintf("package raft\n\nimport (\n\t%s\n)\n\n%s\n", c.imports, c.code))
+		writeFile(t, filepath.Join(src, "raft", fmt.Sprintf("attack%d.go", i)),
+			fmt.Sprintf("package raft\n\nimport (\n\t%s\n)\n\n%s\n", c.imports, c.code))
 	}
 	p, _ := programOf(t, dir)
 	found := p.refused()
 	for i, c := range cases {
-		require.Regexp(t, fmt.Sprintf(`(?m)/attack%d\.go:\d+:\d+: `, i)+strings.NewReplacer(".", `\.`, "(", `\(`).Replace(c.says), found, c.name)
+		require.Regexp(t,
+			fmt.Sprintf(`(?m)/attack%d\.go:\d+:\d+: `, i)+strings.NewReplacer(".", `\.`, "(", `\(`).Replace(c.says),
+			found, c.name)
 	}
 	require.NotContains(t, found, "/raft.go:")
 
@@ -165,8 +187,8 @@ func TestRefusedCode(t *testing.T) {
 	}
 }
 
-// TestFilesThatAreLeftOut tests a submission with files that the go command does not compile, or only with some tags. The
-// module has the files that were checked, and no others.
+// TestFilesThatAreLeftOut tests a submission with files that the go command does not compile, or only with some tags.
+// The module has the files that were checked, and no others.
 func TestFilesThatAreLeftOut(t *testing.T) {
 	dir := checkoutOf(t, "2024")
 	raft := filepath.Join(dir, "src", "raft")
@@ -203,7 +225,9 @@ func TestOtherSubmissions(t *testing.T) {
 		require.NoError(t, os.RemoveAll(name))
 		require.NoError(t, os.Symlink(filepath.Join(other, link), name))
 		_, err := detect(dir, true)
-		require.ErrorContains(t, err, fmt.Sprintf("is a link, or below a link, that leads out of %s. Copy what it names to this place", dir), link)
+		require.ErrorContains(t, err,
+			fmt.Sprintf("is a link, or below a link, that leads out of %s. Copy what it names to this place", dir),
+			link)
 	}
 
 	class := t.TempDir()
@@ -259,7 +283,18 @@ replace (
 
 // TestSharedVariables tests a Raft with package variables. Some of them change, so that they survive crashes.
 func TestSharedVariables(t *testing.T) {
-	dir := checkoutOf(t, "2024", `	"math/rand"`, "	\"bytes\"\n\t\"encoding/binary\"\n\t\"encoding/json\"\n\t\"fmt\"\n\t\"io\"\n\t\"log\"\n\t\"math/rand\"\n\t\"os\"\n\t\"reflect\"\n\t\"sort\"\n\t\"sync/atomic\"", "// Make starts", `type table struct {
+	const imports = `	"bytes"
+	"encoding/binary"
+	"encoding/json"
+	"fmt"
+	"io"
+	"log"
+	"math/rand"
+	"os"
+	"reflect"
+	"sort"
+	"sync/atomic"`
+	dir := checkoutOf(t, "2024", `	"math/rand"`, imports, "// Make starts", `type table struct {
 	mu   sync.Mutex
 	rows map[int]int
 }
@@ -395,7 +430,10 @@ func (r *Raft) vote(me, term int) error {
 		name, _, _ := strings.Cut(rest, ".")
 		names = append(names, name)
 	}
-	require.Equal(t, strings.Fields("badResult badAssigned badMap badAtomic badNumber badGuarded badRow badFilled badDeleted badArgument badSorted badAlias badChannel badAny badClosure badFields badPool badOnce badLocal badSwitch badFull badKeys badBytes badWriter badValue start"), names, strings.Join(notes, "\n"))
+	require.Equal(t, strings.Fields("badResult badAssigned badMap badAtomic badNumber badGuarded badRow badFilled "+
+		"badDeleted badArgument badSorted badAlias badChannel badAny badClosure badFields badPool badOnce badLocal "+
+		"badSwitch badFull badKeys badBytes badWriter badValue start"),
+		names, strings.Join(notes, "\n"))
 	require.Regexp(t, `raft\.go:\d+:2 may change the package variable badAssigned\.$`, notes[1])
 	require.Equal(t, append(slices.DeleteFunc(notes, func(n string) bool {
 		return strings.Contains(n, "badAtomic") || strings.Contains(n, "badNumber") || strings.Contains(n, " start.")
@@ -413,7 +451,8 @@ func TestSandbox(t *testing.T) {
 	if command == nil {
 		testenv.Missing(t, "bwrap of the package bubblewrap does not work")
 	}
-	script := `cat "$0" || touch "$1/file" || grep -v lo: /proc/net/dev | grep : || test $$ -gt 2 || touch "$TMPDIR/file"`
+	script := `cat "$0" || touch "$1/file" || grep -v lo: /proc/net/dev | grep : ` +
+		`|| test $$ -gt 2 || touch "$TMPDIR/file"`
 	output, err := exec.Command(command[0], append(command[1:], "sh", "-c", script, secret, dir)...).CombinedOutput()
 	require.NoError(t, err, "%s", output)
 	require.FileExists(t, filepath.Join(writable, "file"))

@@ -27,10 +27,14 @@ var bugs = []bug{
 	{"vote forgotten", "election/VoteSurvivesCrash", `^One Vote$`, nil},
 	{"no up-to-date check", "election/LongerOlderLog", `^Election Restriction$`, nil},
 	{"mutex held across a send", "snapshot/InstallCrash", `^Stuck in .*raft\.go:\d+`,
-		[]string{`a mutex is held since Lock in .*applyLoop \(.*raft\.go:\d+\)\n *the holder waits in "chan send" at .*applyLoop \(.*raft\.go:\d+\)\n *a goroutine has waited for it for .*s in Lock in .*Snapshot \(.*raft\.go:\d+\)`}},
-	{"endless loop", "election/InitialElection", `^Stuck in .*applyLoop`, []string{`a mutex is held since Lock in .*applyLoop \(.*raft\.go:\d+\)\n *the holder runs in a loop at .*raft\.has \(.*raft\.go:\d+\)`}},
+		[]string{`a mutex is held since Lock in .*applyLoop \(.*raft\.go:\d+\)\n *the holder waits in "chan send" at ` +
+			`.*applyLoop \(.*raft\.go:\d+\)\n *a goroutine has waited for it for .*s in Lock in .*Snapshot ` +
+			`\(.*raft\.go:\d+\)`}},
+	{"endless loop", "election/InitialElection", `^Stuck in .*applyLoop`, []string{`a mutex is held since Lock in ` +
+		`.*applyLoop \(.*raft\.go:\d+\)\n *the holder runs in a loop at .*raft\.has \(.*raft\.go:\d+\)`}},
 	{"panic", "agreement/BasicAgree", `^Panic in .*Raft\)\.send \(raft\.go:\d+\)`, []string{`panic: oh dear`}},
-	{"log.Fatal", "agreement/(BasicAgree|FailAgree)$", `^Exit`, []string{`no success, term \d`}}, // FailAgree still runs
+	// FailAgree still runs.
+	{"log.Fatal", "agreement/(BasicAgree|FailAgree)$", `^Exit`, []string{`no success, term \d`}},
 	{"never elects", "election/InitialElection", `^Election Liveness$`, []string{`did not elect a leader`}},
 	{"nil", "election/InitialElection", `^Make$`, []string{`returned a nil Raft`}},
 }
@@ -38,16 +42,27 @@ var bugs = []bug{
 // buggy returns a checkout with all bugs.
 func buggy(t *testing.T) (dir string) {
 	dir = checkoutOf(t, "2024",
-		"	r.snapshot = persister.ReadSnapshot()", "	if has(\"vote forgotten\") {\n\t\tr.disk.Vote = 0\n\t}\n	r.snapshot = persister.ReadSnapshot()",
+		"	r.snapshot = persister.ReadSnapshot()",
+		"	if has(\"vote forgotten\") {\n\t\tr.disk.Vote = 0\n\t}\n	r.snapshot = persister.ReadSnapshot()",
 		"upToDate := ", `upToDate := has("no up-to-date check") || `,
-		"		r.mu.Unlock()\n\t\tr.applyCh <- msg\n\t\tr.mu.Lock()", "		if has(\"mutex held across a send\") {\n\t\t\tr.applyCh <- msg\n\t\t\tcontinue\n\t\t}\n\t\tr.mu.Unlock()\n\t\tr.applyCh <- msg\n\t\tr.mu.Lock()",
-		"			r.changed.Wait()", "			for has(\"endless loop\") {\n\t\t\t}\n\t\t\tif has(\"busy loop\") {\n\t\t\t\tr.mu.Unlock()\n\t\t\t\tr.mu.Lock()\n\t\t\t\tcontinue\n\t\t\t}\n\t\t\tr.changed.Wait()",
-		"	if reply.Success {", "	if reply.Success && len(args.Entries) > 0 && has(\"panic\") {\n\t\tpanic(\"oh dear\")\n\t}\n	if reply.Success {",
-		"reply.Success = true", "if has(\"log.Fatal\") {\n\t\tlog.Fatalf(\"no success, term %d\", args.Term)\n\t}\n\treply.Success = true",
+		"		r.mu.Unlock()\n\t\tr.applyCh <- msg\n\t\tr.mu.Lock()",
+		"		if has(\"mutex held across a send\") {\n"+
+			"\t\t\tr.applyCh <- msg\n\t\t\tcontinue\n\t\t}\n\t\tr.mu.Unlock()\n\t\tr.applyCh <- msg\n\t\tr.mu.Lock()",
+		"			r.changed.Wait()",
+		"			for has(\"endless loop\") {\n\t\t\t}\n\t\t\tif has(\"busy loop\") {\n"+
+			"\t\t\t\tr.mu.Unlock()\n\t\t\t\tr.mu.Lock()\n\t\t\t\tcontinue\n\t\t\t}\n\t\t\tr.changed.Wait()",
+		"	if reply.Success {", "	if reply.Success && len(args.Entries) > 0 && has(\"panic\") {\n"+
+			"\t\tpanic(\"oh dear\")\n\t}\n	if reply.Success {",
+		"reply.Success = true",
+		"if has(\"log.Fatal\") {\n\t\tlog.Fatalf(\"no success, term %d\", args.Term)\n\t}\n\treply.Success = true",
 		"r.votes <= len(r.peers)/2", `r.votes <= len(r.peers)/2 || has("never elects")`,
 		"go r.applyLoop()\n\treturn r\n", "go r.applyLoop()\n\tif has(\"nil\") {\n\t\treturn nil\n\t}\n\treturn r\n",
-		"		r.timer.Reset(heartbeat)\n\t\treturn", "		if has(\"costs\") {\n\t\t\tr.timer.Reset(heartbeat / 20)\n\t\t\treturn\n\t\t}\n		r.timer.Reset(heartbeat)\n\t\treturn",
-		"isLeader bool) {\n\tr.mu.Lock()\n\tdefer r.mu.Unlock()\n\tif r.role != leader", "isLeader bool) {\n\tif has(\"no log\") {\n\t\treturn -1, -1, true\n\t}\n\tr.mu.Lock()\n\tdefer r.mu.Unlock()\n\tif r.role != leader",
+		"		r.timer.Reset(heartbeat)\n\t\treturn",
+		"		if has(\"costs\") {\n\t\t\tr.timer.Reset(heartbeat / 20)\n"+
+			"\t\t\treturn\n\t\t}\n		r.timer.Reset(heartbeat)\n\t\treturn",
+		"isLeader bool) {\n\tr.mu.Lock()\n\tdefer r.mu.Unlock()\n\tif r.role != leader",
+		"isLeader bool) {\n\tif has(\"no log\") {\n\t\treturn -1, -1, true\n\t}\n\tr.mu.Lock()\n"+
+			"\tdefer r.mu.Unlock()\n\tif r.role != leader",
 		`	"math/rand"`, "	\"log\"\n\t\"math/rand\"\n\t\"os\"",
 	)
 	file := filepath.Join(dir, "src", "raft", "raft.go")
@@ -75,7 +90,8 @@ func TestBrokenRaftsFail(t *testing.T) {
 		isPrinted := func(run results.Run) bool {
 			return strings.Contains(stdout, "failed: "+run.Name()+", seed "+seed+": "+run.Signature+"\n")
 		}
-		require.True(t, slices.ContainsFunc(r.Runs, isPrinted), "the first failure is printed when it happens: %s", stdout)
+		require.True(t, slices.ContainsFunc(r.Runs, isPrinted),
+			"the first failure is printed when it happens: %s", stdout)
 	}
 
 	job.Env = with("costs")
@@ -90,7 +106,8 @@ func TestBrokenRaftsFail(t *testing.T) {
 
 	job.Env = with("no log")
 	_, stdout = execute(t, job, "-run", "election/InitialElection")
-	require.Contains(t, stdout, "Note: No scenario committed a command. If your Raft only elects leaders so far, use -part A.\n")
+	require.Contains(t, stdout,
+		"Note: No scenario committed a command. If your Raft only elects leaders so far, use -part A.\n")
 }
 
 // TestPrintedCommandsReplayFailures runs the commands for a failure and for the smaller
@@ -100,8 +117,11 @@ func TestPrintedCommandsReplayFailures(t *testing.T) {
 		suite, file, old, new, property string
 		scenarios                       []string // whose commands run
 	}{
-		{"chaos", "raft/raft.go", "r.votes <= len(r.peers)/2", "r.votes <= len(r.peers)", "Commit Liveness", []string{"Schedule", "Swarm"}},
-		{"kv", "kvraft/server.go", "	if !isLeader {\n", "	if reply.OK, reply.Value = isLeader && args.Kind == \"Get\", kv.State.(*Store).Data[args.Key]; !isLeader || reply.OK {\n", "Linearizability", []string{"Schedule"}},
+		{"chaos", "raft/raft.go", "r.votes <= len(r.peers)/2", "r.votes <= len(r.peers)",
+			"Commit Liveness", []string{"Schedule", "Swarm"}},
+		{"kv", "kvraft/server.go", "	if !isLeader {\n",
+			"	if reply.OK, reply.Value = isLeader && args.Kind == \"Get\", kv.State.(*Store).Data[args.Key]; " +
+				"!isLeader || reply.OK {\n", "Linearizability", []string{"Schedule"}},
 	} {
 		t.Run(c.suite, func(t *testing.T) {
 			if c.suite == "kv" {
@@ -121,7 +141,8 @@ func TestPrintedCommandsReplayFailures(t *testing.T) {
 				shell.Env = append(os.Environ(), "TMPDIR="+t.TempDir())
 				out, err := shell.Output()
 				require.Error(t, err, "it fails again")
-				require.Regexp(t, fmt.Sprintf("failed: %s/%s, seed \\d+: %s\n", c.suite, scenario, c.property), string(out))
+				require.Regexp(t,
+					fmt.Sprintf("failed: %s/%s, seed \\d+: %s\n", c.suite, scenario, c.property), string(out))
 				require.Contains(t, string(out), "failed: 0 of 1 scenario passed\n")
 			}
 		})
@@ -131,7 +152,10 @@ func TestPrintedCommandsReplayFailures(t *testing.T) {
 // TestPartA tests a Raft that only elects leaders.
 func TestPartA(t *testing.T) {
 	t.Parallel()
-	dir := checkoutOf(t, "2024", "r.persister.Save(b.Bytes(), r.snapshot)", "", "Start(command interface{}) (index, term int, isLeader bool) {", "Start(command interface{}) (index, term int, isLeader bool) {\n\treturn -1, -1, true\n}\n\nfunc (r *Raft) start(command interface{}) (index, term int, isLeader bool) {")
+	dir := checkoutOf(t, "2024", "r.persister.Save(b.Bytes(), r.snapshot)", "",
+		"Start(command interface{}) (index, term int, isLeader bool) {",
+		"Start(command interface{}) (index, term int, isLeader bool) {\n\treturn -1, -1, true\n}\n\n"+
+			"func (r *Raft) start(command interface{}) (index, term int, isLeader bool) {")
 	exit, stdout, stderr := lab(t, dir, "-part", "A")
 	require.Zero(t, exit, "%s%s", stdout, stderr)
 	require.Regexp(t, `passed: (\d+) of \d+ scenarios passed`, stdout)

@@ -37,7 +37,13 @@ type builder struct {
 }
 
 func newBuilder(temp process.Temp, race, graded bool) (*builder, error) {
-	b := &builder{temp: temp, dir: filepath.Join(temp.Dir, "module"), race: race, graded: graded, writable: filepath.Join(temp.Dir, "files")}
+	b := &builder{
+		temp:     temp,
+		dir:      filepath.Join(temp.Dir, "module"),
+		race:     race,
+		graded:   graded,
+		writable: filepath.Join(temp.Dir, "files"),
+	}
 	var err error
 	if b.toolchain, err = goruntime.Exact(temp.Dir); err != nil {
 		return nil, err
@@ -89,13 +95,15 @@ func (b *builder) buildAndExamine(ctx context.Context, c *checkout) (d glue.Desc
 		notes = append(notes, strings.Join(append(shared, sharing), " "))
 	}
 	if further := c.furtherParams(); len(further) > 0 && !strings.HasPrefix(further[0], "...") {
-		notes = append(notes, fmt.Sprintf("Make has more parameters than in the labs (%s). They are zero.", strings.Join(further, ", ")))
+		notes = append(notes,
+			fmt.Sprintf("Make has more parameters than in the labs (%s). They are zero.", strings.Join(further, ", ")))
 	}
 	if b.toolchain.Note != "" {
 		notes = append(notes, b.toolchain.Note)
 	}
 	if b.graded && b.sandbox == nil {
-		notes = append(notes, "bubblewrap does not work here. So only checks of the code protect your files and your network.")
+		notes = append(notes,
+			"bubblewrap does not work here. So only checks of the code protect your files and your network.")
 	}
 	return fit.Description, notes, nil
 }
@@ -108,7 +116,8 @@ func (b *builder) build(ctx context.Context) (output []byte, err error) {
 			return nil, err
 		}
 		if refused := p.refused(); refused != "" {
-			return []byte(refused + "\nIf you trust this code, test it without -grade."), errors.New("-grade refuses this code")
+			return []byte(refused + "\nIf you trust this code, test it without -grade."),
+				errors.New("-grade refuses this code")
 		}
 		if p.unclear != nil { // some names were not checked
 			return []byte(p.unclear.Error()), errors.New("it has errors")
@@ -134,7 +143,8 @@ func (b *builder) goCommand(ctx context.Context, name string, args ...string) *e
 	}
 	command := b.temp.Command(ctx, nil, b.toolchain.Go, append([]string{name, mod}, args...)...)
 	command.Dir = b.dir
-	command.Env = append(append(command.Env, b.toolchain.Env...), "GOWORK=off", "GO111MODULE=on", "GOFLAGS=", "GOTOOLCHAIN=local", cgo)
+	command.Env = append(append(command.Env, b.toolchain.Env...), "GOWORK=off", "GO111MODULE=on", "GOFLAGS=",
+		"GOTOOLCHAIN=local", cgo)
 	return command
 }
 
@@ -191,9 +201,11 @@ func (b *builder) examine(ctx context.Context) (fit glue.Fit, err error) {
 	var exit *exec.ExitError
 	switch {
 	case errors.Is(ctx.Err(), context.DeadlineExceeded):
-		return fit, fmt.Errorf("the program hangs for %v before main starts: look for an init function or a package variable that waits", timeout)
+		return fit, fmt.Errorf("the program hangs for %v before main starts: "+
+			"look for an init function or a package variable that waits", timeout)
 	case unread != nil && (err == nil || errors.As(err, &exit)):
-		return fit, fmt.Errorf("the program ended before the tests started, in an init function or while a package variable was set: %v\n%s", command.ProcessState, output)
+		return fit, fmt.Errorf("the program ended before the tests started, "+
+			"in an init function or while a package variable was set: %v\n%s", command.ProcessState, output)
 	case unread != nil:
 		return fit, errors.Join(err, unread)
 	}

@@ -105,7 +105,8 @@ func findRaft(asked string) (dir string, err error) {
 	case len(below) == 0 && unread != nil:
 		return "", unread
 	case len(below) == 0:
-		return "", fmt.Errorf("no lab's Raft in %s: looked for a Go file that declares func Make(peers []*labrpc.ClientEnd, me int, persister, applyCh) in %s, and below; the directory has %s",
+		return "", fmt.Errorf("no lab's Raft in %s: looked for a Go file that declares "+
+			"func Make(peers []*labrpc.ClientEnd, me int, persister, applyCh) in %s, and below; the directory has %s",
 			asked, strings.Join(looked, ", "), entries(asked))
 	case len(below) == 1:
 		return below[0], nil
@@ -125,7 +126,8 @@ func raftsBelow(asked string) (dirs []string) {
 			return nil
 		}
 		below, _ := filepath.Rel(asked, dir)
-		if name := d.Name(); dir != asked && strings.HasPrefix(name, ".") || name == "vendor" || strings.Count(below, string(filepath.Separator)) >= depth {
+		if name := d.Name(); dir != asked && strings.HasPrefix(name, ".") || name == "vendor" ||
+			strings.Count(below, string(filepath.Separator)) >= depth {
 			return fs.SkipDir
 		}
 		sources, _, _ := readPackage(asked, dir)
@@ -182,7 +184,9 @@ func (c *checkout) readMake() error {
 		fits = fits && (i < len(shape) && shape[i].MatchString(param) || i >= len(shape) && further.MatchString(param))
 	}
 	if !fits {
-		return fmt.Errorf("%s: expected func Make([]*labrpc.ClientEnd, int, *Persister, chan ApplyMsg) *Raft, with the types' packages as in any year's lab and perhaps more parameters, of basic types or variadic; found func Make(%s) (%s)",
+		return fmt.Errorf("%s: expected func Make([]*labrpc.ClientEnd, int, *Persister, chan ApplyMsg) *Raft, "+
+			"with the types' packages as in any year's lab and perhaps more parameters, of basic types or variadic; "+
+			"found func Make(%s) (%s)",
 			c.raftDir(), strings.Join(params, ", "), strings.Join(results, ", "))
 	}
 	c.rpc = c.packageOf(params[0], s)
@@ -201,7 +205,8 @@ func (c *checkout) packageOf(name string, s source) string {
 		if err != nil {
 			continue
 		}
-		if named := spec.Name != nil && spec.Name.Name == qualifier; named || spec.Name == nil && strings.HasPrefix(path.Base(imported), qualifier) {
+		named := spec.Name != nil && spec.Name.Name == qualifier
+		if named || spec.Name == nil && strings.HasPrefix(path.Base(imported), qualifier) {
 			pkg, _ := c.local(c.raft, imported)
 			return pkg
 		}
@@ -230,7 +235,9 @@ func (c *checkout) testerHabits() (asks, skips bool) {
 			case *ast.CallExpr:
 				asks = asks || selects(n.Fun, "CondInstallSnapshot")
 			case *ast.BinaryExpr:
-				skips = skips || n.Op == token.GTR && selects(n.X, "CommandIndex") && strings.HasSuffix(types.ExprString(n.Y), "lastApplied")
+				if n.Op == token.GTR && selects(n.X, "CommandIndex") {
+					skips = skips || strings.HasSuffix(types.ExprString(n.Y), "lastApplied")
+				}
 			}
 			return true
 		})
@@ -255,7 +262,9 @@ func (c *checkout) readsCopies() bool {
 	if c.storedIn != c.raft {
 		files, _ = readSources(c.top, filepath.Join(c.root, filepath.FromSlash(c.storedIn)))
 	}
-	return slices.ContainsFunc(files, func(s source) bool { return s.declares(persisterType) && s.function("clone") != nil })
+	return slices.ContainsFunc(files, func(s source) bool {
+		return s.declares(persisterType) && s.function("clone") != nil
+	})
 }
 
 // selects reports whether an expression ends in a dot and a name.

@@ -21,27 +21,41 @@ func TestUnusableCheckoutsAreExplained(t *testing.T) {
 		says string
 	}{
 		{"no such directory", filepath.Join(empty, "none"), `raftcheck lab: there is no directory .*/none\n$`},
-		{"nothing there", empty, `raftcheck lab: no lab's Raft in .*: looked for a Go file that declares func Make\(.*\) in .*/raft1, .*/src/raft, .*, and below; the directory has nothing in it\n`},
+		{"nothing there", empty,
+			`raftcheck lab: no lab's Raft in .*: looked for a Go file that declares func Make\(.*\) in .*/raft1, ` +
+				`.*/src/raft, .*, and below; the directory has nothing in it\n`},
 		{"something else there", "../../../../adapters/lab/glue", `no lab's Raft in .*; the directory has fit\.go, .*`},
 		{"no Make", checkoutOf(t, "2024", "func Make(", "func New("), `no lab's Raft in .*; the directory has src`},
 		{"a parameter too few", checkoutOf(t, "2024", "me int, persister", "persister", "me: me, ", ""),
-			`src/raft: expected func Make\(\[\]\*labrpc\.ClientEnd, int, \*Persister, chan ApplyMsg\) \*Raft, .*; found func Make\(\[\]\*labrpc\.ClientEnd, \*Persister, chan ApplyMsg\) \(\*Raft\)\n`},
-		{"a parameter too many", checkoutOf(t, "2024", "applyCh chan ApplyMsg) *Raft", "applyCh chan ApplyMsg, of *Raft) *Raft"), `found func Make\(.*, \*Raft\) \(\*Raft\)`},
-		{"no result", checkoutOf(t, "2024", "applyCh chan ApplyMsg) *Raft {", "applyCh chan ApplyMsg) {"), `found func Make\(.*\) \(\)`},
+			`src/raft: expected func Make\(\[\]\*labrpc\.ClientEnd, int, \*Persister, chan ApplyMsg\) \*Raft, .*; ` +
+				`found func Make\(\[\]\*labrpc\.ClientEnd, \*Persister, chan ApplyMsg\) \(\*Raft\)\n`},
+		{"a parameter too many",
+			checkoutOf(t, "2024", "applyCh chan ApplyMsg) *Raft", "applyCh chan ApplyMsg, of *Raft) *Raft"),
+			`found func Make\(.*, \*Raft\) \(\*Raft\)`},
+		{"no result", checkoutOf(t, "2024", "applyCh chan ApplyMsg) *Raft {", "applyCh chan ApplyMsg) {"),
+			`found func Make\(.*\) \(\)`},
 		{"two Rafts", twoRafts(t), `there are 2 Rafts in .*: name one of .*/one/lab, .*/other/lab\n$`},
-		{"a syntax error", checkoutOf(t, "2024", "func (r *Raft) tick() {", "func (r *Raft) tick() {{"), `the checkout does not parse: .*/a student's lab/src/raft/raft\.go:\d+:\d+: `},
-		{"an import from outside", importsOutside(t), `the checkout imports \.\./outside, which is outside of the checkout\n$`},
+		{"a syntax error", checkoutOf(t, "2024", "func (r *Raft) tick() {", "func (r *Raft) tick() {{"),
+			`the checkout does not parse: .*/a student's lab/src/raft/raft\.go:\d+:\d+: `},
+		{"an import from outside", importsOutside(t),
+			`the checkout imports \.\./outside, which is outside of the checkout\n$`},
 		{"a type error", checkoutOf(t, "2024", "	if r.role == leader {", "	if r.roll == leader {"),
-			`the checkout does not build: exit status 1\n# 6\.5840/raft\n.*/a student's lab/src/raft/raft\.go:\d+:\d+: r\.roll undefined`},
+			`the checkout does not build: ` +
+				`exit status 1\n# 6\.5840/raft\n.*/a student's lab/src/raft/raft\.go:\d+:\d+: r\.roll undefined`},
 		{"a method of its own Persister", checkoutOf(t, "2024", "r.persister.Save(", "r.persister.SaveAll("),
-			`SaveAll undefined .*\n\(raftcheck replaces the checkout's Persister by one with the methods of the labs\.\)\n$`},
+			`SaveAll undefined ` +
+				`.*\n\(raftcheck replaces the checkout's Persister by one with the methods of the labs\.\)\n$`},
 		{"no GetState", checkoutOf(t, "2024", "GetState() (term int", "State() (term int"),
-			`.*/src/raft: expected \*raft\.Raft, which Make returns, to have the method GetState\(\) \(int, bool\); found .*Kill\(\).*, Start\(interface \{\}\) \(int, int, bool\)`},
-		{"the end in an init function", checkoutOf(t, "2024", "// Make starts", "func init() { panic(\"too early\") }\n\n// Make starts"),
+			`.*/src/raft: expected \*raft\.Raft, which Make returns, to have the method GetState\(\) \(int, bool\); ` +
+				`found .*Kill\(\).*, Start\(interface \{\}\) \(int, int, bool\)`},
+		{"the end in an init function",
+			checkoutOf(t, "2024", "// Make starts", "func init() { panic(\"too early\") }\n\n// Make starts"),
 			`the program ended before the tests started, .*: exit status 2\npanic: too early`},
-		{"a success in an init function", checkoutOf(t, "2024", "// Make starts", "func init() { os.Exit(0) }\n\n// Make starts", `	"math/rand"`, "	\"math/rand\"\n\t\"os\""),
+		{"a success in an init function", checkoutOf(t, "2024", "// Make starts",
+			"func init() { os.Exit(0) }\n\n// Make starts", `	"math/rand"`, "	\"math/rand\"\n\t\"os\""),
 			`the program ended before the tests started, .*: exit status 0\n`},
-		{"assembly", checkoutOf(t, "2024", "// Make starts", "func add(a, b int) int\n\n// Make starts"), `missing function body\n\(raftcheck copies only Go files, no assembly\.\)\n$`},
+		{"assembly", checkoutOf(t, "2024", "// Make starts", "func add(a, b int) int\n\n// Make starts"),
+			`missing function body\n\(raftcheck copies only Go files, no assembly\.\)\n$`},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			exit, stdout, stderr := lab(t, c.dir)
@@ -74,8 +88,10 @@ func TestWrongArgumentsAreExplained(t *testing.T) {
 		says string
 	}{
 		{nil, "expected one directory, that of a lab checkout, got 0\nusage: raftcheck lab "},
-		{[]string{"testdata/2024", "-part", "C"}, `-part must be A or B, got "C"; for later parts, -run selects suites`},
-		{[]string{"-part", "A", "testdata/2024", "-run", "reads/"}, "-run reads/ matches no scenario; docs/scenarios.md lists them (-part leaves only scenarios of the suites election and agreement)"},
+		{[]string{"testdata/2024", "-part", "C"},
+			`-part must be A or B, got "C"; for later parts, -run selects suites`},
+		{[]string{"-part", "A", "testdata/2024", "-run", "reads/"}, "-run reads/ matches no scenario; " +
+			"docs/scenarios.md lists them (-part leaves only scenarios of the suites election and agreement)"},
 	} {
 		var stdout, stderr bytes.Buffer
 		require.Equal(t, cli.NotChecked, Main(t.Context(), c.args, &stdout, &stderr))
@@ -97,7 +113,8 @@ func TestDetect(t *testing.T) {
 	} {
 		got, err := detect(c.dir, false)
 		require.NoError(t, err)
-		require.Equal(t, []any{c.module, c.raft, c.storedIn, c.old}, []any{got.module, got.raft, got.storedIn, got.old}, c.dir)
+		require.Equal(t, []any{c.module, c.raft, c.storedIn, c.old},
+			[]any{got.module, got.raft, got.storedIn, got.old}, c.dir)
 	}
 }
 
@@ -125,8 +142,10 @@ func TestDetectModuleAbove(t *testing.T) {
 func TestLabsOwnFilesAreLeftOut(t *testing.T) {
 	dir := checkoutOf(t, "2026")
 	raft := filepath.Join(dir, "src", "raft1")
-	writeFile(t, filepath.Join(raft, "proxy.go"), "package raft\n\nimport \"6.5840/tester1\"\n\ntype Rfproxy struct{ dc *tester.DaemonClnt }\n")
-	writeFile(t, filepath.Join(raft, "test.go"), "package raft\n\nimport \"testing\"\n\ntype Test struct{ t *testing.T }\n")
+	writeFile(t, filepath.Join(raft, "proxy.go"),
+		"package raft\n\nimport \"6.5840/tester1\"\n\ntype Rfproxy struct{ dc *tester.DaemonClnt }\n")
+	writeFile(t, filepath.Join(raft, "test.go"),
+		"package raft\n\nimport \"testing\"\n\ntype Test struct{ t *testing.T }\n")
 	writeFile(t, filepath.Join(raft, "config.go"), "package raft\n\nconst mine = 1\n")
 	c, err := detect(dir, false)
 	require.NoError(t, err)
@@ -147,7 +166,8 @@ func TestTesterHabits(t *testing.T) {
 	}
 	asks, skips := habits()
 	require.Equal(t, []bool{true, false}, []bool{asks, skips})
-	replaceIn(t, filepath.Join(dir, "src", "raft", "config.go"), "return m.CommandValid", "lastApplied := 0\n\treturn m.CommandValid && m.CommandIndex > lastApplied",
+	replaceIn(t, filepath.Join(dir, "src", "raft", "config.go"), "return m.CommandValid",
+		"lastApplied := 0\n\treturn m.CommandValid && m.CommandIndex > lastApplied",
 		"r.CondInstallSnapshot(m.SnapshotTerm, m.SnapshotIndex, m.Snapshot)", "true")
 	asks, skips = habits()
 	require.Equal(t, []bool{false, true}, []bool{asks, skips})
@@ -157,7 +177,10 @@ func TestUnwrittenSnapshot(t *testing.T) {
 	c, err := detect("testdata/2024", false)
 	require.NoError(t, err)
 	require.False(t, c.lacks("Snapshot"))
-	c, err = detect(checkoutOf(t, "2024", "Snapshot(index int, snapshot []byte) {", "Snapshot(index int, snapshot []byte) {\n\t// Your code here (3D).\n}\n\nfunc (r *Raft) compact(index int, snapshot []byte) {"), false)
+	c, err = detect(checkoutOf(t, "2024", "Snapshot(index int, snapshot []byte) {",
+		"Snapshot(index int, snapshot []byte) {\n\t// Your code here (3D).\n}\n\n"+
+			"func (r *Raft) compact(index int, snapshot []byte) {"),
+		false)
 	require.NoError(t, err)
 	require.True(t, c.lacks("Snapshot"))
 }
@@ -167,7 +190,10 @@ func TestUnwrittenSnapshot(t *testing.T) {
 // lab's tester.
 func TestMixedFiles(t *testing.T) {
 	t.Parallel()
-	dir := checkoutOf(t, "2024", "	go r.applyLoop()\n", "	if persister.ReadSnapshot() == nil || persister.ReadRaftState() == nil {\n		panic(\"nil is no copy\")\n	}\n	r.remember(clone(nil))\n	go r.applyLoop()\n")
+	dir := checkoutOf(t, "2024", "	go r.applyLoop()\n",
+		"	if persister.ReadSnapshot() == nil || persister.ReadRaftState() == nil {\n"+
+			"		panic(\"nil is no copy\")\n	}\n"+
+			"	r.remember(clone(nil))\n	go r.applyLoop()\n")
 	raft := filepath.Join(dir, "src", "raft")
 	writeFile(t, filepath.Join(raft, "persister.go"), `package raft
 

@@ -18,7 +18,9 @@ import (
 // that of 2026 has no Kill. The snapshots of the services are maps, which encoding/gob
 // writes in random order. Except in the long tests, a few scenarios stand for the suites.
 func TestGoodCheckoutsPass(t *testing.T) {
-	for year, suite := range map[string]string{"2020": "persistence/", "2022": "snapshot/", "2024": "", "2026": "(persistence|single|kv|shards)/"} {
+	for year, suite := range map[string]string{
+		"2020": "persistence/", "2022": "snapshot/", "2024": "", "2026": "(persistence|single|kv|shards)/",
+	} {
 		t.Run(year, func(t *testing.T) {
 			t.Parallel()
 			dir := filepath.Join("testdata", year)
@@ -50,7 +52,8 @@ func TestRaceDetector(t *testing.T) {
 	require.Equal(t, results.Passed, r.Verdict(), stdout)
 
 	const state = "	return r.disk.Term, r.role == leader\n"
-	replaceIn(t, filepath.Join(dir, "src", "raft", "raft.go"), "	r.mu.Lock()\n	defer r.mu.Unlock()\n"+state, state)
+	replaceIn(t, filepath.Join(dir, "src", "raft", "raft.go"),
+		"	r.mu.Lock()\n	defer r.mu.Unlock()\n"+state, state)
 	_, stdout = execute(t, built(t, dir, "-race"), "-run", "election/ReElection")
 	require.Contains(t, stdout, "Data Race in raft.(*Raft).")
 }
@@ -68,10 +71,13 @@ func traces(r *results.Results) (all []string) {
 func TestFormsOfStudents(t *testing.T) {
 	t.Parallel()
 	dir := checkoutOf(t, "2024",
-		"Start(command interface{})", "Start(command Order)", "// Make starts", "// Order is a command.\ntype Order interface{}\n\n// Make starts",
+		"Start(command interface{})", "Start(command Order)", "// Make starts",
+		"// Order is a command.\ntype Order interface{}\n\n// Make starts",
 		"applyCh chan ApplyMsg) *Raft {", "applyCh chan ApplyMsg, group int) *Raft {",
 		"	SnapshotIndex int\n}", "	SnapshotIndex int\n\n\tDemoted bool\n}",
-		"		r.applyCh <- msg\n", "		r.applyCh <- ApplyMsg{Demoted: true}\n		r.sends.Lock()\n		r.applyCh <- msg\n		r.sends.Unlock()\n",
+		"		r.applyCh <- msg\n",
+		"		r.applyCh <- ApplyMsg{Demoted: true}\n		r.sends.Lock()\n		r.applyCh <- msg\n"+
+			"		r.sends.Unlock()\n",
 		"	go r.applyLoop()\n", "	r.applyCh <- ApplyMsg{}\n	go r.applyLoop()\n	go r.watch()\n",
 		"var reply VoteReply\n", "reply := &VoteReply{}\n", "var reply AppendReply\n", "var reply *AppendReply\n",
 		"persister.ReadRaftState()", "persister.raftstate",
@@ -125,8 +131,11 @@ func TestServiceHandlesOneMessage(t *testing.T) {
 	t.Parallel()
 	dir := checkoutOf(t, "2022",
 		"	snapshot []byte\n	role ", "	snapshot []byte\n	asked    int\n	role ",
-		"snapshot []byte) bool {\n", "snapshot []byte) bool {\n	r.mu.Lock()\n	defer r.mu.Unlock()\n	r.asked = lastIncludedIndex\n",
-		"	if index <= r.disk.Base {\n", "	if index < r.asked {\n		panic(\"the service has a newer snapshot\")\n	}\n	if index <= r.disk.Base {\n")
+		"snapshot []byte) bool {\n",
+		"snapshot []byte) bool {\n	r.mu.Lock()\n	defer r.mu.Unlock()\n	r.asked = lastIncludedIndex\n",
+		"	if index <= r.disk.Base {\n",
+		"	if index < r.asked {\n		panic(\"the service has a newer snapshot\")\n	}\n"+
+			"	if index <= r.disk.Base {\n")
 	r, stdout := execute(t, built(t, dir), "-run", "snapshot/SlowService")
 	require.Equal(t, results.Passed, r.Verdict(), stdout)
 	require.Len(t, r.Runs, 1, stdout)
@@ -138,7 +147,8 @@ func TestServiceHandlesOneMessage(t *testing.T) {
 func TestOldFormOfAnotherCourse(t *testing.T) {
 	t.Parallel()
 	dir := checkoutOf(t, "2020",
-		"	CommandValid bool\n	Command      interface{}\n	CommandIndex int\n", "	Index       int\n	Command     interface{}\n	UseSnapshot bool\n	Snapshot    []byte\n",
+		"	CommandValid bool\n	Command      interface{}\n	CommandIndex int\n",
+		"	Index       int\n	Command     interface{}\n	UseSnapshot bool\n	Snapshot    []byte\n",
 		"ApplyMsg{CommandValid: true, Command: ", "ApplyMsg{Command: ", "CommandIndex: r.applied}", "Index: r.applied}",
 		"go r.askVote(i, args)", "go func() { r.askVote(i, args) }()",
 		`"../labrpc"`, `"course.edu/labs/src/labrpc"`, `"../labgob"`, `"course.edu/labs/src/labgob"`)
@@ -160,9 +170,11 @@ func TestModuleOfStudents(t *testing.T) {
 
 	"example.com/locks"`,
 		"sync.Mutex", "locks.Mutex",
-		"applyCh chan ApplyMsg) *Raft {", "applyCh chan ApplyMsg, groups ...int) *Raft {\n\trand.Seed(time.Now().UnixNano())\n\tdeep.Note(len(groups))",
+		"applyCh chan ApplyMsg) *Raft {",
+		"applyCh chan ApplyMsg, groups ...int) *Raft {\n\trand.Seed(time.Now().UnixNano())\n\tdeep.Note(len(groups))",
 		"	r.killed = true", "	if r.killed {\n\t\treturn\n\t}\n\tr.killed = true",
-		"	defer r.mu.Unlock()\n\tfor !r.killed {", "	defer r.mu.Unlock()\n\tdefer close(r.applyCh)\n\tfor !r.killed {",
+		"	defer r.mu.Unlock()\n\tfor !r.killed {",
+		"	defer r.mu.Unlock()\n\tdefer close(r.applyCh)\n\tfor !r.killed {",
 		"	SnapshotIndex int\n}", "	SnapshotIndex int\n\n\tTerm int\n}",
 	)
 	src := filepath.Join(dir, "src")
@@ -193,11 +205,15 @@ func Note(n int) {
 	fmt.Print("a line without an end, and an odd one: --- FAIL: TestLab")
 }
 `)
-	writeFile(t, filepath.Join(src, "notes", "deep", "config.go"), "//go:build !windows\n\npackage deep\n\ntype config struct{}\n")
-	writeFile(t, filepath.Join(src, "raft", "scratch.go"), "//go:build ignore\n\npackage main\n\nfunc main() { this does not compile }\n")
-	replaceIn(t, filepath.Join(src, "go.mod"), "go 1.15", "go 1.15\n\nrequire example.com/locks v1.0.0\n\nreplace (\n\texample.com/locks => ../locks\n)")
+	writeFile(t, filepath.Join(src, "notes", "deep", "config.go"),
+		"//go:build !windows\n\npackage deep\n\ntype config struct{}\n")
+	writeFile(t, filepath.Join(src, "raft", "scratch.go"),
+		"//go:build ignore\n\npackage main\n\nfunc main() { this does not compile }\n")
+	replaceIn(t, filepath.Join(src, "go.mod"), "go 1.15",
+		"go 1.15\n\nrequire example.com/locks v1.0.0\n\nreplace (\n\texample.com/locks => ../locks\n)")
 	writeFile(t, filepath.Join(dir, "locks", "go.mod"), "module example.com/locks\n")
-	writeFile(t, filepath.Join(dir, "locks", "locks.go"), "package locks\n\nimport \"sync\"\n\ntype Mutex struct{ sync.Mutex }\n")
+	writeFile(t, filepath.Join(dir, "locks", "locks.go"),
+		"package locks\n\nimport \"sync\"\n\ntype Mutex struct{ sync.Mutex }\n")
 	require.NoError(t, filepath.WalkDir(dir, func(path string, d fs.DirEntry, err error) error {
 		if err != nil {
 			return err

@@ -33,7 +33,8 @@ type violation struct {
 	Output string `json:"output"`
 }
 
-// writeGrade writes the file into the directory of the results. One bug fails many scenarios, so each property counts once.
+// writeGrade writes the file into the directory of the results.
+// One bug fails many scenarios, so each property counts once.
 func writeGrade(dir string, r *results.Results) error {
 	var summary strings.Builder
 	r.WriteSummary(&summary)
@@ -46,7 +47,8 @@ func writeGrade(dir string, r *results.Results) error {
 	for _, group := range r.Groups() {
 		run := group.Runs[0]
 		add(cmp.Or(run.Failure.Bug, string(run.Failure.Property)),
-			fmt.Sprintf("%s, seed %d: %s\n%s\nreplay: %s", run.Name(), run.Seed, group.Claim, strings.Join(group.Facts, "\n"), run.Replay))
+			fmt.Sprintf("%s, seed %d: %s\n%s\nreplay: %s",
+				run.Name(), run.Seed, group.Claim, strings.Join(group.Facts, "\n"), run.Replay))
 	}
 	if slices.ContainsFunc(r.Skipped, func(s results.Skipped) bool {
 		return s.Suite == snapshot.Suite.Name && slices.Contains(s.Lacking, "Snapshots")

@@ -25,7 +25,8 @@ func TestInterrupted(t *testing.T) {
 	life, temp, out := processtest.NewLife(t), t.TempDir(), t.TempDir()
 	dir := checkoutOf(t, "2024", "	go r.applyLoop()\n", "	stopSecond()\n	go r.applyLoop()\n")
 	writeFile(t, filepath.Join(dir, "src", "raft", "life.go"), life.Source("raft"))
-	command := exec.Command(os.Args[0], "lab", dir, "-o", out, "-run", "election/^(InitialElection|ReElection|ManyElections)$")
+	command := exec.Command(os.Args[0], "lab", dir, "-o", out, "-run",
+		"election/^(InitialElection|ReElection|ManyElections)$")
 	command.Env = append(os.Environ(), commandEnv+"=1", "TMPDIR="+temp, "GOMAXPROCS=1") // one scenario after the other
 	var stdout, stderr bytes.Buffer
 	command.Stdout, command.Stderr = &stdout, &stderr

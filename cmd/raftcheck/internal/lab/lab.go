@@ -73,7 +73,8 @@ func parse(args []string, stdout io.Writer) (o options, err error) {
 	case len(dirs) != 1:
 		return o, fmt.Errorf("expected one directory, that of a lab checkout, got %d\nusage: %s", len(dirs), usage)
 	case o.part != "" && o.part != partA && o.part != partB:
-		return o, fmt.Errorf("-part must be A or B, got %q; for later parts, -run selects suites, such as -run agreement/", o.part)
+		return o, fmt.Errorf(
+			"-part must be A or B, got %q; for later parts, -run selects suites, such as -run agreement/", o.part)
 	}
 	if o.dir, err = filepath.Abs(dirs[0]); err != nil {
 		return o, err
@@ -204,7 +205,8 @@ func (o *options) prepare(ctx context.Context, temp process.Temp) (job launch.Jo
 		Skipped:  skipped,
 		Notes: func(r *results.Results) []string {
 			if o.part == "" && commitsNothing(r) {
-				return append(notes, "No scenario committed a command. If your Raft only elects leaders so far, use -part A.")
+				return append(notes,
+					"No scenario committed a command. If your Raft only elects leaders so far, use -part A.")
 			}
 			return notes
 		},
@@ -216,7 +218,8 @@ func (o *options) prepare(ctx context.Context, temp process.Temp) (job launch.Jo
 func commitsNothing(r *results.Results) bool {
 	return !slices.ContainsFunc(r.Runs, func(r results.Run) bool { return r.Commits > 0 }) &&
 		slices.ContainsFunc(r.Runs, func(r results.Run) bool {
-			return r.Failure != nil && (r.Failure.Property == rules.CommitLiveness || r.Failure.Property == rules.StartIndex)
+			return r.Failure != nil &&
+				(r.Failure.Property == rules.CommitLiveness || r.Failure.Property == rules.StartIndex)
 		})
 }
 

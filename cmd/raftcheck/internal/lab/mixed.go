@@ -21,7 +21,8 @@ func separate(students, labs []source, used map[string]bool) (sources []source) 
 			}
 		}
 	}
-	testers := slices.DeleteFunc(append([]string{persisterType}, testerTypes...), func(name string) bool { return own[name] })
+	testers := slices.DeleteFunc(append([]string{persisterType}, testerTypes...),
+		func(name string) bool { return own[name] })
 	used = maps.Clone(used)
 	for _, s := range students {
 		sources = append(sources, s.only(func(d ast.Decl) bool {
@@ -43,7 +44,8 @@ func separate(students, labs []source, used map[string]bool) (sources []source) 
 			for _, d := range s.file.Decls {
 				f, isFunc := d.(*ast.FuncDecl)
 				isMethod := isFunc && f.Recv != nil
-				wanted := isMethod && slices.ContainsFunc(typesOf(f.Recv), func(t string) bool { return own[strings.TrimPrefix(t, "*")] }) ||
+				isOwn := func(receiver string) bool { return own[strings.TrimPrefix(receiver, "*")] }
+				wanted := isMethod && slices.ContainsFunc(typesOf(f.Recv), isOwn) ||
 					slices.ContainsFunc(declared(d), func(name string) bool { return used[name] && !own[name] })
 				names := identifiers(d)
 				if wanted && !taken[d] && !slices.ContainsFunc(testers, func(name string) bool { return names[name] }) {

@@ -36,12 +36,21 @@ type goPackage struct {
 
 // load returns the types of the module.
 func (b *builder) load(ctx context.Context) (*program, error) {
-	output, err := b.goCommand(ctx, "list", "-e", "-test", "-deps", "-json=ImportPath,Dir,GoFiles,IgnoredGoFiles", "./"+testPackage).Output()
+	const fields = "-json=ImportPath,Dir,GoFiles,IgnoredGoFiles"
+	output, err := b.goCommand(ctx, "list", "-e", "-test", "-deps", fields, "./"+testPackage).Output()
 	if err != nil {
 		return nil, errors.New(stderrOf(err))
 	}
-	p := &program{fset: token.NewFileSet(), packages: map[string]goPackage{}, checked: map[string]*types.Package{"unsafe": types.Unsafe},
-		info: types.Info{Defs: map[*ast.Ident]types.Object{}, Uses: map[*ast.Ident]types.Object{}, Types: map[ast.Expr]types.TypeAndValue{}}}
+	p := &program{
+		fset:     token.NewFileSet(),
+		packages: map[string]goPackage{},
+		checked:  map[string]*types.Package{"unsafe": types.Unsafe},
+		info: types.Info{
+			Defs:  map[*ast.Ident]types.Object{},
+			Uses:  map[*ast.Ident]types.Object{},
+			Types: map[ast.Expr]types.TypeAndValue{},
+		},
+	}
 	for decoder := json.NewDecoder(bytes.NewReader(output)); decoder.More(); {
 		var found goPackage
 		if err := decoder.Decode(&found); err != nil {
@@ -50,7 +59,8 @@ func (b *builder) load(ctx context.Context) (*program, error) {
 		p.packages[found.ImportPath] = found
 	}
 	for _, path := range slices.Sorted(maps.Keys(p.packages)) {
-		if strings.HasPrefix(path, modulePath+"/") && !strings.Contains(path, " ") { // a package for its own test has a space
+		// A package for its own test has a space.
+		if strings.HasPrefix(path, modulePath+"/") && !strings.Contains(path, " ") {
 			_, _ = p.Import(path) // the compiler reports errors
 		}
 	}
@@ -76,12 +86,14 @@ func (p *program) Import(path string) (*types.Package, error) {
 	var files []*ast.File
 	before := len(p.files)
 	for _, name := range names {
-		file, _ := parser.ParseFile(p.fset, filepath.Join(found.Dir, name), nil, parser.ParseComments|parser.SkipObjectResolution)
+		file, _ := parser.ParseFile(p.fset, filepath.Join(found.Dir, name), nil,
+			parser.ParseComments|parser.SkipObjectResolution)
 		if file == nil {
 			continue
 		}
 		files = append(files, file)
-		if slices.ContainsFunc(file.Comments, func(c *ast.CommentGroup) bool { return strings.HasPrefix(c.List[0].Text, lineComment) }) {
+		isLineComment := func(c *ast.CommentGroup) bool { return strings.HasPrefix(c.List[0].Text, lineComment) }
+		if slices.ContainsFunc(file.Comments, isLineComment) {
 			p.files = append(p.files, file)
 		}
 	}

@@ -108,7 +108,8 @@ func (p studentPackage) isUnwritten() bool {
 	return slices.ContainsFunc(p.sources, func(file source) bool {
 		return slices.ContainsFunc(file.file.Decls, func(d ast.Decl) bool {
 			f, ok := d.(*ast.FuncDecl)
-			return ok && f.Recv != nil && f.Name.Name == "Get" && len(typesOf(f.Type.Params)) == 2 && f.Body != nil && len(f.Body.List) == 0
+			return ok && f.Recv != nil && f.Name.Name == "Get" && len(typesOf(f.Type.Params)) == 2 && f.Body != nil &&
+				len(f.Body.List) == 0
 		})
 	})
 }
@@ -125,7 +126,8 @@ func (c *checkout) missing(suite string) string {
 	case shards.Suite.Name:
 		what, dirs = "key-value server with shards", shardDirs
 	}
-	return fmt.Sprintf("The checkout has no %s: there is no package %s beside %s", what, strings.Join(dirs, " or "), c.raftDir())
+	return fmt.Sprintf("The checkout has no %s: there is no package %s beside %s",
+		what, strings.Join(dirs, " or "), c.raftDir())
 }
 
 // serviceFor returns the service that a suite tests, or nil.

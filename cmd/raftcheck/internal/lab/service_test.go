@@ -21,16 +21,28 @@ func TestBrokenServicesFail(t *testing.T) {
 	inCorpus := []string{"forgets the snapshot", "forgets clients of moved shards", "serves shards that it has sent",
 		"serves frozen shards"}
 	for _, c := range []struct{ name, year, file, old, new, run, fact string }{
-		{"repeats operations", "2024", "kvraft/server.go", "op.Number > s.Last[op.Client]", "op.Number > 0", "kv/ConcurrentAppends", "took effect twice"},
-		{"forgets the snapshot", "2024", "kvraft/server.go", "	kv.restore(persister.ReadSnapshot())\n", "", "kv/SnapshotsAndRestarts", "the bug is in the service, or in what its Raft saves or applies"},
-		{"keeps old keys", "2024", "kvraft/server.go", "kv.State = reflect.New(reflect.TypeOf(kv.State).Elem()).Interface().(State)", "_ = reflect.TypeOf(kv.State)", "shards/MissedChanges", "Note: Decode kept old values of a shardkv.State, in 6.5840/kvraft.(*KVServer).restore ("},
-		{"asks one server", "2024", "kvraft/client.go", "ck.leader = (ck.leader + 1) % len(ck.servers)", "", "kv/OneClient", "it has sent all its requests to one server"},
-		{"ignores versions", "2026", "kvraft1/server.go", "args.Version != value.Version", "args.Version > value.Version", "kv/ConcurrentAppends", "had taken effect"},
-		{"wrong error", "2026", "kvraft1/client.go", "		return rpc.ErrMaybe", "		return \"ErrOther\"", "kv/ConcurrentAppends", `returned the error "ErrOther", but the lab allows only OK`},
-		{"forgets clients of moved shards", "2024", "shardkv/server.go", "maps.Clone(c.Store.Last)", "map[int64]int64{}", "shards/Repeated", "took effect twice"},
-		{"serves shards that it has sent", "2024", "shardkv/server.go", "s.owns(shard) && !s.isMoving(shard)", "s.Shards[shard] != nil", "shards/Moves", "had taken effect"},
-		{"serves frozen shards", "2026", "shardkv1/shardgrp/server.go", "shard.Num, shard.Serves = step.Num, false", "shard.Num = step.Num", "shards/JoinAndLeave", "had taken effect"},
-		{"does not ask the next group", "2026", "shardkv1/client.go", " && reply.Err != rpc.ErrWrongGroup {", " {", "shards/CrashPoints", `returned the error "ErrWrongGroup", but the lab allows only OK`},
+		{"repeats operations", "2024", "kvraft/server.go", "op.Number > s.Last[op.Client]", "op.Number > 0",
+			"kv/ConcurrentAppends", "took effect twice"},
+		{"forgets the snapshot", "2024", "kvraft/server.go", "	kv.restore(persister.ReadSnapshot())\n", "",
+			"kv/SnapshotsAndRestarts", "the bug is in the service, or in what its Raft saves or applies"},
+		{"keeps old keys", "2024", "kvraft/server.go",
+			"kv.State = reflect.New(reflect.TypeOf(kv.State).Elem()).Interface().(State)",
+			"_ = reflect.TypeOf(kv.State)", "shards/MissedChanges",
+			"Note: Decode kept old values of a shardkv.State, in 6.5840/kvraft.(*KVServer).restore ("},
+		{"asks one server", "2024", "kvraft/client.go", "ck.leader = (ck.leader + 1) % len(ck.servers)", "",
+			"kv/OneClient", "it has sent all its requests to one server"},
+		{"ignores versions", "2026", "kvraft1/server.go", "args.Version != value.Version",
+			"args.Version > value.Version", "kv/ConcurrentAppends", "had taken effect"},
+		{"wrong error", "2026", "kvraft1/client.go", "		return rpc.ErrMaybe", "		return \"ErrOther\"",
+			"kv/ConcurrentAppends", `returned the error "ErrOther", but the lab allows only OK`},
+		{"forgets clients of moved shards", "2024", "shardkv/server.go", "maps.Clone(c.Store.Last)",
+			"map[int64]int64{}", "shards/Repeated", "took effect twice"},
+		{"serves shards that it has sent", "2024", "shardkv/server.go", "s.owns(shard) && !s.isMoving(shard)",
+			"s.Shards[shard] != nil", "shards/Moves", "had taken effect"},
+		{"serves frozen shards", "2026", "shardkv1/shardgrp/server.go", "shard.Num, shard.Serves = step.Num, false",
+			"shard.Num = step.Num", "shards/JoinAndLeave", "had taken effect"},
+		{"does not ask the next group", "2026", "shardkv1/client.go", " && reply.Err != rpc.ErrWrongGroup {", " {",
+			"shards/CrashPoints", `returned the error "ErrWrongGroup", but the lab allows only OK`},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			if c.name == "keeps old keys" {
@@ -62,16 +74,24 @@ func TestKillAsInTheLabs(t *testing.T) {
 			t.Parallel()
 			form := "2026"
 			changes := [][]string{
-				{"raft1/raft.go", "type Raft struct {\n", "type Raft struct {\n	kills int\n", "\n// Snapshot is", method("Raft", most) + "// Snapshot is"},
-				{"kvraft1/server.go", "type KVServer struct {\n", "type KVServer struct {\n	kills int\n", "\n// Raft returns", method("KVServer", most) + "// Raft returns"},
+				{"raft1/raft.go", "type Raft struct {\n", "type Raft struct {\n	kills int\n",
+					"\n// Snapshot is", method("Raft", most) + "// Snapshot is"},
+				{"kvraft1/server.go", "type KVServer struct {\n", "type KVServer struct {\n	kills int\n",
+					"\n// Raft returns", method("KVServer", most) + "// Raft returns"},
 			}
 			switch year {
 			case "2024":
 				form = year
-				changes = [][]string{{"raft/raft.go", "type Raft struct {\n", "type Raft struct {\n	kills int\n", "	r.killed = true\n", fmt.Sprintf(kills, most) + "	r.killed = true\n"}}
+				changes = [][]string{{"raft/raft.go", "type Raft struct {\n", "type Raft struct {\n	kills int\n",
+					"	r.killed = true\n", fmt.Sprintf(kills, most) + "	r.killed = true\n"}}
 			case "2025":
-				changes = append(changes, []string{"raftapi/raftapi.go", "	GetState() (int, bool)\n", "	GetState() (int, bool)\n	Kill()\n"},
-					[]string{"kvraft1/server.go", "[]any", "[]tester.IService"}, []string{"shardkv1/shardgrp/server.go", "[]any", "[]tester.IService"})
+				changes = append(changes,
+					[]string{
+						"raftapi/raftapi.go", "	GetState() (int, bool)\n",
+						"	GetState() (int, bool)\n	Kill()\n",
+					},
+					[]string{"kvraft1/server.go", "[]any", "[]tester.IService"},
+					[]string{"shardkv1/shardgrp/server.go", "[]any", "[]tester.IService"})
 			}
 			dir := checkoutOf(t, form)
 			for _, c := range changes {
@@ -92,11 +112,13 @@ func TestCheckoutsWithoutService(t *testing.T) {
 	replaceIn(t, server, "kv.Mu.Lock()\n	index", "undefined()\n	index")
 	exit, stdout, _ := lab(t, dir, "-run", "(InitialElection$|OneClient)")
 	require.Equal(t, 2, exit)
-	require.Regexp(t, `suite kv: The key-value server in kvraft is not tested: it does not build: .*server.go:\d+:\d+: undefined: undefined\n`, stdout)
+	require.Regexp(t, `suite kv: The key-value server in kvraft is not tested: it does not build: `+
+		`.*server.go:\d+:\d+: undefined: undefined\n`, stdout)
 	require.Contains(t, stdout, "\nnot checked: 2 of 2 scenarios passed, 1 skipped")
 
 	replaceIn(t, server, "undefined()\n", "")
-	replaceIn(t, filepath.Join(dir, "src", "kvraft", "client.go"), "Get(key string) string { return", "Get(key string, again bool) string { return")
+	replaceIn(t, filepath.Join(dir, "src", "kvraft", "client.go"), "Get(key string) string { return",
+		"Get(key string, again bool) string { return")
 	out := t.TempDir()
 	writeFile(t, filepath.Join(out, gradeFile), `{"output":"passed"}`)
 	var stdouts, stderrs bytes.Buffer
@@ -106,24 +128,36 @@ func TestCheckoutsWithoutService(t *testing.T) {
 	require.NoError(t, err)
 	require.Contains(t, string(grade), "not checked", "the grade of an earlier run is replaced")
 
-	writeFile(t, server, "package kvraft\n\nimport \"6.5840/labrpc\"\n\nfunc (kv *KVServer) Get(args *Op, reply *Reply) {\n}\n\nfunc StartKVServer(servers []*labrpc.ClientEnd, me int, persister *raft.Persister, maxraftstate int) *KVServer { return nil }\n")
+	writeFile(t, server,
+		"package kvraft\n\nimport \"6.5840/labrpc\"\n\nfunc (kv *KVServer) Get(args *Op, reply *Reply) {\n}\n\n"+
+			"func StartKVServer(servers []*labrpc.ClientEnd, me int, persister *raft.Persister, maxraftstate int) "+
+			"*KVServer { return nil }\n")
 	exit, _, stderr := lab(t, dir, "-run", "kv/")
 	require.Equal(t, 2, exit)
-	require.Contains(t, stderr, "nothing to test. The key-value server in kvraft is not tested: its handler Get does nothing yet\n")
+	require.Contains(t, stderr,
+		"nothing to test. The key-value server in kvraft is not tested: its handler Get does nothing yet\n")
 
 	require.NoError(t, os.RemoveAll(filepath.Dir(server)))
 	_, _, stderr = lab(t, dir, "-run", "kv/")
-	require.Contains(t, stderr, "nothing to test. The checkout has no key-value server: there is no package kvraft1 or kvraft beside ")
+	require.Contains(t, stderr,
+		"nothing to test. The checkout has no key-value server: there is no package kvraft1 or kvraft beside ")
 }
 
 // TestCheckoutsWithoutShards tests the messages about servers with shards that cannot be tested.
 func TestCheckoutsWithoutShards(t *testing.T) {
 	for _, c := range []struct{ name, year, file, old, new, problem string }{
-		{"skeleton", "2024", "shardkv/server.go", "// Kill stops", "func (kv *ShardKV) Get(args *GetArgs, reply *GetReply) {\n}\n\n// Kill stops", "shardkv is not tested: its handler Get does nothing yet"},
-		{"no server", "2024", "shardkv/server.go", ") *ShardKV {", ") {", "shardkv is not tested: expected StartServer to return one value, found 0"},
-		{"broken controller", "2024", "shardctrler/client.go", `	"sort"`, "", `shardkv is not tested: it does not build: .*shardctrler/client.go:\d+:\d+: undefined: sort`},
-		{"broken group", "2026", "shardkv1/shardgrp/server.go", "Serves bool", "", `shardkv1 is not tested: it does not build: .*shardgrp/server.go:\d+:\d+: `},
-		{"no place for the configuration", "2026", "kvsrv1/server.go", "MakeKVServer", "New", "shardkv1 is not tested: package kvsrv1, which must store the configuration, does not declare MakeKVServer"},
+		{"skeleton", "2024", "shardkv/server.go", "// Kill stops",
+			"func (kv *ShardKV) Get(args *GetArgs, reply *GetReply) {\n}\n\n// Kill stops",
+			"shardkv is not tested: its handler Get does nothing yet"},
+		{"no server", "2024", "shardkv/server.go", ") *ShardKV {", ") {",
+			"shardkv is not tested: expected StartServer to return one value, found 0"},
+		{"broken controller", "2024", "shardctrler/client.go", `	"sort"`, "",
+			`shardkv is not tested: it does not build: .*shardctrler/client.go:\d+:\d+: undefined: sort`},
+		{"broken group", "2026", "shardkv1/shardgrp/server.go", "Serves bool", "",
+			`shardkv1 is not tested: it does not build: .*shardgrp/server.go:\d+:\d+: `},
+		{"no place for the configuration", "2026", "kvsrv1/server.go", "MakeKVServer", "New",
+			"shardkv1 is not tested: " +
+				"package kvsrv1, which must store the configuration, does not declare MakeKVServer"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			t.Parallel()

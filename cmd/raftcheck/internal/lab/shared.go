@@ -11,7 +11,8 @@ import (
 )
 
 // sharing says why package variables that change are a problem.
-const sharing = "All replicas share package variables here, and they survive crashes. Make them fields of your Raft or server."
+const sharing = "All replicas share package variables here, and they survive crashes. " +
+	"Make them fields of your Raft or server."
 
 // sharedVariables names each package variable of the student that functions may change after initialization.
 // With graded, it ignores the types of switches and counters, which many correct solutions have.
@@ -20,7 +21,8 @@ func (p *program) sharedVariables(graded bool) (notes []string) {
 	p.uses(func(id *ast.Ident, v *types.Var, u use, once bool) {
 		if u != reads && !once && p.isStudents(v) && !noted[v] && !(graded && isSmall(v.Type())) {
 			noted[v] = true
-			notes = append(notes, fmt.Sprintf("%v may change the package variable %s.", p.fset.Position(id.Pos()), v.Name()))
+			notes = append(notes,
+				fmt.Sprintf("%v may change the package variable %s.", p.fset.Position(id.Pos()), v.Name()))
 		}
 	})
 	return notes
@@ -120,7 +122,8 @@ func (p *program) useOf(e ast.Expr, stack []ast.Node) use {
 		if s, ok := parent.Fun.(*ast.SelectorExpr); ok {
 			called = s.Sel
 		}
-		if f := p.info.Uses[called]; f != nil && readers.MatchString(types.ObjectString(f, nil)) && isTable(p.info.TypeOf(e)) {
+		if f := p.info.Uses[called]; f != nil && readers.MatchString(types.ObjectString(f, nil)) &&
+			isTable(p.info.TypeOf(e)) {
 			return reads
 		}
 	}
@@ -131,10 +134,14 @@ func (p *program) useOf(e ast.Expr, stack []ast.Node) use {
 }
 
 // readers matches functions that do not change the slices and maps that they get, and do not return them.
-var readers = regexp.MustCompile(`^(builtin (cap|len|max|min|panic)|func (\(\*log\.Logger\)|errors|fmt\.(Errorf|Print|Sprint)|log|strings|slices\.(Binary|Clone|Contains|Equal|Index|M|Sorted|Values)|maps\.(Clone|Equal|Keys|Values)|sort\.Search|github\.com/raftcheck/))`)
+var readers = regexp.MustCompile(`^(builtin (cap|len|max|min|panic)|` +
+	`func (\(\*log\.Logger\)|errors|fmt\.(Errorf|Print|Sprint)|log|strings|` +
+	`slices\.(Binary|Clone|Contains|Equal|Index|M|Sorted|Values)|maps\.(Clone|Equal|Keys|Values)|` +
+	`sort\.Search|github\.com/raftcheck/))`)
 
 // tool matches types whose values have no state of a Raft.
-var tool = regexp.MustCompile(`^(log/|math/)?(sync\.(Cond|Mutex|Once|RWMutex|WaitGroup)|(log|slog)\.Logger|os\.File|rand(/v2)?\.Rand|regexp\.Regexp|time\.Location)$`)
+var tool = regexp.MustCompile(`^(log/|math/)?(sync\.(Cond|Mutex|Once|RWMutex|WaitGroup)|` +
+	`(log|slog)\.Logger|os\.File|rand(/v2)?\.Rand|regexp\.Regexp|time\.Location)$`)
 
 // small matches the types of switches and counters that are structs.
 var small = regexp.MustCompile(`^(time\.Time|sync/atomic\.(Bool|U?[iI]nt\d+))$`)

@@ -69,7 +69,8 @@ func readSources(top, dir string) (sources []source, err error) {
 		if match, err := files.MatchFile(dir, name); err != nil || !match {
 			continue
 		}
-		if s.file, err = parser.ParseFile(s.fset, s.path, s.data, parser.ParseComments|parser.SkipObjectResolution); err != nil {
+		s.file, err = parser.ParseFile(s.fset, s.path, s.data, parser.ParseComments|parser.SkipObjectResolution)
+		if err != nil {
 			return nil, fmt.Errorf("the checkout does not parse: %w", err)
 		}
 		sources = append(sources, s)
@@ -80,7 +81,8 @@ func readSources(top, dir string) (sources []source, err error) {
 // explainLink adds to an error what to do if a name leads out of the directory top.
 func explainLink(err error, name, top string) error {
 	if strings.Contains(err.Error(), "path escapes from parent") {
-		return fmt.Errorf("%s is a link, or below a link, that leads out of %s. Copy what it names to this place", name, top)
+		return fmt.Errorf("%s is a link, or below a link, that leads out of %s. Copy what it names to this place",
+			name, top)
 	}
 	return fmt.Errorf("%s: %w", name, err)
 }
@@ -111,7 +113,9 @@ var (
 
 // isLabs reports whether the file belongs to the lab's tests, or is its persister.go.
 func (s source) isLabs() bool {
-	tests := slices.ContainsFunc(s.file.Imports, func(spec *ast.ImportSpec) bool { return spec.Path.Value == `"testing"` })
+	tests := slices.ContainsFunc(s.file.Imports, func(spec *ast.ImportSpec) bool {
+		return spec.Path.Value == `"testing"`
+	})
 	return s.function("Make") == nil && (tests || s.declares(persisterType) || s.declares(ownTypes...))
 }
 

@@ -57,7 +57,8 @@ func (d *LabDecoder) Decode(v interface{}) error {
 	case err != nil:
 		hint("Decode returned an error, in %s: %v", err)
 	case !isNew && d.keptOld(to):
-		hint("Decode kept old values of a %[2]v, in %[1]s. It adds to maps, and does not change a field that is zero in the data. So decode into a new variable", to.Type())
+		hint("Decode kept old values of a %[2]v, in %[1]s. It adds to maps, "+
+			"and does not change a field that is zero in the data. So decode into a new variable", to.Type())
 	}
 	return err
 }

@@ -33,13 +33,18 @@ func TestHints(t *testing.T) {
 		call func()
 		want string
 	}{
-		"zero field":     {decode(shard{Keys: one}, &shard{Owner: 5}), "Decode kept old values of a labgob.shard, in github.com/raftcheck/raftcheck/cmd/raftcheck/internal/lab/shims/labgob.TestHints"},
-		"map":            {decode(one, &map[string]string{"b": "2"}), "Decode kept old values of a map[string]string"},
-		"array":          {decode([2]shard{{Owner: 1}}, &[2]shard{{}, {Owner: 2}}), "Decode kept old values of a [2]labgob.shard"},
-		"slice":          {decode([]shard{{Owner: 1}, {}}, &[]shard{{}, {Owner: 2}}), "Decode kept old values of a []labgob.shard"},
-		"pointer":        {decode(shard{Next: &shard{}}, &shard{Next: &shard{Owner: 2}}), "Decode kept old values of a labgob.shard"},
-		"other type":     {decode("x", new(int)), "Decode returned an error, in "},
-		"not registered": {func() { _ = NewEncoder(&bytes.Buffer{}).Encode([]any{shard{}}) }, "type not registered for interface: labgob.shard"},
+		"zero field": {decode(shard{Keys: one}, &shard{Owner: 5}), "Decode kept old values of a labgob.shard, " +
+			"in github.com/raftcheck/raftcheck/cmd/raftcheck/internal/lab/shims/labgob.TestHints"},
+		"map": {decode(one, &map[string]string{"b": "2"}), "Decode kept old values of a map[string]string"},
+		"array": {decode([2]shard{{Owner: 1}}, &[2]shard{{}, {Owner: 2}}),
+			"Decode kept old values of a [2]labgob.shard"},
+		"slice": {decode([]shard{{Owner: 1}, {}}, &[]shard{{}, {Owner: 2}}),
+			"Decode kept old values of a []labgob.shard"},
+		"pointer": {decode(shard{Next: &shard{}}, &shard{Next: &shard{Owner: 2}}),
+			"Decode kept old values of a labgob.shard"},
+		"other type": {decode("x", new(int)), "Decode returned an error, in "},
+		"not registered": {func() { _ = NewEncoder(&bytes.Buffer{}).Encode([]any{shard{}}) },
+			"type not registered for interface: labgob.shard"},
 		"nothing is left": {func() {
 			decode(1, new(int))()
 			d := NewDecoder(&bytes.Buffer{})

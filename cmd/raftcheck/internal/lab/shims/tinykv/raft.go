@@ -59,11 +59,20 @@ type Message struct {
 
 func start(env raftiface.Env) (raftiface.Raft, error) {
 	d := openDisk(env)
-	node, err := raft.NewRawNode(&raft.Config{ID: uint64(env.Me) + 1, ElectionTick: 10, HeartbeatTick: 2, Storage: d, Applied: d.snapshot.Metadata.Index})
+	node, err := raft.NewRawNode(&raft.Config{
+		ID: uint64(env.Me) + 1, ElectionTick: 10, HeartbeatTick: 2, Storage: d, Applied: d.snapshot.Metadata.Index,
+	})
 	if err != nil {
 		return nil, err
 	}
-	r := &Replica{env: env, killed: make(chan struct{}), node: node, disk: d, received: map[Message]bool{}, delivered: make(chan struct{})}
+	r := &Replica{
+		env:       env,
+		killed:    make(chan struct{}),
+		node:      node,
+		disk:      d,
+		received:  map[Message]bool{},
+		delivered: make(chan struct{}),
+	}
 	close(r.delivered)
 	go r.tick(time.Duration(env.Rand.Int64N(int64(tickEvery))))
 	return r, nil
@@ -171,7 +180,12 @@ func (r *Replica) deliver(messages []raftiface.ApplyMsg) {
 // messagesOf returns the messages for the service: a snapshot, and committed commands.
 func messagesOf(ready raft.Ready) (all []raftiface.ApplyMsg) {
 	if s := ready.Snapshot; !raft.IsEmptySnap(&s) {
-		all = append(all, raftiface.ApplyMsg{SnapshotValid: true, Snapshot: s.Data, SnapshotTerm: outside(s.Metadata.Term), SnapshotIndex: outside(s.Metadata.Index)})
+		all = append(all, raftiface.ApplyMsg{
+			SnapshotValid: true,
+			Snapshot:      s.Data,
+			SnapshotTerm:  outside(s.Metadata.Term),
+			SnapshotIndex: outside(s.Metadata.Index),
+		})
 	}
 	for _, e := range ready.CommittedEntries {
 		if len(e.Data) > 0 { // otherwise it is the first entry of a leader
@@ -207,7 +221,9 @@ func translate(_ string, content any, _ bool) (meaning raftiface.Message, ok boo
 			meaning.Entries = append(meaning.Entries, raftiface.EntryID{Index: outside(e.Index), Term: outside(e.Term)})
 		}
 	case pb.MessageType_MsgSnapshot:
-		meaning.Last = raftiface.EntryID{Index: outside(m.Snapshot.Metadata.Index), Term: outside(m.Snapshot.Metadata.Term)}
+		meaning.Last = raftiface.EntryID{
+			Index: outside(m.Snapshot.Metadata.Index), Term: outside(m.Snapshot.Metadata.Term),
+		}
 	}
 	return meaning, true
 }
@@ -234,7 +250,11 @@ func openDisk(env raftiface.Env) *disk {
 			saved.Snapshot.Metadata.ConfState.Nodes = append(saved.Snapshot.Metadata.ConfState.Nodes, uint64(i)+1)
 		}
 	}
-	d := &disk{persister: env.Persister, state: pb.HardState{Term: saved.Term, Vote: saved.From, Commit: saved.Commit}, snapshot: *saved.Snapshot}
+	d := &disk{
+		persister: env.Persister,
+		state:     pb.HardState{Term: saved.Term, Vote: saved.From, Commit: saved.Commit},
+		snapshot:  *saved.Snapshot,
+	}
 	d.snapshot.Data = env.Persister.ReadSnapshot()
 	for _, e := range saved.Entries {
 		d.log = append(d.log, *e)
@@ -244,7 +264,10 @@ func openDisk(env raftiface.Env) *disk {
 
 // save writes everything in one step, as one message.
 func (d *disk) save() {
-	saved := pb.Message{Term: d.state.Term, From: d.state.Vote, Commit: d.state.Commit, Snapshot: &pb.Snapshot{Metadata: d.snapshot.Metadata}}
+	saved := pb.Message{
+		Term: d.state.Term, From: d.state.Vote, Commit: d.state.Commit,
+		Snapshot: &pb.Snapshot{Metadata: d.snapshot.Metadata},
+	}
 	for i := range d.log {
 		saved.Entries = append(saved.Entries, &d.log[i])
 	}
@@ -282,7 +305,9 @@ func (d *disk) compact(index uint64, data []byte) {
 	}
 	term, err := d.Term(index)
 	must(err)
-	d.snapshot = pb.Snapshot{Metadata: &pb.SnapshotMetadata{ConfState: previous.ConfState, Index: index, Term: term}, Data: data}
+	d.snapshot = pb.Snapshot{
+		Metadata: &pb.SnapshotMetadata{ConfState: previous.ConfState, Index: index, Term: term}, Data: data,
+	}
 	d.log = slices.Clone(d.log[previous.Index-d.log[0].Index:])
 	d.log[0] = pb.Entry{Index: previous.Index, Term: previous.Term}
 	d.save()
