@@ -57,7 +57,7 @@ func TestReport(t *testing.T) {
 	require.Equal(t, runfile.Subject{Name: raft.Implementation().Name, Version: raft.Implementation().Version}, f.Implementation)
 	require.Contains(t, f.Replay, "-raft.seed=3")
 	require.Equal(t, "Claim", f.Failure.Property)
-	require.Equal(t, []string{"two is 3"}, f.Failure.Facts)
+	require.Equal(t, []string{"two is 3"}, f.Failure.What)
 	require.Equal(t, f.Failure.At, f.Moment.At)
 	require.Equal(t, "crash [2]", f.Faults()[0].Text)
 	require.Len(t, f.Events, f.Numbers.Events)

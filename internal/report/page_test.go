@@ -171,7 +171,7 @@ func TestWrite(t *testing.T) {
 	r := &results.Results{Runs: []results.Run{{Scenario: "A", Report: filepath.Join(dir, "report.md")}, {Scenario: "B", Report: filepath.Join(dir, "none", "report.md")}}}
 	for _, at := range []string{dir, filepath.Join(dir, runfile.SmallerDir)} {
 		require.NoError(t, os.MkdirAll(at, 0o777))
-		require.NoError(t, os.WriteFile(filepath.Join(at, runfile.Name), []byte(`{"schema":"raftcheck/run/1"}`), 0o666))
+		require.NoError(t, os.WriteFile(filepath.Join(at, runfile.Name), []byte(`{"schema":"raftcheck/run/2"}`), 0o666))
 	}
 	p := &page{}
 	require.NoError(t, p.addTimelines(r))

@@ -5,6 +5,7 @@ import (
 	"context"
 	"crypto/rand"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"net"
 	"net/http"
@@ -82,7 +83,9 @@ func (s *Server) Serve(ctx context.Context, ready func(url string)) (err error) 
 		case r.Method == http.MethodGet:
 			_ = s.page.write(w) // the browser has gone
 		default:
-			if err := s.answer(ctx, w, r); err != nil {
+			if err := s.answer(ctx, w, r); errors.As(err, new(badChanges)) {
+				http.Error(w, err.Error(), http.StatusUnprocessableEntity)
+			} else if err != nil {
 				http.Error(w, err.Error(), http.StatusBadRequest)
 			}
 		}
@@ -98,6 +101,9 @@ func (s *Server) Serve(ctx context.Context, ready func(url string)) (err error) 
 	return nil
 }
 
+// badChanges is an error in the changes that the user has typed. It has a status of its own, which the page knows.
+type badChanges struct{ error }
+
 // answer writes the run.json of a run with changes.
 func (s *Server) answer(ctx context.Context, w http.ResponseWriter, r *http.Request) (err error) {
 	var request struct {
@@ -111,7 +117,7 @@ func (s *Server) answer(ctx context.Context, w http.ResponseWriter, r *http.Requ
 		return fmt.Errorf("want a run from 0 to %d, got %d", len(s.page.replays)-1, request.Run)
 	}
 	if _, err := cluster.ParseChanges(request.Changes); err != nil {
-		return err
+		return badChanges{err}
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -15,7 +15,7 @@ import (
 )
 
 // Schema is the version of the format. New fields do not change it.
-const Schema = "raftcheck/run/1"
+const Schema = "raftcheck/run/2"
 
 // A File has the result of a run, and its events in order. Times are nanoseconds since the
 // start of the run.
@@ -56,9 +56,15 @@ type Failure struct {
 	Class    rules.Class   `json:"class"`
 	Claim    string        `json:"claim"` // the property's
 	At       time.Duration `json:"at"`    // when it was found; 0: not known
-	Facts    []string      `json:"facts"`
-	Detail   string        `json:"detail,omitempty"`
+	// What, Causes and Context are those of [rules.Failure].
+	What    []string `json:"what"`
+	Causes  []string `json:"causes"`
+	Context []string `json:"context"`
+	Detail  string   `json:"detail,omitempty"`
 }
+
+// Facts returns all facts in the order in which people read them.
+func (f *Failure) Facts() []string { return slices.Concat(f.What, f.Causes, f.Context) }
 
 // Messages is the result of checking the messages of a run.
 type Messages struct {
@@ -109,28 +115,6 @@ type Numbers struct {
 	Leaked   int           `json:"leaked_goroutines"`
 	Events   int           `json:"events"`
 	Trace    string        `json:"trace"` // its hash
-}
-
-// Event is a [trace.Event]. Its names are short because a run has many events.
-type Event struct {
-	At       time.Duration `json:"t"`
-	Kind     trace.Kind    `json:"k"`
-	From     int           `json:"f"`                // the replica, or the sender; -1: none
-	To       int           `json:"to"`               // the receiver; -1: not about a message
-	Datagram string        `json:"d,omitempty"`      // the same for all events of a message
-	Reply    bool          `json:"r,omitempty"`      // the message is a reply
-	Size     int           `json:"n,omitempty"`      // in bytes
-	Text     string        `json:"x,omitempty"`      // the method, or what happened
-	Content  string        `json:"c,omitempty"`      // the content of the message, if the trace has it
-	Short    string        `json:"s,omitempty"`      // the content in the terms of the paper, if it could be read
-	Index    int           `json:"i,omitempty"`      // the log index that the text names
-	Term     int           `json:"term,omitzero"`    // the term that the text names
-	Leader   bool          `json:"lead,omitzero"`    // for the kind "state": the replica is the leader
-	Skip     string        `json:"skip,omitzero"`    // the name by which a change skips the fault
-	Changed  bool          `json:"changed,omitzero"` // the fault is a change of the user
-	// Terms has the terms of the entries of a message that is sent, such as "1 1 2". If the message acknowledges
-	// entries or a snapshot, Index is the last index of these.
-	Terms string `json:"terms,omitempty"`
 }
 
 // Operation is a client's operation.

@@ -19,7 +19,7 @@ func TestReadErrors(t *testing.T) {
 	path := filepath.Join(t.TempDir(), Name)
 	for content, want := range map[string]string{
 		"":                               "is not a run file",
-		`{"schema":"raftcheck/run/999"}`: `the schema is "raftcheck/run/999", want "raftcheck/run/1"`,
+		`{"schema":"raftcheck/run/999"}`: `the schema is "raftcheck/run/999", want "raftcheck/run/2"`,
 	} {
 		require.NoError(t, os.WriteFile(path, []byte(content), 0o666))
 		_, err := Read(path)
@@ -91,6 +91,26 @@ func TestShort(t *testing.T) {
 		require.Equal(t, want, EventOf(trace.Event{Message: &trace.Message{Raft: &m}}).Short)
 	}
 	require.Empty(t, EventOf(trace.Event{Message: &trace.Message{}}).Short)
+}
+
+func TestRaftMessages(t *testing.T) {
+	entries := []raftiface.EntryID{{Index: 8, Term: 2}, {Index: 9, Term: 3}}
+	request := &trace.Message{Raft: &raftiface.Message{
+		Kind: raftiface.MessageAppendEntries, Term: 3, Prev: raftiface.EntryID{Index: 7, Term: 2},
+		Entries: entries, Commit: -1,
+	}}
+	of := func(kind trace.Kind, m *trace.Message) *RaftMessage {
+		return EventOf(trace.Event{Kind: kind, Message: m}).Raft
+	}
+	want := &RaftMessage{Kind: AppendEntries, Term: 3, Entry: Entry{7, 2}, Entries: 2}
+	require.Equal(t, want, of(trace.Delivered, request))
+	want.Terms = []int{2, 3}
+	require.Equal(t, want, of(trace.Sent, request))
+
+	reply := &raftiface.Message{Kind: raftiface.MessageAppendEntriesReply, Term: 3, Yes: true}
+	require.Equal(t, &RaftMessage{Kind: AppendEntriesReply, Term: 3, Yes: true, Acknowledged: 9},
+		of(trace.Sent, &trace.Message{Raft: reply, Request: request}))
+	require.Nil(t, of(trace.Sent, &trace.Message{Raft: &raftiface.Message{Term: 3}}), "a pre-vote")
 }
 
 // TestFocus looks first at the first invalid message.

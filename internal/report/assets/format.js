@@ -36,14 +36,32 @@ raftcheck.format = (() => {
   }
 
   // code shows a command. Lines break between its words, and not after the hyphen of a flag.
-  const code = (text) => el("code", {}, text.split(" ").map((word, i) => [i > 0 && " ", el("span", {}, word)]));
+  const code = (text) =>
+    el(
+      "code",
+      {},
+      text.split(" ").map((word, i) => [i > 0 && " ", el("span", {}, word)]),
+    );
 
   // command shows a command with a button that copies it.
   function command(text) {
-    const copy = el("button", { type: "button", onclick: () => {
-      getSelection().selectAllChildren(words);
-      if (navigator.clipboard) navigator.clipboard.writeText(text).then(() => { copy.textContent = "Copied"; }, () => {});
-    } }, "Copy");
+    const copy = el(
+      "button",
+      {
+        type: "button",
+        onclick: () => {
+          getSelection().selectAllChildren(words);
+          if (navigator.clipboard)
+            navigator.clipboard.writeText(text).then(
+              () => {
+                copy.textContent = "Copied";
+              },
+              () => {},
+            );
+        },
+      },
+      "Copy",
+    );
     const words = code(text);
     return el("p", { class: "command" }, "Replay:", words, copy);
   }

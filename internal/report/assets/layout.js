@@ -3,34 +3,36 @@
 // replicas. It depends on the model and the filters, not on the view.
 raftcheck.layout = (() => {
   const gutter = 104; // for the names on the left
-  const axis = 26, faultRow = 15, faultRows = 2;
+  const axis = 26;
+  const faultRow = 15;
+  const faultRows = 2;
   const rail = { cut: 9, role: 20, log: 15 }; // the parts of a replica's rail
   const railHeight = rail.cut + rail.role + rail.log;
 
   function make(model, shown) {
-    const lay = { gutter, axis, rail, railHeight, faultRow, faults: axis + 4, clients: [], lanes: [], groups: [] };
-    let y = lay.faults + (shown.kinds.has("faults") ? faultRows * faultRow + 6 : 0);
-    lay.clientsTop = y;
-    if (shown.kinds.has("clients")) y = placeClients(lay, model, y);
-    lay.lanesTop = y;
+    const layout = { gutter, axis, rail, railHeight, faultRow, faults: axis + 4, clients: [], lanes: [], groups: [] };
+    let y = layout.faults + (shown.kinds.has("faults") ? faultRows * faultRow + 6 : 0);
+    layout.clientsTop = y;
+    if (shown.kinds.has("clients")) y = placeClients(layout, model, y);
+    layout.lanesTop = y;
     const visible = [...Array(model.replicas).keys()].filter((i) => shown.replicas.has(i));
     const gap = visible.length > 5 ? 34 : 50;
     y += 16;
     for (const i of visible) {
       const group = model.group(i);
-      if (group !== undefined && !lay.groups[group]) {
+      if (group !== undefined && !layout.groups[group]) {
         y += 14;
-        lay.groups[group] = y - 12;
+        layout.groups[group] = y - 12;
       }
-      lay.lanes[i] = { top: y, bottom: y + railHeight };
+      layout.lanes[i] = { top: y, bottom: y + railHeight };
       y += railHeight + gap;
     }
-    lay.height = y - gap + 20;
-    return lay;
+    layout.height = y - gap + 20;
+    return layout;
   }
 
   // placeClients gives every client a row, or more where its operations overlap.
-  function placeClients(lay, model, y) {
+  function placeClients(layout, model, y) {
     const pitch = model.clients.length > 8 ? 13 : 19;
     y += 4;
     for (const client of model.clients) {
@@ -46,7 +48,7 @@ raftcheck.layout = (() => {
         op.h = pitch - 3;
       }
       y = top + Math.max(1, ends.length) * pitch;
-      lay.clients.push({ client, top, bottom: y });
+      layout.clients.push({ client, top, bottom: y });
     }
     return y + 6;
   }

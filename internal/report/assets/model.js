@@ -1,57 +1,93 @@
 "use strict";
 // The model is a run as the timeline needs it: what flew between replicas, what
-// each replica was at each time, what the clients did. Times are in seconds.
+// each replica was at each time, what the clients did. In the model, t, t0 and t1 are
+// seconds since the start. The other fields of events are those of run.json: see
+// package runfile.
 raftcheck.model = (() => {
   const { ns, seconds, span } = raftcheck.format;
 
   // group says which filter an event belongs to.
   const group = {
-    send: "requests", deliver: "requests", lost: "requests", cut: "requests", down: "requests", held: "requests",
-    start: "log", apply: "log", snapshot: "log", install: "log",
-    state: "states", boot: "states", halt: "states", fault: "faults", log: "output",
+    send: "requests",
+    deliver: "requests",
+    lost: "requests",
+    cut: "requests",
+    down: "requests",
+    held: "requests",
+    start: "log",
+    apply: "log",
+    snapshot: "log",
+    install: "log",
+    state: "states",
+    boot: "states",
+    halt: "states",
+    fault: "faults",
+    log: "output",
   };
+
+  // marked are the kinds of events that the rail of a replica shows.
+  const marked = ["boot", "halt", "start", "apply", "snapshot", "install"];
 
   function build(run) {
     // When the run is over, every replica is killed. What follows tells nothing.
-    const invalid = run.messages && run.messages.invalid, over = Math.max(run.numbers.virtual_ns, invalid ? invalid.event.t : 0);
-    const events = run.events.filter((e) => e.t < over || (e.t === over && e.k !== "halt")).map((e) => ({ ...e, t: e.t / ns }));
-    const m = {
-      run, events, replicas: run.replicas,
-      faults: events.filter((e) => e.k === "fault").map((e) => ({ t: e.t, text: e.x, skip: e.skip })),
+    const invalid = run.messages?.invalid;
+    const over = Math.max(run.numbers.virtual_ns, invalid ? invalid.event.at : 0);
+    const events = run.events
+      .filter((e) => e.at < over || (e.at === over && e.kind !== "halt"))
+      .map((e) => ({ ...e, t: e.at / ns }));
+    const ofKind = (...kinds) => events.filter((e) => kinds.includes(e.kind));
+    const model = {
+      run,
+      events,
+      replicas: run.replicas,
+      faults: ofKind("fault").map(({ t, text, skip }) => ({ t, text, skip })),
       flights: flights(events),
-      marks: perReplica(run.replicas, events.filter((e) => ["boot", "halt", "start", "apply", "snapshot", "install"].includes(e.k))),
-      moment: run.moment && !(invalid && invalid.event.t === run.moment.at && !run.moment.facts) && {
-        ...run.moment, t: run.moment.at / ns,
-        facts: (run.moment.facts || []).map((f) => ({ ...f, t: f.at / ns })),
-      },
+      marks: perReplica(run.replicas, ofKind(...marked)),
+      moment: momentOf(run.moment, invalid),
     };
     const groups = new Map((run.groups || []).flatMap((replicas, g) => replicas.map((i) => [i, g])));
-    m.group = (i) => groups.get(i); // undefined if the run has only one
-    m.name = (i) => `replica ${i}` + (groups.has(i) ? ` of group ${groups.get(i)}` : "");
-    m.wrong = wrongStep(invalid);
-    m.end = Math.max(1e-3, run.numbers.virtual_ns / ns, ...m.faults.slice(-1).map((f) => f.t), m.moment ? m.moment.t : 0);
-    m.roles = roles(run.replicas, events, m.end);
-    m.cuts = cuts(run.replicas, events.filter((e) => e.k === "link"), m.end);
-    m.operations = operations(run, events, m.end);
-    m.clients = [...new Set(m.operations.map((o) => o.client))].sort((a, b) => a - b);
-    m.steps = steps(m, events);
-    if (m.moment) m.moment.from = Math.min(m.moment.t, ...m.moment.facts.map((f) => f.t), ...m.operations.filter((o) => o.bad).map((o) => o.t0));
-    m.focus = m.wrong || m.moment; // where to look first
-    return m;
+    model.group = (i) => groups.get(i); // undefined if the run has only one
+    model.name = (i) => `replica ${i}` + (groups.has(i) ? ` of group ${groups.get(i)}` : "");
+    model.wrong = wrongStep(invalid);
+    model.end = Math.max(1e-3, run.numbers.virtual_ns / ns, model.faults.at(-1)?.t ?? 0, model.moment?.t ?? 0);
+    model.roles = roles(run.replicas, events, model.end);
+    model.cuts = cuts(run.replicas, ofKind("link"), model.end);
+    model.operations = operations(run, events, model.end);
+    model.clients = [...new Set(model.operations.map((op) => op.client))].sort((a, b) => a - b);
+    model.steps = steps(model, events);
+    if (model.moment) {
+      const calls = model.operations.filter((op) => op.bad).map((op) => op.t0);
+      model.moment.from = Math.min(model.moment.t, ...model.moment.facts.map((fact) => fact.t), ...calls);
+    }
+    model.focus = model.wrong || model.moment; // where to look first
+    return model;
+  }
+
+  // momentOf is when the property broke. It is undefined if that is not known, or if it is only the invalid message.
+  function momentOf(moment, invalid) {
+    if (!moment || (invalid?.event.at === moment.at && !moment.facts)) return undefined;
+    const timed = (item) => ({ ...item, t: item.at / ns });
+    return { ...timed(moment), facts: (moment.facts || []).map(timed) };
   }
 
   // wrongStep is the first message that no correct Raft sends, and what it is held
   // against, undefined if none is known.
   function wrongStep(first) {
     if (!first) return undefined;
-    const marked = (e, wrong) => ({ ...e, t: e.t / ns, wrong, says: `${e.f} → ${e.to} ${e.s || e.x || ""}` });
-    const messages = [...first.against.map((e) => marked(e, false)), marked(first.event, true)];
-    return { rule: first.rule, facts: first.facts, messages, t: first.event.t / ns, from: Math.min(...messages.map((e) => e.t)) };
+    const mark = (e, wrong) => ({ ...e, t: e.at / ns, wrong, says: `${e.from} → ${e.to} ${e.short || e.text || ""}` });
+    const messages = [...first.against.map((e) => mark(e, false)), mark(first.event, true)];
+    return {
+      rule: first.rule,
+      facts: first.facts,
+      messages,
+      t: first.event.at / ns,
+      from: Math.min(...messages.map((e) => e.t)),
+    };
   }
 
   function perReplica(n, events) {
     const lists = Array.from({ length: n }, () => []);
-    for (const e of events) if (e.f >= 0 && e.f < n) lists[e.f].push(e);
+    for (const e of events) if (e.from >= 0 && e.from < n) lists[e.from].push(e);
     return lists;
   }
 
@@ -60,23 +96,33 @@ raftcheck.model = (() => {
     const sent = new Map();
     const all = [];
     for (const e of events) {
-      if (!e.d) continue;
-      if (e.k === "send") {
-        sent.set(e.d, { send: e, ends: [], held: [] });
+      if (!e.datagram) continue;
+      if (e.kind === "send") {
+        sent.set(e.datagram, { send: e, ends: [], held: [] });
         continue;
       }
-      const message = sent.get(e.d);
+      const message = sent.get(e.datagram);
       if (!message) continue; // its beginning was left out
-      (e.k === "held" ? message.held : message.ends).push(e);
+      (e.kind === "held" ? message.held : message.ends).push(e);
     }
     for (const { send, ends, held } of sent.values()) {
-      const copies = ends.filter((e) => e.k === "deliver").length;
+      const copies = ends.filter((e) => e.kind === "deliver").length;
       const base = {
-        from: send.f, to: send.to, t0: send.t, method: send.x || "", reply: !!send.r, size: send.n || 0,
-        name: send.s || send.x, content: send.c || "", id: send.d, copies, group: send.r ? "replies" : "requests",
+        from: send.from,
+        to: send.to,
+        t0: send.t,
+        method: send.text || "",
+        reply: !!send.reply,
+        size: send.size || 0,
+        name: send.short || send.text,
+        content: send.content || "",
+        id: send.datagram,
+        copies,
+        group: send.reply ? "replies" : "requests",
       };
-      if (ends.length === 0) all.push({ ...base, t1: held.length ? held[0].t : send.t, how: held.length ? "held" : "open", copy: 1 });
-      ends.forEach((e, i) => all.push({ ...base, t1: e.t, how: e.k, copy: i + 1, held: held[i] && held[i].t }));
+      if (ends.length === 0)
+        all.push({ ...base, t1: held.length ? held[0].t : send.t, how: held.length ? "held" : "open", copy: 1 });
+      ends.forEach((e, i) => all.push({ ...base, t1: e.t, how: e.kind, copy: i + 1, held: held[i] && held[i].t }));
     }
     all.sort((a, b) => a.t0 - b.t0);
     markLate(all);
@@ -85,9 +131,12 @@ raftcheck.model = (() => {
 
   // markLate marks what took much longer than usual.
   function markLate(all) {
-    const took = all.filter((f) => f.how === "deliver").map((f) => f.t1 - f.t0).sort((a, b) => a - b);
+    const took = all
+      .filter((flight) => flight.how === "deliver")
+      .map((flight) => flight.t1 - flight.t0)
+      .sort((a, b) => a - b);
     const limit = Math.max(0.05, 4 * (took[took.length >> 1] || 0));
-    for (const f of all) f.late = f.how === "deliver" && f.t1 - f.t0 > limit;
+    for (const flight of all) flight.late = flight.how === "deliver" && flight.t1 - flight.t0 > limit;
   }
 
   // roles are the stretches in which a replica was in one term and role. A
@@ -102,10 +151,10 @@ raftcheck.model = (() => {
       now[i] = { role, term, t0: t };
     };
     for (const e of events) {
-      if (e.f < 0 || e.f >= n) continue;
-      if (e.k === "boot") become(e.f, e.t, "follower", now[e.f].term);
-      if (e.k === "halt") become(e.f, e.t, "down", now[e.f].term);
-      if (e.k === "state") become(e.f, e.t, e.lead ? "leader" : "follower", e.term || 0);
+      if (e.from < 0 || e.from >= n) continue;
+      if (e.kind === "boot") become(e.from, e.t, "follower", now[e.from].term);
+      if (e.kind === "halt") become(e.from, e.t, "down", now[e.from].term);
+      if (e.kind === "state") become(e.from, e.t, e.leader ? "leader" : "follower", e.term || 0);
     }
     for (let i = 0; i < n; i++) become(i, end, "off", -1);
     return all;
@@ -121,20 +170,24 @@ raftcheck.model = (() => {
       if (now[i].text && t > now[i].t0) all[i].push({ ...now[i], t1: t });
       now[i] = { text, full, t0: t };
     };
-    links.forEach((l, at) => {
-      state[l.f][l.to] = l.x;
-      if (at + 1 < links.length && links[at + 1].t === l.t) return; // all of an instant count as one
-      for (let i = 0; i < n; i++) note(i, l.t, ...describeCut(state, i));
+    links.forEach((link, at) => {
+      state[link.from][link.to] = link.text;
+      if (at + 1 < links.length && links[at + 1].t === link.t) return; // all of an instant count as one
+      for (let i = 0; i < n; i++) note(i, link.t, ...describeCut(state, i));
     });
     for (let i = 0; i < n; i++) note(i, end, "");
     return all;
   }
 
   function describeCut(state, i) {
-    const both = [], to = [], from = [], held = [];
+    const both = [];
+    const to = [];
+    const from = [];
+    const held = [];
     for (let j = 0; j < state.length; j++) {
       if (j === i) continue;
-      const out = state[i][j] === "cut", back = state[j][i] === "cut";
+      const out = state[i][j] === "cut";
+      const back = state[j][i] === "cut";
       if (out && back) both.push(j);
       else if (out) to.push(j);
       else if (back) from.push(j);
@@ -154,11 +207,15 @@ raftcheck.model = (() => {
   // not known from outside; the first time its index was applied is close.
   function operations(run, events, end) {
     const applied = new Map();
-    for (const e of events) if (e.k === "apply" && e.i && !applied.has(e.i)) applied.set(e.i, e.t);
+    for (const e of events) if (e.kind === "apply" && e.index && !applied.has(e.index)) applied.set(e.index, e.t);
     const bad = new Map(((run.moment && run.moment.operations) || []).map((id, i) => [id, i + 1]));
-    const all = run.operations.map((o) => ({
-      ...o, t0: o.call / ns, t1: isOpen(o, end) ? end : o.return / ns, open: isOpen(o, end), bad: bad.get(o.id) || 0,
-      point: o.index ? applied.get(o.index) : undefined,
+    const all = run.operations.map((op) => ({
+      ...op,
+      t0: op.call / ns,
+      t1: isOpen(op, end) ? end : op.return / ns,
+      open: isOpen(op, end),
+      bad: bad.get(op.id) || 0,
+      point: op.index ? applied.get(op.index) : undefined,
     }));
     all.sort((a, b) => a.t0 - b.t0);
     endOpen(all);
@@ -169,57 +226,72 @@ raftcheck.model = (() => {
   // then it waited.
   function endOpen(all) {
     const waiting = new Map();
-    for (const o of all) {
-      const before = waiting.get(o.client);
-      if (before) before.t1 = o.t0;
-      if (o.open) waiting.set(o.client, o);
-      else waiting.delete(o.client);
+    for (const op of all) {
+      const before = waiting.get(op.client);
+      if (before) before.t1 = op.t0;
+      if (op.open) waiting.set(op.client, op);
+      else waiting.delete(op.client);
     }
   }
 
   // isOpen reports whether the client never had an answer during the run.
-  const isOpen = (o, end) => o.outcome === "unknown" || (o.outcome === "never" && o.return / ns >= end);
+  const isOpen = (op, end) => op.outcome === "unknown" || (op.outcome === "never" && op.return / ns >= end);
 
   // steps are all that happened, in order, to step through and to list.
-  function steps(m, events) {
+  function steps(model, events) {
     const all = [];
     for (const e of events) {
-      if (e.k === "fault" || e.k === "link") continue; // m.faults and m.cuts have them
-      const g = e.r ? "replies" : group[e.k] || "states";
-      const groups = [...new Set([e.f, e.to].map(m.group))].filter((g) => g !== undefined).map((g) => ` g${g}`);
-      const who = (e.to >= 0 ? `${e.f} → ${e.to}` : String(e.f)) + groups.join("");
-      const text = e.d ? `${e.k} ${e.s || e.x + (e.r ? " reply" : "")}` : `${word(e.k)} ${e.x || ""}`.trim();
-      all.push({ t: e.t, lane: e.k === "deliver" || e.k === "down" ? e.to : e.f, lanes: e.to >= 0 ? [e.f, e.to] : [e.f], group: g, who, text, content: e.c, event: e });
+      if (e.kind === "fault" || e.kind === "link") continue; // model.faults and model.cuts have them
+      const filter = e.reply ? "replies" : group[e.kind] || "states";
+      const groups = [...new Set([e.from, e.to].map(model.group))].filter((g) => g !== undefined).map((g) => ` g${g}`);
+      const who = (e.to >= 0 ? `${e.from} → ${e.to}` : String(e.from)) + groups.join("");
+      const what = e.short || `${e.text || ""}${e.reply ? " reply" : ""}`;
+      const text = `${verbs[e.kind] || e.kind} ${what}`.trim();
+      const lane = e.kind === "deliver" || e.kind === "down" ? e.to : e.from;
+      const lanes = e.to >= 0 ? [e.from, e.to] : [e.from];
+      all.push({ t: e.t, lane, lanes, group: filter, who, text, content: e.content, event: e });
     }
-    for (const f of m.faults) all.push({ t: f.t, lane: -1, lanes: [], group: "faults", who: "fault", text: f.text });
-    for (const o of m.operations) {
-      all.push({ t: o.t0, lane: -1, lanes: [], group: "clients", who: `client ${o.client}`, text: "calls " + o.input, operation: o });
-      if (o.outcome === "done") all.push({ t: o.t1, lane: -1, lanes: [], group: "clients", who: `client ${o.client}`, text: `${o.input} ${o.answer}`, operation: o });
+    for (const { t, text } of model.faults) all.push({ t, lane: -1, lanes: [], group: "faults", who: "fault", text });
+    for (const op of model.operations) {
+      const step = { lane: -1, lanes: [], group: "clients", who: `client ${op.client}`, operation: op };
+      all.push({ ...step, t: op.t0, text: "calls " + op.input });
+      if (op.outcome === "done") all.push({ ...step, t: op.t1, text: `${op.input} ${op.answer}` });
     }
     return all.sort((a, b) => a.t - b.t);
   }
 
-  const word = (kind) => ({ boot: "starts", halt: "goes down", state: "says:", apply: "applies", start: "takes", install: "installs", log: "prints:" }[kind] || kind);
+  const verbs = {
+    boot: "starts",
+    halt: "goes down",
+    state: "says:",
+    apply: "applies",
+    start: "takes",
+    install: "installs",
+    log: "prints:",
+  };
 
-  // describe says in lines what became of a message.
-  function describeFlight(f) {
+  // describeFlight says in lines what became of a message.
+  function describeFlight(flight) {
     const delivery = {
-      deliver: `arrived at ${seconds(f.t1)}, ${span(f.t1 - f.t0)} later`,
-      lost: "lost on the way", cut: `met a cut link at ${seconds(f.t1)}`,
-      down: `found replica ${f.to} down at ${seconds(f.t1)}`,
-      held: `held back since ${seconds(f.t1)}`, open: "still under way at the end",
-    }[f.how];
-    const lines = [`sent at ${seconds(f.t0)}`, delivery];
-    if (f.late) lines.push("late: much slower than most");
-    if (f.copies > 1) lines.push(`doubled: this is copy ${f.copy} of ${f.copies}`);
-    if (f.held && f.how !== "held") lines.push(`was held back from ${seconds(f.held)}`);
-    lines.push(`${f.size} bytes, message ${f.id}`);
+      deliver: `arrived at ${seconds(flight.t1)}, ${span(flight.t1 - flight.t0)} later`,
+      lost: "lost on the way",
+      cut: `met a cut link at ${seconds(flight.t1)}`,
+      down: `found replica ${flight.to} down at ${seconds(flight.t1)}`,
+      held: `held back since ${seconds(flight.t1)}`,
+      open: "still under way at the end",
+    }[flight.how];
+    const lines = [`sent at ${seconds(flight.t0)}`, delivery];
+    if (flight.late) lines.push("late: much slower than most");
+    if (flight.copies > 1) lines.push(`doubled: this is copy ${flight.copy} of ${flight.copies}`);
+    if (flight.held && flight.how !== "held") lines.push(`was held back from ${seconds(flight.held)}`);
+    lines.push(`${flight.size} bytes, message ${flight.id}`);
     return lines;
   }
 
   // upTo returns how many of a list sorted by key come before a value.
   function upTo(list, value, key) {
-    let low = 0, high = list.length;
+    let low = 0;
+    let high = list.length;
     while (low < high) {
       const mid = (low + high) >> 1;
       if (key(list[mid]) < value) low = mid + 1;

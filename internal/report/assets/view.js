@@ -5,7 +5,10 @@ raftcheck.view = (() => {
   const closest = 2e-6; // seconds in view at the closest
 
   function make(canvas, model, gutter, changed) {
-    let width = 800, from = 0, to = 1, moved = 0;
+    let width = 800;
+    let from = 0;
+    let to = 1;
+    let moved = 0;
     const margin = 0.1 * model.end; // that may be in view before and after the run
 
     function resize(w) {
@@ -23,7 +26,9 @@ raftcheck.view = (() => {
 
     // scale returns the function from times to pixels.
     function scale() {
-      const a = from, b = to, perSecond = (width - gutter) / (b - a);
+      const a = from;
+      const b = to;
+      const perSecond = (width - gutter) / (b - a);
       const x = (t) => gutter + (t - a) * perSecond;
       x.domain = () => [a, b];
       x.time = (px) => a + (px - gutter) / perSecond;
@@ -64,32 +69,41 @@ raftcheck.view = (() => {
       moved += Math.abs(e.offsetX - pointers.get(e.pointerId));
       pointers.set(e.pointerId, e.offsetX);
       const [p1, q1] = pointers.values();
-      place(scale().time(p), p1, q === undefined ? to - from : ((to - from) * Math.abs(q - p)) / Math.max(10, Math.abs(q1 - p1)));
+      place(
+        scale().time(p),
+        p1,
+        q === undefined ? to - from : ((to - from) * Math.abs(q - p)) / Math.max(10, Math.abs(q1 - p1)),
+      );
     });
-    for (const over of ["pointerup", "pointercancel"]) canvas.addEventListener(over, (e) => pointers.delete(e.pointerId));
+    for (const over of ["pointerup", "pointercancel"])
+      canvas.addEventListener(over, (e) => pointers.delete(e.pointerId));
     // The wheel scrolls the page. Sideways it pans, and with Ctrl it zooms, like two fingers on a touchpad.
-    canvas.addEventListener("wheel", (e) => {
-      if (e.ctrlKey) zoom(2 ** (-e.deltaY / 100), scale().time(e.offsetX));
-      else if (Math.abs(e.deltaX) > Math.abs(e.deltaY)) pan(e.deltaX / width);
-      else return;
-      e.preventDefault();
-    }, { passive: false });
+    canvas.addEventListener(
+      "wheel",
+      (e) => {
+        if (e.ctrlKey) zoom(2 ** (-e.deltaY / 100), scale().time(e.offsetX));
+        else if (Math.abs(e.deltaX) > Math.abs(e.deltaY)) pan(e.deltaX / width);
+        else return;
+        e.preventDefault();
+      },
+      { passive: false },
+    );
     return { resize, show, pan, zoom, reveal, scale, width: () => width, dragged: () => moved > 4 };
   }
 
   // around returns the stretch to show about a focus: all that contradicts itself,
   // if that is little enough to be legible, or else its last part.
-  function around(model, m) {
-    if (!m) return [0, Math.min(model.end, 1)];
-    let a = m.from;
+  function around(model, focus) {
+    if (!focus) return [0, Math.min(model.end, 1)];
+    let a = focus.from;
     const { upTo } = raftcheck.model;
-    const at = upTo(model.steps, m.t, (s) => s.t);
+    const at = upTo(model.steps, focus.t, (step) => step.t);
     const earliest = model.steps[Math.max(0, at - 400)];
     if (earliest && a < earliest.t) a = earliest.t;
     const few = model.steps[Math.max(0, at - 60)];
-    if (few && a > few.t && m.t - few.t < 0.4) a = few.t; // with too little before it, it tells nothing
-    const span = Math.max(m.t - a, 0.02);
-    return [a - 0.12 * span, m.t + 0.22 * span];
+    if (few && a > few.t && focus.t - few.t < 0.4) a = few.t; // with too little before it, it tells nothing
+    const span = Math.max(focus.t - a, 0.02);
+    return [a - 0.12 * span, focus.t + 0.22 * span];
   }
 
   return { make, around };

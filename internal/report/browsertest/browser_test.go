@@ -81,7 +81,7 @@ func open(t *testing.T, runs ...*runfile.File) *browser {
 		run := results.Run{Implementation: f.Implementation.Name, Suite: f.Suite, Scenario: f.Scenario, Seed: f.Seed, Replicas: f.Replicas,
 			Events: len(f.Events), Replay: f.Replay, Report: filepath.Join(dir, fmt.Sprint(i), "report.md")}
 		if f.Failure != nil {
-			run.Failure = &rules.Failure{Property: rules.Property(f.Failure.Property), What: f.Failure.Facts}
+			run.Failure = &rules.Failure{Property: rules.Property(f.Failure.Property), What: f.Failure.Facts()}
 			run.Signature = f.Failure.Property
 		}
 		lines = append(lines, results.Line{Run: &run})
@@ -137,7 +137,15 @@ func (b *browser) settle() {
 // openRun opens the timeline of a run.
 func (b *browser) openRun(i int) {
 	b.t.Helper()
-	b.do(chromedp.Evaluate[chromedp.Void](fmt.Sprintf(`location.hash = "#run/%d"`, i)), chromedp.WaitVisible(chromedp.CSS("canvas.timeline")))
+	b.do(chromedp.Evaluate[chromedp.Void](fmt.Sprintf(`location.hash = "#run/%d"`, i)))
+	b.awaitTimeline()
+}
+
+// awaitTimeline waits until the page shows a timeline, and fails if it shows an error in its place.
+func (b *browser) awaitTimeline() {
+	b.t.Helper()
+	b.do(chromedp.WaitVisible(chromedp.CSS("canvas.timeline, main > pre.bad")))
+	require.Empty(b.t, get[string](b, `document.querySelector("main > pre.bad")?.innerText ?? ""`))
 	b.settle()
 }
 

@@ -26,7 +26,8 @@ func TestResults(t *testing.T) {
 	require.Equal(t, "demo/Busy", get[string](b, `document.querySelector('td a[href="#run/1"]').innerText`), "a run that passed has a timeline, too")
 	b.scheme("light")
 	b.screenshot("report-results-light")
-	b.do(chromedp.Click(chromedp.CSS(".card a")), chromedp.WaitVisible(chromedp.CSS("canvas.timeline")))
+	b.do(chromedp.Click(chromedp.CSS(".card a")))
+	b.awaitTimeline()
 	require.Contains(t, get[string](b, `document.body.innerText`), fmt.Sprint("demo/TwoLeaders, seed ", f.Seed))
 	b.do(chromedp.Click(chromedp.CSS(`a[href="#"]`)), chromedp.WaitVisible(chromedp.CSS("input")))
 }
@@ -169,6 +170,9 @@ func TestStates(t *testing.T) {
 		if e.Kind == trace.Applied {
 			applied[e.From] = e.Index
 		}
+	}
+	for i := range f.Events { // the states follow from data, and not from text for people
+		f.Events[i].Short = "other words"
 	}
 	b := open(t, f)
 	b.openRun(0)

@@ -76,8 +76,8 @@ func TestWhatIf(t *testing.T) {
 	b.scheme("light")
 	b.do(chromedp.EmulateViewport(1400, 1850))
 	require.Contains(t, get[string](b, `document.querySelector("header").innerText`), "What if?")
-	b.do(chromedp.Click(chromedp.CSS(".card a")), chromedp.WaitVisible(chromedp.CSS("canvas.timeline")))
-	b.settle()
+	b.do(chromedp.Click(chromedp.CSS(".card a")))
+	b.awaitTimeline()
 	states := func(i int) string {
 		return get[string](b, fmt.Sprintf(`document.querySelectorAll(".states")[%d].innerText`, i))
 	}

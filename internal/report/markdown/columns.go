@@ -66,9 +66,9 @@ func marksOf(f *runfile.File) map[int]rune {
 	marks := map[int]rune{}
 	if s := f.FirstInvalid(); s != nil {
 		for _, e := range s.Against {
-			marks[slices.Index(f.Events, e)] = against
+			marks[slices.IndexFunc(f.Events, e.IsSameAs)] = against
 		}
-		marks[slices.Index(f.Events, s.Event)] = invalid
+		marks[slices.IndexFunc(f.Events, s.Event.IsSameAs)] = invalid
 	}
 	delete(marks, -1)
 	return marks
@@ -78,7 +78,7 @@ func marksOf(f *runfile.File) map[int]rune {
 // first event at the time of the contradiction, or the last event.
 func middle(f *runfile.File) int {
 	if s := f.FirstInvalid(); s != nil {
-		if i := slices.Index(f.Events, s.Event); i >= 0 {
+		if i := slices.IndexFunc(f.Events, s.Event.IsSameAs); i >= 0 {
 			return i
 		}
 	}
@@ -99,7 +99,7 @@ func hiddenEvents(f *runfile.File) map[int]bool {
 	byClients := f.FirstInvalid() == nil && f.Failure != nil &&
 		(f.Failure.Property == string(rules.ServiceLiveness) || f.Failure.Property == string(rules.Linearizability))
 	for i, e := range f.Events {
-		if byClients && (strings.Contains(e.Short, " +0") || strings.HasPrefix(e.Short, "accepted ")) {
+		if byClients && isRoutine(e.Raft) {
 			hidden[i] = true
 			continue
 		}
@@ -117,6 +117,11 @@ func hiddenEvents(f *runfile.File) map[int]bool {
 		}
 	}
 	return hidden
+}
+
+// isRoutine reports whether a message is a heartbeat, or a reply that accepts a heartbeat or entries. m may be nil.
+func isRoutine(m *runfile.RaftMessage) bool {
+	return m != nil && (m.Kind == runfile.AppendEntries && m.Entries == 0 || m.Kind == runfile.AppendEntriesReply && m.Yes)
 }
 
 // shownEvents returns the positions of the events with a mark, and of some around the middle.

@@ -32,7 +32,7 @@ func Report(f *runfile.File, more ...Section) string {
 		fmt.Fprintf(&b, "passed\n\n")
 	} else {
 		fmt.Fprintf(&b, "%s\n\n%s: %s.\n\n%s", rules.Headline(rules.Property(f.Failure.Property), f.Failure.At),
-			f.Failure.Property, f.Failure.Claim, block(strings.Join(f.Failure.Facts, "\n")))
+			f.Failure.Property, f.Failure.Claim, block(strings.Join(f.Failure.Facts(), "\n")))
 	}
 	if s := f.FirstInvalid(); s != nil {
 		fmt.Fprintf(&b, "## First invalid message\n\n%s", invalidMessage(s, f.Failure))
@@ -67,7 +67,7 @@ func invalidMessage(s *runfile.InvalidMessage, failure *runfile.Failure) string 
 	for _, e := range append(s.Against, s.Event) {
 		fmt.Fprintf(&messages, "%12.6fs  %d→%d  %s  %s\n", e.At.Seconds(), e.From, e.To, messageText(e), e.Content)
 	}
-	if failure != nil && slices.Equal(failure.Facts, s.Facts) {
+	if failure != nil && slices.Equal(failure.Facts(), s.Facts) {
 		return block(messages.String())
 	}
 	return fmt.Sprintf("%s.\n\n%s", s.Rule, block(strings.Join(s.Facts, "\n")+"\n"+messages.String()))

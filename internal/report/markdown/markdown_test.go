@@ -30,7 +30,7 @@ func twoVotes() *runfile.File {
 	return &runfile.File{
 		Suite: "s", Scenario: "Votes", Seed: 7, Replicas: 3, Claim: "Votes last.", Paper: "§5.2", Replay: "go test -raft.seed=7",
 		Implementation: runfile.Subject{Name: "my`raft", Version: "1"},
-		Failure:        &runfile.Failure{Property: "Election Safety", Claim: "one leader a term", At: 12 * time.Millisecond, Facts: []string{"0 leads", "2 leads"}},
+		Failure:        &runfile.Failure{Property: "Election Safety", Claim: "one leader a term", At: 12 * time.Millisecond, What: []string{"0 leads", "2 leads"}},
 		Messages:       &runfile.Messages{Read: 4, Sent: 4, Invalid: &runfile.InvalidMessage{Rule: "one vote a term", Facts: []string{"replica 1 votes twice"}, Event: second, Against: []runfile.Event{first}}},
 		Status:         []rules.Status{{Up: true, Leader: true, Term: 3}, {Up: true}, {Up: true}},
 		Events: []runfile.Event{
@@ -100,11 +100,19 @@ func TestMessagesAroundTheMoment(t *testing.T) {
 func TestMessagesOfServices(t *testing.T) {
 	f := &runfile.File{Replicas: 3, Events: []runfile.Event{message(1, trace.Sent, 0, 1, "a", "")}, Failure: &runfile.Failure{Property: string(rules.ServiceLiveness)}}
 	f.Events[0].Content = `{Shard:7}`
-	for range 50 {
-		f.Events = append(f.Events, message(2, trace.Sent, 1, 0, "b", "append T1 prev 1/1 +0 c1"), message(3, trace.Delivered, 0, 1, "c", "accepted T1"))
+	add := func(short string, m runfile.RaftMessage) {
+		e := message(2, trace.Sent, 1, 0, "b", short)
+		e.Raft = &m
+		f.Events = append(f.Events, e)
 	}
-	require.Contains(t, columns(f), "→1 Raft.Vote {Shard:7}")
-	require.NotContains(t, columns(f), " +0 c1")
+	add("entries", runfile.RaftMessage{Kind: runfile.AppendEntries, Entries: 1})
+	add("rejection", runfile.RaftMessage{Kind: runfile.AppendEntriesReply})
+	for range 50 {
+		add("routine", runfile.RaftMessage{Kind: runfile.AppendEntries})
+		add("routine", runfile.RaftMessage{Kind: runfile.AppendEntriesReply, Yes: true})
+	}
+	require.Regexp(t, `(?s)→1 Raft.Vote \{Shard:7\}.*→0 entries.*→0 rejection`, columns(f))
+	require.NotContains(t, columns(f), "routine")
 }
 
 // TestGroupsInReports has a run with several Raft groups. The report names the group of each replica.
@@ -145,7 +153,7 @@ func TestMarkdown(t *testing.T) {
 func TestMarkdownIsBounded(t *testing.T) {
 	f := twoVotes()
 	long := strings.Repeat("é```\n", 100_000)
-	f.Failure.Facts, f.Messages.Invalid.Facts, f.Replay = []string{long}, []string{long}, long
+	f.Failure.What, f.Messages.Invalid.Facts, f.Replay = []string{long}, []string{long}, long
 	for i := range f.Events {
 		f.Events[i].Short += long
 	}
