@@ -1,6 +1,10 @@
 package node
 
 import (
+	"encoding/base64"
+	"encoding/json"
+	"fmt"
+	"reflect"
 	"time"
 
 	"github.com/raftcheck/raftcheck/raftiface"
@@ -19,94 +23,158 @@ type Answer struct {
 // have no effect, because the network and the disk of a crashed replica ignore them.
 type action func(r *Raft)
 
+// answerJSON is an answer as the node writes it. See [decode] for the tags.
+type answerJSON struct {
+	Term    *natural     `json:"term"`
+	Leader  *bool        `json:"leader"`
+	Index   *natural     `json:"index,omitempty"`
+	OK      *bool        `json:"ok,omitempty"`
+	Actions []actionJSON `json:"actions,omitempty"`
+}
+
+// actionJSON is an action as the node writes it. Exactly one field must be set.
+type actionJSON struct {
+	Save *struct {
+		State    json.RawMessage `json:"state"`
+		Snapshot base64Bytes     `json:"snapshot,omitempty"`
+	} `json:"save,omitempty"`
+	Send *struct {
+		To   *natural        `json:"to"`
+		Body json.RawMessage `json:"body"`
+	} `json:"send,omitempty"`
+	Timer *struct {
+		ID    *name     `json:"id"`
+		After *positive `json:"after"`
+	} `json:"timer,omitempty"`
+	Stop *struct {
+		ID *name `json:"id"`
+	} `json:"stop,omitempty"`
+	Apply *struct {
+		Index   *positive   `json:"index"`
+		Command base64Bytes `json:"command"`
+	} `json:"apply,omitempty"`
+	Install *struct {
+		Index    *positive    `json:"index"`
+		Snapshot base64Bytes  `json:"snapshot"`
+		Members  *membersJSON `json:"members,omitempty"`
+	} `json:"install,omitempty"`
+	Configuration *struct {
+		Index   *positive    `json:"index"`
+		Members *membersJSON `json:"members"`
+	} `json:"configuration,omitempty"`
+	Read *struct {
+		ID    *positive       `json:"id"`
+		OK    *bool           `json:"ok"`
+		Index json.RawMessage `json:"index,omitempty"` // any value, unless OK is true
+	} `json:"read,omitempty"`
+	Log *string `json:"log,omitempty"`
+}
+
 // Decode parses the answer to an event. The cluster has the given number of replicas.
 // Decode returns a [Mistake] if the answer does not follow the protocol.
-func Decode(line []byte, to Event, replicas int) (a Answer, err error) {
-	defer catch(&err)
-	o := parse(line).object("term", "leader", "index", "ok", "actions")
-	a.Term = o.get("term").integer(0)
-	a.Leader = o.get("leader").boolean()
-	if v, found := o.findIn(to.Event, "index", Start); found {
-		a.Index = v.integer(0)
-		if a.Index > 0 && !a.Leader {
-			v.wrong("0 or no index, because only a leader accepts a command and leader is false")
+func Decode(line []byte, to Event, replicas int) (Answer, error) {
+	var j answerJSON
+	if err := decode(line, &j); err != nil {
+		return Answer{}, err
+	}
+	a := Answer{Term: int(*j.Term), Leader: *j.Leader, Index: orZero(j.Index), OK: j.OK != nil && *j.OK}
+	misplaced := "no such field in the answer to " + to.Event + "; it is for "
+	switch {
+	case j.Index != nil && to.Event != Start:
+		return a, &Mistake{At: "index", Expected: misplaced + Start, Got: fmt.Sprint(a.Index)}
+	case j.OK != nil && to.Event != Transfer && to.Event != Change:
+		return a, &Mistake{At: "ok", Expected: misplaced + Transfer + " and " + Change, Got: fmt.Sprint(a.OK)}
+	case a.Index > 0 && !a.Leader:
+		const expected = "0 or no index, because only a leader accepts a command and leader is false"
+		return a, &Mistake{At: "index", Expected: expected, Got: fmt.Sprint(a.Index)}
+	}
+	for i, described := range j.Actions {
+		do, mistake := described.action(replicas)
+		if mistake != nil {
+			mistake.At = fmt.Sprintf("actions[%d]%s", i, mistake.At)
+			return a, mistake
 		}
-	}
-	if v, found := o.findIn(to.Event, "ok", Transfer, Change); found {
-		a.OK = v.boolean()
-	}
-	for _, v := range o.each("actions") {
-		a.actions = append(a.actions, v.action(replicas))
+		a.actions = append(a.actions, do)
 	}
 	return a, nil
 }
 
-// actions has a function for each action that parses its fields. No action is performed before the whole answer is parsed.
-var actions = map[string]func(v value, replicas int) action{
-	"save": func(v value, _ int) action {
-		o := v.object("state", "snapshot")
-		state := o.get("state").raw
-		if s, found := o.find("snapshot"); found {
-			snapshot := s.bytes()
-			return func(r *Raft) { r.env.Persister.Save(state, snapshot) }
+// action checks what the types of the fields cannot check, and returns the action. It does not perform it.
+func (j actionJSON) action(replicas int) (action, *Mistake) {
+	switch n := j.count(); {
+	case n != 1:
+		return nil, &Mistake{Expected: "an object with one action", Got: fmt.Sprintf("%d actions", n)}
+	case j.Save != nil && j.Save.Snapshot != nil:
+		return func(r *Raft) { r.env.Persister.Save(j.Save.State, j.Save.Snapshot) }, nil
+	case j.Save != nil:
+		return func(r *Raft) { r.env.Persister.Save(j.Save.State, r.env.Persister.ReadSnapshot()) }, nil
+	case j.Send != nil:
+		return send(int(*j.Send.To), j.Send.Body, replicas)
+	case j.Timer != nil:
+		return func(r *Raft) { r.timers.set(string(*j.Timer.ID), time.Now().Add(time.Duration(*j.Timer.After))) }, nil
+	case j.Stop != nil:
+		return func(r *Raft) { r.timers.stop(string(*j.Stop.ID)) }, nil
+	case j.Apply != nil:
+		return apply(int(*j.Apply.Index), j.Apply.Command)
+	case j.Install != nil:
+		msg := raftiface.ApplyMsg{SnapshotValid: true, SnapshotIndex: int(*j.Install.Index), Snapshot: j.Install.Snapshot}
+		var mistake *Mistake
+		if j.Install.Members != nil {
+			msg.Membership, mistake = j.Install.Members.membership(replicas, ".install.members")
 		}
-		return func(r *Raft) { r.env.Persister.Save(state, r.env.Persister.ReadSnapshot()) }
-	},
-	"send": func(v value, replicas int) action {
-		o := v.object("to", "body")
-		to, body := o.get("to").replica(replicas), o.get("body").json()
-		return func(r *Raft) { r.env.Peers[to].Send("Raft.Receive", &Message{From: r.env.Me, Body: body}) }
-	},
-	"timer": func(v value, _ int) action {
-		o := v.object("id", "after")
-		id, after := o.get("id").name(), time.Duration(o.get("after").integer(1))
-		return func(r *Raft) { r.timers.set(id, time.Now().Add(after)) }
-	},
-	"stop": func(v value, _ int) action {
-		id := v.object("id").get("id").name()
-		return func(r *Raft) { r.timers.stop(id) }
-	},
-	"apply": func(v value, _ int) action {
-		o := v.object("index", "command")
-		return deliver(raftiface.ApplyMsg{CommandValid: true, CommandIndex: o.get("index").integer(1), Command: o.get("command").command()})
-	},
-	"install": func(v value, replicas int) action {
-		o := v.object("index", "snapshot", "members")
-		msg := raftiface.ApplyMsg{SnapshotValid: true, SnapshotIndex: o.get("index").integer(1), Snapshot: o.get("snapshot").bytes()}
-		if m, found := o.find("members"); found {
-			msg.Membership = m.members(replicas)
+		return deliver(msg), mistake
+	case j.Configuration != nil:
+		members, mistake := j.Configuration.Members.membership(replicas, ".configuration.members")
+		index := int(*j.Configuration.Index)
+		return deliver(raftiface.ApplyMsg{MembershipValid: true, MembershipIndex: index, Membership: members}), mistake
+	case j.Read != nil:
+		return answerRead(int(*j.Read.ID), *j.Read.OK, j.Read.Index)
+	}
+	return func(r *Raft) { r.env.Logf("%s", *j.Log) }, nil
+}
+
+// count returns the number of fields that are set.
+func (j actionJSON) count() (n int) {
+	for _, field := range reflect.ValueOf(j).Fields() {
+		if !field.IsNil() {
+			n++
 		}
-		return deliver(msg)
-	},
-	"configuration": func(v value, replicas int) action {
-		o := v.object("index", "members")
-		return deliver(raftiface.ApplyMsg{MembershipValid: true, MembershipIndex: o.get("index").integer(1), Membership: o.get("members").members(replicas)})
-	},
-	"read": func(v value, _ int) action {
-		o := v.object("id", "index", "ok")
-		id, result := o.get("id").integer(1), readResult{ok: o.get("ok").boolean()}
-		if result.ok {
-			result.index = o.get("index").integer(0)
-		}
-		return func(r *Raft) { r.reads.answer(id, result) }
-	},
-	"log": func(v value, _ int) action {
-		text := v.text()
-		return func(r *Raft) { r.env.Logf("%s", text) }
-	},
+	}
+	return n
+}
+
+func send(to int, body []byte, replicas int) (action, *Mistake) {
+	if to >= replicas {
+		expected := fmt.Sprintf("a replica's number, from 0 to %d", replicas-1)
+		return nil, &Mistake{At: ".send.to", Expected: expected, Got: fmt.Sprint(to)}
+	}
+	content, err := canonical(body)
+	if err != nil {
+		return nil, &Mistake{At: ".send.body", Expected: fmt.Sprintf("JSON (%v)", err), Got: excerpt(body)}
+	}
+	return func(r *Raft) { r.env.Peers[to].Send("Raft.Receive", &Message{From: r.env.Me, Body: content}) }, nil
+}
+
+func apply(index int, encoded []byte) (action, *Mistake) {
+	command, err := decodeCommand(encoded)
+	if err != nil {
+		expected := fmt.Sprintf("a command from an event start (%v)", err)
+		got := fmt.Appendf(nil, "%q", base64.StdEncoding.EncodeToString(encoded))
+		return nil, &Mistake{At: ".apply.command", Expected: expected, Got: excerpt(got)}
+	}
+	return deliver(raftiface.ApplyMsg{CommandValid: true, CommandIndex: index, Command: command}), nil
+}
+
+func answerRead(id int, ok bool, index []byte) (action, *Mistake) {
+	result := readResult{ok: ok}
+	switch {
+	case ok && index == nil:
+		return nil, &Mistake{At: ".read", Expected: "a field index, because ok is true", Got: "no index"}
+	case ok && parseInteger(index, 0, &result.index) != nil:
+		return nil, &Mistake{At: ".read.index", Expected: "an integer of at least 0", Got: excerpt(index)}
+	}
+	return func(r *Raft) { r.reads.answer(id, result) }, nil
 }
 
 // deliver returns the action that passes a message to the service.
 func deliver(msg raftiface.ApplyMsg) action { return func(r *Raft) { r.queue.add(msg) } }
-
-// action parses an object whose only field is the name of an action.
-func (v value) action(replicas int) action {
-	o := v.anyObject()
-	for name, inner := range o.fields {
-		if read := actions[name]; read != nil && len(o.fields) == 1 {
-			return read(inner, replicas)
-		}
-	}
-	v.wrong("an object with one of the fields save, send, timer, stop, apply, install, configuration, read and log")
-	return nil
-}

@@ -57,79 +57,73 @@ func (c Command) hello() (impl raftiface.Implementation, resets bool, err error)
 	return impl, resets, nil
 }
 
+// helloJSON is the answer to Hello as the node writes it. See [decode] for the tags.
+type helloJSON struct {
+	Protocol *natural `json:"protocol"`
+	Name     *string  `json:"name"`
+	Version  *string  `json:"version"`
+	Features []string `json:"features,omitempty"`
+	Timing   struct {
+		Election  *positive `json:"election,omitempty"`
+		Heartbeat *positive `json:"heartbeat,omitempty"`
+	} `json:"timing,omitempty"`
+	Sizes           []positive `json:"sizes,omitempty"`
+	TrailingEntries *natural   `json:"trailing_entries,omitempty"`
+	ElectionsOnly   bool       `json:"elections_only,omitempty"`
+	Known           []struct {
+		Scenario *name              `json:"scenario"`
+		Property *string            `json:"property"`
+		Fact     raftiface.FactKind `json:"fact,omitempty"`
+		Quote    string             `json:"quote,omitempty"`
+		Reason   *string            `json:"reason"`
+		Address  string             `json:"address,omitempty"`
+		Rare     bool               `json:"rare,omitempty"`
+	} `json:"known,omitempty"`
+	Resets bool `json:"resets,omitempty"`
+}
+
 // DecodeHello parses the answer to Hello. If resets is true, an Init resets a running process.
 // DecodeHello returns a [Mistake] if the answer does not follow the protocol.
 func DecodeHello(line []byte) (impl raftiface.Implementation, resets bool, err error) {
-	defer catch(&err)
-	o := parse(line).object("protocol", "name", "version", "features", "timing", "sizes", "trailing_entries", "elections_only", "known", "resets")
-	if v := o.get("protocol"); v.integer(0) != Version {
-		v.wrong(fmt.Sprintf("%d, the version of the protocol", Version))
+	var j helloJSON
+	if err := decode(line, &j); err != nil {
+		return impl, false, err
 	}
-	impl.Name, impl.Version = o.get("name").text(), o.get("version").text()
-	for _, name := range o.each("features") {
-		name.declare(&impl.Features)
+	if *j.Protocol != Version {
+		expected := fmt.Sprintf("%d, the version of the protocol", Version)
+		return impl, false, &Mistake{At: "protocol", Expected: expected, Got: fmt.Sprint(*j.Protocol)}
 	}
-	if v, found := o.find("timing"); found {
-		impl.Timing = v.timing()
+	impl.Name, impl.Version, impl.ElectionsOnly = *j.Name, *j.Version, j.ElectionsOnly
+	impl.Timing.Election = time.Duration(orZero(j.Timing.Election))
+	impl.Timing.Heartbeat = time.Duration(orZero(j.Timing.Heartbeat))
+	impl.TrailingEntries = orZero(j.TrailingEntries)
+	for _, size := range j.Sizes {
+		impl.Sizes = append(impl.Sizes, int(size))
 	}
-	for _, size := range o.each("sizes") {
-		impl.Sizes = append(impl.Sizes, size.integer(1))
+	for _, k := range j.Known {
+		impl.Known = append(impl.Known, raftiface.KnownIssue{
+			Scenario: string(*k.Scenario), Property: *k.Property, Fact: k.Fact, Quote: k.Quote,
+			Reason: *k.Reason, Address: k.Address, Rare: k.Rare,
+		})
 	}
-	if v, found := o.find("trailing_entries"); found {
-		impl.TrailingEntries = v.integer(0)
-	}
-	if v, found := o.find("elections_only"); found {
-		impl.ElectionsOnly = v.boolean()
-	}
-	for _, issue := range o.each("known") {
-		impl.Known = append(impl.Known, issue.known())
-	}
-	if v, found := o.find("resets"); found {
-		resets = v.boolean()
-	}
-	return impl, resets, nil
+	impl.Features, err = featuresNamed(j.Features)
+	return impl, j.Resets, err
 }
 
-// declare sets the feature whose name is the value.
-func (v value) declare(features *raftiface.Features) {
-	var names []string
-	for _, field := range reflect.VisibleFields(reflect.TypeFor[raftiface.Features]()) {
-		names = append(names, field.Name)
+// featuresNamed returns the features with the given names.
+func featuresNamed(names []string) (features raftiface.Features, err error) {
+	var known []string
+	for field := range reflect.TypeOf(features).Fields() {
+		known = append(known, field.Name)
 	}
-	name := v.text()
-	if !slices.Contains(names, name) {
-		v.wrong("one of the features " + strings.Join(names, ", "))
+	for i, name := range names {
+		if !slices.Contains(known, name) {
+			at, expected := fmt.Sprintf("features[%d]", i), "one of the features "+strings.Join(known, ", ")
+			return features, &Mistake{At: at, Expected: expected, Got: excerpt(fmt.Appendf(nil, "%q", name))}
+		}
+		reflect.ValueOf(&features).Elem().FieldByName(name).SetBool(true)
 	}
-	reflect.ValueOf(features).Elem().FieldByName(name).SetBool(true)
-}
-
-func (v value) known() raftiface.KnownIssue {
-	o := v.object("scenario", "property", "fact", "quote", "reason", "address", "rare")
-	k := raftiface.KnownIssue{Scenario: o.get("scenario").name(), Property: o.get("property").text(), Reason: o.get("reason").text()}
-	if fact, found := o.find("fact"); found {
-		k.Fact = raftiface.FactKind(fact.text())
-	}
-	if quote, found := o.find("quote"); found {
-		k.Quote = quote.text()
-	}
-	if address, found := o.find("address"); found {
-		k.Address = address.text()
-	}
-	if rare, found := o.find("rare"); found {
-		k.Rare = rare.boolean()
-	}
-	return k
-}
-
-func (v value) timing() (t raftiface.Timing) {
-	o := v.object("election", "heartbeat")
-	if d, found := o.find("election"); found {
-		t.Election = time.Duration(d.integer(1))
-	}
-	if d, found := o.find("heartbeat"); found {
-		t.Heartbeat = time.Duration(d.integer(1))
-	}
-	return t
+	return features, nil
 }
 
 // translate returns the meaning of a message whose type and fields have the paper's names. It
