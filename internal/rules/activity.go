@@ -1,0 +1,136 @@
+package rules
+
+import (
+	"time"
+
+	"github.com/raftcheck/raftcheck/raftiface"
+)
+
+// activity is what a replica does to make progress: its elections, heartbeats and commits.
+type activity struct {
+	elections [2]election // the last one that it started, and the one before
+	preVotes  bool        // it has sent a request that is not in Figure 2
+
+	leadership leadership
+	led        int          // the latest term in which it sent a message as leader since its start
+	replicated int          // the latest term in which it sent entries, a heartbeat or a snapshot
+	beats      map[int]sent // by follower, the last message that it sent as leader
+
+	committed  int           // a lower bound of its commit index since its start
+	commitTime time.Duration // when it showed this index for the first time
+	pairs      []pair        // by the other replica
+}
+
+// An election is an election that a replica started.
+type election struct {
+	at      time.Duration
+	term    int
+	applied int   // the index of the configuration that the replica had applied
+	last    int   // the index of its last entry
+	refused []int // the replicas that did not vote for it
+	// lateVote and lateAck are the terms of the last vote and acknowledgement for an earlier term that the replica
+	// has received since then.
+	lateVote, lateAck int
+}
+
+// A pair is what one replica does to another.
+type pair struct {
+	ignored  int       // messages in a row with an older term, without any message in return
+	rejected rejection // by a follower, of a leader
+	skipped  silence   // by a leader, of a follower
+}
+
+// A rejection counts what happened since a follower last accepted entries of a leader, in its present
+// term. The last rejected entries were after the entry prev, up to the index last, and the last snapshot
+// ended at the index snapshot. The same number of requests in a row had the same prev. Heartbeats only
+// matter for this until the follower rejects a request that is filled with entries.
+type rejection struct {
+	entries, snapshots, last, same, snapshot int
+	prev                                     raftiface.EntryID
+	filled                                   bool
+}
+
+// A silence counts the messages that a leader sent to others since its last one to a follower.
+type silence struct {
+	since    time.Duration
+	messages int
+}
+
+// count counts the messages of a replica that show why a cluster makes no progress.
+func (m *model) count(s sent) {
+	sender := m.replicas[s.from]
+	switch s.Kind {
+	case raftiface.MessageAppendEntries, raftiface.MessageInstallSnapshot:
+		sender.replicated = max(sender.replicated, s.Term)
+		if s.Kind == raftiface.MessageAppendEntries && s.Term > sender.led {
+			sender.led = s.Term
+			for _, r := range m.replicas {
+				r.pairs[s.from].rejected = rejection{}
+			}
+		}
+		for i := range sender.pairs {
+			sender.pairs[i].skipped.messages++
+		}
+		sender.pairs[s.to].skipped = silence{since: s.event.At}
+		sender.showCommit(s.event.At, s.Commit)
+		m.commitsShown = m.commitsShown || s.Kind == raftiface.MessageAppendEntries && s.Commit >= 0
+		if s.Kind == raftiface.MessageInstallSnapshot {
+			r := &m.replicas[s.to].pairs[s.from].rejected
+			r.snapshots, r.snapshot = r.snapshots+1, s.Last.Index
+		}
+	case raftiface.MessageAppendEntriesReply:
+		m.countReply(s)
+	}
+}
+
+// countReply counts the reply of a follower to a leader.
+func (m *model) countReply(s sent) {
+	request := s.request
+	if request == nil {
+		request = &raftiface.Message{Term: s.Term}
+	}
+	last := request.Prev.Index + len(request.Entries)
+	if s.Yes {
+		m.replicas[s.from].showCommit(s.event.At, min(last, request.Commit))
+	}
+	if request.Term < m.replicas[s.to].led {
+		return
+	}
+	r := &m.replicas[s.from].pairs[s.to].rejected
+	switch {
+	case !s.Yes:
+		r.entries++
+		if request.Prev.Index == last && r.filled {
+			return
+		}
+		if r.prev != request.Prev {
+			r.same = 0
+		}
+		r.prev, r.last, r.same, r.filled = request.Prev, last, r.same+1, request.Prev.Index < last
+	case s.request == nil || last > 0: // not the answer to a request without any entry
+		*r = rejection{}
+	}
+}
+
+// showCommit records that a replica shows that it has committed entries up to an index.
+func (r *replica) showCommit(at time.Duration, index int) {
+	if index > r.committed {
+		r.committed, r.commitTime = index, at
+	}
+}
+
+// measure measures the time since the last message to a follower, if both are the same heartbeat.
+func (m *model) measure(s sent) {
+	beats := m.replicas[s.from].beats
+	last := beats[s.to]
+	beats[s.to] = s
+	if last.event != nil && last.event.At < s.event.At && len(last.Entries)+len(s.Entries) == 0 && last.Kind == s.Kind &&
+		last.Term == s.Term && last.Prev == s.Prev && last.Commit == s.Commit {
+		if d := s.event.At - last.event.At; m.heartbeat == 0 || d < m.heartbeat {
+			m.heartbeat = d
+		}
+	}
+}
+
+// Heartbeat returns the shortest time between two equal heartbeats to a follower, or 0 if it is not known.
+func (c *Checker) Heartbeat() time.Duration { return c.models[0].heartbeat }

@@ -1,0 +1,159 @@
+package rules
+
+import (
+	"math"
+	"slices"
+	"time"
+
+	"github.com/raftcheck/raftcheck/labrpc/trace"
+	"github.com/raftcheck/raftcheck/raftiface"
+)
+
+// A Config describes a run.
+type Config struct {
+	Replicas int
+	Members  raftiface.Membership // at the start
+	// Ignored are the rules whose violation does not make a message invalid.
+	Ignored []Property
+	// Watch, if not nil, receives each event of the trace at once.
+	Watch func(trace.Event)
+
+	// Groups has the servers of each cluster, if the Raft is part of a service. The servers also send other messages,
+	// and do not show what their replicas return and apply.
+	Groups [][]int
+	// Clients is the number of nodes of the network after the servers.
+	Clients int
+	// Compacts means that servers take snapshots, which no event shows. Then any entry may be in a snapshot.
+	Compacts bool
+}
+
+// A Checker checks the events of a run, and knows what they show about the replicas.
+type Checker struct {
+	// First is the first invalid message, or nil.
+	First *InvalidMessage
+	// Read is how many of the Sent messages could be read.
+	Read, Sent int
+	// Unread describes the kinds of messages and the fields that could not be read. See also [Checker.Off].
+	Unread []string
+
+	// Tolerated is the first message that breaks an ignored rule, or nil.
+	Tolerated *InvalidMessage
+
+	// Violation is the first violation of a property of what replicas return and apply, or nil.
+	Violation *Violation
+
+	config Config
+	shown  []State       // by replica, the last one
+	spoke  time.Duration // when the first message was sent
+	safety *safety       // nil for a service
+	models []*model      // by replica, that of its cluster
+
+	reading reading
+}
+
+func newChecker(config Config) *Checker {
+	c := &Checker{config: config, shown: make([]State, config.Replicas)}
+	c.reading.guesses = map[raftiface.MessageKind][]string{}
+	if config.Groups == nil {
+		c.safety = newSafety(config.Replicas)
+		c.models = slices.Repeat([]*model{newModel(c.shown, config.Members)}, config.Replicas)
+		return c
+	}
+	for _, group := range config.Groups {
+		m := newModel(c.shown, raftiface.Membership{Voters: group})
+		for _, replica := range group {
+			c.models = append(c.models, m)
+			if config.Compacts {
+				m.replicas[replica].compacted = math.MaxInt
+			}
+		}
+	}
+	return c
+}
+
+// areTogether reports whether two replicas belong to the same cluster.
+func (c *Checker) areTogether(a, b int) bool { return c.models[a] == c.models[b] }
+
+// checkNow checks what a replica returns or applies. It must be called at once, with all events in the order in which
+// they happen. If the event is the first violation of the run, checkNow returns it, and otherwise nil.
+func (c *Checker) checkNow(e trace.Event) *Violation {
+	if e.Kind == trace.Shown {
+		c.shown[e.From] = State{e.Term, e.Leader}
+	}
+	if c.safety == nil || c.Violation != nil {
+		return nil
+	}
+	c.safety.add(e)
+	c.Violation = c.safety.first
+	return c.Violation
+}
+
+// FirstMessage returns the time of the first message, which is a request for votes, or 0.
+func (c *Checker) FirstMessage() time.Duration { return c.spoke }
+
+// StateOf returns the last state that a replica has shown. Servers show it only in their messages.
+func (c *Checker) StateOf(replica int) State {
+	if c.safety != nil {
+		return c.shown[replica]
+	}
+	r := c.models[replica].replicas[replica]
+	return State{r.highest.term, r.led > 0 && r.led == r.highest.term}
+}
+
+// Led returns the latest term in which a replica sent a message as leader since its start, or 0.
+func (c *Checker) Led(replica int) (term int) { return c.models[replica].replicas[replica].led }
+
+// Check checks the next event of a trace. If it is the first invalid message of the run,
+// Check returns it, and otherwise nil.
+func (c *Checker) Check(e trace.Event) *InvalidMessage {
+	if e.Kind == trace.Sent {
+		c.count(e.Message)
+		if c.Sent == 1 {
+			c.spoke = e.At
+		}
+	}
+	if c.First != nil {
+		return nil
+	}
+	if e.From < 0 {
+		return nil
+	}
+	m := c.models[e.From]
+	if e.Kind != trace.Sent {
+		m.update(e)
+		return nil
+	}
+	sender := m.replicas[e.From]
+	sender.pairs[e.To].ignored = 0 // any message is an answer
+	if m.knows(e) && !c.reading.doubts(e.Message) {
+		s := m.read(e)
+		c.First = c.check(m, s)
+		m.send(s)
+	} else if raft := e.Message.Raft; raft != nil && raft.Kind == raftiface.MessageOther && e.Message.Request == nil {
+		sender.preVotes = true
+	}
+	return c.First
+}
+
+func (c *Checker) check(m *model, s sent) *InvalidMessage {
+	for _, r := range rules {
+		ignored := slices.Contains(c.config.Ignored, r.property)
+		if r.needsAll && c.Read < c.Sent || ignored && c.Tolerated != nil {
+			continue
+		}
+		invalid := r.check(m, s)
+		if invalid == nil {
+			continue
+		}
+		invalid.Rule = r.property
+		if place := s.event.Message.Place; place != "" {
+			invalid.Facts = append(invalid.Facts, "the message was sent by "+place)
+		}
+		invalid.because(c.reading.describeGuesses(r.reads))
+		if !ignored {
+			return invalid
+		}
+		c.Tolerated = invalid
+	}
+	return nil
+}
