@@ -124,8 +124,8 @@ func (m *model) measure(s sent) {
 	beats := m.replicas[s.from].beats
 	last := beats[s.to]
 	beats[s.to] = s
-	if last.event != nil && last.event.At < s.event.At && len(last.Entries)+len(s.Entries) == 0 && last.Kind == s.Kind &&
-		last.Term == s.Term && last.Prev == s.Prev && last.Commit == s.Commit {
+	if last.event != nil && last.event.At < s.event.At && len(last.Entries)+len(s.Entries) == 0 &&
+		last.Kind == s.Kind && last.Term == s.Term && last.Prev == s.Prev && last.Commit == s.Commit {
 		if d := s.event.At - last.event.At; m.heartbeat == 0 || d < m.heartbeat {
 			m.heartbeat = d
 		}

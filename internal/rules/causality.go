@@ -89,7 +89,8 @@ func (c *causality) explain(e trace.Event) string {
 	if ok {
 		return ""
 	}
-	return fmt.Sprintf("replica %d applied %s at index %d. Only replica %d received this command, and no message from it has reached replica %[1]d since, directly or through others",
+	return fmt.Sprintf("replica %d applied %s at index %d. Only replica %d received this command, "+
+		"and no message from it has reached replica %[1]d since, directly or through others",
 		e.From, e.Text, e.Index, from)
 }
 
@@ -114,7 +115,8 @@ func (o *Observer) CheckRead(client int, key, value string) {
 		if ok {
 			return
 		}
-		unknown = max(unknown, fmt.Sprintf("client %d read %q, which client %d wrote. No message from client %[3]d has reached client %[1]d since, directly or through servers",
+		unknown = max(unknown, fmt.Sprintf("client %d read %q, which client %d wrote. "+
+			"No message from client %[3]d has reached client %[1]d since, directly or through servers",
 			client, w.value, writer-c.replicas))
 	}
 	if unknown != "" {

@@ -23,10 +23,12 @@ func (r *replica) truncation(number int) string {
 		return ""
 	}
 	if r.shorter.event.Message.Raft.Kind == raftiface.MessageInstallSnapshotReply {
-		return fmt.Sprintf("at %.6fs replica %d accepted a snapshot up to index %d, and probably removed the entries after it. It must keep them if it has the last entry of the snapshot (Figure 13, step 6)",
+		return fmt.Sprintf("at %.6fs replica %d accepted a snapshot up to index %d, and probably removed the entries "+
+			"after it. It must keep them if it has the last entry of the snapshot (Figure 13, step 6)",
 			r.shorter.event.At.Seconds(), number, r.shorter.entry.Index)
 	}
-	return fmt.Sprintf("at %.6fs replica %d accepted a request that ends at index %d, and probably removed the entries after it. It may remove only entries that conflict with new ones (Figure 2, AppendEntries, step 3)",
+	return fmt.Sprintf("at %.6fs replica %d accepted a request that ends at index %d, and probably removed the "+
+		"entries after it. It may remove only entries that conflict with new ones (Figure 2, AppendEntries, step 3)",
 		r.shorter.event.At.Seconds(), number, r.shorter.entry.Index)
 }
 
@@ -36,7 +38,8 @@ func (r *replica) truncation(number int) string {
 func (m *model) lateMessage(replica, term int) string {
 	candidate, late := m.replicas[replica].elections[0].term, m.replicas[replica].elections[0].lateVote
 	if candidate == term && late > 0 {
-		return fmt.Sprintf("replica %d also received a vote for term %d after it had started the election of term %d, and probably counted it", replica, late, term)
+		return fmt.Sprintf("replica %d also received a vote for term %d after it had started the election of term "+
+			"%d, and probably counted it", replica, late, term)
 	}
 	led := 0
 	for earlier, l := range m.leaders {
@@ -48,9 +51,12 @@ func (m *model) lateMessage(replica, term int) string {
 		return ""
 	}
 	if candidate > led {
-		return fmt.Sprintf("replica %d requested votes in term %d, but not in term %d. Probably the term changed before it became leader, or a signal of the earlier election was still in a channel", replica, candidate, term)
+		return fmt.Sprintf("replica %d requested votes in term %d, but not in term %d. Probably the term changed "+
+			"before it became leader, or a signal of the earlier election was still in a channel",
+			replica, candidate, term)
 	}
-	return fmt.Sprintf("replica %d requested no votes in term %d. It was leader of term %d: a goroutine of that term probably read the current term too late", replica, term, led)
+	return fmt.Sprintf("replica %d requested no votes in term %d. It was leader of term %d: "+
+		"a goroutine of that term probably read the current term too late", replica, term, led)
 }
 
 // lateVoteOf returns a fact if a replica received a vote of an earlier election during its last one,
@@ -68,7 +74,8 @@ func (c *Checker) lateVoteOf(replica int) string {
 // returns "" if the leader has received no acknowledgements.
 func (m *model) wrongCommit(s sent, commit int) string {
 	if c := m.replicas[s.from].elections[0]; c.term == s.Term && c.lateAck > 0 {
-		return fmt.Sprintf("replica %d also received an acknowledgement of term %d after it had started the election of term %d, and probably counted it", s.from, c.lateAck, s.Term)
+		return fmt.Sprintf("replica %d also received an acknowledgement of term %d after it had started the election "+
+			"of term %d, and probably counted it", s.from, c.lateAck, s.Term)
 	}
 	acks := m.acks[ackKind{s.Term, false}]
 	if acks == nil {
@@ -76,7 +83,8 @@ func (m *model) wrongCommit(s sent, commit int) string {
 	}
 	stored := func(voter int) bool { return voter == s.from || acks[voter] >= commit }
 	if m.members.from(m.replicas[s.from].applied)[0].Quorum(stored) {
-		return fmt.Sprintf("a quorum has stored entry %d, but the entry has an earlier term. It is committed together with the first entry of term %d (§5.4.2)", commit, s.Term)
+		return fmt.Sprintf("a quorum has stored entry %d, but the entry has an earlier term. "+
+			"It is committed together with the first entry of term %d (§5.4.2)", commit, s.Term)
 	}
 	var highest []string
 	for follower, index := range acks {

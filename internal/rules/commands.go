@@ -160,7 +160,8 @@ func (s *safety) incomplete(c commitment, e trace.Event, at time.Duration) {
 	if there, ok := s.applied[e.Index]; ok && there.Text == e.Text {
 		property = TermUpdate
 	}
-	s.violated(property, at, factOf(c.applied, fmt.Sprintf(", and was in term %d at %.6fs", c.seen.Term, c.seen.At.Seconds())), factOf(e))
+	s.violated(property, at,
+		factOf(c.applied, fmt.Sprintf(", and was in term %d at %.6fs", c.seen.Term, c.seen.At.Seconds())), factOf(e))
 }
 
 // Effect returns the index at which a command was applied. It returns 0 if the command may still be applied, and -1 if

@@ -12,9 +12,11 @@ func checkTerm(m *model, s sent) *InvalidMessage {
 	r := m.replicas[s.from]
 	if s.Kind == raftiface.MessageRequestVote || replicates(s.Message) {
 		if before := r.beforeCrash; before.event != nil && before.term > s.Term {
-			return s.invalid(before.event, "replica %d is in term %d after its restart, but at %.6fs, before the restart, it was in term %d",
+			return s.invalid(before.event,
+				"replica %d is in term %d after its restart, but at %.6fs, before the restart, it was in term %d",
 				s.from, s.Term, before.event.At.Seconds(), before.term).
-				because(fmt.Sprintf("replica %d crashed at %.6fs, and probably had not persisted its term", s.from, r.haltedAt.Seconds()))
+				because(fmt.Sprintf("replica %d crashed at %.6fs, and probably had not persisted its term",
+					s.from, r.haltedAt.Seconds()))
 		}
 		return nil
 	}
@@ -30,7 +32,8 @@ func checkTerm(m *model, s sent) *InvalidMessage {
 	if !wasLater {
 		return nil
 	}
-	return s.invalid(later.event, "replica %d %s in term %d, but at %.6fs, before it received this request, it was in term %d",
+	return s.invalid(later.event,
+		"replica %d %s in term %d, but at %.6fs, before it received this request, it was in term %d",
 		s.from, does, s.request.Term, later.event.At.Seconds(), later.term)
 }
 
@@ -45,7 +48,9 @@ func checkTimeout(m *model, s sent) *InvalidMessage {
 	if !leavesLeader || !answeredTwice || since == 0 || since >= beat {
 		return nil
 	}
-	return s.invalid(nil, "replica %d requests votes in term %d, but answered messages of the leader of term %d at %.6fs and %.6fs. Each of them must restart the election timer, also if the replica rejects its entries",
+	return s.invalid(nil,
+		"replica %d requests votes in term %d, but answered messages of the leader of term %d at %.6fs and %.6fs. "+
+			"Each of them must restart the election timer, also if the replica rejects its entries",
 		s.from, s.Term, r.leaderTerm, r.contacts[0].Seconds(), r.contacts[1].Seconds())
 }
 
@@ -54,8 +59,10 @@ func checkRestriction(m *model, s sent) *InvalidMessage {
 	if !s.votes() || !r.lacks(s.request.Term, s.request.Last) {
 		return nil
 	}
-	return s.invalid(r.has.event, "replica %d votes for replica %d in term %d. But replica %[2]d has %[4]s, and replica %[1]d had %[5]s at %.6[6]fs. No later leader has overwritten that entry",
-		s.from, s.to, s.request.Term, logUpTo(s.request.Last), nameOf(r.has.entry), r.has.event.At.Seconds()).because(r.truncation(s.from))
+	return s.invalid(r.has.event, "replica %d votes for replica %d in term %d. But replica %[2]d has %[4]s, "+
+		"and replica %[1]d had %[5]s at %.6[6]fs. No later leader has overwritten that entry",
+		s.from, s.to, s.request.Term, logUpTo(s.request.Last), nameOf(r.has.entry), r.has.event.At.Seconds()).
+		because(r.truncation(s.from))
 }
 
 func checkOneVote(m *model, s sent) *InvalidMessage {
@@ -70,11 +77,14 @@ func checkOneVote(m *model, s sent) *InvalidMessage {
 	}
 	switch crash := m.replicas[s.from].haltedAt; {
 	case crash > given.event.At:
-		cause = fmt.Sprintf("replica %d crashed at %.6fs, and probably had not persisted its vote", s.from, crash.Seconds())
+		cause = fmt.Sprintf("replica %d crashed at %.6fs, and probably had not persisted its vote",
+			s.from, crash.Seconds())
 	case b.candidate == s.from:
-		cause = fmt.Sprintf("either it did not set its current term to %d when it voted, or a goroutine of an earlier election read the current term too late", b.term)
+		cause = fmt.Sprintf("either it did not set its current term to %d when it voted, "+
+			"or a goroutine of an earlier election read the current term too late", b.term)
 	default:
-		cause = fmt.Sprintf("replica %d must keep its vote until its term increases, also when it becomes leader", s.from)
+		cause = fmt.Sprintf("replica %d must keep its vote until its term increases, also when it becomes leader",
+			s.from)
 	}
 	return s.invalid(given.event, "replica %d %s in term %d, but voted for replica %d in the same term at %.6fs",
 		s.from, does, b.term, given.candidate, given.event.At.Seconds()).because(cause)
@@ -85,7 +95,8 @@ func checkOneLeader(m *model, s sent) *InvalidMessage {
 	if s.Kind != raftiface.MessageAppendEntries || l == nil || l.replica == s.from {
 		return nil
 	}
-	return s.invalid(l.event, "replica %d is leader of term %d, but replica %d has been leader of the same term since %.6fs",
+	return s.invalid(l.event,
+		"replica %d is leader of term %d, but replica %d has been leader of the same term since %.6fs",
 		s.from, s.Term, l.replica, l.event.At.Seconds()).because(m.lateMessage(s.from, s.Term))
 }
 
@@ -129,5 +140,6 @@ func checkVotePersisted(m *model, s sent) *InvalidMessage {
 		return nil
 	}
 	return s.invalid(nil, "replica %d votes for replica %d in term %d, but has persisted nothing %s",
-		s.from, s.to, term, s.since(fmt.Sprintf("it received the vote request at %.6fs", m.arrived[asked].at.Seconds())))
+		s.from, s.to, term, s.since(fmt.Sprintf("it received the vote request at %.6fs",
+			m.arrived[asked].at.Seconds())))
 }

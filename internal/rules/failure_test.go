@@ -9,7 +9,9 @@ import (
 )
 
 func TestFactsHaveAFixedOrder(t *testing.T) {
-	own := Failure{What: []string{"what"}, Causes: []string{"cause 2"}, Context: []string{"context 2"}, Places: []string{"b"}}
+	own := Failure{
+		What: []string{"what"}, Causes: []string{"cause 2"}, Context: []string{"context 2"}, Places: []string{"b"},
+	}
 	f := own.Explained(
 		Explanation{Context: []string{"context 1"}},
 		Explanation{Causes: []string{"cause 1"}, Bug: "first", Places: []string{"a"}},

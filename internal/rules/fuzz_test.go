@@ -40,7 +40,14 @@ func FuzzChecker(f *testing.F) {
 				m.Request = sent[(number()+8)%len(sent)]
 			}
 			sent = append(sent, m)
-			c.Check(trace.Event{At: at, Kind: kinds[(number()+8)%len(kinds)], From: replica(), To: replica(), Saves: number(), Message: m})
+			c.Check(trace.Event{
+				At:      at,
+				Kind:    kinds[(number()+8)%len(kinds)],
+				From:    replica(),
+				To:      replica(),
+				Saves:   number(),
+				Message: m,
+			})
 		}
 	})
 }

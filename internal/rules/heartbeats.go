@@ -17,12 +17,12 @@ type leadership struct {
 	excused bool // it may have had no need or no chance to send
 }
 
-// CheckHeartbeats checks that a replica sent a message while it was leader. Otherwise it loses its leadership, because the
-// others receive nothing from it. Raft does not say how soon the first message must follow, so a leader is compared with
-// others of the run.
+// CheckHeartbeats checks that a replica sent a message while it was leader. Otherwise it loses its leadership, because
+// the others receive nothing from it. Raft does not say how soon the first message must follow, so a leader is compared
+// with others of the run.
 //
-// CheckHeartbeats must be called regularly after the replica has shown its state. isDelayed means that slow storage or delayed
-// goroutines may keep the replica from sending.
+// CheckHeartbeats must be called regularly after the replica has shown its state. isDelayed means that slow storage or
+// delayed goroutines may keep the replica from sending.
 func (o *Observer) CheckHeartbeats(replica int, heartbeat time.Duration, isDelayed bool) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -36,10 +36,12 @@ func (o *Observer) CheckHeartbeats(replica int, heartbeat time.Duration, isDelay
 		l.sent, m.slowestLeader = true, max(m.slowestLeader, lasted)
 	case shown == State{l.term, true}:
 	case m.slowestLeader > 0 && !l.excused && lasted > silentBeats*max(m.slowestLeader, heartbeat):
-		facts := []string{fmt.Sprintf("replica %d was leader of term %d from %.6fs to %.6fs, but sent no message in this time",
+		facts := []string{fmt.Sprintf(
+			"replica %d was leader of term %d from %.6fs to %.6fs, but sent no message in this time",
 			replica, l.term, l.since.Seconds(), now.Seconds())}
 		if led > 0 {
-			facts = append(facts, fmt.Sprintf("it sent heartbeats as leader of term %d. Probably their timer or goroutine ended with that term, and did not start again", led))
+			facts = append(facts, fmt.Sprintf("it sent heartbeats as leader of term %d. "+
+				"Probably their timer or goroutine ended with that term, and did not start again", led))
 		}
 		o.fail(Failure{Property: Heartbeats, At: now, What: facts[:1], Causes: facts[1:]})
 	}

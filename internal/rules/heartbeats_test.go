@@ -18,14 +18,18 @@ func TestSilentLeader(t *testing.T) {
 		o.Begin(func() time.Duration { return now })
 		show := func(after time.Duration, replica, term int, leader bool) {
 			now += after
-			o.Add(trace.Event{At: now, Since: now, Kind: trace.Shown, From: replica, To: -1, Term: term, Leader: leader})
+			o.Add(trace.Event{
+				At: now, Since: now, Kind: trace.Shown, From: replica, To: -1, Term: term, Leader: leader,
+			})
 			o.CheckHeartbeats(replica, raftiface.DefaultHeartbeat, false)
 		}
 		for replica, sent := range [][]raftiface.MessageKind{{raftiface.MessageAppendEntries}, kinds} {
 			term := replica + 1
 			show(time.Millisecond, replica, term, true)
 			for _, kind := range sent {
-				o.Add(trace.Event{At: now, Kind: trace.Sent, From: replica, To: 2, Message: &trace.Message{Raft: &raftiface.Message{Kind: kind, Term: term}}})
+				o.Add(trace.Event{At: now, Kind: trace.Sent, From: replica, To: 2, Message: &trace.Message{
+					Raft: &raftiface.Message{Kind: kind, Term: term},
+				}})
 			}
 			show(time.Millisecond, replica, term, true)
 			show(time.Second, replica, term+1, false)

@@ -53,7 +53,8 @@ func (m *model) deliver(e trace.Event, raft *raftiface.Message) {
 	case raft.Kind == raftiface.MessageAppendEntriesReply && raft.Yes && raft.Term < r.elections[0].term:
 		r.elections[0].lateAck = raft.Term
 		return
-	case raft.Kind == raftiface.MessageOther && e.Message.Request == nil && m.leaders[r.leaderTerm] != nil && m.leaders[r.leaderTerm].replica == e.From:
+	case raft.Kind == raftiface.MessageOther && e.Message.Request == nil && m.leaders[r.leaderTerm] != nil &&
+		m.leaders[r.leaderTerm].replica == e.From:
 		r.contacts = [2]time.Duration{} // the leader may have asked for an election
 		return
 	default:
@@ -115,7 +116,9 @@ func (m *model) requestUpTo(r *replica, reply *raftiface.Message) *raftiface.Mes
 	if l := m.leaders[term]; l != nil && l.log[reply.Match].term > 0 {
 		term = l.log[reply.Match].term
 	}
-	return &raftiface.Message{Kind: raftiface.MessageAppendEntries, Term: reply.Term, Prev: Entry{Index: reply.Match, Term: term}}
+	return &raftiface.Message{
+		Kind: raftiface.MessageAppendEntries, Term: reply.Term, Prev: Entry{Index: reply.Match, Term: term},
+	}
 }
 
 // mayHave reports whether a replica's log may contain an entry. Entries of terms without a

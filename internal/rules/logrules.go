@@ -14,8 +14,10 @@ import (
 func checkAcknowledged(m *model, s sent) *InvalidMessage {
 	r := m.replicas[s.from]
 	if s.Kind == raftiface.MessageRequestVote && r.lacks(s.Term, s.Last) {
-		return s.invalid(r.has.event, "replica %d requests votes in term %d with %s. But it had %s at %.6fs, and no later leader has overwritten that entry",
-			s.from, s.Term, logUpTo(s.Last), nameOf(r.has.entry), r.has.event.At.Seconds()).because(r.truncation(s.from))
+		return s.invalid(r.has.event, "replica %d requests votes in term %d with %s. "+
+			"But it had %s at %.6fs, and no later leader has overwritten that entry",
+			s.from, s.Term, logUpTo(s.Last), nameOf(r.has.entry), r.has.event.At.Seconds()).
+			because(r.truncation(s.from))
 	}
 	last := r.acknowledged
 	if s.Kind != raftiface.MessageAppendEntriesReply || s.accepts() || s.request == nil || last.event == nil ||
@@ -29,7 +31,8 @@ func checkAcknowledged(m *model, s sent) *InvalidMessage {
 	if !sameLeader || !isLater || len(s.request.Entries) == 0 {
 		return nil
 	}
-	return s.invalid(last.event, "replica %d rejects entries after %s, but acknowledged that entry to the same leader at %.6fs",
+	return s.invalid(last.event,
+		"replica %d rejects entries after %s, but acknowledged that entry to the same leader at %.6fs",
 		s.from, nameOf(last.entry), last.event.At.Seconds()).because(r.truncation(s.from))
 }
 
@@ -46,9 +49,11 @@ func checkAppendOnly(m *model, s sent) *InvalidMessage {
 		if known && entry.Term > 0 && entry.Term <= s.Term && there.term != entry.Term {
 			does, cause := "has", ""
 			if s.Kind == raftiface.MessageInstallSnapshot {
-				does, cause = "sends a snapshot up to", "the term of a snapshot must be that of its last entry, not the current term"
+				does = "sends a snapshot up to"
+				cause = "the term of a snapshot must be that of its last entry, not the current term"
 			}
-			return s.invalid(there.event, "replica %d, the leader of term %d, %s %s, but at %.6fs, in the same term, it had an entry of term %d at this index",
+			return s.invalid(there.event, "replica %d, the leader of term %d, %s %s, but at %.6fs, in the same term, "+
+				"it had an entry of term %d at this index",
 				s.from, s.Term, does, nameOf(entry), there.event.At.Seconds(), there.term).because(cause)
 		}
 	}
@@ -59,7 +64,8 @@ func checkLogMatching(m *model, s sent) *InvalidMessage {
 	prev := s.Prev
 	for _, entry := range s.Entries {
 		if there, known := m.before[entry]; known && prev.Term > 0 && there.term != prev.Term {
-			return s.invalid(there.event, "%s follows an entry of term %d in the log of replica %d, but at %.6fs it followed an entry of term %d in the log of replica %d",
+			return s.invalid(there.event, "%s follows an entry of term %d in the log of replica %d, "+
+				"but at %.6fs it followed an entry of term %d in the log of replica %d",
 				nameOf(entry), prev.Term, s.from, there.event.At.Seconds(), there.term, there.event.From)
 		}
 		prev = entry
@@ -71,7 +77,8 @@ func checkConsistency(m *model, s sent) *InvalidMessage {
 	if !s.acceptsEntries() || len(s.request.Entries) == 0 || m.mayHave(s.from, s.request.Prev) {
 		return nil
 	}
-	return s.invalid(nil, "replica %d accepts entries after %s, but its log does not contain that entry", s.from, nameOf(s.request.Prev))
+	return s.invalid(nil, "replica %d accepts entries after %s, but its log does not contain that entry",
+		s.from, nameOf(s.request.Prev))
 }
 
 func checkPersisted(m *model, s sent) *InvalidMessage {
@@ -94,7 +101,8 @@ func checkPersisted(m *model, s sent) *InvalidMessage {
 		case snapshot == math.MaxInt:
 			cause = "if the request starts in its snapshot, it may skip only the entries in the snapshot"
 		case first <= snapshot:
-			cause = fmt.Sprintf("the request starts at index %d, and replica %d has a snapshot up to index %d. It may skip only the entries in the snapshot", first, s.from, snapshot)
+			cause = fmt.Sprintf("the request starts at index %d, and replica %d has a snapshot up to index %d. "+
+				"It may skip only the entries in the snapshot", first, s.from, snapshot)
 		}
 		return s.invalid(nil, "replica %d acknowledges %s, but has not stored it: the replica has persisted nothing %s",
 			s.from, nameOf(entry), s.since("it received this entry")).because(cause)
@@ -105,7 +113,8 @@ func checkPersisted(m *model, s sent) *InvalidMessage {
 // checkLeaderPersisted checks that a leader has persisted a committed command if the quorum needs the leader.
 // Otherwise the leader may persist it later than its followers (thesis, §10.2.1).
 func checkLeaderPersisted(m *model, s sent) *InvalidMessage {
-	r, entry, acks := m.replicas[s.from], Entry{Index: m.committed(s.Message), Term: s.Term}, m.acks[ackKind{s.Term, true}]
+	r, entry := m.replicas[s.from], Entry{Index: m.committed(s.Message), Term: s.Term}
+	acks := m.acks[ackKind{s.Term, true}]
 	saves, got := r.got[entry]
 	if !got || saves < s.event.Saves || acks == nil || m.committable(s.from, entry.Index) < entry.Index {
 		return nil
@@ -116,7 +125,8 @@ func checkLeaderPersisted(m *model, s sent) *InvalidMessage {
 	}) {
 		return nil
 	}
-	return s.invalid(nil, "replica %d, the leader of term %d, says that %s is committed, but has not stored it: the replica has persisted nothing %s. The others that have stored it are not a quorum of %s",
+	return s.invalid(nil, "replica %d, the leader of term %d, says that %s is committed, but has not stored it: "+
+		"the replica has persisted nothing %s. The others that have stored it are not a quorum of %s",
 		s.from, s.Term, nameOf(entry), s.since("the call of Start"), describe(configurations))
 }
 
@@ -134,5 +144,6 @@ func checkCommitQuorum(m *model, s sent) *InvalidMessage {
 		does = fmt.Sprintf("sends a snapshot up to index %d", commit)
 	}
 	return s.invalid(nil, "replica %d, in term %d, %s, but a quorum has acknowledged entries only up to index %d (%s)",
-		s.from, s.Term, does, known, describe(m.members.from(m.replicas[s.from].applied))).because(m.wrongCommit(s, commit))
+		s.from, s.Term, does, known, describe(m.members.from(m.replicas[s.from].applied))).
+		because(m.wrongCommit(s, commit))
 }

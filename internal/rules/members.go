@@ -70,7 +70,8 @@ func (c *configurations) explain(index int, to raftiface.Membership) string {
 		case leads && !change.refused:
 			return ""
 		case leads:
-			text = fmt.Sprintf("no accepted change leads to it from %v. At %.6fs replica %d refused to change the members to %v: ChangeMembership returned false, and must then do nothing",
+			text = fmt.Sprintf("no accepted change leads to it from %v. At %.6fs replica %d refused to change the "+
+				"members to %v: ChangeMembership returned false, and must then do nothing",
 				latest.members, change.at.Seconds(), change.replica, change.to)
 		}
 	}
@@ -95,7 +96,8 @@ func (c *configurations) apply(index int, members raftiface.Membership) {
 	}
 	c.applied = append(c.applied, configuration{index, members})
 	first := slices.IndexFunc(c.changes, func(change change) bool {
-		return !change.refused && (change.to.Equal(members) || members.Joint() && slices.Equal(change.to.Voters, members.Voters))
+		return !change.refused &&
+			(change.to.Equal(members) || members.Joint() && slices.Equal(change.to.Voters, members.Voters))
 	})
 	if !members.Joint() {
 		first++
@@ -137,7 +139,9 @@ func (c *configurations) at(index int) raftiface.Membership {
 
 // MayVoteAlone reports whether a configuration with one voter may be in use.
 func (c *Checker) MayVoteAlone() bool {
-	return slices.ContainsFunc(c.models[0].members.from(0), func(m raftiface.Membership) bool { return len(m.Voters) == 1 })
+	return slices.ContainsFunc(c.models[0].members.from(0), func(m raftiface.Membership) bool {
+		return len(m.Voters) == 1
+	})
 }
 
 // wrongMembers returns what is wrong with a configuration that a replica applies, or "". It must be called

@@ -98,8 +98,14 @@ type ackKind struct {
 }
 
 func newModel(shown []State, members raftiface.Membership) *model {
-	m := &model{shown: shown, members: newConfigurations(members), leaders: map[int]*leader{}, before: map[Entry]termOf{},
-		acks: map[ackKind][]int{}, arrived: map[*raftiface.Message]arrival{}}
+	m := &model{
+		shown:   shown,
+		members: newConfigurations(members),
+		leaders: map[int]*leader{},
+		before:  map[Entry]termOf{},
+		acks:    map[ackKind][]int{},
+		arrived: map[*raftiface.Message]arrival{},
+	}
 	for range shown {
 		m.replicas = append(m.replicas, newReplica(len(shown)))
 	}

@@ -30,7 +30,12 @@ type Observer struct {
 
 // Observe returns the observer of a run.
 func Observe(config Config) *Observer {
-	return &Observer{checker: newChecker(config), watch: config.Watch, saves: make([]int, config.Replicas), causality: newCausality(config.Replicas, config.Clients)}
+	return &Observer{
+		checker:   newChecker(config),
+		watch:     config.Watch,
+		saves:     make([]int, config.Replicas),
+		causality: newCausality(config.Replicas, config.Clients),
+	}
 }
 
 // Begin sets the clock of the run. It must be called before all other methods, in the bubble of the run. The channel is
@@ -147,8 +152,8 @@ func (o *Observer) Len() int {
 	return o.log.Len()
 }
 
-// End ends the run with a failure, or nil, and returns what the observer knows of the result. It may be called outside of
-// the bubble. Later events are ignored, so a run that was abandoned cannot change the result.
+// End ends the run with a failure, or nil, and returns what the observer knows of the result. It may be called outside
+// of the bubble. Later events are ignored, so a run that was abandoned cannot change the result.
 func (o *Observer) End(f *Failure) *Result {
 	o.mu.Lock()
 	defer o.mu.Unlock()

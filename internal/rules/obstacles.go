@@ -61,7 +61,9 @@ func (o *obstacles) find() {
 	o.findNotCommitted()
 	o.findNotApplied()
 	if average := o.Now / time.Duration(max(1, o.elected)); o.elected >= manyLeaders && average < shortLeadership {
-		o.add("replicas became leader %d times in %.1fs, so no leader stays. Perhaps leaders send heartbeats too rarely, heartbeats do not reset the election timer, or the timeout is too short", o.elected, o.Now.Seconds())
+		o.add("replicas became leader %d times in %.1fs, so no leader stays. Perhaps leaders send heartbeats too "+
+			"rarely, heartbeats do not reset the election timer, or the timeout is too short",
+			o.elected, o.Now.Seconds())
 	}
 	readable := slices.ContainsFunc(o.replicas, func(r *replica) bool { return r.elections[0].term > 0 })
 	if readable && !o.votesUnread && !slices.ContainsFunc(o.current.Members(), o.leads) {
@@ -93,8 +95,8 @@ func (o *obstacles) leads(replica int) bool {
 	return o.Connected[replica] && o.shown[replica].Leader
 }
 
-// applied returns the last index that a replica has applied since its start. Servers do not show it, but they apply what
-// is committed.
+// applied returns the last index that a replica has applied since its start. Servers do not show it, but they apply
+// what is committed.
 func (o *obstacles) applied(replica int) int {
 	switch r := o.replicas[replica]; {
 	case o.safety == nil:
@@ -123,7 +125,8 @@ func (o *obstacles) findIgnored() {
 		for by := range o.Connected {
 			n, older, later := o.replicas[by].pairs[from].ignored, o.shown[from].Term, o.shown[by].Term
 			if o.current.Votes(from) && o.Connected[from] && o.Connected[by] && n >= manyIgnored && older < later {
-				o.add("replica %d, in term %d, did not reply to the last %d messages of replica %d, which have an older term", by, later, n, from)
+				o.add("replica %d, in term %d, did not reply to the last %d messages of replica %d, "+
+					"which have an older term", by, later, n, from)
 				o.mark(raftiface.FactIgnoresOlderTerm)
 			}
 		}
@@ -138,7 +141,8 @@ func (o *obstacles) findRejected() {
 				continue
 			}
 			silent := o.replicas[leader].pairs[by].skipped
-			if leader != by && o.current.Votes(by) && silent.messages >= manySkipped && o.Now-silent.since > o.ElectionTimeout {
+			if leader != by && o.current.Votes(by) && silent.messages >= manySkipped &&
+				o.Now-silent.since > o.ElectionTimeout {
 				o.add("replica %d, the leader, sends nothing to replica %d anymore", leader, by)
 			}
 			r := o.replicas[by].pairs[leader].rejected
@@ -150,12 +154,14 @@ func (o *obstacles) findRejected() {
 				o.facts = append(o.facts, r.describeSnapshots(leader, by, o.applied(by)))
 				continue
 			}
-			fact := fmt.Sprintf("replica %d, which has applied entries up to index %d, has rejected entries from replica %d %d times in a row", by, o.applied(by), leader, r.entries)
+			fact := fmt.Sprintf("replica %d, which has applied entries up to index %d, "+
+				"has rejected entries from replica %d %d times in a row", by, o.applied(by), leader, r.entries)
 			if r.last > 0 {
 				fact += fmt.Sprintf(", the last ones up to index %d", r.last)
 			}
 			if r.snapshots > 0 {
-				fact += fmt.Sprintf(". It has received %d snapshots meanwhile, the last one up to index %d", r.snapshots, r.snapshot)
+				fact += fmt.Sprintf(". It has received %d snapshots meanwhile, the last one up to index %d",
+					r.snapshots, r.snapshot)
 				o.mark(raftiface.FactRejectsAfterSnapshot)
 			}
 			if r.prev.Index == 0 {
@@ -178,22 +184,28 @@ func (r rejection) describe(follower, applied, term int) string {
 	case r.prev.Index > applied && r.same < manyRejected:
 		return ""
 	case r.prev.Index > applied:
-		return fmt.Sprintf("the last %d of these requests follow entry %d. After a rejection, the leader must send earlier entries (§5.3)", r.same, r.prev.Index)
+		return fmt.Sprintf("the last %d of these requests follow entry %d. "+
+			"After a rejection, the leader must send earlier entries (§5.3)", r.same, r.prev.Index)
 	case r.prev.Index == 0:
-		return fmt.Sprintf("the last request begins with the first entry. So replica %d must accept it, also if its snapshot contains that entry", follower)
+		return fmt.Sprintf("the last request begins with the first entry. "+
+			"So replica %d must accept it, also if its snapshot contains that entry", follower)
 	case term == 0 || r.prev.Term <= 0:
-		return fmt.Sprintf("%s, and replica %d has applied an entry at this index. If it is the same entry, %s", request, follower, accepts)
+		return fmt.Sprintf("%s, and replica %d has applied an entry at this index. If it is the same entry, %s",
+			request, follower, accepts)
 	case term != r.prev.Term:
-		return fmt.Sprintf("%s, but the entry that replica %d has applied there has term %d. So the leader sends a wrong term, or lacks a committed entry", request, follower, term)
+		return fmt.Sprintf("%s, but the entry that replica %d has applied there has term %d. "+
+			"So the leader sends a wrong term, or lacks a committed entry", request, follower, term)
 	}
 	return fmt.Sprintf("%s, which replica %d has applied. So %s", request, follower, accepts)
 }
 
 // describeSnapshots describes a leader that sends snapshots again and again.
 func (r rejection) describeSnapshots(leader, follower, applied int) string {
-	fact := fmt.Sprintf("replica %d, the leader, has sent %d snapshots in a row to replica %d, the last one up to index %d", leader, r.snapshots, follower, r.snapshot)
+	fact := fmt.Sprintf("replica %d, the leader, has sent %d snapshots in a row to replica %d, "+
+		"the last one up to index %d", leader, r.snapshots, follower, r.snapshot)
 	if applied >= r.snapshot {
-		fact += fmt.Sprintf(". Replica %d has applied that snapshot, so the leader must send the entries after it (§7)", follower)
+		fact += fmt.Sprintf(". Replica %d has applied that snapshot, so the leader must send the entries after it (§7)",
+			follower)
 	}
 	return fact
 }
@@ -206,7 +218,8 @@ func (o *obstacles) findNotCommitted() {
 		}
 		term := o.shown[i].Term
 		if n := o.acknowledgedTo(term, i); r.committed < n && n < math.MaxInt {
-			o.add("a quorum has sent acknowledgements up to index %d to replica %d, the leader of term %d, but its commit index is %d", n, i, term, r.committed)
+			o.add("a quorum has sent acknowledgements up to index %d to replica %d, the leader of term %d, "+
+				"but its commit index is %d", n, i, term, r.committed)
 		}
 	}
 }
@@ -221,9 +234,11 @@ func (o *obstacles) findNotApplied() {
 		switch {
 		case !o.Connected[i]:
 		case o.applied(i) < r.received:
-			o.add("replica %d has received a snapshot up to index %d, but has not sent it to its service", i, r.received)
+			o.add("replica %d has received a snapshot up to index %d, but has not sent it to its service",
+				i, r.received)
 		case o.applied(i) < highest && highest <= r.committed:
-			o.add("replica %d has sent or accepted the commit index %d, but applied entries only up to index %d", i, r.committed, o.applied(i))
+			o.add("replica %d has sent or accepted the commit index %d, but applied entries only up to index %d",
+				i, r.committed, o.applied(i))
 		}
 	}
 }
@@ -233,8 +248,10 @@ func (o *obstacles) findElections() {
 	for i := range o.Connected {
 		for j := range i {
 			a, b := o.replicas[i].elections, o.replicas[j].elections
-			if o.Connected[i] && o.Connected[j] && a[1].term > 0 && b[1].term > 0 && (a[0].at-b[0].at).Abs() < sameTime && (a[1].at-b[1].at).Abs() < sameTime {
-				o.add("replicas %d and %d start their elections at the same time, so each votes for itself. Choose election timeouts at random (§5.2)", j, i)
+			if o.Connected[i] && o.Connected[j] && a[1].term > 0 && b[1].term > 0 &&
+				(a[0].at-b[0].at).Abs() < sameTime && (a[1].at-b[1].at).Abs() < sameTime {
+				o.add("replicas %d and %d start their elections at the same time, so each votes for itself. "+
+					"Choose election timeouts at random (§5.2)", j, i)
 			}
 		}
 	}
@@ -280,7 +297,8 @@ func (o *obstacles) findElection(voter int) {
 		fact += ", but has sent pre-votes"
 	}
 	if isOutdated {
-		fact += fmt.Sprintf("; the members are %v, but the last configuration that it applied is %v", o.current, applied)
+		fact += fmt.Sprintf("; the members are %v, but the last configuration that it applied is %v",
+			o.current, applied)
 	}
 	o.facts = append(o.facts, fact)
 }

@@ -62,20 +62,25 @@ func TestIgnoredMessages(t *testing.T) {
 func TestRejectedEntries(t *testing.T) {
 	p := newMessageLog(2)
 	reply := func(yes bool, m raftiface.Message) {
-		p.event(trace.Sent, 1, 0, &trace.Message{Raft: &raftiface.Message{Kind: raftiface.MessageAppendEntriesReply, Yes: yes}, Request: &trace.Message{Raft: &m}})
+		p.event(trace.Sent, 1, 0, &trace.Message{
+			Raft:    &raftiface.Message{Kind: raftiface.MessageAppendEntriesReply, Yes: yes},
+			Request: &trace.Message{Raft: &m},
+		})
 	}
 	entries, heartbeat := raftiface.Message{Prev: raftiface.EntryID{Index: 3, Term: 1}}, raftiface.Message{}
 	reply(false, entries)
 	reply(true, heartbeat)
 	reply(false, entries)
 	p.message(trace.Sent, 0, 1, raftiface.Message{Kind: raftiface.MessageInstallSnapshot})
-	require.Equal(t, rejection{entries: 2, snapshots: 1, prev: entries.Prev, last: 3, same: 2}, p.replicas[1].pairs[0].rejected)
+	require.Equal(t, rejection{entries: 2, snapshots: 1, prev: entries.Prev, last: 3, same: 2},
+		p.replicas[1].pairs[0].rejected)
 	require.Zero(t, p.replicas[0].pairs[1].rejected)
 	filled := entries
 	filled.Entries = []raftiface.EntryID{{Index: 4, Term: 1}}
 	reply(false, filled)
 	reply(false, raftiface.Message{Prev: raftiface.EntryID{Index: 9, Term: 1}})
-	require.Equal(t, rejection{entries: 4, snapshots: 1, prev: entries.Prev, last: 4, same: 3, filled: true}, p.replicas[1].pairs[0].rejected)
+	require.Equal(t, rejection{entries: 4, snapshots: 1, prev: entries.Prev, last: 4, same: 3, filled: true},
+		p.replicas[1].pairs[0].rejected)
 	reply(true, entries)
 	require.Zero(t, p.replicas[1].pairs[0].rejected)
 	reply(false, entries)
@@ -93,11 +98,17 @@ func TestDescribeRejection(t *testing.T) {
 		prev, applied, term int
 		want                string
 	}{
-		{3, 2, 0, "the last 20 of these requests follow entry 3. After a rejection, the leader must send earlier entries (§5.3)"},
-		{3, 3, 2, "the last request follows entry 3 (term 2), which replica 1 has applied. So it must accept the request, also if its snapshot contains that entry"},
-		{3, 3, 1, "the last request follows entry 3 (term 2), but the entry that replica 1 has applied there has term 1. So the leader sends a wrong term, or lacks a committed entry"},
-		{3, 3, 0, "the last request follows entry 3 (term 2), and replica 1 has applied an entry at this index. If it is the same entry, it must accept the request, also if its snapshot contains that entry"},
-		{0, 3, 0, "the last request begins with the first entry. So replica 1 must accept it, also if its snapshot contains that entry"},
+		{3, 2, 0, "the last 20 of these requests follow entry 3. " +
+			"After a rejection, the leader must send earlier entries (§5.3)"},
+		{3, 3, 2, "the last request follows entry 3 (term 2), which replica 1 has applied. " +
+			"So it must accept the request, also if its snapshot contains that entry"},
+		{3, 3, 1,
+			"the last request follows entry 3 (term 2), but the entry that replica 1 has applied there has term 1. " +
+				"So the leader sends a wrong term, or lacks a committed entry"},
+		{3, 3, 0, "the last request follows entry 3 (term 2), and replica 1 has applied an entry at this index. " +
+			"If it is the same entry, it must accept the request, also if its snapshot contains that entry"},
+		{0, 3, 0, "the last request begins with the first entry. " +
+			"So replica 1 must accept it, also if its snapshot contains that entry"},
 	} {
 		r.prev.Index = c.prev
 		require.Equal(t, c.want, r.describe(1, c.applied, c.term))
@@ -105,8 +116,11 @@ func TestDescribeRejection(t *testing.T) {
 	require.Empty(t, rejection{prev: r.prev, same: 1}.describe(1, -1, 0))
 
 	r = rejection{snapshots: 94850, snapshot: 7}
-	require.Equal(t, "replica 0, the leader, has sent 94850 snapshots in a row to replica 1, the last one up to index 7", r.describeSnapshots(0, 1, 6))
-	require.Contains(t, r.describeSnapshots(0, 1, 7), ". Replica 1 has applied that snapshot, so the leader must send the entries after it (§7)")
+	require.Equal(t,
+		"replica 0, the leader, has sent 94850 snapshots in a row to replica 1, the last one up to index 7",
+		r.describeSnapshots(0, 1, 6))
+	require.Contains(t, r.describeSnapshots(0, 1, 7),
+		". Replica 1 has applied that snapshot, so the leader must send the entries after it (§7)")
 }
 
 func TestElections(t *testing.T) {
@@ -127,13 +141,22 @@ func TestElections(t *testing.T) {
 	require.Equal(t, [2]election{{at: time.Second, term: 7}, sixth}, p.replicas[0].elections)
 }
 
-// TestObstaclesOfFollower has a follower that has applied entry 3 of term 1, and a leader that does not get further with it.
+// TestObstaclesOfFollower has a follower that has applied entry 3 of term 1, and a leader that does not
+// get further with it.
 func TestObstaclesOfFollower(t *testing.T) {
 	reject := func(l messageLog, prevTerm int) {
-		request := raftiface.Message{Kind: raftiface.MessageAppendEntries, Term: 5, Prev: Entry{Index: 3, Term: prevTerm}, Entries: []Entry{{Index: 4, Term: 5}}}
+		request := raftiface.Message{
+			Kind:    raftiface.MessageAppendEntries,
+			Term:    5,
+			Prev:    Entry{Index: 3, Term: prevTerm},
+			Entries: []Entry{{Index: 4, Term: 5}},
+		}
 		for range manyRejected {
 			l.message(trace.Sent, 0, 1, request)
-			l.event(trace.Sent, 1, 0, &trace.Message{Raft: &raftiface.Message{Kind: raftiface.MessageAppendEntriesReply, Term: 5}, Request: &trace.Message{Raft: &request}})
+			l.event(trace.Sent, 1, 0, &trace.Message{
+				Raft:    &raftiface.Message{Kind: raftiface.MessageAppendEntriesReply, Term: 5},
+				Request: &trace.Message{Raft: &request},
+			})
 		}
 	}
 	for _, c := range []struct {
@@ -141,17 +164,21 @@ func TestObstaclesOfFollower(t *testing.T) {
 		messages func(messageLog)
 		want     string // the last fact
 	}{
-		{"the follower is wrong", func(l messageLog) { reject(l, 1) }, `^the last request follows entry 3 \(term 1\), which replica 1 has applied. So it must accept`},
-		{"the leader names a wrong term", func(l messageLog) { reject(l, 2) }, `entry 3 \(term 2\), but the entry that replica 1 has applied there has term 1`},
+		{"the follower is wrong", func(l messageLog) { reject(l, 1) },
+			`^the last request follows entry 3 \(term 1\), which replica 1 has applied. So it must accept`},
+		{"the leader names a wrong term", func(l messageLog) { reject(l, 2) },
+			`entry 3 \(term 2\), but the entry that replica 1 has applied there has term 1`},
 		{"the rejections are of an earlier leadership", func(l messageLog) {
 			reject(l, 1)
 			l.message(trace.Sent, 0, 1, raftiface.Message{Kind: raftiface.MessageAppendEntries, Term: 6})
 		}, `^$`},
 		{"the leader repeats a snapshot", func(l messageLog) {
 			for range 30 {
-				l.message(trace.Sent, 0, 1, raftiface.Message{Kind: raftiface.MessageInstallSnapshot, Term: 5, Last: Entry{Index: 3, Term: 1}})
+				l.message(trace.Sent, 0, 1,
+					raftiface.Message{Kind: raftiface.MessageInstallSnapshot, Term: 5, Last: Entry{Index: 3, Term: 1}})
 			}
-		}, `^replica 0, the leader, has sent 30 snapshots in a row to replica 1, .* so the leader must send the entries after it`},
+		}, `^replica 0, the leader, has sent 30 snapshots in a row to replica 1, ` +
+			`.* so the leader must send the entries after it`},
 	} {
 		l := newMessageLog(2)
 		for _, e := range []trace.Event{
@@ -163,7 +190,9 @@ func TestObstaclesOfFollower(t *testing.T) {
 			require.Nil(t, l.checker.checkNow(e))
 		}
 		c.messages(l)
-		facts := append([]string{""}, l.checker.Obstacles(Conditions{Now: time.Second, Connected: []bool{true, true}, ElectionTimeout: time.Minute}).Causes...)
+		facts := append([]string{""}, l.checker.Obstacles(Conditions{
+			Now: time.Second, Connected: []bool{true, true}, ElectionTimeout: time.Minute,
+		}).Causes...)
 		require.Regexp(t, c.want, facts[len(facts)-1], c.name)
 	}
 }
@@ -215,7 +244,9 @@ func TestKindsOfObstacles(t *testing.T) {
 	} {
 		l := newMessageLog(3)
 		c.arrange(l)
-		e := l.checker.Obstacles(Conditions{Now: now, Connected: []bool{true, true, false}, ElectionTimeout: time.Second})
+		e := l.checker.Obstacles(Conditions{
+			Now: now, Connected: []bool{true, true, false}, ElectionTimeout: time.Second,
+		})
 		require.NotEmpty(t, e.Causes, name)
 		require.Equal(t, c.want, slices.Compact(slices.Sorted(slices.Values(e.Kinds))), name)
 	}

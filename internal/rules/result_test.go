@@ -74,9 +74,13 @@ func TestDescribeLeaders(t *testing.T) {
 		r.Trace.Add(e)
 	}
 	require.Equal(t, "observed leaders at 0.500000s: none", r.describeLeaders(500*time.Millisecond))
-	require.Equal(t, "observed leaders at 2.500000s: replica 0 (term 2, since 2.000000s), replica 2 (term 1, since 1.000000s)", r.describeLeaders(2500*time.Millisecond))
-	require.Equal(t, "observed leaders at 3.000000s: replica 0 (term 2, since 2.000000s)", r.describeLeaders(3*time.Second))
-	require.Equal(t, "observed leaders at 4.000000s: replica 0 (term 2, since 2.000000s)", r.describeLeaders(4*time.Second))
+	require.Equal(t,
+		"observed leaders at 2.500000s: replica 0 (term 2, since 2.000000s), replica 2 (term 1, since 1.000000s)",
+		r.describeLeaders(2500*time.Millisecond))
+	require.Equal(t,
+		"observed leaders at 3.000000s: replica 0 (term 2, since 2.000000s)", r.describeLeaders(3*time.Second))
+	require.Equal(t,
+		"observed leaders at 4.000000s: replica 0 (term 2, since 2.000000s)", r.describeLeaders(4*time.Second))
 	require.Equal(t, "observed leaders at 5.000000s: none", r.describeLeaders(5*time.Second))
 }
 
@@ -88,7 +92,8 @@ func TestLoweredTerm(t *testing.T) {
 		{At: time.Second, Kind: trace.Delivered, From: 0, To: 1, Message: reply},
 		{Kind: trace.Shown, From: 1, Term: 3},
 	}
-	require.Equal(t, "at 1.000000s replica 1 received a reply of term 5 to its request of term 3, and probably went back to term 3. It may only adopt a later term than its current one", loweredTerm(events))
+	require.Equal(t, "at 1.000000s replica 1 received a reply of term 5 to its request of term 3, "+
+		"and probably went back to term 3. It may only adopt a later term than its current one", loweredTerm(events))
 	events[2].Term = 2
 	require.Empty(t, loweredTerm(events), "neither term of the reply")
 	events[2].Term = 5

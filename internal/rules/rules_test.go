@@ -30,9 +30,12 @@ func TestRules(t *testing.T) {
 	}{
 		{"no further messages", "", func(s *script) {}},
 		{"the same vote again", "", func(s *script) { s.request(0, 1, requestVote(1, Entry{}), yes(1)) }},
-		{"a vote for a second candidate", OneVote, func(s *script) { s.request(2, 1, requestVote(1, Entry{}), yes(1)) }},
-		{"a vote for a second candidate after a restart", OneVote, func(s *script) { s.restart(1); s.request(2, 1, requestVote(1, Entry{}), yes(1)) }},
-		{"a candidate votes for another candidate", OneVote, func(s *script) { s.request(2, 0, requestVote(1, Entry{}), yes(1)) }},
+		{"a vote for a second candidate", OneVote,
+			func(s *script) { s.request(2, 1, requestVote(1, Entry{}), yes(1)) }},
+		{"a vote for a second candidate after a restart", OneVote,
+			func(s *script) { s.restart(1); s.request(2, 1, requestVote(1, Entry{}), yes(1)) }},
+		{"a candidate votes for another candidate", OneVote,
+			func(s *script) { s.request(2, 0, requestVote(1, Entry{}), yes(1)) }},
 		{"a vote that was lost in a crash, then a vote for another candidate", "", func(s *script) {
 			request := requestVote(2, entry(1, 1))
 			s.add(trace.Delivered, 0, 1, request)
@@ -83,8 +86,10 @@ func TestRules(t *testing.T) {
 			s.request(1, 2, installSnapshot(1, entry(1, 1)), yes(1))
 			s.request(0, 2, appendEntries(1, entry(1, 1), 1, 1), yes(1))
 		}},
-		{"a vote for an older log", ElectionRestriction, func(s *script) { s.request(2, 1, requestVote(2, Entry{}), yes(2)) }},
-		{"a vote for a log that is as up-to-date", "", func(s *script) { s.request(2, 1, requestVote(2, entry(1, 1)), yes(2)) }},
+		{"a vote for an older log", ElectionRestriction,
+			func(s *script) { s.request(2, 1, requestVote(2, Entry{}), yes(2)) }},
+		{"a vote for a log that is as up-to-date", "",
+			func(s *script) { s.request(2, 1, requestVote(2, entry(1, 1)), yes(2)) }},
 		{"a vote for an older log after a later leader may have overwritten the entry", "", func(s *script) {
 			s.elect(2, 2, entry(1, 1), 0, 4)
 			s.request(2, 1, appendEntries(2, Entry{}, 0), no(2)) // the replica may have removed entries
@@ -96,13 +101,16 @@ func TestRules(t *testing.T) {
 			s.request(2, 1, appendEntries(3, entry(1, 1), 1, 3), yes(3))
 			s.request(0, 1, requestVote(4, entry(2, 3)), yes(4))
 		}},
-		{"a candidate that has lost an acknowledged entry", AcknowledgedEntries, func(s *script) { s.restart(1); s.request(1, 2, requestVote(2, Entry{}), nil) }},
-		{"a leader that has lost an entry that it sent", AcknowledgedEntries, func(s *script) { s.request(0, 2, requestVote(2, Entry{}), nil) }},
-		{"a leader that has lost an entry that it sent in a crash", "", func(s *script) { s.restart(0); s.request(0, 2, requestVote(2, Entry{}), nil) }},
+		{"a candidate that has lost an acknowledged entry", AcknowledgedEntries,
+			func(s *script) { s.restart(1); s.request(1, 2, requestVote(2, Entry{}), nil) }},
+		{"a leader that has lost an entry that it sent", AcknowledgedEntries,
+			func(s *script) { s.request(0, 2, requestVote(2, Entry{}), nil) }},
+		{"a leader that has lost an entry that it sent in a crash", "",
+			func(s *script) { s.restart(0); s.request(0, 2, requestVote(2, Entry{}), nil) }},
 		{"a follower rejects entries after one that it acknowledged", AcknowledgedEntries, func(s *script) {
 			s.request(0, 1, appendEntries(1, entry(1, 1), 1, 1), no(1))
 		}},
-		{"a follower rejects entries after one that it acknowledged before a restart", AcknowledgedEntries, func(s *script) {
+		{"a restarted follower rejects entries after one that it acknowledged", AcknowledgedEntries, func(s *script) {
 			s.restart(1)
 			s.request(0, 1, appendEntries(1, entry(1, 1), 1, 1), no(1))
 		}},
@@ -144,7 +152,8 @@ func TestRules(t *testing.T) {
 			s.restart(1)
 			s.request(1, 0, requestVote(2, entry(1, 1)), nil)
 		}},
-		{"entries after an entry that the replica never received", ConsistencyCheck, func(s *script) { s.request(0, 2, appendEntries(1, entry(1, 1), 1, 1), yes(1)) }},
+		{"entries after an entry that the replica never received", ConsistencyCheck,
+			func(s *script) { s.request(0, 2, appendEntries(1, entry(1, 1), 1, 1), yes(1)) }},
 		{"entries after an entry from before the run", "", func(s *script) {
 			s.elect(0, 3, entry(1, 1), 1, 3)
 			s.request(0, 4, appendEntries(3, entry(9, 2), 1, 3), yes(3))
@@ -185,8 +194,10 @@ func TestRules(t *testing.T) {
 			s.elect(2, 2, entry(1, 1), 3, 4)
 			s.request(2, 3, appendEntries(2, entry(1, 1), 1, 2), nil)
 		}},
-		{"a snapshot with an uncommitted entry", CommitQuorum, func(s *script) { s.request(0, 2, installSnapshot(1, entry(2, 1)), nil) }},
-		{"a vote that was not saved", PersistBeforeReply, func(s *script) { s.requestUnsaved(2, 1, requestVote(2, entry(1, 1)), yes(2)) }},
+		{"a snapshot with an uncommitted entry", CommitQuorum,
+			func(s *script) { s.request(0, 2, installSnapshot(1, entry(2, 1)), nil) }},
+		{"a vote that was not saved", PersistBeforeReply,
+			func(s *script) { s.requestUnsaved(2, 1, requestVote(2, entry(1, 1)), yes(2)) }},
 		{"a vote that was saved when it was first requested", "", func(s *script) {
 			s.request(2, 1, requestVote(2, entry(1, 1)), nil)
 			s.requestUnsaved(2, 1, requestVote(2, entry(1, 1)), yes(2))
@@ -200,13 +211,16 @@ func TestRules(t *testing.T) {
 			s.restart(1)
 			s.requestUnsaved(2, 1, requestVote(2, entry(1, 1)), yes(2))
 		}},
-		{"a second vote that was not saved", OneVote, func(s *script) { s.requestUnsaved(2, 1, requestVote(1, entry(1, 1)), yes(1)) }},
-		{"entries that were not saved", PersistBeforeReply, func(s *script) { s.requestUnsaved(0, 1, appendEntries(1, entry(1, 1), 1, 1), yes(1)) }},
+		{"a second vote that was not saved", OneVote,
+			func(s *script) { s.requestUnsaved(2, 1, requestVote(1, entry(1, 1)), yes(1)) }},
+		{"entries that were not saved", PersistBeforeReply,
+			func(s *script) { s.requestUnsaved(0, 1, appendEntries(1, entry(1, 1), 1, 1), yes(1)) }},
 		{"entries that were saved when they were first received", "", func(s *script) {
 			s.request(0, 1, appendEntries(1, entry(1, 1), 1, 1), nil)
 			s.requestUnsaved(0, 1, appendEntries(1, entry(1, 1), 1, 1), yes(1))
 		}},
-		{"a heartbeat without a save", "", func(s *script) { s.requestUnsaved(0, 1, appendEntries(1, entry(1, 1), 1), yes(1)) }},
+		{"a heartbeat without a save", "",
+			func(s *script) { s.requestUnsaved(0, 1, appendEntries(1, entry(1, 1), 1), yes(1)) }},
 		{"a candidate that lost the election and its own vote in a crash", "", func(s *script) {
 			s.request(2, 4, requestVote(1, entry(0, 0)), no(1))
 			s.restart(2)
@@ -220,7 +234,8 @@ func TestRules(t *testing.T) {
 			s.request(0, 1, appendEntries(1, entry(1, 1), 1, 1), nil)
 			s.request(0, 3, appendEntries(1, entry(1, 1), 1, 1), nil)
 			for _, follower := range []int{1, 3} {
-				s.send(follower, 0, raftiface.Message{Kind: raftiface.MessageAppendEntriesReply, Term: 1, Yes: true, Match: 2})
+				s.send(follower, 0,
+					raftiface.Message{Kind: raftiface.MessageAppendEntriesReply, Term: 1, Yes: true, Match: 2})
 			}
 			s.request(0, 1, appendEntries(1, entry(2, 1), 2), nil)
 		}},
@@ -242,8 +257,10 @@ func TestRules(t *testing.T) {
 			s.events = append([]trace.Event{{Kind: trace.Sent, From: 0, To: 1, Message: first}}, s.events...)
 			s.request(0, 1, appendEntries(1, entry(1, 1), 5, 1), nil)
 		}},
-		{"a candidate that has just rejected entries of the leader", ElectionTimeout, func(s *script) { s.rejectHeartbeats(30 * time.Millisecond) }},
-		{"a candidate after a long time without a message", "", func(s *script) { s.rejectHeartbeats(60 * time.Millisecond) }},
+		{"a candidate that has just rejected entries of the leader", ElectionTimeout,
+			func(s *script) { s.rejectHeartbeats(30 * time.Millisecond) }},
+		{"a candidate after a long time without a message", "",
+			func(s *script) { s.rejectHeartbeats(60 * time.Millisecond) }},
 		{"a candidate that the leader asked for an election", "", func(s *script) {
 			s.rejectHeartbeats(0)
 			s.send(0, 2, raftiface.Message{Kind: raftiface.MessageOther, Term: 1})
@@ -255,9 +272,11 @@ func TestRules(t *testing.T) {
 			s.add(trace.Stalled, 2, -1, nil)
 			s.request(2, 4, requestVote(2, Entry{}), no(2))
 		}},
-		{"committed too far", CommitQuorum, func(s *script) { s.request(0, 1, appendEntries(1, entry(1, 1), 2, 1), nil) }},
+		{"committed too far", CommitQuorum,
+			func(s *script) { s.request(0, 1, appendEntries(1, entry(1, 1), 2, 1), nil) }},
 		{"committed by a leader that has persisted its entry", "", func(s *script) { s.commitAccepted(1) }},
-		{"committed by a leader that has not persisted its entry", PersistBeforeReply, func(s *script) { s.commitAccepted(0) }},
+		{"committed by a leader that has not persisted its entry", PersistBeforeReply,
+			func(s *script) { s.commitAccepted(0) }},
 		{"committed by followers, while the leader persists its entry", "", func(s *script) {
 			s.request(0, 2, appendEntries(1, Entry{}, 0, 1, 1), yes(1))
 			s.commitAccepted(0)
@@ -344,19 +363,24 @@ func TestMessagesOfAService(t *testing.T) {
 }
 
 func TestFacts(t *testing.T) {
-	const late = "replica 0 requested no votes in term 2. It was leader of term 1: a goroutine of that term probably read the current term too late"
+	const late = "replica 0 requested no votes in term 2. It was leader of term 1: " +
+		"a goroutine of that term probably read the current term too late"
 	for _, c := range []struct {
 		name     string
 		scenario func(s *script)
 		facts    []string
 	}{
 		{"a candidate that has voted", func(s *script) { s.request(1, 2, requestVote(1, entry(1, 1)), no(1)) },
-			[]string{"replica 1 requests votes for itself in term 1, but voted for replica 0 in the same term at 0.003000s",
-				"either it did not set its current term to 1 when it voted, or a goroutine of an earlier election read the current term too late"}},
-		{"a replica that has lost its vote in a crash", func(s *script) { s.restart(1); s.request(2, 1, requestVote(1, entry(1, 1)), yes(1)) },
+			[]string{"replica 1 requests votes for itself in term 1, " +
+				"but voted for replica 0 in the same term at 0.003000s",
+				"either it did not set its current term to 1 when it voted, " +
+					"or a goroutine of an earlier election read the current term too late"}},
+		{"a replica that has lost its vote in a crash",
+			func(s *script) { s.restart(1); s.request(2, 1, requestVote(1, entry(1, 1)), yes(1)) },
 			[]string{"replica 1 votes for replica 2 in term 1, but voted for replica 0 in the same term at 0.003000s",
 				"replica 1 crashed at 0.021000s, and probably had not persisted its vote"}},
-		{"a leader that has forgotten its vote", func(s *script) { s.request(2, 0, requestVote(1, entry(1, 1)), yes(1)) },
+		{"a leader that has forgotten its vote",
+			func(s *script) { s.request(2, 0, requestVote(1, entry(1, 1)), yes(1)) },
 			[]string{"replica 0 votes for replica 2 in term 1, but voted for replica 0 in the same term at 0.001000s",
 				"replica 0 must keep its vote until its term increases, also when it becomes leader"}},
 		{"a replica that has lost its term in a crash", func(s *script) {
@@ -368,14 +392,18 @@ func TestFacts(t *testing.T) {
 		{"a follower that removed entries because of a late request", func(s *script) {
 			s.request(0, 1, appendEntries(1, Entry{}, 0), yes(1))
 			s.request(0, 1, appendEntries(1, entry(1, 1), 1, 1), no(1))
-		}, []string{"replica 1 rejects entries after entry 1 (term 1), but acknowledged that entry to the same leader at 0.011000s",
-			"at 0.023000s replica 1 accepted a request that ends at index 0, and probably removed the entries after it. It may remove only entries that conflict with new ones (Figure 2, AppendEntries, step 3)"}},
+		}, []string{"replica 1 rejects entries after entry 1 (term 1), " +
+			"but acknowledged that entry to the same leader at 0.011000s",
+			"at 0.023000s replica 1 accepted a request that ends at index 0, and probably removed the entries after " +
+				"it. It may remove only entries that conflict with new ones (Figure 2, AppendEntries, step 3)"}},
 		{"a follower that keeps only a snapshot", func(s *script) {
 			s.request(0, 1, appendEntries(1, entry(1, 1), 1, 1), yes(1))
 			s.request(0, 1, installSnapshot(1, entry(1, 1)), yes(1))
 			s.request(0, 1, appendEntries(1, entry(2, 1), 1, 1), no(1))
-		}, []string{"replica 1 rejects entries after entry 2 (term 1), but acknowledged that entry to the same leader at 0.023000s",
-			"at 0.027000s replica 1 accepted a snapshot up to index 1, and probably removed the entries after it. It must keep them if it has the last entry of the snapshot (Figure 13, step 6)"}},
+		}, []string{"replica 1 rejects entries after entry 2 (term 1), " +
+			"but acknowledged that entry to the same leader at 0.023000s",
+			"at 0.027000s replica 1 accepted a snapshot up to index 1, and probably removed the entries after it. " +
+				"It must keep them if it has the last entry of the snapshot (Figure 13, step 6)"}},
 		{"a follower that keeps only a snapshot, and accepts a heartbeat in the same instant", func(s *script) {
 			s.request(0, 1, appendEntries(1, entry(1, 1), 1, 1), yes(1))
 			snapshot, heartbeat := installSnapshot(1, entry(1, 1)), appendEntries(1, entry(1, 1), 1)
@@ -387,19 +415,27 @@ func TestFacts(t *testing.T) {
 				s.reply(0, 1, request, yes(1))
 			}
 			s.request(0, 1, appendEntries(1, entry(2, 1), 1, 1), no(1))
-		}, []string{"replica 1 rejects entries after entry 2 (term 1), but acknowledged that entry to the same leader at 0.023000s",
-			"at 0.029000s replica 1 accepted a snapshot up to index 1, and probably removed the entries after it. It must keep them if it has the last entry of the snapshot (Figure 13, step 6)"}},
-		{"a leader of the next term that was not elected", func(s *script) { s.request(0, 1, appendEntries(2, entry(1, 1), 1), nil) },
-			[]string{"replica 0 is leader of term 2 with votes from [0], which is not a quorum of voters [0 1 2 3 4]", late}},
+		}, []string{"replica 1 rejects entries after entry 2 (term 1), " +
+			"but acknowledged that entry to the same leader at 0.023000s",
+			"at 0.029000s replica 1 accepted a snapshot up to index 1, and probably removed the entries after it. " +
+				"It must keep them if it has the last entry of the snapshot (Figure 13, step 6)"}},
+		{"a leader of the next term that was not elected",
+			func(s *script) { s.request(0, 1, appendEntries(2, entry(1, 1), 1), nil) },
+			[]string{
+				"replica 0 is leader of term 2 with votes from [0], which is not a quorum of voters [0 1 2 3 4]", late,
+			}},
 		{"a candidate that is leader of another term", func(s *script) {
 			s.request(2, 4, requestVote(2, entry(1, 1)), yes(2))
 			s.request(2, 4, appendEntries(3, entry(1, 1), 1), nil)
 		}, []string{"replica 2 is leader of term 3 with votes from [2], which is not a quorum of voters [0 1 2 3 4]",
-			"replica 2 requested votes in term 2, but not in term 3. Probably the term changed before it became leader, or a signal of the earlier election was still in a channel"}},
+			"replica 2 requested votes in term 2, but not in term 3. Probably the term changed before it became " +
+				"leader, or a signal of the earlier election was still in a channel"}},
 		{"a leader of the next term without a quorum", func(s *script) {
 			s.request(0, 2, requestVote(2, entry(1, 1)), yes(2))
 			s.request(0, 1, appendEntries(2, entry(1, 1), 1), nil)
-		}, []string{"replica 0 is leader of term 2 with votes from [0 2], which is not a quorum of voters [0 1 2 3 4]"}},
+		}, []string{
+			"replica 0 is leader of term 2 with votes from [0 2], which is not a quorum of voters [0 1 2 3 4]",
+		}},
 		{"a candidate that counts a vote of its earlier election", func(s *script) {
 			early := requestVote(2, entry(1, 1))
 			s.request(2, 3, early, nil)
@@ -407,7 +443,8 @@ func TestFacts(t *testing.T) {
 			s.reply(2, 3, early, yes(2))
 			s.request(2, 4, appendEntries(3, entry(1, 1), 1), nil)
 		}, []string{"replica 2 is leader of term 3 with votes from [2 4], which is not a quorum of voters [0 1 2 3 4]",
-			"replica 2 also received a vote for term 2 after it had started the election of term 3, and probably counted it"}},
+			"replica 2 also received a vote for term 2 after it had started the election of term 3, " +
+				"and probably counted it"}},
 		{"a leader that counts an acknowledgement of its earlier term", func(s *script) {
 			early := appendEntries(1, entry(1, 1), 1, 1)
 			s.request(0, 3, early, nil)
@@ -415,16 +452,21 @@ func TestFacts(t *testing.T) {
 			s.request(0, 1, appendEntries(2, entry(1, 1), 1), yes(2))
 			s.reply(0, 3, early, yes(1))
 			s.request(0, 1, appendEntries(2, entry(1, 1), 2), nil)
-		}, []string{"replica 0, in term 2, says that index 2 is committed, but a quorum has acknowledged entries only up to index 1 (voters [0 1 2 3 4])",
-			"replica 0 also received an acknowledgement of term 1 after it had started the election of term 2, and probably counted it"}},
+		}, []string{"replica 0, in term 2, says that index 2 is committed, " +
+			"but a quorum has acknowledged entries only up to index 1 (voters [0 1 2 3 4])",
+			"replica 0 also received an acknowledgement of term 1 after it had started the election of term 2, " +
+				"and probably counted it"}},
 		{"a snapshot with the leader's term", func(s *script) {
 			s.elect(0, 2, entry(1, 1), 1, 3)
 			s.request(0, 2, appendEntries(2, Entry{}, 1, 1), nil)
 			s.request(0, 2, installSnapshot(2, entry(1, 2)), nil)
-		}, []string{"replica 0, the leader of term 2, sends a snapshot up to entry 1 (term 2), but at 0.029000s, in the same term, it had an entry of term 1 at this index",
+		}, []string{"replica 0, the leader of term 2, sends a snapshot up to entry 1 (term 2), but at 0.029000s, " +
+			"in the same term, it had an entry of term 1 at this index",
 			"the term of a snapshot must be that of its last entry, not the current term"}},
-		{"a snapshot of what is not committed", func(s *script) { s.request(0, 2, installSnapshot(1, entry(2, 1)), nil) },
-			[]string{"replica 0, in term 1, sends a snapshot up to index 2, but a quorum has acknowledged entries only up to index 1 (voters [0 1 2 3 4])",
+		{"a snapshot of what is not committed",
+			func(s *script) { s.request(0, 2, installSnapshot(1, entry(2, 1)), nil) },
+			[]string{"replica 0, in term 1, sends a snapshot up to index 2, " +
+				"but a quorum has acknowledged entries only up to index 1 (voters [0 1 2 3 4])",
 				"matchIndex can be at most 1 for replica 1, 0 for replica 2, 1 for replica 3, 0 for replica 4"}},
 		{"an entry of an earlier term is committed alone", func(s *script) {
 			s.request(0, 1, appendEntries(1, entry(1, 1), 1, 1), nil)
@@ -432,13 +474,17 @@ func TestFacts(t *testing.T) {
 			s.request(0, 1, appendEntries(2, entry(1, 1), 1, 1), yes(2))
 			s.request(0, 3, appendEntries(2, entry(1, 1), 1, 1), yes(2))
 			s.request(0, 1, appendEntries(2, entry(2, 1), 2), nil)
-		}, []string{"replica 0, in term 2, says that index 2 is committed, but a quorum has acknowledged entries only up to index 1 (voters [0 1 2 3 4])",
-			"a quorum has stored entry 2, but the entry has an earlier term. It is committed together with the first entry of term 2 (§5.4.2)"}},
+		}, []string{"replica 0, in term 2, says that index 2 is committed, " +
+			"but a quorum has acknowledged entries only up to index 1 (voters [0 1 2 3 4])",
+			"a quorum has stored entry 2, but the entry has an earlier term. " +
+				"It is committed together with the first entry of term 2 (§5.4.2)"}},
 		{"a request that starts in the follower's snapshot", func(s *script) {
 			s.events = append(s.events, trace.Event{At: s.at, Kind: trace.Compacted, From: 1, Index: 1})
 			s.requestUnsaved(0, 1, appendEntries(1, Entry{}, 1, 1, 1), yes(1))
-		}, []string{"replica 1 acknowledges entry 2 (term 1), but has not stored it: the replica has persisted nothing since it received this entry",
-			"the request starts at index 1, and replica 1 has a snapshot up to index 1. It may skip only the entries in the snapshot"}},
+		}, []string{"replica 1 acknowledges entry 2 (term 1), but has not stored it: " +
+			"the replica has persisted nothing since it received this entry",
+			"the request starts at index 1, and replica 1 has a snapshot up to index 1. " +
+				"It may skip only the entries in the snapshot"}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			s := elected()

@@ -140,7 +140,9 @@ func (s *safety) add(e trace.Event) {
 	switch e.Kind {
 	case trace.Booted:
 		before := s.replicas[e.From]
-		s.replicas[e.From] = instance{restarted: before.down, start: e.At, term: before.term, earlierTerm: before.earlierTerm, position: e}
+		s.replicas[e.From] = instance{
+			restarted: before.down, start: e.At, term: before.term, earlierTerm: before.earlierTerm, position: e,
+		}
 	case trace.Wiped: // it starts again in the first term
 		s.replicas[e.From].term, s.replicas[e.From].earlierTerm = none, none
 	case trace.Compacted:
@@ -257,7 +259,8 @@ func (s *safety) apply(r *instance, e trace.Event) {
 	if e.Index <= r.position.Index {
 		cause := ""
 		if r.position.Kind == trace.Installed {
-			cause = ", which the snapshot contains. Probably the replica took the command from its log before the snapshot arrived"
+			cause = ", which the snapshot contains. " +
+				"Probably the replica took the command from its log before the snapshot arrived"
 		}
 		s.violated(ApplyOrder, e.At, factOf(r.position), factOf(e, cause))
 	}
@@ -301,7 +304,8 @@ func (g gap) fact() Fact {
 		more = fmt.Sprintf(", but nothing at index %d", g.from+1)
 	}
 	if g.restarted {
-		more += ". After a restart, it must apply everything after its snapshot again, because lastApplied is volatile (Figure 2)"
+		more += ". After a restart, it must apply everything after its snapshot again, " +
+			"because lastApplied is volatile (Figure 2)"
 	}
 	return factOf(g.to, more)
 }
@@ -309,7 +313,8 @@ func (g gap) fact() Fact {
 // addGap checks that no replica applied a command in the gap. All replicas have the same gaps, where
 // the log has entries that are not commands.
 func (s *safety) addGap(g gap) {
-	if slices.ContainsFunc(s.gaps, func(known gap) bool { return known.from == g.from && known.to.Index == g.to.Index }) {
+	isSame := func(known gap) bool { return known.from == g.from && known.to.Index == g.to.Index }
+	if slices.ContainsFunc(s.gaps, isSame) {
 		return
 	}
 	s.gaps = append(s.gaps, g)

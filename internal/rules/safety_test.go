@@ -407,7 +407,7 @@ func TestSafety(t *testing.T) {
 			r.apply(2, 0, 6, "a")
 			r.apply(4, 1, 1<<40, "b")
 		}},
-		{"a replica skips very many indexes before another one applies a command there", StateMachineSafety, func(r run) {
+		{"a replica skips very many indexes before another applies a command there", StateMachineSafety, func(r run) {
 			r.start(1, 0, "a", 6, 1)
 			r.start(1, 0, "b", 1<<40, 1)
 			r.apply(2, 1, 1<<40, "b")
@@ -605,7 +605,8 @@ func TestCommandsThatASnapshotContains(t *testing.T) {
 	r.install(3, 1, 5, "state")
 	r.apply(4, 1, 4, "a")
 	require.Equal(t, ApplyOrder, r.first.Property)
-	require.Contains(t, r.first.Facts[1].String(), "replica 1 applied a at index 4, which the snapshot contains. Probably")
+	require.Contains(t, r.first.Facts[1].String(),
+		"replica 1 applied a at index 4, which the snapshot contains. Probably")
 }
 
 func TestSafetyKeepsTheFirst(t *testing.T) {
@@ -651,5 +652,6 @@ func TestGapAfterRestart(t *testing.T) {
 	r.crash(3, 1)
 	r.restart(4, 1, 0)
 	r.apply(5, 1, 2, "b")
-	require.Contains(t, r.first.Facts[1].Text, "but nothing at index 1. After a restart, it must apply everything after its snapshot again")
+	require.Contains(t, r.first.Facts[1].Text,
+		"but nothing at index 1. After a restart, it must apply everything after its snapshot again")
 }

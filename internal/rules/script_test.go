@@ -24,7 +24,8 @@ func (s *script) add(kind trace.Kind, from, to int, m *trace.Message) *trace.Eve
 	if kind == trace.Delivered {
 		replica = to
 	}
-	s.events = append(s.events, trace.Event{At: s.at, Kind: kind, From: from, To: to, Saves: s.saves[replica], Message: m})
+	s.events = append(s.events,
+		trace.Event{At: s.at, Kind: kind, From: from, To: to, Saves: s.saves[replica], Message: m})
 	return &s.events[len(s.events)-1]
 }
 
@@ -65,7 +66,8 @@ func (s *script) send(from, to int, raft raftiface.Message) {
 // 0 saves meanwhile.
 func (s *script) commitAccepted(saves int) {
 	before := s.saves[0]
-	*s.add(trace.Accepted, 0, -1, nil) = trace.Event{At: s.at, Kind: trace.Accepted, From: 0, To: -1, Index: 2, Term: 1, Saves: before}
+	*s.add(trace.Accepted, 0, -1,
+		nil) = trace.Event{At: s.at, Kind: trace.Accepted, From: 0, To: -1, Index: 2, Term: 1, Saves: before}
 	for _, follower := range []int{1, 3} {
 		s.request(0, follower, appendEntries(1, entry(1, 1), 1, 1), yes(1))
 	}
@@ -109,7 +111,9 @@ func requestVote(term int, last Entry) *trace.Message {
 }
 
 func grantVote(term int, request *trace.Message) *trace.Message {
-	return &trace.Message{Raft: &raftiface.Message{Kind: raftiface.MessageRequestVoteReply, Term: term, Yes: true}, Request: request}
+	return &trace.Message{
+		Raft: &raftiface.Message{Kind: raftiface.MessageRequestVoteReply, Term: term, Yes: true}, Request: request,
+	}
 }
 
 func appendEntries(term int, prev Entry, commit int, terms ...int) *trace.Message {
@@ -121,7 +125,9 @@ func appendEntries(term int, prev Entry, commit int, terms ...int) *trace.Messag
 }
 
 func installSnapshot(term int, last Entry) *trace.Message {
-	return &trace.Message{Raft: &raftiface.Message{Kind: raftiface.MessageInstallSnapshot, Term: term, Last: last, Commit: -1}}
+	return &trace.Message{
+		Raft: &raftiface.Message{Kind: raftiface.MessageInstallSnapshot, Term: term, Last: last, Commit: -1},
+	}
 }
 
 func yes(term int) *trace.Message {

@@ -62,7 +62,8 @@ func (m *model) send(s sent) {
 		m.measure(s)
 		m.commit = m.committable(s.from, m.committed(s.Message))
 	case raftiface.MessageAppendEntriesReply:
-		if s.request != nil && s.request.Term == s.Term && s.Term == r.leaderTerm && m.arrived[s.request].at == s.event.At {
+		if s.request != nil && s.request.Term == s.Term && s.Term == r.leaderTerm &&
+			m.arrived[s.request].at == s.event.At {
 			r.contacts = [2]time.Duration{r.contacts[1], s.event.At}
 		}
 		if s.accepts() {
@@ -95,7 +96,8 @@ func (r *replica) shorten(c statement) {
 	switch same := r.shorter.event != nil && r.shorter.entry == c.entry; {
 	case c.term != r.acknowledged.term || c.entry.Index >= r.acknowledged.entry.Index:
 		r.shorter = statement{}
-	case !same || r.shorter.event.At == c.event.At && c.event.Message.Raft.Kind == raftiface.MessageInstallSnapshotReply:
+	case !same ||
+		r.shorter.event.At == c.event.At && c.event.Message.Raft.Kind == raftiface.MessageInstallSnapshotReply:
 		r.shorter = c
 	}
 }
@@ -126,7 +128,8 @@ func (m *model) lead(s sent) {
 	if l == nil && s.Kind == raftiface.MessageAppendEntries {
 		l = &leader{s.from, s.event, map[int]termOf{}}
 		m.leaders[s.Term] = l
-		if c := m.replicas[s.from].elections[0]; c.term == s.Term && len(s.Entries) == 0 && s.Commit == c.last+1 && !m.replicas[s.from].alone {
+		c := m.replicas[s.from].elections[0]
+		if c.term == s.Term && len(s.Entries) == 0 && s.Commit == c.last+1 && !m.replicas[s.from].alone {
 			m.commitNext = 1 // a new leader has not committed entries of its term
 		}
 	}

@@ -19,8 +19,8 @@ type Answer struct {
 	actions []action
 }
 
-// An action performs an action of the protocol. The caller holds r.mu. If the replica crashes at a save, the later actions
-// have no effect, because the network and the disk of a crashed replica ignore them.
+// An action performs an action of the protocol. The caller holds r.mu. If the replica crashes at a save, the later
+// actions have no effect, because the network and the disk of a crashed replica ignore them.
 type action func(r *Raft)
 
 // answerJSON is an answer as the node writes it. See [decode] for the tags.
@@ -117,7 +117,9 @@ func (j actionJSON) action(replicas int) (action, *Mistake) {
 	case j.Apply != nil:
 		return apply(int(*j.Apply.Index), j.Apply.Command)
 	case j.Install != nil:
-		msg := raftiface.ApplyMsg{SnapshotValid: true, SnapshotIndex: int(*j.Install.Index), Snapshot: j.Install.Snapshot}
+		msg := raftiface.ApplyMsg{
+			SnapshotValid: true, SnapshotIndex: int(*j.Install.Index), Snapshot: j.Install.Snapshot,
+		}
 		var mistake *Mistake
 		if j.Install.Members != nil {
 			msg.Membership, mistake = j.Install.Members.membership(replicas, ".install.members")

@@ -56,7 +56,11 @@ func BenchmarkEvent(b *testing.B) {
 			require.NoError(b, err)
 			defer p.End()
 			from := 1
-			e := node.Event{Event: node.Received, From: &from, Body: []byte(`{"type":"RequestVote","term":1,"lastLogIndex":0,"lastLogTerm":0}`)}
+			e := node.Event{
+				Event: node.Received,
+				From:  &from,
+				Body:  []byte(`{"type":"RequestVote","term":1,"lastLogIndex":0,"lastLogTerm":0}`),
+			}
 			ask := func() {
 				line, err := p.Ask(e.Line())
 				if err == nil {

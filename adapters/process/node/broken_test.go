@@ -47,41 +47,80 @@ func sleep() { time.Sleep(time.Hour) }
 var faults = map[string]fault{
 	"nothing": {},
 
-	"no answer":               {node.Start, func(string) string { sleep(); return "" }, rules.NoPanic, "the node wrote nothing for 2s of wall time; does it flush its output after each answer?\nthe process was killed, and wrote nothing to standard error"},
-	"no answer to hello":      {node.Hello, func(string) string { sleep(); return "" }, "", "event hello: the node wrote nothing for 2s of wall time"},
-	"no answer to init":       {node.Init, func(string) string { sleep(); return "" }, rules.ContractMake, "event 1 (init): the node wrote nothing for 2s of wall time"},
-	"half a line":             {node.Start, func(string) string { os.Stdout.WriteString(`{"term":`); sleep(); return "" }, rules.NoPanic, `the node wrote only a part of a line in 2s of wall time: {"term":`},
-	"half a line and an exit": {node.Start, func(string) string { os.Stdout.WriteString(`{"term":`); os.Exit(0); return "" }, rules.NoPanic, "expected a line, but its output ended after half a line: {\"term\":\nthe process ended by itself: exit status 0"},
-	"endless lines":           {node.Start, func(a string) string { return forever(a + "\n") }, rules.NoPanic, `expected one line for each event, got more: {"term":1,`},
-	"endless line":            {node.Start, func(string) string { return forever("[") }, rules.NoPanic, "expected a line of 16777216 bytes at most, got a longer one: [[[["},
-	"a line of 20 MB":         {node.Start, func(string) string { return strings.Repeat("x", 20e6) }, rules.NoPanic, "expected a line of 16777216 bytes at most, got a longer one: xxx"},
-	"an answer too many":      {node.Start, func(a string) string { return a + "\n" + plainAnswer }, rules.NoPanic, `expected one line for each event, got more: {"term":1,"leader":true}`},
-	"an empty line":           {node.Start, instead(""), rules.NoPanic, "expected an object in JSON, got an empty line"},
-	"not JSON":                {node.Start, instead("ready!"), rules.NoPanic, `expected an object in JSON, got ready!`},
-	"broken JSON":             {node.Start, instead(`{"term":1,,}`), rules.NoPanic, `byte 11 of 12: expected JSON, got {"term":1,,} (invalid character ',' looking for beginning of object key string)`},
-	"a list":                  {node.Start, instead("[]"), rules.NoPanic, "expected an object, got []"},
-	"no term":                 {node.Start, instead(`{"leader":true}`), rules.NoPanic, `expected a field term, got {"leader":true}`},
-	"wrong type":              {node.Start, instead(`{"term":"1","leader":true}`), rules.NoPanic, `term: expected an integer of at least 0, got "1"`},
-	"a fraction":              {node.Start, instead(`{"term":1.5,"leader":true}`), rules.NoPanic, `term: expected an integer of at least 0, got 1.5`},
-	"another field":           {node.Start, instead(`{"term":1,"leader":true,"action":[]}`), rules.NoPanic, "expected only the fields term, leader, index, ok, actions, got the field action"},
-	"index of a follower":     {node.Start, instead(`{"term":1,"leader":false,"index":3}`), rules.NoPanic, "index: expected 0 or no index, because only a leader accepts a command and leader is false, got 3"},
-	"timer in milliseconds":   {node.Init, doing(`{"timer":{"id":"t","after":350}}`), rules.ContractMake, "the longest timer expires after only 350ns; all times are in nanoseconds"},
-	"index for init":          {node.Init, instead(`{"term":1,"leader":true,"index":3}`), rules.ContractMake, "index: expected no such field in the answer to init; it is for start, got 3"},
-	"no action":               {node.Start, doing(`{"sleep":3}`), rules.NoPanic, `actions[0]: expected only the fields save, send, timer, stop, apply, install, configuration, read, log, got the field sleep`},
-	"two actions in one":      {node.Start, doing(`{"log":"a","stop":{"id":"b"}}`), rules.NoPanic, `actions[0]: expected an object with one action, got 2 actions`},
-	"bad base64":              {node.Start, doing(`{"log":"x"},{"apply":{"index":1,"command":"!"}}`), rules.NoPanic, `actions[1].apply.command: expected bytes in base64, with padding (illegal base64 data at input byte 0), got "!"`},
-	"no command":              {node.Start, doing(`{"apply":{"index":1,"command":"AAAA"}}`), rules.NoPanic, `actions[0].apply.command: expected a command from an event start (`},
-	"send to no replica":      {node.Start, doing(`{"send":{"to":1,"body":{}}}`), rules.NoPanic, "actions[0].send.to: expected a replica's number, from 0 to 0, got 1"},
-	"negative timer":          {node.Start, doing(`{"timer":{"id":"t","after":-5}}`), rules.NoPanic, "actions[0].timer.after: expected an integer of at least 1, got -5"},
-	"nameless timer":          {node.Start, doing(`{"timer":{"id":"","after":5}}`), rules.NoPanic, `actions[0].timer.id: expected a string that is not empty, got ""`},
-	spinning:                  {node.TimedOut, doing(`{"timer":{"id":"beat","after":100}}`), rules.NoPanic, `(timer "beat"): it expired 10000 times in 1ms of the cluster's time; all times are in nanoseconds`},
-	"bad configuration":       {node.Start, doing(`{"configuration":{"index":1,"members":{"voters":[]}}}`), rules.NoPanic, `actions[0].configuration.members: expected a configuration, got voters []: a cluster has at least one voter`},
-	"applied out of order":    {node.Start, func(a string) string { return strings.Replace(a, `]}`, a[strings.Index(a, `,{"apply"`):], 1) }, rules.ApplyOrder, "index 1"},
+	"no answer": {node.Start, func(string) string { sleep(); return "" }, rules.NoPanic,
+		"the node wrote nothing for 2s of wall time; does it flush its output after each answer?\n" +
+			"the process was killed, and wrote nothing to standard error"},
+	"no answer to hello": {node.Hello, func(string) string { sleep(); return "" }, "",
+		"event hello: the node wrote nothing for 2s of wall time"},
+	"no answer to init": {node.Init, func(string) string { sleep(); return "" }, rules.ContractMake,
+		"event 1 (init): the node wrote nothing for 2s of wall time"},
+	"half a line": {node.Start,
+		func(string) string { os.Stdout.WriteString(`{"term":`); sleep(); return "" }, rules.NoPanic,
+		`the node wrote only a part of a line in 2s of wall time: {"term":`},
+	"half a line and an exit": {node.Start,
+		func(string) string { os.Stdout.WriteString(`{"term":`); os.Exit(0); return "" }, rules.NoPanic,
+		"expected a line, but its output ended after half a line: {\"term\":\n" +
+			"the process ended by itself: exit status 0"},
+	"endless lines": {node.Start, func(a string) string { return forever(a + "\n") }, rules.NoPanic,
+		`expected one line for each event, got more: {"term":1,`},
+	"endless line": {node.Start, func(string) string { return forever("[") }, rules.NoPanic,
+		"expected a line of 16777216 bytes at most, got a longer one: [[[["},
+	"a line of 20 MB": {node.Start, func(string) string { return strings.Repeat("x", 20e6) }, rules.NoPanic,
+		"expected a line of 16777216 bytes at most, got a longer one: xxx"},
+	"an answer too many": {node.Start, func(a string) string { return a + "\n" + plainAnswer }, rules.NoPanic,
+		`expected one line for each event, got more: {"term":1,"leader":true}`},
+	"an empty line": {node.Start, instead(""), rules.NoPanic,
+		"expected an object in JSON, got an empty line"},
+	"not JSON": {node.Start, instead("ready!"), rules.NoPanic, `expected an object in JSON, got ready!`},
+	"broken JSON": {node.Start, instead(`{"term":1,,}`), rules.NoPanic, `byte 11 of 12: ` +
+		`expected JSON, got {"term":1,,} (invalid character ',' looking for beginning of object key string)`},
+	"a list": {node.Start, instead("[]"), rules.NoPanic, "expected an object, got []"},
+	"no term": {node.Start, instead(`{"leader":true}`), rules.NoPanic,
+		`expected a field term, got {"leader":true}`},
+	"wrong type": {node.Start, instead(`{"term":"1","leader":true}`), rules.NoPanic,
+		`term: expected an integer of at least 0, got "1"`},
+	"a fraction": {node.Start, instead(`{"term":1.5,"leader":true}`), rules.NoPanic,
+		`term: expected an integer of at least 0, got 1.5`},
+	"another field": {node.Start, instead(`{"term":1,"leader":true,"action":[]}`), rules.NoPanic,
+		"expected only the fields term, leader, index, ok, actions, got the field action"},
+	"index of a follower": {node.Start, instead(`{"term":1,"leader":false,"index":3}`), rules.NoPanic,
+		"index: expected 0 or no index, because only a leader accepts a command and leader is false, got 3"},
+	"timer in milliseconds": {node.Init, doing(`{"timer":{"id":"t","after":350}}`), rules.ContractMake,
+		"the longest timer expires after only 350ns; all times are in nanoseconds"},
+	"index for init": {node.Init, instead(`{"term":1,"leader":true,"index":3}`), rules.ContractMake,
+		"index: expected no such field in the answer to init; it is for start, got 3"},
+	"no action": {node.Start, doing(`{"sleep":3}`), rules.NoPanic,
+		`actions[0]: expected only the fields save, send, timer, stop, apply, install, configuration, read, log, ` +
+			`got the field sleep`},
+	"two actions in one": {node.Start, doing(`{"log":"a","stop":{"id":"b"}}`), rules.NoPanic,
+		`actions[0]: expected an object with one action, got 2 actions`},
+	"bad base64": {node.Start, doing(`{"log":"x"},{"apply":{"index":1,"command":"!"}}`), rules.NoPanic,
+		`actions[1].apply.command: ` +
+			`expected bytes in base64, with padding (illegal base64 data at input byte 0), got "!"`},
+	"no command": {node.Start, doing(`{"apply":{"index":1,"command":"AAAA"}}`), rules.NoPanic,
+		`actions[0].apply.command: expected a command from an event start (`},
+	"send to no replica": {node.Start, doing(`{"send":{"to":1,"body":{}}}`), rules.NoPanic,
+		"actions[0].send.to: expected a replica's number, from 0 to 0, got 1"},
+	"negative timer": {node.Start, doing(`{"timer":{"id":"t","after":-5}}`), rules.NoPanic,
+		"actions[0].timer.after: expected an integer of at least 1, got -5"},
+	"nameless timer": {node.Start, doing(`{"timer":{"id":"","after":5}}`), rules.NoPanic,
+		`actions[0].timer.id: expected a string that is not empty, got ""`},
+	spinning: {node.TimedOut, doing(`{"timer":{"id":"beat","after":100}}`), rules.NoPanic,
+		`(timer "beat"): it expired 10000 times in 1ms of the cluster's time; all times are in nanoseconds`},
+	"bad configuration": {node.Start, doing(`{"configuration":{"index":1,"members":{"voters":[]}}}`),
+		rules.NoPanic,
+		`actions[0].configuration.members: expected a configuration, got voters []: a cluster has at least one voter`},
+	"applied out of order": {node.Start,
+		func(a string) string { return strings.Replace(a, `]}`, a[strings.Index(a, `,{"apply"`):], 1) },
+		rules.ApplyOrder, "index 1"},
 
-	"exit code": {node.Start, func(string) string { fmt.Fprintln(os.Stderr, "first\nlast words"); os.Exit(3); return "" }, rules.NoPanic,
+	"exit code": {node.Start,
+		func(string) string { fmt.Fprintln(os.Stderr, "first\nlast words"); os.Exit(3); return "" }, rules.NoPanic,
 		"the process ended by itself: exit status 3; its last lines on standard error:\n  first\n  last words"},
-	"signal":        {node.Start, func(string) string { syscall.Kill(os.Getpid(), syscall.SIGTERM); sleep(); return "" }, rules.NoPanic, "the process ended by itself: signal: terminated"},
-	"closed output": {node.Start, func(string) string { os.Stdout.Close(); sleep(); return "" }, rules.NoPanic, "expected a line, but its output ended"},
+	"signal": {node.Start, func(string) string { syscall.Kill(os.Getpid(), syscall.SIGTERM); sleep(); return "" },
+		rules.NoPanic, "the process ended by itself: signal: terminated"},
+	"closed output": {node.Start, func(string) string { os.Stdout.Close(); sleep(); return "" }, rules.NoPanic,
+		"expected a line, but its output ended"},
 	"stderr flood and an exit": {node.Start, func(string) string {
 		for range 10_000 {
 			fmt.Fprintln(os.Stderr, "an unimportant line")
@@ -91,13 +130,20 @@ var faults = map[string]fault{
 		return ""
 	}, rules.NoPanic, "an unimportant line\n  the last line"},
 
-	"another version": {node.Hello, instead(`{"protocol":2,"name":"n","version":"v"}`), "", "protocol: expected 1, the version of the protocol, got 2"},
+	"another version": {node.Hello, instead(`{"protocol":2,"name":"n","version":"v"}`), "",
+		"protocol: expected 1, the version of the protocol, got 2"},
 	"unknown feature": {node.Hello, instead(`{"protocol":1,"name":"n","version":"v","features":["Snapshot"]}`), "",
-		`features[0]: expected one of the features Snapshots, PreVote, CheckQuorum, ReadIndex, LeaderTransfer, Membership, JointConsensus, Learners, got "Snapshot"`},
-	"not the node's feature": {node.Hello, instead(`{"protocol":1,"name":"n","version":"v","features":["UnlockedSaves"]}`), "", `features[0]: expected one of the features`},
-	"half a feature":         {node.Hello, instead(`{"protocol":1,"name":"n","version":"v","features":["Learners"]}`), "", "declare JointConsensus false and Learners true, but not Membership"},
-	"no name":                {node.Hello, instead(`{"protocol":1,"name":"","version":"v"}`), "", "Implementation.Name is empty"},
-	"no heartbeat":           {node.Hello, instead(`{"protocol":1,"name":"n","version":"v","timing":{"heartbeat":0}}`), "", "timing.heartbeat: expected an integer of at least 1, got 0"},
+		`features[0]: expected one of the features Snapshots, PreVote, CheckQuorum, ReadIndex, LeaderTransfer, ` +
+			`Membership, JointConsensus, Learners, got "Snapshot"`},
+	"not the node's feature": {node.Hello,
+		instead(`{"protocol":1,"name":"n","version":"v","features":["UnlockedSaves"]}`), "",
+		`features[0]: expected one of the features`},
+	"half a feature": {node.Hello, instead(`{"protocol":1,"name":"n","version":"v","features":["Learners"]}`),
+		"", "declare JointConsensus false and Learners true, but not Membership"},
+	"no name": {node.Hello, instead(`{"protocol":1,"name":"","version":"v"}`), "",
+		"Implementation.Name is empty"},
+	"no heartbeat": {node.Hello, instead(`{"protocol":1,"name":"n","version":"v","timing":{"heartbeat":0}}`),
+		"", "timing.heartbeat: expected an integer of at least 1, got 0"},
 }
 
 // forever writes a text again and again. It writes many copies at once, so that the reader
@@ -115,11 +161,14 @@ func forever(text string) string {
 const lifeEnv = "NODE_TEST_LIFE"
 
 // alone is a scenario with one replica that commits commands.
-var alone = scenario.Scenario{Name: "Alone", Claim: "It commits.", Paper: "none", Replicas: 1, Run: func(c *cluster.Cluster) {
-	for range 3 {
-		c.Commit(1)
-	}
-}}
+var alone = scenario.Scenario{
+	Name: "Alone", Claim: "It commits.", Paper: "none", Replicas: 1,
+	Run: func(c *cluster.Cluster) {
+		for range 3 {
+			c.Commit(1)
+		}
+	},
+}
 
 func TestGoodNode(t *testing.T) {
 	impl, err := node.Implementation(testNode(t, "nothing"))

@@ -15,10 +15,14 @@ import (
 // mistake.
 func FuzzDecode(f *testing.F) {
 	for _, line := range []string{
-		plainAnswer, good[node.Init], `{"term":3,"leader":true,"index":7,"actions":[{"save":{"state":[1],"snapshot":"AAA="}},{"send":{"to":1,"body":{"b":1,"a":1e999}}},` +
-			`{"timer":{"id":"e","after":5}},{"stop":{"id":"e"}},{"log":"x"},{"read":{"id":1,"ok":false}},{"install":{"index":4,"snapshot":""}},` +
+		plainAnswer, good[node.Init],
+		`{"term":3,"leader":true,"index":7,"actions":[{"save":{"state":[1],"snapshot":"AAA="}},` +
+			`{"send":{"to":1,"body":{"b":1,"a":1e999}}},` +
+			`{"timer":{"id":"e","after":5}},{"stop":{"id":"e"}},{"log":"x"},{"read":{"id":1,"ok":false}},` +
+			`{"install":{"index":4,"snapshot":""}},` +
 			`{"configuration":{"index":3,"members":{"voters":[0],"learners":[1]}}}]}`,
-		`{"protocol":1,"name":"n","version":"v","features":["PreVote"],"timing":{"election":1},"sizes":[3],"trailing_entries":0,"elections_only":true}`,
+		`{"protocol":1,"name":"n","version":"v","features":["PreVote"],"timing":{"election":1},"sizes":[3],` +
+			`"trailing_entries":0,"elections_only":true}`,
 		``, `null`, `[]`, `{"term":`, `{"term":null,"leader":null}`, `{"term":1,"leader":true,"actions":[null]}`,
 	} {
 		f.Add([]byte(line))

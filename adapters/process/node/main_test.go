@@ -37,7 +37,9 @@ func TestMain(m *testing.M) {
 func testNode(t *testing.T, mode string, env ...string) node.Command {
 	exe, err := os.Executable()
 	require.NoError(t, err)
-	return node.Command{Path: exe, Env: append(append(os.Environ(), modeEnv+"="+mode), env...), Timeout: 2 * time.Second}
+	return node.Command{
+		Path: exe, Env: append(append(os.Environ(), modeEnv+"="+mode), env...), Timeout: 2 * time.Second,
+	}
 }
 
 // parent is the mode in which the test binary starts a node, and hangs.
@@ -56,7 +58,8 @@ func runParent() {
 var good = map[string]string{
 	node.Hello: `{"protocol":1,"name":"test","version":"1"}`,
 	node.Init:  `{"term":1,"leader":true,"actions":[{"save":{"state":{}}}]}`,
-	node.Start: `{"term":1,"leader":true,"index":%[1]d,"actions":[{"save":{"state":%[1]d}},{"apply":{"index":%[1]d,"command":%[2]s}}]}`,
+	node.Start: `{"term":1,"leader":true,"index":%[1]d,"actions":[{"save":{"state":%[1]d}},` +
+		`{"apply":{"index":%[1]d,"command":%[2]s}}]}`,
 }
 
 // variants has other answers for some modes.
@@ -66,7 +69,9 @@ var variants = map[string]map[string]string{
 		node.Hello:  `{"protocol":1,"name":"test","version":"1","resets":true}`,
 		node.Change: `{"term":1,"leader":true,"ok":true}`,
 	},
-	spinning: {node.Init: `{"term":1,"leader":true,"actions":[{"save":{"state":{}}},{"timer":{"id":"beat","after":1000000}}]}`},
+	spinning: {
+		node.Init: `{"term":1,"leader":true,"actions":[{"save":{"state":{}}},{"timer":{"id":"beat","after":1000000}}]}`,
+	},
 	"breaking": {
 		node.Init:     `{"term":1,"leader":true,"actions":[{"timer":{"id":"t","after":1000000}}]}`,
 		node.TimedOut: `[]`,

@@ -47,7 +47,8 @@ func TestMutants(t *testing.T) {
 					return
 				}
 			}
-			t.Errorf("want: %s fails with %s, with a seed from 1 to 10\nthe last failure: %v", header[1], header[2], last)
+			t.Errorf("want: %s fails with %s, with a seed from 1 to 10\nthe last failure: %v",
+				header[1], header[2], last)
 		})
 	}
 }

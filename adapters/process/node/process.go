@@ -132,7 +132,8 @@ func (p *Process) ExitReport() string {
 		how = fmt.Sprintf("ended by itself: %v", p.run.ProcessState)
 	}
 	if last := p.run.Err.LastLines(); last != "" {
-		return fmt.Sprintf("the process %s; its last lines on standard error:\n  %s", how, strings.ReplaceAll(last, "\n", "\n  "))
+		return fmt.Sprintf("the process %s; its last lines on standard error:\n  %s",
+			how, strings.ReplaceAll(last, "\n", "\n  "))
 	}
 	return fmt.Sprintf("the process %s, and wrote nothing to standard error", how)
 }
@@ -203,9 +204,11 @@ func (p *Process) readLine(silence *silence) (line []byte, err error) {
 		case errors.Is(err, bufio.ErrBufferFull):
 		case errors.Is(err, os.ErrDeadlineExceeded) && !silence.isTooLong():
 		case errors.Is(err, os.ErrDeadlineExceeded) && len(line) > 0:
-			return nil, fmt.Errorf("the node wrote only a part of a line in %v of wall time: %s", p.command.Timeout, excerpt(line))
+			return nil, fmt.Errorf("the node wrote only a part of a line in %v of wall time: %s",
+				p.command.Timeout, excerpt(line))
 		case errors.Is(err, os.ErrDeadlineExceeded):
-			return nil, fmt.Errorf("the node wrote nothing for %v of wall time; does it flush its output after each answer?", p.command.Timeout)
+			return nil, fmt.Errorf("the node wrote nothing for %v of wall time; "+
+				"does it flush its output after each answer?", p.command.Timeout)
 		case len(line) > 0:
 			return nil, fmt.Errorf("%w after half a line: %s", errOutputEnded, excerpt(line))
 		default:

@@ -68,7 +68,8 @@ func newRaft(env raftiface.Env, program *program) (*Raft, error) {
 	defer r.mu.Unlock()
 	if _, err := r.send(Event{
 		Event: Init, Protocol: Version, Replica: &env.Me, Replicas: len(env.Peers), Members: membersOf(env.Members),
-		Seed: 1 + env.Rand.Int64N(largest-1), State: env.Persister.ReadRaftState(), Snapshot: env.Persister.ReadSnapshot(),
+		Seed: 1 + env.Rand.Int64N(largest-1), State: env.Persister.ReadRaftState(),
+		Snapshot: env.Persister.ReadSnapshot(),
 	}); err != nil {
 		return nil, err
 	}
@@ -114,7 +115,9 @@ func (r *Raft) send(e Event) (a Answer, err error) {
 		perform(r)
 	}
 	if n := len(r.timers); e.Event == Init && n > 0 && time.Until(r.timers[n-1].due) < firingWindow/maxFirings {
-		return Answer{}, r.fail(fmt.Errorf("(%v): the longest timer expires after only %v; all times are in nanoseconds", e, time.Until(r.timers[n-1].due)))
+		err := fmt.Errorf("(%v): the longest timer expires after only %v; all times are in nanoseconds",
+			e, time.Until(r.timers[n-1].due))
+		return Answer{}, r.fail(err)
 	}
 	r.term, r.leader = a.Term, a.Leader
 	r.resetAlarm()
@@ -151,7 +154,8 @@ func (r *Raft) fireTimers() {
 			return
 		}
 		if now := time.Now(); r.firings.add(id, now) {
-			r.fail(fmt.Errorf("(timer %q): it expired %d times in %v of the cluster's time; all times are in nanoseconds", id, maxFirings, now.Sub(r.firings.began)))
+			r.fail(fmt.Errorf("(timer %q): it expired %d times in %v of the cluster's time; "+
+				"all times are in nanoseconds", id, maxFirings, now.Sub(r.firings.began)))
 			return
 		}
 		r.send(Event{Event: TimedOut, Timer: id})

@@ -44,7 +44,8 @@ func inBubble(t *testing.T, mode string, saved *disk, f func(s *single)) {
 		n := net.Boot(0)
 		s := &single{disk: saved, apply: make(chan raftiface.ApplyMsg)}
 		s.Raft, err = impl.Make(raftiface.Env{
-			Peers: n.Peers(), Persister: saved, ApplyCh: s.apply, Members: raftiface.AllVoters(1), Rand: rand.New(rand.NewPCG(1, 2)),
+			Peers: n.Peers(), Persister: saved, ApplyCh: s.apply, Members: raftiface.AllVoters(1),
+			Rand: rand.New(rand.NewPCG(1, 2)),
 			Logf: func(format string, args ...any) { s.log = append(s.log, fmt.Sprintf(format, args...)) },
 		})
 		require.NoError(t, err)
@@ -57,20 +58,25 @@ func inBubble(t *testing.T, mode string, saved *disk, f func(s *single)) {
 // accepting are the answers of a node that accepts everything, answers one read, and logs its
 // timers.
 var accepting = map[string]string{
-	node.Init: `{"term":1,"leader":true,"actions":[{"timer":{"id":"b","after":2000000}},{"timer":{"id":"a","after":2000000}},` +
+	node.Init: `{"term":1,"leader":true,"actions":[{"timer":{"id":"b","after":2000000}},` +
+		`{"timer":{"id":"a","after":2000000}},` +
 		`{"timer":{"id":"c","after":1000000}},{"timer":{"id":"never","after":500}},{"stop":{"id":"never"}}]}`,
 	node.TimedOut: `{"term":1,"leader":true,"actions":[{"log":"TIMER"}]}`,
-	node.Snapshot: `{"term":1,"leader":true,"actions":[{"save":{"state":[1,2],"snapshot":"AAE="}},{"save":{"state":[3]}}]}`,
-	node.Read:     `{"term":2,"leader":true,"actions":[{"read":{"id":7,"ok":true,"index":1}},{"read":{"id":1,"ok":true,"index":5}}]}`,
+	node.Snapshot: `{"term":1,"leader":true,"actions":[{"save":{"state":[1,2],"snapshot":"AAE="}},` +
+		`{"save":{"state":[3]}}]}`,
+	node.Read: `{"term":2,"leader":true,"actions":[{"read":{"id":7,"ok":true,"index":1}},` +
+		`{"read":{"id":1,"ok":true,"index":5}}]}`,
 	node.Transfer: `{"term":2,"leader":false,"ok":true}`,
-	node.Change: `{"term":2,"leader":true,"ok":true,"actions":[{"configuration":{"index":4,"members":{"voters":[0]}}},` +
+	node.Change: `{"term":2,"leader":true,"ok":true,"actions":[{"configuration":{"index":4,` +
+		`"members":{"voters":[0]}}},` +
 		`{"install":{"index":6,"snapshot":"AgM=","members":{"voters":[0]}}}]}`,
 }
 
 func TestActions(t *testing.T) {
 	inBubble(t, "accepting", new(disk), func(s *single) {
 		s.Raft.(raftiface.Snapshotter).Snapshot(3, []byte{0, 1})
-		require.Equal(t, &disk{state: []byte("[3]"), snapshot: []byte{0, 1}}, s.disk, "a save without a snapshot keeps the latest one")
+		require.Equal(t, &disk{state: []byte("[3]"), snapshot: []byte{0, 1}}, s.disk,
+			"a save without a snapshot keeps the latest one")
 
 		index, ok := s.Raft.(raftiface.ReadIndexer).ReadIndex()
 		require.True(t, ok)
@@ -83,11 +89,16 @@ func TestActions(t *testing.T) {
 		_, ok = s.Raft.(raftiface.ReadIndexer).ReadIndex()
 		require.False(t, ok, "the node does not answer this read")
 		require.Equal(t, 5*time.Second, time.Since(begin))
-		require.Equal(t, []string{"c", "b", "a"}, s.log, "timers of one instant expire in the order in which they were set")
+		require.Equal(t, []string{"c", "b", "a"}, s.log,
+			"timers of one instant expire in the order in which they were set")
 
 		require.True(t, s.Raft.(raftiface.MembershipChanger).ChangeMembership(raftiface.AllVoters(1)))
-		require.Equal(t, raftiface.ApplyMsg{MembershipValid: true, MembershipIndex: 4, Membership: raftiface.AllVoters(1)}, <-s.apply)
-		require.Equal(t, raftiface.ApplyMsg{SnapshotValid: true, SnapshotIndex: 6, Snapshot: []byte{2, 3}, Membership: raftiface.AllVoters(1)}, <-s.apply)
+		require.Equal(t, raftiface.ApplyMsg{
+			MembershipValid: true, MembershipIndex: 4, Membership: raftiface.AllVoters(1),
+		}, <-s.apply)
+		require.Equal(t, raftiface.ApplyMsg{
+			SnapshotValid: true, SnapshotIndex: 6, Snapshot: []byte{2, 3}, Membership: raftiface.AllVoters(1),
+		}, <-s.apply)
 		require.True(t, s.Raft.(raftiface.LeaderTransferrer).TransferLeadership(0))
 		_, isLeader = s.GetState()
 		require.False(t, isLeader)
@@ -98,7 +109,8 @@ func TestActions(t *testing.T) {
 func TestInit(t *testing.T) {
 	inBubble(t, "echoing", &disk{state: []byte(`{"term":3}`), snapshot: []byte{0, 1}}, func(s *single) {
 		require.Len(t, s.log, 1)
-		require.Regexp(t, `^{"now":0,"event":"init","protocol":1,"replica":0,"replicas":1,"seed":\d+,"state":{"term":3},"members":{"voters":\[0\]},"snapshot":"AAE="}\n$`, s.log[0])
+		require.Regexp(t, `^{"now":0,"event":"init","protocol":1,"replica":0,"replicas":1,"seed":\d+,`+
+			`"state":{"term":3},"members":{"voters":\[0\]},"snapshot":"AAE="}\n$`, s.log[0])
 	})
 }
 
@@ -111,7 +123,8 @@ func TestKilledWhileReading(t *testing.T) {
 		_, ok := s.Raft.(raftiface.ReadIndexer).ReadIndex()
 		require.False(t, ok)
 		require.Equal(t, time.Second, time.Since(begin))
-		require.False(t, s.Raft.(raftiface.MembershipChanger).ChangeMembership(raftiface.AllVoters(1)), "a killed replica sends no event")
+		require.False(t, s.Raft.(raftiface.MembershipChanger).ChangeMembership(raftiface.AllVoters(1)),
+			"a killed replica sends no event")
 	})
 }
 
@@ -121,7 +134,8 @@ func TestErrorAfterATimer(t *testing.T) {
 		time.Sleep(time.Second)
 		require.PanicsWithError(t, fmt.Sprintf("node %v, event 2 (timer \"t\"): expected an object, got []\n"+
 			"  event:  {\"now\":1000000,\"event\":\"timer\",\"timer\":\"t\"}\n  answer: []\n"+
-			"the process was killed, and wrote nothing to standard error", testNode(t, "breaking")), func() { s.GetState() })
+			"the process was killed, and wrote nothing to standard error", testNode(t, "breaking")),
+			func() { s.GetState() })
 	})
 }
 
@@ -132,7 +146,8 @@ func TestKilledDuringAnEvent(t *testing.T) {
 	require.NoError(t, err)
 	for n := range 30 {
 		net := labrpc.New(labrpc.Config{Replicas: 1})
-		r, err := impl.Make(raftiface.Env{Peers: net.Boot(0).Peers(), Persister: new(disk), ApplyCh: make(chan raftiface.ApplyMsg),
+		r, err := impl.Make(raftiface.Env{Peers: net.Boot(0).Peers(), Persister: new(disk),
+			ApplyCh: make(chan raftiface.ApplyMsg),
 			Members: raftiface.AllVoters(1), Rand: rand.New(rand.NewPCG(1, 2)), Logf: t.Logf})
 		require.NoError(t, err)
 		next, killed, panicked := make(chan struct{}), make(chan struct{}), make(chan any)

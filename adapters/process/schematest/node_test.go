@@ -33,7 +33,8 @@ func runNode() {
 		var more, actions string
 		switch e.Event {
 		case node.Hello:
-			fmt.Println(`{"protocol":1,"name":"test","version":"1","sizes":[3],"features":["Snapshots","ReadIndex","LeaderTransfer","Membership"]}`)
+			fmt.Println(`{"protocol":1,"name":"test","version":"1","sizes":[3],"features":["Snapshots","ReadIndex",` +
+				`"LeaderTransfer","Membership"]}`)
 			continue
 		case node.Init:
 			replica = *e.Replica

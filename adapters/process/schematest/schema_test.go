@@ -22,7 +22,10 @@ import (
 const schemaFile = "process.schema.json"
 
 // kinds are all kinds of events.
-var kinds = []string{node.Hello, node.Init, node.Received, node.TimedOut, node.Start, node.Snapshot, node.Read, node.Transfer, node.Change}
+var kinds = []string{
+	node.Hello, node.Init, node.Received, node.TimedOut, node.Start, node.Snapshot, node.Read, node.Transfer,
+	node.Change,
+}
 
 // A schema is the schema file, as JSON and compiled.
 type schema struct {
@@ -77,7 +80,9 @@ func TestEvents(t *testing.T) {
 	require.NoError(t, err)
 	var transcript strings.Builder
 	transcript.WriteString("0 ← " + string(node.Event{Event: node.Hello, Protocol: node.Version}.Line()))
-	impl, err := node.Implementation(node.Command{Path: exe, Env: append(os.Environ(), nodeEnv+"=1"), Transcript: &transcript})
+	impl, err := node.Implementation(node.Command{
+		Path: exe, Env: append(os.Environ(), nodeEnv+"=1"), Transcript: &transcript,
+	})
 	require.NoError(t, err)
 	gotest.RunSeed(t, impl, "test", everyEvent, 1) // fails at last, because the node is not a Raft
 
@@ -109,14 +114,19 @@ func TestEvents(t *testing.T) {
 
 // answers has valid answers that together have each field and each action.
 var answers = map[string]string{
-	node.Hello: `{"protocol":1,"name":"n","version":"v","features":["Membership","Learners"],"timing":{"election":5000000000,"heartbeat":100000000},
+	node.Hello: `{"protocol":1,"name":"n","version":"v","features":["Membership","Learners"],
+		"timing":{"election":5000000000,"heartbeat":100000000},
 		"sizes":[3],"trailing_entries":4,"elections_only":false,"resets":true,
-		"known":[{"scenario":"s","property":"p","fact":"requests-no-votes","quote":"q","reason":"r","address":"a","rare":true}]}`,
-	node.Init: `{"term":1,"leader":false,"actions":[{"save":{"state":{"a":1},"snapshot":"AAE="}},{"send":{"to":1,"body":{"b":1}}},{"timer":{"id":"e","after":5}},
-		{"stop":{"id":"e"}},{"install":{"index":4,"snapshot":"AAEC","members":{"voters":[5],"learners":[6],"outgoing":[7]}}},
+		"known":[{"scenario":"s","property":"p","fact":"requests-no-votes","quote":"q",
+			"reason":"r","address":"a","rare":true}]}`,
+	node.Init: `{"term":1,"leader":false,"actions":[{"save":{"state":{"a":1},"snapshot":"AAE="}},
+		{"send":{"to":1,"body":{"b":1}}},{"timer":{"id":"e","after":5}},
+		{"stop":{"id":"e"}},
+		{"install":{"index":4,"snapshot":"AAEC","members":{"voters":[5],"learners":[6],"outgoing":[7]}}},
 		{"configuration":{"index":5,"members":{"voters":[5],"learners":[6],"outgoing":[7]}}},
 		{"apply":{"index":6,"command":"DhAABnN0cmluZwwDAAF4"}},{"read":{"id":1,"ok":true,"index":6}},{"log":"x"}]}`,
-	node.Received: `{"term":1,"leader":true,"actions":[{"read":{"id":1,"ok":false}},{"read":{"id":1,"ok":false,"index":null}}]}`,
+	node.Received: `{"term":1,"leader":true,"actions":[{"read":{"id":1,"ok":false}},` +
+		`{"read":{"id":1,"ok":false,"index":null}}]}`,
 	node.TimedOut: `{"term":1,"leader":true}`,
 	node.Start:    `{"term":1,"leader":true,"index":3}`,
 	node.Snapshot: `{"term":1,"leader":true,"actions":[]}`,
@@ -142,7 +152,8 @@ func TestAnswers(t *testing.T) {
 				mistake = nil
 			}
 			invalid := part.Validate(v)
-			require.Equal(t, mistake == nil, invalid == nil, "an answer to %s: %s\nthe code says %v\nthe schema says %v", kind, line, mistake, invalid)
+			require.Equal(t, mistake == nil, invalid == nil,
+				"an answer to %s: %s\nthe code says %v\nthe schema says %v", kind, line, mistake, invalid)
 			counts[invalid == nil]++
 		}
 	}
@@ -168,7 +179,10 @@ func decode(line []byte, kind string) error {
 }
 
 // strangers are values that mutants adds, or puts in place of others.
-var strangers = []string{`null`, `true`, `false`, `0`, `1`, `-1`, `1.5`, `1e30`, `""`, `"!"`, `"AA=="`, `"AA="`, `[]`, `[0]`, `[null]`, `{}`, `{"x":1}`}
+var strangers = []string{
+	`null`, `true`, `false`, `0`, `1`, `-1`, `1.5`, `1e30`, `""`, `"!"`, `"AA=="`, `"AA="`, `[]`, `[0]`, `[null]`, `{}`,
+	`{"x":1}`,
+}
 
 // mutants returns copies of a value that differ from it in one place.
 func mutants(v any) (all []any) {
