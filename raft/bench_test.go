@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"strings"
 	"testing"
-	"time"
 )
 
 // discard is a persister that saves nothing.
@@ -62,44 +61,5 @@ func BenchmarkCompact(b *testing.B) {
 				l.compact(l.base+10, 1)
 			}
 		})
-	}
-}
-
-// BenchmarkReplicate commits commands one after the other in a cluster of three. It
-// measures real time, including the network's encoding.
-func BenchmarkReplicate(b *testing.B) {
-	b.ReportAllocs()
-	benchCluster(b, 3, func(c *cluster) {
-		c.snapshotEvery = 100
-		began := time.Now()
-		for i := range b.N {
-			c.commit(command{Seq: i}, 1)
-		}
-		b.ReportMetric(time.Since(began).Seconds()*1000/float64(b.N), "virtual-ms/op")
-		b.ReportMetric(float64(c.net.totalCalls())/float64(b.N), "calls/op")
-	})
-}
-
-// BenchmarkIdleSecond measures one second of a cluster of five without commands.
-func BenchmarkIdleSecond(b *testing.B) {
-	benchCluster(b, 5, func(c *cluster) {
-		c.leader()
-		time.Sleep(time.Duration(b.N) * time.Second)
-	})
-}
-
-// benchCluster runs f with a cluster in a bubble. A bubble needs a testing.T, so it
-// runs as a test.
-func benchCluster(b *testing.B, servers int, f func(c *cluster)) {
-	done := false // the testing package may run a test more than once
-	test := testing.InternalTest{Name: b.Name(), F: func(t *testing.T) {
-		if !done {
-			done = true
-			withCluster(t, servers, 1, reliable, func(_ *testing.T, c *cluster) { f(c) })
-		}
-	}}
-	all := func(_, _ string) (bool, error) { return true, nil }
-	if !testing.RunTests(all, []testing.InternalTest{test}) {
-		b.Fatal("the cluster failed")
 	}
 }

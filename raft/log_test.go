@@ -84,7 +84,8 @@ func TestCommandThatCannotBeStored(t *testing.T) {
 	type unregistered struct{ X int }
 	l := logOf(0, 0, 1)
 	require.PanicsWithValue(t,
-		"raft: a command of type raft.unregistered cannot be stored: gob: type not registered for interface: raft.unregistered",
+		"raft: a command of type raft.unregistered cannot be stored: gob: type not registered for interface: "+
+			"raft.unregistered",
 		func() { l.append(LogEntry{1, unregistered{}}) })
 	requireLog(t, 0, 0, entries(0, 1), l)
 	l.append(entries(1, 1)...)
@@ -133,7 +134,8 @@ func TestLogAgainstList(t *testing.T) {
 			case 4: // a leader's snapshot that conflicts with the log or ends after it
 				if rng.IntN(5) == 0 {
 					base += 1 + rng.IntN(len(list)-base+3)
-					list = append(list[:min(base-1, len(list))], entries(0, slices.Repeat([]int{term}, base)...)[min(base-1, len(list)):]...)
+					list = append(list[:min(base-1, len(list))],
+						entries(0, slices.Repeat([]int{term}, base)...)[min(base-1, len(list)):]...)
 					list[base-1].Term = term + 1
 					l.compact(base, term+1)
 					term++

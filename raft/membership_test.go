@@ -51,14 +51,25 @@ func (s *testServer) effectiveMembers() raftiface.Membership {
 func TestLatestConfigurationIsUsed(t *testing.T) {
 	withChangingMembers(t, savedState{term: 5}, func(t *testing.T, s *testServer) {
 		require.Equal(t, voters(0, 1, 2), s.effectiveMembers())
-		args := AppendEntriesArgs{Term: 5, LeaderID: 1, Entries: []LogEntry{entries(0, 5)[0], configurationEntry(5, voters(0, 1, 2, 3)), entries(2, 5)[0]}}
+		args := AppendEntriesArgs{Term: 5, LeaderID: 1, Entries: []LogEntry{
+			entries(0, 5)[0], configurationEntry(5, voters(0, 1, 2, 3)), entries(2, 5)[0],
+		}}
 		s.sendAppendEntries(args)
 		require.Equal(t, voters(0, 1, 2, 3), s.effectiveMembers())
 		require.Empty(t, s.delivered())
-		s.sendAppendEntries(AppendEntriesArgs{Term: 6, LeaderID: 2, PrevLogIndex: 1, PrevLogTerm: 5, Entries: entries(1, 6), LeaderCommit: 2})
+		s.sendAppendEntries(AppendEntriesArgs{
+			Term: 6, LeaderID: 2, PrevLogIndex: 1, PrevLogTerm: 5, Entries: entries(1, 6), LeaderCommit: 2,
+		})
 		require.Equal(t, voters(0, 1, 2), s.effectiveMembers())
 		require.Equal(t, []string{"1", "2"}, s.delivered())
-		s.sendAppendEntries(AppendEntriesArgs{Term: 6, LeaderID: 2, PrevLogIndex: 2, PrevLogTerm: 6, Entries: []LogEntry{configurationEntry(6, voters(1, 2))}, LeaderCommit: 3})
+		s.sendAppendEntries(AppendEntriesArgs{
+			Term:         6,
+			LeaderID:     2,
+			PrevLogIndex: 2,
+			PrevLogTerm:  6,
+			Entries:      []LogEntry{configurationEntry(6, voters(1, 2))},
+			LeaderCommit: 3,
+		})
 		require.Equal(t, []string{"3 voters [1 2]"}, s.delivered())
 	})
 }
@@ -76,7 +87,8 @@ func TestSnapshotContainsConfiguration(t *testing.T) {
 	t.Run("from the service", func(t *testing.T) {
 		withChangingMembers(t, savedState{term: 5}, func(t *testing.T, s *testServer) {
 			s.sendAppendEntries(AppendEntriesArgs{Term: 5, LeaderID: 1, LeaderCommit: 3, Entries: []LogEntry{
-				entries(0, 5)[0], configurationEntry(5, four), entries(2, 5)[0], configurationEntry(5, voters(0, 1, 2))}})
+				entries(0, 5)[0], configurationEntry(5, four), entries(2, 5)[0],
+				configurationEntry(5, voters(0, 1, 2))}})
 			require.Equal(t, []string{"1", "2 " + four.String(), "3"}, s.delivered())
 			s.Snapshot(1, snapshotOf(1))
 			require.Equal(t, voters(0, 1, 2), s.baseConfig.membership())
@@ -85,7 +97,9 @@ func TestSnapshotContainsConfiguration(t *testing.T) {
 			require.Equal(t, voters(0, 1, 2), s.effectiveMembers())
 			s.Snapshot(3, snapshotOf(3))
 			require.Equal(t, voters(0, 1, 2), restarted(t, s))
-			s.sendAppendEntries(AppendEntriesArgs{Term: 6, LeaderID: 1, PrevLogIndex: 3, PrevLogTerm: 5, Entries: entries(3, 6)})
+			s.sendAppendEntries(AppendEntriesArgs{
+				Term: 6, LeaderID: 1, PrevLogIndex: 3, PrevLogTerm: 5, Entries: entries(3, 6),
+			})
 			require.Equal(t, four, s.effectiveMembers(), "the later configuration was truncated")
 			require.Equal(t, four, restarted(t, s))
 		})
@@ -97,7 +111,9 @@ func TestSnapshotContainsConfiguration(t *testing.T) {
 			s.sendInstallSnapshot(args)
 			require.Equal(t, four, s.effectiveMembers())
 			require.Equal(t, four, restarted(t, s))
-			require.Equal(t, raftiface.ApplyMsg{SnapshotValid: true, Snapshot: snapshotOf(4), SnapshotIndex: 4, SnapshotTerm: 3, Membership: four}, <-s.applied)
+			require.Equal(t, raftiface.ApplyMsg{
+				SnapshotValid: true, Snapshot: snapshotOf(4), SnapshotIndex: 4, SnapshotTerm: 3, Membership: four,
+			}, <-s.applied)
 			s.awaitCandidate()
 			for peer := 1; peer <= 2; peer++ {
 				s.request(peer).replyVote(RequestVoteReply{Term: 6, VoteGranted: true})
@@ -122,7 +138,8 @@ func TestCanCampaign(t *testing.T) {
 	}{
 		{"is a voter", voters(0, 1, 2), nil, 0, true},
 		{"joins as a voter", voters(1, 2, 3), []raftiface.Membership{voters(0, 1, 2, 3)}, 0, true},
-		{"is an outgoing voter", voters(0, 1, 2), []raftiface.Membership{{Voters: []int{2, 3}, Outgoing: []int{0, 1, 2}}}, 1, true},
+		{"is an outgoing voter", voters(0, 1, 2),
+			[]raftiface.Membership{{Voters: []int{2, 3}, Outgoing: []int{0, 1, 2}}}, 1, true},
 		{"is removed, not committed", voters(0, 1, 2), []raftiface.Membership{voters(1, 2)}, 0, true},
 		{"becomes a learner, not committed", voters(0, 1, 2), []raftiface.Membership{learner}, 0, true},
 		{"is removed", voters(0, 1, 2), []raftiface.Membership{voters(1, 2)}, 1, false},
@@ -144,7 +161,10 @@ func TestCanCampaign(t *testing.T) {
 				}
 				sleep(maxElectionTimeout)
 				require.Equal(t, c.want, s.state().role == candidate)
-				require.True(t, s.sendRequestVote(RequestVoteArgs{Term: 9, CandidateID: 4, LastLogIndex: 9, LastLogTerm: 5}).VoteGranted, "every server votes")
+				require.True(t, s.sendRequestVote(RequestVoteArgs{
+					Term: 9, CandidateID: 4, LastLogIndex: 9, LastLogTerm: 5,
+				}).VoteGranted,
+					"every server votes")
 			})
 		})
 	}
@@ -171,7 +191,9 @@ func TestQuorumsOfConfigurations(t *testing.T) {
 		{without, []int{1, 2}, true},
 	} {
 		withChangingMembers(t, savedState{term: 4}, func(t *testing.T, s *testServer) {
-			s.sendAppendEntries(AppendEntriesArgs{Term: 4, LeaderID: 1, Entries: []LogEntry{configurationEntry(4, c.m)}})
+			s.sendAppendEntries(AppendEntriesArgs{
+				Term: 4, LeaderID: 1, Entries: []LogEntry{configurationEntry(4, c.m)},
+			})
 			term := s.awaitCandidate()
 			for _, peer := range c.agree {
 				s.request(peer).replyVote(RequestVoteReply{Term: term, VoteGranted: true})
@@ -357,7 +379,8 @@ func TestRemovedServerGetsNoMessages(t *testing.T) {
 // If members can change, Env.Members must be a valid configuration.
 func TestInitialMembers(t *testing.T) {
 	r := &Raft{peers: make([]raftiface.Peer, 3), extensions: extensions{features: membershipFeatures}}
-	require.EqualError(t, r.initMembers(raftiface.Env{}), "raft: Env.Members: voters []: a cluster has at least one voter")
+	require.EqualError(t, r.initMembers(raftiface.Env{}),
+		"raft: Env.Members: voters []: a cluster has at least one voter")
 	require.EqualError(t, r.initMembers(raftiface.Env{Members: voters(3)}),
 		"raft: Env.Members: voters [3]: want replicas from 0 to 2 in ascending order, without duplicates")
 	r.peers = make([]raftiface.Peer, 65)

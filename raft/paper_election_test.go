@@ -21,7 +21,9 @@ var messages = map[string]func(s *testServer, term int) int{
 		return s.sendAppendEntries(AppendEntriesArgs{Term: term, LeaderID: 1}).Term
 	},
 	"InstallSnapshot": func(s *testServer, term int) int {
-		return s.sendInstallSnapshot(InstallSnapshotArgs{Term: term, LeaderID: 1, LastIncludedIndex: 1, LastIncludedTerm: 1, Data: snapshotOf(1)}).Term
+		return s.sendInstallSnapshot(InstallSnapshotArgs{
+			Term: term, LeaderID: 1, LastIncludedIndex: 1, LastIncludedTerm: 1, Data: snapshotOf(1),
+		}).Term
 	},
 }
 
@@ -122,7 +124,8 @@ func TestElectionBeginsAfterTimeout(t *testing.T) {
 			require.Equal(t, s.me, s.state().vote)
 			s.requireStored()
 			for peer := 1; peer < 5; peer++ {
-				require.Equal(t, &RequestVoteArgs{Term: term, CandidateID: 0, LastLogIndex: 2, LastLogTerm: 4}, s.request(peer).args)
+				require.Equal(t, &RequestVoteArgs{Term: term, CandidateID: 0, LastLogIndex: 2, LastLogTerm: 4},
+					s.request(peer).args)
 			}
 		}
 		require.Greater(t, len(seen), 5, "timeouts are not random")
@@ -200,8 +203,10 @@ func TestOneVotePerTerm(t *testing.T) {
 	for _, tt := range tests {
 		t.Run(fmt.Sprintf("%+v", tt), func(t *testing.T) {
 			withServer(t, 3, savedState{term: tt.term, vote: tt.vote}, func(t *testing.T, s *testServer) {
-				require.Equal(t, tt.granted, s.sendRequestVote(RequestVoteArgs{Term: 4, CandidateID: tt.candidate}).VoteGranted)
-				require.False(t, tt.granted && s.sendRequestVote(RequestVoteArgs{Term: 4, CandidateID: 3 - tt.candidate}).VoteGranted)
+				require.Equal(t, tt.granted,
+					s.sendRequestVote(RequestVoteArgs{Term: 4, CandidateID: tt.candidate}).VoteGranted)
+				require.False(t, tt.granted &&
+					s.sendRequestVote(RequestVoteArgs{Term: 4, CandidateID: 3 - tt.candidate}).VoteGranted)
 			})
 		})
 	}
@@ -218,8 +223,12 @@ func TestOneVotePerTerm(t *testing.T) {
 	t.Run("messages in the same term do not clear the vote", func(t *testing.T) {
 		withServer(t, 3, savedState{term: 4, vote: 2}, func(t *testing.T, s *testServer) {
 			s.sendAppendEntries(AppendEntriesArgs{Term: 4, LeaderID: 2})
-			s.sendInstallSnapshot(InstallSnapshotArgs{Term: 4, LeaderID: 2, LastIncludedIndex: 7, LastIncludedTerm: 4, Data: snapshotOf(7)})
-			require.False(t, s.sendRequestVote(RequestVoteArgs{Term: 4, CandidateID: 1, LastLogIndex: 9, LastLogTerm: 4}).VoteGranted)
+			s.sendInstallSnapshot(InstallSnapshotArgs{
+				Term: 4, LeaderID: 2, LastIncludedIndex: 7, LastIncludedTerm: 4, Data: snapshotOf(7),
+			})
+			require.False(t, s.sendRequestVote(RequestVoteArgs{
+				Term: 4, CandidateID: 1, LastLogIndex: 9, LastLogTerm: 4,
+			}).VoteGranted)
 		})
 	})
 }
@@ -249,7 +258,9 @@ func TestVoteNeedsUpToDateLog(t *testing.T) {
 		t.Run(fmt.Sprintf("%+v", tt), func(t *testing.T) {
 			tt.voter.term = 4
 			withServer(t, 3, tt.voter, func(t *testing.T, s *testServer) {
-				reply := s.sendRequestVote(RequestVoteArgs{Term: 5, CandidateID: 1, LastLogIndex: tt.lastIndex, LastLogTerm: tt.lastTerm})
+				reply := s.sendRequestVote(RequestVoteArgs{
+					Term: 5, CandidateID: 1, LastLogIndex: tt.lastIndex, LastLogTerm: tt.lastTerm,
+				})
 				require.Equal(t, RequestVoteReply{Term: 5, VoteGranted: tt.granted}, reply)
 				require.Equal(t, 5, s.state().term, "the server adopts the term even if it rejects the candidate")
 			})
@@ -268,16 +279,22 @@ func TestWhatResetsTheElectionTimer(t *testing.T) {
 		{"vote granted", func(s *testServer) {
 			s.sendRequestVote(RequestVoteArgs{Term: 4, CandidateID: 1, LastLogIndex: 9, LastLogTerm: 4})
 		}, true},
-		{"vote rejected in the current term", func(s *testServer) { s.sendRequestVote(RequestVoteArgs{Term: 4, CandidateID: 1}) }, false},
-		{"vote rejected in a later term", func(s *testServer) { s.sendRequestVote(RequestVoteArgs{Term: 6, CandidateID: 1}) }, false},
-		{"vote rejected in an earlier term", func(s *testServer) { s.sendRequestVote(RequestVoteArgs{Term: 3, CandidateID: 1}) }, false},
-		{"entries accepted", func(s *testServer) { s.sendAppendEntries(AppendEntriesArgs{Term: 4, LeaderID: 1}) }, true},
+		{"vote rejected in the current term",
+			func(s *testServer) { s.sendRequestVote(RequestVoteArgs{Term: 4, CandidateID: 1}) }, false},
+		{"vote rejected in a later term",
+			func(s *testServer) { s.sendRequestVote(RequestVoteArgs{Term: 6, CandidateID: 1}) }, false},
+		{"vote rejected in an earlier term",
+			func(s *testServer) { s.sendRequestVote(RequestVoteArgs{Term: 3, CandidateID: 1}) }, false},
+		{"entries accepted",
+			func(s *testServer) { s.sendAppendEntries(AppendEntriesArgs{Term: 4, LeaderID: 1}) }, true},
 		{"entries rejected", func(s *testServer) {
 			s.sendAppendEntries(AppendEntriesArgs{Term: 4, LeaderID: 1, PrevLogIndex: 50, PrevLogTerm: 4})
 		}, true},
-		{"entries of an earlier term", func(s *testServer) { s.sendAppendEntries(AppendEntriesArgs{Term: 3, LeaderID: 1}) }, false},
+		{"entries of an earlier term",
+			func(s *testServer) { s.sendAppendEntries(AppendEntriesArgs{Term: 3, LeaderID: 1}) }, false},
 		{"snapshot", func(s *testServer) { s.sendInstallSnapshot(InstallSnapshotArgs{Term: 4, LeaderID: 1}) }, true},
-		{"snapshot of an earlier term", func(s *testServer) { s.sendInstallSnapshot(InstallSnapshotArgs{Term: 3, LeaderID: 1}) }, false},
+		{"snapshot of an earlier term",
+			func(s *testServer) { s.sendInstallSnapshot(InstallSnapshotArgs{Term: 3, LeaderID: 1}) }, false},
 		{"snapshot by the service", func(s *testServer) { s.Snapshot(0, snapshotOf(0)) }, false},
 		{"command refused", func(s *testServer) { s.Start("x") }, false},
 	}

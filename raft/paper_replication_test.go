@@ -42,27 +42,42 @@ func TestFollowerAppendsEntries(t *testing.T) {
 		{"first entry", savedState{}, appendArgs(0, 0, 0, 1), []int{1}, nil},
 		{"entries at the end", savedState{log: []int{1, 2}}, appendArgs(2, 2, 0, 2, 5), []int{1, 2, 2, 5}, nil},
 		{"heartbeat at the end", savedState{log: []int{1, 2}}, appendArgs(2, 2, 0), []int{1, 2}, nil},
-		{"heartbeat before the end removes nothing", savedState{log: []int{1, 2, 3}}, appendArgs(1, 1, 0), []int{1, 2, 3}, nil},
-		{"entries it has remove nothing", savedState{log: []int{1, 2, 5, 5}}, appendArgs(1, 1, 0, 2), []int{1, 2, 5, 5}, nil},
-		{"entries it has, with new ones", savedState{log: []int{1, 2}}, appendArgs(0, 0, 0, 1, 2, 5), []int{1, 2, 5}, nil},
+		{"heartbeat before the end removes nothing", savedState{log: []int{1, 2, 3}}, appendArgs(1, 1, 0),
+			[]int{1, 2, 3}, nil},
+		{"entries it has remove nothing", savedState{log: []int{1, 2, 5, 5}}, appendArgs(1, 1, 0, 2),
+			[]int{1, 2, 5, 5}, nil},
+		{"entries it has, with new ones", savedState{log: []int{1, 2}}, appendArgs(0, 0, 0, 1, 2, 5),
+			[]int{1, 2, 5}, nil},
 		{"conflict at the first entry", savedState{log: []int{1, 2, 2, 2}}, appendArgs(1, 1, 0, 3), []int{1, 3}, nil},
-		{"conflict at a later entry", savedState{log: []int{1, 2, 2, 2}}, appendArgs(1, 1, 0, 2, 4), []int{1, 2, 4}, nil},
+		{"conflict at a later entry", savedState{log: []int{1, 2, 2, 2}}, appendArgs(1, 1, 0, 2, 4),
+			[]int{1, 2, 4}, nil},
 		{"conflict at index 1", savedState{log: []int{2}}, appendArgs(0, 0, 0, 1), []int{1}, nil},
 
-		{"log too short", savedState{log: []int{1, 2}}, appendArgs(5, 4, 0, 4), []int{1, 2}, &AppendEntriesReply{XLen: 3}},
+		{"log too short", savedState{log: []int{1, 2}}, appendArgs(5, 4, 0, 4), []int{1, 2},
+			&AppendEntriesReply{XLen: 3}},
 		{"empty log", savedState{}, appendArgs(5, 4, 0, 4), nil, &AppendEntriesReply{XLen: 1}},
-		{"different term", savedState{log: []int{1, 2, 2, 2}}, appendArgs(4, 4, 0, 4), []int{1, 2, 2, 2}, &AppendEntriesReply{XTerm: 2, XIndex: 2, XLen: 5}},
-		{"different term before the end", savedState{log: []int{1, 2, 2, 3}}, appendArgs(3, 4, 0, 4), []int{1, 2, 2, 3}, &AppendEntriesReply{XTerm: 2, XIndex: 2, XLen: 5}},
-		{"heartbeat after an entry of another term", savedState{log: []int{1, 2, 3}}, appendArgs(3, 4, 3), []int{1, 2, 3}, &AppendEntriesReply{XTerm: 3, XIndex: 3, XLen: 4}},
-		{"heartbeat after the end", savedState{log: []int{1, 2, 3}}, appendArgs(4, 4, 4), []int{1, 2, 3}, &AppendEntriesReply{XLen: 4}},
+		{"different term", savedState{log: []int{1, 2, 2, 2}}, appendArgs(4, 4, 0, 4), []int{1, 2, 2, 2},
+			&AppendEntriesReply{XTerm: 2, XIndex: 2, XLen: 5}},
+		{"different term before the end", savedState{log: []int{1, 2, 2, 3}}, appendArgs(3, 4, 0, 4), []int{1, 2, 2, 3},
+			&AppendEntriesReply{XTerm: 2, XIndex: 2, XLen: 5}},
+		{"heartbeat after an entry of another term", savedState{log: []int{1, 2, 3}}, appendArgs(3, 4, 3),
+			[]int{1, 2, 3}, &AppendEntriesReply{XTerm: 3, XIndex: 3, XLen: 4}},
+		{"heartbeat after the end", savedState{log: []int{1, 2, 3}}, appendArgs(4, 4, 4), []int{1, 2, 3},
+			&AppendEntriesReply{XLen: 4}},
 
 		{"at the snapshot's end", savedState{base: 3, baseTerm: 2}, appendArgs(3, 2, 0, 5), []int{5}, nil},
-		{"from inside the snapshot to after it", savedState{base: 3, baseTerm: 2}, appendArgs(1, 1, 0, 2, 2, 5, 5), []int{5, 5}, nil},
-		{"from inside the snapshot to its end", savedState{base: 3, baseTerm: 2, log: []int{2}}, appendArgs(1, 1, 0, 2, 2), []int{2}, nil},
-		{"all inside the snapshot", savedState{base: 3, baseTerm: 2, log: []int{2}}, appendArgs(0, 0, 0, 1), []int{2}, nil},
-		{"from inside the snapshot, with conflict", savedState{base: 3, baseTerm: 2, log: []int{3, 3}}, appendArgs(2, 2, 0, 2, 5), []int{5}, nil},
-		{"after the end of an empty log with a snapshot", savedState{base: 3, baseTerm: 2}, appendArgs(4, 5, 0, 5), nil, &AppendEntriesReply{XLen: 4}},
-		{"different term after the snapshot", savedState{base: 3, baseTerm: 2, log: []int{2, 3}}, appendArgs(4, 3, 0, 5), []int{2, 3}, &AppendEntriesReply{XTerm: 2, XIndex: 4, XLen: 6}},
+		{"from inside the snapshot to after it", savedState{base: 3, baseTerm: 2}, appendArgs(1, 1, 0, 2, 2, 5, 5),
+			[]int{5, 5}, nil},
+		{"from inside the snapshot to its end", savedState{base: 3, baseTerm: 2, log: []int{2}},
+			appendArgs(1, 1, 0, 2, 2), []int{2}, nil},
+		{"all inside the snapshot", savedState{base: 3, baseTerm: 2, log: []int{2}}, appendArgs(0, 0, 0, 1),
+			[]int{2}, nil},
+		{"from inside the snapshot, with conflict", savedState{base: 3, baseTerm: 2, log: []int{3, 3}},
+			appendArgs(2, 2, 0, 2, 5), []int{5}, nil},
+		{"after the end of an empty log with a snapshot", savedState{base: 3, baseTerm: 2}, appendArgs(4, 5, 0, 5), nil,
+			&AppendEntriesReply{XLen: 4}},
+		{"different term after the snapshot", savedState{base: 3, baseTerm: 2, log: []int{2, 3}},
+			appendArgs(4, 3, 0, 5), []int{2, 3}, &AppendEntriesReply{XTerm: 2, XIndex: 4, XLen: 6}},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
@@ -299,7 +314,9 @@ func TestRepliesFromEarlierTermAreIgnored(t *testing.T) {
 		s.request(1).accept()
 		s.Start("3, lost to the next leader")
 		old := s.request(1)
-		s.sendAppendEntries(AppendEntriesArgs{Term: first + 1, LeaderID: 2, PrevLogIndex: 1, PrevLogTerm: 1, Entries: entries(1, 4)})
+		s.sendAppendEntries(AppendEntriesArgs{
+			Term: first + 1, LeaderID: 2, PrevLogIndex: 1, PrevLogTerm: 1, Entries: entries(1, 4),
+		})
 		s.requests(1)
 		s.elect()
 		before := s.state()
@@ -346,7 +363,8 @@ func TestKilledServerIsSilent(t *testing.T) {
 		saves := s.store.saves
 		require.Zero(t, s.sendRequestVote(RequestVoteArgs{Term: 9, CandidateID: 1, LastLogIndex: 9, LastLogTerm: 9}))
 		require.Zero(t, s.sendAppendEntries(AppendEntriesArgs{Term: 9, LeaderID: 1}))
-		require.Zero(t, s.sendInstallSnapshot(InstallSnapshotArgs{Term: 9, LeaderID: 1, LastIncludedIndex: 9, LastIncludedTerm: 9}))
+		require.Zero(t,
+			s.sendInstallSnapshot(InstallSnapshotArgs{Term: 9, LeaderID: 1, LastIncludedIndex: 9, LastIncludedTerm: 9}))
 		s.Snapshot(2, snapshotOf(2))
 		require.False(t, s.acceptReply(term, 9, leader), "late reply")
 		sleep(10 * maxElectionTimeout)

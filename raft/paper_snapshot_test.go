@@ -10,7 +10,9 @@ import (
 
 // snapshotArgs returns an InstallSnapshot of leader 1 in term 5.
 func snapshotArgs(index, term int) InstallSnapshotArgs {
-	return InstallSnapshotArgs{Term: 5, LeaderID: 1, LastIncludedIndex: index, LastIncludedTerm: term, Data: snapshotOf(index)}
+	return InstallSnapshotArgs{
+		Term: 5, LeaderID: 1, LastIncludedIndex: index, LastIncludedTerm: term, Data: snapshotOf(index),
+	}
 }
 
 // A snapshot by the service replaces the log up to its index. Log and snapshot are
@@ -60,14 +62,21 @@ func TestInstallSnapshot(t *testing.T) {
 		{"to an empty server", savedState{}, 0, snapshotArgs(4, 3), 4, nil, []string{"snapshot 4"}},
 		{"after the log's end", savedState{log: []int{1, 2}}, 1, snapshotArgs(4, 3), 4, nil, []string{"snapshot 4"}},
 		{"at the log's end", savedState{log: []int{1, 2, 3, 3}}, 2, snapshotArgs(4, 3), 4, nil, []string{"snapshot 4"}},
-		{"inside the log keeps later entries", savedState{log: []int{1, 2, 3, 3, 4, 5}}, 2, snapshotArgs(4, 3), 4, []int{4, 5}, []string{"snapshot 4"}},
-		{"in conflict with the log discards all entries", savedState{log: []int{1, 2, 2, 2, 2, 2}}, 2, snapshotArgs(4, 3), 4, nil, []string{"snapshot 4"}},
-		{"over an older snapshot", savedState{base: 2, baseTerm: 2, log: []int{2}}, 3, snapshotArgs(4, 3), 4, nil, []string{"snapshot 4"}},
+		{"inside the log keeps later entries", savedState{log: []int{1, 2, 3, 3, 4, 5}}, 2, snapshotArgs(4, 3), 4,
+			[]int{4, 5}, []string{"snapshot 4"}},
+		{"in conflict with the log discards all entries", savedState{log: []int{1, 2, 2, 2, 2, 2}}, 2,
+			snapshotArgs(4, 3), 4, nil, []string{"snapshot 4"}},
+		{"over an older snapshot", savedState{base: 2, baseTerm: 2, log: []int{2}}, 3, snapshotArgs(4, 3), 4, nil,
+			[]string{"snapshot 4"}},
 
-		{"at commitIndex changes nothing", savedState{log: []int{1, 2, 3, 3, 4}}, 4, snapshotArgs(4, 3), 0, []int{1, 2, 3, 3, 4}, nil},
-		{"below commitIndex changes nothing", savedState{log: []int{1, 2, 3, 3, 4}}, 5, snapshotArgs(2, 2), 0, []int{1, 2, 3, 3, 4}, nil},
-		{"same as the follower's own", savedState{base: 4, baseTerm: 3, log: []int{4}}, 4, snapshotArgs(4, 3), 4, []int{4}, nil},
-		{"older than the follower's own", savedState{base: 4, baseTerm: 3, log: []int{4}}, 4, snapshotArgs(2, 2), 4, []int{4}, nil},
+		{"at commitIndex changes nothing", savedState{log: []int{1, 2, 3, 3, 4}}, 4, snapshotArgs(4, 3), 0,
+			[]int{1, 2, 3, 3, 4}, nil},
+		{"below commitIndex changes nothing", savedState{log: []int{1, 2, 3, 3, 4}}, 5, snapshotArgs(2, 2), 0,
+			[]int{1, 2, 3, 3, 4}, nil},
+		{"same as the follower's own", savedState{base: 4, baseTerm: 3, log: []int{4}}, 4, snapshotArgs(4, 3), 4,
+			[]int{4}, nil},
+		{"older than the follower's own", savedState{base: 4, baseTerm: 3, log: []int{4}}, 4, snapshotArgs(2, 2), 4,
+			[]int{4}, nil},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
@@ -106,7 +115,8 @@ func TestReplicationAfterSnapshot(t *testing.T) {
 		require.Equal(t, AppendEntriesReply{Term: 5, XLen: 5}, s.sendAppendEntries(appendArgs(6, 5, 6)))
 		require.True(t, s.sendAppendEntries(appendArgs(4, 3, 6, 5, 5)).Success)
 		require.Equal(t, []string{"snapshot 4", "5", "6"}, s.delivered())
-		require.True(t, s.sendRequestVote(RequestVoteArgs{Term: 6, CandidateID: 2, LastLogIndex: 6, LastLogTerm: 5}).VoteGranted)
+		require.True(t,
+			s.sendRequestVote(RequestVoteArgs{Term: 6, CandidateID: 2, LastLogIndex: 6, LastLogTerm: 5}).VoteGranted)
 	})
 }
 
@@ -134,7 +144,8 @@ func TestLeaderSendsSnapshot(t *testing.T) {
 		q.replyAppend(AppendEntriesReply{Term: term, XLen: 4})
 
 		q = s.request(1)
-		require.Equal(t, &InstallSnapshotArgs{Term: term, LastIncludedIndex: 6, LastIncludedTerm: 3, Data: snapshotOf(6)}, q.args)
+		require.Equal(t,
+			&InstallSnapshotArgs{Term: term, LastIncludedIndex: 6, LastIncludedTerm: 3, Data: snapshotOf(6)}, q.args)
 		s.Start("9")
 		require.Empty(t, s.requests(1), "entries wait for the reply to the snapshot")
 		q.replySnapshot(InstallSnapshotReply{Term: term})

@@ -83,24 +83,35 @@ func TestDamagedState(t *testing.T) {
 		want  string
 	}{
 		{"cut in the header", good[:63], "raft: persisted state: 63 bytes are too few for a header"},
-		{"other program", edit(func(s []byte) []byte { s[0]++; return s }), "raft: persisted state: begins with 0x32746653, want 0x32746652; another program or version wrote it"},
+		{"other program", edit(func(s []byte) []byte { s[0]++; return s }),
+			"raft: persisted state: begins with 0x32746653, want 0x32746652; another program or version wrote it"},
 		{"cut at the end", good[:len(good)-1], "the state is damaged"},
 		{"additional byte at the end", append(slices.Clone(good), 0), "the state is damaged"},
 		{"flipped bit", edit(func(s []byte) []byte { s[70] ^= 4; return s }), "the state is damaged"},
 		{"negative term", field(8, -1), "raft: persisted state: term -1 with a vote for -1, in a cluster of 1"},
-		{"vote for an unknown server", field(16, 1), "raft: persisted state: term 5 with a vote for 1, in a cluster of 1"},
+		{"vote for an unknown server", field(16, 1),
+			"raft: persisted state: term 5 with a vote for 1, in a cluster of 1"},
 		{"negative base", field(24, -1), "raft: persisted state: snapshot up to index -1 of term 2, in term 5"},
 		{"base without term", field(32, 0), "raft: persisted state: snapshot up to index 3 of term 0, in term 5"},
 		{"base of a later term", field(32, 6), "raft: persisted state: snapshot up to index 3 of term 6, in term 5"},
-		{"members without a voter", field(48, 1), "raft: persisted state: members: voters [], outgoing [0]: a cluster has at least one voter"},
-		{"unknown server among the members", field(40, 2), "raft: persisted state: members: voters [1]: want replicas from 0 to 0 in ascending order, without duplicates"},
-		{"entry of an earlier term than the base", field(32, 3), "raft: persisted state: log: entry 4 has term 2, after term 3 and in term 5"},
-		{"entry of a later term", field(8, 3), "raft: persisted state: log: entry 5 has term 4, after term 2 and in term 3"},
-		{"unknown server in a later configuration", configured(Configuration{Voters: 3}), "raft: persisted state: log: entry 2: voters [0 1]: want replicas from 0 to 0"},
-		{"voter that also becomes a learner", configured(Configuration{Voters: 1, Outgoing: 1, Learners: 1}), "raft: persisted state: log: entry 2: voters [0], learners [0]: replica 0 is a voter and a learner"},
-		{"record cut short", seal(edit(func(s []byte) []byte { return s[:len(s)-3] })), "raft: persisted state: log: record 1: unexpected EOF"},
-		{"record with an invalid first byte", seal(edit(func(s []byte) []byte { s[headerSize] = 7; return s })), "raft: persisted state: log: record 0 begins with 7"},
-		{"first record does not start a stream", seal(edit(func(s []byte) []byte { s[headerSize] = 0; return s })), "raft: persisted state: log: record 0 begins with 0"},
+		{"members without a voter", field(48, 1),
+			"raft: persisted state: members: voters [], outgoing [0]: a cluster has at least one voter"},
+		{"unknown server among the members", field(40, 2), "raft: persisted state: members: voters [1]: " +
+			"want replicas from 0 to 0 in ascending order, without duplicates"},
+		{"entry of an earlier term than the base", field(32, 3),
+			"raft: persisted state: log: entry 4 has term 2, after term 3 and in term 5"},
+		{"entry of a later term", field(8, 3),
+			"raft: persisted state: log: entry 5 has term 4, after term 2 and in term 3"},
+		{"unknown server in a later configuration", configured(Configuration{Voters: 3}),
+			"raft: persisted state: log: entry 2: voters [0 1]: want replicas from 0 to 0"},
+		{"voter that also becomes a learner", configured(Configuration{Voters: 1, Outgoing: 1, Learners: 1}),
+			"raft: persisted state: log: entry 2: voters [0], learners [0]: replica 0 is a voter and a learner"},
+		{"record cut short", seal(edit(func(s []byte) []byte { return s[:len(s)-3] })),
+			"raft: persisted state: log: record 1: unexpected EOF"},
+		{"record with an invalid first byte", seal(edit(func(s []byte) []byte { s[headerSize] = 7; return s })),
+			"raft: persisted state: log: record 0 begins with 7"},
+		{"first record does not start a stream", seal(edit(func(s []byte) []byte { s[headerSize] = 0; return s })),
+			"raft: persisted state: log: record 0 begins with 0"},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
@@ -154,7 +165,9 @@ func FuzzDecodeState(f *testing.F) {
 func TestStateIsSmall(t *testing.T) {
 	r := &Raft{persister: &storage{}}
 	for i := range 20 {
-		r.log.append(LogEntry{Term: 12, Command: command{Client: i, Seq: 1000 + i, Op: "append", Value: strings.Repeat("x", 24)}})
+		r.log.append(LogEntry{
+			Term: 12, Command: command{Client: i, Seq: 1000 + i, Op: "append", Value: strings.Repeat("x", 24)},
+		})
 	}
 	r.persist()
 	t.Logf("20 commands of %d bytes: %d bytes of Raft state", 30, r.persister.RaftStateSize())

@@ -236,11 +236,13 @@ func TestVotersRespectLease(t *testing.T) {
 	withReads(t, true, func(t *testing.T, s *testServer) {
 		s.sendAppendEntries(AppendEntriesArgs{Term: 4, LeaderID: 3, PrevLogIndex: 2, PrevLogTerm: 4})
 		sleep(minElectionTimeout)
-		require.True(t, s.sendRequestVote(RequestVoteArgs{Term: 5, CandidateID: 1, LastLogIndex: 2, LastLogTerm: 4}).VoteGranted)
+		require.True(t,
+			s.sendRequestVote(RequestVoteArgs{Term: 5, CandidateID: 1, LastLogIndex: 2, LastLogTerm: 4}).VoteGranted)
 	})
 	withReads(t, true, func(t *testing.T, s *testServer) {
 		term := s.electForReads()
-		require.Equal(t, RequestVoteReply{Term: term}, s.sendRequestVote(RequestVoteArgs{Term: term + 1, CandidateID: 1, LastLogIndex: 9, LastLogTerm: term}))
+		require.Equal(t, RequestVoteReply{Term: term},
+			s.sendRequestVote(RequestVoteArgs{Term: term + 1, CandidateID: 1, LastLogIndex: 9, LastLogTerm: term}))
 		require.Equal(t, leader, s.state().role)
 	})
 }
@@ -263,7 +265,13 @@ func TestCandidateSetsSummoned(t *testing.T) {
 func TestRestartedServerRespectsLease(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		store := savedState{term: 4, log: []int{1, 4}}.storage()
-		started, err := Leased().Make(raftiface.Env{Peers: make([]raftiface.Peer, 1), Members: raftiface.AllVoters(1), Persister: store, ApplyCh: make(chan raftiface.ApplyMsg), Rand: rand.New(rand.NewPCG(1, 2))})
+		started, err := Leased().Make(raftiface.Env{
+			Peers:     make([]raftiface.Peer, 1),
+			Members:   raftiface.AllVoters(1),
+			Persister: store,
+			ApplyCh:   make(chan raftiface.ApplyMsg),
+			Rand:      rand.New(rand.NewPCG(1, 2)),
+		})
 		require.NoError(t, err)
 		defer started.Kill()
 		var reply RequestVoteReply
@@ -275,7 +283,8 @@ func TestRestartedServerRespectsLease(t *testing.T) {
 // Pending reads succeed when the leader becomes the only member.
 func TestReadsWhenLeaderIsOnlyMember(t *testing.T) {
 	features := raftiface.Features{Membership: true, ReadIndex: true}
-	withServerOf(t, features, raftiface.AllVoters(2), 2, savedState{term: 1, log: []int{1}}, func(t *testing.T, s *testServer) {
+	saved := savedState{term: 1, log: []int{1}}
+	withServerOf(t, features, raftiface.AllVoters(2), 2, saved, func(t *testing.T, s *testServer) {
 		s.elect()
 		for range 2 {
 			s.acceptFrom(1)

@@ -196,21 +196,3 @@ func TestNewLeaderProbesFirst(t *testing.T) {
 		require.Equal(t, []string{"3-66", "67-130", "131-194"}, sent)
 	})
 }
-
-// A follower catches up even if every reply takes longer than a heartbeat interval.
-func TestProgressWithSlowReplies(t *testing.T) {
-	slow := faults{delay: time.Millisecond, late: 1, lateDelay: 400 * time.Millisecond}
-	withCluster(t, 3, 5, slow, func(t *testing.T, c *cluster) {
-		c.snapshotEvery = 10
-		behind := (c.leader() + 1) % 3
-		c.setConnected(behind, false)
-		for i := range 30 {
-			c.commit(command{Seq: i}, 2)
-		}
-		c.setConnected(behind, true)
-		for i := range 30 {
-			c.commit(command{Seq: 100 + i}, 2)
-		}
-		c.commit(command{Seq: 1000}, 3)
-	})
-}

@@ -120,7 +120,10 @@ func withServer(t *testing.T, servers int, p savedState, test func(t *testing.T,
 
 // withServerOf is withServer for a server with extensions. members is the initial
 // configuration.
-func withServerOf(t *testing.T, features raftiface.Features, members raftiface.Membership, servers int, p savedState, test func(t *testing.T, s *testServer)) {
+func withServerOf(
+	t *testing.T, features raftiface.Features, members raftiface.Membership, servers int, p savedState,
+	test func(t *testing.T, s *testServer),
+) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
 		s := &testServer{t: t, store: p.storage(), applied: make(chan raftiface.ApplyMsg, 1000)}
@@ -253,7 +256,14 @@ func (s *testServer) state() state {
 	r := s.Raft
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	st := state{role: r.role, term: r.currentTerm, vote: r.votedFor, base: r.log.base, commit: r.commitIndex, electionDue: r.electionTimer.due}
+	st := state{
+		role:        r.role,
+		term:        r.currentTerm,
+		vote:        r.votedFor,
+		base:        r.log.base,
+		commit:      r.commitIndex,
+		electionDue: r.electionTimer.due,
+	}
 	for _, e := range r.log.entries {
 		st.log = append(st.log, e.Term)
 	}

@@ -85,8 +85,10 @@ func TestPreVoteChangesNoState(t *testing.T) {
 		require.True(t, requestPreVote(good).VoteGranted)
 		good.CandidateID = 2
 		require.True(t, requestPreVote(good).VoteGranted, "also for another candidate")
-		require.False(t, requestPreVote(RequestVoteArgs{Term: 4, LastLogIndex: 2, LastLogTerm: 4}).VoteGranted, "the term is not later")
-		require.False(t, requestPreVote(RequestVoteArgs{Term: 5, LastLogIndex: 9, LastLogTerm: 3}).VoteGranted, "the candidate's log is not up-to-date")
+		require.False(t, requestPreVote(RequestVoteArgs{Term: 4, LastLogIndex: 2, LastLogTerm: 4}).VoteGranted,
+			"the term is not later")
+		require.False(t, requestPreVote(RequestVoteArgs{Term: 5, LastLogIndex: 9, LastLogTerm: 3}).VoteGranted,
+			"the candidate's log is not up-to-date")
 
 		s.sendAppendEntries(AppendEntriesArgs{Term: 4, LeaderID: 3, PrevLogIndex: 2, PrevLogTerm: 4})
 		require.False(t, requestPreVote(good).VoteGranted, "it has just heard from a leader")
