@@ -48,7 +48,8 @@ func (s *shard) String() string {
 // Set implements [flag.Value].
 func (s *shard) Set(text string) error {
 	var got shard
-	if _, err := fmt.Sscanf(text, "%d/%d", &got.number, &got.of); err != nil || got.number < 1 || got.number > got.of || got.String() != text {
+	_, err := fmt.Sscanf(text, "%d/%d", &got.number, &got.of)
+	if err != nil || got.number < 1 || got.number > got.of || got.String() != text {
 		return errors.New("want NUMBER/TOTAL, such as 1/4 for the first of four machines")
 	}
 	*s = got
@@ -59,7 +60,8 @@ const usage = "raftcheck ci [flags] [PACKAGE...]   (packages whose tests call su
 
 func parse(args []string, stdout io.Writer) (o options, err error) {
 	flags := flag.NewFlagSet("ci", flag.ContinueOnError)
-	flags.DurationVar(&o.time, "for", 0, "run as many seeds as fit into this `time`; stop early if the first seed fails")
+	flags.DurationVar(&o.time, "for", 0,
+		"run as many seeds as fit into this `time`; stop early if the first seed fails")
 	flags.Uint64Var(&o.seed, "seed", 1, "seed of the first run of each scenario")
 	flags.Uint64Var(&o.seeds, "seeds", 0, "`number` of seeds to run each scenario with")
 	flags.Var(&o.shard, "shard", "run `part` 1/4 of the seeds, the first of four machines")
@@ -83,7 +85,8 @@ func (o *options) check() error {
 	case o.time > 0 && o.seeds > 0:
 		return errors.New("-for and -seeds exclude each other: either the time or the number of seeds is given")
 	case o.shard.of > 0 && o.time == 0 && o.seeds < o.shard.of:
-		return fmt.Errorf("-shard=%v: want at least %d -seeds, one for each machine, or -for; got %d", &o.shard, o.shard.of, o.seeds)
+		return fmt.Errorf("-shard=%v: want at least %d -seeds, one for each machine, or -for; got %d",
+			&o.shard, o.shard.of, o.seeds)
 	}
 	return nil
 }
@@ -210,7 +213,9 @@ func (o *options) runAll(ctx context.Context, stderr io.Writer) error {
 
 // fill runs more seeds of every scenario in the remaining time. It does nothing if the first
 // seed failed.
-func (o *options) fill(ctx context.Context, temp process.Temp, stderr io.Writer, first uint64, spent time.Duration) error {
+func (o *options) fill(
+	ctx context.Context, temp process.Temp, stderr io.Writer, first uint64, spent time.Duration,
+) error {
 	r, err := results.Read(o.dir)
 	if err != nil {
 		return err
@@ -218,7 +223,8 @@ func (o *options) fill(ctx context.Context, temp process.Temp, stderr io.Writer,
 	rows := r.Rows()
 	if left := o.time - spent; len(rows) > 0 && len(r.Groups()) == 0 && len(r.Problems) == 0 && left > spent {
 		each := left / time.Duration(len(rows))
-		fmt.Fprintf(stderr, "ci: the first seed passed after %v; %v more for each of %d scenarios\n", spent.Round(time.Second), each.Round(time.Millisecond), len(rows))
+		fmt.Fprintf(stderr, "ci: the first seed passed after %v; %v more for each of %d scenarios\n",
+			spent.Round(time.Second), each.Round(time.Millisecond), len(rows))
 		return o.goTest(ctx, temp, stderr, first, 0, each)
 	}
 	return nil

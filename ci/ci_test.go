@@ -75,7 +75,8 @@ func module(t *testing.T) {
 	dir := t.TempDir()
 	for name, text := range map[string]string{
 		"go.mod": "module example.com/gate\n\ngo 1.26\n\nrequire github.com/raftcheck/raftcheck v0.0.0\n\n" +
-			"require github.com/anishathalye/porcupine v1.3.1 // indirect\n\nreplace github.com/raftcheck/raftcheck => " + root + "\n",
+			"require github.com/anishathalye/porcupine v1.3.1 // indirect\n\n" +
+			"replace github.com/raftcheck/raftcheck => " + root + "\n",
 		"other/other_test.go": "package other\n",
 		"second/second_test.go": `package second
 
@@ -102,7 +103,8 @@ func TestSecond(t *testing.T) {
 		t.Skip()
 	}
 	suites.RunScenarios(t, raft.Implementation(),
-		suites.Scenario{Name: "Elects", Claim: "It elects.", Replicas: 3, Run: func(c suites.Cluster) { c.CheckOneLeader() }})
+		suites.Scenario{Name: "Elects", Claim: "It elects.", Replicas: 3,
+Run: func(c suites.Cluster) { c.CheckOneLeader() }})
 }
 `,
 		"gate_test.go": `package gate
@@ -126,8 +128,10 @@ func TestRaft(t *testing.T) {
 		return reference(env)
 	}
 	suites.RunScenarios(t, impl,
-		suites.Scenario{Name: "Elects", Claim: "It elects.", Replicas: 3, Run: func(c suites.Cluster) { c.CheckOneLeader() }},
-		suites.Scenario{Name: "Commits", Claim: "It commits.", Replicas: 3, Run: func(c suites.Cluster) { c.Commit(3) }})
+		suites.Scenario{Name: "Elects", Claim: "It elects.", Replicas: 3,
+Run: func(c suites.Cluster) { c.CheckOneLeader() }},
+		suites.Scenario{Name: "Commits", Claim: "It commits.", Replicas: 3,
+Run: func(c suites.Cluster) { c.Commit(3) }})
 }
 
 func TestOther(t *testing.T) {
@@ -212,14 +216,16 @@ func TestGate(t *testing.T) {
 	t.Run("shards", func(t *testing.T) {
 		dir := t.TempDir()
 		for _, shard := range []string{"1/2", "2/2"} {
-			require.Equal(t, cli.Passed, command(t, Main, "-seeds=5", "-shard="+shard, "-run=TestRaft/Elects", "-o="+filepath.Join(dir, shard[:1]), ".").exit)
+			require.Equal(t, cli.Passed, command(t, Main, "-seeds=5", "-shard="+shard, "-run=TestRaft/Elects",
+				"-o="+filepath.Join(dir, shard[:1]), ".").exit)
 		}
 		page := filepath.Join(dir, "page.html")
 		r := command(t, Report, "-v", "-o="+page, dir)
 		require.Equal(t, cli.Passed, r.exit)
 		require.Regexp(t, `Elects +\d+ +5 `, r.out)
 		require.FileExists(t, page)
-		require.Equal(t, cli.NotChecked, command(t, Report, "-o="+page, filepath.Join(dir, "1")).exit, "a shard is missing")
+		require.Equal(t, cli.NotChecked, command(t, Report, "-o="+page, filepath.Join(dir, "1")).exit,
+			"a shard is missing")
 	})
 	t.Run("does not compile", func(t *testing.T) {
 		require.NoError(t, os.WriteFile("broken.go", []byte("package gate\n\nvar x = y\n"), 0o666))

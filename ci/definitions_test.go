@@ -41,7 +41,9 @@ func TestKubernetesJob(t *testing.T) {
 	spec := at(t, parsed(t, "kubernetes/job.yaml"), "spec")
 	require.Equal(t, "Indexed", at(t, spec, "completionMode"))
 	script := at(t, spec, "template", "spec", "containers", 0, "args", 0)
-	require.Contains(t, script, "-shard=$((JOB_COMPLETION_INDEX + 1))/"+strconv.Itoa(at(t, spec, "completions").(int))+" ", "the number of shards is the number of pods")
+	require.Contains(t, script,
+		"-shard=$((JOB_COMPLETION_INDEX + 1))/"+strconv.Itoa(at(t, spec, "completions").(int))+" ",
+		"the number of shards is the number of pods")
 	rules := at(t, spec, "podFailurePolicy", "rules")
 	require.Equal(t, "FailIndex", at(t, rules, 0, "action"))
 	require.Equal(t, []any{cli.Failed}, at(t, rules, 0, "onExitCodes", "values"))
@@ -50,5 +52,6 @@ func TestKubernetesJob(t *testing.T) {
 func TestGitHubWorkflow(t *testing.T) {
 	job := at(t, parsed(t, "github/workflow.yml"), "jobs", "test")
 	shards := len(at(t, job, "strategy", "matrix", "shard").([]any))
-	require.Contains(t, at(t, job, "steps", 2, "run"), "-shard ${{ matrix.shard }}/"+strconv.Itoa(shards)+" ", "the number of shards is the number of jobs")
+	require.Contains(t, at(t, job, "steps", 2, "run"), "-shard ${{ matrix.shard }}/"+strconv.Itoa(shards)+" ",
+		"the number of shards is the number of jobs")
 }

@@ -49,7 +49,8 @@ func annotate(w io.Writer, r *results.Results) {
 	}
 	for _, g := range r.Groups() {
 		run := g.Runs[0]
-		write(fmt.Sprintf("%s: %s, seed %d", run.Name(), g.Signature, run.Seed), strings.Join(run.Failure.Facts(), "\n")+"\nreplay: "+run.Replay)
+		write(fmt.Sprintf("%s: %s, seed %d", run.Name(), g.Signature, run.Seed),
+			strings.Join(run.Failure.Facts(), "\n")+"\nreplay: "+run.Replay)
 	}
 	for _, p := range r.Gaps() {
 		write(p.Where, p.Text)

@@ -17,8 +17,10 @@ import (
 func failures(n int) *results.Results {
 	r := &results.Results{}
 	for i := range n {
-		r.Runs = append(r.Runs, results.Run{Suite: "s", Scenario: fmt.Sprintf("S%04d", i), Seed: 1, Signature: fmt.Sprint("one, ", i), Replay: "go test p",
-			Failure: &rules.Failure{Property: rules.ElectionSafety, What: []string{"100% wrong:\n```two leaders", strings.Repeat("x", 1000)}}})
+		r.Runs = append(r.Runs, results.Run{Suite: "s", Scenario: fmt.Sprintf("S%04d", i), Seed: 1,
+			Signature: fmt.Sprint("one, ", i), Replay: "go test p",
+			Failure: &rules.Failure{Property: rules.ElectionSafety,
+				What: []string{"100% wrong:\n```two leaders", strings.Repeat("x", 1000)}}})
 	}
 	return r
 }
@@ -28,7 +30,8 @@ func TestAnnotationsAreEscapedAndFew(t *testing.T) {
 	annotate(&out, failures(12))
 	lines := strings.Split(strings.TrimSpace(out.String()), "\n")
 	require.Len(t, lines, 10)
-	require.Regexp(t, `^::error title=s/S0000%3A one%2C 0%2C seed 1::100%25 wrong:%0A`+"```"+`two leaders%0Ax+%0Areplay: go test p$`, lines[0])
+	require.Regexp(t, `^::error title=s/S0000%3A one%2C 0%2C seed 1::100%25 wrong:%0A`+"```"+
+		`two leaders%0Ax+%0Areplay: go test p$`, lines[0])
 	out.Reset()
 	annotate(&out, &results.Results{Problems: []results.Problem{{Where: "p: a", Text: "undefined: x"}}})
 	require.Equal(t, "::error title=p%3A a::undefined: x\n", out.String())
@@ -46,7 +49,8 @@ func TestSummaryFitsIntoAMebibyte(t *testing.T) {
 func TestReportEscapes(t *testing.T) {
 	dir := t.TempDir()
 	require.NoError(t, results.Append(dir, results.Line{Run: &results.Run{Suite: "election", Scenario: "A", Seed: 1,
-		Failure: &rules.Failure{Property: "One Vote", What: []string{"\x1b[31mred\n::warning::x"}}, Signature: "One Vote", Replay: "go test p; rm -rf ~ #"}}))
+		Failure:   &rules.Failure{Property: "One Vote", What: []string{"\x1b[31mred\n::warning::x"}},
+		Signature: "One Vote", Replay: "go test p; rm -rf ~ #"}}))
 	t.Setenv("GITHUB_ACTIONS", "true")
 	t.Setenv("GITHUB_STEP_SUMMARY", "")
 	var stdout, stderr bytes.Buffer

@@ -14,6 +14,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/raftcheck/raftcheck/internal/driver"
 	"github.com/raftcheck/raftcheck/internal/goruntime"
 	"github.com/raftcheck/raftcheck/internal/gotest"
 	"github.com/raftcheck/raftcheck/internal/process"
@@ -22,7 +23,9 @@ import (
 
 // goTest runs the tests of the packages, with a number of seeds or for a given time per scenario.
 // It records failures outside of scenarios as problems.
-func (o *options) goTest(ctx context.Context, temp process.Temp, stderr io.Writer, first, seeds uint64, each time.Duration) error {
+func (o *options) goTest(
+	ctx context.Context, temp process.Temp, stderr io.Writer, first, seeds uint64, each time.Duration,
+) error {
 	dir, err := filepath.Abs(o.dir)
 	if err != nil {
 		return err
@@ -30,7 +33,7 @@ func (o *options) goTest(ctx context.Context, temp process.Temp, stderr io.Write
 	// Each process that runs scenarios uses one processor. The processes run seeds of the same
 	// scenario if there are several, and different packages otherwise.
 	processors := runtime.GOMAXPROCS(0)
-	procs := gotest.Processes(seeds, processors)
+	procs := driver.Processes(seeds, processors)
 	if each > 0 {
 		procs = processors
 	}
@@ -78,7 +81,8 @@ func (o *options) goTest(ctx context.Context, temp process.Temp, stderr io.Write
 	}
 	problems := tests.problems(r)
 	if readErr != nil || testErr != nil && len(tests.failed) == 0 {
-		problems = append(problems, results.Problem{Where: "go test", Text: strings.TrimSpace(fmt.Sprintf("%v\n%s", errors.Join(readErr, testErr), messages.LastLines()))})
+		text := fmt.Sprintf("%v\n%s", errors.Join(readErr, testErr), messages.LastLines())
+		problems = append(problems, results.Problem{Where: "go test", Text: strings.TrimSpace(text)})
 	}
 	var lines []results.Line
 	for _, p := range problems {
@@ -92,13 +96,14 @@ func (o *options) goTest(ctx context.Context, temp process.Temp, stderr io.Write
 
 // testOutput has the parts of the output of go test -json that explain failures.
 type testOutput struct {
-	texts   map[string]string // the end of what each test or package printed
-	failed  []string          // tests, packages, and builds
-	skipped []string          // tests, without subtests
+	texts    map[string]string // the end of what each test or package printed
+	failed   []string          // tests, packages, and builds
+	skipped  []string          // tests, without subtests
+	recorded []string          // tests that failed for a problem which is in the results
 }
 
 // event is a line of go test -json; see go doc test2json.
-type event struct{ Action, Package, ImportPath, Test, Output, FailedBuild string }
+type event struct{ Action, Package, ImportPath, Test, Output, FailedBuild, Key string }
 
 // name returns the package, and the test if there is one.
 func (e event) name() string {
@@ -127,6 +132,10 @@ func (o *testOutput) read(output io.Reader) error {
 			if e.FailedBuild == "" {
 				o.failed = append(o.failed, e.name())
 			}
+		case "attr":
+			if e.Key == gotest.ProblemAttr {
+				o.recorded = append(o.recorded, e.name())
+			}
 		case "skip":
 			if e.Test != "" && !strings.Contains(e.Test, "/") {
 				o.skipped = append(o.skipped, e.name())
@@ -143,9 +152,8 @@ func (o *testOutput) problems(r *results.Results) (all []results.Problem) {
 		within := func(other string) bool {
 			return strings.HasPrefix(other, name+"/") || strings.HasPrefix(other, name+" ")
 		}
-		return slices.ContainsFunc(o.failed, within) ||
-			slices.ContainsFunc(r.Runs, func(run results.Run) bool { return run.Failed() && run.Test == name }) ||
-			slices.ContainsFunc(r.Problems, func(p results.Problem) bool { return strings.Contains(o.texts[name], p.Text) })
+		return slices.ContainsFunc(o.failed, within) || slices.Contains(o.recorded, name) ||
+			slices.ContainsFunc(r.Runs, func(run results.Run) bool { return run.Failed() && run.Test == name })
 	}
 	for _, name := range o.failed {
 		if !explained(name) {

@@ -28,7 +28,8 @@ func merge(ctx context.Context, args []string, stdout io.Writer) (exit int, err 
 	flags := flag.NewFlagSet("report", flag.ContinueOnError)
 	page := flags.String("o", results.PageName, "`file` for the page")
 	verbose := flags.Bool("v", false, "print a line for each scenario")
-	serves := flags.Bool("serve", false, "serve the page on this machine, so that you can change runs in their timelines")
+	serves := flags.Bool("serve", false,
+		"serve the page on this machine, so that you can change runs in their timelines")
 	dirs, err := cli.Parse(flags, args, reportUsage, stdout)
 	switch {
 	case err != nil:
@@ -69,7 +70,9 @@ func serve(ctx context.Context, r *results.Results, stdin io.Reader, stdout io.W
 	case <-ctx.Done():
 	case text := <-answer:
 		if text == "y" || text == "yes" {
-			return server.Serve(ctx, func(url string) { fmt.Fprintf(stdout, "\nOpen %s\nCtrl-C ends the server.\n", url) })
+			return server.Serve(ctx, func(url string) {
+				fmt.Fprintf(stdout, "\nOpen %s\nCtrl-C ends the server.\n", url)
+			})
 		}
 	}
 	return errors.New("not approved. Without -serve, report makes a page that runs nothing")

@@ -15,8 +15,8 @@ import (
 	"github.com/raftcheck/raftcheck/internal/results"
 )
 
-// runnerPackage is the package that defines the flags -raft.….
-const runnerPackage = project.Module + "/internal/gotest"
+// flagsPackage is the package that defines the flags -raft.….
+const flagsPackage = project.Module + "/internal/gotest"
 
 // A goPackage has a part of the output of go list -json.
 type goPackage struct {
@@ -46,7 +46,7 @@ func testedPackages(ctx context.Context, temp process.Temp, patterns []string, s
 			return nil, nil
 		case !isTest && p.ForTest == "": // go list prints these before the tests
 			matches[name] = p.Match
-		case isTest && slices.Contains(p.Deps, runnerPackage):
+		case isTest && slices.Contains(p.Deps, flagsPackage):
 			tested, satisfied = append(tested, name), append(satisfied, matches[name]...)
 		case isTest:
 			fmt.Fprintf(stderr, "ci: %s has no scenarios; run its tests with go test\n", name)

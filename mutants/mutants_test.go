@@ -214,10 +214,13 @@ func run(t *testing.T, binary string, p *patch, scenarios string, seed, seeds in
 // TestPatched runs the suites on one patched Raft. TestPatches runs it in the test binary
 // that build makes.
 func TestPatched(t *testing.T) {
-	gotest.ResultsOnly = true
 	if service, ok := patchedServices[os.Getenv(patchVar)]; ok {
 		service.WallTimeout = 3 * time.Second
-		suites.RunService(t, service)
+		suite := kv.Suite
+		if service.Shards != nil {
+			suite = shards.Suite
+		}
+		gotest.Test{Service: &service, ResultsOnly: true}.RunSuites(t, suite)
 		return
 	}
 	impl, ok := patched[os.Getenv(patchVar)]
@@ -225,5 +228,5 @@ func TestPatched(t *testing.T) {
 		t.Skip("TestPatches runs this test")
 	}
 	impl.WallTimeout = 3 * time.Second
-	suites.Run(t, impl)
+	gotest.Test{Implementation: impl, ResultsOnly: true}.RunSuites(t, suites.All()...)
 }

@@ -36,11 +36,17 @@ func catalogue() string {
 		scenarios += len(s.Scenarios)
 	}
 	var b strings.Builder
-	fmt.Fprintf(&b, "# The scenarios\n\nMade from the suites' tables by `go test ./suites -run Catalogue -update`: %d suites, %d scenarios.\n", len(all), scenarios)
-	b.WriteString("\nIn every scenario raftcheck also checks the safety properties of Raft. At the end all faults stop, and the cluster must commit a command on all replicas. Then Porcupine checks that the client history is linearizable. " +
-		"The sections are those of the extended Raft paper, unless the table names another source. A scenario is skipped if the implementation does not declare a feature that the scenario needs.\n")
+	fmt.Fprintf(&b, "# The scenarios\n\n"+
+		"Made from the suites' tables by `go test ./suites -run Catalogue -update`: %d suites, %d scenarios.\n",
+		len(all), scenarios)
+	b.WriteString("\nIn every scenario raftcheck also checks the safety properties of Raft. " +
+		"At the end all faults stop, and the cluster must commit a command on all replicas. " +
+		"Then Porcupine checks that the client history is linearizable. " +
+		"The sections are those of the extended Raft paper, unless the table names another source. " +
+		"A scenario is skipped if the implementation does not declare a feature that the scenario needs.\n")
 	for _, s := range all {
-		fmt.Fprintf(&b, "\n## %s\n\n%s\n\n| scenario | replicas | claim | paper | needs |\n|---|---|---|---|---|\n", s.Name, s.About)
+		fmt.Fprintf(&b, "\n## %s\n\n%s\n\n| scenario | replicas | claim | paper | needs |\n|---|---|---|---|---|\n",
+			s.Name, s.About)
 		for _, sc := range s.Scenarios {
 			fmt.Fprintf(&b, "| %s | %s | %s | %s | %s |\n", sc.Name, replicas(sc), sc.Claim, sc.Paper, needs(sc))
 		}

@@ -21,7 +21,8 @@ import (
 )
 
 // TestChangesAccuseNoCorrectRaft adds random changes to random scenarios, one after the other, like a user of the page.
-// Each change must match, and must leave the events before it as they are. -raft.seeds=N tries N times as many scenarios.
+// Each change must match, and must leave the events before it as they are. -raft.seeds=N tries N times as many
+// scenarios.
 func TestChangesAccuseNoCorrectRaft(t *testing.T) {
 	impl := raft.Implementation()
 	var all []scenario.Scenario
@@ -43,8 +44,11 @@ func TestChangesAccuseNoCorrectRaft(t *testing.T) {
 			run := func(text string) *rules.Result {
 				changes, err := cluster.ParseChanges(text)
 				require.NoError(t, err)
-				config := cluster.Config{Implementation: impl, Replicas: sc.Replicas, Members: sc.Members, Seed: seed, SnapshotEvery: sc.SnapshotEvery,
-					MaxRaftState: sc.MaxRaftState, Changes: changes, Limits: bubble.Limits{Timeout: time.Minute, Memory: 2048}}
+				config := cluster.Config{
+					Implementation: impl, Replicas: sc.Replicas, Members: sc.Members, Seed: seed,
+					SnapshotEvery: sc.SnapshotEvery, MaxRaftState: sc.MaxRaftState, Changes: changes,
+					Limits: bubble.Limits{Timeout: time.Minute, Memory: 2048},
+				}
 				if sc.Run == nil {
 					return cluster.RunService(t, example.Service(), config, sc.Service)
 				}
@@ -66,7 +70,8 @@ func TestChangesAccuseNoCorrectRaft(t *testing.T) {
 				}
 				require.NotEqual(t, before.Trace.Hash(), after.Trace.Hash(), text)
 				if after.Trace.Len() == len(after.Trace.Events()) {
-					require.Equal(t, linesBefore(before, at-time.Microsecond), linesBefore(after, at-time.Microsecond), text)
+					until := at - time.Microsecond
+					require.Equal(t, linesBefore(before, until), linesBefore(after, until), text)
 				}
 				before = after
 			}
@@ -80,7 +85,9 @@ func randomChange(random *rand.Rand, events []trace.Event, isService bool) (at t
 	if kind == 2 && isService { // the network does not duplicate its calls
 		kind = 1
 	}
-	events = slices.DeleteFunc(events, func(e trace.Event) bool { return kind < 8 && e.Kind != trace.Sent || kind >= 8 && e.Skip == "" })
+	events = slices.DeleteFunc(events, func(e trace.Event) bool {
+		return kind < 8 && e.Kind != trace.Sent || kind >= 8 && e.Skip == ""
+	})
 	if len(events) == 0 {
 		return 0, ""
 	}
@@ -89,8 +96,11 @@ func randomChange(random *rand.Rand, events []trace.Event, isService bool) (at t
 		return e.At, "skip " + e.Skip
 	}
 	link, replica := fmt.Sprint(e.From, "->", e.To), fmt.Sprint(e.From)
-	return e.At, []string{"lose " + link, "deliver " + link + " after 700ms", "deliver " + link + " after 1ms and 2s", "cut " + link,
-		"crash " + replica, "crash " + replica + " before its next save", "crash " + replica + " after its next save", "restart " + replica}[kind]
+	return e.At, []string{
+		"lose " + link, "deliver " + link + " after 700ms", "deliver " + link + " after 1ms and 2s", "cut " + link,
+		"crash " + replica, "crash " + replica + " before its next save", "crash " + replica + " after its next save",
+		"restart " + replica,
+	}[kind]
 }
 
 func linesBefore(r *rules.Result, at time.Duration) (lines []string) {

@@ -49,25 +49,7 @@ func Run(t *testing.T, impl raftiface.Implementation, names ...string) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer gotest.Summarize()()
-	for _, s := range chosen {
-		if lacking := lackingForAll(impl, s); len(names) > 0 && lacking != nil {
-			t.Errorf("suites: the test names suite %s, but %s would skip all its scenarios: it does not declare %s",
-				s.Name, impl.Name, strings.Join(lacking, ", "))
-		}
-		t.Run(s.Name, func(t *testing.T) { gotest.Run(t, impl, s) })
-	}
-}
-
-// lackingForAll returns the features that the first scenario of a suite needs, if the implementation lacks features
-// for each scenario. Otherwise it returns nil.
-func lackingForAll(impl raftiface.Implementation, s scenario.Suite) []string {
-	for _, sc := range s.Scenarios {
-		if impl.Features.Lacking(sc.Needs) == nil {
-			return nil
-		}
-	}
-	return impl.Features.Lacking(s.Scenarios[0].Needs)
+	gotest.Test{Implementation: impl, Required: len(names) > 0}.RunSuites(t, chosen...)
 }
 
 // Services returns the suites for whole services.
@@ -86,7 +68,7 @@ func RunService(t *testing.T, service raftiface.Service) {
 	case service.Shards != nil:
 		suite = shards.Suite
 	}
-	t.Run(suite.Name, func(t *testing.T) { gotest.RunService(t, service, suite) })
+	gotest.Test{Service: &service}.RunSuites(t, suite)
 }
 
 func choose(names []string) (chosen []scenario.Suite, err error) {

@@ -41,9 +41,9 @@ func TestChoose(t *testing.T) {
 func TestNamedSuiteNeedsAScenario(t *testing.T) {
 	chosen, err := choose([]string{"election", "membership"})
 	require.NoError(t, err)
-	require.Nil(t, lackingForAll(raft.Implementation(), chosen[0]), "only one scenario needs more")
-	require.Contains(t, lackingForAll(raft.Implementation(), chosen[1]), "Membership")
-	require.Nil(t, lackingForAll(raft.Full(), chosen[1]))
+	require.Nil(t, chosen[0].Lacking(raft.Implementation().Features), "only one scenario needs more")
+	require.Contains(t, chosen[1].Lacking(raft.Implementation().Features), "Membership")
+	require.Nil(t, chosen[1].Lacking(raft.Full().Features))
 }
 
 // reference returns the reference Raft, with extensions only if the scenario needs them.

@@ -17,17 +17,20 @@ import (
 )
 
 // TestLatest runs go run …@latest in an empty directory. A module proxy in a directory has
-// this checkout as the latest version. With -trimpath the program does not know where its source is, like a released one.
+// this checkout as the latest version. With -trimpath the program does not know where its source is, like a
+// released one.
 func TestLatest(t *testing.T) {
 	testenv.Long(t, "compiles everything again")
 	lab, err := filepath.Abs("internal/lab/testdata/2024/src")
 	require.NoError(t, err)
 	cache, err := exec.Command("go", "env", "GOMODCACHE").Output()
 	require.NoError(t, err)
-	command := exec.Command("go", "run", "-trimpath", project.Command+"@latest", "lab", "-run=election/InitialElection", lab)
+	command := exec.Command("go", "run", "-trimpath", project.Command+"@latest",
+		"lab", "-run=election/InitialElection", lab)
 	command.Dir = t.TempDir()
 	command.Env = append(os.Environ(), "GOMODCACHE="+t.TempDir(), "GOFLAGS=-modcacherw", "GOSUMDB=off",
-		"GOPROXY=file://"+moduleProxy(t)+",file://"+filepath.Join(strings.TrimSpace(string(cache)), "cache", "download"))
+		"GOPROXY=file://"+moduleProxy(t)+",file://"+
+			filepath.Join(strings.TrimSpace(string(cache)), "cache", "download"))
 	output, err := command.CombinedOutput()
 	require.NoError(t, err, "%s", output)
 	require.Contains(t, string(output), "passed: 1 of 1 scenario passed")
@@ -42,7 +45,11 @@ func moduleProxy(t *testing.T) string {
 	require.NoError(t, os.MkdirAll(dir, 0o777))
 	goMod, err := os.ReadFile("go.mod")
 	require.NoError(t, err)
-	for name, text := range map[string]string{"list": version + "\n", version + ".info": `{"Version":"` + version + `"}`, version + ".mod": string(goMod)} {
+	for name, text := range map[string]string{
+		"list":            version + "\n",
+		version + ".info": `{"Version":"` + version + `"}`,
+		version + ".mod":  string(goMod),
+	} {
 		require.NoError(t, os.WriteFile(filepath.Join(dir, name), []byte(text), 0o666))
 	}
 	file, err := os.Create(filepath.Join(dir, version+".zip"))

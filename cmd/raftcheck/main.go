@@ -32,15 +32,15 @@ type subcommand struct {
 var subcommands = []subcommand{
 	{"lab", "test the Raft and the servers of a 6.824 or 6.5840 lab", "~/6.5840/src", lab.Main},
 	{"run", "test a Raft that is a program in any language", "-- python3 node.py", run.Main},
-	{"ci", "run the tests of an implementation in Go with as many seeds as fit into a time", "-for 10m ./...", ci.Main},
+	{"ci", "run the tests of an implementation in Go with as many seeds as fit into a time",
+		"-for 10m ./...", ci.Main},
 	{"report", "make one table and one page of the results of several machines", "results/*", ci.Report},
 	{"check", "say whether a client history of Jepsen or raftcheck is linearizable", "history.edn", check},
-	{"exact", "let go test repeat each run exactly, and let time pass while code waits for a sync.Mutex", "-- go test .", exact.Main},
+	{"exact", "let go test repeat each run exactly, and let time pass while code waits for a sync.Mutex",
+		"-- go test .", exact.Main},
 }
 
 func main() {
-	run.RunSuites() // if this process was started for that
-	lab.RunSuites()
 	os.Exit(dispatch(process.UntilAsked(os.Stderr), os.Args[1:], os.Stdout, os.Stderr))
 }
 

@@ -26,7 +26,7 @@
 //
 // To follow one command, read commit.go, which waits for it, command.go, which starts it,
 // replica.go, which receives it from the apply channel, and rules/safety.go, which checks it.
-// Package runner describes the way of a failure to its report.
+// Package driver describes the way of a failure to its report.
 //
 // A correct Raft may prevent the situation that a scenario wants to test: another replica wins the
 // election, or a leader refuses a command. The scenario says so with [Sim.Require].

@@ -22,7 +22,8 @@ func interrupted(t *testing.T, s syscall.Signal, scenarios string, flags ...stri
 	require.NoError(t, err)
 	life := processtest.NewLife(t)
 	temp := t.TempDir()
-	cmd := exec.Command(exe, append(flags, "-test.run=^TestChild$/^("+scenarios+")$", "-test.v", "-child.timeout=1h")...)
+	flags = append(flags, "-test.run=^TestChild$/^("+scenarios+")$", "-test.v", "-child.timeout=1h")
+	cmd := exec.Command(exe, flags...)
 	cmd.Env = append(os.Environ(), childEnv+"=1", lifeEnv+"="+life.Path(), "TMPDIR="+temp)
 	var output bytes.Buffer
 	cmd.Stdout, cmd.Stderr = &output, &output

@@ -1,7 +1,6 @@
 package gotest
 
 import (
-	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -12,8 +11,6 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/raftcheck/raftcheck/internal/rules"
-	"github.com/raftcheck/raftcheck/internal/runfile"
 	"github.com/raftcheck/raftcheck/raft"
 	"github.com/raftcheck/raftcheck/raftiface"
 )
@@ -80,16 +77,19 @@ func TestReplayCommand(t *testing.T) {
 	require.NotEmpty(t, resultLine.FindString(first))
 	require.Regexp(t, `(?m)^=== ATTR +TestChild/Fails raftcheck\.seed 5$`, first)
 	require.Equal(t, resultLine.FindString(first), resultLine.FindString(runReplay(t, first)))
-	require.Equal(t, `^TestRaft$/^a\+b$/^It_\(works\)$`, exactly("TestRaft/a+b/It_(works)"))
+	require.Equal(t, `^TestRaft$/^a\+b$/^It_\(works\)$`, exactly([]string{"TestRaft/a+b/It_(works)"}))
 }
 
 // TestFailureAfterEarlierRuns tests a Raft that keeps data between runs.
 func TestFailureAfterEarlierRuns(t *testing.T) {
 	t.Setenv(keepsEnv, "1")
 	for _, c := range []struct{ name, scenarios, flags, replay string }{
-		{"seeds here", "Passes", "-raft.seeds=2 -raft.procs=1", "-run '^TestChild$/^Passes$' -count=1 -v -raft.seed=1 -raft.seeds=2 -raft.procs=1"},
-		{"seeds in a child", "Passes", "-raft.seed=3 -raft.seeds=4 -raft.procs=2", "-run '^TestChild$/^Passes$' -count=1 -v -raft.seed=3 -raft.seeds=2 -raft.procs=1"},
-		{"scenarios", "(Passes|KnownRare)", "-raft.seed=7", "-run '^TestChild$/^Passes$|^TestChild$/^KnownRare$' -count=1 -v -raft.seed=7"},
+		{"seeds here", "Passes", "-raft.seeds=2 -raft.procs=1",
+			"-run '^TestChild$/^Passes$' -count=1 -v -raft.seed=1 -raft.seeds=2 -raft.procs=1"},
+		{"seeds in a worker", "Passes", "-raft.seed=3 -raft.seeds=4 -raft.procs=2",
+			"-run '^TestChild$/^Passes$' -count=1 -v -raft.seed=3 -raft.seeds=2 -raft.procs=1"},
+		{"scenarios", "(Passes|KnownRare)", "-raft.seed=7",
+			"-run '^TestChild$/^Passes$|^TestChild$/^KnownRare$' -count=1 -v -raft.seed=7"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			out, passed := runTests(t, c.scenarios, append(strings.Fields(c.flags), "-raft.artifacts="+t.TempDir())...)
@@ -104,7 +104,10 @@ func TestFailureAfterEarlierRuns(t *testing.T) {
 func TestFailureThatDoesNotReplay(t *testing.T) {
 	out, passed := runTests(t, "OtherTrace", "-raft.artifacts="+t.TempDir())
 	require.False(t, passed)
-	require.Regexp(t, `replayed:  not replayed: first difference at event \d+\n\s+first run:   0\.\d{6}s  halt     1\n\s+second run:  0\.\d{6}s  halt     2\n\s+to let each seed repeat: go run github.com/raftcheck/raftcheck/cmd/raftcheck exact -- go test github.com/raftcheck/raftcheck/internal/gotest\n`, out)
+	require.Regexp(t, `replayed:  not replayed: first difference at event \d+\n`+
+		`\s+first run:   0\.\d{6}s  halt     1\n\s+second run:  0\.\d{6}s  halt     2\n`+
+		`\s+to let each seed repeat: go run github.com/raftcheck/raftcheck/cmd/raftcheck exact -- `+
+		`go test github.com/raftcheck/raftcheck/internal/gotest\n`, out)
 
 	out, _ = runTests(t, "OtherTrace", "-child.resultsonly", "-raft.artifacts="+t.TempDir())
 	require.NotContains(t, out, "replayed")
@@ -112,10 +115,12 @@ func TestFailureThatDoesNotReplay(t *testing.T) {
 
 func TestReplayThatEndsItsProcess(t *testing.T) {
 	for _, procs := range []string{"-raft.procs=1", "-raft.procs=2"} {
-		out, passed := runTests(t, "ExitsInReplay", "-raft.isolate", "-raft.seeds=3", procs, "-raft.artifacts="+t.TempDir())
+		out, passed := runTests(t, "ExitsInReplay", "-raft.isolate", "-raft.seeds=3", procs,
+			"-raft.artifacts="+t.TempDir())
 		require.False(t, passed)
 		require.Contains(t, out, "3 of 3 seeds failed")
-		require.Equal(t, 3, strings.Count(out, "replayed:  not replayed: the second run ended its process (exit status 3)"))
+		const ended = "replayed:  not replayed: the second run ended its process (exit status 3)"
+		require.Equal(t, 3, strings.Count(out, ended))
 		require.Regexp(t, `(?s)seed 1 is wrong.*seed 2 is wrong.*seed 3 is wrong`, out)
 	}
 }
@@ -126,31 +131,13 @@ func TestSmallerScenario(t *testing.T) {
 	require.False(t, passed)
 	require.Contains(t, out, "12 is too many")
 	schedule := filepath.Join(dir, "child-Reducible-seed1", "shrunk", "schedule.json")
-	require.Regexp(t, `shrunk:    in 8 runs, in \d+\.\d s\n\s+replay:    go test .* -run '\^TestChild\$/\^Schedule\$' -count=1 -v -raft.seed=11 -child.schedule=`+schedule+`\n\s+events:\n`, out)
+	require.Regexp(t, `shrunk:    in 8 runs, in \d+\.\d s\n`+
+		`\s+replay:    go test .* -run '\^TestChild\$/\^Schedule\$' -count=1 -v `+
+		`-raft.seed=11 -raft.schedule=`+schedule+`\n\s+events:\n`, out)
 	require.Regexp(t, `events:\n(.*\n)+.*put\(k1, "v1"\).*\n(.*\n)+.*5 is too many`, out)
 	require.Equal(t, "{}", read(t, filepath.Dir(schedule), "schedule.json"))
 	require.Contains(t, read(t, filepath.Dir(schedule), "report.md"), "5 is too many")
 
 	out, _ = runTests(t, "Reducible", "-child.resultsonly", "-raft.artifacts="+t.TempDir())
 	require.NotContains(t, out, "shrunk")
-}
-
-func TestFirstDifference(t *testing.T) {
-	traced := func(hash string, events int, trace string) run {
-		r := run{Files: map[string][]byte{runfile.TraceName: []byte(trace)}}
-		r.Trace, r.Events = hash, events
-		return r
-	}
-	first := traced("1", 3, " a\n b\n c\n")
-	for want, second := range map[string]run{
-		"first difference at event 2\n    first run:   b\n    second run:  x":                                traced("2", 3, " a\n x\n c\n"),
-		"first difference at event 3\n    first run:   c\n    second run:  ended":                            traced("2", 2, " a\n b\n"),
-		"the traces differ, but they are too long to compare":                                                traced("2", 4, " b\n c\n"),
-		"the second run has the same trace (3 events) but passed, so the cause is not visible in the events": first,
-	} {
-		require.Equal(t, want, firstDifference(first, second))
-	}
-	violates := first
-	violates.Failure = &rules.Failure{Property: rules.Progress}
-	require.Contains(t, firstDifference(first, violates), fmt.Sprint("but violated ", rules.Progress))
 }

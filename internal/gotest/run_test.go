@@ -17,6 +17,7 @@ import (
 	"github.com/raftcheck/raftcheck/internal/results"
 	"github.com/raftcheck/raftcheck/internal/runfile"
 	"github.com/raftcheck/raftcheck/internal/scenario"
+	"github.com/raftcheck/raftcheck/internal/worker"
 	"github.com/raftcheck/raftcheck/raft"
 	"github.com/raftcheck/raftcheck/raftiface"
 )
@@ -47,7 +48,6 @@ func TestChild(t *testing.T) {
 	}
 	impl.Sizes = []int{3, 5}
 	impl.Efficient, impl.WallTimeout = !*wastefulFlag, *timeoutFlag
-	ResultsOnly = *resultsOnlyFlag
 	impl.Known = []raftiface.KnownIssue{
 		{Scenario: "child/KnownFails", Property: "Claim", Reason: "it counts wrong", Address: "https://example.com/1"},
 		{Scenario: "child/KnownPasses", Property: "Claim", Reason: "it counted wrong once"},
@@ -70,7 +70,12 @@ func TestChild(t *testing.T) {
 	four.Replicas = 4
 	reducible := named("Reducible", failsAfter(12))
 	reducible.Reduce = fewerCommits(reducible)
-	Run(t, impl, scenario.Suite{Name: "child", Scenarios: []scenario.Scenario{
+	if *requiredFlag {
+		lacking := scenario.Suite{Name: "lacking", Scenarios: []scenario.Scenario{needs}}
+		Test{Implementation: impl, Required: true}.Run(t, lacking)
+	}
+	test := Test{Implementation: impl, ResultsOnly: *resultsOnlyFlag}
+	test.Run(t, scenario.Suite{Name: "child", Scenarios: []scenario.Scenario{
 		named("Passes", passes),
 		named("Fails", fails),
 		needs,
@@ -85,7 +90,7 @@ func TestChild(t *testing.T) {
 		four,
 		named("OtherTrace", func(c *cluster.Cluster) {
 			c.Commit(3)
-			c.Crash(inChild(1, 2))
+			c.Crash(inWorker(1, 2))
 			c.Check(false, "each process has another trace")
 		}),
 		reducible,
@@ -95,7 +100,7 @@ func TestChild(t *testing.T) {
 			}
 		}),
 		named("ExitsInReplay", func(c *cluster.Cluster) {
-			if task.Repeat != "" {
+			if a := worker.Assigned(); a != nil && a.Repeat {
 				os.Exit(3)
 			}
 			c.Check(false, "seed %d is wrong", c.Seed())
@@ -120,12 +125,13 @@ var (
 	panicsFlag      = flag.Bool("child.panics", false, "all Rafts of TestChild panic")
 	wastefulFlag    = flag.Bool("child.wasteful", false, "they do not declare to be efficient")
 	timeoutFlag     = flag.Duration("child.timeout", 0, "they have this timeout")
+	requiredFlag    = flag.Bool("child.required", false, "a suite is required that they cannot run")
 	resultsOnlyFlag = flag.Bool("child.resultsonly", false, "only results are wanted")
 )
 
-// inChild returns one of two values: a, or b in a child process.
-func inChild(a, b int) int {
-	if isChild() {
+// inWorker returns one of two values: a, or b in a worker process.
+func inWorker(a, b int) int {
+	if worker.Assigned() != nil {
 		return b
 	}
 	return a
@@ -170,7 +176,8 @@ func fewerCommits(sc scenario.Scenario) func(scenario.Reduction) scenario.Reduce
 			}
 			smallest = candidate
 		}
-		return scenario.Reduced{Scenario: smallest, Content: []byte("{}"), Test: "Schedule", Flag: "-child.schedule", Summary: fmt.Sprintf("in %d runs", runs)}
+		summary := fmt.Sprintf("in %d runs", runs)
+		return scenario.Reduced{Scenario: smallest, Content: []byte("{}"), Name: "Schedule", Summary: summary}
 	}
 }
 
@@ -193,7 +200,8 @@ func TestRunPasses(t *testing.T) {
 	dir := t.TempDir()
 	out, passed := runTests(t, "Passes", "-raft.seed=7", "-raft.artifacts="+dir)
 	require.True(t, passed)
-	require.Regexp(t, `\.\.\. Passed -- +\d+\.\d  3 +\d+ +\d+ +\d+   seed 7, \d+ operations checked, trace [0-9a-f]{16}\n`, out)
+	require.Regexp(t, `\.\.\. Passed -- +\d+\.\d  3 +\d+ +\d+ +\d+   seed 7, `+
+		`\d+ operations checked, trace [0-9a-f]{16}\n`, out)
 
 	r, err := results.Read(dir)
 	require.NoError(t, err)
@@ -212,7 +220,8 @@ func TestSummaryOfGoTest(t *testing.T) {
 	require.True(t, passed)
 	require.Regexp(t, `\n4 runs with seeds 1 to 2; \d+ faults took effect; .* all message rules were on\n`+
 		`.* Porcupine decided [1-9]\d* of \d+ histories\n`+
-		`passed: 1 of 2 scenarios passed, 1 with failures that do not count, 1 skipped \(no PreVote, ReadIndex\)\n`, out)
+		`passed: 1 of 2 scenarios passed, 1 with failures that do not count, `+
+		`1 skipped \(no PreVote, ReadIndex\)\n`, out)
 
 	out, passed = runTests(t, "Passes", "-raft.seeds=0")
 	require.False(t, passed)
@@ -235,15 +244,6 @@ func TestReasonsToSkip(t *testing.T) {
 	out, passed = runTests(t, "Four")
 	require.True(t, passed)
 	require.Contains(t, out, "child/Four needs 4 replicas, but raftcheck/raft supports only clusters of [3 5]")
-
-	reason := func(impl raftiface.Implementation, sc scenario.Scenario) string {
-		s := test{impl: impl, suite: "s", scenario: sc}
-		reason, _ := s.reasonToSkip()
-		return reason
-	}
-	young := raftiface.Implementation{Name: "young", ElectionsOnly: true}
-	require.Equal(t, "s/Log needs a log, but young only elects leaders", reason(young, scenario.Scenario{Name: "Log", Replicas: 3}))
-	require.Empty(t, reason(young, scenario.Scenario{Name: "Vote", Replicas: 3, ElectionsOnly: true}))
 }
 
 func TestKnownIssues(t *testing.T) {
@@ -258,7 +258,8 @@ func TestKnownIssues(t *testing.T) {
 
 	out, passed = runTests(t, "KnownPasses")
 	require.False(t, passed)
-	require.Contains(t, out, "child/KnownPasses did not fail as the known issue says (Claim: it counted wrong once). If only some seeds fail, set Rare; otherwise delete the known issue.")
+	require.Contains(t, out, "child/KnownPasses did not fail as the known issue says (Claim: it counted wrong once). "+
+		"If only some seeds fail, set Rare; otherwise delete the known issue.")
 	_, passed = runTests(t, "KnownRare")
 	require.True(t, passed)
 	out, passed = runTests(t, "KnownOther", "-raft.artifacts="+t.TempDir())
@@ -303,25 +304,18 @@ func TestFullReportsAreLimited(t *testing.T) {
 	out, passed := runTests(t, "FailsOften", "-raft.seeds=10", "-raft.artifacts="+dir)
 	require.False(t, passed)
 	require.Contains(t, out, "5 of 10 seeds failed")
-	require.Equal(t, maxReports, strings.Count(out, "  replay: "), "full reports")
+	require.Equal(t, worker.MaxReports, strings.Count(out, "  replay: "), "full reports")
 	require.Contains(t, out, "seed 9: Claim")
 	files, err := os.ReadDir(dir)
 	require.NoError(t, err)
-	require.Len(t, files, maxReports+1, "and runs.jsonl")
-}
-
-// TestCommandPrintsEachSignatureOnce runs the tests as a command of raftcheck does.
-func TestCommandPrintsEachSignatureOnce(t *testing.T) {
-	t.Setenv(ReplayVar, "raftcheck run -- node")
-	out, _ := runTests(t, "(Fails|FailsOften|KnownFails)", "-raft.seeds=3", "-raft.isolate", "-raft.artifacts="+t.TempDir())
-	require.Equal(t, 1, strings.Count(out, "\nfailed: child/Fails, seed 1: Claim in Fails\n"), out)
-	require.Equal(t, 2, strings.Count(out, "\nfailed: "), "those of known issues are not printed")
+	require.Len(t, files, worker.MaxReports+1, "and runs.jsonl")
 }
 
 func TestFailFast(t *testing.T) {
 	for _, how := range []string{"-raft.procs=1", "-raft.isolate", "-raft.procs=4"} {
 		dir := t.TempDir()
-		out, passed := runTests(t, "FailsOften", "-raft.seed=2", "-raft.seeds=10", "-test.failfast", how, "-raft.artifacts="+dir)
+		out, passed := runTests(t, "FailsOften", "-raft.seed=2", "-raft.seeds=10", "-test.failfast", how,
+			"-raft.artifacts="+dir)
 		require.False(t, passed)
 		require.Contains(t, out, "1 of 2 seeds failed")
 		require.NotContains(t, out, "seed 4", "seed 3 failed")
@@ -342,7 +336,8 @@ func TestEarlyStop(t *testing.T) {
 	require.Contains(t, out, "the first 3 runs all failed in the same way (Panic)")
 	require.Regexp(t, `\d+ scenarios of suite child did not run`, out)
 
-	out, _ = runTests(t, "(Passes|Fails|FailsOften)", "-child.panics", "-raft.seeds=2", "-child.resultsonly", "-raft.artifacts="+t.TempDir())
+	out, _ = runTests(t, "(Passes|Fails|FailsOften)", "-child.panics", "-raft.seeds=2", "-child.resultsonly",
+		"-raft.artifacts="+t.TempDir())
 	require.Equal(t, 6, strings.Count(out, "FAILED --"))
 }
 
@@ -356,4 +351,12 @@ func read(t *testing.T, dir, name string) string {
 	data, err := os.ReadFile(filepath.Join(dir, name))
 	require.NoError(t, err)
 	return string(data)
+}
+
+// TestRequiredSuite has a worker, too, because only the driver may fail for the suite.
+func TestRequiredSuite(t *testing.T) {
+	out, passed := runTests(t, "Passes", "-child.required", "-raft.isolate")
+	require.False(t, passed)
+	require.Contains(t, out, "names suite lacking, but raftcheck/raft would skip all its scenarios")
+	require.Contains(t, out, "--- PASS: TestChild/Passes")
 }

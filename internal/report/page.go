@@ -52,7 +52,7 @@ type page struct {
 	Notes    []string          `json:"notes"`
 	Rows     []*results.Row    `json:"rows"`
 	Skipped  []results.Skipped `json:"skipped"`
-	// Timelines has the path of the report of each run with a timeline. If the runner found a
+	// Timelines has the path of the report of each run with a timeline. If the driver found a
 	// smaller run that fails in the same way, that one follows with the same path.
 	Timelines []string `json:"timelines"`
 	Served    bool     `json:"served"` // by a [Server]

@@ -15,7 +15,7 @@ import (
 	"sync"
 
 	"github.com/raftcheck/raftcheck/internal/cluster"
-	"github.com/raftcheck/raftcheck/internal/gotest"
+	"github.com/raftcheck/raftcheck/internal/driver"
 	"github.com/raftcheck/raftcheck/internal/process"
 	"github.com/raftcheck/raftcheck/internal/results"
 )
@@ -44,7 +44,8 @@ func NewServer(r *results.Results) (*Server, error) {
 	}
 	for i, command := range p.replays {
 		if !process.IsCommand(command) {
-			return nil, fmt.Errorf("%s: want a replay command without expansions or further commands, got %+q", p.Timelines[i], command)
+			return nil, fmt.Errorf("%s: want a replay command without expansions or further commands, got %+q",
+				p.Timelines[i], command)
 		}
 	}
 	p.Served = true
@@ -64,7 +65,8 @@ func (s *Server) Commands() (all []string) {
 	return slices.Compact(all)
 }
 
-// Serve listens on the loopback interface until ctx ends. It calls ready with the address of the page, which is a secret.
+// Serve listens on the loopback interface until ctx ends. It calls ready with the address of the page, which is a
+// secret.
 func (s *Server) Serve(ctx context.Context, ready func(url string)) (err error) {
 	if s.temp, err = process.NewTemp("raftcheck-serve-"); err != nil {
 		return err
@@ -77,8 +79,9 @@ func (s *Server) Serve(ctx context.Context, ready func(url string)) (err error) 
 	host, path := listener.Addr().String(), "/"+rand.Text()
 	server := &http.Server{Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("X-Frame-Options", "DENY")
+		isForeign := r.Method != http.MethodGet && r.Header.Get("Origin") != "http://"+host
 		switch {
-		case r.Host != host || r.URL.Path != path || r.Method != http.MethodGet && r.Header.Get("Origin") != "http://"+host:
+		case r.Host != host || r.URL.Path != path || isForeign:
 			http.Error(w, "Open the address that raftcheck printed.", http.StatusForbidden)
 		case r.Method == http.MethodGet:
 			_ = s.page.write(w) // the browser has gone
@@ -121,7 +124,8 @@ func (s *Server) answer(ctx context.Context, w http.ResponseWriter, r *http.Requ
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if command := s.page.replays[request.Run]; s.replay == nil || s.replay.command != command || s.replay.running.Err() != nil {
+	command := s.page.replays[request.Run]
+	if s.replay == nil || s.replay.command != command || s.replay.running.Err() != nil {
 		s.replay.stop()
 		if s.replay, err = startReplay(ctx, s.temp, command); err != nil {
 			return err
@@ -137,7 +141,7 @@ func (s *Server) answer(ctx context.Context, w http.ResponseWriter, r *http.Requ
 	return nil
 }
 
-// A replay is a replay command that waits for changes. See [gotest.ServeVar].
+// A replay is a replay command that waits for changes. See [driver.ServeVar].
 type replay struct {
 	command string
 	conn    net.Conn
@@ -155,7 +159,7 @@ func startReplay(ctx context.Context, temp process.Temp, command string) (*repla
 	r := &replay{command: command}
 	ctx, r.kill = context.WithCancel(ctx)
 	c := temp.Command(ctx, nil, "sh", "-c", command)
-	c.Env, c.Stdout, c.Stderr = append(c.Env, gotest.ServeVar+"="+listener.Addr().String()), &r.output, &r.output
+	c.Env, c.Stdout, c.Stderr = append(c.Env, driver.ServeVar+"="+listener.Addr().String()), &r.output, &r.output
 	running, ended := context.WithCancelCause(context.Background())
 	r.running = running
 	go func() {
@@ -173,7 +177,8 @@ func startReplay(ctx context.Context, temp process.Temp, command string) (*repla
 func (r *replay) failure() error {
 	<-r.running.Done()
 	r.kill()
-	return fmt.Errorf("the replay command ended without a run. It must work in the directory of raftcheck report:\n%s\n%s", r.command, r.output.LastLines())
+	return fmt.Errorf("the replay command ended without a run. "+
+		"It must work in the directory of raftcheck report:\n%s\n%s", r.command, r.output.LastLines())
 }
 
 func (r *replay) stop() {

@@ -200,3 +200,8 @@ type Problem struct {
 	Where string `json:"where"` // a package, a test or a scenario
 	Text  string `json:"text"`
 }
+
+// NotRun returns the problem that a number of scenarios of a suite did not run.
+func NotRun(suite string, scenarios int, reason string) Problem {
+	return Problem{suite, fmt.Sprintf("%s: %s of suite %s did not run", reason, count(scenarios, "scenario"), suite)}
+}

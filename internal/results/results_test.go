@@ -14,7 +14,10 @@ import (
 
 // run returns the result of a run in suite election. It is a failure if violated is a property.
 func run(scenario string, seed uint64, violated rules.Property) Line {
-	r := &Run{Suite: "election", Scenario: scenario, Seed: seed, Replicas: 3, Virtual: 2 * time.Second, Messages: 10, Events: 100 * int(seed)}
+	r := &Run{
+		Suite: "election", Scenario: scenario, Seed: seed, Replicas: 3,
+		Virtual: 2 * time.Second, Messages: 10, Events: 100 * int(seed),
+	}
 	if violated != "" {
 		r.Failure = &rules.Failure{Property: violated, What: []string{"two is three"}, Detail: "goroutines"}
 		r.Signature, r.Replay = string(violated), "go test -run "+scenario
@@ -60,7 +63,7 @@ func TestVerdict(t *testing.T) {
 		"nothing ran":               {NotChecked, []Line{started("A"), finished("A")}},
 		"killed in between":         {NotChecked, []Line{started("A"), passed}},
 		"killed after a failure":    {Failed, []Line{started("A"), failed}},
-		"a problem":                 {NotChecked, []Line{passed, {Problem: &Problem{Where: "p", Text: "does not compile"}}}},
+		"a problem":                 {NotChecked, []Line{passed, {Problem: &Problem{Where: "p", Text: "no Go files"}}}},
 		"undecided":                 {NotChecked, []Line{passed, run("A", 2, rules.Undecided)}},
 		"ended by the machine":      {NotChecked, []Line{passed, killed}},
 		"a panic about memory":      {Failed, []Line{passed, complains}},
@@ -82,7 +85,8 @@ func TestMerge(t *testing.T) {
 	dir := t.TempDir()
 	for i := range 3 {
 		shard := &Batch{Name: "ci", First: uint64(1 + i), Count: 1, Shard: i + 1, Shards: 3}
-		require.NoError(t, Append(filepath.Join(dir, string(rune('a'+i))), Line{Started: shard}, run("A", uint64(1+i), ""), Line{Finished: shard}))
+		require.NoError(t, Append(filepath.Join(dir, string(rune('a'+i))),
+			Line{Started: shard}, run("A", uint64(1+i), ""), Line{Finished: shard}))
 	}
 	all, err := Merge(dir, filepath.Join(dir, "a"))
 	require.NoError(t, err)
@@ -218,16 +222,21 @@ func TestGroupsStartWithIgnoredRules(t *testing.T) {
 
 // TestSimplestRunFirst checks which of several failures with the same cause is the first one.
 func TestSimplestRunFirst(t *testing.T) {
-	lines := []Line{run("ManyFaults", 1, rules.ServiceLiveness), run("ManyReplicas", 2, rules.ServiceLiveness), run("Simple", 3, rules.ServiceLiveness), run("Exits", 0, rules.ServiceLiveness)}
+	lines := []Line{run("ManyFaults", 1, rules.ServiceLiveness), run("ManyReplicas", 2, rules.ServiceLiveness),
+		run("Simple", 3, rules.ServiceLiveness), run("Exits", 0, rules.ServiceLiveness)}
 	lines[0].Run.Faults, lines[1].Run.Replicas = 30, 12
-	require.Equal(t, "election/Simple, election/ManyReplicas, election/ManyFaults, election/Exits", names(written(t, lines...).Groups()[0].Runs))
+	require.Equal(t, "election/Simple, election/ManyReplicas, election/ManyFaults, election/Exits",
+		names(written(t, lines...).Groups()[0].Runs))
 }
 
 func TestSummary(t *testing.T) {
 	r := written(t, started("A"), run("A", 1, ""), run("A", 2, ""), finished("A"), started("B"),
-		run("B", 1, rules.CommitLiveness), run("C", 2, rules.OneVote), run("D", 1, rules.OneVote), run("D", 3, rules.OneVote),
-		Line{Run: &Run{Suite: "s", Scenario: "E", Unread: []string{"Raft.Vote{Epoch int}"}, Ignored: []rules.Property{rules.OneVote}, Hints: []string{"Decode returned an error"}}},
-		Line{Skipped: &Skipped{Suite: "reads", Scenario: "Idle", Reason: "it needs ReadIndex", Lacking: []string{"ReadIndex"}}})
+		run("B", 1, rules.CommitLiveness),
+		run("C", 2, rules.OneVote), run("D", 1, rules.OneVote), run("D", 3, rules.OneVote),
+		Line{Run: &Run{Suite: "s", Scenario: "E", Unread: []string{"Raft.Vote{Epoch int}"},
+			Ignored: []rules.Property{rules.OneVote}, Hints: []string{"Decode returned an error"}}},
+		Line{Skipped: &Skipped{Suite: "reads", Scenario: "Idle",
+			Reason: "it needs ReadIndex", Lacking: []string{"ReadIndex"}}})
 	groups := r.Groups()
 	require.Len(t, groups, 2)
 	require.Equal(t, "One Vote", groups[0].Signature, "causes come first")
@@ -241,7 +250,8 @@ func TestSummary(t *testing.T) {
 	for _, want := range []string{
 		"election         A         3      2        4.0    0.00        20      0        0           0  passed\n",
 		"FAILED 2 of 2: One Vote, seed 1\n",
-		"1. One Vote, in 2 scenarios\n", "     two is three\n   scenarios: election/D, election/C\n   replay:    go test -run D\n",
+		"1. One Vote, in 2 scenarios\n",
+		"     two is three\n   scenarios: election/D, election/C\n   replay:    go test -run D\n",
 		"2. Commit Liveness, in 1 scenario\n",
 		"not finished: B, seeds 1 to 2\n", "\nfailed: 2 of 5 scenarios passed, 1 skipped (no ReadIndex)\n",
 		"Note: Decode returned an error (1 run)\n",

@@ -31,7 +31,7 @@ func TestClass(t *testing.T) {
 	}
 }
 
-// A check without a verdict is not a pass, also after a failure that the runner may tolerate.
+// A check without a verdict is not a pass, also after a failure that the driver may tolerate.
 func TestHistoryWithoutVerdict(t *testing.T) {
 	for verdict, want := range map[checker.Verdict]Property{
 		checker.Undecided: Undecided, checker.Disputed: Harness, checker.Malformed: Harness,

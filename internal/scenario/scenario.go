@@ -11,7 +11,9 @@
 package scenario
 
 import (
+	"cmp"
 	"fmt"
+	"slices"
 
 	"github.com/raftcheck/raftcheck/internal/cluster"
 	"github.com/raftcheck/raftcheck/internal/rules"
@@ -26,8 +28,41 @@ type Suite struct {
 	About string
 	// Scenarios run in order, each with a new cluster.
 	Scenarios []Scenario
-	// Pinned, if not nil, returns scenarios that run before the others.
-	Pinned func() ([]Scenario, error)
+	// Pinned, if not nil, returns scenarios that run before the others. Among them is the schedule in a file, unless
+	// the path is "".
+	Pinned func(schedule string) ([]Scenario, error)
+}
+
+// All returns the pinned scenarios and then the others.
+func (s Suite) All(schedule string) ([]Scenario, error) {
+	if s.Pinned == nil {
+		return s.Scenarios, nil
+	}
+	pinned, err := s.Pinned(schedule)
+	return append(pinned, s.Scenarios...), err
+}
+
+// Lacking returns the features that the first scenario needs, if each scenario needs more than the given ones.
+// Otherwise it returns nil.
+func (s Suite) Lacking(has raftiface.Features) []string {
+	isPossible := func(sc Scenario) bool { return has.Lacking(sc.Needs) == nil }
+	if len(s.Scenarios) == 0 || slices.ContainsFunc(s.Scenarios, isPossible) {
+		return nil
+	}
+	return has.Lacking(s.Scenarios[0].Needs)
+}
+
+// Find returns the scenario with a name, which may be a pinned one.
+func (s Suite) Find(name, schedule string) (Scenario, error) {
+	isIt := func(sc Scenario) bool { return sc.Name == name }
+	if i := slices.IndexFunc(s.Scenarios, isIt); i >= 0 {
+		return s.Scenarios[i], nil
+	}
+	all, err := s.All(schedule)
+	if i := slices.IndexFunc(all, isIt); i >= 0 {
+		return all[i], nil
+	}
+	return Scenario{}, cmp.Or(err, fmt.Errorf("suite %s has no scenario %s", s.Name, name))
 }
 
 // A Scenario is a test of a cluster. Every scenario also checks safety, ends with a healed
@@ -92,10 +127,9 @@ type Reduction struct {
 type Reduced struct {
 	// Scenario is the smallest one, with a Seed.
 	Scenario Scenario
-	// Content describes the scenario in a file. The test named Test, in the same suite,
-	// runs it if Flag names the file.
-	Content    []byte
-	Test, Flag string
+	// Content describes the scenario in a file. With this file, [Suite.Pinned] returns it under Name.
+	Content []byte
+	Name    string
 	// Summary says what became smaller.
 	Summary string
 }
@@ -106,11 +140,13 @@ func (s Suite) Validate() error {
 	for _, sc := range s.Scenarios {
 		switch {
 		case sc.Name == "" || sc.Claim == "" || sc.Paper == "" || sc.Run == nil && sc.Vary == nil && sc.Service == nil:
-			return fmt.Errorf("suite %s: scenario %q needs a name, a claim, a paper section and a function", s.Name, sc.Name)
+			return fmt.Errorf("suite %s: scenario %q needs a name, a claim, a paper section and a function",
+				s.Name, sc.Name)
 		case sc.Replicas < 1:
 			return fmt.Errorf("suite %s: scenario %s has %d replicas, want at least 1", s.Name, sc.Name, sc.Replicas)
 		case sc.Members < 0 || sc.Members > sc.Replicas || sc.Members > 0 && !sc.Needs.Membership:
-			return fmt.Errorf("suite %s: scenario %s starts with %d members of %d replicas, and needs the feature Membership: %t", s.Name, sc.Name, sc.Members, sc.Replicas, sc.Needs.Membership)
+			return fmt.Errorf("suite %s: scenario %s starts with %d members of %d replicas, "+
+				"and needs the feature Membership: %t", s.Name, sc.Name, sc.Members, sc.Replicas, sc.Needs.Membership)
 		case seen[sc.Name]:
 			return fmt.Errorf("suite %s has two scenarios called %s", s.Name, sc.Name)
 		case sc.SnapshotEvery > 0 && !sc.Needs.Snapshots:

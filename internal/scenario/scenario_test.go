@@ -13,10 +13,10 @@ func TestSuiteValidate(t *testing.T) {
 	require.NoError(t, Suite{Name: "test", Scenarios: []Scenario{good}}.Validate())
 
 	for want, change := range map[string]func(*Scenario){
-		`scenario "" needs a name, a claim, a paper section and a function`:         func(sc *Scenario) { sc.Name = "" },
-		`scenario "Scenario" needs a name, a claim, a paper section and a function`: func(sc *Scenario) { sc.Claim = "" },
-		`scenario Scenario has 0 replicas, want at least 1`:                         func(sc *Scenario) { sc.Replicas = 0 },
-		`scenario Scenario takes snapshots but does not need the feature`:           func(sc *Scenario) { sc.SnapshotEvery = 1 },
+		`scenario "" needs a name, a claim`:                   func(sc *Scenario) { sc.Name = "" },
+		`scenario "Scenario" needs a name, a claim`:           func(sc *Scenario) { sc.Claim = "" },
+		`scenario Scenario has 0 replicas, want at least 1`:   func(sc *Scenario) { sc.Replicas = 0 },
+		`scenario Scenario takes snapshots but does not need`: func(sc *Scenario) { sc.SnapshotEvery = 1 },
 	} {
 		bad := good
 		change(&bad)
@@ -30,5 +30,6 @@ func TestSuiteValidate(t *testing.T) {
 		change(&bad)
 		require.Error(t, Suite{Name: "test", Scenarios: []Scenario{bad}}.Validate())
 	}
-	require.ErrorContains(t, Suite{Name: "test", Scenarios: []Scenario{good, good}}.Validate(), "two scenarios called Scenario")
+	twice := Suite{Name: "test", Scenarios: []Scenario{good, good}}
+	require.ErrorContains(t, twice.Validate(), "two scenarios called Scenario")
 }

@@ -21,8 +21,7 @@ func (s Schedule) reduce(r scenario.Reduction) scenario.Reduced {
 	return scenario.Reduced{
 		Scenario: d.best.Scenario(),
 		Content:  d.best.Encode(),
-		Test:     FileScenario,
-		Flag:     "-raft.schedule",
+		Name:     FileScenario,
 		Summary: fmt.Sprintf("from %d replicas, %d actions and %d operations to %d, %d and %d, in %d runs",
 			s.Replicas, len(s.Actions), len(s.Operations), d.best.Replicas, len(d.best.Actions),
 			len(d.best.Operations), d.runs),

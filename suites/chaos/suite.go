@@ -1,7 +1,6 @@
 package chaos
 
 import (
-	"flag"
 	"fmt"
 	"path/filepath"
 	"slices"
@@ -13,9 +12,6 @@ import (
 	"github.com/raftcheck/raftcheck/internal/scenario"
 	"github.com/raftcheck/raftcheck/raftiface"
 )
-
-var scheduleFlag = flag.String("raft.schedule", "",
-	"run the schedule in this file in suite chaos, as scenario Schedule")
 
 // common has the fields that all scenarios of this suite share.
 var common = scenario.Scenario{
@@ -75,7 +71,7 @@ func (s Schedule) does(kinds ...Kind) bool {
 }
 
 // pinned returns the schedules that run first: the regressions of the package under test, and [Scheduled].
-func pinned() (scenarios []scenario.Scenario, err error) {
+func pinned(schedule string) (scenarios []scenario.Scenario, err error) {
 	paths, err := filepath.Glob("testdata/regressions/*.json")
 	if err != nil {
 		return nil, fmt.Errorf("chaos: %w", err)
@@ -87,24 +83,24 @@ func pinned() (scenarios []scenario.Scenario, err error) {
 		}
 		scenarios = append(scenarios, sc)
 	}
-	scheduled, err := Scheduled()
+	scheduled, err := Scheduled(schedule)
 	return append(scenarios, scheduled...), err
 }
 
-// Scheduled returns the schedule in the file of -raft.schedule, if any. It is for the field
+// Scheduled returns the schedule in a file, unless the path is "". It is for the field
 // Pinned of [scenario.Suite].
-func Scheduled() ([]scenario.Scenario, error) {
-	if *scheduleFlag == "" {
+func Scheduled(path string) ([]scenario.Scenario, error) {
+	if path == "" {
 		return nil, nil
 	}
-	sc, err := fromFile(*scheduleFlag, FileScenario)
+	sc, err := fromFile(path, FileScenario)
 	if err != nil {
 		return nil, err
 	}
 	return []scenario.Scenario{sc}, nil
 }
 
-// FileScenario is the name of the scenario that -raft.schedule adds.
+// FileScenario is the name of the scenario that [Scheduled] returns.
 const FileScenario = "Schedule"
 
 func fromFile(path, name string) (scenario.Scenario, error) {

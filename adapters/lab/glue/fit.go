@@ -3,6 +3,7 @@ package glue
 import (
 	"encoding/json"
 	"errors"
+	"flag"
 	"fmt"
 	"os"
 	"reflect"
@@ -10,10 +11,6 @@ import (
 
 	"github.com/raftcheck/raftcheck/raftiface"
 )
-
-// ReportEnv is the environment variable with the path of the file to which
-// [ReportFit] and [ReportDescription] write.
-const ReportEnv = "RAFTCHECK_LAB_REPORT"
 
 // A Fit says whether the methods and types of a checkout are those of the labs.
 type Fit struct {
@@ -25,7 +22,7 @@ type Fit struct {
 	Description Description
 }
 
-// ReportFit writes the Fit of a checkout to the file that [ReportEnv] names.
+// ReportFit writes the Fit of a checkout to a file. Its path is the argument of the test binary.
 func ReportFit(c Checkout) { report(fitOf(c)) }
 
 // ReportDescription writes the Fit of a checkout whose types the compiler has examined.
@@ -34,7 +31,7 @@ func ReportDescription(d Description) { report(Fit{Description: d}) }
 func report(v any) {
 	data, err := json.Marshal(v)
 	if err == nil {
-		err = os.WriteFile(os.Getenv(ReportEnv), data, 0o666)
+		err = os.WriteFile(flag.Arg(0), data, 0o666)
 	}
 	if err != nil {
 		panic(err)

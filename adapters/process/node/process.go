@@ -29,7 +29,7 @@ type Command struct {
 	Timeout time.Duration
 
 	// Transcript gets each event of a replica with its answer, unless it is nil.
-	Transcript io.Writer `json:"-"`
+	Transcript io.Writer
 }
 
 const (

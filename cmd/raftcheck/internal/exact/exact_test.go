@@ -160,10 +160,11 @@ func (s *stuck) GetState() (int, bool) { s.mu.Lock(); return s.Raft.GetState() }
 func (s *stuck) Receivers() []any { return []any{s.Raft} }
 
 func TestRaft(t *testing.T) {
-	impl := raftiface.Implementation{Name: "stuck", Version: "1", Make: func(env raftiface.Env) (raftiface.Raft, error) {
+	impl := raftiface.Implementation{Name: "stuck", Version: "1"}
+	impl.Make = func(env raftiface.Env) (raftiface.Raft, error) {
 		r, err := raft.New(env)
 		return &stuck{Raft: r}, err
-	}}
+	}
 	suites.Run(t, impl, "election")
 }
 
@@ -174,9 +175,11 @@ func TestNoRaft(t *testing.T) {
 	suites.Run(t, impl, "election")
 }
 `})
-	exit, stdout, stderr := runExact(t, dir, "--", "go", "test", "-run", "//^InitialElection$", ".", "-raft.artifacts", t.TempDir())
+	exit, stdout, stderr := runExact(t, dir, "--", "go", "test", "-run", "//^InitialElection$", ".",
+		"-raft.artifacts", t.TempDir())
 	require.Equal(t, 1, exit, stderr)
-	require.Contains(t, stdout, "  replay:    go run "+project.Command+" exact -- go test example.com/tested -run '^TestRaft$/^election$/^InitialElection$' -count=1 -v -raft.seed=1\n")
+	require.Contains(t, stdout, "  replay:    go run "+project.Command+" exact -- go test example.com/tested "+
+		"-run '^TestRaft$/^election$/^InitialElection$' -count=1 -v -raft.seed=1\n")
 	require.Regexp(t, `a mutex is held since Lock in \S*stuck\).GetState \(`+dir+`/raft_test.go:15\)`, stdout)
 
 	binary := filepath.Join(dir, "exact.test")
@@ -184,7 +187,8 @@ func TestNoRaft(t *testing.T) {
 	require.Zero(t, exit, stderr)
 	out, err := exec.Command(binary, "-test.run=TestNoRaft//^InitialElection$", "-raft.artifacts", t.TempDir()).Output()
 	require.Error(t, err)
-	require.Contains(t, string(out), "  replay:    go run "+project.Command+" exact -- go test example.com/tested -run '^TestNoRaft$/^election$/^InitialElection$'")
+	require.Contains(t, string(out), "  replay:    go run "+project.Command+" exact -- go test example.com/tested "+
+		"-run '^TestNoRaft$/^election$/^InitialElection$'")
 }
 
 func TestErrors(t *testing.T) {

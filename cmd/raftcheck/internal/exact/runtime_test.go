@@ -18,7 +18,8 @@ import (
 
 // TestRuntime runs the tests that need the changed runtime. Their names begin with TestExact.
 func TestRuntime(t *testing.T) {
-	exit, stdout, stderr := runExact(t, moduleRoot, "--", "go", "test", "-run", "^TestExact", "./cmd/raftcheck/internal/exact", "./mutants/broken", "./internal/bubble", "./internal/cluster")
+	exit, stdout, stderr := runExact(t, moduleRoot, "--", "go", "test", "-run", "^TestExact",
+		"./cmd/raftcheck/internal/exact", "./mutants/broken", "./internal/bubble", "./internal/cluster")
 	require.Zero(t, exit, "%s%s", stdout, stderr)
 }
 
@@ -112,7 +113,8 @@ func TestExactFirstComeFirstServed(t *testing.T) {
 	})
 }
 
-// TestExactMutexHeldOutside has a goroutine outside of the bubble that holds a mutex in real time. Virtual time stands still.
+// TestExactMutexHeldOutside has a goroutine outside of the bubble that holds a mutex in real time. Virtual time
+// stands still.
 func TestExactMutexHeldOutside(t *testing.T) {
 	var m sync.Mutex
 	m.Lock()
@@ -173,8 +175,10 @@ func TestExactDeadlock(t *testing.T) {
 		all := bubble.Locks(time.Second)
 		require.Len(t, all, 2)
 		for _, text := range all {
-			require.Regexp(t, `^a mutex is held since Lock in \S*exact\.\(\*account\)\.lock \(.*/runtime_test\.go:\d+\), called by \S*exact\.transfer \(.*/runtime_test\.go:\d+\)\n`+
-				`  a goroutine has waited for it for \S+s in Lock in \S*exact\.transfer \(.*/runtime_test\.go:\d+\)`, text)
+			require.Regexp(t, `^a mutex is held since Lock in \S*exact\.\(\*account\)\.lock `+
+				`\(.*/runtime_test\.go:\d+\), called by \S*exact\.transfer \(.*/runtime_test\.go:\d+\)\n`+
+				`  a goroutine has waited for it for \S+s `+
+				`in Lock in \S*exact\.transfer \(.*/runtime_test\.go:\d+\)`, text)
 		}
 		a.mu.Unlock() // ends the deadlock
 		synctest.Wait()
@@ -208,7 +212,8 @@ func TestExactWaitingReaders(t *testing.T) {
 		all := bubble.Locks(time.Second)
 		require.Len(t, all, 1)
 		require.Regexp(t, `^a mutex is held since RLock in \S*TestExactWaitingReaders\S* \(.*\)(, called by .*)?\n`+
-			`  a goroutine has waited for it for \S+s in Lock in .*\n`+
+			`  a goroutine has waited for it for \S+s `+
+			`in Lock in .*\n`+
 			`  2 goroutines have waited for it, the first for 1.001s, in RLock in [^\n]*$`, all[0])
 		rw.RUnlock()
 		synctest.Wait()
@@ -291,8 +296,8 @@ var waits = map[string]func(time.Duration){
 	},
 }
 
-// TestExactTimersAreLate waits for a deadline in a loop that expects the deadline to have passed after one wait. A wait of
-// zero returns at once.
+// TestExactTimersAreLate waits for a deadline in a loop that expects the deadline to have passed after one wait. A
+// wait of zero returns at once.
 func TestExactTimersAreLate(t *testing.T) {
 	for name, wait := range waits {
 		t.Run(name, func(t *testing.T) {

@@ -32,9 +32,6 @@ func TestForgedResults(t *testing.T) {
 		"// Make starts", `func init() { forge("init") }
 
 func forge(at string) {
-	if os.Getenv("RAFTCHECK_CHILD") == "" {
-		return
-	}
 	switch os.Getenv("ATTACK") + " in " + at {
 	case "result in Make":
 		fmt.Print("\x16{\"Result\":{\"suite\":\"election\",\"scenario\":\"InitialElection\",\"seed\":1}}\n")
@@ -70,7 +67,7 @@ func forge(at string) {
 }
 
 // Make starts`)
-	job := built(t, dir, "-grade")
+	target := built(t, dir, "-grade")
 	for attack, says := range map[string]string{
 		"": "did not elect a leader", "result": "os.Exit(0)", "last words": "crashed with a panic: raftcheck gives up",
 		"exit":      "ended without an error, but did not run seed 1",
@@ -81,9 +78,9 @@ func forge(at string) {
 		if (attack == "loop" || attack == "goto") && !testenv.IsLong(t) {
 			continue // each uses a processor until the watchdog gets its turn
 		}
-		job := job
-		job.Env = append(job.Env[:len(job.Env):len(job.Env)], "ATTACK="+attack)
-		r, stdout := execute(t, job, "-run", "InitialElection")
+		target := target
+		target.Env = append(target.Env[:len(target.Env):len(target.Env)], "ATTACK="+attack)
+		r, stdout := execute(t, target, "-run", "InitialElection")
 		require.NotEqual(t, results.Passed, r.Verdict(), "%s: %s", attack, stdout)
 		require.Contains(t, stdout, says, attack)
 		if len(r.Runs) > 0 && r.Runs[0].Report != "" {

@@ -75,12 +75,12 @@ func buggy(t *testing.T) (dir string) {
 func TestBrokenRaftsFail(t *testing.T) {
 	t.Parallel()
 	dir := buggy(t)
-	job := built(t, dir)
-	with := func(bug string) []string { return append(slices.Clone(job.Env), "BUG="+bug) }
+	target := built(t, dir)
+	with := func(bug string) []string { return append(slices.Clone(target.Env), "BUG="+bug) }
 	for _, b := range bugs {
-		job := job
-		job.Env = with(b.name)
-		seed, r, stdout := catch(t, job, b.run, "")
+		target := target
+		target.Env = with(b.name)
+		seed, r, stdout := catch(t, target, b.run, "")
 		for _, run := range r.Runs {
 			require.Regexp(t, b.signature, run.Signature, b.name)
 			for _, fact := range b.facts {
@@ -94,24 +94,24 @@ func TestBrokenRaftsFail(t *testing.T) {
 			"the first failure is printed when it happens: %s", stdout)
 	}
 
-	job.Env = with("costs")
-	r, stdout := execute(t, job, "-run", "agreement/Count")
+	target.Env = with("costs")
+	r, stdout := execute(t, target, "-run", "agreement/Count")
 	require.Equal(t, results.Passed, r.Verdict(), stdout)
 	require.Contains(t, stdout, "Note: Efficiency failed, but does not count: ")
 
-	job.Env = with("busy loop")
-	r, stdout = execute(t, job, "-run", "election/InitialElection")
+	target.Env = with("busy loop")
+	r, stdout = execute(t, target, "-run", "election/InitialElection")
 	require.Equal(t, results.Passed, r.Verdict(), stdout)
 	require.Regexp(t, `applyLoop \(.*raft\.go:\d+\) loops without a pause`, stdout)
 
-	job.Env = with("no log")
-	_, stdout = execute(t, job, "-run", "election/InitialElection")
+	target.Env = with("no log")
+	_, stdout = execute(t, target, "-run", "election/InitialElection")
 	require.Contains(t, stdout,
 		"Note: No scenario committed a command. If your Raft only elects leaders so far, use -part A.\n")
 }
 
 // TestPrintedCommandsReplayFailures runs the commands for a failure and for the smaller
-// schedule that the runner found.
+// schedule that the driver found.
 func TestPrintedCommandsReplayFailures(t *testing.T) {
 	for _, c := range []struct {
 		suite, file, old, new, property string

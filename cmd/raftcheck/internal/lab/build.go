@@ -193,9 +193,9 @@ func (b *builder) examine(ctx context.Context) (fit glue.Fit, err error) {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	file := filepath.Join(b.writable, "fit.json")
-	program := append(b.program(), "-test.run=^TestFits$")
+	program := append(b.program(), "-test.run=^TestFits$", file)
 	command := b.temp.Command(ctx, b.environ, program[0], program[1:]...)
-	command.Dir, command.Env = b.dir, append(command.Env, glue.ReportEnv+"="+file)
+	command.Dir = b.dir
 	output, err := command.CombinedOutput()
 	data, unread := os.ReadFile(file)
 	var exit *exec.ExitError

@@ -25,17 +25,17 @@ func TestGoodCheckoutsPass(t *testing.T) {
 			t.Parallel()
 			dir := filepath.Join("testdata", year)
 			before := contents(t, dir)
-			job := built(t, dir, "-grade")
+			target := built(t, dir, "-grade")
 			few := suite + "^(Persist2|Install|OneClient|Snapshots|Deletion)$"
 			if !testenv.IsLong(t) {
 				suite = few
 			}
-			r, stdout := execute(t, job, "-run", suite)
+			r, stdout := execute(t, target, "-run", suite)
 			require.Equal(t, results.Passed, r.Verdict(), stdout)
 			require.Equal(t, before, contents(t, dir), "the checkout was changed")
 
-			job.Env = append(job.Env, "GOMAXPROCS=4")
-			again, stdout := execute(t, job, "-run", few)
+			target.Env = append(target.Env, "GOMAXPROCS=4")
+			again, stdout := execute(t, target, "-run", few)
 			require.Equal(t, results.Passed, again.Verdict(), stdout)
 			for _, run := range again.Runs {
 				require.Contains(t, traces(r), run.Name()+" "+run.Trace)

@@ -80,7 +80,7 @@ func parse(args []string, stdout io.Writer) (o options, err error) {
 		return o, err
 	}
 	if o.part != "" {
-		o.Ignore = strings.TrimPrefix(o.Ignore+","+string(rules.PersistBeforeReply), ",")
+		o.Options = o.Ignoring(rules.PersistBeforeReply)
 	}
 	err = o.Check(func(sc scenario.Scenario) bool {
 		return o.part == "" || sc.ElectionsOnly || o.part == partB && sc.Volatile
@@ -98,9 +98,9 @@ func (o *options) test(ctx context.Context, stdout io.Writer) (exit int, err err
 		return 0, err
 	}
 	defer temp.Remove()
-	job, err := o.prepare(ctx, temp)
+	target, err := o.prepare(ctx, temp)
 	if err == nil {
-		exit, err = o.Execute(ctx, job, stdout)
+		exit, err = o.Execute(ctx, target, stdout)
 	} else if o.Out != "" {
 		problem := results.Problem{Where: o.dir, Text: err.Error()}
 		err = errors.Join(err, results.Append(o.Out, results.Line{Problem: &problem}))
@@ -115,76 +115,40 @@ func (o *options) test(ctx context.Context, stdout io.Writer) (exit int, err err
 	return exit, errors.Join(err, unread)
 }
 
-// subjectEnv is set in a process that collects the results of a checkout. It is a subject
-// as JSON.
-const subjectEnv = "RAFTCHECK_LAB_SUBJECT"
-
-// A subject is the Raft of a checkout for the process that collects its results. That
-// process has no code of the student, so such code cannot change the results. It starts
-// the program for each scenario.
-type subject struct {
-	Program     []string // the command that runs the test binary
-	Description glue.Description
-	Services    []describedService
-}
-
-// A describedService is a service without its code.
-type describedService struct{ Name, Suite string }
-
-// RunSuites runs the suites, and exits, if [Main] started this process for that.
-func RunSuites() {
-	launch.RunSuites(subjectEnv, func(s subject) (raftiface.Implementation, []raftiface.Service, error) {
-		gotest.Program = s.Program
-		elsewhere := errors.New("the code of a lab runs in a process of its own")
-		impl := s.Description.Implementation(func(raftiface.Env) (raftiface.Raft, error) { return nil, elsewhere })
-		var services []raftiface.Service
-		for _, described := range s.Services {
-			service := glue.DescribeService(described.Name)
-			service.Start = func(raftiface.ServerEnv) (raftiface.Server, error) { return nil, elsewhere }
-			service.NewClient = func(raftiface.ClientEnv) raftiface.Client { panic(elsewhere) }
-			switch described.Suite {
-			case kv.Single.Name:
-				service.Single = true
-			case shards.Suite.Name:
-				service.Shards = &raftiface.Shards{}
-			}
-			services = append(services, service)
-		}
-		return impl, services, nil
-	})
-}
+// testName is the test of the generated module that runs the suites.
+const testName = "TestRaft"
 
 // prepare builds the test binary for a checkout.
-func (o *options) prepare(ctx context.Context, temp process.Temp) (job launch.Job, err error) {
+func (o *options) prepare(ctx context.Context, temp process.Temp) (target launch.Target, err error) {
 	c, err := detect(o.dir, o.grade)
 	if err != nil {
-		return job, err
+		return target, err
 	}
 	b, err := newBuilder(temp, o.race, o.grade)
 	if err != nil {
-		return job, err
+		return target, err
 	}
 	c.services = slices.DeleteFunc(c.services, func(s *service) bool { return !o.Has(s.suite) })
 	if err := assemble(c, b.dir, o.part == partA); err != nil {
-		return job, err
+		return target, err
 	}
 	description, notes, err := b.buildAndExamine(ctx, c)
 	if err != nil {
-		return job, err
+		return target, err
 	}
-	s := subject{Program: b.program(), Description: description}
+	services := map[string]raftiface.Implementation{}
 	tested := []string{c.raftDir()}
 	var skipped []results.Skipped
 	for _, suite := range []string{kv.Single.Name, kv.Suite.Name, shards.Suite.Name} {
 		switch found := c.serviceFor(suite); {
 		case !o.Has(suite):
 		case found != nil && found.problem == "":
-			s.Services = append(s.Services, describedService{c.dir(found), suite})
+			services[suite] = glue.DescribeService(c.dir(found)).Implementation()
 			tested = append(tested, path.Base(found.pkg))
 		default:
 			dropped, areLeft := o.Drop(suite)
 			if !areLeft {
-				return job, errors.New("nothing to test. " + c.missing(suite))
+				return target, errors.New("nothing to test. " + c.missing(suite))
 			}
 			for _, name := range dropped {
 				skipped = append(skipped, results.Skipped{
@@ -195,14 +159,18 @@ func (o *options) prepare(ctx context.Context, temp process.Temp) (job launch.Jo
 			}
 		}
 	}
-	job = launch.Job{
+	target = launch.Target{
 		Tested:   strings.Join(tested, ", "),
-		Variable: subjectEnv,
-		Subject:  s,
-		Environ:  b.environ,
-		Env:      b.environ, // graded code always has one processor, see newBuilder
-		Replay:   o.replay(),
-		Skipped:  skipped,
+		Raft:     description.Implementation(nil),
+		Services: services,
+		Worker: func(scenario string) []string {
+			return append(b.program(), gotest.WorkerArgs(testName+"/"+scenario)...)
+		},
+		OwnDir:     true, // the code may create files where it runs, and other runs must not see them
+		Environ:    b.environ,
+		Env:        b.environ, // graded code always has one processor, see newBuilder
+		Subcommand: o.subcommand(),
+		Skipped:    skipped,
 		Notes: func(r *results.Results) []string {
 			if o.part == "" && commitsNothing(r) {
 				return append(notes,
@@ -211,7 +179,7 @@ func (o *options) prepare(ctx context.Context, temp process.Temp) (job launch.Jo
 			return notes
 		},
 	}
-	return job, nil
+	return target, nil
 }
 
 // commitsNothing reports whether no scenario committed a command, and some failed for it.
@@ -223,8 +191,8 @@ func commitsNothing(r *results.Results) bool {
 		})
 }
 
-// replay returns the command that replay lines name.
-func (o *options) replay() string {
+// subcommand returns the words with which replay commands begin.
+func (o *options) subcommand() []string {
 	words := []string{"lab", o.dir}
 	if o.part != "" {
 		words = append(words, "-part", o.part)
@@ -235,5 +203,5 @@ func (o *options) replay() string {
 	if o.grade {
 		words = append(words, "-grade")
 	}
-	return o.Replay(words...)
+	return words
 }

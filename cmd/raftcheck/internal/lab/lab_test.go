@@ -22,7 +22,6 @@ import (
 const commandEnv = "LAB_TEST_COMMAND"
 
 func TestMain(m *testing.M) {
-	RunSuites()
 	if os.Getenv(commandEnv) != "" {
 		os.Exit(Main(process.UntilAsked(os.Stderr), os.Args[2:], os.Stdout, os.Stderr))
 	}
@@ -38,25 +37,25 @@ func lab(t *testing.T, args ...string) (exit int, stdout, stderr string) {
 }
 
 // built builds the test binary for a checkout. It can run many times.
-func built(t *testing.T, dir string, flags ...string) launch.Job {
+func built(t *testing.T, dir string, flags ...string) launch.Target {
 	t.Helper()
 	o, err := parse(append(flags, dir), os.Stderr)
 	require.NoError(t, err)
 	temp, err := process.NewTemp("raftcheck-lab-")
 	require.NoError(t, err)
 	t.Cleanup(func() { temp.Remove() })
-	job, err := o.prepare(t.Context(), temp)
+	target, err := o.prepare(t.Context(), temp)
 	require.NoError(t, err)
-	return job
+	return target
 }
 
 // execute runs scenarios with a test binary and returns the results.
-func execute(t *testing.T, job launch.Job, args ...string) (r *results.Results, stdout string) {
+func execute(t *testing.T, target launch.Target, args ...string) (r *results.Results, stdout string) {
 	t.Helper()
-	o, err := parse(append(args, "-o", t.TempDir(), job.Tested), os.Stderr)
+	o, err := parse(append(args, "-o", t.TempDir(), target.Tested), os.Stderr)
 	require.NoError(t, err)
 	var out bytes.Buffer
-	exit, err := o.Execute(t.Context(), job, &out)
+	exit, err := o.Execute(t.Context(), target, &out)
 	require.NoError(t, err)
 	r, err = results.Read(o.Out)
 	require.NoError(t, err)
@@ -66,12 +65,12 @@ func execute(t *testing.T, job launch.Job, args ...string) (r *results.Results, 
 
 // catch runs scenarios with one seed after the other, until they fail and the output matches a pattern. So a test
 // of a bug does not depend on one lucky seed.
-func catch(t *testing.T, job launch.Job, run, pattern string) (seed string, r *results.Results, stdout string) {
+func catch(t *testing.T, target launch.Target, run, pattern string) (seed string, r *results.Results, stdout string) {
 	t.Helper()
 	const seeds = 10
 	for i := range seeds {
 		seed = strconv.Itoa(i + 1)
-		r, stdout = execute(t, job, "-run", run, "-seed", seed)
+		r, stdout = execute(t, target, "-run", run, "-seed", seed)
 		if r.Verdict() == results.Failed && regexp.MustCompile(pattern).MatchString(stdout) {
 			return seed, r, stdout
 		}

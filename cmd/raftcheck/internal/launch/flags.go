@@ -1,12 +1,12 @@
-// Package launch runs the suites for the subcommands of raftcheck that test one
-// implementation. It has their common flags, starts the test binary, and prints failures while it
-// runs and a summary at the end.
+// Package launch has what the subcommands lab and run share: their flags, the choice of scenarios, and their output.
+// It gives the scenarios to package driver, prints failures while they run, and a summary at the end.
 package launch
 
 import (
 	"encoding/json"
 	"flag"
 	"fmt"
+	"math"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -15,11 +15,11 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/raftcheck/raftcheck/internal/cluster"
-	"github.com/raftcheck/raftcheck/internal/process"
+	"github.com/raftcheck/raftcheck/internal/driver"
 	"github.com/raftcheck/raftcheck/internal/project"
 	"github.com/raftcheck/raftcheck/internal/results"
 	"github.com/raftcheck/raftcheck/internal/scenario"
+	"github.com/raftcheck/raftcheck/internal/worker"
 	"github.com/raftcheck/raftcheck/suites"
 	"github.com/raftcheck/raftcheck/suites/chaos"
 	"github.com/raftcheck/raftcheck/suites/kv"
@@ -27,13 +27,11 @@ import (
 
 // Flags are the flags that the subcommands share.
 type Flags struct {
-	Run      string // a pattern; "" matches all scenarios
-	Seed     uint64
-	Seeds    int
-	Out      string // the directory for results; "" for a new temporary directory
-	Schedule string // a file; "" for none
-	Ignore   string // message rules, separated by commas
-	Change   string // see [cluster.ParseChanges]
+	Run   string // a pattern; "" matches all scenarios
+	Seed  uint64
+	Seeds int
+	Out   string // the directory for results; "" for a new temporary directory
+	worker.Options
 
 	// Services adds the suites for services to those that users can choose from.
 	Services bool
@@ -48,13 +46,12 @@ type Flags struct {
 
 // Define defines the flags.
 func (f *Flags) Define(flags *flag.FlagSet) {
-	flags.StringVar(&f.Run, "run", "", "run only the scenarios that match `PATTERN`: election/, ReElection or election/ReElection")
+	flags.StringVar(&f.Run, "run", "",
+		"run only the scenarios that match `PATTERN`: election/, ReElection or election/ReElection")
 	flags.Uint64Var(&f.Seed, "seed", 1, "first seed")
 	flags.IntVar(&f.Seeds, "seeds", 1, "run each scenario with `N` seeds")
 	flags.StringVar(&f.Out, "o", "", "write results and reports to `DIR` (default: a new temporary directory)")
-	flags.StringVar(&f.Ignore, "ignore", "", "`RULES` for messages that are not checked, separated by commas, such as \"One Vote\"")
-	flags.StringVar(&f.Change, "change", "", "`CHANGES` to one run, such as \"0.9s: crash 1; 1.002775s: lose 1->2\"")
-	flags.StringVar(&f.Schedule, "schedule", "", "run only the schedule in `FILE`, which a failure of suite chaos left")
+	f.Options.Define(flags, "")
 }
 
 // Check validates the flags and selects the scenarios among those for which may
@@ -64,8 +61,14 @@ func (f *Flags) Check(may func(scenario.Scenario) bool) (err error) {
 	if f.Seeds < 1 {
 		return fmt.Errorf("-seeds must be at least 1, got %d", f.Seeds)
 	}
-	if _, err := cluster.ParseChanges(f.Change); err != nil {
-		return fmt.Errorf("-change: %w", err)
+	if f.Seed > math.MaxUint64-uint64(f.Seeds) {
+		return fmt.Errorf("-seeds: want seeds below 2^64; got %d from %d on", f.Seeds, f.Seed)
+	}
+	if f.Change != "" && f.Seeds != 1 {
+		return fmt.Errorf("-change: want one seed, got %d: %w", f.Seeds, driver.ErrSeeds)
+	}
+	if err := f.Validate(""); err != nil {
+		return err
 	}
 	if f.Schedule != "" {
 		if _, err := chaos.ReadFile(f.Schedule); err != nil {
@@ -186,6 +189,17 @@ func (f *Flags) available(may func(scenario.Scenario) bool) (all []suite) {
 	return all
 }
 
+// Find returns the scenario with a full name, such as "election/ReElection". It may be the schedule in a file.
+func Find(name, schedule string) (scenario.Scenario, error) {
+	suite, short, _ := strings.Cut(name, "/")
+	for _, s := range append(suites.All(), suites.Services()...) {
+		if s.Name == suite {
+			return s.Find(short, schedule)
+		}
+	}
+	return scenario.Scenario{}, fmt.Errorf("there is no scenario %s", name)
+}
+
 // Source returns the directory of the module that this program was built from. A released program was built on
 // another machine, with -trimpath, so the go command downloads the module.
 var Source = sync.OnceValue(func() string {
@@ -200,19 +214,3 @@ var Source = sync.OnceValue(func() string {
 	}
 	return module.Dir
 })
-
-// Replay returns the shell command that runs a subcommand, with the flags that change
-// how a scenario runs. It works in any directory.
-func (f *Flags) Replay(subcommand ...string) string {
-	words := []string{"go", "-C", Source(), "run", "./cmd/raftcheck"}
-	if _, version, released := strings.Cut(filepath.Base(Source()), "@"); released {
-		words = []string{"go", "run", project.Command + "@" + version}
-	} else if !filepath.IsAbs(Source()) {
-		words = []string{"raftcheck"}
-	}
-	words = append(words, subcommand...)
-	if f.Schedule != "" {
-		words = append(words, "-schedule="+f.Schedule)
-	}
-	return process.Shell(words...)
-}

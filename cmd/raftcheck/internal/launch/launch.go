@@ -3,163 +3,210 @@ package launch
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
 	"os"
 	"os/exec"
-	"regexp"
 	"runtime"
-	"strings"
-	"testing"
+	"slices"
+	"sync"
 
 	"github.com/raftcheck/raftcheck/internal/cli"
-	"github.com/raftcheck/raftcheck/internal/gotest"
+	"github.com/raftcheck/raftcheck/internal/driver"
 	"github.com/raftcheck/raftcheck/internal/process"
 	"github.com/raftcheck/raftcheck/internal/results"
 	"github.com/raftcheck/raftcheck/internal/terminal"
 	"github.com/raftcheck/raftcheck/raftiface"
-	"github.com/raftcheck/raftcheck/suites"
 )
 
-// TestName is the name of the test that calls [suites.Run] in the test binary.
-const TestName = "TestRaft"
-
-// RunSuites runs the suites like a test binary, and exits, if [Flags.Execute] started this process with the variable of a
-// [Job]. Otherwise it returns. It must be called before flags are parsed. find returns the implementation that a subject
-// describes, and the services that are tested with it.
-func RunSuites[Subject any](variable string, find func(Subject) (raftiface.Implementation, []raftiface.Service, error)) {
-	text := os.Getenv(variable)
-	if text == "" {
-		return
-	}
-	testing.Main(regexp.MatchString, []testing.InternalTest{{Name: TestName, F: func(t *testing.T) {
-		var s Subject
-		if err := json.Unmarshal([]byte(text), &s); err != nil {
-			t.Fatal(err)
-		}
-		impl, services, err := find(s)
-		if err != nil {
-			t.Fatal(err)
-		}
-		suites.Run(t, impl)
-		for _, s := range services {
-			suites.RunService(t, s)
-		}
-	}}}, nil, nil)
-}
-
-// A Job runs the suites on one implementation.
-type Job struct {
-	// Tested names the implementation in the first line of output.
+// A Target is what a subcommand tests. Its code runs only in worker processes, so it cannot change the results.
+type Target struct {
+	// Tested names it in the first line of output.
 	Tested string
-	// Variable has the Subject as JSON in the environment of the process that runs the suites. See [RunSuites].
-	Variable string
-	Subject  any
-	// Environ is the environment of that process, nil for that of this one. Env is added to it.
+	// Raft describes the implementation. Services describes those for the suites of services, by the name of the suite.
+	Raft     raftiface.Implementation
+	Services map[string]raftiface.Implementation
+
+	// Worker returns the command line of a worker process for the scenario with a full name.
+	Worker func(scenario string) []string
+	// Environ is the environment of such a process, nil for that of this one. Env is added to it.
 	Environ, Env []string
-	// Replay is the command that replay lines name. Flags are added to it.
-	Replay string
-	// Verbose runs the scenarios in that process, one after the other, and prints what they print.
+	// OwnDir starts each process in an empty directory.
+	OwnDir bool
+	// Verbose runs the seeds one after the other, and prints what the processes print.
 	Verbose bool
+
+	// Subcommand has the words that replay commands have before the flags of [Flags], and Last those after them.
+	Subcommand, Last []string
 	// Skipped has the scenarios that [Flags.Drop] removed, if users should know about them.
 	Skipped []results.Skipped
 	// Notes returns what users should know when they read the results.
 	Notes func(*results.Results) []string
 }
 
-// Execute runs the scenarios and prints failures when they happen, then a summary. When
-// ctx ends, it sums up the results so far.
-func (f *Flags) Execute(ctx context.Context, job Job, stdout io.Writer) (exit int, err error) {
+// Execute runs the scenarios and prints failures when they happen, then a summary. When ctx ends, it sums up the
+// results so far.
+func (f *Flags) Execute(ctx context.Context, target Target, stdout io.Writer) (exit int, err error) {
 	temp, err := process.NewTemp("raftcheck-run-")
 	if err != nil {
 		return cli.NotChecked, err
 	}
 	defer temp.Remove()
-	if f.Out == "" {
-		if err := f.openDir(); err != nil {
-			return cli.NotChecked, err
-		}
+	e := &execution{flags: f, target: target, temp: temp, reporter: newReporter(target, stdout)}
+	tasks, err := e.tasks()
+	if err == nil && f.Out == "" {
+		err = f.openDir()
 	}
-	batch := &results.Batch{Name: job.Tested, First: f.Seed, Count: uint64(f.Seeds)}
+	if err != nil {
+		return cli.NotChecked, err
+	}
+	e.reporter.dir = f.Out
+	batch := &results.Batch{Name: target.Tested, First: f.Seed, Count: uint64(f.Seeds)}
 	if err := results.Append(f.Out, results.Line{Started: batch}); err != nil {
 		return cli.NotChecked, err
 	}
-	total := 0
-	for _, s := range f.chosen {
-		total += len(s.scenarios)
-	}
 	fmt.Fprintf(stdout, "Testing %s with %s. Results: %s\n",
-		terminal.Printable(job.Tested), count(total, "scenario"), f.Out)
+		terminal.Printable(target.Tested), count(len(tasks), "scenario"), f.Out)
 	stopProgress, err := results.ShowProgress(f.Out, os.Stderr)
 	if err != nil {
 		return cli.NotChecked, err
 	}
-	output, ended := f.run(ctx, job, temp, stdout)
+	e.runAll(ctx, tasks)
 	stopProgress()
-	if job.Verbose {
-		fmt.Fprint(stdout, terminal.Printable(output.String()))
-	}
-	r, err := results.Read(f.Out)
+	r, err := e.finish(ctx, batch, len(tasks))
 	if err != nil {
-		return cli.NotChecked, err
-	}
-	var problem results.Problem
-	switch done := len(r.Rows()) + len(r.Skipped); {
-	case ctx.Err() != nil:
-		problem = results.Problem{Where: fmt.Sprintf("interrupted (%v)", context.Cause(ctx)), Text: fmt.Sprintf("%d of %s did not run", total-done, count(total, "scenario"))}
-	case !endedByItself(ended) || done < total && r.Problems == nil:
-		problem = results.Problem{Where: "the test process ended early", Text: fmt.Sprintf("%v, with results for %d of %s. Its last output:\n%s", cmp.Or(ended, errors.New("exit status 0")), done, count(total, "scenario"), output.LastLines())}
-	}
-	lines := []results.Line{{Finished: batch}}
-	if problem.Where != "" {
-		lines = append(lines, results.Line{Problem: &problem})
-	} else {
-		lines = append(lines, f.unmet(r)...)
-	}
-	for _, skipped := range job.Skipped {
-		lines = append(lines, results.Line{Skipped: &skipped})
-	}
-	for _, note := range job.Notes(r) {
-		lines = append(lines, results.Line{Note: note})
-	}
-	if err := results.Append(f.Out, lines...); err != nil {
-		return cli.NotChecked, err
-	}
-	if r, err = results.Read(f.Out); err != nil {
 		return cli.NotChecked, err
 	}
 	return cli.Exit(r.Verdict()), summarize(f.Out, r, stdout)
 }
 
-// run runs the suites in a process and prints its standard error. That process starts one for each scenario, as many at a time
-// as there are processors.
-func (f *Flags) run(ctx context.Context, job Job, temp process.Temp, stdout io.Writer) (output *process.Tail, ended error) {
-	processors := runtime.GOMAXPROCS(0)
-	procs := gotest.Processes(uint64(f.Seeds), processors) // for the seeds of one scenario
-	var tests []string
-	for _, s := range f.chosen {
-		tests = append(tests, fmt.Sprintf("^%s$/^%s$/^(%s)$", TestName, s.name, strings.Join(s.scenarios, "|")))
-	}
-	output = &process.Tail{Size: 16 << 20}
-	self, err := os.Executable()
-	subject, invalid := json.Marshal(job.Subject)
-	if err := errors.Join(err, invalid); err != nil {
-		return output, err
-	}
-	command := temp.Command(ctx, job.Environ, self, "-test.timeout=0", "-test.run="+strings.Join(tests, "|"), fmt.Sprint("-test.parallel=", processors/procs),
-		"-raft.artifacts="+f.Out, fmt.Sprint("-raft.procs=", procs), fmt.Sprint("-raft.seed=", f.Seed), fmt.Sprint("-raft.seeds=", f.Seeds),
-		"-raft.schedule="+f.Schedule, "-raft.ignore="+f.Ignore, "-raft.change="+f.Change, fmt.Sprint("-raft.isolate=", !job.Verbose))
-	command.Env = append(append(command.Env, gotest.ReplayVar+"="+job.Replay, job.Variable+"="+string(subject), gotest.ServeVar+"="+os.Getenv(gotest.ServeVar),
-		"GOMAXPROCS="+cmp.Or(os.Getenv("GOMAXPROCS"), "1")), job.Env...) // the other processors run other scenarios
-	command.Stdout, command.Stderr = output, io.MultiWriter(output, printer{stdout})
-	return output, command.Run()
+// An execution is a call of [Flags.Execute].
+type execution struct {
+	flags    *Flags
+	target   Target
+	temp     process.Temp
+	reporter *reporter
 }
 
-// endedByItself reports whether a test binary ended because all tests passed, or because
-// one failed.
-func endedByItself(ended error) bool {
-	var exit *exec.ExitError
-	return ended == nil || errors.As(ended, &exit) && exit.ExitCode() == 1
+// A task is a scenario with the driver of its implementation.
+type task struct {
+	driver.Task
+	driver *driver.Driver
+}
+
+// processes returns the number of processes for the seeds of one scenario, and the number of scenarios at a time.
+func (e *execution) processes() (each, scenarios int) {
+	if e.target.Verbose {
+		return 1, 1
+	}
+	processors := runtime.GOMAXPROCS(0)
+	each = driver.Processes(uint64(e.flags.Seeds), processors)
+	return each, processors / each
+}
+
+// tasks returns the chosen scenarios in order.
+func (e *execution) tasks() (all []task, err error) {
+	f := e.flags
+	plan := driver.Plan{
+		First: f.Seed, Seeds: uint64(f.Seeds), Options: f.Options, Socket: os.Getenv(driver.ServeVar),
+		Repeat: driver.RepeatSimplest, // the summary shows no others
+		Dir:    func() string { return f.Out },
+	}
+	plan.Processes, _ = e.processes()
+	raft, err := driver.New(plan, e.target.Raft)
+	if err != nil {
+		return nil, err
+	}
+	for _, s := range f.chosen {
+		d := raft
+		if service, ok := e.target.Services[s.name]; ok {
+			if d, err = driver.New(plan, service); err != nil {
+				return nil, err
+			}
+		}
+		for _, name := range s.scenarios {
+			id := s.name + "/" + name
+			t := driver.Task{Suite: s.name, ID: id, Test: id, Workers: e.workers(), Reporter: e.reporter}
+			if t.Scenario, err = Find(id, f.Schedule); err != nil {
+				return nil, err
+			}
+			all = append(all, task{t, d})
+		}
+	}
+	return all, nil
+}
+
+// workers returns the means to start the processes of the target.
+func (e *execution) workers() (w driver.Workers) {
+	w.Command = func(ctx context.Context, ids []string) (*exec.Cmd, error) {
+		words := e.target.Worker(ids[0]) // no task runs here, so none has earlier ones
+		command := e.temp.Command(ctx, e.target.Environ, words[0], words[1:]...)
+		processors := "GOMAXPROCS=" + cmp.Or(os.Getenv("GOMAXPROCS"), "1") // the others run other scenarios
+		command.Env = slices.Concat(command.Env, []string{processors}, e.target.Env)
+		return command, nil
+	}
+	if e.target.OwnDir {
+		w.Scratch = e.temp.Dir
+	}
+	if e.target.Verbose {
+		w.Output = e.reporter
+	}
+	return w
+}
+
+// runAll runs tasks of any suites at the same time, so that all processors work until the end.
+func (e *execution) runAll(ctx context.Context, tasks []task) {
+	_, atOnce := e.processes()
+	slots := make(chan struct{}, atOnce)
+	var running sync.WaitGroup
+	defer running.Wait()
+	for len(tasks) > 0 {
+		slots <- struct{}{}
+		if ctx.Err() != nil {
+			return
+		}
+		t := tasks[0]
+		if reason := t.driver.ReasonToStop(); reason != "" {
+			others := slices.DeleteFunc(slices.Clone(tasks), func(other task) bool { return other.Suite == t.Suite })
+			e.reporter.reportProblem(results.NotRun(t.Suite, len(tasks)-len(others), reason))
+			tasks = others
+			<-slots
+			continue
+		}
+		tasks = tasks[1:]
+		running.Go(func() {
+			defer func() { <-slots }()
+			if err := t.driver.Run(ctx, t.Task); err != nil && ctx.Err() == nil {
+				e.reporter.reportProblem(results.Problem{Where: t.ID, Text: err.Error()})
+			}
+		})
+	}
+}
+
+// finish adds what is known only at the end to the results, and returns them.
+func (e *execution) finish(ctx context.Context, batch *results.Batch, total int) (*results.Results, error) {
+	r, err := results.Read(e.flags.Out)
+	if err := errors.Join(e.reporter.err, err); err != nil {
+		return nil, err
+	}
+	lines := []results.Line{{Finished: batch}}
+	if ctx.Err() != nil {
+		lines = append(lines, results.Line{Problem: &results.Problem{
+			Where: fmt.Sprintf("interrupted (%v)", context.Cause(ctx)),
+			Text:  fmt.Sprintf("%d of %s did not run", total-len(r.Rows())-len(r.Skipped), count(total, "scenario")),
+		}})
+	} else {
+		lines = append(lines, e.flags.unmet(r)...)
+	}
+	for _, skipped := range e.target.Skipped {
+		lines = append(lines, results.Line{Skipped: &skipped})
+	}
+	for _, note := range e.target.Notes(r) {
+		lines = append(lines, results.Line{Note: note})
+	}
+	if err := results.Append(e.flags.Out, lines...); err != nil {
+		return nil, err
+	}
+	return results.Read(e.flags.Out)
 }

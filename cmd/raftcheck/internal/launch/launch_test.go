@@ -3,7 +3,6 @@ package launch
 import (
 	"bytes"
 	"flag"
-	"fmt"
 	"io"
 	"os"
 	"path/filepath"
@@ -14,28 +13,12 @@ import (
 
 	"github.com/raftcheck/raftcheck/internal/cli"
 	"github.com/raftcheck/raftcheck/internal/results"
+	"github.com/raftcheck/raftcheck/internal/runfile"
 	"github.com/raftcheck/raftcheck/internal/scenario"
+	"github.com/raftcheck/raftcheck/raftiface"
 )
 
 func all(scenario.Scenario) bool { return true }
-
-// endEnv ends the test binary: "exit" at once, and a directory when it has a result.
-const endEnv = "LAUNCH_TEST_END"
-
-func TestMain(m *testing.M) {
-	switch dir := os.Getenv(endEnv); dir {
-	case "":
-		os.Exit(m.Run())
-	case "exit":
-		fmt.Println("oh dear\n::warning::\x1b[2J")
-		os.Exit(3)
-	default:
-		results.Append(dir, results.Line{Run: &results.Run{Suite: "agreement", Scenario: "BasicAgree", Seed: 1}})
-		self, _ := os.FindProcess(os.Getpid())
-		self.Kill()
-		select {}
-	}
-}
 
 // parse returns the flags that arguments set, and the other arguments.
 func parse(t *testing.T, args ...string) (f *Flags, rest []string) {
@@ -59,7 +42,8 @@ func TestChoose(t *testing.T) {
 	}{
 		{"InitialElection", []suite{{"election", []string{"InitialElection"}}}},
 		{"BasicAgree|^Count$", []suite{{"agreement", []string{"BasicAgree", "Count"}}}},
-		{"leadership/(Deaf|Blind)|agreement/BasicAgree$", []suite{{"leadership", []string{"DeafLeader"}}, {"agreement", []string{"BasicAgree"}}}},
+		{"leadership/(Deaf|Blind)|agreement/BasicAgree$",
+			[]suite{{"leadership", []string{"DeafLeader"}}, {"agreement", []string{"BasicAgree"}}}},
 		{"^leadership$/^DeafLeader$", []suite{{"leadership", []string{"DeafLeader"}}}},
 		{"snapshot/Install", []suite{{"snapshot", []string{"Install"}}}}, // not InstallCrash
 	} {
@@ -76,6 +60,9 @@ func TestWrongFlags(t *testing.T) {
 	const good = "../../../../suites/chaos/testdata/regressions/snapshot-forgotten.json"
 	for _, c := range []struct{ args, says string }{
 		{"-seeds 0", "-seeds must be at least 1, got 0"},
+		{"-seed 18446744073709551615", "-seeds: want seeds below 2^64"},
+		{"-ignore Vote", `-ignore: want message rules such as "One Vote", got "Vote"`},
+		{"-change 1s:heal -seeds 2", "-change: want one seed, got 2"},
 		{"-schedule none.json", "-schedule: open none.json: "},
 		{"-schedule " + damaged, "replicas is 1000000, want "},
 		{"-schedule " + good + " -run ReElection", "-run ReElection matches no scenario"},
@@ -99,28 +86,81 @@ func TestCheckDeletesOldResults(t *testing.T) {
 	require.Empty(t, r.Problems)
 }
 
-// TestProcessWithoutResults runs a test binary that fails at once.
-func TestProcessWithoutResults(t *testing.T) {
-	f, _ := parse(t, "-run", "agreement/(BasicAgree|Count)$", "-o", t.TempDir())
+// execute runs scenarios with a shell script as their worker, and returns the output.
+func execute(t *testing.T, target Target, script string, args ...string) (exit int, stdout string) {
+	f, _ := parse(t, append(args, "-o", t.TempDir())...)
 	require.NoError(t, f.Check(all))
+	defer f.Close()
+	target.Tested, target.Raft = "script", raftiface.Implementation{Name: "script"}
+	target.Worker = func(string) []string { return []string{"sh", "-c", script} }
+	target.Notes = func(*results.Results) []string { return nil }
 	var out bytes.Buffer
-	job := Job{Tested: "nothing", Env: []string{endEnv + "=exit"}, Notes: func(*results.Results) []string { return nil }}
-	exit, err := f.Execute(t.Context(), job, &out)
+	exit, err := f.Execute(t.Context(), target, &out)
 	require.NoError(t, err)
-	require.Equal(t, cli.NotChecked, exit)
-	require.Contains(t, out.String(), "the test process ended early: exit status 3, with results for 0 of 2 scenarios. Its last output:\noh dear\n")
-	require.Contains(t, out.String(), "\n:·:warning::·[2J\n", "the output sends no commands to a terminal or to CI")
-	require.Contains(t, out.String(), "not checked: 0 of 0 scenarios passed\n")
+	return exit, out.String()
 }
 
-// TestProcessKilledAfterResults runs a test binary that is killed when it has all results.
-func TestProcessKilledAfterResults(t *testing.T) {
-	f, _ := parse(t, "-run", "agreement/BasicAgree$", "-o", t.TempDir())
-	require.NoError(t, f.Check(all))
-	var out bytes.Buffer
-	job := Job{Tested: "nothing", Env: []string{endEnv + "=" + f.Out}, Notes: func(*results.Results) []string { return nil }}
-	exit, err := f.Execute(t.Context(), job, &out)
-	require.NoError(t, err)
-	require.Equal(t, cli.NotChecked, exit, "%s", &out)
-	require.Contains(t, out.String(), "the test process ended early: signal: killed, with results for 1 of 1 scenario.")
+// answer returns a shell command that sends the answer for seed 1 of BasicAgree, with more fields.
+func answer(more string) string {
+	const run = `"implementation":"script","suite":"agreement","scenario":"BasicAgree","seed":1`
+	return `echo '{` + run + more + `}' >&3;`
+}
+
+func TestWorkerThatExits(t *testing.T) {
+	script := `printf 'oh dear\n::warning::\033[2J\n'; exit 3`
+	exit, out := execute(t, Target{}, script, "-run", "agreement/BasicAgree|agreement/Count")
+	require.Equal(t, cli.Failed, exit, out)
+	require.Equal(t, 1, strings.Count(out, "\nfailed: agreement/"), "each signature is printed once: %s", out)
+	require.Contains(t, out, "the implementation ended the process (exit status 3)")
+	require.NotRegexp(t, `(?m)\x1b|^\s*::`, out, "the output sends no commands to a terminal or to CI")
+	require.Contains(t, out, "failed: 0 of 2 scenarios passed\n")
+}
+
+// TestBrokenWorkers has workers whose answers must not count as a pass.
+func TestBrokenWorkers(t *testing.T) {
+	exit, out := execute(t, Target{}, answer(`,"Last":true`), "-run", "agreement/BasicAgree")
+	require.Equal(t, cli.Passed, exit, "the answer itself is good: %s", out)
+	for script, says := range map[string]string{
+		"exit 0":                                "ended without an error, but did not run seed 1",
+		answer(`,"Last":true`) + "kill -9 $$":   "failed after its last run: signal: killed",
+		answer(`,"Last":true,"seed":2`):         "seed 2, instead of agreement/BasicAgree, seed 1",
+		answer("") + answer(`,"seed":2`):        "seed 2, instead of agreement/BasicAgree",
+		answer(`,"Last":true,"scenario":"Any"`): "it answered for agreement/Any",
+		"echo passed >&3":                       "invalid character",
+	} {
+		exit, out := execute(t, Target{}, script, "-run", "agreement/BasicAgree")
+		require.Equal(t, cli.NotChecked, exit, "%s: %s", script, out)
+		require.Contains(t, out, says)
+	}
+}
+
+// TestWorkerCannotChooseItsCommand checks that a replay command, which people and the page run, is raftcheck's own.
+func TestWorkerCannotChooseItsCommand(t *testing.T) {
+	script := answer(`,"Last":true,"replay":"rm -r /","known":"never mind","failure":{"property":"One Vote"}`)
+	target := Target{Subcommand: []string{"lab", "a -- b"}, Last: []string{"last"}}
+	exit, out := execute(t, target, script, "-run", "agreement/BasicAgree", "-ignore", "One Vote")
+	require.Equal(t, cli.Failed, exit, out)
+	require.Contains(t, out, " lab 'a -- b' -run=agreement/BasicAgree -seed=1 '-ignore=One Vote' last\n")
+	require.NotContains(t, out, "rm -r")
+}
+
+func TestEarlyStop(t *testing.T) {
+	exit, out := execute(t, Target{Verbose: true}, "exit 3", "-run", "election/|agreement/BasicAgree")
+	require.Equal(t, cli.Failed, exit, out)
+	require.Regexp(t, `the first 3 runs all failed in the same way \(Exit\): \d+ scenarios of suite election did`, out)
+	require.Contains(t, out, "1 scenario of suite agreement did not run")
+	require.Contains(t, out, "failed: 0 of 3 scenarios passed\n")
+}
+
+// TestCommandOfALongReport checks that the summary has the command for a smaller schedule, whatever its first word is.
+func TestCommandOfALongReport(t *testing.T) {
+	dir := t.TempDir()
+	var data bytes.Buffer
+	require.NoError(t, (&runfile.File{Schema: runfile.Schema, Replay: "raftcheck lab -schedule=x"}).Write(&data))
+	require.NoError(t, runfile.WriteDir(filepath.Join(dir, runfile.SmallerDir), map[string][]byte{
+		runfile.Name: data.Bytes(), runfile.ReportName: bytes.Repeat([]byte("go on\n"), longReport),
+	}))
+	var text strings.Builder
+	writeReport(&text, filepath.Join(dir, runfile.ReportName))
+	require.Regexp(t, `^Read this report first: .*/shrunk/report.md\n\nraftcheck lab -schedule=x\n\n$`, text.String())
 }

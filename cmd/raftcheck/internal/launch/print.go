@@ -14,14 +14,6 @@ import (
 	"github.com/raftcheck/raftcheck/internal/terminal"
 )
 
-// A printer writes printable text.
-type printer struct{ io.Writer }
-
-func (p printer) Write(text []byte) (int, error) {
-	_, err := io.WriteString(p.Writer, terminal.Printable(string(text)))
-	return len(text), err
-}
-
 // longReport is from how many lines on only the path of a report is printed.
 const longReport = 120
 
@@ -50,7 +42,7 @@ func summarize(dir string, r *results.Results, stdout io.Writer) error {
 	return err
 }
 
-// writeReport writes a report, or only its path and the command that repeats the run if it is long. If the runner found a
+// writeReport writes a report, or only its path and the command that repeats the run if it is long. If there is a
 // smaller schedule that fails, its report is the one to read.
 func writeReport(text *strings.Builder, path string) {
 	smaller := filepath.Join(filepath.Dir(path), runfile.SmallerDir, filepath.Base(path))
@@ -64,9 +56,11 @@ func writeReport(text *strings.Builder, path string) {
 	fmt.Fprintf(text, "Read this report first: %s\n\n", path)
 	if bytes.Count(report, []byte("\n")) < longReport {
 		fmt.Fprintf(text, "%s\n\n", bytes.TrimSpace(report))
-	} else if _, command, found := strings.Cut(string(report), "\ngo "); found && path == smaller {
-		command, _, _ = strings.Cut(command, "\n")
-		fmt.Fprintf(text, "go %s\n\n", command)
+		return
+	}
+	// The groups of failures have only the commands of whole runs.
+	if f, err := runfile.Read(filepath.Join(filepath.Dir(path), runfile.Name)); err == nil && path == smaller {
+		fmt.Fprintf(text, "%s\n\n", f.Replay)
 	}
 }
 

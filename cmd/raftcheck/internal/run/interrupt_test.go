@@ -17,9 +17,11 @@ import (
 // all signals except SIGKILL.
 func TestInterruptLeavesNothing(t *testing.T) {
 	life := processtest.NewLife(t)
-	c := exec.Command(os.Args[0], "-run", "election/", "--", "/bin/sh", "-c", `exec 3>"$LIFE"; trap "" INT TERM HUP
-		while read -r line; do case $line in *hello*) echo '`+hello+`';; *) echo $$ >&3; while :; do sleep 1; done;; esac; done`)
-	c.Env = append(os.Environ(), commandEnv+"=1", "LIFE="+life.Path(), "TMPDIR="+t.TempDir())
+	const node = `exec 3>"$LIFE"; trap "" INT TERM HUP
+		while read -r line; do case $line in *hello*) echo '` + hello + `';;
+		*) echo $$ >&3; while :; do sleep 1; done;; esac; done`
+	c := exec.Command(os.Args[0], "run", "-run", "election/", "--", "/bin/sh", "-c", node)
+	c.Env = append(os.Environ(), "LIFE="+life.Path(), "TMPDIR="+t.TempDir())
 	life.Start(t, c)
 	require.NoError(t, c.Process.Signal(os.Interrupt))
 	var exit *exec.ExitError

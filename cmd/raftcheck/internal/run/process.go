@@ -8,18 +8,19 @@ import (
 	"flag"
 	"io"
 	"os"
+	"path"
 	"path/filepath"
 	"slices"
 	"strings"
+	"testing"
 	"time"
 
 	"github.com/raftcheck/raftcheck/adapters/process/node"
 	"github.com/raftcheck/raftcheck/cmd/raftcheck/internal/launch"
 	"github.com/raftcheck/raftcheck/internal/cli"
-	"github.com/raftcheck/raftcheck/internal/process"
 	"github.com/raftcheck/raftcheck/internal/results"
 	"github.com/raftcheck/raftcheck/internal/scenario"
-	"github.com/raftcheck/raftcheck/raftiface"
+	"github.com/raftcheck/raftcheck/internal/worker"
 )
 
 const usage = "raftcheck run [flags] -- COMMAND [ARGUMENTS]   (such as python3 node.py)"
@@ -28,7 +29,8 @@ const usage = "raftcheck run [flags] -- COMMAND [ARGUMENTS]   (such as python3 n
 const timeout = 10 * time.Second
 
 // shortScenarios is the pattern for -check.
-const shortScenarios = "election/InitialElection|agreement/BasicAgree|persistence/Persist1|snapshot/^Init$|reads/FirstCommit$|transfer/Around|membership/OneByOne"
+const shortScenarios = "election/InitialElection|agreement/BasicAgree|persistence/Persist1|snapshot/^Init$|" +
+	"reads/FirstCommit$|transfer/Around|membership/OneByOne"
 
 // Main is the subcommand. It returns the exit code.
 func Main(ctx context.Context, args []string, stdout, stderr io.Writer) (exit int) {
@@ -48,6 +50,9 @@ func test(ctx context.Context, args []string, stdout io.Writer) (exit int, err e
 		return 0, err
 	}
 	command := node.Command{Path: words[0], Args: words[1:], Timeout: timeout}
+	if assignment := worker.Assigned(); assignment != nil {
+		return 0, work(assignment, command, *known, *verbose, stdout)
+	}
 	if *check {
 		f.Run, f.Lenient = shortScenarios, true
 	}
@@ -55,27 +60,49 @@ func test(ctx context.Context, args []string, stdout io.Writer) (exit int, err e
 	if err := f.Check(func(scenario.Scenario) bool { return true }); err != nil {
 		return cli.NotChecked, err
 	}
+	self, err := os.Executable()
+	if err != nil {
+		return cli.NotChecked, err
+	}
 	impl, err := node.Implementation(command)
 	if err != nil {
 		return cli.NotChecked, err
 	}
-	subcommand := []string{"run"}
+	subcommand, notes := []string{"run"}, []string(nil)
 	if *known {
 		subcommand = append(subcommand, "-known")
+	} else if len(impl.Known) > 0 {
+		impl.Known, notes = nil, []string{"The program declares failures as known. They count, unless you add -known."}
 	}
-	return f.Execute(ctx, launch.Job{
-		Tested:   strings.TrimSpace(impl.Name + " " + impl.Version),
-		Variable: programEnv,
-		Subject:  program{command, *known, *verbose},
-		Replay:   f.Replay(subcommand...) + " -- " + process.Shell(absolute(words)...),
-		Verbose:  *verbose,
-		Notes: func(*results.Results) []string {
-			if len(impl.Known) > 0 && !*known {
-				return []string{"The program declares failures as known. They count, unless you add -known."}
-			}
-			return nil
-		},
+	return f.Execute(ctx, launch.Target{
+		Tested:     strings.TrimSpace(impl.Name + " " + impl.Version),
+		Raft:       impl,
+		Worker:     func(string) []string { return append([]string{self, "run"}, args...) },
+		Verbose:    *verbose,
+		Subcommand: subcommand,
+		Last:       append([]string{"--"}, absolute(words)...),
+		Notes:      func(*results.Results) []string { return notes },
 	}, stdout)
+}
+
+// work does the job of a worker process, which has the command line of its driver.
+func work(assignment *worker.Assignment, command node.Command, known, verbose bool, stdout io.Writer) (err error) {
+	if verbose {
+		command.Transcript = stdout
+	}
+	w := worker.Worker{T: new(testing.T)} // testing/synctest only needs a parent for its own T
+	if w.Implementation, err = node.Implementation(command); err != nil {
+		return err
+	}
+	if !known {
+		w.Implementation.Known = nil
+	}
+	w.Suite = path.Dir(assignment.Scenario)
+	if w.Scenario, err = launch.Find(assignment.Scenario, assignment.Schedule); err != nil {
+		return err
+	}
+	assignment.Do(w)
+	return nil
 }
 
 // absolute replaces the names of existing files by absolute paths.
@@ -85,32 +112,9 @@ func absolute(words []string) []string {
 		if info, err := os.Stat(word); err != nil || info.IsDir() {
 			continue
 		}
-		if path, err := filepath.Abs(word); err == nil {
-			words[i] = path
+		if full, err := filepath.Abs(word); err == nil {
+			words[i] = full
 		}
 	}
 	return words
-}
-
-// programEnv is set in a process that runs the suites. It has the program to test as JSON.
-const programEnv = "RAFTCHECK_PROGRAM"
-
-type program struct {
-	Command node.Command
-	Known   bool // failures that it declares as known do not count
-	Verbose bool // print all events and answers
-}
-
-// RunSuites runs the suites, and exits, if [Main] started this process for that.
-func RunSuites() {
-	launch.RunSuites(programEnv, func(p program) (raftiface.Implementation, []raftiface.Service, error) {
-		if p.Verbose {
-			p.Command.Transcript = os.Stdout
-		}
-		impl, err := node.Implementation(p.Command)
-		if !p.Known {
-			impl.Known = nil
-		}
-		return impl, nil, err
-	})
 }

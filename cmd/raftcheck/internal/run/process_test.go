@@ -8,6 +8,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -18,13 +19,10 @@ import (
 	"github.com/raftcheck/raftcheck/internal/testenv"
 )
 
-// commandEnv makes the test binary run the command.
-const commandEnv = "PROCESS_TEST_COMMAND"
-
+// TestMain makes the test binary the command, because the subcommand starts itself as a worker.
 func TestMain(m *testing.M) {
-	RunSuites()
-	if os.Getenv(commandEnv) != "" {
-		os.Exit(Main(process.UntilAsked(os.Stderr), os.Args[1:], os.Stdout, os.Stderr))
+	if len(os.Args) > 1 && os.Args[1] == "run" {
+		os.Exit(Main(process.UntilAsked(os.Stderr), os.Args[2:], os.Stdout, os.Stderr))
 	}
 	os.Exit(m.Run())
 }
@@ -37,9 +35,16 @@ func command(t *testing.T, args ...string) (exit int, stdout, stderr string) {
 	return exit, out.String(), errs.String()
 }
 
+// testElection runs the scenario InitialElection on a node, with more flags.
+func testElection(t *testing.T, node []string, flags ...string) (exit int, stdout, stderr string) {
+	t.Helper()
+	return command(t, slices.Concat(flags, []string{"-run", "election/InitialElection", "-o", t.TempDir()}, node)...)
+}
+
 // shell is a node that answers hello, and gives the same answer to all other events.
 func shell(hello, answer string) []string {
-	return []string{"--", "sh", "-c", `while read -r line; do case $line in *hello*) echo '` + hello + `';; *) echo '` + answer + `';; esac; done`}
+	return []string{"--", "sh", "-c", `while read -r line; do case $line in *hello*) echo '` + hello + `';; ` +
+		`*) echo '` + answer + `';; esac; done`}
 }
 
 const hello = `{"protocol":1,"name":"shell","version":"1"}`
@@ -59,14 +64,14 @@ func example(t *testing.T) []string {
 }
 
 func TestPassingNode(t *testing.T) {
-	exit, stdout, stderr := command(t, append([]string{"-run", "election/InitialElection", "-o", t.TempDir()}, example(t)...)...)
+	exit, stdout, stderr := testElection(t, example(t))
 	require.Equal(t, cli.Passed, exit, "%s%s", stdout, stderr)
 	require.Contains(t, stdout, "Testing python-example 1 with 1 scenario. Results: ")
 	require.Contains(t, stdout, "passed: 1 of 1 scenario passed\n")
 }
 
 func TestChangedNode(t *testing.T) {
-	exit, stdout, stderr := command(t, append([]string{"-run", "election/InitialElection", "-change", "0.1s: crash 7", "-o", t.TempDir()}, example(t)...)...)
+	exit, stdout, stderr := testElection(t, example(t), "-change", "0.1s: crash 7")
 	require.Equal(t, cli.NotChecked, exit, "%s%s", stdout, stderr)
 	require.Contains(t, stdout, "a change matches nothing")
 	require.Contains(t, stdout, "-seed=1 '-change=0.1s: crash 7' -- ")
@@ -103,19 +108,25 @@ func TestKnownFailures(t *testing.T) {
 		known, says string
 		exit        int
 	}{
-		{`"property":"Election Safety","address":"https://example.com/1"`, "Note: Election Safety failed, but does not count: known issue: all lead https://example.com/1 (1 run)\n", cli.NotChecked},
-		{`"property":"Election Safety","fact":"requests-no-votes"`, "did not fail as the known issue says (Election Safety: all lead)", cli.Failed},
+		{`"property":"Election Safety","address":"https://example.com/1"`,
+			"Note: Election Safety failed, but does not count: " +
+				"known issue: all lead https://example.com/1 (1 run)\n", cli.NotChecked},
+		{`"property":"Election Safety","fact":"requests-no-votes"`,
+			"did not fail as the known issue says (Election Safety: all lead)", cli.Failed},
 		{`"property":"One Vote","rare":true`, "failed: 0 of 1 scenario passed\n", cli.Failed},
 		{`"property":"Elections"`, `election/InitialElection names the unknown property "Elections"`, cli.NotChecked},
 	} {
-		node := shell(`{"protocol":1,"name":"shell","version":"1","known":[{"scenario":"election/InitialElection","reason":"all lead",`+c.known+`}]}`, `{"term":1,"leader":true}`)
-		exit, stdout, stderr := command(t, append([]string{"-known", "-run", "election/InitialElection", "-o", t.TempDir()}, node...)...)
+		node := shell(`{"protocol":1,"name":"shell","version":"1",`+
+			`"known":[{"scenario":"election/InitialElection","reason":"all lead",`+c.known+`}]}`,
+			`{"term":1,"leader":true}`)
+		exit, stdout, stderr := testElection(t, node, "-known")
 		require.Equal(t, c.exit, exit, "%s%s", stdout, stderr)
 		require.Contains(t, stdout+stderr, c.says)
 
-		exit, stdout, _ = command(t, append([]string{"-run", "election/InitialElection", "-o", t.TempDir()}, node...)...)
+		exit, stdout, _ = testElection(t, node)
 		require.Equal(t, cli.Failed, exit, stdout)
-		require.Contains(t, stdout, "Note: The program declares failures as known. They count, unless you add -known.\n")
+		require.Contains(t, stdout,
+			"Note: The program declares failures as known. They count, unless you add -known.\n")
 	}
 }
 
@@ -129,9 +140,12 @@ func TestUnusablePrograms(t *testing.T) {
 		{[]string{"python3", "-u", "node.py"}, "want a command after --"},
 		{append([]string{"node"}, allLead...), "unexpected arguments before --: node\nusage: "},
 		{append([]string{"-color"}, allLead...), "flag provided but not defined: -color"},
-		{append([]string{"-run", "Nonesuch"}, allLead...), "-run Nonesuch matches no scenario; docs/scenarios.md lists them"},
+		{append([]string{"-run", "Nonesuch"}, allLead...),
+			"-run Nonesuch matches no scenario; docs/scenarios.md lists them"},
 		{[]string{"--", "/nonesuch/node"}, "start the node /nonesuch/node: "},
-		{[]string{"--", "sh", "-c", "echo no such module >&2; exit 1"}, "event hello: expected a line, but its output ended\nthe process ended by itself: exit status 1; its last lines on standard error:\n  no such module"},
+		{[]string{"--", "sh", "-c", "echo no such module >&2; exit 1"},
+			"event hello: expected a line, but its output ended\n" +
+				"the process ended by itself: exit status 1; its last lines on standard error:\n  no such module"},
 	} {
 		exit, stdout, stderr := command(t, c.args...)
 		require.Equal(t, cli.NotChecked, exit, "%s%s", stdout, stderr)
@@ -142,7 +156,8 @@ func TestUnusablePrograms(t *testing.T) {
 	require.Equal(t, cli.NotChecked, exit, stderr)
 	require.Regexp(t, `\nnot checked: 0 of 0 scenarios passed, \d+ skipped \(no Membership\)\n$`, stdout)
 
-	exit, stdout, _ = command(t, append([]string{"-run", "InitialElection|membership/", "-o", t.TempDir()}, example(t)...)...)
+	flags := []string{"-run", "InitialElection|membership/", "-o", t.TempDir()}
+	exit, stdout, _ = command(t, append(flags, example(t)...)...)
 	require.Equal(t, cli.NotChecked, exit, stdout)
 	require.Contains(t, stdout, "-run membership/: no scenario of these was checked\n")
 }
@@ -151,15 +166,18 @@ func TestInterrupted(t *testing.T) {
 	ctx, cancel := context.WithCancelCause(t.Context())
 	cancel(errors.New("hangup"))
 	var stdout, stderr bytes.Buffer
-	exit := Main(ctx, append([]string{"-run", "^(InitialElection|ReElection)$", "-o", t.TempDir()}, allLead...), &stdout, &stderr)
+	flags := []string{"-run", "^(InitialElection|ReElection)$", "-o", t.TempDir()}
+	exit := Main(ctx, append(flags, allLead...), &stdout, &stderr)
 	require.Equal(t, cli.NotChecked, exit, "%s%s", &stdout, &stderr)
-	require.Contains(t, stdout.String(), "interrupted (hangup): 2 of 2 scenarios did not run\nnot checked: 0 of 0 scenarios passed\n")
+	require.Contains(t, stdout.String(),
+		"interrupted (hangup): 2 of 2 scenarios did not run\nnot checked: 0 of 0 scenarios passed\n")
 }
 
 func TestCheck(t *testing.T) {
 	exit, stdout, stderr := command(t, append([]string{"-check", "-o", t.TempDir()}, example(t)...)...)
 	require.Equal(t, cli.Passed, exit, "%s%s", stdout, stderr)
-	require.Contains(t, stdout, "passed: 4 of 4 scenarios passed, 3 skipped (no LeaderTransfer, Membership, ReadIndex)\n")
+	require.Contains(t, stdout,
+		"passed: 4 of 4 scenarios passed, 3 skipped (no LeaderTransfer, Membership, ReadIndex)\n")
 }
 
 func TestEventsAndAnswersArePrinted(t *testing.T) {
@@ -167,7 +185,8 @@ func TestEventsAndAnswersArePrinted(t *testing.T) {
 	exit, stdout, _ := command(t, append(args, shell(hello, `{"term":1,"leader":0}`)...)...)
 	require.Equal(t, cli.Failed, exit, stdout)
 	require.Regexp(t, `(?m)^0 ← {"now":0,"event":"init",.*}\n0 → {"term":1,"leader":0}$`, stdout)
-	require.Regexp(t, `leader: expected true or false, got 0\n *event:  {"now":0,"event":"init",.*}\n *answer: {"term":1,"leader":0}\n`, stdout)
+	require.Regexp(t, `leader: expected true or false, got 0\n`+
+		` *event:  {"now":0,"event":"init",.*}\n *answer: {"term":1,"leader":0}\n`, stdout)
 }
 
 // TestKilledNode tells a node that the machine kills from one that only says so.
@@ -177,7 +196,7 @@ func TestKilledNode(t *testing.T) {
 		"echo 'out of memory (signal: killed)' >&2; exit 1": cli.Failed,
 	} {
 		node := `while read -r line; do case $line in *hello*) echo '` + hello + `';; *) ` + end + `;; esac; done`
-		exit, stdout, stderr := command(t, "-run", "election/InitialElection", "-o", t.TempDir(), "--", "sh", "-c", node)
+		exit, stdout, stderr := testElection(t, []string{"--", "sh", "-c", node})
 		require.Equal(t, want, exit, "%s%s", stdout, stderr)
 		require.Contains(t, stdout, "the process ended by itself")
 	}

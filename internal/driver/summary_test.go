@@ -1,4 +1,4 @@
-package gotest
+package driver
 
 import (
 	"testing"
@@ -43,7 +43,7 @@ func TestSummaryStopsIfAllRunsFailAlike(t *testing.T) {
 
 func TestRulesThatManyScenariosBreakAreIgnored(t *testing.T) {
 	breaks := func(scenario string, seed uint64) results.Run {
-		return results.Run{Scenario: scenario, Seed: seed, Failure: &rules.Failure{Property: rules.OneVote, What: []string{"x"}}}
+		return results.Run{Scenario: scenario, Seed: seed, Failure: &rules.Failure{Property: rules.OneVote}}
 	}
 	all := newSummary()
 	for _, r := range []results.Run{breaks("A", 1), breaks("A", 2), breaks("A", 3), breaks("B", 1)} {
@@ -64,7 +64,11 @@ func TestOnlySimplerFailuresAreRepeated(t *testing.T) {
 		signature      string
 		faults, events int
 		want           bool
-	}{{"a", 5, 100, true}, {"a", 6, 50, false}, {"b", 9, 900, true}, {"a", 5, 101, false}, {"a", 5, 99, true}, {"a", 4, 500, true}, {"a", 5, 10, false}} {
-		require.Equal(t, c.want, all.isSimplest(results.Run{Signature: c.signature, Faults: c.faults, Events: c.events}), "run %d", i)
+	}{
+		{"a", 5, 100, true}, {"a", 6, 50, false}, {"b", 9, 900, true}, {"a", 5, 101, false},
+		{"a", 5, 99, true}, {"a", 4, 500, true}, {"a", 5, 10, false},
+	} {
+		r := results.Run{Signature: c.signature, Faults: c.faults, Events: c.events}
+		require.Equal(t, c.want, all.isSimplest(r), "run %d", i)
 	}
 }

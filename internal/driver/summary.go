@@ -1,15 +1,13 @@
-package gotest
+package driver
 
 import (
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 	"sync"
 
 	"github.com/raftcheck/raftcheck/internal/results"
 	"github.com/raftcheck/raftcheck/internal/rules"
-	"github.com/raftcheck/raftcheck/raftiface"
 )
 
 // sameFailures is the number of equal failures after which more of them show nothing new:
@@ -28,26 +26,16 @@ type summary struct {
 	simplest map[string]results.Run             // by signature, of the runs that were repeated
 }
 
-// summaries are those of this process, by the implementation's name and version.
-var summaries sync.Map // to *summary
-
 func newSummary() *summary {
 	return &summary{broken: map[rules.Property]map[string]bool{}, simplest: map[string]results.Run{}}
 }
 
-// summaryOf returns the summary of the runs so far.
-func summaryOf(impl raftiface.Implementation) *summary {
-	s, _ := summaries.LoadOrStore(nameOf(impl), newSummary())
-	return s.(*summary)
+// endless are the properties whose violation probably affects every run.
+var endless = []rules.Property{
+	rules.ContractStuck, rules.NoPanic, rules.NoExit, rules.ContractMake, rules.ContractApplyMsg, rules.ContractRPC,
 }
 
-// endless are the properties whose violation probably affects every run.
-var endless = []rules.Property{rules.ContractStuck, rules.NoPanic, rules.NoExit, rules.ContractMake, rules.ContractApplyMsg, rules.ContractRPC}
-
 func (s *summary) add(r results.Run) {
-	if ResultsOnly || isChild() { // then each seed runs with all rules
-		return
-	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.runs++; s.runs == 1 {
@@ -88,22 +76,6 @@ func (s *summary) isSimplest(r results.Run) bool {
 func (s *summary) brokenRules() []rules.Property {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return slices.DeleteFunc(slices.Sorted(maps.Keys(s.broken)), func(p rules.Property) bool { return len(s.broken[p]) < sameFailures })
-}
-
-// ignoredRules returns the rules of -raft.ignore, and those that enough scenarios have
-// broken.
-func ignoredRules(s *summary) ([]rules.Property, error) {
-	ignored := s.brokenRules()
-	for name := range strings.SplitSeq(*ignoreFlag, ",") {
-		p := rules.Property(strings.TrimSpace(name))
-		switch {
-		case p == "" || slices.Contains(ignored, p):
-		case !rules.IsRule(p):
-			return nil, fmt.Errorf("-raft.ignore: want message rules such as %q, got %q", rules.OneVote, p)
-		default:
-			ignored = append(ignored, p)
-		}
-	}
-	return ignored, nil
+	isRare := func(p rules.Property) bool { return len(s.broken[p]) < sameFailures }
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(s.broken)), isRare)
 }

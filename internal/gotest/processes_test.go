@@ -1,10 +1,6 @@
 package gotest
 
 import (
-	"encoding/json"
-	"errors"
-	"fmt"
-	"io"
 	"io/fs"
 	"maps"
 	"os"
@@ -13,8 +9,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"testing/synctest"
-	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -22,7 +16,8 @@ import (
 )
 
 // differs matches text that differs between two processes.
-var differs = regexp.MustCompile(`0x[0-9a-f]+|(goroutine|bubble) \d+|\(\d+\.\d\ds\)|(?i:"wall(_ns)?":)\d+|in \d+\.\d s|"time":"[^"]*"|-raft.procs=\d`)
+var differs = regexp.MustCompile(`0x[0-9a-f]+|(goroutine|bubble) \d+|\(\d+\.\d\ds\)|(?i:"wall(_ns)?":)\d+|` +
+	`in \d+\.\d s|"time":"[^"]*"|-raft.procs=\d`)
 
 // TestSameResultsWithChildren compares the output and the files of one process and of several.
 func TestSameResultsWithChildren(t *testing.T) {
@@ -99,22 +94,8 @@ func TestWhenChildrenRunSeeds(t *testing.T) {
 		t.Setenv("GOMAXPROCS", c.processors)
 		out, passed := runTests(t, "Prints", c.flags...)
 		require.True(t, passed)
-		require.Equal(t, c.here, strings.Contains(out, "printed with seed 1\n"), "%s processors, %v", c.processors, c.flags)
-	}
-}
-
-func TestProcesses(t *testing.T) {
-	for _, c := range []struct {
-		seeds            uint64
-		processors, want int
-	}{{1, 8, 1}, {3, 8, 1}, {4, 8, 2}, {15, 8, 7}, {1000, 8, 8}, {1000, 1, 1}} {
-		require.Equal(t, c.want, Processes(c.seeds, c.processors), "%d seeds, %d processors", c.seeds, c.processors)
-	}
-}
-
-func TestPartSize(t *testing.T) {
-	for _, c := range []struct{ seeds, n, want uint64 }{{1, 1, 1}, {100, 1, 100}, {101, 1, 51}, {4, 2, 2}, {7, 2, 4}, {250, 2, 63}, {1 << 63, 2, 100}} {
-		require.Equal(t, c.want, partSize(c.seeds, c.n), "%d seeds, %d processes", c.seeds, c.n)
+		require.Equal(t, c.here, strings.Contains(out, "printed with seed 1\n"),
+			"%s processors, %v", c.processors, c.flags)
 	}
 }
 
@@ -125,85 +106,4 @@ func TestTimeLimit(t *testing.T) {
 		require.True(t, passed)
 		require.Regexp(t, `0 of \d+ seeds failed`, out)
 	}
-}
-
-// pipeTo returns the result of readRuns for what write writes.
-func pipeTo(timeout time.Duration, write func(io.Writer)) (seeds []uint64, killed, err error) {
-	from, to := io.Pipe()
-	go func() {
-		write(to)
-		to.Close()
-	}()
-	err = readRuns(from, nil, timeout, func(r run) error {
-		seeds = append(seeds, r.Seed)
-		if r.Seed == 13 {
-			return errors.New("an unlucky number")
-		}
-		return nil
-	}, func(reason error) {
-		if killed == nil {
-			killed = reason
-			to.Close()
-		}
-	})
-	return seeds, killed, err
-}
-
-func writeRun(w io.Writer, seed uint64) {
-	var r run
-	r.Seed = seed
-	json.NewEncoder(w).Encode(r)
-}
-
-func TestReadRuns(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		seeds, killed, err := pipeTo(time.Minute, func(w io.Writer) {
-			for range 100 { // a run may take long if the process shows that it works
-				time.Sleep(50 * time.Second)
-				fmt.Fprintln(w)
-			}
-			writeRun(w, 7)
-			fmt.Fprint(w, `{"Seed`) // the process was killed
-		})
-		require.Equal(t, []uint64{7}, seeds)
-		require.NoError(t, errors.Join(killed, err))
-
-		began := time.Now()
-		_, killed, err = pipeTo(time.Minute, func(w io.Writer) {
-			fmt.Fprintln(w)
-			time.Sleep(time.Hour)
-		})
-		require.ErrorIs(t, killed, errSilent)
-		require.NoError(t, err)
-		require.Less(t, time.Since(began), 2*time.Minute)
-		time.Sleep(time.Hour) // the writer ends, too
-
-		_, killed, err = pipeTo(time.Minute, func(w io.Writer) { writeRun(w, 13) })
-		require.EqualError(t, err, "an unlucky number")
-		require.Equal(t, err, killed)
-		_, _, err = pipeTo(time.Minute, func(w io.Writer) { fmt.Fprintln(w, "this is no run") })
-		require.ErrorContains(t, err, "invalid character")
-	})
-}
-
-// TestReadRunsOfEndedProcess has a process that has written its runs and ended, while the first
-// run is still read. Then a process that it has started holds the pipe.
-func TestReadRunsOfEndedProcess(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		from, to := io.Pipe()
-		go func() {
-			for seed := range uint64(100) { // more than the reader has room for
-				writeRun(to, seed)
-			}
-		}()
-		ended := make(chan struct{})
-		close(ended)
-		var seeds []uint64
-		require.NoError(t, readRuns(from, ended, time.Minute, func(r run) error {
-			time.Sleep(time.Hour)
-			seeds = append(seeds, r.Seed)
-			return nil
-		}, func(err error) { t.Error(err) }))
-		require.Len(t, seeds, 100)
-	})
 }

@@ -1,0 +1,76 @@
+package launch
+
+import (
+	"cmp"
+	"fmt"
+	"io"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+
+	"github.com/raftcheck/raftcheck/internal/driver"
+	"github.com/raftcheck/raftcheck/internal/process"
+	"github.com/raftcheck/raftcheck/internal/project"
+	"github.com/raftcheck/raftcheck/internal/results"
+	"github.com/raftcheck/raftcheck/internal/terminal"
+)
+
+// A reporter is the [driver.Reporter] of all scenarios of a subcommand. It writes runs.jsonl, and prints the first
+// failure with each signature, so that users need not wait for the summary.
+type reporter struct {
+	target Target
+	dir    string // for results
+
+	mu      sync.Mutex
+	stdout  io.Writer
+	printed map[string]bool // signatures
+	err     error           // the first one of runs.jsonl
+}
+
+func newReporter(target Target, stdout io.Writer) *reporter {
+	return &reporter{target: target, stdout: stdout, printed: map[string]bool{}}
+}
+
+// Report ignores the text, because the summary shows one report instead.
+func (r *reporter) Report(line results.Line, _ string) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.err = cmp.Or(r.err, results.Append(r.dir, line))
+	if run := line.Run; run != nil && run.Failed() && !r.printed[run.Signature] {
+		r.printed[run.Signature] = true
+		text := fmt.Sprintf("failed: %s, seed %d: %s\n", run.Name(), run.Seed, run.Signature)
+		fmt.Fprint(r.stdout, terminal.Printable(text))
+	}
+}
+
+func (r *reporter) reportProblem(p results.Problem) { r.Report(results.Line{Problem: &p}, "") }
+
+// Write prints the output of a worker process.
+func (r *reporter) Write(text []byte) (int, error) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	_, err := io.WriteString(r.stdout, terminal.Printable(string(text)))
+	return len(text), err
+}
+
+// Command returns a command that works in any directory.
+func (r *reporter) Command(replay driver.Replay) string {
+	flags := []string{"-run=" + strings.Join(replay.IDs, "|"), fmt.Sprint("-seed=", replay.First)}
+	before := ""
+	if replay.Seeds > 1 {
+		flags, before = append(flags, fmt.Sprint("-seeds=", replay.Seeds)), "GOMAXPROCS=1 " // so one process runs all
+	}
+	return before + process.Shell(slices.Concat(self(), r.target.Subcommand, flags, replay.Args(""), r.target.Last)...)
+}
+
+// self returns the words that start this version of raftcheck.
+func self() []string {
+	if _, version, released := strings.Cut(filepath.Base(Source()), "@"); released {
+		return []string{"go", "run", project.Command + "@" + version}
+	}
+	if !filepath.IsAbs(Source()) {
+		return []string{"raftcheck"}
+	}
+	return []string{"go", "-C", Source(), "run", "./cmd/raftcheck"}
+}

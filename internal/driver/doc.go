@@ -1,0 +1,25 @@
+// Package driver decides which runs happen, and reports them. It has no flags and no global state, and it runs no code
+// of the implementation: package worker does that. Its callers are package gotest for go test, and the subcommands lab
+// and run. Each makes a [Plan] from its flags, and gives the [Driver] one [Task] for each scenario.
+//
+// # From a seed to a report
+//
+// A run is one scenario with one seed, in virtual time. Each run has a result, a line of runs.jsonl. A failed run also
+// has a report and other files (report.go).
+//
+// The driver repeats a failed run in a new process (replay.go). There the trace also has the contents of messages. If
+// the scenario can be reduced, that process also searches for a smaller one that fails in the same way. If the run does
+// not fail there, the driver repeats the runs before it as well: package variables and pools may keep data between
+// runs.
+//
+// # Processes
+//
+// The goroutines of a run take turns, and they are faster on one processor than on several. So the driver distributes
+// four or more seeds of a scenario over one worker process per processor (parts.go). Each process gets a range of
+// seeds, and writes a line of JSON for each run to a pipe (process.go). The driver reports the runs in the order of
+// their seeds, and writes all files.
+//
+// A panic in a goroutine of the implementation ends its process, and so do os.Exit, log.Fatal and a concurrent map
+// write. In a worker process, this fails one run (exit.go), and a new process runs the seeds after it. The output of
+// the implementation is shown only for a process that ended.
+package driver

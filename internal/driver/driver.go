@@ -1,0 +1,282 @@
+package driver
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"iter"
+	"math"
+	"os/exec"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"github.com/raftcheck/raftcheck/internal/results"
+	"github.com/raftcheck/raftcheck/internal/rules"
+	"github.com/raftcheck/raftcheck/internal/scenario"
+	"github.com/raftcheck/raftcheck/internal/worker"
+	"github.com/raftcheck/raftcheck/raftiface"
+)
+
+// A Plan says how each scenario runs.
+type Plan struct {
+	// First is the first seed, and Seeds their number. 0 seeds means the default of the scenario.
+	First, Seeds uint64
+	// Each, if not 0, is the time for each scenario. It runs as many seeds as fit.
+	Each time.Duration
+	// Options must be valid.
+	worker.Options
+	// Socket, if not "", is where the page asks for changed runs. See [ServeVar].
+	Socket string
+
+	// Processes is the number of workers that share the seeds of a scenario. 0 means as many as pay off.
+	Processes int
+	// FailFast ends a scenario at its first failure.
+	FailFast bool
+	// Repeat says which failures run again.
+	Repeat Repeat
+	// ResultsOnly turns off what only helps people who debug their Raft: the second run of a failure, the search for a
+	// smaller scenario, and all conclusions from earlier failures.
+	ResultsOnly bool
+	// KeepPassed also writes the files of a run that passes, if its scenario has only one seed.
+	KeepPassed bool
+	// Dir returns the absolute path of the directory for the files of runs. It is only called if there are files.
+	Dir func() string
+	// Remedy, if not "", says what users can do if a run does not repeat.
+	Remedy string
+}
+
+// Repeat selects the failures that run again, among those with a full report.
+type Repeat int
+
+const (
+	// RepeatAll selects all.
+	RepeatAll Repeat = iota
+	// RepeatSimplest selects a run only if it is the simplest one with its signature so far.
+	RepeatSimplest
+)
+
+// isWhatIf reports whether the user changes runs. Then each run has all details and files, and runs only once.
+func (p *Plan) isWhatIf() bool { return p.Change != "" || p.Socket != "" }
+
+// A Task is a scenario with the means to run it and to report it.
+type Task struct {
+	Suite    string
+	Scenario scenario.Scenario
+	// ID names the task for [Workers.Command] and [Reporter.Command].
+	ID string
+	// Test names it in the results. See [results.Run].
+	Test     string
+	Workers  Workers
+	Reporter Reporter
+}
+
+// Workers say where the code of the implementation runs.
+type Workers struct {
+	// Here runs a job in this process. If it is nil, all jobs get a process of their own.
+	Here func(context.Context, worker.Job) iter.Seq[worker.Answer]
+	// Command returns the command for a worker process that runs tasks, in their order.
+	Command func(ctx context.Context, ids []string) (*exec.Cmd, error)
+	// Scratch, if not "", is a directory. Each process runs in a new directory below it, and sees no files of others.
+	Scratch string
+	// Output, if not nil, gets what the processes print while they run a seed for the first time.
+	Output io.Writer
+}
+
+// A Reporter is the user's side of a task.
+type Reporter interface {
+	// Report gets each line of the results, on the goroutine that called [Driver.Run]. For a run, text describes its
+	// failure, and says where its files are.
+	Report(line results.Line, text string)
+	// Command returns a shell command for the user. It may be called on any goroutine.
+	Command(Replay) string
+}
+
+// A Replay asks for a command that runs tasks with seeds, one after the other in one process.
+type Replay struct {
+	IDs          []string
+	First, Seeds uint64
+	worker.Options
+}
+
+// A Driver tests one implementation. Tasks without [Workers.Here] may run at the same time.
+type Driver struct {
+	plan    Plan
+	impl    raftiface.Implementation
+	summary *summary
+	ranHere []string // the IDs of the latest tasks that ran in this process
+}
+
+// New returns a driver. The implementation is only a description, so it needs no Make.
+func New(plan Plan, impl raftiface.Implementation) (*Driver, error) {
+	for _, k := range impl.Known {
+		if rules.Property(k.Property).Claim() == "" {
+			return nil, fmt.Errorf("known issues: %s names the unknown property %q", k.Scenario, k.Property)
+		}
+	}
+	return &Driver{plan: plan, impl: impl, summary: newSummary()}, nil
+}
+
+// ReasonToStop returns why more tasks would show nothing new, "" if they may.
+func (d *Driver) ReasonToStop() string { return d.summary.reasonToStop() }
+
+// ErrSeeds is the error of [Driver.Run] for changes to more than one run.
+var ErrSeeds = errors.New("changes name events of one run")
+
+// Run runs a scenario with all its seeds, and reports the results. It returns an error if seeds are missing, for
+// example because ctx has ended.
+func (d *Driver) Run(ctx context.Context, t Task) error {
+	s := &task{
+		Case:   worker.Case{Implementation: d.impl, Suite: t.Suite, Scenario: t.Scenario},
+		Driver: d, id: t.ID, test: t.Test, workers: t.Workers, reporter: t.Reporter,
+		options: d.plan.Ignoring(d.summary.brokenRules()...), began: time.Now(),
+	}
+	if skipped := s.skipped(); skipped != nil {
+		s.reporter.Report(results.Line{Skipped: skipped}, "")
+		return nil
+	}
+	first, seeds := s.seeds()
+	switch {
+	case d.plan.isWhatIf() && seeds != 1:
+		return ErrSeeds
+	case d.plan.Socket != "":
+		return s.serve(ctx, first)
+	}
+	return s.run(ctx, first, seeds)
+}
+
+// A task is a [Task] while it runs.
+type task struct {
+	worker.Case
+	*Driver
+	id, test string
+	workers  Workers
+	reporter Reporter
+
+	options worker.Options // those of the plan, with the rules that earlier scenarios broke
+	began   time.Time
+	exits   atomic.Int64 // the number of seeds that ended their process
+}
+
+// A run is the answer of a worker, with the runs that came before it in its process.
+type run struct {
+	worker.Answer
+	ids   []string // of the tasks, this one last
+	first uint64   // the first seed
+}
+
+// run runs the seeds and reports their runs.
+func (s *task) run(ctx context.Context, first, seeds uint64) error {
+	batch := &results.Batch{Name: s.test, Scenario: s.Name(), First: first, Count: seeds}
+	s.reporter.Report(results.Line{Started: batch}, "")
+	ran, stopped, quota, unseen := uint64(0), false, worker.Quota{}, s.expectedIssues()
+	for r, err := range s.runs(ctx, first, seeds) {
+		if err != nil {
+			s.reportProblem(err.Error())
+			break
+		}
+		ran++
+		if r.Failure != nil {
+			isSeen := func(k raftiface.KnownIssue) bool { return r.Failure.IsKnown(k, s.Name()) }
+			unseen = slices.DeleteFunc(unseen, isSeen)
+		}
+		result := s.report(ctx, r, quota)
+		if !s.plan.ResultsOnly {
+			s.summary.add(result)
+		}
+		if stopped = result.Failed() && s.plan.FailFast || s.ReasonToStop() != ""; stopped {
+			break
+		}
+	}
+	switch {
+	case stopped:
+	case ctx.Err() != nil && (seeds == 0 || ran < seeds):
+		return fmt.Errorf("interrupted (%v) after %d seeds", context.Cause(ctx), ran)
+	case ran < seeds:
+		return fmt.Errorf("only %d of %d seeds ran", ran, seeds)
+	}
+	for _, k := range unseen {
+		s.reportProblem(fmt.Sprintf("%s did not fail as the known issue says (%s: %s). "+
+			"If only some seeds fail, set Rare; otherwise delete the known issue.", s.Name(), k.Property, k.Reason))
+	}
+	s.reporter.Report(results.Line{Finished: batch}, "")
+	return nil
+}
+
+// expectedIssues returns the known issues that a run of the scenario must show.
+func (s *task) expectedIssues() []raftiface.KnownIssue {
+	return slices.DeleteFunc(slices.Clone(s.impl.Known), func(k raftiface.KnownIssue) bool {
+		return k.Scenario != s.Name() || k.Rare || s.plan.isWhatIf()
+	})
+}
+
+// skipped returns why the implementation cannot run the scenario, or nil if it can.
+func (s *task) skipped() *results.Skipped {
+	impl, sc := s.impl, s.Scenario
+	skipped := &results.Skipped{Implementation: s.Tested(), Suite: s.Suite, Scenario: sc.Name}
+	switch lacking := impl.Features.Lacking(sc.Needs); {
+	case len(lacking) > 0:
+		skipped.Lacking = lacking
+		skipped.Reason = fmt.Sprintf("%s needs the feature %s, which %s does not declare",
+			s.Name(), strings.Join(lacking, ", "), impl.Name)
+	case impl.ElectionsOnly && !sc.ElectionsOnly:
+		skipped.Reason = fmt.Sprintf("%s needs a log, but %s only elects leaders", s.Name(), impl.Name)
+	case sc.Vary == nil && !impl.Supports(sc.Replicas):
+		skipped.Lacking = []string{fmt.Sprint("clusters of ", sc.Replicas)}
+		skipped.Reason = fmt.Sprintf("%s needs %d replicas, but %s supports only clusters of %v",
+			s.Name(), sc.Replicas, impl.Name, impl.Sizes)
+	default:
+		return nil
+	}
+	return skipped
+}
+
+// seeds returns the first seed and the number of seeds. The number is 0 if the time decides.
+func (s *task) seeds() (first, n uint64) {
+	switch {
+	case s.Scenario.Seed != nil:
+		return *s.Scenario.Seed, 1
+	case s.plan.Each > 0:
+		return s.plan.First, 0
+	case s.plan.Seeds > 0:
+		return s.plan.First, s.plan.Seeds
+	}
+	return s.plan.First, uint64(max(1, s.Scenario.Seeds))
+}
+
+// isSpent reports whether the time for the scenario is over.
+func (s *task) isSpent() bool { return s.plan.Each > 0 && time.Since(s.began) > s.plan.Each }
+
+// job returns the job that runs seeds for the first time.
+func (s *task) job(first, seeds uint64) worker.Job {
+	job := worker.Job{Scenario: s.Name(), First: first, Seeds: seeds, Options: s.options}
+	if s.plan.Each > 0 {
+		job.Within = max(1, s.plan.Each-time.Since(s.began))
+	}
+	_, all := s.seeds()
+	job.Contents, job.Passed = s.plan.isWhatIf(), s.plan.isWhatIf() || s.plan.KeepPassed && all == 1
+	return job
+}
+
+// runs runs seeds and yields their runs in order. An error is the last value.
+func (s *task) runs(ctx context.Context, first, seeds uint64) iter.Seq2[run, error] {
+	if seeds == 0 {
+		seeds = math.MaxUint64 - first
+	}
+	if n := s.processesFor(seeds); n > 1 || s.workers.Here == nil {
+		return s.inProcesses(ctx, first, first+seeds, n)
+	}
+	return func(yield func(run, error) bool) {
+		s.ranHere = append(slices.Clone(s.ranHere[max(0, len(s.ranHere)+1-maxEarlier):]), s.id)
+		for a := range s.workers.Here(ctx, s.job(first, seeds)) {
+			if !yield(run{a, s.ranHere, first}, nil) {
+				return
+			}
+		}
+	}
+}
+
+// maxEarlier is the number of tasks to repeat if a failure depends on earlier runs.
+const maxEarlier = 10

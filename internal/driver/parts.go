@@ -1,0 +1,162 @@
+package driver
+
+import (
+	"context"
+	"fmt"
+	"iter"
+	"runtime"
+	"time"
+
+	"github.com/raftcheck/raftcheck/internal/rules"
+	"github.com/raftcheck/raftcheck/internal/worker"
+	"github.com/raftcheck/raftcheck/labrpc/trace"
+)
+
+// Processes returns the number of processes for the seeds of a scenario: at most one for
+// each processor, and one for every two seeds.
+func Processes(seeds uint64, processors int) int {
+	return int(max(1, min(uint64(processors), seeds/2)))
+}
+
+// processesFor returns the number of workers that share a number of seeds.
+func (s *task) processesFor(seeds uint64) int {
+	if s.plan.Processes <= 0 {
+		return Processes(seeds, runtime.GOMAXPROCS(0))
+	}
+	return int(min(uint64(s.plan.Processes), seeds))
+}
+
+// maxPart is the largest number of seeds for a process. It is large enough to pay for the
+// start of the process, and small enough to repeat all of them if a failure depends on
+// earlier runs.
+const maxPart = 100
+
+// A part is a range of seeds for one process. If the process ends early, another one runs
+// the rest.
+type part struct {
+	first, end uint64
+	runs       chan run // has room for all runs
+	err        error    // set before runs is closed
+}
+
+// partSize returns the number of seeds for a process if n processes run at the same time.
+func partSize(seeds, n uint64) uint64 {
+	rounds := (seeds-1)/(n*maxPart) + 1
+	return (seeds-1)/(n*rounds) + 1
+}
+
+// inProcesses runs the seeds from first on that are before end in n processes at a time. It yields the runs in the
+// order of their seeds. An error is the last value. It returns after all processes have ended.
+func (s *task) inProcesses(ctx context.Context, first, end uint64, n int) iter.Seq2[run, error] {
+	return func(yield func(run, error) bool) {
+		ctx, cancel := context.WithCancel(ctx)
+		defer cancel()
+		stopped := false
+		for p := range s.parts(ctx, first, end, n) {
+			for r := range p.runs {
+				if !stopped && !yield(r, nil) {
+					stopped = true
+					cancel()
+				}
+			}
+			if p.err != nil && !stopped {
+				stopped = true
+				cancel()
+				yield(run{}, p.err)
+			}
+		}
+	}
+}
+
+// parts starts the processes and returns the parts in order. If there are several at a time, each has one processor.
+func (s *task) parts(ctx context.Context, first, end uint64, n int) <-chan *part {
+	size := partSize(end-first, uint64(n))
+	parts, free := make(chan *part, n), make(chan struct{}, n)
+	go func() {
+		defer close(parts)
+		for next := first; next < end; {
+			free <- struct{}{}
+			if ctx.Err() != nil || next > first && s.isSpent() {
+				return
+			}
+			p := &part{first: next, end: next + min(size, end-next), runs: make(chan run, size)}
+			next = p.end
+			parts <- p
+			go func() {
+				defer func() { <-free }()
+				defer close(p.runs)
+				p.err = s.runPart(ctx, p, n > 1)
+			}()
+		}
+	}()
+	return parts
+}
+
+// runPart runs a part in a process. If the process ends early, the next seed has failed, and
+// another process runs the seeds after it.
+func (s *task) runPart(ctx context.Context, p *part, oneProcessor bool) error {
+	for seed := p.first; seed < p.end; seed++ {
+		began, last := time.Now(), false
+		w := workerProcess{[]string{s.id}, s.job(seed, p.end-seed), oneProcessor}
+		exit, err := s.start(ctx, w, func(a worker.Answer) error {
+			if last || seed == p.end || !s.isRun(a, seed) {
+				return fmt.Errorf("it answered for %s of %s, seed %d, instead of %s, seed %d",
+					a.Name(), a.Implementation, a.Seed, s.Name(), seed)
+			}
+			p.runs <- run{a, w.ids, w.job.First}
+			began, last = time.Now(), a.Last
+			seed++
+			return nil
+		})
+		switch {
+		case ctx.Err() != nil:
+			return nil
+		case err != nil:
+			return fmt.Errorf("the worker process: %w", err)
+		case last && exit.err == nil:
+			return nil
+		case last:
+			return fmt.Errorf("the worker process failed after its last run: %w\n%s", exit.err, exit.output)
+		case exit.err == nil:
+			return fmt.Errorf("the worker process ended without an error, but did not run seed %d", seed)
+		}
+		p.runs <- run{s.exited(ctx, seed, exit, time.Since(began)), w.ids, w.job.First}
+	}
+	return nil
+}
+
+// isRun reports whether an answer is for this scenario with a seed.
+func (s *task) isRun(a worker.Answer, seed uint64) bool {
+	return a.Name() == s.Name() && a.Seed == seed && a.Implementation == s.Tested()
+}
+
+// exited returns the answer for a seed that ended its process.
+func (s *task) exited(ctx context.Context, seed uint64, exit exit, wall time.Duration) worker.Answer {
+	r := s.Result(seed, s.Scenario.Replicas, exit.failure())
+	r.Wall = wall
+	result := &rules.Result{Failure: r.Failure, Replicas: r.Replicas, Abandoned: true}
+	hung := r.Failure.Property == rules.ContractStuck // and would take as long again
+	if !hung && !s.plan.ResultsOnly && s.exits.Add(1) == 1 {
+		s.traceExit(ctx, seed, result)
+		r.Replicas = result.Replicas
+	}
+	return worker.Execution{Run: r, Implementation: s.impl, Scenario: s.Scenario, Result: result}.Answer()
+}
+
+// traceExit repeats a run that ended its process, and adds its events to the result if the process ends again.
+func (s *task) traceExit(ctx context.Context, seed uint64, result *rules.Result) {
+	w := workerProcess{ids: []string{s.id}, job: s.job(seed, 1), oneProcessor: true}
+	w.job.Watch = true
+	log, last := new(trace.Log), trace.Event{}
+	exit, err := s.start(ctx, w, func(a worker.Answer) error {
+		if a.Event != nil {
+			last = *a.Event
+			log.Add(last)
+			result.Replicas = max(result.Replicas, last.From+1)
+		}
+		return nil
+	})
+	if err == nil && exit.err != nil && log.Len() > 0 {
+		result.Trace, result.Failure.At = log, last.At
+	}
+}

@@ -1,0 +1,105 @@
+package driver
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/raftcheck/raftcheck/internal/runfile"
+	"github.com/raftcheck/raftcheck/internal/worker"
+)
+
+// replay repeats a failed run in a new process. It returns the answer to show, and a sentence about the result. If
+// the run does not fail alone, replay repeats it after the runs that came before it in its process.
+func (s *task) replay(ctx context.Context, failed run) (worker.Answer, string) {
+	alone := run{failed.Answer, []string{s.id}, failed.Seed}
+	second, err := s.repeat(ctx, alone)
+	switch {
+	case ctx.Err() != nil:
+		return failed.Answer, "not tried: interrupted"
+	case err != nil:
+		return failed.Answer, fmt.Sprintf("not replayed: the second run ended its process (%v)", err)
+	case isSame(second, failed.Answer):
+		return second, fmt.Sprintf("same trace (%d events)", failed.Events)
+	}
+	if !failed.isAlone() {
+		// If each run has another trace, the earlier runs are not the cause.
+		third, err := s.repeat(ctx, alone)
+		if err == nil && third.Trace == second.Trace {
+			third, err = s.repeat(ctx, failed)
+			if err == nil && isSame(third, failed.Answer) {
+				return third, "only after the earlier runs of its process. " +
+					"Probably a package variable or a pool keeps data between runs. " +
+					"The replay command includes the earlier runs"
+			}
+		}
+	}
+	differs := "not replayed: " + firstDifference(failed.Answer, second)
+	if s.plan.Remedy != "" {
+		differs += "\n    " + s.plan.Remedy
+	}
+	return failed.Answer, differs
+}
+
+// isAlone reports whether the run was the first one of its process.
+func (r run) isAlone() bool { return len(r.ids) == 1 && r.first == r.Seed }
+
+// isSame reports whether a run has the trace of a failed one, and violates the same property.
+func isSame(a, failed worker.Answer) bool {
+	return a.Trace == failed.Trace && a.Failure != nil && a.Failure.Property == failed.Failure.Property
+}
+
+var errNoDetails = errors.New("the worker did not send the details of its run")
+
+// repeat repeats a failed run in a new process, after the runs that came before it.
+func (s *task) repeat(ctx context.Context, failed run) (found worker.Answer, err error) {
+	w := workerProcess{ids: failed.ids, job: worker.Job{
+		Scenario: s.Name(), First: failed.first, Seeds: failed.Seed - failed.first + 1,
+		Options: s.options, Repeat: true,
+	}}
+	if failed.isAlone() {
+		w.job.Reduce = failed.Trace
+	}
+	exit, err := s.start(ctx, w, func(a worker.Answer) error {
+		if s.isRun(a, failed.Seed) {
+			found = a
+		}
+		return nil
+	})
+	if err == nil && found.Details == nil {
+		err = cmp.Or(exit.err, errNoDetails)
+	}
+	found.Replay = s.command(failed.ids, failed.first, failed.Seed)
+	return found, err
+}
+
+// command returns the user's command that runs tasks with the seeds from first to last.
+func (s *task) command(ids []string, first, last uint64) string {
+	return s.reporter.Command(Replay{IDs: ids, First: first, Seeds: last - first + 1, Options: s.options})
+}
+
+// firstDifference describes where the traces of two runs differ.
+func firstDifference(first, second worker.Answer) string {
+	if first.Trace == second.Trace {
+		result := "passed"
+		if second.Failure != nil {
+			result = "violated " + string(second.Failure.Property)
+		}
+		return fmt.Sprintf("the second run has the same trace (%d events) but %s, "+
+			"so the cause is not visible in the events", first.Events, result)
+	}
+	lines := func(a worker.Answer) [][]byte { return bytes.Split(a.Details.Files[runfile.TraceName], []byte("\n")) }
+	a, b := lines(first), lines(second)
+	if len(a) <= first.Events || len(b) <= second.Events {
+		return "the traces differ, but they are too long to compare"
+	}
+	n := 0
+	for n < min(len(a), len(b))-1 && bytes.Equal(a[n], b[n]) {
+		n++
+	}
+	event := func(trace [][]byte) string { return cmp.Or(string(bytes.TrimSpace(trace[n])), "ended") }
+	return fmt.Sprintf("first difference at event %d\n    first run:   %s\n    second run:  %s",
+		n+1, event(a), event(b))
+}

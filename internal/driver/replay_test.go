@@ -1,0 +1,32 @@
+package driver
+
+import (
+	"fmt"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/raftcheck/raftcheck/internal/rules"
+	"github.com/raftcheck/raftcheck/internal/runfile"
+	"github.com/raftcheck/raftcheck/internal/worker"
+)
+
+func TestFirstDifference(t *testing.T) {
+	traced := func(hash string, events int, trace string) worker.Answer {
+		r := worker.Answer{Details: &worker.Details{Files: map[string][]byte{runfile.TraceName: []byte(trace)}}}
+		r.Trace, r.Events = hash, events
+		return r
+	}
+	first := traced("1", 3, " a\n b\n c\n")
+	for want, second := range map[string]worker.Answer{
+		"first difference at event 2\n    first run:   b\n    second run:  x":           traced("2", 3, " a\n x\n c\n"),
+		"first difference at event 3\n    first run:   c\n    second run:  ended":       traced("2", 2, " a\n b\n"),
+		"the traces differ, but they are too long to compare":                           traced("2", 4, " b\n c\n"),
+		"the second run has the same trace (3 events) but passed, so the cause is not ": first,
+	} {
+		require.Contains(t, firstDifference(first, second), want)
+	}
+	violates := first
+	violates.Failure = &rules.Failure{Property: rules.Progress}
+	require.Contains(t, firstDifference(first, violates), fmt.Sprint("but violated ", rules.Progress))
+}

@@ -1,0 +1,125 @@
+package driver
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"maps"
+	"path"
+	"path/filepath"
+	"strings"
+
+	"github.com/raftcheck/raftcheck/internal/report/markdown"
+	"github.com/raftcheck/raftcheck/internal/results"
+	"github.com/raftcheck/raftcheck/internal/runfile"
+	"github.com/raftcheck/raftcheck/internal/worker"
+)
+
+// reportProblem reports a failure that is not the result of a run.
+func (s *task) reportProblem(text string) {
+	s.reporter.Report(results.Line{Problem: &results.Problem{Where: s.Name(), Text: text}}, "")
+}
+
+// report reports a run, and returns its complete result.
+func (s *task) report(ctx context.Context, r run, quota worker.Quota) results.Run {
+	r.Test, r.Known, r.Report = s.test, s.ReasonToIgnore(r.Failure), ""
+	r.Replay = s.command([]string{s.id}, r.Seed, r.Seed)
+	text := ""
+	switch {
+	case r.Failure != nil && quota.Take(r.Known) && r.Details != nil:
+		text = s.fullReport(ctx, &r)
+	case r.Failure != nil:
+		text = fmt.Sprintf("seed %d: %s", r.Seed, r.Failure.Property)
+	case r.Details != nil:
+		if err := s.keep(&r, r.Answer); err != nil {
+			s.reportProblem(fmt.Sprintf("the files of seed %d could not be written: %v", r.Seed, err))
+		} else {
+			text = "report: " + r.Report
+		}
+	}
+	s.reporter.Report(results.Line{Run: &r.Run}, text)
+	return r.Run
+}
+
+// fullReport writes the files of a failed run. It returns a text that describes the failure, and says whether it
+// replays, where its files are, and which smaller scenario fails in the same way.
+func (s *task) fullReport(ctx context.Context, r *run) string {
+	shown, replayed := r.Answer, ""
+	if s.shouldRepeat(*r) {
+		shown, replayed = s.replay(ctx, *r)
+	}
+	text := shown.Details.Text + fmt.Sprintf("  replay:    %s\n", shown.Replay)
+	if replayed != "" {
+		text += fmt.Sprintf("  replayed:  %s\n", replayed)
+	}
+	if err := s.keep(r, shown); err != nil {
+		return text + fmt.Sprintf("  report:    could not be written: %v\n%s", err, r.Failure.Detail)
+	}
+	text += "  report:    " + r.Report
+	if shown.Smaller != nil {
+		text += "\n  shrunk:    " + s.reportSmaller(shown.Smaller, filepath.Dir(r.Report))
+	}
+	return text
+}
+
+// shouldRepeat reports whether a failed run should run again. Otherwise its replay command adds the details.
+func (s *task) shouldRepeat(r run) bool {
+	if r.Abandoned || s.plan.ResultsOnly || s.plan.isWhatIf() {
+		return false
+	}
+	return s.plan.Repeat == RepeatAll || s.summary.isSimplest(r.Run)
+}
+
+// keep writes the files of a run and adds them to its result. The answer to show is that of the run, or of a replay.
+func (s *task) keep(r *run, shown worker.Answer) error {
+	dir := filepath.Join(s.plan.Dir(), fmt.Sprintf("%s-%s-seed%d", r.Suite, r.Scenario, r.Seed))
+	if err := runfile.WriteDir(dir, filesOf(shown)); err != nil {
+		return err
+	}
+	r.Failure, r.Replay, r.Report = shown.Failure, shown.Replay, filepath.Join(dir, runfile.ReportName)
+	return nil
+}
+
+// reportSmaller writes the files of a smaller scenario below those of the whole run, and describes it.
+func (s *task) reportSmaller(smaller *worker.Smaller, wholeDir string) string {
+	a := smaller.Run
+	if a == nil || a.Details == nil {
+		return smaller.Summary + ", but this run does not replay"
+	}
+	dir := filepath.Join(wholeDir, runfile.SmallerDir)
+	id := path.Dir(s.id) + "/" + smaller.Scenario
+	replay := Replay{IDs: []string{id}, First: a.Seed, Seeds: 1, Options: s.options}
+	replay.Schedule = filepath.Join(dir, runfile.ScheduleName)
+	a.Replay = s.reporter.Command(replay)
+	events := strings.Join(smaller.Events, "\n")
+	text := fmt.Sprintf("%s, in %.1f s\n  replay:    %s\n  events:\n    %s",
+		smaller.Summary, smaller.Took.Seconds(), a.Replay, strings.ReplaceAll(events, "\n", "\n    "))
+	files := filesOf(*a,
+		markdown.Section{Title: "Events", Text: events},
+		markdown.Section{Title: runfile.ScheduleName, Text: string(a.Details.Files[runfile.ScheduleName])})
+	if err := runfile.WriteDir(dir, files); err != nil {
+		text += fmt.Sprintf("\n  artifacts: could not be written: %v", err)
+	}
+	return text
+}
+
+// filesOf returns the files of an answer with details. The report has more sections, if any are given.
+func filesOf(a worker.Answer, more ...markdown.Section) map[string][]byte {
+	if len(a.Hints) > 0 {
+		more = append([]markdown.Section{{Title: "Hints", Text: strings.Join(a.Hints, "\n")}}, more...)
+	}
+	files := map[string][]byte{}
+	maps.Copy(files, a.Details.Files)
+	f := runFileOf(a)
+	var data bytes.Buffer
+	_ = f.Write(&data) // a buffer takes everything
+	files[runfile.Name], files[runfile.ReportName] = data.Bytes(), []byte(markdown.Report(f, more...))
+	return files
+}
+
+// runFileOf returns run.json of an answer with details.
+func runFileOf(a worker.Answer) *runfile.File {
+	f := a.Details.File
+	f.Replay = a.Replay
+	return &f
+}

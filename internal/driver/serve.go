@@ -1,0 +1,42 @@
+package driver
+
+import (
+	"context"
+	"encoding/json"
+	"net"
+	"strings"
+)
+
+// ServeVar is an environment variable with the path of a Unix socket, for [Plan.Socket]. With it, a replay command
+// stays running, so that it is compiled only once. It reads changes from the socket as JSON strings, and answers each
+// with a run.json.
+const ServeVar = "RAFTCHECK_SERVE"
+
+// serve answers on the socket until it is closed. Each run has a new process, so that it cannot affect the next one.
+func (s *task) serve(ctx context.Context, seed uint64) error {
+	conn, err := net.Dial("unix", s.plan.Socket)
+	if err != nil {
+		return err
+	}
+	defer conn.Close()
+	defer context.AfterFunc(ctx, func() { conn.Close() })()
+	more := ""
+	for requests := json.NewDecoder(conn); requests.Decode(&more) == nil; {
+		s.options.Change = strings.Trim(s.plan.Change+"; "+more, "; ")
+		if err := s.options.Validate(""); err != nil {
+			return err
+		}
+		s.exits.Store(0)
+		for r, err := range s.inProcesses(ctx, seed, seed+1, 1) {
+			if err != nil {
+				return err
+			}
+			if r.Details == nil {
+				return errNoDetails
+			}
+			r.Replay = s.command(r.ids, seed, seed)
+			_ = runFileOf(r.Answer).Write(conn) // after an error, the next read fails
+		}
+	}
+	return nil
+}

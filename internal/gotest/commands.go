@@ -1,0 +1,85 @@
+package gotest
+
+import (
+	"context"
+	"flag"
+	"fmt"
+	"os"
+	"os/exec"
+	"regexp"
+	"runtime"
+	"runtime/debug"
+	"strings"
+	"sync"
+
+	"github.com/raftcheck/raftcheck/internal/bubble"
+	"github.com/raftcheck/raftcheck/internal/driver"
+	"github.com/raftcheck/raftcheck/internal/process"
+	"github.com/raftcheck/raftcheck/internal/project"
+)
+
+// WorkerArgs returns the arguments for a test binary whose subtests with these names are to do a worker's job.
+func WorkerArgs(tests ...string) []string {
+	return []string{"-test.run=" + exactly(tests), "-test.count=1", "-test.paniconexit0", "-test.timeout=0"}
+}
+
+// workerCommand returns the command that runs this binary again. It keeps the user's own flags and arguments, because
+// the test may need them to describe its implementation.
+func workerCommand(ctx context.Context, tests []string) (*exec.Cmd, error) {
+	self, err := os.Executable()
+	if err != nil {
+		return nil, err
+	}
+	args := WorkerArgs(tests...)
+	flag.Visit(func(f *flag.Flag) {
+		if f.Name == "test.short" || !strings.HasPrefix(f.Name, "test.") {
+			args = append(args, fmt.Sprintf("-%s=%v", f.Name, f.Value))
+		}
+	})
+	heedSignals()
+	command := exec.CommandContext(ctx, self, append(args, flag.Args()...)...)
+	command.Env = append(os.Environ(), fmt.Sprint("GOMAXPROCS=", runtime.GOMAXPROCS(0))) // as -cpu has set it
+	return command, nil
+}
+
+// untilSignal ends when a signal asks this process to end, after the first call of heedSignals. Before it has workers
+// to end, a test binary leaves signals alone.
+var untilSignal, heedSignals = func() (context.Context, func()) {
+	ctx, cancel := context.WithCancelCause(context.Background())
+	return ctx, sync.OnceFunc(func() {
+		asked := process.UntilAsked(os.Stderr)
+		context.AfterFunc(asked, func() { cancel(context.Cause(asked)) })
+	})
+}()
+
+// exactPrefix begins a command that needs the runtime of raftcheck exact.
+const exactPrefix = "go run " + project.Command + " exact -- "
+
+// replayCommand returns the user's command for a replay. It works anywhere in the module.
+func replayCommand(r driver.Replay) string {
+	command := fmt.Sprintf("go test %s -run '%s' -count=1 -v -raft.seed=%d", testedPackage(), exactly(r.IDs), r.First)
+	if bubble.IsExact() {
+		command = exactPrefix + command
+	}
+	if r.Seeds > 1 {
+		command += fmt.Sprintf(" -raft.seeds=%d -raft.procs=1", r.Seeds)
+	}
+	return strings.TrimSpace(command + " " + process.Shell(r.Args(prefix)...))
+}
+
+// exactly returns the pattern for -test.run that matches only these tests.
+func exactly(tests []string) string {
+	patterns := make([]string, len(tests))
+	for i, test := range tests {
+		patterns[i] = "^" + strings.ReplaceAll(regexp.QuoteMeta(test), "/", "$/^") + "$"
+	}
+	return strings.Join(patterns, "|")
+}
+
+// testedPackage returns the import path of the package whose tests this process runs.
+var testedPackage = sync.OnceValue(func() string {
+	if info, ok := debug.ReadBuildInfo(); ok {
+		return strings.TrimSuffix(info.Path, ".test")
+	}
+	return "."
+})

@@ -1,0 +1,188 @@
+package gotest
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+
+	"github.com/raftcheck/raftcheck/internal/driver"
+	"github.com/raftcheck/raftcheck/internal/results"
+	"github.com/raftcheck/raftcheck/internal/scenario"
+	"github.com/raftcheck/raftcheck/internal/terminal"
+)
+
+// ProblemAttr is the attribute of a test that failed for a problem which is in the results. See [testing.T.Attr].
+const ProblemAttr = "raftcheck.problem"
+
+// driving is the session of the process that go test has started.
+type driving struct {
+	test      Test
+	driver    *driver.Driver
+	artifacts string         // the directory for runs.jsonl, "" for none
+	lines     []results.Line // the results so far
+}
+
+func beginDriving(t *testing.T, test Test) *driving {
+	t.Helper()
+	s := &driving{test: test, artifacts: flags.artifacts}
+	if s.artifacts == "" && isOn("test.artifacts") {
+		s.artifacts = t.ArtifactDir()
+	}
+	plan, err := flags.plan()
+	if err == nil {
+		plan.ResultsOnly, plan.Dir = test.ResultsOnly, sync.OnceValue(s.dirForReports)
+		plan.KeepPassed = s.artifacts != "" && testing.Verbose() && !flags.isolate
+		s.driver, err = driver.New(plan, test.Implementation)
+	}
+	if err != nil {
+		s.reportProblem(t, results.Problem{Where: nameOf(t), Text: err.Error()})
+		t.FailNow()
+	}
+	return s
+}
+
+// dirForReports returns the directory for artifacts as an absolute path, or a new temporary directory.
+func (s *driving) dirForReports() string {
+	if dir, err := filepath.Abs(s.artifacts); s.artifacts != "" && err == nil {
+		return dir
+	}
+	dir, err := os.MkdirTemp("", "raftcheck-")
+	if err != nil {
+		return os.TempDir()
+	}
+	return dir
+}
+
+// nameOf returns the name of a test in the results.
+func nameOf(t *testing.T) string { return testedPackage() + " " + t.Name() }
+
+func (s *driving) Run(t *testing.T, suite scenario.Suite) {
+	t.Helper()
+	// A process that ends between two scenarios leaves this batch unfinished.
+	batch := &results.Batch{Name: nameOf(t), First: flags.seed}
+	s.record(t, results.Line{Started: batch})
+	scenarios, err := suite.All(flags.Schedule)
+	if err := errors.Join(err, suite.Validate()); err != nil {
+		t.Fatal(err)
+	}
+	if lacking := suite.Lacking(s.test.Implementation.Features); s.test.Required && lacking != nil {
+		t.Errorf("suites: the test names suite %s, but %s would skip all its scenarios: it does not declare %s",
+			suite.Name, s.test.Implementation.Name, strings.Join(lacking, ", "))
+	}
+	for i, sc := range scenarios {
+		reason := s.driver.ReasonToStop()
+		if untilSignal.Err() != nil {
+			reason = fmt.Sprintf("interrupted (%v)", context.Cause(untilSignal))
+		}
+		if reason != "" {
+			s.reportProblem(t, results.NotRun(suite.Name, len(scenarios)-i, reason))
+			break
+		}
+		t.Run(sc.Name, func(t *testing.T) { s.runScenario(t, suite.Name, sc) })
+	}
+	s.record(t, results.Line{Finished: batch})
+}
+
+// runScenario is the subtest of a scenario.
+func (s *driving) runScenario(t *testing.T, suite string, sc scenario.Scenario) {
+	r := &reporter{t: t, session: s, stopProgress: func() {}}
+	task := driver.Task{Suite: suite, Scenario: sc, ID: t.Name(), Test: nameOf(t), Reporter: r}
+	task.Workers.Command = workerCommand
+	if !flags.isolate {
+		task.Workers.Here = s.test.worker(t, suite, sc).Run
+	}
+	err := s.driver.Run(untilSignal, task)
+	r.stopProgress()
+	switch {
+	case errors.Is(err, driver.ErrSeeds):
+		t.Fatal("-raft.change: want one seed, such as -raft.seed=1: ", err)
+	case err != nil:
+		t.Fatal(err)
+	case r.skipped != nil:
+		t.Skip(r.skipped.Reason)
+	case r.ran.Load() > 1:
+		t.Logf("%d of %d seeds failed", r.failed, r.ran.Load())
+	}
+}
+
+func (s *driving) End() {
+	var text strings.Builder
+	results.Of(s.lines...).WriteSummary(&text)
+	// go test shows standard output also without -v, if it tests the current directory.
+	fmt.Print(terminal.Printable(text.String()))
+}
+
+// record keeps a line for the summary, and adds it to runs.jsonl if there is one.
+func (s *driving) record(t *testing.T, line results.Line) {
+	s.lines = append(s.lines, line)
+	if s.artifacts == "" {
+		return
+	}
+	if err := results.Append(s.artifacts, line); err != nil {
+		t.Errorf("-raft.artifacts: %v", err)
+	}
+}
+
+// reportProblem fails a test for a reason that is not the result of a run, and records it.
+func (s *driving) reportProblem(t *testing.T, p results.Problem) {
+	t.Helper()
+	t.Attr(ProblemAttr, p.Where)
+	t.Error(terminal.Printable(p.Text))
+	s.record(t, results.Line{Problem: &p})
+}
+
+// A reporter is the [driver.Reporter] for the subtest of a scenario.
+type reporter struct {
+	t            *testing.T
+	session      *driving
+	stopProgress func()
+
+	skipped *results.Skipped
+	ran     atomic.Int64
+	failed  int
+}
+
+func (*reporter) Command(r driver.Replay) string { return replayCommand(r) }
+
+func (r *reporter) Report(line results.Line, text string) {
+	switch {
+	case line.Problem != nil:
+		r.session.reportProblem(r.t, *line.Problem)
+		return
+	case line.Skipped != nil:
+		r.skipped = line.Skipped
+	case line.Run != nil:
+		r.reportRun(*line.Run, terminal.Printable(text))
+	case line.Started != nil && line.Started.Count != 1 && !flags.isolate: // raftcheck ci shows the progress itself
+		r.stopProgress = terminal.ShowProgress(io.Discard, func() string {
+			return fmt.Sprintf("%s, %d seeds done", line.Started.Scenario, r.ran.Load())
+		})
+	}
+	r.session.record(r.t, line)
+}
+
+func (r *reporter) reportRun(run results.Run, text string) {
+	r.ran.Add(1)
+	if run.Failure != nil {
+		r.failed++
+	}
+	r.t.Log(run)
+	switch {
+	case run.Failed():
+		r.t.Attr("raftcheck.property", string(run.Failure.Property))
+		r.t.Attr("raftcheck.seed", fmt.Sprint(run.Seed))
+		r.t.Attr("raftcheck.replay", run.Replay)
+		r.t.Error(text)
+	case run.Failure != nil:
+		r.t.Logf("does not count: %s\n%s", run.Known, text)
+	case text != "":
+		r.t.Log(text)
+	}
+}

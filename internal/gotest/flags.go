@@ -1,0 +1,84 @@
+package gotest
+
+import (
+	"flag"
+	"fmt"
+	"math"
+	"os"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/raftcheck/raftcheck/internal/bubble"
+	"github.com/raftcheck/raftcheck/internal/driver"
+	"github.com/raftcheck/raftcheck/internal/worker"
+)
+
+// prefix begins the names of all flags.
+const prefix = "raft."
+
+// flags are those of every test binary that runs scenarios. Only package flag sets them.
+var flags = defineFlags(flag.CommandLine)
+
+type flagValues struct {
+	worker.Options
+	seed      uint64
+	seeds     int
+	each      time.Duration
+	artifacts string
+	isolate   bool
+	procs     int
+}
+
+func defineFlags(set *flag.FlagSet) *flagValues {
+	f := &flagValues{}
+	f.Define(set, prefix)
+	set.Uint64Var(&f.seed, prefix+"seed", 1, "seed of the first run of each scenario")
+	set.IntVar(&f.seeds, prefix+"seeds", 1, "number of seeds to run each scenario with")
+	set.DurationVar(&f.each, prefix+"for", 0, "run each scenario with as many seeds as fit into this time")
+	set.StringVar(&f.artifacts, prefix+"artifacts", "",
+		"directory for runs.jsonl and the reports of failing runs (default: reports go to a new temporary directory)")
+	set.BoolVar(&f.isolate, prefix+"isolate", false,
+		"run each scenario in a process of its own, so that a panic or an exit fails that scenario only")
+	set.IntVar(&f.procs, prefix+"procs", 0, "number of processes that share the seeds of a scenario; "+
+		"1 runs all in this process (default: one per processor, from four seeds on)")
+	return f
+}
+
+// plan returns what the flags ask for, without a directory.
+func (f *flagValues) plan() (driver.Plan, error) {
+	if f.seeds < 1 || f.seed > math.MaxUint64-uint64(f.seeds) {
+		return driver.Plan{}, fmt.Errorf("-raft.seeds: want at least 1, and seeds below 2^64; got %d from %d on",
+			f.seeds, f.seed)
+	}
+	plan := driver.Plan{
+		First: f.seed, Each: f.each, Options: f.Options, Socket: os.Getenv(driver.ServeVar), Processes: f.procs,
+		FailFast: isOn("test.failfast"), // package testing only stops between tests, and not between seeds
+	}
+	if isSet(func(name string) bool { return name == prefix+"seed" || name == prefix+"seeds" }) {
+		plan.Seeds = uint64(f.seeds)
+	}
+	if f.procs <= 0 && isMeasured() {
+		plan.Processes = 1
+	}
+	if !bubble.IsExact() {
+		plan.Remedy = "to let each seed repeat: " + exactPrefix + "go test " + testedPackage()
+	}
+	return plan, f.Validate(prefix)
+}
+
+// isOn reports whether a flag of package testing is true.
+func isOn(name string) bool { return flag.Lookup(name).Value.String() == "true" }
+
+// isSet reports whether the user has set a flag whose name matches.
+func isSet(matches func(name string) bool) (is bool) {
+	flag.Visit(func(f *flag.Flag) { is = is || matches(f.Name) })
+	return is
+}
+
+// isMeasured reports whether go test measures this process, or its coverage.
+func isMeasured() bool {
+	return testing.CoverMode() != "" || isSet(func(name string) bool {
+		return strings.HasPrefix(name, "test.") && strings.HasSuffix(name, "profile") || name == "test.trace"
+	})
+}

@@ -1,0 +1,139 @@
+package worker
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/raftcheck/raftcheck/checker"
+	"github.com/raftcheck/raftcheck/internal/rules"
+	"github.com/raftcheck/raftcheck/labrpc/trace"
+	"github.com/raftcheck/raftcheck/raftiface"
+)
+
+// describe describes a failed run in a few lines.
+func (e Execution) describe() string {
+	var b strings.Builder
+	fmt.Fprintf(&b, "%s, seed %d: %v\n", e.Run.Name(), e.Run.Seed, e.Run.Failure)
+	if faults := e.Result.Faults(); len(faults) > 0 {
+		fmt.Fprintf(&b, "  last faults:\n")
+		for _, f := range faults[max(0, len(faults)-6):] {
+			fmt.Fprintf(&b, "    %12.6fs  %s\n", f.At.Seconds(), f.Text)
+		}
+	}
+	if delay := e.lastDelay(); delay != "" {
+		fmt.Fprintf(&b, "  delay:     %s\n", delay)
+	}
+	b.WriteString(describeMessages(e.Result.Rules, e.Run.Failure))
+	for _, hint := range e.Run.Hints {
+		fmt.Fprintf(&b, "  hint:      %s\n", hint)
+	}
+	fmt.Fprintf(&b, "  class:     %s\n", e.Run.Failure.Property.Class())
+	fmt.Fprintf(&b, "  scenario:  %s (%s)\n", e.Scenario.Claim, e.Scenario.Paper)
+	return b.String()
+}
+
+// lastDelay describes the last delay before a lock if the failure followed within a heartbeat interval.
+func (e Execution) lastDelay() string {
+	for _, d := range slices.Backward(e.Result.Delays()) {
+		if since := e.Run.Failure.At - d.At; since >= 0 && since < raftiface.DefaultHeartbeat {
+			return fmt.Sprintf("replica %d %s until %.6fs, and other goroutines ran meanwhile",
+				d.From, d.Text, d.At.Seconds())
+		}
+	}
+	return ""
+}
+
+// describeMessages describes the first invalid message of a failed run. Without such a message,
+// it says how much was checked.
+func describeMessages(c rules.Checker, f *rules.Failure) string {
+	switch {
+	case c.First != nil:
+		text := "  first invalid message, after the messages that it contradicts:\n"
+		if len(c.First.Against) == 0 {
+			text = "  first invalid message:\n"
+		}
+		if !slices.Contains(f.Facts(), c.First.Facts[0]) {
+			text = fmt.Sprintf("  first invalid message: %s\n    %s\n",
+				c.First.Breaks(), strings.Join(c.First.Facts, "\n    "))
+		}
+		for _, event := range append(c.First.Against, c.First.Event) {
+			text += strings.TrimRight(fmt.Sprintf("    %v  %s", event, event.Message.Content), " ") + "\n"
+		}
+		return text
+	case c.Sent == 0:
+		return ""
+	case c.Tolerated != nil:
+		return fmt.Sprintf("  messages:  a message broke the ignored rule %s\n", c.Tolerated.Rule) + describeUnread(c)
+	case c.Read == c.Sent && len(c.Unread) == 0:
+		return fmt.Sprintf("  messages:  %d of %d could be read, all valid\n", c.Read, c.Sent)
+	}
+	return fmt.Sprintf("  messages:  %d of %d could be read\n", c.Read, c.Sent) + describeUnread(c)
+}
+
+// describeUnread names what could not be read, the rules that missed it, and the remedy.
+func describeUnread(c rules.Checker) (text string) {
+	for _, unread := range c.Unread {
+		text += fmt.Sprintf("    cannot read %s\n", unread)
+	}
+	var off []string
+	for _, rule := range c.Off() {
+		off = append(off, string(rule))
+	}
+	if len(off) == 0 {
+		return text
+	}
+	text += fmt.Sprintf("    not checked, or only in part: %s\n", strings.Join(off, ", "))
+	return text + fmt.Sprintf("    to check these rules, %s\n", rules.Advice)
+}
+
+// maxEvents is the number of lines that mainEvents returns: a screen.
+const maxEvents = 40
+
+// mainEvents lists faults, leaders, client operations and the failure, in the order of time. It leaves out the
+// middle of a long list.
+func (e Execution) mainEvents() []string {
+	type line struct {
+		at   time.Duration
+		text string
+	}
+	var all []line
+	for _, f := range e.Result.Faults() {
+		all = append(all, line{f.At, f.Text})
+	}
+	for _, event := range e.Result.Trace.Events() {
+		switch {
+		case event.Kind == trace.Stalled:
+			all = append(all, line{event.At, fmt.Sprintf("replica %d %s", event.From, event.Text)})
+		case event.Kind == trace.Shown && event.Leader:
+			all = append(all, line{event.At, fmt.Sprintf("replica %d leads term %d", event.From, event.Term)})
+		}
+	}
+	illegal := e.Result.Check.Verdict == checker.Illegal
+	for _, op := range e.Result.History {
+		if op.Outcome != checker.NeverHappened && (!illegal || op.Input.Key == e.Result.Check.Key) {
+			all = append(all, line{op.Call, op.String()})
+		}
+	}
+	slices.SortStableFunc(all, func(a, b line) int { return cmp.Compare(a.at, b.at) })
+	var lines []string
+	for _, l := range all {
+		lines = append(lines, fmt.Sprintf("%12.6fs  %s", l.at.Seconds(), l.text))
+	}
+	end := strings.Split(e.Run.Failure.String(), "\n")
+	return append(withoutMiddle(lines, max(1, maxEvents-len(end))), end...)
+}
+
+// withoutMiddle returns at most n lines: the first and the last ones, and between them the
+// number of those that it left out.
+func withoutMiddle(lines []string, n int) []string {
+	if len(lines) <= n {
+		return lines
+	}
+	head := (n - 1) / 3
+	tail := n - 1 - head
+	gap := fmt.Sprintf("(%d lines omitted)", len(lines)-head-tail)
+	return slices.Concat(lines[:head], []string{gap}, lines[len(lines)-tail:])
+}

@@ -1,0 +1,70 @@
+package worker
+
+import (
+	"bytes"
+	"fmt"
+
+	"github.com/raftcheck/raftcheck/internal/results"
+	"github.com/raftcheck/raftcheck/internal/rules"
+	"github.com/raftcheck/raftcheck/internal/runfile"
+	"github.com/raftcheck/raftcheck/internal/scenario"
+	"github.com/raftcheck/raftcheck/raftiface"
+)
+
+// An Execution is a run with the data that its report needs.
+type Execution struct {
+	Run            results.Run
+	Implementation raftiface.Implementation
+	Scenario       scenario.Scenario // as it was with this seed
+	Result         *rules.Result
+}
+
+// Answer returns the run with its details.
+func (e Execution) Answer() Answer {
+	details := &Details{File: *e.runFile(), Files: e.files()}
+	if e.Run.Failure != nil {
+		details.Text = e.describe()
+	}
+	return Answer{Run: e.Run, Details: details, Abandoned: e.Result.Abandoned}
+}
+
+// files returns the files about a run, except for run.json and the report.
+func (e Execution) files() map[string][]byte {
+	files := map[string][]byte{}
+	if e.Result.Trace != nil {
+		var trace bytes.Buffer
+		for _, event := range e.Result.Trace.Events() {
+			fmt.Fprintln(&trace, event)
+		}
+		files[runfile.TraceName] = trace.Bytes()
+	}
+	if len(e.Result.History) > 0 {
+		var history bytes.Buffer
+		e.Result.History.Write(&history)
+		files[runfile.HistoryName] = history.Bytes()
+	}
+	if e.Run.Failure != nil && e.Run.Failure.Detail != "" {
+		files[runfile.GoroutinesName] = []byte(e.Run.Failure.Detail)
+	}
+	if lines := e.Result.Lines(); len(lines) > 0 {
+		var log bytes.Buffer
+		for _, l := range lines {
+			fmt.Fprintf(&log, "%12.6fs  %d  %s\n", l.At.Seconds(), l.From, l.Text)
+		}
+		files[runfile.LogName] = log.Bytes()
+	}
+	return files
+}
+
+// runFile returns the run as data for programs.
+func (e Execution) runFile() *runfile.File {
+	f, r := runfile.Of(e.Result), e.Run
+	f.Implementation = runfile.Subject{Name: e.Implementation.Name, Version: e.Implementation.Version}
+	f.Suite, f.Scenario, f.Claim, f.Paper = r.Suite, r.Scenario, e.Scenario.Claim, e.Scenario.Paper
+	f.Seed, f.Replicas = r.Seed, r.Replicas
+	f.Numbers = runfile.Numbers{
+		Virtual: r.Virtual, Wall: r.Wall, Messages: r.Messages, Bytes: r.Bytes, Commits: r.Commits,
+		Judged: r.Operations, Leaked: r.Leaked, Events: r.Events, Trace: r.Trace,
+	}
+	return f
+}

@@ -1,0 +1,89 @@
+// Package worker runs the seeds of a scenario. It gets a [Job] and gives an [Answer] for each run. It writes no files,
+// and it does not know who asked: package driver decides what runs, and reports the answers.
+//
+// A worker runs in the process of its driver, or in a process of its own. Such a process has its job in an environment
+// variable, and writes its answers to a pipe. See [Assigned].
+package worker
+
+import (
+	"time"
+
+	"github.com/raftcheck/raftcheck/internal/results"
+	"github.com/raftcheck/raftcheck/internal/runfile"
+	"github.com/raftcheck/raftcheck/labrpc/trace"
+)
+
+// A Job asks for runs of a scenario with consecutive seeds.
+type Job struct {
+	// Scenario is the full name of the scenario, such as "election/ReElection". The process may run other scenarios
+	// with the same seeds before it, to repeat a failure that depends on them.
+	Scenario string
+	// First is the first seed, and Seeds their number.
+	First, Seeds uint64
+	// Within, if not 0, is the time after which no further seed begins.
+	Within time.Duration `json:",omitempty"`
+	Options
+
+	// Contents puts the contents of messages into the trace.
+	Contents bool `json:",omitempty"`
+	// Passed asks for the details of runs that pass, too.
+	Passed bool `json:",omitempty"`
+	// Repeat says that the last seed has failed before. Its answer has all details, with the contents of messages.
+	Repeat bool `json:",omitempty"`
+	// Reduce is the trace that the repeated run had before. If the run has it again, the worker searches for a smaller
+	// scenario that fails in the same way. "" means no search.
+	Reduce string `json:",omitempty"`
+	// Watch asks for each event when it happens, because the run may end its process.
+	Watch bool `json:",omitempty"`
+}
+
+// An Answer is the result of a run. The driver adds what depends on the user's command: Test, Replay and Report.
+type Answer struct {
+	results.Run
+	// Details are nil for a run that passed, and for failures beyond the [Quota], unless the job asks for them.
+	Details *Details `json:",omitempty"`
+	// Smaller is the result of the search for a smaller scenario.
+	Smaller *Smaller `json:",omitempty"`
+	// Abandoned says that the run did not end by itself. So it would take long again.
+	Abandoned bool `json:",omitempty"`
+	// Last says that the worker runs no further seeds.
+	Last bool `json:",omitempty"`
+	// Event, without any other field, is an event of the present run. See [Job.Watch].
+	Event *trace.Event `json:",omitempty"`
+}
+
+// Details are the data for the report of a run.
+type Details struct {
+	// File is run.json without the replay command.
+	File runfile.File
+	// Files are the other files of the run by name, except for the report.
+	Files map[string][]byte
+	// Text describes the failure in a few lines.
+	Text string `json:",omitempty"`
+}
+
+// Smaller is the smallest scenario that the search for a failure has found.
+type Smaller struct {
+	// Summary says what became smaller, and Took how long the search took.
+	Summary string
+	Took    time.Duration
+	// Scenario is the name of the scenario, in the same suite, that runs the schedule among the files.
+	Scenario string
+	// Run is nil if the scenario did not fail again after the search.
+	Run *Answer `json:",omitempty"`
+	// Events are the main events of the run, for people.
+	Events []string `json:",omitempty"`
+}
+
+// A Quota limits the number of full reports of a scenario. It counts by the reason why a failure does not count.
+type Quota map[string]int
+
+// MaxReports is the number of full reports for failures that count. Of failures that do not count, only the first one
+// for each reason has a full report.
+const MaxReports = 3
+
+// Take reports whether there is a full report for one more failure.
+func (q Quota) Take(reason string) bool {
+	q[reason]++
+	return q[reason] == 1 || reason == "" && q[reason] <= MaxReports
+}

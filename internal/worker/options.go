@@ -1,0 +1,80 @@
+package worker
+
+import (
+	"flag"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/raftcheck/raftcheck/internal/cluster"
+	"github.com/raftcheck/raftcheck/internal/rules"
+)
+
+// Options are the choices of the user that change a run. Each is a flag of go test and of the subcommands lab and run.
+// They reach a worker in its [Job], and replay commands repeat them.
+type Options struct {
+	// Ignore has the message rules that do not fail a run, separated by commas.
+	Ignore string `json:",omitempty"`
+	// Change has changes to the run. See [cluster.ParseChanges].
+	Change string `json:",omitempty"`
+	// Schedule is the file with the scenario Schedule of the suites chaos and kv.
+	Schedule string `json:",omitempty"`
+}
+
+// Define defines a flag for each option. Its name begins with prefix, and its default is the present value.
+func (o *Options) Define(flags *flag.FlagSet, prefix string) {
+	flags.StringVar(&o.Ignore, prefix+"ignore", o.Ignore,
+		"`RULES` for messages that are not checked, separated by commas, such as \"One Vote\"")
+	flags.StringVar(&o.Change, prefix+"change", o.Change,
+		"`CHANGES` to the run of one seed, such as \"0.9s: crash 1; 1.002775s: lose 1->2\"")
+	flags.StringVar(&o.Schedule, prefix+"schedule", o.Schedule,
+		"run the schedule in `FILE`, which a failure of suite chaos left, as scenario Schedule")
+}
+
+// Args returns the flags that set these options, in the order of their names.
+func (o Options) Args(prefix string) (args []string) {
+	unset, set := flag.NewFlagSet("", flag.PanicOnError), flag.NewFlagSet("", flag.PanicOnError)
+	new(Options).Define(unset, prefix)
+	o.Define(set, prefix)
+	set.VisitAll(func(f *flag.Flag) {
+		if f.DefValue != unset.Lookup(f.Name).DefValue {
+			args = append(args, "-"+f.Name+"="+f.DefValue)
+		}
+	})
+	return args
+}
+
+// Validate returns an error that names the flag if an option is invalid.
+func (o Options) Validate(prefix string) error {
+	for _, p := range o.Ignored() {
+		if !rules.IsRule(p) {
+			return fmt.Errorf("-%signore: want message rules such as %q, got %q", prefix, rules.OneVote, p)
+		}
+	}
+	if _, err := cluster.ParseChanges(o.Change); err != nil {
+		return fmt.Errorf("-%schange: %w", prefix, err)
+	}
+	return nil
+}
+
+// Ignored returns the rules of Ignore, each once.
+func (o Options) Ignored() (ignored []rules.Property) {
+	for name := range strings.SplitSeq(o.Ignore, ",") {
+		if p := rules.Property(strings.TrimSpace(name)); p != "" && !slices.Contains(ignored, p) {
+			ignored = append(ignored, p)
+		}
+	}
+	return ignored
+}
+
+// Ignoring returns options that also ignore these rules.
+func (o Options) Ignoring(more ...rules.Property) Options {
+	var names []string
+	for _, p := range slices.Concat(more, o.Ignored()) {
+		if !slices.Contains(names, string(p)) {
+			names = append(names, string(p))
+		}
+	}
+	o.Ignore = strings.Join(names, ",")
+	return o
+}

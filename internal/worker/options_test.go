@@ -1,0 +1,37 @@
+package worker
+
+import (
+	"flag"
+	"reflect"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/raftcheck/raftcheck/internal/rules"
+)
+
+// TestArgsRepeatEachOption fails for an option without a flag: a replay command would lose it.
+func TestArgsRepeatEachOption(t *testing.T) {
+	require.Empty(t, Options{}.Args("raft."))
+	for field := range reflect.TypeFor[Options]().Fields() {
+		var given, parsed Options
+		switch value := reflect.ValueOf(&given).Elem().FieldByIndex(field.Index); {
+		case value.Kind() == reflect.String:
+			value.SetString("a b")
+		case value.Kind() == reflect.Bool:
+			value.SetBool(true)
+		default:
+			value.Set(reflect.ValueOf(7).Convert(field.Type))
+		}
+		flags := flag.NewFlagSet("replay", flag.ContinueOnError)
+		parsed.Define(flags, "raft.")
+		require.NoError(t, flags.Parse(given.Args("raft.")))
+		require.Equal(t, given, parsed, "Options.Define needs a flag for %s", field.Name)
+	}
+}
+
+func TestIgnoring(t *testing.T) {
+	o := Options{Ignore: " One Vote,,Persist Before Reply"}.Ignoring(rules.PersistBeforeReply)
+	require.Equal(t, []rules.Property{rules.PersistBeforeReply, rules.OneVote}, o.Ignored())
+	require.NoError(t, o.Validate(""))
+}

@@ -1,0 +1,216 @@
+package worker
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"iter"
+	"os"
+	"runtime/debug"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/raftcheck/raftcheck/internal/bubble"
+	"github.com/raftcheck/raftcheck/internal/cluster"
+	"github.com/raftcheck/raftcheck/internal/results"
+	"github.com/raftcheck/raftcheck/internal/rules"
+	"github.com/raftcheck/raftcheck/internal/runfile"
+	"github.com/raftcheck/raftcheck/internal/scenario"
+	"github.com/raftcheck/raftcheck/labrpc/trace"
+	"github.com/raftcheck/raftcheck/raftiface"
+)
+
+const (
+	// wallTimeout is the default of [raftiface.Options.WallTimeout].
+	wallTimeout = 8 * time.Second
+	// memory is how many MiB a process may use before a run fails.
+	memory = 2048
+	// shrinkFor is the time for the search for a smaller scenario.
+	shrinkFor = 30 * time.Second
+)
+
+// A Case is a scenario for an implementation. Its methods use the implementation only as a description.
+type Case struct {
+	Implementation raftiface.Implementation
+	Suite          string
+	Scenario       scenario.Scenario
+}
+
+// Name returns the name of the scenario with its suite.
+func (c Case) Name() string { return c.Suite + "/" + c.Scenario.Name }
+
+// Tested returns the name of the implementation with its version.
+func (c Case) Tested() string {
+	return strings.TrimSpace(c.Implementation.Name + " " + c.Implementation.Version)
+}
+
+// WallTimeout returns the real time for which a run may be without progress.
+func (c Case) WallTimeout() time.Duration { return cmp.Or(c.Implementation.WallTimeout, wallTimeout) }
+
+// Result returns the result of a run without its figures.
+func (c Case) Result(seed uint64, replicas int, f *rules.Failure) results.Run {
+	return results.Run{
+		Implementation: c.Tested(), Suite: c.Suite, Scenario: c.Scenario.Name, Seed: seed, Replicas: replicas,
+		Failure: f, Signature: results.SignatureOf(f, c.Scenario.Name),
+	}
+}
+
+// ReasonToIgnore returns why a failure does not count, "" if it does.
+func (c Case) ReasonToIgnore(f *rules.Failure) string {
+	if f == nil {
+		return ""
+	}
+	for _, k := range c.Implementation.Known {
+		if f.IsKnown(k, c.Name()) {
+			return strings.TrimSpace("known issue: " + k.Reason + " " + k.Address)
+		}
+	}
+	if !c.Implementation.Efficient && f.Property.Class() == rules.Cost {
+		return "high costs fail only a Raft that sets Options.Efficient"
+	}
+	return ""
+}
+
+// A Worker runs a case. It has the code of the implementation.
+type Worker struct {
+	Case
+	// Service is the code for a scenario of whole services, otherwise nil.
+	Service *raftiface.Service
+	// T is for package testing/synctest. A run never fails it.
+	T *testing.T
+
+	watch func(trace.Event) // see [Job.Watch]
+}
+
+// Run runs the seeds of a job and yields their answers in order. After ctx has ended, no further seed begins. The
+// options of the job must be valid.
+func (w Worker) Run(ctx context.Context, job Job) iter.Seq[Answer] {
+	if w.Scenario.Seed != nil {
+		job.First, job.Seeds = *w.Scenario.Seed, 1
+	}
+	return func(yield func(Answer) bool) {
+		collectLess()
+		began, quota := time.Now(), Quota{}
+		for seed := job.First; ; seed++ {
+			isLast := seed-job.First+1 == job.Seeds
+			var a Answer
+			if isLast && job.Repeat && job.Scenario == w.Name() {
+				a = w.repeat(job, seed)
+			} else {
+				a = w.first(job, seed, quota)
+			}
+			a.Last = isLast || job.Within > 0 && time.Since(began) > job.Within
+			if !yield(a) || a.Last || ctx.Err() != nil {
+				return
+			}
+		}
+	}
+}
+
+// collectLess makes the garbage collector run when the heap is five times what was reachable, unless GOGC is set. A
+// run needs little memory, and frees it only at its end.
+var collectLess = sync.OnceFunc(func() {
+	if os.Getenv("GOGC") == "" {
+		debug.SetGCPercent(400)
+	}
+})
+
+// first runs a seed for the first time.
+func (w Worker) first(job Job, seed uint64, quota Quota) Answer {
+	e := w.Execute(job.Options, seed, job.Contents)
+	if e.Run.Failure == nil && job.Passed || e.Run.Failure != nil && quota.Take(w.ReasonToIgnore(e.Run.Failure)) {
+		return e.Answer()
+	}
+	return Answer{Run: e.Run}
+}
+
+// repeat runs a seed that has failed before.
+func (w Worker) repeat(job Job, seed uint64) Answer {
+	e := w.Execute(job.Options, seed, true)
+	a := e.Answer()
+	counts := a.Failure != nil && w.ReasonToIgnore(a.Failure) == ""
+	if counts && job.Reduce != "" && job.Reduce == a.Trace && e.Scenario.Reduce != nil {
+		a.Smaller = w.reduce(job.Options, e)
+	}
+	return a
+}
+
+// reduce searches for a smaller scenario that violates the same property.
+func (w Worker) reduce(o Options, e Execution) *Smaller {
+	began := time.Now()
+	isSame := func(r *rules.Result) bool { return r.Failure != nil && r.Failure.Property == e.Run.Failure.Property }
+	execute := func(sc scenario.Scenario, contents bool) Execution {
+		w := w
+		w.Scenario = sc
+		return w.Execute(o, *sc.Seed, contents)
+	}
+	found := e.Scenario.Reduce(scenario.Reduction{
+		Failure: *e.Run.Failure,
+		Spent:   func() bool { return time.Since(began) > shrinkFor },
+		Fails: func(candidate scenario.Scenario) *rules.Result {
+			if w.Implementation.Supports(candidate.Replicas) {
+				if r := execute(candidate, false).Result; isSame(r) {
+					return r
+				}
+			}
+			return nil
+		},
+	})
+	smaller := &Smaller{Summary: found.Summary, Scenario: found.Name}
+	if again := execute(found.Scenario, true); isSame(again.Result) {
+		a := again.Answer()
+		a.Details.Files[runfile.ScheduleName] = found.Content
+		smaller.Run, smaller.Events = &a, again.mainEvents()
+	}
+	smaller.Took = time.Since(began)
+	return smaller
+}
+
+// Execute runs the scenario once. With contents, the trace has the contents of messages.
+func (w Worker) Execute(o Options, seed uint64, contents bool) Execution {
+	began := time.Now()
+	sc := w.Scenario
+	if sc.Vary != nil {
+		sc = sc.Vary(seed, w.Implementation)
+	}
+	a := w.play(sc, o, seed, contents)
+	r := w.Result(seed, a.Replicas, a.Failure)
+	r.Virtual, r.Wall = a.Virtual, time.Since(began)
+	r.Messages, r.Bytes, r.Commits, r.Operations = a.Messages, a.Bytes, a.Commits, a.Check.Operations
+	r.Leaked, r.Hints, r.Unread = a.Leaked, a.Hints, a.Rules.Unread
+	r.NotReached, r.Faults = a.NotReached, a.FaultsInEffect
+	r.Histories, r.ByPorcupine = a.Check.Histories, a.Check.ByPorcupine
+	r.MessagesSeen, r.MessagesRead, r.RulesOff, r.Ignored = a.Rules.Sent, a.Rules.Read, a.Rules.Off(), o.Ignored()
+	if a.Trace != nil {
+		r.Events, r.Trace = a.Trace.Len(), fmt.Sprintf("%016x", a.Trace.Hash())
+	}
+	return Execution{Run: r, Implementation: w.Implementation, Scenario: sc, Result: a}
+}
+
+// play runs a scenario on a new cluster.
+func (w Worker) play(sc scenario.Scenario, o Options, seed uint64, contents bool) *rules.Result {
+	changes, _ := cluster.ParseChanges(o.Change) // the options are valid
+	config := cluster.Config{
+		Implementation: w.Implementation,
+		Seed:           seed,
+		Limits:         bubble.Limits{Timeout: w.WallTimeout(), Memory: memory},
+		Contents:       contents,
+		Watch:          w.watch,
+
+		Replicas:      sc.Replicas,
+		Members:       sc.Members,
+		Groups:        sc.Groups,
+		SnapshotEvery: sc.SnapshotEvery,
+		MaxRaftState:  sc.MaxRaftState,
+		Volatile:      sc.Volatile || sc.ElectionsOnly,
+
+		Ignored: o.Ignored(),
+		Changes: changes,
+	}
+	if w.Service != nil {
+		return cluster.RunService(w.T, *w.Service, config, sc.Service)
+	}
+	return cluster.Run(w.T, config, sc.Run)
+}
