@@ -45,8 +45,12 @@ func (r *Raft) nextApplyMsg() (msg raftiface.ApplyMsg, ok bool) {
 		}, true
 	}
 	r.lastApplied++
-	if c, ok := r.log.entry(r.lastApplied).Command.(Configuration); ok { // delivered as a configuration, not as a command (§6)
-		return raftiface.ApplyMsg{MembershipValid: true, MembershipIndex: r.lastApplied, Membership: c.membership()}, true
+	if c, ok := r.log.entry(r.lastApplied).Command.(Configuration); ok { // not delivered as a command (§6)
+		return raftiface.ApplyMsg{
+			MembershipValid: true,
+			MembershipIndex: r.lastApplied,
+			Membership:      c.membership(),
+		}, true
 	}
 	return raftiface.ApplyMsg{
 		CommandValid: true,

@@ -48,7 +48,11 @@ func configuration(m raftiface.Membership) Configuration {
 
 // membership converts c to the form that the service and the suites use.
 func (c Configuration) membership() raftiface.Membership {
-	return raftiface.Membership{Voters: list(c.Voters), Outgoing: list(c.Outgoing), Learners: list(c.Learners &^ c.Outgoing)}
+	return raftiface.Membership{
+		Voters:   list(c.Voters),
+		Outgoing: list(c.Outgoing),
+		Learners: list(c.Learners &^ c.Outgoing),
+	}
 }
 
 func (c Configuration) String() string { return c.membership().String() }
@@ -89,7 +93,8 @@ func (r *Raft) initMembers(env raftiface.Env) error {
 		return nil
 	}
 	if len(r.peers) > maxServers {
-		return fmt.Errorf("raft: Env.Peers has %d servers; a cluster whose members can change has at most %d", len(r.peers), maxServers)
+		return fmt.Errorf("raft: Env.Peers has %d servers; a cluster whose members can change has at most %d",
+			len(r.peers), maxServers)
 	}
 	if err := env.Members.Validate(len(r.peers)); err != nil {
 		return fmt.Errorf("raft: Env.Members: %w", err)
@@ -159,7 +164,8 @@ func (r *Raft) storedByVoters() (index int) {
 func (r *Raft) ChangeMembership(to raftiface.Membership) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if r.role != leader || r.isTransferring() || r.log.term(r.commitIndex) != r.currentTerm || r.membersIndex > r.commitIndex {
+	if r.role != leader || r.isTransferring() || r.log.term(r.commitIndex) != r.currentTerm ||
+		r.membersIndex > r.commitIndex {
 		return false
 	}
 	if to.Joint() || to.Validate(len(r.peers)) != nil {

@@ -38,8 +38,8 @@ type Raft struct {
 	snapshot    []byte  // service state at log.base; nil if log.base is 0 (§7)
 
 	// Volatile state on all servers.
-	commitIndex int // highest index known to be committed; log.base ≤ commitIndex ≤ log.lastIndex(); never decreases
-	lastApplied int // highest index sent to the apply channel; ≤ commitIndex; below log.base only until the snapshot is delivered
+	commitIndex int // highest index known to be committed; from log.base to log.lastIndex(); never decreases
+	lastApplied int // highest index delivered; ≤ commitIndex; below log.base only until the snapshot is delivered
 
 	// Volatile state on leaders, reinitialized after election.
 	progress []progress // nextIndex and matchIndex of each follower; progress[me] is unused; nil unless leader

@@ -57,7 +57,8 @@ func (r *Raft) InstallSnapshot(args *InstallSnapshotArgs, reply *InstallSnapshot
 	if args.LastIncludedIndex <= r.commitIndex {
 		return
 	}
-	r.logf("term %d: installs snapshot up to %d of term %d", r.currentTerm, args.LastIncludedIndex, args.LastIncludedTerm)
+	r.logf("term %d: installs snapshot up to %d of term %d",
+		r.currentTerm, args.LastIncludedIndex, args.LastIncludedTerm)
 	r.log.compact(args.LastIncludedIndex, args.LastIncludedTerm)
 	r.snapshot = args.Data
 	r.baseConfig = args.Members

@@ -76,7 +76,12 @@ type answer struct {
 }
 
 func start(env raftiface.ServerEnv, impl raftiface.Implementation) (raftiface.Server, error) {
-	s := &Server{env: env, state: state{Data: map[string]string{}, Answers: map[int64]answer{}}, waiting: map[int]chan answer{}, killed: make(chan struct{})}
+	s := &Server{
+		env:     env,
+		state:   state{Data: map[string]string{}, Answers: map[int64]answer{}},
+		waiting: map[int]chan answer{},
+		killed:  make(chan struct{}),
+	}
 	if err := s.restore(env.Persister.ReadSnapshot()); err != nil {
 		return nil, err
 	}
