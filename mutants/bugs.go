@@ -79,7 +79,8 @@ func addChanges(t *testing.T, toolchain *goruntime.Toolchain, change []string) {
 			found += strings.Count(string(text), change[i])
 		}
 		toolchain.Files[source] = filepath.Join(dir, source)
-		require.NoError(t, os.WriteFile(toolchain.Files[source], []byte(strings.NewReplacer(change...).Replace(string(text))), 0o666))
+		replaced := strings.NewReplacer(change...).Replace(string(text))
+		require.NoError(t, os.WriteFile(toolchain.Files[source], []byte(replaced), 0o666))
 	}
 	require.Equal(t, len(change)/2, found, "each text must occur once")
 }

@@ -33,8 +33,8 @@ func wasteful(impl raftiface.Implementation) raftiface.Implementation {
 // build makes a test binary of this package that contains a patched copy of package raft
 // for each patch, and returns its path. One binary for all patches takes much less time
 // than one for each.
-// It has the changed runtime, which delays goroutines before they lock a mutex. A patch that does not apply or compile gets an
-// error and is left out.
+// It has the changed runtime, which delays goroutines before they lock a mutex. A patch that does not apply or compile
+// gets an error and is left out.
 func build(dir string, patches []*patch) (binary string, err error) {
 	toolchain, err := goruntime.Exact(dir)
 	if err != nil {

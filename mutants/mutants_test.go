@@ -33,9 +33,11 @@ import (
 )
 
 var (
-	patchesFlag = flag.String("patches", "", "test the patches in this folder, and run all scenarios on correct Rafts. A relative path starts at the root of the module")
-	seedFlag    = flag.Int("seed", 1, "the first seed")
-	seedsFlag   = flag.Int("seeds", 0, "number of seeds: a bug must be caught with one of them (default 10), a correct Raft must pass all (default 1)")
+	patchesFlag = flag.String("patches", "", "test the patches in this folder, "+
+		"and run all scenarios on correct Rafts. A relative path starts at the root of the module")
+	seedFlag  = flag.Int("seed", 1, "the first seed")
+	seedsFlag = flag.Int("seeds", 0,
+		"number of seeds: a bug must be caught with one of them (default 10), a correct Raft must pass all (default 1)")
 )
 
 // TestPatches has a subtest for each patch. It passes if the bug is caught, or if the
@@ -119,7 +121,8 @@ func testBug(t *testing.T, binary string, p *patch) {
 	if p.scenario != "" {
 		want = fmt.Sprintf("%s fails with %s", p.scenario, p.property)
 	}
-	t.Errorf("not caught: %s\nwant: %s, with one of %d seeds\ngot:  %s\nrepeat: %s", p.what, want, seeds, other, repeat(t))
+	t.Errorf("not caught: %s\nwant: %s, with one of %d seeds\ngot:  %s\nrepeat: %s",
+		p.what, want, seeds, other, repeat(t))
 }
 
 // turns is the number of correct Rafts that share the scenarios, except in the long tests.
@@ -200,7 +203,8 @@ func run(t *testing.T, binary string, p *patch, scenarios string, seed, seeds in
 	if scenarios != "" {
 		pattern += "/^" + strings.ReplaceAll(scenarios, "/", "$/^") + "$"
 	}
-	command := exec.Command(binary, append(flags, "-test.run="+pattern, "-raft.artifacts="+artifacts, fmt.Sprint("-raft.seed=", seed), fmt.Sprint("-raft.seeds=", seeds))...)
+	command := exec.Command(binary, append(flags, "-test.run="+pattern,
+		"-raft.artifacts="+artifacts, fmt.Sprint("-raft.seed=", seed), fmt.Sprint("-raft.seeds=", seeds))...)
 	// The other processors run other patches.
 	command.Env = append(os.Environ(), "GOMAXPROCS=1", patchVar+"="+p.name)
 	output, err := command.CombinedOutput()

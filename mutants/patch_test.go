@@ -32,7 +32,9 @@ type patch struct {
 
 // constructors has the functions of package raft that return the implementation, by the value of
 // Needs.
-var constructors = map[string]string{"": "Implementation", "features": "Full", "leases": "Leased", "service": "Service", "shards": "WithShards"}
+var constructors = map[string]string{
+	"": "Implementation", "features": "Full", "leases": "Leased", "service": "Service", "shards": "WithShards",
+}
 
 // folder returns the folder of the package that the patch changes: that of the reference Raft, or of
 // the example of a service.
@@ -61,7 +63,8 @@ func readPatches(dir, prefix string) (all []*patch, err error) {
 		name, err := filepath.Rel(dir, strings.TrimSuffix(path, ".patch"))
 		p.name = prefix + filepath.ToSlash(name)
 		if !packagePath.MatchString(p.name) {
-			return fmt.Errorf("%s: rename the file: its name may have only letters, digits, \"-\", \"_\" and \".\"", path)
+			return fmt.Errorf("%s: rename the file: its name may have only letters, digits, \"-\", \"_\" and \".\"",
+				path)
 		}
 		all = append(all, p)
 		return err
@@ -90,13 +93,15 @@ func readPatch(path string) (*patch, error) {
 	for n := 1; lines.Scan() && lines.Text() != "" && !isDiff(lines.Text()); n++ {
 		key, value, _ := strings.Cut(lines.Text(), ": ")
 		if fields[key] == nil {
-			return nil, fmt.Errorf("%s:%d: want a header line such as \"What: …\", an empty line or a diff, got %q", path, n, lines.Text())
+			return nil, fmt.Errorf("%s:%d: want a header line such as \"What: …\", an empty line or a diff, got %q",
+				path, n, lines.Text())
 		}
 		*fields[key] = value
 	}
 	p.correct += equivalent
 	if _, ok := constructors[p.needs]; !ok {
-		return nil, fmt.Errorf("%s: Needs: want \"features\", \"leases\", \"service\" or \"shards\", got %q", path, p.needs)
+		return nil, fmt.Errorf("%s: Needs: want \"features\", \"leases\", \"service\" or \"shards\", got %q",
+			path, p.needs)
 	}
 	if caughtBy == "" {
 		return p, lines.Err()
@@ -104,7 +109,8 @@ func readPatch(path string) (*patch, error) {
 	scenario, property, _ := strings.Cut(caughtBy, ", ")
 	p.scenario, p.property = scenario, rules.Property(property)
 	if p.property.Claim() == "" {
-		return nil, fmt.Errorf("%s: Caught-by: want a scenario and a property, such as \"election/ReElection, One Vote\", got %q", path, caughtBy)
+		return nil, fmt.Errorf("%s: Caught-by: "+
+			"want a scenario and a property, such as \"election/ReElection, One Vote\", got %q", path, caughtBy)
 	}
 	if p.correct != "" {
 		return nil, fmt.Errorf("%s: the header has both Caught-by and a reason why the Raft is correct", path)

@@ -88,8 +88,8 @@ func (w *rafts) boot(i int) {
 	w.net.Sleep(0)
 	applyCh := make(chan raftiface.ApplyMsg)
 	w.nodes[i] = w.net.Boot(i)
-	r, err := newRaft(raftiface.Env{Peers: w.nodes[i].Peers(), Me: i, Members: w.begin, Persister: w.disks[i], ApplyCh: applyCh,
-		Logf: func(string, ...any) {}}, variant{})
+	r, err := newRaft(raftiface.Env{Peers: w.nodes[i].Peers(), Me: i, Members: w.begin, Persister: w.disks[i],
+		ApplyCh: applyCh, Logf: func(string, ...any) {}}, variant{})
 	require.NoError(w, err)
 	require.NoError(w, w.nodes[i].Serve(r))
 	w.rafts[i] = r

@@ -136,7 +136,8 @@ func decodeImage(saved []byte, members raftiface.Membership, replicas int) (*raf
 		return nil, fmt.Errorf("saved configuration: %w", err)
 	}
 	if initial := membershipOf(base.GetConfState()); base.GetIndex() == 0 && !initial.Equal(members) {
-		return nil, fmt.Errorf("the state belongs to another cluster, which started with %v, not with %v", initial, members)
+		return nil, fmt.Errorf("the state belongs to another cluster, which started with %v, not with %v",
+			initial, members)
 	}
 	index, term := base.GetIndex(), base.GetTerm()
 	for _, e := range image.GetEntries() {
@@ -147,7 +148,8 @@ func decodeImage(saved []byte, members raftiface.Membership, replicas int) (*raf
 		index, term = e.GetIndex(), e.GetTerm()
 	}
 	if image.GetCommit() < base.GetIndex() || image.GetCommit() > index {
-		return nil, fmt.Errorf("the commit index is %d, but the log has the indexes from %d to %d", image.GetCommit(), base.GetIndex(), index)
+		return nil, fmt.Errorf("the commit index is %d, but the log has the indexes from %d to %d",
+			image.GetCommit(), base.GetIndex(), index)
 	}
 	return image, nil
 }
@@ -155,7 +157,9 @@ func decodeImage(saved []byte, members raftiface.Membership, replicas int) (*raf
 // newImage returns the state of a new replica. It has a snapshot at index 0 with the initial
 // configuration. RawNode.Bootstrap would instead append an entry for each member.
 func newImage(members raftiface.Membership) *raftpb.Message {
-	return &raftpb.Message{Snapshot: &raftpb.Snapshot{Metadata: &raftpb.SnapshotMetadata{ConfState: confState(members)}}}
+	return &raftpb.Message{
+		Snapshot: &raftpb.Snapshot{Metadata: &raftpb.SnapshotMetadata{ConfState: confState(members)}},
+	}
 }
 
 // records has the encoded entries of the log. Each change saves the whole log, so an entry is

@@ -16,8 +16,11 @@ import (
 // term 2.
 func image(commit uint64, entries ...*raftpb.Entry) *raftpb.Message {
 	return &raftpb.Message{
-		Type: raftpb.MsgStorageAppend.Enum(), Term: new(uint64(5)), Vote: new(uint64(2)), Commit: new(commit), Entries: entries,
-		Snapshot: &raftpb.Snapshot{Metadata: &raftpb.SnapshotMetadata{ConfState: confState(raftiface.AllVoters(3)), Index: new(uint64(10)), Term: new(uint64(2))}},
+		Type: raftpb.MsgStorageAppend.Enum(), Term: new(uint64(5)), Vote: new(uint64(2)), Commit: new(commit),
+		Entries: entries,
+		Snapshot: &raftpb.Snapshot{Metadata: &raftpb.SnapshotMetadata{
+			ConfState: confState(raftiface.AllVoters(3)), Index: new(uint64(10)), Term: new(uint64(2)),
+		}},
 	}
 }
 
@@ -43,16 +46,20 @@ func TestDecodeImage(t *testing.T) {
 		{"another type", &raftpb.Message{Type: raftpb.MsgApp.Enum()}, "the saved message is a MsgApp"},
 		{"no configuration", &raftpb.Message{Type: raftpb.MsgStorageAppend.Enum()}, "a cluster has at least one voter"},
 		{"new cluster", emptyImage(confState(raftiface.AllVoters(3))), ""},
-		{"another cluster", emptyImage(confState(raftiface.AllVoters(2))), "the state belongs to another cluster, which started with voters [0 1], not with voters [0 1 2]"},
+		{"another cluster", emptyImage(confState(raftiface.AllVoters(2))),
+			"the state belongs to another cluster, which started with voters [0 1], not with voters [0 1 2]"},
 		{"a replica that does not exist", emptyImage(confState(raftiface.AllVoters(4))), "want replicas from 0 to 2"},
-		{"a next learner that is no voter", emptyImage(&raftpb.ConfState{Voters: []uint64{1, 2}, VotersOutgoing: []uint64{1},
-			LearnersNext: []uint64{3}}), "ConfStates not equivalent"},
+		{"a next learner that is no voter",
+			emptyImage(&raftpb.ConfState{Voters: []uint64{1, 2}, VotersOutgoing: []uint64{1},
+				LearnersNext: []uint64{3}}), "ConfStates not equivalent"},
 		{"a gap", image(10, entry(12, 2)), "entry 12 of term 2 follows entry 10 of term 2"},
 		{"an entry twice", image(10, entry(11, 2), entry(11, 2)), "entry 11 of term 2 follows entry 11"},
 		{"a lower term", image(10, entry(11, 1)), "entry 11 of term 1 follows entry 10 of term 2"},
 		{"a later term than the replica's", image(10, entry(11, 6)), "in term 5"},
-		{"a commit index below the snapshot's", image(9), "the commit index is 9, but the log has the indexes from 10 to 10"},
-		{"a commit index after the log", image(12, entry(11, 2)), "the commit index is 12, but the log has the indexes from 10 to 11"},
+		{"a commit index below the snapshot's", image(9),
+			"the commit index is 9, but the log has the indexes from 10 to 10"},
+		{"a commit index after the log", image(12, entry(11, 2)),
+			"the commit index is 12, but the log has the indexes from 10 to 11"},
 	}
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
@@ -126,7 +133,8 @@ func requireSame(t *testing.T, d *Disk, persister raftiface.Persister, replicas 
 	require.NoError(t, err)
 	found, _, err := again.Log.InitialState()
 	require.NoError(t, err)
-	require.Equal(t, []uint64{state.GetTerm(), state.GetVote(), state.GetCommit()}, []uint64{found.GetTerm(), found.GetVote(), found.GetCommit()})
+	require.Equal(t, []uint64{state.GetTerm(), state.GetVote(), state.GetCommit()},
+		[]uint64{found.GetTerm(), found.GetVote(), found.GetCommit()})
 }
 
 // FuzzSavedState checks that a replica with any saved state starts or returns an error.

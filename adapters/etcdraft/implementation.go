@@ -63,8 +63,10 @@ var stuck = raftiface.KnownIssue{
 	Scenario: "chaos/Swarm",
 	Property: "Commit Liveness",
 	Fact:     raftiface.FactAsksFormerVoters,
-	Reason: "A leader that removes itself steps down when the change is committed. The other voters may not know that yet, and still use the old configuration. " +
-		"If none of them can win without the vote of the old leader, and their logs lack an entry that it has, it rejects them. It does not start an election itself.",
+	Reason: "A leader that removes itself steps down when the change is committed. " +
+		"The other voters may not know that yet, and still use the old configuration. " +
+		"If none of them can win without the vote of the old leader, and their logs lack an entry that it has, " +
+		"it rejects them. It does not start an election itself.",
 	Address: "https://github.com/etcd-io/etcd/issues/10563",
 	Rare:    true,
 }
@@ -74,8 +76,9 @@ var reusesID = raftiface.KnownIssue{
 	Scenario: "membership/ComesBackEmpty",
 	Property: "Panic",
 	Quote:    `tocommit\(\d+\) is out of range`,
-	Reason:   "The ID of a removed replica must not be used again. The leader counts what the replica with this ID acknowledged before.",
-	Address:  "https://github.com/etcd-io/raft/blob/v3.7.0/doc.go#L167",
+	Reason: "The ID of a removed replica must not be used again. " +
+		"The leader counts what the replica with this ID acknowledged before.",
+	Address: "https://github.com/etcd-io/raft/blob/v3.7.0/doc.go#L167",
 }
 
 // WithPreVote describes etcd's Raft with PreVote and CheckQuorum, as the etcd
@@ -88,13 +91,16 @@ func WithPreVote() raftiface.Implementation {
 // notices that it has lost its quorum.
 func WithLeaseReads() raftiface.Implementation {
 	impl := describe("etcd-raft with reads by lease", variant{checked: true, reads: raft.ReadOnlyLeaseBased})
-	for _, scenario := range []string{"reads/OldSide", "reads/PausedLeader", "reads/OneWay", "reads/EarlierAnswers", "reads/AnswersAfterPause", "reads/ForgetfulVoters",
-		"reads/LearnersConfirm", "reads/NewVotersConfirm", "reads/FormerLeader"} {
+	for _, scenario := range []string{
+		"reads/OldSide", "reads/PausedLeader", "reads/OneWay", "reads/EarlierAnswers", "reads/AnswersAfterPause",
+		"reads/ForgetfulVoters", "reads/LearnersConfirm", "reads/NewVotersConfirm", "reads/FormerLeader",
+	} {
 		impl.Known = append(impl.Known, raftiface.KnownIssue{
 			Scenario: scenario,
 			Property: "Read Index",
 			Reason: "Once per election timeout, a leader checks whether a quorum has answered since the last check. " +
-				"So it may take two timeouts to notice that it has lost the quorum. The other replicas elect a new leader after one.",
+				"So it may take two timeouts to notice that it has lost the quorum. " +
+				"The other replicas elect a new leader after one.",
 			Address: "https://github.com/etcd-io/raft/issues/166",
 		})
 	}
@@ -102,7 +108,8 @@ func WithLeaseReads() raftiface.Implementation {
 		impl.Known = append(impl.Known, raftiface.KnownIssue{
 			Scenario: scenario,
 			Property: "Read Index",
-			Reason:   "During a transfer of leadership, the old leader answers reads until it receives a message of the next term. The new leader is elected before any timeout.",
+			Reason: "During a transfer of leadership, the old leader answers reads until it receives a message of " +
+				"the next term. The new leader is elected before any timeout.",
 		})
 	}
 	return impl

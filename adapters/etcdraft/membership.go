@@ -61,7 +61,9 @@ func (r *Raft) reconfigure(e *raftpb.Entry) raftiface.ApplyMsg {
 	must(proto.Unmarshal(e.GetData(), change))
 	state := r.node.ApplyConfChange(change)
 	r.disk.remember(e.GetIndex(), state)
-	return raftiface.ApplyMsg{MembershipValid: true, MembershipIndex: int(e.GetIndex()), Membership: membershipOf(state)}
+	return raftiface.ApplyMsg{
+		MembershipValid: true, MembershipIndex: int(e.GetIndex()), Membership: membershipOf(state),
+	}
 }
 
 // A configuration applies from an index on.

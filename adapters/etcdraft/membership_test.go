@@ -220,7 +220,8 @@ func TestMembershipAfterRestart(t *testing.T) {
 		for i := range w.rafts {
 			w.boot(i)
 		}
-		require.True(t, w.holds(0).Equal(voters(0, 1, 2, 3)), "a restarted replica has applied only its snapshot: %v", w.holds(0))
+		require.True(t, w.holds(0).Equal(voters(0, 1, 2, 3)),
+			"a restarted replica has applied only its snapshot: %v", w.holds(0))
 		w.leader()
 		want := []raftiface.Membership{{Voters: []int{0, 1, 4}, Outgoing: []int{0, 1, 2, 3}}, voters(0, 1, 4)}
 		for _, i := range []int{0, 1, 4} {
@@ -272,8 +273,9 @@ func TestJoinWithOlderSnapshot(t *testing.T) {
 			w.rafts[i].Snapshot(8, []byte("up to 8"))
 		}
 		w.change(raftiface.AllVoters(4))
-		require.Equal(t, raftiface.ApplyMsg{SnapshotValid: true, Snapshot: []byte("up to 8"), SnapshotIndex: 8, SnapshotTerm: 1,
-			Membership: raftiface.AllVoters(3)}, w.messages(3)[0])
+		require.Equal(t,
+			raftiface.ApplyMsg{SnapshotValid: true, Snapshot: []byte("up to 8"), SnapshotIndex: 8, SnapshotTerm: 1,
+				Membership: raftiface.AllVoters(3)}, w.messages(3)[0])
 		require.Equal(t, []raftiface.Membership{raftiface.AllVoters(4)}, w.configurations(3))
 		require.Equal(t, map[int]any{9: 7, 10: 8}, w.commands(3))
 

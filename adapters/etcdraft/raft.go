@@ -97,7 +97,8 @@ func (r *Raft) Start(command any) (index, term int, isLeader bool) {
 func (r *Raft) TransferLeadership(to int) (accepted bool) {
 	r.do(func() {
 		status := r.node.BasicStatus()
-		if status.RaftState != raft.StateLeader || status.LeadTransferee != raft.None || status.ID == nodeID(to) || !r.disk.membership().Votes(to) {
+		if status.RaftState != raft.StateLeader || status.LeadTransferee != raft.None || status.ID == nodeID(to) ||
+			!r.disk.membership().Votes(to) {
 			return
 		}
 		r.node.TransferLeader(nodeID(to))

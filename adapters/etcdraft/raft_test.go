@@ -116,8 +116,9 @@ func TestSnapshotForFollower(t *testing.T) {
 		w.net.Sleep(10 * time.Second)
 		w.net.SetConditions(labrpc.Reliable)
 		require.Equal(t, map[int]any{9: 7, 10: 8}, w.commands(behind))
-		require.Equal(t, raftiface.ApplyMsg{SnapshotValid: true, Snapshot: []byte("up to 8"), SnapshotIndex: 8, SnapshotTerm: 1,
-			Membership: raftiface.AllVoters(3)},
+		require.Equal(t,
+			raftiface.ApplyMsg{SnapshotValid: true, Snapshot: []byte("up to 8"), SnapshotIndex: 8, SnapshotTerm: 1,
+				Membership: raftiface.AllVoters(3)},
 			w.messages(behind)[0])
 		require.Equal(t, []byte("up to 8"), w.disks[behind].ReadSnapshot())
 	})
@@ -141,8 +142,8 @@ func TestOldSnapshotIsIgnored(t *testing.T) {
 func TestKillStopsGoroutines(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		applyCh := make(chan raftiface.ApplyMsg) // no receiver
-		r, err := newRaft(raftiface.Env{Peers: make([]raftiface.Peer, 1), Members: raftiface.AllVoters(1), Persister: new(memory),
-			ApplyCh: applyCh, Logf: func(string, ...any) {}}, variant{})
+		r, err := newRaft(raftiface.Env{Peers: make([]raftiface.Peer, 1), Members: raftiface.AllVoters(1),
+			Persister: new(memory), ApplyCh: applyCh, Logf: func(string, ...any) {}}, variant{})
 		require.NoError(t, err)
 		time.Sleep(time.Second)
 		index, term, ok := r.Start("x")
@@ -172,7 +173,9 @@ func TestPanicIsReported(t *testing.T) {
 		r, err := make(env)
 		if env.Me == 1 {
 			time.AfterFunc(time.Second, func() {
-				r.(*Raft).doSafely(func() { Logger{env.Logf}.Panicf("tocommit(%d) is out of range [lastIndex(%d)]", 7, 3) })
+				r.(*Raft).doSafely(func() {
+					Logger{env.Logf}.Panicf("tocommit(%d) is out of range [lastIndex(%d)]", 7, 3)
+				})
 			})
 		}
 		return r, err
@@ -302,12 +305,15 @@ func TestCommandRoundTrip(t *testing.T) {
 }
 
 func TestCommandThatIsNotRegistered(t *testing.T) {
-	require.PanicsWithValue(t, "etcdraft: encode a command of type etcdraft.Message: gob: type not registered for interface: etcdraft.Message",
+	require.PanicsWithValue(t,
+		"etcdraft: encode a command of type etcdraft.Message: gob: type not registered for interface: etcdraft.Message",
 		func() { encodeCommand(Message{}) })
 }
 
 func TestTranslateRejection(t *testing.T) {
-	rejection := &raftpb.Message{Type: raftpb.MsgAppResp.Enum(), Term: new(uint64(1)), Index: new(uint64(5)), Reject: new(true)}
+	rejection := &raftpb.Message{
+		Type: raftpb.MsgAppResp.Enum(), Term: new(uint64(1)), Index: new(uint64(5)), Reject: new(true),
+	}
 	m, ok := translate("", Encode(rejection), false)
 	require.True(t, ok)
 	require.Zero(t, m.Match, "the log does not match the leader's at this index")

@@ -137,7 +137,8 @@ func translate(_ string, content any, _ bool) (meaning raftiface.Message, ok boo
 	case raftpb.MsgApp:
 		meaning.Kind, meaning.Commit, meaning.Prev = raftiface.MessageAppendEntries, int(m.GetCommit()), place
 		for _, e := range m.GetEntries() {
-			meaning.Entries = append(meaning.Entries, raftiface.EntryID{Index: int(e.GetIndex()), Term: int(e.GetTerm())})
+			meaning.Entries = append(meaning.Entries,
+				raftiface.EntryID{Index: int(e.GetIndex()), Term: int(e.GetTerm())})
 		}
 	case raftpb.MsgAppResp:
 		meaning.Kind = raftiface.MessageAppendEntriesReply
@@ -146,7 +147,8 @@ func translate(_ string, content any, _ bool) (meaning raftiface.Message, ok boo
 		}
 	case raftpb.MsgSnap:
 		at := m.GetSnapshot().GetMetadata()
-		meaning.Kind, meaning.Last = raftiface.MessageInstallSnapshot, raftiface.EntryID{Index: int(at.GetIndex()), Term: int(at.GetTerm())}
+		meaning.Kind = raftiface.MessageInstallSnapshot
+		meaning.Last = raftiface.EntryID{Index: int(at.GetIndex()), Term: int(at.GetTerm())}
 	}
 	return meaning, true
 }

@@ -69,7 +69,8 @@ func appendMeta(b []byte, m *raft.SnapshotMeta) []byte {
 
 func (d *decoder) meta() *raft.SnapshotMeta {
 	return &raft.SnapshotMeta{Version: raft.SnapshotVersion(d.number()), Index: d.number(), Term: d.number(),
-		ConfigurationIndex: d.number(), Size: int64(d.number()), ID: string(d.string()), Configuration: d.configuration()}
+		ConfigurationIndex: d.number(), Size: int64(d.number()), ID: string(d.string()),
+		Configuration: d.configuration()}
 }
 
 func appendConfiguration(b []byte, c raft.Configuration) []byte {
@@ -85,7 +86,8 @@ func appendConfiguration(b []byte, c raft.Configuration) []byte {
 func (d *decoder) configuration() (c raft.Configuration) {
 	for range d.count() {
 		c.Servers = append(c.Servers, raft.Server{
-			Suffrage: raft.ServerSuffrage(d.number()), ID: raft.ServerID(d.string()), Address: raft.ServerAddress(d.string())})
+			Suffrage: raft.ServerSuffrage(d.number()), ID: raft.ServerID(d.string()),
+			Address: raft.ServerAddress(d.string())})
 	}
 	return c
 }

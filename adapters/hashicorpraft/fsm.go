@@ -126,8 +126,8 @@ func (f *fsm) replace(s snapshot) {
 	f.state = s
 	f.mu.Unlock()
 	if s.index > here || s.last() < here {
-		f.send(raftiface.ApplyMsg{SnapshotValid: true, Snapshot: bytes.Clone(s.content), SnapshotIndex: int(s.index), SnapshotTerm: int(s.term),
-			Membership: membershipOf(s.members.servers)})
+		f.send(raftiface.ApplyMsg{SnapshotValid: true, Snapshot: bytes.Clone(s.content), SnapshotIndex: int(s.index),
+			SnapshotTerm: int(s.term), Membership: membershipOf(s.members.servers)})
 		here = s.index
 	}
 	for _, e := range after(s.tail, here) {
@@ -139,7 +139,9 @@ func (f *fsm) deliver(e entry) {
 	switch {
 	case e.index == bootstrapIndex:
 	case e.configuration != nil:
-		f.send(raftiface.ApplyMsg{MembershipValid: true, MembershipIndex: int(e.index), Membership: membershipOf(*e.configuration)})
+		f.send(raftiface.ApplyMsg{
+			MembershipValid: true, MembershipIndex: int(e.index), Membership: membershipOf(*e.configuration),
+		})
 	default:
 		f.send(raftiface.ApplyMsg{CommandValid: true, Command: decodeCommand(e.command), CommandIndex: int(e.index)})
 	}

@@ -9,7 +9,8 @@ import (
 // These are bugs of the library, with the place where each is reported or found.
 var (
 	slowBacktracking = raftiface.KnownIssue{
-		Reason:  "if the follower's log is as long as its own, the leader decrements nextIndex by one for each rejection",
+		Reason: "if the follower's log is as long as its own, " +
+			"the leader decrements nextIndex by one for each rejection",
 		Address: "https://github.com/hashicorp/raft/blob/v1.8.0/replication.go#L256",
 	}
 	termDecreases = raftiface.KnownIssue{
@@ -17,22 +18,26 @@ var (
 		Address: "https://github.com/hashicorp/raft/issues/695",
 	}
 	leadsLaterTerm = raftiface.KnownIssue{
-		Reason:  "a heartbeat raises the term of a candidate concurrently with its main goroutine, which still counts votes of the old term and then leads the new one",
+		Reason: "a heartbeat raises the term of a candidate concurrently with its main goroutine, " +
+			"which still counts votes of the old term and then leads the new one",
 		Address: "https://github.com/hashicorp/raft/issues/695",
 	}
 	rejectsAfterSnapshot = raftiface.KnownIssue{
-		Fact:    raftiface.FactRejectsAfterSnapshot,
-		Reason:  "a follower rejects entries after its own snapshot, so the leader repeatedly sends a snapshot, perhaps an older one",
+		Fact: raftiface.FactRejectsAfterSnapshot,
+		Reason: "a follower rejects entries after its own snapshot, so the leader repeatedly sends a snapshot, " +
+			"perhaps an older one",
 		Address: "https://github.com/hashicorp/raft/issues/86",
 	}
 	rejectsFirstEntries = raftiface.KnownIssue{
-		Fact:    raftiface.FactRejectsFirstEntry,
-		Reason:  "a follower whose log begins after its snapshot rejects all requests that begin with older entries, and the leader with trailing logs goes back to the first entry",
+		Fact: raftiface.FactRejectsFirstEntry,
+		Reason: "a follower whose log begins after its snapshot rejects all requests that begin with older entries, " +
+			"and the leader with trailing logs goes back to the first entry",
 		Address: "https://github.com/hashicorp/raft/blob/v1.8.0/raft.go#L1535",
 		Rare:    true,
 	}
 	pipelineBlocks = raftiface.KnownIssue{
-		Reason:  "after a rejection the leader does not read further replies, and blocks when it sends the next entries to that follower",
+		Reason: "after a rejection the leader does not read further replies, " +
+			"and blocks when it sends the next entries to that follower",
 		Address: "https://github.com/hashicorp/raft/issues/612",
 		Rare:    true,
 	}
@@ -41,33 +46,40 @@ var (
 		Address: "https://github.com/hashicorp/raft/blob/v1.8.0/raft.go#L1837",
 	}
 	keepsConflict = raftiface.KnownIssue{
-		Fact:    raftiface.FactRejectsAfterSnapshot,
-		Reason:  "a follower that installs a snapshot keeps conflicting entries after it, and rejects the entries that follow",
+		Fact: raftiface.FactRejectsAfterSnapshot,
+		Reason: "a follower that installs a snapshot keeps conflicting entries after it, " +
+			"and rejects the entries that follow",
 		Address: "https://github.com/hashicorp/raft/issues/697",
 	}
 	obeysLateTimeoutNow = raftiface.KnownIssue{
-		Reason:  "TimeoutNow has no term, so a replica obeys a delayed request in any role, even as the leader of a later term",
+		Reason: "TimeoutNow has no term, so a replica obeys a delayed request in any role, " +
+			"even as the leader of a later term",
 		Address: "https://github.com/hashicorp/raft/blob/v1.8.0/raft.go#L2232",
 	}
 	countsEarlierReplies = raftiface.KnownIssue{
-		Reason:  "VerifyLeader counts replies to requests that were sent before the call, so an old leader confirms its leadership",
+		Reason: "VerifyLeader counts replies to requests that were sent before the call, " +
+			"so an old leader confirms its leadership",
 		Address: "https://github.com/hashicorp/raft/blob/v1.8.0/replication.go#L100",
 	}
 	rejectsUnknownCandidates = raftiface.KnownIssue{
-		Reason:  "a replica does not vote for a candidate outside its own configuration, so a replica that does not know the new members can prevent a majority",
+		Reason: "a replica does not vote for a candidate outside its own configuration, " +
+			"so a replica that does not know the new members can prevent a majority",
 		Address: "https://github.com/hashicorp/raft/pull/526",
 	}
 	removedNeverCandidate = raftiface.KnownIssue{
-		Fact:    raftiface.FactRequestsNoVotes,
-		Reason:  "if a leader steps down before its own removal is committed, it does not start an election, even if only its log is long enough to win",
+		Fact: raftiface.FactRequestsNoVotes,
+		Reason: "if a leader steps down before its own removal is committed, it does not start an election, " +
+			"even if only its log is long enough to win",
 		Address: "https://github.com/hashicorp/raft/blob/v1.8.0/raft.go#L243",
 	}
 	sendsNewerEntries = raftiface.KnownIssue{
-		Reason:  "an old leader continues to send its log in its old term when the log already has entries of the new leader, and the follower accepts them without the later term",
+		Reason: "an old leader continues to send its log in its old term when the log already has entries of the new " +
+			"leader, and the follower accepts them without the later term",
 		Address: "https://github.com/hashicorp/raft/blob/v1.8.0/replication.go#L570",
 	}
 	transferNeverEnds = raftiface.KnownIssue{
-		Reason:  "a transfer waits for the goroutine that replicates to the new leader, which may have ended, so the transfer never ends, and the replica refuses commands whenever it leads",
+		Reason: "a transfer waits for the goroutine that replicates to the new leader, which may have ended, " +
+			"so the transfer never ends, and the replica refuses commands whenever it leads",
 		Address: "https://github.com/hashicorp/raft/issues/696",
 		Rare:    true,
 	}

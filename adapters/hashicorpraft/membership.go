@@ -95,7 +95,8 @@ func configurationOf(m raftiface.Membership) (c raft.Configuration) {
 		if m.Votes(replica) {
 			suffrage = raft.Voter
 		}
-		c.Servers = append(c.Servers, raft.Server{Suffrage: suffrage, ID: raft.ServerID(serverAddress(replica)), Address: serverAddress(replica)})
+		c.Servers = append(c.Servers,
+			raft.Server{Suffrage: suffrage, ID: raft.ServerID(serverAddress(replica)), Address: serverAddress(replica)})
 	}
 	return c
 }

@@ -105,7 +105,8 @@ func TestChangeMembershipAcceptsOnlySingleSteps(t *testing.T) {
 		leader := c.leader(t)
 		time.Sleep(time.Second)
 		require.False(t, c.rafts[(leader+1)%3].ChangeMembership(voters(0, 1, 2, 3)), "a follower accepts a change")
-		require.False(t, c.rafts[4].ChangeMembership(voters(0, 1, 2, 3)), "a replica that is no member accepts a change")
+		require.False(t, c.rafts[4].ChangeMembership(voters(0, 1, 2, 3)),
+			"a replica that is no member accepts a change")
 		for _, to := range []raftiface.Membership{
 			learning(voters(0, 1, 2), 3),
 			voters(0, 1, 2, 4),
@@ -129,14 +130,16 @@ func TestChangeMembershipRefusesAtOnce(t *testing.T) {
 		begin := time.Now()
 		c.disks[leader].delay.Store(int64(time.Second))
 		require.True(t, c.rafts[leader].ChangeMembership(voters(0, 1, 2, 3)), "the library is idle")
-		require.False(t, c.rafts[leader].ChangeMembership(learning(voters(0, 1, 2), 3)), "the library waits for its disk")
+		require.False(t, c.rafts[leader].ChangeMembership(learning(voters(0, 1, 2), 3)),
+			"the library waits for its disk")
 		require.Less(t, time.Since(begin), refusal)
 		c.disks[leader].delay.Store(0)
 		c.net.SetConditions(labrpc.Conditions{Delay: 100 * time.Millisecond})
 		time.Sleep(time.Second - time.Since(begin) + time.Millisecond)
 
 		begin = time.Now()
-		require.False(t, c.rafts[leader].ChangeMembership(learning(voters(0, 1, 2), 3)), "a change is not committed yet")
+		require.False(t, c.rafts[leader].ChangeMembership(learning(voters(0, 1, 2), 3)),
+			"a change is not committed yet")
 		require.Less(t, time.Since(begin), refusal)
 		time.Sleep(time.Second)
 		require.Equal(t, voters(0, 1, 2, 3), c.view(leader), "a refused change took effect")

@@ -31,7 +31,13 @@ func NewNode(env raftiface.ServerEnv) (*Node, error) {
 	if err != nil {
 		return nil, err
 	}
-	n := &Node{disk: disk, Logs: logStore{disk: disk}, Stable: stableStore{disk}, Snapshots: snapshotStore{disk: disk, plain: true}, stop: make(chan struct{})}
+	n := &Node{
+		disk:      disk,
+		Logs:      logStore{disk: disk},
+		Stable:    stableStore{disk},
+		Snapshots: snapshotStore{disk: disk, plain: true},
+		stop:      make(chan struct{}),
+	}
 	n.transport = &transport{peers: env.Peers, me: env.Me, consumer: make(chan raft.RPC), stop: n.stop}
 	n.Transport = n.transport
 	n.Logger = hclog.New(&hclog.LoggerOptions{Level: hclog.Debug, Output: logWriter(env.Logf), DisableTime: true})

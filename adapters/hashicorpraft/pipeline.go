@@ -68,7 +68,9 @@ func (p *pipeline) run() {
 }
 
 // AppendEntries implements [raft.AppendPipeline].
-func (p *pipeline) AppendEntries(args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) (raft.AppendFuture, error) {
+func (p *pipeline) AppendEntries(
+	args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse,
+) (raft.AppendFuture, error) {
 	f := &appendFuture{start: time.Now(), args: args, resp: resp}
 	select {
 	case p.requests <- f:

@@ -39,7 +39,9 @@ var (
 func start(env raftiface.Env, config *raft.Config) (*Raft, error) {
 	r := &Raft{starts: newStarts(env.Rand.Uint64()), logf: env.Logf, snapshots: make(chan struct{}, 1)}
 	var err error
-	r.node, err = NewNode(raftiface.ServerEnv{Peers: env.Peers, Me: env.Me, Persister: env.Persister, Rand: env.Rand, Logf: env.Logf})
+	r.node, err = NewNode(raftiface.ServerEnv{
+		Peers: env.Peers, Me: env.Me, Persister: env.Persister, Rand: env.Rand, Logf: env.Logf,
+	})
 	if err != nil {
 		return nil, err
 	}
@@ -49,7 +51,8 @@ func start(env raftiface.Env, config *raft.Config) (*Raft, error) {
 	if err := bootstrap(config, disk, r.node.Transport, env); err != nil {
 		return nil, err
 	}
-	r.raft, err = raft.NewRaft(config, r.fsm, logStore{disk, r.starts.stored}, r.node.Stable, snapshotStore{disk: disk}, r.node.Transport)
+	r.raft, err = raft.NewRaft(config, r.fsm, logStore{disk, r.starts.stored}, r.node.Stable, snapshotStore{disk: disk},
+		r.node.Transport)
 	if err != nil {
 		return nil, fmt.Errorf("hashicorpraft: start: %w", err)
 	}
@@ -71,7 +74,8 @@ func bootstrap(config *raft.Config, d *disk, t raft.Transport, env raftiface.Env
 		return err
 	}
 	members := configurationOf(env.Members)
-	err = raft.BootstrapCluster(config, logStore{disk: draft}, stableStore{draft}, snapshotStore{disk: draft}, t, members)
+	err = raft.BootstrapCluster(config, logStore{disk: draft}, stableStore{draft},
+		snapshotStore{disk: draft}, t, members)
 	if err != nil {
 		return fmt.Errorf("hashicorpraft: bootstrap: %w", err)
 	}
@@ -149,7 +153,8 @@ func (r *Raft) placeOf(future raft.Future, placed <-chan place) (p place, ok boo
 // transfers only in the future, and accepts non-voters. So this method checks the request itself.
 func (r *Raft) TransferLeadership(to int) bool {
 	members := membershipOf(r.raft.GetConfiguration().Configuration())
-	if r.raft.State() != raft.Leader || to == r.node.transport.me || !members.Votes(to) || !r.transfer.CompareAndSwap(false, true) {
+	if r.raft.State() != raft.Leader || to == r.node.transport.me || !members.Votes(to) ||
+		!r.transfer.CompareAndSwap(false, true) {
 		return false
 	}
 	future := r.raft.LeadershipTransferToServer(raft.ServerID(serverAddress(to)), serverAddress(to))

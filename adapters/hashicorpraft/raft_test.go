@@ -33,7 +33,9 @@ type cluster struct {
 // newCluster starts replicas, some of which are members.
 func newCluster(t *testing.T, replicas int, members raftiface.Membership) *cluster {
 	c := &cluster{done: make(chan struct{})}
-	c.net = labrpc.New(labrpc.Config{Replicas: replicas, Seed: 1, Conditions: labrpc.Reliable, Report: func(_ int, err error) { t.Error(err) }})
+	c.net = labrpc.New(labrpc.Config{
+		Replicas: replicas, Seed: 1, Conditions: labrpc.Reliable, Report: func(_ int, err error) { t.Error(err) },
+	})
 	t.Cleanup(func() { close(c.done); c.net.Close() })
 	c.nodes, c.rafts, c.last = make([]*labrpc.Node, replicas), make([]*Raft, replicas), make([]int, replicas)
 	for i := range replicas {
@@ -49,8 +51,8 @@ func (c *cluster) start(t *testing.T, i int, members raftiface.Membership) {
 	node := c.net.Boot(i)
 	c.nodes[i] = node
 	applyCh := make(chan raftiface.ApplyMsg)
-	r, err := Implementation().Make(raftiface.Env{Peers: node.Peers(), Me: i, Members: members, Persister: c.disks[i], ApplyCh: applyCh,
-		Rand: rand.New(rand.NewPCG(1, uint64(i))), Logf: func(string, ...any) {}})
+	r, err := Implementation().Make(raftiface.Env{Peers: node.Peers(), Me: i, Members: members, Persister: c.disks[i],
+		ApplyCh: applyCh, Rand: rand.New(rand.NewPCG(1, uint64(i))), Logf: func(string, ...any) {}})
 	require.NoError(t, err)
 	c.rafts[i] = r.(*Raft)
 	require.NoError(t, node.Serve(c.rafts[i].Receivers()...))

@@ -77,8 +77,10 @@ func TestLogIsSaved(t *testing.T) {
 		}, []uint64{1, 2, 3}, one},
 		{func(s logStore) error { return s.StoreLog(logEntry(4, 1)) }, []uint64{1, 2, 3, 4}, one},
 		{func(s logStore) error { return s.DeleteRange(3, 4) }, []uint64{1, 2}, one},
-		{func(s logStore) error { return s.StoreLogs([]*raft.Log{logEntry(3, 2), logEntry(4, 2)}) }, []uint64{1, 2, 3, 4}, func(i uint64) uint64 { return 1 + i/3 }},
-		{func(s logStore) error { return s.StoreLog(logEntry(4, 1)) }, []uint64{1, 2, 3, 4}, func(i uint64) uint64 { return 1 + i%2*(i/3) }},
+		{func(s logStore) error { return s.StoreLogs([]*raft.Log{logEntry(3, 2), logEntry(4, 2)}) },
+			[]uint64{1, 2, 3, 4}, func(i uint64) uint64 { return 1 + i/3 }},
+		{func(s logStore) error { return s.StoreLog(logEntry(4, 1)) }, []uint64{1, 2, 3, 4},
+			func(i uint64) uint64 { return 1 + i%2*(i/3) }},
 		{func(s logStore) error { return s.DeleteRange(1, 3) }, []uint64{4}, one},
 		{func(s logStore) error { return s.StoreLog(logEntry(9, 1)) }, []uint64{4, 9}, one},
 		{func(s logStore) error { return s.StoreLog(logEntry(6, 1)) }, []uint64{4, 6, 9}, one},
@@ -131,7 +133,9 @@ func TestValuesAreSaved(t *testing.T) {
 }
 
 // pair is a configuration with a voter and a learner.
-var pair = raft.Configuration{Servers: []raft.Server{{ID: "0", Address: "0"}, {ID: "1", Address: "1", Suffrage: raft.Nonvoter}}}
+var pair = raft.Configuration{
+	Servers: []raft.Server{{ID: "0", Address: "0"}, {ID: "1", Address: "1", Suffrage: raft.Nonvoter}},
+}
 
 func write(t *testing.T, s snapshotStore, index, term uint64, content snapshot) raft.SnapshotSink {
 	sink, err := s.Create(1, index, term, pair, 1, nil)
@@ -230,8 +234,11 @@ func FuzzDecodeState(f *testing.F) {
 	logs.StoreLogs([]*raft.Log{logEntry(1, 1), logEntry(2, 1)})
 	stableStore{d}.SetUint64([]byte("term"), 3)
 	f.Add(p.raftState, p.snapshot)
-	sink, _ := snapshotStore{disk: d}.Create(1, 2, 1, raft.Configuration{Servers: []raft.Server{{ID: "0", Address: "0"}}}, 1, nil)
-	sink.Write(snapshot{index: 1, term: 1, content: []byte("x"), tail: []entry{{index: 2, term: 1, command: []byte("y")}}}.encode())
+	sink, _ := snapshotStore{disk: d}.Create(1, 2, 1,
+		raft.Configuration{Servers: []raft.Server{{ID: "0", Address: "0"}}}, 1, nil)
+	sink.Write(snapshot{
+		index: 1, term: 1, content: []byte("x"), tail: []entry{{index: 2, term: 1, command: []byte("y")}},
+	}.encode())
 	sink.Close()
 	f.Add(p.raftState, p.snapshot)
 	f.Add([]byte{0, 1}, []byte{})

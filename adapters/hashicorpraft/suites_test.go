@@ -13,7 +13,8 @@ func TestRaft(t *testing.T) { suites.Run(t, hashicorpraft.Implementation()) }
 // TestRaftWithoutPreVote runs the suites in which elections matter.
 func TestRaftWithoutPreVote(t *testing.T) {
 	testenv.Long(t, "takes two minutes")
-	suites.Run(t, hashicorpraft.WithoutPreVote(), "election", "leadership", "persistence", "membership", "transfer", "chaos")
+	suites.Run(t, hashicorpraft.WithoutPreVote(), "election", "leadership", "persistence", "membership",
+		"transfer", "chaos")
 }
 
 func TestRaftWithTrailingLogs(t *testing.T) {

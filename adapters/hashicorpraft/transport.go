@@ -54,7 +54,9 @@ func (t *transport) call(target raft.ServerAddress, method string, args, reply a
 }
 
 // AppendEntries implements [raft.Transport].
-func (t *transport) AppendEntries(_ raft.ServerID, target raft.ServerAddress, args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
+func (t *transport) AppendEntries(
+	_ raft.ServerID, target raft.ServerAddress, args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse,
+) error {
 	var reply AppendEntriesReply
 	err := t.call(target, "AppendEntries", args, &reply)
 	*resp = reply.Response
@@ -62,7 +64,9 @@ func (t *transport) AppendEntries(_ raft.ServerID, target raft.ServerAddress, ar
 }
 
 // RequestVote implements [raft.Transport].
-func (t *transport) RequestVote(_ raft.ServerID, target raft.ServerAddress, args *raft.RequestVoteRequest, resp *raft.RequestVoteResponse) error {
+func (t *transport) RequestVote(
+	_ raft.ServerID, target raft.ServerAddress, args *raft.RequestVoteRequest, resp *raft.RequestVoteResponse,
+) error {
 	var reply RequestVoteReply
 	err := t.call(target, "RequestVote", args, &reply)
 	*resp = reply.Response
@@ -70,7 +74,9 @@ func (t *transport) RequestVote(_ raft.ServerID, target raft.ServerAddress, args
 }
 
 // RequestPreVote implements [raft.WithPreVote].
-func (t *transport) RequestPreVote(_ raft.ServerID, target raft.ServerAddress, args *raft.RequestPreVoteRequest, resp *raft.RequestPreVoteResponse) error {
+func (t *transport) RequestPreVote(
+	_ raft.ServerID, target raft.ServerAddress, args *raft.RequestPreVoteRequest, resp *raft.RequestPreVoteResponse,
+) error {
 	var reply RequestPreVoteReply
 	err := t.call(target, "RequestPreVote", args, &reply)
 	*resp = reply.Response
@@ -78,7 +84,9 @@ func (t *transport) RequestPreVote(_ raft.ServerID, target raft.ServerAddress, a
 }
 
 // TimeoutNow implements [raft.Transport].
-func (t *transport) TimeoutNow(_ raft.ServerID, target raft.ServerAddress, args *raft.TimeoutNowRequest, resp *raft.TimeoutNowResponse) error {
+func (t *transport) TimeoutNow(
+	_ raft.ServerID, target raft.ServerAddress, args *raft.TimeoutNowRequest, resp *raft.TimeoutNowResponse,
+) error {
 	var reply TimeoutNowReply
 	err := t.call(target, "TimeoutNow", args, &reply)
 	*resp = reply.Response
@@ -86,7 +94,10 @@ func (t *transport) TimeoutNow(_ raft.ServerID, target raft.ServerAddress, args 
 }
 
 // InstallSnapshot implements [raft.Transport]. It sends the whole snapshot in one call.
-func (t *transport) InstallSnapshot(_ raft.ServerID, target raft.ServerAddress, args *raft.InstallSnapshotRequest, resp *raft.InstallSnapshotResponse, data io.Reader) error {
+func (t *transport) InstallSnapshot(
+	_ raft.ServerID, target raft.ServerAddress, args *raft.InstallSnapshotRequest, resp *raft.InstallSnapshotResponse,
+	data io.Reader,
+) error {
 	content, err := io.ReadAll(data)
 	if err != nil {
 		return err

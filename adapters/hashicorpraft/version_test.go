@@ -11,7 +11,8 @@ import (
 )
 
 func TestVersion(t *testing.T) {
-	want, err := exec.Command("go", "list", "-m", "-f", "{{(or .Replace .).Version}}", "github.com/hashicorp/raft").Output()
+	want, err := exec.Command("go", "list", "-m", "-f", "{{(or .Replace .).Version}}",
+		"github.com/hashicorp/raft").Output()
 	require.NoError(t, err)
 	require.Equal(t, string(want), version()+"\n")
 }

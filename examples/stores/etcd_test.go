@@ -48,7 +48,9 @@ func openEtcd(dir string) (*etcdStore, error) {
 	}
 	s, start := &etcdStore{}, &walpb.Snapshot{}
 	if latest != nil {
-		s.state.Snapshot = storage.Entry{Index: latest.Metadata.GetIndex(), Term: latest.Metadata.GetTerm(), Data: latest.Data}
+		s.state.Snapshot = storage.Entry{
+			Index: latest.Metadata.GetIndex(), Term: latest.Metadata.GetTerm(), Data: latest.Data,
+		}
 		start.Index, start.Term = latest.Metadata.Index, latest.Metadata.Term
 	}
 	for repaired := false; ; repaired = true {
@@ -76,7 +78,8 @@ func openEtcd(dir string) (*etcdStore, error) {
 				break // A later leader has overwritten the rest: etcd issue 22442.
 			}
 			term = e.GetTerm()
-			s.state.Entries = append(s.state.Entries, storage.Entry{Index: e.GetIndex(), Term: e.GetTerm(), Data: e.Data})
+			s.state.Entries = append(s.state.Entries,
+				storage.Entry{Index: e.GetIndex(), Term: e.GetTerm(), Data: e.Data})
 		}
 		s.last = s.state.Snapshot.Index + uint64(len(s.state.Entries))
 		return s, nil

@@ -32,13 +32,16 @@ func TestRead(t *testing.T) {
 		content      any
 		want         *raftiface.Message // nil if it cannot be read
 	}{
-		{"the names of the paper", "Raft.RequestVote", &struct{ Term, CandidateId, LastLogIndex, LastLogTerm int }{3, 1, 7, 2}, request},
+		{"the names of the paper",
+			"Raft.RequestVote", &struct{ Term, CandidateId, LastLogIndex, LastLogTerm int }{3, 1, 7, 2}, request},
 		{"another spelling", "Peer.Append", struct {
 			LEADER_TERM, Prev_Log_Index, PrevLogTerm uint64
 			Entries                                  []*command
 			LeaderCommit                             int64
 		}{3, 4, 2, []*command{{Term: 2}, {Term: 3}}, 4},
-			message(raftiface.MessageAppendEntries, 3, raftiface.Message{Prev: entry(4, 2), Entries: []raftiface.EntryID{entry(5, 2), entry(6, 3)}, Commit: 4})},
+			message(raftiface.MessageAppendEntries, 3, raftiface.Message{
+				Prev: entry(4, 2), Entries: []raftiface.EntryID{entry(5, 2), entry(6, 3)}, Commit: 4,
+			})},
 		{"embedded", "RequestVote", struct{ *embedded }{&embedded{3, 7, 2}}, request},
 		{"embedded nil", "RequestVote", struct{ *embedded }{}, nil},
 		{"wrapped", "RequestVote", struct {
@@ -55,7 +58,8 @@ func TestRead(t *testing.T) {
 			Index, Team int
 			Command     any
 		}{{5, 2, nil}}},
-			message(raftiface.MessageAppendEntries, 3, raftiface.Message{Prev: entry(4, 2), Entries: []raftiface.EntryID{entry(5, 2)}, Commit: -1})},
+			message(raftiface.MessageAppendEntries, 3,
+				raftiface.Message{Prev: entry(4, 2), Entries: []raftiface.EntryID{entry(5, 2)}, Commit: -1})},
 		{"a snapshot with metadata", "Raft.InstallSnapshot", struct {
 			Term     int
 			Snapshot struct {
@@ -67,28 +71,34 @@ func TestRead(t *testing.T) {
 			Data     []byte
 		}{struct{ Index, Term int }{7, 2}, nil}},
 			message(raftiface.MessageInstallSnapshot, 3, raftiface.Message{Last: entry(7, 2), Commit: -1})},
-		{"names with the sender", "RequestVote", struct{ CandidateTerm, CandidateIndex, CandidateLastLogIndex, CandidateLastLogTerm int }{3, 1, 7, 2}, request},
+		{"names with the sender", "RequestVote",
+			struct{ CandidateTerm, CandidateIndex, CandidateLastLogIndex, CandidateLastLogTerm int }{3, 1, 7, 2},
+			request},
 		{"entries that are also sent to the service", "Raft.AppendEntries", struct {
 			LeaderTerm, PrevLogIndex, PrevLogTerm int
 			Logs                                  []raftMsg
 		}{3, 4, 2, []raftMsg{{CommandIndex: 5, CommandTerm: 2}}},
-			message(raftiface.MessageAppendEntries, 3, raftiface.Message{Prev: entry(4, 2), Entries: []raftiface.EntryID{entry(5, 2)}, Commit: -1})},
+			message(raftiface.MessageAppendEntries, 3,
+				raftiface.Message{Prev: entry(4, 2), Entries: []raftiface.EntryID{entry(5, 2)}, Commit: -1})},
 		{"misspelt", "Raft.AppendEntries", struct {
 			Term, PreLogIndex, PrevLogTrem int
 			Entires                        []command
 			LeaderComit                    int
 		}{3, 4, 2, []command{{Term: 2}}, 4},
-			message(raftiface.MessageAppendEntries, 3, raftiface.Message{Prev: entry(4, 2), Entries: []raftiface.EntryID{entry(5, 2)}, Commit: 4})},
+			message(raftiface.MessageAppendEntries, 3,
+				raftiface.Message{Prev: entry(4, 2), Entries: []raftiface.EntryID{entry(5, 2)}, Commit: 4})},
 		{"entries by their type", "Raft.AppendEntries", struct {
 			Term, PrevLogIndex, PrevLogTerm, LeaderCommit int
 			Commands                                      []*command
 		}{3, 4, 2, 4, []*command{{Term: 2}}},
-			message(raftiface.MessageAppendEntries, 3, raftiface.Message{Prev: entry(4, 2), Entries: []raftiface.EntryID{entry(5, 2)}, Commit: 4})},
+			message(raftiface.MessageAppendEntries, 3,
+				raftiface.Message{Prev: entry(4, 2), Entries: []raftiface.EntryID{entry(5, 2)}, Commit: 4})},
 		{"entries with a log term", "Raft.AppendEntries", struct {
 			Term, PrevLogIndex, PrevLogTerm, LeaderCommit int
 			Entries                                       []struct{ LogIndex, LogTerm int }
 		}{3, 4, 2, 4, []struct{ LogIndex, LogTerm int }{{5, 2}}},
-			message(raftiface.MessageAppendEntries, 3, raftiface.Message{Prev: entry(4, 2), Entries: []raftiface.EntryID{entry(5, 2)}, Commit: 4})},
+			message(raftiface.MessageAppendEntries, 3,
+				raftiface.Message{Prev: entry(4, 2), Entries: []raftiface.EntryID{entry(5, 2)}, Commit: 4})},
 		{"compressed entries", "Raft.AppendEntries", struct {
 			Term, PrevLogIndex, PrevLogTerm, LeaderCommit int
 			Packed                                        []byte
@@ -98,28 +108,38 @@ func TestRead(t *testing.T) {
 		{"a snapshot", "Raft.InstallSnapshot", struct {
 			Term, LastIncludedIndex, LastIncludedTerm int
 			Data                                      []byte
-		}{3, 9, 2, nil}, message(raftiface.MessageInstallSnapshot, 3, raftiface.Message{Last: entry(9, 2), Commit: -1})},
-		{"a snapshot with the names of another message", "Raft.InstallSnapshot", struct{ Term, LastLogIndex, LastLogTerm int }{3, 9, 2},
+		}{3, 9, 2, nil},
 			message(raftiface.MessageInstallSnapshot, 3, raftiface.Message{Last: entry(9, 2), Commit: -1})},
-		{"a snapshot with two indexes", "Raft.InstallSnapshot", struct{ Term, LastIncludedCommandIndex, LastIncludedLogIndex, LastIncludedTerm int }{3, 8, 9, 2},
+		{"a snapshot with the names of another message",
+			"Raft.InstallSnapshot", struct{ Term, LastLogIndex, LastLogTerm int }{3, 9, 2},
 			message(raftiface.MessageInstallSnapshot, 3, raftiface.Message{Last: entry(9, 2), Commit: -1})},
-		{"a snapshot with short names", "Raft.InstallSnapshot", struct{ Term, LastSnapIndex, LastSnapTerm int }{3, 9, 2},
+		{"a snapshot with two indexes", "Raft.InstallSnapshot",
+			struct{ Term, LastIncludedCommandIndex, LastIncludedLogIndex, LastIncludedTerm int }{3, 8, 9, 2},
+			message(raftiface.MessageInstallSnapshot, 3, raftiface.Message{Last: entry(9, 2), Commit: -1})},
+		{"a snapshot with short names",
+			"Raft.InstallSnapshot", struct{ Term, LastSnapIndex, LastSnapTerm int }{3, 9, 2},
 			message(raftiface.MessageInstallSnapshot, 3, raftiface.Message{Last: entry(9, 2), Commit: -1})},
 		{"a snapshot in a struct", "Raft.InstallSnapshot", struct {
 			Term     int
 			Snapshot struct{ LastIncludedIndex, LastIncludedTerm int }
 		}{3, struct{ LastIncludedIndex, LastIncludedTerm int }{9, 2}},
 			message(raftiface.MessageInstallSnapshot, 3, raftiface.Message{Last: entry(9, 2), Commit: -1})},
-		{"a misspelt candidate", "Raft.RequestVote", struct{ CandidiateTerm, CandidateId, LastLogIndex, LastLogTerm int }{3, 1, 7, 2}, request},
+		{"a misspelt candidate", "Raft.RequestVote",
+			struct{ CandidiateTerm, CandidateId, LastLogIndex, LastLogTerm int }{3, 1, 7, 2}, request},
 		{"a pre-vote by a field", "Raft.RequestVote", struct {
 			Term, LastLogIndex, LastLogTerm int
 			PreVote                         bool
 		}{3, 7, 2, true}, message(raftiface.MessageOther, 3, raftiface.Message{Commit: -1})},
-		{"a pre-vote by its name", "Raft.PreRequestVote", struct{ Term, LastLogIndex, LastLogTerm int }{3, 7, 2}, message(raftiface.MessageOther, 3, raftiface.Message{Commit: -1})},
-		{"a pre-vote by another name", "Raft.RequestPreVote", struct{ Term, LastLogIndex, LastLogTerm int }{3, 7, 2}, message(raftiface.MessageOther, 3, raftiface.Message{Commit: -1})},
-		{"AppendEntries sent to RequestVote", "Raft.RequestVote", struct{ Term, PrevLogIndex, PrevLogTerm int }{3, 7, 2}, nil},
-		{"a request to begin an election", "Raft.TimeoutNow", struct{ Term, LeaderID int }{3, 1}, message(raftiface.MessageOther, 3, raftiface.Message{Commit: -1})},
-		{"a request without a term", "Raft.TimeoutNow", struct{ Sender int }{1}, message(raftiface.MessageOther, 0, raftiface.Message{})},
+		{"a pre-vote by its name", "Raft.PreRequestVote", struct{ Term, LastLogIndex, LastLogTerm int }{3, 7, 2},
+			message(raftiface.MessageOther, 3, raftiface.Message{Commit: -1})},
+		{"a pre-vote by another name", "Raft.RequestPreVote", struct{ Term, LastLogIndex, LastLogTerm int }{3, 7, 2},
+			message(raftiface.MessageOther, 3, raftiface.Message{Commit: -1})},
+		{"AppendEntries sent to RequestVote",
+			"Raft.RequestVote", struct{ Term, PrevLogIndex, PrevLogTerm int }{3, 7, 2}, nil},
+		{"a request to begin an election", "Raft.TimeoutNow", struct{ Term, LeaderID int }{3, 1},
+			message(raftiface.MessageOther, 3, raftiface.Message{Commit: -1})},
+		{"a request without a term",
+			"Raft.TimeoutNow", struct{ Sender int }{1}, message(raftiface.MessageOther, 0, raftiface.Message{})},
 		{"a number", "Raft.RequestVote", 7, nil},
 		{"an empty struct", "Raft.RequestVote", struct{}{}, nil},
 		{"nil", "Raft.RequestVote", nil, nil},
@@ -149,14 +169,18 @@ func TestReadReplies(t *testing.T) {
 		return m.Raft
 	}
 	request := message(raftiface.MessageRequestVote, 3, raftiface.Message{Last: entry(7, 2)})
-	require.Equal(t, message(raftiface.MessageRequestVoteReply, 3, raftiface.Message{Yes: true, Commit: -1}), read(request, reply{3, true}))
-	require.Equal(t, &raftiface.Message{}, read(message(raftiface.MessageOther, 3, raftiface.Message{}), reply{3, true}))
+	require.Equal(t, message(raftiface.MessageRequestVoteReply, 3, raftiface.Message{Yes: true, Commit: -1}),
+		read(request, reply{3, true}))
+	require.Equal(t, &raftiface.Message{},
+		read(message(raftiface.MessageOther, 3, raftiface.Message{}), reply{3, true}))
 	require.Equal(t, &raftiface.Message{}, read(request, errors.New("not now")))
 	require.Nil(t, read(request, struct{ Term int }{3}))
 	require.Nil(t, read(message(raftiface.MessageAppendEntries, 3, raftiface.Message{}), reply{3, true}))
 	require.Nil(t, read(nil, reply{3, true}), "the request was not read")
 
-	m := trace.Message{Method: "Raft.AppendEntries", Request: &trace.Message{Raft: message(raftiface.MessageAppendEntries, 3, raftiface.Message{})}}
+	m := trace.Message{Method: "Raft.AppendEntries", Request: &trace.Message{
+		Raft: message(raftiface.MessageAppendEntries, 3, raftiface.Message{}),
+	}}
 	Reader(nil)(&m, struct {
 		Term         int
 		Unsuccessful bool

@@ -190,7 +190,8 @@ func TestNestedMessages(t *testing.T) {
 			PreVote bool
 			Args    voteArgs
 		}{true, voteArgs{3, 7, 2}}, wantOther, ""},
-		{"pointers to numbers", "Raft.RequestVote", struct{ Term, LastLogIndex, LastLogTerm *uint64 }{Term: new(uint64(3))},
+		{"pointers to numbers",
+			"Raft.RequestVote", struct{ Term, LastLogIndex, LastLogTerm *uint64 }{Term: new(uint64(3))},
 			message(raftiface.MessageRequestVote, 3, raftiface.Message{Commit: -1}), ""},
 		{"a receiver whose name has a kind", "Voter.AppendEntries", appendArgs{3, 4, 2, 4, nil}, wantBeat, ""},
 	})
@@ -205,7 +206,8 @@ func TestRepliesAsDatagrams(t *testing.T) {
 		{"a vote", "Raft.HandleVoteReply", granted[bool]{3, true}, wantGrant, ""},
 		{"a reply that repeats its request", "Raft.AppendEntriesReply", echo{3, 4, 2, 5, true}, wantAck, ""},
 		{"the same to a method without a kind", "Raft.Done", echo{3, 4, 2, 5, true}, nil, "several kinds"},
-		{"a reply to a snapshot", "Raft.SnapshotReply", struct{ Term, LastIncludedIndex, LastIncludedTerm int }{3, 9, 1},
+		{"a reply to a snapshot",
+			"Raft.SnapshotReply", struct{ Term, LastIncludedIndex, LastIncludedTerm int }{3, 9, 1},
 			message(raftiface.MessageInstallSnapshotReply, 3, raftiface.Message{Commit: -1}), ""},
 		{"a request to a handler that is named after its reply", "Raft.VoteResponse", voteArgs{3, 7, 2}, wantVote, ""},
 	})
@@ -245,7 +247,8 @@ func TestShapesOfEntries(t *testing.T) {
 		{"a command with a term", method, appendWith[[]withOperation]{3, 4, 2, 4, []withOperation{{operation{1}, 3}}},
 			wantAppend, ""},
 		{"an identifier", method, appendWith[[]withID]{3, 4, 2, 4, []withID{{place{5, 3}}}}, wantAppend, ""},
-		{"a command that is a number", method, appendWith[[]withEpoch]{3, 4, 2, 4, []withEpoch{{100, 3}}}, wantAppend, ""},
+		{"a command that is a number", method, appendWith[[]withEpoch]{3, 4, 2, 4, []withEpoch{{100, 3}}},
+			wantAppend, ""},
 		{"only a command", method, appendWith[[]withoutTerm]{3, 4, 2, 4, []withoutTerm{{100}}}, nil, "have no Term"},
 		{"entries in a string", method, struct {
 			Term, PrevLogIndex, PrevLogTerm int

@@ -88,7 +88,9 @@ func checkMoment(t *testing.T, r results.Run, result *rules.Result) {
 }
 
 func TestReferencePasses(t *testing.T) {
-	for _, sc := range []scenario.Scenario{commits, restarts, leaderAlone, elections, snapshots, batches, slowService, backlog} {
+	for _, sc := range []scenario.Scenario{
+		commits, restarts, leaderAlone, elections, snapshots, batches, slowService, backlog,
+	} {
 		r, _ := gotest.RunSeed(t, raft.Implementation(), "broken", sc, 1)
 		require.Nil(t, r.Failure, "%s: %v", sc.Name, r.Failure)
 	}

@@ -105,7 +105,9 @@ var contract = []bug{
 			return withoutSnapshots{r}, err
 		},
 		property: rules.ContractMake,
-		says:     []string{`declares Snapshots, but broken\.withoutSnapshots has no method Snapshot\(index int, snapshot \[\]byte\)`},
+		says: []string{
+			`declares Snapshots, but broken\.withoutSnapshots has no method Snapshot\(index int, snapshot \[\]byte\)`,
+		},
 	},
 	{
 		name: "declares LeaderTransfer without the method", in: transfers,
@@ -114,7 +116,9 @@ var contract = []bug{
 			return withoutTransfers{r, r}, err
 		},
 		property: rules.ContractMake,
-		says:     []string{`declares LeaderTransfer, but broken\.withoutTransfers has no method TransferLeadership\(to int\) bool`},
+		says: []string{
+			`declares LeaderTransfer, but broken\.withoutTransfers has no method TransferLeadership\(to int\) bool`,
+		},
 	},
 	{
 		name: "panics in TransferLeadership", in: transfers,
@@ -130,7 +134,8 @@ var contract = []bug{
 			return breakage{transfer: func(r *Raft, to int) bool { <-r.killed; return false }}
 		},
 		property: rules.ContractStuck,
-		says:     []string{`TransferLeadership of replica \d was called at \d+\.\d+s and has not returned after 5s; it must return immediately`},
+		says: []string{`TransferLeadership of replica \d was called at \d+\.\d+s and has not returned after 5s; ` +
+			`it must return immediately`},
 	},
 	{
 		name: "panics in a handler", in: commits,
@@ -205,7 +210,9 @@ var contract = []bug{
 	{
 		name: "sends a value that cannot be encoded", in: commits,
 		broken: func(env raftiface.Env) breakage {
-			return breakage{run: func(*Raft) { env.Peers[1].Call("Raft.RequestVote", make(chan int), &raft.RequestVoteReply{}) }}
+			return breakage{run: func(*Raft) {
+				env.Peers[1].Call("Raft.RequestVote", make(chan int), &raft.RequestVoteReply{})
+			}}
 		},
 		property: rules.ContractRPC,
 		says:     []string{`replica 0: labrpc: .*chan int.*`},
@@ -230,7 +237,9 @@ var contract = []bug{
 			}}
 		},
 		property: rules.ContractRPC,
-		says:     []string{`replica \d: labrpc: Raft.RequestVote takes a \*raft.RequestVoteArgs, but was sent a \*raft.Configuration`},
+		says: []string{
+			`replica \d: labrpc: Raft.RequestVote takes a \*raft.RequestVoteArgs, but was sent a \*raft.Configuration`,
+		},
 	},
 }
 

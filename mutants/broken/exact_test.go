@@ -26,8 +26,8 @@ var backlog = newScenario("Backlog", func(c *cluster.Cluster) {
 	c.Commit(c.Size())
 })
 
-// TestExact runs replicas that are correct on a real clock, and one with a deadlock. Package exact runs this test with the
-// changed runtime.
+// TestExact runs replicas that are correct on a real clock, and one with a deadlock. Package exact runs this test with
+// the changed runtime.
 func TestExact(t *testing.T) {
 	if !bubble.IsExact() {
 		t.Skip("go test ./cmd/raftcheck/internal/exact runs this test")
@@ -53,8 +53,12 @@ func TestExact(t *testing.T) {
 		property: rules.ContractStuck,
 		says: []string{
 			`of replica \d was called at \d+\.\d+s and has not returned after 5s`,
-			`a mutex is held since Lock in \S*crosswise\S* \(.*/exact_test\.go:\d+\), called by \S*Start \(.*\n  a goroutine has waited for it for \S+s in Lock in \S*crosswise\S* \(.*/exact_test\.go:\d+\), called by \S*GetState `,
-			`a mutex is held since Lock in \S*crosswise\S* \(.*/exact_test\.go:\d+\), called by \S*GetState \(.*\n  a goroutine has waited for it for \S+s in Lock in \S*crosswise\S* \(.*/exact_test\.go:\d+\), called by \S*Start `,
+			`a mutex is held since Lock in \S*crosswise\S* \(.*/exact_test\.go:\d+\), ` +
+				`called by \S*Start \(.*\n  a goroutine has waited for it for \S+s in Lock in \S*crosswise\S* ` +
+				`\(.*/exact_test\.go:\d+\), called by \S*GetState `,
+			`a mutex is held since Lock in \S*crosswise\S* \(.*/exact_test\.go:\d+\), ` +
+				`called by \S*GetState \(.*\n  a goroutine has waited for it for \S+s in Lock in \S*crosswise\S* ` +
+				`\(.*/exact_test\.go:\d+\), called by \S*Start `,
 		},
 	}})
 }
@@ -122,7 +126,8 @@ func TestExactShortStalls(t *testing.T) {
 			return r.Raft.GetState()
 		}}
 	})
-	run, result := gotest.RunSeed(t, impl, "broken", newScenario("Idle", func(c *cluster.Cluster) { c.Sleep(time.Minute) }), 1)
+	run, result := gotest.RunSeed(t, impl, "broken",
+		newScenario("Idle", func(c *cluster.Cluster) { c.Sleep(time.Minute) }), 1)
 	require.Nil(t, run.Failure)
 	for _, e := range result.Delays() {
 		require.NotContains(t, e.Text, "calls.go", "only locks of the implementation are delayed")

@@ -26,11 +26,13 @@ func TestIsolation(t *testing.T) {
 	t.Setenv("GOMAXPROCS", "2") // for MapRace
 	text := ending(t, "^TestEnding$/^(Before|Panics|Fatal|Exits|ExitsWell|MapRace|After)$", time.Second)
 	require.Contains(t, text, "--- PASS: TestEnding/Before")
-	require.Regexp(t, `ending/Panics, seed 1: Panic at [\d.]+s: the implementation panicked, or ended a goroutine that called it
+	require.Regexp(t,
+		`ending/Panics, seed 1: Panic at [\d.]+s: the implementation panicked, or ended a goroutine that called it
  +the process crashed with a panic: out of luck
  +in \S+/broken\.panics \(.*/isolate_test\.go:\d+\)`, text)
 	require.Regexp(t, `ending/Fatal, seed 1: Exit at [\d.]+s: .*
- +the implementation ended the process \(exit status 1\), for example with os\.Exit or log\.Fatal, after it printed ".* cannot go on"
+ +the implementation ended the process \(exit status 1\), for example with os\.Exit or log\.Fatal, `+
+		`after it printed ".* cannot go on"
  +its last output:
  +.* cannot go on`, text)
 	require.Regexp(t, `ending/Exits, seed 1: Exit at [\d.]+s: .*
@@ -42,7 +44,8 @@ func TestIsolation(t *testing.T) {
 	require.Regexp(t, `ending/MapRace, seed 1: (Data Race.*|Panic.*
  +the process crashed with a fatal error: concurrent map writes
  +in \S+/broken\.mapRace)`, text)
-	require.Regexp(t, `replay: +go test \S+/mutants/broken -run '\^TestEnding\$/\^Panics\$' -count=1 -v -raft.seed=1`, text)
+	require.Regexp(t,
+		`replay: +go test \S+/mutants/broken -run '\^TestEnding\$/\^Panics\$' -count=1 -v -raft.seed=1`, text)
 	require.Contains(t, text, "--- FAIL: TestEnding/Panics ")
 	require.Contains(t, text, "--- PASS: TestEnding/After")
 }
@@ -51,7 +54,8 @@ func TestIsolation(t *testing.T) {
 func TestIsolationContinues(t *testing.T) {
 	for _, flags := range [][]string{{}, {"-raft.procs=2"}, {"-raft.isolate=false", "-raft.procs=2"}} {
 		text := ending(t, "^TestEnding$/^PanicsLater$", time.Second, append(flags, "-raft.seeds=3")...)
-		require.Regexp(t, `(?s)Passed.*seed 1.*FAILED.*seed 2.*ending/PanicsLater, seed 2: Panic at .*out of luck.*Passed.*seed 3.*1 of 3 seeds failed`, text)
+		require.Regexp(t, `(?s)Passed.*seed 1.*FAILED.*seed 2.*ending/PanicsLater, seed 2: `+
+			`Panic at .*out of luck.*Passed.*seed 3.*1 of 3 seeds failed`, text)
 	}
 }
 
@@ -68,7 +72,9 @@ func TestIsolationKillsStoppedProcess(t *testing.T) {
 func ending(t *testing.T, pattern string, timeout time.Duration, flags ...string) string {
 	exe, err := os.Executable()
 	require.NoError(t, err)
-	cmd := exec.Command(exe, append([]string{"-raft.isolate", "-test.run=" + pattern, "-test.v", "-raft.artifacts=" + t.TempDir()}, flags...)...)
+	cmd := exec.Command(exe, append([]string{
+		"-raft.isolate", "-test.run=" + pattern, "-test.v", "-raft.artifacts=" + t.TempDir(),
+	}, flags...)...)
 	cmd.Env = append(os.Environ(), endingEnv+"="+timeout.String())
 	out, err := cmd.CombinedOutput()
 	t.Logf("%s", out)

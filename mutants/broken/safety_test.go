@@ -138,7 +138,8 @@ var safety = []bug{
 		}),
 		property: rules.StartIndex,
 		says: []string{
-			at + `accepted ` + command + ` at index 1 as the leader of term 1\n` + at + `applied ` + command + ` at index 2`,
+			at + `accepted ` + command +
+				` at index 1 as the leader of term 1\n` + at + `applied ` + command + ` at index 2`,
 		},
 	},
 	{
@@ -173,7 +174,8 @@ var safety = []bug{
 		},
 		property: rules.StartIndex,
 		says: []string{
-			at + `accepted ` + command + ` at index 2 as the leader of term 1\n` + at + `applied ` + command + ` at index 1`,
+			at + `accepted ` + command +
+				` at index 2 as the leader of term 1\n` + at + `applied ` + command + ` at index 1`,
 		},
 	},
 	{
@@ -199,7 +201,8 @@ var safety = []bug{
 		},
 		property: rules.LeaderAppendOnly,
 		says: []string{
-			at + `accepted ` + command + ` at index 1 as the leader of term 1\n` + at + `accepted ` + command + ` at index 1 as the leader of term 1`,
+			at + `accepted ` + command + ` at index 1 as the leader of term 1\n` + at + `accepted ` + command +
+				` at index 1 as the leader of term 1`,
 		},
 	},
 	{
@@ -251,7 +254,8 @@ var safety = []bug{
 		broken:   func(raftiface.Env) breakage { return staleReader() },
 		property: rules.ReadIndex,
 		says: []string{
-			`replica 2 applied #\d+ put\(x, "new"\) at index 2`, `replica 1 returned index 1 from ReadIndex`, `observed leaders at [\d.]+s: replica 1 .*, replica 2`,
+			`replica 2 applied #\d+ put\(x, "new"\) at index 2`, `replica 1 returned index 1 from ReadIndex`,
+			`observed leaders at [\d.]+s: replica 1 .*, replica 2`,
 		},
 	},
 }
@@ -327,7 +331,9 @@ func replaySnapshot() breakage {
 			mu.Lock()
 			defer mu.Unlock()
 			if !first.SnapshotValid {
-				first = raftiface.ApplyMsg{SnapshotValid: true, Snapshot: content, SnapshotIndex: index, SnapshotTerm: 1}
+				first = raftiface.ApplyMsg{
+					SnapshotValid: true, Snapshot: content, SnapshotIndex: index, SnapshotTerm: 1,
+				}
 			}
 		},
 		deliver: func(r *Raft, msg raftiface.ApplyMsg, send func(raftiface.ApplyMsg)) {
@@ -397,7 +403,9 @@ var messages = []bug{
 			}}
 		},
 		property: rules.OneVote,
-		says:     []string{`replica (\d) votes for replica \d in term (\d+), but voted for replica \d in the same term at \d+\.\d+s`},
+		says: []string{
+			`replica (\d) votes for replica \d in term (\d+), but voted for replica \d in the same term at \d+\.\d+s`,
+		},
 	},
 	{
 		name: "acknowledges before it saves, with readable messages", in: restarts,
@@ -405,6 +413,7 @@ var messages = []bug{
 			return breakage{env: func(env *raftiface.Env) { env.Persister = &lateDisk{Persister: env.Persister} }}
 		},
 		property: rules.PersistBeforeReply,
-		says:     []string{`replica \d (acknowledges entry 1 \(term 1\)|votes for replica \d in term 1), but has persisted nothing since`},
+		says: []string{`replica \d (acknowledges entry 1 \(term 1\)|votes for replica \d in term 1), ` +
+			`but has persisted nothing since`},
 	},
 }

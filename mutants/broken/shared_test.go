@@ -47,7 +47,9 @@ func (r *sharedRaft) run() {
 		r.log.mu.Unlock()
 		for ; applied < len(commands); applied++ {
 			select {
-			case r.env.ApplyCh <- raftiface.ApplyMsg{CommandValid: true, Command: commands[applied], CommandIndex: applied + 1}:
+			case r.env.ApplyCh <- raftiface.ApplyMsg{
+				CommandValid: true, Command: commands[applied], CommandIndex: applied + 1,
+			}:
 			case <-r.killed:
 				return
 			}
@@ -86,11 +88,13 @@ func (r *sharedRaft) Snapshot(int, []byte) {}
 var sharedMemory = []bug{
 	{
 		name: "replicas share a log and send nothing", in: commits, make: shared(false), property: rules.SharedState,
-		says: []string{`replica \d applied #1 .* at index 1\. Only replica 0 received this command, and no message from it has reached replica \d since`},
+		says: []string{`replica \d applied #1 .* at index 1\. ` +
+			`Only replica 0 received this command, and no message from it has reached replica \d since`},
 	},
 	{
-		name: "replicas share a log and send something else", in: commits, make: shared(true), property: rules.SharedState,
-		says: []string{`replica \d applied #\d+ .*\. Only replica 0 received this command`},
+		name: "replicas share a log and send something else", in: commits, make: shared(true),
+		property: rules.SharedState,
+		says:     []string{`replica \d applied #\d+ .*\. Only replica 0 received this command`},
 	},
 }
 
@@ -152,8 +156,12 @@ func TestClientsShareMemory(t *testing.T) {
 	}
 	i := slices.IndexFunc(kv.Suite.Scenarios, func(sc scenario.Scenario) bool { return sc.Name == "Partitions" })
 	sc := kv.Suite.Scenarios[i]
-	r := cluster.RunService(t, service, cluster.Config{Replicas: sc.Replicas, Seed: 1, Limits: bubble.Limits{Timeout: time.Minute, Memory: 2048}}, sc.Service)
+	r := cluster.RunService(t, service, cluster.Config{
+		Replicas: sc.Replicas, Seed: 1, Limits: bubble.Limits{Timeout: time.Minute, Memory: 2048},
+	}, sc.Service)
 	require.NotNil(t, r.Failure, "the scenario passed")
 	require.Equal(t, rules.SharedState, r.Failure.Property)
-	require.Regexp(t, `client \d read ".*", which client \d wrote\. No message from client \d has reached client \d since`, r.Failure.Facts()[0])
+	require.Regexp(t,
+		`client \d read ".*", which client \d wrote\. No message from client \d has reached client \d since`,
+		r.Failure.Facts()[0])
 }

@@ -66,7 +66,9 @@ var waiting = []bug{
 			}}
 		},
 		property: rules.ContractStuck,
-		says:     []string{`a goroutine runs in an endless loop without blocking, in `, `broken\..*/waiting_test\.go:\d+\)`},
+		says: []string{
+			`a goroutine runs in an endless loop without blocking, in `, `broken\..*/waiting_test\.go:\d+\)`,
+		},
 	},
 	{
 		name: "prints its whole log again and again", in: commits, hangs: true,
@@ -79,7 +81,8 @@ var waiting = []bug{
 			}}
 		},
 		property: rules.ContractStuck,
-		says:     []string{`the run used \ds of processor time for 0\.\d+s of virtual time with \d+ events\nmost of the time it is in .*broken\..*/waiting_test\.go:\d+\)`, `the replicas printed \d+ MiB`},
+		says: []string{`the run used \ds of processor time for 0\.\d+s of virtual time with \d+ events\nmost of ` +
+			`the time it is in .*broken\..*/waiting_test\.go:\d+\)`, `the replicas printed \d+ MiB`},
 	},
 	{
 		name: "two goroutines always wake each other", in: commits, hangs: true,
@@ -99,7 +102,9 @@ var waiting = []bug{
 			}}
 		},
 		property: rules.ContractStuck,
-		says:     []string{`a goroutine runs in an endless loop without blocking, in `, `broken\..*/waiting_test\.go:\d+\)`},
+		says: []string{
+			`a goroutine runs in an endless loop without blocking, in `, `broken\..*/waiting_test\.go:\d+\)`,
+		},
 	},
 	{
 		name: "holds a mutex while it delivers", in: batches, hangs: true,
@@ -132,7 +137,8 @@ var waiting = []bug{
 			}
 		},
 		property: rules.ContractStuck,
-		says:     []string{`a goroutine blocks while it holds a mutex:\n  \d goroutine\(s\) wait for a mutex, for example in .*broken.*\n  the holder is probably in "sleep" at .*broken`},
+		says: []string{`a goroutine blocks while it holds a mutex:\n  \d goroutine\(s\) wait for a mutex, ` +
+			`for example in .*broken.*\n  the holder is probably in "sleep" at .*broken`},
 	},
 	{
 		name: "waits for a channel from outside", in: commits, hangs: true,
@@ -140,7 +146,8 @@ var waiting = []bug{
 			return breakage{run: func(r *Raft) { <-outside }}
 		},
 		property: rules.ContractStuck,
-		says:     []string{`a goroutine waits for something that was created outside the test bubble`, `in "chan receive" at .*broken.*waiting_test.go:\d+`},
+		says: []string{`a goroutine waits for something that was created outside the test bubble`,
+			`in "chan receive" at .*broken.*waiting_test.go:\d+`},
 	},
 	{
 		name: "waits for the real network", in: commits, hangs: true,
@@ -153,7 +160,9 @@ var waiting = []bug{
 			}}
 		},
 		property: rules.ContractStuck,
-		says:     []string{`a goroutine waits for I/O, which does not work in virtual time, in .*broken.*waiting_test.go:\d+`},
+		says: []string{
+			`a goroutine waits for I/O, which does not work in virtual time, in .*broken.*waiting_test.go:\d+`,
+		},
 	},
 	{
 		name: "Start waits for Kill", in: commits,
@@ -169,7 +178,8 @@ var waiting = []bug{
 		property: rules.ContractStuck,
 		says: []string{
 			`Start of replica \d was called at \d+\.\d+s and has not returned after 5s; it must return immediately`,
-			`its goroutine is in state "chan receive" in .*broken.*\(.*/waiting_test\.go:\d+\)\n  called by .*\(\*Raft\)\.Start `,
+			`its goroutine is in state "chan receive" in .*broken.*\(.*/waiting_test\.go:\d+\)\n  called by ` +
+				`.*\(\*Raft\)\.Start `,
 		},
 	},
 	{
@@ -178,13 +188,17 @@ var waiting = []bug{
 			return breakage{start: func(r *Raft, command any) (int, int, bool) { select {} }}
 		},
 		property: rules.ContractStuck,
-		says:     []string{`Start of replica \d was called at \d+\.\d+s and has not returned after 5s; it must return immediately`},
+		says: []string{
+			`Start of replica \d was called at \d+\.\d+s and has not returned after 5s; it must return immediately`,
+		},
 	},
 	{
 		name: "Make never returns", in: commits,
 		make:     func(raftiface.Env) (raftiface.Raft, error) { select {} },
 		property: rules.ContractStuck,
-		says:     []string{`Make of replica 0 was called at \d+\.\d+s and has not returned after 5s; it must return immediately`},
+		says: []string{
+			`Make of replica 0 was called at \d+\.\d+s and has not returned after 5s; it must return immediately`,
+		},
 	},
 	{
 		name: "ReadIndex never returns", in: staleReads,
@@ -195,7 +209,8 @@ var waiting = []bug{
 			}}
 		},
 		property: rules.ContractStuck,
-		says:     []string{`ReadIndex of replica \d was called at \d+\.\d+s and has not returned after 20s; it must return in bounded time`},
+		says: []string{`ReadIndex of replica \d was called at \d+\.\d+s and has not returned after 20s; ` +
+			`it must return in bounded time`},
 	},
 	{
 		name: "Kill never returns", in: commits,
@@ -208,7 +223,8 @@ var waiting = []bug{
 		property: rules.ContractStuck,
 		says: []string{
 			`Kill of replica \d was called at \d+\.\d+s and has not returned after 5s; it must return immediately`,
-			`its goroutine is in state "select \(no cases\)" in .*broken.*\(.*/waiting_test\.go:\d+\)\n  called by .*\(\*Raft\)\.Kill `,
+			`its goroutine is in state "select \(no cases\)" in .*broken.*\(.*/waiting_test\.go:\d+\)\n  called by ` +
+				`.*\(\*Raft\)\.Kill `,
 		},
 	},
 	{
@@ -217,7 +233,8 @@ var waiting = []bug{
 			return breakage{run: func(*Raft) { select {} }}
 		},
 		property: rules.ContractLeak,
-		says:     []string{`3 goroutine\(s\) are still running 10s after all replicas were killed, for example in "select \(no cases\)" at .*broken.*waiting_test.go:\d+`},
+		says: []string{`3 goroutine\(s\) are still running 10s after all replicas were killed, ` +
+			`for example in "select \(no cases\)" at .*broken.*waiting_test.go:\d+`},
 	},
 	{
 		name: "leaves a goroutine that ticks", in: restarts,
@@ -229,13 +246,15 @@ var waiting = []bug{
 			}}
 		},
 		property: rules.ContractLeak,
-		says:     []string{`12 goroutine\(s\) are still running 10s after all replicas were killed, for example in "sleep" at .*broken.*waiting_test.go:\d+`},
+		says: []string{`12 goroutine\(s\) are still running 10s after all replicas were killed, ` +
+			`for example in "sleep" at .*broken.*waiting_test.go:\d+`},
 	},
 	{
 		name: "ignores Kill", in: commits,
 		broken:   func(raftiface.Env) breakage { return breakage{kill: func(*Raft) {}} },
 		property: rules.ContractLeak,
-		says:     []string{`goroutine\(s\) are still running 10s after all replicas were killed, for example in "sync.Cond.Wait" at .*raft\.\(\*Raft\)\.nextApplyMsg \(.*/raft/apply\.go:\d+\)`},
+		says: []string{`goroutine\(s\) are still running 10s after all replicas were killed, ` +
+			`for example in "sync.Cond.Wait" at .*raft\.\(\*Raft\)\.nextApplyMsg \(.*/raft/apply\.go:\d+\)`},
 	},
 }
 

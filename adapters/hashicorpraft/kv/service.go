@@ -63,7 +63,9 @@ type replica struct {
 	close func() error // of the stores; may be nil
 }
 
-func start(env raftiface.ServerEnv, open func(*hashicorpraft.Node, raftiface.ServerEnv) (hashicorpraft.Stores, error)) (raftiface.Server, error) {
+func start(
+	env raftiface.ServerEnv, open func(*hashicorpraft.Node, raftiface.ServerEnv) (hashicorpraft.Stores, error),
+) (raftiface.Server, error) {
 	node, err := hashicorpraft.NewNode(env)
 	if err != nil {
 		return nil, err
@@ -80,7 +82,8 @@ func start(env raftiface.ServerEnv, open func(*hashicorpraft.Node, raftiface.Ser
 		entries := uint64(max(1, env.MaxRaftState/100))
 		config.SnapshotInterval, config.SnapshotThreshold, config.TrailingLogs = 100*time.Millisecond, entries, entries
 	}
-	s, err := NewServer(config, stores.Log, stores.Stable, stores.Snapshots, node.Transport, hashicorpraft.Servers(len(env.Peers)))
+	s, err := NewServer(config, stores.Log, stores.Stable, stores.Snapshots, node.Transport,
+		hashicorpraft.Servers(len(env.Peers)))
 	return replica{s, node, stores.Close}, err
 }
 

@@ -51,11 +51,13 @@ func fitOf(c Checkout) (f Fit) {
 	}
 	switch {
 	case !raft.Implements(reflect.TypeFor[raftiface.Snapshotter]()):
-		f.Notes = append(f.Notes, "Snapshots are not tested: the method Snapshot is not Snapshot(index int, snapshot []byte).")
+		f.Notes = append(f.Notes,
+			"Snapshots are not tested: the method Snapshot is not Snapshot(index int, snapshot []byte).")
 	case c.SnapshotUnwritten:
 		f.Notes = append(f.Notes, "Snapshots are not tested: the method Snapshot does nothing yet.")
 	case !form.hasSnapshots():
-		f.Notes = append(f.Notes, "Snapshots are not tested: ApplyMsg lacks one of SnapshotValid bool, Snapshot []byte and SnapshotIndex int.")
+		f.Notes = append(f.Notes, "Snapshots are not tested: "+
+			"ApplyMsg lacks one of SnapshotValid bool, Snapshot []byte and SnapshotIndex int.")
 	}
 	return f
 }
@@ -72,7 +74,8 @@ func lacks(raft reflect.Type) error {
 	if missing == nil {
 		return nil
 	}
-	return fmt.Errorf("expected %v, which Make returns, to have the method %s; found %s", raft, strings.Join(missing, " and "), methods(raft))
+	return fmt.Errorf("expected %v, which Make returns, to have the method %s; found %s",
+		raft, strings.Join(missing, " and "), methods(raft))
 }
 
 // starts reports whether a type has a Start that the lab's tester could call.

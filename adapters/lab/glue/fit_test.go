@@ -65,13 +65,23 @@ func TestFit(t *testing.T) {
 	}{
 		{checkout: Checkout{Make: maker[withSnapshot, applyMsg]()}},
 		{checkout: Checkout{Make: maker[basic, oldMsg]()}},
-		{Checkout{Make: maker[withState, applyMsg]()}, "expected glue.withState, which Make returns, to have the method " + start + "; found GetState() (int, bool)", ""},
-		{Checkout{Make: maker[withStringCommands, applyMsg]()}, start + "; found GetState() (int, bool), Start(string) (int, int, bool)", ""},
-		{Checkout{Make: maker[withOtherState, applyMsg]()}, state + "; found GetState() (int32, bool), Start(interface {}) (int, int, bool)", ""},
-		{Checkout{Make: maker[basic, numberedMsg]()}, "expected ApplyMsg to have the fields Command interface{} and CommandIndex int, or Command and Index as until 2017; found glue.numberedMsg with CommandNumber int", ""},
-		{Checkout{Make: maker[withOtherSnapshot, applyMsg]()}, "", "the method Snapshot is not Snapshot(index int, snapshot []byte)"},
-		{Checkout{Make: maker[withSnapshot, applyMsg](), SnapshotUnwritten: true}, "", "the method Snapshot does nothing yet"},
-		{Checkout{Make: maker[withSnapshot, oldMsg]()}, "", "ApplyMsg lacks one of SnapshotValid bool, Snapshot []byte and SnapshotIndex int"},
+		{Checkout{Make: maker[withState, applyMsg]()},
+			"expected glue.withState, which Make returns, to have the method " + start +
+				"; found GetState() (int, bool)",
+			""},
+		{Checkout{Make: maker[withStringCommands, applyMsg]()},
+			start + "; found GetState() (int, bool), Start(string) (int, int, bool)", ""},
+		{Checkout{Make: maker[withOtherState, applyMsg]()},
+			state + "; found GetState() (int32, bool), Start(interface {}) (int, int, bool)", ""},
+		{Checkout{Make: maker[basic, numberedMsg]()},
+			"expected ApplyMsg to have the fields Command interface{} and CommandIndex int, " +
+				"or Command and Index as until 2017; found glue.numberedMsg with CommandNumber int", ""},
+		{Checkout{Make: maker[withOtherSnapshot, applyMsg]()}, "",
+			"the method Snapshot is not Snapshot(index int, snapshot []byte)"},
+		{Checkout{Make: maker[withSnapshot, applyMsg](), SnapshotUnwritten: true}, "",
+			"the method Snapshot does nothing yet"},
+		{Checkout{Make: maker[withSnapshot, oldMsg]()}, "",
+			"ApplyMsg lacks one of SnapshotValid bool, Snapshot []byte and SnapshotIndex int"},
 	} {
 		fit := fitOf(c.checkout)
 		require.Contains(t, fit.Lacks, c.lacks)
@@ -106,7 +116,12 @@ func TestTestersOfEachYear(t *testing.T) {
 		{"2022, refused", Checkout{AsksBeforeInstalling: true}, false, false, true},
 		{"2024", Checkout{}, false, true, true},
 	} {
-		r := &Replica{Checkout: c.checkout, form: formOf(reflect.TypeFor[applyMsg]()), raft: asked{c.installs}, made: make(chan struct{})}
+		r := &Replica{
+			Checkout: c.checkout,
+			form:     formOf(reflect.TypeFor[applyMsg]()),
+			raft:     asked{c.installs},
+			made:     make(chan struct{}),
+		}
 		close(r.made)
 		_, wanted := r.translate(reflect.ValueOf(snapshot))
 		require.Equal(t, c.wantSnapshot, wanted, c.name)

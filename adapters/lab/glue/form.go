@@ -30,7 +30,8 @@ func formOf(msg reflect.Type) form {
 	}
 	for i, to := range reflect.VisibleFields(reflect.TypeFor[raftiface.ApplyMsg]()) {
 		for _, name := range append([]string{to.Name}, spellings[to.Name]...) {
-			if from, ok := msg.FieldByName(name); ok && from.Type.Kind() == to.Type.Kind() && from.Type.ConvertibleTo(to.Type) {
+			if from, ok := msg.FieldByName(name); ok && from.Type.Kind() == to.Type.Kind() &&
+				from.Type.ConvertibleTo(to.Type) {
 				f.fields[i] = from.Index
 				break
 			}
@@ -63,7 +64,8 @@ func (f form) fits() error {
 			found = append(found, fmt.Sprint(field.Name, " ", field.Type))
 		}
 	}
-	return fmt.Errorf("expected ApplyMsg to have the fields Command interface{} and CommandIndex int, or Command and Index as until 2017; found %s with %s",
+	return fmt.Errorf("expected ApplyMsg to have the fields Command interface{} and CommandIndex int, "+
+		"or Command and Index as until 2017; found %s with %s",
 		f.msg, strings.Join(found, ", "))
 }
 

@@ -65,21 +65,31 @@ func (d Description) Implementation(start func(raftiface.Env) (raftiface.Raft, e
 // for them.
 func describe(c Checkout) Description {
 	constructor := reflect.TypeOf(c.Make)
-	return Description{c.Name, c.ElectionsOnly, !c.SnapshotUnwritten && formOf(constructor.In(3).Elem()).hasSnapshots() &&
-		constructor.Out(0).Implements(reflect.TypeFor[raftiface.Snapshotter]())}
+	snapshots := !c.SnapshotUnwritten && formOf(constructor.In(3).Elem()).hasSnapshots() &&
+		constructor.Out(0).Implements(reflect.TypeFor[raftiface.Snapshotter]())
+	return Description{c.Name, c.ElectionsOnly, snapshots}
 }
 
 // Implementation returns the checkout's Raft.
 func Implementation(c Checkout) raftiface.Implementation {
 	constructor := reflect.ValueOf(c.Make)
 	form := formOf(constructor.Type().In(3).Elem())
-	return describe(c).Implementation(func(env raftiface.Env) (raftiface.Raft, error) { return start(c, constructor, form, env) })
+	return describe(c).Implementation(func(env raftiface.Env) (raftiface.Raft, error) {
+		return start(c, constructor, form, env)
+	})
 }
 
 // start calls the lab's Make.
 func start(c Checkout, constructor reflect.Value, form form, env raftiface.Env) (raftiface.Raft, error) {
 	t := constructor.Type()
-	r := &Replica{Checkout: c, form: form, env: env, made: make(chan struct{}), killed: make(chan struct{}), applied: make(chan struct{}, 1)}
+	r := &Replica{
+		Checkout: c,
+		form:     form,
+		env:      env,
+		made:     make(chan struct{}),
+		killed:   make(chan struct{}),
+		applied:  make(chan struct{}, 1),
+	}
 	ends := endsOf(c.NewEnd, t.In(0), env.Peers, &r.life)
 	persister := reflect.ValueOf(c.NewPersister).Call([]reflect.Value{reflect.ValueOf(&env.Persister).Elem()})[0]
 	r.applyCh = reflect.MakeChan(t.In(3), 0)
@@ -148,8 +158,8 @@ func (r *Replica) Snapshot(index int, snapshot []byte) {
 // of its own type.
 func (r *Replica) Receivers() []any { return []any{r.raft} }
 
-// Kill implements raftiface.Raft. Since 2026 the lab's tester ends the process of a replica, so the type that Make returns
-// has no Kill.
+// Kill implements raftiface.Raft. Since 2026 the lab's tester ends the process of a replica, so the type that Make
+// returns has no Kill.
 func (r *Replica) Kill() {
 	r.once.Do(func() { close(r.killed) })
 	if reflect.TypeOf(r.Make).Out(0).Implements(reflect.TypeFor[killer]()) {

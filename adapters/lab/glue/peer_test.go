@@ -32,7 +32,8 @@ func (p answering) Call(_ string, _, to any) bool {
 }
 
 func TestReplyKeepsFieldsThatAreNotSent(t *testing.T) {
-	sent := reply{Term: 2, Entries: []int{}, Data: map[string]int{}, At: time.Unix(1, 0)} // gob sends empty maps, but no empty slices
+	// Gob sends empty maps, but no empty slices.
+	sent := reply{Term: 2, Entries: []int{}, Data: map[string]int{}, At: time.Unix(1, 0)}
 	sent.Inner.A = 3
 	got := reply{Term: 1, Success: true, Entries: []int{7}, request: new(int)}
 	got.Inner.B = 4

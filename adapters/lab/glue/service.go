@@ -95,7 +95,8 @@ func (s Servers) start(env raftiface.ServerEnv) (raftiface.Server, error) {
 		case reflect.Slice:
 			args = append(args, endsOf(s.NewEnd, t.In(i), env.Peers, &started.life))
 		case reflect.Pointer:
-			args = append(args, reflect.ValueOf(s.NewPersister).Call([]reflect.Value{reflect.ValueOf(&env.Persister).Elem()})[0])
+			args = append(args,
+				reflect.ValueOf(s.NewPersister).Call([]reflect.Value{reflect.ValueOf(&env.Persister).Elem()})[0])
 		default:
 			args = append(args, reflect.ValueOf(numbers[0]).Convert(t.In(i)))
 			numbers = numbers[1:]
@@ -195,7 +196,8 @@ func (c versionedClient) write(key string, change func(old string) string) error
 		case "ErrNoKey": // a lost key, which the next read shows
 			return errors.New(err)
 		default:
-			panic(fmt.Sprintf("Put(%q) with the version that Get returned, %v, returned the error %q, but the lab allows only OK, ErrVersion and ErrMaybe", key, version, err))
+			panic(fmt.Sprintf("Put(%q) with the version that Get returned, %v, returned the error %q, "+
+				"but the lab allows only OK, ErrVersion and ErrMaybe", key, version, err))
 		}
 	}
 }

@@ -89,10 +89,11 @@ func ShardedService[End, Disk any](s ShardedServers[End, Disk]) raftiface.Servic
 	service.NewClient = func(env raftiface.ClientEnv) raftiface.Client {
 		return clientOf(s.NewClerk(s.links(env.Groups, &life{})))
 	}
-	service.Shards = &raftiface.Shards{Controllers: s.Controllers, NewController: func(env raftiface.ClientEnv) raftiface.Controller {
+	newController := func(env raftiface.ClientEnv) raftiface.Controller {
 		links := s.links(env.Groups, &life{})
 		return shardController{s.NewController(links), links.names, s.FirstGroup}
-	}}
+	}
+	service.Shards = &raftiface.Shards{Controllers: s.Controllers, NewController: newController}
 	return service
 }
 

@@ -178,7 +178,8 @@ json_t *encode_message(const struct raft_message *m)
     case RAFT_IO_REQUEST_VOTE:
         return encode_request_vote(&m->request_vote);
     case RAFT_IO_REQUEST_VOTE_RESULT:
-        return json_pack("{s:s,s:I,s:b}", "type", v->pre_vote == raft_tribool_true ? "PreVoteReply" : "RequestVoteReply",
+        return json_pack("{s:s,s:I,s:b}",
+            "type", v->pre_vote == raft_tribool_true ? "PreVoteReply" : "RequestVoteReply",
             "term", (json_int_t)v->term, "voteGranted", v->vote_granted);
     case RAFT_IO_APPEND_ENTRIES:
         return json_pack("{s:s,s:I,s:I,s:I,s:I,s:o}", "type", "AppendEntries", "term", (json_int_t)a->term,
@@ -223,10 +224,12 @@ void decode_message(json_t *body, struct raft_message *m)
         m->type = RAFT_IO_APPEND_ENTRIES;
         m->append_entries = (struct raft_append_entries){.term = term, .prev_log_index = integer(body, "prevLogIndex"),
             .prev_log_term = integer(body, "prevLogTerm"), .leader_commit = integer(body, "leaderCommit"),
-            .entries = decode_entries(field(body, "entries"), true), .n_entries = json_array_size(field(body, "entries"))};
+            .entries = decode_entries(field(body, "entries"), true),
+            .n_entries = json_array_size(field(body, "entries"))};
     } else if (strcmp(type, "AppendEntriesReply") == 0) {
         m->type = RAFT_IO_APPEND_ENTRIES_RESULT;
-        m->append_entries_result = (struct raft_append_entries_result){.term = term, .rejected = integer(body, "rejected"),
+        m->append_entries_result = (struct raft_append_entries_result){.term = term,
+            .rejected = integer(body, "rejected"),
             .last_log_index = integer(body, integer(body, "rejected") == 0 ? "matchIndex" : "lastIndex")};
     } else if (strcmp(type, "InstallSnapshot") == 0) {
         m->type = RAFT_IO_INSTALL_SNAPSHOT;

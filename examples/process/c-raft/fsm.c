@@ -37,7 +37,8 @@ static int snapshot(struct raft_fsm *fsm, struct raft_buffer *bufs[], unsigned *
     (void)fsm;
     if (service == NULL)
         return RAFT_BUSY;
-    json_t *data = json_pack("{s:I,s:O,s:O}", "index", (json_int_t)service_index, "snapshot", service, "commands", commands);
+    json_t *data = json_pack("{s:I,s:O,s:O}",
+        "index", (json_int_t)service_index, "snapshot", service, "commands", commands);
     char *text = json_dumps(data, JSON_COMPACT);
     *bufs = raft_malloc(sizeof **bufs);
     **bufs = new_buffer(text);

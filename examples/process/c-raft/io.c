@@ -146,14 +146,16 @@ static int set_vote(struct raft_io *io, raft_id server_id)
     return 0;
 }
 
-static int send_message(struct raft_io *io, struct raft_io_send *req, const struct raft_message *message, raft_io_send_cb cb)
+static int send_message(struct raft_io *io, struct raft_io_send *req, const struct raft_message *message,
+    raft_io_send_cb cb)
 {
     (void)io;
     act("send", json_pack("{s:I,s:o}", "to", (json_int_t)message->server_id - 1, "body", encode_message(message)));
     return submit((struct request){complete_send, req, (void (*)(void))cb});
 }
 
-static int append(struct raft_io *io, struct raft_io_append *req, const struct raft_entry entries[], unsigned n, raft_io_append_cb cb)
+static int append(struct raft_io *io, struct raft_io_append *req, const struct raft_entry entries[], unsigned n,
+    raft_io_append_cb cb)
 {
     (void)io;
     return submit((struct request){complete_append, req, (void (*)(void))cb, encode_entries(entries, n)});
@@ -170,7 +172,8 @@ static int snapshot_put(struct raft_io *io, unsigned trailing, struct raft_io_sn
     const struct raft_snapshot *snapshot, raft_io_snapshot_put_cb cb)
 {
     (void)io;
-    return submit((struct request){complete_snapshot_put, req, (void (*)(void))cb, encode_snapshot(snapshot), trailing});
+    return submit((struct request){complete_snapshot_put, req, (void (*)(void))cb,
+        encode_snapshot(snapshot), trailing});
 }
 
 static int snapshot_get(struct raft_io *io, struct raft_io_snapshot_get *req, raft_io_snapshot_get_cb cb)

@@ -198,11 +198,18 @@ func (n *node) send(m pb.Message) {
 		for _, entry := range m.Entries {
 			entries = append(entries, object{"term": entry.Term})
 		}
-		body = object{"type": "AppendEntries", "prevLogIndex": m.LogIndex, "prevLogTerm": m.LogTerm, "entries": entries, "leaderCommit": m.Commit}
+		body = object{
+			"type":         "AppendEntries",
+			"prevLogIndex": m.LogIndex,
+			"prevLogTerm":  m.LogTerm,
+			"entries":      entries,
+			"leaderCommit": m.Commit,
+		}
 	case pb.ReplicateResp:
 		body = object{"type": "AppendEntriesReply", "success": !m.Reject, "matchIndex": m.LogIndex}
 	case pb.InstallSnapshot:
-		body["lastIncludedIndex"], body["lastIncludedTerm"], body["data"] = m.Snapshot.Index, m.Snapshot.Term, n.snapshot
+		body["lastIncludedIndex"], body["lastIncludedTerm"] = m.Snapshot.Index, m.Snapshot.Term
+		body["data"] = n.snapshot
 		n.act("timer", object{"id": strconv.FormatUint(m.To, 10), "after": electionTicks * tick})
 	}
 	message, err := m.Marshal()

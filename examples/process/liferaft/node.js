@@ -74,7 +74,10 @@ function describe({ type, term, last, data }) {
       return { type: 'RequestVoteReply', term, voteGranted: data.granted };
     case 'append': {
       const entries = (data ?? []).map((entry) => ({ term: entry.term }));
-      return { type: 'AppendEntries', term, prevLogIndex: last.index, prevLogTerm: lastTerm, entries, leaderCommit: last.committedIndex };
+      return {
+        type: 'AppendEntries', term, prevLogIndex: last.index, prevLogTerm: lastTerm, entries,
+        leaderCommit: last.committedIndex,
+      };
     }
     case 'append ack':
       return { type: 'AppendEntriesReply', term, success: true, matchIndex: data.index };
@@ -164,7 +167,8 @@ async function main() {
     const event = JSON.parse(line);
     actions = [];
     if (event.event === 'init') replica = new Replica(event);
-    console.log(JSON.stringify(event.event === 'hello' ? { protocol: 1, name, version, resets: true } : await replica.answer(event)));
+    const hello = { protocol: 1, name, version, resets: true };
+    console.log(JSON.stringify(event.event === 'hello' ? hello : await replica.answer(event)));
   }
 }
 

@@ -296,7 +296,10 @@ class Node:
         """Returns the answer to an event. What changed is saved before anything is sent
         or applied that depends on it."""
         if self.dirty:
-            save = {"state": {"term": self.term, "vote": self.vote, "base": self.base, "base_term": self.base_term, "log": self.log}}
+            save = {"state": {
+                "term": self.term, "vote": self.vote,
+                "base": self.base, "base_term": self.base_term, "log": self.log,
+            }}
             if self.new_snapshot:
                 save["snapshot"] = self.snapshot
             self.actions.insert(0, {"save": save})

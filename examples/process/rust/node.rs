@@ -293,7 +293,8 @@ impl Raft {
             return;
         }
         self.role = Role::Leader;
-        self.progress = vec![Progress { next: self.last_index() + 1, matches: 0, in_flight: false }; self.peers.len() + 1];
+        let progress = Progress { next: self.last_index() + 1, matches: 0, in_flight: false };
+        self.progress = vec![progress; self.peers.len() + 1];
         self.stop_timer("election");
         self.act(object! { "log": format!("term {}: leads", self.term).as_str() });
         // Entries of former terms are committed only together with one of this term: with this
