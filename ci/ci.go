@@ -27,7 +27,7 @@ type options struct {
 	seeds    uint64        // 0 means the default of each scenario
 	time     time.Duration // 0 means only the given number of seeds
 	shard    shard
-	run      string // a pattern, as for go test
+	tests    string // a pattern for -run of go test
 	race     bool
 	dir      string // for results and reports
 	verbose  bool
@@ -61,13 +61,13 @@ const usage = "raftcheck ci [flags] [PACKAGE...]   (packages whose tests call su
 func parse(args []string, stdout io.Writer) (o options, err error) {
 	flags := flag.NewFlagSet("ci", flag.ContinueOnError)
 	flags.DurationVar(&o.time, "for", 0,
-		"run as many seeds as fit into this `time`; stop early if the first seed fails")
-	flags.Uint64Var(&o.seed, "seed", 1, "seed of the first run of each scenario")
-	flags.Uint64Var(&o.seeds, "seeds", 0, "`number` of seeds to run each scenario with")
-	flags.Var(&o.shard, "shard", "run `part` 1/4 of the seeds, the first of four machines")
-	flags.StringVar(&o.run, "run", "", "run only the tests that match the `pattern`, as in go test")
-	flags.BoolVar(&o.race, "race", false, "build with the race detector")
-	flags.StringVar(&o.dir, "o", "", "`directory` for results and reports (default: a new temporary directory)")
+		"run as many seeds as fit into this `TIME`; stop early if the first seed fails")
+	flags.Uint64Var(&o.seed, "seed", 1, "first seed")
+	flags.Uint64Var(&o.seeds, "seeds", 0, "run each scenario with `N` seeds")
+	flags.Var(&o.shard, "shard", "run `PART` 1/4 of the seeds, the first of four machines")
+	flags.StringVar(&o.tests, "tests", "", "run only the Go tests that match `PATTERN`, such as TestRaft/election")
+	flags.BoolVar(&o.race, "race", false, "build with the race detector; a race is a failure")
+	flags.StringVar(&o.dir, "o", "", "write results and reports to `DIR` (default: a new temporary directory)")
 	flags.BoolVar(&o.verbose, "v", false, "print a line for each scenario")
 	if o.packages, err = cli.Parse(flags, args, usage, stdout); err != nil {
 		return o, err
@@ -200,7 +200,7 @@ func (o *options) runAll(ctx context.Context, stderr io.Writer) error {
 	}
 	var lines []results.Line
 	if len(r.Problems) == 0 { // otherwise these explain why nothing ran
-		for _, p := range idlePackages(tested, r, o.run) {
+		for _, p := range idlePackages(tested, r, o.tests) {
 			lines = append(lines, results.Line{Problem: &p})
 		}
 		if ran := uint64(r.Evidence().Seeds); lines == nil && ran < batch.Count && r.Verdict() != results.Failed {

@@ -186,9 +186,9 @@ func TestGate(t *testing.T) {
 		require.Regexp(t, `example.com/gate TestOther: (?s).*this error has nothing to do with Raft`, r.out)
 	})
 	t.Run("no scenario matches", func(t *testing.T) {
-		r := command(t, Main, "-run=election/")
+		r := command(t, Main, "-tests=election/")
 		require.Equal(t, cli.NotChecked, r.exit)
-		require.Contains(t, r.out, "no scenario was checked in this package with -run election/")
+		require.Contains(t, r.out, "no scenario was checked in this package with -tests election/")
 	})
 	t.Run("a package runs nothing", func(t *testing.T) {
 		for _, how := range []string{"exits", "skips"} {
@@ -205,9 +205,9 @@ func TestGate(t *testing.T) {
 	})
 	t.Run("time", func(t *testing.T) {
 		dir, began := t.TempDir(), time.Now()
-		command(t, Main, "-run=TestRaft/Elects", ".")
+		command(t, Main, "-tests=TestRaft/Elects", ".")
 		oneSeed := time.Since(began) // mostly the time for the build
-		r := command(t, Main, fmt.Sprint("-for=", 4*oneSeed), "-run=TestRaft/Elects", "-o="+dir, ".")
+		r := command(t, Main, fmt.Sprint("-for=", 4*oneSeed), "-tests=TestRaft/Elects", "-o="+dir, ".")
 		require.Equal(t, cli.Passed, r.exit)
 		all, err := results.Read(dir)
 		require.NoError(t, err)
@@ -216,15 +216,15 @@ func TestGate(t *testing.T) {
 	t.Run("shards", func(t *testing.T) {
 		dir := t.TempDir()
 		for _, shard := range []string{"1/2", "2/2"} {
-			require.Equal(t, cli.Passed, command(t, Main, "-seeds=5", "-shard="+shard, "-run=TestRaft/Elects",
+			require.Equal(t, cli.Passed, command(t, Main, "-seeds=5", "-shard="+shard, "-tests=TestRaft/Elects",
 				"-o="+filepath.Join(dir, shard[:1]), ".").exit)
 		}
 		page := filepath.Join(dir, "page.html")
-		r := command(t, Report, "-v", "-o="+page, dir)
+		r := command(t, Report, "-v", "-page="+page, dir)
 		require.Equal(t, cli.Passed, r.exit)
 		require.Regexp(t, `Elects +\d+ +5 `, r.out)
 		require.FileExists(t, page)
-		require.Equal(t, cli.NotChecked, command(t, Report, "-o="+page, filepath.Join(dir, "1")).exit,
+		require.Equal(t, cli.NotChecked, command(t, Report, "-page="+page, filepath.Join(dir, "1")).exit,
 			"a shard is missing")
 	})
 	t.Run("does not compile", func(t *testing.T) {

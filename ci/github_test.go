@@ -54,7 +54,7 @@ func TestReportEscapes(t *testing.T) {
 	t.Setenv("GITHUB_ACTIONS", "true")
 	t.Setenv("GITHUB_STEP_SUMMARY", "")
 	var stdout, stderr bytes.Buffer
-	require.Equal(t, cli.Failed, Report(t.Context(), []string{"-o", "", dir}, &stdout, &stderr), "%s", &stderr)
+	require.Equal(t, cli.Failed, Report(t.Context(), []string{"-page", "", dir}, &stdout, &stderr), "%s", &stderr)
 	require.Contains(t, stdout.String(), "   replay:    'go test p; rm -rf ~ #'\n")
 	require.Contains(t, stdout.String(), "·[31mred")
 	require.NotContains(t, stdout.String(), "\x1b")

@@ -41,8 +41,8 @@ func (o *options) goTest(
 	if o.race {
 		args = append(args, "-race")
 	}
-	if o.run != "" {
-		args = append(args, "-run="+o.run)
+	if o.tests != "" {
+		args = append(args, "-run="+o.tests)
 	}
 	args = append(args, o.packages...)
 	args = append(args, "-raft.isolate", fmt.Sprint("-raft.procs=", procs), "-raft.artifacts="+dir)
@@ -50,7 +50,7 @@ func (o *options) goTest(
 		args = append(args, fmt.Sprint("-raft.seed=", first), fmt.Sprint("-raft.seeds=", max(1, seeds)))
 	}
 	if each > 0 {
-		args = append(args, fmt.Sprint("-raft.for=", each))
+		args = append(args, fmt.Sprint("-raft.each=", each))
 	}
 	toolchain, err := goruntime.Go(temp.Dir)
 	if err != nil {

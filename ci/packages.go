@@ -74,7 +74,7 @@ func idlePackages(packages []string, r *results.Results, pattern string) (all []
 		text := "no scenario was checked in this package. Its test may have skipped them, or ended before them. " +
 			"If the package is not meant to have scenarios, leave it out"
 		if pattern != "" {
-			text = fmt.Sprintf("no scenario was checked in this package with -run %s. "+
+			text = fmt.Sprintf("no scenario was checked in this package with -tests %s. "+
 				"A pattern begins with the name of your test, such as TestRaft/election", pattern)
 		}
 		all = append(all, results.Problem{Where: name, Text: text})

@@ -24,13 +24,13 @@ var isRunByCI = map[string]bool{
 // fewer makes long commands short. A later -run of the same command takes precedence.
 var fewer = strings.NewReplacer(
 	"seeds=1000", "seeds=2", "seeds=100", "seeds=2", "-seeds 400", "-seeds 2", "-seeds 20", "-seeds 1",
-	"-for 10m", "-for 5s", "for=10s", "for=10ms", "-for 2m", "-for 5s",
+	"-for 10m", "-for 5s", "each=10s", "each=10ms", "-for 2m", "-for 5s",
 	"raftcheck lab ", "raftcheck lab -run InitialElection ",
 	"run -- ", "run -run InitialElection -- ",
 	"/|agreement/|reads/|persistence/|unreliable/|snapshot/|chaos/", "/InitialElection",
 	"-run kv/", "-run kv/OneClient",
 	"go test . ", "go test . -run TestRaft/election/InitialElection ",
-	"raftcheck ci ", "raftcheck ci -run TestRaft/election/InitialElection ",
+	"raftcheck ci ", "raftcheck ci -tests TestRaft/election/InitialElection ",
 	"./mutants   ", "./mutants -run Patches/corpus/commit/at-once ",
 	"corpus/election ", "corpus/election/vote-not-saved ", "Patches/variants", "Patches/variants/back-up-by-one",
 )

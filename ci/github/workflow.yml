@@ -35,7 +35,7 @@ jobs:
         with:
           pattern: raftcheck-*
           path: shards
-      - run: go tool raftcheck report -o report.html shards
+      - run: go tool raftcheck report -page report.html shards
       - uses: actions/upload-artifact@v7
         if: ${{ !cancelled() }}
         with:

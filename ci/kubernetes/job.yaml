@@ -17,7 +17,7 @@
 # 3. Merge the results. The last command succeeds only if all seeds ran and passed. The volume then has report.html.
 #
 #	kubectl patch job raftcheck-report -p '{"spec": {"suspend": false}}'
-#	until kubectl get job raftcheck-report -o jsonpath='{.status.conditions[*].type}' | grep -qwE 'Complete|Failed'
+#	until kubectl get job raftcheck-report -page jsonpath='{.status.conditions[*].type}' | grep -qwE 'Complete|Failed'
 #	do sleep 10; done
 #	kubectl logs job/raftcheck-report
 #	kubectl wait --for=condition=Complete --timeout=0 job/raftcheck-report
@@ -83,7 +83,7 @@ spec:
           workingDir: /src
           command: [sh, -c]
           args:
-            - exec go tool raftcheck report -o /out/report.html /out
+            - exec go tool raftcheck report -page /out/report.html /out
           volumeMounts:
             - name: out
               mountPath: /out

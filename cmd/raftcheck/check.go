@@ -23,8 +23,8 @@ func check(ctx context.Context, args []string, stdout, stderr io.Writer) (exit i
 
 func checkHistory(ctx context.Context, args []string, stdout io.Writer) (exit int, err error) {
 	flags := flag.NewFlagSet("check", flag.ContinueOnError)
-	limit := flags.Duration("for", checker.DefaultTime, "give up the search after this `time`")
-	page := flags.String("o", "", "HTML `file` for a drawing of the history")
+	limit := flags.Duration("timeout", checker.DefaultTime, "give up the search after this `TIME`")
+	page := flags.String("page", "", "write a page for a browser to `FILE`")
 	files, err := cli.Parse(flags, args, checkUsage, stdout)
 	switch {
 	case err != nil:
@@ -32,9 +32,9 @@ func checkHistory(ctx context.Context, args []string, stdout io.Writer) (exit in
 	case len(files) != 1:
 		return cli.NotChecked, fmt.Errorf("want one history, got %d\nusage: %s", len(files), checkUsage)
 	case *limit <= 0:
-		return cli.NotChecked, fmt.Errorf("-for: want a time above 0, got %v", *limit)
+		return cli.NotChecked, fmt.Errorf("-timeout: want a time above 0, got %v", *limit)
 	case isSameFile(*page, files[0]):
-		return cli.NotChecked, fmt.Errorf("-o: the drawing would replace the history %s", files[0])
+		return cli.NotChecked, fmt.Errorf("-page: the drawing would replace the history %s", files[0])
 	}
 	h, err := await(ctx, func() (checker.History, error) { return readHistory(files[0]) })
 	if err != nil {
@@ -42,7 +42,7 @@ func checkHistory(ctx context.Context, args []string, stdout io.Writer) (exit in
 	}
 	// The limit of Check covers only Porcupine's long searches. The rest can be slow on a huge history.
 	longest := 2*min(*limit, 1000*time.Hour) + checker.DefaultTime
-	tooSlow := fmt.Errorf("undecided after %v; -for gives more time", longest)
+	tooSlow := fmt.Errorf("undecided after %v; -timeout gives more time", longest)
 	ctx, cancel := context.WithTimeoutCause(ctx, longest, tooSlow)
 	defer cancel()
 	r, err := await(ctx, func() (checker.Result, error) { return checker.Check(h, *limit), nil })
@@ -52,7 +52,7 @@ func checkHistory(ctx context.Context, args []string, stdout io.Writer) (exit in
 	fmt.Fprintln(stdout, r.Explain())
 	if *page != "" {
 		if err := draw(*page, r); err != nil {
-			return cli.NotChecked, fmt.Errorf("-o: %w", err)
+			return cli.NotChecked, fmt.Errorf("-page: %w", err)
 		}
 	}
 	switch r.Verdict {

@@ -48,8 +48,8 @@ func TestCheck(t *testing.T) {
 		{file("{:process :nemesis, :type :info}"), cli.NotChecked, "none of 0 operations has a result"},
 		{[]string{noHistory}, cli.NotChecked, noHistory + ": line 1: "},
 		{[]string{"missing.edn"}, cli.NotChecked, "open missing.edn"},
-		{[]string{"-for", "0", jsonl}, cli.NotChecked, "-for: want a time above 0, got 0s"},
-		{[]string{"-o", jsonl, jsonl}, cli.NotChecked, "the drawing would replace the history"},
+		{[]string{"-timeout", "0", jsonl}, cli.NotChecked, "-timeout: want a time above 0, got 0s"},
+		{[]string{"-page", jsonl, jsonl}, cli.NotChecked, "the drawing would replace the history"},
 		{nil, cli.NotChecked, "want one history, got 0"},
 	} {
 		var out bytes.Buffer
@@ -94,7 +94,7 @@ func TestCheckEndsWhenInterrupted(t *testing.T) {
 func TestCheckDrawsTheHistory(t *testing.T) {
 	page := filepath.Join(t.TempDir(), "history.html")
 	var out bytes.Buffer
-	args := []string{"check", "-o", page, "../../checker/testdata/edn/stale-read.edn"}
+	args := []string{"check", "-page", page, "../../checker/testdata/edn/stale-read.edn"}
 	require.Equal(t, cli.Failed, dispatch(t.Context(), args, &out, &out))
 	html, err := os.ReadFile(page)
 	require.NoError(t, err)

@@ -3,6 +3,7 @@ package main
 import (
 	"bytes"
 	"io"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -44,4 +45,23 @@ func TestVersionAndHelpOfASubcommand(t *testing.T) {
 		require.Zero(t, dispatch(t.Context(), strings.Fields(args), &stdout, io.Discard))
 		require.Regexp(t, want, stdout.String())
 	}
+}
+
+// TestEachFlagHasOneMeaning compares what the subcommands say about flags with the same name.
+func TestEachFlagHasOneMeaning(t *testing.T) {
+	flagHelp := regexp.MustCompile(`(?m)^  -(\w+)(.*)\n\s+(.*?)( \(default .*\))?$`)
+	meanings, shared := map[string]string{}, 0
+	for _, s := range subcommands {
+		var help strings.Builder
+		require.Equal(t, cli.Passed, dispatch(t.Context(), []string{"help", s.name}, &help, io.Discard))
+		for _, m := range flagHelp.FindAllStringSubmatch(help.String(), -1) {
+			name, meaning := m[1], m[2]+": "+m[3]
+			if earlier, ok := meanings[name]; ok && name != "v" { // each prints more of its own
+				require.Equal(t, earlier, meaning, "-%s of %s", name, s.name)
+				shared++
+			}
+			meanings[name] = meaning
+		}
+	}
+	require.Positive(t, shared)
 }

@@ -35,7 +35,7 @@ func defineFlags(set *flag.FlagSet) *flagValues {
 	f.Define(set, prefix)
 	set.Uint64Var(&f.seed, prefix+"seed", 1, "seed of the first run of each scenario")
 	set.IntVar(&f.seeds, prefix+"seeds", 1, "number of seeds to run each scenario with")
-	set.DurationVar(&f.each, prefix+"for", 0, "run each scenario with as many seeds as fit into this time")
+	set.DurationVar(&f.each, prefix+"each", 0, "run each scenario with as many seeds as fit into this time")
 	set.StringVar(&f.artifacts, prefix+"artifacts", "",
 		"directory for runs.jsonl and the reports of failing runs (default: reports go to a new temporary directory)")
 	set.BoolVar(&f.isolate, prefix+"isolate", false,

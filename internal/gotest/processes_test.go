@@ -102,7 +102,7 @@ func TestWhenChildrenRunSeeds(t *testing.T) {
 // TestTimeLimit runs seeds for a time, in this process and in others.
 func TestTimeLimit(t *testing.T) {
 	for _, procs := range []string{"-raft.procs=1", "-raft.procs=3"} {
-		out, passed := runTests(t, "Passes", "-raft.for=300ms", procs)
+		out, passed := runTests(t, "Passes", "-raft.each=300ms", procs)
 		require.True(t, passed)
 		require.Regexp(t, `0 of \d+ seeds failed`, out)
 	}

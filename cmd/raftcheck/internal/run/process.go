@@ -5,6 +5,7 @@ package run
 
 import (
 	"context"
+	"errors"
 	"flag"
 	"io"
 	"os"
@@ -28,7 +29,7 @@ const usage = "raftcheck run [flags] -- COMMAND [ARGUMENTS]   (such as python3 n
 // timeout is how long a program may be silent after an event, in real time.
 const timeout = 10 * time.Second
 
-// shortScenarios is the pattern for -check.
+// shortScenarios is the pattern for -short.
 const shortScenarios = "election/InitialElection|agreement/BasicAgree|persistence/Persist1|snapshot/^Init$|" +
 	"reads/FirstCommit$|transfer/Around|membership/OneByOne"
 
@@ -42,7 +43,7 @@ func test(ctx context.Context, args []string, stdout io.Writer) (exit int, err e
 	var f launch.Flags
 	flags := flag.NewFlagSet("run", flag.ContinueOnError)
 	f.Define(flags)
-	check := flags.Bool("check", false, "run only a few short scenarios, which together send each kind of event")
+	short := flags.Bool("short", false, "run only a few short scenarios, which together send each kind of event")
 	verbose := flags.Bool("v", false, "print all events and answers")
 	known := flags.Bool("known", false, "failures that the program declares as known do not count")
 	words, err := cli.ParseCommand(flags, args, usage, stdout)
@@ -53,7 +54,9 @@ func test(ctx context.Context, args []string, stdout io.Writer) (exit int, err e
 	if assignment := worker.Assigned(); assignment != nil {
 		return 0, work(assignment, command, *known, *verbose, stdout)
 	}
-	if *check {
+	if *short && f.Run != "" {
+		return cli.NotChecked, errors.New("-short and -run exclude each other: both choose the scenarios")
+	} else if *short {
 		f.Run, f.Lenient = shortScenarios, true
 	}
 	defer f.Close()

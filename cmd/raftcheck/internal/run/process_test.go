@@ -139,6 +139,7 @@ func TestUnusablePrograms(t *testing.T) {
 		{[]string{"--"}, "want a command after --"},
 		{[]string{"python3", "-u", "node.py"}, "want a command after --"},
 		{append([]string{"node"}, allLead...), "unexpected arguments before --: node\nusage: "},
+		{append([]string{"-short", "-run", "Count"}, allLead...), "-short and -run exclude each other"},
 		{append([]string{"-color"}, allLead...), "flag provided but not defined: -color"},
 		{append([]string{"-run", "Nonesuch"}, allLead...),
 			"-run Nonesuch matches no scenario; docs/scenarios.md lists them"},
@@ -173,8 +174,8 @@ func TestInterrupted(t *testing.T) {
 		"interrupted (hangup): 2 of 2 scenarios did not run\nnot checked: 0 of 0 scenarios passed\n")
 }
 
-func TestCheck(t *testing.T) {
-	exit, stdout, stderr := command(t, append([]string{"-check", "-o", t.TempDir()}, example(t)...)...)
+func TestShort(t *testing.T) {
+	exit, stdout, stderr := command(t, append([]string{"-short", "-o", t.TempDir()}, example(t)...)...)
 	require.Equal(t, cli.Passed, exit, "%s%s", stdout, stderr)
 	require.Contains(t, stdout,
 		"passed: 4 of 4 scenarios passed, 3 skipped (no LeaderTransfer, Membership, ReadIndex)\n")
