@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 )
@@ -148,7 +147,7 @@ const maxCallers = 3
 // callers returns the innermost frames outside the standard library, at least one.
 func (g goroutine) callers() (frames []frame) {
 	for _, f := range g.stack {
-		if !isStandard(f.function) && len(frames) <= maxCallers {
+		if !f.isStandard() && len(frames) <= maxCallers {
 			frames = append(frames, f)
 		}
 	}
@@ -172,7 +171,7 @@ func (g goroutine) loopPath() Finding {
 
 // foreignPart returns the goroutine with only the frames of the implementation.
 func (g goroutine) foreignPart() goroutine {
-	g.stack = slices.DeleteFunc(slices.Clone(g.stack), func(f frame) bool { return isStandard(f.function) || isOwnFunction(f.function) })
+	g.stack = slices.DeleteFunc(slices.Clone(g.stack), func(f frame) bool { return !f.isForeign() })
 	return g
 }
 
@@ -182,15 +181,6 @@ func (g goroutine) foreignPath() Finding {
 		return g.path()
 	}
 	return Finding{}
-}
-
-// join lists frames for people.
-func join(frames []frame, separator string) string {
-	var named []string
-	for _, f := range frames {
-		named = append(named, f.String())
-	}
-	return strings.Join(named, separator)
 }
 
 // common returns the outer frames that two stacks share. If the innermost of them has different
@@ -205,15 +195,6 @@ func common(a, b []frame) []frame {
 		return b
 	}
 	return a
-}
-
-// file returns the position without the line.
-func (f frame) file() string { return strings.TrimSuffix(f.position, fmt.Sprint(":", f.line())) }
-
-// line returns the number of the line, or 0 if it is not known.
-func (f frame) line() int {
-	n, _ := strconv.Atoi(f.position[strings.LastIndex(f.position, ":")+1:])
-	return n
 }
 
 func (g goroutine) waitsForMutex() bool {
@@ -273,7 +254,7 @@ func (g goroutine) shares(other goroutine) bool {
 // receiver returns the address of a method's receiver, or "" if the receiver is not a pointer or
 // the method is not the implementation's.
 func (f frame) receiver() string {
-	if !strings.Contains(f.function, ".(*") || isStandard(f.function) || isOwnFunction(f.function) {
+	if !strings.Contains(f.function, ".(*") || !f.isForeign() {
 		return ""
 	}
 	first, _, _ := strings.Cut(f.arguments, ",")

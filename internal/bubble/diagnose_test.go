@@ -62,14 +62,14 @@ func TestDiagnoseOtherStates(t *testing.T) {
 
 // TestBusiest has a goroutine that is in the same function of a Raft in two of three dumps.
 func TestBusiest(t *testing.T) {
-	printing := `goroutine 7 [runnable, synctest bubble 3]:
+	printing := withGoSource(`goroutine 7 [runnable, synctest bubble 3]:
 fmt.Println(...)
 	/usr/local/go/src/fmt/print.go:10
 example.com/raft.(*Raft).printLog(0xc000012340)
 	/home/me/raft/log.go:8 +0x10
 example.com/raft.(*Raft).Append(0xc000012340)
 	/home/me/raft/raft.go:50 +0x10
-`
+`)
 	dumps := [][]goroutine{parseGoroutines(printing), parseGoroutines(dump), parseGoroutines(printing)}
 	require.Equal(t, "example.com/raft.(*Raft).printLog (/home/me/raft/log.go:8)\n  called by example.com/raft.(*Raft).Append (/home/me/raft/raft.go:50)", busiest(dumps).Text)
 	require.Empty(t, busiest([][]goroutine{parseGoroutines(dump)[1:]}).Text, "all goroutines wait")

@@ -2,7 +2,6 @@ package bubble
 
 import (
 	"fmt"
-	"path"
 	"regexp"
 	"runtime"
 	"slices"
@@ -18,24 +17,6 @@ type goroutine struct {
 	bubble  int    // number of its bubble, 0 outside bubbles
 	stack   []frame
 	maker   frame // the go statement
-}
-
-// A frame is one line of a goroutine's stack.
-type frame struct {
-	function  string // "example.com/raft.(*Raft).ticker"
-	arguments string // "0xc000123456, 0x1", "..." if the function was inlined
-	position  string // "/home/…/raft.go:123"
-}
-
-// String returns the function and the position.
-func (f frame) String() string { return fmt.Sprintf("%s (%s)", f.function, f.position) }
-
-// placesOf returns the [Finding.Places] for a frame and its callers.
-func placesOf(frames ...frame) (places []string) {
-	for _, f := range frames[:min(2, len(frames))] {
-		places = append(places, fmt.Sprintf("%s (%s)", f.function, path.Base(f.position)))
-	}
-	return places
 }
 
 // header matches the first line of a goroutine. It has its number, and in brackets its state. How
@@ -151,7 +132,7 @@ func (g goroutine) isSynctest() bool {
 // where returns the innermost frame outside the standard library.
 func (g goroutine) where() frame {
 	for _, f := range g.stack {
-		if !isStandard(f.function) {
+		if !f.isStandard() {
 			return f
 		}
 	}
@@ -162,13 +143,13 @@ func (g goroutine) where() frame {
 }
 
 // isOwn reports whether the goroutine is in raftcheck's code, not in the implementation's.
-func (g goroutine) isOwn() bool { return isOwnFunction(g.where().function) }
+func (g goroutine) isOwn() bool { return g.where().isOwn() }
 
 // foreign returns the innermost frame that belongs to the implementation. It returns false if the
 // implementation has neither called nor started anything in this goroutine.
 func (g goroutine) foreign() (f frame, ok bool) {
 	for _, f := range append(slices.Clone(g.stack), g.maker) {
-		if f.function != "" && !isStandard(f.function) && !isOwnFunction(f.function) {
+		if f.function != "" && f.isForeign() {
 			return f, true
 		}
 	}
@@ -179,7 +160,7 @@ func (g goroutine) foreign() (f frame, ok bool) {
 // receiver of its outermost method on the stack, such as Raft. All other functions are helpers, such as those of a type
 // Log, or a function that formats a message and panics. They have many callers, so they do not show the cause.
 func (g goroutine) culprit() []frame {
-	stack := slices.DeleteFunc(slices.Clone(g.stack), func(f frame) bool { return isStandard(f.function) || isOwnFunction(f.function) })
+	stack := g.foreignPart().stack
 	mainTypes := map[string]string{} // by package
 	for _, f := range slices.Backward(stack) {
 		if pkg, receiver := f.method(); mainTypes[pkg] == "" {
@@ -194,52 +175,17 @@ func (g goroutine) culprit() []frame {
 	return stack[:min(1, len(stack))]
 }
 
-// method returns the package and the type of a method with a pointer receiver. For other functions, receiver is "".
-func (f frame) method() (pkg, receiver string) {
-	pkg, rest, _ := strings.Cut(f.function, ".(*")
-	receiver, _, _ = strings.Cut(rest, ")")
-	return pkg, receiver
-}
-
 // isCalledIn reports whether the goroutine is in a call of raftcheck to this method of the
 // implementation.
 func (g goroutine) isCalledIn(method string) bool {
-	stack := slices.DeleteFunc(slices.Clone(g.stack), func(f frame) bool { return isStandard(f.function) })
+	stack := slices.DeleteFunc(slices.Clone(g.stack), frame.isStandard)
 	for i, f := range stack {
-		if i > 0 && isOwnFunction(f.function) && !isOwnFunction(stack[i-1].function) {
+		if i > 0 && f.isOwn() && !stack[i-1].isOwn() {
 			return strings.HasSuffix(stack[i-1].function, "."+method)
 		}
 	}
 	return false
 }
-
-// own has raftcheck's packages that run during a run. Their locks are never delayed: a delay while the observer is
-// locked would stop the run for ever.
-var own = []string{"/suites/", "/internal/", "/labrpc.", "/labrpc/", "/checker.", "/storage.(*", "/adapters/lab/glue."}
-
-// ownInLabs has parts of the names of raftcheck's functions in the module of a student.
-var ownInLabs = []string{"/labrpc.(*ClientEnd).", ".(*Persister).", "/raftcheck_suites."}
-
-func isOwnFunction(function string) bool {
-	path, ok := strings.CutPrefix(function, "github.com/raftcheck/raftcheck")
-	if !ok {
-		return slices.ContainsFunc(ownInLabs, func(name string) bool { return strings.Contains(function, name) })
-	}
-	return slices.ContainsFunc(own, func(pkg string) bool { return strings.HasPrefix(path, pkg) })
-}
-
-// isStandard reports whether a function belongs to the standard library.
-func isStandard(function string) bool {
-	path, _, _ := strings.Cut(function, "(")
-	first, rest, nested := strings.Cut(path, "/")
-	if nested {
-		return !strings.Contains(first, ".") && slices.Contains(standardRoots, first) && rest != ""
-	}
-	pkg, _, _ := strings.Cut(first, ".")
-	return slices.Contains(standardRoots, pkg)
-}
-
-var standardRoots = []string{"runtime", "sync", "time", "internal", "reflect", "syscall", "os", "net", "io", "bufio", "testing", "encoding", "fmt", "context", "math", "sort", "slices", "maps", "strings", "bytes", "errors", "log", "iter", "panic"}
 
 // describe returns a description of goroutines. Equal ones are listed once, with their number.
 func describe(goroutines []goroutine) string {

@@ -1,7 +1,6 @@
 package bubble
 
 import (
-	"os/exec"
 	"runtime"
 	"slices"
 	"strings"
@@ -11,11 +10,9 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
-
-	"github.com/raftcheck/raftcheck/internal/project"
 )
 
-const dump = `goroutine 7 [running, synctest bubble 3]:
+var dump = withGoSource(`goroutine 7 [running, synctest bubble 3]:
 example.com/raft.(*Raft).spin(...)
 	/home/me/raft/raft.go:10
 example.com/raft.(*Raft).loop(0xc000012340, {0x1, 0x2})
@@ -42,7 +39,12 @@ github.com/raftcheck/raftcheck/internal/cluster.(*Cluster).monitor(0xc000099990)
 	/home/me/cluster/monitor.go:30 +0x10
 created by sync.(*WaitGroup).Go in goroutine 4
 	/usr/local/go/src/sync/waitgroup.go:30 +0x10
-`
+`)
+
+// withGoSource moves the standard library of a dump to where this program has it.
+func withGoSource(dump string) string {
+	return strings.ReplaceAll(dump, "/usr/local/go/src", goSource())
+}
 
 func TestParseGoroutines(t *testing.T) {
 	all := parseGoroutines(dump)
@@ -113,28 +115,10 @@ func states(all []goroutine) (text []string) {
 	return text
 }
 
-func TestIsStandard(t *testing.T) {
-	for function, want := range map[string]bool{
-		"sync.(*Mutex).Lock":                        true,
-		"time.Sleep":                                true,
-		"internal/poll.(*FD).Read":                  true,
-		"encoding/gob.(*Encoder).Encode":            true,
-		"main.main":                                 false,
-		"example.com/raft.(*Raft).tick":             false,
-		"github.com/me/sync.Wait":                   false,
-		"raft.(*Raft).tick":                         false,
-		"6.5840/raft1.(*Raft).ticker":               false,
-		"synctest/raft.Make":                        false,
-		"github.com/raftcheck/raftcheck/raft.New.1": false,
-	} {
-		require.Equal(t, want, isStandard(function), function)
-	}
-}
-
 // TestForeign checks that a goroutine belongs to the implementation also during a call to
 // raftcheck.
 func TestForeign(t *testing.T) {
-	all := parseGoroutines(dump + `
+	all := parseGoroutines(dump + withGoSource(`
 goroutine 11 [chan receive (durable), synctest bubble 3]:
 github.com/raftcheck/raftcheck/labrpc.(*Peer).Call(0xc000012340)
 	/home/me/labrpc/call.go:7 +0x10
@@ -154,7 +138,7 @@ github.com/raftcheck/raftcheck/internal/cluster.(*instance).applyLoop(0xc0000123
 	/home/me/cluster/delivery.go:7 +0x10
 created by sync.(*WaitGroup).Go in goroutine 4
 	/usr/local/go/src/sync/waitgroup.go:30 +0x10
-`)
+`))
 	at := func(i int) string { f, _ := all[i].foreign(); return f.position }
 	require.Equal(t, "/home/me/raft/apply.go:7", at(2))
 	require.Equal(t, "/home/me/raft/raft.go:40", at(4), "in a call to raftcheck")
@@ -176,9 +160,13 @@ func TestCulprit(t *testing.T) {
 		{"a/raft.decode", []string{"a/raft.decode", "a/raft.Make"}},
 		{"a/kvraft.(*Clerk).Get", []string{"a/kvraft.(*Clerk).Get", "github.com/raftcheck/raftcheck/internal/cluster.(*serviceClient).operate"}},
 	} {
-		dump := "goroutine 71 [running]:\npanic({0x7a3a20?, 0xc0001b2048?})\n\t/usr/local/go/src/runtime/panic.go:783 +0x132\n"
+		dump := "goroutine 71 [running]:\npanic({0x7a3a20?})\n\t" + goSource() + "/runtime/panic.go:783 +0x132\n"
 		for _, function := range c.stack {
-			dump += function + "(0xc000012340)\n\t/x.go:7 +0x10\n"
+			file := "/x.go"
+			if !strings.Contains(function, "/") {
+				file = goSource() + "/log/x.go"
+			}
+			dump += function + "(0xc000012340)\n\t" + file + ":7 +0x10\n"
 		}
 		require.Equal(t, []string{c.want + " (x.go:7)"}, Culprit(dump))
 	}
@@ -227,18 +215,4 @@ github.com/raftcheck/raftcheck/suites/chaos.Schedule.performOperations(0xc000020
 	require.False(t, g.isCalledIn("Start"), "Start has returned")
 	require.Empty(t, g.foreignPath())
 	require.Empty(t, Foreign("no dump"))
-}
-
-// TestPackagesOfARunAreOwn fails if the cluster imports a package that would count as code of the implementation.
-func TestPackagesOfARunAreOwn(t *testing.T) {
-	list, err := exec.Command("go", "list", "-deps", "../cluster").Output()
-	require.NoError(t, err)
-	found := 0
-	for pkg := range strings.FieldsSeq(string(list)) {
-		if strings.HasPrefix(pkg, project.Module+"/") && pkg != project.Module+"/raftiface" { // it has no locks
-			found++
-			require.True(t, isOwnFunction(pkg+".(*T).Method"), pkg)
-		}
-	}
-	require.NotZero(t, found)
 }

@@ -51,7 +51,7 @@ func describeMutex(waits []hooks.LockWait, goroutines map[uint64]goroutine) Lock
 	var b strings.Builder
 	var taken goroutine
 	for f := range waits[0].Taken.Frames() {
-		taken.stack = append(taken.stack, frame{function: f.Function, position: fmt.Sprintf("%s:%d", f.File, f.Line)})
+		taken.stack = append(taken.stack, frameOf(f))
 	}
 	since := taken.lockPlace()
 	lock := Lock{Finding: Finding{Places: since.Places}}
@@ -99,10 +99,10 @@ func (g goroutine) lockPlace() Finding {
 		if name, ok := strings.CutPrefix(f.function, "sync.(*"); ok && method == "" {
 			_, method, _ = strings.Cut(name, ").")
 		}
-		if isStandard(f.function) && len(named) == 0 {
+		if f.isStandard() && len(named) == 0 {
 			continue
 		}
-		if len(named) == 2 || f.function == "" || isStandard(f.function) || isOwnFunction(f.function) {
+		if len(named) == 2 || f.function == "" || !f.isForeign() {
 			break
 		}
 		named = append(named, f)
@@ -114,8 +114,8 @@ func (g goroutine) lockPlace() Finding {
 func (g goroutine) isLooping() bool {
 	for i := range hooks.Loops {
 		for f := range hooks.Loops[i].At.Frames() {
-			if !isStandard(f.Function) {
-				if g.where().String() == fmt.Sprintf("%s (%s:%d)", f.Function, f.File, f.Line) {
+			if !frameOf(f).isStandard() {
+				if g.where().String() == frameOf(f).String() {
 					return true
 				}
 				break
@@ -131,16 +131,16 @@ func Loops() (places []string) {
 	for i := range hooks.Loops {
 		var named []string // the loop can be in the caller
 		for f := range hooks.Loops[i].At.Frames() {
-			if isStandard(f.Function) {
+			if frameOf(f).isStandard() {
 				continue
 			}
-			if isOwnFunction(f.Function) || len(named) == 2 {
+			if frameOf(f).isOwn() || len(named) == 2 {
 				break
 			}
 			if hooks.Loops[i].Chance && f.Func != nil { // the line in the loop is a matter of chance
 				f.File, f.Line = f.Func.FileLine(f.Entry)
 			}
-			named = append(named, fmt.Sprintf("%s (%s:%d)", f.Function, f.File, f.Line))
+			named = append(named, frameOf(f).String())
 		}
 		if len(named) > 0 {
 			places = append(places, strings.Join(named, ", called by "))
@@ -196,7 +196,7 @@ func lockPlaceOf(at hooks.Callers) (p LockPlace) {
 		switch {
 		case p.Line == "" && (strings.HasPrefix(f.Function, "sync.") || strings.HasPrefix(f.Function, "internal/sync.")):
 			continue
-		case isStandard(f.Function) || isOwnFunction(f.Function):
+		case !frameOf(f).isForeign():
 			return p
 		}
 		begin := 0

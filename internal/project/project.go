@@ -9,6 +9,14 @@ const Module = "github.com/raftcheck/raftcheck"
 // Command is the import path of the command raftcheck.
 const Command = Module + "/cmd/raftcheck"
 
+// Stacks count the code that raftcheck adds to the module of a lab as raftcheck's, and not as the student's.
+const (
+	// Generated begins the name of each file that raftcheck adds to a package of the lab.
+	Generated = "raftcheck_"
+	// GeneratedTests is the directory with the tests.
+	GeneratedTests = Generated + "suites"
+)
+
 // Version returns the version of this module in the running program, or "(devel)" if the build does not record one.
 func Version() string {
 	if info, ok := debug.ReadBuildInfo(); ok {

@@ -29,7 +29,7 @@ const (
 	// raftcheck or of a module that it needs.
 	modulePath = "6.5840"
 	// testPackage is the package of the generated module with the test that runs the suites.
-	testPackage = "raftcheck_suites"
+	testPackage = project.GeneratedTests
 )
 
 // A module is generated around a checkout. It has the student's packages, the stand-ins,
@@ -82,7 +82,8 @@ func (m *module) shim(name, pkg string) error {
 	m.done[pkg] = true
 	file := strings.TrimSuffix(name, "1") + ".go"
 	const rpcShim = project.Command + "/internal/lab/shims/labrpc"
-	return m.copyShim(path.Join(name, file), path.Join(pkg, file), rpcShim, modulePath+"/"+m.c.rpc)
+	to := path.Join(pkg, project.Generated+file)
+	return m.copyShim(path.Join(name, file), to, rpcShim, modulePath+"/"+m.c.rpc)
 }
 
 // writeTester writes the stand-in for the lab's tester if that declares the Persister.
@@ -103,7 +104,7 @@ func (m *module) writePersister() error {
 	if m.c.readsCopies() {
 		edits = append(edits, "neverNil = false", "neverNil = true")
 	}
-	return m.copyShim("persister.go", path.Join(m.c.storedIn, "raftcheck_persister.go"), edits...)
+	return m.copyShim("persister.go", path.Join(m.c.storedIn, project.Generated+"persister.go"), edits...)
 }
 
 // copyPackage copies the student's files of a package and the packages of the checkout

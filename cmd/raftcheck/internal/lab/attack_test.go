@@ -455,3 +455,11 @@ func TestSandbox(t *testing.T) {
 	require.FileExists(t, filepath.Join(writable, "file"))
 	require.NoFileExists(t, filepath.Join(dir, "file"))
 }
+
+// A file with such a name would count as raftcheck's, so its leaks and races would go unnoticed.
+func TestNamesOfGeneratedFilesAreRefused(t *testing.T) {
+	dir := t.TempDir()
+	writeFile(t, filepath.Join(dir, "raftcheck_ticker.go"), "package raft\n")
+	_, err := readSources(dir, dir)
+	require.ErrorContains(t, err, "raftcheck_ticker.go: raftcheck uses names that begin with raftcheck_")
+}

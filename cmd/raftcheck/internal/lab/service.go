@@ -14,6 +14,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/raftcheck/raftcheck/internal/project"
 	"github.com/raftcheck/raftcheck/suites/kv"
 	"github.com/raftcheck/raftcheck/suites/shards"
 )
@@ -176,7 +177,7 @@ func (m *module) exportRaft(s *service) error {
 		return nil
 	}
 	p := s.packages[len(s.packages)-1]
-	return m.copyShim("export.go", path.Join(p.name, "raftcheck_raft.go"),
+	return m.copyShim("export.go", path.Join(p.name, project.Generated+"raft.go"),
 		"package server", "package "+p.sources[0].file.Name.Name, "*KVServer", s.withRaft)
 }
 

@@ -14,6 +14,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/raftcheck/raftcheck/internal/project"
 )
 
 // A source is one of the student's files.
@@ -72,6 +74,9 @@ func readSources(top, dir string) (sources []source, err error) {
 		s.file, err = parser.ParseFile(s.fset, s.path, s.data, parser.ParseComments|parser.SkipObjectResolution)
 		if err != nil {
 			return nil, fmt.Errorf("the checkout does not parse: %w", err)
+		}
+		if strings.HasPrefix(name, project.Generated) { // its locks would never be delayed
+			return nil, fmt.Errorf("%s: raftcheck uses names that begin with %s. Rename the file", s.path, project.Generated)
 		}
 		sources = append(sources, s)
 	}

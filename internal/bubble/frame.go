@@ -1,0 +1,141 @@
+package bubble
+
+import (
+	"fmt"
+	"os"
+	"path"
+	"path/filepath"
+	"reflect"
+	"runtime"
+	"runtime/debug"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+
+	"github.com/raftcheck/raftcheck/internal/project"
+)
+
+// A frame is one line of a goroutine's stack.
+type frame struct {
+	function  string // "example.com/raft.(*Raft).ticker"
+	arguments string // "0xc000123456, 0x1", "..." if the function was inlined
+	position  string // "/home/…/raft.go:123"
+}
+
+// String returns the function and the position.
+func (f frame) String() string { return fmt.Sprintf("%s (%s)", f.function, f.position) }
+
+// placesOf returns the [Finding.Places] for a frame and its callers.
+func placesOf(frames ...frame) (places []string) {
+	for _, f := range frames[:min(2, len(frames))] {
+		places = append(places, fmt.Sprintf("%s (%s)", f.function, path.Base(f.position)))
+	}
+	return places
+}
+
+// frameOf returns a frame of package runtime as a dump has it.
+func frameOf(f runtime.Frame) frame {
+	return frame{function: f.Function, position: fmt.Sprintf("%s:%d", f.File, f.Line)}
+}
+
+// file returns the position without the line.
+func (f frame) file() string { return strings.TrimSuffix(f.position, fmt.Sprint(":", f.line())) }
+
+// line returns the number of the line, or 0 if it is not known.
+func (f frame) line() int {
+	n, _ := strconv.Atoi(f.position[strings.LastIndex(f.position, ":")+1:])
+	return n
+}
+
+// join lists frames for people.
+func join(frames []frame, separator string) string {
+	var named []string
+	for _, f := range frames {
+		named = append(named, f.String())
+	}
+	return strings.Join(named, separator)
+}
+
+// method returns the package and the type of a method with a pointer receiver. For other functions, receiver is "".
+func (f frame) method() (pkg, receiver string) {
+	pkg, rest, _ := strings.Cut(f.function, ".(*")
+	receiver, _, _ = strings.Cut(rest, ")")
+	return pkg, receiver
+}
+
+// isForeign reports whether the frame belongs to the implementation, or to a library that it uses.
+func (f frame) isForeign() bool { return !f.isStandard() && !f.isOwn() }
+
+// testedFolders are the folders of this module whose code runs as an implementation, at least in tests. All other
+// folders are raftcheck's own, so a new package needs no entry here.
+var testedFolders = []string{"raft", "examples", "adapters", "mutants", "cmd", "docs"}
+
+// glue is the only package in testedFolders that is raftcheck's own.
+const glue = "adapters/lab/glue"
+
+// isOwn reports whether the frame belongs to raftcheck. Its locks are never delayed: a delay while the observer is
+// locked would stop the run for ever.
+//
+// The folder in the module follows from the import path. So it is the same in a clone, in the module cache, in a
+// directory vendor, and with -trimpath.
+func (f frame) isOwn() bool {
+	folder, isOurs := strings.CutPrefix(f.importPath(), project.Module+"/")
+	if !isOurs {
+		dir, file := path.Split(f.position)
+		return strings.HasPrefix(file, project.Generated) || path.Base(dir) == project.GeneratedTests
+	}
+	top, _, _ := strings.Cut(folder, "/")
+	return folder == glue || !slices.Contains(testedFolders, top) && !strings.HasSuffix(top, "_test")
+}
+
+// importPath returns the package of the function.
+func (f frame) importPath() string {
+	dir, name := path.Split(f.function) // the runtime escapes dots in the name, and omits type arguments
+	name, _, _ = strings.Cut(name, ".")
+	return dir + name
+}
+
+// isStandard reports whether the frame belongs to the standard library.
+func (f frame) isStandard() bool {
+	first, _, _ := strings.Cut(f.importPath(), "/")
+	if strings.ContainsAny(first, ".%") { // a domain
+		return false
+	}
+	if filepath.IsAbs(f.position) {
+		return isInGoSource(path.Dir(f.position))
+	}
+	// With -trimpath, a file of the standard library has neither a version nor the name of the main module.
+	isMain := first == "main" || strings.HasPrefix(f.position, "./") || strings.HasPrefix(f.position, mainModule()+"/")
+	return !isMain && !strings.Contains(f.position, "@")
+}
+
+var mainModule = sync.OnceValue(func() string {
+	if info, ok := debug.ReadBuildInfo(); ok {
+		return info.Main.Path
+	}
+	return ""
+})
+
+// goSource is the directory of the standard library with which this program was compiled.
+var goSource = sync.OnceValue(func() string {
+	pc := reflect.ValueOf(strings.NewReplacer).Pointer()
+	file, _ := runtime.FuncForPC(pc).FileLine(pc)
+	return path.Dir(path.Dir(file))
+})
+
+// isInGoSource reports whether a directory is in the source of the standard library. The dump of a crash may come from
+// a program that another Go has compiled.
+func isInGoSource(dir string) bool {
+	if strings.HasPrefix(dir, goSource()+"/") {
+		return true
+	}
+	for ; path.Dir(dir) != dir; dir = path.Dir(dir) {
+		if path.Base(dir) == "src" {
+			if _, err := os.Stat(dir + "/runtime/proc.go"); err == nil {
+				return true
+			}
+		}
+	}
+	return false
+}
