@@ -57,7 +57,7 @@ func find(t *testing.T, start func() Machine, command func(*rand.Rand) []byte) s
 		}
 		r.snapshot = random.IntN(len(r.log) + 1)
 		r.behind = random.IntN(r.snapshot + 1)
-		if failure := r.run(t); failure != "" {
+		if failure := r.run(t); failure != nil {
 			return r.shrink(t, failure)
 		}
 	}
@@ -87,10 +87,9 @@ func (r trial) describe() string {
 
 // shrink removes the commands that the failure does not need, and returns the failure with the other commands. If the
 // state depends on random numbers, the failure may need several runs to appear again, and others are its consequences.
-func (r trial) shrink(t *testing.T, failure string) string {
-	headline := func(failure string) string { what, _, _ := strings.Cut(failure, "\n"); return what }
+func (r trial) shrink(t *testing.T, failure *finding) string {
 	for range attempts {
-		if other := r.run(t); strings.Contains(other, causes) {
+		if other := r.run(t); other != nil && other.isRandom {
 			failure = other
 		}
 	}
@@ -104,24 +103,33 @@ func (r trial) shrink(t *testing.T, failure string) string {
 			shorter.behind--
 		}
 		for range attempts {
-			if other := shorter.run(t); headline(other) == headline(failure) {
+			if other := shorter.run(t); other != nil && other.what == failure.what {
 				r, failure = shorter, other
 				break
 			}
 		}
 	}
-	return failure + r.describe()
+	return failure.what + failure.values + r.describe()
 }
 
-// run returns what is wrong, or "".
-func (r trial) run(t *testing.T) (failure string) {
+// A finding is what is wrong with a state machine.
+type finding struct {
+	what     string // equal for the same bug
+	values   string // lines with what differs
+	isRandom bool   // replicas differ without a snapshot, so the finding may not repeat
+}
+
+func found(format string, args ...any) *finding { return &finding{what: fmt.Sprintf(format, args...)} }
+
+// run returns what is wrong, or nil.
+func (r trial) run(t *testing.T) (failure *finding) {
 	synctest.Test(t, func(*testing.T) {
 		var machines []Machine
 		defer func() {
 			for _, m := range machines {
 				if c, ok := m.(io.Closer); ok {
-					if err := c.Close(); err != nil && failure == "" {
-						failure = fmt.Sprintf("Close fails: %v", err)
+					if err := c.Close(); err != nil && failure == nil {
+						failure = found("Close fails: %v", err)
 					}
 				}
 			}
@@ -134,18 +142,22 @@ func (r trial) run(t *testing.T) (failure string) {
 	return failure
 }
 
-// causes explains why replicas differ.
-const causes = ". They must not depend on the time, random numbers or the order of a map"
+// diverge is differ for two replicas that applied the same commands.
+func diverge(what string, got, want any) *finding {
+	f := differ(what+". They must not depend on the time, random numbers or the order of a map", got, want)
+	f.isRandom = true
+	return f
+}
 
-func (r trial) check(start func() Machine) (failure string) {
+func (r trial) check(start func() Machine) (failure *finding) {
 	first, second := start(), start()
 	answers := apply(first, 0, r.log)
 	time.Sleep(1234*time.Hour + 567*time.Millisecond + 89) // The second replica was down.
 	if again := apply(second, 0, r.log); !equal(again, answers) {
-		return differ("two replicas answer the same command differently"+causes, again, answers)
+		return diverge("two replicas answer the same command differently", again, answers)
 	}
 	if !equal(second.State(), first.State()) {
-		return differ("two replicas that applied the same commands have different states"+causes, second.State(), first.State())
+		return diverge("two replicas that applied the same commands have different states", second.State(), first.State())
 	}
 
 	// The snapshot is written after later commands.
@@ -154,24 +166,24 @@ func (r trial) check(start func() Machine) (failure string) {
 	apply(then, 0, r.log[:r.snapshot])
 	write, err := leader.Snapshot()
 	if err != nil {
-		return fmt.Sprintf("Snapshot fails: %v", err)
+		return found("Snapshot fails: %v", err)
 	}
 	apply(leader, r.snapshot, r.log)
 	var snapshot bytes.Buffer
 	if err := write(&snapshot); err != nil {
-		return fmt.Sprintf("the snapshot cannot be written: %v", err)
+		return found("the snapshot cannot be written: %v", err)
 	}
-	restore := func(m Machine, who string) string {
+	restore := func(m Machine, who string) *finding {
 		if err := m.Restore(bytes.NewReader(snapshot.Bytes())); err != nil {
-			return fmt.Sprintf("Restore fails on %s: %v", who, err)
+			return found("Restore fails on %s: %v", who, err)
 		}
 		if !equal(m.State(), then.State()) {
 			return differ("after Restore, "+who+" has another state", m.State(), then.State())
 		}
-		return ""
+		return nil
 	}
 	fresh := start()
-	if failure := restore(fresh, "a new replica"); failure != "" {
+	if failure := restore(fresh, "a new replica"); failure != nil {
 		if r.snapshot < len(r.log) && equal(fresh.State(), first.State()) {
 			return differ("the snapshot has changes by later commands, which were applied before it was written", fresh.State(), then.State())
 		}
@@ -179,10 +191,10 @@ func (r trial) check(start func() Machine) (failure string) {
 	}
 	follower := start()
 	apply(follower, 0, r.log[:r.behind])
-	if failure := restore(follower, "a replica that is behind"); failure != "" {
+	if failure := restore(follower, "a replica that is behind"); failure != nil {
 		return failure
 	}
-	if failure := r.checkErrors(start(), then, snapshot.Bytes(), restore); failure != "" {
+	if failure := r.checkErrors(start(), then, snapshot.Bytes(), restore); failure != nil {
 		return failure
 	}
 	if again := apply(fresh, r.snapshot, r.log); !equal(again, answers[r.snapshot:]) {
@@ -191,23 +203,23 @@ func (r trial) check(start func() Machine) (failure string) {
 	if !equal(fresh.State(), first.State()) {
 		return differ("after Restore and later commands, a replica has another state. The snapshot lacks something", fresh.State(), first.State())
 	}
-	return ""
+	return nil
 }
 
 var errDisk = errors.New("input/output error")
 
 // checkErrors writes and reads the snapshot on a disk that fails after some bytes.
-func (r trial) checkErrors(m, full Machine, snapshot []byte, restore func(m Machine, who string) string) string {
+func (r trial) checkErrors(m, full Machine, snapshot []byte, restore func(m Machine, who string) *finding) *finding {
 	if len(snapshot) == 0 {
-		return ""
+		return nil
 	}
 	good := int(r.seed) % len(snapshot)
 	write, err := full.Snapshot()
 	if err != nil {
-		return fmt.Sprintf("Snapshot fails: %v", err)
+		return found("Snapshot fails: %v", err)
 	}
 	if disk := (&failingWriter{left: good}); write(disk) == nil && disk.failed {
-		return fmt.Sprintf("the disk failed after %d bytes of the snapshot, but writing it returns no error. So the Raft uses it", good)
+		return found("the disk failed after %d bytes of the snapshot, but writing it returns no error. So the Raft uses it", good)
 	}
 	err = m.Restore(io.MultiReader(bytes.NewReader(snapshot[:good]), failingReader{}))
 	if err == nil && !equal(m.State(), full.State()) {
@@ -247,9 +259,9 @@ func equal(a, b any) bool {
 	return reflect.DeepEqual(a, b) || fmt.Sprintf("%+v", a) == fmt.Sprintf("%+v", b)
 }
 
-// differ returns a failure with two values.
-func differ(what string, got, want any) string {
-	return fmt.Sprintf("%s:\n    got  %s\n    want %s", what, short(got), short(want))
+// differ returns a finding with two values.
+func differ(what string, got, want any) *finding {
+	return &finding{what: what, values: fmt.Sprintf(":\n    got  %s\n    want %s", short(got), short(want))}
 }
 
 func short(v any) string {
