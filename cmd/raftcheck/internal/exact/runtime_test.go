@@ -57,7 +57,7 @@ func TestExactManyMutexes(t *testing.T) {
 		}
 		go a.mu.Lock()
 		time.Sleep(time.Second)
-		require.Regexp(t, `^a mutex is held since Lock in \S*\(\*account\)\.lock `, bubble.Locks(time.Second)[0])
+		require.Regexp(t, `^a mutex is held since Lock in \S*\(\*account\)\.lock `, bubble.Locks(time.Second)[0].Text)
 		a.mu.Unlock()
 	})
 }
@@ -71,7 +71,7 @@ func TestExactCopyOfALockedMutex(t *testing.T) {
 		go b.lock()
 		time.Sleep(time.Second)
 		require.Regexp(t, `^a mutex is held since it was copied .*\n  a goroutine has waited .* in Lock in \S*\.lock `,
-			bubble.Locks(time.Second)[0])
+			bubble.Locks(time.Second)[0].Text)
 		b.mu.Unlock()
 	})
 }
@@ -174,11 +174,14 @@ func TestExactDeadlock(t *testing.T) {
 		time.Sleep(2 * time.Second)
 		all := bubble.Locks(time.Second)
 		require.Len(t, all, 2)
-		for _, text := range all {
+		for _, lock := range all {
 			require.Regexp(t, `^a mutex is held since Lock in \S*exact\.\(\*account\)\.lock `+
 				`\(.*/runtime_test\.go:\d+\), called by \S*exact\.transfer \(.*/runtime_test\.go:\d+\)\n`+
 				`  a goroutine has waited for it for \S+s `+
-				`in Lock in \S*exact\.transfer \(.*/runtime_test\.go:\d+\)`, text)
+				`in Lock in \S*exact\.transfer \(.*/runtime_test\.go:\d+\)`, lock.Text)
+			require.Regexp(t, `\.lock \(runtime_test\.go:\d+\)$`, lock.Places[0])
+			require.Regexp(t, `\.transfer \(runtime_test\.go:\d+\)$`, lock.Places[1])
+			require.Regexp(t, `\.transfer \(runtime_test\.go:\d+\)$`, lock.Waiters[0])
 		}
 		a.mu.Unlock() // ends the deadlock
 		synctest.Wait()
@@ -193,7 +196,7 @@ func TestExactReflectIsNotACaller(t *testing.T) {
 		a.mu.Lock()
 		go reflect.ValueOf(func() { a.mu.Lock() }).Call(nil)
 		time.Sleep(time.Second)
-		require.Regexp(t, `Lock in \S+ \(\S+\)$`, bubble.Locks(time.Second)[0])
+		require.Regexp(t, `Lock in \S+ \(\S+\)$`, bubble.Locks(time.Second)[0].Text)
 		a.mu.Unlock()
 		synctest.Wait()
 	})
@@ -214,7 +217,7 @@ func TestExactWaitingReaders(t *testing.T) {
 		require.Regexp(t, `^a mutex is held since RLock in \S*TestExactWaitingReaders\S* \(.*\)(, called by .*)?\n`+
 			`  a goroutine has waited for it for \S+s `+
 			`in Lock in .*\n`+
-			`  2 goroutines have waited for it, the first for 1.001s, in RLock in [^\n]*$`, all[0])
+			`  2 goroutines have waited for it, the first for 1.001s, in RLock in [^\n]*$`, all[0].Text)
 		rw.RUnlock()
 		synctest.Wait()
 		rw.Unlock()
