@@ -157,7 +157,8 @@ func (r trial) check(start func() Machine) (failure *finding) {
 		return diverge("two replicas answer the same command differently", again, answers)
 	}
 	if !equal(second.State(), first.State()) {
-		return diverge("two replicas that applied the same commands have different states", second.State(), first.State())
+		return diverge("two replicas that applied the same commands have different states",
+			second.State(), first.State())
 	}
 
 	// The snapshot is written after later commands.
@@ -185,7 +186,8 @@ func (r trial) check(start func() Machine) (failure *finding) {
 	fresh := start()
 	if failure := restore(fresh, "a new replica"); failure != nil {
 		if r.snapshot < len(r.log) && equal(fresh.State(), first.State()) {
-			return differ("the snapshot has changes by later commands, which were applied before it was written", fresh.State(), then.State())
+			return differ("the snapshot has changes by later commands, which were applied before it was written",
+				fresh.State(), then.State())
 		}
 		return failure
 	}
@@ -198,10 +200,12 @@ func (r trial) check(start func() Machine) (failure *finding) {
 		return failure
 	}
 	if again := apply(fresh, r.snapshot, r.log); !equal(again, answers[r.snapshot:]) {
-		return differ("after Restore, a replica answers later commands differently. The snapshot lacks something", again, answers[r.snapshot:])
+		return differ("after Restore, a replica answers later commands differently. The snapshot lacks something",
+			again, answers[r.snapshot:])
 	}
 	if !equal(fresh.State(), first.State()) {
-		return differ("after Restore and later commands, a replica has another state. The snapshot lacks something", fresh.State(), first.State())
+		return differ("after Restore and later commands, a replica has another state. The snapshot lacks something",
+			fresh.State(), first.State())
 	}
 	return nil
 }
@@ -219,11 +223,13 @@ func (r trial) checkErrors(m, full Machine, snapshot []byte, restore func(m Mach
 		return found("Snapshot fails: %v", err)
 	}
 	if disk := (&failingWriter{left: good}); write(disk) == nil && disk.failed {
-		return found("the disk failed after %d bytes of the snapshot, but writing it returns no error. So the Raft uses it", good)
+		return found("the disk failed after %d bytes of the snapshot, but writing it returns no error. "+
+			"So the Raft uses it", good)
 	}
 	err = m.Restore(io.MultiReader(bytes.NewReader(snapshot[:good]), failingReader{}))
 	if err == nil && !equal(m.State(), full.State()) {
-		return differ(fmt.Sprintf("the disk failed after %d of %d bytes of the snapshot, but Restore returns no error", good, len(snapshot)), m.State(), full.State())
+		return differ(fmt.Sprintf("the disk failed after %d of %d bytes of the snapshot, but Restore returns no error",
+			good, len(snapshot)), m.State(), full.State())
 	}
 	return restore(m, "a replica on which Restore has failed before")
 }

@@ -126,7 +126,8 @@ func TestFlaws(t *testing.T) {
 		{flaws{lacksLast: true}, "after Restore, a replica answers later commands differently"},
 		{flaws{ignoresWrite: true}, "but writing it returns no error"},
 		{flaws{ignoresRead: true}, "but Restore returns no error"},
-		{flaws{halfRestored: true}, "Restore fails on a replica on which Restore has failed before: the store is closed"},
+		{flaws{halfRestored: true},
+			"Restore fails on a replica on which Restore has failed before: the store is closed"},
 	} {
 		t.Run(fmt.Sprintf("%+v", c.flaws), func(t *testing.T) {
 			failure := find(t, start(c.flaws), randomCommand)

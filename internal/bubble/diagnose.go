@@ -198,7 +198,8 @@ func common(a, b []frame) []frame {
 }
 
 func (g goroutine) waitsForMutex() bool {
-	return strings.HasPrefix(g.state, "sync.Mutex") || strings.HasPrefix(g.state, "sync.RWMutex") || g.state == "semacquire"
+	return g.state == "semacquire" ||
+		strings.HasPrefix(g.state, "sync.Mutex") || strings.HasPrefix(g.state, "sync.RWMutex")
 }
 
 func preferImplementation(gs []goroutine) []goroutine {

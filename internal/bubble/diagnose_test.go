@@ -10,12 +10,15 @@ import (
 func TestDiagnoseSpin(t *testing.T) {
 	// The innermost frame differs, but the loop is always the same.
 	second := strings.NewReplacer("(*Raft).spin(...)", "(*Raft).poll(...)", "raft.go:20", "raft.go:18").Replace(dump)
-	require.Equal(t, "a goroutine runs in an endless loop without blocking, in example.com/raft.(*Raft).loop (/home/me/raft/raft.go:18)\n  in each round, it must sleep or wait on a channel or a sync.Cond",
+	require.Equal(t, "a goroutine runs in an endless loop without blocking, "+
+		"in example.com/raft.(*Raft).loop (/home/me/raft/raft.go:18)\n  in each round, "+
+		"it must sleep or wait on a channel or a sync.Cond",
 		diagnose([][]goroutine{parseGoroutines(dump), parseGoroutines(second)}).Text)
 }
 
 func TestDiagnoseSpinIgnoresShortWork(t *testing.T) {
-	passing := strings.ReplaceAll(dump, "[chan send (durable), 12 minutes, synctest bubble 3]", "[runnable, synctest bubble 3]")
+	passing := strings.ReplaceAll(dump, "[chan send (durable), 12 minutes, synctest bubble 3]",
+		"[runnable, synctest bubble 3]")
 	require.Contains(t, diagnose([][]goroutine{parseGoroutines(passing), parseGoroutines(dump)}).Text, "(*Raft).spin")
 }
 
@@ -41,21 +44,29 @@ example.com/raft.(*Raft).other(0xc000098760)
 
 func TestDiagnoseMutexWithoutAHolder(t *testing.T) {
 	alone := parseGoroutines(dump)[3:]
-	require.Equal(t, `a goroutine blocks while it holds a mutex:
-  1 goroutine(s) wait for a mutex, for example in example.com/raft.(*Raft).GetState (/home/me/raft/raft.go:30)`+mutexAdvice(),
+	want := `a goroutine blocks while it holds a mutex:
+  1 goroutine(s) wait for a mutex, for example in example.com/raft.(*Raft).GetState (/home/me/raft/raft.go:30)`
+	require.Equal(t, want+mutexAdvice(),
 		diagnose([][]goroutine{alone}).Text)
 }
 
 func TestDiagnoseOtherStates(t *testing.T) {
 	for state, want := range map[string]string{
-		"IO wait":             `a goroutine waits for I/O, which does not work in virtual time, in example.com/raft.(*Raft).apply (/home/me/raft/apply.go:7)`,
-		"syscall":             `a goroutine waits for I/O, which does not work in virtual time, in example.com/raft.(*Raft).apply (/home/me/raft/apply.go:7)`,
-		"chan receive":        `a goroutine waits for something that was created outside the test bubble, such as a channel in a package variable: in "chan receive" at example.com/raft.(*Raft).apply (/home/me/raft/apply.go:7)`,
+		"IO wait": `a goroutine waits for I/O, which does not work in virtual time, ` +
+			`in example.com/raft.(*Raft).apply (/home/me/raft/apply.go:7)`,
+		"syscall": `a goroutine waits for I/O, which does not work in virtual time, ` +
+			`in example.com/raft.(*Raft).apply (/home/me/raft/apply.go:7)`,
+		"chan receive": `a goroutine waits for something that was created outside the test bubble, ` +
+			`such as a channel in a package variable: in "chan receive" at example.com/raft.(*Raft).apply ` +
+			`(/home/me/raft/apply.go:7)`,
 		"chan send (durable)": `none of the 1 goroutines of the scenario is an obvious cause`,
-		"sync.Mutex.Lock":     "a goroutine blocks while it holds a mutex:\n  1 goroutine(s) wait for a mutex, for example in example.com/raft.(*Raft).apply (/home/me/raft/apply.go:7)" + mutexAdvice(),
-		"sync.RWMutex.RLock":  "a goroutine blocks while it holds a mutex:\n  1 goroutine(s) wait for a mutex, for example in example.com/raft.(*Raft).apply (/home/me/raft/apply.go:7)" + mutexAdvice(),
+		"sync.Mutex.Lock": "a goroutine blocks while it holds a mutex:\n  1 goroutine(s) wait for a mutex, " +
+			"for example in example.com/raft.(*Raft).apply (/home/me/raft/apply.go:7)" + mutexAdvice(),
+		"sync.RWMutex.RLock": "a goroutine blocks while it holds a mutex:\n  1 goroutine(s) wait for a mutex, " +
+			"for example in example.com/raft.(*Raft).apply (/home/me/raft/apply.go:7)" + mutexAdvice(),
 	} {
-		text := strings.ReplaceAll(dump, "[chan send (durable), 12 minutes, synctest bubble 3]", "["+state+", synctest bubble 3]")
+		text := strings.ReplaceAll(dump, "[chan send (durable), 12 minutes, synctest bubble 3]",
+			"["+state+", synctest bubble 3]")
 		require.Equal(t, want, diagnose([][]goroutine{parseGoroutines(text)[2:3]}).Text, state)
 	}
 }
@@ -71,7 +82,8 @@ example.com/raft.(*Raft).Append(0xc000012340)
 	/home/me/raft/raft.go:50 +0x10
 `)
 	dumps := [][]goroutine{parseGoroutines(printing), parseGoroutines(dump), parseGoroutines(printing)}
-	require.Equal(t, "example.com/raft.(*Raft).printLog (/home/me/raft/log.go:8)\n  called by example.com/raft.(*Raft).Append (/home/me/raft/raft.go:50)", busiest(dumps).Text)
+	require.Equal(t, "example.com/raft.(*Raft).printLog (/home/me/raft/log.go:8)\n  called by "+
+		"example.com/raft.(*Raft).Append (/home/me/raft/raft.go:50)", busiest(dumps).Text)
 	require.Empty(t, busiest([][]goroutine{parseGoroutines(dump)[1:]}).Text, "all goroutines wait")
 }
 

@@ -117,7 +117,8 @@ func bubbleGoroutines() []goroutine {
 }
 
 func inBubble(all []goroutine, bubble int) []goroutine {
-	return slices.DeleteFunc(slices.Clone(all), func(g goroutine) bool { return g.bubble != bubble || bubble == 0 || g.isSynctest() })
+	isOutside := func(g goroutine) bool { return g.bubble != bubble || bubble == 0 || g.isSynctest() }
+	return slices.DeleteFunc(slices.Clone(all), isOutside)
 }
 
 // canRun reports whether the goroutine runs or is ready to run.

@@ -68,7 +68,8 @@ func TestParseGoroutines(t *testing.T) {
 	require.Equal(t, "sync.Mutex.Lock", all[3].state)
 	require.Equal(t, 3, all[3].bubble)
 
-	require.Equal(t, "example.com/raft.(*Raft).GetState", all[3].where().function, "frames of the standard library do not count")
+	require.Equal(t, "example.com/raft.(*Raft).GetState", all[3].where().function,
+		"frames of the standard library do not count")
 	require.False(t, all[3].isOwn(), "raftcheck called the implementation")
 	require.Len(t, inBubble(all, 3), 3)
 	require.Empty(t, inBubble(all, 0), "0 means no bubble")
@@ -153,12 +154,16 @@ func TestCulprit(t *testing.T) {
 		want  string
 		stack []string // the innermost function first
 	}{
-		{"a/raft.(*Raft).append", []string{"log.Panicf", "a/util.Assert", "a/raft.(*Log).at", "a/raft.(*Log).slice", "a/raft.(*Raft).append", "a/raft.(*Raft).AppendEntries", "reflect.Value.Call"}},
+		{"a/raft.(*Raft).append", []string{"log.Panicf", "a/util.Assert", "a/raft.(*Log).at", "a/raft.(*Log).slice",
+			"a/raft.(*Raft).append", "a/raft.(*Raft).AppendEntries", "reflect.Value.Call"}},
 		{"a/raft.(*Raft).tick.func1", []string{"a/raft.last", "a/raft.(*Raft).tick.func1"}},
-		{"a/raft.(*Raft).Snapshot", []string{"a/raft.(*Log[...]).cut", "a/raft.(*Raft).Snapshot", "a/kvraft.(*KVServer).applyLoop"}},
-		{"a/raft.(*Raft).readPersist", []string{"a/raft.(*Raft).readPersist", "a/raft.Make", "a/kvraft.StartKVServer", "github.com/raftcheck/raftcheck/internal/cluster.(*Services).boot"}},
+		{"a/raft.(*Raft).Snapshot",
+			[]string{"a/raft.(*Log[...]).cut", "a/raft.(*Raft).Snapshot", "a/kvraft.(*KVServer).applyLoop"}},
+		{"a/raft.(*Raft).readPersist", []string{"a/raft.(*Raft).readPersist", "a/raft.Make", "a/kvraft.StartKVServer",
+			"github.com/raftcheck/raftcheck/internal/cluster.(*Services).boot"}},
 		{"a/raft.decode", []string{"a/raft.decode", "a/raft.Make"}},
-		{"a/kvraft.(*Clerk).Get", []string{"a/kvraft.(*Clerk).Get", "github.com/raftcheck/raftcheck/internal/cluster.(*serviceClient).operate"}},
+		{"a/kvraft.(*Clerk).Get", []string{"a/kvraft.(*Clerk).Get",
+			"github.com/raftcheck/raftcheck/internal/cluster.(*serviceClient).operate"}},
 	} {
 		dump := "goroutine 71 [running]:\npanic({0x7a3a20?})\n\t" + goSource() + "/runtime/panic.go:783 +0x132\n"
 		for _, function := range c.stack {
@@ -209,7 +214,8 @@ github.com/raftcheck/raftcheck/suites/chaos.Schedule.performOperations(0xc000020
 	require.True(t, g.isCalledIn("Start"))
 	require.False(t, g.isCalledIn("apply"))
 	require.False(t, g.isCalledIn("art"))
-	require.Equal(t, "example.com/raft.(*Raft).apply (/src/raft/raft.go:50)\n  called by example.com/raft.(*Raft).Start (/src/raft/raft.go:10)", g.foreignPath().Text)
+	require.Equal(t, "example.com/raft.(*Raft).apply (/src/raft/raft.go:50)\n  called by "+
+		"example.com/raft.(*Raft).Start (/src/raft/raft.go:10)", g.foreignPath().Text)
 	require.Equal(t, g.foreignPath().Text, Foreign(dump))
 	g.stack = g.stack[2:]
 	require.False(t, g.isCalledIn("Start"), "Start has returned")

@@ -20,8 +20,9 @@ type Lock struct {
 	Waiters []string
 }
 
-// Locks describes mutexes for which goroutines of the caller's bubble have waited at least as long as given, the longest
-// wait first. In a deadlock, the holder of each mutex waits for another one. It needs the runtime of raftcheck exact.
+// Locks describes mutexes for which goroutines of the caller's bubble have waited at least as long as given, the
+// longest wait first. In a deadlock, the holder of each mutex waits for another one. It needs the runtime of raftcheck
+// exact.
 func Locks(long time.Duration) (all []Lock) {
 	if hooks.LockWaits == nil {
 		return nil
@@ -38,8 +39,9 @@ func Locks(long time.Duration) (all []Lock) {
 		goroutines[uint64(g.id)] = g
 	}
 	for i, w := range waits {
-		if !slices.ContainsFunc(waits[:i], func(earlier hooks.LockWait) bool { return earlier.Mutex == w.Mutex }) {
-			same := slices.DeleteFunc(slices.Clone(waits), func(other hooks.LockWait) bool { return other.Mutex != w.Mutex })
+		isSame := func(other hooks.LockWait) bool { return other.Mutex == w.Mutex }
+		if !slices.ContainsFunc(waits[:i], isSame) {
+			same := slices.DeleteFunc(slices.Clone(waits), func(other hooks.LockWait) bool { return !isSame(other) })
 			all = append(all, describeMutex(same, goroutines))
 		}
 	}
@@ -82,17 +84,19 @@ func describeMutex(waits []hooks.LockWait, goroutines map[uint64]goroutine) Lock
 	}
 	for _, place := range places {
 		if all := byPlace[place]; len(all) == 1 {
-			fmt.Fprintf(&b, "\n  a goroutine has waited for it for %v in %s", all[0].Lasts.Round(time.Millisecond), place)
+			fmt.Fprintf(&b, "\n  a goroutine has waited for it for %v in %s",
+				all[0].Lasts.Round(time.Millisecond), place)
 		} else {
-			fmt.Fprintf(&b, "\n  %d goroutines have waited for it, the first for %v, in %s", len(all), all[0].Lasts.Round(time.Millisecond), place)
+			fmt.Fprintf(&b, "\n  %d goroutines have waited for it, the first for %v, in %s",
+				len(all), all[0].Lasts.Round(time.Millisecond), place)
 		}
 	}
 	lock.Text = b.String()
 	return lock
 }
 
-// lockPlace returns the method with which a goroutine locks a mutex, such as RLock, with its caller and the caller of that.
-// The first may be a helper that only locks.
+// lockPlace returns the method with which a goroutine locks a mutex, such as RLock, with its caller and the caller of
+// that. The first may be a helper that only locks.
 func (g goroutine) lockPlace() Finding {
 	method, named := "", []frame(nil)
 	for _, f := range append(slices.Clone(g.stack), g.maker) { // the go statement counts in go mu.Lock()
@@ -110,7 +114,8 @@ func (g goroutine) lockPlace() Finding {
 	return Finding{cmp.Or(method, "Lock") + " in " + join(named, ", called by "), placesOf(named...)}
 }
 
-// isLooping reports whether the goroutine is in a loop without waiting. The runtime lets such a loop sleep from time to time.
+// isLooping reports whether the goroutine is in a loop without waiting. The runtime lets such a loop sleep from time to
+// time.
 func (g goroutine) isLooping() bool {
 	for i := range hooks.Loops {
 		for f := range hooks.Loops[i].At.Frames() {
@@ -125,8 +130,8 @@ func (g goroutine) isLooping() bool {
 	return false
 }
 
-// Loops returns where goroutines have looped without waiting since the last call. It needs the runtime of raftcheck exact,
-// in which such loops do not stop virtual time.
+// Loops returns where goroutines have looped without waiting since the last call. It needs the runtime of raftcheck
+// exact, in which such loops do not stop virtual time.
 func Loops() (places []string) {
 	for i := range hooks.Loops {
 		var named []string // the loop can be in the caller
@@ -155,20 +160,22 @@ func Loops() (places []string) {
 type LockPlace struct {
 	// Line is the file and the line, such as "raft.go:210".
 	Line string
-	// ID identifies the line in other builds. It follows from the names of the function and of its caller, and from the line
-	// within them. So it stays the same if other functions change.
+	// ID identifies the line in other builds. It follows from the names of the function and of its caller, and from the
+	// line within them. So it stays the same if other functions change.
 	ID uint64
 }
 
 // lockPlaces has the LockPlace of callers. A mutex would order all goroutines, and hide races from the detector.
 var lockPlaces sync.Map
 
-// DelayLocks calls delay on goroutines of the implementation, in the caller's bubble, that are about to lock a mutex. again says
-// that the goroutine has just locked a mutex, so it may rely on state that it has read then. delay reports whether it has let the
-// goroutine sleep. DelayLocks needs the runtime of raftcheck exact, and must be called before other goroutines start.
+// DelayLocks calls delay on goroutines of the implementation, in the caller's bubble, that are about to lock a mutex.
+// again says that the goroutine has just locked a mutex, so it may rely on state that it has read then. delay reports
+// whether it has let the goroutine sleep. DelayLocks needs the runtime of raftcheck exact, and must be called before
+// other goroutines start.
 //
-// Two kinds of locks are left out. A delay before the first lock of a call would only make this call later. And a goroutine that
-// was just delayed continues until it blocks, so that code with many locks is not delayed longer than other code.
+// Two kinds of locks are left out. A delay before the first lock of a call would only make this call later. And a
+// goroutine that was just delayed continues until it blocks, so that code with many locks is not delayed longer than
+// other code.
 func DelayLocks(delay func(at LockPlace, again bool) (slept bool)) {
 	if hooks.Locking == nil {
 		return
@@ -193,8 +200,8 @@ func DelayLocks(delay func(at LockPlace, again bool) (slept bool)) {
 func lockPlaceOf(at hooks.Callers) (p LockPlace) {
 	id := fnv.New64a()
 	for f := range at.Frames() {
-		switch {
-		case p.Line == "" && (strings.HasPrefix(f.Function, "sync.") || strings.HasPrefix(f.Function, "internal/sync.")):
+		switch pkg := frameOf(f).importPath(); {
+		case p.Line == "" && (pkg == "sync" || pkg == "internal/sync"):
 			continue
 		case !frameOf(f).isForeign():
 			return p

@@ -44,9 +44,11 @@ func Run(t *testing.T, seed uint64, limits Limits, progress func() Progress, f f
 
 // recordLeft records the goroutines that remain in a bubble. The value v is synctest's panic.
 func (o *Outcome) recordLeft(v any, bubble int) {
-	left := slices.DeleteFunc(inBubble(allGoroutines(), bubble), func(g goroutine) bool { _, ok := g.foreign(); return !ok })
+	isOwn := func(g goroutine) bool { _, ok := g.foreign(); return !ok }
+	left := slices.DeleteFunc(inBubble(allGoroutines(), bubble), isOwn)
 	if len(left) == 0 {
-		*o = Outcome{End: Panicked, Facts: []string{fmt.Sprintf("synctest panicked although all goroutines had ended: %v", v)}, Goroutines: string(debug.Stack())}
+		what := fmt.Sprintf("synctest panicked although all goroutines had ended: %v", v)
+		*o = Outcome{End: Panicked, Facts: []string{what}, Goroutines: string(debug.Stack())}
 		return
 	}
 	g := preferImplementation(left)[0]

@@ -88,7 +88,8 @@ func (w *watchdog) look(now time.Time) *Outcome {
 		return &Outcome{End: TooLarge, Facts: append([]string{text}, w.printed()...)}
 	}
 	seen, cpu := w.progress(), cpuTime()
-	happened := seen.Now != w.last.Now || seen.Events != w.last.Events && !seen.Judged // more events do not extend a run with a result
+	// More events do not extend a run with a result.
+	happened := seen.Now != w.last.Now || seen.Events != w.last.Events && !seen.Judged
 	w.last = seen
 	if happened {
 		w.still.Restart(now)
@@ -119,7 +120,8 @@ func (w *watchdog) stuck(now time.Time, cpu, timeout time.Duration) bool {
 	if lasted <= timeout {
 		return false
 	}
-	starved := cpu-w.stillCPU < timeout/2 && slices.ContainsFunc(inBubble(allGoroutines(), w.bubble()), goroutine.canRun)
+	starved := cpu-w.stillCPU < timeout/2 &&
+		slices.ContainsFunc(inBubble(allGoroutines(), w.bubble()), goroutine.canRun)
 	return !starved || lasted > starvedTimeout*timeout
 }
 
@@ -132,18 +134,21 @@ func (w *watchdog) stuckOutcome(timeout time.Duration) *Outcome {
 // crawlingOutcome says where the run spends its time.
 func (w *watchdog) crawlingOutcome(spent time.Duration) *Outcome {
 	dumps := sample(w.bubble(), 5*dumpCount)
-	facts := []string{fmt.Sprintf("the run used %v of processor time for %.6fs of virtual time with %d events", spent.Round(time.Second), w.last.Now.Seconds(), w.last.Events)}
+	facts := []string{fmt.Sprintf("the run used %v of processor time for %.6fs of virtual time with %d events",
+		spent.Round(time.Second), w.last.Now.Seconds(), w.last.Events)}
 	place := busiest(dumps)
 	if place.Text != "" {
 		facts = append(facts, "most of the time it is in "+place.Text)
 	}
-	return &Outcome{End: Slow, Goroutines: describe(dumps[0]), Facts: append(facts, w.printed()...), Places: place.Places}
+	facts = append(facts, w.printed()...)
+	return &Outcome{End: Slow, Facts: facts, Places: place.Places, Goroutines: describe(dumps[0])}
 }
 
 // printed says how much the implementation has printed, if it is much.
 func (w *watchdog) printed() (facts []string) {
 	if printed := w.last.Printed >> 20; printed > 0 {
-		facts = append(facts, fmt.Sprintf("the replicas printed %d MiB. The run is faster if they print less, such as only the last entries of a log", printed))
+		facts = append(facts, fmt.Sprintf("the replicas printed %d MiB. The run is faster if they print less, "+
+			"such as only the last entries of a log", printed))
 	}
 	return facts
 }
@@ -167,7 +172,8 @@ func tooMuchMemory(limit int) string {
 	if held <= limit {
 		return ""
 	}
-	return fmt.Sprintf("the process uses %d MiB of memory and has %d goroutines; the limit is %d MiB", held, runtime.NumGoroutine(), limit)
+	return fmt.Sprintf("the process uses %d MiB of memory and has %d goroutines; the limit is %d MiB",
+		held, runtime.NumGoroutine(), limit)
 }
 
 // lookEvery is the interval of the watchdog's checks, in real time.

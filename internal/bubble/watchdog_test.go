@@ -16,7 +16,8 @@ const timeout = time.Second
 // quiet returns a watchdog for a run that has made no progress for some time. In that time, the
 // process used the given processor time.
 func quiet(bubble int, lasted, processor time.Duration) *watchdog {
-	w := newWatchdog(Limits{Timeout: timeout, Memory: 1 << 20}, func() Progress { return Progress{} }, func() int { return bubble })
+	w := newWatchdog(Limits{Timeout: timeout, Memory: 1 << 20}, func() Progress { return Progress{} },
+		func() int { return bubble })
 	w.last = Progress{}
 	w.still.lasted = lasted
 	w.stillCPU -= processor
@@ -30,7 +31,8 @@ func TestStuckIsNotStarved(t *testing.T) {
 	require.Nil(t, quiet(own, 0, 0).look(time.Now()), "shorter than the timeout")
 	require.Equal(t, Stuck, quiet(own, 2*timeout, timeout).look(time.Now()).End, "the run had processor time")
 	require.Equal(t, Stuck, quiet(own, 2*timeout, 0).look(time.Now()).End, "no goroutine of the bubble can run")
-	require.Equal(t, Stuck, quiet(own, 2*starvedTimeout*timeout, 0).look(time.Now()).End, "longer than the extended timeout")
+	require.Equal(t, Stuck, quiet(own, 2*starvedTimeout*timeout, 0).look(time.Now()).End,
+		"longer than the extended timeout")
 }
 
 func TestStarvedRunGetsMoreTime(t *testing.T) {
@@ -75,7 +77,8 @@ func TestCrawlingRunIsAbandoned(t *testing.T) {
 	o := w.look(time.Now())
 	require.Equal(t, Slow, o.End)
 	require.Equal(t, []string{"the run used 20s of processor time for 2.000000s of virtual time with 9 events",
-		"the replicas printed 7 MiB. The run is faster if they print less, such as only the last entries of a log"}, o.Facts)
+		"the replicas printed 7 MiB. The run is faster if they print less, such as only the last entries of a log"},
+		o.Facts)
 }
 
 func TestRunWithResultEndsSoon(t *testing.T) {

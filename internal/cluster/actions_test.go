@@ -53,7 +53,8 @@ func TestSleepAndUntil(t *testing.T) {
 }
 
 func TestChecksFailTheScenario(t *testing.T) {
-	require.Equal(t, "7 is not 8", fakeFails(t, rules.Claim, func(c *Cluster) { c.Check(7 == 8, "%d is not %d", 7, 8) }))
+	require.Equal(t, "7 is not 8",
+		fakeFails(t, rules.Claim, func(c *Cluster) { c.Check(7 == 8, "%d is not %d", 7, 8) }))
 	require.Equal(t, "bytes: 11, want at most 10", fakeFails(t, rules.Efficiency, func(c *Cluster) {
 		c.CheckCost("bytes", 10, 10)
 		c.CheckCost("bytes", 11, 10)
@@ -90,9 +91,12 @@ func TestPanicInScenario(t *testing.T) {
 }
 
 func TestInvalidScenarios(t *testing.T) {
-	require.Equal(t, "the scenario calls Crash of replica 1, which is down", fakeFails(t, rules.Harness, func(c *Cluster) { c.Crash(1); c.Crash(1) }))
-	require.Equal(t, "the scenario restarts replica 1, which is running", fakeFails(t, rules.Harness, func(c *Cluster) { c.Restart(1) }))
-	require.Equal(t, "the scenario calls Term of replica 2, which is down", fakeFails(t, rules.Harness, func(c *Cluster) { c.Crash(2); c.Term(2) }))
+	require.Equal(t, "the scenario calls Crash of replica 1, which is down",
+		fakeFails(t, rules.Harness, func(c *Cluster) { c.Crash(1); c.Crash(1) }))
+	require.Equal(t, "the scenario restarts replica 1, which is running",
+		fakeFails(t, rules.Harness, func(c *Cluster) { c.Restart(1) }))
+	require.Equal(t, "the scenario calls Term of replica 2, which is down",
+		fakeFails(t, rules.Harness, func(c *Cluster) { c.Crash(2); c.Term(2) }))
 	require.Contains(t, fakeFails(t, rules.Harness, func(c *Cluster) {
 		for i := range c.Size() {
 			c.Crash(i) // an hour of heartbeats costs seconds
@@ -122,7 +126,8 @@ func TestTimeout(t *testing.T) {
 		return p
 	}
 	require.Equal(t, 15*time.Second, timeout(raftiface.Timing{}))
-	require.Equal(t, 10*time.Second, timeout(raftiface.Timing{Election: time.Second}), "the limit of the labs is the minimum")
+	require.Equal(t, 10*time.Second, timeout(raftiface.Timing{Election: time.Second}),
+		"the limit of the labs is the minimum")
 	require.Equal(t, 45*time.Second, timeout(raftiface.Timing{Election: 20 * time.Second}))
 }
 
@@ -145,7 +150,8 @@ func TestCommitNeedsAQuorum(t *testing.T) {
 	})
 	require.NotNil(t, r.Failure)
 	require.Equal(t, rules.CommitLiveness, r.Failure.Property)
-	require.Regexp(t, `no command was applied by 2 of 3 replicas within 15s; last attempt: replica \d accepted it at index \d+ in term \d, and 0 replicas have applied up to there`,
+	require.Regexp(t, `no command was applied by 2 of 3 replicas within 15s; last attempt: `+
+		`replica \d accepted it at index \d+ in term \d, and 0 replicas have applied up to there`,
 		r.Failure.Facts()[0])
 }
 
@@ -194,7 +200,8 @@ func TestProposals(t *testing.T) {
 }
 
 func TestCheckNotAppliedFails(t *testing.T) {
-	require.Regexp(t, `the command that replica 0 accepted at index 1 in term \d was applied, but no quorum can have stored it`,
+	require.Regexp(t,
+		`the command that replica 0 accepted at index 1 in term \d was applied, but no quorum can have stored it`,
 		fakeFails(t, rules.CommitQuorum, func(c *Cluster) {
 			p, _ := c.Start(0)
 			c.CheckNotApplied(p, time.Second)
@@ -230,16 +237,18 @@ func TestCheckStaysFailsAtTheSecondElection(t *testing.T) {
 		require.False(t, c.CheckStays(2, term, "in the first round"))
 		c.CheckStays(1, term, "when replica %d came", 2)
 	})
-	require.Regexp(t, `^replica 1 is no longer leader of term \d when replica 2 came\nthis also .* in the first round\n`,
+	require.Regexp(t,
+		`^replica 1 is no longer leader of term \d when replica 2 came\nthis also .* in the first round\n`,
 		facts)
 }
 
 func TestCheckStepsDown(t *testing.T) {
-	require.Regexp(t, `^replica 0 is still leader of term \d, 10s after it lost replica 2$`, fakeFails(t, rules.Progress, func(c *Cluster) {
-		c.CheckStepsDown(1, c.Term(1), "it never led")
-		c.CheckStepsDown(0, c.Term(0)-1, "it led an earlier term")
-		c.CheckStepsDown(0, c.Term(0), "it lost replica %d", 2)
-	}))
+	require.Regexp(t, `^replica 0 is still leader of term \d, 10s after it lost replica 2$`,
+		fakeFails(t, rules.Progress, func(c *Cluster) {
+			c.CheckStepsDown(1, c.Term(1), "it never led")
+			c.CheckStepsDown(0, c.Term(0)-1, "it led an earlier term")
+			c.CheckStepsDown(0, c.Term(0), "it lost replica %d", 2)
+		}))
 }
 
 func TestCrashKeepsSavedState(t *testing.T) {

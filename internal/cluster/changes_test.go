@@ -15,7 +15,8 @@ import (
 )
 
 func TestMalformedChanges(t *testing.T) {
-	for _, text := range []string{"crash 1", "1: crash 1", "-1s: crash 1", "25h: crash 1", "1s: crash", "1s: crash -1", "1s: lose 1", "1s: lose 1->2 #abc",
+	for _, text := range []string{"crash 1", "1: crash 1", "-1s: crash 1", "25h: crash 1", "1s: crash", "1s: crash -1",
+		"1s: lose 1", "1s: lose 1->2 #abc",
 		"1s: deliver 1->2", "1s: deliver 1->2 after soon", "1s: deliver 1->2 after 1s and -1s", "1s: skip",
 		"1s: skip pause 1 for 2s", "1s: crash 1\nx"} {
 		_, err := ParseChanges("1s: restart 2;" + text)
@@ -23,7 +24,8 @@ func TestMalformedChanges(t *testing.T) {
 	}
 }
 
-// runChanged runs a scenario with changes on the reference Raft. It disconnects replica 2 from 2 s to 3 s, and then restarts it.
+// runChanged runs a scenario with changes on the reference Raft. It disconnects replica 2 from 2 s to 3 s, and then
+// restarts it.
 func runChanged(t *testing.T, format string, args ...any) *rules.Result {
 	config := configFor(raft.Implementation())
 	var err error
@@ -42,7 +44,8 @@ func runChanged(t *testing.T, format string, args ...any) *rules.Result {
 
 // eventsOf returns the events of a kind before the end of the scenario, which match a condition.
 func eventsOf(r *rules.Result, kind trace.Kind, match func(trace.Event) bool) []trace.Event {
-	return slices.DeleteFunc(r.Trace.Events(), func(e trace.Event) bool { return e.Kind != kind || e.At >= r.Virtual || match != nil && !match(e) })
+	return slices.DeleteFunc(r.Trace.Events(),
+		func(e trace.Event) bool { return e.Kind != kind || e.At >= r.Virtual || match != nil && !match(e) })
 }
 
 func TestChangesOfMessages(t *testing.T) {
@@ -53,7 +56,8 @@ func TestChangesOfMessages(t *testing.T) {
 		want   []time.Duration
 	}{
 		{trace.Delivered, "lose %d->%d", nil},
-		{trace.Delivered, "deliver %d->%d after 50ms and 70ms", []time.Duration{50 * time.Millisecond, 70 * time.Millisecond}},
+		{trace.Delivered, "deliver %d->%d after 50ms and 70ms",
+			[]time.Duration{50 * time.Millisecond, 70 * time.Millisecond}},
 		{trace.Cut, "deliver %d->%d after 5ms", []time.Duration{5 * time.Millisecond}},
 	} {
 		id := eventsOf(plain, c.of, nil)[0].Message.ID
@@ -74,7 +78,8 @@ func TestChangesOfMessages(t *testing.T) {
 
 func TestCutOutlastsConnect(t *testing.T) {
 	r := runChanged(t, "1s: cut 0->2; 1s: cut 1→2")
-	require.Empty(t, eventsOf(r, trace.Delivered, func(e trace.Event) bool { return e.To == 2 && e.At > 1100*time.Millisecond }))
+	require.Empty(t,
+		eventsOf(r, trace.Delivered, func(e trace.Event) bool { return e.To == 2 && e.At > 1100*time.Millisecond }))
 	require.Equal(t, rules.Expectation, r.Failure.Property)
 	require.Contains(t, r.Failure.Facts()[0], "Liveness")
 }
@@ -101,7 +106,8 @@ func TestChangesOfReplicas(t *testing.T) {
 }
 
 func TestUnmatchedChanges(t *testing.T) {
-	for _, change := range []string{"1.000000s: lose 0->1", "1.000000s: skip crash [2]", "1.000000s: crash 3", "1.000000s: cut 0->9", "0.000000s: restart 2", "99.000000s: crash 0"} {
+	for _, change := range []string{"1.000000s: lose 0->1", "1.000000s: skip crash [2]", "1.000000s: crash 3",
+		"1.000000s: cut 0->9", "0.000000s: restart 2", "99.000000s: crash 0"} {
 		f := runChanged(t, "%s", change).Failure
 		require.Equal(t, rules.UnmatchedChange, f.Property, change)
 		require.Equal(t, change, f.Facts()[0])
@@ -116,8 +122,10 @@ func TestExcuse(t *testing.T) {
 		settling time.Duration
 		counts   bool
 	}{
-		{rules.NoPanic, 0, true}, {rules.StartIndex, 0, true}, {rules.Claim, 0, false}, {rules.Harness, 0, false}, {rules.CommitQuorum, 0, false},
-		{rules.CommitLiveness, 0, false}, {rules.CommitLiveness, time.Second / 2, false}, {rules.CommitLiveness, 2 * time.Second, true},
+		{rules.NoPanic, 0, true}, {rules.StartIndex, 0, true}, {rules.Claim, 0, false}, {rules.Harness, 0, false},
+		{rules.CommitQuorum, 0, false},
+		{rules.CommitLiveness, 0, false}, {rules.CommitLiveness, time.Second / 2, false},
+		{rules.CommitLiveness, 2 * time.Second, true},
 	} {
 		s := &Sim{}
 		s.changes.settling.Store(int64(c.settling))

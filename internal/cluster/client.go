@@ -9,11 +9,11 @@ import (
 	"github.com/raftcheck/raftcheck/checker"
 )
 
-// A Client is a client of the key-value store of a [Cluster], or of the service under test. Its operations are recorded in
-// the history. It is used by one goroutine at a time.
+// A Client is a client of the key-value store of a [Cluster], or of the service under test. Its operations are recorded
+// in the history. It is used by one goroutine at a time.
 //
-// Its methods return false if no answer came in time. Then a write may still take effect at any later time, or never. The
-// client of a service waits for the answer, and fails the run if none comes.
+// Its methods return false if no answer came in time. Then a write may still take effect at any later time, or never.
+// The client of a service waits for the answer, and fails the run if none comes.
 type Client struct {
 	sim      *Sim
 	id       int

@@ -42,7 +42,8 @@ func (cmd Command) MarshalBinary() ([]byte, error) {
 // UnmarshalBinary implements [encoding.BinaryUnmarshaler].
 func (cmd *Command) UnmarshalBinary(data []byte) error {
 	r := reader{rest: data}
-	*cmd = Command{r.number(), checker.Input{Kind: checker.Kind(r.text()), Key: r.text(), Value: r.text(), Expect: r.text()}}
+	id := r.number()
+	*cmd = Command{id, checker.Input{Kind: checker.Kind(r.text()), Key: r.text(), Value: r.text(), Expect: r.text()}}
 	return r.end()
 }
 
@@ -143,7 +144,8 @@ func (r *replica) recordStart(text string, index, term int, isLeader bool) {
 		r.c.record(trace.Declined, r.number, trace.Event{Text: text})
 	case index < 1 || term < 0:
 		r.c.report(rules.StartIndex, fmt.Sprintf(
-			"Start(%s) on replica %d returned index %d, term %d and true; indexes start at 1, and terms are not negative", text, r.number, index, term))
+			"Start(%s) on replica %d returned index %d, term %d and true; indexes start at 1, "+
+				"and terms are not negative", text, r.number, index, term))
 	default:
 		r.c.record(trace.Accepted, r.number, trace.Event{Text: text, Index: index, Term: term})
 	}

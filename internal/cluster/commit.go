@@ -168,7 +168,8 @@ func (c *Cluster) commitWithin(timeout time.Duration, value string, atLeast func
 		if index > 0 {
 			return index
 		}
-		last = fmt.Sprintf("replica %d accepted it at index %d in term %d, and %d replicas have applied up to there", p.Replica, p.Index, p.Term, c.appliedOn(p.Index))
+		last = fmt.Sprintf("replica %d accepted it at index %d in term %d, and %d replicas have applied up to there",
+			p.Replica, p.Index, p.Term, c.appliedOn(p.Index))
 	}
 	what := fmt.Sprintf("no command was applied by %d of %d replicas within %v; last attempt: %s",
 		atLeast(), c.everyMember(), timeout, last)
@@ -211,7 +212,8 @@ func (c *Cluster) followWithin(timeout time.Duration, n int) {
 		return same >= n
 	})
 	if !followed {
-		c.fail(rules.ElectionLiveness, fmt.Sprintf("no leader was elected within %v with %d of %d replicas in its term", timeout, n, c.Size()),
+		c.fail(rules.ElectionLiveness,
+			fmt.Sprintf("no leader was elected within %v with %d of %d replicas in its term", timeout, n, c.Size()),
 			c.describeStates(c.connected()))
 	}
 }
@@ -246,7 +248,8 @@ func (c *Cluster) mayBeLost(p Proposal) bool {
 		return true
 	}
 	later := func(i int) bool { s := c.lastShown(i); return s.Leader && s.Term > p.Term }
-	return c.running(p.Replica) == nil || c.lastShown(p.Replica) != (rules.State{Term: p.Term, Leader: true}) || slices.ContainsFunc(c.connected(), later)
+	return c.running(p.Replica) == nil || c.lastShown(p.Replica) != (rules.State{Term: p.Term, Leader: true}) ||
+		slices.ContainsFunc(c.connected(), later)
 }
 
 // missing returns the property that is violated if a proposal was not applied in time.
@@ -295,7 +298,8 @@ func (c *Cluster) WaitApplied(p Proposal, n int, within time.Duration) (applied 
 // CheckApplied waits until n replicas have applied a proposal.
 func (c *Cluster) CheckApplied(p Proposal, n int) {
 	if timeout := c.Timeout(); !c.WaitApplied(p, n, timeout) {
-		c.fail(c.missing(p), fmt.Sprintf("the command at index %d, which replica %d accepted in term %d, was not applied by %d replicas within %v",
+		c.fail(c.missing(p), fmt.Sprintf("the command at index %d, which replica %d accepted in term %d, "+
+			"was not applied by %d replicas within %v",
 			p.Index, p.Replica, p.Term, n, timeout), "applied up to: "+c.describeApplied())
 	}
 }
@@ -304,7 +308,8 @@ func (c *Cluster) CheckApplied(p Proposal, n int) {
 func (c *Cluster) CheckNotApplied(p Proposal, within time.Duration) {
 	c.Until(within, func() bool {
 		if same, _ := c.isCommitted(p); same {
-			c.fail(rules.CommitQuorum, fmt.Sprintf("the command that replica %d accepted at index %d in term %d was applied, but no quorum can have stored it; connected: %v",
+			c.fail(rules.CommitQuorum, fmt.Sprintf("the command that replica %d accepted at index %d in term %d was "+
+				"applied, but no quorum can have stored it; connected: %v",
 				p.Replica, p.Index, p.Term, c.connected()))
 		}
 		return false

@@ -30,9 +30,11 @@ func TestStartIsOvertaken(t *testing.T) {
 		meanwhile func(r *replica)
 		outcome   checker.Outcome
 	}{
-		"by the command": {func(r *replica) { r.apply(raftiface.ApplyMsg{CommandIndex: 1, Command: write}) }, checker.Done},
-		"by another one": {func(r *replica) { r.apply(raftiface.ApplyMsg{CommandIndex: 1, Command: other}) }, checker.NeverHappened},
-		"by a snapshot":  {func(r *replica) { r.install(snapshotOf(write)) }, checker.Unknown},
+		"by the command": {func(r *replica) { r.apply(raftiface.ApplyMsg{CommandIndex: 1, Command: write}) },
+			checker.Done},
+		"by another one": {func(r *replica) { r.apply(raftiface.ApplyMsg{CommandIndex: 1, Command: other}) },
+			checker.NeverHappened},
+		"by a snapshot": {func(r *replica) { r.install(snapshotOf(write)) }, checker.Unknown},
 		"by a later entry": {func(r *replica) {
 			r.install(snapshotOf(write))
 			r.apply(raftiface.ApplyMsg{CommandIndex: 2, Command: other})

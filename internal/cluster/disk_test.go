@@ -89,7 +89,8 @@ func TestSlowStorage(t *testing.T) {
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				c := newCluster(Config{Implementation: raftiface.Implementation{Options: test.options}, Replicas: 1, Seed: 1})
+				c := newCluster(Config{Implementation: raftiface.Implementation{Options: test.options}, Replicas: 1,
+					Seed: 1})
 				c.open()
 				defer c.net.Close()
 				c.SlowStorage(0, time.Second)

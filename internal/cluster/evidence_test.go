@@ -27,7 +27,8 @@ func TestRequireSkipsTheStepsButNotTheChecks(t *testing.T) {
 
 func TestRequireEndsOnlyItsGoroutine(t *testing.T) {
 	r := runFake(t, func(c *Cluster) {
-		c.InBackground(func() { c.Require(false, "first") }, func() { c.Sleep(time.Second); c.Require(false, "second") })()
+		c.InBackground(func() { c.Require(false, "first") },
+			func() { c.Sleep(time.Second); c.Require(false, "second") })()
 		c.Check(false, "the scenario went on")
 	})
 	require.Equal(t, "first", r.NotReached)
@@ -57,7 +58,9 @@ func TestFaultsInEffect(t *testing.T) {
 		"unused slow disk":   {0, func(c *Cluster) { c.SlowStorage(0, time.Millisecond) }},
 		"slow service":       {1, func(c *Cluster) { c.SlowService(0, time.Millisecond); c.Commit(3); c.Commit(3) }},
 	} {
-		t.Run(name, func(t *testing.T) { require.Equal(t, test.want, referencePasses(t, test.scenario).FaultsInEffect) })
+		t.Run(name, func(t *testing.T) {
+			require.Equal(t, test.want, referencePasses(t, test.scenario).FaultsInEffect)
+		})
 	}
 }
 

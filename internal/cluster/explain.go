@@ -62,7 +62,8 @@ type scene struct {
 	obstacles rules.Explanation
 }
 
-// sceneOf returns the scene of the failure of a run. It is empty if that failure was found in the events or the history.
+// sceneOf returns the scene of the failure of a run. It is empty if that failure was found in the events or the
+// history.
 func (s *Sim) sceneOf(r *rules.Result) scene {
 	if kept := s.scene.Load(); kept != nil && kept.failure == r.Failure {
 		return *kept

@@ -154,7 +154,9 @@ func (s *Sim) guard(f func()) {
 
 // obstacles returns the likely reasons why a cluster makes no progress, as far as the events show them.
 func (s *Sim) obstacles() rules.Explanation {
-	now := rules.Conditions{Now: s.Now(), Awaited: int(s.awaited.Load()), Heartbeat: s.Heartbeat(), ElectionTimeout: s.ElectionTimeout()}
+	now := rules.Conditions{
+		Now: s.Now(), Awaited: int(s.awaited.Load()), Heartbeat: s.Heartbeat(), ElectionTimeout: s.ElectionTimeout(),
+	}
 	for i := range s.nodes {
 		now.Connected = append(now.Connected, s.Connected(i))
 	}

@@ -45,7 +45,8 @@ func (p sleepy) GetState() (term int, isLeader bool) {
 	return p.fakeRaft.GetState()
 }
 
-// TestExactCallsMayTakeLongerDuringStalls has calls that take 20 s. Package exact runs this test with the changed runtime.
+// TestExactCallsMayTakeLongerDuringStalls has calls that take 20 s. Package exact runs this test with the changed
+// runtime.
 func TestExactCallsMayTakeLongerDuringStalls(t *testing.T) {
 	if !bubble.IsExact() {
 		t.Skip("go test ./cmd/raftcheck/internal/exact runs this test")

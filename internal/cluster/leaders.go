@@ -81,7 +81,8 @@ func (c *Cluster) CheckLeaderAfter(term int, among ...int) (leader int) {
 		if term >= 0 {
 			later = fmt.Sprintf(" of a later term than %d", term)
 		}
-		c.fail(rules.ElectionLiveness, fmt.Sprintf("replicas %v, which can all reach each other, did not elect a leader%s within %v", among, later, c.ElectionTimeout()),
+		c.fail(rules.ElectionLiveness, fmt.Sprintf("replicas %v, which can all reach each other, "+
+			"did not elect a leader%s within %v", among, later, c.ElectionTimeout()),
 			c.describeStates(among))
 	}
 	return leader
@@ -98,7 +99,8 @@ func (c *Cluster) CheckNoLeader(among ...int) {
 	c.Until(c.timing.Election, func() bool {
 		leader, term := c.newestLeader(among)
 		if leader >= 0 && term > won {
-			c.fail(rules.ElectionQuorum, fmt.Sprintf("replica %d says it is leader of term %d, but only %v of %d replicas can reach each other", leader, term, among, c.Size()))
+			c.fail(rules.ElectionQuorum, fmt.Sprintf("replica %d says it is leader of term %d, "+
+				"but only %v of %d replicas can reach each other", leader, term, among, c.Size()))
 		}
 		return false
 	})
@@ -108,7 +110,8 @@ func (c *Cluster) CheckNoLeader(among ...int) {
 // "it …".
 func (c *Cluster) CheckStepsDown(leader, term int, since string, args ...any) {
 	steppedDown := c.Until(c.ElectionTimeout(), func() bool { return !c.IsLeader(leader) || c.Term(leader) > term })
-	c.CheckProgress(steppedDown, "replica %d is still leader of term %d, %v after "+since, append([]any{leader, term, c.ElectionTimeout()}, args...)...)
+	c.CheckProgress(steppedDown, "replica %d is still leader of term %d, %v after "+since,
+		append([]any{leader, term, c.ElectionTimeout()}, args...)...)
 }
 
 // CheckTerms waits until all connected replicas are in the same term, and returns it.
@@ -125,7 +128,8 @@ func (c *Cluster) CheckTerms() (term int) {
 		return len(terms) == 1
 	})
 	if !agree {
-		c.fail(rules.ElectionLiveness, fmt.Sprintf("the connected replicas did not agree on a term within %v", c.ElectionTimeout()), c.describeStates(among))
+		what := fmt.Sprintf("the connected replicas did not agree on a term within %v", c.ElectionTimeout())
+		c.fail(rules.ElectionLiveness, what, c.describeStates(among))
 	}
 	return term
 }
@@ -234,7 +238,8 @@ func (c *Cluster) monitor() {
 				c.state(r)
 			}
 			if c.IsUp(i) { // it can crash while it answers
-				c.observer.CheckHeartbeats(i, c.timing.Heartbeat, c.stalls.areLong() || n.storage.isSlow() || c.isChanged())
+				isDelayed := c.stalls.areLong() || n.storage.isSlow() || c.isChanged()
+				c.observer.CheckHeartbeats(i, c.timing.Heartbeat, isDelayed)
 			}
 		}
 	}

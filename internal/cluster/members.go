@@ -32,7 +32,8 @@ func (c *Cluster) stepIfAlone() {
 func (r *replica) configure(msg raftiface.ApplyMsg) {
 	index, members := msg.MembershipIndex, msg.Membership
 	if err := members.Validate(r.c.Size()); err != nil {
-		r.c.report(rules.ContractApplyMsg, fmt.Sprintf("replica %d delivered an invalid configuration at index %d: %v", r.number, index, err))
+		r.c.report(rules.ContractApplyMsg,
+			fmt.Sprintf("replica %d delivered an invalid configuration at index %d: %v", r.number, index, err))
 		return
 	}
 	r.c.record(trace.Configured, r.number, trace.Event{Index: index, Members: &members})
@@ -81,7 +82,8 @@ func (c *Cluster) Change(to raftiface.Membership) {
 	deadline := c.Now() + c.Timeout()
 	for !c.Members().Equal(to) {
 		if c.Now() >= deadline {
-			c.fail(rules.Progress, fmt.Sprintf("the members should change to %v, but %v after the first request they are still %v", to, c.Timeout(), c.Members()),
+			c.fail(rules.Progress, fmt.Sprintf("the members should change to %v, "+
+				"but %v after the first request they are still %v", to, c.Timeout(), c.Members()),
 				c.describeStates(c.connected()), "applied up to: "+c.describeApplied())
 		}
 		leader, _ := c.newestLeader(c.connected())

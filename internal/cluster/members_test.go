@@ -14,7 +14,8 @@ import (
 
 // runWithTwoMembers runs a scenario with a fakeCluster of three replicas. Two are members at the
 // start.
-func runWithTwoMembers(t *testing.T, change func(to raftiface.Membership) []any, scenario func(c *Cluster)) *rules.Result {
+func runWithTwoMembers(t *testing.T, change func(to raftiface.Membership) []any,
+	scenario func(c *Cluster)) *rules.Result {
 	config := configFor(fakeWithMembers(change))
 	config.Members, config.SnapshotEvery = 2, 1
 	return Run(t, config, scenario)
@@ -80,9 +81,12 @@ func TestInvalidChanges(t *testing.T) {
 		says     string
 	}{
 		{"no entry follows", func(raftiface.Membership) []any { return nil },
-			rules.Progress, "the members should change to voters [0 1 2], but 15s after the first request they are still voters [0 1]"},
-		{"a change that was not requested", func(raftiface.Membership) []any { return []any{raftiface.Membership{Voters: []int{2}}} },
-			rules.ContractApplyMsg, "delivered configuration voters [2] at index 1: no requested change leads to it from voters [0 1]"},
+			rules.Progress,
+			"the members should change to voters [0 1 2], but 15s after the first request they are still voters [0 1]"},
+		{"a change that was not requested",
+			func(raftiface.Membership) []any { return []any{raftiface.Membership{Voters: []int{2}}} },
+			rules.ContractApplyMsg,
+			"delivered configuration voters [2] at index 1: no requested change leads to it from voters [0 1]"},
 		{"a joint configuration with other old members", func(raftiface.Membership) []any {
 			return []any{raftiface.Membership{Voters: []int{0, 1, 2}, Outgoing: []int{1}}}
 		}, rules.ContractApplyMsg, "no requested change leads to it"},
@@ -90,13 +94,17 @@ func TestInvalidChanges(t *testing.T) {
 			return []any{raftiface.Membership{Voters: []int{0}, Learners: []int{1, 2}}}
 		}, rules.ContractApplyMsg, "no requested change leads to it"},
 		{"an empty configuration", func(raftiface.Membership) []any { return []any{raftiface.Membership{}} },
-			rules.ContractApplyMsg, "delivered an invalid configuration at index 1: voters []: a cluster has at least one voter"},
+			rules.ContractApplyMsg,
+			"delivered an invalid configuration at index 1: voters []: a cluster has at least one voter"},
 		{"a message with a configuration and a command", func(raftiface.Membership) []any {
-			return []any{raftiface.ApplyMsg{CommandValid: true, MembershipValid: true, CommandIndex: 1, MembershipIndex: 1}}
+			return []any{raftiface.ApplyMsg{CommandValid: true, MembershipValid: true, CommandIndex: 1,
+				MembershipIndex: 1}}
 		}, rules.ContractApplyMsg, "CommandValid true, SnapshotValid false and MembershipValid true"},
 		{"a snapshot with other members", func(to raftiface.Membership) []any {
-			return []any{to, raftiface.ApplyMsg{SnapshotValid: true, SnapshotIndex: 1, Membership: raftiface.AllVoters(1)}}
-		}, rules.SnapshotContent, "a snapshot up to index 1 with the configuration voters [0]; the configuration at that index is voters [0 1 2]"},
+			return []any{to,
+				raftiface.ApplyMsg{SnapshotValid: true, SnapshotIndex: 1, Membership: raftiface.AllVoters(1)}}
+		}, rules.SnapshotContent, "a snapshot up to index 1 with the configuration voters [0]; " +
+			"the configuration at that index is voters [0 1 2]"},
 		{"a joint configuration that does not end", func(to raftiface.Membership) []any {
 			return []any{raftiface.Membership{Voters: to.Voters, Outgoing: []int{0, 1}}}
 		}, rules.Progress, "the members should change to voters [0 1 2]"},
@@ -117,7 +125,8 @@ func TestJointAtTheEnd(t *testing.T) {
 	}, func(c *Cluster) { c.AskChange(0, raftiface.AllVoters(3)) })
 	require.NotNil(t, r.Failure)
 	require.Equal(t, rules.Progress, r.Failure.Property)
-	require.Contains(t, strings.Join(r.Failure.Facts(), "\n"), "the cluster is still in the joint configuration voters [0 1 2], outgoing [0 1], 1m0s after the faults stopped")
+	require.Contains(t, strings.Join(r.Failure.Facts(), "\n"),
+		"the cluster is still in the joint configuration voters [0 1 2], outgoing [0 1], 1m0s after the faults stopped")
 }
 
 // falseRefusal is a Raft that changes the members, but returns false.

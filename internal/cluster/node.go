@@ -128,7 +128,8 @@ func (c *pendingCall) overdue() string {
 	case stalledTimeout:
 		obligation = "it must return immediately, except for injected delays of locks"
 	}
-	return fmt.Sprintf("%s of replica %d was called at %.6fs and has not returned after %v; %s", c.name, c.node, c.since.Seconds(), c.timeout, obligation)
+	return fmt.Sprintf("%s of replica %d was called at %.6fs and has not returned after %v; %s",
+		c.name, c.node, c.since.Seconds(), c.timeout, obligation)
 }
 
 // callNow calls a function of the implementation that must return immediately. A panic in it is a

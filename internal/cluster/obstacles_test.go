@@ -129,7 +129,8 @@ func TestFailureDescribesElections(t *testing.T) {
 	facts := factsOfLostVotes(t, raft.Implementation())
 	require.Len(t, facts, 5)
 	for _, fact := range facts[1:3] {
-		require.Regexp(t, `^replica \d last started an election at \d+\.\d{6}s, in term \d+: votes from \[\], rejected by \[\]$`, fact)
+		require.Regexp(t, `^replica \d last started an election at \d+\.\d{6}s, in term \d+: votes from \[\], `+
+			`rejected by \[\]$`, fact)
 	}
 }
 
@@ -182,8 +183,8 @@ func TestUnappliedEntries(t *testing.T) {
 		}))
 }
 
-// TestExactLocksAreNamedFirst has a goroutine that has waited for a mutex for two seconds. Package exact runs this test with
-// the changed runtime.
+// TestExactLocksAreNamedFirst has a goroutine that has waited for a mutex for two seconds. Package exact runs this test
+// with the changed runtime.
 func TestExactLocksAreNamedFirst(t *testing.T) {
 	if !bubble.IsExact() {
 		t.Skip("go test ./cmd/raftcheck/internal/exact runs this test")

@@ -33,7 +33,9 @@ func (c *Cluster) boot(in *instance) {
 	if err != nil {
 		c.fail(rules.SnapshotContent, fmt.Sprintf("replica %d restarts with a snapshot of %v", in.number, err))
 	}
-	r := &replica{instance: in, c: c, applyCh: make(chan raftiface.ApplyMsg), service: service, pending: map[int]*pending{}}
+	r := &replica{
+		instance: in, c: c, applyCh: make(chan raftiface.ApplyMsg), service: service, pending: map[int]*pending{},
+	}
 	in.crashed = r.loseCommands
 	if service.applied > 0 {
 		c.record(trace.Restored, in.number, trace.Event{Index: service.applied})
@@ -84,7 +86,8 @@ func (c *Cluster) makeRaft(in *instance, applyCh chan raftiface.ApplyMsg) (raft 
 		c.stopIfFailed()
 	}
 	if v := reflect.ValueOf(raft); !v.IsValid() || v.Kind() == reflect.Pointer && v.IsNil() {
-		c.fail(rules.ContractMake, fmt.Sprintf("Make of replica %d (start %d) returned a nil Raft and no error", in.number, in.start))
+		c.fail(rules.ContractMake,
+			fmt.Sprintf("Make of replica %d (start %d) returned a nil Raft and no error", in.number, in.start))
 	}
 	return raft
 }
@@ -107,7 +110,8 @@ func (c *Cluster) checkFeatures(raft raftiface.Raft) {
 		{"Membership", features.Membership, changes, "ChangeMembership(to raftiface.Membership) bool"},
 	} {
 		if f.declared && !f.has {
-			c.fail(rules.ContractMake, fmt.Sprintf("the implementation declares %s, but %T has no method %s", f.name, raft, f.method))
+			c.fail(rules.ContractMake,
+				fmt.Sprintf("the implementation declares %s, but %T has no method %s", f.name, raft, f.method))
 		}
 	}
 }
@@ -165,16 +169,19 @@ func (r *replica) deliver(msg raftiface.ApplyMsg) {
 	case [3]bool{false, false, true}:
 		r.configure(msg)
 	default:
-		r.c.report(rules.ContractApplyMsg, fmt.Sprintf("replica %d delivered a message with CommandValid %t, SnapshotValid %t and MembershipValid %t (CommandIndex %d, SnapshotIndex %d, MembershipIndex %d)",
-			r.number, msg.CommandValid, msg.SnapshotValid, msg.MembershipValid, msg.CommandIndex, msg.SnapshotIndex, msg.MembershipIndex))
+		r.c.report(rules.ContractApplyMsg, fmt.Sprintf("replica %d delivered a message with CommandValid %t, "+
+			"SnapshotValid %t and MembershipValid %t (CommandIndex %d, SnapshotIndex %d, MembershipIndex %d)",
+			r.number, msg.CommandValid, msg.SnapshotValid, msg.MembershipValid,
+			msg.CommandIndex, msg.SnapshotIndex, msg.MembershipIndex))
 	}
 }
 
 func (r *replica) apply(msg raftiface.ApplyMsg) {
 	cmd, ok := msg.Command.(Command)
 	if !ok {
-		r.c.report(rules.StartIndex, fmt.Sprintf("replica %d applied a command at index %d that was never passed to Start: %T %v",
-			r.number, msg.CommandIndex, msg.Command, msg.Command))
+		r.c.report(rules.StartIndex,
+			fmt.Sprintf("replica %d applied a command at index %d that was never passed to Start: %T %v",
+				r.number, msg.CommandIndex, msg.Command, msg.Command))
 		return
 	}
 	r.c.record(trace.Applied, r.number, trace.Event{Index: msg.CommandIndex, Text: r.c.textOf(cmd)})
@@ -213,8 +220,11 @@ func (r *replica) install(msg raftiface.ApplyMsg) {
 	if r.c.isStopping() {
 		return
 	}
-	if holds := rules.Ask(r.c.observer, func(c *rules.Checker) raftiface.Membership { return c.MembersAt(msg.SnapshotIndex) }); r.c.config.Implementation.Features.Membership && !msg.Membership.Equal(holds) {
-		r.c.report(rules.SnapshotContent, fmt.Sprintf("replica %d delivered a snapshot up to index %d with the configuration %v; the configuration at that index is %v",
+	membersThen := func(c *rules.Checker) raftiface.Membership { return c.MembersAt(msg.SnapshotIndex) }
+	holds := rules.Ask(r.c.observer, membersThen)
+	if r.c.config.Implementation.Features.Membership && !msg.Membership.Equal(holds) {
+		r.c.report(rules.SnapshotContent, fmt.Sprintf("replica %d delivered a snapshot up to index %d with the "+
+			"configuration %v; the configuration at that index is %v",
 			r.number, msg.SnapshotIndex, msg.Membership, holds))
 	}
 	service, err := restore(msg.Snapshot)
@@ -223,7 +233,8 @@ func (r *replica) install(msg raftiface.ApplyMsg) {
 		if err == nil {
 			index = service.applied
 		}
-		r.c.report(rules.SnapshotContent, fmt.Sprintf("replica %d delivered a snapshot with SnapshotIndex %d, but its %d bytes are the state at index %d (%v)",
+		r.c.report(rules.SnapshotContent, fmt.Sprintf("replica %d delivered a snapshot with SnapshotIndex %d, "+
+			"but its %d bytes are the state at index %d (%v)",
 			r.number, msg.SnapshotIndex, len(msg.Snapshot), index, err))
 		return
 	}

@@ -44,7 +44,8 @@ func (s *Sim) result(outcome bubble.Outcome) *rules.Result {
 func hints() []string {
 	all := labrpc.Hints()
 	for _, place := range bubble.Loops() {
-		all = append(all, place+" loops without a pause and uses a whole processor. Sleep there, or wait on a sync.Cond")
+		all = append(all, place+" loops without a pause and uses a whole processor. "+
+			"Sleep there, or wait on a sync.Cond")
 	}
 	return all
 }

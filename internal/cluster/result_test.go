@@ -22,7 +22,8 @@ type badDisk struct {
 func (d badDisk) Save(state, snapshot []byte) { d.save(d.Persister, state, snapshot) }
 
 // resultWith runs a scenario with crashes and snapshots on the reference with bad disks.
-func resultWith(t *testing.T, save func(disk raftiface.Persister, state, snapshot []byte), ignored ...rules.Property) *rules.Result {
+func resultWith(t *testing.T, save func(disk raftiface.Persister, state, snapshot []byte),
+	ignored ...rules.Property) *rules.Result {
 	impl := raft.Implementation()
 	start := impl.Make
 	impl.Make = func(env raftiface.Env) (raftiface.Raft, error) {
@@ -59,7 +60,9 @@ func TestLostState(t *testing.T) {
 	r := resultWith(t, saveNothing, rules.Rules()...)
 	require.NotNil(t, r.Failure)
 	require.Equal(t, string(rules.PersistBeforeReply), r.Failure.Bug)
-	require.Regexp(t, `replica \d crashed at \d.*s, and probably lost its state: replica \d votes for replica \d in term 1, but has persisted nothing since it started`, strings.Join(r.Failure.Facts(), "\n"))
+	require.Regexp(t, `replica \d crashed at \d.*s, and probably lost its state: `+
+		`replica \d votes for replica \d in term 1, but has persisted nothing since it started`,
+		strings.Join(r.Failure.Facts(), "\n"))
 }
 
 func TestTheHolderOfAMutexIsBlamed(t *testing.T) {

@@ -99,7 +99,10 @@ func (s *Sim) inBubble(t *testing.T, run func()) *rules.Result {
 
 // progress is called by the watchdog outside of the bubble.
 func (s *Sim) progress() bubble.Progress {
-	return bubble.Progress{Now: time.Duration(s.clock.Load()), Judged: s.isStopping(), Events: s.observer.Len(), Printed: int(s.printed.Load())}
+	return bubble.Progress{
+		Now: time.Duration(s.clock.Load()), Judged: s.isStopping(),
+		Events: s.observer.Len(), Printed: int(s.printed.Load()),
+	}
 }
 
 // play runs a scenario in the bubble. Then it stops all nodes. After a
@@ -171,7 +174,8 @@ func (c *Cluster) settle() {
 	c.commitWithin(timeout, "", c.everyMember)
 	if c.Members().Joint() {
 		left := c.Until(settleTimeout+c.Timeout(), func() bool { return !c.Members().Joint() })
-		c.CheckProgress(left, "the cluster is still in the joint configuration %v, %v after the faults stopped", c.Members(), settleTimeout+c.Timeout())
+		c.CheckProgress(left, "the cluster is still in the joint configuration %v, %v after the faults stopped",
+			c.Members(), settleTimeout+c.Timeout())
 		c.commitWithin(settleTimeout+c.Timeout(), "", c.everyMember)
 	}
 	if !c.mayVoteAlone() {

@@ -127,7 +127,8 @@ func TestCrashEndsCalls(t *testing.T) {
 	makeRaft := impl.Make
 	impl.Make = func(env raftiface.Env) (raftiface.Raft, error) {
 		r, err := makeRaft(env)
-		return slowToDie{&once{Raft: r, Snapshotter: r.(raftiface.Snapshotter), stop: make(chan struct{})}, func() bool { return c.IsUp(env.Me) }}, err
+		return slowToDie{&once{Raft: r, Snapshotter: r.(raftiface.Snapshotter), stop: make(chan struct{})},
+			func() bool { return c.IsUp(env.Me) }}, err
 	}
 	r := Run(t, configFor(impl), func(cluster *Cluster) {
 		c = cluster
@@ -154,7 +155,8 @@ func TestMemoryLimit(t *testing.T) {
 	})
 	require.NotNil(t, r.Failure)
 	require.Equal(t, rules.ContractMemory, r.Failure.Property)
-	require.Regexp(t, fmt.Sprintf(`^the process uses \d+ MiB of memory and has \d+ goroutines; the limit is %d MiB$`, limit), r.Failure.Facts()[0])
+	require.Regexp(t, fmt.Sprintf(`^the process uses \d+ MiB of memory and has \d+ goroutines; the limit is %d MiB$`,
+		limit), r.Failure.Facts()[0])
 	require.True(t, r.Abandoned)
 	require.Less(t, r.Virtual, time.Hour)
 	runtime.KeepAlive(ballast)

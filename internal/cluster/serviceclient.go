@@ -71,7 +71,8 @@ func (c *Services) newClient(controls bool) (cl *serviceClient, env raftiface.Cl
 			links[g][i] = clientPeer{links[g][i], cl, node}
 		}
 	}
-	return cl, raftiface.ClientEnv{Servers: links[0], Groups: links, Rand: rand.New(rand.NewPCG(c.config.Seed, 0xc11e47+uint64(id)))}
+	random := rand.New(rand.NewPCG(c.config.Seed, 0xc11e47+uint64(id)))
+	return cl, raftiface.ClientEnv{Servers: links[0], Groups: links, Rand: random}
 }
 
 // A clientPeer is a client's link to a server. Clients repeat their requests for ever, so a call after
@@ -106,7 +107,8 @@ func (p clientPeer) Call(method string, args, reply any) bool {
 		noReply()
 	}
 	c := p.client.c
-	c.record(trace.Printed, p.server, trace.Event{Text: fmt.Sprintf("to client %d: %s for %s", p.client.id, answer, request)})
+	line := fmt.Sprintf("to client %d: %s for %s", p.client.id, answer, request)
+	c.record(trace.Printed, p.server, trace.Event{Text: line})
 	return ok
 }
 
@@ -125,7 +127,8 @@ func (p clientPeer) slowDown(contact *contact) {
 // compare-and-set, and only a [raftiface.Appender] appends.
 func (cl *serviceClient) execute(_ int, input checker.Input) (output checker.Output, ok bool) {
 	c := cl.c
-	if _, appends := cl.tested.(raftiface.Appender); input.Kind == checker.CompareAndSet || input.Kind == checker.Append && !appends {
+	_, appends := cl.tested.(raftiface.Appender)
+	if input.Kind == checker.CompareAndSet || input.Kind == checker.Append && !appends {
 		input = checker.Input{Kind: checker.Put, Key: input.Key, Value: input.Value}
 	}
 	operation := c.recorder.Call(cl.id, anyReplica, input)
@@ -220,7 +223,8 @@ func (cl *serviceClient) asked() string {
 	case 0:
 		return "it has sent no request"
 	case 1:
-		text = fmt.Sprintf("it has sent all its requests to one server, %s. If a server is not the leader or does not answer, the client must try the next one", requests[0])
+		text = fmt.Sprintf("it has sent all its requests to one server, %s. "+
+			"If a server is not the leader or does not answer, the client must try the next one", requests[0])
 	}
 	for _, reply := range sortedKeys(servers) {
 		text += fmt.Sprintf("\n  the last reply of %s: %s", strings.Join(servers[reply], ", "), cmp.Or(reply, "none"))
@@ -275,7 +279,8 @@ func (cl *serviceClient) operate(input checker.Input) (output checker.Output, er
 }
 
 func (cl *serviceClient) random(keys, n int) checker.Input {
-	key, value := fmt.Sprint(cl.rand.IntN(keys)), fmt.Sprintf("<%d.%d>", cl.id, n) // some services choose the shard by the first letter
+	// Some services choose the shard by the first letter.
+	key, value := fmt.Sprint(cl.rand.IntN(keys)), fmt.Sprintf("<%d.%d>", cl.id, n)
 	switch kind := cl.rand.IntN(10); {
 	case kind < 4:
 		return checker.Input{Kind: checker.Get, Key: key}

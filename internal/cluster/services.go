@@ -56,9 +56,10 @@ func (c *Services) boot(in *instance) {
 	group, me := c.place(in.number)
 	links := c.links(in.net)
 	env := raftiface.ServerEnv{
-		Peers: links[group], Groups: links, Group: group, Me: me, Persister: in.disk, MaxRaftState: cmp.Or(c.config.MaxRaftState, -1),
-		Rand: rand.New(rand.NewPCG(c.config.Seed, uint64(in.number)<<32|uint64(in.start))),
-		Logf: func(format string, args ...any) { c.logf(in.number, format, args...) },
+		Peers: links[group], Groups: links, Group: group, Me: me, Persister: in.disk,
+		MaxRaftState: cmp.Or(c.config.MaxRaftState, -1),
+		Rand:         rand.New(rand.NewPCG(c.config.Seed, uint64(in.number)<<32|uint64(in.start))),
+		Logf:         func(format string, args ...any) { c.logf(in.number, format, args...) },
 		Fail: func(err error) {
 			if !in.isDown() {
 				c.reportError(rules.ServerError, err, fmt.Sprintf("server %d: %v", in.number, err))
@@ -72,8 +73,9 @@ func (c *Services) boot(in *instance) {
 	var err error
 	c.callNow(in.number, "Start", func() { server, err = c.service.Start(env) })
 	if err != nil || server == nil {
-		c.failWith(c.quoting(rules.ContractMake, err,
-			fmt.Sprintf("Start of server %d (start %d) returned no server, with the error: %v", in.number, in.start, err)))
+		what := fmt.Sprintf("Start of server %d (start %d) returned no server, with the error: %v",
+			in.number, in.start, err)
+		c.failWith(c.quoting(rules.ContractMake, err, what))
 	}
 	in.crashed, in.kill = func() {}, server.Kill
 	c.serve(in, server.Receivers()...)
@@ -121,12 +123,14 @@ func (c *Services) LeaderOf(group int) (leader int, ok bool) {
 // LoseReplies makes the clients receive no replies of a server, or again all of them. The server
 // executes their operations.
 func (c *Services) LoseReplies(server int, lose bool) {
-	c.setLoss(lose, fmt.Sprintf("receive replies of server %d", server), func(client int) *labrpc.Link { return c.net.Link(server, client) })
+	c.setLoss(lose, fmt.Sprintf("receive replies of server %d", server),
+		func(client int) *labrpc.Link { return c.net.Link(server, client) })
 }
 
 // LoseRequests makes the requests of all clients to a server get lost, or again arrive.
 func (c *Services) LoseRequests(server int, lose bool) {
-	c.setLoss(lose, fmt.Sprintf("reach server %d", server), func(client int) *labrpc.Link { return c.net.Link(client, server) })
+	c.setLoss(lose, fmt.Sprintf("reach server %d", server),
+		func(client int) *labrpc.Link { return c.net.Link(client, server) })
 }
 
 func (c *Services) setLoss(lose bool, what string, link func(client int) *labrpc.Link) {
@@ -156,7 +160,8 @@ func (c *Services) WaitForLeader(except ...int) (leader int) {
 		return c.Others(except...)[0]
 	}
 	if !elected {
-		c.fail(rules.ElectionLiveness, fmt.Sprintf("for %v, no server except %v has sent a message as leader", c.ElectionTimeout(), except))
+		c.fail(rules.ElectionLiveness,
+			fmt.Sprintf("for %v, no server except %v has sent a message as leader", c.ElectionTimeout(), except))
 	}
 	return leader
 }
@@ -168,7 +173,8 @@ func (c *Services) within(wait func(), what string) {
 		facts := []string{fmt.Sprintf("%s have not ended %v after the faults stopped", what, timeout)}
 		for id := range c.byID {
 			if cl := c.byID[id].Load(); cl != nil && cl.doing.Load() != "" {
-				facts = append(facts, fmt.Sprintf("client %d still waits for an answer to %v. %s", id, cl.doing.Load(), cl.asked()))
+				facts = append(facts,
+					fmt.Sprintf("client %d still waits for an answer to %v. %s", id, cl.doing.Load(), cl.asked()))
 				break
 			}
 		}

@@ -19,7 +19,8 @@ import (
 
 // runKV runs a scenario on five servers of the example.
 func runKV(t *testing.T, seed uint64, service raftiface.Service, scenario func(c *Services)) *rules.Result {
-	return RunService(t, service, Config{Replicas: 5, Seed: seed, MaxRaftState: 1000, Limits: bubble.Limits{Timeout: time.Minute, Memory: 2048}}, scenario)
+	return RunService(t, service, Config{Replicas: 5, Seed: seed, MaxRaftState: 1000,
+		Limits: bubble.Limits{Timeout: time.Minute, Memory: 2048}}, scenario)
 }
 
 // faulty has clients, crashes and partitions.
@@ -72,7 +73,8 @@ func TestAsked(t *testing.T) {
 		client.Put("a", "1")
 		asked = client.executor.(*serviceClient).asked()
 	})
-	require.Equal(t, `it has sent these requests: 4 to server 0, 4 to server 1, 4 to server 2, 4 to server 3, 3 to server 4
+	require.Equal(t, `it has sent these requests: `+
+		`4 to server 0, 4 to server 1, 4 to server 2, 4 to server 3, 3 to server 4
   the last reply of server 0: none
   the last reply of server 1, server 2, server 4: {OK:false Value:""}
   the last reply of server 3: {OK:true Value:""}`, asked)
@@ -92,8 +94,10 @@ func (p emptied) ReadSnapshot() []byte {
 // TestForgottenInSnapshot has servers that lack a part of their state after a restart.
 func TestForgottenInSnapshot(t *testing.T) {
 	for name, want := range map[string]string{
-		"Owners": `(?s)has received no answer to get\(.*the last reply of .*server 5: {OK:false Value:""}\n.*  server 5 restarted from a snapshot at 0\.`,
-		"Data":   `(?s)the key disappeared.*all messages between the servers are valid.*\n  server [345] restarted from a snapshot at 0\.`,
+		"Owners": `(?s)has received no answer to get\(.*the last reply of .*server 5: ` +
+			`{OK:false Value:""}\n.*  server 5 restarted from a snapshot at 0\.`,
+		"Data": `(?s)the key disappeared.*all messages between the servers are valid.*\n  server [345] restarted ` +
+			`from a snapshot at 0\.`,
 	} {
 		service := kv.WithShards()
 		start := service.Start
@@ -101,7 +105,8 @@ func TestForgottenInSnapshot(t *testing.T) {
 			env.Persister = emptied{env.Persister, name}
 			return start(env)
 		}
-		config := Config{Replicas: 3, Groups: 1, Seed: 1, MaxRaftState: 1000, Limits: bubble.Limits{Timeout: time.Minute, Memory: 2048}}
+		config := Config{Replicas: 3, Groups: 1, Seed: 1, MaxRaftState: 1000,
+			Limits: bubble.Limits{Timeout: time.Minute, Memory: 2048}}
 		r := RunService(t, service, config, func(c *Services) {
 			c.NewController().Join(1)
 			client := c.NewClient()
@@ -116,7 +121,8 @@ func TestForgottenInSnapshot(t *testing.T) {
 		require.NotNil(t, r.Failure, name)
 		require.Regexp(t, want, strings.Join(r.Failure.Facts(), "\n"))
 		lines := r.Lines()
-		require.Regexp(t, `^to client \d: {OK:\w+ Value:".*"} for Server.Do{Client:\d+ Number:\d+ Kind:"get" `, lines[len(lines)-1].Text)
+		require.Regexp(t, `^to client \d: {OK:\w+ Value:".*"} for Server.Do{Client:\d+ Number:\d+ Kind:"get" `,
+			lines[len(lines)-1].Text)
 	}
 }
 

@@ -79,8 +79,9 @@ func newSim(config Config, system system) *Sim {
 	s := &Sim{
 		Rand: rand.New(rand.NewPCG(config.Seed, 0x5c)),
 		observer: rules.Observe(rules.Config{
-			Replicas: config.Replicas, Members: raftiface.AllVoters(config.members()), Ignored: config.Ignored, Watch: config.Watch,
+			Replicas: config.Replicas, Members: raftiface.AllVoters(config.members()),
 			Groups: config.groups, Clients: config.clients, Compacts: config.MaxRaftState > 0,
+			Ignored: config.Ignored, Watch: config.Watch,
 		}),
 		config:  config,
 		system:  system,
@@ -101,9 +102,15 @@ func (s *Sim) open() {
 	bubble.DelayLocks(s.stalls.delay)
 	s.closing = make(chan struct{})
 	s.net = labrpc.New(labrpc.Config{
-		Replicas: s.config.Replicas + s.config.clients, Seed: s.config.Seed, Conditions: labrpc.Reliable, AtMostOnce: s.config.Implementation.CallsAtMostOnce,
-		Change: s.changeMessage, Contents: s.config.Contents, Read: s.reader(), Record: s.recordNetwork,
-		Report: s.reportRPC,
+		Replicas:   s.config.Replicas + s.config.clients,
+		Seed:       s.config.Seed,
+		Conditions: labrpc.Reliable,
+		AtMostOnce: s.config.Implementation.CallsAtMostOnce,
+		Change:     s.changeMessage,
+		Contents:   s.config.Contents,
+		Read:       s.reader(),
+		Record:     s.recordNetwork,
+		Report:     s.reportRPC,
 	})
 	s.stopped = s.observer.Begin(s.net.Now)
 	s.recorder = checker.NewRecorder(s.Now)
@@ -230,7 +237,8 @@ func (s *Sim) drawn(most time.Duration, numbers ...int) time.Duration {
 // for election timeouts of 300 to 600 ms. Before the first election, Scaled returns d: wait for a
 // leader first.
 func (s *Sim) Scaled(d time.Duration) time.Duration {
-	for wait := rules.Ask(s.observer, (*rules.Checker).FirstMessage) - s.begun; wait >= 600*time.Millisecond; wait /= 2 {
+	firstMessage := rules.Ask(s.observer, (*rules.Checker).FirstMessage)
+	for wait := firstMessage - s.begun; wait >= 600*time.Millisecond; wait /= 2 {
 		d *= 2
 	}
 	return d

@@ -32,15 +32,15 @@ type stallMode struct {
 // longStall is the longest delay after [Sim.StallLocks], except if elections are slow. Most elections are faster.
 const longStall = 400 * time.Millisecond
 
-// A stall is the delay of all goroutines that come to a line of code at one instant. They belong to one replica, because no
-// two share an instant.
+// A stall is the delay of all goroutines that come to a line of code at one instant. They belong to one replica,
+// because no two share an instant.
 type stall struct {
 	place bubble.LockPlace
 	since time.Duration
 }
 
-// StallLocks delays one lock in n by up to 400 ms, for d from now. After that, no lock is delayed. It has no effect without
-// the runtime of raftcheck exact.
+// StallLocks delays one lock in n by up to 400 ms, for d from now. After that, no lock is delayed. It has no effect
+// without the runtime of raftcheck exact.
 func (s *Sim) StallLocks(n int, d time.Duration) {
 	s.step()
 	if bubble.IsExact() {
@@ -59,8 +59,8 @@ func (s *stalls) areLong() bool {
 	return mode != nil && mode.longest > raftiface.DefaultHeartbeat
 }
 
-// begin starts the short stalls of every scenario. They are much shorter than the time between two heartbeats, so they cause
-// no election.
+// begin starts the short stalls of every scenario. They are much shorter than the time between two heartbeats, so they
+// cause no election.
 func (s *stalls) begin() {
 	s.mode.Store(&stallMode{oneIn: 50, longest: s.short(), end: math.MaxInt64})
 }
@@ -70,8 +70,8 @@ func (s *stalls) short() time.Duration {
 	return max(time.Millisecond, min(s.sim.timing.Heartbeat, raftiface.DefaultHeartbeat)*3/10)
 }
 
-// delay may let a goroutine wait. The seed, the line of code and the instant decide this. A goroutine that locks again is
-// delayed more often, because most bugs of this kind need it.
+// delay may let a goroutine wait. The seed, the line of code and the instant decide this. A goroutine that locks again
+// is delayed more often, because most bugs of this kind need it.
 func (s *stalls) delay(place bubble.LockPlace, again bool) (slept bool) {
 	mode, at := s.mode.Load(), stall{place, s.sim.Now()}
 	if mode == nil || at.since >= mode.end {
@@ -98,7 +98,8 @@ func (s *stalls) wait(at stall, drawn uint64, longest time.Duration) {
 	if !others {
 		lasts, replica := time.Duration(1+drawn%uint64(longest/time.Millisecond))*time.Millisecond, labrpc.Current()
 		s.sim.net.AfterAs(drawn, lasts, func() {
-			s.sim.record(trace.Stalled, replica, trace.Event{Text: fmt.Sprintf("waited %v at %s", lasts, at.place.Line)})
+			text := fmt.Sprintf("waited %v at %s", lasts, at.place.Line)
+			s.sim.record(trace.Stalled, replica, trace.Event{Text: text})
 			close(ended.(chan struct{}))
 			s.all.Delete(at)
 		})

@@ -51,7 +51,8 @@ func (cl *storeClient) random(keys, n int) checker.Input {
 	case kind < 9:
 		return checker.Input{Kind: checker.Append, Key: key, Value: value + " "}
 	default:
-		return checker.Input{Kind: checker.CompareAndSet, Key: key, Expect: fmt.Sprintf("%d.%d", cl.id, n-1), Value: value}
+		previous := fmt.Sprintf("%d.%d", cl.id, n-1)
+		return checker.Input{Kind: checker.CompareAndSet, Key: key, Expect: previous, Value: value}
 	}
 }
 
@@ -64,14 +65,16 @@ func (cl *storeClient) execute(replica int, input checker.Input) (output checker
 		res, _ = cl.try(operation, replica, input, timeout)
 	}
 	cl.c.recordResult(operation, res)
-	if replica != anyReplica && input.Kind == checker.Get && res.outcome == checker.Done && !cl.c.config.Implementation.Features.ReadIndex {
+	if replica != anyReplica && input.Kind == checker.Get && res.outcome == checker.Done &&
+		!cl.c.config.Implementation.Features.ReadIndex {
 		cl.slowDown()
 	}
 	return res.output, res.outcome == checker.Done
 }
 
-// slowDown waits after a read that went through the log, and longer after each 50 of them. Scenarios read all the time to find
-// short periods with old values. But these periods need ReadIndex, and many Rafts save their whole log for each entry.
+// slowDown waits after a read that went through the log, and longer after each 50 of them. Scenarios read all the time
+// to find short periods with old values. But these periods need ReadIndex, and many Rafts save their whole log for each
+// entry.
 func (cl *storeClient) slowDown() {
 	if cl.logged++; cl.logged >= 50 {
 		cl.sleep(time.Duration(cl.logged/50) * 100 * time.Millisecond)
@@ -98,7 +101,9 @@ func (cl *storeClient) tryAll(operation int, input checker.Input, timeout time.D
 
 // try sends an operation to a replica once and waits for the answer. accepted is false if the
 // replica refused the command, which then certainly never happens.
-func (cl *storeClient) try(operation, replica int, input checker.Input, timeout time.Duration) (res result, accepted bool) {
+func (cl *storeClient) try(
+	operation, replica int, input checker.Input, timeout time.Duration,
+) (res result, accepted bool) {
 	c := cl.c
 	never := result{outcome: checker.NeverHappened}
 	r := c.running(replica)

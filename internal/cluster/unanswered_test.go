@@ -151,7 +151,9 @@ func (c eagerClient) Get(key string) (string, error) {
 
 func TestClientThatRetriesWithoutAPause(t *testing.T) {
 	service := kv.WithShards()
-	service.NewClient = func(env raftiface.ClientEnv) raftiface.Client { return eagerClient{servers: env.Groups[1][:2]} }
+	service.NewClient = func(env raftiface.ClientEnv) raftiface.Client {
+		return eagerClient{servers: env.Groups[1][:2]}
+	}
 	config := configFor(raftiface.Implementation{})
 	config.Groups = 1
 	r := RunService(t, service, config, func(c *Services) {

@@ -117,11 +117,15 @@ func (p *page) addTimelines(r *results.Results) error {
 				return err
 			}
 			if size += len(run); size > maxSize && i > 0 {
-				p.Notes = append(p.Notes, fmt.Sprintf("%d of %d runs have no timeline here, so that this page stays small. Make a page of fewer scenarios to see them. Their reports are in %s and the directories beside it",
+				p.Notes = append(p.Notes, fmt.Sprintf(
+					"%d of %d runs have no timeline here, so that this page stays small. "+
+						"Make a page of fewer scenarios to see them. "+
+						"Their reports are in %s and the directories beside it",
 					len(reports)-i, len(reports), filepath.Dir(report)))
 				return nil
 			}
-			p.Timelines, p.runs, p.replays = append(p.Timelines, report), append(p.runs, run), append(p.replays, f.Replay)
+			p.Timelines = append(p.Timelines, report)
+			p.runs, p.replays = append(p.runs, run), append(p.replays, f.Replay)
 		}
 	}
 	return nil

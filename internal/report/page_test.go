@@ -35,8 +35,10 @@ func pageOf(t *testing.T, r results.Results, files ...runfile.File) string {
 		f.Schema = runfile.Schema
 		require.NoError(t, f.Write(file))
 		require.NoError(t, file.Close())
-		r.Runs = append(r.Runs, results.Run{Suite: f.Suite, Scenario: f.Scenario, Signature: fmt.Sprint(f.Scenario, i), Replay: f.Replay,
-			Report: filepath.Join(at, "report.md"), Failure: &rules.Failure{Property: rules.OneVote, What: []string{f.Scenario}}})
+		r.Runs = append(r.Runs,
+			results.Run{Suite: f.Suite, Scenario: f.Scenario, Signature: fmt.Sprint(f.Scenario, i), Replay: f.Replay,
+				Report:  filepath.Join(at, "report.md"),
+				Failure: &rules.Failure{Property: rules.OneVote, What: []string{f.Scenario}}})
 	}
 	page := filepath.Join(dir, "new", results.PageName)
 	require.NoError(t, Write(page, &r))
@@ -47,8 +49,10 @@ func pageOf(t *testing.T, r results.Results, files ...runfile.File) string {
 
 // hostilePage returns a page in which every text is hostile.
 func hostilePage(t *testing.T) string {
-	return pageOf(t, results.Results{Notes: []string{hostile}, Skipped: []results.Skipped{{Reason: hostile}}, Origins: []results.Origin{{Command: hostile}}},
-		runfile.File{Suite: hostile, Scenario: hostile, Claim: hostile, Replay: hostile, Events: []runfile.Event{{Kind: trace.Sent, Text: hostile}}})
+	return pageOf(t, results.Results{Notes: []string{hostile}, Skipped: []results.Skipped{{Reason: hostile}},
+		Origins: []results.Origin{{Command: hostile}}},
+		runfile.File{Suite: hostile, Scenario: hostile, Claim: hostile, Replay: hostile,
+			Events: []runfile.Event{{Kind: trace.Sent, Text: hostile}}})
 }
 
 var element = regexp.MustCompile(`(?s)<script( type="[\w/]+" id="([\w-]+)")?>(.*?)</script>`)
@@ -90,13 +94,15 @@ func TestPagePolicy(t *testing.T) {
 		}
 	}
 	require.Contains(t, policy, "style-src "+hash(asset("style.css")))
-	require.NotRegexp(t, `(?i)<[a-z]+ [^>]*\b(src|on\w+|style)=`, regexp.MustCompile(`(?s)<script.*</script>`).ReplaceAllString(page, ""))
+	require.NotRegexp(t, `(?i)<[a-z]+ [^>]*\b(src|on\w+|style)=`,
+		regexp.MustCompile(`(?s)<script.*</script>`).ReplaceAllString(page, ""))
 }
 
 // The scripts make text and never HTML.
 func TestScriptsMakeNoHTML(t *testing.T) {
 	for _, name := range scripts {
-		require.NotRegexp(t, `innerHTML|outerHTML|insertAdjacent|document\.write|\beval\b|new Function|setHTML`, asset(name), name)
+		require.NotRegexp(t, `innerHTML|outerHTML|insertAdjacent|document\.write|\beval\b|new Function|setHTML`,
+			asset(name), name)
 	}
 }
 
@@ -157,7 +163,8 @@ func TestPageStaysSmall(t *testing.T) {
 	for i := range 4 {
 		noise := make([]byte, 700_000)
 		rand.NewChaCha8([32]byte{byte(i)}).Read(noise)
-		files = append(files, runfile.File{Scenario: "Noise", Seed: uint64(i), Events: []runfile.Event{{Kind: trace.Printed, Text: base64.StdEncoding.EncodeToString(noise)}}})
+		files = append(files, runfile.File{Scenario: "Noise", Seed: uint64(i),
+			Events: []runfile.Event{{Kind: trace.Printed, Text: base64.StdEncoding.EncodeToString(noise)}}})
 	}
 	page := pageOf(t, results.Results{}, files...)
 	require.Less(t, len(page), 3_000_000)
@@ -168,7 +175,8 @@ func TestPageStaysSmall(t *testing.T) {
 // TestWrite has a run with a smaller one, a run without files, and a run with a damaged file.
 func TestWrite(t *testing.T) {
 	dir := t.TempDir()
-	r := &results.Results{Runs: []results.Run{{Scenario: "A", Report: filepath.Join(dir, "report.md")}, {Scenario: "B", Report: filepath.Join(dir, "none", "report.md")}}}
+	r := &results.Results{Runs: []results.Run{{Scenario: "A", Report: filepath.Join(dir, "report.md")},
+		{Scenario: "B", Report: filepath.Join(dir, "none", "report.md")}}}
 	for _, at := range []string{dir, filepath.Join(dir, runfile.SmallerDir)} {
 		require.NoError(t, os.MkdirAll(at, 0o777))
 		require.NoError(t, os.WriteFile(filepath.Join(at, runfile.Name), []byte(`{"schema":"raftcheck/run/2"}`), 0o666))

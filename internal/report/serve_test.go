@@ -29,13 +29,16 @@ func serverOf(t *testing.T, commands ...string) *Server {
 
 func TestCommandsHideOnlyScenariosAndSeeds(t *testing.T) {
 	s := serverOf(t, "go test p -run '^TestRaft$/^A$' -raft.seed=1", "go test p -run '^TestRaft$/^B$' -raft.seed=22",
-		"raftcheck run -run=kv/A -seed=3 -- node", "raftcheck run -run=kv/B -seed=4 -- node", "sh -c 'true -run=A;rm x'", "eval -run 'A;rm x'")
-	require.Equal(t, []string{"eval -run 'A;rm x'", "go test p -run ... -raft.seed=...", "raftcheck run -run=... -seed=... -- node", "sh -c 'true -run=...;rm x'"}, s.Commands())
+		"raftcheck run -run=kv/A -seed=3 -- node", "raftcheck run -run=kv/B -seed=4 -- node",
+		"sh -c 'true -run=A;rm x'", "eval -run 'A;rm x'")
+	require.Equal(t, []string{"eval -run 'A;rm x'", "go test p -run ... -raft.seed=...",
+		"raftcheck run -run=... -seed=... -- node", "sh -c 'true -run=...;rm x'"}, s.Commands())
 }
 
 func TestServerRefusesExpansionsInRunFiles(t *testing.T) {
 	dir := t.TempDir()
-	require.NoError(t, os.WriteFile(filepath.Join(dir, runfile.Name), []byte(`{"schema": "`+runfile.Schema+`", "replay": "go test $(rm x)"}`), 0o666))
+	require.NoError(t, os.WriteFile(filepath.Join(dir, runfile.Name),
+		[]byte(`{"schema": "`+runfile.Schema+`", "replay": "go test $(rm x)"}`), 0o666))
 	_, err := NewServer(&results.Results{Runs: []results.Run{{Report: filepath.Join(dir, "report.md")}}})
 	require.ErrorContains(t, err, `got "go test $(rm x)"`)
 }

@@ -9,8 +9,8 @@ import (
 // the implementation, the scenario, the seed and the numbers.
 func Of(r *rules.Result) *File {
 	f := &File{
-		Schema: Schema, Groups: r.Groups, Failure: failureOf(r.Failure), Moment: momentOf(r), Messages: messagesOf(r.Rules),
-		Events: []Event{}, Operations: []Operation{},
+		Schema: Schema, Groups: r.Groups, Events: []Event{}, Operations: []Operation{},
+		Failure: failureOf(r.Failure), Moment: momentOf(r), Messages: messagesOf(r.Rules),
 	}
 	for _, op := range r.History {
 		f.Operations = append(f.Operations, operationOf(op))

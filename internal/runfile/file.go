@@ -139,7 +139,8 @@ func (f *File) FirstInvalid() *InvalidMessage {
 	return f.Messages.Invalid
 }
 
-// ReplicaName returns the number of a replica. If the run has several Raft groups, that of the group follows, such as "4 g1".
+// ReplicaName returns the number of a replica. If the run has several Raft groups, that of the group follows, such as
+// "4 g1".
 func (f *File) ReplicaName(replica int) string {
 	for i, group := range f.Groups {
 		if slices.Contains(group, replica) {

@@ -35,7 +35,8 @@ func TestMomentOfASafetyViolation(t *testing.T) {
 		{At: 1 * time.Second, Replica: 0, Text: "said it is the leader of term 5"},
 		{At: 2 * time.Second, Replica: 1, Text: "said it is the leader of term 5"},
 	}}
-	m := momentOf(&rules.Result{Rules: rules.Checker{Violation: v}, Failure: &rules.Failure{Property: v.Property, At: v.At}})
+	m := momentOf(&rules.Result{Rules: rules.Checker{Violation: v},
+		Failure: &rules.Failure{Property: v.Property, At: v.At}})
 	require.Equal(t, 2*time.Second, m.At)
 	require.Equal(t, []Fact{
 		{1 * time.Second, 0, "said it is the leader of term 5"},
@@ -54,7 +55,8 @@ func TestMomentOfAHistory(t *testing.T) {
 		Output: checker.Output{Value: "a", Found: true}, Call: 30, Return: 31, Outcome: checker.Done}
 	m := momentOf(&rules.Result{
 		Failure: &rules.Failure{Property: rules.Linearizability, At: time.Hour},
-		Check:   checker.Check(checker.History{put(1, "a", 10), put(2, "b", 20), stale, put(4, "c", 40)}, checker.DefaultTime),
+		Check: checker.Check(checker.History{put(1, "a", 10), put(2, "b", 20), stale, put(4, "c", 40)},
+			checker.DefaultTime),
 	})
 	require.Equal(t, time.Duration(31), m.At)
 	require.Equal(t, []int{1, 2, 3}, m.Operations)
@@ -76,16 +78,17 @@ func TestNoMoment(t *testing.T) {
 func TestShort(t *testing.T) {
 	entry := raftiface.EntryID{Index: 7, Term: 2}
 	for want, m := range map[string]raftiface.Message{
-		"vote? T3 last 7/2":        {Kind: raftiface.MessageRequestVote, Last: entry},
-		"granted T3":               {Kind: raftiface.MessageRequestVoteReply, Yes: true},
-		"refused T3":               {Kind: raftiface.MessageRequestVoteReply},
-		"append T3 prev 7/2 +1 c5": {Kind: raftiface.MessageAppendEntries, Prev: entry, Entries: []raftiface.EntryID{{Index: 8, Term: 3}}, Commit: 5},
-		"append T3 prev 7/2 +0":    {Kind: raftiface.MessageAppendEntries, Prev: entry, Commit: -1},
-		"accepted T3":              {Kind: raftiface.MessageAppendEntriesReply, Yes: true},
-		"rejected T3":              {Kind: raftiface.MessageAppendEntriesReply},
-		"snapshot T3 to 7/2":       {Kind: raftiface.MessageInstallSnapshot, Last: entry},
-		"installed T3":             {Kind: raftiface.MessageInstallSnapshotReply},
-		"":                         {Kind: raftiface.MessageOther},
+		"vote? T3 last 7/2": {Kind: raftiface.MessageRequestVote, Last: entry},
+		"granted T3":        {Kind: raftiface.MessageRequestVoteReply, Yes: true},
+		"refused T3":        {Kind: raftiface.MessageRequestVoteReply},
+		"append T3 prev 7/2 +1 c5": {Kind: raftiface.MessageAppendEntries, Prev: entry,
+			Entries: []raftiface.EntryID{{Index: 8, Term: 3}}, Commit: 5},
+		"append T3 prev 7/2 +0": {Kind: raftiface.MessageAppendEntries, Prev: entry, Commit: -1},
+		"accepted T3":           {Kind: raftiface.MessageAppendEntriesReply, Yes: true},
+		"rejected T3":           {Kind: raftiface.MessageAppendEntriesReply},
+		"snapshot T3 to 7/2":    {Kind: raftiface.MessageInstallSnapshot, Last: entry},
+		"installed T3":          {Kind: raftiface.MessageInstallSnapshotReply},
+		"":                      {Kind: raftiface.MessageOther},
 	} {
 		m.Term = 3
 		require.Equal(t, want, EventOf(trace.Event{Message: &trace.Message{Raft: &m}}).Short)
@@ -126,9 +129,12 @@ func TestFocus(t *testing.T) {
 	event := func(at time.Duration) trace.Event {
 		return trace.Event{At: at, Kind: trace.Sent, From: 1, To: 2, Message: &trace.Message{ID: 10}}
 	}
-	f.Messages = Of(&rules.Result{Rules: rules.Checker{Read: 3, Sent: 4, First: &rules.InvalidMessage{Event: event(5), Rule: rules.OneVote,
-		Facts: []string{"twice"}, Against: []trace.Event{event(4)}}}}).Messages
-	require.Equal(t, &InvalidMessage{Rule: "One Vote: a replica votes for at most one candidate in a term, including itself (§5.2)", Facts: []string{"twice"}, Event: EventOf(event(5)), Against: []Event{EventOf(event(4))}}, f.FirstInvalid())
+	f.Messages = Of(&rules.Result{Rules: rules.Checker{Read: 3, Sent: 4,
+		First: &rules.InvalidMessage{Event: event(5), Rule: rules.OneVote,
+			Facts: []string{"twice"}, Against: []trace.Event{event(4)}}}}).Messages
+	require.Equal(t, &InvalidMessage{Rule: "One Vote: a replica votes for at most one candidate in a term, " +
+		"including itself (§5.2)",
+		Facts: []string{"twice"}, Event: EventOf(event(5)), Against: []Event{EventOf(event(4))}}, f.FirstInvalid())
 	at, known := f.Focus()
 	require.True(t, known)
 	require.Equal(t, time.Duration(5), at)

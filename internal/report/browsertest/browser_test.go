@@ -43,7 +43,8 @@ const timeout = 2 * time.Minute
 func TestMain(m *testing.M) {
 	flag.Parse()
 	ctx, cancel := context.WithCancel(context.Background())
-	options := append(chromedp.DefaultExecAllocatorOptions[:], chromedp.NoSandbox, chromedp.DisableGPU, chromedp.WindowSize(1440, 940))
+	options := append(chromedp.DefaultExecAllocatorOptions[:], chromedp.NoSandbox, chromedp.DisableGPU,
+		chromedp.WindowSize(1440, 940))
 	if path := chromium(); path != "" {
 		options = append(options, chromedp.ExecPath(path))
 		ctx, _ = chromedp.NewExecAllocator(ctx, options...)
@@ -78,8 +79,9 @@ func open(t *testing.T, runs ...*runfile.File) *browser {
 	dir := t.TempDir()
 	var lines []results.Line
 	for i, f := range runs {
-		run := results.Run{Implementation: f.Implementation.Name, Suite: f.Suite, Scenario: f.Scenario, Seed: f.Seed, Replicas: f.Replicas,
-			Events: len(f.Events), Replay: f.Replay, Report: filepath.Join(dir, fmt.Sprint(i), "report.md")}
+		run := results.Run{Implementation: f.Implementation.Name, Suite: f.Suite, Scenario: f.Scenario, Seed: f.Seed,
+			Replicas: f.Replicas,
+			Events:   len(f.Events), Replay: f.Replay, Report: filepath.Join(dir, fmt.Sprint(i), "report.md")}
 		if f.Failure != nil {
 			run.Failure = &rules.Failure{Property: rules.Property(f.Failure.Property), What: f.Failure.Facts()}
 			run.Signature = f.Failure.Property
@@ -108,7 +110,8 @@ func openURL(t *testing.T, url string) *browser {
 	t.Cleanup(cancel)
 	b := &browser{t: t, ctx: ctx}
 	b.do(chromedp.Navigate(url), chromedp.WaitVisible(chromedp.CSS("main > *")))
-	b.do(chromedp.Evaluate[chromedp.Void](`window.wrong = []; window.addEventListener("error", e => window.wrong.push(e.message)); null`))
+	b.do(chromedp.Evaluate[chromedp.Void](
+		`window.wrong = []; window.addEventListener("error", e => window.wrong.push(e.message)); null`))
 	return b
 }
 
@@ -129,7 +132,8 @@ func get[T any](b *browser, expression string) (value T) {
 func (b *browser) settle() {
 	b.t.Helper()
 	wrong, err := chromedp.Run(b.ctx, chromedp.Evaluate[[]string](
-		`new Promise(done => requestAnimationFrame(() => requestAnimationFrame(() => done(window.wrong))))`, chromedp.EvalAwaitPromise))
+		`new Promise(done => requestAnimationFrame(() => requestAnimationFrame(() => done(window.wrong))))`,
+		chromedp.EvalAwaitPromise))
 	require.NoError(b.t, err)
 	require.Empty(b.t, wrong)
 }

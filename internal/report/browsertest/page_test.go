@@ -22,8 +22,10 @@ func TestResults(t *testing.T) {
 	b := open(t, f, busy(t))
 	text := get[string](b, `document.body.innerText`)
 	require.Regexp(t, `(?s)^1 of 2 scenarios failed, with 1 cause\n.*broken.*took .*go test .*`+
-		`1\. Election Safety\n.*said it is the leader of term.*Replay:\sgo test .*Failed in 1 scenario, with seed \d+: demo/TwoLeaders\n.*Scenarios.*✕ failed Election Safety.*demo/Busy\t✓ passed`, text)
-	require.Equal(t, "demo/Busy", get[string](b, `document.querySelector('td a[href="#run/1"]').innerText`), "a run that passed has a timeline, too")
+		`1\. Election Safety\n.*said it is the leader of term.*Replay:\sgo test .*Failed in 1 scenario, `+
+		`with seed \d+: demo/TwoLeaders\n.*Scenarios.*✕ failed Election Safety.*demo/Busy\t✓ passed`, text)
+	require.Equal(t, "demo/Busy", get[string](b, `document.querySelector('td a[href="#run/1"]').innerText`),
+		"a run that passed has a timeline, too")
 	b.scheme("light")
 	b.screenshot("report-results-light")
 	b.do(chromedp.Click(chromedp.CSS(".card a")))
@@ -56,7 +58,8 @@ func TestGroups(t *testing.T) {
 	require.Regexp(t, `\d → \d g0( g1)?\n`, get[string](b, `document.querySelector(".events").innerText`))
 	require.Contains(t, get[string](b, `document.querySelector(".facts").innerText`), " of group ")
 	b.click("group 0")
-	require.Equal(t, []int{2, 3, 4}, get[[]int](b, `[...new Set(raftcheck.current.boxes().filter(b => b.item.role).map(b => b.item.replica))]`))
+	require.Equal(t, []int{2, 3, 4},
+		get[[]int](b, `[...new Set(raftcheck.current.boxes().filter(b => b.item.role).map(b => b.item.replica))]`))
 	b.screenshot("report-groups")
 }
 
@@ -76,7 +79,8 @@ func TestFirstInvalidMessage(t *testing.T) {
 		require.Less(t, from, at)
 		require.Greater(t, to, at)
 		require.Less(t, to-from, f.Numbers.Virtual.Seconds()/3, "not the whole run")
-		require.Contains(t, get[[]string](b, `raftcheck.current.boxes().filter(b => b.item.sign).map(b => b.item.sign + b.item.flight.id)`), "▶"+step.Event.Datagram)
+		marks := `raftcheck.current.boxes().filter(b => b.item.sign).map(b => b.item.sign + b.item.flight.id)`
+		require.Contains(t, get[[]string](b, marks), "▶"+step.Event.Datagram)
 	}
 	requireMessageInView()
 	require.Contains(t, get[string](b, `document.querySelector(".card").innerText`), step.Facts[0])
@@ -100,14 +104,17 @@ func TestNoInvalidMessage(t *testing.T) {
 	b := open(t, f)
 	b.openRun(0)
 	require.NotContains(t, get[string](b, `document.querySelector(".card").innerText`), "invalid message")
-	require.Regexp(t, `(\d+) of (\d+) messages were understood; all of them are valid`, get[string](b, `document.body.innerText`))
+	require.Regexp(t, `(\d+) of (\d+) messages were understood; all of them are valid`,
+		get[string](b, `document.body.innerText`))
 	require.NotContains(t, get[string](b, `document.querySelector(".bar").innerText`), "invalid message")
 
 	f.Messages = &runfile.Messages{Read: 3, Sent: 400}
 	b = open(t, f)
 	b.openRun(0)
-	require.Contains(t, get[string](b, `document.body.innerText`), "3 of 400 messages were understood: most message rules were not checked.")
-	require.Contains(t, get[string](b, `document.querySelector(".states").innerText`), "\t?\t", "the logs are not known")
+	require.Contains(t, get[string](b, `document.body.innerText`),
+		"3 of 400 messages were understood: most message rules were not checked.")
+	require.Contains(t, get[string](b, `document.querySelector(".states").innerText`), "\t?\t",
+		"the logs are not known")
 }
 
 // The key m shows the time of the failure, and both facts.
@@ -122,7 +129,8 @@ func TestMomentOfFailure(t *testing.T) {
 		require.Less(t, from, at)
 		require.Greater(t, to, at)
 		require.Less(t, to-from, f.Numbers.Virtual.Seconds()/3, "not the whole run")
-		require.Equal(t, 2.0, get[float64](b, `new Set(raftcheck.current.boxes().filter(b => b.item.fact && b.x1 > 104).map(b => b.item.number)).size`),
+		require.Equal(t, 2.0, get[float64](b,
+			`new Set(raftcheck.current.boxes().filter(b => b.item.fact && b.x1 > 104).map(b => b.item.number)).size`),
 			"both facts are in view")
 	}
 	b.press("m")
@@ -149,7 +157,8 @@ func TestContradiction(t *testing.T) {
 	f := staleRead(t)
 	b := open(t, f)
 	b.openRun(0)
-	marked := get[[]int](b, `[...new Set(raftcheck.current.boxes().filter(b => b.item.operation && b.item.operation.bad).map(b => b.item.operation.id))]`)
+	marked := get[[]int](b,
+		`[...new Set(raftcheck.current.boxes().filter(b => b.item.operation?.bad).map(b => b.item.operation.id))]`)
 	require.ElementsMatch(t, f.Moment.Operations, marked)
 	b.scheme("light")
 	b.screenshot("report-contradiction")
@@ -176,7 +185,8 @@ func TestStates(t *testing.T) {
 	}
 	b := open(t, f)
 	b.openRun(0)
-	rows := get[[][]string](b, `[...document.querySelectorAll(".states tr")].slice(1).map(r => [...r.cells].map(c => c.innerText))`)
+	rows := get[[][]string](b,
+		`[...document.querySelectorAll(".states tr")].slice(1).map(r => [...r.cells].map(c => c.innerText))`)
 	require.Len(t, rows, 3)
 	for i, row := range rows {
 		want := f.Status[i]
@@ -217,14 +227,16 @@ func TestHostileCommands(t *testing.T) {
 	requireHarmless("timeline")
 
 	// The content security policy also blocks a script that the page itself adds.
-	b.do(chromedp.Evaluate[chromedp.Void](`document.body.append(Object.assign(document.createElement("script"), {textContent: "window.pwned = 3"}))`))
+	b.do(chromedp.Evaluate[chromedp.Void](
+		`document.body.append(Object.assign(document.createElement("script"), {textContent: "window.pwned = 3"}))`))
 	requireHarmless("policy")
 }
 
 func TestKeyboard(t *testing.T) {
 	b := open(t, twoLeaders(t))
 	b.openRun(0)
-	require.Equal(t, "application", get[string](b, `document.activeElement.getAttribute("role")`), "the timeline has the focus")
+	require.Equal(t, "application", get[string](b, `document.activeElement.getAttribute("role")`),
+		"the timeline has the focus")
 	from, to := b.inView()
 	b.press(kb.ArrowRight)
 	later, _ := b.inView()
@@ -243,7 +255,8 @@ func TestKeyboard(t *testing.T) {
 	b.press("n")
 	second := get[float64](b, `raftcheck.current.selected().t`)
 	require.GreaterOrEqual(t, second, first)
-	require.NotEmpty(t, get[string](b, `document.querySelector("[aria-live]").textContent`), "the selection has no text for screen readers")
+	require.NotEmpty(t, get[string](b, `document.querySelector("[aria-live]").textContent`),
+		"the selection has no text for screen readers")
 	b.press("p")
 	require.Equal(t, first, get[float64](b, `raftcheck.current.selected().t`))
 	b.screenshot("report-selected")
@@ -254,9 +267,11 @@ func TestKeyboard(t *testing.T) {
 	require.Greater(t, end, get[float64](b, `raftcheck.current.model.end`))
 
 	b.press(kb.Tab) // every control can be reached, and says what it is
-	unnamed := get[int](b, `[...document.querySelectorAll("button, canvas[tabindex], a")].filter(e => !(e.textContent || e.getAttribute("aria-label"))).length`)
+	unnamed := get[int](b, `[...document.querySelectorAll("button, canvas[tabindex], a")]
+		.filter(e => !(e.textContent || e.getAttribute("aria-label"))).length`)
 	require.Zero(t, unnamed)
-	outline := get[string](b, `raftcheck.current.canvas.focus(), getComputedStyle(raftcheck.current.canvas).outlineStyle`)
+	outline := get[string](b,
+		`raftcheck.current.canvas.focus(), getComputedStyle(raftcheck.current.canvas).outlineStyle`)
 	require.Equal(t, "solid", outline, "focus is visible")
 }
 
@@ -267,7 +282,8 @@ func TestMouse(t *testing.T) {
 	width := get[float64](b, `raftcheck.current.canvas.clientWidth - 104`)
 	y := get[float64](b, `raftcheck.current.canvas.getBoundingClientRect().y + 250`)
 	from, to := b.inView()
-	b.do(chromedp.MouseEvent(chromedp.MousePressed, 500, y, chromedp.ButtonLeft), chromedp.MouseEvent(chromedp.MouseMoved, 600, y, chromedp.ButtonLeft),
+	b.do(chromedp.MouseEvent(chromedp.MousePressed, 500, y, chromedp.ButtonLeft),
+		chromedp.MouseEvent(chromedp.MouseMoved, 600, y, chromedp.ButtonLeft),
 		chromedp.MouseEvent(chromedp.MouseReleased, 600, y, chromedp.ButtonLeft))
 	earlier, _ := b.inView()
 	require.InDelta(t, (to-from)*100/width, from-earlier, (to-from)/100)
@@ -291,8 +307,10 @@ func TestFilters(t *testing.T) {
 	b.click("Replies")
 	require.Less(t, get[int](b, `raftcheck.current.flightsInView()`), before)
 	b.click("4")
-	require.Equal(t, 0, get[int](b, `raftcheck.current.boxes().filter(b => b.item.role && b.item.replica === 4).length`))
-	require.Equal(t, "false", get[string](b, `[...document.querySelectorAll(".chip")].find(c => c.textContent === "4").getAttribute("aria-pressed")`))
+	require.Equal(t, 0,
+		get[int](b, `raftcheck.current.boxes().filter(b => b.item.role && b.item.replica === 4).length`))
+	require.Equal(t, "false", get[string](b,
+		`[...document.querySelectorAll(".chip")].find(c => c.textContent === "4").getAttribute("aria-pressed")`))
 }
 
 func TestThemes(t *testing.T) {

@@ -68,13 +68,15 @@ func (r *Raft) forward(from, to chan raftiface.ApplyMsg) {
 }
 
 // runFile runs a scenario and returns its run file, with the contents of messages.
-func runFile(t *testing.T, impl raftiface.Implementation, name string, replicas int, scenario func(c *cluster.Cluster)) *runfile.File {
+func runFile(t *testing.T, impl raftiface.Implementation, name string, replicas int,
+	scenario func(c *cluster.Cluster)) *runfile.File {
 	t.Helper()
 	return runFileWithSeed(t, 1, impl, name, replicas, scenario)
 }
 
 // runFileWithSeed is runFile for another seed than 1.
-func runFileWithSeed(t *testing.T, seed uint64, impl raftiface.Implementation, name string, replicas int, scenario func(c *cluster.Cluster)) *runfile.File {
+func runFileWithSeed(t *testing.T, seed uint64, impl raftiface.Implementation, name string, replicas int,
+	scenario func(c *cluster.Cluster)) *runfile.File {
 	t.Helper()
 	a := cluster.Run(t, cluster.Config{Implementation: impl, Replicas: replicas, Seed: seed, Contents: true,
 		Limits: bubble.Limits{Timeout: time.Minute, Memory: 4096}}, scenario)
@@ -82,7 +84,8 @@ func runFileWithSeed(t *testing.T, seed uint64, impl raftiface.Implementation, n
 	f.Implementation = runfile.Subject{Name: impl.Name, Version: impl.Version}
 	f.Suite, f.Scenario, f.Claim, f.Paper = "demo", name, "Each term has one leader.", "§5"
 	f.Seed, f.Replicas, f.Replay = seed, replicas, "go test . -run "+t.Name()
-	f.Numbers = runfile.Numbers{Virtual: a.Virtual, Messages: a.Messages, Bytes: a.Bytes, Commits: a.Commits, Events: a.Trace.Len()}
+	f.Numbers = runfile.Numbers{Virtual: a.Virtual, Messages: a.Messages, Bytes: a.Bytes, Commits: a.Commits,
+		Events: a.Trace.Len()}
 	return f
 }
 

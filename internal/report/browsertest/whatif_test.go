@@ -22,12 +22,15 @@ func serveUnsavedVote(t *testing.T) *browser {
 	dir := t.TempDir()
 	root, err := filepath.Abs("../../..")
 	require.NoError(t, err)
-	source, patched, overlay := filepath.Join(root, "raft/election.go"), filepath.Join(dir, "election.go"), filepath.Join(dir, "overlay.json")
-	out, err := exec.Command("patch", "-o", patched, source, filepath.Join(root, "mutants/corpus/election/vote-not-saved.patch")).CombinedOutput()
+	source := filepath.Join(root, "raft/election.go")
+	patched, overlay := filepath.Join(dir, "election.go"), filepath.Join(dir, "overlay.json")
+	patch := filepath.Join(root, "mutants/corpus/election/vote-not-saved.patch")
+	out, err := exec.Command("patch", "-o", patched, source, patch).CombinedOutput()
 	require.NoError(t, err, "%s", out)
 	require.NoError(t, os.WriteFile(overlay, fmt.Appendf(nil, `{"Replace": {%q: %q}}`, source, patched), 0o666))
 	t.Setenv("GOFLAGS", os.Getenv("GOFLAGS")+" -overlay="+overlay)
-	out, _ = exec.Command("go", "test", "github.com/raftcheck/raftcheck/suites/election", "-run", "TestElection4A/VoteSurvivesCrash", "-raft.artifacts="+dir).CombinedOutput()
+	out, _ = exec.Command("go", "test", "github.com/raftcheck/raftcheck/suites/election", "-run",
+		"TestElection4A/VoteSurvivesCrash", "-raft.artifacts="+dir).CombinedOutput()
 	require.Contains(t, string(out), "One Vote violated")
 
 	r, err := results.Read(dir)
@@ -64,7 +67,8 @@ func (b *browser) clickItem(timeline, condition string) {
 // answer waits until the card of the changed run has its result, and returns its text.
 func (b *browser) answer() string {
 	b.t.Helper()
-	b.do(chromedp.WaitVisible(`//section[contains(@class, "whatif")]/h2[not(starts-with(., "Running") or starts-with(., "Trying"))]`))
+	const isBusy = `starts-with(., "Running") or starts-with(., "Trying")`
+	b.do(chromedp.WaitVisible(`//section[contains(@class, "whatif")]/h2[not(` + isBusy + `)]`))
 	b.settle()
 	return get[string](b, `document.querySelector(".whatif").innerText`)
 }
@@ -93,9 +97,11 @@ func TestWhatIf(t *testing.T) {
 	require.Contains(t, text, "The runs part here: in the original, replica 1 crashes at")
 	require.Regexp(t, `replica 1 sends "granted T2" to 2 at \S+ Now replica 1 sends "refused T2" to 2`, text)
 	require.Regexp(t, `in the original, the run had ended at \S+ Now replica \d leads term 3`, text)
-	require.Regexp(t, `^The failure at \S+ is gone. One Vote fails later`, text, "the scenario crashes a voter in each round")
+	require.Regexp(t, `^The failure at \S+ is gone. One Vote fails later`, text,
+		"the scenario crashes a voter in each round")
 	require.NotContains(t, text, "does not repeat")
-	require.Regexp(t, `Replay:\sgo test .* '-raft.change=\S+: skip crash \[1\]'`, get[string](b, `document.querySelector(".changed").innerText`))
+	require.Regexp(t, `Replay:\sgo test .* '-raft.change=\S+: skip crash \[1\]'`,
+		get[string](b, `document.querySelector(".changed").innerText`))
 
 	b.clickItem(original, `item.sign === "▶"`)
 	require.Contains(t, states(0), "replica 1\tfollower\t2\t0 and 2\t")
@@ -103,7 +109,8 @@ func TestWhatIf(t *testing.T) {
 
 	b.clickItem(changed, `item.role?.role === "leader" && item.role.term === 2`)
 	b.click("Restart replica 0")
-	require.Regexp(t, `(?s)without the last change, replica \d leads term.*Undo \S+ skip crash \[1\]Undo \S+ restart 0`, b.answer())
+	require.Regexp(t, `(?s)without the last change, replica \d leads term.*Undo \S+ skip crash \[1\]Undo \S+ restart 0`,
+		b.answer())
 	b.do(chromedp.Click(`//button[contains(., "skip crash")]`))
 	require.NotContains(t, b.answer(), "skip crash")
 
@@ -121,7 +128,8 @@ func TestWhatIf(t *testing.T) {
 	text = b.answer()
 	require.Regexp(t, `(?s)^Tried all \d+ faults and messages.*lose \d->\d \(vote\? T2`, text)
 	require.NotContains(t, text, "earlier")
-	times := get[[]float64](b, `[...document.querySelectorAll(".whatif div p")].map(p => -parseFloat(p.innerText.split(" at ").pop()))`)
+	times := get[[]float64](b,
+		`[...document.querySelectorAll(".whatif div p")].map(p => -parseFloat(p.innerText.split(" at ").pop()))`)
 	require.IsNonDecreasing(t, times, "the latest failure is first")
 	b.screenshot("whatif-search")
 	b.do(chromedp.Click(`//button[contains(., "(vote? T2")]`))

@@ -25,8 +25,9 @@ const (
 	against = '◆' // the messages that it contradicts
 )
 
-const legend = `→n: sent to replica n; ←n: received from replica n; cut, lost, held, down: not delivered; │: the replica is running.
-"…": printed by the replica or sent to a client; T4: term 4; 7/2: entry 7 of term 2; +3: three entries; c9: commit index 9.
+const legend = `→n: sent to replica n; ←n: received from replica n; cut, lost, held, down: not delivered.
+│: the replica is running; "…": printed by the replica or sent to a client.
+T4: term 4; 7/2: entry 7 of term 2; +3: three entries; c9: commit index 9.
 ▶: the first invalid message; ◆: messages that contradict it.
 `
 
@@ -121,7 +122,10 @@ func hiddenEvents(f *runfile.File) map[int]bool {
 
 // isRoutine reports whether a message is a heartbeat, or a reply that accepts a heartbeat or entries. m may be nil.
 func isRoutine(m *runfile.RaftMessage) bool {
-	return m != nil && (m.Kind == runfile.AppendEntries && m.Entries == 0 || m.Kind == runfile.AppendEntriesReply && m.Yes)
+	if m == nil {
+		return false
+	}
+	return m.Kind == runfile.AppendEntries && m.Entries == 0 || m.Kind == runfile.AppendEntriesReply && m.Yes
 }
 
 // shownEvents returns the positions of the events with a mark, and of some around the middle.

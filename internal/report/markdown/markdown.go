@@ -111,7 +111,8 @@ func replicaTable(f *runfile.File) string {
 		} else if r.Leader {
 			state = "leader"
 		}
-		fmt.Fprintf(&b, "| %s | %s | %s | %s | %s |\n", f.ReplicaName(i), state, positive(r.Term), positive(r.Applied), strings.Trim(fmt.Sprint(unreachable(f, i, at)), "[]"))
+		fmt.Fprintf(&b, "| %s | %s | %s | %s | %s |\n", f.ReplicaName(i), state, positive(r.Term), positive(r.Applied),
+			strings.Trim(fmt.Sprint(unreachable(f, i, at)), "[]"))
 	}
 	return b.String()
 }

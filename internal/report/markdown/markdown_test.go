@@ -16,7 +16,8 @@ import (
 )
 
 func message(ms int, kind trace.Kind, from, to int, datagram, short string) runfile.Event {
-	return runfile.Event{At: time.Duration(ms) * time.Millisecond, Kind: kind, From: from, To: to, Datagram: datagram, Text: "Raft.Vote", Short: short, Content: "{" + short + "}"}
+	return runfile.Event{At: time.Duration(ms) * time.Millisecond, Kind: kind, From: from, To: to, Datagram: datagram,
+		Text: "Raft.Vote", Short: short, Content: "{" + short + "}"}
 }
 
 func own(ms int, kind trace.Kind, replica int, text string) runfile.Event {
@@ -28,18 +29,22 @@ func own(ms int, kind trace.Kind, replica int, text string) runfile.Event {
 func twoVotes() *runfile.File {
 	first, second := message(2, trace.Sent, 1, 0, "b", "granted T3"), message(9, trace.Sent, 1, 2, "d", "granted T3")
 	return &runfile.File{
-		Suite: "s", Scenario: "Votes", Seed: 7, Replicas: 3, Claim: "Votes last.", Paper: "§5.2", Replay: "go test -raft.seed=7",
+		Suite: "s", Scenario: "Votes", Seed: 7, Replicas: 3, Claim: "Votes last.", Paper: "§5.2",
+		Replay:         "go test -raft.seed=7",
 		Implementation: runfile.Subject{Name: "my`raft", Version: "1"},
-		Failure:        &runfile.Failure{Property: "Election Safety", Claim: "one leader a term", At: 12 * time.Millisecond, What: []string{"0 leads", "2 leads"}},
-		Messages:       &runfile.Messages{Read: 4, Sent: 4, Invalid: &runfile.InvalidMessage{Rule: "one vote a term", Facts: []string{"replica 1 votes twice"}, Event: second, Against: []runfile.Event{first}}},
-		Status:         []rules.Status{{Up: true, Leader: true, Term: 3}, {Up: true}, {Up: true}},
+		Failure: &runfile.Failure{Property: "Election Safety", Claim: "one leader a term",
+			At: 12 * time.Millisecond, What: []string{"0 leads", "2 leads"}},
+		Messages: &runfile.Messages{Read: 4, Sent: 4, Invalid: &runfile.InvalidMessage{Rule: "one vote a term",
+			Facts: []string{"replica 1 votes twice"}, Event: second, Against: []runfile.Event{first}}},
+		Status: []rules.Status{{Up: true, Leader: true, Term: 3}, {Up: true}, {Up: true}},
 		Events: []runfile.Event{
 			own(0, trace.Booted, 0, ""), own(0, trace.Booted, 1, ""), own(0, trace.Booted, 2, ""),
 			message(1, trace.Delivered, 0, 1, "a", "vote? T3 last 1/1"), first,
 			own(3, trace.Halted, 1, ""), own(4, trace.Fault, -1, "crash\x1b[2J [1]"), own(5, trace.Booted, 1, ""),
 			{At: 6 * time.Millisecond, Kind: trace.Shown, From: 0, To: -1, Term: 3, Leader: true},
 			{At: 7 * time.Millisecond, Kind: trace.LinkChanged, From: 2, To: 0, Text: labrpc.LinkCut},
-			message(7, trace.Sent, 2, 0, "c", "vote? T3 last 1/1"), message(7, trace.Cut, 2, 0, "c", "vote? T3 last 1/1"),
+			message(7, trace.Sent, 2, 0, "c", "vote? T3 last 1/1"),
+			message(7, trace.Cut, 2, 0, "c", "vote? T3 last 1/1"),
 			second, own(9, trace.Printed, 1, "voted for\t2"), message(10, trace.Unreachable, 1, 0, "e", ""),
 			{At: 11 * time.Millisecond, Kind: trace.LinkChanged, From: 0, To: 2, Text: labrpc.LinkCut},
 		},
@@ -73,11 +78,13 @@ func TestDistantMessages(t *testing.T) {
 	for i := range 100 {
 		between = append(between, own(8, trace.Applied, 0, fmt.Sprint("entry ", i)))
 	}
-	f.Events = append(append(append([]runfile.Event{}, f.Events[:12]...), between...), append(f.Events[12:], between...)...)
+	f.Events = append(append(append([]runfile.Event{}, f.Events[:12]...), between...),
+		append(f.Events[12:], between...)...)
 	around := columns(f)
 	require.Contains(t, around, "  … 4 more\n◆      0.002000")
 	require.Contains(t, around, "  … 85 more\n       0.008000  apply entry 80 ")
-	require.Equal(t, before+after+1, strings.Count(around, "\n       0.0"), "beside those with a mark; one line was printed")
+	require.Equal(t, before+after+1, strings.Count(around, "\n       0.0"),
+		"beside those with a mark; one line was printed")
 }
 
 // Without a step it is about the moment, or else the end.
@@ -96,9 +103,11 @@ func TestMessagesAroundTheMoment(t *testing.T) {
 	require.Contains(t, columns(&runfile.File{Replicas: 3}), "The trace is empty")
 }
 
-// TestMessagesOfServices checks that a report about a service shows its messages with their contents, and no heartbeats.
+// TestMessagesOfServices checks that a report about a service shows its messages with their contents, and no
+// heartbeats.
 func TestMessagesOfServices(t *testing.T) {
-	f := &runfile.File{Replicas: 3, Events: []runfile.Event{message(1, trace.Sent, 0, 1, "a", "")}, Failure: &runfile.Failure{Property: string(rules.ServiceLiveness)}}
+	f := &runfile.File{Replicas: 3, Events: []runfile.Event{message(1, trace.Sent, 0, 1, "a", "")},
+		Failure: &runfile.Failure{Property: string(rules.ServiceLiveness)}}
 	f.Events[0].Content = `{Shard:7}`
 	add := func(short string, m runfile.RaftMessage) {
 		e := message(2, trace.Sent, 1, 0, "b", short)
@@ -117,7 +126,8 @@ func TestMessagesOfServices(t *testing.T) {
 
 // TestGroupsInReports has a run with several Raft groups. The report names the group of each replica.
 func TestGroupsInReports(t *testing.T) {
-	f := &runfile.File{Replicas: 4, Groups: [][]int{{0}, {1, 2, 3}}, Events: []runfile.Event{message(1, trace.Sent, 1, 2, "a", "")}, Status: make([]rules.Status, 4)}
+	f := &runfile.File{Replicas: 4, Groups: [][]int{{0}, {1, 2, 3}},
+		Events: []runfile.Event{message(1, trace.Sent, 1, 2, "a", "")}, Status: make([]rules.Status, 4)}
 	require.Contains(t, Report(f), "\n| 3 g1 | down |")
 	require.Regexp(t, "replica 0 g0 +replica 1 g1 +replica 2 g1", Report(f))
 }
@@ -138,12 +148,15 @@ func TestLinesAreNotTooWide(t *testing.T) {
 func TestMarkdown(t *testing.T) {
 	report := Report(twoVotes(), Section{"Events", "it was a dark night"})
 	for _, want := range []string{
-		"# s/Votes, seed 7: Election Safety violated at 0.012000s\n", "Election Safety: one leader a term.\n\n```\n0 leads\n2 leads\n```",
+		"# s/Votes, seed 7: Election Safety violated at 0.012000s\n",
+		"Election Safety: one leader a term.\n\n```\n0 leads\n2 leads\n```",
 		"Votes last. (§5.2)\n\nThis command repeats the run of `my'raft 1`:\n\n```\ngo test -raft.seed=7\n```",
-		"one vote a term.\n\n```\nreplica 1 votes twice\n    0.002000s  1→0  granted T3  {granted T3}\n    0.009000s  1→2  granted T3  {granted T3}\n```",
+		"one vote a term.\n\n```\nreplica 1 votes twice\n" +
+			"    0.002000s  1→0  granted T3  {granted T3}\n    0.009000s  1→2  granted T3  {granted T3}\n```",
 		"3 replicas, at 0.009000s:",
 		"| 0 | leader | 3 | – |  |\n| 1 | not leader | – | – |  |\n| 2 | not leader | – | – | 0 |\n",
-		"▶      0.009000  │", "## Last faults\n\n```\n    0.004000s  crash [2J [1]\n```", "## Events\n\n```\nit was a dark night\n```",
+		"▶      0.009000  │", "## Last faults\n\n```\n    0.004000s  crash [2J [1]\n```",
+		"## Events\n\n```\nit was a dark night\n```",
 	} {
 		require.Contains(t, report, want)
 	}
