@@ -18,6 +18,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/raftcheck/raftcheck/internal/bugtest"
 	"github.com/raftcheck/raftcheck/internal/gotest"
 	"github.com/raftcheck/raftcheck/internal/results"
 	"github.com/raftcheck/raftcheck/internal/rules"
@@ -99,7 +100,7 @@ func findPatches() ([]*patch, error) {
 
 // testBug fails the test if no seed shows the bug.
 func testBug(t *testing.T, binary string, p *patch) {
-	seeds := seedsOr(bugSeeds)
+	seeds := seedsOr(bugtest.Seeds)
 	if p.scenario == "chaos/Swarm" {
 		seeds = seedsOr(chaos.Swarm().Seeds) // as in a user's run
 	}

@@ -94,11 +94,3 @@ func (r *Raft) installSnapshot(peer int, args *InstallSnapshotArgs) {
 		r.handleAcknowledgement(peer, args.LastIncludedIndex)
 	}
 }
-
-// LastIncluded returns the index and the term of the last entry that the snapshot replaces. Both are 0
-// without a snapshot.
-func (r *Raft) LastIncluded() (index, term int) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	return r.log.base, r.log.baseTerm
-}

@@ -52,9 +52,9 @@ func BenchmarkEvent(b *testing.B) {
 		}},
 	} {
 		b.Run(c.language, func(b *testing.B) {
-			p, err := c.command(b).Run()
+			send, end, err := node.Spawn(c.command(b))
 			require.NoError(b, err)
-			defer p.End()
+			defer end()
 			from := 1
 			e := node.Event{
 				Event: node.Received,
@@ -62,7 +62,7 @@ func BenchmarkEvent(b *testing.B) {
 				Body:  []byte(`{"type":"RequestVote","term":1,"lastLogIndex":0,"lastLogTerm":0}`),
 			}
 			ask := func() {
-				line, err := p.Ask(e.Line())
+				line, err := send(e.Line())
 				if err == nil {
 					_, err = node.Decode(line, e, 3)
 				}

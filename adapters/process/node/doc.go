@@ -13,7 +13,7 @@
 // are made outside. While a goroutine in a bubble waits for such a channel, or for a pipe,
 // the bubble's time stands still.
 //
-//	Raft ──event──▶ Process ──line──▶ program
+//	Raft ──event──▶  child  ──line──▶ program
 //	  ▲               │
 //	  └────answer─────┘
 //

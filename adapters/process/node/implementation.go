@@ -42,17 +42,17 @@ func Implementation(c Command) (raftiface.Implementation, error) {
 
 // hello starts a process, sends Hello, and returns the decoded answer.
 func (c Command) hello() (impl raftiface.Implementation, resets bool, err error) {
-	p, err := c.Run()
+	p, err := c.run()
 	if err != nil {
 		return impl, false, err
 	}
-	defer p.End()
-	line, err := p.Ask(Event{Event: Hello, Protocol: Version}.Line())
+	defer p.end()
+	line, err := p.ask(Event{Event: Hello, Protocol: Version}.Line())
 	if err == nil {
 		impl, resets, err = DecodeHello(line)
 	}
 	if err != nil {
-		return impl, false, fmt.Errorf("node %v, event hello: %w\n%s", c, err, p.ExitReport())
+		return impl, false, fmt.Errorf("node %v, event hello: %w\n%s", c, err, p.exitReport())
 	}
 	return impl, resets, nil
 }

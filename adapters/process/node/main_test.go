@@ -47,7 +47,7 @@ const parent = "parent"
 
 // runParent starts the command in its arguments.
 func runParent() {
-	if _, err := (node.Command{Path: os.Args[1], Args: os.Args[2:]}).Run(); err != nil {
+	if _, _, err := node.Spawn(node.Command{Path: os.Args[1], Args: os.Args[2:]}); err != nil {
 		panic(err)
 	}
 	time.Sleep(time.Hour)

@@ -44,10 +44,10 @@ const (
 // String returns the command line, without quotes.
 func (c Command) String() string { return strings.Join(append([]string{c.Path}, c.Args...), " ") }
 
-// A Process is a running node. A goroutine outside of any bubble waits for its end.
-type Process struct {
+// A child is a running node. A goroutine outside of any bubble waits for its end.
+type child struct {
 	command   Command
-	quit      chan struct{} // closed by End
+	quit      chan struct{} // closed by end
 	quitOnce  sync.Once
 	closed    chan struct{} // closed when its output has ended
 	closeOnce sync.Once
@@ -55,43 +55,43 @@ type Process struct {
 
 	run   *process.Child
 	lines *bufio.Reader
-	// exited is whether the process ended its output before End, and overdue whether it was then killed after the
+	// exited is whether the process ended its output before end, and overdue whether it was then killed after the
 	// grace. They are valid after ended is closed.
 	exited, overdue bool
 }
 
-// errKilled means that End was called during [Process.Ask].
+// errKilled means that end was called during [child.ask].
 var errKilled = errors.New("the process was killed")
 
 // errOutputEnded usually means that the process exited.
 var errOutputEnded = errors.New("expected a line, but its output ended")
 
-// Run starts the program. The first call in a test binary must be outside of any bubble.
-func (c Command) Run() (p *Process, err error) {
+// run starts the program. The first call in a test binary must be outside of any bubble.
+func (c Command) run() (p *child, err error) {
 	process.Lasting(func() { p, err = c.start() })
 	return p, err
 }
 
-func (c Command) start() (*Process, error) {
+func (c Command) start() (*child, error) {
 	c.Timeout = cmp.Or(c.Timeout, defaultTimeout)
 	run := exec.Command(c.Path, c.Args...)
 	run.Dir, run.Env, run.WaitDelay = c.Dir, c.Env, grace
-	child, err := process.StartChild(run)
+	started, err := process.StartChild(run)
 	if err != nil {
 		return nil, fmt.Errorf("start the node %v: %w", c, err)
 	}
-	p := &Process{
+	p := &child{
 		command: c,
 		quit:    make(chan struct{}), closed: make(chan struct{}), ended: make(chan struct{}),
-		run: child, lines: bufio.NewReaderSize(child.Out, 64<<10),
+		run: started, lines: bufio.NewReaderSize(started.Out, 64<<10),
 	}
 	go p.wait()
 	return p, nil
 }
 
-// Ask sends an event to the node and returns its answer. Both are one line. Ask waits on the
+// ask sends an event to the node and returns its answer. Both are one line. ask waits on the
 // real clock, also in a bubble. Only one call may run at a time.
-func (p *Process) Ask(event []byte) ([]byte, error) {
+func (p *child) ask(event []byte) ([]byte, error) {
 	answer, err := p.exchange(event)
 	switch {
 	case err == nil:
@@ -105,7 +105,7 @@ func (p *Process) Ask(event []byte) ([]byte, error) {
 	return nil, err
 }
 
-func (p *Process) isQuit() bool {
+func (p *child) isQuit() bool {
 	select {
 	case <-p.quit:
 		return true
@@ -114,18 +114,18 @@ func (p *Process) isQuit() bool {
 	}
 }
 
-// End kills the process and its child processes. It does not wait until they have ended.
-func (p *Process) End() {
+// end kills the process and its child processes. It does not wait until they have ended.
+func (p *child) end() {
 	p.quitOnce.Do(func() {
 		process.KillGroup(p.run.Cmd)
 		close(p.quit)
 	})
 }
 
-// ExitReport kills the process if it still runs. It describes how the process ended, with the
+// exitReport kills the process if it still runs. It describes how the process ended, with the
 // last lines of its standard error.
-func (p *Process) ExitReport() string {
-	p.End()
+func (p *child) exitReport() string {
+	p.end()
 	<-p.ended
 	how := "was killed"
 	if p.exited {
@@ -138,13 +138,13 @@ func (p *Process) ExitReport() string {
 	return fmt.Sprintf("the process %s, and wrote nothing to standard error", how)
 }
 
-// wasKilledFromOutside reports whether SIGKILL from another program ended the process. It must follow ExitReport.
-func (p *Process) wasKilledFromOutside() bool {
+// wasKilledFromOutside reports whether SIGKILL from another program ended the process. It must follow exitReport.
+func (p *child) wasKilledFromOutside() bool {
 	return p.exited && !p.overdue && process.WasKilled(p.run.ProcessState)
 }
 
 // wait waits until the process is killed or closes its output, and reaps it.
-func (p *Process) wait() {
+func (p *child) wait() {
 	defer close(p.ended)
 	select {
 	case <-p.closed:
@@ -159,7 +159,7 @@ func (p *Process) wait() {
 }
 
 // exchange writes an event and reads the answer.
-func (p *Process) exchange(event []byte) (answer []byte, err error) {
+func (p *child) exchange(event []byte) (answer []byte, err error) {
 	if p.lines.Buffered() > 0 {
 		return nil, p.tooMuch()
 	}
@@ -185,13 +185,13 @@ func (p *Process) exchange(event []byte) (answer []byte, err error) {
 	return answer, nil
 }
 
-func (p *Process) tooMuch() error {
+func (p *child) tooMuch() error {
 	more, _ := p.lines.Peek(p.lines.Buffered())
 	return fmt.Errorf("expected one line for each event, got more: %s", excerpt(more))
 }
 
 // readLine reads a line and returns it without the newline.
-func (p *Process) readLine(silence *silence) (line []byte, err error) {
+func (p *child) readLine(silence *silence) (line []byte, err error) {
 	for {
 		p.run.Out.SetReadDeadline(time.Now().Add(silence.slice))
 		piece, err := p.lines.ReadSlice('\n')
@@ -230,7 +230,7 @@ type silence struct {
 // silenceSlices is the number of slices in [Command.Timeout].
 const silenceSlices = 5
 
-func (p *Process) newSilence() *silence {
+func (p *child) newSilence() *silence {
 	return &silence{run: p.run.Cmd, slice: p.command.Timeout / silenceSlices, left: silenceSlices - 1, ran: -1}
 }
 
@@ -252,7 +252,7 @@ type program struct {
 	resets  bool
 
 	mu   sync.Mutex
-	idle []*Process
+	idle []*child
 }
 
 // record adds an event and its answer to the transcript.
@@ -269,14 +269,14 @@ const maxIdle = 7
 
 // process returns an idle process, or starts one. It takes the process that has been idle for
 // longest, so that a restarted replica rarely gets its own old process.
-func (p *program) process() (*Process, error) {
+func (p *program) process() (*child, error) {
 	if idle := p.takeIdle(); idle != nil {
 		return idle, nil
 	}
-	return p.command.Run()
+	return p.command.run()
 }
 
-func (p *program) takeIdle() *Process {
+func (p *program) takeIdle() *child {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if len(p.idle) == 0 {
@@ -288,11 +288,11 @@ func (p *program) takeIdle() *Process {
 }
 
 // done returns the process of a killed replica.
-func (p *program) done(process *Process) {
+func (p *program) done(process *child) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if !p.resets || len(p.idle) == maxIdle {
-		process.End()
+		process.end()
 		return
 	}
 	p.idle = append(p.idle, process)

@@ -15,7 +15,7 @@ import (
 type Raft struct {
 	env     raftiface.Env
 	program *program
-	process *Process
+	process *child
 	started time.Time
 	killed  chan struct{} // closed by Kill
 	kill    sync.Once
@@ -98,9 +98,9 @@ func (r *Raft) send(e Event) (a Answer, err error) {
 	r.events++
 	e.Now = time.Since(r.started)
 	event := e.Line()
-	answer, err := r.process.Ask(event)
+	answer, err := r.process.ask(event)
 	if err != nil && r.isKilled() {
-		return Answer{}, nil // a killed process may close its output before Ask notices
+		return Answer{}, nil // a killed process may close its output before ask notices
 	}
 	r.program.record(r.env.Me, event, answer)
 	if err == nil {
@@ -127,7 +127,7 @@ func (r *Raft) send(e Event) (a Answer, err error) {
 // fail kills the node and returns the error with a description of the process. The caller
 // holds r.mu.
 func (r *Raft) fail(err error) error {
-	r.broken = fmt.Errorf("node %v, event %d %w\n%s", r.process.command, r.events, err, r.process.ExitReport())
+	r.broken = fmt.Errorf("node %v, event %d %w\n%s", r.process.command, r.events, err, r.process.exitReport())
 	if r.process.wasKilledFromOutside() {
 		r.broken = fmt.Errorf("%w\n%w", r.broken, process.ErrKilled)
 	}
@@ -203,7 +203,7 @@ func (r *Raft) Kill() {
 		close(r.killed)
 		r.alarm.Stop()
 		if !r.mu.TryLock() { // the node is handling an event
-			r.process.End()
+			r.process.end()
 			return
 		}
 		defer r.mu.Unlock()

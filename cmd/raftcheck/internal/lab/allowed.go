@@ -91,7 +91,7 @@ var loggerState = regexp.MustCompile(`^(log\.Prefix|slog\.(Attr|Handler|Record|R
 
 // isAllowed reports whether a submission may import a package. The path is that in the generated module.
 func isAllowed(imported string) bool {
-	if strings.HasPrefix(imported, modulePath+"/") || imported == protobufStandIn || allowedNames[imported] != nil {
+	if strings.HasPrefix(imported, modulePath+"/") || allowedNames[imported] != nil {
 		return true
 	}
 	return slices.ContainsFunc(allowedPackages, func(allowed string) bool {

@@ -74,7 +74,15 @@ func assemble(c *checkout, dir string, electionsOnly bool) error {
 	return nil
 }
 
-// shim writes the stand-in for one of the lab's packages.
+// shimFor returns the folder of the stand-in for a package of the generated module, if it has one.
+func shimFor(pkg string) (name string, ok bool) {
+	if pkg == protobufStandIn {
+		return "protobuf", true
+	}
+	return path.Base(pkg), slices.Contains(labPackages, path.Base(pkg))
+}
+
+// shim writes the stand-in for a package.
 func (m *module) shim(name, pkg string) error {
 	if m.done[pkg] {
 		return nil
@@ -115,7 +123,8 @@ func (m *module) copyPackage(name string, sources []source) error {
 		var imports []string
 		text, err := s.text(func(imported string) (string, bool) {
 			if imported == protobuf {
-				return protobufStandIn, true
+				imports = append(imports, protobufStandIn)
+				return modulePath + "/" + protobufStandIn, true
 			}
 			local, ok := m.c.local(name, imported)
 			if ok {
@@ -136,8 +145,8 @@ func (m *module) copyPackage(name string, sources []source) error {
 			if !filepath.IsLocal(filepath.FromSlash(other)) {
 				return fmt.Errorf("the checkout imports %s, which is outside of the checkout", other)
 			}
-			if base := path.Base(other); slices.Contains(labPackages, base) {
-				if err := m.shim(base, other); err != nil {
+			if name, ok := shimFor(other); ok {
+				if err := m.shim(name, other); err != nil {
 					return err
 				}
 				continue

@@ -137,7 +137,7 @@ func (p *program) useOf(e ast.Expr, stack []ast.Node) use {
 var readers = regexp.MustCompile(`^(builtin (cap|len|max|min|panic)|` +
 	`func (\(\*log\.Logger\)|errors|fmt\.(Errorf|Print|Sprint)|log|strings|` +
 	`slices\.(Binary|Clone|Contains|Equal|Index|M|Sorted|Values)|maps\.(Clone|Equal|Keys|Values)|` +
-	`sort\.Search|github\.com/raftcheck/))`)
+	`sort\.Search|github\.com/raftcheck/|` + regexp.QuoteMeta(modulePath+"/"+protobufStandIn+".") + `))`)
 
 // tool matches types whose values have no state of a Raft.
 var tool = regexp.MustCompile(`^(log/|math/)?(sync\.(Cond|Mutex|Once|RWMutex|WaitGroup)|` +

@@ -5,13 +5,11 @@ import (
 	"path"
 	"path/filepath"
 	"slices"
-
-	"github.com/raftcheck/raftcheck/internal/project"
 )
 
 // protobuf is the only package of another module that TinyKV's Raft needs. It uses package unsafe, so the
-// Raft gets a stand-in.
-const protobuf, protobufStandIn = "github.com/golang/protobuf/proto", project.Module + "/adapters/lab/protobuf"
+// Raft gets a stand-in, which is the package protobufStandIn of the generated module.
+const protobuf, protobufStandIn = "github.com/golang/protobuf/proto", "raftcheck_protobuf"
 
 // detectTinyKV returns the Raft of a TinyKV checkout, or nil.
 func detectTinyKV(dir string) *checkout {

@@ -1,4 +1,5 @@
-package mutants
+// Package bugtest checks that the suites catch bugs in the services of other modules.
+package bugtest
 
 import (
 	"fmt"
@@ -14,21 +15,21 @@ import (
 	"github.com/raftcheck/raftcheck/internal/results"
 )
 
-// bugSeeds is the number of seeds that may be needed to catch a bug.
-const bugSeeds = 10
+// Seeds is the number of seeds that may be needed to catch a bug.
+const Seeds = 10
 
-// CatchBug changes the service in the current directory, and runs its TestService. A scenario must fail with
+// Catch changes the service in the current directory, and runs its TestService. A scenario must fail with
 // one of ten seeds. caughtBy is its name and the property that it must name. change has texts of the service, each
 // followed by its replacement. The files stay as they are.
 //
-// It is for services in other modules, because a patch in corpus/ cannot use their libraries.
-func CatchBug(t *testing.T, what, caughtBy string, change ...string) {
+// A patch in mutants/corpus cannot do this, because it cannot use the libraries of other modules.
+func Catch(t *testing.T, what, caughtBy string, change ...string) {
 	t.Run(what, func(t *testing.T) {
 		scenario, property, _ := strings.Cut(caughtBy, ", ")
 		binary := buildChanged(t, change)
 		pattern := "^TestService$/^" + strings.ReplaceAll(scenario, "/", "$/^") + "$"
 		got := "the scenario passed"
-		for seed := 1; seed <= bugSeeds; seed++ {
+		for seed := 1; seed <= Seeds; seed++ {
 			artifacts := filepath.Join(t.ArtifactDir(), fmt.Sprint("seed", seed))
 			output, _ := exec.Command(binary, "-test.run="+pattern, fmt.Sprint("-raft.seed=", seed),
 				"-raft.artifacts="+artifacts).CombinedOutput()
@@ -44,7 +45,7 @@ func CatchBug(t *testing.T, what, caughtBy string, change ...string) {
 			}
 		}
 		t.Errorf("not caught\nwant: %s fails with %s, with a seed from 1 to %d\ngot:  %s",
-			scenario, property, bugSeeds, got)
+			scenario, property, Seeds, got)
 	})
 }
 
