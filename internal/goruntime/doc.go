@@ -3,15 +3,16 @@
 //
 // All code that depends on the inside of Go's runtime is below this folder:
 //
-//	exact/*.diff   edits of existing files, one diff for each topic
-//	exact/PKG/     files that are added to the package PKG of the standard library
-//	hooks/         the variables through which raftcheck talks to the changed runtime
+//	SET/*.diff     edits of existing files, one diff for each topic
+//	SET/PKG/       files that are added to the package PKG of the standard library
+//	common/        edits that all sets have
+//	hooks/         the variables through which raftcheck talks to the set exact
 //
 // # Sets of edits
 //
-// The folder exact is a set of edits. A program has one set. Every subcommand and test uses the same text, so the
-// go command compiles the standard library once for all of them. To add a set, add a folder of this form, name it in
-// the variable sets, and write a function like [Exact]. The tests check each set.
+// A program has one set of edits. The set exact is for a test whose replicas share a process. The set node is for a
+// whole program that is one machine of a simulation: see node/raftcheck/node. Every subcommand and test uses the same
+// text, so the go command compiles the standard library once for each set.
 //
 // # The form of a diff
 //
@@ -29,6 +30,6 @@
 // # A new version of Go
 //
 // Run the tests of this package with the new version. TestVersionsThatFit names the first hunk that does not fit.
-// Change the hunk so that it fits all supported versions. Then run TestRuntime of the subcommand exact with each
-// version, and update the constant fitting.
+// Change the hunk so that it fits all supported versions. Then run TestRuntime of the subcommand exact and the tests
+// of internal/program with each version, and update the constant fitting.
 package goruntime

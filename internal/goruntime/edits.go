@@ -11,9 +11,9 @@ import (
 	"strings"
 )
 
-// sets has a folder for each set of edits.
+// sets has a folder for each set of edits, and one with the edits of all sets.
 //
-//go:embed exact
+//go:embed common exact node
 var sets embed.FS
 
 // errUnknownRuntime means that a set of edits does not fit a version of Go.
@@ -30,7 +30,15 @@ type hunk struct {
 // keys are paths below src, with slashes.
 func changedFiles(set, src string) (texts map[string]string, err error) {
 	texts = map[string]string{}
-	return texts, fs.WalkDir(sets, set, func(name string, entry fs.DirEntry, err error) error {
+	if err := addEdits("common", src, texts); err != nil {
+		return nil, err
+	}
+	return texts, addEdits(set, src, texts)
+}
+
+// addEdits adds the files and the diffs of one folder to texts.
+func addEdits(folder, src string, texts map[string]string) error {
+	return fs.WalkDir(sets, folder, func(name string, entry fs.DirEntry, err error) error {
 		if err != nil || entry.IsDir() {
 			return err
 		}
@@ -39,7 +47,7 @@ func changedFiles(set, src string) (texts map[string]string, err error) {
 			return err
 		}
 		if path.Ext(name) != ".diff" {
-			texts[strings.TrimPrefix(name, set+"/")] = strings.TrimPrefix(string(text), "//go:build ignore\n")
+			texts[strings.TrimPrefix(name, folder+"/")] = strings.TrimPrefix(string(text), "//go:build ignore\n")
 			return nil
 		}
 		hunks, err := parseDiff(name, string(text))

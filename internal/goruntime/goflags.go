@@ -13,12 +13,17 @@ import (
 // compiles with the changed runtime. An overlay that GOFLAGS already names stays in effect for all other files.
 //
 // Go writes to a new directory below dir.
-func Go(dir string) (*Toolchain, error) {
+func Go(dir string) (*Toolchain, error) { return withOverlay("exact", dir) }
+
+// Node is like [Go] for the runtime of a whole program in a simulation.
+func Node(dir string) (*Toolchain, error) { return withOverlay("node", dir) }
+
+func withOverlay(set, dir string) (*Toolchain, error) {
 	dir, err := os.MkdirTemp(dir, "runtime-")
 	if err != nil {
 		return nil, err
 	}
-	t, err := Exact(dir)
+	t, err := withEdits(set, dir)
 	if err != nil {
 		return nil, err
 	}
@@ -26,6 +31,7 @@ func Go(dir string) (*Toolchain, error) {
 	if err != nil {
 		return nil, fmt.Errorf("the overlay in GOFLAGS: %w", err)
 	}
+	maps.DeleteFunc(files, func(_, replacement string) bool { return isEdited(replacement) }) // of another set
 	maps.Copy(files, t.Files)
 	t.Files = files
 	overlay, err := t.WriteOverlay(dir)

@@ -108,11 +108,9 @@ func TestHooksMatchTheRuntime(t *testing.T) {
 // TestPublicTypesKeepTheirLayout checks the types of each changed file. Programs depend on their sizes: they pad
 // structs, or keep a mutex in memory of their own. Only unexported types of package runtime may get fields.
 func TestPublicTypesKeepTheirLayout(t *testing.T) {
-	all, err := sets.ReadDir(".")
-	require.NoError(t, err)
 	var compared []string
-	for _, set := range all {
-		src, texts := installed(t, set.Name())
+	for _, set := range allSets {
+		src, texts := installed(t, set)
 		for file, text := range texts {
 			original, err := os.ReadFile(filepath.Join(src, file))
 			if os.IsNotExist(err) {

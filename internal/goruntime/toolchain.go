@@ -68,7 +68,7 @@ func edit(set, dir string, env ...string) (*Toolchain, error) {
 		return nil, err
 	}
 	for file, text := range texts {
-		to := filepath.Join(dir, strings.ReplaceAll(file, "/", "-"))
+		to := filepath.Join(dir, editedPrefix+strings.ReplaceAll(file, "/", "-"))
 		if err := os.WriteFile(to, []byte(text), 0o666); err != nil {
 			return nil, err
 		}
@@ -76,6 +76,12 @@ func edit(set, dir string, env ...string) (*Toolchain, error) {
 	}
 	return t, nil
 }
+
+// editedPrefix begins the names of the files that edit writes.
+const editedPrefix = "goruntime-"
+
+// isEdited reports whether edit has written a file.
+func isEdited(path string) bool { return strings.HasPrefix(filepath.Base(path), editedPrefix) }
 
 // goEnv returns the settings of the go command that runs with env.
 func goEnv(env []string) (settings struct{ GOROOT, GOMODCACHE, GOFLAGS string }, err error) {

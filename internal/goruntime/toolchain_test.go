@@ -12,13 +12,12 @@ import (
 	"github.com/raftcheck/raftcheck/internal/testenv"
 )
 
+var allSets = []string{"exact", "node"}
+
 // TestVersionsThatFit checks this version of Go. CI runs it with several.
 func TestVersionsThatFit(t *testing.T) {
-	all, err := sets.ReadDir(".")
-	require.NoError(t, err)
-	require.NotEmpty(t, all)
-	for _, set := range all {
-		_, err := edit(set.Name(), t.TempDir())
+	for _, set := range allSets {
+		_, err := edit(set, t.TempDir())
 		require.NoError(t, err)
 	}
 }
@@ -26,9 +25,9 @@ func TestVersionsThatFit(t *testing.T) {
 // TestRuntimeOfAnotherVersion has a standard library that raftcheck does not know.
 func TestRuntimeOfAnotherVersion(t *testing.T) {
 	goroot := t.TempDir()
-	source := filepath.Join(goroot, "src", "syscall", "syscall_linux.go")
+	source := filepath.Join(goroot, "src", "runtime", "runtime2.go")
 	require.NoError(t, os.MkdirAll(filepath.Dir(source), 0o777))
-	require.NoError(t, os.WriteFile(source, []byte("package syscall\n"), 0o666))
+	require.NoError(t, os.WriteFile(source, []byte("package runtime\n"), 0o666))
 	t.Setenv("GOROOT", goroot)
 	t.Run("offline", func(t *testing.T) {
 		t.Setenv("GOPROXY", "off")

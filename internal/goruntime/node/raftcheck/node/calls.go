@@ -1,0 +1,202 @@
+//go:build ignore
+
+package node
+
+import (
+	"internal/strconv"
+	"runtime"
+	"syscall"
+	"time"
+	"unsafe"
+)
+
+// A call is a system call.
+type call struct {
+	trap uintptr
+	syscall.NodeArgs
+}
+
+// newCall returns a call with arguments that are numbers, pointers or paths.
+func newCall(trap uintptr, args ...any) call {
+	c := call{trap: trap}
+	for i, arg := range args {
+		switch arg := arg.(type) {
+		case int:
+			c.Numbers[i] = uintptr(arg)
+		case uintptr:
+			c.Numbers[i] = arg
+		case unsafe.Pointer:
+			c.Pointers[i] = arg
+		case string:
+			c.Pointers[i] = unsafe.Pointer(unsafe.StringData(arg + "\x00"))
+		}
+	}
+	return c
+}
+
+// kernel makes a real system call.
+func kernel(trap uintptr, args ...any) (uintptr, syscall.Errno) {
+	c := newCall(trap, args...)
+	return c.kernel()
+}
+
+func (c *call) kernel() (uintptr, syscall.Errno) { return syscall.NodeKernel(c.trap, &c.NodeArgs) }
+
+// number returns an argument that is a number.
+func (c *call) number(i int) uintptr { return c.Numbers[i] }
+
+// setNumber changes an argument.
+func (c *call) setNumber(i int, n uintptr) { c.Numbers[i], c.Pointers[i] = n, nil }
+
+// bytes returns an argument whose length is the next one.
+func (c *call) bytes(i int) []byte {
+	if c.Pointers[i] == nil {
+		return nil
+	}
+	return unsafe.Slice((*byte)(c.Pointers[i]), c.Numbers[i+1])
+}
+
+// vector is like bytes for an array of buffers.
+func (c *call) vector(i int) []syscall.Iovec {
+	return unsafe.Slice((*syscall.Iovec)(c.Pointers[i]), c.Numbers[i+1])
+}
+
+// text returns an argument that is a path.
+func (c *call) text(i int) string {
+	p, n := c.Pointers[i], 0
+	for p != nil && *(*byte)(unsafe.Add(p, n)) != 0 {
+		n++
+	}
+	return string(unsafe.Slice((*byte)(p), n))
+}
+
+// gather returns the content of several buffers.
+func gather(vector []syscall.Iovec) (data []byte) {
+	for _, v := range vector {
+		data = append(data, unsafe.Slice(v.Base, v.Len)...)
+	}
+	return data
+}
+
+// handle makes a system call of the program.
+func handle(trap uintptr, args syscall.NodeArgs) (uintptr, syscall.Errno) {
+	c := call{trap, args}
+	c.modernize()
+	if wait := c.duration(); wait > 0 {
+		time.Sleep(wait) // Other goroutines run meanwhile.
+	}
+	runtime.NodePin()
+	defer runtime.NodeUnpin()
+	if s := socketOf(c.number(0)); s != nil && c.hasDescriptor() {
+		return s.handle(&c)
+	}
+	for _, handle := range [...]func(*call) (uintptr, syscall.Errno, bool){onFile, onPath, onMachine} {
+		if r, err, done := handle(&c); done {
+			return r, err
+		}
+	}
+	reportLimit("the program made system call number " + strconv.Itoa(int(c.trap)) + ", which failed: " +
+		"raftcheck does not simulate it")
+	return 0, syscall.ENOSYS
+}
+
+// duration returns how much virtual time a call takes.
+func (c *call) duration() time.Duration {
+	switch c.trap {
+	case syscall.SYS_NANOSLEEP:
+		return time.Duration((*syscall.Timespec)(c.Pointers[0]).Nano())
+	case syscall.SYS_FSYNC, syscall.SYS_FDATASYNC, syscall.SYS_SYNC, sysSyncfs:
+		return syncDuration()
+	case syscall.SYS_WRITE, syscall.SYS_PWRITE64, syscall.SYS_WRITEV, syscall.SYS_PWRITEV:
+		if f := descriptors[c.number(0)]; f != nil && f.flags&syscall.O_DSYNC != 0 {
+			return syncDuration()
+		}
+	}
+	return 0
+}
+
+// onMachine makes the calls about the process and its machine.
+func onMachine(c *call) (r uintptr, err syscall.Errno, done bool) {
+	switch c.trap {
+	case syscall.SYS_SOCKET:
+		r, err = newSocket(int(c.number(0)), int(c.number(1)&0xf))
+	case syscall.SYS_GETPID:
+		r = uintptr(machine.pid)
+	case sysGetrandom:
+		r = fillRandom(c.bytes(0))
+	case syscall.SYS_CLOCK_GETTIME:
+		*(*syscall.Timespec)(c.Pointers[1]) = syscall.NsecToTimespec(time.Now().UnixNano())
+	case syscall.SYS_GETTIMEOFDAY:
+		*(*syscall.Timeval)(c.Pointers[0]) = syscall.NsecToTimeval(time.Now().UnixNano())
+	case syscall.SYS_UNAME:
+		r, err = c.kernel()
+		name := unsafe.Slice((*byte)(unsafe.Pointer(&(*syscall.Utsname)(c.Pointers[0]).Nodename)), 65)
+		clear(name[copy(name, "server"+strconv.Itoa(int(machine.number))):])
+	case syscall.SYS_SYSINFO:
+		*(*syscall.Sysinfo_t)(c.Pointers[0]) = syscall.Sysinfo_t{Totalram: 8 << 30, Freeram: 4 << 30, Unit: 1}
+	case syscall.SYS_GETRUSAGE:
+		*(*syscall.Rusage)(c.Pointers[1]) = syscall.Rusage{}
+	case syscall.SYS_NANOSLEEP, syscall.SYS_SCHED_YIELD, syscall.SYS_SETPRIORITY, syscall.SYS_MLOCK,
+		syscall.SYS_MLOCKALL, syscall.SYS_MUNLOCK, syscall.SYS_MUNLOCKALL:
+	case syscall.SYS_KILL:
+		err = kill(int64(c.number(0)), syscall.Signal(c.number(1)))
+	case syscall.SYS_EXECVE:
+		reportLimit("the program tried to start " + c.text(0) + ", which failed: another process would be outside " +
+			"of the simulation")
+		err = syscall.EPERM
+	case syscall.SYS_PIPE2, syscall.SYS_SOCKETPAIR, syscall.SYS_EVENTFD2, syscall.SYS_INOTIFY_INIT1:
+		runtime.NodePolls = true // Only this process has these descriptors.
+		r, err = c.kernel()
+	case syscall.SYS_EXIT_GROUP, syscall.SYS_MUNMAP, syscall.SYS_MPROTECT, syscall.SYS_MREMAP, syscall.SYS_MADVISE,
+		syscall.SYS_MSYNC, syscall.SYS_PRLIMIT64, syscall.SYS_GETRLIMIT, syscall.SYS_SETRLIMIT, syscall.SYS_UMASK,
+		syscall.SYS_GETGROUPS, syscall.SYS_GETPRIORITY, syscall.SYS_PRCTL, syscall.SYS_RT_SIGACTION,
+		syscall.SYS_RT_SIGPROCMASK, syscall.SYS_INOTIFY_ADD_WATCH, syscall.SYS_INOTIFY_RM_WATCH:
+		r, err = c.kernel()
+	case syscall.SYS_SENDFILE, syscall.SYS_SPLICE, sysCopyFileRange, sysPidfdOpen, sysStatx, sysOpenat2,
+		syscall.SYS_SCHED_GETAFFINITY:
+		err = syscall.ENOSYS // as on an old kernel; programs then use other calls
+	default:
+		return 0, 0, false
+	}
+	return r, err, true
+}
+
+// kill sends a signal. The machine has no other process.
+func kill(pid int64, signal syscall.Signal) syscall.Errno {
+	if real, _ := kernel(syscall.SYS_GETPID); pid != machine.pid && pid != int64(real) {
+		return syscall.ESRCH
+	}
+	if signal != 0 {
+		deliver(signal)
+	}
+	return 0
+}
+
+func fillRandom(p []byte) uintptr {
+	for i := range p {
+		p[i] = byte(runtime.NodeRand())
+	}
+	return uintptr(len(p))
+}
+
+// confine makes the kernel refuse real sockets and other programs. C code and assembly do not call handle.
+func confine() {
+	const (
+		noNewPrivileges, modeFilter = 38, 2
+		load, ifEqual, result       = 0x20, 0x15, 0x06
+		allow, refuse               = 0x7fff0000, 0x50000 | uint32(syscall.EPERM)
+	)
+	filter := []syscall.SockFilter{
+		{Code: load}, // the number of the call
+		{Code: ifEqual, K: syscall.SYS_SOCKET, Jt: 3},
+		{Code: ifEqual, K: syscall.SYS_EXECVE, Jt: 2},
+		{Code: ifEqual, K: sysExecveat, Jt: 1},
+		{Code: result, K: allow},
+		{Code: result, K: refuse},
+	}
+	program := &syscall.SockFprog{Len: uint16(len(filter)), Filter: &filter[0]}
+	kernel(syscall.SYS_PRCTL, noNewPrivileges, 1)
+	if _, err := kernel(syscall.SYS_PRCTL, syscall.PR_SET_SECCOMP, modeFilter, unsafe.Pointer(program)); err != 0 {
+		reportLimit("this kernel has no seccomp filters, so C code could use the real network")
+	}
+}

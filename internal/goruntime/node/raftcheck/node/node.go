@@ -1,0 +1,184 @@
+//go:build ignore
+
+// Package node is the machine of a program in a simulation. It is part of the program's standard library, and makes
+// all its system calls:
+//
+//	calls.go    chooses what happens to a call, and has the calls about the machine
+//	sockets.go  TCP, UDP and Unix sockets; the test has the network between them
+//	files.go    real files in the node's directory; the test repeats each change on a simulated disk
+//	paths.go    what a program sees outside of this directory
+//
+// One thread runs all goroutines, and this package pins the goroutine that calls it. So it needs no locks. It must not
+// import package os.
+package node
+
+import (
+	"runtime"
+	"syscall"
+	"time"
+	"unsafe"
+
+	"raftcheck/protocol"
+)
+
+var inbox, outbox, environ protocol.Box
+
+// machine is what the test has said about this machine.
+var machine struct {
+	number, count, pid int64
+	hosts              []byte
+}
+
+func init() {
+	for fd := protocol.Wake; fd <= protocol.Root; fd++ {
+		syscall.CloseOnExec(fd)
+	}
+	shared, err := syscall.Mmap(protocol.Shared, 0, protocol.SharedSize, syscall.PROT_READ|syscall.PROT_WRITE,
+		syscall.MAP_SHARED|syscall.MAP_NORESERVE)
+	if err != nil {
+		panic("raftcheck: map the memory that the node shares with the test: " + err.Error())
+	}
+	inbox, outbox, environ = protocol.Boxes(shared)
+	root = realPath(protocol.Root)
+	openControl()
+	beginStep()
+	confine()
+	syscall.NodeCall, syscall.NodeGetenv = handle, getenv
+	runtime.NodeWatchLoops()
+	go steps()
+	runtime.Gosched() // lets steps wait
+}
+
+// steps ends each step when the program is idle, and waits for the next one.
+func steps() {
+	own := runtime.NumCgoCall() // of the runtime
+	for {
+		next := runtime.NodeAwaitIdle()
+		runtime.NodePin()
+		reportLoops()
+		report(protocol.Record{Kind: protocol.Idle, A: next, B: bit(runtime.NumCgoCall() > own)})
+		var b byte
+		kernel(syscall.SYS_WRITE, protocol.Done, unsafe.Pointer(&b), 1)
+		wantsStacks := beginStep()
+		runtime.NodeUnpin()
+		if wantsStacks {
+			reportStacks()
+		}
+	}
+}
+
+// beginStep waits for the test, and reads its records. The whole process waits meanwhile.
+func beginStep() (wantsStacks bool) {
+	var b byte
+	for {
+		n, err := kernel(syscall.SYS_READ, protocol.Wake, unsafe.Pointer(&b), 1)
+		if n == 1 {
+			break
+		}
+		if err != syscall.EINTR {
+			exit(0) // The test has ended.
+		}
+	}
+	outbox.Clear()
+	for r := range inbox.All() {
+		switch r.Kind {
+		case protocol.Setup:
+			machine.number, machine.count, machine.pid, machine.hosts = r.A, r.B, r.C, append([]byte(nil), r.Data...)
+		case protocol.Step:
+			runtime.NodeBeginStep(r.A, r.B)
+		case protocol.Signal:
+			deliver(syscall.Signal(r.A))
+		case protocol.SetDisk:
+			disk.syncTime, disk.isFull = time.Duration(r.A), r.B == 1
+		case protocol.FailDisk:
+			disk.failIn = r.A
+		case protocol.Stall:
+			setStalls(uint64(r.A), time.Duration(r.B), uint64(r.C))
+		case protocol.AskStacks:
+			wantsStacks = true
+		default:
+			receive(r)
+		}
+	}
+	inbox.Clear()
+	return wantsStacks
+}
+
+// report adds a record for the test.
+func report(r protocol.Record) {
+	if !outbox.Append(r) {
+		panic("raftcheck: the program has written more than a gigabyte at one instant")
+	}
+}
+
+var reportedLimits = map[string]bool{}
+
+// reportLimit says once that the program has reached a limit of the simulation.
+func reportLimit(sentence string) {
+	if !reportedLimits[sentence] {
+		reportedLimits[sentence] = true
+		report(protocol.Record{Kind: protocol.Limit, Data: []byte(sentence)})
+	}
+}
+
+var reportedLoops int
+
+func reportLoops() {
+	for ; reportedLoops < len(runtime.NodeLoops) && runtime.NodeLoops[reportedLoops] != 0; reportedLoops++ {
+		reportLimit(runtime.FuncForPC(runtime.NodeLoops[reportedLoops]).Name() + " ran for seconds without waiting, " +
+			"so raftcheck paused it. Such a run is slow, and may not repeat")
+	}
+}
+
+func reportStacks() {
+	stacks := make([]byte, 4<<20)
+	stacks = stacks[:runtime.Stack(stacks, true)]
+	runtime.NodePin()
+	report(protocol.Record{Kind: protocol.Stacks, Data: stacks})
+	runtime.NodeUnpin()
+}
+
+// deliver gives a signal to the program. If the program does not handle it, the process ends.
+func deliver(signal syscall.Signal) {
+	if !runtime.NodeSignal(uint32(signal)) {
+		exit(128 + uintptr(signal))
+	}
+}
+
+func exit(status uintptr) { kernel(syscall.SYS_EXIT_GROUP, status) }
+
+// setStalls delays goroutines before they lock a mutex. The seed chooses a quarter of the places in the code, so that
+// the others overtake them.
+func setStalls(oneIn uint64, longest time.Duration, seed uint64) {
+	runtime.NodeBeforeLock = nil
+	if oneIn == 0 {
+		return
+	}
+	runtime.NodeBeforeLock = func(place uintptr) {
+		if (uint64(place)^seed)*0x9e3779b97f4a7c15>>62 == 0 && runtime.NodeRand()%oneIn == 0 {
+			report(protocol.Record{Kind: protocol.Stalled})
+			time.Sleep(upTo(longest))
+		}
+	}
+}
+
+// upTo returns a random time from 1 ns to d.
+func upTo(d time.Duration) time.Duration {
+	return 1 + time.Duration(runtime.NodeRand()%uint64(max(d, 1)))
+}
+
+func getenv(key string) (value string, found bool) {
+	for r := range environ.All() {
+		if v := r.Data; len(v) > len(key) && v[len(key)] == '=' && string(v[:len(key)]) == key {
+			return string(v[len(key)+1:]), true
+		}
+	}
+	return "", false
+}
+
+func bit(b bool) int64 {
+	if b {
+		return 1
+	}
+	return 0
+}

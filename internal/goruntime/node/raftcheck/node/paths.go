@@ -1,0 +1,348 @@
+//go:build ignore
+
+package node
+
+import (
+	"internal/strconv"
+	"internal/stringslite"
+	"syscall"
+	"time"
+	"unsafe"
+
+	"raftcheck/protocol"
+)
+
+// These numbers are the same on all processors.
+const (
+	sysPidfdOpen  = 434
+	sysOpenat2    = 437
+	sysFaccessat2 = 439
+	sysFchmodat2  = 452
+
+	atCurrentDir = -100
+	atNoFollow   = 0x100
+	atRemoveDir  = 0x200
+	openPath     = 0x200000
+	openUnnamed  = 0x400000
+)
+
+// root is the real path of the node's directory.
+var root string
+
+// onPath makes the calls that take paths. A program may read the files of the real machine, but may change only those
+// in its directory.
+func onPath(c *call) (r uintptr, err syscall.Errno, done bool) {
+	switch c.trap {
+	case syscall.SYS_OPENAT:
+		r, err = open(c)
+	case syscall.SYS_MKDIRAT:
+		err = mkdir(c)
+	case syscall.SYS_UNLINKAT:
+		err = changeNames(c, protocol.Remove, 0)
+	case syscall.SYS_RENAMEAT, sysRenameat2:
+		const noReplace = 1
+		if c.trap == sysRenameat2 && c.number(4) > noReplace {
+			return 0, syscall.EINVAL, true
+		}
+		err = changeNames(c, protocol.Rename, 0, 2)
+	case syscall.SYS_LINKAT:
+		err = changeNames(c, protocol.Link, 0, 2)
+	case syscall.SYS_SYMLINKAT:
+		err = changeNames(c, protocol.Symlink, 1)
+	case syscall.SYS_TRUNCATE:
+		err = truncate(c.text(0), int64(c.number(1)))
+	case syscall.SYS_FCHMODAT, sysFchmodat2, syscall.SYS_FCHOWNAT, syscall.SYS_UTIMENSAT:
+		err = changeAttributes(c)
+	case sysFstatat:
+		err = statPath(c)
+	case syscall.SYS_READLINKAT:
+		r, err = readlink(c)
+	case syscall.SYS_GETCWD:
+		r, err = getcwd(c.bytes(0))
+	case syscall.SYS_STATFS, syscall.SYS_FSTATFS:
+		const ext4, blocks = 0xef53, 1 << 24
+		free := uint64(blocks * (1 - bit(disk.isFull)))
+		*(*syscall.Statfs_t)(c.Pointers[1]) = syscall.Statfs_t{
+			Type: ext4, Bsize: 4096, Frsize: 4096, Blocks: blocks, Bfree: free, Bavail: free,
+			Files: blocks, Ffree: free,
+		}
+	case syscall.SYS_FACCESSAT, sysFaccessat2, syscall.SYS_CHDIR:
+		r, err = c.kernel()
+	default:
+		return 0, 0, false
+	}
+	return r, err, true
+}
+
+// isBelow reports whether a path is a directory or something in it.
+func isBelow(path, dir string) bool {
+	return stringslite.HasPrefix(path, dir) && (len(path) == len(dir) || path[len(dir)] == '/')
+}
+
+// isHidden reports whether a file describes the real process or the real machine.
+func isHidden(path string) bool {
+	return isBelow(path, "/proc") && !isBelow(path, protocol.RootPath) && !isBelow(protocol.RootPath, path) ||
+		isBelow(path, "/sys") || path == "/etc/resolv.conf" || path == "/etc/nsswitch.conf"
+}
+
+var pathBuffer [4096]byte
+
+// realPath returns the path of an open file.
+func realPath(fd uintptr) string {
+	link := "/proc/self/fd/" + strconv.Itoa(int(fd))
+	n, err := kernel(syscall.SYS_READLINKAT, atCurrentDir, link, unsafe.Pointer(&pathBuffer), len(pathBuffer))
+	if err != 0 {
+		return ""
+	}
+	return string(pathBuffer[:n])
+}
+
+// relative returns a real path as a path on the disk.
+func relative(real string) (path string, isOnDisk bool) {
+	if !isBelow(real, root) {
+		return "", false
+	}
+	return "." + real[len(root):], true
+}
+
+// A name is an entry of a directory.
+type name struct {
+	path     string // on the disk, or as the program has given it
+	isOnDisk bool
+	dir      uint64 // the real inode of the directory
+}
+
+// name returns the name that two arguments of a call stand for: a directory and a path. The kernel resolves all but
+// the last element.
+func (c *call) name(i int) (name, syscall.Errno) {
+	path := c.text(i + 1)
+	end := len(path)
+	for end > 1 && path[end-1] == '/' {
+		end--
+	}
+	begin := end
+	for begin > 0 && path[begin-1] != '/' {
+		begin--
+	}
+	fd, err := kernel(syscall.SYS_OPENAT, c.number(i), path[:begin]+".", openPath|syscall.O_CLOEXEC)
+	if err != 0 {
+		return name{}, err
+	}
+	defer kernel(syscall.SYS_CLOSE, fd)
+	if dir, isOnDisk := relative(realPath(fd)); isOnDisk {
+		return name{dir + "/" + path[begin:end], true, stat(fd).Ino}, 0
+	}
+	return name{path: path}, 0
+}
+
+// refuse returns the error for a change outside of the node's directory.
+func (n name) refuse() syscall.Errno {
+	reportLimit("the program tried to change " + n.path + ", which failed: a server may only change files in its " +
+		"own directory. Give it a relative path")
+	return syscall.EROFS
+}
+
+func (n name) touchDir() { inodeOf(n.dir).modified = time.Now().UnixNano() }
+
+// exists reports whether the first two arguments of a call name a file.
+func (c *call) exists() (st syscall.Stat_t, exists bool) {
+	_, err := kernel(sysFstatat, c.number(0), c.Pointers[1], unsafe.Pointer(&st))
+	return st, err == 0
+}
+
+func open(c *call) (uintptr, syscall.Errno) {
+	path, flags := c.text(1), c.number(2)
+	switch {
+	case path == "/dev/null":
+		return c.kernel()
+	case path == "/dev/stdout" || path == "/dev/stderr" || path == "/proc/self/fd/1" || path == "/proc/self/fd/2":
+		return openDevice(output)
+	case path == "/dev/urandom" || path == "/dev/random":
+		return openDevice(random)
+	case path == "/etc/hosts":
+		fd, err := kernel(sysMemfdCreate, "hosts")
+		kernel(syscall.SYS_PWRITE64, fd, unsafe.Pointer(unsafe.SliceData(machine.hosts)), len(machine.hosts))
+		return fd, err
+	case isHidden(path) || path == "/proc/self/fd":
+		return 0, syscall.ENOENT
+	case flags&openUnnamed != 0:
+		return 0, syscall.EOPNOTSUPP
+	}
+	isNew, err := prepareOpen(c)
+	if err != 0 {
+		return 0, err
+	}
+	c.setNumber(2, flags&^(syscall.O_DIRECT|syscall.O_SYNC))
+	fd, err := c.kernel()
+	if err != 0 {
+		return 0, err
+	}
+	if path, isOnDisk := relative(realPath(fd)); isOnDisk {
+		opened++
+		f := &file{number: opened, flags: flags, inode: stat(fd).Ino}
+		f.copyTo(fd)
+		report(protocol.Record{Kind: protocol.Open, A: f.number, B: bit(isNew), C: caller(), Data: []byte(path)})
+		if isNew || flags&syscall.O_TRUNC != 0 {
+			f.change(protocol.Record{Kind: protocol.Resize})
+		}
+	}
+	return fd, 0
+}
+
+// prepareOpen returns an error if the call may not change its file. It reports whether the call creates the file.
+func prepareOpen(c *call) (isNew bool, err syscall.Errno) {
+	flags := c.number(2)
+	if flags&(syscall.O_ACCMODE|syscall.O_CREAT|syscall.O_TRUNC) == 0 {
+		return false, 0
+	}
+	n, err := c.name(0)
+	if err != 0 {
+		return false, err
+	}
+	if target, err := kernel(syscall.SYS_OPENAT, c.number(0), c.Pointers[1], openPath); err == 0 {
+		defer kernel(syscall.SYS_CLOSE, target)
+		if _, isOnDisk := relative(realPath(target)); !isOnDisk { // The name may be a symbolic link.
+			return false, n.refuse()
+		}
+		return false, 0
+	}
+	var link syscall.Stat_t
+	_, notLink := kernel(sysFstatat, c.number(0), c.Pointers[1], unsafe.Pointer(&link), atNoFollow)
+	switch {
+	case flags&syscall.O_CREAT == 0:
+		return false, 0
+	case !n.isOnDisk || notLink == 0:
+		return false, n.refuse()
+	case disk.isFull:
+		return false, (*file)(nil).fail(syscall.ENOSPC, false)
+	}
+	n.touchDir()
+	return true, 0
+}
+
+func openDevice(u use) (uintptr, syscall.Errno) {
+	fd, err := kernel(syscall.SYS_OPENAT, atCurrentDir, "/dev/null", syscall.O_RDWR|syscall.O_CLOEXEC)
+	if err == 0 {
+		(&file{use: u}).copyTo(fd)
+	}
+	return fd, err
+}
+
+func mkdir(c *call) syscall.Errno {
+	if _, exists := c.exists(); exists {
+		return syscall.EEXIST
+	}
+	if disk.isFull {
+		return (*file)(nil).fail(syscall.ENOSPC, false)
+	}
+	err := changeNames(c, protocol.Mkdir, 0)
+	if st, exists := c.exists(); exists {
+		inodeOf(st.Ino).modified = time.Now().UnixNano()
+	}
+	return err
+}
+
+// changeNames makes and reports a call that changes directories. Its names begin at the given arguments.
+func changeNames(c *call, kind protocol.Kind, arguments ...int) syscall.Errno {
+	var names []name
+	var paths []byte
+	if kind == protocol.Symlink {
+		paths = []byte(c.text(0))
+	}
+	second := 0
+	for _, i := range arguments {
+		n, err := c.name(i)
+		if err != 0 {
+			return err
+		}
+		if !n.isOnDisk {
+			if _, exists := c.exists(); !exists && kind == protocol.Remove {
+				return syscall.ENOENT
+			}
+			return n.refuse()
+		}
+		names, second, paths = append(names, n), len(paths), append(paths, n.path...)
+	}
+	if _, err := c.kernel(); err != 0 {
+		return err
+	}
+	for _, n := range names {
+		n.touchDir()
+	}
+	report(protocol.Record{Kind: kind, A: int64(second), C: caller(), Data: paths})
+	return 0
+}
+
+func truncate(path string, length int64) syscall.Errno {
+	opening := newCall(syscall.SYS_OPENAT, atCurrentDir, path, syscall.O_WRONLY|syscall.O_CLOEXEC)
+	fd, err := open(&opening)
+	if err != 0 {
+		return err
+	}
+	defer release(fd)
+	defer kernel(syscall.SYS_CLOSE, fd)
+	return descriptors[fd].resize(fd, length)
+}
+
+// changeAttributes changes the mode, the owner or the times of a file. They last until the next power loss.
+func changeAttributes(c *call) syscall.Errno {
+	if c.Pointers[1] == nil { // futimens
+		return 0
+	}
+	n, err := c.name(0)
+	if err != 0 {
+		return err
+	}
+	if !n.isOnDisk && !isBelow(n.path, protocol.RootPath) {
+		return n.refuse()
+	}
+	_, err = c.kernel()
+	if st, exists := c.exists(); exists && c.trap == syscall.SYS_UTIMENSAT {
+		inodeOf(st.Ino).modified = 0
+	}
+	return err
+}
+
+// statPath hides that the path of the node's directory has symbolic links. Otherwise a program could find its real
+// path, which differs from run to run.
+func statPath(c *call) syscall.Errno {
+	path := c.text(1)
+	if isHidden(path) {
+		return syscall.ENOENT
+	}
+	if isBelow(protocol.RootPath, path) {
+		c.setNumber(3, 0)
+	}
+	_, err := c.kernel()
+	if err == 0 {
+		adjust((*syscall.Stat_t)(c.Pointers[2]))
+	}
+	return err
+}
+
+func readlink(c *call) (uintptr, syscall.Errno) {
+	switch path := c.text(1); {
+	case path == "/proc/self/exe":
+		return uintptr(copy(c.bytes(2), path)), 0
+	case isHidden(path):
+		return 0, syscall.ENOENT
+	case isBelow(protocol.RootPath, path):
+		return 0, syscall.EINVAL
+	}
+	return c.kernel()
+}
+
+func getcwd(buffer []byte) (uintptr, syscall.Errno) {
+	n, err := kernel(syscall.SYS_GETCWD, unsafe.Pointer(&pathBuffer), len(pathBuffer))
+	if err != 0 {
+		return 0, err
+	}
+	dir := string(pathBuffer[:n-1])
+	if path, isOnDisk := relative(dir); isOnDisk {
+		dir = protocol.RootPath + path[1:]
+	}
+	if len(dir) >= len(buffer) {
+		return 0, syscall.ERANGE
+	}
+	return uintptr(copy(buffer, dir+"\x00")), 0
+}

@@ -1,0 +1,155 @@
+// Package protocol has the records that a test and a node exchange. Both compile it: a node has it in its standard
+// library, as raftcheck/protocol.
+//
+// They share memory with an inbox and an outbox, and take turns. One step is:
+//
+//	test: appends records to the inbox, the last one is Step, and writes a byte to Wake
+//	node: reads the inbox, and runs until all its goroutines wait
+//	node: appends all that it does to the outbox, the last record is Idle, and writes a byte to Done
+//	test: reads the outbox
+//
+// If the node ends during a step, the outbox still has what it did before.
+package protocol
+
+import (
+	"iter"
+	"unsafe"
+)
+
+// A node inherits these descriptors.
+const (
+	Wake   = 3 + iota // a pipe from the test
+	Done              // a pipe to the test
+	Shared            // the shared memory
+	Root              // its directory
+)
+
+// RootPath is the path of a node's directory. It is the same in all runs, and C code can use it, too.
+const RootPath = "/proc/self/fd/6"
+
+// Variable is the first variable of a node's environment. It has the seed in 16 hexadecimal digits.
+const Variable = "RAFTCHECK_NODE"
+
+// Control is the descriptor of a socket that is connected to the test. Its number in records is 0.
+const Control = 10000
+
+// FirstAddress is the IPv4 address of machine 0, 127.0.1.1. The other machines follow it.
+const FirstAddress = 127<<24 | 1<<8 | 1
+
+// A Kind says what a [Record] means.
+type Kind uint32
+
+// The test sends these kinds.
+const (
+	Setup     Kind = iota + 1 // this is machine A of B, and has the process number C; Data is /etc/hosts
+	Step                      // the monotonic clock shows A nanoseconds, and the wall clock B
+	Signal                    // A
+	SetDisk                   // a sync takes up to A nanoseconds; the disk is full if B is 1
+	FailDisk                  // the A-th write or sync from now fails; 0 means none
+	Stall                     // one lock in A waits up to B nanoseconds at the places of the seed C; A may be 0
+	AskStacks                 // of all goroutines
+	Incoming                  // the listener B has the connection A from the address Data
+	Connected                 // connection A
+	Reset                     // connection A
+)
+
+// Both sides send these kinds. A node numbers its sockets from 1 upwards, and the test numbers the connections that it
+// gives to a listener from -1 downwards. An address is a text such as "127.0.1.1:80", or the path of a Unix socket.
+const (
+	Data     Kind = iota + 100 // on connection A
+	Finish                     // no more data follows on connection A
+	Datagram                   // between port A and port C of the IPv4 address B
+)
+
+// A node sends these kinds. It numbers the files that it opens, and the callers. Paths are relative to its directory.
+const (
+	Idle     Kind = iota + 200 // until the monotonic clock shows A, or for ever if A is 0; B is 1 if it has called C
+	Print                      // to standard output or standard error
+	Stacks                     // of all goroutines
+	Limit                      // the program has reached a limit of the simulation; Data is a sentence about it
+	Listen                     // socket A listens at the address Data
+	Dial                       // socket A with port B connects to the address Data
+	Close                      // socket A; B is 1 if this resets its connection
+	Caller                     // A has the frames in Data, one per line: a function, a tab, a file and a line
+	Open                       // the path Data as file A; B is 1 if this creates it
+	Mkdir                      // the path Data
+	Remove                     // the path Data
+	Rename                     // the first A bytes of Data are the old path, and the others the new one
+	Link                       // the same for a hard link
+	Symlink                    // the same for a symbolic link with its target
+	Write                      // Data to file A at offset B
+	Resize                     // file A to the length B
+	Sync                       // of file A; B is 1 for fdatasync
+	SyncAll                    // of all files
+	Failed                     // a call on file A has failed because of SetDisk or FailDisk; B is 1 for a sync
+	Mapped                     // file A can be changed through memory
+	Released                   // file A
+	Stalled                    // a goroutine waits before a lock
+)
+
+// A Record is a message between the test and a node. In the records that change files, C is the caller.
+type Record struct {
+	Kind    Kind
+	A, B, C int64
+	Data    []byte
+}
+
+// header is a record in a box. The data follow it, and are padded to a multiple of eight bytes.
+type header struct {
+	kind    Kind
+	size    uint32
+	a, b, c int64
+}
+
+const headerSize = int(unsafe.Sizeof(header{}))
+
+// A Box is memory with records. Its first eight bytes are the number of bytes that follow.
+type Box []byte
+
+// The kernel provides only the pages that are used.
+const (
+	outboxSize  = 1 << 30
+	inboxSize   = 1 << 28
+	environSize = 1 << 22
+
+	// SharedSize is the size of the shared memory.
+	SharedSize = outboxSize + inboxSize + environSize
+)
+
+// Boxes returns the parts of the shared memory. The data of each record in environ are a variable that the node can
+// look up. These variables are not in its heap, so they do not change its addresses.
+func Boxes(shared []byte) (inbox, outbox, environ Box) {
+	return shared[:inboxSize], shared[inboxSize:][:outboxSize], shared[inboxSize+outboxSize:]
+}
+
+func (b Box) used() *int { return (*int)(unsafe.Pointer(&b[0])) }
+
+// Append adds a record. It reports whether there was room for it.
+func (b Box) Append(r Record) bool {
+	at := 8 + *b.used()
+	size := headerSize + (len(r.Data)+7)&^7
+	if size > len(b)-at {
+		return false
+	}
+	*(*header)(unsafe.Pointer(&b[at])) = header{r.Kind, uint32(len(r.Data)), r.A, r.B, r.C}
+	copy(b[at+headerSize:], r.Data)
+	*b.used() += size
+	return true
+}
+
+// All yields the records. Their data are in the box.
+func (b Box) All() iter.Seq[Record] {
+	return func(yield func(Record) bool) {
+		for at := 8; at < 8+*b.used(); {
+			h := *(*header)(unsafe.Pointer(&b[at]))
+			at += headerSize
+			if !yield(Record{h.kind, h.a, h.b, h.c, b[at:][:h.size:h.size]}) {
+				return
+			}
+			at += (int(h.size) + 7) &^ 7
+		}
+	}
+}
+
+// Clear removes all records.
+func (b Box) Clear() { *b.used() = 0 }

@@ -1,0 +1,137 @@
+//go:build ignore
+
+package runtime
+
+import "unsafe"
+
+// Virtual time stands still during a step. So a goroutine that checks a condition again and again without waiting
+// would stop it forever. On a real machine, such code works. So a goroutine sleeps for a moment
+//   - if it makes very many calls in one step that such a loop may have, such as Lock and time.Now
+//   - if a step takes seconds of processor time, for example because a loop only loads an atomic variable.
+//
+// The second case does not depend on the seed alone, unless all rounds of the loop are equal.
+const (
+	callsBeforePause = 1 << 16
+	callsOfALoop     = 1 << 10 // the same for a goroutine that has looped before
+	tick             = 4e6     // of processor time
+	ticksBeforePause = 500
+	ticksOfALoop     = 2 // the same in a function that has looped before
+	loopPause        = 10e6
+)
+
+// goroutineCalls is in each goroutine.
+type goroutineCalls struct {
+	goroutine uint64 // the number of the goroutine, because the runtime uses its memory again
+	step      int64  // of the latest calls
+	count     int
+	loops     bool
+	pause     timer
+}
+
+// canSleep reports whether the running code is outside of the runtime and of package raftcheck/node.
+func canSleep(gp *g) bool {
+	return gp == gp.m.curg && gp.m.locks == 0 && gp.m.mallocing == 0 && gp.m.preemptoff == "" && stepper != 0
+}
+
+// countCall lets the goroutine sleep if it has called countCall very often in this step. The goroutine has a
+// processor, so pointers may be written.
+//
+//go:yeswritebarrierrec
+func countCall() {
+	gp := getg()
+	c := &gp.calls
+	if c.goroutine != gp.goid {
+		c.goroutine, c.count, c.loops = gp.goid, 0, false
+	}
+	if c.step != steps {
+		c.step, c.count = steps, 0
+	}
+	c.count++
+	if (c.count >= callsBeforePause || c.loops && c.count >= callsOfALoop) && canSleep(gp) {
+		c.count, c.loops = 0, true
+		timeSleep(loopPause)
+	}
+}
+
+// NodeBeforeLock may be nil. It is called before a goroutine locks a mutex, and may sleep. The number stands for the
+// place in the code.
+var NodeBeforeLock func(place uintptr)
+
+//go:linkname beforeLock internal/sync.beforeLock
+//go:noinline
+func beforeLock() {
+	countCall()
+	if NodeBeforeLock != nil && canSleep(getg()) {
+		var callers [2]uintptr
+		fpTracebackPCs(unsafe.Pointer(getcallerfp()), callers[:])
+		NodeBeforeLock(callers[0] + 31*callers[1])
+	}
+}
+
+var (
+	ticksInStep int
+	interrupted uintptr // the instruction at the latest tick
+)
+
+// NodeLoops has the first functions in which a goroutine was paused by its processor time.
+var NodeLoops [16]uintptr
+
+// NodeWatchLoops starts a timer that interrupts this thread after each tick. If the kernel refuses, a loop without
+// calls hangs, and the test reports its stack.
+func NodeWatchLoops() {
+	var event sigevent
+	event.notify, event.signo, event.sigev_notify_thread_id = _SIGEV_THREAD_ID, sigPreempt, int32(getg().m.procid)
+	var every itimerspec
+	every.it_value.setNsec(tick)
+	every.it_interval.setNsec(tick)
+	var timer int32
+	if timer_create(_CLOCK_THREAD_CPUTIME_ID, &event, &timer) == 0 {
+		timer_settime(timer, 0, &every, nil)
+	}
+}
+
+// isLooping is called by the signal handler after each tick. It reports whether the goroutine should pause.
+func isLooping(gp *g, pc uintptr) bool {
+	if ticksInStep++; ticksInStep < ticksOfALoop || stepper == 0 || readgstatus(gp) != _Grunning {
+		return false
+	}
+	interrupted = pc
+	return ticksInStep >= ticksBeforePause || *loopIn(pc) != 0
+}
+
+var otherLoop uintptr
+
+// loopIn returns the element of NodeLoops for the function with an instruction.
+func loopIn(pc uintptr) *uintptr {
+	f := findfunc(pc)
+	for i := 0; i < len(NodeLoops) && f.valid(); i++ {
+		if NodeLoops[i] == 0 || NodeLoops[i] == f.entry() {
+			return &NodeLoops[i]
+		}
+	}
+	otherLoop = 0
+	return &otherLoop
+}
+
+// pauseLoop is called on the system stack when a goroutine is preempted. If a tick has interrupted the goroutine,
+// pauseLoop parks it and does not return. The goroutine has a processor, so pointers may be written.
+//
+//go:yeswritebarrierrec
+func pauseLoop(gp *g) {
+	if !gp.asyncSafePoint {
+		return
+	}
+	if f := findfunc(interrupted); f.valid() {
+		*loopIn(interrupted) = f.entry()
+	}
+	ticksInStep = 0
+	t := &gp.calls.pause
+	if t.f == nil {
+		t.init(goroutineReady, gp)
+	}
+	t.reset(faketime+loopPause, 0)
+	gp.waitreason = waitReasonSleep
+	m := getg().m
+	m.waitTraceBlockReason, m.waitlock, m.waitunlockf = traceBlockSleep, nil, nil
+	park_m(gp)
+}

@@ -1,0 +1,85 @@
+//go:build ignore
+
+package runtime
+
+// A node runs in steps. A step begins when the test sets the clocks, and ends when no goroutine can run. The exported
+// names are for package raftcheck/node.
+
+var (
+	steps      int64    // number of steps so far
+	wallOffset int64    // the wall clock minus the monotonic clock
+	stepper    guintptr // waits in NodeAwaitIdle
+	nextTimer  int64    // at the end of the latest step, or 0
+	signalled  guintptr // waits for a signal
+)
+
+// readSeed reads the first variable of the environment: RAFTCHECK_NODE has the seed in 16 hexadecimal digits.
+func readSeed(seed *[32]byte) {
+	const name = "RAFTCHECK_NODE="
+	first := gostringnocopy(argv_index(argv, argc+1))
+	if len(first) != len(name)+16 || first[:len(name)] != name {
+		print("raftcheck has built this program for a simulation, and only a test can start it\n")
+		exit(2)
+	}
+	*seed = [32]byte{}
+	copy(seed[:], first[len(name):])
+	numCPUStartup = 1
+}
+
+// readClock returns the monotonic time. Reading it takes a moment, so two results are never equal.
+func readClock() int64 {
+	countCall()
+	faketime += 50
+	return faketime
+}
+
+func wallClock() (sec int64, nsec int32, monotonic int64) {
+	monotonic = readClock()
+	wall := monotonic + wallOffset
+	return wall / 1e9, int32(wall % 1e9), monotonic
+}
+
+// NodeBeginStep sets the clocks. The monotonic clock never goes back.
+func NodeBeginStep(monotonic, wall int64) {
+	faketime, wallOffset = max(faketime, monotonic), wall-monotonic
+	steps++
+	ticksInStep = 0
+}
+
+// NodeAwaitIdle waits until no other goroutine can run. It returns the monotonic time of the next timer, or 0.
+func NodeAwaitIdle() int64 {
+	stepper.set(getg())
+	gopark(nil, nil, waitReasonZero, traceBlockGeneric, 1)
+	return nextTimer
+}
+
+// endOfStep returns the goroutine that runs when the scheduler has nothing to do.
+func endOfStep(next int64) *g {
+	gp := stepper.ptr()
+	stepper, nextTimer = 0, next
+	return gp
+}
+
+// NodePin keeps all other goroutines from running until NodeUnpin, also those of the garbage collector.
+func NodePin() { procPin() }
+
+// NodeUnpin undoes NodePin.
+func NodeUnpin() { procUnpin() }
+
+// NodeRand returns the next random number.
+func NodeRand() uint64 { return rand() }
+
+func awaitSignal() {
+	signalled.set(getg())
+	gopark(nil, nil, waitReasonZero, traceBlockGeneric, 1)
+}
+
+// NodeSignal delivers a signal. It reports whether the program handles it.
+func NodeSignal(signal uint32) bool {
+	handled := sigsend(signal)
+	if gp := signalled.ptr(); handled && gp != nil {
+		signalled = 0
+		goready(gp, 1)
+	}
+	return handled
+}
