@@ -21,6 +21,11 @@ type datagram struct {
 	sent      time.Duration
 	delivery  Delivery // if changed
 	changed   bool     // by [Config.Change]
+
+	arrive  func()  // takes the place of the content and of a handler; see [Node.Transmit]
+	stream  *Stream // or nil
+	tries   uint64  // how often the stream has sent it again
+	isEarly bool    // it has arrived before earlier messages of its stream
 }
 
 func (d *datagram) isReply() bool { return d.info.Request != nil }
@@ -89,7 +94,7 @@ func (n *Network) departLocked(d *datagram, now time.Duration) {
 
 // transmitLocked decides when copies of a message arrive.
 func (n *Network) transmitLocked(link *Link, now time.Duration, d *datagram) {
-	drawn, copies := link.conditions.draw(d.info.ID)
+	drawn, copies := link.conditions.draw(d.info.ID + d.tries)
 	delays := drawn[:copies]
 	if d.changed {
 		delays = d.delivery
@@ -98,7 +103,7 @@ func (n *Network) transmitLocked(link *Link, now time.Duration, d *datagram) {
 		n.loseLocked(trace.Lost, now, d)
 		return
 	}
-	if n.config.AtMostOnce && d.call != nil && !d.isReply() {
+	if n.config.AtMostOnce && d.call != nil && !d.isReply() || d.stream != nil {
 		delays = delays[:1]
 	}
 	if d.call != nil {
@@ -155,6 +160,8 @@ func (n *Network) admitLocked(target *Node, now time.Duration, d *datagram) *Nod
 	case wait > 0:
 		n.schedule.after(wait, d.info.ID, func() { n.deliver(d, n.admit(target, d)) })
 		return nil
+	case d.stream != nil && !d.stream.isNextLocked(d, target):
+		return nil
 	default:
 		n.recordLocked(trace.Delivered, now, d)
 		return target
@@ -171,6 +178,8 @@ func (n *Network) admit(target *Node, d *datagram) *Node {
 func (n *Network) deliver(d *datagram, target *Node) {
 	switch {
 	case target == nil:
+	case d.arrive != nil:
+		d.arrive()
 	case d.failed:
 		n.finish(d.call, nil)
 	case d.isReply():
@@ -184,6 +193,9 @@ func (n *Network) deliver(d *datagram, target *Node) {
 
 // loseLocked is called when a copy of a message is lost.
 func (n *Network) loseLocked(kind trace.Kind, now time.Duration, d *datagram) {
+	if d.stream != nil && d.stream.retriesLocked(d, kind) {
+		return
+	}
 	n.recordLocked(kind, now, d)
 	n.failLocked(d)
 }

@@ -19,6 +19,7 @@ type Node struct {
 	stalledUntil time.Duration
 	halted       bool
 	haltedAt     time.Duration
+	refuses      bool // see Refuse
 	flood        flood
 	flooded      atomic.Bool   // sent too many messages
 	gone         chan struct{} // closed when the node halts
@@ -86,7 +87,10 @@ func (node *Node) acceptsLocked(d *datagram) bool {
 	if node.halted || d.target != nil && d.target != node {
 		return false
 	}
-	return d.isReply() || node.methods != nil
+	if s := d.stream; s != nil && s.target != nil {
+		return s.target == node
+	}
+	return d.isReply() || d.arrive != nil || node.methods != nil
 }
 
 // handle runs the handler of a message. It reports false if there is no such handler, or if

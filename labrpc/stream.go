@@ -1,0 +1,117 @@
+package labrpc
+
+import (
+	"slices"
+	"time"
+
+	"github.com/raftcheck/raftcheck/labrpc/trace"
+)
+
+// The times after which a stream sends lost messages again. The first one is that of TCP on Linux.
+const (
+	firstRetry = 200 * time.Millisecond
+	lastRetry  = 16 * firstRetry
+)
+
+// A Stream is one direction of a TCP connection. Its messages arrive in their order, at most once, and all at one
+// node. The stream sends lost messages again, later each time. Its methods are safe for concurrent use.
+type Stream struct {
+	node    *Node
+	to      int
+	target  *Node // nil until a node of the receiver is known
+	refused func()
+
+	queue   []*datagram // sent and not delivered, in order
+	lost    []*datagram // these wait for the next retry
+	retryIn time.Duration
+	closed  bool
+}
+
+// Transmit sends a packet to a replica, like UDP. The network does not look at its content, and sets the ID of m. It
+// calls arrive for each copy that a node receives. This node needs no [Node.Serve].
+func (node *Node) Transmit(to int, m *trace.Message, arrive func()) {
+	node.net.mu.Lock()
+	defer node.net.mu.Unlock()
+	node.net.sendLocked(&datagram{sender: node, from: node.replica, to: to, info: m, arrive: arrive})
+}
+
+// Refuse says that the machine of a halted node is still running, as after kill -9. It refuses streams. Otherwise they
+// repeat their messages until the replica has a new node.
+func (node *Node) Refuse() {
+	node.net.mu.Lock()
+	defer node.net.mu.Unlock()
+	node.refuses = true
+}
+
+// Stream returns a new stream to a replica. If a message finds that the receiver has forgotten the stream, the stream
+// is closed, and refused is called on another goroutine.
+func (node *Node) Stream(to int, refused func()) *Stream {
+	node.net.mu.Lock()
+	defer node.net.mu.Unlock()
+	s := &Stream{node: node, to: to, refused: refused, retryIn: firstRetry}
+	if target := node.net.nodes[to]; !target.halted {
+		s.target = target
+	}
+	return s
+}
+
+// Send is [Node.Transmit] on a stream.
+func (s *Stream) Send(m *trace.Message, arrive func()) {
+	n := s.node.net
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	d := &datagram{sender: s.node, from: s.node.replica, to: s.to, info: m, arrive: arrive, stream: s}
+	s.queue = append(s.queue, d)
+	n.sendLocked(d)
+}
+
+// Close makes the stream give up the messages that are lost from now on, and those behind them.
+func (s *Stream) Close() {
+	s.node.net.mu.Lock()
+	defer s.node.net.mu.Unlock()
+	s.closed = true
+}
+
+// retriesLocked is called when a message is lost. It reports whether the stream sends the message again.
+func (s *Stream) retriesLocked(d *datagram, kind trace.Kind) bool {
+	n := s.node.net
+	if s.closed || s.node.halted {
+		return false
+	}
+	if receiver := n.nodes[s.to]; kind == trace.Unreachable && (!receiver.halted || receiver.refuses) {
+		s.closed = true
+		n.schedule.after(Reliable.Delay, d.info.ID, s.refused)
+		return false
+	}
+	if s.lost = append(s.lost, d); len(s.lost) == 1 {
+		n.schedule.after(s.retryIn, d.info.ID, s.retry)
+		s.retryIn = min(2*s.retryIn, lastRetry)
+	}
+	return true
+}
+
+func (s *Stream) retry() {
+	n := s.node.net
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	lost := s.lost
+	s.lost = nil
+	for _, d := range lost {
+		d.tries, d.changed = d.tries+1, false
+		n.departLocked(d, n.Now())
+	}
+}
+
+// isNextLocked reports whether a message that has arrived at a node may be delivered. Otherwise it waits for the
+// messages before it.
+func (s *Stream) isNextLocked(d *datagram, target *Node) bool {
+	if d.isEarly = s.queue[0] != d; d.isEarly {
+		return false
+	}
+	s.queue, s.target, s.retryIn = slices.Delete(s.queue, 0, 1), target, firstRetry
+	if len(s.queue) > 0 && s.queue[0].isEarly {
+		n, next := s.node.net, s.queue[0]
+		n.schedule.after(0, next.info.ID, func() { n.deliver(next, n.admit(target, next)) })
+	}
+	return true
+}
