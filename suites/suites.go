@@ -71,6 +71,13 @@ func RunService(t *testing.T, service raftiface.Service) {
 	gotest.Test{Service: &service}.RunSuites(t, suite)
 }
 
+// RunProgram tests a key-value service whose servers are an unmodified Go program. It builds the program, and runs it
+// in virtual time with the faults of real machines. It needs Linux, and skips the test elsewhere. See docs/programs.md.
+func RunProgram(t *testing.T, p raftiface.Program) {
+	t.Helper()
+	gotest.Test{Program: &p}.RunSuites(t, kv.Programs(p))
+}
+
 func choose(names []string) (chosen []scenario.Suite, err error) {
 	all := All()
 	if len(names) == 0 {

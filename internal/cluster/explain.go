@@ -22,10 +22,12 @@ var explainers = []explainer{
 	(*Sim).explainObstacles,
 	ofServices((*Services).explainUnanswered),
 	ofCheck,
+	ofPrograms((*Programs).explainLosses),
 	ofEvents((*rules.Result).ExplainLoweredTerm),
 	ofServices((*Services).explainValidMessages),
 	ofEvents((*rules.Result).ExplainLeaders),
 	ofServices((*Services).explainGroups),
+	ofPrograms((*Programs).explainLogs),
 }
 
 // explain returns the failure of a run with its causes and its context.

@@ -59,6 +59,10 @@ func (s *Sim) mustBeUp(node int, method string) *instance {
 	return in
 }
 
+// isUnpredictable reports whether the scenario cannot know which nodes are up. A change or a supervisor may have ended
+// or started them.
+func (s *Sim) isUnpredictable() bool { return s.isChanged() || s.isSupervised }
+
 // mustPersist fails the run if a volatile scenario crashes a node. Otherwise a Raft without persistence would
 // be blamed.
 func (s *Sim) mustPersist(method string) {
@@ -71,7 +75,7 @@ func (s *Sim) mustPersist(method string) {
 func (s *Sim) Crash(nodes ...int) {
 	s.mustPersist("Crash")
 	for _, i := range nodes {
-		if !s.isChanged() {
+		if !s.isUnpredictable() {
 			s.mustBeUp(i, "Crash")
 		}
 	}
@@ -87,13 +91,13 @@ func (s *Sim) Crash(nodes ...int) {
 
 // Restart starts crashed nodes with what they saved.
 func (s *Sim) Restart(nodes ...int) {
-	if !s.isChanged() || slices.ContainsFunc(nodes, func(i int) bool { return !s.IsUp(i) }) {
+	if !s.isUnpredictable() || slices.ContainsFunc(nodes, func(i int) bool { return !s.IsUp(i) }) {
 		s.fault("restart %v", nodes)
 	}
 	for _, i := range nodes {
 		s.pauseBriefly()
 		s.nodes[i].storage.removeCrashPoint()
-		if s.isChanged() && !s.nodes[i].latest.Load().isDown() { // a change restarted it, or skipped its crash
+		if s.isUnpredictable() && !s.nodes[i].latest.Load().isDown() {
 			continue
 		}
 		if s.IsUp(i) {
@@ -159,7 +163,9 @@ func (s *Sim) setCrashPoint(method string, node, k int, before bool) {
 	if before {
 		when = "before"
 	}
-	s.step()
+	if s.step(); s.isSupervised && !s.IsUp(node) {
+		return
+	}
 	in := s.mustBeUp(node, method)
 	text := fmt.Sprintf("replica %d will crash just %s its save number %d from now", node, when, k)
 	s.doNow(fault{"crash-point", []int{node}, text}, func() {
@@ -198,7 +204,7 @@ func (s *Sim) delaySaves(node int, d time.Duration) {
 }
 
 // Pause cuts a node off from the network for d, like a process that is not scheduled. The node
-// does not notice it.
+// does not notice it. The process of a whole program really stands still.
 func (s *Sim) Pause(node int, d time.Duration) {
 	s.do(fault{"pause", []int{node}, fmt.Sprintf("pause %d for %v", node, d)}, func() {
 		if d > 0 && s.IsUp(node) {
@@ -206,6 +212,9 @@ func (s *Sim) Pause(node int, d time.Duration) {
 		}
 		s.AllowOutage(d)
 		s.net.Stall(node, d)
+		if machine := s.nodes[node].machine; machine != nil {
+			machine.Pause(d)
+		}
 	})
 }
 

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/raftcheck/raftcheck/internal/bubble"
+	"github.com/raftcheck/raftcheck/internal/program"
 	"github.com/raftcheck/raftcheck/internal/rules"
 	"github.com/raftcheck/raftcheck/labrpc"
 	"github.com/raftcheck/raftcheck/labrpc/trace"
@@ -17,7 +18,8 @@ import (
 type node struct {
 	number  int
 	storage storage
-	files   *files // or nil
+	files   *files           // or nil
+	machine *program.Machine // nil unless the node runs a whole program
 	starts  int
 	wiped   bool                     // it lost its disk while it was down
 	latest  atomic.Pointer[instance] // nil before the first start

@@ -46,6 +46,10 @@ type Config struct {
 	// Groups is the number of groups for [RunService], each with that many Replicas. 0 means a service
 	// without shards.
 	Groups int
+	// Date is what the clocks show at the start of [RunProgram].
+	Date time.Time
+	// StartsOld means that the servers of [RunProgram] start with the version [raftiface.Program.From].
+	StartsOld bool
 
 	clients int     // nodes of the network that are clients
 	groups  [][]int // the nodes of each group
@@ -116,10 +120,7 @@ func (s *Sim) play(scenario func()) {
 	s.background.Go(s.system.monitor)
 	timeout := max(time.Hour, 720*s.timing.Election) // some scenarios have hundreds of elections
 	ended := s.waitFor(func() {
-		for _, n := range s.nodes {
-			s.pauseBriefly()
-			s.start(n)
-		}
+		s.system.begin()
 		s.begun = s.Now()
 		s.stalls.begin()
 		runSteps(scenario)
@@ -132,6 +133,14 @@ func (s *Sim) play(scenario func()) {
 		s.net.Sleep(0)
 	}
 	s.shutdown()
+}
+
+// begin starts one node after the other.
+func (s *Sim) begin() {
+	for _, n := range s.nodes {
+		s.pauseBriefly()
+		s.start(n)
+	}
 }
 
 // waitFor calls f and waits until f ends or stopped is closed. After a failure, f may hang in the implementation.

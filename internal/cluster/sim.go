@@ -47,7 +47,9 @@ type Sim struct {
 	stalls   stalls
 	changes  changes
 	evidence evidence
-	scene    atomic.Pointer[scene] // of the first failure, if the Sim reported it
+
+	isSupervised bool                  // nodes may end and start by themselves
+	scene        atomic.Pointer[scene] // of the first failure, if the Sim reported it
 
 	recorder   *checker.Recorder // of the operations of clients
 	clients    clients
@@ -62,9 +64,11 @@ type Sim struct {
 	awaited    atomic.Int64   // the index of the last command that replicas should apply
 }
 
-// A system is what runs on the nodes of a [Sim]: a [Cluster] or [Services].
+// A system is what runs on the nodes of a [Sim]: a [Cluster], [Services] or [Programs].
 type system interface {
 	NewClient() *Client
+	// begin starts the nodes.
+	begin()
 	// boot starts the program on a node, and sets the functions of the instance.
 	boot(in *instance)
 	// monitor records the terms and leaders until the run ends.

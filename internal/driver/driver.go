@@ -221,6 +221,9 @@ func (s *task) skipped() *results.Skipped {
 		skipped.Lacking = lacking
 		skipped.Reason = fmt.Sprintf("%s needs the feature %s, which %s does not declare",
 			s.Name(), strings.Join(lacking, ", "), impl.Name)
+	case sc.Lacks != "":
+		skipped.Lacking = []string{sc.Lacks}
+		skipped.Reason = fmt.Sprintf("%s needs %s, which %s does not declare", s.Name(), sc.Lacks, impl.Name)
 	case impl.ElectionsOnly && !sc.ElectionsOnly:
 		skipped.Reason = fmt.Sprintf("%s needs a log, but %s only elects leaders", s.Name(), impl.Name)
 	case sc.Vary == nil && !impl.Supports(sc.Replicas):

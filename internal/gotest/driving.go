@@ -1,6 +1,7 @@
 package gotest
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -39,6 +40,9 @@ func beginDriving(t *testing.T, test Test) *driving {
 	if err == nil {
 		plan.ResultsOnly, plan.Dir = test.ResultsOnly, sync.OnceValue(s.dirForReports)
 		plan.KeepPassed = s.artifacts != "" && testing.Verbose() && !flags.isolate
+		if test.Program != nil {
+			plan.Date, plan.Remedy = cmp.Or(plan.Date, nextDay()), ""
+		}
 		s.driver, err = driver.New(plan, test.Implementation)
 	}
 	if err != nil {

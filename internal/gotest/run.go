@@ -3,6 +3,7 @@ package gotest
 import (
 	"testing"
 
+	"github.com/raftcheck/raftcheck/internal/cluster"
 	"github.com/raftcheck/raftcheck/internal/results"
 	"github.com/raftcheck/raftcheck/internal/rules"
 	"github.com/raftcheck/raftcheck/internal/scenario"
@@ -12,14 +13,18 @@ import (
 
 // A Test says what is tested.
 type Test struct {
-	// Implementation is the Raft, unless there is a Service.
+	// Implementation is the Raft, unless there is a Service or a Program.
 	Implementation raftiface.Implementation
 	// Service is for the suites for whole services.
 	Service *raftiface.Service
+	// Program is for the suite for whole programs.
+	Program *raftiface.Program
 	// Required fails a suite if the implementation lacks features for each of its scenarios.
 	Required bool
 	// ResultsOnly is [driver.Plan.ResultsOnly].
 	ResultsOnly bool
+
+	built *cluster.Program // the Program, after begin
 }
 
 // A session runs the suites of a test, one after the other.
@@ -37,10 +42,17 @@ func (test Test) begin(t *testing.T) session {
 	if test.Service != nil {
 		test.Implementation, validate = test.Service.Implementation(), test.Service.Validate
 	}
+	if test.Program != nil {
+		test.Implementation, validate = test.Program.Implementation(), test.Program.Validate
+	}
 	if err := validate(); err != nil {
 		t.Fatal(err)
 	}
-	if assignment := worker.Assigned(); assignment != nil {
+	assignment := worker.Assigned()
+	if test.Program != nil {
+		test.built = prepare(t, *test.Program, assignment != nil)
+	}
+	if assignment != nil {
 		return working{test, assignment}
 	}
 	return beginDriving(t, test)
@@ -67,7 +79,7 @@ func (test Test) Run(t *testing.T, suite scenario.Suite) {
 // worker returns the worker for the subtest of a scenario.
 func (test Test) worker(t *testing.T, suite string, sc scenario.Scenario) worker.Worker {
 	c := worker.Case{Implementation: test.Implementation, Suite: suite, Scenario: sc}
-	return worker.Worker{Case: c, Service: test.Service, T: t}
+	return worker.Worker{Case: c, Service: test.Service, Program: test.built, T: t}
 }
 
 // Run tests an implementation with one suite.

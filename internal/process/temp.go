@@ -16,8 +16,11 @@ type Temp struct {
 }
 
 // NewTemp creates a directory whose name starts with prefix.
-func NewTemp(prefix string) (Temp, error) {
-	dir, err := os.MkdirTemp("", prefix)
+func NewTemp(prefix string) (Temp, error) { return NewTempIn("", prefix) }
+
+// NewTempIn is [NewTemp] below another directory than the usual one.
+func NewTempIn(parent, prefix string) (Temp, error) {
+	dir, err := os.MkdirTemp(parent, prefix)
 	if err != nil {
 		return Temp{}, err
 	}

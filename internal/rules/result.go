@@ -41,6 +41,8 @@ type Result struct {
 	Messages, Bytes, Commits int
 	// Hints name likely mistakes that do not fail a run by themselves.
 	Hints []string
+	// Files are further files for the report by their names, such as the logs of a whole program.
+	Files map[string][]byte
 	// Leaked is how many goroutines were left after all replicas were killed.
 	Leaked int
 }

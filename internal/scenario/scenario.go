@@ -96,6 +96,12 @@ type Scenario struct {
 	Run func(c *cluster.Cluster)
 	// Service replaces Run in a scenario for whole services.
 	Service func(c *cluster.Services)
+	// Program replaces Run in a scenario for whole programs. With StartsOld, the servers start with the version
+	// [raftiface.Program.From].
+	Program   func(c *cluster.Programs)
+	StartsOld bool
+	// Lacks, if not "", names what the description of the program lacks. The scenario is then skipped.
+	Lacks string
 	// MaxRaftState is [raftiface.ServerEnv.MaxRaftState] for such a scenario. 0 means never.
 	MaxRaftState int
 	// Groups is the number of groups that store shards. 0 means a service without shards.

@@ -3,6 +3,7 @@ package worker
 import (
 	"bytes"
 	"fmt"
+	"maps"
 
 	"github.com/raftcheck/raftcheck/internal/results"
 	"github.com/raftcheck/raftcheck/internal/rules"
@@ -31,6 +32,7 @@ func (e Execution) Answer() Answer {
 // files returns the files about a run, except for run.json and the report.
 func (e Execution) files() map[string][]byte {
 	files := map[string][]byte{}
+	maps.Copy(files, e.Result.Files)
 	if e.Result.Trace != nil {
 		var trace bytes.Buffer
 		for _, event := range e.Result.Trace.Events() {

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/raftcheck/raftcheck/internal/cluster"
 	"github.com/raftcheck/raftcheck/internal/rules"
@@ -19,6 +20,8 @@ type Options struct {
 	Change string `json:",omitempty"`
 	// Schedule is the file with the scenario Schedule of the suites chaos and kv.
 	Schedule string `json:",omitempty"`
+	// Date is the day on which a run of a whole program starts, such as "2027-01-31". Only go test has this flag.
+	Date string `json:",omitempty"`
 }
 
 // Define defines a flag for each option. Its name begins with prefix, and its default is the present value.
@@ -29,6 +32,10 @@ func (o *Options) Define(flags *flag.FlagSet, prefix string) {
 		"`CHANGES` to the run of one seed, such as \"0.9s: crash 1; 1.002775s: lose 1->2\"")
 	flags.StringVar(&o.Schedule, prefix+"schedule", o.Schedule,
 		"run the schedule in `FILE`, which a failure of suite chaos left, as scenario Schedule")
+	if prefix != "" {
+		flags.StringVar(&o.Date, prefix+"date", o.Date,
+			"the clocks of a whole program start on this `DAY`, such as 2027-01-31 (default: the next midnight in UTC)")
+	}
 }
 
 // Args returns the flags that set these options, in the order of their names.
@@ -53,6 +60,9 @@ func (o Options) Validate(prefix string) error {
 	}
 	if _, err := cluster.ParseChanges(o.Change); err != nil {
 		return fmt.Errorf("-%schange: %w", prefix, err)
+	}
+	if _, err := time.Parse(time.DateOnly, o.Date); o.Date != "" && err != nil {
+		return fmt.Errorf("-%sdate: want a day such as 2027-01-31, got %q", prefix, o.Date)
 	}
 	return nil
 }

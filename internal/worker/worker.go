@@ -78,6 +78,8 @@ type Worker struct {
 	Case
 	// Service is the code for a scenario of whole services, otherwise nil.
 	Service *raftiface.Service
+	// Program is the same for a scenario of whole programs.
+	Program *cluster.Program
 	// T is for package testing/synctest. A run never fails it.
 	T *testing.T
 
@@ -208,6 +210,11 @@ func (w Worker) play(sc scenario.Scenario, o Options, seed uint64, contents bool
 
 		Ignored: o.Ignored(),
 		Changes: changes,
+	}
+	if w.Program != nil {
+		config.Date, _ = time.Parse(time.DateOnly, o.Date)
+		config.StartsOld = sc.StartsOld
+		return cluster.RunProgram(w.T, *w.Program, config, sc.Program)
 	}
 	if w.Service != nil {
 		return cluster.RunService(w.T, *w.Service, config, sc.Service)

@@ -43,6 +43,22 @@ const (
 	Propose     Kind = "propose"      // starts Count commands of at least Kilobytes KB on a Replica, leader or not
 )
 
+// These kinds are for whole programs, and do nothing otherwise. For a program, Crash is a power loss, and a save is a
+// sync. Stall delays locks by up to For, until the next Stall.
+const (
+	Kill        Kind = "kill"         // ends the process of a Replica like kill -9
+	Shutdown    Kind = "shutdown"     // sends SIGTERM to a Replica; later actions wait until it has exited
+	Upgrade     Kind = "upgrade"      // gives a Replica the main version, from its next start on
+	BeforeWrite Kind = "before-write" // crashes a Replica just before its Count-th change of a file from now
+	Reset       Kind = "reset"        // resets the connections of a Replica
+	FillDisk    Kind = "fill-disk"    // leaves no space on the disk of a Replica
+	FreeDisk    Kind = "free-disk"    // reverts FillDisk
+	FailDisk    Kind = "fail-disk"    // makes the Count-th write or sync of a Replica from now fail
+	Forward     Kind = "forward"      // moves the wall clock of a Replica forward by For, and resets its speed
+	Back        Kind = "back"         // moves it back by For, and resets its speed
+	Speed       Kind = "speed"        // lets the clocks of a Replica run at Count percent of the true speed
+)
+
 // A verb has the required fields of a kind of action, and the function that performs it.
 type verb struct {
 	replica, link, groups, count, conditions bool // required fields
@@ -50,10 +66,11 @@ type verb struct {
 	do                                       func(c target, a Action, replica int)
 }
 
-// A target is what the actions change: a cluster of Rafts, or the servers of a service.
+// A target is what the actions change: a cluster of Rafts, the servers of a service, or those of a whole program.
 type target struct {
 	*cluster.Sim
-	rafts     *cluster.Cluster // nil for a service
+	rafts     *cluster.Cluster  // or nil
+	programs  *cluster.Programs // or nil
 	leader    func() (replica int, ok bool)
 	newClient func() *cluster.Client
 }
@@ -82,13 +99,21 @@ var verbs = map[Kind]verb{
 		c.Pause(replica, time.Duration(a.For))
 	}},
 	SlowStorage: {replica: true, span: true, do: func(c target, a Action, replica int) {
-		c.SlowStorage(replica, time.Duration(a.For))
+		if c.programs != nil {
+			c.programs.SlowStorage(replica, time.Duration(a.For))
+		} else {
+			c.SlowStorage(replica, time.Duration(a.For))
+		}
 	}},
 	SlowService: {replica: true, span: true, do: onRafts(func(c *cluster.Cluster, a Action, replica int) {
 		c.SlowService(replica, time.Duration(a.For))
 	})},
 	Stall: {count: true, span: true, do: func(c target, a Action, _ int) {
-		c.StallLocks(a.Count, time.Duration(a.For))
+		if c.programs != nil {
+			c.programs.StallLocks(a.Count, time.Duration(a.For))
+		} else {
+			c.StallLocks(a.Count, time.Duration(a.For))
+		}
 	}},
 	Transfer: {replica: true, do: onRafts(transfer)},
 	Join: {replica: true, do: asksLeader(func(m raftiface.Membership, _ Action, replica int) raftiface.Membership {
@@ -106,6 +131,42 @@ var verbs = map[Kind]verb{
 	Propose: {replica: true, count: true, size: true, do: onRafts(func(c *cluster.Cluster, a Action, replica int) {
 		c.StartLarge(replica, a.Count, a.Kilobytes<<10)
 	})},
+
+	Kill:     onServer((*cluster.Programs).Kill),
+	Shutdown: onServer((*cluster.Programs).Shutdown),
+	Upgrade:  onServer((*cluster.Programs).Upgrade),
+	Reset:    onServer((*cluster.Programs).ResetConnections),
+	FillDisk: onServer((*cluster.Programs).FillDisk),
+	FreeDisk: onServer((*cluster.Programs).FreeDisk),
+	BeforeWrite: {replica: true, count: true, do: onPrograms(func(c *cluster.Programs, a Action, server int) {
+		c.CrashAtWrite(server, a.Count)
+	})},
+	FailDisk: {replica: true, count: true, do: onPrograms(func(c *cluster.Programs, a Action, server int) {
+		c.FailDisk(server, a.Count)
+	})},
+	Forward: {replica: true, span: true, do: onPrograms(func(c *cluster.Programs, a Action, server int) {
+		c.SetClock(server, time.Duration(a.For), 100)
+	})},
+	Back: {replica: true, span: true, do: onPrograms(func(c *cluster.Programs, a Action, server int) {
+		c.SetClock(server, -time.Duration(a.For), 100)
+	})},
+	Speed: {replica: true, count: true, do: onPrograms(func(c *cluster.Programs, a Action, server int) {
+		c.SetClock(server, 0, a.Count)
+	})},
+}
+
+// onPrograms returns a function that does nothing except for a whole program.
+func onPrograms(do func(*cluster.Programs, Action, int)) func(target, Action, int) {
+	return func(c target, a Action, server int) {
+		if c.programs != nil {
+			do(c.programs, a, server)
+		}
+	}
+}
+
+// onServer returns the verb for a fault that needs only a server of a whole program.
+func onServer(do func(*cluster.Programs, int)) verb {
+	return verb{replica: true, do: onPrograms(func(c *cluster.Programs, _ Action, server int) { do(c, server) })}
 }
 
 // whenUp returns a function that does nothing if the replica is down.
@@ -117,7 +178,7 @@ func whenUp(do func(target, Action, int)) func(target, Action, int) {
 	}
 }
 
-// onRafts returns a function that does nothing for a service.
+// onRafts returns a function that does nothing except for a cluster of Rafts.
 func onRafts(do func(*cluster.Cluster, Action, int)) func(target, Action, int) {
 	return func(c target, a Action, replica int) {
 		if c.rafts != nil {

@@ -22,6 +22,10 @@ type Schedule struct {
 	// SnapshotEvery is the number of indexes between two snapshots of a service. 0 means no
 	// snapshots.
 	SnapshotEvery int `json:"snapshot_every,omitempty"`
+	// Clients is the number of further clients of a whole program, which read and write all the time.
+	Clients int `json:"clients,omitempty"`
+	// Upgrades means that the servers of a whole program start with its other version.
+	Upgrades bool `json:"upgrades,omitempty"`
 	// Length is the duration of faults and operations.
 	Length Moment `json:"length"`
 	// Actions are the actions on the cluster, ordered by time.
@@ -31,8 +35,8 @@ type Schedule struct {
 	Operations []Operation `json:"operations"`
 }
 
-// A Moment is a time since the start of the run. In files it has the format of package time, such
-// as "1.25s".
+// A Moment is a time since the start of the run. For a whole program, it counts from when the cluster has formed. In
+// files it has the format of package time, such as "1.25s".
 type Moment time.Duration
 
 // Target is the replica of an action.
@@ -110,6 +114,8 @@ func (s Schedule) Validate() error {
 		return fmt.Errorf("members is %d, want at most the %d replicas", s.Members, s.Replicas)
 	case s.SnapshotEvery < 0:
 		return fmt.Errorf("snapshot_every is %d, want at least 0", s.SnapshotEvery)
+	case s.Clients < 0:
+		return fmt.Errorf("clients is %d, want at least 0", s.Clients)
 	case s.Length < 0:
 		return fmt.Errorf("length is %v, want at least 0", time.Duration(s.Length))
 	}
@@ -166,6 +172,7 @@ const (
 func (s Schedule) bounded() error {
 	return cmp.Or(
 		atMost("replicas", s.Replicas, mostReplicas),
+		atMost("clients", s.Clients, mostClients),
 		atMost("length", s.Length, longest),
 		atMost("the number of actions", len(s.Actions), mostParts),
 		atMost("the number of operations", len(s.Operations), mostParts),

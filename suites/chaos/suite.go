@@ -47,8 +47,9 @@ func (s Schedule) Scenario() scenario.Scenario {
 	sc.Replicas, sc.Members = s.Replicas, s.Members
 	sc.SnapshotEvery = s.SnapshotEvery
 	sc.Needs = s.needs()
-	sc.Run = func(c *cluster.Cluster) { s.run(target{c.Sim, c, c.Leader, c.NewClient}) }
-	sc.Service = func(c *cluster.Services) { s.run(target{c.Sim, nil, c.Leader, c.NewClient}) }
+	sc.Run = func(c *cluster.Cluster) { s.run(target{c.Sim, c, nil, c.Leader, c.NewClient}) }
+	sc.Service = func(c *cluster.Services) { s.run(target{c.Sim, nil, nil, c.Leader, c.NewClient}) }
+	sc.Program, sc.StartsOld = s.runProgram, s.Upgrades
 	sc.MaxRaftState = []int{0, 1, 1000}[s.Seed%3]
 	sc.Reduce = s.reduce
 	return sc

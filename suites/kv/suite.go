@@ -4,6 +4,7 @@ package kv
 
 import (
 	"github.com/raftcheck/raftcheck/internal/scenario"
+	"github.com/raftcheck/raftcheck/raftiface"
 	"github.com/raftcheck/raftcheck/suites/chaos"
 )
 
@@ -181,4 +182,14 @@ func swarm() scenario.Scenario {
 	sc.Claim = "The service stays linearizable during random faults, and answers its clients after the faults stop."
 	sc.Seeds = 20
 	return sc
+}
+
+// Programs returns the scenarios for a whole program.
+func Programs(p raftiface.Program) scenario.Suite {
+	return scenario.Suite{
+		Name:      "programs",
+		About:     "Clients of an unmodified program see one copy of the data, whatever happens to its machines.",
+		Pinned:    Suite.Pinned,
+		Scenarios: chaos.Programs(p),
+	}
 }

@@ -1,0 +1,49 @@
+// Package etcd tests the etcd server, unmodified, with its own client library.
+package etcd
+
+import (
+	"context"
+	"strings"
+	"testing"
+
+	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"github.com/raftcheck/raftcheck/raftiface"
+	"github.com/raftcheck/raftcheck/suites"
+)
+
+func TestEtcd(t *testing.T) { suites.RunProgram(t, etcd()) }
+
+// etcd describes the version of the server that go.mod names.
+func etcd(reads ...clientv3.OpOption) raftiface.Program {
+	return raftiface.Program{
+		Name: "etcd", Main: "go.etcd.io/etcd/server/v3", AnyClocks: true,
+		Args: func(n raftiface.Node) []string {
+			return strings.Fields(strings.ReplaceAll(`--name HOST --data-dir data --snapshot-count 100
+				--listen-client-urls http://HOST:2379 --advertise-client-urls http://HOST:2379
+				--listen-peer-urls http://HOST:2380 --initial-advertise-peer-urls http://HOST:2380
+				--initial-cluster `, "HOST", n.Host) + n.List("%[1]s=http://%[1]s:2380"))
+		},
+		Connect: func(_ context.Context, n raftiface.Node) (raftiface.Connection, error) {
+			c, err := clientv3.NewFromURL(n.Host + ":2379")
+			return raftiface.Connection{
+				Put: func(ctx context.Context, key, value string) error {
+					_, err := c.Put(ctx, key, value)
+					return err
+				},
+				Get: func(ctx context.Context, key string) (string, error) {
+					r, err := c.Get(ctx, key, reads...)
+					if err != nil || len(r.Kvs) == 0 {
+						return "", err
+					}
+					return string(r.Kvs[0].Value), nil
+				},
+				IsLeader: func(ctx context.Context) (bool, error) {
+					r, err := c.Status(ctx, n.Host+":2379")
+					return err == nil && r.Leader == r.Header.MemberId, err
+				},
+				Close: func() { c.Close() },
+			}, err
+		},
+	}
+}

@@ -1,0 +1,299 @@
+package cluster
+
+import (
+	"bytes"
+	"encoding/json"
+	"fmt"
+	"math"
+	"math/rand/v2"
+	"os"
+	"sync"
+	"time"
+
+	"github.com/raftcheck/raftcheck/checker"
+	"github.com/raftcheck/raftcheck/internal/program"
+	"github.com/raftcheck/raftcheck/internal/rules"
+)
+
+const (
+	// usualTimeout is how long a client waits for one operation, unless it has its own time.
+	usualTimeout = 2 * time.Second
+	// lateBy is how much longer the test waits for a function of the client that ignores its context.
+	lateBy = 100 * time.Millisecond
+	// errorPause is how long a client waits after an error.
+	errorPause = 100 * time.Millisecond
+	// firstKey is the key of the operations that wait for the cluster.
+	firstKey = "start"
+)
+
+// requests are those that the process of the clients has got.
+type requests struct {
+	mu         sync.Mutex
+	count      int
+	waiting    map[int]chan program.Reply // by ID
+	unread     []byte
+	log        []string       // the output of the process
+	errors     []*clientError // in the order of their first times
+	lastWriter int            // the server that has answered the latest write
+}
+
+// A clientError is an error that the client has returned for a server, perhaps several times.
+type clientError struct {
+	server int
+	text   string
+	times  int
+	last   time.Duration
+}
+
+// startClients starts the process of the clients. Its machine never fails.
+func (c *Programs) startClients() {
+	r := &c.requests
+	r.waiting = map[int]chan program.Reply{}
+	dir, _ := os.Getwd()
+	command := program.Command{
+		Path: c.program.Binaries.Client, Args: append([]string{"client"}, c.program.ClientArgs...),
+		Dir: dir, Environ: c.program.Environ,
+	}
+	machine, nothing := c.machines.Machine(c.Size()), func() {}
+	err := machine.Start(c.net, c.net.Boot(c.Size()), command, program.Events{
+		Changing: nothing, Syncing: nothing, Synced: nothing, Affected: nothing, Received: r.receive,
+		Printed: func(line string) {
+			r.mu.Lock()
+			defer r.mu.Unlock()
+			r.log = append(r.log, fmt.Sprintf("%12.6fs  %s", c.Now().Seconds(), line))
+		},
+		Exited: func(exit program.Exit) {
+			machine.Kill()
+			c.submit(c.failureOfClients(exit), rules.Explanation{})
+		},
+	})
+	if err != nil {
+		c.fail(rules.Harness, err.Error())
+	}
+}
+
+// receive gives each complete reply to the client that waits for it.
+func (r *requests) receive(data []byte) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.unread = append(r.unread, data...)
+	for {
+		line, rest, isComplete := bytes.Cut(r.unread, []byte("\n"))
+		if !isComplete {
+			return
+		}
+		var reply program.Reply
+		if r.unread = rest; json.Unmarshal(line, &reply) == nil && r.waiting[reply.ID] != nil {
+			r.waiting[reply.ID] <- reply
+		}
+	}
+}
+
+// A programClient executes the operations of a [Client] in the process of the clients. It tries each one once.
+type programClient struct {
+	*Client
+	c       *Programs
+	server  int // the next operation goes there, unless it names a server
+	stays   bool
+	timeout time.Duration
+	values  int
+}
+
+// NewClient returns a client. It tries each operation once, and asks the next server after an error.
+func (c *Programs) NewClient() *Client { return c.newClient(usualTimeout).Client }
+
+func (c *Programs) newClient(timeout time.Duration) *programClient {
+	id := int(c.clients.count.Add(1)) - 1
+	cl := &programClient{c: c, server: id % c.Size(), timeout: timeout}
+	cl.Client = &Client{sim: c.Sim, id: id, rand: rand.New(rand.NewPCG(c.config.Seed, uint64(id))), executor: cl}
+	return cl
+}
+
+// ask sends a request to the process of the clients, and waits for the reply. The caller needs an instant of its own,
+// and shares the instant of the reply with other clients.
+func (cl *programClient) ask(request program.Request) (reply program.Reply) {
+	c, r, replied := cl.c, &cl.c.requests, make(chan program.Reply, 1)
+	r.mu.Lock()
+	r.count++
+	request.ID, request.Client, request.Servers, request.Timeout = r.count, cl.id, c.Size(), cl.timeout
+	r.waiting[request.ID] = replied
+	r.mu.Unlock()
+
+	line, _ := json.Marshal(request)
+	c.machines.Machine(c.Size()).Send(append(line, '\n'))
+	late, cancel := c.timer(uint64(cl.id)+1, cl.timeout+lateBy)
+	defer cancel()
+	select {
+	case reply = <-replied:
+	case <-late:
+		reply = program.Reply{Failed: true, Error: "the function has not returned when its context ended"}
+	case <-c.stopped:
+		reply = program.Reply{Failed: true}
+	}
+
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	delete(r.waiting, request.ID)
+	if reply.Error != "" && request.Verb != program.IsLeader {
+		r.addError(request.Server, reply.Error, c.Now())
+	}
+	return reply
+}
+
+func (r *requests) addError(server int, text string, now time.Duration) {
+	for _, e := range r.errors {
+		if e.server == server && e.text == text {
+			e.times, e.last = e.times+1, now
+			return
+		}
+	}
+	r.errors = append(r.errors, &clientError{server, text, 1, now})
+}
+
+// execute puts the value if the operation is another kind of write.
+func (cl *programClient) execute(server int, input checker.Input) (output checker.Output, ok bool) {
+	c := cl.c
+	request := program.Request{Server: server, Verb: program.Get, Key: input.Key}
+	if server == anyReplica {
+		request.Server = cl.server
+	}
+	if input.Kind != checker.Get {
+		input = checker.Input{Kind: checker.Put, Key: input.Key, Value: input.Value}
+		request.Verb, request.Value = program.Put, input.Value
+	}
+	operation := c.recorder.Call(cl.id, request.Server, input)
+	reply := cl.ask(request)
+	switch {
+	case reply.Lacking:
+		c.recorder.NeverHappened(operation)
+		c.fail(rules.ContractMake, fmt.Sprintf("Program.Connect returned a Connection without %s", request.Verb))
+	case reply.NotSent || reply.Failed && request.Verb == program.Get:
+		c.recorder.NeverHappened(operation)
+	case reply.Failed:
+		c.recorder.Unknown(operation)
+	default:
+		output = checker.Output{Value: reply.Value, Found: reply.Value != ""}
+		c.recorder.Return(operation, output, 0)
+	}
+	cl.sleep(0) // Several replies may have come in one step.
+	if reply.Failed && server == anyReplica && !cl.stays {
+		cl.server = c.NextAfter(cl.server, 1)
+	}
+	if !reply.Failed && request.Verb == program.Put {
+		c.requests.mu.Lock()
+		defer c.requests.mu.Unlock()
+		c.requests.lastWriter = request.Server
+	}
+	return output, !reply.Failed
+}
+
+func (cl *programClient) nextValue() string {
+	cl.values++
+	return fmt.Sprintf("%d-%d", cl.id, cl.values)
+}
+
+// random ignores the number of keys, because the keys change during a run.
+func (cl *programClient) random(_, _ int) checker.Input {
+	if cl.rand.IntN(2) == 0 {
+		return checker.Input{Kind: checker.Get, Key: cl.c.keys.toRead(cl.rand)}
+	}
+	return checker.Input{Kind: checker.Put, Key: cl.c.keys.toWrite(cl.rand), Value: cl.nextValue()}
+}
+
+// between draws a duration whose logarithm is uniformly distributed.
+func (cl *programClient) between(least, most time.Duration) time.Duration {
+	return time.Duration(float64(least) * math.Pow(float64(most)/float64(least), cl.rand.Float64()))
+}
+
+// StartBusyClients starts n clients that read and write until the faults stop.
+//
+// Each server has a client that stays with it and waits long, so a server that is cut off or paused gets requests. The
+// other clients give up soon and move on, so the servers that can answer stay busy.
+func (c *Programs) StartBusyClients(n int) {
+	c.stopIfFailed()
+	for i := range n {
+		cl := c.newClient(0)
+		cl.server, cl.stays = i/2%c.Size(), i%2 == 1
+		if cl.timeout = cl.between(c.timing.Election/20, c.timing.Election/5); cl.stays {
+			cl.timeout = cl.between(c.timing.Election/5, 3*c.timing.Election/2)
+		}
+		c.clients.running.Go(func() { c.guard(cl.keepBusy) })
+	}
+}
+
+func (cl *programClient) keepBusy() {
+	for works := false; !cl.c.clients.stopped.Load(); {
+		pause := cl.between(2*time.Millisecond, 600*time.Millisecond)
+		if !works {
+			pause += errorPause
+		}
+		cl.sleep(pause)
+		input := checker.Input{Kind: checker.Get, Key: cl.c.keys.toRead(cl.rand)}
+		if works { // Each write that fails makes the history harder to check.
+			input = cl.random(0, 0)
+		}
+		_, works = cl.Do(input)
+	}
+}
+
+// keys are the keys of the busy clients. A few are in use at a time. A key retires after some writes, and when a server
+// ends. So later writes do not hide the loss of its last value, and the history of each key is short.
+type keys struct {
+	mu      sync.Mutex
+	count   int
+	current [3]struct{ number, writes int } // number is 0 before the first write
+}
+
+const writesPerKey = 30
+
+func (k *keys) toWrite(r *rand.Rand) string {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	key := &k.current[r.IntN(len(k.current))]
+	if key.number == 0 || key.writes >= writesPerKey {
+		k.count++
+		key.number, key.writes = k.count, 0
+	}
+	key.writes++
+	return fmt.Sprint("k", key.number)
+}
+
+// toRead returns a key that is in use, or sometimes a recent one.
+func (k *keys) toRead(r *rand.Rand) string {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	number := k.current[r.IntN(len(k.current))].number
+	if number == 0 || r.IntN(5) == 0 {
+		number = max(1, k.count-r.IntN(3*len(k.current)))
+	}
+	return fmt.Sprint("k", number)
+}
+
+func (k *keys) retireAll() {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	for i := range k.current {
+		k.current[i].writes = writesPerKey
+	}
+}
+
+// Leader returns a running server that says that it is the leader. If the client cannot ask that, Leader returns the
+// server that has answered the latest write.
+func (c *Programs) Leader() (leader int, ok bool) {
+	if c.asker == nil {
+		c.asker = c.newClient(100 * time.Millisecond)
+	}
+	c.step()
+	c.requests.mu.Lock()
+	first := c.requests.lastWriter
+	c.requests.mu.Unlock()
+	for i := range c.nodes {
+		if leader = c.NextAfter(first, i); c.IsUp(leader) {
+			reply := c.asker.ask(program.Request{Server: leader, Verb: program.IsLeader})
+			if c.asker.sleep(0); reply.IsLeader || reply.Lacking {
+				return leader, c.IsUp(leader)
+			}
+		}
+	}
+	return 0, false
+}

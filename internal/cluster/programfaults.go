@@ -1,0 +1,154 @@
+package cluster
+
+import (
+	"fmt"
+	"time"
+)
+
+// on makes a fault that needs the process of a server. It does nothing if the server is down.
+func (c *Programs) on(server int, kind, text string, inject func(in *instance)) {
+	c.do(fault{kind, []int{server}, text}, func() {
+		if in := c.nodes[server].running(); in != nil {
+			inject(in)
+		}
+	})
+}
+
+// Kill ends a server like kill -9. The kernel keeps what the process has written, until the power fails.
+func (c *Programs) Kill(server int) {
+	c.on(server, "kill", fmt.Sprintf("kill -9 server %d", server), c.kill)
+}
+
+// stopTimeout is how long a server may take to exit after SIGTERM. It is that of Docker.
+const stopTimeout = 10 * time.Second
+
+// Shutdown sends SIGTERM to a server, and waits until it has exited. A server that takes too long is killed.
+func (c *Programs) Shutdown(server int) {
+	c.on(server, "shutdown", fmt.Sprintf("SIGTERM to server %d", server), func(in *instance) {
+		s := c.servers[server]
+		s.update(func() { s.isStopping = true })
+		c.nodes[server].machine.Terminate()
+		if !c.Until(stopTimeout, in.isDown) {
+			c.fault("kill -9 server %d, which has not exited after %v", server, stopTimeout)
+			c.kill(in)
+		}
+	})
+}
+
+// Upgrade makes the next processes of a server those of [raftiface.Program.Main].
+func (c *Programs) Upgrade(server int) {
+	c.do(fault{"upgrade", []int{server}, fmt.Sprintf("server %d gets %s", server, c.program.Main)}, func() {
+		s := c.servers[server]
+		s.update(func() { s.binary = c.program.Binaries.Main })
+	})
+}
+
+// CrashAtWrite sets a crash point: the power of a server fails just before its k-th change of a file or a directory
+// from now, k from 1. A restart removes the crash point.
+func (c *Programs) CrashAtWrite(server, k int) {
+	text := fmt.Sprintf("server %d will lose power just before its write number %d from now", server, k)
+	c.on(server, "crash-point", text, func(*instance) {
+		s := c.servers[server]
+		s.update(func() { s.changesLeft = k })
+	})
+}
+
+func (c *Programs) beforeChange(in *instance) {
+	s, isDue := c.servers[in.number], false
+	s.update(func() { isDue, s.changesLeft = s.changesLeft == 1, max(0, s.changesLeft-1) })
+	if isDue && c.crash(in) {
+		c.fault("crash [%d] at its crash point, just before a write", in.number)
+	}
+}
+
+// ResetConnections resets all TCP connections of a server.
+func (c *Programs) ResetConnections(server int) {
+	c.on(server, "reset", fmt.Sprintf("reset the connections of server %d", server), func(*instance) {
+		if c.nodes[server].machine.ResetConnections() > 0 {
+			c.countFault()
+		}
+	})
+}
+
+// countOnEffect counts a fault of a server when it first has an effect.
+func (c *Programs) countOnEffect(server int) {
+	s := c.servers[server]
+	s.update(func() { s.count = c.countFaultOnce() })
+}
+
+// SlowStorage makes every sync of a server take up to d. Its other goroutines go on meanwhile. 0 undoes it.
+func (c *Programs) SlowStorage(server int, d time.Duration) {
+	text := fmt.Sprintf("syncs of server %d take up to %v", server, d)
+	if d == 0 {
+		text = fmt.Sprintf("the disk of server %d is fast again", server)
+	}
+	c.do(fault{"slow-storage", []int{server}, text}, func() {
+		c.countOnEffect(server)
+		c.nodes[server].machine.SetSyncTime(d)
+	})
+}
+
+// FillDisk makes all calls of a server fail that need space on its disk.
+func (c *Programs) FillDisk(server int) {
+	c.do(fault{"fill-disk", []int{server}, fmt.Sprintf("the disk of server %d is full", server)}, func() {
+		c.countOnEffect(server)
+		c.nodes[server].machine.SetFull(true)
+	})
+}
+
+// FreeDisk undoes FillDisk.
+func (c *Programs) FreeDisk(server int) {
+	c.step()
+	c.fault("the disk of server %d has space", server)
+	c.nodes[server].machine.SetFull(false)
+}
+
+// FailDisk makes the k-th write or sync of a server from now fail with EIO, k from 1.
+func (c *Programs) FailDisk(server, k int) {
+	text := fmt.Sprintf("write or sync number %d of server %d from now will fail", k, server)
+	c.on(server, "fail-disk", text, func(*instance) {
+		c.countOnEffect(server)
+		c.nodes[server].machine.FailDisk(k)
+	})
+}
+
+// SetClock moves the wall clock of a server forward or back, and sets the speed of its clocks in percent. It does
+// nothing unless the program declares AnyClocks.
+func (c *Programs) SetClock(server int, jump time.Duration, percent int) {
+	if !c.program.AnyClocks {
+		return
+	}
+	text := fmt.Sprintf("the clock of server %d jumps by %v, and runs at %d%%", server, jump, percent)
+	c.do(fault{"clock", []int{server}, text}, func() {
+		if jump != 0 || percent != 100 {
+			c.countFault()
+		}
+		c.nodes[server].machine.SetClock(jump, percent)
+	})
+}
+
+// StallLocks delays one lock in n by up to longest, at some places in the code of all running servers. 0 undoes it.
+func (c *Programs) StallLocks(n int, longest time.Duration) {
+	text := fmt.Sprintf("one lock in %d stalls for up to %v", n, longest)
+	if longest == 0 {
+		n, text = 0, "no lock stalls"
+	}
+	c.do(fault{"stall", nil, text}, func() {
+		for i, node := range c.nodes {
+			c.countOnEffect(i)
+			node.machine.StallLocks(n, longest, c.Seed()<<32^uint64(n)*uint64(longest))
+		}
+	})
+}
+
+// repairMachines ends the faults of this file. A wall clock stays where it has jumped.
+func (c *Programs) repairMachines() {
+	for i, n := range c.nodes {
+		c.servers[i].update(func() { c.servers[i].changesLeft = 0 })
+		n.machine.SetSyncTime(0)
+		n.machine.SetFull(false)
+		n.machine.FailDisk(0)
+		n.machine.StallLocks(0, 0, 0)
+		n.machine.SetClock(0, 100)
+	}
+}

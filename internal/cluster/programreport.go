@@ -1,0 +1,216 @@
+package cluster
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/raftcheck/raftcheck/checker"
+	"github.com/raftcheck/raftcheck/internal/bubble"
+	"github.com/raftcheck/raftcheck/internal/program"
+	"github.com/raftcheck/raftcheck/internal/rules"
+)
+
+const (
+	quotedLines = 4   // of a log
+	quotedWidth = 300 // of a line
+)
+
+// A loss is a change that a power loss has destroyed.
+type loss struct {
+	at time.Duration
+	fmt.Stringer
+}
+
+func shorten(line string) string {
+	if len(line) > quotedWidth {
+		return strings.ToValidUTF8(line[:quotedWidth], "") + "…"
+	}
+	return line
+}
+
+// lastLines returns the end of a server's log up to a time.
+func (c *Programs) lastLines(server int, until time.Duration) (lines []string) {
+	s := c.servers[server]
+	s.update(func() {
+		for _, e := range slices.Backward(s.log) {
+			if e.At <= until && len(lines) < quotedLines {
+				lines = append(lines, fmt.Sprintf("%12.6fs  %s", e.At.Seconds(), shorten(e.Text)))
+			}
+		}
+	})
+	slices.Reverse(lines)
+	return lines
+}
+
+// quoteLog returns a fact with lines of a log.
+func quoteLog(who string, lines []string) string {
+	if len(lines) == 0 {
+		return who + " has printed nothing"
+	}
+	return "the last output of " + who + ":\n" + strings.Join(lines, "\n")
+}
+
+// failureOf describes a process that has ended although it should not.
+func (c *Programs) failureOf(who string, lines []string, exit program.Exit) rules.Failure {
+	var f rules.Failure
+	firstLine, _, _ := strings.Cut(strings.TrimSpace(exit.Crash), "\n")
+	switch {
+	case exit.Err != nil:
+		return c.failure(rules.Harness, exit.Err.Error())
+	case exit.Killed:
+		f = c.failure(rules.ServerError, "something else has killed "+who+", perhaps because memory ran out")
+		f.External = true
+	case exit.Hung:
+		f = c.failure(rules.ContractStuck, fmt.Sprintf("%s has not become idle within %v of real time. "+
+			"It waits in a system call or in C code", who, c.config.Limits.Timeout/2))
+	case bubble.Culprit(exit.Crash) != nil:
+		f = c.failure(rules.NoPanic, who+" crashed: "+shorten(firstLine))
+		f.Quote = firstLine
+	default:
+		f = c.failure(rules.ServerError, fmt.Sprintf("%s exited with status %d", who, exit.Status))
+		if len(lines) > 0 {
+			_, f.Quote, _ = strings.Cut(strings.TrimSpace(lines[len(lines)-1]), "  ")
+		}
+	}
+	f.Detail, f.Places = exit.Crash, bubble.Culprit(exit.Crash)
+	if len(f.Places) > 0 {
+		f.What[0] += ", in " + f.Places[0]
+	}
+	f.What = append(f.What, quoteLog(who, lines))
+	return f
+}
+
+// failureOfClients describes the end of the process of the clients.
+func (c *Programs) failureOfClients(exit program.Exit) rules.Failure {
+	c.requests.mu.Lock()
+	log := c.requests.log
+	c.requests.mu.Unlock()
+	f := c.failureOf("the process of the clients", log[max(0, len(log)-2*quotedLines):], exit)
+	if f.Property == rules.ServerError && !f.External {
+		f.Property = rules.Harness
+		f.Causes = append(f.Causes, "this process is the test once more, on a simulated machine. The test must reach "+
+			"the same call of suites.RunProgram there, and cannot start programs or write files before it")
+	}
+	return f
+}
+
+// failLiveness fails the run because the cluster does not answer. It keeps the stacks of the servers.
+func (c *Programs) failLiveness(what string) {
+	for i, n := range c.nodes {
+		c.step()
+		stacks := n.machine.Stacks()
+		c.servers[i].update(func() { c.servers[i].stacks = stacks })
+	}
+	c.step()
+	f := c.failure(rules.ServiceLiveness, what)
+	for i, s := range c.servers {
+		if s.update(func() { f.Detail += fmt.Sprintf("server %d:\n%s\n", i, s.stacks) }); !c.IsUp(i) {
+			f.Causes = append(f.Causes, fmt.Sprintf("server %d is not running", i))
+		}
+	}
+	f.Causes = append(f.Causes, c.describeErrors(c.Now()-c.patience()/2))
+	c.failWith(f)
+}
+
+// describeErrors lists the errors that the client has returned since a time, the latest first.
+func (c *Programs) describeErrors(since time.Duration) string {
+	const most = 6
+	c.requests.mu.Lock()
+	defer c.requests.mu.Unlock()
+	errors := slices.DeleteFunc(slices.Clone(c.requests.errors), func(e *clientError) bool { return e.last < since })
+	slices.SortStableFunc(errors, func(a, b *clientError) int { return cmp.Compare(b.last, a.last) })
+	text := "the client returned these errors:"
+	for _, e := range errors[:min(len(errors), most)] {
+		text += fmt.Sprintf("\n  for server %d, %d time(s) until %.3fs: %s",
+			e.server, e.times, e.last.Seconds(), shorten(e.text))
+	}
+	return text
+}
+
+// ofPrograms returns an explainer for runs of whole programs.
+func ofPrograms(explain func(*Programs, *rules.Result) rules.Explanation) explainer {
+	return func(s *Sim, r *rules.Result) (e rules.Explanation) {
+		if c, ok := s.system.(*Programs); ok && !r.Abandoned {
+			e = explain(c, r)
+		}
+		return e
+	}
+}
+
+// suspects returns the time in which a failure came about, and the servers that have shown it.
+func (c *Programs) suspects(r *rules.Result) (from, to time.Duration, servers []int) {
+	wrong := r.Check.Contradiction
+	if r.Failure.Property != rules.Linearizability || wrong == nil {
+		return 0, r.Failure.At, c.Others()
+	}
+	for _, op := range wrong.Operations {
+		if op.Input.Kind != checker.Get {
+			from = max(from, op.Call)
+		}
+	}
+	last := wrong.Operations[len(wrong.Operations)-1]
+	return from, max(last.Call, last.Return), []int{last.Replica}
+}
+
+// explainLosses names what the power losses before a failure have destroyed. After a wrong answer, these are the first
+// ones after the write that is missing. Otherwise they are the last ones.
+func (c *Programs) explainLosses(r *rules.Result) (e rules.Explanation) {
+	const most = 3
+	from, to, _ := c.suspects(r)
+	for i, s := range c.servers {
+		losses := slices.DeleteFunc(slices.Clone(s.losses), func(l loss) bool { return l.at < from || l.at > to })
+		if len(losses) == 0 || r.Failure.Property == rules.Harness {
+			continue
+		}
+		at := losses[len(losses)-1].at
+		if from > 0 {
+			at = losses[0].at
+		}
+		losses = slices.DeleteFunc(losses, func(l loss) bool { return l.at != at })
+		text := fmt.Sprintf("the power of server %d failed at %.6fs, and it lost", i, at.Seconds())
+		for _, l := range losses[:min(len(losses), most)] {
+			text += "\n  " + l.String()
+		}
+		if len(losses) > most {
+			text += fmt.Sprintf("\n  and %d more changes", len(losses)-most)
+		}
+		e.Causes = append(e.Causes, text)
+	}
+	return e
+}
+
+// explainLogs quotes what the servers printed just before a wrong answer, or before the run gave up.
+func (c *Programs) explainLogs(r *rules.Result) (e rules.Explanation) {
+	if p := r.Failure.Property; p != rules.Linearizability && p != rules.ServiceLiveness {
+		return e
+	}
+	_, to, servers := c.suspects(r)
+	for _, i := range servers {
+		e.Context = append(e.Context, quoteLog(fmt.Sprint("server ", i), c.lastLines(i, to)))
+	}
+	return e
+}
+
+// files returns the log of the clients, and perhaps the files of each server. Packing these can take a second.
+func (c *Programs) files(withDisks bool) map[string][]byte {
+	files := map[string][]byte{
+		"client.log": []byte(strings.Join(slices.Concat(c.requests.log, c.describeAllErrors()), "\n") + "\n"),
+	}
+	for i := 0; i < c.Size() && withDisks; i++ {
+		if packed, err := c.nodes[i].machine.Archive(); err == nil {
+			files[fmt.Sprintf("server%d.tar.gz", i)] = packed
+		}
+	}
+	return files
+}
+
+func (c *Programs) describeAllErrors() (lines []string) {
+	for _, e := range c.requests.errors {
+		lines = append(lines,
+			fmt.Sprintf("error for server %d, %d time(s) until %.6fs: %s", e.server, e.times, e.last.Seconds(), e.text))
+	}
+	return lines
+}

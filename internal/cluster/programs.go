@@ -1,0 +1,323 @@
+package cluster
+
+import (
+	"cmp"
+	"fmt"
+	"runtime"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/raftcheck/raftcheck/internal/program"
+	"github.com/raftcheck/raftcheck/internal/rules"
+	"github.com/raftcheck/raftcheck/labrpc/trace"
+	"github.com/raftcheck/raftcheck/raftiface"
+)
+
+// A Program is a description of a program with its compiled parts.
+type Program struct {
+	raftiface.Program
+	Binaries program.Binaries
+	// ClientArgs make the binary of the client reach its test, and Environ is the environment of that test.
+	ClientArgs, Environ []string
+}
+
+// Programs has servers that are processes of a whole program, and a machine with their clients. A scenario also calls
+// the methods of [Sim]. Crash is a power loss, and a save is a sync.
+//
+//	programs.go        the start and the end of servers, and the end of a run
+//	programfaults.go   the faults that only a real machine has
+//	programclients.go  the clients, and what they ask
+//	programreport.go   what a failure says about the program
+type Programs struct {
+	*Sim
+	program  Program
+	machines *program.Cluster
+	servers  []*server
+	requests requests
+	keys     keys
+	asker    *programClient // asks for the leader; nil before the first question
+
+	isAnsweredByAll bool // each server has answered a read before the faults
+	haveTalked      atomic.Bool
+	notes           []string
+}
+
+// A server is what is known about the processes on a machine. Each field is changed at an instant of its own.
+type server struct {
+	mu          sync.Mutex
+	binary      string
+	isStopping  bool   // after SIGTERM
+	changesLeft int    // until the power fails; 0 means never
+	count       func() // counts a fault of the disk or of locks, once
+	log         []trace.Event
+	losses      []loss
+	stacks      string
+}
+
+// RunProgram runs a scenario on servers of a program and returns the result, like [Run].
+func RunProgram(t *testing.T, p Program, config Config, scenario func(c *Programs)) *rules.Result {
+	config.Implementation, config.clients = p.Implementation(), 1
+	config.Implementation.MayLeak = true
+	if p.Joins {
+		config.Members = 1
+	}
+	machines, err := program.NewCluster(program.Config{
+		Servers: config.Replicas, Seed: config.Seed, Date: config.Date, Contents: config.Contents,
+		Timeout: config.Limits.Timeout / 2,
+	})
+	if err != nil {
+		f := &rules.Failure{Property: rules.Harness, What: []string{err.Error()}, External: true}
+		return &rules.Result{Replicas: config.Replicas, Failure: f, Trace: &trace.Log{}}
+	}
+	defer machines.Close()
+	// Only one goroutine or process runs at a time. More processors would only be woken in vain.
+	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))
+
+	c := &Programs{program: p, machines: machines}
+	c.Sim = newSim(config, c)
+	c.isSupervised = true
+	for i, n := range c.nodes {
+		n.machine = machines.Machine(i)
+		binary := p.Binaries.Main
+		if config.StartsOld {
+			binary = cmp.Or(p.Binaries.From, binary)
+		}
+		c.servers = append(c.servers, &server{binary: binary, count: func() {}})
+	}
+	r := c.inBubble(t, func() { c.play(func() { scenario(c) }) })
+	if !r.Abandoned {
+		r.Hints = slices.Concat(r.Hints, machines.Limits(), c.notes)
+		r.Files = c.files(config.Contents)
+	}
+	return r
+}
+
+// begin starts the clients and the servers, and waits until the cluster answers. So the faults hit a cluster that has
+// formed.
+func (c *Programs) begin() {
+	c.startClients()
+	client := c.newClient(usualTimeout)
+	for i, n := range c.nodes {
+		c.pauseBriefly()
+		c.start(n)
+		if c.program.Joins {
+			c.awaitJoin(client, i)
+		}
+	}
+	c.awaitWrite(client, "after the servers started")
+	answered := map[int]bool{}
+	c.isAnsweredByAll = c.retry(c.timing.Election, func() bool {
+		for i := range c.nodes {
+			if !answered[i] {
+				_, answered[i] = client.GetFrom(i, firstKey)
+			}
+		}
+		return !slices.ContainsFunc(c.Others(), func(i int) bool { return !answered[i] })
+	})
+}
+
+// awaitJoin waits until a server that has just started is likely to be a member.
+func (c *Programs) awaitJoin(client *programClient, server int) {
+	var reply program.Reply
+	if server > 0 {
+		joined := c.retry(c.patience(), func() bool {
+			reply = client.ask(program.Request{Verb: program.Join, Joiner: server})
+			return !reply.Failed
+		})
+		if !joined {
+			c.failLiveness(fmt.Sprintf("Join of server %d has failed for %v", server, c.patience()))
+		}
+	}
+	if reply.Lacking { // Nothing shows when a server has joined by itself.
+		c.Sleep(c.timing.Election / 2)
+	}
+	c.awaitWrite(client, fmt.Sprintf("after server %d started", server))
+}
+
+// patience is how long a cluster without faults may take to answer.
+func (c *Programs) patience() time.Duration { return settleTimeout + c.ElectionTimeout() }
+
+// retry calls a function until it succeeds, and reports whether it did within the time.
+func (c *Programs) retry(within time.Duration, try func() bool) bool {
+	for deadline := c.Now() + within; !try(); c.Sleep(2 * errorPause) {
+		if c.Now() > deadline {
+			return false
+		}
+	}
+	return true
+}
+
+// awaitWrite waits until one of the servers has accepted a write.
+func (c *Programs) awaitWrite(client *programClient, when string) {
+	written := c.retry(c.patience(), func() bool {
+		_, ok := client.Get(firstKey) // A write that fails makes the history harder to check.
+		return ok && client.Put(firstKey, client.nextValue())
+	})
+	if !written {
+		c.failLiveness(fmt.Sprintf("no server has accepted a write within %v %s", c.patience(), when))
+	}
+}
+
+// boot starts the process of a server.
+func (c *Programs) boot(in *instance) {
+	s, machine := c.servers[in.number], c.nodes[in.number].machine
+	node := program.NodeOf(in.number, c.Size())
+	node.Restarted = in.start > 1
+	command := program.Command{Args: append([]string{c.program.Name}, c.program.Args(node)...)}
+	if c.program.Env != nil {
+		command.Env = c.program.Env(node)
+	}
+	if c.program.Files != nil && in.start == 1 {
+		command.Files = c.program.Files(node)
+	}
+	s.update(func() { command.Path, s.isStopping, s.changesLeft = s.binary, false, 0 })
+	in.crashed, in.kill = func() { c.losePower(in) }, func() {}
+	err := machine.Start(c.net, in.net, command, program.Events{
+		Printed:  func(line string) { c.print(in.number, line) },
+		Changing: func() { c.beforeChange(in) },
+		Syncing:  in.disk.beginSave,
+		Synced:   func() { in.disk.Save(nil, nil) },
+		Affected: func() { s.countFault() },
+		Received: func([]byte) {},
+		Exited:   func(exit program.Exit) { c.guard(func() { c.exited(in, exit) }) },
+	})
+	if err != nil {
+		c.fail(rules.Harness, err.Error())
+	}
+}
+
+func (s *server) update(f func()) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	f()
+}
+
+func (s *server) countFault() {
+	var count func()
+	s.update(func() { count = s.count })
+	count()
+}
+
+func (c *Programs) print(server int, line string) {
+	c.logf(server, "%s", line)
+	s := c.servers[server]
+	s.update(func() { s.log = append(s.log, trace.Event{At: c.Now(), Text: line}) })
+}
+
+// losePower ends the process of an instance, and destroys some of what it has not synced.
+func (c *Programs) losePower(in *instance) {
+	machine := c.nodes[in.number].machine
+	if c.ended.Load() != 0 { // The report has the files as they were.
+		machine.Kill()
+		return
+	}
+	s := c.servers[in.number]
+	for _, lost := range machine.LosePower() {
+		c.fault("server %d loses %v", in.number, lost)
+		s.update(func() { s.losses = append(s.losses, loss{c.Now(), lost}) })
+	}
+	c.keys.retireAll()
+}
+
+// kill ends the process of an instance, whose machine keeps running.
+func (c *Programs) kill(in *instance) {
+	in.crashed = c.nodes[in.number].machine.Kill
+	c.crash(in)
+	c.keys.retireAll()
+}
+
+// restartDelay is how long a supervisor waits before it starts a server again.
+const restartDelay = time.Second
+
+// exited handles a process that has ended by itself.
+func (c *Programs) exited(in *instance, exit program.Exit) {
+	var wasAsked bool
+	c.servers[in.number].update(func() { wasAsked = c.servers[in.number].isStopping })
+	isExcused := exit.DiskFailed || exit.Crash == "" && (wasAsked || c.program.Supervised)
+	if exit.Err != nil || exit.Hung || exit.Killed || !isExcused {
+		f := c.failureOf(fmt.Sprint("server ", in.number), c.lastLines(in.number, c.Now()), exit)
+		c.submit(f, rules.Explanation{})
+		c.kill(in)
+		return
+	}
+	c.fault("server %d exits with status %d", in.number, exit.Status)
+	if exit.SyncFailed { // The cache of the kernel has pages that the disk lacks, so the machine needs a reboot.
+		c.crash(in)
+	} else {
+		c.kill(in)
+	}
+	if n := c.nodes[in.number]; !wasAsked {
+		c.net.AfterAs(uint64(in.number), restartDelay, func() {
+			if n.latest.Load() == in && c.ended.Load() == 0 && !c.isStopping() {
+				c.fault("the supervisor restarts server %d", in.number)
+				c.guard(func() { c.start(n) })
+			}
+		})
+	}
+}
+
+// observe notices that the servers exchange data.
+func (c *Programs) observe(e trace.Event) {
+	if e.Kind == trace.Delivered && max(e.From, e.To) < c.Size() && e.Message.Size > 0 {
+		c.haveTalked.Store(true)
+	}
+}
+
+// monitor does nothing: only a request shows the state of a server.
+func (c *Programs) monitor() {}
+
+// settle ends every scenario: the faults stop, all servers run, and the cluster must accept a write. Then a client
+// reads every key from every server, so that the history shows lost writes and servers that differ.
+func (c *Programs) settle() {
+	c.stopIfFailed()
+	c.scenario.Wait()
+	c.step()
+	c.fault("settle: faults stop, all servers are up")
+	c.stopFaults()
+	c.repairMachines()
+	c.RestartAll()
+	c.clients.stopped.Store(true)
+	c.clients.running.Wait()
+	client := c.newClient(usualTimeout)
+	c.awaitWrite(client, "after the faults stopped")
+	keys := map[string]bool{}
+	for _, op := range c.recorder.History() {
+		keys[op.Input.Key] = true
+	}
+	if c.isAnsweredByAll {
+		for server := range c.nodes {
+			c.readAll(client, server, sortedKeys(keys))
+		}
+	} else {
+		c.readAll(client, anyReplica, sortedKeys(keys))
+		c.notes = append(c.notes, "some servers did not answer reads before the faults, so the last reads asked "+
+			"only a server that answered")
+	}
+	if c.Size() > 1 {
+		c.checkServersTalked()
+	}
+}
+
+func (c *Programs) readAll(client *programClient, server int, keys []string) {
+	for _, key := range keys {
+		if !c.retry(c.patience(), func() bool { _, ok := client.GetFrom(server, key); return ok }) {
+			who := fmt.Sprintf("server %d has not", server)
+			if server == anyReplica {
+				who = "no server has"
+			}
+			c.failLiveness(fmt.Sprintf("%s answered a read of key %s within %v after the faults stopped",
+				who, key, c.patience()))
+		}
+	}
+}
+
+// checkServersTalked fails a run in which the servers were no cluster.
+func (c *Programs) checkServersTalked() {
+	if !c.haveTalked.Load() {
+		c.fail(rules.SharedState, "no server has sent anything to another one, so they are not one cluster",
+			"Program.Args must give each server the addresses in Node.Hosts")
+	}
+}

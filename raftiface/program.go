@@ -1,0 +1,121 @@
+package raftiface
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+)
+
+// A Program describes a replicated key-value service whose servers are processes of an unmodified Go program. Each
+// server runs on a simulated machine with its own clock, address and disk. See docs/programs.md.
+//
+// Name, Main, Args and Connect are required.
+type Program struct {
+	// Name and Version identify the program in reports.
+	Name, Version string
+	// Main is the main package of a server. It is a directory such as "../cmd/server", which may be in another
+	// module. Or it is an import path that the test's module provides, or one with a version such as
+	// "example.com/server@v1.2.3".
+	Main string
+	// From is another version of the program, in the form of Main. One scenario starts the servers with it, and
+	// then changes one after the other to Main. With a newer version, this is a downgrade.
+	From string
+
+	// Args returns the arguments of a server. It runs in its own directory, and may change only the files there.
+	Args func(Node) []string
+	// Env returns further variables of a server's environment, such as "DEBUG=1".
+	Env func(Node) []string
+	// Files returns the files that are in a server's directory before its first start, by their relative paths.
+	Files func(Node) map[string]string
+
+	// Connect returns a client of one server. It runs in a simulated process, too, so it uses ordinary sockets and
+	// the program's own library. This process is the test once more: the test must reach the same call of
+	// suites.RunProgram there. The context ends with the first operation.
+	Connect func(ctx context.Context, server Node) (Connection, error)
+
+	// Sizes are the numbers of servers that the program supports. The default is 1, 3 and 5.
+	Sizes []int
+	// Joins means that server 0 starts a cluster of one, and the others join it. Each starts when the cluster
+	// answers. Otherwise all servers start at once.
+	Joins bool
+	// Supervised means that a server may exit with an error, and starts again as with systemd or Kubernetes.
+	// Otherwise only an error of its disk allows that. A panic without such an error always fails the run.
+	Supervised bool
+	// AnyClocks means that the program is correct even if clocks jump or run at different speeds. A program that
+	// reads with leases is not.
+	AnyClocks bool
+
+	// Options are what a program has in common with a Raft. Timing.Election also sets how long faults last. The
+	// default of WallTimeout is a minute. Translate, UnlockedSaves, Efficient and MayLeak have no effect.
+	Options
+}
+
+// A Node is the machine of a server.
+type Node struct {
+	// Number counts the servers from 0.
+	Number int
+	// Host is the IPv4 address of the machine, such as "127.0.1.1". Its name is "server" and the number.
+	Host string
+	// Hosts has the address of each server, by its number.
+	Hosts []string
+	// Restarted is false at the first start of the server. It is always false in Connect.
+	Restarted bool
+}
+
+// List returns a text for each of the hosts, separated by commas. The format has the verb %s for the host, or
+// %[1]s several times.
+func (n Node) List(format string) string {
+	var all []string
+	for _, host := range n.Hosts {
+		all = append(all, fmt.Sprintf(format, host))
+	}
+	return strings.Join(all, ",")
+}
+
+// A Connection is a client of one server. Each function tries its operation once, and returns when the context ends.
+// After an error, a write may still take effect. Only one function runs at a time.
+//
+// Get and Put are required.
+type Connection struct {
+	// Get returns the value of a key, or "" if the key does not exist. Keys and values are short, and have only
+	// letters, digits and hyphens.
+	Get func(ctx context.Context, key string) (value string, err error)
+	// Put writes a key.
+	Put func(ctx context.Context, key, value string) error
+	// Close is called after an error. The next operation then has a new connection. Without Close, the connection
+	// stays, and must recover by itself.
+	Close func()
+	// IsLeader reports whether the server believes that it is the leader. Without it, faults that aim at the leader
+	// hit the server that has answered the latest write.
+	IsLeader func(ctx context.Context) (bool, error)
+	// Join adds a server to the cluster, if servers do not join by themselves. It is called on a connection to
+	// server 0 after the first start of each other server, until it returns no error. It needs [Program.Joins].
+	Join func(ctx context.Context, server Node) error
+}
+
+// Implementation describes the Raft of the program, without a way to start it.
+func (p Program) Implementation() Implementation {
+	impl := Implementation{Name: p.Name, Version: p.Version, Sizes: p.Sizes, CallsAtMostOnce: true, Options: p.Options}
+	if len(impl.Sizes) == 0 {
+		impl.Sizes = []int{1, 3, 5}
+	}
+	impl.WallTimeout, impl.Translate = cmp.Or(impl.WallTimeout, time.Minute), nil
+	return impl
+}
+
+// Validate returns an error that lists everything in the description that is missing or contradictory.
+func (p Program) Validate() error {
+	errs := []error{p.Options.Validate()}
+	if p.Name == "" || p.Main == "" || p.Args == nil || p.Connect == nil {
+		errs = append(errs, errors.New("raftiface: a Program needs Name, Main, Args and Connect"))
+	}
+	for _, n := range p.Sizes {
+		if n < 1 || n > 64 {
+			errs = append(errs, fmt.Errorf("raftiface: Program.Sizes has %d, want 1 to 64", n))
+		}
+	}
+	return errors.Join(errs...)
+}

@@ -1,0 +1,203 @@
+package chaos
+
+import (
+	"math/rand/v2"
+	"slices"
+	"time"
+
+	"github.com/raftcheck/raftcheck/internal/cluster"
+	"github.com/raftcheck/raftcheck/internal/scenario"
+	"github.com/raftcheck/raftcheck/raftiface"
+)
+
+// A programFault adds a fault of a whole program that begins at a time. It returns when the fault is over.
+type programFault func(g *programGenerator, at Moment) (end Moment)
+
+// A family is a scenario with some kinds of faults. So the name of a failing scenario points to the cause.
+type family struct {
+	name, claim string
+	faults      []programFault
+	isOfNetwork bool // The faults mean nothing to a single server.
+	isOfClocks  bool
+}
+
+var families = []family{
+	{name: "NoFaults", claim: "Concurrent operations take effect one after the other."},
+	{
+		name: "Partitions", claim: "A server that is cut off does not answer with old data.", isOfNetwork: true,
+		faults: []programFault{
+			(*programGenerator).isolate, (*programGenerator).isolate, (*programGenerator).split,
+			(*programGenerator).cutOneWay,
+		},
+	},
+	{
+		name: "Network", claim: "Late packets and reset connections do no harm.", isOfNetwork: true,
+		faults: []programFault{
+			(*programGenerator).disturbNetwork, (*programGenerator).holdLinks, (*programGenerator).reset,
+		},
+	},
+	{
+		name: "Pauses", claim: "A server that stood still does not answer with old data.", isOfNetwork: true,
+		faults: []programFault{
+			(*programGenerator).pause, (*programGenerator).pauseWithLatePackets, (*programGenerator).stall,
+		},
+	},
+	{
+		name: "Restarts", claim: "Acknowledged writes survive kill -9 and SIGTERM.",
+		faults: []programFault{(*programGenerator).kill, (*programGenerator).kill, (*programGenerator).shutdown},
+	},
+	{
+		name: "PowerLosses", claim: "Acknowledged writes survive a power loss at any write or sync.",
+		faults: []programFault{
+			(*programGenerator).losePower, (*programGenerator).losePowerAtWrite, (*programGenerator).losePowerAtSync,
+			(*programGenerator).losePowerWhileSyncing,
+		},
+	},
+	{
+		name: "Disks", claim: "A slow, full or failing disk loses no acknowledged write, and the server recovers.",
+		faults: []programFault{
+			(*programGenerator).slowDisk, (*programGenerator).fillDisk, (*programGenerator).failDisk,
+		},
+	},
+	{
+		name: "Clocks", claim: "Clocks that jump or run at other speeds do no harm.",
+		isOfNetwork: true, isOfClocks: true,
+		faults: []programFault{(*programGenerator).moveClock, (*programGenerator).isolateSlowClock},
+	},
+}
+
+// Programs returns the scenarios for a whole program. Each has a random schedule for each seed.
+func Programs(p raftiface.Program) (all []scenario.Scenario) {
+	sizes := p.Implementation().Sizes
+	add := func(name, claim string, seeds int, lacks string, generate func(seed uint64) Schedule) {
+		sc := scenario.Scenario{
+			Name: name, Claim: claim, Paper: "§8, Jepsen", Replicas: slices.Max(sizes), Seeds: seeds, Lacks: lacks,
+		}
+		sc.Vary = func(seed uint64, _ raftiface.Implementation) scenario.Scenario {
+			varied := generate(seed).Scenario()
+			varied.Claim, varied.Paper = sc.Claim, sc.Paper
+			return varied
+		}
+		all = append(all, sc)
+	}
+	var allowed []family
+	for _, f := range families {
+		lacks, seeds := "", 3
+		switch {
+		case f.isOfClocks && !p.AnyClocks:
+			lacks = "Program.AnyClocks"
+		case f.isOfNetwork && slices.Max(sizes) == 1:
+			lacks = "several servers"
+		case f.faults == nil:
+			seeds = 1
+		default:
+			allowed = append(allowed, f)
+		}
+		add(f.name, f.claim, seeds, lacks, func(seed uint64) Schedule {
+			g := newProgramGenerator(p, seed, f.name, f.isOfNetwork)
+			return g.inTurn(f.faults)
+		})
+	}
+	lacks := ""
+	if p.From == "" {
+		lacks = "Program.From"
+	}
+	add("Upgrade", "The cluster keeps its data while one server after the other gets another version.", 3, lacks,
+		func(seed uint64) Schedule { return newProgramGenerator(p, seed, "Upgrade", false).upgrade() })
+	add("Swarm", "The cluster stays linearizable while faults overlap, and answers after they stop.", 10, "",
+		func(seed uint64) Schedule { return newProgramGenerator(p, seed, "Swarm", false).swarm(allowed) })
+	return all
+}
+
+// runProgram runs the schedule on a cluster that has formed.
+func (s Schedule) runProgram(c *cluster.Programs) {
+	c.StartBusyClients(s.Clients)
+	begin := Moment(c.Now())
+	s.timed(func(at Moment) Moment { return begin + at }).run(target{c.Sim, nil, c, c.Leader, c.NewClient})
+}
+
+// A programGenerator draws a schedule for a whole program. An election of a real program takes a second or two, so its
+// faults are fewer and longer than those of a Raft.
+type programGenerator struct{ generator }
+
+// newProgramGenerator chooses the size of the cluster. Consecutive seeds have each size in turn, the smallest cluster
+// with a majority first.
+func newProgramGenerator(p raftiface.Program, seed uint64, name string, needsNetwork bool) *programGenerator {
+	var stream uint64
+	for _, letter := range name {
+		stream = 31*stream + uint64(letter)
+	}
+	impl := p.Implementation()
+	g := &programGenerator{generator{
+		rand:  rand.New(rand.NewPCG(seed, stream)),
+		scale: float64(impl.Timing.WithDefaults().Election) / float64(raftiface.DefaultElection),
+	}}
+	sizes := slices.DeleteFunc(slices.Sorted(slices.Values(impl.Sizes)), func(n int) bool { return n == 1 })
+	if len(sizes) == 0 || impl.Supports(1) && !needsNetwork {
+		sizes = slices.Insert(sizes, min(1, len(sizes)), 1)
+	}
+	if name == "Swarm" {
+		sizes = append(sizes, sizes[0], sizes[0])
+	}
+	g.Seed, g.Replicas = seed, sizes[(seed-1)%uint64(len(sizes))]
+	g.Clients, g.Length = max(4, 2*g.Replicas), g.span(20*time.Second, 20*time.Second)
+	return g
+}
+
+// inTurn returns a schedule in which one fault follows the other. Each kind comes once before any comes again.
+func (g *programGenerator) inTurn(faults []programFault) Schedule {
+	if len(faults) == 0 {
+		g.Length /= 4
+		return g.Schedule
+	}
+	at := g.span(300*time.Millisecond, time.Second)
+	for i, order := 0, g.rand.Perm(len(faults)); at < g.Length || i < len(faults); i++ {
+		at = faults[order[i%len(order)]](g, at) + g.span(time.Second, 3*time.Second)
+	}
+	return g.endAt(at)
+}
+
+// swarm returns a schedule with a random subset of all faults, which may overlap.
+func (g *programGenerator) swarm(families []family) Schedule {
+	var chosen []programFault
+	for len(chosen) < 2 {
+		for _, f := range families {
+			for _, fault := range f.faults {
+				if g.rand.IntN(4) == 0 && (g.Replicas > 1 || !f.isOfNetwork) {
+					chosen = append(chosen, fault)
+				}
+			}
+		}
+	}
+	last := Moment(0)
+	for at := g.span(300*time.Millisecond, time.Second); at < g.Length; {
+		end := chosen[g.rand.IntN(len(chosen))](g, at)
+		if last = max(last, end); g.rand.IntN(2) == 0 {
+			at = last
+		}
+		at += g.span(100*time.Millisecond, 4*time.Second)
+	}
+	return g.endAt(last + g.span(time.Second, 3*time.Second))
+}
+
+// upgrade returns a schedule that gives one server after the other the main version, and then restarts them all.
+func (g *programGenerator) upgrade() Schedule {
+	g.Upgrades = true
+	at := g.span(2*time.Second, 4*time.Second)
+	for _, server := range g.rand.Perm(g.Replicas) {
+		g.on(at, Upgrade, Target(server))
+		g.on(at, Shutdown, Target(server))
+		at = g.restart(at + g.span(100*time.Millisecond, 2*time.Second))
+		at += g.span(2*time.Second, 4*time.Second)
+	}
+	for server := range g.Replicas {
+		g.on(at, Kill, Target(server))
+	}
+	return g.endAt(g.restart(at) + g.span(3*time.Second, 3*time.Second))
+}
+
+func (g *programGenerator) endAt(end Moment) Schedule {
+	g.Length = end
+	g.sort()
+	return g.Schedule
+}
