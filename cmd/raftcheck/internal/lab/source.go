@@ -76,7 +76,8 @@ func readSources(top, dir string) (sources []source, err error) {
 			return nil, fmt.Errorf("the checkout does not parse: %w", err)
 		}
 		if strings.HasPrefix(name, project.Generated) { // its locks would never be delayed
-			return nil, fmt.Errorf("%s: raftcheck uses names that begin with %s. Rename the file", s.path, project.Generated)
+			return nil, fmt.Errorf("%s: raftcheck uses names that begin with %s. Rename the file",
+				s.path, project.Generated)
 		}
 		sources = append(sources, s)
 	}

@@ -29,7 +29,7 @@ var checkout = glue.Checkout{
 	SnapshotUnwritten:    snapshotUnwritten,
 }
 
-// The copy sets those that are true of the checkout.
+// The copy has the values of the checkout in these constants.
 const asksBeforeInstalling = false
 const skipsBehindSnapshots = false
 const electionsOnly = false
