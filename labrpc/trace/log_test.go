@@ -89,7 +89,8 @@ func TestHashCoversEveryField(t *testing.T) {
 		default:
 			f.SetInt(7)
 		}
-		if name := v.Type().Field(i).Name; name != "Saves" {
+		// Saves differs between equal runs, and Changed only says who asked for a fault.
+		if name := v.Type().Field(i).Name; name != "Saves" && name != "Changed" {
 			add(name, changed)
 		}
 	}
