@@ -1,9 +1,15 @@
 package gotest
 
 import (
+	"encoding/json"
+	"net"
+	"path/filepath"
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/raftcheck/raftcheck/internal/driver"
+	"github.com/raftcheck/raftcheck/internal/runfile"
 )
 
 func TestChangeFlag(t *testing.T) {
@@ -23,4 +29,35 @@ func TestChangeFlag(t *testing.T) {
 		require.False(t, passed)
 		require.Contains(t, out, want)
 	}
+}
+
+// TestChangesFromASocket asks for runs as the server of the page does.
+func TestChangesFromASocket(t *testing.T) {
+	listener, err := net.Listen("unix", filepath.Join(t.TempDir(), "s"))
+	require.NoError(t, err)
+	t.Setenv(driver.ServeVar, listener.Addr().String())
+	answers := make(chan runfile.File, 2)
+	go func() {
+		defer close(answers)
+		conn, err := listener.Accept()
+		if err != nil {
+			return
+		}
+		defer conn.Close()
+		from := json.NewDecoder(conn)
+		for _, change := range []string{"0.2s: restart 2", ""} {
+			var f runfile.File
+			if json.NewEncoder(conn).Encode(change) != nil || from.Decode(&f) != nil {
+				return
+			}
+			answers <- f
+		}
+	}()
+	_, passed := runTests(t, "Passes", "-raft.change=0.1s: restart 1")
+	listener.Close()
+	require.True(t, passed)
+	both, given := <-answers, <-answers
+	require.Contains(t, both.Replay, " '-raft.change=0.1s: restart 1; 0.2s: restart 2'")
+	require.Contains(t, given.Replay, " '-raft.change=0.1s: restart 1'")
+	require.NotEqual(t, both.Numbers.Trace, given.Numbers.Trace)
 }
