@@ -14,7 +14,7 @@ import (
 	"github.com/raftcheck/raftcheck/internal/process/processtest"
 )
 
-// interrupted runs scenarios of TestChild in child processes, and returns the output of their
+// interrupted runs scenarios of TestChild in worker processes, and returns the output of their
 // parent. While a scenario waits, it sends a signal to all processes, as a terminal does. It
 // sends SIGKILL only to the parent.
 func interrupted(t *testing.T, s syscall.Signal, scenarios string, flags ...string) string {
@@ -61,14 +61,14 @@ func TestInterruptedParentOfSeveral(t *testing.T) {
 	require.NotContains(t, out, "violated")
 }
 
-// TestChildIgnoresSignals tests that a signal of the terminal does not end a child. That would
+// TestWorkerIgnoresSignals tests that a signal of the terminal does not end a worker. That would
 // look like an exit of the implementation.
-func TestChildIgnoresSignals(t *testing.T) {
+func TestWorkerIgnoresSignals(t *testing.T) {
 	_, passed := runTests(t, "IgnoresSignals", "-raft.isolate", "-raft.artifacts="+t.TempDir())
 	require.True(t, passed)
 }
 
-func TestChildEndsWithItsParent(t *testing.T) {
+func TestWorkerEndsWithItsDriver(t *testing.T) {
 	interrupted(t, syscall.SIGKILL, "Waits", "-raft.isolate")
 	interrupted(t, syscall.SIGKILL, "WaitsLater", "-raft.procs=2", "-raft.seeds=7")
 }

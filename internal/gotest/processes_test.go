@@ -19,8 +19,8 @@ import (
 var differs = regexp.MustCompile(`0x[0-9a-f]+|(goroutine|bubble) \d+|\(\d+\.\d\ds\)|(?i:"wall(_ns)?":)\d+|` +
 	`in \d+\.\d s|"time":"[^"]*"|-raft.procs=\d`)
 
-// TestSameResultsWithChildren compares the output and the files of one process and of several.
-func TestSameResultsWithChildren(t *testing.T) {
+// TestSameResultsWithWorkers compares the output and the files of one process and of several.
+func TestSameResultsWithWorkers(t *testing.T) {
 	const some = "(Passes|Fails|FailsOften|KnownFails|KnownOther)"
 	for name, c := range map[string]struct {
 		scenarios string
@@ -74,8 +74,8 @@ func filesIn(t *testing.T, dir string) map[string]string {
 	return files
 }
 
-// TestWhenChildrenRunSeeds uses that the output of child processes is not shown.
-func TestWhenChildrenRunSeeds(t *testing.T) {
+// TestWhenWorkersRunSeeds uses that the output of worker processes is not shown.
+func TestWhenWorkersRunSeeds(t *testing.T) {
 	for _, c := range []struct {
 		processors string
 		flags      []string
