@@ -35,6 +35,8 @@ type requests struct {
 	log        []string       // the output of the process
 	errors     []*clientError // in the order of their first times
 	lastWriter int            // the server that has answered the latest write
+	acksLeft   int            // until the power fails; 0 means never
+	acksUntil  time.Duration  // ends this crash point
 }
 
 // A clientError is an error that the client has returned for a server, perhaps several times.
@@ -180,9 +182,7 @@ func (cl *programClient) execute(server int, input checker.Input) (output checke
 		cl.server = c.NextAfter(cl.server, 1)
 	}
 	if !reply.Failed && request.Verb == program.Put {
-		c.requests.mu.Lock()
-		defer c.requests.mu.Unlock()
-		c.requests.lastWriter = request.Server
+		c.afterAck(request.Server)
 	}
 	return output, !reply.Failed
 }
@@ -223,7 +223,7 @@ func (c *Programs) StartBusyClients(n int) {
 
 func (cl *programClient) keepBusy() {
 	for works := false; !cl.c.clients.stopped.Load(); {
-		pause := cl.between(2*time.Millisecond, 600*time.Millisecond)
+		pause := cl.between(2*time.Millisecond, cl.c.timing.Election/8)
 		if !works {
 			pause += errorPause
 		}

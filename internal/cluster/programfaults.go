@@ -61,6 +61,32 @@ func (c *Programs) beforeChange(in *instance) {
 	}
 }
 
+// CrashAllAfterAck sets a crash point for the time d: the power of all servers fails as soon as a client knows that the
+// k-th write from now has succeeded, k from 1.
+func (c *Programs) CrashAllAfterAck(k int, d time.Duration) {
+	text := fmt.Sprintf("all servers will lose power when write number %d from now is acknowledged", k)
+	c.do(fault{"crash-point", nil, text}, func() {
+		c.requests.mu.Lock()
+		defer c.requests.mu.Unlock()
+		c.requests.acksLeft, c.requests.acksUntil = k, c.Now()+d
+	})
+}
+
+// afterAck is called at an instant of its own when a server has acknowledged a write.
+func (c *Programs) afterAck(server int) {
+	r := &c.requests
+	r.mu.Lock()
+	isDue := r.acksLeft == 1 && c.Now() < r.acksUntil
+	r.lastWriter, r.acksLeft = server, max(0, r.acksLeft-1)
+	r.mu.Unlock()
+	if isDue {
+		c.fault("crash all at their crash point, just after an acknowledged write")
+		for _, n := range c.nodes {
+			c.crash(n.latest.Load())
+		}
+	}
+}
+
 // ResetConnections resets all TCP connections of a server.
 func (c *Programs) ResetConnections(server int) {
 	c.on(server, "reset", fmt.Sprintf("reset the connections of server %d", server), func(*instance) {
@@ -143,6 +169,9 @@ func (c *Programs) StallLocks(n int, longest time.Duration) {
 
 // repairMachines ends the faults of this file. A wall clock stays where it has jumped.
 func (c *Programs) repairMachines() {
+	c.requests.mu.Lock()
+	c.requests.acksLeft = 0
+	c.requests.mu.Unlock()
 	for i, n := range c.nodes {
 		c.servers[i].update(func() { c.servers[i].changesLeft = 0 })
 		n.machine.SetSyncTime(0)

@@ -18,10 +18,10 @@ const (
 	quotedWidth = 300 // of a line
 )
 
-// A loss is a change that a power loss has destroyed.
+// A loss has the changes that a power loss has destroyed.
 type loss struct {
-	at time.Duration
-	fmt.Stringer
+	at      time.Duration
+	changes []string
 }
 
 func shorten(line string) string {
@@ -158,26 +158,18 @@ func (c *Programs) suspects(r *rules.Result) (from, to time.Duration, servers []
 // explainLosses names what the power losses before a failure have destroyed. After a wrong answer, these are the first
 // ones after the write that is missing. Otherwise they are the last ones.
 func (c *Programs) explainLosses(r *rules.Result) (e rules.Explanation) {
-	const most = 3
 	from, to, _ := c.suspects(r)
 	for i, s := range c.servers {
 		losses := slices.DeleteFunc(slices.Clone(s.losses), func(l loss) bool { return l.at < from || l.at > to })
 		if len(losses) == 0 || r.Failure.Property == rules.Harness {
 			continue
 		}
-		at := losses[len(losses)-1].at
+		l := losses[len(losses)-1]
 		if from > 0 {
-			at = losses[0].at
+			l = losses[0]
 		}
-		losses = slices.DeleteFunc(losses, func(l loss) bool { return l.at != at })
-		text := fmt.Sprintf("the power of server %d failed at %.6fs, and it lost", i, at.Seconds())
-		for _, l := range losses[:min(len(losses), most)] {
-			text += "\n  " + l.String()
-		}
-		if len(losses) > most {
-			text += fmt.Sprintf("\n  and %d more changes", len(losses)-most)
-		}
-		e.Causes = append(e.Causes, text)
+		e.Causes = append(e.Causes, fmt.Sprintf("the power of server %d failed at %.6fs, and it lost\n  %s",
+			i, l.at.Seconds(), strings.Join(l.changes, "\n  ")))
 	}
 	return e
 }

@@ -215,9 +215,10 @@ func (c *Programs) losePower(in *instance) {
 		return
 	}
 	s := c.servers[in.number]
-	for _, lost := range machine.LosePower() {
-		c.fault("server %d loses %v", in.number, lost)
-		s.update(func() { s.losses = append(s.losses, loss{c.Now(), lost}) })
+	if lost := machine.LosePower(); len(lost) > 0 {
+		text := program.DescribeLosses(lost)
+		c.fault("server %d loses %s", in.number, text[0])
+		s.update(func() { s.losses = append(s.losses, loss{c.Now(), text}) })
 	}
 	c.keys.retireAll()
 }

@@ -134,7 +134,7 @@ func removeUnused(cache string) {
 }
 
 // buildFlags make a program the same in each folder. They also undo flags in GOFLAGS that a simulation cannot have.
-var buildFlags = []string{"-trimpath", "-buildvcs=false", "-race=false", "-cover=false", "-ldflags=-s -w"}
+var buildFlags = []string{"-trimpath", "-buildvcs=false", "-race=false", "-cover=false", "-ldflags=-w"}
 
 // server compiles a main package in a form that [raftiface.Program.Main] describes.
 func (c compiler) server(main, output string) error {

@@ -95,6 +95,21 @@ func (f *files) losePower(r *rand.Rand) (losses []disk.Loss, missed string) {
 	return f.disk.PowerLoss(r), ""
 }
 
+// DescribeLosses returns a line for each of the most important losses, and one for the others. Lost content comes
+// first, because most other changes belong to temporary files.
+func DescribeLosses(losses []disk.Loss) (lines []string) {
+	const most = 3
+	rank := func(l disk.Loss) int { return slices.Index([]disk.Kind{disk.Rename, disk.Write}, l.Op.Kind) }
+	losses = slices.SortedStableFunc(slices.Values(losses), func(a, b disk.Loss) int { return rank(b) - rank(a) })
+	for _, l := range losses[:min(len(losses), most)] {
+		lines = append(lines, l.String())
+	}
+	if len(losses) > most {
+		lines = append(lines, fmt.Sprintf("and %d more changes", len(losses)-most))
+	}
+	return lines
+}
+
 // firstDifference returns a path at which the directory differs from the disk, or "".
 func (f *files) firstDifference() (name string) {
 	expected := f.dir + "-expected"
@@ -232,17 +247,21 @@ var plumbing = []string{
 	"compress/", "archive/", "log/", "sync/", "runtime/", "golang.org/x/sys",
 }
 
-// String names the two innermost functions of the program, such as "main.save, save.go:12, from main.run, main.go:7".
+// String names the innermost function of the program, and the innermost one in another package or the next one. An
+// example is "bolt.(*Tx).write, tx.go:12, from main.save, save.go:7".
 func (c caller) String() string {
-	var own []string
+	var names, dirs []string
 	for line := range strings.Lines(string(c)) {
 		function, place, _ := strings.Cut(strings.TrimSpace(line), "\t")
-		isPlumbing := slices.ContainsFunc(plumbing, func(dir string) bool { return strings.HasPrefix(place, dir) })
-		if !isPlumbing && len(own) < 2 {
-			own = append(own, path.Base(function)+", "+path.Base(place))
+		if !slices.ContainsFunc(plumbing, func(dir string) bool { return strings.HasPrefix(place, dir) }) {
+			names, dirs = append(names, path.Base(function)+", "+path.Base(place)), append(dirs, path.Dir(place))
 		}
 	}
-	return cmp.Or(strings.Join(own, ", from "), "the standard library")
+	if len(names) < 2 {
+		return cmp.Or(strings.Join(names, ""), "the standard library")
+	}
+	other := slices.IndexFunc(dirs, func(dir string) bool { return dir != dirs[0] })
+	return names[0] + ", from " + names[max(1, other)]
 }
 
 // archive returns a directory as a .tar.gz.

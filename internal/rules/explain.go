@@ -47,6 +47,9 @@ func (r *Result) ExplainLoweredTerm() (e Explanation) {
 
 // ExplainLeaders names the leaders at the time of a wrong answer.
 func (r *Result) ExplainLeaders() (e Explanation) {
+	if len(r.events(trace.Shown)) == 0 { // A whole program may never show its state.
+		return e
+	}
 	switch r.Failure.Property {
 	case ReadIndex:
 		e.Context = []string{r.describeLeaders(r.Failure.At)}

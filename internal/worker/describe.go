@@ -17,7 +17,11 @@ import (
 func (e Execution) describe() string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "%s, seed %d: %v\n", e.Run.Name(), e.Run.Seed, e.Run.Failure)
-	if faults := e.Result.Faults(); len(faults) > 0 {
+	faults := e.Result.Faults()
+	if wrong := e.Result.Check.Contradiction; wrong != nil && e.Run.Failure.Property == rules.Linearizability {
+		faults = slices.DeleteFunc(faults, func(f trace.Event) bool { return f.At > wrong.At }) // The run went on.
+	}
+	if len(faults) > 0 {
 		fmt.Fprintf(&b, "  last faults:\n")
 		for _, f := range faults[max(0, len(faults)-6):] {
 			fmt.Fprintf(&b, "    %12.6fs  %s\n", f.At.Seconds(), f.Text)

@@ -50,6 +50,7 @@ const (
 	Shutdown    Kind = "shutdown"     // sends SIGTERM to a Replica; later actions wait until it has exited
 	Upgrade     Kind = "upgrade"      // gives a Replica the main version, from its next start on
 	BeforeWrite Kind = "before-write" // crashes a Replica just before its Count-th change of a file from now
+	AfterAck    Kind = "after-ack"    // crashes all when the Count-th write from now is acknowledged, within For
 	Reset       Kind = "reset"        // resets the connections of a Replica
 	FillDisk    Kind = "fill-disk"    // leaves no space on the disk of a Replica
 	FreeDisk    Kind = "free-disk"    // reverts FillDisk
@@ -140,6 +141,9 @@ var verbs = map[Kind]verb{
 	FreeDisk: onServer((*cluster.Programs).FreeDisk),
 	BeforeWrite: {replica: true, count: true, do: onPrograms(func(c *cluster.Programs, a Action, server int) {
 		c.CrashAtWrite(server, a.Count)
+	})},
+	AfterAck: {count: true, span: true, do: onPrograms(func(c *cluster.Programs, a Action, _ int) {
+		c.CrashAllAfterAck(a.Count, time.Duration(a.For))
 	})},
 	FailDisk: {replica: true, count: true, do: onPrograms(func(c *cluster.Programs, a Action, server int) {
 		c.FailDisk(server, a.Count)

@@ -172,16 +172,16 @@ func (g *programGenerator) losePowerAtSync(at Moment) Moment {
 	return g.setCrashPoints(at, []Kind{BeforeSave, BeforeSave, AfterSave}[g.rand.IntN(3)], 8)
 }
 
-// losePowerWhileSyncing makes all disks slow before all servers lose power. Then a server that answers before its sync
-// has ended has much to lose.
-func (g *programGenerator) losePowerWhileSyncing(at Moment) Moment {
-	slow, crash := g.span(100*time.Millisecond, 600*time.Millisecond), at+g.span(time.Second, 2*time.Second)
-	g.do(crash, Action{Do: CrashAll})
+// losePowerAtAck lets all servers lose power when a client has just got its answer. Their disks are a little slow, so a
+// server that answers before its sync has ended has not caught up.
+func (g *programGenerator) losePowerAtAck(at Moment) Moment {
+	slow, within := g.span(10*time.Millisecond, 100*time.Millisecond), g.span(time.Second, 2*time.Second)
+	g.do(at, Action{Do: AfterAck, Count: 1 + g.rand.IntN(5), For: within})
 	for server := range Target(g.Replicas) {
 		g.do(at, Action{Do: SlowStorage, Replica: &server, For: slow})
-		g.on(crash, SlowStorage, server)
+		g.on(at+within, SlowStorage, server)
 	}
-	return g.restart(crash + g.downtime())
+	return g.restart(at + within)
 }
 
 func (g *programGenerator) slowDisk(at Moment) Moment {

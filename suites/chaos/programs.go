@@ -19,6 +19,7 @@ type family struct {
 	faults      []programFault
 	isOfNetwork bool // The faults mean nothing to a single server.
 	isOfClocks  bool
+	seeds       int // if more than usual
 }
 
 var families = []family{
@@ -47,10 +48,10 @@ var families = []family{
 		faults: []programFault{(*programGenerator).kill, (*programGenerator).kill, (*programGenerator).shutdown},
 	},
 	{
-		name: "PowerLosses", claim: "Acknowledged writes survive a power loss at any write or sync.",
+		name: "PowerLosses", claim: "Acknowledged writes survive a power loss at any write or sync.", seeds: 6,
 		faults: []programFault{
 			(*programGenerator).losePower, (*programGenerator).losePowerAtWrite, (*programGenerator).losePowerAtSync,
-			(*programGenerator).losePowerWhileSyncing,
+			(*programGenerator).losePowerAtAck, (*programGenerator).losePowerAtAck,
 		},
 	},
 	{
@@ -68,17 +69,28 @@ var families = []family{
 
 // Programs returns the scenarios for a whole program. Each has a random schedule for each seed.
 func Programs(p raftiface.Program) (all []scenario.Scenario) {
-	sizes := p.Implementation().Sizes
-	add := func(name, claim string, seeds int, lacks string, generate func(seed uint64) Schedule) {
-		sc := scenario.Scenario{
-			Name: name, Claim: claim, Paper: "§8, Jepsen", Replicas: slices.Max(sizes), Seeds: seeds, Lacks: lacks,
-		}
+	for _, sc := range programScenarios(p) {
 		sc.Vary = func(seed uint64, _ raftiface.Implementation) scenario.Scenario {
-			varied := generate(seed).Scenario()
+			varied := sc.generate(seed).Scenario()
 			varied.Claim, varied.Paper = sc.Claim, sc.Paper
 			return varied
 		}
-		all = append(all, sc)
+		all = append(all, sc.Scenario)
+	}
+	return all
+}
+
+type programScenario struct {
+	scenario.Scenario
+	generate func(seed uint64) Schedule
+}
+
+func programScenarios(p raftiface.Program) (all []programScenario) {
+	sizes := p.Implementation().Sizes
+	add := func(name, claim string, seeds int, lacks string, generate func(seed uint64) Schedule) {
+		all = append(all, programScenario{scenario.Scenario{
+			Name: name, Claim: claim, Paper: "§8, Jepsen", Replicas: slices.Max(sizes), Seeds: seeds, Lacks: lacks,
+		}, generate})
 	}
 	var allowed []family
 	for _, f := range families {
@@ -91,6 +103,7 @@ func Programs(p raftiface.Program) (all []scenario.Scenario) {
 		case f.faults == nil:
 			seeds = 1
 		default:
+			seeds = max(seeds, f.seeds)
 			allowed = append(allowed, f)
 		}
 		add(f.name, f.claim, seeds, lacks, func(seed uint64) Schedule {

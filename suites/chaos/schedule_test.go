@@ -68,6 +68,9 @@ func TestSeedsDiffer(t *testing.T) {
 	require.Len(t, seen, 200)
 	require.Len(t, sizes, 4, "clusters of 3, 4, 5 and 7")
 	require.Len(t, snapshots, 2)
+	for _, a := range actionsOfPrograms(t) {
+		kinds[a.Do]++
+	}
 	for kind := range verbs {
 		require.Positive(t, kinds[kind], "no seed draws %q", kind)
 	}

@@ -10,7 +10,8 @@ import (
 	"unsafe"
 )
 
-// A call is a system call.
+// A call is a system call. It must never be in the heap, because its pointers may point into a stack. Go would not
+// update them when this stack moves. TestCallsStayOnTheStack checks this.
 type call struct {
 	trap uintptr
 	syscall.NodeArgs
@@ -90,10 +91,14 @@ func handle(trap uintptr, args syscall.NodeArgs) (uintptr, syscall.Errno) {
 	if s := socketOf(c.number(0)); s != nil && c.hasDescriptor() {
 		return s.handle(&c)
 	}
-	for _, handle := range [...]func(*call) (uintptr, syscall.Errno, bool){onFile, onPath, onMachine} {
-		if r, err, done := handle(&c); done {
-			return r, err
-		}
+	if r, err, done := onFile(&c); done {
+		return r, err
+	}
+	if r, err, done := onPath(&c); done {
+		return r, err
+	}
+	if r, err, done := onMachine(&c); done {
+		return r, err
 	}
 	reportLimit("the program made system call number " + strconv.Itoa(int(c.trap)) + ", which failed: " +
 		"raftcheck does not simulate it")

@@ -150,6 +150,18 @@ func (c *call) exists() (st syscall.Stat_t, exists bool) {
 	return st, err == 0
 }
 
+// leadsOutside reports whether the first two arguments of a call name a file outside of the node's directory, perhaps
+// through a symbolic link.
+func (c *call) leadsOutside() bool {
+	target, err := kernel(syscall.SYS_OPENAT, c.number(0), c.Pointers[1], openPath)
+	if err != 0 {
+		return false
+	}
+	defer kernel(syscall.SYS_CLOSE, target)
+	_, isOnDisk := relative(realPath(target))
+	return !isOnDisk
+}
+
 func open(c *call) (uintptr, syscall.Errno) {
 	path, flags := c.text(1), c.number(2)
 	switch {
@@ -182,7 +194,9 @@ func open(c *call) (uintptr, syscall.Errno) {
 		f := &file{number: opened, flags: flags, inode: stat(fd).Ino}
 		f.copyTo(fd)
 		report(protocol.Record{Kind: protocol.Open, A: f.number, B: bit(isNew), C: caller(), Data: []byte(path)})
-		if isNew || flags&syscall.O_TRUNC != 0 {
+		if isNew {
+			inodeOf(f.inode).modified = time.Now().UnixNano()
+		} else if flags&syscall.O_TRUNC != 0 {
 			f.change(protocol.Record{Kind: protocol.Resize})
 		}
 	}
@@ -199,11 +213,9 @@ func prepareOpen(c *call) (isNew bool, err syscall.Errno) {
 	if err != 0 {
 		return false, err
 	}
-	if target, err := kernel(syscall.SYS_OPENAT, c.number(0), c.Pointers[1], openPath); err == 0 {
-		defer kernel(syscall.SYS_CLOSE, target)
-		if _, isOnDisk := relative(realPath(target)); !isOnDisk { // The name may be a symbolic link.
-			return false, n.refuse()
-		}
+	if _, exists := c.exists(); exists && c.leadsOutside() {
+		return false, n.refuse()
+	} else if exists {
 		return false, 0
 	}
 	var link syscall.Stat_t
@@ -289,14 +301,10 @@ func changeAttributes(c *call) syscall.Errno {
 	if c.Pointers[1] == nil { // futimens
 		return 0
 	}
-	n, err := c.name(0)
-	if err != 0 {
-		return err
+	if c.leadsOutside() {
+		return name{path: c.text(1)}.refuse()
 	}
-	if !n.isOnDisk && !isBelow(n.path, protocol.RootPath) {
-		return n.refuse()
-	}
-	_, err = c.kernel()
+	_, err := c.kernel()
 	if st, exists := c.exists(); exists && c.trap == syscall.SYS_UTIMENSAT {
 		inodeOf(st.Ino).modified = 0
 	}

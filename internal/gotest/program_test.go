@@ -1,0 +1,153 @@
+package gotest
+
+import (
+	"archive/tar"
+	"bytes"
+	"compress/gzip"
+	"context"
+	"io"
+	"net/http"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/raftcheck/raftcheck/internal/cluster"
+	"github.com/raftcheck/raftcheck/internal/rules"
+	"github.com/raftcheck/raftcheck/internal/scenario"
+	"github.com/raftcheck/raftcheck/internal/worker"
+	"github.com/raftcheck/raftcheck/raftiface"
+)
+
+// connectToStore returns a client of testdata/store.
+func connectToStore(_ context.Context, n raftiface.Node) (raftiface.Connection, error) {
+	do := func(ctx context.Context, method, key, value string) (string, error) {
+		request, _ := http.NewRequestWithContext(ctx, method, "http://"+n.Host+"/"+key, strings.NewReader(value))
+		reply, err := http.DefaultClient.Do(request)
+		if err != nil {
+			return "", err
+		}
+		defer reply.Body.Close()
+		body, err := io.ReadAll(reply.Body)
+		return string(body), err
+	}
+	return raftiface.Connection{
+		Get: func(ctx context.Context, key string) (string, error) { return do(ctx, http.MethodGet, key, "") },
+		Put: func(ctx context.Context, key, value string) error {
+			_, err := do(ctx, http.MethodPut, key, value)
+			return err
+		},
+	}, nil
+}
+
+// repeatedly returns a scenario that makes a fault of server 0 ten times.
+func repeatedly(fault func(c *cluster.Programs)) func(c *cluster.Programs) {
+	return func(c *cluster.Programs) {
+		c.StartBusyClients(4)
+		for range 10 {
+			c.Sleep(time.Second)
+			fault(c)
+			c.Sleep(time.Second)
+			c.RestartAll()
+		}
+	}
+}
+
+var (
+	powerLosses = repeatedly(func(c *cluster.Programs) { c.Crash(0) })
+	kills       = repeatedly(func(c *cluster.Programs) { c.Kill(0) })
+	diskErrors  = repeatedly(func(c *cluster.Programs) {
+		c.FailDisk(0, 1)
+		c.CrashAllAfterAck(1, time.Second)
+	})
+)
+
+// A storeRun describes a run of testdata/store. The zero value is one correct server at seed 0.
+type storeRun struct {
+	bug        string
+	supervised bool
+	servers    int
+	seed       uint64
+	change     string
+	steps      func(c *cluster.Programs)
+}
+
+func TestWholeProgram(t *testing.T) {
+	store := raftiface.Program{Name: "store", Main: "./testdata/store", Connect: connectToStore}
+	built := prepare(t, store, false)
+	run := func(t *testing.T, r storeRun) *rules.Result {
+		p := *built
+		p.Args, p.Supervised = func(raftiface.Node) []string { return []string{r.bug} }, r.supervised
+		test := Test{Implementation: p.Implementation(), built: &p}
+		w := test.worker(t, "programs", scenario.Scenario{Replicas: max(1, r.servers), Program: r.steps})
+		return w.Execute(worker.Options{Date: "2030-01-01", Change: r.change}, r.seed, true).Result
+	}
+	requireFailure := func(t *testing.T, r *rules.Result, property rules.Property, facts string) {
+		require.NotNil(t, r.Failure)
+		require.Equal(t, property, r.Failure.Property, r.Failure)
+		require.Regexp(t, "(?s)"+facts, strings.Join(r.Failure.Facts(), "\n"))
+	}
+
+	t.Run("a correct program passes each fault", func(t *testing.T) {
+		for _, steps := range []func(*cluster.Programs){
+			powerLosses, kills, diskErrors,
+			repeatedly(func(c *cluster.Programs) { c.Shutdown(0) }),
+			repeatedly(func(c *cluster.Programs) { c.CrashAtWrite(0, 1) }),
+			repeatedly(func(c *cluster.Programs) { c.CrashBeforeSave(0, 1) }),
+			repeatedly(func(c *cluster.Programs) { c.ResetConnections(0) }),
+			repeatedly(func(c *cluster.Programs) { c.SlowStorage(0, time.Second) }),
+			repeatedly(func(c *cluster.Programs) { c.StallLocks(2, time.Millisecond) }),
+		} {
+			r := run(t, storeRun{steps: steps})
+			require.Nil(t, r.Failure)
+			require.GreaterOrEqual(t, r.FaultsInEffect, 5)
+			require.Positive(t, r.Check.Operations)
+			require.Empty(t, r.Hints)
+		}
+	})
+	t.Run("a seed repeats", func(t *testing.T) {
+		hash := func(seed uint64) uint64 { return run(t, storeRun{seed: seed, steps: powerLosses}).Trace.Hash() }
+		require.Equal(t, hash(1), hash(1))
+		require.NotEqual(t, hash(1), hash(2))
+	})
+	t.Run("a lost write has its line", func(t *testing.T) {
+		require.Nil(t, run(t, storeRun{bug: "no-sync", steps: kills}).Failure)
+		r := run(t, storeRun{bug: "no-sync", steps: powerLosses})
+		requireFailure(t, r, rules.Linearizability, `unsynced bytes of log \(by main.save, main.go:\d+.*serving \d+ keys`)
+
+		unzipped, err := gzip.NewReader(bytes.NewReader(r.Files["server0.tar.gz"]))
+		require.NoError(t, err)
+		header, err := tar.NewReader(unzipped).Next()
+		require.NoError(t, err)
+		require.Equal(t, "log", header.Name)
+	})
+	t.Run("what if the power had not failed", func(t *testing.T) {
+		once := func(c *cluster.Programs) { c.Reboot(0) }
+		fault := run(t, storeRun{bug: "panics", steps: once}).Faults()[0]
+		r := run(t, storeRun{bug: "panics", steps: once, change: fault.At.String() + ": skip " + fault.Skip})
+		require.Nil(t, r.Failure)
+	})
+	t.Run("an ignored error of the disk", func(t *testing.T) {
+		requireFailure(t, run(t, storeRun{bug: "ignores-errors", steps: diskErrors}), rules.Linearizability, "")
+	})
+	t.Run("a panic fails also with a supervisor", func(t *testing.T) {
+		r := run(t, storeRun{bug: "panics", supervised: true, steps: kills})
+		requireFailure(t, r, rules.NoPanic, `panic: cannot recover, in main.main \(main.go:\d+\).*serving`)
+	})
+	t.Run("an exit needs a supervisor", func(t *testing.T) {
+		requireFailure(t, run(t, storeRun{bug: "exits-once", steps: kills}), rules.ServerError, "status 1.*no peers yet")
+		require.Nil(t, run(t, storeRun{bug: "exits-once", supervised: true, steps: kills}).Failure)
+	})
+	t.Run("a server that hangs has its stacks", func(t *testing.T) {
+		r := run(t, storeRun{bug: "deadlocks", steps: kills})
+		requireFailure(t, r, rules.ServiceLiveness, "for server 0, .*context deadline exceeded")
+		require.Regexp(t, `(?s)sync.Mutex.Lock.*main.main.func1`, r.Failure.Detail)
+		require.Contains(t, string(r.Files["client.log"]), "context deadline exceeded")
+	})
+	t.Run("servers that are no cluster", func(t *testing.T) {
+		r := run(t, storeRun{servers: 3, steps: func(*cluster.Programs) {}})
+		require.NotNil(t, r.Failure)
+		require.Contains(t, r.Failure.String(), "no server has sent anything to another one")
+	})
+}

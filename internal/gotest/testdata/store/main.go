@@ -1,0 +1,66 @@
+// Store is a key-value server without replication. Its argument names a bug.
+package main
+
+import (
+	"io"
+	"log"
+	"net/http"
+	"os"
+	"strings"
+	"sync"
+)
+
+func main() {
+	bug := os.Args[1]
+	old, err := os.ReadFile("log")
+	isFirst := err != nil
+	file, err := os.OpenFile("log", os.O_CREATE|os.O_WRONLY|os.O_APPEND, 0o666)
+	check(err)
+	values, complete := map[string]string{}, 0
+	for line := range strings.Lines(string(old)) {
+		key, value, _ := strings.Cut(line, "=")
+		if !strings.HasSuffix(line, "\n") || strings.Contains(line, "\x00") {
+			break
+		}
+		values[key], complete = strings.TrimSpace(value), complete+len(line)
+	}
+	check(file.Truncate(int64(complete)))
+	check(file.Sync())
+	log.Println("serving", len(values), "keys")
+
+	var mu sync.Mutex
+	switch {
+	case bug == "exits-once" && isFirst:
+		log.Fatal("no peers yet")
+	case bug == "panics" && !isFirst:
+		panic("cannot recover")
+	case bug == "deadlocks" && !isFirst:
+		mu.Lock()
+	}
+	check(http.ListenAndServe(":80", http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		value, _ := io.ReadAll(r.Body)
+		mu.Lock()
+		defer mu.Unlock()
+		if r.Method == http.MethodPut {
+			save(file, r.URL.Path+"="+string(value)+"\n", bug)
+			values[r.URL.Path] = string(value)
+		}
+		io.WriteString(w, values[r.URL.Path])
+	})))
+}
+
+func save(file *os.File, line, bug string) {
+	_, err := file.WriteString(line)
+	if err == nil && bug != "no-sync" {
+		err = file.Sync()
+	}
+	if bug != "ignores-errors" {
+		check(err)
+	}
+}
+
+func check(err error) {
+	if err != nil {
+		log.Fatal(err)
+	}
+}
