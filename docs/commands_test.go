@@ -19,6 +19,7 @@ var shellLine = regexp.MustCompile(`(?m)^    ((?:go |raftcheck |git |jq |cd |for
 // isRunByCI has the commands that .ci/run and .ci/full run themselves.
 var isRunByCI = map[string]bool{
 	"go test ./...": true, "go test ./suites/...": true, "go test -race ./suites/... -run 4A": true,
+	"go test ./examples/server": true, "go -C examples/etcd test -v -run TestEtcd//NoFaults": true,
 }
 
 // fewer makes long commands short. A later -run of the same command takes precedence.

@@ -131,12 +131,12 @@ func read(t *testing.T, path string) string {
 // TestREADMEBeginsWithTheMainCommands also checks that CI runs the test command as the README gives it.
 func TestREADMEBeginsWithTheMainCommands(t *testing.T) {
 	var commands []string
-	for _, m := range shellLine.FindAllStringSubmatch(read(t, "../README.md"), 5) {
+	for _, m := range shellLine.FindAllStringSubmatch(read(t, "../README.md"), 6) {
 		commands = append(commands, m[1])
 	}
 	require.Equal(t, []string{
 		"go test ./suites/...", "go test -race ./suites/... -run 4A", "go -C examples/external test",
-		"go -C examples/external tool raftcheck ci -for 2m ./...", "go test ./...",
+		"go -C examples/external tool raftcheck ci -for 2m ./...", "go test ./examples/server", "go test ./...",
 	}, commands)
 	require.Contains(t, read(t, "../.ci/run"), "\ngo test ./...\n")
 }

@@ -1,0 +1,43 @@
+package etcd
+
+import (
+	"testing"
+
+	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"github.com/raftcheck/raftcheck/raftiface"
+	"github.com/raftcheck/raftcheck/suites"
+)
+
+// TestUpgrade starts with the previous minor version. Only the scenario Upgrade differs from TestEtcd.
+func TestUpgrade(t *testing.T) {
+	p := etcd()
+	p.From = p.Main + "@v3.6.8"
+	suites.RunProgram(t, p)
+}
+
+// TestLostWrite passes only if raftcheck finds the bug.
+func TestLostWrite(t *testing.T) {
+	p := etcd()
+	p.Main, p.Version = p.Main+"@v3.5.4", "3.5.4"
+	p.Known = mustFail("programs/PowerLosses", raftiface.KnownIssue{
+		Reason:  "a single server answers before it has synced its log",
+		Address: "https://github.com/etcd-io/etcd/issues/14370",
+	})
+	suites.RunProgram(t, p)
+}
+
+// TestSerializableReads passes only if raftcheck finds a stale read.
+func TestSerializableReads(t *testing.T) {
+	p := etcd(clientv3.WithSerializable())
+	p.Known = mustFail("programs/Partitions", raftiface.KnownIssue{Reason: "serializable reads may be stale"})
+	suites.RunProgram(t, p)
+}
+
+// mustFail declares a violation of linearizability that one scenario must show, and the others may.
+func mustFail(scenario string, issue raftiface.KnownIssue) []raftiface.KnownIssue {
+	issue.Property = "Linearizability"
+	certain, possible := issue, issue
+	certain.Scenario, possible.Rare = scenario, true
+	return []raftiface.KnownIssue{certain, possible}
+}

@@ -1,0 +1,22 @@
+package nats
+
+import (
+	"testing"
+
+	"github.com/raftcheck/raftcheck/raftiface"
+	"github.com/raftcheck/raftcheck/suites"
+)
+
+// TestLostWrites has the default settings. It passes only if raftcheck finds that they lose writes.
+func TestLostWrites(t *testing.T) {
+	p := server("")
+	p.Main, p.Version = p.Main+"@v2.12.1", "2.12.1"
+	issue := raftiface.KnownIssue{
+		Property: "Linearizability", Reason: "by default, the server syncs its files only every two minutes",
+		Address: "https://github.com/nats-io/nats-server/issues/7564",
+	}
+	certain, possible := issue, issue
+	certain.Scenario, possible.Rare = "programs/PowerLosses", true
+	p.Known = []raftiface.KnownIssue{certain, possible}
+	suites.RunProgram(t, p)
+}
