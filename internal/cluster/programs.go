@@ -230,6 +230,15 @@ func (c *Programs) kill(in *instance) {
 	c.keys.retireAll()
 }
 
+// killOrReboot ends a process. After a failed sync, the kernel has pages that the disk lacks, so the machine reboots.
+func (c *Programs) killOrReboot(in *instance, syncFailed bool) {
+	if syncFailed {
+		c.crash(in)
+	} else {
+		c.kill(in)
+	}
+}
+
 // restartDelay is how long a supervisor waits before it starts a server again.
 const restartDelay = time.Second
 
@@ -245,11 +254,7 @@ func (c *Programs) exited(in *instance, exit program.Exit) {
 		return
 	}
 	c.fault("server %d exits with status %d", in.number, exit.Status)
-	if exit.SyncFailed { // The cache of the kernel has pages that the disk lacks, so the machine needs a reboot.
-		c.crash(in)
-	} else {
-		c.kill(in)
-	}
+	c.killOrReboot(in, exit.SyncFailed)
 	if n := c.nodes[in.number]; !wasAsked {
 		c.net.AfterAs(uint64(in.number), restartDelay, func() {
 			if n.latest.Load() == in && c.ended.Load() == 0 && !c.isStopping() {
@@ -279,6 +284,12 @@ func (c *Programs) settle() {
 	c.fault("settle: faults stop, all servers are up")
 	c.stopFaults()
 	c.repairMachines()
+	for i, n := range c.nodes { // A program may refuse all work after an error of its disk.
+		if failed, inSync := n.machine.DiskErrors(); failed {
+			c.fault("the operator restarts server %d, because its disk has returned an error", i)
+			c.killOrReboot(n.latest.Load(), inSync)
+		}
+	}
 	c.RestartAll()
 	c.clients.stopped.Store(true)
 	c.clients.running.Wait()

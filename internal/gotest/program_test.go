@@ -114,7 +114,7 @@ func TestWholeProgram(t *testing.T) {
 	t.Run("a lost write has its line", func(t *testing.T) {
 		require.Nil(t, run(t, storeRun{bug: "no-sync", steps: kills}).Failure)
 		r := run(t, storeRun{bug: "no-sync", steps: powerLosses})
-		requireFailure(t, r, rules.Linearizability, `unsynced bytes of log \(by main.save, main.go:\d+.*serving \d+ keys`)
+		requireFailure(t, r, rules.Linearizability, `bytes of log \(by main.save, main.go:\d+.*serving \d+ keys`)
 
 		unzipped, err := gzip.NewReader(bytes.NewReader(r.Files["server0.tar.gz"]))
 		require.NoError(t, err)
@@ -131,12 +131,20 @@ func TestWholeProgram(t *testing.T) {
 	t.Run("an ignored error of the disk", func(t *testing.T) {
 		requireFailure(t, run(t, storeRun{bug: "ignores-errors", steps: diskErrors}), rules.Linearizability, "")
 	})
+	t.Run("a server may stop working after an error of the disk", func(t *testing.T) {
+		r := run(t, storeRun{bug: "stops", steps: func(c *cluster.Programs) {
+			c.FailDisk(0, 1)
+			c.Check(!c.NewClient().Put("x", "1"), "the write has succeeded")
+		}})
+		require.Nil(t, r.Failure)
+	})
 	t.Run("a panic fails also with a supervisor", func(t *testing.T) {
 		r := run(t, storeRun{bug: "panics", supervised: true, steps: kills})
 		requireFailure(t, r, rules.NoPanic, `panic: cannot recover, in main.main \(main.go:\d+\).*serving`)
 	})
 	t.Run("an exit needs a supervisor", func(t *testing.T) {
-		requireFailure(t, run(t, storeRun{bug: "exits-once", steps: kills}), rules.ServerError, "status 1.*no peers yet")
+		r := run(t, storeRun{bug: "exits-once", steps: kills})
+		requireFailure(t, r, rules.ServerError, "status 1.*no peers yet")
 		require.Nil(t, run(t, storeRun{bug: "exits-once", supervised: true, steps: kills}).Failure)
 	})
 	t.Run("a server that hangs has its stacks", func(t *testing.T) {

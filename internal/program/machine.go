@@ -286,6 +286,15 @@ func (m *Machine) FailDisk(k int) {
 	m.tell(protocol.Record{Kind: protocol.FailDisk, A: int64(k)})
 }
 
+// DiskErrors reports whether a fault has made a call of the running process fail, and whether one was a sync.
+func (m *Machine) DiskErrors() (failed, inSync bool) {
+	defer m.lock()()
+	if in := m.instance; in != nil {
+		return in.exit.DiskFailed, in.exit.SyncFailed
+	}
+	return false, false
+}
+
 // StallLocks delays one lock in n by up to longest, at some places in the code. With n = 0, no lock is delayed.
 func (m *Machine) StallLocks(n int, longest time.Duration, seed uint64) {
 	defer m.lock()()

@@ -44,6 +44,7 @@ func (d *reducer) round() {
 		d.fewerMoments()
 		d.fewerActions()
 		d.fewerOperations()
+		d.fewerClients()
 		d.shorter()
 	}
 }
@@ -134,6 +135,15 @@ func (d *reducer) fewerOperations() {
 		candidate.Operations = slices.Delete(slices.Clone(d.best.Operations), from, to)
 		return candidate
 	})
+}
+
+// fewerClients halves the busy clients of a whole program.
+func (d *reducer) fewerClients() {
+	for candidate := d.best; candidate.Clients > 1; candidate = d.best {
+		if candidate.Clients /= 2; !d.try(candidate) {
+			return
+		}
+	}
 }
 
 // fewer removes parts of a list, first halves, then ever smaller ones.

@@ -54,6 +54,9 @@ func save(file *os.File, line, bug string) {
 	if err == nil && bug != "no-sync" {
 		err = file.Sync()
 	}
+	if err != nil && bug == "stops" { // This is correct, too.
+		select {}
+	}
 	if bug != "ignores-errors" {
 		check(err)
 	}

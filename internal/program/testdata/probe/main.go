@@ -125,7 +125,8 @@ func fileTimes() {
 		os.WriteFile("f", []byte("x"), 0o666)
 		syscall.Sync()
 	}
-	fmt.Println(must(os.Stat("f")).ModTime().Format(time.DateTime), must(filepath.EvalSymlinks(must(filepath.Abs("f")))))
+	path := must(filepath.EvalSymlinks(must(filepath.Abs("f"))))
+	fmt.Println(must(os.Stat(path)).ModTime().Format(time.DateTime), path)
 }
 
 // outside tries to change the directory in the second argument in all ways.
