@@ -38,7 +38,8 @@ const (
 	// FactRejectsFirstEntry is a follower that keeps rejecting entries, even a request
 	// that begins with the first entry.
 	FactRejectsFirstEntry FactKind = "rejects-first-entry"
-	// FactRequestsNoVotes is a voter that requests no votes, although there is no leader.
+	// FactRequestsNoVotes is a voter that does not request votes, although the cluster lacks
+	// a leader.
 	FactRequestsNoVotes FactKind = "requests-no-votes"
 	// FactWaitsInOldConfiguration is such a voter that has not applied the latest
 	// configuration.

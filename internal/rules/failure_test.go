@@ -23,6 +23,11 @@ func TestFactsHaveAFixedOrder(t *testing.T) {
 	require.Equal(t, []string{"a"}, f.Places)
 }
 
+func TestEachKindIsListedOnce(t *testing.T) {
+	e := Explanation{Kinds: []raftiface.FactKind{raftiface.FactRequestsNoVotes}}
+	require.Equal(t, e.Kinds, Failure{}.Explained(e, e).Kinds)
+}
+
 func TestIsKnown(t *testing.T) {
 	f := Failure{
 		Property: NoPanic, What: []string{"a sentence"}, Quote: "term 7",
