@@ -4,10 +4,9 @@ package storage
 
 import "testing"
 
-// Test skips the test, because it does not work on this operating system.
-func Test(t *testing.T, _ func(dir string) (Store, error)) { Prepare(t) }
+func test(t *testing.T, _ subject, _ []Option) { Prepare(t) }
 
-// Prepare skips the test.
+// Prepare skips the test, because it does not work on this operating system.
 func Prepare(t *testing.T) bool {
 	t.Skip("raftcheck can take the power of a store only on Linux, for example in a container")
 	return false

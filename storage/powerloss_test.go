@@ -18,6 +18,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/raftcheck/raftcheck/internal/disk"
 	"github.com/raftcheck/raftcheck/internal/disk/recorder"
 	"github.com/raftcheck/raftcheck/internal/testenv"
 )
@@ -30,28 +31,49 @@ var powerLosses = []struct {
 }{
 	{"new file", func(d dir) { d.write("a", "x") }, []string{"", "a=", "a=.", "a=x"}},
 	{"synced new file", func(d dir) { d.write("a", "x"); d.sync("a") }, []string{"a=x"}},
-	{"sync of a later file", func(d dir) { d.write("a", "x"); d.write("b", "y"); d.sync("b") }, []string{"a= b=y", "a=. b=y", "a=x b=y"}},
-	{"sync of another directory", func(d dir) { d.mkdir("b"); d.sync("b"); d.write("a", "x"); d.sync("b") }, []string{"a= b/", "a=. b/", "a=x b/", "b/"}},
+	{"sync of a later file", func(d dir) { d.write("a", "x"); d.write("b", "y"); d.sync("b") },
+		[]string{"a= b=y", "a=. b=y", "a=x b=y"}},
+	{"sync of another directory", func(d dir) { d.mkdir("b"); d.sync("b"); d.write("a", "x"); d.sync("b") },
+		[]string{"a= b/", "a=. b/", "a=x b/", "b/"}},
 	{"sync of the directory", func(d dir) { d.write("a", "x"); d.sync(".") }, []string{"a=", "a=.", "a=x"}},
-	{"synced file in a new directory", func(d dir) { d.mkdir("b"); d.write("b/a", "x"); d.sync("b/a") }, []string{"b/ b/a=x"}},
+	{"synced file in a new directory", func(d dir) { d.mkdir("b"); d.write("b/a", "x"); d.sync("b/a") },
+		[]string{"b/ b/a=x"}},
 	{"append", func(d dir) { d.write("a", "x"); d.sync("a"); d.write("a", "yz") }, []string{"a=x", "a=x..", "a=xyz"}},
-	{"two sectors", func(d dir) { d.write("a", strings.Repeat("x", 512)+strings.Repeat("y", 512)); d.sync(".") }, []string{"a=", "a=..", "a=.Y", "a=X.", "a=XY"}},
-	{"truncation", func(d dir) { d.write("a", "xyz"); d.sync("a"); d.truncate("a", 1) }, []string{"a=x", "a=x..", "a=xyz"}},
-	{"truncation and append", func(d dir) { d.write("a", "xyz"); d.sync("a"); d.truncate("a", 1); d.write("a", "w") }, []string{"a=x", "a=x.", "a=x..", "a=xw", "a=xw.", "a=xyz"}},
+	{"two sectors", func(d dir) { d.write("a", strings.Repeat("x", 512)+strings.Repeat("y", 512)); d.sync(".") },
+		[]string{"a=", "a=..", "a=.Y", "a=X.", "a=XY"}},
+	{"truncation", func(d dir) { d.write("a", "xyz"); d.sync("a"); d.truncate("a", 1) },
+		[]string{"a=x", "a=x..", "a=xyz"}},
+	{"truncation and append", func(d dir) { d.write("a", "xyz"); d.sync("a"); d.truncate("a", 1); d.write("a", "w") },
+		[]string{"a=x", "a=x.", "a=x..", "a=xw", "a=xw.", "a=xyz"}},
 	{"truncation of a page", func(d dir) {
 		d.write("a", strings.Repeat("x", 8192))
 		d.sync("a")
 		d.truncate("a", 4096)
 		d.write("a", "w")
 	}, []string{"a=XXXXXXXX", "a=XXXXXXXX.", "a=XXXXXXXXXXXXXXXX", "a=XXXXXXXXw"}},
-	{"allocation", func(d dir) { d.write("a", "x"); d.sync("a"); d.truncate("a", 3); d.overwrite("a", "yw") }, []string{"a=x", "a=x..", "a=y", "a=yw."}},
-	{"overwriting", func(d dir) { d.write("a", "xyz"); d.sync("a"); d.overwrite("a", "w") }, []string{"a=wyz", "a=xyz"}},
+	{"allocation", func(d dir) { d.write("a", "x"); d.sync("a"); d.truncate("a", 3); d.overwrite("a", "yw") },
+		[]string{"a=x", "a=x..", "a=y", "a=yw."}},
+	{"overwriting", func(d dir) { d.write("a", "xyz"); d.sync("a"); d.overwrite("a", "w") },
+		[]string{"a=wyz", "a=xyz"}},
 	{"removal", func(d dir) { d.write("a", "x"); d.sync("a"); d.remove("a") }, []string{"", "a=x"}},
 	{"rename", func(d dir) { d.write("a", "x"); d.sync("a"); d.rename("a", "b") }, []string{"a=x", "b=x"}},
-	{"rename of a file without a sync", func(d dir) { d.write("a", "x"); d.rename("a", "b"); d.sync(".") }, []string{"b=", "b=.", "b=x"}},
-	{"rename, and sync of the file", func(d dir) { d.write("a", "x"); d.sync("a"); d.rename("a", "b"); d.sync("b") }, []string{"b=x"}},
-	{"rename, and sync of data only", func(d dir) { d.write("a", "x"); d.sync("a"); d.rename("a", "b"); d.syncData("b") }, []string{"a=x", "b=x"}},
-	{"rename, append, and sync of data only", func(d dir) { d.write("a", "x"); d.sync("a"); d.rename("a", "b"); d.write("b", "y"); d.syncData("b") }, []string{"b=xy"}},
+	{"rename of a file without a sync", func(d dir) { d.write("a", "x"); d.rename("a", "b"); d.sync(".") },
+		[]string{"b=", "b=.", "b=x"}},
+	{"rename, and sync of the file", func(d dir) { d.write("a", "x"); d.sync("a"); d.rename("a", "b"); d.sync("b") },
+		[]string{"b=x"}},
+	{"rename, and sync of data only", func(d dir) {
+		d.write("a", "x")
+		d.sync("a")
+		d.rename("a", "b")
+		d.syncData("b")
+	}, []string{"a=x", "b=x"}},
+	{"rename, append, and sync of data only", func(d dir) {
+		d.write("a", "x")
+		d.sync("a")
+		d.rename("a", "b")
+		d.write("b", "y")
+		d.syncData("b")
+	}, []string{"b=xy"}},
 	{"rename, overwriting, and sync of data only", func(d dir) {
 		d.write("a", "x")
 		d.sync("a")
@@ -59,7 +81,15 @@ var powerLosses = []struct {
 		d.overwrite("b", "y")
 		d.syncData("b")
 	}, []string{"a=y", "b=y"}},
-	{"replacement", func(d dir) { d.write("a", "x"); d.sync("a"); d.write("b", "y"); d.sync("b"); d.rename("b", "a") }, []string{"a=x b=y", "a=y"}},
+	{"link", func(d dir) { d.write("a", "x"); d.sync("a"); d.link("a", "b") }, []string{"a=x", "a=x b=x"}},
+	{"link, and sync of the file", func(d dir) { d.write("a", "x"); d.link("a", "b"); d.sync("a") },
+		[]string{"a=x b=x"}},
+	{"mapped memory", func(d dir) { d.write("a", "xyz"); d.sync("a"); d.store("a", "w", false) },
+		[]string{"a=wyz", "a=xyz"}},
+	{"mapped memory, and msync", func(d dir) { d.write("a", "xyz"); d.sync("a"); d.store("a", "w", true) },
+		[]string{"a=wyz"}},
+	{"replacement", func(d dir) { d.write("a", "x"); d.sync("a"); d.write("b", "y"); d.sync("b"); d.rename("b", "a") },
+		[]string{"a=x b=y", "a=y"}},
 }
 
 // A dir is a directory on a disk.
@@ -95,6 +125,22 @@ func (d dir) syncData(path string) {
 	f := d.open(path, os.O_WRONLY)
 	defer f.Close()
 	must(syscall.Fdatasync(int(f.Fd())))
+}
+
+// store writes to the beginning of a file through memory.
+func (d dir) store(path, text string, syncs bool) {
+	f := d.open(path, os.O_RDWR)
+	defer f.Close()
+	memory, err := syscall.Mmap(int(f.Fd()), 0, len(text), syscall.PROT_WRITE, syscall.MAP_SHARED)
+	must(err)
+	if copy(memory, text); syncs {
+		must(msync(len(text), syscall.MS_SYNC)(memory))
+	}
+	must(syscall.Munmap(memory))
+}
+
+func (d dir) link(from, to string) {
+	must(os.Link(filepath.Join(string(d), from), filepath.Join(string(d), to)))
 }
 
 func (d dir) mkdir(path string)  { must(os.Mkdir(filepath.Join(string(d), path), 0o700)) }
@@ -133,15 +179,13 @@ func short(data []byte) string {
 	return text
 }
 
-func TestPowerLoss(t *testing.T) {
-	if !Prepare(t) {
-		return
-	}
+func testPowerLoss(t *testing.T) {
 	for _, c := range powerLosses {
 		found := map[string]bool{}
 		for seed := range uint64(200) {
-			d := recorder.NewDisk()
+			d := recorder.NewDisk(disk.New())
 			c.do(dir(d.Mount()))
+			require.Empty(t, d.Unmount(), c.name)
 			d.PowerLoss(rand.New(rand.NewPCG(seed, 0)))
 			found[dir(d.Mount()).content()] = true
 			d.Close()
@@ -179,7 +223,8 @@ func TestFileSystems(t *testing.T) {
 					top := dir(mount).open(".", os.O_RDONLY)
 					const shutdown = 0x8004587d // FS_IOC_SHUTDOWN
 					withJournal := 1 + i/2      // 1 writes the journal before, 2 does not
-					_, _, err := syscall.Syscall(syscall.SYS_IOCTL, top.Fd(), shutdown, uintptr(unsafe.Pointer(&withJournal)))
+					_, _, err := syscall.Syscall(syscall.SYS_IOCTL,
+						top.Fd(), shutdown, uintptr(unsafe.Pointer(&withJournal)))
 					top.Close()
 					run("umount", mount)
 					require.Zero(t, err)
@@ -192,7 +237,8 @@ func TestFileSystems(t *testing.T) {
 					run("umount", mount)
 					assert.Contains(t, c.want, content, c.name)
 				}
-				t.Logf("%s: %d of %d possible results: %q", c.name, len(found), len(c.want), slices.Sorted(maps.Keys(found)))
+				seen := slices.Sorted(maps.Keys(found))
+				t.Logf("%s: %d of %d possible results: %q", c.name, len(seen), len(c.want), seen)
 			}
 		})
 	}

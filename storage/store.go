@@ -15,9 +15,10 @@ type Store interface {
 	// remove the entries that the snapshot covers. A snapshot from a leader can be later than all entries. The
 	// next entry then follows it.
 	Save(change State) error
-	// Load returns what the store has.
+	// Load returns what the store has. It is called after open, and between calls of Save. A store that can be read
+	// only once returns [errors.ErrUnsupported] later.
 	Load() (State, error)
-	// Close ends all goroutines of the store within a minute.
+	// Close frees the memory of the store. It is also called after a crash, on a copy of the files.
 	Close() error
 }
 
@@ -32,5 +33,5 @@ type State struct {
 // An Entry is an entry of the log.
 type Entry struct {
 	Index, Term uint64
-	Data        []byte
+	Data        []byte // may be empty
 }

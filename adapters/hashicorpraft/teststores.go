@@ -1,6 +1,7 @@
 package hashicorpraft
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"io"
@@ -20,7 +21,7 @@ type Stores struct {
 
 // TestStores tests stores on a disk that loses power. The function open opens them in a directory, which is
 // empty at first. TestStores calls them in the same order as the library. See [storage.Test].
-func TestStores(t *testing.T, open func(dir string) (Stores, error)) {
+func TestStores(t *testing.T, open func(dir string) (Stores, error), options ...storage.Option) {
 	t.Helper()
 	storage.Test(t, func(dir string) (storage.Store, error) {
 		s, err := open(dir)
@@ -32,7 +33,7 @@ func TestStores(t *testing.T, open func(dir string) (Stores, error)) {
 			err = errors.Join(err, store.Close())
 		}
 		return store, err
-	})
+	}, options...)
 }
 
 // testedStores has what the library also keeps in memory.
@@ -81,13 +82,23 @@ func (s *testedStores) Save(change storage.State) error {
 	}
 	var logs []*raft.Log
 	for _, e := range change.Entries {
-		logs = append(logs, &raft.Log{Index: e.Index, Term: e.Term, Data: e.Data})
+		logs = append(logs, logOf(e))
 	}
 	if err := s.Log.StoreLogs(logs); err != nil {
 		return in("LogStore.StoreLogs", err)
 	}
 	s.last = logs[len(logs)-1].Index
 	return nil
+}
+
+// logOf returns an entry for the library. Its other fields follow from the index, so that Load can check them.
+func logOf(e storage.Entry) *raft.Log {
+	log := &raft.Log{Index: e.Index, Term: e.Term, Data: e.Data}
+	log.Type = []raft.LogType{raft.LogCommand, raft.LogCommand, raft.LogNoop, raft.LogBarrier}[e.Index%4]
+	if e.Index%3 == 0 {
+		log.Extensions = fmt.Appendf(nil, "extension %d", e.Index)
+	}
+	return log
 }
 
 func (s *testedStores) delete(first, last uint64) error {
@@ -137,7 +148,12 @@ func (s *testedStores) Load() (state storage.State, err error) {
 			continue // A log may have a gap before the end of the snapshot.
 		}
 		check(fmt.Sprintf("LogStore.GetLog(%d)", i), err)
-		state.Entries = append(state.Entries, storage.Entry{Index: log.Index, Term: log.Term, Data: log.Data})
+		e := storage.Entry{Index: log.Index, Term: log.Term, Data: log.Data}
+		if want := logOf(e); err == nil && (log.Type != want.Type || !bytes.Equal(log.Extensions, want.Extensions)) {
+			all = append(all, fmt.Errorf("LogStore.GetLog(%d) returns Type %v and Extensions %q, want %v and %q",
+				i, log.Type, log.Extensions, want.Type, want.Extensions))
+		}
+		state.Entries = append(state.Entries, e)
 	}
 	return state, errors.Join(all...)
 }

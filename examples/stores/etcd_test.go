@@ -18,14 +18,16 @@ import (
 
 func TestEtcd(t *testing.T) {
 	wal.SegmentSizeBytes = 64 << 10
-	storage.Test(t, func(dir string) (storage.Store, error) { return openEtcd(dir) })
+	open := func(dir string) (storage.Store, error) { return openEtcd(dir) }
+	storage.Test(t, open, storage.Skip("ReadErrors")) // see docs/findings.md
 }
 
 // An etcdStore has etcd's write-ahead log and snapshots. It uses them as etcd's server does.
 type etcdStore struct {
 	etcdstorage.Storage
-	state storage.State // after open
-	last  uint64        // the index of the last entry
+	state    storage.State // after open
+	isLoaded bool
+	last     uint64 // the index of the last entry
 }
 
 func openEtcd(dir string) (*etcdStore, error) {
@@ -48,10 +50,8 @@ func openEtcd(dir string) (*etcdStore, error) {
 	}
 	s, start := &etcdStore{}, &walpb.Snapshot{}
 	if latest != nil {
-		s.state.Snapshot = storage.Entry{
-			Index: latest.Metadata.GetIndex(), Term: latest.Metadata.GetTerm(), Data: latest.Data,
-		}
 		start.Index, start.Term = latest.Metadata.Index, latest.Metadata.Term
+		s.state.Snapshot = storage.Entry{Index: start.GetIndex(), Term: start.GetTerm(), Data: latest.Data}
 	}
 	for repaired := false; ; repaired = true {
 		w, err := wal.Open(log, walDir, start)
@@ -78,15 +78,21 @@ func openEtcd(dir string) (*etcdStore, error) {
 				break // A later leader has overwritten the rest: etcd issue 22442.
 			}
 			term = e.GetTerm()
-			s.state.Entries = append(s.state.Entries,
-				storage.Entry{Index: e.GetIndex(), Term: e.GetTerm(), Data: e.Data})
+			s.state.Entries = append(s.state.Entries, storage.Entry{Index: e.GetIndex(), Term: term, Data: e.Data})
 		}
 		s.last = s.state.Snapshot.Index + uint64(len(s.state.Entries))
 		return s, nil
 	}
 }
 
-func (s *etcdStore) Load() (storage.State, error) { return s.state, nil }
+// Load works only once, because etcd reads its log only at the start.
+func (s *etcdStore) Load() (storage.State, error) {
+	if s.isLoaded {
+		return storage.State{}, errors.ErrUnsupported
+	}
+	s.isLoaded = true
+	return s.state, nil
+}
 
 func (s *etcdStore) Save(change storage.State) error {
 	if err := s.save(change); err != nil {

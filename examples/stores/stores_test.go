@@ -12,10 +12,12 @@ import (
 	raftboltdb "github.com/hashicorp/raft-boltdb/v2"
 	"github.com/raftcheck/raftcheck/adapters/hashicorpraft"
 	"github.com/raftcheck/raftcheck/adapters/hashicorpraft/kv"
+	"github.com/raftcheck/raftcheck/storage"
 	"github.com/raftcheck/raftcheck/suites"
 )
 
-func TestBoltDB(t *testing.T) { hashicorpraft.TestStores(t, open) }
+// FileSnapshotStore skips a snapshot that it cannot read.
+func TestBoltDB(t *testing.T) { hashicorpraft.TestStores(t, open, storage.Skip("ReadErrors")) }
 
 func open(dir string) (s hashicorpraft.Stores, err error) {
 	db, err := openBoltDB(dir)

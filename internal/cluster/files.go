@@ -18,9 +18,9 @@ type files struct {
 func (s *Sim) mount(in *instance) (dir string) {
 	n := s.nodes[in.number]
 	if n.files == nil {
-		n.files = &files{recorder.NewDisk(), rand.New(rand.NewPCG(s.config.Seed, uint64(in.number)))}
+		n.files = &files{recorder.NewDisk(disks.New()), rand.New(rand.NewPCG(s.config.Seed, uint64(in.number)))}
 	}
-	n.files.Fault = func(call disks.Op) syscall.Errno {
+	n.files.Fault = func(call recorder.Call) syscall.Errno {
 		if call.Kind == disks.Sync {
 			in.disk.beginSave()
 		}

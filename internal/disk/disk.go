@@ -20,6 +20,7 @@
 package disk
 
 import (
+	"hash/crc32"
 	"io/fs"
 	"iter"
 	"maps"
@@ -245,8 +246,12 @@ func (d *Disk) Kill() { d.kills++ }
 
 // PowerLoss ends the process that uses the disk, and destroys some of the changes that were not synced. The random
 // numbers decide which. It spares the changes in the list, which has values of [Loss.Op] from an equal power loss.
+// Without random numbers, it spares all.
 func (d *Disk) PowerLoss(r *rand.Rand, spared ...Op) (losses []Loss) {
-	kept := some(r, len(d.journal))
+	kept, seed := some(r, len(d.journal)), uint64(0)
+	if r != nil {
+		seed = r.Uint64()
+	}
 	for i, c := range d.journal {
 		if slices.Contains(spared, c.Op) {
 			kept = max(kept, i+1)
@@ -269,8 +274,9 @@ func (d *Disk) PowerLoss(r *rand.Rand, spared ...Op) (losses []Loss) {
 			continue
 		}
 		op := Op{Kind: Write, Path: at}
-		random := rand.New(rand.NewPCG(r.Uint64(), 0)) // so that a spared file does not change the others
-		if slices.Contains(spared, op) {
+		// Each file has its own random numbers, so that a spared change does not affect other files.
+		random := rand.New(rand.NewPCG(seed, uint64(crc32.ChecksumIEEE([]byte(at)))))
+		if r == nil || slices.Contains(spared, op) {
 			random = nil
 		}
 		if loss := f.survive(random, survived); loss.Lost > 0 {

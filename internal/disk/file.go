@@ -5,7 +5,6 @@ import (
 	"math"
 	"math/rand/v2"
 	"path"
-	"slices"
 )
 
 const (
@@ -27,9 +26,9 @@ type File struct {
 	synced  int64   // the length of durable
 	writes  []write // since the last sync
 
-	hasFailed bool   // Some writes have failed.
-	failedBy  Caller // the latest sync that failed
-	renamed   bool   // since the first write
+	failure  Rule   // why some writes have failed, or 0
+	failedBy Caller // the latest call that failed
+	renamed  bool   // since the first write
 
 	// fsync forces the journal up to one position, fdatasync up to another.
 	fsync, fdatasync int
@@ -86,6 +85,9 @@ func (f *File) IsDir() bool { return f.entries != nil }
 // Size returns the length that a process sees.
 func (f *File) Size() int64 { return f.length }
 
+// IsSynced reports whether the content and the length are durable.
+func (f *File) IsSynced() bool { return len(f.writes) == 0 }
+
 // touch records that the latest change in the journal is about this file. fdatasync writes only the changes that
 // a reader of the file needs.
 func (f *File) touch(needed bool) {
@@ -103,7 +105,7 @@ func (f *File) Write(at int64, data []byte, by Caller) {
 	for len(data) > 0 {
 		page := at / PageSize
 		allocates = allocates || f.cached[page] == nil
-		for i := 0; f.hasFailed && i < len(f.writes); i++ {
+		for i := 0; f.failure != 0 && i < len(f.writes); i++ {
 			if f.writes[i].at/PageSize == page {
 				f.writes[i].failed = false // The next sync writes the whole page.
 			}
@@ -127,11 +129,6 @@ func (f *File) Resize(length int64, by Caller) {
 	}
 	f.disk.change(Op{Kind: Resize, Path: f.Path(), Bytes: length, Before: f.length}, f, name{}, name{}, by)
 	f.touch(true)
-	for i, w := range f.writes {
-		if w.failed { // The next sync keeps the new length, but not this.
-			f.writes[i].data = w.data[:min(max(length-w.at, 0), int64(len(w.data)))]
-		}
-	}
 	from := origin{by, f.disk.kills}
 	if f.cached[length/PageSize] != nil {
 		for at := length; at < min(f.length, pageEnd(length)); at = (at/sectorSize + 1) * sectorSize {
@@ -154,30 +151,45 @@ func pageEnd(length int64) int64 { return (length + PageSize - 1) / PageSize * P
 func (f *File) Room(at int64) int64 { return max(pageEnd(f.length)-at, 0) }
 
 // Sync records an fsync of a file or directory.
-func (f *File) Sync() { f.sync(f.fsync) }
+func (f *File) Sync() { f.sync(f.fsync, 0, math.MaxInt64) }
 
 // SyncData records an fdatasync. It keeps only those changes of names that a reader of the content needs.
-func (f *File) SyncData() { f.sync(f.fdatasync) }
+func (f *File) SyncData() { f.sync(f.fdatasync, 0, math.MaxInt64) }
 
-// sync makes the content durable, and the journal up to a position.
-func (f *File) sync(position int) {
+// SyncRange records an msync. It is an fdatasync that writes only the pages with some bytes.
+func (f *File) SyncRange(at, length int64) { f.sync(f.fdatasync, at-at%PageSize, pageEnd(at+length)) }
+
+// sync makes the length durable, the content between two offsets, and the journal up to a position.
+func (f *File) sync(position int, from, to int64) {
 	f.disk.force(position)
-	f.writes = slices.DeleteFunc(f.writes, func(w write) bool {
-		if !w.failed {
-			f.apply(w)
+	left := f.writes[:0]
+	for _, w := range f.writes {
+		if w.failed || w.data != nil && !w.tail && (w.at < from || w.at >= to) {
+			left = append(left, w)
+			continue
 		}
-		return !w.failed
-	})
+		for i := 0; w.data == nil && w.at < f.synced && i < len(left); i++ { // The truncation also cuts these.
+			left[i].data = left[i].data[:min(max(w.at-left[i].at, 0), int64(len(left[i].data)))]
+		}
+		f.apply(w)
+	}
+	clear(f.writes[len(left):])
+	f.writes = left
 	if len(f.writes) == 0 {
-		f.hasFailed, f.renamed = false, false
+		f.failure, f.renamed = 0, false
 	}
 }
 
 // FailSync records a sync that returned an error. Processes still read the new content. But later syncs write a page
 // of it only after another write to that page.
-func (f *File) FailSync(by Caller) {
-	f.hasFailed, f.failedBy = len(f.writes) > 0, by
+func (f *File) FailSync(by Caller) { f.fail(SyncFailed, by) }
+
+// FailClose records a close that returned an error, as on a network file system. It has the effect of a failed sync.
+func (f *File) FailClose(by Caller) { f.fail(CloseFailed, by) }
+
+func (f *File) fail(rule Rule, by Caller) {
 	for i, w := range f.writes {
+		f.failure, f.failedBy = rule, by
 		f.writes[i].failed = w.data != nil
 	}
 }
@@ -234,14 +246,14 @@ func (f *File) survive(r *rand.Rand, position int) (loss Loss) {
 	if first != nil {
 		loss.Lost = max(loss.Lost, min(loss.Unsynced, f.length-f.synced))
 		loss.Caller, loss.Killed, loss.Rule = first.caller, first.kills < f.disk.kills, NeedsFileSync
-		if f.hasFailed {
-			loss.Rule, loss.FailedSync = SyncFailed, f.failedBy
+		if f.failure != 0 {
+			loss.Rule, loss.FailedSync = f.failure, f.failedBy
 		} else if f.renamed {
 			loss.Rule = RenamedBeforeSync
 		}
 	}
 	f.durable.cut(f.synced)
-	f.cached, f.length, f.writes, f.hasFailed, f.renamed = content{}, f.synced, nil, false, false
+	f.cached, f.length, f.writes, f.failure, f.renamed = content{}, f.synced, nil, 0, false
 	for page, data := range f.durable {
 		f.cached[page] = bytes.Clone(data)
 	}

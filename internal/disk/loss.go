@@ -5,7 +5,7 @@ import "fmt"
 // A Kind is a kind of operation on files.
 type Kind int
 
-// These operations change a disk.
+// All kinds but Read and Close change a disk.
 const (
 	Create Kind = iota + 1 // a file, a directory or a symbolic link
 	Remove
@@ -14,6 +14,8 @@ const (
 	Resize
 	Write
 	Sync
+	Read
+	Close
 )
 
 // An Op describes an operation on files.
@@ -42,6 +44,10 @@ func (op Op) String() string {
 		return fmt.Sprintf("the write of %d bytes to %s", op.Bytes, op.Path)
 	case Sync:
 		return "the sync of " + op.Path
+	case Read:
+		return "the read of " + op.Path
+	case Close:
+		return "the close of " + op.Path
 	}
 	return fmt.Sprintf("operation %d on %s", op.Kind, op.Path)
 }
@@ -56,6 +62,7 @@ const (
 	NeedsFileOrDirectorySync                 // a new file
 	RenamedBeforeSync                        // content of a file that got its name first
 	SyncFailed                               // content that later syncs do not write again
+	CloseFailed                              // the same after an error of close
 )
 
 // A Loss is a change that did not survive a power loss. All lost writes to a file are one Loss of the kind Write,
@@ -67,7 +74,7 @@ type Loss struct {
 	Killed bool   // A process made the change before a [Disk.Kill], and no later process has synced it.
 
 	Lost, Unsynced int64  // numbers of bytes, for the kind Write
-	FailedSync     Caller // for the rule SyncFailed
+	FailedSync     Caller // for the rules SyncFailed and CloseFailed
 }
 
 // String returns a text such as "the rename of a to b (by main.save, save.go:12); only a sync of its directory keeps
@@ -87,8 +94,10 @@ func (l Loss) String() string {
 		why = "the file was renamed before a sync"
 	case SyncFailed:
 		why = fmt.Sprintf("a sync%s failed, and later ones do not write them again", by(l.FailedSync))
+	case CloseFailed:
+		why = fmt.Sprintf("a close%s failed, and later syncs do not write them again", by(l.FailedSync))
 	}
-	if l.Killed && l.Rule != SyncFailed {
+	if l.Killed && l.Rule != SyncFailed && l.Rule != CloseFailed {
 		why = "the process ended before a sync, and the next process did not sync what it found"
 	}
 	return what + by(l.Caller) + "; " + why

@@ -1,7 +1,9 @@
 package disk
 
 import (
+	"archive/tar"
 	"errors"
+	"io"
 	"maps"
 	"os"
 	"path/filepath"
@@ -48,4 +50,33 @@ func (f *File) writeTo(path string) error {
 		}
 	}
 	return errors.Join(err, out.Truncate(f.length), out.Close())
+}
+
+// Archive writes what a process sees as a tar file.
+func (d *Disk) Archive(w io.Writer) error {
+	archive, paths, zeros := tar.NewWriter(w), map[*File]string{}, make([]byte, PageSize)
+	for at, f := range d.All() {
+		h := &tar.Header{Name: at, Mode: 0o644, Size: f.length}
+		switch {
+		case f.IsDir():
+			h.Typeflag, h.Mode = tar.TypeDir, 0o755
+		case f.target != "":
+			h.Typeflag, h.Linkname = tar.TypeSymlink, f.target
+		case paths[f] != "":
+			h.Typeflag, h.Linkname, h.Size = tar.TypeLink, paths[f], 0
+		}
+		paths[f] = at
+		err := archive.WriteHeader(h)
+		for offset := int64(0); err == nil && offset < h.Size; offset += PageSize {
+			page := f.cached[offset/PageSize]
+			if page == nil {
+				page = zeros
+			}
+			_, err = archive.Write(page[:min(PageSize, h.Size-offset)])
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return archive.Close()
 }

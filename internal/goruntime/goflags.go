@@ -13,12 +13,15 @@ import (
 // compiles with the changed runtime. An overlay that GOFLAGS already names stays in effect for all other files.
 //
 // Go writes to a new directory below dir.
-func Go(dir string) (*Toolchain, error) { return withOverlay("exact", dir) }
+func Go(dir string) (*Toolchain, error) { return withOverlay("exact", dir, "") }
+
+// GoWithOverlay is like [Go]. Unless the path is "", its overlay takes the place of that in GOFLAGS.
+func GoWithOverlay(dir, path string) (*Toolchain, error) { return withOverlay("exact", dir, path) }
 
 // Node is like [Go] for the runtime of a whole program in a simulation.
-func Node(dir string) (*Toolchain, error) { return withOverlay("node", dir) }
+func Node(dir string) (*Toolchain, error) { return withOverlay("node", dir, "") }
 
-func withOverlay(set, dir string) (*Toolchain, error) {
+func withOverlay(set, dir, path string) (*Toolchain, error) {
 	dir, err := os.MkdirTemp(dir, "runtime-")
 	if err != nil {
 		return nil, err
@@ -27,7 +30,11 @@ func withOverlay(set, dir string) (*Toolchain, error) {
 	if err != nil {
 		return nil, err
 	}
-	files, err := overlayIn(t.flags)
+	flags := t.flags
+	if path != "" {
+		flags = "'-overlay=" + path + "'"
+	}
+	files, err := overlayIn(flags)
 	if err != nil {
 		return nil, fmt.Errorf("the overlay in GOFLAGS: %w", err)
 	}

@@ -57,7 +57,8 @@ const exactPrefix = "go run " + project.Command + " exact -- "
 
 // replayCommand returns the user's command for a replay. It works anywhere in the module.
 func replayCommand(r driver.Replay) string {
-	command := fmt.Sprintf("go test %s -run '%s' -count=1 -v -raft.seed=%d", testedPackage(), exactly(r.IDs), r.First)
+	command := fmt.Sprintf("go test %s%s -run '%s' -count=1 -v -raft.seed=%d",
+		tagsFlag(), testedPackage(), exactly(r.IDs), r.First)
 	if bubble.IsExact() {
 		command = exactPrefix + command
 	}
@@ -83,3 +84,15 @@ var testedPackage = sync.OnceValue(func() string {
 	}
 	return "."
 })
+
+// tagsFlag returns the build tags of this program as a flag with a space after it, or "".
+func tagsFlag() string {
+	if info, ok := debug.ReadBuildInfo(); ok {
+		for _, s := range info.Settings {
+			if s.Key == "-tags" {
+				return process.Shell("-tags="+s.Value) + " "
+			}
+		}
+	}
+	return ""
+}

@@ -118,7 +118,11 @@ func (s *driving) runScenario(t *testing.T, suite string, sc scenario.Scenario) 
 
 func (s *driving) End() {
 	var text strings.Builder
-	results.Of(s.lines...).WriteSummary(&text)
+	all := results.Of(s.lines...)
+	if s.test.IsStore { // One bug of a store usually fails all its scenarios.
+		all.WriteGroups(&text)
+	}
+	all.WriteSummary(&text)
 	// go test shows standard output also without -v, if it tests the current directory.
 	fmt.Print(terminal.Printable(text.String()))
 }

@@ -19,6 +19,8 @@ type Test struct {
 	Service *raftiface.Service
 	// Program is for the suite for whole programs.
 	Program *raftiface.Program
+	// IsStore says that the scenarios test a store. Implementation then has only a name and options.
+	IsStore bool
 	// Required fails a suite if the implementation lacks features for each of its scenarios.
 	Required bool
 	// ResultsOnly is [driver.Plan.ResultsOnly].
@@ -44,6 +46,9 @@ func (test Test) begin(t *testing.T) session {
 	}
 	if test.Program != nil {
 		test.Implementation, validate = test.Program.Implementation(), test.Program.Validate
+	}
+	if test.IsStore {
+		validate = test.Implementation.Options.Validate
 	}
 	if err := validate(); err != nil {
 		t.Fatal(err)

@@ -63,10 +63,11 @@ func distinct[T ~string | ~uint64](values []T) []T {
 	return slices.Compact(values)
 }
 
-// Summary returns the evidence in up to two lines, and then a line with the verdict.
+// Summary returns the evidence in a few lines, and then a line with the verdict.
 func (r *Results) Summary() (lines []string) {
 	e := r.Evidence()
-	if e.Runs > 0 {
+	lines, hasOthers := r.storeSummary()
+	if hasOthers {
 		lines = append(lines,
 			fmt.Sprintf("%s with %s; %s took effect; %s",
 				count(e.Runs, "run"), e.seeds(), count(e.Faults, "fault"), e.messages()),

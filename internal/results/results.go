@@ -151,6 +151,9 @@ type Run struct {
 	Histories   int `json:"histories"`
 	ByPorcupine int `json:"by_porcupine"`
 
+	// Store is nil unless the run has tested a store.
+	Store *rules.StoreEvidence `json:"store,omitempty"`
+
 	// Events is the number of events in the trace, and Trace is its hash. Runs with the same hash
 	// had the same events at the same times.
 	Events int    `json:"events"`
@@ -175,6 +178,9 @@ func (r Run) String() string {
 	}
 	line := fmt.Sprintf("%s %5.1f %2d %6d %9d %5d   seed %d, %d operations checked, trace %s",
 		result, r.Virtual.Seconds(), r.Replicas, r.Messages, r.Bytes, r.Commits, r.Seed, r.Operations, r.Trace)
+	if r.Store != nil {
+		line = fmt.Sprintf("%s seed %d, %d power losses, trace %s", result, r.Seed, r.Store.PowerLosses, r.Trace)
+	}
 	if r.Failure == nil && r.NotReached != "" {
 		line += "; not reached: " + r.NotReached
 	}

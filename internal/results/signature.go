@@ -18,6 +18,8 @@ func SignatureOf(f *rules.Failure, scenario string) string {
 		return ""
 	case f.Bug != "":
 		return f.Bug
+	case f.Property == rules.StoreError:
+		return fmt.Sprintf("%s %q", f.Property, numbers.ReplaceAllString(f.Quote, "…"))
 	case f.Property == rules.NoExit && f.Quote != "":
 		return fmt.Sprintf("%s after %q", f.Property, numbers.ReplaceAllString(f.Quote, "…"))
 	case len(f.Places) > 0:

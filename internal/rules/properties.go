@@ -92,6 +92,15 @@ const (
 	UnmatchedChange Property = "Unmatched Change"
 )
 
+// Properties of stores on a disk that loses power.
+const (
+	Durability     Property = "Durability"
+	StoreIntegrity Property = "Store Integrity"
+	RecoveredData  Property = "Recovered Data"
+	StoreError     Property = "Store Error"
+	UnseenWrite    Property = "Unseen Write"
+)
+
 // properties has the class and the claim of each property. A claim names the section of the extended Raft paper or, if
 // the paper does not have the property, the part of the contract in package raftiface. The claims of class Contract and
 // NoVerdict say what went wrong; the others say what must hold.
@@ -132,6 +141,12 @@ var properties = map[Property]struct {
 		"and a leader before it counts itself (Figure 2)"},
 	ElectionTimeout: {Safety,
 		"a follower starts an election only if it receives no message of the leader for an election timeout (§5.2)"},
+
+	Durability:     {Safety, "after a crash, a store has all that it has acknowledged"},
+	StoreIntegrity: {Safety, "a store returns its latest data, and nothing that it has removed or never got"},
+	RecoveredData:  {Safety, "what a store returns after a kill survives a later power loss"},
+	StoreError:     {Contract, "a store returned an error, although no system call of its process had failed"},
+	UnseenWrite:    {NoVerdict, "raftcheck did not see a write of the store, so it cannot test this store"},
 
 	Linearizability: {Safety,
 		"there is an order of the clients' operations that respects real time and explains all results"},

@@ -45,6 +45,11 @@ type Result struct {
 	Files map[string][]byte
 	// Leaked is how many goroutines were left after all replicas were killed.
 	Leaked int
+
+	// Store is nil unless the run has tested a store.
+	Store *StoreEvidence
+	// Archive, if not nil, returns the files with which a store has failed, as a tar.gz file.
+	Archive func() ([]byte, error)
 }
 
 // Faults returns the events of what the scenario did to the cluster.

@@ -16,11 +16,12 @@ const (
 	GoroutinesName = "goroutines.txt"
 	LogName        = "replicas.log"
 	ScheduleName   = "schedule.json" // a reduced scenario
+	DiskName       = "disk.tar.gz"   // the files with which a store has failed
 	// SmallerDir is the directory for the run of a reduced scenario, below that of the whole one.
 	SmallerDir = "shrunk"
 )
 
-var names = []string{Name, ReportName, TraceName, HistoryName, GoroutinesName, LogName, ScheduleName}
+var names = []string{Name, ReportName, TraceName, HistoryName, GoroutinesName, LogName, ScheduleName, DiskName}
 
 // WriteDir writes the files of a run to its directory, in place of those of an earlier run. It ignores files with
 // other names than those above, because the names may come from the process of an implementation.

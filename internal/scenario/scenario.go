@@ -14,6 +14,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"testing"
 
 	"github.com/raftcheck/raftcheck/internal/cluster"
 	"github.com/raftcheck/raftcheck/internal/rules"
@@ -102,6 +103,8 @@ type Scenario struct {
 	StartsOld bool
 	// Lacks, if not "", names what the description of the program lacks. The scenario is then skipped.
 	Lacks string
+	// Store replaces Run in a scenario for a store, which has no cluster. It returns the result for a seed.
+	Store func(t *testing.T, seed uint64) *rules.Result
 	// MaxRaftState is [raftiface.ServerEnv.MaxRaftState] for such a scenario. 0 means never.
 	MaxRaftState int
 	// Groups is the number of groups that store shards. 0 means a service without shards.
@@ -144,8 +147,9 @@ type Reduced struct {
 func (s Suite) Validate() error {
 	seen := map[string]bool{}
 	for _, sc := range s.Scenarios {
+		hasFunction := sc.Run != nil || sc.Vary != nil || sc.Service != nil || sc.Store != nil
 		switch {
-		case sc.Name == "" || sc.Claim == "" || sc.Paper == "" || sc.Run == nil && sc.Vary == nil && sc.Service == nil:
+		case sc.Name == "" || sc.Claim == "" || sc.Paper == "" || !hasFunction:
 			return fmt.Errorf("suite %s: scenario %q needs a name, a claim, a paper section and a function",
 				s.Name, sc.Name)
 		case sc.Replicas < 1:

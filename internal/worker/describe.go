@@ -21,7 +21,7 @@ func (e Execution) describe() string {
 	if wrong := e.Result.Check.Contradiction; wrong != nil && e.Run.Failure.Property == rules.Linearizability {
 		faults = slices.DeleteFunc(faults, func(f trace.Event) bool { return f.At > wrong.At }) // The run went on.
 	}
-	if len(faults) > 0 {
+	if len(faults) > 0 && e.Run.Store == nil { // The failure of a store has them.
 		fmt.Fprintf(&b, "  last faults:\n")
 		for _, f := range faults[max(0, len(faults)-6):] {
 			fmt.Fprintf(&b, "    %12.6fs  %s\n", f.At.Seconds(), f.Text)

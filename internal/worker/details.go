@@ -48,6 +48,13 @@ func (e Execution) files() map[string][]byte {
 	if e.Run.Failure != nil && e.Run.Failure.Detail != "" {
 		files[runfile.GoroutinesName] = []byte(e.Run.Failure.Detail)
 	}
+	if e.Result.Archive != nil {
+		if archive, err := e.Result.Archive(); err == nil {
+			files[runfile.DiskName] = archive
+		} else {
+			files[runfile.TraceName] = fmt.Appendf(files[runfile.TraceName], "no %s: %v\n", runfile.DiskName, err)
+		}
+	}
 	if lines := e.Result.Lines(); len(lines) > 0 {
 		var log bytes.Buffer
 		for _, l := range lines {

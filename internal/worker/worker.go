@@ -182,7 +182,7 @@ func (w Worker) Execute(o Options, seed uint64, contents bool) Execution {
 	r.Virtual, r.Wall = a.Virtual, time.Since(began)
 	r.Messages, r.Bytes, r.Commits, r.Operations = a.Messages, a.Bytes, a.Commits, a.Check.Operations
 	r.Leaked, r.Hints, r.Unread = a.Leaked, a.Hints, a.Rules.Unread
-	r.NotReached, r.Faults = a.NotReached, a.FaultsInEffect
+	r.NotReached, r.Faults, r.Store = a.NotReached, a.FaultsInEffect, a.Store
 	r.Histories, r.ByPorcupine = a.Check.Histories, a.Check.ByPorcupine
 	r.MessagesSeen, r.MessagesRead, r.RulesOff, r.Ignored = a.Rules.Sent, a.Rules.Read, a.Rules.Off(), o.Ignored()
 	if a.Trace != nil {
@@ -194,6 +194,13 @@ func (w Worker) Execute(o Options, seed uint64, contents bool) Execution {
 // play runs a scenario on a new cluster.
 func (w Worker) play(sc scenario.Scenario, o Options, seed uint64, contents bool) *rules.Result {
 	changes, _ := cluster.ParseChanges(o.Change) // the options are valid
+	if sc.Store != nil && len(changes) > 0 {
+		f := &rules.Failure{Property: rules.UnmatchedChange, What: []string{"the runs of a store cannot be changed"}}
+		return &rules.Result{Replicas: sc.Replicas, Failure: f, Trace: &trace.Log{}}
+	}
+	if sc.Store != nil {
+		return sc.Store(w.T, seed)
+	}
 	config := cluster.Config{
 		Implementation: w.Implementation,
 		Seed:           seed,

@@ -47,6 +47,8 @@ const (
 	Sent // the message entered its link
 	Cut  // the message was lost because its link is cut
 	Lost // the link lost the message, or its sender crashed before it left
+
+	Called // a method of a store was called, or the store made a system call; Text says which
 )
 
 // names are the names of the kinds in run.json and in traces.
@@ -55,7 +57,7 @@ var names = [...]string{
 	LinkChanged: "link", Stalled: "stall", Shown: "state", Starting: "call", Declined: "declined", Accepted: "start",
 	Applied: "apply", Configured: "members", Read: "read", Compacted: "snapshot", Installed: "install",
 	Restored: "restored", Asked: "asked", Refused: "refused", Wiped: "wiped", Saved: "saved", Printed: "log",
-	Sent: "send", Cut: "cut", Lost: "lost",
+	Sent: "send", Cut: "cut", Lost: "lost", Called: "store",
 }
 
 // String returns the name of the kind.
@@ -96,7 +98,7 @@ type Event struct {
 	Kind Kind
 	// From is a replica, and To the receiver of a message. -1 means none.
 	From, To int
-	// Message is the message of events from Held to Unreachable and from Sent on.
+	// Message is the message of events from Held to Unreachable and from Sent to Lost.
 	Message *Message
 
 	Index, Term int // of a log entry, or the Term of Shown

@@ -11,11 +11,11 @@ import (
 
 // A Disk is never used on this operating system.
 type Disk struct {
-	Fault  func(call disk.Op) syscall.Errno
+	Fault  func(call Call) syscall.Errno
 	Synced func()
 }
 
-func NewDisk() *Disk                                       { return nil }
+func NewDisk(*disk.Disk) *Disk                             { return nil }
 func (*Disk) Mount() string                                { return "" }
 func (*Disk) PowerLoss(*rand.Rand, ...disk.Op) []disk.Loss { return nil }
 func (*Disk) Close()                                       {}

@@ -3,14 +3,14 @@
 package recorder
 
 import (
+	"cmp"
+	"errors"
 	"fmt"
 	"maps"
 	"math/rand/v2"
 	"os"
-	"path"
 	"path/filepath"
-	"runtime"
-	"strings"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"syscall"
@@ -20,7 +20,7 @@ import (
 
 // A Disk has the files of one simulated computer:
 //
-//	d := recorder.NewDisk()
+//	d := recorder.NewDisk(disk.New())
 //	defer d.Close()
 //	start(d.Mount())
 //	losses := d.PowerLoss(random) // at any time, also in Fault
@@ -29,15 +29,23 @@ import (
 // Each mount is a directory of its own. Code of the process that has ended may still run. It works in the old
 // directory, and changes nothing on the disk.
 type Disk struct {
-	// Fault is called before each system call that changes or syncs files. If it returns an error, the call fails
-	// with it. With ENOSPC, only calls that need space fail. Fault may also sleep, like a disk that hangs.
-	Fault func(call disk.Op) syscall.Errno
+	// Fault is called before each system call that changes, syncs or reads a file, and before the close of a file with
+	// unsynced writes. If it returns an error, the call fails with it. With ENOSPC, only calls that need space fail.
+	// Fault may also sleep, like a disk that hangs.
+	Fault func(call Call) syscall.Errno
 	// Synced is called after each sync. It may be nil.
 	Synced func()
+	// Node is the number that hooks.Node has in the goroutines of the process, or 0 if they have none.
+	Node int
+	// Print, if not nil, gets what any node writes to standard output and standard error, in place of these.
+	Print func(text []byte)
 
-	model  *disk.Disk
-	base   string // has a directory for each mount
-	mounts int
+	model     *disk.Disk
+	base      string // has a directory for each mount
+	mounts    int
+	root      string // the directory of the latest mount
+	isMounted bool
+	outside   string // a file outside of the disk that one process has written, and a later one has read
 }
 
 // mu guards all disks and files. It is not held while Fault runs.
@@ -56,92 +64,101 @@ type inode struct{ device, number uint64 }
 
 func inodeOf(st syscall.Stat_t) inode { return inode{uint64(st.Dev), st.Ino} }
 
-var disks atomic.Int64
+var (
+	disks    []*Disk // that are not closed
+	hasDisks atomic.Bool
+	serial   atomic.Int64
+)
 
-// NewDisk returns an empty disk.
-func NewDisk() *Disk {
+// NewDisk returns a disk with the content of a model. The caller may use the model while the disk is not mounted.
+func NewDisk(model *disk.Disk) *Disk {
 	memory := "/dev/shm"
 	if _, err := os.Stat(memory); err != nil {
 		memory = os.TempDir()
 	}
-	name := fmt.Sprintf("raftcheck-disk-%07d-%07d", os.Getpid(), disks.Add(1)) // always of the same length
-	d := &Disk{model: disk.New(), base: filepath.Join(memory, name)}
+	name := fmt.Sprintf("raftcheck-disk-%07d-%07d", os.Getpid(), serial.Add(1)) // always of the same length
+	d := &Disk{model: model, base: filepath.Join(memory, name)}
 	must(os.RemoveAll(d.base)) // of an earlier process with this number
+	mu.Lock()
+	defer mu.Unlock()
+	disks = append(disks, d)
+	hasDisks.Store(true)
 	return d
 }
 
-// Mount returns a directory with the content of the disk. The process that used the disk before must have ended:
-// by PowerLoss or by Kill.
+// Mount returns a directory with the content of the disk. The process that used the disk before must have ended.
 func (d *Disk) Mount() string {
 	d.mounts++
-	root := filepath.Join(d.base, fmt.Sprintf("%04d", d.mounts))
+	root := d.mountPoint(d.mounts)
 	written, err := d.model.WriteTo(root)
 	must(err)
 	mu.Lock()
 	defer mu.Unlock()
 	for at, f := range written {
-		files[inodeOf(stat(at))] = file{f, d}
+		const noFollow = 0x100 // AT_SYMLINK_NOFOLLOW
+		files[inodeOf(place{workingDir, at}.stat(noFollow))] = file{f, d}
 	}
+	d.root, d.isMounted = root, true
 	return root
 }
 
-// Kill ends the process that uses the disk. Everything that it has written becomes durable.
-func (d *Disk) Kill() {
+func (d *Disk) mountPoint(number int) string {
+	return filepath.Join(d.base, fmt.Sprintf("%04d", number))
+}
+
+// Release removes the directory of a process that has ended, and whose code no longer runs. Its path then leads to the
+// directory of the next process, because files may have absolute paths in them.
+func (d *Disk) Release() {
+	next := filepath.Join(d.base, "next")
+	_ = os.Remove(next) // The first release finds none.
+	must(errors.Join(os.RemoveAll(d.root), os.Symlink(next, d.root), os.Symlink(d.mountPoint(d.mounts+1), next)))
+}
+
+// IsMapped reports whether the process can write to a file through memory.
+func (d *Disk) IsMapped() bool {
 	mu.Lock()
 	defer mu.Unlock()
+	return slices.ContainsFunc(mappings, func(m *mapping) bool { return m.disk == d && m.isWritable })
+}
+
+// Unmount ends the recording of calls. It returns the path of a file whose changes the model does not have, or "". The
+// path is absolute if the file is outside of the disk.
+func (d *Disk) Unmount() (unseen string) {
 	d.unmount()
-	d.model.SyncAll()
+	unseen, err := d.model.Compare(d.root)
+	must(err)
+	return cmp.Or(d.outside, unseen)
 }
 
 // PowerLoss ends the process that uses the disk. See [disk.Disk.PowerLoss].
 func (d *Disk) PowerLoss(r *rand.Rand, spared ...disk.Op) []disk.Loss {
-	mu.Lock()
-	defer mu.Unlock()
 	d.unmount()
 	return d.model.PowerLoss(r, spared...)
 }
 
-// unmount ends the recording of calls.
 func (d *Disk) unmount() {
+	mu.Lock()
+	defer mu.Unlock()
+	endMaps(func(m *mapping) bool { return m.disk == d })
 	maps.DeleteFunc(files, func(_ inode, f file) bool { return f.disk == d })
+	d.isMounted = false
 }
 
 // Close removes the files.
 func (d *Disk) Close() {
-	mu.Lock()
 	d.unmount()
+	mu.Lock()
+	disks = slices.DeleteFunc(disks, func(other *Disk) bool { return other == d })
+	hasDisks.Store(len(disks) > 0)
 	mu.Unlock()
 	must(os.RemoveAll(d.base))
 }
 
+// An Error is the value of a panic of this package. The code that made the system call is not the cause.
+type Error struct{ error }
+
 func must(err error) {
 	if err != nil {
-		panic("raftcheck: simulated disk: " + err.Error())
-	}
-}
-
-// A stack is the stack of a system call.
-type stack []uintptr
-
-func callers() stack {
-	s := make(stack, 32)
-	return s[:runtime.Callers(2, s)]
-}
-
-// String names the innermost function outside of the standard library, such as "main.save, save.go:12".
-func (s stack) String() string {
-	frames := runtime.CallersFrames(s)
-	for standard := ""; ; {
-		f, more := frames.Next()
-		switch {
-		case strings.HasPrefix(f.Function, "syscall.Syscall"):
-			standard = path.Dir(path.Dir(f.File)) + "/"
-		case standard == "", strings.HasPrefix(f.File, standard), strings.HasPrefix(f.Function, "golang.org/x/sys/"):
-		default:
-			return fmt.Sprintf("%s, %s:%d", path.Base(f.Function), path.Base(f.File), f.Line)
-		}
-		if !more {
-			return ""
-		}
+		panic(Error{fmt.Errorf("raftcheck: simulated disk: %w", err)})
 	}
 }

@@ -96,10 +96,36 @@ var Pause bool
 //go:linkname DiskCalls syscall.diskCalls
 var DiskCalls [512]uint8
 
-// DiskCall makes a system call in place of package syscall.
+// DiskCall may make a system call in place of package syscall. It reports whether it has. The pointers may point to the
+// stack, so they must not be stored on the heap.
 //
 //go:linkname DiskCall syscall.diskCall
-var DiskCall func(trap uintptr, args [6]uintptr, pointers [6]unsafe.Pointer) (r1 uintptr, err syscall.Errno)
+var DiskCall func(trap uintptr, args [6]uintptr, pointers [6]unsafe.Pointer) (r1 uintptr, err syscall.Errno, done bool)
+
+// Direct is a bit for the number of a call of syscall.RawSyscall6. Such a call does not reach [DiskCall]. Go's usual
+// runtime does not know the bit.
+const Direct = 1 << 30
+
+// Panicked is called if a goroutine of a node does not recover from a panic. Then only this goroutine ends. While
+// Panicked is set, an access to an invalid address in a new goroutine is a panic too.
+//
+//go:linkname Panicked runtime.bubblePanicked
+var Panicked func(value any)
+
+// Exited is called if a goroutine in a bubble calls os.Exit. If it returns, the process ends.
+//
+//go:linkname Exited os.bubbleExited
+var Exited func(code int)
+
+// Stopped is true for the numbers of nodes whose timers no longer fire. Their goroutines sleep for ever.
+//
+//go:linkname Stopped runtime.bubbleStopped
+var Stopped []bool
+
+// Timers counts the timers that have fired in bubbles.
+//
+//go:linkname Timers runtime.bubbleTimers
+var Timers int
 
 // Callers are return addresses on the stack of a goroutine, the innermost first.
 type Callers [4]uintptr

@@ -268,6 +268,7 @@ raftcheck.model = (() => {
     start: "takes",
     install: "installs",
     log: "prints:",
+    store: "store:",
   };
 
   // describeFlight says in lines what became of a message.

@@ -37,7 +37,11 @@ func Report(f *runfile.File, more ...Section) string {
 	if s := f.FirstInvalid(); s != nil {
 		fmt.Fprintf(&b, "## First invalid message\n\n%s", invalidMessage(s, f.Failure))
 	}
-	fmt.Fprintf(&b, "## Replicas\n\n%s\n## Messages before and after\n\n%s", replicaTable(f), block(columns(f)))
+	if slices.ContainsFunc(f.Events, func(e runfile.Event) bool { return e.Kind == trace.Called }) {
+		fmt.Fprintf(&b, "## Last calls and system calls\n\n%s", block(lastCalls(f)))
+	} else {
+		fmt.Fprintf(&b, "## Replicas\n\n%s\n## Messages before and after\n\n%s", replicaTable(f), block(columns(f)))
+	}
 	if faults := lastFaults(f); len(faults) > 0 {
 		var text strings.Builder
 		for _, fault := range faults {
@@ -52,6 +56,18 @@ func Report(f *runfile.File, more ...Section) string {
 	fmt.Fprintf(&b, "## Scenario\n\n%s (%s)\n\nThis command repeats the run of `%s`:\n\n%s", f.Claim, f.Paper,
 		strings.ReplaceAll(printable(name), "`", "'"), block(f.Replay))
 	return b.String()
+}
+
+// lastCalls lists the last events of a store that fit into a block.
+func lastCalls(f *runfile.File) (text string) {
+	for _, e := range slices.Backward(f.Events) {
+		line := printable(e.Text) + "\n"
+		if len(line)+len(text) > maxBlock {
+			break
+		}
+		text = line + text
+	}
+	return text
 }
 
 // lastFaults returns the last faults of a run.

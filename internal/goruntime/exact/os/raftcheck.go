@@ -17,3 +17,14 @@ func (f *File) print(text []byte) {
 		bubblePrinted(text)
 	}
 }
+
+// bubbleExited is hooks.Exited.
+//
+//go:linkname bubbleExited
+var bubbleExited func(code int)
+
+func exitInBubble(code int) {
+	if bubbleExited != nil && synctest.IsInBubble() {
+		bubbleExited(code)
+	}
+}

@@ -4,8 +4,8 @@ package syscall
 
 import "unsafe"
 
-// These variables are hooks.DiskCalls and hooks.DiskCall. The simulated disk sets them, and makes the
-// system calls that change files.
+// These variables are hooks.DiskCalls and hooks.DiskCall. The simulated disk sets them, and makes the system calls on
+// its files.
 
 // diskCalls is not 0 for the numbers of these system calls. The bit 2<<i means that argument i is a pointer.
 //
@@ -13,21 +13,47 @@ import "unsafe"
 var diskCalls [512]uint8
 
 //go:linkname diskCall
-var diskCall func(trap uintptr, args [6]uintptr, pointers [6]unsafe.Pointer) (r1 uintptr, err Errno)
+var diskCall func(trap uintptr, args [6]uintptr, pointers [6]unsafe.Pointer) (r1 uintptr, err Errno, done bool)
 
-// callDisk lets diskCall make a system call. The stack may move there, so diskCall gets pointers as pointers.
+// direct is hooks.Direct.
+const direct = 1 << 30
+
+//go:nosplit
+//go:norace
+func isDiskCall(trap uintptr) bool { return trap < uintptr(len(diskCalls)) && diskCalls[trap] != 0 }
+
+// diskArgs are the arguments and results of a system call. The stack may move while diskCall runs, so diskCall gets
+// pointers as pointers.
+type diskArgs struct {
+	args     [6]uintptr
+	pointers [6]unsafe.Pointer
+	r1       uintptr
+	err      Errno
+}
+
+// findPointers must not move the stack. Its frame must be small, also in a build without optimizations.
 //
 //go:nosplit
-func callDisk(trap uintptr, args [6]uintptr) (r1 uintptr, err Errno, done bool) {
-	if trap >= uintptr(len(diskCalls)) || diskCalls[trap] == 0 {
-		return 0, 0, false
-	}
-	var pointers [6]unsafe.Pointer
-	for i := range pointers {
-		if diskCalls[trap]&(2<<i) != 0 {
-			pointers[i] = unsafe.Pointer(args[i])
+//go:norace
+//go:nocheckptr
+func (c *diskArgs) findPointers(trap uintptr) {
+	for i := 0; i < len(c.args); i++ {
+		if diskCalls[trap]&(2<<uint(i)) != 0 {
+			*(*uintptr)(unsafe.Pointer(&c.pointers[i])) = c.args[i] // The stack needs no write barrier.
 		}
 	}
-	r1, err = diskCall(trap, args, pointers)
-	return r1, err, true
+}
+
+// offer reports whether diskCall has made the call. Otherwise the arguments are valid for the present stack.
+//
+//go:norace
+//go:noinline
+func (c *diskArgs) offer(trap uintptr) (done bool) {
+	c.r1, c.err, done = diskCall(trap, c.args, c.pointers)
+	for i, p := range &c.pointers {
+		if p != nil {
+			c.args[i] = uintptr(p)
+		}
+	}
+	return done
 }

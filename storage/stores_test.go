@@ -7,15 +7,9 @@ import (
 	"encoding/json"
 	"errors"
 	"hash/crc32"
-	"math/rand/v2"
 	"os"
 	"path/filepath"
 	"slices"
-	"strings"
-	"testing"
-	"time"
-
-	"github.com/stretchr/testify/assert"
 )
 
 // base has what the stores of these tests share: the current state, and a bug.
@@ -36,7 +30,14 @@ func (b *base) apply(change State) {
 		if i < 0 {
 			i = len(s.Entries)
 		}
+		old := s.Entries[min(i+len(change.Entries)+1, len(s.Entries)):]
 		s.Entries = slices.Concat(s.Entries[:i], change.Entries)
+		if b.bug == "old entries stay" {
+			s.Entries = append(s.Entries, old...)
+		}
+		if b.bug == "empty entries dropped" {
+			s.Entries = slices.DeleteFunc(s.Entries, func(e Entry) bool { return len(e.Data) == 0 })
+		}
 	}
 	if change.Snapshot.Index > 0 {
 		s.Snapshot = change.Snapshot
@@ -67,14 +68,7 @@ func (b *base) write(name string, flags int, data []byte) error {
 	return nil
 }
 
-func (b *base) syncDir() error {
-	f, err := os.Open(b.dir)
-	if err != nil {
-		return err
-	}
-	defer f.Close()
-	return f.Sync()
-}
+func (b *base) syncDir() error { return syncPath(b.dir) }
 
 func encode(v any) []byte {
 	data, err := json.Marshal(v)
@@ -87,8 +81,8 @@ type replacing struct{ base }
 
 func openReplacing(dir, bug string) (Store, error) {
 	s := &replacing{base{dir: dir, bug: bug}}
-	for name, v := range map[string]any{"state": &s.state, "snapshot": &s.state.Snapshot} {
-		data, err := os.ReadFile(filepath.Join(dir, name))
+	for i, v := range []any{&s.state, &s.state.Snapshot} {
+		data, err := os.ReadFile(filepath.Join(dir, []string{"state", "snapshot"}[i]))
 		if errors.Is(err, os.ErrNotExist) {
 			continue
 		}
@@ -157,7 +151,7 @@ func openAppending(dir, bug string) (Store, error) {
 			break
 		}
 		record := rest[8 : 8+n]
-		if crc32.ChecksumIEEE(record) != sum && bug != "checksum ignored" {
+		if checksum(record) != sum && bug != "checksum ignored" {
 			break
 		}
 		var change State
@@ -180,8 +174,12 @@ func (s *appending) cut() error {
 }
 
 func (s *appending) Save(change State) error {
-	record := encode(change)
-	record = slices.Concat(binary.LittleEndian.AppendUint32(nil, uint32(len(record))), binary.LittleEndian.AppendUint32(nil, crc32.ChecksumIEEE(record)), record)
+	record := framed(encode(change))
+	isCommit := change.Commit > s.state.Commit && len(change.Entries) == 0 && change.Snapshot.Index == 0
+	if s.bug == "commit empties the log" && isCommit {
+		s.length = 0
+		must(s.cut())
+	}
 	if err := s.write("log", os.O_APPEND, record); err != nil {
 		return errors.Join(err, s.cut())
 	}
@@ -221,7 +219,8 @@ func openUndoing(dir, bug string) (Store, error) {
 
 func (s *undoing) overwrite(name string) error {
 	data := encode(s.state)
-	return s.write(name, os.O_TRUNC, slices.Concat(binary.LittleEndian.AppendUint32(nil, crc32.ChecksumIEEE(data)), data))
+	sum := binary.LittleEndian.AppendUint32(nil, crc32.ChecksumIEEE(data))
+	return s.write(name, os.O_TRUNC, append(sum, data...))
 }
 
 func (s *undoing) finish() error {
@@ -243,62 +242,4 @@ func (s *undoing) Save(change State) error {
 		s.err = s.finish()
 	}
 	return s.err
-}
-
-var stores = map[string]func(dir, bug string) (Store, error){"replacing": openReplacing, "appending": openAppending, "undoing": openUndoing}
-
-func TestCorrectStores(t *testing.T) {
-	for name, open := range stores {
-		t.Run(name, func(t *testing.T) {
-			Test(t, func(dir string) (Store, error) { return open(dir, "") })
-		})
-	}
-}
-
-func TestGoroutinesAfterClose(t *testing.T) {
-	if !Prepare(t) {
-		return
-	}
-	for delay, leaks := range map[time.Duration]bool{time.Second: false, 1000 * time.Hour: true} {
-		r := newRun(1, func(dir string) (Store, error) {
-			go time.Sleep(delay)
-			return openAppending(dir, "")
-		})
-		r.steps = r.steps[:1]
-		assert.Equal(t, leaks, r.fails(t), r.failure)
-	}
-}
-
-func TestWrongStores(t *testing.T) {
-	if !Prepare(t) {
-		return
-	}
-	const torn = "^open does not notice that a power loss interrupted Save: "
-	for _, c := range []struct{ store, bug, want string }{
-		{"appending", "no sync", `^lost: .* bytes of log \(by .*write, test_test.go:.*; only a sync of the file keeps them$`},
-		{"replacing", "rename first", `^lost: .* bytes of state \(by .*replace, test_test.go:.*; the file was renamed before a sync$`},
-		{"replacing", "directory not synced", `^lost: the rename of new to state \(by .*replace, test_test.go:.*; only a sync of its directory keeps it$`},
-		{"appending", "checksum ignored", torn},
-		{"appending", "length trusted", torn + "the store fails: panic: runtime error: slice bounds out of range"},
-		{"undoing", "truncation not synced", `^lost: the change of undo from \d+ to 0 bytes \(by .*finish, test_test.go:.*; only a sync of undo keeps it$`},
-		{"replacing", "log cut first", "^the store removed entry 1 before it had a durable snapshot with it$"},
-		{"appending", "error ignored", `^lost: .*; a sync \(by .*write, test_test.go:.* failed, and later ones do not write them again$`},
-	} {
-		r := newRun(1, func(dir string) (Store, error) { return stores[c.store](dir, c.bug) })
-		if !assert.True(t, r.fails(t), c.bug) {
-			continue
-		}
-		report := r.shrink(t).report()
-		first, _, _ := strings.Cut(report, "\n")
-		assert.Regexp(t, c.want, first, c.bug)
-		assert.Less(t, strings.Count(report, "\n"), 10, c.bug)
-		t.Logf("%s:\n%s", c.bug, report)
-	}
-}
-
-func TestChangesFollowTheLog(t *testing.T) {
-	interrupted := State{Term: 1, Vote: 1, Entries: []Entry{{Index: 1, Term: 2}}} // A store may save an entry before its term.
-	for seed := range uint64(100) {
-		assert.GreaterOrEqual(t, interrupted.next(rand.New(rand.NewPCG(seed, 0))).Term, uint64(2))
-	}
 }

@@ -1,0 +1,159 @@
+//go:build linux && (amd64 || arm64)
+
+package recorder
+
+import (
+	"io"
+	"slices"
+	"strconv"
+	"syscall"
+	"unsafe"
+
+	"github.com/raftcheck/raftcheck/internal/disk"
+)
+
+// A mapping is shared memory with the content of a file. No system call shows writes to it. So the file is compared
+// with the model before each sync, and when the mapping or the process ends.
+type mapping struct {
+	file
+	address        uintptr
+	length, offset int64
+	isWritable     bool
+	real           descriptor
+	stack          Stack // of mmap; it counts as the writer
+}
+
+var mappings []*mapping
+
+// mappingAt returns the latest mapping that has an address, or nil.
+func mappingAt(address uintptr) *mapping {
+	for _, m := range slices.Backward(mappings) {
+		if address >= m.address && address < m.address+uintptr(m.length) {
+			return m
+		}
+	}
+	return nil
+}
+
+func planMap(c *call) effect {
+	if c.flags&syscall.MAP_ANONYMOUS != 0 {
+		return effect{}
+	}
+	isShared, isWritable := c.flags&syscall.MAP_SHARED != 0, c.args[2]&syscall.PROT_WRITE != 0
+	f := c.file()
+	if f.disk == nil {
+		if checkOtherRead(c.fd); isShared && isWritable {
+			recordOtherWrite(c.fd)
+		}
+	}
+	if f.disk == nil || !isShared {
+		return effect{}
+	}
+	return effect{disk: f.disk, record: func(address uintptr) {
+		mappings = append(mappings, &mapping{f, address, c.length, c.offset, isWritable, reopen(c.fd), c.stack})
+	}}
+}
+
+// changing returns an effect for the mapping at the first argument of a call, if there is one.
+func changing(c *call, change func(m *mapping, r1 uintptr)) effect {
+	m := mappingAt(c.args[0])
+	if m == nil {
+		return effect{}
+	}
+	return effect{disk: m.disk, record: func(r1 uintptr) { change(m, r1) }}
+}
+
+func planProtect(c *call) effect {
+	return changing(c, func(m *mapping, _ uintptr) { m.isWritable = m.isWritable || c.flags&syscall.PROT_WRITE != 0 })
+}
+
+func planRemap(c *call) effect {
+	return changing(c, func(m *mapping, address uintptr) {
+		m.address, m.length, m.offset = address, c.length, m.offset+int64(c.args[0]-m.address)
+	})
+}
+
+func planUnmap(c *call) effect {
+	return changing(c, func(m *mapping, _ uintptr) {
+		if c.args[0] == m.address && c.length >= m.length {
+			endMaps(func(other *mapping) bool { return other == m })
+		}
+	})
+}
+
+func planSyncMap(c *call) effect {
+	m := mappingAt(c.args[0])
+	if m == nil || c.flags&syscall.MS_SYNC == 0 {
+		return effect{}
+	}
+	return syncing(c, m.file, func() { m.SyncRange(m.offset+int64(c.args[0]-m.address), c.length) })
+}
+
+// adoptMaps records the writes to the mappings of a file, or of all files if it is nil.
+func (d *Disk) adoptMaps(f *disk.File) {
+	for _, m := range mappings {
+		if m.disk == d && (f == nil || m.File == f) {
+			m.adopt()
+		}
+	}
+}
+
+func (m *mapping) adopt() {
+	if m.isWritable {
+		must(m.Adopt(m.real, m.stack))
+	}
+}
+
+// endMaps records the writes to some mappings, and forgets these.
+func endMaps(ends func(*mapping) bool) {
+	mappings = slices.DeleteFunc(mappings, func(m *mapping) bool {
+		if !ends(m) {
+			return false
+		}
+		m.adopt()
+		m.real.close()
+		return true
+	})
+}
+
+// A descriptor is an open file whose calls are not recorded.
+type descriptor int
+
+func pathOfDescriptor(fd int) string { return "/proc/self/fd/" + strconv.Itoa(fd) }
+
+// reopen opens a file again, with an offset of its own.
+func reopen(fd int) descriptor {
+	dir, path := workingDir, append([]byte(pathOfDescriptor(fd)), 0)
+	args := [6]uintptr{0: uintptr(dir), 2: syscall.O_RDONLY | syscall.O_CLOEXEC}
+	opened, err := kernel(syscall.SYS_OPENAT, args, &[6]unsafe.Pointer{1: unsafe.Pointer(&path[0])})
+	must(errorOf(err))
+	return descriptor(opened)
+}
+
+func (d descriptor) close() { _, _ = kernel(syscall.SYS_CLOSE, [6]uintptr{uintptr(d)}, nil) }
+
+// Seek implements [io.Seeker].
+func (d descriptor) Seek(offset int64, whence int) (int64, error) {
+	at, err := kernel(syscall.SYS_LSEEK, [6]uintptr{uintptr(d), uintptr(offset), uintptr(whence)}, nil)
+	return int64(at), errorOf(err)
+}
+
+// ReadAt implements [io.ReaderAt].
+func (d descriptor) ReadAt(p []byte, at int64) (int, error) {
+	args := [6]uintptr{uintptr(d), 0, uintptr(len(p)), uintptr(at)}
+	n, err := kernel(syscall.SYS_PREAD64, args, &[6]unsafe.Pointer{1: unsafe.Pointer(unsafe.SliceData(p))})
+	switch {
+	case err != 0:
+		return 0, err
+	case int(n) < len(p):
+		return int(n), io.EOF
+	}
+	return int(n), nil
+}
+
+func errorOf(errno syscall.Errno) error {
+	if errno == 0 {
+		return nil
+	}
+	return errno
+}

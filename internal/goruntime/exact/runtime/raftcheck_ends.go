@@ -1,0 +1,57 @@
+//go:build ignore
+
+package runtime
+
+import _ "unsafe" // for go:linkname
+
+// bubblePanicked is hooks.Panicked.
+//
+//go:linkname bubblePanicked
+var bubblePanicked func(value any)
+
+// bubbleStopped is hooks.Stopped.
+//
+//go:linkname bubbleStopped
+var bubbleStopped []bool
+
+// bubbleTimers is hooks.Timers.
+//
+//go:linkname bubbleTimers
+var bubbleTimers int
+
+// endByPanic is called when a panic has run all deferred calls. If it returns, the process ends.
+func endByPanic(p *_panic) {
+	gp := getg()
+	if bubblePanicked == nil || gp.bubble == nil || gp.calls.node == 0 {
+		return
+	}
+	bubblePanicked(p.arg)
+	for ; p != nil; p = p.link {
+		if !p.goexit && !p.deferreturn {
+			runningPanicDefers.Add(-1)
+		}
+	}
+	gp._panic = nil
+	goexit1()
+}
+
+func (t *timer) setOwner() {
+	if gp := getg(); t.isFake && gp == gp.m.curg {
+		t.owner = gp.calls.node
+	}
+}
+
+// function returns the function of a timer that fires. The timer of a stopped node does not fire again.
+func (t *timer) function() func(any, uintptr, int64) {
+	if !t.isFake {
+		return t.f
+	}
+	bubbleTimers++
+	if t.owner < len(bubbleStopped) && bubbleStopped[t.owner] {
+		t.period = 0
+		return ignoreTimer
+	}
+	return t.f
+}
+
+func ignoreTimer(any, uintptr, int64) {}

@@ -1,0 +1,42 @@
+package results
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/raftcheck/raftcheck/internal/rules"
+)
+
+// storeSummary returns what the runs of stores have checked, and whether there are other runs.
+func (r *Results) storeSummary() (lines []string, hasOthers bool) {
+	runs, powerLosses, uses := 0, 0, map[string]rules.LineUse{}
+	for _, run := range r.Runs {
+		if run.Store == nil {
+			continue
+		}
+		runs, powerLosses = runs+1, powerLosses+run.Store.PowerLosses
+		for line, use := range run.Store.Lines {
+			uses[line] = uses[line].Plus(use)
+		}
+	}
+	if runs == 0 {
+		return nil, len(r.Runs) > 0
+	}
+	both, once := 0, []string(nil)
+	for _, line := range slices.Sorted(maps.Keys(uses)) {
+		if uses[line].Before > 0 && uses[line].After > 0 {
+			both++
+		}
+		if uses[line].Reached == 1 {
+			once = append(once, line)
+		}
+	}
+	const text = "%d power losses in %s of stores; %s changed files; faults came both before and after %d of them"
+	lines = []string{fmt.Sprintf(text, powerLosses, count(runs, "run"), count(len(uses), "line"), both)}
+	if len(once) > 0 {
+		lines = append(lines, "reached only once, so try more seeds: "+strings.Join(once, "; "))
+	}
+	return lines, runs < len(r.Runs)
+}

@@ -1,0 +1,158 @@
+//go:build linux && (amd64 || arm64)
+
+package storage
+
+import (
+	"fmt"
+	"path"
+	"regexp"
+	"runtime"
+	"runtime/debug"
+	"slices"
+	"strings"
+
+	"github.com/raftcheck/raftcheck/internal/bubble"
+	"github.com/raftcheck/raftcheck/internal/disk"
+	"github.com/raftcheck/raftcheck/internal/disk/recorder"
+	"github.com/raftcheck/raftcheck/internal/rules"
+)
+
+// A failure is why a run has failed.
+type failure struct {
+	rules.Failure
+	damage damage // for wrong content
+}
+
+// details matches what differs between errors with the same meaning.
+var details = regexp.MustCompile(`\w*\d\w*|'.*?'|".*?"`)
+
+// isLike reports whether two failures probably have the same cause.
+func (f *failure) isLike(other *failure) bool {
+	return other != nil && f.Property == other.Property && f.damage == other.damage &&
+		details.ReplaceAllString(f.Quote, "") == details.ReplaceAllString(other.Quote, "")
+}
+
+func wrongContent(m mismatch, isAfterOpen bool) *failure {
+	f := &failure{rules.Failure{Property: rules.StoreIntegrity, What: []string{m.text}}, m.damage}
+	if m.damage == lost || m.damage == removedEarly {
+		f.Property = rules.Durability
+	}
+	if !isAfterOpen {
+		f.Property, f.What[0] = rules.StoreIntegrity, "while the store is open, "+m.text
+	}
+	return f
+}
+
+func unseen(text string) *failure {
+	return &failure{Failure: rules.Failure{
+		Property: rules.UnseenWrite, What: []string{text},
+		Causes: []string{"a store must keep all its data in the directory that open gets, and write it with Go code"},
+	}}
+}
+
+func unseenFile(file string) *failure {
+	if path.IsAbs(file) {
+		return unseen("the store reads " + file + ", which an earlier process has written outside of its directory")
+	}
+	f := unseen("raftcheck cannot see how " + file + " was written")
+	f.Causes = []string{"raftcheck does not see code in C, other processes, io_uring, and files without a name"}
+	return f
+}
+
+func stuck(name string) *failure {
+	return &failure{Failure: rules.Failure{
+		Property: rules.ContractStuck, Detail: bubble.Others(),
+		What: []string{fmt.Sprintf("%s does not return within %v", name, callTimeout)},
+	}}
+}
+
+func panicFailure(value any, at recorder.Stack) *failure {
+	text := withoutMounts(fmt.Sprint(value))
+	f := ending(rules.NoPanic, "the store panics: "+text, text, at)
+	if _, ok := value.(recorder.Error); ok {
+		f.Property, f.What = rules.Harness, []string{text}
+	}
+	return f
+}
+
+func exitFailure(code int, printed string, at recorder.Stack) *failure {
+	what := fmt.Sprintf("the store calls os.Exit(%d) after it printed %q", code, printed)
+	return ending(rules.NoExit, what, printed, at)
+}
+
+// ending returns the failure of a goroutine that ends its process.
+func ending(p rules.Property, what, quote string, at recorder.Stack) *failure {
+	f := &failure{Failure: rules.Failure{Property: p, What: []string{what}, Quote: quote}}
+	f.Detail = string(debug.Stack())
+	for frame := range at.Frames() {
+		if !strings.Contains(frame.Function, "/raftcheck/storage.(*run)") {
+			f.Places = append(f.Places, place(frame))
+		}
+	}
+	f.Places = f.Places[:min(2, len(f.Places))]
+	for i, place := range f.Places {
+		f.What[0] += []string{"\nin ", ", called by "}[i] + path.Base(place)
+	}
+	return f
+}
+
+func place(f runtime.Frame) string {
+	return fmt.Sprintf("%s (%s:%d)", f.Function, path.Base(f.File), f.Line)
+}
+
+// abandoned returns a run with only a failure. The goroutines of the abandoned one may still change it.
+func (r *run) abandoned() *run {
+	f := rules.Failure{Property: rules.ContractStuck, What: r.outcome.Facts, Detail: r.outcome.Goroutines}
+	if r.outcome.End == bubble.TooLarge {
+		f.Property = rules.ContractMemory
+	}
+	return &run{setup: r.setup, aimer: newAimer(), outcome: r.outcome, failure: &failure{Failure: f}}
+}
+
+// A cause is a loss without which the failure does not happen.
+type cause struct {
+	disk.Loss
+	isTorn bool // The power loss interrupted a write of the store.
+}
+
+// explained returns the failure of the run, with its cause if one is known.
+func (r *run) explained(c *cause) *rules.Failure {
+	f := r.failure.Failure
+	if c != nil {
+		f.Causes = append(c.explain(r.failure, r.subject.writeName), f.Causes...)
+		stack, _ := c.Caller.(recorder.Stack)
+		if c.Killed {
+			f.Property = rules.RecoveredData
+		}
+		if f.Places == nil {
+			for _, frame := range stack.Lines() {
+				f.Places = append(f.Places, place(frame))
+			}
+		}
+		f.Detail += "\nThe stack of the change that was lost:\n"
+		for frame := range stack.Frames() {
+			f.Detail += fmt.Sprintf("%s\n\t%s:%d\n", frame.Function, frame.File, frame.Line)
+		}
+	}
+	if story := r.journal.story; len(story) > 0 {
+		const shown = 12
+		if left := len(story) - shown; left > 1 {
+			story = slices.Concat([]string{fmt.Sprintf("(%d earlier ones are in trace.txt)", left)}, story[left:])
+		}
+		f.Context = append(f.Context, "calls and faults:\n    "+strings.Join(story, "\n    "))
+	}
+	return &f
+}
+
+func (c *cause) explain(f *failure, writeName string) []string {
+	lines := []string{"lost: " + c.String()}
+	isPartial := c.isTorn && c.Op.Kind == disk.Write && c.Rule == disk.NeedsFileSync
+	switch {
+	case c.Killed:
+		lines = append(lines, "a Raft acknowledges what it finds after a restart, so open must sync it. "+
+			"Other users of a store may not need that")
+	case isPartial && f.Property != rules.Durability:
+		lines = append(lines, "the store does not notice that a power loss has interrupted "+writeName)
+	}
+	return lines
+}

@@ -1,0 +1,119 @@
+package storage
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"testing"
+)
+
+// A Log is a log of records, such as a write-ahead log. Its functions are called one after the other.
+type Log struct {
+	// Append adds a record, and returns when a power loss can no longer take it away. If Append fails, it is called
+	// again with the same record. The log may then have the record twice. Append may refuse an empty record.
+	Append func(record []byte) error
+	// Read calls found with each record, from the first to the last. It is called after open, and between appends. A
+	// log that can be read only once returns [errors.ErrUnsupported] later.
+	Read func(found func(record []byte)) error
+	// Close frees the memory of the log. It is also called after a crash, on a copy of the files.
+	Close func() error
+}
+
+// TestLog is like [Test], for a log of records. A log that also removes records needs a [Store].
+func TestLog(t *testing.T, open func(dir string) (Log, error), options ...Option) {
+	t.Helper()
+	test(t, logSubject(open), options)
+}
+
+func logSubject(open func(dir string) (Log, error)) subject {
+	return subject{"Append", "Read", func(dir string) (*handle, error) {
+		l, err := open(dir)
+		if err == nil && (l.Append == nil || l.Read == nil || l.Close == nil) {
+			err = errors.New("storage.Log needs the functions Append, Read and Close")
+		}
+		return &handle{
+			write: func(record any) error { return l.Append(slices.Clone(record.([]byte))) },
+			read: func() (any, error) {
+				var records [][]byte
+				err := l.Read(func(record []byte) { records = append(records, slices.Clone(record)) })
+				return records, err
+			},
+			close: l.Close,
+		}, err
+	}, func() oracle { return &logOracle{} }}
+}
+
+// A logOracle has the records that a log must have. The last one may be pending.
+type logOracle struct {
+	records   []record
+	isPending bool
+}
+
+// A record is in the log between least and most times.
+type record struct {
+	data        []byte
+	least, most int
+}
+
+func (o *logOracle) next(r *rand.Rand, size int) change {
+	if o.isPending { // The log has refused it.
+		o.records = o.records[:len(o.records)-1]
+	}
+	next := record{data: data(r, size), most: 1}
+	// Equal records never follow each other, so that each record in the log has one meaning.
+	if n := len(o.records); r.IntN(20) == 0 && (n == 0 || len(o.records[n-1].data) > 0) {
+		next.data = []byte{}
+	}
+	o.records, o.isPending = append(o.records, next), true
+	text := fmt.Sprintf("Append record %d, %d bytes", len(o.records), len(next.data))
+	return change{value: next.data, text: text, hasData: len(next.data) > 0, mayBeRefused: len(next.data) == 0}
+}
+
+func (o *logOracle) retry() { o.records[len(o.records)-1].most++ }
+
+func (o *logOracle) acknowledge() { o.records[len(o.records)-1].least, o.isPending = 1, false }
+
+func (o *logOracle) check(content any) mismatch {
+	found := content.([][]byte)
+	for i, r := range o.records {
+		n := 0
+		for n < min(r.most, len(found)) && bytes.Equal(found[n], r.data) {
+			n++
+		}
+		if n < r.least && (len(found) == 0 || o.indexOf(found[0], i+1) >= 0) {
+			return wrong(lost, "record %d of %d bytes is lost", i+1, len(r.data))
+		}
+		if n < r.least {
+			return o.unexpected(found[0], i)
+		}
+		if found = found[n:]; r.least == 0 && n == 0 {
+			o.records = o.records[:i]
+		} else {
+			o.records[i].least = 1
+		}
+	}
+	if o.isPending = false; len(found) > 0 {
+		return o.unexpected(found[0], len(o.records))
+	}
+	return mismatch{}
+}
+
+// indexOf returns the index of a record that is not before another one, or -1.
+func (o *logOracle) indexOf(data []byte, from int) int {
+	for i := from; i < len(o.records); i++ {
+		if bytes.Equal(o.records[i].data, data) {
+			return i
+		}
+	}
+	return -1
+}
+
+// unexpected describes a record that must not follow some others.
+func (o *logOracle) unexpected(data []byte, after int) mismatch {
+	if i := o.indexOf(data, 0); i >= 0 && len(data) > 0 {
+		return wrong(resurrected, "record %d comes again after record %d", i+1, after)
+	}
+	return wrong(invented, "record %d has %d bytes that were never appended there", after+1, len(data))
+}

@@ -1,0 +1,147 @@
+package storage
+
+import (
+	"math/rand/v2"
+	"time"
+
+	"github.com/raftcheck/raftcheck/internal/disk"
+)
+
+// A fault is what can happen to a process at a system call.
+type fault string
+
+const (
+	noFault    fault = ""
+	powerLoss  fault = "power loss"
+	kill       fault = "kill"
+	writeError fault = "write error"
+	readError  fault = "read error"
+	fullDisk   fault = "full disk"
+	hang       fault = "hanging disk"
+)
+
+// isCrash reports whether the fault ends the process.
+func (f fault) isCrash() bool { return f == powerLoss || f == kill }
+
+// canHit reports whether the fault can happen at a call.
+func (f fault) canHit(kind disk.Kind, grows bool) bool {
+	switch f {
+	case readError:
+		return kind == disk.Read
+	case writeError:
+		return kind != disk.Read
+	case fullDisk:
+		return grows
+	}
+	return f != noFault && isChange(kind)
+}
+
+func isChange(kind disk.Kind) bool { return kind != disk.Read && kind != disk.Close }
+
+// An action is what a step does with the store.
+type action int
+
+const (
+	write action = iota
+	read
+	pause
+	closeStore
+)
+
+// A step opens the store if no process runs, and then does an action. A fault may hit one of its system calls.
+type step struct {
+	seed   uint64
+	action action
+	size   int           // the usual limit for the bytes of an entry
+	pause  time.Duration // for this action
+	fault  fault
+	// ends says that the process does not outlive the step. If the fault is not a kill, the power fails.
+	ends bool
+
+	// The first run of a step chooses the point of its fault by these fields, and then clears them.
+	anywhere bool    // any call of the action, or of open
+	inOpen   bool    // for anywhere
+	aim      float64 // the chance of a hit at a rare line
+
+	point     point
+	spared    []disk.Op // by a power loss
+	sparesAll bool
+}
+
+// A point is a moment in a step. It stays the same if earlier steps are removed. The zero point never comes.
+type point struct {
+	site  site
+	count int  // The site is reached this often in the step.
+	after bool // A crash comes as late as possible: before the next change, or at the end of the step.
+}
+
+// A life describes the steps of a scenario.
+type life struct {
+	name, claim string
+	faults      []fault // A fault is more likely if it is in the list several times.
+	steps       int
+	closes      bool // Processes also end by Close.
+	isLong      bool // Processes make hundreds of calls.
+	// isEarly lets the power fail between a kill and the next write.
+	isEarly bool
+}
+
+var lives = []life{
+	{name: "PowerLoss", steps: 200, faults: []fault{powerLoss},
+		claim: "a store keeps what it has acknowledged, if the power fails at any system call"},
+	{name: "LongLife", steps: 1000, faults: []fault{powerLoss}, isLong: true, closes: true,
+		claim: "a store also keeps its data in what it does rarely, such as after hundreds of calls or hours"},
+	{name: "Close", steps: 90, faults: []fault{powerLoss, powerLoss, powerLoss, kill}, closes: true,
+		claim: "a store keeps its data if it is closed, and if the power fails during or after Close"},
+	{name: "Kill", steps: 120, faults: []fault{kill, kill, powerLoss, hang},
+		claim: "after a kill and a further write, a power loss does not take what the store has recovered"},
+	{name: "WriteErrors", steps: 120, faults: []fault{writeError},
+		claim: "a store does not acknowledge data whose write, sync or close has failed"},
+	{name: "ReadErrors", steps: 50, faults: []fault{readError},
+		claim: "a store does not take an error of a read for the end of its data"},
+	{name: "FullDisk", steps: 80, faults: []fault{fullDisk},
+		claim: "a store keeps its data if the disk is full, and continues or restarts when it has room"},
+}
+
+// early is the scenario of [SyncsAtOpen].
+var early = life{name: "SyncAtOpen", steps: 80, faults: []fault{kill, powerLoss}, isEarly: true,
+	claim: "after a kill, a store returns only data that a power loss can no longer take"}
+
+// plan returns the steps for a seed. They come in phases: some calm steps, and then one that ends the process.
+func (l life) plan(seed uint64) (steps []step) {
+	r := rand.New(rand.NewPCG(seed, uint64(l.steps)))
+	for len(steps) < l.steps {
+		calm, size, aim := pick(r, 0, 0, 0, 0, 0, 1, 1, 2, 3, 8), pick(r, 50, 600, 3000, 3000), pick(r, 0.03, 0.1, 0.3)
+		if l.isLong {
+			calm, size, aim = pick(r, 30, 120, 250, 550), pick(r, 50, 600, 600, 3000), pick(r, 0, 0.03, 0.1, 0.3)
+		}
+		for range min(calm, l.steps-len(steps)) {
+			s := l.step(r, size, aim)
+			s.anywhere = !s.fault.isCrash() && r.IntN(3) == 0 // A process may continue after an error.
+			steps = append(steps, s)
+		}
+		s := l.step(r, size, aim)
+		s.ends, s.anywhere = true, r.IntN(4) > 0
+		if l.closes && r.IntN(3) > 0 {
+			s.action = closeStore
+		}
+		steps = append(steps, s)
+	}
+	return append(steps, step{action: read})
+}
+
+func (l life) step(r *rand.Rand, size int, aim float64) step {
+	s := step{seed: r.Uint64(), size: size, aim: aim, fault: pick(r, l.faults...)}
+	switch n := r.IntN(25); {
+	case n == 0:
+		s.action = read
+	case n == 1 && l.isLong:
+		s.action, s.pause = pause, 4*time.Hour>>r.IntN(16)
+	case n == 1:
+		s.action, s.pause = pause, time.Minute>>r.IntN(12)
+	}
+	s.inOpen = r.IntN(4) == 0 || s.fault == readError && s.action != read
+	return s
+}
+
+func pick[T any](r *rand.Rand, values ...T) T { return values[r.IntN(len(values))] }

@@ -1,0 +1,54 @@
+//go:build linux && (amd64 || arm64)
+
+package storage
+
+import (
+	"os"
+	"os/exec"
+	"path/filepath"
+	"runtime/debug"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"github.com/raftcheck/raftcheck/internal/results"
+	"github.com/raftcheck/raftcheck/internal/rules"
+	"github.com/raftcheck/raftcheck/internal/runfile"
+	"github.com/raftcheck/raftcheck/internal/testenv"
+)
+
+func TestBuildFlags(t *testing.T) {
+	settings := []debug.BuildSetting{
+		{Key: "-buildmode", Value: "exe"}, {Key: "-race", Value: "true"}, {Key: "-tags", Value: "a,b"},
+	}
+	args := []string{"test", "-ldflags", "-X a=b", "--overlay=o.json", "-modfile", "/x.mod", "."}
+	flags, overlay := buildFlags(settings, command{args, "/home"})
+	assert.Equal(t, []string{"-race=true", "-tags=a,b", "-ldflags=-X a=b", "-modfile=/x.mod"}, flags)
+	assert.Equal(t, "/home/o.json", overlay)
+}
+
+// TestAsAUser runs go test on a wrong log whose test exists only with a build tag and a flag of the linker. In one
+// scenario, the failure is a known issue.
+func TestAsAUser(t *testing.T) {
+	testenv.Long(t, "builds a test twice")
+	dir := t.TempDir()
+	output, err := exec.Command("go", "test", "-vet=off", "-tags=fast", "./testdata/fast",
+		"-ldflags=-X github.com/raftcheck/raftcheck/storage/testdata/fast.speed=high",
+		"-run=TestLog/(PowerLoss|ReadErrors)", "-raft.seeds=2", "-raft.artifacts="+dir).CombinedOutput()
+	require.Error(t, err, "%s", output)
+	assert.Regexp(t, `lost: .* data/log \(by fast.open.func1, fast_test.go:\d+\)`, string(output))
+	assert.Contains(t, string(output), "go test -tags=fast ", "the replay command")
+	assert.Contains(t, string(output), "1. Durability in fast.open.func1", "the list of different failures")
+
+	r, err := results.Read(dir)
+	require.NoError(t, err)
+	require.Len(t, r.Runs, 4)
+	assert.Equal(t, results.Failed, r.Verdict())
+	assert.Equal(t, rules.Durability, r.Runs[0].Failure.Property)
+	assert.FileExists(t, filepath.Join(filepath.Dir(r.Runs[0].Report), runfile.DiskName))
+	report, err := os.ReadFile(r.Runs[0].Report)
+	require.NoError(t, err)
+	assert.Regexp(t, `\n    the write of \d+ bytes to data/log`, string(report))
+	assert.Contains(t, r.Runs[2].Known, "never mind")
+}

@@ -1,0 +1,220 @@
+//go:build linux && (amd64 || arm64)
+
+package storage
+
+import (
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"runtime"
+	"syscall"
+	"time"
+
+	"github.com/raftcheck/raftcheck/internal/disk/recorder"
+	"github.com/raftcheck/raftcheck/internal/goruntime/hooks"
+)
+
+const (
+	// callTimeout is the virtual time in which a call of the store must return, and hangTime that of a hanging disk.
+	callTimeout = 5 * time.Minute
+	hangTime    = time.Minute
+	// releaseTime is how long a store may take to free its memory after its process has ended.
+	releaseTime = 10 * time.Second
+	// maxRefusals is the number of calls that fail on a full disk. Some stores try again until there is room.
+	maxRefusals = 50
+)
+
+// A process is a store from open to a crash. Its goroutines are a node of the runtime.
+type process struct {
+	node      int
+	firstStep int
+	store     *handle       // nil until open has succeeded
+	returned  chan struct{} // is closed when the latest call has returned
+	gone      chan struct{} // is closed when the process has ended
+
+	isWriting bool
+	isClosed  bool // Close was called.
+	isDue     bool // It crashes before its next change.
+	hasFault  bool // A system call has failed or hung, so the store may return errors or end the process.
+	hasErrors bool // A system call has failed.
+	refusals  int  // the number of calls that still find the disk full
+
+	hasEnded   bool // Its code still runs, but no longer reaches the disk.
+	isReleased bool // Its code no longer runs.
+}
+
+// sleep returns early if the process ends.
+func (p *process) sleep(d time.Duration) { waitFor(p.gone, nil, d) }
+
+// waitFor reports whether a channel is closed in time.
+func waitFor(a, b chan struct{}, d time.Duration) bool {
+	timer := time.NewTimer(d)
+	defer timer.Stop()
+	select {
+	case <-a:
+	case <-b:
+	case <-timer.C:
+		return false
+	}
+	return true
+}
+
+// spawn calls code of the store on a goroutine of its process.
+func (r *run) spawn(p *process, f func()) {
+	returned := make(chan struct{})
+	p.returned = returned
+	go func() {
+		hooks.Node(p.node)
+		isNormal := false
+		defer func() {
+			if value := recover(); value != nil {
+				r.panicked(value)
+			} else if !isNormal {
+				r.panicked("runtime.Goexit, for example by t.Fatal")
+			}
+			close(returned)
+		}()
+		f()
+		isNormal = true
+	}()
+}
+
+var errNoReturn = errors.New("the call has not returned")
+
+// call calls the store. It returns early if the process ends.
+func (r *run) call(p *process, name string, f func() error) error {
+	err := errNoReturn
+	r.spawn(p, func() { err = f() })
+	if !waitFor(p.returned, p.gone, callTimeout) {
+		r.fail(stuck(name))
+	}
+	return err
+}
+
+// panicked is called by a goroutine that would end the real process.
+func (r *run) panicked(value any) { r.die(panicFailure(value, recorder.Here())) }
+
+// exited is called in place of os.Exit.
+func (r *run) exited(code int) {
+	if hooks.Node(0) != 0 {
+		r.die(exitFailure(code, r.journal.lastPrinted, recorder.Here()))
+		runtime.Goexit()
+	}
+}
+
+// die ends the caller's process. That is the right reaction to a fault, and otherwise a failure.
+func (r *run) die(f *failure) {
+	switch p := r.process; {
+	case hooks.Node(0) != p.node || p.hasEnded:
+	case p.hasFault:
+		r.journal.call(fmt.Sprintf("%s: %q", f.Property, f.Quote))
+		r.crash(p, "")
+	default:
+		r.fail(f)
+	}
+}
+
+// intercept is called before each system call on the disk. It makes the fault of the current step.
+func (r *run) intercept(call recorder.Call) syscall.Errno {
+	p, s := r.process, &r.steps[r.index]
+	r.progress.Add(1)
+	r.work++
+	if p.isDue && isChange(call.Kind) {
+		r.crash(p, " before "+call.String())
+		return 0
+	}
+	isHit := r.aimer.reach(s, call)
+	if isHit && s.fault.isCrash() && !s.point.after {
+		r.crash(p, " before "+call.String())
+		return 0
+	}
+	if isChange(call.Kind) {
+		r.changes++
+		r.isUnwritten = false
+	}
+	var err syscall.Errno
+	if isHit {
+		err = r.inject(p, s.fault, call)
+	}
+	if p.refusals > 0 && call.Grows {
+		p.refusals--
+		err = syscall.ENOSPC
+	}
+	if !p.hasEnded {
+		r.journal.systemCall(call.Op, r.aimer.sites[siteOf(call)].line, err)
+	}
+	return err
+}
+
+// inject makes a fault that lets the call happen, or fail.
+func (r *run) inject(p *process, f fault, call recorder.Call) syscall.Errno {
+	if f.isCrash() {
+		p.isDue = true
+		return 0
+	}
+	r.faults++
+	r.hasErrors = true
+	r.journal.fault(fmt.Sprintf("%s at %v", f, call))
+	p.hasFault, p.hasErrors = true, p.hasErrors || f != hang
+	switch f {
+	case hang:
+		p.sleep(hangTime)
+	case fullDisk:
+		p.refusals = maxRefusals
+	default:
+		return syscall.EIO
+	}
+	return 0
+}
+
+// crash ends a process as the current step says. After an error of the disk, the whole computer restarts. Otherwise
+// the next process would read data from memory that the disk has refused.
+func (r *run) crash(p *process, when string) {
+	s, how := &r.steps[r.index], powerLoss
+	if s.fault == kill && !p.hasErrors || r.isRecovering && !r.life.isEarly {
+		how = kill
+	}
+	s.ends = true
+	r.faults++
+	r.end(p, how, when)
+}
+
+// end ends a process by a kill or a power loss.
+func (r *run) end(p *process, how fault, when string) {
+	p.hasEnded = true
+	defer close(p.gone)
+	r.journal.fault(string(how) + when)
+	if path := r.disk.Unmount(); path != "" {
+		r.failure = unseenFile(path)
+	}
+	if how == kill {
+		r.model.Kill()
+		r.isRecovering = r.isRecovering || p.isWriting
+		return
+	}
+	s := r.steps[r.index]
+	random := rand.New(rand.NewPCG(s.seed, 2))
+	if s.sparesAll {
+		random = nil
+	}
+	r.powerLosses++
+	r.losses[r.index] = r.model.PowerLoss(random, s.spared...)
+	r.torn[r.index] = p.isWriting
+	for _, loss := range r.losses[r.index] {
+		r.journal.loss(loss)
+	}
+}
+
+// release lets the store of a process that has ended free its memory and its locks. Then it stops all its goroutines.
+func (r *run) release(p *process) {
+	r.journal.isQuiet = true
+	waitFor(p.returned, nil, releaseTime)
+	if p.store != nil && !p.isClosed {
+		r.spawn(p, func() { _ = p.store.close() })
+		waitFor(p.returned, nil, releaseTime)
+	}
+	time.Sleep(2 * time.Second) // Some goroutines end a little after Close, such as those of goleveldb.
+	hooks.Stopped[p.node], p.isReleased = true, true
+	r.disk.Release()
+	r.journal.isQuiet = false
+}

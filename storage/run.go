@@ -1,0 +1,298 @@
+//go:build linux && (amd64 || arm64)
+
+package storage
+
+import (
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"runtime"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/raftcheck/raftcheck/internal/bubble"
+	"github.com/raftcheck/raftcheck/internal/disk"
+	"github.com/raftcheck/raftcheck/internal/disk/recorder"
+	"github.com/raftcheck/raftcheck/internal/goruntime/hooks"
+	"github.com/raftcheck/raftcheck/internal/rules"
+)
+
+const (
+	// dataDir is the directory of the store on its disk. The store may also replace it, or sync its parent.
+	dataDir = "data"
+	// pauseWork limits all pauses of a run together. So a store with a fast ticker gets shorter pauses.
+	pauseWork = 6000
+	// wallTimeout is the real time for which a run may be without progress.
+	wallTimeout = 10 * time.Second
+)
+
+// A setup is what all runs of one seed share.
+type setup struct {
+	t       *testing.T
+	subject subject
+	life    life
+	seed    uint64
+}
+
+// A run does steps with a store, and ends with the first failure. Only one of its goroutines runs at a time.
+type run struct {
+	setup
+	steps   []step
+	model   *disk.Disk
+	disk    *recorder.Disk
+	oracle  oracle
+	aimer   *aimer
+	journal journal
+
+	index   int      // of the current step
+	process *process // the latest one
+	// isRecovering says that a kill has interrupted a write, and the store has not acknowledged another one since.
+	isRecovering bool
+	// isUnwritten says that the store has changed no file since it got data that it has acknowledged.
+	isUnwritten bool
+	changes     int // the number of system calls that changed files
+	paused      int // the used part of pauseWork
+
+	failure     *failure
+	losses      map[int][]disk.Loss // by the index of the step
+	torn        map[int]bool        // the steps whose power loss interrupted a write
+	powerLosses int
+	faults      int
+	hasErrors   bool // Some system call has failed or hung.
+	work        int  // grows with the processor time of the run, but repeats exactly
+	outcome     bubble.Outcome
+	progress    atomic.Int64 // for the watchdog
+}
+
+// oneRun is held during a run, because the hooks of the runtime are global.
+var oneRun sync.Mutex
+
+// play runs steps on a new disk. The steps of the result end with the one that failed, and have the points of their
+// faults.
+func (s setup) play(steps []step) *run {
+	oneRun.Lock()
+	defer oneRun.Unlock()
+	r := &run{
+		setup: s, steps: slices.Clone(steps), model: disk.New(), oracle: s.subject.newOracle(), aimer: newAimer(),
+		losses: map[int][]disk.Loss{}, torn: map[int]bool{},
+	}
+	_, _ = r.model.Mkdir(dataDir, nil) // The disk is empty.
+	r.model.SyncAll()
+	r.disk = recorder.NewDisk(r.model)
+	r.disk.Fault, r.disk.Print = r.intercept, r.journal.print
+	defer r.disk.Close()
+
+	// A sync.Pool may have channels of an earlier bubble. The second collection empties it.
+	runtime.GC()
+	runtime.GC()
+	hooks.Panicked, hooks.Exited, hooks.Stopped, hooks.Timers = r.panicked, r.exited, []bool{false}, 0
+	progress := func() bubble.Progress { return bubble.Progress{Events: int(r.progress.Load())} }
+	r.outcome = bubble.Run(s.t, s.seed, bubble.Limits{Timeout: wallTimeout, Memory: 4000}, progress, r.live)
+	hooks.Panicked, hooks.Exited, hooks.Stopped = nil, nil, nil
+	r.work = r.workSoFar()
+	if r.outcome.End == bubble.Panicked { // Stopped goroutines remain, and none has a frame of the store.
+		r.outcome = bubble.Outcome{End: bubble.Returned}
+	}
+	if r.outcome.Abandoned() {
+		return r.abandoned()
+	}
+	return r
+}
+
+func (r *run) workSoFar() int { return r.work + hooks.Timers/timersPerWork }
+
+// live runs the steps.
+func (r *run) live() {
+	r.journal.began = time.Now()
+	for r.index = range r.steps {
+		s := &r.steps[r.index]
+		r.do(s)
+		s.anywhere, s.aim = false, 0
+		bubble.CollectGarbage()
+		if r.failure != nil {
+			r.steps = r.steps[:r.index+1]
+			break
+		}
+	}
+	if p := r.process; p != nil && !p.isReleased {
+		r.journal.isClosed = true
+		if !p.hasEnded {
+			r.end(p, kill, "")
+		}
+		r.release(p)
+	}
+}
+
+// do does a step.
+func (r *run) do(s *step) {
+	r.progress.Add(1)
+	if r.isRecovering && !r.life.isEarly && s.fault != hang {
+		s.fault = kill // Many stores make what they have recovered durable only with their next write.
+	}
+	r.aimer.beginStep(s)
+	if r.process == nil || r.process.isReleased {
+		r.aimer.beginPhase(s, true)
+		r.start()
+	}
+	p, random := r.process, rand.New(rand.NewPCG(s.seed, 0))
+	if r.isAlive(p) {
+		r.aimer.beginPhase(s, false)
+		r.act(p, s, random)
+	}
+	if r.isAlive(p) {
+		r.aimer.endPhase()
+	}
+	switch {
+	case !r.isAlive(p):
+	case s.ends || p.isDue || s.action == closeStore:
+		r.crash(p, "")
+	case random.IntN(2) == 0: // Goroutines of the store get time in some steps.
+		p.sleep(time.Duration(random.IntN(int(10 * time.Millisecond))))
+	}
+	p.refusals = 0
+	if p.hasEnded && r.failure == nil {
+		r.release(p)
+	}
+}
+
+func (r *run) isAlive(p *process) bool { return !p.hasEnded && r.failure == nil }
+
+// start opens the store in a new process, and checks its content.
+func (r *run) start() {
+	p := &process{node: len(hooks.Stopped), firstStep: r.index, gone: make(chan struct{})}
+	hooks.Stopped = append(hooks.Stopped, false)
+	r.process, r.disk.Node = p, p.node
+	r.work += startWork
+	dir, isUnwritten := r.disk.Mount()+"/"+dataDir, r.isUnwritten
+	r.journal.start()
+	err := r.call(p, "open", func() error {
+		store, err := r.subject.open(dir)
+		if err == nil {
+			p.store = store
+		}
+		return err
+	})
+	if r.succeeded(p, "open", err) && r.read(p, true) {
+		r.aimer.endPhase()
+		if isUnwritten {
+			r.fail(unseen("the store has acknowledged data without changing a file in its directory, " +
+				"but it has this data after a restart"))
+		}
+	}
+}
+
+// act does the action of a step.
+func (r *run) act(p *process, s *step, random *rand.Rand) {
+	switch s.action {
+	case write:
+		r.write(p, r.oracle.next(random, s.size))
+	case read:
+		r.read(p, false)
+	case pause:
+		r.pause(p, s.pause)
+	case closeStore:
+		r.journal.call("Close")
+		p.isClosed = true
+		r.succeeded(p, "Close", r.call(p, "Close", p.store.close))
+	}
+}
+
+// write gives the store a change. After an error that a fault explains, it tries once more.
+func (r *run) write(p *process, c change) {
+	name, changes := r.subject.writeName, r.changes
+	write := func() error { return p.store.write(c.value) }
+	r.journal.call(c.text)
+	p.isWriting = true
+	err := r.call(p, name, write)
+	if err != nil && r.isAlive(p) && p.hasFault {
+		p.refusals = 0
+		r.oracle.retry()
+		r.journal.call(fmt.Sprintf("%s again, after the error %q", name, withoutMounts(err.Error())))
+		err = r.call(p, name, write)
+	} else if err != nil && r.isAlive(p) && c.mayBeRefused {
+		p.isWriting = false
+		return
+	}
+	if !r.succeeded(p, name, err) {
+		return
+	}
+	r.oracle.acknowledge()
+	p.isWriting = false
+	if c.hasData {
+		r.isRecovering, r.isUnwritten = false, r.changes == changes && !r.disk.IsMapped()
+	}
+}
+
+// read compares the content of the store, and reports whether it is right.
+func (r *run) read(p *process, isFirst bool) bool {
+	var content any
+	name := r.subject.readName
+	if !isFirst {
+		r.journal.call(name)
+	}
+	err := r.call(p, name, func() (err error) {
+		content, err = p.store.read()
+		return err
+	})
+	if !isFirst && errors.Is(err, errors.ErrUnsupported) || !r.succeeded(p, name, err) {
+		return false
+	}
+	m := r.oracle.check(content)
+	switch {
+	case m.damage == 0:
+		return true
+	case isFirst && p.node == 1:
+		r.fail(unseen("the directory of the store is empty, but " + m.text))
+	default:
+		r.fail(wrongContent(m, isFirst))
+	}
+	return false
+}
+
+// pause lets time pass, until the process ends or the budget is used.
+func (r *run) pause(p *process, d time.Duration) {
+	r.journal.call("pause of up to " + d.Round(time.Millisecond).String())
+	for slice, left := time.Second, d; left > 0 && r.isAlive(p); slice = min(2*slice, time.Minute) {
+		work := r.workSoFar()
+		p.sleep(min(slice, left))
+		r.progress.Add(1)
+		if r.paused += r.workSoFar() - work; r.paused > pauseWork {
+			return
+		}
+		left -= slice
+	}
+}
+
+// succeeded reports whether a call of the store has succeeded. An error is a failure unless the process had a fault.
+// Then its caller gives up, and the process ends.
+func (r *run) succeeded(p *process, name string, err error) bool {
+	switch {
+	case !r.isAlive(p):
+	case err == nil:
+		return true
+	case p.hasFault:
+		r.journal.call(fmt.Sprintf("%s returns the error %q", name, withoutMounts(err.Error())))
+		r.crash(p, "")
+	default:
+		text := withoutMounts(err.Error())
+		r.fail(&failure{Failure: rules.Failure{
+			Property: rules.StoreError, What: []string{name + " fails: " + text}, Quote: text,
+		}})
+	}
+	return false
+}
+
+// fail records the first failure. If raftcheck has missed a write, that is the failure.
+func (r *run) fail(f *failure) {
+	if r.failure != nil {
+		return
+	}
+	r.failure, f.At = f, time.Since(r.journal.began)
+	r.journal.isClosed = true
+	if p := r.process; !p.hasEnded {
+		r.end(p, kill, "")
+	}
+}

@@ -1,0 +1,37 @@
+//go:build linux && (amd64 || arm64)
+
+package storage
+
+import (
+	"testing"
+
+	"github.com/raftcheck/raftcheck/internal/gotest"
+	"github.com/raftcheck/raftcheck/internal/rules"
+	"github.com/raftcheck/raftcheck/internal/scenario"
+	"github.com/raftcheck/raftcheck/raftiface"
+)
+
+// seeds is the number of seeds of each scenario. All together make more than 1,000 power losses.
+const seeds = 4
+
+// test runs the scenarios.
+func test(t *testing.T, subject subject, options []Option) {
+	t.Helper()
+	s, err := choose(options)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if !Prepare(t) {
+		return
+	}
+	suite := scenario.Suite{Name: "storage", About: "a store on a disk that loses power"}
+	for _, l := range s.lives {
+		suite.Scenarios = append(suite.Scenarios, scenario.Scenario{
+			Name: l.name, Claim: l.claim, Paper: "docs/storage.md", Replicas: 1, Seeds: seeds,
+			Store: func(t *testing.T, seed uint64) *rules.Result { return setup{t, subject, l, seed}.result() },
+		})
+	}
+	store := raftiface.Implementation{Name: t.Name()}
+	store.Known, store.WallTimeout = s.known, wallTimeout
+	gotest.Test{Implementation: store, IsStore: true}.Run(t, suite)
+}
