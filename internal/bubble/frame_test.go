@@ -20,10 +20,10 @@ func TestIsStandard(t *testing.T) {
 		function, file string
 		want           bool
 	}{
-		{"sync.(*Mutex).Lock", goSource() + "/sync/mutex.go", true},
-		{"time.Sleep", goSource() + "/runtime/time.go", true},
-		{"container/heap.Pop", goSource() + "/container/heap/heap.go", true},
-		{"vendor/golang.org/x/net/idna.ToASCII", goSource() + "/vendor/golang.org/x/net/idna/idna.go", true},
+		{"sync.(*Mutex).Lock", standard + "sync/mutex.go", true},
+		{"time.Sleep", standard + "runtime/time.go", true},
+		{"container/heap.Pop", standard + "container/heap/heap.go", true},
+		{"vendor/golang.org/x/net/idna.ToASCII", standard + "vendor/golang.org/x/net/idna/idna.go", true},
 		{"log.Panicf", otherGo + "/log/log.go", true},
 		{"main.main", "/home/me/main.go", false},
 		{"raft.(*Raft).tick", "/home/me/6.824/src/raft/raft.go", false},

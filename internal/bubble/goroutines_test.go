@@ -43,8 +43,11 @@ created by sync.(*WaitGroup).Go in goroutine 4
 
 // withGoSource moves the standard library of a dump to where this program has it.
 func withGoSource(dump string) string {
-	return strings.ReplaceAll(dump, "/usr/local/go/src", goSource())
+	return strings.ReplaceAll(dump, "/usr/local/go/src/", standard)
 }
+
+// standard begins the files of the standard library. With -trimpath, it is empty.
+var standard = strings.TrimPrefix(goSource()+"/", "./")
 
 func TestParseGoroutines(t *testing.T) {
 	all := parseGoroutines(dump)
@@ -165,11 +168,11 @@ func TestCulprit(t *testing.T) {
 		{"a/kvraft.(*Clerk).Get", []string{"a/kvraft.(*Clerk).Get",
 			"github.com/raftcheck/raftcheck/internal/cluster.(*serviceClient).operate"}},
 	} {
-		dump := "goroutine 71 [running]:\npanic({0x7a3a20?})\n\t" + goSource() + "/runtime/panic.go:783 +0x132\n"
+		dump := "goroutine 71 [running]:\npanic({0x7a3a20?})\n\t" + standard + "runtime/panic.go:783 +0x132\n"
 		for _, function := range c.stack {
 			file := "/x.go"
 			if !strings.Contains(function, "/") {
-				file = goSource() + "/log/x.go"
+				file = standard + "log/x.go"
 			}
 			dump += function + "(0xc000012340)\n\t" + file + ":7 +0x10\n"
 		}
