@@ -18,7 +18,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/raftcheck/raftcheck/internal/bugtest"
 	"github.com/raftcheck/raftcheck/internal/gotest"
 	"github.com/raftcheck/raftcheck/internal/results"
 	"github.com/raftcheck/raftcheck/internal/rules"
@@ -32,6 +31,9 @@ import (
 	"github.com/raftcheck/raftcheck/suites/shards"
 	"github.com/raftcheck/raftcheck/suites/snapshot"
 )
+
+// bugSeeds is the number of seeds that may be needed to catch a bug.
+const bugSeeds = 10
 
 var (
 	patchesFlag = flag.String("patches", "", "test the patches in this folder, "+
@@ -100,7 +102,7 @@ func findPatches() ([]*patch, error) {
 
 // testBug fails the test if no seed shows the bug.
 func testBug(t *testing.T, binary string, p *patch) {
-	seeds := seedsOr(bugtest.Seeds)
+	seeds := seedsOr(bugSeeds)
 	if p.scenario == "chaos/Swarm" {
 		seeds = seedsOr(chaos.Swarm().Seeds) // as in a user's run
 	}

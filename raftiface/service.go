@@ -22,8 +22,6 @@ type Service struct {
 	NewClient func(ClientEnv) Client
 	// Single means that the service has one server, which saves nothing and never crashes.
 	Single bool
-	// Files means that the servers store their state in files in [ServerEnv.Dir]. Crash is then a power loss.
-	Files bool
 	// Shards is set if the service spreads its keys over several groups of servers.
 	Shards *Shards
 	// Options are the same as for a Raft. The messages between the servers are checked as those of a Raft.
@@ -62,12 +60,6 @@ type ServerEnv struct {
 	Groups    [][]Peer
 	Group     int
 	Persister Persister
-	// Dir is a directory on the server's disk, with what was stored before the last crash. It is "" unless the
-	// service has Files. docs/storage.md says what survives.
-	Dir string
-	// Fail fails the run. Call it if a store reports an error: otherwise a server that stores nothing only looks
-	// slow. After a crash it has no effect.
-	Fail func(error)
 	// MaxRaftState is the size in bytes of the saved Raft state from which on the server must
 	// take a snapshot, or -1 for never.
 	MaxRaftState int

@@ -9,7 +9,6 @@ import (
 	"github.com/raftcheck/raftcheck/internal/gotest"
 	"github.com/raftcheck/raftcheck/internal/scenario"
 	"github.com/raftcheck/raftcheck/raftiface"
-	"github.com/raftcheck/raftcheck/storage"
 	"github.com/raftcheck/raftcheck/suites/agreement"
 	"github.com/raftcheck/raftcheck/suites/chaos"
 	"github.com/raftcheck/raftcheck/suites/election"
@@ -58,9 +57,6 @@ func Services() []scenario.Suite { return []scenario.Suite{kv.Single, kv.Suite, 
 // RunService tests a key-value service with all scenarios for services of its kind.
 func RunService(t *testing.T, service raftiface.Service) {
 	t.Helper()
-	if service.Files && !storage.Prepare(t) {
-		return
-	}
 	suite := kv.Suite
 	switch {
 	case service.Single:

@@ -11,79 +11,79 @@ import (
 	"github.com/raftcheck/raftcheck/raftiface"
 )
 
-// A Disk has the storage that the library reads, in memory, and saves it to the persister. The
+// A disk has the storage that the library reads, in memory, and saves it to the persister. The
 // saved Raft state is a raftpb.Message of type MsgStorageAppend, with which the library itself
 // describes writes. It has the hard state, the entries and the metadata of the snapshot. The
 // persister stores the snapshot's data separately.
-type Disk struct {
+type disk struct {
 	persister raftiface.Persister
-	Log       *raft.MemoryStorage
+	log       *raft.MemoryStorage
 	records   records                  // the encoded entries of the log
 	base      *raftpb.SnapshotMetadata // of the latest snapshot; index 0 means none
 	snapshot  []byte                   // data of the latest snapshot
 	history   []configuration          // applied configurations since the first base
 }
 
-// OpenDisk returns the saved disk of a replica, or that of a new cluster with the given
+// openDisk returns the saved disk of a replica, or that of a new cluster with the given
 // members.
-func OpenDisk(persister raftiface.Persister, members raftiface.Membership, replicas int) (*Disk, error) {
-	d := &Disk{persister: persister, Log: raft.NewMemoryStorage(), snapshot: persister.ReadSnapshot()}
+func openDisk(persister raftiface.Persister, members raftiface.Membership, replicas int) (*disk, error) {
+	d := &disk{persister: persister, log: raft.NewMemoryStorage(), snapshot: persister.ReadSnapshot()}
 	image, err := decodeImage(persister.ReadRaftState(), members, replicas)
 	if err != nil {
 		return nil, fmt.Errorf("etcdraft: saved state: %w", err)
 	}
 	d.base = image.GetSnapshot().GetMetadata()
 	d.remember(d.base.GetIndex(), d.base.GetConfState())
-	must(d.Log.ApplySnapshot(&raftpb.Snapshot{Metadata: d.base, Data: d.snapshot}))
+	must(d.log.ApplySnapshot(&raftpb.Snapshot{Metadata: d.base, Data: d.snapshot}))
 	d.append(image.GetEntries())
-	must(d.Log.SetHardState(&raftpb.HardState{Term: image.Term, Vote: image.Vote, Commit: image.Commit}))
+	must(d.log.SetHardState(&raftpb.HardState{Term: image.Term, Vote: image.Vote, Commit: image.Commit}))
 	return d, nil
 }
 
-// Save stores the state, entries and snapshot of a Ready. It does not write the persister for
+// save stores the state, entries and snapshot of a Ready. It does not write the persister for
 // a new commit index alone, because a replica need not persist that.
-func (d *Disk) Save(ready raft.Ready) {
+func (d *disk) save(ready raft.Ready) {
 	installs := !raft.IsEmptySnap(ready.Snapshot)
 	if installs {
-		must(d.Log.ApplySnapshot(ready.Snapshot))
+		must(d.log.ApplySnapshot(ready.Snapshot))
 		d.base, d.snapshot, d.records = ready.Snapshot.GetMetadata(), ready.Snapshot.GetData(), records{}
 		d.remember(d.base.GetIndex(), d.base.GetConfState())
 	}
 	d.append(ready.Entries)
 	if !raft.IsEmptyHardState(ready.HardState) {
-		must(d.Log.SetHardState(ready.HardState))
+		must(d.log.SetHardState(ready.HardState))
 	}
 	if installs || ready.MustSync {
 		d.write()
 	}
 }
 
-// Compact replaces the log up to index by the service's snapshot, unless the latest snapshot
+// compact replaces the log up to index by the service's snapshot, unless the latest snapshot
 // has the same or a higher index.
-func (d *Disk) Compact(index uint64, data []byte) {
+func (d *disk) compact(index uint64, data []byte) {
 	if index <= d.base.GetIndex() {
 		return
 	}
-	snapshot, err := d.Log.CreateSnapshot(index, d.stateAt(index), data)
+	snapshot, err := d.log.CreateSnapshot(index, d.stateAt(index), data)
 	must(err)
-	must(d.Log.Compact(index))
+	must(d.log.Compact(index))
 	d.records.drop(int(index - d.base.GetIndex()))
 	d.base, d.snapshot = snapshot.GetMetadata(), data
 	d.write()
 }
 
 // append appends entries. They replace entries from the same index on.
-func (d *Disk) append(entries []*raftpb.Entry) {
+func (d *disk) append(entries []*raftpb.Entry) {
 	if len(entries) == 0 {
 		return
 	}
-	must(d.Log.Append(entries))
+	must(d.log.Append(entries))
 	d.records.append(int(entries[0].GetIndex()-d.base.GetIndex()-1), entries)
 }
 
 // write saves log and snapshot in one step.
-func (d *Disk) write() {
-	state, _, err := d.Log.InitialState()
+func (d *disk) write() {
+	state, _, err := d.log.InitialState()
 	must(err)
 	d.persister.Save(d.records.with(&raftpb.Message{
 		Type:     raftpb.MsgStorageAppend.Enum(),
@@ -94,25 +94,25 @@ func (d *Disk) write() {
 	}), d.snapshot)
 }
 
-func (d *Disk) lastIndex() int {
-	last, err := d.Log.LastIndex()
+func (d *disk) lastIndex() int {
+	last, err := d.log.LastIndex()
 	must(err)
 	return int(last)
 }
 
 // term returns the term of an entry in the log, or of the last entry of the snapshot.
-func (d *Disk) term(index uint64) uint64 {
-	term, err := d.Log.Term(index)
+func (d *disk) term(index uint64) uint64 {
+	term, err := d.log.Term(index)
 	must(err)
 	return term
 }
 
 // entriesAfter returns the entries of the log after an index.
-func (d *Disk) entriesAfter(index uint64) []*raftpb.Entry {
+func (d *disk) entriesAfter(index uint64) []*raftpb.Entry {
 	if index == uint64(d.lastIndex()) {
 		return nil
 	}
-	entries, err := d.Log.Entries(index+1, uint64(d.lastIndex())+1, math.MaxUint64)
+	entries, err := d.log.Entries(index+1, uint64(d.lastIndex())+1, math.MaxUint64)
 	must(err)
 	return entries
 }

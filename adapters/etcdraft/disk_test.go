@@ -81,7 +81,7 @@ func TestDiskRoundTrip(t *testing.T) {
 	const replicas = 3
 	random := rand.New(rand.NewPCG(1, 2))
 	persister := new(memory)
-	d, err := OpenDisk(persister, raftiface.AllVoters(replicas), replicas)
+	d, err := openDisk(persister, raftiface.AllVoters(replicas), replicas)
 	require.NoError(t, err)
 	term := uint64(1)
 	for range 2000 {
@@ -90,20 +90,20 @@ func TestDiskRoundTrip(t *testing.T) {
 		case 0: // a new term overwrites the log's end
 			term++
 			from := base + 1 + random.Uint64N(last-base+1)
-			d.Save(raft.Ready{MustSync: true, Entries: []*raftpb.Entry{entry(from, term), entry(from+1, term)},
+			d.save(raft.Ready{MustSync: true, Entries: []*raftpb.Entry{entry(from, term), entry(from+1, term)},
 				HardState: &raftpb.HardState{Term: new(term), Vote: new(1 + random.Uint64N(3)), Commit: new(base)}})
 		case 1:
-			d.Save(raft.Ready{MustSync: true, Entries: []*raftpb.Entry{entry(last+1, term)},
+			d.save(raft.Ready{MustSync: true, Entries: []*raftpb.Entry{entry(last+1, term)},
 				HardState: &raftpb.HardState{Term: new(term), Commit: new(base)}})
 		case 2:
 			if last > base {
 				index := base + 1 + random.Uint64N(last-base)
-				d.Save(raft.Ready{HardState: &raftpb.HardState{Term: new(term), Commit: new(index)}})
-				d.Compact(index, []byte{byte(index)})
+				d.save(raft.Ready{HardState: &raftpb.HardState{Term: new(term), Commit: new(index)}})
+				d.compact(index, []byte{byte(index)})
 			}
 		case 3:
 			index := last + 1 + random.Uint64N(5)
-			d.Save(raft.Ready{HardState: &raftpb.HardState{Term: new(term), Commit: new(index)},
+			d.save(raft.Ready{HardState: &raftpb.HardState{Term: new(term), Commit: new(index)},
 				Snapshot: &raftpb.Snapshot{Data: []byte{byte(index)}, Metadata: &raftpb.SnapshotMetadata{
 					ConfState: confState(raftiface.AllVoters(replicas)), Index: new(index), Term: new(term)}}})
 		}
@@ -112,26 +112,26 @@ func TestDiskRoundTrip(t *testing.T) {
 }
 
 // requireSame compares a disk with its saved state.
-func requireSame(t *testing.T, d *Disk, persister raftiface.Persister, replicas int) {
+func requireSame(t *testing.T, d *disk, persister raftiface.Persister, replicas int) {
 	t.Helper()
 	if len(persister.ReadRaftState()) == 0 {
 		return
 	}
-	again, err := OpenDisk(persister, raftiface.AllVoters(replicas), replicas)
+	again, err := openDisk(persister, raftiface.AllVoters(replicas), replicas)
 	require.NoError(t, err)
 	require.True(t, proto.Equal(d.base, again.base))
 	require.Equal(t, d.snapshot, again.snapshot)
 	require.Equal(t, d.lastIndex(), again.lastIndex())
 	for i := int(d.base.GetIndex()) + 1; i <= d.lastIndex(); i++ {
-		a, err := d.Log.Entries(uint64(i), uint64(i)+1, 1)
+		a, err := d.log.Entries(uint64(i), uint64(i)+1, 1)
 		require.NoError(t, err)
-		b, err := again.Log.Entries(uint64(i), uint64(i)+1, 1)
+		b, err := again.log.Entries(uint64(i), uint64(i)+1, 1)
 		require.NoError(t, err)
 		require.True(t, proto.Equal(a[0], b[0]))
 	}
-	state, _, err := d.Log.InitialState()
+	state, _, err := d.log.InitialState()
 	require.NoError(t, err)
-	found, _, err := again.Log.InitialState()
+	found, _, err := again.log.InitialState()
 	require.NoError(t, err)
 	require.Equal(t, []uint64{state.GetTerm(), state.GetVote(), state.GetCommit()},
 		[]uint64{found.GetTerm(), found.GetVote(), found.GetCommit()})
@@ -145,16 +145,16 @@ func FuzzSavedState(f *testing.F) {
 		f.Add(saved)
 	}
 	f.Fuzz(func(t *testing.T, saved []byte) {
-		d, err := OpenDisk(&memory{state: saved, snapshot: []byte("snapshot")}, raftiface.AllVoters(3), 3)
+		d, err := openDisk(&memory{state: saved, snapshot: []byte("snapshot")}, raftiface.AllVoters(3), 3)
 		if err != nil {
 			return
 		}
 		env := raftiface.Env{Logf: func(string, ...any) {}}
-		node, err := raft.NewRawNode(configure(env, variant{}, d.Log))
+		node, err := raft.NewRawNode(configure(env, variant{}, d.log))
 		require.NoError(t, err)
 		for node.HasReady() {
 			ready := node.Ready()
-			d.Save(ready)
+			d.save(ready)
 			node.Advance(ready)
 		}
 		require.NoError(t, node.Campaign())

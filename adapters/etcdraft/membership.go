@@ -73,12 +73,12 @@ type configuration struct {
 }
 
 // remember records the configuration that was applied at an index.
-func (d *Disk) remember(index uint64, state *raftpb.ConfState) {
+func (d *disk) remember(index uint64, state *raftpb.ConfState) {
 	d.history = append(d.history, configuration{index, state})
 }
 
 // stateAt returns the configuration at an applied index.
-func (d *Disk) stateAt(index uint64) (state *raftpb.ConfState) {
+func (d *disk) stateAt(index uint64) (state *raftpb.ConfState) {
 	for _, c := range d.history {
 		if c.index <= index {
 			state = c.state
@@ -88,7 +88,7 @@ func (d *Disk) stateAt(index uint64) (state *raftpb.ConfState) {
 }
 
 // membership returns the latest applied configuration.
-func (d *Disk) membership() raftiface.Membership {
+func (d *disk) membership() raftiface.Membership {
 	return membershipOf(d.history[len(d.history)-1].state)
 }
 

@@ -302,8 +302,8 @@ func TestOlderSnapshotAndLog(t *testing.T) {
 			snapshot.Snapshot = &raftpb.Snapshot{Data: []byte("up to 3"), Metadata: &raftpb.SnapshotMetadata{
 				ConfState: confState(raftiface.AllVoters(3)), Index: new(uint64(3)), Term: new(c.term)}}
 			for range 2 {
-				r.Step(Encode(entries))
-				r.Install(Encode(snapshot), &Received{})
+				r.Step(encode(entries))
+				r.Install(encode(snapshot), &Received{})
 			}
 			require.EqualValues(t, c.last, r.disk.lastIndex())
 			term, _ := r.GetState()

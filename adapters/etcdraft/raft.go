@@ -22,7 +22,7 @@ type Raft struct {
 
 	mu     sync.Mutex // guards the fields below; never held while waiting
 	node   *raft.RawNode
-	disk   *Disk
+	disk   *disk
 	reads  reads
 	broken error // panic of the library
 }
@@ -37,11 +37,11 @@ var (
 )
 
 func newRaft(env raftiface.Env, v variant) (*Raft, error) {
-	disk, err := OpenDisk(env.Persister, env.Members, len(env.Peers))
+	disk, err := openDisk(env.Persister, env.Members, len(env.Peers))
 	if err != nil {
 		return nil, err
 	}
-	config := configure(env, v, disk.Log)
+	config := configure(env, v, disk.log)
 	node, err := raft.NewRawNode(config)
 	if err != nil {
 		return nil, err
@@ -120,7 +120,7 @@ func (r *Raft) term() int { return int(r.node.BasicStatus().GetTerm()) }
 
 // Snapshot implements [raftiface.Snapshotter].
 func (r *Raft) Snapshot(index int, snapshot []byte) {
-	r.do(func() { r.disk.Compact(uint64(index), snapshot) })
+	r.do(func() { r.disk.compact(uint64(index), snapshot) })
 }
 
 // Kill implements [raftiface.Raft].
@@ -176,7 +176,7 @@ func (r *Raft) handleReady() {
 	var readable []raft.ReadState
 	for r.node.HasReady() {
 		ready := r.node.Ready()
-		r.disk.Save(ready)
+		r.disk.save(ready)
 		for _, m := range ready.Messages {
 			r.send(m)
 		}

@@ -314,7 +314,7 @@ func TestTranslateRejection(t *testing.T) {
 	rejection := &raftpb.Message{
 		Type: raftpb.MsgAppResp.Enum(), Term: new(uint64(1)), Index: new(uint64(5)), Reject: new(true),
 	}
-	m, ok := translate("", Encode(rejection), false)
+	m, ok := translate("", encode(rejection), false)
 	require.True(t, ok)
 	require.Zero(t, m.Match, "the log does not match the leader's at this index")
 }

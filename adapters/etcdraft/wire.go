@@ -18,15 +18,15 @@ type Message struct {
 	Data []byte
 }
 
-// Encode encodes a message of the library.
-func Encode(m *raftpb.Message) *Message {
+// encode encodes a message of the library.
+func encode(m *raftpb.Message) *Message {
 	data, err := proto.Marshal(m)
 	must(err)
 	return &Message{data}
 }
 
-// Decode is the inverse of Encode.
-func (message *Message) Decode() *raftpb.Message {
+// decode is the inverse of encode.
+func (message *Message) decode() *raftpb.Message {
 	m := new(raftpb.Message)
 	must(proto.Unmarshal(message.Data, m))
 	return m
@@ -43,7 +43,7 @@ type Received struct{}
 // a loss, so send never calls ReportUnreachable. The follower's answer to the next heartbeat shows
 // which entries it lacks.
 func (r *Raft) send(m *raftpb.Message) {
-	message := Encode(m)
+	message := encode(m)
 	peer := r.peers[replicaOf(m.GetTo())]
 	if m.GetType() != raftpb.MsgSnap {
 		peer.Send("Raft.Step", message)
@@ -64,7 +64,7 @@ func (r *Raft) send(m *raftpb.Message) {
 
 // Step handles a datagram.
 func (r *Raft) Step(message *Message) {
-	m := message.Decode()
+	m := message.decode()
 	r.do(func() {
 		// The library returns an error for messages that it ignores, such as a forwarded
 		// proposal.
@@ -78,7 +78,7 @@ func (r *Raft) Step(message *Message) {
 // that a leader takes a new snapshot when it sends one. Here, the latest snapshot may be older
 // than the replica's membership. Then the replica restarts with this snapshot.
 func (r *Raft) Install(message *Message, _ *Received) {
-	m := message.Decode()
+	m := message.decode()
 	r.do(func() {
 		_ = r.node.Step(m)
 		if r.ignored(m) {
@@ -102,7 +102,7 @@ func (r *Raft) startFrom(s *raftpb.Snapshot) {
 	state := r.node.BasicStatus().HardState
 	state.Commit = s.GetMetadata().Index
 	installs := raft.Ready{HardState: state, Snapshot: s}
-	r.disk.Save(installs)
+	r.disk.save(installs)
 	r.queue.add(r.apply(installs)...)
 	node, err := raft.NewRawNode(r.config)
 	must(err)
@@ -125,7 +125,11 @@ func translate(_ string, content any, _ bool) (meaning raftiface.Message, ok boo
 	if err := proto.Unmarshal(wrapped.Data, m); err != nil {
 		return meaning, false
 	}
-	meaning = raftiface.Message{Term: int(m.GetTerm()), Yes: !m.GetReject(), Commit: -1}
+	return meaningOf(m), true
+}
+
+func meaningOf(m *raftpb.Message) raftiface.Message {
+	meaning := raftiface.Message{Term: int(m.GetTerm()), Yes: !m.GetReject(), Commit: -1}
 	place := raftiface.EntryID{Index: int(m.GetIndex()), Term: int(m.GetLogTerm())}
 	switch m.GetType() {
 	case raftpb.MsgVote:
@@ -150,7 +154,7 @@ func translate(_ string, content any, _ bool) (meaning raftiface.Message, ok boo
 		meaning.Kind = raftiface.MessageInstallSnapshot
 		meaning.Last = raftiface.EntryID{Index: int(at.GetIndex()), Term: int(at.GetTerm())}
 	}
-	return meaning, true
+	return meaning
 }
 
 // encodeCommand returns the data of an entry. A command of any type is allowed, but types

@@ -17,7 +17,7 @@ import (
 // the latest content from the service and the entries after it.
 type fsm struct {
 	applyCh chan<- raftiface.ApplyMsg
-	stop    <-chan struct{} // closed by Node.Close
+	stop    <-chan struct{} // closed by Kill
 	// caughtUp is closed after the entries of the first snapshot have been delivered.
 	caughtUp chan struct{}
 	started  bool // NewRaft has returned

@@ -21,7 +21,7 @@ type pipeline struct {
 	broken   chan struct{} // closed at the first failure
 	closed   chan struct{} // closed by Close
 	close    sync.Once
-	stop     <-chan struct{} // closed by Node.Close
+	stop     <-chan struct{} // closed by Kill
 }
 
 // AppendEntriesPipeline implements [raft.Transport].

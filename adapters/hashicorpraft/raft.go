@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
 
 	"github.com/raftcheck/raftcheck/raftiface"
@@ -39,20 +40,18 @@ var (
 func start(env raftiface.Env, config *raft.Config) (*Raft, error) {
 	r := &Raft{starts: newStarts(env.Rand.Uint64()), logf: env.Logf, snapshots: make(chan struct{}, 1)}
 	var err error
-	r.node, err = NewNode(raftiface.ServerEnv{
-		Peers: env.Peers, Me: env.Me, Persister: env.Persister, Rand: env.Rand, Logf: env.Logf,
-	})
+	r.node, err = newNode(env)
 	if err != nil {
 		return nil, err
 	}
-	config.Logger = r.node.Logger
+	config.Logger = hclog.New(&hclog.LoggerOptions{Level: hclog.Debug, Output: logWriter(env.Logf), DisableTime: true})
 	r.fsm = newFSM(env.ApplyCh, r.node.stop)
 	disk := r.node.disk
-	if err := bootstrap(config, disk, r.node.Transport, env); err != nil {
+	if err := bootstrap(config, disk, r.node.transport, env); err != nil {
 		return nil, err
 	}
-	r.raft, err = raft.NewRaft(config, r.fsm, logStore{disk, r.starts.stored}, r.node.Stable, snapshotStore{disk: disk},
-		r.node.Transport)
+	r.raft, err = raft.NewRaft(config, r.fsm, logStore{disk, r.starts.stored}, stableStore{disk}, snapshotStore{disk},
+		r.node.transport)
 	if err != nil {
 		return nil, fmt.Errorf("hashicorpraft: start: %w", err)
 	}
@@ -75,7 +74,7 @@ func bootstrap(config *raft.Config, d *disk, t raft.Transport, env raftiface.Env
 	}
 	members := configurationOf(env.Members)
 	err = raft.BootstrapCluster(config, logStore{disk: draft}, stableStore{draft},
-		snapshotStore{disk: draft}, t, members)
+		snapshotStore{draft}, t, members)
 	if err != nil {
 		return fmt.Errorf("hashicorpraft: bootstrap: %w", err)
 	}
@@ -201,7 +200,7 @@ const shutdownDelay = 2 * time.Second
 // network and service.
 func (r *Raft) Kill() {
 	r.kill.Do(func() {
-		r.node.Close()
+		close(r.node.stop)
 		if r.verifying.Load() == 0 {
 			r.raft.Shutdown()
 			return

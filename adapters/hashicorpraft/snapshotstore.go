@@ -11,12 +11,7 @@ import (
 
 // snapshotStore stores the latest snapshot. A snapshot is visible after its sink is closed and
 // saved.
-type snapshotStore struct {
-	disk *disk
-	// plain means that a snapshot has any bytes, which are its content. Otherwise it is an encoded
-	// snapshot of the adapter's FSM.
-	plain bool
-}
+type snapshotStore struct{ disk *disk }
 
 var _ raft.SnapshotStore = snapshotStore{}
 
@@ -44,11 +39,7 @@ func (s snapshotStore) Open(id string) (*raft.SnapshotMeta, io.ReadCloser, error
 	if st.meta == nil || st.meta.ID != id {
 		return nil, nil, fmt.Errorf("hashicorpraft: no snapshot %s", id)
 	}
-	data := st.snapshot.content
-	if !s.plain {
-		data = st.snapshot.encode()
-	}
-	return cloneMeta(st.meta), io.NopCloser(bytes.NewReader(data)), nil
+	return cloneMeta(st.meta), io.NopCloser(bytes.NewReader(st.snapshot.encode())), nil
 }
 
 func cloneMeta(m *raft.SnapshotMeta) *raft.SnapshotMeta {
@@ -89,12 +80,9 @@ func (s *sink) Close() error {
 		return nil
 	}
 	s.closed = true
-	content := snapshot{content: s.buffer.Bytes()}
-	if !s.store.plain {
-		var err error
-		if content, err = decodeSnapshot(s.buffer.Bytes()); err != nil {
-			return err
-		}
+	content, err := decodeSnapshot(s.buffer.Bytes())
+	if err != nil {
+		return err
 	}
 	s.meta.Size = int64(s.buffer.Len())
 	s.store.disk.change(func(st *state) bool {

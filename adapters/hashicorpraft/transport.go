@@ -18,7 +18,7 @@ type transport struct {
 	peers    []raftiface.Peer
 	me       int
 	consumer chan raft.RPC
-	stop     <-chan struct{} // closed by Node.Close
+	stop     <-chan struct{} // closed by Kill
 
 	mu        sync.Mutex
 	heartbeat func(raft.RPC)

@@ -11,9 +11,7 @@ import (
 	"github.com/hashicorp/raft"
 	raftboltdb "github.com/hashicorp/raft-boltdb/v2"
 	"github.com/raftcheck/raftcheck/adapters/hashicorpraft"
-	"github.com/raftcheck/raftcheck/adapters/hashicorpraft/kv"
 	"github.com/raftcheck/raftcheck/storage"
-	"github.com/raftcheck/raftcheck/suites"
 )
 
 // FileSnapshotStore skips a snapshot that it cannot read.
@@ -26,14 +24,6 @@ func open(dir string) (s hashicorpraft.Stores, err error) {
 	}
 	snapshots, err := raft.NewFileSnapshotStore(dir, 1, io.Discard)
 	return hashicorpraft.Stores{Log: db, Stable: db, Snapshots: snapshots, Close: db.Close}, err
-}
-
-// TestService tests a whole service with these stores.
-func TestService(t *testing.T) {
-	if testing.Short() {
-		t.Skip("takes a minute")
-	}
-	suites.RunService(t, kv.OnFiles(open))
 }
 
 // openBoltDB creates the database under another name first. If the power fails while bbolt creates a file, it

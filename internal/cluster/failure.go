@@ -46,11 +46,6 @@ func (s *Sim) reportPanic(value any, stack []byte, what string, args ...any) {
 	s.submit(f, rules.Explanation{})
 }
 
-// reportError reports an error that the implementation returned.
-func (s *Sim) reportError(property rules.Property, err error, what string) {
-	s.submit(s.quoting(property, err, what), rules.Explanation{})
-}
-
 // quoting returns a failure that comes with an error or a panic of the implementation, or with nil.
 func (s *Sim) quoting(property rules.Property, value any, what string) rules.Failure {
 	f := s.failure(property, what)

@@ -18,7 +18,6 @@ import (
 type node struct {
 	number  int
 	storage storage
-	files   *files           // or nil
 	machine *program.Machine // nil unless the node runs a whole program
 	starts  int
 	wiped   bool                     // it lost its disk while it was down
@@ -88,9 +87,6 @@ func (s *Sim) crash(in *instance) bool {
 		s.countFault()
 	}
 	in.disk.close()
-	if files := s.nodes[in.number].files; files != nil {
-		files.losePower(s, in)
-	}
 	in.net.Halt()
 	if before == up {
 		in.crashed()

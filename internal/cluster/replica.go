@@ -82,7 +82,7 @@ func (c *Cluster) makeRaft(in *instance, applyCh chan raftiface.ApplyMsg) (raft 
 	c.callNow(in.number, "Make", func() { raft, err = c.config.Implementation.Make(env) })
 	if err != nil {
 		fact := fmt.Sprintf("Make of replica %d (start %d) returned the error: %v", in.number, in.start, err)
-		c.reportError(rules.ContractMake, err, fact)
+		c.submit(c.quoting(rules.ContractMake, err, fact), rules.Explanation{})
 		c.stopIfFailed()
 	}
 	if v := reflect.ValueOf(raft); !v.IsValid() || v.Kind() == reflect.Pointer && v.IsNil() {

@@ -42,13 +42,7 @@ func RunService(t *testing.T, service raftiface.Service, config Config, scenario
 	c := &Services{service: service}
 	c.unanswered.handling = map[*trace.Message]trace.Event{}
 	c.Sim = newSim(config, c)
-	r := c.inBubble(t, func() { c.play(func() { scenario(c) }) })
-	for _, n := range c.nodes {
-		if n.files != nil {
-			n.files.Close()
-		}
-	}
-	return r
+	return c.inBubble(t, func() { c.play(func() { scenario(c) }) })
 }
 
 // boot starts a server on a node.
@@ -60,14 +54,6 @@ func (c *Services) boot(in *instance) {
 		MaxRaftState: cmp.Or(c.config.MaxRaftState, -1),
 		Rand:         rand.New(rand.NewPCG(c.config.Seed, uint64(in.number)<<32|uint64(in.start))),
 		Logf:         func(format string, args ...any) { c.logf(in.number, format, args...) },
-		Fail: func(err error) {
-			if !in.isDown() {
-				c.reportError(rules.ServerError, err, fmt.Sprintf("server %d: %v", in.number, err))
-			}
-		},
-	}
-	if c.service.Files {
-		env.Dir = c.mount(in)
 	}
 	var server raftiface.Server
 	var err error
@@ -92,13 +78,15 @@ func (c *Services) observe(e trace.Event) {
 	}
 }
 
-// monitor records which servers send messages as leader, for the reports.
-func (c *Services) monitor() {
-	for !isClosed(c.closing) {
-		c.net.Sleep(watchEvery + time.Microsecond)
-		for i := range c.nodes {
-			if s := c.lastShown(i); c.IsUp(i) {
-				c.record(trace.Shown, i, trace.Event{Term: s.Term, Leader: s.Leader})
+func (c *Services) monitor() { c.followMessages() }
+
+// followMessages records which servers send messages as leader, for the reports.
+func (s *Sim) followMessages() {
+	for !isClosed(s.closing) {
+		s.net.Sleep(watchEvery + time.Microsecond)
+		for i := range s.nodes {
+			if shown := s.lastShown(i); s.IsUp(i) {
+				s.record(trace.Shown, i, trace.Event{Term: shown.Term, Leader: shown.Leader})
 			}
 		}
 	}
