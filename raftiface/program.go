@@ -36,6 +36,11 @@ type Program struct {
 	// suites.RunProgram there. The context ends with the first operation.
 	Connect func(ctx context.Context, server Node) (Connection, error)
 
+	// Decode reads the Raft messages in a TCP connection between two servers, and may be nil. With it, the suite checks
+	// the rules for messages, and knows the leader. The adapters for hashicorp/raft and etcd each have one. It returns
+	// nil if the connection has no more such messages. An error or a panic turns off rules, and the result says so.
+	Decode func(*Wire) error
+
 	// Sizes are the numbers of servers that the program supports. The default is 1, 3 and 5.
 	Sizes []int
 	// Joins means that server 0 starts a cluster of one, and the others join it. Each starts when the cluster

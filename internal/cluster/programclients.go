@@ -277,9 +277,27 @@ func (k *keys) retireAll() {
 	}
 }
 
-// Leader returns a running server that says that it is the leader. If the client cannot ask that, Leader returns the
-// server that has answered the latest write.
+// Leader returns the running server whose decoded messages show the latest leader. Otherwise it asks the servers.
 func (c *Programs) Leader() (leader int, ok bool) {
+	if c.program.Decode == nil {
+		return c.askForLeader()
+	}
+	c.step()
+	term := 0
+	for i := range c.nodes {
+		if shown := c.lastShown(i); shown.Leader && shown.Term > term && c.IsUp(i) {
+			leader, term = i, shown.Term
+		}
+	}
+	if term == 0 { // A single server sends no messages.
+		return c.askForLeader()
+	}
+	return leader, true
+}
+
+// askForLeader returns a running server that says that it is the leader. If the client cannot ask that, it returns the
+// server that has answered the latest write.
+func (c *Programs) askForLeader() (leader int, ok bool) {
 	if c.asker == nil {
 		c.asker = c.newClient(100 * time.Millisecond)
 	}

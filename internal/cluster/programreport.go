@@ -206,3 +206,14 @@ func (c *Programs) describeAllErrors() (lines []string) {
 	}
 	return lines
 }
+
+// describeDecoding returns notes about the rules for messages that were off.
+func (c *Programs) describeDecoding(r *rules.Result) []string {
+	switch {
+	case c.program.Decode != nil:
+		return r.Rules.DescribeDecoding()
+	case c.haveTalked.Load():
+		return []string{"the messages between the servers were not checked, because Program.Decode is not set"}
+	}
+	return nil
+}

@@ -64,9 +64,10 @@ func RunProgram(t *testing.T, p Program, config Config, scenario func(c *Program
 	if p.Joins {
 		config.Members = 1
 	}
+	config.groups, config.isProgram = [][]int{raftiface.AllVoters(config.Replicas).Voters}, true
 	machines, err := program.NewCluster(program.Config{
 		Servers: config.Replicas, Seed: config.Seed, Date: config.Date, Contents: config.Contents,
-		Timeout: config.Limits.Timeout / 2,
+		Timeout: config.Limits.Timeout / 2, Decode: p.Decode, Members: raftiface.AllVoters(config.members()),
 	})
 	if err != nil {
 		f := &rules.Failure{Property: rules.Harness, What: []string{err.Error()}, External: true}
@@ -89,7 +90,8 @@ func RunProgram(t *testing.T, p Program, config Config, scenario func(c *Program
 	}
 	r := c.inBubble(t, func() { c.play(func() { scenario(c) }) })
 	if !r.Abandoned {
-		r.Hints = slices.Concat(r.Hints, machines.Limits(), c.notes)
+		r.Hints = slices.Concat(r.Hints, machines.Limits(), c.notes, c.describeDecoding(r))
+		r.Rules.Unread = nil
 		r.Files = c.files(config.Contents)
 	}
 	return r
@@ -272,8 +274,12 @@ func (c *Programs) observe(e trace.Event) {
 	}
 }
 
-// monitor does nothing: only a request shows the state of a server.
-func (c *Programs) monitor() {}
+// monitor records the terms and leaders in decoded messages. Without these, only a request shows the state of a server.
+func (c *Programs) monitor() {
+	if c.program.Decode != nil {
+		c.followMessages()
+	}
+}
 
 // settle ends every scenario: the faults stop, all servers run, and the cluster must accept a write. Then a client
 // reads every key from every server, so that the history shows lost writes and servers that differ.

@@ -51,8 +51,9 @@ type Config struct {
 	// StartsOld means that the servers of [RunProgram] start with the version [raftiface.Program.From].
 	StartsOld bool
 
-	clients int     // nodes of the network that are clients
-	groups  [][]int // the nodes of each group
+	clients   int     // nodes of the network that are clients
+	groups    [][]int // the nodes of each group
+	isProgram bool    // the servers are a whole program
 }
 
 // members returns the number of voters at the start.

@@ -84,7 +84,8 @@ func newSim(config Config, system system) *Sim {
 		Rand: rand.New(rand.NewPCG(config.Seed, 0x5c)),
 		observer: rules.Observe(rules.Config{
 			Replicas: config.Replicas, Members: raftiface.AllVoters(config.members()),
-			Groups: config.groups, Clients: config.clients, Compacts: config.MaxRaftState > 0,
+			Groups: config.groups, Clients: config.clients, Compacts: config.MaxRaftState > 0 || config.isProgram,
+			Bytes:   config.isProgram,
 			Ignored: config.Ignored, Watch: config.Watch,
 		}),
 		config:  config,

@@ -33,6 +33,7 @@ type end struct {
 	peer       *end           // nil until the other machine has seen the connection
 	stream     *labrpc.Stream // to the peer; nil if both ends are on one machine
 	name       string         // for the trace, such as "TCP 2380"
+	decoder    *decoder       // or nil
 	isFinished bool           // it sends no more data
 	isClosed   bool
 }
@@ -62,7 +63,7 @@ func (in *instance) repeatOnNetwork(r protocol.Record) {
 		in.sockets.listeners = slices.DeleteFunc(in.sockets.listeners, func(l listener) bool { return l.number == r.A })
 	case e == nil: // The connection was reset meanwhile.
 	case r.Kind == protocol.Data:
-		e.send(protocol.Data, bytes.Clone(r.Data))
+		e.sendData(bytes.Clone(r.Data))
 	case r.Kind == protocol.Finish:
 		e.finish()
 	case r.B == 1 || e.peer == nil:
@@ -150,6 +151,7 @@ func (in *instance) accept(dialer *end, address, from string) {
 	e := in.newEnd(-in.sockets.accepted, dialer.Machine, dialer.name)
 	e.peer, dialer.peer = dialer, e
 	parsed, _ := netip.ParseAddrPort(address)
+	dialer.decoder, e.decoder = in.cluster.decoding.connect(dialer.number, in.number, int(parsed.Port()))
 	everywhere := fmt.Sprint("0.0.0.0:", parsed.Port())
 	for _, l := range in.sockets.listeners {
 		if l.address == address || l.address == everywhere && parsed.IsValid() {
@@ -189,6 +191,7 @@ func (e *end) receive(kind protocol.Kind, data []byte) {
 		e.close()
 		e.stopRetries()
 	case kind != probe:
+		e.decoder.receive(data)
 		e.tell(protocol.Record{Kind: kind, A: e.socket, Data: data})
 	}
 }
@@ -211,6 +214,7 @@ func (e *end) reset() {
 
 func (e *end) close() {
 	e.isClosed = true
+	e.decoder.close()
 	delete(e.sockets.ends, e.socket)
 }
 

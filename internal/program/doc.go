@@ -17,6 +17,7 @@
 //	step.go         one step, and the end of a process
 //	process_*.go    the real process
 //	connections.go  TCP and UDP on top of labrpc
+//	decode.go       the Raft messages in the bytes of a connection
 //	files.go        the simulated disk, and the directory
 //	clock.go        the clocks of a machine
 //	client.go       the process of the clients, and the requests to it

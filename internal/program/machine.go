@@ -17,6 +17,7 @@ import (
 	"github.com/raftcheck/raftcheck/internal/goruntime/node/raftcheck/protocol"
 	"github.com/raftcheck/raftcheck/internal/process"
 	"github.com/raftcheck/raftcheck/labrpc"
+	"github.com/raftcheck/raftcheck/raftiface"
 )
 
 // Config describes the machines of a run.
@@ -30,6 +31,9 @@ type Config struct {
 	Timeout time.Duration
 	// Contents means that messages in the trace have the beginning of their data.
 	Contents bool
+	// Decode is [raftiface.Program.Decode], and Members are the servers of the cluster at the start.
+	Decode  func(*raftiface.Wire) error
+	Members raftiface.Membership
 }
 
 // A Cluster has the machines of a run. Its methods and theirs are safe for concurrent use.
@@ -41,6 +45,7 @@ type Cluster struct {
 	net      *labrpc.Network
 	machines []*Machine
 	limits   map[string]bool
+	decoding *decoding
 }
 
 // NewCluster returns machines with empty disks. Call it outside of a bubble, and close the cluster after the run.
@@ -55,7 +60,7 @@ func NewCluster(config Config) (*Cluster, error) {
 	if err != nil {
 		return nil, err
 	}
-	c := &Cluster{config: config, temp: temp, limits: map[string]bool{}}
+	c := &Cluster{config: config, temp: temp, limits: map[string]bool{}, decoding: newDecoding(config)}
 	for i := range config.Servers + 1 {
 		const length = 64 // Paths of another length would move the objects in the heap of a process.
 		c.machines = append(c.machines, &Machine{

@@ -215,5 +215,8 @@ func (in *instance) end(delay time.Duration) {
 	in.hasEnded, in.pending, in.Machine.instance = true, nil, nil
 	in.cancelStep()
 	in.process.close()
+	for _, e := range in.remoteEnds() {
+		e.decoder.close()
+	}
 	in.abandonConnections(delay)
 }

@@ -167,6 +167,9 @@ func (r *Results) AllNotes() []string {
 func (r *Results) rulesOffNote() []string {
 	var off []string
 	for _, run := range r.Runs {
+		if len(run.Unread) == 0 { // A whole program has its reasons in the hints.
+			continue
+		}
 		for _, rule := range run.RulesOff {
 			off = append(off, string(rule))
 		}

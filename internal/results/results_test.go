@@ -161,7 +161,7 @@ func TestEvidence(t *testing.T) {
 		"passed: 1 of 1 scenario passed",
 	}, written(t, a, b).Summary())
 
-	c.Run.NotReached, c.Run.MessagesSeen = "no second leader", 5
+	c.Run.NotReached, c.Run.MessagesSeen, c.Run.Unread = "no second leader", 5, []string{"Raft.Vote"}
 	c.Run.RulesOff, c.Run.Ignored = []rules.Property{rules.OneVote}, []rules.Property{rules.CommitQuorum}
 	r := written(t, b, c, Line{Skipped: &Skipped{Suite: "reads", Scenario: "Idle", Lacking: []string{"ReadIndex"}}})
 	require.Regexp(t, `0 of 5 messages read; 2 of \d+ message rules were OFF$`, r.Summary()[0])

@@ -25,6 +25,8 @@ type Config struct {
 	Clients int
 	// Compacts means that servers take snapshots, which no event shows. Then any entry may be in a snapshot.
 	Compacts bool
+	// Bytes means that the servers are a whole program. Only the packets count in which a decoder has found a message.
+	Bytes bool
 }
 
 // A Checker checks the events of a run, and knows what they show about the replicas.
@@ -61,6 +63,10 @@ func newChecker(config Config) *Checker {
 	}
 	for _, group := range config.Groups {
 		m := newModel(c.shown, raftiface.Membership{Voters: group})
+		if config.Bytes {
+			m.members = newConfigurations(config.Members)
+			m.members.areDecoded = true
+		}
 		for _, replica := range group {
 			c.models = append(c.models, m)
 			if config.Compacts {
@@ -127,6 +133,7 @@ func (c *Checker) Check(e trace.Event) *InvalidMessage {
 	sender.pairs[e.To].ignored = 0 // any message is an answer
 	if m.knows(e) && !c.reading.doubts(e.Message) {
 		s := m.read(e)
+		m.readConfigurations(s)
 		c.First = c.check(m, s)
 		m.send(s)
 	} else if raft := e.Message.Raft; raft != nil && raft.Kind == raftiface.MessageOther && e.Message.Request == nil {
@@ -138,7 +145,7 @@ func (c *Checker) Check(e trace.Event) *InvalidMessage {
 func (c *Checker) check(m *model, s sent) *InvalidMessage {
 	for _, r := range rules {
 		ignored := slices.Contains(c.config.Ignored, r.property)
-		if r.needsAll && c.Read < c.Sent || ignored && c.Tolerated != nil {
+		if r.needsAll && c.Read < c.Sent || ignored && c.Tolerated != nil || !canCheck(r.property, s.event.Message) {
 			continue
 		}
 		invalid := r.check(m, s)

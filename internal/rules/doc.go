@@ -28,6 +28,8 @@
 // The model does not know what the saved bytes mean. But if a replica has not saved anything
 // since it received an entry or a request for its vote, it cannot have persisted them.
 //
+// The bytes of a whole program show less than calls do. wire.go says what follows from that.
+//
 // If some messages cannot be read, only those rules are checked that compare two messages.
 // The others could fail because of a message that was not read. [Checker.Off] lists the rules that missed something.
 package rules

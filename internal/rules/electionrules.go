@@ -23,8 +23,8 @@ func checkTerm(m *model, s sent) *InvalidMessage {
 	does := "accepts entries"
 	if s.votes() {
 		does = "votes"
-	} else if !s.acceptsEntries() {
-		return nil
+	} else if sent := s.event.Message; !s.acceptsEntries() || sent.Decoded != nil && sent.Request == nil {
+		return nil // An acknowledgement from a queue may answer an earlier request than the one that ends at its index.
 	}
 	arrived, known := m.arrived[s.request]
 	later := r.highest
@@ -70,6 +70,9 @@ func checkOneVote(m *model, s sent) *InvalidMessage {
 	given, voted := m.replicas[s.from].votes[b.term]
 	if !votes || !voted || given.candidate == b.candidate || m.lost(s.from, b.term) {
 		return nil
+	}
+	if d := s.event.Message.Decoded; d != nil && d.HasDiskError && given.candidate == s.from {
+		return nil // A candidate that cannot persist its vote gives up the election.
 	}
 	does, cause := fmt.Sprintf("votes for replica %d", b.candidate), ""
 	if b.candidate == s.from {

@@ -144,6 +144,6 @@ func checkCommitQuorum(m *model, s sent) *InvalidMessage {
 		does = fmt.Sprintf("sends a snapshot up to index %d", commit)
 	}
 	return s.invalid(nil, "replica %d, in term %d, %s, but a quorum has acknowledged entries only up to index %d (%s)",
-		s.from, s.Term, does, known, describe(m.members.from(m.replicas[s.from].applied))).
+		s.from, s.Term, does, known, describe(m.members.from(m.appliedAt(s.from, commit)))).
 		because(m.wrongCommit(s, commit))
 }

@@ -16,10 +16,13 @@ import (
 type configurations struct {
 	applied []configuration // by any replica, by rising index; the first is that of the start
 	changes []change        // that were requested and may still be applied
+	// areDecoded means that they come from the entries in messages (wire.go). Then a committed one counts as applied.
+	areDecoded bool
 }
 
 type configuration struct {
 	index   int
+	term    int // of a decoded entry
 	members raftiface.Membership
 }
 
@@ -31,6 +34,7 @@ type change struct {
 	refused bool
 	replica int
 	at      time.Duration
+	entry   Entry // if it was decoded
 }
 
 func newConfigurations(first raftiface.Membership) configurations {
@@ -94,7 +98,7 @@ func (c *configurations) apply(index int, members raftiface.Membership) {
 	if index <= c.latest().index {
 		return
 	}
-	c.applied = append(c.applied, configuration{index, members})
+	c.applied = append(c.applied, configuration{index: index, members: members})
 	first := slices.IndexFunc(c.changes, func(change change) bool {
 		return !change.refused &&
 			(change.to.Equal(members) || members.Joint() && slices.Equal(change.to.Voters, members.Voters))
@@ -117,7 +121,7 @@ func (c *configurations) from(index int) (all []raftiface.Membership) {
 	for _, change := range c.changes {
 		all = append(all, change.to)
 	}
-	return all
+	return append(all, c.unsent()...)
 }
 
 // Members returns the latest configuration that any replica has applied.

@@ -53,7 +53,8 @@ func (m *model) send(s sent) {
 			m.bootstrapped = s.Last
 		}
 		if latest := r.elections[0]; s.Term > latest.term {
-			r.elections = [2]election{{at: s.event.At, term: s.Term, applied: r.applied, last: s.Last.Index}, latest}
+			applied := m.appliedBy(s.from, s.Last)
+			r.elections = [2]election{{at: s.event.At, term: s.Term, applied: applied, last: s.Last.Index}, latest}
 		}
 	case raftiface.MessageRequestVoteReply:
 		m.votesRead = true
@@ -61,6 +62,7 @@ func (m *model) send(s sent) {
 		m.lead(s)
 		m.measure(s)
 		m.commit = m.committable(s.from, m.committed(s.Message))
+		m.commitConfigurations(s)
 	case raftiface.MessageAppendEntriesReply:
 		if s.request != nil && s.request.Term == s.Term && s.Term == r.leaderTerm &&
 			m.arrived[s.request].at == s.event.At {
@@ -191,7 +193,7 @@ func (m *model) acknowledge(from int, request *raftiface.Message) {
 func (m *model) committable(from, commit int) int {
 	r := m.replicas[from]
 	if commit > m.commit && m.acksRead && !r.alone {
-		commit = min(m.reached(from, r.applied), commit)
+		commit = min(m.reached(from, m.appliedAt(from, commit)), commit)
 	}
 	return max(m.commit, commit)
 }

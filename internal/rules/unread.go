@@ -53,6 +53,10 @@ type reading struct {
 	entries bool
 	// unmatched means that a datagram acknowledged entries without an index.
 	unmatched bool
+	// packets means that the servers of a program have sent bytes in which no message ended.
+	packets bool
+	// hidesSyncs means that a message came from a process whose syncs may not be visible.
+	hidesSyncs bool
 	// unclear has the kinds of replies of which one could not be read. That casts doubt on the guesses about the
 	// others: if VoteGranted can be 2, then 1 may mean no.
 	unclear parts
@@ -98,11 +102,15 @@ const Advice = "use the names and types of Figure 2 of the paper in the messages
 // count counts a message that is sent.
 func (c *Checker) count(m *trace.Message) {
 	r := &c.reading
+	if c.config.Bytes && m.Decoded == nil {
+		r.packets = r.packets || m.Size > 0
+		return
+	}
 	receiver, _, _ := strings.Cut(m.Method, ".")
 	if m.Raft != nil && r.raft == "" {
 		r.raft = receiver
 	}
-	if m.Raft == nil && c.config.Groups != nil && r.raft != "" && r.raft != receiver {
+	if m.Raft == nil && c.config.Groups != nil && !c.config.Bytes && r.raft != "" && r.raft != receiver {
 		return
 	}
 	c.Sent++
@@ -121,6 +129,7 @@ func (c *Checker) count(m *trace.Message) {
 // add records a message that was read.
 func (r *reading) add(m *trace.Message) {
 	raft, isReply := m.Raft, m.Request != nil
+	r.hidesSyncs = r.hidesSyncs || m.Decoded != nil && m.Decoded.HidesSyncs
 	for _, text := range m.Guesses {
 		r.guesses[raft.Kind] = addText(r.guesses[raft.Kind], text)
 	}
@@ -167,12 +176,19 @@ type omission struct {
 // mistake.
 func (c *Checker) omissions() (all []omission) {
 	r := c.reading
+	if r.packets && c.Sent == 0 {
+		return []omission{{allMessages, "any message between the servers"}}
+	}
 	if c.Read == 0 || c.safety != nil && c.MayVoteAlone() { // a single voter needs no messages
 		return nil
 	}
 	// A service does not show what its Raft applies.
 	committed := c.safety != nil && c.safety.commits > 0 || c.safety == nil && r.entries
 	elected := committed || r.seen&appendRequests != 0 || c.models[0].elected > 0 || c.safety == nil && r.seen == 0
+	if m := c.models[0]; c.config.Bytes {
+		// A decoder skips what it does not know. The first leader of a cluster that grows has needed no votes.
+		r.others, elected = true, elected && (len(m.leaders) != 1 || len(m.members.applied) == 1)
+	}
 	add := func(lacks bool, p parts, text string) {
 		if lacks && r.unread&p == 0 {
 			all = append(all, omission{p, text})
@@ -200,7 +216,8 @@ func (c *Checker) noteOmissions() {
 // [Checker.Unread] names these. Off is for the Checker of a [Result]. It omits the rules that the run ignored.
 func (c *Checker) Off() (off []Property) {
 	for _, r := range rules {
-		isOff := r.needsAll && c.Read < c.Sent || r.reads&c.reading.unread != 0
+		isOff := r.needsAll && c.Read < c.Sent || r.reads&c.reading.unread != 0 ||
+			slices.Contains(c.unobserved(), r.property)
 		if isOff && !slices.Contains(c.config.Ignored, r.property) {
 			off = append(off, r.property)
 		}

@@ -86,7 +86,7 @@ func describeUnread(c rules.Checker) (text string) {
 	for _, rule := range c.Off() {
 		off = append(off, string(rule))
 	}
-	if len(off) == 0 {
+	if len(c.Unread) == 0 || len(off) == 0 {
 		return text
 	}
 	text += fmt.Sprintf("    not checked, or only in part: %s\n", strings.Join(off, ", "))

@@ -129,11 +129,29 @@ type Message struct {
 	Unread string
 	// Guesses say how fields were read whose names or values are not the paper's: "Granted as VoteGranted".
 	Guesses []string
+	// Decoded is set if the message was read from the bytes of a whole program.
+	Decoded *Decoded
 	// Clock is the vector clock of the sender: how many writes of each node it may know.
 	Clock []int
 	// Content is the content for people, and Place the function that sent the message, with
 	// its file and line. Both are empty except in the second run of a seed that failed.
 	Content, Place string
+}
+
+// Decoded has further facts about a message of a whole program.
+type Decoded struct {
+	// Configurations are the entries of the message that change the members.
+	Configurations []Configuration
+	// HidesSyncs means that the sender can sync files without an event, as C code does.
+	HidesSyncs bool
+	// HasDiskError means that a write or a sync of the sender's process has failed.
+	HasDiskError bool
+}
+
+// A Configuration has the members from an entry on.
+type Configuration struct {
+	raftiface.EntryID
+	Members raftiface.Membership
 }
 
 // String returns the event as a line.

@@ -1,0 +1,134 @@
+package rules
+
+import (
+	"fmt"
+	"math"
+	"slices"
+	"strings"
+
+	"github.com/raftcheck/raftcheck/labrpc/trace"
+	"github.com/raftcheck/raftcheck/raftiface"
+)
+
+// The messages of a whole program are decoded from the bytes of its sockets. These show less than calls do:
+//
+//   - A message is sent when it is written, which may be long after the Raft made it. It is delivered when it reaches
+//     the socket, which may be long before the Raft handles it. So the times say nothing about election timeouts.
+//   - Each sync counts as a save, whatever the file has. Syncs of C code are not visible.
+//   - No event shows a snapshot, or which configuration a server has applied. The configurations come from the entries.
+
+// untimed are the rules that need to know when the Raft has handled a message.
+var untimed = []Property{ElectionTimeout}
+
+// canCheck reports whether a rule is true of a message, as far as it was observed.
+func canCheck(rule Property, m *trace.Message) bool {
+	d := m.Decoded
+	return d == nil || !slices.Contains(untimed, rule) && !(rule == PersistBeforeReply && d.HidesSyncs)
+}
+
+// DescribeDecoding returns notes about the rules that were off in a run of a program, with the reasons. They take the
+// place of [Checker.Unread], whose advice does not apply to a program.
+func (c *Checker) DescribeDecoding() (notes []string) {
+	for _, rule := range c.unobserved() {
+		why := "a socket does not show when the Raft handles a message"
+		if rule == PersistBeforeReply {
+			why = "C code or mapped memory can save without a sync that raftcheck sees"
+		}
+		notes = append(notes, fmt.Sprintf("messages were not checked for %s, because %s", rule, why))
+	}
+	var off []string
+	for _, rule := range c.Off() {
+		off = append(off, string(rule))
+	}
+	for _, unread := range c.Unread {
+		notes = append(notes, fmt.Sprintf("Program.Decode has not read %s. So these rules miss bugs: %s",
+			unread, strings.Join(off, ", ")))
+	}
+	return notes
+}
+
+// unobserved returns the rules that the bytes of a program could not show, although they were read.
+func (c *Checker) unobserved() (off []Property) {
+	if c.config.Bytes && c.Read > 0 {
+		off = slices.Clone(untimed)
+	}
+	if c.reading.hidesSyncs {
+		off = append(off, PersistBeforeReply)
+	}
+	return off
+}
+
+// readConfigurations records the configurations that a decoded message shows.
+func (m *model) readConfigurations(s sent) {
+	if s.event.Message.Decoded == nil || !replicates(s.Message) {
+		return
+	}
+	c := &m.members
+	if len(m.leaders) == 0 && !m.hasHadElection() { // The first leader has started a cluster of one.
+		c.changes = append(c.changes, change{to: raftiface.Membership{Voters: []int{s.from}}})
+	}
+	for _, entry := range s.event.Message.Decoded.Configurations {
+		if !slices.ContainsFunc(c.changes, func(known change) bool { return known.entry == entry.EntryID }) {
+			c.changes = append(c.changes, change{to: entry.Members, entry: entry.EntryID})
+		}
+	}
+}
+
+func (m *model) hasHadElection() bool {
+	return slices.ContainsFunc(m.replicas, func(r *replica) bool { return r.elections[0].term > 0 })
+}
+
+// commitConfigurations records the configurations that a valid message of a leader shows to be committed.
+func (m *model) commitConfigurations(s sent) {
+	c, l := &m.members, m.leaders[s.Term]
+	if !c.areDecoded || len(c.changes) == 0 {
+		return
+	}
+	isCommitted := func(e Entry) bool {
+		isInLog := e == s.Last || e.Term == s.Term || l != nil && l.log[e.Index].term == e.Term
+		return isInLog && 0 < e.Index && e.Index <= m.committed(s.Message)
+	}
+	slices.SortStableFunc(c.changes, func(a, b change) int { return a.entry.Index - b.entry.Index })
+	for _, next := range c.changes {
+		latest := c.latest()
+		if isCommitted(next.entry) && next.entry.Index > latest.index && !next.to.Equal(latest.members) {
+			c.applied = append(c.applied, configuration{next.entry.Index, next.entry.Term, next.to})
+		}
+	}
+	outdated := m.appliedAt(s.from, c.latest().index)
+	c.changes = slices.DeleteFunc(c.changes, func(old change) bool {
+		return isCommitted(old.entry) || old.entry.Index < outdated
+	})
+}
+
+// appliedBy returns the index of the oldest configuration that a replica may use if its log reaches an entry.
+//
+// A server of a program uses the last configuration in its log, or the one before: some Rafts wait until they apply the
+// entry. But no Raft begins a change before the previous one is in use (thesis, section 4.1).
+func (m *model) appliedBy(replica int, last Entry) (index int) {
+	if !m.members.areDecoded {
+		return m.replicas[replica].applied
+	}
+	for i, c := range m.members.applied[1:] {
+		if c.index <= last.Index && c.term <= last.Term {
+			index = m.members.applied[i].index
+		}
+	}
+	return index
+}
+
+// appliedAt is appliedBy for a leader that commits an index.
+func (m *model) appliedAt(leader, commit int) (index int) {
+	return m.appliedBy(leader, Entry{Index: commit, Term: math.MaxInt})
+}
+
+// unsent returns the configurations that a leader may use before any message has shown their entry. Only the removal
+// of a voter from an even number makes a quorum smaller.
+func (c *configurations) unsent() (all []raftiface.Membership) {
+	if latest := c.latest().members; c.areDecoded && len(c.applied) > 1 && len(latest.Voters)%2 == 0 {
+		for _, voter := range latest.Voters {
+			all = append(all, latest.Without(voter))
+		}
+	}
+	return all
+}

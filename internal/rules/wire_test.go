@@ -1,0 +1,162 @@
+package rules
+
+import (
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/raftcheck/raftcheck/labrpc/trace"
+	"github.com/raftcheck/raftcheck/raftiface"
+)
+
+// checkDecoded checks the events as those of a program with five servers.
+func (s *script) checkDecoded(members raftiface.Membership, sender trace.Decoded) *Checker {
+	groups := [][]int{{0, 1, 2, 3, 4}}
+	c := newChecker(Config{Replicas: 5, Members: members, Groups: groups, Compacts: true, Bytes: true})
+	for _, e := range s.events {
+		if m := e.Message; m != nil && m.Raft != nil && m.Decoded == nil {
+			m.Decoded = &sender
+		}
+		c.Check(e)
+	}
+	c.noteOmissions()
+	return c
+}
+
+func requireRule(t *testing.T, want Property, c *Checker) {
+	t.Helper()
+	if want == "" {
+		require.Nil(t, c.First, "%+v", c.First)
+		return
+	}
+	require.NotNil(t, c.First)
+	require.Equal(t, want, c.First.Rule, "%v", c.First.Facts)
+}
+
+// configuring returns an AppendEntries of term 1 with one entry, which has the voters.
+func configuring(index, commit int, of ...int) *trace.Message {
+	m := appendEntries(1, entry(index-1, min(index-1, 1)), commit, 1)
+	c := trace.Configuration{EntryID: entry(index, 1), Members: voters(of...)}
+	m.Decoded = &trace.Decoded{Configurations: []trace.Configuration{c}}
+	return m
+}
+
+// grown returns a script in which server 0 leads alone, and then adds a server at each of the indexes 2 to n. All
+// members have all entries.
+func grown(n int) *script {
+	s := &script{saves: map[int]int{}}
+	for size := 2; size <= n; size++ {
+		for follower := 1; follower < size; follower++ {
+			for index := 1; index <= size; index++ {
+				s.request(0, follower, configuring(index, size-1, raftiface.AllVoters(index).Voters...), yes(1))
+			}
+		}
+	}
+	s.request(0, 1, appendEntries(1, entry(n, 1), n), yes(1))
+	return s
+}
+
+func TestQuorumsOfAProgramFollowItsEntries(t *testing.T) {
+	commitWith := func(n int, followers ...int) func(*script) {
+		return func(s *script) {
+			for _, follower := range followers {
+				s.request(0, follower, appendEntries(1, entry(n, 1), n, 1), yes(1))
+			}
+			s.request(0, 1, appendEntries(1, entry(n, 1), n+1), nil)
+		}
+	}
+	leadWith := func(n int, voters ...int) func(*script) {
+		return func(s *script) {
+			s.request(1, 0, requestVote(2, entry(n, 1)), no(2))
+			s.elect(1, 2, entry(n, 1), voters...)
+			s.request(1, 0, appendEntries(2, entry(n, 1), 0), nil)
+		}
+	}
+	for _, c := range []struct {
+		name string
+		size int
+		then func(*script)
+		rule Property
+	}{
+		{"three commit with one follower", 3, commitWith(3, 2), ""},
+		{"three commit with none", 3, commitWith(3), CommitQuorum},
+		{"three commit with a server that has not joined", 3, func(s *script) {
+			s.request(0, 4, appendEntries(1, Entry{}, 3, 1, 1, 1), yes(1))
+			commitWith(3, 4)(s)
+		}, CommitQuorum},
+		{"five commit with two followers", 5, commitWith(5, 3, 4), ""},
+		{"five commit with one", 5, commitWith(5, 1), CommitQuorum},
+		{"four commit with a quorum of three, before they apply the entry", 4, commitWith(4, 1), ""},
+		{"three elect with one other vote", 3, leadWith(3, 2), ""},
+		{"three elect with none", 3, leadWith(3), ElectionQuorum},
+		{"five elect with two other votes", 5, leadWith(5, 3, 4), ""},
+		{"five elect with one", 5, leadWith(5, 2), ElectionQuorum},
+	} {
+		// A program may start with one server without saying so.
+		for name, first := range map[string]raftiface.Membership{"Joins": voters(0), "all": raftiface.AllVoters(5)} {
+			t.Run(c.name+"/"+name, func(t *testing.T) {
+				s := grown(c.size)
+				requireRule(t, "", s.checkDecoded(first, trace.Decoded{}))
+				c.then(s)
+				checker := s.checkDecoded(first, trace.Decoded{})
+				requireRule(t, c.rule, checker)
+				require.Empty(t, checker.Unread)
+			})
+		}
+	}
+}
+
+func TestLeaderOfAProgramMayUseARemovalBeforeItSendsIt(t *testing.T) {
+	s := grown(4)
+	s.request(0, 3, appendEntries(1, entry(4, 1), 4, 1), yes(1))
+	s.request(0, 1, appendEntries(1, entry(4, 1), 5), nil) // with the voters 0, 1 and 3
+	requireRule(t, "", s.checkDecoded(voters(0), trace.Decoded{}))
+}
+
+// TestRulesThatBytesCannotShow runs each script as calls, which break the rule, and as bytes, which do not.
+func TestRulesThatBytesCannotShow(t *testing.T) {
+	for _, c := range []struct {
+		name   string
+		rule   Property
+		sender trace.Decoded
+		off    []Property
+		script func(s *script)
+	}{
+		{"a request for votes has waited in a queue", ElectionTimeout, trace.Decoded{}, untimed, func(s *script) {
+			s.rejectHeartbeats(10 * time.Millisecond)
+		}},
+		{"C code has synced", PersistBeforeReply, trace.Decoded{HidesSyncs: true},
+			[]Property{ElectionTimeout, PersistBeforeReply}, func(s *script) {
+				s.requestUnsaved(0, 1, appendEntries(1, entry(1, 1), 1, 1), yes(1))
+			}},
+		{"a candidate could not save its vote", OneVote, trace.Decoded{HasDiskError: true}, untimed, func(s *script) {
+			s.request(1, 2, requestVote(2, entry(1, 1)), nil)
+			s.elect(3, 2, entry(1, 1), 1)
+		}},
+		{"an acknowledgement has waited in a queue", TermMonotonicity, trace.Decoded{}, untimed, func(s *script) {
+			s.request(0, 1, appendEntries(1, entry(1, 1), 1, 1), nil)
+			s.request(1, 2, requestVote(2, entry(2, 1)), nil)
+			s.request(0, 1, appendEntries(1, entry(1, 1), 1, 1), nil)
+			s.send(1, 0, raftiface.Message{Kind: raftiface.MessageAppendEntriesReply, Term: 1, Yes: true, Match: 2})
+		}},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			s := elected()
+			c.script(s)
+			s.requireInvalid(t, c.rule, raftiface.AllVoters(5))
+			checker := s.checkDecoded(raftiface.AllVoters(5), c.sender)
+			requireRule(t, "", checker)
+			require.Equal(t, c.off, checker.Off())
+		})
+	}
+}
+
+func TestSilentDecoderTurnsOffAllRules(t *testing.T) {
+	s := &script{saves: map[int]int{}}
+	s.add(trace.Sent, 0, 1, &trace.Message{Method: "TCP 7000", Size: 10})
+	c := s.checkDecoded(raftiface.AllVoters(5), trace.Decoded{})
+	require.Equal(t, Rules(), c.Off())
+	require.Len(t, c.DescribeDecoding(), 1)
+	require.Contains(t, c.DescribeDecoding()[0], "Program.Decode has not read any message between the servers")
+}
