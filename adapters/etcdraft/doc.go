@@ -1,6 +1,6 @@
 // Package etcdraft connects etcd's Raft library, go.etcd.io/raft/v3, to the interface of
 // package raftiface, and runs all suites on it. It is also an example for adapters of other
-// libraries. Package kv tests a service that uses the library directly.
+// libraries. [Decode] reads the messages of a whole program that uses etcd's transport.
 //
 //	go test .                          # all suites, and the adapter's own tests
 //	go test . -run TestRaft -raft.seeds=100

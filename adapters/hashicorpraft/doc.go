@@ -1,6 +1,6 @@
 // Package hashicorpraft connects github.com/hashicorp/raft to the interface of package raftiface.
-// It runs all suites on it, with and without pre-vote. Package kv tests a service that uses the library
-// directly.
+// It runs all suites on it, with and without pre-vote. [Decode] reads the messages of a whole program
+// that uses the library, such as examples/hashicorp.
 //
 //	go test .                          # all suites, and the adapter's own tests
 //	go test . -run 'TestRaft$' -raft.seeds=100
