@@ -4,6 +4,8 @@ go 1.26.0
 
 require (
 	github.com/raftcheck/raftcheck v0.0.0
+	github.com/raftcheck/raftcheck/adapters/etcdraft v0.0.0
+	go.etcd.io/etcd/api/v3 v3.7.5
 	go.etcd.io/etcd/client/v3 v3.7.5
 )
 
@@ -39,7 +41,6 @@ require (
 	github.com/tmc/grpc-websocket-proxy v0.0.0-20220101234140-673ab2c3ae75 // indirect
 	github.com/xiang90/probing v0.0.0-20221125231312-a49e3df8f510 // indirect
 	go.etcd.io/bbolt v1.5.1 // indirect
-	go.etcd.io/etcd/api/v3 v3.7.5 // indirect
 	go.etcd.io/etcd/client/pkg/v3 v3.7.5 // indirect
 	go.etcd.io/etcd/pkg/v3 v3.7.5 // indirect
 	go.etcd.io/etcd/server/v3 v3.7.5 // indirect
@@ -74,3 +75,5 @@ require (
 tool go.etcd.io/etcd/server/v3
 
 replace github.com/raftcheck/raftcheck => ../..
+
+replace github.com/raftcheck/raftcheck/adapters/etcdraft => ../../adapters/etcdraft
