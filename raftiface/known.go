@@ -24,8 +24,8 @@ type KnownIssue struct {
 	Rare bool
 }
 
-// A FactKind is a reason why a cluster makes no progress. It tells apart failures of
-// liveness with the same property. The sentences of a failure may change in any
+// A FactKind is a likely cause of a failure. It tells apart failures with the
+// same property. The sentences of a failure may change in any
 // version of raftcheck, but the kinds stay. runs.jsonl has the Kinds of each failure.
 type FactKind string
 
@@ -47,9 +47,13 @@ const (
 	// FactAsksFormerVoters is a candidate that has not applied the latest configuration.
 	// Replicas that are not voters anymore reject it.
 	FactAsksFormerVoters FactKind = "asks-former-voters"
+	// FactLostRename is a server of a whole program that shows the failure after a power
+	// loss has undone a rename.
+	FactLostRename FactKind = "lost-rename"
 )
 
 var factKinds = []FactKind{
 	FactIgnoresOlderTerm, FactRejectsAfterSnapshot, FactRejectsFirstEntry,
 	FactRequestsNoVotes, FactWaitsInOldConfiguration, FactAsksFormerVoters,
+	FactLostRename,
 }

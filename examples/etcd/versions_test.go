@@ -9,9 +9,18 @@ import (
 	"github.com/raftcheck/raftcheck/suites"
 )
 
+// withKnownIssues adds the bug that docs/findings.md describes. About one seed in a hundred shows it.
+func withKnownIssues(p raftiface.Program) raftiface.Program {
+	p.Known = append(p.Known, raftiface.KnownIssue{
+		Property: "Linearizability", Fact: raftiface.FactLostRename, Rare: true,
+		Reason: "after a snapshot and a power loss, the old database can return with the index of the new one",
+	})
+	return p
+}
+
 // TestUpgrade starts with the previous minor version. Only the scenario Upgrade differs from TestEtcd.
 func TestUpgrade(t *testing.T) {
-	p := etcd()
+	p := withKnownIssues(etcd())
 	p.From = p.Main + "@v3.6.8"
 	suites.RunProgram(t, p)
 }

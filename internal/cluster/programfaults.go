@@ -16,7 +16,7 @@ func (c *Programs) on(server int, kind, text string, inject func(in *instance)) 
 
 // Kill ends a server like kill -9. The kernel keeps what the process has written, until the power fails.
 func (c *Programs) Kill(server int) {
-	c.on(server, "kill", fmt.Sprintf("kill -9 server %d", server), c.kill)
+	c.on(server, "kill", fmt.Sprintf("kill -9 server %d", server), c.killOrReboot)
 }
 
 // stopTimeout is how long a server may take to exit after SIGTERM. It is that of Docker.
@@ -30,7 +30,7 @@ func (c *Programs) Shutdown(server int) {
 		c.nodes[server].machine.Terminate()
 		if !c.Until(stopTimeout, in.isDown) {
 			c.fault("kill -9 server %d, which has not exited after %v", server, stopTimeout)
-			c.kill(in)
+			c.killOrReboot(in)
 		}
 	})
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/raftcheck/raftcheck/internal/bubble"
 	"github.com/raftcheck/raftcheck/internal/program"
 	"github.com/raftcheck/raftcheck/internal/rules"
+	"github.com/raftcheck/raftcheck/raftiface"
 )
 
 const (
@@ -20,8 +21,9 @@ const (
 
 // A loss has the changes that a power loss has destroyed.
 type loss struct {
-	at      time.Duration
-	changes []string
+	at        time.Duration
+	changes   []string
+	hasRename bool
 }
 
 func shorten(line string) string {
@@ -158,11 +160,15 @@ func (c *Programs) suspects(r *rules.Result) (from, to time.Duration, servers []
 // explainLosses names what the power losses before a failure have destroyed. After a wrong answer, these are the first
 // ones after the write that is missing. Otherwise they are the last ones.
 func (c *Programs) explainLosses(r *rules.Result) (e rules.Explanation) {
-	from, to, _ := c.suspects(r)
+	from, to, servers := c.suspects(r)
 	for i, s := range c.servers {
 		losses := slices.DeleteFunc(slices.Clone(s.losses), func(l loss) bool { return l.at < from || l.at > to })
 		if len(losses) == 0 || r.Failure.Property == rules.Harness {
 			continue
+		}
+		hasRename := slices.ContainsFunc(losses, func(l loss) bool { return l.hasRename })
+		if hasRename && e.Kinds == nil && slices.Contains(servers, i) {
+			e.Kinds = []raftiface.FactKind{raftiface.FactLostRename}
 		}
 		l := losses[len(losses)-1]
 		if from > 0 {

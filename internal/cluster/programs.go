@@ -218,9 +218,9 @@ func (c *Programs) losePower(in *instance) {
 	}
 	s := c.servers[in.number]
 	if lost := machine.LosePower(); len(lost) > 0 {
-		text := program.DescribeLosses(lost)
+		text, hasRename := program.DescribeLosses(lost)
 		c.fault("server %d loses %s", in.number, text[0])
-		s.update(func() { s.losses = append(s.losses, loss{c.Now(), text}) })
+		s.update(func() { s.losses = append(s.losses, loss{c.Now(), text, hasRename}) })
 	}
 	c.keys.retireAll()
 }
@@ -233,8 +233,8 @@ func (c *Programs) kill(in *instance) {
 }
 
 // killOrReboot ends a process. After a failed sync, the kernel has pages that the disk lacks, so the machine reboots.
-func (c *Programs) killOrReboot(in *instance, syncFailed bool) {
-	if syncFailed {
+func (c *Programs) killOrReboot(in *instance) {
+	if _, syncFailed := c.nodes[in.number].machine.DiskErrors(); syncFailed {
 		c.crash(in)
 	} else {
 		c.kill(in)
@@ -256,7 +256,7 @@ func (c *Programs) exited(in *instance, exit program.Exit) {
 		return
 	}
 	c.fault("server %d exits with status %d", in.number, exit.Status)
-	c.killOrReboot(in, exit.SyncFailed)
+	c.killOrReboot(in)
 	if n := c.nodes[in.number]; !wasAsked {
 		c.net.AfterAs(uint64(in.number), restartDelay, func() {
 			if n.latest.Load() == in && c.ended.Load() == 0 && !c.isStopping() {
@@ -291,9 +291,9 @@ func (c *Programs) settle() {
 	c.stopFaults()
 	c.repairMachines()
 	for i, n := range c.nodes { // A program may refuse all work after an error of its disk.
-		if failed, inSync := n.machine.DiskErrors(); failed {
+		if failed, _ := n.machine.DiskErrors(); failed {
 			c.fault("the operator restarts server %d, because its disk has returned an error", i)
-			c.killOrReboot(n.latest.Load(), inSync)
+			c.killOrReboot(n.latest.Load())
 		}
 	}
 	c.RestartAll()

@@ -5,7 +5,8 @@
 // # From a seed to a report
 //
 // A run is one scenario with one seed, in virtual time. Each run has a result, a line of runs.jsonl. A failed run also
-// has a report and other files (report.go).
+// has a report and other files: the worker turns the result into a runfile.File, and report.go writes it as run.json
+// and report.md. Package report makes the page from run.json.
 //
 // The driver repeats a failed run in a new process (replay.go). There the trace also has the contents of messages. If
 // the scenario can be reduced, that process also searches for a smaller one that fails in the same way. If the run does

@@ -122,6 +122,16 @@ func TestWholeProgram(t *testing.T) {
 		require.NoError(t, err)
 		require.Equal(t, "log", header.Name)
 	})
+	t.Run("a lost rename is a kind of fact", func(t *testing.T) {
+		r := run(t, storeRun{bug: "renames", steps: func(c *cluster.Programs) {
+			for range 20 {
+				c.Sleep(time.Second)
+				c.Reboot(0)
+			}
+		}})
+		requireFailure(t, r, rules.ServerError, "the rename of new to renamed")
+		require.Equal(t, []raftiface.FactKind{raftiface.FactLostRename}, r.Failure.Kinds)
+	})
 	t.Run("what if the power had not failed", func(t *testing.T) {
 		once := func(c *cluster.Programs) { c.Reboot(0) }
 		fault := run(t, storeRun{bug: "panics", steps: once}).Faults()[0]

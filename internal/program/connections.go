@@ -54,7 +54,8 @@ func (in *instance) repeatOnNetwork(r protocol.Record) {
 	case r.Kind == protocol.Datagram:
 		in.sendDatagram(r)
 	case r.Kind == protocol.Data && r.A == 0:
-		in.outside(func() { in.events.Received(bytes.Clone(r.Data)) })
+		data := bytes.Clone(r.Data)
+		in.outside(func() { in.events.Received(data) })
 	case r.Kind == protocol.Listen:
 		in.sockets.listeners = append(in.sockets.listeners, listener{r.A, string(r.Data)})
 	case r.Kind == protocol.Dial:

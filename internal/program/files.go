@@ -97,7 +97,7 @@ func (f *files) losePower(r *rand.Rand) (losses []disk.Loss, missed string) {
 
 // DescribeLosses returns a line for each of the most important losses, and one for the others. Lost content comes
 // first, because most other changes belong to temporary files.
-func DescribeLosses(losses []disk.Loss) (lines []string) {
+func DescribeLosses(losses []disk.Loss) (lines []string, hasRename bool) {
 	const most = 3
 	rank := func(l disk.Loss) int { return slices.Index([]disk.Kind{disk.Rename, disk.Write}, l.Op.Kind) }
 	losses = slices.SortedStableFunc(slices.Values(losses), func(a, b disk.Loss) int { return rank(b) - rank(a) })
@@ -107,7 +107,7 @@ func DescribeLosses(losses []disk.Loss) (lines []string) {
 	if len(losses) > most {
 		lines = append(lines, fmt.Sprintf("and %d more changes", len(losses)-most))
 	}
-	return lines
+	return lines, slices.ContainsFunc(losses, func(l disk.Loss) bool { return l.Op.Kind == disk.Rename })
 }
 
 // firstDifference returns a path at which the directory differs from the disk, or "".
@@ -168,14 +168,41 @@ func (in *instance) repeatOnDisk(r protocol.Record) {
 	}
 }
 
+// A write waits before the simulated disk gets it. A sync takes time, and does not cover the writes during this time.
+// But its record comes after theirs.
+type write struct {
+	number int64
+	file   *disk.File
+	at     int64
+	data   []byte
+	by     caller
+}
+
+// passOnWrites gives the disk the waiting writes to a file up to a number. nil stands for all files.
+func (in *instance) passOnWrites(file *disk.File, upTo int64) {
+	in.waiting = slices.DeleteFunc(in.waiting, func(w write) bool {
+		isDue := w.number <= upTo && (file == nil || w.file == file)
+		if isDue {
+			w.file.Write(w.at, w.data, w.by)
+		}
+		return isDue
+	})
+}
+
 func (in *instance) change(r protocol.Record) (err error) {
 	d, file, by := in.files.disk, in.openFiles[r.A], in.callers[r.C]
 	var changed []*disk.File
+	if r.Kind == protocol.Sync {
+		in.passOnWrites(file, r.C)
+	} else if isChange(r) && r.Kind != protocol.Write || r.Kind == protocol.SyncAll || r.Kind == protocol.Failed {
+		in.passOnWrites(nil, in.writes)
+	}
 	switch r.Kind {
 	case protocol.Open, protocol.Mkdir, protocol.Remove, protocol.Rename, protocol.Link, protocol.Symlink:
 		changed, err = in.changeNames(r, by)
 	case protocol.Write:
-		file.Write(r.B, r.Data, by)
+		in.writes++
+		in.waiting = append(in.waiting, write{in.writes, file, r.B, bytes.Clone(r.Data), by})
 		changed = append(changed, file)
 	case protocol.Resize:
 		file.Resize(r.B, by)

@@ -1,6 +1,7 @@
 package program
 
 import (
+	"errors"
 	"fmt"
 	"maps"
 	"math/rand/v2"
@@ -46,11 +47,13 @@ type Cluster struct {
 	machines []*Machine
 	limits   map[string]bool
 	decoding *decoding
+	isClosed bool
 }
 
 // NewCluster returns machines with empty disks. Call it outside of a bubble, and close the cluster after the run.
 func NewCluster(config Config) (*Cluster, error) {
-	temp, err := process.NewTempIn("/dev/shm", "raftcheck-")
+	process.Lasting(func() {}) // starts its thread outside of the bubble
+	temp, err := process.NewTempIn(roomyMemory(), "raftcheck-")
 	if err != nil {
 		if temp, err = process.NewTemp("raftcheck-"); err != nil {
 			return nil, err
@@ -72,14 +75,15 @@ func NewCluster(config Config) (*Cluster, error) {
 	return c, nil
 }
 
-// Close ends all processes, and removes their files.
+// Close ends all processes, and removes their files. The bubble of an abandoned run may go on after it.
 func (c *Cluster) Close() error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	c.isClosed = true
 	for _, m := range c.machines {
-		if m.instance != nil {
-			m.instance.process.close()
-			m.instance = nil
+		if in := m.instance; in != nil {
+			in.hasEnded, in.pending, m.instance = true, nil, nil
+			in.process.close()
 		}
 	}
 	return c.temp.Remove()
@@ -159,7 +163,9 @@ type Events struct {
 // Start starts a process. The node is its connection to the network, and net is the same for all machines.
 func (m *Machine) Start(net *labrpc.Network, node *labrpc.Node, command Command, events Events) error {
 	defer m.lock()()
-	m.cluster.net = net
+	if m.cluster.net = net; m.cluster.isClosed {
+		return errors.New("the run has ended")
+	}
 	if m.starts++; m.starts == 1 {
 		if err := m.files.install(command.Files, m.wall()); err != nil {
 			return err
@@ -237,6 +243,10 @@ func (m *Machine) LosePower() []disk.Loss {
 	defer m.lock()()
 	if in := m.instance; in != nil {
 		if m.files.mayMiss {
+			if len(in.pending) > 0 {
+				m.cluster.limits["the program calls C or maps a file, so the power failed only when it was idle, "+
+					"and not at the chosen write or sync"] = true
+			}
 			in.finishWrites()
 		}
 		in.end(keepAlive)

@@ -133,11 +133,12 @@ func (b *bench) run(args ...string) string {
 func TestWhatProgramsExpectOfAMachine(t *testing.T) {
 	for probe, want := range map[string]string{
 		"gosched": "ended", "mutex": "ended", "clock": "ended", "closed": "ended",
-		"date":  "2031-05-17",
-		"names": "server0 [127.0.1.2] [127.0.0.1/8 127.0.1.1/24]\ntrue",
-		"unix":  "echo <nil> <nil>",
-		"pipe":  "piped",
-		"tls":   "HTTP/2.0",
+		"date":    "2031-05-17",
+		"names":   "server0 [127.0.1.2] [127.0.0.1/8 127.0.1.1/24]\ntrue",
+		"unix":    "echo <nil> <nil>",
+		"pipe":    "piped",
+		"println": "not a crash",
+		"tls":     "HTTP/2.0",
 	} {
 		t.Run(probe, func(t *testing.T) {
 			onBench(t, 1, func(b *bench) {
@@ -193,6 +194,9 @@ func TestEndsOfAProcess(t *testing.T) {
 		require.Equal(b, 2, b.exit(0).Status)
 		require.Contains(b, b.exit(0).Crash, "assignment to entry in nil map")
 
+		b.start(0, "hidden")
+		require.Contains(b, b.exit(0).Crash, "panic: hidden")
+
 		b.start(0, "term")
 		require.Contains(b, b.Machine(0).Stacks(), "main.terminate")
 		b.Machine(0).Terminate()
@@ -223,6 +227,45 @@ func TestClocks(t *testing.T) {
 		require.Empty(b, b.printed(0, 1500*time.Millisecond))
 		require.Equal(b, "01:00:07", b.printed(0, 500*time.Millisecond))
 	})
+}
+
+func TestMonotonicClockDoesNotJump(t *testing.T) {
+	onBench(t, 1, func(b *bench) {
+		b.start(0, "elapsed")
+		b.Machine(0).SetClock(-time.Hour, 100)
+		require.Equal(b, "1s", b.printed(0, 2*time.Second))
+	})
+}
+
+func TestSocketOfAnEarlierProcess(t *testing.T) {
+	onBench(t, 1, func(b *bench) {
+		b.run("stale")
+		b.run("stale")
+	})
+}
+
+// TestTimersAfterClose is the end of a run that the watchdog has abandoned.
+func TestTimersAfterClose(t *testing.T) {
+	onBench(t, 1, func(b *bench) {
+		b.start(0, "ticks")
+		require.NoError(b, b.Close())
+		require.Empty(b, b.printed(0, time.Minute))
+	})
+}
+
+func TestSyncDoesNotCoverLaterWrites(t *testing.T) {
+	left := map[string]bool{}
+	for seed := range uint64(16) {
+		onBench(t, seed, func(b *bench) {
+			b.start(0, "group")
+			b.net.Sleep(time.Second)
+			b.losePower(0)
+			after := b.run("read")
+			require.True(b, strings.HasPrefix(after, `"before`), after)
+			left[after] = true
+		})
+	}
+	require.Contains(t, left, `"before"`)
 }
 
 func TestTimesOfFilesSurvive(t *testing.T) {

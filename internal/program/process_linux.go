@@ -7,22 +7,25 @@ import (
 	"errors"
 	"io"
 	"os"
+	"regexp"
 	"runtime"
 	"syscall"
 	"time"
 	"unsafe"
 
 	"github.com/raftcheck/raftcheck/internal/goruntime/node/raftcheck/protocol"
+	"github.com/raftcheck/raftcheck/internal/process"
 )
 
 // Unsupported is nil if this machine can run whole programs. Otherwise it says what to do.
 var Unsupported error
 
-// An osProcess is a real process. It ends when this process ends, because its pipe is closed then.
+// An osProcess is a real process. It ends when this process ends.
 type osProcess struct {
-	pid           int // 0 after it has ended
-	wake, done    int // this end of the pipes
-	crash         *os.File
+	pid           int      // 0 after it has ended
+	wake, done    int      // this end of the pipes
+	stderr, crash *os.File // in memory
+	output        []byte   // what println and C code have printed; it is set at the end
 	shared        []byte
 	inbox, outbox protocol.Box
 	records       []protocol.Record // room for the records of a step
@@ -46,15 +49,18 @@ func startProcess(command Command, env []string, root string) (_ *osProcess, err
 		}
 		return uintptr(fd)
 	}
-	crash, err := memoryFile()
-	if err != nil {
-		return nil, err
+	for _, file := range []**os.File{&p.stderr, &p.crash} {
+		fd, err := memoryFile()
+		if err != nil {
+			return nil, err
+		}
+		*file = os.NewFile(uintptr(fd), "output")
 	}
-	p.crash = os.NewFile(uintptr(crash), "output")
 	var toNode, toTest [2]int
 	files := []uintptr{
-		0: inherit(syscall.Open(os.DevNull, syscall.O_CLOEXEC, 0)), 1: uintptr(crash), 2: uintptr(crash),
+		0: inherit(syscall.Open(os.DevNull, syscall.O_CLOEXEC, 0)), 1: p.stderr.Fd(), 2: p.stderr.Fd(),
 		protocol.Shared: inherit(memoryFile()), protocol.Root: inherit(syscall.Open(root, syscall.O_CLOEXEC, 0)),
+		protocol.Crash: p.crash.Fd(),
 	}
 	if err = cmp.Or(err, syscall.Pipe2(toNode[:], syscall.O_CLOEXEC)); err != nil {
 		return nil, err
@@ -67,11 +73,22 @@ func startProcess(command Command, env []string, root string) (_ *osProcess, err
 	if err = p.share(int(files[protocol.Shared]), command.Environ); err != nil {
 		return nil, err
 	}
-	p.pid, err = syscall.ForkExec(command.Path, command.Args, &syscall.ProcAttr{
-		Dir: cmp.Or(command.Dir, root), Env: env, Files: files,
-		Sys: &syscall.SysProcAttr{Setpgid: true}, // Ctrl-C is for the test.
+	process.Lasting(func() {
+		p.pid, err = syscall.ForkExec(command.Path, command.Args, &syscall.ProcAttr{
+			Dir: cmp.Or(command.Dir, root), Env: env, Files: files,
+			Sys: &syscall.SysProcAttr{Setpgid: true, Pdeathsig: syscall.SIGKILL}, // Ctrl-C is for the test.
+		})
 	})
 	return p, err
+}
+
+// roomyMemory returns a file system in memory, or "" if it is small, as in a container.
+func roomyMemory() string {
+	var fs syscall.Statfs_t
+	if syscall.Statfs("/dev/shm", &fs) != nil || fs.Bavail*uint64(fs.Bsize) < 1<<30 {
+		return ""
+	}
+	return "/dev/shm"
 }
 
 func memoryFile() (int, error) {
@@ -122,13 +139,31 @@ func (p *osProcess) run(timeout time.Duration) *Exit {
 	if n == 1 && !hung {
 		return nil
 	}
+	if n == 1 { // It has handled the signal, and is idle.
+		syscall.Kill(p.pid, syscall.SIGKILL)
+	}
 	status := p.wait()
-	crash, _ := io.ReadAll(io.NewSectionReader(p.crash, 0, 4<<20))
-	exit := &Exit{Status: status.ExitStatus(), Crash: string(crash), Hung: hung}
+	exit := &Exit{Status: status.ExitStatus(), Crash: string(contentOf(p.crash)), Hung: hung}
+	if p.output = append(contentOf(p.stderr), '\n'); goroutineHeader.Match(p.output) && exit.Status == 2 {
+		// Only standard error has the first line of a fatal error. And a program may choose another file for crashes.
+		begin := crashHeader.FindIndex(p.output)
+		exit.Crash, p.output = string(p.output[begin[0]:]), p.output[:begin[0]]
+	}
 	if status.Signaled() {
 		exit.Status, exit.Killed = 128+int(status.Signal()), status.Signal() == syscall.SIGKILL && !hung
 	}
 	return exit
+}
+
+// These lines are in a report of Go's runtime.
+var (
+	goroutineHeader = regexp.MustCompile(`(?m)^goroutine \d+ .*\]:$`)
+	crashHeader     = regexp.MustCompile(`(?m)^(panic: |fatal error: |SIG[A-Z]+: |goroutine \d+ )`)
+)
+
+func contentOf(f *os.File) []byte {
+	content, _ := io.ReadAll(io.NewSectionReader(f, 0, 4<<20))
+	return content
 }
 
 // isReadable waits up to d until the process has ended its step.
@@ -163,6 +198,7 @@ func (p *osProcess) close() {
 	}
 	syscall.Close(p.wake)
 	syscall.Close(p.done)
+	p.stderr.Close()
 	p.crash.Close()
 	syscall.Munmap(p.shared)
 }

@@ -16,7 +16,10 @@ var Unsupported = errors.New("raftcheck runs whole programs only on Linux with a
 type osProcess struct {
 	inbox, outbox protocol.Box
 	records       []protocol.Record
+	output        []byte
 }
+
+func roomyMemory() string { return "" }
 
 func startProcess(Command, []string, string) (*osProcess, error) { return nil, Unsupported }
 

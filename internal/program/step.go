@@ -18,7 +18,7 @@ const latency = 50 * time.Microsecond
 type Exit struct {
 	// Status is the exit status, or 128 and the number of a signal.
 	Status int
-	// Crash has what Go's runtime and C code have printed, such as a panic with its stack.
+	// Crash has the report of Go's runtime about a panic or a fatal error, with the stacks. Otherwise it is "".
 	Crash string
 	// Hung means that a step did not end in time. Crash then has the stacks.
 	Hung bool
@@ -49,6 +49,8 @@ type instance struct {
 	sockets    sockets
 	openFiles  map[int64]*disk.File
 	callers    map[int64]caller
+	writes     int64   // number of records of this kind so far
+	waiting    []write // the simulated disk has not got them yet
 	hasCalledC bool
 }
 
@@ -110,11 +112,13 @@ func (in *instance) step() {
 	if in.hasEnded || exit == nil && in.exit.Err == nil {
 		return
 	}
-	if in.print([]byte("\n")); in.exit.Err == nil {
+	if in.print(append([]byte("\n"), in.process.output...)); in.exit.Err == nil {
 		exit.DiskFailed, exit.SyncFailed = in.exit.DiskFailed, in.exit.SyncFailed
 		in.exit = *exit
 	}
-	in.outside(func() { in.events.Exited(in.exit) })
+	if exit := in.exit; !in.hasEnded {
+		in.outside(func() { in.events.Exited(exit) })
+	}
 }
 
 // collect returns the records of a step. Data that follow each other on a connection become one packet.
@@ -212,6 +216,7 @@ func (in *instance) finishWrites() {
 
 // end ends the process. After the delay, the other ends of its connections try to reach it.
 func (in *instance) end(delay time.Duration) {
+	in.passOnWrites(nil, in.writes)
 	in.hasEnded, in.pending, in.Machine.instance = true, nil, nil
 	in.cancelStep()
 	in.process.close()

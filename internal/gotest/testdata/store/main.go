@@ -8,10 +8,14 @@ import (
 	"os"
 	"strings"
 	"sync"
+	"time"
 )
 
 func main() {
 	bug := os.Args[1]
+	if bug == "renames" {
+		renameWithoutSync()
+	}
 	old, err := os.ReadFile("log")
 	isFirst := err != nil
 	file, err := os.OpenFile("log", os.O_CREATE|os.O_WRONLY|os.O_APPEND, 0o666)
@@ -60,6 +64,17 @@ func save(file *os.File, line, bug string) {
 	if bug != "ignores-errors" {
 		check(err)
 	}
+}
+
+// renameWithoutSync refuses to start if an earlier process has renamed its file, and the file is back.
+func renameWithoutSync() {
+	if _, err := os.Stat("new"); err == nil {
+		log.Fatal("the rename is undone")
+	}
+	file, err := os.Create("new")
+	check(err)
+	check(file.Sync())
+	time.AfterFunc(100*time.Millisecond, func() { check(os.Rename("new", "renamed")) })
 }
 
 func check(err error) {

@@ -19,6 +19,7 @@ import (
 	"sync/atomic"
 	"syscall"
 	"time"
+	"unsafe"
 )
 
 var probes = map[string]func(){
@@ -46,6 +47,11 @@ var probes = map[string]func(){
 	"count":   count,
 	"write":   write,
 	"read":    read,
+	"group":   writeDuringSync,
+	"println": func() { println("not a crash") },
+	"hidden":  panicWithoutStderr,
+	"elapsed": elapsed,
+	"stale":   staleSocket,
 	"map":     writeThroughMap,
 }
 
@@ -234,4 +240,36 @@ func writeThroughMap() {
 	f.Truncate(6)
 	copy(must(syscall.Mmap(int(f.Fd()), 0, 6, syscall.PROT_WRITE, syscall.MAP_SHARED)), "mapped")
 	time.Sleep(time.Hour)
+}
+
+// writeDuringSync writes before a sync, and while it runs.
+func writeDuringSync() {
+	f := must(os.Create("log"))
+	f.WriteString("before")
+	time.AfterFunc(time.Nanosecond, func() { f.WriteString(" during") })
+	f.Sync()
+	time.Sleep(time.Hour)
+}
+
+func panicWithoutStderr() {
+	syscall.Dup3(int(must(os.Create("log")).Fd()), 2, 0)
+	panic("hidden")
+}
+
+// elapsed measures a second with the monotonic clock of the kernel.
+func elapsed() {
+	var before, after syscall.Timespec
+	syscall.Syscall(syscall.SYS_CLOCK_GETTIME, 1, uintptr(unsafe.Pointer(&before)), 0)
+	time.Sleep(time.Second)
+	syscall.Syscall(syscall.SYS_CLOCK_GETTIME, 1, uintptr(unsafe.Pointer(&after)), 0)
+	fmt.Println(time.Duration(after.Nano() - before.Nano()).Round(time.Second))
+}
+
+// staleSocket removes the socket of an earlier process, and leaves one behind.
+func staleSocket() {
+	if info, err := os.Stat("socket"); err == nil && info.Mode()&os.ModeSocket != 0 {
+		os.Remove("socket")
+	}
+	must(net.Listen("unix", "socket"))
+	must(net.Dial("unix", must(filepath.Abs("socket"))))
 }

@@ -30,13 +30,41 @@ func isOther(ip uint32) bool {
 // isOwn reports whether an IP address reaches this machine.
 func isOwn(ip uint32) bool { return ip == 0 || ip>>24 == 127 && !isOther(ip) }
 
-// String returns the address as records have it.
+// String returns the address for people.
 func (a address) String() string {
 	if a.path != "" {
 		return a.path
 	}
 	part := func(shift int) string { return strconv.Itoa(int(a.ip >> shift & 255)) }
 	return part(24) + "." + part(16) + "." + part(8) + "." + part(0) + ":" + strconv.Itoa(a.port)
+}
+
+// resolved is like String, but all paths of one Unix socket have the same result.
+func (a address) resolved() string {
+	if a.path != "" && a.path[0] != '@' {
+		lookup := newCall(0, atCurrentDir, a.path)
+		if n, err := lookup.name(0); err == 0 {
+			return n.path
+		}
+	}
+	return a.String()
+}
+
+// socketFileSize marks the regular file that stands for a Unix socket. The simulated disk keeps only names and content.
+// The file has this size, and is one hole.
+const socketFileSize = 3*4096 + 1237
+
+func createSocketFile(path string) syscall.Errno {
+	creation := newCall(syscall.SYS_OPENAT, atCurrentDir, path, syscall.O_CREAT|syscall.O_EXCL|syscall.O_WRONLY, 0o700)
+	fd, err := open(&creation)
+	if err == syscall.EEXIST {
+		return syscall.EADDRINUSE
+	} else if err != 0 {
+		return err
+	}
+	defer release(fd)
+	defer kernel(syscall.SYS_CLOSE, fd)
+	return descriptors[fd].resize(fd, socketFileSize)
 }
 
 // parseAddress undoes String for an IP address with a port.

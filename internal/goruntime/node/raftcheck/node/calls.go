@@ -15,6 +15,7 @@ import (
 type call struct {
 	trap uintptr
 	syscall.NodeArgs
+	writesBefore int64 // when the call began
 }
 
 // newCall returns a call with arguments that are numbers, pointers or paths.
@@ -81,7 +82,7 @@ func gather(vector []syscall.Iovec) (data []byte) {
 
 // handle makes a system call of the program.
 func handle(trap uintptr, args syscall.NodeArgs) (uintptr, syscall.Errno) {
-	c := call{trap, args}
+	c := call{trap, args, writes}
 	c.modernize()
 	if wait := c.duration(); wait > 0 {
 		time.Sleep(wait) // Other goroutines run meanwhile.
@@ -100,9 +101,14 @@ func handle(trap uintptr, args syscall.NodeArgs) (uintptr, syscall.Errno) {
 	if r, err, done := onMachine(&c); done {
 		return r, err
 	}
+	return 0, c.refuse()
+}
+
+// refuse returns the error for a call that this package lacks.
+func (c *call) refuse() syscall.Errno {
 	reportLimit("the program made system call number " + strconv.Itoa(int(c.trap)) + ", which failed: " +
 		"raftcheck does not simulate it")
-	return 0, syscall.ENOSYS
+	return syscall.ENOSYS
 }
 
 // duration returns how much virtual time a call takes.
@@ -130,7 +136,12 @@ func onMachine(c *call) (r uintptr, err syscall.Errno, done bool) {
 	case sysGetrandom:
 		r = fillRandom(c.bytes(0))
 	case syscall.SYS_CLOCK_GETTIME:
-		*(*syscall.Timespec)(c.Pointers[1]) = syscall.NsecToTimespec(time.Now().UnixNano())
+		const wall, coarseWall = 0, 5
+		now := int64(time.Second + time.Since(booted))
+		if clock := c.number(0); clock == wall || clock == coarseWall {
+			now = time.Now().UnixNano()
+		}
+		*(*syscall.Timespec)(c.Pointers[1]) = syscall.NsecToTimespec(now)
 	case syscall.SYS_GETTIMEOFDAY:
 		*(*syscall.Timeval)(c.Pointers[0]) = syscall.NsecToTimeval(time.Now().UnixNano())
 	case syscall.SYS_UNAME:

@@ -32,6 +32,7 @@ const (
 var (
 	descriptors = map[uintptr]*file{1: {use: output, copies: 1}, 2: {use: output, copies: 1}}
 	opened      int64 // number of files so far
+	writes      int64 // number of writes so far
 )
 
 // disk is what the test has said about the disk.
@@ -83,7 +84,7 @@ func onFile(c *call) (r uintptr, err syscall.Errno, done bool) {
 		}
 		r, err = c.kernel()
 	case syscall.SYS_FSYNC, syscall.SYS_FDATASYNC:
-		err = f.sync(c.trap == syscall.SYS_FDATASYNC)
+		err = f.sync(c.trap == syscall.SYS_FDATASYNC, c.writesBefore)
 	case syscall.SYS_SYNC, sysSyncfs:
 		report(protocol.Record{Kind: protocol.SyncAll})
 	case syscall.SYS_FTRUNCATE:
@@ -175,24 +176,29 @@ func (f *file) write(c *call, data []byte) (uintptr, syscall.Errno) {
 		}
 	}
 	n, err := c.kernel()
+	if err == syscall.ENOSPC {
+		reportLimit("the real file system that has the files of the servers is full. This is no fault of the program")
+	}
 	if err != 0 {
 		return 0, err
 	}
+	writes++
 	f.change(protocol.Record{Kind: protocol.Write, B: int64(at), Data: data[:n]})
 	if f.flags&syscall.O_DSYNC != 0 {
-		report(protocol.Record{Kind: protocol.Sync, A: f.number, B: bit(f.flags&syscall.O_SYNC != syscall.O_SYNC)})
+		onlyData := f.flags&syscall.O_SYNC != syscall.O_SYNC
+		report(protocol.Record{Kind: protocol.Sync, A: f.number, B: bit(onlyData), C: writes})
 	}
 	return n, 0
 }
 
 // sync only reports the call, because the real files need not survive anything.
-func (f *file) sync(onlyData bool) syscall.Errno {
+func (f *file) sync(onlyData bool, writesBefore int64) syscall.Errno {
 	switch {
 	case !f.isOnDisk():
 	case isFailing():
 		return f.fail(syscall.EIO, true)
 	default:
-		report(protocol.Record{Kind: protocol.Sync, A: f.number, B: bit(onlyData)})
+		report(protocol.Record{Kind: protocol.Sync, A: f.number, B: bit(onlyData), C: writesBefore})
 	}
 	return 0
 }
@@ -298,6 +304,9 @@ func adjust(st *syscall.Stat_t) {
 	in := inodeOf(st.Ino)
 	if in.modified != 0 {
 		st.Mtim = syscall.NsecToTimespec(in.modified)
+	}
+	if st.Size == socketFileSize && st.Blocks == 0 {
+		st.Mode, st.Size = st.Mode&^syscall.S_IFMT|syscall.S_IFSOCK, 0
 	}
 	st.Dev, st.Ino, st.Atim, st.Ctim = 1, in.number, st.Mtim, st.Mtim
 	st.Blksize, st.Blocks = 4096, (st.Size+4095)/4096*8

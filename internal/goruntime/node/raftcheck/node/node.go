@@ -29,8 +29,16 @@ var machine struct {
 	hosts              []byte
 }
 
+// setCrashFD is behind debug.SetCrashOutput.
+//
+//go:linkname setCrashFD runtime.setCrashFD
+func setCrashFD(fd uintptr) (previous uintptr)
+
+// booted is when the monotonic clock showed one second.
+var booted = time.Now()
+
 func init() {
-	for fd := protocol.Wake; fd <= protocol.Root; fd++ {
+	for fd := protocol.Wake; fd <= protocol.Crash; fd++ {
 		syscall.CloseOnExec(fd)
 	}
 	shared, err := syscall.Mmap(protocol.Shared, 0, protocol.SharedSize, syscall.PROT_READ|syscall.PROT_WRITE,
@@ -39,6 +47,7 @@ func init() {
 		panic("raftcheck: map the memory that the node shares with the test: " + err.Error())
 	}
 	inbox, outbox, environ = protocol.Boxes(shared)
+	setCrashFD(protocol.Crash)
 	root = realPath(protocol.Root)
 	openControl()
 	beginStep()

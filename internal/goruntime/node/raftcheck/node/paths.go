@@ -60,6 +60,9 @@ func onPath(c *call) (r uintptr, err syscall.Errno, done bool) {
 	case syscall.SYS_GETCWD:
 		r, err = getcwd(c.bytes(0))
 	case syscall.SYS_STATFS, syscall.SYS_FSTATFS:
+		if disk.isFull { // The program may give up without trying.
+			(*file)(nil).fail(syscall.ENOSPC, false)
+		}
 		const ext4, blocks = 0xef53, 1 << 24
 		free := uint64(blocks * (1 - bit(disk.isFull)))
 		*(*syscall.Statfs_t)(c.Pointers[1]) = syscall.Statfs_t{

@@ -106,7 +106,7 @@ func (s *socket) handle(c *call) (uintptr, syscall.Errno) {
 		return 0, s.bind(readAddress(s.family, c.bytes(1)))
 	case syscall.SYS_LISTEN:
 		s.isListening = true
-		report(protocol.Record{Kind: protocol.Listen, A: s.number, Data: []byte(s.local.String())})
+		report(protocol.Record{Kind: protocol.Listen, A: s.number, Data: []byte(s.local.resolved())})
 	case syscall.SYS_CONNECT:
 		return 0, s.connect(readAddress(s.family, c.bytes(1)))
 	case syscall.SYS_ACCEPT, syscall.SYS_ACCEPT4:
@@ -176,22 +176,16 @@ func (s *socket) handleOption(c *call) (uintptr, syscall.Errno) {
 	case syscall.SYS_FSTAT:
 		*(*syscall.Stat_t)(c.Pointers[1]) = syscall.Stat_t{Mode: syscall.S_IFSOCK | 0o777}
 	default:
-		return 0, syscall.EOPNOTSUPP
+		return 0, c.refuse()
 	}
 	return 0, 0
 }
 
 func (s *socket) bind(a address) syscall.Errno {
-	if s.family == syscall.AF_UNIX && a.path != "" && a.path[0] != '@' { // An empty file stands for the socket.
-		creation := newCall(syscall.SYS_OPENAT, atCurrentDir, a.path, syscall.O_CREAT|syscall.O_EXCL, 0o700)
-		fd, err := open(&creation)
-		if err == syscall.EEXIST {
-			return syscall.EADDRINUSE
-		} else if err != 0 {
+	if s.family == syscall.AF_UNIX && a.path != "" && a.path[0] != '@' {
+		if err := createSocketFile(a.path); err != 0 {
 			return err
 		}
-		kernel(syscall.SYS_CLOSE, fd)
-		release(fd)
 	}
 	if s.family == syscall.AF_INET {
 		if !isOwn(a.ip) {
@@ -260,7 +254,7 @@ func (s *socket) connect(to address) syscall.Errno {
 		return 0
 	}
 	s.isDialed = true
-	report(protocol.Record{Kind: protocol.Dial, A: s.number, B: int64(s.local.port), Data: []byte(to.String())})
+	report(protocol.Record{Kind: protocol.Dial, A: s.number, B: int64(s.local.port), Data: []byte(to.resolved())})
 	return syscall.EINPROGRESS
 }
 

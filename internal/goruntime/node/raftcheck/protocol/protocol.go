@@ -22,6 +22,7 @@ const (
 	Done              // a pipe to the test
 	Shared            // the shared memory
 	Root              // its directory
+	Crash             // a file that gets a copy of a panic, also if the program has redirected its standard error
 )
 
 // RootPath is the path of a node's directory. It is the same in all runs, and C code can use it, too.
@@ -79,7 +80,7 @@ const (
 	Symlink                    // the same for a symbolic link with its target
 	Write                      // Data to file A at offset B
 	Resize                     // file A to the length B
-	Sync                       // of file A; B is 1 for fdatasync
+	Sync                       // of file A, which began after C Writes of the process; B is 1 for fdatasync
 	SyncAll                    // of all files
 	Failed                     // a call on file A has failed because of SetDisk or FailDisk; B is 1 for a sync
 	Mapped                     // file A can be changed through memory
@@ -87,7 +88,8 @@ const (
 	Stalled                    // a goroutine waits before a lock
 )
 
-// A Record is a message between the test and a node. In the records that change files, C is the caller.
+// A Record is a message between the test and a node. In the records that change files, C is the caller, except in
+// Sync.
 type Record struct {
 	Kind    Kind
 	A, B, C int64
