@@ -11,6 +11,7 @@ import (
 	"github.com/raftcheck/raftcheck/internal/bubble"
 	"github.com/raftcheck/raftcheck/internal/program"
 	"github.com/raftcheck/raftcheck/internal/rules"
+	"github.com/raftcheck/raftcheck/internal/runfile"
 	"github.com/raftcheck/raftcheck/raftiface"
 )
 
@@ -194,12 +195,11 @@ func (c *Programs) explainLogs(r *rules.Result) (e rules.Explanation) {
 
 // files returns the log of the clients, and perhaps the files of each server. Packing these can take a second.
 func (c *Programs) files(withDisks bool) map[string][]byte {
-	files := map[string][]byte{
-		"client.log": []byte(strings.Join(slices.Concat(c.requests.log, c.describeAllErrors()), "\n") + "\n"),
-	}
+	log := strings.Join(slices.Concat(c.requests.log, c.describeAllErrors()), "\n") + "\n"
+	files := map[string][]byte{runfile.ClientLogName: []byte(log)}
 	for i := 0; i < c.Size() && withDisks; i++ {
 		if packed, err := c.nodes[i].machine.Archive(); err == nil {
-			files[fmt.Sprintf("server%d.tar.gz", i)] = packed
+			files[runfile.ServerFilesName(i)] = packed
 		}
 	}
 	return files

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
+	"slices"
 )
 
 // The files in the directory of a run.
@@ -17,19 +19,32 @@ const (
 	LogName        = "replicas.log"
 	ScheduleName   = "schedule.json" // a reduced scenario
 	DiskName       = "disk.tar.gz"   // the files with which a store has failed
+	ClientLogName  = "client.log"    // of a whole program
 	// SmallerDir is the directory for the run of a reduced scenario, below that of the whole one.
 	SmallerDir = "shrunk"
 )
 
-var names = []string{Name, ReportName, TraceName, HistoryName, GoroutinesName, LogName, ScheduleName, DiskName}
+// ServerFilesName returns the name of the archive with the files of a server of a whole program.
+func ServerFilesName(server int) string { return fmt.Sprintf("server%d.tar.gz", server) }
+
+var (
+	names = []string{
+		Name, ReportName, TraceName, HistoryName, GoroutinesName, LogName, ScheduleName, DiskName, ClientLogName,
+	}
+	serverFilesName = regexp.MustCompile(`^server\d+\.tar\.gz$`)
+)
+
+func isFileOfRun(name string) bool {
+	return slices.Contains(names, name) || serverFilesName.MatchString(name)
+}
 
 // WriteDir writes the files of a run to its directory, in place of those of an earlier run. It ignores files with
 // other names than those above, because the names may come from the process of an implementation.
 func WriteDir(dir string, files map[string][]byte) error {
 	Remove(dir)
 	err := os.MkdirAll(dir, 0o777)
-	for _, name := range names {
-		if data, ok := files[name]; ok {
+	for name, data := range files {
+		if isFileOfRun(name) {
 			err = errors.Join(err, os.WriteFile(filepath.Join(dir, name), data, 0o666))
 		}
 	}
@@ -43,8 +58,11 @@ func Remove(dir string) {
 		if info, err := os.Lstat(dir); err != nil || !info.IsDir() {
 			continue
 		}
-		for _, name := range names {
-			os.Remove(filepath.Join(dir, name))
+		entries, _ := os.ReadDir(dir)
+		for _, entry := range entries {
+			if isFileOfRun(entry.Name()) {
+				os.Remove(filepath.Join(dir, entry.Name()))
+			}
 		}
 		os.Remove(dir)
 	}

@@ -21,6 +21,15 @@ func TestWriteDir(t *testing.T) {
 	require.Equal(t, []string{filepath.Join(dir, TraceName)}, files)
 }
 
+func TestWriteDirHasTheFilesOfAProgram(t *testing.T) {
+	dir := t.TempDir()
+	require.NoError(t, WriteDir(dir, map[string][]byte{ServerFilesName(4): nil}))
+	require.NoError(t, WriteDir(dir, map[string][]byte{ClientLogName: nil, ServerFilesName(0): nil}))
+	files, err := filepath.Glob(filepath.Join(dir, "*"))
+	require.NoError(t, err)
+	require.Equal(t, []string{filepath.Join(dir, "client.log"), filepath.Join(dir, "server0.tar.gz")}, files)
+}
+
 func TestReadFileRefusesLinks(t *testing.T) {
 	link := filepath.Join(t.TempDir(), Name)
 	require.NoError(t, os.Symlink(os.Args[0], link))
