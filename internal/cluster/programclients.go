@@ -7,6 +7,7 @@ import (
 	"math"
 	"math/rand/v2"
 	"os"
+	"regexp"
 	"sync"
 	"time"
 
@@ -41,10 +42,11 @@ type requests struct {
 
 // A clientError is an error that the client has returned for a server, perhaps several times.
 type clientError struct {
-	server int
-	text   string
-	times  int
-	last   time.Duration
+	server  int
+	text    string // of the latest time
+	pattern string // the text without its long numbers
+	times   int
+	last    time.Duration
 }
 
 // startClients starts the process of the clients. Its machine never fails.
@@ -132,24 +134,33 @@ func (cl *programClient) ask(request program.Request) (reply program.Reply) {
 	case <-c.stopped:
 		reply = program.Reply{Failed: true}
 	}
+	if reply.Ended {
+		cl.sleep(0)
+		c.fail(rules.ContractProgram, fmt.Sprintf("Connect or %s has ended its goroutine, as t.Fatal and require do. "+
+			"Return an error instead", request.Verb), quoteLog(theClients, c.lastLinesOfClients()))
+	}
 
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	delete(r.waiting, request.ID)
 	if reply.Error != "" && request.Verb != program.IsLeader {
-		r.addError(request.Server, reply.Error, c.Now())
+		r.addError(request.Server, fmt.Sprintf("%s: %s", request.Verb, reply.Error), c.Now())
 	}
 	return reply
 }
 
+// longNumber matches ports and IDs, which differ each time that an error occurs. A status such as 503 is shorter.
+var longNumber = regexp.MustCompile(`\d{4,}`)
+
 func (r *requests) addError(server int, text string, now time.Duration) {
+	pattern := longNumber.ReplaceAllString(text, "")
 	for _, e := range r.errors {
-		if e.server == server && e.text == text {
-			e.times, e.last = e.times+1, now
+		if e.server == server && e.pattern == pattern {
+			e.text, e.times, e.last = text, e.times+1, now
 			return
 		}
 	}
-	r.errors = append(r.errors, &clientError{server, text, 1, now})
+	r.errors = append(r.errors, &clientError{server, text, pattern, 1, now})
 }
 
 // execute puts the value if the operation is another kind of write.
@@ -168,7 +179,7 @@ func (cl *programClient) execute(server int, input checker.Input) (output checke
 	switch {
 	case reply.Lacking:
 		c.recorder.NeverHappened(operation)
-		c.fail(rules.ContractMake, fmt.Sprintf("Program.Connect returned a Connection without %s", request.Verb))
+		c.fail(rules.ContractProgram, fmt.Sprintf("Program.Connect returned a Connection without %s", request.Verb))
 	case reply.NotSent || reply.Failed && request.Verb == program.Get:
 		c.recorder.NeverHappened(operation)
 	case reply.Failed:
@@ -179,7 +190,9 @@ func (cl *programClient) execute(server int, input checker.Input) (output checke
 	}
 	cl.sleep(0) // Several replies may have come in one step.
 	if reply.Failed && server == anyReplica && !cl.stays {
-		cl.server = c.NextAfter(cl.server, 1)
+		if cl.server = c.NextAfter(cl.server, 1); !c.hasStarted(cl.server) {
+			cl.server = 0
+		}
 	}
 	if !reply.Failed && request.Verb == program.Put {
 		c.afterAck(request.Server)

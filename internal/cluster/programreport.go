@@ -12,12 +12,14 @@ import (
 	"github.com/raftcheck/raftcheck/internal/program"
 	"github.com/raftcheck/raftcheck/internal/rules"
 	"github.com/raftcheck/raftcheck/internal/runfile"
+	"github.com/raftcheck/raftcheck/labrpc/trace"
 	"github.com/raftcheck/raftcheck/raftiface"
 )
 
 const (
 	quotedLines = 4   // of a log
 	quotedWidth = 300 // of a line
+	mostErrors  = 6   // in a list
 )
 
 // A loss has the changes that a power loss has destroyed.
@@ -34,13 +36,17 @@ func shorten(line string) string {
 	return line
 }
 
+func quoteLine(e trace.Event) string {
+	return fmt.Sprintf("%12.6fs  %s", e.At.Seconds(), shorten(e.Text))
+}
+
 // lastLines returns the end of a server's log up to a time.
 func (c *Programs) lastLines(server int, until time.Duration) (lines []string) {
 	s := c.servers[server]
 	s.update(func() {
 		for _, e := range slices.Backward(s.log) {
 			if e.At <= until && len(lines) < quotedLines {
-				lines = append(lines, fmt.Sprintf("%12.6fs  %s", e.At.Seconds(), shorten(e.Text)))
+				lines = append(lines, quoteLine(e))
 			}
 		}
 	})
@@ -86,12 +92,17 @@ func (c *Programs) failureOf(who string, lines []string, exit program.Exit) rule
 	return f
 }
 
+const theClients = "the process of the clients"
+
+func (c *Programs) lastLinesOfClients() []string {
+	c.requests.mu.Lock()
+	defer c.requests.mu.Unlock()
+	return c.requests.log[max(0, len(c.requests.log)-2*quotedLines):]
+}
+
 // failureOfClients describes the end of the process of the clients.
 func (c *Programs) failureOfClients(exit program.Exit) rules.Failure {
-	c.requests.mu.Lock()
-	log := c.requests.log
-	c.requests.mu.Unlock()
-	f := c.failureOf("the process of the clients", log[max(0, len(log)-2*quotedLines):], exit)
+	f := c.failureOf(theClients, c.lastLinesOfClients(), exit)
 	if f.Property == rules.ServerError && !f.External {
 		f.Property = rules.Harness
 		f.Causes = append(f.Causes, "this process is the test once more, on a simulated machine. The test must reach "+
@@ -110,23 +121,30 @@ func (c *Programs) failLiveness(what string) {
 	c.step()
 	f := c.failure(rules.ServiceLiveness, what)
 	for i, s := range c.servers {
-		if s.update(func() { f.Detail += fmt.Sprintf("server %d:\n%s\n", i, s.stacks) }); !c.IsUp(i) {
+		s.update(func() { f.Detail += fmt.Sprintf("server %d:\n%s\n", i, s.stacks) })
+		if c.hasStarted(i) && !c.IsUp(i) {
 			f.Causes = append(f.Causes, fmt.Sprintf("server %d is not running", i))
 		}
 	}
-	f.Causes = append(f.Causes, c.describeErrors(c.Now()-c.patience()/2))
+	since := c.Now() - c.patience()/2
+	f.Causes = append(f.Causes, c.describeErrors(since))
+	if sockets := c.describeSockets(since); sockets != "" {
+		f.Causes = append(f.Causes, sockets)
+	}
+	if !c.hasFormed.Load() {
+		f.Causes = append(f.Causes, c.describeStart(0))
+	}
 	c.failWith(f)
 }
 
 // describeErrors lists the errors that the client has returned since a time, the latest first.
 func (c *Programs) describeErrors(since time.Duration) string {
-	const most = 6
 	c.requests.mu.Lock()
 	defer c.requests.mu.Unlock()
 	errors := slices.DeleteFunc(slices.Clone(c.requests.errors), func(e *clientError) bool { return e.last < since })
 	slices.SortStableFunc(errors, func(a, b *clientError) int { return cmp.Compare(b.last, a.last) })
 	text := "the client returned these errors:"
-	for _, e := range errors[:min(len(errors), most)] {
+	for _, e := range errors[:min(len(errors), mostErrors)] {
 		text += fmt.Sprintf("\n  for server %d, %d time(s) until %.3fs: %s",
 			e.server, e.times, e.last.Seconds(), shorten(e.text))
 	}
@@ -188,7 +206,9 @@ func (c *Programs) explainLogs(r *rules.Result) (e rules.Explanation) {
 	}
 	_, to, servers := c.suspects(r)
 	for _, i := range servers {
-		e.Context = append(e.Context, quoteLog(fmt.Sprint("server ", i), c.lastLines(i, to)))
+		if c.hasStarted(i) {
+			e.Context = append(e.Context, quoteLog(fmt.Sprint("server ", i), c.lastLines(i, to)))
+		}
 	}
 	return e
 }
@@ -218,7 +238,7 @@ func (c *Programs) describeDecoding(r *rules.Result) []string {
 	switch {
 	case c.program.Decode != nil:
 		return r.Rules.DescribeDecoding()
-	case c.haveTalked.Load():
+	case c.Size() > 1 && c.hasFormed.Load():
 		return []string{"the messages between the servers were not checked, because Program.Decode is not set"}
 	}
 	return nil

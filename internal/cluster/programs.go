@@ -27,6 +27,7 @@ type Program struct {
 // Programs has servers that are processes of a whole program, and a machine with their clients. A scenario also calls
 // the methods of [Sim]. Crash is a power loss, and a save is a sync.
 //
+//	programstart.go    how the cluster forms, and the mistakes in a test that prevent it
 //	programs.go        the start and the end of servers, and the end of a run
 //	programfaults.go   the faults that only a real machine has
 //	programclients.go  the clients, and what they ask
@@ -41,7 +42,7 @@ type Programs struct {
 	asker    *programClient // asks for the leader; nil before the first question
 
 	isAnsweredByAll bool // each server has answered a read before the faults
-	haveTalked      atomic.Bool
+	hasFormed       atomic.Bool
 	notes           []string
 }
 
@@ -55,6 +56,8 @@ type server struct {
 	log         []trace.Event
 	losses      []loss
 	stacks      string
+	args        []string      // of the latest process
+	heardAt     time.Duration // when data from another server last arrived
 }
 
 // RunProgram runs a scenario on servers of a program and returns the result, like [Run].
@@ -97,48 +100,6 @@ func RunProgram(t *testing.T, p Program, config Config, scenario func(c *Program
 	return r
 }
 
-// begin starts the clients and the servers, and waits until the cluster answers. So the faults hit a cluster that has
-// formed.
-func (c *Programs) begin() {
-	c.startClients()
-	client := c.newClient(usualTimeout)
-	for i, n := range c.nodes {
-		c.pauseBriefly()
-		c.start(n)
-		if c.program.Joins {
-			c.awaitJoin(client, i)
-		}
-	}
-	c.awaitWrite(client, "after the servers started")
-	answered := map[int]bool{}
-	c.isAnsweredByAll = c.retry(c.timing.Election, func() bool {
-		for i := range c.nodes {
-			if !answered[i] {
-				_, answered[i] = client.GetFrom(i, firstKey)
-			}
-		}
-		return !slices.ContainsFunc(c.Others(), func(i int) bool { return !answered[i] })
-	})
-}
-
-// awaitJoin waits until a server that has just started is likely to be a member.
-func (c *Programs) awaitJoin(client *programClient, server int) {
-	var reply program.Reply
-	if server > 0 {
-		joined := c.retry(c.patience(), func() bool {
-			reply = client.ask(program.Request{Verb: program.Join, Joiner: server})
-			return !reply.Failed
-		})
-		if !joined {
-			c.failLiveness(fmt.Sprintf("Join of server %d has failed for %v", server, c.patience()))
-		}
-	}
-	if reply.Lacking { // Nothing shows when a server has joined by itself.
-		c.Sleep(c.timing.Election / 2)
-	}
-	c.awaitWrite(client, fmt.Sprintf("after server %d started", server))
-}
-
 // patience is how long a cluster without faults may take to answer.
 func (c *Programs) patience() time.Duration { return settleTimeout + c.ElectionTimeout() }
 
@@ -152,30 +113,29 @@ func (c *Programs) retry(within time.Duration, try func() bool) bool {
 	return true
 }
 
-// awaitWrite waits until one of the servers has accepted a write.
-func (c *Programs) awaitWrite(client *programClient, when string) {
+// awaitWrite waits until one of the servers has accepted a write. It returns when this write began.
+func (c *Programs) awaitWrite(client *programClient, when string) (began time.Duration) {
+	wasRead := false
 	written := c.retry(c.patience(), func() bool {
 		_, ok := client.Get(firstKey) // A write that fails makes the history harder to check.
+		wasRead, began = wasRead || ok, c.Now()
 		return ok && client.Put(firstKey, client.nextValue())
 	})
-	if !written {
+	switch {
+	case !wasRead:
+		c.checkGetOfMissingKey(client)
+		c.failLiveness(fmt.Sprintf("no server has answered a read within %v %s", c.patience(), when))
+	case !written:
 		c.failLiveness(fmt.Sprintf("no server has accepted a write within %v %s", c.patience(), when))
 	}
+	return began
 }
 
 // boot starts the process of a server.
 func (c *Programs) boot(in *instance) {
 	s, machine := c.servers[in.number], c.nodes[in.number].machine
-	node := program.NodeOf(in.number, c.Size())
-	node.Restarted = in.start > 1
-	command := program.Command{Args: append([]string{c.program.Name}, c.program.Args(node)...)}
-	if c.program.Env != nil {
-		command.Env = c.program.Env(node)
-	}
-	if c.program.Files != nil && in.start == 1 {
-		command.Files = c.program.Files(node)
-	}
-	s.update(func() { command.Path, s.isStopping, s.changesLeft = s.binary, false, 0 })
+	command := c.commandOf(in)
+	s.update(func() { command.Path, s.args, s.isStopping, s.changesLeft = s.binary, command.Args[1:], false, 0 })
 	in.crashed, in.kill = func() { c.losePower(in) }, func() {}
 	err := machine.Start(c.net, in.net, command, program.Events{
 		Printed:  func(line string) { c.print(in.number, line) },
@@ -251,6 +211,9 @@ func (c *Programs) exited(in *instance, exit program.Exit) {
 	isExcused := exit.DiskFailed || exit.Crash == "" && (wasAsked || c.program.Supervised)
 	if exit.Err != nil || exit.Hung || exit.Killed || !isExcused {
 		f := c.failureOf(fmt.Sprint("server ", in.number), c.lastLines(in.number, c.Now()), exit)
+		if f.Property == rules.ServerError && !f.External {
+			f.Causes = append(f.Causes, c.explainExit(in.number))
+		}
 		c.submit(f, rules.Explanation{})
 		c.kill(in)
 		return
@@ -264,13 +227,6 @@ func (c *Programs) exited(in *instance, exit program.Exit) {
 				c.guard(func() { c.start(n) })
 			}
 		})
-	}
-}
-
-// observe notices that the servers exchange data.
-func (c *Programs) observe(e trace.Event) {
-	if e.Kind == trace.Delivered && max(e.From, e.To) < c.Size() && e.Message.Size > 0 {
-		c.haveTalked.Store(true)
 	}
 }
 
@@ -314,9 +270,6 @@ func (c *Programs) settle() {
 		c.notes = append(c.notes, "some servers did not answer reads before the faults, so the last reads asked "+
 			"only a server that answered")
 	}
-	if c.Size() > 1 {
-		c.checkServersTalked()
-	}
 }
 
 func (c *Programs) readAll(client *programClient, server int, keys []string) {
@@ -329,13 +282,5 @@ func (c *Programs) readAll(client *programClient, server int, keys []string) {
 			c.failLiveness(fmt.Sprintf("%s answered a read of key %s within %v after the faults stopped",
 				who, key, c.patience()))
 		}
-	}
-}
-
-// checkServersTalked fails a run in which the servers were no cluster.
-func (c *Programs) checkServersTalked() {
-	if !c.haveTalked.Load() {
-		c.fail(rules.SharedState, "no server has sent anything to another one, so they are not one cluster",
-			"Program.Args must give each server the addresses in Node.Hosts")
 	}
 }

@@ -5,21 +5,49 @@ import (
 	"fmt"
 	"os"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
 	"github.com/raftcheck/raftcheck/internal/cluster"
 	"github.com/raftcheck/raftcheck/internal/program"
+	"github.com/raftcheck/raftcheck/internal/scenario"
 	"github.com/raftcheck/raftcheck/internal/terminal"
 	"github.com/raftcheck/raftcheck/raftiface"
 )
 
+// callVar tells the process of the clients which call of prepare it serves. A test may have several.
+const callVar = "RAFTCHECK_PROGRAM"
+
+var calls = struct {
+	sync.Mutex
+	of map[*testing.T]int
+}{of: map[*testing.T]int{}}
+
+// nextCall returns a name for a call of prepare, which is the same in each process.
+func nextCall(t *testing.T) string {
+	calls.Lock()
+	defer calls.Unlock()
+	calls.of[t]++
+	return fmt.Sprint(t.Name(), " ", calls.of[t])
+}
+
+// idle is the session in the process of the clients while its test is on the way to the right call.
+type idle struct{}
+
+func (idle) Run(*testing.T, scenario.Suite) {}
+func (idle) End()                           {}
+
 // prepare returns a program with its compiled parts. The driver builds them, and its workers find them. In the process
-// of the program's clients, prepare does not return.
+// of the clients, prepare does not return for their program, and returns nil for another one.
 func prepare(t *testing.T, p raftiface.Program, isWorker bool) *cluster.Program {
 	t.Helper()
+	call := nextCall(t)
 	if program.IsSimulated() {
-		program.ServeClients(p)
+		if os.Getenv(callVar) == call {
+			program.ServeClients(p)
+		}
+		return nil
 	}
 	if program.Unsupported != nil {
 		t.Skip(program.Unsupported)
@@ -33,13 +61,14 @@ func prepare(t *testing.T, p raftiface.Program, isWorker bool) *cluster.Program 
 	if err != nil {
 		t.Fatal(err)
 	}
-	args := WorkerArgs(t.Name())
-	flag.Visit(func(f *flag.Flag) { // The test may need the user's own flags to describe its program.
+	args := append(WorkerArgs(t.Name()), "-test.v") // So client.log has the output of t.Log.
+	flag.Visit(func(f *flag.Flag) {                 // The test may need the user's own flags to describe its program.
 		if f.Name == "test.short" || !strings.HasPrefix(f.Name, "test.") && !strings.HasPrefix(f.Name, prefix) {
 			args = append(args, fmt.Sprintf("-%s=%v", f.Name, f.Value))
 		}
 	})
-	return &cluster.Program{Program: p, Binaries: binaries, ClientArgs: args, Environ: os.Environ()}
+	environ := append([]string{callVar + "=" + call}, os.Environ()...)
+	return &cluster.Program{Program: p, Binaries: binaries, ClientArgs: args, Environ: environ}
 }
 
 // nextDay returns the default of the flag for the date. A certificate that was made today is valid then.

@@ -73,21 +73,26 @@ type storeRun struct {
 	steps      func(c *cluster.Programs)
 }
 
+func (r storeRun) on(t *testing.T, p cluster.Program) *rules.Result {
+	if p.Supervised = r.supervised; p.Args == nil {
+		p.Args = func(raftiface.Node) []string { return []string{r.bug} }
+	}
+	test := Test{Implementation: p.Implementation(), built: &p}
+	w := test.worker(t, "programs", scenario.Scenario{Replicas: max(1, r.servers), Program: r.steps})
+	return w.Execute(worker.Options{Date: "2030-01-01", Change: r.change}, r.seed, true).Result
+}
+
+func requireFailure(t *testing.T, r *rules.Result, property rules.Property, facts string) {
+	t.Helper()
+	require.NotNil(t, r.Failure)
+	require.Equal(t, property, r.Failure.Property, r.Failure)
+	require.Regexp(t, "(?s)"+facts, strings.Join(r.Failure.Facts(), "\n"))
+}
+
 func TestWholeProgram(t *testing.T) {
 	store := raftiface.Program{Name: "store", Main: "./testdata/store", Connect: connectToStore}
 	built := prepare(t, store, false)
-	run := func(t *testing.T, r storeRun) *rules.Result {
-		p := *built
-		p.Args, p.Supervised = func(raftiface.Node) []string { return []string{r.bug} }, r.supervised
-		test := Test{Implementation: p.Implementation(), built: &p}
-		w := test.worker(t, "programs", scenario.Scenario{Replicas: max(1, r.servers), Program: r.steps})
-		return w.Execute(worker.Options{Date: "2030-01-01", Change: r.change}, r.seed, true).Result
-	}
-	requireFailure := func(t *testing.T, r *rules.Result, property rules.Property, facts string) {
-		require.NotNil(t, r.Failure)
-		require.Equal(t, property, r.Failure.Property, r.Failure)
-		require.Regexp(t, "(?s)"+facts, strings.Join(r.Failure.Facts(), "\n"))
-	}
+	run := func(t *testing.T, r storeRun) *rules.Result { return r.on(t, *built) }
 
 	t.Run("a correct program passes each fault", func(t *testing.T) {
 		for _, steps := range []func(*cluster.Programs){
@@ -154,7 +159,7 @@ func TestWholeProgram(t *testing.T) {
 	})
 	t.Run("an exit needs a supervisor", func(t *testing.T) {
 		r := run(t, storeRun{bug: "exits-once", steps: kills})
-		requireFailure(t, r, rules.ServerError, "status 1.*no peers yet")
+		requireFailure(t, r, rules.ServerError, "status 1.*no peers yet.*Program.Supervised")
 		require.Nil(t, run(t, storeRun{bug: "exits-once", supervised: true, steps: kills}).Failure)
 	})
 	t.Run("a server that hangs has its stacks", func(t *testing.T) {
@@ -162,10 +167,5 @@ func TestWholeProgram(t *testing.T) {
 		requireFailure(t, r, rules.ServiceLiveness, "for server 0, .*context deadline exceeded")
 		require.Regexp(t, `(?s)sync.Mutex.Lock.*main.main.func1`, r.Failure.Detail)
 		require.Contains(t, string(r.Files["client.log"]), "context deadline exceeded")
-	})
-	t.Run("servers that are no cluster", func(t *testing.T) {
-		r := run(t, storeRun{servers: 3, steps: func(*cluster.Programs) {}})
-		require.NotNil(t, r.Failure)
-		require.Contains(t, r.Failure.String(), "no server has sent anything to another one")
 	})
 }

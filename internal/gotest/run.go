@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"github.com/raftcheck/raftcheck/internal/cluster"
+	"github.com/raftcheck/raftcheck/internal/program"
 	"github.com/raftcheck/raftcheck/internal/results"
 	"github.com/raftcheck/raftcheck/internal/rules"
 	"github.com/raftcheck/raftcheck/internal/scenario"
@@ -56,6 +57,9 @@ func (test Test) begin(t *testing.T) session {
 	assignment := worker.Assigned()
 	if test.Program != nil {
 		test.built = prepare(t, *test.Program, assignment != nil)
+	}
+	if program.IsSimulated() {
+		return idle{}
 	}
 	if assignment != nil {
 		return working{test, assignment}

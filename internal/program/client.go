@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"os"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/raftcheck/raftcheck/internal/goruntime/node/raftcheck/protocol"
@@ -49,6 +50,7 @@ type Reply struct {
 	Error    string `json:",omitempty"`
 	Lacking  bool   `json:",omitempty"` // The connection has no function for the verb.
 	NotSent  bool   `json:",omitempty"` // Connect failed.
+	Ended    bool   `json:",omitempty"` // The function has ended its goroutine.
 }
 
 // NodeOf describes a server of a cluster.
@@ -73,7 +75,16 @@ func ServeClients(p raftiface.Program) {
 		if err = errors.Join(err, json.Unmarshal(line, &r)); err != nil {
 			panic(fmt.Sprint("raftcheck: read a request of the test: ", err))
 		}
-		go func() { json.NewEncoder(control).Encode(clients.execute(r)) }()
+		go func() {
+			hasReturned := false
+			defer func() {
+				if !hasReturned { // After a panic, the process ends before the time has passed.
+					time.AfterFunc(1, func() { json.NewEncoder(control).Encode(Reply{ID: r.ID, Ended: true}) })
+				}
+			}()
+			json.NewEncoder(control).Encode(clients.execute(r))
+			hasReturned = true
+		}()
 	}
 }
 
@@ -81,6 +92,8 @@ type clients struct {
 	connect func(context.Context, raftiface.Node) (raftiface.Connection, error)
 	mu      sync.Mutex
 	idle    map[[2]int]*raftiface.Connection // by client and server
+
+	lacksIsLeader atomic.Bool // A connection has lacked this function.
 }
 
 // swap replaces the idle connection of a request, and returns the previous one or nil.
@@ -94,6 +107,9 @@ func (c *clients) swap(r Request, with *raftiface.Connection) *raftiface.Connect
 }
 
 func (c *clients) execute(r Request) Reply {
+	if r.Verb == IsLeader && c.lacksIsLeader.Load() { // Some servers wait for the first request of each connection.
+		return Reply{ID: r.ID, Lacking: true}
+	}
 	ctx, cancel := context.WithTimeout(context.Background(), r.Timeout)
 	defer cancel()
 	conn := c.swap(r, nil)
@@ -103,6 +119,7 @@ func (c *clients) execute(r Request) Reply {
 			return Reply{ID: r.ID, Failed: true, NotSent: true, Error: "Connect: " + err.Error()}
 		}
 		conn = &made
+		c.lacksIsLeader.Store(made.IsLeader == nil)
 	}
 	reply, err := perform(ctx, conn, r)
 	if err != nil {

@@ -161,6 +161,7 @@ func (in *instance) accept(dialer *end, address, from string) {
 			return
 		}
 	}
+	in.cluster.refusals[refusal{dialer.number, address}] = in.cluster.net.Now()
 	e.reset()
 }
 

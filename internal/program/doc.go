@@ -18,6 +18,7 @@
 //	process_*.go    the real process
 //	connections.go  TCP and UDP on top of labrpc
 //	decode.go       the Raft messages in the bytes of a connection
+//	addresses.go    where processes listen, and which connections were refused
 //	files.go        the simulated disk, and the directory
 //	clock.go        the clocks of a machine
 //	client.go       the process of the clients, and the requests to it

@@ -47,6 +47,7 @@ type Cluster struct {
 	machines []*Machine
 	limits   map[string]bool
 	decoding *decoding
+	refusals map[refusal]time.Duration // the latest time of each
 	isClosed bool
 }
 
@@ -63,7 +64,10 @@ func NewCluster(config Config) (*Cluster, error) {
 	if err != nil {
 		return nil, err
 	}
-	c := &Cluster{config: config, temp: temp, limits: map[string]bool{}, decoding: newDecoding(config)}
+	c := &Cluster{
+		config: config, temp: temp, decoding: newDecoding(config),
+		limits: map[string]bool{}, refusals: map[refusal]time.Duration{},
+	}
 	for i := range config.Servers + 1 {
 		const length = 64 // Paths of another length would move the objects in the heap of a process.
 		c.machines = append(c.machines, &Machine{

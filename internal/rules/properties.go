@@ -79,6 +79,7 @@ const (
 	ContractStuck    Property = "Stuck"
 	ContractLeak     Property = "Goroutine Leak"
 	ContractMemory   Property = "Memory"
+	ContractProgram  Property = "Program"
 	SharedState      Property = "Shared State"
 	ServerError      Property = "Server Error"
 	NoPanic          Property = "Panic"
@@ -164,12 +165,13 @@ var properties = map[Property]struct {
 		"a replica called an unknown method or sent a value that cannot be encoded (raftiface, RPCs)"},
 	ContractStuck: {Contract, "a replica deadlocks, spins, " +
 		"computes for too long or blocks a method that must return (raftiface, waiting and locks)"},
-	ContractLeak:   {Contract, "goroutines of a killed replica are still running (raftiface, Kill)"},
-	ContractMemory: {Contract, "the replicas use more and more memory"},
-	SharedState:    {Contract, "nodes share data without sending it in a message"},
-	ServerError:    {Contract, "a server of a program exited, although nothing had failed (raftiface.Program)"},
-	NoPanic:        {Contract, "the implementation panicked, or ended a goroutine that called it"},
-	NoExit:         {Contract, "the implementation ended its process"},
+	ContractLeak:    {Contract, "goroutines of a killed replica are still running (raftiface, Kill)"},
+	ContractMemory:  {Contract, "the replicas use more and more memory"},
+	ContractProgram: {Contract, "the test describes the program wrongly (raftiface.Program)"},
+	SharedState:     {Contract, "nodes share data without sending it in a message"},
+	ServerError:     {Contract, "a server of a program exited, although nothing had failed (raftiface.Program)"},
+	NoPanic:         {Contract, "the implementation panicked, or ended a goroutine that called it"},
+	NoExit:          {Contract, "the implementation ended its process"},
 	NoRace: {Contract,
 		"two goroutines accessed the same memory without synchronization, and one of them wrote (go test -race)"},
 	Undecided: {NoVerdict, "Porcupine could not decide in bounded time whether the history is linearizable"},

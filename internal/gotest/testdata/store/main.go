@@ -12,9 +12,17 @@ import (
 )
 
 func main() {
-	bug := os.Args[1]
-	if bug == "renames" {
+	bug, address := os.Args[1], ":80"
+	switch bug {
+	case "renames":
 		renameWithoutSync()
+	case "localhost":
+		address = "localhost:80"
+	case "usage":
+		log.Fatal("unknown flag" + strings.Repeat("\nusage", 20))
+	case "greets": // like a request to join, which fails
+		time.Sleep(100 * time.Millisecond)
+		go http.Get("http://server0/")
 	}
 	old, err := os.ReadFile("log")
 	isFirst := err != nil
@@ -41,8 +49,11 @@ func main() {
 	case bug == "deadlocks" && !isFirst:
 		mu.Lock()
 	}
-	check(http.ListenAndServe(":80", http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	check(http.ListenAndServe(address, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		value, _ := io.ReadAll(r.Body)
+		if bug == "greets" && r.URL.Path == "/start" {
+			time.Sleep(100 * time.Millisecond)
+		}
 		mu.Lock()
 		defer mu.Unlock()
 		if r.Method == http.MethodPut {

@@ -1,0 +1,113 @@
+package gotest
+
+import (
+	"context"
+	"errors"
+	"os"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/raftcheck/raftcheck/internal/cluster"
+	"github.com/raftcheck/raftcheck/internal/rules"
+	"github.com/raftcheck/raftcheck/raftiface"
+)
+
+func noSteps(*cluster.Programs) {}
+
+// connectWrongly returns a client of testdata/store with the mistake that the variable MISTAKE names.
+func connectWrongly(t *testing.T) func(context.Context, raftiface.Node) (raftiface.Connection, error) {
+	return func(ctx context.Context, n raftiface.Node) (raftiface.Connection, error) {
+		t.Log("connecting")
+		mistake := os.Getenv("MISTAKE")
+		switch mistake {
+		case "port":
+			n.Host += ":81"
+		case "localhost":
+			n.Host = "localhost"
+		case "fatal":
+			t.Fatal("no password")
+		}
+		c, err := connectToStore(ctx, n)
+		get := c.Get
+		c.Get = func(ctx context.Context, key string) (string, error) {
+			value, err := get(ctx, key)
+			if mistake == "missing key" && value == "" {
+				err = errors.New("not found")
+			}
+			return value, err
+		}
+		return c, err
+	}
+}
+
+func TestMistakesInTheTestOfAProgram(t *testing.T) {
+	// The process of the clients passes this call on its way to the next one.
+	other := raftiface.Program{Name: "store", Main: "./testdata/store"}
+	other.Connect = func(context.Context, raftiface.Node) (raftiface.Connection, error) { panic("the other program") }
+	prepare(t, other, true)
+	built := prepare(t, raftiface.Program{Name: "store", Main: other.Main, Connect: connectWrongly(t)}, false)
+
+	for name, c := range map[string]struct {
+		client   string
+		server   storeRun
+		property rules.Property
+		facts    string
+	}{
+		"a wrong port": {
+			client: "port", property: rules.ServiceLiveness,
+			facts: `answered a read.*Get: .*client connects to 127.0.1.1:81, where nothing.*0 listens on 0.0.0.0:80`,
+		},
+		"a client of localhost": {
+			client: "localhost", property: rules.ServiceLiveness, facts: "127.0.0.1:80, .* its own machine",
+		},
+		"a server on localhost": {
+			server: storeRun{bug: "localhost"}, property: rules.ServiceLiveness,
+			facts: `listens on 127.0.0.1:80 \(which other machines cannot reach`,
+		},
+		"an error for a missing key": {
+			client: "missing key", property: rules.ContractProgram, facts: "key that does not exist.*not found",
+		},
+		"t.Fatal in the client": {
+			client: "fatal", property: rules.ContractProgram, facts: `t.Fatal.*_test.go:\d+: no password`,
+		},
+		"a wrong flag": {
+			server: storeRun{bug: "usage"}, property: rules.ServerError, facts: `arguments \["usage"\].*unknown flag`,
+		},
+		"a wrong flag with a supervisor": {
+			server: storeRun{bug: "usage", supervised: true}, property: rules.ServiceLiveness, facts: "unknown flag",
+		},
+		"servers that do not know each other": {
+			server: storeRun{servers: 3}, property: rules.ContractProgram, facts: `not one cluster.*\[0 1 2\]`,
+		},
+		"servers that only talk at their start": {
+			server: storeRun{servers: 3, bug: "greets"}, property: rules.ContractProgram, facts: "Program.Joins",
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			p := *built
+			p.Environ, c.server.steps = append([]string{"MISTAKE=" + c.client}, p.Environ...), noSteps
+			requireFailure(t, c.server.on(t, p), c.property, c.facts)
+		})
+	}
+	t.Run("a client without IsLeader opens no connection for it", func(t *testing.T) {
+		connections := func(steps func(*cluster.Programs)) int {
+			return strings.Count(string(storeRun{steps: steps}.on(t, *built).Files["client.log"]), "connecting")
+		}
+		require.Positive(t, connections(noSteps))
+		require.Equal(t, connections(noSteps), connections(func(c *cluster.Programs) { c.Leader() }))
+	})
+	t.Run("Args expects more servers", func(t *testing.T) {
+		p := *built
+		p.Args = func(n raftiface.Node) []string { return []string{n.Hosts[1]} }
+		requireFailure(t, storeRun{steps: noSteps}.on(t, p), rules.ContractProgram, "cluster of 1: .*Program.Sizes")
+	})
+	t.Run("servers that have not started yet are not blamed", func(t *testing.T) {
+		p := *built
+		p.Joins = true
+		r := storeRun{bug: "localhost", servers: 3, steps: noSteps}.on(t, p)
+		requireFailure(t, r, rules.ServiceLiveness, "after server 0 started")
+		require.NotRegexp(t, "server [12]", strings.Join(r.Failure.Facts(), "\n"))
+	})
+}
