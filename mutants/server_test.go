@@ -31,7 +31,7 @@ func TestPatchesInServer(t *testing.T) {
 		property        rules.Property
 	}{
 		{"persistence/follower-saves-later", "NoFaults", rules.PersistBeforeReply},
-		{"mechanical/commit-max-for-min", "Partitions", rules.CommitQuorum},
+		{"mechanical/commit-max-for-min", "Partitions", rules.NoPanic},
 		{"kv/leader-reads", "Partitions", rules.Linearizability},
 	} {
 		t.Run(c.patch, func(t *testing.T) {

@@ -50,3 +50,15 @@ func addMember(ctx context.Context, member, joiner raftiface.Node) error {
 	}
 	return err
 }
+
+// TestNoSyncs passes only if a rule for messages finds that etcd answers without a sync. No fault is needed.
+func TestNoSyncs(t *testing.T) {
+	p, safe := etcd(), etcd()
+	p.Decode, p.Sizes = etcdraft.Decode, []int{3}
+	p.Args = func(n raftiface.Node) []string { return append(safe.Args(n), "--unsafe-no-fsync") }
+	p.Known = []raftiface.KnownIssue{
+		{Scenario: "programs/NoFaults", Property: "Persist Before Reply", Reason: "the flag turns off all syncs"},
+		{Rare: true, Property: "Persist Before Reply", Reason: "the flag turns off all syncs"},
+	}
+	suites.RunProgram(t, p)
+}
