@@ -36,6 +36,8 @@ type Result struct {
 	Key string
 	// Operations is the number of operations that were checked.
 	Operations int
+	// Kinds are the kinds of those that have a result, sorted.
+	Kinds []Kind
 	// Histories is the number of keys whose history was checked. ByPorcupine is how many of these
 	// histories Porcupine decided.
 	Histories, ByPorcupine int
@@ -59,7 +61,8 @@ type Result struct {
 //
 //   - Porcupine tries the orders of concurrent operations. This can take exponential time.
 //   - The fast checker needs no search, but can only decide if the clients wrote each value once. It
-//     also finds the operations that contradict each other.
+//     also finds the operations that contradict each other. It often leaves a history to Porcupine
+//     if the key was deleted several times, or if a compare-and-set hides the value that it found.
 //
 // Porcupine gets a number of steps that depends only on the history. If they are not enough, the fast
 // checker decides alone. If that cannot decide either, Porcupine runs until the limit.
@@ -93,6 +96,7 @@ func check(h History, limit time.Duration, fast fastChecker) Result {
 		end := time.Now().Add(share)
 		decide := func(ops History) opinions { return checkKey(ops, time.Until(end), fast) }
 		r.Operations += len(ops)
+		r.addKinds(ops)
 		o := decide(ops)
 		if o.verdict() == Illegal && ops[0].source.callLine > 0 {
 			ops, o = inferInitial(ops, o, initialValues(ops, written()), decide)
@@ -121,6 +125,14 @@ func check(h History, limit time.Duration, fast fastChecker) Result {
 		r.reason = fmt.Sprintf(format, name(r.Key), max(0, share).Round(time.Millisecond), maxMemory>>20, len(ops))
 	}
 	return r
+}
+
+func (r *Result) addKinds(ops History) {
+	for _, op := range ops {
+		if i, found := slices.BinarySearch(r.Kinds, op.Input.Kind); !found && op.Outcome == Done {
+			r.Kinds = slices.Insert(r.Kinds, i, op.Input.Kind)
+		}
+	}
 }
 
 // opinions are what the two procedures say about the history of one key: Ok, Illegal or Undecided.

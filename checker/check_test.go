@@ -66,7 +66,7 @@ func TestContradictions(t *testing.T) {
 		"stale_read": {`the key must have held "a" from 0.010s to 1.200s, but "b" at a moment from 1.000s to 1.100s`,
 			ms(1230), []int{1, 2, 3}},
 		"lost_update":        {`two writes found "0", but the first of them replaced it`, ms(60), []int{1, 2, 3}},
-		"lost_put":           {`the key disappeared, but no operation removes keys`, ms(30), []int{1, 2}},
+		"lost_put":           {`the key disappeared, but no delete explains this`, ms(30), []int{1, 2}},
 		"read_of_the_future": {`get(x) returned "b", but "b" had not been written`, ms(30), []int{2}},
 		"same_value_twice": {`no order of the operations explains that get(x) returned "b"`, ms(70),
 			[]int{1, 2, 3, 5}},

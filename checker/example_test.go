@@ -24,7 +24,7 @@ func ExampleCheck() {
 	fmt.Println(result.Explain())
 	// Output:
 	// illegal
-	// key x is not linearizable: the key disappeared, but no operation removes keys
+	// key x is not linearizable: the key disappeared, but no delete explains this
 	//   #1 put(x, "b") by client 1 on replica 0, [0.100s, 0.200s], returned
 	//   #2 get(x) by client 2 on replica 0, [0.300s, 0.400s], returned no such key
 	//   decided by Porcupine, and confirmed by raftcheck's fast checker

@@ -169,8 +169,8 @@ func (h History) until(at time.Duration) History {
 // that led to it. It returns nil if the reason is not simple.
 func wrongRead(ops History, read *Operation) *Contradiction {
 	writes := bracketedWrites(ops)
-	swaps := slices.ContainsFunc(ops, func(op Operation) bool { return op.Input.Kind == CompareAndSet })
-	if read.Input.Kind != Get || writes == nil || swaps {
+	deletes := slices.ContainsFunc(ops, func(op Operation) bool { return op.Input.Kind == Delete })
+	if read.Input.Kind != Get || writes == nil || deletes && read.Output.Value == "" {
 		return nil
 	}
 	seen := map[string]bool{}
@@ -182,6 +182,8 @@ func wrongRead(ops History, read *Operation) *Contradiction {
 			continue
 		case write == nil:
 			return nil
+		case write.isRefused():
+			return newContradiction(fmt.Sprintf("%s did not swap, but took effect", write.Input), write, read)
 		case seen[part]:
 			return newContradiction(fmt.Sprintf("%s took effect twice", write.Input), write, read)
 		}
@@ -208,11 +210,13 @@ func wrongRead(ops History, read *Operation) *Contradiction {
 	}
 	for i := range ops {
 		write := &ops[i]
-		if write.Input.Kind == Get || write.Outcome != Done || write.Return >= read.Call || seen[write.Input.Value] {
+		tookEffect := write.Input.Kind != Get && write.Outcome == Done && !write.isRefused()
+		if !tookEffect || write.Return >= read.Call || seen[write.Input.Value] {
 			continue
 		}
 		after := base == nil || base.Outcome == Done && write.Call > base.Return
-		if after || base.Input.Kind == Append && write.Return < base.Call { // the appends follow no other write
+		// Without deletes, a value that begins with an append follows no other write.
+		if after || !deletes && base.Input.Kind == Append && write.Return < base.Call {
 			return newContradiction(fmt.Sprintf("%s, but %s had taken effect", answer, write.Input), base, write, read)
 		}
 	}
@@ -237,7 +241,7 @@ func unexplained(ops History) *Contradiction {
 		if op.Outcome == Done && (last == nil || op.Return > last.Return) {
 			last = op
 		}
-		if op.Input.Kind != Get && len(shown) < maxWrites {
+		if op.Input.Kind != Get && !op.isRefused() && len(shown) < maxWrites {
 			shown = append(shown, op)
 		}
 	}

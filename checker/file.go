@@ -29,11 +29,12 @@ const (
 //	{:process 0, :type :invoke, :f :cas, :value [1 2]}
 //	{"process": 0, "type": "ok", "f": "cas", "value": [1, 2]}
 //
-// Functions are :read, :write and :cas, or :get, :put and :append. A register may have a key, as :key
-// or as the first part of a value ([key value], the form of jepsen.independent). Of the types of a
-// completion, :ok is [Done], :fail is [NeverHappened] and :info is [Unknown]. Only the events of the
-// process :nemesis are skipped. Unless every event has a :time, in nanoseconds, explanations name
-// lines. This format does not say what a key holds at the start, so [Check] may infer that.
+// Functions are :read, :write and :cas, or :get, :put and :append. Both sets also have :delete.
+// A register may have a key, as :key or as the first part of a value ([key value], the form of
+// jepsen.independent). Of the types of a completion, :ok is [Done], :fail is [NeverHappened] and
+// :info is [Unknown]. Only the events of the process :nemesis are skipped. Unless every event has a
+// :time, in nanoseconds, explanations name lines.
+// This format does not say what a key holds at the start, so [Check] may infer that.
 func ReadHistory(r io.Reader) (History, error) {
 	text, err := io.ReadAll(io.LimitReader(r, maxFile+1))
 	if err != nil {

@@ -101,7 +101,12 @@ func (op Operation) Answer() string {
 
 // showsValue reports whether the operation returned the state of its key.
 func (op Operation) showsValue() bool {
-	return op.Outcome == Done && op.Input.Kind != Put && !op.Output.Hidden
+	return op.Outcome == Done && !op.Input.Kind.overwrites() && !op.Output.Hidden
+}
+
+// isRefused reports whether the operation is a compare-and-set that returned without a swap.
+func (op Operation) isRefused() bool {
+	return op.Input.Kind == CompareAndSet && op.Outcome == Done && !op.Output.Swapped
 }
 
 // Validate returns an error if the operation cannot have happened as recorded.
@@ -115,16 +120,17 @@ func (op Operation) Validate() error {
 		return fmt.Errorf("replica is %d, want 0 or more, or -1 for none", op.Replica)
 	case op.Index < 0:
 		return fmt.Errorf("index is %d, want 1 or more, or 0 for not known", op.Index)
-	case !slices.Contains([]Kind{Get, Put, Append, CompareAndSet}, in.Kind):
-		return fmt.Errorf("kind is %s, want get, put, append or cas", quote(string(in.Kind)))
-	case in.Kind == Get && in.Value != "":
-		return fmt.Errorf("a get has the value %s, want none", quote(in.Value))
+	case !slices.Contains([]Kind{Get, Put, Append, CompareAndSet, Delete}, in.Kind):
+		return fmt.Errorf("kind is %s, want get, put, append, cas or delete", quote(string(in.Kind)))
+	case !in.Kind.hasValue() && in.Value != "":
+		return fmt.Errorf("a %s has the value %s, want none", in.Kind, quote(in.Value))
 	case in.Kind != CompareAndSet && in.Expect != "":
 		return fmt.Errorf("a %s expects %s; only a cas expects a value", in.Kind, quote(in.Expect))
 	case !slices.Contains([]Outcome{Done, NeverHappened, Unknown}, op.Outcome):
 		return fmt.Errorf("outcome is %s, want done, never or unknown", quote(string(op.Outcome)))
-	case op.Output.Hidden && (in.Kind != Append || op.Output != Output{Hidden: true}):
-		return fmt.Errorf("the output of a %s is hidden; only an append without any other output can hide it", in.Kind)
+	case op.Output.Hidden && (in.Kind != Append && in.Kind != CompareAndSet || op.Output != Output{Hidden: true}):
+		return fmt.Errorf("the output of a %s is hidden; only an append or a cas without any other output can hide it",
+			in.Kind)
 	case op.Call < 0:
 		return fmt.Errorf("called at %v, before the run", op.Call)
 	case op.Outcome == Done && op.Return < op.Call:

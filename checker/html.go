@@ -97,9 +97,9 @@ func allowUnknownState(m *porcupine.Model) {
 		in := input.(Input)
 		switch {
 		case state != nil:
-		case output != nil:
+		case output != nil && !output.(Output).Hidden:
 			state = output.(Output).before(in)
-		case in.Kind == Put:
+		case in.Kind.overwrites():
 			state = State{}
 		default:
 			return true, nil

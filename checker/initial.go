@@ -10,7 +10,7 @@ import (
 func (h History) writes() map[string]History {
 	all := map[string]History{}
 	for _, op := range h {
-		if op.Input.Kind != Get {
+		if op.Input.Kind.hasValue() {
 			all[op.Input.Value] = append(all[op.Input.Value], op)
 		}
 	}

@@ -53,7 +53,7 @@ type eventReader struct {
 
 // functions are the operations by their :f.
 var functions = map[string]Kind{
-	"read": Get, "write": Put, "cas": CompareAndSet, "get": Get, "put": Put, "append": Append,
+	"read": Get, "write": Put, "cas": CompareAndSet, "get": Get, "put": Put, "append": Append, "delete": Delete,
 }
 
 // word returns a keyword without its colon, or a string as in JSON.
@@ -172,8 +172,10 @@ func (r *eventReader) input(e object, key, value any) (in Input, err error) {
 	}
 	switch pair, _ := value.([]any); {
 	case in.Kind == "":
-		err = fmt.Errorf("want read, write, cas, get, put or append in the field f, got %s", brief(f))
-	case in.Kind == Get:
+		err = fmt.Errorf("want read, write, cas, get, put, append or delete in the field f, got %s", brief(f))
+	case in.Kind == Delete && value != nil:
+		err = fmt.Errorf("want a delete without a value, got %s", brief(value))
+	case !in.Kind.hasValue():
 	case in.Kind == CompareAndSet && (len(pair) != 2 || pair[0] == nil || pair[1] == nil):
 		err = fmt.Errorf("want the :value of a :cas as [old new], got %s", brief(value))
 	case in.Kind == CompareAndSet:
@@ -236,7 +238,7 @@ func (r *eventReader) match(op *Operation, e object, outcome Outcome) (value any
 		return nil, differs(":f", e.field("f"))
 	case key != nil && textOf(key) != op.Input.Key:
 		return nil, differs("key", key)
-	case outcome != Done || op.Input.Kind == Get || value == nil:
+	case outcome != Done || !op.Input.Kind.hasValue() || value == nil:
 		return value, nil
 	}
 	if in, err := r.input(e, key, value); err != nil || in.Value != op.Input.Value || in.Expect != op.Input.Expect {
@@ -306,7 +308,7 @@ func (r *eventReader) finish() History {
 			op.Return = r.times[op.Return]
 		}
 		in := op.Input
-		isEmpty := in.Kind != Get && in.Value == "" || in.Kind == CompareAndSet && in.Expect == ""
+		isEmpty := in.Kind.hasValue() && in.Value == "" || in.Kind == CompareAndSet && in.Expect == ""
 		if isEmpty && op.Outcome != NeverHappened {
 			hasEmpty[in.Key] = true
 		}

@@ -206,7 +206,8 @@ func TestReadEventsNamesWhatIsWrong(t *testing.T) {
 			"line 2: the :time 4 is before the time 5 in line 1",
 		},
 
-		{event("invoke", ":f :enqueue"), "want read, write, cas, get, put or append in the field f, got :enqueue"},
+		{event("invoke", ":f :enqueue"),
+			"want read, write, cas, get, put, append or delete in the field f, got :enqueue"},
 		{event("invoke", ":f :cas, :value 1"), "want the :value of a :cas as [old new], got 1"},
 		{event("invoke", ":f :write, :value nil"), "want the value of a :write, got nil"},
 		{event("ok", ":f :read"), "line 1: process 0 has an event of type :ok, but has not invoked an operation"},
@@ -253,4 +254,24 @@ func FuzzReadEvents(f *testing.F) {
 			require.NotContains(t, []Verdict{Malformed, Disputed}, Check(h, DefaultTime).Verdict)
 		}
 	})
+}
+
+func TestReadDeletes(t *testing.T) {
+	const before = `{:process 0, :type :invoke, :f :write, :value [:x 1]} {:process 0, :type :ok, :f :write}
+		{:process 0, :type :invoke, :f :delete, :value [:x nil]} {:process 0, :type :%s, :f :delete}
+		{:process 1, :type :invoke, :f :read, :value [:x nil]} {:process 1, :type :ok, :f :read, :value [:x %s]}`
+	for ends, want := range map[[2]string]Verdict{
+		{"ok", "nil"}: Ok, {"ok", "1"}: Illegal, {"fail", "nil"}: Illegal, {"fail", "1"}: Ok,
+		{"info", "nil"}: Ok, {"info", "1"}: Ok,
+	} {
+		h := read(t, fmt.Sprintf(before, ends[0], ends[1]))
+		require.Equal(t, Input{Kind: Delete, Key: ":x"}, h[1].Input)
+		require.Equal(t, want, Check(h, DefaultTime).Verdict, ends)
+
+		var lines strings.Builder
+		require.NoError(t, h.Write(&lines))
+		require.Equal(t, want, Check(read(t, lines.String()), DefaultTime).Verdict, ends)
+	}
+	_, err := ReadHistory(strings.NewReader(`{"process": 0, "type": "invoke", "f": "delete", "value": "x"}`))
+	require.EqualError(t, err, `line 1: want a delete without a value, got "x"`)
 }

@@ -18,14 +18,21 @@ const (
 	Put           Kind = "put"
 	Append        Kind = "append"
 	CompareAndSet Kind = "cas"
+	Delete        Kind = "delete"
 )
+
+// overwrites reports whether the operation returns nothing, and has the same effect on every state.
+func (k Kind) overwrites() bool { return k == Put || k == Delete }
+
+// hasValue reports whether the request has a value.
+func (k Kind) hasValue() bool { return k != Get && k != Delete }
 
 // Input is the request of a client.
 type Input struct {
 	Kind Kind   `json:"kind"`
 	Key  string `json:"key,omitempty"`
 	// Value is stored by Put, appended by Append, and stored by CompareAndSet if the key has the
-	// value Expect. It is empty for Get.
+	// value Expect. It is empty for Get and Delete.
 	Value  string `json:"value,omitempty"`
 	Expect string `json:"expect,omitempty"`
 }
@@ -33,8 +40,8 @@ type Input struct {
 // String returns the request as a call, such as put(x, "a").
 func (in Input) String() string {
 	switch in.Kind {
-	case Get:
-		return "get(" + name(in.Key) + ")"
+	case Get, Delete:
+		return string(in.Kind) + "(" + name(in.Key) + ")"
 	case CompareAndSet:
 		return "cas(" + name(in.Key) + ", " + quote(in.Expect) + ", " + quote(in.Value) + ")"
 	}
@@ -44,24 +51,30 @@ func (in Input) String() string {
 // Output is the result of an operation.
 type Output struct {
 	// Value is the value before a Get or CompareAndSet, and the value after an Append. It is empty
-	// for Put.
+	// for Put and Delete.
 	Value string `json:"value,omitempty"`
-	// Found means that the key existed before the operation. It is false for Put.
+	// Found means that the key existed before the operation. It is false for Put and Delete.
 	Found bool `json:"found,omitempty"`
 	// Swapped means that CompareAndSet stored its value.
 	Swapped bool `json:"swapped,omitempty"`
-	// Hidden means that the service returns no value for an Append.
+	// Hidden means that the service returns no value for an Append, or for a CompareAndSet that did not swap.
+	// The other fields are then empty.
 	Hidden bool `json:"hidden,omitempty"`
 }
+
+// fits reports whether a client can receive this result if [Apply] returns the given one.
+func (out Output) fits(applied Output) bool { return out == applied || out.Hidden && !applied.Swapped }
 
 // describe returns the result of an operation as a predicate, such as: returned "a".
 func (out Output) describe(in Input) string {
 	switch {
+	case out.Hidden && in.Kind == CompareAndSet:
+		return "did not swap"
 	case out.Hidden:
 		return "returned"
 	case !out.isPossible(in):
 		return fmt.Sprintf("returned value %s, found %t, swapped %t", quote(out.Value), out.Found, out.Swapped)
-	case in.Kind == Put:
+	case in.Kind.overwrites():
 		return "returned"
 	case out.Swapped:
 		return "swapped"
@@ -77,7 +90,7 @@ func (out Output) describe(in Input) string {
 	return "returned " + quote(out.Value)
 }
 
-// before returns the state of the key that the operation found. For Put it is the zero State.
+// before returns the state of the key that the operation found. For Put and Delete it is the zero State.
 func (out Output) before(in Input) State {
 	if in.Kind == Append {
 		return State{out.Found, strings.TrimSuffix(out.Value, in.Value)}
@@ -114,6 +127,7 @@ func (s State) String() string {
 //   - Append appends to the value and returns the new value. It creates a key that does not exist.
 //   - CompareAndSet stores Value if the key exists and has the value Expect. It returns the value
 //     before.
+//   - Delete removes the key, if it exists.
 //
 // The replicated service uses Apply as its state machine. So the service and the checker cannot
 // disagree, and a history that is not linearizable shows a fault of the replication.
@@ -124,6 +138,8 @@ func Apply(s State, in Input) (State, Output) {
 		return s, found
 	case Put:
 		return State{true, in.Value}, Output{}
+	case Delete:
+		return State{}, Output{}
 	case Append:
 		found.Value += in.Value
 		return State{true, found.Value}, found
@@ -144,7 +160,7 @@ func model() porcupine.Model {
 		Init: func() any { return State{} },
 		Step: func(state, input, output any) (bool, any) {
 			after, out := Apply(state.(State), input.(Input))
-			return output == nil || output.(Output) == out, after
+			return output == nil || output.(Output).fits(out), after
 		},
 		Equal: func(a, b any) bool { return a == b },
 		Hash:  func(state any) uint64 { return maphash.Comparable(hashSeed, state) },

@@ -46,8 +46,9 @@ func steps(bytes int) int { return 1 + bytes/1024 }
 func search(ops History, b budget) Verdict {
 	seen := visibleIn(ops)
 	ops = slices.DeleteFunc(slices.Clone(ops), seen.isNeedless)
-	m, isExhausted := b.limit(seen.mergeStates(model()), len(ops))
-	switch result := porcupine.CheckOperationsTimeout(m, operations(ops), b.time); {
+	m, history := seen.guessSparingly(seen.mergeStates(model()), ops)
+	m, isExhausted := b.limit(m, len(ops))
+	switch result := porcupine.CheckOperationsTimeout(m, history, b.time); {
 	case result == porcupine.Ok:
 		return Ok
 	case result == porcupine.Illegal && !isExhausted():
@@ -60,14 +61,20 @@ func search(ops History, b budget) Verdict {
 type visible struct {
 	values  []string // that an operation returned or expected, sorted
 	appends bool     // a value can grow into one of them
+	// refusedUntil is the latest return of a compare-and-set that only says that it did not swap, or -1. Any write
+	// before it may be the reason.
+	refusedUntil time.Duration
 }
 
 func visibleIn(ops History) visible {
-	var v visible
+	v := visible{refusedUntil: -1}
 	for _, op := range ops {
 		v.appends = v.appends || op.Input.Kind == Append
 		if op.Input.Kind == CompareAndSet {
 			v.values = append(v.values, op.Input.Expect)
+		}
+		if op.isRefused() && op.Output.Hidden {
+			v.refusedUntil = max(v.refusedUntil, op.Return)
 		}
 		if op.showsValue() {
 			v.values = append(v.values, op.Output.Value)
@@ -88,7 +95,7 @@ func (v visible) has(value string) bool {
 // it took effect, no operation showed the value before the next put. So an order is also right without it.
 func (v visible) isNeedless(op Operation) bool {
 	switch {
-	case op.Outcome == Done:
+	case op.Outcome == Done || op.Input.Kind == Delete || op.Call <= v.refusedUntil:
 		return false
 	case op.Input.Kind == Append:
 		shows := func(value string) bool { return strings.Contains(value, op.Input.Value) }
@@ -106,8 +113,8 @@ func (v visible) mergeStates(m porcupine.Model) porcupine.Model {
 	step := m.Step
 	m.Step = func(state, input, output any) (bool, any) {
 		if state == (invisible{}) {
-			if input.(Input).Kind != Put {
-				return output == nil, state
+			if !input.(Input).Kind.overwrites() {
+				return output == nil || output.(Output).Hidden, state
 			}
 			state = State{}
 		}
@@ -126,6 +133,9 @@ func (v visible) mergeStates(m porcupine.Model) porcupine.Model {
 func (b budget) limit(m porcupine.Model, operations int) (limited porcupine.Model, isExhausted func() bool) {
 	const overhead = 200 // the bytes of a kept state besides the bits and the value
 	size := func(state any) int {
+		if p, isPosition := state.(position); isPosition {
+			state = p.state
+		}
 		s, _ := state.(State)
 		return overhead + operations/8 + len(s.Value)
 	}
@@ -162,10 +172,7 @@ func operations(h History) []porcupine.Operation {
 	for i, op := range h {
 		ops[i] = porcupine.Operation{ClientId: op.Client, Input: op.Input, Call: int64(op.Call), Return: math.MaxInt64}
 		if op.Outcome == Done {
-			ops[i].Return = int64(op.Return)
-			if !op.Output.Hidden {
-				ops[i].Output = op.Output
-			}
+			ops[i].Return, ops[i].Output = int64(op.Return), op.Output
 		}
 	}
 	return ops

@@ -17,7 +17,7 @@ type generator struct {
 	keys           int
 	values         int      // how many different values there are; 0: each is written once
 	alphabet       []string // if set, the values are taken from it
-	hidden         float64  // the share of appends that return no value
+	hidden         float64  // the share of appends and of refused swaps that return no value
 	kinds          []Kind
 	concurrent     int // about how many operations run at once
 	unknown, never float64
@@ -25,6 +25,7 @@ type generator struct {
 
 var allKinds = []Kind{Get, Get, Put, Append, CompareAndSet}
 var registerKinds = []Kind{Get, Get, Put, CompareAndSet}
+var deletingKinds = []Kind{Get, Get, Get, Put, Put, CompareAndSet, CompareAndSet, Delete}
 
 // history returns a linearizable history. It executes n operations one after the other, 10 ms apart,
 // and lets each begin before and return after that time.
@@ -40,7 +41,7 @@ func (g generator) history(n int) History {
 			Return: effect + ms(5*g.IntN(2*g.concurrent)),
 		}
 		before := states[op.Input.Key]
-		if op.Input.Kind != Get {
+		if op.Input.Kind.hasValue() {
 			op.Input.Value = fmt.Sprintf("<%d>", i)
 			if g.values > 0 {
 				op.Input.Value = strings.Repeat("a", g.IntN(g.values)) // may be empty
@@ -52,7 +53,7 @@ func (g generator) history(n int) History {
 		if op.Input.Kind == CompareAndSet {
 			op.Input.Expect = before.Value
 			if g.IntN(3) == 0 {
-				op.Input.Expect = "?"
+				op.Input.Expect = fmt.Sprintf("<%d>", i-1-i%3)
 				if g.alphabet != nil {
 					op.Input.Expect = g.alphabet[g.IntN(len(g.alphabet))]
 				}
@@ -69,7 +70,7 @@ func (g generator) history(n int) History {
 			}
 		default:
 			op.Output, states[op.Input.Key] = out, after
-			if op.Input.Kind == Append && g.hidden > 0 && g.Float64() < g.hidden {
+			if (op.Input.Kind == Append || op.isRefused()) && g.hidden > 0 && g.Float64() < g.hidden {
 				op.Output = Output{Hidden: true}
 			}
 		}
@@ -83,6 +84,14 @@ func (g generator) history(n int) History {
 func (g generator) change(h History) {
 	op := &h[g.IntN(len(h))]
 	other := &h[g.IntN(len(h))]
+	if op.Input.Kind == Delete {
+		op.Call, op.Return, op.Outcome = other.Call, max(other.Call, other.Return), other.Outcome
+		return
+	}
+	if op.Input.Kind == CompareAndSet && op.Outcome == Done && g.IntN(2) == 0 {
+		op.Output = Output{Hidden: true}
+		return
+	}
 	if op.Output.Hidden || other.Output.Hidden {
 		op.Input.Value, op.Call = op.Input.Value+other.Input.Value, 0
 		if op.Input.Kind == Get {
@@ -122,6 +131,36 @@ func TestLegalHistoriesAreOk(t *testing.T) {
 	}
 }
 
+// TestLongHistoriesWithDeletes has a thousand operations on one key, and many writes with unknown outcome. The
+// illegal history ends with a value that was deleted, or with a refusal of the right value.
+func TestLongHistoriesWithDeletes(t *testing.T) {
+	for seed := range uint64(4) {
+		r := rand.New(rand.NewPCG(seed, 3))
+		g := generator{
+			Rand: r, keys: 1, kinds: deletingKinds, concurrent: 2, unknown: 0.05, hidden: 1,
+		}
+		h := g.history(1000)
+		result := Check(h, time.Hour)
+		require.Equal(t, Ok, result.Verdict, "seed %d: %s", seed, result.Explain())
+		require.Equal(t, []Kind{CompareAndSet, Delete, Get, Put}, result.Kinds)
+
+		then := func(in Input, out Output) {
+			in.Key = "k0"
+			at := ms(20_000 + 10*len(h))
+			h = append(h, Operation{ID: len(h) + 1, Input: in, Output: out, Call: at, Return: at + 1, Outcome: Done})
+		}
+		then(put("<last>"), Output{})
+		if seed%2 == 0 {
+			then(Input{Kind: Delete}, Output{})
+		} else {
+			then(Input{Kind: CompareAndSet, Expect: "<last>", Value: "<next>"}, Output{Hidden: true})
+		}
+		then(Input{Kind: Get}, Output{Value: "<last>", Found: true})
+		o := checkKey(h.byKey()[0], time.Hour, checkFast)
+		require.Equal(t, Illegal, o.verdict(), "seed %d", seed)
+	}
+}
+
 // linearizable tries all orders of the operations.
 func linearizable(ops History) bool {
 	var all []Operation
@@ -143,7 +182,7 @@ func linearizable(ops History) bool {
 			}
 			before := states[op.Input.Key]
 			after, out := Apply(before, op.Input)
-			if op.Outcome == Done && !op.Output.Hidden && op.Output != out {
+			if op.Outcome == Done && (op.Output.Swapped != out.Swapped || !op.Output.Hidden && op.Output != out) {
 				continue
 			}
 			states[op.Input.Key] = after
@@ -168,7 +207,7 @@ var alphabets = [][]string{
 // Both procedures agree with the definition.
 func TestAgainstTheDefinition(t *testing.T) {
 	illegal, unique, keys := 0, 0, 0
-	const histories = 12_000
+	const histories = 20_000
 	verdictOf := func(h History) Verdict {
 		if linearizable(h) {
 			return Ok
@@ -181,7 +220,11 @@ func TestAgainstTheDefinition(t *testing.T) {
 			Rand: r, keys: 1 + r.IntN(2), values: r.IntN(2) * 3, kinds: allKinds, concurrent: 1 + r.IntN(3),
 			unknown: 0.2, never: 0.1,
 		}
-		g.kinds = [][]Kind{allKinds, registerKinds, {Get, Get, Put, Append, Append}}[r.IntN(3)]
+		g.kinds = [][]Kind{
+			allKinds, registerKinds, {Get, Get, Put, Append, Append},
+			deletingKinds, {Get, Get, Put, Delete}, {Get, Get, Put, Append, CompareAndSet, Delete},
+		}[r.IntN(6)]
+		g.unknown = []float64{0.2, 0.5}[r.IntN(2)]
 		g.hidden = float64(r.IntN(3)) / 2
 		if r.IntN(2) == 0 {
 			g.alphabet = alphabets[r.IntN(len(alphabets))]

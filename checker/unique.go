@@ -22,30 +22,38 @@ func checkFast(ops History) (Verdict, *Contradiction) { return checkUnique(revea
 //
 // The history is linearizable if the operations of each sequence can take effect in its order, and
 // one sequence after the other.
+//
+// Two results do not show their version: a missing key that several deletes can explain, and a compare-and-set
+// that only says that it did not swap. A contradiction among the other results is still certain, but Ok is not.
 func checkUnique(ops History) (Verdict, *Contradiction) {
-	vs := versions{first: &version{}, writers: map[State][]*version{}}
+	vs := versions{first: &version{exists: true}, writers: map[State][]*version{}, existence: existenceIn(ops)}
 	vs.all = []*version{vs.first}
 	written := make([]*version, len(ops)) // by operation
 	for i := range ops {
 		op := &ops[i]
 		in := op.Input
-		if op.Output.Hidden {
+		if op.Output.Hidden && in.Kind == Append {
 			return Undecided, nil
 		}
-		if op.Outcome == Done && !op.Output.isPossible(in) {
+		if op.Outcome == Done && !op.Output.Hidden && !op.Output.isPossible(in) {
 			return Illegal, newContradiction("this result is impossible for every value of the key", op)
 		}
-		if in.Kind == Get || in.Kind == CompareAndSet && op.Outcome == Done && !op.Output.Swapped {
+		if in.Kind == Get || op.isRefused() {
 			continue
 		}
 		written[i] = vs.add(op)
 	}
+	verdict := Ok
 	for i := range ops {
 		op := &ops[i]
-		if op.Outcome != Done || op.Input.Kind == Put {
+		if op.Outcome != Done || op.Input.Kind.overwrites() {
 			continue
 		}
-		v, c := vs.find(op.before(), op)
+		if op.Output.Hidden || !op.Output.Found && len(vs.missingFor(op)) > 1 {
+			verdict = Undecided
+			continue
+		}
+		v, c := vs.find(op.before(), op, op)
 		switch {
 		case c != nil:
 			return Illegal, c
@@ -62,7 +70,7 @@ func checkUnique(ops History) (Verdict, *Contradiction) {
 	if c := vs.order(); c != nil {
 		return Illegal, c
 	}
-	return Ok, nil
+	return verdict, nil
 }
 
 // reveal returns a history with the results of appends that returned no value, as far as reads show
@@ -81,7 +89,7 @@ func reveal(ops History) History {
 		end := 0
 		for part := range strings.SplitAfterSeq(read.Output.Value, ">") {
 			end += len(part)
-			if write := writes[part]; write != nil && write.Output.Hidden {
+			if write := writes[part]; write != nil && write.Output.Hidden && write.Input.Kind == Append {
 				write.Output = Output{Value: read.Output.Value[:end], Found: end > len(part)}
 			}
 		}
@@ -94,7 +102,7 @@ func reveal(ops History) History {
 func bracketedWrites(ops History) map[string]*Operation {
 	writes := map[string]*Operation{}
 	for i, op := range ops {
-		if op.Input.Kind == Get {
+		if !op.Input.Kind.hasValue() {
 			continue
 		}
 		if !isBracketed(op.Input.Value) || writes[op.Input.Value] != nil {
@@ -127,6 +135,8 @@ type versions struct {
 	all     []*version           // that exist
 	writers map[State][]*version // by the state that the write leads to
 	appends []*version           // by appends with unknown outcome, whose state is not known yet
+
+	existence existence
 }
 
 // add adds the version that a write leads to.
@@ -153,14 +163,14 @@ func (op *Operation) before() State {
 }
 
 // find returns the version with a state that an operation found. It returns nil if several writes may
-// have led to this state, and a contradiction if none can.
-func (vs *versions) find(state State, reader *Operation) (*version, *Contradiction) {
-	if !state.Exists {
-		return vs.first, nil
-	}
+// have led to this state, and a contradiction if none can. The result of reader shows that finder found the state.
+func (vs *versions) find(state State, finder, reader *Operation) (*version, *Contradiction) {
 	found := vs.writers[state]
+	if !state.Exists {
+		found = vs.missingFor(finder)
+	}
 	for _, v := range vs.appends {
-		if strings.HasSuffix(state.Value, v.write.Input.Value) {
+		if state.Exists && strings.HasSuffix(state.Value, v.write.Input.Value) {
 			found = append(slices.Clip(found), v)
 		}
 	}
@@ -181,7 +191,7 @@ func (vs *versions) find(state State, reader *Operation) (*version, *Contradicti
 	vs.all = append(vs.all, v)
 	before := v.write.before()
 	switch v.write.Input.Kind {
-	case Put:
+	case Put, Delete:
 		return v, nil
 	case Append:
 		v.state, vs.writers[state] = state, found
@@ -192,7 +202,7 @@ func (vs *versions) find(state State, reader *Operation) (*version, *Contradicti
 			return nil, nil // the key had an empty value or did not exist
 		}
 	}
-	previous, c := vs.find(before, reader)
+	previous, c := vs.find(before, v.write, reader)
 	if previous == nil || c != nil {
 		return nil, c
 	}
@@ -306,7 +316,7 @@ func (p *period) add(v *version, ops ...*Operation) *Contradiction {
 	return nil
 }
 
-const disappeared = "the key disappeared, but no operation removes keys"
+const disappeared = "the key disappeared, but no delete explains this"
 
 // overlaps returns the contradiction between a period that lasts and another one that must overlap
 // with it.

@@ -227,8 +227,8 @@ func TestDecodeRefuses(t *testing.T) {
 			"operation 2 of 2"},
 		"asks no such replica": {with("", `{"at": "2s", "client": 1, "replica": 3, "kind": "get", "key": "a"}`),
 			"operation 1 of 1: unknown replica 3, want 0 to 2"},
-		"no such operation": {with("", `{"at": "2s", "client": 1, "kind": "delete", "key": "a"}`),
-			`operation 1 of 1: kind is "delete", want get, put, append or cas`},
+		"no such operation": {with("", `{"at": "2s", "client": 1, "kind": "swap", "key": "a"}`),
+			`operation 1 of 1: kind is "swap", want get, put, append, cas or delete`},
 	} {
 		_, err := Decode([]byte(c.text))
 		require.ErrorContains(t, err, c.says, name)

@@ -1,0 +1,62 @@
+package checker
+
+import (
+	"cmp"
+	"slices"
+	"sort"
+	"time"
+)
+
+// All deletes lead to the same state, which is also the first one. So only the times can show the fast checker which
+// version an operation found if the key was missing.
+
+// existence has the operations that show that the key existed, in the order of their returns.
+type existence []struct {
+	returned time.Duration
+	called   time.Duration // the latest call of this operation and those before it
+}
+
+func existenceIn(ops History) existence {
+	showing := slices.DeleteFunc(slices.Clone(ops), func(op Operation) bool {
+		return op.Outcome != Done || !op.Output.Found && op.Input.Kind != Put && op.Input.Kind != Append
+	})
+	slices.SortFunc(showing, func(a, b Operation) int { return cmp.Compare(a.Return, b.Return) })
+	e := make(existence, len(showing))
+	var called time.Duration
+	for i, op := range showing {
+		called = max(called, op.Call)
+		e[i].returned, e[i].called = op.Return, called
+	}
+	return e
+}
+
+// since returns the latest time such that the key certainly existed at a moment between it and the given time. It
+// returns -1 if the key may never have existed.
+func (e existence) since(until time.Duration) time.Duration {
+	if n := sort.Search(len(e), func(i int) bool { return e[i].returned >= until }); n > 0 {
+		return e[n-1].called
+	}
+	return -1
+}
+
+// missingFor returns up to two versions without the key that an operation may have found. If the times exclude all of
+// them, it returns the first version, which then leads to a contradiction.
+func (vs *versions) missingFor(op *Operation) (found []*version) {
+	existed := vs.existence.since(op.Call)
+	if existed < 0 {
+		found = append(found, vs.first)
+	}
+	for _, v := range vs.writers[State{}] {
+		isTooEarly := v.write.Outcome == Done && v.write.Return < existed
+		isTooLate := op.Outcome == Done && op.Return < v.write.Call
+		if !isTooEarly && !isTooLate {
+			if found = append(found, v); len(found) == 2 {
+				break
+			}
+		}
+	}
+	if found == nil {
+		return []*version{vs.first}
+	}
+	return found
+}
