@@ -27,6 +27,7 @@ type Evidence struct {
 	// RulesOff has the message rules that were off in any run, for any reason.
 	RulesOff                           []rules.Property
 	Operations, Histories, ByPorcupine int
+	Kinds                              []string
 }
 
 // Evidence returns the sum of what the runs have checked.
@@ -50,6 +51,7 @@ func (r *Results) Evidence() Evidence {
 		e.Operations += run.Operations
 		e.Histories += run.Histories
 		e.ByPorcupine += run.ByPorcupine
+		e.Kinds = distinct(slices.Concat(e.Kinds, run.Kinds))
 	}
 	if seeds = distinct(seeds); len(seeds) > 0 {
 		e.Seeds, e.FirstSeed, e.LastSeed = len(seeds), seeds[0], seeds[len(seeds)-1]
@@ -105,8 +107,12 @@ func (e Evidence) histories() string {
 	if e.Histories == 1 {
 		noun = "history"
 	}
+	operations := count(e.Operations, "client operation")
+	if len(e.Kinds) > 0 {
+		operations += " (" + strings.Join(e.Kinds, ", ") + ")"
+	}
 	return fmt.Sprintf("%s checked for linearizability; Porcupine decided %d of %d %s",
-		count(e.Operations, "client operation"), e.ByPorcupine, e.Histories, noun)
+		operations, e.ByPorcupine, e.Histories, noun)
 }
 
 func (e Evidence) scenarios() string {

@@ -150,6 +150,8 @@ type Run struct {
 	Operations  int `json:"operations"`
 	Histories   int `json:"histories"`
 	ByPorcupine int `json:"by_porcupine"`
+	// Kinds are the kinds of those operations that have a result, such as "get" and "delete".
+	Kinds []string `json:"kinds,omitempty"`
 
 	// Store is nil unless the run has tested a store.
 	Store *rules.StoreEvidence `json:"store,omitempty"`

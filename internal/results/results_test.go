@@ -155,9 +155,10 @@ func TestEvidence(t *testing.T) {
 	a, b, c := run("A", 1, ""), run("A", 2, ""), run("B", 1, "")
 	a.Run.Faults, a.Run.MessagesSeen, a.Run.MessagesRead = 3, 10, 10
 	a.Run.Operations, a.Run.Histories, a.Run.ByPorcupine = 7, 2, 1
+	a.Run.Kinds = []string{"put", "get"}
 	require.Equal(t, []string{
 		"2 runs with seeds 1 to 2; 3 faults took effect; 10 of 10 messages read; all message rules were on",
-		"7 client operations checked for linearizability; Porcupine decided 1 of 2 histories",
+		"7 client operations (get, put) checked for linearizability; Porcupine decided 1 of 2 histories",
 		"passed: 1 of 1 scenario passed",
 	}, written(t, a, b).Summary())
 

@@ -184,6 +184,9 @@ func (w Worker) Execute(o Options, seed uint64, contents bool) Execution {
 	r.Leaked, r.Hints, r.Unread = a.Leaked, a.Hints, a.Rules.Unread
 	r.NotReached, r.Faults, r.Store = a.NotReached, a.FaultsInEffect, a.Store
 	r.Histories, r.ByPorcupine = a.Check.Histories, a.Check.ByPorcupine
+	for _, kind := range a.Check.Kinds {
+		r.Kinds = append(r.Kinds, string(kind))
+	}
 	r.MessagesSeen, r.MessagesRead, r.RulesOff, r.Ignored = a.Rules.Sent, a.Rules.Read, a.Rules.Off(), o.Ignored()
 	if a.Trace != nil {
 		r.Events, r.Trace = a.Trace.Len(), fmt.Sprintf("%016x", a.Trace.Hash())
