@@ -83,13 +83,17 @@ func (n Node) List(format string) string {
 // A Connection is a client of one server. Each function tries its operation once, and returns when the context ends.
 // After an error, a write may still take effect. Only one function runs at a time.
 //
-// Get and Put are required.
+// Get and Put are required. If one connection has Delete or CompareAndSet, all must have it.
 type Connection struct {
 	// Get returns the value of a key, or "" if the key does not exist. Keys and values are short, and have only
 	// letters, digits and hyphens.
 	Get func(ctx context.Context, key string) (value string, err error)
 	// Put writes a key.
 	Put func(ctx context.Context, key, value string) error
+	// Delete removes a key. It is not an error if the key does not exist.
+	Delete func(ctx context.Context, key string) error
+	// CompareAndSet writes a key if it has the value old, which is never "". Otherwise it returns false and no error.
+	CompareAndSet func(ctx context.Context, key, old, value string) (swapped bool, err error)
 	// Close is called after an error. The next operation then has a new connection. Without Close, the connection
 	// stays, and must recover by itself.
 	Close func()

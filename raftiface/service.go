@@ -2,7 +2,9 @@ package raftiface
 
 import (
 	"errors"
+	"fmt"
 	"math/rand/v2"
+	"time"
 )
 
 // ErrMaybe is the error of a client that does not know whether its operation took effect. Any
@@ -22,6 +24,9 @@ type Service struct {
 	NewClient func(ClientEnv) Client
 	// Single means that the service has one server, which saves nothing and never crashes.
 	Single bool
+	// Remembers is how long the servers recognize a repeated write, at least one second. A write that takes longer
+	// may then take effect again. 0 means that no write takes effect twice, however long its client is cut off.
+	Remembers time.Duration
 	// Shards is set if the service spreads its keys over several groups of servers.
 	Shards *Shards
 	// Options are the same as for a Raft. The messages between the servers are checked as those of a Raft.
@@ -101,6 +106,17 @@ type Appender interface {
 	Append(key, value string) error
 }
 
+// A Deleter is a [Client] that can also remove a key. It is not an error if the key does not exist.
+type Deleter interface {
+	Delete(key string) error
+}
+
+// A Swapper is a [Client] that also has compare-and-set.
+type Swapper interface {
+	// CompareAndSet writes a key if it has the value old, which is never "". Otherwise it returns false and no error.
+	CompareAndSet(key, old, value string) (swapped bool, err error)
+}
+
 // Implementation describes the Raft of the service, without a way to start it.
 func (s Service) Implementation() Implementation {
 	return Implementation{Name: s.Name, Version: s.Version, Options: s.Options, CallsAtMostOnce: true}
@@ -110,6 +126,9 @@ func (s Service) Implementation() Implementation {
 func (s Service) Validate() error {
 	if s.Name == "" || s.Start == nil || s.NewClient == nil {
 		return errors.New("raftiface: a Service needs Name, Start and NewClient")
+	}
+	if s.Remembers != 0 && s.Remembers < time.Second {
+		return fmt.Errorf("raftiface: Service.Remembers is %v, want 0 or at least 1s", s.Remembers)
 	}
 	return s.Options.Validate()
 }

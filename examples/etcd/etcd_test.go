@@ -38,6 +38,15 @@ func etcd(reads ...clientv3.OpOption) raftiface.Program {
 					}
 					return string(r.Kvs[0].Value), nil
 				},
+				Delete: func(ctx context.Context, key string) error {
+					_, err := c.Delete(ctx, key)
+					return err
+				},
+				CompareAndSet: func(ctx context.Context, key, old, value string) (bool, error) {
+					isOld := clientv3.Compare(clientv3.Value(key), "=", old)
+					r, err := c.Txn(ctx).If(isOld).Then(clientv3.OpPut(key, value)).Commit()
+					return err == nil && r.Succeeded, err
+				},
 				IsLeader: func(ctx context.Context) (bool, error) {
 					r, err := c.Status(ctx, n.Host+":2379")
 					return err == nil && r.Leader == r.Header.MemberId, err

@@ -35,6 +35,7 @@ type Op struct {
 	Client           int64
 	Number           int
 	Kind, Key, Value string
+	Old              string `json:",omitempty"` // the value that a compare-and-set expects
 }
 
 func init() { gob.Register(Op{}) }
@@ -181,6 +182,12 @@ func (s *Server) execute(op Op) answer {
 	}
 	a := answer{Op: op}
 	switch op.Kind {
+	case "delete":
+		delete(s.state.Data, op.Key)
+	case "cas":
+		if a.Value = s.state.Data[op.Key]; a.Value == op.Old {
+			s.state.Data[op.Key] = op.Value
+		}
 	case "get":
 		a.Value = s.state.Data[op.Key]
 	case "put":
@@ -221,9 +228,21 @@ func (c *Client) Put(key, value string) error { c.do("put", key, value); return 
 // Append implements [raftiface.Appender].
 func (c *Client) Append(key, value string) error { c.do("append", key, value); return nil }
 
+// Delete implements [raftiface.Deleter].
+func (c *Client) Delete(key string) error { c.do("delete", key, ""); return nil }
+
+// CompareAndSet implements [raftiface.Swapper].
+func (c *Client) CompareAndSet(key, old, value string) (swapped bool, err error) {
+	return c.send(Op{Kind: "cas", Key: key, Old: old, Value: value}) == old, nil
+}
+
 func (c *Client) do(kind, key, value string) string {
+	return c.send(Op{Kind: kind, Key: key, Value: value})
+}
+
+func (c *Client) send(op Op) string {
 	c.number++
-	op := Op{Client: c.id, Number: c.number, Kind: kind, Key: key, Value: value}
+	op.Client, op.Number = c.id, c.number
 	for tries := 1; ; tries++ {
 		var reply Reply
 		if c.servers[c.leader].Call("Server.Do", &op, &reply) && reply.OK {

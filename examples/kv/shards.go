@@ -309,6 +309,9 @@ func (c *shardsClient) Put(key, value string) error { c.do("put", key, value); r
 // Append implements [raftiface.Appender].
 func (c *shardsClient) Append(key, value string) error { c.do("append", key, value); return nil }
 
+// Delete implements [raftiface.Deleter].
+func (c *shardsClient) Delete(key string) error { c.do("delete", key, ""); return nil }
+
 func (c *shardsClient) do(kind, key, value string) string {
 	c.number++
 	op := Op{Client: c.id, Number: c.number, Kind: kind, Key: key, Value: value}

@@ -39,9 +39,13 @@ type session struct {
 
 // newAPI returns the handler of these requests:
 //
-//	GET /keys/{key}   returns the value, which is empty if the key does not exist
-//	PUT /keys/{key}   stores the body; after status 503, it may or may not be stored
-//	GET /leader       returns true if this server believes that it is the leader, and otherwise false
+//	GET    /keys/{key}        returns the value, which is empty if the key does not exist
+//	PUT    /keys/{key}        stores the body
+//	PUT    /keys/{key}?old=x  stores the body if the value is x, and returns the value that it found
+//	DELETE /keys/{key}        removes the key
+//	GET    /leader            returns true if this server believes that it is the leader, and otherwise false
+//
+// After status 503, a write may or may not take effect.
 func newAPI(servers []raftiface.Peer, replica raftiface.Raft) http.Handler {
 	a, mux := &api{servers: servers}, http.NewServeMux()
 	mux.HandleFunc("GET /keys/{key}", func(w http.ResponseWriter, r *http.Request) {
@@ -53,7 +57,14 @@ func newAPI(servers []raftiface.Peer, replica raftiface.Raft) http.Handler {
 			http.Error(w, err.Error(), http.StatusBadRequest)
 			return
 		}
-		a.answer(w, r, kv.Op{Kind: "put", Key: r.PathValue("key"), Value: string(value)})
+		op := kv.Op{Kind: "put", Key: r.PathValue("key"), Value: string(value)}
+		if query := r.URL.Query(); query.Has("old") {
+			op.Kind, op.Old = "cas", query.Get("old")
+		}
+		a.answer(w, r, op)
+	})
+	mux.HandleFunc("DELETE /keys/{key}", func(w http.ResponseWriter, r *http.Request) {
+		a.answer(w, r, kv.Op{Kind: "delete", Key: r.PathValue("key")})
 	})
 	mux.HandleFunc("GET /leader", func(w http.ResponseWriter, _ *http.Request) {
 		_, isLeader := replica.GetState()
@@ -63,7 +74,7 @@ func newAPI(servers []raftiface.Peer, replica raftiface.Raft) http.Handler {
 }
 
 func (a *api) answer(w http.ResponseWriter, r *http.Request, op kv.Op) {
-	if !utf8.ValidString(op.Key) || !utf8.ValidString(op.Value) { // Snapshots are JSON.
+	if !utf8.ValidString(op.Key) || !utf8.ValidString(op.Value) || !utf8.ValidString(op.Old) { // Snapshots are JSON.
 		http.Error(w, "keys and values must be UTF-8", http.StatusBadRequest)
 		return
 	}

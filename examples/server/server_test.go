@@ -47,5 +47,11 @@ func connect(_ context.Context, n raftiface.Node) (raftiface.Connection, error) 
 	return raftiface.Connection{
 		Get: func(ctx context.Context, key string) (string, error) { return send(ctx, "GET", key, "") },
 		Put: func(ctx context.Context, key, value string) error { _, err := send(ctx, "PUT", key, value); return err },
+
+		Delete: func(ctx context.Context, key string) error { _, err := send(ctx, "DELETE", key, ""); return err },
+		CompareAndSet: func(ctx context.Context, key, old, value string) (bool, error) {
+			found, err := send(ctx, "PUT", key+"?old="+old, value)
+			return found == old, err
+		},
 	}, nil
 }

@@ -49,7 +49,10 @@ func (s *Sim) StartClients(n, keys int) {
 			s.guard(func() {
 				for n := 1; !s.clients.stopped.Load(); n++ {
 					cl.sleep(10*time.Millisecond + time.Duration(cl.rand.IntN(int(40*time.Millisecond))))
-					cl.Do(cl.executor.random(keys, n))
+					input := cl.executor.random(keys, n)
+					if cl.Do(input); !s.clients.stopped.Load() {
+						cl.FollowUp(input.Key)
+					}
 				}
 			})
 		})

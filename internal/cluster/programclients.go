@@ -36,6 +36,7 @@ type requests struct {
 	log        []string       // the output of the process
 	errors     []*clientError // in the order of their first times
 	lastWriter int            // the server that has answered the latest write
+	can        abilities      // of the connection that has answered last
 	acksLeft   int            // until the power fails; 0 means never
 	acksUntil  time.Duration  // ends this crash point
 }
@@ -143,6 +144,9 @@ func (cl *programClient) ask(request program.Request) (reply program.Reply) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	delete(r.waiting, request.ID)
+	if !reply.Failed {
+		r.can = abilities{deletes: reply.Deletes, swaps: reply.Swaps}
+	}
 	if reply.Error != "" && request.Verb != program.IsLeader {
 		r.addError(request.Server, fmt.Sprintf("%s: %s", request.Verb, reply.Error), c.Now())
 	}
@@ -163,16 +167,27 @@ func (r *requests) addError(server int, text string, now time.Duration) {
 	r.errors = append(r.errors, &clientError{server, text, pattern, 1, now})
 }
 
-// execute puts the value if the operation is another kind of write.
+// verbs are the functions of a connection for the kinds of operations.
+var verbs = map[checker.Kind]program.Verb{
+	checker.Get: program.Get, checker.Put: program.Put,
+	checker.Delete: program.Delete, checker.CompareAndSet: program.CompareAndSet,
+}
+
+func (r *requests) abilities() abilities {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.can
+}
+
+// execute executes another operation if the client lacks this one, see [abilities.adapt].
 func (cl *programClient) execute(server int, input checker.Input) (output checker.Output, ok bool) {
 	c := cl.c
-	request := program.Request{Server: server, Verb: program.Get, Key: input.Key}
+	input = c.requests.abilities().adapt(input)
+	request := program.Request{
+		Server: server, Verb: verbs[input.Kind], Key: input.Key, Old: input.Expect, Value: input.Value,
+	}
 	if server == anyReplica {
 		request.Server = cl.server
-	}
-	if input.Kind != checker.Get {
-		input = checker.Input{Kind: checker.Put, Key: input.Key, Value: input.Value}
-		request.Verb, request.Value = program.Put, input.Value
 	}
 	operation := c.recorder.Call(cl.id, request.Server, input)
 	reply := cl.ask(request)
@@ -184,6 +199,9 @@ func (cl *programClient) execute(server int, input checker.Input) (output checke
 		c.recorder.NeverHappened(operation)
 	case reply.Failed:
 		c.recorder.Unknown(operation)
+	case input.Kind == checker.CompareAndSet:
+		output = outputOfSwap(input, reply.Swapped)
+		c.recorder.Return(operation, output, 0)
 	default:
 		output = checker.Output{Value: reply.Value, Found: reply.Value != ""}
 		c.recorder.Return(operation, output, 0)
@@ -194,7 +212,10 @@ func (cl *programClient) execute(server int, input checker.Input) (output checke
 			cl.server = 0
 		}
 	}
-	if !reply.Failed && request.Verb == program.Put {
+	if !reply.Failed {
+		c.keys.note(input, output)
+	}
+	if !reply.Failed && input.Kind != checker.Get && !output.Hidden {
 		c.afterAck(request.Server)
 	}
 	return output, !reply.Failed
@@ -210,7 +231,15 @@ func (cl *programClient) random(_, _ int) checker.Input {
 	if cl.rand.IntN(2) == 0 {
 		return checker.Input{Kind: checker.Get, Key: cl.c.keys.toRead(cl.rand)}
 	}
-	return checker.Input{Kind: checker.Put, Key: cl.c.keys.toWrite(cl.rand), Value: cl.nextValue()}
+	keys, can := &cl.c.keys, cl.c.requests.abilities()
+	if can.deletes && cl.rand.IntN(10) == 0 {
+		return checker.Input{Kind: checker.Delete, Key: keys.toDelete(cl.rand)}
+	}
+	input := checker.Input{Kind: checker.Put, Key: keys.toWrite(cl.rand), Value: cl.nextValue()}
+	if can.swaps && cl.rand.IntN(3) == 0 {
+		input.Kind, input.Expect = checker.CompareAndSet, keys.lastSeen(input.Key)
+	}
+	return input
 }
 
 // between draws a duration whose logarithm is uniformly distributed.
@@ -245,6 +274,11 @@ func (cl *programClient) keepBusy() {
 		if works { // Each write that fails makes the history harder to check.
 			input = cl.random(0, 0)
 		}
+		if input.Kind == checker.Delete { // It must not hide that the last value is lost.
+			if _, works = cl.Get(input.Key); !works {
+				continue
+			}
+		}
 		_, works = cl.Do(input)
 	}
 }
@@ -255,6 +289,7 @@ type keys struct {
 	mu      sync.Mutex
 	count   int
 	current [3]struct{ number, writes int } // number is 0 before the first write
+	seen    lastSeen
 }
 
 const writesPerKey = 30
@@ -280,6 +315,26 @@ func (k *keys) toRead(r *rand.Rand) string {
 		number = max(1, k.count-r.IntN(3*len(k.current)))
 	}
 	return fmt.Sprint("k", number)
+}
+
+// toDelete returns a key that is in use or a recent one. A recent key stays deleted, also if a server that is away
+// has its last value. Two of three keys are never deleted.
+func (k *keys) toDelete(r *rand.Rand) string {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	return fmt.Sprint("k", max(3, (k.count/3-r.IntN(3))*3))
+}
+
+func (k *keys) note(in checker.Input, out checker.Output) {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	k.seen.note(in, out)
+}
+
+func (k *keys) lastSeen(key string) string {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	return k.seen[key]
 }
 
 func (k *keys) retireAll() {

@@ -81,6 +81,7 @@ func RunProgram(t *testing.T, p Program, config Config, scenario func(c *Program
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))
 
 	c := &Programs{program: p, machines: machines}
+	c.keys.seen = lastSeen{}
 	c.Sim = newSim(config, c)
 	c.isSupervised = true
 	for i, n := range c.nodes {

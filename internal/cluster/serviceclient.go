@@ -29,6 +29,11 @@ type serviceClient struct {
 	answerer atomic.Int64 // the server that replied last, or -1
 
 	operations atomic.Int64 // how many have begun
+	writes     atomic.Bool  // the current operation is a write
+	isAbsent   atomic.Bool  // see [Services.CutOffClient]
+
+	can abilities
+	followUps
 }
 
 // A contact is what a client has exchanged with a server during the current operation.
@@ -51,6 +56,7 @@ const (
 func (c *Services) NewClient() *Client {
 	cl, env := c.newClient(false)
 	cl.tested = c.service.NewClient(env)
+	cl.can, cl.seen = abilitiesOf(cl.tested), lastSeen{}
 	return cl.Client
 }
 
@@ -91,7 +97,9 @@ func (p clientPeer) Call(method string, args, reply any) bool {
 	contact.sent.Store(int64(p.client.c.Now()))
 	request := method + labrpc.Render(args) // the client may change args during the call
 	noReply := p.client.watchCall(p.server, method)
+	afterRequest := p.client.beginAbsence()
 	ok := p.Peer.Call(method, args, reply)
+	afterRequest()
 	if p.client.c.ended.Load() != 0 {
 		runtime.Goexit()
 	}
@@ -123,26 +131,28 @@ func (p clientPeer) slowDown(contact *contact) {
 	}
 }
 
-// execute puts the value if the client lacks the operation: no client has
-// compare-and-set, and only a [raftiface.Appender] appends.
+// execute executes another operation if the client lacks this one, see [abilities.adapt].
 func (cl *serviceClient) execute(_ int, input checker.Input) (output checker.Output, ok bool) {
 	c := cl.c
-	_, appends := cl.tested.(raftiface.Appender)
-	if input.Kind == checker.CompareAndSet || input.Kind == checker.Append && !appends {
-		input = checker.Input{Kind: checker.Put, Key: input.Key, Value: input.Value}
-	}
+	input = cl.can.adapt(input)
 	operation := c.recorder.Call(cl.id, anyReplica, input)
 	c.observer.Write(cl.id, input.Key, input.Value)
+	cl.writes.Store(input.Kind != checker.Get)
+	stopRepeats := cl.allowRepeats(input)
 	err, answered := cl.call(input, func() (err error) {
 		output, err = cl.operate(input)
 		return err
 	})
+	if mayRepeat := stopRepeats(); mayRepeat {
+		err = raftiface.ErrMaybe // The result may be that of any execution.
+	}
 	switch {
 	case !answered:
 	case err == nil:
 		c.recorder.AnsweredBy(operation, int(cl.answerer.Load()))
 		c.recorder.Return(operation, output, 0)
 		c.observer.CheckRead(cl.id, input.Key, output.Value)
+		cl.seen.note(input, output)
 	case errors.Is(err, raftiface.ErrMaybe):
 		c.recorder.Unknown(operation)
 	default:
@@ -274,6 +284,12 @@ func (cl *serviceClient) operate(input checker.Input) (output checker.Output, er
 	case checker.Append:
 		err = cl.tested.(raftiface.Appender).Append(input.Key, input.Value)
 		output.Hidden = true
+	case checker.Delete:
+		err = cl.tested.(raftiface.Deleter).Delete(input.Key)
+	case checker.CompareAndSet:
+		var swapped bool
+		swapped, err = cl.tested.(raftiface.Swapper).CompareAndSet(input.Key, input.Expect, input.Value)
+		output = outputOfSwap(input, swapped)
 	}
 	return output, err
 }

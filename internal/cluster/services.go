@@ -24,6 +24,7 @@ type Services struct {
 	byID    [maxClients]atomic.Pointer[serviceClient] // the clients
 
 	unanswered unanswered
+	absences   absences
 }
 
 const (
@@ -178,6 +179,7 @@ func (c *Services) settle() {
 	c.step()
 	c.fault("settle: faults stop, all servers are up")
 	c.stopFaults()
+	c.endAbsences()
 	c.RestartAll()
 	c.within(c.scenario.Wait, "the operations of the scenario")
 	c.StopClients()

@@ -74,7 +74,7 @@ func TestAsked(t *testing.T) {
 		asked = client.executor.(*serviceClient).asked()
 	})
 	require.Equal(t, `it has sent these requests: `+
-		`4 to server 0, 4 to server 1, 4 to server 2, 4 to server 3, 3 to server 4
+		`5 to server 0, 5 to server 1, 5 to server 2, 5 to server 3, 4 to server 4
   the last reply of server 0: none
   the last reply of server 1, server 2, server 4: {OK:false Value:""}
   the last reply of server 3: {OK:true Value:""}`, asked)

@@ -28,6 +28,9 @@ const (
 	Put      Verb = "Put"
 	IsLeader Verb = "IsLeader"
 	Join     Verb = "Join"
+
+	Delete        Verb = "Delete"
+	CompareAndSet Verb = "CompareAndSet"
 )
 
 // A Request asks a client to try an operation once.
@@ -36,6 +39,7 @@ type Request struct {
 	Client, Server int // Each pair has its own connection.
 	Verb           Verb
 	Key, Value     string `json:",omitempty"`
+	Old            string `json:",omitempty"`
 	Joiner         int    `json:",omitempty"`
 	Servers        int
 	Timeout        time.Duration
@@ -51,6 +55,10 @@ type Reply struct {
 	Lacking  bool   `json:",omitempty"` // The connection has no function for the verb.
 	NotSent  bool   `json:",omitempty"` // Connect failed.
 	Ended    bool   `json:",omitempty"` // The function has ended its goroutine.
+
+	Swapped bool `json:",omitempty"`
+	// Deletes and Swaps say which optional operations the connection has, unless the request has failed.
+	Deletes, Swaps bool `json:",omitempty"`
 }
 
 // NodeOf describes a server of a cluster.
@@ -135,11 +143,16 @@ func (c *clients) execute(r Request) Reply {
 }
 
 func perform(ctx context.Context, conn *raftiface.Connection, r Request) (reply Reply, err error) {
+	reply.Deletes, reply.Swaps = conn.Delete != nil, conn.CompareAndSet != nil
 	switch reply.ID = r.ID; {
 	case r.Verb == Get && conn.Get != nil:
 		reply.Value, err = conn.Get(ctx, r.Key)
 	case r.Verb == Put && conn.Put != nil:
 		err = conn.Put(ctx, r.Key, r.Value)
+	case r.Verb == Delete && conn.Delete != nil:
+		err = conn.Delete(ctx, r.Key)
+	case r.Verb == CompareAndSet && conn.CompareAndSet != nil:
+		reply.Swapped, err = conn.CompareAndSet(ctx, r.Key, r.Old, r.Value)
 	case r.Verb == IsLeader && conn.IsLeader != nil:
 		reply.IsLeader, err = conn.IsLeader(ctx)
 	case r.Verb == Join && conn.Join != nil:

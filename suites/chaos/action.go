@@ -43,6 +43,10 @@ const (
 	Propose     Kind = "propose"      // starts Count commands of at least Kilobytes KB on a Replica, leader or not
 )
 
+// CutOffClient is for services, and does nothing otherwise. It cuts off the client that sends the Count-th request for
+// a write from now, For a time. That request still arrives.
+const CutOffClient Kind = "cut-off-client"
+
 // These kinds are for whole programs, and do nothing otherwise. For a program, Crash is a power loss, and a save is a
 // sync. Stall delays locks by up to For, until the next Stall.
 const (
@@ -71,6 +75,7 @@ type verb struct {
 type target struct {
 	*cluster.Sim
 	rafts     *cluster.Cluster  // or nil
+	services  *cluster.Services // or nil
 	programs  *cluster.Programs // or nil
 	leader    func() (replica int, ok bool)
 	newClient func() *cluster.Client
@@ -132,6 +137,12 @@ var verbs = map[Kind]verb{
 	Propose: {replica: true, count: true, size: true, do: onRafts(func(c *cluster.Cluster, a Action, replica int) {
 		c.StartLarge(replica, a.Count, a.Kilobytes<<10)
 	})},
+
+	CutOffClient: {count: true, span: true, do: func(c target, a Action, _ int) {
+		if c.services != nil {
+			c.services.CutOffClient(a.Count, time.Duration(a.For))
+		}
+	}},
 
 	Kill:     onServer((*cluster.Programs).Kill),
 	Shutdown: onServer((*cluster.Programs).Shutdown),

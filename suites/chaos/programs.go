@@ -126,7 +126,7 @@ func programScenarios(p raftiface.Program) (all []programScenario) {
 func (s Schedule) runProgram(c *cluster.Programs) {
 	c.StartBusyClients(s.Clients)
 	begin := Moment(c.Now())
-	s.timed(func(at Moment) Moment { return begin + at }).run(target{c.Sim, nil, c, c.Leader, c.NewClient})
+	s.timed(func(at Moment) Moment { return begin + at }).run(target{c.Sim, nil, nil, c, c.Leader, c.NewClient})
 }
 
 // A programGenerator draws a schedule for a whole program. An election of a real program takes a second or two, so its

@@ -68,7 +68,7 @@ func TestSeedsDiffer(t *testing.T) {
 	require.Len(t, seen, 200)
 	require.Len(t, sizes, 4, "clusters of 3, 4, 5 and 7")
 	require.Len(t, snapshots, 2)
-	for _, a := range actionsOfPrograms(t) {
+	for _, a := range append(actionsOfPrograms(t), generateAbsences(1, raft.Implementation()).Actions...) {
 		kinds[a.Do]++
 	}
 	for kind := range verbs {

@@ -28,3 +28,13 @@ func TestClientWaitsForALongPartition(t *testing.T) {
 	require.Greater(t, r.Virtual, length)
 	require.Positive(t, r.Check.Operations)
 }
+
+func TestSchedulesWithAbsentClientsAreValid(t *testing.T) {
+	for seed := range uint64(50) {
+		s := generateAbsences(seed, kv.Service().Implementation())
+		require.NoError(t, s.Validate(), "seed %d", seed)
+		for _, a := range s.Actions {
+			require.True(t, a.Do != CutOffClient || a.For > Moment(time.Minute) && a.At+a.For < s.Length, a)
+		}
+	}
+}

@@ -47,8 +47,8 @@ func (s Schedule) Scenario() scenario.Scenario {
 	sc.Replicas, sc.Members = s.Replicas, s.Members
 	sc.SnapshotEvery = s.SnapshotEvery
 	sc.Needs = s.needs()
-	sc.Run = func(c *cluster.Cluster) { s.run(target{c.Sim, c, nil, c.Leader, c.NewClient}) }
-	sc.Service = func(c *cluster.Services) { s.run(target{c.Sim, nil, nil, c.Leader, c.NewClient}) }
+	sc.Run = func(c *cluster.Cluster) { s.run(target{c.Sim, c, nil, nil, c.Leader, c.NewClient}) }
+	sc.Service = func(c *cluster.Services) { s.run(target{c.Sim, nil, c, nil, c.Leader, c.NewClient}) }
 	sc.Program, sc.StartsOld = s.runProgram, s.Upgrades
 	sc.MaxRaftState = []int{0, 1, 1000}[s.Seed%3]
 	sc.Reduce = s.reduce
@@ -147,6 +147,9 @@ func (op Operation) perform(c target, client *cluster.Client) {
 	}
 	if c.rafts == nil && op.Kind != checker.Get {
 		client.Get(op.Key)
+	}
+	if op.Replica == nil {
+		client.FollowUp(op.Key)
 	}
 }
 

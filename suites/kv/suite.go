@@ -156,6 +156,7 @@ var Suite = scenario.Suite{
 			MaxRaftState: maxState,
 			Service:      crashPoints,
 		},
+		chaos.AbsentClients(),
 		swarm(),
 	},
 }

@@ -1,0 +1,82 @@
+package chaos
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"time"
+
+	"github.com/raftcheck/raftcheck/checker"
+	"github.com/raftcheck/raftcheck/internal/scenario"
+	"github.com/raftcheck/raftcheck/raftiface"
+)
+
+// AbsentClients returns a scenario for services. It cuts clients off for minutes while their writes are in flight.
+func AbsentClients() scenario.Scenario {
+	sc := scenario.Scenario{
+		Name:  "AbsentClients",
+		Claim: "A write takes effect once, also if its client is cut off for minutes and then repeats it.",
+		Paper: "thesis §6.3", Replicas: 3, Seeds: 2,
+	}
+	sc.Vary = func(seed uint64, impl raftiface.Implementation) scenario.Scenario {
+		varied := generateAbsences(seed, impl).Scenario()
+		varied.Claim, varied.Paper = sc.Claim, sc.Paper
+		return varied
+	}
+	return sc
+}
+
+// absentClients is how many clients a schedule cuts off.
+const absentClients = 3
+
+// generateAbsences returns a schedule in which each absent client writes a key of its own. A further client reads and
+// overwrites these keys meanwhile, so a second execution shows.
+//
+// Heartbeats make the minutes expensive. So the cluster is small, and only even seeds wait longer than five minutes.
+func generateAbsences(seed uint64, impl raftiface.Implementation) Schedule {
+	g := &generator{
+		rand:  rand.New(rand.NewPCG(seed, 0xab5e47)),
+		scale: float64(impl.Timing.WithDefaults().Election) / float64(raftiface.DefaultElection),
+	}
+	g.Seed, g.Replicas = seed, sizeFor(impl, 3)
+	away := g.minutes(70*time.Second, 2*time.Minute)
+	if seed%2 == 0 {
+		away = g.minutes(310*time.Second, 6*time.Minute)
+	}
+	// Clients have time to find the leader, and each write has its own second.
+	begin, gap := g.span(5*time.Second, 5*time.Second), g.span(time.Second, time.Second)
+	back := begin + absentClients*gap + away
+	g.Length = back + g.span(15*time.Second, 15*time.Second)
+	operate := func(at Moment, client int, kind checker.Kind, key int) {
+		input := checker.Input{Kind: kind, Key: fmt.Sprint(key)}
+		if kind != checker.Get {
+			input.Value = fmt.Sprintf("<%d>", len(g.Operations))
+		}
+		g.Operations = append(g.Operations, Operation{At: at, Client: client, Input: input})
+	}
+	const other = absentClients + 1
+	for client := 1; client <= absentClients; client++ {
+		at := begin + Moment(client-1)*gap
+		operate(g.span(time.Millisecond, time.Second), client, checker.Get, client)
+		operate(at-gap/2, client, checker.Get, client)
+		// Some clients read before they write, so the write is their second request.
+		g.add(at, Action{Do: CutOffClient, Count: 1 + client/absentClients, For: away})
+		for i := range Moment(2) {
+			operate(at+gap/10+i, client, []checker.Kind{checker.Put, checker.Append}[client%2], client)
+		}
+		for at := begin + absentClients*gap; at < g.Length; at += 1 + Moment(g.rand.Int64N(int64(away/4))) {
+			operate(at, other, checker.Get, client)
+			operate(at, other, checker.Put, client)
+		}
+	}
+	if g.rand.IntN(2) == 0 { // What the servers remember must also survive a restart or another leader.
+		at := begin + absentClients*gap + Moment(g.rand.Int64N(int64(away)))
+		[]func(*generator, Moment){(*generator).crashOne, (*generator).crashAll}[g.rand.IntN(2)](g, at)
+	}
+	g.sort()
+	return g.Schedule
+}
+
+// minutes draws a duration that does not depend on the timing of the implementation.
+func (g *generator) minutes(least, most time.Duration) Moment {
+	return Moment(time.Duration(g.between(least, most)).Round(time.Second))
+}
