@@ -108,7 +108,7 @@ func testBug(t *testing.T, binary string, p *patch) {
 	}
 	other := "the scenario passed"
 	for seed := *seedFlag; seed < *seedFlag+seeds; seed++ {
-		r := run(t, binary, p, p.scenario, seed, 1, "-raft.isolate", "-test.failfast")
+		r, _ := run(t, binary, p, p.scenario, seed, 1, "-raft.isolate", "-test.failfast")
 		for _, run := range r.Runs {
 			if run.Failure == nil || run.Failure.Property.Class() == rules.NoVerdict {
 				continue
@@ -157,7 +157,7 @@ func scenariosFor(t *testing.T, p *patch, n int) string {
 
 // testCorrect fails the test if a scenario fails with the nth patch.
 func testCorrect(t *testing.T, binary string, p *patch, n int) {
-	r := run(t, binary, p, scenariosFor(t, p, n), *seedFlag, seedsOr(1))
+	r, _ := run(t, binary, p, scenariosFor(t, p, n), *seedFlag, seedsOr(1))
 	if r.Verdict() == results.Passed {
 		return
 	}
@@ -198,10 +198,15 @@ func repeat(t *testing.T) string {
 // patchVar is the environment variable with the name of the patch that TestPatched runs.
 const patchVar = "RAFTCHECK_PATCH"
 
-// run runs scenarios on a patched Raft in a process of its own.
-func run(t *testing.T, binary string, p *patch, scenarios string, seed, seeds int, flags ...string) *results.Results {
+// run runs scenarios on a patched Raft in a process of its own. It also returns the processor time.
+func run(
+	t *testing.T, binary string, p *patch, scenarios string, seed, seeds int, flags ...string,
+) (*results.Results, time.Duration) {
 	t.Helper()
-	artifacts := filepath.Join(t.ArtifactDir(), fmt.Sprint("seed", seed))
+	artifacts, err := os.MkdirTemp(t.ArtifactDir(), fmt.Sprintf("seed%d-", seed))
+	if err != nil {
+		t.Fatal(err)
+	}
 	pattern := "^TestPatched$"
 	if scenarios != "" {
 		pattern += "/^" + strings.ReplaceAll(scenarios, "/", "$/^") + "$"
@@ -215,7 +220,7 @@ func run(t *testing.T, binary string, p *patch, scenarios string, seed, seeds in
 	if readErr != nil {
 		t.Fatalf("%v\n%v\n%s", err, readErr, output)
 	}
-	return r
+	return r, command.ProcessState.UserTime() + command.ProcessState.SystemTime()
 }
 
 // TestPatched runs the suites on one patched Raft. TestPatches runs it in the test binary
