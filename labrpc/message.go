@@ -126,6 +126,10 @@ func (n *Network) arrive(d *datagram) (target *Node) {
 		// messages of this instant are lost.
 		n.loseLocked(trace.Lost, now, d)
 		return nil
+	case n.gate != nil && n.gate(d.from, d.to, d.info):
+		n.recordLocked(trace.Held, now, d)
+		n.gated = append(n.gated, d)
+		return nil
 	case link.holding:
 		n.recordLocked(trace.Held, now, d)
 		link.held = append(link.held, d)

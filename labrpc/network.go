@@ -69,12 +69,14 @@ type Network struct {
 	config   Config
 	schedule *schedule
 
-	mu          sync.Mutex // not held while a handler or Report runs
-	links       [][]*Link  // by sender and receiver
-	nodes       []*Node    // the latest of each replica
-	deferred    []bool     // by replica; see DeferSends
-	messages    []int      // by sender, without replies
-	bytes       int        // of all messages and replies
+	mu          sync.Mutex  // not held while a handler or Report runs
+	links       [][]*Link   // by sender and receiver
+	nodes       []*Node     // the latest of each replica
+	deferred    []bool      // by replica; see DeferSends
+	messages    []int       // by sender, without replies
+	bytes       int         // of all messages and replies
+	gate        Gate        // or nil
+	gated       []*datagram // copies that wait for the gate, in order of arrival
 	failWithin  time.Duration
 	occurrences map[digest.Hash]uint64 // how often a content was sent on a link
 }
