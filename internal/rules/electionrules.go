@@ -43,7 +43,7 @@ func checkTimeout(m *model, s sent) *InvalidMessage {
 	r := m.replicas[s.from]
 	beat := min(m.heartbeat, raftiface.DefaultHeartbeat)
 	since := s.event.At - r.contacts[1]
-	leavesLeader := s.Kind == raftiface.MessageRequestVote && s.Term == r.leaderTerm+1
+	leavesLeader := s.Kind == raftiface.MessageRequestVote && s.Term == r.leaderTerm+1 && r.summoned != r.leaderTerm
 	answeredTwice := r.contacts[0] > 0 && s.event.At-r.contacts[0] < 2*beat
 	if !leavesLeader || !answeredTwice || since == 0 || since >= beat {
 		return nil

@@ -20,6 +20,9 @@ type inbox struct {
 	got map[Entry]int
 	// contacts are the times of the last two messages that it received from that leader and answered at once.
 	contacts [2]time.Duration
+	// summoned is the latest term whose leader may have asked the replica to start an election. The replica may ask for
+	// pre-votes first, and answer that leader meanwhile.
+	summoned int
 }
 
 // own stands for a number of saves for entries that a replica created as leader.
@@ -55,7 +58,7 @@ func (m *model) deliver(e trace.Event, raft *raftiface.Message) {
 		return
 	case raft.Kind == raftiface.MessageOther && e.Message.Request == nil && m.leaders[r.leaderTerm] != nil &&
 		m.leaders[r.leaderTerm].replica == e.From:
-		r.contacts = [2]time.Duration{} // the leader may have asked for an election
+		r.summoned = r.leaderTerm
 		return
 	default:
 		return

@@ -261,6 +261,12 @@ func TestRules(t *testing.T) {
 			func(s *script) { s.rejectHeartbeats(30 * time.Millisecond) }},
 		{"a candidate after a long time without a message", "",
 			func(s *script) { s.rejectHeartbeats(60 * time.Millisecond) }},
+		{"a candidate that answers the leader between its request for an election and that election", "",
+			func(s *script) {
+				s.rejectHeartbeats(0)
+				s.send(0, 2, raftiface.Message{Kind: raftiface.MessageOther, Term: 1})
+				s.rejectHeartbeats(30 * time.Millisecond)
+			}},
 		{"a candidate that the leader asked for an election", "", func(s *script) {
 			s.rejectHeartbeats(0)
 			s.send(0, 2, raftiface.Message{Kind: raftiface.MessageOther, Term: 1})
