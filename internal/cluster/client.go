@@ -93,6 +93,9 @@ func (cl *Client) PutTo(replica int, key, value string) (ok bool) {
 func (cl *Client) DoAt(replica int, input checker.Input) (output checker.Output, ok bool) {
 	cl.pause() // an operation that begins in the instant in which another one ends would count as concurrent
 	output, ok = cl.executor.execute(replica, input)
+	if ok && input.Kind != checker.Get {
+		cl.sim.cues.acknowledge(cl.sim.Now(), replica)
+	}
 	cl.sim.stopIfFailed()
 	return output, ok
 }

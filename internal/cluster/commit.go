@@ -56,6 +56,9 @@ func (c *Cluster) StartLarge(replica, n, bytes int) (accepted []Proposal) {
 
 // startNow starts a command. If value is "", it gets a new one of at least the given number of bytes.
 func (c *Cluster) startNow(replica int, value string, bytes int) (p Proposal, ok bool) {
+	if bytes > 0 {
+		c.hasLargeCommands.Store(true)
+	}
 	id := int(c.commands.Add(1))
 	if value == "" {
 		value = fmt.Sprintf("v%d", id)
@@ -75,7 +78,11 @@ func (c *Cluster) startNow(replica int, value string, bytes int) (p Proposal, ok
 	}
 	c.stepIfAlone()
 	c.stopIfFailed()
-	return Proposal{replica, index, term, value, c.textOf(cmd)}, true
+	p = Proposal{replica, index, term, value, c.textOf(cmd)}
+	if last := c.lastProposal.Load(); last == nil || last.Term <= term {
+		c.lastProposal.Store(&p)
+	}
+	return p, true
 }
 
 // recordResult adds the result of an operation to the history.

@@ -35,6 +35,9 @@
 // In the last case it may still take effect later. At the end, the log shows what happened,
 // and the history is completed.
 //
+// Random schedules can also wait for a step of the protocol (cues.go), block some messages just then
+// (block.go), and check between their rounds that the cluster is as good as a new one (probe.go).
+//
 // # Layers
 //
 // A [Sim] runs nodes in virtual time and has the methods for faults. It does not know what
@@ -59,9 +62,9 @@
 //
 // # Locks
 //
-// The package has four mutexes: of the observer, of each disk, of the service on each
-// replica, and of the unanswered requests. A goroutine never holds two of them. The network may
-// call the observer while it holds its own mutex, so the observer never calls the network. No
+// The observer, each disk, the service on each replica, the unanswered requests, the cues and the
+// stalls have a mutex. A goroutine never holds two of them. The network may call the observer and
+// the cues while it holds its own mutex, so they never call the network. No
 // code sleeps or calls the implementation while it holds a mutex, because in a synctest bubble a
 // goroutine that waits for a mutex stops the time.
 package cluster

@@ -78,5 +78,6 @@ func (s *Sim) recordNetwork(e trace.Event) {
 		s.evidence.installed.Store(true)
 	}
 	s.system.observe(e)
+	s.cues.watch(e)
 	s.observer.Add(e)
 }

@@ -352,6 +352,8 @@ func (s *Sim) Heal() {
 func (s *Sim) stopFaults() {
 	s.changes.settling.Store(int64(s.Now()))
 	s.StopStalls()
+	s.stalls.thaw(s.Others())
+	s.setGate(nil, Deliver)
 	s.healLinks()
 	s.net.SetConditions(labrpc.Reliable)
 	for _, n := range s.nodes {

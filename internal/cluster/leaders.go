@@ -231,14 +231,19 @@ func (c *Cluster) CheckSucceeds(leader, next int) (succeeded bool) {
 // monitor asks all replicas for their state again and again.
 func (c *Cluster) monitor() {
 	for c.ended.Load() == 0 && !c.isStopping() {
-		c.net.Sleep(pollEvery)
+		pause := pollEvery
+		if c.cues.isOn.Load() { // Such runs are long, and this loop would take a third of their time.
+			pause *= 5
+		}
+		c.net.Sleep(pause)
 		c.clock.Store(int64(c.Now()))
+		wereLong := c.stalls.areLong() // GetState may return only after the stalls
 		for i, n := range c.nodes {
 			if r := c.running(i); r != nil {
 				c.state(r)
 			}
 			if c.IsUp(i) { // it can crash while it answers
-				isDelayed := c.stalls.areLong() || n.storage.isSlow() || c.isChanged()
+				isDelayed := wereLong || c.stalls.areLong() || n.storage.isSlow() || c.isChanged()
 				c.observer.CheckHeartbeats(i, c.timing.Heartbeat, isDelayed)
 			}
 		}

@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"fmt"
+	"time"
 
 	"github.com/raftcheck/raftcheck/checker"
 	"github.com/raftcheck/raftcheck/internal/rules"
@@ -82,9 +83,7 @@ func (c *Cluster) Change(to raftiface.Membership) {
 	deadline := c.Now() + c.Timeout()
 	for !c.Members().Equal(to) {
 		if c.Now() >= deadline {
-			c.fail(rules.Progress, fmt.Sprintf("the members should change to %v, "+
-				"but %v after the first request they are still %v", to, c.Timeout(), c.Members()),
-				c.describeStates(c.connected()), "applied up to: "+c.describeApplied())
+			c.failChange(to, c.Timeout())
 		}
 		leader, _ := c.newestLeader(c.connected())
 		switch {
@@ -96,6 +95,12 @@ func (c *Cluster) Change(to raftiface.Membership) {
 		}
 		c.Sleep(5 * pollEvery)
 	}
+}
+
+func (c *Cluster) failChange(to raftiface.Membership, timeout time.Duration) {
+	c.fail(rules.Progress, fmt.Sprintf("the members should change to %v, "+
+		"but %v after the first request they are still %v", to, timeout, c.Members()),
+		c.describeStates(c.connected()), "applied up to: "+c.describeApplied())
 }
 
 // Join makes a replica a voter. See [Cluster.Change].

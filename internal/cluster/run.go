@@ -69,6 +69,10 @@ type Cluster struct {
 	texts    sync.Map       // Command → its name in the trace
 	started  sync.Map       // name of a command → the number of its operation in the history
 
+	lastProposal     atomic.Pointer[Proposal] // the last one of the latest term, or nil
+	hasLargeCommands atomic.Bool
+	upToDate         int // an index that all members had applied at the last probe, or 0
+
 	firstElection string // describes the first unexpected election, or ""; see [Cluster.CheckStays]
 }
 
@@ -183,9 +187,7 @@ func (c *Cluster) settle() {
 	timeout := settleTimeout + c.Timeout()
 	c.commitWithin(timeout, "", c.everyMember)
 	if c.Members().Joint() {
-		left := c.Until(settleTimeout+c.Timeout(), func() bool { return !c.Members().Joint() })
-		c.CheckProgress(left, "the cluster is still in the joint configuration %v, %v after the faults stopped",
-			c.Members(), settleTimeout+c.Timeout())
+		c.checkLeavesJoint()
 		c.commitWithin(settleTimeout+c.Timeout(), "", c.everyMember)
 	}
 	if !c.mayVoteAlone() {
@@ -228,6 +230,7 @@ func (s *Sim) killGrace() time.Duration { return max(10*time.Second, s.ElectionT
 func (s *Sim) shutdown() {
 	s.ended.Store(int64(s.Now()))
 	s.StopStalls()
+	s.stalls.thaw(s.Others())
 	for _, n := range s.nodes {
 		if in := n.latest.Load(); in != nil {
 			s.crash(in)

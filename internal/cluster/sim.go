@@ -51,6 +51,12 @@ type Sim struct {
 	isSupervised bool                  // nodes may end and start by themselves
 	scene        atomic.Pointer[scene] // of the first failure, if the Sim reported it
 
+	cues      cues
+	victims   []int // of the last Block since the last probe
+	spares    [mostSpares]spareClient
+	lastSpare int     // counts the operations of spare clients
+	prober    *Client // of probes, or nil
+
 	recorder   *checker.Recorder // of the operations of clients
 	clients    clients
 	scenario   sync.WaitGroup // goroutines of the scenario
@@ -66,6 +72,7 @@ type Sim struct {
 
 // A system is what runs on the nodes of a [Sim]: a [Cluster], [Services] or [Programs].
 type system interface {
+	Workload
 	NewClient() *Client
 	// begin starts the nodes.
 	begin()
@@ -85,8 +92,8 @@ func newSim(config Config, system system) *Sim {
 		observer: rules.Observe(rules.Config{
 			Replicas: config.Replicas, Members: raftiface.AllVoters(config.members()),
 			Groups: config.groups, Clients: config.clients, Compacts: config.MaxRaftState > 0 || config.isProgram,
-			Bytes:   config.isProgram,
-			Ignored: config.Ignored, Watch: config.Watch,
+			Bytes:    config.isProgram,
+			Features: config.Implementation.Features, Ignored: config.Ignored, Watch: config.Watch,
 		}),
 		config:  config,
 		system:  system,
@@ -300,6 +307,7 @@ func (s *Sim) record(kind trace.Kind, node int, e trace.Event) {
 	if kind == trace.Fault {
 		s.AllowOutage(0)
 	}
+	s.cues.watch(e)
 	s.observer.Add(e)
 }
 

@@ -1,9 +1,11 @@
 package cluster
 
 import (
+	"cmp"
 	"fmt"
 	"math"
 	"math/rand/v2"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -20,6 +22,19 @@ type stalls struct {
 	sim  *Sim
 	mode atomic.Pointer[stallMode] // nil if no lock is delayed
 	all  sync.Map                  // of the delays that have not ended: stall → chan struct{}, closed at the end
+
+	hasFrozen atomic.Bool
+	mu        sync.Mutex
+	frozen    []*frozen // the stalls of Freeze that have not ended
+}
+
+// A frozen is a stall that the scenario can end early.
+type frozen struct {
+	since   time.Duration
+	id      uint64
+	replica int
+	end     func()
+	cancel  func() bool
 }
 
 // A stallMode delays one lock in oneIn by at most longest, until end.
@@ -27,6 +42,7 @@ type stallMode struct {
 	oneIn        int
 	longest, end time.Duration
 	count        func() // counts the fault; nil for the short stalls of every scenario
+	freezes      bool   // Thaw ends the stalls
 }
 
 // longStall is the longest delay after [Sim.StallLocks], except if elections are slow. Most elections are faster.
@@ -46,7 +62,39 @@ func (s *Sim) StallLocks(n int, d time.Duration) {
 	if bubble.IsExact() {
 		longest := s.Scaled(longStall)
 		s.fault("one lock in %d stalls for up to %v, for %v", n, longest, d)
-		s.stalls.mode.Store(&stallMode{n, longest, s.Now() + d, s.countFaultOnce()})
+		s.stalls.mode.Store(&stallMode{n, longest, s.Now() + d, s.countFaultOnce(), false})
+	}
+}
+
+// longFreeze is the longest delay after [Sim.Freeze]. Several elections fit into it.
+const longFreeze = 4 * time.Second
+
+// Freeze is StallLocks with delays of seconds, which [Sim.Thaw] can end. So a goroutine can go on after its replica has
+// lost its leadership and won it again.
+func (s *Sim) Freeze(n int, d time.Duration) {
+	s.step()
+	if bubble.IsExact() {
+		s.fault("one lock in %d freezes for up to %v, for %v", n, longFreeze, d)
+		s.stalls.mode.Store(&stallMode{n, longFreeze, s.Now() + d, s.countFaultOnce(), true})
+	}
+}
+
+// Thaw lets the frozen goroutines of a replica go on.
+func (s *Sim) Thaw(replica int) {
+	s.step()
+	s.stalls.thaw([]int{replica})
+}
+
+func (s *stalls) thaw(replicas []int) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	slices.SortFunc(s.frozen, func(a, b *frozen) int {
+		return cmp.Or(cmp.Compare(a.since, b.since), cmp.Compare(a.id, b.id))
+	})
+	for _, f := range s.frozen {
+		if (f.replica < 0 || slices.Contains(replicas, f.replica)) && f.cancel() {
+			f.cancel = s.sim.net.AfterAs(f.id, 0, f.end)
+		}
 	}
 }
 
@@ -56,7 +104,7 @@ func (s *Sim) StopStalls() { s.stalls.mode.Store(nil) }
 // areLong reports whether calls and elections may take much longer than without stalls.
 func (s *stalls) areLong() bool {
 	mode := s.mode.Load()
-	return mode != nil && mode.longest > raftiface.DefaultHeartbeat
+	return mode != nil && mode.longest > raftiface.DefaultHeartbeat || s.hasFrozen.Load()
 }
 
 // begin starts the short stalls of every scenario. They are much shorter than the time between two heartbeats, so they
@@ -88,21 +136,34 @@ func (s *stalls) delay(place bubble.LockPlace, again bool) (slept bool) {
 	if mode.count != nil {
 		mode.count()
 	}
-	s.wait(at, drawn.Uint64(), mode.longest)
+	s.wait(at, drawn.Uint64(), mode)
 	return true
 }
 
 // wait returns at the end of a stall. The network gives the end an instant of its own.
-func (s *stalls) wait(at stall, drawn uint64, longest time.Duration) {
+func (s *stalls) wait(at stall, drawn uint64, mode *stallMode) {
 	ended, others := s.all.LoadOrStore(at, make(chan struct{}))
 	if !others {
-		lasts, replica := time.Duration(1+drawn%uint64(longest/time.Millisecond))*time.Millisecond, labrpc.Current()
-		s.sim.net.AfterAs(drawn, lasts, func() {
-			text := fmt.Sprintf("waited %v at %s", lasts, at.place.Line)
-			s.sim.record(trace.Stalled, replica, trace.Event{Text: text})
+		lasts := time.Duration(1+drawn%uint64(mode.longest/time.Millisecond)) * time.Millisecond
+		f := &frozen{since: at.since, id: drawn, replica: labrpc.Current()}
+		f.end = func() {
+			waited := min(lasts, (s.sim.Now() - at.since).Round(time.Millisecond))
+			text := fmt.Sprintf("waited %v at %s", waited, at.place.Line)
+			s.sim.record(trace.Stalled, f.replica, trace.Event{Text: text})
+			s.mu.Lock()
+			s.frozen = slices.DeleteFunc(s.frozen, func(other *frozen) bool { return other == f })
+			s.hasFrozen.Store(len(s.frozen) > 0)
+			s.mu.Unlock()
 			close(ended.(chan struct{}))
 			s.all.Delete(at)
-		})
+		}
+		f.cancel = s.sim.net.AfterAs(drawn, lasts, f.end)
+		if mode.freezes {
+			s.mu.Lock()
+			s.frozen = append(s.frozen, f)
+			s.hasFrozen.Store(true)
+			s.mu.Unlock()
+		}
 	}
 	<-ended.(chan struct{})
 }

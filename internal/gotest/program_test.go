@@ -137,6 +137,21 @@ func TestWholeProgram(t *testing.T) {
 		requireFailure(t, r, rules.ServerError, "the rename of new to renamed")
 		require.Equal(t, []raftiface.FactKind{raftiface.FactLostRename}, r.Failure.Kinds)
 	})
+	t.Run("a power loss waits for a cue", func(t *testing.T) {
+		afterCue := func(c *cluster.Programs) {
+			c.FollowCues()
+			for range 10 {
+				began := c.Now()
+				c.Write(1)
+				c.Await([]cluster.Cue{cluster.Acknowledges}, time.Minute, func(cluster.Cue, int) {})
+				c.Check(c.Now()-began < time.Second, "no write gave the cue")
+				c.Crash(c.Roles().Actor)
+				c.Probe(nil)
+			}
+		}
+		require.Nil(t, run(t, storeRun{steps: afterCue}).Failure)
+		requireFailure(t, run(t, storeRun{bug: "no-sync", steps: afterCue}), rules.Linearizability, "")
+	})
 	t.Run("what if the power had not failed", func(t *testing.T) {
 		once := func(c *cluster.Programs) { c.Reboot(0) }
 		fault := run(t, storeRun{bug: "panics", steps: once}).Faults()[0]

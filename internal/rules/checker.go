@@ -13,6 +13,7 @@ import (
 type Config struct {
 	Replicas int
 	Members  raftiface.Membership // at the start
+	Features raftiface.Features
 	// Ignored are the rules whose violation does not make a message invalid.
 	Ignored []Property
 	// Watch, if not nil, receives each event of the trace at once.
@@ -50,11 +51,15 @@ type Checker struct {
 	safety *safety       // nil for a service
 	models []*model      // by replica, that of its cluster
 
+	newestTerm int   // of any replica
+	lonely     []int // by replica, the terms that it has begun since it last received a message
+
 	reading reading
 }
 
 func newChecker(config Config) *Checker {
 	c := &Checker{config: config, shown: make([]State, config.Replicas)}
+	c.lonely = make([]int, config.Replicas)
 	c.reading.guesses = map[raftiface.MessageKind][]string{}
 	if config.Groups == nil {
 		c.safety = newSafety(config.Replicas)

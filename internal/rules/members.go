@@ -132,6 +132,14 @@ func (c *Checker) MembersAt(index int) raftiface.Membership {
 	return c.models[0].members.at(index)
 }
 
+// MembersFrom returns the configurations that a replica may use which has applied an index: the one at that index,
+// later ones, and those that a leader has accepted since.
+func (c *Checker) MembersFrom(index int) []raftiface.Membership {
+	accepted := c.models[0].members
+	accepted.changes = slices.DeleteFunc(slices.Clone(accepted.changes), func(c change) bool { return c.refused })
+	return accepted.from(index)
+}
+
 // at returns the configuration at an index.
 func (c *configurations) at(index int) raftiface.Membership {
 	after := slices.IndexFunc(c.applied, func(c configuration) bool { return c.index > index })
@@ -143,9 +151,9 @@ func (c *configurations) at(index int) raftiface.Membership {
 
 // MayVoteAlone reports whether a configuration with one voter may be in use.
 func (c *Checker) MayVoteAlone() bool {
-	return slices.ContainsFunc(c.models[0].members.from(0), func(m raftiface.Membership) bool {
-		return len(m.Voters) == 1
-	})
+	members := &c.models[0].members
+	return slices.ContainsFunc(members.applied, func(c configuration) bool { return len(c.members.Voters) == 1 }) ||
+		slices.ContainsFunc(members.changes, func(c change) bool { return len(c.to.Voters) == 1 })
 }
 
 // wrongMembers returns what is wrong with a configuration that a replica applies, or "". It must be called

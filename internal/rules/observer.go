@@ -99,8 +99,12 @@ func (o *Observer) check(events []trace.Event) {
 		if wrong := o.checker.wrongMembers(e); wrong != "" {
 			o.fail(Failure{Property: ContractApplyMsg, At: e.At, What: []string{wrong}})
 		}
+		broken := o.checker.brokenFeature(e)
 		if invalid := o.checker.Check(e); invalid != nil {
 			o.fail(Failure{Property: invalid.Rule, At: e.At, What: invalid.Facts[:1], Causes: invalid.Facts[1:]})
+		}
+		if broken != "" {
+			o.fail(Failure{Property: Feature, At: e.At, What: []string{broken}})
 		}
 	}
 }

@@ -79,6 +79,7 @@ const (
 	ContractStuck    Property = "Stuck"
 	ContractLeak     Property = "Goroutine Leak"
 	ContractMemory   Property = "Memory"
+	Feature          Property = "Feature"
 	ContractProgram  Property = "Program"
 	SharedState      Property = "Shared State"
 	ServerError      Property = "Server Error"
@@ -165,6 +166,7 @@ var properties = map[Property]struct {
 		"a replica called an unknown method or sent a value that cannot be encoded (raftiface, RPCs)"},
 	ContractStuck: {Contract, "a replica deadlocks, spins, " +
 		"computes for too long or blocks a method that must return (raftiface, waiting and locks)"},
+	Feature:         {Contract, "a replica does something that a declared feature rules out (raftiface.Features)"},
 	ContractLeak:    {Contract, "goroutines of a killed replica are still running (raftiface, Kill)"},
 	ContractMemory:  {Contract, "the replicas use more and more memory"},
 	ContractProgram: {Contract, "the test describes the program wrongly (raftiface.Program)"},

@@ -1,0 +1,128 @@
+package cluster
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/raftcheck/raftcheck/internal/rules"
+	"github.com/raftcheck/raftcheck/raft"
+	"github.com/raftcheck/raftcheck/raftiface"
+)
+
+// A flawed Raft is the reference, except for its flaw.
+type flawed struct {
+	*raft.Raft
+	flaw string
+}
+
+func (r flawed) Receivers() []any { return []any{r.Raft} }
+
+func (r flawed) TransferLeadership(to int) bool {
+	return r.flaw != "refuses transfers" && r.Raft.TransferLeadership(to) || r.flaw == "accepts any transfer"
+}
+
+func (r flawed) ChangeMembership(to raftiface.Membership) bool {
+	return r.flaw != "refuses changes" && r.Raft.ChangeMembership(to)
+}
+
+func (r flawed) ReadIndex() (int, bool) {
+	index, ok := r.Raft.ReadIndex()
+	return index, ok && r.flaw != "refuses reads"
+}
+
+func (r flawed) Snapshot(index int, snapshot []byte) {
+	if r.flaw != "keeps its log" {
+		r.Raft.Snapshot(index, snapshot)
+	}
+}
+
+// A shyPeer sends no request for votes or pre-votes.
+type shyPeer struct{ raftiface.Peer }
+
+func (p shyPeer) Call(method string, args, reply any) bool {
+	return !strings.HasSuffix(method, "Vote") && p.Peer.Call(method, args, reply)
+}
+
+func withFlaw(flaw string) raftiface.Implementation {
+	impl := raft.Full()
+	start := impl.Make
+	impl.Make = func(env raftiface.Env) (raftiface.Raft, error) {
+		for i, peer := range env.Peers {
+			if flaw == "only replica 0 campaigns" && env.Me > 0 {
+				env.Peers[i] = shyPeer{peer}
+			}
+		}
+		r, err := start(env)
+		return flawed{r.(*raft.Raft), flaw}, err
+	}
+	return impl
+}
+
+// TestEachPromiseFindsItsFlaw also checks that a probe without the promise misses the flaw.
+func TestEachPromiseFindsItsFlaw(t *testing.T) {
+	for _, test := range []struct {
+		promise  Promise
+		flaw     string
+		property rules.Property
+		says     string
+	}{
+		{Spare, "only replica 0 campaigns", rules.ElectionLiveness, "replicas [1 2]"},
+		{Idle, "refuses reads", rules.Progress, "no leader answered a read"},
+		{Refusals, "accepts any transfer", rules.Feature, "agrees to transfer leadership"},
+		{Changes, "refuses changes", rules.Progress, "the members should change"},
+		{Transfers, "refuses transfers", rules.Progress, "has not become leader"},
+		{Quorums, "only replica 0 campaigns", rules.ElectionLiveness, "replicas [1 2]"},
+		{Costs, "keeps its log", rules.Efficiency, "bytes of saved Raft state"},
+	} {
+		t.Run(string(test.promise), func(t *testing.T) {
+			run := func(flaw string, promises ...Promise) (failure *rules.Failure, isProbed bool) {
+				config := configFor(withFlaw(flaw))
+				config.SnapshotEvery = 2
+				r := Run(t, config, func(c *Cluster) {
+					c.FollowCues()
+					c.Probe(nil)
+					c.Write(100)
+					for range 12 {
+						c.Block([]int{0}, Apart, Deliver)
+						c.Probe(promises)
+					}
+					isProbed = true
+				})
+				return r.Failure, isProbed
+			}
+			failure, _ := run("", test.promise)
+			require.Nil(t, failure, "the reference fails")
+
+			_, isProbed := run(test.flaw)
+			require.True(t, isProbed, "a probe without promises fails")
+
+			failure, isProbed = run(test.flaw, test.promise)
+			require.False(t, isProbed)
+			require.Equal(t, test.property, failure.Property, "%v", failure)
+			require.Contains(t, failure.What[0], test.says)
+		})
+	}
+}
+
+// TestProbeSparesOnlyWhatItCan asks for a change that may or may not be in a log.
+func TestProbeSparesOnlyWhatItCan(t *testing.T) {
+	var before, after [3]bool
+	r := Run(t, configFor(raft.Full()), func(c *Cluster) {
+		c.Probe(nil)
+		leader := c.CheckOneLeader()
+		for i := range before {
+			before[i] = c.canSpare([]int{c.NextAfter(leader, i)})
+		}
+		c.Disconnect(leader)
+		c.AskChange(leader, c.Members().Without(c.NextAfter(leader, 1)))
+		c.step()
+		for i := range after {
+			after[i] = c.canSpare([]int{c.NextAfter(leader, i)})
+		}
+	})
+	require.Nil(t, r.Failure)
+	require.Equal(t, [3]bool{true, true, true}, before)
+	require.Equal(t, [3]bool{false, true, false}, after)
+}

@@ -1,0 +1,202 @@
+package cluster
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/raftcheck/raftcheck/internal/rules"
+	"github.com/raftcheck/raftcheck/raftiface"
+)
+
+// These are the parts of a probe. Each begins on a cluster without faults whose members have just applied a command.
+// The leader may still change at any time, and a requested change of the members may still happen.
+
+// checkFeature is [Sim.Check] for the contract of a feature.
+func (c *Cluster) checkFeature(ok bool, format string, args ...any) {
+	if c.stopIfFailed(); !ok {
+		c.fail(rules.Feature, fmt.Sprintf(format, args...))
+	}
+}
+
+// probeRefusals asks for transfers and changes that the contract forbids.
+func (c *Cluster) probeRefusals() {
+	features := c.config.Implementation.Features
+	leader, term := c.newestLeader(c.Others())
+	if leader < 0 {
+		return
+	}
+	for _, i := range c.Others() {
+		mayVote := slices.ContainsFunc(c.possibleMembers(), func(m raftiface.Membership) bool { return m.Votes(i) })
+		if features.LeaderTransfer && (i == leader || !mayVote) {
+			c.checkFeature(!c.Transfer(leader, i), "replica %d agrees to transfer leadership to replica %d, "+
+				"which is not one of the other voters; the members are %v", leader, i, c.Members())
+		}
+		if i == leader || c.Term(i) != term {
+			continue
+		}
+		if features.LeaderTransfer {
+			c.checkFeature(!c.Transfer(i, c.NextAfter(i, 1)) || c.Term(i) > term,
+				"replica %d follows replica %d, but agrees to transfer leadership", i, leader)
+		}
+		if to := c.Members().Without(leader); features.Membership && len(to.Voters) > 0 {
+			c.checkFeature(!c.AskChange(i, to) || c.Term(i) > term,
+				"replica %d follows replica %d, but agrees to change the members", i, leader)
+		}
+	}
+}
+
+// probeChanges changes some members, or removes all but the leader. Then it adds voters until there are three.
+func (c *Cluster) probeChanges() {
+	features := c.config.Implementation.Features
+	leader, _ := c.newestLeader(c.Others())
+	switch i := c.Rand.IntN(c.Size()); {
+	case leader >= 0 && c.config.Implementation.Supports(1) && c.Rand.IntN(6) == 0:
+		for _, other := range c.Others(leader) {
+			c.changeTo(func(m raftiface.Membership) raftiface.Membership { return m.Without(other) })
+		}
+		c.recoverWithout(nil, true)
+	case features.JointConsensus && leader >= 0 && c.Rand.IntN(2) == 0:
+		to := raftiface.Membership{Voters: slices.Sorted(slices.Values(c.Rand.Perm(c.Size())[:c.Size()/2+1]))}
+		c.changeTo(func(raftiface.Membership) raftiface.Membership { return to.WithVoter(leader) })
+	case !c.Members().Votes(i):
+		c.changeTo(func(m raftiface.Membership) raftiface.Membership { return m.WithVoter(i) })
+	case i == leader:
+	case features.Learners && c.Rand.IntN(2) == 0:
+		c.changeTo(func(m raftiface.Membership) raftiface.Membership { return m.WithLearner(i) })
+	default:
+		c.changeTo(func(m raftiface.Membership) raftiface.Membership { return m.Without(i) })
+	}
+	for _, i := range c.Rand.Perm(c.Size()) {
+		if len(c.Members().Voters) < 3 {
+			c.changeTo(func(m raftiface.Membership) raftiface.Membership { return m.WithVoter(i) })
+		}
+	}
+	c.recoverWithout(nil, false)
+}
+
+// changeTo is [Cluster.Change] for a goal that depends on the present members. A leader that has accepted a change must
+// also leave its joint configuration without a further command.
+func (c *Cluster) changeTo(goal func(present raftiface.Membership) raftiface.Membership) {
+	timeout := c.patience()
+	for deadline := c.Now() + timeout; ; c.Sleep(pollEvery) {
+		to := goal(c.Members())
+		if c.Members().Equal(to) || len(to.Voters) == 0 {
+			return
+		}
+		if c.Now() >= deadline {
+			c.failChange(to, timeout)
+		}
+		leader, term := c.newestLeader(c.Others())
+		if leader < 0 {
+			continue
+		}
+		if !c.AskChange(leader, to) {
+			c.Start(leader)
+			c.Sleep(c.Heartbeat())
+			continue
+		}
+		isOver := func() bool { return c.Members().Equal(to) || !c.Leads(leader, term) }
+		if !c.Until(c.ElectionTimeout(), isOver) && c.Members().Joint() {
+			c.CheckProgress(c.Until(timeout, isOver), "replica %d accepted a change of the members and is still "+
+				"leader, but after %v without faults it has not left the joint configuration %v",
+				leader, timeout, c.Members())
+		}
+	}
+}
+
+// probeTransfers asks the leaders to transfer their leadership to a replica until it is leader, if it is a voter.
+func (c *Cluster) probeTransfers(next int) {
+	timeout := c.patience()
+	for deadline := c.Now() + timeout; c.Members().Votes(next); c.Sleep(c.Heartbeat() / 2) {
+		leader, term := c.newestLeader(c.Others())
+		if leader == next {
+			return
+		}
+		c.CheckProgress(c.Now() < deadline, "replica %d is a voter, but has not become leader within %v without "+
+			"faults, although the leaders were constantly asked to transfer leadership to it", next, timeout)
+		if leader >= 0 {
+			c.transferOnce(leader, term, next)
+		}
+	}
+}
+
+// transferOnce requests a transfer while the leader receives commands. A successful transfer must not lose them.
+func (c *Cluster) transferOnce(leader, term, next int) {
+	accepted := c.StartMany(leader, 1)
+	if !c.Transfer(leader, next) {
+		return
+	}
+	c.checkFeature(!c.Transfer(leader, next) || c.Term(leader) > term,
+		"replica %d agrees to transfer leadership to replica %d while this transfer is in progress", leader, next)
+	for range 3 {
+		accepted = append(accepted, c.StartMany(leader, 1)...)
+	}
+	c.Until(c.ElectionTimeout(), func() bool {
+		newest, newestTerm := c.newestLeader(c.Others())
+		return newest >= 0 && newestTerm > term
+	})
+	if !c.Leads(next, term+1) {
+		return
+	}
+	if p, ok := c.Start(next); ok && c.WaitApplied(p, 1, c.ElectionTimeout()) && p.Term == term+1 {
+		for _, old := range accepted {
+			same, _ := c.isCommitted(old)
+			c.checkFeature(same || old.Term != term, "replica %d accepted a command at index %d in term %d, but its "+
+				"transfer of leadership to replica %d lost that command", leader, old.Index, term, next)
+		}
+	}
+}
+
+// probeQuorums commits a command without some followers. Then they return, and as many others leave with the leader. So
+// the election needs the replica that remains of the first quorum. That is the suspect, if it is a follower.
+func (c *Cluster) probeQuorums(suspect int) {
+	leader, _ := c.newestLeader(c.Others())
+	order := slices.DeleteFunc(slices.Clone(c.Members().Voters), func(i int) bool { return i == leader })
+	c.Rand.Shuffle(len(order), func(i, j int) { order[i], order[j] = order[j], order[i] })
+	if i := slices.Index(order, suspect); i >= 0 {
+		order = append(slices.Delete(order, i, i+1), suspect)
+	}
+	n := len(order) / 2
+	if leader < 0 || n == 0 {
+		return
+	}
+	for _, absent := range [][]int{order[:n], append([]int{leader}, order[n:2*n-1]...)} {
+		if c.canSpare(absent) {
+			c.recoverWithout(absent, false)
+		}
+	}
+	c.recoverWithout(nil, false)
+}
+
+// stateForEntry is the saved Raft state that an entry of a small command may need, in bytes.
+const stateForEntry = 200
+
+// probeCosts checks the bounds of agreement/Count and snapshot/Basic.
+func (c *Cluster) probeCosts() {
+	if every := c.config.SnapshotEvery; every > 0 && !c.hasLargeCommands.Load() {
+		if leader, _ := c.newestLeader(c.Others()); leader >= 0 { // No later save hides that a snapshot is not saved.
+			c.StartMany(leader, 40+every)
+			c.Sleep(2 * c.Heartbeat())
+		}
+		limit := stateForEntry * (10 + every + c.TrailingEntries())
+		isLarge := func(i int) bool { return c.RaftStateSize(i) > limit }
+		c.Until(c.Timeout(), func() bool { return !slices.ContainsFunc(c.Members().Members(), isLarge) })
+		for _, i := range c.Members().Members() {
+			c.CheckCost(fmt.Sprintf("bytes of saved Raft state on replica %d", i), c.RaftStateSize(i), limit)
+		}
+	}
+	leader, term := c.newestLeader(c.Others())
+	most, sent := (c.Size()-1)*(2*int(time.Second/c.Heartbeat())+10), 0
+	for range 10 { // Late messages may still cause work.
+		if leader < 0 {
+			return
+		}
+		before := c.Sent(leader)
+		c.Sleep(time.Second)
+		if sent = c.Sent(leader) - before; sent <= most || !c.Leads(leader, term) {
+			return
+		}
+	}
+	c.CheckCost("messages from the leader in an idle second", sent, most)
+}

@@ -1,0 +1,71 @@
+package rules
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/raftcheck/raftcheck/labrpc/trace"
+	"github.com/raftcheck/raftcheck/raftiface"
+)
+
+func TestBrokenFeature(t *testing.T) {
+	preVote, membership := raftiface.Features{PreVote: true}, raftiface.Features{Membership: true}
+	campaign := func(s *script, terms ...int) {
+		for _, term := range terms {
+			s.add(trace.Sent, 2, 1, requestVote(term, Entry{}))
+			s.add(trace.Sent, 2, 3, requestVote(term, Entry{}))
+		}
+	}
+	remove := func(s *script, knowers ...int) {
+		s.change(0, voters(0, 1, 3, 4))
+		s.configure(2, voters(0, 1, 3, 4), knowers...)
+	}
+	lead := func(s *script) {
+		s.elect(2, 2, entry(2, 1), 1, 3, 4)
+		s.request(2, 1, appendEntries(2, entry(2, 1), 0), nil)
+	}
+	for _, c := range []struct {
+		name     string
+		features raftiface.Features
+		says     string
+		scenario func(s *script)
+	}{
+		{"three lonely elections", preVote, "3 new terms up to term 4", func(s *script) { campaign(s, 2, 3, 4) }},
+		{"terms that only GetState shows", preVote, "3 new terms up to term 4", func(s *script) {
+			for term := 2; term <= 4; term++ {
+				s.add(trace.Shown, 2, -1, nil).Term = term
+			}
+		}},
+		{"two lonely elections", preVote, "", func(s *script) { campaign(s, 2, 3) }},
+		{"lonely elections without PreVote", membership, "", func(s *script) { campaign(s, 2, 3, 4) }},
+		{"elections with a message between them", preVote, "", func(s *script) {
+			campaign(s, 2, 3)
+			s.add(trace.Delivered, 1, 2, &trace.Message{})
+			campaign(s, 4, 5)
+		}},
+		{"elections whose requests were delayed", preVote, "", func(s *script) {
+			campaign(s, 2, 3)
+			s.add(trace.Stalled, 2, -1, nil)
+			campaign(s, 4)
+		}},
+		{"a leader that has applied its removal", membership, "replica 2 is leader of term 2, but it knew",
+			func(s *script) { remove(s, 0, 2); lead(s) }},
+		{"a leader that does not know its removal", membership, "", func(s *script) { remove(s, 0); lead(s) }},
+		{"a removed leader that may have joined again", membership, "", func(s *script) {
+			remove(s, 0, 2)
+			s.change(0, raftiface.AllVoters(5))
+			lead(s)
+		}},
+	} {
+		s, broken := elected(), ""
+		c.scenario(s)
+		checker := newChecker(Config{Replicas: 5, Members: raftiface.AllVoters(5), Features: c.features})
+		for _, e := range s.events {
+			broken += checker.brokenFeature(e)
+			checker.Check(e)
+		}
+		require.Equal(t, c.says == "", broken == "", "%s: %s", c.name, broken)
+		require.Contains(t, broken, c.says, c.name)
+	}
+}
