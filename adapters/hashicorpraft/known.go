@@ -114,6 +114,10 @@ var known = slices.Concat(
 	inScenarios(keepsConflict, "Catch-Up Liveness", "snapshot/ConflictAtSnapshot"),
 	inScenarios(pipelineBlocks, "Catch-Up Liveness", "snapshot/FirstEntriesAgain", "snapshot/OldSnapshot"),
 	inScenarios(pipelineBlocks, "Commit Liveness", "snapshot/FirstEntriesAgain"), // if it blocks for both followers
+	// Faults at the steps of the protocol can reach the situations of the scenarios above.
+	inScenarios(rare(obeysLateTimeoutNow), "Election Timeout", "chaos/Ambush"),
+	inScenarios(rare(countsEarlierReplies), "Read Index", "chaos/Ambush"),
+	inScenarios(transferNeverEnds, "Progress", "chaos/Ambush"),
 )
 
 // anywhere returns an issue for each property. It may appear in any scenario.

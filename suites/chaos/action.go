@@ -67,6 +67,9 @@ const (
 // A verb has the required fields of a kind of action, and the function that performs it.
 type verb struct {
 	replica, link, groups, count, conditions bool // required fields
+	form, fate                               bool // whether Messages (with With) or Earlier is required
+	cues, promises                           bool // whether On and Count, or Promises are allowed
+	waits                                    bool // The time of the schedule stands still during the action.
 	span, size                               bool // whether For or Kilobytes is allowed
 	do                                       func(c target, a Action, replica int)
 }
@@ -121,6 +124,15 @@ var verbs = map[Kind]verb{
 			c.StallLocks(a.Count, time.Duration(a.For))
 		}
 	}},
+	Await:   {span: true, cues: true, waits: true, do: await},
+	Block:   {replica: true, form: true, fate: true, do: block},
+	Unblock: {fate: true, do: func(c target, a Action, _ int) { c.Unblock(a.Earlier) }},
+	Freeze:  {count: true, span: true, do: func(c target, a Action, _ int) { c.Freeze(a.Count, time.Duration(a.For)) }},
+	Thaw:    {replica: true, do: func(c target, _ Action, replica int) { c.Thaw(replica) }},
+	Write:   {count: true, do: func(c target, a Action, _ int) { c.Workload().Write(a.Count) }},
+	Read:    {do: func(c target, _ Action, _ int) { c.Workload().Read() }},
+	Probe:   {promises: true, waits: true, do: func(c target, a Action, _ int) { c.Workload().Probe(a.Promises) }},
+
 	Transfer: {replica: true, do: onRafts(transfer)},
 	Join: {replica: true, do: asksLeader(func(m raftiface.Membership, _ Action, replica int) raftiface.Membership {
 		return m.WithVoter(replica)
@@ -230,16 +242,13 @@ func (a Action) membership() raftiface.Membership {
 	return raftiface.Membership{Voters: a.Groups[0], Learners: a.Groups[1]}
 }
 
-// perform performs the action. It does nothing if the action needs a leader and no replica leads.
+// perform performs the action. It does nothing if the action needs a role that no replica has.
 func (a Action) perform(c target) {
 	replica := -1
 	if a.Replica != nil {
-		replica = int(*a.Replica)
-		if *a.Replica == Leader {
-			var ok bool
-			if replica, ok = c.leader(); !ok {
-				return
-			}
+		var ok bool
+		if replica, ok = c.replicaOf(*a.Replica); !ok {
+			return
 		}
 	}
 	verbs[a.Do].do(c, a, replica)
@@ -259,7 +268,12 @@ func (a Action) validate(replicas int) error {
 		{"from", a.From != nil, v.link},
 		{"to", a.To != nil, v.link},
 		{"groups", a.Groups != nil, v.groups},
-		{"count", a.Count != 0, v.count},
+		{"count", a.Count != 0 && !v.cues, v.count},
+		{"messages", a.Messages != "", v.form},
+		{"earlier", a.Earlier != "", v.fate},
+		{"with", a.With != nil && !v.form, false},
+		{"on", a.On != nil && !v.cues, false},
+		{"promises", a.Promises != nil && !v.promises, false},
 		{"conditions", a.Conditions != nil, v.conditions},
 	} {
 		switch {
@@ -278,7 +292,10 @@ func (a Action) validate(replicas int) error {
 	if a.Kilobytes < 0 {
 		return fmt.Errorf("kilobytes is %d, want at least 0", a.Kilobytes)
 	}
-	if v.count && a.Count < 1 {
+	if err := a.validateNames(); err != nil {
+		return err
+	}
+	if a.Count < 0 {
 		return fmt.Errorf("count is %d, want at least 1", a.Count)
 	}
 	if v.conditions {
@@ -305,7 +322,7 @@ func (a Action) validate(replicas int) error {
 
 // replicas returns all replicas in the action's fields.
 func (a Action) replicas() (all []int) {
-	if a.Replica != nil && *a.Replica != Leader {
+	if a.Replica != nil && *a.Replica >= 0 {
 		all = append(all, int(*a.Replica))
 	}
 	for _, end := range []*int{a.From, a.To} {
@@ -313,5 +330,5 @@ func (a Action) replicas() (all []int) {
 			all = append(all, *end)
 		}
 	}
-	return append(all, slices.Concat(a.Groups...)...)
+	return slices.Concat(all, a.With, slices.Concat(a.Groups...))
 }

@@ -19,6 +19,27 @@
 // every scenario, the faults stop and all replicas restart. Then the cluster must commit commands
 // again.
 //
+// That is scenario Swarm. Scenario Ambush has schedules of the same format, but its faults wait for
+// steps of the protocol, such as a vote or the first commit of a leader. A schedule has many short
+// rounds in one cluster, and most of them end with a probe: the faults stop, and the old cluster must
+// keep the promises of a new one. This round cuts off a leader just after it has sent an entry:
+//
+//	{"at":"0s","do":"write","count":1},
+//	{"at":"0s","do":"await","for":"700ms","on":["sends-entries"]},
+//	{"at":"0s","do":"block","replica":"actor","messages":"all","earlier":"deliver"},
+//	{"at":"0s","do":"probe","promises":["spare","idle"]}
+//
+// These are the values of the fields:
+//
+//   - on: asks, campaigns, votes, sends-entries, accepts, answers, rejects, commits, steps-down,
+//     sends-snapshot, installs, compacts and configures need readable messages or the apply channel.
+//     Clients and disks show elected, first-commit, acknowledges, saves and starts.
+//   - messages: all, from or to the victims, entries, election, half, or those of the others.
+//   - earlier: deliver, lose, shuffle or keep.
+//   - promises: spare (the cluster works without the victims), idle (it completes commands and answers
+//     reads without a further command), refusals, changes, transfers, quorums (it commits without its
+//     leader) and costs.
+//
 // The files in testdata/regressions are schedules that failed once. They run first, in this
 // package and in every other package that runs the suite.
 package chaos

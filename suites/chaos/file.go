@@ -132,23 +132,25 @@ func (m *Moment) UnmarshalText(text []byte) error {
 	return nil
 }
 
-// MarshalJSON implements [json.Marshaler]. The result is a number or "leader".
+// MarshalJSON implements [json.Marshaler]. The result is a number or the name of a role.
 func (t Target) MarshalJSON() ([]byte, error) {
-	if t == Leader {
-		return []byte(`"leader"`), nil
+	if t < 0 {
+		return strconv.AppendQuote(nil, t.String()), nil
 	}
 	return strconv.AppendInt(nil, int64(t), 10), nil
 }
 
 // UnmarshalJSON implements [json.Unmarshaler].
 func (t *Target) UnmarshalJSON(data []byte) error {
-	if string(data) == `"leader"` {
-		*t = Leader
-		return nil
+	for role, name := range roleNames {
+		if string(data) == strconv.Quote(name) {
+			*t = role
+			return nil
+		}
 	}
 	n, err := strconv.Atoi(string(data))
 	if err != nil || n < 0 {
-		return fmt.Errorf(`want a replica's number or "leader", got %s`, data)
+		return fmt.Errorf(`want a replica's number or "leader", "actor", "peer", "former" or "earlier", got %s`, data)
 	}
 	*t = Target(n)
 	return nil

@@ -119,6 +119,8 @@ func programScenarios(p raftiface.Program) (all []programScenario) {
 		func(seed uint64) Schedule { return newProgramGenerator(p, seed, "Upgrade", false).upgrade() })
 	add("Swarm", "The cluster stays linearizable while faults overlap, and answers after they stop.", 10, "",
 		func(seed uint64) Schedule { return newProgramGenerator(p, seed, "Swarm", false).swarm(allowed) })
+	add("Ambush", "Faults just after a write, a sync, a start or an election do no harm.", 3, "",
+		func(seed uint64) Schedule { return newProgramGenerator(p, seed, "Ambush", true).ambush(p) })
 	return all
 }
 
@@ -191,6 +193,26 @@ func (g *programGenerator) swarm(families []family) Schedule {
 		at += g.span(100*time.Millisecond, 4*time.Second)
 	}
 	return g.endAt(last + g.span(time.Second, 3*time.Second))
+}
+
+// ambush returns a schedule whose faults wait for what clients and disks show, and messages if they are decoded.
+func (g *programGenerator) ambush(p raftiface.Program) Schedule {
+	cues := cluster.OuterCues
+	if p.Decode != nil {
+		cues = cluster.Cues
+	}
+	a := newAmbusher(g.Seed, cues)
+	a.Schedule, a.scale, a.isProgram = g.Schedule, 4*g.scale, true
+	a.faults = slices.Concat(
+		slices.Repeat([]func(move){a.block(cluster.Apart)}, 6),
+		[]func(move){a.lift, a.lift, a.crash(Crash), a.reboot(Crash), a.reboot(Kill)},
+		sometimes(a, 1, a.block(cluster.Mute)),
+		sometimes(a, 1, a.block(cluster.Deaf)),
+		sometimes(a, 2, a.pause),
+		sometimes(a, 1, a.crashAtSave),
+	)
+	a.requests = []func(Target){a.write, a.read}
+	return a.rounds(4)
 }
 
 // upgrade returns a schedule that gives one server after the other the main version, and then restarts them all.

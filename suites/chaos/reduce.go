@@ -182,6 +182,7 @@ func (s Schedule) within(n int) Schedule {
 			}
 			a.Groups = groups
 		}
+		a.With = slices.DeleteFunc(slices.Clone(a.With), outside)
 		if !slices.ContainsFunc(a.replicas(), outside) && !(a.Do == Change && len(a.Groups[0]) == 0) {
 			kept = append(kept, a)
 		}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/raftcheck/raftcheck/checker"
+	"github.com/raftcheck/raftcheck/internal/cluster"
 	"github.com/raftcheck/raftcheck/labrpc"
 )
 
@@ -46,10 +47,10 @@ type Target int
 // action does nothing.
 const Leader Target = -1
 
-// String returns the replica's number, or "leader".
+// String returns the replica's number, or the name of its role, such as "leader".
 func (t Target) String() string {
-	if t == Leader {
-		return "leader"
+	if name, isRole := roleNames[t]; isRole {
+		return name
 	}
 	return strconv.Itoa(int(t))
 }
@@ -68,6 +69,12 @@ type Action struct {
 	Count      int         `json:"count,omitempty"`
 	Kilobytes  int         `json:"kilobytes,omitempty"`
 	Conditions *Conditions `json:"conditions,omitempty"`
+
+	On       []cluster.Cue     `json:"on,omitempty"`
+	With     []int             `json:"with,omitempty"`
+	Messages cluster.Form      `json:"messages,omitempty"`
+	Earlier  cluster.Fate      `json:"earlier,omitempty"`
+	Promises []cluster.Promise `json:"promises,omitempty"`
 }
 
 // Conditions are [labrpc.Conditions] in the format of files.
@@ -186,6 +193,7 @@ func (a Action) bounded(replicas int) error {
 		atMost("for", a.For, longest),
 		atMost("count", a.Count, mostCount),
 		atMost("kilobytes", a.Kilobytes, mostKilobytes/max(1, a.Count)),
+		atMost("the size of with", len(a.With), replicas),
 		atMost("the number of groups", len(a.Groups), mostReplicas),
 	)
 	for _, group := range a.Groups {

@@ -51,7 +51,7 @@ func TestSeedsDiffer(t *testing.T) {
 		seen[string(s.Encode())] = true
 		sizes[cmp.Or(s.Members, s.Replicas)]++
 		snapshots[s.SnapshotEvery > 0]++
-		for _, a := range s.Actions {
+		for _, a := range slices.Concat(s.Actions, GenerateAmbush(seed, declares(everything)).Actions) {
 			kinds[a.Do]++
 		}
 		anywhere := 0
@@ -195,7 +195,17 @@ func TestDecodeRefuses(t *testing.T) {
 		"voter and learner": {with(`{"at": "1s", "do": "change", "groups": [[0, 1], [1]]}`, ""),
 			"replica 1 is a voter and a learner"},
 		"no such target": {with(`{"at": "1s", "do": "crash", "replica": "follower"}`, ""),
-			`want a replica's number or "leader", got "follower"`},
+			`want a replica's number or "leader", "actor", "peer", "former" or "earlier", got "follower"`},
+		"no such cue": {with(`{"at": "1s", "do": "await", "on": ["sneezes"]}`, ""),
+			`await: the field "on" has "sneezes", want one of ["asks" `},
+		"no such promise": {with(`{"at": "1s", "do": "probe", "promises": ["gold"]}`, ""),
+			`probe: the field "promises" has "gold", want one of ["spare" `},
+		"no such fate": {with(`{"at": "1s", "do": "unblock", "earlier": "eat"}`, ""), `"earlier" has "eat"`},
+		"no form": {with(`{"at": "1s", "do": "block", "replica": "actor", "earlier": "lose"}`, ""),
+			`block: the field "messages" is missing`},
+		"no such companion": {with(`{"at": "1s", "do": "block", "replica": 0, "with": [3], "messages": "all", `+
+			`"earlier": "lose"}`, ""), "unknown replica 3"},
+		"extra cues": {with(`{"at": "1s", "do": "heal", "on": ["votes"]}`, ""), `the field "on" is not allowed here`},
 		"no such action": {with(`{"at": "1s", "do": "explode"}`, ""),
 			"chaos: action 1 of 1: explode: unknown action"},
 		"no such replica": {with(`{"at": "1s", "do": "crash", "replica": 3}`, ""),

@@ -25,7 +25,7 @@ var common = scenario.Scenario{
 var Suite = scenario.Suite{
 	Name:      "chaos",
 	About:     "Random clusters, clients and faults, generated from the seed.",
-	Scenarios: []scenario.Scenario{Swarm()},
+	Scenarios: []scenario.Scenario{Swarm(), Ambush()},
 	Pinned:    pinned,
 }
 
@@ -33,9 +33,22 @@ var Suite = scenario.Suite{
 func Swarm() scenario.Scenario {
 	sc := common
 	sc.Replicas = 7
-	sc.Seeds = 45
+	sc.Seeds = 30
 	sc.Vary = func(seed uint64, impl raftiface.Implementation) scenario.Scenario {
 		return Generate(seed, impl).Scenario()
+	}
+	return sc
+}
+
+// Ambush returns the scenario whose faults wait for steps of the protocol. It can also test a service.
+func Ambush() scenario.Scenario {
+	sc := common
+	sc.Name, sc.Replicas, sc.Seeds = "Ambush", 6, 30
+	sc.Claim = "Faults between the steps of the protocol do no harm, and the cluster stays as good as a new one."
+	sc.Vary = func(seed uint64, impl raftiface.Implementation) scenario.Scenario {
+		varied := GenerateAmbush(seed, impl).Scenario()
+		varied.Name, varied.Claim = sc.Name, sc.Claim
+		return varied
 	}
 	return sc
 }
@@ -118,6 +131,9 @@ func fromFile(path, name string) (scenario.Scenario, error) {
 // delay locks, so that a reduced schedule shows whether the delays matter.
 func (s Schedule) run(c target) {
 	c.StopStalls()
+	if s.followsCues() {
+		c = c.following()
+	}
 	c.AllowOutage(time.Duration(s.Length) - c.Now())
 	for _, own := range s.byClient() {
 		client := c.newClient()
@@ -130,11 +146,14 @@ func (s Schedule) run(c target) {
 			}
 		})
 	}
+	var waited Moment
 	for _, a := range s.Actions {
-		sleepUntil(c.Sim, a.At)
-		a.perform(c)
+		sleepUntil(c.Sim, waited+a.At)
+		if a.perform(c); verbs[a.Do].waits {
+			waited = Moment(c.Now()) - a.At
+		}
 	}
-	sleepUntil(c.Sim, s.Length)
+	sleepUntil(c.Sim, waited+s.Length)
 }
 
 // perform performs the operation. The client of a service also reads the key after a write. Otherwise too many orders

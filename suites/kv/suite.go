@@ -158,6 +158,7 @@ var Suite = scenario.Suite{
 		},
 		chaos.AbsentClients(),
 		swarm(),
+		ambush(),
 	},
 }
 
@@ -175,6 +176,14 @@ func single() (all []scenario.Scenario) {
 		all = append(all, sc)
 	}
 	return all
+}
+
+// ambush returns the scenario whose faults wait for cues, with a claim for services.
+func ambush() scenario.Scenario {
+	sc := chaos.Ambush()
+	sc.Claim = "The service stays linearizable if faults come between the steps of the protocol, and then answers."
+	sc.Replicas, sc.Seeds = 5, 10
+	return sc
 }
 
 // swarm returns the scenario with random faults, with a claim for services.

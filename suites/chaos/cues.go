@@ -1,0 +1,100 @@
+package chaos
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/raftcheck/raftcheck/internal/cluster"
+)
+
+// These kinds of actions let faults follow the steps of the protocol. The time of a schedule stands still during Await
+// and Probe, so all later actions are that much later.
+const (
+	// Await waits for one of the cues in On, at most For a time. That time grows if elections are slow. Meanwhile each
+	// new leader gets Count commands, and clients read after its first commit.
+	Await Kind = "await"
+	// Block makes the Messages of a Replica and those With it wait. It ends the block before, and Earlier says what
+	// happens to the messages that waited.
+	Block   Kind = "block"
+	Unblock Kind = "unblock" // ends the block; Earlier is as for Block
+	Freeze  Kind = "freeze"  // like Stall, but a goroutine waits for seconds, or until its replica is elected
+	Thaw    Kind = "thaw"    // lets the frozen goroutines of a Replica go on
+	Write   Kind = "write"   // gives Count commands to each replica that believes that it is leader, or to clients
+	Read    Kind = "read"    // starts reads at such replicas, or lets clients read
+	Probe   Kind = "probe"   // ends all faults, and checks that the cluster commits and keeps the Promises
+)
+
+// These targets are known from the cues. If no replica has the role, the action does nothing.
+const (
+	Actor   Target = -2 - iota // gave the cue of the last Await; after a timeout it is the leader
+	Peer                       // is at the other end of the message of that cue, or else the next replica
+	Former                     // was leader before the latest one
+	Earlier                    // was leader after the last Probe
+)
+
+// roleNames has the names of the targets that are not numbers.
+var roleNames = map[Target]string{Leader: "leader", Actor: "actor", Peer: "peer", Former: "former", Earlier: "earlier"}
+
+func block(c target, a Action, replica int) {
+	victims := sorted(append([]int{replica}, a.With...))
+	c.Block(slices.Compact(victims), a.Messages, a.Earlier)
+}
+
+func await(c target, a Action, _ int) {
+	c.Await(a.On, c.Scaled(time.Duration(a.For)), func(cue cluster.Cue, actor int) {
+		if cue == cluster.FirstCommit {
+			c.Workload().Read()
+			return
+		}
+		c.Workload().Write(a.Count)
+		c.Thaw(actor)
+	})
+}
+
+// followsCues reports whether an action of the schedule needs the cues.
+func (s Schedule) followsCues() bool {
+	hasRole := func(a Action) bool { return a.Replica != nil && *a.Replica < Leader }
+	return s.does(Await, Block, Write, Read) || slices.ContainsFunc(s.Actions, hasRole)
+}
+
+// following returns the target with the leader that the cues show. A frozen replica would not answer GetState.
+func (c target) following() target {
+	c.FollowCues()
+	c.leader = func() (int, bool) { return c.Roles().Leader, c.Roles().Leader >= 0 }
+	return c
+}
+
+// replicaOf returns the replica that a target stands for. ok is false if no replica has the role.
+func (c target) replicaOf(t Target) (replica int, ok bool) {
+	switch {
+	case t >= 0:
+		return int(t), true
+	case t == Leader:
+		return c.leader()
+	}
+	roles := c.Roles()
+	replica = map[Target]int{Actor: roles.Actor, Peer: roles.Peer, Former: roles.Former, Earlier: roles.Earlier}[t]
+	return replica, replica >= 0
+}
+
+// validateNames returns an error if the action has an unknown cue, form, fate or promise.
+func (a Action) validateNames() error {
+	return cmp.Or(
+		among("on", cluster.Cues, a.On...), among("promises", cluster.Promises, a.Promises...),
+		among("messages", cluster.Forms, unlessEmpty(a.Messages)...),
+		among("earlier", cluster.Fates, unlessEmpty(a.Earlier)...),
+	)
+}
+
+func unlessEmpty[T ~string](name T) []T { return []T{name}[:min(1, len(name))] }
+
+func among[T ~string](field string, known []T, names ...T) error {
+	for _, name := range names {
+		if !slices.Contains(known, name) {
+			return fmt.Errorf("the field %q has %q, want one of %q", field, name, known)
+		}
+	}
+	return nil
+}

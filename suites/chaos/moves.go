@@ -1,0 +1,188 @@
+package chaos
+
+import (
+	"slices"
+	"time"
+
+	"github.com/raftcheck/raftcheck/internal/cluster"
+)
+
+// move draws a move.
+func (g *ambusher) move() move {
+	m := move{within: g.election(), to: g.role(), victim: g.victim()}
+	oneIn := 2 + g.rand.IntN(5)
+	for _, cue := range g.cues {
+		isFrequent := cue == cluster.Saves || cue == cluster.Answers // They would hide the other cues.
+		if g.oneIn(oneIn) && (!isFrequent || g.oneIn(3)) {
+			m.on = append(m.on, cue)
+		}
+	}
+	if g.oneIn(4) {
+		m.within = g.span(time.Millisecond, time.Second)
+	}
+	if !g.oneIn(3) {
+		m.request = pick(g, g.requests...)
+	}
+	if m.request == nil || g.oneIn(2) {
+		m.fault = pick(g, g.faults...)
+	}
+	if g.oneIn(3) {
+		m.delay = Moment(g.rand.Int64N(int64(2 * (g.conditions.Delay + g.conditions.Jitter)))).rounded()
+	}
+	if g.Replicas > 3 {
+		m.with = sorted(g.rand.Perm(g.Replicas)[:g.rand.IntN(g.Replicas/2+1)])
+	}
+	m.earlier = pick(g, cluster.Deliver, cluster.Deliver, cluster.Deliver, cluster.Lose, cluster.Shuffle,
+		cluster.Shuffle, cluster.Keep)
+	return m
+}
+
+// role draws the replica that a request is about.
+func (g *ambusher) role() Target {
+	return pick(g, Actor, Leader, Former, Former, Peer, Target(g.replica()), Target(g.replica()), Target(g.replica()))
+}
+
+// victim draws the replica that a fault hits.
+func (g *ambusher) victim() Target {
+	return pick(g, Actor, Actor, Actor, Actor, Actor, Actor, Leader, Leader, Leader, Former, Peer, Target(g.replica()))
+}
+
+// make adds a move.
+func (g *ambusher) make(m move) {
+	g.await(m.within, m.on...)
+	g.act(m)
+}
+
+// act adds a move without its cue.
+func (g *ambusher) act(m move) {
+	if m.request != nil {
+		m.request(m.to)
+	}
+	if m.fault == nil {
+		return
+	}
+	g.now += m.delay
+	m.fault(m)
+	if g.freezes > 0 && g.oneIn(4) {
+		g.doOn(Thaw, g.role())
+	}
+}
+
+func (g *ambusher) chooseFaults() {
+	g.faults = slices.Concat(
+		slices.Repeat([]func(move){g.block(cluster.Apart)}, 8),
+		slices.Repeat([]func(move){g.lift}, 3),
+		sometimes(g, 1, g.block(cluster.Mute)),
+		sometimes(g, 1, g.block(cluster.Deaf)),
+		sometimes(g, 2, g.block(cluster.Entries)),
+		sometimes(g, 1, g.block(cluster.Elections)),
+		sometimes(g, 1, g.block(cluster.Half)),
+		sometimes(g, 1, g.block(cluster.Others)),
+		sometimes(g, 2, g.crash(Crash)),
+		sometimes(g, 2, g.reboot(Crash)),
+		sometimes(g, 1, g.crashAtSave),
+	)
+}
+
+// restart restarts the replicas that an earlier fault has crashed.
+func (g *ambusher) restart() {
+	if g.isDown {
+		g.do(Action{Do: RestartAll})
+	}
+	g.isDown = false
+}
+
+// block returns the fault that blocks some messages of the victims.
+func (g *ambusher) block(form cluster.Form) func(move) {
+	return func(m move) {
+		g.do(Action{Do: Block, Replica: &m.victim, With: unlessNone(m.with), Messages: form, Earlier: m.earlier})
+		g.restart()
+	}
+}
+
+func unlessNone(list []int) []int { return append([]int(nil), list...) }
+
+// lift ends the fault.
+func (g *ambusher) lift(m move) {
+	g.do(Action{Do: Unblock, Earlier: m.earlier})
+	g.restart()
+}
+
+// crash returns the fault that ends the victim until the next fault. The block comes first, because it takes no time.
+func (g *ambusher) crash(how Kind) func(move) {
+	return func(m move) {
+		g.block(cluster.Apart)(m)
+		g.doOn(how, m.victim)
+		g.isDown = true
+	}
+}
+
+// reboot returns the fault that restarts the victim at once, or all replicas. The fault before goes on.
+func (g *ambusher) reboot(how Kind) func(move) {
+	return func(m move) {
+		if g.oneIn(3) {
+			g.do(Action{Do: CrashAll})
+		} else {
+			g.doOn(how, m.victim)
+		}
+		g.isDown = true
+		g.restart()
+	}
+}
+
+// pause stops the victim for a time. The fault before goes on.
+func (g *ambusher) pause(m move) {
+	g.do(Action{Do: Pause, Replica: &m.victim, For: g.span(100*time.Millisecond, time.Second)})
+}
+
+// crashAtSave sets a crash point. The fault before goes on.
+func (g *ambusher) crashAtSave(m move) {
+	g.restart()
+	g.do(Action{Do: pick(g, BeforeSave, AfterSave), Replica: &m.victim, Count: pick(g, 1, 1, 1, 2, 2, 3)})
+	g.isDown = true
+}
+
+func (g *ambusher) chooseRequests() {
+	g.requests = slices.Repeat([]func(Target){g.write}, 6)
+	g.requests = append(g.requests, sometimes(g, 1, g.slowService)...)
+	if g.features.ReadIndex {
+		g.requests = append(g.requests, sometimes(g, 2, g.read)...)
+	}
+	if g.features.LeaderTransfer {
+		g.requests = append(g.requests, sometimes(g, 3, func(to Target) { g.doOn(Transfer, to) })...)
+	}
+	if g.Members > 0 {
+		g.requests = append(g.requests, slices.Repeat([]func(Target){g.changeMembers}, 8)...)
+	}
+}
+
+func (g *ambusher) write(Target) {
+	n := 1 + g.rand.IntN(5)
+	if g.oneIn(40) {
+		n = 20 + g.rand.IntN(120)
+	}
+	g.do(Action{Do: Write, Count: n})
+}
+
+func (g *ambusher) read(Target) { g.do(Action{Do: Read}) }
+
+func (g *ambusher) slowService(to Target) {
+	g.do(Action{Do: SlowService, Replica: &to, For: g.span(time.Millisecond, 300*time.Millisecond)})
+}
+
+func (g *ambusher) changeMembers(to Target) {
+	switch n := g.rand.IntN(10); {
+	case n < 4 && g.features.JointConsensus:
+		order, voters, learners := g.rand.Perm(g.Replicas), 2+g.rand.IntN(g.Replicas-2), 0
+		if g.features.Learners {
+			learners = g.rand.IntN(g.Replicas - voters + 1)
+		}
+		g.do(Action{Do: Change, Groups: [][]int{sorted(order[:voters]), sorted(order[voters : voters+learners])}})
+	case n < 6:
+		g.doOn(Join, Target(g.replica()))
+	case n < 8 && g.features.Learners:
+		g.doOn(Learn, to)
+	default:
+		g.doOn(Remove, to)
+	}
+}
