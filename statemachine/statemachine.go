@@ -31,6 +31,13 @@ type Machine interface {
 	State() any
 }
 
+// A Batcher is a [Machine] that can also apply several commands at once. The test checks that both ways have the same
+// effect.
+type Batcher interface {
+	// ApplyBatch applies commands from an index on, and returns an answer for each.
+	ApplyBatch(first uint64, commands [][]byte) []any
+}
+
 const (
 	trials      = 200
 	maxCommands = 30
@@ -49,9 +56,10 @@ func Test(t *testing.T, start func() Machine, command func(*rand.Rand) []byte) {
 
 // find returns the first failure, with the commands that lead to it, or "".
 func find(t *testing.T, start func() Machine, command func(*rand.Rand) []byte) string {
+	hasChanged := false
 	for seed := range uint64(trials) {
 		random := rand.New(rand.NewPCG(seed, 0))
-		r := trial{start: start, seed: seed, log: make([][]byte, 1+random.IntN(maxCommands))}
+		r := trial{start: start, seed: seed, hasChanged: &hasChanged, log: make([][]byte, 1+random.IntN(maxCommands))}
 		for i := range r.log {
 			r.log[i] = command(random)
 		}
@@ -60,6 +68,10 @@ func find(t *testing.T, start func() Machine, command func(*rand.Rand) []byte) s
 		if failure := r.run(t); failure != nil {
 			return r.shrink(t, failure)
 		}
+	}
+	if !hasChanged {
+		return "no command has changed the state, so nothing was tested. " +
+			"Check that the commands are valid, and that the function for the state returns all of it"
 	}
 	return ""
 }
@@ -71,6 +83,8 @@ type trial struct {
 	log      [][]byte
 	snapshot int // the number of commands in the snapshot
 	behind   int // the number of commands on a replica that restores it later
+
+	hasChanged *bool // is set if the log changes the state
 }
 
 // describe lists the steps of a trial.
@@ -123,8 +137,16 @@ func found(format string, args ...any) *finding { return &finding{what: fmt.Spri
 
 // run returns what is wrong, or nil.
 func (r trial) run(t *testing.T) (failure *finding) {
+	hasReturned := false
+	defer func() {
+		// Package synctest panics if goroutines remain. They do no harm, because their time stands still.
+		if recover() != nil && !hasReturned {
+			failure = found("a call of the state machine waits for ever")
+		}
+	}()
 	synctest.Test(t, func(*testing.T) {
 		var machines []Machine
+		defer func() { hasReturned = true }()
 		defer func() {
 			for _, m := range machines {
 				if c, ok := m.(io.Closer); ok {
@@ -159,6 +181,13 @@ func (r trial) check(start func() Machine) (failure *finding) {
 	if !equal(second.State(), first.State()) {
 		return diverge("two replicas that applied the same commands have different states",
 			second.State(), first.State())
+	}
+
+	if !equal(start().State(), first.State()) {
+		*r.hasChanged = true
+	}
+	if failure := r.checkBatches(start(), first, answers); failure != nil {
+		return failure
 	}
 
 	// The snapshot is written after later commands.
@@ -206,6 +235,33 @@ func (r trial) check(start func() Machine) (failure *finding) {
 	if !equal(fresh.State(), first.State()) {
 		return differ("after Restore and later commands, a replica has another state. The snapshot lacks something",
 			fresh.State(), first.State())
+	}
+	return nil
+}
+
+// checkBatches applies the log in batches, if the machine can.
+func (r trial) checkBatches(m, single Machine, want []any) *finding {
+	batcher, ok := m.(Batcher)
+	if !ok {
+		return nil
+	}
+	var answers []any
+	for batch := range slices.Chunk(r.log, 1+int(r.seed%8)) {
+		commands := make([][]byte, len(batch))
+		for i := range batch {
+			commands[i] = slices.Clone(batch[i])
+		}
+		got := batcher.ApplyBatch(uint64(len(answers)+1), commands)
+		if len(got) != len(batch) {
+			return differ("ApplyBatch does not return an answer for each command", len(got), len(batch))
+		}
+		answers = append(answers, got...)
+	}
+	if !equal(m.State(), single.State()) {
+		return differ("after ApplyBatch, a replica has another state than after Apply", m.State(), single.State())
+	}
+	if !equal(answers, want) {
+		return differ("ApplyBatch answers a command differently from Apply", answers, want)
 	}
 	return nil
 }

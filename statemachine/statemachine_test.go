@@ -139,3 +139,47 @@ func TestFlaws(t *testing.T) {
 		})
 	}
 }
+
+// A batcher applies at most some commands of a batch.
+type batcher struct {
+	Machine
+	most int
+}
+
+func (b batcher) ApplyBatch(first uint64, commands [][]byte) []any {
+	answers := make([]any, len(commands))
+	for i, command := range commands[:min(b.most, len(commands))] {
+		answers[i] = b.Apply(first+uint64(i), command)
+	}
+	return answers
+}
+
+func TestBatches(t *testing.T) {
+	applying := func(most int) string {
+		return find(t, func() Machine { return batcher{start(flaws{})(), most} }, randomCommand)
+	}
+	require.Empty(t, applying(maxCommands))
+	require.Contains(t, applying(0), "after ApplyBatch, a replica has another state")
+	require.Contains(t, applying(5), "ApplyBatch")
+}
+
+func TestCommandsWithoutEffect(t *testing.T) {
+	failure := find(t, start(flaws{}), func(*rand.Rand) []byte { return []byte("delete a") })
+	require.Contains(t, failure, "no command has changed the state")
+}
+
+func TestGoroutineThatStays(t *testing.T) {
+	Test(t, func() Machine {
+		go func() { select {} }()
+		return start(flaws{})()
+	}, randomCommand)
+}
+
+type blocked struct{ Machine }
+
+func (blocked) Apply(uint64, []byte) any { select {} }
+
+func TestCallThatWaits(t *testing.T) {
+	failure := find(t, func() Machine { return blocked{start(flaws{})()} }, randomCommand)
+	require.Contains(t, failure, "waits for ever")
+}

@@ -1,6 +1,7 @@
 package hashicorpraft
 
 import (
+	"errors"
 	"io"
 	"math/rand/v2"
 	"testing"
@@ -15,7 +16,15 @@ import (
 // data of a random log entry.
 func TestFSM[F raft.FSM](t *testing.T, start func() F, state func(F) any, command func(*rand.Rand) []byte) {
 	t.Helper()
-	statemachine.Test(t, func() statemachine.Machine { return machine[F]{start(), state} }, command)
+	statemachine.Test(t, func() statemachine.Machine { return machineOf(start(), state) }, command)
+}
+
+func machineOf[F raft.FSM](fsm F, state func(F) any) statemachine.Machine {
+	m := machine[F]{fsm, state}
+	if batching, ok := any(fsm).(raft.BatchingFSM); ok {
+		return batcher[F]{m, batching}
+	}
+	return m
 }
 
 // A machine calls an FSM as the library does.
@@ -25,7 +34,11 @@ type machine[F raft.FSM] struct {
 }
 
 func (m machine[F]) Apply(index uint64, command []byte) any {
-	return m.fsm.Apply(&raft.Log{Index: index, Term: 1, Type: raft.LogCommand, Data: command})
+	return m.fsm.Apply(commandAt(index, command))
+}
+
+func commandAt(index uint64, command []byte) *raft.Log {
+	return &raft.Log{Index: index, Term: 1, Type: raft.LogCommand, Data: command}
 }
 
 func (m machine[F]) Snapshot() (write func(io.Writer) error, err error) {
@@ -35,7 +48,11 @@ func (m machine[F]) Snapshot() (write func(io.Writer) error, err error) {
 	}
 	return func(w io.Writer) error {
 		defer snapshot.Release()
-		return snapshot.Persist(writerSink{w})
+		sink := &writerSink{to: w}
+		if err := snapshot.Persist(sink); err != nil || !sink.isCanceled {
+			return err
+		}
+		return errCanceled
 	}, nil
 }
 
@@ -50,9 +67,44 @@ func (m machine[F]) Close() error {
 	return nil
 }
 
-// A writerSink is a snapshot that goes to a writer.
-type writerSink struct{ io.Writer }
+// A batcher is a machine with ApplyBatch. The library prefers that method to Apply.
+type batcher[F raft.FSM] struct {
+	machine[F]
+	batching raft.BatchingFSM
+}
 
-func (writerSink) ID() string    { return "raftcheck" }
-func (writerSink) Cancel() error { return nil }
-func (writerSink) Close() error  { return nil }
+func (b batcher[F]) ApplyBatch(first uint64, commands [][]byte) []any {
+	logs := make([]*raft.Log, len(commands))
+	for i, command := range commands {
+		logs[i] = commandAt(first+uint64(i), command)
+	}
+	return b.batching.ApplyBatch(logs)
+}
+
+var errCanceled = errors.New("the snapshot cancels its sink in Persist, but returns no error. " +
+	"So the library removes entries of the log, and has no snapshot with them")
+
+// A writerSink is a snapshot that goes to a writer. As in the library, the first call of Close or Cancel decides.
+type writerSink struct {
+	to                   io.Writer
+	isClosed, isCanceled bool
+}
+
+func (s *writerSink) Write(b []byte) (int, error) {
+	if s.isClosed {
+		return 0, errors.New("the snapshot writes to its sink after Close or Cancel")
+	}
+	return s.to.Write(b)
+}
+
+func (s *writerSink) Cancel() error {
+	s.isCanceled = s.isCanceled || !s.isClosed
+	return s.Close()
+}
+
+func (s *writerSink) Close() error {
+	s.isClosed = true
+	return nil
+}
+
+func (*writerSink) ID() string { return "raftcheck" }
