@@ -48,6 +48,7 @@ type aimer struct {
 // A phase is open or the action of a step. Each fault can hit other calls in it.
 type phase struct {
 	isOpen bool
+	isNew  bool // The directory is empty.
 	action action
 	fault  fault
 }
@@ -59,12 +60,10 @@ func (a *aimer) beginStep(s *step) {
 	a.random, a.counts = rand.New(rand.NewPCG(s.seed, 1)), map[site]int{}
 }
 
-func (a *aimer) beginPhase(s *step, isOpen bool) {
-	a.phase, a.calls, a.target = phase{action: s.action, fault: s.fault}, 0, 0
-	if isOpen {
-		a.phase = phase{isOpen: true, fault: s.fault}
-	}
-	if s.anywhere && (s.inOpen || !isOpen) {
+func (a *aimer) beginPhase(s *step, p phase) {
+	p.fault = s.fault
+	a.phase, a.calls, a.target = p, 0, 0
+	if s.anywhere && (s.inOpen || !p.isOpen) {
 		a.target = 1 + a.random.IntN(max(a.usual[a.phase], 2))
 	}
 }

@@ -4,6 +4,7 @@ package storage
 
 import (
 	"errors"
+	"fmt"
 	"io"
 	"os"
 	"path/filepath"
@@ -67,6 +68,23 @@ func msync(most int, flags uintptr) func(memory []byte) error {
 	}
 }
 
+// writeRemapped maps one byte, and then all of the file. Like badger, it uses the second result of mremap.
+func writeRemapped(f *os.File, b []byte, at int64) error {
+	const mayMove = 1
+	length := uintptr(at) + uintptr(len(b))
+	must(f.Truncate(int64(length)))
+	small, _, errno := syscall.Syscall6(syscall.SYS_MMAP, 0, 1, syscall.PROT_WRITE, syscall.MAP_SHARED, f.Fd(), 0)
+	must(errorOf(0, 0, errno))
+	address, second, errno := syscall.Syscall6(syscall.SYS_MREMAP, small, 1, length, mayMove, 0, 0)
+	if errno != 0 || runtime.GOARCH == "amd64" && second != length {
+		return fmt.Errorf("mremap returns %d, %v", second, errno)
+	}
+	memory := unsafe.Slice(*(**byte)(unsafe.Pointer(&address)), length)
+	copy(memory[at:], b)
+	err := msync(len(memory), syscall.MS_SYNC)(memory)
+	return errors.Join(err, errorOf(syscall.Syscall(syscall.SYS_MUNMAP, address, length, 0)))
+}
+
 func writeByCopy(f *os.File, b []byte, at int64) error {
 	must(os.WriteFile(f.Name()+".part", b, 0o600))
 	part, err := os.Open(f.Name() + ".part")
@@ -116,6 +134,7 @@ func testCalls(t *testing.T) {
 		"msync":      {write: writeMapped(writable, msync(all, syscall.MS_SYNC)), sync: noSync},
 		"mprotect":   {write: writeMapped(syscall.PROT_READ, msync(all, syscall.MS_SYNC)), sync: noSync},
 		"mmap":       {write: writeMapped(writable, func([]byte) error { return nil })},
+		"mremap":     {write: writeRemapped, sync: noSync},
 		"copy":       {write: writeByCopy},
 		"link":       {open: openByLink(os.Link)},
 		"symlink":    {open: openByLink(os.Symlink)}, // The link has an absolute path.

@@ -109,9 +109,11 @@ func (r *run) abandoned() *run {
 	return &run{setup: r.setup, aimer: newAimer(), outcome: r.outcome, failure: &failure{Failure: f}}
 }
 
-// A cause is a loss without which the failure does not happen.
+// A cause is a loss without which the failure does not happen. For other faults than a power loss, it is the system
+// call that they hit.
 type cause struct {
 	disk.Loss
+	fault  fault
 	isTorn bool // The power loss interrupted a write of the store.
 }
 
@@ -129,7 +131,7 @@ func (r *run) explained(c *cause) *rules.Failure {
 				f.Places = append(f.Places, place(frame))
 			}
 		}
-		f.Detail += "\nThe stack of the change that was lost:\n"
+		f.Detail += "\nThe stack of the system call in the cause:\n"
 		for frame := range stack.Frames() {
 			f.Detail += fmt.Sprintf("%s\n\t%s:%d\n", frame.Function, frame.File, frame.Line)
 		}
@@ -145,6 +147,9 @@ func (r *run) explained(c *cause) *rules.Failure {
 }
 
 func (c *cause) explain(f *failure, writeName string) []string {
+	if c.fault != powerLoss {
+		return []string{fmt.Sprintf("the store does not handle this: %s at %v (by %v)", c.fault, c.Op, c.Caller)}
+	}
 	lines := []string{"lost: " + c.String()}
 	isPartial := c.isTorn && c.Op.Kind == disk.Write && c.Rule == disk.NeedsFileSync
 	switch {

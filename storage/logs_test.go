@@ -234,6 +234,17 @@ func (o oneFile) log(dir string) (Log, error) {
 	return Log{Append: add, Read: reading(&records), Close: f.Close}, nil
 }
 
+// openWithHeader opens a log with a second file, whose creation is not atomic.
+func openWithHeader(dir string) (*os.File, error) {
+	header, err := os.ReadFile(dir + "/header")
+	if errors.Is(err, os.ErrNotExist) {
+		must(errors.Join(os.WriteFile(dir+"/header", []byte("v1"), 0o600), syncPath(dir+"/header")))
+	} else if string(header) != "v1" {
+		return nil, errors.New("bad header")
+	}
+	return openWith(0)(dir)
+}
+
 // openFiles opens a key-value store with a file for each key.
 func openFiles(dir, bug string) (KV, error) {
 	path := func(key []byte) string { return filepath.Join(dir, string(key)) }

@@ -57,6 +57,8 @@ type step struct {
 	fault  fault
 	// ends says that the process does not outlive the step. If the fault is not a kill, the power fails.
 	ends bool
+	// wipes says that the next process gets an empty directory.
+	wipes bool
 
 	// The first run of a step chooses the point of its fault by these fields, and then clears them.
 	anywhere bool    // any call of the action, or of open
@@ -82,6 +84,7 @@ type life struct {
 	steps       int
 	closes      bool // Processes also end by Close.
 	isLong      bool // Processes make hundreds of calls.
+	isShort     bool // The store begins again and again in an empty directory.
 	// isEarly lets the power fail between a kill and the next write.
 	isEarly bool
 }
@@ -89,9 +92,11 @@ type life struct {
 var lives = []life{
 	{name: "PowerLoss", steps: 200, faults: []fault{powerLoss},
 		claim: "a store keeps what it has acknowledged, if the power fails at any system call"},
+	{name: "FirstStart", steps: 40, faults: []fault{powerLoss}, isShort: true,
+		claim: "a store works if the power has failed while it created its files"},
 	{name: "LongLife", steps: 1000, faults: []fault{powerLoss}, isLong: true, closes: true,
 		claim: "a store also keeps its data in what it does rarely, such as after hundreds of calls or hours"},
-	{name: "Close", steps: 90, faults: []fault{powerLoss, powerLoss, powerLoss, kill}, closes: true,
+	{name: "Close", steps: 160, faults: []fault{powerLoss, powerLoss, powerLoss, kill}, closes: true,
 		claim: "a store keeps its data if it is closed, and if the power fails during or after Close"},
 	{name: "Kill", steps: 120, faults: []fault{kill, kill, powerLoss, hang},
 		claim: "after a kill and a further write, a power loss does not take what the store has recovered"},
@@ -110,6 +115,10 @@ var early = life{name: "SyncAtOpen", steps: 80, faults: []fault{kill, powerLoss}
 // plan returns the steps for a seed. They come in phases: some calm steps, and then one that ends the process.
 func (l life) plan(seed uint64) (steps []step) {
 	r := rand.New(rand.NewPCG(seed, uint64(l.steps)))
+	for l.isShort && len(steps) < l.steps {
+		first := step{seed: r.Uint64(), size: 600, fault: powerLoss, ends: true, anywhere: true, inOpen: r.IntN(4) > 0}
+		steps = append(steps, first, step{seed: r.Uint64(), size: 600, ends: true, wipes: true})
+	}
 	for len(steps) < l.steps {
 		calm, size, aim := pick(r, 0, 0, 0, 0, 0, 1, 1, 2, 3, 8), pick(r, 50, 600, 3000, 3000), pick(r, 0.03, 0.1, 0.3)
 		if l.isLong {
@@ -122,7 +131,7 @@ func (l life) plan(seed uint64) (steps []step) {
 		}
 		s := l.step(r, size, aim)
 		s.ends, s.anywhere = true, r.IntN(4) > 0
-		if l.closes && r.IntN(3) > 0 {
+		if l.closes && r.IntN(2) > 0 {
 			s.action = closeStore
 		}
 		steps = append(steps, s)

@@ -153,7 +153,7 @@ func (r *run) inject(p *process, f fault, call recorder.Call) syscall.Errno {
 		return 0
 	}
 	r.faults++
-	r.hasErrors = true
+	r.errors[r.index] = call
 	r.journal.fault(fmt.Sprintf("%s at %v", f, call))
 	p.hasFault, p.hasErrors = true, p.hasErrors || f != hang
 	switch f {

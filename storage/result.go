@@ -25,7 +25,7 @@ func (s setup) result() *rules.Result {
 	}
 	switch {
 	case r.failure == nil:
-		if !r.hasErrors && !slices.ContainsFunc(s.life.faults, fault.isCrash) {
+		if len(r.errors) == 0 && !slices.ContainsFunc(s.life.faults, fault.isCrash) {
 			result.NotReached = fmt.Sprintf("the store made no system call that a %s can hit", s.life.faults[0])
 		}
 	case result.Abandoned || r.failure.Property.Class() == rules.NoVerdict:

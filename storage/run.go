@@ -49,6 +49,7 @@ type run struct {
 
 	index   int      // of the current step
 	process *process // the latest one
+	isNew   bool     // No process has had the directory.
 	// isRecovering says that a kill has interrupted a write, and the store has not acknowledged another one since.
 	isRecovering bool
 	// isUnwritten says that the store has changed no file since it got data that it has acknowledged.
@@ -57,12 +58,12 @@ type run struct {
 	paused      int // the used part of pauseWork
 
 	failure     *failure
-	losses      map[int][]disk.Loss // by the index of the step
-	torn        map[int]bool        // the steps whose power loss interrupted a write
+	losses      map[int][]disk.Loss   // by the index of the step
+	errors      map[int]recorder.Call // the calls that failed or hung, by the index of the step
+	torn        map[int]bool          // the steps whose power loss interrupted a write
 	powerLosses int
 	faults      int
-	hasErrors   bool // Some system call has failed or hung.
-	work        int  // grows with the processor time of the run, but repeats exactly
+	work        int // grows with the processor time of the run, but repeats exactly
 	outcome     bubble.Outcome
 	progress    atomic.Int64 // for the watchdog
 }
@@ -76,11 +77,10 @@ func (s setup) play(steps []step) *run {
 	oneRun.Lock()
 	defer oneRun.Unlock()
 	r := &run{
-		setup: s, steps: slices.Clone(steps), model: disk.New(), oracle: s.subject.newOracle(), aimer: newAimer(),
-		losses: map[int][]disk.Loss{}, torn: map[int]bool{},
+		setup: s, steps: slices.Clone(steps), model: disk.New(), aimer: newAimer(),
+		losses: map[int][]disk.Loss{}, torn: map[int]bool{}, errors: map[int]recorder.Call{},
 	}
-	_, _ = r.model.Mkdir(dataDir, nil) // The disk is empty.
-	r.model.SyncAll()
+	r.format()
 	r.disk = recorder.NewDisk(r.model)
 	r.disk.Fault, r.disk.Print = r.intercept, r.journal.print
 	defer r.disk.Close()
@@ -134,12 +134,13 @@ func (r *run) do(s *step) {
 	}
 	r.aimer.beginStep(s)
 	if r.process == nil || r.process.isReleased {
-		r.aimer.beginPhase(s, true)
+		r.aimer.beginPhase(s, phase{isOpen: true, isNew: r.isNew})
 		r.start()
+		r.isNew = false
 	}
 	p, random := r.process, rand.New(rand.NewPCG(s.seed, 0))
 	if r.isAlive(p) {
-		r.aimer.beginPhase(s, false)
+		r.aimer.beginPhase(s, phase{action: s.action})
 		r.act(p, s, random)
 	}
 	if r.isAlive(p) {
@@ -155,7 +156,30 @@ func (r *run) do(s *step) {
 	p.refusals = 0
 	if p.hasEnded && r.failure == nil {
 		r.release(p)
+		if s.wipes {
+			r.wipe()
+		}
 	}
+}
+
+// wipe leaves an empty directory on the disk.
+func (r *run) wipe() {
+	r.journal.call("the directory is emptied")
+	var paths []string
+	for path := range r.model.All() {
+		paths = append(paths, path)
+	}
+	for _, path := range slices.Backward(paths[1:]) {
+		_ = r.model.Remove(path, nil) // It exists.
+	}
+	r.format()
+}
+
+// format makes the directory of the store on an empty disk.
+func (r *run) format() {
+	_, _ = r.model.Mkdir(dataDir, nil)
+	r.model.SyncAll()
+	r.oracle, r.isNew, r.isUnwritten = r.subject.newOracle(), true, false
 }
 
 func (r *run) isAlive(p *process) bool { return !p.hasEnded && r.failure == nil }
@@ -244,7 +268,7 @@ func (r *run) read(p *process, isFirst bool) bool {
 	switch {
 	case m.damage == 0:
 		return true
-	case isFirst && p.node == 1:
+	case isFirst && r.isNew:
 		r.fail(unseen("the directory of the store is empty, but " + m.text))
 	default:
 		r.fail(wrongContent(m, isFirst))

@@ -142,7 +142,8 @@ func testWrong(t *testing.T) {
 		{openSegments, "10s", "LongLife", rules.Durability, renamed},
 		{openSegments, "1h", "LongLife", rules.Durability, renamed},
 		{openSegments, "memory not updated", "LongLife", rules.StoreIntegrity, "while the store is open, record"},
-		{openSegments, "unreadable file skipped", "ReadErrors", rules.Durability, "read error at the read of data/0"},
+		{openSegments, "unreadable file skipped", "ReadErrors", rules.Durability,
+			`does not handle this: read error at the read of data/\d+\S* \(by .*load, logs_test.go`},
 		{openSegments, "error of close ignored", "WriteErrors", rules.Durability, `a close \(by .*writeAll, .* failed`},
 		{openFiles, "removal not synced", "PowerLoss", rules.Durability,
 			`(?s)key\d+ was deleted, but is back.*lost: the removal of data/key`},
@@ -260,7 +261,7 @@ func testCause(t *testing.T) {
 	assert.Empty(t, f.Causes, "the store fails whatever the power loss destroys")
 }
 
-// testAim has a line that is reached once in 40 appends, in processes that would otherwise live long.
+// testAim has a line that is reached once in 40 appends, and one that only the first process reaches.
 func testAim(t *testing.T) {
 	s := logSubject(func(dir string) (Log, error) {
 		count := 0
@@ -281,6 +282,9 @@ func testAim(t *testing.T) {
 	}
 	assert.Positive(t, rare.Before, "%+v", rare)
 	assert.Positive(t, rare.After, "%+v", rare)
+
+	f := failing(t, oneFile{open: openWithHeader}.subject(), "FirstStart").Failure
+	assert.Equal(t, "bad header", f.Quote)
 }
 
 // testEvidence checks what a maintainer gets: a short run that repeats, its system calls, and the damaged files.

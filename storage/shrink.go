@@ -3,7 +3,6 @@
 package storage
 
 import (
-	"maps"
 	"slices"
 
 	"github.com/raftcheck/raftcheck/internal/disk"
@@ -85,26 +84,40 @@ func (s *shrinker) removeFaults() {
 	}
 }
 
-// findCause spares one loss after the other, from the latest power loss backwards. It returns the first one without
-// which the run passes, or fails in another way.
+// findCause goes backwards from the failure. It returns the first loss or error of the disk without which the run
+// passes, or fails in another way. Earlier ones may only prepare the situation.
 func (s *shrinker) findCause() *cause {
-	for _, i := range slices.Backward(slices.Sorted(maps.Keys(s.best.losses))) {
-		if i >= len(s.best.steps) || len(s.best.losses[i]) == 0 || s.work <= 0 {
-			continue
+	for i := len(s.best.steps) - 1; i >= 0; i = min(i, len(s.best.steps)) - 1 {
+		if c := s.neededLoss(i); c != nil {
+			return c
 		}
-		harmless := s.best.steps[i]
-		if harmless.sparesAll = true; s.replace(i, harmless) {
-			continue
+		if call, ok := s.best.errors[i]; ok && s.work > 0 {
+			calm := s.best.steps[i]
+			if calm.point = (point{}); !s.replace(i, calm) {
+				return &cause{Loss: disk.Loss{Op: call.Op, Caller: call.Stack}, fault: calm.fault}
+			}
 		}
-		for len(s.best.losses[i]) > 0 && s.work > 0 {
-			loss, other := s.best.losses[i][0], s.best.steps[i]
-			if slices.Contains(other.spared, loss.Op) {
-				break
-			}
-			other.spared = slices.Concat(other.spared, []disk.Op{loss.Op})
-			if !s.replace(i, other) {
-				return &cause{loss, s.best.torn[i]}
-			}
+	}
+	return nil
+}
+
+// neededLoss spares one loss of a step after the other.
+func (s *shrinker) neededLoss(i int) *cause {
+	if len(s.best.losses[i]) == 0 || s.work <= 0 {
+		return nil
+	}
+	harmless := s.best.steps[i]
+	if harmless.sparesAll = true; s.replace(i, harmless) {
+		return nil
+	}
+	for len(s.best.losses[i]) > 0 && s.work > 0 {
+		loss, other := s.best.losses[i][0], s.best.steps[i]
+		if slices.Contains(other.spared, loss.Op) {
+			break
+		}
+		other.spared = slices.Concat(other.spared, []disk.Op{loss.Op})
+		if !s.replace(i, other) {
+			return &cause{Loss: loss, fault: powerLoss, isTorn: s.best.torn[i]}
 		}
 	}
 	return nil

@@ -6,6 +6,7 @@ import (
 	"io"
 	"slices"
 	"strconv"
+	"strings"
 	"syscall"
 	"unsafe"
 
@@ -19,6 +20,7 @@ type mapping struct {
 	address        uintptr
 	length, offset int64
 	isWritable     bool
+	mayHaveMoved   bool
 	real           descriptor
 	stack          Stack // of mmap; it counts as the writer
 }
@@ -28,6 +30,9 @@ var mappings []*mapping
 // mappingAt returns the latest mapping that has an address, or nil.
 func mappingAt(address uintptr) *mapping {
 	for _, m := range slices.Backward(mappings) {
+		if m.mayHaveMoved {
+			m.locate()
+		}
 		if address >= m.address && address < m.address+uintptr(m.length) {
 			return m
 		}
@@ -50,31 +55,59 @@ func planMap(c *call) effect {
 		return effect{}
 	}
 	return effect{disk: f.disk, record: func(address uintptr) {
-		mappings = append(mappings, &mapping{f, address, c.length, c.offset, isWritable, reopen(c.fd), c.stack})
+		mappings = append(mappings, &mapping{f, address, c.length, c.offset, isWritable, false, reopen(c.fd), c.stack})
 	}}
 }
 
 // changing returns an effect for the mapping at the first argument of a call, if there is one.
-func changing(c *call, change func(m *mapping, r1 uintptr)) effect {
+func changing(c *call, change func(*mapping)) effect {
 	m := mappingAt(c.args[0])
 	if m == nil {
 		return effect{}
 	}
-	return effect{disk: m.disk, record: func(r1 uintptr) { change(m, r1) }}
+	return effect{disk: m.disk, record: func(uintptr) { change(m) }}
 }
 
 func planProtect(c *call) effect {
-	return changing(c, func(m *mapping, _ uintptr) { m.isWritable = m.isWritable || c.flags&syscall.PROT_WRITE != 0 })
+	return changing(c, func(m *mapping) { m.isWritable = m.isWritable || c.flags&syscall.PROT_WRITE != 0 })
 }
 
+// planRemap leaves the call to package syscall, because some callers also use its second result.
 func planRemap(c *call) effect {
-	return changing(c, func(m *mapping, address uintptr) {
-		m.address, m.length, m.offset = address, c.length, m.offset+int64(c.args[0]-m.address)
-	})
+	if m := mappingAt(c.args[0]); m != nil {
+		m.length, m.offset, m.mayHaveMoved = c.length, m.offset+int64(c.args[0]-m.address), true
+	}
+	return effect{}
+}
+
+// locate finds the address of a mapping in the list of the kernel.
+func (m *mapping) locate() {
+	list, buffer := open("/proc/self/maps"), make([]byte, 1<<16)
+	defer list.close()
+	var text []byte
+	for n := -1; n != 0; {
+		n, _ = list.ReadAt(buffer, int64(len(text)))
+		text = append(text, buffer[:n]...)
+	}
+	number := strconv.FormatUint(fstat(int(m.real)).Ino, 10)
+	for line := range strings.Lines(string(text)) {
+		fields := strings.Fields(line) // addresses, permissions, offset, device, inode
+		if len(fields) < 5 || fields[4] != number {
+			continue
+		}
+		start, _, _ := strings.Cut(fields[0], "-")
+		address, _ := strconv.ParseUint(start, 16, 64)
+		offset, _ := strconv.ParseInt(fields[2], 16, 64)
+		isOther := func(other *mapping) bool { return other != m && other.address == uintptr(address) }
+		if offset == m.offset && !slices.ContainsFunc(mappings, isOther) {
+			m.address = uintptr(address)
+		}
+	}
+	m.mayHaveMoved = false
 }
 
 func planUnmap(c *call) effect {
-	return changing(c, func(m *mapping, _ uintptr) {
+	return changing(c, func(m *mapping) {
 		if c.args[0] == m.address && c.length >= m.length {
 			endMaps(func(other *mapping) bool { return other == m })
 		}
@@ -122,8 +155,10 @@ type descriptor int
 func pathOfDescriptor(fd int) string { return "/proc/self/fd/" + strconv.Itoa(fd) }
 
 // reopen opens a file again, with an offset of its own.
-func reopen(fd int) descriptor {
-	dir, path := workingDir, append([]byte(pathOfDescriptor(fd)), 0)
+func reopen(fd int) descriptor { return open(pathOfDescriptor(fd)) }
+
+func open(name string) descriptor {
+	dir, path := workingDir, append([]byte(name), 0)
 	args := [6]uintptr{0: uintptr(dir), 2: syscall.O_RDONLY | syscall.O_CLOEXEC}
 	opened, err := kernel(syscall.SYS_OPENAT, args, &[6]unsafe.Pointer{1: unsafe.Pointer(&path[0])})
 	must(errorOf(err))
