@@ -32,6 +32,8 @@ type process struct {
 	returned  chan struct{} // is closed when the latest call has returned
 	gone      chan struct{} // is closed when the process has ended
 
+	followsUnwritten bool // The run's isUnwritten was true at its start.
+
 	isWriting bool
 	isClosed  bool // Close was called.
 	isDue     bool // It crashes before its next change.

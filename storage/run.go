@@ -187,10 +187,11 @@ func (r *run) isAlive(p *process) bool { return !p.hasEnded && r.failure == nil 
 // start opens the store in a new process, and checks its content.
 func (r *run) start() {
 	p := &process{node: len(hooks.Stopped), firstStep: r.index, gone: make(chan struct{})}
+	p.followsUnwritten = r.isUnwritten
 	hooks.Stopped = append(hooks.Stopped, false)
 	r.process, r.disk.Node = p, p.node
 	r.work += startWork
-	dir, isUnwritten := r.disk.Mount()+"/"+dataDir, r.isUnwritten
+	dir := r.disk.Mount() + "/" + dataDir
 	r.journal.start()
 	err := r.call(p, "open", func() error {
 		store, err := r.subject.open(dir)
@@ -201,7 +202,7 @@ func (r *run) start() {
 	})
 	if r.succeeded(p, "open", err) && r.read(p, true) {
 		r.aimer.endPhase()
-		if isUnwritten {
+		if p.followsUnwritten {
 			r.fail(unseen("the store has acknowledged data without changing a file in its directory, " +
 				"but it has this data after a restart"))
 		}
@@ -271,7 +272,11 @@ func (r *run) read(p *process, isFirst bool) bool {
 	case isFirst && r.isNew:
 		r.fail(unseen("the directory of the store is empty, but " + m.text))
 	default:
-		r.fail(wrongContent(m, isFirst))
+		f := wrongContent(m, isFirst)
+		if p.followsUnwritten && f.Property == rules.Durability {
+			f.Causes = []string{"the store has acknowledged its last change without writing to a file"}
+		}
+		r.fail(f)
 	}
 	return false
 }

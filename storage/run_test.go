@@ -259,6 +259,10 @@ func testCause(t *testing.T) {
 	forgets := func(dir string) (*os.File, error) { return openWith(os.O_TRUNC)(dir) }
 	f = failing(t, oneFile{open: forgets, write: withLog}.subject(), "PowerLoss").Failure
 	assert.Empty(t, f.Causes, "the store fails whatever the power loss destroys")
+
+	buffers := func(*os.File, []byte, int64) error { return nil }
+	f = failing(t, oneFile{write: buffers, sync: noSync}.subject(), "PowerLoss").Failure
+	assert.Equal(t, []string{"the store has acknowledged its last change without writing to a file"}, f.Causes)
 }
 
 // testAim has a line that is reached once in 40 appends, and one that only the first process reaches.

@@ -16,8 +16,8 @@ import (
 )
 
 // Compare compares a real directory with what a process should see. It returns the first path that differs, or "". A
-// difference means that the model has missed a change.
-func (d *Disk) Compare(dir string) (differs string, err error) {
+// difference means that the model has missed a change. Compare ignores the content of the files in the list.
+func (d *Disk) Compare(dir string, ignored ...*File) (differs string, err error) {
 	for at, f := range d.All() {
 		real := filepath.Join(dir, filepath.FromSlash(at))
 		info, err := os.Lstat(real)
@@ -42,7 +42,7 @@ func (d *Disk) Compare(dir string) (differs string, err error) {
 		case f.target != "":
 		case info.Size() != f.length:
 			return at, nil
-		case f.length > 0:
+		case f.length > 0 && !slices.Contains(ignored, f):
 			if same, err := f.hasContentOf(real); err != nil {
 				return "", err
 			} else if !same {

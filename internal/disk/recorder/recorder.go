@@ -16,6 +16,7 @@ import (
 	"syscall"
 
 	"github.com/raftcheck/raftcheck/internal/disk"
+	"github.com/raftcheck/raftcheck/internal/goruntime/hooks"
 )
 
 // A Disk has the files of one simulated computer:
@@ -124,10 +125,32 @@ func (d *Disk) IsMapped() bool {
 // Unmount ends the recording of calls. It returns the path of a file whose changes the model does not have, or "". The
 // path is absolute if the file is outside of the disk.
 func (d *Disk) Unmount() (unseen string) {
-	d.unmount()
-	unseen, err := d.model.Compare(d.root)
-	must(err)
+	comparing.Lock()
+	defer comparing.Unlock()
+	isComparing.Store(true)
+	defer isComparing.Store(false)
+	hooks.Aside(func() { // so that the runtime does not take the many calls for a loop, and lets it sleep
+		var err error
+		unseen, err = d.model.Compare(d.root, d.unmount()...)
+		must(err)
+	})
 	return cmp.Or(d.outside, unseen)
+}
+
+// comparing is held during Unmount. On a busy machine, other goroutines of the process may run meanwhile. Their calls
+// are no longer recorded, so they must wait.
+var (
+	comparing   sync.Mutex
+	isComparing atomic.Bool
+)
+
+// awaitComparison lets all calls wait but those of the comparison, which only reads.
+func (c *call) awaitComparison() {
+	isOpen := c.trap == syscall.SYS_OPENAT && c.flags&(syscall.O_CREAT|syscall.O_TRUNC) == 0
+	if isComparing.Load() && !isOpen && c.trap != syscall.SYS_PREAD64 && c.trap != syscall.SYS_CLOSE {
+		comparing.Lock()
+		defer comparing.Unlock()
+	}
 }
 
 // PowerLoss ends the process that uses the disk. See [disk.Disk.PowerLoss].
@@ -136,12 +159,19 @@ func (d *Disk) PowerLoss(r *rand.Rand, spared ...disk.Op) []disk.Loss {
 	return d.model.PowerLoss(r, spared...)
 }
 
-func (d *Disk) unmount() {
+// unmount returns the files that the process can still change without a system call.
+func (d *Disk) unmount() (mapped []*disk.File) {
 	mu.Lock()
 	defer mu.Unlock()
+	for _, m := range mappings {
+		if m.disk == d && m.isWritable {
+			mapped = append(mapped, m.File)
+		}
+	}
 	endMaps(func(m *mapping) bool { return m.disk == d })
 	maps.DeleteFunc(files, func(_ inode, f file) bool { return f.disk == d })
 	d.isMounted = false
+	return mapped
 }
 
 // Close removes the files.
