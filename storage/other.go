@@ -4,10 +4,6 @@ package storage
 
 import "testing"
 
-func test(t *testing.T, _ subject, _ []Option) { Prepare(t) }
-
-// Prepare skips the test, because it does not work on this operating system.
-func Prepare(t *testing.T) bool {
+func test(t *testing.T, _ subject, _ []Option) {
 	t.Skip("raftcheck can take the power of a store only on Linux, for example in a container")
-	return false
 }

@@ -183,10 +183,11 @@ func testPowerLoss(t *testing.T) {
 	for _, c := range powerLosses {
 		found := map[string]bool{}
 		for seed := range uint64(200) {
-			d := recorder.NewDisk(disk.New())
+			model := disk.New()
+			d := recorder.NewDisk(model)
 			c.do(dir(d.Mount()))
 			require.Empty(t, d.Unmount(), c.name)
-			d.PowerLoss(rand.New(rand.NewPCG(seed, 0)))
+			model.PowerLoss(rand.New(rand.NewPCG(seed, 0)))
 			found[dir(d.Mount()).content()] = true
 			d.Close()
 		}

@@ -31,9 +31,9 @@ var (
 	prepared      sync.Map     // has the tests that run in a second program
 )
 
-// Prepare reports whether this program can see system calls. If it lacks the runtime of raftcheck exact, Prepare runs
+// prepare reports whether this program can see system calls. If it lacks the runtime of raftcheck exact, prepare runs
 // the test again in a program that has it, and reports the result. The test must then return.
-func Prepare(t *testing.T) bool {
+func prepare(t *testing.T) bool {
 	t.Helper()
 	if bubble.IsExact() {
 		return true

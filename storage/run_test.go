@@ -66,7 +66,7 @@ func passing(t *testing.T, s subject, name string) *rules.Result {
 
 // TestStores has subtests, because each test needs a second build.
 func TestStores(t *testing.T) {
-	if !Prepare(t) {
+	if !prepare(t) {
 		return
 	}
 	t.Run("Correct", testCorrect)

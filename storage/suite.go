@@ -21,7 +21,7 @@ func test(t *testing.T, subject subject, options []Option) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if !Prepare(t) {
+	if !prepare(t) {
 		return
 	}
 	suite := scenario.Suite{Name: "storage", About: "a store on a disk that loses power"}

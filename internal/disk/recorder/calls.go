@@ -145,9 +145,6 @@ func handle(trap uintptr, args [6]uintptr, pointers [6]unsafe.Pointer) (r1 uintp
 	}
 	c.data = written(forms[trap].args, args, &pointers, int(r1))
 	e.record(r1)
-	if e.op.Kind == disk.Sync && e.disk.Synced != nil {
-		unlocked(e.disk.Synced)
-	}
 	return r1, 0, true
 }
 

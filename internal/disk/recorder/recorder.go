@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"math/rand/v2"
 	"os"
 	"path/filepath"
 	"slices"
@@ -21,10 +20,11 @@ import (
 
 // A Disk has the files of one simulated computer:
 //
-//	d := recorder.NewDisk(disk.New())
+//	d := recorder.NewDisk(model)
 //	defer d.Close()
 //	start(d.Mount())
-//	losses := d.PowerLoss(random) // at any time, also in Fault
+//	unseen := d.Unmount() // at any time, also in Fault
+//	losses := model.PowerLoss(random)
 //	start(d.Mount())
 //
 // Each mount is a directory of its own. Code of the process that has ended may still run. It works in the old
@@ -34,8 +34,6 @@ type Disk struct {
 	// unsynced writes. If it returns an error, the call fails with it. With ENOSPC, only calls that need space fail.
 	// Fault may also sleep, like a disk that hangs.
 	Fault func(call Call) syscall.Errno
-	// Synced is called after each sync. It may be nil.
-	Synced func()
 	// Node is the number that hooks.Node has in the goroutines of the process, or 0 if they have none.
 	Node int
 	// Print, if not nil, gets what any node writes to standard output and standard error, in place of these.
@@ -151,12 +149,6 @@ func (c *call) awaitComparison() {
 		comparing.Lock()
 		defer comparing.Unlock()
 	}
-}
-
-// PowerLoss ends the process that uses the disk. See [disk.Disk.PowerLoss].
-func (d *Disk) PowerLoss(r *rand.Rand, spared ...disk.Op) []disk.Loss {
-	d.unmount()
-	return d.model.PowerLoss(r, spared...)
 }
 
 // unmount returns the files that the process can still change without a system call.
