@@ -27,12 +27,12 @@ func TestUpgrade(t *testing.T) {
 
 // TestLostWrite passes only if raftcheck finds the bug.
 func TestLostWrite(t *testing.T) {
-	p := etcd()
+	p := withKnownIssues(etcd())
 	p.Main, p.Version = p.Main+"@v3.5.4", "3.5.4"
-	p.Known = mustFail("programs/PowerLosses", raftiface.KnownIssue{
+	p.Known = append(p.Known, mustFail("programs/PowerLosses", raftiface.KnownIssue{
 		Reason:  "a single server answers before it has synced its log",
 		Address: "https://github.com/etcd-io/etcd/issues/14370",
-	})
+	})...)
 	suites.RunProgram(t, p)
 }
 
