@@ -17,6 +17,8 @@ func TestLostWrites(t *testing.T) {
 	}
 	certain, possible := issue, issue
 	certain.Scenario, possible.Rare = "programs/PowerLosses", true
-	p.Known = []raftiface.KnownIssue{certain, possible}
+	stuck := possible // After some power losses, the stream never answers again.
+	stuck.Property = "Service Liveness"
+	p.Known = []raftiface.KnownIssue{certain, possible, stuck}
 	suites.RunProgram(t, p)
 }
