@@ -22,10 +22,10 @@ import (
 	"github.com/raftcheck/raftcheck/internal/results"
 	"github.com/raftcheck/raftcheck/internal/rules"
 	"github.com/raftcheck/raftcheck/internal/scenario"
+	"github.com/raftcheck/raftcheck/internal/schedule"
 	"github.com/raftcheck/raftcheck/internal/testenv"
 	"github.com/raftcheck/raftcheck/suites"
 	"github.com/raftcheck/raftcheck/suites/agreement"
-	"github.com/raftcheck/raftcheck/suites/chaos"
 	"github.com/raftcheck/raftcheck/suites/election"
 	"github.com/raftcheck/raftcheck/suites/kv"
 	"github.com/raftcheck/raftcheck/suites/shards"
@@ -104,7 +104,7 @@ func findPatches() ([]*patch, error) {
 func testBug(t *testing.T, binary string, p *patch) {
 	seeds := seedsOr(bugSeeds)
 	if p.scenario == "chaos/Swarm" {
-		seeds = seedsOr(chaos.Swarm().Seeds) // as in a user's run
+		seeds = seedsOr(schedule.Swarm().Seeds) // as in a user's run
 	}
 	other := "the scenario passed"
 	for seed := *seedFlag; seed < *seedFlag+seeds; seed++ {

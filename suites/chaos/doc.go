@@ -10,7 +10,7 @@
 //
 // With the runtime of raftcheck exact, half of the schedules also delay goroutines before they lock mutexes.
 //
-// The generator returns a [Schedule], a list of actions and client operations with their times. A
+// The generator returns a schedule, a list of actions and client operations with their times. A
 // schedule can be written to a file and run with -raft.schedule=FILE. If a schedule fails, it is
 // reduced to a smaller one that violates the same property.
 //

@@ -4,8 +4,8 @@ package kv
 
 import (
 	"github.com/raftcheck/raftcheck/internal/scenario"
+	"github.com/raftcheck/raftcheck/internal/schedule"
 	"github.com/raftcheck/raftcheck/raftiface"
-	"github.com/raftcheck/raftcheck/suites/chaos"
 )
 
 // The sources of the scenarios.
@@ -20,7 +20,7 @@ const maxState = 1000
 // Suite has the scenarios for [gotest.RunService].
 var Suite = scenario.Suite{
 	Name:   "kv",
-	Pinned: chaos.Scheduled,
+	Pinned: schedule.Scheduled,
 	About:  "Clients of a replicated key-value service see one copy of the data, whatever happens to the servers.",
 	Scenarios: []scenario.Scenario{
 		{
@@ -156,7 +156,7 @@ var Suite = scenario.Suite{
 			MaxRaftState: maxState,
 			Service:      crashPoints,
 		},
-		chaos.AbsentClients(),
+		schedule.AbsentClients(),
 		swarm(),
 		ambush(),
 	},
@@ -180,7 +180,7 @@ func single() (all []scenario.Scenario) {
 
 // ambush returns the scenario whose faults wait for cues, with a claim for services.
 func ambush() scenario.Scenario {
-	sc := chaos.Ambush()
+	sc := schedule.Ambush()
 	sc.Claim = "The service stays linearizable if faults come between the steps of the protocol, and then answers."
 	sc.Replicas, sc.Seeds = 5, 10
 	return sc
@@ -188,7 +188,7 @@ func ambush() scenario.Scenario {
 
 // swarm returns the scenario with random faults, with a claim for services.
 func swarm() scenario.Scenario {
-	sc := chaos.Swarm()
+	sc := schedule.Swarm()
 	sc.Claim = "The service stays linearizable during random faults, and answers its clients after the faults stop."
 	sc.Seeds = 20
 	return sc
@@ -200,6 +200,6 @@ func Programs(p raftiface.Program) scenario.Suite {
 		Name:      "programs",
 		About:     "Clients of an unmodified program see one copy of the data, whatever happens to its machines.",
 		Pinned:    Suite.Pinned,
-		Scenarios: chaos.Programs(p),
+		Scenarios: schedule.Programs(p),
 	}
 }

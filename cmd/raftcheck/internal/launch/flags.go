@@ -19,6 +19,7 @@ import (
 	"github.com/raftcheck/raftcheck/internal/project"
 	"github.com/raftcheck/raftcheck/internal/results"
 	"github.com/raftcheck/raftcheck/internal/scenario"
+	"github.com/raftcheck/raftcheck/internal/schedule"
 	"github.com/raftcheck/raftcheck/internal/worker"
 	"github.com/raftcheck/raftcheck/suites"
 	"github.com/raftcheck/raftcheck/suites/chaos"
@@ -71,7 +72,7 @@ func (f *Flags) Check(may func(scenario.Scenario) bool) (err error) {
 		return err
 	}
 	if f.Schedule != "" {
-		if _, err := chaos.ReadFile(f.Schedule); err != nil {
+		if _, err := schedule.ReadFile(f.Schedule); err != nil {
 			return fmt.Errorf("-schedule: %w", err)
 		}
 	}
@@ -169,9 +170,9 @@ func (f *Flags) Drop(name string) (dropped []string, areLeft bool) {
 func (f *Flags) available(may func(scenario.Scenario) bool) (all []suite) {
 	if f.Schedule != "" {
 		if f.Services && strings.HasPrefix(f.Run, kv.Suite.Name+"/") {
-			return []suite{{kv.Suite.Name, []string{chaos.FileScenario}}}
+			return []suite{{kv.Suite.Name, []string{schedule.FileScenario}}}
 		}
-		return []suite{{chaos.Suite.Name, []string{chaos.FileScenario}}}
+		return []suite{{chaos.Suite.Name, []string{schedule.FileScenario}}}
 	}
 	possible := suites.All()
 	if f.Services {

@@ -1,4 +1,4 @@
-package chaos
+package schedule
 
 import (
 	"bytes"
@@ -46,7 +46,7 @@ func encodeList[T any](b *bytes.Buffer, name string, list []T) {
 	for _, v := range list {
 		line, err := json.Marshal(v)
 		if err != nil {
-			panic(fmt.Sprintf("chaos: encode %T: %v", v, err)) // impossible: all values of these types are valid
+			panic(fmt.Sprintf("schedule: encode %T: %v", v, err)) // impossible: all values of these types are valid
 		}
 		fmt.Fprintf(b, "%s\t\t%s", separator, line)
 		separator = ",\n"
@@ -61,22 +61,22 @@ func encodeList[T any](b *bytes.Buffer, name string, list []T) {
 // invalid schedules.
 func Decode(data []byte) (Schedule, error) {
 	if err := atMost("the number of bytes", len(data), mostBytes); err != nil {
-		return Schedule{}, fmt.Errorf("chaos: %w", err)
+		return Schedule{}, fmt.Errorf("schedule: %w", err)
 	}
 	dec := json.NewDecoder(bytes.NewReader(data))
 	dec.DisallowUnknownFields()
 	var f file
 	if err := dec.Decode(&f); err != nil {
-		return Schedule{}, fmt.Errorf("chaos: want a schedule as a JSON object: %w", located(err, data))
+		return Schedule{}, fmt.Errorf("schedule: want a schedule as a JSON object: %w", located(err, data))
 	}
 	if _, err := dec.Token(); !errors.Is(err, io.EOF) {
-		return Schedule{}, errors.New("chaos: want one schedule, found more after it")
+		return Schedule{}, errors.New("schedule: want one schedule, found more after it")
 	}
 	if f.Schema != Schema {
-		return Schedule{}, fmt.Errorf("chaos: schema is %q, want %q", f.Schema, Schema)
+		return Schedule{}, fmt.Errorf("schedule: schema is %q, want %q", f.Schema, Schema)
 	}
 	if err := f.Validate(); err != nil {
-		return Schedule{}, fmt.Errorf("chaos: %w", err)
+		return Schedule{}, fmt.Errorf("schedule: %w", err)
 	}
 	return f.Schedule, nil
 }

@@ -1,4 +1,4 @@
-package chaos
+package schedule
 
 import (
 	"cmp"
@@ -179,12 +179,12 @@ func TestDecodeRefuses(t *testing.T) {
 		`{"at": "0s", "client": 1, "kind": "get", "key": "a"}`)))
 	require.NoError(t, err)
 	for name, c := range map[string]struct{ text, says string }{
-		"no JSON": {`{"schema": `, "chaos: want a schedule as a JSON object"},
-		"two":     {with("", "") + "{}", "chaos: want one schedule, found more after it"},
+		"no JSON": {`{"schema": `, "schedule: want a schedule as a JSON object"},
+		"two":     {with("", "") + "{}", "schedule: want one schedule, found more after it"},
 		"another schema": {`{"schema": "raftcheck/run/1"}`,
-			`chaos: schema is "raftcheck/run/1", want "raftcheck/schedule/1"`},
+			`schedule: schema is "raftcheck/run/1", want "raftcheck/schedule/1"`},
 		"unknown field":         {`{"schema": "raftcheck/schedule/1", "replica": 3}`, `unknown field "replica"`},
-		"no replicas":           {`{"schema": "raftcheck/schedule/1"}`, "chaos: replicas is 0, want at least 1"},
+		"no replicas":           {`{"schema": "raftcheck/schedule/1"}`, "schedule: replicas is 0, want at least 1"},
 		"wrong type":            {with(`{"at": "1ms", "do": 5}`, ""), "line 2: "},
 		"no time":               {with(`{"at": "soon", "do": "heal"}`, ""), `want a time such as "1.25s", got "soon"`},
 		"time before the start": {with(`{"at": "-1s", "do": "heal"}`, ""), `want a time of at least 0, got "-1s"`},
@@ -207,9 +207,9 @@ func TestDecodeRefuses(t *testing.T) {
 			`"earlier": "lose"}`, ""), "unknown replica 3"},
 		"extra cues": {with(`{"at": "1s", "do": "heal", "on": ["votes"]}`, ""), `the field "on" is not allowed here`},
 		"no such action": {with(`{"at": "1s", "do": "explode"}`, ""),
-			"chaos: action 1 of 1: explode: unknown action"},
+			"schedule: action 1 of 1: explode: unknown action"},
 		"no such replica": {with(`{"at": "1s", "do": "crash", "replica": 3}`, ""),
-			"chaos: action 1 of 1: crash: unknown replica 3, want 0 to 2"},
+			"schedule: action 1 of 1: crash: unknown replica 3, want 0 to 2"},
 		"no such group": {with(`{"at": "1s", "do": "partition", "groups": [[0, 7]]}`, ""), "unknown replica 7"},
 		"no replica":    {with(`{"at": "1s", "do": "crash"}`, ""), `the field "replica" is missing`},
 		"extra field": {with(`{"at": "1s", "do": "heal", "count": 2}`, ""),
@@ -257,41 +257,41 @@ func TestDecodeChecksLimits(t *testing.T) {
 		change func(s *Schedule)
 		says   string // "" if the schedule is valid
 	}{
-		"replicas":      {func(s *Schedule) { s.Replicas = 1_000_000 }, "chaos: replicas is 1000000, want at most 64"},
+		"replicas":      {func(s *Schedule) { s.Replicas = 1_000_000 }, "schedule: replicas is 1000000, want at most 64"},
 		"most replicas": {func(s *Schedule) { s.Replicas = mostReplicas }, ""},
 		"length": {func(s *Schedule) { s.Length = 99_999 * hour },
-			"chaos: length is 99999h0m0s, want at most 24h0m0s"},
+			"schedule: length is 99999h0m0s, want at most 24h0m0s"},
 		"longest": {func(s *Schedule) { s.Length = longest }, ""},
 		"actions": {func(s *Schedule) { s.Actions = slices.Repeat([]Action{crash(0)}, 100_001) },
-			"chaos: the number of actions is 100001, want at most 100000"},
+			"schedule: the number of actions is 100001, want at most 100000"},
 		"most actions": {func(s *Schedule) { s.Actions = slices.Repeat([]Action{crash(0)}, 100_000) }, ""},
 		"operations": {func(s *Schedule) { s.Operations = slices.Repeat([]Operation{get(1, "a")}, 100_001) },
-			"chaos: the number of operations is 100001, want at most 100000"},
+			"schedule: the number of operations is 100001, want at most 100000"},
 		"time of action": {action(crash(25 * hour)),
-			"chaos: action 1 of 1: crash: at is 25h0m0s, want at most 24h0m0s"},
+			"schedule: action 1 of 1: crash: at is 25h0m0s, want at most 24h0m0s"},
 		"pause": {action(Action{Do: Pause, Replica: &zero, For: 99_999 * hour}),
-			"chaos: action 1 of 1: pause: for is 99999h0m0s, want at most 24h0m0s"},
+			"schedule: action 1 of 1: pause: for is 99999h0m0s, want at most 24h0m0s"},
 		"stall": {action(Action{Do: Stall, Count: 5, For: 25 * hour}),
-			"chaos: action 1 of 1: stall: for is 25h0m0s, want at most 24h0m0s"},
+			"schedule: action 1 of 1: stall: for is 25h0m0s, want at most 24h0m0s"},
 		"count": {action(Action{Do: Propose, Replica: &zero, Count: 1 << 40}),
-			"chaos: action 1 of 1: propose: count is 1099511627776, want at most 10000"},
+			"schedule: action 1 of 1: propose: count is 1099511627776, want at most 10000"},
 		"most commands": {action(Action{Do: Propose, Replica: &zero, Count: mostCount}), ""},
 		"kilobytes": {action(Action{Do: Propose, Replica: &zero, Count: 100, Kilobytes: 101}),
-			"chaos: action 1 of 1: propose: kilobytes is 101, want at most 100"},
+			"schedule: action 1 of 1: propose: kilobytes is 101, want at most 100"},
 		"groups": {action(Action{Do: Partition, Groups: make([][]int, 65)}),
-			"chaos: action 1 of 1: partition: the number of groups is 65, want at most 64"},
+			"schedule: action 1 of 1: partition: the number of groups is 65, want at most 64"},
 		"group": {action(Action{Do: Partition, Groups: [][]int{{0, 1, 2, 0}}}),
-			"chaos: action 1 of 1: partition: the size of a group is 4, want at most 3"},
+			"schedule: action 1 of 1: partition: the size of a group is 4, want at most 3"},
 		"delay": {action(Action{Do: Network, Conditions: &Conditions{Delay: 25 * hour}}),
-			"chaos: action 1 of 1: network: delay is 25h0m0s, want at most 24h0m0s"},
+			"schedule: action 1 of 1: network: delay is 25h0m0s, want at most 24h0m0s"},
 		"jitter": {action(Action{Do: Network, Conditions: &Conditions{Jitter: 25 * hour}}),
 			"jitter is 25h0m0s, want"},
 		"late by": {action(Action{Do: Network, Conditions: &Conditions{LateBy: 25 * hour}}),
 			"late_by is 25h0m0s, want"},
 		"client": {func(s *Schedule) { s.Operations = []Operation{get(1, "a"), get(1001, "a")} },
-			"chaos: operation 2 of 2: client is 1001, want at most 1000"},
+			"schedule: operation 2 of 2: client is 1001, want at most 1000"},
 		"key": {func(s *Schedule) { s.Operations = []Operation{get(1, strings.Repeat("k", 1<<20))} },
-			"chaos: operation 1 of 1: the length of key is 1048576, want at most 65536"},
+			"schedule: operation 1 of 1: the length of key is 1048576, want at most 65536"},
 		"value": {func(s *Schedule) {
 			op := get(1, "a")
 			op.Kind, op.Value = checker.Put, strings.Repeat("v", 1<<20)
@@ -303,7 +303,7 @@ func TestDecodeChecksLimits(t *testing.T) {
 			s.Operations = []Operation{op}
 		}, "the length of expect is 1048576, want at most 65536"},
 		"time of reading": {func(s *Schedule) { op := get(1, "a"); op.At = 25 * hour; s.Operations = []Operation{op} },
-			"chaos: operation 1 of 1: at is 25h0m0s, want at most 24h0m0s"},
+			"schedule: operation 1 of 1: at is 25h0m0s, want at most 24h0m0s"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := Schedule{Replicas: 3, Length: Moment(time.Second)}
@@ -327,7 +327,7 @@ func TestReadFileStopsAtTheLimit(t *testing.T) {
 	require.NoError(t, os.WriteFile(path, nil, 0o666))
 	require.NoError(t, os.Truncate(path, 2*mostBytes))
 	_, err := ReadFile(path)
-	require.EqualError(t, err, path+": chaos: the number of bytes is 67108865, want at most 67108864",
+	require.EqualError(t, err, path+": schedule: the number of bytes is 67108865, want at most 67108864",
 		"it reads one more byte than allowed")
 }
 

@@ -1,0 +1,11 @@
+// Package schedule has runs as data. A [Schedule] lists the faults and the operations of clients. A generator draws it
+// from a seed, a file can hold it, and a failing one is reduced. Package suites/chaos explains its scenarios.
+//
+//	schedule.go, action.go, file.go    the format, and what each [Kind] of action does
+//	scenarios.go                       runs a schedule
+//	generate.go, faults.go, extend.go  scenario Swarm
+//	ambush.go, moves.go, cues.go       scenario Ambush
+//	absence.go                         clients of a service that are cut off for long
+//	programs.go, programfaults.go      the scenarios for whole programs
+//	reduce.go                          the search for a smaller schedule
+package schedule
