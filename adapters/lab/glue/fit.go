@@ -41,7 +41,7 @@ func report(v any) {
 // fitOf examines the types of a checkout.
 func fitOf(c Checkout) (f Fit) {
 	constructor := reflect.TypeOf(c.Make)
-	raft, form := constructor.Out(0), formOf(constructor.In(3).Elem())
+	raft, form := constructor.Out(0), formOf(applied(constructor))
 	if err := errors.Join(lacks(raft), form.fits()); err != nil {
 		return Fit{Lacks: err.Error()}
 	}

@@ -25,8 +25,8 @@ type Checkout struct {
 	//
 	//	func(peers []*labrpc.ClientEnd, me int, persister *Persister, applyCh chan ApplyMsg) …
 	//
-	// with any pointer, channel and result types. Further parameters are zero, and a
-	// variadic one is empty.
+	// with any pointer, channel and result types. It may lack the persister. Further parameters
+	// are zero, and a variadic one is empty.
 	Make any
 	// NewEnd makes a *labrpc.ClientEnd from a raftiface.Peer, NewPersister a
 	// *Persister from a raftiface.Persister.
@@ -65,7 +65,7 @@ func (d Description) Implementation(start func(raftiface.Env) (raftiface.Raft, e
 // for them.
 func describe(c Checkout) Description {
 	constructor := reflect.TypeOf(c.Make)
-	snapshots := !c.SnapshotUnwritten && formOf(constructor.In(3).Elem()).hasSnapshots() &&
+	snapshots := !c.SnapshotUnwritten && formOf(applied(constructor)).hasSnapshots() &&
 		constructor.Out(0).Implements(reflect.TypeFor[raftiface.Snapshotter]())
 	return Description{c.Name, c.ElectionsOnly, snapshots}
 }
@@ -73,10 +73,18 @@ func describe(c Checkout) Description {
 // Implementation returns the checkout's Raft.
 func Implementation(c Checkout) raftiface.Implementation {
 	constructor := reflect.ValueOf(c.Make)
-	form := formOf(constructor.Type().In(3).Elem())
+	form := formOf(applied(constructor.Type()))
 	return describe(c).Implementation(func(env raftiface.Env) (raftiface.Raft, error) {
 		return start(c, constructor, form, env)
 	})
+}
+
+// applied returns the type of the messages on the channel that a lab's Make takes.
+func applied(constructor reflect.Type) reflect.Type {
+	if third := constructor.In(2); third.Kind() == reflect.Chan {
+		return third.Elem()
+	}
+	return constructor.In(3).Elem()
 }
 
 // start calls the lab's Make.
@@ -91,9 +99,13 @@ func start(c Checkout, constructor reflect.Value, form form, env raftiface.Env) 
 		applied:  make(chan struct{}, 1),
 	}
 	ends := endsOf(c.NewEnd, t.In(0), env.Peers, &r.life)
-	persister := reflect.ValueOf(c.NewPersister).Call([]reflect.Value{reflect.ValueOf(&env.Persister).Elem()})[0]
-	r.applyCh = reflect.MakeChan(t.In(3), 0)
-	args := []reflect.Value{ends, reflect.ValueOf(env.Me), persister, r.applyCh}
+	args := []reflect.Value{ends, reflect.ValueOf(env.Me)}
+	if t.In(len(args)).Kind() != reflect.Chan {
+		storage := reflect.ValueOf(&env.Persister).Elem()
+		args = append(args, reflect.ValueOf(c.NewPersister).Call([]reflect.Value{storage})[0])
+	}
+	r.applyCh = reflect.MakeChan(reflect.ChanOf(reflect.BothDir, applied(t)), 0)
+	args = append(args, r.applyCh)
 	for i := len(args); i < t.NumIn() && !(t.IsVariadic() && i == t.NumIn()-1); i++ {
 		args = append(args, reflect.Zero(t.In(i)))
 	}

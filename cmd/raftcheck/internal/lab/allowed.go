@@ -6,7 +6,6 @@ import (
 	"go/types"
 	"regexp"
 	"slices"
-	"strconv"
 	"strings"
 )
 
@@ -38,7 +37,7 @@ func (p *program) refused() string {
 	for _, file := range p.files {
 		imports := map[string]bool{}
 		for _, spec := range file.Imports {
-			imported, _ := strconv.Unquote(spec.Path.Value)
+			imported := importPath(spec)
 			if imports[imported] = true; !isAllowed(imported) {
 				refuse(spec, "import "+spec.Path.Value, packages)
 				packages = "those above"

@@ -4,6 +4,7 @@ import (
 	"embed"
 	"errors"
 	"fmt"
+	"go/ast"
 	"maps"
 	"os"
 	"path"
@@ -21,9 +22,6 @@ import (
 //go:embed shims
 var shims embed.FS
 
-// labPackages are the lab's own packages that a Raft imports. Each has a stand-in.
-var labPackages = []string{"labrpc", "labgob", "tester1"}
-
 const (
 	// modulePath is the import path of every generated module. So a checkout cannot choose the path of
 	// raftcheck or of a module that it needs.
@@ -35,15 +33,28 @@ const (
 // A module is generated around a checkout. It has the student's packages, the stand-ins,
 // and the test.
 type module struct {
-	root          *os.Root // dir
-	c             *checkout
-	electionsOnly bool
-	done          map[string]bool // packages that are written
+	root *os.Root // dir
+	c    *checkout
+	done map[string]bool // packages that this pass has written
+
+	// used has the names of each package that its importers use. members has all names that follow a dot.
+	used    map[string]map[string]bool
+	members map[string]bool
+	parsed  map[string]parsedPackage
 }
 
-// assemble creates the module for a checkout in dir.
-func assemble(c *checkout, dir string, electionsOnly bool) error {
-	if err := os.MkdirAll(dir, 0o777); err != nil {
+// A parsedPackage has the results of [readPackage].
+type parsedPackage struct {
+	students, labs []source
+	err            error
+}
+
+// assemble creates the module for a checkout in dir, in place of an earlier one.
+//
+// The copy of a package depends on what its importers use, and copied code may use more. So assemble writes the module
+// again until it finds no new name.
+func assemble(c *checkout, dir string) error {
+	if err := errors.Join(os.RemoveAll(dir), os.MkdirAll(dir, 0o777)); err != nil {
 		return err
 	}
 	root, err := os.OpenRoot(dir)
@@ -51,117 +62,125 @@ func assemble(c *checkout, dir string, electionsOnly bool) error {
 		return err
 	}
 	defer root.Close()
-	m := &module{root: root, c: c, electionsOnly: electionsOnly, done: map[string]bool{testPackage: true}}
+	m := &module{
+		root: root, c: c,
+		used: map[string]map[string]bool{}, members: map[string]bool{}, parsed: map[string]parsedPackage{},
+	}
 	steps := []func() error{
-		func() error { return m.shim("labrpc", c.rpc) },
-		m.writeTester,
-		func() error { return m.copyPackage(c.raft, c.sources) },
-		m.writePersister,
+		func() error { return m.writePackage(c.rpc) },
+		func() error { return m.writePackage(c.storedIn) },
+		func() error { return m.writePackage(c.raft) },
 		m.writeTest,
 		m.writeServices,
-		m.writeGoMod,
 	}
 	if c.tinyKV {
-		steps = []func() error{
-			func() error { return m.copyPackage(c.raft, c.sources) }, m.writeTinyKVTest, m.writeGoMod,
-		}
+		steps = []func() error{func() error { return m.copyFiles(c.raft, c.sources) }, m.writeTinyKVTest}
 	}
-	for _, step := range steps {
-		if err := step(); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// shimFor returns the folder of the stand-in for a package of the generated module, if it has one.
-func shimFor(pkg string) (name string, ok bool) {
-	if pkg == protobufStandIn {
-		return "protobuf", true
-	}
-	return path.Base(pkg), slices.Contains(labPackages, path.Base(pkg))
-}
-
-// shim writes the stand-in for a package.
-func (m *module) shim(name, pkg string) error {
-	if m.done[pkg] {
-		return nil
-	}
-	m.done[pkg] = true
-	file := strings.TrimSuffix(name, "1") + ".go"
-	const rpcShim = project.Command + "/internal/lab/shims/labrpc"
-	to := path.Join(pkg, project.Generated+file)
-	return m.copyShim(path.Join(name, file), to, rpcShim, modulePath+"/"+m.c.rpc)
-}
-
-// writeTester writes the stand-in for the lab's tester if that declares the Persister.
-func (m *module) writeTester() error {
-	if m.c.storedIn == m.c.raft {
-		return nil
-	}
-	return m.shim("tester1", m.c.storedIn)
-}
-
-// writePersister writes the Persister into the package that had the lab's.
-func (m *module) writePersister() error {
-	pkg := "tester"
-	if m.c.storedIn == m.c.raft {
-		pkg = m.c.sources[0].file.Name.Name
-	}
-	edits := []string{"package shims", "package " + pkg}
-	if m.c.readsCopies() {
-		edits = append(edits, "neverNil = false", "neverNil = true")
-	}
-	return m.copyShim("persister.go", path.Join(m.c.storedIn, project.Generated+"persister.go"), edits...)
-}
-
-// copyPackage copies the student's files of a package and the packages of the checkout
-// that they import. Import paths become those of the generated module.
-func (m *module) copyPackage(name string, sources []source) error {
-	m.done[name] = true
-	for _, s := range sources {
-		var imports []string
-		text, err := s.text(func(imported string) (string, bool) {
-			if imported == protobuf {
-				imports = append(imports, protobufStandIn)
-				return modulePath + "/" + protobufStandIn, true
-			}
-			local, ok := m.c.local(name, imported)
-			if ok {
-				imports = append(imports, local)
-			}
-			return modulePath + "/" + local, ok
-		}, m.c.old, m.c.graded)
-		if err != nil {
-			return err
-		}
-		if err := m.write(path.Join(name, filepath.Base(s.path)), text); err != nil {
-			return err
-		}
-		for _, other := range imports {
-			if m.done[other] {
-				continue
-			}
-			if !filepath.IsLocal(filepath.FromSlash(other)) {
-				return fmt.Errorf("the checkout imports %s, which is outside of the checkout", other)
-			}
-			if name, ok := shimFor(other); ok {
-				if err := m.shim(name, other); err != nil {
-					return err
-				}
-				continue
-			}
-			students, labs, err := readPackage(m.c.top, filepath.Join(m.c.root, filepath.FromSlash(other)))
-			if err != nil {
-				return fmt.Errorf("%s imports %s of the checkout: %w", s.path, other, err)
-			}
-			used := selected(sources, other, slices.Concat(students, labs))
-			if err := m.copyPackage(other, separate(students, labs, used)); err != nil {
+	for before := -1; before < m.names(); {
+		before, m.done = m.names(), map[string]bool{testPackage: true}
+		for _, step := range steps {
+			if err := step(); err != nil {
 				return err
 			}
 		}
 	}
+	return m.writeGoMod()
+}
+
+// names returns how many names the copied code uses.
+func (m *module) names() int {
+	n := len(m.members)
+	for _, names := range m.used {
+		n += len(names)
+	}
+	return n
+}
+
+// read returns the files of a package in the checkout.
+func (m *module) read(pkg string) parsedPackage {
+	p, ok := m.parsed[pkg]
+	if !ok {
+		p.students, p.labs, p.err = readPackage(m.c.top, m.c.dirOf(pkg))
+		m.parsed[pkg] = p
+	}
+	return p
+}
+
+// nameOf returns the name in the package clause of a package, also if only its stand-in exists.
+func (m *module) nameOf(pkg string) string {
+	p := m.read(pkg)
+	if all := slices.Concat(p.students, p.labs); len(all) > 0 {
+		return all[0].file.Name.Name
+	}
+	return strings.TrimSuffix(path.Base(pkg), "1") // the lab's tester1 is package tester
+}
+
+// writePackage writes a package with its stand-ins, and all packages that it imports.
+func (m *module) writePackage(pkg string) error {
+	if m.done[pkg] {
+		return nil
+	}
+	if !filepath.IsLocal(filepath.FromSlash(pkg)) {
+		return fmt.Errorf("the checkout imports %s, which is outside of the checkout", pkg)
+	}
+	m.done[pkg] = true
+	provided, err := m.writeStandIns(pkg)
+	if err != nil {
+		return err
+	}
+	p := m.read(pkg)
+	switch {
+	case len(provided) > 0 && pkg != m.c.raft: // the checkout does not need to have this package
+		p.students, p.labs = nil, slices.Concat(p.students, p.labs)
+	case p.err != nil:
+		return fmt.Errorf("cannot read package %s of the checkout: %w", pkg, p.err)
+	}
+	return m.copyFiles(pkg, separate(p.students, p.labs, needs{m.used[pkg], m.members, provided}))
+}
+
+// copyFiles copies files of the student, and the packages of the checkout that they import.
+// Import paths become those of the generated module.
+func (m *module) copyFiles(pkg string, sources []source) error {
+	m.done[pkg] = true
+	for _, s := range sources {
+		imports := map[*ast.ImportSpec]string{}
+		for _, spec := range s.file.Imports {
+			if imported := importPath(spec); imported == protobuf {
+				imports[spec] = protobufStandIn
+			} else if local, ok := m.c.local(pkg, imported); ok {
+				imports[spec] = local
+			}
+		}
+		text := s.text(imports, m.c.old, m.c.graded)
+		if err := m.write(path.Join(pkg, filepath.Base(s.path)), text); err != nil {
+			return err
+		}
+		maps.Copy(m.members, selected(s.file, ""))
+		for _, spec := range s.file.Imports {
+			if other, ok := imports[spec]; ok {
+				m.recordUses(s, spec, other)
+				if err := m.writePackage(other); err != nil {
+					return err
+				}
+			}
+		}
+	}
 	return nil
+}
+
+// recordUses records the names that a file uses of a package that it imports.
+func (m *module) recordUses(s source, spec *ast.ImportSpec, pkg string) {
+	if m.used[pkg] == nil {
+		m.used[pkg] = map[string]bool{}
+	}
+	switch {
+	case spec.Name == nil:
+		maps.Copy(m.used[pkg], selected(s.file, m.nameOf(pkg)))
+	case spec.Name.Name == ".":
+		addTo(m.used[pkg], s.file)
+	default:
+		maps.Copy(m.used[pkg], selected(s.file, spec.Name.Name))
+	}
 }
 
 // writeTest writes the test that runs the suites, and the one that examines the types.
@@ -174,7 +193,7 @@ func (m *module) writeTest() error {
 		constants: map[string]bool{
 			"asksBeforeInstalling": asks,
 			"skipsBehindSnapshots": skips,
-			"electionsOnly":        m.electionsOnly,
+			"electionsOnly":        m.c.electionsOnly,
 			"snapshotUnwritten":    m.c.lacks("Snapshot"),
 		},
 	})

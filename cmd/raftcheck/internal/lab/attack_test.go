@@ -101,7 +101,7 @@ func programOf(t *testing.T, dir string) (p *program, module string) {
 	t.Cleanup(func() { temp.Remove() })
 	b, err := newBuilder(temp, false, true)
 	require.NoError(t, err)
-	require.NoError(t, assemble(c, b.dir, false))
+	require.NoError(t, assemble(c, b.dir))
 	p, err = b.load(t.Context())
 	require.NoError(t, err)
 	return p, b.dir
@@ -246,7 +246,7 @@ func Make(peers []*labrpc.ClientEnd, me int, persister *Persister, applyCh chan 
 		c, err := detect(filepath.Join(class, "thief"), true)
 		require.NoError(t, err)
 		module := t.TempDir()
-		err = assemble(c, module, false)
+		err = assemble(c, module)
 		if imported != "../victim/labrpc" { // that is raftcheck's
 			require.ErrorContains(t, err, "victim is outside of ")
 		}

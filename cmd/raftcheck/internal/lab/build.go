@@ -77,7 +77,7 @@ func (b *builder) buildAndExamine(ctx context.Context, c *checkout) (d glue.Desc
 	case ctx.Err() != nil:
 		return d, nil, fmt.Errorf("interrupted (%v) before a scenario ran", context.Cause(ctx))
 	case err != nil:
-		return d, nil, fmt.Errorf("the checkout does not build: %v\n%s%s", err, output, hint(output))
+		return d, nil, fmt.Errorf("the checkout does not build: %v\n%s%s", err, output, c.hint(output))
 	}
 	fit, err := b.examine(ctx)
 	if err != nil {
@@ -159,26 +159,6 @@ func absolute(output []byte, dir string) []byte {
 		}
 		return []byte(filepath.Join(dir, string(p)))
 	})
-}
-
-// missingInPersister matches the compiler's error for a field or method that the lab's
-// Persister does not have.
-var missingInPersister = regexp.MustCompile(`type \*(\w+\.)?Persister has no (field|method)`)
-
-// otherCall matches the compiler's error for a Call that does not have the lab's parameters.
-var otherCall = regexp.MustCompile(`arguments in call to .*\.Call\b`)
-
-// hint explains an error of the compiler that comes from a stand-in, or from a file that was not copied.
-func hint(output []byte) string {
-	switch {
-	case bytes.Contains(output, []byte("missing function body")):
-		return "\n(raftcheck copies only Go files, no assembly.)"
-	case missingInPersister.Match(output):
-		return "\n(raftcheck replaces the checkout's Persister by one with the methods of the labs.)"
-	case otherCall.Match(output):
-		return "\n(raftcheck replaces the checkout's labrpc by one with the functions of the labs.)"
-	}
-	return ""
 }
 
 // compilerError matches the compiler's first error.

@@ -13,7 +13,6 @@ import (
 	"path/filepath"
 	"regexp"
 	"slices"
-	"strconv"
 	"strings"
 )
 
@@ -34,6 +33,9 @@ type checkout struct {
 	labs     []source // the lab's own files beside the Raft's
 	services []*service
 	tinyKV   bool // it is a checkout of TinyKV, not of the labs
+
+	volatile      bool // its Make takes no Persister
+	electionsOnly bool // the user says that its Raft has no log yet
 }
 
 // detect finds the lab's Raft in or below a directory. If it is graded, only files in that directory
@@ -63,7 +65,7 @@ func detect(dir string, graded bool) (*checkout, error) {
 	if err != nil {
 		return nil, err
 	}
-	c.sources, c.labs = separate(students, labs, map[string]bool{}), labs
+	c.sources, c.labs = separate(students, labs, needs{}), labs
 	c.raft = path.Join(c.src, filepath.Base(raft))
 	for _, s := range []*service{c.findSingle(), c.findServer(), c.findShards()} {
 		if s != nil {
@@ -167,7 +169,18 @@ func findMake(sources []source) (*ast.FuncDecl, source) {
 // shape is what Make's parameters look like in any year.
 var shape = []*regexp.Regexp{
 	regexp.MustCompile(`^\[\]\*\w+\.ClientEnd$`), regexp.MustCompile(`^int$`),
-	regexp.MustCompile(`^\*(\w+\.)?Persister$`), regexp.MustCompile(`^chan (\w+\.)?ApplyMsg$`),
+	regexp.MustCompile(`^\*(\w+\.)?Persister$`), regexp.MustCompile(`^chan(<-)? \*?(\w+\.)?ApplyMsg$`),
+}
+
+// persisterParam is the place of the Persister in shape. Some courses leave it out.
+const persisterParam = 2
+
+// shape returns what the parameters of the checkout's Make must look like.
+func (c *checkout) shape() []*regexp.Regexp {
+	if c.volatile {
+		return slices.Delete(slices.Clone(shape), persisterParam, persisterParam+1)
+	}
+	return shape
 }
 
 // further matches the types of parameters that students add. They are zero, and variadic
@@ -179,6 +192,8 @@ var further = regexp.MustCompile(`^(\.\.\..+|bool|string|u?int(8|16|32|64)?|floa
 func (c *checkout) readMake() error {
 	f, s := findMake(c.sources)
 	params, results := typesOf(f.Type.Params), typesOf(f.Type.Results)
+	c.volatile = len(params) > persisterParam && shape[persisterParam+1].MatchString(params[persisterParam])
+	shape := c.shape()
 	fits := len(params) >= len(shape) && len(results) == 1
 	for i, param := range params {
 		fits = fits && (i < len(shape) && shape[i].MatchString(param) || i >= len(shape) && further.MatchString(param))
@@ -189,8 +204,10 @@ func (c *checkout) readMake() error {
 			"found func Make(%s) (%s)",
 			c.raftDir(), strings.Join(params, ", "), strings.Join(results, ", "))
 	}
-	c.rpc = c.packageOf(params[0], s)
-	c.storedIn = c.packageOf(params[2], s)
+	c.rpc, c.storedIn = c.packageOf(params[0], s), c.raft
+	if !c.volatile {
+		c.storedIn = c.packageOf(params[persisterParam], s)
+	}
 	return nil
 }
 
@@ -200,18 +217,21 @@ func (c *checkout) packageOf(name string, s source) string {
 	if !qualified {
 		return c.raft
 	}
+	guess := path.Join(c.src, qualifier)
 	for _, spec := range s.file.Imports {
-		imported, err := strconv.Unquote(spec.Path.Value)
-		if err != nil {
+		pkg, ok := c.local(c.raft, importPath(spec))
+		if !ok || spec.Name != nil && spec.Name.Name != qualifier {
 			continue
 		}
-		named := spec.Name != nil && spec.Name.Name == qualifier
-		if named || spec.Name == nil && strings.HasPrefix(path.Base(imported), qualifier) {
-			pkg, _ := c.local(c.raft, imported)
+		files, _ := readSources(c.top, c.dirOf(pkg))
+		if spec.Name != nil || len(files) > 0 && files[0].file.Name.Name == qualifier {
 			return pkg
 		}
+		if len(files) == 0 && strings.HasPrefix(path.Base(pkg), qualifier) { // the checkout leaves out the lab's files
+			guess = pkg
+		}
 	}
-	return path.Join(c.src, qualifier)
+	return guess
 }
 
 // furtherParams returns the types of the parameters of Make that the labs do not have.
@@ -220,7 +240,7 @@ func (c *checkout) furtherParams() (all []string) {
 		return nil
 	}
 	f, _ := findMake(c.sources)
-	return typesOf(f.Type.Params)[len(shape):]
+	return typesOf(f.Type.Params)[len(c.shape()):]
 }
 
 // testerHabits returns what the checkout's own tester does with snapshots: whether it calls
@@ -255,18 +275,6 @@ func (c *checkout) lacks(method string) bool {
 	})
 }
 
-// readsCopies reports whether the checkout's Persister returns copies, as since 2021. A copy of
-// nothing is empty, but not nil, and some Rafts compare it with nil.
-func (c *checkout) readsCopies() bool {
-	files := c.labs
-	if c.storedIn != c.raft {
-		files, _ = readSources(c.top, filepath.Join(c.root, filepath.FromSlash(c.storedIn)))
-	}
-	return slices.ContainsFunc(files, func(s source) bool {
-		return s.declares(persisterType) && s.function("clone") != nil
-	})
-}
-
 // selects reports whether an expression ends in a dot and a name.
 func selects(e ast.Expr, name string) bool {
 	s, ok := e.(*ast.SelectorExpr)
@@ -286,4 +294,7 @@ func typesOf(list *ast.FieldList) (all []string) {
 	return all
 }
 
-func (c *checkout) raftDir() string { return filepath.Join(c.root, filepath.FromSlash(c.raft)) }
+func (c *checkout) raftDir() string { return c.dirOf(c.raft) }
+
+// dirOf returns the directory of a package.
+func (c *checkout) dirOf(pkg string) string { return filepath.Join(c.root, filepath.FromSlash(pkg)) }

@@ -82,13 +82,36 @@ func parse(args []string, stdout io.Writer) (o options, err error) {
 	if o.part != "" {
 		o.Options = o.Ignoring(rules.PersistBeforeReply)
 	}
-	err = o.Check(func(sc scenario.Scenario) bool {
-		return o.part == "" || sc.ElectionsOnly || o.part == partB && sc.Volatile
-	})
+	return o, o.explainPart(o.Check(o.isInPart))
+}
+
+// isInPart reports whether a Raft can pass a scenario after the part of the lab that is tested.
+func (o *options) isInPart(sc scenario.Scenario) bool {
+	return o.part == "" || sc.ElectionsOnly || o.part == partB && sc.Volatile
+}
+
+// explainPart adds to an error about the choice of scenarios.
+func (o *options) explainPart(err error) error {
 	if err != nil && o.part != "" {
-		err = fmt.Errorf("%w (-part leaves only scenarios of the suites election and agreement)", err)
+		return fmt.Errorf("%w (-part leaves only scenarios of the suites election and agreement)", err)
 	}
-	return o, err
+	return err
+}
+
+// noPersister says why some checkouts get only a few scenarios.
+const noPersister = "Make takes no Persister, so the Raft is tested as with -part B"
+
+// adaptTo leaves out the scenarios that the Make of a checkout rules out. It returns notes about that.
+func (o *options) adaptTo(c *checkout) (notes []string, err error) {
+	c.electionsOnly = o.part == partA
+	if !c.volatile || o.part != "" {
+		return nil, nil
+	}
+	o.part, o.Options = partB, o.Ignoring(rules.PersistBeforeReply)
+	if err := o.explainPart(o.Choose(o.isInPart)); err != nil {
+		return nil, fmt.Errorf("%s: %w", noPersister, err)
+	}
+	return []string{noPersister + "."}, nil
 }
 
 // test tests one checkout. If that is impossible, the results say why.
@@ -124,18 +147,23 @@ func (o *options) prepare(ctx context.Context, temp process.Temp) (target launch
 	if err != nil {
 		return target, err
 	}
+	notes, err := o.adaptTo(c)
+	if err != nil {
+		return target, err
+	}
 	b, err := newBuilder(temp, o.race, o.grade)
 	if err != nil {
 		return target, err
 	}
 	c.services = slices.DeleteFunc(c.services, func(s *service) bool { return !o.Has(s.suite) })
-	if err := assemble(c, b.dir, o.part == partA); err != nil {
+	if err := assemble(c, b.dir); err != nil {
 		return target, err
 	}
-	description, notes, err := b.buildAndExamine(ctx, c)
+	description, more, err := b.buildAndExamine(ctx, c)
 	if err != nil {
 		return target, err
 	}
+	notes = append(notes, more...)
 	services := map[string]raftiface.Implementation{}
 	tested := []string{c.raftDir()}
 	var skipped []results.Skipped
@@ -172,7 +200,7 @@ func (o *options) prepare(ctx context.Context, temp process.Temp) (target launch
 		Subcommand: o.subcommand(),
 		Skipped:    skipped,
 		Notes: func(r *results.Results) []string {
-			if o.part == "" && commitsNothing(r) {
+			if o.part != partA && commitsNothing(r) {
 				return append(notes,
 					"No scenario committed a command. If your Raft only elects leaders so far, use -part A.")
 			}

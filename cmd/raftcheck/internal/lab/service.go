@@ -7,9 +7,7 @@ import (
 	"fmt"
 	"go/ast"
 	"io/fs"
-	"os"
 	"path"
-	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
@@ -52,11 +50,11 @@ func (p studentPackage) function(name string) *ast.FuncDecl {
 func (c *checkout) findPackage(names ...string) (p studentPackage, found bool, err error) {
 	for _, name := range names {
 		p.name = path.Join(c.src, name)
-		students, labs, err := readPackage(c.top, filepath.Join(c.root, filepath.FromSlash(p.name)))
+		students, labs, err := readPackage(c.top, c.dirOf(p.name))
 		if errors.Is(err, fs.ErrNotExist) || err == nil && len(students) == 0 {
 			continue
 		}
-		p.sources = separate(students, labs, map[string]bool{})
+		p.sources = separate(students, labs, needs{})
 		return p, true, err
 	}
 	return p, false, nil
@@ -141,7 +139,7 @@ func (c *checkout) serviceFor(suite string) *service {
 }
 
 // dir returns the directory of a service in the checkout.
-func (c *checkout) dir(s *service) string { return filepath.Join(c.root, filepath.FromSlash(s.pkg)) }
+func (c *checkout) dir(s *service) string { return c.dirOf(s.pkg) }
 
 // testPath returns the file of the test package that describes a service.
 func (s *service) testPath() string { return path.Join(testPackage, s.suite+"_test.go") }
@@ -150,10 +148,10 @@ func (s *service) testPath() string { return path.Join(testPackage, s.suite+"_te
 func (m *module) writeServices() error {
 	for _, s := range m.c.services {
 		for _, p := range s.packages {
-			if m.done[p.name] || s.problem != "" {
-				continue
+			if s.problem != "" {
+				break
 			}
-			if err := m.copyPackage(p.name, p.sources); err != nil {
+			if err := m.writePackage(p.name); err != nil {
 				s.problem = err.Error()
 			}
 		}
@@ -195,9 +193,10 @@ func (b *builder) buildWithServices(ctx context.Context, c *checkout) (output []
 				broken = s
 			}
 		}
-		if err := os.Remove(filepath.Join(b.dir, filepath.FromSlash(broken.testPath()))); err != nil {
+		first := compilerError.Find(output)
+		broken.problem = fmt.Sprintf("it does not build: %s%s", first, c.hint(first))
+		if err := assemble(c, b.dir); err != nil { // without the parts of the lab's files that only this service uses
 			return nil, err
 		}
-		broken.problem = fmt.Sprintf("it does not build: %s", compilerError.Find(output))
 	}
 }

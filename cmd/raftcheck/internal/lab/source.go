@@ -20,11 +20,12 @@ import (
 
 // A source is one of the student's files.
 type source struct {
-	path string
-	data []byte
-	file *ast.File
-	left []ast.Node // parts of data that are left out of the generated module
-	fset *token.FileSet
+	path  string
+	data  []byte
+	file  *ast.File
+	left  []ast.Node // parts of data that are left out of the generated module
+	edits []edit     // further changes of the copy
+	fset  *token.FileSet
 }
 
 // maxSource is the size in bytes from which on a file is not read.
@@ -163,24 +164,19 @@ const lineComment = "//line "
 // call is a statement without an effect that calls a function of the runtime. No name in it can be the student's.
 const call = " select { case <-(chan struct{})(nil): default: }; "
 
-// text returns the file with import paths changed by rename, which returns false to keep
-// a path. The compiler reports positions in the student's file. If old is set, loops have
+// text returns the file with the packages of the generated module in place of some
+// imports. The compiler reports positions in the student's file. If old is set, loops have
 // the meaning that they had before Go 1.22.
 //
 // The text has no comments for the compiler, which can link to private functions or hide data races. Without build
 // constraints, the compiler gets the files that readSources chose, also with other tags such as race.
 //
 // If graded is set, each loop has a call, where the program can interrupt it. See [newBuilder].
-func (s source) text(rename func(imported string) (string, bool), old, graded bool) (string, error) {
-	var edits []edit
-	for _, spec := range s.file.Imports {
-		imported, err := strconv.Unquote(spec.Path.Value)
-		if err != nil {
-			return "", err
-		}
-		if renamed, ok := rename(imported); ok {
-			edits = append(edits, edit{s.offset(spec.Path.Pos()), s.offset(spec.Path.End()), strconv.Quote(renamed)})
-		}
+func (s source) text(imports map[*ast.ImportSpec]string, old, graded bool) string {
+	edits := slices.Clone(s.edits)
+	for spec, pkg := range imports {
+		renamed := strconv.Quote(modulePath + "/" + pkg)
+		edits = append(edits, edit{s.offset(spec.Path.Pos()), s.offset(spec.Path.End()), renamed})
 	}
 	for _, n := range s.left {
 		from, to := s.offset(n.Pos()), s.offset(n.End())
@@ -214,7 +210,7 @@ func (s source) text(rename func(imported string) (string, bool), old, graded bo
 			}
 		}
 	}
-	slices.SortFunc(edits, func(a, b edit) int { return a.from - b.from })
+	slices.SortStableFunc(edits, func(a, b edit) int { return a.from - b.from })
 	text := string(s.data)
 	for _, e := range slices.Backward(edits) {
 		text = text[:e.from] + e.text + text[e.to:]
@@ -223,7 +219,13 @@ func (s source) text(rename func(imported string) (string, bool), old, graded bo
 	if old {
 		version = "go1.21"
 	}
-	return fmt.Sprintf("//go:build %s\n\n%s%s:1:1\n%s", version, lineComment, s.path, text), nil
+	return fmt.Sprintf("//go:build %s\n\n%s%s:1:1\n%s", version, lineComment, s.path, text)
+}
+
+// importPath returns the path of an import. The parser has checked that it is a string.
+func importPath(spec *ast.ImportSpec) string {
+	imported, _ := strconv.Unquote(spec.Path.Value)
+	return imported
 }
 
 func (s source) offset(p token.Pos) int { return s.fset.Position(p).Offset }

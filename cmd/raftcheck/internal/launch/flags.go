@@ -84,10 +84,16 @@ func (f *Flags) Check(may func(scenario.Scenario) bool) (err error) {
 			return err
 		}
 	}
-	if f.chosen, err = f.choose(may); err != nil || f.Out == "" {
+	if err := f.Choose(may); err != nil || f.Out == "" {
 		return err
 	}
 	return f.openDir()
+}
+
+// Choose selects the scenarios again, among those for which may returns true.
+func (f *Flags) Choose(may func(scenario.Scenario) bool) (err error) {
+	f.chosen, err = f.choose(may)
+	return err
 }
 
 // openDir opens the directory for results.

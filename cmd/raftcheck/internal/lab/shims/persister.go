@@ -31,6 +31,17 @@ func (ps *Persister) Save(raftstate []byte, snapshot []byte) {
 	ps.raftstate, ps.snapshot = ps.storage.ReadRaftState(), ps.storage.ReadSnapshot()
 }
 
+// raftcheckSave saves the fields. It ends each method that a student has added, and that assigns them. The caller of
+// such a method may hold the mutex.
+func (ps *Persister) raftcheckSave() {
+	isFree := ps.mu.TryLock()
+	raftstate, snapshot := ps.raftstate, ps.snapshot
+	if isFree {
+		ps.mu.Unlock()
+	}
+	ps.storage.Save(raftstate, snapshot)
+}
+
 // SaveRaftState replaces the state and keeps the snapshot (until 2022).
 func (ps *Persister) SaveRaftState(state []byte) { ps.Save(state, ps.storage.ReadSnapshot()) }
 

@@ -1,0 +1,187 @@
+package lab
+
+import (
+	"go/ast"
+	"go/parser"
+	"go/token"
+	"path"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/raftcheck/raftcheck/internal/project"
+)
+
+// labPackages are the lab's own packages that a Raft imports. Each has a stand-in.
+var labPackages = []string{"labrpc", "labgob", "tester1"}
+
+// standInsFor returns the files of the folder shims that belong in a package. The packages that declare ClientEnd and
+// Persister may have any name.
+func (c *checkout) standInsFor(pkg string) (files []string) {
+	switch base := path.Base(pkg); {
+	case pkg == protobufStandIn:
+		files = []string{"protobuf/protobuf.go"}
+	case pkg == c.rpc || base == "labrpc":
+		files = []string{"labrpc/labrpc.go"}
+	case base == "labgob":
+		files = []string{"labgob/labgob.go"}
+	case pkg == c.storedIn && pkg != c.raft || base == "tester1":
+		files = []string{"tester1/tester.go"}
+	}
+	if pkg == c.storedIn {
+		files = append(files, "persister.go")
+	}
+	return files
+}
+
+// A standIn has the names that raftcheck declares in a package. A type has its fields and methods.
+type standIn map[string][]string
+
+// writeStandIns writes raftcheck's files of a package, if it has any.
+func (m *module) writeStandIns(pkg string) (standIn, error) {
+	const rpcShim = project.Command + "/internal/lab/shims/labrpc"
+	provided := standIn{}
+	for _, shim := range m.c.standInsFor(pkg) {
+		text, err := shims.ReadFile(path.Join("shims", shim))
+		if err != nil {
+			return nil, err
+		}
+		file, err := parser.ParseFile(token.NewFileSet(), shim, text, parser.SkipObjectResolution)
+		if err != nil {
+			return nil, err
+		}
+		provided.add(file)
+		edits := []string{strconv.Quote(rpcShim), "labrpc " + strconv.Quote(modulePath+"/"+m.c.rpc)}
+		if pkg != protobufStandIn {
+			edits = append(edits, "\npackage "+file.Name.Name, "\npackage "+m.nameOf(pkg))
+		}
+		if pkg == m.c.storedIn && m.readsCopies() {
+			edits = append(edits, "neverNil = false", "neverNil = true")
+		}
+		if err := m.copyShim(shim, path.Join(pkg, project.Generated+path.Base(shim)), edits...); err != nil {
+			return nil, err
+		}
+	}
+	return provided, nil
+}
+
+// readsCopies reports whether the checkout's Persister returns copies, as since 2021. A copy of
+// nothing is empty, but not nil, and some Rafts compare it with nil.
+func (m *module) readsCopies() bool {
+	return slices.ContainsFunc(m.read(m.c.storedIn).labs, func(s source) bool {
+		return s.declares(persisterType) && s.function("clone") != nil
+	})
+}
+
+// add adds the declarations of a file.
+func (s standIn) add(file *ast.File) {
+	for _, d := range file.Decls {
+		for _, name := range declared(d) {
+			s[name] = append(s[name], fieldsOf(d)...)
+		}
+		if f, receiver := methodOf(d); f != nil {
+			s[receiver] = append(s[receiver], f.Name.Name)
+		}
+	}
+}
+
+func (s standIn) declares(name string) bool { _, ok := s[name]; return ok }
+
+// fieldsOf returns the fields of the structs that a declaration declares.
+func fieldsOf(d ast.Decl) (names []string) {
+	ast.Inspect(d, func(n ast.Node) bool {
+		if t, ok := n.(*ast.StructType); ok {
+			for _, field := range t.Fields.List {
+				for _, name := range field.Names {
+					names = append(names, name.Name)
+				}
+			}
+		}
+		return true
+	})
+	return names
+}
+
+// canHave reports whether a method of the checkout works on the stand-in's type: this type does not have the method,
+// but has all fields and methods that it uses. added are the methods that the checkout declares for the type.
+func (s standIn) canHave(method *ast.FuncDecl, receiver string, added []string) bool {
+	if slices.Contains(s[receiver], method.Name.Name) {
+		return false
+	}
+	for _, self := range method.Recv.List[0].Names {
+		for name := range selected(method, self.Name) {
+			if !slices.Contains(s[receiver], name) && !slices.Contains(added, name) {
+				return false
+			}
+		}
+	}
+	return true
+}
+
+// withSaves returns a file in which each method of Persister that assigns its fields also saves them.
+func (s source) withSaves() source {
+	for _, d := range s.file.Decls {
+		f, receiver := methodOf(d)
+		if receiver != persisterType || f.Body == nil || len(f.Recv.List[0].Names) == 0 {
+			continue
+		}
+		assigns := false
+		ast.Inspect(f.Body, func(n ast.Node) bool {
+			if a, ok := n.(*ast.AssignStmt); ok {
+				isSaved := func(e ast.Expr) bool { return selects(e, "raftstate") || selects(e, "snapshot") }
+				assigns = assigns || slices.ContainsFunc(a.Lhs, isSaved)
+			}
+			return true
+		})
+		if at := s.offset(f.Body.Lbrace + 1); assigns {
+			s.edits = append(s.edits, edit{at, at, " defer " + f.Recv.List[0].Names[0].Name + ".raftcheckSave(); "})
+		}
+	}
+	return s
+}
+
+// These match errors of the compiler.
+var (
+	missingMember = regexp.MustCompile(`type \*?(?:"[^"]*"\.|\w+\.)?(Persister|ClientEnd|Clnt) has no (field|method)`)
+	missingName   = regexp.MustCompile(`undefined: (?:\w+\.)?(\w+)`)
+	otherCall     = regexp.MustCompile(`arguments in call to .*\.(Call|Save\w*|Read(RaftState|Snapshot))\b`)
+)
+
+// hint explains an error of the compiler that comes from a stand-in, or from a file that was not copied.
+func (c *checkout) hint(output []byte) string {
+	member, name, call := missingMember.FindSubmatch(output), missingName.FindSubmatch(output),
+		otherCall.FindSubmatch(output)
+	switch {
+	case strings.Contains(string(output), "missing function body"):
+		return "\n(raftcheck copies only Go files, no assembly.)"
+	case member != nil:
+		return "\n(raftcheck replaces the checkout's " + string(member[1]) + " by its own. It keeps methods that you " +
+			"have added, but no fields. Move such fields to your own types, and use the methods of the lab.)"
+	case call != nil:
+		return "\n(raftcheck replaces the checkout's labrpc and Persister by its own. " +
+			"Call " + string(call[1]) + " with the parameters of the lab, and give your version another name.)"
+	case name != nil:
+		if file := c.labFileWith(string(name[1])); file != "" {
+			return "\n(raftcheck replaces the lab's tester, and " + string(name[1]) + " in " + file +
+				" needs it. Use this name only in files that end in _test.go.)"
+		}
+	}
+	return ""
+}
+
+// labFileWith returns the file of the lab that declares a name, or "".
+func (c *checkout) labFileWith(name string) string {
+	for _, pkg := range []string{c.raft, c.storedIn, c.rpc, path.Join(c.src, "kvtest1")} {
+		students, labs, _ := readPackage(c.top, c.dirOf(pkg))
+		if pkg != c.raft {
+			labs = append(labs, students...)
+		}
+		for _, s := range labs {
+			if slices.ContainsFunc(s.file.Decls, func(d ast.Decl) bool { return slices.Contains(declared(d), name) }) {
+				return s.path
+			}
+		}
+	}
+	return ""
+}
