@@ -177,7 +177,7 @@ func (o *options) runAll(ctx context.Context, stderr io.Writer) error {
 	}
 	began := time.Now()
 	fmt.Fprintf(stderr, "Running %v\nResults: %s\n", batch, o.dir)
-	stopProgress, err := results.ShowProgress(o.dir, stderr)
+	stopProgress, err := results.ShowProgress(o.dir, 0, stderr)
 	if err != nil {
 		return err
 	}

@@ -133,7 +133,7 @@ func (d *Driver) Run(ctx context.Context, t Task) error {
 		Driver: d, id: t.ID, test: t.Test, workers: t.Workers, reporter: t.Reporter,
 		options: d.plan.Ignoring(d.summary.brokenRules()...), began: time.Now(),
 	}
-	if skipped := s.skipped(); skipped != nil {
+	if skipped := d.Skipped(t); skipped != nil {
 		s.reporter.Report(results.Line{Skipped: skipped}, "")
 		return nil
 	}
@@ -212,9 +212,10 @@ func (s *task) expectedIssues() []raftiface.KnownIssue {
 	})
 }
 
-// skipped returns why the implementation cannot run the scenario, or nil if it can.
-func (s *task) skipped() *results.Skipped {
-	impl, sc := s.impl, s.Scenario
+// Skipped returns why the implementation cannot run a task, or nil if it can.
+func (d *Driver) Skipped(t Task) *results.Skipped {
+	impl, sc := d.impl, t.Scenario
+	s := worker.Case{Implementation: impl, Suite: t.Suite, Scenario: sc}
 	skipped := &results.Skipped{Implementation: s.Tested(), Suite: s.Suite, Scenario: sc.Name}
 	switch lacking := impl.Features.Lacking(sc.Needs); {
 	case len(lacking) > 0:

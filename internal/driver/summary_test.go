@@ -68,7 +68,7 @@ func TestOnlySimplerFailuresAreRepeated(t *testing.T) {
 		{"a", 5, 100, true}, {"a", 6, 50, false}, {"b", 9, 900, true}, {"a", 5, 101, false},
 		{"a", 5, 99, true}, {"a", 4, 500, true}, {"a", 5, 10, false},
 	} {
-		r := results.Run{Signature: c.signature, Faults: c.faults, Events: c.events}
+		r := results.Run{Signature: c.signature, Failure: &rules.Failure{}, Faults: c.faults, Events: c.events}
 		require.Equal(t, c.want, all.isSimplest(r), "run %d", i)
 	}
 }

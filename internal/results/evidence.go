@@ -132,14 +132,19 @@ func (e Evidence) scenarios() string {
 	return text
 }
 
-// WriteSummary writes the gaps, the notes and the summary.
-func (r *Results) WriteSummary(w io.Writer) {
+// WriteNotes writes the notes and the gaps.
+func (r *Results) WriteNotes(w io.Writer) {
 	for _, note := range r.AllNotes() {
 		fmt.Fprintf(w, "Note: %s\n", note)
 	}
 	for _, p := range r.Gaps() {
 		fmt.Fprintf(w, "%s: %s\n", p.Where, p.Text)
 	}
+}
+
+// WriteSummary writes the notes, the gaps and the summary.
+func (r *Results) WriteSummary(w io.Writer) {
+	r.WriteNotes(w)
 	for _, line := range r.Summary() {
 		fmt.Fprintln(w, line)
 	}

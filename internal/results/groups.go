@@ -17,7 +17,7 @@ type Group struct {
 	// Claim is what the runs violate. Facts are the main observations of the first run.
 	Claim string   `json:"claim"`
 	Facts []string `json:"facts"`
-	// Runs has one run of each scenario. The run with the fewest faults and replicas comes first.
+	// Runs has one run of each scenario. The first one is the easiest to understand.
 	Runs []Run `json:"runs"`
 	// Seeds has the failing seeds of each scenario.
 	Seeds map[string][]uint64 `json:"seeds"`
@@ -62,9 +62,12 @@ func (r *Results) Groups() (all []Group) {
 	return all
 }
 
-// CompareSimplicity orders failed runs by how much happens in them, the simplest first.
+// CompareSimplicity orders failed runs by how easy they are to understand. Those with a likely cause come first, and
+// then those in which less happens.
 func CompareSimplicity(a, b Run) int {
-	return cmp.Or(cmp.Compare(a.complexity(), b.complexity()), cmp.Compare(a.Events, b.Events))
+	explained := func(r Run) int { return min(1, len(r.Failure.Causes)) }
+	return cmp.Or(-cmp.Compare(explained(a), explained(b)),
+		cmp.Compare(a.complexity(), b.complexity()), cmp.Compare(a.Events, b.Events))
 }
 
 // complexity is higher if more happens in a run. It is the highest for runs without a trace, which ended their

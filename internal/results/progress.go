@@ -12,13 +12,14 @@ import (
 	"github.com/raftcheck/raftcheck/internal/terminal"
 )
 
-// ShowProgress shows what other processes have written to the results in dir, until stop is called.
-func ShowProgress(dir string, stderr io.Writer) (stop func(), err error) {
+// ShowProgress shows what other processes have written to the results in dir, until stop is called. total is
+// the number of scenarios, or 0 if it is not known.
+func ShowProgress(dir string, total int, stderr io.Writer) (stop func(), err error) {
 	f, err := os.Open(filepath.Join(dir, FileName))
 	if err != nil {
 		return nil, err
 	}
-	p := &progress{file: bufio.NewReader(f)}
+	p := &progress{file: bufio.NewReader(f), total: total}
 	stopShowing := terminal.ShowProgress(stderr, p.describe)
 	return func() {
 		stopShowing()
@@ -32,6 +33,7 @@ type progress struct {
 	partial                  []byte  // a line without its end
 	running                  []Batch // of single scenarios, the oldest first
 	runs, failed, operations int
+	finished, total          int // scenarios
 }
 
 // describe reads the new lines and describes all lines so far.
@@ -46,6 +48,9 @@ func (p *progress) describe() string {
 		p.partial = nil
 		if line.Started != nil && line.Started.Scenario != "" {
 			p.running = append(p.running, *line.Started)
+		}
+		if line.Skipped != nil || line.Finished != nil && line.Finished.Scenario != "" {
+			p.finished++
 		}
 		if line.Finished != nil {
 			p.running = slices.DeleteFunc(p.running, func(b Batch) bool { return b == *line.Finished })
@@ -62,6 +67,9 @@ func (p *progress) describe() string {
 		return "preparing the first scenario"
 	}
 	text := fmt.Sprintf("%s, %d failed, %s", count(p.runs, "run"), p.failed, count(p.operations, "operation"))
+	if p.total > 0 {
+		text = fmt.Sprintf("%d of %s; %s", p.finished, count(p.total, "scenario"), text)
+	}
 	if len(p.running) > 0 {
 		text += "; running " + p.running[0].Scenario
 	}

@@ -17,4 +17,6 @@ func TestProgress(t *testing.T) {
 	require.Equal(t, "1 run, 0 failed, 7 operations; running election/A", p.describe())
 	file.WriteString(`ure":{}}}` + "\n" + `{"finished":{"scenario":"election/A"}}` + "\n")
 	require.Equal(t, "2 runs, 1 failed, 7 operations", p.describe())
+	p.total = 9
+	require.Equal(t, "1 of 9 scenarios; 2 runs, 1 failed, 7 operations", p.describe())
 }

@@ -228,6 +228,8 @@ func TestSimplestRunFirst(t *testing.T) {
 	lines[0].Run.Faults, lines[1].Run.Replicas = 30, 12
 	require.Equal(t, "election/Simple, election/ManyReplicas, election/ManyFaults, election/Exits",
 		names(written(t, lines...).Groups()[0].Runs))
+	lines[0].Run.Failure.Causes = []string{"a mutex is held"}
+	require.Equal(t, "ManyFaults", written(t, lines...).Groups()[0].Runs[0].Scenario, "this run names a cause")
 }
 
 func TestSummary(t *testing.T) {

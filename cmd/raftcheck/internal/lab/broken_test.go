@@ -130,8 +130,11 @@ func TestPrintedCommandsReplayFailures(t *testing.T) {
 			t.Parallel()
 			dir := checkoutOf(t, "2024")
 			replaceIn(t, filepath.Join(dir, "src", filepath.FromSlash(c.file)), c.old, c.new)
-			seed, _, stdout := catch(t, built(t, dir), c.suite+"/Swarm", "(?s)"+c.property+".*-schedule=")
-			commands := regexp.MustCompile(`(?m)^(?: +replay: +)?(go .* lab .*)$`).FindAllStringSubmatch(stdout, -1)
+			seed, r, stdout := catch(t, built(t, dir), c.suite+"/Swarm", "(?s)"+c.property+".*has fewer faults")
+			smaller, err := os.ReadFile(filepath.Join(filepath.Dir(r.Runs[0].Report), "shrunk", "report.md"))
+			require.NoError(t, err)
+			command := regexp.MustCompile(`(?m)^(?: +replay: +)?(go .* lab .*)$`)
+			commands := command.FindAllStringSubmatch(string(smaller)+stdout, -1)
 			require.Len(t, commands, 2, stdout)
 			require.Contains(t, commands[0][1], "-schedule=")
 			require.Contains(t, commands[1][1], " -run="+c.suite+"/Swarm -seed="+seed)
@@ -143,7 +146,7 @@ func TestPrintedCommandsReplayFailures(t *testing.T) {
 				require.Error(t, err, "it fails again")
 				require.Regexp(t,
 					fmt.Sprintf("failed: %s/%s, seed \\d+: %s\n", c.suite, scenario, c.property), string(out))
-				require.Contains(t, string(out), "failed: 0 of 1 scenario passed\n")
+				require.Contains(t, string(out), "FAILED: 1 cause in 1 scenario. 0 passed.\n")
 			}
 		})
 	}

@@ -199,6 +199,7 @@ func (o *options) prepare(ctx context.Context, temp process.Temp) (target launch
 		Env:        b.environ, // graded code always has one processor, see newBuilder
 		Subcommand: o.subcommand(),
 		Skipped:    skipped,
+		Omits:      func(s *results.Skipped) bool { return !lacksOnlySnapshots(s) },
 		Notes: func(r *results.Results) []string {
 			if o.part != partA && commitsNothing(r) {
 				return append(notes,
@@ -208,6 +209,11 @@ func (o *options) prepare(ctx context.Context, temp process.Temp) (target launch
 		},
 	}
 	return target, nil
+}
+
+// lacksOnlySnapshots reports whether a skipped scenario will run after part D. The labs never have the other features.
+func lacksOnlySnapshots(s *results.Skipped) bool {
+	return slices.Equal(s.Lacking, []string{"Snapshots"})
 }
 
 // commitsNothing reports whether no scenario committed a command, and some failed for it.

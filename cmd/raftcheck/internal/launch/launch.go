@@ -41,6 +41,8 @@ type Target struct {
 	Subcommand, Last []string
 	// Skipped has the scenarios that [Flags.Drop] removed, if users should know about them.
 	Skipped []results.Skipped
+	// Omits, if not nil, reports whether a skipped scenario is of no interest, because no such target can run it.
+	Omits func(*results.Skipped) bool
 	// Notes returns what users should know when they read the results.
 	Notes func(*results.Results) []string
 }
@@ -68,7 +70,7 @@ func (f *Flags) Execute(ctx context.Context, target Target, stdout io.Writer) (e
 	}
 	fmt.Fprintf(stdout, "Testing %s with %s. Results: %s\n",
 		terminal.Printable(target.Tested), count(len(tasks), "scenario"), f.Out)
-	stopProgress, err := results.ShowProgress(f.Out, os.Stderr)
+	stopProgress, err := results.ShowProgress(f.Out, len(tasks), os.Stderr)
 	if err != nil {
 		return cli.NotChecked, err
 	}
@@ -133,6 +135,13 @@ func (e *execution) tasks() (all []task, err error) {
 			}
 			all = append(all, task{t, d})
 		}
+	}
+	isOmitted := func(t task) bool {
+		skipped := t.driver.Skipped(t.Task)
+		return skipped != nil && e.target.Omits != nil && e.target.Omits(skipped)
+	}
+	if left := slices.DeleteFunc(slices.Clone(all), isOmitted); len(left) > 0 { // or the results say why nothing runs
+		return left, nil
 	}
 	return all, nil
 }

@@ -13,7 +13,6 @@ import (
 
 	"github.com/raftcheck/raftcheck/internal/cli"
 	"github.com/raftcheck/raftcheck/internal/results"
-	"github.com/raftcheck/raftcheck/internal/runfile"
 	"github.com/raftcheck/raftcheck/internal/scenario"
 	"github.com/raftcheck/raftcheck/raftiface"
 )
@@ -113,7 +112,7 @@ func TestWorkerThatExits(t *testing.T) {
 	require.Equal(t, 1, strings.Count(out, "\nfailed: agreement/"), "each signature is printed once: %s", out)
 	require.Contains(t, out, "the implementation ended the process (exit status 3)")
 	require.NotRegexp(t, `(?m)\x1b|^\s*::`, out, "the output sends no commands to a terminal or to CI")
-	require.Contains(t, out, "failed: 0 of 2 scenarios passed\n")
+	require.Contains(t, out, "\nFAILED: 1 cause in 2 scenarios. 0 passed.\n")
 }
 
 // TestBrokenWorkers has workers whose answers must not count as a pass.
@@ -149,18 +148,23 @@ func TestEarlyStop(t *testing.T) {
 	require.Equal(t, cli.Failed, exit, out)
 	require.Regexp(t, `the first 3 runs all failed in the same way \(Exit\): \d+ scenarios of suite election did`, out)
 	require.Contains(t, out, "1 scenario of suite agreement did not run")
-	require.Contains(t, out, "failed: 0 of 3 scenarios passed\n")
+	require.Contains(t, out, "\nFAILED: 1 cause in 3 scenarios. 0 passed.\n")
 }
 
-// TestCommandOfALongReport checks that the summary has the command for a smaller schedule, whatever its first word is.
-func TestCommandOfALongReport(t *testing.T) {
-	dir := t.TempDir()
-	var data bytes.Buffer
-	require.NoError(t, (&runfile.File{Schema: runfile.Schema, Replay: "raftcheck lab -schedule=x"}).Write(&data))
-	require.NoError(t, runfile.WriteDir(filepath.Join(dir, runfile.SmallerDir), map[string][]byte{
-		runfile.Name: data.Bytes(), runfile.ReportName: bytes.Repeat([]byte("go on\n"), longReport),
-	}))
-	var text strings.Builder
-	writeReport(&text, filepath.Join(dir, runfile.ReportName))
-	require.Regexp(t, `^Read this report first: .*/shrunk/report.md\n\nraftcheck lab -schedule=x\n\n$`, text.String())
+func TestOmittedScenarios(t *testing.T) {
+	target := Target{Omits: func(*results.Skipped) bool { return true }}
+	exit, out := execute(t, target, answer(`,"Last":true`), "-run", "(agreement/BasicAgree|membership/)")
+	require.Equal(t, cli.Passed, exit, out)
+	require.Contains(t, out, " with 1 scenario.")
+	require.Contains(t, out, "\npassed: 1 of 1 scenario passed\n")
+
+	exit, out = execute(t, target, "", "-run", "membership/")
+	require.Equal(t, cli.NotChecked, exit, out)
+	require.Contains(t, out, "Membership")
+}
+
+func TestCostsNameNoOption(t *testing.T) {
+	script := answer(`,"Last":true,"failure":{"property":"Efficiency"}`)
+	_, out := execute(t, Target{}, script, "-run", "agreement/BasicAgree")
+	require.Contains(t, out, "Note: Efficiency failed, but does not count: a correct Raft may have high costs")
 }

@@ -1,11 +1,11 @@
 package launch
 
 import (
-	"bytes"
 	"fmt"
 	"io"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"github.com/raftcheck/raftcheck/internal/report"
@@ -14,54 +14,95 @@ import (
 	"github.com/raftcheck/raftcheck/internal/terminal"
 )
 
-// longReport is from how many lines on only the path of a report is printed.
-const longReport = 120
+// These limits keep a summary on one screen.
+const (
+	// fullCauses is how many causes have facts and commands. Each of the others has one line.
+	fullCauses = 4
+	// factLines is how many lines of facts these causes share.
+	factLines = 16
+)
 
-// summarize writes the table to a file in dir and prints the rest: the report to read
-// first, failures, notes and the score.
+// summarize writes the table and the page to files in dir. It prints the causes of failures, or else the evidence.
 func summarize(dir string, r *results.Results, stdout io.Writer) error {
 	var table, text strings.Builder
 	r.WriteTable(&table)
 	if err := os.WriteFile(filepath.Join(dir, results.TableName), []byte(table.String()), 0o666); err != nil {
 		return err
 	}
-	fmt.Fprintln(&text)
-	groups := r.Groups()
-	if len(groups) > 0 {
-		writeReport(&text, groups[0].Runs[0].Report)
-	}
-	r.WriteGroups(&text)
 	page := filepath.Join(dir, results.PageName)
 	if err := report.Write(page, r); err != nil {
 		return err
 	}
-	fmt.Fprintf(&text, "Page with timelines: %s\n", page)
-	fmt.Fprintf(&text, "Table of all scenarios: %s\n", filepath.Join(dir, results.TableName))
-	r.WriteSummary(&text)
+	fmt.Fprintln(&text)
+	writeCauses(&text, r.Groups())
+	fmt.Fprintf(&text, "Page with timelines: %s (all scenarios are also in %s)\n", page, results.TableName)
+	if r.Verdict() == results.Failed {
+		r.WriteNotes(&text)
+		fmt.Fprintln(&text, failedLine(r))
+	} else {
+		r.WriteSummary(&text)
+	}
 	_, err := io.WriteString(stdout, terminal.Printable(text.String()))
 	return err
 }
 
-// writeReport writes a report, or only its path and the command that repeats the run if it is long. If there is a
-// smaller schedule that fails, its report is the one to read.
-func writeReport(text *strings.Builder, path string) {
-	smaller := filepath.Join(filepath.Dir(path), runfile.SmallerDir, filepath.Base(path))
-	if _, err := os.Stat(smaller); err == nil {
-		path = smaller
+// failedLine returns the verdict of results with failures.
+func failedLine(r *results.Results) string {
+	e := r.Evidence()
+	return fmt.Sprintf("FAILED: %s in %s. %d passed.", count(len(r.Groups()), "cause"),
+		count(e.Scenarios[results.ScenarioFailed], "scenario"), e.Scenarios[results.ScenarioPassed])
+}
+
+// writeCauses writes a few lines for each group of failures.
+func writeCauses(w io.Writer, groups []results.Group) {
+	for i, g := range groups {
+		run := g.Runs[0]
+		title := fmt.Sprintf("%d. %s, in %s", i+1, g.Signature, count(len(g.Runs), "scenario"))
+		if i >= fullCauses {
+			fmt.Fprintf(w, "%s, such as %s with seed %d\n", title, run.Name(), run.Seed)
+			continue
+		}
+		fmt.Fprintf(w, "%s: %s\n", title, g.Claim)
+		for _, line := range factsOf(run, factLines/min(len(groups), fullCauses)) {
+			fmt.Fprintf(w, "     %s\n", line)
+		}
+		if risk := riskOf(run); risk != "" {
+			fmt.Fprintf(w, "   risk:   %s\n", risk)
+		}
+		if run.Report != "" {
+			fmt.Fprintf(w, "   report: %s%s\n", run.Report, smallerOf(run.Report))
+		}
+		fmt.Fprintf(w, "   replay: %s\n\n", run.Replay)
 	}
-	report, err := runfile.ReadFile(path)
-	if err != nil {
-		return // the process ended before it wrote one
+}
+
+// factsOf returns at most a number of lines about a failed run. The likely causes have the lines of code, so a long
+// observation leaves them room.
+func factsOf(run results.Run, most int) []string {
+	lines := func(facts []string) []string {
+		if len(facts) == 0 {
+			return nil
+		}
+		return strings.Split(strings.Join(facts, "\n"), "\n")
 	}
-	fmt.Fprintf(text, "Read this report first: %s\n\n", path)
-	if bytes.Count(report, []byte("\n")) < longReport {
-		fmt.Fprintf(text, "%s\n\n", bytes.TrimSpace(report))
-		return
+	f := run.Failure
+	what, causes := lines(f.What), lines(f.Causes)
+	if len(causes) == 0 {
+		causes = lines(f.Context[:min(len(f.Context), 1)])
+		what = what[:min(len(what), most)]
+	} else {
+		what = what[:min(len(what), max(1, most-len(causes)))]
 	}
-	// The groups of failures have only the commands of whole runs.
-	if f, err := runfile.Read(filepath.Join(filepath.Dir(path), runfile.Name)); err == nil && path == smaller {
-		fmt.Fprintf(text, "%s\n\n", f.Replay)
+	return slices.Concat(what, causes[:min(len(causes), most-len(what))])
+}
+
+// smallerOf names the report of a smaller schedule that fails, if there is one beside a report.
+func smallerOf(report string) string {
+	smaller := filepath.Join(runfile.SmallerDir, filepath.Base(report))
+	if _, err := os.Stat(filepath.Join(filepath.Dir(report), smaller)); err != nil {
+		return ""
 	}
+	return fmt.Sprintf(" (%s beside it has fewer faults)", smaller)
 }
 
 func count(n int, what string) string {

@@ -13,6 +13,7 @@ import (
 	"github.com/raftcheck/raftcheck/internal/process"
 	"github.com/raftcheck/raftcheck/internal/project"
 	"github.com/raftcheck/raftcheck/internal/results"
+	"github.com/raftcheck/raftcheck/internal/rules"
 	"github.com/raftcheck/raftcheck/internal/terminal"
 )
 
@@ -32,8 +33,13 @@ func newReporter(target Target, stdout io.Writer) *reporter {
 	return &reporter{target: target, stdout: stdout, printed: map[string]bool{}}
 }
 
-// Report ignores the text, because the summary shows one report instead.
+// Report ignores the text, because the summary has the main facts.
 func (r *reporter) Report(line results.Line, _ string) {
+	if run := line.Run; run != nil && run.Known != "" && run.Failure.Property.Class() == rules.Cost {
+		withoutOption := *run // the subcommands do not have the option that the driver names
+		withoutOption.Known = "a correct Raft may have high costs"
+		line.Run = &withoutOption
+	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.err = cmp.Or(r.err, results.Append(r.dir, line))

@@ -86,7 +86,7 @@ func TestFailingNode(t *testing.T) {
 	exit, stdout, stderr := command(t, args...)
 	require.Equal(t, cli.Failed, exit, "%s%s", stdout, stderr)
 	require.Contains(t, stdout, "failed: election/InitialElection, seed 3: Election Safety\n")
-	require.Contains(t, stdout, "failed: 0 of 1 scenario passed\n")
+	require.Contains(t, stdout, "FAILED: 1 cause in 1 scenario. 0 passed.\n")
 
 	replay := regexp.MustCompile(`replay: +go .* run \./cmd/raftcheck run (.*)`).FindStringSubmatch(stdout)
 	require.NotNil(t, replay, stdout)
@@ -113,7 +113,7 @@ func TestKnownFailures(t *testing.T) {
 				"known issue: all lead https://example.com/1 (1 run)\n", cli.NotChecked},
 		{`"property":"Election Safety","fact":"requests-no-votes"`,
 			"did not fail as the known issue says (Election Safety: all lead)", cli.Failed},
-		{`"property":"One Vote","rare":true`, "failed: 0 of 1 scenario passed\n", cli.Failed},
+		{`"property":"One Vote","rare":true`, "FAILED: 1 cause in 1 scenario. 0 passed.\n", cli.Failed},
 		{`"property":"Elections"`, `election/InitialElection names the unknown property "Elections"`, cli.NotChecked},
 	} {
 		node := shell(`{"protocol":1,"name":"shell","version":"1",`+

@@ -1,0 +1,64 @@
+package launch
+
+import (
+	"fmt"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/raftcheck/raftcheck/internal/results"
+	"github.com/raftcheck/raftcheck/internal/rules"
+	"github.com/raftcheck/raftcheck/internal/runfile"
+)
+
+// summaryOf returns the summary of one run that passes and several that fail, each for another cause and with many
+// facts.
+func summaryOf(t *testing.T, causes int) string {
+	dir := t.TempDir()
+	lines := []results.Line{{Run: &results.Run{Suite: "election", Scenario: "Good"}}}
+	for i := range causes {
+		name := fmt.Sprint("Bad", i)
+		lines = append(lines, results.Line{Run: &results.Run{
+			Suite: "election", Scenario: name, Seed: 1, Signature: "Stuck in " + name, Events: 1 + i, Faults: i,
+			Replay: "raftcheck lab -run " + name, Report: filepath.Join(dir, name, runfile.ReportName),
+			Failure: &rules.Failure{
+				Property: rules.CommitLiveness,
+				What:     []string{"no commit" + strings.Repeat("\n  more", 30)},
+				Causes:   []string{"a mutex is held since raft.go:12" + strings.Repeat("\n  a waiter", 30)},
+			},
+		}})
+	}
+	smaller := filepath.Join(dir, "Bad0", runfile.SmallerDir)
+	require.NoError(t, runfile.WriteDir(smaller, map[string][]byte{runfile.ReportName: []byte("short")}))
+	require.NoError(t, results.Append(dir, lines...))
+	r, err := results.Read(dir)
+	require.NoError(t, err)
+	var text strings.Builder
+	require.NoError(t, summarize(dir, r, &text))
+	return text.String()
+}
+
+func TestSummaryFitsOneScreen(t *testing.T) {
+	text := summaryOf(t, 4)
+	const before, notes = 5, 5 // the first line and one for each cause are printed earlier
+	require.LessOrEqual(t, before+strings.Count(text, "\n")+notes, 50, text)
+	require.Regexp(t, `^\n1\. Stuck in Bad0, in 1 scenario: a connected quorum .*\n`+
+		`     no commit\n     a mutex is held since raft.go:12\n`, text)
+	require.Equal(t, 4, strings.Count(text, "   risk:   clients wait without an answer"))
+	require.Equal(t, 4, strings.Count(text, "   replay: raftcheck lab -run Bad"))
+	require.Equal(t, 1, strings.Count(text, "This run failed without any fault"))
+	require.Equal(t, 1, strings.Count(text, "(shrunk/report.md beside it has fewer faults)"))
+	require.Regexp(t, `\nFAILED: 4 causes in 4 scenarios\. 1 passed\.\n$`, text)
+
+	more := summaryOf(t, 6)
+	require.Equal(t, strings.Count(text, "\n")+2, strings.Count(more, "\n"))
+	require.Contains(t, more, "\n6. Stuck in Bad5, in 1 scenario, such as election/Bad5 with seed 1\n")
+}
+
+func TestEachRuleHasARisk(t *testing.T) {
+	for _, rule := range rules.Rules() {
+		require.NotEmpty(t, risks[rule], rule)
+	}
+}

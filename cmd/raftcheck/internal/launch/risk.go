@@ -1,0 +1,62 @@
+package launch
+
+import (
+	"cmp"
+
+	"github.com/raftcheck/raftcheck/internal/results"
+	"github.com/raftcheck/raftcheck/internal/rules"
+)
+
+const (
+	twoLeaders = "two leaders in one term, which can commit different commands at the same index"
+	lost       = "committed commands can be lost or replaced"
+	diverge    = "replicas can execute different commands, so clients get wrong answers"
+	crashes    = "the server crashes"
+)
+
+// risks says what users of a Raft can suffer if it violates a property. classRisks is for the other properties.
+var (
+	risks = map[rules.Property]string{
+		rules.ElectionSafety:       twoLeaders,
+		rules.OneVote:              twoLeaders,
+		rules.ElectionQuorum:       twoLeaders,
+		rules.TermMonotonicity:     twoLeaders,
+		rules.FollowerAtStart:      twoLeaders,
+		rules.TermUpdate:           "a leader of an old term stays in power, and can replace newer entries",
+		rules.ElectionRestriction:  lost,
+		rules.LeaderCompleteness:   lost,
+		rules.LeaderAppendOnly:     lost,
+		rules.AcknowledgedEntries:  lost,
+		rules.CommitQuorum:         lost,
+		rules.PersistBeforeReply:   "a crash at this moment loses a vote or an entry on which others rely",
+		rules.ConsistencyCheck:     diverge,
+		rules.LogMatching:          diverge,
+		rules.StateMachineSafety:   diverge,
+		rules.SnapshotContent:      diverge,
+		rules.ApplyOrder:           "a service misses commands, or executes them twice",
+		rules.SnapshotMonotonicity: "a service goes back to an older state",
+		rules.StartIndex:           "a service answers a client with the result of another command",
+		rules.ReadIndex:            "clients read stale values",
+		rules.Linearizability:      "clients read stale values, or their writes are lost or take effect twice",
+		rules.ElectionTimeout:      "needless elections delay clients",
+		rules.Heartbeats:           "needless elections delay clients",
+		rules.ContractStuck:        "the server hangs",
+		rules.NoPanic:              crashes,
+		rules.NoExit:               crashes,
+		rules.ContractMemory:       crashes,
+	}
+	classRisks = map[rules.Class]string{
+		rules.Liveness: "clients wait without an answer",
+		rules.Cost:     "only cost",
+	}
+)
+
+// riskOf says what a failure can lead to, and whether it happened without faults. It returns "" if that is not known.
+func riskOf(run results.Run) string {
+	p := run.Failure.Property
+	risk := cmp.Or(risks[p], classRisks[p.Class()])
+	if risk != "" && run.Faults == 0 && run.Events > 0 { // a run that ends its process has no figures
+		risk += ". This run failed without any fault"
+	}
+	return risk
+}
