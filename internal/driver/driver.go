@@ -40,6 +40,8 @@ type Plan struct {
 	// ResultsOnly turns off what only helps people who debug their Raft: the second run of a failure, the search for a
 	// smaller scenario, and all conclusions from earlier failures.
 	ResultsOnly bool
+	// WithoutRules repeats each run that breaks a message rule without these rules. See [results.Run.WithoutRules].
+	WithoutRules bool
 	// KeepPassed also writes the files of a run that passes, if its scenario has only one seed.
 	KeepPassed bool
 	// Dir returns the absolute path of the directory for the files of runs. It is only called if there are files.
@@ -133,7 +135,7 @@ func (d *Driver) Run(ctx context.Context, t Task) error {
 		Driver: d, id: t.ID, test: t.Test, workers: t.Workers, reporter: t.Reporter,
 		options: d.plan.Ignoring(d.summary.brokenRules()...), began: time.Now(),
 	}
-	if skipped := d.Skipped(t); skipped != nil {
+	if skipped := Skipped(d.impl, t.Suite, t.Scenario); skipped != nil {
 		s.reporter.Report(results.Line{Skipped: skipped}, "")
 		return nil
 	}
@@ -212,10 +214,9 @@ func (s *task) expectedIssues() []raftiface.KnownIssue {
 	})
 }
 
-// Skipped returns why the implementation cannot run a task, or nil if it can.
-func (d *Driver) Skipped(t Task) *results.Skipped {
-	impl, sc := d.impl, t.Scenario
-	s := worker.Case{Implementation: impl, Suite: t.Suite, Scenario: sc}
+// Skipped returns why an implementation cannot run a scenario, or nil if it can.
+func Skipped(impl raftiface.Implementation, suite string, sc scenario.Scenario) *results.Skipped {
+	s := worker.Case{Implementation: impl, Suite: suite, Scenario: sc}
 	skipped := &results.Skipped{Implementation: s.Tested(), Suite: s.Suite, Scenario: sc.Name}
 	switch lacking := impl.Features.Lacking(sc.Needs); {
 	case len(lacking) > 0:

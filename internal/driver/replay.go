@@ -7,6 +7,8 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/raftcheck/raftcheck/internal/results"
+	"github.com/raftcheck/raftcheck/internal/rules"
 	"github.com/raftcheck/raftcheck/internal/runfile"
 	"github.com/raftcheck/raftcheck/internal/worker"
 )
@@ -73,6 +75,23 @@ func (s *task) repeat(ctx context.Context, failed run) (found worker.Answer, err
 	}
 	found.Replay = s.command(failed.ids, failed.first, failed.Seed)
 	return found, err
+}
+
+// withoutRules runs a seed in a new process with all message rules off. It returns nil if that process does not answer.
+func (s *task) withoutRules(ctx context.Context, seed uint64) (second *results.Run) {
+	w := workerProcess{ids: []string{s.id}, job: s.job(seed, 1), oneProcessor: true}
+	w.job.Options = s.options.Ignoring(rules.Rules()...)
+	exit, err := s.start(ctx, w, func(a worker.Answer) error {
+		if s.isRun(a, seed) {
+			a.Known, a.WithoutRules = s.ReasonToIgnore(a.Failure), nil
+			second = &a.Run
+		}
+		return nil
+	})
+	if err != nil || exit.err != nil {
+		return nil
+	}
+	return second
 }
 
 // command returns the user's command that runs tasks with the seeds from first to last.

@@ -11,6 +11,7 @@ import (
 
 	"github.com/raftcheck/raftcheck/internal/report/markdown"
 	"github.com/raftcheck/raftcheck/internal/results"
+	"github.com/raftcheck/raftcheck/internal/rules"
 	"github.com/raftcheck/raftcheck/internal/runfile"
 	"github.com/raftcheck/raftcheck/internal/worker"
 )
@@ -24,6 +25,10 @@ func (s *task) reportProblem(text string) {
 func (s *task) report(ctx context.Context, r run, quota worker.Quota) results.Run {
 	r.Test, r.Known, r.Report = s.test, s.ReasonToIgnore(r.Failure), ""
 	r.Replay = s.command([]string{s.id}, r.Seed, r.Seed)
+	r.WithoutRules = nil
+	if s.plan.WithoutRules && r.Failed() && rules.IsRule(r.Failure.Property) {
+		r.WithoutRules = s.withoutRules(ctx, r.Seed)
+	}
 	text := ""
 	switch {
 	case r.Failure != nil && quota.Take(r.Known) && r.Details != nil:

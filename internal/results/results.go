@@ -112,6 +112,9 @@ type Run struct {
 	Failure *rules.Failure `json:"failure,omitempty"`
 	// Known is the reason why the failure does not count. It is empty if the failure counts.
 	Known string `json:"known,omitempty"`
+	// WithoutRules is the same run with all message rules off. It shows what else the implementation does after it has
+	// broken a rule. Only such runs have it, and only if they are graded.
+	WithoutRules *Run `json:"without_rules,omitempty"`
 	// Signature is equal for failures that probably have the same cause.
 	Signature string `json:"signature,omitempty"`
 	// Report is the path of the run's report, and Replay the command that repeats it. In the file, the path is

@@ -8,6 +8,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"runtime"
 	"slices"
 	"strings"
 	"syscall"
@@ -462,4 +463,22 @@ func TestNamesOfGeneratedFilesAreRefused(t *testing.T) {
 	writeFile(t, filepath.Join(dir, "raftcheck_ticker.go"), "package raft\n")
 	_, err := readSources(dir, dir)
 	require.ErrorContains(t, err, "raftcheck_ticker.go: raftcheck uses names that begin with raftcheck_")
+}
+
+// TestGreedyInit has an init function that prints much, and then takes much memory.
+func TestGreedyInit(t *testing.T) {
+	if runtime.GOOS != "linux" {
+		t.Skip("only Linux limits the memory")
+	}
+	t.Parallel()
+	dir := checkoutOf(t, "2020", "// Make starts", `func init() {
+	println(string(bytes.Repeat([]byte("x"), 1<<20)))
+	println(len(string(make([]byte, 1500<<20))))
+}
+
+// Make starts`)
+	exit, _, stderr := lab(t, dir, "-grade", "-container", "-run", "InitialElection")
+	require.Equal(t, 2, exit)
+	require.Less(t, len(stderr), 40<<10)
+	require.Regexp(t, "out of memory|cannot allocate memory", stderr)
 }

@@ -64,9 +64,14 @@ func newBuilder(temp process.Temp, race, graded bool) (*builder, error) {
 // binary is the name of the compiled test.
 const binary = "raft.test"
 
-// program returns the command that runs the compiled test.
-func (b *builder) program() []string {
-	return append(slices.Clone(b.sandbox), filepath.Join(b.dir, binary))
+// program returns the command that runs the compiled test. The limit is only for graded code, and not for the race
+// detector, which reserves much more memory than it uses.
+func (b *builder) program(l limit) []string {
+	words := append(slices.Clone(b.sandbox), filepath.Join(b.dir, binary))
+	if b.graded && !b.race {
+		return l.command(words...)
+	}
+	return words
 }
 
 // buildAndExamine builds the test binary and checks that the Raft has the methods of the
@@ -86,12 +91,12 @@ func (b *builder) buildAndExamine(ctx context.Context, c *checkout) (d glue.Desc
 	if fit.Lacks != "" {
 		return d, nil, fmt.Errorf("%s: %s", c.raftDir(), fit.Lacks)
 	}
-	p, err := b.load(ctx)
-	if err != nil {
+	var shared []string
+	if err := b.inspect(ctx, func(p *program) { shared = p.sharedVariables(false) }); err != nil {
 		return d, nil, err
 	}
 	notes = fit.Notes
-	if shared := p.sharedVariables(false); shared != nil {
+	if shared != nil {
 		notes = append(notes, strings.Join(append(shared, sharing), " "))
 	}
 	if further := c.furtherParams(); len(further) > 0 && !strings.HasPrefix(further[0], "...") {
@@ -101,34 +106,57 @@ func (b *builder) buildAndExamine(ctx context.Context, c *checkout) (d glue.Desc
 	if b.toolchain.Note != "" {
 		notes = append(notes, b.toolchain.Note)
 	}
-	if b.graded && b.sandbox == nil {
-		notes = append(notes,
-			"bubblewrap does not work here. So only checks of the code protect your files and your network.")
-	}
 	return fit.Description, notes, nil
+}
+
+// errTooComplex is the error for code whose types exceed buildLimit.
+var errTooComplex = errors.New("the code is too complex")
+
+// inspect calls f with the types of the module. After an error, f may still run.
+func (b *builder) inspect(ctx context.Context, f func(*program)) error {
+	var unloaded error
+	err := buildLimit.call(ctx, func() {
+		var p *program
+		if p, unloaded = b.load(ctx); unloaded == nil {
+			f(p)
+		}
+	})
+	if err != nil {
+		return fmt.Errorf("%w: %w", errTooComplex, err)
+	}
+	return unloaded
 }
 
 // build compiles the test.
 func (b *builder) build(ctx context.Context) (output []byte, err error) {
 	if b.graded {
-		p, err := b.load(ctx)
-		if err != nil {
+		var refused string
+		var unclear error
+		if err := b.inspect(ctx, func(p *program) { refused, unclear = p.refused(), p.unclear }); err != nil {
 			return nil, err
 		}
-		if refused := p.refused(); refused != "" {
+		if refused != "" {
 			return []byte(refused + "\nIf you trust this code, test it without -grade."),
 				errors.New("-grade refuses this code")
 		}
-		if p.unclear != nil { // some names were not checked
-			return []byte(p.unclear.Error()), errors.New("it has errors")
+		if unclear != nil { // some names were not checked
+			return []byte(unclear.Error()), errors.New("it has errors")
 		}
 	}
 	args := []string{"-c", "-vet=off", "-overlay=" + b.overlay, "-ldflags=-s -w", "-o", binary, "./" + testPackage}
 	if b.race {
 		args = append([]string{"-race"}, args...)
 	}
-	output, err = b.goCommand(ctx, "test", args...).CombinedOutput()
+	output, err = outputOf(b.goCommand(ctx, "test", args...))
 	return absolute(bytes.TrimSpace(output), b.dir), err
+}
+
+// outputOf runs a command and returns the end of what it has printed.
+func outputOf(command *exec.Cmd) ([]byte, error) {
+	output := &process.Tail{Size: 32 << 10}
+	command.Stdout, command.Stderr = output, output
+	err := command.Run()
+	return []byte(output.String()), err
 }
 
 // goCommand returns a go command for the module. Only a checkout that is not graded can need modules that
@@ -141,7 +169,11 @@ func (b *builder) goCommand(ctx context.Context, name string, args ...string) *e
 	if slices.Contains(args, "-race") {
 		cgo = "CGO_ENABLED=1"
 	}
-	command := b.temp.Command(ctx, nil, b.toolchain.Go, append([]string{name, mod}, args...)...)
+	words := append([]string{b.toolchain.Go, name, mod}, args...)
+	if b.graded {
+		words = buildLimit.command(words...)
+	}
+	command := b.temp.Command(ctx, nil, words[0], words[1:]...)
 	command.Dir = b.dir
 	command.Env = append(append(command.Env, b.toolchain.Env...), "GOWORK=off", "GO111MODULE=on", "GOFLAGS=",
 		"GOTOOLCHAIN=local", cgo)
@@ -173,10 +205,10 @@ func (b *builder) examine(ctx context.Context) (fit glue.Fit, err error) {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	file := filepath.Join(b.writable, "fit.json")
-	program := append(b.program(), "-test.run=^TestFits$", file)
+	program := append(b.program(initLimit), "-test.run=^TestFits$", file)
 	command := b.temp.Command(ctx, b.environ, program[0], program[1:]...)
 	command.Dir = b.dir
-	output, err := command.CombinedOutput()
+	output, err := outputOf(command)
 	data, unread := os.ReadFile(file)
 	var exit *exec.ExitError
 	switch {

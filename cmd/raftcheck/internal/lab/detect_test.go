@@ -44,7 +44,7 @@ func TestUnusableCheckoutsAreExplained(t *testing.T) {
 				`exit status 1\n# 6\.5840/raft\n.*/a student's lab/src/raft/raft\.go:\d+:\d+: r\.roll undefined`},
 		{"a method of its own Persister", checkoutOf(t, "2024", "r.persister.Save(", "r.persister.SaveAll("),
 			`SaveAll undefined ` +
-				`.*\n\(raftcheck replaces the checkout's Persister by its own\. It keeps methods that you have added, .*\)\n$`},
+				`.*\n\(raftcheck replaces the checkout's Persister by its own\. It keeps methods .*\)\n$`},
 		{"no GetState", checkoutOf(t, "2024", "GetState() (term int", "State() (term int"),
 			`.*/src/raft: expected \*raft\.Raft, which Make returns, to have the method GetState\(\) \(int, bool\); ` +
 				`found .*Kill\(\).*, Start\(interface \{\}\) \(int, int, bool\)`},

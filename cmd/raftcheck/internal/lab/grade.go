@@ -9,7 +9,11 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/raftcheck/raftcheck/cmd/raftcheck/internal/launch"
 	"github.com/raftcheck/raftcheck/internal/results"
+	"github.com/raftcheck/raftcheck/internal/rules"
+	"github.com/raftcheck/raftcheck/internal/scenario"
+	"github.com/raftcheck/raftcheck/suites/persistence"
 	"github.com/raftcheck/raftcheck/suites/snapshot"
 )
 
@@ -17,50 +21,163 @@ const (
 	// gradeFile has the name and the format that Gradescope expects. See
 	// https://gradescope-autograders.readthedocs.io/en/latest/specs/.
 	gradeFile = "results.json"
-	// penalty is how many of 100 points a violated property costs.
+	// penalty is the percentage of its points that a part loses for a violated property.
 	penalty = 20
 )
 
+// mustShrink has the scenarios whose only bound on costs is the size of the saved state. Above it, snapshots have no
+// effect, so their part has no points.
+var mustShrink = []string{"snapshot/Basic", "kv/Snapshots"}
+
 type grade struct {
-	Score  int         `json:"score"`
-	Output string      `json:"output"`
-	Tests  []violation `json:"tests"`
+	Score  int     `json:"score"`
+	Output string  `json:"output"`
+	Tests  []entry `json:"tests"`
 }
 
-type violation struct {
-	Name   string `json:"name"`
-	Status string `json:"status"`
-	Output string `json:"output"`
+// An entry is a part of the lab with its points, or a violated property.
+type entry struct {
+	Name     string   `json:"name"`
+	Status   string   `json:"status"`
+	Output   string   `json:"output"`
+	Score    *float64 `json:"score,omitempty"`
+	MaxScore float64  `json:"max_score,omitempty"`
 }
 
-// writeGrade writes the file into the directory of the results.
-// One bug fails many scenarios, so each property counts once.
-func writeGrade(dir string, r *results.Results) error {
+// An exam has what the grader has asked for. It does not depend on the submission, so leaving something out costs
+// points.
+type exam struct {
+	scenarios []string // full names
+	schedule  string
+	seeds     int
+}
+
+// A part is a part of the lab. All parts of an exam have the same number of points.
+type part struct {
+	name           string
+	passed, failed int      // scenarios; those that never reach their situation are neither
+	violated       []string // properties
+	keepsLog       bool     // see mustShrink
+}
+
+// partOf returns the name of the part that a scenario tests.
+func partOf(suite string, sc scenario.Scenario) string {
+	switch {
+	case isService(suite):
+		return "suite " + suite
+	case sc.Needs.Snapshots || suite == snapshot.Suite.Name:
+		return "part D: snapshots"
+	case sc.ElectionsOnly:
+		return "part A: elections"
+	case sc.Volatile:
+		return "part B: log"
+	case suite == persistence.Suite.Name:
+		return "part C: persistence"
+	}
+	return "parts A to C together"
+}
+
+// parts returns the parts of the exam with their results.
+func (e exam) parts(r *results.Results) (all []*part, err error) {
+	for _, name := range e.scenarios {
+		sc, err := launch.Find(name, e.schedule)
+		if err != nil {
+			return nil, err
+		}
+		suite, _, _ := strings.Cut(name, "/")
+		if !isForLabs(suite, sc) {
+			continue
+		}
+		i := slices.IndexFunc(all, func(p *part) bool { return p.name == partOf(suite, sc) })
+		if i < 0 {
+			i, all = len(all), append(all, &part{name: partOf(suite, sc)})
+		}
+		runs := slices.DeleteFunc(slices.Clone(r.Runs), func(run results.Run) bool { return run.Name() != name })
+		all[i].add(runs, e.seeds)
+	}
+	slices.SortFunc(all, func(a, b *part) int { return cmp.Compare(a.name, b.name) })
+	return all, nil
+}
+
+// add adds the runs of a scenario. A scenario that only breaks message rules passes, but its properties count.
+func (p *part) add(runs []results.Run, seeds int) {
+	fails, isReached := len(runs) < seeds, false
+	for _, run := range runs {
+		p.addViolation(run)
+		if run.WithoutRules != nil {
+			run = *run.WithoutRules
+			p.addViolation(run)
+		}
+		isLarge := slices.Contains(mustShrink, run.Name()) && run.Failure != nil &&
+			run.Failure.Property == rules.Efficiency
+		p.keepsLog = p.keepsLog || isLarge
+		fails, isReached = fails || run.Failed() || isLarge, isReached || run.IsEvidence()
+	}
+	if fails {
+		p.failed++
+	} else if isReached {
+		p.passed++
+	}
+}
+
+func (p *part) addViolation(run results.Run) {
+	if run.Failed() && !slices.Contains(p.violated, violationOf(run)) {
+		p.violated = append(p.violated, violationOf(run))
+	}
+}
+
+// violationOf names what a failed run has violated. The consequences of a bug have the name of the bug.
+func violationOf(run results.Run) string {
+	return cmp.Or(run.Failure.Bug, string(run.Failure.Property))
+}
+
+// percent returns the share of its points that the part gets. Code that does nothing passes some scenarios, and
+// violates few properties. So points begin where half of the scenarios pass.
+func (p *part) percent() int {
+	if p.passed == 0 || p.keepsLog {
+		return 0
+	}
+	return max(0, min(100-penalty*len(p.violated), 100*(p.passed-p.failed)/(p.passed+p.failed)))
+}
+
+// entry returns the part with its share of a number of points.
+func (p *part) entry(points float64) entry {
+	score := points * float64(p.percent()) / 100
+	e := entry{Name: p.name, Status: "passed", Score: &score, MaxScore: points}
+	e.Output = fmt.Sprintf("%.1f of %.1f points: %d of %d scenarios passed", score, points, p.passed, p.passed+p.failed)
+	if len(p.violated) > 0 {
+		e.Output += "; violated: " + strings.Join(p.violated, ", ")
+	}
+	if p.keepsLog {
+		e.Output += "; the saved Raft state does not shrink after snapshots"
+	}
+	if p.percent() < 100 {
+		e.Status = "failed"
+	}
+	return e
+}
+
+// write writes the grade into the directory of the results.
+func (e exam) write(dir string, r *results.Results) error {
+	parts, err := e.parts(r)
+	if err != nil {
+		return err
+	}
 	var summary strings.Builder
 	r.WriteSummary(&summary)
-	g := grade{Output: summary.String(), Tests: []violation{}}
-	add := func(name, output string) {
-		if !slices.ContainsFunc(g.Tests, func(v violation) bool { return v.Name == name }) {
-			g.Tests = append(g.Tests, violation{name, "failed", output})
-		}
+	g := grade{Output: summary.String(), Tests: []entry{}}
+	for _, p := range parts {
+		g.Score += p.percent()
+		g.Tests = append(g.Tests, p.entry(100/float64(len(parts))))
 	}
+	g.Score /= max(1, len(parts))
 	for _, group := range r.Groups() {
 		run := group.Runs[0]
-		add(cmp.Or(run.Failure.Bug, string(run.Failure.Property)),
-			fmt.Sprintf("%s, seed %d: %s\n%s\nreplay: %s",
-				run.Name(), run.Seed, group.Claim, strings.Join(group.Facts, "\n"), run.Replay))
-	}
-	if slices.ContainsFunc(r.Skipped, func(s results.Skipped) bool {
-		return s.Suite == snapshot.Suite.Name && slices.Contains(s.Lacking, "Snapshots")
-	}) {
-		add("Snapshots", "the Raft has no method Snapshot, or its body is empty")
-	}
-	ran := *r
-	ran.Skipped = nil // a service that does not build takes no points from the Raft
-	if ran.Verdict() != results.NotChecked && len(r.Problems)+len(r.Missing) == 0 {
-		// A Raft that does nothing violates few properties, so half of the scenarios must pass for full points.
-		e := r.Evidence()
-		g.Score = max(0, min(100-penalty*len(g.Tests), 200*(e.Ran-e.Scenarios[results.ScenarioFailed])/e.Ran))
+		if !slices.ContainsFunc(g.Tests, func(e entry) bool { return e.Name == violationOf(run) }) {
+			output := fmt.Sprintf("%s, seed %d: %s\n%s\nreplay: %s",
+				run.Name(), run.Seed, group.Claim, strings.Join(group.Facts, "\n"), run.Replay)
+			g.Tests = append(g.Tests, entry{Name: violationOf(run), Status: "failed", Output: output})
+		}
 	}
 	data, err := json.MarshalIndent(g, "", "\t")
 	if err != nil {

@@ -1,70 +1,142 @@
 package lab
 
 import (
+	"context"
 	"encoding/json"
-	"fmt"
+	"io"
 	"os"
 	"path/filepath"
+	"runtime"
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/raftcheck/raftcheck/cmd/raftcheck/internal/launch"
+	"github.com/raftcheck/raftcheck/internal/cli"
 	"github.com/raftcheck/raftcheck/internal/results"
 	"github.com/raftcheck/raftcheck/internal/rules"
 )
 
+// gradeOf returns the grade for results.
+func gradeOf(t *testing.T, e exam, r *results.Results) (g grade) {
+	dir := t.TempDir()
+	require.NoError(t, e.write(dir, r))
+	data, err := os.ReadFile(filepath.Join(dir, gradeFile))
+	require.NoError(t, err)
+	require.NoError(t, json.Unmarshal(data, &g))
+	return g
+}
+
+// examOf returns the exam for a pattern of -run.
+func examOf(t *testing.T, run string) exam {
+	o, err := parse([]string{"-run", run, "."}, io.Discard)
+	require.NoError(t, err)
+	return exam{scenarios: o.Chosen(), seeds: 1}
+}
+
 func TestScore(t *testing.T) {
-	scenarios := 0
-	runs := func(n int, failure *rules.Failure) (lines []results.Line) {
-		for range n {
-			scenarios++
-			name := fmt.Sprint(scenarios)
-			lines = append(lines, results.Line{
-				Run: &results.Run{Suite: "election", Scenario: name, Seed: 1, Failure: failure, Signature: name},
-			})
-		}
-		return lines
+	const partC, partD, together = "part C: persistence", "part D: snapshots", "parts A to C together"
+	e := examOf(t, "election/|agreement/|reads/|persistence/|unreliable/|snapshot/|chaos/")
+	fail := func(run *results.Run, p rules.Property) {
+		run.Failure = &rules.Failure{Property: p, What: slices.Repeat([]string{strings.Repeat("a fact\n", 50)}, 50)}
+		run.Signature = string(p)
 	}
-	passed := runs(10, nil)
-	vote := &rules.Failure{
-		Property: rules.OneVote, What: slices.Repeat([]string{strings.Repeat("a long fact\n", 50)}, 50),
+	breakRule := func(run *results.Run) {
+		run.WithoutRules = new(*run)
+		fail(run, rules.PersistBeforeReply)
 	}
-	stalled := &rules.Failure{Property: rules.CommitLiveness}
 	for name, c := range map[string]struct {
-		lines []results.Line
-		score int
+		change func(run *results.Run, part string)
+		score  int
 	}{
-		"correct":                   {passed, 100},
-		"one bug in many scenarios": {slices.Concat(passed, runs(9, vote)), 80},
-		"a bug and its consequence": {slices.Concat(passed, runs(3, vote),
-			runs(1, &rules.Failure{Property: rules.ElectionSafety, Bug: string(rules.OneVote)})),
-			80},
-		"two bugs":            {slices.Concat(passed, runs(1, vote), runs(1, stalled)), 60},
-		"does almost nothing": {slices.Concat(passed, runs(90, stalled)), 20},
-		"no snapshots": {append(runs(1, nil), results.Line{
-			Skipped: &results.Skipped{Suite: "snapshot", Lacking: []string{"Snapshots"}},
-		}), 80},
-		"a process had a problem": {
-			append(slices.Concat(passed, runs(1, vote)), results.Line{Problem: &results.Problem{Where: "kv"}}), 0,
-		},
-		"a process did not finish": {append(slices.Concat(passed, runs(1, vote)), results.Line{
-			Started: &results.Batch{Name: "reads/A", First: 1, Count: 2},
-		}), 0},
+		"correct":                      {func(*results.Run, string) {}, 100},
+		"a broken rule without effect": {func(run *results.Run, _ string) { breakRule(run) }, 80},
+		"a broken rule that hides that nothing works": {func(run *results.Run, _ string) {
+			breakRule(run)
+			fail(run.WithoutRules, rules.CommitLiveness)
+		}, 0},
+		"a rare bug in one part": {func(run *results.Run, _ string) {
+			if run.Name() == "agreement/BasicAgree" {
+				fail(run, rules.OneVote)
+			}
+		}, 96},
+		"no persistence and no snapshots": {func(run *results.Run, part string) {
+			if part == partC || part == together {
+				fail(run, rules.NoPanic)
+			} else if part == partD {
+				run.Scenario = "did not run"
+			}
+		}, 40},
+		"snapshots without an effect": {func(run *results.Run, _ string) {
+			if run.Name() == "snapshot/Basic" {
+				fail(run, rules.Efficiency)
+				run.Known = "only a cost"
+			}
+		}, 80},
+		"no situation is reached": {func(run *results.Run, _ string) { run.NotReached = "no leader" }, 0},
+		"nothing ran":             {func(run *results.Run, _ string) { run.Scenario = "did not run" }, 0},
 	} {
-		dir := t.TempDir()
-		require.NoError(t, results.Append(dir, c.lines...))
-		r, err := results.Read(dir)
-		require.NoError(t, err)
-		require.NoError(t, writeGrade(dir, r))
-		data, err := os.ReadFile(filepath.Join(dir, gradeFile))
-		require.NoError(t, err)
-		var g grade
-		require.NoError(t, json.Unmarshal(data, &g))
-		require.Equal(t, c.score, g.Score, name)
+		r := new(results.Results)
+		for _, full := range e.scenarios {
+			sc, err := launch.Find(full, "")
+			require.NoError(t, err)
+			run := results.Run{Seed: 1}
+			run.Suite, run.Scenario, _ = strings.Cut(full, "/")
+			c.change(&run, partOf(run.Suite, sc))
+			r.Runs = append(r.Runs, run)
+		}
+		g := gradeOf(t, e, r)
+		require.Equal(t, c.score, g.Score, "%s: %+v", name, g.Tests)
 		for _, v := range g.Tests {
 			require.Less(t, strings.Count(v.Output, "\n"), 29, name)
 		}
 	}
+}
+
+// TestScenariosOfAGradeAreIndependent has a Raft that saves nothing, so it breaks the same rule in every scenario.
+// Without -grade, the later ones would ignore the rule, and the number of processors would decide which these are.
+func TestScenariosOfAGradeAreIndependent(t *testing.T) {
+	t.Parallel()
+	const run = "(InitialElection|/ReElection|BasicAgree|/FailAgree|/FailNoAgree|/Persist1)$"
+	dir := checkoutOf(t, "2024", "r.persister.Save(b.Bytes(), r.snapshot)", "")
+	target := built(t, dir, "-grade", "-run", run)
+	r, stdout := execute(t, target, "-run", run)
+	require.Len(t, r.Runs, 6, stdout)
+	for _, run := range r.Runs {
+		require.Empty(t, run.Ignored, run.Name())
+		require.NotNil(t, run.WithoutRules, run.Name())
+		require.Equal(t, run.Scenario == "Persist1", run.WithoutRules.Failed(), run.Name())
+	}
+	require.Equal(t, (80+80+0)/3, gradeOf(t, examOf(t, run), r).Score)
+}
+
+func TestGradeNeedsASandbox(t *testing.T) {
+	t.Setenv("PATH", t.TempDir())
+	exit, _, stderr := lab(t, "-grade", "testdata/2024")
+	require.Equal(t, cli.NotChecked, exit)
+	require.Contains(t, stderr, "-grade needs a sandbox")
+	_, err := parse([]string{"-grade", "-container", "testdata/2024"}, io.Discard)
+	require.NoError(t, err)
+}
+
+func TestLimitOfACall(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		end := make(chan struct{})
+		defer close(end)
+		endless, l := func() { <-end }, limit{1 << 20, time.Second}
+		require.NoError(t, l.call(t.Context(), func() {}))
+		require.ErrorContains(t, l.call(t.Context(), endless), "takes longer than 1s")
+		greedy := func() {
+			defer runtime.KeepAlive(make([]byte, 2<<20))
+			endless()
+		}
+		require.ErrorContains(t, limit{0, time.Hour}.call(t.Context(), greedy), "needs more than 0 MiB")
+		ctx, cancel := context.WithCancel(t.Context())
+		cancel()
+		require.ErrorIs(t, l.call(ctx, endless), context.Canceled)
+	})
 }

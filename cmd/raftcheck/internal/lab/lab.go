@@ -24,12 +24,14 @@ import (
 	"github.com/raftcheck/raftcheck/adapters/lab/glue"
 	"github.com/raftcheck/raftcheck/cmd/raftcheck/internal/launch"
 	"github.com/raftcheck/raftcheck/internal/cli"
+	"github.com/raftcheck/raftcheck/internal/driver"
 	"github.com/raftcheck/raftcheck/internal/gotest"
 	"github.com/raftcheck/raftcheck/internal/process"
 	"github.com/raftcheck/raftcheck/internal/results"
 	"github.com/raftcheck/raftcheck/internal/rules"
 	"github.com/raftcheck/raftcheck/internal/scenario"
 	"github.com/raftcheck/raftcheck/raftiface"
+	"github.com/raftcheck/raftcheck/suites"
 	"github.com/raftcheck/raftcheck/suites/kv"
 	"github.com/raftcheck/raftcheck/suites/shards"
 )
@@ -46,6 +48,8 @@ type options struct {
 	part  string
 	race  bool
 	grade bool
+	// container says that something else than raftcheck protects the machine.
+	container bool
 }
 
 // Main is the subcommand. It returns the exit code.
@@ -64,7 +68,8 @@ func parse(args []string, stdout io.Writer) (o options, err error) {
 	o.Services = true
 	flags.StringVar(&o.part, "part", "", "`PART` of the lab: run only what a Raft can do after part A or part B")
 	flags.BoolVar(&o.race, "race", false, "build with the race detector; a race is a failure")
-	flags.BoolVar(&o.grade, "grade", false, "refuse code that could forge its result or change your files")
+	flags.BoolVar(&o.grade, "grade", false, "write a score to results.json, and run the code in a sandbox")
+	flags.BoolVar(&o.container, "container", false, "this is a container, so -grade needs no sandbox")
 	dirs, err := cli.Parse(flags, args, usage, stdout)
 	if err != nil {
 		return o, err
@@ -75,6 +80,11 @@ func parse(args []string, stdout io.Writer) (o options, err error) {
 	case o.part != "" && o.part != partA && o.part != partB:
 		return o, fmt.Errorf(
 			"-part must be A or B, got %q; for later parts, -run selects suites, such as -run agreement/", o.part)
+	case o.container && !o.grade:
+		return o, errors.New("-container has a meaning only with -grade")
+	case o.grade && !o.container && !hasSandbox():
+		return o, errors.New("-grade needs a sandbox, but the command bwrap is missing or does not work here. " +
+			"Install bubblewrap. Or run raftcheck in a container without secrets, and add -container")
 	}
 	if o.dir, err = filepath.Abs(dirs[0]); err != nil {
 		return o, err
@@ -121,6 +131,7 @@ func (o *options) test(ctx context.Context, stdout io.Writer) (exit int, err err
 		return 0, err
 	}
 	defer temp.Remove()
+	exam := exam{o.Chosen(), o.Schedule, o.Seeds} // before the checkout rules out any scenario
 	target, err := o.prepare(ctx, temp)
 	if err == nil {
 		exit, err = o.Execute(ctx, target, stdout)
@@ -128,12 +139,12 @@ func (o *options) test(ctx context.Context, stdout io.Writer) (exit int, err err
 		problem := results.Problem{Where: o.dir, Text: err.Error()}
 		err = errors.Join(err, results.Append(o.Out, results.Line{Problem: &problem}))
 	}
-	if o.Out == "" {
+	if o.Out == "" || !o.grade {
 		return exit, err
 	}
 	r, unread := results.Read(o.Out)
 	if unread == nil {
-		unread = writeGrade(o.Out, r) // also replaces the grade of an earlier run
+		unread = exam.write(o.Out, r) // also replaces the grade of an earlier run
 	}
 	return exit, errors.Join(err, unread)
 }
@@ -192,14 +203,15 @@ func (o *options) prepare(ctx context.Context, temp process.Temp) (target launch
 		Raft:     description.Implementation(nil),
 		Services: services,
 		Worker: func(scenario string) []string {
-			return append(b.program(), gotest.WorkerArgs(testName+"/"+scenario)...)
+			return append(b.program(runLimit), gotest.WorkerArgs(testName+"/"+scenario)...)
 		},
 		OwnDir:     true, // the code may create files where it runs, and other runs must not see them
 		Environ:    b.environ,
 		Env:        b.environ, // graded code always has one processor, see newBuilder
 		Subcommand: o.subcommand(),
 		Skipped:    skipped,
-		Omits:      func(s *results.Skipped) bool { return !lacksOnlySnapshots(s) },
+		Omits:      func(suite string, sc scenario.Scenario) bool { return !isForLabs(suite, sc) },
+		Graded:     o.grade,
 		Notes: func(r *results.Results) []string {
 			if o.part != partA && commitsNothing(r) {
 				return append(notes,
@@ -211,9 +223,17 @@ func (o *options) prepare(ctx context.Context, temp process.Temp) (target launch
 	return target, nil
 }
 
-// lacksOnlySnapshots reports whether a skipped scenario will run after part D. The labs never have the other features.
-func lacksOnlySnapshots(s *results.Skipped) bool {
-	return slices.Equal(s.Lacking, []string{"Snapshots"})
+// isForLabs reports whether a finished lab can run a scenario. The labs never have the features that the others need.
+func isForLabs(suite string, sc scenario.Scenario) bool {
+	finished := glue.Description{Snapshots: true}.Implementation(nil)
+	if isService(suite) {
+		finished = glue.DescribeService("").Implementation()
+	}
+	return driver.Skipped(finished, suite, sc) == nil
+}
+
+func isService(suite string) bool {
+	return slices.ContainsFunc(suites.Services(), func(s scenario.Suite) bool { return s.Name == suite })
 }
 
 // commitsNothing reports whether no scenario committed a command, and some failed for it.
@@ -236,6 +256,9 @@ func (o *options) subcommand() []string {
 	}
 	if o.grade {
 		words = append(words, "-grade")
+	}
+	if o.container {
+		words = append(words, "-container")
 	}
 	return words
 }

@@ -6,6 +6,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -39,6 +40,9 @@ func lab(t *testing.T, args ...string) (exit int, stdout, stderr string) {
 // built builds the test binary for a checkout. It can run many times.
 func built(t *testing.T, dir string, flags ...string) launch.Target {
 	t.Helper()
+	if slices.Contains(flags, "-grade") {
+		flags = append(flags, "-container") // the code of these tests needs no sandbox
+	}
 	o, err := parse(append(flags, dir), os.Stderr)
 	require.NoError(t, err)
 	temp, err := process.NewTemp("raftcheck-lab-")

@@ -184,7 +184,7 @@ func (b *builder) buildWithServices(ctx context.Context, c *checkout) (output []
 	for {
 		output, err = b.build(ctx)
 		left := slices.DeleteFunc(slices.Clone(c.services), func(s *service) bool { return s.problem != "" })
-		if err == nil || ctx.Err() != nil || len(left) == 0 {
+		if err == nil || ctx.Err() != nil || errors.Is(err, errTooComplex) || len(left) == 0 {
 			return output, err
 		}
 		broken := left[len(left)-1]

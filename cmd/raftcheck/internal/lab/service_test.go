@@ -122,7 +122,8 @@ func TestCheckoutsWithoutService(t *testing.T) {
 	out := t.TempDir()
 	writeFile(t, filepath.Join(out, gradeFile), `{"output":"passed"}`)
 	var stdouts, stderrs bytes.Buffer
-	require.Equal(t, 2, Main(t.Context(), []string{dir, "-run", "kv/", "-o", out}, &stdouts, &stderrs))
+	args := []string{dir, "-grade", "-container", "-run", "kv/", "-o", out}
+	require.Equal(t, 2, Main(t.Context(), args, &stdouts, &stderrs))
 	require.Contains(t, stderrs.String(), "*kvraft.Clerk does not implement glue.Clerk (wrong type for method Get)")
 	grade, err := os.ReadFile(filepath.Join(out, gradeFile))
 	require.NoError(t, err)

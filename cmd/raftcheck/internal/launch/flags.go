@@ -158,6 +158,16 @@ func (f *Flags) unmet(r *results.Results) (lines []results.Line) {
 	return lines
 }
 
+// Chosen returns the full names of the scenarios that are to run.
+func (f *Flags) Chosen() (names []string) {
+	for _, s := range f.chosen {
+		for _, name := range s.scenarios {
+			names = append(names, s.name+"/"+name)
+		}
+	}
+	return names
+}
+
 // Has reports whether the user chose scenarios of a suite.
 func (f *Flags) Has(name string) bool {
 	return slices.ContainsFunc(f.chosen, func(s suite) bool { return s.name == name })

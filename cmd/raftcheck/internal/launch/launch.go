@@ -16,6 +16,7 @@ import (
 	"github.com/raftcheck/raftcheck/internal/driver"
 	"github.com/raftcheck/raftcheck/internal/process"
 	"github.com/raftcheck/raftcheck/internal/results"
+	"github.com/raftcheck/raftcheck/internal/scenario"
 	"github.com/raftcheck/raftcheck/internal/terminal"
 	"github.com/raftcheck/raftcheck/raftiface"
 )
@@ -37,12 +38,15 @@ type Target struct {
 	// Verbose runs the seeds one after the other, and prints what the processes print.
 	Verbose bool
 
+	// Graded makes the result of each scenario independent of other scenarios, and of the number of processors.
+	Graded bool
+
 	// Subcommand has the words that replay commands have before the flags of [Flags], and Last those after them.
 	Subcommand, Last []string
 	// Skipped has the scenarios that [Flags.Drop] removed, if users should know about them.
 	Skipped []results.Skipped
-	// Omits, if not nil, reports whether a skipped scenario is of no interest, because no such target can run it.
-	Omits func(*results.Skipped) bool
+	// Omits, if not nil, reports whether a scenario is of no interest, because no such target can run it.
+	Omits func(suite string, sc scenario.Scenario) bool
 	// Notes returns what users should know when they read the results.
 	Notes func(*results.Results) []string
 }
@@ -103,6 +107,9 @@ func (e *execution) processes() (each, scenarios int) {
 		return 1, 1
 	}
 	processors := runtime.GOMAXPROCS(0)
+	if e.target.Graded { // seeds that share a process also share its package variables
+		return 1, processors
+	}
 	each = driver.Processes(uint64(e.flags.Seeds), processors)
 	return each, processors / each
 }
@@ -114,6 +121,8 @@ func (e *execution) tasks() (all []task, err error) {
 		First: f.Seed, Seeds: uint64(f.Seeds), Options: f.Options, Socket: os.Getenv(driver.ServeVar),
 		Repeat: driver.RepeatSimplest, // the summary shows no others
 		Dir:    func() string { return f.Out },
+
+		ResultsOnly: e.target.Graded, WithoutRules: e.target.Graded,
 	}
 	plan.Processes, _ = e.processes()
 	raft, err := driver.New(plan, e.target.Raft)
@@ -136,10 +145,7 @@ func (e *execution) tasks() (all []task, err error) {
 			all = append(all, task{t, d})
 		}
 	}
-	isOmitted := func(t task) bool {
-		skipped := t.driver.Skipped(t.Task)
-		return skipped != nil && e.target.Omits != nil && e.target.Omits(skipped)
-	}
+	isOmitted := func(t task) bool { return e.target.Omits != nil && e.target.Omits(t.Suite, t.Scenario) }
 	if left := slices.DeleteFunc(slices.Clone(all), isOmitted); len(left) > 0 { // or the results say why nothing runs
 		return left, nil
 	}

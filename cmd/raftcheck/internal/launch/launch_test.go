@@ -152,7 +152,7 @@ func TestEarlyStop(t *testing.T) {
 }
 
 func TestOmittedScenarios(t *testing.T) {
-	target := Target{Omits: func(*results.Skipped) bool { return true }}
+	target := Target{Omits: func(suite string, _ scenario.Scenario) bool { return suite == "membership" }}
 	exit, out := execute(t, target, answer(`,"Last":true`), "-run", "(agreement/BasicAgree|membership/)")
 	require.Equal(t, cli.Passed, exit, out)
 	require.Contains(t, out, " with 1 scenario.")
