@@ -48,6 +48,8 @@ type rejection struct {
 	entries, snapshots, last, same, snapshot int
 	prev                                     raftiface.EntryID
 	filled                                   bool
+	// laterTerm is the term of the last rejection if the request had an earlier one, otherwise 0.
+	laterTerm int
 }
 
 // A silence counts the messages that a leader sent to others since its last one to a follower.
@@ -100,6 +102,9 @@ func (m *model) countReply(s sent) {
 	switch {
 	case !s.Yes:
 		r.entries++
+		if r.laterTerm = 0; s.Term > request.Term {
+			r.laterTerm = s.Term
+		}
 		if request.Prev.Index == last && r.filled {
 			return
 		}

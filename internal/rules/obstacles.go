@@ -181,11 +181,14 @@ func (r rejection) describe(follower, applied, term int) string {
 	const accepts = "it must accept the request, also if its snapshot contains that entry"
 	request := fmt.Sprintf("the last request follows entry %d (term %d)", r.prev.Index, r.prev.Term)
 	switch {
+	case r.laterTerm > 0:
+		return fmt.Sprintf("the last rejection has term %d, which is later than that of the request. "+
+			"So the leader must step down (§5.1)", r.laterTerm)
 	case r.prev.Index > applied && r.same < manyRejected:
 		return ""
 	case r.prev.Index > applied:
-		return fmt.Sprintf("the last %d of these requests follow entry %d. "+
-			"After a rejection, the leader must send earlier entries (§5.3)", r.same, r.prev.Index)
+		return fmt.Sprintf("the last %d of these requests follow entry %d (term %d). "+
+			"After a rejection, the leader must send earlier entries (§5.3)", r.same, r.prev.Index, r.prev.Term)
 	case r.prev.Index == 0:
 		return fmt.Sprintf("the last request begins with the first entry. "+
 			"So replica %d must accept it, also if its snapshot contains that entry", follower)

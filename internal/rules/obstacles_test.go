@@ -92,13 +92,30 @@ func TestRejectedEntries(t *testing.T) {
 	require.Zero(t, p.replicas[1].led, "a follower may send its snapshot on behalf of the leader")
 }
 
+func TestRejectionsOfALaterTerm(t *testing.T) {
+	p := newMessageLog(2)
+	request := raftiface.Message{Term: 1, Prev: raftiface.EntryID{Index: 3, Term: 1}}
+	describe := func(term int) string {
+		for range manyRejected {
+			p.event(trace.Sent, 1, 0, &trace.Message{
+				Raft:    &raftiface.Message{Kind: raftiface.MessageAppendEntriesReply, Term: term},
+				Request: &trace.Message{Raft: &request},
+			})
+		}
+		return p.replicas[1].pairs[0].rejected.describe(1, 0, 0)
+	}
+	require.Contains(t, describe(2), "has term 2, which is later than that of the request. So the leader must step")
+	request.Term = 2
+	require.Contains(t, describe(2), "the leader must send earlier entries")
+}
+
 func TestDescribeRejection(t *testing.T) {
 	r := rejection{prev: raftiface.EntryID{Index: 3, Term: 2}, same: 20}
 	for _, c := range []struct {
 		prev, applied, term int
 		want                string
 	}{
-		{3, 2, 0, "the last 20 of these requests follow entry 3. " +
+		{3, 2, 0, "the last 20 of these requests follow entry 3 (term 2). " +
 			"After a rejection, the leader must send earlier entries (§5.3)"},
 		{3, 3, 2, "the last request follows entry 3 (term 2), which replica 1 has applied. " +
 			"So it must accept the request, also if its snapshot contains that entry"},
