@@ -17,9 +17,10 @@ import (
 func (e Execution) describe() string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "%s, seed %d: %v\n", e.Run.Name(), e.Run.Seed, e.Run.Failure)
-	faults := e.Result.Faults()
+	faults, at := e.Result.Faults(), e.Run.Failure.At
 	if wrong := e.Result.Check.Contradiction; wrong != nil && e.Run.Failure.Property == rules.Linearizability {
-		faults = slices.DeleteFunc(faults, func(f trace.Event) bool { return f.At > wrong.At }) // The run went on.
+		at = wrong.At // The run went on.
+		faults = slices.DeleteFunc(faults, func(f trace.Event) bool { return f.At > at })
 	}
 	if len(faults) > 0 && e.Run.Store == nil { // The failure of a store has them.
 		fmt.Fprintf(&b, "  last faults:\n")
@@ -27,7 +28,7 @@ func (e Execution) describe() string {
 			fmt.Fprintf(&b, "    %12.6fs  %s\n", f.At.Seconds(), f.Text)
 		}
 	}
-	if delay := e.lastDelay(); delay != "" {
+	if delay := e.lastDelay(at); delay != "" {
 		fmt.Fprintf(&b, "  delay:     %s\n", delay)
 	}
 	b.WriteString(describeMessages(e.Result.Rules, e.Run.Failure))
@@ -39,10 +40,10 @@ func (e Execution) describe() string {
 	return b.String()
 }
 
-// lastDelay describes the last delay before a lock if the failure followed within a heartbeat interval.
-func (e Execution) lastDelay() string {
+// lastDelay describes the last delay before a lock if it ended within a heartbeat interval before a time.
+func (e Execution) lastDelay(at time.Duration) string {
 	for _, d := range slices.Backward(e.Result.Delays()) {
-		if since := e.Run.Failure.At - d.At; since >= 0 && since < raftiface.DefaultHeartbeat {
+		if since := at - d.At; since >= 0 && since < raftiface.DefaultHeartbeat {
 			return fmt.Sprintf("replica %d %s until %.6fs, and other goroutines ran meanwhile",
 				d.From, d.Text, d.At.Seconds())
 		}
