@@ -4,7 +4,9 @@ import (
 	"errors"
 	"fmt"
 	"reflect"
+	"strings"
 
+	"github.com/raftcheck/raftcheck/labrpc"
 	"github.com/raftcheck/raftcheck/raftiface"
 )
 
@@ -182,11 +184,23 @@ func (c versionedClient) read(key string) (value string, version reflect.Value) 
 	}
 }
 
-// write replaces the value of a key by change of it.
-func (c versionedClient) write(key string, change func(old string) string) error {
-	for {
+// refusedButWritten explains a failure in the terms of the lab, which has no append.
+const refusedButWritten = "Put returned ErrVersion, but the next Get shows that it took effect. Then the client " +
+	"of raftcheck wrote again, which the history shows as an append that took effect twice. " +
+	"If a client has sent a Put more than once, it must return ErrMaybe in place of ErrVersion"
+
+// write replaces the value of a key by text, or appends text to it.
+func (c versionedClient) write(key, text string, appends bool) error {
+	for refused := ""; ; {
 		value, version := c.read(key)
-		out := c.put.Call([]reflect.Value{reflect.ValueOf(key), reflect.ValueOf(change(value)), version})
+		if refused != "" && strings.HasPrefix(value, refused) { // no other client appends this text
+			labrpc.Hint(refusedButWritten)
+		}
+		written := text
+		if appends {
+			written, refused = value+text, value+text
+		}
+		out := c.put.Call([]reflect.Value{reflect.ValueOf(key), reflect.ValueOf(written), version})
 		switch err := out[0].String(); err {
 		case "OK":
 			return nil
@@ -209,11 +223,7 @@ func (c versionedClient) Get(key string) (string, error) {
 }
 
 // Put implements raftiface.Client.
-func (c versionedClient) Put(key, value string) error {
-	return c.write(key, func(string) string { return value })
-}
+func (c versionedClient) Put(key, value string) error { return c.write(key, value, false) }
 
 // Append implements raftiface.Appender.
-func (c versionedClient) Append(key, value string) error {
-	return c.write(key, func(old string) string { return old + value })
-}
+func (c versionedClient) Append(key, value string) error { return c.write(key, value, true) }
