@@ -1,6 +1,7 @@
 package lab
 
 import (
+	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -37,9 +38,7 @@ func TestGoodCheckoutsPass(t *testing.T) {
 			target.Env = append(target.Env, "GOMAXPROCS=4")
 			again, stdout := execute(t, target, "-run", few)
 			require.Equal(t, results.Passed, again.Verdict(), stdout)
-			for _, run := range again.Runs {
-				require.Contains(t, traces(r), run.Name()+" "+run.Trace)
-			}
+			require.Subset(t, traces(r), traces(again))
 		})
 	}
 }
@@ -58,9 +57,11 @@ func TestRaceDetector(t *testing.T) {
 	require.Contains(t, stdout, "Data Race in raft.(*Raft).")
 }
 
+// traces describes runs by their hashes, and by figures that show how two runs differ.
 func traces(r *results.Results) (all []string) {
 	for _, run := range r.Runs {
-		all = append(all, run.Name()+" "+run.Trace)
+		all = append(all, fmt.Sprintf("%s %v, %d events in %v, hints %q",
+			run.Name(), run, run.Events, run.Virtual, run.Hints))
 	}
 	return all
 }
