@@ -58,7 +58,7 @@ func newRaft(env raftiface.Env, program *program) (*Raft, error) {
 		return nil, err
 	}
 	r := &Raft{
-		env: env, program: program, process: process, started: time.Now(),
+		env: env, program: program, process: process,
 		killed: make(chan struct{}), queue: newQueue(env.ApplyCh),
 		reads: reads{},
 	}
@@ -96,6 +96,9 @@ func (r *Raft) send(e Event) (a Answer, err error) {
 		return Answer{}, r.broken
 	}
 	r.events++
+	if e.Event == Init { // The lock before it may have been delayed.
+		r.started = time.Now()
+	}
 	e.Now = time.Since(r.started)
 	event := e.Line()
 	answer, err := r.process.ask(event)
