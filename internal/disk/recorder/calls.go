@@ -112,7 +112,9 @@ func handle(trap uintptr, args [6]uintptr, pointers [6]unsafe.Pointer) (r1 uintp
 		return 0, 0, false
 	}
 	c := decode(trap, args, &pointers)
-	c.awaitComparison()
+	if c.awaitComparison() {
+		return 0, 0, false
+	}
 	mu.Lock()
 	defer mu.Unlock()
 	e := forms[trap].plan(c)

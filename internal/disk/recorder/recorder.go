@@ -127,9 +127,11 @@ func (d *Disk) Unmount() (unseen string) {
 	defer comparing.Unlock()
 	isComparing.Store(true)
 	defer isComparing.Store(false)
+	// This may wait for mu, which code in Aside must not.
+	mapped := d.unmount()
 	hooks.Aside(func() { // so that the runtime does not take the many calls for a loop, and lets it sleep
 		var err error
-		unseen, err = d.model.Compare(d.root, d.unmount()...)
+		unseen, err = d.model.Compare(d.root, mapped...)
 		must(err)
 	})
 	return cmp.Or(d.outside, unseen)
@@ -142,13 +144,19 @@ var (
 	isComparing atomic.Bool
 )
 
-// awaitComparison lets all calls wait but those of the comparison, which only reads.
-func (c *call) awaitComparison() {
-	isOpen := c.trap == syscall.SYS_OPENAT && c.flags&(syscall.O_CREAT|syscall.O_TRUNC) == 0
-	if isComparing.Load() && !isOpen && c.trap != syscall.SYS_PREAD64 && c.trap != syscall.SYS_CLOSE {
-		comparing.Lock()
-		defer comparing.Unlock()
+// awaitComparison lets all calls wait but those of the comparison, which only reads. It reports whether the call may be
+// one of these. Such a call must not wait for mu either, and its files are no longer on a disk.
+func (c *call) awaitComparison() (isOfComparison bool) {
+	if !isComparing.Load() {
+		return false
 	}
+	isOpen := c.trap == syscall.SYS_OPENAT && c.flags&(syscall.O_CREAT|syscall.O_TRUNC) == 0
+	if isOpen || c.trap == syscall.SYS_PREAD64 || c.trap == syscall.SYS_CLOSE {
+		return true
+	}
+	comparing.Lock()
+	defer comparing.Unlock()
+	return false
 }
 
 // unmount returns the files that the process can still change without a system call.
