@@ -257,7 +257,8 @@ func TestDecodeChecksLimits(t *testing.T) {
 		change func(s *Schedule)
 		says   string // "" if the schedule is valid
 	}{
-		"replicas":      {func(s *Schedule) { s.Replicas = 1_000_000 }, "schedule: replicas is 1000000, want at most 64"},
+		"replicas": {func(s *Schedule) { s.Replicas = 1_000_000 },
+			"schedule: replicas is 1000000, want at most 64"},
 		"most replicas": {func(s *Schedule) { s.Replicas = mostReplicas }, ""},
 		"length": {func(s *Schedule) { s.Length = 99_999 * hour },
 			"schedule: length is 99999h0m0s, want at most 24h0m0s"},
