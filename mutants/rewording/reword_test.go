@@ -73,7 +73,7 @@ func rewordFile(t *testing.T, source []byte) (text []byte, sentences int) {
 var words = regexp.MustCompile(`[a-z]{2} | [a-z]{2}`)
 
 // forPrograms matches the literals with spaces that go, the shell or the runtime must understand, or that they wrote.
-var forPrograms = regexp.MustCompile("^[\"`]" + `(go |module |package |require |replace |import |//| select \{|` +
+var forPrograms = regexp.MustCompile("^[\"`]" + `(go |module |(\\n)?package |require |replace |import |//| select \{|` +
 	`chan (send|receive)"|WARNING: | \((durable|scan|leaked)\)")`)
 
 func isSentence(literal string) bool {

@@ -23,7 +23,7 @@ import (
 // bugs has the bugs of testdata/bugs, each with the tests that show it and a part of its signature.
 var bugs = []struct{ name, run, signature string }{
 	{"none", "TestRaft/persistence/EverySnapshotSave", ""},
-	{"none", "TestFiles/kv/CrashPoints", ""},
+	{"none", "TestService/kv/CrashPoints", ""},
 	{"saves nothing", "TestRaft/election/(InitialElection|ReElection)$", "Persist Before Reply"},
 	{"erases its snapshot", "TestRaft/snapshot/(Crash|Restart)", "Erased Snapshot"},
 	{"panics", "TestRaft/agreement/(BasicAgree|FailAgree)$", "Panic in bugs.(*Raft).Start"},

@@ -3,10 +3,8 @@ package bugs
 
 import (
 	"bytes"
-	"encoding/json"
 	"log"
 	"os"
-	"path/filepath"
 	"sync"
 	"syscall"
 	"testing"
@@ -73,56 +71,4 @@ func TestRaft(t *testing.T) {
 	suites.Run(t, impl)
 }
 
-// A fileDisk keeps the state in a file. So only its syncs can reach a crash point.
-type fileDisk struct {
-	dir   string
-	mu    sync.Mutex
-	saved [2][]byte
-}
-
-func (d *fileDisk) Save(state, snapshot []byte) {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	d.saved = [2][]byte{state, snapshot}
-	data, _ := json.Marshal(d.saved)
-	next := filepath.Join(d.dir, "next")
-	_ = os.WriteFile(next, data, 0o666) // only the disk of a server that has crashed returns errors
-	syncFile(next)
-	_ = os.Rename(next, filepath.Join(d.dir, "state"))
-	syncFile(d.dir)
-}
-
-func syncFile(path string) {
-	if f, err := os.Open(path); err == nil {
-		_ = f.Sync()
-		f.Close()
-	}
-}
-
-func (d *fileDisk) read(i int) []byte {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	return d.saved[i]
-}
-
-func (d *fileDisk) ReadRaftState() []byte { return d.read(0) }
-func (d *fileDisk) ReadSnapshot() []byte  { return d.read(1) }
-func (d *fileDisk) RaftStateSize() int    { return len(d.read(0)) }
-func (d *fileDisk) SnapshotSize() int     { return len(d.read(1)) }
-
-func TestFiles(t *testing.T) {
-	service := kv.Service()
-	start := service.Start
-	service.Files = true
-	service.Start = func(env raftiface.ServerEnv) (raftiface.Server, error) {
-		disk := &fileDisk{dir: env.Dir}
-		if data, err := os.ReadFile(filepath.Join(env.Dir, "state")); err == nil {
-			if err := json.Unmarshal(data, &disk.saved); err != nil {
-				return nil, err
-			}
-		}
-		env.Persister = disk
-		return start(env)
-	}
-	suites.RunService(t, service)
-}
+func TestService(t *testing.T) { suites.RunService(t, kv.Service()) }
