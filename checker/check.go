@@ -36,7 +36,7 @@ type Result struct {
 	Key string
 	// Operations is the number of operations that were checked.
 	Operations int
-	// Kinds are the kinds of those that have a result, sorted.
+	// Kinds has the sorted kinds of the checked operations that have a result.
 	Kinds []Kind
 	// Histories is the number of keys whose history was checked. ByPorcupine is how many of these
 	// histories Porcupine decided.

@@ -214,7 +214,7 @@ func TestObstaclesOfFollower(t *testing.T) {
 	}
 }
 
-// TestKindsOfObstacles has replicas 0 and 1, and a third one that is not connected.
+// TestKindsOfObstacles has replicas 0 and 1, and a disconnected third replica.
 func TestKindsOfObstacles(t *testing.T) {
 	const now = time.Minute
 	reject := func(l messageLog, r rejection) {

@@ -21,7 +21,7 @@ type rule struct {
 }
 
 // rules are in the order in which a message is checked. The first rule that it breaks names the bug, so a
-// rule comes before those that are broken as a consequence.
+// rule comes before the rules that break as a consequence.
 var rules = []rule{
 	{TermMonotonicity, false, checkTerm, allMessages},
 	{AcknowledgedEntries, true, checkAcknowledged, voteRequests | appending | snapshotRequests},
