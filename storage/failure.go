@@ -12,7 +12,6 @@ import (
 	"strings"
 
 	"github.com/raftcheck/raftcheck/internal/bubble"
-	"github.com/raftcheck/raftcheck/internal/disk"
 	"github.com/raftcheck/raftcheck/internal/disk/recorder"
 	"github.com/raftcheck/raftcheck/internal/rules"
 )
@@ -109,19 +108,14 @@ func (r *run) abandoned() *run {
 	return &run{setup: r.setup, aimer: newAimer(), outcome: r.outcome, failure: &failure{Failure: f}}
 }
 
-// A cause is a loss without which the failure does not happen. For other faults than a power loss, it is the system
-// call that they hit.
-type cause struct {
-	disk.Loss
-	fault  fault
-	isTorn bool // The power loss interrupted a write of the store.
-}
-
-// explained returns the failure of the run, with its cause if one is known.
-func (r *run) explained(c *cause) *rules.Failure {
+// explained returns the failure of the run with its causes. The first cause gives the place in the code.
+func (r *run) explained(causes []cause) *rules.Failure {
 	f := r.failure.Failure
-	if c != nil {
+	for _, c := range slices.Backward(causes) {
 		f.Causes = append(c.explain(r.failure, r.subject.writeName), f.Causes...)
+	}
+	if len(causes) > 0 {
+		c := causes[0]
 		stack, _ := c.Caller.(recorder.Stack)
 		if c.Killed {
 			f.Property = rules.RecoveredData
@@ -144,20 +138,4 @@ func (r *run) explained(c *cause) *rules.Failure {
 		f.Context = append(f.Context, "calls and faults:\n    "+strings.Join(story, "\n    "))
 	}
 	return &f
-}
-
-func (c *cause) explain(f *failure, writeName string) []string {
-	if c.fault != powerLoss {
-		return []string{fmt.Sprintf("the store does not handle this: %s at %v (by %v)", c.fault, c.Op, c.Caller)}
-	}
-	lines := []string{"lost: " + c.String()}
-	isPartial := c.isTorn && c.Op.Kind == disk.Write && c.Rule == disk.NeedsFileSync
-	switch {
-	case c.Killed:
-		lines = append(lines, "a Raft acknowledges what it finds after a restart, so open must sync it. "+
-			"Other users of a store may not need that")
-	case isPartial && f.Property != rules.Durability:
-		lines = append(lines, "the store does not notice that a power loss has interrupted "+writeName)
-	}
-	return lines
 }

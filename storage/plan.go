@@ -68,6 +68,10 @@ type step struct {
 	point     point
 	spared    []disk.Op // by a power loss
 	sparesAll bool
+
+	// The search for a cause moves a crash with these fields.
+	crashesAt int  // the number of a change in the step, or 0
+	closes    bool // Close follows the action.
 }
 
 // A point is a moment in a step. It stays the same if earlier steps are removed. The zero point never comes.

@@ -121,7 +121,7 @@ func (r *run) intercept(call recorder.Call) syscall.Errno {
 	p, s := r.process, &r.steps[r.index]
 	r.progress.Add(1)
 	r.work++
-	if p.isDue && isChange(call.Kind) {
+	if isChange(call.Kind) && (p.isDue || s.crashesAt == len(r.changes[r.index])+1) {
 		r.crash(p, " before "+call.String())
 		return 0
 	}
@@ -131,7 +131,7 @@ func (r *run) intercept(call recorder.Call) syscall.Errno {
 		return 0
 	}
 	if isChange(call.Kind) {
-		r.changes++
+		r.changes[r.index] = append(r.changes[r.index], call)
 		r.isUnwritten = false
 	}
 	var err syscall.Errno

@@ -31,8 +31,8 @@ func (s setup) result() *rules.Result {
 	case result.Abandoned || r.failure.Property.Class() == rules.NoVerdict:
 		result.Failure = r.explained(nil)
 	default:
-		shrunk, cause := shrink(r)
-		result.Failure, result.Trace, result.Archive = shrunk.explained(cause), &shrunk.journal.trace, shrunk.archive
+		shrunk, causes := shrink(r)
+		result.Failure, result.Trace, result.Archive = shrunk.explained(causes), &shrunk.journal.trace, shrunk.archive
 	}
 	return result
 }

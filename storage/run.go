@@ -54,13 +54,13 @@ type run struct {
 	isRecovering bool
 	// isUnwritten says that the store has changed no file since it got data that it has acknowledged.
 	isUnwritten bool
-	changes     int // the number of system calls that changed files
 	paused      int // the used part of pauseWork
 
 	failure     *failure
-	losses      map[int][]disk.Loss   // by the index of the step
-	errors      map[int]recorder.Call // the calls that failed or hung, by the index of the step
-	torn        map[int]bool          // the steps whose power loss interrupted a write
+	losses      map[int][]disk.Loss     // by the index of the step
+	errors      map[int]recorder.Call   // the calls that failed or hung, by the index of the step
+	changes     map[int][]recorder.Call // the calls that changed files, by the index of the step
+	torn        map[int]bool            // the steps whose power loss interrupted a write
 	powerLosses int
 	faults      int
 	work        int // grows with the processor time of the run, but repeats exactly
@@ -79,6 +79,7 @@ func (s setup) play(steps []step) *run {
 	r := &run{
 		setup: s, steps: slices.Clone(steps), model: disk.New(), aimer: newAimer(),
 		losses: map[int][]disk.Loss{}, torn: map[int]bool{}, errors: map[int]recorder.Call{},
+		changes: map[int][]recorder.Call{},
 	}
 	r.format()
 	r.disk = recorder.NewDisk(r.model)
@@ -145,6 +146,9 @@ func (r *run) do(s *step) {
 	}
 	if r.isAlive(p) {
 		r.aimer.endPhase()
+	}
+	if r.isAlive(p) && s.closes {
+		r.close(p)
 	}
 	switch {
 	case !r.isAlive(p):
@@ -219,15 +223,19 @@ func (r *run) act(p *process, s *step, random *rand.Rand) {
 	case pause:
 		r.pause(p, s.pause)
 	case closeStore:
-		r.journal.call("Close")
-		p.isClosed = true
-		r.succeeded(p, "Close", r.call(p, "Close", p.store.close))
+		r.close(p)
 	}
+}
+
+func (r *run) close(p *process) {
+	r.journal.call("Close")
+	p.isClosed = true
+	r.succeeded(p, "Close", r.call(p, "Close", p.store.close))
 }
 
 // write gives the store a change. After an error that a fault explains, it tries once more.
 func (r *run) write(p *process, c change) {
-	name, changes := r.subject.writeName, r.changes
+	name, changes := r.subject.writeName, len(r.changes[r.index])
 	write := func() error { return p.store.write(c.value) }
 	r.journal.call(c.text)
 	p.isWriting = true
@@ -247,7 +255,7 @@ func (r *run) write(p *process, c change) {
 	r.oracle.acknowledge()
 	p.isWriting = false
 	if c.hasData {
-		r.isRecovering, r.isUnwritten = false, r.changes == changes && !r.disk.IsMapped()
+		r.isRecovering, r.isUnwritten = false, len(r.changes[r.index]) == changes && !r.disk.IsMapped()
 	}
 }
 

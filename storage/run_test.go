@@ -76,6 +76,8 @@ func TestStores(t *testing.T) {
 	t.Run("Ends", testEnds)
 	t.Run("Pool", testPool)
 	t.Run("Cause", testCause)
+	t.Run("LateChange", testLateChange)
+	t.Run("ErrorAsCause", testErrorAsCause)
 	t.Run("Aim", testAim)
 	t.Run("Evidence", testEvidence)
 	t.Run("PowerLoss", testPowerLoss)
@@ -133,7 +135,8 @@ func testWrong(t *testing.T) {
 		{openAppending, "old entries stay", "LongLife", rules.StoreIntegrity, `was removed, but is back`},
 		{openAppending, "empty entries dropped", "PowerLoss", "", `(?s)entry \d+ is lost.*with \[.*\b0\b`},
 		{openAppending, "commit empties the log", "PowerLoss", "", `Save term \d+, vote for \d, commit index`},
-		{openSegments, "Close deletes all", "Close", rules.Durability, `(?s)record 1 .* is lost.*\n +Close\n`},
+		{openSegments, "Close deletes all", "Close", rules.Durability,
+			`(?s)record 1 .* is lost\s+harmful: the removal of data/0\S+ \(by .*close, .*\n +Close\n`},
 		{openSegments, "index trusted", "Close", rules.Durability, `(?s)is lost.*\n +Close\n`},
 		{openSegments, "no sync at open", "Kill", rules.RecoveredData,
 			"the process ended before a sync, and the next process did not sync what it found"},
@@ -260,9 +263,77 @@ func testCause(t *testing.T) {
 	f = failing(t, oneFile{open: forgets, write: withLog}.subject(), "PowerLoss").Failure
 	assert.Empty(t, f.Causes, "the store fails whatever the power loss destroys")
 
+	closed := []step{{seed: 1, size: 9, ends: true}, {action: closeStore}}
+	_, causes := shrink(setup{t, oneFile{open: forgets}.subject(), lifeNamed("Close"), 1}.play(closed))
+	assert.Empty(t, causes, "a crash before the check only hides the failure")
+
 	buffers := func(*os.File, []byte, int64) error { return nil }
 	f = failing(t, oneFile{write: buffers, sync: noSync}.subject(), "PowerLoss").Failure
 	assert.Equal(t, []string{"the store has acknowledged its last change without writing to a file"}, f.Causes)
+}
+
+// testLateChange has a store that writes its records only in Close, between two writes to a log for people.
+func testLateChange(t *testing.T) {
+	s := logSubject(func(dir string) (Log, error) {
+		var buffered []func() error
+		buffer := func(f *os.File, b []byte, at int64) error {
+			buffered = append(buffered, func() error { return writeAt(f, b, at) })
+			return nil
+		}
+		l, err := oneFile{write: buffer}.log(dir)
+		closeFile := l.Close
+		l.Close = func() error {
+			must(os.WriteFile(dir+"/debug", []byte("closing"), 0o600))
+			for _, write := range buffered {
+				must(write())
+			}
+			return errors.Join(os.WriteFile(dir+"/debug", []byte("closed"), 0o600), closeFile())
+		}
+		return l, err
+	})
+	for _, scenario := range []string{"PowerLoss", "Kill"} {
+		f := failing(t, s, scenario).Failure
+		assert.Regexp(t, `^too late: the write of \d+ bytes to data/log \(by .*writeAt, logs_test.go`, f.Causes[0])
+		require.NotEmpty(t, f.Places)
+		assert.Contains(t, f.Places[0], "writeAt")
+	}
+}
+
+// testErrorAsCause has two stores that lose a write after an error of the disk. Only the first one needs the error.
+func testErrorAsCause(t *testing.T) {
+	s := logSubject(func(dir string) (Log, error) {
+		hasFailed := false
+		write := func(f *os.File, b []byte, at int64) error {
+			if hasFailed = writeAt(f, b, at) != nil; hasFailed {
+				_, err := f.WriteAt(b, at)
+				return err
+			}
+			return nil
+		}
+		return oneFile{write: write, sync: func(f *os.File) error {
+			if hasFailed {
+				return nil
+			}
+			return f.Sync()
+		}}.log(dir)
+	})
+	f := failing(t, s, "WriteErrors").Failure
+	require.Len(t, f.Causes, 2)
+	assert.Contains(t, f.Causes[0], "does not handle this: write error at the write of")
+	assert.Contains(t, f.Causes[1], "unsynced bytes of data/log")
+	assert.Contains(t, f.Places[0], "writeAt")
+
+	// Only an interrupted change shows this bug, but a power loss can interrupt it too.
+	s = logSubject(func(dir string) (Log, error) {
+		return oneFile{write: func(f *os.File, b []byte, at int64) error {
+			old, err := os.ReadFile(f.Name())
+			must(errors.Join(err, f.Truncate(0)))
+			return writeAt(f, append(old, b...), 0)
+		}}.log(dir)
+	})
+	f = failing(t, s, "WriteErrors").Failure
+	assert.NotContains(t, f.String(), "write error")
+	assert.Regexp(t, `harmful: the change of data/log from \d+ to 0 bytes \(by .*, run_test.go`, f.String())
 }
 
 // testAim has a line that is reached once in 40 appends, and one that only the first process reaches.

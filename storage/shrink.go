@@ -2,11 +2,7 @@
 
 package storage
 
-import (
-	"slices"
-
-	"github.com/raftcheck/raftcheck/internal/disk"
-)
+import "slices"
 
 // The work of a run is counted in system calls.
 const (
@@ -24,9 +20,9 @@ type shrinker struct {
 	work int // that is left
 }
 
-// shrink returns a run without the steps, faults and losses that the failure does not need. It also returns the cause,
-// or nil if it has no evidence for one.
-func shrink(r *run) (*run, *cause) {
+// shrink returns a run without the steps, faults and losses that the failure does not need. It also returns the causes
+// for which it has evidence, the most likely one first.
+func shrink(r *run) (*run, []cause) {
 	s := &shrinker{best: r, work: shrinkWork}
 	if !s.try(r.steps) {
 		return r, nil // The store does not repeat itself.
@@ -35,21 +31,26 @@ func shrink(r *run) (*run, *cause) {
 	s.removeFaults()
 	s.removeSteps()
 	s.work = causeWork
-	c := s.findCause()
-	return s.best, c
+	causes := s.findCauses()
+	return s.best, causes
+}
+
+// play runs steps, and reports whether they fail in the same way.
+func (s *shrinker) play(steps ...[]step) (r *run, failsAlike bool) {
+	r = s.best.play(slices.Concat(steps...))
+	if s.work -= runWork + r.work; r.outcome.Abandoned() {
+		s.work = 0
+	}
+	return r, !r.outcome.Abandoned() && s.best.failure.isLike(r.failure)
 }
 
 // try runs steps, and keeps the run if it fails in the same way.
 func (s *shrinker) try(steps ...[]step) bool {
-	r := s.best.play(slices.Concat(steps...))
-	if s.work -= runWork + r.work; r.outcome.Abandoned() {
-		s.work = 0
+	r, failsAlike := s.play(steps...)
+	if failsAlike {
+		s.best = r
 	}
-	if r.outcome.Abandoned() || !s.best.failure.isLike(r.failure) {
-		return false
-	}
-	s.best = r
-	return true
+	return failsAlike
 }
 
 // replace tries the run with one other step.
@@ -70,55 +71,23 @@ func (s *shrinker) removeSteps() {
 	}
 }
 
-// removeFaults lets processes continue, or at least crash after their calls.
+// removeFaults lets processes continue, or at least crash after their calls. If an error of the disk only interrupts
+// the store, a power loss takes its place.
 func (s *shrinker) removeFaults() {
 	for i := 0; i < len(s.best.steps) && s.work > 0; i++ {
-		late := s.best.steps[i]
-		hasPoint := late.point.count > 0
+		original := s.best.steps[i]
+		late, crash := original, original
 		late.point = point{}
 		calm := late
 		calm.ends = false
-		if (hasPoint || late.ends) && !s.replace(i, calm) && hasPoint && late.ends {
-			s.replace(i, late)
+		crash.fault, crash.ends = powerLoss, true
+		hasPoint := original.point.count > 0
+		switch {
+		case !hasPoint && !original.ends:
+		case s.replace(i, calm):
+		case hasPoint && original.ends && s.replace(i, late):
+		case hasPoint && !original.fault.isCrash():
+			s.replace(i, crash)
 		}
 	}
-}
-
-// findCause goes backwards from the failure. It returns the first loss or error of the disk without which the run
-// passes, or fails in another way. Earlier ones may only prepare the situation.
-func (s *shrinker) findCause() *cause {
-	for i := len(s.best.steps) - 1; i >= 0; i = min(i, len(s.best.steps)) - 1 {
-		if c := s.neededLoss(i); c != nil {
-			return c
-		}
-		if call, ok := s.best.errors[i]; ok && s.work > 0 {
-			calm := s.best.steps[i]
-			if calm.point = (point{}); !s.replace(i, calm) {
-				return &cause{Loss: disk.Loss{Op: call.Op, Caller: call.Stack}, fault: calm.fault}
-			}
-		}
-	}
-	return nil
-}
-
-// neededLoss spares one loss of a step after the other.
-func (s *shrinker) neededLoss(i int) *cause {
-	if len(s.best.losses[i]) == 0 || s.work <= 0 {
-		return nil
-	}
-	harmless := s.best.steps[i]
-	if harmless.sparesAll = true; s.replace(i, harmless) {
-		return nil
-	}
-	for len(s.best.losses[i]) > 0 && s.work > 0 {
-		loss, other := s.best.losses[i][0], s.best.steps[i]
-		if slices.Contains(other.spared, loss.Op) {
-			break
-		}
-		other.spared = slices.Concat(other.spared, []disk.Op{loss.Op})
-		if !s.replace(i, other) {
-			return &cause{Loss: loss, fault: powerLoss, isTorn: s.best.torn[i]}
-		}
-	}
-	return nil
 }

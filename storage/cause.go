@@ -1,0 +1,170 @@
+//go:build linux && (amd64 || arm64)
+
+package storage
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/raftcheck/raftcheck/internal/disk"
+	"github.com/raftcheck/raftcheck/internal/disk/recorder"
+	"github.com/raftcheck/raftcheck/internal/rules"
+)
+
+// A cause is a system call without whose fault the failure does not happen.
+type cause struct {
+	disk.Loss // has only Op and Caller, unless the change is lost
+	kind      causeKind
+	fault     fault // for faultyCall
+	isTorn    bool  // The power loss interrupted a write of the store.
+}
+
+type causeKind int
+
+const (
+	lostChange    causeKind = iota // by a power loss
+	faultyCall                     // It has failed or hung.
+	lateChange                     // A crash before it does harm.
+	harmfulChange                  // A crash after it does harm.
+)
+
+func causeAt(call recorder.Call, kind causeKind) *cause {
+	return &cause{Loss: disk.Loss{Op: call.Op, Caller: call.Stack}, kind: kind}
+}
+
+func (c cause) explain(f *failure, writeName string) []string {
+	switch call := fmt.Sprintf("%v (by %v)", c.Op, c.Caller); c.kind {
+	case faultyCall:
+		return []string{fmt.Sprintf("the store does not handle this: %s at %s", c.fault, call)}
+	case lateChange:
+		return []string{"too late: " + call + "; " + writeName + " returns before this change, and Close makes it"}
+	case harmfulChange:
+		return []string{"harmful: " + call + "; the store survives a crash before this change, but not after it"}
+	}
+	lines := []string{"lost: " + c.String()}
+	isPartial := c.isTorn && c.Op.Kind == disk.Write && c.Rule == disk.NeedsFileSync
+	switch {
+	case c.Killed:
+		lines = append(lines, "a Raft acknowledges what it finds after a restart, so open must sync it. "+
+			"Other users of a store may not need that")
+	case isPartial && f.Property != rules.Durability:
+		lines = append(lines, "the store does not notice that a power loss has interrupted "+writeName)
+	}
+	return lines
+}
+
+// findCauses returns the last loss or fault of the disk without which the run passes, or fails in another way. Earlier
+// ones may only prepare the situation. But an error that the failure needs says more than a later loss.
+func (s *shrinker) findCauses() []cause {
+	last := s.backwards(s.neededLoss, s.neededFault)
+	if last == nil {
+		last = s.backwards(s.findLateChange, s.findHarmfulChange)
+	}
+	if last == nil {
+		return nil
+	}
+	if last.kind == lostChange && last.FailedSync == nil {
+		if c := s.backwards(s.neededFault); c != nil && c.fault != hang {
+			return []cause{*c, *last}
+		}
+	}
+	return []cause{*last}
+}
+
+// backwards returns the first cause that the functions find in a step, from the last step to the first.
+func (s *shrinker) backwards(finders ...func(step int) *cause) *cause {
+	for i := len(s.best.steps) - 1; i >= 0; i = min(i, len(s.best.steps)) - 1 {
+		for _, find := range finders {
+			if i >= len(s.best.steps) || s.work <= 0 {
+				break
+			}
+			if c := find(i); c != nil {
+				return c
+			}
+		}
+	}
+	return nil
+}
+
+// neededLoss spares one loss of a step after the other.
+func (s *shrinker) neededLoss(i int) *cause {
+	if len(s.best.losses[i]) == 0 {
+		return nil
+	}
+	harmless := s.best.steps[i]
+	if harmless.sparesAll = true; s.replace(i, harmless) {
+		return nil
+	}
+	for len(s.best.losses[i]) > 0 && s.work > 0 {
+		loss, other := s.best.losses[i][0], s.best.steps[i]
+		if slices.Contains(other.spared, loss.Op) {
+			break
+		}
+		other.spared = slices.Concat(other.spared, []disk.Op{loss.Op})
+		if !s.replace(i, other) {
+			return &cause{Loss: loss, isTorn: s.best.torn[i]}
+		}
+	}
+	return nil
+}
+
+// neededFault removes the error or the delay of a system call from a step.
+func (s *shrinker) neededFault(i int) *cause {
+	call, ok := s.best.errors[i]
+	calm := s.best.steps[i]
+	if calm.point = (point{}); !ok || s.replace(i, calm) {
+		return nil
+	}
+	c := causeAt(call, faultyCall)
+	c.fault = calm.fault
+	return c
+}
+
+// findLateChange is for a crash that has taken data from the memory of the store, and none from its files. The store
+// begins to close before this crash, and makes one more change in each run.
+func (s *shrinker) findLateChange(i int) *cause {
+	closing := s.best.steps[i]
+	if !closing.ends || closing.point.count > 0 || closing.action == closeStore || len(s.best.losses[i]) > 0 {
+		return nil
+	}
+	closing.closes = true
+	for allowed := len(s.best.changes[i]) + 1; s.work > 0; allowed++ {
+		changes, failsAlike := s.crashAfter(allowed, i, closing)
+		if len(changes) < allowed {
+			break
+		}
+		if !failsAlike {
+			return causeAt(changes[allowed-1], lateChange)
+		}
+	}
+	return nil
+}
+
+// findHarmfulChange is for a crash in a call or after Close that has destroyed nothing. It comes one change earlier in
+// each run.
+func (s *shrinker) findHarmfulChange(i int) *cause {
+	early := s.best.steps[i]
+	hasPoint := early.point.count > 0 && early.fault.isCrash()
+	isLast := i == len(s.best.steps)-1 // No process would check the files after its crash.
+	if isLast || !hasPoint && early.action != closeStore || len(s.best.losses[i]) > 0 {
+		return nil
+	}
+	// If the call can also return, an earlier crash only hides the failure, because nothing is acknowledged then.
+	if early.point = (point{}); early.action != closeStore && s.replace(i, early) {
+		return nil
+	}
+	for allowed := len(s.best.changes[i]) - 1; allowed >= 0 && s.work > 0; allowed-- {
+		if _, failsAlike := s.crashAfter(allowed, i, early); !failsAlike {
+			return causeAt(s.best.changes[i][allowed], harmfulChange)
+		}
+	}
+	return nil
+}
+
+// crashAfter plays the best run with another step, whose crash comes after some changes and destroys none of them. It
+// returns the changes of this step.
+func (s *shrinker) crashAfter(allowed, i int, other step) (changes []recorder.Call, failsAlike bool) {
+	other.crashesAt, other.sparesAll = allowed+1, true
+	r, failsAlike := s.play(s.best.steps[:i], []step{other}, s.best.steps[i+1:])
+	return r.changes[i], failsAlike
+}
