@@ -119,6 +119,9 @@ func (r *run) die(f *failure) {
 // intercept is called before each system call on the disk. It makes the fault of the current step.
 func (r *run) intercept(call recorder.Call) syscall.Errno {
 	p, s := r.process, &r.steps[r.index]
+	if p.hasEnded { // Another goroutine is ending the process, and waits for the recorder.
+		return 0
+	}
 	r.progress.Add(1)
 	r.work++
 	if isChange(call.Kind) && (p.isDue || s.crashesAt == len(r.changes[r.index])+1) {

@@ -75,6 +75,8 @@ func TestStores(t *testing.T) {
 	t.Run("Unseen", testUnseen)
 	t.Run("Ends", testEnds)
 	t.Run("Pool", testPool)
+	t.Run("BusyUnmount", testBusyUnmount)
+	t.Run("CallDuringCrash", testCallDuringCrash)
 	t.Run("Cause", testCause)
 	t.Run("LateChange", testLateChange)
 	t.Run("ErrorAsCause", testErrorAsCause)

@@ -112,9 +112,18 @@ func handle(trap uintptr, args [6]uintptr, pointers [6]unsafe.Pointer) (r1 uintp
 		return 0, 0, false
 	}
 	c := decode(trap, args, &pointers)
-	if c.awaitComparison() {
+	if c.mayCompare() {
 		return 0, 0, false
 	}
+	if r1, err, done = c.run(&pointers); !done {
+		awaitComparison()
+	}
+	return r1, err, done
+}
+
+// run reports whether it has made the call. It does not make calls of a process that has ended.
+func (c *call) run(pointers *[6]unsafe.Pointer) (r1 uintptr, err syscall.Errno, done bool) {
+	trap, args := c.trap, c.args
 	mu.Lock()
 	defer mu.Unlock()
 	e := forms[trap].plan(c)
@@ -124,7 +133,7 @@ func handle(trap uintptr, args [6]uintptr, pointers [6]unsafe.Pointer) (r1 uintp
 	c.stack = callers()
 	if e.op.Kind != 0 && e.disk.Fault != nil {
 		unlocked(func() { err = e.disk.Fault(Call{e.op, e.grows, c.stack}) })
-		if c = decode(trap, args, &pointers).from(c.stack); err == syscall.ENOSPC && !e.grows {
+		if c = decode(trap, args, pointers).from(c.stack); err == syscall.ENOSPC && !e.grows {
 			err = 0
 		}
 		if e = forms[trap].plan(c); e.disk == nil { // The process has ended meanwhile.
@@ -142,10 +151,10 @@ func handle(trap uintptr, args [6]uintptr, pointers [6]unsafe.Pointer) (r1 uintp
 	}
 	if e.isMute {
 		r1 = uintptr(c.length)
-	} else if r1, err = kernel(c.trap, c.args, &pointers); err != 0 || e.record == nil {
+	} else if r1, err = kernel(c.trap, c.args, pointers); err != 0 || e.record == nil {
 		return r1, err, true
 	}
-	c.data = written(forms[trap].args, args, &pointers, int(r1))
+	c.data = written(forms[trap].args, args, pointers, int(r1))
 	e.record(r1)
 	return r1, 0, true
 }

@@ -144,19 +144,19 @@ var (
 	isComparing atomic.Bool
 )
 
-// awaitComparison lets all calls wait but those of the comparison, which only reads. It reports whether the call may be
-// one of these. Such a call must not wait for mu either, and its files are no longer on a disk.
-func (c *call) awaitComparison() (isOfComparison bool) {
-	if !isComparing.Load() {
-		return false
-	}
+// mayCompare reports whether the call may be one of the comparison, which only reads. Such a call must not wait for a
+// mutex.
+func (c *call) mayCompare() bool {
 	isOpen := c.trap == syscall.SYS_OPENAT && c.flags&(syscall.O_CREAT|syscall.O_TRUNC) == 0
-	if isOpen || c.trap == syscall.SYS_PREAD64 || c.trap == syscall.SYS_CLOSE {
-		return true
+	return isComparing.Load() && (isOpen || c.trap == syscall.SYS_PREAD64 || c.trap == syscall.SYS_CLOSE)
+}
+
+// awaitComparison is for a call that was not recorded. It may have begun before Unmount.
+func awaitComparison() {
+	if isComparing.Load() {
+		comparing.Lock()
+		defer comparing.Unlock()
 	}
-	comparing.Lock()
-	defer comparing.Unlock()
-	return false
 }
 
 // unmount returns the files that the process can still change without a system call.
