@@ -5,7 +5,6 @@ package storage
 import (
 	"cmp"
 	"errors"
-	"flag"
 	"fmt"
 	"os"
 	"os/exec"
@@ -50,9 +49,7 @@ func prepare(t *testing.T) bool {
 	if err != nil {
 		t.Fatal(err)
 	}
-	// Without a package, go test prints the output of tests that pass, too.
-	args := slices.Concat([]string{"test", "-vet=off", fmt.Sprint("-v=", testing.Verbose())}, build,
-		[]string{"-args", runFlag(t)}, slices.DeleteFunc(slices.Clone(os.Args[1:]), ownFlags.MatchString))
+	args := secondArgs(t.Name(), build, os.Args[1:], testing.Verbose())
 	command := exec.Command(toolchain.Go, args...)
 	command.Dir, command.Env = packageDir, append(os.Environ(), toolchain.Env...)
 	output, err := command.CombinedOutput()
@@ -68,14 +65,54 @@ var (
 	errNoTest = errors.New("the second build lacks the test; to build only once, run: raftcheck exact -- go test")
 )
 
-// runFlag selects a test, and those of its subtests that the user has selected.
-func runFlag(t *testing.T) string {
-	run := "-test.run=^" + strings.ReplaceAll(regexp.QuoteMeta(t.Name()), "/", "$/^") + "$"
-	depth := strings.Count(t.Name(), "/") + 1
-	if pattern := strings.Split(flag.Lookup("test.run").Value.String(), "/"); len(pattern) > depth {
-		run += "/" + strings.Join(pattern[depth:], "/")
+// secondArgs returns the arguments of the go command that runs a test again, for the flags of the first program.
+func secondArgs(test string, build, flags []string, isVerbose bool) []string {
+	first := command{args: flags}
+	// The go command has a timeout of its own, which kills the program.
+	timeout := "-timeout=" + cmp.Or(first.value("-test.timeout"), "0")
+	run := "-test.run=" + selection(test, first.value("-test.run"))
+	// Without a package, go test prints the output of tests that pass, too.
+	return slices.Concat([]string{"test", "-vet=off", fmt.Sprint("-v=", isVerbose), timeout}, build,
+		[]string{"-args", run}, slices.DeleteFunc(slices.Clone(flags), ownFlags.MatchString))
+}
+
+// selection returns a pattern for a test, and for those of its subtests that the pattern of the user selects.
+func selection(test, pattern string) string {
+	own, names := "^"+strings.ReplaceAll(regexp.QuoteMeta(test), "/", "$/^")+"$", strings.Split(test, "/")
+	var selected []string
+	for _, alternative := range splitPattern(pattern, '|') {
+		parts := splitPattern(alternative, '/')
+		depth := min(len(parts), len(names))
+		if slices.EqualFunc(parts[:depth], names[:depth], matches) {
+			selected = append(selected, strings.Join(append([]string{own}, parts[depth:]...), "/"))
+		}
 	}
-	return run
+	return cmp.Or(strings.Join(selected, "|"), own)
+}
+
+func matches(pattern, name string) bool {
+	ok, _ := regexp.MatchString(strings.ReplaceAll(pattern, " ", "_"), name) // Package testing has checked it.
+	return ok
+}
+
+// splitPattern splits a regular expression at a character that is not in brackets, as package testing does.
+func splitPattern(pattern string, separator byte) (parts []string) {
+	start, depth, inClass := 0, 0, false
+	for i := 0; i < len(pattern); i++ {
+		switch c := pattern[i]; {
+		case c == '\\':
+			i++
+		case inClass || c == '[':
+			inClass = c != ']'
+		case c == '(':
+			depth++
+		case c == ')':
+			depth--
+		case c == separator && depth == 0:
+			parts, start = append(parts, pattern[start:i]), i+1
+		}
+	}
+	return append(parts, pattern[start:])
 }
 
 // A command is a command line with its working directory.
