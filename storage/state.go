@@ -14,6 +14,7 @@ type stateOracle struct {
 	before, after State
 	change        State
 	given         map[uint64][]Entry // all entries that the store has got, by index
+	maxCommit     uint64             // of all changes
 }
 
 func (o *stateOracle) next(r *rand.Rand, size int) change {
@@ -21,7 +22,7 @@ func (o *stateOracle) next(r *rand.Rand, size int) change {
 	if o.change.Snapshot.Index <= o.before.Snapshot.Index {
 		o.change = o.before.next(r, size)
 	}
-	o.after = o.before.with(o.change)
+	o.after, o.maxCommit = o.before.with(o.change), max(o.maxCommit, o.change.Commit)
 	for _, e := range o.change.Entries {
 		o.given[e.Index] = append(o.given[e.Index], e)
 	}
@@ -139,6 +140,9 @@ func (o *stateOracle) check(content any) mismatch {
 			found.Snapshot.Index, before.Snapshot.Index)
 	case !equal(found.Snapshot, before.Snapshot):
 		return wrong(invented, "the snapshot at entry %d has content that was never stored", found.Snapshot.Index)
+	}
+	if found.Commit > o.maxCommit {
+		return wrong(invented, "the store has commit index %d, but the highest one is %d", found.Commit, o.maxCommit)
 	}
 	entries, m := o.checkEntries(found)
 	if m.damage == 0 {

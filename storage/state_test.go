@@ -52,6 +52,21 @@ func TestEntriesAfterAReplacement(t *testing.T) {
 	}
 }
 
+func TestCommitIndex(t *testing.T) {
+	o, random := &stateOracle{given: map[uint64][]Entry{}}, rand.New(rand.NewPCG(1, 0))
+	for o.before.Commit == 0 || len(o.change.Entries) == 0 {
+		o.next(random, 10)
+		o.acknowledge()
+	}
+	found := o.before
+	found.Entries = found.Entries[found.Snapshot.Index:]
+	for _, found.Commit = range []uint64{0, o.before.Commit} {
+		assert.Zero(t, o.check(found))
+	}
+	found.Commit++
+	assert.Equal(t, invented, o.check(found).damage)
+}
+
 func TestRecordsAfterARetry(t *testing.T) {
 	for found, want := range map[string]string{
 		"ab": "", "abb": "", "abc": "", "abbc": "",
