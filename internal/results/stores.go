@@ -33,9 +33,13 @@ func (r *Results) storeSummary() (lines []string, hasOthers bool) {
 			once = append(once, line)
 		}
 	}
-	const text = "%d power losses in %s of stores; %s changed files; faults came both before and after %d of them"
-	lines = []string{fmt.Sprintf(text, powerLosses, count(runs, "run"), count(len(uses), "line"), both)}
-	if len(once) > 0 {
+	losses := fmt.Sprintf("%d power losses", powerLosses)
+	if powerLosses == 1 {
+		losses = "1 power loss"
+	}
+	const text = "%s in %s of stores; %s changed files; faults came both before and after %d of them"
+	lines = []string{fmt.Sprintf(text, losses, count(runs, "run"), count(len(uses), "line"), both)}
+	if len(once) > 0 && !slices.ContainsFunc(r.Runs, Run.Failed) { // A failure ends its run before most lines repeat.
 		lines = append(lines, "reached only once, so try more seeds: "+strings.Join(once, "; "))
 	}
 	return lines, runs < len(r.Runs)

@@ -1,6 +1,7 @@
 package results
 
 import (
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -22,4 +23,7 @@ func TestSummaryOfStores(t *testing.T) {
 		"reached only once, so try more seeds: a.go:2",
 		"passed: 1 of 1 scenario passed",
 	}, r.Summary())
+
+	r.Runs[0].Failure = &rules.Failure{Property: rules.Durability}
+	require.NotContains(t, strings.Join(r.Summary(), "\n"), "a.go:2")
 }
