@@ -14,8 +14,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"testing/synctest"
-	"time"
 )
 
 // A Machine is the state machine of one replica. If it is an [io.Closer], the test closes it.
@@ -46,7 +44,7 @@ const (
 
 // Test applies random commands to machines, and takes and restores snapshots, sometimes with errors of the disk. The
 // function start returns a new machine with an empty state, and command returns a random command. Few different keys
-// find more than many. Test runs in virtual time, see [synctest].
+// find more than many. Test runs in virtual time, see [testing/synctest].
 func Test(t *testing.T, start func() Machine, command func(*rand.Rand) []byte) {
 	t.Helper()
 	if failure := find(t, start, command); failure != "" {
@@ -123,46 +121,18 @@ func (r trial) shrink(t *testing.T, failure *finding) string {
 			}
 		}
 	}
-	return failure.what + failure.values + r.describe()
+	return failure.what + failure.values + r.describe() + failure.stack
 }
 
 // A finding is what is wrong with a state machine.
 type finding struct {
 	what     string // equal for the same bug
 	values   string // lines with what differs
+	stack    string // of a panic
 	isRandom bool   // replicas differ without a snapshot, so the finding may not repeat
 }
 
 func found(format string, args ...any) *finding { return &finding{what: fmt.Sprintf(format, args...)} }
-
-// run returns what is wrong, or nil.
-func (r trial) run(t *testing.T) (failure *finding) {
-	hasReturned := false
-	defer func() {
-		// Package synctest panics if goroutines remain. They do no harm, because their time stands still.
-		if recover() != nil && !hasReturned {
-			failure = found("a call of the state machine waits for ever")
-		}
-	}()
-	synctest.Test(t, func(*testing.T) {
-		var machines []Machine
-		defer func() { hasReturned = true }()
-		defer func() {
-			for _, m := range machines {
-				if c, ok := m.(io.Closer); ok {
-					if err := c.Close(); err != nil && failure == nil {
-						failure = found("Close fails: %v", err)
-					}
-				}
-			}
-		}()
-		failure = r.check(func() Machine {
-			machines = append(machines, r.start())
-			return machines[len(machines)-1]
-		})
-	})
-	return failure
-}
 
 // diverge is differ for two replicas that applied the same commands.
 func diverge(what string, got, want any) *finding {
@@ -171,10 +141,10 @@ func diverge(what string, got, want any) *finding {
 	return f
 }
 
-func (r trial) check(start func() Machine) (failure *finding) {
+func (r trial) check(start func() Machine, beDown func()) (failure *finding) {
 	first, second := start(), start()
 	answers := apply(first, 0, r.log)
-	time.Sleep(1234*time.Hour + 567*time.Millisecond + 89) // The second replica was down.
+	beDown() // The second replica was down.
 	if again := apply(second, 0, r.log); !equal(again, answers) {
 		return diverge("two replicas answer the same command differently", again, answers)
 	}

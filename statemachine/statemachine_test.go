@@ -179,7 +179,37 @@ type blocked struct{ Machine }
 
 func (blocked) Apply(uint64, []byte) any { select {} }
 
+// ticking adds a goroutine that always has a timer.
+func ticking(m Machine) Machine {
+	go func() {
+		for range time.Tick(time.Second) {
+		}
+	}()
+	return m
+}
+
+func TestTicker(t *testing.T) {
+	failure := find(t, func() Machine { return ticking(start(flaws{time: true})()) }, randomCommand)
+	require.Contains(t, failure, "have different states")
+}
+
 func TestCallThatWaits(t *testing.T) {
-	failure := find(t, func() Machine { return blocked{start(flaws{})()} }, randomCommand)
-	require.Contains(t, failure, "waits for ever")
+	const want = "does not return within"
+	require.Contains(t, find(t, func() Machine { return blocked{start(flaws{})()} }, randomCommand), want)
+	require.Contains(t, find(t, func() Machine { return ticking(blocked{start(flaws{})()}) }, randomCommand), want)
+}
+
+type panicking struct{ Machine }
+
+func (p panicking) Apply(index uint64, command []byte) any {
+	if string(command) == "delete b" {
+		panic("no such key")
+	}
+	return p.Machine.Apply(index, command)
+}
+
+func TestPanic(t *testing.T) {
+	failure := find(t, func() Machine { return panicking{start(flaws{})()} }, randomCommand)
+	require.Regexp(t, "(?s)^the state machine panics: no such key\n.*apply `delete b`.*panicking.Apply", failure)
+	require.Equal(t, 1, strings.Count(failure, "  apply "))
 }
