@@ -65,7 +65,13 @@ func replayCommand(r driver.Replay) string {
 	if r.Seeds > 1 {
 		command += fmt.Sprintf(" -raft.seeds=%d -raft.procs=1", r.Seeds)
 	}
-	return strings.TrimSpace(command + " " + process.Shell(r.Args(prefix)...))
+	args := r.Args(prefix)
+	flag.Visit(func(f *flag.Flag) { // The test may need the user's own flags to describe its implementation.
+		if !strings.HasPrefix(f.Name, "test.") && !strings.HasPrefix(f.Name, prefix) {
+			args = append(args, fmt.Sprintf("-%s=%v", f.Name, f.Value))
+		}
+	})
+	return strings.TrimSpace(command + " " + process.Shell(args...))
 }
 
 // exactly returns the pattern for -test.run that matches only these tests.

@@ -72,6 +72,11 @@ func runReplay(t *testing.T, report string) string {
 // resultLine matches the line of a failed run with the hash of its trace.
 var resultLine = regexp.MustCompile(`FAILED --.*`)
 
+func TestReplayHasTheFlagsOfTheUser(t *testing.T) {
+	out, _ := runTests(t, "Passes", "-child.panics", "-raft.artifacts="+t.TempDir())
+	require.Regexp(t, `(?m)replay: .* -raft.seed=\d+ -child.panics=true$`, out)
+}
+
 func TestReplayCommand(t *testing.T) {
 	first, _ := runTests(t, "Fails", "-raft.seed=5", "-raft.artifacts="+t.TempDir())
 	require.NotEmpty(t, resultLine.FindString(first))
