@@ -160,6 +160,8 @@ func Loops() (places []string) {
 type LockPlace struct {
 	// Line is the file and the line, such as "raft.go:210".
 	Line string
+	// Function has the function with its file and line. If the function locks at its start, its caller follows.
+	Function string
 	// ID identifies the line in other builds. It follows from the names of the function and of its caller, and from the
 	// line within them. So it stays the same if other functions change.
 	ID uint64
@@ -198,7 +200,7 @@ func DelayLocks(delay func(at LockPlace, again bool) (slept bool)) {
 
 // lockPlaceOf returns the zero LockPlace if raftcheck or the standard library locks the mutex.
 func lockPlaceOf(at hooks.Callers) (p LockPlace) {
-	id := fnv.New64a()
+	id, locksAtStart := fnv.New64a(), false
 	for f := range at.Frames() {
 		switch pkg := frameOf(f).importPath(); {
 		case p.Line == "" && (pkg == "sync" || pkg == "internal/sync"):
@@ -212,9 +214,13 @@ func lockPlaceOf(at hooks.Callers) (p LockPlace) {
 		}
 		fmt.Fprintln(id, path.Base(f.Function), f.Line-begin)
 		if p.ID = id.Sum64(); p.Line != "" {
+			if locksAtStart {
+				p.Function += ", called by " + frameOf(f).String()
+			}
 			return p
 		}
-		p.Line = fmt.Sprintf("%s:%d", path.Base(f.File), f.Line)
+		p.Line, p.Function = fmt.Sprintf("%s:%d", path.Base(f.File), f.Line), frameOf(f).String()
+		locksAtStart = f.Func == nil || f.Line-begin <= 2
 	}
 	return p
 }

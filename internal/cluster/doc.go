@@ -31,6 +31,9 @@
 // A correct Raft may prevent the situation that a scenario wants to test: another replica wins the
 // election, or a leader refuses a command. The scenario says so with [Sim.Require].
 //
+// A run can differ from its scenario: by the changes of a user (changes.go), or because it leaves out faults and delays
+// to test what a failure needs (omissions.go).
+//
 // A client learns the result of an operation, or that it certainly never happened, or nothing.
 // In the last case it may still take effect later. At the end, the log shows what happened,
 // and the history is completed.

@@ -20,7 +20,6 @@ var explainers = []explainer{
 	ofEvents((*rules.Result).ExplainLostState),
 	(*Sim).explainLocks,
 	(*Sim).explainObstacles,
-	ofServices((*Services).explainUnanswered),
 	ofCheck,
 	ofPrograms((*Programs).explainLosses),
 	ofEvents((*rules.Result).ExplainLoweredTerm),

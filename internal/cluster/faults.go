@@ -34,6 +34,38 @@ func (s *Sim) do(f fault, inject func()) {
 
 // doNow is do for a caller that has an instant of its own already.
 func (s *Sim) doNow(f fault, inject func()) {
+	if !s.omits(f, false) {
+		s.act(f, inject)
+	}
+}
+
+// doUnless is do for an action that may be a repair. A change can skip a repair, but [Omissions] cannot.
+func (s *Sim) doUnless(isRepair bool, f fault, inject func()) {
+	if s.step(); isRepair || !s.omits(f, false) {
+		s.act(f, inject)
+	}
+}
+
+// setConditions is do for conditions of the network.
+func (s *Sim) setConditions(f fault, c labrpc.Conditions, set func(labrpc.Conditions)) {
+	s.step()
+	isRepair := c == labrpc.Reliable
+	if !isRepair && s.omits(f, c.Duplicate > 0) {
+		return
+	}
+	s.act(f, func() {
+		if !isRepair {
+			s.countFault()
+		}
+		if s.config.Without.Duplicates {
+			c.Duplicate = 0
+		}
+		set(c)
+	})
+}
+
+// act records an action and calls inject, unless a change skips the action.
+func (s *Sim) act(f fault, inject func()) {
 	if !s.skip(f) {
 		s.record(trace.Fault, -1, trace.Event{Text: f.text, Skip: f.name()})
 		inject()
@@ -182,7 +214,7 @@ func (s *Sim) setCrashPoint(method string, node, k int, before bool) {
 // network for this time.
 func (s *Sim) SlowStorage(node int, d time.Duration) {
 	text := fmt.Sprintf("saves of replica %d take up to %v", node, d)
-	s.do(fault{"slow-storage", []int{node}, text}, func() { s.delaySaves(node, d) })
+	s.doUnless(d == 0, fault{"slow-storage", []int{node}, text}, func() { s.delaySaves(node, d) })
 }
 
 func (s *Sim) delaySaves(node int, d time.Duration) {
@@ -222,23 +254,13 @@ func (s *Sim) Pause(node int, d time.Duration) {
 func (s *Sim) SetNetwork(c labrpc.Conditions) {
 	text := fmt.Sprintf("network: delay %v to %v, loss %.0f%%, duplicates %.0f%%, late %.0f%% by up to %v",
 		c.Delay, c.Delay+c.Jitter, 100*c.Loss, 100*c.Duplicate, 100*c.Late, c.LateBy)
-	s.do(fault{"network", nil, text}, func() {
-		if c != labrpc.Reliable {
-			s.countFault()
-		}
-		s.net.SetConditions(c)
-	})
+	s.setConditions(fault{"network", nil, text}, c, s.net.SetConditions)
 }
 
 // SetLink sets the conditions of the link from one node to another.
 func (s *Sim) SetLink(from, to int, c labrpc.Conditions) {
 	text := fmt.Sprintf("link %d→%d: loss %.0f%%, delay %v to %v", from, to, 100*c.Loss, c.Delay, c.Delay+c.Jitter)
-	s.do(fault{"link", []int{from, to}, text}, func() {
-		if c != labrpc.Reliable {
-			s.countFault()
-		}
-		s.net.Link(from, to).SetConditions(c)
-	})
+	s.setConditions(fault{"link", []int{from, to}, text}, c, s.net.Link(from, to).SetConditions)
 }
 
 // CutLink cuts the link from one node to another, in this direction.
@@ -258,7 +280,8 @@ func (s *Sim) HoldLink(from, to int) {
 func (s *Sim) ReleaseLink(from, to int) { s.changeLink("release", from, to, (*labrpc.Link).Release) }
 
 func (s *Sim) changeLink(kind string, from, to int, change func(*labrpc.Link)) {
-	s.do(fault{kind, []int{from, to}, fmt.Sprintf("%s %d→%d", kind, from, to)}, func() { change(s.net.Link(from, to)) })
+	f := fault{kind, []int{from, to}, fmt.Sprintf("%s %d→%d", kind, from, to)}
+	s.doUnless(kind == "mend" || kind == "release", f, func() { change(s.net.Link(from, to)) })
 }
 
 // Disconnect cuts all links of nodes. It restores links that Partition, Star and CutLink have cut
@@ -405,9 +428,8 @@ type delaySetting struct {
 // SlowService makes the service of a replica take d for every message from the apply channel. 0
 // undoes it.
 func (c *Cluster) SlowService(replica int, d time.Duration) {
-	c.step()
-	c.fault("the service of replica %d takes %v a message", replica, d)
-	c.delays[replica].set(c.Sim, d)
+	text := fmt.Sprintf("the service of replica %d takes %v a message", replica, d)
+	c.doUnless(d == 0, fault{"slow-service", []int{replica}, text}, func() { c.delays[replica].set(c.Sim, d) })
 }
 
 func (d *serviceDelay) set(s *Sim, takes time.Duration) {

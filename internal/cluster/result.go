@@ -29,6 +29,7 @@ func (s *Sim) result(outcome bubble.Outcome) *rules.Result {
 	if s.config.Groups > 0 {
 		r.Groups = s.config.groups
 	}
+	s.injected.addTo(r)
 	r.FaultsInEffect = int(s.evidence.faults.Load())
 	if why := s.evidence.notReached.Load(); why != nil {
 		r.NotReached = *why

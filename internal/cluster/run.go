@@ -32,6 +32,8 @@ type Config struct {
 	Volatile bool
 	// Changes make the run differ from the scenario.
 	Changes []Change
+	// Without has what the run leaves out.
+	Without Omissions
 	// Contents means that the trace has the contents of messages for people.
 	Contents bool
 	// Ignored are the message rules that are not checked.
@@ -121,6 +123,7 @@ func (s *Sim) play(scenario func()) {
 	defer s.net.Close()
 	defer bubble.Receive(func(line string) { s.logf(labrpc.Current(), "%s", line) })()
 	s.scheduleChanges()
+	s.scheduleEnd()
 	s.background.Go(s.watchCalls)
 	s.background.Go(s.system.monitor)
 	timeout := max(time.Hour, 720*s.timing.Election) // some scenarios have hundreds of elections

@@ -112,29 +112,33 @@ func (c *Services) LeaderOf(group int) (leader int, ok bool) {
 // LoseReplies makes the clients receive no replies of a server, or again all of them. The server
 // executes their operations.
 func (c *Services) LoseReplies(server int, lose bool) {
-	c.setLoss(lose, fmt.Sprintf("receive replies of server %d", server),
+	c.setLoss(lose, fault{"replies", []int{server}, fmt.Sprintf("receive replies of server %d", server)},
 		func(client int) *labrpc.Link { return c.net.Link(server, client) })
 }
 
 // LoseRequests makes the requests of all clients to a server get lost, or again arrive.
 func (c *Services) LoseRequests(server int, lose bool) {
-	c.setLoss(lose, fmt.Sprintf("reach server %d", server),
+	c.setLoss(lose, fault{"requests", []int{server}, fmt.Sprintf("reach server %d", server)},
 		func(client int) *labrpc.Link { return c.net.Link(client, server) })
 }
 
-func (c *Services) setLoss(lose bool, what string, link func(client int) *labrpc.Link) {
-	c.step()
+// setLoss changes a link of each client. The text of the fault says what clients do without the loss.
+func (c *Services) setLoss(lose bool, f fault, link func(client int) *labrpc.Link) {
 	conditions := labrpc.Reliable
 	if lose {
-		conditions.Loss, what = 1, "do not "+what
-		c.countFault()
+		conditions.Loss, f.text = 1, "do not "+f.text
 	}
-	c.fault("clients %s", what)
-	for i := range c.byID {
-		if cl := c.byID[i].Load(); cl == nil || !cl.controls {
-			link(c.Size() + i).SetConditions(conditions)
+	f.text = "clients " + f.text
+	c.doUnless(!lose, f, func() {
+		if lose {
+			c.countFault()
 		}
-	}
+		for i := range c.byID {
+			if cl := c.byID[i].Load(); cl == nil || !cl.controls {
+				link(c.Size() + i).SetConditions(conditions)
+			}
+		}
+	})
 }
 
 // WaitForLeader waits for a leader other than the given servers, and returns it. If no server becomes leader in

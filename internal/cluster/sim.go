@@ -46,6 +46,7 @@ type Sim struct {
 	calls    sync.Map // *pendingCall → nil
 	stalls   stalls
 	changes  changes
+	injected injected
 	evidence evidence
 
 	isSupervised bool                  // nodes may end and start by themselves

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/raftcheck/raftcheck/internal/bubble"
+	"github.com/raftcheck/raftcheck/internal/rules"
 	"github.com/raftcheck/raftcheck/labrpc"
 	"github.com/raftcheck/raftcheck/labrpc/trace"
 	"github.com/raftcheck/raftcheck/raftiface"
@@ -129,8 +130,12 @@ func (s *stalls) delay(place bubble.LockPlace, again bool) (slept bool) {
 	if again {
 		oneIn = max(2, oneIn/5)
 	}
+	without := &s.sim.config.Without
+	if without.Often {
+		oneIn = 2
+	}
 	drawn := rand.NewPCG(s.sim.config.Seed^place.ID, uint64(at.since))
-	if drawn.Uint64()%uint64(oneIn) != 0 {
+	if drawn.Uint64()%uint64(oneIn) != 0 || without.Delays != nil && without.Delays(place.ID, at.since) {
 		return false
 	}
 	if mode.count != nil {
@@ -150,6 +155,9 @@ func (s *stalls) wait(at stall, drawn uint64, mode *stallMode) {
 			waited := min(lasts, (s.sim.Now() - at.since).Round(time.Millisecond))
 			text := fmt.Sprintf("waited %v at %s", waited, at.place.Line)
 			s.sim.record(trace.Stalled, f.replica, trace.Event{Text: text})
+			s.sim.injected.addDelay(rules.Delay{
+				Replica: f.replica, Since: at.since, Until: s.sim.Now(), Place: at.place.Function, Lock: at.place.ID,
+			})
 			s.mu.Lock()
 			s.frozen = slices.DeleteFunc(s.frozen, func(other *frozen) bool { return other == f })
 			s.hasFrozen.Store(len(s.frozen) > 0)

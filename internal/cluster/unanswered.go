@@ -24,7 +24,6 @@ type unanswered struct {
 	mu       sync.Mutex
 	handling map[*trace.Message]trace.Event // the deliveries of requests whose handlers have not returned
 	failed   []failedCall
-	reported *failedCall // the call that failed the run, or nil; not guarded by mu
 }
 
 // A failedCall is a call of a client to a leader that ended without a reply.
@@ -32,7 +31,6 @@ type failedCall struct {
 	client, server int
 	method, what   string
 	begin, end     time.Duration
-	delivered      time.Duration // set by firstUnanswered
 }
 
 // isFaultless reports whether no fault has taken effect so far.
@@ -69,7 +67,7 @@ func (cl *serviceClient) watchCall(server int, method string) (noReply func()) {
 		u := &c.unanswered
 		u.mu.Lock()
 		defer u.mu.Unlock()
-		u.failed = append(u.failed, failedCall{cl.id, server, method, what, begin, c.Now(), 0})
+		u.failed = append(u.failed, failedCall{cl.id, server, method, what, begin, c.Now()})
 	}
 }
 
@@ -95,7 +93,6 @@ func (c *Services) firstUnanswered() (first failedCall, found bool) {
 			same := e.From == c.Size()+call.client && e.To == call.server && request.Method == call.method
 			if same && call.begin <= e.At && e.At <= call.end && (!found || call.begin < first.begin) {
 				first, found = call, true
-				first.delivered = e.At
 			}
 		}
 	}
@@ -110,7 +107,6 @@ func (c *Services) checkAnswered() {
 			return
 		}
 		if c.Now()-call.begin >= answerTimeout+c.ElectionTimeout() {
-			c.unanswered.reported = &call
 			c.failWith(c.failureOfCall(call))
 		}
 		c.Sleep(time.Second)
@@ -133,20 +129,4 @@ func (c *Services) failureOfCall(call failedCall) rules.Failure {
 		"the network ended the call after %.0fs. Without this limit, the client would wait for ever",
 		(call.end - call.begin).Seconds())}
 	return f
-}
-
-// explainUnanswered names the delay of a lock right after the delivery of a call that failed the run.
-func (c *Services) explainUnanswered(r *rules.Result) rules.Explanation {
-	call := c.unanswered.reported
-	if call == nil || r.Failure.Property != rules.ServiceLiveness {
-		return rules.Explanation{}
-	}
-	for _, e := range r.Delays() {
-		since := e.At - call.delivered // the event is at the end of the delay
-		if e.From == call.server && since > 0 && since <= c.stalls.short()+time.Millisecond {
-			cause := fmt.Sprintf("just after the request arrived, a goroutine of server %d %s", call.server, e.Text)
-			return rules.Explanation{Causes: []string{cause}}
-		}
-	}
-	return rules.Explanation{}
 }

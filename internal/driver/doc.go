@@ -8,10 +8,10 @@
 // has a report and other files: the worker turns the result into a runfile.File, and report.go writes it as run.json
 // and report.md. Package report makes the page from run.json.
 //
-// The driver repeats a failed run in a new process (replay.go). There the trace also has the contents of messages. If
-// the scenario can be reduced, that process also searches for a smaller one that fails in the same way. If the run does
-// not fail there, the driver repeats the runs before it as well: package variables and pools may keep data between
-// runs.
+// The driver repeats a failed run in a new process (replay.go). There the trace also has the contents of messages. That
+// process then finds the faults and the delay that the failure needs. If the scenario can be reduced, it also searches
+// for a smaller one that fails in the same way. If the run does not fail there, the driver repeats the runs before it
+// as well: package variables and pools may keep data between runs.
 //
 // # Processes
 //

@@ -62,12 +62,26 @@ func (r *Results) Groups() (all []Group) {
 	return all
 }
 
-// CompareSimplicity orders failed runs by how easy they are to understand. Those with a likely cause come first, and
-// then those in which less happens.
+// CompareSimplicity orders failed runs by how easy they are to understand. Those with a likely cause come first, then
+// those about which further runs have shown most, and then those in which less happens.
 func CompareSimplicity(a, b Run) int {
-	explained := func(r Run) int { return min(1, len(r.Failure.Causes)) }
-	return cmp.Or(-cmp.Compare(explained(a), explained(b)),
+	explained := func(r Run) int { return min(1, len(r.Failure.Causes)+len(r.Failure.Needs.DescribeDelay())) }
+	return cmp.Or(-cmp.Compare(explained(a), explained(b)), cmp.Compare(a.doubt(), b.doubt()),
 		cmp.Compare(a.complexity(), b.complexity()), cmp.Compare(a.Events, b.Events))
+}
+
+// doubt is higher if further runs have shown less about a failure. If one run of a group fails without delays, then a
+// delay that another one needs is not the cause.
+func (r Run) doubt() int {
+	switch n := r.Failure.Needs; {
+	case n == nil:
+		return 3
+	case n.Prompt:
+		return 0
+	case n.Delay != nil:
+		return 1
+	}
+	return 2
 }
 
 // complexity is higher if more happens in a run. It is the highest for runs without a trace, which ended their

@@ -25,6 +25,8 @@ type Failure struct {
 	Causes []string `json:",omitempty"`
 	// Context has the state of the cluster, and whatever else helps to understand the failure.
 	Context []string `json:",omitempty"`
+	// Needs is nil unless further runs have tested what the failure needs.
+	Needs *Needs `json:",omitempty"`
 	// Detail is a long text: goroutines or a stack.
 	Detail string `json:",omitempty"`
 
@@ -73,7 +75,15 @@ func (f Failure) Explanation() Explanation {
 }
 
 // Facts returns all facts in the order in which people read them.
-func (f Failure) Facts() []string { return slices.Concat(f.What, f.Causes, f.Context) }
+func (f Failure) Facts() []string { return slices.Concat(f.What, f.Reasons(), f.Context) }
+
+// Reasons returns the likely causes and what the failure needs. Facts that name the guilty line of code come first.
+func (f Failure) Reasons() []string {
+	if len(f.Places) > 0 {
+		return slices.Concat(f.Causes, f.Needs.DescribeDelay(), f.Needs.DescribeFaults())
+	}
+	return slices.Concat(f.Needs.DescribeDelay(), f.Causes, f.Needs.DescribeFaults())
+}
 
 // IsKnown reports whether the failure is an instance of a valid known issue. The scenario has its full name.
 func (f Failure) IsKnown(k raftiface.KnownIssue, scenario string) bool {

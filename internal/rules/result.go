@@ -25,6 +25,10 @@ type Result struct {
 	// FaultsInEffect is the number of faults that took effect: a node crashed, a link was cut, a save was delayed.
 	// Repairs, skipped faults and crash points that no save reached do not count.
 	FaultsInEffect int
+	// Injected has the faults that another run can leave out, also those that this run has left out.
+	Injected []Fault
+	// Delays has the waits of goroutines before they locked a mutex.
+	Delays []Delay
 	// Virtual is how long the scenario took in virtual time.
 	Virtual time.Duration
 	// Trace has the events of the run.
@@ -55,8 +59,13 @@ type Result struct {
 // Faults returns the events of what the scenario did to the cluster.
 func (r *Result) Faults() []trace.Event { return r.events(trace.Fault) }
 
-// Delays returns the events of goroutines that were delayed before they locked a mutex.
-func (r *Result) Delays() []trace.Event { return r.events(trace.Stalled) }
+// Moment returns the time at which a failed run went wrong. A history is only checked after the run.
+func (r *Result) Moment() time.Duration {
+	if wrong := r.Check.Contradiction; wrong != nil && r.Failure.Property == Linearizability {
+		return wrong.At
+	}
+	return r.Failure.At
+}
 
 // Lines returns the events of lines that replicas printed.
 func (r *Result) Lines() []trace.Event { return r.events(trace.Printed) }

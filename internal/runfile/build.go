@@ -21,7 +21,9 @@ func Of(r *rules.Result) *File {
 	events := r.Trace.Events()
 	f.Dropped = r.Trace.Len() - len(events)
 	for _, e := range events {
-		f.Events = append(f.Events, EventOf(e))
+		event := EventOf(e)
+		event.Needless = r.Failure != nil && r.Failure.Needs.IsNeedless(e)
+		f.Events = append(f.Events, event)
 	}
 	at, known := f.Focus()
 	if !known {
@@ -38,7 +40,7 @@ func failureOf(f *rules.Failure) *Failure {
 	list := func(facts []string) []string { return append([]string{}, facts...) } // the page expects no null
 	return &Failure{
 		Property: string(f.Property), Class: f.Property.Class(), Claim: f.Property.Claim(), At: f.At,
-		What: list(f.What), Causes: list(f.Causes), Context: list(f.Context), Detail: f.Detail,
+		What: list(f.What), Causes: list(f.Reasons()), Context: list(f.Context), Detail: f.Detail,
 	}
 }
 

@@ -22,6 +22,8 @@ type Event struct {
 	Leader  bool   `json:"leader,omitzero"`  // for the kind "state": the replica is the leader
 	Skip    string `json:"skip,omitzero"`    // the name by which a change skips the fault
 	Changed bool   `json:"changed,omitzero"` // the fault is a change of the user
+	// Needless marks a delay that does not explain the failure, as further runs have shown. Timelines hide it.
+	Needless bool `json:"needless,omitzero"`
 
 	Datagram string `json:"datagram,omitempty"` // the same for all events of a message
 	Reply    bool   `json:"reply,omitempty"`    // the message is a reply

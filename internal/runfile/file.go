@@ -56,7 +56,7 @@ type Failure struct {
 	Class    rules.Class   `json:"class"`
 	Claim    string        `json:"claim"` // the property's
 	At       time.Duration `json:"at"`    // when it was found; 0: not known
-	// What, Causes and Context are those of [rules.Failure].
+	// What and Context are those of [rules.Failure], and Causes are its Reasons.
 	What    []string `json:"what"`
 	Causes  []string `json:"causes"`
 	Context []string `json:"context"`

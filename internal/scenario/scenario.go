@@ -132,6 +132,21 @@ type Reduction struct {
 	Spent func() bool
 }
 
+// Fewer tries to remove parts of a list, first all, then halves, then ever smaller ones. If remove succeeds, the
+// length changes. Fewer ends early if remove returns false.
+func Fewer(length func() int, remove func(from, to int) (more bool)) {
+	for part := length(); part >= 1; part /= 2 {
+		for from := max(0, length()-part); ; from = max(0, from-part) {
+			if to := min(from+part, length()); from < to && !remove(from, to) {
+				return
+			}
+			if from == 0 {
+				break
+			}
+		}
+	}
+}
+
 // Reduced is the result of [Scenario.Reduce].
 type Reduced struct {
 	// Scenario is the smallest one, with a Seed.

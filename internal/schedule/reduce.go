@@ -148,16 +148,10 @@ func (d *reducer) fewerClients() {
 
 // fewer removes parts of a list, first halves, then ever smaller ones.
 func (d *reducer) fewer(length func() int, without func(from, to int) Schedule) {
-	for part := length(); part >= 1; part /= 2 {
-		for from := max(0, length()-part); ; from = max(0, from-part) {
-			if to := min(from+part, length()); from < to {
-				d.try(without(from, to))
-			}
-			if from == 0 || d.Spent() {
-				break
-			}
-		}
-	}
+	scenario.Fewer(length, func(from, to int) bool {
+		d.try(without(from, to))
+		return !d.Spent()
+	})
 }
 
 // fewerReplicas tries smaller clusters.

@@ -10,16 +10,14 @@ import (
 	"github.com/raftcheck/raftcheck/checker"
 	"github.com/raftcheck/raftcheck/internal/rules"
 	"github.com/raftcheck/raftcheck/labrpc/trace"
-	"github.com/raftcheck/raftcheck/raftiface"
 )
 
 // describe describes a failed run in a few lines.
 func (e Execution) describe() string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "%s, seed %d: %v\n", e.Run.Name(), e.Run.Seed, e.Run.Failure)
-	faults, at := e.Result.Faults(), e.Run.Failure.At
-	if wrong := e.Result.Check.Contradiction; wrong != nil && e.Run.Failure.Property == rules.Linearizability {
-		at = wrong.At // The run went on.
+	faults := e.Result.Faults()
+	if at := e.Result.Moment(); at < e.Run.Failure.At { // The run went on.
 		faults = slices.DeleteFunc(faults, func(f trace.Event) bool { return f.At > at })
 	}
 	if len(faults) > 0 && e.Run.Store == nil { // The failure of a store has them.
@@ -28,9 +26,6 @@ func (e Execution) describe() string {
 			fmt.Fprintf(&b, "    %12.6fs  %s\n", f.At.Seconds(), f.Text)
 		}
 	}
-	if delay := e.lastDelay(at); delay != "" {
-		fmt.Fprintf(&b, "  delay:     %s\n", delay)
-	}
 	b.WriteString(describeMessages(e.Result.Rules, e.Run.Failure))
 	for _, hint := range e.Run.Hints {
 		fmt.Fprintf(&b, "  hint:      %s\n", hint)
@@ -38,17 +33,6 @@ func (e Execution) describe() string {
 	fmt.Fprintf(&b, "  class:     %s\n", e.Run.Failure.Property.Class())
 	fmt.Fprintf(&b, "  scenario:  %s (%s)\n", e.Scenario.Claim, e.Scenario.Paper)
 	return b.String()
-}
-
-// lastDelay describes the last delay before a lock if it ended within a heartbeat interval before a time.
-func (e Execution) lastDelay(at time.Duration) string {
-	for _, d := range slices.Backward(e.Result.Delays()) {
-		if since := at - d.At; since >= 0 && since < raftiface.DefaultHeartbeat {
-			return fmt.Sprintf("replica %d %s until %.6fs, and other goroutines ran meanwhile",
-				d.From, d.Text, d.At.Seconds())
-		}
-	}
-	return ""
 }
 
 // describeMessages describes the first invalid message of a failed run. Without such a message,
@@ -110,7 +94,7 @@ func (e Execution) mainEvents() []string {
 	}
 	for _, event := range e.Result.Trace.Events() {
 		switch {
-		case event.Kind == trace.Stalled:
+		case event.Kind == trace.Stalled && !e.Run.Failure.Needs.IsNeedless(event):
 			all = append(all, line{event.At, fmt.Sprintf("replica %d %s", event.From, event.Text)})
 		case event.Kind == trace.Shown && event.Leader:
 			all = append(all, line{event.At, fmt.Sprintf("replica %d leads term %d", event.From, event.Term)})

@@ -2,11 +2,9 @@ package worker
 
 import (
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/raftcheck/raftcheck/checker"
 	"github.com/raftcheck/raftcheck/internal/rules"
 	"github.com/raftcheck/raftcheck/labrpc/trace"
 )
@@ -37,16 +35,6 @@ func TestDescribeMessages(t *testing.T) {
         0.000000s  send     1→2  Vote (0 bytes, 0000000000000000)  {Granted:true}
 `, describeMessages(rules.Checker{Read: 1, Sent: 100, First: step},
 		&rules.Failure{Property: rules.OneVote, What: step.Facts}), "the failure has the facts")
-}
-
-// TestDelayBeforeAWrongAnswer has a run that goes on long after the operations that are not linearizable.
-func TestDelayBeforeAWrongAnswer(t *testing.T) {
-	e := Execution{Result: &rules.Result{Trace: new(trace.Log)}}
-	e.Run.Failure = &rules.Failure{Property: rules.Linearizability, At: time.Minute}
-	e.Result.Check.Contradiction = &checker.Contradiction{At: time.Second}
-	e.Result.Trace.Add(trace.Event{At: time.Second, Kind: trace.Stalled, Text: "waited at server.go:1"})
-	e.Result.Trace.Add(trace.Event{At: time.Minute, Kind: trace.Stalled, Text: "waited at server.go:2"})
-	require.Contains(t, e.describe(), "delay:     replica 0 waited at server.go:1 until 1.000000s")
 }
 
 func TestWithoutMiddle(t *testing.T) {

@@ -30,8 +30,8 @@ type Job struct {
 	Passed bool `json:",omitempty"`
 	// Repeat says that the last seed has failed before. Its answer has all details, with the contents of messages.
 	Repeat bool `json:",omitempty"`
-	// Reduce is the trace that the repeated run had before. If the run has it again, the worker searches for a smaller
-	// scenario that fails in the same way. "" means no search.
+	// Reduce is the trace that the repeated run had before. If the run has it again, the worker searches for what the
+	// failure needs, and for a smaller scenario that fails in the same way. Then it answers again. "" means no search.
 	Reduce string `json:",omitempty"`
 	// Watch asks for each event when it happens, because the run may end its process.
 	Watch bool `json:",omitempty"`

@@ -83,7 +83,8 @@ type Worker struct {
 	// T is for package testing/synctest. A run never fails it.
 	T *testing.T
 
-	watch func(trace.Event) // see [Job.Watch]
+	watch   func(trace.Event) // see [Job.Watch]
+	without cluster.Omissions
 }
 
 // Run runs the seeds of a job and yields their answers in order. After ctx has ended, no further seed begins. The
@@ -97,12 +98,11 @@ func (w Worker) Run(ctx context.Context, job Job) iter.Seq[Answer] {
 		began, quota := time.Now(), Quota{}
 		for seed := job.First; ; seed++ {
 			isLast := seed-job.First+1 == job.Seeds
-			var a Answer
 			if isLast && job.Repeat && job.Scenario == w.Name() {
-				a = w.repeat(job, seed)
-			} else {
-				a = w.first(job, seed, quota)
+				w.repeat(job, seed, yield)
+				return
 			}
+			a := w.first(job, seed, quota)
 			a.Last = isLast || job.Within > 0 && time.Since(began) > job.Within
 			if !yield(a) || a.Last || ctx.Err() != nil {
 				return
@@ -128,15 +128,25 @@ func (w Worker) first(job Job, seed uint64, quota Quota) Answer {
 	return Answer{Run: e.Run}
 }
 
-// repeat runs a seed that has failed before.
-func (w Worker) repeat(job Job, seed uint64) Answer {
+// repeat runs a seed that has failed before. If the run repeats, further runs explain it, and a second answer follows.
+// These runs may end the process, so the first answer does not wait for them.
+func (w Worker) repeat(job Job, seed uint64, yield func(Answer) bool) {
 	e := w.Execute(job.Options, seed, true)
 	a := e.Answer()
 	counts := a.Failure != nil && w.ReasonToIgnore(a.Failure) == ""
-	if counts && job.Reduce != "" && job.Reduce == a.Trace && e.Scenario.Reduce != nil {
+	a.Last = !counts || job.Reduce == "" || job.Reduce != a.Trace
+	if !yield(a) || a.Last {
+		return
+	}
+	explained := *e.Run.Failure // the first answer keeps its failure
+	explained.Needs = w.needsOf(job.Options, e)
+	e.Run.Failure, e.Result.Failure = &explained, &explained
+	a = e.Answer()
+	if e.Scenario.Reduce != nil {
 		a.Smaller = w.reduce(job.Options, e)
 	}
-	return a
+	a.Last = true
+	yield(a)
 }
 
 // reduce searches for a smaller scenario that violates the same property.
@@ -162,6 +172,8 @@ func (w Worker) reduce(o Options, e Execution) *Smaller {
 	})
 	smaller := &Smaller{Summary: found.Summary, Scenario: found.Name}
 	if again := execute(found.Scenario, true); isSame(again.Result) {
+		w.Scenario = found.Scenario
+		again.Run.Failure.Needs = w.needsOf(o, again)
 		a := again.Answer()
 		a.Details.Files[runfile.ScheduleName] = found.Content
 		smaller.Run, smaller.Events = &a, again.mainEvents()
@@ -220,6 +232,7 @@ func (w Worker) play(sc scenario.Scenario, o Options, seed uint64, contents bool
 
 		Ignored: o.Ignored(),
 		Changes: changes,
+		Without: w.without,
 	}
 	if w.Program != nil {
 		config.Date, _ = time.Parse(time.DateOnly, o.Date)

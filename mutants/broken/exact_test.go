@@ -89,7 +89,7 @@ func TestExactStalls(t *testing.T) {
 			c.Sleep(200 * time.Second)
 		}), seed)
 		require.Nil(t, run.Failure)
-		require.Regexp(t, `waited \d+ms at exact_test\.go:\d+`, fmt.Sprint(result.Delays()))
+		require.Regexp(t, `waited \d+ms at exact_test\.go:\d+`, fmt.Sprint(result.Trace.Events()))
 		return delays
 	}
 	first := run(1, 4)
@@ -129,8 +129,8 @@ func TestExactShortStalls(t *testing.T) {
 	run, result := gotest.RunSeed(t, impl, "broken",
 		newScenario("Idle", func(c *cluster.Cluster) { c.Sleep(time.Minute) }), 1)
 	require.Nil(t, run.Failure)
-	for _, e := range result.Delays() {
-		require.NotContains(t, e.Text, "calls.go", "only locks of the implementation are delayed")
+	for _, d := range result.Delays {
+		require.NotContains(t, d.Place, "calls.go", "only locks of the implementation are delayed")
 	}
 	require.Zero(t, slices.Max(first))
 	require.InDelta(t, 30, slices.Max(all).Milliseconds(), 1, "a call waits once at most")

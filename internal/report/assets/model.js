@@ -242,6 +242,7 @@ raftcheck.model = (() => {
     const all = [];
     for (const e of events) {
       if (e.kind === "fault" || e.kind === "link") continue; // model.faults and model.cuts have them
+      if (e.needless) continue;
       const filter = e.reply ? "replies" : group[e.kind] || "states";
       const groups = [...new Set([e.from, e.to].map(model.group))].filter((g) => g !== undefined).map((g) => ` g${g}`);
       const who = (e.to >= 0 ? `${e.from} → ${e.to}` : String(e.from)) + groups.join("");

@@ -92,15 +92,15 @@ func middle(f *runfile.File) int {
 }
 
 // hiddenEvents returns the positions of events without information: the sending of a message
-// that its link drops at the same time, the state of single links, and the end of the replicas
-// after a failure. If clients found the failure and all messages are valid, heartbeats and replies
-// to them are hidden, too.
+// that its link drops at the same time, the state of single links, needless delays, and the end
+// of the replicas after a failure. If clients found the failure and all messages are valid,
+// heartbeats and replies to them are hidden, too.
 func hiddenEvents(f *runfile.File) map[int]bool {
 	sent, hidden := map[string]int{}, map[int]bool{}
 	byClients := f.FirstInvalid() == nil && f.Failure != nil &&
 		(f.Failure.Property == string(rules.ServiceLiveness) || f.Failure.Property == string(rules.Linearizability))
 	for i, e := range f.Events {
-		if byClients && isRoutine(e.Raft) {
+		if e.Needless || byClients && isRoutine(e.Raft) {
 			hidden[i] = true
 			continue
 		}

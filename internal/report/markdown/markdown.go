@@ -83,7 +83,7 @@ func invalidMessage(s *runfile.InvalidMessage, failure *runfile.Failure) string 
 	for _, e := range append(s.Against, s.Event) {
 		fmt.Fprintf(&messages, "%12.6fs  %d→%d  %s  %s\n", e.At.Seconds(), e.From, e.To, messageText(e), e.Content)
 	}
-	if failure != nil && slices.Equal(failure.Facts(), s.Facts) {
+	if failure != nil && len(s.Facts) > 0 && slices.Contains(failure.What, s.Facts[0]) {
 		return block(messages.String())
 	}
 	return fmt.Sprintf("%s.\n\n%s", s.Rule, block(strings.Join(s.Facts, "\n")+"\n"+messages.String()))

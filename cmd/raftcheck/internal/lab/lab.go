@@ -200,6 +200,7 @@ func (o *options) prepare(ctx context.Context, temp process.Temp) (target launch
 	}
 	target = launch.Target{
 		Tested:   strings.Join(tested, ", "),
+		IsLab:    true,
 		Raft:     description.Implementation(nil),
 		Services: services,
 		Worker: func(scenario string) []string {

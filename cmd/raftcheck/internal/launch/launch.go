@@ -25,6 +25,8 @@ import (
 type Target struct {
 	// Tested names it in the first line of output.
 	Tested string
+	// IsLab means that the target has the tests of a course, with which the summary compares failures.
+	IsLab bool
 	// Raft describes the implementation. Services describes those for the suites of services, by the name of the suite.
 	Raft     raftiface.Implementation
 	Services map[string]raftiface.Implementation
@@ -84,7 +86,7 @@ func (f *Flags) Execute(ctx context.Context, target Target, stdout io.Writer) (e
 	if err != nil {
 		return cli.NotChecked, err
 	}
-	return cli.Exit(r.Verdict()), summarize(f.Out, r, stdout)
+	return cli.Exit(r.Verdict()), summarize(f.Out, r, target.IsLab, stdout)
 }
 
 // An execution is a call of [Flags.Execute].

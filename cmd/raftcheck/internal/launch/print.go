@@ -23,7 +23,7 @@ const (
 )
 
 // summarize writes the table and the page to files in dir. It prints the causes of failures, or else the evidence.
-func summarize(dir string, r *results.Results, stdout io.Writer) error {
+func summarize(dir string, r *results.Results, isLab bool, stdout io.Writer) error {
 	var table, text strings.Builder
 	r.WriteTable(&table)
 	if err := os.WriteFile(filepath.Join(dir, results.TableName), []byte(table.String()), 0o666); err != nil {
@@ -34,7 +34,7 @@ func summarize(dir string, r *results.Results, stdout io.Writer) error {
 		return err
 	}
 	fmt.Fprintln(&text)
-	writeCauses(&text, r.Groups())
+	writeCauses(&text, r.Groups(), isLab)
 	fmt.Fprintf(&text, "Page with timelines: %s (all scenarios are also in %s)\n", page, results.TableName)
 	if r.Verdict() == results.Failed {
 		r.WriteNotes(&text)
@@ -54,7 +54,7 @@ func failedLine(r *results.Results) string {
 }
 
 // writeCauses writes a few lines for each group of failures.
-func writeCauses(w io.Writer, groups []results.Group) {
+func writeCauses(w io.Writer, groups []results.Group, isLab bool) {
 	for i, g := range groups {
 		run := g.Runs[0]
 		title := fmt.Sprintf("%d. %s, in %s", i+1, g.Signature, count(len(g.Runs), "scenario"))
@@ -66,7 +66,7 @@ func writeCauses(w io.Writer, groups []results.Group) {
 		for _, line := range factsOf(run, factLines/min(len(groups), fullCauses)) {
 			fmt.Fprintf(w, "     %s\n", line)
 		}
-		if risk := riskOf(run); risk != "" {
+		if risk := riskOf(run, isLab); risk != "" {
 			fmt.Fprintf(w, "   risk:   %s\n", risk)
 		}
 		if run.Report != "" {
@@ -86,14 +86,13 @@ func factsOf(run results.Run, most int) []string {
 		return strings.Split(strings.Join(facts, "\n"), "\n")
 	}
 	f := run.Failure
-	what, causes := lines(f.What), lines(f.Causes)
+	what, causes := lines(f.What), lines(slices.Concat(f.Needs.DescribeDelay(), f.Causes))
+	what = what[:min(len(what), max(1, most-len(causes)))]
+	rest := lines(f.Reasons())
 	if len(causes) == 0 {
-		causes = lines(f.Context[:min(len(f.Context), 1)])
-		what = what[:min(len(what), most)]
-	} else {
-		what = what[:min(len(what), max(1, most-len(causes)))]
+		rest = slices.Concat(lines(f.Context[:min(len(f.Context), 1)]), rest)
 	}
-	return slices.Concat(what, causes[:min(len(causes), most-len(what))])
+	return slices.Concat(what, rest[:min(len(rest), most-len(what))])
 }
 
 // smallerOf names the report of a smaller schedule that fails, if there is one beside a report.

@@ -36,7 +36,7 @@ func summaryOf(t *testing.T, causes int) string {
 	r, err := results.Read(dir)
 	require.NoError(t, err)
 	var text strings.Builder
-	require.NoError(t, summarize(dir, r, &text))
+	require.NoError(t, summarize(dir, r, true, &text))
 	return text.String()
 }
 
@@ -61,4 +61,17 @@ func TestEachRuleHasARisk(t *testing.T) {
 	for _, rule := range rules.Rules() {
 		require.NotEmpty(t, risks[rule], rule)
 	}
+}
+
+func TestRiskComparesFaultsWithTheLab(t *testing.T) {
+	risk := func(needs rules.Needs, isLab bool) string {
+		return riskOf(results.Run{Faults: 2, Failure: &rules.Failure{Property: rules.NoPanic, Needs: &needs}}, isLab)
+	}
+	usual := []rules.Fault{{Kind: "crash"}, {Kind: "network"}}
+	require.Equal(t, crashes, risk(rules.Needs{}, true))
+	require.Equal(t, crashes, risk(rules.Needs{Faults: usual}, false))
+	require.Equal(t, crashes+". It needs no fault", risk(rules.Needs{Faultless: true}, true))
+	require.Equal(t, crashes+". The lab's own tests make such faults, too", risk(rules.Needs{Faults: usual}, true))
+	require.Regexp(t, "never make: duplicated messages, slow disks$",
+		risk(rules.Needs{Faults: append(usual, rules.Fault{Kind: "slow-storage"}), Duplicates: true}, true))
 }

@@ -2,6 +2,8 @@ package launch
 
 import (
 	"cmp"
+	"slices"
+	"strings"
 
 	"github.com/raftcheck/raftcheck/internal/results"
 	"github.com/raftcheck/raftcheck/internal/rules"
@@ -51,12 +53,47 @@ var (
 	}
 )
 
-// riskOf says what a failure can lead to, and whether it happened without faults. It returns "" if that is not known.
-func riskOf(run results.Run) string {
-	p := run.Failure.Property
+// riskOf says what a failure can lead to, and how rare its faults are. It returns "" if that is not known.
+func riskOf(run results.Run, isLab bool) string {
+	p, needs := run.Failure.Property, run.Failure.Needs
 	risk := cmp.Or(risks[p], classRisks[p.Class()])
-	if risk != "" && run.Faults == 0 && run.Events > 0 { // a run that ends its process has no figures
+	switch {
+	case risk == "":
+	case run.Faults == 0 && run.Events > 0: // a run that ends its process has no figures
 		risk += ". This run failed without any fault"
+	case needs != nil && needs.Faultless:
+		risk += ". It needs no fault"
+	case needs != nil && len(needs.Faults) > 0 && isLab:
+		risk += ". " + compareWithLab(needs)
 	}
 	return risk
+}
+
+// unusual has the kinds of faults that the tests of the labs never make. Those tests crash and disconnect servers,
+// and lose and delay messages at random.
+var unusual = map[string]string{
+	"cut":          "links that fail in one direction",
+	"star":         "partial partitions",
+	"hold":         "requests that arrive very late",
+	"block":        "requests that arrive very late",
+	"pause":        "pauses of a server",
+	"slow-storage": "slow disks",
+	"slow-service": "a slow service",
+}
+
+// compareWithLab says whether the tests of the labs make the faults that suffice for a failure.
+func compareWithLab(needs *rules.Needs) string {
+	var names []string
+	if needs.Duplicates {
+		names = append(names, "duplicated messages")
+	}
+	for _, f := range needs.Faults {
+		if name := unusual[f.Kind]; name != "" && !slices.Contains(names, name) {
+			names = append(names, name)
+		}
+	}
+	if names == nil {
+		return "The lab's own tests make such faults, too"
+	}
+	return "This run has faults that the lab's own tests never make: " + strings.Join(names, ", ")
 }

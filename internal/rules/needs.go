@@ -1,0 +1,107 @@
+package rules
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/raftcheck/raftcheck/labrpc/trace"
+)
+
+// A Fault is an action of a scenario that another run can leave out. Repairs are not among them.
+type Fault struct {
+	At time.Duration
+	// Kind is the first word of the name by which a change skips it, such as "crash".
+	Kind string
+	Text string
+	// Duplicates means that the fault lets the network duplicate messages.
+	Duplicates bool `json:",omitempty"`
+}
+
+// A Delay is the wait of a goroutine before it locks a mutex.
+type Delay struct {
+	// Replica is -1 if it is not known.
+	Replica int
+	// Since and Until are the begin and the end of the wait.
+	Since, Until time.Duration
+	// Place has the function that locks, with its file and line. Lock identifies this place.
+	Place string
+	Lock  uint64 `json:"-"`
+}
+
+// Needs says what a failure needs. Each statement is the result of further runs that left something out.
+type Needs struct {
+	// Faults suffice for the failure. They are among the Total faults of the run.
+	Faults []Fault `json:",omitempty"`
+	Total  int     `json:",omitempty"`
+	// Faultless means that the run also fails if no fault takes effect.
+	Faultless bool `json:",omitempty"`
+	// Duplicates means that the Faults do not suffice if the network duplicates no messages.
+	Duplicates bool `json:",omitempty"`
+	// Delay is the last delay without which the run does not fail. It is nil unless further runs rule out chance.
+	Delay *Delay `json:",omitempty"`
+	// Prompt means that the scenario also fails if no goroutine is delayed.
+	Prompt bool `json:",omitempty"`
+}
+
+// DescribeDelay returns the fact about the delay, if the failure needs one. n may be nil.
+func (n *Needs) DescribeDelay() []string {
+	if n == nil || n.Delay == nil {
+		return nil
+	}
+	d, who := n.Delay, "a goroutine"
+	if d.Replica >= 0 {
+		who += fmt.Sprint(" of replica ", d.Replica)
+	}
+	return []string{fmt.Sprintf("the failure needs a delay before the Lock in %s: "+
+		"%s waited there for %v, until %.6fs, and other goroutines could change the state meanwhile",
+		d.Place, who, (d.Until - d.Since).Round(time.Millisecond), d.Until.Seconds())}
+}
+
+// namedFaults is how many faults a fact names. If there are more, it counts their kinds.
+const namedFaults = 3
+
+// DescribeFaults returns the fact about the faults, if the run has any. n may be nil.
+func (n *Needs) DescribeFaults() []string {
+	switch {
+	case n == nil || n.Total == 0:
+		return nil
+	case n.Faultless:
+		return []string{"the run also fails without any fault"}
+	case len(n.Faults) == 0: // The search ended early, or no run can leave out the faults that matter.
+		return nil
+	}
+	text := fmt.Sprintf("the run also fails with only %d of its %d faults: ", len(n.Faults), n.Total)
+	if len(n.Faults) == n.Total {
+		text = "no fault could be left out: "
+	}
+	text += strings.Join(nameFaults(n.Faults), "; ")
+	if n.Duplicates {
+		text += ". It needs duplicated messages"
+	}
+	return []string{text}
+}
+
+func nameFaults(faults []Fault) (names []string) {
+	kinds := map[string]int{}
+	for _, f := range faults {
+		names = append(names, fmt.Sprintf("%s at %.6fs", f.Text, f.At.Seconds()))
+		kinds[f.Kind]++
+	}
+	if len(faults) <= namedFaults {
+		return names
+	}
+	last := "the last one is " + names[len(names)-1]
+	names = nil
+	for _, kind := range slices.Sorted(maps.Keys(kinds)) {
+		names = append(names, fmt.Sprintf("%d × %s", kinds[kind], kind))
+	}
+	return []string{strings.Join(names, ", "), last}
+}
+
+// IsNeedless reports whether an event is a delay that is known not to explain the failure. n may be nil.
+func (n *Needs) IsNeedless(e trace.Event) bool {
+	return n != nil && e.Kind == trace.Stalled && (n.Prompt || n.Delay != nil && n.Delay.Until != e.At)
+}
