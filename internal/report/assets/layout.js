@@ -1,44 +1,52 @@
 "use strict";
-// The layout says where things are, from top to bottom: axis, faults, clients,
-// replicas. It depends on the model and the filters, not on the view.
+// The layout says where things are, from top to bottom: flags, axis, faults, clients,
+// replicas. It depends on the model, the filters and the height of the window, not on the view.
 raftcheck.layout = (() => {
-  const gutter = 104; // for the names on the left
-  const axis = 26;
+  const gutter = 84; // for the names on the left
+  const overhang = 116; // for the roles after the last event
+  const flags = 17;
+  const axis = flags + 18;
   const faultRow = 15;
   const faultRows = 2;
-  const rail = { cut: 9, role: 20, log: 15 }; // the parts of a replica's rail
-  const railHeight = rail.cut + rail.role + rail.log;
+  const gaps = { least: 20, most: 84 }; // between two replicas, where the messages are
 
-  function make(model, shown) {
-    const layout = { gutter, axis, rail, railHeight, faultRow, faults: axis + 4, clients: [], lanes: [], groups: [] };
-    let y = layout.faults + (shown.kinds.has("faults") ? faultRows * faultRow + 6 : 0);
-    layout.clientsTop = y;
-    if (shown.kinds.has("clients")) y = placeClients(layout, model, y);
-    layout.lanesTop = y;
+  // make returns a layout that is at most room pixels high, unless its replicas would be too close.
+  function make(model, shown, room) {
+    const hasLog = shown.kinds.has("log") && model.marks.some((marks) => marks.some((mark) => mark.index));
+    const rail = { cut: 4, role: 20, log: hasLog ? 13 : 0 }; // the parts of a replica's rail
+    const railHeight = rail.cut + rail.role + rail.log;
+    const layout = { gutter, flags, axis, rail, railHeight, faultRow, faults: axis, lanes: [], groups: [] };
+    let y = axis + (shown.kinds.has("faults") ? faultRows * faultRow : 0);
+    y = placeClients(layout, model, shown, y) + 14;
     const visible = [...Array(model.replicas).keys()].filter((i) => shown.replicas.has(i));
-    const gap = visible.length > 5 ? 34 : 50;
-    y += 16;
-    for (const i of visible) {
+    const below = 20;
+    const free = room - y - below - visible.length * railHeight;
+    layout.gap = Math.max(gaps.least, Math.min(gaps.most, Math.floor(free / Math.max(1, visible.length - 1))));
+    for (const [n, i] of visible.entries()) {
+      if (n > 0) y += layout.gap;
       const group = model.group(i);
       if (group !== undefined && !layout.groups[group]) {
         y += 14;
         layout.groups[group] = y - 12;
       }
       layout.lanes[i] = { top: y, bottom: y + railHeight };
-      y += railHeight + gap;
+      y += railHeight;
     }
-    layout.height = y - gap + 20;
+    layout.height = y + below;
     return layout;
   }
 
-  // placeClients gives every client a row, or more where its operations overlap.
-  function placeClients(layout, model, y) {
-    const pitch = model.clients.length > 8 ? 13 : 19;
-    y += 4;
-    for (const client of model.clients) {
+  // placeClients gives a row to every client with an operation to show, or more where its operations overlap.
+  // Operations that contradict each other are always shown.
+  function placeClients(layout, model, shown, y) {
+    layout.operations = model.operations.filter((op) => op.bad || shown.kinds.has("clients"));
+    layout.clients = [];
+    const clients = [...new Set(layout.operations.map((op) => op.client))].sort((a, b) => a - b);
+    const pitch = clients.length > 8 ? 13 : 20;
+    for (const client of clients) {
       const ends = []; // of the latest operation in each row of the client
-      const top = y;
-      for (const op of model.operations) {
+      const top = y + 2;
+      for (const op of layout.operations) {
         if (op.client !== client) continue;
         let row = ends.findIndex((end) => end <= op.t0);
         if (row < 0) row = ends.length < 4 ? ends.length : ends.length - 1;
@@ -47,11 +55,11 @@ raftcheck.layout = (() => {
         op.y = top + row * pitch;
         op.h = pitch - 3;
       }
-      y = top + Math.max(1, ends.length) * pitch;
-      layout.clients.push({ client, top, bottom: y });
+      y += ends.length * pitch;
+      layout.clients.push({ client, top });
     }
-    return y + 6;
+    return y;
   }
 
-  return { make };
+  return { make, gutter, overhang };
 })();

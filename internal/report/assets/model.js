@@ -43,46 +43,21 @@ raftcheck.model = (() => {
       faults: ofKind("fault").map(({ t, text, skip }) => ({ t, text, skip })),
       flights: flights(events),
       marks: perReplica(run.replicas, ofKind(...marked)),
-      moment: momentOf(run.moment, invalid),
     };
     const groups = new Map((run.groups || []).flatMap((replicas, g) => replicas.map((i) => [i, g])));
     model.group = (i) => groups.get(i); // undefined if the run has only one
     model.name = (i) => `replica ${i}` + (groups.has(i) ? ` of group ${groups.get(i)}` : "");
-    model.wrong = wrongStep(invalid);
-    model.end = Math.max(1e-3, run.numbers.virtual_ns / ns, model.faults.at(-1)?.t ?? 0, model.moment?.t ?? 0);
-    model.roles = roles(run.replicas, events, model.end);
+    model.end = Math.max(1e-3, run.numbers.virtual_ns / ns, model.faults.at(-1)?.t ?? 0, (run.moment?.at ?? 0) / ns);
+    model.roles = raftcheck.state.roles(model);
     model.cuts = cuts(run.replicas, ofKind("link"), model.end);
     model.operations = operations(run, events, model.end);
-    model.clients = [...new Set(model.operations.map((op) => op.client))].sort((a, b) => a - b);
     model.steps = steps(model, events);
-    if (model.moment) {
-      const calls = model.operations.filter((op) => op.bad).map((op) => op.t0);
-      model.moment.from = Math.min(model.moment.t, ...model.moment.facts.map((fact) => fact.t), ...calls);
-    }
-    model.focus = model.wrong || model.moment; // where to look first
+    model.wrong = raftcheck.focus.ofMessage(model);
+    model.moment = raftcheck.focus.ofMoment(model);
+    model.progress = raftcheck.focus.ofProgress(model);
+    model.focus = model.wrong || model.progress || model.moment; // where to look first
+    model.stressed = [...(model.focus?.flights ?? [])]; // these messages get their labels first
     return model;
-  }
-
-  // momentOf is when the property broke. It is undefined if that is not known, or if it is only the invalid message.
-  function momentOf(moment, invalid) {
-    if (!moment || (invalid?.event.at === moment.at && !moment.facts)) return undefined;
-    const timed = (item) => ({ ...item, t: item.at / ns });
-    return { ...timed(moment), facts: (moment.facts || []).map(timed) };
-  }
-
-  // wrongStep is the first message that no correct Raft sends, and what it is held
-  // against, undefined if none is known.
-  function wrongStep(first) {
-    if (!first) return undefined;
-    const mark = (e, wrong) => ({ ...e, t: e.at / ns, wrong, says: `${e.from} → ${e.to} ${e.short || e.text || ""}` });
-    const messages = [...first.against.map((e) => mark(e, false)), mark(first.event, true)];
-    return {
-      rule: first.rule,
-      facts: first.facts,
-      messages,
-      t: first.event.at / ns,
-      from: Math.min(...messages.map((e) => e.t)),
-    };
   }
 
   function perReplica(n, events) {
@@ -112,9 +87,10 @@ raftcheck.model = (() => {
         to: send.to,
         t0: send.t,
         method: send.text || "",
+        kind: send.raft?.kind,
         reply: !!send.reply,
         size: send.size || 0,
-        name: send.short || send.text,
+        name: nameOf(send),
         content: send.content || "",
         id: send.datagram,
         copies,
@@ -129,6 +105,9 @@ raftcheck.model = (() => {
     return all;
   }
 
+  // nameOf returns the label of a message. The method says less than the content, and may be the same for all kinds.
+  const nameOf = ({ short, text = "", reply }) => short || text.replace(/^\S*\./, "") + (reply ? " reply" : "");
+
   // markLate marks what took much longer than usual.
   function markLate(all) {
     const took = all
@@ -137,27 +116,6 @@ raftcheck.model = (() => {
       .sort((a, b) => a - b);
     const limit = Math.max(0.05, 4 * (took[took.length >> 1] || 0));
     for (const flight of all) flight.late = flight.how === "deliver" && flight.t1 - flight.t0 > limit;
-  }
-
-  // roles are the stretches in which a replica was in one term and role. A
-  // replica that restarts is taken to be in the term it was in, until it says.
-  function roles(n, events, end) {
-    const all = Array.from({ length: n }, () => []);
-    const now = Array.from({ length: n }, () => ({ role: "off", term: 0, t0: 0 }));
-    const become = (i, t, role, term) => {
-      const was = now[i];
-      if (was.role === role && was.term === term) return;
-      if (was.role !== "off" && t > was.t0) all[i].push({ ...was, t1: t });
-      now[i] = { role, term, t0: t };
-    };
-    for (const e of events) {
-      if (e.from < 0 || e.from >= n) continue;
-      if (e.kind === "boot") become(e.from, e.t, "follower", now[e.from].term);
-      if (e.kind === "halt") become(e.from, e.t, "down", now[e.from].term);
-      if (e.kind === "state") become(e.from, e.t, e.leader ? "leader" : "follower", e.term || 0);
-    }
-    for (let i = 0; i < n; i++) become(i, end, "off", -1);
-    return all;
   }
 
   // cuts are the stretches in which links of a replica let nothing through.
@@ -180,12 +138,14 @@ raftcheck.model = (() => {
   }
 
   function describeCut(state, i) {
+    const isAlone = (k) => state.every((row, j) => j === k || (state[k][j] === "cut" && row[k] === "cut"));
+    const full = state.length > 1 && isAlone(i);
     const both = [];
     const to = [];
     const from = [];
     const held = [];
     for (let j = 0; j < state.length; j++) {
-      if (j === i) continue;
+      if (j === i || isAlone(j)) continue; // its own rail says so
       const out = state[i][j] === "cut";
       const back = state[j][i] === "cut";
       if (out && back) both.push(j);
@@ -193,7 +153,6 @@ raftcheck.model = (() => {
       else if (back) from.push(j);
       if (state[i][j] === "held") held.push(j);
     }
-    const full = state.length > 1 && both.length === state.length - 1;
     const parts = [];
     if (full) parts.push("disconnected");
     else if (both.length) parts.push("disconnected from " + both.join(", "));
@@ -246,13 +205,13 @@ raftcheck.model = (() => {
       const filter = e.reply ? "replies" : group[e.kind] || "states";
       const groups = [...new Set([e.from, e.to].map(model.group))].filter((g) => g !== undefined).map((g) => ` g${g}`);
       const who = (e.to >= 0 ? `${e.from} → ${e.to}` : String(e.from)) + groups.join("");
-      const what = e.short || `${e.text || ""}${e.reply ? " reply" : ""}`;
-      const text = `${verbs[e.kind] || e.kind} ${what}`.trim();
+      const text = `${verbs[e.kind] ?? e.kind} ${e.datagram ? nameOf(e) : e.text || ""}`.trim();
       const lane = e.kind === "deliver" || e.kind === "down" ? e.to : e.from;
       const lanes = e.to >= 0 ? [e.from, e.to] : [e.from];
       all.push({ t: e.t, lane, lanes, group: filter, who, text, content: e.content, event: e });
     }
-    for (const { t, text } of model.faults) all.push({ t, lane: -1, lanes: [], group: "faults", who: "fault", text });
+    for (const fault of model.faults)
+      all.push({ t: fault.t, lane: -1, lanes: [], group: "faults", who: "fault", text: fault.text, fault });
     for (const op of model.operations) {
       const step = { lane: -1, lanes: [], group: "clients", who: `client ${op.client}`, operation: op };
       all.push({ ...step, t: op.t0, text: "calls " + op.input });
@@ -262,6 +221,13 @@ raftcheck.model = (() => {
   }
 
   const verbs = {
+    send: "sent:",
+    deliver: "arrives:",
+    lost: "lost:",
+    cut: "lost at a cut link:",
+    down: "lost, the receiver is down:",
+    held: "held back:",
+    stall: "is delayed:",
     boot: "starts",
     halt: "goes down",
     state: "says:",
@@ -274,6 +240,7 @@ raftcheck.model = (() => {
 
   // describeFlight says in lines what became of a message.
   function describeFlight(flight) {
+    const kind = flight.kind ?? flight.method;
     const delivery = {
       deliver: `arrived at ${seconds(flight.t1)}, ${span(flight.t1 - flight.t0)} later`,
       lost: "lost on the way",
@@ -282,11 +249,11 @@ raftcheck.model = (() => {
       held: `held back since ${seconds(flight.t1)}`,
       open: "still under way at the end",
     }[flight.how];
-    const lines = [`sent at ${seconds(flight.t0)}`, delivery];
+    const lines = [`sent at ${seconds(flight.t0)}, ${delivery}`];
     if (flight.late) lines.push("late: much slower than most");
     if (flight.copies > 1) lines.push(`doubled: this is copy ${flight.copy} of ${flight.copies}`);
     if (flight.held && flight.how !== "held") lines.push(`was held back from ${seconds(flight.held)}`);
-    lines.push(`${flight.size} bytes, message ${flight.id}`);
+    lines.push(`${kind}, ${flight.size} bytes, message ${flight.id}`);
     return lines;
   }
 

@@ -2,11 +2,9 @@
 // Paint draws what is in view on a canvas. It keeps the boxes of what it drew
 // for the pointer to find.
 raftcheck.paint = (() => {
+  const { span } = raftcheck.format;
   const { upTo } = raftcheck.model;
   const font = (size, weight) => `${weight || 400} ${size}px system-ui, "Segoe UI", "DejaVu Sans", sans-serif`;
-  const long = 0.5; // seconds; flights that took longer are looked for separately
-  const labelsBelow = 220; // flights in view up to which they get labels
-  const glyphsBelow = 1200; // and heads and marks of every kind
 
   function readColours(root) {
     const style = getComputedStyle(root);
@@ -44,16 +42,19 @@ raftcheck.paint = (() => {
     ctx.rect(scene.layout.gutter, 0, scene.width - scene.layout.gutter, scene.layout.height);
     ctx.clip();
     grid(scene);
+    folds(scene);
     lanes(scene);
     if (scene.shown.kinds.has("faults")) faults(scene);
-    if (scene.shown.kinds.has("clients")) clients(scene);
-    flights(scene);
-    raftcheck.paint.rails(scene);
-    raftcheck.paint.moment(scene);
-    raftcheck.paint.wrongStep(scene);
-    raftcheck.paint.selection(scene);
+    clients(scene);
+    const flights = raftcheck.arrows.draw(scene);
+    raftcheck.rails.draw(scene);
+    raftcheck.rails.flags(scene);
+    raftcheck.rails.selection(scene);
+    raftcheck.arrows.contradiction(scene);
+    raftcheck.arrows.labels(scene, flights);
+    raftcheck.rails.facts(scene);
     ctx.restore();
-    raftcheck.paint.names(scene);
+    raftcheck.rails.names(scene);
   }
 
   // text writes text that fits, cut short if need be, and reports whether it
@@ -72,22 +73,46 @@ raftcheck.paint = (() => {
 
   function grid(scene) {
     const { ctx, x, colours, layout } = scene;
-    const [a, b] = x.domain();
-    const step = x.step(80);
-    const digits = Math.max(0, Math.min(9, Math.ceil(-Math.log10(step) - 1e-9)));
+    const { times, digits } = x.ticks(76);
     ctx.font = font(11);
     ctx.textAlign = "center";
     ctx.textBaseline = "middle";
-    for (let i = Math.max(0, Math.ceil(a / step)); i * step <= b; i++) {
-      const px = Math.round(x(i * step)) + 0.5;
-      if (px < layout.gutter + 18) continue;
+    for (const t of times) {
+      const px = Math.round(x(t)) + 0.5;
+      if (px < layout.gutter + 28 || px > scene.width - 28) continue;
       ctx.strokeStyle = colours.line;
       ctx.lineWidth = 1;
-      line(ctx, px, layout.axis - 4, px, layout.height);
+      line(ctx, px, layout.axis - 2, px, layout.height - 20);
       ctx.fillStyle = colours.muted;
-      ctx.fillText((i * step).toFixed(digits) + "s", px, layout.axis / 2);
+      ctx.fillText(t.toFixed(digits) + "s", px, layout.flags + 9);
     }
     ctx.textAlign = "left";
+  }
+
+  // folds draws a torn edge for each stretch that the axis leaves out, and its duration. Many edges would hide the
+  // rest, so then they are short.
+  function folds(scene) {
+    const { ctx, x, colours, layout } = scene;
+    const bottom = layout.height - 15;
+    let free = layout.gutter;
+    for (const fold of x.folds) {
+      const [x0, x1] = [x(fold.t0), x(fold.t1)];
+      const middle = (x0 + x1) / 2;
+      const top = fold.isLong || x.folds.length <= 4 ? layout.axis : bottom - 6;
+      ctx.strokeStyle = colours.hatch;
+      ctx.lineWidth = 1;
+      ctx.beginPath();
+      for (let y = bottom, side = 1; y >= top; y -= 3, side = -side) ctx.lineTo(middle + 1.5 * side, y);
+      ctx.stroke();
+      scene.boxes.push({ x0, x1, y0: bottom - 5, y1: layout.height, item: { fold } });
+      const label = span(Number((fold.t1 - fold.t0).toPrecision(2)));
+      ctx.font = fold.isLong ? font(12, 700) : font(10);
+      ctx.fillStyle = colours.accent;
+      const width = ctx.measureText(label).width;
+      if (middle - width / 2 < free) continue;
+      ctx.fillText(label, middle - width / 2, bottom + 8);
+      free = middle + width / 2 + 6;
+    }
   }
 
   function line(ctx, x0, y0, x1, y1) {
@@ -105,50 +130,55 @@ raftcheck.paint = (() => {
     }
   }
 
-  // faults alternate between two rows, so that each has room up to the next but
-  // one.
+  // faults draws the faults in view. Those at one place share a label. The labels alternate between two rows, so that
+  // each has room up to the next but one.
   function faults(scene) {
     const { ctx, x, colours, layout, model } = scene;
-    ctx.font = font(11);
     ctx.textBaseline = "middle";
     const [a, b] = x.domain();
     const first = upTo(model.faults, a, (fault) => fault.t);
-    if (first > 0) earlierFault(scene, first);
+    const places = [];
     for (let i = first; i < model.faults.length && model.faults[i].t <= b; i++) {
-      const fault = model.faults[i];
-      const px = x(fault.t);
+      const px = x(model.faults[i].t);
+      const isBurst = model.faults[i].t - model.faults[i - 1]?.t < 0.01;
+      if (!(px - places.at(-1)?.px < (isBurst ? 45 : 12))) places.push({ px, faults: [] });
+      places.at(-1).faults.push(model.faults[i]);
+    }
+    if (first > 0) earlierFault(scene, model.faults[first - 1], places[1]?.px ?? scene.width);
+    places.forEach(({ px, faults }, i) => {
       const y = layout.faults + (i % 2) * layout.faultRow + 7;
-      ctx.fillStyle = colours.warn;
+      ctx.fillStyle = ctx.strokeStyle = colours.warn;
       diamond(ctx, px, y, 4);
-      const next = i + 2 < model.faults.length ? x(model.faults[i + 2].t) : Infinity;
-      ctx.fillStyle = colours.ink;
-      const beside = fault.t - model.faults[i - 2]?.t < 1e-6 && model.faults[i - 2];
-      const label = beside ? `${beside.text}, ${fault.text}` : fault.text;
-      const room = Math.min(next - px - 18, scene.width - px - 12, 400);
-      const width = text(ctx, label, px + 8, y, room) ? Math.min(room, ctx.measureText(label).width) : 0;
-      scene.boxes.push({ x0: px - 6, x1: px + 6 + width, y0: y - 7, y1: y + 6, item: { fault: beside || fault } });
-      ctx.strokeStyle = colours.warn;
       ctx.globalAlpha = 0.35;
-      line(ctx, Math.round(px) + 0.5, y + 5, Math.round(px) + 0.5, layout.height);
+      line(ctx, Math.round(px) + 0.5, y + 5, Math.round(px) + 0.5, layout.height - 18);
       ctx.globalAlpha = 1;
+      scene.boxes.push({ x0: px - 6, x1: px + 6, y0: y - 7, y1: y + 6, item: { fault: faults[0] } });
+      faultLabels(scene, faults, px + 8, y, (places[i + 2]?.px ?? scene.width) - 10);
+    });
+  }
+
+  // faultLabels names faults from left to right, as far as there is room.
+  function faultLabels(scene, faults, left, y, right) {
+    const { ctx, colours } = scene;
+    for (const [i, fault] of faults.entries()) {
+      const label = fault.text + (i + 1 < faults.length ? ", " : "");
+      ctx.font = font(11);
+      ctx.fillStyle = colours.ink;
+      const width = Math.min(ctx.measureText(label).width, right - left);
+      if (!text(ctx, label, left, y, right - left)) return text(ctx, "…", left, y, right - left + 8);
+      scene.boxes.push({ x0: left, x1: left + width, y0: y - 7, y1: y + 6, item: { fault } });
+      left += width;
     }
   }
 
-  // earlierFault says what the latest fault before the view was, if there is
-  // room for it.
-  function earlierFault(scene, first) {
-    const { ctx, x, colours, layout, model } = scene;
-    const fault = model.faults[first - 1];
-    const row = (first - 1) % 2;
-    const next = model.faults[first + 1] ? x(model.faults[first + 1].t) : Infinity;
+  // earlierFault names the latest fault before the view in the second row, if it fits.
+  function earlierFault(scene, fault, right) {
+    const { ctx, colours, layout } = scene;
+    const label = `◂ ${fault.t.toFixed(3)}s ${fault.text}`;
+    ctx.font = font(11);
     ctx.fillStyle = colours.muted;
-    text(
-      ctx,
-      `◂ ${fault.t.toFixed(3)}s ${fault.text}`,
-      layout.gutter + 5,
-      layout.faults + row * layout.faultRow + 7,
-      Math.min(next, scene.width) - layout.gutter - 16,
-    );
+    if (layout.gutter + ctx.measureText(label).width + 16 < right)
+      ctx.fillText(label, layout.gutter + 5, layout.faults + layout.faultRow + 7);
   }
 
   function diamond(ctx, x, y, r) {
@@ -161,21 +191,29 @@ raftcheck.paint = (() => {
   }
 
   function clients(scene) {
-    const { ctx, x, colours, model } = scene;
+    const { ctx, x, colours, layout } = scene;
     const [a, b] = x.domain();
     ctx.textBaseline = "middle";
-    for (const op of model.operations) {
+    const free = new Map(); // by row, where the latest label ends
+    for (const [i, op] of layout.operations.entries()) {
       if (op.t0 > b) break;
+      if (!op.bad && x.isFolded(op.t0) && x.isFolded(op.t1) && x(op.t1) - x(op.t0) < 20) continue;
       const px0 = x(op.t0);
       const px1 = Math.max(x(op.t1), px0 + 3);
       if (op.t0 < a && px1 < scene.layout.gutter) continue;
-      operation(ctx, colours, op, px0, px1, x, scene.layout.gutter);
+      operation(scene, op, px0, px1);
+      const next = op.bad && layout.operations.find((other, j) => j > i && other.y === op.y);
+      const rooms = [[Math.max(px0, layout.gutter) + (op.bad ? 13 : 5), Math.min(px1, scene.width) - 3]];
+      if (op.bad) {
+        rooms.push([Math.max(px0 + 13, px1 + 4), Math.min(scene.width - 3, next ? x(next.t0) - 13 : Infinity)]);
+        rooms.push([(free.get(op.y) ?? layout.gutter) + 16, px0 - 13], [rooms[0][0], rooms[1][1]]);
+      }
+      free.set(op.y, Math.max(px1, operationLabel(scene, op, rooms)));
       scene.boxes.push({ x0: px0, x1: px1, y0: op.y, y1: op.y + op.h, item: { operation: op } });
     }
   }
 
-  function operation(ctx, colours, op, px0, px1, x, gutter) {
-    const mid = op.y + op.h / 2;
+  function operation({ ctx, colours, x }, op, px0, px1) {
     ctx.setLineDash(op.outcome === "done" ? [] : [3, 3]);
     ctx.lineWidth = op.bad ? 2 : 1;
     ctx.strokeStyle = op.bad ? colours.bad : op.outcome === "done" ? colours.accent : colours.muted;
@@ -189,183 +227,30 @@ raftcheck.paint = (() => {
       ctx.fillStyle = op.bad ? colours.bad : colours.accent;
       diamond(ctx, Math.min(Math.max(x(op.point), px0 + 1), px1 - 1), op.y + op.h, 3);
     }
-    if (op.h < 12 || (op.overlaps && !op.bad)) return;
-    const from = Math.max(px0, gutter) + (op.bad ? 14 : 5);
+  }
+
+  // operationLabel writes the call and its answer, and returns where they end. The label may be in the bar, after it,
+  // before it, or across its end: rooms has the two ends of each of these.
+  function operationLabel({ ctx, colours, boxes }, op, rooms) {
+    if (!op.bad && (op.h < 12 || op.overlaps)) return 0;
     let label = op.input + (op.outcome === "done" ? " " + op.answer : op.outcome === "unknown" ? " ?" : " never");
     if (op.index) label += ` @${op.index}`;
     ctx.font = font(11, op.bad ? 700 : 400);
     ctx.fillStyle = op.bad ? colours.bad : colours.ink;
-    text(ctx, label, from, mid + 1, px1 - from - 3);
-  }
-
-  // inView calls visit with every flight that is at least partly in view.
-  function inView(scene, visit) {
-    const all = scene.model.flights;
-    const [a, b] = scene.x.domain();
-    if (!scene.model.longFlights) scene.model.longFlights = all.filter((flight) => flight.t1 - flight.t0 > long);
-    for (const flight of scene.model.longFlights) if (flight.t0 < a - long && flight.t1 >= a) visit(flight);
-    for (let i = upTo(all, a - long, (flight) => flight.t0); i < all.length && all[i].t0 <= b; i++)
-      if (all[i].t1 >= a || all[i].how !== "deliver") visit(all[i]);
-  }
-
-  const visible = (scene, flight) =>
-    scene.shown.kinds.has(flight.group) &&
-    scene.layout.lanes[flight.from] &&
-    scene.layout.lanes[flight.to] &&
-    flight.from !== flight.to;
-
-  // ends returns the two points of a flight's line.
-  function ends(scene, flight) {
-    const from = scene.layout.lanes[flight.from];
-    const to = scene.layout.lanes[flight.to];
-    const down = flight.from < flight.to;
-    const p = {
-      x0: scene.x(flight.t0),
-      y0: down ? from.bottom : from.top,
-      x1: scene.x(flight.t1),
-      y1: down ? to.top : to.bottom,
-    };
-    if (flight.how === "deliver" || flight.how === "down") return p;
-    // It ends between the lanes: a stub, at least as long as can be seen.
-    const part = Math.min(30, 0.6 * Math.abs(p.y1 - p.y0));
-    p.x1 = Math.max(p.x1, p.x0 + 9);
-    p.y1 = p.y0 + (down ? part : -part);
-    return p;
-  }
-
-  // isFine reports whether a message arrived, or was under way when the run ended.
-  const isFine = (flight) => flight.how === "deliver" || flight.how === "open";
-
-  function flights(scene) {
-    const { ctx, colours } = scene;
-    const shown = [];
-    inView(scene, (flight) => visible(scene, flight) && shown.push(flight));
-    scene.inView = shown.length;
-    const styles = [
-      {
-        pick: (flight) => isFine(flight) && !flight.late && flight.copies < 2 && !flight.reply,
-        colour: colours.msg,
-        width: 1,
-        dash: [],
-      },
-      {
-        pick: (flight) => isFine(flight) && !flight.late && flight.copies < 2 && flight.reply,
-        colour: colours.msg,
-        width: 1,
-        dash: [2, 3],
-      },
-      {
-        pick: (flight) => isFine(flight) && (flight.late || flight.copies > 1),
-        colour: colours.warn,
-        width: 1.5,
-        dash: [7, 3],
-      },
-      { pick: (flight) => !isFine(flight), colour: colours.bad, width: 1.25, dash: [] },
-    ];
-    const dense = shown.length > glyphsBelow;
-    for (const style of styles) {
-      const drawn = dense ? thin(scene, shown.filter(style.pick)) : shown.filter(style.pick);
-      ctx.strokeStyle = ctx.fillStyle = style.colour;
-      ctx.lineWidth = style.width;
-      ctx.globalAlpha = dense ? 0.45 : 0.9;
-      ctx.setLineDash(dense ? [] : style.dash);
-      ctx.beginPath();
-      for (const flight of drawn) {
-        const p = ends(scene, flight);
-        ctx.moveTo(p.x0, p.y0);
-        ctx.lineTo(p.x1, p.y1);
-      }
-      ctx.stroke();
-      ctx.setLineDash([]);
-      ctx.globalAlpha = 1;
-      if (!dense) for (const flight of drawn) glyph(scene, flight, ends(scene, flight));
+    const width = ctx.measureText(label).width;
+    const size = ([left, right]) => Math.min(width, right - left);
+    const room = rooms.reduce((best, other) => (size(other) > size(best) ? other : best));
+    const x0 = room === rooms[2] ? room[1] - size(room) : room[0];
+    if (room === rooms[3]) {
+      ctx.fillStyle = colours["bad-soft"];
+      ctx.fillRect(rooms[0][1], op.y + 4, 5, op.h - 6); // the end of the bar must not cross the text
+      ctx.fillStyle = colours.bad;
     }
-    if (shown.length <= labelsBelow) flightLabels(scene, shown);
+    if (!text(ctx, label, x0, op.y + op.h / 2 + 1, size(room))) return 0;
+    if (op.bad && size(room) === width)
+      boxes.push({ x0, x1: x0 + width, y0: op.y, y1: op.y + op.h, label, item: { operation: op } });
+    return x0 + size(room);
   }
 
-  // thin leaves out flights that would be drawn on top of each other.
-  function thin(scene, list) {
-    const seen = new Set();
-    const n = scene.model.replicas;
-    return list.filter((flight) => {
-      const key =
-        (Math.round(scene.x(flight.t0)) * 8192 + Math.min(8191, Math.round(scene.x(flight.t1) - scene.x(flight.t0)))) *
-          n *
-          n +
-        flight.from * n +
-        flight.to;
-      if (seen.has(key)) return false;
-      seen.add(key);
-      return true;
-    });
-  }
-
-  // glyph ends a flight: an arrow head, ✕ for lost, ⊣ for a cut link, ○ for a
-  // replica that is down, ▯ for held back, ×2 for a copy.
-  function glyph(scene, flight, p) {
-    if (flight.how === "open") return;
-    const { ctx } = scene;
-    const angle = Math.atan2(p.y1 - p.y0, p.x1 - p.x0);
-    ctx.save();
-    ctx.translate(p.x1, p.y1);
-    ctx.rotate(angle);
-    ctx.beginPath();
-    if (flight.how === "deliver") {
-      ctx.moveTo(0, 0);
-      ctx.lineTo(-7, 3);
-      ctx.lineTo(-7, -3);
-      ctx.fill();
-    } else {
-      if (flight.how === "cut") {
-        ctx.moveTo(0, -5);
-        ctx.lineTo(0, 5);
-      } else if (flight.how === "down") {
-        ctx.arc(-4, 0, 4, 0, 7);
-      } else if (flight.how === "lost") {
-        ctx.moveTo(-4, -4);
-        ctx.lineTo(4, 4);
-        ctx.moveTo(4, -4);
-        ctx.lineTo(-4, 4);
-      } else {
-        ctx.rect(-2, -4, 4, 8);
-      }
-      ctx.stroke();
-    }
-    ctx.restore();
-    if (flight.how === "deliver" && (flight.copies > 1 || flight.late)) {
-      ctx.font = font(10, 600);
-      ctx.textBaseline = "middle";
-      ctx.fillText(
-        [flight.copies > 1 && `×${flight.copies}`, flight.late && "late"].filter(Boolean).join(" "),
-        p.x1 + 4,
-        p.y1 + (p.y1 > p.y0 ? -8 : 8),
-      );
-    }
-  }
-
-  // flightLabels names the messages where there is room.
-  function flightLabels(scene, shown) {
-    const { ctx, colours } = scene;
-    const taken = [];
-    ctx.font = font(10);
-    ctx.textBaseline = "middle";
-    for (const flight of shown) {
-      if (flight.reply) continue;
-      const p = ends(scene, flight);
-      const method = flight.method.slice(flight.method.lastIndexOf(".") + 1);
-      const w = ctx.measureText(method).width;
-      const x = p.x0 + 6;
-      const y = p.y0 + (p.y1 > p.y0 ? 9 : -9);
-      if (taken.some((t) => x < t.x1 + 4 && x + w > t.x0 - 4 && Math.abs(y - t.y) < 11)) continue;
-      taken.push({ x0: x, x1: x + w, y });
-      ctx.fillStyle = colours.panel;
-      ctx.globalAlpha = 0.85;
-      ctx.fillRect(x - 2, y - 6, w + 4, 12);
-      ctx.globalAlpha = 1;
-      ctx.fillStyle = isFine(flight) ? colours.muted : colours.bad;
-      ctx.fillText(method, x, y);
-    }
-  }
-
-  return { frame, readColours, ends, inView, visible, line, text, font, diamond };
+  return { frame, readColours, line, text, font, diamond };
 })();

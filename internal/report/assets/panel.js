@@ -5,41 +5,44 @@ raftcheck.panel = (() => {
   const before = 6;
   const after = 14; // events listed around the one in question
 
-  // make returns the panel beside the timeline.
-  function make(model, select) {
+  // selection returns the box that describes the selected step.
+  function selection() {
     const live = el("div", { class: "visually-hidden", "aria-live": "polite" });
     const chosen = el("div", { class: "chosen" });
-    const list = el("ol", { class: "events" });
-    const element = el("aside", { "aria-label": "Details" }, chosen, list, live);
-    show();
+    clear();
 
-    function show(step, flight, offers = "") {
-      if (!step) {
-        chosen.replaceChildren(
-          el("p", { class: "quiet" }, "Click an arrow, a mark or an operation, or press n for the next event."),
-        );
-        return;
-      }
-      const words = wordsOf(step, flight);
+    function clear() {
+      const hint = "Click an arrow, a mark or an operation, or press n for the next event.";
+      chosen.replaceChildren(el("p", { class: "quiet" }, hint));
+    }
+
+    function show(model, step, flight, offers = "") {
+      const words = wordsOf(model, step, flight);
       chosen.replaceChildren(
         el("b", {}, words.title),
+        offers,
         ...words.lines.map((line) => el("div", {}, line)),
         words.content ? el("pre", {}, words.content) : "",
-        offers,
       );
       say(`${seconds(step.t)}: ${step.who}, ${step.text}. ${words.lines.join(". ")}`);
     }
 
-    function wordsOf({ t, lane, who, text, operation, event }, flight) {
-      if (flight || operation) return raftcheck.pick.words({ flight, operation }, model);
-      const isOfReplica = event ? event.from >= 0 : lane >= 0;
-      return { title: `${isOfReplica ? "replica " : ""}${who} ${text}`, lines: [`at ${seconds(t)}`] };
+    function say(text) {
+      live.textContent = text;
     }
 
-    const say = (text) => {
-      live.textContent = text;
-    };
+    return { element: el("section", { class: "card selection" }, chosen, live), show, clear, say };
+  }
 
+  function wordsOf(model, { t, lane, who, text, operation, event }, flight) {
+    if (flight || operation) return raftcheck.pick.words({ flight, operation }, model);
+    const isOfReplica = event ? event.from >= 0 : lane >= 0;
+    return { title: `${isOfReplica ? "replica " : ""}${who} ${text}`, lines: [`at ${seconds(t)}`] };
+  }
+
+  // events returns the list of the events around a time. A click on one calls select.
+  function events(model, select) {
+    const list = el("ol", { class: "events", "aria-label": "Events" });
     let last = "";
     // around lists what is shown before and after a time.
     function around(t, index, isShown) {
@@ -66,56 +69,62 @@ raftcheck.panel = (() => {
       return el("li", { class: classes.join(" ") || undefined }, button);
     }
 
-    return { element, show, around, say };
+    return { element: list, around };
   }
 
-  // explain says why the run failed, with links to the events, and how to repeat the run.
-  function explain(model, goTo, selectMessage) {
-    const { run, wrong } = model;
-    const { failure } = run;
-    const parts = [
-      el("p", { class: "quiet" }, `${run.suite}/${run.scenario}, seed ${run.seed}: ${run.claim} (${run.paper})`),
-    ];
+  // explain says why the run of a timeline failed, with buttons that select the events. The likely causes come before
+  // long lists, so that they are on the first screen.
+  function explain({ model, goToItem }) {
+    const { failure } = model.run;
+    const link = (item, ...text) => el("li", {}, el("button", { type: "button", onclick: () => goToItem(item) }, text));
+    const parts = [el("h1", { class: failure ? "bad" : "ok" }, failure?.property ?? "Passed")];
     if (failure) {
-      parts.push(el("h1", { class: "bad" }, failure.property), el("p", {}, failure.claim));
-      parts.push(whatHappened(model, goTo), blocks(failure.causes), blocks(failure.context));
-    } else {
-      parts.push(el("h1", { class: "ok" }, "Passed"));
+      const { what, items } = whatHappened(model);
+      const badge = (number) => el("span", { class: "badge" }, String(number));
+      const numbered = items.map(([number, item, text]) => link(item, badge(number), el("span", {}, text)));
+      parts.push(el("p", { class: "quiet" }, failure.claim), facts(what, "what"), facts(failure.causes));
+      parts.push(items.length > 0 && el("ol", { class: "facts" }, numbered));
     }
-    if (wrong) {
-      const isExplained = failure && [...failure.what, ...failure.causes].includes(wrong.facts[0]);
-      if (!isExplained) parts.push(el("p", {}, `First invalid message: ${wrong.rule}`), blocks(wrong.facts));
-      const label = (e) => `${e.wrong ? "▶" : "◆"} ${seconds(e.t)} ${e.says}`;
-      const button = (e) => el("button", { type: "button", onclick: () => selectMessage(e) }, label(e));
-      parts.push(el("p", {}, wrong.messages.map(button)));
+    if (model.progress) {
+      const { t, text, deadline } = model.progress;
+      const wait = span(Number((deadline - t).toPrecision(3)));
+      parts.push(el("p", { class: "progress" }, `⚑ Last progress, ${wait} before the deadline: ${text}`));
     }
+    if (model.wrong) {
+      const { rule, facts: reasons, messages } = model.wrong;
+      const isExplained = failure && [...failure.what, ...failure.causes].includes(reasons[0]);
+      if (!isExplained) parts.push(el("p", {}, `First invalid message: ${rule}`), facts(reasons));
+      const item = (e) => (e.flight ? { flight: e.flight } : { fact: { ...e, replica: e.from } });
+      const label = (e) => `${e.sign} ${seconds(e.t)} ${e.from} → ${e.to} ${e.short || e.text || ""}`;
+      const links = messages.map((e) => link(item(e), label(e)));
+      parts.push(el("ol", { class: "facts" }, links));
+    }
+    parts.push(facts(failure?.context ?? [], "quiet"));
     if (failure?.detail) parts.push(el("details", {}, el("summary", {}, "Goroutines"), el("pre", {}, failure.detail)));
-    return el("section", { class: failure ? "card" : "card passed" }, parts, command(run.replay));
+    return el("section", { class: failure ? "card cause" : "card cause passed" }, parts);
   }
 
-  const blocks = (facts) => facts.map((fact) => el("pre", {}, fact));
+  // facts shows sentences as text, and keeps the columns of a fact with several lines.
+  const facts = (all, style) => all.map((fact) => el(fact.includes("\n") ? "pre" : "p", { class: style }, fact));
 
-  // whatHappened lists the observations of a failure. Those with a time lead to their place in the timeline.
-  function whatHappened({ run, moment, operations, name }, goTo) {
+  // whatHappened returns the observations of a failure. Items are those that have a number in the timeline.
+  function whatHappened({ run, moment, operations, name }) {
     if (moment?.facts.length) {
       const text = (fact) => `${seconds(fact.t)} ${name(fact.replica)} ${fact.text}`;
-      const items = moment.facts.map((fact) => [fact.t, text(fact)]);
-      return numbered(items, goTo);
+      return { what: [], items: moment.facts.map((fact, i) => [i + 1, { fact }, text(fact)]) };
     }
-    const bad = operations.filter((op) => op.bad);
-    if (bad.length === 0) return blocks(run.failure.what);
-    const during = (op) => `${seconds(op.t0)} to ${op.open ? "?" : seconds(op.t1)}`;
-    const items = bad.map((op) => [op.t0, `${during(op)} ${op.input} ${op.answer || ""}, client ${op.client}`]);
-    const isOfHistory = run.failure.property === "Linearizability"; // then the operations are all that happened
-    return [el("p", {}, `${run.moment.why}:`), numbered(items, goTo), isOfHistory ? [] : blocks(run.failure.what)];
+    const bad = operations.filter((op) => op.bad).sort((a, b) => a.bad - b.bad);
+    const text = (op) =>
+      `${op.input} ${op.answer || "got no answer"}` + (op.replica < 0 ? "" : `, ${name(op.replica)}`);
+    const items = bad.map((operation) => [operation.bad, { operation }, text(operation)]);
+    const isOfHistory = bad.length > 0 && run.failure.property === "Linearizability"; // then they are all that happened
+    return { what: isOfHistory ? [run.moment.why] : run.failure.what, items };
   }
 
-  // numbered lists what contradicts what, with the numbers of the timeline. An item has a time and a text.
-  function numbered(items, goTo) {
-    const badge = (i) => el("span", { class: "badge" }, String(i + 1));
-    const item = ([t, text], i) =>
-      el("li", {}, el("button", { type: "button", onclick: () => goTo(t) }, badge(i), text));
-    return el("ol", { class: "facts" }, items.map(item));
+  // about says what the scenario checks, and how to repeat the run.
+  function about(model) {
+    const { claim, paper, replay } = model.run;
+    return el("div", {}, command(replay), el("p", { class: "quiet" }, `Scenario: ${claim} (${paper})`), numbers(model));
   }
 
   // numbers says how much the run has, what raftcheck understood, and what the page left out.
@@ -145,7 +154,8 @@ raftcheck.panel = (() => {
     const items = [
       ["★", "leader of a term; the colour is the term's"],
       ["▒", "down"],
-      ["▨", "disconnected, or messages held"],
+      ["▔", "disconnected, or messages held"],
+      ["⌇", "steps that are left out; click the duration below to show them"],
       ["→", "request; dotted: reply"],
       ["⤍", "late or doubled (×2)"],
       ["✕", "lost"],
@@ -161,7 +171,8 @@ raftcheck.panel = (() => {
     ];
     const keys =
       "Keys on the timeline: ← → pan, ↑ ↓ zoom, n and p next and previous event, w the first invalid message, " +
-      "m the moment it broke, 0 the whole run, Home and End, Page Up and Page Down, Escape. " +
+      "m the moment it broke or the last progress, t by time or by order, 0 the whole run, " +
+      "Home and End, Page Up and Page Down, Escape. " +
       "Drag to pan. Turn the wheel with Ctrl to zoom.";
     const list = items.map(([sign, text]) => el("li", {}, el("b", {}, sign), " ", text));
     return el(
@@ -173,5 +184,5 @@ raftcheck.panel = (() => {
     );
   }
 
-  return { make, explain, numbers, legend };
+  return { selection, events, explain, about, legend };
 })();

@@ -1,7 +1,7 @@
 "use strict";
 // Pick finds the item under the pointer, and describes it.
 raftcheck.pick = (() => {
-  const { seconds, span } = raftcheck.format;
+  const { seconds, span, plural } = raftcheck.format;
 
   // at returns the item at a point of the canvas, or undefined.
   function at(scene, px, py) {
@@ -16,9 +16,9 @@ raftcheck.pick = (() => {
   function flightAt(scene, px, py) {
     let best;
     let least = 6;
-    raftcheck.paint.inView(scene, (flight) => {
-      if (!raftcheck.paint.visible(scene, flight)) return;
-      const d = distance(raftcheck.paint.ends(scene, flight), px, py);
+    raftcheck.arrows.inView(scene, (flight) => {
+      if (!raftcheck.arrows.visible(scene, flight)) return;
+      const d = distance(raftcheck.arrows.ends(scene, flight), px, py);
       if (d < least) [best, least] = [flight, d];
     });
     return best && { flight: best };
@@ -34,22 +34,18 @@ raftcheck.pick = (() => {
 
   // words returns a title, lines of text and a longer content for an item.
   function words(item, model) {
-    const { flight, operation, role, cut, mark, fault, fact } = item;
+    const { flight, operation, role, cut, mark, fault, fact, fold } = item;
     if (flight) {
       return {
-        title: `${flight.method}${flight.reply ? " reply" : ""}, ${model.name(flight.from)} → ${flight.to}`,
+        title: `${model.name(flight.from)} → ${flight.to}: ${flight.name}`,
         lines: raftcheck.model.describeFlight(flight),
         content: flight.content,
       };
     }
     if (operation) return { title: `#${operation.id} ${operation.input}`, lines: operationLines(operation) };
     if (role) {
-      const what =
-        role.role === "leader"
-          ? "is leader of term"
-          : role.role === "down"
-            ? "is down; its last term was"
-            : "is follower or candidate in term";
+      const name = raftcheck.state.roleName(model, role.role);
+      const what = role.role === "down" ? "is down; its last term was" : `is ${name} in term`;
       return {
         title: `${model.name(item.replica)} ${what} ${role.term}`,
         lines: [`from ${seconds(role.t0)} to ${seconds(role.t1)}`, span(role.t1 - role.t0)],
@@ -57,6 +53,10 @@ raftcheck.pick = (() => {
     }
     if (cut)
       return { title: cut.text, lines: [`from ${seconds(cut.t0)} to ${seconds(cut.t1)}`, span(cut.t1 - cut.t0)] };
+    if (fold) {
+      const title = `${span(fold.t1 - fold.t0)} with ${plural(fold.instants, "step")} left out`;
+      return { title, lines: ["Click to show them."] };
+    }
     if (fault) return { title: fault.text, lines: [`fault at ${seconds(fault.t)}`] };
     if (fact)
       return {

@@ -1,19 +1,13 @@
 "use strict";
 // Rails are the replicas' own strips: cuts on top, role and term, what was
 // taken and applied; and what lies over all of them.
-(() => {
+raftcheck.rails = (() => {
   const { upTo } = raftcheck.model;
-  const paint = raftcheck.paint;
-  const { text, font, line } = paint;
+  const { text, font, line } = raftcheck.paint;
+  const { overhang } = raftcheck.layout;
   let hatch; // a pattern, made anew for each theme
 
-  paint.names = names;
-  paint.rails = rails;
-  paint.moment = drawMoment;
-  paint.wrongStep = wrongStep;
-  paint.selection = selection;
-
-  function rails(scene) {
+  function draw(scene) {
     scene.layout.lanes.forEach((lane, i) => {
       cutBands(scene, lane, scene.model.cuts[i]);
       roleBands(scene, lane, i);
@@ -21,12 +15,13 @@
     });
   }
 
-  // bands calls visit with every stretch in view and its pixels, clipped to the view.
+  // bands calls visit with every stretch in view and its pixels, clipped to the view. The last stretches reach
+  // beyond the end, because a run often ends at the instant at which they begin.
   function bands(scene, list, visit) {
     const [a, b] = scene.x.domain();
     for (let i = upTo(list, a, (band) => band.t1); i < list.length && list[i].t0 <= b; i++) {
       const x0 = Math.max(scene.layout.gutter, scene.x(list[i].t0));
-      const x1 = Math.min(scene.width, scene.x(list[i].t1));
+      const x1 = Math.min(scene.width, scene.x(list[i].t1) + (list[i].t1 >= scene.model.end ? overhang : 0));
       visit(list[i], x0, Math.max(x0 + 1, x1));
     }
   }
@@ -49,20 +44,19 @@
       const y = lane.top;
       const h = layout.rail.cut;
       ctx.fillStyle = colours.warn;
-      ctx.globalAlpha = band.full ? 0.45 : 0.25;
-      ctx.fillRect(x0, y, x1 - x0, h);
+      ctx.globalAlpha = band.full ? 0.8 : 0.4;
+      ctx.fillRect(x0, y, x1 - x0, h - 1);
       ctx.globalAlpha = 1;
-      ctx.fillStyle = pattern(ctx, colours);
-      ctx.fillRect(x0, y, x1 - x0, h);
-      scene.boxes.push({ x0, x1, y0: y - 12, y1: y + h, item: { cut: band } });
-      ctx.font = font(10, 600);
+      scene.boxes.push({ x0, x1, y0: y - 2, y1: y + h, item: { cut: band } });
+      ctx.font = font(10);
       ctx.textBaseline = "middle";
       const room = Math.min(x1 - x0 - 8, ctx.measureText(band.text).width);
       if (room < Math.min(70, ctx.measureText(band.text).width)) return;
       ctx.fillStyle = colours.panel;
-      ctx.fillRect(x0 + 3, y - 11, room + 2, 12);
+      ctx.fillRect(x0 + 3, y - 11, room + 2, 11);
       ctx.fillStyle = colours.warn;
       text(ctx, band.text, x0 + 4, y - 5, room + 1);
+      scene.boxes.push({ x0, x1: x0 + room + 4, y0: y - 11, y1: y, label: band.text, item: { cut: band } });
     });
   }
 
@@ -74,32 +68,29 @@
       const colour = colours.terms[band.term % colours.terms.length];
       ctx.fillStyle = colours.panel;
       ctx.fillRect(x0, y, x1 - x0, h);
-      if (band.role === "down") {
-        ctx.fillStyle = pattern(ctx, colours);
-        ctx.fillRect(x0, y, x1 - x0, h);
-      } else {
-        ctx.globalAlpha = band.role === "leader" ? 1 : 0.22;
-        ctx.fillStyle = colour;
-        ctx.fillRect(x0, y, x1 - x0, h);
-        ctx.globalAlpha = 1;
-      }
+      ctx.globalAlpha = { leader: 1, down: 0.4 }[band.role] ?? 0.22;
+      ctx.fillStyle = band.role === "down" ? pattern(ctx, colours) : colour;
+      ctx.fillRect(x0, y, x1 - x0, h);
+      ctx.globalAlpha = 1;
       ctx.strokeStyle = band.role === "down" ? colours.muted : colour;
       ctx.lineWidth = 1;
       ctx.strokeRect(x0 + 0.5, y + 0.5, Math.max(0, x1 - x0 - 1), h - 1);
       ctx.font = font(11, band.role === "leader" ? 700 : 400);
       ctx.textBaseline = "middle";
       ctx.fillStyle = band.role === "leader" ? colours["on-term"] : colours.ink;
-      const name = fitting(ctx, roleNames(band), x1 - x0 - 9);
+      const name = fitting(ctx, roleNames(scene.model, band), x1 - x0 - 9);
       if (band.role === "down") plate(ctx, colours, name, x0 + 4, y, h);
       ctx.fillText(name, x0 + 5, y + h / 2 + 1);
-      scene.boxes.push({ x0, x1, y0: y, y1: y + h, item: { role: band, replica } });
+      scene.boxes.push({ x0, x1, y0: y, y1: y + h, label: name, item: { role: band, replica } });
     });
   }
 
   // roleNames are what a stretch may be called, the longest first.
-  function roleNames(band) {
-    if (band.role === "leader") return [`★ leader, term ${band.term}`, `★ term ${band.term}`, `★${band.term}`, "★"];
-    return band.role === "down" ? ["✕ down", "✕"] : [`term ${band.term}`, String(band.term)];
+  function roleNames(model, { role, term }) {
+    if (role === "down") return ["✕ down", "✕"];
+    const star = role === "leader" ? "★ " : "";
+    const name = star + raftcheck.state.roleName(model, role);
+    return [`${name}, term ${term}`, `${name} T${term}`, `${star}T${term}`, star];
   }
 
   const fitting = (ctx, names, room) => names.find((name) => ctx.measureText(name).width <= room) || "";
@@ -134,7 +125,7 @@
         life(scene, mark, px, lane);
         continue;
       }
-      if (!scene.shown.kinds.has("log") || px - lastPixel < 0.7) continue;
+      if (h === 0 || px - lastPixel < 0.7 || x.isFolded(mark.t)) continue;
       lastPixel = px;
       ctx.fillStyle = mark.kind === "start" ? colours.accent : mark.kind === "apply" ? colours.ok : colours.ink;
       drawMark(ctx, mark.kind, px, mid);
@@ -149,7 +140,7 @@
       ctx.fillText(label, px + 6, mid + 1);
       free = px + 8 + w;
     }
-    if (scene.shown.kinds.has("log")) appliedSoFar(scene, marks, first, mid);
+    if (h > 0) appliedSoFar(scene, marks, first, mid);
   }
 
   function appliedSoFar(scene, marks, first, mid) {
@@ -183,89 +174,77 @@
     ctx.strokeStyle = mark.kind === "halt" ? colours.bad : colours.ok;
     ctx.lineWidth = 2;
     line(ctx, px, lane.top, px, lane.bottom);
-    ctx.font = font(10, 700);
-    ctx.fillStyle = ctx.strokeStyle;
-    ctx.fillText(mark.kind === "halt" ? "✕" : "▶", px + 3, lane.bottom - 7);
-    scene.boxes.push({
-      x0: px - 3,
-      x1: px + 9,
-      y0: lane.bottom - 15,
-      y1: lane.bottom,
-      item: { mark, replica: mark.from },
-    });
+    scene.boxes.push({ x0: px - 3, x1: px + 3, y0: lane.top, y1: lane.bottom, item: { mark, replica: mark.from } });
   }
 
-  // flag draws a line over all lanes at a time, and what it is beside its top.
-  function flag(scene, t, label, leftwards, colour = scene.colours.bad, top = scene.layout.axis - 22) {
+  // flags draws a line over all lanes for each time that matters.
+  function flags(scene) {
+    const { colours, model } = scene;
+    const { wrong, moment, progress, parts } = model;
+    const all = [
+      wrong && [wrong.t, "▶ first invalid message", colours.bad],
+      moment && [moment.t, progress ? "deadline" : "⚑ broke here", colours.bad],
+      progress && [progress.t, "⚑ last progress", colours.ok],
+      parts !== undefined && [parts, "the runs part", colours.ink],
+    ];
+    const taken = [];
+    for (const one of all.filter(Boolean)) flag(scene, ...one, taken);
+  }
+
+  // flag draws a line at a time, and its label on the side that is free. It adds the label to taken.
+  function flag(scene, t, label, colour, taken) {
     const { ctx, colours, layout } = scene;
     const px = Math.round(scene.x(t)) + 0.5;
+    if (px < layout.gutter || px > scene.width) return;
     ctx.strokeStyle = colour;
-    ctx.lineWidth = 2;
+    ctx.lineWidth = 1.5;
     ctx.setLineDash([6, 4]);
-    line(ctx, px, layout.axis - 6, px, layout.height);
+    line(ctx, px, layout.axis, px, layout.height - 18);
     ctx.setLineDash([]);
     ctx.font = font(11, 700);
     ctx.textBaseline = "middle";
     const w = ctx.measureText(label).width + 10;
-    const left = leftwards || px + w > scene.width ? px - w : px;
+    const isInView = (left) => left >= layout.gutter && left + w <= scene.width;
+    const isFree = (left) => isInView(left) && taken.every(([x0, x1]) => left >= x1 || left + w <= x0);
+    const left = [px - w / 2, px, px - w].find(isFree) ?? Math.min(px, scene.width - w);
+    taken.push([left, left + w]);
     ctx.fillStyle = colour;
-    ctx.fillRect(left, top, w, 16);
+    ctx.fillRect(left, 1, w, layout.flags - 1);
     ctx.fillStyle = colours.panel;
-    ctx.fillText(label, left + 5, top + 9);
+    ctx.fillText(label, left + 5, 10);
   }
 
-  // wrongStep draws the line of the first invalid message, and marks its message and those
-  // that it is held against.
-  function wrongStep(scene) {
-    const { wrong, flights } = scene.model;
-    const { ctx, colours } = scene;
-    if (!wrong) return;
-    flag(scene, wrong.t, "▶ first invalid message", true);
-    for (const message of wrong.messages) {
-      const flight = flights.find(({ id }) => id === message.datagram);
-      if (!flight || !paint.visible(scene, flight)) continue;
-      const p = paint.ends(scene, flight);
-      const sign = message.wrong ? "▶" : "◆";
-      ctx.strokeStyle = message.wrong ? colours.bad : colours.warn;
-      ctx.lineWidth = 3;
-      line(ctx, p.x0, p.y0, p.x1, p.y1);
-      badge(scene, p.x0, p.y0, sign, { flight, sign }, ctx.strokeStyle);
-    }
+  // facts numbers what contradicts each other, as the text does.
+  function facts(scene) {
+    scene.model.moment?.facts.forEach((fact, i) => drawFact(scene, fact, i));
+    contradiction(scene);
   }
 
-  // drawMoment draws the line at which the property broke, and the facts.
-  function drawMoment(scene) {
-    const { moment } = scene.model;
-    if (!moment) return;
-    flag(scene, moment.t, "⚑ broke here", false);
-    moment.facts.forEach((fact, i) => drawFact(scene, fact, i));
-    if (scene.shown.kinds.has("clients")) contradiction(scene);
-  }
-
-  // contradiction numbers the operations that contradict each other, side by
-  // side where they are too close.
+  // contradiction numbers the operations that contradict each other: at the call, and at the replica that answered.
+  // The numbers are side by side where they are too close.
   function contradiction(scene) {
+    const { x, layout } = scene;
     const ends = new Map(); // by row, where the latest badge is
-    const bad = scene.model.operations.filter((op) => op.bad && op.t0 <= scene.x.domain()[1]);
-    for (const op of bad) {
-      const px = Math.max(scene.x(op.t0), (ends.get(op.y) ?? -99) + 19);
-      ends.set(op.y, px);
-      badge(scene, px, op.y + op.h / 2, op.bad, { operation: op });
+    function number(op, t, y) {
+      const px = Math.max(x(t), (ends.get(y) ?? -Infinity) + 19);
+      ends.set(y, px);
+      badge(scene, px, y, op.bad, { operation: op });
     }
+    const bad = layout.operations.filter((op) => op.bad);
+    for (const op of bad) number(op, op.t0, op.y + op.h / 2);
+    const answered = bad.filter((op) => op.outcome === "done" && layout.lanes[op.replica]);
+    for (const op of answered.sort((a, b) => a.t1 - b.t1)) number(op, op.t1, layout.lanes[op.replica].top - 5);
   }
 
   function drawFact(scene, fact, i) {
     const lane = scene.layout.lanes[fact.replica];
     if (!lane) return;
-    badge(scene, scene.x(fact.t), lane.top + scene.layout.rail.cut + scene.layout.rail.role / 2, i + 1, {
-      fact,
-      number: i + 1,
-    });
+    badge(scene, scene.x(fact.t), lane.top - 5, i + 1, { fact, number: i + 1 });
   }
 
-  function badge(scene, px, y, sign, item, colour) {
+  function badge(scene, px, y, sign, item) {
     const { ctx, colours } = scene;
-    ctx.fillStyle = colour || colours.bad;
+    ctx.fillStyle = colours.bad;
     ctx.strokeStyle = colours.panel;
     ctx.lineWidth = 2;
     ctx.beginPath();
@@ -280,11 +259,9 @@
     scene.boxes.push({ x0: px - 9, x1: px + 9, y0: y - 9, y1: y + 9, item });
   }
 
-  // selection draws where the selected step is, and where the run parts from another one.
+  // selection draws where the selected step is.
   function selection(scene) {
     const { selected } = scene;
-    if (scene.model.parts !== undefined)
-      flag(scene, scene.model.parts, "the runs part", true, scene.colours.ink, scene.layout.height - 18);
     if (!selected) return;
     const { ctx, colours, layout } = scene;
     const px = Math.round(scene.x(selected.t)) + 0.5;
@@ -297,8 +274,8 @@
       ctx.strokeRect(px - 7, lane.top - 3, 14, layout.railHeight + 6);
     }
     const flight = selected.flight;
-    if (!flight || !paint.visible(scene, flight)) return;
-    const p = paint.ends(scene, flight);
+    if (!flight || !raftcheck.arrows.visible(scene, flight)) return;
+    const p = raftcheck.arrows.ends(scene, flight);
     ctx.lineWidth = 2.5;
     line(ctx, p.x0, p.y0, p.x1, p.y1);
   }
@@ -311,7 +288,7 @@
     ctx.textBaseline = "middle";
     ctx.fillStyle = colours.muted;
     ctx.font = font(11);
-    text(ctx, "time", 10, layout.axis / 2, 80);
+    text(ctx, "time", 10, layout.flags + 9, 70);
     if (scene.shown.kinds.has("faults")) text(ctx, "faults", 10, layout.faults + 7, 80);
     for (const row of layout.clients) text(ctx, `client ${row.client}`, 10, row.top + 8, 84);
     layout.groups.forEach((y, group) => {
@@ -326,7 +303,9 @@
       text(ctx, `replica ${i}`, 10, lane.top + layout.rail.cut + layout.rail.role / 2 + 1, 90);
       ctx.fillStyle = colours.muted;
       ctx.font = font(10);
-      text(ctx, "log", 10, lane.bottom - 7, 80);
+      if (layout.rail.log > 0) text(ctx, "log", 10, lane.bottom - 6, 70);
     });
   }
+
+  return { draw, flags, facts, selection, names };
 })();

@@ -12,7 +12,7 @@
     page.groups && page.groups.map(cause),
     (page.problems || []).map(problem),
     page.notes && notes(),
-    el("section", {}, el("h2", {}, "Scenarios"), table()),
+    el("section", {}, el("h2", {}, "Scenarios"), table(), page.skipped && skipped()),
   );
   let top = 0; // where the reader left the results
 
@@ -29,6 +29,7 @@
         const words = filter.value.toLowerCase().split(/\s+/);
         for (const item of results.querySelectorAll(".item"))
           item.hidden = !words.every((word) => item.textContent.toLowerCase().includes(word));
+        results.querySelector(".skipped")?.toggleAttribute("open", filter.value !== "");
       },
     });
     const failed = (page.rows || []).filter((row) => row.failed).length;
@@ -123,22 +124,21 @@
     const rankOf = (result) => (result.failed ? 0 : result.known ? 1 : result.passed ? 3 : 2);
     const rows = (page.rows || []).map((result) => [rankOf(result), result]).sort((a, b) => a[0] - b[0]);
     const heads = head.map((name) => el("th", { scope: "col" }, name));
-    const body = [
-      rows.map(([rank, result]) => row(rank, result)),
-      (page.skipped || []).map((skipped) => skippedRow(skipped, head.length)),
-    ];
+    const body = rows.map(([rank, result]) => row(rank, result));
     const whole = el("table", {}, el("thead", {}, el("tr", {}, heads)), el("tbody", {}, body));
     return el("div", { class: "scroll" }, whole);
   }
 
-  function skippedRow({ suite, scenario, lacking, reason }, columns) {
-    const why = lacking ? `needs ${lacking.join(", ")}` : reason;
-    return el(
-      "tr",
-      { class: "item" },
-      el("td", {}, `${suite}/${scenario}`),
-      el("td", { colspan: columns - 1, class: "quiet" }, "skipped: ", why),
-    );
+  // skipped lists the scenarios that did not run, with each reason once. The list is closed at first.
+  function skipped() {
+    const byReason = new Map();
+    for (const { suite, scenario, lacking, reason } of page.skipped) {
+      const why = lacking ? `needs ${lacking.join(", ")}` : reason;
+      byReason.set(why, [...(byReason.get(why) ?? []), `${suite}/${scenario}`]);
+    }
+    const item = ([why, names]) => el("li", { class: "item" }, el("b", {}, why), `: ${names.join(", ")}`);
+    const summary = el("summary", {}, `${plural(page.skipped.length, "scenario")} skipped`);
+    return el("details", { class: "skipped" }, summary, el("ul", { class: "notes" }, [...byReason].map(item)));
   }
 
   function row(rank, result) {
@@ -189,7 +189,9 @@
       { class: "quiet" },
       " · What if a message were lost? raftcheck report -serve lets you change this run.",
     );
-    const back = el("p", {}, el("a", { href: "#" }, "← All results"), isSmaller && whole, !page.served && hint);
+    const name = el("span");
+    const all = el("a", { href: "#" }, "← All results");
+    const back = el("p", { class: "back" }, all, name, isSmaller && whole, !page.served && hint);
     main.replaceChildren(back, data ? "" : "Running…");
     try {
       const packed = data && Uint8Array.from(atob(data.textContent), (c) => c.charCodeAt(0));
@@ -197,13 +199,14 @@
         ? new Response(new Response(packed).body.pipeThrough(new DecompressionStream("gzip"))).json()
         : raftcheck.whatif.ask(i, []));
       if (!back.isConnected) return; // the reader has gone on
+      name.textContent = ` · ${run.suite}/${run.scenario}, seed ${run.seed}`;
       main.replaceChildren(back);
-      raftcheck.current = page.served ? raftcheck.whatif.make(run, i, main) : raftcheck.timeline.make(run, main);
+      scrollTo(0, 0);
+      raftcheck.current = page.served ? raftcheck.whatif.make(run, i, main) : raftcheck.run.make(run, main);
     } catch (e) {
       back.after(el("pre", { class: "bad" }, `The timeline cannot be shown: ${e}`));
       throw e;
     }
-    scrollTo(0, 0);
     raftcheck.current.canvas.focus({ preventScroll: true });
   }
 

@@ -4,7 +4,8 @@ raftcheck.state = (() => {
   const { el, seconds } = raftcheck.format;
 
   // at returns the states after all events up to a time. A log has the terms by index, with holes for unknown entries.
-  function at(model, t) {
+  // It calls visit after each event, with the state of its replica.
+  function at(model, t, visit) {
     const all = Array.from({ length: model.replicas }, blank);
     const leaderLogs = new Map(); // by group and term
     for (const e of model.events) {
@@ -19,7 +20,7 @@ raftcheck.state = (() => {
           replica.role = "down";
           break;
         case "wiped":
-          all[e.from] = blank();
+          all[e.from] = { ...blank(), role: "down" };
           break;
         case "log":
           replica.lines.push(e.text);
@@ -37,28 +38,55 @@ raftcheck.state = (() => {
           enter(replica, e.term || 0, e.leader ? "leader" : replica.role === "leader" && "follower");
           break;
         case "deliver":
-          if (e.raft?.kind === "AppendEntries") all[e.to].offered = e.raft.commit || 0;
+          if (e.raft?.kind === "AppendEntries")
+            Object.assign(all[e.to], { offered: e.raft.commit || 0, leaderTerm: e.raft.term });
           break;
         case "send":
           if (e.raft && e.raft.term >= replica.term && replica.role !== "down") {
             send(replica, e, leaderLogs, `${model.group(e.from)} ${e.raft.term}`);
           }
       }
+      visit?.(e, all[e.from]);
     }
     return all;
   }
 
-  // blank returns a replica with an empty disk. offered is the commit index in the last request that it received.
-  function blank() {
-    return { role: "down", term: 0, votes: new Set(), log: [], commit: 0, offered: 0, applied: 0, lines: [] };
+  // roles returns for each replica the stretches in which it had one role and term. So the bars of the timeline agree
+  // with the table.
+  function roles(model) {
+    const all = Array.from({ length: model.replicas }, () => []);
+    at(model, model.end, ({ from, t }, { role, term }) => {
+      const last = all[from].at(-1);
+      if (!role || (last?.role === role && last.term === term)) return;
+      if (last) last.t1 = t;
+      if (last?.t0 === t) all[from].pop();
+      all[from].push({ role, term, t0: t, t1: model.end });
+    });
+    return all;
   }
+
+  const areMessagesRead = ({ run: { messages } }) => !messages || messages.read >= messages.sent / 2;
+
+  // roleName returns the name of a role. Only messages tell a follower from a candidate.
+  const roleName = (model, role) => (role === "follower" && !areMessagesRead(model) ? "not leader" : role);
+
+  // blank returns a replica of which nothing is known. offered and leaderTerm will be the commit index and the term
+  // of the last entries that it got.
+  function blank() {
+    return { role: "", term: 0, votes: new Set(), log: [], commit: 0, offered: 0, applied: 0, lines: [] };
+  }
+
+  // senders has the role that sends a kind of message.
+  const senders = { RequestVote: "candidate", AppendEntries: "leader", InstallSnapshot: "leader" };
 
   // send updates a replica with what its message shows. key is that of the leader of its term in leaderLogs.
   function send(replica, { from, to, raft }, leaderLogs, key) {
     const { kind, term, entry = { index: 0, term: 0 }, terms = [], commit = 0, yes, acknowledged = 0 } = raft;
     const isVote = kind === "RequestVoteReply" && yes;
-    const roles = { RequestVote: "candidate", AppendEntries: "leader", AppendEntriesReply: "follower" };
-    enter(replica, term, isVote ? "follower" : roles[kind]);
+    const isLateRequest = kind === "RequestVote" && replica.role === "leader" && term === replica.term;
+    if (isLateRequest) return;
+    const hasLeader = kind === "AppendEntriesReply" && (yes || replica.leaderTerm === term);
+    enter(replica, term, isVote || hasLeader ? "follower" : senders[kind]);
     if (isVote) replica.votes.add(to);
     if (kind === "RequestVote") {
       replica.votes.add(from);
@@ -95,7 +123,8 @@ raftcheck.state = (() => {
       else parts.push({ from: i, to: i, term });
     });
     const text = ({ from, to, term }) => `${from}${to > from ? "–" + to : ""}: T${term}`;
-    return (parts.length > 4 ? "… " : "") + parts.slice(-4).map(text).join(", ");
+    const shown = parts.slice(-4).map((part, i) => [i > 0 && ", ", el("span", {}, text(part))]);
+    return parts.length > 0 && [parts.length > 4 && "… ", shown];
   }
 
   function table(model, t) {
@@ -105,12 +134,11 @@ raftcheck.state = (() => {
         {},
         cells.map((c) => el(cell, {}, c || "–")),
       );
-    const { read = 0, sent = 0 } = model.run.messages || {};
-    const areLogsKnown = read >= sent / 2; // without the messages, overwritten entries would stay
+    const areLogsKnown = areMessagesRead(model); // without the messages, overwritten entries would stay
     const head = [`At ${seconds(t)}`, "Role", "Term", "Voted for", "Log", "Commit", "Applied", "Last printed lines"];
     const cells = (replica, i) => [
       model.name(i),
-      replica.role,
+      roleName(model, replica.role),
       replica.term,
       [...replica.votes].join(" and "),
       areLogsKnown ? describe(replica.log) : "?",
@@ -122,5 +150,5 @@ raftcheck.state = (() => {
     return el("table", {}, row("th", head), rows);
   }
 
-  return { table };
+  return { table, roles, roleName };
 })();

@@ -1,110 +1,163 @@
 "use strict";
-// The view is which part of the run is shown. It pans and zooms, by pointer, wheel or its methods,
-// and asks for a new frame when it has changed.
+// The view is which part of the run is shown, and on which axis. It pans and zooms, by pointer, wheel or its methods,
+// and asks for a new frame when it has changed. A run and its changed run share one view.
 raftcheck.view = (() => {
-  const closest = 2e-6; // seconds in view at the closest
+  const { byTime, byOrder, excerpt } = raftcheck.axis;
+  const { gutter, overhang } = raftcheck.layout;
 
-  function make(canvas, model, gutter, changed) {
+  function make(changed) {
+    let instants = [0, 1];
+    let axis = byTime(1);
     let width = 800;
-    let from = 0;
+    let from = 0; // from and to are positions on the axis
     let to = 1;
     let moved = 0;
-    const margin = 0.1 * model.end; // that may be in view before and after the run
 
     function resize(w) {
-      width = Math.max(w, gutter + 100);
+      width = Math.max(w, gutter + 2 * overhang);
       changed();
     }
 
-    // show brings a stretch of time into view. Unless it is exact, the view stays near the run.
-    function show(a, b, exact) {
-      const length = exact ? b - a : Math.min(Math.max(b - a, closest), model.end + 2 * margin);
-      from = exact ? a : Math.max(-margin, Math.min((a + b - length) / 2, model.end + margin - length));
+    // move brings a stretch of the axis into view. The view stays near the run.
+    function move(a, b) {
+      const length = Math.max(axis.closest, Math.min(b - a, 1.4 * axis.size));
+      from = Math.max(-length / 2, Math.min((a + b - length) / 2, axis.size - length / 2));
       to = from + length;
+      changed();
+    }
+
+    const domain = () => [axis.time(from), axis.time(to)];
+    const show = (a, b) => move(axis.position(a), axis.position(b));
+
+    // setAxis changes the axis, and keeps the times in view.
+    function setAxis(next) {
+      const times = domain();
+      axis = next;
+      show(...times);
+    }
+    const isByOrder = () => !!axis.steps;
+    const setByOrder = (wanted, folds = []) => setAxis(wanted ? byOrder(instants, folds) : byTime(instants.at(-1)));
+
+    // setInstants sets the times that get a step by order. The last one is the end of the axis.
+    function setInstants(times) {
+      instants = [...new Set([...times, ...axis.folds.flatMap(({ t0, t1 }) => [t0, t1])])].sort((a, b) => a - b);
+      setByOrder(isByOrder(), axis.folds);
+    }
+
+    // showTogether shows some times in their order, and folds what is far from all of them.
+    function showTogether(times) {
+      const part = excerpt(instants, times);
+      axis = byOrder(instants, part.folds);
+      const [a, b] = [axis.position(part.from) - 0.7, axis.position(part.to)];
+      move(a, b + ((b - a) * overhang) / (width - gutter - overhang));
+    }
+
+    // unfold gives each instant of a fold its step. The beginning of the fold stays where it is.
+    function unfold(fold) {
+      const others = axis.folds.filter((other) => other !== fold);
+      axis = byOrder(instants, others);
       changed();
     }
 
     // scale returns the function from times to pixels.
     function scale() {
-      const a = from;
-      const b = to;
-      const perSecond = (width - gutter) / (b - a);
-      const x = (t) => gutter + (t - a) * perSecond;
-      x.domain = () => [a, b];
-      x.time = (px) => a + (px - gutter) / perSecond;
-      // step is a round time that takes at least this many pixels.
-      x.step = (px) => {
-        const ten = 10 ** Math.floor(Math.log10(px / perSecond));
-        return [1, 2, 5, 10].find((n) => n * ten * perSecond >= px) * ten;
-      };
+      const perUnit = (width - gutter) / (to - from);
+      const x = (t) => gutter + (axis.position(t) - from) * perUnit;
+      x.domain = domain;
+      x.time = (px) => axis.time(positionOf(px));
+      x.folds = axis.folds;
+      x.isFolded = (t) => !!axis.foldAt?.(t);
+      // ticks returns times in view that are at least so many pixels apart, and their digits after the point.
+      x.ticks = (px) => (isByOrder() ? stepTicks(Math.ceil(px / perUnit)) : roundTicks(px / perUnit));
       return x;
     }
 
-    // place brings a time to a pixel, with so many seconds in view.
-    function place(t, px, length) {
-      const a = t - ((px - gutter) / (width - gutter)) * length;
-      show(a, a + length);
+    function stepTicks(every) {
+      const times = [];
+      for (let i = every * Math.max(0, Math.ceil(from / every)); i <= Math.min(to, axis.size); i += every)
+        if (i in axis.steps) times.push(axis.steps[i]);
+      return { times, digits: 6 };
+    }
+
+    function roundTicks(least) {
+      const ten = 10 ** Math.floor(Math.log10(least));
+      const step = [1, 2, 5, 10].find((n) => n * ten >= least) * ten;
+      const times = [];
+      for (let i = Math.max(0, Math.ceil(from / step)); i * step <= to; i++) times.push(i * step);
+      return { times, digits: Math.max(0, Math.min(9, Math.ceil(-Math.log10(step) - 1e-9))) };
+    }
+
+    const positionOf = (px) => from + ((px - gutter) / (width - gutter)) * (to - from);
+
+    // place brings a position to a pixel, with so much of the axis in view.
+    function place(position, px, length) {
+      const a = position - ((px - gutter) / (width - gutter)) * length;
+      move(a, a + length);
     }
     // pan moves by a part of what is in view, zoom magnifies about a time.
-    const pan = (part) => show(from + (to - from) * part, to + (to - from) * part);
+    const pan = (part) => move(from + (to - from) * part, to + (to - from) * part);
     function zoom(factor, about) {
-      const t = about === undefined || about < from || about > to ? (from + to) / 2 : about;
-      place(t, scale()(t), (to - from) / factor);
+      const isInView = about !== undefined && axis.position(about) >= from && axis.position(about) <= to;
+      const px = isInView ? scale()(about) : (gutter + width) / 2;
+      place(positionOf(px), px, (to - from) / factor);
     }
-    // reveal moves as little as needed for a time to be well in view.
+    const centre = (t) => place(axis.position(t), (gutter + width) / 2, to - from);
+    // reveal brings a time into view, unless it is there.
     function reveal(t) {
-      const around = (to - from) * 0.12;
-      if (t < from + around || t > to - around) show(t - (to - from) / 2, t + (to - from) / 2);
+      if (axis.foldAt?.(t)) unfold(axis.foldAt(t));
+      const px = scale()(t);
+      if (px < gutter + 10 || px > width - 30) centre(t);
     }
 
-    const pointers = new Map(); // that are pressed, and where
-    canvas.addEventListener("pointerdown", (e) => {
-      canvas.setPointerCapture(e.pointerId);
-      pointers.set(e.pointerId, e.offsetX);
-      moved = 0;
-    });
-    canvas.addEventListener("pointermove", (e) => {
-      if (!pointers.has(e.pointerId)) return;
-      const [p, q] = pointers.values();
-      moved += Math.abs(e.offsetX - pointers.get(e.pointerId));
-      pointers.set(e.pointerId, e.offsetX);
-      const [p1, q1] = pointers.values();
-      place(
-        scale().time(p),
-        p1,
-        q === undefined ? to - from : ((to - from) * Math.abs(q - p)) / Math.max(10, Math.abs(q1 - p1)),
-      );
-    });
-    for (const over of ["pointerup", "pointercancel"])
-      canvas.addEventListener(over, (e) => pointers.delete(e.pointerId));
+    // attach lets the pointer and the wheel move the view over a canvas.
+    function attach(canvas) {
+      const pointers = new Map(); // that are pressed, and where
+      canvas.addEventListener("pointerdown", (e) => {
+        canvas.setPointerCapture(e.pointerId);
+        pointers.set(e.pointerId, e.offsetX);
+        moved = 0;
+      });
+      canvas.addEventListener("pointermove", (e) => {
+        if (!pointers.has(e.pointerId)) return;
+        const [p, q] = pointers.values();
+        moved += Math.abs(e.offsetX - pointers.get(e.pointerId));
+        pointers.set(e.pointerId, e.offsetX);
+        const [p1, q1] = pointers.values();
+        const pinch = q === undefined ? 1 : Math.abs(q - p) / Math.max(10, Math.abs(q1 - p1));
+        place(positionOf(p), p1, (to - from) * pinch);
+      });
+      for (const over of ["pointerup", "pointercancel"])
+        canvas.addEventListener(over, (e) => pointers.delete(e.pointerId));
+      canvas.addEventListener("wheel", turnWheel, { passive: false });
+    }
+
     // The wheel scrolls the page. Sideways it pans, and with Ctrl it zooms, like two fingers on a touchpad.
-    canvas.addEventListener(
-      "wheel",
-      (e) => {
-        if (e.ctrlKey) zoom(2 ** (-e.deltaY / 100), scale().time(e.offsetX));
-        else if (Math.abs(e.deltaX) > Math.abs(e.deltaY)) pan(e.deltaX / width);
-        else return;
-        e.preventDefault();
-      },
-      { passive: false },
-    );
-    return { resize, show, pan, zoom, reveal, scale, width: () => width, dragged: () => moved > 4 };
+    function turnWheel(e) {
+      if (e.ctrlKey) zoom(2 ** (-e.deltaY / 100), scale().time(e.offsetX));
+      else if (Math.abs(e.deltaX) > Math.abs(e.deltaY)) pan(e.deltaX / width);
+      else return;
+      e.preventDefault();
+    }
+
+    return {
+      attach,
+      resize,
+      setInstants,
+      isByOrder,
+      setByOrder,
+      show,
+      showTogether,
+      unfold,
+      pan,
+      zoom,
+      centre,
+      reveal,
+      domain,
+      scale,
+      width: () => width,
+      dragged: () => moved > 4,
+    };
   }
 
-  // around returns the stretch to show about a focus: all that contradicts itself,
-  // if that is little enough to be legible, or else its last part.
-  function around(model, focus) {
-    if (!focus) return [0, Math.min(model.end, 1)];
-    let a = focus.from;
-    const { upTo } = raftcheck.model;
-    const at = upTo(model.steps, focus.t, (step) => step.t);
-    const earliest = model.steps[Math.max(0, at - 400)];
-    if (earliest && a < earliest.t) a = earliest.t;
-    const few = model.steps[Math.max(0, at - 60)];
-    if (few && a > few.t && focus.t - few.t < 0.4) a = few.t; // with too little before it, it tells nothing
-    const span = Math.max(focus.t - a, 0.02);
-    return [a - 0.12 * span, focus.t + 0.22 * span];
-  }
-
-  return { make, around };
+  return { make };
 })();

@@ -102,22 +102,6 @@ raftcheck.whatif = (() => {
   const isComparable = (e, run) =>
     e.kind !== "log" && !e.changed && !(e.kind === "halt" && e.at >= run.numbers.virtual_ns);
 
-  // comparison says how the second run failed, and where it differs from the first. before is the run without the last
-  // change.
-  function comparison(runs, parts, before, hasSeveralChanges) {
-    const { what = [], causes = [], context = [] } = runs[1].failure || {};
-    const first = (label, found) => el("p", {}, found ? `${label}: ${found.text}` : "");
-    const message = difference(runs, (e) => e.kind === "send");
-    const name = hasSeveralChanges ? "without the last change" : undefined;
-    const leader = difference([before, runs[1]], (e) => e.leader, name);
-    return [
-      el("pre", {}, [...what, ...causes, ...context].slice(0, 3).join("\n")),
-      parts ? first("The runs part here", parts) : "The runs have the same events.",
-      first("First message that differs", message),
-      first("First leader that differs", leader),
-    ];
-  }
-
   // split returns the changes in a text.
   function split(text) {
     const changes = text.split(";").map((change) => change.trim());
@@ -134,35 +118,29 @@ raftcheck.whatif = (() => {
     return response.json();
   }
 
-  // make shows the timeline of the run with a number, and below it the run with the user's changes.
+  // make shows the run with a number, and below its timeline the run with the user's changes.
   function make(run, number, host) {
     const card = el("section", { class: "card whatif", "aria-live": "polite" });
-    const below = el("div", { class: "changed" });
-    const choose = (change) => show([change]);
-    const original = timeline(run, host, "What if?", choose, () => changed);
-    let changed;
+    const screen = raftcheck.run.make(run, host, offer);
+    let applied = []; // the changes of the lower timeline
     let turn = 0; // an answer is shown only if nothing else was asked meanwhile
     const tried = {}; // failures that the search found, by changes
-    host.append(card, below);
+    screen.side.append(card);
     const repeated = ask(number, []); // it has all events, and lets the command compile while the user reads
     show([]);
 
-    function timeline(run, host, title, choose, other) {
-      const buttonOf = ([label, change]) => button(label, () => choose(change));
-      const offer = (selected) =>
-        el("p", { class: "offers" }, el("b", {}, title), offers(made.model, selected).map(buttonOf));
-      const made = raftcheck.timeline.make(run, host, { other, offer });
-      return made;
+    // offer returns the changes for a selection. In the lower timeline, they add to the changes so far.
+    function offer(model, selected) {
+      const kept = model === screen.model ? [] : applied;
+      const buttonOf = ([label, change]) => button(label, () => show([...new Set([...kept, change])]));
+      const buttons = offers(model, selected).map(buttonOf);
+      const title = el("b", {}, kept.length ? "And what if?" : "What if?");
+      return buttons.length ? el("p", { class: "offers" }, title, buttons) : "";
     }
 
-    // begin removes the changed run, and returns a function that reports whether the user still waits for this answer.
+    // begin fills the card, and returns a function that reports whether the user still waits for this answer.
     function begin(...content) {
       const mine = ++turn;
-      changed?.close();
-      changed = original.model.parts = undefined;
-      original.recolour();
-      below.style.minHeight = content.length > 1 ? below.offsetHeight + "px" : ""; // so that the page does not jump
-      below.replaceChildren();
       card.className = "card whatif";
       card.replaceChildren(...content);
       return () => mine === turn;
@@ -179,9 +157,9 @@ raftcheck.whatif = (() => {
       const invitation = "What if? Click a message, a fault or a replica in the timeline.";
       const title = el("h2", {}, changes.length ? "Running…" : invitation);
       const undo = (change) => button(`Undo ${change}`, () => show(changes.filter((other) => other !== change)));
-      const actions = el("p", {}, changes.map(undo));
+      const actions = el("p", { class: "offers" }, changes.map(undo));
       const isWanted = begin(title, actions, field);
-      if (changes.length) card.scrollIntoView({ block: "nearest" });
+      if (!changes.length) screen.compare();
       try {
         const [before, ...runs] = await Promise.all(
           [changes.slice(0, -1), [], changes].map((some) => (some.length ? ask(number, some) : repeated)),
@@ -200,10 +178,20 @@ raftcheck.whatif = (() => {
         const [style, sentence] = outcome(...runs);
         card.classList.add(style);
         title.textContent = sentence;
-        title.after(...comparison(runs, parts, before, changes.length > 1));
-        showChanged(runs[1], changes, parts);
+        const message = difference(runs, (e) => e.kind === "send");
+        const name = changes.length > 1 ? "without the last change" : undefined;
+        const leader = difference([before, runs[1]], (e) => e.leader, name);
+        const line = (label, found) => (found ? el("p", {}, el("b", {}, `${label}: `), found.text) : "");
+        card.append(
+          parts ? line("The runs part here", parts) : "The runs have the same events.",
+          line("First message that differs", message),
+          line("First leader that differs", leader),
+        );
+        applied = changes;
+        screen.compare(runs[1], parts?.t, message?.t);
       } catch (error) {
         if (!isWanted()) return;
+        screen.compare();
         title.textContent =
           error.cause === badChanges
             ? "Write each change with its time, as in 0.9s: crash 1."
@@ -212,28 +200,14 @@ raftcheck.whatif = (() => {
       }
     }
 
-    // showChanged shows the timeline of a changed run, at the time at which it parts from the original.
-    function showChanged(changedRun, changes, parts) {
-      const add = (change) => show([...new Set([...changes, change])]);
-      changed = timeline(changedRun, below, "And what if?", add, () => original);
-      // The details of the failure follow the timeline, so that both timelines are close.
-      below.append(below.firstChild);
-      changed.model.parts = original.model.parts = parts?.t;
-      original.recolour();
-      const [from, to] = original.domain();
-      if (parts?.t < from || parts?.t > to) original.show(parts.t - 0.05, parts.t + 0.5);
-      changed.follow(original.domain(), original.chosen());
-      changed.canvas.scrollIntoView({ block: "nearest" });
-    }
-
     // search adds single changes to a run that failed, from the failure backwards. First it skips faults, then it loses
     // or delivers messages.
     async function search(changes, base) {
-      const { model } = changed ?? original;
-      const end = model.focus?.t ?? model.end;
+      const { model } = screen.changed() ?? screen;
+      const end = model.progress?.deadline ?? model.focus?.t ?? model.end;
       const title = el("h2");
       const list = el("div");
-      const rows = [];
+      const later = new Map(); // the changes that postpone the failure, by the end that the run then has
       const close = button("Close", () => show(changes));
       const isWanted = begin(title, close, list);
       const faults = model.faults.filter((fault) => fault.skip && fault.t <= end);
@@ -251,29 +225,26 @@ raftcheck.whatif = (() => {
           if (!isWanted()) return;
           if (!result.failure) return show(more);
           if (!hasFailed(result) || !(result.failure.at > base.failure.at)) continue;
-          const open = button(change + name, () => show(more));
-          rows.push([result.failure.at, el("p", {}, open, outcome(base, result)[1])]);
-          list.append(...rows.sort(([a], [b]) => b - a).map(([, row]) => row));
+          const { property, at } = result.failure;
+          const label = `${property === base.failure.property ? "To" : property + " at"} ${seconds(at / ns)}:`;
+          if (!later.has(label)) later.set(label, { at, row: el("p", { class: "offers" }, el("b", {}, label)) });
+          later.get(label).row.append(button(change + name, () => show(more)));
+          list.append(...[...later.values()].sort((a, b) => b.at - a.at).map(({ row }) => row));
         }
         const which = all.length < faults.length + flights.length ? "the last" : "all";
         title.textContent =
           `Tried ${which} ${all.length} faults and messages: no single change lets the run pass. ` +
-          `${rows.length ? "These postpone" : "None postpones"} the failure.`;
+          `${later.size ? "These postpone" : "None postpones"} the failure.`;
       } catch (error) {
         if (isWanted()) failed(error);
       }
     }
 
     return {
-      ...original,
-      changed: () => changed,
+      ...screen,
       close: () => {
         begin();
-        original.close();
-      },
-      recolour: () => {
-        original.recolour();
-        changed?.recolour();
+        screen.close();
       },
     };
   }

@@ -7,6 +7,8 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
+	"slices"
 	"testing"
 	"time"
 
@@ -43,8 +45,7 @@ const timeout = 2 * time.Minute
 func TestMain(m *testing.M) {
 	flag.Parse()
 	ctx, cancel := context.WithCancel(context.Background())
-	options := append(chromedp.DefaultExecAllocatorOptions[:], chromedp.NoSandbox, chromedp.DisableGPU,
-		chromedp.WindowSize(1440, 940))
+	options := append(chromedp.DefaultExecAllocatorOptions[:], chromedp.NoSandbox, chromedp.DisableGPU)
 	if path := chromium(); path != "" {
 		options = append(options, chromedp.ExecPath(path))
 		ctx, _ = chromedp.NewExecAllocator(ctx, options...)
@@ -93,6 +94,12 @@ func open(t *testing.T, runs ...*runfile.File) *browser {
 		require.NoError(t, f.Write(file))
 		require.NoError(t, file.Close())
 	}
+	return openLines(t, dir, lines)
+}
+
+// openLines writes the page for the lines of runs.jsonl and opens it.
+func openLines(t *testing.T, dir string, lines []results.Line) *browser {
+	t.Helper()
 	require.NoError(t, results.Append(dir, lines...))
 	r, err := results.Read(dir)
 	require.NoError(t, err)
@@ -101,7 +108,7 @@ func open(t *testing.T, runs ...*runfile.File) *browser {
 	return openURL(t, "file://"+path)
 }
 
-// openURL opens a page in a new tab.
+// openURL opens a page in a new tab, on the screen of a small laptop.
 func openURL(t *testing.T, url string) *browser {
 	t.Helper()
 	ctx, cancel := chromedp.NewContext(start(t))
@@ -109,7 +116,7 @@ func openURL(t *testing.T, url string) *browser {
 	ctx, cancel = context.WithTimeout(ctx, timeout)
 	t.Cleanup(cancel)
 	b := &browser{t: t, ctx: ctx}
-	b.do(chromedp.Navigate(url), chromedp.WaitVisible(chromedp.CSS("main > *")))
+	b.do(chromedp.EmulateViewport(1366, 768), chromedp.Navigate(url), chromedp.WaitVisible(chromedp.CSS("main > *")))
 	b.do(chromedp.Evaluate[chromedp.Void](
 		`window.wrong = []; window.addEventListener("error", e => window.wrong.push(e.message)); null`))
 	return b
@@ -164,6 +171,45 @@ func (b *browser) inView() (from, to float64) {
 	b.t.Helper()
 	domain := get[[]float64](b, `raftcheck.current.domain()`)
 	return domain[0], domain[1]
+}
+
+// A text is one that the timeline has drawn, with its position and the size of its font in pixels.
+type text struct {
+	Text              string
+	X, Y, Width, Size float64
+}
+
+// drawn returns the texts in view on the timeline of the original run.
+func (b *browser) drawn() []text {
+	b.t.Helper()
+	return get[[]text](b, `(() => {
+		const {canvas, drawNow} = raftcheck.current, ctx = canvas.getContext("2d"), all = [];
+		ctx.fillText = (Text, X, Y) =>
+			all.push({Text, X, Y, Width: ctx.measureText(Text).width, Size: parseFloat(ctx.font.match(/\d+px/))});
+		drawNow();
+		delete ctx.fillText;
+		drawNow();
+		const top = canvas.getBoundingClientRect().top;
+		return all.filter(({X, Y}) => X >= 0 && X < canvas.clientWidth && top + Y > 0 && top + Y < innerHeight);
+	})()`)
+}
+
+// find returns the texts in view that match a regular expression.
+func (b *browser) find(pattern string) []text {
+	b.t.Helper()
+	re := regexp.MustCompile(pattern)
+	return slices.DeleteFunc(b.drawn(), func(t text) bool { return !re.MatchString(t.Text) })
+}
+
+// requireOnScreen checks that there are elements for a selector, and that the reader sees all of them.
+func (b *browser) requireOnScreen(selector string) {
+	b.t.Helper()
+	seen := get[[]bool](b, fmt.Sprintf(`[...document.querySelectorAll(%q)].map(e => {
+		const r = e.getBoundingClientRect();
+		return [r.top + 2, r.bottom - 2].every(y => e.contains(document.elementFromPoint(r.x + r.width / 2, y)));
+	})`, selector))
+	require.NotEmpty(b.t, seen, selector)
+	require.NotContains(b.t, seen, false, "%s is not on the screen", selector)
 }
 
 func (b *browser) scheme(name string) {

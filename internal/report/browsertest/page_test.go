@@ -129,9 +129,11 @@ func TestMomentOfFailure(t *testing.T) {
 		require.Less(t, from, at)
 		require.Greater(t, to, at)
 		require.Less(t, to-from, f.Numbers.Virtual.Seconds()/3, "not the whole run")
-		require.Equal(t, 2.0, get[float64](b,
-			`new Set(raftcheck.current.boxes().filter(b => b.item.fact && b.x1 > 104).map(b => b.item.number)).size`),
-			"both facts are in view")
+		for _, fact := range f.Moment.Facts {
+			require.Less(t, from, fact.At.Seconds())
+		}
+		require.Equal(t, []int{1, 2},
+			get[[]int](b, `raftcheck.current.boxes().filter(b => b.item.fact).map(b => b.item.number)`))
 	}
 	b.press("m")
 	requireMomentInView()
@@ -213,7 +215,7 @@ func TestHostileCommands(t *testing.T) {
 	// hover over every operation and some arrows
 	boxes := get[[]struct{ X, Y float64 }](b, `raftcheck.current.boxes().filter(b => b.item.operation).map(b => {
 		const r = raftcheck.current.canvas.getBoundingClientRect();
-		return {X: r.x + Math.max(b.x0 + 2, 110), Y: r.y + (b.y0 + b.y1) / 2};
+		return {X: r.x + b.x0 + 2, Y: r.y + (b.y0 + b.y1) / 2};
 	})`)
 	require.NotEmpty(t, boxes)
 	for _, at := range boxes {
@@ -235,6 +237,7 @@ func TestHostileCommands(t *testing.T) {
 func TestKeyboard(t *testing.T) {
 	b := open(t, twoLeaders(t))
 	b.openRun(0)
+	b.press("t")
 	require.Equal(t, "application", get[string](b, `document.activeElement.getAttribute("role")`),
 		"the timeline has the focus")
 	from, to := b.inView()
@@ -279,7 +282,8 @@ func TestKeyboard(t *testing.T) {
 func TestMouse(t *testing.T) {
 	b := open(t, twoLeaders(t))
 	b.openRun(0)
-	width := get[float64](b, `raftcheck.current.canvas.clientWidth - 104`)
+	b.click("By time")
+	width := get[float64](b, `raftcheck.current.canvas.clientWidth - raftcheck.layout.gutter`)
 	y := get[float64](b, `raftcheck.current.canvas.getBoundingClientRect().y + 250`)
 	from, to := b.inView()
 	b.do(chromedp.MouseEvent(chromedp.MousePressed, 500, y, chromedp.ButtonLeft),

@@ -78,7 +78,6 @@ func TestWhatIf(t *testing.T) {
 	const original, changed = "raftcheck.current", "raftcheck.current.changed()"
 	b := serveUnsavedVote(t)
 	b.scheme("light")
-	b.do(chromedp.EmulateViewport(1400, 1850))
 	require.Contains(t, get[string](b, `document.querySelector("header").innerText`), "What if?")
 	b.do(chromedp.Click(chromedp.CSS(".card a")))
 	b.awaitTimeline()
@@ -87,12 +86,17 @@ func TestWhatIf(t *testing.T) {
 	}
 	require.Contains(t, states(0), "replica 1\tfollower\t2\t0 and 2\t1: T1\t")
 	b.screenshot("timeline")
+	b.requireOnScreen(".whatif")
 	b.click("Find one change that avoids the failure")
-	require.Contains(t, b.answer(), "skip crash [1]The failure at")
+	require.Regexp(t, `(?s)These postpone the failure.*To \S+s:\s+\S+ skip crash \[1\]`, b.answer())
 	b.clickItem(original, `item.fault?.text === "crash [1]"`)
 	require.Equal(t, "fault crash [1]", get[string](b, `document.querySelector(".chosen b").innerText`))
+	b.requireOnScreen(".chosen .offers")
 	b.click("Skip crash [1]")
 	text := b.answer()
+	for _, selector := range []string{"aside .what", ".whatif h2", "canvas"} {
+		b.requireOnScreen(selector)
+	}
 	b.screenshot("whatif")
 	require.Contains(t, text, "The runs part here: in the original, replica 1 crashes at")
 	require.Regexp(t, `replica 1 sends "granted T2" to 2 at \S+ Now replica 1 sends "refused T2" to 2`, text)
@@ -109,8 +113,8 @@ func TestWhatIf(t *testing.T) {
 
 	b.clickItem(changed, `item.role?.role === "leader" && item.role.term === 2`)
 	b.click("Restart replica 0")
-	require.Regexp(t, `(?s)without the last change, replica \d leads term.*Undo \S+ skip crash \[1\]Undo \S+ restart 0`,
-		b.answer())
+	require.Regexp(t, `Undo \S+ skip crash \[1\]\sUndo \S+ restart 0`, b.answer())
+	require.Regexp(t, `without the last change, replica \d leads term`, b.answer())
 	b.do(chromedp.Click(`//button[contains(., "skip crash")]`))
 	require.NotContains(t, b.answer(), "skip crash")
 
@@ -129,9 +133,11 @@ func TestWhatIf(t *testing.T) {
 	require.Regexp(t, `(?s)^Tried all \d+ faults and messages.*lose \d->\d \(vote\? T2`, text)
 	require.NotContains(t, text, "earlier")
 	times := get[[]float64](b,
-		`[...document.querySelectorAll(".whatif div p")].map(p => -parseFloat(p.innerText.split(" at ").pop()))`)
-	require.IsNonDecreasing(t, times, "the latest failure is first")
+		`[...document.querySelectorAll(".whatif div b")].map(b => parseFloat(b.innerText.split(" ").pop()))`)
+	require.NotEmpty(t, times)
+	require.IsDecreasing(t, times, "the latest failure is first, and each is named once")
+	require.NotContains(t, text, "is gone")
 	b.screenshot("whatif-search")
 	b.do(chromedp.Click(`//button[contains(., "(vote? T2")]`))
-	require.Regexp(t, `Undo 0.95s: cut 0->2Undo \S+ lose`, b.answer(), "the search keeps the changes")
+	require.Regexp(t, `Undo 0.95s: cut 0->2\sUndo \S+ lose`, b.answer(), "the search keeps the changes")
 }

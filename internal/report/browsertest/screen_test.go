@@ -1,0 +1,235 @@
+package browsertest
+
+import (
+	"fmt"
+	"math"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/chromedp/chromedp/kb"
+	"github.com/stretchr/testify/require"
+
+	"github.com/raftcheck/raftcheck/checker"
+	"github.com/raftcheck/raftcheck/internal/cluster"
+	"github.com/raftcheck/raftcheck/internal/results"
+	"github.com/raftcheck/raftcheck/internal/rules"
+	"github.com/raftcheck/raftcheck/internal/runfile"
+	"github.com/raftcheck/raftcheck/labrpc/trace"
+	"github.com/raftcheck/raftcheck/raft"
+)
+
+// stalled returns a run that commits two commands, is idle for ten seconds, and then fails with a property.
+func stalled(t *testing.T, property rules.Property) *runfile.File {
+	var end time.Duration
+	f := runFile(t, raft.Implementation(), "Stalled", 3, func(c *cluster.Cluster) {
+		c.Commit(3)
+		c.Sleep(time.Second)
+		c.Commit(3)
+		c.Sleep(10 * time.Second)
+		end = c.Now()
+	})
+	f.Numbers.Virtual = end // Each run ends with another command.
+	f.Operations = slices.DeleteFunc(f.Operations, func(op runfile.Operation) bool { return op.Call >= end })
+	f.Failure = &runfile.Failure{Property: string(property), Class: rules.Liveness, At: end,
+		What: []string{"nothing happened"}, Causes: []string{}, Context: []string{}}
+	f.Moment = &runfile.Moment{At: end}
+	return f
+}
+
+// The timeline of a liveness failure shows the last progress and the deadline. What counts as progress depends on
+// the property.
+func TestLastProgress(t *testing.T) {
+	for property, want := range map[rules.Property]string{
+		rules.ElectionLiveness: `replica \d becomes leader of term 1`,
+		rules.CommitLiveness:   `replica \d applies index 2`,
+		rules.CatchUpLiveness:  `replica 2 applies index 1`,
+		rules.ServiceLiveness:  `client 7 calls get\(x\)`,
+	} {
+		t.Run(string(property), func(t *testing.T) {
+			f := stalled(t, property)
+			for i, e := range f.Events {
+				if e.Kind == trace.Applied && e.From == 2 && e.Index > 1 {
+					f.Events[i].Kind = trace.Printed
+				}
+			}
+			f.Operations = append(f.Operations,
+				runfile.Operation{ID: 99, Client: 7, Call: 2 * time.Second, Outcome: checker.Unknown, Input: "get(x)"})
+			b := open(t, f)
+			b.openRun(0)
+			from, to := b.inView()
+			require.Greater(t, to-from, 9.0, "the whole wait is in view")
+			require.Regexp(t, `Last progress, \S+ s before the deadline: `+want,
+				get[string](b, `document.querySelector(".cause").innerText`))
+			require.Len(t, b.find(`last progress|deadline`), 2)
+			require.NotEmpty(t, b.find(`^append T1`), "the messages have room for labels")
+			require.Less(t, get[int](b, `raftcheck.current.flightsInView()`), 30, "the heartbeats are left out")
+		})
+	}
+}
+
+// The two votes of a replica have large labels that no other text covers.
+func TestContradictionIsLegible(t *testing.T) {
+	f := secondVote(t)
+	b := open(t, f)
+	b.openRun(0)
+	votes := b.find(`^[◆▶] \d → \d (granted|vote\?) T\d`)
+	require.Len(t, votes, 2)
+	for _, vote := range votes {
+		require.GreaterOrEqual(t, vote.Size, 13.0)
+		for _, other := range b.drawn() {
+			isOnIt := other.X < vote.X+vote.Width && vote.X < other.X+other.Width && math.Abs(other.Y-vote.Y) < 12
+			require.True(t, other == vote || !isOnIt, "%v covers %v", other, vote)
+		}
+	}
+	b.requireOnScreen(".cause .what")
+	b.requireOnScreen("canvas")
+}
+
+// By order, instants have equal distances. By time, they do not.
+func TestOrderAndTime(t *testing.T) {
+	b := open(t, secondVote(t))
+	b.openRun(0)
+	spread := func() float64 {
+		return get[float64](b, `(() => {
+			const [from, to] = raftcheck.current.domain(), x = raftcheck.current.scale();
+			const times = [...new Set(raftcheck.current.instants())].filter(t => t >= from && t <= to);
+			const steps = times.map(x).sort((a, b) => a - b).map((px, i, all) => px - all[i - 1]).slice(1);
+			return Math.max(...steps) / Math.min(...steps);
+		})()`)
+	}
+	b.click("By time")
+	require.Greater(t, spread(), 10.0)
+	b.click("By order")
+	require.InDelta(t, 1, spread(), 0.001)
+}
+
+// A click on a fold shows its events, and so does a step into it.
+func TestFolds(t *testing.T) {
+	b := open(t, stalled(t, rules.CommitLiveness))
+	b.openRun(0)
+	const long = `raftcheck.current.boxes().filter(b => b.item.fold?.isLong).length`
+	require.Equal(t, 1, get[int](b, long))
+	b.clickItem("raftcheck.current", "item.fold?.isLong")
+	require.Zero(t, get[int](b, long))
+	from, to := b.inView()
+	require.Less(t, to-from, 2.0)
+
+	b.press("m")
+	require.Equal(t, 1, get[int](b, long))
+	b.press(strings.Repeat("n", 30))
+	require.Zero(t, get[int](b, long))
+}
+
+// Operations that contradict each other are on the first screen with all replicas, also if seconds and other clients
+// are between them.
+func TestOperationsFarApart(t *testing.T) {
+	f := busy(t)
+	f.Failure = &runfile.Failure{Property: string(rules.Linearizability), Class: rules.Safety,
+		What: []string{"stale"}, Causes: []string{"a likely cause"}, Context: []string{}}
+	f.Moment = &runfile.Moment{Why: "a read is stale"}
+	done := slices.DeleteFunc(slices.Clone(f.Operations), func(op runfile.Operation) bool { return op.Return == 0 })
+	for i := range 9 {
+		op := done[i*len(done)/9]
+		f.Moment.At, f.Moment.Operations = op.Return, append(f.Moment.Operations, op.ID)
+	}
+	b := open(t, f)
+	b.openRun(0)
+	b.requireOnScreen("canvas")
+	b.requireOnScreen(".cause .facts li")
+	inView := get[[]int](b, `[...new Set(raftcheck.current.boxes()
+		.filter(b => b.item.operation && b.x0 > raftcheck.layout.gutter && b.x1 < raftcheck.current.canvas.clientWidth)
+		.map(b => b.item.operation.id))]`)
+	require.ElementsMatch(t, f.Moment.Operations, inView)
+}
+
+// At any time, the bar of a replica says what the table says. A leader that rejects an old request stays the leader.
+func TestBarsAgreeWithTable(t *testing.T) {
+	f := runFile(t, raft.Implementation(), "OldLeader", 3, func(c *cluster.Cluster) {
+		old := c.CheckOneLeader()
+		c.Disconnect(old)
+		c.CheckOneLeader(c.Others(old)...)
+		c.Connect(old)
+		c.Sleep(time.Second)
+	})
+	leader := slices.IndexFunc(f.Status, func(s rules.Status) bool { return s.Leader })
+	f.Events = slices.DeleteFunc(f.Events, func(e runfile.Event) bool { return e.At >= f.Numbers.Virtual })
+	f.Events = append(f.Events, runfile.Event{At: f.Numbers.Virtual, Kind: trace.Sent, From: leader,
+		To: (leader + 1) % 3, Datagram: "1", Reply: true,
+		Raft: &runfile.RaftMessage{Kind: runfile.AppendEntriesReply, Term: f.Status[leader].Term}})
+	b := open(t, f)
+	b.openRun(0)
+	pairs := get[[][2]string](b, `(({model}) => model.events.filter(e => e.kind === "send").map(({t, from}) => {
+		const bar = model.roles[from].findLast(({t0}) => t0 <= t);
+		const {cells} = raftcheck.state.table(model, t).rows[from + 1];
+		return [bar.role + " " + bar.term, cells[1].textContent + " " + cells[2].textContent];
+	}))(raftcheck.current)`)
+	require.Contains(t, pairs, [2]string{"candidate 2", "candidate 2"})
+	for _, pair := range pairs {
+		require.Equal(t, pair[1], pair[0])
+	}
+	require.Contains(t, pairs[len(pairs)-1][0], "leader")
+}
+
+// The table and the list of events wrap long lines.
+func TestNoTextIsCut(t *testing.T) {
+	f := secondVote(t)
+	for i, e := range f.Events {
+		if e.Kind == trace.Delivered {
+			f.Events[i] = runfile.Event{At: e.At, Kind: trace.Printed, From: e.To, To: -1,
+				Text: strings.Repeat("a long line ", 20)}
+		}
+	}
+	b := open(t, f)
+	b.openRun(0)
+	for _, selector := range []string{".states", ".events"} {
+		require.Contains(t, get[string](b, fmt.Sprintf(`document.querySelector(%q).innerText`, selector)), "long line")
+	}
+	require.Empty(t, get[[]string](b, `[...document.querySelectorAll(".states, .events .what")]
+		.filter(e => e.scrollWidth > e.clientWidth).map(e => e.className)`))
+}
+
+// If all messages have one method, the arrows still show their kinds.
+func TestLabelsShowKinds(t *testing.T) {
+	f := secondVote(t)
+	for i, e := range f.Events {
+		if e.Datagram != "" {
+			f.Events[i].Text = "Node.Step"
+		}
+	}
+	b := open(t, f)
+	b.openRun(0)
+	require.Empty(t, b.find(`Step`))
+	require.NotEmpty(t, b.find(`^vote\? T\d`))
+}
+
+// Skipped scenarios take one line. A click or the filter shows them, with each reason once.
+func TestSkipped(t *testing.T) {
+	lines := []results.Line{{Run: &results.Run{Suite: "demo", Scenario: "Ran"}}}
+	for i := range 96 {
+		skipped := &results.Skipped{Suite: "demo", Scenario: fmt.Sprint("Other", i), Lacking: []string{"Snapshots"}}
+		lines = append(lines, results.Line{Skipped: skipped})
+	}
+	b := openLines(t, t.TempDir(), lines)
+	require.Equal(t, 1, get[int](b, `document.querySelectorAll("tbody tr").length`))
+	require.Equal(t, "96 scenarios skipped", get[string](b, `document.querySelector(".skipped").innerText`))
+	b.press(kb.Tab + "other95")
+	require.Regexp(t, `^96 scenarios skipped\s+needs Snapshots: demo/Other0, [^:]*demo/Other95[^:]*$`,
+		get[string](b, `document.querySelector(".skipped").innerText`))
+}
+
+// A failure without a time or events, such as that of a process that did not start, has a page, too.
+func TestFailureWithoutEvents(t *testing.T) {
+	f := stalled(t, rules.CommitLiveness)
+	f.Events, f.Operations, f.Moment, f.Numbers = []runfile.Event{}, []runfile.Operation{}, nil, runfile.Numbers{}
+	other := *f
+	other.Scenario, other.Replicas = "Store", 0
+	other.Failure = &runfile.Failure{Property: "Panic", What: f.Failure.What, Causes: []string{}, Context: []string{}}
+	for _, run := range []*runfile.File{f, &other} {
+		b := open(t, run)
+		b.openRun(0)
+		b.press("nptm0")
+		b.requireOnScreen(".cause .what")
+	}
+}
