@@ -77,12 +77,23 @@ func (s *task) shouldRepeat(r run) bool {
 
 // keep writes the files of a run and adds them to its result. The answer to show is that of the run, or of a replay.
 func (s *task) keep(r *run, shown worker.Answer) error {
-	dir := filepath.Join(s.plan.Dir(), fmt.Sprintf("%s-%s-seed%d", r.Suite, r.Scenario, r.Seed))
+	dir := s.dirOf(r.Run)
+	shown.Test = s.test
 	if err := runfile.WriteDir(dir, filesOf(shown)); err != nil {
 		return err
 	}
 	r.Failure, r.Replay, r.Report = shown.Failure, shown.Replay, filepath.Join(dir, runfile.ReportName)
 	return nil
+}
+
+// dirOf returns the directory for the files of a run. Several tests may run the same scenario with the same seed.
+func (s *task) dirOf(r results.Run) string {
+	first := filepath.Join(s.plan.Dir(), fmt.Sprintf("%s-%s-seed%d", r.Suite, r.Scenario, r.Seed))
+	for dir, n := first, 2; ; dir, n = fmt.Sprintf("%s-%d", first, n), n+1 {
+		if other, err := runfile.Read(filepath.Join(dir, runfile.Name)); err != nil || other.Test == s.test {
+			return dir
+		}
+	}
 }
 
 // reportSmaller writes the files of a smaller scenario below those of the whole run, and describes it.
@@ -125,6 +136,6 @@ func filesOf(a worker.Answer, more ...markdown.Section) map[string][]byte {
 // runFileOf returns run.json of an answer with details.
 func runFileOf(a worker.Answer) *runfile.File {
 	f := a.Details.File
-	f.Replay = a.Replay
+	f.Replay, f.Test = a.Replay, a.Test
 	return &f
 }

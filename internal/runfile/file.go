@@ -22,6 +22,7 @@ const Schema = "raftcheck/run/2"
 type File struct {
 	Schema         string   `json:"schema"`
 	Implementation Subject  `json:"implementation"`
+	Test           string   `json:"test,omitempty"` // the package and the Go test, if there is one
 	Suite          string   `json:"suite"`
 	Scenario       string   `json:"scenario"`
 	Claim          string   `json:"claim"` // the scenario's
