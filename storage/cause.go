@@ -44,10 +44,10 @@ func (c cause) explain(f *failure, writeName string) []string {
 	lines := []string{"lost: " + c.String()}
 	isPartial := c.isTorn && c.Op.Kind == disk.Write && c.Rule == disk.NeedsFileSync
 	switch {
-	case c.Killed:
+	case c.Killed && f.Property == rules.Durability:
 		lines = append(lines, "a Raft acknowledges what it finds after a restart, so open must sync it. "+
 			"Other users of a store may not need that")
-	case isPartial && f.Property != rules.Durability:
+	case isPartial && !c.Killed && f.Property != rules.Durability:
 		lines = append(lines, "the store does not notice that a power loss has interrupted "+writeName)
 	}
 	return lines

@@ -117,7 +117,7 @@ func (r *run) explained(causes []cause) *rules.Failure {
 	if len(causes) > 0 {
 		c := causes[0]
 		stack, _ := c.Caller.(recorder.Stack)
-		if c.Killed {
+		if c.Killed && f.Property == rules.Durability {
 			f.Property = rules.RecoveredData
 		}
 		if f.Places == nil {

@@ -80,6 +80,7 @@ func TestStores(t *testing.T) {
 	t.Run("Cause", testCause)
 	t.Run("LateChange", testLateChange)
 	t.Run("ErrorAsCause", testErrorAsCause)
+	t.Run("KillThenPowerLoss", testKillThenPowerLoss)
 	t.Run("Aim", testAim)
 	t.Run("Evidence", testEvidence)
 	t.Run("PowerLoss", testPowerLoss)
@@ -250,92 +251,6 @@ func testPool(t *testing.T) {
 	}}.subject()
 	passing(t, s, "PowerLoss")
 	passing(t, s, "PowerLoss")
-}
-
-// testCause has stores with a log for people, which each power loss damages.
-func testCause(t *testing.T) {
-	withLog := func(f *os.File, b []byte, at int64) error {
-		must(os.WriteFile(f.Name()[:len(f.Name())-len("log")]+"debug", []byte("a write"), 0o600))
-		return writeAt(f, b, at)
-	}
-	f := failing(t, oneFile{write: withLog, sync: noSync}.subject(), "PowerLoss").Failure
-	assert.Contains(t, f.Causes[0], "data/log")
-
-	forgets := func(dir string) (*os.File, error) { return openWith(os.O_TRUNC)(dir) }
-	f = failing(t, oneFile{open: forgets, write: withLog}.subject(), "PowerLoss").Failure
-	assert.Empty(t, f.Causes, "the store fails whatever the power loss destroys")
-
-	closed := []step{{seed: 1, size: 9, ends: true}, {action: closeStore}}
-	_, causes := shrink(setup{t, oneFile{open: forgets}.subject(), lifeNamed("Close"), 1}.play(closed))
-	assert.Empty(t, causes, "a crash before the check only hides the failure")
-
-	buffers := func(*os.File, []byte, int64) error { return nil }
-	f = failing(t, oneFile{write: buffers, sync: noSync}.subject(), "PowerLoss").Failure
-	assert.Equal(t, []string{"the store has acknowledged its last change without writing to a file"}, f.Causes)
-}
-
-// testLateChange has a store that writes its records only in Close, between two writes to a log for people.
-func testLateChange(t *testing.T) {
-	s := logSubject(func(dir string) (Log, error) {
-		var buffered []func() error
-		buffer := func(f *os.File, b []byte, at int64) error {
-			buffered = append(buffered, func() error { return writeAt(f, b, at) })
-			return nil
-		}
-		l, err := oneFile{write: buffer}.log(dir)
-		closeFile := l.Close
-		l.Close = func() error {
-			must(os.WriteFile(dir+"/debug", []byte("closing"), 0o600))
-			for _, write := range buffered {
-				must(write())
-			}
-			return errors.Join(os.WriteFile(dir+"/debug", []byte("closed"), 0o600), closeFile())
-		}
-		return l, err
-	})
-	for _, scenario := range []string{"PowerLoss", "Kill"} {
-		f := failing(t, s, scenario).Failure
-		assert.Regexp(t, `^too late: the write of \d+ bytes to data/log \(by .*writeAt, logs_test.go`, f.Causes[0])
-		require.NotEmpty(t, f.Places)
-		assert.Contains(t, f.Places[0], "writeAt")
-	}
-}
-
-// testErrorAsCause has two stores that lose a write after an error of the disk. Only the first one needs the error.
-func testErrorAsCause(t *testing.T) {
-	s := logSubject(func(dir string) (Log, error) {
-		hasFailed := false
-		write := func(f *os.File, b []byte, at int64) error {
-			if hasFailed = writeAt(f, b, at) != nil; hasFailed {
-				_, err := f.WriteAt(b, at)
-				return err
-			}
-			return nil
-		}
-		return oneFile{write: write, sync: func(f *os.File) error {
-			if hasFailed {
-				return nil
-			}
-			return f.Sync()
-		}}.log(dir)
-	})
-	f := failing(t, s, "WriteErrors").Failure
-	require.Len(t, f.Causes, 2)
-	assert.Contains(t, f.Causes[0], "does not handle this: write error at the write of")
-	assert.Contains(t, f.Causes[1], "unsynced bytes of data/log")
-	assert.Contains(t, f.Places[0], "writeAt")
-
-	// Only an interrupted change shows this bug, but a power loss can interrupt it too.
-	s = logSubject(func(dir string) (Log, error) {
-		return oneFile{write: func(f *os.File, b []byte, at int64) error {
-			old, err := os.ReadFile(f.Name())
-			must(errors.Join(err, f.Truncate(0)))
-			return writeAt(f, append(old, b...), 0)
-		}}.log(dir)
-	})
-	f = failing(t, s, "WriteErrors").Failure
-	assert.NotContains(t, f.String(), "write error")
-	assert.Regexp(t, `harmful: the change of data/log from \d+ to 0 bytes \(by .*, run_test.go`, f.String())
 }
 
 // testAim has a line that is reached once in 40 appends, and one that only the first process reaches.
