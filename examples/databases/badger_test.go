@@ -5,11 +5,17 @@ import (
 	"testing"
 
 	"github.com/dgraph-io/badger/v4"
+	"github.com/raftcheck/raftcheck/raftiface"
 	"github.com/raftcheck/raftcheck/storage"
 )
 
-// A compaction loses data after an error of the disk. See docs/findings.md.
-func TestBadger(t *testing.T) { storage.TestKV(t, openBadger, storage.Skip("WriteErrors", "FullDisk")) }
+// docs/findings.md has the bugs. A compaction loses data after an error of the disk.
+func TestBadger(t *testing.T) {
+	storage.TestKV(t, openBadger, storage.Skip("WriteErrors", "FullDisk"), storage.Known(raftiface.KnownIssue{
+		Scenario: "storage/Kill", Property: "Store Error", Quote: "file does not exist for table", Rare: true,
+		Reason: "Open removes old tables although the manifest without them is not durable",
+	}))
+}
 
 func openBadger(dir string) (storage.KV, error) {
 	options := badger.DefaultOptions(dir).WithSyncWrites(*syncs).WithLoggingLevel(badger.WARNING).

@@ -12,16 +12,27 @@ import (
 	"github.com/dgraph-io/badger/v4"
 )
 
-func init() { stores["badger"], stores["compaction"] = emptyFile, failedCompaction }
+func init() {
+	stores["badger"], stores["compaction"], stores["manifest"] = emptyFile, failedCompaction, unsyncedManifest
+}
+
+// victimVariable has the directory for a second process, which is to be killed.
+const victimVariable = "DAMAGE_DIR"
+
+// runVictim runs this program again.
+func runVictim(dir string) {
+	victim := exec.Command(os.Args[0], os.Args[1:]...)
+	victim.Env = append(os.Environ(), victimVariable+"="+dir)
+	fmt.Println("the first process:", victim.Run())
+}
 
 // emptyFile lets the kernel kill a process between the creation of a file and its first truncation.
 func emptyFile(dir string) {
-	const variable = "DAMAGE_DIR"
 	open := func(dir string) error {
 		_, err := badger.Open(badger.DefaultOptions(dir).WithSyncWrites(true).WithLogger(nil))
 		return err
 	}
-	if victim := os.Getenv(variable); victim != "" {
+	if victim := os.Getenv(victimVariable); victim != "" {
 		must(os.Remove(dir))
 		var dies [4]uint64 // a struct sigaction with SIG_DFL
 		_, _, _ = syscall.RawSyscall6(syscall.SYS_RT_SIGACTION,
@@ -30,21 +41,28 @@ func emptyFile(dir string) {
 		must(syscall.Setrlimit(syscall.RLIMIT_FSIZE, &syscall.Rlimit{Cur: 4 << 20, Max: 4 << 20}))
 		must(open(victim))
 	}
-	first := exec.Command(os.Args[0], "badger")
-	first.Env = append(os.Environ(), variable+"="+dir)
-	fmt.Println("the first process:", first.Run())
+	runVictim(dir)
 	fmt.Println("Open:", open(dir))
 }
 
-// failedCompaction takes the name of the next table, so that a compaction cannot create it.
-func failedCompaction(dir string) {
-	options := badger.DefaultOptions(dir).WithSyncWrites(true).WithLogger(nil).WithNumCompactors(0)
-	for i := range 3 { // Each Close writes a table.
+func withoutCompactors(dir string) badger.Options {
+	return badger.DefaultOptions(dir).WithSyncWrites(true).WithLogger(nil).WithNumCompactors(0).
+		WithNumLevelZeroTablesStall(1000).WithMemTableSize(1 << 20).WithValueThreshold(1 << 10)
+}
+
+func writeTables(options badger.Options, count int) {
+	for i := range count { // Each Close writes a table.
 		db, err := badger.Open(options)
 		must(err)
 		must(db.Update(func(tx *badger.Txn) error { return tx.Set(fmt.Append(nil, "key", i), []byte("value")) }))
 		must(db.Close())
 	}
+}
+
+// failedCompaction takes the name of the next table, so that a compaction cannot create it.
+func failedCompaction(dir string) {
+	options := withoutCompactors(dir)
+	writeTables(options, 3)
 	db, err := badger.Open(options.WithCompactL0OnClose(true))
 	must(err)
 	obstacle := dir + "/000004.sst"
@@ -54,4 +72,31 @@ func failedCompaction(dir string) {
 	db, err = badger.Open(options)
 	must(err)
 	fmt.Println("Get:", db.View(func(tx *badger.Txn) error { _, err := tx.Get([]byte("key0")); return err }))
+}
+
+//go:linkname syncManifest github.com/dgraph-io/badger/v4.syncFunc
+var syncManifest func(*os.File) error
+
+// unsyncedManifest kills a process between the write and the sync of the manifest in a compaction. The next process
+// removes the old tables, and then the power fails.
+func unsyncedManifest(dir string) {
+	if victim := os.Getenv(victimVariable); victim != "" {
+		must(os.Remove(dir))
+		db, err := badger.Open(withoutCompactors(victim).WithCompactL0OnClose(true))
+		must(err)
+		syncManifest = func(*os.File) error { return syscall.Kill(os.Getpid(), syscall.SIGKILL) }
+		must(db.Close())
+	}
+	open := func(dir string) {
+		_, err := badger.Open(withoutCompactors(dir))
+		fmt.Println("Open:", err)
+	}
+	onExt4(dir, func(dir string) {
+		// The change must reach into a new block. Open truncates the manifest, and then ext4 writes the older blocks.
+		for size := int64(0); size < 3500; size = sizeOf(dir + "/MANIFEST") {
+			writeTables(withoutCompactors(dir), 1)
+		}
+		runVictim(dir)
+		open(dir)
+	}, open)
 }

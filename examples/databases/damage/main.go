@@ -32,12 +32,17 @@ func main() {
 
 // tear removes the last bytes of a file, or replaces them by zeros.
 func tear(path string, bytes int64, leavesZeros bool) {
+	size := sizeOf(path)
+	must(os.Truncate(path, size-bytes))
+	if leavesZeros {
+		must(os.Truncate(path, size))
+	}
+}
+
+func sizeOf(path string) int64 {
 	info, err := os.Stat(path)
 	must(err)
-	must(os.Truncate(path, info.Size()-bytes))
-	if leavesZeros {
-		must(os.Truncate(path, info.Size()))
-	}
+	return info.Size()
 }
 
 // onExt4 calls before on a new file system, takes its power, and then calls after.
