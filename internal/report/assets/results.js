@@ -202,6 +202,10 @@
       name.textContent = ` · ${run.suite}/${run.scenario}, seed ${run.seed}`;
       main.replaceChildren(back);
       scrollTo(0, 0);
+      if (raftcheck.store.isStore(run)) {
+        hint.remove(); // the runs of a store cannot be changed
+        return main.append(raftcheck.store.make(run));
+      }
       raftcheck.current = page.served ? raftcheck.whatif.make(run, i, main) : raftcheck.run.make(run, main);
     } catch (e) {
       back.after(el("pre", { class: "bad" }, `The timeline cannot be shown: ${e}`));
