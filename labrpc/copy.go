@@ -25,6 +25,9 @@ type message struct {
 }
 
 func newMessage(v any) (message, error) {
+	if e, ok := v.(*Encoded); ok && e != nil {
+		return e.message(), nil
+	}
 	value := indirect(reflect.ValueOf(v))
 	if !value.IsValid() {
 		return message{}, errors.New("nil cannot be sent")

@@ -32,6 +32,9 @@ type answer struct {
 
 // methodsOf returns the methods of a receiver by name.
 func methodsOf(receiver any) (map[string]method, error) {
+	if h, ok := receiver.(Handlers); ok {
+		return h.methods()
+	}
 	v := reflect.ValueOf(receiver)
 	if !v.IsValid() {
 		return nil, fmt.Errorf("labrpc: cannot serve nil")

@@ -14,6 +14,7 @@ import (
 	"strings"
 	"sync"
 
+	"github.com/raftcheck/raftcheck/labrpc"
 	"github.com/raftcheck/raftcheck/labrpc/trace"
 	"github.com/raftcheck/raftcheck/raftiface"
 )
@@ -28,11 +29,18 @@ func Reader(translate Translator) func(m *trace.Message, content any) {
 	return func(m *trace.Message, content any) {
 		var r reading
 		_, failed := content.(error)
+		encoded, isEncoded := content.(*labrpc.Encoded)
 		switch {
 		case m.Request != nil && m.Request.Raft == nil:
 			return // the request is already named as unread
 		case m.Request != nil && (failed || !isRequest(m.Request.Raft.Kind)):
 			r.ok = true // errors and replies to other messages say nothing about a replica
+		case isEncoded && encoded.Raft == nil:
+			m.Unread = cmp.Or(encoded.Unread, m.Method)
+			return
+		case isEncoded:
+			r = translated(func(string, any, bool) (raftiface.Message, bool) { return *encoded.Raft, true }, m, content)
+			r.guesses = encoded.Guesses
 		case translate != nil:
 			r = translated(translate, m, content)
 		case m.Request != nil:

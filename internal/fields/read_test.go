@@ -6,6 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/raftcheck/raftcheck/labrpc"
 	"github.com/raftcheck/raftcheck/labrpc/trace"
 	"github.com/raftcheck/raftcheck/raftiface"
 )
@@ -217,4 +218,20 @@ func TestUnreadMessages(t *testing.T) {
 	}{Entries: make([]struct{ A, B int }, 1)})
 	require.Equal(t, "Raft.AppendEntries{Term int, PrevLogIndex int, PrevLogTerm int, Entries []struct{A int, B int}}"+
 		", whose entries have no Term", m.Unread)
+}
+
+// The process that has encoded a message may lie about its meaning.
+func TestEncodedMessages(t *testing.T) {
+	read := Reader(nil)
+	vote := message(raftiface.MessageRequestVote, 3, raftiface.Message{})
+	request, unread := &trace.Message{Method: "Raft.Vote"}, &trace.Message{Method: "Raft.Other"}
+	read(request, &labrpc.Encoded{Raft: vote, Guesses: []string{"T as Term"}})
+	require.Equal(t, &trace.Message{Method: "Raft.Vote", Raft: vote, Guesses: []string{"T as Term"}}, request)
+	read(unread, &labrpc.Encoded{})
+	require.Equal(t, "Raft.Other", unread.Unread)
+
+	reply := &trace.Message{Method: "Raft.Vote", Request: request}
+	read(reply, &labrpc.Encoded{Raft: vote})
+	require.Nil(t, reply.Raft, "the kind does not answer the request")
+	require.NotEmpty(t, reply.Unread)
 }
