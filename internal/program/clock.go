@@ -15,10 +15,12 @@ func (c *clock) read(now time.Duration) (monotonic, wall int64) {
 	return c.monotonic + passed, c.wall + passed
 }
 
+// never is after the end of any run.
+const never = 1000 * time.Hour
+
 // when returns the virtual time at which the monotonic clock shows a value. Timers after the end of any run are due
 // then.
 func (c *clock) when(monotonic int64) time.Duration {
-	const never = 1000 * time.Hour
 	return c.since + time.Duration((min(monotonic-c.monotonic, int64(never))*100+c.percent-1)/c.percent)
 }
 

@@ -22,6 +22,7 @@
 //	files.go        the simulated disk, and the directory
 //	clock.go        the clocks of a machine
 //	client.go       the process of the clients, and the requests to it
+//	confined.go     a process without files and network, for code that is not trusted; confine/ has its limits
 //
 // Package goruntime/node/raftcheck/protocol has the records between a machine and its process.
 package program

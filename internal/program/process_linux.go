@@ -29,6 +29,7 @@ type osProcess struct {
 	shared        []byte
 	inbox, outbox protocol.Box
 	records       []protocol.Record // room for the records of a step
+	waited        time.Duration     // for its steps, in real time
 }
 
 // startProcess starts a command, which waits for its first step. root is the directory of its machine.
@@ -66,7 +67,8 @@ func startProcess(command Command, env []string, root string) (_ *osProcess, err
 		return nil, err
 	}
 	files[protocol.Wake], p.wake = inherit(toNode[0], nil), toNode[1]
-	if err = syscall.Pipe2(toTest[:], syscall.O_CLOEXEC); err != nil {
+	// A process that never reads the pipe must not block this one.
+	if err = cmp.Or(syscall.SetNonblock(p.wake, true), syscall.Pipe2(toTest[:], syscall.O_CLOEXEC)); err != nil {
 		return nil, err
 	}
 	files[protocol.Done], p.done = inherit(toTest[1], nil), toTest[0]
@@ -177,6 +179,7 @@ func (p *osProcess) isReadable(d time.Duration) bool {
 		n, _, err := syscall.RawSyscall6(syscall.SYS_PPOLL,
 			uintptr(unsafe.Pointer(&poll)), 1, uintptr(unsafe.Pointer(&left)), 0, 0, 0)
 		if err != syscall.EINTR {
+			p.waited += d - time.Duration(left.Nano())
 			return n != 0
 		}
 	}

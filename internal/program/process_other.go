@@ -17,6 +17,7 @@ type osProcess struct {
 	inbox, outbox protocol.Box
 	records       []protocol.Record
 	output        []byte
+	waited        time.Duration
 }
 
 func roomyMemory() string { return "" }
