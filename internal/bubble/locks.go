@@ -182,7 +182,12 @@ func DelayLocks(delay func(at LockPlace, again bool) (slept bool)) {
 	if hooks.Locking == nil {
 		return
 	}
-	hooks.Locking(func(at hooks.Callers, before hooks.Step) hooks.Step {
+	hooks.Locking(LockHook(delay))
+}
+
+// LockHook returns the function with which [DelayLocks] decides about a lock. That returns the goroutine's step.
+func LockHook(delay func(at LockPlace, again bool) (slept bool)) func(hooks.Callers, hooks.Step) hooks.Step {
+	return func(at hooks.Callers, before hooks.Step) hooks.Step {
 		known, ok := lockPlaces.Load(at)
 		if !ok {
 			known = lockPlaceOf(at)
@@ -195,7 +200,7 @@ func DelayLocks(delay func(at LockPlace, again bool) (slept bool)) {
 			return hooks.Delayed
 		}
 		return hooks.Locked
-	})
+	}
 }
 
 // lockPlaceOf returns the zero LockPlace if raftcheck or the standard library locks the mutex.

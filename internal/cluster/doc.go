@@ -46,7 +46,8 @@
 // A [Sim] runs nodes in virtual time and has the methods for faults. It does not know what
 // runs on a node. A Cluster is a Sim whose nodes are replicas of a Raft with the key-value
 // service of this package. [Services] is a Sim whose nodes are whole servers. Both have the
-// same [Client], and end a run in the same way, see failure.go and explain.go.
+// same [Client], and end a run in the same way, see failure.go and explain.go. The code on a node of a
+// Cluster or of Services can also be a [Process].
 //
 // # Determinism
 //

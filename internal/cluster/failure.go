@@ -63,7 +63,7 @@ func (s *Sim) reportRPC(node int, err error) {
 	switch {
 	case errors.As(err, &p):
 		s.reportPanic(p.Value, p.Stack, "replica %d panicked in %s: %v", node, p.Method, p.Value)
-	case errors.As(err, &f) && f.Within > 0:
+	case errors.As(err, &f) && f.Within > 0 && len(s.processes.list()) == 0: // see postponeCost
 		s.report(rules.Efficiency, fmt.Sprintf("replica %d %v", node, f))
 	case errors.As(err, &f):
 		s.report(rules.ContractStuck, fmt.Sprintf("replica %d %v", node, f))
@@ -108,8 +108,12 @@ func (c *Cluster) CheckProgress(ok bool, format string, args ...any) {
 // CheckCost fails the scenario with [rules.Efficiency] if got is more than most.
 func (s *Sim) CheckCost(what string, got, most int) {
 	s.stopIfFailed()
-	if got > most {
-		s.fail(rules.Efficiency, fmt.Sprintf("%s: %d, want at most %d", what, got, most))
+	if got <= most {
+		return
+	}
+	fact := fmt.Sprintf("%s: %d, want at most %d", what, got, most)
+	if !s.processes.postponeCost(s.failure(rules.Efficiency, fact)) {
+		s.fail(rules.Efficiency, fact)
 	}
 }
 

@@ -79,7 +79,10 @@ func (c *Cluster) makeRaft(in *instance, applyCh chan raftiface.ApplyMsg) (raft 
 		Logf:      func(format string, args ...any) { c.logf(in.number, format, args...) },
 	}
 	var err error
-	c.callNow(in.number, "Make", func() { raft, err = c.config.Implementation.Make(env) })
+	c.callNow(in.number, "Make", func() {
+		raft, err = c.config.Implementation.Make(env)
+		c.bootIfProcess(in.number, raft)
+	})
 	if err != nil {
 		fact := fmt.Sprintf("Make of replica %d (start %d) returned the error: %v", in.number, in.start, err)
 		c.submit(c.quoting(rules.ContractMake, err, fact), rules.Explanation{})

@@ -101,6 +101,7 @@ func Run(t *testing.T, config Config, scenario func(c *Cluster)) *rules.Result {
 func (s *Sim) inBubble(t *testing.T, run func()) *rules.Result {
 	r := s.result(bubble.Run(t, s.config.Seed, s.config.Limits, s.progress, run))
 	r.CheckHistory()
+	s.reportPostponedCost(r)
 	if r.Failure != nil {
 		r.Failure = s.explain(r)
 	}
@@ -238,6 +239,9 @@ func (s *Sim) shutdown() {
 		if in := n.latest.Load(); in != nil {
 			s.crash(in)
 		}
+	}
+	for _, p := range s.processes.list() { // those of clients
+		p.Kill()
 	}
 	s.net.Sleep(s.killGrace())
 	close(s.closing)

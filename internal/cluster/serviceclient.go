@@ -56,6 +56,7 @@ const (
 func (c *Services) NewClient() *Client {
 	cl, env := c.newClient(false)
 	cl.tested = c.service.NewClient(env)
+	c.bootIfProcess(c.Size()+cl.id, cl.tested)
 	cl.can, cl.seen = abilitiesOf(cl.tested), lastSeen{}
 	return cl.Client
 }

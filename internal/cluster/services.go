@@ -58,7 +58,10 @@ func (c *Services) boot(in *instance) {
 	}
 	var server raftiface.Server
 	var err error
-	c.callNow(in.number, "Start", func() { server, err = c.service.Start(env) })
+	c.callNow(in.number, "Start", func() {
+		server, err = c.service.Start(env)
+		c.bootIfProcess(in.number, server)
+	})
 	if err != nil || server == nil {
 		what := fmt.Sprintf("Start of server %d (start %d) returned no server, with the error: %v",
 			in.number, in.start, err)

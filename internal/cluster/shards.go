@@ -73,7 +73,10 @@ type Controller struct {
 func (c *Services) NewController() *Controller {
 	cl, env := c.newClient(true)
 	ct := &Controller{client: cl}
-	ct.do("NewController", func() { ct.controller = c.service.Shards.NewController(env) })
+	ct.do("NewController", func() {
+		ct.controller = c.service.Shards.NewController(env)
+		c.bootIfProcess(c.Size()+cl.id, ct.controller)
+	})
 	return ct
 }
 

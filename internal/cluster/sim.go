@@ -49,6 +49,8 @@ type Sim struct {
 	injected injected
 	evidence evidence
 
+	processes processes
+
 	isSupervised bool                  // nodes may end and start by themselves
 	scene        atomic.Pointer[scene] // of the first failure, if the Sim reported it
 

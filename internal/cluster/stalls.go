@@ -126,27 +126,31 @@ func (s *stalls) delay(place bubble.LockPlace, again bool) (slept bool) {
 	if mode == nil || at.since >= mode.end {
 		return false
 	}
-	oneIn := mode.oneIn
-	if again {
-		oneIn = max(2, oneIn/5)
-	}
-	without := &s.sim.config.Without
+	oneIn, without := mode.oneIn, &s.sim.config.Without
 	if without.Often {
 		oneIn = 2
 	}
 	drawn := rand.NewPCG(s.sim.config.Seed^place.ID, uint64(at.since))
-	if drawn.Uint64()%uint64(oneIn) != 0 || without.Delays != nil && without.Delays(place.ID, at.since) {
+	if !IsStalled(drawn.Uint64(), oneIn, again) || without.Delays != nil && without.Delays(place.ID, at.since) {
 		return false
-	}
-	if mode.count != nil {
-		mode.count()
 	}
 	s.wait(at, drawn.Uint64(), mode)
 	return true
 }
 
+// IsStalled reports whether a lock with a random number is delayed, if the mode delays one lock in oneIn.
+func IsStalled(drawn uint64, oneIn int, again bool) bool {
+	if again {
+		oneIn = max(2, oneIn/5)
+	}
+	return drawn%uint64(oneIn) == 0
+}
+
 // wait returns at the end of a stall. The network gives the end an instant of its own.
 func (s *stalls) wait(at stall, drawn uint64, mode *stallMode) {
+	if mode.count != nil {
+		mode.count()
+	}
 	ended, others := s.all.LoadOrStore(at, make(chan struct{}))
 	if !others {
 		lasts := time.Duration(1+drawn%uint64(mode.longest/time.Millisecond)) * time.Millisecond

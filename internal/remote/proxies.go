@@ -1,0 +1,222 @@
+package remote
+
+import (
+	"errors"
+	"fmt"
+	"math/rand/v2"
+
+	"github.com/raftcheck/raftcheck/internal/cluster"
+	"github.com/raftcheck/raftcheck/internal/program"
+	"github.com/raftcheck/raftcheck/labrpc"
+	"github.com/raftcheck/raftcheck/raftiface"
+)
+
+// Describe returns what the function [Code.Describe] of a program returns. The program can return anything.
+func Describe(path string) ([]byte, error) {
+	process, err := program.StartConfined(path, 1)
+	if err != nil {
+		return nil, err
+	}
+	defer process.Kill()
+	var s stream
+	step, got := s.step(process, 0, frame{Op: opDescribe})
+	const mostSteps, longestDescription = 1000, 32 << 10
+	for i := 0; i < mostSteps && step.Exit == nil && len(got) == 0 && step.Timer != 0; i++ {
+		step, got = s.step(process, step.Timer+lateness)
+	}
+	switch {
+	case len(got) > 0:
+		return got[0].Data[:min(len(got[0].Data), longestDescription)], nil
+	case step.Exit == nil:
+		return nil, errors.New("it waits before main starts")
+	}
+	_, what, dump := describe(*step.Exit, step.Printed)
+	return nil, fmt.Errorf("it %s\n%s", what, clip(dump))
+}
+
+// Raft returns an implementation whose replicas are processes of a program that calls [Serve]. Of the optional
+// features, they have only snapshots.
+func Raft(path string, impl raftiface.Implementation) raftiface.Implementation {
+	program.PrepareConfined()
+	impl.WallTimeout = wallTimeout
+	impl.Make = func(env raftiface.Env) (raftiface.Raft, error) {
+		peers := [][]raftiface.Peer{env.Peers}
+		r := &replica{applied: make(chan struct{}, 1)}
+		r.server.proxy = newProxy(path, opRaft, setup{Me: env.Me}, env.Rand, peers, env.Persister)
+		r.apply = func(m raftiface.ApplyMsg) { r.deliver(env.ApplyCh, m) }
+		return r, nil
+	}
+	return impl
+}
+
+// Service is like [Raft] for the service with the same name in the program. Its clients are processes, too, and they
+// must be a [raftiface.Appender].
+func Service(path string, s raftiface.Service) raftiface.Service {
+	program.PrepareConfined()
+	s.WallTimeout = wallTimeout
+	s.Start = func(env raftiface.ServerEnv) (raftiface.Server, error) {
+		own := setup{Service: s.Name, Group: env.Group, Me: env.Me, MaxRaftState: env.MaxRaftState}
+		return server{newProxy(path, opServer, own, env.Rand, env.Groups, env.Persister)}, nil
+	}
+	s.NewClient = func(env raftiface.ClientEnv) raftiface.Client {
+		return client{newProxy(path, opClient, setup{Service: s.Name}, env.Rand, env.Groups, nil)}
+	}
+	if s.Shards != nil {
+		s.Shards = &raftiface.Shards{Controllers: s.Shards.Controllers}
+		s.Shards.NewController = func(env raftiface.ClientEnv) raftiface.Controller {
+			return controller{newProxy(path, opController, setup{Service: s.Name}, env.Rand, env.Groups, nil)}
+		}
+	}
+	return s
+}
+
+func newProxy(path string, role op, s setup, r *rand.Rand, peers [][]raftiface.Peer, disk raftiface.Persister) *proxy {
+	for _, group := range peers {
+		s.Sizes = append(s.Sizes, len(group))
+	}
+	if disk != nil {
+		s.State, s.Snapshot = disk.ReadRaftState(), disk.ReadSnapshot()
+	}
+	return &proxy{path: path, seed: r.Uint64(), first: frame{Op: role, Setup: &s}, peers: peers, disk: disk}
+}
+
+// A server is a [raftiface.Server].
+type server struct{ *proxy }
+
+var errEnded = errors.New("the process has ended")
+
+// Receivers returns handlers with the names of those in the process.
+func (s server) Receivers() []any {
+	handlers := labrpc.Handlers{}
+	for name, answers := range s.handlers {
+		handle := func(request *labrpc.Encoded) (frame, bool) {
+			m := labrpc.Encoded{Data: request.Data}
+			if request.Raft != nil { // The meaning of the reply depends on it.
+				m.Raft = &raftiface.Message{Kind: request.Raft.Kind}
+			}
+			return s.ask(frame{Op: opHandle, Method: name, Message: m})
+		}
+		handlers[clip(name)] = func(request *labrpc.Encoded) { handle(request) }
+		if answers {
+			handlers[clip(name)] = func(request, reply *labrpc.Encoded) error {
+				answer, ok := handle(request)
+				if !ok {
+					return errEnded
+				}
+				*reply = answer.Message
+				return errorOf(answer)
+			}
+		}
+	}
+	return []any{handlers}
+}
+
+// errorOf returns the error in an answer, or nil.
+func errorOf(answer frame) error {
+	switch {
+	case answer.OK:
+		return nil
+	case answer.Maybe:
+		return raftiface.ErrMaybe
+	}
+	return errors.New(clip(answer.Text))
+}
+
+// A replica is a [raftiface.Raft] with snapshots.
+type replica struct {
+	server
+	applied chan struct{} // receives a value when the service has finished a message
+
+	// The cluster asks for the state all the time. It stays the same until the process makes a step.
+	state     frame
+	stateStep int // guarded by mu, like state; 0 if no state is known
+}
+
+var _ cluster.ApplyWaiter = (*replica)(nil)
+
+// deliver returns when the service has finished a message.
+func (r *replica) deliver(applyCh chan raftiface.ApplyMsg, m raftiface.ApplyMsg) {
+	select {
+	case applyCh <- m:
+	case <-r.ended:
+	}
+	select {
+	case <-r.applied:
+	case <-r.ended:
+	}
+}
+
+// ApplyMsgDone implements [cluster.ApplyWaiter].
+func (r *replica) ApplyMsgDone() {
+	select {
+	case r.applied <- struct{}{}:
+	default: // The process has ended.
+	}
+}
+
+// Start implements [raftiface.Raft].
+func (r *replica) Start(command any) (index, term int, isLeader bool) {
+	answer, _ := r.ask(frame{Op: opStart, Command: new(command.(cluster.Command))})
+	return answer.Index, answer.Term, answer.OK
+}
+
+// GetState implements [raftiface.Raft].
+func (r *replica) GetState() (term int, isLeader bool) {
+	r.mu.Lock()
+	if r.stateStep == r.steps {
+		defer r.mu.Unlock()
+		return r.state.Term, r.state.OK
+	}
+	answered, isQuiet := r.askLocked(frame{Op: opGetState})
+	if isQuiet {
+		defer r.mu.Unlock()
+		r.state, r.stateStep = <-answered, r.steps
+		return r.state.Term, r.state.OK
+	}
+	r.mu.Unlock()
+	answer, _ := r.await(answered)
+	return answer.Term, answer.OK
+}
+
+// Snapshot implements [raftiface.Snapshotter].
+func (r *replica) Snapshot(index int, snapshot []byte) {
+	r.ask(frame{Op: opSnapshot, Index: index, Snapshot: snapshot})
+}
+
+// A client is a [raftiface.Client] and a [raftiface.Appender].
+type client struct{ *proxy }
+
+func (c client) do(request frame) (value string, err error) {
+	answer, ok := c.ask(request)
+	if !ok {
+		return "", raftiface.ErrMaybe
+	}
+	return answer.Value, errorOf(answer)
+}
+
+// Get implements [raftiface.Client].
+func (c client) Get(key string) (string, error) { return c.do(frame{Op: opGet, Key: key}) }
+
+// Put implements [raftiface.Client].
+func (c client) Put(key, value string) error {
+	_, err := c.do(frame{Op: opPut, Key: key, Value: value})
+	return err
+}
+
+// Append implements [raftiface.Appender].
+func (c client) Append(key, value string) error {
+	_, err := c.do(frame{Op: opAppend, Key: key, Value: value})
+	return err
+}
+
+// A controller is a [raftiface.Controller].
+type controller struct{ *proxy }
+
+// Join implements [raftiface.Controller].
+func (c controller) Join(groups ...int) { c.ask(frame{Op: opJoin, Groups: groups}) }
+
+// Leave implements [raftiface.Controller].
+func (c controller) Leave(groups ...int) { c.ask(frame{Op: opLeave, Groups: groups}) }
+
+// Move implements [raftiface.Controller].
+func (c controller) Move(shard, group int) { c.ask(frame{Op: opMove, Index: shard, Group: group}) }

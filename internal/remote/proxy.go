@@ -1,0 +1,321 @@
+package remote
+
+import (
+	"bytes"
+	"encoding/gob"
+	"fmt"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/raftcheck/raftcheck/internal/cluster"
+	"github.com/raftcheck/raftcheck/internal/program"
+	"github.com/raftcheck/raftcheck/internal/rules"
+	"github.com/raftcheck/raftcheck/labrpc"
+	"github.com/raftcheck/raftcheck/raftiface"
+)
+
+const (
+	// stepTimeout is the real time that a step may take. Go's runtime pauses a loop after seconds of processor time.
+	stepTimeout = 30 * time.Second
+	// wallTimeout is longer, so that the failure names the process.
+	wallTimeout = 2 * stepTimeout
+	// lateness is how late timers fire, as in the runtime of raftcheck exact.
+	lateness = time.Millisecond
+
+	// These limit what a process can make its proxy keep.
+	mostRequests = 100_000 // without an answer
+	mostHints    = 20
+	mostHandlers = 1000
+	longestText  = 1000
+)
+
+// A proxy stands for a confined process. It is a [cluster.Process].
+type proxy struct {
+	path  string // of the program
+	seed  uint64
+	first frame // the request that starts the code under test
+
+	// These are what the process may use. A client has no disk, and only a Raft applies.
+	peers [][]raftiface.Peer
+	disk  raftiface.Persister
+	apply func(raftiface.ApplyMsg)
+
+	host     cluster.Host
+	born     time.Time
+	handlers map[string]bool // of the answer to first
+	ended    chan struct{}   // closed when the process has ended
+
+	// Virtual time stands still while the mutex is held.
+	mu       sync.Mutex
+	process  *program.Confined // nil before Boot and after the end
+	stream   stream
+	steps    int
+	line     []byte             // the output after the last newline
+	timer    time.Duration      // of the last step
+	cancel   func() bool        // of the step for this timer, or nil
+	oneIn    int                // of the last opSetStalls
+	asked    int                // number of requests to the process
+	waiting  map[int]chan frame // for their answers
+	requests int                // of the process, without an answer
+	hints    int
+}
+
+// A stream encodes the frames for a process, and decodes those of a step.
+type stream struct {
+	out     bytes.Buffer
+	in      bytes.Reader
+	encoder *gob.Encoder
+	decoder *gob.Decoder
+}
+
+// step lets a process make a step with some frames. It returns the frames of the process up to the first invalid one.
+func (s *stream) step(p *program.Confined, age time.Duration, frames ...frame) (step program.Step, got []frame) {
+	if s.encoder == nil {
+		s.encoder, s.decoder = gob.NewEncoder(&s.out), gob.NewDecoder(&s.in)
+	}
+	s.out.Reset()
+	for i := range frames {
+		if err := s.encoder.Encode(&frames[i]); err != nil {
+			panic(fmt.Sprint("remote: encode a frame: ", err))
+		}
+	}
+	step = p.Step(age, time.Now(), s.out.Bytes(), stepTimeout)
+	for s.in.Reset(step.Sent); s.in.Len() > 0; {
+		var f frame
+		err := s.decoder.Decode(&f)
+		if err == nil && len(got) == mostRequests {
+			err = fmt.Errorf("there are more than %d at once", mostRequests)
+		}
+		if err != nil {
+			if step.Exit == nil { // A process may end in the middle of a frame.
+				step.Exit = &program.Exit{Err: fmt.Errorf("it has sent invalid frames: %w", err)}
+			}
+			break
+		}
+		got = append(got, f)
+	}
+	return step, got
+}
+
+// Boot implements [cluster.Process].
+func (p *proxy) Boot(host cluster.Host) {
+	p.host, p.born, p.ended, p.waiting = host, time.Now(), make(chan struct{}), map[int]chan frame{}
+	process, err := program.StartConfined(p.path, p.seed)
+	if err != nil {
+		host.Fail(rules.Harness, "cannot start: "+err.Error(), "")
+		close(p.ended)
+		return
+	}
+	p.mu.Lock()
+	p.process = process
+	p.mu.Unlock()
+	if p.disk == nil { // The guest delays the operations of a client until its constructor has returned.
+		p.tell(p.first)
+		return
+	}
+	answer, _ := p.ask(p.first)
+	p.handlers = answer.Handlers
+}
+
+// Kill implements [cluster.Process]. The code under test does not notice it, as in a real crash.
+func (p *proxy) Kill() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.endLocked()
+}
+
+func (p *proxy) endLocked() {
+	if p.process == nil {
+		return
+	}
+	p.process.Kill()
+	p.process, p.stream, p.first = nil, stream{}, frame{}
+	p.setTimerLocked(0)
+	close(p.ended)
+}
+
+// tell gives a frame to the process, unless it has ended.
+func (p *proxy) tell(f frame) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.stepLocked(f)
+}
+
+// ask gives a request to the process, and waits for the answer. ok is false if the process ends before.
+func (p *proxy) ask(request frame) (answer frame, ok bool) {
+	p.mu.Lock()
+	answered, _ := p.askLocked(request)
+	p.mu.Unlock()
+	return p.await(answered)
+}
+
+// askLocked returns the channel for the answer. It also reports whether the process has done nothing but answer.
+func (p *proxy) askLocked(request frame) (answered chan frame, isQuiet bool) {
+	p.asked++
+	request.ID, answered = p.asked, make(chan frame, 1)
+	p.waiting[request.ID] = answered
+	timer := p.timer
+	frames := p.stepLocked(request)
+	return answered, frames == 1 && len(answered) == 1 && p.timer == timer
+}
+
+func (p *proxy) await(answered chan frame) (answer frame, ok bool) {
+	if len(answered) == 0 {
+		select {
+		case answer = <-answered:
+			return answer, true
+		case <-p.ended:
+			return answer, false
+		}
+	}
+	return <-answered, true
+}
+
+// stepLocked lets the process run, and then does what it has asked for, in the same order. It returns the number of
+// frames that the process has sent.
+func (p *proxy) stepLocked(frames ...frame) int {
+	if p.process == nil {
+		return 0
+	}
+	if oneIn := p.host.StallsOneIn(); oneIn != p.oneIn {
+		p.oneIn, frames = oneIn, append([]frame{{Op: opSetStalls, Index: oneIn}}, frames...)
+	}
+	p.steps++
+	step, got := p.stream.step(p.process, time.Since(p.born), frames...)
+	p.host.AddWait(step.Took)
+	p.printLocked(step.Printed)
+	for i := range got {
+		if err := p.performLocked(&got[i]); err != nil {
+			step.Exit = &program.Exit{Err: err}
+			break
+		}
+	}
+	if step.Exit != nil {
+		p.printLocked([]byte("\n"))
+		p.host.Fail(describe(*step.Exit, step.Printed))
+		p.endLocked()
+	} else if step.Timer != p.timer {
+		p.setTimerLocked(step.Timer)
+	}
+	return len(got)
+}
+
+// setTimerLocked sets the age of the process at which it makes a step by itself. 0 means never.
+func (p *proxy) setTimerLocked(age time.Duration) {
+	if p.cancel != nil {
+		p.cancel()
+	}
+	if p.timer, p.cancel = age, nil; age != 0 {
+		p.cancel = p.host.After(max(0, age-time.Since(p.born))+lateness, func() {
+			p.mu.Lock()
+			defer p.mu.Unlock()
+			p.timer = 0
+			p.stepLocked()
+		})
+	}
+}
+
+// printLocked records the complete lines of the output.
+func (p *proxy) printLocked(output []byte) {
+	for part := range bytes.Lines(output) {
+		if p.line = append(p.line, part...); part[len(part)-1] == '\n' {
+			if line := bytes.TrimSpace(p.line); len(line) > 0 {
+				p.host.Print(string(line))
+			}
+			p.line = nil
+		}
+	}
+}
+
+// describe returns the arguments of [cluster.Host.Fail] for a process that has ended after some output.
+func describe(exit program.Exit, output []byte) (property rules.Property, what, dump string) {
+	reason, _, _ := strings.Cut(strings.TrimSpace(exit.Crash), "\n")
+	switch {
+	case exit.Err != nil:
+		return rules.ContractRPC, "does not follow raftcheck's protocol: " + clip(exit.Err.Error()), ""
+	case exit.Hung:
+		return rules.ContractStuck, fmt.Sprintf("has not become idle within %v of real time", stepTimeout), exit.Crash
+	case reason != "":
+		return rules.NoPanic, "crashed: " + clip(reason), exit.Crash
+	}
+	what = fmt.Sprint("exited with status ", exit.Status)
+	if output = bytes.TrimSpace(output); len(output) > 0 {
+		what += ", after it printed: " + clip(string(output[bytes.LastIndexByte(output, '\n')+1:]))
+	}
+	return rules.NoPanic, what, ""
+}
+
+// clip returns the beginning of a text of a process.
+func clip(text string) string {
+	if len(text) > longestText {
+		return strings.ToValidUTF8(text[:longestText], "") + "…"
+	}
+	return text
+}
+
+// performLocked does what a frame of the process asks for. It returns an error if the process may not send the frame.
+func (p *proxy) performLocked(f *frame) error {
+	for _, hint := range f.Hints {
+		if p.hints++; p.hints <= mostHints {
+			labrpc.Hint(clip(hint))
+		}
+	}
+	m := &f.Message
+	m.Text, m.Unread, m.Guesses = clip(m.Text), clip(m.Unread), m.Guesses[:min(len(m.Guesses), mostHints)]
+	for i := range m.Guesses {
+		m.Guesses[i] = clip(m.Guesses[i])
+	}
+	hasPeer := 0 <= f.Group && f.Group < len(p.peers) && 0 <= f.Index && f.Index < len(p.peers[f.Group])
+	switch {
+	case f.Op == opAnswer && p.waiting[f.ID] != nil && len(f.Handlers) <= mostHandlers:
+		p.waiting[f.ID] <- *f
+		delete(p.waiting, f.ID)
+	case f.Op == opSave && p.disk != nil:
+		p.disk.Save(f.Data, f.Snapshot)
+	case f.Op == opSend && hasPeer:
+		p.peers[f.Group][f.Index].Send(clip(f.Method), m)
+	case f.Op == opCall && hasPeer:
+		return p.answerLocked(f.ID, func() (answer frame) {
+			answer.OK = p.peers[f.Group][f.Index].Call(clip(f.Method), m, &answer.Message)
+			answer.Message = labrpc.Encoded{Data: answer.Message.Data}
+			return answer
+		})
+	case f.Op == opApply && p.apply != nil:
+		return p.answerLocked(f.ID, func() frame { p.apply(applyMsgOf(f)); return frame{} })
+	case f.Op == opStall:
+		f.Place.Line, f.Place.Function = clip(f.Place.Line), clip(f.Place.Function)
+		return p.answerLocked(f.ID, func() frame { p.host.Stall(f.Place); return frame{} })
+	default:
+		return fmt.Errorf("it may not send a frame of kind %d with the ID %d, the group %d and the index %d",
+			f.Op, f.ID, f.Group, f.Index)
+	}
+	return nil
+}
+
+// answerLocked answers a request on another goroutine.
+func (p *proxy) answerLocked(id int, perform func() frame) error {
+	if p.requests++; p.requests > mostRequests {
+		return fmt.Errorf("it waits for more than %d calls at once", mostRequests)
+	}
+	go func() {
+		answer := perform()
+		answer.Op, answer.ID = opAnswer, id
+		p.mu.Lock()
+		defer p.mu.Unlock()
+		p.requests--
+		p.stepLocked(answer)
+	}()
+	return nil
+}
+
+// otherValue describes a value on the apply channel that is not a command of the cluster.
+type otherValue string
+
+func applyMsgOf(f *frame) raftiface.ApplyMsg {
+	m := f.Applied
+	if m.Command = otherValue(clip(f.Text)); f.Command != nil {
+		m.Command = *f.Command
+	}
+	return m
+}

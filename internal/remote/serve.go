@@ -1,0 +1,212 @@
+package remote
+
+import (
+	"encoding/gob"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"os"
+	"reflect"
+	"slices"
+
+	"github.com/raftcheck/raftcheck/internal/cluster"
+	"github.com/raftcheck/raftcheck/internal/fields"
+	"github.com/raftcheck/raftcheck/internal/goruntime/hooks"
+	"github.com/raftcheck/raftcheck/internal/goruntime/node/raftcheck/protocol"
+	"github.com/raftcheck/raftcheck/labrpc"
+	"github.com/raftcheck/raftcheck/raftiface"
+)
+
+// Code is the code under test in a program.
+type Code struct {
+	Raft     raftiface.Implementation
+	Services []raftiface.Service
+	// Describe returns the result of the function [Describe].
+	Describe func() []byte
+}
+
+// Serve runs a replica, a server or a client for a proxy, and does not return. The program must be built for simulated
+// machines, and beforeLock is the variable NodeBeforeLock of their runtime.
+func Serve(code Code, beforeLock *func(uintptr)) {
+	control := os.NewFile(protocol.Control, "control")
+	g := &guest{encoder: gob.NewEncoder(control), waiting: map[int]chan frame{}}
+	*beforeLock = g.beforeLock()
+	r := &role{guest: g, code: code, started: make(chan struct{})}
+	for decoder := gob.NewDecoder(control); ; {
+		var f frame
+		if err := decoder.Decode(&f); err != nil {
+			panic(fmt.Sprint("raftcheck: read a frame: ", err))
+		}
+		switch f.Op {
+		case opAnswer:
+			g.answer(f)
+		case opSetStalls:
+			g.oneIn = f.Index
+		default:
+			go r.serve(f)
+		}
+	}
+}
+
+// A role is the code under test that a process runs.
+type role struct {
+	*guest
+	code    Code
+	started chan struct{} // closed when the fields below are set
+
+	raft       raftiface.Raft
+	handlers   labrpc.Handlers
+	client     raftiface.Client
+	controller raftiface.Controller
+}
+
+// serve performs a request, and answers it if it has an ID.
+func (r *role) serve(request frame) {
+	var answer frame
+	switch {
+	case request.Op == opDescribe:
+		answer.Data = r.code.Describe()
+	case request.Setup != nil:
+		answer = r.start(request.Op, *request.Setup)
+		close(r.started)
+	default:
+		<-r.started
+		r.step = hooks.Called
+		answer = r.perform(request)
+	}
+	if r.step = hooks.Woke; request.ID != 0 || request.Op == opDescribe {
+		answer.Op, answer.ID = opAnswer, request.ID
+		r.tell(answer)
+	}
+}
+
+// start starts the code under test. It panics if that fails.
+func (r *role) start(kind op, s setup) (answer frame) {
+	service := raftiface.Service{Options: r.code.Raft.Options}
+	if kind != opRaft {
+		hasName := func(other raftiface.Service) bool { return other.Name == s.Service }
+		service = r.code.Services[slices.IndexFunc(r.code.Services, hasName)]
+	}
+	r.read = fields.Reader(service.Translate)
+	peers, random := r.peers(s.Sizes), rand.New(rand.NewPCG(rand.Uint64(), 0))
+	saved := &disk{guest: r.guest, state: s.State, snapshot: s.Snapshot}
+	r.step = hooks.Called
+	switch kind {
+	case opClient:
+		r.client = service.NewClient(raftiface.ClientEnv{Servers: peers[0], Groups: peers, Rand: random})
+		return answer
+	case opController:
+		r.controller = service.Shards.NewController(raftiface.ClientEnv{Servers: peers[0], Groups: peers, Rand: random})
+		return answer
+	case opServer:
+		server, err := service.Start(raftiface.ServerEnv{
+			Peers: peers[s.Group], Me: s.Me, Groups: peers, Group: s.Group, Persister: saved,
+			MaxRaftState: s.MaxRaftState, Rand: random, Logf: logf,
+		})
+		must(err)
+		return r.listen(server.Receivers())
+	}
+	env := raftiface.Env{
+		Peers: peers[0], Me: s.Me, Members: raftiface.AllVoters(len(peers[0])), Persister: saved,
+		ApplyCh: make(chan raftiface.ApplyMsg), Rand: random, Logf: logf,
+	}
+	var err error
+	if r.raft, err = r.code.Raft.Make(env); err == nil && r.raft == nil {
+		err = errors.New("the function Make returned nil")
+	}
+	must(err)
+	go r.forward(env.ApplyCh)
+	if wrapper, ok := r.raft.(raftiface.Wrapper); ok {
+		return r.listen(wrapper.Receivers())
+	}
+	return r.listen([]any{r.raft})
+}
+
+func must(err error) {
+	if err != nil {
+		panic(err)
+	}
+}
+
+// listen sets the handlers, and returns the answer with their names.
+func (r *role) listen(receivers []any) frame {
+	var err error
+	r.handlers, err = labrpc.HandlersOf(receivers...)
+	must(err)
+	answer := frame{Handlers: map[string]bool{}}
+	for name, handler := range r.handlers {
+		answer.Handlers[name] = reflect.TypeOf(handler).NumIn() == 2
+	}
+	return answer
+}
+
+// forward passes on what the Raft delivers.
+func (r *role) forward(applyCh chan raftiface.ApplyMsg) {
+	<-r.started
+	for m := range applyCh {
+		request := frame{Op: opApply, Applied: m}
+		request.Applied.Command = nil
+		if command, ok := m.Command.(cluster.Command); ok {
+			request.Command = &command
+		} else {
+			request.Text = fmt.Sprintf("(%T %[1]v)", m.Command)
+		}
+		r.ask(request)
+		if waiter, ok := r.raft.(cluster.ApplyWaiter); ok {
+			waiter.ApplyMsgDone()
+		}
+	}
+}
+
+// perform calls the code under test.
+func (r *role) perform(f frame) (answer frame) {
+	var err error
+	switch f.Op {
+	case opHandle:
+		answer.Message, err = r.handle(f.Method, f.Message)
+	case opStart:
+		answer.Index, answer.Term, answer.OK = r.raft.Start(*f.Command)
+		return answer
+	case opGetState:
+		answer.Term, answer.OK = r.raft.GetState()
+		return answer
+	case opSnapshot:
+		r.raft.(raftiface.Snapshotter).Snapshot(f.Index, f.Snapshot)
+	case opGet:
+		answer.Value, err = r.client.Get(f.Key)
+	case opPut:
+		err = r.client.Put(f.Key, f.Value)
+	case opAppend:
+		err = r.client.(raftiface.Appender).Append(f.Key, f.Value)
+	case opJoin:
+		r.controller.Join(f.Groups...)
+	case opLeave:
+		r.controller.Leave(f.Groups...)
+	case opMove:
+		r.controller.Move(f.Index, f.Group)
+	}
+	if answer.OK = err == nil; err != nil {
+		answer.Maybe, answer.Text = errors.Is(err, raftiface.ErrMaybe), err.Error()
+	}
+	return answer
+}
+
+// handle calls the handler of a message. See [labrpc.Node.Serve] for its forms.
+func (r *role) handle(method string, request labrpc.Encoded) (reply labrpc.Encoded, err error) {
+	handler := reflect.ValueOf(r.handlers[method])
+	t := handler.Type()
+	first := reflect.New(t.In(0))
+	decode(method, request, first.Interface())
+	args := []reflect.Value{first.Elem()}
+	if t.NumIn() == 2 {
+		args = append(args, reflect.New(t.In(1).Elem()))
+	}
+	r.step = hooks.Called
+	if results := handler.Call(args); len(results) == 1 && !results[0].IsNil() {
+		return reply, results[0].Interface().(error)
+	}
+	if len(args) == 2 {
+		reply = r.encode(method, args[1].Interface(), &request)
+	}
+	return reply, nil
+}
