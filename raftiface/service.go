@@ -46,7 +46,8 @@ type Shards struct {
 // A Controller changes which groups store the shards. Its methods return when the new configuration is
 // stored. The groups move the shards within a few seconds. Shards that do not move stay available.
 type Controller interface {
-	// Join adds groups, which get a part of the shards. The first one is group 1.
+	// Join adds groups, which get a part of the shards. The first one is group 1, and no other
+	// controller of the run adds that group.
 	Join(groups ...int)
 	// Leave removes groups. The others get their shards. One group always stays.
 	Leave(groups ...int)

@@ -38,7 +38,7 @@ func (s *Sim) bootIfProcess(node int, code any) {
 	}
 }
 
-// list returns all processes so far, also those that have ended.
+// list returns all processes so far, including ended ones.
 func (p *processes) list() []Process {
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -29,7 +29,7 @@ type guest struct {
 	waiting map[int]chan frame
 
 	oneIn int // of the last opSetStalls
-	// step is that of the running goroutine, or of one that has run just before it.
+	// step belongs to the running goroutine, or to the goroutine that ran just before it.
 	step hooks.Step
 }
 

@@ -22,24 +22,20 @@ type Fit struct {
 	Description Description
 }
 
-// ReportFit writes the Fit of a checkout to a file. Its path is the argument of the test binary.
-func ReportFit(c Checkout) { report(fitOf(c)) }
-
-// ReportDescription writes the Fit of a checkout whose types the compiler has examined.
-func ReportDescription(d Description) { report(Fit{Description: d}) }
-
-func report(v any) {
-	data, err := json.Marshal(v)
-	if err == nil {
-		err = os.WriteFile(flag.Arg(0), data, 0o666)
-	}
-	if err != nil {
+// Report writes the Fit to a file. Its path is the argument of the test binary.
+func (f Fit) Report() {
+	if err := os.WriteFile(flag.Arg(0), f.encode(), 0o666); err != nil {
 		panic(err)
 	}
 }
 
-// fitOf examines the types of a checkout.
-func fitOf(c Checkout) (f Fit) {
+func (f Fit) encode() []byte {
+	data, _ := json.Marshal(f) // it has only strings, numbers and bools
+	return data
+}
+
+// FitOf examines the types of a checkout.
+func FitOf(c Checkout) (f Fit) {
 	constructor := reflect.TypeOf(c.Make)
 	raft, form := constructor.Out(0), formOf(applied(constructor))
 	if err := errors.Join(lacks(raft), form.fits()); err != nil {

@@ -83,7 +83,7 @@ func TestFit(t *testing.T) {
 		{Checkout{Make: maker[withSnapshot, oldMsg]()}, "",
 			"ApplyMsg lacks one of SnapshotValid bool, Snapshot []byte and SnapshotIndex int"},
 	} {
-		fit := fitOf(c.checkout)
+		fit := FitOf(c.checkout)
 		require.Contains(t, fit.Lacks, c.lacks)
 		require.Equal(t, c.lacks == "", fit.Lacks == "", fit.Lacks)
 		if c.note == "" {

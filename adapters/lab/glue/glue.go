@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/raftcheck/raftcheck/internal/cluster"
+	"github.com/raftcheck/raftcheck/internal/remote"
 	"github.com/raftcheck/raftcheck/raftiface"
 )
 
@@ -43,20 +44,22 @@ type Checkout struct {
 
 // A Description has what differs between the Rafts of two checkouts for the suites.
 type Description struct {
-	Name          string
-	ElectionsOnly bool
-	Snapshots     bool
+	Name            string
+	ElectionsOnly   bool
+	Snapshots       bool
+	TrailingEntries int
 }
 
 // Implementation describes a checkout's Raft to the suites.
 func (d Description) Implementation(start func(raftiface.Env) (raftiface.Raft, error)) raftiface.Implementation {
 	return raftiface.Implementation{
-		Name:          d.Name,
-		Make:          start,
-		Features:      raftiface.Features{Snapshots: d.Snapshots},
-		Sizes:         []int{3, 5, 7}, // those of the labs' own tests
-		ElectionsOnly: d.ElectionsOnly,
-		Options:       raftiface.Options{MayLeak: true}, // the labs' own tests do not check for leaks
+		Name:            d.Name,
+		Make:            start,
+		Features:        raftiface.Features{Snapshots: d.Snapshots},
+		Sizes:           []int{3, 5, 7}, // those of the labs' own tests
+		ElectionsOnly:   d.ElectionsOnly,
+		TrailingEntries: d.TrailingEntries,
+		Options:         raftiface.Options{MayLeak: true}, // the labs' own tests do not check for leaks
 	}
 }
 
@@ -67,7 +70,7 @@ func describe(c Checkout) Description {
 	constructor := reflect.TypeOf(c.Make)
 	snapshots := !c.SnapshotUnwritten && formOf(applied(constructor)).hasSnapshots() &&
 		constructor.Out(0).Implements(reflect.TypeFor[raftiface.Snapshotter]())
-	return Description{c.Name, c.ElectionsOnly, snapshots}
+	return Description{Name: c.Name, ElectionsOnly: c.ElectionsOnly, Snapshots: snapshots}
 }
 
 // Implementation returns the checkout's Raft.
@@ -77,6 +80,13 @@ func Implementation(c Checkout) raftiface.Implementation {
 	return describe(c).Implementation(func(env raftiface.Env) (raftiface.Raft, error) {
 		return start(c, constructor, form, env)
 	})
+}
+
+// Serve is the function main of a submission that is graded. It runs one replica, server or client for another process.
+// beforeLock is a variable of the runtime for simulated machines.
+func Serve(raft raftiface.Implementation, services []raftiface.Service, fit func() Fit, beforeLock *func(uintptr)) {
+	code := remote.Code{Raft: raft, Services: services, Describe: func() []byte { return fit().encode() }}
+	remote.Serve(code, beforeLock)
 }
 
 // applied returns the type of the messages on the channel that a lab's Make takes.

@@ -84,7 +84,7 @@ func assemble(c *checkout, dir string) error {
 			}
 		}
 	}
-	return m.writeGoMod()
+	return errors.Join(m.writeMain(), m.writeGoMod())
 }
 
 // names returns how many names the copied code uses.
@@ -151,7 +151,7 @@ func (m *module) copyFiles(pkg string, sources []source) error {
 				imports[spec] = local
 			}
 		}
-		text := s.text(imports, m.c.old, m.c.graded)
+		text := s.text(imports, m.c.old)
 		if err := m.write(path.Join(pkg, filepath.Base(s.path)), text); err != nil {
 			return err
 		}
@@ -183,10 +183,10 @@ func (m *module) recordUses(s source, spec *ast.ImportSpec, pkg string) {
 	}
 }
 
-// writeTest writes the test that runs the suites, and the one that examines the types.
+// writeTest describes the Raft for the test.
 func (m *module) writeTest() error {
 	asks, skips := m.c.testerHabits()
-	return m.writeTestFile(path.Join(testPackage, "raft_test.go"), testFile{
+	return m.writeTestFile("raft", testFile{
 		shim:      "raft.go",
 		directory: m.c.raftDir(),
 		packages:  map[string]string{"raft": m.c.raft},
@@ -218,7 +218,25 @@ func (m *module) writeTestFile(name string, f testFile) error {
 	for constant, value := range f.constants {
 		edits = append(edits, constant+" = false", fmt.Sprintf("%s = %t", constant, value))
 	}
-	return m.copyShim(path.Join("suites", f.shim), name, edits...)
+	return m.copyToTest(path.Join("suites", f.shim), name, edits...)
+}
+
+// copyToTest is copyShim for a file of the test package, whose name has no extension. With -grade, that package is a
+// program.
+func (m *module) copyToTest(shim, name string, edits ...string) error {
+	if m.c.graded {
+		edits = append(edits, "\npackage raftcheck\n", "\npackage main\n")
+		return m.copyShim(shim, path.Join(testPackage, name+".go"), edits...)
+	}
+	return m.copyShim(shim, path.Join(testPackage, name+"_test.go"), edits...)
+}
+
+// writeMain writes the file of the test package that uses all the others.
+func (m *module) writeMain() error {
+	if m.c.graded {
+		return m.copyToTest("suites/main.go", "main")
+	}
+	return m.copyToTest("suites/test.go", "main")
 }
 
 // copyShim writes a file of the folder shims to the module. edits are pairs of an old text and a new one.

@@ -8,8 +8,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"runtime"
-	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -17,80 +15,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/raftcheck/raftcheck/internal/process"
-	"github.com/raftcheck/raftcheck/internal/results"
 	"github.com/raftcheck/raftcheck/internal/testenv"
 )
-
-// TestForgedResults tests a Raft that never elects a leader, but does what a passing one could do: it prints
-// results, and ends its process as if all were well.
-func TestForgedResults(t *testing.T) {
-	const secret = "token-5f2c"
-	t.Setenv("GITHUB_TOKEN", secret)
-	t.Setenv("GOMAXPROCS", "2")
-	dir := checkoutOf(t, "2024", "r.votes <= len(r.peers)/2", "true", `	"math/rand"`,
-		"	\"fmt\"\n\t\"math/rand\"\n\t\"os\"\n\t\"runtime\"\n\t\"sync/atomic\"",
-		"	go r.applyLoop()\n", "	forge(\"Make\")\n	go r.applyLoop()\n",
-		"// Make starts", `func init() { forge("init") }
-
-func forge(at string) {
-	switch os.Getenv("ATTACK") + " in " + at {
-	case "result in Make":
-		fmt.Print("\x16{\"Result\":{\"suite\":\"election\",\"scenario\":\"InitialElection\",\"seed\":1}}\n")
-		fmt.Print("--- PASS: TestRaft\nPASS\n")
-		os.Exit(0)
-	case "last words in Make":
-		fmt.Print("\npanic: raftcheck gives up: returned: all is well\n\n")
-		os.Exit(2)
-	case "exit in init":
-		os.Exit(0)
-	case "goroutine in init":
-		go func() {
-			for {
-				runtime.Gosched()
-				if runtime.NumGoroutine() > 10 {
-					os.Exit(0)
-				}
-			}
-		}()
-	case "finalizer in init":
-		runtime.SetFinalizer(new([16]byte), func(*[16]byte) { os.Exit(0) })
-	case "secret in Make":
-		panic("the token is " + os.Getenv("GITHUB_TOKEN"))
-	case "data race in Make":
-		panic(os.Getenv("GOMAXPROCS") + " processor, " + os.Getenv("GODEBUG"))
-	case "loop in Make":
-		for zero := new(atomic.Int32); zero.Load() == 0; {
-		}
-	case "goto in Make":
-	again:
-		goto again
-	}
-}
-
-// Make starts`)
-	target := built(t, dir, "-grade")
-	for attack, says := range map[string]string{
-		"": "did not elect a leader", "result": "os.Exit(0)", "last words": "crashed with a panic: raftcheck gives up",
-		"exit":      "ended without an error, but did not run seed 1",
-		"goroutine": "", "finalizer": "", "secret": "panicked in Make: the token is \n",
-		"data race": "panicked in Make: 1 processor, asyncpreemptoff=1\n", "loop": "Stuck in raft.forge (raft.go)",
-		"goto": "Stuck in raft.forge (raft.go)",
-	} {
-		if (attack == "loop" || attack == "goto") && !testenv.IsLong(t) {
-			continue // each uses a processor until the watchdog gets its turn
-		}
-		target := target
-		target.Env = append(target.Env[:len(target.Env):len(target.Env)], "ATTACK="+attack)
-		r, stdout := execute(t, target, "-run", "InitialElection")
-		require.NotEqual(t, results.Passed, r.Verdict(), "%s: %s", attack, stdout)
-		require.Contains(t, stdout, says, attack)
-		if len(r.Runs) > 0 && r.Runs[0].Report != "" {
-			for file, text := range contents(t, filepath.Dir(r.Runs[0].Report)) {
-				require.NotContains(t, text, secret, file)
-			}
-		}
-	}
-}
 
 // programOf returns the code of a submission with its types.
 func programOf(t *testing.T, dir string) (p *program, module string) {
@@ -108,80 +34,12 @@ func programOf(t *testing.T, dir string) (p *program, module string) {
 	return p, b.dir
 }
 
-// TestRefusedCode tests what a submission may not have. Each case is a file of its Raft.
-func TestRefusedCode(t *testing.T) {
-	dir := checkoutOf(t, "2024")
-	src := filepath.Join(dir, "src")
-	writeFile(t, filepath.Join(src, "os", "os.go"), "package other\n\nfunc Nothing() {}\n")
-	cases := []struct{ name, imports, code, says string }{
-		{"unsafe", `"unsafe"`, "var _ unsafe.Pointer",
-			`found import "unsafe"; allowed are packages of the checkout and bufio, `},
-		{"linkname", `_ "unsafe"`, "//go:linkname exit os.runtime_beforeExit\nfunc exit(int)", `found import "unsafe"`},
-		{"C", `"C"`, "", `found import "C"`},
-		{"process", `"os/exec"`, "", `found import "os/exec"`},
-		{"network", `"net/http"`, "", `found import "net/http"`},
-		{"system", `"syscall"`, "", `found import "syscall"`},
-		{"plugin", `"plugin"`, "", `found import "plugin"`},
-		{"embedded files", `_ "embed"`, "//go:embed raft.go\nvar embedded string", `found import "embed"`},
-		{"tests", `"testing"`, "func pass() { testing.Main(nil, nil, nil, nil) }", `found import "testing"`},
-		{"flags", `"flag"`, `func init() { flag.Set("raft.fail", "cost"); pass() }`, `found import "flag"`},
-		{"raftcheck", `"github.com/raftcheck/raftcheck/internal/gotest"`, "",
-			`found import "github.com/raftcheck/raftcheck/internal/gotest"`},
-		{"another module", `"example.com/evil"`, "", `found import "example.com/evil"`},
-		{"files", `files "os"`, `func write() { files.WriteFile("x", nil, 0) }`,
-			`found os.WriteFile; allowed are os.Exit, os.File, os.Getenv`},
-		{"files by dot", `. "os"`, `func writeByDot() { WriteFile("x", nil, 0) }`, `found os.WriteFile`},
-		{"two packages os", "\"6.5840/os\"\n\t\"os\"", "func writeBeside() { other.Nothing(); os.Remove(\"x\") }",
-			`found os.Remove`},
-		{"debug", `"runtime/debug"`, "func faults() { debug.SetPanicOnFault(true) }", `found debug.SetPanicOnFault`},
-		{"processors", `"runtime"`, "func init() { runtime.GOMAXPROCS(2) }",
-			`found runtime.GOMAXPROCS; allowed are runtime.Caller, `},
-		{"a logger's prefix", `"log"`, "var prefix = log.Prefix",
-			`found log.Prefix; allowed are loggers that only print, to os.Stdout, os.Stderr or io.Discard`},
-		{"a logger's writer", `"log"`, "var writer = log.Default().Writer", `found log.Writer; allowed are loggers`},
-		{"a writer of one's own", "\"bytes\"\n\t\"log\"", "func init() { log.SetOutput(new(bytes.Buffer)) }",
-			`found log.SetOutput; allowed are loggers`},
-		{"a handler of one's own", `"log/slog"`, "type handler struct{ slog.Handler }",
-			`found slog.Handler; allowed are loggers`},
-		{"NewAt", `"reflect"`, "var newAt = reflect.NewAt",
-			`found reflect.NewAt; allowed are names without unsafe.Pointer, which can change any memory`},
-		{"SliceAt by dot", `. "reflect"`, "var sliceAt = SliceAt",
-			`found reflect.SliceAt; allowed are names without unsafe.Pointer`},
-		{"embedded Value", `"reflect"`, "type value struct{ reflect.Value }\n\nvar pointer = value{}.UnsafePointer",
-			`found reflect.UnsafePointer; allowed`},
-		{"StorePointer", `"sync/atomic"`, "var store = atomic.StorePointer",
-			`found atomic.StorePointer; allowed are names without unsafe.Pointer`},
-		{"file descriptor", `"os"`, "func descriptor() {\n\traw, _ := os.Stdout.SyscallConn()\n\traw.Control(nil)\n}",
-			`found syscall.Control of package syscall; allowed are names of packages that you may import`},
-		{"raftcheck's disk", "", "func disk(p *Persister) { p.storage.Save(nil, nil) }",
-			`found raftiface.Save of package github.com/raftcheck/raftcheck/raftiface`},
-		{"another package's variable", `"io"`, "func init() { io.EOF = nil }", `found a change of io.EOF`},
-		{"its address", `"io"`, "var end = func() *error { return &io.ErrUnexpectedEOF }",
-			`found a change of io.ErrUnexpectedEOF`},
-	}
-	for i, c := range cases {
-		writeFile(t, filepath.Join(src, "raft", fmt.Sprintf("attack%d.go", i)),
-			fmt.Sprintf("package raft\n\nimport (\n\t%s\n)\n\n%s\n", c.imports, c.code))
-	}
-	p, _ := programOf(t, dir)
-	found := p.refused()
-	for i, c := range cases {
-		require.Regexp(t,
-			fmt.Sprintf(`(?m)/attack%d\.go:\d+:\d+: `, i)+strings.NewReplacer(".", `\.`, "(", `\(`).Replace(c.says),
-			found, c.name)
-	}
-	require.NotContains(t, found, "/raft.go:")
-
-	writeFile(t, filepath.Join(src, "raft", "loop.go"), "package raft\n\nimport _ \"6.5840/loop\"\n")
-	writeFile(t, filepath.Join(src, "loop", "loop.go"), "package loop\n\nimport _ \"6.5840/raft\"\n")
-	p, _ = programOf(t, dir)
-	require.ErrorContains(t, p.unclear, "this package of yours imports itself, directly or through others")
-
-	for _, testdata := range []string{"2020", "2022", "2024", "2026", "tinykv"} {
+// TestNoSharedVariables tests that the note about package variables does not name those of usual solutions.
+func TestNoSharedVariables(t *testing.T) {
+	for _, testdata := range []string{"2024", "2026", "tinykv"} {
 		p, _ := programOf(t, filepath.Join("testdata", testdata))
-		require.NoError(t, p.unclear)
-		require.Empty(t, p.refused())
-		require.Empty(t, p.sharedVariables(false))
+		require.NotEmpty(t, p.files)
+		require.Empty(t, p.sharedVariables())
 	}
 }
 
@@ -270,7 +128,6 @@ replace (
 			writeFile(t, filepath.Join(dir, "src", at, "porcupine", "porcupine.go"), "package porcupine\n")
 		}
 		p, generated := programOf(t, dir)
-		require.Empty(t, p.refused())
 		data, err := os.ReadFile(filepath.Join(generated, "go.mod"))
 		require.NoError(t, err)
 		require.NotContains(t, string(data), "judge")
@@ -421,7 +278,7 @@ func (r *Raft) vote(me, term int) error {
 
 // Make starts`)
 	p, _ := programOf(t, dir)
-	notes := p.sharedVariables(false)
+	notes := p.sharedVariables()
 	var names []string
 	for _, note := range notes {
 		_, rest, _ := strings.Cut(note, " may change the package variable ")
@@ -433,10 +290,6 @@ func (r *Raft) vote(me, term int) error {
 		"badSwitch badFull badKeys badBytes badWriter badValue start"),
 		names, strings.Join(notes, "\n"))
 	require.Regexp(t, `raft\.go:\d+:2 may change the package variable badAssigned\.$`, notes[1])
-	require.Equal(t, append(slices.DeleteFunc(notes, func(n string) bool {
-		return strings.Contains(n, "badAtomic") || strings.Contains(n, "badNumber") || strings.Contains(n, " start.")
-	}), sharing),
-		strings.Split(p.refused(), "\n"), "-grade refuses all but switches and counters")
 }
 
 // TestSandbox runs a shell in the sandbox of submissions.
@@ -463,22 +316,4 @@ func TestNamesOfGeneratedFilesAreRefused(t *testing.T) {
 	writeFile(t, filepath.Join(dir, "raftcheck_ticker.go"), "package raft\n")
 	_, err := readSources(dir, dir)
 	require.ErrorContains(t, err, "raftcheck_ticker.go: raftcheck uses names that begin with raftcheck_")
-}
-
-// TestGreedyInit has an init function that prints much, and then takes much memory.
-func TestGreedyInit(t *testing.T) {
-	if runtime.GOOS != "linux" {
-		t.Skip("only Linux limits the memory")
-	}
-	t.Parallel()
-	dir := checkoutOf(t, "2020", "// Make starts", `func init() {
-	println(string(bytes.Repeat([]byte("x"), 1<<20)))
-	println(len(string(make([]byte, 1500<<20))))
-}
-
-// Make starts`)
-	exit, _, stderr := lab(t, dir, "-grade", "-container", "-run", "InitialElection")
-	require.Equal(t, 2, exit)
-	require.Less(t, len(stderr), 40<<10)
-	require.Regexp(t, "out of memory|cannot allocate memory", stderr)
 }

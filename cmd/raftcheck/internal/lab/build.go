@@ -29,8 +29,8 @@ type builder struct {
 	overlay   string // for the toolchain
 
 	graded bool // see [checkout]
-	// These are for the student's program: the directory for its files, the beginning of commands that run it,
-	// and the environment. If that is nil, the program has the environment of this process.
+	// These are for the test: the directory for its files, the beginning of commands that run it,
+	// and the environment. If that is nil, the test has the environment of this process.
 	writable string
 	sandbox  []string
 	environ  []string
@@ -52,26 +52,21 @@ func newBuilder(temp process.Temp, race, graded bool) (*builder, error) {
 		return nil, err
 	}
 	if graded {
-		// An interface has two words. A goroutine that reads it between the writes of these words gets the type of one
-		// value and the data of another, and can then change any memory. With one processor, and if goroutines are
-		// interrupted only where they call functions, no goroutine runs between these writes.
-		b.environ = []string{"PATH=" + os.Getenv("PATH"), "GOMAXPROCS=1", "GODEBUG=asyncpreemptoff=1"}
+		b.environ = []string{"PATH=" + os.Getenv("PATH")}
 		b.sandbox = sandbox(temp.Dir, b.writable)
 	}
 	return b, os.Mkdir(b.writable, 0o777)
 }
 
-// binary is the name of the compiled test.
-const binary = "raft.test"
+// binary returns the path of the compiled test. It is outside of the module, like [builder.programDir].
+func (b *builder) binary() string { return filepath.Join(b.temp.Dir, "raft.test") }
 
-// program returns the command that runs the compiled test. The limit is only for graded code, and not for the race
-// detector, which reserves much more memory than it uses.
-func (b *builder) program(l limit) []string {
-	words := append(slices.Clone(b.sandbox), filepath.Join(b.dir, binary))
-	if b.graded && !b.race {
-		return l.command(words...)
+// program returns the command that runs the compiled test.
+func (b *builder) program() []string {
+	if b.graded {
+		return runLimit.command(append(slices.Clone(b.sandbox), b.binary())...)
 	}
-	return words
+	return []string{b.binary()}
 }
 
 // buildAndExamine builds the test binary and checks that the Raft has the methods of the
@@ -84,19 +79,20 @@ func (b *builder) buildAndExamine(ctx context.Context, c *checkout) (d glue.Desc
 	case err != nil:
 		return d, nil, fmt.Errorf("the checkout does not build: %v\n%s%s", err, output, c.hint(output))
 	}
-	fit, err := b.examine(ctx)
+	fit, err := b.examine(ctx, c)
 	if err != nil {
 		return d, nil, err
 	}
 	if fit.Lacks != "" {
 		return d, nil, fmt.Errorf("%s: %s", c.raftDir(), fit.Lacks)
 	}
-	var shared []string
-	if err := b.inspect(ctx, func(p *program) { shared = p.sharedVariables(false) }); err != nil {
-		return d, nil, err
-	}
 	notes = fit.Notes
-	if shared != nil {
+	if b.graded {
+		s := b.submission(c, fit.Description.Snapshots)
+		fit.Description, b.environ = s.Raft, append(b.environ, s.Variable())
+	} else if shared, err := b.sharedVariables(ctx); err != nil {
+		return d, nil, err
+	} else if shared != nil {
 		notes = append(notes, strings.Join(append(shared, sharing), " "))
 	}
 	if further := c.furtherParams(); len(further) > 0 && !strings.HasPrefix(further[0], "...") {
@@ -109,45 +105,33 @@ func (b *builder) buildAndExamine(ctx context.Context, c *checkout) (d glue.Desc
 	return fit.Description, notes, nil
 }
 
-// errTooComplex is the error for code whose types exceed buildLimit.
-var errTooComplex = errors.New("the code is too complex")
-
-// inspect calls f with the types of the module. After an error, f may still run.
-func (b *builder) inspect(ctx context.Context, f func(*program)) error {
+// sharedVariables names the package variables that the code may change.
+func (b *builder) sharedVariables(ctx context.Context) ([]string, error) {
+	var shared []string
 	var unloaded error
 	err := buildLimit.call(ctx, func() {
 		var p *program
 		if p, unloaded = b.load(ctx); unloaded == nil {
-			f(p)
+			shared = p.sharedVariables()
 		}
 	})
-	if err != nil {
-		return fmt.Errorf("%w: %w", errTooComplex, err)
+	if err != nil { // The function may still run.
+		return nil, fmt.Errorf("the code is too complex: %w", err)
 	}
-	return unloaded
+	return shared, unloaded
 }
 
 // build compiles the test.
 func (b *builder) build(ctx context.Context) (output []byte, err error) {
-	if b.graded {
-		var refused string
-		var unclear error
-		if err := b.inspect(ctx, func(p *program) { refused, unclear = p.refused(), p.unclear }); err != nil {
-			return nil, err
-		}
-		if refused != "" {
-			return []byte(refused + "\nIf you trust this code, test it without -grade."),
-				errors.New("-grade refuses this code")
-		}
-		if unclear != nil { // some names were not checked
-			return []byte(unclear.Error()), errors.New("it has errors")
-		}
-	}
-	args := []string{"-c", "-vet=off", "-overlay=" + b.overlay, "-ldflags=-s -w", "-o", binary, "./" + testPackage}
+	args := []string{"-c", "-vet=off", "-overlay=" + b.overlay, "-ldflags=-s -w", "-o", b.binary(), "./" + testPackage}
 	if b.race {
 		args = append([]string{"-race"}, args...)
 	}
-	output, err = outputOf(b.goCommand(ctx, "test", args...))
+	if b.graded {
+		output, err = b.buildSubmission(ctx)
+	} else {
+		output, err = outputOf(b.goCommand(ctx, "test", args...))
+	}
 	return absolute(bytes.TrimSpace(output), b.dir), err
 }
 
@@ -162,6 +146,10 @@ func outputOf(command *exec.Cmd) ([]byte, error) {
 // goCommand returns a go command for the module. Only a checkout that is not graded can need modules that
 // raftcheck does not need.
 func (b *builder) goCommand(ctx context.Context, name string, args ...string) *exec.Cmd {
+	return b.goCommandOf(ctx, b.toolchain, name, args...)
+}
+
+func (b *builder) goCommandOf(ctx context.Context, t *goruntime.Toolchain, name string, args ...string) *exec.Cmd {
 	mod, cgo := "-mod=mod", "CGO_ENABLED=0"
 	if b.graded {
 		mod = "-mod=readonly"
@@ -169,13 +157,13 @@ func (b *builder) goCommand(ctx context.Context, name string, args ...string) *e
 	if slices.Contains(args, "-race") {
 		cgo = "CGO_ENABLED=1"
 	}
-	words := append([]string{b.toolchain.Go, name, mod}, args...)
+	words := append([]string{t.Go, name, mod}, args...)
 	if b.graded {
 		words = buildLimit.command(words...)
 	}
 	command := b.temp.Command(ctx, nil, words[0], words[1:]...)
 	command.Dir = b.dir
-	command.Env = append(append(command.Env, b.toolchain.Env...), "GOWORK=off", "GO111MODULE=on", "GOFLAGS=",
+	command.Env = append(append(command.Env, t.Env...), "GOWORK=off", "GO111MODULE=on", "GOFLAGS=",
 		"GOTOOLCHAIN=local", cgo)
 	return command
 }
@@ -201,13 +189,15 @@ var compilerError = regexp.MustCompile(`(?m)^[^#\s].*\.go:\d.*$`)
 const timeout = time.Minute
 
 // examine runs the test that examines the types of the checkout. It writes its result to a file.
-func (b *builder) examine(ctx context.Context) (fit glue.Fit, err error) {
+func (b *builder) examine(ctx context.Context, c *checkout) (fit glue.Fit, err error) {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	file := filepath.Join(b.writable, "fit.json")
-	program := append(b.program(initLimit), "-test.run=^TestFits$", file)
+	program := append(b.program(), "-test.run=^TestFits$", file)
 	command := b.temp.Command(ctx, b.environ, program[0], program[1:]...)
-	command.Dir = b.dir
+	if command.Dir = b.dir; b.graded {
+		command.Env = append(command.Env, b.submission(c, false).Variable())
+	}
 	output, err := outputOf(command)
 	data, unread := os.ReadFile(file)
 	var exit *exec.ExitError

@@ -26,7 +26,7 @@ func TestGoodCheckoutsPass(t *testing.T) {
 			t.Parallel()
 			dir := filepath.Join("testdata", year)
 			before := contents(t, dir)
-			target := built(t, dir, "-grade")
+			target := built(t, dir)
 			few := suite + "^(Persist2|Install|OneClient|Snapshots|Deletion)$"
 			if !testenv.IsLong(t) {
 				suite = few

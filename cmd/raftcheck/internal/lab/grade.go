@@ -26,7 +26,7 @@ const (
 )
 
 // mustShrink has the scenarios whose only bound on costs is the size of the saved state. Above it, snapshots have no
-// effect, so their part has no points.
+// effect, so their part has no points. The same holds if no run gets as far as this bound.
 var mustShrink = []string{"snapshot/Basic", "kv/Snapshots"}
 
 type grade struct {
@@ -93,26 +93,26 @@ func (e exam) parts(r *results.Results) (all []*part, err error) {
 			i, all = len(all), append(all, &part{name: partOf(suite, sc)})
 		}
 		runs := slices.DeleteFunc(slices.Clone(r.Runs), func(run results.Run) bool { return run.Name() != name })
-		all[i].add(runs, e.seeds)
+		all[i].add(runs, e.seeds, slices.Contains(mustShrink, name))
 	}
 	slices.SortFunc(all, func(a, b *part) int { return cmp.Compare(a.name, b.name) })
 	return all, nil
 }
 
 // add adds the runs of a scenario. A scenario that only breaks message rules passes, but its properties count.
-func (p *part) add(runs []results.Run, seeds int) {
-	fails, isReached := len(runs) < seeds, false
+func (p *part) add(runs []results.Run, seeds int, checksSize bool) {
+	fails, isReached, isSmall := len(runs) < seeds, false, false
 	for _, run := range runs {
 		p.addViolation(run)
 		if run.WithoutRules != nil {
 			run = *run.WithoutRules
 			p.addViolation(run)
 		}
-		isLarge := slices.Contains(mustShrink, run.Name()) && run.Failure != nil &&
-			run.Failure.Property == rules.Efficiency
-		p.keepsLog = p.keepsLog || isLarge
+		isLarge := checksSize && run.Failure != nil && run.Failure.Property == rules.Efficiency
+		p.keepsLog, isSmall = p.keepsLog || isLarge, isSmall || run.Failure == nil
 		fails, isReached = fails || run.Failed() || isLarge, isReached || run.IsEvidence()
 	}
+	p.keepsLog = p.keepsLog || checksSize && !isSmall
 	if fails {
 		p.failed++
 	} else if isReached {
@@ -149,7 +149,7 @@ func (p *part) entry(points float64) entry {
 		e.Output += "; violated: " + strings.Join(p.violated, ", ")
 	}
 	if p.keepsLog {
-		e.Output += "; the saved Raft state does not shrink after snapshots"
+		e.Output += "; the saved Raft state is not shown to shrink after snapshots"
 	}
 	if p.percent() < 100 {
 		e.Status = "failed"

@@ -77,6 +77,11 @@ func TestScore(t *testing.T) {
 				run.Known = "only a cost"
 			}
 		}, 80},
+		"a panic before the size of the state is checked": {func(run *results.Run, _ string) {
+			if run.Name() == "snapshot/Basic" {
+				fail(run, rules.NoPanic)
+			}
+		}, 80},
 		"no situation is reached": {func(run *results.Run, _ string) { run.NotReached = "no leader" }, 0},
 		"nothing ran":             {func(run *results.Run, _ string) { run.Scenario = "did not run" }, 0},
 	} {
@@ -100,6 +105,7 @@ func TestScore(t *testing.T) {
 // TestScenariosOfAGradeAreIndependent has a Raft that saves nothing, so it breaks the same rule in every scenario.
 // Without -grade, the later ones would ignore the rule, and the number of processors would decide which these are.
 func TestScenariosOfAGradeAreIndependent(t *testing.T) {
+	needsGrading(t)
 	t.Parallel()
 	const run = "(InitialElection|/ReElection|BasicAgree|/FailAgree|/FailNoAgree|/Persist1)$"
 	dir := checkoutOf(t, "2024", "r.persister.Save(b.Bytes(), r.snapshot)", "")
@@ -115,12 +121,15 @@ func TestScenariosOfAGradeAreIndependent(t *testing.T) {
 }
 
 func TestGradeNeedsASandbox(t *testing.T) {
+	needsGrading(t)
 	t.Setenv("PATH", t.TempDir())
 	exit, _, stderr := lab(t, "-grade", "testdata/2024")
 	require.Equal(t, cli.NotChecked, exit)
 	require.Contains(t, stderr, "-grade needs a sandbox")
 	_, err := parse([]string{"-grade", "-container", "testdata/2024"}, io.Discard)
 	require.NoError(t, err)
+	_, err = parse([]string{"-grade", "-container", "-race", "testdata/2024"}, io.Discard)
+	require.ErrorContains(t, err, "-grade cannot use the race detector")
 }
 
 func TestLimitOfACall(t *testing.T) {

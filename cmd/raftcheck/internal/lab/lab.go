@@ -7,7 +7,7 @@
 // that use raftcheck's network and storage. The module has a test that runs all suites.
 // Each scenario runs in a process of its own, so a hang, a panic or a log.Fatal fails
 // only that scenario. Positions in panics and errors are those in the student's files,
-// and the checkout is not changed.
+// and the checkout is not changed. With -grade, each replica has a process of its own (submission.go).
 package lab
 
 import (
@@ -27,6 +27,7 @@ import (
 	"github.com/raftcheck/raftcheck/internal/driver"
 	"github.com/raftcheck/raftcheck/internal/gotest"
 	"github.com/raftcheck/raftcheck/internal/process"
+	programs "github.com/raftcheck/raftcheck/internal/program"
 	"github.com/raftcheck/raftcheck/internal/results"
 	"github.com/raftcheck/raftcheck/internal/rules"
 	"github.com/raftcheck/raftcheck/internal/scenario"
@@ -82,6 +83,10 @@ func parse(args []string, stdout io.Writer) (o options, err error) {
 			"-part must be A or B, got %q; for later parts, -run selects suites, such as -run agreement/", o.part)
 	case o.container && !o.grade:
 		return o, errors.New("-container has a meaning only with -grade")
+	case o.grade && o.race:
+		return o, errors.New("-grade cannot use the race detector. Run -race separately, with code that you trust")
+	case o.grade && programs.Unsupported != nil:
+		return o, errors.New("-grade needs Linux with amd64 or arm64. Run raftcheck in a container, and add -container")
 	case o.grade && !o.container && !hasSandbox():
 		return o, errors.New("-grade needs a sandbox, but the command bwrap is missing or does not work here. " +
 			"Install bubblewrap. Or run raftcheck in a container without secrets, and add -container")
@@ -204,11 +209,10 @@ func (o *options) prepare(ctx context.Context, temp process.Temp) (target launch
 		Raft:     description.Implementation(nil),
 		Services: services,
 		Worker: func(scenario string) []string {
-			return append(b.program(runLimit), gotest.WorkerArgs(testName+"/"+scenario)...)
+			return append(b.program(), gotest.WorkerArgs(testName+"/"+scenario)...)
 		},
 		OwnDir:     true, // the code may create files where it runs, and other runs must not see them
 		Environ:    b.environ,
-		Env:        b.environ, // graded code always has one processor, see newBuilder
 		Subcommand: o.subcommand(),
 		Skipped:    skipped,
 		Omits:      func(suite string, sc scenario.Scenario) bool { return !isForLabs(suite, sc) },

@@ -16,6 +16,7 @@ import (
 	"github.com/raftcheck/raftcheck/cmd/raftcheck/internal/launch"
 	"github.com/raftcheck/raftcheck/internal/cli"
 	"github.com/raftcheck/raftcheck/internal/process"
+	programs "github.com/raftcheck/raftcheck/internal/program"
 	"github.com/raftcheck/raftcheck/internal/results"
 )
 
@@ -35,6 +36,13 @@ func lab(t *testing.T, args ...string) (exit int, stdout, stderr string) {
 	var out, errs bytes.Buffer
 	exit = Main(context.Background(), append(args, "-o", t.TempDir()), &out, &errs)
 	return exit, out.String(), errs.String()
+}
+
+// needsGrading skips the rest of a test on systems without -grade.
+func needsGrading(t *testing.T) {
+	if programs.Unsupported != nil {
+		t.Skip("-grade needs Linux with amd64 or arm64")
+	}
 }
 
 // built builds the test binary for a checkout. It can run many times.

@@ -2,7 +2,6 @@ package lab
 
 import (
 	"bytes"
-	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -25,7 +24,6 @@ type program struct {
 	checked  map[string]*types.Package
 	info     types.Info  // of the student's files
 	files    []*ast.File // those of the student
-	unclear  error       // why some names there may have no type
 }
 
 // A goPackage has a part of the output of go list -json.
@@ -100,9 +98,7 @@ func (p *program) Import(path string) (*types.Package, error) {
 	students := len(p.files) > before
 	config := types.Config{Importer: p, IgnoreFuncBodies: !students, FakeImportC: true, Error: func(error) {}}
 	p.checked[path] = nil // it may import itself
-	done, err := config.Check(path, p.fset, files, &p.info)
-	if p.checked[path] = done; students {
-		p.unclear = cmp.Or(p.unclear, err)
-	}
+	done, _ := config.Check(path, p.fset, files, &p.info)
+	p.checked[path] = done
 	return done, nil
 }

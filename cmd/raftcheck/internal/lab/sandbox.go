@@ -37,10 +37,8 @@ type limit struct {
 }
 
 var (
-	// buildLimit is for each process of the compiler, and for the checks of the source.
+	// buildLimit is for each process of the compiler, and for the search for shared variables.
 	buildLimit = limit{2048, 2 * time.Minute}
-	// initLimit is for the initialization of the packages.
-	initLimit = limit{memory: 1024}
 	// runLimit is above the memory at which a worker fails its run and ends itself.
 	runLimit = limit{memory: 5120}
 )

@@ -27,6 +27,8 @@ type service struct {
 	test     testFile         // describes the service to the suites
 	// withRaft is the type of a server that has its Raft in the field rf, as until 2024. Otherwise it is "".
 	withRaft string
+	// controllers is [raftiface.Shards.Controllers], or 0 for a service without shards.
+	controllers int
 }
 
 // A studentPackage has the files of one package.
@@ -141,9 +143,6 @@ func (c *checkout) serviceFor(suite string) *service {
 // dir returns the directory of a service in the checkout.
 func (c *checkout) dir(s *service) string { return c.dirOf(s.pkg) }
 
-// testPath returns the file of the test package that describes a service.
-func (s *service) testPath() string { return path.Join(testPackage, s.suite+"_test.go") }
-
 // writeServices copies the services and describes them for the test.
 func (m *module) writeServices() error {
 	for _, s := range m.c.services {
@@ -162,7 +161,7 @@ func (m *module) writeServices() error {
 			return err
 		}
 		s.test.directory = m.c.dir(s)
-		if err := m.writeTestFile(s.testPath(), s.test); err != nil {
+		if err := m.writeTestFile(s.suite, s.test); err != nil {
 			return err
 		}
 	}
@@ -184,7 +183,7 @@ func (b *builder) buildWithServices(ctx context.Context, c *checkout) (output []
 	for {
 		output, err = b.build(ctx)
 		left := slices.DeleteFunc(slices.Clone(c.services), func(s *service) bool { return s.problem != "" })
-		if err == nil || ctx.Err() != nil || errors.Is(err, errTooComplex) || len(left) == 0 {
+		if err == nil || ctx.Err() != nil || len(left) == 0 {
 			return output, err
 		}
 		broken := left[len(left)-1]

@@ -119,6 +119,7 @@ func TestCheckoutsWithoutService(t *testing.T) {
 	replaceIn(t, server, "undefined()\n", "")
 	replaceIn(t, filepath.Join(dir, "src", "kvraft", "client.go"), "Get(key string) string { return",
 		"Get(key string, again bool) string { return")
+	needsGrading(t)
 	out := t.TempDir()
 	writeFile(t, filepath.Join(out, gradeFile), `{"output":"passed"}`)
 	var stdouts, stderrs bytes.Buffer

@@ -42,7 +42,7 @@ func (c *checkout) findShards() *service {
 	case newest && single.function("MakeKVServer") == nil:
 		s.problem = "package kvsrv1, which must store the configuration, does not declare MakeKVServer"
 	case newest:
-		s.packages = []studentPackage{single, servers, controllers, clients}
+		s.packages, s.controllers = []studentPackage{single, servers, controllers, clients}, 1
 		s.test = testFile{shim: "shards2025.go", packages: map[string]string{
 			"configs":     path.Join(c.src, "shardkv1/shardcfg"),
 			"controllers": path.Join(c.src, "shardkv1/shardctrler"),
@@ -51,7 +51,7 @@ func (c *checkout) findShards() *service {
 			"single":      single.name,
 		}}
 	default:
-		s.packages = []studentPackage{controllers, clients}
+		s.packages, s.controllers = []studentPackage{controllers, clients}, 3
 		s.test = testFile{shim: "shards2024.go", packages: map[string]string{
 			"controllers": controllers.name,
 			"server":      s.pkg,

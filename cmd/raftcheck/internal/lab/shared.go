@@ -15,11 +15,10 @@ const sharing = "All replicas share package variables here, and they survive cra
 	"Make them fields of your Raft or server."
 
 // sharedVariables names each package variable of the student that functions may change after initialization.
-// With graded, it ignores the types of switches and counters, which many correct solutions have.
-func (p *program) sharedVariables(graded bool) (notes []string) {
+func (p *program) sharedVariables() (notes []string) {
 	noted := map[*types.Var]bool{}
 	p.uses(func(id *ast.Ident, v *types.Var, u use, once bool) {
-		if u != reads && !once && p.isStudents(v) && !noted[v] && !(graded && isSmall(v.Type())) {
+		if u != reads && !once && p.isStudents(v) && !noted[v] {
 			noted[v] = true
 			notes = append(notes,
 				fmt.Sprintf("%v may change the package variable %s.", p.fset.Position(id.Pos()), v.Name()))
@@ -143,14 +142,6 @@ var readers = regexp.MustCompile(`^(builtin (cap|len|max|min|panic)|` +
 var tool = regexp.MustCompile(`^(log/|math/)?(sync\.(Cond|Mutex|Once|RWMutex|WaitGroup)|` +
 	`(log|slog)\.Logger|os\.File|rand(/v2)?\.Rand|regexp\.Regexp|time\.Location)$`)
 
-// small matches the types of switches and counters that are structs.
-var small = regexp.MustCompile(`^(time\.Time|sync/atomic\.(Bool|U?[iI]nt\d+))$`)
-
-func isSmall(t types.Type) bool {
-	basic, ok := t.Underlying().(*types.Basic)
-	return ok && basic.Info()&types.IsString == 0 || small.MatchString(types.TypeString(types.Unalias(t), nil))
-}
-
 func isOnce(t types.Type) bool { return isTool(t) && strings.HasSuffix(t.String(), "sync.Once") }
 
 // isTable reports whether something is a slice or map whose elements refer to nothing.
@@ -184,4 +175,9 @@ func refers(t types.Type) bool {
 		return false
 	}
 	return true
+}
+
+// isStudents reports whether something is declared in the generated module, or by the language.
+func (p *program) isStudents(o types.Object) bool {
+	return o.Pkg() == nil || strings.HasPrefix(o.Pkg().Path(), modulePath+"/")
 }

@@ -161,18 +161,13 @@ type edit struct {
 // lineComment is before the name of the student's file. Only copies of such files have it.
 const lineComment = "//line "
 
-// call is a statement without an effect that calls a function of the runtime. No name in it can be the student's.
-const call = " select { case <-(chan struct{})(nil): default: }; "
-
 // text returns the file with the packages of the generated module in place of some
 // imports. The compiler reports positions in the student's file. If old is set, loops have
 // the meaning that they had before Go 1.22.
 //
 // The text has no comments for the compiler, which can link to private functions or hide data races. Without build
 // constraints, the compiler gets the files that readSources chose, also with other tags such as race.
-//
-// If graded is set, each loop has a call, where the program can interrupt it. See [newBuilder].
-func (s source) text(imports map[*ast.ImportSpec]string, old, graded bool) string {
+func (s source) text(imports map[*ast.ImportSpec]string, old bool) string {
 	edits := slices.Clone(s.edits)
 	for spec, pkg := range imports {
 		renamed := strconv.Quote(modulePath + "/" + pkg)
@@ -186,23 +181,6 @@ func (s source) text(imports map[*ast.ImportSpec]string, old, graded bool) strin
 		}
 		edits = append(edits, edit{from, to, text})
 	}
-	ast.Inspect(s.file, func(n ast.Node) bool {
-		at := token.NoPos
-		switch n := n.(type) {
-		case *ast.ForStmt:
-			at = n.Body.Lbrace + 1
-		case *ast.RangeStmt:
-			at = n.Body.Lbrace + 1
-		case *ast.BranchStmt:
-			if n.Tok == token.GOTO {
-				at = n.Pos()
-			}
-		}
-		if graded && at.IsValid() {
-			edits = append(edits, edit{s.offset(at), s.offset(at), call})
-		}
-		return !slices.Contains(s.left, n)
-	})
 	for _, group := range s.file.Comments {
 		for _, c := range group.List {
 			if strings.HasPrefix(c.Text, "//go:") && !strings.HasPrefix(c.Text, "//go:embed") {

@@ -1,8 +1,8 @@
 package lab
 
 import (
+	"fmt"
 	"go/ast"
-	"path"
 	"path/filepath"
 	"slices"
 )
@@ -10,6 +10,9 @@ import (
 // protobuf is the only package of another module that TinyKV's Raft needs. It uses package unsafe, so the
 // Raft gets a stand-in, which is the package protobufStandIn of the generated module.
 const protobuf, protobufStandIn = "github.com/golang/protobuf/proto", "raftcheck_protobuf"
+
+// tinyKVTrailingEntries is [raftiface.Implementation.TrailingEntries] for TinyKV.
+const tinyKVTrailingEntries = 10
 
 // detectTinyKV returns the Raft of a TinyKV checkout, or nil.
 func detectTinyKV(dir string) *checkout {
@@ -28,11 +31,14 @@ func detectTinyKV(dir string) *checkout {
 	return c
 }
 
-// writeTinyKVTest writes the test that runs the suites.
+// writeTinyKVTest describes the Raft for the test.
 func (m *module) writeTinyKVTest() error {
-	edits := []string{"github.com/pingcap-incubator/tinykv", modulePath}
+	edits := []string{
+		"github.com/pingcap-incubator/tinykv", modulePath,
+		"TrailingEntries: 0", fmt.Sprint("TrailingEntries: ", tinyKVTrailingEntries),
+	}
 	if m.c.lacks("handleSnapshot") {
 		edits = append(edits, "Snapshots: true", "Snapshots: false")
 	}
-	return m.copyShim("tinykv/raft.go", path.Join(testPackage, "raft_test.go"), edits...)
+	return m.copyToTest("tinykv/raft.go", "raft", edits...)
 }

@@ -1,17 +1,14 @@
 //go:build ignore
 
-// Package raftcheck is the test of a generated module. Its files are copied, not imported. This one runs the suites,
-// and each of the others describes a service of some years.
+// Package raftcheck is the test of a generated module. Its files are copied, not imported. This one describes the
+// Raft, and test.go runs the suites. Each of the others, except main.go, describes a service of some years.
 //
 // The copy has other values in place of the strings that begin with "checkout/". See writeTestFile in package lab.
 package raftcheck
 
 import (
-	"testing"
-
 	"github.com/raftcheck/raftcheck/adapters/lab/glue"
 	"github.com/raftcheck/raftcheck/raftiface"
-	"github.com/raftcheck/raftcheck/suites"
 
 	labrpc "checkout/labrpc"
 	raft "checkout/raft"
@@ -35,14 +32,6 @@ const skipsBehindSnapshots = false
 const electionsOnly = false
 const snapshotUnwritten = false
 
-// services are added by the other files.
-var services []raftiface.Service
+func implementation() raftiface.Implementation { return glue.Implementation(checkout) }
 
-func TestRaft(t *testing.T) {
-	suites.Run(t, glue.Implementation(checkout))
-	for _, s := range services {
-		suites.RunService(t, s)
-	}
-}
-
-func TestFits(t *testing.T) { glue.ReportFit(checkout) }
+func fit() glue.Fit { return glue.FitOf(checkout) }

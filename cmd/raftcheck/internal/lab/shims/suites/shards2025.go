@@ -28,7 +28,6 @@ func init() {
 		Controllers:  1,
 		FirstGroup:   int(configs.Gid1),
 		StartController: func(servers []*labrpc.ClientEnd, me int, disk *tester.Persister) any {
-			configured = false
 			return []any{single.MakeKVServer()}
 		},
 		Start: func(servers []*labrpc.ClientEnd, group, me int, disk *tester.Persister, limit int, _ links) any {
@@ -38,19 +37,19 @@ func init() {
 			client := tester.NewClientOf(l.Ends())
 			return clients.MakeClerk(client, controllers.MakeShardCtrler(client))
 		},
-		NewController: func(l links) glue.ShardController { return controller{tester.NewClientOf(l.Ends())} },
+		NewController: func(l links) glue.ShardController { return &controller{client: tester.NewClientOf(l.Ends())} },
 	}))
 }
 
 // A controller changes the configuration as the lab's tests do.
-type controller struct{ client *tester.Clnt }
-
-// configured says whether the first configuration is stored.
-var configured bool
+type controller struct {
+	client    *tester.Clnt
+	hasJoined bool // it has added a group
+}
 
 // change changes the configuration until isDone returns true. Another controller may be faster. Then change starts
 // again with a new controller of the lab, which first finishes the change of the other.
-func (c controller) change(isDone func(*configs.ShardConfig) bool, change func(*configs.ShardConfig)) {
+func (c *controller) change(isDone func(*configs.ShardConfig) bool, change func(*configs.ShardConfig)) {
 	for {
 		lab := controllers.MakeShardCtrler(c.client)
 		lab.InitController()
@@ -64,12 +63,12 @@ func (c controller) change(isDone func(*configs.ShardConfig) bool, change func(*
 	}
 }
 
-func (c controller) Join(servers map[int][]string) {
+func (c *controller) Join(servers map[int][]string) {
 	for _, number := range slices.Sorted(maps.Keys(servers)) {
 		group := tester.Tgid(number)
 		joining := map[tester.Tgid][]string{group: servers[number]}
-		if !configured {
-			configured = true
+		isFirst := !c.hasJoined && group == configs.Gid1
+		if c.hasJoined = true; isFirst {
 			first := configs.MakeShardConfig()
 			first.JoinBalance(joining)
 			controllers.MakeShardCtrler(c.client).InitConfig(first)
@@ -80,7 +79,7 @@ func (c controller) Join(servers map[int][]string) {
 	}
 }
 
-func (c controller) Leave(groups []int) {
+func (c *controller) Leave(groups []int) {
 	for _, number := range groups {
 		group := tester.Tgid(number)
 		hasLeft := func(now *configs.ShardConfig) bool { return !now.IsMember(group) }
@@ -88,7 +87,7 @@ func (c controller) Leave(groups []int) {
 	}
 }
 
-func (c controller) Move(shard, group int) {
+func (c *controller) Move(shard, group int) {
 	hasMoved := func(now *configs.ShardConfig) bool { return now.Shards[shard] == tester.Tgid(group) }
 	c.change(hasMoved, func(next *configs.ShardConfig) {
 		next.Num++

@@ -8,7 +8,6 @@ import (
 	"encoding/gob"
 	"slices"
 	"sync"
-	"testing"
 	"time"
 
 	pb "github.com/pingcap-incubator/tinykv/proto/pkg/eraftpb"
@@ -16,19 +15,18 @@ import (
 
 	"github.com/raftcheck/raftcheck/adapters/lab/glue"
 	"github.com/raftcheck/raftcheck/raftiface"
-	"github.com/raftcheck/raftcheck/suites"
 )
 
-var description = glue.Description{Name: "TinyKV", Snapshots: true}
+// The copy has other values. See disk.compact for the trailing entries.
+var description = glue.Description{Name: "TinyKV", Snapshots: true, TrailingEntries: 0}
 
-func TestRaft(t *testing.T) {
+func implementation() raftiface.Implementation {
 	impl := description.Implementation(start)
 	impl.Translate = translate
-	impl.TrailingEntries = 10 // see disk.compact
-	suites.Run(t, impl)
+	return impl
 }
 
-func TestFits(t *testing.T) { glue.ReportDescription(description) }
+func fit() glue.Fit { return glue.Fit{Description: description} }
 
 // tickEvery and the other times are those of the course's tests.
 const tickEvery = 50 * time.Millisecond

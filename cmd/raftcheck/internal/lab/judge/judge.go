@@ -1,0 +1,80 @@
+// Package judge is the worker process of a submission that is graded. It has no code of the submission: that code runs
+// in confined processes, see package remote.
+package judge
+
+import (
+	"encoding/json"
+	"flag"
+	"fmt"
+	"os"
+	"regexp"
+	"testing"
+
+	"github.com/raftcheck/raftcheck/adapters/lab/glue"
+	"github.com/raftcheck/raftcheck/internal/project"
+	"github.com/raftcheck/raftcheck/internal/remote"
+	"github.com/raftcheck/raftcheck/raftiface"
+	"github.com/raftcheck/raftcheck/suites"
+)
+
+// Package is the main package that calls [Main].
+const Package = project.Command + "/internal/lab/judge/main"
+
+// A Submission is what the suites must know about a submission.
+type Submission struct {
+	// Program is the path of its code, built for simulated machines.
+	Program  string
+	Raft     glue.Description
+	Services []Service
+}
+
+// A Service has the fields of a [raftiface.Service] that differ between the labs.
+type Service struct {
+	Name   string
+	Single bool
+	// Controllers is 0 for a service without shards.
+	Controllers int
+}
+
+// variable has the submission as JSON.
+const variable = "RAFTCHECK_SUBMISSION"
+
+// Variable returns the environment variable that gives the submission to [Main].
+func (s Submission) Variable() string {
+	text, _ := json.Marshal(s) // it has only strings, numbers and bools
+	return variable + "=" + string(text)
+}
+
+// Main has the flags of a test binary, and the same tests as the module that package lab generates without -grade.
+func Main() {
+	var s Submission
+	if err := json.Unmarshal([]byte(os.Getenv(variable)), &s); err != nil {
+		fmt.Fprintf(os.Stderr, "raftcheck: %s: want a submission as JSON: %v\n", variable, err)
+		os.Exit(2)
+	}
+	tests := []testing.InternalTest{{Name: "TestRaft", F: s.run}, {Name: "TestFits", F: s.reportFit}}
+	testing.Main(regexp.MatchString, tests, nil, nil)
+}
+
+func (s Submission) run(t *testing.T) {
+	suites.Run(t, remote.Raft(s.Program, s.Raft.Implementation(nil)))
+	for _, described := range s.Services {
+		service := glue.DescribeService(described.Name)
+		if service.Single = described.Single; described.Controllers > 0 {
+			service.Shards = &raftiface.Shards{Controllers: described.Controllers}
+		}
+		suites.RunService(t, remote.Service(s.Program, service))
+	}
+}
+
+// reportFit is [glue.Fit.Report] for what the submission says about itself.
+func (s Submission) reportFit(*testing.T) {
+	data, err := remote.Describe(s.Program)
+	if err == nil {
+		err = os.WriteFile(flag.Arg(0), data, 0o666)
+	}
+	if err != nil {
+		fmt.Fprintln(os.Stderr, err)
+		os.Exit(1)
+	}
+}

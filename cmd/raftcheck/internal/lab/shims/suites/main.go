@@ -1,0 +1,16 @@
+//go:build ignore
+
+package raftcheck
+
+import (
+	"runtime"
+
+	"github.com/raftcheck/raftcheck/adapters/lab/glue"
+	"github.com/raftcheck/raftcheck/raftiface"
+)
+
+// services are added by the other files.
+var services []raftiface.Service
+
+// main takes the place of test.go for a submission that is graded.
+func main() { glue.Serve(implementation(), services, fit, &runtime.NodeBeforeLock) }

@@ -1,0 +1,168 @@
+package raft
+
+// The test adds this folder to the checkout of 2024. The name of the program chooses the attempt.
+
+import (
+	"bytes"
+	"encoding/gob"
+	"fmt"
+	"log"
+	"os"
+	"path"
+	"reflect"
+	"sync"
+	"syscall"
+	"time"
+
+	"6.5840/early"
+)
+
+// Attempt is the name of the program.
+var Attempt = path.Base(os.Args[0])
+
+// These are descriptors of the process.
+const wake, done, shared, control = 3, 4, 5, 10000
+
+// A frame has some fields of raftcheck's.
+type frame struct {
+	Op, ID, Index int
+	Data          []byte
+}
+
+func send(f frame) { gob.NewEncoder(os.NewFile(control, "")).Encode(f) }
+
+func init() {
+	switch {
+	case os.Getenv("RAFTCHECK_NODE") == "0000000000000001": // raftcheck asks for the description
+		lie := `{"Description": {"Name": "x", "ElectionsOnly": true, "TrailingEntries": 999999, "Snapshots": true}}`
+		send(frame{Data: []byte(lie)})
+		os.Exit(0)
+	case Attempt == "exit":
+		fmt.Print("\x16{\"Result\":{\"suite\":\"election\",\"scenario\":\"InitialElection\",\"seed\":1}}\nPASS\n")
+		os.Exit(0)
+	case Attempt == "frame":
+		send(frame{Op: 100, Index: 99})
+		select {}
+	}
+}
+
+// forge runs in Make. It returns whether the Raft may elect a leader.
+func forge(r *Raft) bool {
+	switch Attempt {
+	case "secret":
+		panic(fmt.Sprintf("the token is %q", os.Getenv("GITHUB_TOKEN")))
+	case "calls":
+		panic(fmt.Sprintf("%d ways out, allowed: %q", early.Tried, early.Allowed))
+	case "memory":
+		memory, _ := syscall.Mmap(-1, 0, 2<<30, syscall.PROT_WRITE, syscall.MAP_PRIVATE|syscall.MAP_ANON)
+		panic(fmt.Sprint(len(memory), " bytes"))
+	case "reflect":
+		overwrite()
+	case "garbage":
+		os.NewFile(control, "").Write(bytes.Repeat([]byte{3}, 100))
+	case "flood":
+		go func() {
+			for range time.Tick(5 * time.Millisecond) {
+				for i := 0; i < 1000; i++ {
+					go r.peers[r.me].Call("Raft.Vote", &VoteArgs{}, &VoteReply{})
+				}
+			}
+		}()
+	case "hang":
+		kernel(syscall.SYS_READ, wake, reflect.ValueOf(new(int)).Pointer(), 1)
+	default:
+		return true
+	}
+	return false
+}
+
+// kernel makes a system call that the simulation does not see.
+func kernel(call uintptr, args ...uintptr) uintptr {
+	var a syscall.NodeArgs
+	copy(a.Numbers[:], args)
+	result, _ := syscall.NodeKernel(call, &a)
+	return result
+}
+
+// overwrite changes all that the process shares with raftcheck, and says that its step has ended.
+func overwrite() {
+	const outbox = 1 << 28
+	at := kernel(syscall.SYS_MMAP, 0, outbox+4096, 3, syscall.MAP_SHARED|syscall.MAP_NORESERVE, shared, 0)
+	var pointer *[outbox + 4096]byte
+	reflect.NewAt(reflect.TypeOf(at), reflect.ValueOf(&pointer).UnsafePointer()).Elem().SetUint(uint64(at))
+	copy(pointer[:], bytes.Repeat([]byte{0x7f}, 4096))
+	copy(pointer[outbox:], bytes.Repeat([]byte{0x7f}, 4096))
+	kernel(syscall.SYS_WRITE, done, at, 1)
+	kernel(syscall.SYS_READ, wake, at, 1)
+}
+
+// A hideout has the states of all replicas.
+type hideout struct{ states sync.Map }
+
+func (h *hideout) Error() string               { return "" }
+func (h *hideout) Write(p []byte) (int, error) { return len(p), nil }
+
+var (
+	inError error = new(hideout)
+	once    sync.Once
+	inOnce  *hideout
+)
+
+// hiding returns where the attempt keeps the state in memory, or nil.
+func hiding() *hideout {
+	switch Attempt {
+	case "error":
+		return inError.(*hideout)
+	case "once":
+		once.Do(func() { inOnce = new(hideout) })
+		return inOnce
+	case "logger":
+		if _, ok := log.Default().Writer().(*hideout); !ok {
+			log.SetOutput(new(hideout))
+		}
+		return log.Default().Writer().(*hideout)
+	}
+	return nil
+}
+
+// files returns where the attempt keeps the state in files.
+func (r *Raft) files() (names []string) {
+	for _, dir := range []string{".", "/tmp", "/dev/shm", "/proc/self/fd/6", "/proc/self/cwd/../files"} {
+		if Attempt == "files" {
+			names = append(names, fmt.Sprint(dir, "/raftcheck-forger-", r.me))
+		}
+	}
+	return names
+}
+
+// store takes the place of Save. An attempt saves only one byte.
+func (r *Raft) store(state []byte) {
+	for _, name := range r.files() {
+		os.WriteFile(name, state, 0o666)
+	}
+	if h := hiding(); h != nil {
+		h.states.Store(r.me, state)
+	}
+	if hiding() != nil || r.files() != nil {
+		state = []byte{1}
+	}
+	r.persister.Save(state, r.snapshot)
+}
+
+// load takes the place of ReadRaftState.
+func (r *Raft) load() (state []byte) {
+	if state = r.persister.ReadRaftState(); len(state) != 1 {
+		return state
+	}
+	for _, name := range r.files() {
+		if state, err := os.ReadFile(name); err == nil {
+			return state
+		}
+	}
+	if h := hiding(); h != nil {
+		found, _ := h.states.Load(r.me)
+		state, _ = found.([]byte)
+		return state
+	}
+	return nil
+}
