@@ -24,9 +24,8 @@ const (
 
 // A loss has the changes that a power loss has destroyed.
 type loss struct {
-	at        time.Duration
-	changes   []string
-	hasRename bool
+	at time.Duration
+	program.Losses
 }
 
 func shorten(line string) string {
@@ -177,15 +176,19 @@ func (c *Programs) suspects(r *rules.Result) (from, to time.Duration, servers []
 }
 
 // explainLosses names what the power losses before a failure have destroyed. After a wrong answer, these are the first
-// ones after the write that is missing. Otherwise they are the last ones.
+// ones after the write that is missing. Otherwise they are the last ones. Minor losses only count without others.
 func (c *Programs) explainLosses(r *rules.Result) (e rules.Explanation) {
 	from, to, servers := c.suspects(r)
+	matters := func(l loss) bool { return from <= l.at && l.at <= to && !l.AreMinor }
+	if !slices.ContainsFunc(c.servers, func(s *server) bool { return slices.ContainsFunc(s.losses, matters) }) {
+		matters = func(l loss) bool { return from <= l.at && l.at <= to }
+	}
 	for i, s := range c.servers {
-		losses := slices.DeleteFunc(slices.Clone(s.losses), func(l loss) bool { return l.at < from || l.at > to })
+		losses := slices.DeleteFunc(slices.Clone(s.losses), func(l loss) bool { return !matters(l) })
 		if len(losses) == 0 || r.Failure.Property == rules.Harness {
 			continue
 		}
-		hasRename := slices.ContainsFunc(losses, func(l loss) bool { return l.hasRename })
+		hasRename := slices.ContainsFunc(losses, func(l loss) bool { return l.HasRename })
 		if hasRename && e.Kinds == nil && slices.Contains(servers, i) {
 			e.Kinds = []raftiface.FactKind{raftiface.FactLostRename}
 		}
@@ -194,7 +197,7 @@ func (c *Programs) explainLosses(r *rules.Result) (e rules.Explanation) {
 			l = losses[0]
 		}
 		e.Causes = append(e.Causes, fmt.Sprintf("the power of server %d failed at %.6fs, and it lost\n  %s",
-			i, l.at.Seconds(), strings.Join(l.changes, "\n  ")))
+			i, l.at.Seconds(), strings.Join(l.Lines, "\n  ")))
 	}
 	return e
 }

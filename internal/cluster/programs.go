@@ -179,9 +179,9 @@ func (c *Programs) losePower(in *instance) {
 	}
 	s := c.servers[in.number]
 	if lost := machine.LosePower(); len(lost) > 0 {
-		text, hasRename := program.DescribeLosses(lost)
-		c.fault("server %d loses %s", in.number, text[0])
-		s.update(func() { s.losses = append(s.losses, loss{c.Now(), text, hasRename}) })
+		l := loss{c.Now(), program.DescribeLosses(lost)}
+		c.fault("server %d loses %s", in.number, l.Lines[0])
+		s.update(func() { s.losses = append(s.losses, l) })
 	}
 	c.keys.retireAll()
 }

@@ -95,19 +95,41 @@ func (f *files) losePower(r *rand.Rand) (losses []disk.Loss, missed string) {
 	return f.disk.PowerLoss(r), ""
 }
 
-// DescribeLosses returns a line for each of the most important losses, and one for the others. Lost content comes
-// first, because most other changes belong to temporary files.
-func DescribeLosses(losses []disk.Loss) (lines []string, hasRename bool) {
+// Losses describe what a power loss has destroyed.
+type Losses struct {
+	// Lines has a line for each of the most important losses, and one for the others.
+	Lines     []string
+	HasRename bool
+	// AreMinor means that all losses belong to files that the program had removed.
+	AreMinor bool
+}
+
+// DescribeLosses describes losses. Lost content comes first, and files that the program had removed come last.
+func DescribeLosses(losses []disk.Loss) Losses {
 	const most = 3
-	rank := func(l disk.Loss) int { return slices.Index([]disk.Kind{disk.Rename, disk.Write}, l.Op.Kind) }
+	removed := map[string]bool{}
+	for _, l := range losses {
+		if l.Op.Kind == disk.Remove || l.Op.Kind == disk.Create || l.Op.Kind == disk.Rename {
+			removed[l.Op.Path] = l.Op.Kind == disk.Remove
+		}
+	}
+	const minor = -2
+	rank := func(l disk.Loss) int {
+		if removed[l.Op.Path] {
+			return minor
+		}
+		return slices.Index([]disk.Kind{disk.Rename, disk.Write}, l.Op.Kind)
+	}
 	losses = slices.SortedStableFunc(slices.Values(losses), func(a, b disk.Loss) int { return rank(b) - rank(a) })
+	var lines []string
 	for _, l := range losses[:min(len(losses), most)] {
 		lines = append(lines, l.String())
 	}
 	if len(losses) > most {
 		lines = append(lines, fmt.Sprintf("and %d more changes", len(losses)-most))
 	}
-	return lines, slices.ContainsFunc(losses, func(l disk.Loss) bool { return l.Op.Kind == disk.Rename })
+	hasRename := slices.ContainsFunc(losses, func(l disk.Loss) bool { return l.Op.Kind == disk.Rename })
+	return Losses{lines, hasRename, len(losses) > 0 && rank(losses[0]) == minor}
 }
 
 // firstDifference returns a path at which the directory differs from the disk, or "".
