@@ -3,9 +3,13 @@ package cluster
 import (
 	"fmt"
 	"slices"
+	"time"
 
+	"github.com/raftcheck/raftcheck/checker"
 	"github.com/raftcheck/raftcheck/internal/bubble"
 	"github.com/raftcheck/raftcheck/internal/rules"
+	"github.com/raftcheck/raftcheck/labrpc/trace"
+	"github.com/raftcheck/raftcheck/raftiface"
 )
 
 // An explainer returns what it knows about the failure of a run that has ended. It changes nothing, and it sees the
@@ -18,11 +22,14 @@ var explainers = []explainer{
 	(*Sim).explainErasedSnapshot,
 	ofEvents((*rules.Result).ExplainDoubleVote),
 	ofEvents((*rules.Result).ExplainLostState),
+	ofEvents((*rules.Result).ExplainBrokenRule),
+	ofEvents((*rules.Result).ExplainWrongEntry),
 	(*Sim).explainLocks,
 	(*Sim).explainObstacles,
 	ofCheck,
 	ofPrograms((*Programs).explainLosses),
 	ofEvents((*rules.Result).ExplainLoweredTerm),
+	(*Sim).explainMistakes,
 	ofServices((*Services).explainValidMessages),
 	ofEvents((*rules.Result).ExplainLeaders),
 	ofServices((*Services).explainGroups),
@@ -92,6 +99,15 @@ func (s *Sim) explainLocks(r *rules.Result) (e rules.Explanation) {
 // explainObstacles names the reasons for a lack of progress that the messages show.
 func (s *Sim) explainObstacles(r *rules.Result) rules.Explanation { return s.sceneOf(r).obstacles }
 
+// explainMistakes repeats the hints of a run if they can be the cause: data was not what its sender or writer meant.
+func (s *Sim) explainMistakes(r *rules.Result) (e rules.Explanation) {
+	scene, p := s.sceneOf(r), r.Failure.Property
+	if p == rules.Linearizability || p.Class() == rules.Liveness && len(scene.locks)+len(scene.obstacles.Causes) == 0 {
+		e.Causes = s.mistakes
+	}
+	return e
+}
+
 // erasedSnapshot is the bug of replicas that save their state without their snapshot.
 const erasedSnapshot = "Erased Snapshot"
 
@@ -115,11 +131,52 @@ func (c *Services) explainValidMessages(r *rules.Result) rules.Explanation {
 	}
 	cause := "all messages between the servers are valid. " +
 		"So the bug is in the service, or in what its Raft saves or applies"
-	if wrong := r.Check.Contradiction; wrong != nil {
-		last := wrong.Operations[len(wrong.Operations)-1]
-		cause += c.restored(last.Replica, last.Return)
+	return rules.Explanation{Causes: append(c.describeReader(r), cause)}
+}
+
+// describeReader returns facts about the server that has answered a read wrongly.
+func (c *Services) describeReader(r *rules.Result) (facts []string) {
+	wrong, events := r.Check.Contradiction, r.Trace.Events()
+	if wrong == nil || len(events) < r.Trace.Len() {
+		return nil
 	}
-	return rules.Explanation{Causes: []string{cause}}
+	read, written := wrong.Operations[0], time.Duration(0)
+	for _, op := range wrong.Operations {
+		if op.Input.Kind != checker.Get {
+			written = max(written, op.Call)
+		} else if read.Input.Kind != checker.Get || op.Return > read.Return {
+			read = op
+		}
+	}
+	if read.Input.Kind != checker.Get || read.Replica < 0 {
+		return nil
+	}
+	hasAsked, since := false, ""
+	for _, e := range events {
+		switch {
+		case e.At > read.Return:
+		case e.Kind == trace.Booted && e.From == read.Replica && e.At > max(written, c.begun):
+			since = fmt.Sprintf("restarted at %.6fs", e.At.Seconds())
+			if c.nodes[e.From].latest.Load().restored == e.At {
+				since = fmt.Sprintf("restarted from a snapshot at %.6fs", e.At.Seconds())
+			}
+		case e.Kind == trace.Delivered && e.To == read.Replica:
+			hasAsked = hasAsked || e.At >= read.Call
+			if m := e.Message.Raft; m != nil && m.Kind == raftiface.MessageInstallSnapshot && e.At > written {
+				since = fmt.Sprintf("received a snapshot at %.6fs", e.At.Seconds())
+			}
+		}
+	}
+	if !hasAsked {
+		facts = append(facts, fmt.Sprintf("server %d answered %v from its own state: it received no message from "+
+			"another server during this call. Only a leader may answer, after a quorum has confirmed it (§8)",
+			read.Replica, read.Input))
+	}
+	if since != "" {
+		facts = append(facts, fmt.Sprintf("server %d %s, after the write began and before it answered %v",
+			read.Replica, since, read.Input))
+	}
+	return facts
 }
 
 // explainGroups says which replicas belong to which group.

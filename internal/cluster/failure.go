@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"runtime/debug"
+	"strings"
 	"time"
 
 	"github.com/raftcheck/raftcheck/internal/bubble"
@@ -42,7 +43,9 @@ const longWait = time.Second
 // reportPanic reports a panic of the implementation with its value, which is nil for runtime.Goexit.
 func (s *Sim) reportPanic(value any, stack []byte, what string, args ...any) {
 	f := s.quoting(rules.NoPanic, value, fmt.Sprintf(what, args...))
-	f.Detail, f.Places = string(stack), bubble.Culprit(string(stack))
+	if f.Bug == "" {
+		f.Detail, f.Places = string(stack), bubble.Culprit(string(stack))
+	}
 	s.submit(f, rules.Explanation{})
 }
 
@@ -52,6 +55,10 @@ func (s *Sim) quoting(property rules.Property, value any, what string) rules.Fai
 	if value != nil {
 		err, _ := value.(error)
 		f.Quote, f.External = fmt.Sprint(value), errors.Is(err, process.ErrKilled)
+		if p, ok := errors.AsType[*process.Error](err); ok { // any call may be the first one that notices it
+			f.Bug, f.Context = "Node failed: "+p.Reason, f.What
+			f.What = []string{strings.Join(append([]string{"a node failed: " + p.Reason}, p.Before...), "\n  ")}
+		}
 	}
 	return f
 }
@@ -158,6 +165,12 @@ func (s *Sim) obstacles() rules.Explanation {
 	}
 	for i := range s.nodes {
 		now.Connected = append(now.Connected, s.Connected(i))
+	}
+	if c, ok := s.system.(*Cluster); ok {
+		for i := range c.delays {
+			delay := c.delays[i].latest.Load()
+			now.IsSlow = append(now.IsSlow, delay != nil && delay.takes > 0)
+		}
 	}
 	return rules.Ask(s.observer, func(c *rules.Checker) rules.Explanation { return c.Obstacles(now) })
 }

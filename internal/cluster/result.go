@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -24,7 +25,8 @@ func (s *Sim) result(outcome bubble.Outcome) *rules.Result {
 		}
 	}
 	r := s.observer.End(f)
-	r.Replicas, r.Virtual, r.Hints = s.Size(), time.Duration(s.ended.Load()), hints()
+	s.mistakes = labrpc.Hints()
+	r.Replicas, r.Virtual, r.Hints = s.Size(), time.Duration(s.ended.Load()), slices.Concat(s.mistakes, loops())
 	r.Abandoned, r.Leaked = outcome.Abandoned(), outcome.Left
 	if s.config.Groups > 0 {
 		r.Groups = s.config.groups
@@ -41,9 +43,8 @@ func (s *Sim) result(outcome bubble.Outcome) *rules.Result {
 	return r
 }
 
-// hints returns the hints since the last run.
-func hints() []string {
-	all := labrpc.Hints()
+// loops returns a hint for each loop without a pause since the last run.
+func loops() (all []string) {
 	for _, place := range bubble.Loops() {
 		all = append(all, place+" loops without a pause and uses a whole processor. "+
 			"Sleep there, or wait on a sync.Cond")

@@ -1,7 +1,6 @@
 package cluster
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"math/rand/v2"
@@ -43,6 +42,8 @@ type contact struct {
 	repeats  atomic.Int64 // how many replies in a row were equal to the last one
 	sent     atomic.Int64 // the time of the last request
 	slowed   atomic.Bool  // a request has waited, see [clientPeer.slowDown]
+
+	begun, ended atomic.Int64 // the calls of all operations
 }
 
 const (
@@ -99,7 +100,9 @@ func (p clientPeer) Call(method string, args, reply any) bool {
 	request := method + labrpc.Render(args) // the client may change args during the call
 	noReply := p.client.watchCall(p.server, method)
 	afterRequest := p.client.beginAbsence()
+	contact.begun.Add(1)
 	ok := p.Peer.Call(method, args, reply)
+	contact.ended.Add(1)
 	afterRequest()
 	if p.client.c.ended.Load() != 0 {
 		runtime.Goexit()
@@ -218,6 +221,13 @@ func (cl *serviceClient) await(what any, done <-chan error) (err error, answered
 	return nil, false
 }
 
+// PendingCalls returns a condition that holds when the present calls of a client to a server have ended.
+func (c *Services) PendingCalls(client *Client, server int) (haveEnded func() bool) {
+	contact := &c.byID[client.id].Load().contacts[server]
+	begun := contact.begun.Load()
+	return func() bool { return contact.ended.Load() >= begun }
+}
+
 // asked says which servers the client has asked during the current operation, and what they replied.
 func (cl *serviceClient) asked() string {
 	var requests []string
@@ -238,7 +248,14 @@ func (cl *serviceClient) asked() string {
 			"If a server is not the leader or does not answer, the client must try the next one", requests[0])
 	}
 	for _, reply := range sortedKeys(servers) {
-		text += fmt.Sprintf("\n  the last reply of %s: %s", strings.Join(servers[reply], ", "), cmp.Or(reply, "none"))
+		if names := strings.Join(servers[reply], ", "); reply == "" {
+			text += fmt.Sprintf("\n  no reply of %s arrived before the call ended", names)
+		} else {
+			text += fmt.Sprintf("\n  the last reply of %s: %s", names, reply)
+		}
+	}
+	if absent := cl.c.Others(cl.c.connected()...); len(absent) > 0 {
+		text += fmt.Sprintf("\n  down or disconnected: servers %v", absent)
 	}
 	text += cl.describeRetries()
 	for i := range cl.contacts {

@@ -75,9 +75,10 @@ func TestAsked(t *testing.T) {
 	})
 	require.Equal(t, `it has sent these requests: `+
 		`5 to server 0, 5 to server 1, 5 to server 2, 5 to server 3, 4 to server 4
-  the last reply of server 0: none
+  no reply of server 0 arrived before the call ended
   the last reply of server 1, server 2, server 4: {OK:false Value:""}
-  the last reply of server 3: {OK:true Value:""}`, asked)
+  the last reply of server 3: {OK:true Value:""}
+  down or disconnected: servers [0]`, asked)
 	require.Equal(t, 3, r.History[0].Replica)
 }
 
@@ -96,8 +97,8 @@ func TestForgottenInSnapshot(t *testing.T) {
 	for name, want := range map[string]string{
 		"Owners": `(?s)has received no answer to get\(.*the last reply of .*server 5: ` +
 			`{OK:false Value:""}\n.*  server 5 restarted from a snapshot at 0\.`,
-		"Data": `(?s)the key disappeared.*all messages between the servers are valid.*\n  server [345] restarted ` +
-			`from a snapshot at 0\.`,
+		"Data": `(?s)the key disappeared.*\nserver [345] restarted from a snapshot at 0\.` +
+			`.*all messages between the servers are valid`,
 	} {
 		service := kv.WithShards()
 		start := service.Start
@@ -161,4 +162,46 @@ func TestClientThatOnlyReturnsErrors(t *testing.T) {
 		require.Equal(t, rules.ServiceLiveness, r.Failure.Property)
 		require.Contains(t, r.Failure.Facts()[0], "returned an error for each "+operation+" of key x")
 	}
+}
+
+// A localClient asks one server for each read, and then says that the key has no value.
+type localClient struct {
+	raftiface.Client
+	server raftiface.Peer
+}
+
+func (c localClient) Get(key string) (string, error) {
+	c.server.Call("Server.Do", &kv.Op{Client: 1, Number: 1, Kind: "get", Key: key}, new(kv.Reply))
+	return "", nil
+}
+
+func TestReadWithoutAMessageIsNamed(t *testing.T) {
+	for seed := range uint64(3) {
+		service, follower := kv.Service(), 0
+		newClient := service.NewClient
+		service.NewClient = func(env raftiface.ClientEnv) raftiface.Client {
+			return localClient{newClient(env), env.Servers[follower]}
+		}
+		r := runKV(t, seed, service, func(c *Services) {
+			follower = c.NextAfter(c.WaitForLeader(), 1)
+			client := c.NewClient()
+			client.Put("x", "1")
+			c.Disconnect(follower)
+			client.Get("x")
+			c.Check(false, "the end")
+		})
+		require.Equal(t, rules.Linearizability, r.Failure.Property)
+		require.Contains(t, r.Failure.Causes[0], fmt.Sprintf("server %d answered get(x) from its own state", follower))
+	}
+}
+
+func TestHintsExplainAWrongAnswer(t *testing.T) {
+	service := kv.Service()
+	newClient := service.NewClient
+	service.NewClient = func(env raftiface.ClientEnv) raftiface.Client {
+		labrpc.Hint("Put returned an error, but took effect")
+		return localClient{newClient(env), env.Servers[0]}
+	}
+	r := runKV(t, 1, service, func(c *Services) { c.NewClient().Put("x", "1") })
+	require.Equal(t, "Put returned an error, but took effect", r.Failure.Causes[0])
 }

@@ -54,6 +54,8 @@ type Sim struct {
 	isSupervised bool                  // nodes may end and start by themselves
 	scene        atomic.Pointer[scene] // of the first failure, if the Sim reported it
 
+	mistakes []string // the hints about encodings and clients, after the run
+
 	cues      cues
 	victims   []int // of the last Block since the last probe
 	spares    [mostSpares]spareClient

@@ -124,7 +124,10 @@ func (c *Services) failureOfCall(call failedCall) rules.Failure {
 		f.What = append(f.What, fmt.Sprintf("%v later, a handler is still in state %s", waited, where.Text))
 		f.Places = where.Places
 	}
-	f.Causes = []string{"a frequent cause: the command is applied before the handler begins to wait for it"}
+	if rules.Ask(c.observer, func(r *rules.Checker) bool { return r.HasCommittedAll(call.server) }) {
+		f.Causes = []string{"its Raft has committed all its entries. So the handler has missed the result, " +
+			"for example because the command was applied before the handler began to wait for it"}
+	}
 	f.Context = []string{fmt.Sprintf(
 		"the network ended the call after %.0fs. Without this limit, the client would wait for ever",
 		(call.end - call.begin).Seconds())}

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"regexp"
 	"runtime"
 	"runtime/debug"
@@ -16,6 +17,7 @@ import (
 	"github.com/raftcheck/raftcheck/internal/driver"
 	"github.com/raftcheck/raftcheck/internal/process"
 	"github.com/raftcheck/raftcheck/internal/project"
+	"github.com/raftcheck/raftcheck/internal/results"
 )
 
 // WorkerArgs returns the arguments for a test binary whose subtests with these names are to do a worker's job.
@@ -72,6 +74,11 @@ func replayCommand(r driver.Replay) string {
 		}
 	})
 	return strings.TrimSpace(command + " " + process.Shell(args...))
+}
+
+// pageCommand returns the user's command that makes the page for a directory of results.
+func pageCommand(dir string) string {
+	return process.Shell("go", "run", project.Command, "report", "-page", filepath.Join(dir, results.PageName), dir)
 }
 
 // exactly returns the pattern for -test.run that matches only these tests.

@@ -28,6 +28,7 @@ type driving struct {
 	driver    *driver.Driver
 	artifacts string         // the directory for runs.jsonl, "" for none
 	lines     []results.Line // the results so far
+	written   int            // how many of them are in runs.jsonl
 }
 
 func beginDriving(t *testing.T, test Test) *driving {
@@ -52,7 +53,8 @@ func beginDriving(t *testing.T, test Test) *driving {
 	return s
 }
 
-// dirForReports returns the directory for artifacts as an absolute path, or a new temporary directory.
+// dirForReports returns the directory for artifacts as an absolute path. Without one, it creates a temporary directory,
+// which also gets runs.jsonl.
 func (s *driving) dirForReports() string {
 	if dir, err := filepath.Abs(s.artifacts); s.artifacts != "" && err == nil {
 		return dir
@@ -61,6 +63,7 @@ func (s *driving) dirForReports() string {
 	if err != nil {
 		return os.TempDir()
 	}
+	s.artifacts = dir
 	return dir
 }
 
@@ -133,9 +136,10 @@ func (s *driving) record(t *testing.T, line results.Line) {
 	if s.artifacts == "" {
 		return
 	}
-	if err := results.Append(s.artifacts, line); err != nil {
+	if err := results.Append(s.artifacts, s.lines[s.written:]...); err != nil {
 		t.Errorf("-raft.artifacts: %v", err)
 	}
+	s.written = len(s.lines)
 }
 
 // reportProblem fails a test for a reason that is not the result of a run, and records it.
@@ -187,6 +191,9 @@ func (r *reporter) reportRun(run results.Run, text string) {
 		r.t.Attr("raftcheck.property", string(run.Failure.Property))
 		r.t.Attr("raftcheck.seed", fmt.Sprint(run.Seed))
 		r.t.Attr("raftcheck.replay", run.Replay)
+		if run.Report != "" {
+			text += "\n  page:      " + pageCommand(filepath.Dir(filepath.Dir(run.Report)))
+		}
 		r.t.Error(text)
 	case run.Failure != nil:
 		r.t.Logf("does not count: %s\n%s", run.Known, text)

@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/raftcheck/raftcheck/checker"
+	"github.com/raftcheck/raftcheck/internal/results"
 	"github.com/raftcheck/raftcheck/internal/runfile"
 	"github.com/raftcheck/raftcheck/labrpc/trace"
 	"github.com/raftcheck/raftcheck/raft"
@@ -23,7 +24,7 @@ func TestReport(t *testing.T) {
 	dir = filepath.Join(dir, "child-Fails-seed3")
 	const replay = "go test github.com/raftcheck/raftcheck/internal/gotest " +
 		"-run '^TestChild$/^Fails$' -count=1 -v -raft.seed=3"
-	want := `    child/Fails, seed 3: Claim violated at T: the cluster does what the scenario requires
+	want := `    child/Fails, seed 3: Claim violated at T: the cluster must do what the scenario requires
             two is 3
             no fault could be left out: crash [2] at T
           last faults:
@@ -34,6 +35,8 @@ func TestReport(t *testing.T) {
           replay:    ` + replay + `
           replayed:  same trace (53 events)
           report:    ` + dir + `/report.md
+          page:      go run github.com/raftcheck/raftcheck/cmd/raftcheck report -page ` +
+		filepath.Dir(dir) + `/report.html ` + filepath.Dir(dir) + `
 `
 	got := regexp.MustCompile(` +\d+\.\d{6}s`).ReplaceAllString(out, " T")
 	blanks := regexp.MustCompile(`[ \t]+`)
@@ -79,4 +82,16 @@ func TestReport(t *testing.T) {
 	require.NotEmpty(t, kinds[trace.Delivered].Content)
 	require.Contains(t, kinds, trace.Halted)
 	require.Positive(t, kinds[trace.Shown].Term)
+}
+
+func TestFailureWithoutArtifactsHasResults(t *testing.T) {
+	t.Setenv("TMPDIR", t.TempDir())
+	out, _ := runTests(t, "(Passes|Fails)")
+	page := regexp.MustCompile(`page: .* report -page \S+ (\S+)\n`).FindStringSubmatch(out)
+	require.NotNil(t, page, out)
+	r, err := results.Read(page[1])
+	require.NoError(t, err)
+	require.Equal(t, results.Failed, r.Verdict())
+	require.Len(t, r.Runs, 2)
+	require.Empty(t, r.Gaps())
 }

@@ -15,6 +15,21 @@ import (
 // ErrLocked is the error of [Lock].
 var ErrLocked = errors.New("the directory is locked")
 
+// An Error is the failure of another process. The stack of the goroutine that reports it says nothing about its cause.
+type Error struct {
+	// Reason is the most important line: the last one that the process printed, or what was wrong with its answer.
+	Reason string
+	// Before has the lines that the process printed just before the Reason, such as the end of a traceback.
+	Before []string
+	// Err has all details.
+	Err error
+}
+
+func (e *Error) Error() string { return e.Err.Error() }
+
+// Unwrap returns Err.
+func (e *Error) Unwrap() error { return e.Err }
+
 // ErrKilled says that SIGKILL from another program ended a process. Linux sends this signal if memory runs out.
 var ErrKilled = errors.New("something else killed the process, perhaps because the machine ran out of memory")
 

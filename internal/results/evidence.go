@@ -90,7 +90,7 @@ func (e Evidence) seeds() string {
 
 func (e Evidence) messages() string {
 	if e.MessagesSeen == 0 {
-		return "the message rules saw no message between replicas"
+		return "no message between replicas was checked"
 	}
 	text := fmt.Sprintf("%d of %s read; ", e.MessagesRead, count(e.MessagesSeen, "message"))
 	if len(e.RulesOff) == 0 {

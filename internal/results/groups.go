@@ -11,8 +11,9 @@ import (
 	"github.com/raftcheck/raftcheck/internal/rules"
 )
 
-// A Group has the failures with the same signature. They probably have the same cause.
+// A Group has failures that probably have the same cause.
 type Group struct {
+	// Signature is that of the first run.
 	Signature string `json:"signature"`
 	// Claim is what the runs violate. Facts are the main observations of the first run.
 	Claim string   `json:"claim"`
@@ -23,7 +24,7 @@ type Group struct {
 	Seeds map[string][]uint64 `json:"seeds"`
 }
 
-// Groups returns the failures that count, grouped by their signature. Rules that failed so often
+// Groups returns the failures that count, grouped by their likely cause. Rules that failed so often
 // that they are now off come first. Causes come before likely consequences, and then groups with
 // more scenarios come first.
 func (r *Results) Groups() (all []Group) {
@@ -36,8 +37,12 @@ func (r *Results) Groups() (all []Group) {
 	rule := func(g Group) int { return ignored[g.Runs[0].Failure.Property] }
 	failed := slices.DeleteFunc(slices.Clone(r.Runs), func(run Run) bool { return !run.Failed() })
 	slices.SortStableFunc(failed, CompareSimplicity)
-	for _, run := range failed {
-		i := slices.IndexFunc(all, func(g Group) bool { return g.Signature == run.Signature })
+	causes := causesOf(failed)
+	isCause := func(run Run) bool { return causes[run.Signature] == run.Signature }
+	consequences := slices.DeleteFunc(slices.Clone(failed), isCause)
+	failed = slices.DeleteFunc(failed, func(run Run) bool { return !isCause(run) })
+	for _, run := range append(failed, consequences...) {
+		i := slices.IndexFunc(all, func(g Group) bool { return causes[g.Signature] == causes[run.Signature] })
 		if i < 0 {
 			i, all = len(all), append(all, Group{Signature: run.Signature, Seeds: map[string][]uint64{}})
 		}
@@ -60,6 +65,32 @@ func (r *Results) Groups() (all []Group) {
 			-cmp.Compare(len(a.Runs), len(b.Runs)))
 	})
 	return all
+}
+
+// causesOf returns a name for each signature, which is equal for signatures with the same likely cause. The first run
+// with a [rules.Failure.Lead] decides.
+func causesOf(failed []Run) map[string]string {
+	causes := map[string]string{}
+	for _, run := range failed {
+		if len(run.Failure.Places) == 0 { // a line of code says more
+			causes[run.Signature] = cmp.Or(causes[run.Signature], run.Failure.Lead)
+		}
+	}
+	for _, run := range failed {
+		causes[run.Signature] = cmp.Or(causes[run.Signature], run.Signature)
+	}
+	for _, run := range failed { // the cause may be a consequence itself
+		causes[run.Signature] = cmp.Or(causes[causes[run.Signature]], causes[run.Signature])
+	}
+	// A leader that cannot reach one follower commits nothing when it needs that follower.
+	commit, catchUp := string(rules.CommitLiveness), string(rules.CatchUpLiveness)
+	switch {
+	case causes[commit] == commit && causes[catchUp] != "":
+		causes[commit] = causes[catchUp]
+	case causes[catchUp] == catchUp && causes[commit] != "":
+		causes[catchUp] = causes[commit]
+	}
+	return causes
 }
 
 // CompareSimplicity orders failed runs by how easy they are to understand. Those with a likely cause come first, then

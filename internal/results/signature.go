@@ -17,7 +17,7 @@ func SignatureOf(f *rules.Failure, scenario string) string {
 	case f == nil:
 		return ""
 	case f.Bug != "":
-		return f.Bug
+		return numbers.ReplaceAllString(f.Bug, "…")
 	case f.Property == rules.StoreError:
 		return fmt.Sprintf("%s %q", f.Property, numbers.ReplaceAllString(f.Quote, "…"))
 	case f.Property == rules.NoExit && f.Quote != "":

@@ -2,7 +2,9 @@ package rules
 
 import (
 	"fmt"
+	"slices"
 	"strings"
+	"time"
 
 	"github.com/raftcheck/raftcheck/raftiface"
 )
@@ -32,22 +34,99 @@ func (r *replica) truncation(number int) string {
 		r.shorter.event.At.Seconds(), number, r.shorter.entry.Index)
 }
 
+// loss returns the likely cause if a replica has lost an entry that it had. last is the end of its log, or nil if that
+// is not known.
+func (r *replica) loss(number int, had statement, last *Entry) string {
+	switch {
+	case r.shorter.event != nil && (last == nil || last.Index == r.shorter.entry.Index):
+		return r.truncation(number)
+	case r.haltedAt > had.event.At:
+		return fmt.Sprintf("replica %d crashed at %.6fs, and probably had not persisted that entry, "+
+			"or did not read it again", number, r.haltedAt.Seconds())
+	case r.obeyed.event != nil && r.obeyed.event.At > had.event.At:
+		return fmt.Sprintf("at %.6fs replica %d accepted a request of term %d, although it was in a later term. "+
+			"It must reject such a request (Figure 2, AppendEntries, step 1)",
+			r.obeyed.event.At.Seconds(), number, r.obeyed.term)
+	case last != nil && last.Index > had.entry.Index:
+		return "its log has an entry of an earlier term after that entry. If an entry conflicts with a new one, " +
+			"it must also remove all entries after it (Figure 2, AppendEntries, step 3)"
+	}
+	return ""
+}
+
+// secondVote returns the likely cause if a replica votes again in a term, or "".
+func (m *model) secondVote(s sent, b ballot, given vote) string {
+	r := m.replicas[s.from]
+	switch l := m.leaders[b.term]; {
+	case r.haltedAt > given.event.At:
+		return fmt.Sprintf("replica %d crashed at %.6fs, and probably had not persisted its vote",
+			s.from, r.haltedAt.Seconds())
+	case b.candidate == s.from:
+		return fmt.Sprintf("it did not adopt term %d when it voted, or did not increase its term for this election, "+
+			"or a goroutine of an earlier election read the current term too late", b.term)
+	case l != nil && l.replica == s.from:
+		return fmt.Sprintf("replica %d became leader in between. It must keep its vote until its term increases",
+			s.from)
+	case r.leaderTerm == b.term:
+		return fmt.Sprintf("replica %d has also received a message of the leader of term %d. "+
+			"It must keep its vote until its term increases, also when it becomes a follower", s.from, b.term)
+	case given.candidate == s.from:
+		return fmt.Sprintf("replica %d is a candidate of term %d. It must record its own vote, "+
+			"and keep it until its term increases", s.from, b.term)
+	}
+	return ""
+}
+
+// missingVotes returns a fact if a replica has not received the votes of a quorum in a term, and otherwise "".
+func (m *model) missingVotes(replica, term int) string {
+	r := m.replicas[replica]
+	voters := slices.Clone(r.votesFor[term])
+	if !slices.Contains(voters, replica) {
+		voters = append(voters, replica)
+	}
+	applied := 0
+	if r.elections[0].term == term {
+		applied = r.elections[0].applied
+	}
+	configurations := m.members.from(applied)
+	if slices.ContainsFunc(configurations, func(members raftiface.Membership) bool {
+		return members.Quorum(func(voter int) bool { return slices.Contains(voters, voter) })
+	}) {
+		return ""
+	}
+	slices.Sort(voters)
+	return fmt.Sprintf("replica %d is leader of term %d with votes from %v, which is not a quorum of %s",
+		replica, term, voters, describe(configurations))
+}
+
+// unelected returns facts if a replica is leader of a term without the votes of a quorum. It returns none if some
+// votes may not have been read.
+func (c *Checker) unelected(replica, term int) []string {
+	m := c.models[replica]
+	if !m.votesRead || c.Read < c.Sent || c.reading.unclear&voteReplies != 0 || c.MayVoteAlone() {
+		return nil
+	}
+	fact := m.missingVotes(replica, term)
+	if fact == "" {
+		return nil
+	}
+	return (&InvalidMessage{Facts: []string{fact}}).because(m.lateMessage(replica, term)).Facts
+}
+
 // lateMessage returns the likely cause if a replica is leader of a term that it did not win: it
-// counted late votes, or it requested no votes in this term. It returns "" if the replica was
-// neither leader nor candidate before.
+// counted late votes, or it requested no votes in this term. It returns "" if the replica did
+// win, or was neither leader nor candidate before.
 func (m *model) lateMessage(replica, term int) string {
+	if !m.votesRead || m.missingVotes(replica, term) == "" {
+		return ""
+	}
 	candidate, late := m.replicas[replica].elections[0].term, m.replicas[replica].elections[0].lateVote
 	if candidate == term && late > 0 {
 		return fmt.Sprintf("replica %d also received a vote for term %d after it had started the election of term "+
 			"%d, and probably counted it", replica, late, term)
 	}
-	led := 0
-	for earlier, l := range m.leaders {
-		if l.replica == replica && earlier < term {
-			led = max(led, earlier)
-		}
-	}
-	if !m.votesRead || candidate == term || candidate == 0 && led == 0 {
+	led := m.ledBefore(replica, term)
+	if candidate == term || candidate == 0 && led == 0 {
 		return ""
 	}
 	if candidate > led {
@@ -55,36 +134,37 @@ func (m *model) lateMessage(replica, term int) string {
 			"before it became leader, or a signal of the earlier election was still in a channel",
 			replica, candidate, term)
 	}
-	return fmt.Sprintf("replica %d requested no votes in term %d. It was leader of term %d: "+
-		"a goroutine of that term probably read the current term too late", replica, term, led)
+	return fmt.Sprintf("replica %d requested no votes in term %d. It was leader of term %d: either it adopted the "+
+		"later term and did not step down, or a goroutine read the term and did not check the role again",
+		replica, term, led)
 }
 
-// lateVoteOf returns a fact if a replica received a vote of an earlier election during its last one,
-// and otherwise "". The replica may have counted the vote.
-func (c *Checker) lateVoteOf(replica int) string {
-	m := c.models[replica]
-	if e := m.replicas[replica].elections[0]; e.lateVote > 0 {
-		return m.lateMessage(replica, e.term)
+// ledBefore returns the last term before another one in which a replica was leader, or 0.
+func (m *model) ledBefore(replica, term int) (led int) {
+	for earlier, l := range m.leaders {
+		if l.replica == replica && earlier < term {
+			led = max(led, earlier)
+		}
 	}
-	return ""
+	return led
 }
 
-// wrongCommit returns the likely cause if a leader commits too much: it counted an acknowledgement
-// of an earlier term, it committed an entry of an earlier term, or its matchIndex is wrong. It
-// returns "" if the leader has received no acknowledgements.
+// wrongCommit returns the likely cause if a leader commits too much: it committed an entry of an earlier term, it
+// counted an acknowledgement of an earlier term, or its matchIndex is wrong. It returns "" if that is not known.
 func (m *model) wrongCommit(s sent, commit int) string {
+	acks := m.acks[ackKind{s.Term, false}]
+	stored := func(voter int) bool { return voter == s.from || acks != nil && acks[voter] >= commit }
+	isQuorum := m.members.from(m.replicas[s.from].applied)[0].Quorum
+	if acks != nil && isQuorum(stored) {
+		return fmt.Sprintf("a quorum has stored entry %d, but the entry has an earlier term. "+
+			"It is committed together with the first entry of term %d (§5.4.2)", commit, s.Term)
+	}
 	if c := m.replicas[s.from].elections[0]; c.term == s.Term && c.lateAck > 0 {
 		return fmt.Sprintf("replica %d also received an acknowledgement of term %d after it had started the election "+
 			"of term %d, and probably counted it", s.from, c.lateAck, s.Term)
 	}
-	acks := m.acks[ackKind{s.Term, false}]
 	if acks == nil {
 		return ""
-	}
-	stored := func(voter int) bool { return voter == s.from || acks[voter] >= commit }
-	if m.members.from(m.replicas[s.from].applied)[0].Quorum(stored) {
-		return fmt.Sprintf("a quorum has stored entry %d, but the entry has an earlier term. "+
-			"It is committed together with the first entry of term %d (§5.4.2)", commit, s.Term)
 	}
 	var highest []string
 	for follower, index := range acks {
@@ -92,5 +172,34 @@ func (m *model) wrongCommit(s sent, commit int) string {
 			highest = append(highest, fmt.Sprintf("%d for replica %d", index, follower))
 		}
 	}
-	return "matchIndex can be at most " + strings.Join(highest, ", ")
+	cause := "matchIndex can be at most " + strings.Join(highest, ", ")
+	led := m.ledBefore(s.from, s.Term)
+	if old := m.acks[ackKind{led, false}]; old != nil && m.replicas[s.from].haltedAt < m.leaders[led].at() &&
+		isQuorum(func(voter int) bool { return stored(voter) || old[voter] >= commit }) {
+		cause += fmt.Sprintf(". Its values from term %d would make a quorum. A new leader must reset matchIndex", led)
+	}
+	return cause
+}
+
+// at returns the time of the first message of a leader. l may be nil.
+func (l *leader) at() time.Duration {
+	if l == nil {
+		return 0
+	}
+	return l.event.At
+}
+
+// replaced returns the likely cause if a replica has not stored an entry, and had another one at its index.
+func (r *replica) replaced(number int, entry Entry) string {
+	term := 0
+	for other := range r.got {
+		if other.Index == entry.Index && other.Term < entry.Term {
+			term = max(term, other.Term)
+		}
+	}
+	if term == 0 {
+		return ""
+	}
+	return fmt.Sprintf("replica %d had received an entry of term %d for this index. Either it did not replace that "+
+		"entry (Figure 2, AppendEntries, step 3), or it did not persist the change", number, term)
 }

@@ -114,6 +114,12 @@ func (c *Checker) StateOf(replica int) State {
 // Led returns the latest term in which a replica sent a message as leader since its start, or 0.
 func (c *Checker) Led(replica int) (term int) { return c.models[replica].replicas[replica].led }
 
+// HasCommittedAll reports whether the commit index of a leader has reached the last entry that it sent.
+func (c *Checker) HasCommittedAll(leader int) bool {
+	r := c.models[leader].replicas[leader]
+	return r.committed > 0 && r.committed >= r.has.entry.Index
+}
+
 // Check checks the next event of a trace. If it is the first invalid message of the run,
 // Check returns it, and otherwise nil.
 func (c *Checker) Check(e trace.Event) *InvalidMessage {

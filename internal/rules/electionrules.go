@@ -2,7 +2,6 @@ package rules
 
 import (
 	"fmt"
-	"slices"
 
 	"github.com/raftcheck/raftcheck/raftiface"
 )
@@ -59,10 +58,14 @@ func checkRestriction(m *model, s sent) *InvalidMessage {
 	if !s.votes() || !r.lacks(s.request.Term, s.request.Last) {
 		return nil
 	}
+	cause := ""
+	if !isAfter(r.shorter.entry, s.request.Last) { // otherwise the shorter log would not excuse the vote either
+		cause = r.truncation(s.from)
+	}
 	return s.invalid(r.has.event, "replica %d votes for replica %d in term %d. But replica %[2]d has %[4]s, "+
 		"and replica %[1]d had %[5]s at %.6[6]fs. No later leader has overwritten that entry",
 		s.from, s.to, s.request.Term, logUpTo(s.request.Last), nameOf(r.has.entry), r.has.event.At.Seconds()).
-		because(r.truncation(s.from))
+		because(cause)
 }
 
 func checkOneVote(m *model, s sent) *InvalidMessage {
@@ -74,23 +77,12 @@ func checkOneVote(m *model, s sent) *InvalidMessage {
 	if d := s.event.Message.Decoded; d != nil && d.HasDiskError && given.candidate == s.from {
 		return nil // A candidate that cannot persist its vote gives up the election.
 	}
-	does, cause := fmt.Sprintf("votes for replica %d", b.candidate), ""
+	does := fmt.Sprintf("votes for replica %d", b.candidate)
 	if b.candidate == s.from {
 		does = "requests votes for itself"
 	}
-	switch crash := m.replicas[s.from].haltedAt; {
-	case crash > given.event.At:
-		cause = fmt.Sprintf("replica %d crashed at %.6fs, and probably had not persisted its vote",
-			s.from, crash.Seconds())
-	case b.candidate == s.from:
-		cause = fmt.Sprintf("either it did not set its current term to %d when it voted, "+
-			"or a goroutine of an earlier election read the current term too late", b.term)
-	default:
-		cause = fmt.Sprintf("replica %d must keep its vote until its term increases, also when it becomes leader",
-			s.from)
-	}
 	return s.invalid(given.event, "replica %d %s in term %d, but voted for replica %d in the same term at %.6fs",
-		s.from, does, b.term, given.candidate, given.event.At.Seconds()).because(cause)
+		s.from, does, b.term, given.candidate, given.event.At.Seconds()).because(m.secondVote(s, b, given))
 }
 
 func checkOneLeader(m *model, s sent) *InvalidMessage {
@@ -107,24 +99,11 @@ func checkElectionQuorum(m *model, s sent) *InvalidMessage {
 	if s.Kind != raftiface.MessageAppendEntries || m.leaders[s.Term] != nil || !m.votesRead {
 		return nil
 	}
-	r := m.replicas[s.from]
-	voters := slices.Clone(r.votesFor[s.Term])
-	if !slices.Contains(voters, s.from) {
-		voters = append(voters, s.from)
-	}
-	applied := 0
-	if r.elections[0].term == s.Term {
-		applied = r.elections[0].applied
-	}
-	configurations := m.members.from(applied)
-	if slices.ContainsFunc(configurations, func(members raftiface.Membership) bool {
-		return members.Quorum(func(voter int) bool { return slices.Contains(voters, voter) })
-	}) {
+	fact := m.missingVotes(s.from, s.Term)
+	if fact == "" {
 		return nil
 	}
-	slices.Sort(voters)
-	return s.invalid(nil, "replica %d is leader of term %d with votes from %v, which is not a quorum of %s",
-		s.from, s.Term, voters, describe(configurations)).because(m.lateMessage(s.from, s.Term))
+	return s.invalid(nil, "%s", fact).because(m.lateMessage(s.from, s.Term))
 }
 
 // checkVotePersisted checks a new vote. A replica may have persisted the vote without a

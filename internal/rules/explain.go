@@ -3,6 +3,7 @@ package rules
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -19,6 +20,46 @@ func (r *Result) ExplainDoubleVote() (e Explanation) {
 	return e
 }
 
+// consequences has the properties that a run can violate because it broke a message rule.
+var consequences = func() map[Property][]Property {
+	wrongLogs := []Property{
+		LogMatching, LeaderCompleteness, StateMachineSafety, StartIndex, Linearizability, AcknowledgedEntries,
+		LeaderAppendOnly, CommitQuorum,
+	}
+	twoLeaders := append([]Property{ElectionSafety}, wrongLogs...)
+	return map[Property][]Property{
+		TermMonotonicity: append([]Property{OneVote}, twoLeaders...), OneVote: twoLeaders, ElectionQuorum: twoLeaders,
+		ElectionSafety: append([]Property{ElectionQuorum}, wrongLogs...), ElectionRestriction: wrongLogs,
+		AcknowledgedEntries: append([]Property{ElectionRestriction}, wrongLogs...),
+		ConsistencyCheck:    wrongLogs, CommitQuorum: wrongLogs,
+	}
+}()
+
+// ExplainBrokenRule names a message that broke an ignored rule, if the failure can follow from it. It also relates two
+// leaders of a term to a leader without a quorum.
+func (r *Result) ExplainBrokenRule() (e Explanation) {
+	p, m := r.Failure.Property, r.Rules.Tolerated
+	if m != nil && m.Event.At <= r.Moment() && slices.Contains(consequences[m.Rule], p) {
+		e.Lead = string(m.Rule)
+		if r.ExplainDoubleVote().Bug == "" {
+			e.Causes = []string{fmt.Sprintf("before that, at %.6fs, a message broke the rule %s: %s",
+				m.Event.At.Seconds(), m.Rule, strings.Join(m.Facts, "\n"))}
+		}
+	} else if p == ElectionSafety && r.hasUnelectedLeader() {
+		e.Lead = string(ElectionQuorum)
+	}
+	return e
+}
+
+// hasUnelectedLeader reports whether a leader that violates Election Safety lacks the votes of a quorum.
+func (r *Result) hasUnelectedLeader() bool {
+	c := &r.Rules
+	if v := c.Violation; v != nil && v.Property == ElectionSafety {
+		return slices.ContainsFunc(v.Facts, func(f Fact) bool { return c.unelected(f.Replica, f.Term) != nil })
+	}
+	return c.First != nil && c.unelected(c.First.Event.From, c.First.Event.Message.Raft.Term) != nil
+}
+
 // ExplainLostState names a crash after a reply that was not persisted, if the run ignored that rule.
 func (r *Result) ExplainLostState() Explanation {
 	m := r.Rules.Tolerated
@@ -26,7 +67,7 @@ func (r *Result) ExplainLostState() Explanation {
 		return Explanation{}
 	}
 	for _, e := range r.Trace.Events() {
-		if e.Kind == trace.Halted && e.At > m.Event.At && e.At < r.Failure.At {
+		if e.Kind == trace.Halted && e.From == m.Event.From && e.At > m.Event.At && e.At < r.Moment() {
 			cause := fmt.Sprintf("replica %d crashed at %.6fs, and probably lost its state: %s",
 				e.From, e.At.Seconds(), strings.Join(m.Facts, "\n"))
 			return Explanation{Bug: string(m.Rule), Causes: []string{cause}}

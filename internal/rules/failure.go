@@ -33,6 +33,9 @@ type Failure struct {
 	// Bug names the bug that probably led to the failure, or is "". It is a message rule if a
 	// message broke that rule before, and the run ignored it.
 	Bug string `json:",omitempty"`
+	// Lead names a finding that failures of other properties can share: an obstacle to progress, or a message rule
+	// that was broken, too. Summaries put such failures into one group.
+	Lead string `json:",omitempty"`
 	// Places has the function in which the implementation panicked or hangs, and perhaps its caller. An example is
 	// "example.com/raft.(*Raft).tick (raft.go:12)".
 	Places []string `json:",omitempty"`
@@ -47,20 +50,20 @@ type Failure struct {
 // An Explanation is what one explainer knows about a failure. Its fields are those of [Failure], and all are optional.
 type Explanation struct {
 	Causes, Context []string
-	Bug             string
+	Bug, Lead       string
 	Places          []string
 	Kinds           []raftiface.FactKind
 }
 
 // Explained returns the failure with these explanations in place of its own. The facts stay in the order of the
-// explanations. The first Bug and the first Places count.
+// explanations. The first Bug, Lead and Places count.
 func (f Failure) Explained(all ...Explanation) *Failure {
-	f.Causes, f.Context, f.Bug, f.Places, f.Kinds = nil, nil, "", nil, nil
+	f.Causes, f.Context, f.Bug, f.Lead, f.Places, f.Kinds = nil, nil, "", "", nil, nil
 	for _, e := range all {
 		f.Causes = append(f.Causes, e.Causes...)
 		f.Context = append(f.Context, e.Context...)
 		f.Kinds = append(f.Kinds, e.Kinds...)
-		f.Bug = cmp.Or(f.Bug, e.Bug)
+		f.Bug, f.Lead = cmp.Or(f.Bug, e.Bug), cmp.Or(f.Lead, e.Lead)
 		if len(f.Places) == 0 {
 			f.Places = e.Places
 		}
@@ -71,7 +74,7 @@ func (f Failure) Explained(all ...Explanation) *Failure {
 
 // Explanation returns the explanation that the failure has.
 func (f Failure) Explanation() Explanation {
-	return Explanation{Causes: f.Causes, Context: f.Context, Bug: f.Bug, Places: f.Places, Kinds: f.Kinds}
+	return Explanation{Causes: f.Causes, Context: f.Context, Bug: f.Bug, Lead: f.Lead, Places: f.Places, Kinds: f.Kinds}
 }
 
 // Facts returns all facts in the order in which people read them.

@@ -43,7 +43,11 @@ func (o *Observer) CheckHeartbeats(replica int, heartbeat time.Duration, isDelay
 			facts = append(facts, fmt.Sprintf("it sent heartbeats as leader of term %d. "+
 				"Probably their timer or goroutine ended with that term, and did not start again", led))
 		}
-		o.fail(Failure{Property: Heartbeats, At: now, What: facts[:1], Causes: facts[1:]})
+		f := Failure{Property: Heartbeats, At: now, What: facts[:1], Causes: facts[1:]}
+		if votes := c.unelected(replica, l.term); votes != nil { // it was right to be silent, but not to lead
+			f = Failure{Property: ElectionQuorum, At: now, What: []string{votes[0], facts[0]}, Causes: votes[1:]}
+		}
+		o.fail(f)
 	}
 	switch {
 	case !shown.Leader:

@@ -23,6 +23,11 @@ type inbox struct {
 	// summoned is the latest term whose leader may have asked the replica to start an election. The replica may ask for
 	// pre-votes first, and answer that leader meanwhile.
 	summoned int
+	// later is the first reply with a later term than its own, since it last had the term of such a reply.
+	later struct {
+		term int
+		at   time.Duration
+	}
 }
 
 // own stands for a number of saves for entries that a replica created as leader.
@@ -38,6 +43,10 @@ func (m *model) deliver(e trace.Event, raft *raftiface.Message) {
 		} else {
 			r.pairs[e.From].ignored = 0
 		}
+	}
+	isReply := e.Message.Request != nil && raft.Kind != raftiface.MessageOther
+	if own := m.shown[e.To].Term; isReply && raft.Term > own && r.later.term <= own {
+		r.later.term, r.later.at = raft.Term, e.At
 	}
 	switch {
 	case replicates(raft):

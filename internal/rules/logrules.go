@@ -17,7 +17,7 @@ func checkAcknowledged(m *model, s sent) *InvalidMessage {
 		return s.invalid(r.has.event, "replica %d requests votes in term %d with %s. "+
 			"But it had %s at %.6fs, and no later leader has overwritten that entry",
 			s.from, s.Term, logUpTo(s.Last), nameOf(r.has.entry), r.has.event.At.Seconds()).
-			because(r.truncation(s.from))
+			because(r.loss(s.from, r.has, &s.Last))
 	}
 	last := r.acknowledged
 	if s.Kind != raftiface.MessageAppendEntriesReply || s.accepts() || s.request == nil || last.event == nil ||
@@ -33,7 +33,7 @@ func checkAcknowledged(m *model, s sent) *InvalidMessage {
 	}
 	return s.invalid(last.event,
 		"replica %d rejects entries after %s, but acknowledged that entry to the same leader at %.6fs",
-		s.from, nameOf(last.entry), last.event.At.Seconds()).because(r.truncation(s.from))
+		s.from, nameOf(last.entry), last.event.At.Seconds()).because(r.loss(s.from, last, nil))
 }
 
 // checkAppendOnly checks that a leader does not replace entries of its log. If an entry has a
@@ -96,8 +96,9 @@ func checkPersisted(m *model, s sent) *InvalidMessage {
 		if !got || saves < s.event.Saves || entry.Index <= r.installed.Index || m.mayHaveLed(entry.Term, s.from) {
 			continue
 		}
-		cause := ""
+		cause := r.replaced(s.from, entry)
 		switch first, snapshot := s.request.Prev.Index+1, max(r.compacted, r.installed.Index); {
+		case cause != "":
 		case snapshot == math.MaxInt:
 			cause = "if the request starts in its snapshot, it may skip only the entries in the snapshot"
 		case first <= snapshot:

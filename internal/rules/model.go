@@ -175,7 +175,7 @@ func (m *model) halt(number int, at time.Duration) {
 	r := m.replicas[number]
 	r.halted, r.haltedAt, r.beforeCrash, r.has = true, at, r.highest, r.acknowledged
 	r.firstTerm, r.applied, r.led, r.committed, r.received, r.contacts = 0, 0, 0, 0, 0, [2]time.Duration{}
-	r.leadership = leadership{}
+	r.leadership, r.later.term = leadership{}, 0
 	maps.DeleteFunc(r.votes, func(term int, given vote) bool {
 		l := m.leaders[term]
 		return given.candidate == number && (l == nil || l.replica != number)

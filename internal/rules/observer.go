@@ -118,9 +118,7 @@ func (o *Observer) explain(v *Violation) Failure {
 	if v.Property == ElectionSafety {
 		o.check(o.log.CloseBefore(o.now()))
 		for _, fact := range v.Facts {
-			if cause := o.checker.lateVoteOf(fact.Replica); cause != "" {
-				f.Causes = append(f.Causes, cause)
-			}
+			f.Causes = append(f.Causes, o.checker.unelected(fact.Replica, fact.Term)...)
 		}
 	}
 	return f

@@ -1,6 +1,7 @@
 package rules
 
 import (
+	"cmp"
 	"fmt"
 	"math"
 	"slices"
@@ -30,6 +31,7 @@ const (
 type Conditions struct {
 	Now       time.Duration
 	Connected []bool // by replica, whether it runs and is connected
+	IsSlow    []bool // by replica, whether the scenario delays its service; may be nil
 	Awaited   int    // the index of a command that the replicas should apply, or 0
 	// Heartbeat and ElectionTimeout are the longest times of a correct replica.
 	Heartbeat, ElectionTimeout time.Duration
@@ -48,7 +50,9 @@ func (c *Checker) Obstacles(now Conditions) (e Explanation) {
 		for other := range o.Connected {
 			o.Connected[other] = o.Connected[other] && c.models[other] == m
 		}
+		o.unelected = c.unelected
 		o.find()
+		e.Lead = cmp.Or(e.Lead, o.lead)
 		e.Causes, e.Kinds = append(e.Causes, o.facts...), append(e.Kinds, o.kinds...)
 	}
 	return e
@@ -56,18 +60,47 @@ func (c *Checker) Obstacles(now Conditions) (e Explanation) {
 
 // find collects the reasons for one cluster.
 func (o *obstacles) find() {
-	o.findIgnored()
-	o.findRejected()
-	o.findNotCommitted()
-	o.findNotApplied()
+	for _, finder := range []struct {
+		lead string
+		find func()
+	}{
+		{"later term", o.findLaterTerms}, {string(ElectionQuorum), o.findUnelected}, {"ignored", o.findIgnored},
+		{"rejected", o.findRejected}, {"not committed", o.findNotCommitted}, {"not applied", o.findNotApplied},
+		{"no stable leader", o.findShortLeaderships}, {"no leader", o.findElections},
+	} {
+		if finder.find(); len(o.facts) > 0 {
+			o.lead = cmp.Or(o.lead, finder.lead)
+		}
+	}
+}
+
+// findLaterTerms finds replicas that have not adopted the term of a reply.
+func (o *obstacles) findLaterTerms() {
+	for i, r := range o.replicas {
+		isOverdue := r.later.term > o.shown[i].Term && o.Now-r.later.at > o.ElectionTimeout/2
+		if o.safety != nil && o.Connected[i] && isOverdue {
+			o.add("replica %d received a reply of term %d at %.6fs, but is still in term %d. "+
+				"It must adopt the later term of each reply, and become a follower (§5.1)",
+				i, r.later.term, r.later.at.Seconds(), o.shown[i].Term)
+		}
+	}
+}
+
+// findUnelected finds replicas that say that they are leader, but have not won their election.
+func (o *obstacles) findUnelected() {
+	for i := range o.replicas {
+		if o.leads(i) && o.safety != nil {
+			o.facts = append(o.facts, o.unelected(i, o.shown[i].Term)...)
+		}
+	}
+}
+
+// findShortLeaderships finds out whether no leader stays.
+func (o *obstacles) findShortLeaderships() {
 	if average := o.Now / time.Duration(max(1, o.elected)); o.elected >= manyLeaders && average < shortLeadership {
 		o.add("replicas became leader %d times in %.1fs, so no leader stays. Perhaps leaders send heartbeats too "+
 			"rarely, heartbeats do not reset the election timer, or the timeout is too short",
 			o.elected, o.Now.Seconds())
-	}
-	readable := slices.ContainsFunc(o.replicas, func(r *replica) bool { return r.elections[0].term > 0 })
-	if readable && !o.votesUnread && !slices.ContainsFunc(o.current.Members(), o.leads) {
-		o.findElections()
 	}
 }
 
@@ -80,7 +113,10 @@ type obstacles struct {
 	facts   []string
 	kinds   []raftiface.FactKind // of the facts that have one
 
-	votesUnread bool // then the model lacks votes that a candidate received
+	lead string // see [Failure.Lead]
+
+	unelected   func(replica, term int) []string // see [Checker.unelected]
+	votesUnread bool                             // then the model lacks votes that a candidate received
 }
 
 func (o *obstacles) add(format string, args ...any) {
@@ -168,11 +204,35 @@ func (o *obstacles) findRejected() {
 				o.mark(raftiface.FactRejectsFirstEntry)
 			}
 			o.facts = append(o.facts, fact)
-			if cause := r.describe(by, o.applied(by), o.termOf(r.prev.Index)); cause != "" {
+			cause := cmp.Or(o.describeLack(leader, by, r), r.describe(by, o.applied(by), o.termOf(r.prev.Index)))
+			if cause != "" {
 				o.facts = append(o.facts, cause)
 			}
 		}
 	}
+}
+
+// describeLack explains why a leader cannot send the entry that a follower lacks, or why it need not. It returns "" if
+// the leader must just send it.
+func (o *obstacles) describeLack(leader, follower int, r rejection) string {
+	if r.laterTerm > 0 || r.prev.Index <= o.applied(follower) || r.same < manyRejected {
+		return ""
+	}
+	l, crash := o.replicas[leader], o.replicas[follower].haltedAt
+	acks := o.acks[ackKind{o.shown[leader].Term, false}]
+	switch {
+	case acks != nil && acks[follower] >= r.prev.Index && crash > o.leaders[o.shown[leader].Term].at():
+		return fmt.Sprintf("these requests follow %s, which replica %d had acknowledged to this leader. "+
+			"It crashed at %.6fs, and probably had not persisted that entry or the snapshot with it",
+			nameOf(r.prev), follower, crash.Seconds())
+	case r.snapshots > 0 || r.prev.Index > max(l.compacted, l.installed.Index):
+		return ""
+	case l.compacted == math.MaxInt:
+		return fmt.Sprintf("the last %d of these requests follow %s. After a rejection, the leader must send earlier "+
+			"entries, or its snapshot if it has compacted them (§5.3, §7)", r.same, nameOf(r.prev))
+	}
+	return fmt.Sprintf("the last %d of these requests follow %s, which is in the leader's snapshot. "+
+		"So the leader must send InstallSnapshot, and it sends none (§7)", r.same, nameOf(r.prev))
 }
 
 // describe explains why a follower that rejects requests again and again is wrong, or its leader. It
@@ -235,7 +295,7 @@ func (o *obstacles) findNotApplied() {
 	}
 	for i, r := range o.replicas {
 		switch {
-		case !o.Connected[i]:
+		case !o.Connected[i] || o.IsSlow != nil && o.IsSlow[i]:
 		case o.applied(i) < r.received:
 			o.add("replica %d has received a snapshot up to index %d, but has not sent it to its service",
 				i, r.received)
@@ -248,6 +308,10 @@ func (o *obstacles) findNotApplied() {
 
 // findElections describes the last elections of a cluster without a leader.
 func (o *obstacles) findElections() {
+	readable := slices.ContainsFunc(o.replicas, func(r *replica) bool { return r.elections[0].term > 0 })
+	if !readable || o.votesUnread || slices.ContainsFunc(o.current.Members(), o.leads) {
+		return
+	}
 	for i := range o.Connected {
 		for j := range i {
 			a, b := o.replicas[i].elections, o.replicas[j].elections
@@ -289,6 +353,7 @@ func (o *obstacles) findElection(voter int) {
 		granted, refused := slices.Sorted(slices.Values(r.votesFor[e.term])), slices.Sorted(slices.Values(e.refused))
 		fact = fmt.Sprintf("replica %d last started an election at %.6fs, in term %d: votes from %v, rejected by %v",
 			voter, e.at.Seconds(), e.term, granted, refused)
+		fact += o.describeResult(voter, e)
 		if former := slices.DeleteFunc(refused, o.current.Votes); len(former) > 0 {
 			fact += fmt.Sprintf("; %v are not voters anymore", former)
 			if isOutdated {
@@ -304,4 +369,23 @@ func (o *obstacles) findElection(voter int) {
 			o.current, applied)
 	}
 	o.facts = append(o.facts, fact)
+}
+
+// describeResult returns a sentence if a candidate had to win an election, or a voter had to vote for it.
+func (o *obstacles) describeResult(candidate int, e election) string {
+	if o.safety != nil && o.shown[candidate] == (State{Term: e.term}) && o.leaders[e.term] == nil &&
+		len(o.replicas[candidate].votesFor[e.term]) > 0 && o.missingVotes(candidate, e.term) == "" {
+		return ". That is a quorum, but it did not become leader"
+	}
+	for _, i := range slices.Sorted(slices.Values(e.refused)) {
+		r := o.replicas[i]
+		request := r.asked[ballot{e.term, candidate}]
+		_, hasVoted := r.votes[e.term]
+		showsLog := r.elections[0].term > max(r.led, r.leaderTerm) // its log has not changed since its own requests
+		if request != nil && !hasVoted && showsLog && r.highest.term == e.term && !isAfter(r.has.entry, request.Last) {
+			return fmt.Sprintf(". But replica %d has not voted in this term, and its log is not more up-to-date. "+
+				"So it must grant its vote; a later term frees the vote (Figure 2, RequestVote)", i)
+		}
+	}
+	return ""
 }

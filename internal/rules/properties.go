@@ -105,61 +105,62 @@ const (
 
 // properties has the class and the claim of each property. A claim names the section of the extended Raft paper or, if
 // the paper does not have the property, the part of the contract in package raftiface. The claims of class Contract and
-// NoVerdict say what went wrong; the others say what must hold.
+// NoVerdict say what went wrong; the others say what must hold. They follow the word "violated", so they need the word
+// "must". Without it, they read like a fact of the run.
 var properties = map[Property]struct {
 	class Class
 	claim string
 }{
-	ElectionSafety:   {Safety, "a term has at most one leader (§5.2)"},
-	TermMonotonicity: {Safety, "a replica's term never decreases, also across restarts (§5.1)"},
-	TermUpdate:       {Safety, "a replica that receives a message with a later term adopts that term (§5.1)"},
-	FollowerAtStart:  {Safety, "a replica starts as a follower, also if it was leader before (§5.2)"},
-	LeaderAppendOnly: {Safety, "a leader never overwrites or deletes entries in its log (§5.3)"},
+	ElectionSafety:   {Safety, "a term must not have two leaders (§5.2)"},
+	TermMonotonicity: {Safety, "a replica's term must never decrease, also across restarts (§5.1)"},
+	TermUpdate:       {Safety, "a replica that receives a message with a later term must adopt that term (§5.1)"},
+	FollowerAtStart:  {Safety, "a replica must start as a follower, also if it was leader before (§5.2)"},
+	LeaderAppendOnly: {Safety, "a leader must never overwrite or delete entries in its log (§5.3)"},
 	LogMatching: {Safety,
-		"if two logs have an entry with the same index and term, they are identical up to this entry (§5.3)"},
-	LeaderCompleteness: {Safety, "a committed entry is in the log of every leader of a later term (§5.4)"},
-	StateMachineSafety: {Safety, "two replicas never apply different commands at the same index (§5.4.3)"},
+		"if two logs have an entry with the same index and term, they must be identical up to this entry (§5.3)"},
+	LeaderCompleteness: {Safety, "a committed entry must be in the log of every leader of a later term (§5.4)"},
+	StateMachineSafety: {Safety, "two replicas must never apply different commands at the same index (§5.4.3)"},
 	ApplyOrder: {Safety,
-		"a replica applies commands in the order of their indexes, each once (raftiface, apply order)"},
+		"a replica must apply commands in the order of their indexes, each once (raftiface, apply order)"},
 	SnapshotMonotonicity: {Safety,
-		"a replica never delivers a snapshot that is older than what it has applied (raftiface, messages)"},
-	SnapshotContent: {Safety, "a replica delivers only snapshots that a service took at the same index (§7)"},
-	StartIndex: {Safety, "a replica applies a command only if Start accepted it, " +
+		"a replica must never deliver a snapshot that is older than what it has applied (raftiface, messages)"},
+	SnapshotContent: {Safety, "a replica must deliver only snapshots that a service took at the same index (§7)"},
+	StartIndex: {Safety, "a replica must apply a command only if Start accepted it, " +
 		"and at the index that Start returned (raftiface, apply order)"},
-	ReadIndex: {Safety, "ReadIndex returns no index below that of a command that any replica applied before the call " +
+	ReadIndex: {Safety, "ReadIndex must not return an index below that of a command that was applied before the call " +
 		"(thesis, section 6.4)"},
 
-	OneVote: {Safety, "a replica votes for at most one candidate in a term, including itself (§5.2)"},
+	OneVote: {Safety, "a replica must not vote for two candidates in a term, including itself (§5.2)"},
 	ElectionQuorum: {Safety,
-		"only a replica with votes from a quorum becomes leader and sends entries or heartbeats (§5.2)"},
+		"a replica must have votes from a quorum before it leads, or sends entries or heartbeats (§5.2)"},
 	ElectionRestriction: {Safety,
-		"a replica does not vote for a candidate whose log is less up-to-date than its own (§5.4.1)"},
+		"a replica must not vote for a candidate whose log is less up-to-date than its own (§5.4.1)"},
 	AcknowledgedEntries: {Safety,
-		"an acknowledged entry stays in the log until a later leader overwrites it, also across restarts (Figure 2)"},
-	ConsistencyCheck: {Safety, "a follower accepts entries only if its log contains the entry before them (§5.3)"},
-	CommitQuorum: {Safety, "a leader commits an entry of its own term once a quorum has stored it, " +
+		"an acknowledged entry must stay until a later leader overwrites it, also across restarts (Figure 2)"},
+	ConsistencyCheck: {Safety, "a follower must reject entries unless its log has the entry before them (§5.3)"},
+	CommitQuorum: {Safety, "a leader must commit an entry of its own term only after a quorum has stored it, " +
 		"and earlier entries only together with it (§5.3, §5.4.2)"},
-	PersistBeforeReply: {Safety, "a replica persists its vote and new entries before it replies, " +
+	PersistBeforeReply: {Safety, "a replica must persist its vote and new entries before it replies, " +
 		"and a leader before it counts itself (Figure 2)"},
 	ElectionTimeout: {Safety,
-		"a follower starts an election only if it receives no message of the leader for an election timeout (§5.2)"},
+		"a follower must wait for an election timeout after the last message of its leader (§5.2)"},
 
-	Durability:     {Safety, "after a crash, a store has all that it has acknowledged"},
-	StoreIntegrity: {Safety, "a store returns its latest data, and nothing that it has removed or never got"},
-	RecoveredData:  {Safety, "what a store returns after a kill survives a later power loss"},
+	Durability:     {Safety, "after a crash, a store must have all that it has acknowledged"},
+	StoreIntegrity: {Safety, "a store must return its latest data, and nothing that it has removed or never got"},
+	RecoveredData:  {Safety, "what a store returns after a kill must survive a later power loss"},
 	StoreError:     {Contract, "a store returned an error, although no system call of its process had failed"},
 	UnseenWrite:    {NoVerdict, "raftcheck did not see a write of the store, so it cannot test this store"},
 
 	Linearizability: {Safety,
-		"there is an order of the clients' operations that respects real time and explains all results"},
-	ElectionLiveness: {Liveness, "a connected quorum elects a leader in bounded time (§5.2)"},
-	CommitLiveness:   {Liveness, "a connected quorum commits new commands in bounded time (§5.3)"},
-	CatchUpLiveness:  {Liveness, "a connected replica receives all committed entries in bounded time (§5.3, §7)"},
-	Heartbeats:       {Liveness, "a new leader sends heartbeats, so that the others start no election (§5.2)"},
-	Progress:         {Liveness, "the cluster reaches the state that the scenario requires in bounded time"},
-	ServiceLiveness:  {Liveness, "without faults, a service answers its clients in bounded time"},
-	Claim:            {Safety, "the cluster does what the scenario requires"},
-	Efficiency:       {Cost, "the replicas need no more messages, bytes or storage than the bound"},
+		"clients must get results as if each operation took effect at one moment between its call and its return"},
+	ElectionLiveness: {Liveness, "a connected quorum must elect a leader in bounded time (§5.2)"},
+	CommitLiveness:   {Liveness, "a connected quorum must commit new commands in bounded time (§5.3)"},
+	CatchUpLiveness:  {Liveness, "a connected replica must get all committed entries in bounded time (§5.3, §7)"},
+	Heartbeats:       {Liveness, "a new leader must send heartbeats, so that the others start no election (§5.2)"},
+	Progress:         {Liveness, "the cluster must reach the state that the scenario requires in bounded time"},
+	ServiceLiveness:  {Liveness, "a service with a connected quorum must answer its clients in bounded time"},
+	Claim:            {Safety, "the cluster must do what the scenario requires"},
+	Efficiency:       {Cost, "the replicas must not need more messages, bytes or storage than the bound"},
 	ContractMake:     {Contract, "Make failed, or raftcheck cannot use its result (raftiface.Implementation)"},
 	ContractApplyMsg: {Contract, "a replica delivered an invalid ApplyMsg (raftiface, messages)"},
 	ContractRPC: {Contract,

@@ -1,6 +1,7 @@
 package rules
 
 import (
+	"strings"
 	"testing"
 	"time"
 
@@ -28,6 +29,9 @@ func TestClass(t *testing.T) {
 	}
 	for p := range properties {
 		require.NotEmpty(t, p.Claim(), "%s has no claim", p)
+		isViolated := strings.HasSuffix(Headline(p, 0), " violated")
+		require.Equal(t, isViolated, strings.Contains(p.Claim(), "must ") && p != ContractStuck,
+			"after the word violated, the claim of %s must not read like a fact", p)
 	}
 }
 

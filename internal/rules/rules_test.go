@@ -370,7 +370,8 @@ func TestMessagesOfAService(t *testing.T) {
 
 func TestFacts(t *testing.T) {
 	const late = "replica 0 requested no votes in term 2. It was leader of term 1: " +
-		"a goroutine of that term probably read the current term too late"
+		"either it adopted the later term and did not step down, " +
+		"or a goroutine read the term and did not check the role again"
 	for _, c := range []struct {
 		name     string
 		scenario func(s *script)
@@ -379,7 +380,7 @@ func TestFacts(t *testing.T) {
 		{"a candidate that has voted", func(s *script) { s.request(1, 2, requestVote(1, entry(1, 1)), no(1)) },
 			[]string{"replica 1 requests votes for itself in term 1, " +
 				"but voted for replica 0 in the same term at 0.003000s",
-				"either it did not set its current term to 1 when it voted, " +
+				"it did not adopt term 1 when it voted, or did not increase its term for this election, " +
 					"or a goroutine of an earlier election read the current term too late"}},
 		{"a replica that has lost its vote in a crash",
 			func(s *script) { s.restart(1); s.request(2, 1, requestVote(1, entry(1, 1)), yes(1)) },
@@ -388,7 +389,7 @@ func TestFacts(t *testing.T) {
 		{"a leader that has forgotten its vote",
 			func(s *script) { s.request(2, 0, requestVote(1, entry(1, 1)), yes(1)) },
 			[]string{"replica 0 votes for replica 2 in term 1, but voted for replica 0 in the same term at 0.001000s",
-				"replica 0 must keep its vote until its term increases, also when it becomes leader"}},
+				"replica 0 became leader in between. It must keep its vote until its term increases"}},
 		{"a replica that has lost its term in a crash", func(s *script) {
 			s.request(2, 1, requestVote(5, entry(1, 1)), no(5))
 			s.restart(1)

@@ -24,6 +24,8 @@ type Fact struct {
 	At      time.Duration // since the start of the run
 	Replica int
 	Text    string
+	// Index and Term are those of the event.
+	Index, Term int
 }
 
 // String returns the fact as one line with its time and replica.
@@ -57,7 +59,7 @@ func factOf(e trace.Event, more ...string) Fact {
 	case trace.Installed:
 		text = fmt.Sprintf("delivered a snapshot at index %d", e.Index)
 	}
-	return Fact{e.At, e.From, text + strings.Join(more, "")}
+	return Fact{e.At, e.From, text + strings.Join(more, ""), e.Index, e.Term}
 }
 
 // contentOf returns the name of an applied command or configuration.

@@ -593,8 +593,8 @@ func TestViolationReads(t *testing.T) {
 	r.start(1500, 1, `#2 put(x, "b")`, 5, 4)
 	require.Equal(t, LeaderCompleteness, r.first.Property)
 	require.Equal(t, []Fact{
-		{ms(1200), 2, `applied #1 put(x, "a") at index 5, and was in term 3 at 1.250000s`},
-		{ms(1500), 1, `accepted #2 put(x, "b") at index 5 as the leader of term 4`},
+		{ms(1200), 2, `applied #1 put(x, "a") at index 5, and was in term 3 at 1.250000s`, 5, 0},
+		{ms(1500), 1, `accepted #2 put(x, "b") at index 5 as the leader of term 4`, 5, 4},
 	}, r.first.Facts)
 }
 

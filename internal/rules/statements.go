@@ -18,6 +18,7 @@ type statements struct {
 	acknowledged statement    // the last entry that it acknowledged, which a crash does not erase
 	// shorter is a request that it accepted since then, which is from the same leader and ends before that entry.
 	shorter statement
+	obeyed  statement // the last reply that accepted a request of an earlier term, with that term
 }
 
 // A statement is that a replica reached a term, or has an entry that only leaders of later terms
@@ -67,6 +68,9 @@ func (m *model) send(s sent) {
 		if s.request != nil && s.request.Term == s.Term && s.Term == r.leaderTerm &&
 			m.arrived[s.request].at == s.event.At {
 			r.contacts = [2]time.Duration{r.contacts[1], s.event.At}
+		}
+		if s.Yes && s.request != nil && s.request.Term < r.leaderTerm {
+			r.obeyed = statement{term: s.request.Term, event: s.event}
 		}
 		if s.accepts() {
 			c := statement{s.request.Term, lastOf(s.request), s.event}

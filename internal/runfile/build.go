@@ -63,7 +63,7 @@ func momentOf(r *rules.Result) *Moment {
 		m.At, m.Why = contradiction.At, contradiction.Claim
 	case v != nil && v.Property == f.Property:
 		for _, fact := range v.Facts {
-			m.Facts = append(m.Facts, Fact(fact))
+			m.Facts = append(m.Facts, Fact{fact.At, fact.Replica, fact.Text})
 		}
 	}
 	if m.At == 0 {

@@ -132,7 +132,7 @@ func TestFocus(t *testing.T) {
 	f.Messages = Of(&rules.Result{Rules: rules.Checker{Read: 3, Sent: 4,
 		First: &rules.InvalidMessage{Event: event(5), Rule: rules.OneVote,
 			Facts: []string{"twice"}, Against: []trace.Event{event(4)}}}}).Messages
-	require.Equal(t, &InvalidMessage{Rule: "One Vote: a replica votes for at most one candidate in a term, " +
+	require.Equal(t, &InvalidMessage{Rule: "One Vote: a replica must not vote for two candidates in a term, " +
 		"including itself (§5.2)",
 		Facts: []string{"twice"}, Event: EventOf(event(5)), Against: []Event{EventOf(event(4))}}, f.FirstInvalid())
 	at, known := f.Focus()

@@ -27,7 +27,7 @@ func TestDescribeMessages(t *testing.T) {
 		Event: trace.Event{Kind: trace.Sent, From: 1, To: 2, Message: vote},
 	}
 	require.Equal(t, `  first invalid message: One Vote: `+
-		`a replica votes for at most one candidate in a term, including itself (§5.2)
+		`a replica must not vote for two candidates in a term, including itself (§5.2)
     replica 1 votes twice
         0.000000s  send     1→2  Vote (0 bytes, 0000000000000000)  {Granted:true}
 `, describeMessages(rules.Checker{Read: 1, Sent: 100, First: step}, other))

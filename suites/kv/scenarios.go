@@ -3,6 +3,7 @@ package kv
 import (
 	"fmt"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/raftcheck/raftcheck/internal/cluster"
@@ -244,16 +245,16 @@ func waitingForSnapshot(c *cluster.Services) {
 }
 
 // waitForFormerLeader cuts off a leader that a client waits for, writes values of some size at the others, and connects
-// the leader again. It returns how long the client waits from then on.
+// the leader again. It returns how long the client waits for that server from then on.
 func waitForFormerLeader(c *cluster.Services, writes, size int) (wait time.Duration) {
 	leader := c.WaitForLeader()
 	client, writer := c.NewClient(), c.NewClient()
 	client.Get("x") // it knows the leader now
 	c.Disconnect(leader)
-	var ended time.Duration
+	var isAnswered atomic.Bool
 	answered := c.InBackground(func() {
 		client.Put("x", fmt.Sprint(writes))
-		ended = c.Now()
+		isAnswered.Store(true)
 	})
 	c.Sleep(c.Heartbeat() / 4)
 	c.LoseRequests(leader, true) // the writer must not wait for it
@@ -263,9 +264,11 @@ func waitForFormerLeader(c *cluster.Services, writes, size int) (wait time.Durat
 	}
 	c.LoseRequests(leader, false)
 	c.Connect(leader)
-	connected := c.Now()
+	connected, haveEnded := c.Now(), c.PendingCalls(client, leader)
+	c.Until(time.Minute, func() bool { return haveEnded() || isAnswered.Load() })
+	wait = c.Now() - connected
 	answered()
-	return max(0, ended-connected)
+	return wait
 }
 
 // laggingServer loses most of the messages that a leader sends to a follower. Readers ask this follower

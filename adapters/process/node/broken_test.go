@@ -117,6 +117,11 @@ var faults = map[string]fault{
 	"exit code": {node.Start,
 		func(string) string { fmt.Fprintln(os.Stderr, "first\nlast words"); os.Exit(3); return "" }, rules.NoPanic,
 		"the process ended by itself: exit status 3; its last lines on standard error:\n  first\n  last words"},
+	"an exception": {node.Start, func(string) string {
+		fmt.Fprintln(os.Stderr, "Traceback:\n  File \"node.py\", line 3\nKeyError: 7")
+		os.Exit(1)
+		return ""
+	}, rules.NoPanic, "exit status 1"},
 	"signal": {node.Start, func(string) string { syscall.Kill(os.Getpid(), syscall.SIGTERM); sleep(); return "" },
 		rules.NoPanic, "the process ended by itself: signal: terminated"},
 	"closed output": {node.Start, func(string) string { os.Stdout.Close(); sleep(); return "" }, rules.NoPanic,
@@ -243,4 +248,14 @@ func TestNoSuchProgram(t *testing.T) {
 	_, err := node.Implementation(node.Command{Path: "/nonesuch/node"})
 	require.ErrorContains(t, err, "start the node /nonesuch/node: ")
 	require.ErrorIs(t, err, os.ErrNotExist)
+}
+
+// TestTraceback has a node that ends like a program in Python.
+func TestTraceback(t *testing.T) {
+	impl, err := node.Implementation(testNode(t, "an exception"))
+	require.NoError(t, err)
+	r, _ := gotest.RunSeed(t, impl, "test", alone, 1)
+	require.Equal(t, []string{"a node failed: KeyError: 7\n  Traceback:\n    File \"node.py\", line 3"}, r.Failure.What)
+	require.Empty(t, r.Failure.Places, "the stack of the adapter says nothing")
+	require.Equal(t, "Node failed: KeyError: …", r.Signature, "it is the same whichever call notices the end")
 }

@@ -9,6 +9,7 @@ import (
 	"io"
 	"os"
 	"os/exec"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -136,6 +137,18 @@ func (p *child) exitReport() string {
 			how, strings.ReplaceAll(last, "\n", "\n  "))
 	}
 	return fmt.Sprintf("the process %s, and wrote nothing to standard error", how)
+}
+
+// lastWords returns the last lines of a process that has ended by itself. It must follow exitReport.
+func (p *child) lastWords() []string {
+	const most = 4 // a frame of Python has up to three lines
+	if !p.exited || p.overdue || p.wasKilledFromOutside() {
+		return nil
+	}
+	lines := slices.DeleteFunc(strings.Split(p.run.Err.LastLines(), "\n"), func(line string) bool {
+		return line == "" || strings.HasPrefix(line, "note: ") // Rust ends each panic with the same note
+	})
+	return lines[max(0, len(lines)-most):]
 }
 
 // wasKilledFromOutside reports whether SIGKILL from another program ended the process. It must follow exitReport.

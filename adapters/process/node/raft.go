@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/json"
 	"fmt"
+	"strings"
 	"sync"
 	"time"
 
@@ -134,6 +135,12 @@ func (r *Raft) fail(err error) error {
 	if r.process.wasKilledFromOutside() {
 		r.broken = fmt.Errorf("%w\n%w", r.broken, process.ErrKilled)
 	}
+	reason, _, _ := strings.Cut(err.Error(), "\n")
+	failure := &process.Error{Reason: "event " + reason, Err: r.broken}
+	if words := r.process.lastWords(); len(words) > 0 {
+		failure.Reason, failure.Before = words[len(words)-1], words[:len(words)-1]
+	}
+	r.broken = failure
 	return r.broken
 }
 
