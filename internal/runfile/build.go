@@ -1,8 +1,11 @@
 package runfile
 
 import (
+	"slices"
+
 	"github.com/raftcheck/raftcheck/checker"
 	"github.com/raftcheck/raftcheck/internal/rules"
+	"github.com/raftcheck/raftcheck/labrpc/trace"
 )
 
 // Of returns a file with the failure and the events of a run. The caller sets the other fields:
@@ -22,7 +25,9 @@ func Of(r *rules.Result) *File {
 	f.Dropped = r.Trace.Len() - len(events)
 	for _, e := range events {
 		event := EventOf(e)
-		event.Needless = r.Failure != nil && r.Failure.Needs.IsNeedless(e)
+		if r.Failure != nil && r.Failure.Needs != nil {
+			event.mark(e, r.Failure.Needs)
+		}
 		f.Events = append(f.Events, event)
 	}
 	at, known := f.Focus()
@@ -31,6 +36,18 @@ func Of(r *rules.Result) *File {
 	}
 	f.Status = r.StatusAt(at)
 	return f
+}
+
+// mark adds what further runs have shown about the event.
+func (event *Event) mark(e trace.Event, needs *rules.Needs) {
+	event.Needless = needs.IsNeedless(e)
+	switch delay := needs.Delay; {
+	case e.Kind == trace.Stalled && delay != nil && delay.Until == e.At && delay.Replica == e.From:
+		event.Needed, event.Since = true, delay.Since
+	case e.Kind == trace.Fault && !needs.Faultless:
+		isEvent := func(f rules.Fault) bool { return f.At == e.At && f.Text == e.Text }
+		event.Needed = slices.ContainsFunc(needs.Faults, isEvent)
+	}
 }
 
 func failureOf(f *rules.Failure) *Failure {

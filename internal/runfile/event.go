@@ -24,6 +24,9 @@ type Event struct {
 	Changed bool   `json:"changed,omitzero"` // the fault is a change of the user
 	// Needless marks a delay that does not explain the failure, as further runs have shown. Timelines hide it.
 	Needless bool `json:"needless,omitzero"`
+	// Needed marks the delay that the failure needs, and the faults that suffice for it. Since is when the delay began.
+	Needed bool          `json:"needed,omitzero"`
+	Since  time.Duration `json:"since,omitzero"`
 
 	Datagram string `json:"datagram,omitempty"` // the same for all events of a message
 	Reply    bool   `json:"reply,omitempty"`    // the message is a reply

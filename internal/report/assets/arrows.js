@@ -164,13 +164,13 @@ raftcheck.arrows = (() => {
   // contradiction draws the first invalid message and those that it contradicts, over all other arrows.
   function contradiction(scene) {
     const { ctx, colours } = scene;
-    for (const { flight, sign } of scene.model.wrong?.messages ?? []) {
-      if (!flight || !visible(scene, flight)) continue;
+    const messages = (scene.model.wrong?.messages ?? []).filter(({ flight }) => flight && visible(scene, flight));
+    const colourOf = (sign) => (sign === "▶" ? colours.bad : colours.warn);
+    for (const { flight, sign } of messages) {
       const p = ends(scene, flight);
-      const colour = sign === "▶" ? colours.bad : colours.warn;
       for (const [style, width] of [
         [colours.panel, 8],
-        [colour, 3.5],
+        [colourOf(sign), 3.5],
       ]) {
         ctx.strokeStyle = ctx.fillStyle = style;
         ctx.lineWidth = width;
@@ -178,21 +178,25 @@ raftcheck.arrows = (() => {
       }
       ctx.lineWidth = 1.5;
       glyph(scene, flight, p, 2);
+      for (let part = 0; part <= 1; part += 0.1) {
+        const [x, y] = [p.x0 + part * (p.x1 - p.x0), p.y0 + part * (p.y1 - p.y0)];
+        scene.boxes.push({ x0: x - 1, x1: x + 1, y0: y - 3, y1: y + 3, isKeptFree: true, item: { flight } });
+      }
+    }
+    for (const { flight, sign } of messages) {
+      const p = ends(scene, flight);
       const text = `${sign} ${flight.from} → ${flight.to} ${flight.name}`;
       ctx.font = font(13, 700);
       const boxes = placesFor(scene, p, ctx.measureText(text).width + 14, 21, true);
       const box = boxes.find((box) => isFree(scene, box)) ?? boxes[0];
       if (!box) continue;
+      ctx.fillStyle = colourOf(sign);
       ctx.beginPath();
       ctx.roundRect(box.x0, box.y0, box.x1 - box.x0, box.y1 - box.y0, 5);
       ctx.fill();
       ctx.fillStyle = colours.panel;
       ctx.fillText(text, box.x0 + 7, box.y0 + 11.5);
       scene.boxes.push({ ...box, label: text, item: { flight, sign } });
-      for (let part = 0; part <= 1; part += 0.1) {
-        const [x, y] = [p.x0 + part * (p.x1 - p.x0), p.y0 + part * (p.y1 - p.y0)];
-        scene.boxes.push({ x0: x - 1, x1: x + 1, y0: y - 3, y1: y + 3, isKeptFree: true, item: { flight } });
-      }
     }
   }
 
@@ -241,7 +245,7 @@ raftcheck.arrows = (() => {
     return distances.flatMap((d) => {
       const x = p.x0 + ((p.x1 - p.x0) * d) / length;
       const y0 = p.y0 + Math.sign(p.y1 - p.y0) * d - height / 2;
-      const lefts = isBeside ? [x + 12, x - 12 - width] : [x - width / 2, x - width, x];
+      const lefts = isBeside ? [x + 14, x - 14 - width, x + 30, x - 30 - width] : [x - width / 2, x - width, x];
       const isInView = x >= gutter && x <= right;
       return (isInView ? lefts : [])
         .map((left) => Math.max(gutter + 2, Math.min(left, right - width - 2)))

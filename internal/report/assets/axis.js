@@ -3,6 +3,7 @@
 // happens is one step after the previous one, so that a reply after 0.2 ms is as legible as a timeout after 300 ms.
 raftcheck.axis = (() => {
   const { upTo } = raftcheck.model;
+  const resolution = 5e-7; // seconds; a scenario puts its actions nanoseconds apart, and these share a step
   const outside = 1e-3; // seconds in a step before and after the run
   const mostSteps = 26; // that are legible on a small screen
   const fewestSteps = 13; // that show how something came about
@@ -47,7 +48,7 @@ raftcheck.axis = (() => {
   // them, and the folds between them.
   function excerpt(instants, times) {
     const last = instants.length - 1;
-    const indexes = times.map((t) => upTo(instants, t, (instant) => instant)).map((i) => Math.min(i, last));
+    const indexes = times.map((t) => upTo(instants, t - resolution, (one) => one)).map((i) => Math.min(i, last));
     function within(radius) {
       const near = indexes.flatMap((i) => Array.from({ length: 2 * radius + 1 }, (_, j) => i - radius + j));
       return [...new Set(near)].filter((i) => i >= 0 && i <= last).sort((a, b) => a - b);
@@ -63,5 +64,5 @@ raftcheck.axis = (() => {
     return { from: instants[kept[0]], to: instants[kept.at(-1)], folds };
   }
 
-  return { byTime, byOrder, excerpt };
+  return { byTime, byOrder, excerpt, resolution };
 })();

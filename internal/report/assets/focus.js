@@ -4,6 +4,7 @@
 raftcheck.focus = (() => {
   const { ns } = raftcheck.format;
   const burst = 0.01; // seconds in which several faults count as one
+  const mostFaults = 3;
   const mostOperations = 10;
   const start = { t: 0, text: "the run starts" }; // the last progress of a run without any
 
@@ -42,7 +43,7 @@ raftcheck.focus = (() => {
     const isReply = (flight) => flight.reply && flight.from === (progress.behind ?? flight.from);
     const since = [progress.t, ...bursts(model, 0, deadline).slice(-1)];
     const flights = exchange(model, model.flights.findLast(isReply)).filter(({ t0 }) => t0 > Math.max(...since));
-    const times = [...since, deadline, ...flights.flatMap(timesOf)];
+    const times = [...since, deadline, ...needed(model), ...flights.flatMap(timesOf)];
     if (failure.property === "Election Liveness") times.push(...model.roles.flatMap((all) => all.at(-1)?.t0 ?? []));
     return { ...progress, deadline, flights, times };
   }
@@ -110,7 +111,7 @@ raftcheck.focus = (() => {
     const sinceLastFault = waiting.filter((op) => op.t0 >= (model.faults.at(-1)?.t ?? 0));
     const operation = sinceLastFault[0] ?? waiting.at(-1);
     if (!operation) return undefined;
-    return { t: operation.t0, operation, text: `client ${operation.client} calls ${operation.input}` };
+    return { t: operation.t0, operation, text: `client ${operation.client} calls ${operation.input} in vain` };
   }
 
   const timesOf = ({ t0, t1 }) => [t0, t1];
@@ -130,11 +131,18 @@ raftcheck.focus = (() => {
     return times.filter((t, i) => i === 0 || t - times[i - 1] > burst);
   }
 
-  // withContext adds the last faults and the last election between some times.
+  // needed returns the times of the delay that the failure needs, and of the last faults that suffice for it.
+  function needed({ delay, faults }) {
+    const times = faults.filter((fault) => fault.needed).map((fault) => fault.t);
+    return [...times.slice(-mostFaults), ...(delay ? [(delay.since ?? 0) / ns, delay.t] : [])];
+  }
+
+  // withContext adds what the failure needs, and the last faults and the last election between some times.
   function withContext(model, times) {
     const [from, to] = [Math.min(...times), Math.max(...times)];
     const elected = leaders(model).filter(({ t0 }) => t0 > from && t0 < to);
-    return [...times, ...bursts(model, from, to).slice(-3), ...elected.slice(-1).map(({ t0 }) => t0)];
+    const faults = bursts(model, from, to).slice(-mostFaults);
+    return [...times, ...needed(model), ...faults, ...elected.slice(-1).map(({ t0 }) => t0)];
   }
 
   return { ofMessage, ofMoment, ofProgress };

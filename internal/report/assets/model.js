@@ -40,7 +40,8 @@ raftcheck.model = (() => {
       run,
       events,
       replicas: run.replicas,
-      faults: ofKind("fault").map(({ t, text, skip }) => ({ t, text, skip })),
+      faults: ofKind("fault").map(({ t, text, skip, needed }) => ({ t, text, skip, needed })),
+      delay: ofKind("stall").find((e) => e.needed),
       flights: flights(events),
       marks: perReplica(run.replicas, ofKind(...marked)),
     };

@@ -50,6 +50,7 @@ raftcheck.paint = (() => {
     raftcheck.rails.draw(scene);
     raftcheck.rails.flags(scene);
     raftcheck.rails.selection(scene);
+    raftcheck.rails.delay(scene);
     raftcheck.arrows.contradiction(scene);
     raftcheck.arrows.labels(scene, flights);
     raftcheck.rails.facts(scene);
@@ -162,8 +163,8 @@ raftcheck.paint = (() => {
     const { ctx, colours } = scene;
     for (const [i, fault] of faults.entries()) {
       const label = fault.text + (i + 1 < faults.length ? ", " : "");
-      ctx.font = font(11);
-      ctx.fillStyle = colours.ink;
+      ctx.font = font(11, fault.needed ? 700 : 400);
+      ctx.fillStyle = fault.needed ? colours.bad : colours.ink;
       const width = Math.min(ctx.measureText(label).width, right - left);
       if (!text(ctx, label, left, y, right - left)) return text(ctx, "…", left, y, right - left + 8);
       scene.boxes.push({ x0: left, x1: left + width, y0: y - 7, y1: y + 6, item: { fault } });

@@ -99,13 +99,12 @@ raftcheck.panel = (() => {
       const links = messages.map((e) => link(item(e), label(e)));
       parts.push(el("ol", { class: "facts" }, links));
     }
-    parts.push(facts(failure?.context ?? [], "quiet"));
+    parts.push(facts(failure?.context ?? []));
     if (failure?.detail) parts.push(el("details", {}, el("summary", {}, "Goroutines"), el("pre", {}, failure.detail)));
     return el("section", { class: failure ? "card cause" : "card cause passed" }, parts);
   }
 
-  // facts shows sentences as text, and keeps the columns of a fact with several lines.
-  const facts = (all, style) => all.map((fact) => el(fact.includes("\n") ? "pre" : "p", { class: style }, fact));
+  const facts = (all, style) => all.map((fact) => el("p", { class: style }, fact));
 
   // whatHappened returns the observations of a failure. Items are those that have a number in the timeline.
   function whatHappened({ run, moment, operations, name }) {
@@ -164,7 +163,7 @@ raftcheck.panel = (() => {
       ["▲", "command taken, with its index"],
       ["●", "applied"],
       ["■", "snapshot"],
-      ["◆", "fault; on an operation: its index was first applied"],
+      ["◆", "fault, in red if the run also fails with only these; on an operation: its index was first applied"],
       ["①", "contradict each other"],
       ["▶", "the first invalid message"],
       ["◆", "a message that contradicts the first invalid message"],

@@ -70,6 +70,7 @@ raftcheck.pick = (() => {
       apply: "applies",
       snapshot: "takes a snapshot",
       install: "installs a",
+      stall: "is delayed:",
     }[mark.kind];
     return { title: `${model.name(item.replica)} ${verb} ${mark.text || ""}`.trim(), lines: [`at ${seconds(mark.t)}`] };
   }

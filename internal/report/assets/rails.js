@@ -51,7 +51,7 @@ raftcheck.rails = (() => {
       ctx.font = font(10);
       ctx.textBaseline = "middle";
       const room = Math.min(x1 - x0 - 8, ctx.measureText(band.text).width);
-      if (room < Math.min(70, ctx.measureText(band.text).width)) return;
+      if (room < Math.min(120, ctx.measureText(band.text).width)) return;
       ctx.fillStyle = colours.panel;
       ctx.fillRect(x0 + 3, y - 11, room + 2, 11);
       ctx.fillStyle = colours.warn;
@@ -90,7 +90,8 @@ raftcheck.rails = (() => {
     if (role === "down") return ["✕ down", "✕"];
     const star = role === "leader" ? "★ " : "";
     const name = star + raftcheck.state.roleName(model, role);
-    return [`${name}, term ${term}`, `${name} T${term}`, `${star}T${term}`, star];
+    const short = role === "candidate" ? [`cand. T${term}`] : [];
+    return [`${name}, term ${term}`, `${name} T${term}`, ...short, `${star}T${term}`, star];
   }
 
   const fitting = (ctx, names, room) => names.find((name) => ctx.measureText(name).width <= room) || "";
@@ -175,6 +176,28 @@ raftcheck.rails = (() => {
     ctx.lineWidth = 2;
     line(ctx, px, lane.top, px, lane.bottom);
     scene.boxes.push({ x0: px - 3, x1: px + 3, y0: lane.top, y1: lane.bottom, item: { mark, replica: mark.from } });
+  }
+
+  // delay draws the wait before a lock that the failure needs, below the rail of its replica.
+  function delay(scene) {
+    const { ctx, colours, layout, x } = scene;
+    const mark = scene.model.delay;
+    const lane = mark && (layout.lanes[mark.from] ?? (mark.from < 0 && layout.lanes.findLast(Boolean)));
+    if (!lane) return;
+    const label = `${mark.from < 0 ? "an unknown replica" : "a goroutine"} ${mark.text}`;
+    const [x0, x1] = [x((mark.since ?? 0) / raftcheck.format.ns), x(mark.t)];
+    if (x1 < layout.gutter || x0 > scene.width) return;
+    ctx.font = font(11, 700);
+    ctx.textBaseline = "middle";
+    const width = ctx.measureText(label).width + 6;
+    const left = Math.max(layout.gutter, Math.min(x1 - 4, scene.width) - width);
+    const y = lane.bottom;
+    ctx.fillStyle = colours["bad-soft"];
+    ctx.fillRect(left, y, width, 14);
+    ctx.fillStyle = colours.bad;
+    ctx.fillRect(x0, y - 4, Math.max(2, x1 - x0), 4);
+    ctx.fillText(label, left + 3, y + 8);
+    scene.boxes.push({ x0: left, x1: left + width, y0: y - 4, y1: y + 14, label, item: { mark, replica: mark.from } });
   }
 
   // flags draws a line over all lanes for each time that matters.
@@ -307,5 +330,5 @@ raftcheck.rails = (() => {
     });
   }
 
-  return { draw, flags, facts, selection, names };
+  return { draw, delay, flags, facts, selection, names };
 })();

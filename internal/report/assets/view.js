@@ -2,7 +2,7 @@
 // The view is which part of the run is shown, and on which axis. It pans and zooms, by pointer, wheel or its methods,
 // and asks for a new frame when it has changed. A run and its changed run share one view.
 raftcheck.view = (() => {
-  const { byTime, byOrder, excerpt } = raftcheck.axis;
+  const { byTime, byOrder, excerpt, resolution } = raftcheck.axis;
   const { gutter, overhang } = raftcheck.layout;
 
   function make(changed) {
@@ -40,7 +40,9 @@ raftcheck.view = (() => {
 
     // setInstants sets the times that get a step by order. The last one is the end of the axis.
     function setInstants(times) {
-      instants = [...new Set([...times, ...axis.folds.flatMap(({ t0, t1 }) => [t0, t1])])].sort((a, b) => a - b);
+      const ends = axis.folds.flatMap(({ t0, t1 }) => [t0, t1]);
+      const sorted = [...new Set([...times, ...ends])].sort((a, b) => a - b);
+      instants = sorted.filter((t, i) => i === 0 || t - sorted[i - 1] > resolution || ends.includes(t));
       setByOrder(isByOrder(), axis.folds);
     }
 

@@ -150,7 +150,7 @@ raftcheck.whatif = (() => {
     async function show(changes) {
       const field = el("input", {
         "aria-label": "Changes",
-        placeholder: "or type changes, such as 0.9s: crash 1; 1.2s: restart 1",
+        placeholder: "or type 0.9s: crash 1; 1.2s: restart 1",
         value: changes.join("; "),
         onchange: () => show(split(field.value)),
       });

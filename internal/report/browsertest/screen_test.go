@@ -12,6 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/raftcheck/raftcheck/checker"
+	"github.com/raftcheck/raftcheck/internal/bubble"
 	"github.com/raftcheck/raftcheck/internal/cluster"
 	"github.com/raftcheck/raftcheck/internal/results"
 	"github.com/raftcheck/raftcheck/internal/rules"
@@ -45,7 +46,7 @@ func TestLastProgress(t *testing.T) {
 		rules.ElectionLiveness: `replica \d becomes leader of term 1`,
 		rules.CommitLiveness:   `replica \d applies index 2`,
 		rules.CatchUpLiveness:  `replica 2 applies index 1`,
-		rules.ServiceLiveness:  `client 7 calls get\(x\)`,
+		rules.ServiceLiveness:  `client 7 calls get\(x\) in vain`,
 	} {
 		t.Run(string(property), func(t *testing.T) {
 			f := stalled(t, property)
@@ -95,14 +96,15 @@ func TestOrderAndTime(t *testing.T) {
 		return get[float64](b, `(() => {
 			const [from, to] = raftcheck.current.domain(), x = raftcheck.current.scale();
 			const times = [...new Set(raftcheck.current.instants())].filter(t => t >= from && t <= to);
-			const steps = times.map(x).sort((a, b) => a - b).map((px, i, all) => px - all[i - 1]).slice(1);
-			return Math.max(...steps) / Math.min(...steps);
+			const steps = times.map(x).sort((a, b) => a - b).map((px, i, all) => px - all[i - 1]);
+			const distinct = steps.filter(px => px > 0.5); // instants that are nanoseconds apart share a step
+			return Math.max(...distinct) / Math.min(...distinct);
 		})()`)
 	}
 	b.click("By time")
 	require.Greater(t, spread(), 10.0)
 	b.click("By order")
-	require.InDelta(t, 1, spread(), 0.001)
+	require.InDelta(t, 1, spread(), 0.05)
 }
 
 // A click on a fold shows its events, and so does a step into it.
@@ -232,4 +234,30 @@ func TestFailureWithoutEvents(t *testing.T) {
 		b.press("nptm0")
 		b.requireOnScreen(".cause .what")
 	}
+}
+
+// The first screen has the fault and the delay that a failure needs, also if they are long before it.
+func TestNeededFaultAndDelay(t *testing.T) {
+	r := cluster.Run(t, cluster.Config{Implementation: raft.Implementation(), Replicas: 3, Seed: 1,
+		Limits: bubble.Limits{Timeout: time.Minute, Memory: 4096}}, func(c *cluster.Cluster) {
+		for replica := range 3 {
+			c.Sleep(time.Second)
+			c.Crash(replica)
+			c.Restart(replica)
+		}
+		c.Sleep(5 * time.Second)
+	})
+	delay := &rules.Delay{Replica: 2, Since: r.Virtual, Until: r.Virtual + 20*time.Millisecond}
+	r.Trace.Add(trace.Event{At: delay.Until, Kind: trace.Stalled, From: 2, To: -1, Text: "waited 20ms at raft.go:7"})
+	r.Virtual += time.Second
+	r.Failure = &rules.Failure{Property: rules.NoPanic, At: r.Virtual, What: []string{"boom"},
+		Needs: &rules.Needs{Faults: r.Injected[:1], Total: len(r.Injected), Delay: delay}}
+	f := runfile.Of(r)
+	f.Suite, f.Scenario, f.Replay, f.Replicas, f.Numbers.Virtual = "demo", "Needs", "go test", 3, r.Virtual
+	b := open(t, f)
+	b.openRun(0)
+	require.Len(t, b.find(`^crash \[0\]`), 1)
+	require.Len(t, b.find(`waited 20ms at raft.go:7`), 1)
+	require.Equal(t, []string{"crash [0]"},
+		get[[]string](b, `raftcheck.current.model.faults.filter(f => f.needed).map(f => f.text)`))
 }

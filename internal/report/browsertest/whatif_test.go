@@ -85,6 +85,7 @@ func TestWhatIf(t *testing.T) {
 		return get[string](b, fmt.Sprintf(`document.querySelectorAll(".states")[%d].innerText`, i))
 	}
 	require.Contains(t, states(0), "replica 1\tfollower\t2\t0 and 2\t1: T1\t")
+	b.do(chromedp.WaitVisible(chromedp.CSS(".whatif button")))
 	b.screenshot("timeline")
 	b.requireOnScreen(".whatif")
 	b.click("Find one change that avoids the failure")
