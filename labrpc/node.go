@@ -157,6 +157,7 @@ func (p *peer) Send(svcMeth string, args any) {
 
 // Call implements [raftiface.Peer].
 func (p *peer) Call(svcMeth string, args, reply any) bool {
+	growStack()
 	to := reflect.ValueOf(reply)
 	if to.Kind() != reflect.Pointer || to.IsNil() {
 		p.report(fmt.Errorf("labrpc: call %s: reply must be a pointer that is not nil, got %T", svcMeth, reply))
@@ -178,6 +179,18 @@ func (p *peer) Call(svcMeth string, args, reply any) bool {
 	}
 	return true
 }
+
+// growStack gives the goroutine the stack that a call needs. Most calls have a new goroutine. Its stack would
+// otherwise be copied twice, when it has many frames.
+//
+//go:noinline
+func growStack() byte {
+	var room [10 << 10]byte
+	return room[stackIndex]
+}
+
+// stackIndex is 0. The compiler must not know that.
+var stackIndex int
 
 func (p *peer) request(svcMeth string, args any) (*datagram, error) {
 	if p.node.flooded.Load() {

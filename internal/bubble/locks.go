@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/raftcheck/raftcheck/internal/goruntime/hooks"
@@ -170,6 +171,29 @@ type LockPlace struct {
 // lockPlaces has the LockPlace of callers. A mutex would order all goroutines, and hide races from the detector.
 var lockPlaces sync.Map
 
+// recentPlaces is a cache in front of lockPlaces, whose hash would take a tenth of a run.
+var recentPlaces [1024]atomic.Pointer[knownPlace]
+
+type knownPlace struct {
+	at    hooks.Callers
+	place LockPlace
+}
+
+// knownPlaceOf is lockPlaceOf with these caches.
+func knownPlaceOf(at hooks.Callers) LockPlace {
+	slot := &recentPlaces[(at[0]+3*at[1]+5*at[2]+7*at[3])%uintptr(len(recentPlaces))]
+	if recent := slot.Load(); recent != nil && recent.at == at {
+		return recent.place
+	}
+	known, ok := lockPlaces.Load(at)
+	if !ok {
+		known = &knownPlace{at, lockPlaceOf(at)}
+		lockPlaces.Store(at, known)
+	}
+	slot.Store(known.(*knownPlace))
+	return known.(*knownPlace).place
+}
+
 // DelayLocks calls delay on goroutines of the implementation, in the caller's bubble, that are about to lock a mutex.
 // again says that the goroutine has just locked a mutex, so it may rely on state that it has read then. delay reports
 // whether it has let the goroutine sleep. DelayLocks needs the runtime of raftcheck exact, and must be called before
@@ -188,12 +212,7 @@ func DelayLocks(delay func(at LockPlace, again bool) (slept bool)) {
 // LockHook returns the function with which [DelayLocks] decides about a lock. That returns the goroutine's step.
 func LockHook(delay func(at LockPlace, again bool) (slept bool)) func(hooks.Callers, hooks.Step) hooks.Step {
 	return func(at hooks.Callers, before hooks.Step) hooks.Step {
-		known, ok := lockPlaces.Load(at)
-		if !ok {
-			known = lockPlaceOf(at)
-			lockPlaces.Store(at, known)
-		}
-		switch place := known.(LockPlace); {
+		switch place := knownPlaceOf(at); {
 		case place.ID == 0 || before == hooks.Delayed:
 			return before
 		case before != hooks.Called && delay(place, before == hooks.Locked):
