@@ -88,7 +88,7 @@ func (m *model) missingVotes(replica, term int) string {
 	if r.elections[0].term == term {
 		applied = r.elections[0].applied
 	}
-	configurations := m.members.from(applied)
+	configurations := m.members.electing(term, applied)
 	if slices.ContainsFunc(configurations, func(members raftiface.Membership) bool {
 		return members.Quorum(func(voter int) bool { return slices.Contains(voters, voter) })
 	}) {

@@ -14,6 +14,8 @@ type Config struct {
 	Replicas int
 	Members  raftiface.Membership // at the start
 	Features raftiface.Features
+	// Efficient turns on the bounds on costs.
+	Efficient bool
 	// Ignored are the rules whose violation does not make a message invalid.
 	Ignored []Property
 	// Watch, if not nil, receives each event of the trace at once.
@@ -53,6 +55,8 @@ type Checker struct {
 
 	newestTerm int   // of any replica
 	lonely     []int // by replica, the terms that it has begun since it last received a message
+	spread     spread
+	costs      costs
 
 	reading reading
 }
@@ -60,6 +64,7 @@ type Checker struct {
 func newChecker(config Config) *Checker {
 	c := &Checker{config: config, shown: make([]State, config.Replicas)}
 	c.lonely = make([]int, config.Replicas)
+	c.spread, c.costs = newSpread(config.Replicas), costs{}
 	c.reading.guesses = map[raftiface.MessageKind][]string{}
 	if config.Groups == nil {
 		c.safety = newSafety(config.Replicas)
@@ -120,6 +125,19 @@ func (c *Checker) HasCommittedAll(leader int) bool {
 	return r.committed > 0 && r.committed >= r.has.entry.Index
 }
 
+// HighestTerm returns the highest term that a replica has shown, or had in a message.
+func (c *Checker) HighestTerm() (term int) {
+	for i, shown := range c.shown {
+		term = max(term, shown.Term, c.models[i].replicas[i].highest.term)
+	}
+	return term
+}
+
+// HasToldTerm reports whether the last reply of a follower to a leader had a later term than its request.
+func (c *Checker) HasToldTerm(follower, leader int) bool {
+	return c.models[follower].replicas[follower].pairs[leader].rejected.laterTerm > 0
+}
+
 // Check checks the next event of a trace. If it is the first invalid message of the run,
 // Check returns it, and otherwise nil.
 func (c *Checker) Check(e trace.Event) *InvalidMessage {
@@ -132,7 +150,7 @@ func (c *Checker) Check(e trace.Event) *InvalidMessage {
 	if c.First != nil {
 		return nil
 	}
-	if e.From < 0 {
+	if c.followChanges(e); e.From < 0 {
 		return nil
 	}
 	m := c.models[e.From]

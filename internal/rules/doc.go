@@ -14,6 +14,8 @@
 //   - activity.go has what it does to make progress. From that, heartbeats.go finds silent leaders, and obstacles.go
 //     explains why a cluster makes no progress.
 //
+// features.go holds a Raft to the features that it declares, and costs.go an efficient Raft to some bounds.
+//
 // # What the rules for messages assume
 //
 // A replica sends a message when it leaves the replica. The messages of the instant of a

@@ -3,6 +3,7 @@ package rules
 import (
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/raftcheck/raftcheck/labrpc/trace"
 	"github.com/raftcheck/raftcheck/raftiface"
@@ -23,8 +24,13 @@ func (c *Checker) brokenFeature(e trace.Event) string {
 		clear(c.lonely)
 	case trace.Shown:
 		return c.checkPreVote(e.From, e.Term)
+	case trace.Configured:
+		return c.checkOneChange(e)
 	case trace.Sent:
 		if m := c.models[e.From]; m.knows(e) && !c.reading.doubts(e.Message) {
+			if c.config.Features.Membership {
+				c.spread.add(m.read(e))
+			}
 			switch e.Message.Raft.Kind {
 			case raftiface.MessageRequestVote:
 				return c.checkPreVote(e.From, e.Message.Raft.Term)
@@ -56,10 +62,64 @@ func (c *Checker) checkLeaderVotes(replica, term int) string {
 	if !c.config.Features.Membership || m.leaders[term] != nil || e.term != term {
 		return ""
 	}
-	possible := m.members.from(e.applied)
+	possible := m.members.electing(term, e.applied)
 	if slices.ContainsFunc(possible, func(members raftiface.Membership) bool { return members.Votes(replica) }) {
 		return ""
 	}
 	return fmt.Sprintf("replica %d is leader of term %d, but it knew that it is not a voter when it started the "+
 		"election at %.6fs. The members are %v", replica, term, e.at.Seconds(), m.members.at(e.applied))
+}
+
+// A spread has how far the logs had come when each entry was first sent. Messages do not show which entries are
+// configurations, so only the later apply event can ask for that.
+type spread struct {
+	reached []int // by replica, the highest index that it has ever acknowledged or sent
+	first   map[int]firstSent
+}
+
+// A firstSent describes the latest entry at an index when its leader sent it for the first time.
+type firstSent struct {
+	terms   []int // of all entries at this index
+	leader  int
+	at      time.Duration
+	reached []int
+}
+
+func newSpread(replicas int) spread { return spread{make([]int, replicas), map[int]firstSent{}} }
+
+func (p *spread) add(s sent) {
+	switch {
+	case replicates(s.Message):
+		p.reached[s.from] = max(p.reached[s.from], lastOf(s.Message).Index)
+	case s.acceptsEntries(), s.Kind == raftiface.MessageInstallSnapshotReply && s.request != nil:
+		p.reached[s.from] = max(p.reached[s.from], lastOf(s.request).Index)
+	}
+	for _, entry := range s.Entries {
+		if terms := p.first[entry.Index].terms; !slices.Contains(terms, entry.Term) {
+			p.first[entry.Index] = firstSent{append(terms, entry.Term), s.from, s.event.At, slices.Clone(p.reached)}
+		}
+	}
+}
+
+// checkOneChange checks that a configuration was not sent before a quorum had the previous one (§6; thesis, section
+// 4.1). Rafts differ in whether that is a quorum of the previous configuration or of the one before.
+func (c *Checker) checkOneChange(e trace.Event) string {
+	applied := c.models[e.From].members.applied
+	if len(applied) < 2 || c.Read < c.Sent || c.reading.unread != 0 {
+		return ""
+	}
+	older, previous := applied[len(applied)-2], applied[len(applied)-1]
+	_, wasSent := c.spread.first[previous.index]
+	next, isKnown := c.spread.first[e.Index]
+	isNew := e.Index > previous.index && !e.Members.Equal(previous.members) && !previous.members.Equal(older.members)
+	// A single voter commits an entry without a message, so the sent entry may be another one.
+	isKnown = isKnown && len(e.Members.Voters) > 1 && len(previous.members.Voters) > 1
+	has := func(replica int) bool { return next.reached[replica] >= previous.index }
+	if !wasSent || !isKnown || !isNew || previous.members.Quorum(has) || older.members.Quorum(has) {
+		return ""
+	}
+	holders := slices.DeleteFunc(raftiface.AllVoters(c.config.Replicas).Voters, func(i int) bool { return !has(i) })
+	return fmt.Sprintf("at %.6fs, replica %d sent the configuration at index %d (%v) before the one at index %d (%v) "+
+		"was committed: only the replicas %v had that one. The next step of a change must wait for the commit",
+		next.at.Seconds(), next.leader, e.Index, e.Members, previous.index, previous.members, holders)
 }

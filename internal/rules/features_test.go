@@ -25,6 +25,16 @@ func TestBrokenFeature(t *testing.T) {
 		s.elect(2, 2, entry(2, 1), 1, 3, 4)
 		s.request(2, 1, appendEntries(2, entry(2, 1), 0), nil)
 	}
+	// changeTwice sends two configurations. Some followers have acknowledged the first one when the second is sent.
+	changeTwice := func(s *script, followers ...int) {
+		s.add(trace.Sent, 0, 2, appendEntries(1, entry(1, 1), 1, 1))
+		for _, follower := range followers {
+			s.request(0, follower, appendEntries(1, entry(1, 1), 1, 1), yes(1))
+		}
+		s.request(0, 1, appendEntries(1, entry(1, 1), 1, 1, 1), yes(1))
+		s.configure(2, voters(0, 1, 2, 3), 0)
+		s.configure(3, voters(0, 1, 2), 0)
+	}
 	for _, c := range []struct {
 		name     string
 		features raftiface.Features
@@ -51,6 +61,9 @@ func TestBrokenFeature(t *testing.T) {
 		}},
 		{"a leader that has applied its removal", membership, "replica 2 is leader of term 2, but it knew",
 			func(s *script) { remove(s, 0, 2); lead(s) }},
+		{"a change before the previous one is committed", membership, "only the replicas [0 1] had that one",
+			func(s *script) { changeTwice(s, 1) }},
+		{"a change after the previous one is committed", membership, "", func(s *script) { changeTwice(s, 1, 2) }},
 		{"a leader that does not know its removal", membership, "", func(s *script) { remove(s, 0); lead(s) }},
 		{"a removed leader that may have joined again", membership, "", func(s *script) {
 			remove(s, 0, 2)

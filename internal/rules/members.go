@@ -35,7 +35,17 @@ type change struct {
 	replica int
 	at      time.Duration
 	entry   Entry // if it was decoded
+
+	// isUnderWay means that a configuration was applied since the request, which may be a first step towards it.
+	isUnderWay bool
+	// waitedUntil is when a delayed goroutine, which may have carried the request, last went on.
+	waitedUntil time.Duration
+	// lostBy is an applied command that shows that the change is lost, with the latest term at that time. A replica
+	// with that command does not use the change, and so no leader of a later term does.
+	lostBy Entry
 }
+
+func (c change) isLost() bool { return c.lostBy.Index > 0 }
 
 func newConfigurations(first raftiface.Membership) configurations {
 	return configurations{applied: []configuration{{members: first}}}
@@ -107,6 +117,40 @@ func (c *configurations) apply(index int, members raftiface.Membership) {
 		first++
 	}
 	c.changes = c.changes[max(0, first):]
+	for i := range c.changes {
+		c.changes[i].isUnderWay, c.changes[i].lostBy = true, Entry{}
+	}
+}
+
+// lose records that a command was applied which a leader has accepted. Earlier changes are then applied or lost, unless
+// that leader has accepted them, too: it may wait until a new member has caught up.
+func (c *configurations) lose(accepted trace.Event, latestTerm int) {
+	for i, change := range c.changes {
+		isEarlier := max(change.at, change.waitedUntil) < accepted.At
+		mayGoOn := !change.refused && (change.isUnderWay || change.replica == accepted.From)
+		if isEarlier && !mayGoOn && !change.isLost() {
+			c.changes[i].lostBy = Entry{Index: accepted.Index, Term: latestTerm}
+		}
+	}
+}
+
+// revive records the end of a delay. The goroutine may have carried any request so far.
+func (c *configurations) revive(at time.Duration) {
+	for i := range c.changes {
+		c.changes[i].waitedUntil, c.changes[i].lostBy = at, Entry{}
+	}
+}
+
+// without returns the configurations without some requested changes.
+func (c *configurations) without(isLeftOut func(change) bool) *configurations {
+	rest := *c
+	rest.changes = slices.DeleteFunc(slices.Clone(c.changes), isLeftOut)
+	return &rest
+}
+
+// electing returns the configurations with which a replica may have won the election of a term.
+func (c *configurations) electing(term, applied int) []raftiface.Membership {
+	return c.without(func(c change) bool { return c.isLost() && c.lostBy.Term < term }).from(applied)
 }
 
 // from returns the configurations that a replica may use which has applied the one at an
@@ -135,9 +179,24 @@ func (c *Checker) MembersAt(index int) raftiface.Membership {
 // MembersFrom returns the configurations that a replica may use which has applied an index: the one at that index,
 // later ones, and those that a leader has accepted since.
 func (c *Checker) MembersFrom(index int) []raftiface.Membership {
-	accepted := c.models[0].members
-	accepted.changes = slices.DeleteFunc(slices.Clone(accepted.changes), func(c change) bool { return c.refused })
-	return accepted.from(index)
+	isGone := func(c change) bool { return c.refused || c.isLost() && c.lostBy.Index <= index }
+	return c.models[0].members.without(isGone).from(index)
+}
+
+// followChanges records which requested changes an event shows to be lost.
+func (c *Checker) followChanges(e trace.Event) {
+	members := &c.models[0].members
+	if c.safety == nil || len(members.changes) == 0 {
+		return
+	}
+	switch e.Kind {
+	case trace.Stalled:
+		members.revive(e.At)
+	case trace.Applied:
+		if accepted := c.safety.command(e.Text).accepted; len(accepted) == 1 && accepted[0].Index == e.Index {
+			members.lose(accepted[0], max(accepted[0].Term, c.HighestTerm()))
+		}
+	}
 }
 
 // at returns the configuration at an index.

@@ -106,6 +106,9 @@ func (o *Observer) check(events []trace.Event) {
 		if broken != "" {
 			o.fail(Failure{Property: Feature, At: e.At, What: []string{broken}})
 		}
+		if cost := o.checker.exceededCost(e); cost != "" {
+			o.fail(Failure{Property: Efficiency, At: e.At, What: []string{cost}})
+		}
 	}
 }
 

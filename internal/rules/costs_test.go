@@ -1,0 +1,58 @@
+package rules
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/raftcheck/raftcheck/labrpc/trace"
+	"github.com/raftcheck/raftcheck/raftiface"
+)
+
+func TestExceededCost(t *testing.T) {
+	goBack := func(times, by int) func(s *script) {
+		return func(s *script) {
+			for n := range times {
+				s.request(0, 2, appendEntries(1, entry(1000-n*by, 1), 0, 1), no(1))
+			}
+		}
+	}
+	sendSnapshots := func(s *script, times int) {
+		for range times {
+			s.add(trace.Sent, 0, 2, &trace.Message{
+				Raft: &raftiface.Message{Kind: raftiface.MessageInstallSnapshot, Term: 1, Last: entry(1, 1)},
+			})
+		}
+	}
+	for _, c := range []struct {
+		name, says string
+		scenario   func(s *script)
+	}{
+		{"many steps by one", "has rejected 101 requests", goBack(mostSteps+2, 1)},
+		{"some steps by one", "", goBack(mostSteps, 1)},
+		{"many steps by two", "", goBack(2*mostSteps, 2)},
+		{"many copies", "to replica 2 9 times", func(s *script) { sendSnapshots(s, mostCopies+1) }},
+		{"copies after a reply", "", func(s *script) {
+			sendSnapshots(s, mostCopies)
+			s.request(0, 2, appendEntries(1, entry(1, 1), 0), no(1))
+			sendSnapshots(s, mostCopies)
+		}},
+		{"copies after a timeout", "", func(s *script) {
+			sendSnapshots(s, mostCopies)
+			s.at += raftiface.DefaultHeartbeat
+			sendSnapshots(s, mostCopies)
+		}},
+	} {
+		for _, isEfficient := range []bool{true, false} {
+			s, exceeded := elected(), ""
+			c.scenario(s)
+			checker := newChecker(Config{Replicas: 5, Members: raftiface.AllVoters(5), Efficient: isEfficient})
+			for _, e := range s.events {
+				exceeded += checker.exceededCost(e)
+			}
+			require.Equal(t, c.says != "" && isEfficient, exceeded != "", "%s: %s", c.name, exceeded)
+			require.True(t, !isEfficient || strings.Contains(exceeded, c.says), "%s: %s", c.name, exceeded)
+		}
+	}
+}
