@@ -22,10 +22,10 @@ import (
 	"github.com/raftcheck/raftcheck/internal/results"
 	"github.com/raftcheck/raftcheck/internal/rules"
 	"github.com/raftcheck/raftcheck/internal/scenario"
-	"github.com/raftcheck/raftcheck/internal/schedule"
 	"github.com/raftcheck/raftcheck/internal/testenv"
 	"github.com/raftcheck/raftcheck/suites"
 	"github.com/raftcheck/raftcheck/suites/agreement"
+	"github.com/raftcheck/raftcheck/suites/chaos"
 	"github.com/raftcheck/raftcheck/suites/election"
 	"github.com/raftcheck/raftcheck/suites/kv"
 	"github.com/raftcheck/raftcheck/suites/shards"
@@ -103,8 +103,10 @@ func findPatches() ([]*patch, error) {
 // testBug fails the test if no seed shows the bug.
 func testBug(t *testing.T, binary string, p *patch) {
 	seeds := seedsOr(bugSeeds)
-	if p.scenario == "chaos/Swarm" {
-		seeds = seedsOr(schedule.Swarm().Seeds) // as in a user's run
+	for _, sc := range chaos.Suite.Scenarios {
+		if p.scenario == chaos.Suite.Name+"/"+sc.Name {
+			seeds = seedsOr(max(bugSeeds, sc.Seeds)) // as in a user's run
+		}
 	}
 	other := "the scenario passed"
 	for seed := *seedFlag; seed < *seedFlag+seeds; seed++ {

@@ -22,7 +22,7 @@ import (
 var searchFlag = flag.Duration("search", 0,
 	"run TestSearch with this much processor time for each bug, such as 10s")
 
-// usualSearch is about the processor time that the random scenarios take with their usual seeds.
+// usualSearch is the shorter time that the benchmark reports. It is about half of what the usual seeds take.
 const usualSearch = 3 * time.Second
 
 // TestSearch measures how many bugs the random scenarios find alone. A missed bug does not fail the test.

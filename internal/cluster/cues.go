@@ -53,11 +53,11 @@ var Cues = append([]Cue{
 
 // Roles are replicas that the cues have shown. -1 means that no replica has the role.
 type Roles struct {
-	Actor   int // gave the cue of the last Await; after a timeout it is the leader
-	Peer    int // is at the other end of the message of that cue, or else the next replica
-	Leader  int // was elected last; it may be down
-	Former  int // was leader before Leader
-	Earlier int // was leader after the last probe
+	Actor  int // gave the cue of the last Await; after a timeout it is the leader
+	Peer   int // is at the other end of the message of that cue, or else the next replica
+	Leader int // was elected last; it may be down
+	Former int // was leader before Leader
+	Victim int // of the last block
 }
 
 // A sighting is a cue that a replica gave. peer is -1 if the cue is not a message.
@@ -260,11 +260,18 @@ func (q *cues) take(wanted []Cue) (seen []sighting) {
 	return seen
 }
 
-// forget drops the cues so far, and remembers the leader as the earlier one.
+// forget drops the cues so far.
 func (q *cues) forget() {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	q.seen, q.roles.Earlier = nil, q.roles.Leader
+	q.seen = nil
+}
+
+// setVictim gives a replica the role of the victim.
+func (q *cues) setVictim(victim int) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	q.roles.Victim = victim
 }
 
 // Await waits for the first of some cues since the last Await, or until a timeout. It calls meanwhile for each

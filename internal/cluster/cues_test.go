@@ -32,7 +32,7 @@ func TestFaultComesBetweenTwoSteps(t *testing.T) {
 		c.Await([]Cue{Elected}, time.Minute, func(cue Cue, _ int) { meanwhile = append(meanwhile, cue) })
 		next := c.Roles().Leader
 		assert.Equal(t, []Cue{Elected}, meanwhile)
-		assert.Equal(t, Roles{Actor: next, Peer: leader, Leader: next, Former: leader, Earlier: leader}, c.Roles())
+		assert.Equal(t, Roles{Actor: next, Peer: leader, Leader: next, Former: leader, Victim: leader}, c.Roles())
 		assert.Equal(t, applied, c.Applied(leader))
 
 		before = c.Now()

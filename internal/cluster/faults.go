@@ -371,12 +371,12 @@ func (s *Sim) Heal() {
 	s.healLinks()
 }
 
-// stopFaults ends all faults except that nodes are down.
-func (s *Sim) stopFaults() {
+// stopFaults ends all faults except that nodes are down. blocked is the fate of the messages of a block.
+func (s *Sim) stopFaults(blocked Fate) {
 	s.changes.settling.Store(int64(s.Now()))
 	s.StopStalls()
 	s.stalls.thaw(s.Others())
-	s.setGate(nil, Deliver)
+	s.setGate(nil, blocked)
 	s.healLinks()
 	s.net.SetConditions(labrpc.Reliable)
 	for _, n := range s.nodes {

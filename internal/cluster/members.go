@@ -11,9 +11,7 @@ import (
 )
 
 // Members returns the latest configuration that any replica has applied before this instant.
-func (c *Cluster) Members() raftiface.Membership {
-	return rules.Ask(c.observer, (*rules.Checker).Members)
-}
+func (s *Sim) Members() raftiface.Membership { return rules.Ask(s.observer, (*rules.Checker).Members) }
 
 // everyMember returns the number of members.
 func (c *Cluster) everyMember() int { return len(c.Members().Members()) }

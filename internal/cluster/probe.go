@@ -20,78 +20,140 @@ import (
 // A Promise is a part of a probe. A probe skips the promises that the implementation does not make.
 type Promise string
 
-// These are the promises, in the order in which a probe checks them. Each probe also commits a command on all members.
+// These promises are about the recovery with which each probe begins. It commits a command on all members.
 const (
 	// Spare means that the cluster works without the victims of the last block, if the others are a quorum.
 	Spare Promise = "spare"
+	// Bridge means that a former leader among these victims steps down when it reaches a follower of the new one.
+	Bridge Promise = "bridge"
 	// Idle means that a leader completes its commands and answers reads without a further command.
 	Idle Promise = "idle"
+	// Busy means that the cluster recovers while a client reads all the time.
+	Busy Promise = "busy"
+	// Late means that the probe does not need the messages that wait. They arrive when the next block ends.
+	Late Promise = "late"
+)
+
+// A probe then checks these promises in the given order. They are mostly about the victim of the last block: if it has
+// missed something, that shows when the others need it, or when it is alone.
+const (
 	// Refusals means that replicas refuse impossible transfers and changes of the members.
 	Refusals Promise = "refusals"
 	// Changes means that the members can change.
 	Changes Promise = "changes"
+	// Grows means that a cluster with fewer than three voters can get more. It comes last.
+	Grows Promise = "grows"
 	// Transfers means that a voter becomes leader on request.
 	Transfers Promise = "transfers"
 	// Quorums means that a quorum commits without its leader, also if only one of them has the latest entry.
 	Quorums Promise = "quorums"
+	// Minority means that the largest minority elects no leader, and that the others go on without it.
+	Minority Promise = "minority"
+	// Restarts means that restarted replicas apply their entries again.
+	Restarts Promise = "restarts"
 	// Costs means that an idle leader sends few messages, and that snapshots keep the saved state small.
 	Costs Promise = "costs"
 )
 
 // Promises has all promises.
-var Promises = []Promise{Spare, Idle, Refusals, Changes, Transfers, Quorums, Costs}
+var Promises = []Promise{
+	Spare, Bridge, Idle, Busy, Late, Refusals, Changes, Grows, Transfers, Quorums, Minority, Restarts, Costs,
+}
+
+// lateCalls is how long a call may wait for a message that a probe keeps back.
+const lateCalls = 7 * time.Second
 
 // beginProbe records a probe and ends all faults. It returns the victims of the last block if they must stay away.
 func (s *Sim) beginProbe(promises []Promise, canSpare func(absent []int) bool) (absent []int) {
 	s.step()
 	s.fault("probe %v: faults stop", promises)
-	absent, s.victims = s.victims, nil
-	if len(absent) == 0 || !slices.Contains(promises, Spare) || !canSpare(absent) {
-		s.stopFaults()
-		return nil
+	blocked := Deliver
+	if len(s.victims) > 0 && slices.Contains(promises, Spare) && canSpare(s.victims) {
+		absent, blocked = s.victims, Lose
 	}
-	s.setGate(nil, Lose)
-	s.stopFaults()
+	if s.victims = nil; slices.Contains(promises, Late) {
+		s.AllowOutage(lateCalls)
+		blocked = Keep
+	}
+	s.stopFaults(blocked)
 	return absent
 }
 
 // Probe ends all faults, and checks that the cluster commits a command and keeps some promises.
 func (c *Cluster) Probe(promises []Promise) {
-	suspect := c.Rand.IntN(c.Size()) // If it has missed something, that shows when it is leader.
-	if len(c.victims) > 0 && c.Rand.IntN(4) > 0 {
-		suspect = c.victims[c.Rand.IntN(len(c.victims))]
+	suspect := c.Roles().Victim
+	if suspect < 0 || c.Rand.IntN(6) == 0 {
+		suspect = c.Rand.IntN(c.Size())
 	}
 	absent := c.beginProbe(promises, c.canSpare)
 	for i := range c.delays {
 		c.delays[i].set(c.Sim, 0)
 	}
 	defer c.throttle()()
-	isIdle := slices.Contains(promises, Idle)
-	if absent != nil {
-		c.recoverWithout(absent, isIdle)
-	}
-	c.recoverWithout(nil, isIdle)
+	c.recoverFromFaults(absent, promises)
 	features := c.config.Implementation.Features
-	for _, part := range []struct {
-		promise Promise
-		isMade  bool
-		check   func()
-	}{
-		{Refusals, features.LeaderTransfer || features.Membership, c.probeRefusals},
-		{Changes, features.Membership, c.probeChanges},
-		{Transfers, features.LeaderTransfer, func() { c.probeTransfers(suspect) }},
-		{Quorums, true, func() { c.probeQuorums(suspect) }},
-		{Costs, c.config.Implementation.Efficient, c.probeCosts},
-	} {
-		if part.isMade && slices.Contains(promises, part.promise) {
-			part.check()
+	for _, promise := range promises {
+		switch {
+		case promise == Refusals && (features.LeaderTransfer || features.Membership):
+			c.probeRefusals()
+		case promise == Changes && features.Membership:
+			c.probeChanges()
+		case promise == Transfers && features.LeaderTransfer:
+			c.probeTransfers(suspect)
+		case promise == Quorums:
+			c.probeQuorums(suspect, 1)
+		case promise == Minority:
+			c.probeMinority(suspect)
+		case promise == Restarts:
+			c.probeRestarts(suspect)
+		case promise == Costs && c.config.Implementation.Efficient:
+			c.probeCosts(suspect)
 		}
+	}
+	if slices.Contains(promises, Grows) && features.Membership {
+		c.probeGrowth()
 	}
 	c.step()
 	c.cues.forget()
 }
 
-// Probe ends all faults, and checks that the service answers. It checks only the promise [Spare].
+// recoverFromFaults is the first part of a probe.
+func (c *Cluster) recoverFromFaults(absent []int, promises []Promise) {
+	if slices.Contains(promises, Busy) && c.config.Implementation.Features.ReadIndex {
+		defer c.keepReading()()
+	}
+	isIdle := slices.Contains(promises, Idle)
+	if absent != nil {
+		if c.recoverWithout(absent, isIdle); slices.Contains(promises, Bridge) {
+			c.probeBridge(absent)
+		}
+	}
+	c.recoverWithout(nil, isIdle)
+}
+
+// keepReading reads at the leader several times in each heartbeat interval, until stop is called.
+func (c *Cluster) keepReading() (stop func()) {
+	if c.reader == nil {
+		c.reader = c.NewClient()
+	}
+	var isStopped atomic.Bool
+	wait := c.InBackground(func() {
+		for ; !isStopped.Load(); c.reader.sleep(c.Heartbeat() / 3) {
+			if leader := c.Roles().Leader; leader >= 0 {
+				c.reader.GetFrom(leader, "k1")
+			}
+		}
+	})
+	return func() {
+		isStopped.Store(true)
+		if !c.isStopping() {
+			wait()
+			c.step()
+		}
+	}
+}
+
+// Probe ends all faults, and checks that the service answers. It checks only the promises [Spare] and [Late].
 func (c *Services) Probe(promises []Promise) {
 	absent := c.beginProbe(promises, c.isMinority)
 	if c.prober == nil {

@@ -1,7 +1,9 @@
 package cluster
 
 import (
+	"errors"
 	"strings"
+	"sync/atomic"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -14,12 +16,21 @@ import (
 // A flawed Raft is the reference, except for its flaw.
 type flawed struct {
 	*raft.Raft
-	flaw string
+	flaw     string
+	isUnsure *atomic.Bool // It has begun a transfer.
+}
+
+func (r flawed) Start(command any) (index, term int, isLeader bool) {
+	if r.flaw == "never ends a transfer" && r.isUnsure.Load() {
+		return 0, 0, false
+	}
+	return r.Raft.Start(command)
 }
 
 func (r flawed) Receivers() []any { return []any{r.Raft} }
 
 func (r flawed) TransferLeadership(to int) bool {
+	r.isUnsure.Store(true)
 	return r.flaw != "refuses transfers" && r.Raft.TransferLeadership(to) || r.flaw == "accepts any transfer"
 }
 
@@ -54,8 +65,14 @@ func withFlaw(flaw string) raftiface.Implementation {
 				env.Peers[i] = shyPeer{peer}
 			}
 		}
+		if flaw == "cannot restart" && env.Persister.RaftStateSize() > 0 {
+			return nil, errors.New("the state is invalid")
+		}
 		r, err := start(env)
-		return flawed{r.(*raft.Raft), flaw}, err
+		if err != nil {
+			return nil, err
+		}
+		return flawed{r.(*raft.Raft), flaw, &atomic.Bool{}}, nil
 	}
 	return impl
 }
@@ -74,6 +91,8 @@ func TestEachPromiseFindsItsFlaw(t *testing.T) {
 		{Changes, "refuses changes", rules.Progress, "the members should change"},
 		{Transfers, "refuses transfers", rules.Progress, "has not become leader"},
 		{Quorums, "only replica 0 campaigns", rules.ElectionLiveness, "replicas [1 2]"},
+		{Minority, "never ends a transfer", rules.Progress, "accepts no command"},
+		{Restarts, "cannot restart", rules.ContractMake, "returned the error"},
 		{Costs, "keeps its log", rules.Efficiency, "bytes of saved Raft state"},
 	} {
 		t.Run(string(test.promise), func(t *testing.T) {
@@ -125,4 +144,37 @@ func TestProbeSparesOnlyWhatItCan(t *testing.T) {
 	require.Nil(t, r.Failure)
 	require.Equal(t, [3]bool{true, true, true}, before)
 	require.Equal(t, [3]bool{false, true, false}, after)
+}
+
+// TestProbeForgetsALostChange continues that run. Once all have applied a command of the next leader, no log has the
+// change.
+func TestProbeForgetsALostChange(t *testing.T) {
+	var before, after int
+	r := Run(t, configFor(raft.Full()), func(c *Cluster) {
+		c.FollowCues()
+		c.Probe(nil)
+		leader := c.CheckOneLeader()
+		c.Block([]int{leader}, Apart, Lose)
+		c.AskChange(leader, c.Members().Without(c.NextAfter(leader, 1)))
+		c.CheckOneLeader(c.Others(leader)...)
+		before = len(c.possibleMembers())
+		c.Probe(nil)
+		after = len(c.possibleMembers())
+	})
+	require.Nil(t, r.Failure)
+	require.Equal(t, []int{2, 1}, []int{before, after})
+}
+
+func TestProbeLetsASmallClusterGrow(t *testing.T) {
+	var voters []int
+	r := Run(t, configFor(raft.Full()), func(c *Cluster) {
+		c.FollowCues()
+		c.Change(raftiface.Membership{Voters: []int{0}})
+		for _, promises := range [][]Promise{nil, {Grows}} {
+			c.Probe(promises)
+			voters = append(voters, len(c.Members().Voters))
+		}
+	})
+	require.Nil(t, r.Failure)
+	require.Equal(t, []int{1, 3}, voters)
 }

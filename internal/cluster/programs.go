@@ -245,7 +245,7 @@ func (c *Programs) settle() {
 	c.scenario.Wait()
 	c.step()
 	c.fault("settle: faults stop, all servers are up")
-	c.stopFaults()
+	c.stopFaults(Deliver)
 	c.repairMachines()
 	for i, n := range c.nodes { // A program may refuse all work after an error of its disk.
 		if failed, _ := n.machine.DiskErrors(); failed {

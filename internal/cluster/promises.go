@@ -46,16 +46,15 @@ func (c *Cluster) probeRefusals() {
 	}
 }
 
-// probeChanges changes some members, or removes all but the leader. Then it adds voters until there are three.
+// probeChanges changes some members, or removes all but the leader.
 func (c *Cluster) probeChanges() {
 	features := c.config.Implementation.Features
 	leader, _ := c.newestLeader(c.Others())
 	switch i := c.Rand.IntN(c.Size()); {
-	case leader >= 0 && c.config.Implementation.Supports(1) && c.Rand.IntN(6) == 0:
+	case leader >= 0 && c.config.Implementation.Supports(1) && c.Rand.IntN(3) == 0:
 		for _, other := range c.Others(leader) {
 			c.changeTo(func(m raftiface.Membership) raftiface.Membership { return m.Without(other) })
 		}
-		c.recoverWithout(nil, true)
 	case features.JointConsensus && leader >= 0 && c.Rand.IntN(2) == 0:
 		to := raftiface.Membership{Voters: slices.Sorted(slices.Values(c.Rand.Perm(c.Size())[:c.Size()/2+1]))}
 		c.changeTo(func(raftiface.Membership) raftiface.Membership { return to.WithVoter(leader) })
@@ -67,6 +66,14 @@ func (c *Cluster) probeChanges() {
 	default:
 		c.changeTo(func(m raftiface.Membership) raftiface.Membership { return m.Without(i) })
 	}
+	c.recoverWithout(nil, true)
+}
+
+// probeGrowth adds voters until there are three. Otherwise most faults would just stop the cluster.
+func (c *Cluster) probeGrowth() {
+	if len(c.Members().Voters) >= min(3, c.Size()) {
+		return
+	}
 	for _, i := range c.Rand.Perm(c.Size()) {
 		if len(c.Members().Voters) < 3 {
 			c.changeTo(func(m raftiface.Membership) raftiface.Membership { return m.WithVoter(i) })
@@ -76,7 +83,7 @@ func (c *Cluster) probeChanges() {
 }
 
 // changeTo is [Cluster.Change] for a goal that depends on the present members. A leader that has accepted a change must
-// also leave its joint configuration without a further command.
+// complete it without a further command.
 func (c *Cluster) changeTo(goal func(present raftiface.Membership) raftiface.Membership) {
 	timeout := c.patience()
 	for deadline := c.Now() + timeout; ; c.Sleep(pollEvery) {
@@ -97,11 +104,8 @@ func (c *Cluster) changeTo(goal func(present raftiface.Membership) raftiface.Mem
 			continue
 		}
 		isOver := func() bool { return c.Members().Equal(to) || !c.Leads(leader, term) }
-		if !c.Until(c.ElectionTimeout(), isOver) && c.Members().Joint() {
-			c.CheckProgress(c.Until(timeout, isOver), "replica %d accepted a change of the members and is still "+
-				"leader, but after %v without faults it has not left the joint configuration %v",
-				leader, timeout, c.Members())
-		}
+		c.CheckProgress(c.Until(timeout, isOver), "replica %d accepted a change of the members to %v and is still "+
+			"leader, but after %v without faults the members are %v", leader, to, timeout, c.Members())
 	}
 }
 
@@ -148,9 +152,9 @@ func (c *Cluster) transferOnce(leader, term, next int) {
 	}
 }
 
-// probeQuorums commits a command without some followers. Then they return, and as many others leave with the leader. So
+// probeQuorums commits some commands without some followers. Then they return, and as many others leave with the leader. So
 // the election needs the replica that remains of the first quorum. That is the suspect, if it is a follower.
-func (c *Cluster) probeQuorums(suspect int) {
+func (c *Cluster) probeQuorums(suspect, commands int) {
 	leader, _ := c.newestLeader(c.Others())
 	order := slices.DeleteFunc(slices.Clone(c.Members().Voters), func(i int) bool { return i == leader })
 	c.Rand.Shuffle(len(order), func(i, j int) { order[i], order[j] = order[j], order[i] })
@@ -161,22 +165,107 @@ func (c *Cluster) probeQuorums(suspect int) {
 	if leader < 0 || n == 0 {
 		return
 	}
-	for _, absent := range [][]int{order[:n], append([]int{leader}, order[n:2*n-1]...)} {
-		if c.canSpare(absent) {
-			c.recoverWithout(absent, false)
-		}
+	if absent := order[:n]; c.canSpare(absent) {
+		c.separate(absent)
+		c.StartMany(leader, commands-1)
+		c.recoverWithout(absent, false)
+	}
+	if absent := append([]int{leader}, order[n:2*n-1]...); c.canSpare(absent) {
+		c.recoverWithout(absent, false)
 	}
 	c.recoverWithout(nil, false)
+}
+
+// probeBridge lets a former leader among the absent replicas reach one follower of the new leader.
+func (c *Cluster) probeBridge(absent []int) {
+	old, term := c.newestLeader(absent)
+	leader, newTerm := c.newestLeader(c.Others(absent...))
+	followers := slices.DeleteFunc(c.Others(absent...), func(i int) bool { return i == leader || c.Term(i) <= term })
+	if old < 0 || newTerm <= term || len(followers) == 0 {
+		return
+	}
+	bridge := followers[c.Rand.IntN(len(followers))]
+	c.MendLink(old, bridge)
+	c.MendLink(bridge, old)
+	isTold := func(r *rules.Checker) bool { return r.HasToldTerm(bridge, old) }
+	c.Until(3*c.Heartbeat(), func() bool { return !c.Leads(old, term) })
+	if rules.Ask(c.observer, isTold) { // A follower need not answer a former leader.
+		c.CheckStepsDown(old, term, "received replies of replica %d, which is in a later term", bridge)
+	}
+}
+
+// probeMinority cuts off as many replicas as possible for some election timeouts, with the suspect if it is a follower.
+// The rules see it if they elect a leader. A leader that is replaced by chance gets a second try.
+func (c *Cluster) probeMinority(suspect int) {
+	c.firstElection = ""
+	for stays := false; !stays; c.recoverWithout(nil, true) {
+		leader, term := c.newestLeader(c.Others())
+		var absent []int
+		for _, i := range append([]int{suspect}, c.Rand.Perm(c.Size())...) {
+			if i != leader && !slices.Contains(absent, i) && c.canSpare(append(absent, i)) {
+				absent = append(absent, i)
+			}
+		}
+		if leader < 0 || absent == nil {
+			return
+		}
+		stays = c.leadWithout(leader, term, absent)
+	}
+}
+
+// leadWithout cuts off a minority for a time. It returns false if the leader had to stay, but did not.
+func (c *Cluster) leadWithout(leader, term int, absent []int) (stays bool) {
+	features, possible := c.config.Implementation.Features, c.possibleMembers()
+	// A change may remove the leader, and without pre-votes, a replica that is not a member may depose it.
+	isSettled := len(possible) == 1 && possible[0].Votes(leader) &&
+		(features.PreVote || len(possible[0].Voters) == c.Size())
+	c.separate(absent)
+	if isSettled && features.LeaderTransfer && c.Rand.IntN(2) == 0 && c.Transfer(leader, absent[0]) {
+		timeout := c.patience()
+		c.CheckProgress(c.Until(timeout, func() bool { _, ok := c.Start(leader); return ok || !c.Leads(leader, term) }),
+			"replica %d accepts no command, %v after it was asked to transfer leadership to replica %d, "+
+				"which is unreachable", leader, timeout, absent[0])
+		if !c.CheckStays(leader, term, "after it was asked to transfer leadership to an unreachable replica") {
+			return false
+		}
+		c.recoverWithout(absent, true)
+		return true
+	}
+	c.Sleep(c.Scaled(1300 * time.Millisecond))
+	if !isSettled || !features.PreVote || !features.CheckQuorum {
+		return true
+	}
+	c.separate(nil)
+	c.Sleep(c.Scaled(600 * time.Millisecond))
+	return c.CheckStays(leader, term, "after the replicas %v were away, although it always had a quorum", absent)
+}
+
+// probeRestarts restarts the suspect or all replicas.
+func (c *Cluster) probeRestarts(suspect int) {
+	if c.Rand.IntN(3) == 0 {
+		c.Reboot(c.Others()...)
+	} else {
+		c.Reboot(suspect)
+	}
+	c.recoverWithout(nil, true)
 }
 
 // stateForEntry is the saved Raft state that an entry of a small command may need, in bytes.
 const stateForEntry = 200
 
-// probeCosts checks the bounds of agreement/Count and snapshot/Basic.
-func (c *Cluster) probeCosts() {
+// longGap is a number of entries that a leader must not go back one by one.
+const longGap = 110
+
+// probeCosts checks the bounds of agreement/Count and snapshot/Basic. The rules check that of a long gap.
+func (c *Cluster) probeCosts(suspect int) {
+	if c.config.SnapshotEvery == 0 {
+		c.probeQuorums(suspect, longGap)
+	}
 	if every := c.config.SnapshotEvery; every > 0 && !c.hasLargeCommands.Load() {
-		if leader, _ := c.newestLeader(c.Others()); leader >= 0 { // No later save hides that a snapshot is not saved.
-			c.StartMany(leader, 40+every)
+		c.resetSnapshots()
+		// These commands are saved before the first snapshot. So no later save hides that a snapshot is not saved.
+		if leader, _ := c.newestLeader(c.Others()); leader >= 0 {
+			c.StartMany(leader, 60+5*every)
 			c.Sleep(2 * c.Heartbeat())
 		}
 		limit := stateForEntry * (10 + every + c.TrailingEntries())

@@ -202,7 +202,7 @@ func (r *replica) apply(msg raftiface.ApplyMsg) {
 // snapshotIfDue takes a snapshot if the service has reached an index at which it is due. Each
 // replica has its own indexes.
 func (r *replica) snapshotIfDue(before, index int) {
-	every := r.c.config.SnapshotEvery
+	every := int(r.c.snapshotEvery[r.number].Load())
 	if every == 0 {
 		return
 	}
@@ -215,6 +215,21 @@ func (r *replica) snapshotIfDue(before, index int) {
 	r.mu.Unlock()
 	r.c.record(trace.Compacted, r.number, trace.Event{Index: index, Text: nameOf(content)})
 	r.c.callNow(r.number, "Snapshot", func() { r.raft.(raftiface.Snapshotter).Snapshot(index, content) })
+}
+
+// SnapshotEvery makes the service of a replica take a snapshot after every n indexes from now on. The
+// implementation must declare Snapshots.
+func (c *Cluster) SnapshotEvery(replica, n int) {
+	c.step()
+	c.fault("the service of replica %d takes a snapshot every %d indexes", replica, n)
+	c.snapshotEvery[replica].Store(int64(n))
+}
+
+// resetSnapshots undoes [Cluster.SnapshotEvery].
+func (c *Cluster) resetSnapshots() {
+	for i := range c.snapshotEvery {
+		c.snapshotEvery[i].Store(int64(c.config.SnapshotEvery))
+	}
 }
 
 func (r *replica) install(msg raftiface.ApplyMsg) {

@@ -76,14 +76,18 @@ func (c *Cluster) Read() {
 // serviceSpares is the number of spare clients of a service.
 const serviceSpares = 5
 
-// Write lets up to n idle clients append to a key and read it. It does not wait for them.
+// Write lets up to n idle clients change a key and read it. It does not wait for them.
 func (c *Services) Write(n int) {
 	for range min(n, serviceSpares-2) {
 		key, value := fmt.Sprint("s", c.Rand.IntN(2)), fmt.Sprint(c.lastSpare, " ")
-		kind := []checker.Kind{checker.Append, checker.Append, checker.Put}[c.Rand.IntN(3)]
+		input := []checker.Input{
+			{Kind: checker.Append, Key: key, Value: value}, {Kind: checker.Append, Key: key, Value: value},
+			{Kind: checker.Put, Key: key, Value: value}, {Kind: checker.Delete, Key: key},
+		}[c.Rand.IntN(4)]
 		c.inBackground(serviceSpares, func(cl *Client) {
-			cl.Do(checker.Input{Kind: kind, Key: key, Value: value})
+			cl.Do(input)
 			cl.Get(key)
+			cl.FollowUp(key)
 		})
 	}
 }

@@ -71,16 +71,19 @@ type Cluster struct {
 	texts    sync.Map       // Command → its name in the trace
 	started  sync.Map       // name of a command → the number of its operation in the history
 
+	snapshotEvery    []atomic.Int64           // by replica
 	lastProposal     atomic.Pointer[Proposal] // the last one of the latest term, or nil
 	hasLargeCommands atomic.Bool
-	upToDate         int // an index that all members had applied at the last probe, or 0
+	reader           *Client // of the promise Busy, or nil
+	upToDate         int     // an index that all members had applied at the last probe, or 0
 
 	firstElection string // describes the first unexpected election, or ""; see [Cluster.CheckStays]
 }
 
 func newCluster(config Config) *Cluster {
 	c := &Cluster{delays: make([]serviceDelay, config.Replicas)}
-	c.Sim = newSim(config, c)
+	c.Sim, c.snapshotEvery = newSim(config, c), make([]atomic.Int64, config.Replicas)
+	c.resetSnapshots()
 	return c
 }
 
@@ -183,7 +186,7 @@ func (c *Cluster) settle() {
 	c.StopClients()
 	c.step()
 	c.fault("settle: faults stop, all replicas are up")
-	c.stopFaults()
+	c.stopFaults(Deliver)
 	for i := range c.delays {
 		c.delays[i].set(c.Sim, 0)
 	}

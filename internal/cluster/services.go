@@ -185,7 +185,7 @@ func (c *Services) settle() {
 	c.stopIfFailed()
 	c.step()
 	c.fault("settle: faults stop, all servers are up")
-	c.stopFaults()
+	c.stopFaults(Deliver)
 	c.endAbsences()
 	c.RestartAll()
 	c.within(c.scenario.Wait, "the operations of the scenario")

@@ -97,7 +97,7 @@ func newSim(config Config, system system) *Sim {
 		observer: rules.Observe(rules.Config{
 			Replicas: config.Replicas, Members: raftiface.AllVoters(config.members()),
 			Groups: config.groups, Clients: config.clients, Compacts: config.MaxRaftState > 0 || config.isProgram,
-			Bytes:    config.isProgram,
+			Bytes: config.isProgram, Efficient: config.Implementation.Efficient,
 			Features: config.Implementation.Features, Ignored: config.Ignored, Watch: config.Watch,
 		}),
 		config:  config,
@@ -264,7 +264,8 @@ func (s *Sim) Scaled(d time.Duration) time.Duration {
 // Until waits until a condition holds, and reports whether it did within the time. The
 // condition is checked every ten milliseconds.
 func (s *Sim) Until(within time.Duration, condition func() bool) bool {
-	for deadline := s.Now() + within; ; s.Sleep(pollEvery) {
+	begin := s.Now()
+	for deadline := begin + within; ; s.Sleep(s.pollAfter(s.Now() - begin)) {
 		s.stopIfFailed()
 		if condition() {
 			return true
@@ -273,6 +274,15 @@ func (s *Sim) Until(within time.Duration, condition func() bool) bool {
 			return false
 		}
 	}
+}
+
+// pollAfter returns the time until the next look at a condition. Runs that follow cues are long and wait often, so
+// they look less often the longer they have waited.
+func (s *Sim) pollAfter(waited time.Duration) time.Duration {
+	if s.cues.isOn.Load() {
+		return max(pollEvery, min(waited/4, 20*pollEvery))
+	}
+	return pollEvery
 }
 
 // Go runs f on another goroutine, from an instant of its own on. The scenario ends after f.

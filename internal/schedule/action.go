@@ -35,6 +35,7 @@ const (
 	SlowStorage Kind = "slow-storage" // delays every save of a Replica by up to For; "0s" reverts it
 	SlowService Kind = "slow-service" // delays the service of a Replica by For at each message; "0s" reverts it
 	Stall       Kind = "stall"        // delays one in Count calls of Lock on all replicas, For a time; "0s" reverts it
+	Compact     Kind = "compact"      // lets the service of a Replica take a snapshot every Count indexes
 	Transfer    Kind = "transfer"     // asks the leader to transfer its leadership to a Replica
 	Join        Kind = "join"         // asks the leader to make a Replica a voter
 	Learn       Kind = "learn"        // asks the leader to make a Replica a learner
@@ -133,6 +134,9 @@ var verbs = map[Kind]verb{
 	Read:    {do: func(c target, _ Action, _ int) { c.Workload().Read() }},
 	Probe:   {promises: true, waits: true, do: func(c target, a Action, _ int) { c.Workload().Probe(a.Promises) }},
 
+	Compact: {replica: true, count: true, do: onRafts(func(c *cluster.Cluster, a Action, replica int) {
+		c.SnapshotEvery(replica, a.Count)
+	})},
 	Transfer: {replica: true, do: onRafts(transfer)},
 	Join: {replica: true, do: asksLeader(func(m raftiface.Membership, _ Action, replica int) raftiface.Membership {
 		return m.WithVoter(replica)

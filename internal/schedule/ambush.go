@@ -14,11 +14,34 @@ import (
 // consists of moves. A move waits for a cue. Then it makes a request, or moves the only fault to other replicas, or
 // both. Most rounds end with a probe.
 
-// ambushRounds is the number of rounds of a schedule.
-const ambushRounds = 14
+// A setup is the cluster of a seed and the length of its schedule.
+type setup struct {
+	replicas int
+	members  int // at the start, if the members can change; 0 means that they do not change
+	rounds   int
+	rest     func(g *ambusher) // or nil
+}
 
-// restEvery is the number of seeds of which one has a long time without requests.
-const restEvery = 5
+// setups has those of consecutive seeds. Chance would leave some of them out of a short run.
+var setups = []setup{
+	{replicas: 3, rounds: 16},
+	{replicas: 5, members: 3, rounds: 16},
+	{replicas: 4, members: 4, rounds: 16},
+	{replicas: 5, rounds: 14},
+	{replicas: 3, members: 3, rounds: 16},
+	{replicas: 1, rounds: 4},
+	{replicas: 3, rounds: 6, rest: (*ambusher).restWithoutQuorum},
+	{replicas: 5, members: 5, rounds: 14},
+	{replicas: 3, rounds: 6, rest: (*ambusher).restWithoutFollower},
+	{replicas: 3, rounds: 16},
+	{replicas: 6, members: 3, rounds: 14},
+	{replicas: 3, rounds: 6, rest: (*ambusher).restAndLoseLeader},
+	{replicas: 9, rounds: 4},
+	{replicas: 4, members: 3, rounds: 16},
+	{replicas: 2, rounds: 8},
+	{replicas: 5, members: 4, rounds: 14},
+	{replicas: 3, rounds: 16},
+}
 
 // An ambusher draws an ambush. Each seed has its own weights, and leaves out some faults and requests.
 type ambusher struct {
@@ -32,10 +55,26 @@ type ambusher struct {
 	faults   []func(m move)
 	requests []func(to Target)
 	freezes  int // One lock in this number freezes, unless it is 0.
+	stalls   int // is the same for shorter delays.
+	kinds    deck[func()]
+	promises deck[cluster.Promise]
 
 	conditions *Conditions // of the network in this round
 	greeting   int         // the number of commands for each new leader in this round
+	burst      int         // the number of commands of a write in this round, or 0 for a few
 	isDown     bool        // A replica may have crashed since the last restart.
+}
+
+// A deck deals each of its cards once before it deals any again.
+type deck[T any] struct{ cards, left []T }
+
+func (d *deck[T]) deal(r *rand.Rand) (card T) {
+	if len(d.left) == 0 {
+		d.left = slices.Clone(d.cards)
+		r.Shuffle(len(d.left), func(i, j int) { d.left[i], d.left[j] = d.left[j], d.left[i] })
+	}
+	card, d.left = d.left[0], d.left[1:]
+	return card
 }
 
 // A move is a step of a round.
@@ -59,24 +98,36 @@ func GenerateAmbush(seed uint64, impl raftiface.Implementation) Schedule {
 	g := newAmbusher(seed, cluster.Cues)
 	g.features = impl.Features
 	g.early = []cluster.Cue{cluster.SendsEntries, cluster.Accepts, cluster.Answers, cluster.Asks, cluster.Commits}
-	g.Replicas = sizeFor(impl, pick(g, 3, 3, 3, 3, 3, 3, 3, 3, 5, 5, 5, 5, 5, 4, 4, 2, 1))
-	if more := 4 + g.rand.IntN(3); g.features.Membership && impl.Supports(more) && impl.Supports(3) && seed%3 > 0 {
-		g.Members, g.Replicas = 3, more
+	setup := setups[(seed-1)%uint64(len(setups))]
+	g.Replicas = sizeFor(impl, setup.replicas)
+	if g.features.Membership && g.Replicas == setup.replicas && impl.Supports(setup.members) {
+		g.Members = setup.members
 	}
 	if g.features.Snapshots {
-		g.SnapshotEvery = pick(g, 0, 0, 1, 1, 2, 5, 12)
+		g.SnapshotEvery = pick(g, 0, 0, 1, 2, 5, 12, 30)
 	}
-	if g.oneIn(3) {
+	switch seed % 4 {
+	case 0:
 		g.freezes = pick(g, 10, 30, 100)
+	case 3:
+		g.stalls = pick(g, 10, 30)
 	}
 	g.chooseFaults()
 	g.chooseRequests()
-	return g.rounds(ambushRounds)
+	g.choosePromises()
+	return g.rounds(setup.rounds, setup.rest)
 }
 
 func newAmbusher(seed uint64, cues []cluster.Cue) *ambusher {
 	g := &ambusher{generator: generator{rand: rand.New(rand.NewPCG(seed, 0xa3b5)), scale: 1}, cues: cues, early: cues}
 	g.Seed = seed
+	g.kinds.cards = []func(){
+		g.strike, g.strike, g.overtake, g.overtake, g.overtake, g.overtake, g.overtake, g.lag, g.lag, g.lag,
+		g.chase, g.chase, g.chase, g.roam, g.roam, g.repeat,
+	}
+	if slices.Contains(cues, cluster.Campaigns) {
+		g.kinds.cards = append(g.kinds.cards, g.duel, g.duel)
+	}
 	return g
 }
 
@@ -107,12 +158,16 @@ func (g *ambusher) await(within Moment, on ...cluster.Cue) {
 // election is a time in which most elections succeed.
 func (g *ambusher) election() Moment { return g.span(700*time.Millisecond, 700*time.Millisecond) }
 
-func (g *ambusher) rounds(n int) Schedule {
+// rounds returns the schedule with n rounds. If rest is not nil, it comes after them.
+func (g *ambusher) rounds(n int, rest func(g *ambusher)) Schedule {
 	g.do(Action{Do: Probe})
-	for i := range n {
-		if g.round(); i == n/2 && g.Seed%restEvery == 3 && !g.isProgram {
-			g.rest()
-		}
+	for range n {
+		g.round()
+	}
+	if rest != nil {
+		g.probe()
+		g.greeting = 0
+		rest(g)
 	}
 	g.Length = g.now
 	return g.Schedule
@@ -131,186 +186,57 @@ func (g *ambusher) round() {
 	if g.freezes > 0 {
 		g.do(Action{Do: Freeze, Count: g.freezes, For: g.span(500*time.Millisecond, 3*time.Second)})
 	}
-	g.greeting = pick(g, 0, 1, 1, 1)
-	switch n := g.rand.IntN(100); {
-	case n < 22:
-		g.strike()
-	case n < 52:
-		g.overtake()
-	case n < 72:
-		g.chase()
-	case n < 95 || g.isProgram:
-		g.roam()
-	default:
-		g.repeat()
+	if g.stalls > 0 {
+		g.do(Action{Do: Stall, Count: g.stalls, For: g.span(500*time.Millisecond, 3*time.Second)})
 	}
+	if g.SnapshotEvery > 0 && g.oneIn(2) { // Then a follower may be ahead of its leader's snapshot, or far behind.
+		role := pick(g, Leader, Voter, Voter)
+		g.do(Action{Do: Compact, Replica: &role, Count: pick(g, 1, 2, 1000, 1000)})
+	}
+	g.greeting, g.burst = pick(g, 0, 1, 1, 1), 0
+	switch n := g.rand.IntN(40); {
+	case n < 1 && g.Replicas <= 3:
+		g.burst = 110 + g.rand.IntN(40)
+	case n < 6:
+		g.burst = 8 + g.rand.IntN(16)
+	}
+	g.kinds.deal(g.rand)()
 }
 
-// strike is the shortest round: a request, a fault at one of its steps, and a probe without the victim.
-func (g *ambusher) strike() {
-	m := g.move()
-	pick(g, g.requests...)(m.to)
-	m.request, m.fault, m.victim = nil, pick(g, g.faults...), pick(g, Actor, Leader, m.to)
-	m.within = min(m.within, g.election()/7)
-	g.make(m)
-	g.await(Moment(g.rand.Int64N(int64(g.election()))))
-	g.probe(cluster.Spare)
-}
-
-// overtake cuts off a leader in the middle of a request. The others go on with requests of their own. Then the two
-// histories meet.
-func (g *ambusher) overtake() {
-	m := g.move()
-	m.victim, m.earlier = Leader, cluster.Keep
-	if g.oneIn(2) {
-		g.block(cluster.Apart)(m)
-		pick(g, g.requests...)(m.to)
-	} else {
-		pick(g, g.requests...)(m.to)
-		g.await(g.election()/7, pick(g, g.early...))
-		g.block(cluster.Apart)(m)
+func (g *ambusher) choosePromises() {
+	cards := []cluster.Promise{cluster.Quorums, cluster.Quorums, cluster.Quorums, cluster.Restarts, cluster.Restarts}
+	cards = append(cards, cluster.Costs, cluster.Minority)
+	if g.features.PreVote || g.Members > 0 {
+		cards = append(cards, cluster.Minority)
 	}
-	if g.oneIn(2) {
-		pick(g, g.requests...)(g.role())
-	}
-	g.await(2*g.election(), pick(g, cluster.Elected, cluster.FirstCommit, cluster.FirstCommit))
-	for range g.rand.IntN(3) {
-		pick(g, g.requests...)(g.role())
-		g.await(g.span(time.Millisecond, 30*time.Millisecond))
-	}
-	g.await(g.span(4*time.Millisecond, 10*time.Millisecond))
-	g.meet(g.rand.IntN(3))
-}
-
-// chase makes one request. Then the same fault hits each replica that takes the next step.
-func (g *ambusher) chase() {
-	first := g.move()
-	first.fault, first.victim = pick(g, g.faults...), Actor
-	g.act(first)
-	for range 1 + g.rand.IntN(4) {
-		m := g.move()
-		m.request, m.fault, m.delay, m.victim, m.earlier = nil, first.fault, 0, Actor, first.earlier
-		g.make(m)
-	}
-	g.end()
-}
-
-// roam makes a few unrelated moves.
-func (g *ambusher) roam() {
-	g.act(g.move())
-	for range 1 + g.rand.IntN(4) {
-		g.make(g.move())
-	}
-	g.end()
-}
-
-// repeat makes one or two moves many times, so that leaks add up.
-func (g *ambusher) repeat() {
-	moves := []move{g.move(), g.move()}[:1+g.rand.IntN(2)]
-	times := 5 + g.rand.IntN(30)
-	for i := range times * len(moves) {
-		m := moves[i%len(moves)]
-		m.within = min(m.within, 8*g.election()/Moment(times*len(moves)))
-		g.make(m)
-	}
-	g.unblock()
-	g.probe()
-}
-
-// rest lets more than a minute pass without a request. Then the leader fails, or a replica or the quorum returns.
-func (g *ambusher) rest() {
-	g.probe()
-	g.greeting = 0
-	lasts := g.span(62*time.Second, 80*time.Second)
-	switch g.Seed / restEvery % 3 {
-	case 0:
-		g.await(lasts)
-		g.block(cluster.Apart)(move{victim: Leader, earlier: cluster.Lose})
-	case 1:
-		g.doOn(pick(g, Isolate, Crash), Target(g.replica()))
-		g.await(lasts)
-	default:
-		var alone [][]int
-		for i := range g.Replicas {
-			alone = append(alone, []int{i})
-		}
-		g.do(Action{Do: Partition, Groups: alone})
-		g.await(lasts)
-	}
-	g.probe(cluster.Spare)
-}
-
-func (m Moment) rounded() Moment { return Moment(time.Duration(m).Round(10 * time.Microsecond)) }
-
-// end waits until the harm of a round would show, and ends it.
-func (g *ambusher) end() {
-	g.await(g.span(20*time.Millisecond, time.Second), cluster.FirstCommit)
-	g.await(g.span(time.Millisecond, 100*time.Millisecond))
-	if g.oneIn(4) {
-		g.probe(cluster.Spare)
-	} else {
-		g.meet(g.rand.IntN(3))
-	}
-}
-
-// meet lets the replicas meet again, in one of three ways.
-func (g *ambusher) meet(way int) {
-	switch way {
-	case 0:
-		g.unblock()
-		g.probe()
-	case 1:
-		g.bringBack()
-		if g.oneIn(2) { // Only old messages can acknowledge these commands.
-			g.block(cluster.Entries)(move{victim: Leader, with: g.move().with, earlier: cluster.Keep})
-			g.write(Leader)
-			g.block(cluster.Entries)(move{victim: Leader, earlier: cluster.Deliver})
-			g.await(g.election() / 7)
-		}
-		g.do(Action{Do: Unblock, Earlier: pick(g, cluster.Deliver, cluster.Shuffle)})
-		g.probe()
-	default: // The next round begins with this fault.
-	}
-}
-
-// bringBack tries to elect the earlier leader again, while its old messages and goroutines still wait.
-func (g *ambusher) bringBack() {
-	earlier := Earlier
-	g.restart()
-	g.do(Action{Do: Unblock, Earlier: cluster.Keep})
-	g.await(g.election() / 4) // It catches up.
 	if g.features.LeaderTransfer {
-		g.doOn(Transfer, earlier)
-		g.await(g.election()/4, cluster.Elected)
-	} else {
-		g.do(Action{Do: Block, Replica: &earlier, Messages: cluster.Others, Earlier: cluster.Keep})
-		g.await(g.election(), cluster.Elected)
+		cards = append(cards, cluster.Transfers, cluster.Transfers, cluster.Refusals)
 	}
-	g.await(g.span(time.Millisecond, 20*time.Millisecond))
+	if g.Members > 0 {
+		cards = append(cards, cluster.Changes, cluster.Changes, cluster.Refusals)
+	}
+	g.promises.cards = cards
 }
 
-func (g *ambusher) unblock() {
-	g.do(Action{Do: Unblock, Earlier: pick(g, cluster.Deliver, cluster.Lose, cluster.Shuffle)})
-}
-
-// probe adds a probe with the given promises and some others. The slow ones are rare.
+// probe adds a probe with the given promises and some others.
 func (g *ambusher) probe(promises ...cluster.Promise) {
-	for _, p := range []struct {
-		promise cluster.Promise
-		oneIn   int
-		isMade  bool
-	}{
-		{cluster.Idle, 2, true},
-		{cluster.Refusals, 3, g.features.LeaderTransfer || g.features.Membership},
-		{cluster.Changes, 2, g.Members > 0},
-		{cluster.Transfers, 3, g.features.LeaderTransfer},
-		{cluster.Quorums, 5, true},
-		{cluster.Costs, 16, true},
-	} {
-		if g.oneIn(p.oneIn) && p.isMade {
-			promises = append(promises, p.promise)
-		}
+	if slices.Contains(promises, cluster.Spare) && g.oneIn(2) {
+		promises = append(promises, cluster.Bridge)
+	}
+	if !g.oneIn(3) {
+		promises = append(promises, cluster.Idle)
+	}
+	if g.features.ReadIndex && g.oneIn(4) {
+		promises = append(promises, cluster.Busy)
+	}
+	for n := pick(g, 0, 0, 1, 1, 1, 2); n > 0 && len(g.promises.cards) > 0; n-- {
+		promises = append(promises, g.promises.deal(g.rand))
+	}
+	if g.Members > 0 && !g.oneIn(6) {
+		promises = append(promises, cluster.Grows)
 	}
 	g.do(Action{Do: Probe, Promises: promises})
 	g.isDown = false
 }
+
+func (m Moment) rounded() Moment { return Moment(time.Duration(m).Round(10 * time.Microsecond)) }

@@ -28,18 +28,23 @@ const (
 
 // These targets are known from the cues. If no replica has the role, the action does nothing.
 const (
-	Actor   Target = -2 - iota // gave the cue of the last Await; after a timeout it is the leader
-	Peer                       // is at the other end of the message of that cue, or else the next replica
-	Former                     // was leader before the latest one
-	Earlier                    // was leader after the last Probe
+	Actor    Target = -2 - iota // gave the cue of the last Await; after a timeout it is the leader
+	Peer                        // is at the other end of the message of that cue, or else the next replica
+	Former                      // was leader before the latest one
+	Victim                      // was the Replica of the last Block
+	Voter                       // is the first voter from Peer on that is not the latest leader
+	Outsider                    // is the first replica from Peer on that is not a voter
 )
 
 // roleNames has the names of the targets that are not numbers.
-var roleNames = map[Target]string{Leader: "leader", Actor: "actor", Peer: "peer", Former: "former", Earlier: "earlier"}
+var roleNames = map[Target]string{
+	Leader: "leader", Actor: "actor", Peer: "peer", Former: "former", Victim: "victim",
+	Voter: "voter", Outsider: "outsider",
+}
 
 func block(c target, a Action, replica int) {
-	victims := sorted(append([]int{replica}, a.With...))
-	c.Block(slices.Compact(victims), a.Messages, a.Earlier)
+	with := slices.DeleteFunc(slices.Clone(a.With), func(i int) bool { return i == replica })
+	c.Block(append([]int{replica}, with...), a.Messages, a.Earlier)
 }
 
 func await(c target, a Action, _ int) {
@@ -56,7 +61,7 @@ func await(c target, a Action, _ int) {
 // followsCues reports whether an action of the schedule needs the cues.
 func (s Schedule) followsCues() bool {
 	hasRole := func(a Action) bool { return a.Replica != nil && *a.Replica < Leader }
-	return s.does(Await, Block, Write, Read) || slices.ContainsFunc(s.Actions, hasRole)
+	return s.does(Await, Block, Write, Read, Probe) || slices.ContainsFunc(s.Actions, hasRole)
 }
 
 // following returns the target with the leader that the cues show. A frozen replica would not answer GetState.
@@ -75,7 +80,18 @@ func (c target) replicaOf(t Target) (replica int, ok bool) {
 		return c.leader()
 	}
 	roles := c.Roles()
-	replica = map[Target]int{Actor: roles.Actor, Peer: roles.Peer, Former: roles.Former, Earlier: roles.Earlier}[t]
+	if t == Voter || t == Outsider {
+		members := c.Members()
+		for n := range c.Size() {
+			if i := c.NextAfter(max(0, roles.Peer), n); i != roles.Leader && members.Votes(i) == (t == Voter) {
+				return i, true
+			}
+		}
+		return -1, false
+	}
+	replica = map[Target]int{
+		Actor: roles.Actor, Peer: roles.Peer, Former: roles.Former, Victim: roles.Victim,
+	}[t]
 	return replica, replica >= 0
 }
 

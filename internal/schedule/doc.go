@@ -4,7 +4,8 @@
 //	schedule.go, action.go, file.go    the format, and what each [Kind] of action does
 //	scenarios.go                       runs a schedule
 //	generate.go, faults.go, extend.go  scenario Swarm
-//	ambush.go, moves.go, cues.go       scenario Ambush
+//	ambush.go, rounds.go, moves.go     scenario Ambush
+//	cues.go                            its actions
 //	absence.go                         clients of a service that are cut off for long
 //	programs.go, programfaults.go      the scenarios for whole programs
 //	reduce.go                          the search for a smaller schedule

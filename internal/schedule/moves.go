@@ -39,7 +39,7 @@ func (g *ambusher) move() move {
 
 // role draws the replica that a request is about.
 func (g *ambusher) role() Target {
-	return pick(g, Actor, Leader, Former, Former, Peer, Target(g.replica()), Target(g.replica()), Target(g.replica()))
+	return pick(g, Actor, Leader, Former, Victim, Voter, Voter, Voter, Target(g.replica()))
 }
 
 // victim draws the replica that a fault hits.
@@ -52,6 +52,9 @@ func (g *ambusher) make(m move) {
 	g.await(m.within, m.on...)
 	g.act(m)
 }
+
+// request adds any request.
+func (g *ambusher) request() { pick(g, g.requests...)(g.role()) }
 
 // act adds a move without its cue.
 func (g *ambusher) act(m move) {
@@ -78,6 +81,7 @@ func (g *ambusher) chooseFaults() {
 		sometimes(g, 1, g.block(cluster.Elections)),
 		sometimes(g, 1, g.block(cluster.Half)),
 		sometimes(g, 1, g.block(cluster.Others)),
+		sometimes(g, 1, g.block(cluster.First)),
 		sometimes(g, 2, g.crash(Crash)),
 		sometimes(g, 2, g.reboot(Crash)),
 		sometimes(g, 1, g.crashAtSave),
@@ -146,43 +150,52 @@ func (g *ambusher) chooseRequests() {
 	g.requests = slices.Repeat([]func(Target){g.write}, 6)
 	g.requests = append(g.requests, sometimes(g, 1, g.slowService)...)
 	if g.features.ReadIndex {
-		g.requests = append(g.requests, sometimes(g, 2, g.read)...)
+		g.requests = append(g.requests, sometimes(g, 1, g.read)...)
 	}
 	if g.features.LeaderTransfer {
-		g.requests = append(g.requests, sometimes(g, 3, func(to Target) { g.doOn(Transfer, to) })...)
+		weight := 6
+		if g.Members > 0 {
+			weight = 2
+		}
+		g.requests = append(g.requests, slices.Repeat([]func(Target){g.transfer}, weight)...)
 	}
 	if g.Members > 0 {
-		g.requests = append(g.requests, slices.Repeat([]func(Target){g.changeMembers}, 8)...)
+		g.requests = append(g.requests, slices.Repeat([]func(Target){g.changeMembers}, 14)...)
 	}
 }
 
 func (g *ambusher) write(Target) {
 	n := 1 + g.rand.IntN(5)
-	if g.oneIn(40) {
-		n = 20 + g.rand.IntN(120)
+	if g.burst > 0 {
+		n = g.burst
 	}
 	g.do(Action{Do: Write, Count: n})
 }
 
 func (g *ambusher) read(Target) { g.do(Action{Do: Read}) }
 
+func (g *ambusher) transfer(to Target) { g.doOn(Transfer, pick(g, to, Voter)) }
+
 func (g *ambusher) slowService(to Target) {
 	g.do(Action{Do: SlowService, Replica: &to, For: g.span(time.Millisecond, 300*time.Millisecond)})
 }
 
 func (g *ambusher) changeMembers(to Target) {
+	if g.oneIn(3) { // An earlier entry commits first.
+		g.do(Action{Do: Write, Count: 1})
+	}
 	switch n := g.rand.IntN(10); {
-	case n < 4 && g.features.JointConsensus:
-		order, voters, learners := g.rand.Perm(g.Replicas), 2+g.rand.IntN(g.Replicas-2), 0
+	case n < 3 && g.features.JointConsensus:
+		order, voters, learners := g.rand.Perm(g.Replicas), min(g.Replicas, pick(g, 1, 2, 3, 3, 3, 4, 4, 5)), 0
 		if g.features.Learners {
 			learners = g.rand.IntN(g.Replicas - voters + 1)
 		}
 		g.do(Action{Do: Change, Groups: [][]int{sorted(order[:voters]), sorted(order[voters : voters+learners])}})
 	case n < 6:
-		g.doOn(Join, Target(g.replica()))
+		g.doOn(Join, Outsider)
 	case n < 8 && g.features.Learners:
-		g.doOn(Learn, to)
+		g.doOn(Learn, pick(g, to, Outsider))
 	default:
-		g.doOn(Remove, to)
+		g.doOn(Remove, pick(g, to, Leader))
 	}
 }

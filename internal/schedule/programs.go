@@ -212,7 +212,7 @@ func (g *programGenerator) ambush(p raftiface.Program) Schedule {
 		sometimes(a, 1, a.crashAtSave),
 	)
 	a.requests = []func(Target){a.write, a.read}
-	return a.rounds(4)
+	return a.rounds(4, nil)
 }
 
 // upgrade returns a schedule that gives one server after the other the main version, and then restarts them all.

@@ -25,7 +25,7 @@ var common = scenario.Scenario{
 func Swarm() scenario.Scenario {
 	sc := common
 	sc.Replicas = 7
-	sc.Seeds = 30
+	sc.Seeds = 15
 	sc.Vary = func(seed uint64, impl raftiface.Implementation) scenario.Scenario {
 		return Generate(seed, impl).Scenario()
 	}
@@ -35,7 +35,7 @@ func Swarm() scenario.Scenario {
 // Ambush returns the scenario whose faults wait for steps of the protocol. It can also test a service.
 func Ambush() scenario.Scenario {
 	sc := common
-	sc.Name, sc.Replicas, sc.Seeds = "Ambush", 6, 30
+	sc.Name, sc.Replicas, sc.Seeds = "Ambush", 9, 3*len(setups)
 	sc.Claim = "Faults between the steps of the protocol do no harm, and the cluster stays as good as a new one."
 	sc.Vary = func(seed uint64, impl raftiface.Implementation) scenario.Scenario {
 		varied := GenerateAmbush(seed, impl).Scenario()
@@ -63,7 +63,7 @@ func (s Schedule) Scenario() scenario.Scenario {
 // needs returns the features that the schedule requires.
 func (s Schedule) needs() raftiface.Features {
 	return raftiface.Features{
-		Snapshots:      s.SnapshotEvery > 0,
+		Snapshots:      s.SnapshotEvery > 0 || s.does(Compact),
 		LeaderTransfer: s.does(Transfer),
 		Membership:     s.Members > 0 || s.does(Join, Learn, Remove, Change),
 		JointConsensus: s.does(Change),

@@ -34,11 +34,17 @@
 //   - on: asks, campaigns, votes, sends-entries, accepts, answers, rejects, commits, steps-down,
 //     sends-snapshot, installs, compacts and configures need readable messages or the apply channel.
 //     Clients and disks show elected, first-commit, acknowledges, saves and starts.
-//   - messages: all, from or to the victims, entries, election, half, or those of the others.
+//   - replica: a number, or a role: leader, former, actor and peer (of the last cue), victim (of the
+//     last block), voter (a follower that votes) or outsider (a replica that does not).
+//   - messages: all, from or to the victims, entries, election, half, those of the others, requests (all
+//     but replies to the victims), or the first of each kind. With voters and unheard, the other side
+//     keeps just a quorum.
 //   - earlier: deliver, lose, shuffle or keep.
-//   - promises: spare (the cluster works without the victims), idle (it completes commands and answers
-//     reads without a further command), refusals, changes, transfers, quorums (it commits without its
-//     leader) and costs.
+//   - promises about the recovery: spare (the cluster works without the victims), bridge (a former leader
+//     steps down), idle (no further command is needed), busy (a client reads all the time) and late (the
+//     blocked messages still wait).
+//   - promises that follow in the given order: refusals, changes, grows, transfers, quorums (a quorum
+//     commits without its leader), minority (it elects no leader), restarts and costs.
 //
 // The files in testdata/regressions are schedules that failed once. They run first, in this
 // package and in every other package that runs the suite.

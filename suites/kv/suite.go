@@ -182,7 +182,7 @@ func single() (all []scenario.Scenario) {
 func ambush() scenario.Scenario {
 	sc := schedule.Ambush()
 	sc.Claim = "The service stays linearizable if faults come between the steps of the protocol, and then answers."
-	sc.Replicas, sc.Seeds = 5, 10
+	sc.Seeds = 10
 	return sc
 }
 

@@ -387,6 +387,7 @@ func swarm(c *cluster.Services) {
 		fault(c)
 	}
 	c.Heal()
+	c.Unblock(cluster.Deliver)
 	over.Store(true)
 	changed()
 }
@@ -395,7 +396,9 @@ func swarm(c *cluster.Services) {
 func fault(c *cluster.Services) {
 	group := c.Group(c.Rand.IntN(1 + c.Groups()))
 	server := group[c.Rand.IntN(len(group))]
-	switch kind := c.Rand.IntN(4); {
+	switch kind := c.Rand.IntN(5); {
+	case kind == 4: // Some messages between groups arrive some configurations later.
+		c.Block(group, cluster.First, []cluster.Fate{cluster.Deliver, cluster.Keep}[c.Rand.IntN(2)])
 	case kind == 0:
 		c.Heal()
 	case kind == 1 || len(group) == 1:

@@ -1,0 +1,329 @@
+package schedule
+
+import (
+	"time"
+
+	"github.com/raftcheck/raftcheck/internal/cluster"
+)
+
+// These are the kinds of rounds of an ambush.
+
+// strike is the shortest round: a request, a fault at one of its steps, and a probe without the victim.
+func (g *ambusher) strike() {
+	m := g.move()
+	g.request()
+	m.request, m.fault, m.victim = nil, pick(g, g.faults...), pick(g, Actor, Leader, m.to)
+	m.within = min(m.within, g.election()/7)
+	g.make(m)
+	g.await(Moment(g.rand.Int64N(int64(g.election()))))
+	g.probe(cluster.Spare)
+}
+
+// overtake cuts off a leader in the middle of a request. The others go on with requests of their own. Then the two
+// histories meet.
+func (g *ambusher) overtake() {
+	m, request := g.move(), g.request
+	m.victim, m.earlier, m.fault = Leader, cluster.Keep, g.cutOff
+	if g.features.LeaderTransfer && g.oneIn(3) { // The successor needs a message, and the leader must not learn of it.
+		request = func() { g.doOn(Transfer, Voter) }
+		m.with, m.fault = nil, g.block(cluster.Deaf)
+	}
+	switch g.rand.IntN(4) {
+	case 0:
+		m.fault(m)
+		request()
+	case 1:
+		request()
+		g.await(g.election()/7, pick(g, g.early...))
+		m.fault(m)
+	default: // Some messages of the request get old first.
+		g.block(g.partialForm())(move{victim: Leader, earlier: cluster.Deliver})
+		request()
+		g.read(Leader)
+		g.await(pick(g, g.election()/50, g.election()/50, g.election()/4, g.election()))
+		m.victim, m.earlier = Victim, pick(g, cluster.Keep, cluster.Keep, cluster.Deliver)
+		m.fault(m)
+	}
+	switch g.rand.IntN(4) {
+	case 0:
+		g.request()
+	case 1, 2: // The old history gets longer than the new one.
+		g.do(Action{Do: Write, Count: max(6, g.burst)})
+	}
+	g.replaceLeader(m)
+}
+
+// replaceLeader goes on after a move that has cut off the leader.
+func (g *ambusher) replaceLeader(m move) {
+	if g.oneIn(4) { // The next leader falls before it has done anything.
+		g.await(2*g.election(), pick(g, cluster.Elected, cluster.Elected, cluster.SendsEntries))
+		g.request()
+		g.cutOff(move{victim: Leader, earlier: m.earlier})
+		if g.oneIn(2) {
+			g.probe(cluster.Spare)
+			return
+		}
+	}
+	g.await(2*g.election(), cluster.FirstCommit)
+	g.await(g.election() / 200) // The reads after the first commit begin.
+	if g.features.ReadIndex || g.oneIn(4) {
+		m.victim, m.earlier = Victim, cluster.Deliver
+		g.block(cluster.Requests)(m)
+		g.await(g.election() / 300)
+	}
+	for range g.rand.IntN(3) {
+		g.request()
+		g.await(g.span(time.Millisecond, 30*time.Millisecond))
+	}
+	if g.Replicas > 3 && g.oneIn(4) {
+		g.bringBack()
+	} else {
+		g.meet()
+	}
+}
+
+// cutOff is a fault after which the others can elect a leader.
+func (g *ambusher) cutOff(m move) {
+	if m.with = nil; g.oneIn(4) {
+		g.block(cluster.Apart)(m)
+		return
+	}
+	m.with = g.rand.Perm(g.Replicas)[:pick(g, 0, g.Replicas, g.Replicas, g.Replicas)]
+	g.block(pick(g, cluster.Voters, cluster.Voters, cluster.Unheard))(m)
+}
+
+// partialForm draws a form that lets some messages pass.
+func (g *ambusher) partialForm() cluster.Form {
+	if g.isProgram { // Its streams keep their order.
+		return pick(g, cluster.Deaf, cluster.Deaf, cluster.Mute)
+	}
+	return pick(g, cluster.Deaf, cluster.Deaf, cluster.Entries, cluster.Elections, cluster.First, cluster.First)
+}
+
+// lag lets a follower miss some requests, or lets its leader miss the replies. Then a fault hits its return.
+func (g *ambusher) lag() {
+	m := g.move()
+	m.victim, m.with = Voter, nil
+	pick(g, g.block(cluster.Apart), g.block(cluster.Apart), g.block(cluster.Mute), g.block(cluster.Mute),
+		g.block(g.partialForm()), g.crash(Crash))(m)
+	for range 1 + g.rand.IntN(4) {
+		g.request()
+		g.await(pick(g, g.election()/100, g.election()/100, g.election()/6))
+	}
+	if g.oneIn(3) {
+		g.await(g.election())
+	}
+	m = g.move()
+	m.victim, m.earlier = Leader, pick(g, cluster.Deliver, cluster.Lose)
+	if !g.oneIn(3) {
+		g.comeBack()
+		return
+	}
+	g.cutOff(m)
+	if g.oneIn(2) {
+		g.reboot(Crash)(move{victim: pick(g, Voter, Target(g.replica()))})
+	}
+	g.replaceLeader(m)
+}
+
+// comeBack lets the victim catch up, and hits one of the steps of that.
+func (g *ambusher) comeBack() {
+	m := g.move()
+	m.victim, m.with, m.earlier = Victim, nil, pick(g, cluster.Lose, cluster.Lose, cluster.Shuffle)
+	if g.oneIn(3) && !g.isProgram {
+		g.unblock()
+		g.block(cluster.First)(m)
+		g.write(Leader)
+		g.await(g.election() / 2)
+		g.write(Leader)
+		g.deliverLate()
+		return
+	}
+	g.lift(m)
+	if g.oneIn(2) {
+		pick(g, g.requests...)(Victim)
+	}
+	g.await(g.election()/3, g.returning()...)
+	if g.oneIn(2) {
+		g.write(Leader)
+	}
+	m.request, m.victim, m.earlier = nil, pick(g, Victim, Victim, Leader), cluster.Keep
+	m.fault = pick(g, pick(g, g.faults...), pick(g, g.faults...), g.reboot(Crash))
+	g.act(m)
+	g.end()
+}
+
+// returning draws cues of a replica that catches up.
+func (g *ambusher) returning() []cluster.Cue {
+	switch {
+	case len(g.cues) == len(cluster.OuterCues):
+		return []cluster.Cue{cluster.Saves}
+	case g.SnapshotEvery == 0 || g.oneIn(4):
+		return []cluster.Cue{pick(g, cluster.Rejects, cluster.Accepts)}
+	}
+	return []cluster.Cue{pick(g, cluster.SendsSnapshot, cluster.Installs, cluster.Installs)}
+}
+
+// duel keeps back the requests of a candidate, and delivers them at a step of the next election.
+func (g *ambusher) duel() {
+	g.unblock()
+	g.reboot(Crash)(move{victim: Leader})
+	g.await(2*g.election(), cluster.Campaigns)
+	m := g.move()
+	m.victim, m.with, m.earlier = Actor, nil, cluster.Keep
+	g.block(pick(g, cluster.Apart, cluster.Apart, cluster.Deaf))(m)
+	for range 1 + g.rand.IntN(2) {
+		step := pick(g, cluster.Campaigns, cluster.Votes, cluster.Votes, cluster.Elected, cluster.Answers)
+		g.await(g.election(), step)
+		if g.oneIn(2) {
+			g.doOn(Crash, pick(g, Actor, Actor, Peer))
+			g.do(Action{Do: RestartAll})
+		}
+	}
+	if g.oneIn(3) {
+		m.victim, m.earlier = Victim, cluster.Deliver
+		g.block(cluster.Requests)(m)
+		g.await(g.election() / 30)
+	}
+	g.do(Action{Do: Unblock, Earlier: cluster.Deliver})
+	g.await(g.election() / 30)
+	if g.oneIn(2) {
+		g.probe()
+	}
+}
+
+// chase makes one request. Then the same fault hits each replica that takes the next step.
+func (g *ambusher) chase() {
+	first := g.move()
+	first.fault, first.victim = pick(g, g.faults...), Actor
+	g.act(first)
+	for range 1 + g.rand.IntN(4) {
+		m := g.move()
+		m.request, m.fault, m.delay, m.victim, m.earlier = nil, first.fault, 0, Actor, first.earlier
+		g.make(m)
+	}
+	g.end()
+}
+
+// roam makes a few unrelated moves.
+func (g *ambusher) roam() {
+	g.act(g.move())
+	for range 1 + g.rand.IntN(4) {
+		g.make(g.move())
+	}
+	g.end()
+}
+
+// repeat makes one or two moves many times, so that leaks add up.
+func (g *ambusher) repeat() {
+	moves := []move{g.move(), g.move()}[:1+g.rand.IntN(2)]
+	times := 5 + g.rand.IntN(30)
+	if g.burst = 0; g.isProgram {
+		times = 3
+	}
+	for i := range times * len(moves) {
+		m := moves[i%len(moves)]
+		m.within = min(m.within, 8*g.election()/Moment(times*len(moves)))
+		g.make(m)
+	}
+	g.unblock()
+	g.probe()
+}
+
+// end waits until the harm of a round would show, and ends it.
+func (g *ambusher) end() {
+	g.await(g.span(20*time.Millisecond, time.Second), cluster.FirstCommit)
+	g.await(g.span(time.Millisecond, 100*time.Millisecond))
+	if g.oneIn(4) {
+		g.probe(cluster.Spare)
+	} else {
+		g.meet()
+	}
+}
+
+// meet lets the replicas meet again.
+func (g *ambusher) meet() {
+	switch g.rand.IntN(9) {
+	case 0, 1:
+		g.unblock()
+		g.probe()
+	case 2:
+		g.probe(cluster.Spare)
+	case 3:
+		g.deliverLate()
+	case 4, 5:
+		g.bringBack()
+	case 6:
+		g.comeBack()
+	default: // The next round begins with this fault.
+	}
+}
+
+// deliverLate delivers the waiting messages only when the cluster has recovered and is calm.
+func (g *ambusher) deliverLate() {
+	if g.isProgram {
+		g.probe()
+		return
+	}
+	g.probe(cluster.Late)
+	g.await(g.election() / 3)
+	g.do(Action{Do: Unblock, Earlier: cluster.Deliver})
+	g.await(g.election() / 50)
+}
+
+// bringBack tries to elect the victim, while its old messages and goroutines still wait.
+func (g *ambusher) bringBack() {
+	g.restart()
+	g.do(Action{Do: Unblock, Earlier: cluster.Keep})
+	g.await(g.election() / 4) // It catches up.
+	if g.features.LeaderTransfer {
+		g.doOn(Transfer, Victim)
+		g.await(g.election()/4, cluster.Elected)
+	} else {
+		g.block(cluster.Others)(move{victim: Victim, earlier: cluster.Keep})
+		g.await(g.election(), cluster.Elected)
+	}
+	if !g.oneIn(4) { // Only old messages or old state can complete a quorum for these commands.
+		m := move{victim: Leader, with: g.rand.Perm(g.Replicas), earlier: cluster.Keep}
+		g.block(cluster.Voters)(m)
+		g.do(Action{Do: Write, Count: 6 + g.burst})
+		g.await(g.election() / 30)
+		m.victim, m.earlier = Victim, cluster.Deliver
+		g.block(cluster.Requests)(m)
+		g.await(g.election() / 30)
+	}
+	g.do(Action{Do: Unblock, Earlier: pick(g, cluster.Deliver, cluster.Shuffle)})
+	g.probe()
+}
+
+func (g *ambusher) unblock() {
+	g.do(Action{Do: Unblock, Earlier: pick(g, cluster.Deliver, cluster.Lose, cluster.Shuffle)})
+}
+
+// A rest is more than a minute without a request. Timeouts end, and timers that back off get long.
+
+func (g *ambusher) minute() Moment { return g.span(62*time.Second, 70*time.Second) }
+
+func (g *ambusher) restAndLoseLeader() {
+	g.await(g.minute())
+	g.block(cluster.Apart)(move{victim: Leader, earlier: cluster.Lose})
+	g.probe(cluster.Spare)
+}
+
+func (g *ambusher) restWithoutFollower() {
+	g.doOn(pick(g, Isolate, Crash), Voter)
+	g.write(Leader)
+	g.await(g.minute())
+	g.do(Action{Do: Probe}) // A read would contact the follower.
+}
+
+func (g *ambusher) restWithoutQuorum() {
+	var alone [][]int
+	for i := range g.Replicas {
+		alone = append(alone, []int{i})
+	}
+	g.do(Action{Do: Partition, Groups: alone})
+	g.await(2 * g.minute())
+	g.block(cluster.Apart)(move{victim: Leader, earlier: cluster.Lose})
+	g.probe(cluster.Spare)
+}
