@@ -72,6 +72,13 @@ var (
 			"even if only its log is long enough to win",
 		Address: "https://github.com/hashicorp/raft/blob/v1.8.0/raft.go#L243",
 	}
+	candidateKeepsLeader = raftiface.KnownIssue{
+		Fact: raftiface.FactRequestsNoVotes,
+		Reason: "a candidate that receives a snapshot of its own term stays a candidate and remembers the leader, " +
+			"so it rejects the pre-votes of all others after that leader is gone",
+		Address: "https://github.com/hashicorp/raft/blob/v1.8.0/raft.go#L1875",
+		Rare:    true,
+	}
 	sendsNewerEntries = raftiface.KnownIssue{
 		Reason: "an old leader continues to send its log in its old term when the log already has entries of the new " +
 			"leader, and the follower accepts them without the later term",
@@ -117,7 +124,7 @@ var known = slices.Concat(
 	// Faults at the steps of the protocol can reach the situations of the scenarios above.
 	inScenarios(rare(obeysLateTimeoutNow), "Election Timeout", "chaos/Ambush"),
 	inScenarios(rare(countsEarlierReplies), "Read Index", "chaos/Ambush"),
-	inScenarios(transferNeverEnds, "Progress", "chaos/Ambush"),
+	inScenarios(candidateKeepsLeader, "Election Liveness", "chaos/Ambush"),
 )
 
 // anywhere returns an issue for each property. It may appear in any scenario.
