@@ -129,9 +129,9 @@ func (c *Services) explainValidMessages(r *rules.Result) rules.Explanation {
 	if r.Failure.Property != rules.Linearizability || !allValid || c.explainErasedSnapshot(r).Bug != "" {
 		return rules.Explanation{}
 	}
-	cause := "all messages between the servers are valid. " +
+	valid := "all messages between the servers are valid. " +
 		"So the bug is in the service, or in what its Raft saves or applies"
-	return rules.Explanation{Causes: append(c.describeReader(r), cause)}
+	return rules.Explanation{Causes: c.describeReader(r), Context: []string{valid}}
 }
 
 // describeReader returns facts about the server that has answered a read wrongly.

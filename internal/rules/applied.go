@@ -45,7 +45,7 @@ func appliedAt(events []trace.Event, f Fact) (applied trace.Event, term int) {
 }
 
 // describeCommit describes the first request of a later leader that told a replica to commit an entry of a term.
-// It returns "" if there is none, or if the replica may have handled it correctly.
+// It returns "" without such a request, or if the replica may have handled it correctly.
 func describeCommit(events []trace.Event, applied trace.Event, term int) string {
 	var delivery trace.Event
 	for _, e := range events {

@@ -199,3 +199,13 @@ func TestObstaclesNeedEvidence(t *testing.T) {
 		require.NotEmpty(t, e.Lead)
 	}
 }
+
+// Summaries prefer a run with a cause. The sender, which each repeated run knows, must not count as one.
+func TestSenderIsNoCause(t *testing.T) {
+	s, request := elected(), requestVote(2, Entry{})
+	request.Place = "raft.go:7"
+	s.request(1, 2, request, nil)
+	f := s.result().Failure
+	require.Empty(t, f.Causes)
+	require.Equal(t, []string{"the message was sent by raft.go:7"}, f.Context)
+}

@@ -182,10 +182,8 @@ func (c *Checker) check(m *model, s sent) *InvalidMessage {
 			continue
 		}
 		invalid.Rule = r.property
-		if place := s.event.Message.Place; place != "" {
-			invalid.Facts = append(invalid.Facts, "the message was sent by "+place)
-		}
-		invalid.because(c.reading.describeGuesses(r.reads))
+		invalid.guess = c.reading.describeGuesses(r.reads)
+		invalid.because(invalid.guess)
 		if !ignored {
 			return invalid
 		}

@@ -24,7 +24,7 @@ type Fault struct {
 type Delay struct {
 	// Replica is -1 if it is not known.
 	Replica int
-	// Since and Until are the begin and the end of the wait.
+	// Since and Until are the times at which the wait begins and ends.
 	Since, Until time.Duration
 	// Place has the function that locks, with its file and line. Lock identifies this place.
 	Place string

@@ -101,7 +101,7 @@ func (o *Observer) check(events []trace.Event) {
 		}
 		broken := o.checker.brokenFeature(e)
 		if invalid := o.checker.Check(e); invalid != nil {
-			o.fail(Failure{Property: invalid.Rule, At: e.At, What: invalid.Facts[:1], Causes: invalid.Facts[1:]})
+			o.fail(invalid.failure())
 		}
 		if broken != "" {
 			o.fail(Failure{Property: Feature, At: e.At, What: []string{broken}})

@@ -57,6 +57,21 @@ type InvalidMessage struct {
 	Facts []string
 	// Against are the events that contradict it, in order of time.
 	Against []trace.Event
+
+	guess string // the last fact, if it says how fields with other names were read
+}
+
+// failure returns the failure of a run that ends with the message. The sender is only context: the bug is often in
+// code that ran before.
+func (m *InvalidMessage) failure() Failure {
+	f := Failure{Property: m.Rule, At: m.Event.At, What: m.Facts[:1], Causes: m.Facts[1:]}
+	if place := m.Event.Message.Place; place != "" {
+		f.Context = []string{"the message was sent by " + place}
+	}
+	if m.guess != "" {
+		f.Causes, f.Context = f.Causes[:len(f.Causes)-1], append(f.Context, m.guess)
+	}
+	return f
 }
 
 // Breaks returns the rule and its explanation.

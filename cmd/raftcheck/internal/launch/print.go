@@ -10,6 +10,7 @@ import (
 
 	"github.com/raftcheck/raftcheck/internal/report"
 	"github.com/raftcheck/raftcheck/internal/results"
+	"github.com/raftcheck/raftcheck/internal/rules"
 	"github.com/raftcheck/raftcheck/internal/runfile"
 	"github.com/raftcheck/raftcheck/internal/terminal"
 )
@@ -86,12 +87,15 @@ func factsOf(run results.Run, most int) []string {
 		return strings.Split(strings.Join(facts, "\n"), "\n")
 	}
 	f := run.Failure
-	what, causes := lines(f.What), lines(slices.Concat(f.Needs.DescribeDelay(), f.Causes))
-	what = what[:min(len(what), max(1, most-len(causes)))]
-	rest := lines(f.Reasons())
-	if len(causes) == 0 {
-		rest = slices.Concat(lines(f.Context[:min(len(f.Context), 1)]), rest)
+	faults, reasons := f.Needs.DescribeFaults(), f.Reasons()
+	causes := lines(reasons[:len(reasons)-len(faults)])
+	context := lines(f.Context[:min(len(f.Context), 1)])
+	if rules.IsRule(f.Property) { // the code that sent the message, and whether raftcheck has guessed its fields
+		context = lines(f.Context[:min(len(f.Context), 2)])
 	}
+	what := lines(f.What)
+	what = what[:min(len(what), max(1, most-len(causes)))]
+	rest := slices.Concat(causes, context, faults)
 	return slices.Concat(what, rest[:min(len(rest), most-len(what))])
 }
 

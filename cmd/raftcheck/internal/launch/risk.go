@@ -95,5 +95,5 @@ func compareWithLab(needs *rules.Needs) string {
 	if names == nil {
 		return "The lab's own tests make such faults, too"
 	}
-	return "This run has faults that the lab's own tests never make: " + strings.Join(names, ", ")
+	return "This run has real faults that the lab's own tests never make: " + strings.Join(names, ", ")
 }
