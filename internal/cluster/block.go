@@ -45,13 +45,14 @@ type Fate string
 // These are the fates.
 const (
 	Deliver Fate = "deliver" // They arrive in order.
+	Trickle Fate = "trickle" // They arrive in order, a millisecond apart. So their receiver acts between them.
 	Lose    Fate = "lose"    // They are lost.
 	Shuffle Fate = "shuffle" // A third is lost, and the rest arrives in random order.
 	Keep    Fate = "keep"    // They wait until the next block ends.
 )
 
 // Fates has all fates.
-var Fates = []Fate{Deliver, Lose, Shuffle, Keep}
+var Fates = []Fate{Deliver, Trickle, Lose, Shuffle, Keep}
 
 // Block makes messages between some victims and the other replicas wait, also those in flight. There is only one block
 // at a time, so this ends the one before. The first victim gets the role [Roles.Victim].
@@ -98,10 +99,14 @@ func (s *Sim) Unblock(earlier Fate) {
 }
 
 func (s *Sim) setGate(gate labrpc.Gate, earlier Fate) {
+	var last labrpc.Fate
 	s.net.SetGate(gate, func() labrpc.Fate {
 		switch {
 		case earlier == Deliver:
 			return 0
+		case earlier == Trickle:
+			last += labrpc.Fate(time.Millisecond)
+			return last
 		case earlier == Keep:
 			return labrpc.Keep
 		case earlier == Lose || s.Rand.IntN(3) == 0:

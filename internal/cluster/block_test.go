@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -43,4 +44,26 @@ func TestVotersLeavesAQuorum(t *testing.T) {
 	})
 	require.Nil(t, r.Failure)
 	require.Equal(t, []int{3, 0, 5, 6}, victims)
+}
+
+func TestTrickleSpreadsOldMessages(t *testing.T) {
+	var unblocked time.Duration
+	var follower int
+	r := Run(t, configFor(raft.Implementation()), func(c *Cluster) {
+		c.FollowCues()
+		follower = c.NextAfter(c.CheckOneLeader(), 1)
+		c.Block([]int{follower}, Deaf, Deliver)
+		c.Sleep(250 * time.Millisecond)
+		c.Unblock(Trickle)
+		unblocked = c.Now()
+		c.Sleep(10 * time.Millisecond)
+	})
+	require.Nil(t, r.Failure)
+	var arrivals []time.Duration
+	for _, e := range r.Trace.Events() {
+		if e.Kind == trace.Delivered && e.To == follower && e.At > unblocked {
+			arrivals = append(arrivals, (e.At - unblocked).Round(time.Millisecond))
+		}
+	}
+	require.Equal(t, []time.Duration{time.Millisecond, 2 * time.Millisecond}, arrivals[:2])
 }

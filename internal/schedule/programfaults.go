@@ -3,6 +3,7 @@ package schedule
 import (
 	"time"
 
+	"github.com/raftcheck/raftcheck/internal/cluster"
 	"github.com/raftcheck/raftcheck/labrpc"
 )
 
@@ -110,17 +111,19 @@ func (g *programGenerator) pause(at Moment) Moment {
 	return g.do(at, a) + a.For
 }
 
-// pauseWithLatePackets pauses the leader while packets wait on some links. They are old when they arrive.
+// pauseWithLatePackets pauses a leader while the packets to it wait. They are old when they arrive, and meet new
+// requests. The network is slow before, so that they are in the middle of several exchanges.
 func (g *programGenerator) pauseWithLatePackets(at Moment) Moment {
-	for range 1 + g.rand.IntN(g.Replicas) {
-		order := g.rand.Perm(g.Replicas)
-		g.do(at, Action{Do: Hold, From: &order[0], To: &order[1]})
-		at += g.span(10*time.Millisecond, 700*time.Millisecond)
-	}
-	leader := Leader
-	a := Action{Do: Pause, Replica: &leader, For: g.span(2*time.Second, 5*time.Second)}
-	g.do(at, a)
-	return max(g.heal(at+g.span(time.Millisecond, 5*time.Second)), at+a.For)
+	leader, victim, delay := Leader, Victim, g.span(5*time.Millisecond, 50*time.Millisecond)
+	g.do(at, Action{Do: Network, Conditions: &Conditions{Delay: delay, Jitter: delay / 2}})
+	at = g.do(at+8*delay, Action{Do: Read}) + Moment(g.rand.Int64N(int64(6*delay))).rounded()
+	g.do(at, Action{Do: Block, Replica: &leader, Messages: cluster.Deaf, Earlier: cluster.Deliver})
+	pause := Action{Do: Pause, Replica: &victim, For: g.span(2*time.Second, 3500*time.Millisecond)}
+	at = g.do(at+g.span(500*time.Millisecond, 1100*time.Millisecond), pause)
+	g.do(at, Action{Do: Network, Conditions: conditionsOf(labrpc.Reliable)})
+	g.do(at+pause.For*9/10, Action{Do: Write, Count: g.Replicas})
+	at = g.do(at+pause.For, Action{Do: Read})
+	return g.do(at+g.span(time.Millisecond, 100*time.Millisecond), Action{Do: Unblock, Earlier: cluster.Trickle})
 }
 
 func (g *programGenerator) stall(at Moment) Moment {

@@ -67,9 +67,9 @@ func (g *ambusher) replaceLeader(m move) {
 	g.await(2*g.election(), cluster.FirstCommit)
 	g.await(g.election() / 200) // The reads after the first commit begin.
 	if g.features.ReadIndex || g.oneIn(4) {
-		m.victim, m.earlier = Victim, cluster.Deliver
+		m.victim, m.earlier = Victim, pick(g, cluster.Deliver, cluster.Trickle)
 		g.block(cluster.Requests)(m)
-		g.await(g.election() / 300)
+		g.await(g.election() / 50)
 	}
 	for range g.rand.IntN(3) {
 		g.request()
@@ -297,7 +297,7 @@ func (g *ambusher) bringBack() {
 }
 
 func (g *ambusher) unblock() {
-	g.do(Action{Do: Unblock, Earlier: pick(g, cluster.Deliver, cluster.Lose, cluster.Shuffle)})
+	g.do(Action{Do: Unblock, Earlier: pick(g, cluster.Deliver, cluster.Trickle, cluster.Lose, cluster.Shuffle)})
 }
 
 // A rest is more than a minute without a request. Timeouts end, and timers that back off get long.

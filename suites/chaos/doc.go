@@ -39,7 +39,7 @@
 //   - messages: all, from or to the victims, entries, election, half, those of the others, requests (all
 //     but replies to the victims), or the first of each kind. With voters and unheard, the other side
 //     keeps just a quorum.
-//   - earlier: deliver, lose, shuffle or keep.
+//   - earlier: deliver, trickle, lose, shuffle or keep.
 //   - promises about the recovery: spare (the cluster works without the victims), bridge (a former leader
 //     steps down), idle (no further command is needed), busy (a client reads all the time) and late (the
 //     blocked messages still wait).
