@@ -129,3 +129,40 @@ func testKillThenPowerLoss(t *testing.T) {
 	}
 	t.Fatal("no power loss has destroyed the mark")
 }
+
+// testTwoBugs has a store with a bug in Close, and one in its reads. Neither hides the other, or fails other scenarios.
+func testTwoBugs(t *testing.T) {
+	s := logSubject(func(dir string) (Log, error) {
+		l, err := openSegments(dir, "unreadable file skipped")
+		closeFile := l.Close
+		l.Close = func() error { return errors.Join(closeFile(), os.RemoveAll(dir+"/000001")) }
+		return l, err
+	})
+	passing(t, s, "PowerLoss")
+	assert.Contains(t, failing(t, s, "Close").Failure.Places[0], "testTwoBugs")
+	assert.Contains(t, failing(t, s, "ReadErrors").Failure.Places[0], "load")
+}
+
+// testShrinkingKeepsTheFailure has a run that fails in another way without its first step.
+func testShrinkingKeepsTheFailure(t *testing.T) {
+	s := logSubject(func(dir string) (Log, error) {
+		l, err := oneFile{}.log(dir)
+		hasRecord := false
+		add := l.Append
+		l.Append = func(record []byte) error {
+			if hasRecord {
+				panic("the second record")
+			}
+			if hasRecord = true; len(record) < 20 {
+				return errors.New("the first record is short")
+			}
+			return add(record)
+		}
+		return l, err
+	})
+	steps := []step{{seed: 1, size: 100_000}, {seed: 2, size: 1}}
+	run := setup{t, s, lifeNamed("PowerLoss"), 1}
+	require.Equal(t, rules.StoreError, run.play(steps[1:]).failure.Property)
+	shrunk, _ := shrink(run.play(steps))
+	assert.Equal(t, rules.NoPanic, shrunk.failure.Property)
+}

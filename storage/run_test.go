@@ -81,6 +81,8 @@ func TestStores(t *testing.T) {
 	t.Run("LateChange", testLateChange)
 	t.Run("ErrorAsCause", testErrorAsCause)
 	t.Run("KillThenPowerLoss", testKillThenPowerLoss)
+	t.Run("TwoBugs", testTwoBugs)
+	t.Run("ShrinkingKeepsTheFailure", testShrinkingKeepsTheFailure)
 	t.Run("Aim", testAim)
 	t.Run("Evidence", testEvidence)
 	t.Run("PowerLoss", testPowerLoss)
