@@ -66,7 +66,7 @@ func (s *testedStores) Save(change storage.State) error {
 		if err := s.saveSnapshot(e); err != nil {
 			return in("SnapshotStore", err)
 		}
-		if m, ok := s.Log.(raft.MonotonicLogStore); e.Index > s.last && !(ok && m.IsMonotonic()) {
+		if e.Index > s.last && s.allowsGaps() {
 			return nil // The library keeps the entries before a snapshot from a leader. So the next ones follow a gap.
 		}
 		return s.delete(first, min(e.Index, s.last))
@@ -75,10 +75,13 @@ func (s *testedStores) Save(change storage.State) error {
 		return nil
 	}
 	next := change.Entries[0].Index
-	if next <= s.last {
-		if err := s.delete(next, s.last); err != nil {
-			return err
-		}
+	stale := next
+	if next > s.last+1 && !s.allowsGaps() {
+		// A crash has interrupted the removal of the entries before a snapshot. The leader sends the snapshot again.
+		stale = first
+	}
+	if err := s.delete(stale, s.last); err != nil {
+		return err
 	}
 	var logs []*raft.Log
 	for _, e := range change.Entries {
@@ -89,6 +92,11 @@ func (s *testedStores) Save(change storage.State) error {
 	}
 	s.last = logs[len(logs)-1].Index
 	return nil
+}
+
+func (s *testedStores) allowsGaps() bool {
+	m, ok := s.Log.(raft.MonotonicLogStore)
+	return !ok || !m.IsMonotonic()
 }
 
 // logOf returns an entry for the library. Its other fields follow from the index, so that Load can check them.

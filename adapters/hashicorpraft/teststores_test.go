@@ -1,6 +1,7 @@
 package hashicorpraft
 
 import (
+	"fmt"
 	"testing"
 
 	"github.com/hashicorp/raft"
@@ -19,6 +20,31 @@ func (l forgetfulLog) GetLog(index uint64, log *raft.Log) error {
 	err := l.InmemStore.GetLog(index, log)
 	l.forget(log)
 	return err
+}
+
+// A gaplessLog refuses entries that do not follow its last one.
+type gaplessLog struct{ *raft.InmemStore }
+
+func (gaplessLog) IsMonotonic() bool { return true }
+
+func (l gaplessLog) StoreLogs(logs []*raft.Log) error {
+	if last, _ := l.LastIndex(); last > 0 && logs[0].Index != last+1 {
+		return fmt.Errorf("entry %d does not follow entry %d", logs[0].Index, last)
+	}
+	return l.InmemStore.StoreLogs(logs)
+}
+
+// TestNoGapAfterACrash has a crash between a snapshot from a leader and the removal of the old entries.
+func TestNoGapAfterACrash(t *testing.T) {
+	memory := raft.NewInmemStore()
+	s := &testedStores{Stores: Stores{Log: gaplessLog{memory}, Stable: memory, Snapshots: raft.NewInmemSnapshotStore()}}
+	require.NoError(t, s.Save(storage.State{Term: 1, Entries: []storage.Entry{{Index: 1, Term: 1}}}))
+	require.NoError(t, s.saveSnapshot(storage.Entry{Index: 5, Term: 1}))
+	next := []storage.Entry{{Index: 6, Term: 1}}
+	require.NoError(t, s.Save(storage.State{Term: 1, Entries: next}))
+	state, err := s.Load()
+	require.NoError(t, err)
+	require.Equal(t, next, state.Entries)
 }
 
 func TestLoadChecksAllFields(t *testing.T) {
