@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/akrylysov/pogreb"
+	"github.com/boltdb/bolt"
 	"github.com/peterbourgon/diskv/v3"
 	"github.com/syndtr/goleveldb/leveldb"
 	"github.com/syndtr/goleveldb/leveldb/opt"
@@ -16,19 +17,47 @@ import (
 )
 
 func init() {
-	stores["wal"], stores["buntdb"], stores["pogreb"] = tornWAL, tornBuntDB, tornPogreb
+	stores["wal"], stores["wal-zeros"], stores["bolt"] = tornWAL(false), tornWAL(true), tornBolt
+	stores["buntdb"], stores["buntdb-sync"] = tornBuntDB, ignoredSync
+	stores["pogreb"], stores["pogreb-close"] = tornPogreb, lostIndex
 	stores["goleveldb"], stores["diskv"] = lostManifest, lostRename
 }
 
-func tornWAL(dir string) {
-	log, err := wal.Open(dir, nil)
+func tornWAL(leavesZeros bool) func(dir string) {
+	return func(dir string) {
+		log, err := wal.Open(dir, nil)
+		must(err)
+		must(log.Write(1, []byte("acknowledged")))
+		must(log.Write(2, []byte("interrupted")))
+		must(log.Close())
+		tear(dir+"/00000000000000000001", 5, leavesZeros)
+		log, err = wal.Open(dir, nil)
+		if fmt.Println("Open:", err); err == nil {
+			record, err := log.Read(2)
+			fmt.Printf("Read: %q, %v\n", record, err)
+		}
+	}
+}
+
+// tornBolt leaves zeros in place of the first write.
+func tornBolt(dir string) {
+	db, err := bolt.Open(dir+"/kv.db", 0o600, nil)
 	must(err)
-	must(log.Write(1, []byte("acknowledged")))
-	must(log.Write(2, []byte("interrupted")))
-	must(log.Close())
-	tear(dir+"/00000000000000000001", 5, false)
-	_, err = wal.Open(dir, nil)
+	must(db.Close())
+	tear(dir+"/kv.db", sizeOf(dir+"/kv.db"), true)
+	_, err = bolt.Open(dir+"/kv.db", 0o600, nil)
 	fmt.Println("Open:", err)
+}
+
+// ignoredSync uses a file whose syncs always fail.
+func ignoredSync(string) {
+	f, err := os.Open(os.DevNull)
+	must(err)
+	fmt.Println("Sync:", f.Sync())
+	db, err := buntdb.Open(os.DevNull)
+	must(err)
+	must(db.SetConfig(buntdb.Config{SyncPolicy: buntdb.Always}))
+	fmt.Println("Update:", db.Update(func(tx *buntdb.Tx) error { _, _, err := tx.Set("a", "b", nil); return err }))
 }
 
 func tornBuntDB(dir string) {
@@ -59,6 +88,19 @@ func tornPogreb(dir string) {
 	must(err)
 	value, err := db.Get([]byte("acknowledged"))
 	fmt.Printf("Get: %q, %v\n", value, err)
+}
+
+func lostIndex(dir string) {
+	onExt4(dir, func(dir string) {
+		db, err := pogreb.Open(dir, &pogreb.Options{BackgroundSyncInterval: -1})
+		must(err)
+		must(db.Put([]byte("key"), []byte("value")))
+		must(db.Close())
+		run("sync", dir) // The journal is written before the content of files.
+	}, func(dir string) {
+		_, err := pogreb.Open(dir, nil)
+		fmt.Println("Open:", err)
+	})
 }
 
 func lostManifest(dir string) {

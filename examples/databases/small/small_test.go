@@ -97,7 +97,6 @@ func TestDiskv(t *testing.T) {
 	})
 }
 
-// The power may fail while bolt creates its file. See bbolt in docs/findings.md.
 func TestBolt(t *testing.T) {
 	storage.TestKV(t, func(dir string) (storage.KV, error) {
 		db, err := bolt.Open(dir+"/kv.db", 0o600, nil)
