@@ -14,6 +14,9 @@ func TestBadger(t *testing.T) {
 	storage.TestKV(t, openBadger, storage.Skip("WriteErrors", "FullDisk"), storage.Known(raftiface.KnownIssue{
 		Scenario: "storage/Kill", Property: "Store Error", Quote: "file does not exist for table", Rare: true,
 		Reason: "Open removes old tables although the manifest without them is not durable",
+	}, raftiface.KnownIssue{
+		Property: "Store Error", Quote: "manifest has checksum mismatch", Rare: true,
+		Reason: "Open refuses a manifest whose last record is incomplete",
 	}))
 }
 

@@ -14,6 +14,7 @@ import (
 
 func init() {
 	stores["badger"], stores["compaction"], stores["manifest"] = emptyFile, failedCompaction, unsyncedManifest
+	stores["checksum"] = tornManifest
 }
 
 // victimVariable has the directory for a second process, which is to be killed.
@@ -72,6 +73,13 @@ func failedCompaction(dir string) {
 	db, err = badger.Open(options)
 	must(err)
 	fmt.Println("Get:", db.View(func(tx *badger.Txn) error { _, err := tx.Get([]byte("key0")); return err }))
+}
+
+func tornManifest(dir string) {
+	writeTables(withoutCompactors(dir), 2)
+	tear(dir+"/MANIFEST", 5, true)
+	_, err := badger.Open(withoutCompactors(dir))
+	fmt.Println("Open:", err)
 }
 
 //go:linkname syncManifest github.com/dgraph-io/badger/v4.syncFunc
