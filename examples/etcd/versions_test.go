@@ -36,6 +36,17 @@ func TestLostWrite(t *testing.T) {
 	suites.RunProgram(t, p)
 }
 
+// TestStaleRead passes only if raftcheck finds the bug. Run it with -run TestStaleRead//Pauses -raft.seeds=40.
+func TestStaleRead(t *testing.T) {
+	p := withKnownIssues(etcd())
+	p.Main, p.Version, p.Sizes = p.Main+"@v3.6.8", "3.6.8", []int{3}
+	p.Known = append(p.Known, mustFail("programs/Pauses", raftiface.KnownIssue{
+		Reason:  "old replies to a repeated request for a read index confirm a former leader",
+		Address: "https://github.com/etcd-io/etcd/issues/20418",
+	})...)
+	suites.RunProgram(t, p)
+}
+
 // TestSerializableReads passes only if raftcheck finds a stale read.
 func TestSerializableReads(t *testing.T) {
 	p := etcd(clientv3.WithSerializable())
