@@ -144,8 +144,13 @@ func (s *search) findFaults(needs *rules.Needs) {
 		kept = append(kept, i)
 	}
 	inEffect := s.failed.Run.Faults
+	isUntested := false // The scenario did not go as it expects without some fault, so that run shows nothing.
 	try := func(fewer []int) bool {
-		e, fails := s.rerun(0, s.nearFailure(onlyFaults(fewer)))
+		without := s.nearFailure(onlyFaults(fewer))
+		e, fails := s.rerun(0, without)
+		if f := e.Run.Failure; f != nil && f.Property == rules.Expectation && f.At < without.After {
+			isUntested = true
+		}
 		// The scenario may choose other replicas now. Then the run says nothing about the faults of the failed one.
 		differs := func(i int) bool { return i >= len(e.Result.Injected) || e.Result.Injected[i].Text != all[i].Text }
 		if !fails || slices.ContainsFunc(fewer, differs) {
@@ -163,7 +168,7 @@ func (s *search) findFaults(needs *rules.Needs) {
 		try(slices.Delete(slices.Clone(kept), from, to))
 		return !s.isOver
 	})
-	if s.isOver && len(kept) == len(all) {
+	if (s.isOver || isUntested) && len(kept) == len(all) {
 		return
 	}
 	needs.Faultless = inEffect == 0

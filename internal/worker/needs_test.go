@@ -93,3 +93,15 @@ func TestSearchIsBounded(t *testing.T) {
 	require.Empty(t, w.needsOf(Options{}, e).DescribeFaults(), "a search that ends early claims nothing")
 	require.Equal(t, 2+maxRuns, runs)
 }
+
+// TestUntestedFaultIsNotNamed has a failure that counts only in a run with all its faults.
+func TestUntestedFaultIsNotNamed(t *testing.T) {
+	w := forgetful(t, func(c *cluster.Cluster) {
+		c.SetNetwork(labrpc.Conditions{Delay: time.Millisecond})
+		c.Sleep(time.Second)
+		c.CheckProgress(false, "nothing happens")
+	})
+	needs := w.needsOf(Options{}, w.Execute(Options{}, 1, false))
+	require.Equal(t, 1, needs.Total)
+	require.Empty(t, needs.DescribeFaults())
+}
