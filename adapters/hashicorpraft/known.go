@@ -124,6 +124,7 @@ var known = slices.Concat(
 	// Faults at the steps of the protocol can reach the situations of the scenarios above.
 	inScenarios(rare(obeysLateTimeoutNow), "Election Timeout", "chaos/Ambush"),
 	inScenarios(rare(countsEarlierReplies), "Read Index", "chaos/Ambush"),
+	inScenarios(rare(slowBacktracking), "Efficiency", "chaos/Ambush"),
 	inScenarios(candidateKeepsLeader, "Election Liveness", "chaos/Ambush"),
 )
 

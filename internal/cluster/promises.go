@@ -83,7 +83,7 @@ func (c *Cluster) probeGrowth() {
 }
 
 // changeTo is [Cluster.Change] for a goal that depends on the present members. A leader that has accepted a change must
-// complete it without a further command.
+// complete it without a further command. But it may give up while it waits for a new voter (thesis, section 4.2.1).
 func (c *Cluster) changeTo(goal func(present raftiface.Membership) raftiface.Membership) {
 	timeout := c.patience()
 	for deadline := c.Now() + timeout; ; c.Sleep(pollEvery) {
@@ -104,6 +104,10 @@ func (c *Cluster) changeTo(goal func(present raftiface.Membership) raftiface.Mem
 			continue
 		}
 		isOver := func() bool { return c.Members().Equal(to) || !c.Leads(leader, term) }
+		isNew := func(i int) bool { return !c.Members().Votes(i) }
+		if !c.Until(c.ElectionTimeout(), isOver) && slices.ContainsFunc(to.Voters, isNew) {
+			continue
+		}
 		c.CheckProgress(c.Until(timeout, isOver), "replica %d accepted a change of the members to %v and is still "+
 			"leader, but after %v without faults the members are %v", leader, to, timeout, c.Members())
 	}
@@ -152,7 +156,7 @@ func (c *Cluster) transferOnce(leader, term, next int) {
 	}
 }
 
-// probeQuorums commits some commands without some followers. Then they return, and as many others leave with the leader. So
+// probeQuorums commits commands without some followers. Then they return, and as many others leave with the leader. So
 // the election needs the replica that remains of the first quorum. That is the suspect, if it is a follower.
 func (c *Cluster) probeQuorums(suspect, commands int) {
 	leader, _ := c.newestLeader(c.Others())
@@ -185,11 +189,12 @@ func (c *Cluster) probeBridge(absent []int) {
 		return
 	}
 	bridge := followers[c.Rand.IntN(len(followers))]
+	told := func(r *rules.Checker) int { return r.RejectionsForTerm(bridge, old) }
 	c.MendLink(old, bridge)
 	c.MendLink(bridge, old)
-	isTold := func(r *rules.Checker) bool { return r.HasToldTerm(bridge, old) }
+	before := rules.Ask(c.observer, told)
 	c.Until(3*c.Heartbeat(), func() bool { return !c.Leads(old, term) })
-	if rules.Ask(c.observer, isTold) { // A follower need not answer a former leader.
+	if rules.Ask(c.observer, told) > before { // A follower need not answer a former leader.
 		c.CheckStepsDown(old, term, "received replies of replica %d, which is in a later term", bridge)
 	}
 }
@@ -253,6 +258,27 @@ func (c *Cluster) probeRestarts(suspect int) {
 // stateForEntry is the saved Raft state that an entry of a small command may need, in bytes.
 const stateForEntry = 200
 
+// probeCompaction checks the size of the saved state after a burst of commands. They are saved before the first
+// snapshot, so no later save hides that a snapshot is not saved.
+func (c *Cluster) probeCompaction() {
+	c.resetSnapshots()
+	leader, _ := c.newestLeader(c.Others())
+	if leader < 0 {
+		return
+	}
+	every := c.config.SnapshotEvery
+	burst := c.StartMany(leader, 60+5*every)
+	if len(burst) <= every || !c.WaitApplied(burst[len(burst)-1], c.everyMember(), c.Timeout()) {
+		return
+	}
+	limit := stateForEntry * (10 + every + c.TrailingEntries())
+	isLarge := func(i int) bool { return c.RaftStateSize(i) > limit }
+	c.Until(c.Timeout(), func() bool { return !slices.ContainsFunc(c.Members().Members(), isLarge) })
+	for _, i := range c.Members().Members() {
+		c.CheckCost(fmt.Sprintf("bytes of saved Raft state on replica %d", i), c.RaftStateSize(i), limit)
+	}
+}
+
 // longGap is a number of entries that a leader must not go back one by one.
 const longGap = 110
 
@@ -261,19 +287,8 @@ func (c *Cluster) probeCosts(suspect int) {
 	if c.config.SnapshotEvery == 0 {
 		c.probeQuorums(suspect, longGap)
 	}
-	if every := c.config.SnapshotEvery; every > 0 && !c.hasLargeCommands.Load() {
-		c.resetSnapshots()
-		// These commands are saved before the first snapshot. So no later save hides that a snapshot is not saved.
-		if leader, _ := c.newestLeader(c.Others()); leader >= 0 {
-			c.StartMany(leader, 60+5*every)
-			c.Sleep(2 * c.Heartbeat())
-		}
-		limit := stateForEntry * (10 + every + c.TrailingEntries())
-		isLarge := func(i int) bool { return c.RaftStateSize(i) > limit }
-		c.Until(c.Timeout(), func() bool { return !slices.ContainsFunc(c.Members().Members(), isLarge) })
-		for _, i := range c.Members().Members() {
-			c.CheckCost(fmt.Sprintf("bytes of saved Raft state on replica %d", i), c.RaftStateSize(i), limit)
-		}
+	if c.config.SnapshotEvery > 0 && !c.hasLargeCommands.Load() {
+		c.probeCompaction()
 	}
 	leader, term := c.newestLeader(c.Others())
 	most, sent := (c.Size()-1)*(2*int(time.Second/c.Heartbeat())+10), 0

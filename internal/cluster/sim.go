@@ -262,7 +262,7 @@ func (s *Sim) Scaled(d time.Duration) time.Duration {
 }
 
 // Until waits until a condition holds, and reports whether it did within the time. The
-// condition is checked every ten milliseconds.
+// condition is checked every ten milliseconds, or less often: see [Sim.pollAfter].
 func (s *Sim) Until(within time.Duration, condition func() bool) bool {
 	begin := s.Now()
 	for deadline := begin + within; ; s.Sleep(s.pollAfter(s.Now() - begin)) {

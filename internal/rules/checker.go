@@ -133,9 +133,13 @@ func (c *Checker) HighestTerm() (term int) {
 	return term
 }
 
-// HasToldTerm reports whether the last reply of a follower to a leader had a later term than its request.
-func (c *Checker) HasToldTerm(follower, leader int) bool {
-	return c.models[follower].replicas[follower].pairs[leader].rejected.laterTerm > 0
+// RejectionsForTerm returns how many requests of a leader a follower has rejected in a row, if the last reply had a
+// later term than its request. Otherwise it returns 0.
+func (c *Checker) RejectionsForTerm(follower, leader int) int {
+	if r := c.models[follower].replicas[follower].pairs[leader].rejected; r.laterTerm > 0 {
+		return r.entries
+	}
+	return 0
 }
 
 // Check checks the next event of a trace. If it is the first invalid message of the run,

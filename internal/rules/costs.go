@@ -1,7 +1,9 @@
 package rules
 
 import (
+	"cmp"
 	"fmt"
+	"math"
 	"time"
 
 	"github.com/raftcheck/raftcheck/labrpc/trace"
@@ -26,7 +28,7 @@ type repetition struct {
 	steps, rejected int // rejected is the index before the entries of the last rejected request
 	copies          int // of the snapshot, from since on
 	snapshot        Entry
-	since           time.Duration
+	since, sent     time.Duration // of the first and the last copy
 }
 
 func (c costs) of(leader, follower, term int) *repetition {
@@ -54,16 +56,20 @@ func (c *Checker) exceededCost(e trace.Event) string {
 	}
 	switch e.Message.Raft.Kind {
 	case raftiface.MessageInstallSnapshot:
-		return c.costs.countCopy(m.read(e))
+		return c.costs.countCopy(m.read(e), min(cmp.Or(m.heartbeat, math.MaxInt64), raftiface.DefaultHeartbeat))
 	case raftiface.MessageAppendEntriesReply:
 		return c.costs.countStep(m.read(e))
 	}
 	return ""
 }
 
-func (c costs) countCopy(s sent) string {
+func (c costs) countCopy(s sent, heartbeat time.Duration) string {
 	r := c.of(s.from, s.to, s.Term)
-	if r.snapshot != s.Last || s.event.At-r.since > raftiface.DefaultHeartbeat || r.copies == 0 {
+	if r.sent == s.event.At { // These may be the chunks of one copy.
+		return ""
+	}
+	r.sent = s.event.At
+	if r.snapshot != s.Last || s.event.At-r.since > heartbeat || r.copies == 0 {
 		r.snapshot, r.since, r.copies = s.Last, s.event.At, 0
 	}
 	if r.copies++; r.copies <= mostCopies {

@@ -3,6 +3,7 @@ package rules
 import (
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -37,6 +38,12 @@ func TestExceededCost(t *testing.T) {
 			sendSnapshots(s, mostCopies)
 			s.request(0, 2, appendEntries(1, entry(1, 1), 0), no(1))
 			sendSnapshots(s, mostCopies)
+		}},
+		{"chunks", "", func(s *script) {
+			for range 2 * mostCopies {
+				sendSnapshots(s, 1)
+				s.at -= time.Millisecond
+			}
 		}},
 		{"copies after a timeout", "", func(s *script) {
 			sendSnapshots(s, mostCopies)

@@ -105,7 +105,7 @@ func (p *spread) add(s sent) {
 // 4.1). Rafts differ in whether that is a quorum of the previous configuration or of the one before.
 func (c *Checker) checkOneChange(e trace.Event) string {
 	applied := c.models[e.From].members.applied
-	if len(applied) < 2 || c.Read < c.Sent || c.reading.unread != 0 {
+	if len(applied) < 2 || c.Read < c.Sent || c.reading.unread != 0 || !c.models[e.From].acksRead {
 		return ""
 	}
 	older, previous := applied[len(applied)-2], applied[len(applied)-1]

@@ -50,6 +50,8 @@ type ambusher struct {
 	now       Moment
 	isProgram bool // Each second of a whole program is expensive, so its rounds are short.
 
+	fewestVoters int // of a change: 1 if the implementation supports that, otherwise 2
+
 	cues     []cluster.Cue
 	early    []cluster.Cue // come soon after a request
 	faults   []func(m move)
@@ -102,6 +104,9 @@ func GenerateAmbush(seed uint64, impl raftiface.Implementation) Schedule {
 	g.Replicas = sizeFor(impl, setup.replicas)
 	if g.features.Membership && g.Replicas == setup.replicas && impl.Supports(setup.members) {
 		g.Members = setup.members
+	}
+	if g.fewestVoters = 2; impl.Supports(1) {
+		g.fewestVoters = 1
 	}
 	if g.features.Snapshots {
 		g.SnapshotEvery = pick(g, 0, 0, 1, 2, 5, 12, 30)

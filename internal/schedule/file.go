@@ -6,7 +6,9 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"os"
+	"slices"
 	"strconv"
 	"time"
 )
@@ -150,7 +152,7 @@ func (t *Target) UnmarshalJSON(data []byte) error {
 	}
 	n, err := strconv.Atoi(string(data))
 	if err != nil || n < 0 {
-		return fmt.Errorf(`want a replica's number or "leader", "actor", "peer", "former" or "earlier", got %s`, data)
+		return fmt.Errorf("want a replica's number or one of %q, got %s", slices.Sorted(maps.Values(roleNames)), data)
 	}
 	*t = Target(n)
 	return nil

@@ -186,7 +186,8 @@ func (g *ambusher) changeMembers(to Target) {
 	}
 	switch n := g.rand.IntN(10); {
 	case n < 3 && g.features.JointConsensus:
-		order, voters, learners := g.rand.Perm(g.Replicas), min(g.Replicas, pick(g, 1, 2, 3, 3, 3, 4, 4, 5)), 0
+		order, learners := g.rand.Perm(g.Replicas), 0
+		voters := min(g.Replicas, pick(g, g.fewestVoters, 2, 3, 3, 3, 4, 4, 5))
 		if g.features.Learners {
 			learners = g.rand.IntN(g.Replicas - voters + 1)
 		}

@@ -195,7 +195,7 @@ func TestDecodeRefuses(t *testing.T) {
 		"voter and learner": {with(`{"at": "1s", "do": "change", "groups": [[0, 1], [1]]}`, ""),
 			"replica 1 is a voter and a learner"},
 		"no such target": {with(`{"at": "1s", "do": "crash", "replica": "follower"}`, ""),
-			`want a replica's number or "leader", "actor", "peer", "former" or "earlier", got "follower"`},
+			`want a replica's number or one of ["actor" "former" "leader" "outsider" "peer" "victim" "voter"], got`},
 		"no such cue": {with(`{"at": "1s", "do": "await", "on": ["sneezes"]}`, ""),
 			`await: the field "on" has "sneezes", want one of ["asks" `},
 		"no such promise": {with(`{"at": "1s", "do": "probe", "promises": ["gold"]}`, ""),

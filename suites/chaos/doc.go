@@ -43,8 +43,9 @@
 //   - promises about the recovery: spare (the cluster works without the victims), bridge (a former leader
 //     steps down), idle (no further command is needed), busy (a client reads all the time) and late (the
 //     blocked messages still wait).
-//   - promises that follow in the given order: refusals, changes, grows, transfers, quorums (a quorum
-//     commits without its leader), minority (it elects no leader), restarts and costs.
+//   - promises that follow in the given order: refusals, changes, transfers, quorums (a quorum
+//     commits without its leader), minority (it elects no leader), restarts and costs. The last one is
+//     always grows (a small cluster gets more voters).
 //
 // The files in testdata/regressions are schedules that failed once. They run first, in this
 // package and in every other package that runs the suite.
