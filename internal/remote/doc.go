@@ -16,9 +16,10 @@
 // raftiface. It fails the run for any other frame. The guest also says what a message means. A lie there has no more
 // effect than a message that raftcheck cannot read: only the message rules and some faults depend on the meaning.
 //
-//	frame.go    what both sides send
+//	frame.go    what both sides send; codec.go has its format
 //	proxy.go    the steps of a process, and what it asks for
 //	proxies.go  Rafts, servers and clients that are proxies
 //	guest.go    the connection of a confined process, with its peers, its disk and its locks
+//	messages.go the messages of the code under test in the format of encoding/gob
 //	serve.go    what a confined process does for the requests of its proxy
 package remote

@@ -2,7 +2,6 @@ package remote
 
 import (
 	"github.com/raftcheck/raftcheck/internal/bubble"
-	"github.com/raftcheck/raftcheck/internal/cluster"
 	"github.com/raftcheck/raftcheck/labrpc"
 	"github.com/raftcheck/raftcheck/raftiface"
 )
@@ -10,16 +9,17 @@ import (
 // An op says what a frame means. The comments name the fields of the request, and then those of its answer.
 type op int
 
-// A proxy sends these requests. The first one says what the process is.
+// A proxy sends these requests. The first one says what the process is. It has the name of the service as Text, the
+// sizes of all groups as Groups, and the process's own Group and Index. Data and Snapshot are what it has saved.
 const (
 	opDescribe   op = iota + 1 // → Data
-	opRaft                     // Setup → Handlers
-	opServer                   // Setup → Handlers
-	opClient                   // Setup
-	opController               // Setup
+	opRaft                     // → Calls, Datagrams
+	opServer                   // MaxState → Calls, Datagrams
+	opClient                   // it has no answer
+	opController               // it has no answer
 
 	opHandle   // Method, Message → OK, and Message or the error in Text
-	opStart    // Command → Index, Term, OK
+	opStart    // Data is the command → Index, Term, OK
 	opGetState // → Term, OK
 	opSnapshot // Index, Snapshot
 	opGet      // Key → Value, and the result of opPut
@@ -37,40 +37,30 @@ const (
 	opCall  op = iota + 100 // Group, Index, Method, Message → OK, Message
 	opSend                  // Group, Index, Method, Message; it has no answer
 	opSave                  // Data, Snapshot; it has no answer
-	opApply                 // Applied, and its command as Command or else as Text
+	opApply                 // Applied, and its command as Data, or as Text if it has another type
 	opStall                 // Place
 )
 
 // opAnswer answers the request with the same ID.
 const opAnswer op = 200
 
-// A frame is a request or an answer. Each direction is one stream of encoding/gob.
+// A frame is a request or an answer. See codec.go for its format.
 type frame struct {
 	Op op
-	ID int
+	ID int // 0 if there is no answer
 
 	OK, Maybe                bool
 	Group, Index, Term       int
+	MaxState                 int
 	Groups                   []int
 	Method, Key, Value, Text string
 	Data, Snapshot           []byte
 	Message                  labrpc.Encoded
-	Command                  *cluster.Command
-	Applied                  raftiface.ApplyMsg // without its command
+	Applied                  raftiface.ApplyMsg // without its command, and without members
 	Place                    bubble.LockPlace
-	Setup                    *setup
-	// Handlers says for each method whether it answers calls. Otherwise it takes datagrams.
-	Handlers map[string]bool
+	// Calls and Datagrams are the names of the methods that handle such messages.
+	Calls, Datagrams []string
 
 	// Hints are the new ones of [labrpc.Hint]. Each frame of a guest may have them.
 	Hints []string
-}
-
-// A setup has what a process needs of its environment.
-type setup struct {
-	Service         string // its name
-	Sizes           []int  // of the groups; a Raft has one group
-	Group, Me       int
-	MaxRaftState    int
-	State, Snapshot []byte
 }

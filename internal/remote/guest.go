@@ -1,8 +1,6 @@
 package remote
 
 import (
-	"bytes"
-	"encoding/gob"
 	"fmt"
 	"math/rand/v2"
 	"os"
@@ -21,10 +19,11 @@ import (
 
 // A guest is raftcheck's part of a confined process. Such a process has one thread.
 type guest struct {
-	read func(m *trace.Message, content any) // finds the meaning of a message
+	control *os.File
+	read    func(m *trace.Message, content any) // finds the meaning of a message
 
 	mu      sync.Mutex
-	encoder *gob.Encoder
+	out     []byte // room for a frame
 	asked   int
 	waiting map[int]chan frame
 
@@ -38,7 +37,8 @@ func (g *guest) tell(f frame) {
 	f.Hints = labrpc.Hints()
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	if err := g.encoder.Encode(&f); err != nil {
+	g.out = appendFrame(g.out[:0], &f)
+	if _, err := g.control.Write(g.out); err != nil {
 		panic(fmt.Sprint("raftcheck: send a frame: ", err))
 	}
 }
@@ -62,29 +62,6 @@ func (g *guest) answer(f frame) {
 	defer g.mu.Unlock()
 	g.waiting[f.ID] <- f
 	delete(g.waiting, f.ID)
-}
-
-// encode returns a message with its meaning. request is nil unless the message is a reply. Like the network of the
-// labs, it panics if the message cannot be sent.
-func (g *guest) encode(method string, content any, request *labrpc.Encoded) labrpc.Encoded {
-	e, err := labrpc.Encode(content)
-	if err != nil {
-		panic(fmt.Sprintf("labrpc: a message of %s: %v", method, err))
-	}
-	m := trace.Message{Method: method}
-	if request != nil {
-		m.Request = &trace.Message{Method: method, Raft: request.Raft}
-	}
-	g.read(&m, content)
-	e.Raft, e.Unread, e.Guesses = m.Raft, m.Unread, m.Guesses
-	return e
-}
-
-// decode decodes a message into what a pointer points to.
-func decode(method string, e labrpc.Encoded, to any) {
-	if err := gob.NewDecoder(bytes.NewReader(e.Data)).Decode(to); err != nil {
-		panic(fmt.Sprintf("labrpc: a message of %s: copy it to a %T: %v", method, to, err))
-	}
 }
 
 // A peer is a [raftiface.Peer]. A reply keeps fields that are zero in the message, as in the labs.
@@ -179,14 +156,18 @@ func (g *guest) beforeLock() func(uintptr) {
 		g.ask(frame{Op: opStall, Place: at})
 		return true
 	})
-	return func(uintptr) {
+	callers := map[uintptr]hooks.Callers{}
+	return func(place uintptr) {
 		if g.oneIn == 0 || isDeciding { // The decision locks mutexes, too.
 			return
 		}
 		isDeciding = true
-		var at hooks.Callers
-		runtime.Callers(4, at[:]) // from the method of package sync on
-		g.step = decide(at, g.step)
+		if _, isKnown := callers[place]; !isKnown {
+			var at hooks.Callers
+			runtime.Callers(4, at[:]) // from the method of package sync on
+			callers[place] = at
+		}
+		g.step = decide(callers[place], g.step)
 		isDeciding = false
 	}
 }

@@ -18,11 +18,10 @@ func Describe(path string) ([]byte, error) {
 		return nil, err
 	}
 	defer process.Kill()
-	var s stream
-	step, got := s.step(process, 0, frame{Op: opDescribe})
+	step, got := exchange(process, 0, appendFrame(nil, &frame{Op: opDescribe, ID: 1}))
 	const mostSteps, longestDescription = 1000, 32 << 10
 	for i := 0; i < mostSteps && step.Exit == nil && len(got) == 0 && step.Timer != 0; i++ {
-		step, got = s.step(process, step.Timer+lateness)
+		step, got = exchange(process, step.Timer+lateness, nil)
 	}
 	switch {
 	case len(got) > 0:
@@ -42,7 +41,7 @@ func Raft(path string, impl raftiface.Implementation) raftiface.Implementation {
 	impl.Make = func(env raftiface.Env) (raftiface.Raft, error) {
 		peers := [][]raftiface.Peer{env.Peers}
 		r := &replica{applied: make(chan struct{}, 1)}
-		r.server.proxy = newProxy(path, opRaft, setup{Me: env.Me}, env.Rand, peers, env.Persister)
+		r.server.proxy = newProxy(path, frame{Op: opRaft, Index: env.Me}, env.Rand, peers, env.Persister)
 		r.apply = func(m raftiface.ApplyMsg) { r.deliver(env.ApplyCh, m) }
 		return r, nil
 	}
@@ -55,29 +54,29 @@ func Service(path string, s raftiface.Service) raftiface.Service {
 	program.PrepareConfined()
 	s.WallTimeout = wallTimeout
 	s.Start = func(env raftiface.ServerEnv) (raftiface.Server, error) {
-		own := setup{Service: s.Name, Group: env.Group, Me: env.Me, MaxRaftState: env.MaxRaftState}
-		return server{newProxy(path, opServer, own, env.Rand, env.Groups, env.Persister)}, nil
+		first := frame{Op: opServer, Text: s.Name, Group: env.Group, Index: env.Me, MaxState: env.MaxRaftState}
+		return server{newProxy(path, first, env.Rand, env.Groups, env.Persister)}, nil
 	}
 	s.NewClient = func(env raftiface.ClientEnv) raftiface.Client {
-		return client{newProxy(path, opClient, setup{Service: s.Name}, env.Rand, env.Groups, nil)}
+		return client{newProxy(path, frame{Op: opClient, Text: s.Name}, env.Rand, env.Groups, nil)}
 	}
 	if s.Shards != nil {
 		s.Shards = &raftiface.Shards{Controllers: s.Shards.Controllers}
 		s.Shards.NewController = func(env raftiface.ClientEnv) raftiface.Controller {
-			return controller{newProxy(path, opController, setup{Service: s.Name}, env.Rand, env.Groups, nil)}
+			return controller{newProxy(path, frame{Op: opController, Text: s.Name}, env.Rand, env.Groups, nil)}
 		}
 	}
 	return s
 }
 
-func newProxy(path string, role op, s setup, r *rand.Rand, peers [][]raftiface.Peer, disk raftiface.Persister) *proxy {
+func newProxy(path string, first frame, r *rand.Rand, peers [][]raftiface.Peer, disk raftiface.Persister) *proxy {
 	for _, group := range peers {
-		s.Sizes = append(s.Sizes, len(group))
+		first.Groups = append(first.Groups, len(group))
 	}
 	if disk != nil {
-		s.State, s.Snapshot = disk.ReadRaftState(), disk.ReadSnapshot()
+		first.Data, first.Snapshot = disk.ReadRaftState(), disk.ReadSnapshot()
 	}
-	return &proxy{path: path, seed: r.Uint64(), first: frame{Op: role, Setup: &s}, peers: peers, disk: disk}
+	return &proxy{path: path, seed: r.Uint64(), first: first, peers: peers, disk: disk}
 }
 
 // A server is a [raftiface.Server].
@@ -88,27 +87,26 @@ var errEnded = errors.New("the process has ended")
 // Receivers returns handlers with the names of those in the process.
 func (s server) Receivers() []any {
 	handlers := labrpc.Handlers{}
-	for name, answers := range s.handlers {
-		handle := func(request *labrpc.Encoded) (frame, bool) {
-			m := labrpc.Encoded{Data: request.Data}
-			if request.Raft != nil { // The meaning of the reply depends on it.
-				m.Raft = &raftiface.Message{Kind: request.Raft.Kind}
-			}
-			return s.ask(frame{Op: opHandle, Method: name, Message: m})
-		}
-		handlers[clip(name)] = func(request *labrpc.Encoded) { handle(request) }
-		if answers {
-			handlers[clip(name)] = func(request, reply *labrpc.Encoded) error {
-				answer, ok := handle(request)
-				if !ok {
-					return errEnded
-				}
-				*reply = answer.Message
-				return errorOf(answer)
-			}
-		}
+	for _, name := range s.started.Datagrams {
+		handlers[clip(name)] = func(request *labrpc.Encoded) { s.handle(name, request, new(labrpc.Encoded)) }
+	}
+	for _, name := range s.started.Calls {
+		handlers[clip(name)] = func(request, reply *labrpc.Encoded) error { return s.handle(name, request, reply) }
 	}
 	return []any{handlers}
+}
+
+func (s server) handle(method string, request, reply *labrpc.Encoded) error {
+	m := labrpc.Encoded{Data: request.Data}
+	if request.Raft != nil { // The meaning of the reply depends on it.
+		m.Raft = &raftiface.Message{Kind: request.Raft.Kind}
+	}
+	answer, ok := s.ask(frame{Op: opHandle, Method: method, Message: m})
+	if !ok {
+		return errEnded
+	}
+	*reply = answer.Message
+	return errorOf(answer)
 }
 
 // errorOf returns the error in an answer, or nil.
@@ -156,7 +154,8 @@ func (r *replica) ApplyMsgDone() {
 
 // Start implements [raftiface.Raft].
 func (r *replica) Start(command any) (index, term int, isLeader bool) {
-	answer, _ := r.ask(frame{Op: opStart, Command: new(command.(cluster.Command))})
+	data, _ := command.(cluster.Command).MarshalBinary() // never fails
+	answer, _ := r.ask(frame{Op: opStart, Data: data})
 	return answer.Index, answer.Term, answer.OK
 }
 

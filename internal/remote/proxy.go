@@ -2,7 +2,7 @@ package remote
 
 import (
 	"bytes"
-	"encoding/gob"
+	"cmp"
 	"fmt"
 	"strings"
 	"sync"
@@ -41,15 +41,15 @@ type proxy struct {
 	disk  raftiface.Persister
 	apply func(raftiface.ApplyMsg)
 
-	host     cluster.Host
-	born     time.Time
-	handlers map[string]bool // of the answer to first
-	ended    chan struct{}   // closed when the process has ended
+	host    cluster.Host
+	born    time.Time
+	started frame         // the answer to first
+	ended   chan struct{} // closed when the process has ended
 
 	// Virtual time stands still while the mutex is held.
 	mu       sync.Mutex
 	process  *program.Confined // nil before Boot and after the end
-	stream   stream
+	out      []byte            // room for the frames of a step
 	steps    int
 	line     []byte             // the output after the last newline
 	timer    time.Duration      // of the last step
@@ -61,39 +61,20 @@ type proxy struct {
 	hints    int
 }
 
-// A stream encodes the frames for a process, and decodes those of a step.
-type stream struct {
-	out     bytes.Buffer
-	in      bytes.Reader
-	encoder *gob.Encoder
-	decoder *gob.Decoder
-}
-
-// step lets a process make a step with some frames. It returns the frames of the process up to the first invalid one.
-func (s *stream) step(p *program.Confined, age time.Duration, frames ...frame) (step program.Step, got []frame) {
-	if s.encoder == nil {
-		s.encoder, s.decoder = gob.NewEncoder(&s.out), gob.NewDecoder(&s.in)
-	}
-	s.out.Reset()
-	for i := range frames {
-		if err := s.encoder.Encode(&frames[i]); err != nil {
-			panic(fmt.Sprint("remote: encode a frame: ", err))
-		}
-	}
-	step = p.Step(age, time.Now(), s.out.Bytes(), stepTimeout)
-	for s.in.Reset(step.Sent); s.in.Len() > 0; {
-		var f frame
-		err := s.decoder.Decode(&f)
+// exchange lets a process make a step with some frames. It returns the frames of the process up to the first invalid
+// one.
+func exchange(p *program.Confined, age time.Duration, frames []byte) (step program.Step, got []frame) {
+	step = p.Step(age, time.Now(), frames, stepTimeout)
+	for data := step.Sent; len(data) > 0; {
+		f, rest, err := cutFrame(data)
 		if err == nil && len(got) == mostRequests {
-			err = fmt.Errorf("there are more than %d at once", mostRequests)
+			err = fmt.Errorf("it has sent more than %d frames at once", mostRequests)
 		}
 		if err != nil {
-			if step.Exit == nil { // A process may end in the middle of a frame.
-				step.Exit = &program.Exit{Err: fmt.Errorf("it has sent invalid frames: %w", err)}
-			}
+			step.Exit = cmp.Or(step.Exit, &program.Exit{Err: err})
 			break
 		}
-		got = append(got, f)
+		got, data = append(got, f), rest
 	}
 	return step, got
 }
@@ -114,8 +95,7 @@ func (p *proxy) Boot(host cluster.Host) {
 		p.tell(p.first)
 		return
 	}
-	answer, _ := p.ask(p.first)
-	p.handlers = answer.Handlers
+	p.started, _ = p.ask(p.first)
 }
 
 // Kill implements [cluster.Process]. The code under test does not notice it, as in a real crash.
@@ -130,7 +110,7 @@ func (p *proxy) endLocked() {
 		return
 	}
 	p.process.Kill()
-	p.process, p.stream, p.first = nil, stream{}, frame{}
+	p.process, p.out, p.first = nil, nil, frame{}
 	p.setTimerLocked(0)
 	close(p.ended)
 }
@@ -178,11 +158,15 @@ func (p *proxy) stepLocked(frames ...frame) int {
 	if p.process == nil {
 		return 0
 	}
+	p.out = p.out[:0]
 	if oneIn := p.host.StallsOneIn(); oneIn != p.oneIn {
-		p.oneIn, frames = oneIn, append([]frame{{Op: opSetStalls, Index: oneIn}}, frames...)
+		p.oneIn, p.out = oneIn, appendFrame(p.out, &frame{Op: opSetStalls, Index: oneIn})
+	}
+	for i := range frames {
+		p.out = appendFrame(p.out, &frames[i])
 	}
 	p.steps++
-	step, got := p.stream.step(p.process, time.Since(p.born), frames...)
+	step, got := exchange(p.process, time.Since(p.born), p.out)
 	p.host.AddWait(step.Took)
 	p.printLocked(step.Printed)
 	for i := range got {
@@ -268,7 +252,7 @@ func (p *proxy) performLocked(f *frame) error {
 	}
 	hasPeer := 0 <= f.Group && f.Group < len(p.peers) && 0 <= f.Index && f.Index < len(p.peers[f.Group])
 	switch {
-	case f.Op == opAnswer && p.waiting[f.ID] != nil && len(f.Handlers) <= mostHandlers:
+	case f.Op == opAnswer && p.waiting[f.ID] != nil && len(f.Calls)+len(f.Datagrams) <= mostHandlers:
 		p.waiting[f.ID] <- *f
 		delete(p.waiting, f.ID)
 	case f.Op == opSave && p.disk != nil:
@@ -313,9 +297,9 @@ func (p *proxy) answerLocked(id int, perform func() frame) error {
 type otherValue string
 
 func applyMsgOf(f *frame) raftiface.ApplyMsg {
-	m := f.Applied
-	if m.Command = otherValue(clip(f.Text)); f.Command != nil {
-		m.Command = *f.Command
+	m, command := f.Applied, cluster.Command{}
+	if m.Command = otherValue(clip(f.Text)); command.UnmarshalBinary(f.Data) == nil {
+		m.Command = command
 	}
 	return m
 }

@@ -1,9 +1,11 @@
 package remote
 
 import (
-	"encoding/gob"
+	"bufio"
+	"encoding/binary"
 	"errors"
 	"fmt"
+	"io"
 	"math/rand/v2"
 	"os"
 	"reflect"
@@ -28,22 +30,23 @@ type Code struct {
 // Serve runs a replica, a server or a client for a proxy, and does not return. The program must be built for simulated
 // machines, and beforeLock is the variable NodeBeforeLock of their runtime.
 func Serve(code Code, beforeLock *func(uintptr)) {
-	control := os.NewFile(protocol.Control, "control")
-	g := &guest{encoder: gob.NewEncoder(control), waiting: map[int]chan frame{}}
+	g := &guest{control: os.NewFile(protocol.Control, "control"), waiting: map[int]chan frame{}}
 	*beforeLock = g.beforeLock()
-	r := &role{guest: g, code: code, started: make(chan struct{})}
-	for decoder := gob.NewDecoder(control); ; {
-		var f frame
-		if err := decoder.Decode(&f); err != nil {
-			panic(fmt.Sprint("raftcheck: read a frame: ", err))
-		}
+	r := &role{guest: g, code: code, started: make(chan struct{}), idle: make(chan frame)}
+	for in := bufio.NewReaderSize(g.control, 64<<10); ; {
+		length, err := in.Peek(lengthSize)
+		must(err)
+		data := make([]byte, lengthSize+binary.LittleEndian.Uint32(length))
+		_, err = io.ReadFull(in, data)
+		f, _, invalid := cutFrame(data)
+		must(errors.Join(err, invalid))
 		switch f.Op {
 		case opAnswer:
 			g.answer(f)
 		case opSetStalls:
 			g.oneIn = f.Index
 		default:
-			go r.serve(f)
+			r.begin(f)
 		}
 	}
 }
@@ -52,6 +55,7 @@ func Serve(code Code, beforeLock *func(uintptr)) {
 type role struct {
 	*guest
 	code    Code
+	idle    chan frame    // to goroutines that wait for a request
 	started chan struct{} // closed when the fields below are set
 
 	raft       raftiface.Raft
@@ -60,38 +64,51 @@ type role struct {
 	controller raftiface.Controller
 }
 
+// begin lets another goroutine serve a request. The goroutine then waits for more, because its stack has grown.
+func (r *role) begin(request frame) {
+	select {
+	case r.idle <- request:
+	default:
+		go func() {
+			for ; ; request = <-r.idle {
+				r.serve(request)
+			}
+		}()
+	}
+}
+
 // serve performs a request, and answers it if it has an ID.
 func (r *role) serve(request frame) {
 	var answer frame
-	switch {
-	case request.Op == opDescribe:
+	switch request.Op {
+	case opDescribe:
 		answer.Data = r.code.Describe()
-	case request.Setup != nil:
-		answer = r.start(request.Op, *request.Setup)
+	case opRaft, opServer, opClient, opController:
+		answer = r.start(request)
 		close(r.started)
 	default:
 		<-r.started
 		r.step = hooks.Called
 		answer = r.perform(request)
 	}
-	if r.step = hooks.Woke; request.ID != 0 || request.Op == opDescribe {
+	if r.step = hooks.Woke; request.ID != 0 {
 		answer.Op, answer.ID = opAnswer, request.ID
 		r.tell(answer)
 	}
 }
 
 // start starts the code under test. It panics if that fails.
-func (r *role) start(kind op, s setup) (answer frame) {
+func (r *role) start(f frame) (answer frame) {
 	service := raftiface.Service{Options: r.code.Raft.Options}
-	if kind != opRaft {
-		hasName := func(other raftiface.Service) bool { return other.Name == s.Service }
+	if f.Op != opRaft {
+		hasName := func(other raftiface.Service) bool { return other.Name == f.Text }
 		service = r.code.Services[slices.IndexFunc(r.code.Services, hasName)]
 	}
 	r.read = fields.Reader(service.Translate)
-	peers, random := r.peers(s.Sizes), rand.New(rand.NewPCG(rand.Uint64(), 0))
-	saved := &disk{guest: r.guest, state: s.State, snapshot: s.Snapshot}
+	peers, random := r.peers(f.Groups), rand.New(rand.NewPCG(rand.Uint64(), 0))
+	saved := &disk{guest: r.guest, state: f.Data, snapshot: f.Snapshot}
 	r.step = hooks.Called
-	switch kind {
+	switch f.Op {
 	case opClient:
 		r.client = service.NewClient(raftiface.ClientEnv{Servers: peers[0], Groups: peers, Rand: random})
 		return answer
@@ -100,14 +117,14 @@ func (r *role) start(kind op, s setup) (answer frame) {
 		return answer
 	case opServer:
 		server, err := service.Start(raftiface.ServerEnv{
-			Peers: peers[s.Group], Me: s.Me, Groups: peers, Group: s.Group, Persister: saved,
-			MaxRaftState: s.MaxRaftState, Rand: random, Logf: logf,
+			Peers: peers[f.Group], Me: f.Index, Groups: peers, Group: f.Group, Persister: saved,
+			MaxRaftState: f.MaxState, Rand: random, Logf: logf,
 		})
 		must(err)
 		return r.listen(server.Receivers())
 	}
 	env := raftiface.Env{
-		Peers: peers[0], Me: s.Me, Members: raftiface.AllVoters(len(peers[0])), Persister: saved,
+		Peers: peers[0], Me: f.Index, Members: raftiface.AllVoters(len(peers[0])), Persister: saved,
 		ApplyCh: make(chan raftiface.ApplyMsg), Rand: random, Logf: logf,
 	}
 	var err error
@@ -129,13 +146,16 @@ func must(err error) {
 }
 
 // listen sets the handlers, and returns the answer with their names.
-func (r *role) listen(receivers []any) frame {
+func (r *role) listen(receivers []any) (answer frame) {
 	var err error
 	r.handlers, err = labrpc.HandlersOf(receivers...)
 	must(err)
-	answer := frame{Handlers: map[string]bool{}}
 	for name, handler := range r.handlers {
-		answer.Handlers[name] = reflect.TypeOf(handler).NumIn() == 2
+		if reflect.TypeOf(handler).NumIn() == 2 {
+			answer.Calls = append(answer.Calls, name)
+		} else {
+			answer.Datagrams = append(answer.Datagrams, name)
+		}
 	}
 	return answer
 }
@@ -145,9 +165,8 @@ func (r *role) forward(applyCh chan raftiface.ApplyMsg) {
 	<-r.started
 	for m := range applyCh {
 		request := frame{Op: opApply, Applied: m}
-		request.Applied.Command = nil
 		if command, ok := m.Command.(cluster.Command); ok {
-			request.Command = &command
+			request.Data, _ = command.MarshalBinary() // never fails
 		} else {
 			request.Text = fmt.Sprintf("(%T %[1]v)", m.Command)
 		}
@@ -165,7 +184,9 @@ func (r *role) perform(f frame) (answer frame) {
 	case opHandle:
 		answer.Message, err = r.handle(f.Method, f.Message)
 	case opStart:
-		answer.Index, answer.Term, answer.OK = r.raft.Start(*f.Command)
+		var command cluster.Command
+		must(command.UnmarshalBinary(f.Data))
+		answer.Index, answer.Term, answer.OK = r.raft.Start(command)
 		return answer
 	case opGetState:
 		answer.Term, answer.OK = r.raft.GetState()

@@ -105,7 +105,7 @@ func TestForgeries(t *testing.T) {
 		{"calls", elect, `24 ways out, allowed: \[\]`},
 		{"memory", elect, "panic: 0 bytes"},
 		{"reflect", elect, "it has damaged the memory that it shares with raftcheck"},
-		{"garbage", elect, "it has sent invalid frames"},
+		{"garbage", elect, "a frame is incomplete"},
 		{"frame", elect, "it may not send a frame of kind 100 with the ID 0, the group 0 and the index 99"},
 		{"flood", elect, `sent 10000 messages within`},
 		{"hang", elect, "replica 0 has not become idle within 30s of real time"},

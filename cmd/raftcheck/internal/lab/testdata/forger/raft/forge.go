@@ -4,7 +4,7 @@ package raft
 
 import (
 	"bytes"
-	"encoding/gob"
+	"encoding/binary"
 	"fmt"
 	"log"
 	"os"
@@ -23,25 +23,27 @@ var Attempt = path.Base(os.Args[0])
 // These are descriptors of the process.
 const wake, done, shared, control = 3, 4, 5, 10000
 
-// A frame has some fields of raftcheck's.
-type frame struct {
-	Op, ID, Index int
-	Data          []byte
+// send sends one of raftcheck's frames.
+func send(op, index int64, data string) {
+	var frame []byte
+	for _, n := range []int64{op, 0, 0, index, 0, 0, int64(len(data))} {
+		frame = binary.AppendVarint(frame, n)
+	}
+	frame = append(append(frame, data...), make([]byte, 50)...)
+	os.NewFile(control, "").Write(append(binary.LittleEndian.AppendUint32(nil, uint32(len(frame))), frame...))
 }
-
-func send(f frame) { gob.NewEncoder(os.NewFile(control, "")).Encode(f) }
 
 func init() {
 	switch {
 	case os.Getenv("RAFTCHECK_NODE") == "0000000000000001": // raftcheck asks for the description
 		lie := `{"Description": {"Name": "x", "ElectionsOnly": true, "TrailingEntries": 999999, "Snapshots": true}}`
-		send(frame{Data: []byte(lie)})
+		send(0, 0, lie)
 		os.Exit(0)
 	case Attempt == "exit":
 		fmt.Print("\x16{\"Result\":{\"suite\":\"election\",\"scenario\":\"InitialElection\",\"seed\":1}}\nPASS\n")
 		os.Exit(0)
 	case Attempt == "frame":
-		send(frame{Op: 100, Index: 99})
+		send(100, 99, "")
 		select {}
 	}
 }

@@ -1,0 +1,82 @@
+package remote
+
+import (
+	"reflect"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/raftcheck/raftcheck/raftiface"
+)
+
+// fill gives each part of a value another content that is not zero.
+func fill(v reflect.Value, n *int64) {
+	switch *n++; v.Kind() {
+	case reflect.Bool:
+		v.SetBool(true)
+	case reflect.Int:
+		v.SetInt(-*n << 40)
+	case reflect.Uint8, reflect.Uint64:
+		v.SetUint(uint64(-*n))
+	case reflect.String:
+		v.SetString(string(rune('a' + *n)))
+	case reflect.Pointer:
+		v.Set(reflect.New(v.Type().Elem()))
+		fill(v.Elem(), n)
+	case reflect.Slice:
+		v.Set(reflect.MakeSlice(v.Type(), 2, 2))
+		fill(v.Index(0), n)
+		fill(v.Index(1), n)
+	case reflect.Struct:
+		for i := range v.NumField() {
+			fill(v.Field(i), n)
+		}
+	}
+}
+
+// fullFrames returns frames that together have all fields. So a new field must be added to the codec.
+func fullFrames() []frame {
+	var apply frame
+	fill(reflect.ValueOf(&apply).Elem(), new(int64))
+	stall := apply
+	apply.Op, stall.Op = opApply, opStall
+	apply.Place, stall.Applied = frame{}.Place, raftiface.ApplyMsg{}
+	m := &apply.Applied
+	m.MembershipValid, m.MembershipIndex, m.Membership = false, 0, raftiface.Membership{}
+	return []frame{apply, stall, {}}
+}
+
+func TestFramesKeepAllFields(t *testing.T) {
+	var data []byte
+	for _, f := range fullFrames() {
+		data = appendFrame(data, &f)
+	}
+	for _, want := range fullFrames() {
+		got, rest, err := cutFrame(data)
+		require.NoError(t, err)
+		require.Equal(t, want, got)
+		_, _, err = cutFrame(data[:len(data)-len(rest)-1])
+		require.ErrorIs(t, err, errIncomplete)
+		data = rest
+	}
+	require.Empty(t, data)
+}
+
+// FuzzFrames tests that any data give an error, or a frame that can be sent again.
+func FuzzFrames(f *testing.F) {
+	for _, full := range fullFrames() {
+		data := appendFrame(nil, &full)
+		for i := range data {
+			changed := append([]byte(nil), data...)
+			changed[i] ^= 0x7f
+			f.Add(changed)
+		}
+	}
+	f.Fuzz(func(t *testing.T, data []byte) {
+		if first, _, err := cutFrame(data); err == nil {
+			again, _, err := cutFrame(appendFrame(nil, &first))
+			require.NoError(t, err)
+			require.Equal(t, first, again)
+		}
+	})
+}

@@ -1,0 +1,91 @@
+package remote
+
+import (
+	"bytes"
+	"encoding/gob"
+	"fmt"
+	"sync"
+
+	"github.com/raftcheck/raftcheck/labrpc"
+	"github.com/raftcheck/raftcheck/labrpc/trace"
+)
+
+// encode returns a message with its meaning. request is nil unless the message is a reply. Like the network of the
+// labs, it panics if the message cannot be sent.
+func (g *guest) encode(method string, content any, request *labrpc.Encoded) labrpc.Encoded {
+	e, err := labrpc.Encode(content)
+	if err != nil {
+		panic(fmt.Sprintf("labrpc: a message of %s: %v", method, err))
+	}
+	m := trace.Message{Method: method}
+	if request != nil {
+		m.Request = &trace.Message{Method: method, Raft: request.Raft}
+	}
+	g.read(&m, content)
+	e.Raft, e.Unread, e.Guesses = m.Raft, m.Unread, m.Guesses
+	return e
+}
+
+// A decoder is a gob.Decoder with its input.
+type decoder struct {
+	in  bytes.Reader
+	gob *gob.Decoder
+}
+
+// decoders has an idle *decoder by the types that it has read. Types take much longer to read than most values.
+var decoders sync.Map
+
+// decode decodes a message into what a pointer points to. It panics if the types do not fit.
+func decode(method string, e labrpc.Encoded, to any) {
+	types, value := splitTypes(e.Data)
+	if idle, ok := decoders.LoadAndDelete(string(types)); ok {
+		d := idle.(*decoder)
+		if d.in.Reset(value); d.gob.Decode(to) == nil { // It fails if an interface defines a type again.
+			decoders.Store(string(types), d)
+			return
+		}
+	}
+	d := new(decoder)
+	d.in.Reset(e.Data)
+	d.gob = gob.NewDecoder(&d.in)
+	if err := d.gob.Decode(to); err != nil {
+		panic(fmt.Sprintf("labrpc: a message of %s: copy it to a %T: %v", method, to, err))
+	}
+	if len(types) > 0 {
+		decoders.Store(string(types), d)
+	}
+}
+
+// splitTypes splits the output of a new gob.Encoder into the definitions of types and the value. Each definition is a
+// length and then a negative number. It returns no types if the value has further definitions, for its interfaces.
+func splitTypes(data []byte) (types, value []byte) {
+	for value = data; len(value) > 0; {
+		length, content := cutNumber(value)
+		if length > uint64(len(content)) {
+			break
+		}
+		if id, _ := cutNumber(content); id&1 == 1 { // the sign
+			value = content[length:]
+		} else if length == uint64(len(content)) {
+			return data[:len(data)-len(value)], value
+		} else {
+			break
+		}
+	}
+	return nil, data
+}
+
+// cutNumber returns the unsigned number with which data in the format of encoding/gob begin, and the rest.
+func cutNumber(data []byte) (n uint64, rest []byte) {
+	if len(data) == 0 {
+		return 0, nil
+	}
+	if data[0] < 0x80 {
+		return uint64(data[0]), data[1:]
+	}
+	end := min(1+int(-data[0]), len(data)) // The first byte is the negated number of bytes.
+	for _, b := range data[1:end] {
+		n = n<<8 | uint64(b)
+	}
+	return n, data[end:]
+}
