@@ -24,6 +24,7 @@ var explainers = []explainer{
 	ofEvents((*rules.Result).ExplainLostState),
 	ofEvents((*rules.Result).ExplainBrokenRule),
 	ofEvents((*rules.Result).ExplainWrongEntry),
+	ofEvents((*rules.Result).ExplainDelivery),
 	(*Sim).explainLocks,
 	(*Sim).explainObstacles,
 	ofCheck,

@@ -1,0 +1,133 @@
+package rules
+
+import (
+	"fmt"
+	"time"
+
+	"github.com/raftcheck/raftcheck/labrpc/trace"
+	"github.com/raftcheck/raftcheck/raftiface"
+)
+
+// ExplainDelivery explains why a replica gave its service an old snapshot, or skipped a command. It compares these
+// events with the arrivals of snapshots.
+func (r *Result) ExplainDelivery() (e Explanation) {
+	v := r.Rules.Violation
+	if v == nil || r.Failure.Property != v.Property || len(v.Facts) != 2 {
+		return e
+	}
+	cause := ""
+	switch first, second := v.Facts[0], v.Facts[1]; {
+	case v.Property == SnapshotMonotonicity:
+		cause = r.serviceOf(second).describeOldSnapshot(min(first.Index, second.Index))
+	case v.Property == StateMachineSafety && first.Index < second.Index:
+		cause = r.describeGap(second, first.Index)
+	case v.Property == StateMachineSafety && second.Index < first.Index:
+		cause = r.describeGap(first, second.Index)
+	}
+	if cause != "" {
+		e.Causes = []string{cause}
+	}
+	return e
+}
+
+// A service has what a replica has received and delivered since its last start.
+type service struct {
+	replica   int
+	restarted bool
+	arrivals  []trace.Event // of InstallSnapshot
+	delivered []trace.Event // commands, configurations and snapshots
+}
+
+// serviceOf returns the events of the replica of a fact, up to the time of that fact.
+func (r *Result) serviceOf(f Fact) service {
+	s := service{replica: f.Replica}
+	for _, e := range r.Trace.Events() {
+		switch {
+		case e.At > f.At:
+		case e.Kind == trace.Delivered && e.To == f.Replica:
+			if m := e.Message.Raft; m != nil && m.Kind == raftiface.MessageInstallSnapshot {
+				s.arrivals = append(s.arrivals, e)
+			}
+		case e.From != f.Replica:
+		case e.Kind == trace.Halted:
+			s = service{replica: f.Replica, restarted: true}
+		case e.Kind == trace.Applied, e.Kind == trace.Configured, e.Kind == trace.Installed:
+			s.delivered = append(s.delivered, e)
+		}
+	}
+	return s
+}
+
+// describeOldSnapshot says whether a snapshot up to an index was old when it arrived, or became old while it waited.
+// It returns "" if copies arrived at both times.
+func (s service) describeOldSnapshot(index int) string {
+	var later trace.Event // the first delivery beyond the snapshot
+	for _, e := range s.delivered {
+		if e.Index > index && later.Kind == 0 {
+			later = e
+		}
+	}
+	var early, late time.Duration
+	for _, e := range s.arrivals {
+		switch {
+		case e.Message.Raft.Last.Index != index:
+		case e.At > later.At:
+			late = e.At
+		default:
+			early = e.At
+		}
+	}
+	for _, e := range s.delivered {
+		if e.Kind == trace.Installed && e.Index == index && early <= e.At && e.At < later.At {
+			early = 0 // that copy was delivered in time
+		}
+	}
+	switch {
+	case later.Kind == 0 || (early == 0) == (late == 0):
+		return ""
+	case late > 0:
+		return fmt.Sprintf("the snapshot arrived at %.6fs, when replica %d had already applied later entries. "+
+			"InstallSnapshot must compare it with the commit index, not only with the last snapshot",
+			late.Seconds(), s.replica)
+	}
+	return fmt.Sprintf("the snapshot arrived at %.6fs, and replica %d delivered index %d before it. "+
+		"One goroutine must deliver all commands and snapshots, and skip a snapshot that has become old",
+		early.Seconds(), s.replica, later.Index)
+}
+
+// describeGap says why a replica applied a command, but not the one at an earlier index. It returns "" without
+// evidence, and after a restart, for which the fact has the reason.
+func (r *Result) describeGap(applied Fact, skipped int) string {
+	s := r.serviceOf(applied)
+	for _, e := range s.arrivals {
+		if last := e.Message.Raft.Last.Index; skipped <= last && last < applied.Index {
+			return fmt.Sprintf("replica %d received a snapshot up to index %d at %.6fs, and had not delivered it. "+
+				"It must deliver the snapshot before the commands after it, from the same goroutine",
+				s.replica, last, e.At.Seconds())
+		}
+	}
+	isFirst := len(s.delivered) == 0 || s.delivered[0].Index >= applied.Index
+	isComplete := r.Rules.Sent > 0 && r.Rules.Read == r.Rules.Sent && len(r.Trace.Events()) == r.Trace.Len()
+	if s.restarted && isFirst || !isComplete || r.termsAt(skipped) != 1 {
+		return ""
+	}
+	return fmt.Sprintf("replica %d skipped index %d, and received no snapshot that replaces it. Either it increased "+
+		"lastApplied too far, or it dropped the command because the service did not take it at once",
+		s.replica, skipped)
+}
+
+// termsAt returns how many different entries leaders have sent for an index. Of several, one may be a no-op, which a
+// replica need not deliver.
+func (r *Result) termsAt(index int) int {
+	terms := map[int]bool{}
+	for _, e := range r.events(trace.Sent) {
+		if m := e.Message.Raft; m != nil {
+			for _, entry := range m.Entries {
+				if entry.Index == index {
+					terms[entry.Term] = true
+				}
+			}
+		}
+	}
+	return len(terms)
+}
