@@ -209,3 +209,32 @@ func TestSenderIsNoCause(t *testing.T) {
 	require.Empty(t, f.Causes)
 	require.Equal(t, []string{"the message was sent by raft.go:7"}, f.Context)
 }
+
+// Replica 0 wins another election after its restart, so it has not lost its term.
+func TestRequestWithoutTerm(t *testing.T) {
+	s := elected()
+	s.restart(0)
+	s.elect(0, 2, entry(1, 1), 1, 3)
+	s.request(0, 1, appendEntries(2, entry(1, 1), 1), yes(2))
+	s.request(0, 2, installSnapshot(0, entry(1, 1)), nil)
+	f := s.result().Failure
+	require.Equal(t, TermMonotonicity, f.Property)
+	require.Contains(t, f.String(), "must set the field Term")
+	require.NotContains(t, f.String(), "persisted")
+}
+
+func TestShownTermIsLostInACrash(t *testing.T) {
+	for _, crashes := range []bool{true, false} {
+		s := elected()
+		s.restart(2)
+		s.show(2, 3, false)
+		if crashes {
+			s.restart(2)
+		}
+		s.show(2, 1, false)
+		r := s.result()
+		require.Equal(t, TermMonotonicity, r.Failure.Property)
+		causes := strings.Join(r.ExplainLoweredTerm().Causes, "\n")
+		require.Equal(t, crashes, strings.Contains(causes, "had not persisted term 3"), causes)
+	}
+}

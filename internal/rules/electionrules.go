@@ -11,6 +11,10 @@ func checkTerm(m *model, s sent) *InvalidMessage {
 	r := m.replicas[s.from]
 	if s.Kind == raftiface.MessageRequestVote || replicates(s.Message) {
 		if before := r.beforeCrash; before.event != nil && before.term > s.Term {
+			if r.led >= before.term { // so it has not lost its term
+				return s.invalid(before.event, "replica %d, the leader of term %d, sends a request with term %d",
+					s.from, r.led, s.Term).because("it must set the field Term of each request to its current term")
+			}
 			return s.invalid(before.event,
 				"replica %d is in term %d after its restart, but at %.6fs, before the restart, it was in term %d",
 				s.from, s.Term, before.event.At.Seconds(), before.term).

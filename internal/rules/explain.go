@@ -76,11 +76,21 @@ func (r *Result) ExplainLostState() Explanation {
 	return Explanation{}
 }
 
-// ExplainLoweredTerm names the reply after which a term decreased.
+// ExplainLoweredTerm names the reply or the crash after which a term decreased.
 func (r *Result) ExplainLoweredTerm() (e Explanation) {
 	if r.Failure.Property == TermMonotonicity || r.Failure.Property == OneVote {
 		if cause := loweredTerm(r.Trace.Events()); cause != "" {
 			e.Causes = []string{cause}
+		}
+	}
+	if v := r.Rules.Violation; v != nil && v.Property == TermMonotonicity && r.Failure.Property == v.Property {
+		before, after := v.Facts[0], v.Facts[1]
+		for _, crash := range r.events(trace.Halted) {
+			if crash.From == after.Replica && before.At <= crash.At && crash.At <= after.At && e.Causes == nil {
+				e.Causes = []string{fmt.Sprintf("replica %d crashed at %.6fs, and probably had not persisted term %d, "+
+					"or did not read it again. It must persist each change of its term, also as a candidate",
+					crash.From, crash.At.Seconds(), before.Term)}
+			}
 		}
 	}
 	return e
