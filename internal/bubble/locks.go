@@ -67,6 +67,8 @@ func describeMutex(waits []hooks.LockWait, goroutines map[uint64]goroutine) Lock
 	case taken.stack == nil:
 	case !exists:
 		b.WriteString("\n  the goroutine that locked it has ended")
+	case slices.ContainsFunc(waits, func(w hooks.LockWait) bool { return w.Goroutine == w.Holder }):
+		fmt.Fprintf(&b, "\n  the holder has not unlocked it, and locks it again: %s", holder.lockPlace().Text)
 	case holder.isLooping():
 		fmt.Fprintf(&b, "\n  the holder runs in a loop at %v", holder.where())
 	case !holder.waitsForMutex() && !holder.canRun():

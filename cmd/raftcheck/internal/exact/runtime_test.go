@@ -62,6 +62,20 @@ func TestExactManyMutexes(t *testing.T) {
 	})
 }
 
+func TestExactMissingUnlock(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		a := new(account)
+		go func() {
+			a.lock()
+			a.mu.Lock()
+		}()
+		time.Sleep(time.Second)
+		require.Regexp(t, `\n  the holder has not unlocked it, and locks it again: Lock in \S*TestExactMissingUnlock`,
+			bubble.Locks(time.Second)[0].Text)
+		a.mu.Unlock()
+	})
+}
+
 func TestExactCopyOfALockedMutex(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		a, b := new(account), new(account)
