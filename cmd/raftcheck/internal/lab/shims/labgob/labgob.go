@@ -35,6 +35,8 @@ type LabDecoder struct {
 	gob     *gob.Decoder
 	data    []byte // a copy of what it decodes, if the reader is a bytes.Buffer
 	decoded int    // number of values
+	// succeeded is the place of the last call of Decode without an error, or 0.
+	succeeded uintptr
 }
 
 // NewDecoder returns a decoder that reads from r.
@@ -52,8 +54,13 @@ func (d *LabDecoder) Decode(v interface{}) error {
 	isNew := !to.IsValid() || to.IsZero()
 	err := d.gob.Decode(v)
 	d.decoded++
+	var place [1]uintptr
+	if runtime.Callers(2, place[:]); err == nil {
+		d.succeeded = place[0]
+	}
 	switch {
-	case err == io.EOF && d.decoded == 1: // there is no data yet
+	case err == io.EOF && d.succeeded == 0: // there is no data yet
+	case err == io.EOF && d.succeeded == place[0]: // a loop reads all values
 	case err != nil:
 		hint("Decode returned an error, in %s: %v", err)
 	case !isNew && d.keptOld(to):

@@ -28,6 +28,13 @@ func TestHints(t *testing.T) {
 			_ = d.Decode(into)
 		}
 	}
+	numbers := func(count int) *LabDecoder {
+		var b bytes.Buffer
+		for n := range count {
+			require.NoError(t, NewEncoder(&b).Encode(n))
+		}
+		return NewDecoder(&b)
+	}
 	one := map[string]string{"a": "1"}
 	for name, c := range map[string]struct {
 		call func()
@@ -46,10 +53,17 @@ func TestHints(t *testing.T) {
 		"not registered": {func() { _ = NewEncoder(&bytes.Buffer{}).Encode([]any{shard{}}) },
 			"type not registered for interface: labgob.shard"},
 		"nothing is left": {func() {
-			decode(1, new(int))()
-			d := NewDecoder(&bytes.Buffer{})
+			d := numbers(1)
 			_, _ = d.Decode(new(int)), d.Decode(new(int))
 		}, ": EOF"},
+		"no data for two values": {func() {
+			d := numbers(0)
+			_, _ = d.Decode(new(int)), d.Decode(new(int))
+		}, ""},
+		"loop until the end": {func() {
+			for d := numbers(3); d.Decode(new(int)) == nil; {
+			}
+		}, ""},
 		"no data":             {func() { _ = NewDecoder(&bytes.Buffer{}).Decode(new(int)) }, ""},
 		"new variable":        {decode(shard{Keys: one}, &shard{}), ""},
 		"same keys":           {decode(one, &map[string]string{"a": "2"}), ""},
