@@ -37,9 +37,11 @@ func programOf(t *testing.T, dir string) (p *program, module string) {
 // TestNoSharedVariables tests that the note about package variables does not name those of usual solutions.
 func TestNoSharedVariables(t *testing.T) {
 	for _, testdata := range []string{"2024", "2026", "tinykv"} {
-		p, _ := programOf(t, filepath.Join("testdata", testdata))
+		dir, err := filepath.Abs(filepath.Join("testdata", testdata))
+		require.NoError(t, err)
+		p, _ := programOf(t, dir)
 		require.NotEmpty(t, p.files)
-		require.Empty(t, p.sharedVariables())
+		require.Empty(t, p.sharedVariables(dir))
 	}
 }
 
@@ -278,7 +280,7 @@ func (r *Raft) vote(me, term int) error {
 
 // Make starts`)
 	p, _ := programOf(t, dir)
-	notes := p.sharedVariables()
+	notes := p.sharedVariables(dir)
 	var names []string
 	for _, note := range notes {
 		_, rest, _ := strings.Cut(note, " may change the package variable ")

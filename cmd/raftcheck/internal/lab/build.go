@@ -90,7 +90,7 @@ func (b *builder) buildAndExamine(ctx context.Context, c *checkout) (d glue.Desc
 	if b.graded {
 		s := b.submission(c, fit.Description.Snapshots)
 		fit.Description, b.environ = s.Raft, append(b.environ, s.Variable())
-	} else if shared, err := b.sharedVariables(ctx); err != nil {
+	} else if shared, err := b.sharedVariables(ctx, c.studentsDir()); err != nil {
 		return d, nil, err
 	} else if shared != nil {
 		notes = append(notes, strings.Join(append(shared, sharing), " "))
@@ -105,14 +105,14 @@ func (b *builder) buildAndExamine(ctx context.Context, c *checkout) (d glue.Desc
 	return fit.Description, notes, nil
 }
 
-// sharedVariables names the package variables that the code may change.
-func (b *builder) sharedVariables(ctx context.Context) ([]string, error) {
+// sharedVariables names the package variables that the code in a directory may change.
+func (b *builder) sharedVariables(ctx context.Context, dir string) ([]string, error) {
 	var shared []string
 	var unloaded error
 	err := buildLimit.call(ctx, func() {
 		var p *program
 		if p, unloaded = b.load(ctx); unloaded == nil {
-			shared = p.sharedVariables()
+			shared = p.sharedVariables(dir)
 		}
 	})
 	if err != nil { // The function may still run.

@@ -14,11 +14,12 @@ import (
 const sharing = "All replicas share package variables here, and they survive crashes. " +
 	"Make them fields of your Raft or server."
 
-// sharedVariables names each package variable of the student that functions may change after initialization.
-func (p *program) sharedVariables() (notes []string) {
+// sharedVariables names each package variable of the student that functions may change after initialization. It
+// looks only at the code in the directory dir and below.
+func (p *program) sharedVariables(dir string) (notes []string) {
 	noted := map[*types.Var]bool{}
 	p.uses(func(id *ast.Ident, v *types.Var, u use, once bool) {
-		if u != reads && !once && p.isStudents(v) && !noted[v] {
+		if u != reads && !once && p.isStudents(v) && !noted[v] && isBelow(p.fset.Position(id.Pos()).Filename, dir) {
 			noted[v] = true
 			notes = append(notes,
 				fmt.Sprintf("%v may change the package variable %s.", p.fset.Position(id.Pos()), v.Name()))
