@@ -8,8 +8,7 @@ import (
 	"github.com/raftcheck/raftcheck/raftiface"
 )
 
-// ExplainDelivery explains why a replica gave its service an old snapshot, or skipped a command. It compares these
-// events with the arrivals of snapshots.
+// ExplainDelivery explains why a replica gave its service an old snapshot or an old command, or skipped a command.
 func (r *Result) ExplainDelivery() (e Explanation) {
 	v := r.Rules.Violation
 	if v == nil || r.Failure.Property != v.Property || len(v.Facts) != 2 {
@@ -18,7 +17,9 @@ func (r *Result) ExplainDelivery() (e Explanation) {
 	cause := ""
 	switch first, second := v.Facts[0], v.Facts[1]; {
 	case v.Property == SnapshotMonotonicity:
-		cause = r.serviceOf(second).describeOldSnapshot(min(first.Index, second.Index))
+		cause, e.AnyOrder = r.serviceOf(second).describeOldSnapshot(min(first.Index, second.Index))
+	case v.Property == ApplyOrder:
+		cause = r.describeRepetition(first, second)
 	case v.Property == StateMachineSafety && first.Index < second.Index:
 		cause = r.describeGap(second, first.Index)
 	case v.Property == StateMachineSafety && second.Index < first.Index:
@@ -60,7 +61,7 @@ func (r *Result) serviceOf(f Fact) service {
 
 // describeOldSnapshot says whether a snapshot up to an index was old when it arrived, or became old while it waited.
 // It returns "" if copies arrived at both times.
-func (s service) describeOldSnapshot(index int) string {
+func (s service) describeOldSnapshot(index int) (cause string, arrivedOld bool) {
 	var later trace.Event // the first delivery beyond the snapshot
 	for _, e := range s.delivered {
 		if e.Index > index && later.Kind == 0 {
@@ -84,15 +85,34 @@ func (s service) describeOldSnapshot(index int) string {
 	}
 	switch {
 	case later.Kind == 0 || (early == 0) == (late == 0):
-		return ""
+		return "", false
 	case late > 0:
 		return fmt.Sprintf("the snapshot arrived at %.6fs, when replica %d had already applied later entries. "+
-			"InstallSnapshot must compare it with the commit index, not only with the last snapshot",
-			late.Seconds(), s.replica)
+			"It must compare the snapshot with its commit index, not only with its last snapshot",
+			late.Seconds(), s.replica), true
 	}
 	return fmt.Sprintf("the snapshot arrived at %.6fs, and replica %d delivered index %d before it. "+
 		"One goroutine must deliver all commands and snapshots, and skip a snapshot that has become old",
-		early.Seconds(), s.replica, later.Index)
+		early.Seconds(), s.replica, later.Index), false
+}
+
+// describeRepetition names the election after which a replica began again with the first command in its log.
+func (r *Result) describeRepetition(before, again Fact) string {
+	start, won := 0, trace.Event{}
+	for _, e := range r.Trace.Events() {
+		switch {
+		case e.From != again.Replica || e.At > again.At:
+		case e.Kind == trace.Compacted, e.Kind == trace.Installed, e.Kind == trace.Restored:
+			start = e.Index
+		case e.Kind == trace.Shown && e.Leader && e.At > before.At && e.Term > won.Term:
+			won = e
+		}
+	}
+	if won.Kind == 0 || again.Index != start+1 {
+		return ""
+	}
+	return fmt.Sprintf("replica %d became leader of term %d in between, and began again with its first entry. "+
+		"An election must not reset commitIndex or lastApplied (Figure 2)", again.Replica, won.Term)
 }
 
 // describeGap says why a replica applied a command, but not the one at an earlier index. It returns "" without

@@ -34,6 +34,15 @@ func TestExplainDelivery(t *testing.T) {
 			SnapshotMonotonicity, ""},
 		"snapshot without a message": {func(s *script) { apply(s, 1, 2, 3, 4); install(s) }, SnapshotMonotonicity, ""},
 
+		"reset by an election": {func(s *script) {
+			s.command(trace.Compacted, 1, "first", Entry{Index: 1})
+			apply(s, 1, 2, 3)
+			s.elect(1, 2, entry(4, 1), 2, 3)
+			s.show(1, 2, true)
+			apply(s, 1, 2)
+		}, ApplyOrder, "must not reset commitIndex"},
+		"repetition of a follower": {func(s *script) { apply(s, 1, 2, 3, 2) }, ApplyOrder, ""},
+
 		"waiting snapshot": {func(s *script) { arrive(s); apply(s, 1, 4) }, StateMachineSafety, "had not delivered it"},
 		"dropped command":  {func(s *script) { apply(s, 1, 2, 4) }, StateMachineSafety, "skipped index 3"},
 		"gap at a restart": {func(s *script) { s.restart(1); apply(s, 1, 4) }, StateMachineSafety, ""},
@@ -59,5 +68,9 @@ func TestExplainDelivery(t *testing.T) {
 		causes := r.ExplainDelivery().Causes
 		require.Contains(t, strings.Join(causes, "\n"), c.cause, name)
 		require.Equal(t, c.cause == "", causes == nil, "%s: %v", name, causes)
+
+		f := r.Failure.Explained(r.ExplainDelivery())
+		f.Needs = &Needs{Delay: &Delay{Place: "send (raft.go:12)"}}
+		require.Equal(t, strings.HasPrefix(name, "late"), !strings.Contains(f.String(), "raft.go:12"), name)
 	}
 }

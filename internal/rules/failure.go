@@ -43,6 +43,8 @@ type Failure struct {
 	Quote string `json:",omitempty"`
 	// Kinds has the kinds of those Causes that a known issue can name.
 	Kinds []raftiface.FactKind `json:",omitempty"`
+	// AnyOrder means that the Causes hold in any order of goroutines. A delay has only changed the timing then.
+	AnyOrder bool `json:",omitempty"`
 	// External means that the machine ended the run, for example for lack of memory. The implementation may be correct.
 	External bool `json:",omitempty"`
 }
@@ -53,12 +55,14 @@ type Explanation struct {
 	Bug, Lead       string
 	Places          []string
 	Kinds           []raftiface.FactKind
+	AnyOrder        bool
 }
 
 // Explained returns the failure with these explanations in place of its own. The facts stay in the order of the
 // explanations. The first Bug, Lead and Places count.
 func (f Failure) Explained(all ...Explanation) *Failure {
 	f.Causes, f.Context, f.Bug, f.Lead, f.Places, f.Kinds = nil, nil, "", "", nil, nil
+	f.AnyOrder = slices.ContainsFunc(all, func(e Explanation) bool { return e.AnyOrder })
 	for _, e := range all {
 		f.Causes = append(f.Causes, e.Causes...)
 		f.Context = append(f.Context, e.Context...)
@@ -82,6 +86,9 @@ func (f Failure) Facts() []string { return slices.Concat(f.What, f.Reasons(), f.
 
 // Reasons returns the likely causes and what the failure needs. Facts that name the guilty line of code come first.
 func (f Failure) Reasons() []string {
+	if f.AnyOrder {
+		return slices.Concat(f.Causes, f.Needs.DescribeFaults())
+	}
 	if len(f.Places) > 0 {
 		return slices.Concat(f.Causes, f.Needs.DescribeDelay(), f.Needs.DescribeFaults())
 	}
