@@ -28,7 +28,7 @@ func openSQLite(journal string) func(dir string) (storage.KV, error) {
 		}
 		return storage.KV{
 			Set:    func(key, value []byte) error { return exec("replace into kv values (?, ?)", key, value) },
-			Delete: func(key []byte) error { return exec("delete from kv where key = ?", key) },
+			Delete: func(key []byte) error { return deleted(db.Exec("delete from kv where key = ?", key)) },
 			Get: func(key []byte) (value []byte, err error) {
 				err = db.QueryRow("select value from kv where key = ?", key).Scan(&value)
 				return value, err
@@ -36,4 +36,16 @@ func openSQLite(journal string) func(dir string) (storage.KV, error) {
 			NotFound: sql.ErrNoRows, Close: db.Close,
 		}, nil
 	}
+}
+
+// deleted returns an error if a statement has changed no row. Such a statement makes no sync, so it cannot repeat a
+// deletion whose sync has failed.
+func deleted(result sql.Result, err error) error {
+	if err != nil {
+		return err
+	}
+	if rows, err := result.RowsAffected(); err != nil || rows > 0 {
+		return err
+	}
+	return errors.New("the key is already missing")
 }
