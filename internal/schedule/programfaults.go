@@ -118,12 +118,15 @@ func (g *programGenerator) pauseWithLatePackets(at Moment) Moment {
 	g.do(at, Action{Do: Network, Conditions: &Conditions{Delay: delay, Jitter: delay / 2}})
 	at = g.do(at+8*delay, Action{Do: Read}) + Moment(g.rand.Int64N(int64(6*delay))).rounded()
 	g.do(at, Action{Do: Block, Replica: &leader, Messages: cluster.Deaf, Earlier: cluster.Deliver})
-	pause := Action{Do: Pause, Replica: &victim, For: g.span(2*time.Second, 3500*time.Millisecond)}
-	at = g.do(at+g.span(500*time.Millisecond, 1100*time.Millisecond), pause)
+	pause := Action{Do: Pause, Replica: &victim, For: g.span(2500*time.Millisecond, 3500*time.Millisecond)}
+	at = g.do(at+g.span(600*time.Millisecond, time.Second), pause) // It is still leader.
 	g.do(at, Action{Do: Network, Conditions: conditionsOf(labrpc.Reliable)})
 	g.do(at+pause.For*9/10, Action{Do: Write, Count: g.Replicas})
-	at = g.do(at+pause.For, Action{Do: Read})
-	return g.do(at+g.span(time.Millisecond, 100*time.Millisecond), Action{Do: Unblock, Earlier: cluster.Trickle})
+	at += pause.For
+	for range 2 {
+		g.do(at, Action{Do: Read})
+	}
+	return g.do(at+g.span(10*time.Millisecond, 100*time.Millisecond), Action{Do: Unblock, Earlier: cluster.Trickle})
 }
 
 func (g *programGenerator) stall(at Moment) Moment {
