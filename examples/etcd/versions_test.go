@@ -36,7 +36,7 @@ func TestLostWrite(t *testing.T) {
 	suites.RunProgram(t, p)
 }
 
-// TestStaleRead passes only if raftcheck finds the bug. Run it with -run TestStaleRead//Pauses -raft.seeds=40.
+// TestStaleRead passes only if raftcheck finds the bug. Run it with -run TestStaleRead//Pauses -raft.seeds=100.
 func TestStaleRead(t *testing.T) {
 	p := withKnownIssues(etcd())
 	p.Main, p.Version, p.Sizes = p.Main+"@v3.6.8", "3.6.8", []int{3}
