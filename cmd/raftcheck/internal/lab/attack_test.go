@@ -319,3 +319,19 @@ func TestNamesOfGeneratedFilesAreRefused(t *testing.T) {
 	_, err := readSources(dir, dir)
 	require.ErrorContains(t, err, "raftcheck_ticker.go: raftcheck uses names that begin with raftcheck_")
 }
+
+// TestImportPathIsNotAnArgument has an import path that is also a flag of the go command.
+func TestImportPathIsNotAnArgument(t *testing.T) {
+	victim := filepath.Join(t.TempDir(), "grades")
+	writeFile(t, victim, "100")
+	dir, flag := checkoutOf(t, "2024"), "-debug-trace="+victim
+	writeFile(t, filepath.Join(dir, "src", flag, "empty.go"), "package empty\n")
+	writeFile(t, filepath.Join(dir, "src", "raft", "flag.go"), fmt.Sprintf("package raft\n\nimport _ %q\n", flag))
+	c, err := detect(dir, true)
+	require.NoError(t, err)
+	require.NoError(t, assemble(c, t.TempDir()))
+	data, err := os.ReadFile(victim)
+	require.NoError(t, err)
+	require.True(t, string(data) == "100", "the file was overwritten")
+	require.True(t, isStandard("container/list"))
+}

@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 )
 
 // A goMod has a part of the output of go mod edit -json.
@@ -107,11 +108,16 @@ func (c *checkout) local(from, imported string) (pkg string, ok bool) {
 	return path.Join(c.src, path.Base(imported)), slices.Contains(labPackages, path.Base(imported))
 }
 
-// isStandard reports whether a package is in the standard library.
-func isStandard(imported string) bool {
-	out, err := exec.Command("go", "list", "-f", "{{.Standard}}", imported).Output()
-	return err == nil && strings.TrimSpace(string(out)) == "true"
-}
+// isStandard reports whether a package is in the standard library. An import path must not become an argument of the go
+// command, which could take it for a flag.
+func isStandard(imported string) bool { return slices.Contains(standardPackages(), imported) }
+
+var standardPackages = sync.OnceValue(func() []string {
+	list := exec.Command("go", "list", "-e", "-find", "std")
+	list.Env = append(os.Environ(), "GO111MODULE=off") // The working directory may have the checkout's go.mod.
+	out, _ := list.Output()                            // The build reports a go command that does not work.
+	return strings.Fields(string(out))
+})
 
 // isBelow reports whether a path is in a directory.
 func isBelow(path, dir string) bool {
