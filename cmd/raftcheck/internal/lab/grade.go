@@ -26,7 +26,8 @@ const (
 )
 
 // mustShrink has the scenarios whose only bound on costs is the size of the saved state. Above it, snapshots have no
-// effect, so their part has no points. The same holds if no run gets as far as this bound.
+// effect, so their part has no points. The same holds if no run passes and reaches its situation: the log may have
+// been saved as a snapshot.
 var mustShrink = []string{"snapshot/Basic", "kv/Snapshots"}
 
 type grade struct {
@@ -109,7 +110,7 @@ func (p *part) add(runs []results.Run, seeds int, checksSize bool) {
 			p.addViolation(run)
 		}
 		isLarge := checksSize && run.Failure != nil && run.Failure.Property == rules.Efficiency
-		p.keepsLog, isSmall = p.keepsLog || isLarge, isSmall || run.Failure == nil
+		p.keepsLog, isSmall = p.keepsLog || isLarge, isSmall || run.Failure == nil && run.NotReached == ""
 		fails, isReached = fails || run.Failed() || isLarge, isReached || run.IsEvidence()
 	}
 	p.keepsLog = p.keepsLog || checksSize && !isSmall

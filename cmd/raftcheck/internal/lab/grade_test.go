@@ -82,6 +82,11 @@ func TestScore(t *testing.T) {
 				fail(run, rules.NoPanic)
 			}
 		}, 80},
+		"the log is saved in place of a snapshot": {func(run *results.Run, _ string) {
+			if run.Name() == "snapshot/Basic" {
+				run.NotReached = "no replica received a snapshot"
+			}
+		}, 80},
 		"no situation is reached": {func(run *results.Run, _ string) { run.NotReached = "no leader" }, 0},
 		"nothing ran":             {func(run *results.Run, _ string) { run.Scenario = "did not run" }, 0},
 	} {
