@@ -53,8 +53,9 @@ const (
 	requestGap = 50 * time.Millisecond
 )
 
-// NewClient returns a client.
+// NewClient returns a client. Each client starts at another time, because it may take its ID from the clock.
 func (c *Services) NewClient() *Client {
+	c.Sleep(time.Microsecond)
 	cl, env := c.newClient(false)
 	cl.tested = c.service.NewClient(env)
 	c.bootIfProcess(c.Size()+cl.id, cl.tested)

@@ -199,9 +199,10 @@ func (c *Services) settle() {
 		for _, key := range sortedKeys(keys) {
 			c.succeed(func() bool { _, ok := reader.Get(key); return ok }, "read of key "+key)
 		}
-		if key, isNeeded := c.unprovenWrite(); isNeeded {
-			n := 0
-			c.succeed(func() bool { n++; return reader.Put(key, fmt.Sprint("last ", n)) }, "write of key "+key)
+		if failed, isNeeded := c.unprovenWrite(); isNeeded {
+			c.evidence.notReached.CompareAndSwap(nil, new("each write of the scenario returned an error"))
+			key, writer := failed.Input.Key, c.byID[failed.Client].Load().Client // the reader must ask the servers
+			c.MustWrite(writer, checker.Input{Kind: checker.Put, Key: key, Value: "last write"})
 			c.succeed(func() bool { _, ok := reader.Get(key); return ok }, "read of key "+key)
 		}
 	}, "reads of all keys")
@@ -209,30 +210,43 @@ func (c *Services) settle() {
 	c.checkAnswered()
 }
 
-// succeed repeats an operation after the faults until it returns no error. A history of errors is linearizable, but it
-// shows nothing.
+// MustWrite repeats a write until it returns no error, each time with another value. The run fails if that takes too
+// long. So the scenario calls it only while no fault is in effect, and no other client writes the key.
+func (c *Services) MustWrite(client *Client, write checker.Input) {
+	value, tries := write.Value, 0
+	c.succeed(func() bool {
+		if tries++; tries > 1 {
+			write.Value = fmt.Sprintf("%s (try %d)", value, tries)
+		}
+		_, ok := client.Do(write)
+		return ok
+	}, "write of key "+write.Key)
+}
+
+// succeed repeats an operation until it returns no error. No fault may be in effect. A history of errors is
+// linearizable, but it shows nothing.
 func (c *Services) succeed(operation func() (ok bool), what string) {
 	const timeout = settleTimeout
 	for deadline := c.Now() + timeout; !operation(); c.Sleep(c.Heartbeat()) {
 		if c.Now() > deadline {
 			c.fail(rules.ServiceLiveness,
-				fmt.Sprintf("the client returned an error for each %s for %v, after the faults stopped", what, timeout))
+				fmt.Sprintf("the client returned an error for each %s for %v without a fault", what, timeout))
 		}
 	}
 }
 
-// unprovenWrite returns the key of a write, if clients have tried to write and all their writes returned errors.
-func (c *Services) unprovenWrite() (key string, found bool) {
+// unprovenWrite returns a write, if clients have tried to write and all their writes returned errors.
+func (c *Services) unprovenWrite() (write checker.Operation, found bool) {
 	for _, op := range c.recorder.History() {
 		if op.Input.Kind == checker.Get {
 			continue
 		}
 		if op.Outcome == checker.Done {
-			return "", false
+			return op, false
 		}
-		key, found = op.Input.Key, true
+		write, found = op, true
 	}
-	return key, found
+	return write, found
 }
 
 // lastLed returns the latest term in which a server sent a message as leader, or 0.

@@ -205,3 +205,66 @@ func TestHintsExplainAWrongAnswer(t *testing.T) {
 	r := runKV(t, 1, service, func(c *Services) { c.NewClient().Put("x", "1") })
 	require.Equal(t, "Put returned an error, but took effect", r.Failure.Causes[0])
 }
+
+// A forgetfulClient sends nothing. It keeps the last writes of a run to itself, and returns errors for the others.
+type forgetfulClient map[string]string
+
+func (c forgetfulClient) Get(key string) (string, error) { return c[key], nil }
+
+func (c forgetfulClient) Put(key, value string) error {
+	if !strings.HasPrefix(value, "last ") {
+		return raftiface.ErrMaybe
+	}
+	c[key] = value
+	return nil
+}
+
+func TestAnotherClientReadsTheLastWrite(t *testing.T) {
+	service := kv.Service()
+	service.NewClient = func(raftiface.ClientEnv) raftiface.Client { return forgetfulClient{} }
+	r := runKV(t, 1, service, func(c *Services) {
+		c.WaitForLeader()
+		c.NewClient().Put("x", "a")
+	})
+	require.NotNil(t, r.Failure)
+	require.Equal(t, rules.Linearizability, r.Failure.Property)
+}
+
+func TestRunWithoutASuccessfulWriteIsNoEvidence(t *testing.T) {
+	service := kv.Service()
+	newClient := service.NewClient
+	service.NewClient = func(env raftiface.ClientEnv) raftiface.Client { return &failingClient{Client: newClient(env)} }
+	r := runKV(t, 1, service, func(c *Services) {
+		writer := c.NewClient()
+		client := c.byID[writer.id].Load().tested.(*failingClient)
+		client.put = raftiface.ErrMaybe
+		writer.Put("x", "a")
+		client.put = nil
+	})
+	require.Nil(t, r.Failure)
+	require.Contains(t, r.NotReached, "each write")
+}
+
+// TestClientsStartAtDifferentTimes tests that the clock gives each client and each server another ID.
+func TestClientsStartAtDifferentTimes(t *testing.T) {
+	service, clients, servers := kv.Service(), map[int64]bool{}, map[int64]bool{}
+	newClient, start := service.NewClient, service.Start
+	service.NewClient = func(env raftiface.ClientEnv) raftiface.Client {
+		clients[time.Now().UnixMicro()] = true
+		return newClient(env)
+	}
+	service.Start = func(env raftiface.ServerEnv) (raftiface.Server, error) {
+		servers[time.Now().UnixNano()] = true
+		return start(env)
+	}
+	r := runKV(t, 1, service, func(c *Services) {
+		c.CrashAll()
+		c.RestartAll()
+		c.StartClients(4, 1)
+		c.NewClient()
+		c.NewClient()
+	})
+	require.Nil(t, r.Failure)
+	require.Len(t, clients, 4+2+1, "one reads all keys at the end")
+	require.Len(t, servers, 2*5)
+}

@@ -1,11 +1,14 @@
 package kv_test
 
 import (
+	"strings"
 	"testing"
 	"time"
 
 	example "github.com/raftcheck/raftcheck/examples/kv"
 	"github.com/raftcheck/raftcheck/internal/gotest"
+	"github.com/raftcheck/raftcheck/internal/results"
+	"github.com/raftcheck/raftcheck/internal/rules"
 	"github.com/raftcheck/raftcheck/internal/worker"
 	"github.com/raftcheck/raftcheck/raftiface"
 	"github.com/raftcheck/raftcheck/suites/kv"
@@ -38,4 +41,42 @@ func TestWaitingForSnapshotBlamesOnlyTheFormerLeader(t *testing.T) {
 		require.Nil(t, r.Failure, "%v", r.Failure)
 		require.Empty(t, r.NotReached)
 	}
+}
+
+// A doubtfulClient returns an error in place of some writes.
+type doubtfulClient struct {
+	raftiface.Client
+	fails func(value string) bool
+}
+
+func (c doubtfulClient) Put(key, value string) error {
+	if c.fails(value) {
+		return raftiface.ErrMaybe
+	}
+	return c.Client.Put(key, value)
+}
+
+// TestWritesMustSucceedWithoutFaults has a service that stores only the last write of a run, and a correct one whose
+// first writes fail.
+func TestWritesMustSucceedWithoutFaults(t *testing.T) {
+	run := func(name string, fails func(value string) bool) results.Run {
+		service := example.Service()
+		newClient := service.NewClient
+		service.NewClient = func(env raftiface.ClientEnv) raftiface.Client {
+			return doubtfulClient{newClient(env), fails}
+		}
+		sc, err := kv.Suite.Find(name, "")
+		require.NoError(t, err)
+		w := worker.Worker{Case: worker.Case{Scenario: sc}, Service: &service, T: t}
+		return w.Execute(worker.Options{}, 1, false).Run
+	}
+	for _, name := range []string{"OneClient", "Minority", "StaleReads", "ReadsAfterRestart"} {
+		r := run(name, func(value string) bool { return !strings.HasPrefix(value, "last ") })
+		require.NotNil(t, r.Failure, name)
+		require.Equal(t, rules.ServiceLiveness, r.Failure.Property, name)
+	}
+	writes := 0
+	r := run("OneClient", func(string) bool { writes++; return writes < 5 })
+	require.Nil(t, r.Failure, "%v", r.Failure)
+	require.Empty(t, r.NotReached)
 }

@@ -6,16 +6,25 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/raftcheck/raftcheck/checker"
 	"github.com/raftcheck/raftcheck/internal/cluster"
 	"github.com/raftcheck/raftcheck/labrpc"
 )
 
+func put(key, value string) checker.Input {
+	return checker.Input{Kind: checker.Put, Key: key, Value: value}
+}
+
+func appendTo(key, value string) checker.Input {
+	return checker.Input{Kind: checker.Append, Key: key, Value: value}
+}
+
 func oneClient(c *cluster.Services) {
 	client := c.NewClient()
 	for i := range 30 {
-		client.Append("x", fmt.Sprintf("<%d>", i))
+		c.MustWrite(client, appendTo("x", fmt.Sprintf("<%d>", i)))
 		client.Get("x")
-		client.Put("y", fmt.Sprint(i))
+		c.MustWrite(client, put("y", fmt.Sprint(i)))
 		client.Get("y")
 	}
 }
@@ -48,7 +57,7 @@ func concurrentAppends(c *cluster.Services) {
 // network heals, as in the labs.
 func minority(c *cluster.Services) {
 	client := c.NewClient()
-	client.Put("x", "before")
+	c.MustWrite(client, put("x", "before"))
 	leader := c.WaitForLeader()
 	other := c.NextAfter(leader, 1)
 	c.Partition([]int{leader, other}, c.Others(leader, other))
@@ -148,7 +157,7 @@ func repeatedAfterSnapshot(c *cluster.Services) {
 func staleReads(c *cluster.Services) {
 	readers, writer := []*cluster.Client{c.NewClient(), c.NewClient()}, c.NewClient()
 	for i := range 5 {
-		writer.Put("x", fmt.Sprint("old ", i))
+		c.MustWrite(writer, put("x", fmt.Sprint("old ", i)))
 		for _, r := range readers {
 			r.Get("x") // they know the leader now
 		}
@@ -198,7 +207,7 @@ func readsAfterRestart(c *cluster.Services) {
 	}
 	writer, readers := c.NewClient(), []*cluster.Client{c.NewClient(), c.NewClient(), c.NewClient()}
 	for i := range 5 {
-		writer.Append("x", fmt.Sprintf("<%d>", i))
+		c.MustWrite(writer, appendTo("x", fmt.Sprintf("<%d>", i)))
 		c.CrashAll()
 		c.RestartAll()
 		c.InBackground(func() { readers[0].Get("x") }, func() { readers[1].Get("x") }, func() { readers[2].Get("x") })()
