@@ -8,7 +8,7 @@ import (
 	"github.com/raftcheck/raftcheck/labrpc/trace"
 )
 
-// A causality finds data that moved between nodes without a message. All nodes run in one process, so
+// A causality finds data that moved between nodes without a message. If all nodes run in one process,
 // code under test can share a package variable by mistake, or pass without a working Raft.
 //
 // It has a vector clock for each node: how many writes of each node may be known there (Fidge and
@@ -78,7 +78,7 @@ func (c *causality) isKnown(node int, w write) (from int, ok bool) {
 }
 
 // SharedMemory explains a violation of [SharedState].
-const SharedMemory = "All nodes run in one process. Look for package variables, pointers and files that they share"
+const SharedMemory = "Nodes may share data only through messages. Look for shared package variables, pointers and files"
 
 // explain returns a fact if no message can have brought a command to the replica that applies it, and otherwise "".
 func (c *causality) explain(e trace.Event) string {

@@ -109,7 +109,7 @@ func (e *execution) processes() (each, scenarios int) {
 		return 1, 1
 	}
 	processors := runtime.GOMAXPROCS(0)
-	if e.target.Graded { // seeds that share a process also share its package variables
+	if e.target.Graded { // The seeds that share a worker must not depend on the number of processors.
 		return 1, processors
 	}
 	each = driver.Processes(uint64(e.flags.Seeds), processors)
