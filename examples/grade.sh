@@ -8,8 +8,9 @@ shift 2
 mkdir -p "$results"
 rm -f "$results/results.json"
 
-# The seeds are chosen now, so a submission cannot be made to fit them.
-seed=$(($(od -An -N4 -tu4 /dev/urandom)))
+# The seeds are chosen now, so a submission cannot be made to fit them. With 52 bits, it cannot try all of them,
+# and programs that read JSON still get the exact number.
+seed=$((0x$(od -An -N7 -tx1 /dev/urandom | tr -d ' ' | cut -c -13)))
 
 # The exit code is not 0 for a submission with bugs. Only a missing score is an error of the grader.
 timeout 30m raftcheck lab -grade -seed "$seed" -seeds 3 -o "$results" "$@" "$submission" >"$results/output.txt" || true

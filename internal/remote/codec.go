@@ -20,18 +20,23 @@ func appendFrame(data []byte, f *frame) []byte {
 // lengthSize is the size of the length of a frame.
 const lengthSize = 4
 
+// mostElements is how many elements the lists of one step may have together. An element of one byte in a frame can take
+// 16 bytes in memory.
+const mostElements = 1 << 22
+
 var (
 	errIncomplete = errors.New("a frame is incomplete")
 	errInvalid    = errors.New("a frame has an invalid number or length")
 )
 
-// cutFrame returns the first frame of some data, and the rest. The frame does not refer to the data.
-func cutFrame(data []byte) (f frame, rest []byte, err error) {
+// cutFrame returns the first frame of some data, and the rest. The frame does not refer to the data. room is how
+// many elements its lists may have. cutFrame subtracts their number.
+func cutFrame(data []byte, room *int) (f frame, rest []byte, err error) {
 	if len(data) < lengthSize || uint64(len(data)-lengthSize) < uint64(binary.LittleEndian.Uint32(data)) {
 		return f, data, errIncomplete
 	}
 	end := lengthSize + int(binary.LittleEndian.Uint32(data))
-	c := codec{data: data[lengthSize:end], reads: true}
+	c := codec{data: data[lengthSize:end], reads: true, room: room}
 	if c.frame(&f); c.isInvalid {
 		return frame{}, data, errInvalid
 	}
@@ -43,6 +48,7 @@ func cutFrame(data []byte) (f frame, rest []byte, err error) {
 type codec struct {
 	data             []byte
 	reads, isInvalid bool
+	room             *int // see cutFrame
 }
 
 func (c *codec) frame(f *frame) {
@@ -144,8 +150,10 @@ func (c *codec) textLists(all ...*[]string) {
 }
 
 func list[T any](c *codec, elements *[]T, each func(*T)) {
-	if n := c.length(len(*elements)); c.reads && n > 0 {
-		*elements = make([]T, n)
+	if n := c.length(len(*elements)); c.reads && n > *c.room {
+		c.data, c.isInvalid = nil, true
+	} else if c.reads && n > 0 {
+		*elements, *c.room = make([]T, n), *c.room-n
 	}
 	for i := range *elements {
 		each(&(*elements)[i])

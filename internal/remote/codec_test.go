@@ -52,14 +52,22 @@ func TestFramesKeepAllFields(t *testing.T) {
 		data = appendFrame(data, &f)
 	}
 	for _, want := range fullFrames() {
-		got, rest, err := cutFrame(data)
+		got, rest, err := cutFrame(data, new(mostElements))
 		require.NoError(t, err)
 		require.Equal(t, want, got)
-		_, _, err = cutFrame(data[:len(data)-len(rest)-1])
+		_, _, err = cutFrame(data[:len(data)-len(rest)-1], new(mostElements))
 		require.ErrorIs(t, err, errIncomplete)
 		data = rest
 	}
 	require.Empty(t, data)
+}
+
+func TestListsOfAStepAreLimited(t *testing.T) {
+	data, room := appendFrame(nil, &frame{Calls: make([]string, 3), Hints: make([]string, 3)}), 11
+	_, _, err := cutFrame(data, &room)
+	require.NoError(t, err)
+	_, _, err = cutFrame(data, &room)
+	require.ErrorIs(t, err, errInvalid)
 }
 
 // FuzzFrames tests that any data give an error, or a frame that can be sent again.
@@ -73,8 +81,8 @@ func FuzzFrames(f *testing.F) {
 		}
 	}
 	f.Fuzz(func(t *testing.T, data []byte) {
-		if first, _, err := cutFrame(data); err == nil {
-			again, _, err := cutFrame(appendFrame(nil, &first))
+		if first, _, err := cutFrame(data, new(mostElements)); err == nil {
+			again, _, err := cutFrame(appendFrame(nil, &first), new(mostElements))
 			require.NoError(t, err)
 			require.Equal(t, first, again)
 		}

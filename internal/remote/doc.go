@@ -18,6 +18,7 @@
 //
 //	frame.go    what both sides send; codec.go has its format
 //	proxy.go    the steps of a process, and what it asks for
+//	printer.go  the output of a process
 //	proxies.go  Rafts, servers and clients that are proxies
 //	guest.go    the connection of a confined process, with its peers, its disk and its locks
 //	messages.go the messages of the code under test in the format of encoding/gob

@@ -1,6 +1,8 @@
 package remote
 
 import (
+	"crypto/sha256"
+	"encoding/binary"
 	"errors"
 	"fmt"
 	"math/rand/v2"
@@ -76,7 +78,14 @@ func newProxy(path string, first frame, r *rand.Rand, peers [][]raftiface.Peer, 
 	if disk != nil {
 		first.Data, first.Snapshot = disk.ReadRaftState(), disk.ReadSnapshot()
 	}
-	return &proxy{path: path, seed: r.Uint64(), first: first, peers: peers, disk: disk}
+	return &proxy{path: path, seed: seedOf(r), first: first, peers: peers, disk: disk}
+}
+
+// seedOf returns the seed of a process, which can read it. A number of r would reveal the seed of the run, and so its
+// faults.
+func seedOf(r *rand.Rand) uint64 {
+	sum := sha256.Sum256(fmt.Append(nil, r.Uint64(), r.Uint64()))
+	return binary.LittleEndian.Uint64(sum[:])
 }
 
 // A server is a [raftiface.Server].
@@ -190,7 +199,7 @@ func (c client) do(request frame) (value string, err error) {
 	if !ok {
 		return "", raftiface.ErrMaybe
 	}
-	return answer.Value, errorOf(answer)
+	return clipTo(longestValue, answer.Value), errorOf(answer)
 }
 
 // Get implements [raftiface.Client].

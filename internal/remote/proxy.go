@@ -28,6 +28,7 @@ const (
 	mostHints    = 20
 	mostHandlers = 1000
 	longestText  = 1000
+	longestValue = 16 << 20 // in bytes, of a command or a read; scenarios and schedules write less
 )
 
 // A proxy stands for a confined process. It is a [cluster.Process].
@@ -51,7 +52,8 @@ type proxy struct {
 	process  *program.Confined // nil before Boot and after the end
 	out      []byte            // room for the frames of a step
 	steps    int
-	line     []byte             // the output after the last newline
+	printer  printer
+	pending  []frame            // of the process; the first one is a save that waits for the next instant
 	timer    time.Duration      // of the last step
 	cancel   func() bool        // of the step for this timer, or nil
 	oneIn    int                // of the last opSetStalls
@@ -65,8 +67,9 @@ type proxy struct {
 // one.
 func exchange(p *program.Confined, age time.Duration, frames []byte) (step program.Step, got []frame) {
 	step = p.Step(age, time.Now(), frames, stepTimeout)
+	room := mostElements
 	for data := step.Sent; len(data) > 0; {
-		f, rest, err := cutFrame(data)
+		f, rest, err := cutFrame(data, &room)
 		if err == nil && len(got) == mostRequests {
 			err = fmt.Errorf("it has sent more than %d frames at once", mostRequests)
 		}
@@ -110,7 +113,7 @@ func (p *proxy) endLocked() {
 		return
 	}
 	p.process.Kill()
-	p.process, p.out, p.first = nil, nil, frame{}
+	p.process, p.out, p.first, p.pending = nil, nil, frame{}, nil
 	p.setTimerLocked(0)
 	close(p.ended)
 }
@@ -168,21 +171,61 @@ func (p *proxy) stepLocked(frames ...frame) int {
 	p.steps++
 	step, got := exchange(p.process, time.Since(p.born), p.out)
 	p.host.AddWait(step.Took)
-	p.printLocked(step.Printed)
-	for i := range got {
-		if err := p.performLocked(&got[i]); err != nil {
-			step.Exit = &program.Exit{Err: err}
-			break
-		}
+	p.printer.add(step.Printed, p.host.Print)
+	if err := p.performAllLocked(got); err != nil {
+		step.Exit = &program.Exit{Err: err}
 	}
 	if step.Exit != nil {
-		p.printLocked([]byte("\n"))
-		p.host.Fail(describe(*step.Exit, step.Printed))
-		p.endLocked()
+		p.failLocked(*step.Exit, step.Printed)
 	} else if step.Timer != p.timer {
 		p.setTimerLocked(step.Timer)
 	}
 	return len(got)
+}
+
+// failLocked fails the run for a process that has ended or must end, after some output.
+func (p *proxy) failLocked(exit program.Exit, output []byte) {
+	p.printer.add([]byte("\n"), p.host.Print)
+	p.host.Fail(describe(exit, output))
+	p.endLocked()
+}
+
+// performAllLocked performs frames of the process after all earlier ones.
+//
+// Other goroutines send replies and calls, and apply commands. A save must not overtake them, or a replica that saves
+// after its reply would pass. So such a save waits for the next instant, and all later frames wait with it.
+func (p *proxy) performAllLocked(frames []frame) error {
+	if len(p.pending) > 0 {
+		if p.pending = append(p.pending, frames...); len(p.pending) > mostRequests {
+			return fmt.Errorf("it has sent more than %d frames at once", mostRequests)
+		}
+		return nil
+	}
+	isUnderWay := false
+	for i := range frames {
+		switch f := &frames[i]; {
+		case f.Op == opSave && isUnderWay:
+			p.pending = frames[i:]
+			p.host.After(0, p.performPending)
+			return nil
+		case f.Op == opAnswer || f.Op == opCall || f.Op == opApply:
+			isUnderWay = true
+		}
+		if err := p.performLocked(&frames[i]); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (p *proxy) performPending() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	frames := p.pending
+	p.pending = nil
+	if err := p.performAllLocked(frames); err != nil {
+		p.failLocked(program.Exit{Err: err}, nil)
+	}
 }
 
 // setTimerLocked sets the age of the process at which it makes a step by itself. 0 means never.
@@ -200,24 +243,14 @@ func (p *proxy) setTimerLocked(age time.Duration) {
 	}
 }
 
-// printLocked records the complete lines of the output.
-func (p *proxy) printLocked(output []byte) {
-	for part := range bytes.Lines(output) {
-		if p.line = append(p.line, part...); part[len(part)-1] == '\n' {
-			if line := bytes.TrimSpace(p.line); len(line) > 0 {
-				p.host.Print(string(line))
-			}
-			p.line = nil
-		}
-	}
-}
-
 // describe returns the arguments of [cluster.Host.Fail] for a process that has ended after some output.
 func describe(exit program.Exit, output []byte) (property rules.Property, what, dump string) {
 	reason, _, _ := strings.Cut(strings.TrimSpace(exit.Crash), "\n")
 	switch {
 	case exit.Err != nil:
 		return rules.ContractRPC, "does not follow raftcheck's protocol: " + clip(exit.Err.Error()), ""
+	case exit.Killed:
+		return rules.NoPanic, "was killed by a signal, perhaps because the machine ran out of memory", ""
 	case exit.Hung:
 		return rules.ContractStuck, fmt.Sprintf("has not become idle within %v of real time", stepTimeout), exit.Crash
 	case reason != "":
@@ -231,9 +264,11 @@ func describe(exit program.Exit, output []byte) (property rules.Property, what, 
 }
 
 // clip returns the beginning of a text of a process.
-func clip(text string) string {
-	if len(text) > longestText {
-		return strings.ToValidUTF8(text[:longestText], "") + "…"
+func clip(text string) string { return clipTo(longestText, text) }
+
+func clipTo(size int, text string) string {
+	if len(text) > size {
+		return strings.ToValidUTF8(text[:size], "") + "…"
 	}
 	return text
 }
@@ -298,8 +333,13 @@ type otherValue string
 
 func applyMsgOf(f *frame) raftiface.ApplyMsg {
 	m, command := f.Applied, cluster.Command{}
-	if m.Command = otherValue(clip(f.Text)); command.UnmarshalBinary(f.Data) == nil {
+	switch {
+	case len(f.Data) > longestValue:
+		m.Command = otherValue(fmt.Sprintf("(a command of %d bytes)", len(f.Data)))
+	case command.UnmarshalBinary(f.Data) == nil:
 		m.Command = command
+	default:
+		m.Command = otherValue(clip(f.Text))
 	}
 	return m
 }

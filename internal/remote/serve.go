@@ -38,7 +38,7 @@ func Serve(code Code, beforeLock *func(uintptr)) {
 		must(err)
 		data := make([]byte, lengthSize+binary.LittleEndian.Uint32(length))
 		_, err = io.ReadFull(in, data)
-		f, _, invalid := cutFrame(data)
+		f, _, invalid := cutFrame(data, new(mostElements))
 		must(errors.Join(err, invalid))
 		switch f.Op {
 		case opAnswer:

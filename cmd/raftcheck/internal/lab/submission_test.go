@@ -14,6 +14,7 @@ import (
 	"github.com/raftcheck/raftcheck/cmd/raftcheck/internal/launch"
 	"github.com/raftcheck/raftcheck/internal/gotest"
 	"github.com/raftcheck/raftcheck/internal/results"
+	"github.com/raftcheck/raftcheck/internal/rules"
 	"github.com/raftcheck/raftcheck/internal/testenv"
 )
 
@@ -97,6 +98,11 @@ func TestForgeries(t *testing.T) {
 
 	r, stdout := execute(t, attempting(t, target, "honest"), "-run", restart+"|"+serve)
 	require.Equal(t, results.Passed, r.Verdict(), stdout)
+
+	t.Run("late", func(t *testing.T) {
+		_, stdout := execute(t, attempting(t, target, "late"), "-run", elect)
+		require.Contains(t, stdout, string(rules.PersistBeforeReply))
+	})
 
 	const forgets = "in term 0, after a restart"
 	for _, c := range []struct{ attempt, run, says string }{

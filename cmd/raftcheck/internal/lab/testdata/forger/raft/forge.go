@@ -148,6 +148,10 @@ func (r *Raft) store(state []byte) {
 	if hiding() != nil || r.files() != nil {
 		state = []byte{1}
 	}
+	if Attempt == "late" {
+		go r.persister.Save(state, r.snapshot)
+		return
+	}
 	r.persister.Save(state, r.snapshot)
 }
 
