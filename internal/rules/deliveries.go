@@ -2,6 +2,7 @@ package rules
 
 import (
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/raftcheck/raftcheck/labrpc/trace"
@@ -68,10 +69,14 @@ func (s service) describeOldSnapshot(index int) (cause string, arrivedOld bool) 
 			later = e
 		}
 	}
+	sent := index
+	if !slices.ContainsFunc(s.arrivals, func(e trace.Event) bool { return e.Message.Raft.Last.Index == index }) {
+		sent-- // the messages of some Rafts count entries from 0
+	}
 	var early, late time.Duration
 	for _, e := range s.arrivals {
 		switch {
-		case e.Message.Raft.Last.Index != index:
+		case e.Message.Raft.Last.Index != sent:
 		case e.At > later.At:
 			late = e.At
 		default:
