@@ -195,10 +195,14 @@ func (s *Sim) setCrashPoint(method string, node, k int, before bool) {
 	if before {
 		when = "before"
 	}
-	if s.step(); s.isSupervised && !s.IsUp(node) {
+	if !s.isSupervised {
+		s.mustBeUp(node, method)
+	}
+	s.step()
+	in := s.nodes[node].running()
+	if in == nil { // it has reached an earlier crash point meanwhile, or has ended by itself
 		return
 	}
-	in := s.mustBeUp(node, method)
 	text := fmt.Sprintf("replica %d will crash just %s its save number %d from now", node, when, k)
 	s.doNow(fault{"crash-point", []int{node}, text}, func() {
 		s.nodes[node].storage.setCrashPoint(k, before, func() {

@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"github.com/raftcheck/raftcheck/internal/bubble"
@@ -112,4 +113,16 @@ func TestPauseDoesNotCountForTimeouts(t *testing.T) {
 			wait(c)
 		})
 	}
+}
+
+// TestCrashPointAfterACrashPoint sets a crash point in the step in which an earlier one is reached.
+func TestCrashPointAfterACrashPoint(t *testing.T) {
+	referencePasses(t, func(c *Cluster) {
+		leader := c.CheckOneLeader()
+		c.CrashBeforeSave(leader, 1)
+		running := c.running(leader)
+		c.net.After(0, func() { running.raft.Start(Command{ID: 1}) })
+		c.CrashBeforeSave(leader, 1)
+		assert.False(t, c.IsUp(leader))
+	})
 }

@@ -47,7 +47,7 @@ const opAnswer op = 200
 // A frame is a request or an answer. See codec.go for its format.
 type frame struct {
 	Op op
-	ID int // 0 if there is no answer
+	ID int // 0 if it gets no answer
 
 	OK, Maybe                bool
 	Group, Index, Term       int

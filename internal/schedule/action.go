@@ -219,7 +219,7 @@ func onRafts(do func(*cluster.Cluster, Action, int)) func(target, Action, int) {
 }
 
 func transfer(c *cluster.Cluster, _ Action, replica int) {
-	if leader, ok := c.Leader(); ok {
+	if leader, ok := c.Leader(); ok && c.IsUp(leader) { // it can crash while another replica answers
 		c.Transfer(leader, replica)
 	}
 }

@@ -59,7 +59,7 @@ func (d *LabDecoder) Decode(v interface{}) error {
 		d.succeeded = place[0]
 	}
 	switch {
-	case err == io.EOF && d.succeeded == 0: // there is no data yet
+	case err == io.EOF && d.succeeded == 0: // nothing was saved yet
 	case err == io.EOF && d.succeeded == place[0]: // a loop reads all values
 	case err != nil:
 		hint("Decode returned an error, in %s: %v", err)
