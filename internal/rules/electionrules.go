@@ -78,6 +78,11 @@ func checkOneVote(m *model, s sent) *InvalidMessage {
 	if !votes || !voted || given.candidate == b.candidate || m.lost(s.from, b.term) {
 		return nil
 	}
+	// Events of one instant have no order, so the vote for the winner may have come after the lost one.
+	if l := m.leaders[b.term]; given.event.At == s.event.At && l != nil && l.replica == given.candidate &&
+		m.replicas[s.from].leaderTerm == b.term {
+		return nil
+	}
 	if d := s.event.Message.Decoded; d != nil && d.HasDiskError && given.candidate == s.from {
 		return nil // A candidate that cannot persist its vote gives up the election.
 	}

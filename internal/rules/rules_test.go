@@ -56,6 +56,15 @@ func TestRules(t *testing.T) {
 			s.request(2, 1, appendEntries(2, entry(1, 1), 1), yes(2))
 			s.request(0, 1, requestVote(2, entry(1, 1)), yes(2))
 		}},
+		{"a lost election and a vote for its winner, in one instant", "", func(s *script) {
+			s.elect(2, 2, entry(1, 1), 1, 4)
+			s.request(2, 3, appendEntries(2, entry(1, 1), 1), nil)
+			request := requestVote(2, entry(1, 1))
+			s.request(2, 3, request, nil)
+			s.add(trace.Sent, 3, 2, grantVote(2, request))
+			s.at -= time.Millisecond
+			s.add(trace.Sent, 3, 4, requestVote(2, entry(1, 1)))
+		}},
 		{"a leader whose votes may be in a message that was not read", "", func(s *script) {
 			s.add(trace.Sent, 1, 2, &trace.Message{})
 			s.request(2, 1, requestVote(2, entry(1, 1)), no(2))
