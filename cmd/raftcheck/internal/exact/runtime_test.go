@@ -313,6 +313,26 @@ var waits = map[string]func(time.Duration){
 	},
 }
 
+// TestExactNextCallIsNotALoop makes two calls into a replica on one goroutine. The first one has so many locks that it
+// counts as a loop. The second one has far fewer.
+func TestExactNextCallIsNotALoop(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		var mu sync.Mutex
+		call := func(locks int) time.Duration {
+			labrpc.Enter(0)
+			begin := time.Now()
+			for range locks {
+				mu.Lock()
+				mu.Unlock() //lint:ignore SA2001 the test counts locks
+			}
+			return time.Since(begin)
+		}
+		require.Positive(t, call(70_000))
+		require.Zero(t, call(10_000))
+		bubble.Loops()
+	})
+}
+
 // TestExactTimersAreLate waits for a deadline in a loop that expects the deadline to have passed after one wait. A
 // wait of zero returns at once.
 func TestExactTimersAreLate(t *testing.T) {

@@ -42,6 +42,7 @@ var bubbleNode func(number int) int = func(number int) int {
 	gp := getg()
 	if number != 0 && gp.bubble != nil {
 		gp.calls.node, gp.calls.step = number, lockStep{gp.bubble.now, stepCalled}
+		gp.calls.count, gp.calls.loops = 0, false // A new call into a replica is not a part of an earlier loop.
 	}
 	return gp.calls.node
 }
