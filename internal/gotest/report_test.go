@@ -26,7 +26,6 @@ func TestReport(t *testing.T) {
 		"-run '^TestChild$/^Fails$' -count=1 -v -raft.seed=3"
 	want := `    child/Fails, seed 3: Claim violated at T: the cluster must do what the scenario requires
             two is 3
-            no fault could be left out: crash [2] at T
           last faults:
                T  crash [2]
           messages:  16 of 16 could be read, all valid
