@@ -33,8 +33,10 @@ func (e *LabEncoder) EncodeValue(v reflect.Value) error { return e.gob.EncodeVal
 // LabDecoder is a gob.Decoder.
 type LabDecoder struct {
 	gob     *gob.Decoder
-	data    []byte // a copy of what it decodes, if the reader is a bytes.Buffer
-	decoded int    // number of values
+	decoded int // number of values
+	// again reads a copy of the data, if the reader is a bytes.Buffer. It has read repeated values so far.
+	again    *gob.Decoder
+	repeated int
 	// succeeded is the place of the last call of Decode without an error, or 0.
 	succeeded uintptr
 }
@@ -43,7 +45,7 @@ type LabDecoder struct {
 func NewDecoder(r io.Reader) *LabDecoder {
 	d := &LabDecoder{gob: gob.NewDecoder(r)}
 	if b, ok := r.(*bytes.Buffer); ok {
-		d.data = bytes.Clone(b.Bytes())
+		d.again = gob.NewDecoder(bytes.NewReader(bytes.Clone(b.Bytes())))
 	}
 	return d
 }
@@ -78,13 +80,17 @@ func hint(format string, reason interface{}) {
 
 // keptOld reports whether the last value would be another one in a new variable.
 func (d *LabDecoder) keptOld(v reflect.Value) bool {
-	again, alone := gob.NewDecoder(bytes.NewReader(d.data)), reflect.New(v.Type())
-	for i := 1; i < d.decoded; i++ {
-		if again.DecodeValue(reflect.Value{}) != nil {
+	if d.again == nil {
+		return false
+	}
+	for d.repeated++; d.repeated < d.decoded; d.repeated++ {
+		if d.again.DecodeValue(reflect.Value{}) != nil {
+			d.again = nil
 			return false
 		}
 	}
-	return again.DecodeValue(alone) == nil && !equal(alone.Elem(), v)
+	alone := reflect.New(v.Type())
+	return d.again.DecodeValue(alone) == nil && !equal(alone.Elem(), v)
 }
 
 // equal reports whether the exported parts of two values are equal. Nil equals empty.

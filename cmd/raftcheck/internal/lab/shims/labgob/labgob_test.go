@@ -82,3 +82,21 @@ func TestHints(t *testing.T) {
 		require.Contains(t, hints[0], "labgob_test.go:", name)
 	}
 }
+
+// TestDecodeIntoOneVariableIsLinear counts allocations in place of time. Much work in one instant looks like a busy
+// loop, and delays a Make that reads its log entry by entry.
+func TestDecodeIntoOneVariableIsLinear(t *testing.T) {
+	allocations := func(values int) float64 {
+		var saved bytes.Buffer
+		e := NewEncoder(&saved)
+		for i := range values {
+			require.NoError(t, e.Encode([]int{i + 1}))
+		}
+		return testing.AllocsPerRun(1, func() {
+			var value []int
+			for d := NewDecoder(bytes.NewBuffer(saved.Bytes())); d.Decode(&value) == nil; {
+			}
+		})
+	}
+	require.Less(t, allocations(400), 6*allocations(100))
+}
