@@ -313,8 +313,8 @@ var waits = map[string]func(time.Duration){
 	},
 }
 
-// TestExactNextCallIsNotALoop makes two calls into a replica on one goroutine. The first one has so many locks that it
-// counts as a loop. The second one has far fewer.
+// TestExactNextCallIsNotALoop makes two calls into a replica on one goroutine. The first call has very many locks and
+// counts as a loop. The second call has far fewer.
 func TestExactNextCallIsNotALoop(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		var mu sync.Mutex
