@@ -10,8 +10,8 @@ import (
 	"github.com/raftcheck/raftcheck/raftiface"
 )
 
-// These bounds hold in every run of a Raft that declares itself efficient. They are looser than those of the scenarios,
-// because faults cause retries.
+// These bounds hold in every run of a Raft that declares itself efficient. They leave room for the retries that faults
+// cause.
 const (
 	// mostSteps is how many times in a row a leader may go back by one entry. A hint can avoid that (§5.3).
 	mostSteps = 100
