@@ -149,6 +149,8 @@ func TestOtherTypes(t *testing.T) {
 		reply := doubled{Others: "stay"}
 		require.True(t, w.peer(0, 1).Call("handlers.AskByValue", number{21}, &reply))
 		require.Equal(t, doubled{pointerTo(int64(42)), "stay"}, reply)
+		type samePing ping
+		require.True(t, w.peer(0, 1).Call("handlers.AskByValue", samePing{}, &pong{}), "needs no hint")
 		require.True(t, w.peer(0, 1).Call("handlers.Scan", &textscanner.Scanner{}, &pong{}))
 		require.Empty(t, w.takeReports())
 		require.Equal(t, []string{

@@ -95,19 +95,24 @@ func (m method) checkTypes(args, reply reflect.Type) error {
 		return fmt.Errorf("labrpc: %s answers a *%v, so it must be called, but it was sent a datagram", m.name, m.reply)
 	case reply != nil && m.reply == nil:
 		return fmt.Errorf("labrpc: %s takes a datagram and answers nothing, but it was called for a *%v", m.name, reply)
-	case args != m.args:
+	case !hasSameFields(args, m.args):
 		takes, sent := distinctNames(m.args, args)
 		mismatch := fmt.Sprintf("%s takes a *%s, but was sent a *%s", m.name, takes, sent)
 		if err := allow(mismatch, convertible(m.args, args)); err != nil {
 			return err
 		}
 	}
-	if reply != m.reply {
+	if !hasSameFields(reply, m.reply) {
 		answers, wanted := distinctNames(m.reply, reply)
 		return allow(fmt.Sprintf("%s answers a *%s, but was called for a *%s", m.name, answers, wanted),
 			convertible(reply, m.reply))
 	}
 	return nil
+}
+
+// hasSameFields reports whether two types are equal, or structs with the same fields. They may be nil.
+func hasSameFields(a, b reflect.Type) bool {
+	return a == b || a != nil && b != nil && a.Kind() == reflect.Struct && a.ConvertibleTo(b)
 }
 
 // allow returns an error if values of two different types cannot be copied. Otherwise it records a hint, because the
