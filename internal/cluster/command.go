@@ -35,7 +35,8 @@ func (cmd Command) String() string { return "#" + strconv.Itoa(cmd.ID) + " " + c
 // MarshalBinary implements [encoding.BinaryMarshaler]. It is faster than the reflection of
 // encoding/gob, and implementations encode commands often.
 func (cmd Command) MarshalBinary() ([]byte, error) {
-	b := appendNumbers(nil, cmd.ID)
+	const others = 32 // bytes for the ID, the kind and the lengths
+	b := appendNumbers(make([]byte, 0, others+len(cmd.Input.Key)+len(cmd.Input.Value)+len(cmd.Input.Expect)), cmd.ID)
 	return appendTexts(b, string(cmd.Input.Kind), cmd.Input.Key, cmd.Input.Value, cmd.Input.Expect), nil
 }
 
