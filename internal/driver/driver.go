@@ -37,6 +37,8 @@ type Plan struct {
 	FailFast bool
 	// Repeat says which failures run again.
 	Repeat Repeat
+	// SearchFor is [worker.Job.SearchFor].
+	SearchFor time.Duration
 	// ResultsOnly turns off what only helps people who debug their Raft: the second run of a failure, the search for a
 	// smaller scenario, and all conclusions from earlier failures.
 	ResultsOnly bool

@@ -62,7 +62,7 @@ func (s *task) repeat(ctx context.Context, failed run) (found worker.Answer, err
 		Options: s.options, Repeat: true,
 	}}
 	if failed.isAlone() {
-		w.job.Reduce = failed.Trace
+		w.job.Reduce, w.job.SearchFor = failed.Trace, s.plan.SearchFor
 	}
 	exit, err := s.start(ctx, w, func(a worker.Answer) error {
 		if s.isRun(a, failed.Seed) {

@@ -33,6 +33,8 @@ type Job struct {
 	// Reduce is the trace that the repeated run had before. If the run has it again, the worker searches for what the
 	// failure needs, and for a smaller scenario that fails in the same way. Then it answers again. "" means no search.
 	Reduce string `json:",omitempty"`
+	// SearchFor, if not 0, is the time after which each of these searches begins no further run.
+	SearchFor time.Duration `json:",omitempty"`
 	// Watch asks for each event when it happens, because the run may end its process.
 	Watch bool `json:",omitempty"`
 }

@@ -22,12 +22,14 @@ type search struct {
 	options Options
 	failed  Execution
 
+	began        time.Time
 	runs, events int  // what the search may still use
 	isOver       bool // a run was refused or abandoned, so its result is not known
 	hasHung      bool // a run was abandoned, and may still be running
 }
 
-// The limits of a search count work and not time. So a search has the same result on each machine.
+// The limits of a search count work and not time. So a search has the same result on each machine, unless the job
+// has [Job.SearchFor].
 // A delay names a line of code, so it is worth more.
 const (
 	maxRuns                  = 30
@@ -49,7 +51,8 @@ func (w Worker) needsOf(o Options, e Execution) *rules.Needs {
 	if e.Run.Events > delayEvents/2 {
 		return nil
 	}
-	s, needs := &search{worker: w, options: o, failed: e}, &rules.Needs{Total: len(e.Result.Injected)}
+	s := &search{worker: w, options: o, failed: e, began: time.Now()}
+	needs := &rules.Needs{Total: len(e.Result.Injected)}
 	s.runs, s.events = maxRuns, delayEvents
 	if again, _ := s.rerun(0, cluster.Omissions{}); again.Run.Trace != e.Run.Trace {
 		return nil
@@ -62,7 +65,8 @@ func (w Worker) needsOf(o Options, e Execution) *rules.Needs {
 
 // rerun runs the failed seed, or a later one, and reports whether the run fails in the same way.
 func (s *search) rerun(later uint64, without cluster.Omissions) (e Execution, fails bool) {
-	if s.isOver = s.isOver || s.runs <= 0 || s.events <= 0; s.isOver {
+	isLate := s.worker.searchFor > 0 && time.Since(s.began) > s.worker.searchFor
+	if s.isOver = s.isOver || isLate || s.runs <= 0 || s.events <= 0; s.isOver {
 		return e, false
 	}
 	w := s.worker
@@ -117,7 +121,7 @@ func (s *search) findDelay() (needed *rules.Delay, prompt bool) {
 			return nil, true
 		}
 	}
-	if moment-last.Until > soon && !s.failsOften(last.Lock) {
+	if s.isOver || moment-last.Until > soon && !s.failsOften(last.Lock) {
 		return nil, false
 	}
 	return &last, false

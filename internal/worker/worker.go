@@ -27,7 +27,7 @@ const (
 	wallTimeout = 8 * time.Second
 	// memory is how many MiB a process may use before a run fails.
 	memory = 2048
-	// shrinkFor is the time for the search for a smaller scenario.
+	// shrinkFor is the usual time for the search for a smaller scenario.
 	shrinkFor = 30 * time.Second
 )
 
@@ -83,8 +83,9 @@ type Worker struct {
 	// T is for package testing/synctest. A run never fails it.
 	T *testing.T
 
-	watch   func(trace.Event) // see [Job.Watch]
-	without cluster.Omissions
+	watch     func(trace.Event) // see [Job.Watch]
+	without   cluster.Omissions
+	searchFor time.Duration // see [Job.SearchFor]
 }
 
 // Run runs the seeds of a job and yields their answers in order. After ctx has ended, no further seed begins. The
@@ -131,6 +132,7 @@ func (w Worker) first(job Job, seed uint64, quota Quota) Answer {
 // repeat runs a seed that has failed before. If the run repeats, further runs explain it, and a second answer follows.
 // These runs may end the process, so the first answer does not wait for them.
 func (w Worker) repeat(job Job, seed uint64, yield func(Answer) bool) {
+	w.searchFor = job.SearchFor
 	e := w.Execute(job.Options, seed, true)
 	a := e.Answer()
 	counts := a.Failure != nil && w.ReasonToIgnore(a.Failure) == ""
@@ -160,7 +162,7 @@ func (w Worker) reduce(o Options, e Execution) *Smaller {
 	}
 	found := e.Scenario.Reduce(scenario.Reduction{
 		Failure: *e.Run.Failure,
-		Spent:   func() bool { return time.Since(began) > shrinkFor },
+		Spent:   func() bool { return time.Since(began) > cmp.Or(w.searchFor, shrinkFor) },
 		Fails: func(candidate scenario.Scenario) *rules.Result {
 			if w.Implementation.Supports(candidate.Replicas) {
 				if r := execute(candidate, false).Result; isSame(r) {

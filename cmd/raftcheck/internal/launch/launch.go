@@ -11,6 +11,7 @@ import (
 	"runtime"
 	"slices"
 	"sync"
+	"time"
 
 	"github.com/raftcheck/raftcheck/internal/cli"
 	"github.com/raftcheck/raftcheck/internal/driver"
@@ -116,6 +117,10 @@ func (e *execution) processes() (each, scenarios int) {
 	return each, processors / each
 }
 
+// searchAmongOthers is the time for each search that explains a failure, if the user waits for other scenarios, too.
+// The replay command searches longer.
+const searchAmongOthers = 4 * time.Second
+
 // tasks returns the chosen scenarios in order.
 func (e *execution) tasks() (all []task, err error) {
 	f := e.flags
@@ -125,6 +130,9 @@ func (e *execution) tasks() (all []task, err error) {
 		Dir:    func() string { return f.Out },
 
 		ResultsOnly: e.target.Graded, WithoutRules: e.target.Graded,
+	}
+	if len(f.Chosen()) > 1 {
+		plan.SearchFor = searchAmongOthers
 	}
 	plan.Processes, _ = e.processes()
 	raft, err := driver.New(plan, e.target.Raft)
@@ -185,8 +193,11 @@ func (e *execution) runAll(ctx context.Context, tasks []task) {
 		}
 		t := tasks[0]
 		if reason := t.driver.ReasonToStop(); reason != "" {
-			others := slices.DeleteFunc(slices.Clone(tasks), func(other task) bool { return other.Suite == t.Suite })
-			e.reporter.reportProblem(results.NotRun(t.Suite, len(tasks)-len(others), reason))
+			others := slices.DeleteFunc(slices.Clone(tasks), func(other task) bool { return other.driver == t.driver })
+			e.reporter.reportProblem(results.Problem{
+				Where: "stopped at " + t.ID,
+				Text:  fmt.Sprintf("%s: %s did not run", reason, count(len(tasks)-len(others), "scenario")),
+			})
 			tasks = others
 			<-slots
 			continue

@@ -146,8 +146,8 @@ func TestWorkerCannotChooseItsCommand(t *testing.T) {
 func TestEarlyStop(t *testing.T) {
 	exit, out := execute(t, Target{Verbose: true}, "exit 3", "-run", "election/|agreement/BasicAgree")
 	require.Equal(t, cli.Failed, exit, out)
-	require.Regexp(t, `the first 3 runs all failed in the same way \(Exit\): \d+ scenarios of suite election did`, out)
-	require.Contains(t, out, "1 scenario of suite agreement did not run")
+	require.Regexp(t, `the first 3 runs all failed in the same way \(Exit\): \d+ scenarios did`, out)
+	require.Equal(t, 1, strings.Count(out, "did not run"), "one line is for all suites")
 	require.Contains(t, out, "\nFAILED: 1 cause in 3 scenarios. 0 passed.\n")
 }
 
