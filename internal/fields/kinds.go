@@ -98,7 +98,8 @@ func (b *body) findKind(method hint) (kind raftiface.MessageKind, reason string)
 	switch {
 	case b.shared && !h.exact:
 		return 0, ", which has fields of several kinds of messages and no field Type"
-	case !h.known && b.has(prevLogIndex, prevLogTerm):
+	case b.has(prevLogIndex, prevLogTerm) &&
+		(!h.known || !h.exact && h.kind == raftiface.MessageInstallSnapshot && b.has(entries) && !b.opaque):
 		return raftiface.MessageAppendEntries, ""
 	case !h.known:
 		return 0, ", whose kind is unknown"

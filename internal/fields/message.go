@@ -18,6 +18,7 @@ type body struct {
 	// hidden means that a struct around the body has fields that may contain entries.
 	hidden  bool
 	guessed []string
+	first   int // see [trace.Message.FirstIndex]
 }
 
 // maxDepth is the number of structs that may be around a body. A oneof of protobuf needs two.
@@ -149,7 +150,7 @@ func (b *body) read(kind raftiface.MessageKind) reading {
 	if !ok {
 		reason = b.without(kind)
 	}
-	return reading{Message: m, ok: reason == "", reason: reason, guesses: b.guessed}
+	return reading{Message: m, ok: reason == "", reason: reason, guesses: b.guessed, first: b.first}
 }
 
 // needed are the numbers without which a request cannot be read, beside its term.
@@ -214,6 +215,10 @@ func (b *body) appendEntries(m *raftiface.Message) (reason string) {
 	if m.Prev, ok = b.entry(prevLogIndex, prevLogTerm); !ok {
 		return b.without(m.Kind)
 	}
+	if base, _ := b.number(lastIncludedIndex); base > 0 && !b.shared && b.fields[lastIncludedIndex].Name != "Index" &&
+		b.fields[lastIncludedIndex].Name != b.fields[lastLogIndex].Name {
+		return ", whose PrevLogIndex may count from " + b.fields[lastIncludedIndex].Name
+	}
 	if commit, ok := b.number(leaderCommit); ok {
 		m.Commit = commit
 	}
@@ -241,10 +246,21 @@ func (b *body) appendEntries(m *raftiface.Message) (reason string) {
 		case e.Term < 0:
 			return ", which mixes entries with placeholders of a negative term"
 		default:
+			if n == 0 {
+				b.first = indexOfEntry(value)
+			}
 			m.Entries = append(m.Entries, e)
 		}
 	}
 	return ""
+}
+
+// indexOfEntry returns the index that an entry has in a field of its own, or 0.
+func indexOfEntry(entry reflect.Value) (index int) {
+	if path := layoutOf(entry.Type()).entryIndex; path != nil {
+		index, _ = integer(orZero(entry.FieldByIndex(path)))
+	}
+	return index
 }
 
 // termOfEntry returns the term of an entry of a log.

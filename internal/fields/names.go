@@ -82,6 +82,11 @@ var (
 	shortText = regexp.MustCompile(`(id|addr|address|name|leader|from|to|sender|src|dst|dest)$`)
 	// notATerm is a field of a log entry that cannot be its term, or contain it.
 	notATerm = regexp.MustCompile(`index|idx|command|cmd|value|data|type|kind|time|seq|^op$|^key$|id$`)
+	// sendersTerm is a term whose name says only who has it, such as RequestingPeerTerm.
+	sendersTerm = regexp.MustCompile(`^(cur|curr|current|my|own|request(ing|er|or)|respon(ding|der|se)|` +
+		`sender|candidate|leader|follower|voter|peer|server|node|s)+term(id|no|num|number)?$`)
+	// ownIndex is the field of a log entry that has its index.
+	ownIndex = regexp.MustCompile(`^(log|entry)?(index|idx)$`)
 	// negated is the opposite of a name that it resembles, such as NotGranted.
 	negated = regexp.MustCompile(`^(no|un)`)
 )
@@ -112,6 +117,8 @@ type layout struct {
 	// entryTerm is the index of the term if the struct is an entry of a log, or nil.
 	entryTerm  []int
 	entryGuess string
+	// entryIndex is the same for the index of the entry.
+	entryIndex []int
 }
 
 var layouts sync.Map // by type
@@ -190,8 +197,12 @@ func (l *layout) match(spelt map[string]reflect.StructField) {
 			match(name, spelling)
 		}
 	}
+	isOther := func(name string) bool { return !sendersTerm.MatchString(name) }
+	terms := slices.DeleteFunc(slices.Collect(maps.Keys(unmatched)), isOther)
 	for _, name := range slices.Sorted(maps.Keys(unmatched)) {
 		switch t := pointee(unmatched[name].Type); {
+		case !l.has(term) && isInteger(t.Kind()) && slices.Equal(terms, []string{name}):
+			match(term, name)
 		case !l.has(entries) && isLog(t):
 			match(entries, name)
 		case t.Kind() == reflect.String:
@@ -207,6 +218,9 @@ func (l *layout) match(spelt map[string]reflect.StructField) {
 func (l *layout) findEntryTerm(t reflect.Type) {
 	var numbers, below []reflect.StructField
 	for _, f := range exported(t) {
+		if len(f.Index) == 1 && ownIndex.MatchString(normalize(f.Name)) {
+			l.entryIndex = f.Index
+		}
 		switch part, name := pointee(f.Type), normalize(f.Name); {
 		case isInteger(part.Kind()) && !notATerm.MatchString(name):
 			numbers = append(numbers, f)

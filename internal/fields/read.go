@@ -50,7 +50,7 @@ func Reader(translate Translator) func(m *trace.Message, content any) {
 		}
 		if r.ok {
 			raft := r.Message
-			m.Raft, m.Guesses = &raft, r.guesses
+			m.Raft, m.Guesses, m.FirstIndex = &raft, r.guesses, r.first
 			return
 		}
 		m.Unread = m.Method + describe(content) + r.reason
@@ -67,6 +67,7 @@ type reading struct {
 	// reason follows the description of an unread message. Few texts are possible for each type.
 	reason  string
 	guesses []string
+	first   int // see [trace.Message.FirstIndex]
 }
 
 // unread returns the result for a message that cannot be read.

@@ -43,6 +43,16 @@ func TestRead(t *testing.T) {
 			message(raftiface.MessageAppendEntries, 3, raftiface.Message{
 				Prev: entry(4, 2), Entries: []raftiface.EntryID{entry(5, 2), entry(6, 3)}, Commit: 4,
 			})},
+		{"a term with the name of its owner",
+			"Raft.RequestVote", struct{ RequestingPeerTerm, LastLogIndex, LastLogTerm int }{3, 7, 2}, request},
+		{"two such terms",
+			"Raft.RequestVote", struct{ MyTerm, ServerTerm, LastLogIndex, LastLogTerm int }{3, 3, 7, 2}, nil},
+		{"entries in a method that installs", "Raft.InstallLogs", struct {
+			Term, PrevLogIndex, PrevLogTerm int
+			Entries                         []command
+		}{3, 4, 2, nil}, message(raftiface.MessageAppendEntries, 3, raftiface.Message{Prev: entry(4, 2), Commit: -1})},
+		{"indexes that may count from the snapshot",
+			"Raft.AppendEntries", struct{ Term, PrevLogIndex, PrevLogTerm, LastIncludedIndex int }{3, 4, 2, 9}, nil},
 		{"embedded", "RequestVote", struct{ *embedded }{&embedded{3, 7, 2}}, request},
 		{"embedded nil", "RequestVote", struct{ *embedded }{}, nil},
 		{"wrapped", "RequestVote", struct {

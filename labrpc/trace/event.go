@@ -129,6 +129,8 @@ type Message struct {
 	Unread string
 	// Guesses say how fields were read whose names or values are not the paper's: "Granted as VoteGranted".
 	Guesses []string
+	// FirstIndex is the index that the first entry of AppendEntries has in a field of its own, or 0.
+	FirstIndex int
 	// Decoded is set if the message was read from the bytes of a whole program.
 	Decoded *Decoded
 	// Clock is the vector clock of the sender: how many writes of each node it may know.
