@@ -4,6 +4,7 @@ import (
 	"runtime"
 	"runtime/debug"
 	"runtime/metrics"
+	"sync/atomic"
 	"testing"
 	"testing/cryptotest"
 
@@ -15,6 +16,39 @@ var isExact = hooks.Seed != 0
 // IsExact reports whether a run always repeats with the same seed, because this program has the
 // runtime of raftcheck exact.
 func IsExact() bool { return isExact }
+
+// CatchEnds calls panicked if a goroutine of a node does not recover from a panic, and exited if a goroutine calls
+// os.Exit. After panicked, only the goroutine ends. exited must not return. CatchEnds needs the runtime of raftcheck
+// exact, and holds until [Run] returns.
+func CatchEnds(panicked func(value any), exited func(code int)) {
+	if isExact && !hasAbandoned.Load() {
+		hooks.Panicked, hooks.Exited = panicked, exited
+	}
+}
+
+// hasAbandoned means that goroutines of an earlier run may still act. The present run must not get their reports.
+var hasAbandoned atomic.Bool
+
+// EndGoroutine ends the caller's goroutine like the end of its process. The deferred calls of the implementation do not
+// run, because they may unlock a mutex that it has released for a moment. That needs the runtime of raftcheck exact,
+// and a goroutine that the implementation has started.
+func EndGoroutine() {
+	if isExact {
+		var callers [64]uintptr
+		all := callers[:runtime.Callers(0, callers[:])]
+		var first frame
+		for frames, more := runtime.CallersFrames(all[max(0, len(all)-3):]), true; more; {
+			var f runtime.Frame
+			if f, more = frames.Next(); !frameOf(f).isStandard() {
+				first = frameOf(f)
+			}
+		}
+		if len(all) < len(callers) && first.function != "" && first.isForeign() {
+			hooks.Vanish()
+		}
+	}
+	runtime.Goexit()
+}
 
 // seedAll sets the seed of all random numbers and choices of a run that can be set. It returns a
 // function that ends this.
@@ -29,6 +63,7 @@ func seedAll(t *testing.T, seed uint64) (end func()) {
 	hooks.Seed = seed
 	processors, percent, limit := runtime.GOMAXPROCS(1), debug.SetGCPercent(-1), debug.SetMemoryLimit(most)
 	return func() {
+		hooks.Panicked, hooks.Exited = nil, nil
 		debug.SetMemoryLimit(limit)
 		debug.SetGCPercent(percent)
 		runtime.GOMAXPROCS(processors)
@@ -39,7 +74,7 @@ const (
 	// most is the memory at which the garbage collector no longer waits for [CollectGarbage].
 	most = 1 << 30
 	// worthwhile is the size of the heap from which a collection is worth its time.
-	worthwhile = 100 << 20
+	worthwhile = 24 << 20
 )
 
 // collectFrom is the size of the heap at which CollectGarbage collects next.

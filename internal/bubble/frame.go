@@ -64,6 +64,17 @@ func (f frame) method() (pkg, receiver string) {
 	return pkg, receiver
 }
 
+// name returns the function without its package and its receiver. A function literal has the name of the function
+// around it.
+func (f frame) name() string {
+	name := strings.TrimPrefix(f.function, f.importPath()+".")
+	if _, method, ok := strings.Cut(name, ")."); ok {
+		name = method
+	}
+	name, _, _ = strings.Cut(name, ".")
+	return name
+}
+
 // isForeign reports whether the frame belongs to the implementation, or to a library that it uses.
 func (f frame) isForeign() bool { return !f.isStandard() && !f.isOwn() }
 

@@ -35,6 +35,7 @@ func Run(t *testing.T, seed uint64, limits Limits, progress func() Progress, f f
 	}()
 	w := newWatchdog(limits, progress, func() int { return int(number.Load()) })
 	if abandoned := w.watch(ended); abandoned != nil {
+		hasAbandoned.Store(true)
 		go abandoned.dieIfTooLarge(limits.Memory, ended)
 		return *abandoned
 	}

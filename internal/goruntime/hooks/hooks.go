@@ -117,6 +117,11 @@ var Panicked func(value any)
 //go:linkname Exited os.bubbleExited
 var Exited func(code int)
 
+// Vanish ends the caller's goroutine without its deferred calls.
+//
+//go:linkname Vanish runtime.bubbleVanish
+var Vanish func()
+
 // Stopped is true for the numbers of nodes whose timers no longer fire. Their goroutines sleep for ever.
 //
 //go:linkname Stopped runtime.bubbleStopped
@@ -130,11 +135,19 @@ var Timers int
 // Callers are return addresses on the stack of a goroutine, the innermost first.
 type Callers [4]uintptr
 
+// Stack returns the innermost return addresses of its caller. It is much faster than runtime.Callers.
+//
+//go:linkname Stack runtime.bubbleStack
+var Stack func() [8]uintptr
+
 // Frames yields the frames of the callers, with inlined functions.
-func (at Callers) Frames() iter.Seq[runtime.Frame] {
+func (at Callers) Frames() iter.Seq[runtime.Frame] { return FramesOf(at[:]) }
+
+// FramesOf yields the frames of return addresses, with inlined functions.
+func FramesOf(at []uintptr) iter.Seq[runtime.Frame] {
 	return func(yield func(runtime.Frame) bool) {
-		var all [16]uintptr
-		n := expand(all[:], slices.Insert(at[:], 0, 0)) // the first element is the number of frames to skip
+		var all [24]uintptr
+		n := expand(all[:], slices.Concat([]uintptr{0}, at)) // the first element is the number of frames to skip
 		frames := runtime.CallersFrames(all[:n])
 		for more := true; more; {
 			var f runtime.Frame

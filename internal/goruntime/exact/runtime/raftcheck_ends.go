@@ -9,6 +9,11 @@ import _ "unsafe" // for go:linkname
 //go:linkname bubblePanicked
 var bubblePanicked func(value any)
 
+// bubbleVanish is hooks.Vanish.
+//
+//go:linkname bubbleVanish
+var bubbleVanish func() = goexit1
+
 // bubbleStopped is hooks.Stopped.
 //
 //go:linkname bubbleStopped

@@ -11,6 +11,8 @@ import "unsafe"
 const (
 	callsBeforePause = 1 << 16 // more than correct code needs at one instant
 	callsOfALoop     = 1 << 10 // the same for a goroutine that has looped before
+	callsOfAnIdler   = 1 << 7  // the same if it has done nothing else for idleAfter pauses
+	idleAfter        = 10
 	runOfALoop       = 1000 * 1000
 	runBeforeOthers  = 1000 * 1000 * 1000 // how long a goroutine may run if others are ready
 	loopPause        = 10 * 1000 * 1000
@@ -22,6 +24,8 @@ type goroutineCalls struct {
 	instant   int64  // of the latest calls
 	count     int
 	loops     bool
+	pauses    int   // in a row, without another wait
+	woke      int64 // the end of the last one
 
 	ranLong bool // since it last waited
 	pause   timer
@@ -47,6 +51,14 @@ var bubbleNode func(number int) int = func(number int) int {
 	return gp.calls.node
 }
 
+// bubbleStack is hooks.Stack.
+//
+//go:linkname bubbleStack
+var bubbleStack func() [8]uintptr = func() (callers [8]uintptr) {
+	fpTracebackPCs(unsafe.Pointer(getfp()), callers[:])
+	return callers
+}
+
 // A goroutineLoop is where a goroutine has looped. It is hooks.Loop.
 type goroutineLoop struct {
 	start  uintptr // the function of the go statement
@@ -63,7 +75,7 @@ var bubbleLoops [16]goroutineLoop
 func callsOf(gp *g) *goroutineCalls {
 	c := &gp.calls
 	if c.goroutine != gp.goid {
-		c.goroutine, c.count, c.wants = gp.goid, 0, nil
+		c.goroutine, c.count, c.pauses, c.wants = gp.goid, 0, 0, nil
 		c.loops, c.ranLong, c.hooked, c.aside = false, false, false, false
 	}
 	return c
@@ -82,7 +94,13 @@ func countCall() {
 		c.instant, c.count = gp.bubble.now, 0
 	}
 	c.count++
-	if c.count < callsOfALoop || c.count < callsBeforePause && !c.loops || c.hooked {
+	if c.count < callsOfAnIdler || c.hooked {
+		return
+	}
+	if c.woke != c.instant {
+		c.pauses = 0
+	}
+	if c.count < callsBeforePause && !c.loops || c.count < callsOfALoop && c.pauses < idleAfter {
 		return
 	}
 	c.count, c.loops = 0, true
@@ -90,6 +108,7 @@ func countCall() {
 	fpTracebackPCs(unsafe.Pointer(getcallerfp()), loop.at[:])
 	addLoop(loop)
 	timeSleep(loopPause)
+	c.pauses, c.woke = c.pauses+1, gp.bubble.now
 }
 
 func addLoop(loop goroutineLoop) {

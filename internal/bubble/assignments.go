@@ -1,0 +1,82 @@
+package bubble
+
+import (
+	"fmt"
+	"path"
+	"strings"
+	"sync/atomic"
+
+	"github.com/raftcheck/raftcheck/internal/goruntime/hooks"
+)
+
+// An Assignment is a statement of the implementation that has just set a field. Only a copy of the code that raftcheck
+// has prepared reports its assignments.
+type Assignment struct {
+	// Statement is the source text, and Field the name of the field.
+	Statement, Field string
+	// Owner points to the struct that has the field.
+	Owner any
+	// Index is the index of an element, or nil. Value is the new value, or nil for a timer.
+	Index, Value any
+	Site         Site
+}
+
+var assignments atomic.Pointer[func(Assignment)]
+
+// ReceiveAssignments calls f for each assignment from now on, until stop is called. f is called by the goroutine that
+// assigns.
+func ReceiveAssignments(f func(Assignment)) (stop func()) {
+	assignments.Store(&f)
+	return func() { assignments.CompareAndSwap(&f, nil) }
+}
+
+// Report passes the assignment to the receiver, so that the run does not notice it. The assignment is lost if the
+// receiver would have to wait for a mutex. Report needs the runtime of raftcheck exact.
+func (a Assignment) Report() {
+	if f := assignments.Load(); f != nil && isExact && !hasAbandoned.Load() {
+		defer func() { _ = recover() }()
+		a.Site = hooks.Stack()
+		hooks.Aside(func() { (*f)(a) })
+	}
+}
+
+// A Site has the return addresses of a statement and of its callers, after those of raftcheck.
+type Site [8]uintptr
+
+// frames returns the frames of the implementation.
+func (s Site) frames() (all []frame) {
+	for f := range hooks.FramesOf(s[:]) {
+		if frameOf(f).isForeign() {
+			all = append(all, frameOf(f))
+		} else if len(all) > 0 {
+			break
+		}
+	}
+	return all
+}
+
+// Line returns the file and the line of the statement, such as "raft.go:12", or "" if they are not known.
+func (s Site) Line() string {
+	if all := s.frames(); len(all) > 0 {
+		return path.Base(all[0].position)
+	}
+	return ""
+}
+
+// String returns the line with its function and a caller: "raft.go:12 in stepDown, called from raft.go:80 in Append".
+func (s Site) String() string {
+	var named []string
+	all := s.frames()
+	for _, f := range all[:min(2, len(all))] {
+		named = append(named, fmt.Sprintf("%s in %s", path.Base(f.position), f.name()))
+	}
+	return strings.Join(named, ", called from ")
+}
+
+// Functions returns the names of the statement's function and of its callers.
+func (s Site) Functions() (names []string) {
+	for _, f := range s.frames() {
+		names = append(names, f.name())
+	}
+	return names
+}
