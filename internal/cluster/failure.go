@@ -3,7 +3,9 @@ package cluster
 import (
 	"errors"
 	"fmt"
+	"runtime"
 	"runtime/debug"
+	"slices"
 	"strings"
 	"time"
 
@@ -32,6 +34,9 @@ func (s *Sim) submit(f rules.Failure, obstacles rules.Explanation) {
 	if f.Property == rules.ContractStuck || f.Property.Class() == rules.Liveness {
 		locks = bubble.Locks(longWait)
 	}
+	if f.Property == rules.NoPanic || f.Property == rules.NoExit {
+		s.firstCrash.CompareAndSwap(nil, &f)
+	}
 	if first := s.observer.Fail(s.excuse(f)); first != nil {
 		s.scene.Store(&scene{first, locks, obstacles})
 	}
@@ -45,8 +50,50 @@ func (s *Sim) reportPanic(value any, stack []byte, what string, args ...any) {
 	f := s.quoting(rules.NoPanic, value, fmt.Sprintf(what, args...))
 	if f.Bug == "" {
 		f.Detail, f.Places = string(stack), bubble.Culprit(string(stack))
+		f.Context = s.describeVariables()
 	}
 	s.submit(f, rules.Explanation{})
+}
+
+// reportUncaught reports a panic that would end the process. Only the goroutine ends then.
+func (s *Sim) reportUncaught(value any) {
+	stack := debug.Stack()
+	s.reportPanic(value, stack, "%s panicked: %v\n  in %s", s.describeCaller(), value, bubble.Foreign(string(stack)))
+}
+
+// reportExit reports a call of os.Exit, and ends the goroutine in place of the process.
+func (s *Sim) reportExit(code int) {
+	stack := string(debug.Stack())
+	f := s.failure(rules.NoExit, fmt.Sprintf("%s ended the process with exit code %d, by os.Exit or log.Fatal",
+		s.describeCaller(), code))
+	if last := s.lastLine.Load(); last != nil && last.At == f.At {
+		f.Quote = last.Text
+		f.What[0] += fmt.Sprintf(", after it printed %q", f.Quote)
+	}
+	f.What[0] += "\n  in " + bubble.Foreign(stack)
+	f.Detail, f.Places, f.Context = stack, bubble.Culprit(stack), s.describeVariables()
+	s.submit(f, rules.Explanation{})
+	runtime.Goexit()
+}
+
+// describeVariables describes the state of the replica to which the caller's goroutine belongs.
+func (s *Sim) describeVariables() []string {
+	node, now := labrpc.Current(), s.Now()
+	return rules.Ask(s.observer, func(c *rules.Checker) []string { return c.DescribeVariables(node, now) })
+}
+
+// describeCaller names the node to which the caller's goroutine belongs.
+func (s *Sim) describeCaller() string {
+	switch node := labrpc.Current(); {
+	case node < 0:
+		return "the implementation"
+	case node >= s.Size():
+		return fmt.Sprint("client ", node-s.Size())
+	case s.nodes[node].latest.Load().isDown():
+		return fmt.Sprintf("after its Kill, replica %d", node)
+	default:
+		return fmt.Sprint("replica ", node)
+	}
 }
 
 // quoting returns a failure that comes with an error or a panic of the implementation, or with nil.
@@ -86,6 +133,12 @@ func (s *Sim) fail(property rules.Property, what string, context ...string) {
 		obstacles = s.obstacles()
 	}
 	s.submit(s.failure(property, what, context...), obstacles)
+	panic(stopScenario{})
+}
+
+// failAmong is fail for a lack of progress in a part of the cluster.
+func (s *Sim) failAmong(among []int, property rules.Property, what string, context ...string) {
+	s.submit(s.failure(property, what, context...), s.obstacles(among...))
 	panic(stopScenario{})
 }
 
@@ -158,13 +211,14 @@ func (s *Sim) guard(f func()) {
 	returned = true
 }
 
-// obstacles returns the likely reasons why a cluster makes no progress, as far as the events show them.
-func (s *Sim) obstacles() rules.Explanation {
+// obstacles returns the likely reasons why the connected replicas, or the given ones, make no progress.
+func (s *Sim) obstacles(among ...int) rules.Explanation {
 	now := rules.Conditions{
 		Now: s.Now(), Awaited: int(s.awaited.Load()), Heartbeat: s.Heartbeat(), ElectionTimeout: s.ElectionTimeout(),
+		Quiet: time.Duration(s.outageEnd.Load()),
 	}
 	for i := range s.nodes {
-		now.Connected = append(now.Connected, s.Connected(i))
+		now.Connected = append(now.Connected, s.Connected(i) && (len(among) == 0 || slices.Contains(among, i)))
 	}
 	if c, ok := s.system.(*Cluster); ok {
 		for i := range c.delays {

@@ -81,7 +81,7 @@ func (c *Cluster) CheckLeaderAfter(term int, among ...int) (leader int) {
 		if term >= 0 {
 			later = fmt.Sprintf(" of a later term than %d", term)
 		}
-		c.fail(rules.ElectionLiveness, fmt.Sprintf("replicas %v, which can all reach each other, "+
+		c.failAmong(among, rules.ElectionLiveness, fmt.Sprintf("replicas %v, which can all reach each other, "+
 			"did not elect a leader%s within %v", among, later, c.ElectionTimeout()),
 			c.describeStates(among))
 	}

@@ -205,5 +205,6 @@ func (s *Sim) watchCalls() {
 func (s *Sim) logf(node int, format string, args ...any) {
 	text := fmt.Sprintf(format, args...)
 	s.printed.Add(int64(len(text)))
+	s.lastLine.Store(&trace.Event{At: s.Now(), Text: text})
 	s.record(trace.Printed, node, trace.Event{Text: text})
 }

@@ -246,14 +246,20 @@ func (c *Cluster) recoverWithout(absent []int, isIdle bool) {
 		c.CheckOneLeader() // Otherwise removed replicas may delay the election.
 	}
 	var undone string
+	var obstacles rules.Explanation
 	if isIdle {
-		undone = c.undoneWhileIdle()
+		if undone = c.undoneWhileIdle(); undone != "" {
+			obstacles = c.obstacles() // before the next command removes them
+		}
 	}
 	present := func() int {
 		return len(slices.DeleteFunc(c.Members().Members(), func(i int) bool { return slices.Contains(absent, i) }))
 	}
 	index := c.commitWithin(c.patience(), "", present)
-	c.CheckProgress(undone == "", "%s. The cluster went on only after the next command", undone)
+	if undone != "" {
+		c.submit(c.failure(rules.Progress, undone+". The cluster went on only after the next command"), obstacles)
+		c.stopIfFailed()
+	}
 	if c.Members().Joint() {
 		c.checkLeavesJoint()
 		index = c.commitWithin(c.patience(), "", present)

@@ -126,6 +126,8 @@ func (s *Sim) play(scenario func()) {
 	s.open()
 	defer s.net.Close()
 	defer bubble.Receive(func(line string) { s.logf(labrpc.Current(), "%s", line) })()
+	defer bubble.ReceiveAssignments(func(a bubble.Assignment) { s.observer.Assign(labrpc.Current(), a) })()
+	bubble.CatchEnds(s.reportUncaught, s.reportExit)
 	s.scheduleChanges()
 	s.scheduleEnd()
 	s.background.Go(s.watchCalls)

@@ -54,6 +54,9 @@ type Sim struct {
 	isSupervised bool                  // nodes may end and start by themselves
 	scene        atomic.Pointer[scene] // of the first failure, if the Sim reported it
 
+	lastLine   atomic.Pointer[trace.Event]   // that a replica printed
+	firstCrash atomic.Pointer[rules.Failure] // a panic or an exit, also after another failure
+
 	mistakes []string // the hints about encodings and clients, after the run
 
 	cues      cues

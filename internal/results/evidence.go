@@ -152,10 +152,13 @@ func (r *Results) WriteSummary(w io.Writer) {
 
 // AllNotes returns the notes, and what is to say about runs beside the failures that count.
 func (r *Results) AllNotes() []string {
-	runs := map[string]int{} // by note
+	runs, examples := map[string]int{}, map[string]string{} // by note
 	for _, run := range r.Runs {
 		if run.Failure != nil && run.Known != "" {
-			runs[fmt.Sprintf("%s failed, but does not count: %s", run.Failure.Property, run.Known)]++
+			note := fmt.Sprintf("%s failed, but does not count: %s", run.Failure.Property, run.Known)
+			if runs[note]++; runs[note] == 1 && run.Failure.Property.Class() == rules.Cost {
+				examples[note] = fmt.Sprintf(". In %s: %s", run.Name(), strings.Join(run.Failure.What, "; "))
+			}
 		}
 		for _, hint := range run.Hints {
 			runs[hint]++
@@ -163,15 +166,30 @@ func (r *Results) AllNotes() []string {
 		for _, message := range run.Unread {
 			runs["raftcheck cannot read "+message]++
 		}
-		for _, rule := range run.Ignored {
-			runs[fmt.Sprintf("messages were not checked for %s, to find other bugs", rule)]++
-		}
 	}
 	all := slices.Clone(r.Notes)
 	for _, note := range slices.Sorted(maps.Keys(runs)) {
-		all = append(all, fmt.Sprintf("%s (%s)", note, count(runs[note], "run")))
+		all = append(all, fmt.Sprintf("%s (%s)%s", note, count(runs[note], "run"), examples[note]))
 	}
-	return slices.Concat(all, r.rulesOffNote(), r.notReachedNote())
+	return slices.Concat(all, r.ignoredNote(), r.rulesOffNote(), r.notReachedNote())
+}
+
+// ignoredNote names the rules that runs ignored, if there are any.
+func (r *Results) ignoredNote() []string {
+	runs := map[rules.Property]int{}
+	for _, run := range r.Runs {
+		for _, rule := range run.Ignored {
+			runs[rule]++
+		}
+	}
+	var ignored []string
+	for _, rule := range slices.Sorted(maps.Keys(runs)) {
+		ignored = append(ignored, fmt.Sprintf("%s (%s)", rule, count(runs[rule], "run")))
+	}
+	if ignored == nil {
+		return nil
+	}
+	return []string{fmt.Sprintf("messages were not checked for %s, to find other bugs", strings.Join(ignored, ", "))}
 }
 
 // rulesOffNote names the rules that unread messages turned off, if there are any.

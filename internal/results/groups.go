@@ -38,7 +38,7 @@ func (r *Results) Groups() (all []Group) {
 	failed := slices.DeleteFunc(slices.Clone(r.Runs), func(run Run) bool { return !run.Failed() })
 	slices.SortStableFunc(failed, CompareSimplicity)
 	causes := causesOf(failed)
-	isCause := func(run Run) bool { return causes[run.Signature] == run.Signature }
+	isCause := func(run Run) bool { return run.Failure.Line != "" || causes[run.Signature] == run.Signature }
 	consequences := slices.DeleteFunc(slices.Clone(failed), isCause)
 	failed = slices.DeleteFunc(failed, func(run Run) bool { return !isCause(run) })
 	for _, run := range append(failed, consequences...) {
@@ -54,7 +54,7 @@ func (r *Results) Groups() (all []Group) {
 	}
 	for i, g := range all {
 		failure := g.Runs[0].Failure
-		all[i].Claim = failure.Property.Claim()
+		all[i].Claim = cmp.Or(rules.Property(failure.Bug).Claim(), failure.Property.Claim())
 		facts := failure.Facts()
 		for _, fact := range facts[:min(len(facts), 3)] {
 			all[i].Facts = append(all[i].Facts, firstLines(fact, 6))
@@ -67,10 +67,17 @@ func (r *Results) Groups() (all []Group) {
 	return all
 }
 
-// causesOf returns a name for each signature, which is equal for signatures with the same likely cause. The first run
-// with a [rules.Failure.Lead] decides.
+// causesOf returns a name for each signature, which is equal for signatures with the same likely cause. That is a
+// [rules.Failure.Line], or else the first run with a [rules.Failure.Lead] decides. A failure without a line joins the
+// first one of its property that has a line.
 func causesOf(failed []Run) map[string]string {
 	causes := map[string]string{}
+	for _, run := range failed {
+		if f := run.Failure; f.Line != "" {
+			property, cause := cmp.Or(f.Bug, string(f.Property)), cmp.Or(f.Lead, f.Line)
+			causes[run.Signature], causes[property] = cause, cmp.Or(causes[property], cause)
+		}
+	}
 	for _, run := range failed {
 		if len(run.Failure.Places) == 0 { // a line of code says more
 			causes[run.Signature] = cmp.Or(causes[run.Signature], run.Failure.Lead)

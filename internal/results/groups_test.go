@@ -45,3 +45,24 @@ func TestOneCauseIsOneGroup(t *testing.T) {
 		require.Equal(t, c.want, got, name)
 	}
 }
+
+func TestGroupsByLine(t *testing.T) {
+	r := &Results{}
+	for i, f := range []rules.Failure{
+		{Property: rules.CommitQuorum, Line: "raft.go:10", Causes: []string{"at the start"}},
+		{Property: rules.CatchUpLiveness, Line: "raft.go:10"},
+		{Property: rules.CommitQuorum}, // joins the first line of its property
+		{Property: rules.CommitQuorum, Line: "raft.go:20"},
+		{Property: rules.OneVote, Line: "raft.go:30", Lead: string(rules.PersistBeforeReply)},
+		{Property: rules.TermMonotonicity, Line: "raft.go:40", Lead: string(rules.PersistBeforeReply)},
+	} {
+		r.Runs = append(r.Runs, Run{Scenario: string(rune('A' + i)), Failure: &f, Signature: SignatureOf(&f, "")})
+	}
+	var got []string
+	for _, g := range r.Groups() {
+		got = append(got, g.Signature+": "+names(g.Runs))
+	}
+	require.Equal(t, []string{
+		"Commit Quorum at raft.go:10: /A, /B, /C", "One Vote at raft.go:30: /E, /F", "Commit Quorum at raft.go:20: /D",
+	}, got)
+}

@@ -1,6 +1,7 @@
 package results
 
 import (
+	"cmp"
 	"fmt"
 	"path"
 	"regexp"
@@ -9,18 +10,20 @@ import (
 	"github.com/raftcheck/raftcheck/internal/rules"
 )
 
-// SignatureOf returns a text that is equal for failures that probably have the same cause: the
-// likely cause, the place in which the implementation panicked or hung, or the property. Each
-// scenario has its own requirements for Progress and Claim, so these also get its name.
+// SignatureOf returns a text that is equal for failures that probably have the same cause: the statement or the bug
+// that is their likely cause, the place in which the implementation panicked or hung, or the property. Each scenario
+// has its own requirements for Progress and Claim, so these also get its name.
 func SignatureOf(f *rules.Failure, scenario string) string {
 	switch {
 	case f == nil:
 		return ""
+	case f.Line != "" && len(f.Places) == 0:
+		return fmt.Sprintf("%s at %s", cmp.Or(f.Bug, string(f.Property)), f.Line)
 	case f.Bug != "":
 		return numbers.ReplaceAllString(f.Bug, "…")
 	case f.Property == rules.StoreError:
 		return fmt.Sprintf("%s %q", f.Property, numbers.ReplaceAllString(f.Quote, "…"))
-	case f.Property == rules.NoExit && f.Quote != "":
+	case f.Property == rules.NoExit && f.Quote != "" && len(f.Places) == 0:
 		return fmt.Sprintf("%s after %q", f.Property, numbers.ReplaceAllString(f.Quote, "…"))
 	case len(f.Places) > 0:
 		property := f.Property

@@ -24,6 +24,9 @@ func (r *Result) ExplainWrongEntry() (e Explanation) {
 	}
 	if cause := describeCommit(events, stale, staleTerm); cause != "" {
 		e.Causes = []string{cause}
+		if b := r.Rules.variables.memories[stale.From].blameCommitOf(stale.Index); b.fact != "" {
+			e.Causes = append(e.Causes, b.fact)
+		}
 	}
 	return e
 }

@@ -19,9 +19,10 @@ func (m *InvalidMessage) because(cause string) *InvalidMessage {
 
 // truncation returns the likely cause if a replica has lost entries that it acknowledged: it
 // removed them when it accepted a request that ends before them. It returns "" if it
-// accepted no such request.
-func (r *replica) truncation(number int) string {
-	if r.shorter.event == nil {
+// accepted no such request, or if its assignments show that the log did not become shorter.
+func (m *model) truncation(number int) string {
+	r := m.replicas[number]
+	if r.shorter.event == nil || m.memories[number].hasKeptLog(r.acknowledged.event.At) {
 		return ""
 	}
 	if r.shorter.event.Message.Raft.Kind == raftiface.MessageInstallSnapshotReply {
@@ -36,10 +37,10 @@ func (r *replica) truncation(number int) string {
 
 // loss returns the likely cause if a replica has lost an entry that it had. last is the end of its log, or nil if that
 // is not known.
-func (r *replica) loss(number int, had statement, last *Entry) string {
-	switch {
-	case r.shorter.event != nil && (last == nil || last.Index == r.shorter.entry.Index):
-		return r.truncation(number)
+func (m *model) loss(number int, had statement, last *Entry) string {
+	switch r, truncation := m.replicas[number], m.truncation(number); {
+	case truncation != "" && (last == nil || last.Index == r.shorter.entry.Index):
+		return truncation
 	case r.haltedAt > had.event.At:
 		return fmt.Sprintf("replica %d crashed at %.6fs, and probably had not persisted that entry, "+
 			"or did not read it again", number, r.haltedAt.Seconds())
@@ -61,9 +62,12 @@ func (m *model) secondVote(s sent, b ballot, given vote) string {
 	case r.haltedAt > given.event.At:
 		return fmt.Sprintf("replica %d crashed at %.6fs, and probably had not persisted its vote",
 			s.from, r.haltedAt.Seconds())
+	case given.event.Message.Request != nil && given.event.Message.Raft.Term < b.term:
+		return fmt.Sprintf("its reply with that vote had term %d. It must adopt the term of a request before it votes",
+			given.event.Message.Raft.Term)
 	case b.candidate == s.from:
 		return fmt.Sprintf("it did not adopt term %d when it voted, or did not increase its term for this election, "+
-			"or a goroutine of an earlier election read the current term too late", b.term)
+			"or had not recorded its own vote, or a goroutine of an earlier election read the term too late", b.term)
 	case l != nil && l.replica == s.from:
 		return fmt.Sprintf("replica %d became leader in between. It must keep its vote until its term increases",
 			s.from)
@@ -176,7 +180,8 @@ func (m *model) wrongCommit(s sent, commit int) string {
 	led := m.ledBefore(s.from, s.Term)
 	if old := m.acks[ackKind{led, false}]; old != nil && m.replicas[s.from].haltedAt < m.leaders[led].at() &&
 		isQuorum(func(voter int) bool { return stored(voter) || old[voter] >= commit }) {
-		cause += fmt.Sprintf(". Its values from term %d would make a quorum. A new leader must reset matchIndex", led)
+		cause += fmt.Sprintf(". Its values from term %d would make a quorum. "+
+			"A new leader must reset matchIndex, and ignore replies of earlier terms", led)
 	}
 	return cause
 }

@@ -41,8 +41,9 @@ type Checker struct {
 	// Unread describes the kinds of messages and the fields that could not be read. See also [Checker.Off].
 	Unread []string
 
-	// Tolerated is the first message that breaks an ignored rule, or nil.
-	Tolerated *InvalidMessage
+	// Tolerated has up to two messages for each ignored rule that was broken: the first one, and the first one of the
+	// latest term. They are in order of time.
+	Tolerated []*InvalidMessage
 
 	// Violation is the first violation of a property of what replicas return and apply, or nil.
 	Violation *Violation
@@ -58,21 +59,23 @@ type Checker struct {
 	spread     spread
 	costs      costs
 
-	reading reading
+	reading   reading
+	variables variables
 }
 
 func newChecker(config Config) *Checker {
 	c := &Checker{config: config, shown: make([]State, config.Replicas)}
 	c.lonely = make([]int, config.Replicas)
 	c.spread, c.costs = newSpread(config.Replicas), costs{}
+	c.variables = newVariables(config.Replicas)
 	c.reading.guesses = map[raftiface.MessageKind][]string{}
 	if config.Groups == nil {
 		c.safety = newSafety(config.Replicas)
-		c.models = slices.Repeat([]*model{newModel(c.shown, config.Members)}, config.Replicas)
+		c.models = slices.Repeat([]*model{newModel(c.shown, c.variables.memories, config.Members)}, config.Replicas)
 		return c
 	}
 	for _, group := range config.Groups {
-		m := newModel(c.shown, raftiface.Membership{Voters: group})
+		m := newModel(c.shown, c.variables.memories, raftiface.Membership{Voters: group})
 		if config.Bytes {
 			m.members = newConfigurations(config.Members)
 			m.members.areDecoded = true
@@ -177,8 +180,9 @@ func (c *Checker) Check(e trace.Event) *InvalidMessage {
 
 func (c *Checker) check(m *model, s sent) *InvalidMessage {
 	for _, r := range rules {
-		ignored := slices.Contains(c.config.Ignored, r.property)
-		if r.needsAll && c.Read < c.Sent || ignored && c.Tolerated != nil || !canCheck(r.property, s.event.Message) {
+		earlier := c.tolerated(r.property)
+		isKnown := earlier != nil && earlier.Event.Message.Raft.Term >= s.Term
+		if r.needsAll && c.Read < c.Sent || isKnown || !canCheck(r.property, s.event.Message) {
 			continue
 		}
 		invalid := r.check(m, s)
@@ -186,12 +190,36 @@ func (c *Checker) check(m *model, s sent) *InvalidMessage {
 			continue
 		}
 		invalid.Rule = r.property
+		invalid.blame = c.blameMessage(invalid, s)
 		invalid.guess = c.reading.describeGuesses(r.reads)
 		invalid.because(invalid.guess)
-		if !ignored {
+		if !slices.Contains(c.config.Ignored, r.property) {
 			return invalid
 		}
-		c.Tolerated = invalid
+		if earlier != c.firstTolerated(r.property) {
+			c.Tolerated = slices.DeleteFunc(c.Tolerated, func(m *InvalidMessage) bool { return m == earlier })
+		}
+		c.Tolerated = append(c.Tolerated, invalid)
+	}
+	return nil
+}
+
+// tolerated returns the last message of [Checker.Tolerated] that broke a rule, or nil.
+func (c *Checker) tolerated(rule Property) (last *InvalidMessage) {
+	for _, m := range c.Tolerated {
+		if m.Rule == rule {
+			last = m
+		}
+	}
+	return last
+}
+
+// firstTolerated returns the first message that broke an ignored rule, or nil.
+func (c *Checker) firstTolerated(rule Property) *InvalidMessage {
+	for _, m := range c.Tolerated {
+		if m.Rule == rule {
+			return m
+		}
 	}
 	return nil
 }

@@ -113,7 +113,16 @@ func (r *Result) describeRepetition(before, again Fact) string {
 			won = e
 		}
 	}
-	if won.Kind == 0 || again.Index != start+1 {
+	isAgain := func(e trace.Event) bool { return e.Index == again.Index && e.At < again.At }
+	switch s := r.serviceOf(again); {
+	case s.restarted && len(s.delivered) <= 1 && again.Index <= start:
+		return "after a restart, the last applied index must begin at the index of the snapshot"
+	case won.Kind != 0 && again.Index == start+1:
+	case slices.ContainsFunc(s.delivered, isAgain):
+		return fmt.Sprintf("replica %d had applied index %d before, and has not restarted since then. "+
+			"It must apply only entries after lastApplied, and increase lastApplied before it releases its mutex",
+			again.Replica, again.Index)
+	default:
 		return ""
 	}
 	return fmt.Sprintf("replica %d became leader of term %d in between, and began again with its first entry. "+

@@ -46,7 +46,7 @@ func TestExplainDelivery(t *testing.T) {
 			s.show(1, 2, true)
 			apply(s, 1, 2)
 		}, ApplyOrder, "must not reset commitIndex"},
-		"repetition of a follower": {func(s *script) { apply(s, 1, 2, 3, 2) }, ApplyOrder, ""},
+		"repetition of a follower": {func(s *script) { apply(s, 1, 2, 3, 2) }, ApplyOrder, "applied index 2 before"},
 
 		"waiting snapshot": {func(s *script) { arrive(s); apply(s, 1, 4) }, StateMachineSafety, "had not delivered it"},
 		"dropped command":  {func(s *script) { apply(s, 1, 2, 4) }, StateMachineSafety, "skipped index 3"},

@@ -64,7 +64,7 @@ func checkRestriction(m *model, s sent) *InvalidMessage {
 	}
 	cause := ""
 	if !isAfter(r.shorter.entry, s.request.Last) { // otherwise the shorter log would not excuse the vote either
-		cause = r.truncation(s.from)
+		cause = m.truncation(s.from)
 	}
 	return s.invalid(r.has.event, "replica %d votes for replica %d in term %d. But replica %[2]d has %[4]s, "+
 		"and replica %[1]d had %[5]s at %.6[6]fs. No later leader has overwritten that entry",

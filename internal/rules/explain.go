@@ -14,8 +14,8 @@ import (
 
 // ExplainDoubleVote names a vote for two candidates as the cause of two leaders, if the run ignored that rule.
 func (r *Result) ExplainDoubleVote() (e Explanation) {
-	if m := r.Rules.Tolerated; m != nil && m.Rule == OneVote && r.Failure.Property == ElectionSafety {
-		e.Bug, e.Causes = string(m.Rule), m.Facts
+	if m := r.Rules.tolerated(OneVote); m != nil && r.Failure.Property == ElectionSafety {
+		e.Bug, e.Line, e.Causes = string(m.Rule), m.blame.line, m.explained()
 	}
 	return e
 }
@@ -38,18 +38,37 @@ var consequences = func() map[Property][]Property {
 // ExplainBrokenRule names a message that broke an ignored rule, if the failure can follow from it. It also relates two
 // leaders of a term to a leader without a quorum.
 func (r *Result) ExplainBrokenRule() (e Explanation) {
-	p, m := r.Failure.Property, r.Rules.Tolerated
-	if m != nil && m.Event.At <= r.Moment() && slices.Contains(consequences[m.Rule], p) {
-		e.Lead = string(m.Rule)
+	if i := slices.IndexFunc(r.Rules.Tolerated, r.mayFollowFrom); i >= 0 {
+		m := r.Rules.Tolerated[i]
+		if e.Line = m.blame.line; e.Line == "" {
+			e.Lead = string(m.Rule)
+		}
 		if r.ExplainDoubleVote().Bug == "" {
 			e.Causes = []string{fmt.Sprintf("before that, at %.6fs, a message broke the rule %s: %s",
-				m.Event.At.Seconds(), m.Rule, strings.Join(m.Facts, "\n"))}
+				m.Event.At.Seconds(), m.Rule, strings.Join(m.explained(), "\n"))}
 		}
-	} else if p == ElectionSafety && r.hasUnelectedLeader() {
+	} else if r.Failure.Property == ElectionSafety && r.Failure.Line == "" && r.hasUnelectedLeader() {
 		e.Lead = string(ElectionQuorum)
 	}
 	return e
 }
+
+// mayFollowFrom reports whether the failure can follow from a broken rule, and has no cause of its own in the code.
+// A wrong election damages logs only if a term has two leaders, or if a leader lacks entries.
+func (r *Result) mayFollowFrom(m *InvalidMessage) bool {
+	p, rule := r.Failure.Property, m.Rule
+	if m.Event.At > r.Moment() || r.Failure.Line != "" || !slices.Contains(consequences[rule], p) {
+		return false
+	}
+	if !slices.Contains(electionRules, rule) || slices.Contains(electionRules, p) {
+		return true
+	}
+	return rule == TermMonotonicity || rule == ElectionQuorum && (p == LeaderCompleteness || p == StateMachineSafety) ||
+		slices.ContainsFunc(r.Rules.models, func(m *model) bool { return m.hadTwoLeaders })
+}
+
+// electionRules are the rules that keep a term from having two leaders.
+var electionRules = []Property{TermMonotonicity, OneVote, ElectionQuorum, ElectionSafety}
 
 // hasUnelectedLeader reports whether a leader that violates Election Safety lacks the votes of a quorum.
 func (r *Result) hasUnelectedLeader() bool {
@@ -60,20 +79,80 @@ func (r *Result) hasUnelectedLeader() bool {
 	return c.First != nil && c.unelected(c.First.Event.From, c.First.Event.Message.Raft.Term) != nil
 }
 
-// ExplainLostState names a crash after a reply that was not persisted, if the run ignored that rule.
+// ExplainLostState names a restart after a reply that was not persisted, if the run ignored that rule. A save between
+// the two has probably stored what the reply relied on.
 func (r *Result) ExplainLostState() Explanation {
-	m := r.Rules.Tolerated
-	if m == nil || m.Rule != PersistBeforeReply {
+	m := r.Rules.firstTolerated(PersistBeforeReply)
+	if m == nil || r.Failure.Line != "" {
 		return Explanation{}
 	}
+	var crash trace.Event
 	for _, e := range r.Trace.Events() {
-		if e.Kind == trace.Halted && e.From == m.Event.From && e.At > m.Event.At && e.At < r.Moment() {
+		switch {
+		case e.From != m.Event.From || e.At <= m.Event.At || e.At >= r.Moment():
+		case e.Kind == trace.Sent && crash.Kind == 0 && e.Saves > m.Event.Saves:
+			return Explanation{}
+		case e.Kind == trace.Halted:
+			crash = e
+		case e.Kind == trace.Booted:
 			cause := fmt.Sprintf("replica %d crashed at %.6fs, and probably lost its state: %s",
-				e.From, e.At.Seconds(), strings.Join(m.Facts, "\n"))
+				e.From, crash.At.Seconds(), strings.Join(m.explained(), "\n"))
 			return Explanation{Bug: string(m.Rule), Causes: []string{cause}}
 		}
 	}
 	return Explanation{}
+}
+
+// ExplainTruncation names a statement that removed acknowledged entries before a replica panicked or exited.
+func (r *Result) ExplainTruncation() (e Explanation) {
+	if p := r.Failure.Property; p != NoPanic && p != NoExit {
+		return e
+	}
+	for _, m := range r.Rules.variables.memories {
+		if b := m.blameTruncation(r.Failure.At - time.Second); b.fact != "" {
+			return Explanation{Line: b.line, Causes: []string{b.fact}}
+		}
+	}
+	return e
+}
+
+// ExplainMisplacedEntries names a request whose entries did not follow its PrevLogIndex, if logs have gone wrong since.
+func (r *Result) ExplainMisplacedEntries() (e Explanation) {
+	if !slices.Contains(consequences[ConsistencyCheck], r.Failure.Property) &&
+		r.Failure.Property != ElectionRestriction && r.Failure.Property != ConsistencyCheck {
+		return e
+	}
+	for _, m := range r.Rules.models {
+		if sent := m.misplaced; sent != nil && sent.At <= r.Moment() {
+			return Explanation{Bug: misplacedEntries, Causes: []string{fmt.Sprintf(
+				"at %.6fs replica %d sent PrevLogIndex %d with entries that begin at index %d. It must choose "+
+					"both while it holds its mutex once", sent.At.Seconds(), sent.From,
+				sent.Message.Raft.Prev.Index, sent.Message.FirstIndex)}}
+		}
+	}
+	return e
+}
+
+// misplacedEntries is the bug of leaders whose entries do not follow the previous entry of their request.
+const misplacedEntries = "Misplaced Entries"
+
+// ExplainOldTerm names the request whose term a replica has not adopted.
+func (r *Result) ExplainOldTerm() (e Explanation) {
+	if v := r.Rules.Violation; v == nil || v.Property != TermUpdate || r.Failure.Property != TermUpdate {
+		return e
+	}
+	behind := slices.MinFunc(r.Rules.Violation.Facts, func(a, b Fact) int {
+		return cmp.Compare(r.Rules.shown[a.Replica].Term, r.Rules.shown[b.Replica].Term)
+	})
+	term := r.Rules.shown[behind.Replica].Term
+	for _, d := range r.events(trace.Delivered) {
+		m := d.Message.Raft
+		if d.To == behind.Replica && d.At <= behind.At && m != nil && replicates(m) && m.Term > term {
+			e.Causes = []string{fmt.Sprintf("at %.6fs replica %d received %s of term %d, and stayed in term %d. "+
+				"This handler must adopt a later term, too", d.At.Seconds(), d.To, d.Message.Method, m.Term, term)}
+		}
+	}
+	return e
 }
 
 // ExplainLoweredTerm names the reply or the crash after which a term decreased.

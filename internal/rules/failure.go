@@ -36,6 +36,9 @@ type Failure struct {
 	// Lead names a finding that failures of other properties can share: an obstacle to progress, or a message rule
 	// that was broken, too. Summaries put such failures into one group.
 	Lead string `json:",omitempty"`
+	// Line is the statement that has caused the failure, such as "raft.go:12". The first cause says how. Summaries put
+	// failures with the same line into one group, unless they have a Lead.
+	Line string `json:",omitempty"`
 	// Places has the function in which the implementation panicked or hangs, and perhaps its caller. An example is
 	// "example.com/raft.(*Raft).tick (raft.go:12)".
 	Places []string `json:",omitempty"`
@@ -52,21 +55,24 @@ type Failure struct {
 // An Explanation is what one explainer knows about a failure. Its fields are those of [Failure], and all are optional.
 type Explanation struct {
 	Causes, Context []string
-	Bug, Lead       string
+	Bug, Lead, Line string
 	Places          []string
 	Kinds           []raftiface.FactKind
 	AnyOrder        bool
 }
 
 // Explained returns the failure with these explanations in place of its own. The facts stay in the order of the
-// explanations. The first Bug, Lead and Places count.
+// explanations. The first Bug, Lead, Line and Places count.
 func (f Failure) Explained(all ...Explanation) *Failure {
-	f.Causes, f.Context, f.Bug, f.Lead, f.Places, f.Kinds = nil, nil, "", "", nil, nil
+	f.Causes, f.Context, f.Bug, f.Lead, f.Line, f.Places, f.Kinds = nil, nil, "", "", "", nil, nil
 	f.AnyOrder = slices.ContainsFunc(all, func(e Explanation) bool { return e.AnyOrder })
 	for _, e := range all {
 		f.Causes = append(f.Causes, e.Causes...)
 		f.Context = append(f.Context, e.Context...)
 		f.Kinds = append(f.Kinds, e.Kinds...)
+		if f.Bug == "" { // otherwise the statement has only passed on the damage
+			f.Line = cmp.Or(f.Line, e.Line)
+		}
 		f.Bug, f.Lead = cmp.Or(f.Bug, e.Bug), cmp.Or(f.Lead, e.Lead)
 		if len(f.Places) == 0 {
 			f.Places = e.Places
@@ -78,7 +84,9 @@ func (f Failure) Explained(all ...Explanation) *Failure {
 
 // Explanation returns the explanation that the failure has.
 func (f Failure) Explanation() Explanation {
-	return Explanation{Causes: f.Causes, Context: f.Context, Bug: f.Bug, Lead: f.Lead, Places: f.Places, Kinds: f.Kinds}
+	return Explanation{
+		Causes: f.Causes, Context: f.Context, Bug: f.Bug, Lead: f.Lead, Line: f.Line, Places: f.Places, Kinds: f.Kinds,
+	}
 }
 
 // Facts returns all facts in the order in which people read them.
@@ -89,7 +97,7 @@ func (f Failure) Reasons() []string {
 	if f.AnyOrder {
 		return slices.Concat(f.Causes, f.Needs.DescribeFaults())
 	}
-	if len(f.Places) > 0 {
+	if len(f.Places) > 0 || f.Line != "" {
 		return slices.Concat(f.Causes, f.Needs.DescribeDelay(), f.Needs.DescribeFaults())
 	}
 	return slices.Concat(f.Needs.DescribeDelay(), f.Causes, f.Needs.DescribeFaults())

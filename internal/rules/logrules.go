@@ -17,7 +17,7 @@ func checkAcknowledged(m *model, s sent) *InvalidMessage {
 		return s.invalid(r.has.event, "replica %d requests votes in term %d with %s. "+
 			"But it had %s at %.6fs, and no later leader has overwritten that entry",
 			s.from, s.Term, logUpTo(s.Last), nameOf(r.has.entry), r.has.event.At.Seconds()).
-			because(r.loss(s.from, r.has, &s.Last))
+			because(m.loss(s.from, r.has, &s.Last))
 	}
 	last := r.acknowledged
 	if s.Kind != raftiface.MessageAppendEntriesReply || s.accepts() || s.request == nil || last.event == nil ||
@@ -33,7 +33,7 @@ func checkAcknowledged(m *model, s sent) *InvalidMessage {
 	}
 	return s.invalid(last.event,
 		"replica %d rejects entries after %s, but acknowledged that entry to the same leader at %.6fs",
-		s.from, nameOf(last.entry), last.event.At.Seconds()).because(r.loss(s.from, last, nil))
+		s.from, nameOf(last.entry), last.event.At.Seconds()).because(m.loss(s.from, last, nil))
 }
 
 // checkAppendOnly checks that a leader does not replace entries of its log. If an entry has a
@@ -66,11 +66,22 @@ func checkLogMatching(m *model, s sent) *InvalidMessage {
 		if there, known := m.before[entry]; known && prev.Term > 0 && there.term != prev.Term {
 			return s.invalid(there.event, "%s follows an entry of term %d in the log of replica %d, "+
 				"but at %.6fs it followed an entry of term %d in the log of replica %d",
-				nameOf(entry), prev.Term, s.from, there.event.At.Seconds(), there.term, there.event.From)
+				nameOf(entry), prev.Term, s.from, there.event.At.Seconds(), there.term, there.event.From).
+				because(describeAlias(s))
 		}
 		prev = entry
 	}
 	return nil
+}
+
+// describeAlias returns the likely cause if a request has an entry of a later term than its own, or "".
+func describeAlias(s sent) string {
+	i := slices.IndexFunc(s.Entries, func(e Entry) bool { return e.Term > s.Term })
+	if i < 0 {
+		return ""
+	}
+	return fmt.Sprintf("this request of term %d contains %s. Probably its entries are a slice of the log, which has "+
+		"changed since the request was made. Copy the entries", s.Term, nameOf(s.Entries[i]))
 }
 
 func checkConsistency(m *model, s sent) *InvalidMessage {

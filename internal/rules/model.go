@@ -15,7 +15,8 @@ type Entry = raftiface.EntryID
 // change it.
 type model struct {
 	replicas []*replica
-	shown    []State // by replica, the last one
+	shown    []State   // by replica, the last one
+	memories []*memory // by replica, of its present instance
 	members  configurations
 	leaders  map[int]*leader  // by term
 	before   map[Entry]termOf // the term of the entry before an entry
@@ -34,7 +35,12 @@ type model struct {
 
 	votesRead, acksRead bool // some votes or acknowledgements could be read
 	commitsShown        bool // leaders send their commit index
-	elected             int  // how often a replica became leader
+	hadTwoLeaders       bool // in one term
+
+	elected []time.Duration // when replicas became leader
+	// misplaced is the last request whose entries have other indexes than their place shows, or nil.
+	misplaced  *trace.Event
+	wellPlaced map[int]int // by term, the last entry that was sent in its place
 	// arrived has the first arrival of each request.
 	arrived map[*raftiface.Message]arrival
 }
@@ -97,14 +103,16 @@ type ackKind struct {
 	own  bool
 }
 
-func newModel(shown []State, members raftiface.Membership) *model {
+func newModel(shown []State, memories []*memory, members raftiface.Membership) *model {
 	m := &model{
-		shown:   shown,
-		members: newConfigurations(members),
-		leaders: map[int]*leader{},
-		before:  map[Entry]termOf{},
-		acks:    map[ackKind][]int{},
-		arrived: map[*raftiface.Message]arrival{},
+		shown:      shown,
+		memories:   memories,
+		members:    newConfigurations(members),
+		wellPlaced: map[int]int{},
+		leaders:    map[int]*leader{},
+		before:     map[Entry]termOf{},
+		acks:       map[ackKind][]int{},
+		arrived:    map[*raftiface.Message]arrival{},
 	}
 	for range shown {
 		m.replicas = append(m.replicas, newReplica(len(shown)))
@@ -138,7 +146,7 @@ func (m *model) update(e trace.Event) {
 	switch e.Kind {
 	case trace.Shown:
 		if e.Leader {
-			m.elected++
+			m.elected = append(m.elected, e.At)
 		}
 	case trace.Halted:
 		m.halt(e.From, e.At)

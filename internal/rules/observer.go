@@ -56,6 +56,7 @@ func (o *Observer) Add(e trace.Event) {
 	if max(e.From, e.To) >= len(o.saves) { // the trace has no messages of clients
 		return
 	}
+	o.checker.variables.follow(e, o.saves)
 	switch e.Kind {
 	case trace.Saved:
 		o.saves[e.From]++
@@ -124,6 +125,7 @@ func (o *Observer) explain(v *Violation) Failure {
 			f.Causes = append(f.Causes, o.checker.unelected(fact.Replica, fact.Term)...)
 		}
 	}
+	o.checker.blameViolation(v).addTo(&f)
 	return f
 }
 

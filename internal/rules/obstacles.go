@@ -21,7 +21,7 @@ const (
 	// a follower.
 	manySkipped = 20
 	// manyLeaders and shortLeadership are for clusters in which no leader stays.
-	manyLeaders     = 20
+	manyLeaders     = 10
 	shortLeadership = 2 * time.Second
 	// sameTime is how long two elections in a row may be apart if their timeouts are not random.
 	sameTime = time.Millisecond
@@ -33,6 +33,8 @@ type Conditions struct {
 	Connected []bool // by replica, whether it runs and is connected
 	IsSlow    []bool // by replica, whether the scenario delays its service; may be nil
 	Awaited   int    // the index of a command that the replicas should apply, or 0
+	// Quiet is the time of the last fault or repair.
+	Quiet time.Duration
 	// Heartbeat and ElectionTimeout are the longest times of a correct replica.
 	Heartbeat, ElectionTimeout time.Duration
 }
@@ -52,7 +54,9 @@ func (c *Checker) Obstacles(now Conditions) (e Explanation) {
 		}
 		o.unelected = c.unelected
 		o.find()
-		e.Lead = cmp.Or(e.Lead, o.lead)
+		if e.Line = cmp.Or(e.Line, o.line); e.Line == "" {
+			e.Lead = cmp.Or(e.Lead, o.lead)
+		}
 		e.Causes, e.Kinds = append(e.Causes, o.facts...), append(e.Kinds, o.kinds...)
 	}
 	return e
@@ -97,10 +101,12 @@ func (o *obstacles) findUnelected() {
 
 // findShortLeaderships finds out whether no leader stays.
 func (o *obstacles) findShortLeaderships() {
-	if average := o.Now / time.Duration(max(1, o.elected)); o.elected >= manyLeaders && average < shortLeadership {
-		o.add("replicas became leader %d times in %.1fs, so no leader stays. Perhaps leaders send heartbeats too "+
-			"rarely, heartbeats do not reset the election timer, or the timeout is too short",
-			o.elected, o.Now.Seconds())
+	before, _ := slices.BinarySearch(o.elected, o.Quiet)
+	n, lasted := len(o.elected)-before, o.Now-o.Quiet
+	if n >= manyLeaders && lasted/time.Duration(n) < shortLeadership {
+		o.add("replicas became leader %d times in %.1fs without a new fault, so no leader stays. Perhaps leaders send "+
+			"heartbeats too rarely, heartbeats do not reset the election timer, or the timeout is too short",
+			n, lasted.Seconds())
 	}
 }
 
@@ -113,7 +119,8 @@ type obstacles struct {
 	facts   []string
 	kinds   []raftiface.FactKind // of the facts that have one
 
-	lead string // see [Failure.Lead]
+	lead, line string // see [Failure]
+	hasBlamed  bool   // a fact names an assignment
 
 	unelected   func(replica, term int) []string // see [Checker.unelected]
 	votesUnread bool                             // then the model lacks votes that a candidate received
@@ -121,6 +128,13 @@ type obstacles struct {
 
 func (o *obstacles) add(format string, args ...any) {
 	o.facts = append(o.facts, fmt.Sprintf(format, args...))
+}
+
+// addBlame adds the first blame. The other replicas usually have the same one.
+func (o *obstacles) addBlame(b blame) {
+	if b.fact != "" && !o.hasBlamed {
+		o.facts, o.line, o.hasBlamed = append(o.facts, b.fact), b.line, true
+	}
 }
 
 // mark records that a fact of a kind was found.
@@ -188,6 +202,7 @@ func (o *obstacles) findRejected() {
 			}
 			if r.entries == 0 {
 				o.facts = append(o.facts, r.describeSnapshots(leader, by, o.applied(by)))
+				o.addBlame(o.memories[leader].blameNextIndex(by))
 				continue
 			}
 			fact := fmt.Sprintf("replica %d, which has applied entries up to index %d, "+
@@ -207,6 +222,9 @@ func (o *obstacles) findRejected() {
 			cause := cmp.Or(o.describeLack(leader, by, r), r.describe(by, o.applied(by), o.termOf(r.prev.Index)))
 			if cause != "" {
 				o.facts = append(o.facts, cause)
+			}
+			if r.laterTerm == 0 && r.prev.Index > o.applied(by) { // otherwise the follower is wrong, or the term
+				o.addBlame(o.memories[leader].blameNextIndex(by))
 			}
 		}
 	}
@@ -283,6 +301,7 @@ func (o *obstacles) findNotCommitted() {
 		if n := o.acknowledgedTo(term, i); r.committed < n && n < math.MaxInt {
 			o.add("a quorum has sent acknowledgements up to index %d to replica %d, the leader of term %d, "+
 				"but its commit index is %d", n, i, term, r.committed)
+			o.addBlame(o.memories[i].blameNotCommitted(o.Now, i, o.acks[ackKind{term, false}], n))
 		}
 	}
 }
@@ -302,6 +321,7 @@ func (o *obstacles) findNotApplied() {
 		case o.applied(i) < highest && highest <= r.committed:
 			o.add("replica %d has sent or accepted the commit index %d, but applied entries only up to index %d",
 				i, r.committed, o.applied(i))
+			o.addBlame(o.memories[i].blameNotApplied(o.Now, o.applied(i), r.committed))
 		}
 	}
 }
@@ -318,14 +338,16 @@ func (o *obstacles) findElections() {
 			if o.Connected[i] && o.Connected[j] && a[1].term > 0 && b[1].term > 0 &&
 				(a[0].at-b[0].at).Abs() < sameTime && (a[1].at-b[1].at).Abs() < sameTime {
 				o.add("replicas %d and %d start their elections at the same time, so each votes for itself. "+
-					"Choose election timeouts at random (§5.2)", j, i)
+					"Choose each election timeout at random, also that of a candidate (§5.2)", j, i)
 			}
 		}
 	}
-	for _, i := range o.current.Members() {
-		if o.Connected[i] && o.current.Votes(i) {
-			o.findElection(i)
-		}
+	voters := slices.DeleteFunc(o.current.Members(), func(i int) bool { return !o.Connected[i] || !o.current.Votes(i) })
+	slices.SortStableFunc(voters, func(a, b int) int { // a voter that waits is the more likely cause
+		return cmp.Compare(o.replicas[a].elections[0].at, o.replicas[b].elections[0].at)
+	})
+	for _, i := range voters {
+		o.findElection(i)
 	}
 }
 
@@ -340,10 +362,15 @@ func (o *obstacles) findElection(voter int) {
 	applied := o.members.at(o.applied(voter))
 	isOutdated := !applied.Equal(o.current)
 	var fact string
+	var timer blame
 	if e.term == 0 || o.Now-e.at > o.ElectionTimeout {
 		fact = fmt.Sprintf("replica %d has not requested votes since %.6fs", voter, e.at.Seconds())
 		if e.term == 0 {
 			fact = fmt.Sprintf("replica %d has never requested votes", voter)
+		}
+		timer = o.memories[voter].blameTimer(r, o.Now-o.ElectionTimeout/2)
+		if timer.fact == "" && e.term > 0 && r.led == e.term && !r.hasVotedSince(o.Now-o.ElectionTimeout/2) {
+			fact += ". It won that election, so its election timer probably did not start again when it stepped down"
 		}
 		o.mark(raftiface.FactRequestsNoVotes)
 		if isOutdated {
@@ -369,6 +396,7 @@ func (o *obstacles) findElection(voter int) {
 			o.current, applied)
 	}
 	o.facts = append(o.facts, fact)
+	o.addBlame(timer)
 }
 
 // describeResult returns a sentence if a candidate had to win an election, or a voter had to vote for it.

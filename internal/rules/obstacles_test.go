@@ -268,3 +268,24 @@ func TestKindsOfObstacles(t *testing.T) {
 		require.Equal(t, c.want, slices.Compact(slices.Sorted(slices.Values(e.Kinds))), name)
 	}
 }
+
+func TestFormerLeaderWithoutTimer(t *testing.T) {
+	const cause = "its election timer probably did not start again"
+	l := newMessageLog(3)
+	now := Conditions{Now: time.Minute, Connected: []bool{true, false, false}, ElectionTimeout: 10 * time.Second}
+	l.event(trace.Sent, 0, 1, requestVote(5, Entry{}))
+	require.NotContains(t, l.checker.Obstacles(now).Causes[0], cause)
+	l.event(trace.Sent, 0, 1, appendEntries(5, Entry{}, 0))
+	require.Contains(t, l.checker.Obstacles(now).Causes[0], cause)
+}
+
+func TestOnlyLeadersAfterTheFaultsAreMany(t *testing.T) {
+	l := newMessageLog(3)
+	for i := range 2 * manyLeaders {
+		l.checker.Check(trace.Event{At: time.Duration(i) * time.Second, Kind: trace.Shown, Term: i, Leader: true})
+	}
+	now := Conditions{Now: 2 * manyLeaders * time.Second, Connected: make([]bool, 3)}
+	require.Equal(t, "no stable leader", l.checker.Obstacles(now).Lead)
+	now.Quiet = now.Now - 3*time.Second
+	require.Empty(t, l.checker.Obstacles(now).Lead)
+}

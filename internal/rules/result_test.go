@@ -60,7 +60,7 @@ func TestHistoryWithoutVerdict(t *testing.T) {
 
 func TestTwoVotesElectTwoLeaders(t *testing.T) {
 	r := &Result{Failure: &Failure{Property: ElectionSafety, What: []string{"two leaders"}}}
-	r.Rules.Tolerated = &InvalidMessage{Rule: OneVote, Facts: []string{"two votes"}}
+	r.Rules.Tolerated = []*InvalidMessage{{Rule: OneVote, Facts: []string{"two votes"}}}
 	r.Failure = r.Failure.Explained(r.ExplainDoubleVote())
 	require.Equal(t, string(OneVote), r.Failure.Bug)
 	require.Equal(t, []string{"two leaders", "two votes"}, r.Failure.Facts())

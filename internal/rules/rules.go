@@ -59,6 +59,7 @@ type InvalidMessage struct {
 	Against []trace.Event
 
 	guess string // the last fact, if it says how fields with other names were read
+	blame blame
 }
 
 // failure returns the failure of a run that ends with the message. The sender is only context: the bug is often in
@@ -71,7 +72,16 @@ func (m *InvalidMessage) failure() Failure {
 	if m.guess != "" {
 		f.Causes, f.Context = f.Causes[:len(f.Causes)-1], append(f.Context, m.guess)
 	}
+	m.blame.addTo(&f)
 	return f
+}
+
+// explained returns the facts with the statement to blame, if there is one.
+func (m *InvalidMessage) explained() []string {
+	if m.blame.fact == "" {
+		return m.Facts
+	}
+	return slices.Insert(slices.Clone(m.Facts), 1, m.blame.fact)
 }
 
 // Breaks returns the rule and its explanation.

@@ -390,7 +390,7 @@ func TestFacts(t *testing.T) {
 			[]string{"replica 1 requests votes for itself in term 1, " +
 				"but voted for replica 0 in the same term at 0.003000s",
 				"it did not adopt term 1 when it voted, or did not increase its term for this election, " +
-					"or a goroutine of an earlier election read the current term too late"}},
+					"or had not recorded its own vote, or a goroutine of an earlier election read the term too late"}},
 		{"a replica that has lost its vote in a crash",
 			func(s *script) { s.restart(1); s.request(2, 1, requestVote(1, entry(1, 1)), yes(1)) },
 			[]string{"replica 1 votes for replica 2 in term 1, but voted for replica 0 in the same term at 0.003000s",

@@ -38,6 +38,16 @@ type vote struct {
 	event     *trace.Event
 }
 
+// hasVotedSince reports whether a replica has sent a vote at a time or later.
+func (s *statements) hasVotedSince(since time.Duration) bool {
+	for _, given := range s.votes {
+		if given.event.At >= since {
+			return true
+		}
+	}
+	return false
+}
+
 // send records what a replica says about itself.
 func (m *model) send(s sent) {
 	m.count(s)
@@ -131,6 +141,7 @@ func (m *model) lost(replica, term int) bool {
 // (thesis, §10.2.1), so a crash can erase them.
 func (m *model) lead(s sent) {
 	l := m.leaders[s.Term]
+	m.hadTwoLeaders = m.hadTwoLeaders || l != nil && l.replica != s.from && s.Kind == raftiface.MessageAppendEntries
 	if l == nil && s.Kind == raftiface.MessageAppendEntries {
 		l = &leader{s.from, s.event, map[int]termOf{}}
 		m.leaders[s.Term] = l
@@ -142,6 +153,7 @@ func (m *model) lead(s sent) {
 	if s.Kind == raftiface.MessageAppendEntries && len(s.Entries) == 0 {
 		return
 	}
+	m.checkPlaces(s)
 	r, prev := m.replicas[s.from], s.Prev
 	for _, entry := range s.Entries {
 		if _, known := r.got[entry]; !known {
@@ -160,6 +172,20 @@ func (m *model) lead(s sent) {
 		if _, known := l.log[entry.Index]; !known && entry.Term > 0 && entry.Term <= s.Term {
 			l.log[entry.Index] = termOf{entry.Term, s.event}
 		}
+	}
+}
+
+// checkPlaces compares the place of the first entry in a request with the index that the entry has itself. Some Rafts
+// count in another way there. So a request is only misplaced if an earlier one had this entry in its place.
+func (m *model) checkPlaces(s sent) {
+	switch own := s.event.Message.FirstIndex; {
+	case own <= 0 || len(s.Entries) == 0:
+	case own == s.Entries[0].Index:
+		for _, e := range s.Entries {
+			m.wellPlaced[e.Term] = max(m.wellPlaced[e.Term], e.Index)
+		}
+	case own <= m.wellPlaced[s.Entries[0].Term]:
+		m.misplaced = s.event
 	}
 }
 

@@ -97,7 +97,7 @@ func (r *reading) describeGuesses(of parts) string {
 }
 
 // Advice says what to do about messages that raftcheck cannot read, or reads wrongly.
-const Advice = "use the names and types of Figure 2 of the paper in the messages, or set Options.Translate"
+const Advice = "use the names and types of Figure 2 of the paper in the messages (or, in a Go test, Options.Translate)"
 
 // count counts a message that is sent.
 func (c *Checker) count(m *trace.Message) {
@@ -184,7 +184,7 @@ func (c *Checker) omissions() (all []omission) {
 	}
 	// A service does not show what its Raft applies.
 	committed := c.safety != nil && c.safety.commits > 0 || c.safety == nil && r.entries
-	elected := committed || r.seen&appendRequests != 0 || c.models[0].elected > 0 || c.safety == nil && r.seen == 0
+	elected := committed || r.seen&appendRequests != 0 || len(c.models[0].elected) > 0 || c.safety == nil && r.seen == 0
 	if m := c.models[0]; c.config.Bytes {
 		// A decoder skips what it does not know. The first leader of a cluster that grows has needed no votes.
 		r.others, elected = true, elected && (len(m.leaders) != 1 || len(m.members.applied) == 1)

@@ -120,7 +120,7 @@ func TestElectionsWithUnreadVotesAreNotDescribed(t *testing.T) {
 	l, request := newMessageLog(3), requestVote(5, Entry{})
 	now := Conditions{Now: 2 * time.Second, Connected: []bool{true, true, true}, ElectionTimeout: time.Minute}
 	l.event(trace.Sent, 0, 1, request)
-	require.Contains(t, l.checker.Obstacles(now).Causes[0], "votes from []")
+	require.Contains(t, l.checker.Obstacles(now).Causes[2], "votes from []")
 	l.event(trace.Sent, 1, 0, &trace.Message{Request: request, Unread: "the reply of Vote{Status int}"})
 	require.Empty(t, l.checker.Obstacles(now))
 }

@@ -55,7 +55,8 @@ func describeMessages(c rules.Checker, f *rules.Failure) string {
 	case c.Sent == 0:
 		return ""
 	case c.Tolerated != nil:
-		return fmt.Sprintf("  messages:  a message broke the ignored rule %s\n", c.Tolerated.Rule) + describeUnread(c)
+		return fmt.Sprintf("  messages:  a message broke the ignored rule %s\n", c.Tolerated[0].Rule) +
+			describeUnread(c)
 	case c.Read == c.Sent && len(c.Unread) == 0:
 		return fmt.Sprintf("  messages:  %d of %d could be read, all valid\n", c.Read, c.Sent)
 	}

@@ -15,12 +15,13 @@ func TestDescribeMessages(t *testing.T) {
 	require.Equal(t, "  messages:  9 of 9 could be read, all valid\n",
 		describeMessages(rules.Checker{Read: 9, Sent: 9}, other))
 	require.Equal(t, "  messages:  a message broke the ignored rule One Vote\n",
-		describeMessages(rules.Checker{Read: 9, Sent: 9, Tolerated: &rules.InvalidMessage{Rule: rules.OneVote}}, other))
+		describeMessages(rules.Checker{Read: 9, Sent: 9, Tolerated: []*rules.InvalidMessage{{Rule: rules.OneVote}}},
+			other))
 	partly := describeMessages(rules.Checker{Read: 90, Sent: 100, Unread: []string{"Raft.Vote{Epoch int}"}}, other)
 	require.Contains(t, partly, `  messages:  90 of 100 could be read
     cannot read Raft.Vote{Epoch int}
     not checked, or only in part: Acknowledged Entries, Election Timeout, `)
-	require.Contains(t, partly, "set Options.Translate\n")
+	require.Contains(t, partly, "Options.Translate)\n")
 	vote := &trace.Message{Method: "Vote", Content: "{Granted:true}"}
 	step := &rules.InvalidMessage{
 		Rule: rules.OneVote, Facts: []string{"replica 1 votes twice"},

@@ -301,7 +301,8 @@ func unaffected(c *cluster.Services) {
 	after := available(c, readers(c, n), func(keys []bool) bool { return firstLost(before, keys) < 0 })
 	lost := firstLost(before, after)
 	c.Check(lost < 0, "while group 1 was down, clients could read key %d. But they could not read it anymore "+
-		"after group 1 was asked to leave, although the key belongs to group 2", lost)
+		"after group 1 was asked to leave, although the key belongs to group 2. A group must not wait for all its new "+
+		"shards before it serves those that it has. This is an optional challenge of the lab", lost)
 	c.Restart(c.Group(1)...)
 	changed()
 	c.Require(count(before) > 0, "no key could be read while group 1 was down")

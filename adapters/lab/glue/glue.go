@@ -10,6 +10,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/raftcheck/raftcheck/internal/bubble"
 	"github.com/raftcheck/raftcheck/internal/cluster"
 	"github.com/raftcheck/raftcheck/internal/remote"
 	"github.com/raftcheck/raftcheck/raftiface"
@@ -185,10 +186,11 @@ func (r *Replica) Receivers() []any { return []any{r.raft} }
 func (r *Replica) Kill() {
 	r.once.Do(func() { close(r.killed) })
 	if reflect.TypeOf(r.Make).Out(0).Implements(reflect.TypeFor[killer]()) {
+		r.life.end(callsWhileStopping)
 		r.raft.(killer).Kill()
 		return
 	}
-	r.life.end()
+	r.life.end(0)
 }
 
 // forward passes on the messages of the lab's Raft until its channel is closed, or until
@@ -278,4 +280,9 @@ func (r *Replica) install(m raftiface.ApplyMsg) bool {
 	}
 	r.installed = m.SnapshotIndex
 	return true
+}
+
+// Assigned reports that a statement of the checkout has set a field of the owner, or an element of that field.
+func Assigned(statement, field string, owner, index, value any) {
+	bubble.Assignment{Statement: statement, Field: field, Owner: owner, Index: index, Value: value}.Report()
 }

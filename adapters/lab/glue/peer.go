@@ -2,28 +2,35 @@ package glue
 
 import (
 	"reflect"
-	"runtime"
 	"sync/atomic"
 	"time"
 
+	"github.com/raftcheck/raftcheck/internal/bubble"
 	"github.com/raftcheck/raftcheck/raftiface"
 )
 
-// A life has the time when a replica was killed, if its Raft has no method Kill.
-type life struct{ killedAt atomic.Int64 }
+// A life has the time when a replica was killed, and the number of calls that it may still make.
+type life struct{ killedAt, spare atomic.Int64 }
 
-func (l *life) end() { l.killedAt.CompareAndSwap(0, time.Now().UnixNano()) }
+// callsWhileStopping is how many calls a Raft with a method Kill may make after it, while its goroutines end.
+const callsWhileStopping = 50
 
-// over reports whether the replica was killed at an earlier time. Events at the same time
+// end ends the life after a number of further calls.
+func (l *life) end(calls int) {
+	if l.killedAt.CompareAndSwap(0, time.Now().UnixNano()) {
+		l.spare.Store(int64(calls))
+	}
+}
+
+// over counts a call, and reports whether it comes too late. Events at the time of the Kill
 // have no fixed order, so they do not count: otherwise a seed would not replay.
 func (l *life) over() bool {
 	at := l.killedAt.Load()
-	return at != 0 && time.Now().UnixNano() > at
+	return at != 0 && time.Now().UnixNano() > at && l.spare.Add(-1) < 0
 }
 
-// A peer is a link that a replica cannot use after it was killed. Rafts without Kill
-// never stop, and old leaders send heartbeats. After many restarts these calls would cost
-// more than all others.
+// A peer is a link that a replica cannot use after it was killed. Rafts without Kill, or with an empty one, never
+// stop. Old leaders send heartbeats, and repeat each call that fails. These calls would cost more than all others.
 type peer struct {
 	raftiface.Peer
 	life *life
@@ -33,7 +40,7 @@ type peer struct {
 // as the end of its process would.
 func (p *peer) Call(svcMeth string, args, reply any) bool {
 	if p.life.over() {
-		runtime.Goexit()
+		bubble.EndGoroutine()
 	}
 	to := reflect.ValueOf(reply)
 	if to.Kind() != reflect.Pointer || to.IsNil() {

@@ -60,7 +60,7 @@ func (s *server) Kill() {
 			k.Kill()
 		}
 	}
-	s.life.end()
+	s.life.end(0)
 }
 
 type killer interface{ Kill() }
@@ -185,9 +185,9 @@ func (c versionedClient) read(key string) (value string, version reflect.Value) 
 }
 
 // refusedButWritten explains a failure in the terms of the lab, which has no append.
-const refusedButWritten = "Put returned ErrVersion, but the next Get shows that it took effect. Then the client " +
-	"of raftcheck wrote again, which the history shows as an append that took effect twice. " +
-	"If a client has sent a Put more than once, it must return ErrMaybe in place of ErrVersion"
+const refusedButWritten = "Put returned ErrVersion, but the next Get shows that it took effect. If a clerk has sent " +
+	"a Put more than once, also after ErrWrongLeader, it must return ErrMaybe in place of ErrVersion. " +
+	"Then the client of raftcheck wrote again, which the history shows as an append that took effect twice"
 
 // write replaces the value of a key by text, or appends text to it.
 func (c versionedClient) write(key, text string, appends bool) error {

@@ -142,11 +142,18 @@ func (m *module) writePackage(pkg string) error {
 // Import paths become those of the generated module.
 func (m *module) copyFiles(pkg string, sources []source) error {
 	m.done[pkg] = true
+	if pkg == m.c.raft && m.c.reports {
+		sources = withReports(sources, !m.c.tinyKV)
+		clause := "\npackage " + m.nameOf(pkg) + "\n"
+		if err := m.copyShim("assigned.go", path.Join(pkg, assignedFile), "\npackage raft\n", clause); err != nil {
+			return err
+		}
+	}
 	for _, s := range sources {
 		imports := map[*ast.ImportSpec]string{}
 		for _, spec := range s.file.Imports {
-			if imported := importPath(spec); imported == protobuf {
-				imports[spec] = protobufStandIn
+			if imported := importPath(spec); libraries[imported] != "" {
+				imports[spec] = libraries[imported]
 			} else if local, ok := m.c.local(pkg, imported); ok {
 				imports[spec] = local
 			}

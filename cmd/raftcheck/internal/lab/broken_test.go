@@ -12,6 +12,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	programs "github.com/raftcheck/raftcheck/internal/program"
 	"github.com/raftcheck/raftcheck/internal/results"
 	"github.com/raftcheck/raftcheck/internal/testenv"
 )
@@ -32,9 +33,15 @@ var bugs = []bug{
 			`\(.*raft\.go:\d+\)`}},
 	{"endless loop", "election/InitialElection", `^Stuck in .*applyLoop`, []string{`a mutex is held since Lock in ` +
 		`.*applyLoop \(.*raft\.go:\d+\)\n *the holder runs in a loop at .*raft\.has \(.*raft\.go:\d+\)`}},
-	{"panic", "agreement/BasicAgree", `^Panic in .*Raft\)\.send \(raft\.go:\d+\)`, []string{`panic: oh dear`}},
-	// FailAgree still runs.
-	{"log.Fatal", "agreement/(BasicAgree|FailAgree)$", `^Exit`, []string{`no success, term \d`}},
+	{"panic", "agreement/BasicAgree", `^Panic in .*Raft\)\.send \(raft\.go:\d+\)`,
+		[]string{`replica \d panicked: oh dear\n *in .*send`, `the replica had a log of length 2 \(raft\.go:\d+\)`}},
+	{"log.Fatal", "agreement/(BasicAgree|FailAgree)$", `^Exit in .*Append \(raft\.go:\d+\)$`,
+		[]string{`after it printed "no success, term \d"`}},
+	// A cost does not count, so it must not hide the panic after it.
+	{"costs and a panic", "agreement/Count", `^Panic in .*tick`, []string{`after its Kill, replica \d panicked`}},
+	{"misplaced entries", "unreliable/UnreliableAgree", `^Misplaced Entries$`,
+		[]string{`sent PrevLogIndex \d+ with entries that begin at index \d+`}},
+	{"old term", "snapshot/InstallCrash", `^Term Update$`, []string{`received Raft.Install of term \d+, and stayed`}},
 	{"never elects", "election/InitialElection", `^Election Liveness$`, []string{`did not elect a leader`}},
 	{"nil", "election/InitialElection", `^Make$`, []string{`returned a nil Raft`}},
 }
@@ -58,11 +65,23 @@ func buggy(t *testing.T) (dir string) {
 		"r.votes <= len(r.peers)/2", `r.votes <= len(r.peers)/2 || has("never elects")`,
 		"go r.applyLoop()\n\treturn r\n", "go r.applyLoop()\n\tif has(\"nil\") {\n\t\treturn nil\n\t}\n\treturn r\n",
 		"		r.timer.Reset(heartbeat)\n\t\treturn",
-		"		if has(\"costs\") {\n\t\t\tr.timer.Reset(heartbeat / 20)\n"+
+		"		if has(\"costs\") || has(\"costs and a panic\") {\n\t\t\tr.timer.Reset(heartbeat / 20)\n"+
 			"\t\t\treturn\n\t\t}\n		r.timer.Reset(heartbeat)\n\t\treturn",
 		"isLeader bool) {\n\tr.mu.Lock()\n\tdefer r.mu.Unlock()\n\tif r.role != leader",
 		"isLeader bool) {\n\tif has(\"no log\") {\n\t\treturn -1, -1, true\n\t}\n\tr.mu.Lock()\n"+
 			"\tdefer r.mu.Unlock()\n\tif r.role != leader",
+		"	r.timer.Stop()\n", "	if !has(\"costs and a panic\") {\n\t\tr.timer.Stop()\n\t}\n",
+		"		return\n	}\n	if r.role == leader {\n		r.busy",
+		"		if has(\"costs and a panic\") {\n\t\t\tpanic(0)\n\t\t}\n"+
+			"		return\n	}\n	if r.role == leader {\n		r.busy",
+		"	Command interface{}\n}", "	Command interface{}\n	Index int\n}",
+		"Entry{r.disk.Term, command}", "Entry{r.disk.Term, command, r.last() + 1}",
+		"	var reply AppendReply\n", "	var reply AppendReply\n	if has(\"misplaced entries\") {\n"+
+			"\t\tr.mu.Lock()\n\t\targs.Prev = r.next[peer] - 1\n\t\targs.PrevTerm = r.at(args.Prev).Term\n"+
+			"\t\tr.mu.Unlock()\n\t}\n",
+		"	if r.killed || !r.follow(args.Term, &reply.Term) || args.Index",
+		"	if has(\"old term\") {\n\t\targs.Term = r.disk.Term\n\t}\n"+
+			"	if r.killed || !r.follow(args.Term, &reply.Term) || args.Index",
 		`	"math/rand"`, "	\"log\"\n\t\"math/rand\"\n\t\"os\"",
 	)
 	file := filepath.Join(dir, "src", "raft", "raft.go")
@@ -171,4 +190,52 @@ func TestPartB(t *testing.T) {
 	exit, stdout, stderr := lab(t, dir, "-part", "B")
 	require.Zero(t, exit, "%s%s", stdout, stderr)
 	require.Regexp(t, `passed: (\d+) of \d+ scenarios passed`, stdout)
+}
+
+// TestUnfinishedParts tests checkouts in which methods are still those of the skeleton.
+func TestUnfinishedParts(t *testing.T) {
+	const emptyPersist = "func (r *Raft) persist() {}\n\nfunc minInt"
+	for part, changes := range map[string][]string{
+		partA: {"Entry{r.disk.Term, command}", "Entry{}"},
+		partB: {"r.persister.Save(b.Bytes(), r.snapshot)", "", "func minInt", emptyPersist},
+		"":    {"func minInt", emptyPersist}, // it saves elsewhere
+	} {
+		dir := checkoutOf(t, "2024", changes...)
+		foundPart := func(args ...string) *options {
+			o, err := parse(append(args, dir), os.Stderr)
+			require.NoError(t, err)
+			c, err := detect(dir, o.grade)
+			require.NoError(t, err)
+			_, err = o.adaptTo(c)
+			require.NoError(t, err)
+			return &o
+		}
+		require.Empty(t, foundPart().part, "the servers need a whole Raft")
+		for _, service := range []string{"kvraft", "shardkv", "shardctrler"} {
+			require.NoError(t, os.RemoveAll(filepath.Join(dir, "src", service)))
+		}
+		o := foundPart()
+		require.Equal(t, part, o.part)
+		require.Contains(t, o.Chosen(), "single/OneClient")
+		require.Equal(t, part == "", slices.Contains(o.Chosen(), "persistence/Persist1"))
+		require.NotContains(t, o.subcommand(), "-part")
+		if programs.Unsupported == nil {
+			require.Empty(t, foundPart("-grade", "-container").part)
+		}
+	}
+}
+
+// TestKilledRaftsStop tests a correct Raft whose Kill does nothing. After a Kill, each of its failed calls would start
+// two more. It also unlocks its mutex around a call, so its deferred calls must not run when raftcheck ends it.
+func TestKilledRaftsStop(t *testing.T) {
+	t.Parallel()
+	dir := checkoutOf(t, "2024",
+		`"sync"`, `"sync"; "github.com/sasha-s/go-deadlock"`, "mu       sync.Mutex", "mu deadlock.Mutex; isDead bool",
+		"	r.killed = true\n	r.timer.Stop()\n", "	r.isDead = true\n",
+		"	ok := r.peers[peer].Call(\"Raft.Append\", &args, &reply)\n	r.mu.Lock()\n	defer r.mu.Unlock()\n",
+		"	r.mu.Lock()\n	defer r.mu.Unlock()\n	r.mu.Unlock()\n"+
+			"	ok := r.peers[peer].Call(\"Raft.Append\", &args, &reply)\n	r.mu.Lock()\n"+
+			"	if r.isDead {\n		go r.send(peer, args)\n		go r.send(peer, args)\n	}\n")
+	r, stdout := execute(t, built(t, dir, "-run", "election/"), "-run", "persistence/Persist1")
+	require.Equal(t, results.Passed, r.Verdict(), stdout)
 }

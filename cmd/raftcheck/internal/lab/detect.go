@@ -14,6 +14,8 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/raftcheck/raftcheck/suites/kv"
 )
 
 // A checkout is a student's copy of the lab. Packages are named by their directories below
@@ -36,6 +38,7 @@ type checkout struct {
 
 	volatile      bool // its Make takes no Persister
 	electionsOnly bool // the user says that its Raft has no log yet
+	reports       bool // the copy of its Raft reports its assignments
 }
 
 // detect finds the lab's Raft in or below a directory. If it is graded, only files in that directory
@@ -267,12 +270,43 @@ func (c *checkout) testerHabits() (asks, skips bool) {
 
 // lacks reports whether a method is the skeleton's, which does nothing.
 func (c *checkout) lacks(method string) bool {
+	return c.hasMethod(method, func(f *ast.FuncDecl) bool { return len(f.Body.List) == 0 })
+}
+
+// hasMethod reports whether the Raft's package has a method with a name and a body, for which ok is true.
+func (c *checkout) hasMethod(name string, ok func(*ast.FuncDecl) bool) bool {
 	return slices.ContainsFunc(c.sources, func(s source) bool {
 		return slices.ContainsFunc(s.file.Decls, func(d ast.Decl) bool {
-			f, ok := d.(*ast.FuncDecl)
-			return ok && f.Recv != nil && f.Name.Name == method && f.Body != nil && len(f.Body.List) == 0
+			f, _ := methodOf(d)
+			return f != nil && f.Name.Name == name && f.Body != nil && ok(f)
 		})
 	})
+}
+
+// lastPart returns the part of the lab after which the code ends, and what shows that. It returns "" if the Raft may be
+// complete. A grade must not leave out what is missing.
+func (c *checkout) lastPart() (part, reason string) {
+	ignoresCommand := func(f *ast.FuncDecl) bool {
+		_, receiver := methodOf(f)
+		params := f.Type.Params.List
+		return receiver == raftType && len(params) == 1 && len(params[0].Names) == 1 &&
+			!identifiers(f.Body)[params[0].Names[0].Name]
+	}
+	saves := func(s source) bool {
+		names := selected(s.file, "")
+		return names["Save"] || names["SaveRaftState"] || names["SaveStateAndSnapshot"]
+	}
+	needsRaft := func(s *service) bool { return s.suite != kv.Single.Name && s.problem != unwritten }
+	isEarly := !c.graded && !slices.ContainsFunc(c.services, needsRaft)
+	switch {
+	case isEarly && c.hasMethod("Start", ignoresCommand):
+		return partA, "Start does not use its command yet"
+	case c.volatile:
+		return partB, "Make takes no Persister"
+	case isEarly && c.lacks("persist") && !slices.ContainsFunc(c.sources, saves):
+		return partB, "The method persist does nothing yet"
+	}
+	return "", ""
 }
 
 // selects reports whether an expression ends in a dot and a name.

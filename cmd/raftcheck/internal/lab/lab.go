@@ -45,10 +45,12 @@ const partA, partB = "A", "B"
 
 type options struct {
 	launch.Flags
-	dir   string
-	part  string
-	race  bool
-	grade bool
+	dir  string
+	part string
+	// isPartFound means that the checkout has shown its part. Then the scenarios for a single server run, too.
+	isPartFound bool
+	race        bool
+	grade       bool
 	// container says that something else than raftcheck protects the machine.
 	container bool
 }
@@ -102,7 +104,8 @@ func parse(args []string, stdout io.Writer) (o options, err error) {
 
 // isInPart reports whether a Raft can pass a scenario after the part of the lab that is tested.
 func (o *options) isInPart(sc scenario.Scenario) bool {
-	return o.part == "" || sc.ElectionsOnly || o.part == partB && sc.Volatile
+	needsNoRaft := sc.Service != nil && sc.Replicas == 1
+	return o.part == "" || sc.ElectionsOnly || o.part == partB && sc.Volatile || o.isPartFound && needsNoRaft
 }
 
 // explainPart adds to an error about the choice of scenarios.
@@ -113,20 +116,19 @@ func (o *options) explainPart(err error) error {
 	return err
 }
 
-// noPersister says why some checkouts get only a few scenarios.
-const noPersister = "Make takes no Persister, so the Raft is tested as with -part B"
-
-// adaptTo leaves out the scenarios that the Make of a checkout rules out. It returns notes about that.
+// adaptTo leaves out the scenarios for parts of the lab that a checkout does not have. It returns notes about that.
 func (o *options) adaptTo(c *checkout) (notes []string, err error) {
+	part, reason := c.lastPart()
+	if part != "" && o.part == "" {
+		note := fmt.Sprintf("%s, so the Raft is tested as with -part %s", reason, part)
+		o.part, o.isPartFound, o.Options = part, true, o.Ignoring(rules.PersistBeforeReply)
+		notes = []string{note + "."}
+		if err := o.explainPart(o.Choose(o.isInPart)); err != nil {
+			return nil, fmt.Errorf("%s: %w", note, err)
+		}
+	}
 	c.electionsOnly = o.part == partA
-	if !c.volatile || o.part != "" {
-		return nil, nil
-	}
-	o.part, o.Options = partB, o.Ignoring(rules.PersistBeforeReply)
-	if err := o.explainPart(o.Choose(o.isInPart)); err != nil {
-		return nil, fmt.Errorf("%s: %w", noPersister, err)
-	}
-	return []string{noPersister + "."}, nil
+	return notes, nil
 }
 
 // test tests one checkout. If that is impossible, the results say why.
@@ -171,6 +173,7 @@ func (o *options) prepare(ctx context.Context, temp process.Temp) (target launch
 	if err != nil {
 		return target, err
 	}
+	c.reports = !o.race && !o.grade // the lock of the observer would hide races
 	c.services = slices.DeleteFunc(c.services, func(s *service) bool { return !o.Has(s.suite) })
 	if err := assemble(c, b.dir); err != nil {
 		return target, err
@@ -253,7 +256,7 @@ func commitsNothing(r *results.Results) bool {
 // subcommand returns the words with which replay commands begin.
 func (o *options) subcommand() []string {
 	words := []string{"lab", o.dir}
-	if o.part != "" {
+	if o.part != "" && !o.isPartFound {
 		words = append(words, "-part", o.part)
 	}
 	if o.race {

@@ -86,7 +86,7 @@ func (p *program) Import(path string) (*types.Package, error) {
 	for _, name := range names {
 		file, _ := parser.ParseFile(p.fset, filepath.Join(found.Dir, name), nil,
 			parser.ParseComments|parser.SkipObjectResolution)
-		if file == nil {
+		if file == nil || name == assignedFile { // its import would add all of raftcheck
 			continue
 		}
 		files = append(files, file)

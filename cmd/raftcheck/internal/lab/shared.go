@@ -8,6 +8,8 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/raftcheck/raftcheck/internal/project"
 )
 
 // sharing says why package variables that change are a problem.
@@ -137,7 +139,7 @@ func (p *program) useOf(e ast.Expr, stack []ast.Node) use {
 var readers = regexp.MustCompile(`^(builtin (cap|len|max|min|panic)|` +
 	`func (\(\*log\.Logger\)|errors|fmt\.(Errorf|Print|Sprint)|log|strings|` +
 	`slices\.(Binary|Clone|Contains|Equal|Index|M|Sorted|Values)|maps\.(Clone|Equal|Keys|Values)|` +
-	`sort\.Search|github\.com/raftcheck/|` + regexp.QuoteMeta(modulePath+"/"+protobufStandIn+".") + `))`)
+	`sort\.Search|github\.com/raftcheck/|` + regexp.QuoteMeta(modulePath+"/"+project.Generated) + `))`)
 
 // tool matches types whose values have no state of a Raft.
 var tool = regexp.MustCompile(`^(log/|math/)?(sync\.(Cond|Mutex|Once|RWMutex|WaitGroup)|` +
@@ -178,7 +180,8 @@ func refers(t types.Type) bool {
 	return true
 }
 
-// isStudents reports whether something is declared in the generated module, or by the language.
+// isStudents reports whether something is declared in a package of the checkout, or by the language.
 func (p *program) isStudents(o types.Object) bool {
-	return o.Pkg() == nil || strings.HasPrefix(o.Pkg().Path(), modulePath+"/")
+	return o.Pkg() == nil ||
+		strings.HasPrefix(o.Pkg().Path(), modulePath+"/") && !strings.Contains(o.Pkg().Path(), project.Generated)
 }

@@ -4,6 +4,7 @@ import (
 	"go/ast"
 	"go/parser"
 	"go/token"
+	"maps"
 	"path"
 	"regexp"
 	"slices"
@@ -16,12 +17,22 @@ import (
 // labPackages are the lab's own packages that a Raft imports. Each has a stand-in.
 var labPackages = []string{"labrpc", "labgob", "tester1"}
 
+// libraries has the stand-in in the generated module for some packages of other modules. Its file in the folder shims
+// has the rest of its name.
+var libraries = map[string]string{
+	// TinyKV's Raft needs it, and a graded checkout cannot use other modules.
+	"github.com/golang/protobuf/proto": project.Generated + "protobuf",
+	// It measures waits for a mutex, which raftcheck delays on purpose. Its old versions do not work with a new Go.
+	"github.com/sasha-s/go-deadlock": project.Generated + "deadlock",
+}
+
 // standInsFor returns the files of the folder shims that belong in a package. The packages that declare ClientEnd and
 // Persister may have any name.
 func (c *checkout) standInsFor(pkg string) (files []string) {
+	library, isLibrary := strings.CutPrefix(pkg, project.Generated)
 	switch base := path.Base(pkg); {
-	case pkg == protobufStandIn:
-		files = []string{"protobuf/protobuf.go"}
+	case isLibrary && slices.Contains(slices.Collect(maps.Values(libraries)), pkg):
+		files = []string{path.Join(library, library+".go")}
 	case pkg == c.rpc || base == "labrpc":
 		files = []string{"labrpc/labrpc.go"}
 	case base == "labgob":
@@ -53,7 +64,7 @@ func (m *module) writeStandIns(pkg string) (standIn, error) {
 		}
 		provided.add(file)
 		edits := []string{strconv.Quote(rpcShim), "labrpc " + strconv.Quote(modulePath+"/"+m.c.rpc)}
-		if pkg != protobufStandIn {
+		if !strings.HasPrefix(pkg, project.Generated) {
 			edits = append(edits, "\npackage "+file.Name.Name, "\npackage "+m.nameOf(pkg))
 		}
 		if pkg == m.c.storedIn && m.readsCopies() {

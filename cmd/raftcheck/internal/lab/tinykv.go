@@ -7,10 +7,6 @@ import (
 	"slices"
 )
 
-// protobuf is the only package of another module that TinyKV's Raft needs. A graded checkout cannot use
-// other modules, so the Raft gets a stand-in: the package protobufStandIn of the generated module.
-const protobuf, protobufStandIn = "github.com/golang/protobuf/proto", "raftcheck_protobuf"
-
 // tinyKVTrailingEntries is [raftiface.Implementation.TrailingEntries] for TinyKV.
 const tinyKVTrailingEntries = 10
 

@@ -31,6 +31,15 @@ func TestTinyKV(t *testing.T) {
 	require.Contains(t, stdout, "failed: election/VoteSurvivesCrash, seed 1: One Vote")
 }
 
+func TestTinyKVForgetsItsTerm(t *testing.T) {
+	testenv.Long(t, "builds a checkout")
+	dir := t.TempDir()
+	require.NoError(t, os.CopyFS(dir, os.DirFS(filepath.Join("testdata", "tinykv"))))
+	replaceIn(t, filepath.Join(dir, "raft", "raft.go"), "Term: state.Term, ", "")
+	_, stdout := execute(t, built(t, dir), "-run", "election/InitialElection")
+	require.Contains(t, stdout, "newRaft must keep the term and the vote of Storage.InitialState, which are 5 and 0")
+}
+
 // A student cannot do anything about the package variables of the course.
 func TestTinyKVSharedVariables(t *testing.T) {
 	dir := t.TempDir()

@@ -17,10 +17,12 @@ import (
 
 // These limits keep a summary on one screen.
 const (
-	// fullCauses is how many causes have facts and commands. Each of the others has one line.
+	// fullCauses is how many causes have facts and commands. Each of the others has one fact.
 	fullCauses = 4
 	// factLines is how many lines of facts these causes share.
 	factLines = 16
+	// beforeCauses is how many lines of an observation come before its likely causes.
+	beforeCauses = 2
 )
 
 // summarize writes the table and the page to files in dir. It prints the causes of failures, or else the evidence.
@@ -61,6 +63,8 @@ func writeCauses(w io.Writer, groups []results.Group, isLab bool) {
 		title := fmt.Sprintf("%d. %s, in %s", i+1, g.Signature, count(len(g.Runs), "scenario"))
 		if i >= fullCauses {
 			fmt.Fprintf(w, "%s, such as %s with seed %d\n", title, run.Name(), run.Seed)
+			first, _, _ := strings.Cut(slices.Concat(run.Failure.Causes, run.Failure.What, []string{""})[0], "\n")
+			fmt.Fprintf(w, "     %s\n", first)
 			continue
 		}
 		fmt.Fprintf(w, "%s: %s\n", title, g.Claim)
@@ -94,7 +98,11 @@ func factsOf(run results.Run, most int) []string {
 		context = lines(f.Context[:min(len(f.Context), 2)])
 	}
 	what := lines(f.What)
-	what = what[:min(len(what), max(1, most-len(causes)))]
+	room := max(1, most-len(causes))
+	if len(causes) > 0 {
+		room = min(room, beforeCauses)
+	}
+	what = what[:min(len(what), room)]
 	rest := slices.Concat(causes, context, faults)
 	return slices.Concat(what, rest[:min(len(rest), most-len(what))])
 }

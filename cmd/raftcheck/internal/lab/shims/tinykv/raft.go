@@ -6,6 +6,7 @@ package raftcheck
 import (
 	"bytes"
 	"encoding/gob"
+	"fmt"
 	"slices"
 	"sync"
 	"time"
@@ -26,7 +27,11 @@ func implementation() raftiface.Implementation {
 	return impl
 }
 
-func fit() glue.Fit { return glue.Fit{Description: description} }
+func fit() glue.Fit {
+	const numbers = "Raftcheck counts replicas, terms and indexes from 0. In your code, IDs are higher by 1, " +
+		"and terms and indexes by 5. Your raftstore is not tested."
+	return glue.Fit{Description: description, Notes: []string{numbers}}
+}
 
 // tickEvery and the other times are those of the course's tests.
 const tickEvery = 50 * time.Millisecond
@@ -62,6 +67,11 @@ func start(env raftiface.Env) (raftiface.Raft, error) {
 	})
 	if err != nil {
 		return nil, err
+	}
+	if now := node.Raft; now.Term != d.state.Term || now.Vote != d.state.Vote {
+		return nil, fmt.Errorf("newRaft must keep the term and the vote of Storage.InitialState, which are %d and %d. "+
+			"But they are %d and %d after it, perhaps because of becomeFollower",
+			d.state.Term, d.state.Vote, now.Term, now.Vote)
 	}
 	r := &Replica{
 		env:       env,

@@ -1,0 +1,249 @@
+package lab
+
+import (
+	"fmt"
+	"go/ast"
+	"go/token"
+	"go/types"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/raftcheck/raftcheck/internal/project"
+	"github.com/raftcheck/raftcheck/internal/rules"
+)
+
+// raftType is the name of the Raft's struct in the skeletons of all courses.
+const raftType = "Raft"
+
+// assignedFile declares raftcheckAssigned.
+const assignedFile = project.Generated + "assigned.go"
+
+// A report is a call of raftcheckAssigned after a statement. It is on the same line, and evaluates only names. So the
+// code keeps its positions and its meaning.
+type report struct {
+	edit
+	variable rules.Variable
+	field    string
+}
+
+// withReports returns files in which a report follows each assignment to the state of Figure 2. If several fields may
+// be one variable, only a field with the name in the paper counts. hasIndexes is false if the code numbers replicas and
+// entries in another way than raftcheck.
+func withReports(sources []source, hasIndexes bool) []source {
+	fields := map[rules.Variable]map[string]bool{}
+	for _, s := range sources {
+		for _, r := range s.reports() {
+			if fields[r.variable] == nil {
+				fields[r.variable] = map[string]bool{}
+			}
+			fields[r.variable][r.field] = true
+		}
+	}
+	sources = slices.Clone(sources)
+	for i, s := range sources {
+		for _, r := range s.reports() {
+			isClear := len(fields[r.variable]) == 1 || r.variable == rules.Timer || paperName.MatchString(r.field)
+			if isClear && (hasIndexes || !slices.Contains(indexes, r.variable)) {
+				sources[i].edits = append(slices.Clip(sources[i].edits), r.edit)
+			}
+		}
+	}
+	return sources
+}
+
+var (
+	paperName = regexp.MustCompile(`(?i)^(currentTerm|votedFor|log|commitIndex|lastApplied|nextIndex|matchIndex)$`)
+	indexes   = []rules.Variable{rules.CommitIndex, rules.LastApplied, rules.NextIndex, rules.MatchIndex}
+	// logType matches the name of a type for the log, and messageType that of a message or an entry.
+	logType     = regexp.MustCompile(`(?i)log`)
+	messageType = regexp.MustCompile(`(?i)arg|req|repl|resp|msg|message|entry$|logger`)
+)
+
+// reports returns the reports that may follow statements of a file.
+func (s source) reports() (all []report) {
+	for _, d := range s.file.Decls {
+		f, ok := d.(*ast.FuncDecl)
+		if !ok || f.Body == nil {
+			continue
+		}
+		owners := ownersIn(f)
+		ast.PreorderStack(f.Body, nil, func(n ast.Node, stack []ast.Node) bool {
+			if statement, ok := n.(ast.Stmt); ok && len(stack) > 0 && isInList(statement, stack[len(stack)-1]) {
+				all = append(all, s.reportsOf(statement, owners)...)
+			}
+			return true
+		})
+	}
+	return all
+}
+
+// isInList reports whether another statement can follow a statement.
+func isInList(statement ast.Stmt, parent ast.Node) bool {
+	switch parent := parent.(type) {
+	case *ast.BlockStmt, *ast.CaseClause:
+		return true
+	case *ast.CommClause:
+		return statement != parent.Comm
+	}
+	return false
+}
+
+// ownersIn returns the names by which a function knows a pointer to the Raft or to its log, and the names of their
+// types. It leaves out a name that the function declares twice, because one of them may be something else.
+func ownersIn(f *ast.FuncDecl) map[string]string {
+	owners, declarations := map[string]string{}, map[string]int{}
+	declare := func(name ast.Expr, typeName string) {
+		if id, ok := name.(*ast.Ident); ok {
+			declarations[id.Name]++
+			if typeName == raftType || logType.MatchString(typeName) && !messageType.MatchString(typeName) {
+				owners[id.Name] = typeName
+			}
+		}
+	}
+	ast.Inspect(f, func(n ast.Node) bool {
+		switch n := n.(type) {
+		case *ast.Field:
+			for _, name := range n.Names {
+				declare(name, pointee(n.Type))
+			}
+		case *ast.ValueSpec:
+			for _, name := range n.Names {
+				declare(name, pointee(n.Type))
+			}
+		case *ast.RangeStmt:
+			declare(n.Key, "")
+			declare(n.Value, "")
+		case *ast.AssignStmt:
+			for i, name := range n.Lhs {
+				if n.Tok == token.DEFINE {
+					declare(name, allocated(n.Rhs[min(i, len(n.Rhs)-1)]))
+				}
+			}
+		}
+		return true
+	})
+	for name, n := range declarations {
+		if n > 1 {
+			delete(owners, name)
+		}
+	}
+	return owners
+}
+
+// pointee returns T for the type *T, and otherwise "".
+func pointee(t ast.Expr) string {
+	if star, ok := t.(*ast.StarExpr); ok {
+		return types.ExprString(star.X)
+	}
+	return ""
+}
+
+// allocated returns T for &T{…} and new(T), and otherwise "".
+func allocated(e ast.Expr) string {
+	switch e := e.(type) {
+	case *ast.UnaryExpr:
+		if literal, ok := e.X.(*ast.CompositeLit); ok && e.Op == token.AND {
+			return types.ExprString(literal.Type)
+		}
+	case *ast.CallExpr:
+		if types.ExprString(e.Fun) == "new" && len(e.Args) == 1 {
+			return types.ExprString(e.Args[0])
+		}
+	}
+	return ""
+}
+
+// reportsOf returns a report for each variable that a statement sets.
+func (s source) reportsOf(statement ast.Stmt, owners map[string]string) (all []report) {
+	var targets []ast.Expr
+	isTimer := false // only a timer is set in this way
+	switch statement := statement.(type) {
+	case *ast.AssignStmt:
+		// Another target may be a part of the expression that the call evaluates.
+		if !slices.ContainsFunc(statement.Lhs, isName) {
+			targets = statement.Lhs
+		}
+	case *ast.IncDecStmt:
+		targets = []ast.Expr{statement.X}
+	case *ast.SendStmt:
+		targets, isTimer = []ast.Expr{statement.Chan}, true
+	case *ast.ExprStmt:
+		if call, ok := statement.X.(*ast.CallExpr); ok && selects(call.Fun, "Reset") {
+			targets, isTimer = []ast.Expr{call.Fun.(*ast.SelectorExpr).X}, true
+		}
+	}
+	for _, target := range targets {
+		p, ok := pathOf(target)
+		v := p.variable(owners)
+		if !ok || v == 0 || isTimer && v != rules.Timer || p.index != nil && len(targets) > 1 && !isName(p.index) {
+			continue
+		}
+		index, value := "nil", types.ExprString(target)
+		if p.index != nil {
+			index = types.ExprString(p.index)
+		}
+		if v == rules.Timer {
+			value = "nil"
+		}
+		end, field := s.offset(statement.End()), p.fields[len(p.fields)-1]
+		call := fmt.Sprintf("; raftcheckAssigned(%q, %q, %s, %s, %s)", s.quote(statement), field, p.root, index, value)
+		all = append(all, report{edit{end, end, call}, v, field})
+	}
+	return all
+}
+
+// quote returns the text of a statement on one line.
+func (s source) quote(statement ast.Stmt) string {
+	const longest = 80
+	code := string(s.data[s.offset(statement.Pos()):s.offset(statement.End())])
+	text := []rune(strings.Join(strings.Fields(code), " "))
+	if len(text) > longest {
+		return string(text[:longest]) + "…"
+	}
+	return string(text)
+}
+
+// A fieldPath is an expression such as rf.state.term or rf.peers[i].next.
+type fieldPath struct {
+	root   string
+	fields []string
+	index  ast.Expr // the only one, or nil
+}
+
+// pathOf returns the path of an expression. ok is false for other expressions, and if an index may have an effect.
+func pathOf(e ast.Expr) (p fieldPath, ok bool) {
+	switch e := e.(type) {
+	case *ast.Ident:
+		return fieldPath{root: e.Name}, true
+	case *ast.SelectorExpr:
+		p, ok = pathOf(e.X)
+		p.fields = append(p.fields, e.Sel.Name)
+	case *ast.IndexExpr:
+		p, ok = pathOf(e.X)
+		index, isPath := pathOf(e.Index)
+		ok, p.index = ok && p.index == nil && isPath && index.index == nil, e.Index
+	}
+	return p, ok
+}
+
+func isName(e ast.Expr) bool { _, ok := e.(*ast.Ident); return ok }
+
+// otherState matches fields whose term and index are not those of the replica.
+var otherState = regexp.MustCompile(`(?i)snap|log|entr|arg|reply|msg|prev|last`)
+
+// variable returns the variable at the end of the path, or 0.
+func (p fieldPath) variable(owners map[string]string) rules.Variable {
+	if len(p.fields) == 0 || owners[p.root] == "" {
+		return 0
+	}
+	last := len(p.fields) - 1
+	v := rules.VariableOf(p.fields[last])
+	switch isRafts := owners[p.root] == raftType && !slices.ContainsFunc(p.fields[:last], otherState.MatchString); {
+	case (v == rules.NextIndex || v == rules.MatchIndex) != (p.index != nil):
+		return 0
+	case !isRafts && v != rules.Log && v != rules.CommitIndex && v != rules.LastApplied:
+		return 0
+	}
+	return v
+}

@@ -1,0 +1,404 @@
+package rules
+
+import (
+	"fmt"
+	"regexp"
+	"strings"
+	"time"
+
+	"github.com/raftcheck/raftcheck/labrpc/trace"
+	"github.com/raftcheck/raftcheck/raftiface"
+)
+
+// A blame relates a failure to an assignment of the implementation. The zero blame means that none was found.
+type blame struct {
+	fact string
+	// line is that of the assignment. It is "" if the fact only says where to look, and the statement may be correct.
+	line string
+	// isUnsaved means that a save is missing after the statement. That is usually so in several places.
+	isUnsaved bool
+}
+
+// blameFor returns a fact that begins with an assignment which no correct Raft makes.
+func blameFor(a *assignment, format string, args ...any) blame {
+	return blame{fact: pointTo(a, format, args...).fact, line: a.site.Line()}
+}
+
+// blameForNoSave returns a fact about an assignment that no save has followed before an event.
+func blameForNoSave(a *assignment, v Variable, event string) blame {
+	b := blameFor(a, "changed the %s, and the replica did not persist before %s", nouns[v], event)
+	b.isUnsaved = true
+	return b
+}
+
+// pointTo returns a fact that begins with an assignment.
+func pointTo(a *assignment, format string, args ...any) blame {
+	return blame{fact: fmt.Sprintf("at %.6fs, %v ", a.at.Seconds(), a) + fmt.Sprintf(format, args...)}
+}
+
+// firstOf returns the first blame that was found.
+func firstOf(all ...blame) blame {
+	for _, b := range all {
+		if b.fact != "" {
+			return b
+		}
+	}
+	return blame{}
+}
+
+// addTo makes the blame the first cause of a failure.
+func (b blame) addTo(f *Failure) {
+	if b.fact != "" {
+		f.Causes, f.Line = append([]string{b.fact}, f.Causes...), b.line
+	}
+	if b.isUnsaved {
+		f.Lead = string(PersistBeforeReply)
+	}
+}
+
+// blameMessage finds the assignment that has led to an invalid message.
+func (c *Checker) blameMessage(invalid *InvalidMessage, s sent) blame {
+	m, at, since := c.variables.memories[s.from], s.event.At, time.Duration(0)
+	if len(invalid.Against) > 0 {
+		since = invalid.Against[0].At
+	}
+	switch invalid.Rule {
+	case TermMonotonicity:
+		return m.blameTerm(since, at)
+	case OneVote:
+		return firstOf(m.blameDecrease(CurrentTerm, since, at), m.blameVote(since, at), m.blameCrash(VotedFor, since))
+	case ElectionQuorum, ElectionSafety:
+		return c.blameLeader(s.from, s.Term, at)
+	case AcknowledgedEntries, ElectionRestriction:
+		shorter := c.models[s.from].replicas[s.from].shorter.event
+		return firstOf(m.blameTruncation(since), m.blameSnapshot(shorter), m.blameCrash(Log, since))
+	case PersistBeforeReply:
+		return m.blameUnsaved(s)
+	case CommitQuorum:
+		return c.blameCommit(s)
+	}
+	return blame{}
+}
+
+// blameViolation finds the assignment that has led to a violation.
+func (c *Checker) blameViolation(v *Violation) blame {
+	first, last := v.Facts[0], v.Facts[len(v.Facts)-1]
+	m, other := c.variables.memories[last.Replica], c.variables.memories[first.Replica]
+	switch v.Property {
+	case TermMonotonicity:
+		return m.blameTerm(first.At, last.At)
+	case ElectionSafety:
+		return firstOf(c.blameLeader(last.Replica, last.Term, last.At), c.blameLeader(first.Replica, first.Term, first.At))
+	case ApplyOrder:
+		return firstOf(m.blameDecrease(LastApplied, m.bootedAt, v.At), m.blameDecrease(CommitIndex, m.bootedAt, v.At))
+	case StateMachineSafety:
+		if first.Index < last.Index {
+			return m.blameGap(first.Index)
+		} else if last.Index < first.Index {
+			return other.blameGap(last.Index)
+		}
+	}
+	return c.blameWrongEntries(v)
+}
+
+// blameWrongEntries blames a replica that has committed entries at its start, or has removed acknowledged entries, if
+// a property can fail for this reason.
+func (c *Checker) blameWrongEntries(v *Violation) (b blame) {
+	if v.Property != StateMachineSafety && v.Property != LeaderCompleteness {
+		return b
+	}
+	for _, f := range v.Facts {
+		b = firstOf(b, c.variables.memories[f.Replica].blameFirstCommit(f.Index))
+	}
+	for _, m := range c.variables.memories {
+		b = firstOf(b, m.blameTruncation(0))
+	}
+	return b
+}
+
+// blameFirstCommit names the assignment with which a replica has committed an index at its start, if it had not
+// committed that index before its crash.
+func (m *memory) blameFirstCommit(index int) blame {
+	a := m.of(CommitIndex).lastChange(m.bootedAt, nil)
+	if a == nil || a.value < index || m.earlier.of(CommitIndex) == nil ||
+		max(m.earlier.of(CommitIndex).latest.value, m.restored) >= index {
+		return blame{}
+	}
+	return blameFor(a, "set the commit index to %d at the start of the replica. It must begin at 0 or at the snapshot, "+
+		"because the log may have entries that are not committed", a.value)
+}
+
+// nouns name the variables in facts.
+var nouns = map[Variable]string{
+	CurrentTerm: "term", VotedFor: "vote", Log: "log", CommitIndex: "commit index", LastApplied: "last applied index",
+}
+
+// blameTerm explains why a replica has a lower term than at an earlier time.
+func (m *memory) blameTerm(since, until time.Duration) blame {
+	return firstOf(m.blameDecrease(CurrentTerm, since, until), m.blameCrash(CurrentTerm, since))
+}
+
+// blameDecrease finds the assignment that decreased a variable which may only increase.
+func (m *memory) blameDecrease(v Variable, since, until time.Duration) blame {
+	a := m.of(v).lastChange(until, (*assignment).decreases)
+	if a == nil || a.at < since {
+		return blame{}
+	}
+	return blameFor(a, "decreased the %s from %d to %d", nouns[v], a.before, a.value)
+}
+
+// blameCrash explains why a crash has erased the value that a variable had at a time.
+func (m *memory) blameCrash(v Variable, since time.Duration) blame {
+	before := m.earlier
+	if before == nil || before.crash.At < since {
+		return blame{}
+	}
+	switch a := before.of(v).lastChange(since, nil); {
+	case a == nil || a.at == before.bootedAt || before.crash.Saves == 0: // then no single statement lacks a save
+		return blame{}
+	case a.saves == before.crash.Saves:
+		return blameForNoSave(a, v, "its crash")
+	case v != CurrentTerm: // The replica may have changed the others again.
+		return blame{}
+	}
+	return blame{fact: fmt.Sprintf("the replica persisted after its %s had changed. So the saved state lacks the %[1]s, "+
+		"or Make does not restore it, or overwrites it", nouns[v])}
+}
+
+// termAt returns the term of the replica at the end of an instant.
+func (m *memory) termAt(at time.Duration) (term int, ok bool) {
+	if a := m.of(CurrentTerm).lastChange(at, nil); a != nil {
+		return a.value, true
+	}
+	return 0, false
+}
+
+// blameVote finds the assignment that changed a vote after the replica had sent it.
+func (m *memory) blameVote(voted, until time.Duration) blame {
+	if voted < m.bootedAt {
+		given, restored := m.earlier.of(VotedFor).lastChange(voted, nil), m.of(VotedFor).lastChange(m.bootedAt, nil)
+		if given == nil || restored == nil || given.value != restored.value {
+			return blame{}
+		}
+		voted = m.bootedAt
+	}
+	a := m.of(VotedFor).firstChange(func(a *assignment) bool { return voted < a.at && a.at <= until })
+	if a == nil {
+		return blame{}
+	}
+	before, isKnown := m.termAt(voted)
+	if after, _ := m.termAt(a.at); !isKnown || after != before {
+		return blame{}
+	}
+	return blameFor(a, "changed the vote, although the term stayed the same")
+}
+
+// makesLeader matches a statement that makes a replica leader.
+var makesLeader = regexp.MustCompile(`(?i)=\s*[\w."]*leader[\w"]*$|leader\s*=\s*true$`)
+
+// blameLeader explains why a replica is leader of a term that it has not won.
+func (c *Checker) blameLeader(replica, term int, at time.Duration) blame {
+	m := c.variables.memories[replica]
+	role := m.of(Role).lastChange(at, nil)
+	if role == nil || c.unelected(replica, term) == nil {
+		return blame{}
+	}
+	won := m.of(Role).lastChange(at, func(a *assignment) bool { return makesLeader.MatchString(a.statement) })
+	switch changed := m.of(CurrentTerm).lastChange(at, nil); {
+	case won == nil:
+		return blame{}
+	case won != role:
+		return pointTo(role, "had ended its leadership. So the code that sends the request has read the new term, "+
+			"and has not checked the role again")
+	case changed != nil && (changed.order > won.order || changed.at == won.at):
+		return blameFor(changed, "changed the term, but the replica is leader after that, without a new election")
+	}
+	return pointTo(won, "made it leader")
+}
+
+// blameTruncation names the assignment that removed acknowledged entries.
+func (m *memory) blameTruncation(since time.Duration) blame {
+	for ; m != nil; m = m.earlier {
+		if a := m.truncation; a != nil && a.at >= since {
+			return blameFor(a, "removed entries that the replica had acknowledged to this leader. The request was "+
+				"an old or a short one, and had no conflict with them")
+		}
+	}
+	return blame{}
+}
+
+// hasKeptLog reports whether the instance reports its log, and has not shortened it since a time.
+func (m *memory) hasKeptLog(since time.Duration) bool {
+	shortens := func(a *assignment) bool { return a.at >= since && a.decreases() }
+	return m.of(Log) != nil && m.bootedAt < min(since, m.of(Log).latest.at) && m.of(Log).firstChange(shortens) == nil
+}
+
+// blameSnapshot names the assignment that shortened the log when a snapshot arrived. reply may be nil.
+func (m *memory) blameSnapshot(reply *trace.Event) blame {
+	if a := m.shortened; a != nil && reply != nil && a.at == reply.At {
+		return blameFor(a, "shortened the log when a snapshot arrived")
+	}
+	return blame{}
+}
+
+// blameUnsaved names the assignment that a message relies on, and that no save has followed.
+func (m *memory) blameUnsaved(s sent) blame {
+	v := Log
+	if s.Kind == raftiface.MessageRequestVoteReply {
+		v = VotedFor
+	}
+	a := m.of(v).lastChange(s.event.At, nil)
+	if a == nil || a.saves != s.event.Saves || a.at == m.bootedAt || s.event.Saves == 0 && a.at != s.event.At {
+		return blame{}
+	}
+	if s.Kind != raftiface.MessageAppendEntries && a.at != s.event.At { // an earlier request has changed it
+		return blame{}
+	}
+	return blameForNoSave(a, v, "it sent this message")
+}
+
+// blameCommit names the assignment of a matchIndex that is too high, or else that of the commit index.
+func (c *Checker) blameCommit(s sent) blame {
+	m, model := c.variables.memories[s.from], c.models[s.from]
+	commit := m.of(CommitIndex).lastChange(s.event.At, nil)
+	if commit == nil || commit.value < model.committed(s.Message) { // then the message has its index from elsewhere
+		return blame{}
+	}
+	if commit.at == m.bootedAt {
+		return m.blameFirstCommit(commit.value)
+	}
+	if commit.at < model.replicas[s.from].elections[0].at {
+		return blameFor(commit, "set the commit index to %d, before the replica became leader", commit.value)
+	}
+	acks := model.acks[ackKind{s.Term, false}]
+	for follower := range c.models {
+		acknowledged := 0
+		if acks != nil {
+			acknowledged = acks[follower]
+		}
+		match := m.histories[slot{MatchIndex, follower}].lastChange(commit.at, nil)
+		if follower != s.from && match != nil && match.value >= commit.value && acknowledged < commit.value {
+			return blameFor(match, "set matchIndex of replica %d to %d. In term %d, that replica has acknowledged "+
+				"entries only up to index %d", follower, match.value, s.Term, acknowledged)
+		}
+	}
+	return blameFor(commit, "set the commit index to %d", commit.value)
+}
+
+// blameCommitOf names the assignment with which a replica has committed an index.
+func (m *memory) blameCommitOf(index int) blame {
+	a := m.of(CommitIndex).firstChange(func(a *assignment) bool { return a.value >= index })
+	if a == nil || m.isShifted || a.isKnown && a.before >= index {
+		return blame{}
+	}
+	return pointTo(a, "set its commit index to %d", a.value)
+}
+
+// blameGap names the assignment with which a replica has passed an index that it did not apply.
+func (m *memory) blameGap(skipped int) blame {
+	a := m.of(LastApplied).firstChange(func(a *assignment) bool { return a.value >= skipped })
+	switch {
+	case a == nil || m.isShifted || a.isKnown && a.before >= skipped:
+		return blame{}
+	case a.at == m.bootedAt:
+		return blameFor(a, "set the last applied index to %d at the start of the replica", a.value)
+	}
+	return pointTo(a, "set the last applied index to %d, but the service has not received index %d", a.value, skipped)
+}
+
+// DescribeVariables returns a fact about the log and the indexes of a replica, and about the request that it handles at
+// a time. It returns nothing if the replica does not report its assignments.
+func (c *Checker) DescribeVariables(replica int, now time.Duration) []string {
+	if replica < 0 || replica >= len(c.variables.memories) {
+		return nil
+	}
+	m, values := c.variables.memories[replica], []string{}
+	for _, v := range []Variable{Log, CommitIndex, LastApplied} {
+		if h := m.of(v); h != nil && v == Log {
+			values = append(values, fmt.Sprintf("a log of length %d (%s)", h.latest.value, h.latest.site.Line()))
+		} else if h != nil {
+			values = append(values, fmt.Sprintf("the %s %d (%s)", nouns[v], h.latest.value, h.latest.site.Line()))
+		}
+	}
+	mayBeEarlier := m.earlier != nil && m.earlier.crash.Kind != 0 && now-m.earlier.crash.At < time.Second
+	if len(values) == 0 || m.crash.Kind != 0 || mayBeEarlier { // the caller may belong to a killed instance
+		return nil
+	}
+	fact := "the replica had " + strings.Join(values, ", ")
+	if m.request.Kind != 0 && m.request.At == now && m.request.Message.Raft.Kind == raftiface.MessageAppendEntries {
+		request := m.request.Message.Raft
+		fact += fmt.Sprintf(". It had just received %d entries after index %d, and the commit index %d",
+			len(request.Entries), request.Prev.Index, request.Commit)
+	}
+	return []string{fact}
+}
+
+// The other functions explain a lack of progress. They get the present time.
+
+// blameNotApplied says whether the commit index or the applier has stopped.
+func (m *memory) blameNotApplied(now time.Duration, applied, committed int) blame {
+	commit, last := m.of(CommitIndex).lastChange(now, nil), m.of(LastApplied).lastChange(now, nil)
+	switch {
+	case m.isShifted:
+		return blame{}
+	case last != nil && last.value > applied+1 && last.at == m.bootedAt:
+		return blameFor(last, "set the last applied index to %d at the start of the replica. "+
+			"It must begin at 0 or at the snapshot, because the service has lost its state", last.value)
+	case last != nil && last.value > applied:
+		return pointTo(last, "set the last applied index to %d, but the service has not received that entry. "+
+			"The goroutine that must send it waits, or has dropped it", last.value)
+	case commit == nil:
+		return blame{}
+	case commit.value > applied && commit.at == m.bootedAt:
+		return blameFor(commit, "set the commit index to %d at the start of the replica, "+
+			"and nothing applies these entries until it increases", commit.value)
+	case commit.value > applied:
+		return pointTo(commit, "set the commit index to %d, but the code that applies entries has not run since then. "+
+			"It has missed a signal, waits for something else, or has ended", commit.value)
+	case commit.value >= committed:
+		return blame{}
+	}
+	return pointTo(commit, "was the last change of its commit index, to %d. "+
+		"So the replica has not taken the commit index of the requests that it accepted since then", commit.value)
+}
+
+// blameNotCommitted says whether a leader has recorded the acknowledgements of an index.
+func (m *memory) blameNotCommitted(now time.Duration, leader int, acks []int, index int) blame {
+	var recorded *assignment
+	for follower, acknowledged := range acks {
+		match := m.histories[slot{MatchIndex, follower}].lastChange(now, nil)
+		switch {
+		case follower == leader || match == nil || acknowledged < index:
+		case match.value < index:
+			return pointTo(match, "was the last change of matchIndex of replica %d, to %d. "+
+				"But that replica has acknowledged index %d", follower, match.value, acknowledged)
+		case recorded == nil || match.order > recorded.order:
+			recorded = match
+		}
+	}
+	if recorded == nil {
+		return blame{}
+	}
+	return pointTo(recorded, "completed a quorum in matchIndex. So the code that increases the commit index "+
+		"has not run since then, or counts wrongly")
+}
+
+// blameNextIndex names the last assignment of a follower's nextIndex.
+func (m *memory) blameNextIndex(follower int) blame {
+	h := m.histories[slot{NextIndex, follower}]
+	if h == nil {
+		return blame{}
+	}
+	return pointTo(&h.latest, "was the leader's last assignment to nextIndex of replica %d, with the value %d",
+		follower, h.latest.value)
+}
+
+// blameTimer names the assignment with which a voter restarted its timer for a request that it rejected.
+func (m *memory) blameTimer(r *replica, since time.Duration) blame {
+	a := m.byVote
+	if a == nil || a.at < since || r.hasVotedSince(since) {
+		return blame{}
+	}
+	return blameFor(a, "restarted its election timer for a candidate that it rejected. "+
+		"Only a granted vote and a message of the current leader may do that (Figure 2, Followers)")
+}

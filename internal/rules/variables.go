@@ -1,0 +1,296 @@
+package rules
+
+import (
+	"fmt"
+	"hash/fnv"
+	"reflect"
+	"regexp"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/raftcheck/raftcheck/internal/bubble"
+	"github.com/raftcheck/raftcheck/labrpc/trace"
+	"github.com/raftcheck/raftcheck/raftiface"
+)
+
+// The code of a lab reports its assignments to the state of Figure 2. They never fail a run, because the meaning of a
+// field is a guess from its name. They only show which line of code has led to a failure; see blame.go.
+
+// A Variable is a part of the state of a replica.
+type Variable int
+
+// The zero Variable stands for all other fields.
+const (
+	CurrentTerm Variable = iota + 1
+	VotedFor
+	Log
+	CommitIndex
+	LastApplied
+	NextIndex
+	MatchIndex
+	Role
+	// Timer is whatever restarts the election timeout: a timer, a time, a flag or a channel.
+	Timer
+)
+
+// variableNames match the names of fields in lower case. The first match counts.
+var variableNames = []*regexp.Regexp{
+	CurrentTerm: regexp.MustCompile(`^(cur|curr|current|my)?term(id|no|num)?$`),
+	VotedFor:    regexp.MustCompile(`^(vote|voted?(for|to)(id)?)$`),
+	Log:         regexp.MustCompile(`^(raft)?(logs?(entry|entries|table|list)?|entries|entrys)$`),
+	CommitIndex: regexp.MustCompile(`^(last)?commit(t?ed)?(index|idx|id)?$`),
+	LastApplied: regexp.MustCompile(`^(last)?appl(y|ied)(index|idx|id)?$`),
+	NextIndex:   regexp.MustCompile(`^next(index|idx|indices)?(e?s)?$`),
+	MatchIndex:  regexp.MustCompile(`^match(ed)?(index|idx|indices)?(e?s)?$`),
+	Role:        regexp.MustCompile(`^((cur|curr|current|my|server|node|peer|raft)?(state|role|status|identity)|isleader)$`),
+	Timer:       regexp.MustCompile(`elect|timer|timeout|deadline|heart|^last(contact|heard|rec|activ|reset|rpc|time)`),
+}
+
+var variablesByName sync.Map
+
+// VariableOf returns the variable that a field with a name probably is, or 0.
+func VariableOf(field string) Variable {
+	if v, ok := variablesByName.Load(field); ok {
+		return v.(Variable)
+	}
+	name := strings.ToLower(strings.ReplaceAll(field, "_", ""))
+	isMatch := func(r *regexp.Regexp) bool { return r != nil && r.MatchString(name) }
+	v := Variable(max(0, slices.IndexFunc(variableNames, isMatch)))
+	variablesByName.Store(field, v)
+	return v
+}
+
+// An assignment is a statement that has set a variable.
+type assignment struct {
+	statement string
+	site      bubble.Site
+	at        time.Duration
+	order     int // among all assignments of the replica
+	// value is a number, the length of a log, or the hash of a string. before is the previous value, if isKnown.
+	value, before int
+	isKnown       bool
+	saves         int // how often the replica had saved before
+}
+
+// String returns the statement with its place. a must not be nil.
+func (a *assignment) String() string { return fmt.Sprintf("`%s` (%v)", a.statement, a.site) }
+
+func (a *assignment) decreases() bool { return a.isKnown && a.value < a.before }
+
+// A history has the assignments to one variable of an instance. Its methods accept nil.
+type history struct {
+	// changes has the last assignments that may have changed the value, the oldest first.
+	changes []assignment
+	latest  assignment
+}
+
+// maxChanges is the least number of changes that a history keeps.
+const maxChanges = 200
+
+func (h *history) add(a assignment, isChange bool) {
+	if h.latest = a; !isChange {
+		return
+	}
+	if len(h.changes) == 2*maxChanges {
+		h.changes = slices.Clone(h.changes[maxChanges:]) // facts may point into the old slice
+	}
+	h.changes = append(h.changes, a)
+}
+
+// lastChange returns the last change until a time for which ok is true, or nil. ok may be nil.
+func (h *history) lastChange(until time.Duration, ok func(*assignment) bool) *assignment {
+	if h == nil {
+		return nil
+	}
+	for i := range slices.Backward(h.changes) {
+		if a := &h.changes[i]; a.at <= until && (ok == nil || ok(a)) {
+			return a
+		}
+	}
+	return nil
+}
+
+// firstChange returns the first change for which ok is true, or nil.
+func (h *history) firstChange(ok func(*assignment) bool) *assignment {
+	if h == nil {
+		return nil
+	}
+	for i := range h.changes {
+		if a := &h.changes[i]; ok(a) {
+			return a
+		}
+	}
+	return nil
+}
+
+// A slot is a variable, or its element for a follower.
+type slot struct {
+	Variable
+	follower int // otherwise 0
+}
+
+// A memory has the variables of one instance of a replica.
+type memory struct {
+	histories map[slot]*history
+	count     int           // of assignments
+	bootedAt  time.Duration // when the instance started
+	crash     trace.Event   // with the number of saves; empty while the instance runs
+	earlier   *memory       // of the instance before this one, or nil
+
+	restored int // the index of the snapshot with which it started
+	// isShifted means that its variables count entries in another way than the service does.
+	isShifted bool
+
+	// request is the last request that the instance received.
+	request trace.Event
+	// truncation has removed entries because of a request of the leader to which the replica had acknowledged them.
+	truncation *assignment
+	// shortened is the last assignment that made the log shorter when a snapshot arrived.
+	shortened *assignment
+	// byVote is the last restart of the timer when a request for a vote arrived.
+	byVote *assignment
+}
+
+func (m *memory) of(v Variable) *history { return m.histories[slot{Variable: v}] }
+
+// variables has the memories of all replicas.
+type variables struct {
+	memories []*memory
+	owners   map[any]*memory // The goroutines of a crashed instance may go on.
+}
+
+func newVariables(replicas int) variables {
+	v := variables{owners: map[any]*memory{}}
+	for range replicas {
+		v.memories = append(v.memories, &memory{})
+	}
+	return v
+}
+
+// follow follows the instances. saves is how often the replica of the event has saved.
+func (v variables) follow(e trace.Event, saves []int) {
+	switch e.Kind {
+	case trace.Booted:
+		earlier := v.memories[e.From]
+		earlier.earlier = nil
+		v.memories[e.From] = &memory{bootedAt: e.At, earlier: earlier, isShifted: earlier.isShifted}
+	case trace.Halted:
+		e.Saves = saves[e.From]
+		v.memories[e.From].crash = e
+	case trace.Restored:
+		v.memories[e.From].restored = e.Index
+	case trace.Applied:
+		m := v.memories[e.From]
+		m.isShifted = m.isShifted || m.of(CommitIndex) != nil && m.of(CommitIndex).latest.value < e.Index
+	case trace.Delivered:
+		if e.Message.Raft != nil && e.Message.Request == nil {
+			v.memories[e.To].request = e
+		}
+	}
+}
+
+// Assign records an assignment of a replica, which happens now.
+func (o *Observer) Assign(replica int, reported bubble.Assignment) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	v := o.checker.variables
+	if replica < 0 || replica >= len(v.memories) || o.IsOver() {
+		return
+	}
+	m := v.memories[replica]
+	if v.owners[reported.Owner] == nil {
+		v.owners[reported.Owner] = m
+	}
+	where, value, ok := readAssignment(reported)
+	if !ok || v.owners[reported.Owner] != m || m.crash.Kind != 0 {
+		return
+	}
+	if m.histories == nil {
+		m.histories = map[slot]*history{}
+	}
+	m.count++
+	a := assignment{
+		statement: reported.Statement, site: reported.Site,
+		at: o.now(), order: m.count, value: value, saves: o.saves[replica],
+	}
+	h := m.histories[where]
+	if h == nil {
+		h = &history{}
+		m.histories[where] = h
+	} else {
+		a.before, a.isKnown = h.latest.value, true
+	}
+	if h.add(a, !a.isKnown || a.value != a.before); m.request.Kind != 0 && m.request.At == a.at {
+		m.relate(where.Variable, a, o.checker.models[replica].replicas[replica].acknowledged)
+	}
+}
+
+// compacting matches functions that may remove the beginning of the log.
+var compacting = regexp.MustCompile(`(?i)snap|compact`)
+
+// relate relates an assignment to the request that has just arrived.
+func (m *memory) relate(v Variable, a assignment, acknowledged statement) {
+	switch request := m.request.Message.Raft; {
+	case v == Timer && request.Kind == raftiface.MessageRequestVote:
+		m.byVote = &a
+	case v != Log:
+	case request.Kind == raftiface.MessageInstallSnapshot && a.decreases():
+		m.shortened = &a
+	case request.Kind != raftiface.MessageAppendEntries:
+	case m.truncation != nil && m.truncation.at == a.at:
+		if a.value >= m.truncation.before { // it has only rebuilt the log
+			m.truncation = nil
+		}
+	case a.decreases() && request.Term == acknowledged.term && lastOf(request).Index < acknowledged.entry.Index &&
+		!slices.ContainsFunc(a.site.Functions(), compacting.MatchString):
+		m.truncation = &a
+	}
+}
+
+// readAssignment returns the variable and the value of an assignment. ok is false if their types do not fit the name.
+func readAssignment(a bubble.Assignment) (where slot, value int, ok bool) {
+	where.Variable = VariableOf(a.Field)
+	v := reflect.ValueOf(a.Value)
+	switch where.Variable {
+	case Timer:
+		return where, 0, true
+	case Log:
+		if v.Kind() != reflect.Slice || a.Index != nil {
+			return where, 0, false
+		}
+		return where, v.Len(), true
+	case NextIndex, MatchIndex:
+		if where.follower, ok = numberOf(reflect.ValueOf(a.Index)); !ok {
+			return where, 0, false
+		}
+	}
+	value, ok = numberOf(v)
+	return where, value, ok
+}
+
+// numberOf returns a number that is equal for equal values.
+func numberOf(v reflect.Value) (n int, ok bool) {
+	switch {
+	case !v.IsValid():
+		return 0, false
+	case v.CanInt():
+		return int(v.Int()), true
+	case v.CanUint():
+		return int(v.Uint()), true
+	case v.Kind() == reflect.Bool && v.Bool():
+		return 1, true
+	case v.Kind() == reflect.Bool:
+		return 0, true
+	case v.Kind() == reflect.String:
+		hash := fnv.New32a()
+		hash.Write([]byte(v.String()))
+		return int(hash.Sum32()), true
+	case v.Kind() == reflect.Pointer && v.IsNil():
+		return -1, true
+	case v.Kind() == reflect.Pointer && v.Elem().CanInt():
+		return numberOf(v.Elem())
+	}
+	return 0, false
+}
