@@ -42,6 +42,9 @@ func (p *peer) Call(svcMeth string, args, reply any) bool {
 	if p.life.over() {
 		bubble.EndGoroutine()
 	}
+	if sent, isChanged := withoutEmptySlices(reflect.ValueOf(args)); isChanged {
+		args = sent.Interface()
+	}
 	to := reflect.ValueOf(reply)
 	if to.Kind() != reflect.Pointer || to.IsNil() {
 		return p.Peer.Call(svcMeth, args, reply)
@@ -52,6 +55,37 @@ func (p *peer) Call(svcMeth string, args, reply any) bool {
 	}
 	decode(to.Elem(), received.Elem())
 	return true
+}
+
+// withoutEmptySlices returns a request as encoding/gob delivers it in the labs: its empty slices are nil. Some Rafts
+// know a heartbeat by Entries == nil. The request itself stays as it is.
+func withoutEmptySlices(v reflect.Value) (sent reflect.Value, isChanged bool) {
+	if v.Kind() == reflect.Pointer && !v.IsNil() {
+		if sent, isChanged = withoutEmptySlices(v.Elem()); isChanged && sent.CanAddr() {
+			return sent.Addr(), true
+		}
+		return v, false
+	}
+	for i := 0; v.Kind() == reflect.Struct && i < v.NumField(); i++ {
+		field := v.Field(i)
+		if !field.CanInterface() {
+			continue
+		}
+		isEmpty := field.Kind() == reflect.Slice && field.Len() == 0 && !field.IsNil()
+		if isEmpty {
+			field = reflect.Zero(field.Type())
+		} else if field.Kind() == reflect.Struct {
+			field, isEmpty = withoutEmptySlices(field)
+		}
+		if isEmpty && !isChanged {
+			sent, isChanged = reflect.New(v.Type()).Elem(), true
+			sent.Set(v)
+		}
+		if isEmpty {
+			sent.Field(i).Set(field)
+		}
+	}
+	return sent, isChanged
 }
 
 // decode copies a reply as encoding/gob does in the labs: it leaves a field as it is if the

@@ -43,3 +43,29 @@ func TestReplyKeepsFieldsThatAreNotSent(t *testing.T) {
 	require.True(t, p.Call("Raft.AppendEntries", nil, &got))
 	require.Equal(t, want, got)
 }
+
+// A listener is a peer that keeps the last request.
+type listener struct {
+	raftiface.Peer
+	request any
+}
+
+func (p *listener) Call(_ string, args, _ any) bool { p.request = args; return false }
+
+func TestEmptySlicesArriveAsNil(t *testing.T) {
+	type request struct {
+		Entries []int
+		Inner   struct{ Data, More []byte }
+	}
+	sent, to := &request{Entries: []int{}}, &listener{}
+	sent.Inner.Data, sent.Inner.More = []byte{}, []byte{1}
+	var want request
+	want.Inner.More = []byte{1}
+	p := peer{Peer: to, life: &life{}}
+
+	p.Call("Raft.Append", sent, &reply{})
+	require.Equal(t, &want, to.request)
+	require.NotNil(t, sent.Entries, "the caller's value stays")
+	p.Call("Raft.Append", *sent, &reply{})
+	require.Equal(t, want, to.request)
+}
