@@ -20,15 +20,15 @@ func TestTinyKV(t *testing.T) {
 	}
 	r, stdout := execute(t, built(t, filepath.Join("testdata", "tinykv")), "-run", scenarios)
 	require.Equal(t, results.Passed, r.Verdict(), stdout)
+	require.Contains(t, stdout, "all message rules were on")
 
 	dir := t.TempDir()
 	require.NoError(t, os.CopyFS(dir, os.DirFS(filepath.Join("testdata", "tinykv"))))
 	replaceIn(t, filepath.Join(dir, "raft", "raft.go"), "r.Vote, r.elapsed = m.From, 0", "r.elapsed = 0")
 	replaceIn(t, filepath.Join(dir, "raft", "raft.go"), "func (r *Raft) tick() {",
 		"func (r *Raft) handleSnapshot(pb.Message) {}\n\nfunc (r *Raft) tick() {")
-	r, stdout = execute(t, built(t, dir), "-run", "VoteSurvivesCrash|^Install$")
+	_, r, stdout = catch(t, built(t, dir), "VoteSurvivesCrash|^Install$", `VoteSurvivesCrash, seed \d+: One Vote`)
 	require.Len(t, r.Runs, 1, stdout)
-	require.Contains(t, stdout, "failed: election/VoteSurvivesCrash, seed 1: One Vote")
 }
 
 func TestTinyKVForgetsItsTerm(t *testing.T) {

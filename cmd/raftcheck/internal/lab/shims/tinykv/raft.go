@@ -51,6 +51,7 @@ type Replica struct {
 	node      *raft.RawNode
 	disk      *disk
 	received  map[Message]bool
+	request   pb.Message    // that the RawNode has just received, or the zero value
 	delivered chan struct{} // closed when the service has received all messages
 }
 
@@ -58,6 +59,9 @@ type Replica struct {
 type Message struct {
 	Data string
 	Sent int64
+	// Asked is the term of the request that has caused it, and End the last index in that request. They are 0 if the
+	// message is not a reply.
+	Asked, End uint64
 }
 
 func start(env raftiface.Env) (raftiface.Raft, error) {
@@ -109,6 +113,7 @@ func (r *Replica) Step(m *Message) {
 	r.do(func() {
 		if !r.received[*m] {
 			r.received[*m] = true
+			r.request = message
 			_ = r.node.Step(message) // an error means that the RawNode ignores the message
 		}
 	})
@@ -150,6 +155,7 @@ func (r *Replica) do(f func()) {
 	if r.isKilled() {
 		return
 	}
+	r.request = pb.Message{}
 	if f(); !r.node.HasReady() {
 		return
 	}
@@ -158,14 +164,30 @@ func (r *Replica) do(f func()) {
 	// Many Rafts send in the order of a map, which must not change the run.
 	slices.SortStableFunc(ready.Messages, func(a, b pb.Message) int { return int(a.To) - int(b.To) })
 	for _, m := range ready.Messages {
-		data, err := m.Marshal()
-		must(err)
 		if m.To != raft.None && m.To <= uint64(len(r.env.Peers)) { // TinyKV drops messages to unknown replicas
-			r.env.Peers[m.To-1].Send("Replica.Step", &Message{string(data), time.Now().UnixNano()})
+			r.env.Peers[m.To-1].Send("Replica.Step", r.encode(m))
 		}
 	}
 	r.deliver(messagesOf(ready))
 	r.node.Advance(ready)
+}
+
+// encode returns a message for the network.
+func (r *Replica) encode(m pb.Message) *Message {
+	data, err := m.Marshal()
+	must(err)
+	sent := &Message{Data: string(data), Sent: time.Now().UnixNano()}
+	switch request := r.request; {
+	case m.To != request.From:
+	case m.MsgType == pb.MessageType_MsgRequestVoteResponse && request.MsgType == pb.MessageType_MsgRequestVote:
+		sent.Asked = request.Term
+	case m.MsgType != pb.MessageType_MsgAppendResponse:
+	case request.MsgType == pb.MessageType_MsgAppend:
+		sent.Asked, sent.End = request.Term, request.Index+uint64(len(request.Entries))
+	case request.MsgType == pb.MessageType_MsgSnapshot:
+		sent.Asked, sent.End = request.Term, request.Snapshot.Metadata.Index
+	}
+	return sent
 }
 
 // deliver sends messages to the service after the earlier ones. It does not wait for that.
@@ -214,15 +236,22 @@ var kinds = map[pb.MessageType]raftiface.MessageKind{
 	pb.MessageType_MsgSnapshot:            raftiface.MessageInstallSnapshot,
 }
 
-// translate returns the meaning of a message in the paper's terms. It leaves out the index in replies and
-// all heartbeats, because the course does not define what they say.
+// translate returns the meaning of a message in the paper's terms. It leaves out all heartbeats, because the course
+// does not define what they say. A reply means at most what its request asked for.
 func translate(_ string, content any, _ bool) (meaning raftiface.Message, ok bool) {
 	var m pb.Message
-	must(m.Unmarshal([]byte(content.(*Message).Data)))
+	sent := content.(*Message)
+	must(m.Unmarshal([]byte(sent.Data)))
 	meaning = raftiface.Message{Kind: kinds[m.MsgType], Term: outside(m.Term), Yes: !m.Reject, Commit: -1}
 	switch place := (raftiface.EntryID{Index: outside(m.Index), Term: outside(m.LogTerm)}); m.MsgType {
 	case pb.MessageType_MsgRequestVote:
 		meaning.Last = place
+	case pb.MessageType_MsgRequestVoteResponse:
+		meaning.Term = outside(max(m.Term, sent.Asked)) // some Rafts fill in the reply before they adopt the term
+	case pb.MessageType_MsgAppendResponse:
+		if meaning.Term = outside(max(m.Term, sent.Asked)); !m.Reject && m.Term <= sent.Asked {
+			meaning.Match = outside(min(m.Index, sent.End))
+		}
 	case pb.MessageType_MsgAppend:
 		meaning.Prev, meaning.Commit = place, outside(m.Commit)
 		for _, e := range m.Entries {
