@@ -2,6 +2,7 @@ package fields
 
 import (
 	"reflect"
+	"slices"
 	"strings"
 
 	"github.com/raftcheck/raftcheck/raftiface"
@@ -17,6 +18,7 @@ type body struct {
 	preVote bool // a field marks the message as a pre-vote
 	// hidden means that a struct around the body has fields that may contain entries.
 	hidden  bool
+	depth   int // the number of structs around the body
 	guessed []string
 	first   int // see [trace.Message.FirstIndex]
 }
@@ -28,7 +30,7 @@ const maxDepth = 2
 func findBody(content any) (b body) {
 	v := indirect(reflect.ValueOf(content))
 	for depth := 0; depth <= maxDepth && v.Kind() == reflect.Struct; depth++ {
-		b.Value, b.layout = v, layoutOf(v.Type())
+		b.Value, b.layout, b.depth = v, layoutOf(v.Type()), depth
 		if tag, ok := b.value(messageType); ok {
 			b.tag, b.tagName = tag, b.fields[messageType].Name
 		}
@@ -138,6 +140,8 @@ func (b *body) read(kind raftiface.MessageKind) reading {
 	case !ok:
 	case b.shared && b.terms > 1:
 		reason = ", which has several fields for the term of the sender"
+	case b.hasNoLog() && (kind == raftiface.MessageRequestVote || kind == raftiface.MessageAppendEntries):
+		b.guess("a request with only a term and a sender as that of a Raft without a log")
 	case kind == raftiface.MessageRequestVote:
 		m.Last, ok = b.entry(lastLogIndex, lastLogTerm)
 	case kind == raftiface.MessageAppendEntries:
@@ -151,6 +155,16 @@ func (b *body) read(kind raftiface.MessageKind) reading {
 		reason = b.without(kind)
 	}
 	return reading{Message: m, ok: reason == "", reason: reason, guesses: b.guessed, first: b.first}
+}
+
+// hasNoLog reports whether a request has nothing but its term and its sender, as in the first part of a lab.
+func (b *body) hasNoLog() bool {
+	all := exported(b.Type())
+	return !b.hidden && b.depth == 0 && (len(all) == 1 || len(all) == 2 && slices.ContainsFunc(all, isSender))
+}
+
+func isSender(f reflect.StructField) bool {
+	return shortText.MatchString(normalize(f.Name)) || normalize(f.Name) == "candidate"
 }
 
 // needed are the numbers without which a request cannot be read, beside its term.
