@@ -66,9 +66,12 @@ func describeMutex(waits []hooks.LockWait, goroutines map[uint64]goroutine) Lock
 	switch holder, exists := goroutines[waits[0].Holder]; {
 	case taken.stack == nil:
 	case !exists:
-		b.WriteString("\n  the goroutine that locked it has ended")
+		b.WriteString("\n  the goroutine that locked it has ended, so a path after this Lock lacks its Unlock")
 	case slices.ContainsFunc(waits, func(w hooks.LockWait) bool { return w.Goroutine == w.Holder }):
 		fmt.Fprintf(&b, "\n  the holder has not unlocked it, and locks it again: %s", holder.lockPlace().Text)
+	case holder.hasLeft(taken):
+		fmt.Fprintf(&b, "\n  that function has returned without an Unlock, and its goroutine is now at %v",
+			holder.where())
 	case holder.isLooping():
 		fmt.Fprintf(&b, "\n  the holder runs in a loop at %v", holder.where())
 	case !holder.waitsForMutex() && !holder.canRun():
@@ -117,6 +120,18 @@ func (g goroutine) lockPlace() Finding {
 	return Finding{cmp.Or(method, "Lock") + " in " + join(named, ", called by "), placesOf(named...)}
 }
 
+// hasLeft reports whether a goroutine has returned from the function in which it locked a mutex. A helper that only
+// locks does not count.
+func (g goroutine) hasLeft(locking goroutine) bool {
+	for _, f := range locking.foreignPart().stack {
+		if !strings.Contains(strings.ToLower(f.name()), "lock") {
+			isSame := func(other frame) bool { return other.function == f.function }
+			return len(g.stack) > 0 && !slices.ContainsFunc(g.stack, isSame)
+		}
+	}
+	return false
+}
+
 // isLooping reports whether the goroutine is in a loop without waiting. The runtime lets such a loop sleep from time to
 // time.
 func (g goroutine) isLooping() bool {
@@ -145,7 +160,7 @@ func Loops() (places []string) {
 			if frameOf(f).isOwn() || len(named) == 2 {
 				break
 			}
-			if hooks.Loops[i].Chance && f.Func != nil { // the line in the loop is a matter of chance
+			if f.Func != nil { // the line in the loop differs from run to run
 				f.File, f.Line = f.Func.FileLine(f.Entry)
 			}
 			named = append(named, frameOf(f).String())

@@ -315,9 +315,13 @@ func (c *Cluster) CheckApplied(p Proposal, n int) {
 func (c *Cluster) CheckNotApplied(p Proposal, within time.Duration) {
 	c.Until(within, func() bool {
 		if same, _ := c.isCommitted(p); same {
-			c.fail(rules.CommitQuorum, fmt.Sprintf("the command that replica %d accepted at index %d in term %d was "+
-				"applied, but no quorum can have stored it; connected: %v",
-				p.Replica, p.Index, p.Term, c.connected()))
+			now := c.Now()
+			c.submit(c.failure(rules.CommitQuorum, fmt.Sprintf("the command that replica %d accepted at index %d in "+
+				"term %d was applied, but that replica could not reach a quorum", p.Replica, p.Index, p.Term)),
+				rules.Ask(c.observer, func(r *rules.Checker) rules.Explanation {
+					return r.ExplainCommit(p.Replica, p.Term, p.Index, now)
+				}))
+			c.stopIfFailed()
 		}
 		return false
 	})

@@ -23,8 +23,8 @@ var explainers = []explainer{
 	ofEvents((*rules.Result).ExplainDoubleVote),
 	ofEvents((*rules.Result).ExplainLostState),
 	ofEvents((*rules.Result).ExplainMisplacedEntries),
+	ofEvents((*rules.Result).ExplainLastLogTerm),
 	ofEvents((*rules.Result).ExplainBrokenRule),
-	ofEvents((*rules.Result).ExplainTruncation),
 	ofEvents((*rules.Result).ExplainWrongEntry),
 	ofEvents((*rules.Result).ExplainDelivery),
 	(*Sim).explainLocks,
@@ -135,7 +135,37 @@ func (c *Services) explainValidMessages(r *rules.Result) rules.Explanation {
 	}
 	valid := "all messages between the servers are valid. " +
 		"So the bug is in the service, or in what its Raft saves or applies"
+	if cause := describeFirstAppend(r); cause != "" {
+		return rules.Explanation{Causes: []string{cause}, Context: []string{valid}}
+	}
 	return rules.Explanation{Causes: c.describeReader(r), Context: []string{valid}}
+}
+
+// describeFirstAppend returns a cause if a key stays empty after an append, and no append has created any key.
+func describeFirstAppend(r *rules.Result) string {
+	if r.Check.Contradiction == nil {
+		return ""
+	}
+	key := r.Check.Contradiction.Operations[0].Input.Key
+	isPut, isAppended, isLost := map[string]bool{}, false, false
+	for _, op := range r.History { // in the order of their calls
+		switch k := op.Input.Key; {
+		case op.Input.Kind == checker.Append:
+			isAppended = isAppended || k == key && op.Outcome == checker.Done
+		case op.Input.Kind != checker.Get:
+			isPut[k] = true
+		case op.Outcome != checker.Done || isPut[k]:
+		case op.Output.Value != "":
+			return ""
+		case k == key && isAppended && op.Return <= r.Check.Contradiction.At:
+			isLost = true
+		}
+	}
+	if !isLost {
+		return ""
+	}
+	return "the key did not exist before the append, and no append has created a key in this run. " +
+		"Append must treat a missing key as an empty value"
 }
 
 // describeReader returns facts about the server that has answered a read wrongly.

@@ -50,7 +50,7 @@ func (s *Sim) reportPanic(value any, stack []byte, what string, args ...any) {
 	f := s.quoting(rules.NoPanic, value, fmt.Sprintf(what, args...))
 	if f.Bug == "" {
 		f.Detail, f.Places = string(stack), bubble.Culprit(string(stack))
-		f.Context = s.describeVariables()
+		s.addVariables(&f)
 	}
 	s.submit(f, rules.Explanation{})
 }
@@ -71,15 +71,17 @@ func (s *Sim) reportExit(code int) {
 		f.What[0] += fmt.Sprintf(", after it printed %q", f.Quote)
 	}
 	f.What[0] += "\n  in " + bubble.Foreign(stack)
-	f.Detail, f.Places, f.Context = stack, bubble.Culprit(stack), s.describeVariables()
+	f.Detail, f.Places = stack, bubble.Culprit(stack)
+	s.addVariables(&f)
 	s.submit(f, rules.Explanation{})
 	runtime.Goexit()
 }
 
-// describeVariables describes the state of the replica to which the caller's goroutine belongs.
-func (s *Sim) describeVariables() []string {
-	node, now := labrpc.Current(), s.Now()
-	return rules.Ask(s.observer, func(c *rules.Checker) []string { return c.DescribeVariables(node, now) })
+// addVariables adds to a panic or an exit what the variables of the caller's replica show.
+func (s *Sim) addVariables(f *rules.Failure) {
+	node := labrpc.Current()
+	e := rules.Ask(s.observer, func(c *rules.Checker) rules.Explanation { return c.ExplainPanic(node, f.At) })
+	f.Causes, f.Context, f.Line = e.Causes, e.Context, e.Line
 }
 
 // describeCaller names the node to which the caller's goroutine belongs.

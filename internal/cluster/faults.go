@@ -264,6 +264,9 @@ func (s *Sim) SetNetwork(c labrpc.Conditions) {
 // SetLink sets the conditions of the link from one node to another.
 func (s *Sim) SetLink(from, to int, c labrpc.Conditions) {
 	text := fmt.Sprintf("link %d→%d: loss %.0f%%, delay %v to %v", from, to, 100*c.Loss, c.Delay, c.Delay+c.Jitter)
+	if c.Duplicate > 0 {
+		text += fmt.Sprintf(", duplicates %.0f%%", 100*c.Duplicate)
+	}
 	s.setConditions(fault{"link", []int{from, to}, text}, c, s.net.Link(from, to).SetConditions)
 }
 

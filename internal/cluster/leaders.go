@@ -3,6 +3,7 @@ package cluster
 import (
 	"fmt"
 	"strings"
+	"sync"
 
 	"github.com/raftcheck/raftcheck/internal/rules"
 	"github.com/raftcheck/raftcheck/labrpc/trace"
@@ -228,8 +229,12 @@ func (c *Cluster) CheckSucceeds(leader, next int) (succeeded bool) {
 	return false
 }
 
+// manyMessages is more than a whole scenario needs with a usual Raft.
+const manyMessages = 30_000
+
 // monitor asks all replicas for their state again and again.
 func (c *Cluster) monitor() {
+	throttle := sync.OnceFunc(func() { c.throttle() })
 	for c.ended.Load() == 0 && !c.isStopping() {
 		pause := pollEvery
 		if c.cues.isOn.Load() { // Such runs are long, and this loop would take a third of their time.
@@ -237,6 +242,9 @@ func (c *Cluster) monitor() {
 		}
 		c.net.Sleep(pause)
 		c.clock.Store(int64(c.Now()))
+		if sent, _ := c.Traffic(); sent > manyMessages {
+			throttle()
+		}
 		wereLong := c.stalls.areLong() // GetState may return only after the stalls
 		for i, n := range c.nodes {
 			if r := c.running(i); r != nil {

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"slices"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -174,7 +175,7 @@ func (c *Services) within(wait func(), what string) {
 				break
 			}
 		}
-		c.fail(rules.ServiceLiveness, facts[0], facts[1:]...)
+		c.fail(rules.ServiceLiveness, strings.Join(facts, ": "))
 	}
 	c.stopIfFailed()
 }

@@ -126,6 +126,9 @@ func New(plan Plan, impl raftiface.Implementation) (*Driver, error) {
 // ReasonToStop returns why more tasks would show nothing new, "" if they may.
 func (d *Driver) ReasonToStop() string { return d.summary.reasonToStop() }
 
+// Skipped returns why the implementation cannot run a task, or nil if it can.
+func (d *Driver) Skipped(t Task) *results.Skipped { return Skipped(d.impl, t.Suite, t.Scenario) }
+
 // ErrSeeds is the error of [Driver.Run] for changes to more than one run.
 var ErrSeeds = errors.New("changes name events of one run")
 
@@ -137,7 +140,7 @@ func (d *Driver) Run(ctx context.Context, t Task) error {
 		Driver: d, id: t.ID, test: t.Test, workers: t.Workers, reporter: t.Reporter,
 		options: d.plan.Ignoring(d.summary.brokenRules()...), began: time.Now(),
 	}
-	if skipped := Skipped(d.impl, t.Suite, t.Scenario); skipped != nil {
+	if skipped := d.Skipped(t); skipped != nil {
 		s.reporter.Report(results.Line{Skipped: skipped}, "")
 		return nil
 	}

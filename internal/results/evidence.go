@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"io"
 	"maps"
+	"math"
 	"slices"
 	"strings"
 
@@ -132,9 +133,13 @@ func (e Evidence) scenarios() string {
 	return text
 }
 
-// WriteNotes writes the notes and the gaps.
-func (r *Results) WriteNotes(w io.Writer) {
-	for _, note := range r.AllNotes() {
+// WriteNotes writes at most a number of lines for the notes, and then all gaps.
+func (r *Results) WriteNotes(w io.Writer, most int) {
+	notes := r.AllNotes()
+	if len(notes) > most {
+		notes = append(notes[:most-1], fmt.Sprintf("the page has %d more notes", len(notes)-most+1))
+	}
+	for _, note := range notes {
 		fmt.Fprintf(w, "Note: %s\n", note)
 	}
 	for _, p := range r.Gaps() {
@@ -144,7 +149,7 @@ func (r *Results) WriteNotes(w io.Writer) {
 
 // WriteSummary writes the notes, the gaps and the summary.
 func (r *Results) WriteSummary(w io.Writer) {
-	r.WriteNotes(w)
+	r.WriteNotes(w, math.MaxInt)
 	for _, line := range r.Summary() {
 		fmt.Fprintln(w, line)
 	}
@@ -189,7 +194,8 @@ func (r *Results) ignoredNote() []string {
 	if ignored == nil {
 		return nil
 	}
-	return []string{fmt.Sprintf("messages were not checked for %s, to find other bugs", strings.Join(ignored, ", "))}
+	return []string{fmt.Sprintf("messages were not checked for %s. "+
+		"A rule is ignored on request, or after three scenarios have broken it", strings.Join(ignored, ", "))}
 }
 
 // rulesOffNote names the rules that unread messages turned off, if there are any.

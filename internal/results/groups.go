@@ -101,9 +101,15 @@ func causesOf(failed []Run) map[string]string {
 }
 
 // CompareSimplicity orders failed runs by how easy they are to understand. Those with a likely cause come first, then
-// those about which further runs have shown most, and then those in which less happens.
+// those about which further runs have shown most, and then those in which less happens. A wrong answer without faults
+// counts as explained: it shows that the restarts in other runs do not matter.
 func CompareSimplicity(a, b Run) int {
-	explained := func(r Run) int { return min(1, len(r.Failure.Causes)+len(r.Failure.Needs.DescribeDelay())) }
+	explained := func(r Run) int {
+		if r.Failure.Property == rules.Linearizability && r.Faults == 0 {
+			return 1
+		}
+		return min(1, len(r.Failure.Causes)+len(r.Failure.Needs.DescribeDelay()))
+	}
 	return cmp.Or(-cmp.Compare(explained(a), explained(b)), cmp.Compare(a.doubt(), b.doubt()),
 		cmp.Compare(a.complexity(), b.complexity()), cmp.Compare(a.Events, b.Events))
 }

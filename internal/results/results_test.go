@@ -258,7 +258,7 @@ func TestSummary(t *testing.T) {
 		"2. Commit Liveness, in 1 scenario\n",
 		"not finished: B, seeds 1 to 2\n", "\nfailed: 2 of 5 scenarios passed, 1 skipped (no ReadIndex)\n",
 		"Note: Decode returned an error (1 run)\n",
-		"Note: messages were not checked for One Vote (1 run), to find other bugs\n",
+		"Note: messages were not checked for One Vote (1 run). A rule is ignored on request",
 		"Note: raftcheck cannot read Raft.Vote{Epoch int} (1 run)",
 	} {
 		require.Contains(t, text.String(), want)

@@ -3,7 +3,7 @@ package rules
 import (
 	"fmt"
 	"regexp"
-	"strings"
+	"slices"
 	"time"
 
 	"github.com/raftcheck/raftcheck/labrpc/trace"
@@ -17,6 +17,15 @@ type blame struct {
 	line string
 	// isUnsaved means that a save is missing after the statement. That is usually so in several places.
 	isUnsaved bool
+	// isWhole means that the fact replaces the guesses that the messages allow.
+	isWhole bool
+	bug     string // see [Failure.Bug]
+}
+
+// whole returns the blame as the only cause.
+func (b blame) whole() blame {
+	b.isWhole = true
+	return b
 }
 
 // blameFor returns a fact that begins with an assignment which no correct Raft makes.
@@ -48,8 +57,11 @@ func firstOf(all ...blame) blame {
 
 // addTo makes the blame the first cause of a failure.
 func (b blame) addTo(f *Failure) {
+	if b.isWhole {
+		f.Causes = nil
+	}
 	if b.fact != "" {
-		f.Causes, f.Line = append([]string{b.fact}, f.Causes...), b.line
+		f.Causes, f.Line, f.Bug = append([]string{b.fact}, f.Causes...), b.line, b.bug
 	}
 	if b.isUnsaved {
 		f.Lead = string(PersistBeforeReply)
@@ -66,7 +78,11 @@ func (c *Checker) blameMessage(invalid *InvalidMessage, s sent) blame {
 	case TermMonotonicity:
 		return m.blameTerm(since, at)
 	case OneVote:
-		return firstOf(m.blameDecrease(CurrentTerm, since, at), m.blameVote(since, at), m.blameCrash(VotedFor, since))
+		return firstOf(m.blameDecrease(CurrentTerm, since, at), m.blameVote(s, since), m.blameCrash(VotedFor, since))
+	case LeaderAppendOnly:
+		return m.blameOverwrite(since)
+	case LogMatching:
+		return firstOf(m.blameOverwrite(since), m.blameDuplication())
 	case ElectionQuorum, ElectionSafety:
 		return c.blameLeader(s.from, s.Term, at)
 	case AcknowledgedEntries, ElectionRestriction:
@@ -88,7 +104,11 @@ func (c *Checker) blameViolation(v *Violation) blame {
 	case TermMonotonicity:
 		return m.blameTerm(first.At, last.At)
 	case ElectionSafety:
-		return firstOf(c.blameLeader(last.Replica, last.Term, last.At), c.blameLeader(first.Replica, first.Term, first.At))
+		b, before := c.blameLeader(last.Replica, last.Term, last.At), c.blameLeader(first.Replica, first.Term, first.At)
+		if before.isWhole {
+			return before
+		}
+		return firstOf(b, before)
 	case ApplyOrder:
 		return firstOf(m.blameDecrease(LastApplied, m.bootedAt, v.At), m.blameDecrease(CommitIndex, m.bootedAt, v.At))
 	case StateMachineSafety:
@@ -104,16 +124,33 @@ func (c *Checker) blameViolation(v *Violation) blame {
 // blameWrongEntries blames a replica that has committed entries at its start, or has removed acknowledged entries, if
 // a property can fail for this reason.
 func (c *Checker) blameWrongEntries(v *Violation) (b blame) {
-	if v.Property != StateMachineSafety && v.Property != LeaderCompleteness {
+	if !slices.Contains([]Property{StateMachineSafety, LeaderCompleteness, StartIndex, LogMatching}, v.Property) {
 		return b
 	}
 	for _, f := range v.Facts {
 		b = firstOf(b, c.variables.memories[f.Replica].blameFirstCommit(f.Index))
 	}
 	for _, m := range c.variables.memories {
-		b = firstOf(b, m.blameTruncation(0))
+		b = firstOf(b, m.blameDuplication(), m.blameTruncation(0))
 	}
 	return b
+}
+
+// blameDuplication names the assignment that appended entries which the log had already.
+func (m *memory) blameDuplication() blame {
+	if a := m.duplication; a != nil {
+		return blameFor(a, "appended entries that the log had already, because they came a second time. "+
+			"A follower must append only new entries (Figure 2, AppendEntries, step 4)")
+	}
+	return blame{}
+}
+
+// blameOverwrite names the assignment that replaced an entry of the log since a time.
+func (m *memory) blameOverwrite(since time.Duration) blame {
+	if a := m.overwrite; a != nil && a.at >= since {
+		return blameFor(a, "changed an entry of the log. A leader may only append")
+	}
+	return blame{}
 }
 
 // blameFirstCommit names the assignment with which a replica has committed an index at its start, if it had not
@@ -124,8 +161,8 @@ func (m *memory) blameFirstCommit(index int) blame {
 		max(m.earlier.of(CommitIndex).latest.value, m.restored) >= index {
 		return blame{}
 	}
-	return blameFor(a, "set the commit index to %d at the start of the replica. It must begin at 0 or at the snapshot, "+
-		"because the log may have entries that are not committed", a.value)
+	return blameFor(a, "set the commit index to %d at the start of the replica. "+
+		"It must begin at 0 or at the snapshot, because the log may have entries that are not committed", a.value)
 }
 
 // nouns name the variables in facts.
@@ -161,8 +198,8 @@ func (m *memory) blameCrash(v Variable, since time.Duration) blame {
 	case v != CurrentTerm: // The replica may have changed the others again.
 		return blame{}
 	}
-	return blame{fact: fmt.Sprintf("the replica persisted after its %s had changed. So the saved state lacks the %[1]s, "+
-		"or Make does not restore it, or overwrites it", nouns[v])}
+	return blame{fact: fmt.Sprintf("the replica persisted after its %s had changed. "+
+		"So the saved state lacks the %[1]s, or Make does not restore it, or overwrites it", nouns[v])}
 }
 
 // termAt returns the term of the replica at the end of an instant.
@@ -174,7 +211,8 @@ func (m *memory) termAt(at time.Duration) (term int, ok bool) {
 }
 
 // blameVote finds the assignment that changed a vote after the replica had sent it.
-func (m *memory) blameVote(voted, until time.Duration) blame {
+func (m *memory) blameVote(second sent, voted time.Duration) blame {
+	b, _ := second.ballot()
 	if voted < m.bootedAt {
 		given, restored := m.earlier.of(VotedFor).lastChange(voted, nil), m.of(VotedFor).lastChange(m.bootedAt, nil)
 		if given == nil || restored == nil || given.value != restored.value {
@@ -182,12 +220,18 @@ func (m *memory) blameVote(voted, until time.Duration) blame {
 		}
 		voted = m.bootedAt
 	}
-	a := m.of(VotedFor).firstChange(func(a *assignment) bool { return voted < a.at && a.at <= until })
+	a := m.of(VotedFor).firstChange(func(a *assignment) bool { return voted < a.at && a.at <= second.event.At })
 	if a == nil {
 		return blame{}
 	}
 	before, isKnown := m.termAt(voted)
-	if after, _ := m.termAt(a.at); !isKnown || after != before {
+	switch after, _ := m.termAt(a.at); {
+	case !isKnown || after != before:
+		return blame{}
+	case a.at == second.event.At && second.votes():
+		return blameFor(a, "replaced its vote in the call that granted the second one. RequestVote must refuse if the "+
+			"replica has voted for another candidate, and may forget that vote only for a later term").whole()
+	case before < b.term: // the cause is that it did not adopt the term
 		return blame{}
 	}
 	return blameFor(a, "changed the vote, although the term stayed the same")
@@ -196,11 +240,15 @@ func (m *memory) blameVote(voted, until time.Duration) blame {
 // makesLeader matches a statement that makes a replica leader.
 var makesLeader = regexp.MustCompile(`(?i)=\s*[\w."]*leader[\w"]*$|leader\s*=\s*true$`)
 
+// afterSteppingDown is the bug of a former leader that sends a request with the term of its successor.
+const afterSteppingDown = "Request After Stepping Down"
+
 // blameLeader explains why a replica is leader of a term that it has not won.
 func (c *Checker) blameLeader(replica, term int, at time.Duration) blame {
 	m := c.variables.memories[replica]
 	role := m.of(Role).lastChange(at, nil)
-	if role == nil || c.unelected(replica, term) == nil {
+	if l := c.models[replica].leaders[term]; role == nil || c.unelected(replica, term) == nil &&
+		(c.models[replica].replicas[replica].elections[0].term == term || l != nil && l.replica == replica) {
 		return blame{}
 	}
 	won := m.of(Role).lastChange(at, func(a *assignment) bool { return makesLeader.MatchString(a.statement) })
@@ -208,10 +256,15 @@ func (c *Checker) blameLeader(replica, term int, at time.Duration) blame {
 	case won == nil:
 		return blame{}
 	case won != role:
-		return pointTo(role, "had ended its leadership. So the code that sends the request has read the new term, "+
-			"and has not checked the role again")
+		b := pointTo(role, "had ended its leadership. So the code that sends the request has read the new term, "+
+			"and has not checked the role again. It must read both while it holds its mutex once").whole()
+		b.bug = afterSteppingDown
+		return b
 	case changed != nil && (changed.order > won.order || changed.at == won.at):
-		return blameFor(changed, "changed the term, but the replica is leader after that, without a new election")
+		return blameFor(changed, "changed the term, but the replica is leader after that, without an election").whole()
+	}
+	if c.unelected(replica, term) == nil {
+		return blame{}
 	}
 	return pointTo(won, "made it leader")
 }
@@ -294,6 +347,19 @@ func (m *memory) blameCommitOf(index int) blame {
 	return pointTo(a, "set its commit index to %d", a.value)
 }
 
+// ExplainCommit explains why a leader has committed an index that no quorum has stored.
+func (c *Checker) ExplainCommit(leader, term, index int, now time.Duration) Explanation {
+	message := &raftiface.Message{Kind: raftiface.MessageAppendEntries, Term: term, Commit: index}
+	s, f := sent{Message: message, event: &trace.Event{At: now}, from: leader}, Failure{}
+	if m := c.models[leader]; m.acksRead && c.reading.unread&appending == 0 {
+		if cause := m.wrongCommit(s, index); cause != "" {
+			f.Causes = []string{cause}
+		}
+		c.blameCommit(s).addTo(&f)
+	}
+	return f.Explanation()
+}
+
 // blameGap names the assignment with which a replica has passed an index that it did not apply.
 func (m *memory) blameGap(skipped int) blame {
 	a := m.of(LastApplied).firstChange(func(a *assignment) bool { return a.value >= skipped })
@@ -304,33 +370,6 @@ func (m *memory) blameGap(skipped int) blame {
 		return blameFor(a, "set the last applied index to %d at the start of the replica", a.value)
 	}
 	return pointTo(a, "set the last applied index to %d, but the service has not received index %d", a.value, skipped)
-}
-
-// DescribeVariables returns a fact about the log and the indexes of a replica, and about the request that it handles at
-// a time. It returns nothing if the replica does not report its assignments.
-func (c *Checker) DescribeVariables(replica int, now time.Duration) []string {
-	if replica < 0 || replica >= len(c.variables.memories) {
-		return nil
-	}
-	m, values := c.variables.memories[replica], []string{}
-	for _, v := range []Variable{Log, CommitIndex, LastApplied} {
-		if h := m.of(v); h != nil && v == Log {
-			values = append(values, fmt.Sprintf("a log of length %d (%s)", h.latest.value, h.latest.site.Line()))
-		} else if h != nil {
-			values = append(values, fmt.Sprintf("the %s %d (%s)", nouns[v], h.latest.value, h.latest.site.Line()))
-		}
-	}
-	mayBeEarlier := m.earlier != nil && m.earlier.crash.Kind != 0 && now-m.earlier.crash.At < time.Second
-	if len(values) == 0 || m.crash.Kind != 0 || mayBeEarlier { // the caller may belong to a killed instance
-		return nil
-	}
-	fact := "the replica had " + strings.Join(values, ", ")
-	if m.request.Kind != 0 && m.request.At == now && m.request.Message.Raft.Kind == raftiface.MessageAppendEntries {
-		request := m.request.Message.Raft
-		fact += fmt.Sprintf(". It had just received %d entries after index %d, and the commit index %d",
-			len(request.Entries), request.Prev.Index, request.Commit)
-	}
-	return []string{fact}
 }
 
 // The other functions explain a lack of progress. They get the present time.
@@ -394,9 +433,12 @@ func (m *memory) blameNextIndex(follower int) blame {
 }
 
 // blameTimer names the assignment with which a voter restarted its timer for a request that it rejected.
-func (m *memory) blameTimer(r *replica, since time.Duration) blame {
+func (m *memory) blameTimer(since time.Duration) blame {
+	if a := m.byOldLeader; a != nil && a.at >= since {
+		return blameFor(a, "restarted its election timer for a request of an older term")
+	}
 	a := m.byVote
-	if a == nil || a.at < since || r.hasVotedSince(since) {
+	if a == nil || a.at < since {
 		return blame{}
 	}
 	return blameFor(a, "restarted its election timer for a candidate that it rejected. "+

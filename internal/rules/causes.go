@@ -25,7 +25,13 @@ func (m *model) truncation(number int) string {
 	if r.shorter.event == nil || m.memories[number].hasKeptLog(r.acknowledged.event.At) {
 		return ""
 	}
-	if r.shorter.event.Message.Raft.Kind == raftiface.MessageInstallSnapshotReply {
+	isSnapshot := r.shorter.event.Message.Raft.Kind == raftiface.MessageInstallSnapshotReply
+	if isSnapshot && r.shorter.entry.Index < r.committed {
+		return fmt.Sprintf("at %.6fs replica %d accepted a snapshot up to index %d, "+
+			"although it had committed index %d. It must ignore such an old snapshot, and keep its log",
+			r.shorter.event.At.Seconds(), number, r.shorter.entry.Index, r.committed)
+	}
+	if isSnapshot {
 		return fmt.Sprintf("at %.6fs replica %d accepted a snapshot up to index %d, and probably removed the entries "+
 			"after it. It must keep them if it has the last entry of the snapshot (Figure 13, step 6)",
 			r.shorter.event.At.Seconds(), number, r.shorter.entry.Index)
@@ -39,6 +45,13 @@ func (m *model) truncation(number int) string {
 // is not known.
 func (m *model) loss(number int, had statement, last *Entry) string {
 	switch r, truncation := m.replicas[number], m.truncation(number); {
+	case last != nil && last.Index > 0 && last.Index >= had.entry.Index &&
+		(last.Term <= 0 || last.Index == max(r.installed.Index, r.compacted)):
+		return "the index is right, but the term is not. If the log is empty after a snapshot, " +
+			"LastLogTerm must be the term of the snapshot's last entry (§7)"
+	case last != nil && last.Index <= 0 && r.installed.Index > 0 && r.haltedAt == 0:
+		return fmt.Sprintf("it has received a snapshot up to index %d. LastLogIndex and LastLogTerm must include "+
+			"the entries in the snapshot (§7)", r.installed.Index)
 	case truncation != "" && (last == nil || last.Index == r.shorter.entry.Index):
 		return truncation
 	case r.haltedAt > had.event.At:
@@ -58,13 +71,14 @@ func (m *model) loss(number int, had statement, last *Entry) string {
 // secondVote returns the likely cause if a replica votes again in a term, or "".
 func (m *model) secondVote(s sent, b ballot, given vote) string {
 	r := m.replicas[s.from]
+	term, isKnown := m.memories[s.from].termAt(given.event.At)
 	switch l := m.leaders[b.term]; {
 	case r.haltedAt > given.event.At:
 		return fmt.Sprintf("replica %d crashed at %.6fs, and probably had not persisted its vote",
 			s.from, r.haltedAt.Seconds())
-	case given.event.Message.Request != nil && given.event.Message.Raft.Term < b.term:
-		return fmt.Sprintf("its reply with that vote had term %d. It must adopt the term of a request before it votes",
-			given.event.Message.Raft.Term)
+	case given.event.Message.Request != nil && isKnown && term < b.term:
+		return fmt.Sprintf("it stayed in term %d when it gave the first vote. "+
+			"It must adopt the term of a request before it votes", term)
 	case b.candidate == s.from:
 		return fmt.Sprintf("it did not adopt term %d when it voted, or did not increase its term for this election, "+
 			"or had not recorded its own vote, or a goroutine of an earlier election read the term too late", b.term)
@@ -129,8 +143,11 @@ func (m *model) lateMessage(replica, term int) string {
 		return fmt.Sprintf("replica %d also received a vote for term %d after it had started the election of term "+
 			"%d, and probably counted it", replica, late, term)
 	}
+	if candidate == term {
+		return m.replicas[replica].describeCount(replica)
+	}
 	led := m.ledBefore(replica, term)
-	if candidate == term || candidate == 0 && led == 0 {
+	if candidate == 0 && led == 0 {
 		return ""
 	}
 	if candidate > led {
@@ -141,6 +158,22 @@ func (m *model) lateMessage(replica, term int) string {
 	return fmt.Sprintf("replica %d requested no votes in term %d. It was leader of term %d: either it adopted the "+
 		"later term and did not step down, or a goroutine read the term and did not check the role again",
 		replica, term, led)
+}
+
+// describeCount returns what a candidate may have counted beside the votes of its last election.
+func (r *replica) describeCount(number int) string {
+	e, earlier := r.elections[0], r.elections[1]
+	var counted []string
+	if voters := r.votesFor[earlier.term]; len(voters) > 0 && earlier.at > r.haltedAt {
+		counted = append(counted, fmt.Sprintf("the votes of %v in term %d, because it did not reset its counter",
+			slices.Sorted(slices.Values(voters)), earlier.term))
+	}
+	if len(e.refused) > 0 {
+		counted = append(counted, fmt.Sprintf("the replies of %v, which refused their vote",
+			slices.Sorted(slices.Values(e.refused))))
+	}
+	counted = append(counted, "a vote twice, or it needs too few votes")
+	return fmt.Sprintf("replica %d may have counted %s", number, strings.Join(counted, "; or "))
 }
 
 // ledBefore returns the last term before another one in which a replica was leader, or 0.

@@ -103,19 +103,6 @@ func (r *Result) ExplainLostState() Explanation {
 	return Explanation{}
 }
 
-// ExplainTruncation names a statement that removed acknowledged entries before a replica panicked or exited.
-func (r *Result) ExplainTruncation() (e Explanation) {
-	if p := r.Failure.Property; p != NoPanic && p != NoExit {
-		return e
-	}
-	for _, m := range r.Rules.variables.memories {
-		if b := m.blameTruncation(r.Failure.At - time.Second); b.fact != "" {
-			return Explanation{Line: b.line, Causes: []string{b.fact}}
-		}
-	}
-	return e
-}
-
 // ExplainMisplacedEntries names a request whose entries did not follow its PrevLogIndex, if logs have gone wrong since.
 func (r *Result) ExplainMisplacedEntries() (e Explanation) {
 	if !slices.Contains(consequences[ConsistencyCheck], r.Failure.Property) &&
@@ -128,6 +115,24 @@ func (r *Result) ExplainMisplacedEntries() (e Explanation) {
 				"at %.6fs replica %d sent PrevLogIndex %d with entries that begin at index %d. It must choose "+
 					"both while it holds its mutex once", sent.At.Seconds(), sent.From,
 				sent.Message.Raft.Prev.Index, sent.Message.FirstIndex)}}
+		}
+	}
+	return e
+}
+
+// ExplainLastLogTerm names a request for votes with an impossible last entry, if a leader has lacked entries since.
+func (r *Result) ExplainLastLogTerm() (e Explanation) {
+	p := r.Failure.Property
+	if p != LeaderCompleteness && p != StateMachineSafety && p != Linearizability && p != AcknowledgedEntries {
+		return e
+	}
+	for _, m := range r.Rules.models {
+		if sent := m.wrongLast; sent != nil && sent.At <= r.Moment() {
+			request := sent.Message.Raft
+			return Explanation{Bug: "Wrong LastLogTerm", Causes: []string{fmt.Sprintf(
+				"at %.6fs replica %d requested votes in term %d with LastLogTerm %d, which no entry can have yet. "+
+					"It must send the term of its last entry, not its current term (§5.4.1)",
+				sent.At.Seconds(), sent.From, request.Term, request.Last.Term)}}
 		}
 	}
 	return e

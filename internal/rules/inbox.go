@@ -20,6 +20,8 @@ type inbox struct {
 	got map[Entry]int
 	// contacts are the times of the last two messages that it received from that leader and answered at once.
 	contacts [2]time.Duration
+	// oldRequest and validRequest are the times of the last requests of a leader with an older term, and with another.
+	oldRequest, validRequest time.Duration
 	// summoned is the latest term whose leader may have asked the replica to start an election. The replica may ask for
 	// pre-votes first, and answer that leader meanwhile.
 	summoned int
@@ -50,6 +52,11 @@ func (m *model) deliver(e trace.Event, raft *raftiface.Message) {
 	}
 	switch {
 	case replicates(raft):
+		if raft.Term < m.shown[e.To].Term {
+			r.oldRequest = e.At
+		} else {
+			r.validRequest = e.At
+		}
 		r.receive(raft, e.Saves, m.shown[e.To].Term)
 	case raft.Kind == raftiface.MessageRequestVote:
 		if b := (ballot{raft.Term, e.From}); r.asked[b] == nil {

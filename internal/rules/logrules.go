@@ -77,11 +77,18 @@ func checkLogMatching(m *model, s sent) *InvalidMessage {
 // describeAlias returns the likely cause if a request has an entry of a later term than its own, or "".
 func describeAlias(s sent) string {
 	i := slices.IndexFunc(s.Entries, func(e Entry) bool { return e.Term > s.Term })
-	if i < 0 {
+	const built = "Or the sender took its term and its entries at different times, and did not check the term again"
+	switch {
+	case s.Prev.Term > s.Term:
+		return fmt.Sprintf("this request of term %d follows %s. "+
+			"So the sender has combined an old term with its new log. "+
+			"It must check its term again when it builds the request",
+			s.Term, nameOf(s.Prev))
+	case i < 0:
 		return ""
 	}
-	return fmt.Sprintf("this request of term %d contains %s. Probably its entries are a slice of the log, which has "+
-		"changed since the request was made. Copy the entries", s.Term, nameOf(s.Entries[i]))
+	return fmt.Sprintf("this request of term %d contains %s. Either its entries are a slice of the log, which has "+
+		"changed since then: copy them. %s", s.Term, nameOf(s.Entries[i]), built)
 }
 
 func checkConsistency(m *model, s sent) *InvalidMessage {

@@ -38,6 +38,8 @@ type model struct {
 	hadTwoLeaders       bool // in one term
 
 	elected []time.Duration // when replicas became leader
+	// wrongLast is the last request for votes whose last entry cannot exist yet, or nil.
+	wrongLast *trace.Event
 	// misplaced is the last request whose entries have other indexes than their place shows, or nil.
 	misplaced  *trace.Event
 	wellPlaced map[int]int // by term, the last entry that was sent in its place

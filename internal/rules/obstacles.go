@@ -219,6 +219,11 @@ func (o *obstacles) findRejected() {
 				o.mark(raftiface.FactRejectsFirstEntry)
 			}
 			o.facts = append(o.facts, fact)
+			if r.snapshots > 0 && o.applied(by) < o.replicas[by].received && r.prev.Index <= o.replicas[by].received {
+				o.add("replica %d has not installed that snapshot, although it is newer than its state. "+
+					"So its handler of InstallSnapshot ignores it, or does not pass it on", by)
+				continue
+			}
 			cause := cmp.Or(o.describeLack(leader, by, r), r.describe(by, o.applied(by), o.termOf(r.prev.Index)))
 			if cause != "" {
 				o.facts = append(o.facts, cause)
@@ -368,9 +373,16 @@ func (o *obstacles) findElection(voter int) {
 		if e.term == 0 {
 			fact = fmt.Sprintf("replica %d has never requested votes", voter)
 		}
-		timer = o.memories[voter].blameTimer(r, o.Now-o.ElectionTimeout/2)
-		if timer.fact == "" && e.term > 0 && r.led == e.term && !r.hasVotedSince(o.Now-o.ElectionTimeout/2) {
-			fact += ". It won that election, so its election timer probably did not start again when it stepped down"
+		switch recent := o.Now - o.ElectionTimeout/2; {
+		case r.validRequest > recent || r.hasVotedSince(recent):
+		case r.oldRequest > recent:
+			fact += ". It only receives requests of an older term, and these must not restart its election timer"
+			timer = o.memories[voter].blameTimer(recent)
+		default:
+			if timer = o.memories[voter].blameTimer(recent); timer.fact == "" && e.term > 0 && r.led == e.term {
+				fact += ". It won that election, " +
+					"so its election timer probably did not start again when it stepped down"
+			}
 		}
 		o.mark(raftiface.FactRequestsNoVotes)
 		if isOutdated {

@@ -78,10 +78,9 @@ func (m *InvalidMessage) failure() Failure {
 
 // explained returns the facts with the statement to blame, if there is one.
 func (m *InvalidMessage) explained() []string {
-	if m.blame.fact == "" {
-		return m.Facts
-	}
-	return slices.Insert(slices.Clone(m.Facts), 1, m.blame.fact)
+	f := Failure{Causes: m.Facts[1:]}
+	m.blame.addTo(&f)
+	return slices.Concat(m.Facts[:1], f.Causes)
 }
 
 // Breaks returns the rule and its explanation.

@@ -451,6 +451,8 @@ func TestFacts(t *testing.T) {
 			s.request(0, 1, appendEntries(2, entry(1, 1), 1), nil)
 		}, []string{
 			"replica 0 is leader of term 2 with votes from [0 2], which is not a quorum of voters [0 1 2 3 4]",
+			"replica 0 may have counted the votes of [1 3] in term 1, because it did not reset its counter; " +
+				"or a vote twice, or it needs too few votes",
 		}},
 		{"a candidate that counts a vote of its earlier election", func(s *script) {
 			early := requestVote(2, entry(1, 1))

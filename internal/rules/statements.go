@@ -60,6 +60,9 @@ func (m *model) send(s sent) {
 	switch s.Kind {
 	case raftiface.MessageRequestVote:
 		r.has.update(r, statement{s.Term - 1, s.Last, s.event}) // the leader of this term may overwrite it
+		if s.Last.Term >= s.Term && s.Term > 1 {
+			m.wrongLast = s.event
+		}
 		if s.Last.Term == s.Term && m.leaders[s.Term] == nil {
 			m.bootstrapped = s.Last
 		}

@@ -44,8 +44,9 @@ var variableNames = []*regexp.Regexp{
 	LastApplied: regexp.MustCompile(`^(last)?appl(y|ied)(index|idx|id)?$`),
 	NextIndex:   regexp.MustCompile(`^next(index|idx|indices)?(e?s)?$`),
 	MatchIndex:  regexp.MustCompile(`^match(ed)?(index|idx|indices)?(e?s)?$`),
-	Role:        regexp.MustCompile(`^((cur|curr|current|my|server|node|peer|raft)?(state|role|status|identity)|isleader)$`),
-	Timer:       regexp.MustCompile(`elect|timer|timeout|deadline|heart|^last(contact|heard|rec|activ|reset|rpc|time)`),
+	Role: regexp.MustCompile(`^(cur|curr|current|my|server|node|peer|raft)?(state|role|status|identity)$|` +
+		`^isleader$`),
+	Timer: regexp.MustCompile(`elect|timer|timeout|deadline|heart|^last(contact|heard|rec|activ|reset|rpc|time)`),
 }
 
 var variablesByName sync.Map
@@ -147,10 +148,20 @@ type memory struct {
 	request trace.Event
 	// truncation has removed entries because of a request of the leader to which the replica had acknowledged them.
 	truncation *assignment
+	// duplication has appended more entries than such a request had new ones.
+	duplication *assignment
+	// overwrite is the last assignment to an entry of the log, except when a request arrived.
+	overwrite *assignment
+	// change is the first assignment to the log for the last request that changed it.
+	change assignment
 	// shortened is the last assignment that made the log shorter when a snapshot arrived.
 	shortened *assignment
 	// byVote is the last restart of the timer when a request for a vote arrived.
 	byVote *assignment
+	// byOldLeader is the same for a request of a leader with an older term.
+	byOldLeader *assignment
+	// compaction is the last call of Snapshot.
+	compaction trace.Event
 }
 
 func (m *memory) of(v Variable) *history { return m.histories[slot{Variable: v}] }
@@ -179,6 +190,8 @@ func (v variables) follow(e trace.Event, saves []int) {
 	case trace.Halted:
 		e.Saves = saves[e.From]
 		v.memories[e.From].crash = e
+	case trace.Compacted:
+		v.memories[e.From].compaction = e
 	case trace.Restored:
 		v.memories[e.From].restored = e.Index
 	case trace.Applied:
@@ -215,6 +228,12 @@ func (o *Observer) Assign(replica int, reported bubble.Assignment) {
 		statement: reported.Statement, site: reported.Site,
 		at: o.now(), order: m.count, value: value, saves: o.saves[replica],
 	}
+	if where.Variable == Log && reported.Index != nil {
+		if m.request.At != a.at {
+			m.overwrite = &a
+		}
+		return
+	}
 	h := m.histories[where]
 	if h == nil {
 		h = &history{}
@@ -223,7 +242,7 @@ func (o *Observer) Assign(replica int, reported bubble.Assignment) {
 		a.before, a.isKnown = h.latest.value, true
 	}
 	if h.add(a, !a.isKnown || a.value != a.before); m.request.Kind != 0 && m.request.At == a.at {
-		m.relate(where.Variable, a, o.checker.models[replica].replicas[replica].acknowledged)
+		m.relate(where.Variable, a, o.checker.models[replica].replicas[replica])
 	}
 }
 
@@ -231,21 +250,41 @@ func (o *Observer) Assign(replica int, reported bubble.Assignment) {
 var compacting = regexp.MustCompile(`(?i)snap|compact`)
 
 // relate relates an assignment to the request that has just arrived.
-func (m *memory) relate(v Variable, a assignment, acknowledged statement) {
+func (m *memory) relate(v Variable, a assignment, r *replica) {
+	acknowledged := r.acknowledged
 	switch request := m.request.Message.Raft; {
 	case v == Timer && request.Kind == raftiface.MessageRequestVote:
 		m.byVote = &a
+	case v == Timer && replicates(request) && request.Term < r.highest.term:
+		m.byOldLeader = &a
 	case v != Log:
 	case request.Kind == raftiface.MessageInstallSnapshot && a.decreases():
 		m.shortened = &a
 	case request.Kind != raftiface.MessageAppendEntries:
-	case m.truncation != nil && m.truncation.at == a.at:
-		if a.value >= m.truncation.before { // it has only rebuilt the log
-			m.truncation = nil
+	case a.isKnown && acknowledged.event != nil && request.Term == acknowledged.term &&
+		acknowledged.event.At > m.bootedAt:
+		m.compareGrowth(a, lastOf(request).Index-acknowledged.entry.Index)
+	}
+}
+
+// compareGrowth compares how the log has grown in this instant with the number of new entries in a request. That number
+// is negative if the request ends before the last acknowledged entry. A handler may rebuild its log in several steps.
+func (m *memory) compareGrowth(a assignment, newEntries int) {
+	if m.change.at != a.at {
+		m.change = a
+	}
+	for _, earlier := range []**assignment{&m.truncation, &m.duplication} {
+		if *earlier != nil && (*earlier).at == a.at {
+			*earlier = nil
 		}
-	case a.decreases() && request.Term == acknowledged.term && lastOf(request).Index < acknowledged.entry.Index &&
-		!slices.ContainsFunc(a.site.Functions(), compacting.MatchString):
-		m.truncation = &a
+	}
+	switch growth := a.value - m.change.before; {
+	case growth > max(0, newEntries):
+		m.duplication = &a
+	case growth < 0 && newEntries < 0 && !slices.ContainsFunc(m.change.site.Functions(), compacting.MatchString):
+		if m.truncation = &a; m.change.decreases() {
+			m.truncation = new(m.change)
+		}
 	}
 }
 
@@ -257,8 +296,8 @@ func readAssignment(a bubble.Assignment) (where slot, value int, ok bool) {
 	case Timer:
 		return where, 0, true
 	case Log:
-		if v.Kind() != reflect.Slice || a.Index != nil {
-			return where, 0, false
+		if v.Kind() != reflect.Slice {
+			return where, 0, a.Index != nil
 		}
 		return where, v.Len(), true
 	case NextIndex, MatchIndex:

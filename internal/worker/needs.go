@@ -113,7 +113,7 @@ func (s *search) findDelay() (needed *rules.Delay, prompt bool) {
 	slices.SortStableFunc(delays, func(a, b rules.Delay) int { return cmp.Compare(a.Since, b.Since) })
 	isEnough := func(i int) bool { return s.fails(0, s.nearFailure(delaysFrom(delays[i+1].Since))) }
 	last := delays[sort.Search(len(delays)-1, isEnough)]
-	if s.isOver {
+	if s.isOver || last.Until > moment { // then it has only changed the timing of others
 		return nil, false
 	}
 	for later := range uint64(otherSeeds) {

@@ -72,8 +72,14 @@ func spread(c *cluster.Services) {
 	for _, group := range []int{1, 2} {
 		c.Crash(c.Group(group)...)
 		answered := count(available(c, readers(c, n), func(keys []bool) bool { return count(keys) > 0 }))
-		c.Check(0 < answered && answered < n, "while group %d was down, clients could read %d of %d keys. "+
-			"Some must belong to that group, and others to group %d", group, answered, n, 3-group)
+		c.Check(answered < n, "while group %d was down, clients could read all %d keys. "+
+			"Some must belong to that group, and others to group %d", group, n, 3-group)
+		restarted := ""
+		if group == 2 {
+			restarted = ". It had restarted before. Check that it then knows again which shards it owns"
+		}
+		c.Check(answered > 0, "while group %d was down, clients could read none of %d keys. "+
+			"Group %d was up, and must serve its own keys%s", group, n, 3-group, restarted)
 		c.Restart(c.Group(group)...)
 		c.Sleep(c.ElectionTimeout()) // the next clients need its leader
 	}

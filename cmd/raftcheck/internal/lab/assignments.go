@@ -173,7 +173,17 @@ func (s source) reportsOf(statement ast.Stmt, owners map[string]string) (all []r
 			targets, isTimer = []ast.Expr{call.Fun.(*ast.SelectorExpr).X}, true
 		}
 	}
+	end := s.offset(statement.End())
+	add := func(p fieldPath, v rules.Variable, index, value string) {
+		field := p.fields[len(p.fields)-1]
+		call := fmt.Sprintf("; raftcheckAssigned(%q, %q, %s, %s, %s)", s.quote(statement), field, p.root, index, value)
+		all = append(all, report{edit{end, end, call}, v, field})
+	}
 	for _, target := range targets {
+		if log, ok := pathOf(sliceOf(target)); ok && !isTimer && log.variable(owners) == rules.Log {
+			add(log, rules.Log, "true", "nil") // any index stands for an entry
+			continue
+		}
 		p, ok := pathOf(target)
 		v := p.variable(owners)
 		if !ok || v == 0 || isTimer && v != rules.Timer || p.index != nil && len(targets) > 1 && !isName(p.index) {
@@ -186,11 +196,20 @@ func (s source) reportsOf(statement ast.Stmt, owners map[string]string) (all []r
 		if v == rules.Timer {
 			value = "nil"
 		}
-		end, field := s.offset(statement.End()), p.fields[len(p.fields)-1]
-		call := fmt.Sprintf("; raftcheckAssigned(%q, %q, %s, %s, %s)", s.quote(statement), field, p.root, index, value)
-		all = append(all, report{edit{end, end, call}, v, field})
+		add(p, v, index, value)
 	}
 	return all
+}
+
+// sliceOf returns s for s[i] and s[i].field, and otherwise nil.
+func sliceOf(e ast.Expr) ast.Expr {
+	if field, ok := e.(*ast.SelectorExpr); ok {
+		e = field.X
+	}
+	if element, ok := e.(*ast.IndexExpr); ok {
+		return element.X
+	}
+	return nil
 }
 
 // quote returns the text of a statement on one line.

@@ -37,6 +37,7 @@ func TestWhichStatementsReport(t *testing.T) {
 		"rf.hard.term, rf.me = 1, 2":              {"term: rf, nil, rf.hard.term"},
 		"rf.peers[i].match = 1":                   {"match: rf, i, rf.peers[i].match"},
 		"switch { case ok: rf.state = Leader }":   {"state: rf, nil, rf.state"},
+		"rf.log[i-base()].Term = 1":               {"log: rf, true, nil"},
 		"rf.electionTimer.Reset(d)":               {"electionTimer: rf, nil, nil"},
 		"go func() { rf.heartbeatCh <- true }()":  {"heartbeatCh: rf, nil, nil"},
 
@@ -45,7 +46,6 @@ func TestWhichStatementsReport(t *testing.T) {
 		"rf.nextIndex[next()] = 1":                        nil, // the index has an effect
 		"rf.nextIndex[i], i = 1, i+1":                     nil,
 		"reply.Term = 1":                                  nil,
-		"rf.log[i].Term = 1":                              nil,
 		"rf.snapshot.term = 1":                            nil,
 		"for _, rf := range others { rf.state = 1 }":      nil,
 	} {
@@ -59,43 +59,50 @@ func TestWhichStatementsReport(t *testing.T) {
 		reported(t, "func (rf *Raft) f() { rf.vote++; rf.votedFor = 1 }"))
 }
 
-// A plantedBug is a change of the Raft in testdata/2024. Its statement has a comment with the name of the bug.
+// A plantedBug adds a statement to the Raft in testdata/2024.
 type plantedBug struct {
-	name, old, new string
-	scenario       string
-	fact           string // follows the statement
+	name string
+	// before is the code before which the statement runs. when is a further condition, and then is further code.
+	before, when, statement, then string
+	scenario                      string
+	fact                          string // follows the statement in the summary
 }
 
 var plantedBugs = []plantedBug{
-	{"forgets", "	r.role = follower\n	r.timer.Reset", "	if bug {\nr.disk.Vote = 0 //!\n}\n	r.role = follower\n	r.timer.Reset",
+	{"forgets", "r.role = follower\n	r.timer.Reset", "true", "r.disk.Vote = 0", "",
 		"election/LateVoteRequests", "changed the vote, although the term stayed the same"},
-	{"obeys", "	*answer = r.disk.Term\n", "	if bug {\nr.disk.Term = term //!\n}\n	*answer = r.disk.Term\n",
+	{"ignores", "lastTerm := r.at(r.last()).Term", "true", "r.disk.Vote = 0", "",
+		"election/LateVoteRequests", "replaced its vote in the call that granted the second one"},
+	{"obeys", "*answer = r.disk.Term", "true", "r.disk.Term = term", "",
 		"election/ReElection", `decreased the term from \d+ to \d+`},
-	{"stays", "	r.role = leader\n", "	r.role = leader\n	if bug {\nr.disk.Term += 1 //!\n}\n",
+	{"stays", "for i := range r.next {", "true", "r.disk.Term += 1", "",
 		"election/InitialElection", "changed the term, but the replica is leader after that"},
-	{"unsaved", "	r.votes = 0\n	r.save()\n", "	r.votes = 0\n	r.save()\n	if bug {\nr.disk.Term += 2 //!\n}\n",
+	{"unsaved", "r.countVote()\n	args", "true", "r.disk.Term += 2", "",
 		"election/VoteSurvivesCrash", "changed the term, and the replica did not persist before its crash"},
-	{"truncates", "	reply.Success = true\n", "	if end := args.Prev + len(args.Entries); bug {\n" +
-		"r.disk.Log = r.disk.Log[:end+1] //!\n}\n	reply.Success = true\n",
+	{"truncates", "reply.Success = true", "true", "r.disk.Log = r.disk.Log[:args.Prev+len(args.Entries)+1]", "",
 		"unreliable/UnreliableAgree", "removed entries that the replica had acknowledged"},
-	{"overrates", "	r.next[peer] = r.match[peer] + 1\n", "	r.next[peer] = r.match[peer] + 1\n" +
-		"	if bug {\nr.match[peer] = r.last() //!\n}\n",
+	{"doubles", "for i, e := range args.Entries {", "true", "r.disk.Log = append(r.disk.Log, args.Entries...)",
+		"r.save()", "unreliable/UnreliableAgree", "appended entries that the log had already"},
+	{"rewrites", "r.save()\n	r.replicate()", "r.last() > 1", "r.disk.Log[1].Term = r.disk.Term",
+		"r.next = []int{1, 1, 1}", "agreement/LeaderFailure", "changed an entry of the log"},
+	{"overrates", "r.advanceCommit()\n	if r.next", "true", "r.match[peer] = r.last()", "",
 		"agreement/ConcurrentStarts", `set matchIndex of replica \d to \d+. In term 1, that replica has acknowledged`},
-	{"trusts", "	go r.applyLoop()\n", "	if bug {\nr.commit = r.last() //!\n}\n	go r.applyLoop()\n",
-		"agreement/Figure8Committed", `set the commit index to \d+ at the start of the replica`},
-	{"skips", "	r.snapshot = persister.ReadSnapshot()\n	r.commit, r.applied = r.disk.Base, r.disk.Base\n",
-		"	r.snapshot = persister.ReadSnapshot()\n	r.commit, r.applied = r.disk.Base, r.disk.Base\n" +
-			"	if bug {\nr.applied = r.last() //!\n}\n",
-		"persistence/Persist1", `set the last applied index to \d+ at the start of the replica`},
-	{"repeats", "	r.role = candidate\n", "	r.role = candidate\n	if bug {\nr.applied = 0 //!\n}\n",
-		"agreement/LeaderFailure", `decreased the last applied index from \d+ to 0`},
-	{"waits", "	reply.Term = r.disk.Term\n}", "	if bug {\nr.timer.Reset(4 * minElection) //!\n}\n	reply.Term = r.disk.Term\n}",
-		"election/LongerOlderLog", "restarted its election timer for a candidate that it rejected"},
-	{"gives up", "	r.busy[peer] = false\n	r.next[peer] = maxInt", "	if bug {\nr.busy[peer] = false\n" +
-		"r.next[peer] = r.last() + 1 //!\nreturn\n}\n	r.busy[peer] = false\n	r.next[peer] = maxInt",
-		"agreement/FailAgree", "was the leader's last assignment to nextIndex"},
-	{"hides", "	r.advanceCommit()\n	if r.next[peer]", "	if bug {\nr.match[peer] = 0 //!\n}\n	r.advanceCommit()\n	if r.next[peer]",
+	{"hides", "r.advanceCommit()\n	if r.next", "true", "r.match[peer] = 0", "",
 		"agreement/BasicAgree", `was the last change of matchIndex of replica \d, to 0`},
+	{"overruns", "r.advanceCommit()\n	if r.next", "index > 0", "r.next[peer] = index + 9", "",
+		"agreement/BasicAgree", `set nextIndex of replica \d to 10, beyond the end of the leader's log`},
+	{"gives up", "r.next[peer] = maxInt", "true", "r.next[peer] = r.last() + 1", "return",
+		"agreement/FailAgree", "was the leader's last assignment to nextIndex"},
+	{"trusts", "go r.applyLoop()", "true", "r.commit = r.last()", "",
+		"agreement/Figure8Committed", `set the commit index to \d+ at the start of the replica`},
+	{"skips", "go r.applyLoop()", "true", "r.applied = r.last()", "",
+		"persistence/Persist1", `set the last applied index to \d+ at the start of the replica`},
+	{"repeats", "r.role = candidate", "true", "r.applied = 0", "",
+		"agreement/LeaderFailure", `decreased the last applied index from \d+ to 0`},
+	{"waits", "reply.Term = r.disk.Term\n}", "true", "r.timer.Reset(4 * minElection)", "",
+		"election/LongerOlderLog", "restarted its election timer for a candidate that it rejected"},
+	{"listens", "*answer = r.disk.Term", "true", "r.timer.Reset(r.electionTimeout())", "",
+		"election/StaleHeartbeats", "restarted its election timer for a request of an older term"},
 }
 
 // TestSummaryNamesTheStatement tests one program with many bugs, of which an environment variable chooses one.
@@ -103,8 +110,8 @@ func TestSummaryNamesTheStatement(t *testing.T) {
 	t.Parallel()
 	changes := []string{`"sync"`, `"os"; "sync"`}
 	for _, b := range plantedBugs {
-		chosen := fmt.Sprintf("os.Getenv(%q) == %q", "BUG", b.name)
-		changes = append(changes, b.old, strings.NewReplacer("bug", chosen, "//!", "// "+b.name).Replace(b.new))
+		changes = append(changes, b.before, fmt.Sprintf("if os.Getenv(%q) == %q && %s {\n%s // %s\n%s\n}\n%s",
+			"BUG", b.name, b.when, b.statement, b.name, b.then, b.before))
 	}
 	dir := checkoutOf(t, "2024", changes...)
 	code, err := os.ReadFile(filepath.Join(dir, "src", "raft", "raft.go"))
@@ -113,8 +120,7 @@ func TestSummaryNamesTheStatement(t *testing.T) {
 	for _, b := range plantedBugs {
 		t.Run(b.name, func(t *testing.T) {
 			before, _, _ := strings.Cut(string(code), " // "+b.name+"\n")
-			statement := regexp.QuoteMeta(before[strings.LastIndex(before, "\n")+1:])
-			line := 1 + strings.Count(before, "\n")
+			statement, line := regexp.QuoteMeta(b.statement), 1+strings.Count(before, "\n")
 			target.Env = []string{"BUG=" + b.name}
 			catch(t, target, b.scenario,
 				fmt.Sprintf("\n1\\. .*\n(.*\n){1,3}.*`%s` \\(raft.go:%d in .*\\) %s", statement, line, b.fact))

@@ -34,7 +34,8 @@ var bugs = []bug{
 	{"endless loop", "election/InitialElection", `^Stuck in .*applyLoop`, []string{`a mutex is held since Lock in ` +
 		`.*applyLoop \(.*raft\.go:\d+\)\n *the holder runs in a loop at .*raft\.has \(.*raft\.go:\d+\)`}},
 	{"panic", "agreement/BasicAgree", `^Panic in .*Raft\)\.send \(raft\.go:\d+\)`,
-		[]string{`replica \d panicked: oh dear\n *in .*send`, `the replica had a log of length 2 \(raft\.go:\d+\)`}},
+		[]string{`replica \d panicked: oh dear\n *in .*send`,
+			`the replica had a log of length 2 \(set at raft\.go:\d+\)`}},
 	{"log.Fatal", "agreement/(BasicAgree|FailAgree)$", `^Exit in .*Append \(raft\.go:\d+\)$`,
 		[]string{`after it printed "no success, term \d"`}},
 	// A cost does not count, so it must not hide the panic after it.

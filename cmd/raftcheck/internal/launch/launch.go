@@ -72,6 +72,13 @@ func (f *Flags) Execute(ctx context.Context, target Target, stdout io.Writer) (e
 	}
 	e.reporter.dir = f.Out
 	batch := &results.Batch{Name: target.Tested, First: f.Seed, Count: uint64(f.Seeds)}
+	tasks = slices.DeleteFunc(tasks, func(t task) bool { // users count only the scenarios that run
+		skipped := t.driver.Skipped(t.Task)
+		if skipped != nil {
+			e.target.Skipped = append(e.target.Skipped, *skipped)
+		}
+		return skipped != nil
+	})
 	if err := results.Append(f.Out, results.Line{Started: batch}); err != nil {
 		return cli.NotChecked, err
 	}
@@ -222,7 +229,7 @@ func (e *execution) finish(ctx context.Context, batch *results.Batch, total int)
 	if ctx.Err() != nil {
 		lines = append(lines, results.Line{Problem: &results.Problem{
 			Where: fmt.Sprintf("interrupted (%v)", context.Cause(ctx)),
-			Text:  fmt.Sprintf("%d of %s did not run", total-len(r.Rows())-len(r.Skipped), count(total, "scenario")),
+			Text:  fmt.Sprintf("%d of %s did not run", total-len(r.Rows()), count(total, "scenario")),
 		}})
 	} else {
 		lines = append(lines, e.flags.unmet(r)...)

@@ -17,8 +17,11 @@ import (
 
 // These limits keep a summary on one screen.
 const (
-	// fullCauses is how many causes have facts and commands. Each of the others has one fact.
+	// fullCauses is how many causes have facts and commands. Each of the others has briefLines of facts.
 	fullCauses = 4
+	briefLines = 2
+	// mostNotes is how many notes follow the causes.
+	mostNotes = 5
 	// factLines is how many lines of facts these causes share.
 	factLines = 16
 	// beforeCauses is how many lines of an observation come before its likely causes.
@@ -40,7 +43,7 @@ func summarize(dir string, r *results.Results, isLab bool, stdout io.Writer) err
 	writeCauses(&text, r.Groups(), isLab)
 	fmt.Fprintf(&text, "Page with timelines: %s (all scenarios are also in %s)\n", page, results.TableName)
 	if r.Verdict() == results.Failed {
-		r.WriteNotes(&text)
+		r.WriteNotes(&text, mostNotes)
 		fmt.Fprintln(&text, failedLine(r))
 	} else {
 		r.WriteSummary(&text)
@@ -63,15 +66,18 @@ func writeCauses(w io.Writer, groups []results.Group, isLab bool) {
 		title := fmt.Sprintf("%d. %s, in %s", i+1, g.Signature, count(len(g.Runs), "scenario"))
 		if i >= fullCauses {
 			fmt.Fprintf(w, "%s, such as %s with seed %d\n", title, run.Name(), run.Seed)
-			first, _, _ := strings.Cut(slices.Concat(run.Failure.Causes, run.Failure.What, []string{""})[0], "\n")
-			fmt.Fprintf(w, "     %s\n", first)
+			facts := linesOf(slices.Concat(run.Failure.Causes, run.Failure.What))
+			for _, line := range facts[:min(len(facts), briefLines)] {
+				fmt.Fprintf(w, "     %s\n", line)
+			}
 			continue
 		}
 		fmt.Fprintf(w, "%s: %s\n", title, g.Claim)
 		for _, line := range factsOf(run, factLines/min(len(groups), fullCauses)) {
 			fmt.Fprintf(w, "     %s\n", line)
 		}
-		if risk := riskOf(run, isLab); risk != "" {
+		// Other runs of a group may need only the faults that the lab makes.
+		if risk := riskOf(run, isLab && len(g.Runs) == 1); risk != "" {
 			fmt.Fprintf(w, "   risk:   %s\n", risk)
 		}
 		if run.Report != "" {
@@ -84,27 +90,28 @@ func writeCauses(w io.Writer, groups []results.Group, isLab bool) {
 // factsOf returns at most a number of lines about a failed run. The likely causes have the lines of code, so a long
 // observation leaves them room.
 func factsOf(run results.Run, most int) []string {
-	lines := func(facts []string) []string {
-		if len(facts) == 0 {
-			return nil
-		}
-		return strings.Split(strings.Join(facts, "\n"), "\n")
-	}
 	f := run.Failure
 	faults, reasons := f.Needs.DescribeFaults(), f.Reasons()
-	causes := lines(reasons[:len(reasons)-len(faults)])
-	context := lines(f.Context[:min(len(f.Context), 1)])
+	causes := linesOf(reasons[:len(reasons)-len(faults)])
+	context := linesOf(f.Context[:min(len(f.Context), 1)])
 	if rules.IsRule(f.Property) { // the code that sent the message, and whether raftcheck has guessed its fields
-		context = lines(f.Context[:min(len(f.Context), 2)])
+		context = linesOf(f.Context[:min(len(f.Context), 2)])
 	}
-	what := lines(f.What)
-	room := max(1, most-len(causes))
+	what := linesOf(f.What)
+	room := max(len(f.What), most-len(causes))
 	if len(causes) > 0 {
 		room = min(room, beforeCauses)
 	}
 	what = what[:min(len(what), room)]
 	rest := slices.Concat(causes, context, faults)
 	return slices.Concat(what, rest[:min(len(rest), most-len(what))])
+}
+
+func linesOf(facts []string) []string {
+	if len(facts) == 0 {
+		return nil
+	}
+	return strings.Split(strings.Join(facts, "\n"), "\n")
 }
 
 // smallerOf names the report of a smaller schedule that fails, if there is one beside a report.
