@@ -36,7 +36,8 @@ func sample(bubble, n int) (dumps [][]goroutine) {
 func busiest(dumps [][]goroutine) (path Finding) {
 	runs, most := map[string]int{}, 0
 	for _, g := range slices.Concat(dumps...) {
-		if g = g.foreignPart(); len(g.stack) > 0 && g.canRun() {
+		hasJustWoken := len(g.stack) > 0 && strings.HasPrefix(g.stack[0].function, "sync.runtime_")
+		if g = g.foreignPart(); len(g.stack) > 0 && g.canRun() && !hasJustWoken {
 			function := g.stack[0].function
 			if runs[function]++; runs[function] > most {
 				most, path = runs[function], g.loopPath()

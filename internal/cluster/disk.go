@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"bytes"
 	"runtime/debug"
 	"slices"
 	"sync"
@@ -17,6 +18,7 @@ type storage struct {
 	saves     int         // of all instances
 	erased    string      // the code that saved an empty snapshot after another one, until the next save
 	lost      string      // the same at a crash
+	torn      string      // the code that was about to save the snapshot for the saved state at a crash
 	point     *crashPoint // or nil
 	// onSave is called after each save with the number of saves, without the lock. It is nil
 	// if saves take no time.
@@ -35,6 +37,8 @@ type crashPoint struct {
 type disk struct {
 	storage *storage
 	closed  bool // guarded by storage.mu
+	// last has what the storage contained at the crash, until the instance saves again in vain.
+	last *[2][]byte
 }
 
 var _ raftiface.Persister = (*disk)(nil)
@@ -58,7 +62,7 @@ func (s *storage) removeCrashPoint() {
 func (s *storage) wipe() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.raftState, s.snapshot, s.erased, s.lost = nil, nil, "", ""
+	s.raftState, s.snapshot, s.erased, s.lost, s.torn = nil, nil, "", "", ""
 }
 
 // afterSaves sets the function that is called after each save.
@@ -83,10 +87,30 @@ func (d *disk) close() {
 }
 
 func (d *disk) closeLocked() {
+	if !d.closed {
+		d.last = &[2][]byte{bytes.Clone(d.storage.raftState), bytes.Clone(d.storage.snapshot)}
+	}
 	d.closed = true
 	if d.storage.erased != "" {
 		d.storage.lost = d.storage.erased
 	}
+}
+
+// discardLocked looks at the first save that a crash has prevented. If only its snapshot is new, the instance has saved
+// the state for this snapshot in a step of its own.
+func (d *disk) discardLocked(raftState, snapshot []byte) {
+	if last := d.last; last != nil && len(raftState) > 0 && len(snapshot) > 0 &&
+		bytes.Equal(last[0], raftState) && !bytes.Equal(last[1], snapshot) {
+		d.storage.torn = bubble.Foreign(string(debug.Stack()))
+	}
+	d.last = nil
+}
+
+// tornSave returns the code whose snapshot a crash has separated from its state, or "".
+func (s *storage) tornSave() string {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.torn
 }
 
 // lostSnapshot returns the code that erased a snapshot before a crash, or "".
@@ -127,6 +151,7 @@ func (d *disk) save(raftState, snapshot []byte) (after func(saves int), saves in
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if d.closed {
+		d.discardLocked(raftState, snapshot)
 		return nil, 0
 	}
 	s.saves++
@@ -145,7 +170,9 @@ func (d *disk) save(raftState, snapshot []byte) (after func(saves int), saves in
 	}
 	if point != nil {
 		s.point = nil
-		d.closeLocked()
+		if d.closeLocked(); point.before {
+			d.discardLocked(raftState, snapshot)
+		}
 		return func(int) { point.crash() }, s.saves
 	}
 	return s.onSave, s.saves

@@ -20,6 +20,8 @@ type explainer func(s *Sim, r *rules.Result) rules.Explanation
 // of a failure. So an explainer that finds the bug comes before one that finds its consequences.
 var explainers = []explainer{
 	(*Sim).explainErasedSnapshot,
+	(*Sim).explainTornSave,
+	(*Sim).explainIgnoredAnswer,
 	ofEvents((*rules.Result).ExplainDoubleVote),
 	ofEvents((*rules.Result).ExplainLostState),
 	ofEvents((*rules.Result).ExplainMisplacedEntries),
@@ -92,9 +94,12 @@ func (s *Sim) explainLocks(r *rules.Result) (e rules.Explanation) {
 	locks, call := s.sceneOf(r).locks, r.Failure.Places
 	isAboutCall := r.Failure.Property == rules.ContractStuck && len(call) > 0
 	for _, lock := range locks[:min(len(locks), maxLocks)] {
-		e.Causes = append(e.Causes, lock.Text)
-		if e.Places == nil && (!isAboutCall || slices.Contains(lock.Waiters, call[0])) {
-			e.Places = lock.Places
+		switch {
+		case slices.Contains(e.Causes, lock.Text):
+		case e.Places == nil && (!isAboutCall || slices.Contains(lock.Waiters, call[0])):
+			e.Places, e.Causes = lock.Places, slices.Insert(e.Causes, 0, lock.Text)
+		default:
+			e.Causes = append(e.Causes, lock.Text)
 		}
 	}
 	return e
@@ -127,6 +132,32 @@ func (s *Sim) explainErasedSnapshot(*rules.Result) rules.Explanation {
 	return rules.Explanation{}
 }
 
+// explainTornSave names a replica that crashed between the saves of its state and its snapshot. A Raft that keeps
+// entries before its snapshot may save them apart.
+func (s *Sim) explainTornSave(r *rules.Result) rules.Explanation {
+	p := r.Failure.Property
+	mayFollow := p == rules.StateMachineSafety || p == rules.Linearizability || p == rules.ServiceLiveness ||
+		p == rules.CatchUpLiveness || p == rules.SnapshotContent
+	for _, n := range s.nodes {
+		if place := n.storage.tornSave(); place != "" && mayFollow && s.config.Implementation.TrailingEntries == 0 {
+			cause := fmt.Sprintf("replica %d crashed between two saves: the first had its shortened log, and the "+
+				"second its snapshot. It must save both with one call, and not persist before that\n"+
+				"  the second one is in %s", n.number, place)
+			return rules.Explanation{Bug: "Snapshot Saved After Its State", Causes: []string{cause}, AnyOrder: true}
+		}
+	}
+	return rules.Explanation{}
+}
+
+// explainIgnoredAnswer names a client that goes on asking although a server has answered that a key is missing.
+func (s *Sim) explainIgnoredAnswer(r *rules.Result) (e rules.Explanation) {
+	p := r.Failure.Property
+	if cause := s.ignoredAnswer.Load(); cause != nil && (p == rules.ServiceLiveness || p == rules.ContractStuck) {
+		e = rules.Explanation{Bug: "Ignored Answer", Causes: []string{*cause}, AnyOrder: true}
+	}
+	return e
+}
+
 // explainValidMessages blames the service for a wrong answer, if nothing speaks against its Raft.
 func (c *Services) explainValidMessages(r *rules.Result) rules.Explanation {
 	allValid := r.Rules.Sent > 0 && r.Rules.First == nil && r.Rules.Tolerated == nil && len(r.Rules.Unread) == 0
@@ -147,7 +178,7 @@ func describeFirstAppend(r *rules.Result) string {
 		return ""
 	}
 	key := r.Check.Contradiction.Operations[0].Input.Key
-	isPut, isAppended, isLost := map[string]bool{}, false, false
+	isPut, isAppended, lost := map[string]bool{}, false, 0
 	for _, op := range r.History { // in the order of their calls
 		switch k := op.Input.Key; {
 		case op.Input.Kind == checker.Append:
@@ -157,11 +188,11 @@ func describeFirstAppend(r *rules.Result) string {
 		case op.Outcome != checker.Done || isPut[k]:
 		case op.Output.Value != "":
 			return ""
-		case k == key && isAppended && op.Return <= r.Check.Contradiction.At:
-			isLost = true
+		case k == key && isAppended:
+			lost++
 		}
 	}
-	if !isLost {
+	if lost < 2 { // one such read can have many causes
 		return ""
 	}
 	return "the key did not exist before the append, and no append has created a key in this run. " +
@@ -191,7 +222,7 @@ func (c *Services) describeReader(r *rules.Result) (facts []string) {
 		case e.At > read.Return:
 		case e.Kind == trace.Booted && e.From == read.Replica && e.At > max(written, c.begun):
 			since = fmt.Sprintf("restarted at %.6fs", e.At.Seconds())
-			if c.nodes[e.From].latest.Load().restored == e.At {
+			if _, ok := c.nodes[e.From].restorations.Load(e.At); ok {
 				since = fmt.Sprintf("restarted from a snapshot at %.6fs", e.At.Seconds())
 			}
 		case e.Kind == trace.Delivered && e.To == read.Replica:

@@ -80,7 +80,7 @@ func (s *Sim) reportExit(code int) {
 // addVariables adds to a panic or an exit what the variables of the caller's replica show.
 func (s *Sim) addVariables(f *rules.Failure) {
 	node := labrpc.Current()
-	e := rules.Ask(s.observer, func(c *rules.Checker) rules.Explanation { return c.ExplainPanic(node, f.At) })
+	e := rules.Ask(s.observer, func(c *rules.Checker) rules.Explanation { return c.ExplainPanic(node, f.At, f.Quote) })
 	f.Causes, f.Context, f.Line = e.Causes, e.Context, e.Line
 }
 

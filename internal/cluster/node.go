@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"runtime/debug"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -24,6 +25,7 @@ type node struct {
 	latest  atomic.Pointer[instance] // nil before the first start
 
 	disconnected atomic.Bool // by Disconnect
+	restorations sync.Map    // the times of its restarts from a snapshot → nil
 }
 
 // running returns the node's instance, or nil if it is down or still starting.
@@ -68,6 +70,7 @@ func (s *Sim) start(n *node) {
 	in := &instance{number: n.number, start: n.starts, disk: n.storage.open(), net: s.net.Boot(n.number)}
 	if n.starts > 1 && len(in.disk.ReadSnapshot()) > 0 {
 		in.restored = s.Now()
+		n.restorations.Store(in.restored, nil)
 	}
 	n.latest.Store(in)
 	s.system.boot(in)

@@ -114,7 +114,11 @@ func (p clientPeer) Call(method string, args, reply any) bool {
 		if contact.reply.Swap(answer) != answer {
 			contact.repeats.Store(0)
 		}
-		contact.repeats.Add(1)
+		if contact.repeats.Add(1) == manyRequests && !p.client.controls && strings.Contains(answer, "ErrNoKey") {
+			p.client.c.ignoredAnswer.Store(new(fmt.Sprintf("server %d has answered %s of client %d with ErrNoKey %d "+
+				"times, but the client asks again. It must return when a key does not exist",
+				p.server, p.client.doing.Load(), p.client.id, manyRequests)))
+		}
 		p.client.answerer.Store(int64(p.server))
 	} else {
 		noReply()

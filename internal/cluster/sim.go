@@ -57,6 +57,8 @@ type Sim struct {
 	lastLine   atomic.Pointer[trace.Event]   // that a replica printed
 	firstCrash atomic.Pointer[rules.Failure] // a panic or an exit, also after another failure
 
+	ignoredAnswer atomic.Pointer[string] // describes a client that asks again and again for a missing key
+
 	mistakes []string // the hints about encodings and clients, after the run
 
 	cues      cues

@@ -40,6 +40,8 @@ func (b *body) answer(kind raftiface.MessageKind) (yes bool, reason string) {
 	switch spelt := b.fields[name].Name; {
 	case !ok:
 		return false, fmt.Sprintf(", whose %s has a value that is not clearly yes or no", spelt)
+	case yes && !isVote && !b.shared && b.bools > 1 && b.setBools() > 1:
+		return false, ", whose " + spelt + " is true together with another bool, which may change its meaning"
 	case b.IsZero():
 		return false, "" // the handler did not fill in the reply
 	case name == rejected:
@@ -51,6 +53,16 @@ func (b *body) answer(kind raftiface.MessageKind) (yes bool, reason string) {
 		b.guess(spelt + how)
 	}
 	return yes, ""
+}
+
+// setBools returns how many fields of a reply are true.
+func (b *body) setBools() (n int) {
+	for _, f := range exported(b.Type()) {
+		if v, err := b.FieldByIndexErr(f.Index); err == nil && v.Kind() == reflect.Bool && v.Bool() {
+			n++
+		}
+	}
+	return n
 }
 
 // isOnlyAnswer reports whether a struct has no bool and no status beside a field.

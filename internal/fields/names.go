@@ -83,7 +83,7 @@ var (
 	shortText = regexp.MustCompile(`(id|addr|address|name|leader|from|to|sender|src|dst|dest)$`)
 	// notATerm is a field of a log entry that cannot be its term, or contain it.
 	notATerm = regexp.MustCompile(`index|idx|command|cmd|value|data|type|kind|time|seq|^op$|^key$|id$`)
-	// sendersTerm is a term whose name says only who has it, such as RequestingPeerTerm.
+	// sendersTerm is a term whose name adds only its owner, such as RequestingPeerTerm.
 	sendersTerm = regexp.MustCompile(`^(cur|curr|current|my|own|request(ing|er|or)|respon(ding|der|se)|` +
 		`sender|candidate|leader|follower|voter|peer|server|node|s)+term(id|no|num|number)?$`)
 	// ownIndex is the field of a log entry that has its index.

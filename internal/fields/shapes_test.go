@@ -293,6 +293,10 @@ func TestShapesOfAnswers(t *testing.T) {
 			withStatus[string]
 			Matches bool
 		}{withStatus[string]{3, "OK"}, false}, unknown},
+		{"Success with a bool that may take it back", wantAppend, struct {
+			Term           int
+			Success, Reset bool
+		}{3, true, true}, unknown},
 		{"Success for a vote", wantVote, succeeded[bool]{3, true}, yes},
 		{"Success beside another bool", wantVote, struct {
 			succeeded[bool]

@@ -195,7 +195,8 @@ func (r *Results) ignoredNote() []string {
 		return nil
 	}
 	return []string{fmt.Sprintf("messages were not checked for %s. "+
-		"A rule is ignored on request, or after three scenarios have broken it", strings.Join(ignored, ", "))}
+		"A rule is ignored on request, for an unfinished part, or after three scenarios have broken it",
+		strings.Join(ignored, ", "))}
 }
 
 // rulesOffNote names the rules that unread messages turned off, if there are any.

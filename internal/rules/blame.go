@@ -110,7 +110,7 @@ func (c *Checker) blameViolation(v *Violation) blame {
 		}
 		return firstOf(b, before)
 	case ApplyOrder:
-		return firstOf(m.blameDecrease(LastApplied, m.bootedAt, v.At), m.blameDecrease(CommitIndex, m.bootedAt, v.At))
+		return firstOf(m.blameRepetition(LastApplied, last), m.blameRepetition(CommitIndex, last))
 	case StateMachineSafety:
 		if first.Index < last.Index {
 			return m.blameGap(first.Index)
@@ -184,6 +184,15 @@ func (m *memory) blameDecrease(v Variable, since, until time.Duration) blame {
 	return blameFor(a, "decreased the %s from %d to %d", nouns[v], a.before, a.value)
 }
 
+// blameRepetition finds the assignment that has decreased a variable to below an index which was then applied again.
+func (m *memory) blameRepetition(v Variable, again Fact) blame {
+	if a := m.of(v).lastChange(again.At, (*assignment).decreases); a == nil || a.value >= again.Index ||
+		a.before < again.Index-1 {
+		return blame{}
+	}
+	return m.blameDecrease(v, m.bootedAt, again.At)
+}
+
 // blameCrash explains why a crash has erased the value that a variable had at a time.
 func (m *memory) blameCrash(v Variable, since time.Duration) blame {
 	before := m.earlier
@@ -214,6 +223,11 @@ func (m *memory) termAt(at time.Duration) (term int, ok bool) {
 func (m *memory) blameVote(second sent, voted time.Duration) blame {
 	b, _ := second.ballot()
 	if voted < m.bootedAt {
+		if voted >= m.earlier.bootedAt {
+			if b := m.earlier.blameVote(second, voted); b.fact != "" {
+				return b
+			}
+		}
 		given, restored := m.earlier.of(VotedFor).lastChange(voted, nil), m.of(VotedFor).lastChange(m.bootedAt, nil)
 		if given == nil || restored == nil || given.value != restored.value {
 			return blame{}
@@ -274,7 +288,8 @@ func (m *memory) blameTruncation(since time.Duration) blame {
 	for ; m != nil; m = m.earlier {
 		if a := m.truncation; a != nil && a.at >= since {
 			return blameFor(a, "removed entries that the replica had acknowledged to this leader. The request was "+
-				"an old or a short one, and had no conflict with them")
+				"an old or a short one. A follower may remove only entries that conflict with new ones "+
+				"(Figure 2, AppendEntries, step 3)").whole()
 		}
 	}
 	return blame{}
@@ -370,77 +385,4 @@ func (m *memory) blameGap(skipped int) blame {
 		return blameFor(a, "set the last applied index to %d at the start of the replica", a.value)
 	}
 	return pointTo(a, "set the last applied index to %d, but the service has not received index %d", a.value, skipped)
-}
-
-// The other functions explain a lack of progress. They get the present time.
-
-// blameNotApplied says whether the commit index or the applier has stopped.
-func (m *memory) blameNotApplied(now time.Duration, applied, committed int) blame {
-	commit, last := m.of(CommitIndex).lastChange(now, nil), m.of(LastApplied).lastChange(now, nil)
-	switch {
-	case m.isShifted:
-		return blame{}
-	case last != nil && last.value > applied+1 && last.at == m.bootedAt:
-		return blameFor(last, "set the last applied index to %d at the start of the replica. "+
-			"It must begin at 0 or at the snapshot, because the service has lost its state", last.value)
-	case last != nil && last.value > applied:
-		return pointTo(last, "set the last applied index to %d, but the service has not received that entry. "+
-			"The goroutine that must send it waits, or has dropped it", last.value)
-	case commit == nil:
-		return blame{}
-	case commit.value > applied && commit.at == m.bootedAt:
-		return blameFor(commit, "set the commit index to %d at the start of the replica, "+
-			"and nothing applies these entries until it increases", commit.value)
-	case commit.value > applied:
-		return pointTo(commit, "set the commit index to %d, but the code that applies entries has not run since then. "+
-			"It has missed a signal, waits for something else, or has ended", commit.value)
-	case commit.value >= committed:
-		return blame{}
-	}
-	return pointTo(commit, "was the last change of its commit index, to %d. "+
-		"So the replica has not taken the commit index of the requests that it accepted since then", commit.value)
-}
-
-// blameNotCommitted says whether a leader has recorded the acknowledgements of an index.
-func (m *memory) blameNotCommitted(now time.Duration, leader int, acks []int, index int) blame {
-	var recorded *assignment
-	for follower, acknowledged := range acks {
-		match := m.histories[slot{MatchIndex, follower}].lastChange(now, nil)
-		switch {
-		case follower == leader || match == nil || acknowledged < index:
-		case match.value < index:
-			return pointTo(match, "was the last change of matchIndex of replica %d, to %d. "+
-				"But that replica has acknowledged index %d", follower, match.value, acknowledged)
-		case recorded == nil || match.order > recorded.order:
-			recorded = match
-		}
-	}
-	if recorded == nil {
-		return blame{}
-	}
-	return pointTo(recorded, "completed a quorum in matchIndex. So the code that increases the commit index "+
-		"has not run since then, or counts wrongly")
-}
-
-// blameNextIndex names the last assignment of a follower's nextIndex.
-func (m *memory) blameNextIndex(follower int) blame {
-	h := m.histories[slot{NextIndex, follower}]
-	if h == nil {
-		return blame{}
-	}
-	return pointTo(&h.latest, "was the leader's last assignment to nextIndex of replica %d, with the value %d",
-		follower, h.latest.value)
-}
-
-// blameTimer names the assignment with which a voter restarted its timer for a request that it rejected.
-func (m *memory) blameTimer(since time.Duration) blame {
-	if a := m.byOldLeader; a != nil && a.at >= since {
-		return blameFor(a, "restarted its election timer for a request of an older term")
-	}
-	a := m.byVote
-	if a == nil || a.at < since {
-		return blame{}
-	}
-	return blameFor(a, "restarted its election timer for a candidate that it rejected. "+
-		"Only a granted vote and a message of the current leader may do that (Figure 2, Followers)")
 }

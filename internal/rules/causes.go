@@ -52,6 +52,8 @@ func (m *model) loss(number int, had statement, last *Entry) string {
 	case last != nil && last.Index <= 0 && r.installed.Index > 0 && r.haltedAt == 0:
 		return fmt.Sprintf("it has received a snapshot up to index %d. LastLogIndex and LastLogTerm must include "+
 			"the entries in the snapshot (§7)", r.installed.Index)
+	case had.beganInSnapshot && r.haltedAt < had.event.At && truncation == "":
+		return describeSkip(number)
 	case truncation != "" && (last == nil || last.Index == r.shorter.entry.Index):
 		return truncation
 	case r.haltedAt > had.event.At:
@@ -66,6 +68,13 @@ func (m *model) loss(number int, had statement, last *Entry) string {
 			"it must also remove all entries after it (Figure 2, AppendEntries, step 3)"
 	}
 	return ""
+}
+
+// describeSkip returns the likely cause if a replica lacks entries that it acknowledged in a request which began in its
+// snapshot.
+func describeSkip(number int) string {
+	return fmt.Sprintf("replica %d had acknowledged that entry for a request that began inside its snapshot, and "+
+		"probably did not store it. It may skip only the entries in the snapshot", number)
 }
 
 // secondVote returns the likely cause if a replica votes again in a term, or "".
@@ -149,6 +158,12 @@ func (m *model) lateMessage(replica, term int) string {
 	led := m.ledBefore(replica, term)
 	if candidate == 0 && led == 0 {
 		return ""
+	}
+	if candidate > led && m.missingVotes(replica, candidate) == "" {
+		return fmt.Sprintf("replica %d won term %d, and requested no votes in term %d. "+
+			"So it has not checked its role again after its term changed: "+
+			"before it became leader, or before it sent this request",
+			replica, candidate, term)
 	}
 	if candidate > led {
 		return fmt.Sprintf("replica %d requested votes in term %d, but not in term %d. Probably the term changed "+

@@ -238,3 +238,26 @@ func TestShownTermIsLostInACrash(t *testing.T) {
 		require.Equal(t, crashes, strings.Contains(causes, "had not persisted term 3"), causes)
 	}
 }
+
+func TestWrongLastLogTerm(t *testing.T) {
+	l := newMessageLog(3)
+	bug := func() string {
+		r := &Result{Failure: &Failure{Property: LeaderCompleteness, At: time.Minute}, Rules: *l.checker}
+		return r.ExplainLastLogTerm().Bug
+	}
+	l.event(trace.Sent, 0, 1, requestVote(5, entry(3, 4)))
+	require.Empty(t, bug())
+	l.event(trace.Sent, 0, 1, requestVote(6, entry(3, 6)))
+	require.Equal(t, "Wrong LastLogTerm", bug())
+}
+
+func TestLossesNearASnapshot(t *testing.T) {
+	l := newMessageLog(3)
+	had := statement{term: 5, entry: entry(9, 5), event: &trace.Event{At: time.Second}}
+	require.Contains(t, l.loss(1, had, &Entry{Index: 9}), "LastLogTerm must be the term of the snapshot's last entry")
+	require.Empty(t, l.loss(1, had, &Entry{Index: 8, Term: 5}))
+	had.beganInSnapshot = true
+	require.Contains(t, l.loss(1, had, &Entry{Index: 8, Term: 5}), "a request that began inside its snapshot")
+	l.replicas[1].installed = entry(7, 5)
+	require.Contains(t, l.loss(1, had, &Entry{}), "must include the entries in the snapshot")
+}

@@ -19,7 +19,7 @@ func (r *Result) ExplainDelivery() (e Explanation) {
 	switch first, second := v.Facts[0], v.Facts[1]; {
 	case v.Property == SnapshotMonotonicity:
 		cause, e.AnyOrder = r.serviceOf(second).describeOldSnapshot(min(first.Index, second.Index))
-	case v.Property == ApplyOrder:
+	case v.Property == ApplyOrder && r.Failure.Line == "":
 		cause = r.describeRepetition(first, second)
 	case v.Property == StateMachineSafety && first.Index < second.Index:
 		cause = r.describeGap(second, first.Index)
@@ -130,9 +130,13 @@ func (r *Result) describeRepetition(before, again Fact) string {
 }
 
 // describeGap says why a replica applied a command, but not the one at an earlier index. It returns "" without
-// evidence, and after a restart, for which the fact has the reason.
+// evidence.
 func (r *Result) describeGap(applied Fact, skipped int) string {
 	s := r.serviceOf(applied)
+	if s.restarted && (len(s.delivered) == 0 || s.delivered[0].Index >= applied.Index) && len(s.arrivals) == 0 {
+		return "after a restart, it must apply everything after its snapshot again, because lastApplied is volatile " +
+			"(Figure 2)"
+	}
 	for _, e := range s.arrivals {
 		if last := e.Message.Raft.Last.Index; skipped <= last && last < applied.Index {
 			return fmt.Sprintf("replica %d received a snapshot up to index %d at %.6fs, and had not delivered it. "+

@@ -50,7 +50,7 @@ func TestExplainDelivery(t *testing.T) {
 
 		"waiting snapshot": {func(s *script) { arrive(s); apply(s, 1, 4) }, StateMachineSafety, "had not delivered it"},
 		"dropped command":  {func(s *script) { apply(s, 1, 2, 4) }, StateMachineSafety, "skipped index 3"},
-		"gap at a restart": {func(s *script) { s.restart(1); apply(s, 1, 4) }, StateMachineSafety, ""},
+		"gap at a restart": {func(s *script) { s.restart(1); apply(s, 1, 4) }, StateMachineSafety, "volatile"},
 		"no-op of another leader": {func(s *script) {
 			s.elect(1, 2, entry(4, 1), 2, 3)
 			s.request(1, 2, appendEntries(2, entry(2, 1), 1, 2), no(2))

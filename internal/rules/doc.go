@@ -14,6 +14,9 @@
 //   - activity.go has what it does to make progress. From that, heartbeats.go finds silent leaders, and obstacles.go
 //     explains why a cluster makes no progress.
 //
+// The copy of a lab also reports its assignments (variables.go). blame.go, standstills.go and panics.go find the one
+// that has led to a failure of safety, to a lack of progress, or to a panic.
+//
 // features.go holds a Raft to the features that it declares, and costs.go an efficient Raft to some bounds.
 //
 // # What the rules for messages assume

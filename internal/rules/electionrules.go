@@ -66,6 +66,9 @@ func checkRestriction(m *model, s sent) *InvalidMessage {
 	if !isAfter(r.shorter.entry, s.request.Last) { // otherwise the shorter log would not excuse the vote either
 		cause = m.truncation(s.from)
 	}
+	if cause == "" && r.has.beganInSnapshot && r.haltedAt < r.has.event.At {
+		cause = describeSkip(s.from)
+	}
 	return s.invalid(r.has.event, "replica %d votes for replica %d in term %d. But replica %[2]d has %[4]s, "+
 		"and replica %[1]d had %[5]s at %.6[6]fs. No later leader has overwritten that entry",
 		s.from, s.to, s.request.Term, logUpTo(s.request.Last), nameOf(r.has.entry), r.has.event.At.Seconds()).

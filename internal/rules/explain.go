@@ -24,13 +24,13 @@ func (r *Result) ExplainDoubleVote() (e Explanation) {
 var consequences = func() map[Property][]Property {
 	wrongLogs := []Property{
 		LogMatching, LeaderCompleteness, StateMachineSafety, StartIndex, Linearizability, AcknowledgedEntries,
-		LeaderAppendOnly, CommitQuorum,
+		LeaderAppendOnly, CommitQuorum, ElectionRestriction,
 	}
 	twoLeaders := append([]Property{ElectionSafety}, wrongLogs...)
 	return map[Property][]Property{
 		TermMonotonicity: append([]Property{OneVote}, twoLeaders...), OneVote: twoLeaders, ElectionQuorum: twoLeaders,
 		ElectionSafety: append([]Property{ElectionQuorum}, wrongLogs...), ElectionRestriction: wrongLogs,
-		AcknowledgedEntries: append([]Property{ElectionRestriction}, wrongLogs...),
+		AcknowledgedEntries: wrongLogs,
 		ConsistencyCheck:    wrongLogs, CommitQuorum: wrongLogs,
 	}
 }()
@@ -40,7 +40,7 @@ var consequences = func() map[Property][]Property {
 func (r *Result) ExplainBrokenRule() (e Explanation) {
 	if i := slices.IndexFunc(r.Rules.Tolerated, r.mayFollowFrom); i >= 0 {
 		m := r.Rules.Tolerated[i]
-		if e.Line = m.blame.line; e.Line == "" {
+		if e.Line, e.Bug = m.blame.line, m.blame.bug; e.Line == "" {
 			e.Lead = string(m.Rule)
 		}
 		if r.ExplainDoubleVote().Bug == "" {
@@ -105,8 +105,7 @@ func (r *Result) ExplainLostState() Explanation {
 
 // ExplainMisplacedEntries names a request whose entries did not follow its PrevLogIndex, if logs have gone wrong since.
 func (r *Result) ExplainMisplacedEntries() (e Explanation) {
-	if !slices.Contains(consequences[ConsistencyCheck], r.Failure.Property) &&
-		r.Failure.Property != ElectionRestriction && r.Failure.Property != ConsistencyCheck {
+	if !slices.Contains(consequences[ConsistencyCheck], r.Failure.Property) && r.Failure.Property != ConsistencyCheck {
 		return e
 	}
 	for _, m := range r.Rules.models {
@@ -123,7 +122,7 @@ func (r *Result) ExplainMisplacedEntries() (e Explanation) {
 // ExplainLastLogTerm names a request for votes with an impossible last entry, if a leader has lacked entries since.
 func (r *Result) ExplainLastLogTerm() (e Explanation) {
 	p := r.Failure.Property
-	if p != LeaderCompleteness && p != StateMachineSafety && p != Linearizability && p != AcknowledgedEntries {
+	if !slices.Contains(consequences[ElectionRestriction], p) && p != CommitLiveness && p != CatchUpLiveness {
 		return e
 	}
 	for _, m := range r.Rules.models {

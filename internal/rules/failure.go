@@ -62,17 +62,17 @@ type Explanation struct {
 }
 
 // Explained returns the failure with these explanations in place of its own. The facts stay in the order of the
-// explanations. The first Bug, Lead, Line and Places count.
+// explanations. The first Bug, Lead, Line and Places count, and no cause follows a Bug.
 func (f Failure) Explained(all ...Explanation) *Failure {
 	f.Causes, f.Context, f.Bug, f.Lead, f.Line, f.Places, f.Kinds = nil, nil, "", "", "", nil, nil
 	f.AnyOrder = slices.ContainsFunc(all, func(e Explanation) bool { return e.AnyOrder })
 	for _, e := range all {
-		f.Causes = append(f.Causes, e.Causes...)
-		f.Context = append(f.Context, e.Context...)
-		f.Kinds = append(f.Kinds, e.Kinds...)
-		if f.Bug == "" { // otherwise the statement has only passed on the damage
+		if f.Bug == "" { // otherwise they are guesses about its consequences
+			f.Causes = append(f.Causes, e.Causes...)
 			f.Line = cmp.Or(f.Line, e.Line)
 		}
+		f.Context = append(f.Context, e.Context...)
+		f.Kinds = append(f.Kinds, e.Kinds...)
 		f.Bug, f.Lead = cmp.Or(f.Bug, e.Bug), cmp.Or(f.Lead, e.Lead)
 		if len(f.Places) == 0 {
 			f.Places = e.Places
@@ -94,7 +94,8 @@ func (f Failure) Facts() []string { return slices.Concat(f.What, f.Reasons(), f.
 
 // Reasons returns the likely causes and what the failure needs. Facts that name the guilty line of code come first.
 func (f Failure) Reasons() []string {
-	if f.AnyOrder {
+	// A delay long before a guilty statement has only changed the timing.
+	if f.AnyOrder || f.Line != "" && f.Needs != nil && f.Needs.Delay != nil && f.At-f.Needs.Delay.Until > time.Second {
 		return slices.Concat(f.Causes, f.Needs.DescribeFaults())
 	}
 	if len(f.Places) > 0 || f.Line != "" {

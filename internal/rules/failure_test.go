@@ -14,9 +14,10 @@ func TestFactsHaveAFixedOrder(t *testing.T) {
 	}
 	f := own.Explained(
 		Explanation{Context: []string{"context 1"}},
-		Explanation{Causes: []string{"cause 1"}, Bug: "first", Places: []string{"a"}},
+		Explanation{Causes: []string{"cause 1"}, Places: []string{"a"}},
 		own.Explanation(),
-		Explanation{Causes: []string{"cause 3"}, Bug: "second"},
+		Explanation{Causes: []string{"cause 3"}, Bug: "first"},
+		Explanation{Causes: []string{"a guess after the bug"}, Bug: "second"},
 	)
 	require.Equal(t, []string{"what", "cause 1", "cause 2", "cause 3", "context 1", "context 2"}, f.Facts())
 	require.Equal(t, "first", f.Bug)

@@ -103,7 +103,7 @@ func (o *obstacles) findUnelected() {
 func (o *obstacles) findShortLeaderships() {
 	before, _ := slices.BinarySearch(o.elected, o.Quiet)
 	n, lasted := len(o.elected)-before, o.Now-o.Quiet
-	if n >= manyLeaders && lasted/time.Duration(n) < shortLeadership {
+	if len(o.facts) == 0 && n >= manyLeaders && lasted/time.Duration(n) < shortLeadership {
 		o.add("replicas became leader %d times in %.1fs without a new fault, so no leader stays. Perhaps leaders send "+
 			"heartbeats too rarely, heartbeats do not reset the election timer, or the timeout is too short",
 			n, lasted.Seconds())
@@ -194,6 +194,7 @@ func (o *obstacles) findRejected() {
 			if leader != by && o.current.Votes(by) && silent.messages >= manySkipped &&
 				o.Now-silent.since > o.ElectionTimeout {
 				o.add("replica %d, the leader, sends nothing to replica %d anymore", leader, by)
+				o.addBlame(o.memories[leader].blameNextIndex(by))
 			}
 			r := o.replicas[by].pairs[leader].rejected
 			heartbeats := !r.filled && 0 < r.last && r.last <= o.applied(by) // some Rafts reject every heartbeat
@@ -274,7 +275,7 @@ func (r rejection) describe(follower, applied, term int) string {
 			"After a rejection, the leader must send earlier entries (§5.3)", r.same, r.prev.Index, r.prev.Term)
 	case r.prev.Index == 0:
 		return fmt.Sprintf("the last request begins with the first entry. "+
-			"So replica %d must accept it, also if its snapshot contains that entry", follower)
+			"So replica %d must accept it, also if it has a snapshot, and whatever term it keeps for index 0", follower)
 	case term == 0 || r.prev.Term <= 0:
 		return fmt.Sprintf("%s, and replica %d has applied an entry at this index. If it is the same entry, %s",
 			request, follower, accepts)

@@ -125,7 +125,7 @@ func TestDescribeRejection(t *testing.T) {
 		{3, 3, 0, "the last request follows entry 3 (term 2), and replica 1 has applied an entry at this index. " +
 			"If it is the same entry, it must accept the request, also if its snapshot contains that entry"},
 		{0, 3, 0, "the last request begins with the first entry. " +
-			"So replica 1 must accept it, also if its snapshot contains that entry"},
+			"So replica 1 must accept it, also if it has a snapshot, and whatever term it keeps for index 0"},
 	} {
 		r.prev.Index = c.prev
 		require.Equal(t, c.want, r.describe(1, c.applied, c.term))

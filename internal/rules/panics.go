@@ -3,14 +3,16 @@ package rules
 import (
 	"fmt"
 	"math"
+	"regexp"
 	"strings"
 	"time"
 
 	"github.com/raftcheck/raftcheck/raftiface"
 )
 
-// ExplainPanic returns what the variables of a replica show when it panics or exits.
-func (c *Checker) ExplainPanic(replica int, now time.Duration) Explanation {
+// ExplainPanic returns what the variables of a replica show when it panics or exits. The quote has the
+// value of the panic.
+func (c *Checker) ExplainPanic(replica int, now time.Duration, quote string) Explanation {
 	if replica < 0 || replica >= len(c.variables.memories) {
 		return Explanation{}
 	}
@@ -24,8 +26,27 @@ func (c *Checker) ExplainPanic(replica int, now time.Duration) Explanation {
 		snapshot = max(snapshot, r.compacted)
 	}
 	f := Failure{Context: m.describe(snapshot, now)}
-	firstOf(m.describeOldCall(snapshot, now), m.blameTruncation(now-time.Second), m.blameOverrun(r, now)).addTo(&f)
+	b := firstOf(m.describeOldCall(snapshot, now), m.blameTruncation(now-time.Second), m.blameOverrun(r, now))
+	if negativeIndex.MatchString(quote) {
+		b = firstOf(b, m.describeBehind(snapshot))
+	}
+	b.addTo(&f)
 	return f.Explanation()
+}
+
+// negativeIndex matches the errors of Go's runtime for such an index.
+var negativeIndex = regexp.MustCompile(`out of range \[:?-`)
+
+// describeBehind names a variable that is below the snapshot.
+func (m *memory) describeBehind(snapshot int) (b blame) {
+	for _, v := range []Variable{LastApplied, CommitIndex} {
+		if h := m.of(v); h != nil && !m.isShifted && h.latest.value < snapshot {
+			b.fact = fmt.Sprintf("its %s is %d (set at %s), which is below its snapshot at index %d. "+
+				"It must raise that index with the snapshot, or check for this case",
+				nouns[v], h.latest.value, h.latest.site.Line(), snapshot)
+		}
+	}
+	return b
 }
 
 // appending returns the AppendEntries request that has arrived at an instant, or nil.
@@ -66,7 +87,8 @@ func (m *memory) describe(snapshot int, now time.Duration) []string {
 func (m *memory) describeOldCall(snapshot int, now time.Duration) (b blame) {
 	if request := m.appending(now); request != nil && request.Prev.Index < snapshot && snapshot > 0 {
 		b.fact = fmt.Sprintf("it had just received PrevLogIndex %d, but has a snapshot up to index %d. "+
-			"A late request can begin inside the snapshot, and the handler must check that", request.Prev.Index, snapshot)
+			"A late request can begin inside the snapshot, and the handler must check that",
+			request.Prev.Index, snapshot)
 	}
 	if call := m.compaction; call.Kind != 0 && call.At == now && call.Index < snapshot {
 		b.fact = fmt.Sprintf("its service had just called Snapshot for index %d, but it has received a snapshot up to "+

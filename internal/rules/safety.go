@@ -262,7 +262,8 @@ func (s *safety) apply(r *instance, e trace.Event) {
 		cause := ""
 		if r.position.Kind == trace.Installed {
 			cause = ", which the snapshot contains. " +
-				"Probably the replica took the command from its log before the snapshot arrived"
+				"Probably the replica took the command from its log before the snapshot arrived. " +
+				"One goroutine must send all commands and snapshots"
 		}
 		s.violated(ApplyOrder, e.At, factOf(r.position), factOf(e, cause))
 	}
@@ -306,8 +307,7 @@ func (g gap) fact() Fact {
 		more = fmt.Sprintf(", but nothing at index %d", g.from+1)
 	}
 	if g.restarted {
-		more += ". After a restart, it must apply everything after its snapshot again, " +
-			"because lastApplied is volatile (Figure 2)"
+		more += ", after a restart"
 	}
 	return factOf(g.to, more)
 }

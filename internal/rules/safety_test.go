@@ -652,6 +652,5 @@ func TestGapAfterRestart(t *testing.T) {
 	r.crash(3, 1)
 	r.restart(4, 1, 0)
 	r.apply(5, 1, 2, "b")
-	require.Contains(t, r.first.Facts[1].Text,
-		"but nothing at index 1. After a restart, it must apply everything after its snapshot again")
+	require.Contains(t, r.first.Facts[1].Text, "but nothing at index 1, after a restart")
 }

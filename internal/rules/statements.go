@@ -27,6 +27,8 @@ type statement struct {
 	term  int
 	entry Entry
 	event *trace.Event // nil if the replica has not made the statement
+	// beganInSnapshot means that the statement accepts a request whose previous entry may be before the log.
+	beganInSnapshot bool
 }
 
 // A ballot is the vote for a candidate in a term.
@@ -59,7 +61,8 @@ func (m *model) send(s sent) {
 	}
 	switch s.Kind {
 	case raftiface.MessageRequestVote:
-		r.has.update(r, statement{s.Term - 1, s.Last, s.event}) // the leader of this term may overwrite it
+		// The leader of this term may overwrite the entry.
+		r.has.update(r, statement{term: s.Term - 1, entry: s.Last, event: s.event})
 		if s.Last.Term >= s.Term && s.Term > 1 {
 			m.wrongLast = s.event
 		}
@@ -86,7 +89,8 @@ func (m *model) send(s sent) {
 			r.obeyed = statement{term: s.request.Term, event: s.event}
 		}
 		if s.accepts() {
-			c := statement{s.request.Term, lastOf(s.request), s.event}
+			snapshot := max(min(r.compacted, r.committed), r.installed.Index)
+			c := statement{s.request.Term, lastOf(s.request), s.event, s.request.Prev.Index < snapshot}
 			r.shorten(c)
 			if len(s.request.Entries) > 0 {
 				r.has.update(r, c)
@@ -96,7 +100,7 @@ func (m *model) send(s sent) {
 		}
 	case raftiface.MessageInstallSnapshotReply:
 		if s.request != nil && s.Term <= s.request.Term {
-			r.shorten(statement{s.request.Term, s.request.Last, s.event})
+			r.shorten(statement{term: s.request.Term, entry: s.request.Last, event: s.event})
 			m.acknowledge(s.from, s.request)
 		}
 	}
@@ -167,7 +171,7 @@ func (m *model) lead(s sent) {
 		}
 		prev = entry
 	}
-	r.has.update(r, statement{s.Term, lastOf(s.Message), s.event})
+	r.has.update(r, statement{term: s.Term, entry: lastOf(s.Message), event: s.event})
 	if l == nil || l.replica != s.from {
 		return
 	}

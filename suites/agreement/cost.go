@@ -34,7 +34,8 @@ func randomText(c *cluster.Cluster, size int) string {
 func count(c *cluster.Cluster) {
 	leader := c.CheckOneLeader()
 	messages, _ := c.Traffic()
-	c.Check(messages > 0, "replica %d became leader without sending a message", leader)
+	c.Check(messages > 0, "replica %d is leader without having sent a message. A replica must start as a follower, "+
+		"so check its initial state", leader)
 	elections := max(1, c.Term(leader)) // some may have been split votes
 	c.CheckCost("messages for an election, per term", messages/elections, 30)
 

@@ -43,6 +43,13 @@ var bugs = []bug{
 	{"misplaced entries", "unreliable/UnreliableAgree", `^Misplaced Entries$`,
 		[]string{`sent PrevLogIndex \d+ with entries that begin at index \d+`}},
 	{"old term", "snapshot/InstallCrash", `^Term Update$`, []string{`received Raft.Install of term \d+, and stayed`}},
+	{"two saves", "snapshot/EverySave", `^Snapshot Saved After Its State$`,
+		[]string{`the second one is in .*save .*\n *called by .*Snapshot`}},
+	{"no Unlock", "agreement/BasicAgree", `^Stuck in .*hold`,
+		[]string{`that function has returned without an Unlock`}},
+	{"retries", "kv/WaitingForSnapshot", `^Ignored Answer$`, []string{`with ErrNoKey 100 times, but the client asks`}},
+	{"first append", "kv/OneClient", `^Linearizability$`,
+		[]string{`Append must treat a missing key as an empty value`}},
 	{"never elects", "election/InitialElection", `^Election Liveness$`, []string{`did not elect a leader`}},
 	{"nil", "election/InitialElection", `^Make$`, []string{`returned a nil Raft`}},
 }
@@ -83,12 +90,27 @@ func buggy(t *testing.T) (dir string) {
 		"	if r.killed || !r.follow(args.Term, &reply.Term) || args.Index",
 		"	if has(\"old term\") {\n\t\targs.Term = r.disk.Term\n\t}\n"+
 			"	if r.killed || !r.follow(args.Term, &reply.Term) || args.Index",
+		"	r.snapshot = snapshot\n", "	if has(\"two saves\") {\n\t\tr.save()\n\t}\n	r.snapshot = snapshot\n",
+		"		r.applyCh <- msg\n		r.mu.Lock()",
+		"		r.applyCh <- msg\n		r.hold()\n		r.mu.Lock()",
+		"func minInt", "func (r *Raft) hold() {\n\tif has(\"no Unlock\") {\n\t\tr.mu.Lock()\n\t}\n}\n\nfunc minInt",
+		"		r.hold()\n",
+		"		r.hold()\n		for has(\"no Unlock\") {\n\t\t\ttime.Sleep(time.Second)\n\t\t}\n",
 		`	"math/rand"`, "	\"log\"\n\t\"math/rand\"\n\t\"os\"",
 	)
 	file := filepath.Join(dir, "src", "raft", "raft.go")
 	data, err := os.ReadFile(file)
 	require.NoError(t, err)
 	writeFile(t, file, string(data)+"\nfunc has(bug string) bool { return os.Getenv(\"BUG\") == bug }\n")
+	replaceIn(t, filepath.Join(dir, "src", "kvraft", "server.go"), `"sync"`, `"os"; "sync"`,
+		`	if op.Kind == "Get" {`, `	_, exists := s.Data[op.Key]
+	if op.Kind == "Get" && !exists && os.Getenv("BUG") == "retries" {
+		return Reply{Value: "ErrNoKey"}
+	}
+	if op.Kind == "Get" {`,
+		`			s.Data[op.Key] += op.Value`, `			if exists || os.Getenv("BUG") != "first append" {
+				s.Data[op.Key] += op.Value
+			}`)
 	return dir
 }
 

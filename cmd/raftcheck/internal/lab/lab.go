@@ -15,6 +15,7 @@ import (
 	"errors"
 	"flag"
 	"fmt"
+	"go/ast"
 	"io"
 	"path"
 	"path/filepath"
@@ -183,6 +184,10 @@ func (o *options) prepare(ctx context.Context, temp process.Temp) (target launch
 		return target, err
 	}
 	notes = append(notes, more...)
+	exists := func(*ast.FuncDecl) bool { return true }
+	if c.hasMethod("InstallSnapshot", exists) && !c.hasMethod("Snapshot", exists) {
+		notes = append(notes, "Only a key-value server can test the snapshots: the Raft has no method Snapshot.")
+	}
 	services := map[string]raftiface.Implementation{}
 	tested := []string{c.raftDir()}
 	var skipped []results.Skipped

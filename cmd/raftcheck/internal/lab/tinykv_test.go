@@ -37,7 +37,7 @@ func TestTinyKVForgetsItsTerm(t *testing.T) {
 	require.NoError(t, os.CopyFS(dir, os.DirFS(filepath.Join("testdata", "tinykv"))))
 	replaceIn(t, filepath.Join(dir, "raft", "raft.go"), "Term: state.Term, ", "")
 	_, stdout := execute(t, built(t, dir), "-run", "election/InitialElection")
-	require.Contains(t, stdout, "newRaft must keep the term and the vote of Storage.InitialState, which are 5 and 0")
+	require.Contains(t, stdout, "after newRaft, Term is 0 and Vote is 0, but Storage.InitialState has Term 5")
 }
 
 // A student cannot do anything about the package variables of the course.

@@ -101,6 +101,9 @@ func factsOf(run results.Run, most int) []string {
 	room := max(len(f.What), most-len(causes))
 	if len(causes) > 0 {
 		room = min(room, beforeCauses)
+		if f.Property == rules.Linearizability { // the lines after the first one only make sense together
+			room = 1
+		}
 	}
 	what = what[:min(len(what), room)]
 	rest := slices.Concat(causes, context, faults)

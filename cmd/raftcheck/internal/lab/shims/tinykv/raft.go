@@ -73,9 +73,9 @@ func start(env raftiface.Env) (raftiface.Raft, error) {
 		return nil, err
 	}
 	if now := node.Raft; now.Term != d.state.Term || now.Vote != d.state.Vote {
-		return nil, fmt.Errorf("newRaft must keep the term and the vote of Storage.InitialState, which are %d and %d. "+
-			"But they are %d and %d after it, perhaps because of becomeFollower",
-			d.state.Term, d.state.Vote, now.Term, now.Vote)
+		return nil, fmt.Errorf("after newRaft, Term is %d and Vote is %d, but Storage.InitialState has Term %d and "+
+			"Vote %d. It must keep these, also if it calls becomeFollower",
+			now.Term, now.Vote, d.state.Term, d.state.Vote)
 	}
 	r := &Replica{
 		env:       env,

@@ -1,0 +1,77 @@
+package rules
+
+import "time"
+
+// These functions relate a lack of progress to assignments. obstacles.go calls them with the present time.
+
+// blameNotApplied says whether the commit index or the applier has stopped.
+func (m *memory) blameNotApplied(now time.Duration, applied, committed int) blame {
+	commit, last := m.of(CommitIndex).lastChange(now, nil), m.of(LastApplied).lastChange(now, nil)
+	switch {
+	case m.isShifted:
+		return blame{}
+	case last != nil && last.value > applied+1 && last.at == m.bootedAt:
+		return blameFor(last, "set the last applied index to %d at the start of the replica. "+
+			"It must begin at 0 or at the snapshot, because the service has lost its state", last.value)
+	case last != nil && last.value > applied:
+		return pointTo(last, "set the last applied index to %d, but the service has not received that entry. "+
+			"The goroutine that must send it waits, or has dropped it", last.value)
+	case commit == nil:
+		return blame{}
+	case commit.value > applied && commit.at == m.bootedAt:
+		return blameFor(commit, "set the commit index to %d at the start of the replica, "+
+			"and nothing applies these entries until it increases", commit.value)
+	case commit.value > applied:
+		return pointTo(commit, "set the commit index to %d, but nothing applies it. The applier must "+
+			"check commitIndex > lastApplied before each wait, or it misses a signal. "+
+			"Or it waits for something else", commit.value)
+	case commit.value >= committed:
+		return blame{}
+	}
+	return pointTo(commit, "was the last change of its commit index, to %d. "+
+		"So the replica has not taken the commit index of the requests that it accepted since then", commit.value)
+}
+
+// blameNotCommitted says whether a leader has recorded the acknowledgements of an index.
+func (m *memory) blameNotCommitted(now time.Duration, leader int, acks []int, index int) blame {
+	var recorded *assignment
+	for follower, acknowledged := range acks {
+		match := m.histories[slot{MatchIndex, follower}].lastChange(now, nil)
+		switch {
+		case follower == leader || match == nil || acknowledged < index:
+		case match.value < index:
+			return pointTo(match, "was the last change of matchIndex of replica %d, to %d. "+
+				"But that replica has acknowledged index %d", follower, match.value, acknowledged)
+		case recorded == nil || match.order > recorded.order:
+			recorded = match
+		}
+	}
+	if recorded == nil {
+		return blame{}
+	}
+	return pointTo(recorded, "was the last change of matchIndex, which has a quorum for index %d. "+
+		"So the code that increases the commit index does not run after each reply, or counts wrongly", index)
+}
+
+// blameNextIndex names the last assignment of a follower's nextIndex.
+func (m *memory) blameNextIndex(follower int) blame {
+	h := m.histories[slot{NextIndex, follower}]
+	if h == nil {
+		return blame{}
+	}
+	return pointTo(&h.latest, "was the leader's last assignment to nextIndex of replica %d, with the value %d",
+		follower, h.latest.value)
+}
+
+// blameTimer names the assignment with which a voter restarted its timer for a request that it rejected.
+func (m *memory) blameTimer(since time.Duration) blame {
+	if a := m.byOldLeader; a != nil && a.at >= since {
+		return blameFor(a, "restarted its election timer for a request of an older term")
+	}
+	a := m.byVote
+	if a == nil || a.at < since {
+		return blame{}
+	}
+	return blameFor(a, "restarted its election timer for a candidate that it rejected. "+
+		"Only a granted vote and a message of the current leader may do that (Figure 2, Followers)")
+}
