@@ -201,7 +201,7 @@ func TestProposals(t *testing.T) {
 
 func TestCheckNotAppliedFails(t *testing.T) {
 	require.Regexp(t,
-		`the command that replica 0 accepted at index 1 in term \d was applied, but no quorum can have stored it`,
+		`the command that replica 0 accepted at index 1 in term \d was applied, but that replica could not reach`,
 		fakeFails(t, rules.CommitQuorum, func(c *Cluster) {
 			p, _ := c.Start(0)
 			c.CheckNotApplied(p, time.Second)

@@ -95,10 +95,9 @@ func (s *Sim) explainLocks(r *rules.Result) (e rules.Explanation) {
 	isAboutCall := r.Failure.Property == rules.ContractStuck && len(call) > 0
 	for _, lock := range locks[:min(len(locks), maxLocks)] {
 		switch {
-		case slices.Contains(e.Causes, lock.Text):
 		case e.Places == nil && (!isAboutCall || slices.Contains(lock.Waiters, call[0])):
 			e.Places, e.Causes = lock.Places, slices.Insert(e.Causes, 0, lock.Text)
-		default:
+		case !slices.Contains(e.Causes, lock.Text):
 			e.Causes = append(e.Causes, lock.Text)
 		}
 	}

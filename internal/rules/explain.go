@@ -89,7 +89,7 @@ func (r *Result) ExplainLostState() Explanation {
 	var crash trace.Event
 	for _, e := range r.Trace.Events() {
 		switch {
-		case e.From != m.Event.From || e.At <= m.Event.At || e.At >= r.Moment():
+		case e.From != m.Event.From || e.At <= m.Event.At || e.At > r.Moment():
 		case e.Kind == trace.Sent && crash.Kind == 0 && e.Saves > m.Event.Saves:
 			return Explanation{}
 		case e.Kind == trace.Halted:
