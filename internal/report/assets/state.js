@@ -87,6 +87,7 @@ raftcheck.state = (() => {
     if (isLateRequest) return;
     const hasLeader = kind === "AppendEntriesReply" && (yes || replica.leaderTerm === term);
     enter(replica, term, isVote || hasLeader ? "follower" : senders[kind]);
+    if (isVote && term === 0) replica.votes.clear(); // Without a term in replies, two votes may belong to two terms.
     if (isVote) replica.votes.add(to);
     if (kind === "RequestVote") {
       replica.votes.add(from);
