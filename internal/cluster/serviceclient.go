@@ -40,6 +40,7 @@ type contact struct {
 	requests atomic.Int64
 	reply    atomic.Value // the last one as a string, or ""
 	repeats  atomic.Int64 // how many replies in a row were equal to the last one
+	missing  atomic.Int64 // how many replies said that the key does not exist
 	sent     atomic.Int64 // the time of the last request
 	slowed   atomic.Bool  // a request has waited, see [clientPeer.slowDown]
 
@@ -114,7 +115,8 @@ func (p clientPeer) Call(method string, args, reply any) bool {
 		if contact.reply.Swap(answer) != answer {
 			contact.repeats.Store(0)
 		}
-		if contact.repeats.Add(1) == manyRequests && !p.client.controls && strings.Contains(answer, "ErrNoKey") {
+		contact.repeats.Add(1)
+		if strings.Contains(answer, "ErrNoKey") && contact.missing.Add(1) == manyRequests && !p.client.controls {
 			p.client.c.ignoredAnswer.Store(new(fmt.Sprintf("server %d has answered %s of client %d with ErrNoKey %d "+
 				"times, but the client asks again. It must return when a key does not exist",
 				p.server, p.client.doing.Load(), p.client.id, manyRequests)))
@@ -177,6 +179,7 @@ func (cl *serviceClient) call(what any, f func() error) (err error, answered boo
 		cl.contacts[i].requests.Store(0)
 		cl.contacts[i].reply.Store("")
 		cl.contacts[i].slowed.Store(false)
+		cl.contacts[i].missing.Store(0)
 	}
 	cl.operations.Add(1)
 	cl.answerer.Store(-1)
