@@ -250,3 +250,15 @@ func TestLinkChanges(t *testing.T) {
 		require.Equal(t, []string{LinkHeld, LinkCut, LinkOpen}, states)
 	})
 }
+
+func TestLeastDelayKeepsTheConditions(t *testing.T) {
+	withNetwork(t, Config{Conditions: steady}, func(w *testNetwork) {
+		w.SetLeastDelay(time.Second)
+		w.SetConditions(Conditions{Loss: 0.5})
+		w.noteEvery(time.Millisecond, 0, 100)
+		w.Sleep(time.Minute)
+		at := w.deliveries()
+		require.InDelta(t, 50, len(at), 25)
+		require.GreaterOrEqual(t, at[0], time.Second)
+	})
+}

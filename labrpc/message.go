@@ -110,6 +110,9 @@ func (n *Network) transmitLocked(link *Link, now time.Duration, d *datagram) {
 		d.call.open += len(delays) - 1
 	}
 	for _, delay := range delays {
+		if !d.changed {
+			delay = max(delay, n.leastDelay)
+		}
 		n.schedule.after(delay, d.info.ID, func() { n.deliver(d, n.arrive(d)) })
 	}
 }

@@ -78,6 +78,7 @@ type Network struct {
 	gate        Gate        // or nil
 	gated       []*datagram // copies that wait for the gate, in order of arrival
 	failWithin  time.Duration
+	leastDelay  time.Duration // see SetLeastDelay
 	occurrences map[digest.Hash]uint64 // how often a content was sent on a link
 }
 
@@ -146,6 +147,13 @@ func (n *Network) SetConditions(c Conditions) {
 			l.SetConditions(c)
 		}
 	}
+}
+
+// SetLeastDelay lets each later message take at least d, under all conditions, unless [Config.Change] changes it.
+func (n *Network) SetLeastDelay(d time.Duration) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	n.leastDelay = d
 }
 
 // Stall cuts a replica off from the network for d, like a process that waits for its disk

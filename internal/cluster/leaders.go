@@ -234,7 +234,7 @@ const manyMessages = 30_000
 
 // monitor asks all replicas for their state again and again.
 func (c *Cluster) monitor() {
-	throttle := sync.OnceFunc(func() { c.throttle() })
+	throttle := sync.OnceFunc(func() { c.throttle(c.net.SetLeastDelay) }) // the faults of the scenario stay
 	for c.ended.Load() == 0 && !c.isStopping() {
 		pause := pollEvery
 		if c.cues.isOn.Load() { // Such runs are long, and this loop would take a third of their time.

@@ -89,7 +89,7 @@ func (c *Cluster) Probe(promises []Promise) {
 	for i := range c.delays {
 		c.delays[i].set(c.Sim, 0)
 	}
-	defer c.throttle()()
+	defer c.throttle(func(d time.Duration) { c.net.SetConditions(labrpc.Conditions{Delay: d}) })()
 	c.recoverFromFaults(absent, promises)
 	features := c.config.Implementation.Features
 	for _, promise := range promises {
@@ -190,9 +190,9 @@ func (s *Sim) isMinority(nodes []int) bool { return 2*len(nodes) < s.Size() }
 // stormMessages is how many messages in a second show that replicas repeat requests as fast as the network allows.
 const stormMessages = 500
 
-// throttle makes the network slower if the replicas begin a storm of messages, until stop is called. A minute of such a
-// storm would take as much processor time as hundreds of runs.
-func (c *Cluster) throttle() (stop func()) {
+// throttle calls slowDown with a delay for messages if the replicas begin a storm of them, until stop is called. A
+// minute of such a storm would take as much processor time as hundreds of runs.
+func (c *Cluster) throttle(slowDown func(time.Duration)) (stop func()) {
 	var isStopped atomic.Bool
 	var watch func(before int)
 	watch = func(before int) {
@@ -202,9 +202,9 @@ func (c *Cluster) throttle() (stop func()) {
 			case sent-before < stormMessages*c.Size()/3:
 				watch(sent)
 			default:
-				slow := labrpc.Conditions{Delay: min(c.timing.Heartbeat, raftiface.DefaultHeartbeat) / 10}
-				c.fault("the replicas have sent %d messages in a second; each now takes %v", sent-before, slow.Delay)
-				c.net.SetConditions(slow)
+				delay := min(c.timing.Heartbeat, raftiface.DefaultHeartbeat) / 10
+				c.fault("the replicas have sent %d messages in a second; each now takes %v", sent-before, delay)
+				slowDown(delay)
 			}
 		})
 	}
