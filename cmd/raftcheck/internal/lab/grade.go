@@ -127,9 +127,13 @@ func (p *part) addViolation(run results.Run) {
 	}
 }
 
-// violationOf names what a failed run has violated. The consequences of a bug have the name of the bug.
+// violationOf names what a failed run has violated. The consequences of a broken rule have the name of that rule. Other
+// bugs are named in only some of their runs, so they would count twice.
 func violationOf(run results.Run) string {
-	return cmp.Or(run.Failure.Bug, string(run.Failure.Property))
+	if rule := rules.Property(run.Failure.Bug); rules.IsRule(rule) {
+		return string(rule)
+	}
+	return string(run.Failure.Property)
 }
 
 // percent returns the share of its points that the part gets. Code that does nothing passes some scenarios, and
