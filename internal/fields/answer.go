@@ -40,7 +40,7 @@ func (b *body) answer(kind raftiface.MessageKind) (yes bool, reason string) {
 	switch spelt := b.fields[name].Name; {
 	case !ok:
 		return false, fmt.Sprintf(", whose %s has a value that is not clearly yes or no", spelt)
-	case yes && !isVote && !b.shared && b.bools > 1 && b.setBools() > 1:
+	case yes && name != rejected && !isVote && !b.shared && b.bools > 1 && b.setBools() > 1:
 		return false, ", whose " + spelt + " is true together with another bool, which may change its meaning"
 	case b.IsZero():
 		return false, "" // the handler did not fill in the reply

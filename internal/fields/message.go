@@ -164,7 +164,8 @@ func (b *body) hasNoLog() bool {
 }
 
 func isSender(f reflect.StructField) bool {
-	return shortText.MatchString(normalize(f.Name)) || normalize(f.Name) == "candidate"
+	name, kind := normalize(f.Name), f.Type.Kind()
+	return (shortText.MatchString(name) || name == "candidate") && (isInteger(kind) || kind == reflect.String)
 }
 
 // needed are the numbers without which a request cannot be read, beside its term.

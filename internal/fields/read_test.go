@@ -47,6 +47,10 @@ func TestRead(t *testing.T) {
 			"Raft.RequestVote", struct{ RequestingPeerTerm, LastLogIndex, LastLogTerm int }{3, 7, 2}, request},
 		{"no log yet", "Raft.RequestVote", struct{ Term, CandidateId int }{3, 1},
 			message(raftiface.MessageRequestVote, 3, raftiface.Message{Commit: -1})},
+		{"a log inside the sender", "Raft.RequestVote", struct {
+			Term      int
+			Candidate struct{ ID, Index int }
+		}{Term: 3}, nil},
 		{"two such terms",
 			"Raft.RequestVote", struct{ MyTerm, ServerTerm, LastLogIndex, LastLogTerm int }{3, 3, 7, 2}, nil},
 		{"entries in a method that installs", "Raft.InstallLogs", struct {
