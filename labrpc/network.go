@@ -78,7 +78,7 @@ type Network struct {
 	gate        Gate        // or nil
 	gated       []*datagram // copies that wait for the gate, in order of arrival
 	failWithin  time.Duration
-	leastDelay  time.Duration // see SetLeastDelay
+	leastDelay  time.Duration          // see SetLeastDelay
 	occurrences map[digest.Hash]uint64 // how often a content was sent on a link
 }
 
