@@ -98,7 +98,7 @@ func factsOf(run results.Run, most int) []string {
 		context = linesOf(f.Context[:min(len(f.Context), 2)])
 	}
 	what := linesOf(f.What)
-	room := max(len(f.What), most-len(causes))
+	room := min(most, max(len(f.What), most-len(causes)))
 	if len(causes) > 0 {
 		room = min(room, beforeCauses)
 		if f.Property == rules.Linearizability { // the lines after the first one only make sense together

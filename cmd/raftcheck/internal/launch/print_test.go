@@ -76,3 +76,9 @@ func TestRiskComparesFaultsWithTheLab(t *testing.T) {
 	require.Regexp(t, "never make: duplicated messages, slow disks$",
 		risk(rules.Needs{Faults: append(usual, rules.Fault{Kind: "slow-storage"}), Duplicates: true}, true))
 }
+
+func TestObservationWithoutCausesIsCutToItsShare(t *testing.T) {
+	what := strings.Split("a b c d e f", " ")
+	run := results.Run{Failure: &rules.Failure{Property: rules.CommitLiveness, What: what}}
+	require.Equal(t, what[:4], factsOf(run, 4))
+}
