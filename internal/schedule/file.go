@@ -23,40 +23,38 @@ type file struct {
 	Schedule
 }
 
-// Encode returns the content of a file for [Decode]: JSON with one line for each action or
-// operation.
+// Encode returns the content of a file for [Decode]: JSON with one line for each field, action or operation.
 func (s Schedule) Encode() []byte {
+	actions, operations := s.Actions, s.Operations
+	s.Actions, s.Operations = nil, nil
 	var b bytes.Buffer
-	fmt.Fprintf(&b, "{\n\t\"schema\": %q,\n\t\"seed\": %d,\n\t\"replicas\": %d,\n", Schema, s.Seed, s.Replicas)
-	if s.Members > 0 {
-		fmt.Fprintf(&b, "\t\"members\": %d,\n", s.Members)
-	}
-	if s.SnapshotEvery > 0 {
-		fmt.Fprintf(&b, "\t\"snapshot_every\": %d,\n", s.SnapshotEvery)
-	}
-	fmt.Fprintf(&b, "\t\"length\": %q,\n", s.Length)
-	encodeList(&b, "actions", s.Actions)
-	b.WriteString(",\n")
-	encodeList(&b, "operations", s.Operations)
+	json.Indent(&b, marshal(file{Schema, s}), "", "\t")
+	b.Truncate(b.Len() - len("\n}"))
+	encodeList(&b, "actions", actions)
+	encodeList(&b, "operations", operations)
 	b.WriteString("\n}\n")
 	return b.Bytes()
 }
 
 func encodeList[T any](b *bytes.Buffer, name string, list []T) {
-	fmt.Fprintf(b, "\t%q: [", name)
+	fmt.Fprintf(b, ",\n\t%q: [", name)
 	separator := "\n"
 	for _, v := range list {
-		line, err := json.Marshal(v)
-		if err != nil {
-			panic(fmt.Sprintf("schedule: encode %T: %v", v, err)) // impossible: all values of these types are valid
-		}
-		fmt.Fprintf(b, "%s\t\t%s", separator, line)
+		fmt.Fprintf(b, "%s\t\t%s", separator, marshal(v))
 		separator = ",\n"
 	}
 	if len(list) > 0 {
 		b.WriteString("\n\t")
 	}
 	b.WriteString("]")
+}
+
+func marshal(v any) []byte {
+	text, err := json.Marshal(v)
+	if err != nil {
+		panic(fmt.Sprintf("schedule: encode %T: %v", v, err)) // impossible: all values of these types are valid
+	}
+	return text
 }
 
 // Decode decodes the result of [Schedule.Encode]. It returns an error for unknown fields and

@@ -15,7 +15,7 @@ func actionsOfPrograms(t *testing.T) (all []Action) {
 		for _, sc := range programScenarios(raftiface.Program{Sizes: sizes, From: "old", AnyClocks: true}) {
 			for seed := uint64(0); seed < 50 && sc.Lacks == ""; seed++ {
 				s := sc.generate(seed)
-				require.NoError(t, s.Validate(), "%s, seed %d", sc.Name, seed)
+				requireRoundTrip(t, s)
 				require.True(t, sizes == nil || s.Replicas == sizes[0], "%s has %d servers", sc.Name, s.Replicas)
 				all = append(all, s.Actions...)
 			}

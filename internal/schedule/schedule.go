@@ -30,10 +30,10 @@ type Schedule struct {
 	// Length is the duration of faults and operations.
 	Length Moment `json:"length"`
 	// Actions are the actions on the cluster, ordered by time.
-	Actions []Action `json:"actions"`
+	Actions []Action `json:"actions,omitempty"`
 	// Operations are the operations of clients, ordered by time. If a client still waits for an
 	// answer, its next operation starts later.
-	Operations []Operation `json:"operations"`
+	Operations []Operation `json:"operations,omitempty"`
 }
 
 // A Moment is a time since the start of the run. For a whole program, it counts from when the cluster has formed. In
