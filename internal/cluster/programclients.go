@@ -144,7 +144,7 @@ func (cl *programClient) ask(request program.Request) (reply program.Reply) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	delete(r.waiting, request.ID)
-	if !reply.Failed {
+	if !reply.Failed && !reply.Lacking { // Otherwise the process may not have used a connection.
 		r.can = abilities{deletes: reply.Deletes, swaps: reply.Swaps}
 	}
 	if reply.Error != "" && request.Verb != program.IsLeader {

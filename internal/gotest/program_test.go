@@ -13,6 +13,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/raftcheck/raftcheck/checker"
 	"github.com/raftcheck/raftcheck/internal/cluster"
 	"github.com/raftcheck/raftcheck/internal/rules"
 	"github.com/raftcheck/raftcheck/internal/scenario"
@@ -36,6 +37,10 @@ func connectToStore(_ context.Context, n raftiface.Node) (raftiface.Connection, 
 		Get: func(ctx context.Context, key string) (string, error) { return do(ctx, http.MethodGet, key, "") },
 		Put: func(ctx context.Context, key, value string) error {
 			_, err := do(ctx, http.MethodPut, key, value)
+			return err
+		},
+		Delete: func(ctx context.Context, key string) error {
+			_, err := do(ctx, http.MethodPut, key, "")
 			return err
 		},
 	}, nil
@@ -110,6 +115,14 @@ func TestWholeProgram(t *testing.T) {
 			require.Positive(t, r.Check.Operations)
 			require.Empty(t, r.Hints)
 		}
+	})
+	t.Run("a question for the leader does not change the next operation", func(t *testing.T) {
+		r := run(t, storeRun{steps: func(c *cluster.Programs) {
+			c.Leader()
+			c.NewClient().Do(checker.Input{Kind: checker.Delete, Key: "x"})
+		}})
+		require.Nil(t, r.Failure)
+		require.Contains(t, r.Check.Kinds, checker.Delete)
 	})
 	t.Run("a seed repeats", func(t *testing.T) {
 		hash := func(seed uint64) uint64 { return run(t, storeRun{seed: seed, steps: powerLosses}).Trace.Hash() }
