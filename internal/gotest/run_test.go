@@ -177,7 +177,8 @@ func fewerCommits(sc scenario.Scenario) func(scenario.Reduction) scenario.Reduce
 			smallest = candidate
 		}
 		summary := fmt.Sprintf("in %d runs", runs)
-		return scenario.Reduced{Scenario: smallest, Content: []byte("{}"), Name: "Schedule", Summary: summary}
+		smallest.Name = "Schedule"
+		return scenario.Reduced{Scenario: smallest, Content: []byte("{}"), Summary: summary}
 	}
 }
 

@@ -126,7 +126,7 @@ type Reduction struct {
 	// Failure is the failure of the whole scenario.
 	Failure rules.Failure
 	// Fails runs a scenario that has a Seed. It returns nil if the scenario does not
-	// violate the same property.
+	// fail in the same way.
 	Fails func(Scenario) *rules.Result
 	// Spent reports whether the time for the search is over.
 	Spent func() bool
@@ -151,9 +151,8 @@ func Fewer(length func() int, remove func(from, to int) (more bool)) {
 type Reduced struct {
 	// Scenario is the smallest one, with a Seed.
 	Scenario Scenario
-	// Content describes the scenario in a file. With this file, [Suite.Pinned] returns it under Name.
+	// Content describes the scenario in a file. With this file, [Suite.Pinned] returns it under its name.
 	Content []byte
-	Name    string
 	// Summary says what became smaller.
 	Summary string
 }

@@ -9,7 +9,7 @@ import (
 	"github.com/raftcheck/raftcheck/internal/scenario"
 )
 
-// reduce searches for a smaller schedule that violates the same property. It uses delta debugging
+// reduce searches for a smaller schedule that fails in the same way. It uses delta debugging
 // (Zeller and Hildebrandt, 2002): it removes ever smaller parts of the schedule, as long as the
 // run still fails. It ends when no part can be removed, or when the time is over.
 func (s Schedule) reduce(r scenario.Reduction) scenario.Reduced {
@@ -18,10 +18,11 @@ func (s Schedule) reduce(r scenario.Reduction) scenario.Reduced {
 	d.round()
 	d.reduceRandomly()
 	d.shortenActions()
+	smallest := d.best.Scenario()
+	smallest.Name = FileScenario
 	return scenario.Reduced{
-		Scenario: d.best.Scenario(),
+		Scenario: smallest,
 		Content:  d.best.Encode(),
-		Name:     FileScenario,
 		Summary: fmt.Sprintf("from %d replicas, %d actions and %d operations to %d, %d and %d, in %d runs",
 			s.Replicas, len(s.Actions), len(s.Operations), d.best.Replicas, len(d.best.Actions),
 			len(d.best.Operations), d.runs),

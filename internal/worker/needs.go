@@ -74,8 +74,7 @@ func (s *search) rerun(later uint64, without cluster.Omissions) (e Execution, fa
 	e = w.Execute(s.options, s.failed.Run.Seed+later, false)
 	s.runs, s.events = s.runs-1, s.events-e.Run.Events
 	s.hasHung, s.isOver = e.Result.Abandoned, e.Result.Abandoned
-	return e, e.Run.Failure != nil && e.Run.Failure.Property == s.failed.Run.Failure.Property &&
-		e.Run.Signature == s.failed.Run.Signature
+	return e, w.isSameFailure(s.failed.Run.Failure, e.Run.Failure)
 }
 
 func (s *search) fails(later uint64, without cluster.Omissions) bool {

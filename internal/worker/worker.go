@@ -73,6 +73,14 @@ func (c Case) ReasonToIgnore(f *rules.Failure) string {
 	return ""
 }
 
+// isSameFailure reports whether another run, which may have passed, fails in the same way as a failed one. A known
+// issue is not the same as a failure that counts.
+func (c Case) isSameFailure(failed, other *rules.Failure) bool {
+	return other != nil && other.Property == failed.Property &&
+		results.SignatureOf(other, c.Scenario.Name) == results.SignatureOf(failed, c.Scenario.Name) &&
+		c.ReasonToIgnore(other) == c.ReasonToIgnore(failed)
+}
+
 // A Worker runs a case. It has the code of the implementation.
 type Worker struct {
 	Case
@@ -151,10 +159,9 @@ func (w Worker) repeat(job Job, seed uint64, yield func(Answer) bool) {
 	yield(a)
 }
 
-// reduce searches for a smaller scenario that violates the same property.
+// reduce searches for a smaller scenario that fails in the same way.
 func (w Worker) reduce(o Options, e Execution) *Smaller {
 	began := time.Now()
-	isSame := func(r *rules.Result) bool { return r.Failure != nil && r.Failure.Property == e.Run.Failure.Property }
 	execute := func(sc scenario.Scenario, contents bool) Execution {
 		w := w
 		w.Scenario = sc
@@ -165,15 +172,15 @@ func (w Worker) reduce(o Options, e Execution) *Smaller {
 		Spent:   func() bool { return time.Since(began) > cmp.Or(w.searchFor, shrinkFor) },
 		Fails: func(candidate scenario.Scenario) *rules.Result {
 			if w.Implementation.Supports(candidate.Replicas) {
-				if r := execute(candidate, false).Result; isSame(r) {
+				if r := execute(candidate, false).Result; w.isSameFailure(e.Run.Failure, r.Failure) {
 					return r
 				}
 			}
 			return nil
 		},
 	})
-	smaller := &Smaller{Summary: found.Summary, Scenario: found.Name}
-	if again := execute(found.Scenario, true); isSame(again.Result) {
+	smaller := &Smaller{Summary: found.Summary, Scenario: found.Scenario.Name}
+	if again := execute(found.Scenario, true); w.isSameFailure(e.Run.Failure, again.Run.Failure) {
 		w.Scenario = found.Scenario
 		again.Run.Failure.Needs = w.needsOf(o, again)
 		a := again.Answer()

@@ -12,7 +12,7 @@
 //
 // The generator returns a schedule, a list of actions and client operations with their times. A
 // schedule can be written to a file and run with -raft.schedule=FILE. If a schedule fails, it is
-// reduced to a smaller one that violates the same property.
+// reduced to a smaller one that fails in the same way.
 //
 // A run has two phases. In the first phase the schedule runs, and the safety properties must
 // hold. In half of the schedules, the last part has no new faults. In the second phase, as in
