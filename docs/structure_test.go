@@ -15,7 +15,7 @@ import (
 const module = "github.com/raftcheck/raftcheck/"
 
 // layerLine is a line of the picture in CONTRIBUTING.md: a number, and the folders of this layer.
-var layerLine = regexp.MustCompile(`(?m)^    (\d+) +(\S.*)$`)
+var layerLine = regexp.MustCompile(`(?m)^ {4,5}(\d+) +(\S.*)$`)
 
 // layerOf returns the layer of the longest folder that contains a package, or -1.
 func layerOf(layers map[string]int, pkg string) int {
@@ -45,6 +45,9 @@ func TestImportsFollowTheLayers(t *testing.T) {
 		for _, imported := range fields[1:] {
 			if strings.HasPrefix(imported, module) && layerOf(layers, imported) > own {
 				t.Errorf("%s imports %s, which is in a higher layer", pkg, imported)
+			}
+			if subjects := layers["internal/cluster"]; own == subjects && layerOf(layers, imported) == subjects {
+				t.Errorf("%s imports %s; a subject must not import another one", pkg, imported)
 			}
 			if imported == module+"raft" && !strings.HasPrefix(pkg, module+"examples/") {
 				t.Errorf("%s imports %s; only tests and examples may, because the suites test any Raft", pkg, imported)

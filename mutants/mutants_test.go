@@ -234,7 +234,7 @@ func TestPatched(t *testing.T) {
 		if service.Shards != nil {
 			suite = shards.Suite
 		}
-		gotest.Test{Service: &service, ResultsOnly: true}.RunSuites(t, suite)
+		gotest.Test{Subject: scenario.Service(service), ResultsOnly: true}.RunSuites(t, suite)
 		return
 	}
 	impl, ok := patched[os.Getenv(patchVar)]
@@ -242,5 +242,5 @@ func TestPatched(t *testing.T) {
 		t.Skip("TestPatches runs this test")
 	}
 	impl.WallTimeout = 3 * time.Second
-	gotest.Test{Implementation: impl, ResultsOnly: true}.RunSuites(t, suites.All()...)
+	gotest.Test{Subject: scenario.Raft(impl), ResultsOnly: true}.RunSuites(t, suites.All()...)
 }

@@ -9,7 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/raftcheck/raftcheck/internal/program"
+	"github.com/raftcheck/raftcheck/internal/machine"
 	"github.com/raftcheck/raftcheck/internal/results"
 	"github.com/raftcheck/raftcheck/internal/rules"
 	"github.com/raftcheck/raftcheck/internal/testenv"
@@ -18,8 +18,8 @@ import (
 // TestPatchesInServer adds bugs to examples/server, and runs its test as a whole program.
 func TestPatchesInServer(t *testing.T) {
 	testenv.Long(t, "it builds a program for each patch")
-	if program.Unsupported != nil {
-		t.Skip(program.Unsupported)
+	if machine.Unsupported != nil {
+		t.Skip(machine.Unsupported)
 	}
 	// With the tag, the patched programs get another place in the cache than those of the example's own test.
 	binary := filepath.Join(t.TempDir(), "server.test")

@@ -8,6 +8,7 @@ import (
 
 	"github.com/raftcheck/raftcheck/internal/bubble"
 	"github.com/raftcheck/raftcheck/internal/cluster"
+	"github.com/raftcheck/raftcheck/internal/sim"
 	"github.com/raftcheck/raftcheck/labrpc"
 	"github.com/raftcheck/raftcheck/raft"
 )
@@ -24,13 +25,13 @@ var (
 )
 
 // runOn runs a scenario with the reference on a network with the given conditions. The run must pass.
-func runOn(t *testing.T, network labrpc.Conditions, config cluster.Config, scenario func(c *cluster.Cluster)) {
+func runOn(t *testing.T, network labrpc.Conditions, config sim.Config, snapshotEvery int, run func(*cluster.Cluster)) {
 	t.Helper()
 	config.Implementation = raft.Implementation()
 	config.Limits = bubble.Limits{Timeout: time.Minute, Memory: 2048}
-	result := cluster.Run(t, config, func(c *cluster.Cluster) {
+	result := cluster.Run(t, config, snapshotEvery, func(c *cluster.Cluster) {
 		c.SetNetwork(network)
-		scenario(c)
+		run(c)
 	})
 	require.Nil(t, result.Failure, "seed %d, %+v", config.Seed, network)
 }
@@ -40,7 +41,7 @@ func TestElectionTakesLessThanFiveSeconds(t *testing.T) {
 		for _, replicas := range []int{3, 7} {
 			for seed := range uint64(20) {
 				var took time.Duration
-				runOn(t, network, cluster.Config{Replicas: replicas, Seed: 1 + seed}, func(c *cluster.Cluster) {
+				runOn(t, network, sim.Config{Replicas: replicas, Seed: 1 + seed}, 0, func(c *cluster.Cluster) {
 					leader := c.CheckOneLeader()
 					term, began := c.Term(leader), c.Now()
 					c.Crash(leader)
@@ -74,7 +75,7 @@ func TestThroughput(t *testing.T) {
 		hostile:  150 * time.Millisecond,
 	} {
 		var took time.Duration
-		runOn(t, network, cluster.Config{Replicas: 5, Seed: 1}, func(c *cluster.Cluster) {
+		runOn(t, network, sim.Config{Replicas: 5, Seed: 1}, 0, func(c *cluster.Cluster) {
 			leader := c.CheckOneLeader()
 			began := c.Now()
 			for range commands {
@@ -93,7 +94,7 @@ func TestBacklog(t *testing.T) {
 	for _, network := range []labrpc.Conditions{reliable, lossy, hostile} {
 		var took time.Duration
 		var messages int
-		runOn(t, labrpc.Reliable, cluster.Config{Replicas: 3, Seed: 1}, func(c *cluster.Cluster) {
+		runOn(t, labrpc.Reliable, sim.Config{Replicas: 3, Seed: 1}, 0, func(c *cluster.Cluster) {
 			leader := c.CheckOneLeader()
 			c.SetNetwork(network)
 			began, before := c.Now(), c.Sent(leader)
@@ -110,7 +111,7 @@ func TestBacklog(t *testing.T) {
 // A follower catches up even if most replies take longer than a heartbeat interval.
 func TestProgressWithSlowReplies(t *testing.T) {
 	slow := labrpc.Conditions{Delay: time.Millisecond, Late: 1, LateBy: 400 * time.Millisecond}
-	runOn(t, slow, cluster.Config{Replicas: 3, Seed: 1, SnapshotEvery: 10}, func(c *cluster.Cluster) {
+	runOn(t, slow, sim.Config{Replicas: 3, Seed: 1}, 10, func(c *cluster.Cluster) {
 		behind := c.NextAfter(c.CheckOneLeader(), 1)
 		c.Disconnect(behind)
 		for range 30 {

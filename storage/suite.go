@@ -31,7 +31,6 @@ func test(t *testing.T, subject subject, options []Option) {
 			Store: func(t *testing.T, seed uint64) *rules.Result { return setup{t, subject, l, seed}.result() },
 		})
 	}
-	store := raftiface.Implementation{Name: t.Name()}
-	store.Known, store.WallTimeout = s.known, wallTimeout
-	gotest.Test{Implementation: store, IsStore: true}.Run(t, suite)
+	store := scenario.Store(t.Name(), raftiface.Options{Known: s.known, WallTimeout: wallTimeout})
+	gotest.Test{Subject: store, GroupsFailures: true}.Run(t, suite)
 }

@@ -12,9 +12,9 @@ import (
 
 	example "github.com/raftcheck/raftcheck/examples/kv"
 	"github.com/raftcheck/raftcheck/internal/bubble"
-	"github.com/raftcheck/raftcheck/internal/cluster"
 	"github.com/raftcheck/raftcheck/internal/rules"
 	"github.com/raftcheck/raftcheck/internal/scenario"
+	"github.com/raftcheck/raftcheck/internal/sim"
 	"github.com/raftcheck/raftcheck/labrpc/trace"
 	"github.com/raftcheck/raftcheck/raft"
 	"github.com/raftcheck/raftcheck/suites/kv"
@@ -42,17 +42,13 @@ func TestChangesAccuseNoCorrectRaft(t *testing.T) {
 		}
 		t.Run(fmt.Sprint(sc.Name, seed), func(t *testing.T) {
 			run := func(text string) *rules.Result {
-				changes, err := cluster.ParseChanges(text)
+				changes, err := sim.ParseChanges(text)
 				require.NoError(t, err)
-				config := cluster.Config{
-					Implementation: impl, Replicas: sc.Replicas, Members: sc.Members, Seed: seed,
-					SnapshotEvery: sc.SnapshotEvery, MaxRaftState: sc.MaxRaftState, Changes: changes,
-					Limits: bubble.Limits{Timeout: time.Minute, Memory: 2048},
-				}
+				subject, limits := scenario.Raft(impl), bubble.Limits{Timeout: time.Minute, Memory: 2048}
 				if sc.Run == nil {
-					return cluster.RunService(t, example.Service(), config, sc.Service)
+					subject = scenario.Service(example.Service())
 				}
-				return cluster.Run(t, config, sc.Run)
+				return subject.Play(t, sc, sim.Config{Seed: seed, Changes: changes, Limits: limits})
 			}
 			before, text, latest := run(""), "", time.Duration(0)
 			for range 3 {

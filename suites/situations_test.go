@@ -10,9 +10,9 @@ import (
 
 	example "github.com/raftcheck/raftcheck/examples/kv"
 	"github.com/raftcheck/raftcheck/internal/bubble"
-	"github.com/raftcheck/raftcheck/internal/cluster"
 	"github.com/raftcheck/raftcheck/internal/rules"
 	"github.com/raftcheck/raftcheck/internal/scenario"
+	"github.com/raftcheck/raftcheck/internal/sim"
 	"github.com/raftcheck/raftcheck/internal/testenv"
 	"github.com/raftcheck/raftcheck/raft"
 	"github.com/raftcheck/raftcheck/raftiface"
@@ -21,19 +21,13 @@ import (
 // mustPass runs a scenario that must not fail. A scenario for services runs on the example.
 func mustPass(t *testing.T, impl raftiface.Implementation, sc scenario.Scenario, seed uint64) (r *rules.Result) {
 	t.Helper()
-	config := cluster.Config{
-		Implementation: impl, Replicas: sc.Replicas, Members: sc.Members, Groups: sc.Groups, Seed: seed,
-		SnapshotEvery: sc.SnapshotEvery, MaxRaftState: sc.MaxRaftState, Volatile: sc.Volatile || sc.ElectionsOnly,
-		Limits: bubble.Limits{Timeout: time.Minute, Memory: 2048},
+	subject := scenario.Raft(impl)
+	if sc.Groups > 0 {
+		subject = scenario.Service(example.WithShards())
+	} else if sc.Run == nil {
+		subject = scenario.Service(example.Service())
 	}
-	switch {
-	case sc.Run != nil:
-		r = cluster.Run(t, config, sc.Run)
-	case sc.Groups > 0:
-		r = cluster.RunService(t, example.WithShards(), config, sc.Service)
-	default:
-		r = cluster.RunService(t, example.Service(), config, sc.Service)
-	}
+	r = subject.Play(t, sc, sim.Config{Seed: seed, Limits: bubble.Limits{Timeout: time.Minute, Memory: 2048}})
 	require.Nil(t, r.Failure, "seed %d: %v", seed, r.Failure)
 	return r
 }

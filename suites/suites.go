@@ -48,7 +48,7 @@ func Run(t *testing.T, impl raftiface.Implementation, names ...string) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	gotest.Test{Implementation: impl, Required: len(names) > 0}.RunSuites(t, chosen...)
+	gotest.Test{Subject: scenario.Raft(impl), Required: len(names) > 0}.RunSuites(t, chosen...)
 }
 
 // Services returns the suites for whole services.
@@ -64,14 +64,14 @@ func RunService(t *testing.T, service raftiface.Service) {
 	case service.Shards != nil:
 		suite = shards.Suite
 	}
-	gotest.Test{Service: &service}.RunSuites(t, suite)
+	gotest.Test{Subject: scenario.Service(service)}.RunSuites(t, suite)
 }
 
 // RunProgram tests a key-value service whose servers are an unmodified Go program. It builds the program, and runs it
 // in virtual time with the faults of real machines. It needs Linux, and skips the test elsewhere. See docs/programs.md.
 func RunProgram(t *testing.T, p raftiface.Program) {
 	t.Helper()
-	gotest.Test{Program: &p}.RunSuites(t, kv.Programs(p))
+	gotest.RunProgram(t, p, kv.Programs(p))
 }
 
 func choose(names []string) (chosen []scenario.Suite, err error) {

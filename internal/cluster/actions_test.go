@@ -17,7 +17,7 @@ import (
 // referencePasses runs a scenario with the reference Raft, and returns the result.
 func referencePasses(t *testing.T, scenario func(c *Cluster)) *rules.Result {
 	t.Helper()
-	r := Run(t, configFor(raft.Implementation()), scenario)
+	r := Run(t, configFor(raft.Implementation()), 0, scenario)
 	require.Nil(t, r.Failure, "%v", r.Failure)
 	return r
 }
@@ -29,80 +29,6 @@ func fakeFails(t *testing.T, property rules.Property, scenario func(c *Cluster))
 	require.NotNil(t, r.Failure)
 	require.Equal(t, property, r.Failure.Property, "%v", r.Failure)
 	return strings.Join(r.Failure.Facts(), "\n")
-}
-
-func TestSleepAndUntil(t *testing.T) {
-	r := runFake(t, func(c *Cluster) {
-		begin := c.Now()
-		c.Sleep(time.Second)
-		require.InDelta(t, time.Second, c.Now()-begin, float64(time.Millisecond))
-
-		begin, asked := c.Now(), 0
-		require.True(t, c.Until(time.Second, func() bool { asked++; return asked == 4 }))
-		require.InDelta(t, 3*pollEvery, c.Now()-begin, float64(pollEvery))
-
-		begin = c.Now()
-		require.False(t, c.Until(time.Second, func() bool { return false }))
-		require.InDelta(t, time.Second, c.Now()-begin, float64(2*pollEvery))
-
-		asked = 0
-		require.False(t, c.Until(0, func() bool { asked++; return false }))
-		require.Equal(t, 1, asked, "Until checks the condition at least once")
-	})
-	require.Nil(t, r.Failure, "%v", r.Failure)
-}
-
-func TestChecksFailTheScenario(t *testing.T) {
-	require.Equal(t, "7 is not 8",
-		fakeFails(t, rules.Claim, func(c *Cluster) { c.Check(7 == 8, "%d is not %d", 7, 8) }))
-	require.Equal(t, "bytes: 11, want at most 10", fakeFails(t, rules.Efficiency, func(c *Cluster) {
-		c.CheckCost("bytes", 10, 10)
-		c.CheckCost("bytes", 11, 10)
-	}))
-}
-
-func TestFirstFailureIsKept(t *testing.T) {
-	require.Equal(t, "first", fakeFails(t, rules.Claim, func(c *Cluster) {
-		defer func() { c.Check(false, "in a deferred call") }()
-		c.Check(false, "first")
-		t.Error("the scenario did not end")
-	}))
-}
-
-func TestFailureInAnotherGoroutine(t *testing.T) {
-	after := false
-	require.Contains(t, fakeFails(t, rules.Claim, func(c *Cluster) {
-		c.Go(func() {
-			c.Sleep(time.Second)
-			c.Check(false, "elsewhere")
-		})
-		c.Sleep(time.Minute)
-		after = true
-	}), "elsewhere")
-	require.False(t, after, "the scenario did not end")
-}
-
-func TestPanicInScenario(t *testing.T) {
-	require.Equal(t, "the scenario panicked: whoops", fakeFails(t, rules.Harness, func(*Cluster) { panic("whoops") }))
-	require.Equal(t, "the scenario panicked: whoops", fakeFails(t, rules.Harness, func(c *Cluster) {
-		c.Go(func() { panic("whoops") })
-		c.Sleep(time.Second)
-	}))
-}
-
-func TestInvalidScenarios(t *testing.T) {
-	require.Equal(t, "the scenario calls Crash of replica 1, which is down",
-		fakeFails(t, rules.Harness, func(c *Cluster) { c.Crash(1); c.Crash(1) }))
-	require.Equal(t, "the scenario restarts replica 1, which is running",
-		fakeFails(t, rules.Harness, func(c *Cluster) { c.Restart(1) }))
-	require.Equal(t, "the scenario calls Term of replica 2, which is down",
-		fakeFails(t, rules.Harness, func(c *Cluster) { c.Crash(2); c.Term(2) }))
-	require.Contains(t, fakeFails(t, rules.Harness, func(c *Cluster) {
-		for i := range c.Size() {
-			c.Crash(i) // an hour of heartbeats costs seconds
-		}
-		<-make(chan int)
-	}), "the scenario has not ended after 1h0m0s")
 }
 
 func TestCommit(t *testing.T) {
@@ -121,7 +47,7 @@ func TestTimeout(t *testing.T) {
 	timeout := func(timing raftiface.Timing) (p time.Duration) {
 		impl := fakeImplementation()
 		impl.Timing = timing
-		r := Run(t, configFor(impl), func(c *Cluster) { p = c.Timeout() })
+		r := Run(t, configFor(impl), 0, func(c *Cluster) { p = c.Timeout() })
 		require.Nil(t, r.Failure, "%v", r.Failure)
 		return p
 	}
@@ -143,7 +69,7 @@ func TestSlowServiceEnds(t *testing.T) {
 }
 
 func TestCommitNeedsAQuorum(t *testing.T) {
-	r := Run(t, configFor(raft.Implementation()), func(c *Cluster) {
+	r := Run(t, configFor(raft.Implementation()), 0, func(c *Cluster) {
 		leader := c.CheckOneLeader()
 		c.Disconnect(c.Others(leader)...)
 		c.Commit(2)
@@ -160,11 +86,11 @@ func TestCommitNeedsAQuorum(t *testing.T) {
 func TestElectionsOnly(t *testing.T) {
 	impl := raft.Implementation()
 	impl.ElectionsOnly = true
-	r := Run(t, configFor(impl), func(c *Cluster) { require.Zero(t, c.Commit(3)) })
+	r := Run(t, configFor(impl), 0, func(c *Cluster) { require.Zero(t, c.Commit(3)) })
 	require.Nil(t, r.Failure, "%v", r.Failure)
 	require.Zero(t, r.Commits)
 
-	r = Run(t, configFor(impl), func(c *Cluster) {
+	r = Run(t, configFor(impl), 0, func(c *Cluster) {
 		c.Disconnect(c.CheckOneLeader())
 		c.Commit(2)
 		c.Commit(3)
@@ -295,7 +221,7 @@ func TestNetworkFaults(t *testing.T) {
 			counts[e.From][e.To].Add(1)
 		}
 	}
-	r := Run(t, config, func(c *Cluster) {
+	r := Run(t, config, 0, func(c *Cluster) {
 		leader := c.CheckOneLeader()
 		other := c.NextAfter(leader, 1)
 		delivered := func() int { return int(counts[leader][other].Load()) }

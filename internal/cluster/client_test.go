@@ -74,7 +74,7 @@ func TestOperationOfADeposedLeader(t *testing.T) {
 		old := c.CheckOneLeader()
 		c.Disconnect(old)
 		require.False(t, c.NewClient().PutTo(old, "x", "lost"))
-		during = c.recorder.History()[1].Outcome
+		during = c.pool.Recorder.History()[1].Outcome
 		c.CheckOneLeader(c.Others(old)...)
 		c.Commit(2)
 		c.Connect(old)
@@ -94,7 +94,7 @@ func TestOperationOfACrashedLeader(t *testing.T) {
 		c.Sleep(10 * time.Millisecond)
 		c.Crash(leader)
 		c.Sleep(10 * time.Millisecond)
-		require.Equal(t, checker.Unknown, c.recorder.History()[1].Outcome)
+		require.Equal(t, checker.Unknown, c.pool.Recorder.History()[1].Outcome)
 		c.SetNetwork(labrpc.Reliable)
 		c.Restart(leader)
 		c.Commit(3)
@@ -110,7 +110,7 @@ func TestClientFindsNextLeader(t *testing.T) {
 		client := c.NewClient()
 		require.True(t, client.Put("x", "a"))
 		old := c.CheckOneLeader()
-		require.Equal(t, old, client.executor.(*storeClient).target)
+		require.Equal(t, old, client.Port.(*port).target)
 		c.Disconnect(old)
 		c.CheckOneLeader(c.Others(old)...)
 		require.False(t, client.Put("x", "b"), "unknown")
@@ -123,9 +123,9 @@ func TestStartClients(t *testing.T) {
 		c.StartClients(3, 2)
 		c.Sleep(2 * time.Second)
 		c.StopClients()
-		n := len(c.recorder.History())
+		n := len(c.pool.Recorder.History())
 		c.Sleep(time.Second)
-		require.Len(t, c.recorder.History(), n, "the clients did not stop")
+		require.Len(t, c.pool.Recorder.History(), n, "the clients did not stop")
 	})
 	clients, kinds := map[int]bool{}, map[checker.Kind]bool{}
 	for _, op := range r.History {

@@ -7,6 +7,7 @@ import (
 	"strconv"
 
 	"github.com/raftcheck/raftcheck/checker"
+	"github.com/raftcheck/raftcheck/internal/clients"
 	"github.com/raftcheck/raftcheck/internal/rules"
 	"github.com/raftcheck/raftcheck/labrpc/trace"
 )
@@ -50,22 +51,15 @@ func (cmd *Command) UnmarshalBinary(data []byte) error {
 
 // A pending command was given to Start, and its result is not known.
 type pending struct {
-	index  int          // 0 until Start has returned
-	decide func(result) // called once
-}
-
-// A result is what a replica knows about a command that was given to Start.
-type result struct {
-	outcome checker.Outcome
-	output  checker.Output
-	index   int
+	index  int                  // 0 until Start has returned
+	decide func(clients.Answer) // called once
 }
 
 // startCommand calls Start for an operation of the history. decide is called once with the result of the
 // command, and not at all if Start returns false.
-func (r *replica) startCommand(operation int, cmd Command, decide func(result)) (index, term int, isLeader bool) {
+func (r *replica) startCommand(operation int, cmd Command, decide func(clients.Answer)) (index, term int, leads bool) {
 	r.mu.Lock()
-	if r.isDown() {
+	if r.IsDown() {
 		r.mu.Unlock()
 		return 0, 0, false
 	}
@@ -75,46 +69,46 @@ func (r *replica) startCommand(operation int, cmd Command, decide func(result)) 
 
 	text := r.c.textOf(cmd)
 	r.c.started.Store(text, operation) // Start may never return
-	r.c.record(trace.Starting, r.number, trace.Event{Text: text})
-	r.c.callNow(r.number, "Start", func() { index, term, isLeader = r.raft.Start(cmd) })
-	r.recordStart(text, index, term, isLeader)
+	r.c.Record(trace.Starting, r.Node, trace.Event{Text: text})
+	r.Call("Start", func() { index, term, leads = r.raft.Start(cmd) })
+	r.recordStart(text, index, term, leads)
 
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	_, open := r.pending[cmd.ID]
 	switch {
-	case r.isDown():
+	case r.IsDown():
 		return index, term, true
-	case !isLeader:
+	case !leads:
 		delete(r.pending, cmd.ID)
 	case open && index <= r.installed: // a snapshot came before Start returned
-		r.decideOneLocked(cmd.ID, result{outcome: checker.Unknown})
+		r.decideOneLocked(cmd.ID, clients.Answer{Outcome: checker.Unknown})
 	case open && index <= r.service.applied:
-		r.decideOneLocked(cmd.ID, result{outcome: checker.NeverHappened})
+		r.decideOneLocked(cmd.ID, clients.Answer{Outcome: checker.NeverHappened})
 	case open:
 		p.index = index
 	}
-	return index, term, isLeader
+	return index, term, leads
 }
 
 // decideLocked ends the pending commands at an index where a command was applied. The others at
 // this index never happen. The command may also have got another index than Start returned.
-func (r *replica) decideLocked(index, command int, res result) {
+func (r *replica) decideLocked(index, command int, answer clients.Answer) {
 	for id, p := range r.pending {
 		switch {
 		case id == command:
-			r.decideOneLocked(id, res)
+			r.decideOneLocked(id, answer)
 		case p.index == index:
-			r.decideOneLocked(id, result{outcome: checker.NeverHappened})
+			r.decideOneLocked(id, clients.Answer{Outcome: checker.NeverHappened})
 		}
 	}
 }
 
 // decideOneLocked ends a pending command, if there is one with this ID.
-func (r *replica) decideOneLocked(id int, res result) {
+func (r *replica) decideOneLocked(id int, answer clients.Answer) {
 	if p := r.pending[id]; p != nil {
 		delete(r.pending, id)
-		p.decide(res)
+		p.decide(answer)
 	}
 }
 
@@ -123,7 +117,7 @@ func (r *replica) loseCommands() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for id := range r.pending {
-		r.decideOneLocked(id, result{outcome: checker.Unknown})
+		r.decideOneLocked(id, clients.Answer{Outcome: checker.Unknown})
 	}
 }
 
@@ -139,30 +133,30 @@ func (c *Cluster) textOf(cmd Command) string {
 // recordStart records what Start returned for a command.
 func (r *replica) recordStart(text string, index, term int, isLeader bool) {
 	switch {
-	case r.isDown():
+	case r.IsDown():
 	case !isLeader:
 		r.c.started.Delete(text)
-		r.c.record(trace.Declined, r.number, trace.Event{Text: text})
+		r.c.Record(trace.Declined, r.Node, trace.Event{Text: text})
 	case index < 1 || term < 0:
-		r.c.report(rules.StartIndex, fmt.Sprintf(
+		r.report(rules.StartIndex, fmt.Sprintf(
 			"Start(%s) on replica %d returned index %d, term %d and true; indexes start at 1, "+
-				"and terms are not negative", text, r.number, index, term))
+				"and terms are not negative", text, r.Node, index, term))
 	default:
-		r.c.record(trace.Accepted, r.number, trace.Event{Text: text, Index: index, Term: term})
+		r.c.Record(trace.Accepted, r.Node, trace.Event{Text: text, Index: index, Term: term})
 	}
 }
 
 // completeHistory adds to the history what the log shows about operations without a result. A client may have started
 // several commands for an operation, but only after the earlier ones were lost.
 func (c *Cluster) completeHistory() {
-	history := c.recorder.History()
+	history := c.pool.Recorder.History()
 	effects := map[int]int{} // by operation, see [rules.Checker.Effect]
 	for text, number := range c.started.Range {
 		operation := number.(int)
 		if history[operation-1].Outcome != checker.Unknown {
 			continue
 		}
-		index := rules.Ask(c.observer, func(c *rules.Checker) int { return c.Effect(text.(string)) })
+		index := rules.Ask(c.Observer(), func(c *rules.Checker) int { return c.Effect(text.(string)) })
 		if other, known := effects[operation]; known {
 			index = max(index, other)
 		}
@@ -171,9 +165,9 @@ func (c *Cluster) completeHistory() {
 	for operation, index := range effects {
 		switch {
 		case index > 0:
-			c.recorder.TookEffect(operation, index)
+			c.pool.Recorder.TookEffect(operation, index)
 		case index < 0:
-			c.recorder.NeverHappened(operation)
+			c.pool.Recorder.NeverHappened(operation)
 		}
 	}
 }

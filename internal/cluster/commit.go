@@ -7,13 +7,12 @@ import (
 	"time"
 
 	"github.com/raftcheck/raftcheck/checker"
+	"github.com/raftcheck/raftcheck/internal/clients"
 	"github.com/raftcheck/raftcheck/internal/rules"
+	"github.com/raftcheck/raftcheck/internal/sim"
 )
 
-// scenarioClient is the client of the history whose commands the scenario starts itself.
-const scenarioClient = 0
-
-// scenarioKeys is the number of keys that these commands write. With several keys, the history of
+// scenarioKeys is the number of keys that the commands of a scenario write. With several keys, the history of
 // each stays short.
 const scenarioKeys = 8
 
@@ -31,7 +30,7 @@ func (c *Cluster) Start(replica int) (p Proposal, ok bool) { return c.StartValue
 
 // StartValue is Start with a given value. "" stands for a new one.
 func (c *Cluster) StartValue(replica int, value string) (p Proposal, ok bool) {
-	c.pauseBriefly()
+	c.SleepBriefly()
 	return c.startNow(replica, value, 0)
 }
 
@@ -44,7 +43,7 @@ func (c *Cluster) StartMany(replica, n int) (accepted []Proposal) {
 
 // StartLarge is StartMany for values of at least the given number of bytes.
 func (c *Cluster) StartLarge(replica, n, bytes int) (accepted []Proposal) {
-	c.pauseBriefly()
+	c.SleepBriefly()
 	for range n {
 		c.Sleep(time.Nanosecond)
 		if p, ok := c.startNow(replica, "", bytes); ok {
@@ -69,32 +68,24 @@ func (c *Cluster) startNow(replica int, value string, bytes int) (p Proposal, ok
 	if r == nil {
 		return Proposal{}, false
 	}
-	operation := c.recorder.Call(scenarioClient, replica, cmd.Input)
-	index, term, ok := r.startCommand(operation, cmd, func(res result) { c.recordResult(operation, res) })
+	op := c.proposer.Begin(replica, cmd.Input)
+	end := func(answer clients.Answer) {
+		answer.Server = replica
+		c.proposer.End(op, answer)
+	}
+	index, term, ok := r.startCommand(op.ID, cmd, end)
 	if !ok {
-		c.recorder.NeverHappened(operation)
-		c.stopIfFailed()
+		end(clients.Answer{Outcome: checker.NeverHappened})
+		c.StopIfFailed()
 		return Proposal{}, false
 	}
 	c.stepIfAlone()
-	c.stopIfFailed()
+	c.StopIfFailed()
 	p = Proposal{replica, index, term, value, c.textOf(cmd)}
 	if last := c.lastProposal.Load(); last == nil || last.Term <= term {
 		c.lastProposal.Store(&p)
 	}
 	return p, true
-}
-
-// recordResult adds the result of an operation to the history.
-func (c *Cluster) recordResult(operation int, res result) {
-	switch res.outcome {
-	case checker.Done:
-		c.recorder.Return(operation, res.output, res.index)
-	case checker.NeverHappened:
-		c.recorder.NeverHappened(operation)
-	default:
-		c.recorder.Unknown(operation)
-	}
 }
 
 // commitTimeout is the least time that a cluster may take to commit, as in the labs.
@@ -110,13 +101,13 @@ func (c *Cluster) Timeout() time.Duration {
 // lag returns how long a leader needs that goes back by one entry for each heartbeat to find the
 // end of the log of the slowest replica.
 func (c *Cluster) lag() time.Duration {
-	highest := rules.Ask(c.observer, (*rules.Checker).HighestIndex)
+	highest := rules.Ask(c.Observer(), (*rules.Checker).HighestIndex)
 	return time.Duration(highest-c.leastApplied(highest)) * c.Heartbeat()
 }
 
 // leastApplied returns the index that the slowest connected replica has applied, but at most limit.
 func (c *Cluster) leastApplied(limit int) int {
-	for _, i := range c.connected() {
+	for _, i := range c.AllConnected() {
 		limit = min(limit, c.Applied(i))
 	}
 	return limit
@@ -144,7 +135,7 @@ func exactly(n int) func() int { return func() int { return n } }
 
 // commitWithin is Commit for a number of members that may change.
 func (c *Cluster) commitWithin(timeout time.Duration, value string, atLeast func() int) (index int) {
-	timeout = c.afterOutage(timeout)
+	timeout = c.AfterOutage(timeout)
 	if c.config.Implementation.ElectionsOnly {
 		c.followWithin(timeout, atLeast())
 		return 0
@@ -155,7 +146,7 @@ func (c *Cluster) commitWithin(timeout time.Duration, value string, atLeast func
 	for c.Now() < deadline {
 		p, ok := c.startOnLeader(value)
 		if !ok {
-			c.Sleep(5 * pollEvery)
+			c.Sleep(5 * sim.PollEvery)
 			continue
 		}
 		attempts = append(attempts, p)
@@ -180,21 +171,20 @@ func (c *Cluster) commitWithin(timeout time.Duration, value string, atLeast func
 	}
 	what := fmt.Sprintf("no command was applied by %d of %d replicas within %v; last attempt: %s",
 		atLeast(), c.everyMember(), timeout, last)
-	obstacles := c.obstacles() // before the next command changes them
-	states := c.describeStates(c.connected())
-	applied := fmt.Sprintf("connected: %v; applied up to: %s", c.connected(), c.describeApplied())
+	obstacles := c.Obstacles() // before the next command changes them
+	states := c.describeStates(c.AllConnected())
+	applied := fmt.Sprintf("connected: %v; applied up to: %s", c.AllConnected(), c.describeApplied())
 	// If an entry is missing or at a wrong index, the next one shows it, and a safety property
 	// fails instead.
 	c.startOnLeader("")
 	c.Sleep(2 * time.Second)
-	c.submit(c.failure(c.missing(attempts...), what, states, applied), obstacles)
-	c.stopIfFailed()
+	c.FailBecause(c.Failure(c.missing(attempts...), what, states, applied), obstacles)
 	return 0
 }
 
 // startOnLeader gives a command to the connected leader with the highest term.
 func (c *Cluster) startOnLeader(value string) (p Proposal, ok bool) {
-	leader, _ := c.newestLeader(c.connected())
+	leader, _ := c.newestLeader(c.AllConnected())
 	if leader < 0 {
 		return Proposal{}, false
 	}
@@ -204,12 +194,12 @@ func (c *Cluster) startOnLeader(value string) (p Proposal, ok bool) {
 // followWithin waits until n connected replicas are in the term of a connected leader.
 func (c *Cluster) followWithin(timeout time.Duration, n int) {
 	followed := c.Until(timeout, func() bool {
-		leader, term := c.newestLeader(c.connected())
+		leader, term := c.newestLeader(c.AllConnected())
 		if leader < 0 {
 			return false
 		}
 		same := 0
-		for _, i := range c.connected() {
+		for _, i := range c.AllConnected() {
 			if r := c.running(i); r != nil {
 				if t, _ := c.state(r); t == term {
 					same++
@@ -219,15 +209,15 @@ func (c *Cluster) followWithin(timeout time.Duration, n int) {
 		return same >= n
 	})
 	if !followed {
-		c.fail(rules.ElectionLiveness,
+		c.Fail(rules.ElectionLiveness,
 			fmt.Sprintf("no leader was elected within %v with %d of %d replicas in its term", timeout, n, c.Size()),
-			c.describeStates(c.connected()))
+			c.describeStates(c.AllConnected()))
 	}
 }
 
 // committed returns the name of the command or configuration that was first applied at an index, or "".
 func (c *Cluster) committed(index int) string {
-	return rules.Ask(c.observer, func(c *rules.Checker) string { return c.CommandAt(index) })
+	return rules.Ask(c.Observer(), func(c *rules.Checker) string { return c.CommandAt(index) })
 }
 
 // isCommitted reports whether a replica has applied the command of a proposal, or another one at
@@ -254,9 +244,9 @@ func (c *Cluster) mayBeLost(p Proposal) bool {
 	if _, other := c.isCommitted(p); other {
 		return true
 	}
-	later := func(i int) bool { s := c.lastShown(i); return s.Leader && s.Term > p.Term }
-	return c.running(p.Replica) == nil || c.lastShown(p.Replica) != (rules.State{Term: p.Term, Leader: true}) ||
-		slices.ContainsFunc(c.connected(), later)
+	later := func(i int) bool { s := c.LastShown(i); return s.Leader && s.Term > p.Term }
+	return c.running(p.Replica) == nil || c.LastShown(p.Replica) != (rules.State{Term: p.Term, Leader: true}) ||
+		slices.ContainsFunc(c.AllConnected(), later)
 }
 
 // missing returns the property that is violated if a proposal was not applied in time.
@@ -305,7 +295,7 @@ func (c *Cluster) WaitApplied(p Proposal, n int, within time.Duration) (applied 
 // CheckApplied waits until n replicas have applied a proposal.
 func (c *Cluster) CheckApplied(p Proposal, n int) {
 	if timeout := c.Timeout(); !c.WaitApplied(p, n, timeout) {
-		c.fail(c.missing(p), fmt.Sprintf("the command at index %d, which replica %d accepted in term %d, "+
+		c.Fail(c.missing(p), fmt.Sprintf("the command at index %d, which replica %d accepted in term %d, "+
 			"was not applied by %d replicas within %v",
 			p.Index, p.Replica, p.Term, n, timeout), "applied up to: "+c.describeApplied())
 	}
@@ -316,12 +306,11 @@ func (c *Cluster) CheckNotApplied(p Proposal, within time.Duration) {
 	c.Until(within, func() bool {
 		if same, _ := c.isCommitted(p); same {
 			now := c.Now()
-			c.submit(c.failure(rules.CommitQuorum, fmt.Sprintf("the command that replica %d accepted at index %d in "+
-				"term %d was applied, but that replica could not reach a quorum", p.Replica, p.Index, p.Term)),
-				rules.Ask(c.observer, func(r *rules.Checker) rules.Explanation {
+			c.FailBecause(c.Failure(rules.CommitQuorum, fmt.Sprintf("the command that replica %d accepted at index "+
+				"%d in term %d was applied, but that replica could not reach a quorum", p.Replica, p.Index, p.Term)),
+				rules.Ask(c.Observer(), func(r *rules.Checker) rules.Explanation {
 					return r.ExplainCommit(p.Replica, p.Term, p.Index, now)
 				}))
-			c.stopIfFailed()
 		}
 		return false
 	})
@@ -335,4 +324,13 @@ func (c *Cluster) CheckNoCommit(replica int) (accepted bool) {
 		c.CheckNotApplied(p, c.ElectionTimeout())
 	}
 	return accepted
+}
+
+// CheckProgress is Check for a state that the cluster must reach. It fails the scenario with
+// [rules.Progress].
+func (c *Cluster) CheckProgress(ok bool, format string, args ...any) {
+	c.StopIfFailed()
+	if !ok {
+		c.Fail(rules.Progress, fmt.Sprintf(format, args...))
+	}
 }

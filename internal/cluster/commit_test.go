@@ -2,11 +2,12 @@ package cluster
 
 import (
 	"testing"
-	"testing/synctest"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/raftcheck/raftcheck/checker"
+	"github.com/raftcheck/raftcheck/internal/clients"
+	"github.com/raftcheck/raftcheck/internal/rules"
 	"github.com/raftcheck/raftcheck/labrpc/trace"
 	"github.com/raftcheck/raftcheck/raftiface"
 )
@@ -41,19 +42,18 @@ func TestStartIsOvertaken(t *testing.T) {
 		}, checker.Unknown},
 	} {
 		t.Run(name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
-				c := newCluster(configFor(fakeImplementation()))
-				c.open()
-				defer c.net.Close()
-				r := &replica{instance: &instance{}, c: c, service: newService(), pending: map[int]*pending{}}
-				c.record(trace.Starting, 0, trace.Event{Text: c.textOf(other)})
-				c.record(trace.Compacted, 1, trace.Event{Index: 1, Text: nameOf(snapshotOf(write).Snapshot)})
-				r.raft = overtakenRaft{meanwhile: func(any) { test.meanwhile(r) }}
-				var got []checker.Outcome
-				r.startCommand(1, write, func(res result) { got = append(got, res.outcome) })
-				require.False(t, c.isStopping())
-				require.Equal(t, []checker.Outcome{test.outcome}, got)
+			var got []checker.Outcome
+			result := runFake(t, func(c *Cluster) {
+				r := c.running(0)
+				c.Record(trace.Starting, 0, trace.Event{Text: c.textOf(other)})
+				c.Record(trace.Compacted, 1, trace.Event{Index: 1, Text: nameOf(snapshotOf(write).Snapshot)})
+				r.raft = overtakenRaft{r.raft, func(any) { test.meanwhile(r) }}
+				op := c.proposer.Begin(0, write.Input)
+				r.startCommand(op.ID, write, func(answer clients.Answer) { got = append(got, answer.Outcome) })
+				c.Check(false, "the end")
 			})
+			require.Equal(t, rules.Claim, result.Failure.Property, result.Failure)
+			require.Equal(t, []checker.Outcome{test.outcome}, got)
 		})
 	}
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/raftcheck/raftcheck/internal/bubble"
 	"github.com/raftcheck/raftcheck/internal/rules"
+	"github.com/raftcheck/raftcheck/internal/sim"
 	"github.com/raftcheck/raftcheck/raftiface"
 )
 
@@ -82,7 +83,7 @@ func (p *fakeRaft) deliver() {
 				return
 			}
 		}
-		if isClosed(p.killed) {
+		if p.isKilled() {
 			return
 		}
 	}
@@ -151,7 +152,7 @@ func (p *fakeRaft) Snapshot(index int, snapshot []byte) {
 func (p *fakeRaft) Kill() {
 	p.cluster.mu.Lock()
 	defer p.cluster.mu.Unlock()
-	if !isClosed(p.killed) {
+	if !p.isKilled() {
 		close(p.killed)
 		p.cluster.up[p.env.Me] = false
 		p.cluster.term++
@@ -180,9 +181,19 @@ func fakeWithMembers(change func(to raftiface.Membership) []any) raftiface.Imple
 
 // runFake runs a scenario with a fakeCluster.
 func runFake(t *testing.T, scenario func(c *Cluster)) *rules.Result {
-	return Run(t, configFor(fakeImplementation()), scenario)
+	return Run(t, configFor(fakeImplementation()), 0, scenario)
 }
 
-func configFor(impl raftiface.Implementation) Config {
-	return Config{Implementation: impl, Replicas: 3, Seed: 1, Limits: bubble.Limits{Timeout: time.Minute, Memory: 2048}}
+func configFor(impl raftiface.Implementation) sim.Config {
+	limits := bubble.Limits{Timeout: time.Minute, Memory: 2048}
+	return sim.Config{Implementation: impl, Replicas: 3, Seed: 1, Limits: limits}
+}
+
+func (p *fakeRaft) isKilled() bool {
+	select {
+	case <-p.killed:
+		return true
+	default:
+		return false
+	}
 }

@@ -1,7 +1,6 @@
 package cluster
 
 import (
-	"strings"
 	"testing"
 	"time"
 
@@ -13,30 +12,6 @@ import (
 	"github.com/raftcheck/raftcheck/raft"
 	"github.com/raftcheck/raftcheck/raftiface"
 )
-
-func TestNemesis(t *testing.T) {
-	met := map[string]int{}
-	r := runFake(t, func(c *Cluster) {
-		for range 100 {
-			c.Nemesis(func(replica int) { met["further"]++; require.Less(t, replica, c.Size()) })
-			for i := range c.Size() {
-				require.True(t, c.IsUp(i))
-			}
-		}
-	})
-	require.Nil(t, r.Failure, "%v", r.Failure)
-	for _, f := range r.Faults() {
-		kind, of, _ := strings.Cut(f.Text, " ")
-		met[kind]++
-		if kind == "partition" {
-			require.Regexp(t, `^\[\[\d\] \[\d \d\]\]$`, of, "a minority of three, and the others")
-		}
-	}
-	for _, kind := range []string{"disconnect", "heal", "crash", "partition", "further"} {
-		require.InDelta(t, 20, met[kind], 12, "%s of 100 faults of five equally likely kinds: %v", kind, met)
-	}
-	require.Equal(t, met["crash"], met["restart"])
-}
 
 // sleepy is a fakeRaft whose GetState takes twenty seconds.
 type sleepy struct{ *fakeRaft }
@@ -59,12 +34,12 @@ func TestExactCallsMayTakeLongerDuringStalls(t *testing.T) {
 		return sleepy{r.(*fakeRaft)}, err
 	}
 	for _, stall := range []bool{true, false} {
-		r := Run(t, configFor(impl), func(c *Cluster) {
+		r := Run(t, configFor(impl), 0, func(c *Cluster) {
 			if stall {
 				c.StallLocks(1_000_000, time.Hour)
 			}
 			c.Sleep(time.Minute)
-			c.fail(rules.Claim, "the scenario ended")
+			c.Fail(rules.Claim, "the scenario ended")
 		})
 		require.NotNil(t, r.Failure)
 		if stall {
@@ -83,7 +58,7 @@ func TestVolatileScenarioMustNotCrash(t *testing.T) {
 		func(c *Cluster) { c.Reboot(0) },
 		func(c *Cluster) { c.CrashAfterSave(0, 1) },
 	} {
-		r := Run(t, config, crash)
+		r := Run(t, config, 0, crash)
 		require.NotNil(t, r.Failure)
 		require.Equal(t, rules.Harness, r.Failure.Property, "%v", r.Failure)
 	}
@@ -92,7 +67,7 @@ func TestVolatileScenarioMustNotCrash(t *testing.T) {
 func TestElectRestartsNoReplicaInAVolatileScenario(t *testing.T) {
 	config := configFor(raft.Implementation())
 	config.Volatile = true
-	r := Run(t, config, func(c *Cluster) {
+	r := Run(t, config, 0, func(c *Cluster) {
 		behind := c.NextAfter(c.CheckOneLeader(), 1)
 		c.Disconnect(behind)
 		c.Commit(2)
@@ -121,7 +96,7 @@ func TestCrashPointAfterACrashPoint(t *testing.T) {
 		leader := c.CheckOneLeader()
 		c.CrashBeforeSave(leader, 1)
 		running := c.running(leader)
-		c.net.After(0, func() { running.raft.Start(Command{ID: 1}) })
+		c.Network().After(0, func() { running.raft.Start(Command{ID: 1}) })
 		c.CrashBeforeSave(leader, 1)
 		assert.False(t, c.IsUp(leader))
 	})

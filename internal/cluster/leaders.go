@@ -3,9 +3,9 @@ package cluster
 import (
 	"fmt"
 	"strings"
-	"sync"
 
 	"github.com/raftcheck/raftcheck/internal/rules"
+	"github.com/raftcheck/raftcheck/internal/sim"
 	"github.com/raftcheck/raftcheck/labrpc/trace"
 	"github.com/raftcheck/raftcheck/raftiface"
 )
@@ -13,11 +13,11 @@ import (
 // state asks a replica for its term and whether it is leader.
 func (c *Cluster) state(r *replica) (term int, leader bool) {
 	at := c.Now()
-	c.callNow(r.number, "GetState", func() { term, leader = r.raft.GetState() })
-	if r.isDown() {
+	r.Call("GetState", func() { term, leader = r.raft.GetState() })
+	if r.IsDown() {
 		return term, false
 	}
-	c.record(trace.Shown, r.number, trace.Event{Term: term, Leader: leader, Since: at})
+	c.Record(trace.Shown, r.Node, trace.Event{Term: term, Leader: leader, Since: at})
 	return term, leader
 }
 
@@ -34,21 +34,21 @@ func (c *Cluster) newestLeader(among []int) (leader, term int) {
 			leader, term = i, t
 		}
 	}
-	c.stopIfFailed()
+	c.StopIfFailed()
 	return leader, term
 }
 
 // Term returns the term of a replica.
 func (c *Cluster) Term(replica int) int {
 	term, _ := c.state(c.mustRun(replica, "Term"))
-	c.stopIfFailed()
+	c.StopIfFailed()
 	return term
 }
 
 // IsLeader reports whether a replica says that it is leader.
 func (c *Cluster) IsLeader(replica int) bool {
 	_, leader := c.state(c.mustRun(replica, "IsLeader"))
-	c.stopIfFailed()
+	c.StopIfFailed()
 	return leader
 }
 
@@ -70,9 +70,9 @@ func (c *Cluster) CheckOneLeader(among ...int) (leader int) { return c.CheckLead
 // leader may not know yet that its term is over.
 func (c *Cluster) CheckLeaderAfter(term int, among ...int) (leader int) {
 	if len(among) == 0 {
-		among = c.connected()
+		among = c.AllConnected()
 	}
-	found := c.Until(c.afterOutage(c.ElectionTimeout()), func() bool {
+	found := c.Until(c.AfterOutage(c.ElectionTimeout()), func() bool {
 		newest, newestTerm := c.newestLeader(among)
 		leader = newest
 		return newest >= 0 && newestTerm > term
@@ -82,9 +82,9 @@ func (c *Cluster) CheckLeaderAfter(term int, among ...int) (leader int) {
 		if term >= 0 {
 			later = fmt.Sprintf(" of a later term than %d", term)
 		}
-		c.failAmong(among, rules.ElectionLiveness, fmt.Sprintf("replicas %v, which can all reach each other, "+
-			"did not elect a leader%s within %v", among, later, c.ElectionTimeout()),
-			c.describeStates(among))
+		what := fmt.Sprintf("replicas %v, which can all reach each other, did not elect a leader%s within %v",
+			among, later, c.ElectionTimeout())
+		c.FailBecause(c.Failure(rules.ElectionLiveness, what, c.describeStates(among)), c.Obstacles(among...))
 	}
 	return leader
 }
@@ -94,13 +94,13 @@ func (c *Cluster) CheckLeaderAfter(term int, among ...int) (leader int) {
 // know that its term is over.
 func (c *Cluster) CheckNoLeader(among ...int) {
 	if len(among) == 0 {
-		among = c.connected()
+		among = c.AllConnected()
 	}
 	_, won := c.newestLeader(among)
 	c.Until(c.timing.Election, func() bool {
 		leader, term := c.newestLeader(among)
 		if leader >= 0 && term > won {
-			c.fail(rules.ElectionQuorum, fmt.Sprintf("replica %d says it is leader of term %d, "+
+			c.Fail(rules.ElectionQuorum, fmt.Sprintf("replica %d says it is leader of term %d, "+
 				"but only %v of %d replicas can reach each other", leader, term, among, c.Size()))
 		}
 		return false
@@ -117,7 +117,7 @@ func (c *Cluster) CheckStepsDown(leader, term int, since string, args ...any) {
 
 // CheckTerms waits until all connected replicas are in the same term, and returns it.
 func (c *Cluster) CheckTerms() (term int) {
-	among := c.connected()
+	among := c.AllConnected()
 	agree := c.Until(c.ElectionTimeout(), func() bool {
 		terms := map[int]bool{}
 		for _, i := range among {
@@ -130,7 +130,7 @@ func (c *Cluster) CheckTerms() (term int) {
 	})
 	if !agree {
 		what := fmt.Sprintf("the connected replicas did not agree on a term within %v", c.ElectionTimeout())
-		c.fail(rules.ElectionLiveness, what, c.describeStates(among))
+		c.Fail(rules.ElectionLiveness, what, c.describeStates(among))
 	}
 	return term
 }
@@ -173,28 +173,28 @@ func (c *Cluster) Elect(replica int, voters ...int) bool {
 			c.Reboot(voters...)
 		}
 	}
-	c.fault("the votes of %v did not make %d the leader", voters, replica)
+	c.Note("the votes of %v did not make %d the leader", voters, replica)
 	return false
 }
 
 // Transfer asks a replica to transfer its leadership, and reports whether it accepts that. The
 // implementation must declare LeaderTransfer.
 func (c *Cluster) Transfer(replica, to int) (accepted bool) {
-	c.mustBeUp(replica, "Transfer")
-	c.step()
+	c.MustBeUp(replica, "Transfer")
+	c.Step()
 	r := c.running(replica)
 	if r == nil { // it has reached a crash point meanwhile
 		return false
 	}
-	c.fault("replica %d is asked to transfer leadership to %d", replica, to)
-	c.callNow(replica, "TransferLeadership", func() {
+	c.Note("replica %d is asked to transfer leadership to %d", replica, to)
+	r.Call("TransferLeadership", func() {
 		accepted = r.raft.(raftiface.LeaderTransferrer).TransferLeadership(to)
 	})
-	accepted = accepted && !r.isDown()
+	accepted = accepted && !r.IsDown()
 	if !accepted {
-		c.fault("it refuses")
+		c.Note("it refuses")
 	}
-	c.stopIfFailed()
+	c.StopIfFailed()
 	return accepted
 }
 
@@ -209,7 +209,7 @@ func (c *Cluster) CheckTransfer(leader, to int) (accepted bool) {
 		c.CheckProgress(c.Now()-begin < c.ElectionTimeout(),
 			"replica %d, the leader, has refused for %v to transfer leadership to replica %d",
 			leader, c.ElectionTimeout(), to)
-		c.Sleep(pollEvery + c.drawn(c.Heartbeat(), int(c.Now())))
+		c.Sleep(sim.PollEvery + c.Drawn(c.Heartbeat(), int(c.Now())))
 	}
 	return false
 }
@@ -227,33 +227,4 @@ func (c *Cluster) CheckSucceeds(leader, next int) (succeeded bool) {
 	c.CheckProgress(!c.Leads(leader, term), "%s", fact)
 	c.unexpectedElection(fact)
 	return false
-}
-
-// manyMessages is more than a whole scenario needs with a usual Raft.
-const manyMessages = 30_000
-
-// monitor asks all replicas for their state again and again.
-func (c *Cluster) monitor() {
-	throttle := sync.OnceFunc(func() { c.throttle(c.net.SetLeastDelay) }) // the faults of the scenario stay
-	for c.ended.Load() == 0 && !c.isStopping() {
-		pause := pollEvery
-		if c.cues.isOn.Load() { // Such runs are long, and this loop would take a third of their time.
-			pause *= 5
-		}
-		c.net.Sleep(pause)
-		c.clock.Store(int64(c.Now()))
-		if sent, _ := c.Traffic(); sent > manyMessages {
-			throttle()
-		}
-		wereLong := c.stalls.areLong() // GetState may return only after the stalls
-		for i, n := range c.nodes {
-			if r := c.running(i); r != nil {
-				c.state(r)
-			}
-			if c.IsUp(i) { // it can crash while it answers
-				isDelayed := wereLong || c.stalls.areLong() || n.storage.isSlow() || c.isChanged()
-				c.observer.CheckHeartbeats(i, c.timing.Heartbeat, isDelayed)
-			}
-		}
-	}
 }

@@ -5,25 +5,24 @@ import (
 	"time"
 
 	"github.com/raftcheck/raftcheck/checker"
+	"github.com/raftcheck/raftcheck/internal/clients"
 	"github.com/raftcheck/raftcheck/internal/rules"
+	"github.com/raftcheck/raftcheck/internal/sim"
 	"github.com/raftcheck/raftcheck/labrpc/trace"
 	"github.com/raftcheck/raftcheck/raftiface"
 )
-
-// Members returns the latest configuration that any replica has applied before this instant.
-func (s *Sim) Members() raftiface.Membership { return rules.Ask(s.observer, (*rules.Checker).Members) }
 
 // everyMember returns the number of members.
 func (c *Cluster) everyMember() int { return len(c.Members().Members()) }
 
 // mayVoteAlone reports whether a configuration with one voter may be in use somewhere.
-func (c *Cluster) mayVoteAlone() bool { return rules.Ask(c.observer, (*rules.Checker).MayVoteAlone) }
+func (c *Cluster) mayVoteAlone() bool { return rules.Ask(c.Observer(), (*rules.Checker).MayVoteAlone) }
 
 // stepIfAlone is called after a request to a replica. A replica that is a quorum by itself commits
 // in the instant of the request, so the scenario must go on at another one.
 func (c *Cluster) stepIfAlone() {
 	if c.mayVoteAlone() {
-		c.step()
+		c.Step()
 	}
 }
 
@@ -31,18 +30,18 @@ func (c *Cluster) stepIfAlone() {
 func (r *replica) configure(msg raftiface.ApplyMsg) {
 	index, members := msg.MembershipIndex, msg.Membership
 	if err := members.Validate(r.c.Size()); err != nil {
-		r.c.report(rules.ContractApplyMsg,
-			fmt.Sprintf("replica %d delivered an invalid configuration at index %d: %v", r.number, index, err))
+		r.report(rules.ContractApplyMsg,
+			fmt.Sprintf("replica %d delivered an invalid configuration at index %d: %v", r.Node, index, err))
 		return
 	}
-	r.c.record(trace.Configured, r.number, trace.Event{Index: index, Members: &members})
-	if r.c.isStopping() {
+	r.c.Record(trace.Configured, r.Node, trace.Event{Index: index, Members: &members})
+	if r.c.IsStopping() {
 		return
 	}
 	r.mu.Lock()
 	before := r.service.applied
 	r.service.applied = index
-	r.decideLocked(index, 0, result{outcome: checker.NeverHappened})
+	r.decideLocked(index, 0, clients.Answer{Outcome: checker.NeverHappened})
 	r.mu.Unlock()
 	r.snapshotIfDue(before, index)
 }
@@ -50,26 +49,26 @@ func (r *replica) configure(msg raftiface.ApplyMsg) {
 // AskChange asks a replica to change the members, and reports whether it accepts that. The
 // implementation must declare Membership.
 func (c *Cluster) AskChange(replica int, to raftiface.Membership) (accepted bool) {
-	c.mustBeUp(replica, "AskChange")
-	c.step()
-	c.fault("replica %d is asked to change the members to %v", replica, to)
-	c.record(trace.Asked, replica, trace.Event{Members: &to})
+	c.MustBeUp(replica, "AskChange")
+	c.Step()
+	c.Note("replica %d is asked to change the members to %v", replica, to)
+	c.Record(trace.Asked, replica, trace.Event{Members: &to})
 	r := c.running(replica)
 	if r == nil { // it has reached a crash point meanwhile
 		return false
 	}
-	c.callNow(replica, "ChangeMembership", func() {
+	r.Call("ChangeMembership", func() {
 		accepted = r.raft.(raftiface.MembershipChanger).ChangeMembership(to)
 	})
-	accepted = accepted && !r.isDown()
-	if !accepted && !r.isDown() {
-		c.fault("it refuses")
-		c.record(trace.Refused, replica, trace.Event{})
+	accepted = accepted && !r.IsDown()
+	if !accepted && !r.IsDown() {
+		c.Note("it refuses")
+		c.Record(trace.Refused, replica, trace.Event{})
 	}
 	if len(to.Voters) == 1 || c.mayVoteAlone() {
-		c.step()
+		c.Step()
 	}
-	c.stopIfFailed()
+	c.StopIfFailed()
 	return accepted
 }
 
@@ -83,7 +82,7 @@ func (c *Cluster) Change(to raftiface.Membership) {
 		if c.Now() >= deadline {
 			c.failChange(to, c.Timeout())
 		}
-		leader, _ := c.newestLeader(c.connected())
+		leader, _ := c.newestLeader(c.AllConnected())
 		switch {
 		case leader < 0:
 		case c.AskChange(leader, to):
@@ -91,14 +90,14 @@ func (c *Cluster) Change(to raftiface.Membership) {
 		default:
 			c.Start(leader)
 		}
-		c.Sleep(5 * pollEvery)
+		c.Sleep(5 * sim.PollEvery)
 	}
 }
 
 func (c *Cluster) failChange(to raftiface.Membership, timeout time.Duration) {
-	c.fail(rules.Progress, fmt.Sprintf("the members should change to %v, "+
+	c.Fail(rules.Progress, fmt.Sprintf("the members should change to %v, "+
 		"but %v after the first request they are still %v", to, timeout, c.Members()),
-		c.describeStates(c.connected()), "applied up to: "+c.describeApplied())
+		c.describeStates(c.AllConnected()), "applied up to: "+c.describeApplied())
 }
 
 // Join makes a replica a voter. See [Cluster.Change].

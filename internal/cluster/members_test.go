@@ -17,8 +17,8 @@ import (
 func runWithTwoMembers(t *testing.T, change func(to raftiface.Membership) []any,
 	scenario func(c *Cluster)) *rules.Result {
 	config := configFor(fakeWithMembers(change))
-	config.Members, config.SnapshotEvery = 2, 1
-	return Run(t, config, scenario)
+	config.Members = 2
+	return Run(t, config, 1, scenario)
 }
 
 func TestChange(t *testing.T) {
@@ -61,7 +61,7 @@ func TestChange(t *testing.T) {
 func TestOnlyVoter(t *testing.T) {
 	config := configFor(raft.Full())
 	config.Members = 1
-	r := Run(t, config, func(c *Cluster) {
+	r := Run(t, config, 0, func(c *Cluster) {
 		c.Commit(1)
 		for n := range 200 {
 			p, _ := c.Start(0)
@@ -149,7 +149,7 @@ func TestChangeAfterRefusal(t *testing.T) {
 	}
 	config := configFor(impl)
 	config.Replicas = 5
-	r := Run(t, config, func(c *Cluster) {
+	r := Run(t, config, 0, func(c *Cluster) {
 		c.Commit(5)
 		leader := c.CheckOneLeader()
 		next := c.NextAfter(leader, 1)

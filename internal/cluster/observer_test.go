@@ -27,7 +27,7 @@ func TestLeaderAfterRestart(t *testing.T) {
 		return alwaysLeader{r, env.Me}, err
 	}
 	impl.Features = raftiface.Features{}
-	r := Run(t, configFor(impl), func(c *Cluster) {
+	r := Run(t, configFor(impl), 0, func(c *Cluster) {
 		c.CheckOneLeader()
 		c.Crash(0)
 		c.Restart(0)

@@ -3,15 +3,12 @@ package cluster
 import (
 	"reflect"
 	"strings"
-	"sync"
 	"sync/atomic"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/raftcheck/raftcheck/internal/bubble"
 	"github.com/raftcheck/raftcheck/internal/rules"
 	"github.com/raftcheck/raftcheck/raft"
 	"github.com/raftcheck/raftcheck/raftiface"
@@ -26,7 +23,7 @@ func TestSkippedFollower(t *testing.T) {
 		}
 		return start(env)
 	}
-	r := Run(t, configFor(impl), func(c *Cluster) { c.Commit(3) })
+	r := Run(t, configFor(impl), 0, func(c *Cluster) { c.Commit(3) })
 	require.Equal(t, rules.CatchUpLiveness, r.Failure.Property)
 	require.Regexp(t, "^replica [01], the leader, sends nothing to replica 2 anymore$", r.Failure.Facts()[1])
 }
@@ -48,13 +45,13 @@ func TestBusyLeader(t *testing.T) {
 		}
 		return start(env)
 	}
-	a := Run(t, configFor(impl), func(c *Cluster) {
+	a := Run(t, configFor(impl), 0, func(c *Cluster) {
 		c.Disconnect(2)
 		c.CheckOneLeader()
 		c.Connect(2)
 		for range 100 {
 			c.Commit(2)
-			require.NotContains(t, strings.Join(c.obstacles().Causes, "\n"), "sends nothing")
+			require.NotContains(t, strings.Join(c.Obstacles().Causes, "\n"), "sends nothing")
 		}
 	})
 	require.Nil(t, a.Failure)
@@ -80,7 +77,7 @@ func TestSilentAfterReelection(t *testing.T) {
 		}
 		return start(env)
 	}
-	a := Run(t, configFor(impl), func(c *Cluster) {
+	a := Run(t, configFor(impl), 0, func(c *Cluster) {
 		for range 10 {
 			leader := c.CheckOneLeader()
 			c.Disconnect(leader)
@@ -111,7 +108,7 @@ func (p firstTerm) Call(method string, args, reply any) bool {
 
 // factsOfLostVotes returns the facts about followers whose vote requests are all lost.
 func factsOfLostVotes(t *testing.T, impl raftiface.Implementation) []string {
-	r := Run(t, configFor(impl), func(c *Cluster) {
+	r := Run(t, configFor(impl), 0, func(c *Cluster) {
 		c.Crash(c.CheckOneLeader())
 		for i := range c.Size() {
 			for j := range c.Size() {
@@ -163,8 +160,7 @@ func TestUnappliedEntries(t *testing.T) {
 	}
 	facts := func(snapshotEvery int, scenario func(*Cluster)) string {
 		config := configFor(impl)
-		config.SnapshotEvery = snapshotEvery
-		a := Run(t, config, scenario)
+		a := Run(t, config, snapshotEvery, scenario)
 		require.NotNil(t, a.Failure)
 		require.Equal(t, rules.CatchUpLiveness, a.Failure.Property)
 		return strings.Join(a.Failure.Facts(), "\n")
@@ -181,30 +177,4 @@ func TestUnappliedEntries(t *testing.T) {
 			c.Connect(1)
 			c.Commit(3)
 		}))
-}
-
-// TestExactLocksAreNamedFirst has a goroutine that has waited for a mutex for two seconds. Package exact runs this test
-// with the changed runtime.
-func TestExactLocksAreNamedFirst(t *testing.T) {
-	if !bubble.IsExact() {
-		t.Skip("go test ./cmd/raftcheck/internal/exact runs this test")
-	}
-	synctest.Test(t, func(t *testing.T) {
-		var mu sync.Mutex
-		mu.Lock()
-		go mu.Lock()
-		time.Sleep(2 * time.Second)
-		explained := func(p rules.Property) *rules.Failure {
-			s := newCluster(configFor(raft.Implementation())).Sim
-			s.observer.Begin(func() time.Duration { return 0 })
-			f := rules.Failure{Property: p, What: []string{"what"}, Context: []string{"context"}}
-			s.submit(f, rules.Explanation{Causes: []string{"obstacle"}})
-			return s.explain(s.observer.End(nil))
-		}
-		facts := strings.Join(explained(rules.CatchUpLiveness).Facts(), "|")
-		require.Regexp(t, `^what\|a mutex is held since Lock in [^|]*\|obstacle\|context$`, facts)
-		require.Len(t, explained(rules.ContractStuck).Causes, 2)
-		require.Equal(t, []string{"obstacle"}, explained(rules.CommitQuorum).Causes)
-		mu.Unlock()
-	})
 }

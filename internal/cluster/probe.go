@@ -2,94 +2,68 @@ package cluster
 
 import (
 	"fmt"
-	"math"
 	"slices"
 	"sync/atomic"
 	"time"
 
 	"github.com/raftcheck/raftcheck/internal/rules"
+	"github.com/raftcheck/raftcheck/internal/sim"
 	"github.com/raftcheck/raftcheck/labrpc"
 	"github.com/raftcheck/raftcheck/raftiface"
 )
 
-// A probe ends all faults and checks that an old cluster is as good as a new one. A scenario checks one promise on a
-// new cluster, but a bug may leave its traces in a timer, a flag or a counter.
-//
-// Almost all checks wait until something happens. So their timeouts can be generous, and cost a correct Raft nothing.
-
-// A Promise is a part of a probe. A probe skips the promises that the implementation does not make.
-type Promise string
+// Almost all checks of a probe wait until something happens. So their timeouts can be generous, and cost a correct Raft
+// nothing. A probe skips the promises that the implementation does not make.
 
 // These promises are about the recovery with which each probe begins. It commits a command on all members.
 const (
-	// Spare means that the cluster works without the victims of the last block, if the others are a quorum.
-	Spare Promise = "spare"
-	// Bridge means that a former leader among these victims steps down when it reaches a follower of the new one.
-	Bridge Promise = "bridge"
+	// Bridge means that a former leader among the spared victims steps down when it reaches a follower of the new one.
+	Bridge sim.Promise = "bridge"
 	// Idle means that a leader completes its commands and answers reads without a further command.
-	Idle Promise = "idle"
+	Idle sim.Promise = "idle"
 	// Busy means that the cluster recovers while a client reads all the time.
-	Busy Promise = "busy"
-	// Late means that the probe does not need the messages that wait. They arrive when the next block ends.
-	Late Promise = "late"
+	Busy sim.Promise = "busy"
 )
 
 // A probe then checks these promises in the given order. They are mostly about the victim of the last block: if it has
 // missed something, that shows when the others need it, or when it is alone.
 const (
 	// Refusals means that replicas refuse impossible transfers and changes of the members.
-	Refusals Promise = "refusals"
+	Refusals sim.Promise = "refusals"
 	// Changes means that the members can change.
-	Changes Promise = "changes"
+	Changes sim.Promise = "changes"
 	// Grows means that a cluster with fewer than three voters can get more. It comes last.
-	Grows Promise = "grows"
+	Grows sim.Promise = "grows"
 	// Transfers means that a voter becomes leader on request.
-	Transfers Promise = "transfers"
+	Transfers sim.Promise = "transfers"
 	// Quorums means that a quorum commits without its leader, also if only one of them has the latest entry.
-	Quorums Promise = "quorums"
+	Quorums sim.Promise = "quorums"
 	// Minority means that the largest minority elects no leader, and that the others go on without it.
-	Minority Promise = "minority"
+	Minority sim.Promise = "minority"
 	// Restarts means that restarted replicas apply their entries again.
-	Restarts Promise = "restarts"
+	Restarts sim.Promise = "restarts"
 	// Costs means that an idle leader sends few messages, and that snapshots keep the saved state small.
-	Costs Promise = "costs"
+	Costs sim.Promise = "costs"
 )
 
 // Promises has all promises.
-var Promises = []Promise{
-	Spare, Bridge, Idle, Busy, Late, Refusals, Changes, Grows, Transfers, Quorums, Minority, Restarts, Costs,
-}
-
-// lateCalls is how long a call may wait for a message that a probe keeps back.
-const lateCalls = 7 * time.Second
-
-// beginProbe records a probe and ends all faults. It returns the victims of the last block if they must stay away.
-func (s *Sim) beginProbe(promises []Promise, canSpare func(absent []int) bool) (absent []int) {
-	s.step()
-	s.fault("probe %v: faults stop", promises)
-	blocked := Deliver
-	if len(s.victims) > 0 && slices.Contains(promises, Spare) && canSpare(s.victims) {
-		absent, blocked = s.victims, Lose
-	}
-	if s.victims = nil; slices.Contains(promises, Late) {
-		s.AllowOutage(lateCalls)
-		blocked = Keep
-	}
-	s.stopFaults(blocked)
-	return absent
+var Promises = []sim.Promise{
+	sim.Spare, Bridge, Idle, Busy, sim.Late, Refusals, Changes, Grows, Transfers, Quorums, Minority, Restarts, Costs,
 }
 
 // Probe ends all faults, and checks that the cluster commits a command and keeps some promises.
-func (c *Cluster) Probe(promises []Promise) {
+func (c *Cluster) Probe(promises []sim.Promise) {
 	suspect := c.Roles().Victim
 	if suspect < 0 || c.Rand.IntN(6) == 0 {
 		suspect = c.Rand.IntN(c.Size())
 	}
-	absent := c.beginProbe(promises, c.canSpare)
-	for i := range c.delays {
-		c.delays[i].set(c.Sim, 0)
-	}
-	defer c.throttle(func(d time.Duration) { c.net.SetConditions(labrpc.Conditions{Delay: d}) })()
+	c.RunProbe(promises, c.canSpare, func(absent []int) { c.checkPromises(promises, absent, suspect) })
+}
+
+// checkPromises is a probe after the faults have ended.
+func (c *Cluster) checkPromises(promises []sim.Promise, absent []int, suspect int) {
+	c.speedUpServices()
+	defer c.Throttle(func(d time.Duration) { c.Network().SetConditions(labrpc.Conditions{Delay: d}) })()
 	c.recoverFromFaults(absent, promises)
 	features := c.config.Implementation.Features
 	for _, promise := range promises {
@@ -113,12 +87,11 @@ func (c *Cluster) Probe(promises []Promise) {
 	if slices.Contains(promises, Grows) && features.Membership {
 		c.probeGrowth()
 	}
-	c.step()
-	c.cues.forget()
+	c.Step()
 }
 
 // recoverFromFaults is the first part of a probe.
-func (c *Cluster) recoverFromFaults(absent []int, promises []Promise) {
+func (c *Cluster) recoverFromFaults(absent []int, promises []sim.Promise) {
 	if slices.Contains(promises, Busy) && c.config.Implementation.Features.ReadIndex {
 		defer c.keepReading()()
 	}
@@ -138,7 +111,7 @@ func (c *Cluster) keepReading() (stop func()) {
 	}
 	var isStopped atomic.Bool
 	wait := c.InBackground(func() {
-		for ; !isStopped.Load(); c.reader.sleep(c.Heartbeat() / 3) {
+		for ; !isStopped.Load(); c.reader.Sleep(c.Heartbeat() / 3) {
 			if leader := c.Roles().Leader; leader >= 0 {
 				c.reader.GetFrom(leader, "k1")
 			}
@@ -146,79 +119,19 @@ func (c *Cluster) keepReading() (stop func()) {
 	})
 	return func() {
 		isStopped.Store(true)
-		if !c.isStopping() {
+		if !c.IsStopping() {
 			wait()
-			c.step()
+			c.Step()
 		}
 	}
-}
-
-// Probe ends all faults, and checks that the service answers. It checks only the promises [Spare] and [Late].
-func (c *Services) Probe(promises []Promise) {
-	absent := c.beginProbe(promises, c.isMinority)
-	if c.prober == nil {
-		c.prober = c.NewClient()
-	}
-	for _, i := range c.Others() {
-		if isAbsent := slices.Contains(absent, i); isAbsent && c.IsUp(i) {
-			c.Crash(i) // A client need not leave a server that is running.
-		} else if !isAbsent && !c.IsUp(i) {
-			c.Restart(i)
-		}
-	}
-	c.succeed(func() bool { _, ok := c.prober.Get("s0"); return ok }, "read of key s0")
-	c.RestartAll()
-	c.step()
-	c.cues.forget()
-}
-
-// Probe ends all faults, and checks that the program accepts a write. It checks no promise: the data of a program may
-// be on only some of its servers, so a majority of them need not be a quorum.
-func (c *Programs) Probe([]Promise) {
-	c.beginProbe(nil, nil)
-	c.repairMachines()
-	c.RestartAll()
-	if c.prober == nil {
-		c.prober = c.NewClient()
-	}
-	c.awaitWrite(c.prober.executor.(*programClient), "after the faults stopped")
-	c.cues.forget()
-}
-
-func (s *Sim) isMinority(nodes []int) bool { return 2*len(nodes) < s.Size() }
-
-// stormMessages is how many messages in a second show that replicas repeat requests as fast as the network allows.
-const stormMessages = 500
-
-// throttle calls slowDown with a delay for messages if the replicas begin a storm of them, until stop is called. A
-// minute of such a storm would take as much processor time as hundreds of runs.
-func (c *Cluster) throttle(slowDown func(time.Duration)) (stop func()) {
-	var isStopped atomic.Bool
-	var watch func(before int)
-	watch = func(before int) {
-		c.net.AfterAs(math.MaxUint32-1, time.Second, func() {
-			switch sent, _ := c.Traffic(); {
-			case isStopped.Load():
-			case sent-before < stormMessages*c.Size()/3:
-				watch(sent)
-			default:
-				delay := min(c.timing.Heartbeat, raftiface.DefaultHeartbeat) / 10
-				c.fault("the replicas have sent %d messages in a second; each now takes %v", sent-before, delay)
-				slowDown(delay)
-			}
-		})
-	}
-	sent, _ := c.Traffic()
-	watch(sent)
-	return func() { isStopped.Store(true) }
 }
 
 // patience is how long a probe waits for anything.
-func (c *Cluster) patience() time.Duration { return settleTimeout + c.Timeout() }
+func (c *Cluster) patience() time.Duration { return sim.SettleTimeout + c.Timeout() }
 
 // possibleMembers returns the configurations that replicas may use: all since each member was up to date.
 func (c *Cluster) possibleMembers() []raftiface.Membership {
-	return rules.Ask(c.observer, func(r *rules.Checker) []raftiface.Membership { return r.MembersFrom(c.upToDate) })
+	return rules.Ask(c.Observer(), func(r *rules.Checker) []raftiface.Membership { return r.MembersFrom(c.upToDate) })
 }
 
 // canSpare reports whether the cluster must work without some replicas. A quorum of each possible configuration is not
@@ -236,20 +149,20 @@ func (c *Cluster) canSpare(absent []int) bool {
 // recoverWithout cuts off some replicas, which still reach each other, and waits until all other members have applied a
 // new command. If isIdle is set, it first checks what the cluster must do without a command.
 func (c *Cluster) recoverWithout(absent []int, isIdle bool) {
-	c.separate(absent)
+	c.Separate(absent)
 	for _, i := range c.Others(absent...) {
 		if !c.IsUp(i) {
 			c.Restart(i)
 		}
 	}
-	if len(rules.Ask(c.observer, func(r *rules.Checker) []raftiface.Membership { return r.MembersFrom(0) })) == 1 {
+	if rules.Ask(c.Observer(), func(r *rules.Checker) bool { return len(r.MembersFrom(0)) == 1 }) {
 		c.CheckOneLeader() // Otherwise removed replicas may delay the election.
 	}
 	var undone string
 	var obstacles rules.Explanation
 	if isIdle {
 		if undone = c.undoneWhileIdle(); undone != "" {
-			obstacles = c.obstacles() // before the next command removes them
+			obstacles = c.Obstacles() // before the next command removes them
 		}
 	}
 	present := func() int {
@@ -257,8 +170,7 @@ func (c *Cluster) recoverWithout(absent []int, isIdle bool) {
 	}
 	index := c.commitWithin(c.patience(), "", present)
 	if undone != "" {
-		c.submit(c.failure(rules.Progress, undone+". The cluster went on only after the next command"), obstacles)
-		c.stopIfFailed()
+		c.FailBecause(c.Failure(rules.Progress, undone+". The cluster went on only after the next command"), obstacles)
 	}
 	if c.Members().Joint() {
 		c.checkLeavesJoint()
@@ -273,22 +185,6 @@ func (c *Cluster) recoverWithout(absent []int, isIdle bool) {
 			c.CheckStepsDown(i, c.Term(i), "it could reach only the replicas %v", absent)
 		}
 	}
-}
-
-// separate disconnects some replicas from the rest, but not from each other. It connects all other replicas.
-func (c *Cluster) separate(absent []int) {
-	if absent == nil {
-		if slices.ContainsFunc(c.nodes, func(n *node) bool { return n.disconnected.Load() }) {
-			c.Heal()
-		}
-		return
-	}
-	c.do(fault{"partition", nil, fmt.Sprintf("partition %v", [][]int{absent, c.Others(absent...)})}, func() {
-		for i, n := range c.nodes {
-			n.disconnected.Store(slices.Contains(absent, i))
-		}
-		c.setLinks(func(i, j int) (cut bool) { return slices.Contains(absent, i) != slices.Contains(absent, j) })
-	})
 }
 
 // checkLeavesJoint waits until the configuration is not joint. A command must have been committed since the faults.
@@ -320,7 +216,8 @@ func (c *Cluster) undoneWhileIdle() string {
 			isLeftOut := func(m raftiface.Membership) bool { return !m.Has(i) }
 			return c.Applied(i) < p.Index && !slices.ContainsFunc(c.possibleMembers(), isLeftOut)
 		}
-		if !c.Until(timeout, func() bool { return !slices.ContainsFunc(c.connected(), isBehind) || c.mayBeLost(*p) }) {
+		isOver := func() bool { return !slices.ContainsFunc(c.AllConnected(), isBehind) || c.mayBeLost(*p) }
+		if !c.Until(timeout, isOver) {
 			return fmt.Sprintf("replica %d accepted a command at index %d in term %d and is still leader, "+
 				"but %v after the faults stopped, not all members had applied it: %s",
 				p.Replica, p.Index, p.Term, timeout, c.describeApplied())
@@ -329,12 +226,10 @@ func (c *Cluster) undoneWhileIdle() string {
 	if !c.config.Implementation.Features.ReadIndex {
 		return ""
 	}
-	if c.prober == nil {
-		c.prober = c.NewClient()
-	}
+	prober := c.pool.Prober()
 	answered := c.Until(timeout, func() (ok bool) {
-		if leader, _ := c.newestLeader(c.connected()); leader >= 0 {
-			_, ok = c.prober.GetFrom(leader, "k0")
+		if leader, _ := c.newestLeader(c.AllConnected()); leader >= 0 {
+			_, ok = prober.GetFrom(leader, "k0")
 		}
 		return ok
 	})

@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/raftcheck/raftcheck/internal/rules"
+	"github.com/raftcheck/raftcheck/internal/sim"
 	"github.com/raftcheck/raftcheck/raft"
 	"github.com/raftcheck/raftcheck/raftiface"
 )
@@ -80,12 +81,12 @@ func withFlaw(flaw string) raftiface.Implementation {
 // TestEachPromiseFindsItsFlaw also checks that a probe without the promise misses the flaw.
 func TestEachPromiseFindsItsFlaw(t *testing.T) {
 	for _, test := range []struct {
-		promise  Promise
+		promise  sim.Promise
 		flaw     string
 		property rules.Property
 		says     string
 	}{
-		{Spare, "only replica 0 campaigns", rules.ElectionLiveness, "replicas [1 2]"},
+		{sim.Spare, "only replica 0 campaigns", rules.ElectionLiveness, "replicas [1 2]"},
 		{Idle, "refuses reads", rules.Progress, "no leader answered a read"},
 		{Refusals, "accepts any transfer", rules.Feature, "agrees to transfer leadership"},
 		{Changes, "refuses changes", rules.Progress, "the members should change"},
@@ -96,15 +97,14 @@ func TestEachPromiseFindsItsFlaw(t *testing.T) {
 		{Costs, "keeps its log", rules.Efficiency, "bytes of saved Raft state"},
 	} {
 		t.Run(string(test.promise), func(t *testing.T) {
-			run := func(flaw string, promises ...Promise) (failure *rules.Failure, isProbed bool) {
+			run := func(flaw string, promises ...sim.Promise) (failure *rules.Failure, isProbed bool) {
 				config := configFor(withFlaw(flaw))
-				config.SnapshotEvery = 2
-				r := Run(t, config, func(c *Cluster) {
+				r := Run(t, config, 2, func(c *Cluster) {
 					c.FollowCues()
 					c.Probe(nil)
 					c.Write(100)
 					for range 12 {
-						c.Block([]int{0}, Apart, Deliver)
+						c.Block([]int{0}, sim.Apart, sim.Deliver)
 						c.Probe(promises)
 					}
 					isProbed = true
@@ -128,7 +128,7 @@ func TestEachPromiseFindsItsFlaw(t *testing.T) {
 // TestProbeSparesOnlyWhatItCan asks for a change that may or may not be in a log.
 func TestProbeSparesOnlyWhatItCan(t *testing.T) {
 	var before, after [3]bool
-	r := Run(t, configFor(raft.Full()), func(c *Cluster) {
+	r := Run(t, configFor(raft.Full()), 0, func(c *Cluster) {
 		c.Probe(nil)
 		leader := c.CheckOneLeader()
 		for i := range before {
@@ -136,7 +136,7 @@ func TestProbeSparesOnlyWhatItCan(t *testing.T) {
 		}
 		c.Disconnect(leader)
 		c.AskChange(leader, c.Members().Without(c.NextAfter(leader, 1)))
-		c.step()
+		c.Step()
 		for i := range after {
 			after[i] = c.canSpare([]int{c.NextAfter(leader, i)})
 		}
@@ -150,11 +150,11 @@ func TestProbeSparesOnlyWhatItCan(t *testing.T) {
 // change.
 func TestProbeForgetsALostChange(t *testing.T) {
 	var before, after int
-	r := Run(t, configFor(raft.Full()), func(c *Cluster) {
+	r := Run(t, configFor(raft.Full()), 0, func(c *Cluster) {
 		c.FollowCues()
 		c.Probe(nil)
 		leader := c.CheckOneLeader()
-		c.Block([]int{leader}, Apart, Lose)
+		c.Block([]int{leader}, sim.Apart, sim.Lose)
 		c.AskChange(leader, c.Members().Without(c.NextAfter(leader, 1)))
 		c.CheckOneLeader(c.Others(leader)...)
 		before = len(c.possibleMembers())
@@ -167,10 +167,10 @@ func TestProbeForgetsALostChange(t *testing.T) {
 
 func TestProbeLetsASmallClusterGrow(t *testing.T) {
 	var voters []int
-	r := Run(t, configFor(raft.Full()), func(c *Cluster) {
+	r := Run(t, configFor(raft.Full()), 0, func(c *Cluster) {
 		c.FollowCues()
 		c.Change(raftiface.Membership{Voters: []int{0}})
-		for _, promises := range [][]Promise{nil, {Grows}} {
+		for _, promises := range [][]sim.Promise{nil, {Grows}} {
 			c.Probe(promises)
 			voters = append(voters, len(c.Members().Voters))
 		}

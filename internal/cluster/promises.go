@@ -6,16 +6,17 @@ import (
 	"time"
 
 	"github.com/raftcheck/raftcheck/internal/rules"
+	"github.com/raftcheck/raftcheck/internal/sim"
 	"github.com/raftcheck/raftcheck/raftiface"
 )
 
 // These are the parts of a probe. Each begins on a cluster without faults whose members have just applied a command.
 // The leader may still change at any time, and a requested change of the members may still happen.
 
-// checkFeature is [Sim.Check] for the contract of a feature.
+// checkFeature is [sim.Sim.Check] for the contract of a feature.
 func (c *Cluster) checkFeature(ok bool, format string, args ...any) {
-	if c.stopIfFailed(); !ok {
-		c.fail(rules.Feature, fmt.Sprintf(format, args...))
+	if c.StopIfFailed(); !ok {
+		c.Fail(rules.Feature, fmt.Sprintf(format, args...))
 	}
 }
 
@@ -86,7 +87,7 @@ func (c *Cluster) probeGrowth() {
 // complete it without a further command. But it may give up while it waits for a new voter (thesis, section 4.2.1).
 func (c *Cluster) changeTo(goal func(present raftiface.Membership) raftiface.Membership) {
 	timeout := c.patience()
-	for deadline := c.Now() + timeout; ; c.Sleep(pollEvery) {
+	for deadline := c.Now() + timeout; ; c.Sleep(sim.PollEvery) {
 		to := goal(c.Members())
 		if c.Members().Equal(to) || len(to.Voters) == 0 {
 			return
@@ -170,7 +171,7 @@ func (c *Cluster) probeQuorums(suspect, commands int) {
 		return
 	}
 	if absent := order[:n]; c.canSpare(absent) {
-		c.separate(absent)
+		c.Separate(absent)
 		c.StartMany(leader, commands-1)
 		c.recoverWithout(absent, false)
 	}
@@ -192,9 +193,9 @@ func (c *Cluster) probeBridge(absent []int) {
 	told := func(r *rules.Checker) int { return r.RejectionsForTerm(bridge, old) }
 	c.MendLink(old, bridge)
 	c.MendLink(bridge, old)
-	before := rules.Ask(c.observer, told)
+	before := rules.Ask(c.Observer(), told)
 	c.Until(3*c.Heartbeat(), func() bool { return !c.Leads(old, term) })
-	if rules.Ask(c.observer, told) > before { // A follower need not answer a former leader.
+	if rules.Ask(c.Observer(), told) > before { // A follower need not answer a former leader.
 		c.CheckStepsDown(old, term, "received replies of replica %d, which is in a later term", bridge)
 	}
 }
@@ -224,7 +225,7 @@ func (c *Cluster) leadWithout(leader, term int, absent []int) (stays bool) {
 	// A change may remove the leader, and without pre-votes, a replica that is not a member may depose it.
 	isSettled := len(possible) == 1 && possible[0].Votes(leader) &&
 		(features.PreVote || len(possible[0].Voters) == c.Size())
-	c.separate(absent)
+	c.Separate(absent)
 	if isSettled && features.LeaderTransfer && c.Rand.IntN(2) == 0 && c.Transfer(leader, absent[0]) {
 		timeout := c.patience()
 		c.CheckProgress(c.Until(timeout, func() bool { _, ok := c.Start(leader); return ok || !c.Leads(leader, term) }),
@@ -240,7 +241,7 @@ func (c *Cluster) leadWithout(leader, term int, absent []int) (stays bool) {
 	if !isSettled || !features.PreVote || !features.CheckQuorum {
 		return true
 	}
-	c.separate(nil)
+	c.Separate(nil)
 	c.Sleep(c.Scaled(600 * time.Millisecond))
 	return c.CheckStays(leader, term, "after the replicas %v were away, although it always had a quorum", absent)
 }
@@ -266,7 +267,7 @@ func (c *Cluster) probeCompaction() {
 	if leader < 0 {
 		return
 	}
-	every := c.config.SnapshotEvery
+	every := c.usualSnapshots
 	burst := c.StartMany(leader, 60+5*every)
 	if len(burst) <= every || !c.WaitApplied(burst[len(burst)-1], c.everyMember(), c.Timeout()) {
 		return
@@ -284,10 +285,10 @@ const longGap = 110
 
 // probeCosts checks the bounds of agreement/Count and snapshot/Basic. The rules check that of a long gap.
 func (c *Cluster) probeCosts(suspect int) {
-	if c.config.SnapshotEvery == 0 {
+	if c.usualSnapshots == 0 {
 		c.probeQuorums(suspect, longGap)
 	}
-	if c.config.SnapshotEvery > 0 && !c.hasLargeCommands.Load() {
+	if c.usualSnapshots > 0 && !c.hasLargeCommands.Load() {
 		c.probeCompaction()
 	}
 	leader, term := c.newestLeader(c.Others())

@@ -1,22 +1,24 @@
 package cluster
 
 import (
+	"cmp"
 	"fmt"
-	"math/rand/v2"
 	"reflect"
 	"sync"
 
 	"github.com/raftcheck/raftcheck/checker"
+	"github.com/raftcheck/raftcheck/internal/clients"
 	"github.com/raftcheck/raftcheck/internal/digest"
 	"github.com/raftcheck/raftcheck/internal/rules"
+	"github.com/raftcheck/raftcheck/internal/sim"
 	"github.com/raftcheck/raftcheck/labrpc/trace"
 	"github.com/raftcheck/raftcheck/raftiface"
 )
 
-// A replica is the program on a node from a start to the next crash: the Raft under test, with
+// A replica is the code on a node from a start to the next crash: the Raft under test, with
 // the key-value service.
 type replica struct {
-	*instance
+	*sim.Instance
 	c       *Cluster
 	raft    raftiface.Raft
 	applyCh chan raftiface.ApplyMsg
@@ -28,69 +30,68 @@ type replica struct {
 }
 
 // boot starts a Raft on a node.
-func (c *Cluster) boot(in *instance) {
-	service, err := restore(in.disk.ReadSnapshot())
+func (c *Cluster) boot(in *sim.Instance) (crashed, kill func()) {
+	service, err := restore(in.Disk.ReadSnapshot())
 	if err != nil {
-		c.fail(rules.SnapshotContent, fmt.Sprintf("replica %d restarts with a snapshot of %v", in.number, err))
+		c.Fail(rules.SnapshotContent, fmt.Sprintf("replica %d restarts with a snapshot of %v", in.Node, err))
 	}
 	r := &replica{
-		instance: in, c: c, applyCh: make(chan raftiface.ApplyMsg), service: service, pending: map[int]*pending{},
+		Instance: in, c: c, applyCh: make(chan raftiface.ApplyMsg), service: service, pending: map[int]*pending{},
 	}
-	in.crashed = r.loseCommands
 	if service.applied > 0 {
-		c.record(trace.Restored, in.number, trace.Event{Index: service.applied})
+		c.Record(trace.Restored, in.Node, trace.Event{Index: service.applied})
 	}
 	made := make(chan struct{})
-	c.background.Go(func() { r.applyLoop(made) })
+	c.Daemon(func(closing <-chan struct{}) { r.applyLoop(made, closing) })
 	r.raft = c.makeRaft(in, r.applyCh)
-	in.kill = r.raft.Kill
-	in.program = r
+	c.replicas[in.Node].Store(r)
 	close(made)
 	c.checkFeatures(r.raft)
-	c.serve(in, receiversOf(r.raft)...)
+	in.Serve(receiversOf(r.raft)...)
+	return r.loseCommands, r.raft.Kill
 }
 
 // running returns a replica that is running, or nil.
 func (c *Cluster) running(i int) *replica {
-	if in := c.nodes[i].running(); in != nil {
-		return in.program.(*replica)
+	if r := c.replicas[i].Load(); r != nil && r.IsUp() {
+		return r
 	}
 	return nil
 }
 
-// mustRun is [Sim.mustBeUp] for the replica on a node.
+// mustRun returns a replica, or fails the run if it is down.
 func (c *Cluster) mustRun(i int, method string) *replica {
-	return c.mustBeUp(i, method).program.(*replica)
+	c.MustBeUp(i, method)
+	return c.replicas[i].Load()
 }
 
 // makeRaft calls Make.
-func (c *Cluster) makeRaft(in *instance, applyCh chan raftiface.ApplyMsg) (raft raftiface.Raft) {
-	members := raftiface.AllVoters(c.config.members())
-	if c.nodes[in.number].wiped {
-		members = members.Without(in.number)
+func (c *Cluster) makeRaft(in *sim.Instance, applyCh chan raftiface.ApplyMsg) (raft raftiface.Raft) {
+	members := raftiface.AllVoters(cmp.Or(c.config.Members, c.Size()))
+	if in.IsWiped {
+		members = members.Without(in.Node)
 	}
 	env := raftiface.Env{
-		Peers:     in.net.Peers(),
-		Me:        in.number,
+		Peers:     in.Net.Peers(),
+		Me:        in.Node,
 		Members:   members,
-		Persister: in.disk,
+		Persister: in.Disk,
 		ApplyCh:   applyCh,
-		Rand:      rand.New(rand.NewPCG(c.config.Seed, uint64(in.number)<<32|uint64(in.start))),
-		Logf:      func(format string, args ...any) { c.logf(in.number, format, args...) },
+		Rand:      in.Rand(),
+		Logf:      in.Logf,
 	}
 	var err error
-	c.callNow(in.number, "Make", func() {
+	in.Call("Make", func() {
 		raft, err = c.config.Implementation.Make(env)
-		c.bootIfProcess(in.number, raft)
+		c.BootIfRemote(in.Node, raft)
 	})
 	if err != nil {
-		fact := fmt.Sprintf("Make of replica %d (start %d) returned the error: %v", in.number, in.start, err)
-		c.submit(c.quoting(rules.ContractMake, err, fact), rules.Explanation{})
-		c.stopIfFailed()
+		fact := fmt.Sprintf("Make of replica %d (start %d) returned the error: %v", in.Node, in.Start, err)
+		c.FailWith(c.FailureFrom(rules.ContractMake, err, fact))
 	}
 	if v := reflect.ValueOf(raft); !v.IsValid() || v.Kind() == reflect.Pointer && v.IsNil() {
-		c.fail(rules.ContractMake,
-			fmt.Sprintf("Make of replica %d (start %d) returned a nil Raft and no error", in.number, in.start))
+		c.Fail(rules.ContractMake,
+			fmt.Sprintf("Make of replica %d (start %d) returned a nil Raft and no error", in.Node, in.Start))
 	}
 	return raft
 }
@@ -113,7 +114,7 @@ func (c *Cluster) checkFeatures(raft raftiface.Raft) {
 		{"Membership", features.Membership, changes, "ChangeMembership(to raftiface.Membership) bool"},
 	} {
 		if f.declared && !f.has {
-			c.fail(rules.ContractMake,
+			c.Fail(rules.ContractMake,
 				fmt.Sprintf("the implementation declares %s, but %T has no method %s", f.name, raft, f.method))
 		}
 	}
@@ -136,10 +137,10 @@ type ApplyWaiter interface {
 
 // applyLoop receives what the Raft delivers until the end of the run. After a crash it drops the
 // messages: a Raft that blocks on its apply channel cannot notice Kill.
-func (r *replica) applyLoop(made chan struct{}) {
+func (r *replica) applyLoop(made, closing <-chan struct{}) {
 	select {
 	case <-made:
-	case <-r.c.closing:
+	case <-closing:
 		return
 	}
 	waiter, waits := r.raft.(ApplyWaiter)
@@ -153,15 +154,15 @@ func (r *replica) applyLoop(made chan struct{}) {
 			if waits {
 				waiter.ApplyMsgDone()
 			}
-		case <-r.c.closing:
+		case <-closing:
 			return
 		}
 	}
 }
 
 func (r *replica) deliver(msg raftiface.ApplyMsg) {
-	r.c.delays[r.number].wait(r.c.Sim, r.number)
-	if r.isDown() {
+	r.c.delays[r.Node].wait(r.c.Sim, r.Node)
+	if r.IsDown() {
 		return
 	}
 	switch [3]bool{msg.CommandValid, msg.SnapshotValid, msg.MembershipValid} {
@@ -172,9 +173,9 @@ func (r *replica) deliver(msg raftiface.ApplyMsg) {
 	case [3]bool{false, false, true}:
 		r.configure(msg)
 	default:
-		r.c.report(rules.ContractApplyMsg, fmt.Sprintf("replica %d delivered a message with CommandValid %t, "+
+		r.report(rules.ContractApplyMsg, fmt.Sprintf("replica %d delivered a message with CommandValid %t, "+
 			"SnapshotValid %t and MembershipValid %t (CommandIndex %d, SnapshotIndex %d, MembershipIndex %d)",
-			r.number, msg.CommandValid, msg.SnapshotValid, msg.MembershipValid,
+			r.Node, msg.CommandValid, msg.SnapshotValid, msg.MembershipValid,
 			msg.CommandIndex, msg.SnapshotIndex, msg.MembershipIndex))
 	}
 }
@@ -182,19 +183,20 @@ func (r *replica) deliver(msg raftiface.ApplyMsg) {
 func (r *replica) apply(msg raftiface.ApplyMsg) {
 	cmd, ok := msg.Command.(Command)
 	if !ok {
-		r.c.report(rules.StartIndex,
+		r.report(rules.StartIndex,
 			fmt.Sprintf("replica %d applied a command at index %d that was never passed to Start: %T %v",
-				r.number, msg.CommandIndex, msg.Command, msg.Command))
+				r.Node, msg.CommandIndex, msg.Command, msg.Command))
 		return
 	}
-	r.c.record(trace.Applied, r.number, trace.Event{Index: msg.CommandIndex, Text: r.c.textOf(cmd)})
-	if r.c.isStopping() {
+	r.c.Record(trace.Applied, r.Node, trace.Event{Index: msg.CommandIndex, Text: r.c.textOf(cmd)})
+	if r.c.IsStopping() {
 		return
 	}
 	r.mu.Lock()
 	before := r.service.applied
 	output := r.service.apply(msg.CommandIndex, cmd)
-	r.decideLocked(msg.CommandIndex, cmd.ID, result{checker.Done, output, msg.CommandIndex})
+	answer := clients.Answer{Outcome: checker.Done, Output: output, Index: msg.CommandIndex}
+	r.decideLocked(msg.CommandIndex, cmd.ID, answer)
 	r.mu.Unlock()
 	r.snapshotIfDue(before, msg.CommandIndex)
 }
@@ -202,48 +204,48 @@ func (r *replica) apply(msg raftiface.ApplyMsg) {
 // snapshotIfDue takes a snapshot if the service has reached an index at which it is due. Each
 // replica has its own indexes.
 func (r *replica) snapshotIfDue(before, index int) {
-	every := int(r.c.snapshotEvery[r.number].Load())
+	every := int(r.c.snapshotEvery[r.Node].Load())
 	if every == 0 {
 		return
 	}
-	offset := r.number * every / r.c.Size()
+	offset := r.Node * every / r.c.Size()
 	if (index+offset)/every == (before+offset)/every {
 		return
 	}
 	r.mu.Lock()
 	content := r.service.snapshot()
 	r.mu.Unlock()
-	r.c.record(trace.Compacted, r.number, trace.Event{Index: index, Text: nameOf(content)})
-	r.c.callNow(r.number, "Snapshot", func() { r.raft.(raftiface.Snapshotter).Snapshot(index, content) })
+	r.c.Record(trace.Compacted, r.Node, trace.Event{Index: index, Text: nameOf(content)})
+	r.Call("Snapshot", func() { r.raft.(raftiface.Snapshotter).Snapshot(index, content) })
 }
 
 // SnapshotEvery makes the service of a replica take a snapshot after every n indexes from now on. The
 // implementation must declare Snapshots.
 func (c *Cluster) SnapshotEvery(replica, n int) {
-	c.step()
-	c.fault("the service of replica %d takes a snapshot every %d indexes", replica, n)
+	c.Step()
+	c.Note("the service of replica %d takes a snapshot every %d indexes", replica, n)
 	c.snapshotEvery[replica].Store(int64(n))
 }
 
 // resetSnapshots undoes [Cluster.SnapshotEvery].
 func (c *Cluster) resetSnapshots() {
 	for i := range c.snapshotEvery {
-		c.snapshotEvery[i].Store(int64(c.config.SnapshotEvery))
+		c.snapshotEvery[i].Store(int64(c.usualSnapshots))
 	}
 }
 
 func (r *replica) install(msg raftiface.ApplyMsg) {
-	r.c.evidence.installed.Store(true)
-	r.c.record(trace.Installed, r.number, trace.Event{Index: msg.SnapshotIndex, Text: nameOf(msg.Snapshot)})
-	if r.c.isStopping() {
+	r.c.NoteInstall()
+	r.c.Record(trace.Installed, r.Node, trace.Event{Index: msg.SnapshotIndex, Text: nameOf(msg.Snapshot)})
+	if r.c.IsStopping() {
 		return
 	}
 	membersThen := func(c *rules.Checker) raftiface.Membership { return c.MembersAt(msg.SnapshotIndex) }
-	holds := rules.Ask(r.c.observer, membersThen)
+	holds := rules.Ask(r.c.Observer(), membersThen)
 	if r.c.config.Implementation.Features.Membership && !msg.Membership.Equal(holds) {
-		r.c.report(rules.SnapshotContent, fmt.Sprintf("replica %d delivered a snapshot up to index %d with the "+
+		r.report(rules.SnapshotContent, fmt.Sprintf("replica %d delivered a snapshot up to index %d with the "+
 			"configuration %v; the configuration at that index is %v",
-			r.number, msg.SnapshotIndex, msg.Membership, holds))
+			r.Node, msg.SnapshotIndex, msg.Membership, holds))
 	}
 	service, err := restore(msg.Snapshot)
 	if err != nil || service.applied != msg.SnapshotIndex {
@@ -251,9 +253,9 @@ func (r *replica) install(msg raftiface.ApplyMsg) {
 		if err == nil {
 			index = service.applied
 		}
-		r.c.report(rules.SnapshotContent, fmt.Sprintf("replica %d delivered a snapshot with SnapshotIndex %d, "+
+		r.report(rules.SnapshotContent, fmt.Sprintf("replica %d delivered a snapshot with SnapshotIndex %d, "+
 			"but its %d bytes are the state at index %d (%v)",
-			r.number, msg.SnapshotIndex, len(msg.Snapshot), index, err))
+			r.Node, msg.SnapshotIndex, len(msg.Snapshot), index, err))
 		return
 	}
 	r.mu.Lock()
@@ -261,7 +263,7 @@ func (r *replica) install(msg raftiface.ApplyMsg) {
 	r.service, r.installed = service, service.applied
 	for id, p := range r.pending {
 		if p.index > 0 && p.index <= r.installed {
-			r.decideOneLocked(id, result{outcome: checker.Unknown}) // the snapshot does not show the commands
+			r.decideOneLocked(id, clients.Answer{Outcome: checker.Unknown}) // the snapshot does not show the commands
 		}
 	}
 }
@@ -281,4 +283,9 @@ func (c *Cluster) Applied(replica int) int {
 // nameOf identifies a snapshot by its size and hash.
 func nameOf(snapshot []byte) string {
 	return fmt.Sprintf("(%d bytes, %016x)", len(snapshot), uint64(digest.Hash(0).Bytes(snapshot)))
+}
+
+// report reports a failure of the replica. It may be called on any goroutine.
+func (r *replica) report(property rules.Property, what string) {
+	r.c.Report(r.c.Failure(property, what))
 }

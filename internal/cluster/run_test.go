@@ -1,9 +1,6 @@
 package cluster
 
 import (
-	"fmt"
-	"runtime"
-	"runtime/debug"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -31,7 +28,7 @@ func TestKillAfterFailure(t *testing.T) {
 		env.Persister = forgetful{env.Persister}
 		return start(env)
 	}
-	r := Run(t, configFor(impl), func(c *Cluster) { c.CheckOneLeader() })
+	r := Run(t, configFor(impl), 0, func(c *Cluster) { c.CheckOneLeader() })
 	require.NotNil(t, r.Failure)
 	require.Equal(t, rules.PersistBeforeReply, r.Failure.Property)
 
@@ -65,7 +62,7 @@ func (r *once) Kill() {
 	r.Raft.Kill()
 }
 
-// TestKillIsCalledOnce crashes replicas with Crash, at crash points and in Make, and ends the run.
+// TestKillIsCalledOnce crashes replicas with Crash and at crash points, and ends the run.
 func TestKillIsCalledOnce(t *testing.T) {
 	var mu sync.Mutex
 	var all []*once
@@ -76,15 +73,12 @@ func TestKillIsCalledOnce(t *testing.T) {
 		if err != nil {
 			return nil, err
 		}
-		if len(env.Persister.ReadRaftState()) > 0 {
-			env.Persister.Save(env.Persister.ReadRaftState(), env.Persister.ReadSnapshot())
-		}
 		mu.Lock()
 		defer mu.Unlock()
 		all = append(all, &once{Raft: r, Snapshotter: r.(raftiface.Snapshotter), stop: make(chan struct{})})
 		return all[len(all)-1], nil
 	}
-	r := Run(t, configFor(impl), func(c *Cluster) {
+	r := Run(t, configFor(impl), 0, func(c *Cluster) {
 		c.Commit(3)
 		c.Crash(0)
 		c.Restart(0)
@@ -94,14 +88,9 @@ func TestKillIsCalledOnce(t *testing.T) {
 		c.CrashAfterSave(2, 1)
 		c.Commit(2)
 		c.RestartAll()
-		c.Crash(1)
-		c.nodes[1].storage.setCrashPoint(1, true, func() { c.crash(c.nodes[1].latest.Load()) })
-		c.start(c.nodes[1]) // it saves in Make
-		require.False(t, c.IsUp(1))
-		c.Commit(2)
 	})
 	require.Nil(t, r.Failure, "%v", r.Failure)
-	require.Greater(t, len(all), 6)
+	require.Len(t, all, 3+3)
 	for _, r := range all {
 		require.True(t, r.killed.Load(), "a Raft was not killed")
 	}
@@ -130,7 +119,7 @@ func TestCrashEndsCalls(t *testing.T) {
 		return slowToDie{&once{Raft: r, Snapshotter: r.(raftiface.Snapshotter), stop: make(chan struct{})},
 			func() bool { return c.IsUp(env.Me) }}, err
 	}
-	r := Run(t, configFor(impl), func(cluster *Cluster) {
+	r := Run(t, configFor(impl), 0, func(cluster *Cluster) {
 		c = cluster
 		leader := c.CheckOneLeader()
 		c.CrashBeforeSave(leader, 1)
@@ -140,28 +129,6 @@ func TestCrashEndsCalls(t *testing.T) {
 	require.Nil(t, r.Failure, "%v", r.Failure)
 }
 
-func TestMemoryLimit(t *testing.T) {
-	ballast := make([]byte, 64<<20)
-	debug.FreeOSMemory() // otherwise the run may begin with the garbage of other tests, and release it
-	var held runtime.MemStats
-	runtime.ReadMemStats(&held)
-	limit := int((held.Sys-held.HeapReleased)>>20) * 3 / 4 // the process itself may use twice as much
-	config := configFor(fakeImplementation())
-	config.Limits.Memory = limit
-	r := Run(t, config, func(c *Cluster) {
-		for {
-			c.Sleep(time.Second)
-		}
-	})
-	require.NotNil(t, r.Failure)
-	require.Equal(t, rules.ContractMemory, r.Failure.Property)
-	require.Regexp(t, fmt.Sprintf(`^the process uses \d+ MiB of memory and has \d+ goroutines; the limit is %d MiB$`,
-		limit), r.Failure.Facts()[0])
-	require.True(t, r.Abandoned)
-	require.Less(t, r.Virtual, time.Hour)
-	runtime.KeepAlive(ballast)
-}
-
 // BenchmarkQuietMinute measures a minute without commands or faults, with five replicas of the
 // reference Raft.
 func BenchmarkQuietMinute(b *testing.B) {
@@ -169,7 +136,7 @@ func BenchmarkQuietMinute(b *testing.B) {
 	config.Replicas = 5
 	benchInTest(b, func(t *testing.T) {
 		for b.Loop() {
-			if r := Run(t, config, func(c *Cluster) { c.Sleep(time.Minute) }); r.Failure != nil {
+			if r := Run(t, config, 0, func(c *Cluster) { c.Sleep(time.Minute) }); r.Failure != nil {
 				t.Fatal(r.Failure)
 			}
 		}

@@ -43,7 +43,7 @@ func (c *Cluster) unexpectedElection(fact string) {
 	control := min(controlFactor*at, 20*time.Minute).Round(time.Second)
 	c.Require(c.keepsLeader(control), "the leader changes also without faults")
 	stayed := fmt.Sprintf("afterwards, without faults, a leader stayed for %v", control)
-	c.failWith(rules.Failure{Property: rules.Progress, At: at, What: []string{fact, c.firstElection, stayed}})
+	c.FailWith(rules.Failure{Property: rules.Progress, At: at, What: []string{fact, c.firstElection, stayed}})
 }
 
 // keepsLeader ends all faults between the voters, and reports whether they keep their leader for d.
@@ -52,14 +52,12 @@ func (c *Cluster) keepsLeader(d time.Duration) bool {
 	c.Heal()
 	c.SetNetwork(labrpc.Reliable)
 	c.RestartAll()
-	for i := range c.delays {
-		c.delays[i].set(c.Sim, 0)
-	}
+	c.speedUpServices()
 	voters := c.Members().Voters
 	if others := c.Others(voters...); len(others) > 0 {
 		c.Disconnect(others...)
 	}
-	c.Sleep(c.afterOutage(c.ElectionTimeout())) // the faults may still cause elections
+	c.Sleep(c.AfterOutage(c.ElectionTimeout())) // the faults may still cause elections
 	leader := c.CheckOneLeader(voters...)
 	term := c.Term(leader)
 	return !c.Until(d, func() bool { return !c.Leads(leader, term) })

@@ -19,7 +19,7 @@ type idle struct {
 func (r idle) TransferLeadership(int) bool { return r.accepts }
 
 func TestTransfer(t *testing.T) {
-	r := Run(t, configFor(raft.Full()), func(c *Cluster) {
+	r := Run(t, configFor(raft.Full()), 0, func(c *Cluster) {
 		leader := c.CheckOneLeader()
 		next := c.NextAfter(leader, 1)
 		require.False(t, c.Transfer(next, leader), "a follower accepts the transfer")
@@ -48,7 +48,7 @@ func TestTransferThatFails(t *testing.T) {
 			r, err := of(env)
 			return idle{r.(*fakeRaft), accepts}, err
 		}
-		r := Run(t, configFor(impl), scenario)
+		r := Run(t, configFor(impl), 0, scenario)
 		require.NotNil(t, r.Failure)
 		require.Equal(t, want.property, r.Failure.Property)
 		require.Equal(t, want.says, r.Failure.Facts()[0])

@@ -9,9 +9,9 @@ import (
 	"strings"
 
 	"github.com/raftcheck/raftcheck/internal/bubble"
-	"github.com/raftcheck/raftcheck/internal/cluster"
 	"github.com/raftcheck/raftcheck/internal/process"
 	"github.com/raftcheck/raftcheck/internal/rules"
+	"github.com/raftcheck/raftcheck/internal/sim"
 )
 
 // An exit is how a process ended.
@@ -56,7 +56,7 @@ func (e exit) failure() *rules.Failure {
 	case strings.Contains(crash, "unexpected call to os.Exit(0) during test"): // the words of package os
 		f.What, f.Places = []string{"the implementation ended the process with os.Exit(0)" + in}, place.Places
 	case gaveUp:
-		f = cluster.FailureOf(outcome)
+		f = sim.FailureOf(outcome)
 	case strings.Contains(e.output, raceWarning):
 		f = failureOfRace(e.output)
 	case crash != "":

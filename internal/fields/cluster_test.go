@@ -7,6 +7,7 @@ import (
 
 	"github.com/raftcheck/raftcheck/internal/cluster"
 	"github.com/raftcheck/raftcheck/internal/rules"
+	"github.com/raftcheck/raftcheck/internal/sim"
 	"github.com/raftcheck/raftcheck/raft"
 	"github.com/raftcheck/raftcheck/raftiface"
 )
@@ -116,7 +117,7 @@ func runWith[T comparable](t *testing.T, d dialect[T], saves bool) *rules.Result
 		}
 		return wrapper{r, &Numbers{receiver[int]{r, any(d).(dialect[int])}}}, err
 	}
-	return cluster.Run(t, cluster.Config{Implementation: impl, Replicas: 3, Seed: 1}, func(c *cluster.Cluster) {
+	return cluster.Run(t, sim.Config{Implementation: impl, Replicas: 3, Seed: 1}, 0, func(c *cluster.Cluster) {
 		c.Commit(3)
 		c.Crash(c.CheckOneLeader())
 		c.Commit(2)

@@ -1,7 +1,6 @@
 package gotest
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -17,6 +16,7 @@ import (
 	"github.com/raftcheck/raftcheck/internal/results"
 	"github.com/raftcheck/raftcheck/internal/scenario"
 	"github.com/raftcheck/raftcheck/internal/terminal"
+	"github.com/raftcheck/raftcheck/internal/worker"
 )
 
 // ProblemAttr is the attribute of a test that failed for a problem which is in the results. See [testing.T.Attr].
@@ -41,10 +41,10 @@ func beginDriving(t *testing.T, test Test) *driving {
 	if err == nil {
 		plan.ResultsOnly, plan.Dir = test.ResultsOnly, sync.OnceValue(s.dirForReports)
 		plan.KeepPassed = s.artifacts != "" && testing.Verbose() && !flags.isolate
-		if test.Program != nil {
-			plan.Date, plan.Remedy = cmp.Or(plan.Date, nextDay()), ""
+		if test.adjust != nil {
+			test.adjust(&plan)
 		}
-		s.driver, err = driver.New(plan, test.Implementation)
+		s.driver, err = driver.New(plan, test.Subject.Describe())
 	}
 	if err != nil {
 		s.reportProblem(t, results.Problem{Where: nameOf(t), Text: err.Error()})
@@ -79,9 +79,10 @@ func (s *driving) Run(t *testing.T, suite scenario.Suite) {
 	if err := errors.Join(err, suite.Validate()); err != nil {
 		t.Fatal(err)
 	}
-	if lacking := suite.Lacking(s.test.Implementation.Features); s.test.Required && lacking != nil {
+	impl := s.test.Subject.Describe()
+	if lacking := suite.Lacking(impl.Features); s.test.Required && lacking != nil {
 		t.Errorf("suites: the test names suite %s, but %s would skip all its scenarios: it does not declare %s",
-			suite.Name, s.test.Implementation.Name, strings.Join(lacking, ", "))
+			suite.Name, impl.Name, strings.Join(lacking, ", "))
 	}
 	for i, sc := range scenarios {
 		reason := s.driver.ReasonToStop()
@@ -103,7 +104,7 @@ func (s *driving) runScenario(t *testing.T, suite string, sc scenario.Scenario) 
 	task := driver.Task{Suite: suite, Scenario: sc, ID: t.Name(), Test: nameOf(t), Reporter: r}
 	task.Workers.Command = workerCommand
 	if !flags.isolate {
-		task.Workers.Here = s.test.worker(t, suite, sc).Run
+		task.Workers.Here = worker.New(t, s.test.Subject, suite, sc).Run
 	}
 	err := s.driver.Run(untilSignal, task)
 	r.stopProgress()
@@ -122,7 +123,7 @@ func (s *driving) runScenario(t *testing.T, suite string, sc scenario.Scenario) 
 func (s *driving) End() {
 	var text strings.Builder
 	all := results.Of(s.lines...)
-	if s.test.IsStore { // One bug of a store usually fails all its scenarios.
+	if s.test.GroupsFailures {
 		all.WriteGroups(&text)
 	}
 	all.WriteSummary(&text)

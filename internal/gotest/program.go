@@ -1,6 +1,7 @@
 package gotest
 
 import (
+	"cmp"
 	"flag"
 	"fmt"
 	"os"
@@ -9,10 +10,12 @@ import (
 	"testing"
 	"time"
 
-	"github.com/raftcheck/raftcheck/internal/cluster"
-	"github.com/raftcheck/raftcheck/internal/program"
+	"github.com/raftcheck/raftcheck/internal/driver"
+	"github.com/raftcheck/raftcheck/internal/machine"
+	"github.com/raftcheck/raftcheck/internal/programs"
 	"github.com/raftcheck/raftcheck/internal/scenario"
 	"github.com/raftcheck/raftcheck/internal/terminal"
+	"github.com/raftcheck/raftcheck/internal/worker"
 	"github.com/raftcheck/raftcheck/raftiface"
 )
 
@@ -38,24 +41,34 @@ type idle struct{}
 func (idle) Run(*testing.T, scenario.Suite) {}
 func (idle) End()                           {}
 
+// RunProgram tests a whole program with one suite, which is a subtest.
+func RunProgram(t *testing.T, p raftiface.Program, suite scenario.Suite) {
+	t.Helper()
+	if err := p.Validate(); err != nil {
+		t.Fatal(err)
+	}
+	adjust := func(plan *driver.Plan) { plan.Date, plan.Remedy = cmp.Or(plan.Date, nextDay()), "" }
+	Test{Subject: scenario.Program(prepare(t, p)), adjust: adjust}.RunSuites(t, suite)
+}
+
 // prepare returns a program with its compiled parts. The driver builds them, and its workers find them. In the process
-// of the clients, prepare does not return for their program, and returns nil for another one.
-func prepare(t *testing.T, p raftiface.Program, isWorker bool) *cluster.Program {
+// of the clients, prepare does not return for their program, and adds no parts to another one.
+func prepare(t *testing.T, p raftiface.Program) programs.Setup {
 	t.Helper()
 	call := nextCall(t)
-	if program.IsSimulated() {
+	if machine.IsSimulated() {
 		if os.Getenv(callVar) == call {
-			program.ServeClients(p)
+			machine.ServeClients(p)
 		}
-		return nil
+		return programs.Setup{Program: p}
 	}
-	if program.Unsupported != nil {
-		t.Skip(program.Unsupported)
+	if machine.Unsupported != nil {
+		t.Skip(machine.Unsupported)
 	}
-	binaries, err := program.Locate(p)
-	if err == nil && !isWorker {
+	binaries, err := machine.Locate(p)
+	if err == nil && worker.Assigned() == nil {
 		stop := terminal.ShowProgress(os.Stdout, func() string { return "building " + p.Name })
-		binaries, err = program.Build(p, os.Stdout)
+		binaries, err = machine.Build(p, os.Stdout)
 		stop()
 	}
 	if err != nil {
@@ -68,7 +81,7 @@ func prepare(t *testing.T, p raftiface.Program, isWorker bool) *cluster.Program 
 		}
 	})
 	environ := append([]string{callVar + "=" + call}, os.Environ()...)
-	return &cluster.Program{Program: p, Binaries: binaries, ClientArgs: args, Environ: environ}
+	return programs.Setup{Program: p, Binaries: binaries, ClientArgs: args, Environ: environ}
 }
 
 // nextDay returns the default of the flag for the date. A certificate that was made today is valid then.

@@ -14,9 +14,10 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/raftcheck/raftcheck/checker"
-	"github.com/raftcheck/raftcheck/internal/cluster"
+	"github.com/raftcheck/raftcheck/internal/programs"
 	"github.com/raftcheck/raftcheck/internal/rules"
 	"github.com/raftcheck/raftcheck/internal/scenario"
+	"github.com/raftcheck/raftcheck/internal/sim"
 	"github.com/raftcheck/raftcheck/internal/worker"
 	"github.com/raftcheck/raftcheck/raftiface"
 )
@@ -47,8 +48,8 @@ func connectToStore(_ context.Context, n raftiface.Node) (raftiface.Connection, 
 }
 
 // repeatedly returns a scenario that makes a fault of server 0 ten times.
-func repeatedly(fault func(c *cluster.Programs)) func(c *cluster.Programs) {
-	return func(c *cluster.Programs) {
+func repeatedly(fault func(c *programs.Programs)) func(c *programs.Programs) {
+	return func(c *programs.Programs) {
 		c.StartBusyClients(4)
 		for range 10 {
 			c.Sleep(time.Second)
@@ -60,9 +61,9 @@ func repeatedly(fault func(c *cluster.Programs)) func(c *cluster.Programs) {
 }
 
 var (
-	powerLosses = repeatedly(func(c *cluster.Programs) { c.Crash(0) })
-	kills       = repeatedly(func(c *cluster.Programs) { c.Kill(0) })
-	diskErrors  = repeatedly(func(c *cluster.Programs) {
+	powerLosses = repeatedly(func(c *programs.Programs) { c.Crash(0) })
+	kills       = repeatedly(func(c *programs.Programs) { c.Kill(0) })
+	diskErrors  = repeatedly(func(c *programs.Programs) {
 		c.FailDisk(0, 1)
 		c.CrashAllAfterAck(1, time.Second)
 	})
@@ -75,15 +76,15 @@ type storeRun struct {
 	servers    int
 	seed       uint64
 	change     string
-	steps      func(c *cluster.Programs)
+	steps      func(c *programs.Programs)
 }
 
-func (r storeRun) on(t *testing.T, p cluster.Program) *rules.Result {
+func (r storeRun) on(t *testing.T, p programs.Setup) *rules.Result {
 	if p.Supervised = r.supervised; p.Args == nil {
 		p.Args = func(raftiface.Node) []string { return []string{r.bug} }
 	}
-	test := Test{Implementation: p.Implementation(), built: &p}
-	w := test.worker(t, "programs", scenario.Scenario{Replicas: max(1, r.servers), Program: r.steps})
+	sc := scenario.Scenario{Replicas: max(1, r.servers), Program: r.steps}
+	w := worker.New(t, scenario.Program(p), "programs", sc)
 	return w.Execute(worker.Options{Date: "2030-01-01", Change: r.change}, r.seed, true).Result
 }
 
@@ -96,18 +97,18 @@ func requireFailure(t *testing.T, r *rules.Result, property rules.Property, fact
 
 func TestWholeProgram(t *testing.T) {
 	store := raftiface.Program{Name: "store", Main: "./testdata/store", Connect: connectToStore}
-	built := prepare(t, store, false)
-	run := func(t *testing.T, r storeRun) *rules.Result { return r.on(t, *built) }
+	built := prepare(t, store)
+	run := func(t *testing.T, r storeRun) *rules.Result { return r.on(t, built) }
 
 	t.Run("a correct program passes each fault", func(t *testing.T) {
-		for _, steps := range []func(*cluster.Programs){
+		for _, steps := range []func(*programs.Programs){
 			powerLosses, kills, diskErrors,
-			repeatedly(func(c *cluster.Programs) { c.Shutdown(0) }),
-			repeatedly(func(c *cluster.Programs) { c.CrashAtWrite(0, 1) }),
-			repeatedly(func(c *cluster.Programs) { c.CrashBeforeSave(0, 1) }),
-			repeatedly(func(c *cluster.Programs) { c.ResetConnections(0) }),
-			repeatedly(func(c *cluster.Programs) { c.SlowStorage(0, time.Second) }),
-			repeatedly(func(c *cluster.Programs) { c.StallLocks(2, time.Millisecond) }),
+			repeatedly(func(c *programs.Programs) { c.Shutdown(0) }),
+			repeatedly(func(c *programs.Programs) { c.CrashAtWrite(0, 1) }),
+			repeatedly(func(c *programs.Programs) { c.CrashBeforeSave(0, 1) }),
+			repeatedly(func(c *programs.Programs) { c.ResetConnections(0) }),
+			repeatedly(func(c *programs.Programs) { c.SlowSyncs(0, time.Second) }),
+			repeatedly(func(c *programs.Programs) { c.DelayLocks(2, time.Millisecond) }),
 		} {
 			r := run(t, storeRun{steps: steps})
 			require.Nil(t, r.Failure)
@@ -117,7 +118,7 @@ func TestWholeProgram(t *testing.T) {
 		}
 	})
 	t.Run("a question for the leader does not change the next operation", func(t *testing.T) {
-		r := run(t, storeRun{steps: func(c *cluster.Programs) {
+		r := run(t, storeRun{steps: func(c *programs.Programs) {
 			c.Leader()
 			c.NewClient().Do(checker.Input{Kind: checker.Delete, Key: "x"})
 		}})
@@ -141,7 +142,7 @@ func TestWholeProgram(t *testing.T) {
 		require.Equal(t, "log", header.Name)
 	})
 	t.Run("a lost rename is a kind of fact", func(t *testing.T) {
-		r := run(t, storeRun{bug: "renames", steps: func(c *cluster.Programs) {
+		r := run(t, storeRun{bug: "renames", steps: func(c *programs.Programs) {
 			for range 20 {
 				c.Sleep(time.Second)
 				c.Reboot(0)
@@ -151,12 +152,12 @@ func TestWholeProgram(t *testing.T) {
 		require.Equal(t, []raftiface.FactKind{raftiface.FactLostRename}, r.Failure.Kinds)
 	})
 	t.Run("a power loss waits for a cue", func(t *testing.T) {
-		afterCue := func(c *cluster.Programs) {
+		afterCue := func(c *programs.Programs) {
 			c.FollowCues()
 			for range 10 {
 				began := c.Now()
 				c.Write(1)
-				c.Await([]cluster.Cue{cluster.Acknowledges}, time.Minute, func(cluster.Cue, int) {})
+				c.Await([]sim.Cue{sim.Acknowledges}, time.Minute, func(sim.Cue, int) {})
 				c.Check(c.Now()-began < time.Second, "no write gave the cue")
 				c.Crash(c.Roles().Actor)
 				c.Probe(nil)
@@ -166,7 +167,7 @@ func TestWholeProgram(t *testing.T) {
 		requireFailure(t, run(t, storeRun{bug: "no-sync", steps: afterCue}), rules.Linearizability, "")
 	})
 	t.Run("what if the power had not failed", func(t *testing.T) {
-		once := func(c *cluster.Programs) { c.Reboot(0) }
+		once := func(c *programs.Programs) { c.Reboot(0) }
 		fault := run(t, storeRun{bug: "panics", steps: once}).Faults()[0]
 		r := run(t, storeRun{bug: "panics", steps: once, change: fault.At.String() + ": skip " + fault.Skip})
 		require.Nil(t, r.Failure)
@@ -175,7 +176,7 @@ func TestWholeProgram(t *testing.T) {
 		requireFailure(t, run(t, storeRun{bug: "ignores-errors", steps: diskErrors}), rules.Linearizability, "")
 	})
 	t.Run("a server may stop working after an error of the disk", func(t *testing.T) {
-		r := run(t, storeRun{bug: "stops", steps: func(c *cluster.Programs) {
+		r := run(t, storeRun{bug: "stops", steps: func(c *programs.Programs) {
 			c.FailDisk(0, 1)
 			c.Check(!c.NewClient().Put("x", "1"), "the write has succeeded")
 		}})

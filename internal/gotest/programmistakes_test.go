@@ -9,12 +9,12 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/raftcheck/raftcheck/internal/cluster"
+	"github.com/raftcheck/raftcheck/internal/programs"
 	"github.com/raftcheck/raftcheck/internal/rules"
 	"github.com/raftcheck/raftcheck/raftiface"
 )
 
-func noSteps(*cluster.Programs) {}
+func noSteps(*programs.Programs) {}
 
 // connectWrongly returns a client of testdata/store with the mistake that the variable MISTAKE names.
 func connectWrongly(t *testing.T) func(context.Context, raftiface.Node) (raftiface.Connection, error) {
@@ -46,8 +46,8 @@ func TestMistakesInTheTestOfAProgram(t *testing.T) {
 	// The process of the clients passes this call on its way to the next one.
 	other := raftiface.Program{Name: "store", Main: "./testdata/store"}
 	other.Connect = func(context.Context, raftiface.Node) (raftiface.Connection, error) { panic("the other program") }
-	prepare(t, other, true)
-	built := prepare(t, raftiface.Program{Name: "store", Main: other.Main, Connect: connectWrongly(t)}, false)
+	prepare(t, other)
+	built := prepare(t, raftiface.Program{Name: "store", Main: other.Main, Connect: connectWrongly(t)})
 
 	for name, c := range map[string]struct {
 		client   string
@@ -86,25 +86,25 @@ func TestMistakesInTheTestOfAProgram(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			p := *built
+			p := built
 			p.Environ, c.server.steps = append([]string{"MISTAKE=" + c.client}, p.Environ...), noSteps
 			requireFailure(t, c.server.on(t, p), c.property, c.facts)
 		})
 	}
 	t.Run("a client without IsLeader opens no connection for it", func(t *testing.T) {
-		connections := func(steps func(*cluster.Programs)) int {
-			return strings.Count(string(storeRun{steps: steps}.on(t, *built).Files["client.log"]), "connecting")
+		connections := func(steps func(*programs.Programs)) int {
+			return strings.Count(string(storeRun{steps: steps}.on(t, built).Files["client.log"]), "connecting")
 		}
 		require.Positive(t, connections(noSteps))
-		require.Equal(t, connections(noSteps), connections(func(c *cluster.Programs) { c.Leader() }))
+		require.Equal(t, connections(noSteps), connections(func(c *programs.Programs) { c.Leader() }))
 	})
 	t.Run("Args expects more servers", func(t *testing.T) {
-		p := *built
+		p := built
 		p.Args = func(n raftiface.Node) []string { return []string{n.Hosts[1]} }
 		requireFailure(t, storeRun{steps: noSteps}.on(t, p), rules.ContractProgram, "cluster of 1: .*Program.Sizes")
 	})
 	t.Run("servers that have not started yet are not blamed", func(t *testing.T) {
-		p := *built
+		p := built
 		p.Joins = true
 		r := storeRun{bug: "localhost", servers: 3, steps: noSteps}.on(t, p)
 		requireFailure(t, r, rules.ServiceLiveness, "after server 0 started")

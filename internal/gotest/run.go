@@ -3,8 +3,8 @@ package gotest
 import (
 	"testing"
 
-	"github.com/raftcheck/raftcheck/internal/cluster"
-	"github.com/raftcheck/raftcheck/internal/program"
+	"github.com/raftcheck/raftcheck/internal/driver"
+	"github.com/raftcheck/raftcheck/internal/machine"
 	"github.com/raftcheck/raftcheck/internal/results"
 	"github.com/raftcheck/raftcheck/internal/rules"
 	"github.com/raftcheck/raftcheck/internal/scenario"
@@ -14,20 +14,15 @@ import (
 
 // A Test says what is tested.
 type Test struct {
-	// Implementation is the Raft, unless there is a Service or a Program.
-	Implementation raftiface.Implementation
-	// Service is for the suites for whole services.
-	Service *raftiface.Service
-	// Program is for the suite for whole programs.
-	Program *raftiface.Program
-	// IsStore says that the scenarios test a store. Implementation then has only a name and options.
-	IsStore bool
+	Subject scenario.Subject
+	// GroupsFailures adds a list of the causes to the summary. It is for a subject whose bugs fail all its scenarios.
+	GroupsFailures bool
 	// Required fails a suite if the implementation lacks features for each of its scenarios.
 	Required bool
 	// ResultsOnly is [driver.Plan.ResultsOnly].
 	ResultsOnly bool
 
-	built *cluster.Program // the Program, after begin
+	adjust func(*driver.Plan) // changes what the flags ask for; may be nil
 }
 
 // A session runs the suites of a test, one after the other.
@@ -41,28 +36,14 @@ type session interface {
 // begin returns the session for the role of this process. It ends t if the test or the flags are invalid.
 func (test Test) begin(t *testing.T) session {
 	t.Helper()
-	validate := test.Implementation.Validate
-	if test.Service != nil {
-		test.Implementation, validate = test.Service.Implementation(), test.Service.Validate
-	}
-	if test.Program != nil {
-		test.Implementation, validate = test.Program.Implementation(), test.Program.Validate
-	}
-	if test.IsStore {
-		validate = test.Implementation.Options.Validate
-	}
-	if err := validate(); err != nil {
+	if err := test.Subject.Validate(); err != nil {
 		t.Fatal(err)
 	}
-	assignment := worker.Assigned()
-	if test.Program != nil {
-		test.built = prepare(t, *test.Program, assignment != nil)
-	}
-	if program.IsSimulated() {
+	if machine.IsSimulated() {
 		return idle{}
 	}
-	if assignment != nil {
-		return working{test, assignment}
+	if assignment := worker.Assigned(); assignment != nil {
+		return working{test.Subject, assignment}
 	}
 	return beginDriving(t, test)
 }
@@ -85,22 +66,16 @@ func (test Test) Run(t *testing.T, suite scenario.Suite) {
 	s.Run(t, suite)
 }
 
-// worker returns the worker for the subtest of a scenario.
-func (test Test) worker(t *testing.T, suite string, sc scenario.Scenario) worker.Worker {
-	c := worker.Case{Implementation: test.Implementation, Suite: suite, Scenario: sc}
-	return worker.Worker{Case: c, Service: test.Service, Program: test.built, T: t}
-}
-
 // Run tests an implementation with one suite.
 func Run(t *testing.T, impl raftiface.Implementation, suite scenario.Suite) {
 	t.Helper()
-	Test{Implementation: impl}.Run(t, suite)
+	Test{Subject: scenario.Raft(impl)}.Run(t, suite)
 }
 
 // RunService tests a service with one suite for whole services.
 func RunService(t *testing.T, service raftiface.Service, suite scenario.Suite) {
 	t.Helper()
-	Test{Service: &service}.Run(t, suite)
+	Test{Subject: scenario.Service(service)}.Run(t, suite)
 }
 
 // RunSeed runs a scenario once. Unlike [Run], it ignores the flags, and it neither reports a failure nor fails the
@@ -108,13 +83,13 @@ func RunService(t *testing.T, service raftiface.Service, suite scenario.Suite) {
 func RunSeed(
 	t *testing.T, impl raftiface.Implementation, suite string, sc scenario.Scenario, seed uint64,
 ) (results.Run, *rules.Result) {
-	e := Test{Implementation: impl}.worker(t, suite, sc).Execute(worker.Options{}, seed, false)
+	e := worker.New(t, scenario.Raft(impl), suite, sc).Execute(worker.Options{}, seed, false)
 	return e.Run, e.Result
 }
 
 // working is the session of a worker process. The driver has selected its subtests with -test.run.
 type working struct {
-	test       Test
+	subject    scenario.Subject
 	assignment *worker.Assignment
 }
 
@@ -124,7 +99,7 @@ func (w working) Run(t *testing.T, suite scenario.Suite) {
 		t.Fatal(err)
 	}
 	for _, sc := range scenarios {
-		t.Run(sc.Name, func(t *testing.T) { w.assignment.Do(w.test.worker(t, suite.Name, sc)) })
+		t.Run(sc.Name, func(t *testing.T) { w.assignment.Do(worker.New(t, w.subject, suite.Name, sc)) })
 	}
 }
 

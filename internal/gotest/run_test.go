@@ -72,9 +72,9 @@ func TestChild(t *testing.T) {
 	reducible.Reduce = fewerCommits(reducible)
 	if *requiredFlag {
 		lacking := scenario.Suite{Name: "lacking", Scenarios: []scenario.Scenario{needs}}
-		Test{Implementation: impl, Required: true}.Run(t, lacking)
+		Test{Subject: scenario.Raft(impl), Required: true}.Run(t, lacking)
 	}
-	test := Test{Implementation: impl, ResultsOnly: *resultsOnlyFlag}
+	test := Test{Subject: scenario.Raft(impl), ResultsOnly: *resultsOnlyFlag}
 	test.Run(t, scenario.Suite{Name: "child", Scenarios: []scenario.Scenario{
 		named("Passes", passes),
 		named("Fails", fails),

@@ -8,7 +8,7 @@
 //	   └───── Peers, Persister, ApplyCh ◀────┘                    └──────────────┘
 //
 // Both sides implement package raftiface, so the cluster and the code under test stay as they are. The confined process
-// makes a step for each frame that it gets, and for each of its timers. See [program.Confined].
+// makes a step for each frame that it gets, and for each of its timers. See [machine.Confined].
 //
 // # Trust
 //

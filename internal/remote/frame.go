@@ -29,7 +29,7 @@ const (
 	opLeave    // Groups
 	opMove     // Index is the shard, and Group
 
-	opSetStalls // Index is that of [cluster.Host.StallsOneIn]; it has no answer
+	opSetStalls // Index is that of [sim.Host.StallsOneIn]; it has no answer
 )
 
 // A guest sends these requests.

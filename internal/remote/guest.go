@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"github.com/raftcheck/raftcheck/internal/bubble"
-	"github.com/raftcheck/raftcheck/internal/cluster"
 	"github.com/raftcheck/raftcheck/internal/goruntime/hooks"
+	"github.com/raftcheck/raftcheck/internal/sim"
 	"github.com/raftcheck/raftcheck/labrpc"
 	"github.com/raftcheck/raftcheck/labrpc/trace"
 	"github.com/raftcheck/raftcheck/raftiface"
@@ -149,7 +149,7 @@ func (g *guest) beforeLock() func(uintptr) {
 	seed, isDeciding := rand.Uint64(), false
 	decide := bubble.LockHook(func(at bubble.LockPlace, again bool) bool {
 		drawn := rand.NewPCG(seed^at.ID, uint64(time.Now().UnixMilli())).Uint64()
-		if g.oneIn == 0 || !cluster.IsStalled(drawn, g.oneIn, again) {
+		if g.oneIn == 0 || !sim.IsStalled(drawn, g.oneIn, again) {
 			return false
 		}
 		isDeciding = false

@@ -8,14 +8,14 @@ import (
 	"math/rand/v2"
 
 	"github.com/raftcheck/raftcheck/internal/cluster"
-	"github.com/raftcheck/raftcheck/internal/program"
+	"github.com/raftcheck/raftcheck/internal/machine"
 	"github.com/raftcheck/raftcheck/labrpc"
 	"github.com/raftcheck/raftcheck/raftiface"
 )
 
 // Describe returns what the function [Code.Describe] of a program returns. The program can return anything.
 func Describe(path string) ([]byte, error) {
-	process, err := program.StartConfined(path, 1)
+	process, err := machine.StartConfined(path, 1)
 	if err != nil {
 		return nil, err
 	}
@@ -38,7 +38,7 @@ func Describe(path string) ([]byte, error) {
 // Raft returns an implementation whose replicas are processes of a program that calls [Serve]. Of the optional
 // features, they have only snapshots.
 func Raft(path string, impl raftiface.Implementation) raftiface.Implementation {
-	program.PrepareConfined()
+	machine.PrepareConfined()
 	impl.WallTimeout = wallTimeout
 	impl.Make = func(env raftiface.Env) (raftiface.Raft, error) {
 		peers := [][]raftiface.Peer{env.Peers}
@@ -53,7 +53,7 @@ func Raft(path string, impl raftiface.Implementation) raftiface.Implementation {
 // Service is like [Raft] for the service with the same name in the program. Its clients are processes, too, and they
 // must be a [raftiface.Appender].
 func Service(path string, s raftiface.Service) raftiface.Service {
-	program.PrepareConfined()
+	machine.PrepareConfined()
 	s.WallTimeout = wallTimeout
 	s.Start = func(env raftiface.ServerEnv) (raftiface.Server, error) {
 		first := frame{Op: opServer, Text: s.Name, Group: env.Group, Index: env.Me, MaxState: env.MaxRaftState}

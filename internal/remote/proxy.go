@@ -9,8 +9,9 @@ import (
 	"time"
 
 	"github.com/raftcheck/raftcheck/internal/cluster"
-	"github.com/raftcheck/raftcheck/internal/program"
+	"github.com/raftcheck/raftcheck/internal/machine"
 	"github.com/raftcheck/raftcheck/internal/rules"
+	"github.com/raftcheck/raftcheck/internal/sim"
 	"github.com/raftcheck/raftcheck/labrpc"
 	"github.com/raftcheck/raftcheck/raftiface"
 )
@@ -31,7 +32,7 @@ const (
 	longestValue = 16 << 20 // in bytes, of a command or a read; scenarios and schedules write less
 )
 
-// A proxy stands for a confined process. It is a [cluster.Process].
+// A proxy stands for a confined process. It is a [sim.Remote].
 type proxy struct {
 	path  string // of the program
 	seed  uint64
@@ -42,14 +43,14 @@ type proxy struct {
 	disk  raftiface.Persister
 	apply func(raftiface.ApplyMsg)
 
-	host    cluster.Host
+	host    sim.Host
 	born    time.Time
 	started frame         // the answer to first
 	ended   chan struct{} // closed when the process has ended
 
 	// Virtual time stands still while the mutex is held.
 	mu       sync.Mutex
-	process  *program.Confined // nil before Boot and after the end
+	process  *machine.Confined // nil before Boot and after the end
 	out      []byte            // room for the frames of a step
 	steps    int
 	printer  printer
@@ -65,7 +66,7 @@ type proxy struct {
 
 // exchange lets a process make a step with some frames. It returns the frames of the process up to the first invalid
 // one.
-func exchange(p *program.Confined, age time.Duration, frames []byte) (step program.Step, got []frame) {
+func exchange(p *machine.Confined, age time.Duration, frames []byte) (step machine.Step, got []frame) {
 	step = p.Step(age, time.Now(), frames, stepTimeout)
 	room := mostElements
 	for data := step.Sent; len(data) > 0; {
@@ -74,7 +75,7 @@ func exchange(p *program.Confined, age time.Duration, frames []byte) (step progr
 			err = fmt.Errorf("it has sent more than %d frames at once", mostRequests)
 		}
 		if err != nil {
-			step.Exit = cmp.Or(step.Exit, &program.Exit{Err: err})
+			step.Exit = cmp.Or(step.Exit, &machine.Exit{Err: err})
 			break
 		}
 		got, data = append(got, f), rest
@@ -82,10 +83,10 @@ func exchange(p *program.Confined, age time.Duration, frames []byte) (step progr
 	return step, got
 }
 
-// Boot implements [cluster.Process].
-func (p *proxy) Boot(host cluster.Host) {
+// Boot implements [sim.Remote].
+func (p *proxy) Boot(host sim.Host) {
 	p.host, p.born, p.ended, p.waiting = host, time.Now(), make(chan struct{}), map[int]chan frame{}
-	process, err := program.StartConfined(p.path, p.seed)
+	process, err := machine.StartConfined(p.path, p.seed)
 	if err != nil {
 		host.Fail(rules.Harness, "cannot start: "+err.Error(), "")
 		close(p.ended)
@@ -101,7 +102,7 @@ func (p *proxy) Boot(host cluster.Host) {
 	p.started, _ = p.ask(p.first)
 }
 
-// Kill implements [cluster.Process]. The code under test does not notice it, as in a real crash.
+// Kill implements [sim.Remote]. The code under test does not notice it, as in a real crash.
 func (p *proxy) Kill() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -173,7 +174,7 @@ func (p *proxy) stepLocked(frames ...frame) int {
 	p.host.AddWait(step.Took)
 	p.printer.add(step.Printed, p.host.Print)
 	if err := p.performAllLocked(got); err != nil {
-		step.Exit = &program.Exit{Err: err}
+		step.Exit = &machine.Exit{Err: err}
 	}
 	if step.Exit != nil {
 		p.failLocked(*step.Exit, step.Printed)
@@ -184,7 +185,7 @@ func (p *proxy) stepLocked(frames ...frame) int {
 }
 
 // failLocked fails the run for a process that has ended or must end, after some output.
-func (p *proxy) failLocked(exit program.Exit, output []byte) {
+func (p *proxy) failLocked(exit machine.Exit, output []byte) {
 	p.printer.add([]byte("\n"), p.host.Print)
 	p.host.Fail(describe(exit, output))
 	p.endLocked()
@@ -224,7 +225,7 @@ func (p *proxy) performPending() {
 	frames := p.pending
 	p.pending = nil
 	if err := p.performAllLocked(frames); err != nil {
-		p.failLocked(program.Exit{Err: err}, nil)
+		p.failLocked(machine.Exit{Err: err}, nil)
 	}
 }
 
@@ -243,8 +244,8 @@ func (p *proxy) setTimerLocked(age time.Duration) {
 	}
 }
 
-// describe returns the arguments of [cluster.Host.Fail] for a process that has ended after some output.
-func describe(exit program.Exit, output []byte) (property rules.Property, what, dump string) {
+// describe returns the arguments of [sim.Host.Fail] for a process that has ended after some output.
+func describe(exit machine.Exit, output []byte) (property rules.Property, what, dump string) {
 	reason, _, _ := strings.Cut(strings.TrimSpace(exit.Crash), "\n")
 	switch {
 	case exit.Err != nil:

@@ -14,10 +14,10 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/raftcheck/raftcheck/internal/cluster"
 	"github.com/raftcheck/raftcheck/internal/driver"
 	"github.com/raftcheck/raftcheck/internal/process"
 	"github.com/raftcheck/raftcheck/internal/results"
+	"github.com/raftcheck/raftcheck/internal/sim"
 )
 
 // A Server serves the page, and repeats its runs with changes. A request has the number of a timeline and the changes.
@@ -119,7 +119,7 @@ func (s *Server) answer(ctx context.Context, w http.ResponseWriter, r *http.Requ
 	if request.Run < 0 || request.Run >= len(s.page.replays) {
 		return fmt.Errorf("want a run from 0 to %d, got %d", len(s.page.replays)-1, request.Run)
 	}
-	if _, err := cluster.ParseChanges(request.Changes); err != nil {
+	if _, err := sim.ParseChanges(request.Changes); err != nil {
 		return badChanges{err}
 	}
 	s.mu.Lock()

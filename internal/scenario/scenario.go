@@ -17,7 +17,9 @@ import (
 	"testing"
 
 	"github.com/raftcheck/raftcheck/internal/cluster"
+	"github.com/raftcheck/raftcheck/internal/programs"
 	"github.com/raftcheck/raftcheck/internal/rules"
+	"github.com/raftcheck/raftcheck/internal/services"
 	"github.com/raftcheck/raftcheck/raftiface"
 )
 
@@ -96,10 +98,10 @@ type Scenario struct {
 	// first failure ends it.
 	Run func(c *cluster.Cluster)
 	// Service replaces Run in a scenario for whole services.
-	Service func(c *cluster.Services)
+	Service func(c *services.Services)
 	// Program replaces Run in a scenario for whole programs. With StartsOld, the servers start with the version
 	// [raftiface.Program.From].
-	Program   func(c *cluster.Programs)
+	Program   func(c *programs.Programs)
 	StartsOld bool
 	// Lacks, if not "", names what the description of the program lacks. The scenario is then skipped.
 	Lacks string

@@ -6,7 +6,11 @@ import (
 	"slices"
 	"time"
 
+	"github.com/raftcheck/raftcheck/internal/clients"
 	"github.com/raftcheck/raftcheck/internal/cluster"
+	"github.com/raftcheck/raftcheck/internal/programs"
+	"github.com/raftcheck/raftcheck/internal/services"
+	"github.com/raftcheck/raftcheck/internal/sim"
 	"github.com/raftcheck/raftcheck/raftiface"
 )
 
@@ -77,12 +81,22 @@ type verb struct {
 
 // A target is what the actions change: a cluster of Rafts, the servers of a service, or those of a whole program.
 type target struct {
-	*cluster.Sim
-	rafts     *cluster.Cluster  // or nil
-	services  *cluster.Services // or nil
-	programs  *cluster.Programs // or nil
-	leader    func() (replica int, ok bool)
-	newClient func() *cluster.Client
+	*sim.Sim
+	rafts    *cluster.Cluster   // or nil
+	services *services.Services // or nil
+	programs *programs.Programs // or nil
+	leader   func() (replica int, ok bool)
+	workload
+}
+
+// A workload has the clients and the probe of a subject.
+type workload interface {
+	NewClient() *clients.Client
+	// Write starts n writes, and Read starts some reads. Neither waits for the results.
+	Write(n int)
+	Read()
+	// Probe ends all faults, and checks that the subject works and keeps some promises.
+	Probe(promises []sim.Promise)
 }
 
 var verbs = map[Kind]verb{
@@ -110,7 +124,7 @@ var verbs = map[Kind]verb{
 	}},
 	SlowStorage: {replica: true, span: true, do: func(c target, a Action, replica int) {
 		if c.programs != nil {
-			c.programs.SlowStorage(replica, time.Duration(a.For))
+			c.programs.SlowSyncs(replica, time.Duration(a.For))
 		} else {
 			c.SlowStorage(replica, time.Duration(a.For))
 		}
@@ -120,7 +134,7 @@ var verbs = map[Kind]verb{
 	})},
 	Stall: {count: true, span: true, do: func(c target, a Action, _ int) {
 		if c.programs != nil {
-			c.programs.StallLocks(a.Count, time.Duration(a.For))
+			c.programs.DelayLocks(a.Count, time.Duration(a.For))
 		} else {
 			c.StallLocks(a.Count, time.Duration(a.For))
 		}
@@ -130,9 +144,9 @@ var verbs = map[Kind]verb{
 	Unblock: {fate: true, do: func(c target, a Action, _ int) { c.Unblock(a.Earlier) }},
 	Freeze:  {count: true, span: true, do: func(c target, a Action, _ int) { c.Freeze(a.Count, time.Duration(a.For)) }},
 	Thaw:    {replica: true, do: func(c target, _ Action, replica int) { c.Thaw(replica) }},
-	Write:   {count: true, do: func(c target, a Action, _ int) { c.Workload().Write(a.Count) }},
-	Read:    {do: func(c target, _ Action, _ int) { c.Workload().Read() }},
-	Probe:   {promises: true, waits: true, do: func(c target, a Action, _ int) { c.Workload().Probe(a.Promises) }},
+	Write:   {count: true, do: func(c target, a Action, _ int) { c.Write(a.Count) }},
+	Read:    {do: func(c target, _ Action, _ int) { c.Read() }},
+	Probe:   {promises: true, waits: true, do: func(c target, a Action, _ int) { c.Probe(a.Promises) }},
 
 	Compact: {replica: true, count: true, do: onRafts(func(c *cluster.Cluster, a Action, replica int) {
 		c.SnapshotEvery(replica, a.Count)
@@ -160,34 +174,34 @@ var verbs = map[Kind]verb{
 		}
 	}},
 
-	Kill:     onServer((*cluster.Programs).Kill),
-	Shutdown: onServer((*cluster.Programs).Shutdown),
-	Upgrade:  onServer((*cluster.Programs).Upgrade),
-	Reset:    onServer((*cluster.Programs).ResetConnections),
-	FillDisk: onServer((*cluster.Programs).FillDisk),
-	FreeDisk: onServer((*cluster.Programs).FreeDisk),
-	BeforeWrite: {replica: true, count: true, do: onPrograms(func(c *cluster.Programs, a Action, server int) {
+	Kill:     onServer((*programs.Programs).Kill),
+	Shutdown: onServer((*programs.Programs).Shutdown),
+	Upgrade:  onServer((*programs.Programs).Upgrade),
+	Reset:    onServer((*programs.Programs).ResetConnections),
+	FillDisk: onServer((*programs.Programs).FillDisk),
+	FreeDisk: onServer((*programs.Programs).FreeDisk),
+	BeforeWrite: {replica: true, count: true, do: onPrograms(func(c *programs.Programs, a Action, server int) {
 		c.CrashAtWrite(server, a.Count)
 	})},
-	AfterAck: {count: true, span: true, do: onPrograms(func(c *cluster.Programs, a Action, _ int) {
+	AfterAck: {count: true, span: true, do: onPrograms(func(c *programs.Programs, a Action, _ int) {
 		c.CrashAllAfterAck(a.Count, time.Duration(a.For))
 	})},
-	FailDisk: {replica: true, count: true, do: onPrograms(func(c *cluster.Programs, a Action, server int) {
+	FailDisk: {replica: true, count: true, do: onPrograms(func(c *programs.Programs, a Action, server int) {
 		c.FailDisk(server, a.Count)
 	})},
-	Forward: {replica: true, span: true, do: onPrograms(func(c *cluster.Programs, a Action, server int) {
+	Forward: {replica: true, span: true, do: onPrograms(func(c *programs.Programs, a Action, server int) {
 		c.SetClock(server, time.Duration(a.For), 100)
 	})},
-	Back: {replica: true, span: true, do: onPrograms(func(c *cluster.Programs, a Action, server int) {
+	Back: {replica: true, span: true, do: onPrograms(func(c *programs.Programs, a Action, server int) {
 		c.SetClock(server, -time.Duration(a.For), 100)
 	})},
-	Speed: {replica: true, count: true, do: onPrograms(func(c *cluster.Programs, a Action, server int) {
+	Speed: {replica: true, count: true, do: onPrograms(func(c *programs.Programs, a Action, server int) {
 		c.SetClock(server, 0, a.Count)
 	})},
 }
 
 // onPrograms returns a function that does nothing except for a whole program.
-func onPrograms(do func(*cluster.Programs, Action, int)) func(target, Action, int) {
+func onPrograms(do func(*programs.Programs, Action, int)) func(target, Action, int) {
 	return func(c target, a Action, server int) {
 		if c.programs != nil {
 			do(c.programs, a, server)
@@ -196,8 +210,8 @@ func onPrograms(do func(*cluster.Programs, Action, int)) func(target, Action, in
 }
 
 // onServer returns the verb for a fault that needs only a server of a whole program.
-func onServer(do func(*cluster.Programs, int)) verb {
-	return verb{replica: true, do: onPrograms(func(c *cluster.Programs, _ Action, server int) { do(c, server) })}
+func onServer(do func(*programs.Programs, int)) verb {
+	return verb{replica: true, do: onPrograms(func(c *programs.Programs, _ Action, server int) { do(c, server) })}
 }
 
 // whenUp returns a function that does nothing if the replica is down.

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/raftcheck/raftcheck/internal/cluster"
+	"github.com/raftcheck/raftcheck/internal/sim"
 	"github.com/raftcheck/raftcheck/labrpc"
 	"github.com/raftcheck/raftcheck/raftiface"
 )
@@ -52,14 +53,14 @@ type ambusher struct {
 
 	fewestVoters int // of a change: 1 if the implementation supports that, otherwise 2
 
-	cues     []cluster.Cue
-	early    []cluster.Cue // come soon after a request
+	cues     []sim.Cue
+	early    []sim.Cue // come soon after a request
 	faults   []func(m move)
 	requests []func(to Target)
 	freezes  int // One lock in this number freezes, unless it is 0.
 	stalls   int // is the same for shorter delays.
 	kinds    deck[func()]
-	promises deck[cluster.Promise]
+	promises deck[sim.Promise]
 
 	conditions *Conditions // of the network in this round
 	greeting   int         // the number of commands for each new leader in this round
@@ -81,7 +82,7 @@ func (d *deck[T]) deal(r *rand.Rand) (card T) {
 
 // A move is a step of a round.
 type move struct {
-	on     []cluster.Cue
+	on     []sim.Cue
 	within Moment
 
 	request func(to Target) // or nil
@@ -91,15 +92,15 @@ type move struct {
 	delay   Moment       // before the fault, so that some messages in flight arrive
 	victim  Target
 	with    []int
-	earlier cluster.Fate
+	earlier sim.Fate
 }
 
 // GenerateAmbush returns a random schedule whose faults wait for steps of the protocol. It depends on the seed and on
 // the implementation's features and cluster sizes.
 func GenerateAmbush(seed uint64, impl raftiface.Implementation) Schedule {
-	g := newAmbusher(seed, cluster.Cues)
+	g := newAmbusher(seed, sim.Cues)
 	g.features = impl.Features
-	g.early = []cluster.Cue{cluster.SendsEntries, cluster.Accepts, cluster.Answers, cluster.Asks, cluster.Commits}
+	g.early = []sim.Cue{sim.SendsEntries, sim.Accepts, sim.Answers, sim.Asks, sim.Commits}
 	setup := setups[(seed-1)%uint64(len(setups))]
 	g.Replicas = sizeFor(impl, setup.replicas)
 	if g.features.Membership && g.Replicas == setup.replicas && impl.Supports(setup.members) {
@@ -123,14 +124,14 @@ func GenerateAmbush(seed uint64, impl raftiface.Implementation) Schedule {
 	return g.rounds(setup.rounds, setup.rest)
 }
 
-func newAmbusher(seed uint64, cues []cluster.Cue) *ambusher {
+func newAmbusher(seed uint64, cues []sim.Cue) *ambusher {
 	g := &ambusher{generator: generator{rand: rand.New(rand.NewPCG(seed, 0xa3b5)), scale: 1}, cues: cues, early: cues}
 	g.Seed = seed
 	g.kinds.cards = []func(){
 		g.strike, g.strike, g.overtake, g.overtake, g.overtake, g.overtake, g.overtake, g.lag, g.lag, g.lag,
 		g.chase, g.chase, g.chase, g.roam, g.roam, g.repeat,
 	}
-	if slices.Contains(cues, cluster.Campaigns) {
+	if slices.Contains(cues, sim.Campaigns) {
 		g.kinds.cards = append(g.kinds.cards, g.duel, g.duel)
 	}
 	return g
@@ -156,7 +157,7 @@ func (g *ambusher) do(a Action) {
 
 func (g *ambusher) doOn(kind Kind, replica Target) { g.do(Action{Do: kind, Replica: &replica}) }
 
-func (g *ambusher) await(within Moment, on ...cluster.Cue) {
+func (g *ambusher) await(within Moment, on ...sim.Cue) {
 	g.do(Action{Do: Await, On: on, For: within, Count: g.greeting})
 }
 
@@ -209,7 +210,7 @@ func (g *ambusher) round() {
 }
 
 func (g *ambusher) choosePromises() {
-	cards := []cluster.Promise{cluster.Quorums, cluster.Quorums, cluster.Quorums, cluster.Restarts, cluster.Restarts}
+	cards := []sim.Promise{cluster.Quorums, cluster.Quorums, cluster.Quorums, cluster.Restarts, cluster.Restarts}
 	cards = append(cards, cluster.Costs, cluster.Minority)
 	if g.features.PreVote || g.Members > 0 {
 		cards = append(cards, cluster.Minority)
@@ -224,8 +225,8 @@ func (g *ambusher) choosePromises() {
 }
 
 // probe adds a probe with the given promises and some others.
-func (g *ambusher) probe(promises ...cluster.Promise) {
-	if slices.Contains(promises, cluster.Spare) && g.oneIn(2) {
+func (g *ambusher) probe(promises ...sim.Promise) {
+	if slices.Contains(promises, sim.Spare) && g.oneIn(2) {
 		promises = append(promises, cluster.Bridge)
 	}
 	if !g.oneIn(3) {

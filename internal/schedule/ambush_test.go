@@ -7,19 +7,17 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/raftcheck/raftcheck/internal/bubble"
-	"github.com/raftcheck/raftcheck/internal/cluster"
 	"github.com/raftcheck/raftcheck/internal/rules"
 	"github.com/raftcheck/raftcheck/internal/scenario"
+	"github.com/raftcheck/raftcheck/internal/sim"
 	"github.com/raftcheck/raftcheck/labrpc/trace"
 	"github.com/raftcheck/raftcheck/raft"
 	"github.com/raftcheck/raftcheck/raftiface"
 )
 
 func play(t *testing.T, impl raftiface.Implementation, sc scenario.Scenario) *rules.Result {
-	return cluster.Run(t, cluster.Config{
-		Implementation: impl, Replicas: sc.Replicas, Members: sc.Members, Seed: *sc.Seed,
-		SnapshotEvery: sc.SnapshotEvery, Limits: bubble.Limits{Timeout: time.Minute, Memory: 2048},
-	}, sc.Run)
+	limits := bubble.Limits{Timeout: time.Minute, Memory: 2048}
+	return scenario.Raft(impl).Play(t, sc, sim.Config{Seed: *sc.Seed, Limits: limits})
 }
 
 func TestAmbushNeedsOnlyDeclaredFeatures(t *testing.T) {

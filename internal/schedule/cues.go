@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/raftcheck/raftcheck/internal/cluster"
+	"github.com/raftcheck/raftcheck/internal/sim"
 )
 
 // These kinds of actions let faults follow the steps of the protocol. The time of a schedule stands still during Await
@@ -48,12 +49,12 @@ func block(c target, a Action, replica int) {
 }
 
 func await(c target, a Action, _ int) {
-	c.Await(a.On, c.Scaled(time.Duration(a.For)), func(cue cluster.Cue, actor int) {
-		if cue == cluster.FirstCommit {
-			c.Workload().Read()
+	c.Await(a.On, c.Scaled(time.Duration(a.For)), func(cue sim.Cue, actor int) {
+		if cue == sim.FirstCommit {
+			c.Read()
 			return
 		}
-		c.Workload().Write(a.Count)
+		c.Write(a.Count)
 		c.Thaw(actor)
 	})
 }
@@ -98,9 +99,9 @@ func (c target) replicaOf(t Target) (replica int, ok bool) {
 // validateNames returns an error if the action has an unknown cue, form, fate or promise.
 func (a Action) validateNames() error {
 	return cmp.Or(
-		among("on", cluster.Cues, a.On...), among("promises", cluster.Promises, a.Promises...),
-		among("messages", cluster.Forms, unlessEmpty(a.Messages)...),
-		among("earlier", cluster.Fates, unlessEmpty(a.Earlier)...),
+		among("on", sim.Cues, a.On...), among("promises", cluster.Promises, a.Promises...),
+		among("messages", sim.Forms, unlessEmpty(a.Messages)...),
+		among("earlier", sim.Fates, unlessEmpty(a.Earlier)...),
 	)
 }
 

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/raftcheck/raftcheck/internal/cluster"
+	"github.com/raftcheck/raftcheck/internal/sim"
 )
 
 // move draws a move.
@@ -12,7 +12,7 @@ func (g *ambusher) move() move {
 	m := move{within: g.election(), to: g.role(), victim: g.victim()}
 	oneIn := 2 + g.rand.IntN(5)
 	for _, cue := range g.cues {
-		isFrequent := cue == cluster.Saves || cue == cluster.Answers // They would hide the other cues.
+		isFrequent := cue == sim.Saves || cue == sim.Answers // They would hide the other cues.
 		if g.oneIn(oneIn) && (!isFrequent || g.oneIn(3)) {
 			m.on = append(m.on, cue)
 		}
@@ -32,8 +32,8 @@ func (g *ambusher) move() move {
 	if g.Replicas > 3 {
 		m.with = sorted(g.rand.Perm(g.Replicas)[:g.rand.IntN(g.Replicas/2+1)])
 	}
-	m.earlier = pick(g, cluster.Deliver, cluster.Deliver, cluster.Deliver, cluster.Lose, cluster.Shuffle,
-		cluster.Shuffle, cluster.Keep)
+	m.earlier = pick(g, sim.Deliver, sim.Deliver, sim.Deliver, sim.Lose, sim.Shuffle,
+		sim.Shuffle, sim.Keep)
 	return m
 }
 
@@ -73,15 +73,15 @@ func (g *ambusher) act(m move) {
 
 func (g *ambusher) chooseFaults() {
 	g.faults = slices.Concat(
-		slices.Repeat([]func(move){g.block(cluster.Apart)}, 8),
+		slices.Repeat([]func(move){g.block(sim.Apart)}, 8),
 		slices.Repeat([]func(move){g.lift}, 3),
-		sometimes(g, 1, g.block(cluster.Mute)),
-		sometimes(g, 1, g.block(cluster.Deaf)),
-		sometimes(g, 2, g.block(cluster.Entries)),
-		sometimes(g, 1, g.block(cluster.Elections)),
-		sometimes(g, 1, g.block(cluster.Half)),
-		sometimes(g, 1, g.block(cluster.Others)),
-		sometimes(g, 1, g.block(cluster.First)),
+		sometimes(g, 1, g.block(sim.Mute)),
+		sometimes(g, 1, g.block(sim.Deaf)),
+		sometimes(g, 2, g.block(sim.Entries)),
+		sometimes(g, 1, g.block(sim.Elections)),
+		sometimes(g, 1, g.block(sim.Half)),
+		sometimes(g, 1, g.block(sim.Others)),
+		sometimes(g, 1, g.block(sim.First)),
 		sometimes(g, 2, g.crash(Crash)),
 		sometimes(g, 2, g.reboot(Crash)),
 		sometimes(g, 1, g.crashAtSave),
@@ -97,7 +97,7 @@ func (g *ambusher) restart() {
 }
 
 // block returns the fault that blocks some messages of the victims.
-func (g *ambusher) block(form cluster.Form) func(move) {
+func (g *ambusher) block(form sim.Form) func(move) {
 	return func(m move) {
 		g.do(Action{Do: Block, Replica: &m.victim, With: unlessNone(m.with), Messages: form, Earlier: m.earlier})
 		g.restart()
@@ -115,7 +115,7 @@ func (g *ambusher) lift(m move) {
 // crash returns the fault that ends the victim until the next fault. The block comes first, because it takes no time.
 func (g *ambusher) crash(how Kind) func(move) {
 	return func(m move) {
-		g.block(cluster.Apart)(m)
+		g.block(sim.Apart)(m)
 		g.doOn(how, m.victim)
 		g.isDown = true
 	}

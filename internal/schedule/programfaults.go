@@ -3,7 +3,7 @@ package schedule
 import (
 	"time"
 
-	"github.com/raftcheck/raftcheck/internal/cluster"
+	"github.com/raftcheck/raftcheck/internal/sim"
 	"github.com/raftcheck/raftcheck/labrpc"
 )
 
@@ -117,7 +117,7 @@ func (g *programGenerator) pauseWithLatePackets(at Moment) Moment {
 	leader, victim, delay := Leader, Victim, g.span(5*time.Millisecond, 50*time.Millisecond)
 	g.do(at, Action{Do: Network, Conditions: &Conditions{Delay: delay, Jitter: delay / 2}})
 	at = g.do(at+8*delay, Action{Do: Read}) + Moment(g.rand.Int64N(int64(6*delay))).rounded()
-	g.do(at, Action{Do: Block, Replica: &leader, Messages: cluster.Deaf, Earlier: cluster.Deliver})
+	g.do(at, Action{Do: Block, Replica: &leader, Messages: sim.Deaf, Earlier: sim.Deliver})
 	pause := Action{Do: Pause, Replica: &victim, For: g.span(2500*time.Millisecond, 3500*time.Millisecond)}
 	at = g.do(at+g.span(600*time.Millisecond, time.Second), pause) // It is still leader.
 	g.do(at, Action{Do: Network, Conditions: conditionsOf(labrpc.Reliable)})
@@ -126,7 +126,7 @@ func (g *programGenerator) pauseWithLatePackets(at Moment) Moment {
 	for range 2 {
 		g.do(at, Action{Do: Read})
 	}
-	return g.do(at+g.span(10*time.Millisecond, 100*time.Millisecond), Action{Do: Unblock, Earlier: cluster.Trickle})
+	return g.do(at+g.span(10*time.Millisecond, 100*time.Millisecond), Action{Do: Unblock, Earlier: sim.Trickle})
 }
 
 func (g *programGenerator) stall(at Moment) Moment {

@@ -5,8 +5,9 @@ import (
 	"slices"
 	"time"
 
-	"github.com/raftcheck/raftcheck/internal/cluster"
+	"github.com/raftcheck/raftcheck/internal/programs"
 	"github.com/raftcheck/raftcheck/internal/scenario"
+	"github.com/raftcheck/raftcheck/internal/sim"
 	"github.com/raftcheck/raftcheck/raftiface"
 )
 
@@ -125,10 +126,10 @@ func programScenarios(p raftiface.Program) (all []programScenario) {
 }
 
 // runProgram runs the schedule on a cluster that has formed.
-func (s Schedule) runProgram(c *cluster.Programs) {
+func (s Schedule) runProgram(c *programs.Programs) {
 	c.StartBusyClients(s.Clients)
 	begin := Moment(c.Now())
-	s.timed(func(at Moment) Moment { return begin + at }).run(target{c.Sim, nil, nil, c, c.Leader, c.NewClient})
+	s.timed(func(at Moment) Moment { return begin + at }).run(target{c.Sim, nil, nil, c, c.Leader, c})
 }
 
 // A programGenerator draws a schedule for a whole program. An election of a real program takes a second or two, so its
@@ -197,17 +198,17 @@ func (g *programGenerator) swarm(families []family) Schedule {
 
 // ambush returns a schedule whose faults wait for what clients and disks show, and messages if they are decoded.
 func (g *programGenerator) ambush(p raftiface.Program) Schedule {
-	cues := cluster.OuterCues
+	cues := sim.OuterCues
 	if p.Decode != nil {
-		cues = cluster.Cues
+		cues = sim.Cues
 	}
 	a := newAmbusher(g.Seed, cues)
 	a.Schedule, a.scale, a.isProgram = g.Schedule, 4*g.scale, true
 	a.faults = slices.Concat(
-		slices.Repeat([]func(move){a.block(cluster.Apart)}, 6),
+		slices.Repeat([]func(move){a.block(sim.Apart)}, 6),
 		[]func(move){a.lift, a.lift, a.crash(Crash), a.reboot(Crash), a.reboot(Kill)},
-		sometimes(a, 1, a.block(cluster.Mute)),
-		sometimes(a, 1, a.block(cluster.Deaf)),
+		sometimes(a, 1, a.block(sim.Mute)),
+		sometimes(a, 1, a.block(sim.Deaf)),
 		sometimes(a, 2, a.pause),
 		sometimes(a, 1, a.crashAtSave),
 	)

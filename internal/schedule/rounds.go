@@ -3,7 +3,7 @@ package schedule
 import (
 	"time"
 
-	"github.com/raftcheck/raftcheck/internal/cluster"
+	"github.com/raftcheck/raftcheck/internal/sim"
 )
 
 // These are the kinds of rounds of an ambush.
@@ -16,17 +16,17 @@ func (g *ambusher) strike() {
 	m.within = min(m.within, g.election()/7)
 	g.make(m)
 	g.await(Moment(g.rand.Int64N(int64(g.election()))))
-	g.probe(cluster.Spare)
+	g.probe(sim.Spare)
 }
 
 // overtake cuts off a leader in the middle of a request. The others go on with requests of their own. Then the two
 // histories meet.
 func (g *ambusher) overtake() {
 	m, request := g.move(), g.request
-	m.victim, m.earlier, m.fault = Leader, cluster.Keep, g.cutOff
+	m.victim, m.earlier, m.fault = Leader, sim.Keep, g.cutOff
 	if g.features.LeaderTransfer && g.oneIn(3) { // The successor needs a message, and the leader must not learn of it.
 		request = func() { g.doOn(Transfer, Voter) }
-		m.with, m.fault = nil, g.block(cluster.Deaf)
+		m.with, m.fault = nil, g.block(sim.Deaf)
 	}
 	switch g.rand.IntN(4) {
 	case 0:
@@ -37,11 +37,11 @@ func (g *ambusher) overtake() {
 		g.await(g.election()/7, pick(g, g.early...))
 		m.fault(m)
 	default: // Some messages of the request get old first.
-		g.block(g.partialForm())(move{victim: Leader, earlier: cluster.Deliver})
+		g.block(g.partialForm())(move{victim: Leader, earlier: sim.Deliver})
 		request()
 		g.read(Leader)
 		g.await(pick(g, g.election()/50, g.election()/50, g.election()/4, g.election()))
-		m.victim, m.earlier = Victim, pick(g, cluster.Keep, cluster.Keep, cluster.Deliver)
+		m.victim, m.earlier = Victim, pick(g, sim.Keep, sim.Keep, sim.Deliver)
 		m.fault(m)
 	}
 	switch g.rand.IntN(4) {
@@ -56,19 +56,19 @@ func (g *ambusher) overtake() {
 // replaceLeader goes on after a move that has cut off the leader.
 func (g *ambusher) replaceLeader(m move) {
 	if g.oneIn(4) { // The next leader falls before it has done anything.
-		g.await(2*g.election(), pick(g, cluster.Elected, cluster.Elected, cluster.SendsEntries))
+		g.await(2*g.election(), pick(g, sim.Elected, sim.Elected, sim.SendsEntries))
 		g.request()
 		g.cutOff(move{victim: Leader, earlier: m.earlier})
 		if g.oneIn(2) {
-			g.probe(cluster.Spare)
+			g.probe(sim.Spare)
 			return
 		}
 	}
-	g.await(2*g.election(), cluster.FirstCommit)
+	g.await(2*g.election(), sim.FirstCommit)
 	g.await(g.election() / 200) // The reads after the first commit begin.
 	if g.features.ReadIndex || g.oneIn(4) {
-		m.victim, m.earlier = Victim, pick(g, cluster.Deliver, cluster.Trickle)
-		g.block(cluster.Requests)(m)
+		m.victim, m.earlier = Victim, pick(g, sim.Deliver, sim.Trickle)
+		g.block(sim.Requests)(m)
 		g.await(g.election() / 50)
 	}
 	for range g.rand.IntN(3) {
@@ -85,26 +85,26 @@ func (g *ambusher) replaceLeader(m move) {
 // cutOff is a fault after which the others can elect a leader.
 func (g *ambusher) cutOff(m move) {
 	if m.with = nil; g.oneIn(4) {
-		g.block(cluster.Apart)(m)
+		g.block(sim.Apart)(m)
 		return
 	}
 	m.with = g.rand.Perm(g.Replicas)[:pick(g, 0, g.Replicas, g.Replicas, g.Replicas)]
-	g.block(pick(g, cluster.Voters, cluster.Voters, cluster.Unheard))(m)
+	g.block(pick(g, sim.Voters, sim.Voters, sim.Unheard))(m)
 }
 
 // partialForm draws a form that lets some messages pass.
-func (g *ambusher) partialForm() cluster.Form {
+func (g *ambusher) partialForm() sim.Form {
 	if g.isProgram { // Its streams keep their order.
-		return pick(g, cluster.Deaf, cluster.Deaf, cluster.Mute)
+		return pick(g, sim.Deaf, sim.Deaf, sim.Mute)
 	}
-	return pick(g, cluster.Deaf, cluster.Deaf, cluster.Entries, cluster.Elections, cluster.First, cluster.First)
+	return pick(g, sim.Deaf, sim.Deaf, sim.Entries, sim.Elections, sim.First, sim.First)
 }
 
 // lag lets a follower miss some requests, or lets its leader miss the replies. Then a fault hits its return.
 func (g *ambusher) lag() {
 	m := g.move()
 	m.victim, m.with = Voter, nil
-	pick(g, g.block(cluster.Apart), g.block(cluster.Apart), g.block(cluster.Mute), g.block(cluster.Mute),
+	pick(g, g.block(sim.Apart), g.block(sim.Apart), g.block(sim.Mute), g.block(sim.Mute),
 		g.block(g.partialForm()), g.crash(Crash))(m)
 	for range 1 + g.rand.IntN(4) {
 		g.request()
@@ -114,7 +114,7 @@ func (g *ambusher) lag() {
 		g.await(g.election())
 	}
 	m = g.move()
-	m.victim, m.earlier = Leader, pick(g, cluster.Deliver, cluster.Lose)
+	m.victim, m.earlier = Leader, pick(g, sim.Deliver, sim.Lose)
 	if !g.oneIn(3) {
 		g.comeBack()
 		return
@@ -129,10 +129,10 @@ func (g *ambusher) lag() {
 // comeBack lets the victim catch up, and hits one of the steps of that.
 func (g *ambusher) comeBack() {
 	m := g.move()
-	m.victim, m.with, m.earlier = Victim, nil, pick(g, cluster.Lose, cluster.Lose, cluster.Shuffle)
+	m.victim, m.with, m.earlier = Victim, nil, pick(g, sim.Lose, sim.Lose, sim.Shuffle)
 	if g.oneIn(3) && !g.isProgram {
 		g.unblock()
-		g.block(cluster.First)(m)
+		g.block(sim.First)(m)
 		g.write(Leader)
 		g.await(g.election() / 2)
 		g.write(Leader)
@@ -147,33 +147,33 @@ func (g *ambusher) comeBack() {
 	if g.oneIn(2) {
 		g.write(Leader)
 	}
-	m.request, m.victim, m.earlier = nil, pick(g, Victim, Victim, Leader), cluster.Keep
+	m.request, m.victim, m.earlier = nil, pick(g, Victim, Victim, Leader), sim.Keep
 	m.fault = pick(g, pick(g, g.faults...), pick(g, g.faults...), g.reboot(Crash))
 	g.act(m)
 	g.end()
 }
 
 // returning draws cues of a replica that catches up.
-func (g *ambusher) returning() []cluster.Cue {
+func (g *ambusher) returning() []sim.Cue {
 	switch {
-	case len(g.cues) == len(cluster.OuterCues):
-		return []cluster.Cue{cluster.Saves}
+	case len(g.cues) == len(sim.OuterCues):
+		return []sim.Cue{sim.Saves}
 	case g.SnapshotEvery == 0 || g.oneIn(4):
-		return []cluster.Cue{pick(g, cluster.Rejects, cluster.Accepts)}
+		return []sim.Cue{pick(g, sim.Rejects, sim.Accepts)}
 	}
-	return []cluster.Cue{pick(g, cluster.SendsSnapshot, cluster.Installs, cluster.Installs)}
+	return []sim.Cue{pick(g, sim.SendsSnapshot, sim.Installs, sim.Installs)}
 }
 
 // duel keeps back the requests of a candidate, and delivers them at a step of the next election.
 func (g *ambusher) duel() {
 	g.unblock()
 	g.reboot(Crash)(move{victim: Leader})
-	g.await(2*g.election(), cluster.Campaigns)
+	g.await(2*g.election(), sim.Campaigns)
 	m := g.move()
-	m.victim, m.with, m.earlier = Actor, nil, cluster.Keep
-	g.block(pick(g, cluster.Apart, cluster.Apart, cluster.Deaf))(m)
+	m.victim, m.with, m.earlier = Actor, nil, sim.Keep
+	g.block(pick(g, sim.Apart, sim.Apart, sim.Deaf))(m)
 	for range 1 + g.rand.IntN(2) {
-		step := pick(g, cluster.Campaigns, cluster.Votes, cluster.Votes, cluster.Elected, cluster.Answers)
+		step := pick(g, sim.Campaigns, sim.Votes, sim.Votes, sim.Elected, sim.Answers)
 		g.await(g.election(), step)
 		if g.oneIn(2) {
 			g.doOn(Crash, pick(g, Actor, Actor, Peer))
@@ -181,11 +181,11 @@ func (g *ambusher) duel() {
 		}
 	}
 	if g.oneIn(3) {
-		m.victim, m.earlier = Victim, cluster.Deliver
-		g.block(cluster.Requests)(m)
+		m.victim, m.earlier = Victim, sim.Deliver
+		g.block(sim.Requests)(m)
 		g.await(g.election() / 30)
 	}
-	g.do(Action{Do: Unblock, Earlier: cluster.Deliver})
+	g.do(Action{Do: Unblock, Earlier: sim.Deliver})
 	g.await(g.election() / 30)
 	if g.oneIn(2) {
 		g.probe()
@@ -232,10 +232,10 @@ func (g *ambusher) repeat() {
 
 // end waits until the harm of a round would show, and ends it.
 func (g *ambusher) end() {
-	g.await(g.span(20*time.Millisecond, time.Second), cluster.FirstCommit)
+	g.await(g.span(20*time.Millisecond, time.Second), sim.FirstCommit)
 	g.await(g.span(time.Millisecond, 100*time.Millisecond))
 	if g.oneIn(4) {
-		g.probe(cluster.Spare)
+		g.probe(sim.Spare)
 	} else {
 		g.meet()
 	}
@@ -248,7 +248,7 @@ func (g *ambusher) meet() {
 		g.unblock()
 		g.probe()
 	case 2:
-		g.probe(cluster.Spare)
+		g.probe(sim.Spare)
 	case 3:
 		g.deliverLate()
 	case 4, 5:
@@ -265,39 +265,39 @@ func (g *ambusher) deliverLate() {
 		g.probe()
 		return
 	}
-	g.probe(cluster.Late)
+	g.probe(sim.Late)
 	g.await(g.election() / 3)
-	g.do(Action{Do: Unblock, Earlier: cluster.Deliver})
+	g.do(Action{Do: Unblock, Earlier: sim.Deliver})
 	g.await(g.election() / 50)
 }
 
 // bringBack tries to elect the victim, while its old messages and goroutines still wait.
 func (g *ambusher) bringBack() {
 	g.restart()
-	g.do(Action{Do: Unblock, Earlier: cluster.Keep})
+	g.do(Action{Do: Unblock, Earlier: sim.Keep})
 	g.await(g.election() / 4) // It catches up.
 	if g.features.LeaderTransfer {
 		g.doOn(Transfer, Victim)
-		g.await(g.election()/4, cluster.Elected)
+		g.await(g.election()/4, sim.Elected)
 	} else {
-		g.block(cluster.Others)(move{victim: Victim, earlier: cluster.Keep})
-		g.await(g.election(), cluster.Elected)
+		g.block(sim.Others)(move{victim: Victim, earlier: sim.Keep})
+		g.await(g.election(), sim.Elected)
 	}
 	if !g.oneIn(4) { // Only old messages or old state can complete a quorum for these commands.
-		m := move{victim: Leader, with: g.rand.Perm(g.Replicas), earlier: cluster.Keep}
-		g.block(cluster.Voters)(m)
+		m := move{victim: Leader, with: g.rand.Perm(g.Replicas), earlier: sim.Keep}
+		g.block(sim.Voters)(m)
 		g.do(Action{Do: Write, Count: 6 + g.burst})
 		g.await(g.election() / 30)
-		m.victim, m.earlier = Victim, cluster.Deliver
-		g.block(cluster.Requests)(m)
+		m.victim, m.earlier = Victim, sim.Deliver
+		g.block(sim.Requests)(m)
 		g.await(g.election() / 30)
 	}
-	g.do(Action{Do: Unblock, Earlier: pick(g, cluster.Deliver, cluster.Shuffle)})
+	g.do(Action{Do: Unblock, Earlier: pick(g, sim.Deliver, sim.Shuffle)})
 	g.probe()
 }
 
 func (g *ambusher) unblock() {
-	g.do(Action{Do: Unblock, Earlier: pick(g, cluster.Deliver, cluster.Trickle, cluster.Lose, cluster.Shuffle)})
+	g.do(Action{Do: Unblock, Earlier: pick(g, sim.Deliver, sim.Trickle, sim.Lose, sim.Shuffle)})
 }
 
 // A rest is more than a minute without a request. Timeouts end, and timers that back off get long.
@@ -306,8 +306,8 @@ func (g *ambusher) minute() Moment { return g.span(62*time.Second, 70*time.Secon
 
 func (g *ambusher) restAndLoseLeader() {
 	g.await(g.minute())
-	g.block(cluster.Apart)(move{victim: Leader, earlier: cluster.Lose})
-	g.probe(cluster.Spare)
+	g.block(sim.Apart)(move{victim: Leader, earlier: sim.Lose})
+	g.probe(sim.Spare)
 }
 
 func (g *ambusher) restWithoutFollower() {
@@ -324,6 +324,6 @@ func (g *ambusher) restWithoutQuorum() {
 	}
 	g.do(Action{Do: Partition, Groups: alone})
 	g.await(2 * g.minute())
-	g.block(cluster.Apart)(move{victim: Leader, earlier: cluster.Lose})
-	g.probe(cluster.Spare)
+	g.block(sim.Apart)(move{victim: Leader, earlier: sim.Lose})
+	g.probe(sim.Spare)
 }

@@ -8,8 +8,11 @@ import (
 	"time"
 
 	"github.com/raftcheck/raftcheck/checker"
+	"github.com/raftcheck/raftcheck/internal/clients"
 	"github.com/raftcheck/raftcheck/internal/cluster"
 	"github.com/raftcheck/raftcheck/internal/scenario"
+	"github.com/raftcheck/raftcheck/internal/services"
+	"github.com/raftcheck/raftcheck/internal/sim"
 	"github.com/raftcheck/raftcheck/raftiface"
 )
 
@@ -52,8 +55,8 @@ func (s Schedule) Scenario() scenario.Scenario {
 	sc.Replicas, sc.Members = s.Replicas, s.Members
 	sc.SnapshotEvery = s.SnapshotEvery
 	sc.Needs = s.needs()
-	sc.Run = func(c *cluster.Cluster) { s.run(target{c.Sim, c, nil, nil, c.Leader, c.NewClient}) }
-	sc.Service = func(c *cluster.Services) { s.run(target{c.Sim, nil, c, nil, c.Leader, c.NewClient}) }
+	sc.Run = func(c *cluster.Cluster) { s.run(target{c.Sim, c, nil, nil, c.Leader, c}) }
+	sc.Service = func(c *services.Services) { s.run(target{c.Sim, nil, c, nil, c.Leader, c}) }
 	sc.Program, sc.StartsOld = s.runProgram, s.Upgrades
 	sc.MaxRaftState = []int{0, 1, 1000}[s.Seed%3]
 	sc.Reduce = s.reduce
@@ -128,7 +131,7 @@ func (s Schedule) run(c target) {
 	}
 	c.AllowOutage(time.Duration(s.Length) - c.Now())
 	for _, own := range s.byClient() {
-		client := c.newClient()
+		client := c.NewClient()
 		c.Go(func() {
 			for _, op := range own {
 				if sleepUntil(c.Sim, op.At); c.Now() > time.Duration(s.Length) {
@@ -150,7 +153,7 @@ func (s Schedule) run(c target) {
 
 // perform performs the operation. The client of a service also reads the key after a write. Otherwise too many orders
 // of concurrent writes are possible for Porcupine.
-func (op Operation) perform(c target, client *cluster.Client) {
+func (op Operation) perform(c target, client *clients.Client) {
 	if op.Replica != nil {
 		client.DoAt(*op.Replica, op.Input)
 	} else {
@@ -179,7 +182,7 @@ func (s Schedule) byClient() (clients [][]Operation) {
 	return clients
 }
 
-func sleepUntil(c *cluster.Sim, m Moment) {
+func sleepUntil(c *sim.Sim, m Moment) {
 	if left := time.Duration(m) - c.Now(); left > 0 {
 		c.Sleep(left)
 	}

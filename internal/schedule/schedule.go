@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/raftcheck/raftcheck/checker"
-	"github.com/raftcheck/raftcheck/internal/cluster"
+	"github.com/raftcheck/raftcheck/internal/sim"
 	"github.com/raftcheck/raftcheck/labrpc"
 )
 
@@ -70,11 +70,11 @@ type Action struct {
 	Kilobytes  int         `json:"kilobytes,omitempty"`
 	Conditions *Conditions `json:"conditions,omitempty"`
 
-	On       []cluster.Cue     `json:"on,omitempty"`
-	With     []int             `json:"with,omitempty"`
-	Messages cluster.Form      `json:"messages,omitempty"`
-	Earlier  cluster.Fate      `json:"earlier,omitempty"`
-	Promises []cluster.Promise `json:"promises,omitempty"`
+	On       []sim.Cue     `json:"on,omitempty"`
+	With     []int         `json:"with,omitempty"`
+	Messages sim.Form      `json:"messages,omitempty"`
+	Earlier  sim.Fate      `json:"earlier,omitempty"`
+	Promises []sim.Promise `json:"promises,omitempty"`
 }
 
 // Conditions are [labrpc.Conditions] in the format of files.

@@ -9,7 +9,8 @@ import (
 	"github.com/raftcheck/raftcheck/checker"
 	"github.com/raftcheck/raftcheck/examples/kv"
 	"github.com/raftcheck/raftcheck/internal/bubble"
-	"github.com/raftcheck/raftcheck/internal/cluster"
+	"github.com/raftcheck/raftcheck/internal/scenario"
+	"github.com/raftcheck/raftcheck/internal/sim"
 )
 
 // TestClientWaitsForALongPartition has a partition that lasts longer than the timeout of a client.
@@ -22,8 +23,7 @@ func TestClientWaitsForALongPartition(t *testing.T) {
 	}
 	require.NoError(t, s.Validate())
 	limits := bubble.Limits{Timeout: time.Minute, Memory: 2048}
-	config := cluster.Config{Replicas: s.Replicas, Seed: s.Seed, Limits: limits}
-	r := cluster.RunService(t, kv.Service(), config, s.Scenario().Service)
+	r := scenario.Service(kv.Service()).Play(t, s.Scenario(), sim.Config{Seed: s.Seed, Limits: limits})
 	require.Nil(t, r.Failure, "%v", r.Failure)
 	require.Greater(t, r.Virtual, length)
 	require.Positive(t, r.Check.Operations)

@@ -6,9 +6,9 @@ import (
 	"sort"
 	"time"
 
-	"github.com/raftcheck/raftcheck/internal/cluster"
 	"github.com/raftcheck/raftcheck/internal/rules"
 	"github.com/raftcheck/raftcheck/internal/scenario"
+	"github.com/raftcheck/raftcheck/internal/sim"
 	"github.com/raftcheck/raftcheck/raftiface"
 )
 
@@ -45,8 +45,8 @@ const (
 
 // needsOf returns what the failure of a run needs, or nil if the run does not repeat in this process.
 func (w Worker) needsOf(o Options, e Execution) *rules.Needs {
-	if w.Program != nil || e.Scenario.Store != nil || e.Run.Failure.Property.Class() == rules.NoVerdict {
-		return nil // The runs of programs take seconds, and those of stores cannot be changed.
+	if !w.subject.CanOmit() || e.Run.Failure.Property.Class() == rules.NoVerdict {
+		return nil
 	}
 	if e.Run.Events > delayEvents/2 {
 		return nil
@@ -54,7 +54,7 @@ func (w Worker) needsOf(o Options, e Execution) *rules.Needs {
 	s := &search{worker: w, options: o, failed: e, began: time.Now()}
 	needs := &rules.Needs{Total: len(e.Result.Injected)}
 	s.runs, s.events = maxRuns, delayEvents
-	if again, _ := s.rerun(0, cluster.Omissions{}); again.Run.Trace != e.Run.Trace {
+	if again, _ := s.rerun(0, sim.Omissions{}); again.Run.Trace != e.Run.Trace {
 		return nil
 	}
 	needs.Delay, needs.Prompt = s.findDelay()
@@ -64,7 +64,7 @@ func (w Worker) needsOf(o Options, e Execution) *rules.Needs {
 }
 
 // rerun runs the failed seed, or a later one, and reports whether the run fails in the same way.
-func (s *search) rerun(later uint64, without cluster.Omissions) (e Execution, fails bool) {
+func (s *search) rerun(later uint64, without sim.Omissions) (e Execution, fails bool) {
 	isLate := s.worker.searchFor > 0 && time.Since(s.began) > s.worker.searchFor
 	if s.isOver = s.isOver || isLate || s.runs <= 0 || s.events <= 0; s.isOver {
 		return e, false
@@ -77,14 +77,14 @@ func (s *search) rerun(later uint64, without cluster.Omissions) (e Execution, fa
 	return e, w.isSameFailure(s.failed.Run.Failure, e.Run.Failure)
 }
 
-func (s *search) fails(later uint64, without cluster.Omissions) bool {
+func (s *search) fails(later uint64, without sim.Omissions) bool {
 	_, fails := s.rerun(later, without)
 	return fails
 }
 
 // nearFailure also leaves out what comes long after the time of the failure. This saves time, and a later failure of
 // the same kind does not count.
-func (s *search) nearFailure(without cluster.Omissions) cluster.Omissions {
+func (s *search) nearFailure(without sim.Omissions) sim.Omissions {
 	end := s.failed.Result.Virtual
 	if s.failed.Run.Failure.Property == rules.Linearizability {
 		end = s.failed.Result.Moment()
@@ -94,8 +94,8 @@ func (s *search) nearFailure(without cluster.Omissions) cluster.Omissions {
 }
 
 // delaysFrom leaves out the delays that begin at a time or later. Until then, the run stays the same.
-func delaysFrom(from time.Duration) cluster.Omissions {
-	return cluster.Omissions{Delays: func(_ uint64, at time.Duration) bool { return at >= from }}
+func delaysFrom(from time.Duration) sim.Omissions {
+	return sim.Omissions{Delays: func(_ uint64, at time.Duration) bool { return at >= from }}
 }
 
 // findDelay returns the delay that the failure needs, or nil. prompt means that it needs no delay.
@@ -129,7 +129,7 @@ func (s *search) findDelay() (needed *rules.Delay, prompt bool) {
 // failsOften reports whether frequent delays before one lock, and no others, let two of the seeds fail. These seeds
 // pass without delays.
 func (s *search) failsOften(lock uint64) bool {
-	only := cluster.Omissions{Delays: func(other uint64, _ time.Duration) bool { return other != lock }, Often: true}
+	only := sim.Omissions{Delays: func(other uint64, _ time.Duration) bool { return other != lock }, Often: true}
 	failures := 0
 	for later := uint64(0); later <= otherSeeds && failures < 2; later++ {
 		if s.fails(later, only) {
@@ -185,8 +185,8 @@ func (s *search) findFaults(needs *rules.Needs) {
 }
 
 // onlyFaults leaves out all faults except those at some positions.
-func onlyFaults(positions []int) cluster.Omissions {
-	return cluster.Omissions{Faults: func(i int) bool { return !slices.Contains(positions, i) }}
+func onlyFaults(positions []int) sim.Omissions {
+	return sim.Omissions{Faults: func(i int) bool { return !slices.Contains(positions, i) }}
 }
 
 // needsDuplicates reports whether the run with some faults, and further seeds with all theirs, pass without duplicates.

@@ -29,7 +29,7 @@ func forgetful(t *testing.T, run func(c *cluster.Cluster)) Worker {
 		return create(env)
 	}
 	sc := scenario.Scenario{Name: "Faults", Replicas: 3, Run: run}
-	return Worker{Case: Case{Implementation: impl, Suite: "needs", Scenario: sc}, T: t}
+	return New(t, scenario.Raft(impl), "needs", sc)
 }
 
 // manyFaults has one crash among faults that do not matter.
@@ -50,7 +50,7 @@ func manyFaults(c *cluster.Cluster) {
 // answersOf returns the answers for a seed that has failed with a trace.
 func answersOf(w Worker, seed uint64, trace string) []Answer {
 	job := Job{Scenario: w.Name(), First: seed, Seeds: 1, Repeat: true, Reduce: trace}
-	return slices.Collect(w.Run(w.T.Context(), job))
+	return slices.Collect(w.Run(w.t.Context(), job))
 }
 
 func TestFaultsThatAFailureNeeds(t *testing.T) {

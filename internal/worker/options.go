@@ -7,8 +7,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/raftcheck/raftcheck/internal/cluster"
 	"github.com/raftcheck/raftcheck/internal/rules"
+	"github.com/raftcheck/raftcheck/internal/sim"
 )
 
 // Options are the choices of the user that change a run. Each is a flag of go test and of the subcommands lab and run.
@@ -16,7 +16,7 @@ import (
 type Options struct {
 	// Ignore has the message rules that do not fail a run, separated by commas.
 	Ignore string `json:",omitempty"`
-	// Change has changes to the run. See [cluster.ParseChanges].
+	// Change has changes to the run. See [sim.ParseChanges].
 	Change string `json:",omitempty"`
 	// Schedule is the file with the scenario Schedule of the suites chaos and kv.
 	Schedule string `json:",omitempty"`
@@ -58,7 +58,7 @@ func (o Options) Validate(prefix string) error {
 			return fmt.Errorf("-%signore: want message rules such as %q, got %q", prefix, rules.OneVote, p)
 		}
 	}
-	if _, err := cluster.ParseChanges(o.Change); err != nil {
+	if _, err := sim.ParseChanges(o.Change); err != nil {
 		return fmt.Errorf("-%schange: %w", prefix, err)
 	}
 	if _, err := time.Parse(time.DateOnly, o.Date); o.Date != "" && err != nil {

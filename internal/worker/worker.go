@@ -13,11 +13,11 @@ import (
 	"time"
 
 	"github.com/raftcheck/raftcheck/internal/bubble"
-	"github.com/raftcheck/raftcheck/internal/cluster"
 	"github.com/raftcheck/raftcheck/internal/results"
 	"github.com/raftcheck/raftcheck/internal/rules"
 	"github.com/raftcheck/raftcheck/internal/runfile"
 	"github.com/raftcheck/raftcheck/internal/scenario"
+	"github.com/raftcheck/raftcheck/internal/sim"
 	"github.com/raftcheck/raftcheck/labrpc/trace"
 	"github.com/raftcheck/raftcheck/raftiface"
 )
@@ -81,19 +81,20 @@ func (c Case) isSameFailure(failed, other *rules.Failure) bool {
 		c.ReasonToIgnore(other) == c.ReasonToIgnore(failed)
 }
 
-// A Worker runs a case. It has the code of the implementation.
+// A Worker runs a case. Its subject has the code of the implementation.
 type Worker struct {
 	Case
-	// Service is the code for a scenario of whole services, otherwise nil.
-	Service *raftiface.Service
-	// Program is the same for a scenario of whole programs.
-	Program *cluster.Program
-	// T is for package testing/synctest. A run never fails it.
-	T *testing.T
+	subject scenario.Subject
+	t       *testing.T // for package testing/synctest; a run never fails it
 
 	watch     func(trace.Event) // see [Job.Watch]
-	without   cluster.Omissions
+	without   sim.Omissions
 	searchFor time.Duration // see [Job.SearchFor]
+}
+
+// New returns the worker for a scenario of a suite.
+func New(t *testing.T, subject scenario.Subject, suite string, sc scenario.Scenario) Worker {
+	return Worker{Case: Case{subject.Describe(), suite, sc}, subject: subject, t: t}
 }
 
 // Run runs the seeds of a job and yields their answers in order. After ctx has ended, no further seed begins. The
@@ -215,41 +216,13 @@ func (w Worker) Execute(o Options, seed uint64, contents bool) Execution {
 	return Execution{Run: r, Implementation: w.Implementation, Scenario: sc, Result: a}
 }
 
-// play runs a scenario on a new cluster.
+// play runs a scenario that does not vary.
 func (w Worker) play(sc scenario.Scenario, o Options, seed uint64, contents bool) *rules.Result {
-	changes, _ := cluster.ParseChanges(o.Change) // the options are valid
-	if sc.Store != nil && len(changes) > 0 {
-		f := &rules.Failure{Property: rules.UnmatchedChange, What: []string{"the runs of a store cannot be changed"}}
-		return &rules.Result{Replicas: sc.Replicas, Failure: f, Trace: &trace.Log{}}
-	}
-	if sc.Store != nil {
-		return sc.Store(w.T, seed)
-	}
-	config := cluster.Config{
-		Implementation: w.Implementation,
-		Seed:           seed,
-		Limits:         bubble.Limits{Timeout: w.WallTimeout(), Memory: memory},
-		Contents:       contents,
-		Watch:          w.watch,
-
-		Replicas:      sc.Replicas,
-		Members:       sc.Members,
-		Groups:        sc.Groups,
-		SnapshotEvery: sc.SnapshotEvery,
-		MaxRaftState:  sc.MaxRaftState,
-		Volatile:      sc.Volatile || sc.ElectionsOnly,
-
-		Ignored: o.Ignored(),
-		Changes: changes,
-		Without: w.without,
-	}
-	if w.Program != nil {
-		config.Date, _ = time.Parse(time.DateOnly, o.Date)
-		config.StartsOld = sc.StartsOld
-		return cluster.RunProgram(w.T, *w.Program, config, sc.Program)
-	}
-	if w.Service != nil {
-		return cluster.RunService(w.T, *w.Service, config, sc.Service)
-	}
-	return cluster.Run(w.T, config, sc.Run)
+	changes, _ := sim.ParseChanges(o.Change) // the options are valid
+	date, _ := time.Parse(time.DateOnly, o.Date)
+	return w.subject.Play(w.t, sc, sim.Config{
+		Seed: seed, Date: date, Changes: changes, Without: w.without,
+		Ignored: o.Ignored(), Contents: contents, Watch: w.watch,
+		Limits: bubble.Limits{Timeout: w.WallTimeout(), Memory: memory},
+	})
 }

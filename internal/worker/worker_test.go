@@ -51,7 +51,7 @@ func TestShrinkingKeepsTheSameFailure(t *testing.T) {
 		}
 		return scenario.Reduced{Scenario: panics("the bug")}
 	}
-	w := Worker{Case: Case{Implementation: impl, Suite: "chaos", Scenario: whole}, T: t}
+	w := New(t, scenario.Raft(impl), "chaos", whole)
 	require.NotNil(t, w.reduce(Options{}, w.Execute(Options{}, seed, false)).Run)
 	require.Equal(t, map[string]bool{"the bug": true, "another bug": false, "a known issue": false}, isKept)
 }

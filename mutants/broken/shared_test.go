@@ -13,6 +13,7 @@ import (
 	"github.com/raftcheck/raftcheck/internal/gotest"
 	"github.com/raftcheck/raftcheck/internal/rules"
 	"github.com/raftcheck/raftcheck/internal/scenario"
+	"github.com/raftcheck/raftcheck/internal/sim"
 	"github.com/raftcheck/raftcheck/raftiface"
 	"github.com/raftcheck/raftcheck/suites/kv"
 )
@@ -156,9 +157,8 @@ func TestClientsShareMemory(t *testing.T) {
 	}
 	i := slices.IndexFunc(kv.Suite.Scenarios, func(sc scenario.Scenario) bool { return sc.Name == "Partitions" })
 	sc := kv.Suite.Scenarios[i]
-	r := cluster.RunService(t, service, cluster.Config{
-		Replicas: sc.Replicas, Seed: 1, Limits: bubble.Limits{Timeout: time.Minute, Memory: 2048},
-	}, sc.Service)
+	r := scenario.Service(service).Play(t, sc,
+		sim.Config{Seed: 1, Limits: bubble.Limits{Timeout: time.Minute, Memory: 2048}})
 	require.NotNil(t, r.Failure, "the scenario passed")
 	require.Equal(t, rules.SharedState, r.Failure.Property)
 	require.Regexp(t,

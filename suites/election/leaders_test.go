@@ -9,6 +9,7 @@ import (
 
 	"github.com/raftcheck/raftcheck/internal/bubble"
 	"github.com/raftcheck/raftcheck/internal/cluster"
+	"github.com/raftcheck/raftcheck/internal/sim"
 	"github.com/raftcheck/raftcheck/raft"
 	"github.com/raftcheck/raftcheck/raftiface"
 )
@@ -38,10 +39,10 @@ func TestStaleHeartbeatsWithUnstableLeaders(t *testing.T) {
 		return start(env)
 	}
 	for seed := range uint64(20) {
-		result := cluster.Run(t, cluster.Config{
+		result := cluster.Run(t, sim.Config{
 			Implementation: impl, Replicas: 5, Seed: seed + 1,
 			Limits: bubble.Limits{Timeout: time.Minute, Memory: 2048},
-		}, staleHeartbeats)
+		}, 0, staleHeartbeats)
 		require.Nil(t, result.Failure, "seed %d: %v", seed+1, result.Failure)
 	}
 }

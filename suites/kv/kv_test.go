@@ -5,14 +5,16 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/require"
+
 	example "github.com/raftcheck/raftcheck/examples/kv"
 	"github.com/raftcheck/raftcheck/internal/gotest"
 	"github.com/raftcheck/raftcheck/internal/results"
 	"github.com/raftcheck/raftcheck/internal/rules"
+	"github.com/raftcheck/raftcheck/internal/scenario"
 	"github.com/raftcheck/raftcheck/internal/worker"
 	"github.com/raftcheck/raftcheck/raftiface"
 	"github.com/raftcheck/raftcheck/suites/kv"
-	"github.com/stretchr/testify/require"
 )
 
 func TestKV(t *testing.T) { gotest.RunService(t, example.Service(), kv.Suite) }
@@ -35,7 +37,7 @@ func TestWaitingForSnapshotBlamesOnlyTheFormerLeader(t *testing.T) {
 	service.NewClient = func(env raftiface.ClientEnv) raftiface.Client { return slowClient{newClient(env)} }
 	sc, err := kv.Suite.Find("WaitingForSnapshot", "")
 	require.NoError(t, err)
-	w := worker.Worker{Case: worker.Case{Scenario: sc}, Service: &service, T: t}
+	w := worker.New(t, scenario.Service(service), "", sc)
 	for seed := range uint64(3) {
 		r := w.Execute(worker.Options{}, seed, false).Run
 		require.Nil(t, r.Failure, "%v", r.Failure)
@@ -67,7 +69,7 @@ func TestWritesMustSucceedWithoutFaults(t *testing.T) {
 		}
 		sc, err := kv.Suite.Find(name, "")
 		require.NoError(t, err)
-		w := worker.Worker{Case: worker.Case{Scenario: sc}, Service: &service, T: t}
+		w := worker.New(t, scenario.Service(service), "", sc)
 		return w.Execute(worker.Options{}, 1, false).Run
 	}
 	for _, name := range []string{"OneClient", "Minority", "StaleReads", "ReadsAfterRestart"} {

@@ -7,7 +7,8 @@ import (
 	"time"
 
 	"github.com/raftcheck/raftcheck/checker"
-	"github.com/raftcheck/raftcheck/internal/cluster"
+	"github.com/raftcheck/raftcheck/internal/clients"
+	"github.com/raftcheck/raftcheck/internal/services"
 	"github.com/raftcheck/raftcheck/labrpc"
 )
 
@@ -19,7 +20,7 @@ func appendTo(key, value string) checker.Input {
 	return checker.Input{Kind: checker.Append, Key: key, Value: value}
 }
 
-func oneClient(c *cluster.Services) {
+func oneClient(c *services.Services) {
 	client := c.NewClient()
 	for i := range 30 {
 		c.MustWrite(client, appendTo("x", fmt.Sprintf("<%d>", i)))
@@ -29,18 +30,18 @@ func oneClient(c *cluster.Services) {
 	}
 }
 
-func manyClients(c *cluster.Services) {
+func manyClients(c *services.Services) {
 	c.StartClients(8, 3)
 	c.Sleep(5 * time.Second)
 }
 
-func unreliable(c *cluster.Services) {
+func unreliable(c *services.Services) {
 	c.SetNetwork(labrpc.Unreliable)
 	c.StartClients(8, 3)
 	c.Sleep(15 * time.Second)
 }
 
-func concurrentAppends(c *cluster.Services) {
+func concurrentAppends(c *services.Services) {
 	c.SetNetwork(labrpc.Unreliable)
 	for i := range 5 {
 		client := c.NewClient()
@@ -55,7 +56,7 @@ func concurrentAppends(c *cluster.Services) {
 
 // minority cuts off the leader with one more server. A client that asks the old leader may wait until the
 // network heals, as in the labs.
-func minority(c *cluster.Services) {
+func minority(c *services.Services) {
 	client := c.NewClient()
 	c.MustWrite(client, put("x", "before"))
 	leader := c.WaitForLeader()
@@ -75,12 +76,12 @@ func minority(c *cluster.Services) {
 
 // requireKnownLeader ends a scenario whose faults were aimed at the leader. If no message names a leader, they hit
 // any server.
-func requireKnownLeader(c *cluster.Services) {
+func requireKnownLeader(c *services.Services) {
 	_, known := c.Leader()
 	c.Require(known, "no message showed which server was leader")
 }
 
-func partitions(c *cluster.Services) {
+func partitions(c *services.Services) {
 	c.WaitForLeader()
 	c.StartClients(6, 3)
 	for range 12 {
@@ -91,7 +92,7 @@ func partitions(c *cluster.Services) {
 	c.Heal()
 }
 
-func restarts(c *cluster.Services) {
+func restarts(c *services.Services) {
 	c.WaitForLeader()
 	c.StartClients(5, 3)
 	for range 5 {
@@ -103,7 +104,7 @@ func restarts(c *cluster.Services) {
 	c.Sleep(c.Scaled(time.Second))
 }
 
-func restartsAndPartitions(c *cluster.Services) {
+func restartsAndPartitions(c *services.Services) {
 	c.WaitForLeader()
 	c.SetNetwork(labrpc.Unreliable)
 	c.StartClients(6, 3)
@@ -115,7 +116,7 @@ func restartsAndPartitions(c *cluster.Services) {
 }
 
 // snapshots writes many times the limit while a server is away.
-func snapshots(c *cluster.Services) {
+func snapshots(c *services.Services) {
 	client := c.NewClient()
 	for round := range 5 {
 		away := c.NextAfter(c.WaitForLeader(), 1)
@@ -136,7 +137,7 @@ func snapshots(c *cluster.Services) {
 
 // repeatedAfterSnapshot lets all servers restart from their snapshots between the first time that a
 // client sends an operation and the second.
-func repeatedAfterSnapshot(c *cluster.Services) {
+func repeatedAfterSnapshot(c *services.Services) {
 	for range 5 {
 		c.WaitForLeader()
 		for i := range c.Size() {
@@ -154,8 +155,8 @@ func repeatedAfterSnapshot(c *cluster.Services) {
 }
 
 // staleReads has readers that ask a former leader first.
-func staleReads(c *cluster.Services) {
-	readers, writer := []*cluster.Client{c.NewClient(), c.NewClient()}, c.NewClient()
+func staleReads(c *services.Services) {
+	readers, writer := []*clients.Client{c.NewClient(), c.NewClient()}, c.NewClient()
 	for i := range 5 {
 		c.MustWrite(writer, put("x", fmt.Sprint("old ", i)))
 		for _, r := range readers {
@@ -177,7 +178,7 @@ func staleReads(c *cluster.Services) {
 }
 
 // crashPoints crashes one server after another at one of its next saves, or after two seconds.
-func crashPoints(c *cluster.Services) {
+func crashPoints(c *services.Services) {
 	c.WaitForLeader()
 	c.StartClients(4, 2)
 	reached := false
@@ -199,13 +200,13 @@ func crashPoints(c *cluster.Services) {
 
 // readsAfterRestart restarts all servers and reads at once. The messages between servers are slow, so a
 // new leader takes long to find out which entries of its log are committed.
-func readsAfterRestart(c *cluster.Services) {
+func readsAfterRestart(c *services.Services) {
 	for i := range c.Size() {
 		for _, j := range c.Others(i) {
 			c.SetLink(i, j, labrpc.Conditions{Delay: c.Heartbeat() / 4})
 		}
 	}
-	writer, readers := c.NewClient(), []*cluster.Client{c.NewClient(), c.NewClient(), c.NewClient()}
+	writer, readers := c.NewClient(), []*clients.Client{c.NewClient(), c.NewClient(), c.NewClient()}
 	for i := range 5 {
 		c.MustWrite(writer, appendTo("x", fmt.Sprintf("<%d>", i)))
 		c.CrashAll()
@@ -216,7 +217,7 @@ func readsAfterRestart(c *cluster.Services) {
 
 // neededAfterSnapshot crashes a server when another one has just received a snapshot. The first messages
 // with the snapshot may be lost.
-func neededAfterSnapshot(c *cluster.Services) {
+func neededAfterSnapshot(c *services.Services) {
 	client := c.NewClient()
 	for round := range 4 {
 		leader := c.WaitForLeader()
@@ -240,7 +241,7 @@ func neededAfterSnapshot(c *cluster.Services) {
 // waitingForSnapshot compares how long a client waits for a leader that was cut off and returns. First the leader
 // receives the missing entries one by one, then in a snapshot. A call without an answer fails after seven seconds, so
 // the second wait is much longer if the server forgets the client. A server that gives up after five seconds passes.
-func waitingForSnapshot(c *cluster.Services) {
+func waitingForSnapshot(c *services.Services) {
 	entries := waitForFormerLeader(c, 2, 1)
 	snapshot := waitForFormerLeader(c, 10, maxState/2)
 	c.Check(snapshot <= 2*entries+c.Scaled(5*time.Second),
@@ -255,7 +256,7 @@ func waitingForSnapshot(c *cluster.Services) {
 
 // waitForFormerLeader cuts off a leader that a client waits for, writes values of some size at the others, and connects
 // the leader again. It returns how long the client waits for that server from then on.
-func waitForFormerLeader(c *cluster.Services, writes, size int) (wait time.Duration) {
+func waitForFormerLeader(c *services.Services, writes, size int) (wait time.Duration) {
 	leader := c.WaitForLeader()
 	client, writer := c.NewClient(), c.NewClient()
 	client.Get("x") // it knows the leader now
@@ -282,8 +283,8 @@ func waitForFormerLeader(c *cluster.Services, writes, size int) (wait time.Durat
 
 // laggingServer loses most of the messages that a leader sends to a follower. Readers ask this follower
 // first. It may answer if it knows that it has executed all earlier writes.
-func laggingServer(c *cluster.Services) {
-	writer, readers := c.NewClient(), []*cluster.Client{c.NewClient(), c.NewClient()}
+func laggingServer(c *services.Services) {
+	writer, readers := c.NewClient(), []*clients.Client{c.NewClient(), c.NewClient()}
 	for i := range 5 {
 		leader := c.WaitForLeader()
 		late := c.NextAfter(leader, 1)

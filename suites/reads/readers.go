@@ -5,6 +5,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/raftcheck/raftcheck/internal/clients"
 	"github.com/raftcheck/raftcheck/internal/cluster"
 )
 
@@ -18,7 +19,7 @@ const (
 // A workload has a writer, and readers that each read from one replica at a time.
 type workload struct {
 	c      *cluster.Cluster
-	writer *cluster.Client
+	writer *clients.Client
 	writes int
 	source atomic.Int64 // the replica from which the readers read, or -1
 	ended  atomic.Bool

@@ -7,7 +7,9 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/raftcheck/raftcheck/internal/cluster"
+	"github.com/raftcheck/raftcheck/internal/clients"
+	"github.com/raftcheck/raftcheck/internal/services"
+	"github.com/raftcheck/raftcheck/internal/sim"
 	"github.com/raftcheck/raftcheck/labrpc"
 )
 
@@ -19,7 +21,7 @@ const (
 )
 
 // begin lets the first groups join.
-func begin(c *cluster.Services, groups int) *cluster.Controller {
+func begin(c *services.Services, groups int) *services.Controller {
 	controller := c.NewController()
 	for g := range groups {
 		controller.Join(g + 1)
@@ -28,7 +30,7 @@ func begin(c *cluster.Services, groups int) *cluster.Controller {
 }
 
 // write writes n keys with one client.
-func write(c *cluster.Services, n, size int) {
+func write(c *services.Services, n, size int) {
 	client := c.NewClient()
 	for i := range n {
 		client.Put(fmt.Sprint(i), strings.Repeat(string(rune('a'+i)), size))
@@ -37,7 +39,7 @@ func write(c *cluster.Services, n, size int) {
 
 // available returns which keys can be read soon. It waits longer until they are enough, because a group may be
 // electing a leader. But some clients of the labs give up after 15 seconds.
-func available(c *cluster.Services, readers []*cluster.Client, enough func(keys []bool) bool) (keys []bool) {
+func available(c *services.Services, readers []*clients.Client, enough func(keys []bool) bool) (keys []bool) {
 	answered := make([]atomic.Bool, len(readers))
 	for i, r := range readers {
 		c.Go(func() {
@@ -56,7 +58,7 @@ func available(c *cluster.Services, readers []*cluster.Client, enough func(keys 
 	return keys
 }
 
-func readers(c *cluster.Services, n int) (all []*cluster.Client) {
+func readers(c *services.Services, n int) (all []*clients.Client) {
 	for range n {
 		all = append(all, c.NewClient())
 	}
@@ -64,7 +66,7 @@ func readers(c *cluster.Services, n int) (all []*cluster.Client) {
 }
 
 // spread crashes each of two groups in turn.
-func spread(c *cluster.Services) {
+func spread(c *services.Services) {
 	controller := begin(c, 2)
 	const n = 10
 	write(c, n, 1)
@@ -95,7 +97,7 @@ func count(all []bool) (n int) {
 	return n
 }
 
-func joinAndLeave(c *cluster.Services) {
+func joinAndLeave(c *services.Services) {
 	controller := begin(c, 1)
 	c.StartClients(6, keys)
 	for range 2 {
@@ -111,7 +113,7 @@ func joinAndLeave(c *cluster.Services) {
 	}
 }
 
-func moves(c *cluster.Services) {
+func moves(c *services.Services) {
 	controller := begin(c, 3)
 	c.StartClients(6, keys)
 	for range 10 {
@@ -121,7 +123,7 @@ func moves(c *cluster.Services) {
 }
 
 // repeated loses the answers of a group while its shards move. Then the clients ask the next group.
-func repeated(c *cluster.Services) {
+func repeated(c *services.Services) {
 	controller := begin(c, 2)
 	for i := range 4 {
 		from := 1 + i%2
@@ -142,7 +144,7 @@ func repeated(c *cluster.Services) {
 
 // outdated crashes a leader that sends a shard, while messages are late. The shard goes back and forth, and
 // then the next group waits for it. So it may receive the shard as it was before.
-func outdated(c *cluster.Services) {
+func outdated(c *services.Services) {
 	controller := begin(c, 2)
 	c.StartClients(3, keys)
 	c.Sleep(pause)
@@ -172,7 +174,7 @@ func outdated(c *cluster.Services) {
 }
 
 // setLinks sets the conditions of the links from one group to another.
-func setLinks(c *cluster.Services, from, to int, conditions labrpc.Conditions) {
+func setLinks(c *services.Services, from, to int, conditions labrpc.Conditions) {
 	for _, i := range c.Group(from) {
 		for _, j := range c.Group(to) {
 			c.SetLink(i, j, conditions)
@@ -180,7 +182,7 @@ func setLinks(c *cluster.Services, from, to int, conditions labrpc.Conditions) {
 	}
 }
 
-func unreliable(c *cluster.Services) {
+func unreliable(c *services.Services) {
 	controller := begin(c, 1)
 	c.SetNetwork(labrpc.Unreliable)
 	c.StartClients(6, keys)
@@ -191,7 +193,7 @@ func unreliable(c *cluster.Services) {
 }
 
 // change lets a group join and leave.
-func change(c *cluster.Services, controller *cluster.Controller, group int) {
+func change(c *services.Services, controller *services.Controller, group int) {
 	controller.Join(group)
 	c.Sleep(controller.Draw(2 * pause))
 	controller.Leave(group)
@@ -199,7 +201,7 @@ func change(c *cluster.Services, controller *cluster.Controller, group int) {
 }
 
 // missedChanges crashes one server of each group while shards move.
-func missedChanges(c *cluster.Services) {
+func missedChanges(c *services.Services) {
 	controller := begin(c, 1)
 	c.StartClients(4, keys)
 	for i := range 3 {
@@ -220,7 +222,7 @@ func missedChanges(c *cluster.Services) {
 
 // restartedGroups crashes all groups while a shard moves from one to the next. Meanwhile, no client sends
 // operations that would help new leaders to commit earlier entries.
-func restartedGroups(c *cluster.Services) {
+func restartedGroups(c *services.Services) {
 	controller := begin(c, 3)
 	write(c, keys, 1)
 	for shard := range 8 {
@@ -242,7 +244,7 @@ func restartedGroups(c *cluster.Services) {
 }
 
 // separatedGroups cuts the links between the groups. All of them reach the controllers.
-func separatedGroups(c *cluster.Services) {
+func separatedGroups(c *services.Services) {
 	controller := begin(c, 1)
 	c.StartClients(4, keys)
 	var parts [][]int
@@ -263,7 +265,7 @@ func separatedGroups(c *cluster.Services) {
 	}
 }
 
-func twoControllers(c *cluster.Services) {
+func twoControllers(c *services.Services) {
 	first, second := begin(c, 1), c.NewController()
 	c.StartClients(5, keys)
 	changed := c.InBackground(func() {
@@ -278,7 +280,7 @@ func twoControllers(c *cluster.Services) {
 }
 
 // lostController cuts off a controller during a change.
-func lostController(c *cluster.Services) {
+func lostController(c *services.Services) {
 	lost := begin(c, 1)
 	c.StartClients(5, keys)
 	for range 3 {
@@ -294,7 +296,7 @@ func lostController(c *cluster.Services) {
 }
 
 // unaffected crashes a group that must give its shards away.
-func unaffected(c *cluster.Services) {
+func unaffected(c *services.Services) {
 	controller := begin(c, 2)
 	const n = 10
 	write(c, n, 1)
@@ -325,7 +327,7 @@ func firstLost(before, after []bool) int {
 }
 
 // deletion moves all data through all groups.
-func deletion(c *cluster.Services) {
+func deletion(c *services.Services) {
 	controller := begin(c, 3)
 	const n, size = 20, 1000
 	write(c, n, size)
@@ -354,7 +356,7 @@ func deletion(c *cluster.Services) {
 }
 
 // crashPoints crashes one server of a group after another at one of its next saves, while shards move.
-func crashPoints(c *cluster.Services) {
+func crashPoints(c *services.Services) {
 	controller := begin(c, 2)
 	c.StartClients(4, keys)
 	changed := c.InBackground(func() {
@@ -377,7 +379,7 @@ func crashPoints(c *cluster.Services) {
 }
 
 // swarm changes the configuration during random faults.
-func swarm(c *cluster.Services) {
+func swarm(c *services.Services) {
 	controller := begin(c, 1)
 	if c.Seed()%2 == 0 {
 		c.SetNetwork(labrpc.Unreliable)
@@ -394,18 +396,18 @@ func swarm(c *cluster.Services) {
 		fault(c)
 	}
 	c.Heal()
-	c.Unblock(cluster.Deliver)
+	c.Unblock(sim.Deliver)
 	over.Store(true)
 	changed()
 }
 
 // fault chooses a random fault. A single controller server never crashes.
-func fault(c *cluster.Services) {
+func fault(c *services.Services) {
 	group := c.Group(c.Rand.IntN(1 + c.Groups()))
 	server := group[c.Rand.IntN(len(group))]
 	switch kind := c.Rand.IntN(5); {
 	case kind == 4: // Some messages between groups arrive some configurations later.
-		c.Block(group, cluster.First, []cluster.Fate{cluster.Deliver, cluster.Keep}[c.Rand.IntN(2)])
+		c.Block(group, sim.First, []sim.Fate{sim.Deliver, sim.Keep}[c.Rand.IntN(2)])
 	case kind == 0:
 		c.Heal()
 	case kind == 1 || len(group) == 1:

@@ -8,6 +8,7 @@ import (
 
 	"github.com/raftcheck/raftcheck/internal/bubble"
 	"github.com/raftcheck/raftcheck/internal/cluster"
+	"github.com/raftcheck/raftcheck/internal/sim"
 	"github.com/raftcheck/raftcheck/raft"
 	"github.com/raftcheck/raftcheck/raftiface"
 )
@@ -30,10 +31,10 @@ func TestAppendsAfterInstallWithSlowStart(t *testing.T) {
 		return Raft{r.(*raft.Raft)}, err
 	}
 	for seed := range uint64(5) {
-		result := cluster.Run(t, cluster.Config{
-			Implementation: impl, Replicas: 3, Seed: seed + 1, SnapshotEvery: 4,
+		result := cluster.Run(t, sim.Config{
+			Implementation: impl, Replicas: 3, Seed: seed + 1,
 			Limits: bubble.Limits{Timeout: time.Minute, Memory: 2048},
-		}, appendsAfterInstall)
+		}, 4, appendsAfterInstall)
 		require.Nil(t, result.Failure, "seed %d: %v", seed+1, result.Failure)
 	}
 }

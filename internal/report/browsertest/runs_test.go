@@ -11,6 +11,7 @@ import (
 	"github.com/raftcheck/raftcheck/internal/cluster"
 	"github.com/raftcheck/raftcheck/internal/rules"
 	"github.com/raftcheck/raftcheck/internal/runfile"
+	"github.com/raftcheck/raftcheck/internal/sim"
 	"github.com/raftcheck/raftcheck/labrpc"
 	"github.com/raftcheck/raftcheck/raft"
 	"github.com/raftcheck/raftcheck/raftiface"
@@ -78,8 +79,8 @@ func runFile(t *testing.T, impl raftiface.Implementation, name string, replicas 
 func runFileWithSeed(t *testing.T, seed uint64, impl raftiface.Implementation, name string, replicas int,
 	scenario func(c *cluster.Cluster)) *runfile.File {
 	t.Helper()
-	a := cluster.Run(t, cluster.Config{Implementation: impl, Replicas: replicas, Seed: seed, Contents: true,
-		Limits: bubble.Limits{Timeout: time.Minute, Memory: 4096}}, scenario)
+	a := cluster.Run(t, sim.Config{Implementation: impl, Replicas: replicas, Seed: seed, Contents: true,
+		Limits: bubble.Limits{Timeout: time.Minute, Memory: 4096}}, 0, scenario)
 	f := runfile.Of(a)
 	f.Implementation = runfile.Subject{Name: impl.Name, Version: impl.Version}
 	f.Suite, f.Scenario, f.Claim, f.Paper = "demo", name, "Each term has one leader.", "§5"

@@ -17,6 +17,7 @@ import (
 	"github.com/raftcheck/raftcheck/internal/results"
 	"github.com/raftcheck/raftcheck/internal/rules"
 	"github.com/raftcheck/raftcheck/internal/runfile"
+	"github.com/raftcheck/raftcheck/internal/sim"
 	"github.com/raftcheck/raftcheck/labrpc/trace"
 	"github.com/raftcheck/raftcheck/raft"
 )
@@ -238,8 +239,8 @@ func TestFailureWithoutEvents(t *testing.T) {
 
 // The first screen has the fault and the delay that a failure needs, also if they are long before it.
 func TestNeededFaultAndDelay(t *testing.T) {
-	r := cluster.Run(t, cluster.Config{Implementation: raft.Implementation(), Replicas: 3, Seed: 1,
-		Limits: bubble.Limits{Timeout: time.Minute, Memory: 4096}}, func(c *cluster.Cluster) {
+	r := cluster.Run(t, sim.Config{Implementation: raft.Implementation(), Replicas: 3, Seed: 1,
+		Limits: bubble.Limits{Timeout: time.Minute, Memory: 4096}}, 0, func(c *cluster.Cluster) {
 		for replica := range 3 {
 			c.Sleep(time.Second)
 			c.Crash(replica)

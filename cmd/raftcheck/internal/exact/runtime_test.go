@@ -19,7 +19,8 @@ import (
 // TestRuntime runs the tests that need the changed runtime. Their names begin with TestExact.
 func TestRuntime(t *testing.T) {
 	exit, stdout, stderr := runExact(t, moduleRoot, "--", "go", "test", "-run", "^TestExact",
-		"./cmd/raftcheck/internal/exact", "./mutants/broken", "./internal/bubble", "./internal/cluster")
+		"./cmd/raftcheck/internal/exact", "./mutants/broken", "./internal/bubble", "./internal/cluster",
+		"./internal/sim")
 	require.Zero(t, exit, "%s%s", stdout, stderr)
 }
 

@@ -12,7 +12,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	programs "github.com/raftcheck/raftcheck/internal/program"
+	"github.com/raftcheck/raftcheck/internal/machine"
 	"github.com/raftcheck/raftcheck/internal/results"
 	"github.com/raftcheck/raftcheck/internal/testenv"
 )
@@ -242,7 +242,7 @@ func TestUnfinishedParts(t *testing.T) {
 		require.Contains(t, o.Chosen(), "single/OneClient")
 		require.Equal(t, part == "", slices.Contains(o.Chosen(), "persistence/Persist1"))
 		require.NotContains(t, o.subcommand(), "-part")
-		if programs.Unsupported == nil {
+		if machine.Unsupported == nil {
 			require.Empty(t, foundPart("-grade", "-container").part)
 		}
 	}

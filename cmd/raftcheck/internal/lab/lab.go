@@ -27,8 +27,8 @@ import (
 	"github.com/raftcheck/raftcheck/internal/cli"
 	"github.com/raftcheck/raftcheck/internal/driver"
 	"github.com/raftcheck/raftcheck/internal/gotest"
+	"github.com/raftcheck/raftcheck/internal/machine"
 	"github.com/raftcheck/raftcheck/internal/process"
-	programs "github.com/raftcheck/raftcheck/internal/program"
 	"github.com/raftcheck/raftcheck/internal/results"
 	"github.com/raftcheck/raftcheck/internal/rules"
 	"github.com/raftcheck/raftcheck/internal/scenario"
@@ -88,7 +88,7 @@ func parse(args []string, stdout io.Writer) (o options, err error) {
 		return o, errors.New("-container has a meaning only with -grade")
 	case o.grade && o.race:
 		return o, errors.New("-grade cannot use the race detector. Run -race separately, with code that you trust")
-	case o.grade && programs.Unsupported != nil:
+	case o.grade && machine.Unsupported != nil:
 		return o, errors.New("-grade needs Linux with amd64 or arm64. Run raftcheck in a container, and add -container")
 	case o.grade && !o.container && !hasSandbox():
 		return o, errors.New("-grade needs a sandbox, but the command bwrap is missing or does not work here. " +

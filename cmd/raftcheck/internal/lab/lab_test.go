@@ -15,8 +15,8 @@ import (
 
 	"github.com/raftcheck/raftcheck/cmd/raftcheck/internal/launch"
 	"github.com/raftcheck/raftcheck/internal/cli"
+	"github.com/raftcheck/raftcheck/internal/machine"
 	"github.com/raftcheck/raftcheck/internal/process"
-	programs "github.com/raftcheck/raftcheck/internal/program"
 	"github.com/raftcheck/raftcheck/internal/results"
 )
 
@@ -40,7 +40,7 @@ func lab(t *testing.T, args ...string) (exit int, stdout, stderr string) {
 
 // needsGrading skips the rest of a test on systems without -grade.
 func needsGrading(t *testing.T) {
-	if programs.Unsupported != nil {
+	if machine.Unsupported != nil {
 		t.Skip("-grade needs Linux with amd64 or arm64")
 	}
 }

@@ -7,7 +7,7 @@ import (
 	"github.com/raftcheck/raftcheck/adapters/lab/glue"
 	"github.com/raftcheck/raftcheck/cmd/raftcheck/internal/lab/judge"
 	"github.com/raftcheck/raftcheck/internal/goruntime"
-	programs "github.com/raftcheck/raftcheck/internal/program"
+	"github.com/raftcheck/raftcheck/internal/machine"
 	"github.com/raftcheck/raftcheck/suites/kv"
 )
 
@@ -30,7 +30,7 @@ func (b *builder) buildSubmission(ctx context.Context) (output []byte, err error
 	}
 	flags := []string{"-buildvcs=false", "-ldflags=-s -w", "-o"}
 	// With -trimpath, the program does not depend on the name of the temporary directory.
-	args := append(flags, b.programDir()+"/", "-trimpath", "-overlay="+overlay, "./"+testPackage, programs.Confiner)
+	args := append(flags, b.programDir()+"/", "-trimpath", "-overlay="+overlay, "./"+testPackage, machine.Confiner)
 	if output, err = outputOf(b.goCommandOf(ctx, node, "build", args...)); err != nil {
 		return output, err
 	}

@@ -89,22 +89,23 @@ func test(ctx context.Context, args []string, stdout io.Writer) (exit int, err e
 }
 
 // work does the job of a worker process, which has the command line of its driver.
-func work(assignment *worker.Assignment, command node.Command, known, verbose bool, stdout io.Writer) (err error) {
+func work(assignment *worker.Assignment, command node.Command, known, verbose bool, stdout io.Writer) error {
 	if verbose {
 		command.Transcript = stdout
 	}
-	w := worker.Worker{T: new(testing.T)} // testing/synctest only needs a parent for its own T
-	if w.Implementation, err = node.Implementation(command); err != nil {
+	impl, err := node.Implementation(command)
+	if err != nil {
 		return err
 	}
 	if !known {
-		w.Implementation.Known = nil
+		impl.Known = nil
 	}
-	w.Suite = path.Dir(assignment.Scenario)
-	if w.Scenario, err = launch.Find(assignment.Scenario, assignment.Schedule); err != nil {
+	sc, err := launch.Find(assignment.Scenario, assignment.Schedule)
+	if err != nil {
 		return err
 	}
-	assignment.Do(w)
+	t := new(testing.T) // testing/synctest only needs a parent for its own T
+	assignment.Do(worker.New(t, scenario.Raft(impl), path.Dir(assignment.Scenario), sc))
 	return nil
 }
 

@@ -1,0 +1,126 @@
+package cluster
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"testing"
+
+	"github.com/raftcheck/raftcheck/checker"
+	"github.com/raftcheck/raftcheck/internal/clients"
+	"github.com/raftcheck/raftcheck/internal/rules"
+	"github.com/raftcheck/raftcheck/internal/sim"
+	"github.com/raftcheck/raftcheck/raftiface"
+)
+
+// Cluster has replicas of the Raft under test, with a key-value store and its clients. A scenario calls its methods and
+// those of [sim.Sim], which has the faults: Crash, Restart, Disconnect, Partition and others.
+type Cluster struct {
+	*sim.Sim
+	config   sim.Config
+	timing   raftiface.Timing
+	replicas []atomic.Pointer[replica] // the latest one of each node
+	delays   []serviceDelay            // by replica
+	pool     *clients.Pool
+	proposer *clients.Client // has the commands that the scenario starts itself
+	reader   *clients.Client // of the promise Busy, or nil
+
+	commands         atomic.Int64             // number of commands so far
+	texts            sync.Map                 // Command → its name in the trace
+	started          sync.Map                 // name of a command → the number of its operation in the history
+	awaited          atomic.Int64             // the index of the last command that replicas should apply
+	lastProposal     atomic.Pointer[Proposal] // the last one of the latest term, or nil
+	hasLargeCommands atomic.Bool
+
+	usualSnapshots int            // see [Run]
+	snapshotEvery  []atomic.Int64 // by replica
+	upToDate       int            // an index that all members had applied at the last probe, or 0
+	firstElection  string         // describes the first unexpected election, or ""; see [Cluster.CheckStays]
+}
+
+// Run runs a scenario on replicas of a Raft, and returns the checked result. The service of each replica takes a
+// snapshot every few indexes, or never if snapshotEvery is 0.
+func Run(t *testing.T, config sim.Config, snapshotEvery int, scenario func(c *Cluster)) *rules.Result {
+	c := &Cluster{
+		config: config, timing: config.Implementation.Timing.WithDefaults(), usualSnapshots: snapshotEvery,
+		replicas: make([]atomic.Pointer[replica], config.Replicas),
+		delays:   make([]serviceDelay, config.Replicas), snapshotEvery: make([]atomic.Int64, config.Replicas),
+	}
+	c.Sim = sim.New(config, sim.System{
+		Boot: c.boot, Monitor: c.monitor, Settle: c.settle, End: c.completeHistory,
+		History: func() checker.History { return c.pool.Recorder.History() }, AddConditions: c.addConditions,
+	})
+	c.pool = clients.NewPool(c.Sim, c.NewClient)
+	c.proposer = c.pool.Add()
+	c.resetSnapshots()
+	return c.Sim.Run(t, func() { scenario(c) })
+}
+
+// monitor asks all replicas for their state again and again.
+func (c *Cluster) monitor() {
+	c.PollStates(func(i int) {
+		if r := c.running(i); r != nil {
+			c.state(r)
+		}
+	})
+}
+
+// addConditions says which command the scenario waits for, and which services are slow.
+func (c *Cluster) addConditions(now *rules.Conditions) {
+	now.Awaited = int(c.awaited.Load())
+	for i := range c.delays {
+		delay := c.delays[i].latest.Load()
+		now.IsSlow = append(now.IsSlow, delay != nil && delay.takes > 0)
+	}
+}
+
+// TrailingEntries returns how many entries before a snapshot the replicas keep on purpose.
+func (c *Cluster) TrailingEntries() int { return c.config.Implementation.TrailingEntries }
+
+// settle ends every scenario: the faults stop, all replicas run, and the cluster must commit a new
+// command on all of them. Then a client reads every key, so that the history shows lost writes.
+func (c *Cluster) settle() {
+	c.StopIfFailed()
+	c.WaitForScenario()
+	c.StopClients()
+	c.BeginSettling("replicas")
+	c.speedUpServices()
+	c.RestartAll()
+	timeout := sim.SettleTimeout + c.Timeout()
+	c.commitWithin(timeout, "", c.everyMember)
+	if c.Members().Joint() {
+		c.checkLeavesJoint()
+		c.commitWithin(sim.SettleTimeout+c.Timeout(), "", c.everyMember)
+	}
+	if !c.mayVoteAlone() {
+		c.CheckMessages()
+	}
+	if c.config.Implementation.ElectionsOnly {
+		return
+	}
+	reader := c.NewClient()
+	for k := range scenarioKeys {
+		c.readAtEnd(reader, fmt.Sprintf("k%d", k))
+	}
+	keys := map[string]bool{}
+	for _, op := range c.pool.Recorder.History() {
+		if op.Client != c.proposer.ID {
+			keys[op.Input.Key] = true
+		}
+	}
+	for _, key := range slices.Sorted(maps.Keys(keys)) {
+		c.readAtEnd(reader, key)
+	}
+}
+
+// readAtEnd reads a key after the faults have stopped. Without an answer, a lost write would go unnoticed.
+func (c *Cluster) readAtEnd(reader *clients.Client, key string) {
+	timeout := sim.SettleTimeout + c.Timeout()
+	answered := c.Until(timeout, func() bool {
+		_, ok := reader.Get(key)
+		return ok
+	})
+	c.CheckProgress(answered, "no replica answered a read of key %s within %v, after the faults stopped", key, timeout)
+}

@@ -1,0 +1,173 @@
+package cluster
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"time"
+
+	"github.com/raftcheck/raftcheck/checker"
+	"github.com/raftcheck/raftcheck/internal/clients"
+	"github.com/raftcheck/raftcheck/internal/sim"
+	"github.com/raftcheck/raftcheck/labrpc/trace"
+	"github.com/raftcheck/raftcheck/raftiface"
+)
+
+const (
+	// clientTimeout is how long a client waits for an answer.
+	clientTimeout = 2 * time.Second
+	// retryAfter is how long a client waits before it tries the next replica.
+	retryAfter = 20 * time.Millisecond
+	// readTimeout is how long ReadIndex may take: longer than any RPC.
+	readTimeout = 20 * time.Second
+)
+
+// A port executes the operations of a client with the key-value store of this package.
+type port struct {
+	*clients.Client
+	c      *Cluster
+	target int // the replica that accepted its latest command
+	logged int // number of its reads from one replica that went through the log
+}
+
+// NewClient returns a client.
+func (c *Cluster) NewClient() *clients.Client {
+	cl := c.pool.Add()
+	cl.Port, cl.Rand = &port{Client: cl, c: c}, rand.New(rand.NewPCG(c.Seed(), 0xc11e47+uint64(cl.ID)))
+	return cl
+}
+
+// StartClients starts n clients that read and write random keys until StopClients. keys is the number of keys.
+func (c *Cluster) StartClients(n, keys int) { c.pool.Start(n, keys) }
+
+// StopClients stops the clients of StartClients, and waits for their last operations.
+func (c *Cluster) StopClients() {
+	c.StopIfFailed()
+	c.pool.Stop()()
+	c.StopIfFailed()
+}
+
+func (cl *port) Random(keys, n int) checker.Input {
+	key, value := fmt.Sprintf("c%d", cl.Rand.IntN(keys)), fmt.Sprintf("%d.%d", cl.ID, n)
+	switch kind := cl.Rand.IntN(10); {
+	case kind < 4:
+		return checker.Input{Kind: checker.Get, Key: key}
+	case kind < 7:
+		return checker.Input{Kind: checker.Put, Key: key, Value: value}
+	case kind < 9:
+		return checker.Input{Kind: checker.Append, Key: key, Value: value + " "}
+	default:
+		previous := fmt.Sprintf("%d.%d", cl.ID, n-1)
+		return checker.Input{Kind: checker.CompareAndSet, Key: key, Expect: previous, Value: value}
+	}
+}
+
+// Has implements [clients.Port].
+func (*port) Has(checker.Kind) bool { return true }
+
+// Try implements [clients.Port].
+func (cl *port) Try(op clients.Operation) (answer clients.Answer) {
+	if timeout := cl.c.Scaled(clientTimeout); op.Server == clients.AnyServer {
+		answer = cl.tryAll(op, timeout)
+	} else {
+		answer, _ = cl.tryAt(op.Server, op, timeout)
+	}
+	if op.Server != clients.AnyServer && op.Kind == checker.Get && answer.Outcome == checker.Done &&
+		!cl.c.config.Implementation.Features.ReadIndex {
+		answer.Pause = cl.pauseAfterRead()
+	}
+	answer.Server = op.Server
+	return answer
+}
+
+// pauseAfterRead returns the pause after a read that went through the log. It grows after each 50 of them. Scenarios
+// read all the time to find short periods with old values. But these periods need ReadIndex, and many Rafts save their
+// whole log for each entry.
+func (cl *port) pauseAfterRead() time.Duration {
+	cl.logged++
+	return time.Duration(cl.logged/50) * 100 * time.Millisecond
+}
+
+// tryAll tries one replica after the other until one accepts the command, and tries again if the command is
+// certainly lost. It gives up if the result of a command stays unknown.
+func (cl *port) tryAll(op clients.Operation, timeout time.Duration) clients.Answer {
+	c, answer := cl.c, clients.Answer{Outcome: checker.NeverHappened}
+	for deadline := c.Now() + timeout; answer.Outcome == checker.NeverHappened && c.Now() < deadline; {
+		var accepted bool
+		if answer, accepted = cl.tryAt(cl.target, op, timeout); !accepted {
+			cl.Sleep(retryAfter) // after a crash, several clients may be here at one instant
+		} else if answer.Outcome == checker.NeverHappened {
+			cl.Step()
+		}
+		if answer.Outcome != checker.Done {
+			cl.target = c.NextAfter(cl.target, 1) // this one may be disconnected
+		}
+	}
+	return answer
+}
+
+// tryAt sends an operation to a replica once and waits for the answer. accepted is false if the
+// replica refused the command, which then certainly never happens.
+func (cl *port) tryAt(replica int, op clients.Operation, timeout time.Duration) (answer clients.Answer, accepted bool) {
+	c, input := cl.c, op.Input
+	never := clients.Answer{Outcome: checker.NeverHappened}
+	r := c.running(replica)
+	if r == nil {
+		return never, false
+	}
+	if input.Kind == checker.Get && c.config.Implementation.Features.ReadIndex {
+		answer = r.readIndex(input, timeout)
+		return answer, answer.Outcome == checker.Done
+	}
+	decided := make(chan clients.Answer, 1)
+	command := Command{int(c.commands.Add(1)), input}
+	if _, _, accepted := r.startCommand(op.ID, command, func(answer clients.Answer) { decided <- answer }); !accepted {
+		return never, false
+	}
+	if answer, ok := sim.Receive(c.Sim, 0, decided, timeout); ok {
+		return answer, true
+	}
+	return clients.Answer{Outcome: checker.Unknown}, true
+}
+
+// readIndex reads without a log entry, if the implementation declares ReadIndex.
+func (r *replica) readIndex(input checker.Input, timeout time.Duration) clients.Answer {
+	type read struct {
+		index int
+		ok    bool
+	}
+	c := r.c
+	answered := make(chan read, 1)
+	go r.CallWithin(readTimeout, "ReadIndex", func() {
+		began := c.Now()
+		index, ok := r.raft.(raftiface.ReadIndexer).ReadIndex()
+		if ok && !r.IsDown() {
+			c.Record(trace.Read, r.Node, trace.Event{Index: index, Since: began})
+		}
+		answered <- read{index, ok}
+	})
+	deadline := c.Now() + timeout
+	late := make(chan struct{})
+	defer c.Network().After(timeout, func() { close(late) })()
+	select {
+	case a := <-answered:
+		for a.ok && c.Now() < deadline {
+			if output, at, ok := r.readFrom(a.index, input); ok {
+				return clients.Answer{Outcome: checker.Done, Output: output, Index: at}
+			}
+			c.Sleep(time.Millisecond)
+		}
+	case <-late:
+	}
+	return clients.Answer{Outcome: checker.NeverHappened}
+}
+
+// readFrom reads if the service has applied an index. It also returns up to where the service has
+// applied.
+func (r *replica) readFrom(index int, input checker.Input) (output checker.Output, at int, ok bool) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.IsDown() || r.service.applied < index {
+		return checker.Output{}, 0, false
+	}
+	return r.service.read(input), r.service.applied, true
+}

@@ -1,0 +1,145 @@
+package cluster
+
+import (
+	"cmp"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/raftcheck/raftcheck/checker"
+)
+
+// A service is the replicated state machine: the key-value store of package checker.
+type service struct {
+	applied int // index of the latest entry or snapshot
+	state   map[string]checker.State
+}
+
+func newService() *service { return &service{state: map[string]checker.State{}} }
+
+// apply executes the command at an index.
+func (s *service) apply(index int, cmd Command) checker.Output {
+	s.applied = index
+	state, output := checker.Apply(s.state[cmd.Input.Key], cmd.Input)
+	s.state[cmd.Input.Key] = state
+	return output
+}
+
+func (s *service) read(input checker.Input) checker.Output {
+	_, output := checker.Apply(s.state[input.Key], input)
+	return output
+}
+
+// snapshotMark is the beginning of every snapshot.
+const snapshotMark = "kv"
+
+// snapshot encodes the service. Equal services have equal snapshots.
+func (s *service) snapshot() []byte {
+	b := appendNumbers([]byte(snapshotMark), s.applied, len(s.state))
+	for _, key := range slices.Sorted(maps.Keys(s.state)) {
+		state := s.state[key]
+		b = appendTruths(appendTexts(b, key, state.Value), state.Exists)
+	}
+	return b
+}
+
+// restore returns the service of a snapshot. Without a snapshot it returns an empty service.
+func restore(snapshot []byte) (*service, error) {
+	s := newService()
+	if len(snapshot) == 0 {
+		return s, nil
+	}
+	r := reader{rest: snapshot}
+	r.bad = string(r.take(len(snapshotMark))) != snapshotMark
+	s.applied = r.number()
+	for n := r.number(); n > 0 && !r.bad; n-- {
+		key, value := r.text(), r.text()
+		s.state[key] = checker.State{Value: value, Exists: r.truth()}
+	}
+	if err := r.end(); err != nil {
+		return nil, fmt.Errorf("the %d bytes are not a snapshot of the service: %w", len(snapshot), err)
+	}
+	return s, nil
+}
+
+func appendNumbers(b []byte, numbers ...int) []byte {
+	for _, n := range numbers {
+		b = binary.AppendVarint(b, int64(n))
+	}
+	return b
+}
+
+func appendTexts(b []byte, texts ...string) []byte {
+	for _, s := range texts {
+		b = append(binary.AppendUvarint(b, uint64(len(s))), s...)
+	}
+	return b
+}
+
+func appendTruths(b []byte, truths ...bool) []byte {
+	for _, t := range truths {
+		if t {
+			b = append(b, 1)
+		} else {
+			b = append(b, 0)
+		}
+	}
+	return b
+}
+
+var (
+	errEncoding = errors.New("the data is incomplete or was not encoded by the service")
+	errRest     = errors.New("more bytes than the service encodes")
+)
+
+// A reader decodes what the functions above encode. If end returns an error, the decoded values
+// are not valid.
+type reader struct {
+	rest []byte
+	bad  bool
+}
+
+func (r *reader) end() error {
+	switch {
+	case r.bad:
+		return errEncoding
+	case len(r.rest) > 0:
+		return errRest
+	}
+	return nil
+}
+
+// take returns the next n bytes.
+func (r *reader) take(n int) (taken []byte) {
+	if n < 0 || n > len(r.rest) {
+		r.bad, r.rest = true, nil
+		return nil
+	}
+	taken, r.rest = r.rest[:n], r.rest[n:]
+	return taken
+}
+
+func (r *reader) number() int {
+	n, size := binary.Varint(r.rest)
+	r.take(cmp.Or(size, -1))
+	return int(n)
+}
+
+func (r *reader) text() string {
+	n, size := binary.Uvarint(r.rest)
+	r.take(cmp.Or(size, -1))
+	return string(r.take(int(n)))
+}
+
+func (r *reader) truth() bool {
+	switch string(r.take(1)) {
+	case "\x00":
+		return false
+	case "\x01":
+		return true
+	}
+	r.bad = true
+	return false
+}

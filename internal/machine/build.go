@@ -1,0 +1,212 @@
+package machine
+
+import (
+	"bytes"
+	"cmp"
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"runtime/debug"
+	"strings"
+	"time"
+
+	"github.com/raftcheck/raftcheck/internal/goruntime"
+	"github.com/raftcheck/raftcheck/internal/process"
+	"github.com/raftcheck/raftcheck/raftiface"
+)
+
+// Binaries are the paths of a program's parts after [Build].
+type Binaries struct {
+	Main, From string // From is "" if the program has no other version.
+	Client     string // the tests of the current directory
+}
+
+// Locate returns where [Build] puts the parts of a program. The go command updates them there, so a second build
+// without changes links nothing.
+func Locate(p raftiface.Program) (b Binaries, err error) {
+	here, err := os.Getwd()
+	if err != nil {
+		return b, err
+	}
+	cache, err := os.UserCacheDir()
+	if err != nil {
+		cache = os.TempDir()
+	}
+	path := func(target string) string {
+		key := sha256.Sum256([]byte(here + "\x00" + target + "\x00" + strings.Join(tags(), "")))
+		return filepath.Join(cache, "raftcheck", "programs", fmt.Sprintf("%x", key[:8]), "program")
+	}
+	b = Binaries{Main: path(p.Main), Client: path("")}
+	if p.From != "" {
+		b.From = path(p.From)
+	}
+	return b, nil
+}
+
+// tags returns the flag for the build tags of this test, if it has any.
+func tags() []string {
+	if info, ok := debug.ReadBuildInfo(); ok {
+		for _, setting := range info.Settings {
+			if setting.Key == "-tags" {
+				return []string{"-tags=" + setting.Value}
+			}
+		}
+	}
+	return nil
+}
+
+// Build compiles a program and its client for simulated machines. It says what it is building.
+func Build(p raftiface.Program, progress io.Writer) (Binaries, error) {
+	b, err := Locate(p)
+	if err != nil {
+		return b, err
+	}
+	temp, err := process.NewTemp("raftcheck-build-")
+	if err != nil {
+		return b, err
+	}
+	defer temp.Remove()
+	toolchain, err := goruntime.Node(temp.Dir)
+	if err != nil {
+		return b, err
+	}
+	if toolchain.Note != "" {
+		fmt.Fprintln(progress, toolchain.Note)
+	}
+	c := compiler{toolchain, progress}
+	err = c.build(p.Main, b.Main, func() error { return c.server(p.Main, b.Main) })
+	if err == nil && p.From != "" {
+		err = c.build(p.From, b.From, func() error { return c.server(p.From, b.From) })
+	}
+	if err == nil {
+		err = c.build("the client in this test", b.Client, func() error { return c.client(b.Client) })
+	}
+	removeUnused(filepath.Dir(filepath.Dir(b.Main)))
+	return b, err
+}
+
+type compiler struct {
+	*goruntime.Toolchain
+	progress io.Writer
+}
+
+// build calls compile while no other test builds the same output.
+func (c compiler) build(what, output string, compile func() error) error {
+	dir := filepath.Dir(output)
+	if err := os.MkdirAll(dir, 0o777); err != nil {
+		return err
+	}
+	lock, err := process.Lock(dir)
+	for ; errors.Is(err, process.ErrLocked); lock, err = process.Lock(dir) {
+		time.Sleep(100 * time.Millisecond)
+	}
+	if err != nil {
+		return err
+	}
+	defer lock.Close()
+	note := ""
+	if _, err := os.Stat(output); err != nil {
+		note = " (the first time can take minutes)"
+	}
+	fmt.Fprintf(c.progress, "raftcheck: building %s for simulated machines%s\n", what, note)
+	if err := compile(); err != nil {
+		return fmt.Errorf("build %s: %w", what, err)
+	}
+	now := time.Now()
+	return os.Chtimes(dir, now, now)
+}
+
+// unusedFor is how long the cache keeps a program that no test builds.
+const unusedFor = 7 * 24 * time.Hour
+
+// removeUnused removes old programs from the cache.
+func removeUnused(cache string) {
+	entries, _ := os.ReadDir(cache)
+	for _, entry := range entries {
+		if info, err := entry.Info(); err == nil && time.Since(info.ModTime()) > unusedFor {
+			os.RemoveAll(filepath.Join(cache, entry.Name()))
+		}
+	}
+}
+
+// buildFlags make a program the same in each folder. They also undo flags in GOFLAGS that a simulation cannot have.
+var buildFlags = []string{"-trimpath", "-buildvcs=false", "-race=false", "-cover=false", "-ldflags=-w"}
+
+// server compiles a main package in a form that [raftiface.Program.Main] describes.
+func (c compiler) server(main, output string) error {
+	dir, target, flags := ".", main, tags()
+	if info, err := os.Stat(main); err == nil && info.IsDir() {
+		dir, target = main, "."
+	} else if filepath.IsAbs(main) || strings.HasPrefix(main, ".") {
+		here, _ := os.Getwd()
+		return fmt.Errorf("want the directory of a main package, relative to %s: %w", here, cmp.Or(err, os.ErrInvalid))
+	} else if path, _, hasVersion := strings.Cut(main, "@"); hasVersion {
+		dir, target, flags = filepath.Dir(output), path, append(flags, "-mod=mod")
+		if err := c.require(dir, main); err != nil {
+			return err
+		}
+	}
+	if err := c.watchSources(dir, target, flags); err != nil {
+		return err
+	}
+	_, err := c.run(dir, append(append([]string{"build", "-o", output}, append(flags, buildFlags...)...), target)...)
+	return err
+}
+
+// require makes a module in dir that requires only one package with its version. Unlike go install, this also works if
+// the module of the package has replace directives.
+func (c compiler) require(dir, main string) error {
+	if _, err := os.Stat(filepath.Join(dir, "go.mod")); err != nil {
+		if _, err := c.run(dir, "mod", "init", "program"); err != nil {
+			return err
+		}
+	}
+	_, err := c.run(dir, "get", main)
+	return err
+}
+
+// watchSources returns an error unless the target is a main package. It also looks at the source files that a person
+// may edit. The go command notices this, and runs the test again after they have changed.
+func (c compiler) watchSources(dir, target string, flags []string) error {
+	const format = `{{if not .DepOnly}}{{.Name}}{{"\n"}}{{end}}` +
+		`{{with .Module}}{{if or .Main (and .Replace (not .Replace.Version))}}{{$.Dir}}{{end}}{{end}}`
+	out, err := c.run(dir, append(append([]string{"list", "-deps", "-f", format}, flags...), target)...)
+	if err != nil {
+		return err
+	}
+	for line := range strings.Lines(out) {
+		switch line = strings.TrimSpace(line); {
+		case filepath.IsAbs(line):
+			os.ReadDir(line)
+		case line != "" && line != "main":
+			return fmt.Errorf("want a main package, got package %s", line)
+		}
+	}
+	return nil
+}
+
+func (c compiler) client(output string) error {
+	args := append([]string{"test", "-c", "-vet=off", "-o", output}, append(tags(), buildFlags...)...)
+	_, err := c.run(".", append(args, ".")...)
+	return err
+}
+
+// run runs the go command, and returns its output.
+func (c compiler) run(dir string, args ...string) (string, error) {
+	var failure bytes.Buffer
+	command := exec.Command(c.Go, args...)
+	command.Dir, command.Stderr = dir, &failure
+	command.Env = append(command.Environ(), c.Env...)
+	if args[0] == "mod" || args[0] == "get" || strings.Contains(strings.Join(args, " "), "-mod=mod") {
+		command.Env = append(command.Env, "GOWORK=off")
+	}
+	out, err := command.Output()
+	if err != nil {
+		return "", fmt.Errorf("go %s: %w\n%s", args[0], err, bytes.TrimSpace(failure.Bytes()))
+	}
+	return string(out), nil
+}

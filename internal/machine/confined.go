@@ -1,0 +1,103 @@
+package machine
+
+import (
+	"errors"
+	"fmt"
+	"path/filepath"
+	"time"
+
+	"github.com/raftcheck/raftcheck/internal/goruntime/node/raftcheck/protocol"
+	"github.com/raftcheck/raftcheck/internal/process"
+	"github.com/raftcheck/raftcheck/internal/project"
+)
+
+// Confiner is the main package that [StartConfined] needs, built for simulated machines.
+const Confiner = project.Module + "/internal/machine/confine"
+
+// A Confined is the process of a program that is not trusted. It has virtual clocks, its output, and the socket
+// [protocol.Control]. It has no files and no network, so it keeps nothing when it ends.
+//
+// The program may ignore the protocol, and write anything into the shared memory at any time. Then a step returns
+// other data or an error. The methods are not safe for concurrent use.
+type Confined struct {
+	process       *osProcess
+	sent, printed []byte
+}
+
+// PrepareConfined must be called outside of a bubble, before [StartConfined].
+func PrepareConfined() { process.Lasting(func() {}) }
+
+// StartConfined starts a program that is built for simulated machines. Its directory must also have the [Confiner].
+// The seed decides all its random choices.
+func StartConfined(path string, seed uint64) (*Confined, error) {
+	dir := filepath.Dir(path)
+	// Other texts would move the objects in the heap, and with them the garbage collections.
+	command := Command{Path: "./" + filepath.Base(Confiner), Args: []string{"confine"}, Dir: dir}
+	env := []string{
+		fmt.Sprintf("%s=%016x", protocol.Variable, seed), "GOMAXPROCS=1", "GOGC=400", "TZ=UTC",
+		"RAFTCHECK_CONFINED=./" + filepath.Base(path),
+	}
+	p, err := startProcess(command, env, dir)
+	if err != nil {
+		return nil, fmt.Errorf("start %s: %w", path, err)
+	}
+	return &Confined{process: p}, nil
+}
+
+// A Step is what a confined program has done until all its goroutines waited. The slices are valid until the next step.
+type Step struct {
+	// Sent is what it has written to the socket, and Printed its output.
+	Sent, Printed []byte
+	// Timer is the age of the process at which its next timer fires, or 0.
+	Timer time.Duration
+	// Took is the real time of the step.
+	Took time.Duration
+	// Exit is nil unless the process has ended, or has broken the protocol.
+	Exit *Exit
+}
+
+// largestStep is how many bytes a confined program may write in one step.
+const largestStep = 256 << 20
+
+// Step sets the clocks, writes data to the socket, and lets the program run for at most the timeout in real time. age
+// is the virtual time since its start. After an exit, only [Confined.Kill] may be called.
+func (c *Confined) Step(age time.Duration, wall time.Time, data []byte, timeout time.Duration) (s Step) {
+	defer func() {
+		if recover() != nil { // A box checks its bounds, but trusts its sizes.
+			s = Step{Exit: &Exit{Err: errors.New("it has damaged the memory that it shares with raftcheck")}}
+		}
+	}()
+	p := c.process
+	p.inbox.Clear()
+	if len(data) > 0 && !p.inbox.Append(protocol.Record{Kind: protocol.Data, Data: data}) {
+		return Step{Exit: &Exit{Err: fmt.Errorf("it cannot receive %d bytes at once", len(data))}}
+	}
+	p.inbox.Append(protocol.Record{Kind: protocol.Step, A: int64(time.Second + age), B: wall.UnixNano()})
+	p.waited = 0
+	s.Exit = p.run(timeout)
+	s.Took, c.sent, c.printed = p.waited, c.sent[:0], c.printed[:0]
+	size, isIdle := 0, false
+	for r := range p.outbox.All() {
+		if size += 32 + len(r.Data); size > largestStep {
+			return Step{Exit: &Exit{Err: fmt.Errorf("it has written more than %d MiB at once", largestStep>>20)}}
+		}
+		switch {
+		case r.Kind == protocol.Data && r.A == 0:
+			c.sent = append(c.sent, r.Data...)
+		case r.Kind == protocol.Print:
+			c.printed = append(c.printed, r.Data...)
+		case r.Kind == protocol.Idle:
+			if isIdle = true; r.A != 0 {
+				s.Timer = max(1, min(time.Duration(r.A), never)-time.Second)
+			}
+		}
+	}
+	if s.Exit == nil && !isIdle {
+		s.Exit = &Exit{Err: errors.New("it has ended a step while it was still running")}
+	}
+	s.Sent, s.Printed = c.sent, append(c.printed, p.output...)
+	return s
+}
+
+// Kill ends the process, if it still runs, and frees its memory. It must be called once.
+func (c *Confined) Kill() { c.process.close() }

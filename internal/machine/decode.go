@@ -1,0 +1,231 @@
+package machine
+
+import (
+	"bufio"
+	"bytes"
+	"cmp"
+	"errors"
+	"fmt"
+	"iter"
+	"slices"
+
+	"github.com/raftcheck/raftcheck/internal/goruntime/node/raftcheck/protocol"
+	"github.com/raftcheck/raftcheck/labrpc/trace"
+	"github.com/raftcheck/raftcheck/raftiface"
+)
+
+// decoding is what the decoders of a run share.
+type decoding struct {
+	decode  func(*raftiface.Wire) error // or nil
+	servers int
+	names   map[string]int
+	// configurations are all that messages have shown. The first one has the members at the start.
+	configurations []trace.Configuration
+}
+
+func newDecoding(config Config) *decoding {
+	d := &decoding{
+		decode: config.Decode, servers: config.Servers, names: map[string]int{},
+		configurations: []trace.Configuration{{Members: config.Members}},
+	}
+	for i := range config.Servers {
+		d.names[Host(i)], d.names[fmt.Sprint("server", i)] = i, i
+	}
+	return d
+}
+
+// membersBefore returns the members before an entry. If several logs may have led to it, the later term counts.
+func (d *decoding) membersBefore(entry raftiface.EntryID) raftiface.Membership {
+	latest := d.configurations[0]
+	for _, c := range d.configurations {
+		isLater := c.Term > latest.Term || c.Term == latest.Term && c.Index > latest.Index
+		if isLater && c.Index < entry.Index && c.Term <= entry.Term {
+			latest = c
+		}
+	}
+	return latest.Members
+}
+
+// A decoder runs [raftiface.Program.Decode] for one end of a connection. The function is a coroutine, which runs only
+// in [decoder.write]. So a run repeats, and each message gets the time of the write that completes it.
+type decoder struct {
+	*decoding
+	wire           raftiface.Wire
+	sent, received input
+	peer           *decoder // of the other end
+
+	resume   func() (waitsFor *input, ok bool)
+	stop     func()
+	hasEnded bool
+	err      error // why it has ended early
+
+	hasReported bool
+	reported    []*trace.Message       // in the current write
+	pending     []trace.Configuration  // for the next message
+	requests    map[int]*trace.Message // that this end has sent and that have no reply yet, by their calls
+}
+
+// An input has the bytes of one direction that the function has not read yet.
+type input struct {
+	data  bytes.Buffer
+	yield func(waitsFor *input) bool
+}
+
+// closed is the value of the panic that ends the function. Unlike io.EOF, it also ends a loop that ignores errors.
+type closed struct{}
+
+func (in *input) Read(p []byte) (int, error) {
+	for in.data.Len() == 0 {
+		if !in.yield(in) {
+			panic(closed{})
+		}
+	}
+	return in.data.Read(p)
+}
+
+// connect returns the decoders of a new connection, or nil if it needs none.
+func (d *decoding) connect(from, to, port int) (dialer, acceptor *decoder) {
+	if d.decode == nil || from == to || max(from, to) >= d.servers {
+		return nil, nil
+	}
+	dialer = d.newDecoder(raftiface.Wire{From: from, To: to, Port: port, Dialed: true})
+	acceptor = d.newDecoder(raftiface.Wire{From: to, To: from, Port: port})
+	dialer.peer, acceptor.peer = acceptor, dialer
+	return dialer, acceptor
+}
+
+func (d *decoding) newDecoder(wire raftiface.Wire) *decoder {
+	r := &decoder{decoding: d, wire: wire, requests: map[int]*trace.Message{}}
+	r.wire.Sent, r.wire.Received = bufio.NewReader(&r.sent), bufio.NewReader(&r.received)
+	r.wire.Servers, r.wire.Report, r.wire.Configure = d.names, r.report, r.configure
+	return r
+}
+
+// run is the coroutine.
+func (d *decoder) run(yield func(waitsFor *input) bool) {
+	d.sent.yield, d.received.yield = yield, yield
+	defer func() {
+		if v := recover(); v != nil {
+			d.fail(fmt.Errorf("panic: %v", v))
+		}
+	}()
+	d.fail(d.decode(&d.wire))
+}
+
+// fail keeps the first error. Later messages are not trusted.
+func (d *decoder) fail(err error) {
+	if d.err == nil {
+		d.err = err
+	}
+}
+
+// receive keeps the bytes that have reached this end. The decoder may be nil.
+func (d *decoder) receive(data []byte) {
+	if d != nil && !d.hasEnded {
+		d.received.data.Write(data)
+	}
+}
+
+// write returns the messages that end in the bytes that this end writes. If the function fails, the last message is an
+// unread one. Then the rules know that they may miss messages. The decoder may be nil.
+func (d *decoder) write(data []byte) []*trace.Message {
+	if d == nil || d.hasEnded {
+		return nil
+	}
+	if d.resume == nil {
+		d.resume, d.stop = iter.Pull(d.run)
+	}
+	d.sent.data.Write(data)
+	d.reported = nil
+	waitsFor, isRunning := d.resume()
+	if waitsFor == &d.received && d.hasReported && d.sent.data.Len()+d.wire.Sent.Buffered() > 0 {
+		d.fail(errors.New("it has waited for Wire.Received, although Wire.Sent has unread bytes"))
+	}
+	if d.err != nil {
+		unread := fmt.Sprintf("the rest of a connection to port %d (%v)", d.wire.Port, d.err)
+		d.reported = append(d.reported, &trace.Message{Unread: unread, Decoded: &trace.Decoded{}})
+	}
+	if !isRunning || d.err != nil {
+		d.close()
+	}
+	return d.reported
+}
+
+// close ends the function. The decoder may be nil.
+func (d *decoder) close() {
+	if d == nil || d.hasEnded {
+		return
+	}
+	if d.hasEnded = true; d.stop != nil {
+		d.stop()
+	}
+	d.sent.data, d.received.data = bytes.Buffer{}, bytes.Buffer{}
+}
+
+// methods are the names of requests in the trace.
+var methods = map[raftiface.MessageKind]string{
+	raftiface.MessageRequestVote:     "RequestVote",
+	raftiface.MessageAppendEntries:   "AppendEntries",
+	raftiface.MessageInstallSnapshot: "InstallSnapshot",
+}
+
+// report implements [raftiface.Wire.Report].
+func (d *decoder) report(raft raftiface.Message, call int) {
+	raft.Entries = slices.Clone(raft.Entries)
+	m := &trace.Message{Method: methods[raft.Kind], Raft: &raft, Decoded: &trace.Decoded{Configurations: d.pending}}
+	d.pending, d.hasReported = nil, true
+	switch request := methods[raft.Kind-1]; {
+	case raft.Kind == raftiface.MessageOther:
+	case m.Method == "" && request == "":
+		d.fail(fmt.Errorf("want a raftiface.MessageKind, got %d", raft.Kind))
+	case m.Method != "" && call != 0:
+		d.requests[call] = m
+	case m.Method != "":
+	case call == 0:
+		m.Method = request + "Reply"
+	default:
+		m.Method, m.Request = request, d.peer.requests[call]
+		delete(d.peer.requests, call)
+		if m.Request == nil || m.Request.Method != request {
+			d.fail(fmt.Errorf("it reports a reply to %s, but the other end has not reported this request", request))
+		}
+	}
+	if d.err == nil && !d.hasEnded {
+		d.reported = append(d.reported, m)
+	}
+}
+
+// configure implements [raftiface.Wire.Configure].
+func (d *decoder) configure(entry raftiface.EntryID, change func(raftiface.Membership) raftiface.Membership) {
+	c := trace.Configuration{EntryID: entry, Members: change(d.membersBefore(entry))}
+	if err := c.Members.Validate(d.servers); err != nil {
+		d.fail(fmt.Errorf("the members at %v: %w", entry, err))
+		return
+	}
+	d.pending = append(d.pending, c)
+	if !slices.ContainsFunc(d.configurations, func(known trace.Configuration) bool { return known.EntryID == entry }) {
+		d.configurations = append(d.configurations, c)
+	}
+}
+
+// sendData sends bytes, and the messages that end in them. Each message is a packet of its own, so that the trace and
+// the page show it. The last packet has the bytes.
+func (e *end) sendData(data []byte) {
+	messages := e.decoder.write(data)
+	if len(messages) == 0 {
+		e.send(protocol.Data, data)
+		return
+	}
+	for i, m := range messages {
+		m.Method = cmp.Or(m.Method, e.name)
+		m.Decoded.HidesSyncs, m.Decoded.HasDiskError = e.files.mayMiss, e.exit.DiskFailed
+		arrive := func() {}
+		if i == len(messages)-1 {
+			m.Size, arrive = len(data), func() {
+				defer e.lock()()
+				e.peer.receive(protocol.Data, data)
+			}
+		}
+		e.stream.Send(m, arrive)
+	}
+}

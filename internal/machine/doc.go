@@ -1,0 +1,28 @@
+// Package machine runs unmodified Go programs on simulated machines, in the virtual time of a labrpc network.
+//
+// [Build] compiles a program with the set of edits "node" of package goruntime. Such a process has one thread, and
+// makes no progress by itself. A [Machine] lets it run for one step at a time, and then does what it has done:
+//
+//	                 packets, clocks, faults
+//	labrpc ◀──▶ Machine ───────────────────▶ process ──▶ real files in its directory
+//	               │    ◀───────────────────
+//	               ▼     packets, output, changes of files
+//	           disk.Disk
+//
+// So only one process runs at a time, and the seed decides everything. After a power loss, the directory gets what is
+// left on the simulated disk.
+//
+//	build.go        compiles servers and clients, and keeps the results
+//	machine.go      the life of a process, and the faults
+//	step.go         one step, and the end of a process
+//	process_*.go    the real process
+//	connections.go  TCP and UDP on top of labrpc
+//	decode.go       the Raft messages in the bytes of a connection
+//	addresses.go    where processes listen, and which connections were refused
+//	files.go        the simulated disk, and the directory
+//	clock.go        the clocks of a machine
+//	client.go       the process of the clients, and the requests to it
+//	confined.go     a process without files and network, for code that is not trusted; confine/ has its limits
+//
+// Package goruntime/node/raftcheck/protocol has the records between a machine and its process.
+package machine

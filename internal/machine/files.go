@@ -1,0 +1,323 @@
+package machine
+
+import (
+	"archive/tar"
+	"bytes"
+	"cmp"
+	"compress/gzip"
+	"errors"
+	"fmt"
+	"io/fs"
+	"maps"
+	"math/rand/v2"
+	"os"
+	"path"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/raftcheck/raftcheck/internal/disk"
+	"github.com/raftcheck/raftcheck/internal/goruntime/node/raftcheck/protocol"
+)
+
+// files are the directory of a machine, and the simulated disk that follows it.
+type files struct {
+	dir      string
+	disk     *disk.Disk
+	modified map[*disk.File]time.Time
+	isStale  bool   // the directory must get the content of the disk
+	mayMiss  bool   // a process has called C or mapped a file, so it can change files without a record
+	missed   string // describes the first such change; the disk then no longer follows the directory
+}
+
+func newFiles(dir string) *files {
+	return &files{dir: dir, disk: disk.New(), modified: map[*disk.File]time.Time{}, isStale: true}
+}
+
+// install puts files on the empty disk.
+func (f *files) install(contents map[string]string, now time.Time) error {
+	for _, name := range slices.Sorted(maps.Keys(contents)) {
+		if !fs.ValidPath(name) {
+			return fmt.Errorf(`Program.Files: want a relative path such as "conf/server.toml", got %q`, name)
+		}
+		for i := range name {
+			if name[i] == '/' && f.disk.Lookup(name[:i]) == nil {
+				f.disk.Mkdir(name[:i], nil) // If it fails, Create fails, too.
+			}
+		}
+		file, err := f.disk.Create(name, nil)
+		if err != nil {
+			return fmt.Errorf("Program.Files: %w", err)
+		}
+		file.Write(0, []byte(contents[name]), nil)
+	}
+	f.disk.SyncAll()
+	for _, file := range f.disk.All() {
+		f.modified[file] = now
+	}
+	return nil
+}
+
+// mount prepares the directory for a process. Its files get their virtual times.
+func (f *files) mount() error {
+	if f.isStale {
+		if err := os.RemoveAll(f.dir); err != nil {
+			return err
+		}
+		if _, err := f.disk.WriteTo(f.dir); err != nil {
+			return err
+		}
+		f.isStale = false
+	}
+	for name, file := range f.disk.All() {
+		name = filepath.Join(f.dir, name)
+		if info, err := os.Lstat(name); err == nil && info.Mode()&fs.ModeSymlink == 0 {
+			if err := os.Chtimes(name, f.modified[file], f.modified[file]); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// losePower returns what the disk has lost. If the disk has missed a change, losePower describes that instead.
+func (f *files) losePower(r *rand.Rand) (losses []disk.Loss, missed string) {
+	if f.mayMiss && f.missed == "" && !f.isStale {
+		if name := f.firstDifference(); name != "" {
+			f.missed = "C code or mapped memory changes files, such as " + name
+		}
+	}
+	if f.missed != "" {
+		return nil, f.missed
+	}
+	f.isStale = true
+	return f.disk.PowerLoss(r), ""
+}
+
+// Losses describe what a power loss has destroyed.
+type Losses struct {
+	// Lines has a line for each of the most important losses, and one for the others.
+	Lines     []string
+	HasRename bool
+	// AreMinor means that all losses belong to files that the program had removed.
+	AreMinor bool
+}
+
+// DescribeLosses describes losses. Lost content comes first, and files that the program had removed come last.
+func DescribeLosses(losses []disk.Loss) Losses {
+	const most = 3
+	removed := map[string]bool{}
+	for _, l := range losses {
+		if l.Op.Kind == disk.Remove || l.Op.Kind == disk.Create || l.Op.Kind == disk.Rename {
+			removed[l.Op.Path] = l.Op.Kind == disk.Remove
+		}
+	}
+	const minor = -2
+	rank := func(l disk.Loss) int {
+		if removed[l.Op.Path] {
+			return minor
+		}
+		return slices.Index([]disk.Kind{disk.Rename, disk.Write}, l.Op.Kind)
+	}
+	losses = slices.SortedStableFunc(slices.Values(losses), func(a, b disk.Loss) int { return rank(b) - rank(a) })
+	var lines []string
+	for _, l := range losses[:min(len(losses), most)] {
+		lines = append(lines, l.String())
+	}
+	if len(losses) > most {
+		lines = append(lines, fmt.Sprintf("and %d more changes", len(losses)-most))
+	}
+	hasRename := slices.ContainsFunc(losses, func(l disk.Loss) bool { return l.Op.Kind == disk.Rename })
+	return Losses{lines, hasRename, len(losses) > 0 && rank(losses[0]) == minor}
+}
+
+// firstDifference returns a path at which the directory differs from the disk, or "".
+func (f *files) firstDifference() (name string) {
+	expected := f.dir + "-expected"
+	defer os.RemoveAll(expected)
+	if _, err := f.disk.WriteTo(expected); err != nil {
+		return "."
+	}
+	for _, dirs := range [][2]string{{f.dir, expected}, {expected, f.dir}} {
+		fs.WalkDir(os.DirFS(dirs[0]), ".", func(at string, entry fs.DirEntry, _ error) error {
+			other, err := os.Lstat(filepath.Join(dirs[1], at))
+			if err != nil || other.Mode().IsRegular() && dirs[0] == f.dir && !haveEqualContent(f.dir, expected, at) {
+				name = cmp.Or(name, at)
+			}
+			return nil
+		})
+	}
+	return name
+}
+
+func haveEqualContent(dir, other, name string) bool {
+	a, errA := os.ReadFile(filepath.Join(dir, name))
+	b, errB := os.ReadFile(filepath.Join(other, name))
+	return errA == nil && errB == nil && bytes.Equal(a, b)
+}
+
+// isChange reports whether a record changes a file or a directory.
+func isChange(r protocol.Record) bool {
+	switch r.Kind {
+	case protocol.Mkdir, protocol.Remove, protocol.Rename, protocol.Link, protocol.Symlink, protocol.Write,
+		protocol.Resize:
+		return true
+	}
+	return r.Kind == protocol.Open && r.B == 1
+}
+
+// repeatOnDisk repeats a record on the simulated disk. It ignores records that are not about files.
+func (in *instance) repeatOnDisk(r protocol.Record) {
+	f := in.files
+	switch r.Kind {
+	case protocol.Caller:
+		in.callers[r.A] = caller(r.Data)
+	case protocol.Failed:
+		in.exit.DiskFailed, in.exit.SyncFailed = true, in.exit.SyncFailed || r.B == 1
+	case protocol.Mapped:
+		f.mayMiss = true
+	}
+	if f.missed != "" {
+		return
+	}
+	switch err := in.change(r); {
+	case err == nil:
+	case f.mayMiss:
+		f.missed = "C code changes files"
+	default:
+		in.exit.Err = fmt.Errorf("the simulated disk of machine %d has missed a change: %w", in.number, err)
+	}
+}
+
+// A write waits before the simulated disk gets it. A sync takes time, and does not cover the writes during this time.
+// But its record comes after theirs.
+type write struct {
+	number int64
+	file   *disk.File
+	at     int64
+	data   []byte
+	by     caller
+}
+
+// passOnWrites gives the disk the waiting writes to a file up to a number. nil stands for all files.
+func (in *instance) passOnWrites(file *disk.File, upTo int64) {
+	in.waiting = slices.DeleteFunc(in.waiting, func(w write) bool {
+		isDue := w.number <= upTo && (file == nil || w.file == file)
+		if isDue {
+			w.file.Write(w.at, w.data, w.by)
+		}
+		return isDue
+	})
+}
+
+func (in *instance) change(r protocol.Record) (err error) {
+	d, file, by := in.files.disk, in.openFiles[r.A], in.callers[r.C]
+	var changed []*disk.File
+	if r.Kind == protocol.Sync {
+		in.passOnWrites(file, r.C)
+	} else if isChange(r) && r.Kind != protocol.Write || r.Kind == protocol.SyncAll || r.Kind == protocol.Failed {
+		in.passOnWrites(nil, in.writes)
+	}
+	switch r.Kind {
+	case protocol.Open, protocol.Mkdir, protocol.Remove, protocol.Rename, protocol.Link, protocol.Symlink:
+		changed, err = in.changeNames(r, by)
+	case protocol.Write:
+		in.writes++
+		in.waiting = append(in.waiting, write{in.writes, file, r.B, bytes.Clone(r.Data), by})
+		changed = append(changed, file)
+	case protocol.Resize:
+		file.Resize(r.B, by)
+		changed = append(changed, file)
+	case protocol.Sync:
+		if r.B == 1 {
+			file.SyncData()
+		} else {
+			file.Sync()
+		}
+	case protocol.SyncAll:
+		d.SyncAll()
+	case protocol.Failed:
+		if r.B == 1 {
+			file.FailSync(by)
+		}
+	case protocol.Released:
+		delete(in.openFiles, r.A)
+	}
+	for _, file := range changed {
+		in.files.modified[file] = in.wall()
+	}
+	return err
+}
+
+// changeNames repeats a record with paths. It returns the files that get a new time.
+func (in *instance) changeNames(r protocol.Record, by caller) (changed []*disk.File, err error) {
+	d, first, name := in.files.disk, "", path.Clean(string(r.Data))
+	if r.Kind == protocol.Rename || r.Kind == protocol.Link || r.Kind == protocol.Symlink {
+		first, name = string(r.Data[:r.A]), path.Clean(string(r.Data[r.A:]))
+	}
+	lookup := func(name string) *disk.File {
+		file := d.Lookup(name)
+		if file == nil {
+			err = errors.Join(err, fmt.Errorf("%s: %w", name, fs.ErrNotExist))
+		}
+		return file
+	}
+	var made *disk.File
+	switch {
+	case r.Kind == protocol.Open && r.B == 0:
+		in.openFiles[r.A] = lookup(name)
+		return nil, err
+	case r.Kind == protocol.Open:
+		made, err = d.Create(name, by)
+		in.openFiles[r.A] = made
+	case r.Kind == protocol.Mkdir:
+		made, err = d.Mkdir(name, by)
+	case r.Kind == protocol.Symlink:
+		made, err = d.Symlink(first, name, by)
+	case r.Kind == protocol.Remove:
+		err = d.Remove(name, by)
+	case r.Kind == protocol.Rename:
+		err = d.Rename(path.Clean(first), name, by)
+	default:
+		if file := lookup(path.Clean(first)); file != nil {
+			err = d.Link(file, name, by)
+		}
+	}
+	return []*disk.File{made, d.Lookup(path.Dir(name))}, err
+}
+
+// A caller has the frames of a [protocol.Caller].
+type caller string
+
+// plumbing has the folders of code that only passes on a write.
+var plumbing = []string{
+	"raftcheck/node/", "syscall/", "os/", "internal/", "io/", "bufio/", "bytes/", "strings/", "fmt/", "encoding/",
+	"compress/", "archive/", "log/", "sync/", "runtime/", "golang.org/x/sys",
+}
+
+// String names the innermost function of the program, and the innermost one in another package or the next one. An
+// example is "bolt.(*Tx).write, tx.go:12, from main.save, save.go:7".
+func (c caller) String() string {
+	var names, dirs []string
+	for line := range strings.Lines(string(c)) {
+		function, place, _ := strings.Cut(strings.TrimSpace(line), "\t")
+		if !slices.ContainsFunc(plumbing, func(dir string) bool { return strings.HasPrefix(place, dir) }) {
+			names, dirs = append(names, path.Base(function)+", "+path.Base(place)), append(dirs, path.Dir(place))
+		}
+	}
+	if len(names) < 2 {
+		return cmp.Or(strings.Join(names, ""), "the standard library")
+	}
+	other := slices.IndexFunc(dirs, func(dir string) bool { return dir != dirs[0] })
+	return names[0] + ", from " + names[max(1, other)]
+}
+
+// archive returns a directory as a .tar.gz.
+func archive(dir fs.FS) ([]byte, error) {
+	var packed bytes.Buffer
+	zipped, _ := gzip.NewWriterLevel(&packed, gzip.BestSpeed)
+	files := tar.NewWriter(zipped)
+	err := errors.Join(files.AddFS(dir), files.Close(), zipped.Close())
+	return packed.Bytes(), err
+}

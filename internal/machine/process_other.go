@@ -1,0 +1,29 @@
+//go:build !linux || !(amd64 || arm64)
+
+package machine
+
+import (
+	"errors"
+	"time"
+
+	"github.com/raftcheck/raftcheck/internal/goruntime/node/raftcheck/protocol"
+)
+
+// Unsupported is nil if this machine can run whole programs. Otherwise it says what to do.
+var Unsupported = errors.New("raftcheck runs whole programs only on Linux with amd64 or arm64. In a container: " +
+	`docker run --rm -v "$PWD":/src -w /src golang:1.26 go test ./...`)
+
+type osProcess struct {
+	inbox, outbox protocol.Box
+	records       []protocol.Record
+	output        []byte
+	waited        time.Duration
+}
+
+func roomyMemory() string { return "" }
+
+func startProcess(Command, []string, string) (*osProcess, error) { return nil, Unsupported }
+
+func (*osProcess) run(time.Duration) *Exit { return &Exit{Err: Unsupported} }
+
+func (*osProcess) close() {}

@@ -1,0 +1,227 @@
+package machine
+
+import (
+	"bytes"
+	"fmt"
+	"time"
+
+	"github.com/raftcheck/raftcheck/internal/disk"
+	"github.com/raftcheck/raftcheck/internal/goruntime/node/raftcheck/protocol"
+	"github.com/raftcheck/raftcheck/labrpc"
+)
+
+// latency is how long a process takes to wake up for a packet or a timer. It handles all that arrives meanwhile in the
+// same step.
+const latency = 50 * time.Microsecond
+
+// An Exit describes a process that has ended by itself.
+type Exit struct {
+	// Status is the exit status, or 128 and the number of a signal.
+	Status int
+	// Crash has the report of Go's runtime about a panic or a fatal error, with the stacks. Otherwise it is "".
+	Crash string
+	// Hung means that a step did not end in time. Crash then has the stacks.
+	Hung bool
+	// Killed means that something outside of the test has killed the process.
+	Killed bool
+	// DiskFailed means that a fault has made a call of this process fail, and SyncFailed that this was a sync.
+	DiskFailed, SyncFailed bool
+	// Err is an error of the simulation. The other fields are then empty.
+	Err error
+}
+
+// An instance is a process on a machine. Its methods expect the mutex of the cluster to be held.
+type instance struct {
+	*Machine
+	process *osProcess
+	node    *labrpc.Node
+	events  Events
+
+	due         time.Duration // of the next step, or 0
+	cancel      func() bool   // of the next step, or nil
+	pausedUntil time.Duration
+	pending     []protocol.Record // of the current step; the machine has not repeated them yet
+	hasEnded    bool
+
+	line       []byte // the output after the last newline
+	stacks     string
+	exit       Exit
+	sockets    sockets
+	openFiles  map[int64]*disk.File
+	callers    map[int64]caller
+	writes     int64   // number of records of this kind so far
+	waiting    []write // the simulated disk has not got them yet
+	hasCalledC bool
+}
+
+func newInstance(m *Machine, p *osProcess, node *labrpc.Node, events Events) *instance {
+	return &instance{
+		Machine: m, process: p, node: node, events: events, sockets: sockets{ends: map[int64]*end{}},
+		openFiles: map[int64]*disk.File{}, callers: map[int64]caller{},
+	}
+}
+
+// tell gives a record to the process, and wakes it.
+func (in *instance) tell(r protocol.Record) {
+	if !in.process.inbox.Append(r) {
+		in.exit.Err = fmt.Errorf("machine %d has received more data than a process can take in one step", in.number)
+	}
+	in.wake()
+}
+
+func (in *instance) wake() { in.stepBy(in.cluster.net.Now() + latency) }
+
+// stepBy makes sure that the next step is not later than a time, unless the process is paused.
+func (in *instance) stepBy(at time.Duration) {
+	if at = max(at, in.pausedUntil); in.due != 0 && in.due <= at {
+		return
+	}
+	in.cancelStep()
+	net := in.cluster.net
+	in.due, in.cancel = at, net.AfterAs(uint64(in.number), at-net.Now(), func() {
+		defer in.lock()()
+		switch in.due, in.cancel = 0, nil; {
+		case in.hasEnded:
+		case net.Now() < in.pausedUntil:
+			in.stepBy(in.pausedUntil)
+		default:
+			in.step()
+		}
+	})
+}
+
+func (in *instance) cancelStep() {
+	if in.cancel != nil {
+		in.cancel()
+	}
+	in.due, in.cancel = 0, nil
+}
+
+// step lets the process run until all its goroutines wait. Then it repeats what the process has done, in the same
+// order. So a power loss between two records has the same effect as between the two system calls.
+func (in *instance) step() {
+	in.cancelStep()
+	monotonic, wall := in.clock.read(in.cluster.net.Now())
+	in.process.inbox.Append(protocol.Record{Kind: protocol.Step, A: monotonic, B: wall})
+	exit := in.process.run(in.cluster.config.Timeout)
+	records := in.collect()
+	for in.pending = records; len(in.pending) > 0 && !in.hasEnded && in.exit.Err == nil; {
+		in.repeat(in.pending[0])
+	}
+	in.process.records = records[:0]
+	if in.hasEnded || exit == nil && in.exit.Err == nil {
+		return
+	}
+	if in.print(append([]byte("\n"), in.process.output...)); in.exit.Err == nil {
+		exit.DiskFailed, exit.SyncFailed = in.exit.DiskFailed, in.exit.SyncFailed
+		in.exit = *exit
+	}
+	if exit := in.exit; !in.hasEnded {
+		in.outside(func() { in.events.Exited(exit) })
+	}
+}
+
+// collect returns the records of a step. Data that follow each other on a connection become one packet.
+func (in *instance) collect() []protocol.Record {
+	records := in.process.records
+	for r := range in.process.outbox.All() {
+		last := len(records) - 1
+		if r.Kind == protocol.Data && last >= 0 && records[last].Kind == r.Kind && records[last].A == r.A {
+			records[last].Data = append(records[last].Data, r.Data...)
+			continue
+		}
+		if r.Kind == protocol.Idle && r.B == 1 && !in.hasCalledC {
+			in.hasCalledC, in.files.mayMiss = true, true
+			in.cluster.limits["the program calls C code, which sees the real clock and real random numbers. "+
+				"So a seed may not repeat"] = true
+		}
+		records = append(records, r)
+	}
+	return records
+}
+
+// outside calls a function of [Events].
+func (in *instance) outside(f func()) {
+	in.cluster.mu.Unlock()
+	defer in.cluster.mu.Lock()
+	f()
+}
+
+// repeat repeats the first of the pending records. If the process ends before, the record stays pending.
+func (in *instance) repeat(r protocol.Record) {
+	isSync := r.Kind == protocol.Sync || r.Kind == protocol.SyncAll
+	if isSync {
+		in.outside(in.events.Syncing)
+	} else if isChange(r) {
+		in.outside(in.events.Changing)
+	}
+	if in.hasEnded {
+		return
+	}
+	in.pending = in.pending[1:]
+	switch r.Kind {
+	case protocol.Idle:
+		if r.A != 0 {
+			in.stepBy(max(in.clock.when(r.A), in.cluster.net.Now()) + latency)
+		}
+	case protocol.Print:
+		in.print(r.Data)
+	case protocol.Stacks:
+		in.stacks = string(r.Data)
+	case protocol.Limit:
+		in.cluster.limits[in.describeLimit(string(r.Data))] = true
+	case protocol.Stalled:
+		in.outside(in.events.Affected)
+	case protocol.Data, protocol.Finish, protocol.Datagram, protocol.Listen, protocol.Dial, protocol.Close:
+		in.repeatOnNetwork(r)
+	default:
+		in.repeatOnDisk(r)
+		if isSync {
+			in.outside(in.events.Synced)
+		} else if r.Kind == protocol.Failed || r.Kind == protocol.Write && in.syncTime > defaultSyncTime {
+			in.outside(in.events.Affected)
+		}
+	}
+}
+
+func (in *instance) describeLimit(sentence string) string {
+	if in.number == in.cluster.config.Servers {
+		return "in the client: " + sentence
+	}
+	return sentence
+}
+
+// print reports the complete lines of the output.
+func (in *instance) print(data []byte) {
+	in.line = append(in.line, data...)
+	for {
+		line, rest, isComplete := bytes.Cut(in.line, []byte("\n"))
+		if !isComplete {
+			return
+		}
+		if in.line = rest; len(line) > 0 {
+			in.outside(func() { in.events.Printed(string(line)) })
+		}
+	}
+}
+
+// finishWrites repeats the pending changes of files, so that the simulated disk agrees with the directory. The process
+// then has run to the end of its step, and all its packets of this step are lost.
+func (in *instance) finishWrites() {
+	for _, r := range in.pending {
+		in.repeatOnDisk(r)
+	}
+	in.pending = nil
+}
+
+// end ends the process. After the delay, the other ends of its connections try to reach it.
+func (in *instance) end(delay time.Duration) {
+	in.passOnWrites(nil, in.writes)
+	in.hasEnded, in.pending, in.Machine.instance = true, nil, nil
+	in.cancelStep()
+	in.process.close()
+	for _, e := range in.remoteEnds() {
+		e.decoder.close()
+	}
+	in.abandonConnections(delay)
+}

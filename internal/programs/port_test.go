@@ -1,0 +1,19 @@
+package programs
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+func TestErrorsThatDifferInAPortAreListedOnce(t *testing.T) {
+	var c Programs
+	for _, text := range []string{"read 127.0.1.4:34318: timeout", "status 500", "read 127.0.1.4:34321: timeout"} {
+		c.requests.addError(0, text, 0)
+	}
+	c.requests.addError(0, "status 503", 0)
+	require.Equal(t, `the client returned these errors:
+  for server 0, 2 time(s) until 0.000s: read 127.0.1.4:34321: timeout
+  for server 0, 1 time(s) until 0.000s: status 500
+  for server 0, 1 time(s) until 0.000s: status 503`, c.describeErrors(0))
+}

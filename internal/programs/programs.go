@@ -1,0 +1,301 @@
+package programs
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"runtime"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/raftcheck/raftcheck/checker"
+	"github.com/raftcheck/raftcheck/internal/clients"
+	"github.com/raftcheck/raftcheck/internal/machine"
+	"github.com/raftcheck/raftcheck/internal/rules"
+	"github.com/raftcheck/raftcheck/internal/sim"
+	"github.com/raftcheck/raftcheck/labrpc/trace"
+	"github.com/raftcheck/raftcheck/raftiface"
+)
+
+// A Setup is a description of a program with its compiled parts.
+type Setup struct {
+	raftiface.Program
+	Binaries machine.Binaries
+	// ClientArgs make the binary of the client reach its test, and Environ is the environment of that test.
+	ClientArgs, Environ []string
+	// StartsOld means that the servers start with the version [raftiface.Program.From].
+	StartsOld bool
+}
+
+// Programs has servers that are processes of a whole program, and a machine with their clients. A scenario also calls
+// the methods of [sim.Sim]. Crash is a power loss, and a save is a sync.
+type Programs struct {
+	*sim.Sim
+	config   sim.Config
+	timing   raftiface.Timing
+	pool     *clients.Pool
+	program  Setup
+	machines *machine.Cluster
+	servers  []*server
+	requests requests
+	keys     keys
+	asker    *port // asks for the leader; nil before the first question
+
+	isAnsweredByAll bool // each server has answered a read before the faults
+	hasFormed       atomic.Bool
+	notes           []string
+}
+
+// A server is what is known about the processes on a machine. Each field is changed at an instant of its own.
+type server struct {
+	machine  *machine.Machine
+	instance atomic.Pointer[sim.Instance] // the latest one, or nil
+
+	mu          sync.Mutex
+	binary      string
+	isStopping  bool   // after SIGTERM
+	isKilled    bool   // The latest process ends without a loss of power.
+	changesLeft int    // until the power fails; 0 means never
+	count       func() // counts a fault of the disk or of locks, once
+	log         []trace.Event
+	losses      []loss
+	stacks      string
+	args        []string      // of the latest process
+	heardAt     time.Duration // when data from another server last arrived
+}
+
+// Run runs a scenario on servers of a program, and returns the checked result.
+func Run(t *testing.T, config sim.Config, p Setup, scenario func(c *Programs)) *rules.Result {
+	config.Implementation = p.Implementation()
+	config.Implementation.MayLeak = true
+	if p.Joins {
+		config.Members = 1
+	}
+	machines, err := machine.NewCluster(machine.Config{
+		Servers: config.Replicas, Seed: config.Seed, Date: config.Date, Contents: config.Contents,
+		Timeout: config.Limits.Timeout / 2, Decode: p.Decode,
+		Members: raftiface.AllVoters(cmp.Or(config.Members, config.Replicas)),
+	})
+	if err != nil {
+		f := &rules.Failure{Property: rules.Harness, What: []string{err.Error()}, External: true}
+		return &rules.Result{Replicas: config.Replicas, Failure: f, Trace: &trace.Log{}}
+	}
+	defer machines.Close()
+	// Only one goroutine or process runs at a time. More processors would only be woken in vain.
+	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))
+
+	c := &Programs{config: config, timing: p.Timing.WithDefaults(), program: p, machines: machines}
+	c.keys.seen = clients.LastSeen{}
+	all := raftiface.AllVoters(config.Replicas).Voters
+	c.Sim = sim.New(config, sim.System{
+		Rules: rules.Config{Groups: [][]int{all}, Clients: 1, Compacts: true, Bytes: true}, IsSupervised: true,
+		Begin: c.begin, Boot: c.boot, Monitor: c.monitor, Observe: c.observe, FindLeaders: c.findLeaders,
+		StandStill: func(server int, d time.Duration) { c.servers[server].machine.Pause(d) },
+		Settle:     c.settle, History: func() checker.History { return c.pool.Recorder.History() }, Explain: c.explain,
+	})
+	c.pool = clients.NewPool(c.Sim, c.NewClient)
+	for i := range all {
+		binary := p.Binaries.Main
+		if p.StartsOld {
+			binary = cmp.Or(p.Binaries.From, binary)
+		}
+		c.servers = append(c.servers, &server{machine: machines.Machine(i), binary: binary, count: func() {}})
+	}
+	r := c.Sim.Run(t, func() { scenario(c) })
+	if !r.Abandoned {
+		r.Hints = slices.Concat(r.Hints, machines.Limits(), c.notes, c.describeDecoding(r))
+		r.Rules.Unread = nil
+		r.Files = c.files(config.Contents)
+	}
+	return r
+}
+
+// patience is how long a cluster without faults may take to answer.
+func (c *Programs) patience() time.Duration { return sim.SettleTimeout + c.ElectionTimeout() }
+
+// retry calls a function until it succeeds, and reports whether it did within the time.
+func (c *Programs) retry(within time.Duration, try func() bool) bool {
+	for deadline := c.Now() + within; !try(); c.Sleep(2 * errorPause) {
+		if c.Now() > deadline {
+			return false
+		}
+	}
+	return true
+}
+
+// awaitWrite waits until one of the servers has accepted a write. It returns when this write began.
+func (c *Programs) awaitWrite(client *port, when string) (began time.Duration) {
+	wasRead := false
+	written := c.retry(c.patience(), func() bool {
+		_, ok := client.Get(firstKey) // A write that fails makes the history harder to check.
+		wasRead, began = wasRead || ok, c.Now()
+		return ok && client.Put(firstKey, client.nextValue())
+	})
+	switch {
+	case !wasRead:
+		c.checkGetOfMissingKey(client)
+		c.failLiveness(fmt.Sprintf("no server has answered a read within %v %s", c.patience(), when))
+	case !written:
+		c.failLiveness(fmt.Sprintf("no server has accepted a write within %v %s", c.patience(), when))
+	}
+	return began
+}
+
+// boot starts the process of a server.
+func (c *Programs) boot(in *sim.Instance) (crashed, kill func()) {
+	s := c.servers[in.Node]
+	s.instance.Store(in)
+	command := c.commandOf(in)
+	s.update(func() {
+		command.Path, s.args = s.binary, command.Args[1:]
+		s.isStopping, s.isKilled, s.changesLeft = false, false, 0
+	})
+	err := s.machine.Start(c.Network(), in.Net, command, machine.Events{
+		Printed:  func(line string) { c.print(in, line) },
+		Changing: func() { c.beforeChange(in) },
+		Syncing:  in.BeginSave,
+		Synced:   func() { in.Disk.Save(nil, nil) },
+		Affected: func() { s.countFault() },
+		Received: func([]byte) {},
+		Exited:   func(exit machine.Exit) { c.Guard(func() { c.exited(in, exit) }) },
+	})
+	if err != nil {
+		c.Fail(rules.Harness, err.Error())
+	}
+	return func() { c.crashed(in) }, nil
+}
+
+func (s *server) update(f func()) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	f()
+}
+
+func (s *server) countFault() {
+	var count func()
+	s.update(func() { count = s.count })
+	count()
+}
+
+func (c *Programs) print(in *sim.Instance, line string) {
+	in.Logf("%s", line)
+	s := c.servers[in.Node]
+	s.update(func() { s.log = append(s.log, trace.Event{At: c.Now(), Text: line}) })
+}
+
+// crashed ends the process of an instance. Unless it was killed, its power has failed, which destroys some of what it
+// has not synced.
+func (c *Programs) crashed(in *sim.Instance) {
+	s, isKilled := c.servers[in.Node], false
+	if s.update(func() { isKilled = s.isKilled }); isKilled || c.HasEnded() { // The report has the files as they were.
+		s.machine.Kill()
+		return
+	}
+	if lost := s.machine.LosePower(); len(lost) > 0 {
+		l := loss{c.Now(), machine.DescribeLosses(lost)}
+		c.Note("server %d loses %s", in.Node, l.Lines[0])
+		s.update(func() { s.losses = append(s.losses, l) })
+	}
+	c.keys.retireAll()
+}
+
+// kill ends the process of an instance, whose machine keeps running.
+func (c *Programs) kill(in *sim.Instance) {
+	s := c.servers[in.Node]
+	s.update(func() { s.isKilled = true })
+	in.Crash()
+	c.keys.retireAll()
+}
+
+// killOrReboot ends a process. After a failed sync, the kernel has pages that the disk lacks, so the machine reboots.
+func (c *Programs) killOrReboot(in *sim.Instance) {
+	if _, syncFailed := c.servers[in.Node].machine.DiskErrors(); syncFailed {
+		in.Crash()
+	} else {
+		c.kill(in)
+	}
+}
+
+// restartDelay is how long a supervisor waits before it starts a server again.
+const restartDelay = time.Second
+
+// exited handles a process that has ended by itself.
+func (c *Programs) exited(in *sim.Instance, exit machine.Exit) {
+	var wasAsked bool
+	c.servers[in.Node].update(func() { wasAsked = c.servers[in.Node].isStopping })
+	isExcused := exit.DiskFailed || exit.Crash == "" && (wasAsked || c.program.Supervised)
+	if exit.Err != nil || exit.Hung || exit.Killed || !isExcused {
+		f := c.failureOf(fmt.Sprint("server ", in.Node), c.lastLines(in.Node, c.Now()), exit)
+		if f.Property == rules.ServerError && !f.External {
+			f.Causes = append(f.Causes, c.explainExit(in.Node))
+		}
+		c.Report(f)
+		c.kill(in)
+		return
+	}
+	c.Note("server %d exits with status %d", in.Node, exit.Status)
+	c.killOrReboot(in)
+	if !wasAsked {
+		c.Network().AfterAs(uint64(in.Node), restartDelay, func() {
+			if c.servers[in.Node].instance.Load() == in && !c.HasEnded() && !c.IsStopping() {
+				c.Note("the supervisor restarts server %d", in.Node)
+				c.Guard(func() { c.Boot(in.Node) })
+			}
+		})
+	}
+}
+
+// monitor records the terms and leaders in decoded messages. Without these, only a request shows the state of a server.
+func (c *Programs) monitor() {
+	if c.program.Decode != nil {
+		c.FollowMessages()
+	}
+}
+
+// settle ends every scenario: the faults stop, all servers run, and the cluster must accept a write. Then a client
+// reads every key from every server, so that the history shows lost writes and servers that differ.
+func (c *Programs) settle() {
+	c.StopIfFailed()
+	c.WaitForScenario()
+	c.BeginSettling("servers")
+	c.repairMachines()
+	for i, s := range c.servers { // A program may refuse all work after an error of its disk.
+		if failed, _ := s.machine.DiskErrors(); failed {
+			c.Note("the operator restarts server %d, because its disk has returned an error", i)
+			c.killOrReboot(s.instance.Load())
+		}
+	}
+	c.RestartAll()
+	c.pool.Stop()()
+	client := c.newClient(usualTimeout)
+	c.awaitWrite(client, "after the faults stopped")
+	keys := map[string]bool{}
+	for _, op := range c.pool.Recorder.History() {
+		keys[op.Input.Key] = true
+	}
+	if c.isAnsweredByAll {
+		for server := range c.servers {
+			c.readAll(client, server, slices.Sorted(maps.Keys(keys)))
+		}
+	} else {
+		c.readAll(client, clients.AnyServer, slices.Sorted(maps.Keys(keys)))
+		c.notes = append(c.notes, "some servers did not answer reads before the faults, so the last reads asked "+
+			"only a server that answered")
+	}
+}
+
+func (c *Programs) readAll(client *port, server int, keys []string) {
+	for _, key := range keys {
+		if !c.retry(c.patience(), func() bool { _, ok := client.GetFrom(server, key); return ok }) {
+			who := fmt.Sprintf("server %d has not", server)
+			if server == clients.AnyServer {
+				who = "no server has"
+			}
+			c.failLiveness(fmt.Sprintf("%s answered a read of key %s within %v after the faults stopped",
+				who, key, c.patience()))
+		}
+	}
+}

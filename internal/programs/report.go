@@ -1,0 +1,246 @@
+package programs
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/raftcheck/raftcheck/checker"
+	"github.com/raftcheck/raftcheck/internal/bubble"
+	"github.com/raftcheck/raftcheck/internal/machine"
+	"github.com/raftcheck/raftcheck/internal/rules"
+	"github.com/raftcheck/raftcheck/internal/runfile"
+	"github.com/raftcheck/raftcheck/labrpc/trace"
+	"github.com/raftcheck/raftcheck/raftiface"
+)
+
+const (
+	quotedLines = 4   // of a log
+	quotedWidth = 300 // of a line
+	mostErrors  = 6   // in a list
+)
+
+// A loss has the changes that a power loss has destroyed.
+type loss struct {
+	at time.Duration
+	machine.Losses
+}
+
+func shorten(line string) string {
+	if len(line) > quotedWidth {
+		return strings.ToValidUTF8(line[:quotedWidth], "") + "…"
+	}
+	return line
+}
+
+func quoteLine(e trace.Event) string {
+	return fmt.Sprintf("%12.6fs  %s", e.At.Seconds(), shorten(e.Text))
+}
+
+// lastLines returns the end of a server's log up to a time.
+func (c *Programs) lastLines(server int, until time.Duration) (lines []string) {
+	s := c.servers[server]
+	s.update(func() {
+		for _, e := range slices.Backward(s.log) {
+			if e.At <= until && len(lines) < quotedLines {
+				lines = append(lines, quoteLine(e))
+			}
+		}
+	})
+	slices.Reverse(lines)
+	return lines
+}
+
+// quoteLog returns a fact with lines of a log.
+func quoteLog(who string, lines []string) string {
+	if len(lines) == 0 {
+		return who + " has printed nothing"
+	}
+	return "the last output of " + who + ":\n" + strings.Join(lines, "\n")
+}
+
+// failureOf describes a process that has ended although it should not.
+func (c *Programs) failureOf(who string, lines []string, exit machine.Exit) rules.Failure {
+	var f rules.Failure
+	firstLine, _, _ := strings.Cut(strings.TrimSpace(exit.Crash), "\n")
+	switch {
+	case exit.Err != nil:
+		return c.Failure(rules.Harness, exit.Err.Error())
+	case exit.Killed:
+		f = c.Failure(rules.ServerError, "something else has killed "+who+", perhaps because memory ran out")
+		f.External = true
+	case exit.Hung:
+		f = c.Failure(rules.ContractStuck, fmt.Sprintf("%s has not become idle within %v of real time. "+
+			"It waits in a system call or in C code", who, c.config.Limits.Timeout/2))
+	case bubble.Culprit(exit.Crash) != nil:
+		f = c.Failure(rules.NoPanic, who+" crashed: "+shorten(firstLine))
+		f.Quote = firstLine
+	default:
+		f = c.Failure(rules.ServerError, fmt.Sprintf("%s exited with status %d", who, exit.Status))
+		if len(lines) > 0 {
+			_, f.Quote, _ = strings.Cut(strings.TrimSpace(lines[len(lines)-1]), "  ")
+		}
+	}
+	f.Detail, f.Places = exit.Crash, bubble.Culprit(exit.Crash)
+	if len(f.Places) > 0 {
+		f.What[0] += ", in " + f.Places[0]
+	}
+	f.What = append(f.What, quoteLog(who, lines))
+	return f
+}
+
+const theClients = "the process of the clients"
+
+func (c *Programs) lastLinesOfClients() []string {
+	c.requests.mu.Lock()
+	defer c.requests.mu.Unlock()
+	return c.requests.log[max(0, len(c.requests.log)-2*quotedLines):]
+}
+
+// failureOfClients describes the end of the process of the clients.
+func (c *Programs) failureOfClients(exit machine.Exit) rules.Failure {
+	f := c.failureOf(theClients, c.lastLinesOfClients(), exit)
+	if f.Property == rules.ServerError && !f.External {
+		f.Property = rules.Harness
+		f.Causes = append(f.Causes, "this process is the test once more, on a simulated machine. The test must reach "+
+			"the same call of suites.RunProgram there, and cannot start programs or write files before it")
+	}
+	return f
+}
+
+// failLiveness fails the run because the cluster does not answer. It keeps the stacks of the servers.
+func (c *Programs) failLiveness(what string) {
+	for _, s := range c.servers {
+		c.Step()
+		stacks := s.machine.Stacks()
+		s.update(func() { s.stacks = stacks })
+	}
+	c.Step()
+	f := c.Failure(rules.ServiceLiveness, what)
+	for i, s := range c.servers {
+		s.update(func() { f.Detail += fmt.Sprintf("server %d:\n%s\n", i, s.stacks) })
+		if c.hasStarted(i) && !c.IsUp(i) {
+			f.Causes = append(f.Causes, fmt.Sprintf("server %d is not running", i))
+		}
+	}
+	since := c.Now() - c.patience()/2
+	f.Causes = append(f.Causes, c.describeErrors(since))
+	if sockets := c.describeSockets(since); sockets != "" {
+		f.Causes = append(f.Causes, sockets)
+	}
+	if !c.hasFormed.Load() {
+		f.Causes = append(f.Causes, c.describeStart(0))
+	}
+	c.FailWith(f)
+}
+
+// describeErrors lists the errors that the client has returned since a time, the latest first.
+func (c *Programs) describeErrors(since time.Duration) string {
+	c.requests.mu.Lock()
+	defer c.requests.mu.Unlock()
+	errors := slices.DeleteFunc(slices.Clone(c.requests.errors), func(e *clientError) bool { return e.last < since })
+	slices.SortStableFunc(errors, func(a, b *clientError) int { return cmp.Compare(b.last, a.last) })
+	text := "the client returned these errors:"
+	for _, e := range errors[:min(len(errors), mostErrors)] {
+		text += fmt.Sprintf("\n  for server %d, %d time(s) until %.3fs: %s",
+			e.server, e.times, e.last.Seconds(), shorten(e.text))
+	}
+	return text
+}
+
+// explain implements [sim.System.Explain]. The servers of an abandoned run may still change.
+func (c *Programs) explain(r *rules.Result) (bug, cause, context rules.Explanation) {
+	if !r.Abandoned {
+		cause, context = c.explainLosses(r), c.explainLogs(r)
+	}
+	return bug, cause, context
+}
+
+// suspects returns the time in which a failure came about, and the servers that have shown it.
+func (c *Programs) suspects(r *rules.Result) (from, to time.Duration, servers []int) {
+	wrong := r.Check.Contradiction
+	if r.Failure.Property != rules.Linearizability || wrong == nil {
+		return 0, r.Failure.At, c.Others()
+	}
+	for _, op := range wrong.Operations {
+		if op.Input.Kind != checker.Get {
+			from = max(from, op.Call)
+		}
+	}
+	last := wrong.Operations[len(wrong.Operations)-1]
+	return from, max(last.Call, last.Return), []int{last.Replica}
+}
+
+// explainLosses names what the power losses before a failure have destroyed. After a wrong answer, these are the first
+// ones after the write that is missing. Otherwise they are the last ones. Minor losses only count without others.
+func (c *Programs) explainLosses(r *rules.Result) (e rules.Explanation) {
+	from, to, servers := c.suspects(r)
+	matters := func(l loss) bool { return from <= l.at && l.at <= to && !l.AreMinor }
+	if !slices.ContainsFunc(c.servers, func(s *server) bool { return slices.ContainsFunc(s.losses, matters) }) {
+		matters = func(l loss) bool { return from <= l.at && l.at <= to }
+	}
+	for i, s := range c.servers {
+		losses := slices.DeleteFunc(slices.Clone(s.losses), func(l loss) bool { return !matters(l) })
+		if len(losses) == 0 || r.Failure.Property == rules.Harness {
+			continue
+		}
+		hasRename := slices.ContainsFunc(losses, func(l loss) bool { return l.HasRename })
+		if hasRename && e.Kinds == nil && slices.Contains(servers, i) {
+			e.Kinds = []raftiface.FactKind{raftiface.FactLostRename}
+		}
+		l := losses[len(losses)-1]
+		if from > 0 {
+			l = losses[0]
+		}
+		e.Causes = append(e.Causes, fmt.Sprintf("the power of server %d failed at %.6fs, and it lost\n  %s",
+			i, l.at.Seconds(), strings.Join(l.Lines, "\n  ")))
+	}
+	return e
+}
+
+// explainLogs quotes what the servers printed just before a wrong answer, or before the run gave up.
+func (c *Programs) explainLogs(r *rules.Result) (e rules.Explanation) {
+	if p := r.Failure.Property; p != rules.Linearizability && p != rules.ServiceLiveness {
+		return e
+	}
+	_, to, servers := c.suspects(r)
+	for _, i := range servers {
+		if c.hasStarted(i) {
+			e.Context = append(e.Context, quoteLog(fmt.Sprint("server ", i), c.lastLines(i, to)))
+		}
+	}
+	return e
+}
+
+// files returns the log of the clients, and perhaps the files of each server. Packing these can take a second.
+func (c *Programs) files(withDisks bool) map[string][]byte {
+	log := strings.Join(slices.Concat(c.requests.log, c.describeAllErrors()), "\n") + "\n"
+	files := map[string][]byte{runfile.ClientLogName: []byte(log)}
+	for i := 0; i < c.Size() && withDisks; i++ {
+		if packed, err := c.servers[i].machine.Archive(); err == nil {
+			files[runfile.ServerFilesName(i)] = packed
+		}
+	}
+	return files
+}
+
+func (c *Programs) describeAllErrors() (lines []string) {
+	for _, e := range c.requests.errors {
+		lines = append(lines,
+			fmt.Sprintf("error for server %d, %d time(s) until %.6fs: %s", e.server, e.times, e.last.Seconds(), e.text))
+	}
+	return lines
+}
+
+// describeDecoding returns notes about the rules for messages that were off.
+func (c *Programs) describeDecoding(r *rules.Result) []string {
+	switch {
+	case c.program.Decode != nil:
+		return r.Rules.DescribeDecoding()
+	case c.Size() > 1 && c.hasFormed.Load():
+		return []string{"the messages between the servers were not checked, because Program.Decode is not set"}
+	}
+	return nil
+}

@@ -1,0 +1,184 @@
+package programs
+
+import (
+	"fmt"
+	"runtime/debug"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/raftcheck/raftcheck/checker"
+	"github.com/raftcheck/raftcheck/internal/bubble"
+	"github.com/raftcheck/raftcheck/internal/machine"
+	"github.com/raftcheck/raftcheck/internal/rules"
+	"github.com/raftcheck/raftcheck/internal/sim"
+	"github.com/raftcheck/raftcheck/labrpc/trace"
+)
+
+// begin starts the clients and the servers, and waits until the cluster answers. So the faults hit a cluster that has
+// formed.
+func (c *Programs) begin() {
+	c.startClients()
+	client := c.newClient(usualTimeout)
+	for i := range c.servers {
+		c.SleepBriefly()
+		c.Boot(i)
+		if c.program.Joins {
+			c.awaitJoin(client, i)
+		}
+	}
+	c.awaitReplication(client, c.awaitWrite(client, "after the servers started"))
+	c.hasFormed.Store(true)
+	answered := map[int]bool{}
+	c.isAnsweredByAll = c.retry(c.timing.Election, func() bool {
+		for i := range c.servers {
+			if !answered[i] {
+				_, answered[i] = client.GetFrom(i, firstKey)
+			}
+		}
+		return !slices.ContainsFunc(c.Others(), func(i int) bool { return !answered[i] })
+	})
+}
+
+// commandOf asks the functions of the test for the command of a process.
+func (c *Programs) commandOf(in *sim.Instance) (command machine.Command) {
+	defer func() {
+		if v := recover(); v != nil {
+			f := c.Failure(rules.ContractProgram,
+				fmt.Sprintf("Args, Env or Files panicked for server %d in a cluster of %d: %v", in.Node, c.Size(), v))
+			f.Detail = string(debug.Stack())
+			f.Places = bubble.Culprit(f.Detail)
+			f.Causes = []string{"if the program does not support this number of servers, set Program.Sizes"}
+			c.FailWith(f)
+		}
+	}()
+	node := machine.NodeOf(in.Node, c.Size())
+	node.Restarted = in.Start > 1
+	command.Args = append([]string{c.program.Name}, c.program.Args(node)...)
+	if c.program.Env != nil {
+		command.Env = c.program.Env(node)
+	}
+	if c.program.Files != nil && in.Start == 1 {
+		command.Files = c.program.Files(node)
+	}
+	return command
+}
+
+// hasStarted reports whether a server has ever had a process. Servers that join start one after the other.
+func (c *Programs) hasStarted(server int) bool { return c.servers[server].instance.Load() != nil }
+
+// awaitJoin waits until a server that has just started is likely to be a member.
+func (c *Programs) awaitJoin(client *port, server int) {
+	var reply machine.Reply
+	if server > 0 {
+		joined := c.retry(c.patience(), func() bool {
+			reply = client.ask(machine.Request{Verb: machine.Join, Joiner: server})
+			return !reply.Failed
+		})
+		if !joined {
+			c.failLiveness(fmt.Sprintf("Join of server %d has failed for %v", server, c.patience()))
+		}
+	}
+	if reply.Lacking { // Nothing shows when a server has joined by itself.
+		c.Sleep(c.timing.Election / 2)
+	}
+	c.awaitWrite(client, fmt.Sprintf("after server %d started", server))
+}
+
+// observe notices that a server gets data from another one.
+func (c *Programs) observe(e trace.Event) {
+	if e.Kind == trace.Delivered && max(e.From, e.To) < c.Size() && e.Message.Size > 0 && !c.hasFormed.Load() {
+		s := c.servers[e.To]
+		s.update(func() { s.heardAt = e.At })
+	}
+}
+
+// awaitReplication waits until each server has got data from another one since a write began. Without this check, a
+// single server would pass as a cluster if the others have failed to join it.
+func (c *Programs) awaitReplication(client *port, since time.Duration) {
+	var silent []int
+	areAllMembers := func() bool {
+		silent = slices.DeleteFunc(c.Others(), func(i int) (hasHeard bool) {
+			c.servers[i].update(func() { hasHeard = c.servers[i].heardAt > since })
+			return hasHeard
+		})
+		return c.Size() == 1 || len(silent) == 0
+	}
+	if c.Until(c.timing.Election, areAllMembers) {
+		return
+	}
+	for deadline := c.Now() + c.patience(); c.Now() < deadline; {
+		client.Put(firstKey, client.nextValue()) // Some programs are silent while they have no writes.
+		if c.Until(c.timing.Election, areAllMembers) {
+			return
+		}
+	}
+	f := c.Failure(rules.ContractProgram, fmt.Sprintf("the servers are not one cluster: a write has succeeded, "+
+		"but the servers %v have got no data from any other server for %v", silent, c.patience()))
+	f.Causes = []string{
+		"Program.Args must give each server the addresses in Node.Hosts. " +
+			"If a server can only join a cluster that has a leader, set Program.Joins",
+		c.describeSockets(since),
+	}
+	for _, i := range silent {
+		f.Causes = append(f.Causes, quoteLog(fmt.Sprint("server ", i), c.lastLines(i, c.Now())))
+	}
+	c.FailWith(f)
+}
+
+// checkGetOfMissingKey fails the run if reads only fail because their key does not exist yet.
+func (c *Programs) checkGetOfMissingKey(client *port) {
+	for _, op := range c.pool.Recorder.History() {
+		if op.Input.Kind != checker.Get {
+			return
+		}
+	}
+	errors := c.describeErrors(c.Now() - c.patience()/2)
+	for i := range c.servers {
+		if c.IsUp(i) && client.PutTo(i, firstKey, client.nextValue()) {
+			if _, ok := client.GetFrom(i, firstKey); ok {
+				f := c.Failure(rules.ContractProgram,
+					`Get returns an error for a key that does not exist. Want "" and no error`)
+				f.Causes = []string{errors}
+				c.FailWith(f)
+			}
+		}
+	}
+}
+
+// explainExit says what the test may have to change if a server has exited by itself.
+func (c *Programs) explainExit(server int) string {
+	const supervise = "if a supervisor restarts the program after such an exit, set Program.Supervised"
+	if c.hasFormed.Load() {
+		return supervise
+	}
+	return c.describeStart(server) + "\n" + supervise
+}
+
+// describeStart has the arguments of a server, and the beginning of its log. A program prints an error about a flag
+// first, and then its long usage.
+func (c *Programs) describeStart(server int) (text string) {
+	s := c.servers[server]
+	s.update(func() {
+		text = fmt.Sprintf("server %d has the arguments %q", server, s.args)
+		if before := min(quotedLines, len(s.log)-quotedLines); before > 0 {
+			text += ", and its first output was:"
+			for _, e := range s.log[:before] {
+				text += "\n" + quoteLine(e)
+			}
+		}
+	})
+	return text
+}
+
+// describeSockets says where the servers listen, and which connections were refused since a time.
+func (c *Programs) describeSockets(since time.Duration) string {
+	var lines []string
+	for i, s := range c.servers {
+		if c.IsUp(i) {
+			lines = append(lines, fmt.Sprintf("server %d %s", i, s.machine.DescribeListeners()))
+		}
+	}
+	refusals := c.machines.DescribeRefusals(since)
+	return strings.Join(slices.Concat(refusals[:min(len(refusals), mostErrors)], lines), "\n")
+}

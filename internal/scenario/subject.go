@@ -1,0 +1,98 @@
+package scenario
+
+import (
+	"testing"
+
+	"github.com/raftcheck/raftcheck/labrpc/trace"
+
+	"github.com/raftcheck/raftcheck/internal/cluster"
+	"github.com/raftcheck/raftcheck/internal/programs"
+	"github.com/raftcheck/raftcheck/internal/rules"
+	"github.com/raftcheck/raftcheck/internal/services"
+	"github.com/raftcheck/raftcheck/internal/sim"
+	"github.com/raftcheck/raftcheck/raftiface"
+)
+
+// A Subject is the code under test: a Raft, a service, a whole program or a store. Drivers and workers know it only
+// through this interface.
+type Subject interface {
+	// Describe returns its name and what it declares.
+	Describe() raftiface.Implementation
+	// Validate returns an error if the user's description is incomplete or contradicts itself.
+	Validate() error
+	// Play runs a scenario that does not vary. The subject and the scenario replace their fields of the config.
+	Play(t *testing.T, sc Scenario, config sim.Config) *rules.Result
+	// CanOmit reports whether a search can afford further runs that leave out faults. See [sim.Omissions].
+	CanOmit() bool
+}
+
+// sized returns a config with the cluster of a scenario.
+func (sc Scenario) sized(config sim.Config) sim.Config {
+	config.Replicas, config.Members, config.Volatile = sc.Replicas, sc.Members, sc.Volatile || sc.ElectionsOnly
+	return config
+}
+
+// Raft returns the subject for [Scenario.Run].
+func Raft(impl raftiface.Implementation) Subject { return raftSubject{impl} }
+
+type raftSubject struct{ raftiface.Implementation }
+
+func (s raftSubject) Describe() raftiface.Implementation { return s.Implementation }
+
+func (raftSubject) CanOmit() bool { return true }
+
+func (s raftSubject) Play(t *testing.T, sc Scenario, config sim.Config) *rules.Result {
+	config.Implementation = s.Implementation
+	return cluster.Run(t, sc.sized(config), sc.SnapshotEvery, sc.Run)
+}
+
+// Service returns the subject for [Scenario.Service].
+func Service(service raftiface.Service) Subject { return serviceSubject{service} }
+
+type serviceSubject struct{ raftiface.Service }
+
+func (s serviceSubject) Describe() raftiface.Implementation { return s.Implementation() }
+
+func (serviceSubject) CanOmit() bool { return true }
+
+func (s serviceSubject) Play(t *testing.T, sc Scenario, config sim.Config) *rules.Result {
+	setup := services.Setup{Service: s.Service, MaxRaftState: sc.MaxRaftState, Groups: sc.Groups}
+	return services.Run(t, sc.sized(config), setup, sc.Service)
+}
+
+// Program returns the subject for [Scenario.Program].
+func Program(p programs.Setup) Subject { return programSubject{p} }
+
+type programSubject struct{ programs.Setup }
+
+func (s programSubject) Describe() raftiface.Implementation { return s.Implementation() }
+
+// CanOmit returns false, because a run takes seconds.
+func (programSubject) CanOmit() bool { return false }
+
+func (s programSubject) Play(t *testing.T, sc Scenario, config sim.Config) *rules.Result {
+	s.StartsOld = sc.StartsOld
+	return programs.Run(t, sc.sized(config), s.Setup, sc.Program)
+}
+
+// Store returns the subject for [Scenario.Store]. It runs without the simulator.
+func Store(name string, options raftiface.Options) Subject { return storeSubject{name, options} }
+
+type storeSubject struct {
+	name string
+	raftiface.Options
+}
+
+func (s storeSubject) Describe() raftiface.Implementation {
+	return raftiface.Implementation{Name: s.name, Options: s.Options}
+}
+
+func (storeSubject) CanOmit() bool { return false }
+
+func (storeSubject) Play(t *testing.T, sc Scenario, config sim.Config) *rules.Result {
+	if len(config.Changes) > 0 {
+		f := &rules.Failure{Property: rules.UnmatchedChange, What: []string{"the runs of a store cannot be changed"}}
+		return &rules.Result{Replicas: sc.Replicas, Failure: f, Trace: &trace.Log{}}
+	}
+	return sc.Store(t, config.Seed)
+}

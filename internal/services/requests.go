@@ -1,0 +1,54 @@
+package services
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/raftcheck/raftcheck/checker"
+	"github.com/raftcheck/raftcheck/internal/clients"
+	"github.com/raftcheck/raftcheck/internal/sim"
+)
+
+// serviceSpares is the number of spare clients of a service.
+const serviceSpares = 5
+
+// Write lets up to n idle clients change a key and read it. It does not wait for them.
+func (c *Services) Write(n int) {
+	for range min(n, serviceSpares-2) {
+		key, value := fmt.Sprint("s", c.Rand.IntN(2)), fmt.Sprint(c.pool.Spared, " ")
+		input := []checker.Input{
+			{Kind: checker.Append, Key: key, Value: value}, {Kind: checker.Append, Key: key, Value: value},
+			{Kind: checker.Put, Key: key, Value: value}, {Kind: checker.Delete, Key: key},
+		}[c.Rand.IntN(4)]
+		c.pool.InBackground(serviceSpares, func(cl *clients.Client) {
+			cl.Do(input)
+			cl.Get(key)
+			cl.FollowUp(key)
+		})
+	}
+}
+
+// Read lets idle clients read each key of Write. It does not wait for them.
+func (c *Services) Read() {
+	for _, key := range []string{"s0", "s1"} {
+		c.pool.InBackground(serviceSpares, func(cl *clients.Client) { cl.Get(key) })
+	}
+}
+
+// Probe ends all faults, and checks that the service answers. It checks only the promises [sim.Spare] and [sim.Late].
+func (c *Services) Probe(promises []sim.Promise) {
+	isMinority := func(servers []int) bool { return 2*len(servers) < c.Size() }
+	c.RunProbe(promises, isMinority, func(absent []int) {
+		prober := c.pool.Prober()
+		for _, i := range c.Others() {
+			if isAbsent := slices.Contains(absent, i); isAbsent && c.IsUp(i) {
+				c.Crash(i) // A client need not leave a server that is running.
+			} else if !isAbsent && !c.IsUp(i) {
+				c.Restart(i)
+			}
+		}
+		c.succeed(func() bool { _, ok := prober.Get("s0"); return ok }, "read of key s0")
+		c.RestartAll()
+		c.Step()
+	})
+}

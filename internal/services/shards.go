@@ -1,0 +1,130 @@
+package services
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/raftcheck/raftcheck/labrpc"
+	"github.com/raftcheck/raftcheck/raftiface"
+)
+
+// arrange gives nodes to the groups, and returns the number of all. Without shards there is only group 0.
+func (s Setup) arrange(replicas int) (groups [][]int, nodes int) {
+	sizes := []int{replicas}
+	if s.Groups > 0 {
+		sizes = append([]int{s.Shards.Controllers}, slices.Repeat(sizes, s.Groups)...)
+	}
+	for _, size := range sizes {
+		var group []int
+		for range size {
+			group = append(group, nodes)
+			nodes++
+		}
+		groups = append(groups, group)
+	}
+	return groups, nodes
+}
+
+// place returns the group of a node, and its number there.
+func (c *Services) place(node int) (group, number int) {
+	group = slices.IndexFunc(c.groups, func(g []int) bool { return slices.Contains(g, node) })
+	return group, node - c.groups[group][0]
+}
+
+// areInOneGroup reports whether two nodes belong to the same group.
+func (c *Services) areInOneGroup(a, b int) bool {
+	group, _ := c.place(a)
+	return slices.Contains(c.Group(group), b)
+}
+
+// links returns a node's links to the servers of all groups.
+func (c *Services) links(node *labrpc.Node) (links [][]raftiface.Peer) {
+	peers := node.Peers()
+	for _, group := range c.groups {
+		links = append(links, peers[group[0]:group[0]+len(group)])
+	}
+	return links
+}
+
+// Group returns the nodes of a group that stores shards. Group 0 stores the configuration.
+func (c *Services) Group(group int) []int { return c.groups[group] }
+
+// Groups returns the number of groups that store shards.
+func (c *Services) Groups() int { return len(c.groups) - 1 }
+
+// describeGroups says which replicas belong to which group.
+func (c *Services) describeGroups() string {
+	var all []string
+	for g, group := range c.groups {
+		all = append(all, fmt.Sprintf("group %d has the replicas %v", g, group))
+	}
+	return strings.Join(all, ", ") + ". Group 0 stores the configuration"
+}
+
+// A Controller is a client that changes which groups store the shards. It is used by one goroutine at a time.
+type Controller struct {
+	client     *port
+	controller raftiface.Controller
+}
+
+// NewController returns a controller.
+func (c *Services) NewController() *Controller {
+	cl, env := c.newClient(true)
+	ct := &Controller{client: cl}
+	ct.do("NewController", func() {
+		ct.controller = c.service.Shards.NewController(env)
+		c.BootIfRemote(c.Size()+cl.ID, ct.controller)
+	})
+	return ct
+}
+
+// Join lets groups store a part of the shards.
+func (ct *Controller) Join(groups ...int) {
+	ct.do(fmt.Sprintf("join %v", groups), func() { ct.controller.Join(groups...) })
+}
+
+// Leave gives the shards of groups to others.
+func (ct *Controller) Leave(groups ...int) {
+	ct.do(fmt.Sprintf("leave %v", groups), func() { ct.controller.Leave(groups...) })
+}
+
+// Move gives a shard to a group.
+func (ct *Controller) Move(shard, group int) {
+	ct.do(fmt.Sprintf("move shard %d to group %d", shard, group), func() { ct.controller.Move(shard, group) })
+}
+
+// Draw returns a random duration in [0, most).
+func (ct *Controller) Draw(most time.Duration) time.Duration {
+	return time.Duration(ct.client.Rand.IntN(int(most)))
+}
+
+// Disconnect cuts the controller off from all servers.
+func (ct *Controller) Disconnect() { ct.setLinks("disconnected", (*labrpc.Link).Cut) }
+
+// Connect undoes Disconnect.
+func (ct *Controller) Connect() { ct.setLinks("connected", (*labrpc.Link).Mend) }
+
+func (ct *Controller) setLinks(state string, change func(*labrpc.Link)) {
+	c, node := ct.client.c, ct.client.c.Size()+ct.client.ID
+	c.Step()
+	c.Note("controller %d: %s", ct.client.ID, state)
+	c.CountIfBlocked(func() {
+		for i := range c.Size() {
+			change(c.Network().Link(node, i))
+			change(c.Network().Link(i, node))
+		}
+	})
+}
+
+func (ct *Controller) do(what string, change func()) {
+	c := ct.client.c
+	c.Step()
+	c.Note("controller %d: %s", ct.client.ID, what)
+	if _, changed := ct.client.call(what, func() error { change(); return nil }); changed {
+		c.Step()
+		c.Note("controller %d: done", ct.client.ID)
+	}
+	c.StopIfFailed()
+}

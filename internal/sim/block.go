@@ -1,0 +1,186 @@
+package sim
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/raftcheck/raftcheck/labrpc"
+	"github.com/raftcheck/raftcheck/labrpc/trace"
+	"github.com/raftcheck/raftcheck/raftiface"
+)
+
+// A Form says which messages between the victims of [Sim.Block] and the other replicas must wait.
+type Form string
+
+// These are the forms. A message that raftcheck cannot read has no entries, and is not about an election.
+const (
+	Apart     Form = "all"      // all messages
+	Mute      Form = "from"     // messages from the victims
+	Deaf      Form = "to"       // messages to the victims
+	Entries   Form = "entries"  // entries and snapshots
+	Elections Form = "election" // all messages except entries, heartbeats, snapshots and their replies
+	Half      Form = "half"     // a random half of the messages
+	// Others blocks the messages among the other replicas, and those of the leader if it is not a victim. So a victim
+	// is likely to win the next election.
+	Others Form = "others"
+	// Requests blocks all messages except replies to the victims. So they get old answers, and learn nothing new. If
+	// the first victim was also that of the last block, the same replicas stay with it.
+	Requests Form = "requests"
+	// First blocks the first message of each kind on each link. The protocol goes on, and these messages get old.
+	First Form = "first"
+	// Voters is Apart, but the other side keeps a quorum of the voters, and only voters.
+	Voters Form = "voters"
+	// Unheard is Voters, but the messages of the further victims to the first one wait, too.
+	Unheard Form = "unheard"
+)
+
+// Forms has all forms.
+var Forms = []Form{Apart, Mute, Deaf, Entries, Elections, Half, Others, Requests, First, Voters, Unheard}
+
+// A Fate says what happens to waiting messages when their block ends.
+type Fate string
+
+// These are the fates.
+const (
+	Deliver Fate = "deliver" // They arrive in order.
+	Trickle Fate = "trickle" // They arrive in order, a millisecond apart. So their receiver acts between them.
+	Lose    Fate = "lose"    // They are lost.
+	Shuffle Fate = "shuffle" // A third is lost, and the rest arrives in random order.
+	Keep    Fate = "keep"    // They wait until the next block ends.
+)
+
+// Fates has all fates.
+var Fates = []Fate{Deliver, Trickle, Lose, Shuffle, Keep}
+
+// Block makes messages between some victims and the other replicas wait, also those in flight. There is only one block
+// at a time, so this ends the one before. The first victim gets the role [Roles.Victim].
+func (s *Sim) Block(victims []int, form Form, earlier Fate) {
+	s.Step()
+	switch {
+	case form == Voters || form == Unheard:
+		victims = s.besideQuorum(victims)
+	case form == Requests && len(s.victims) > 0 && s.victims[0] == victims[0]:
+		victims = s.victims
+	}
+	text := fmt.Sprintf("block %v: %s; earlier messages: %s", victims, form.describe(), earlier)
+	s.doNow(fault{"block", victims, text}, func() {
+		s.cues.setVictim(victims[0])
+		count, waits := s.countFaultOnce(), form.gate(victims, s.Roles().Leader)
+		s.victims = victims
+		s.setGate(func(from, to int, m *trace.Message) bool {
+			if max(from, to) >= s.Size() || from == to || !waits(from, to, m) {
+				return false
+			}
+			count()
+			return true
+		}, earlier)
+	})
+}
+
+// besideQuorum returns the first victim, the further ones that a quorum does not need, and all that are not voters.
+func (s *Sim) besideQuorum(victims []int) []int {
+	members, side := s.Members(), []int{victims[0]}
+	for _, i := range slices.Concat(victims, s.Others()) {
+		isLeft := func(j int) bool { return j != i && !slices.Contains(side, j) }
+		if !slices.Contains(side, i) && (!members.Votes(i) || slices.Contains(victims, i) && members.Quorum(isLeft)) {
+			side = append(side, i)
+		}
+	}
+	return side
+}
+
+// Unblock ends the block.
+func (s *Sim) Unblock(earlier Fate) {
+	s.Step()
+	s.Note("unblock; earlier messages: %s", earlier)
+	s.setGate(nil, earlier)
+}
+
+func (s *Sim) setGate(gate labrpc.Gate, earlier Fate) {
+	var last labrpc.Fate
+	s.net.SetGate(gate, func() labrpc.Fate {
+		switch {
+		case earlier == Deliver:
+			return 0
+		case earlier == Trickle:
+			last += labrpc.Fate(time.Millisecond)
+			return last
+		case earlier == Keep:
+			return labrpc.Keep
+		case earlier == Lose || s.Rand.IntN(3) == 0:
+			return labrpc.Lose
+		}
+		return labrpc.Fate(s.Rand.Int64N(int64(time.Millisecond)))
+	})
+}
+
+func (f Form) describe() string {
+	return map[Form]string{
+		Apart: "messages from and to them wait", Mute: "messages from them wait", Deaf: "messages to them wait",
+		Entries: "entries from and to them wait", Elections: "messages about elections from and to them wait",
+		Half: "half of the messages from and to them wait", Others: "only their messages pass",
+		Requests: "messages from and to them wait, except replies to them",
+		First:    "the first message of each kind from and to them waits",
+		Unheard:  "messages from and to them wait, and all to the first one",
+		Voters:   "messages from and to them wait",
+	}[f]
+}
+
+func (f Form) gate(victims []int, leader int) labrpc.Gate {
+	firsts := map[messageKind]*trace.Message{} // The network calls a gate under its lock.
+	return func(from, to int, m *trace.Message) bool {
+		isFrom, isTo := slices.Contains(victims, from), slices.Contains(victims, to)
+		switch {
+		case f == Others:
+			return !isFrom && (!isTo || from == leader)
+		case f == Unheard && to == victims[0]:
+			return true
+		case isFrom == isTo:
+			return false
+		case f == Mute:
+			return isFrom
+		case f == Deaf:
+			return isTo
+		case f == Entries:
+			return m.Raft != nil && (len(m.Raft.Entries) > 0 || m.Raft.Kind == raftiface.MessageInstallSnapshot)
+		case f == Elections:
+			return m.Raft != nil && m.Raft.Kind <= raftiface.MessageRequestVoteReply
+		case f == Half:
+			return m.ID>>20&1 == 0
+		case f == Requests:
+			return isFrom || !isReply(m)
+		case f == First:
+			kind := kindOf(from, to, m)
+			if firsts[kind] == nil {
+				firsts[kind] = m
+			}
+			return firsts[kind] == m
+		}
+		return true
+	}
+}
+
+// A messageKind is what the form [First] tells apart.
+type messageKind struct {
+	from, to            int
+	method              string
+	raft                raftiface.MessageKind
+	isReply, hasEntries bool // A reply has the entries of its request.
+}
+
+func kindOf(from, to int, m *trace.Message) messageKind {
+	kind := messageKind{from: from, to: to, method: m.Method, isReply: isReply(m)}
+	if asked := cmp.Or(m.Request, m); asked.Raft != nil {
+		kind.raft, kind.hasEntries = asked.Raft.Kind, len(asked.Raft.Entries) > 0
+	}
+	return kind
+}
+
+func isReply(m *trace.Message) bool {
+	replies := []raftiface.MessageKind{
+		raftiface.MessageRequestVoteReply, raftiface.MessageAppendEntriesReply, raftiface.MessageInstallSnapshotReply,
+	}
+	return m.Request != nil || m.Raft != nil && slices.Contains(replies, m.Raft.Kind)
+}

@@ -1,0 +1,60 @@
+package sim
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/raftcheck/raftcheck/labrpc/trace"
+	"github.com/raftcheck/raftcheck/raftiface"
+)
+
+func heartbeatMessage() *trace.Message {
+	return &trace.Message{Raft: &raftiface.Message{Kind: raftiface.MessageAppendEntries}}
+}
+
+func TestFirstBlocksOneMessageOfEachKind(t *testing.T) {
+	waits, first, entries := First.gate([]int{0}, 0), heartbeatMessage(), heartbeatMessage()
+	entries.Raft.Entries = []raftiface.EntryID{{Index: 1, Term: 1}}
+	require.True(t, waits(0, 1, first))
+	require.True(t, waits(0, 1, first), "the network asks again while a message waits")
+	require.False(t, waits(0, 1, heartbeatMessage()))
+	require.True(t, waits(0, 2, heartbeatMessage()))
+	require.True(t, waits(0, 1, entries))
+	require.False(t, waits(1, 2, heartbeatMessage()))
+}
+
+func TestRequestsLetsOnlyRepliesToTheVictimsPass(t *testing.T) {
+	waits, reply := Requests.gate([]int{0}, 0), &trace.Message{Request: heartbeatMessage()}
+	require.False(t, waits(1, 0, reply))
+	require.True(t, waits(0, 1, reply))
+	require.True(t, waits(1, 0, heartbeatMessage()))
+}
+
+func TestVotersLeavesAQuorum(t *testing.T) {
+	s := newIdle(func(config *Config, _ *System) { config.Replicas, config.Members = 7, 5 })
+	require.Nil(t, s.Run(t, func() { s.Block([]int{3, 0, 1, 2, 4}, Voters, Deliver) }).Failure)
+	require.Equal(t, []int{3, 0, 5, 6}, s.victims)
+}
+
+func TestForms(t *testing.T) {
+	beat := &trace.Message{Raft: &raftiface.Message{Kind: raftiface.MessageAppendEntries}, ID: 1 << 20}
+	entry := &trace.Message{Raft: &raftiface.Message{Kind: beat.Raft.Kind, Entries: make([]raftiface.EntryID, 1)}}
+	vote := &trace.Message{Raft: &raftiface.Message{Kind: raftiface.MessageRequestVote}}
+	// Replicas 0 and 1 are victims, and replica 2 is leader.
+	messages := []struct {
+		from, to int
+		*trace.Message
+	}{{0, 1, vote}, {0, 2, vote}, {2, 0, beat}, {2, 0, entry}, {3, 0, &trace.Message{}}, {3, 2, vote}}
+	for form, want := range map[Form]string{
+		Apart: ".WWWW.", Mute: ".W....", Deaf: "..WWW.", Entries: "...W..", Elections: ".W....", Half: ".W.WW.",
+		Others: "..WW.W",
+	} {
+		got := ""
+		for _, m := range messages {
+			got += map[bool]string{true: "W", false: "."}[form.gate([]int{0, 1}, 2)(m.from, m.to, m.Message)]
+		}
+		require.Equal(t, want, got, form)
+		require.NotEmpty(t, form.describe())
+	}
+}

@@ -1,0 +1,115 @@
+package sim
+
+import (
+	"cmp"
+	"fmt"
+	"runtime/debug"
+	"time"
+
+	"github.com/raftcheck/raftcheck/internal/bubble"
+	"github.com/raftcheck/raftcheck/internal/rules"
+	"github.com/raftcheck/raftcheck/labrpc"
+)
+
+const (
+	// callTimeout is how long a call of the implementation may take that must return
+	// immediately.
+	callTimeout = 5 * time.Second
+	// stalledTimeout is the same while locks are delayed. A goroutine that waits for a lock
+	// also waits for the delays of those before it.
+	stalledTimeout = time.Minute
+)
+
+// A pendingCall is a call of the implementation that has not returned.
+type pendingCall struct {
+	instance *Instance
+	name     string
+	since    time.Duration
+	timeout  time.Duration
+}
+
+// overdue describes a call that should have returned.
+func (c *pendingCall) overdue() string {
+	obligation := "it must return in bounded time"
+	switch c.timeout {
+	case callTimeout:
+		obligation = "it must return immediately"
+	case stalledTimeout:
+		obligation = "it must return immediately, except for injected delays of locks"
+	}
+	return fmt.Sprintf("%s of replica %d was called at %.6fs and has not returned after %v; %s",
+		c.name, c.instance.Node, c.since.Seconds(), c.timeout, obligation)
+}
+
+// Call calls a function of the implementation that must return immediately. A panic in it is a
+// failure.
+func (in *Instance) Call(name string, f func()) {
+	timeout := callTimeout
+	if in.sim.stalls.areLong() {
+		timeout = stalledTimeout
+	}
+	in.CallWithin(timeout, name, f)
+}
+
+// CallWithin is Call for a function that may take some time.
+func (in *Instance) CallWithin(timeout time.Duration, name string, f func()) {
+	s, node := in.sim, in.Node
+	labrpc.Enter(node)
+	c := &pendingCall{in, name, s.Now(), timeout}
+	s.calls.Store(c, nil)
+	defer s.calls.Delete(c)
+	returned := false
+	defer func() {
+		switch v := recover(); {
+		case v != nil:
+			s.ReportPanic(v, debug.Stack(), "replica %d panicked in %s: %v", node, name, v)
+		case !returned && !in.IsDown(): // A peer may end the goroutines of a killed replica.
+			s.ReportPanic(nil, debug.Stack(), "%s of replica %d %s", name, node, labrpc.Goexit)
+		}
+	}()
+	f()
+	returned = true
+}
+
+// overdueCall returns the oldest call that should have returned, or nil.
+func (s *Sim) overdueCall() (oldest *pendingCall) {
+	for key := range s.calls.Range {
+		c := key.(*pendingCall)
+		if c.instance.IsDown() && c.name != "Kill" { // A crash ends all other calls.
+			continue
+		}
+		if s.Now()-c.since >= c.timeout && (oldest == nil || c.compare(oldest) < 0) {
+			oldest = c
+		}
+	}
+	return oldest
+}
+
+func (c *pendingCall) compare(other *pendingCall) int {
+	return cmp.Or(
+		cmp.Compare(c.since, other.since), c.instance.Node-other.instance.Node, cmp.Compare(c.name, other.name))
+}
+
+// watchEvery is how often pending calls are checked. It is not a multiple of PollEvery, so
+// that the two loops do not meet.
+const watchEvery = 95 * time.Millisecond
+
+// watchCalls fails the run if a call does not return while virtual time goes on. It also shows
+// the watchdog that time goes on.
+func (s *Sim) watchCalls() {
+	for !isClosed(s.life.closing) {
+		s.net.Sleep(watchEvery)
+		s.life.clock.Store(int64(s.Now()))
+		bubble.CollectGarbage()
+		c := s.overdueCall()
+		if c == nil || s.IsStopping() {
+			continue
+		}
+		f := s.Failure(rules.ContractStuck, c.overdue())
+		if where := bubble.Inside(c.name); where.Text != "" {
+			f.What, f.Places = append(f.What, "its goroutine is in state "+where.Text), where.Places
+		}
+		f.Detail = bubble.Others()
+		s.Report(f)
+	}
+}

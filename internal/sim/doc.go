@@ -1,0 +1,76 @@
+// Package sim runs nodes in virtual time, with a network, disks and faults, and keeps the first failure. It does not
+// know what runs on a node. A subject, such as package cluster, gives it a [System], and embeds the [Sim]:
+//
+//	scenario ──▶ subject ──▶ Sim ──▶ network, disks, instances ──events──▶ observer ──▶ Result
+//	                │                         ▲      │
+//	                └─ clients ───────────────┘      └─▶ answers ──▶ history ──▶ Porcupine
+//
+// # A run
+//
+// [Sim.Run] starts the nodes, and the scenario begins. At its end the subject settles: all faults stop, and the system
+// must work. The nodes are killed, and ten seconds later none of their goroutines may be left.
+//
+// Package rules checks the events. The first [rules.Failure] ends the scenario. Porcupine checks the history at the
+// end. If it is not linearizable, that replaces a failure that is less severe. Package driver describes the way of a
+// failure to its report.
+//
+// A run can differ from its scenario: by the changes of a user (changes.go), or because it leaves out faults and delays
+// to test what a failure needs (omissions.go).
+//
+// # For scenarios
+//
+//	sim.go       Rand, Seed, Size, Others, NextAfter, Members, Traffic, Sent
+//	time.go      Now, Sleep, Until, Go, InBackground; Scaled, Heartbeat and ElectionTimeout follow the Raft
+//	faults.go    IsUp, Crash, Restart, Reboot, CrashAll, RestartAll, Wipe, CrashBeforeSave, CrashAfterSave,
+//	             SlowStorage, Pause, Nemesis
+//	links.go     SetNetwork, SetLink, CutLink, MendLink, HoldLink, ReleaseLink, Disconnect, Connect, Connected,
+//	             Partition, Star, Heal
+//	stalls.go    StallLocks, Freeze, Thaw, StopStalls
+//	cues.go      FollowCues, Await and Roles, to wait for a step of the protocol
+//	block.go     Block and Unblock, to keep back some messages just then
+//	disk.go      RaftStateSize, SnapshotSize
+//	outage.go    AllowOutage
+//	failure.go   Check, CheckCost
+//	evidence.go  Require and RequireInstall, for a situation that a correct Raft may prevent
+//
+// # For subjects
+//
+//	sim.go       New, Config, System; Network, Observer, Record, LastShown
+//	run.go       Run, BeginSettling, CheckMessages, HasEnded, Daemon
+//	node.go      Boot, and the Instance: its disk, its links, its log, and its crash
+//	calls.go     Instance.Call and CallWithin, which notice panics and calls that hang
+//	remote.go    BootIfRemote, Remote and Host, for code in a confined process
+//	time.go      Step, SleepBriefly, SleepAs, Drawn, Receive, WaitFor, WaitForScenario
+//	outage.go    AfterOutage, SinceOutage
+//	faults.go    Inject and InjectUnless for a new fault, Note for any other action, MustBeUp
+//	links.go     AllConnected, Separate
+//	cues.go      NoteLeader, NoteAcknowledgement
+//	probe.go     RunProbe
+//	monitor.go   PollStates, FollowMessages, Throttle
+//	evidence.go  CountFault, CountIfBlocked, IsFaultless, NoteInstall, NoteNotReached
+//	failure.go   Failure and FailureFrom make one. Report and ReportPanic return; Fail, FailWith and FailBecause end
+//	             the scenario. Obstacles, StopIfFailed, IsStopping, Guard
+//	explain.go   HasLostSnapshot
+//
+// # Determinism
+//
+// Two runs with the same seed have the same events at the same nanoseconds, on any number of
+// processors, if the implementation draws random numbers from Env.Rand and keeps its contract.
+// For this, no two events are at the same instant, and what happens to a message follows from
+// its content. A scenario must
+//
+//   - draw from [Sim.Rand], and only on one goroutine;
+//   - start goroutines with [Sim.Go], which gives each one its own instant;
+//   - synchronize them with methods of the Sim and not with channels, because Go chooses
+//     the order of goroutines that wake up at one instant;
+//   - wait with [Sim.Sleep] and [Sim.Until] and not with package time, because the timers of
+//     replicas have round durations, too;
+//   - not range over a map.
+//
+// # Locks
+//
+// The observer, each disk, the cues, the stalls and parts of each subject have a mutex. A goroutine never holds two of
+// them. The network may call the observer and the cues while it holds its own mutex, so they never call the network. No
+// code sleeps or calls the implementation while it holds a mutex, because in a synctest bubble a goroutine that waits
+// for a mutex stops the time.
+package sim

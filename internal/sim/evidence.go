@@ -1,0 +1,94 @@
+package sim
+
+import (
+	"fmt"
+	"sync"
+	"sync/atomic"
+
+	"github.com/raftcheck/raftcheck/labrpc"
+	"github.com/raftcheck/raftcheck/labrpc/trace"
+	"github.com/raftcheck/raftcheck/raftiface"
+)
+
+// evidence records how much of its scenario a run has really tested.
+type evidence struct {
+	notReached atomic.Pointer[string] // the text of the first Require that did not hold
+	faults     atomic.Int64           // number of faults that took effect
+	blocked    atomic.Int64           // how often a link was cut or began to hold messages
+	installed  atomic.Bool            // a replica has received a snapshot, or may have
+}
+
+// skipSteps is the value of panics that end the steps of a scenario without a failure.
+type skipSteps struct{}
+
+// Require states a condition of the scenario's situation that a correct Raft need not meet, such as the winner of an
+// election. If ok is false, the calling goroutine skips its remaining steps, and the result says that the situation
+// was not reached. This is not a failure: the cluster still settles, and the run is checked. The text says what
+// happened instead.
+func (s *Sim) Require(ok bool, format string, args ...any) {
+	s.StopIfFailed()
+	if ok {
+		return
+	}
+	why := fmt.Sprintf(format, args...)
+	s.NoteNotReached(why)
+	s.Note("not reached: %s", why)
+	panic(skipSteps{})
+}
+
+// NoteNotReached records that the run has not reached its situation. Unlike [Sim.Require], it skips no step.
+func (s *Sim) NoteNotReached(why string) { s.evidence.notReached.CompareAndSwap(nil, &why) }
+
+// NoteInstall records that a replica has received a snapshot, or may have.
+func (s *Sim) NoteInstall() { s.evidence.installed.Store(true) }
+
+// RequireInstall is Require for a scenario in which a replica must have received a snapshot from a leader. A Raft may
+// keep enough entries to avoid this.
+func (s *Sim) RequireInstall() {
+	s.Step()
+	s.Require(s.evidence.installed.Load(), "no replica received a snapshot")
+}
+
+// runSteps runs steps of the scenario until they return or [Sim.Require] skips the rest.
+func runSteps(steps func()) {
+	defer func() {
+		if v := recover(); v != nil && v != (skipSteps{}) {
+			panic(v)
+		}
+	}()
+	steps()
+}
+
+// CountFault counts a fault that takes effect now.
+func (s *Sim) CountFault() { s.evidence.faults.Add(1) }
+
+// countFaultOnce returns a function that counts a fault at its first call. It is for faults that take effect later,
+// or never.
+func (s *Sim) countFaultOnce() func() { return sync.OnceFunc(s.CountFault) }
+
+// CountIfBlocked changes links, and counts a fault if this cuts or holds a further link.
+func (s *Sim) CountIfBlocked(change func()) {
+	before := s.evidence.blocked.Load()
+	change()
+	if s.evidence.blocked.Load() > before {
+		s.CountFault()
+	}
+}
+
+// recordNetwork records an event of the network.
+func (s *Sim) recordNetwork(e trace.Event) {
+	if e.Kind == trace.LinkChanged && e.Text != labrpc.LinkOpen {
+		s.evidence.blocked.Add(1)
+	}
+	if e.Kind == trace.Delivered && e.Message.Raft != nil && e.Message.Raft.Kind == raftiface.MessageInstallSnapshot {
+		s.NoteInstall()
+	}
+	if s.system.Observe != nil {
+		s.system.Observe(e)
+	}
+	s.cues.watch(e)
+	s.observer.Add(e)
+}
+
+// IsFaultless reports whether no fault has taken effect so far.
+func (s *Sim) IsFaultless() bool { return s.evidence.faults.Load() == 0 }

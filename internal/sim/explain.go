@@ -1,0 +1,121 @@
+package sim
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/raftcheck/raftcheck/internal/bubble"
+	"github.com/raftcheck/raftcheck/internal/rules"
+)
+
+// explain returns the failure of a run that has ended, with its causes and its context. Each explainer changes nothing,
+// and sees the failure as the check reported it.
+//
+// Causes and context appear in the order of this list, and summaries show only the first three facts of a failure. So
+// an explainer that finds the bug comes before one that finds its consequences.
+func (s *Sim) explain(r *rules.Result) *rules.Failure {
+	var bug, cause, context rules.Explanation
+	if s.system.Explain != nil {
+		bug, cause, context = s.system.Explain(r)
+	}
+	return r.Failure.Explained(
+		s.explainErasedSnapshot(),
+		s.explainTornSave(r),
+		bug,
+		r.ExplainDoubleVote(),
+		r.ExplainLostState(),
+		r.ExplainMisplacedEntries(),
+		r.ExplainLastLogTerm(),
+		r.ExplainBrokenRule(),
+		r.ExplainWrongEntry(),
+		r.ExplainDelivery(),
+		s.explainLocks(r),
+		s.sceneOf(r).obstacles,
+		r.Failure.Explanation(),
+		r.ExplainLoweredTerm(),
+		r.ExplainOldTerm(),
+		s.explainMistakes(r),
+		cause,
+		r.ExplainLeaders(),
+		context,
+	)
+}
+
+// A scene has what is gone after the run, because all replicas are killed then.
+type scene struct {
+	failure   *rules.Failure
+	locks     []bubble.Lock // for which goroutines have waited long, the longest wait first
+	obstacles rules.Explanation
+}
+
+// sceneOf returns the scene of the failure of a run. It is empty if that failure was found in the events or the
+// history.
+func (s *Sim) sceneOf(r *rules.Result) scene {
+	if kept := s.failures.scene.Load(); kept != nil && kept.failure == r.Failure {
+		return *kept
+	}
+	return scene{}
+}
+
+// maxLocks is how many locks a failure lists.
+const maxLocks = 4
+
+// explainLocks names the mutexes for which goroutines wait, and blames a holder. If a call does not return, only the
+// holder of the mutex for which this call waits can be blamed.
+func (s *Sim) explainLocks(r *rules.Result) (e rules.Explanation) {
+	locks, call := s.sceneOf(r).locks, r.Failure.Places
+	isAboutCall := r.Failure.Property == rules.ContractStuck && len(call) > 0
+	for _, lock := range locks[:min(len(locks), maxLocks)] {
+		switch {
+		case e.Places == nil && (!isAboutCall || slices.Contains(lock.Waiters, call[0])):
+			e.Places, e.Causes = lock.Places, slices.Insert(e.Causes, 0, lock.Text)
+		case !slices.Contains(e.Causes, lock.Text):
+			e.Causes = append(e.Causes, lock.Text)
+		}
+	}
+	return e
+}
+
+// explainMistakes repeats the hints of a run if they can be the cause: data was not what its sender or writer meant.
+func (s *Sim) explainMistakes(r *rules.Result) (e rules.Explanation) {
+	scene, p := s.sceneOf(r), r.Failure.Property
+	if p == rules.Linearizability || p.Class() == rules.Liveness && len(scene.locks)+len(scene.obstacles.Causes) == 0 {
+		e.Causes = s.failures.mistakes
+	}
+	return e
+}
+
+// erasedSnapshot is the bug of replicas that save their state without their snapshot.
+const erasedSnapshot = "Erased Snapshot"
+
+// explainErasedSnapshot names a replica that lost its snapshot in a crash.
+func (s *Sim) explainErasedSnapshot() rules.Explanation {
+	for _, n := range s.nodes {
+		if place := n.storage.lostSnapshot(); place != "" {
+			cause := fmt.Sprintf("replica %d lost its snapshot in a crash: "+
+				"it had saved its state with an empty snapshot in %s", n.number, place)
+			return rules.Explanation{Bug: erasedSnapshot, Causes: []string{cause}}
+		}
+	}
+	return rules.Explanation{}
+}
+
+// HasLostSnapshot reports whether a node has lost its snapshot in a crash. That explains many failures.
+func (s *Sim) HasLostSnapshot() bool { return s.explainErasedSnapshot().Bug != "" }
+
+// explainTornSave names a replica that crashed between the saves of its state and its snapshot. A Raft that keeps
+// entries before its snapshot may save them apart.
+func (s *Sim) explainTornSave(r *rules.Result) rules.Explanation {
+	p := r.Failure.Property
+	mayFollow := p == rules.StateMachineSafety || p == rules.Linearizability || p == rules.ServiceLiveness ||
+		p == rules.CatchUpLiveness || p == rules.SnapshotContent
+	for _, n := range s.nodes {
+		if place := n.storage.tornSave(); place != "" && mayFollow && s.config.Implementation.TrailingEntries == 0 {
+			cause := fmt.Sprintf("replica %d crashed between two saves: the first had its shortened log, and the "+
+				"second its snapshot. It must save both with one call, and not persist before that\n"+
+				"  the second one is in %s", n.number, place)
+			return rules.Explanation{Bug: "Snapshot Saved After Its State", Causes: []string{cause}, AnyOrder: true}
+		}
+	}
+	return rules.Explanation{}
+}

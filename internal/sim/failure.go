@@ -1,0 +1,224 @@
+package sim
+
+import (
+	"errors"
+	"fmt"
+	"runtime"
+	"runtime/debug"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"github.com/raftcheck/raftcheck/internal/bubble"
+	"github.com/raftcheck/raftcheck/internal/process"
+	"github.com/raftcheck/raftcheck/internal/rules"
+	"github.com/raftcheck/raftcheck/labrpc"
+	"github.com/raftcheck/raftcheck/labrpc/trace"
+)
+
+// A failure takes this way: submit gives it to the observer, which keeps the first one. Then StopIfFailed ends each
+// goroutine of the scenario when it calls a method of the Sim. After the run, explain.go adds causes and context.
+
+// failures has what the explainers need to know about the failures of a run.
+type failures struct {
+	scene      atomic.Pointer[scene]         // of the first failure, if the Sim reported it
+	firstCrash atomic.Pointer[rules.Failure] // a panic or an exit, also after another failure
+	lastLine   atomic.Pointer[trace.Event]   // that a node printed
+	mistakes   []string                      // the hints about encodings and clients, after the run
+}
+
+// Report reports a failure that the events do not show. It may be called on any goroutine, and it returns.
+func (s *Sim) Report(f rules.Failure) { s.submit(f, rules.Explanation{}) }
+
+// Failure returns a failure that happens now.
+func (s *Sim) Failure(property rules.Property, what string, context ...string) rules.Failure {
+	return rules.Failure{Property: property, At: s.Now(), What: []string{what}, Context: context}
+}
+
+// submit gives a failure to the observer. If it is the first one, submit keeps its scene for the explainers.
+func (s *Sim) submit(f rules.Failure, obstacles rules.Explanation) {
+	var locks []bubble.Lock
+	if f.Property == rules.ContractStuck || f.Property.Class() == rules.Liveness {
+		locks = bubble.Locks(longWait)
+	}
+	if f.Property == rules.NoPanic || f.Property == rules.NoExit {
+		s.failures.firstCrash.CompareAndSwap(nil, &f)
+	}
+	if first := s.observer.Fail(s.excuse(f)); first != nil {
+		s.failures.scene.Store(&scene{first, locks, obstacles})
+	}
+}
+
+// longWait is how long a goroutine must wait for a lock to be listed in a failure.
+const longWait = time.Second
+
+// ReportPanic reports a panic of the implementation with its value, which is nil for runtime.Goexit.
+func (s *Sim) ReportPanic(value any, stack []byte, what string, args ...any) {
+	f := s.FailureFrom(rules.NoPanic, value, fmt.Sprintf(what, args...))
+	if f.Bug == "" {
+		f.Detail, f.Places = string(stack), bubble.Culprit(string(stack))
+		s.addVariables(&f)
+	}
+	s.Report(f)
+}
+
+// reportUncaught reports a panic that would end the process. Only the goroutine ends then.
+func (s *Sim) reportUncaught(value any) {
+	stack := debug.Stack()
+	s.ReportPanic(value, stack, "%s panicked: %v\n  in %s", s.describeCaller(), value, bubble.Foreign(string(stack)))
+}
+
+// reportExit reports a call of os.Exit, and ends the goroutine in place of the process.
+func (s *Sim) reportExit(code int) {
+	stack := string(debug.Stack())
+	f := s.Failure(rules.NoExit, fmt.Sprintf("%s ended the process with exit code %d, by os.Exit or log.Fatal",
+		s.describeCaller(), code))
+	if last := s.failures.lastLine.Load(); last != nil && last.At == f.At {
+		f.Quote = last.Text
+		f.What[0] += fmt.Sprintf(", after it printed %q", f.Quote)
+	}
+	f.What[0] += "\n  in " + bubble.Foreign(stack)
+	f.Detail, f.Places = stack, bubble.Culprit(stack)
+	s.addVariables(&f)
+	s.Report(f)
+	runtime.Goexit()
+}
+
+// addVariables adds to a panic or an exit what the variables of the caller's replica show.
+func (s *Sim) addVariables(f *rules.Failure) {
+	node := labrpc.Current()
+	e := rules.Ask(s.observer, func(c *rules.Checker) rules.Explanation { return c.ExplainPanic(node, f.At, f.Quote) })
+	f.Causes, f.Context, f.Line = e.Causes, e.Context, e.Line
+}
+
+// describeCaller names the node to which the caller's goroutine belongs.
+func (s *Sim) describeCaller() string {
+	switch node := labrpc.Current(); {
+	case node < 0:
+		return "the implementation"
+	case node >= s.Size():
+		return fmt.Sprint("client ", node-s.Size())
+	case s.nodes[node].latest.Load().IsDown():
+		return fmt.Sprintf("after its Kill, replica %d", node)
+	default:
+		return fmt.Sprint("replica ", node)
+	}
+}
+
+// FailureFrom returns a failure that comes with an error or a panic of the implementation, or with nil.
+func (s *Sim) FailureFrom(property rules.Property, value any, what string) rules.Failure {
+	f := s.Failure(property, what)
+	if value != nil {
+		err, _ := value.(error)
+		f.Quote, f.External = fmt.Sprint(value), errors.Is(err, process.ErrKilled)
+		if p, ok := errors.AsType[*process.Error](err); ok { // any call may be the first one that notices it
+			f.Bug, f.Context = "Node failed: "+p.Reason, f.What
+			f.What = []string{strings.Join(append([]string{"a node failed: " + p.Reason}, p.Before...), "\n  ")}
+		}
+	}
+	return f
+}
+
+// reportRPC reports an error of a node that the network found.
+func (s *Sim) reportRPC(node int, err error) {
+	var p *labrpc.PanicError
+	var f *labrpc.FloodError
+	switch {
+	case errors.As(err, &p):
+		s.ReportPanic(p.Value, p.Stack, "replica %d panicked in %s: %v", node, p.Method, p.Value)
+	case errors.As(err, &f) && f.Within > 0 && len(s.remotes.list()) == 0: // see postponeCost
+		s.Report(s.Failure(rules.Efficiency, fmt.Sprintf("replica %d %v", node, f)))
+	case errors.As(err, &f):
+		s.Report(s.Failure(rules.ContractStuck, fmt.Sprintf("replica %d %v", node, f)))
+	default:
+		s.Report(s.Failure(rules.ContractRPC, fmt.Sprintf("replica %d: %v", node, err)))
+	}
+}
+
+// Fail reports a failure on a goroutine of the scenario, and ends the scenario.
+func (s *Sim) Fail(property rules.Property, what string, context ...string) {
+	var obstacles rules.Explanation
+	if property.Class() == rules.Liveness {
+		obstacles = s.Obstacles()
+	}
+	s.FailBecause(s.Failure(property, what, context...), obstacles)
+}
+
+// FailWith is Fail for a failure that needs other fields, such as an earlier time. It does not look for obstacles.
+func (s *Sim) FailWith(f rules.Failure) { s.FailBecause(f, rules.Explanation{}) }
+
+// FailBecause is FailWith for a caller that knows the obstacles. See [Sim.Obstacles].
+func (s *Sim) FailBecause(f rules.Failure, obstacles rules.Explanation) {
+	s.submit(f, obstacles)
+	panic(stopScenario{})
+}
+
+// Check fails the scenario with its claim unless ok. The text says what was expected and what came.
+func (s *Sim) Check(ok bool, format string, args ...any) {
+	s.StopIfFailed()
+	if !ok {
+		s.Fail(rules.Claim, fmt.Sprintf(format, args...))
+	}
+}
+
+// CheckCost fails the scenario with [rules.Efficiency] if got is more than most.
+func (s *Sim) CheckCost(what string, got, most int) {
+	s.StopIfFailed()
+	if got <= most {
+		return
+	}
+	fact := fmt.Sprintf("%s: %d, want at most %d", what, got, most)
+	if !s.remotes.postponeCost(s.Failure(rules.Efficiency, fact)) {
+		s.Fail(rules.Efficiency, fact)
+	}
+}
+
+// stopScenario is the value of panics that end the scenario after a failure.
+type stopScenario struct{}
+
+// StopIfFailed ends the scenario if there was a failure.
+func (s *Sim) StopIfFailed() {
+	if s.IsStopping() {
+		panic(stopScenario{})
+	}
+}
+
+// IsStopping reports whether the scenario must end.
+func (s *Sim) IsStopping() bool { return s.observer.IsOver() }
+
+// Guard runs a part of the scenario. It catches the panic of [Sim.StopIfFailed], and records any other end
+// as a failure: without it, the rest of the scenario would be missing, and the run would pass.
+func (s *Sim) Guard(f func()) {
+	returned := false
+	defer func() {
+		v := recover()
+		_, stopped := v.(stopScenario)
+		switch {
+		case returned || stopped && s.IsStopping():
+		case v == nil:
+			s.ReportPanic(nil, debug.Stack(), "code that the scenario called %s", labrpc.Goexit)
+		default:
+			f := s.Failure(rules.Harness, fmt.Sprintf("the scenario panicked: %v", v))
+			f.Detail = string(debug.Stack())
+			s.Report(f)
+		}
+	}()
+	f()
+	returned = true
+}
+
+// Obstacles returns the likely reasons why the connected replicas, or the given ones, make no progress.
+func (s *Sim) Obstacles(among ...int) rules.Explanation {
+	now := rules.Conditions{
+		Now: s.Now(), Heartbeat: s.Heartbeat(), ElectionTimeout: s.ElectionTimeout(),
+		Quiet: time.Duration(s.outageEnd.Load()),
+	}
+	for i := range s.nodes {
+		now.Connected = append(now.Connected, s.Connected(i) && (len(among) == 0 || slices.Contains(among, i)))
+	}
+	if s.system.AddConditions != nil {
+		s.system.AddConditions(&now)
+	}
+	return rules.Ask(s.observer, func(c *rules.Checker) rules.Explanation { return c.Obstacles(now) })
+}

@@ -1,0 +1,266 @@
+package sim
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/raftcheck/raftcheck/internal/rules"
+	"github.com/raftcheck/raftcheck/labrpc"
+	"github.com/raftcheck/raftcheck/labrpc/trace"
+)
+
+// A fault is an action of a scenario that a [Change] can skip.
+type fault struct {
+	kind  string // in lower case, without spaces
+	nodes []int  // tell it from other faults of its kind in the same microsecond; may be empty
+	text  string // for people
+}
+
+// name returns what follows "skip" in a change, such as "crash [1]".
+func (f fault) name() string {
+	if len(f.nodes) == 0 {
+		return f.kind
+	}
+	return fmt.Sprint(f.kind, " ", f.nodes)
+}
+
+// Inject moves to an instant of its own, records a fault with a text, and calls inject. A [Change] can skip the fault
+// by its kind and its nodes, and [Omissions] can leave it out. The kind is in lower case, without spaces.
+func (s *Sim) Inject(kind string, nodes []int, text string, inject func()) {
+	s.InjectUnless(false, kind, nodes, text, inject)
+}
+
+// doNow is Inject for a caller that has an instant of its own already.
+func (s *Sim) doNow(f fault, inject func()) {
+	if !s.omits(f, false) {
+		s.act(f, inject)
+	}
+}
+
+// InjectUnless is Inject for an action that may be a repair. A change can skip a repair, but [Omissions] cannot.
+func (s *Sim) InjectUnless(isRepair bool, kind string, nodes []int, text string, inject func()) {
+	f := fault{kind, nodes, text}
+	if s.Step(); isRepair || !s.omits(f, false) {
+		s.act(f, inject)
+	}
+}
+
+// act records an action and calls inject, unless a change skips the action.
+func (s *Sim) act(f fault, inject func()) {
+	if !s.skip(f) {
+		s.Record(trace.Fault, -1, trace.Event{Text: f.text, Skip: f.name()})
+		inject()
+	}
+}
+
+// Note records an action of the scenario that no change can skip, such as a repair.
+func (s *Sim) Note(format string, args ...any) {
+	s.Record(trace.Fault, -1, trace.Event{Text: fmt.Sprintf(format, args...)})
+}
+
+// IsUp reports whether a node is running.
+func (s *Sim) IsUp(node int) bool { return s.nodes[node].running() != nil }
+
+// MustBeUp fails the run if the scenario calls a method for a node that is down.
+func (s *Sim) MustBeUp(node int, method string) {
+	if s.StopIfFailed(); !s.IsUp(node) {
+		s.Fail(rules.Harness, fmt.Sprintf("the scenario calls %s of replica %d, which is down", method, node))
+	}
+}
+
+// isUnpredictable reports whether the scenario cannot know which nodes are up. A change or a supervisor may have ended
+// or started them.
+func (s *Sim) isUnpredictable() bool { return s.isChanged() || s.system.IsSupervised }
+
+// mustPersist fails the run if a volatile scenario crashes a node. Otherwise a Raft without persistence would
+// be blamed.
+func (s *Sim) mustPersist(method string) {
+	if s.config.Volatile {
+		s.Fail(rules.Harness, fmt.Sprintf("the scenario calls %s, but declares that no replica crashes", method))
+	}
+}
+
+// Crash stops nodes. Their disks keep what they saved.
+func (s *Sim) Crash(nodes ...int) {
+	s.mustPersist("Crash")
+	for _, i := range nodes {
+		if !s.isUnpredictable() {
+			s.MustBeUp(i, "Crash")
+		}
+	}
+	s.SleepBriefly()
+	s.doNow(fault{"crash", nodes, fmt.Sprintf("crash %v", nodes)}, func() {
+		for _, i := range nodes {
+			if in := s.nodes[i].running(); in != nil { // it has not reached a crash point meanwhile
+				in.Crash()
+			}
+		}
+	})
+}
+
+// Restart starts crashed nodes with what they saved.
+func (s *Sim) Restart(nodes ...int) {
+	if !s.isUnpredictable() || slices.ContainsFunc(nodes, func(i int) bool { return !s.IsUp(i) }) {
+		s.Note("restart %v", nodes)
+	}
+	for _, i := range nodes {
+		s.SleepBriefly()
+		s.nodes[i].storage.removeCrashPoint()
+		if s.isUnpredictable() && !s.nodes[i].latest.Load().IsDown() {
+			continue
+		}
+		if s.IsUp(i) {
+			s.Fail(rules.Harness, fmt.Sprintf("the scenario restarts replica %d, which is running", i))
+		}
+		s.Boot(i)
+	}
+}
+
+// Reboot crashes nodes and restarts them at once. A node may be down already, for example after its crash point.
+func (s *Sim) Reboot(nodes ...int) {
+	if up := slices.DeleteFunc(slices.Clone(nodes), func(i int) bool { return !s.IsUp(i) }); len(up) > 0 {
+		s.Crash(up...)
+	}
+	s.Restart(nodes...)
+}
+
+// Wipe erases the disks of nodes that are down. A voter that comes back without its disk has forgotten its votes
+// and the entries that it acknowledged, so Raft can lose committed entries then. Remove the node from the members
+// first. Its next instance starts as one that has not joined yet.
+func (s *Sim) Wipe(nodes ...int) {
+	s.Step()
+	s.Note("wipe the disks of %v", nodes)
+	for _, i := range nodes {
+		if s.IsUp(i) {
+			s.Fail(rules.Harness, fmt.Sprintf("the scenario wipes the disk of replica %d, which is running", i))
+		}
+		s.CountFault()
+		s.nodes[i].wiped = true
+		s.nodes[i].storage.wipe()
+		s.Record(trace.Wiped, i, trace.Event{})
+	}
+}
+
+// CrashAll stops every node that is running.
+func (s *Sim) CrashAll() {
+	for i := range s.nodes {
+		if s.IsUp(i) {
+			s.Crash(i)
+		}
+	}
+}
+
+// RestartAll starts every node that is down.
+func (s *Sim) RestartAll() {
+	for i := range s.nodes {
+		if !s.IsUp(i) {
+			s.Restart(i)
+		}
+	}
+}
+
+// CrashBeforeSave sets a crash point: the node crashes at its k-th save from now, k from 1, and
+// that save is lost. A restart removes the crash point.
+func (s *Sim) CrashBeforeSave(node, k int) { s.setCrashPoint("CrashBeforeSave", node, k, true) }
+
+// CrashAfterSave sets a crash point after the node's k-th save from now. The save is kept.
+func (s *Sim) CrashAfterSave(node, k int) { s.setCrashPoint("CrashAfterSave", node, k, false) }
+
+func (s *Sim) setCrashPoint(method string, node, k int, before bool) {
+	s.mustPersist(method)
+	when := "after"
+	if before {
+		when = "before"
+	}
+	if !s.system.IsSupervised {
+		s.MustBeUp(node, method)
+	}
+	s.Step()
+	in := s.nodes[node].running()
+	if in == nil { // it has reached an earlier crash point meanwhile, or has ended by itself
+		return
+	}
+	text := fmt.Sprintf("replica %d will crash just %s its save number %d from now", node, when, k)
+	s.doNow(fault{"crash-point", []int{node}, text}, func() {
+		s.nodes[node].storage.setCrashPoint(k, before, func() {
+			if in.Crash() {
+				s.Note("crash [%d] at its crash point, just %s a save", node, when)
+			}
+		})
+	})
+}
+
+// SlowStorage makes every save of a node take up to d, drawn uniformly. 0 undoes it. If the
+// implementation declares UnlockedSaves, Save waits. Otherwise the node is cut off from the
+// network for this time.
+func (s *Sim) SlowStorage(node int, d time.Duration) {
+	text := fmt.Sprintf("saves of replica %d take up to %v", node, d)
+	s.InjectUnless(d == 0, "slow-storage", []int{node}, text, func() { s.delaySaves(node, d) })
+}
+
+func (s *Sim) delaySaves(node int, d time.Duration) {
+	s.net.DeferSends(node) // it may send in the instant in which it saves
+	if d == 0 {
+		s.nodes[node].storage.afterSaves(nil)
+		return
+	}
+	count := s.countFaultOnce()
+	s.nodes[node].storage.afterSaves(func(saves int) {
+		count()
+		took := s.Drawn(d, node, saves)
+		if s.config.Implementation.UnlockedSaves {
+			s.net.Sleep(took)
+		} else {
+			s.net.Stall(node, took)
+		}
+	})
+}
+
+// Pause cuts a node off from the network for d, like a process that is not scheduled. The node
+// does not notice it. See also [System.StandStill].
+func (s *Sim) Pause(node int, d time.Duration) {
+	s.Inject("pause", []int{node}, fmt.Sprintf("pause %d for %v", node, d), func() {
+		if d > 0 && s.IsUp(node) {
+			s.CountFault()
+		}
+		s.AllowOutage(d)
+		s.net.Stall(node, d)
+		if s.system.StandStill != nil {
+			s.system.StandStill(node, d)
+		}
+	})
+}
+
+// stopFaults ends all faults except that nodes are down. blocked is the fate of the messages of a block.
+func (s *Sim) stopFaults(blocked Fate) {
+	s.changes.settling.Store(int64(s.Now()))
+	s.StopStalls()
+	s.stalls.thaw(s.Others())
+	s.setGate(nil, blocked)
+	s.healLinks()
+	s.net.SetConditions(labrpc.Reliable)
+	for _, n := range s.nodes {
+		n.storage.removeCrashPoint()
+		n.storage.afterSaves(nil)
+	}
+}
+
+// Nemesis chooses a random fault: it disconnects a node, heals all links, restarts a node, or
+// cuts off a minority. Each of the further faults is as likely, and gets a random node. All nodes
+// must be running, and are running afterwards.
+func (s *Sim) Nemesis(further ...func(node int)) {
+	switch node, kind := s.Rand.IntN(s.Size()), s.Rand.IntN(4+len(further)); kind {
+	case 0:
+		s.Disconnect(node)
+	case 1:
+		s.Heal()
+	case 2:
+		s.Reboot(node)
+	case 3:
+		order, minority := s.Rand.Perm(s.Size()), (s.Size()-1)/2
+		s.Partition(order[:minority], order[minority:])
+	default:
+		further[kind-4](node)
+	}
+}

@@ -1,0 +1,79 @@
+package sim
+
+import (
+	"math"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/raftcheck/raftcheck/labrpc/trace"
+	"github.com/raftcheck/raftcheck/raftiface"
+)
+
+// manyMessages is more than a whole scenario needs with a usual Raft.
+const manyMessages = 30_000
+
+// PollStates is a [System.Monitor] for nodes that can be asked for their state. It calls ask for each running node
+// again and again, and checks that leaders send heartbeats.
+func (s *Sim) PollStates(ask func(node int)) {
+	throttle := sync.OnceFunc(func() { s.Throttle(s.net.SetLeastDelay) }) // the faults of the scenario stay
+	for !s.HasEnded() && !s.IsStopping() {
+		pause := PollEvery
+		if s.cues.isOn.Load() { // Such runs are long, and this loop would take a third of their time.
+			pause *= 5
+		}
+		s.net.Sleep(pause)
+		s.life.clock.Store(int64(s.Now()))
+		if sent, _ := s.Traffic(); sent > manyMessages {
+			throttle()
+		}
+		wereLong := s.stalls.areLong() // GetState may return only after the stalls
+		for i, n := range s.nodes {
+			if s.IsUp(i) {
+				ask(i)
+			}
+			if s.IsUp(i) { // it can crash while it answers
+				isDelayed := wereLong || s.stalls.areLong() || n.storage.isSlow() || s.isChanged()
+				s.observer.CheckHeartbeats(i, s.timing.Heartbeat, isDelayed)
+			}
+		}
+	}
+}
+
+// FollowMessages is a [System.Monitor] for other nodes. It records which of them send messages as leader.
+func (s *Sim) FollowMessages() {
+	for !isClosed(s.life.closing) {
+		s.net.Sleep(watchEvery + time.Microsecond)
+		for i := range s.nodes {
+			if shown := s.LastShown(i); s.IsUp(i) {
+				s.Record(trace.Shown, i, trace.Event{Term: shown.Term, Leader: shown.Leader})
+			}
+		}
+	}
+}
+
+// stormMessages is how many messages in a second show that replicas repeat requests as fast as the network allows.
+const stormMessages = 500
+
+// Throttle calls slowDown with a delay for messages if the replicas begin a storm of them, until stop is called. A
+// minute of such a storm would take as much processor time as hundreds of runs.
+func (s *Sim) Throttle(slowDown func(time.Duration)) (stop func()) {
+	var isStopped atomic.Bool
+	var watch func(before int)
+	watch = func(before int) {
+		s.net.AfterAs(math.MaxUint32-1, time.Second, func() {
+			switch sent, _ := s.Traffic(); {
+			case isStopped.Load():
+			case sent-before < stormMessages*s.Size()/3:
+				watch(sent)
+			default:
+				delay := min(s.timing.Heartbeat, raftiface.DefaultHeartbeat) / 10
+				s.Note("the replicas have sent %d messages in a second; each now takes %v", sent-before, delay)
+				slowDown(delay)
+			}
+		})
+	}
+	sent, _ := s.Traffic()
+	watch(sent)
+	return func() { isStopped.Store(true) }
+}

@@ -1,0 +1,148 @@
+package sim
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"reflect"
+	"runtime"
+	"strings"
+	"sync/atomic"
+
+	"github.com/raftcheck/raftcheck/internal/rules"
+	"github.com/raftcheck/raftcheck/labrpc"
+	"github.com/raftcheck/raftcheck/labrpc/trace"
+	"github.com/raftcheck/raftcheck/raftiface"
+)
+
+// A node has a number in the network, and a disk that survives crashes.
+type node struct {
+	number  int
+	storage storage
+	starts  int
+	wiped   bool                     // it lost its disk while it was down
+	latest  atomic.Pointer[Instance] // nil before the first start
+
+	disconnected atomic.Bool // by Disconnect
+}
+
+// running returns the node's instance, or nil if it is down or still starting.
+func (n *node) running() *Instance {
+	if in := n.latest.Load(); in != nil && in.IsUp() {
+		return in
+	}
+	return nil
+}
+
+// An Instance is a node from a start to the next crash.
+type Instance struct {
+	Node    int                 // its number
+	Start   int                 // counts the instances of the node, from 1
+	IsWiped bool                // The node has lost its disk, see [Sim.Wipe].
+	Disk    raftiface.Persister // It ignores saves after the crash.
+	Net     *labrpc.Node
+
+	sim           *Sim
+	disk          *disk
+	state         atomic.Int32
+	crashed, kill func() // see [System.Boot]
+}
+
+// The states of an instance.
+const (
+	starting int32 = iota
+	up
+	down
+)
+
+// IsUp reports whether the instance has started and not crashed.
+func (in *Instance) IsUp() bool { return in.state.Load() == up }
+
+// IsDown reports whether the instance has crashed. While it starts, it is neither up nor down.
+func (in *Instance) IsDown() bool { return in.state.Load() == down }
+
+// Rand returns a source of random numbers for the code of the instance.
+func (in *Instance) Rand() *rand.Rand {
+	return rand.New(rand.NewPCG(in.sim.config.Seed, uint64(in.Node)<<32|uint64(in.Start)))
+}
+
+// Logf records a line that the instance prints.
+func (in *Instance) Logf(format string, args ...any) { in.sim.logf(in.Node, format, args...) }
+
+// BeginSave crashes the instance if its next save has a crash point before it. It is for saves that take time.
+func (in *Instance) BeginSave() { in.disk.beginSave() }
+
+// Boot starts an instance of a node with what its disk contains. Unlike [Sim.Restart], it records no action.
+func (s *Sim) Boot(node int) {
+	n := s.nodes[node]
+	n.starts++
+	in := &Instance{Node: node, Start: n.starts, IsWiped: n.wiped, sim: s, disk: n.storage.open()}
+	in.Disk, in.Net = in.disk, s.net.Boot(node)
+	n.latest.Store(in)
+	in.crashed, in.kill = s.system.Boot(in)
+	if !in.state.CompareAndSwap(starting, up) { // it crashed meanwhile
+		in.stop()
+	}
+}
+
+// Crash disconnects the instance from the network and its disk. It returns false if the instance was down before.
+// Unlike [Sim.Crash], it records no action.
+func (in *Instance) Crash() bool {
+	before := in.state.Swap(down)
+	if before == down {
+		return false
+	}
+	if !in.sim.HasEnded() {
+		in.sim.CountFault()
+	}
+	in.disk.close()
+	in.Net.Halt()
+	if before == up {
+		if in.crashed != nil {
+			in.crashed()
+		}
+		in.stop()
+	}
+	return true
+}
+
+func (in *Instance) stop() {
+	if in.kill != nil {
+		go in.Call("Kill", in.kill)
+	}
+}
+
+// logf records a line that a node prints.
+func (s *Sim) logf(node int, format string, args ...any) {
+	text := fmt.Sprintf(format, args...)
+	s.life.printed.Add(int64(len(text)))
+	s.failures.lastLine.Store(&trace.Event{At: s.Now(), Text: text})
+	s.Record(trace.Printed, node, trace.Event{Text: text})
+}
+
+// Serve answers messages to the instance with the methods of the receivers.
+func (in *Instance) Serve(receivers ...any) {
+	s := in.sim
+	if s.config.Contents {
+		for _, r := range receivers {
+			s.placeMethods(r)
+		}
+	}
+	if err := in.Net.Serve(receivers...); err != nil {
+		s.Fail(rules.ContractMake, err.Error())
+	}
+}
+
+// placeMethods finds the code of the methods that answer messages.
+func (s *Sim) placeMethods(receiver any) {
+	t := reflect.TypeOf(receiver)
+	name := t.Name()
+	if t.Kind() == reflect.Pointer {
+		name = t.Elem().Name()
+	}
+	for m := range t.Methods() {
+		f := runtime.FuncForPC(m.Func.Pointer())
+		if file, line := f.FileLine(f.Entry()); strings.HasSuffix(file, ".go") { // not a method of an embedded type
+			s.places.Store(name+"."+m.Name, fmt.Sprintf("%s (%s:%d)", f.Name(), file, line))
+		}
+	}
+}

@@ -1,0 +1,69 @@
+package sim
+
+import (
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/raftcheck/raftcheck/internal/rules"
+)
+
+// Omissions are the changes with which package worker finds what a failure needs. Unlike a [Change], they do not name
+// faults by their times, because each omission moves all later events. The zero value changes nothing.
+type Omissions struct {
+	// Faults, if not nil, reports whether to skip a fault. The number is its position in [rules.Result.Injected].
+	Faults func(number int) bool
+	// Duplicates leaves out the duplicates of messages.
+	Duplicates bool
+	// Delays, if not nil, reports whether to leave out a delay that would begin at a time. See [rules.Delay.Lock].
+	Delays func(lock uint64, at time.Duration) bool
+	// Often makes the remaining delays frequent.
+	Often bool
+	// After, if not 0, is the time at which the run ends with [rules.Expectation].
+	After time.Duration
+}
+
+// injected has the faults and delays of a run so far.
+type injected struct {
+	mu     sync.Mutex
+	faults []rules.Fault
+	delays []rules.Delay
+}
+
+// omits records a fault that is due now, and reports whether the run leaves it out.
+func (s *Sim) omits(f fault, duplicates bool) bool {
+	due := rules.Fault{At: s.Now(), Kind: f.kind, Text: f.text, Duplicates: duplicates}
+	s.injected.mu.Lock()
+	number := len(s.injected.faults)
+	s.injected.faults = append(s.injected.faults, due)
+	s.injected.mu.Unlock()
+	if omit := s.config.Without.Faults; omit == nil || !omit(number) {
+		return false
+	}
+	s.changes.latest.Store(int64(due.At))
+	return true
+}
+
+// scheduleEnd ends the run at [Omissions.After].
+func (s *Sim) scheduleEnd() {
+	if after := s.config.Without.After; after > 0 {
+		s.net.After(after, func() {
+			if !s.HasEnded() {
+				s.Report(s.Failure(rules.Expectation, "the rest of the run is left out"))
+			}
+		})
+	}
+}
+
+func (in *injected) addDelay(d rules.Delay) {
+	in.mu.Lock()
+	defer in.mu.Unlock()
+	in.delays = append(in.delays, d)
+}
+
+// addTo copies the faults and delays to a result.
+func (in *injected) addTo(r *rules.Result) {
+	in.mu.Lock()
+	defer in.mu.Unlock()
+	r.Injected, r.Delays = slices.Clone(in.faults), slices.Clone(in.delays)
+}

@@ -1,0 +1,23 @@
+package sim
+
+import "time"
+
+// Liveness only holds after the faults have ended. So the time of an outage does not count for the timeouts of a run.
+
+// AllowOutage says that the faults of the scenario may prevent all progress for d from now. Clients of a service may
+// wait during this time, and their timeouts start after it.
+func (s *Sim) AllowOutage(d time.Duration) {
+	for end := int64(s.Now() + d); ; {
+		if before := s.outageEnd.Load(); before >= end || s.outageEnd.CompareAndSwap(before, end) {
+			return
+		}
+	}
+}
+
+// AfterOutage returns the time from now until a timeout ends that starts after the outage.
+func (s *Sim) AfterOutage(timeout time.Duration) time.Duration {
+	return timeout + max(0, time.Duration(s.outageEnd.Load())-s.Now())
+}
+
+// SinceOutage returns the time since the last fault or repair. It is negative during an outage.
+func (s *Sim) SinceOutage() time.Duration { return s.Now() - time.Duration(s.outageEnd.Load()) }

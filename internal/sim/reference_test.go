@@ -1,0 +1,32 @@
+package sim_test
+
+import (
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/raftcheck/raftcheck/internal/bubble"
+	"github.com/raftcheck/raftcheck/internal/cluster"
+	"github.com/raftcheck/raftcheck/internal/rules"
+	"github.com/raftcheck/raftcheck/internal/sim"
+	"github.com/raftcheck/raftcheck/raft"
+	"github.com/raftcheck/raftcheck/raftiface"
+)
+
+// The tests of package sim_test need messages and saves, so they use the reference Raft.
+
+type Cluster = cluster.Cluster
+
+func configFor(impl raftiface.Implementation) sim.Config {
+	limits := bubble.Limits{Timeout: time.Minute, Memory: 2048}
+	return sim.Config{Implementation: impl, Replicas: 3, Seed: 1, Limits: limits}
+}
+
+// referencePasses runs a scenario that must pass, and returns the result.
+func referencePasses(t *testing.T, scenario func(c *Cluster)) *rules.Result {
+	t.Helper()
+	r := cluster.Run(t, configFor(raft.Implementation()), 0, scenario)
+	require.Nil(t, r.Failure, "%v", r.Failure)
+	return r
+}

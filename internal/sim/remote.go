@@ -1,0 +1,126 @@
+package sim
+
+import (
+	"cmp"
+	"fmt"
+	"math/rand/v2"
+	"sync"
+	"time"
+
+	"github.com/raftcheck/raftcheck/internal/bubble"
+	"github.com/raftcheck/raftcheck/internal/rules"
+	"github.com/raftcheck/raftcheck/labrpc"
+)
+
+// A Remote is a Raft, a server or a client whose code runs in a process of its own. This code is not trusted.
+type Remote interface {
+	// Boot starts the process. It is called once, before all other methods.
+	Boot(Host)
+	// Kill ends the process. It may be called again.
+	Kill()
+}
+
+// remotes are the processes of a run.
+type remotes struct {
+	mu     sync.Mutex
+	all    []Remote
+	waited time.Duration  // for their steps, in real time
+	cost   *rules.Failure // the first bound on costs that was exceeded, or nil
+}
+
+// BootIfRemote starts the code of a node if it is a [Remote].
+func (s *Sim) BootIfRemote(node int, code any) {
+	if p, ok := code.(Remote); ok {
+		s.remotes.mu.Lock()
+		s.remotes.all = append(s.remotes.all, p)
+		s.remotes.mu.Unlock()
+		p.Boot(Host{s, node})
+	}
+}
+
+// list returns all processes so far, including ended ones.
+func (p *remotes) list() []Remote {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.all
+}
+
+// postponeCost keeps a failure of [rules.Efficiency] for the end of a run with processes, and reports whether it has.
+// Such a failure does not count. If it ended the run, code could escape the other checks by its costs.
+func (p *remotes) postponeCost(f rules.Failure) bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if len(p.all) > 0 {
+		p.cost = cmp.Or(p.cost, &f)
+	}
+	return len(p.all) > 0
+}
+
+// reportPostponedCost reports the failure of postponeCost, if there is one.
+func (s *Sim) reportPostponedCost(r *rules.Result) {
+	s.remotes.mu.Lock()
+	defer s.remotes.mu.Unlock()
+	r.Failure = cmp.Or(r.Failure, s.remotes.cost)
+}
+
+// A Host is the node of a [Remote]. Its methods are safe for concurrent use.
+type Host struct {
+	sim  *Sim
+	node int
+}
+
+// After calls f at an instant of its own, as [labrpc.Network.After] does.
+func (h Host) After(d time.Duration, f func()) (cancel func() bool) {
+	return h.sim.net.AfterAs(uint64(h.node), d, func() {
+		labrpc.Enter(h.node)
+		f()
+	})
+}
+
+// Print records a line that the process has printed.
+func (h Host) Print(line string) { h.sim.logf(h.node, "%s", line) }
+
+// Fail fails the run. what follows the name of the node. dump has the stacks of the process, or is "".
+func (h Host) Fail(property rules.Property, what, dump string) {
+	name := fmt.Sprint("replica ", h.node)
+	if h.node >= h.sim.Size() {
+		name = fmt.Sprint("client ", h.node-h.sim.Size())
+	}
+	f := h.sim.Failure(property, name+" "+what)
+	f.Detail, f.Places = dump, bubble.Culprit(dump)
+	if place := bubble.Foreign(dump); place != "" {
+		f.What = append(f.What, "in "+place)
+	}
+	h.sim.Report(f)
+}
+
+// longestWait is the real time that a run may wait for all its processes together.
+const longestWait = 5 * time.Minute
+
+// AddWait adds the real time of a step. It fails a run whose processes are too slow.
+func (h Host) AddWait(d time.Duration) {
+	p := &h.sim.remotes
+	p.mu.Lock()
+	p.waited += d
+	isOver := p.waited > longestWait
+	p.mu.Unlock()
+	if isOver {
+		h.Fail(rules.ContractStuck, fmt.Sprintf("and the others have run for %v of real time", longestWait), "")
+	}
+}
+
+// StallsOneIn returns the number of locks of which one should be delayed now, or 0. See [IsStalled].
+func (h Host) StallsOneIn() int {
+	if mode := h.sim.stalls.mode.Load(); mode != nil && h.sim.Now() < mode.end {
+		return mode.oneIn
+	}
+	return 0
+}
+
+// Stall returns when a goroutine of the process may lock a mutex.
+func (h Host) Stall(place bubble.LockPlace) {
+	s := h.sim
+	if mode, now := s.stalls.mode.Load(), s.Now(); mode != nil && now < mode.end {
+		s.stalls.wait(stall{place, now}, rand.NewPCG(s.config.Seed^place.ID, uint64(now)).Uint64(), mode)
+	}
+}

@@ -1,0 +1,77 @@
+package sim
+
+import (
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/raftcheck/raftcheck/internal/rules"
+)
+
+// A fakeRemote is a [Remote] without a process.
+type fakeRemote struct {
+	in   *Instance
+	host Host
+}
+
+func (r *fakeRemote) Boot(h Host) { r.host = h }
+
+func (*fakeRemote) Kill() {}
+
+// runRemotes runs a scenario that must fail on fakeRemotes.
+func runRemotes(t *testing.T, scenario func(c *Sim, remotes []*fakeRemote)) *rules.Failure {
+	var s *Sim
+	var remotes []*fakeRemote
+	s = newIdle(func(_ *Config, system *System) {
+		system.Boot = func(in *Instance) (crashed, kill func()) {
+			remotes = append(remotes, &fakeRemote{in: in})
+			s.BootIfRemote(in.Node, remotes[in.Node])
+			return nil, nil
+		}
+	})
+	r := s.Run(t, func() { scenario(s, remotes) })
+	require.NotNil(t, r.Failure)
+	return r.Failure
+}
+
+// High costs do not count, so they must not hide a later failure.
+func TestCostsDoNotEndARunWithProcesses(t *testing.T) {
+	f := runRemotes(t, func(c *Sim, _ []*fakeRemote) {
+		c.CheckCost("bytes", 11, 10)
+		c.Check(false, "a bug")
+	})
+	require.Equal(t, rules.Claim, f.Property)
+
+	f = runRemotes(t, func(c *Sim, _ []*fakeRemote) {
+		c.CheckCost("bytes", 11, 10)
+		c.CheckCost("messages", 11, 10)
+	})
+	require.Equal(t, rules.Efficiency, f.Property)
+	require.Equal(t, []string{"bytes: 11, want at most 10"}, f.What)
+}
+
+func TestFloodOfAProcessCounts(t *testing.T) {
+	f := runRemotes(t, func(c *Sim, remotes []*fakeRemote) {
+		c.Disconnect(0)
+		for range 2 {
+			go func() {
+				for i := range 6000 {
+					remotes[0].in.Net.Peers()[1].Send("Any.Method", &i)
+				}
+			}()
+			c.Sleep(time.Millisecond)
+		}
+	})
+	require.Contains(t, f.What[0], "sent 10000 messages within")
+	require.Equal(t, rules.ContractStuck, f.Property)
+}
+
+func TestSlowProcessesFail(t *testing.T) {
+	f := runRemotes(t, func(c *Sim, remotes []*fakeRemote) {
+		remotes[0].host.AddWait(longestWait)
+		c.Check(true, "the limit is not exceeded")
+		remotes[1].host.AddWait(1)
+	})
+	require.Equal(t, []string{"replica 1 and the others have run for 5m0s of real time"}, f.What)
+}

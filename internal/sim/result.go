@@ -1,0 +1,82 @@
+package sim
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/raftcheck/raftcheck/internal/bubble"
+	"github.com/raftcheck/raftcheck/internal/rules"
+	"github.com/raftcheck/raftcheck/labrpc"
+	"github.com/raftcheck/raftcheck/raftiface"
+)
+
+// result ends the run. It may be called outside of the bubble.
+func (s *Sim) result(outcome bubble.Outcome) *rules.Result {
+	f := FailureOf(outcome)
+	if f != nil {
+		s.life.ended.CompareAndSwap(0, int64(f.At))
+	} else if outcome.Left > 0 && !s.config.Implementation.MayLeak {
+		what := fmt.Sprintf("%d goroutine(s) are still running %v after all replicas were killed, %s",
+			outcome.Left, s.killGrace(), strings.Join(outcome.Facts, "; "))
+		f = &rules.Failure{
+			Property: rules.ContractLeak, At: outcome.At, What: []string{what},
+			Places: outcome.Places, Detail: outcome.Goroutines,
+		}
+	}
+	r := s.observer.End(f)
+	if crash := s.failures.firstCrash.Load(); crash != nil && s.mayNotCount(r.Failure) {
+		r.Failure = crash
+	}
+	s.failures.mistakes = labrpc.Hints()
+	r.Replicas, r.Virtual = s.Size(), time.Duration(s.life.ended.Load())
+	r.Hints = slices.Concat(s.failures.mistakes, loops())
+	r.Abandoned, r.Leaked = outcome.Abandoned(), outcome.Left
+	if groups := s.system.Rules.Groups; len(groups) > 1 {
+		r.Groups = groups
+	}
+	s.injected.addTo(r)
+	r.FaultsInEffect = int(s.evidence.faults.Load())
+	if why := s.evidence.notReached.Load(); why != nil {
+		r.NotReached = *why
+	}
+	if r.History = s.system.History(); s.net != nil {
+		r.Messages, r.Bytes = s.net.Total()
+	}
+	return r
+}
+
+// mayNotCount reports whether a run may pass in spite of a failure, which may be nil. Such a failure must not hide a
+// later panic.
+func (s *Sim) mayNotCount(f *rules.Failure) bool {
+	isKnown := func(k raftiface.KnownIssue) bool { return k.Property == string(f.Property) }
+	return f != nil && f.Property != rules.NoPanic && f.Property != rules.NoExit &&
+		(f.Property.Class() == rules.Cost || slices.ContainsFunc(s.config.Implementation.Known, isKnown))
+}
+
+// loops returns a hint for each loop without a pause since the last run.
+func loops() (all []string) {
+	for _, place := range bubble.Loops() {
+		all = append(all, place+" loops without a pause and uses a whole processor. "+
+			"Sleep there, or wait on a sync.Cond")
+	}
+	return all
+}
+
+// FailureOf returns the failure of a run that did not end by itself, or nil.
+func FailureOf(o bubble.Outcome) *rules.Failure {
+	first := min(1, len(o.Facts))
+	f := rules.Failure{At: o.At, What: o.Facts[:first], Causes: o.Facts[first:], Places: o.Places, Detail: o.Goroutines}
+	switch o.End {
+	case bubble.Returned:
+		return nil
+	case bubble.Stuck, bubble.Slow:
+		f.Property = rules.ContractStuck
+	case bubble.TooLarge:
+		f.Property = rules.ContractMemory
+	default:
+		f.Property = rules.Harness
+	}
+	return &f
+}

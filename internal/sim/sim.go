@@ -1,0 +1,222 @@
+package sim
+
+import (
+	"cmp"
+	"math/rand/v2"
+	"runtime/debug"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/raftcheck/raftcheck/checker"
+	"github.com/raftcheck/raftcheck/internal/bubble"
+	"github.com/raftcheck/raftcheck/internal/fields"
+	"github.com/raftcheck/raftcheck/internal/rules"
+	"github.com/raftcheck/raftcheck/labrpc"
+	"github.com/raftcheck/raftcheck/labrpc/trace"
+	"github.com/raftcheck/raftcheck/raftiface"
+)
+
+// A Config describes a run.
+type Config struct {
+	// Implementation describes the Raft on the nodes.
+	Implementation raftiface.Implementation
+	// Replicas is the number of nodes.
+	Replicas int
+	// Members is how many of them are voters at the start, counted from node 0. The others are running, too, and may
+	// join. 0 means all.
+	Members int
+	// Seed determines the run.
+	Seed uint64
+	// Volatile means that the scenario must not crash nodes, because the Raft may not persist its state.
+	Volatile bool
+	// Changes make the run differ from the scenario.
+	Changes []Change
+	// Without has what the run leaves out.
+	Without Omissions
+	// Contents means that the trace has the contents of messages for people.
+	Contents bool
+	// Ignored are the message rules that are not checked.
+	Ignored []rules.Property
+	// Watch, if not nil, receives each event at once, also those before the end of the process. It gets the events
+	// of one instant in any order.
+	Watch func(trace.Event)
+	// Limits are the limits for real time and memory.
+	Limits bubble.Limits
+	// Date is what the wall clocks of simulated machines show at the start.
+	Date time.Time
+}
+
+// A System is what runs on the nodes. Boot, Settle and History are required. It has functions and not methods, because
+// scenarios see all methods of a subject.
+type System struct {
+	// Rules says what the checks can see: Groups, Clients, Compacts and Bytes. [New] sets the other fields.
+	Rules rules.Config
+	// IsSupervised means that nodes may end and start by themselves.
+	IsSupervised bool
+
+	// Begin starts the nodes. By default, they start one after the other.
+	Begin func()
+	// Boot starts the code of a node. crashed is called in the instant of a crash. It must not wait or call that code,
+	// which may be in the middle of a save. kill stops the code, on a goroutine of its own. Both may be nil.
+	Boot func(in *Instance) (crashed, kill func())
+	// Monitor records terms and leaders until the run ends. See [Sim.PollStates] and [Sim.FollowMessages].
+	Monitor func()
+	// Observe receives each event of the network, also of clients. It must not block.
+	Observe func(trace.Event)
+	// StandStill stops the code of a node during [Sim.Pause].
+	StandStill func(node int, d time.Duration)
+	// FindLeaders is called by [Sim.FollowCues], for a system whose events do not show leaders. See [Sim.NoteLeader].
+	FindLeaders func()
+	// Settle ends a scenario that has not failed. It ends the faults, and checks that the system works.
+	Settle func()
+	// End is called in the bubble, after the nodes are killed.
+	End func()
+
+	// History returns the operations of the clients. It may be called outside of the bubble.
+	History func() checker.History
+	// AddConditions adds what the system knows to the input of [Sim.Obstacles].
+	AddConditions func(*rules.Conditions)
+	// Explain returns what the system knows about the failure of a run that has ended. The report has a bug before the
+	// causes that the events show, a cause after them, and the context at its end.
+	Explain func(*rules.Result) (bug, cause, context rules.Explanation)
+}
+
+// A Sim runs nodes in virtual time, with a network, disks and faults.
+//
+// Methods that check something end the scenario at the first failure. They may be called on
+// the goroutine of the scenario and on those started with [Sim.Go].
+type Sim struct {
+	// Rand is for random choices of the scenario. It follows from the seed, and is not safe
+	// for concurrent use.
+	Rand *rand.Rand
+
+	config   Config
+	system   System
+	timing   raftiface.Timing
+	observer *rules.Observer
+	net      *labrpc.Network
+	nodes    []*node
+	places   sync.Map // method name → where its code is
+	calls    sync.Map // *pendingCall → nil
+
+	life      life
+	stalls    stalls
+	changes   changes
+	injected  injected
+	evidence  evidence
+	failures  failures
+	remotes   remotes
+	cues      cues
+	victims   []int        // of the last Block since the last probe
+	outageEnd atomic.Int64 // the time of the latest fault or repair, or the end of an allowed outage
+}
+
+// New returns a simulation that has not begun. Call [Sim.Run] once.
+func New(config Config, system System) *Sim {
+	checks := system.Rules
+	checks.Replicas, checks.Members = config.Replicas, raftiface.AllVoters(cmp.Or(config.Members, config.Replicas))
+	checks.Efficient, checks.Features = config.Implementation.Efficient, config.Implementation.Features
+	checks.Ignored, checks.Watch = config.Ignored, config.Watch
+	s := &Sim{
+		Rand:     rand.New(rand.NewPCG(config.Seed, 0x5c)),
+		config:   config,
+		system:   system,
+		timing:   config.Implementation.Timing.WithDefaults(),
+		observer: rules.Observe(checks),
+		changes:  changes{made: make([]atomic.Bool, len(config.Changes))},
+	}
+	for i := range config.Replicas {
+		n := &node{number: i}
+		n.storage.saved = func() { s.Record(trace.Saved, i, trace.Event{}) }
+		s.nodes = append(s.nodes, n)
+	}
+	return s
+}
+
+// open starts the network. It is called in the bubble, to which its channels belong.
+func (s *Sim) open() {
+	s.stalls.sim = s
+	bubble.DelayLocks(s.stalls.delay)
+	s.life.closing = make(chan struct{})
+	s.net = labrpc.New(labrpc.Config{
+		Replicas:   s.config.Replicas + s.system.Rules.Clients,
+		Seed:       s.config.Seed,
+		Conditions: labrpc.Reliable,
+		AtMostOnce: s.config.Implementation.CallsAtMostOnce,
+		Change:     s.changeMessage,
+		Contents:   s.config.Contents,
+		Read:       s.reader(),
+		Record:     s.recordNetwork,
+		Report:     s.reportRPC,
+	})
+	s.life.stopped = s.observer.Begin(s.net.Now)
+}
+
+// reader returns the function that reads messages. If the trace has contents, it also finds the
+// code that sends a message.
+func (s *Sim) reader() func(m *trace.Message, content any) {
+	read := fields.Reader(s.config.Implementation.Translate)
+	if !s.config.Contents {
+		return read
+	}
+	return func(m *trace.Message, content any) {
+		read(m, content)
+		if m.Request == nil {
+			m.Place = bubble.Foreign(string(debug.Stack()))
+		} else if place, ok := s.places.Load(m.Method); ok {
+			m.Place = place.(string)
+		}
+	}
+}
+
+// Network returns the network. It exists from the beginning of the run.
+func (s *Sim) Network() *labrpc.Network { return s.net }
+
+// Observer returns the observer, which checks the events and knows what they show. See [rules.Ask].
+func (s *Sim) Observer() *rules.Observer { return s.observer }
+
+// Seed returns the seed of the run.
+func (s *Sim) Seed() uint64 { return s.config.Seed }
+
+// Size returns the number of nodes.
+func (s *Sim) Size() int { return len(s.nodes) }
+
+// Others returns all nodes except the given ones.
+func (s *Sim) Others(except ...int) (rest []int) {
+	for i := range s.nodes {
+		if !slices.Contains(except, i) {
+			rest = append(rest, i)
+		}
+	}
+	return rest
+}
+
+// NextAfter returns the n-th node after the given one. Node 0 follows the last node.
+func (s *Sim) NextAfter(node, n int) int { return (node + n) % s.Size() }
+
+// Traffic returns the number of messages and bytes so far. A request and its reply count as
+// one message.
+func (s *Sim) Traffic() (messages, bytes int) { return s.net.Total() }
+
+// Sent returns the number of messages that a node has sent so far, without replies.
+func (s *Sim) Sent(node int) (messages int) { return s.net.Sent(node) }
+
+// Record records an event of a node that happens now. -1 stands for no node.
+func (s *Sim) Record(kind trace.Kind, node int, e trace.Event) {
+	e.At, e.Kind, e.From, e.To = s.Now(), kind, node, -1
+	if kind == trace.Fault {
+		s.AllowOutage(0)
+	}
+	s.cues.watch(e)
+	s.observer.Add(e)
+}
+
+// LastShown returns the last state that a replica has shown.
+func (s *Sim) LastShown(replica int) rules.State {
+	return rules.Ask(s.observer, func(c *rules.Checker) rules.State { return c.StateOf(replica) })
+}
+
+// Members returns the latest configuration that any replica has applied before this instant.
+func (s *Sim) Members() raftiface.Membership { return rules.Ask(s.observer, (*rules.Checker).Members) }
