@@ -1,7 +1,10 @@
 package clients
 
 import (
+	"maps"
+	"math"
 	"math/rand/v2"
+	"slices"
 	"time"
 
 	"github.com/raftcheck/raftcheck/checker"
@@ -13,8 +16,6 @@ type Port interface {
 	Has(checker.Kind) bool
 	// Try executes an operation of such a kind once. The caller has an instant of its own.
 	Try(Operation) Answer
-	// Random returns the client's n-th random operation, for one of some keys.
-	Random(keys, n int) checker.Input
 }
 
 // AnyServer lets the port find a server that executes an operation.
@@ -44,8 +45,11 @@ type Client struct {
 	ID   int // in the history
 	Rand *rand.Rand
 	Port Port
+	*Workload
 
-	pool *Pool
+	pool     *Pool
+	own      ownKeys
+	answerer int // the server that has answered last
 }
 
 // Get reads a key.
@@ -79,28 +83,49 @@ func (cl *Client) PutTo(server int, key, value string) (ok bool) {
 // itself, so it ignores the server. If the subject lacks the operation, another one replaces it.
 func (cl *Client) DoAt(server int, input checker.Input) (output checker.Output, ok bool) {
 	cl.Step() // an operation that begins in the instant in which another one ends would count as concurrent
-	op := cl.Begin(server, cl.adapt(input))
+	op := cl.Begin(server, adapt(input, cl.Port.Has))
 	answer := cl.Port.Try(op)
 	cl.End(op, answer)
+	if ok = answer.Outcome == checker.Done; ok {
+		cl.answerer = answer.Server
+		cl.Note(op.Input, answer.Output)
+		if op.Kind != checker.Get {
+			cl.pool.sim.NoteAcknowledgement(server)
+		}
+	}
 	if answer.Pause > 0 {
 		cl.Sleep(answer.Pause)
-	}
-	if ok = answer.Outcome == checker.Done; ok && input.Kind != checker.Get {
-		cl.pool.sim.NoteAcknowledgement(server)
 	}
 	cl.pool.sim.StopIfFailed()
 	return answer.Output, ok
 }
 
-// adapt returns an operation that the subject has. A put replaces another write, and a get replaces a delete.
-func (cl *Client) adapt(in checker.Input) checker.Input {
-	switch {
-	case cl.Port.Has(in.Kind) && (in.Kind != checker.CompareAndSet || in.Expect != "" || cl.Port.Has("")):
-		return in
-	case in.Kind == checker.Delete:
-		return checker.Input{Kind: checker.Get, Key: in.Key}
+// retryPause is the time between the tries of [Client.Retry].
+const retryPause = 200 * time.Millisecond
+
+// Retry calls a function until it succeeds, and reports whether it did within the time.
+func (cl *Client) Retry(within time.Duration, try func() (ok bool)) (ok bool) {
+	for deadline := cl.pool.sim.Now() + within; !try(); cl.Sleep(retryPause) {
+		if cl.pool.sim.Now() > deadline {
+			return false
+		}
 	}
-	return checker.Input{Kind: checker.Put, Key: in.Key, Value: in.Value}
+	return true
+}
+
+// ReadAll makes the last reads of a run at a server, so that the history shows lost writes. It reads each key of the
+// history until it gets an answer. If that takes longer than patience, it returns false and the key.
+func (cl *Client) ReadAll(server int, patience time.Duration) (unread string, ok bool) {
+	keys := map[string]bool{}
+	for _, op := range cl.pool.Recorder.History() {
+		keys[op.Input.Key] = true
+	}
+	for _, key := range slices.Sorted(maps.Keys(keys)) {
+		if !cl.Retry(patience, func() bool { _, ok := cl.GetFrom(server, key); return ok }) {
+			return key, false
+		}
+	}
+	return "", true
 }
 
 // Begin records that the client begins an operation. Only a subject that bypasses the port calls it.
@@ -122,11 +147,9 @@ func (cl *Client) End(op Operation, answer Answer) {
 	}
 }
 
-// FollowUp executes some optional operations after a random one on a key, if the port has such operations.
-func (cl *Client) FollowUp(key string) {
-	if port, ok := cl.Port.(interface{ FollowUpOn(key string) }); ok {
-		port.FollowUpOn(key)
-	}
+// Between draws a duration whose logarithm is uniformly distributed.
+func (cl *Client) Between(least, most time.Duration) time.Duration {
+	return time.Duration(float64(least) * math.Pow(float64(most)/float64(least), cl.Rand.Float64()))
 }
 
 // Step gives the client an instant of its own.
@@ -137,26 +160,3 @@ func (cl *Client) Sleep(d time.Duration) { cl.pool.sim.SleepAs(cl.Caller(), d) }
 
 // Caller returns the number that orders the timers of the client among those of other clients.
 func (cl *Client) Caller() uint64 { return uint64(cl.ID) + 1 }
-
-// OutputOfSwap returns the result of a compare-and-set whose client only knows whether it swapped.
-func OutputOfSwap(in checker.Input, swapped bool) checker.Output {
-	if swapped {
-		return checker.Output{Value: in.Expect, Found: true, Swapped: true}
-	}
-	return checker.Output{Hidden: true}
-}
-
-// LastSeen has the latest value of each key that was read or written, or "". A compare-and-set expects it.
-type LastSeen map[string]string
-
-// Note records the result of an operation.
-func (seen LastSeen) Note(in checker.Input, out checker.Output) {
-	switch {
-	case in.Kind == checker.Get:
-		seen[in.Key] = out.Value
-	case in.Kind == checker.Put || out.Swapped:
-		seen[in.Key] = in.Value
-	default:
-		delete(seen, in.Key)
-	}
-}

@@ -10,31 +10,46 @@ import (
 	"github.com/raftcheck/raftcheck/internal/sim"
 )
 
+// Habits say how the clients of a subject behave.
+type Habits struct {
+	// A busy client waits between these times before each operation.
+	ShortestPause, LongestPause time.Duration
+	// ErrorPause, if not 0, is its further pause after an error. It then only reads until it gets an answer, because
+	// each write that fails makes the history harder to check.
+	ErrorPause time.Duration
+	// TestsState means that the state machine is a part of the subject. See [Client.Perform].
+	TestsState bool
+}
+
+// UsualHabits are those for a subject that runs in raftcheck's process.
+var UsualHabits = Habits{ShortestPause: 15 * time.Millisecond, LongestPause: 50 * time.Millisecond}
+
 // A Pool has the clients of a run, and their history.
 type Pool struct {
 	// Recorder has the history.
 	Recorder *checker.Recorder
-	// Spared counts the operations of spare clients.
-	Spared int
 
 	sim       *sim.Sim
+	habits    Habits
 	newClient func() *Client
 	count     atomic.Int64
 	stopped   atomic.Bool    // by Stop
 	running   sync.WaitGroup // the functions of Go
 	spares    [MostSpares]spare
+	spared    int     // counts the operations of spare clients
 	prober    *Client // or nil
 }
 
 // NewPool returns a pool without clients. newClient is the subject's way to make one; it calls [Pool.Add].
-func NewPool(s *sim.Sim, newClient func() *Client) *Pool {
-	return &Pool{Recorder: checker.NewRecorder(s.Now), sim: s, newClient: newClient}
+func NewPool(s *sim.Sim, habits Habits, newClient func() *Client) *Pool {
+	return &Pool{Recorder: checker.NewRecorder(s.Now), sim: s, habits: habits, newClient: newClient}
 }
 
 // Add returns the next client. The caller sets its port.
 func (p *Pool) Add() *Client {
 	id := int(p.count.Add(1)) - 1
-	return &Client{ID: id, Rand: rand.New(rand.NewPCG(p.sim.Seed(), uint64(id))), pool: p}
+	r := rand.New(rand.NewPCG(p.sim.Seed(), uint64(id)))
+	return &Client{ID: id, Rand: r, Workload: NewWorkload(id, r), pool: p}
 }
 
 // Prober returns the client of the probes. They share one, because the number of clients may be limited.
@@ -45,28 +60,36 @@ func (p *Pool) Prober() *Client {
 	return p.prober
 }
 
-// Start starts n clients that read and write random keys until Stop. keys is the number of keys.
-func (p *Pool) Start(n, keys int) {
+// Start starts n new clients that execute random operations until Stop.
+func (p *Pool) Start(n int, keys *Keys) {
 	p.sim.StopIfFailed()
 	p.stopped.Store(false)
 	for range n {
-		cl := p.newClient()
-		p.Go(func() {
-			for n := 1; !p.IsStopped(); n++ {
-				cl.Sleep(10*time.Millisecond + time.Duration(cl.Rand.IntN(int(40*time.Millisecond))))
-				input := cl.Port.Random(keys, n)
-				if cl.Do(input); !p.IsStopped() {
-					cl.FollowUp(input.Key)
-				}
-			}
-		})
+		p.KeepBusy(p.newClient(), keys)
 	}
+}
+
+// KeepBusy lets a client execute random operations until Stop.
+func (p *Pool) KeepBusy(cl *Client, keys *Keys) {
+	p.Go(func() {
+		for ok := false; !p.IsStopped(); {
+			pause, mix := cl.Between(p.habits.ShortestPause, p.habits.LongestPause), usualMix
+			if !ok && p.habits.ErrorPause > 0 {
+				pause, mix = pause+p.habits.ErrorPause, Mix{checker.Get}
+			}
+			cl.Sleep(pause)
+			input := cl.Draw(mix, keys)
+			if _, ok = cl.Do(input); ok && !p.IsStopped() {
+				cl.followUp(input.Key)
+			}
+		}
+	})
 }
 
 // Go runs f on another goroutine. f must return soon after Stop.
 func (p *Pool) Go(f func()) { p.running.Go(func() { p.sim.Guard(f) }) }
 
-// Stop stops the clients of Start and Go. It returns a function that waits for their last operations.
+// Stop stops the busy clients and the functions of Go. It returns a function that waits for their last operations.
 func (p *Pool) Stop() (wait func()) {
 	p.stopped.Store(true)
 	return p.running.Wait
@@ -87,9 +110,9 @@ const MostSpares = 12
 // InBackground gives an operation to an idle spare client. It does nothing if the first few of them are busy.
 func (p *Pool) InBackground(few int, operation func(cl *Client)) {
 	p.sim.Step()
-	p.Spared++
+	p.spared++
 	for n := range few {
-		spare := &p.spares[(p.Spared+n)%few]
+		spare := &p.spares[(p.spared+n)%few]
 		if spare.Client == nil {
 			spare.Client = p.newClient()
 		}

@@ -1,9 +1,6 @@
 package cluster
 
 import (
-	"fmt"
-	"maps"
-	"slices"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -52,7 +49,7 @@ func Run(t *testing.T, config sim.Config, snapshotEvery int, scenario func(c *Cl
 		Boot: c.boot, Monitor: c.monitor, Settle: c.settle, End: c.completeHistory,
 		History: func() checker.History { return c.pool.Recorder.History() }, AddConditions: c.addConditions,
 	})
-	c.pool = clients.NewPool(c.Sim, c.NewClient)
+	c.pool = clients.NewPool(c.Sim, clients.UsualHabits, c.NewClient)
 	c.proposer = c.pool.Add()
 	c.resetSnapshots()
 	return c.Sim.Run(t, func() { scenario(c) })
@@ -100,27 +97,7 @@ func (c *Cluster) settle() {
 	if c.config.Implementation.ElectionsOnly {
 		return
 	}
-	reader := c.NewClient()
-	for k := range scenarioKeys {
-		c.readAtEnd(reader, fmt.Sprintf("k%d", k))
-	}
-	keys := map[string]bool{}
-	for _, op := range c.pool.Recorder.History() {
-		if op.Client != c.proposer.ID {
-			keys[op.Input.Key] = true
-		}
-	}
-	for _, key := range slices.Sorted(maps.Keys(keys)) {
-		c.readAtEnd(reader, key)
-	}
-}
-
-// readAtEnd reads a key after the faults have stopped. Without an answer, a lost write would go unnoticed.
-func (c *Cluster) readAtEnd(reader *clients.Client, key string) {
-	timeout := sim.SettleTimeout + c.Timeout()
-	answered := c.Until(timeout, func() bool {
-		_, ok := reader.Get(key)
-		return ok
-	})
-	c.CheckProgress(answered, "no replica answered a read of key %s within %v, after the faults stopped", key, timeout)
+	timeout = sim.SettleTimeout + c.Timeout()
+	key, ok := c.NewClient().ReadAll(clients.AnyServer, timeout)
+	c.CheckProgress(ok, "no replica answered a read of key %s within %v, after the faults stopped", key, timeout)
 }

@@ -1,8 +1,6 @@
 package cluster
 
 import (
-	"fmt"
-	"math/rand/v2"
 	"time"
 
 	"github.com/raftcheck/raftcheck/checker"
@@ -32,33 +30,18 @@ type port struct {
 // NewClient returns a client.
 func (c *Cluster) NewClient() *clients.Client {
 	cl := c.pool.Add()
-	cl.Port, cl.Rand = &port{Client: cl, c: c}, rand.New(rand.NewPCG(c.Seed(), 0xc11e47+uint64(cl.ID)))
+	cl.Port = &port{Client: cl, c: c}
 	return cl
 }
 
 // StartClients starts n clients that read and write random keys until StopClients. keys is the number of keys.
-func (c *Cluster) StartClients(n, keys int) { c.pool.Start(n, keys) }
+func (c *Cluster) StartClients(n, keys int) { c.pool.Start(n, clients.NewKeys("c", keys, 0)) }
 
 // StopClients stops the clients of StartClients, and waits for their last operations.
 func (c *Cluster) StopClients() {
 	c.StopIfFailed()
 	c.pool.Stop()()
 	c.StopIfFailed()
-}
-
-func (cl *port) Random(keys, n int) checker.Input {
-	key, value := fmt.Sprintf("c%d", cl.Rand.IntN(keys)), fmt.Sprintf("%d.%d", cl.ID, n)
-	switch kind := cl.Rand.IntN(10); {
-	case kind < 4:
-		return checker.Input{Kind: checker.Get, Key: key}
-	case kind < 7:
-		return checker.Input{Kind: checker.Put, Key: key, Value: value}
-	case kind < 9:
-		return checker.Input{Kind: checker.Append, Key: key, Value: value + " "}
-	default:
-		previous := fmt.Sprintf("%d.%d", cl.ID, n-1)
-		return checker.Input{Kind: checker.CompareAndSet, Key: key, Expect: previous, Value: value}
-	}
 }
 
 // Has implements [clients.Port].
@@ -146,17 +129,12 @@ func (r *replica) readIndex(input checker.Input, timeout time.Duration) clients.
 		answered <- read{index, ok}
 	})
 	deadline := c.Now() + timeout
-	late := make(chan struct{})
-	defer c.Network().After(timeout, func() { close(late) })()
-	select {
-	case a := <-answered:
-		for a.ok && c.Now() < deadline {
-			if output, at, ok := r.readFrom(a.index, input); ok {
-				return clients.Answer{Outcome: checker.Done, Output: output, Index: at}
-			}
-			c.Sleep(time.Millisecond)
+	a, _ := sim.Receive(c.Sim, 0, answered, timeout)
+	for a.ok && c.Now() < deadline {
+		if output, at, ok := r.readFrom(a.index, input); ok {
+			return clients.Answer{Outcome: checker.Done, Output: output, Index: at}
 		}
-	case <-late:
+		c.Sleep(time.Millisecond)
 	}
 	return clients.Answer{Outcome: checker.NeverHappened}
 }

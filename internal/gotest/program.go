@@ -58,7 +58,7 @@ func prepare(t *testing.T, p raftiface.Program) programs.Setup {
 	call := nextCall(t)
 	if machine.IsSimulated() {
 		if os.Getenv(callVar) == call {
-			machine.ServeClients(p)
+			programs.ServeClients(p)
 		}
 		return programs.Setup{Program: p}
 	}

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/raftcheck/raftcheck/internal/goruntime"
+	"github.com/raftcheck/raftcheck/internal/goruntime/node/raftcheck/protocol"
 	"github.com/raftcheck/raftcheck/internal/process"
 	"github.com/raftcheck/raftcheck/raftiface"
 )
@@ -210,3 +211,6 @@ func (c compiler) run(dir string, args ...string) (string, error) {
 	}
 	return string(out), nil
 }
+
+// IsSimulated reports whether this process runs on a simulated machine.
+func IsSimulated() bool { return os.Getenv(protocol.Variable) != "" }

@@ -21,7 +21,6 @@
 //	addresses.go    where processes listen, and which connections were refused
 //	files.go        the simulated disk, and the directory
 //	clock.go        the clocks of a machine
-//	client.go       the process of the clients, and the requests to it
 //	confined.go     a process without files and network, for code that is not trusted; confine/ has its limits
 //
 // Package goruntime/node/raftcheck/protocol has the records between a machine and its process.

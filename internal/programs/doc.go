@@ -5,6 +5,7 @@
 //	start.go     how the cluster forms, and the mistakes in a test that prevent it
 //	faults.go    the faults that only a real machine has
 //	port.go      sends operations to the process of the clients
+//	serve.go     that process
 //	requests.go  the requests and the probe of random schedules
 //	leader.go    finds the leader
 //	report.go    what a failure says about the program

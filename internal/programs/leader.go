@@ -2,8 +2,6 @@ package programs
 
 import (
 	"time"
-
-	"github.com/raftcheck/raftcheck/internal/machine"
 )
 
 // Leader returns the running server whose decoded messages show the latest leader. Otherwise it asks the servers.
@@ -36,8 +34,8 @@ func (c *Programs) askForLeader() (leader int, ok bool) {
 	c.requests.mu.Unlock()
 	for i := range c.servers {
 		if leader = c.NextAfter(first, i); c.IsUp(leader) {
-			reply := c.asker.ask(machine.Request{Server: leader, Verb: machine.IsLeader})
-			if c.asker.Sleep(0); reply.IsLeader || reply.Lacking {
+			got := c.asker.ask(request{Server: leader, Function: isLeader})
+			if c.asker.Sleep(0); got.IsLeader || got.Lacking {
 				return leader, c.IsUp(leader)
 			}
 		}

@@ -4,10 +4,9 @@ import (
 	"bytes"
 	"encoding/json"
 	"fmt"
-	"math"
-	"math/rand/v2"
 	"os"
 	"regexp"
+	"slices"
 	"sync"
 	"time"
 
@@ -25,6 +24,8 @@ const (
 	lateBy = 100 * time.Millisecond
 	// errorPause is how long a client waits after an error.
 	errorPause = 100 * time.Millisecond
+	// keysInUse is the number of keys of the busy clients. Each retires after writesPerKey, and when a server ends.
+	keysInUse, writesPerKey = 3, 30
 	// firstKey is the key of the operations that wait for the cluster.
 	firstKey = "start"
 )
@@ -33,12 +34,12 @@ const (
 type requests struct {
 	mu         sync.Mutex
 	count      int
-	waiting    map[int]chan machine.Reply // by ID
+	waiting    map[int]chan reply // by ID
 	unread     []byte
 	log        []string       // the output of the process
 	errors     []*clientError // in the order of their first times
 	lastWriter int            // the server that has answered the latest write
-	can        abilities      // of the connection that has answered last
+	kinds      []checker.Kind // of the connection that has answered last
 	acksLeft   int            // until the power fails; 0 means never
 	acksUntil  time.Duration  // ends this crash point
 }
@@ -55,7 +56,7 @@ type clientError struct {
 // startClients starts the process of the clients. Its machine never fails.
 func (c *Programs) startClients() {
 	r := &c.requests
-	r.waiting = map[int]chan machine.Reply{}
+	r.waiting = map[int]chan reply{}
 	dir, _ := os.Getwd()
 	command := machine.Command{
 		Path: c.program.Binaries.Client, Args: append([]string{"client"}, c.program.ClientArgs...),
@@ -89,9 +90,9 @@ func (r *requests) receive(data []byte) {
 		if !isComplete {
 			return
 		}
-		var reply machine.Reply
-		if r.unread = rest; json.Unmarshal(line, &reply) == nil && r.waiting[reply.ID] != nil {
-			r.waiting[reply.ID] <- reply
+		var got reply
+		if r.unread = rest; json.Unmarshal(line, &got) == nil && r.waiting[got.ID] != nil {
+			r.waiting[got.ID] <- got
 		}
 	}
 }
@@ -103,7 +104,6 @@ type port struct {
 	server  int // the next operation goes there, unless it names a server
 	stays   bool
 	timeout time.Duration
-	values  int
 }
 
 // NewClient returns a client. It tries each operation once, and asks the next server after an error.
@@ -115,41 +115,38 @@ func (c *Programs) newClient(timeout time.Duration) *port {
 	return cl
 }
 
-// abilities are the optional operations of a connection.
-type abilities struct{ deletes, swaps bool }
-
 // ask sends a request to the process of the clients, and waits for the reply. The caller needs an instant of its own,
 // and shares the instant of the reply with other clients.
-func (cl *port) ask(request machine.Request) machine.Reply {
-	c, r, replied := cl.c, &cl.c.requests, make(chan machine.Reply, 1)
+func (cl *port) ask(asked request) reply {
+	c, r, replied := cl.c, &cl.c.requests, make(chan reply, 1)
 	r.mu.Lock()
 	r.count++
-	request.ID, request.Client, request.Servers, request.Timeout = r.count, cl.ID, c.Size(), cl.timeout
-	r.waiting[request.ID] = replied
+	asked.ID, asked.Client, asked.Servers, asked.Timeout = r.count, cl.ID, c.Size(), cl.timeout
+	r.waiting[asked.ID] = replied
 	r.mu.Unlock()
 
-	line, _ := json.Marshal(request)
+	line, _ := json.Marshal(asked)
 	c.machines.Machine(c.Size()).Send(append(line, '\n'))
-	reply, ok := sim.Receive(c.Sim, cl.Caller(), replied, cl.timeout+lateBy)
-	if reply.Failed = reply.Failed || !ok; !ok && !c.IsStopping() {
-		reply.Error = "the function has not returned when its context ended"
+	got, ok := sim.Receive(c.Sim, cl.Caller(), replied, cl.timeout+lateBy)
+	if got.Failed = got.Failed || !ok; !ok && !c.IsStopping() {
+		got.Error = "the function has not returned when its context ended"
 	}
-	if reply.Ended {
+	if got.Ended {
 		cl.Sleep(0)
 		c.Fail(rules.ContractProgram, fmt.Sprintf("Connect or %s has ended its goroutine, as t.Fatal and require do. "+
-			"Return an error instead", request.Verb), quoteLog(theClients, c.lastLinesOfClients()))
+			"Return an error instead", asked.Function), quoteLog(theClients, c.lastLinesOfClients()))
 	}
 
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	delete(r.waiting, request.ID)
-	if !reply.Failed && !reply.Lacking { // Otherwise the process may not have used a connection.
-		r.can = abilities{deletes: reply.Deletes, swaps: reply.Swaps}
+	delete(r.waiting, asked.ID)
+	if got.Kinds != nil {
+		r.kinds = got.Kinds
 	}
-	if reply.Error != "" && request.Verb != machine.IsLeader {
-		r.addError(request.Server, fmt.Sprintf("%s: %s", request.Verb, reply.Error), c.Now())
+	if got.Error != "" && asked.Function != isLeader {
+		r.addError(asked.Server, fmt.Sprintf("%s: %s", asked.Function, got.Error), c.Now())
 	}
-	return reply
+	return got
 }
 
 // longNumber matches ports and IDs, which differ each time that an error occurs. A status such as 503 is shorter.
@@ -166,87 +163,46 @@ func (r *requests) addError(server int, text string, now time.Duration) {
 	r.errors = append(r.errors, &clientError{server, text, pattern, 1, now})
 }
 
-// verbs are the functions of a connection for the kinds of operations.
-var verbs = map[checker.Kind]machine.Verb{
-	checker.Get: machine.Get, checker.Put: machine.Put,
-	checker.Delete: machine.Delete, checker.CompareAndSet: machine.CompareAndSet,
-}
-
-func (r *requests) abilities() abilities {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	return r.can
-}
-
 // Has implements [clients.Port].
 func (cl *port) Has(kind checker.Kind) bool {
-	can := cl.c.requests.abilities()
-	return kind == checker.Get || kind == checker.Put ||
-		kind == checker.Delete && can.deletes || kind == checker.CompareAndSet && can.swaps
+	r := &cl.c.requests
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return slices.Contains(r.kinds, kind)
 }
 
 // Try implements [clients.Port].
 func (cl *port) Try(op clients.Operation) clients.Answer {
-	c, server, input := cl.c, op.Server, op.Input
-	request := machine.Request{
-		Server: server, Verb: verbs[input.Kind], Key: input.Key, Old: input.Expect, Value: input.Value,
+	c, answer := cl.c, clients.Answer{Outcome: checker.Done, Server: op.Server}
+	if op.Server == clients.AnyServer {
+		answer.Server = cl.server
 	}
-	if server == clients.AnyServer {
-		request.Server = cl.server
-	}
-	var output checker.Output
-	reply, outcome := cl.ask(request), checker.Done
-	switch {
-	case reply.Lacking:
-		c.Fail(rules.ContractProgram, fmt.Sprintf("Program.Connect returned a Connection without %s", request.Verb))
-	case reply.NotSent || reply.Failed && request.Verb == machine.Get:
-		outcome = checker.NeverHappened
-	case reply.Failed:
-		outcome = checker.Unknown
-	case input.Kind == checker.CompareAndSet:
-		output = clients.OutputOfSwap(input, reply.Swapped)
-	default:
-		output = checker.Output{Value: reply.Value, Found: reply.Value != ""}
+	function := clients.FunctionOf(op.Kind)
+	got := cl.ask(request{Server: answer.Server, Function: function, Input: op.Input})
+	switch answer.Output = got.Output; {
+	case got.Lacking:
+		c.Fail(rules.ContractProgram, "Program.Connect returned a Connection without "+function)
+	case got.NotSent || got.Failed && op.Kind == checker.Get:
+		answer.Outcome = checker.NeverHappened
+	case got.Failed:
+		answer.Outcome = checker.Unknown
 	}
 	cl.Sleep(0) // Several replies may have come in one step.
-	if reply.Failed && server == clients.AnyServer && !cl.stays {
+	if got.Failed && op.Server == clients.AnyServer && !cl.stays {
 		if cl.server = c.NextAfter(cl.server, 1); !c.hasStarted(cl.server) {
 			cl.server = 0
 		}
 	}
-	if !reply.Failed {
-		c.keys.note(input, output)
+	if !got.Failed && op.Kind != checker.Get && !got.Output.Hidden {
+		c.afterAck(answer.Server)
 	}
-	if !reply.Failed && input.Kind != checker.Get && !output.Hidden {
-		c.afterAck(request.Server)
-	}
-	return clients.Answer{Outcome: outcome, Output: output, Server: request.Server}
+	return answer
 }
 
-func (cl *port) nextValue() string {
-	cl.values++
-	return fmt.Sprintf("%d-%d", cl.ID, cl.values)
-}
-
-// Random ignores the number of keys, because the keys change during a run.
-func (cl *port) Random(_, _ int) checker.Input {
-	if cl.Rand.IntN(2) == 0 {
-		return checker.Input{Kind: checker.Get, Key: cl.c.keys.toRead(cl.Rand)}
-	}
-	keys, can := &cl.c.keys, cl.c.requests.abilities()
-	if can.deletes && cl.Rand.IntN(10) == 0 {
-		return checker.Input{Kind: checker.Delete, Key: keys.toDelete(cl.Rand)}
-	}
-	input := checker.Input{Kind: checker.Put, Key: keys.toWrite(cl.Rand), Value: cl.nextValue()}
-	if can.swaps && cl.Rand.IntN(3) == 0 {
-		input.Kind, input.Expect = checker.CompareAndSet, keys.lastSeen(input.Key)
-	}
-	return input
-}
-
-// between draws a duration whose logarithm is uniformly distributed.
-func (cl *port) between(least, most time.Duration) time.Duration {
-	return time.Duration(float64(least) * math.Pow(float64(most)/float64(least), cl.Rand.Float64()))
+// putFirstKey writes a new value to firstKey.
+func (cl *port) putFirstKey(server int) (ok bool) {
+	_, ok = cl.DoAt(server, cl.Make(checker.Put, firstKey))
+	return ok
 }
 
 // StartBusyClients starts n clients that read and write until the faults stop.
@@ -258,91 +214,9 @@ func (c *Programs) StartBusyClients(n int) {
 	for i := range n {
 		cl := c.newClient(0)
 		cl.server, cl.stays = i/2%c.Size(), i%2 == 1
-		if cl.timeout = cl.between(c.timing.Election/20, c.timing.Election/5); cl.stays {
-			cl.timeout = cl.between(c.timing.Election/5, 3*c.timing.Election/2)
+		if cl.timeout = cl.Between(c.timing.Election/20, c.timing.Election/5); cl.stays {
+			cl.timeout = cl.Between(c.timing.Election/5, 3*c.timing.Election/2)
 		}
-		c.pool.Go(cl.keepBusy)
-	}
-}
-
-func (cl *port) keepBusy() {
-	for works := false; !cl.c.pool.IsStopped(); {
-		pause := cl.between(2*time.Millisecond, cl.c.timing.Election/8)
-		if !works {
-			pause += errorPause
-		}
-		cl.Sleep(pause)
-		input := checker.Input{Kind: checker.Get, Key: cl.c.keys.toRead(cl.Rand)}
-		if works { // Each write that fails makes the history harder to check.
-			input = cl.Random(0, 0)
-		}
-		if input.Kind == checker.Delete { // It must not hide that the last value is lost.
-			if _, works = cl.Get(input.Key); !works {
-				continue
-			}
-		}
-		_, works = cl.Do(input)
-	}
-}
-
-// keys are the keys of the busy clients. A few are in use at a time. A key retires after some writes, and when a server
-// ends. So later writes do not hide the loss of its last value, and the history of each key is short.
-type keys struct {
-	mu      sync.Mutex
-	count   int
-	current [3]struct{ number, writes int } // number is 0 before the first write
-	seen    clients.LastSeen
-}
-
-const writesPerKey = 30
-
-func (k *keys) toWrite(r *rand.Rand) string {
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	key := &k.current[r.IntN(len(k.current))]
-	if key.number == 0 || key.writes >= writesPerKey {
-		k.count++
-		key.number, key.writes = k.count, 0
-	}
-	key.writes++
-	return fmt.Sprint("k", key.number)
-}
-
-// toRead returns a key that is in use, or sometimes a recent one.
-func (k *keys) toRead(r *rand.Rand) string {
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	number := k.current[r.IntN(len(k.current))].number
-	if number == 0 || r.IntN(5) == 0 {
-		number = max(1, k.count-r.IntN(3*len(k.current)))
-	}
-	return fmt.Sprint("k", number)
-}
-
-// toDelete returns a key that is in use or a recent one. A recent key stays deleted, also if a server that is away
-// has its last value. Two of three keys are never deleted.
-func (k *keys) toDelete(r *rand.Rand) string {
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	return fmt.Sprint("k", max(3, (k.count/3-r.IntN(3))*3))
-}
-
-func (k *keys) note(in checker.Input, out checker.Output) {
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	k.seen.Note(in, out)
-}
-
-func (k *keys) lastSeen(key string) string {
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	return k.seen[key]
-}
-
-func (k *keys) retireAll() {
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	for i := range k.current {
-		k.current[i].writes = writesPerKey
+		c.pool.KeepBusy(cl.Client, c.keys)
 	}
 }

@@ -3,7 +3,6 @@ package programs
 import (
 	"cmp"
 	"fmt"
-	"maps"
 	"runtime"
 	"slices"
 	"sync"
@@ -41,7 +40,7 @@ type Programs struct {
 	machines *machine.Cluster
 	servers  []*server
 	requests requests
-	keys     keys
+	keys     *clients.Keys
 	asker    *port // asks for the leader; nil before the first question
 
 	isAnsweredByAll bool // each server has answered a read before the faults
@@ -88,7 +87,7 @@ func Run(t *testing.T, config sim.Config, p Setup, scenario func(c *Programs)) *
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))
 
 	c := &Programs{config: config, timing: p.Timing.WithDefaults(), program: p, machines: machines}
-	c.keys.seen = clients.LastSeen{}
+	c.keys = clients.NewKeys("k", keysInUse, writesPerKey)
 	all := raftiface.AllVoters(config.Replicas).Voters
 	c.Sim = sim.New(config, sim.System{
 		Rules: rules.Config{Groups: [][]int{all}, Clients: 1, Compacts: true, Bytes: true}, IsSupervised: true,
@@ -96,7 +95,10 @@ func Run(t *testing.T, config sim.Config, p Setup, scenario func(c *Programs)) *
 		StandStill: func(server int, d time.Duration) { c.servers[server].machine.Pause(d) },
 		Settle:     c.settle, History: func() checker.History { return c.pool.Recorder.History() }, Explain: c.explain,
 	})
-	c.pool = clients.NewPool(c.Sim, c.NewClient)
+	c.pool = clients.NewPool(c.Sim, clients.Habits{
+		ShortestPause: 2 * time.Millisecond, LongestPause: c.timing.Election / 8, ErrorPause: errorPause,
+		TestsState: true,
+	}, c.NewClient)
 	for i := range all {
 		binary := p.Binaries.Main
 		if p.StartsOld {
@@ -116,23 +118,13 @@ func Run(t *testing.T, config sim.Config, p Setup, scenario func(c *Programs)) *
 // patience is how long a cluster without faults may take to answer.
 func (c *Programs) patience() time.Duration { return sim.SettleTimeout + c.ElectionTimeout() }
 
-// retry calls a function until it succeeds, and reports whether it did within the time.
-func (c *Programs) retry(within time.Duration, try func() bool) bool {
-	for deadline := c.Now() + within; !try(); c.Sleep(2 * errorPause) {
-		if c.Now() > deadline {
-			return false
-		}
-	}
-	return true
-}
-
 // awaitWrite waits until one of the servers has accepted a write. It returns when this write began.
 func (c *Programs) awaitWrite(client *port, when string) (began time.Duration) {
 	wasRead := false
-	written := c.retry(c.patience(), func() bool {
+	written := client.Retry(c.patience(), func() bool {
 		_, ok := client.Get(firstKey) // A write that fails makes the history harder to check.
 		wasRead, began = wasRead || ok, c.Now()
-		return ok && client.Put(firstKey, client.nextValue())
+		return ok && client.putFirstKey(clients.AnyServer)
 	})
 	switch {
 	case !wasRead:
@@ -199,7 +191,7 @@ func (c *Programs) crashed(in *sim.Instance) {
 		c.Note("server %d loses %s", in.Node, l.Lines[0])
 		s.update(func() { s.losses = append(s.losses, l) })
 	}
-	c.keys.retireAll()
+	c.keys.RetireAll()
 }
 
 // kill ends the process of an instance, whose machine keeps running.
@@ -207,7 +199,7 @@ func (c *Programs) kill(in *sim.Instance) {
 	s := c.servers[in.Node]
 	s.update(func() { s.isKilled = true })
 	in.Crash()
-	c.keys.retireAll()
+	c.keys.RetireAll()
 }
 
 // killOrReboot ends a process. After a failed sync, the kernel has pages that the disk lacks, so the machine reboots.
@@ -272,30 +264,24 @@ func (c *Programs) settle() {
 	c.pool.Stop()()
 	client := c.newClient(usualTimeout)
 	c.awaitWrite(client, "after the faults stopped")
-	keys := map[string]bool{}
-	for _, op := range c.pool.Recorder.History() {
-		keys[op.Input.Key] = true
-	}
 	if c.isAnsweredByAll {
 		for server := range c.servers {
-			c.readAll(client, server, slices.Sorted(maps.Keys(keys)))
+			c.readAll(client, server)
 		}
 	} else {
-		c.readAll(client, clients.AnyServer, slices.Sorted(maps.Keys(keys)))
+		c.readAll(client, clients.AnyServer)
 		c.notes = append(c.notes, "some servers did not answer reads before the faults, so the last reads asked "+
 			"only a server that answered")
 	}
 }
 
-func (c *Programs) readAll(client *port, server int, keys []string) {
-	for _, key := range keys {
-		if !c.retry(c.patience(), func() bool { _, ok := client.GetFrom(server, key); return ok }) {
-			who := fmt.Sprintf("server %d has not", server)
-			if server == clients.AnyServer {
-				who = "no server has"
-			}
-			c.failLiveness(fmt.Sprintf("%s answered a read of key %s within %v after the faults stopped",
-				who, key, c.patience()))
+func (c *Programs) readAll(client *port, server int) {
+	if key, ok := client.ReadAll(server, c.patience()); !ok {
+		who := fmt.Sprintf("server %d has not", server)
+		if server == clients.AnyServer {
+			who = "no server has"
 		}
+		c.failLiveness(fmt.Sprintf("%s answered a read of key %s within %v after the faults stopped",
+			who, key, c.patience()))
 	}
 }

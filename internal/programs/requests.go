@@ -10,7 +10,7 @@ func (c *Programs) Write(n int) {
 	for i := range min(n, c.Size()) {
 		server := c.NextAfter(max(0, c.Roles().Leader), i)
 		c.pool.InBackground(clients.MostSpares, func(cl *clients.Client) {
-			cl.PutTo(server, c.keys.toWrite(cl.Rand), cl.Port.(*port).nextValue())
+			cl.DoAt(server, cl.DrawWrite(c.keys))
 		})
 	}
 }
@@ -18,7 +18,7 @@ func (c *Programs) Write(n int) {
 // Read lets idle clients read at each server. It does not wait for them.
 func (c *Programs) Read() {
 	for server := range c.Size() {
-		c.pool.InBackground(clients.MostSpares, func(cl *clients.Client) { cl.GetFrom(server, c.keys.toRead(cl.Rand)) })
+		c.pool.InBackground(clients.MostSpares, func(cl *clients.Client) { cl.DoAt(server, cl.DrawRead(c.keys)) })
 	}
 }
 

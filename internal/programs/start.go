@@ -9,6 +9,7 @@ import (
 
 	"github.com/raftcheck/raftcheck/checker"
 	"github.com/raftcheck/raftcheck/internal/bubble"
+	"github.com/raftcheck/raftcheck/internal/clients"
 	"github.com/raftcheck/raftcheck/internal/machine"
 	"github.com/raftcheck/raftcheck/internal/rules"
 	"github.com/raftcheck/raftcheck/internal/sim"
@@ -30,7 +31,7 @@ func (c *Programs) begin() {
 	c.awaitReplication(client, c.awaitWrite(client, "after the servers started"))
 	c.hasFormed.Store(true)
 	answered := map[int]bool{}
-	c.isAnsweredByAll = c.retry(c.timing.Election, func() bool {
+	c.isAnsweredByAll = client.Retry(c.timing.Election, func() bool {
 		for i := range c.servers {
 			if !answered[i] {
 				_, answered[i] = client.GetFrom(i, firstKey)
@@ -52,7 +53,7 @@ func (c *Programs) commandOf(in *sim.Instance) (command machine.Command) {
 			c.FailWith(f)
 		}
 	}()
-	node := machine.NodeOf(in.Node, c.Size())
+	node := nodeOf(in.Node, c.Size())
 	node.Restarted = in.Start > 1
 	command.Args = append([]string{c.program.Name}, c.program.Args(node)...)
 	if c.program.Env != nil {
@@ -69,17 +70,17 @@ func (c *Programs) hasStarted(server int) bool { return c.servers[server].instan
 
 // awaitJoin waits until a server that has just started is likely to be a member.
 func (c *Programs) awaitJoin(client *port, server int) {
-	var reply machine.Reply
+	var got reply
 	if server > 0 {
-		joined := c.retry(c.patience(), func() bool {
-			reply = client.ask(machine.Request{Verb: machine.Join, Joiner: server})
-			return !reply.Failed
+		joined := client.Retry(c.patience(), func() bool {
+			got = client.ask(request{Function: join, Joiner: server})
+			return !got.Failed
 		})
 		if !joined {
 			c.failLiveness(fmt.Sprintf("Join of server %d has failed for %v", server, c.patience()))
 		}
 	}
-	if reply.Lacking { // Nothing shows when a server has joined by itself.
+	if got.Lacking { // Nothing shows when a server has joined by itself.
 		c.Sleep(c.timing.Election / 2)
 	}
 	c.awaitWrite(client, fmt.Sprintf("after server %d started", server))
@@ -108,7 +109,7 @@ func (c *Programs) awaitReplication(client *port, since time.Duration) {
 		return
 	}
 	for deadline := c.Now() + c.patience(); c.Now() < deadline; {
-		client.Put(firstKey, client.nextValue()) // Some programs are silent while they have no writes.
+		client.putFirstKey(clients.AnyServer) // Some programs are silent while they have no writes.
 		if c.Until(c.timing.Election, areAllMembers) {
 			return
 		}
@@ -135,7 +136,7 @@ func (c *Programs) checkGetOfMissingKey(client *port) {
 	}
 	errors := c.describeErrors(c.Now() - c.patience()/2)
 	for i := range c.servers {
-		if c.IsUp(i) && client.PutTo(i, firstKey, client.nextValue()) {
+		if c.IsUp(i) && client.putFirstKey(i) {
 			if _, ok := client.GetFrom(i, firstKey); ok {
 				f := c.Failure(rules.ContractProgram,
 					`Get returns an error for a key that does not exist. Want "" and no error`)

@@ -2,13 +2,13 @@ package schedule
 
 import (
 	"cmp"
-	"fmt"
 	"math"
 	"math/rand/v2"
 	"slices"
 	"time"
 
 	"github.com/raftcheck/raftcheck/checker"
+	"github.com/raftcheck/raftcheck/internal/clients"
 	"github.com/raftcheck/raftcheck/labrpc"
 	"github.com/raftcheck/raftcheck/raftiface"
 )
@@ -131,38 +131,19 @@ func (g *generator) drawFaults(end Moment) {
 	}
 }
 
-// drawOperations draws the operations of the clients. Each write has a unique value, so that a
-// read shows which write it has seen.
+// drawOperations draws the operations of the clients.
 func (g *generator) drawOperations() {
-	clients, keys := 1+g.rand.IntN(mostWriters), 1+g.rand.IntN(4)
-	// There is always at least one read.
-	mix := []int{1 + g.rand.IntN(4), g.rand.IntN(4), g.rand.IntN(4), g.rand.IntN(3)}
-	kinds := []checker.Kind{checker.Get, checker.Put, checker.Append, checker.CompareAndSet}
-	var choice []checker.Kind
-	for i, kind := range kinds {
-		choice = append(choice, slices.Repeat([]checker.Kind{kind}, mix[i])...)
-	}
-	latest := map[string]string{}
-	for client := range clients {
+	writers, keys := 1+g.rand.IntN(mostWriters), clients.NewKeys("x", 1+g.rand.IntN(4), 0)
+	mix := clients.RandomMix(g.rand)
+	for client := 1; client <= writers; client++ {
 		gap := time.Duration(g.between(8*time.Millisecond, 150*time.Millisecond)).Round(10 * time.Microsecond)
-		count := 0
-		most := mostOperations * (client + 1) / clients
+		workload, most := clients.NewWorkload(client, g.rand), mostOperations*client/writers
 		for at := g.span(gap, 10*gap); at < g.Length && len(g.Operations) < most; at += g.span(gap/4, 2*gap) {
-			count++
-			input := checker.Input{Kind: choice[g.rand.IntN(len(choice))], Key: string(rune('a' + g.rand.IntN(keys)))}
-			value := fmt.Sprintf("%d.%d", client+1, count)
-			switch input.Kind {
-			case checker.Append:
-				input.Value = value + " "
-			case checker.CompareAndSet:
-				input.Expect, input.Value = latest[input.Key], value
-			case checker.Put:
-				input.Value = value
+			input := workload.Draw(mix, keys)
+			if input.Kind != checker.Get { // The results are not known yet, so each write counts as a put.
+				workload.Note(input, checker.Output{Swapped: true})
 			}
-			if input.Kind != checker.Get {
-				latest[input.Key] = value
-			}
-			g.Operations = append(g.Operations, Operation{At: at, Client: client + 1, Input: input})
+			g.Operations = append(g.Operations, Operation{At: at, Client: client, Input: input})
 		}
 	}
 }

@@ -42,14 +42,14 @@ func scheduleOf(t *testing.T, sc scenario.Scenario) Schedule {
 	return s
 }
 
-// crashThenRead fails if a read of key a follows a crash of the leader.
+// crashThenRead fails if a read of key x0 follows a crash of the leader.
 func crashThenRead(s Schedule) (Moment, bool) {
 	crash := slices.IndexFunc(s.Actions, func(a Action) bool { return a.Do == Crash && *a.Replica == Leader })
 	if crash < 0 {
 		return 0, false
 	}
 	read := slices.IndexFunc(s.Operations, func(op Operation) bool {
-		return op.Kind == checker.Get && op.Key == "a" && op.At >= s.Actions[crash].At
+		return op.Kind == checker.Get && op.Key == "x0" && op.At >= s.Actions[crash].At
 	})
 	if read < 0 {
 		return 0, false

@@ -1,13 +1,13 @@
 package schedule
 
 import (
+	"cmp"
 	"fmt"
 	"path/filepath"
 	"slices"
 	"strings"
 	"time"
 
-	"github.com/raftcheck/raftcheck/checker"
 	"github.com/raftcheck/raftcheck/internal/clients"
 	"github.com/raftcheck/raftcheck/internal/cluster"
 	"github.com/raftcheck/raftcheck/internal/scenario"
@@ -137,7 +137,7 @@ func (s Schedule) run(c target) {
 				if sleepUntil(c.Sim, op.At); c.Now() > time.Duration(s.Length) {
 					return
 				}
-				op.perform(c, client)
+				client.Perform(*cmp.Or(op.Replica, new(clients.AnyServer)), op.Input)
 			}
 		})
 	}
@@ -149,22 +149,6 @@ func (s Schedule) run(c target) {
 		}
 	}
 	sleepUntil(c.Sim, waited+s.Length)
-}
-
-// perform performs the operation. The client of a service also reads the key after a write. Otherwise too many orders
-// of concurrent writes are possible for Porcupine.
-func (op Operation) perform(c target, client *clients.Client) {
-	if op.Replica != nil {
-		client.DoAt(*op.Replica, op.Input)
-	} else {
-		client.Do(op.Input)
-	}
-	if c.rafts == nil && op.Kind != checker.Get {
-		client.Get(op.Key)
-	}
-	if op.Replica == nil {
-		client.FollowUp(op.Key)
-	}
 }
 
 // byClient returns the operations of each client, in the order of the clients' first operations.

@@ -1,6 +1,7 @@
 package services
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"maps"
@@ -26,18 +27,15 @@ import (
 type port struct {
 	*clients.Client
 	c        *Services
-	tested   raftiface.Client
-	controls bool         // belongs to a Controller
-	doing    atomic.Value // the current operation as a string; "" between operations
-	contacts []contact    // by server
-	answerer atomic.Int64 // the server that replied last, or -1
+	calls    clients.Calls // of the client under test
+	controls bool          // belongs to a Controller
+	doing    atomic.Value  // the current operation as a string; "" between operations
+	contacts []contact     // by server
+	answerer atomic.Int64  // the server that replied last, or -1
 
 	operations atomic.Int64 // how many have begun
 	writes     atomic.Bool  // the current operation is a write
 	isAbsent   atomic.Bool  // see [Services.CutOffClient]
-
-	can abilities
-	followUps
 }
 
 // A contact is what a client has exchanged with a server during the current operation.
@@ -63,9 +61,9 @@ const (
 func (c *Services) NewClient() *clients.Client {
 	c.Sleep(time.Microsecond)
 	cl, env := c.newClient(false)
-	cl.tested = c.service.NewClient(env)
-	c.BootIfRemote(c.Size()+cl.ID, cl.tested)
-	cl.can, cl.seen = abilitiesOf(cl.tested), clients.LastSeen{}
+	tested := c.service.NewClient(env)
+	c.BootIfRemote(c.Size()+cl.ID, tested)
+	cl.calls = clients.CallsOfClient(tested)
 	return cl.Client
 }
 
@@ -150,12 +148,7 @@ func (p clientPeer) slowDown(contact *contact) {
 }
 
 // Has implements [clients.Port].
-func (cl *port) Has(kind checker.Kind) bool {
-	return map[checker.Kind]bool{
-		checker.Get: true, checker.Put: true,
-		checker.Append: cl.can.appends, checker.Delete: cl.can.deletes, checker.CompareAndSet: cl.can.swaps,
-	}[kind]
-}
+func (cl *port) Has(kind checker.Kind) bool { return cl.calls[kind] != nil }
 
 // Try implements [clients.Port].
 func (cl *port) Try(op clients.Operation) clients.Answer {
@@ -165,7 +158,7 @@ func (cl *port) Try(op clients.Operation) clients.Answer {
 	stopRepeats := cl.allowRepeats(input)
 	var output checker.Output
 	err, answered := cl.call(input, func() (err error) {
-		output, err = cl.operate(input)
+		output, err = cl.calls[input.Kind](context.Background(), input)
 		return err
 	})
 	switch mayRepeat := stopRepeats(); {
@@ -175,7 +168,6 @@ func (cl *port) Try(op clients.Operation) clients.Answer {
 		return clients.Answer{Outcome: checker.NeverHappened, Server: clients.AnyServer}
 	}
 	c.Observer().CheckRead(cl.ID, input.Key, output.Value)
-	cl.seen.Note(input, output)
 	return clients.Answer{Outcome: checker.Done, Output: output, Server: int(cl.answerer.Load())}
 }
 
@@ -289,41 +281,10 @@ func (cl *port) describeRetries() string {
 		"so raftcheck slowed it down to one request in %v", server, cl.contacts[server].reply.Load(), most, requestGap)
 }
 
-func (cl *port) operate(input checker.Input) (output checker.Output, err error) {
-	switch input.Kind {
-	case checker.Get:
-		output.Value, err = cl.tested.Get(input.Key)
-		output.Found = output.Value != ""
-	case checker.Put:
-		err = cl.tested.Put(input.Key, input.Value)
-	case checker.Append:
-		err = cl.tested.(raftiface.Appender).Append(input.Key, input.Value)
-		output.Hidden = true
-	case checker.Delete:
-		err = cl.tested.(raftiface.Deleter).Delete(input.Key)
-	case checker.CompareAndSet:
-		var swapped bool
-		swapped, err = cl.tested.(raftiface.Swapper).CompareAndSet(input.Key, input.Expect, input.Value)
-		output = clients.OutputOfSwap(input, swapped)
-	}
-	return output, err
-}
-
-func (cl *port) Random(keys, n int) checker.Input {
-	// Some services choose the shard by the first letter.
-	key, value := fmt.Sprint(cl.Rand.IntN(keys)), fmt.Sprintf("<%d.%d>", cl.ID, n)
-	switch kind := cl.Rand.IntN(10); {
-	case kind < 4:
-		return checker.Input{Kind: checker.Get, Key: key}
-	case kind < 7:
-		return checker.Input{Kind: checker.Put, Key: key, Value: value}
-	default:
-		return checker.Input{Kind: checker.Append, Key: key, Value: value}
-	}
-}
-
 // StartClients starts n clients that read and write random keys until StopClients. keys is the number of keys.
-func (c *Services) StartClients(n, keys int) { c.pool.Start(n, keys) }
+func (c *Services) StartClients(n, keys int) {
+	c.pool.Start(n, clients.NewKeys("", keys, 0)) // Some services choose the shard by the first letter.
+}
 
 // StopClients stops the clients of StartClients and waits for their last operations. Without faults,
 // each must end soon.

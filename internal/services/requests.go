@@ -1,10 +1,8 @@
 package services
 
 import (
-	"fmt"
 	"slices"
 
-	"github.com/raftcheck/raftcheck/checker"
 	"github.com/raftcheck/raftcheck/internal/clients"
 	"github.com/raftcheck/raftcheck/internal/sim"
 )
@@ -15,15 +13,8 @@ const serviceSpares = 5
 // Write lets up to n idle clients change a key and read it. It does not wait for them.
 func (c *Services) Write(n int) {
 	for range min(n, serviceSpares-2) {
-		key, value := fmt.Sprint("s", c.Rand.IntN(2)), fmt.Sprint(c.pool.Spared, " ")
-		input := []checker.Input{
-			{Kind: checker.Append, Key: key, Value: value}, {Kind: checker.Append, Key: key, Value: value},
-			{Kind: checker.Put, Key: key, Value: value}, {Kind: checker.Delete, Key: key},
-		}[c.Rand.IntN(4)]
 		c.pool.InBackground(serviceSpares, func(cl *clients.Client) {
-			cl.Do(input)
-			cl.Get(key)
-			cl.FollowUp(key)
+			cl.Perform(clients.AnyServer, cl.DrawWrite(c.spareKeys))
 		})
 	}
 }
@@ -47,7 +38,7 @@ func (c *Services) Probe(promises []sim.Promise) {
 				c.Restart(i)
 			}
 		}
-		c.succeed(func() bool { _, ok := prober.Get("s0"); return ok }, "read of key s0")
+		c.mustRead(prober, "s0")
 		c.RestartAll()
 		c.Step()
 	})

@@ -3,7 +3,6 @@ package services
 import (
 	"cmp"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -33,10 +32,11 @@ type Setup struct {
 // and the messages between servers. It also calls the methods of [sim.Sim].
 type Services struct {
 	*sim.Sim
-	service Setup
-	groups  [][]int // the nodes of each group
-	pool    *clients.Pool
-	byID    [maxClients]atomic.Pointer[port] // of the clients
+	service   Setup
+	groups    [][]int // the nodes of each group
+	pool      *clients.Pool
+	spareKeys *clients.Keys                    // of [Services.Write]
+	byID      [maxClients]atomic.Pointer[port] // of the clients
 
 	restarts      restarts
 	unanswered    unanswered
@@ -54,7 +54,7 @@ const (
 
 // Run runs a scenario on servers of a service, and returns the checked result.
 func Run(t *testing.T, config sim.Config, service Setup, scenario func(c *Services)) *rules.Result {
-	c := &Services{service: service}
+	c := &Services{service: service, spareKeys: clients.NewKeys("s", 2, 0)}
 	c.unanswered.handling = map[*trace.Message]trace.Event{}
 	c.groups, config.Replicas = service.arrange(config.Replicas)
 	config.Implementation = service.Implementation()
@@ -63,7 +63,9 @@ func Run(t *testing.T, config sim.Config, service Setup, scenario func(c *Servic
 		Boot:  c.boot, Monitor: func() { c.FollowMessages() }, Observe: c.observe, Settle: c.settle,
 		History: func() checker.History { return c.pool.Recorder.History() }, Explain: c.explain,
 	})
-	c.pool = clients.NewPool(c.Sim, c.NewClient)
+	habits := clients.UsualHabits
+	habits.TestsState = true
+	c.pool = clients.NewPool(c.Sim, habits, c.NewClient)
 	return c.Sim.Run(t, func() { scenario(c) })
 }
 
@@ -197,20 +199,16 @@ func (c *Services) settle() {
 	c.RestartAll()
 	c.within(c.WaitForScenario, "the operations of the scenario")
 	c.StopClients()
-	keys := map[string]bool{}
-	for _, op := range c.pool.Recorder.History() {
-		keys[op.Input.Key] = true
-	}
 	reader := c.NewClient()
 	c.within(func() {
-		for _, key := range slices.Sorted(maps.Keys(keys)) {
-			c.succeed(func() bool { _, ok := reader.Get(key); return ok }, "read of key "+key)
+		if key, ok := reader.ReadAll(clients.AnyServer, sim.SettleTimeout); !ok {
+			c.failErrors("read of key " + key)
 		}
 		if failed, isNeeded := c.unprovenWrite(); isNeeded {
 			c.NoteNotReached("each write of the scenario returned an error")
 			key, writer := failed.Input.Key, c.byID[failed.Client].Load().Client // the reader must ask the servers
 			c.MustWrite(writer, checker.Input{Kind: checker.Put, Key: key, Value: "last write"})
-			c.succeed(func() bool { _, ok := reader.Get(key); return ok }, "read of key "+key)
+			c.mustRead(reader, key)
 		}
 	}, "reads of all keys")
 	c.CheckMessages()
@@ -221,25 +219,30 @@ func (c *Services) settle() {
 // long. So the scenario calls it only while no fault is in effect, and no other client writes the key.
 func (c *Services) MustWrite(client *clients.Client, write checker.Input) {
 	value, tries := write.Value, 0
-	c.succeed(func() bool {
+	try := func() bool {
 		if tries++; tries > 1 {
 			write.Value = fmt.Sprintf("%s (try %d)", value, tries)
 		}
 		_, ok := client.Do(write)
 		return ok
-	}, "write of key "+write.Key)
+	}
+	if !client.Retry(sim.SettleTimeout, try) {
+		c.failErrors("write of key " + write.Key)
+	}
 }
 
-// succeed repeats an operation until it returns no error. No fault may be in effect. A history of errors is
-// linearizable, but it shows nothing.
-func (c *Services) succeed(operation func() (ok bool), what string) {
-	const timeout = sim.SettleTimeout
-	for deadline := c.Now() + timeout; !operation(); c.Sleep(c.Heartbeat()) {
-		if c.Now() > deadline {
-			c.Fail(rules.ServiceLiveness,
-				fmt.Sprintf("the client returned an error for each %s for %v without a fault", what, timeout))
-		}
+// mustRead repeats a read until it returns no error. No fault may be in effect.
+func (c *Services) mustRead(client *clients.Client, key string) {
+	if !client.Retry(sim.SettleTimeout, func() bool { _, ok := client.Get(key); return ok }) {
+		c.failErrors("read of key " + key)
 	}
+}
+
+// failErrors fails the run because each try of an operation has failed. A history of errors is linearizable, but it
+// shows nothing.
+func (c *Services) failErrors(operation string) {
+	c.Fail(rules.ServiceLiveness,
+		fmt.Sprintf("the client returned an error for each %s for %v without a fault", operation, sim.SettleTimeout))
 }
 
 // unprovenWrite returns a write, if clients have tried to write and all their writes returned errors.

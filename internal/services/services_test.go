@@ -236,10 +236,13 @@ func TestAnotherClientReadsTheLastWrite(t *testing.T) {
 func TestRunWithoutASuccessfulWriteIsNoEvidence(t *testing.T) {
 	service := kv.Service()
 	newClient := service.NewClient
-	service.NewClient = func(env raftiface.ClientEnv) raftiface.Client { return &failingClient{Client: newClient(env)} }
+	var client *failingClient // the latest one
+	service.NewClient = func(env raftiface.ClientEnv) raftiface.Client {
+		client = &failingClient{Client: newClient(env)}
+		return client
+	}
 	r := runKV(t, 1, service, func(c *Services) {
 		writer := c.NewClient()
-		client := c.byID[writer.ID].Load().tested.(*failingClient)
 		client.put = raftiface.ErrMaybe
 		writer.Put("x", "a")
 		client.put = nil

@@ -1,0 +1,108 @@
+package clients
+
+import (
+	"context"
+	"slices"
+
+	"github.com/raftcheck/raftcheck/checker"
+	"github.com/raftcheck/raftcheck/raftiface"
+)
+
+// A kind describes a kind of operation. [checker.Apply] specifies its effect.
+type kind struct {
+	checker.Kind
+	// function is its name in the client of a user.
+	function string
+	// weight is its share of the random operations. With 0, only followup.go uses it.
+	weight int
+	// value formats a value that is unique, from the client and a number. It is "" if the operation has no value.
+	value string
+	// instead replaces the operation if the subject lacks it.
+	instead checker.Kind
+}
+
+// kinds has all kinds. No value is the end of another one, so a read shows which write it has seen. Whole programs get
+// only letters, digits and hyphens.
+var kinds = []kind{
+	{Kind: checker.Get, function: "Get", weight: 4},
+	{Kind: checker.Put, function: "Put", weight: 3, value: "v%d-%d"},
+	{Kind: checker.Append, function: "Append", weight: 3, value: "a%d-%d", instead: checker.Put},
+	{Kind: checker.CompareAndSet, function: "CompareAndSet", weight: 1, value: "v%d-%d", instead: checker.Put},
+	{Kind: checker.Delete, function: "Delete", instead: checker.Get},
+}
+
+func kindOf(k checker.Kind) kind {
+	return kinds[slices.IndexFunc(kinds, func(row kind) bool { return row.Kind == k })]
+}
+
+// FunctionOf returns the name of the user's function for a kind of operation, such as "CompareAndSet".
+func FunctionOf(k checker.Kind) string { return kindOf(k).function }
+
+// adapt returns an operation that the subject has. A compare-and-set never expects "", as package raftiface promises.
+func adapt(in checker.Input, has func(checker.Kind) bool) checker.Input {
+	k := kindOf(in.Kind)
+	if k.instead == "" || has(in.Kind) && (in.Kind != checker.CompareAndSet || in.Expect != "") {
+		return in
+	}
+	if kindOf(k.instead).value == "" {
+		in.Value = ""
+	}
+	return checker.Input{Kind: k.instead, Key: in.Key, Value: in.Value}
+}
+
+// Calls has a function for each kind of operation that the client of a user has.
+type Calls map[checker.Kind]func(context.Context, checker.Input) (checker.Output, error)
+
+// CallsOfClient returns the operations of the client of a service. They ignore their context.
+func CallsOfClient(client raftiface.Client) Calls {
+	conn := raftiface.Connection{
+		Get: func(_ context.Context, key string) (string, error) { return client.Get(key) },
+		Put: func(_ context.Context, key, value string) error { return client.Put(key, value) },
+	}
+	if c, ok := client.(raftiface.Deleter); ok {
+		conn.Delete = func(_ context.Context, key string) error { return c.Delete(key) }
+	}
+	if c, ok := client.(raftiface.Swapper); ok {
+		conn.CompareAndSet = func(_ context.Context, key, old, value string) (bool, error) {
+			return c.CompareAndSet(key, old, value)
+		}
+	}
+	calls := CallsOfConnection(conn)
+	if c, ok := client.(raftiface.Appender); ok {
+		calls[checker.Append] = func(_ context.Context, in checker.Input) (checker.Output, error) {
+			return checker.Output{Hidden: true}, c.Append(in.Key, in.Value)
+		}
+	}
+	return calls
+}
+
+// CallsOfConnection returns the operations of a connection to a whole program.
+func CallsOfConnection(conn raftiface.Connection) Calls {
+	calls := Calls{}
+	if conn.Get != nil {
+		calls[checker.Get] = func(ctx context.Context, in checker.Input) (checker.Output, error) {
+			value, err := conn.Get(ctx, in.Key)
+			return checker.Output{Value: value, Found: value != ""}, err
+		}
+	}
+	if conn.Put != nil {
+		calls[checker.Put] = func(ctx context.Context, in checker.Input) (checker.Output, error) {
+			return checker.Output{}, conn.Put(ctx, in.Key, in.Value)
+		}
+	}
+	if conn.Delete != nil {
+		calls[checker.Delete] = func(ctx context.Context, in checker.Input) (checker.Output, error) {
+			return checker.Output{}, conn.Delete(ctx, in.Key)
+		}
+	}
+	if conn.CompareAndSet != nil {
+		calls[checker.CompareAndSet] = func(ctx context.Context, in checker.Input) (checker.Output, error) {
+			swapped, err := conn.CompareAndSet(ctx, in.Key, in.Expect, in.Value)
+			if !swapped { // The user's function does not return the value that it has found.
+				return checker.Output{Hidden: true}, err
+			}
+			return checker.Output{Value: in.Expect, Found: true, Swapped: true}, err
+		}
+	}
+	return calls
+}
