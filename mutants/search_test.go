@@ -13,7 +13,6 @@ import (
 
 	"github.com/raftcheck/raftcheck/internal/rules"
 	"github.com/raftcheck/raftcheck/internal/scenario"
-	"github.com/raftcheck/raftcheck/internal/schedule"
 	"github.com/raftcheck/raftcheck/suites/chaos"
 	"github.com/raftcheck/raftcheck/suites/kv"
 	"github.com/raftcheck/raftcheck/suites/shards"
@@ -115,7 +114,7 @@ func randomScenarios(p *patch) (all []scenario.Scenario) {
 		suite = chaos.Suite
 	}
 	for _, sc := range suite.Scenarios {
-		if sc.Vary != nil || sc.Name == schedule.Swarm().Name {
+		if sc.Vary != nil || sc.Name == "Swarm" {
 			sc.Name = suite.Name + "/" + sc.Name
 			all = append(all, sc)
 		}

@@ -14,6 +14,8 @@ type Mix []checker.Kind
 // usualMix is the mix of clients that draw during a run.
 var usualMix = mixOf(func(k kind) int { return k.weight })
 
+var usualWrites = slices.DeleteFunc(slices.Clone(usualMix), func(k checker.Kind) bool { return k == checker.Get })
+
 // RandomMix returns a mix with random shares, which may lack any kind of write.
 func RandomMix(r *rand.Rand) Mix {
 	return mixOf(func(k kind) int {
@@ -53,9 +55,7 @@ func (w *Workload) Draw(mix Mix, keys *Keys) checker.Input {
 func (w *Workload) DrawRead(keys *Keys) checker.Input { return w.draw(checker.Get, keys) }
 
 // DrawWrite returns a random operation that is not a read.
-func (w *Workload) DrawWrite(keys *Keys) checker.Input {
-	return w.Draw(slices.DeleteFunc(slices.Clone(usualMix), func(k checker.Kind) bool { return k == checker.Get }), keys)
-}
+func (w *Workload) DrawWrite(keys *Keys) checker.Input { return w.Draw(usualWrites, keys) }
 
 func (w *Workload) draw(k checker.Kind, keys *Keys) checker.Input {
 	if k == checker.Get {

@@ -46,7 +46,7 @@ const (
 	Costs sim.Promise = "costs"
 )
 
-// Promises has all promises.
+// Promises are those that [Cluster.Probe] can check.
 var Promises = []sim.Promise{
 	sim.Spare, Bridge, Idle, Busy, sim.Late, Refusals, Changes, Grows, Transfers, Quorums, Minority, Restarts, Costs,
 }
@@ -57,7 +57,26 @@ func (c *Cluster) Probe(promises []sim.Promise) {
 	if suspect < 0 || c.Rand.IntN(6) == 0 {
 		suspect = c.Rand.IntN(c.Size())
 	}
+	promises = slices.DeleteFunc(slices.Clone(promises), func(p sim.Promise) bool { return !c.makes(p) })
 	c.RunProbe(promises, c.canSpare, func(absent []int) { c.checkPromises(promises, absent, suspect) })
+}
+
+// makes reports whether the implementation makes a promise.
+func (c *Cluster) makes(p sim.Promise) bool {
+	features := c.config.Implementation.Features
+	switch p {
+	case Busy:
+		return features.ReadIndex
+	case Refusals:
+		return features.LeaderTransfer || features.Membership
+	case Changes, Grows:
+		return features.Membership
+	case Transfers:
+		return features.LeaderTransfer
+	case Costs:
+		return c.config.Implementation.Efficient
+	}
+	return true
 }
 
 // checkPromises is a probe after the faults have ended.
@@ -65,26 +84,25 @@ func (c *Cluster) checkPromises(promises []sim.Promise, absent []int, suspect in
 	c.speedUpServices()
 	defer c.Throttle(func(d time.Duration) { c.Network().SetConditions(labrpc.Conditions{Delay: d}) })()
 	c.recoverFromFaults(absent, promises)
-	features := c.config.Implementation.Features
 	for _, promise := range promises {
-		switch {
-		case promise == Refusals && (features.LeaderTransfer || features.Membership):
+		switch promise {
+		case Refusals:
 			c.probeRefusals()
-		case promise == Changes && features.Membership:
+		case Changes:
 			c.probeChanges()
-		case promise == Transfers && features.LeaderTransfer:
+		case Transfers:
 			c.probeTransfers(suspect)
-		case promise == Quorums:
+		case Quorums:
 			c.probeQuorums(suspect, 1)
-		case promise == Minority:
+		case Minority:
 			c.probeMinority(suspect)
-		case promise == Restarts:
+		case Restarts:
 			c.probeRestarts(suspect)
-		case promise == Costs && c.config.Implementation.Efficient:
+		case Costs:
 			c.probeCosts(suspect)
 		}
 	}
-	if slices.Contains(promises, Grows) && features.Membership {
+	if slices.Contains(promises, Grows) {
 		c.probeGrowth()
 	}
 	c.Step()
@@ -92,7 +110,8 @@ func (c *Cluster) checkPromises(promises []sim.Promise, absent []int, suspect in
 
 // recoverFromFaults is the first part of a probe.
 func (c *Cluster) recoverFromFaults(absent []int, promises []sim.Promise) {
-	if slices.Contains(promises, Busy) && c.config.Implementation.Features.ReadIndex {
+	if slices.Contains(promises, Busy) {
+		c.CountPromise(Busy)
 		defer c.keepReading()()
 	}
 	isIdle := slices.Contains(promises, Idle)
@@ -161,6 +180,7 @@ func (c *Cluster) recoverWithout(absent []int, isIdle bool) {
 	var undone string
 	var obstacles rules.Explanation
 	if isIdle {
+		c.CountPromise(Idle)
 		if undone = c.undoneWhileIdle(); undone != "" {
 			obstacles = c.Obstacles() // before the next command removes them
 		}

@@ -97,9 +97,9 @@ func TestEachPromiseFindsItsFlaw(t *testing.T) {
 		{Costs, "keeps its log", rules.Efficiency, "bytes of saved Raft state"},
 	} {
 		t.Run(string(test.promise), func(t *testing.T) {
-			run := func(flaw string, promises ...sim.Promise) (failure *rules.Failure, isProbed bool) {
+			run := func(flaw string, promises ...sim.Promise) (r *rules.Result, isProbed bool) {
 				config := configFor(withFlaw(flaw))
-				r := Run(t, config, 2, func(c *Cluster) {
+				r = Run(t, config, 2, func(c *Cluster) {
 					c.FollowCues()
 					c.Probe(nil)
 					c.Write(100)
@@ -109,15 +109,18 @@ func TestEachPromiseFindsItsFlaw(t *testing.T) {
 					}
 					isProbed = true
 				})
-				return r.Failure, isProbed
+				return r, isProbed
 			}
-			failure, _ := run("", test.promise)
-			require.Nil(t, failure, "the reference fails")
+			r, _ := run("", test.promise)
+			require.Nil(t, r.Failure, "the reference fails")
+			require.Positive(t, r.Promises[string(test.promise)])
 
-			_, isProbed := run(test.flaw)
+			r, isProbed := run(test.flaw)
 			require.True(t, isProbed, "a probe without promises fails")
+			require.Empty(t, r.Promises)
 
-			failure, isProbed = run(test.flaw, test.promise)
+			r, isProbed = run(test.flaw, test.promise)
+			failure := r.Failure
 			require.False(t, isProbed)
 			require.Equal(t, test.property, failure.Property, "%v", failure)
 			require.Contains(t, failure.What[0], test.says)
@@ -177,4 +180,17 @@ func TestProbeLetsASmallClusterGrow(t *testing.T) {
 	})
 	require.Nil(t, r.Failure)
 	require.Equal(t, []int{1, 3}, voters)
+}
+
+// TestProbeCountsOnlyWhatItChecks has a single replica without features.
+func TestProbeCountsOnlyWhatItChecks(t *testing.T) {
+	config := configFor(raft.Implementation())
+	config.Replicas = 1
+	r := Run(t, config, 0, func(c *Cluster) {
+		c.FollowCues()
+		c.Probe([]sim.Promise{Transfers, Quorums, Restarts})
+	})
+	require.Nil(t, r.Failure)
+	require.Equal(t, "probe [quorums restarts]: faults stop", r.Faults()[0].Text)
+	require.Equal(t, map[string]int{"restarts": 1, "idle": 1}, r.Promises)
 }

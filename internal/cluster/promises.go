@@ -27,6 +27,7 @@ func (c *Cluster) probeRefusals() {
 	if leader < 0 {
 		return
 	}
+	c.CountPromise(Refusals)
 	for _, i := range c.Others() {
 		mayVote := slices.ContainsFunc(c.possibleMembers(), func(m raftiface.Membership) bool { return m.Votes(i) })
 		if features.LeaderTransfer && (i == leader || !mayVote) {
@@ -75,6 +76,7 @@ func (c *Cluster) probeGrowth() {
 	if len(c.Members().Voters) >= min(3, c.Size()) {
 		return
 	}
+	c.CountPromise(Grows)
 	for _, i := range c.Rand.Perm(c.Size()) {
 		if len(c.Members().Voters) < 3 {
 			c.changeTo(func(m raftiface.Membership) raftiface.Membership { return m.WithVoter(i) })
@@ -104,6 +106,7 @@ func (c *Cluster) changeTo(goal func(present raftiface.Membership) raftiface.Mem
 			c.Sleep(c.Heartbeat())
 			continue
 		}
+		c.CountPromise(Changes)
 		isOver := func() bool { return c.Members().Equal(to) || !c.Leads(leader, term) }
 		isNew := func(i int) bool { return !c.Members().Votes(i) }
 		if !c.Until(c.ElectionTimeout(), isOver) && slices.ContainsFunc(to.Voters, isNew) {
@@ -136,6 +139,7 @@ func (c *Cluster) transferOnce(leader, term, next int) {
 	if !c.Transfer(leader, next) {
 		return
 	}
+	c.CountPromise(Transfers)
 	c.checkFeature(!c.Transfer(leader, next) || c.Term(leader) > term,
 		"replica %d agrees to transfer leadership to replica %d while this transfer is in progress", leader, next)
 	for range 3 {
@@ -176,6 +180,7 @@ func (c *Cluster) probeQuorums(suspect, commands int) {
 		c.recoverWithout(absent, false)
 	}
 	if absent := append([]int{leader}, order[n:2*n-1]...); c.canSpare(absent) {
+		c.CountPromise(Quorums)
 		c.recoverWithout(absent, false)
 	}
 	c.recoverWithout(nil, false)
@@ -189,6 +194,7 @@ func (c *Cluster) probeBridge(absent []int) {
 	if old < 0 || newTerm <= term || len(followers) == 0 {
 		return
 	}
+	c.CountPromise(Bridge)
 	bridge := followers[c.Rand.IntN(len(followers))]
 	told := func(r *rules.Checker) int { return r.RejectionsForTerm(bridge, old) }
 	c.MendLink(old, bridge)
@@ -215,6 +221,7 @@ func (c *Cluster) probeMinority(suspect int) {
 		if leader < 0 || absent == nil {
 			return
 		}
+		c.CountPromise(Minority)
 		stays = c.leadWithout(leader, term, absent)
 	}
 }
@@ -248,6 +255,7 @@ func (c *Cluster) leadWithout(leader, term int, absent []int) (stays bool) {
 
 // probeRestarts restarts the suspect or all replicas.
 func (c *Cluster) probeRestarts(suspect int) {
+	c.CountPromise(Restarts)
 	if c.Rand.IntN(3) == 0 {
 		c.Reboot(c.Others()...)
 	} else {
@@ -292,11 +300,12 @@ func (c *Cluster) probeCosts(suspect int) {
 		c.probeCompaction()
 	}
 	leader, term := c.newestLeader(c.Others())
+	if leader < 0 {
+		return
+	}
+	c.CountPromise(Costs)
 	most, sent := (c.Size()-1)*(2*int(time.Second/c.Heartbeat())+10), 0
 	for range 10 { // Late messages may still cause work.
-		if leader < 0 {
-			return
-		}
 		before := c.Sent(leader)
 		c.Sleep(time.Second)
 		if sent = c.Sent(leader) - before; sent <= most || !c.Leads(leader, term) {

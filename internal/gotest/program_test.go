@@ -5,6 +5,7 @@ import (
 	"bytes"
 	"compress/gzip"
 	"context"
+	"fmt"
 	"io"
 	"net/http"
 	"strings"
@@ -65,7 +66,8 @@ var (
 	kills       = repeatedly(func(c *programs.Programs) { c.Kill(0) })
 	diskErrors  = repeatedly(func(c *programs.Programs) {
 		c.FailDisk(0, 1)
-		c.CrashAllAfterAck(1, time.Second)
+		c.NewClient().Put(fmt.Sprint(int(c.Now())), "1")
+		c.CrashAll()
 	})
 )
 

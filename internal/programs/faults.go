@@ -40,6 +40,7 @@ func (c *Programs) Shutdown(server int) {
 
 // Upgrade makes the next processes of a server those of [raftiface.Program.Main].
 func (c *Programs) Upgrade(server int) {
+	c.Require(c.program.From != "", "the schedule upgrades a server, but Program.From is not set")
 	c.Inject("upgrade", []int{server}, fmt.Sprintf("server %d gets %s", server, c.program.Main), func() {
 		s := c.servers[server]
 		s.update(func() { s.binary = c.program.Binaries.Main })
@@ -61,32 +62,6 @@ func (c *Programs) beforeChange(in *sim.Instance) {
 	s.update(func() { isDue, s.changesLeft = s.changesLeft == 1, max(0, s.changesLeft-1) })
 	if isDue && in.Crash() {
 		c.Note("crash [%d] at its crash point, just before a write", in.Node)
-	}
-}
-
-// CrashAllAfterAck sets a crash point for the time d: the power of all servers fails as soon as a client knows that the
-// k-th write from now has succeeded, k from 1.
-func (c *Programs) CrashAllAfterAck(k int, d time.Duration) {
-	text := fmt.Sprintf("all servers will lose power when write number %d from now is acknowledged", k)
-	c.Inject("crash-point", nil, text, func() {
-		c.requests.mu.Lock()
-		defer c.requests.mu.Unlock()
-		c.requests.acksLeft, c.requests.acksUntil = k, c.Now()+d
-	})
-}
-
-// afterAck is called at an instant of its own when a server has acknowledged a write.
-func (c *Programs) afterAck(server int) {
-	r := &c.requests
-	r.mu.Lock()
-	isDue := r.acksLeft == 1 && c.Now() < r.acksUntil
-	r.lastWriter, r.acksLeft = server, max(0, r.acksLeft-1)
-	r.mu.Unlock()
-	if isDue {
-		c.Note("crash all at their crash point, just after an acknowledged write")
-		for _, s := range c.servers {
-			s.instance.Load().Crash()
-		}
 	}
 }
 
@@ -141,12 +116,10 @@ func (c *Programs) FailDisk(server, k int) {
 	})
 }
 
-// SetClock moves the wall clock of a server forward or back, and sets the speed of its clocks in percent. It does
-// nothing unless the program declares AnyClocks.
+// SetClock moves the wall clock of a server forward or back, and sets the speed of its clocks in percent. The program
+// must declare AnyClocks.
 func (c *Programs) SetClock(server int, jump time.Duration, percent int) {
-	if !c.program.AnyClocks {
-		return
-	}
+	c.Require(c.program.AnyClocks, "the schedule changes a clock, but Program.AnyClocks is not set")
 	text := fmt.Sprintf("the clock of server %d jumps by %v, and runs at %d%%", server, jump, percent)
 	c.Inject("clock", []int{server}, text, func() {
 		if jump != 0 || percent != 100 {
@@ -172,9 +145,6 @@ func (c *Programs) DelayLocks(n int, longest time.Duration) {
 
 // repairMachines ends the faults of this file. A wall clock stays where it has jumped.
 func (c *Programs) repairMachines() {
-	c.requests.mu.Lock()
-	c.requests.acksLeft = 0
-	c.requests.mu.Unlock()
 	for _, s := range c.servers {
 		s.update(func() { s.changesLeft = 0 })
 		s.machine.SetSyncTime(0)

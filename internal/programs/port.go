@@ -40,8 +40,6 @@ type requests struct {
 	errors     []*clientError // in the order of their first times
 	lastWriter int            // the server that has answered the latest write
 	kinds      []checker.Kind // of the connection that has answered last
-	acksLeft   int            // until the power fails; 0 means never
-	acksUntil  time.Duration  // ends this crash point
 }
 
 // A clientError is an error that the client has returned for a server, perhaps several times.
@@ -194,7 +192,9 @@ func (cl *port) Try(op clients.Operation) clients.Answer {
 		}
 	}
 	if !got.Failed && op.Kind != checker.Get && !got.Output.Hidden {
-		c.afterAck(answer.Server)
+		c.requests.mu.Lock()
+		defer c.requests.mu.Unlock()
+		c.requests.lastWriter = answer.Server
 	}
 	return answer
 }

@@ -29,11 +29,12 @@ type Evidence struct {
 	RulesOff                           []rules.Property
 	Operations, Histories, ByPorcupine int
 	Kinds                              []string
+	Promises                           map[string]int
 }
 
 // Evidence returns the sum of what the runs have checked.
 func (r *Results) Evidence() Evidence {
-	e := Evidence{Scenarios: map[Status]int{}, Runs: len(r.Runs), Skipped: len(r.Skipped)}
+	e := Evidence{Scenarios: map[Status]int{}, Promises: map[string]int{}, Runs: len(r.Runs), Skipped: len(r.Skipped)}
 	for _, row := range r.Rows() {
 		e.Ran++
 		e.Scenarios[row.Status]++
@@ -46,6 +47,9 @@ func (r *Results) Evidence() Evidence {
 	for _, run := range r.Runs {
 		seeds = append(seeds, run.Seed)
 		e.Faults += run.Faults
+		for promise, n := range run.Promises {
+			e.Promises[promise] += n
+		}
 		e.MessagesSeen += run.MessagesSeen
 		e.MessagesRead += run.MessagesRead
 		e.RulesOff = distinct(slices.Concat(e.RulesOff, run.RulesOff, run.Ignored))
@@ -70,6 +74,9 @@ func distinct[T ~string | ~uint64](values []T) []T {
 func (r *Results) Summary() (lines []string) {
 	e := r.Evidence()
 	lines, hasOthers := r.storeSummary()
+	if len(e.Promises) > 0 {
+		lines = append(lines, e.promises())
+	}
 	if hasOthers {
 		lines = append(lines,
 			fmt.Sprintf("%s with %s; %s took effect; %s",
@@ -77,6 +84,14 @@ func (r *Results) Summary() (lines []string) {
 			e.histories())
 	}
 	return append(lines, fmt.Sprintf("%s: %s", r.Verdict(), e.scenarios()))
+}
+
+func (e Evidence) promises() string {
+	var counts []string
+	for _, promise := range slices.Sorted(maps.Keys(e.Promises)) {
+		counts = append(counts, fmt.Sprint(promise, " ", e.Promises[promise]))
+	}
+	return "promises that probes checked: " + strings.Join(counts, ", ")
 }
 
 func (e Evidence) seeds() string {

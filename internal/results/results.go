@@ -139,6 +139,8 @@ type Run struct {
 	NotReached string `json:"not_reached,omitempty"`
 	// Faults is the number of faults that took effect.
 	Faults int `json:"faults"`
+	// Promises says how often the probes of a random schedule have checked each promise, such as "restarts".
+	Promises map[string]int `json:"promises,omitempty"`
 	// MessagesSeen is the number of requests and replies between replicas. The message rules checked
 	// MessagesRead of them. Unread describes the kinds of the others.
 	MessagesSeen int      `json:"messages_seen"`

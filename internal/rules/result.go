@@ -25,6 +25,8 @@ type Result struct {
 	// FaultsInEffect is the number of faults that took effect: a node crashed, a link was cut, a save was delayed.
 	// Repairs, skipped faults and crash points that no save reached do not count.
 	FaultsInEffect int
+	// Promises says how often probes have checked each promise.
+	Promises map[string]int
 	// Injected has the faults that another run can leave out, also those that this run has left out.
 	Injected []Fault
 	// Delays has the waits of goroutines before they locked a mutex.

@@ -2,28 +2,11 @@ package schedule
 
 import (
 	"fmt"
-	"math/rand/v2"
 	"time"
 
 	"github.com/raftcheck/raftcheck/checker"
-	"github.com/raftcheck/raftcheck/internal/scenario"
 	"github.com/raftcheck/raftcheck/raftiface"
 )
-
-// AbsentClients returns a scenario for services. It cuts clients off for minutes while their writes are in flight.
-func AbsentClients() scenario.Scenario {
-	sc := scenario.Scenario{
-		Name:  "AbsentClients",
-		Claim: "A write takes effect once, also if its client is cut off for minutes and then repeats it.",
-		Paper: "thesis §6.3", Replicas: 3, Seeds: 2,
-	}
-	sc.Vary = func(seed uint64, impl raftiface.Implementation) scenario.Scenario {
-		varied := generateAbsences(seed, impl).Scenario()
-		varied.Claim, varied.Paper = sc.Claim, sc.Paper
-		return varied
-	}
-	return sc
-}
 
 // absentClients is how many clients a schedule cuts off.
 const absentClients = 3
@@ -32,12 +15,9 @@ const absentClients = 3
 // overwrites these keys meanwhile, so a second execution shows.
 //
 // Heartbeats make the minutes expensive. So the cluster is small, and only even seeds wait longer than five minutes.
-func generateAbsences(seed uint64, impl raftiface.Implementation) Schedule {
-	g := &generator{
-		rand:  rand.New(rand.NewPCG(seed, 0xab5e47)),
-		scale: float64(impl.Timing.WithDefaults().Election) / float64(raftiface.DefaultElection),
-	}
-	g.Seed, g.Replicas = seed, sizeFor(impl, 3)
+func generateAbsences(subject Subject, seed uint64, impl raftiface.Implementation) Schedule {
+	g := newGenerator(subject, seed, 0xab5e47, impl)
+	g.Replicas = sizeFor(impl, 3)
 	away := g.minutes(70*time.Second, 2*time.Minute)
 	if seed%2 == 0 {
 		away = g.minutes(310*time.Second, 6*time.Minute)
@@ -70,10 +50,9 @@ func generateAbsences(seed uint64, impl raftiface.Implementation) Schedule {
 	}
 	if g.rand.IntN(2) == 0 { // What the servers remember must also survive a restart or another leader.
 		at := begin + absentClients*gap + Moment(g.rand.Int64N(int64(away)))
-		[]func(*generator, Moment){(*generator).crashOne, (*generator).crashAll}[g.rand.IntN(2)](g, at)
+		g.crashSome(at)
 	}
-	g.sort()
-	return g.Schedule
+	return g.finish()
 }
 
 // minutes draws a duration that does not depend on the timing of the implementation.

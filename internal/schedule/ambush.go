@@ -95,10 +95,10 @@ type move struct {
 	earlier sim.Fate
 }
 
-// GenerateAmbush returns a random schedule whose faults wait for steps of the protocol. It depends on the seed and on
+// generateAmbush returns a random schedule whose faults wait for steps of the protocol. It depends on the seed and on
 // the implementation's features and cluster sizes.
-func GenerateAmbush(seed uint64, impl raftiface.Implementation) Schedule {
-	g := newAmbusher(seed, sim.Cues)
+func generateAmbush(subject Subject, seed uint64, impl raftiface.Implementation) Schedule {
+	g := newAmbusher(subject, seed, sim.Cues)
 	g.features = impl.Features
 	g.early = []sim.Cue{sim.SendsEntries, sim.Accepts, sim.Answers, sim.Asks, sim.Commits}
 	setup := setups[(seed-1)%uint64(len(setups))]
@@ -124,9 +124,8 @@ func GenerateAmbush(seed uint64, impl raftiface.Implementation) Schedule {
 	return g.rounds(setup.rounds, setup.rest)
 }
 
-func newAmbusher(seed uint64, cues []sim.Cue) *ambusher {
-	g := &ambusher{generator: generator{rand: rand.New(rand.NewPCG(seed, 0xa3b5)), scale: 1}, cues: cues, early: cues}
-	g.Seed = seed
+func newAmbusher(subject Subject, seed uint64, cues []sim.Cue) *ambusher {
+	g := &ambusher{generator: *newGenerator(subject, seed, 0xa3b5, raftiface.Implementation{}), cues: cues, early: cues}
 	g.kinds.cards = []func(){
 		g.strike, g.strike, g.overtake, g.overtake, g.overtake, g.overtake, g.overtake, g.lag, g.lag, g.lag,
 		g.chase, g.chase, g.chase, g.roam, g.roam, g.repeat,
@@ -150,10 +149,7 @@ func sometimes[T any](g *ambusher, weight int, element T) []T {
 }
 
 // do adds an action after the others.
-func (g *ambusher) do(a Action) {
-	a.At = g.now
-	g.Actions = append(g.Actions, a)
-}
+func (g *ambusher) do(a Action) { g.add(g.now, a) }
 
 func (g *ambusher) doOn(kind Kind, replica Target) { g.do(Action{Do: kind, Replica: &replica}) }
 
@@ -224,7 +220,7 @@ func (g *ambusher) choosePromises() {
 	g.promises.cards = cards
 }
 
-// probe adds a probe with the given promises and some others.
+// probe adds a probe with the given promises and some others, as far as the subject has them.
 func (g *ambusher) probe(promises ...sim.Promise) {
 	if slices.Contains(promises, sim.Spare) && g.oneIn(2) {
 		promises = append(promises, cluster.Bridge)
@@ -241,7 +237,8 @@ func (g *ambusher) probe(promises ...sim.Promise) {
 	if g.Members > 0 && !g.oneIn(6) {
 		promises = append(promises, cluster.Grows)
 	}
-	g.do(Action{Do: Probe, Promises: promises})
+	isLacking := func(p sim.Promise) bool { return !slices.Contains(promisesOf[g.Subject], p) }
+	g.do(Action{Do: Probe, Promises: append([]sim.Promise(nil), slices.DeleteFunc(promises, isLacking)...)})
 	g.isDown = false
 }
 

@@ -25,7 +25,7 @@ func TestAmbushNeedsOnlyDeclaredFeatures(t *testing.T) {
 		{}, {Membership: true}, {Membership: true, Learners: true}, {LeaderTransfer: true}, everything,
 	} {
 		for seed := range uint64(100) {
-			s := GenerateAmbush(seed, declares(features))
+			s := generateAmbush(Raft, seed, declares(features))
 			require.NoError(t, s.Validate(), "seed %d", seed)
 			require.Empty(t, features.Lacking(s.Scenario().Needs), "seed %d", seed)
 		}
@@ -35,8 +35,8 @@ func TestAmbushNeedsOnlyDeclaredFeatures(t *testing.T) {
 // TestAmbushRepeatsFromItsFile uses the Raft with all features, which no other test of this package runs.
 func TestAmbushRepeatsFromItsFile(t *testing.T) {
 	for seed := range uint64(4) {
-		s := GenerateAmbush(seed, raft.Full())
-		decoded, err := Decode(s.Encode())
+		s := generateAmbush(Raft, seed, raft.Full())
+		decoded, err := decode(s.Encode())
 		require.NoError(t, err)
 		require.Equal(t, s.Actions, decoded.Actions)
 		first, second := play(t, raft.Full(), s.Scenario()), play(t, raft.Full(), decoded.Scenario())
@@ -46,7 +46,7 @@ func TestAmbushRepeatsFromItsFile(t *testing.T) {
 }
 
 func TestTimeStandsStillDuringAwait(t *testing.T) {
-	s, err := Decode([]byte(`{"schema": "raftcheck/schedule/1", "replicas": 3, "length": "3s", "actions": [
+	s, err := decode([]byte(`{"schema": "raftcheck/schedule/1", "replicas": 3, "length": "3s", "actions": [
 		{"at": "0s", "do": "await", "on": ["elected"], "for": "1m"},
 		{"at": "2s", "do": "crash", "replica": "actor"}]}`))
 	require.NoError(t, err)
@@ -79,7 +79,7 @@ func TestAmbushShrinks(t *testing.T) {
 	var failure *rules.Failure
 	for seed := uint64(1); failure == nil; seed++ {
 		require.Less(t, seed, uint64(50), "no seed shows the bug")
-		s = GenerateAmbush(seed, forgetful())
+		s = generateAmbush(Raft, seed, forgetful())
 		failure = play(t, forgetful(), s.Scenario()).Failure
 	}
 	runs := 0
@@ -94,7 +94,7 @@ func TestAmbushShrinks(t *testing.T) {
 			return nil
 		},
 	})
-	small, err := Decode(reduced.Content)
+	small, err := decode(reduced.Content)
 	require.NoError(t, err)
 	require.Less(t, len(small.Actions), len(s.Actions)/5, "%s", reduced.Content)
 	require.Equal(t, failure.Property, play(t, forgetful(), small.Scenario()).Failure.Property)

@@ -6,7 +6,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/raftcheck/raftcheck/internal/cluster"
 	"github.com/raftcheck/raftcheck/internal/sim"
 )
 
@@ -20,7 +19,7 @@ const (
 	// happens to the messages that waited.
 	Block   Kind = "block"
 	Unblock Kind = "unblock" // ends the block; Earlier is as for Block
-	Freeze  Kind = "freeze"  // like Stall, but a goroutine waits for seconds, or until its replica is elected
+	Freeze  Kind = "freeze"  // like Stall, but for seconds, or until the replica is elected; not for programs
 	Thaw    Kind = "thaw"    // lets the frozen goroutines of a Replica go on
 	Write   Kind = "write"   // gives Count commands to each replica that believes that it is leader, or to clients
 	Read    Kind = "read"    // starts reads at such replicas, or lets clients read
@@ -96,10 +95,16 @@ func (c target) replicaOf(t Target) (replica int, ok bool) {
 	return replica, replica >= 0
 }
 
-// validateNames returns an error if the action has an unknown cue, form, fate or promise.
-func (a Action) validateNames() error {
+// validateNames returns an error if the action has an unknown cue, form or fate, or a promise that the subject lacks.
+func (a Action) validateNames(subject Subject) error {
+	for _, promise := range a.Promises {
+		if known := promisesOf[subject]; !slices.Contains(known, promise) {
+			return fmt.Errorf(`the field "promises" has %q, but the probe of %s checks only %q`,
+				promise, subject, known)
+		}
+	}
 	return cmp.Or(
-		among("on", sim.Cues, a.On...), among("promises", cluster.Promises, a.Promises...),
+		among("on", sim.Cues, a.On...),
 		among("messages", sim.Forms, unlessEmpty(a.Messages)...),
 		among("earlier", sim.Fates, unlessEmpty(a.Earlier)...),
 	)

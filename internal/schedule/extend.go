@@ -15,11 +15,10 @@ import (
 // with returns the schedule with what add adds. add has its own random source, so the rest of the
 // schedule stays the same.
 func (s Schedule) with(source uint64, scale float64, add func(g *generator)) Schedule {
-	g := &generator{Schedule: s, rand: rand.New(rand.NewPCG(s.Seed, source)), scale: scale}
+	g := &generator{Schedule: s, rand: rand.New(rand.NewPCG(s.Seed, source)), scale: scale, pace: quick}
 	g.Actions, g.Operations = slices.Clone(s.Actions), slices.Clone(s.Operations)
 	add(g)
-	g.sort()
-	return g.Schedule
+	return g.finish()
 }
 
 // stalling adds periods in which locks stall, for half of the seeds.
@@ -142,7 +141,7 @@ func (s Schedule) hanging() Schedule {
 	return s.with(0x4a46, 1, func(g *generator) {
 		leader, at := Leader, Moment(g.rand.Int64N(int64(g.Length)))
 		g.add(at, Action{Do: SlowStorage, Replica: &leader, For: g.span(time.Second, 10*time.Second)})
-		at += g.duration()
+		at += g.outage()
 		for i := range g.Replicas {
 			replica := Target(i)
 			g.add(at, Action{Do: SlowStorage, Replica: &replica})

@@ -2,27 +2,35 @@ package schedule
 
 import "time"
 
-// faults are the kinds of faults. Each function adds a fault that starts at the given time and
-// ends later.
-var faults = []func(g *generator, at Moment){
-	(*generator).changeNetwork,
-	(*generator).cutOneWay,
-	(*generator).split,
-	(*generator).bridge,
-	(*generator).isolateOne,
-	(*generator).swizzle,
-	(*generator).crashOne,
-	(*generator).crashAll,
-	(*generator).crashAtSave,
-	(*generator).pauseOne,
-	(*generator).slowDisk,
-	(*generator).slowService,
-	(*generator).loseCommands,
-	(*generator).replaceLeaders,
+// A fault adds the actions of a fault that begins at a time, and those of its repair. It returns when it is over.
+type fault func(g *generator, at Moment) (end Moment)
+
+// bounds are those of [generator.span].
+type bounds struct{ least, most time.Duration }
+
+// A pace has the durations that fit a subject.
+type pace struct {
+	outages []bounds // of most faults; each is as likely
+	jitter  bounds   // of a faulty network
+	save    bounds   // on a slow disk
+	saves   int      // the most saves before a crash point
 }
 
-// duration draws the duration of a fault, from a few messages to a few elections.
-func (g *generator) duration() Moment { return g.span(5*time.Millisecond, 3*time.Second) }
+// quick is the pace of a Raft or a service: from a few messages to a few elections.
+var quick = pace{
+	outages: []bounds{{5 * time.Millisecond, 3 * time.Second}},
+	jitter:  bounds{time.Millisecond, 40 * time.Millisecond},
+	save:    bounds{5 * time.Millisecond, 600 * time.Millisecond},
+	saves:   4,
+}
+
+func (g *generator) draw(b bounds) Moment { return g.span(b.least, b.most) }
+
+// outage draws the duration of a fault.
+func (g *generator) outage() Moment { return g.draw(g.pace.outages[g.rand.IntN(len(g.pace.outages))]) }
+
+// downtime draws how long a replica is down.
+func (g *generator) downtime() Moment { return g.span(5*time.Millisecond, 3*time.Second) }
 
 func (g *generator) replica() int { return g.rand.IntN(g.Replicas) }
 
@@ -35,133 +43,161 @@ func (g *generator) target() *Target {
 	return &t
 }
 
-func (g *generator) changeNetwork(at Moment) { g.add(at, Action{Do: Network, Conditions: g.network()}) }
-
-func (g *generator) cutOneWay(at Moment) {
-	from, to := g.replica(), g.replica()
-	if from == to {
-		to = (from + 1) % g.Replicas
+// victims draws the leader, one replica, a majority or all.
+func (g *generator) victims() (victims []Target) {
+	order := g.rand.Perm(g.Replicas)
+	switch g.rand.IntN(4) {
+	case 0:
+		return []Target{Leader}
+	case 1:
+		order = order[:1]
+	case 2:
+		order = order[:g.Replicas/2+1]
 	}
-	g.add(at, Action{Do: Cut, From: &from, To: &to})
-	g.add(at+g.duration(), Action{Do: Mend, From: &from, To: &to})
+	for _, replica := range order {
+		victims = append(victims, Target(replica))
+	}
+	return victims
 }
 
-// split partitions the cluster into two random groups.
-func (g *generator) split(at Moment) {
-	order := g.rand.Perm(g.Replicas)
-	n := 1 + g.rand.IntN(g.Replicas-1)
-	g.add(at, Action{Do: Partition, Groups: [][]int{order[:n], order[n:]}})
-	g.add(at+g.duration(), Action{Do: Heal})
+func (g *generator) restartAll(at Moment) Moment { return g.add(at, Action{Do: RestartAll}) }
+
+func (g *generator) heal(at Moment) Moment { return g.add(at, Action{Do: Heal}) }
+
+func (g *generator) changeNetwork(at Moment) Moment {
+	g.add(at, Action{Do: Network, Conditions: g.network()})
+	return g.add(at+g.outage(), Action{Do: Network, Conditions: conditionsOf(g.usual)})
 }
 
-// bridge partitions the cluster into two halves that share one replica.
-func (g *generator) bridge(at Moment) {
-	order := g.rand.Perm(g.Replicas)
-	n := g.Replicas / 2
-	g.add(at, Action{Do: Partition, Groups: [][]int{order[:n+1], order[n:]}})
-	g.add(at+g.duration(), Action{Do: Heal})
+// cutOneWay makes a replica deaf or mute, for one other replica or for all.
+func (g *generator) cutOneWay(at Moment) Moment {
+	order, isMute, end := g.rand.Perm(g.Replicas), g.rand.IntN(2) == 0, at+g.outage()
+	if g.rand.IntN(2) == 0 {
+		order = order[:min(2, g.Replicas)]
+	}
+	for _, other := range order[1:] {
+		from, to := other, order[0]
+		if isMute {
+			from, to = to, from
+		}
+		g.add(at, Action{Do: Cut, From: &from, To: &to})
+		g.add(end, Action{Do: Mend, From: &from, To: &to})
+	}
+	return end
 }
 
-func (g *generator) isolateOne(at Moment) {
-	g.add(at, Action{Do: Isolate, Replica: g.target()})
-	g.add(at+g.duration(), Action{Do: Heal})
+// split partitions the cluster into two random groups. Half of the time, one replica is in both.
+func (g *generator) split(at Moment) Moment {
+	if g.Replicas == 1 {
+		return at
+	}
+	order, n := g.rand.Perm(g.Replicas), 1+g.rand.IntN(g.Replicas-1)
+	groups := [][]int{order[:n], order[n:]}
+	if n = g.Replicas / 2; g.Replicas > 2 && g.rand.IntN(2) == 0 {
+		groups = [][]int{order[:n+1], order[n:]}
+	}
+	g.add(at, Action{Do: Partition, Groups: groups})
+	return g.heal(at + g.outage())
+}
+
+func (g *generator) isolate(at Moment) Moment {
+	g.addOn(at, Isolate, *g.target())
+	return g.heal(at + g.outage())
 }
 
 // swizzle holds links of several replicas, one after another, and releases them in another order.
-func (g *generator) swizzle(at Moment) {
-	end := at + g.duration()
+func (g *generator) swizzle(at Moment) (end Moment) {
+	release, held := at+g.outage(), 0
 	for _, from := range g.rand.Perm(g.Replicas)[:1+g.rand.IntN(g.Replicas)] {
 		for _, to := range g.rand.Perm(g.Replicas) {
-			if from == to || g.rand.IntN(3) == 0 {
+			if from == to || held > 0 && g.rand.IntN(3) == 0 {
 				continue
 			}
-			at += g.span(100*time.Microsecond, 20*time.Millisecond)
-			g.add(at, Action{Do: Hold, From: &from, To: &to})
-			g.add(max(at, end)+g.span(time.Millisecond, 300*time.Millisecond),
-				Action{Do: Release, From: &from, To: &to})
+			held++
+			at = g.add(at+g.span(100*time.Microsecond, 20*time.Millisecond), Action{Do: Hold, From: &from, To: &to})
+			when := max(at, release) + g.span(time.Millisecond, 300*time.Millisecond)
+			end = max(end, g.add(when, Action{Do: Release, From: &from, To: &to}))
 		}
 	}
+	return max(end, release)
 }
 
-func (g *generator) crashOne(at Moment) {
-	g.add(at, Action{Do: Crash, Replica: g.target()})
-	g.add(at+g.duration(), Action{Do: RestartAll})
-}
-
-func (g *generator) crashAll(at Moment) {
-	g.add(at, Action{Do: CrashAll})
-	g.add(at+g.duration(), Action{Do: RestartAll})
-}
-
-// crashAtSave crashes up to three replicas at a save. So several replicas may lose an entry that
-// one of them has acknowledged.
-func (g *generator) crashAtSave(at Moment) {
-	for range 1 + g.rand.IntN(3) {
-		kind := BeforeSave
-		if g.rand.IntN(2) == 0 {
-			kind = AfterSave
-		}
-		g.add(at, Action{Do: kind, Replica: g.target(), Count: 1 + g.rand.IntN(4)})
+// endSome ends some replicas in the same way, and restarts them.
+func (g *generator) endSome(at Moment, how Kind) Moment {
+	for _, victim := range g.victims() {
+		g.addOn(at, how, victim)
 	}
-	g.add(at+g.span(100*time.Millisecond, 3*time.Second), Action{Do: RestartAll})
+	return g.restartAll(at + g.downtime())
 }
 
-func (g *generator) pauseOne(at Moment) {
-	g.add(at, Action{Do: Pause, Replica: g.target(), For: g.duration()})
+func (g *generator) crashSome(at Moment) Moment { return g.endSome(at, Crash) }
+
+// setCrashPoints sets a crash point on some replicas. So several may lose an entry that one of them has acknowledged.
+// Sometimes they have just started, so the point is in their recovery.
+func (g *generator) setCrashPoints(at Moment, most int, kinds ...Kind) Moment {
+	victims := g.victims()
+	recovers := victims[0] != Leader && g.rand.IntN(4) == 0
+	for _, victim := range victims {
+		if recovers {
+			g.addOn(at, Crash, victim)
+			g.addOn(at, Restart, victim)
+		}
+		g.add(at, Action{Do: kinds[g.rand.IntN(len(kinds))], Replica: &victim, Count: 1 + g.rand.IntN(most)})
+	}
+	return g.restartAll(at + g.span(100*time.Millisecond, 100*time.Millisecond) + g.outage())
 }
 
-func (g *generator) slowDisk(at Moment) {
+func (g *generator) crashAroundSave(at Moment) Moment {
+	return g.setCrashPoints(at, g.pace.saves, BeforeSave, AfterSave)
+}
+
+func (g *generator) pauseOne(at Moment) Moment {
+	a := Action{Do: Pause, Replica: g.target(), For: g.outage()}
+	return g.add(at, a) + a.For
+}
+
+// slowDown makes a part of a replica slow for a time.
+func (g *generator) slowDown(at Moment, part Kind, by bounds) Moment {
 	replica := Target(g.replica())
-	g.add(at, Action{Do: SlowStorage, Replica: &replica, For: g.span(5*time.Millisecond, 600*time.Millisecond)})
-	g.add(at+g.duration(), Action{Do: SlowStorage, Replica: &replica})
+	g.add(at, Action{Do: part, Replica: &replica, For: g.draw(by)})
+	return g.addOn(at+g.outage(), part, replica)
 }
 
-func (g *generator) slowService(at Moment) {
-	replica := Target(g.replica())
-	g.add(at, Action{Do: SlowService, Replica: &replica, For: g.span(time.Millisecond, 100*time.Millisecond)})
-	g.add(at+g.duration(), Action{Do: SlowService, Replica: &replica})
+func (g *generator) slowDisk(at Moment) Moment { return g.slowDown(at, SlowStorage, g.pace.save) }
+
+func (g *generator) slowApplier(at Moment) Moment {
+	return g.slowDown(at, SlowService, bounds{time.Millisecond, 100 * time.Millisecond})
 }
 
-// loseCommands starts commands on a replica, and crashes or isolates it before most others have
-// them.
-func (g *generator) loseCommands(at Moment) {
+// loseCommands starts commands on a replica, and crashes or isolates it before most others have them.
+func (g *generator) loseCommands(at Moment) Moment {
 	target := g.target()
 	g.add(at, Action{Do: Propose, Replica: target, Count: 1 + g.rand.IntN(8)})
 	at += g.span(20*time.Microsecond, 40*time.Millisecond)
 	if g.rand.IntN(2) == 0 {
-		g.add(at, Action{Do: Crash, Replica: target})
-		g.add(at+g.duration(), Action{Do: RestartAll})
-	} else {
-		g.add(at, Action{Do: Isolate, Replica: target})
-		g.add(at+g.duration(), Action{Do: Heal})
+		return g.restartAll(g.addOn(at, Crash, *target) + g.downtime())
 	}
+	return g.heal(g.addOn(at, Isolate, *target) + g.outage())
 }
 
 // replaceLeaders repeatedly starts a command on the leader, and crashes or isolates the leader
 // before most others have the command. Earlier leaders return at random times. This is the
 // situation in the paper's Figure 8.
-func (g *generator) replaceLeaders(at Moment) {
-	leader := Leader
+func (g *generator) replaceLeaders(at Moment) Moment {
 	for range 2 + g.rand.IntN(6) {
-		g.add(at, Action{Do: Propose, Replica: &leader, Count: 1})
+		g.add(at, Action{Do: Propose, Replica: new(Leader), Count: 1})
 		at += g.span(50*time.Microsecond, 30*time.Millisecond)
 		if g.rand.IntN(2) == 0 {
-			g.restoreAll(at)
-			at += g.span(50*time.Microsecond, 5*time.Millisecond)
+			at = g.heal(g.restartAll(at)) + g.span(50*time.Microsecond, 5*time.Millisecond)
 		}
-		g.add(at, Action{Do: []Kind{Crash, Isolate}[g.rand.IntN(2)], Replica: &leader})
+		g.addOn(at, []Kind{Crash, Isolate}[g.rand.IntN(2)], Leader)
 		at += g.span(100*time.Millisecond, 1200*time.Millisecond)
 		if g.rand.IntN(3) == 0 {
 			back := Target(g.replica())
-			g.add(at, Action{Do: Restart, Replica: &back})
-			g.add(at, Action{Do: Connect, Replica: &back})
+			g.addOn(at, Restart, back)
+			g.addOn(at, Connect, back)
 			at += g.span(time.Millisecond, 300*time.Millisecond)
 		}
 	}
-	g.restoreAll(at)
-}
-
-func (g *generator) restoreAll(at Moment) {
-	g.add(at, Action{Do: RestartAll})
-	g.add(at, Action{Do: Heal})
+	return g.heal(g.restartAll(at))
 }

@@ -57,15 +57,15 @@ func marshal(v any) []byte {
 	return text
 }
 
-// Decode decodes the result of [Schedule.Encode]. It returns an error for unknown fields and
-// invalid schedules.
-func Decode(data []byte) (Schedule, error) {
+// Decode decodes the result of [Schedule.Encode]. It returns an error for unknown fields, and for a schedule that is
+// invalid or does not fit the subject.
+func Decode(data []byte, subject Subject) (Schedule, error) {
 	if err := atMost("the number of bytes", len(data), mostBytes); err != nil {
 		return Schedule{}, fmt.Errorf("schedule: %w", err)
 	}
 	dec := json.NewDecoder(bytes.NewReader(data))
 	dec.DisallowUnknownFields()
-	var f file
+	f := file{Schedule: Schedule{Subject: subject}}
 	if err := dec.Decode(&f); err != nil {
 		return Schedule{}, fmt.Errorf("schedule: want a schedule as a JSON object: %w", located(err, data))
 	}
@@ -99,7 +99,7 @@ func located(err error, data []byte) error {
 }
 
 // ReadFile reads a schedule from a file.
-func ReadFile(path string) (Schedule, error) {
+func ReadFile(path string, subject Subject) (Schedule, error) {
 	f, err := os.Open(path)
 	if err != nil {
 		return Schedule{}, err
@@ -109,7 +109,7 @@ func ReadFile(path string) (Schedule, error) {
 	if err != nil {
 		return Schedule{}, err
 	}
-	s, err := Decode(data)
+	s, err := Decode(data, subject)
 	if err != nil {
 		return Schedule{}, fmt.Errorf("%s: %w", path, err)
 	}

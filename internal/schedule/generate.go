@@ -20,14 +20,10 @@ const mostOperations = 120
 // mostWriters limits the clients that also write.
 const mostWriters = 6
 
-// Generate returns a random schedule. It depends on the seed and on the implementation's
+// generateSwarm returns a schedule with faults at random times. It depends on the seed and on the implementation's
 // features, timing and cluster sizes.
-func Generate(seed uint64, impl raftiface.Implementation) Schedule {
-	g := &generator{
-		rand:  rand.New(rand.NewPCG(seed, 0xc4a05)),
-		scale: float64(impl.Timing.WithDefaults().Election) / float64(raftiface.Timing{}.WithDefaults().Election),
-	}
-	g.Seed = seed
+func generateSwarm(subject Subject, seed uint64, impl raftiface.Implementation) Schedule {
+	g := newGenerator(subject, seed, 0xc4a05, impl)
 	g.Replicas = sizeFor(impl, []int{3, 3, 3, 3, 4, 5, 5, 5, 5, 7}[g.rand.IntN(10)])
 	if more := min(g.Replicas+1+int(seed%3), 7); impl.Features.Membership && more > g.Replicas && impl.Supports(more) {
 		g.Members, g.Replicas = g.Replicas, more
@@ -40,8 +36,7 @@ func Generate(seed uint64, impl raftiface.Implementation) Schedule {
 	g.Length += g.tail()
 	g.drawFaults(faults)
 	g.drawOperations()
-	g.sort()
-	s := g.Schedule
+	s := g.finish()
 	if impl.Features.LeaderTransfer {
 		s = s.transferring(g.scale)
 	}
@@ -54,10 +49,12 @@ func Generate(seed uint64, impl raftiface.Implementation) Schedule {
 	return s.filling().hanging().stalling().idling()
 }
 
-// sort orders the actions and operations by time.
-func (g *generator) sort() {
+// finish removes the actions after the end, orders the actions and operations by time, and returns the schedule.
+func (g *generator) finish() Schedule {
+	g.Actions = slices.DeleteFunc(g.Actions, func(a Action) bool { return a.At >= g.Length })
 	slices.SortStableFunc(g.Actions, func(a, b Action) int { return cmp.Compare(a.At, b.At) })
 	slices.SortStableFunc(g.Operations, func(a, b Operation) int { return cmp.Compare(a.At, b.At) })
+	return g.Schedule
 }
 
 // sizeFor returns the supported cluster size that is nearest to the given one. If two are equally
@@ -77,6 +74,17 @@ type generator struct {
 	Schedule
 	rand  *rand.Rand
 	scale float64 // the implementation's election time, as a multiple of the default
+	pace  pace
+	usual labrpc.Conditions // of the network between its faults
+}
+
+// newGenerator returns a generator with an empty schedule. Generators with different streams draw different numbers.
+func newGenerator(subject Subject, seed, stream uint64, impl raftiface.Implementation) *generator {
+	return &generator{
+		Schedule: Schedule{Subject: subject, Seed: seed}, rand: rand.New(rand.NewPCG(seed, stream)),
+		scale: float64(impl.Timing.WithDefaults().Election) / float64(raftiface.DefaultElection),
+		pace:  quick, usual: labrpc.Reliable,
+	}
 }
 
 // span draws a duration, scaled to the implementation. The logarithm is uniformly distributed, so short
@@ -90,12 +98,17 @@ func (g *generator) between(least, most time.Duration) (nanoseconds float64) {
 	return float64(least) * math.Pow(float64(most)/float64(least), g.rand.Float64())
 }
 
-// add adds an action, unless its time is after the end of the schedule.
-func (g *generator) add(at Moment, a Action) {
-	if at < g.Length {
-		a.At = at
+// add adds an action if the subject has it, and returns its time.
+func (g *generator) add(at Moment, a Action) Moment {
+	if a.At = at; verbs[a.Do].appliesTo(g.Subject) {
 		g.Actions = append(g.Actions, a)
 	}
+	return at
+}
+
+// addOn adds an action that needs only a replica.
+func (g *generator) addOn(at Moment, kind Kind, replica Target) Moment {
+	return g.add(at, Action{Do: kind, Replica: &replica})
 }
 
 // tail draws how long clients continue after the last new fault. For even seeds this is zero. For
@@ -109,17 +122,26 @@ func (g *generator) tail() Moment {
 	return own.span(500*time.Millisecond, 4*time.Second)
 }
 
+// swarmFaults are the faults of a Raft or a service.
+var swarmFaults = []fault{
+	(*generator).changeNetwork, (*generator).cutOneWay, (*generator).split, (*generator).split, (*generator).isolate,
+	(*generator).swizzle, (*generator).crashSome, (*generator).crashSome, (*generator).crashAroundSave,
+	(*generator).pauseOne, (*generator).slowDisk, (*generator).slowApplier, (*generator).loseCommands,
+	(*generator).replaceLeaders,
+}
+
 // drawFaults selects a random subset of the faults, with random weights, and adds faults that
 // start before end.
 func (g *generator) drawFaults(end Moment) {
 	if g.rand.IntN(2) == 0 {
-		g.add(0, Action{Do: Network, Conditions: g.network()})
+		g.usual = g.network().network()
+		g.add(0, Action{Do: Network, Conditions: conditionsOf(g.usual)})
 	}
-	var chosen []func(*generator, Moment)
-	for _, fault := range faults {
+	var chosen []fault
+	for _, f := range swarmFaults {
 		if g.rand.IntN(2) == 0 {
 			weight := 1 + g.rand.IntN(8)
-			chosen = append(chosen, slices.Repeat([]func(*generator, Moment){fault}, weight)...)
+			chosen = append(chosen, slices.Repeat([]fault{f}, weight)...)
 		}
 	}
 	if len(chosen) == 0 {
@@ -148,17 +170,15 @@ func (g *generator) drawOperations() {
 	}
 }
 
-// network draws conditions for all links.
+// network draws faulty conditions for all links.
 func (g *generator) network() *Conditions {
-	switch g.rand.IntN(5) {
+	switch g.rand.IntN(4) {
 	case 0:
-		return conditionsOf(labrpc.Reliable)
-	case 1:
 		return conditionsOf(labrpc.Unreliable)
-	case 2:
+	case 1:
 		return conditionsOf(labrpc.Hostile)
 	}
-	c := Conditions{Delay: Moment(100 * time.Microsecond), Jitter: g.span(time.Millisecond, 40*time.Millisecond)}
+	c := Conditions{Delay: Moment(100 * time.Microsecond), Jitter: g.draw(g.pace.jitter)}
 	if g.rand.IntN(2) == 0 {
 		c.Loss = float64(1+g.rand.IntN(20)) / 100
 	}

@@ -1,23 +1,26 @@
 package schedule
 
 import (
-	"math/rand/v2"
 	"slices"
 	"time"
 
-	"github.com/raftcheck/raftcheck/internal/programs"
 	"github.com/raftcheck/raftcheck/internal/scenario"
 	"github.com/raftcheck/raftcheck/internal/sim"
 	"github.com/raftcheck/raftcheck/raftiface"
 )
 
-// A programFault adds a fault of a whole program that begins at a time. It returns when the fault is over.
-type programFault func(g *programGenerator, at Moment) (end Moment)
+// slow is the pace of a whole program. Its elections take a second or two, and most faults are long enough for one.
+var slow = pace{
+	outages: append(slices.Repeat([]bounds{{2 * time.Second, 5 * time.Second}}, 3), quick.outages...),
+	jitter:  bounds{5 * time.Millisecond, 200 * time.Millisecond},
+	save:    bounds{20 * time.Millisecond, 3 * time.Second},
+	saves:   8,
+}
 
 // A family is a scenario with some kinds of faults. So the name of a failing scenario points to the cause.
 type family struct {
 	name, claim string
-	faults      []programFault
+	faults      []fault
 	isOfNetwork bool // The faults mean nothing to a single server.
 	isOfClocks  bool
 	seeds       int // if more than usual
@@ -27,71 +30,54 @@ var families = []family{
 	{name: "NoFaults", claim: "Concurrent operations take effect one after the other."},
 	{
 		name: "Partitions", claim: "A server that is cut off does not answer with old data.", isOfNetwork: true,
-		faults: []programFault{
-			(*programGenerator).isolate, (*programGenerator).isolate, (*programGenerator).split,
-			(*programGenerator).cutOneWay,
+		faults: []fault{
+			(*generator).isolate, (*generator).isolate, (*generator).split,
+			(*generator).cutOneWay,
 		},
 	},
 	{
 		name: "Network", claim: "Late packets and reset connections do no harm.", isOfNetwork: true,
-		faults: []programFault{
-			(*programGenerator).disturbNetwork, (*programGenerator).holdLinks, (*programGenerator).reset,
+		faults: []fault{
+			(*generator).changeNetwork, (*generator).swizzle, (*generator).reset,
 		},
 	},
 	{
 		name: "Pauses", claim: "A server that stood still does not answer with old data.", isOfNetwork: true,
-		faults: []programFault{
-			(*programGenerator).pause, (*programGenerator).pauseWithLatePackets, (*programGenerator).stall,
+		faults: []fault{
+			(*generator).pauseOne, (*generator).pauseWithLatePackets, (*generator).stall,
 		},
 	},
 	{
 		name: "Restarts", claim: "Acknowledged writes survive kill -9 and SIGTERM.",
-		faults: []programFault{(*programGenerator).kill, (*programGenerator).kill, (*programGenerator).shutdown},
+		faults: []fault{(*generator).kill, (*generator).kill, (*generator).shutdown},
 	},
 	{
 		name: "PowerLosses", claim: "Acknowledged writes survive a power loss at any write or sync.", seeds: 6,
-		faults: []programFault{
-			(*programGenerator).losePower, (*programGenerator).losePowerAtWrite, (*programGenerator).losePowerAtSync,
-			(*programGenerator).losePowerAtAck, (*programGenerator).losePowerAtAck,
+		faults: []fault{
+			(*generator).crashSome, (*generator).losePowerAtWrite, (*generator).crashAroundSave,
+			(*generator).losePowerAtAck, (*generator).losePowerAtAck,
 		},
 	},
 	{
 		name: "Disks", claim: "A slow, full or failing disk loses no acknowledged write, and the server recovers.",
-		faults: []programFault{
-			(*programGenerator).slowDisk, (*programGenerator).fillDisk, (*programGenerator).failDisk,
+		faults: []fault{
+			(*generator).slowDisk, (*generator).fillDisk, (*generator).failDisk,
 		},
 	},
 	{
 		name: "Clocks", claim: "Clocks that jump or run at other speeds do no harm.",
 		isOfNetwork: true, isOfClocks: true,
-		faults: []programFault{(*programGenerator).moveClock, (*programGenerator).isolateSlowClock},
+		faults: []fault{(*generator).moveClock, (*generator).isolateSlowClock},
 	},
 }
 
-// Programs returns the scenarios for a whole program. Each has a random schedule for each seed.
-func Programs(p raftiface.Program) (all []scenario.Scenario) {
-	for _, sc := range programScenarios(p) {
-		sc.Vary = func(seed uint64, _ raftiface.Implementation) scenario.Scenario {
-			varied := sc.generate(seed).Scenario()
-			varied.Claim, varied.Paper = sc.Claim, sc.Paper
-			return varied
-		}
-		all = append(all, sc.Scenario)
-	}
-	return all
-}
-
-type programScenario struct {
-	scenario.Scenario
-	generate func(seed uint64) Schedule
-}
-
-func programScenarios(p raftiface.Program) (all []programScenario) {
+// programGenerators returns the scenarios for a whole program.
+func programGenerators(p raftiface.Program) (all []random) {
 	sizes := p.Implementation().Sizes
 	add := func(name, claim string, seeds int, lacks string, generate func(seed uint64) Schedule) {
-		all = append(all, programScenario{scenario.Scenario{
+		all = append(all, random{scenario.Scenario{
 			Name: name, Claim: claim, Paper: "§8, Jepsen", Replicas: slices.Max(sizes), Seeds: seeds, Lacks: lacks,
-		}, generate})
+		}, Program, func(_ Subject, seed uint64, _ raftiface.Implementation) Schedule { return generate(seed) }})
 	}
 	var allowed []family
 	for _, f := range families {
@@ -118,36 +104,23 @@ func programScenarios(p raftiface.Program) (all []programScenario) {
 	}
 	add("Upgrade", "The cluster keeps its data while one server after the other gets another version.", 3, lacks,
 		func(seed uint64) Schedule { return newProgramGenerator(p, seed, "Upgrade", false).upgrade() })
-	add("Swarm", "The cluster stays linearizable while faults overlap, and answers after they stop.", 10, "",
+	add("Swarm", programClaim, 10, "",
 		func(seed uint64) Schedule { return newProgramGenerator(p, seed, "Swarm", false).swarm(allowed) })
 	add("Ambush", "Faults just after a write, a sync, a start or an election do no harm.", 3, "",
 		func(seed uint64) Schedule { return newProgramGenerator(p, seed, "Ambush", true).ambush(p) })
 	return all
 }
 
-// runProgram runs the schedule on a cluster that has formed.
-func (s Schedule) runProgram(c *programs.Programs) {
-	c.StartBusyClients(s.Clients)
-	begin := Moment(c.Now())
-	s.timed(func(at Moment) Moment { return begin + at }).run(target{c.Sim, nil, nil, c, c.Leader, c})
-}
-
-// A programGenerator draws a schedule for a whole program. An election of a real program takes a second or two, so its
-// faults are fewer and longer than those of a Raft.
-type programGenerator struct{ generator }
-
 // newProgramGenerator chooses the size of the cluster. Consecutive seeds have each size in turn, the smallest cluster
 // with a majority first.
-func newProgramGenerator(p raftiface.Program, seed uint64, name string, needsNetwork bool) *programGenerator {
+func newProgramGenerator(p raftiface.Program, seed uint64, name string, needsNetwork bool) *generator {
 	var stream uint64
 	for _, letter := range name {
 		stream = 31*stream + uint64(letter)
 	}
 	impl := p.Implementation()
-	g := &programGenerator{generator{
-		rand:  rand.New(rand.NewPCG(seed, stream)),
-		scale: float64(impl.Timing.WithDefaults().Election) / float64(raftiface.DefaultElection),
-	}}
+	g := newGenerator(Program, seed, stream, impl)
+	g.pace = slow
 	sizes := slices.DeleteFunc(slices.Sorted(slices.Values(impl.Sizes)), func(n int) bool { return n == 1 })
 	if len(sizes) == 0 || impl.Supports(1) && !needsNetwork {
 		sizes = slices.Insert(sizes, min(1, len(sizes)), 1)
@@ -155,13 +128,13 @@ func newProgramGenerator(p raftiface.Program, seed uint64, name string, needsNet
 	if name == "Swarm" {
 		sizes = append(sizes, sizes[0], sizes[0])
 	}
-	g.Seed, g.Replicas = seed, sizes[(seed-1)%uint64(len(sizes))]
+	g.Replicas = sizes[(seed-1)%uint64(len(sizes))]
 	g.Clients, g.Length = max(4, 2*g.Replicas), g.span(20*time.Second, 20*time.Second)
 	return g
 }
 
 // inTurn returns a schedule in which one fault follows the other. Each kind comes once before any comes again.
-func (g *programGenerator) inTurn(faults []programFault) Schedule {
+func (g *generator) inTurn(faults []fault) Schedule {
 	if len(faults) == 0 {
 		g.Length /= 4
 		return g.Schedule
@@ -174,13 +147,13 @@ func (g *programGenerator) inTurn(faults []programFault) Schedule {
 }
 
 // swarm returns a schedule with a random subset of all faults, which may overlap.
-func (g *programGenerator) swarm(families []family) Schedule {
-	var chosen []programFault
+func (g *generator) swarm(families []family) Schedule {
+	var chosen []fault
 	for len(chosen) < 2 {
 		for _, f := range families {
-			for _, fault := range f.faults {
+			for _, one := range f.faults {
 				if g.rand.IntN(4) == 0 && (g.Replicas > 1 || !f.isOfNetwork) {
-					chosen = append(chosen, fault)
+					chosen = append(chosen, one)
 				}
 			}
 		}
@@ -197,12 +170,12 @@ func (g *programGenerator) swarm(families []family) Schedule {
 }
 
 // ambush returns a schedule whose faults wait for what clients and disks show, and messages if they are decoded.
-func (g *programGenerator) ambush(p raftiface.Program) Schedule {
+func (g *generator) ambush(p raftiface.Program) Schedule {
 	cues := sim.OuterCues
 	if p.Decode != nil {
 		cues = sim.Cues
 	}
-	a := newAmbusher(g.Seed, cues)
+	a := newAmbusher(Program, g.Seed, cues)
 	a.Schedule, a.scale, a.isProgram = g.Schedule, 4*g.scale, true
 	a.faults = slices.Concat(
 		slices.Repeat([]func(move){a.block(sim.Apart)}, 6),
@@ -217,23 +190,22 @@ func (g *programGenerator) ambush(p raftiface.Program) Schedule {
 }
 
 // upgrade returns a schedule that gives one server after the other the main version, and then restarts them all.
-func (g *programGenerator) upgrade() Schedule {
+func (g *generator) upgrade() Schedule {
 	g.Upgrades = true
 	at := g.span(2*time.Second, 4*time.Second)
 	for _, server := range g.rand.Perm(g.Replicas) {
-		g.on(at, Upgrade, Target(server))
-		g.on(at, Shutdown, Target(server))
-		at = g.restart(at + g.span(100*time.Millisecond, 2*time.Second))
+		g.addOn(at, Upgrade, Target(server))
+		g.addOn(at, Shutdown, Target(server))
+		at = g.restartAll(at + g.span(100*time.Millisecond, 2*time.Second))
 		at += g.span(2*time.Second, 4*time.Second)
 	}
 	for server := range g.Replicas {
-		g.on(at, Kill, Target(server))
+		g.addOn(at, Kill, Target(server))
 	}
-	return g.endAt(g.restart(at) + g.span(3*time.Second, 3*time.Second))
+	return g.endAt(g.restartAll(at) + g.span(3*time.Second, 3*time.Second))
 }
 
-func (g *programGenerator) endAt(end Moment) Schedule {
+func (g *generator) endAt(end Moment) Schedule {
 	g.Length = end
-	g.sort()
-	return g.Schedule
+	return g.finish()
 }

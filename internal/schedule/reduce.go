@@ -18,10 +18,8 @@ func (s Schedule) reduce(r scenario.Reduction) scenario.Reduced {
 	d.round()
 	d.reduceRandomly()
 	d.shortenActions()
-	smallest := d.best.Scenario()
-	smallest.Name = FileScenario
 	return scenario.Reduced{
-		Scenario: smallest,
+		Scenario: d.best.Scenario(),
 		Content:  d.best.Encode(),
 		Summary: fmt.Sprintf("from %d replicas, %d actions and %d operations to %d, %d and %d, in %d runs",
 			s.Replicas, len(s.Actions), len(s.Operations), d.best.Replicas, len(d.best.Actions),

@@ -37,7 +37,7 @@ func (fails symptom) reduction(t *testing.T, s Schedule, tries int) scenario.Red
 // scheduleOf returns the schedule of a scenario.
 func scheduleOf(t *testing.T, sc scenario.Scenario) Schedule {
 	r := sc.Reduce(scenario.Reduction{Spent: func() bool { return true }})
-	s, err := Decode(r.Content)
+	s, err := decode(r.Content)
 	require.NoError(t, err)
 	return s
 }
@@ -60,7 +60,7 @@ func crashThenRead(s Schedule) (Moment, bool) {
 // big returns a large schedule that fails.
 func big(t *testing.T, fails symptom) Schedule {
 	for seed := range uint64(1000) {
-		s := Generate(seed, raft.Implementation())
+		s := generateSwarm(Raft, seed, raft.Implementation())
 		if _, ok := fails(s); ok && s.Replicas == 7 && len(s.Actions) > 30 && len(s.Operations) > 100 {
 			return s
 		}
@@ -72,7 +72,7 @@ func big(t *testing.T, fails symptom) Schedule {
 func TestReduceKeepsWhatFails(t *testing.T) {
 	whole := big(t, crashThenRead)
 	r := whole.reduce(symptom(crashThenRead).reduction(t, whole, 20_000))
-	small, err := Decode(r.Content)
+	small, err := decode(r.Content)
 	require.NoError(t, err)
 	require.Len(t, small.Actions, 1)
 	require.Len(t, small.Operations, 1)
@@ -96,7 +96,7 @@ func stallForLong(s Schedule) (Moment, bool) {
 
 func TestReduceShortensStalls(t *testing.T) {
 	whole := big(t, stallForLong)
-	small, err := Decode(whole.reduce(symptom(stallForLong).reduction(t, whole, 20_000)).Content)
+	small, err := decode(whole.reduce(symptom(stallForLong).reduction(t, whole, 20_000)).Content)
 	require.NoError(t, err)
 	require.Len(t, small.Actions, 1)
 	require.Equal(t, Stall, small.Actions[0].Do)
@@ -110,7 +110,7 @@ func TestReduceStopsInTime(t *testing.T) {
 	r := symptom(crashThenRead).reduction(t, whole, 10)
 	try := r.Fails
 	r.Fails = func(sc scenario.Scenario) *rules.Result { tries++; return try(sc) }
-	small, err := Decode(whole.reduce(r).Content)
+	small, err := decode(whole.reduce(r).Content)
 	require.NoError(t, err)
 	require.LessOrEqual(t, tries, 10)
 	_, fails := crashThenRead(small)
@@ -125,7 +125,7 @@ func TestReduceTriesOtherSeeds(t *testing.T) {
 		return at, ok && (s.Seed+parts)%3 == 0
 	}
 	whole := big(t, dependsOnSeed)
-	small, err := Decode(whole.reduce(symptom(dependsOnSeed).reduction(t, whole, 50_000)).Content)
+	small, err := decode(whole.reduce(symptom(dependsOnSeed).reduction(t, whole, 50_000)).Content)
 	require.NoError(t, err)
 	require.Equal(t, 2, small.parts())
 	_, fails := dependsOnSeed(small)

@@ -9,58 +9,118 @@ import (
 	"time"
 
 	"github.com/raftcheck/raftcheck/internal/clients"
-	"github.com/raftcheck/raftcheck/internal/cluster"
 	"github.com/raftcheck/raftcheck/internal/scenario"
-	"github.com/raftcheck/raftcheck/internal/services"
 	"github.com/raftcheck/raftcheck/internal/sim"
 	"github.com/raftcheck/raftcheck/raftiface"
 )
 
-// common has the fields that all scenarios with schedules share.
-var common = scenario.Scenario{
-	Name: "Swarm",
-	Claim: "Client operations are linearizable during random faults, " +
-		"and the cluster commits commands after the faults stop.",
-	Paper: "§3, Figure 3",
+// A random scenario has a schedule for each seed.
+type random struct {
+	scenario.Scenario
+	subject  Subject
+	generate func(subject Subject, seed uint64, impl raftiface.Implementation) Schedule
 }
 
-// Swarm returns the scenario with a random schedule for each seed. It can also test a service.
-func Swarm() scenario.Scenario {
-	sc := common
-	sc.Replicas = 7
-	sc.Seeds = 15
-	sc.Vary = func(seed uint64, impl raftiface.Implementation) scenario.Scenario {
-		return Generate(seed, impl).Scenario()
+// These are the claims of Swarm and of files.
+const (
+	raftClaim = "Client operations are linearizable during random faults, " +
+		"and the cluster commits commands after the faults stop."
+	serviceClaim = "The service stays linearizable during random faults, and answers its clients after the faults stop."
+	programClaim = "The cluster stays linearizable while faults overlap, and answers after they stop."
+)
+
+const figure3 = "§3, Figure 3"
+
+// generators returns all random scenarios. Those for whole programs depend on the description of one.
+func generators(p raftiface.Program) []random {
+	of := func(name, claim, paper string, replicas, seeds int) scenario.Scenario {
+		return scenario.Scenario{Name: name, Claim: claim, Paper: paper, Replicas: replicas, Seeds: seeds}
 	}
-	return sc
+	const (
+		raftAmbush = "Faults between the steps of the protocol do no harm, " +
+			"and the cluster stays as good as a new one."
+		serviceAmbush = "The service stays linearizable if faults come between the steps of the protocol, " +
+			"and then answers."
+		absence = "A write takes effect once, also if its client is cut off for minutes and then repeats it."
+	)
+	return append([]random{
+		{of("Swarm", raftClaim, figure3, 7, 15), Raft, generateSwarm},
+		{of("Ambush", raftAmbush, figure3, 9, 3*len(setups)), Raft, generateAmbush},
+		{of("AbsentClients", absence, "thesis §6.3", 3, 2), Service, generateAbsences},
+		{of("Swarm", serviceClaim, figure3, 7, 20), Service, generateSwarm},
+		{of("Ambush", serviceAmbush, figure3, 9, 10), Service, generateAmbush},
+	}, programGenerators(p)...)
 }
 
-// Ambush returns the scenario whose faults wait for steps of the protocol. It can also test a service.
-func Ambush() scenario.Scenario {
-	sc := common
-	sc.Name, sc.Replicas, sc.Seeds = "Ambush", 9, 3*len(setups)
-	sc.Claim = "Faults between the steps of the protocol do no harm, and the cluster stays as good as a new one."
-	sc.Vary = func(seed uint64, impl raftiface.Implementation) scenario.Scenario {
-		varied := GenerateAmbush(seed, impl).Scenario()
-		varied.Name, varied.Claim = sc.Name, sc.Claim
-		return varied
+// ForRafts returns the random scenarios for a Raft.
+func ForRafts() []scenario.Scenario { return scenariosFor(Raft, raftiface.Program{}) }
+
+// ForServices returns the random scenarios for a service without shards.
+func ForServices() []scenario.Scenario { return scenariosFor(Service, raftiface.Program{}) }
+
+// ForProgram returns the scenarios for a whole program.
+func ForProgram(p raftiface.Program) []scenario.Scenario { return scenariosFor(Program, p) }
+
+func scenariosFor(subject Subject, p raftiface.Program) (all []scenario.Scenario) {
+	for _, r := range generators(p) {
+		if r.subject != subject {
+			continue
+		}
+		r.Vary = func(seed uint64, impl raftiface.Implementation) scenario.Scenario {
+			varied := r.generate(subject, seed, impl).Scenario()
+			varied.Name, varied.Claim, varied.Paper = r.Name, r.Claim, r.Paper
+			return varied
+		}
+		all = append(all, r.Scenario)
 	}
-	return sc
+	return all
 }
 
-// Scenario returns the schedule as a scenario.
+// FileScenario is the name of the scenario that runs the schedule in a file.
+const FileScenario = "Schedule"
+
+// Scenario returns the schedule as a scenario with the name [FileScenario].
 func (s Schedule) Scenario() scenario.Scenario {
-	sc := common
-	sc.Seed = &s.Seed
-	sc.Replicas, sc.Members = s.Replicas, s.Members
-	sc.SnapshotEvery = s.SnapshotEvery
-	sc.Needs = s.needs()
-	sc.Run = func(c *cluster.Cluster) { s.run(target{c.Sim, c, nil, nil, c.Leader, c}) }
-	sc.Service = func(c *services.Services) { s.run(target{c.Sim, nil, c, nil, c.Leader, c}) }
-	sc.Program, sc.StartsOld = s.runProgram, s.Upgrades
-	sc.MaxRaftState = []int{0, 1, 1000}[s.Seed%3]
-	sc.Reduce = s.reduce
+	sc := scenario.Scenario{
+		Name: FileScenario, Paper: figure3,
+		Claim: map[Subject]string{Raft: raftClaim, Service: serviceClaim, Program: programClaim}[s.Subject],
+		Seed:  &s.Seed, Replicas: s.Replicas, Members: s.Members, Needs: s.needs(), Reduce: s.reduce,
+	}
+	s.setRun(&sc)
 	return sc
+}
+
+// Pinned is [scenario.Suite.Pinned] for a Raft. It returns the regressions of the package under test, and then the
+// schedule in a file, unless the path is "".
+func Pinned(file string) (scenarios []scenario.Scenario, err error) {
+	paths, err := filepath.Glob("testdata/regressions/*.json")
+	if err != nil {
+		return nil, fmt.Errorf("schedule: %w", err)
+	}
+	for _, path := range paths {
+		s, err := ReadFile(path, Raft)
+		if err != nil {
+			return nil, err
+		}
+		sc := s.Scenario()
+		sc.Name = "regression-" + strings.ReplaceAll(strings.TrimSuffix(filepath.Base(path), ".json"), " ", "-")
+		scenarios = append(scenarios, sc)
+	}
+	scheduled, err := Raft.Scheduled(file)
+	return append(scenarios, scheduled...), err
+}
+
+// Scheduled is [scenario.Suite.Pinned] for a subject without regressions. It returns the schedule in a file, unless the
+// path is "".
+func (subject Subject) Scheduled(path string) ([]scenario.Scenario, error) {
+	if path == "" {
+		return nil, nil
+	}
+	s, err := ReadFile(path, subject)
+	if err != nil {
+		return nil, err
+	}
+	return []scenario.Scenario{s.Scenario()}, nil
 }
 
 // needs returns the features that the schedule requires.
@@ -79,52 +139,10 @@ func (s Schedule) does(kinds ...Kind) bool {
 	return slices.ContainsFunc(s.Actions, func(a Action) bool { return slices.Contains(kinds, a.Do) })
 }
 
-// Pinned returns the schedules that run first: the regressions of the package under test, and [Scheduled].
-func Pinned(file string) (scenarios []scenario.Scenario, err error) {
-	paths, err := filepath.Glob("testdata/regressions/*.json")
-	if err != nil {
-		return nil, fmt.Errorf("schedule: %w", err)
-	}
-	for _, path := range paths {
-		sc, err := fromFile(path, "regression "+strings.TrimSuffix(filepath.Base(path), ".json"))
-		if err != nil {
-			return nil, err
-		}
-		scenarios = append(scenarios, sc)
-	}
-	scheduled, err := Scheduled(file)
-	return append(scenarios, scheduled...), err
-}
-
-// Scheduled returns the schedule in a file, unless the path is "". It is for the field
-// Pinned of [scenario.Suite].
-func Scheduled(path string) ([]scenario.Scenario, error) {
-	if path == "" {
-		return nil, nil
-	}
-	sc, err := fromFile(path, FileScenario)
-	if err != nil {
-		return nil, err
-	}
-	return []scenario.Scenario{sc}, nil
-}
-
-// FileScenario is the name of the scenario that [Scheduled] returns.
-const FileScenario = "Schedule"
-
-func fromFile(path, name string) (scenario.Scenario, error) {
-	s, err := ReadFile(path)
-	if err != nil {
-		return scenario.Scenario{}, err
-	}
-	sc := s.Scenario()
-	sc.Name = strings.ReplaceAll(name, " ", "-")
-	return sc, nil
-}
-
 // run runs the operations and actions of the schedule, and returns at its end. Only actions
 // delay locks, so that a reduced schedule shows whether the delays matter.
-func (s Schedule) run(c target) {
+func (s Schedule) run(simulation *sim.Sim, w workload) {
+	c := target{simulation, w, s.Subject, w.Leader}
 	c.StopStalls()
 	if s.followsCues() {
 		c = c.following()

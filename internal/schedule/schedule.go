@@ -11,9 +11,11 @@ import (
 	"github.com/raftcheck/raftcheck/labrpc"
 )
 
-// A Schedule describes a cluster, its clients and its faults. Together with the Raft under test
+// A Schedule describes a cluster, its clients and its faults. Together with the code under test
 // it determines a run.
 type Schedule struct {
+	// Subject is not in the file. It is that of the suite.
+	Subject Subject `json:"-"`
 	// Seed determines what happens to messages, and the random numbers of replicas.
 	Seed uint64 `json:"seed"`
 	// Replicas is the size of the cluster.
@@ -126,7 +128,7 @@ func (s Schedule) Validate() error {
 	case s.Length < 0:
 		return fmt.Errorf("length is %v, want at least 0", time.Duration(s.Length))
 	}
-	if err := s.bounded(); err != nil {
+	if err := cmp.Or(s.bounded(), s.validateSubject()); err != nil {
 		return err
 	}
 	last := Moment(0)
@@ -135,7 +137,7 @@ func (s Schedule) Validate() error {
 			return fmt.Errorf("action %d of %d: %s at %v comes after an action at %v; want actions in order of time",
 				i+1, len(s.Actions), a.Do, a.At, last)
 		}
-		if err := cmp.Or(a.validate(s.Replicas), a.bounded(s.Replicas)); err != nil {
+		if err := cmp.Or(a.validate(s.Subject, s.Replicas), a.bounded(s.Replicas)); err != nil {
 			return fmt.Errorf("action %d of %d: %s: %w", i+1, len(s.Actions), a.Do, err)
 		}
 		last = a.At
@@ -162,8 +164,8 @@ func (s Schedule) Validate() error {
 // String returns the time in the format of package time.
 func (m Moment) String() string { return time.Duration(m).String() }
 
-// These are the limits of a schedule. Larger ones would take days or too much memory. [Generate]
-// stays far below them.
+// These are the limits of a schedule. Larger ones would take days or too much memory. The generators
+// stay far below them.
 const (
 	mostReplicas  = 64
 	mostClients   = 1000

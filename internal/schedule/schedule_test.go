@@ -28,41 +28,19 @@ func declares(features raftiface.Features) raftiface.Implementation {
 	return impl
 }
 
-// requireRoundTrip checks that a schedule is valid, and that its file has all of it.
-func requireRoundTrip(t *testing.T, s Schedule) {
-	t.Helper()
-	again, err := Decode(s.Encode())
-	require.NoError(t, err, "seed %d", s.Seed)
-	if len(again.Actions) == 0 {
-		again.Actions = nil
-	}
-	if len(again.Operations) == 0 {
-		again.Operations = nil
-	}
-	require.Equal(t, s, again)
-}
-
-func TestScheduleRoundTrip(t *testing.T) {
-	for seed := range uint64(50) {
-		requireRoundTrip(t, Generate(seed, declares(everything)))
-	}
-}
+func decode(data []byte) (Schedule, error) { return Decode(data, Raft) }
 
 func TestSeedsDiffer(t *testing.T) {
 	sizes, snapshots := map[int]int{}, map[bool]int{}
-	kinds := map[Kind]int{}
 	seen := map[string]bool{}
 	atOneReplica := 0
 	for seed := range uint64(200) {
-		s := Generate(seed, declares(everything))
+		s := generateSwarm(Raft, seed, declares(everything))
 		require.True(t, 0 < s.Members && s.Members < s.Replicas || s.Members == 0 && s.Replicas == 7,
 			"%d members of %d", s.Members, s.Replicas)
 		seen[string(s.Encode())] = true
 		sizes[cmp.Or(s.Members, s.Replicas)]++
 		snapshots[s.SnapshotEvery > 0]++
-		for _, a := range slices.Concat(s.Actions, GenerateAmbush(seed, declares(everything)).Actions) {
-			kinds[a.Do]++
-		}
 		anywhere := 0
 		for _, op := range s.Operations {
 			if op.Replica == nil {
@@ -77,12 +55,6 @@ func TestSeedsDiffer(t *testing.T) {
 	require.Len(t, seen, 200)
 	require.Len(t, sizes, 4, "clusters of 3, 4, 5 and 7")
 	require.Len(t, snapshots, 2)
-	for _, a := range append(actionsOfPrograms(t), generateAbsences(1, raft.Implementation()).Actions...) {
-		kinds[a.Do]++
-	}
-	for kind := range verbs {
-		require.Positive(t, kinds[kind], "no seed draws %q", kind)
-	}
 }
 
 // TestHalfOfTheSchedulesEndWithoutNewFaults checks the last part of odd seeds.
@@ -91,7 +63,7 @@ func TestHalfOfTheSchedulesEndWithoutNewFaults(t *testing.T) {
 	const schedules = 200
 	calm := map[bool]int{}
 	for seed := range uint64(schedules) {
-		s := Generate(seed, raft.Implementation())
+		s := generateSwarm(Raft, seed, raft.Implementation())
 		late := slices.ContainsFunc(s.Actions, func(a Action) bool {
 			return a.At > s.Length-Moment(500*time.Millisecond) && slices.Contains(begins, a.Do)
 		})
@@ -106,9 +78,9 @@ func TestHalfOfTheSchedulesEndWithoutNewFaults(t *testing.T) {
 // TestTransfersKeepTheRest checks that transfers do not change the rest of a schedule.
 func TestTransfersKeepTheRest(t *testing.T) {
 	for seed := range uint64(200) {
-		s := Generate(seed, raft.Implementation())
+		s := generateSwarm(Raft, seed, raft.Implementation())
 		require.False(t, s.Scenario().Needs.LeaderTransfer)
-		transferring := Generate(seed, declares(raftiface.Features{Snapshots: true, LeaderTransfer: true}))
+		transferring := generateSwarm(Raft, seed, declares(raftiface.Features{Snapshots: true, LeaderTransfer: true}))
 		require.True(t, transferring.Scenario().Needs.LeaderTransfer, "seed %d", seed)
 		transferring.Actions = slices.DeleteFunc(transferring.Actions, func(a Action) bool { return a.Do == Transfer })
 		require.Equal(t, s, transferring, "seed %d", seed)
@@ -125,7 +97,7 @@ func TestChangesMatchFeatures(t *testing.T) {
 		{Snapshots: true, Membership: true, Learners: true},
 	} {
 		for seed := range uint64(50) {
-			needs := Generate(seed, declares(features)).Scenario().Needs
+			needs := generateSwarm(Raft, seed, declares(features)).Scenario().Needs
 			needs.Snapshots = true
 			if features.JointConsensus || features.Learners { // a schedule may have none of these changes
 				needs.JointConsensus = needs.JointConsensus || features.JointConsensus
@@ -140,7 +112,7 @@ func TestGenerateWithoutSnapshots(t *testing.T) {
 	impl := raft.Implementation()
 	impl.Features.Snapshots = false
 	for seed := range uint64(50) {
-		require.Zero(t, Generate(seed, impl).SnapshotEvery)
+		require.Zero(t, generateSwarm(Raft, seed, impl).SnapshotEvery)
 	}
 }
 
@@ -151,7 +123,7 @@ func TestGenerateScalesWithElections(t *testing.T) {
 	count := func(election time.Duration) (actions, operations int) {
 		impl.Timing.Election = election
 		for seed := range uint64(200) {
-			s := Generate(seed, impl)
+			s := generateSwarm(Raft, seed, impl)
 			actions, operations = actions+len(s.Actions), operations+len(s.Operations)
 		}
 		return actions, operations
@@ -170,7 +142,7 @@ func TestGenerateUsesSupportedSizes(t *testing.T) {
 		impl.Sizes = declared
 		seen := map[int]bool{}
 		for seed := range uint64(100) {
-			seen[Generate(seed, impl).Replicas] = true
+			seen[generateSwarm(Raft, seed, impl).Replicas] = true
 		}
 		return seen
 	}
@@ -184,7 +156,7 @@ func TestDecodeRefuses(t *testing.T) {
 		return `{"schema": "raftcheck/schedule/1", "seed": 1, "replicas": 3, "length": "1s",` + "\n" + `"actions": [` +
 			actions + `], "operations": [` + operations + `]}`
 	}
-	_, err := Decode([]byte(with(`{"at": "1ms", "do": "crash", "replica": "leader"}`,
+	_, err := decode([]byte(with(`{"at": "1ms", "do": "crash", "replica": "leader"}`,
 		`{"at": "0s", "client": 1, "kind": "get", "key": "a"}`)))
 	require.NoError(t, err)
 	for name, c := range map[string]struct{ text, says string }{
@@ -208,7 +180,7 @@ func TestDecodeRefuses(t *testing.T) {
 		"no such cue": {with(`{"at": "1s", "do": "await", "on": ["sneezes"]}`, ""),
 			`await: the field "on" has "sneezes", want one of ["asks" `},
 		"no such promise": {with(`{"at": "1s", "do": "probe", "promises": ["gold"]}`, ""),
-			`probe: the field "promises" has "gold", want one of ["spare" `},
+			`probe: the field "promises" has "gold", but the probe of a Raft checks only ["spare" `},
 		"no such fate": {with(`{"at": "1s", "do": "unblock", "earlier": "eat"}`, ""), `"earlier" has "eat"`},
 		"no form": {with(`{"at": "1s", "do": "block", "replica": "actor", "earlier": "lose"}`, ""),
 			`block: the field "messages" is missing`},
@@ -249,7 +221,7 @@ func TestDecodeRefuses(t *testing.T) {
 		"no such operation": {with("", `{"at": "2s", "client": 1, "kind": "swap", "key": "a"}`),
 			`operation 1 of 1: kind is "swap", want get, put, append, cas or delete`},
 	} {
-		_, err := Decode([]byte(c.text))
+		_, err := decode([]byte(c.text))
 		require.ErrorContains(t, err, c.says, name)
 	}
 }
@@ -316,11 +288,11 @@ func TestDecodeChecksLimits(t *testing.T) {
 			"schedule: operation 1 of 1: at is 25h0m0s, want at most 24h0m0s"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			s := Schedule{Replicas: 3, Length: Moment(time.Second)}
+			s := Schedule{Subject: Raft, Replicas: 3, Length: Moment(time.Second)}
 			c.change(&s)
 			path := filepath.Join(t.TempDir(), "schedule.json")
 			require.NoError(t, os.WriteFile(path, s.Encode(), 0o666))
-			_, err := ReadFile(path)
+			_, err := ReadFile(path, Raft)
 			if c.says == "" {
 				require.NoError(t, err)
 				return
@@ -336,7 +308,7 @@ func TestReadFileStopsAtTheLimit(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "schedule.json")
 	require.NoError(t, os.WriteFile(path, nil, 0o666))
 	require.NoError(t, os.Truncate(path, 2*mostBytes))
-	_, err := ReadFile(path)
+	_, err := ReadFile(path, Raft)
 	require.EqualError(t, err, path+": schedule: the number of bytes is 67108865, want at most 67108864",
 		"it reads one more byte than allowed")
 }
@@ -346,22 +318,22 @@ func TestSlowImplementationsStayWithinLimits(t *testing.T) {
 	impl := raft.Implementation()
 	impl.Timing.Election = time.Hour
 	for seed := range uint64(200) {
-		require.NoError(t, Generate(seed, impl).Validate(), "seed %d", seed)
+		require.NoError(t, generateSwarm(Raft, seed, impl).Validate(), "seed %d", seed)
 	}
 }
 
 func FuzzDecode(f *testing.F) {
-	f.Add(Generate(1, declares(everything)).Encode())
+	f.Add(generateSwarm(Raft, 1, declares(everything)).Encode())
 	f.Add([]byte(`{"schema": "raftcheck/schedule/1", "replicas": 64, "length": "24h", "actions": [{"at": "0s", ` +
 		`"do": "partition", "groups": [[0, 63], []]}]}`))
 	f.Fuzz(func(t *testing.T, data []byte) {
-		s, err := Decode(data)
+		s, err := decode(data)
 		if err != nil {
 			return
 		}
 		require.LessOrEqual(t, s.Replicas, mostReplicas)
 		require.LessOrEqual(t, s.Length, longest)
-		again, err := Decode(s.Encode())
+		again, err := decode(s.Encode())
 		require.NoError(t, err)
 		require.Equal(t, s.Encode(), again.Encode())
 	})

@@ -17,7 +17,7 @@ import (
 func TestClientWaitsForALongPartition(t *testing.T) {
 	const length = 2 * time.Minute
 	s := Schedule{
-		Seed: 1, Replicas: 3, Length: Moment(length),
+		Subject: Service, Seed: 1, Replicas: 3, Length: Moment(length),
 		Actions:    []Action{{Do: Partition, Groups: [][]int{{0}, {1}, {2}}}},
 		Operations: []Operation{{At: Moment(time.Second), Input: checker.Input{Kind: checker.Get, Key: "x"}}},
 	}
@@ -31,7 +31,7 @@ func TestClientWaitsForALongPartition(t *testing.T) {
 
 func TestSchedulesWithAbsentClientsAreValid(t *testing.T) {
 	for seed := range uint64(50) {
-		s := generateAbsences(seed, kv.Service().Implementation())
+		s := generateAbsences(Service, seed, kv.Service().Implementation())
 		require.NoError(t, s.Validate(), "seed %d", seed)
 		for _, a := range s.Actions {
 			require.True(t, a.Do != CutOffClient || a.For > Moment(time.Minute) && a.At+a.For < s.Length, a)

@@ -26,7 +26,10 @@ func (c *Services) Read() {
 	}
 }
 
-// Probe ends all faults, and checks that the service answers. It checks only the promises [sim.Spare] and [sim.Late].
+// Promises are those that [Services.Probe] can check.
+var Promises = []sim.Promise{sim.Spare, sim.Late}
+
+// Probe ends all faults, and checks that the service answers.
 func (c *Services) Probe(promises []sim.Promise) {
 	isMinority := func(servers []int) bool { return 2*len(servers) < c.Size() }
 	c.RunProbe(promises, isMinority, func(absent []int) {

@@ -45,7 +45,7 @@
 //	faults.go    Inject and InjectUnless for a new fault, Note for any other action, MustBeUp
 //	links.go     AllConnected, Separate
 //	cues.go      NoteLeader, NoteAcknowledgement
-//	probe.go     RunProbe
+//	probe.go     RunProbe, CountPromise
 //	monitor.go   PollStates, FollowMessages, Throttle
 //	evidence.go  CountFault, CountIfBlocked, IsFaultless, NoteInstall, NoteNotReached
 //	failure.go   Failure and FailureFrom make one. Report and ReportPanic return; Fail, FailWith and FailBecause end

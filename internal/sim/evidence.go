@@ -16,6 +16,9 @@ type evidence struct {
 	faults     atomic.Int64           // number of faults that took effect
 	blocked    atomic.Int64           // how often a link was cut or began to hold messages
 	installed  atomic.Bool            // a replica has received a snapshot, or may have
+
+	mu       sync.Mutex
+	promises map[string]int // how often each was checked
 }
 
 // skipSteps is the value of panics that end the steps of a scenario without a failure.

@@ -37,6 +37,18 @@ func (s *Sim) RunProbe(promises []Promise, canSpare func(absent []int) bool, che
 		blocked = Keep
 	}
 	s.stopFaults(blocked)
-	check(absent)
+	if check(absent); absent != nil {
+		s.CountPromise(Spare)
+	}
+	if blocked == Keep {
+		s.CountPromise(Late)
+	}
 	s.cues.forget()
+}
+
+// CountPromise records that a probe has checked a promise. A probe does not count what it had to skip.
+func (s *Sim) CountPromise(p Promise) {
+	s.evidence.mu.Lock()
+	defer s.evidence.mu.Unlock()
+	s.evidence.promises[string(p)]++
 }

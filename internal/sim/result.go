@@ -2,6 +2,7 @@ package sim
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -38,6 +39,9 @@ func (s *Sim) result(outcome bubble.Outcome) *rules.Result {
 	}
 	s.injected.addTo(r)
 	r.FaultsInEffect = int(s.evidence.faults.Load())
+	s.evidence.mu.Lock()
+	r.Promises = maps.Clone(s.evidence.promises)
+	s.evidence.mu.Unlock()
 	if why := s.evidence.notReached.Load(); why != nil {
 		r.NotReached = *why
 	}

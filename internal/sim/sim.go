@@ -125,6 +125,7 @@ func New(config Config, system System) *Sim {
 		system:   system,
 		timing:   config.Implementation.Timing.WithDefaults(),
 		observer: rules.Observe(checks),
+		evidence: evidence{promises: map[string]int{}},
 		changes:  changes{made: make([]atomic.Bool, len(config.Changes))},
 	}
 	for i := range config.Replicas {

@@ -9,6 +9,6 @@ import (
 var Suite = scenario.Suite{
 	Name:      "chaos",
 	About:     "Random clusters, clients and faults, generated from the seed.",
-	Scenarios: []scenario.Scenario{schedule.Swarm(), schedule.Ambush()},
+	Scenarios: schedule.ForRafts(),
 	Pinned:    schedule.Pinned,
 }

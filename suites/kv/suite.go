@@ -20,9 +20,9 @@ const maxState = 1000
 // Suite has the scenarios for [gotest.RunService].
 var Suite = scenario.Suite{
 	Name:   "kv",
-	Pinned: schedule.Scheduled,
+	Pinned: schedule.Service.Scheduled,
 	About:  "Clients of a replicated key-value service see one copy of the data, whatever happens to the servers.",
-	Scenarios: []scenario.Scenario{
+	Scenarios: append([]scenario.Scenario{
 		{
 			Name:     "OneClient",
 			Claim:    "Each operation sees all earlier ones.",
@@ -156,10 +156,7 @@ var Suite = scenario.Suite{
 			MaxRaftState: maxState,
 			Service:      crashPoints,
 		},
-		schedule.AbsentClients(),
-		swarm(),
-		ambush(),
-	},
+	}, schedule.ForServices()...),
 }
 
 // Single has the scenarios for a single server that saves nothing.
@@ -178,28 +175,12 @@ func single() (all []scenario.Scenario) {
 	return all
 }
 
-// ambush returns the scenario whose faults wait for cues, with a claim for services.
-func ambush() scenario.Scenario {
-	sc := schedule.Ambush()
-	sc.Claim = "The service stays linearizable if faults come between the steps of the protocol, and then answers."
-	sc.Seeds = 10
-	return sc
-}
-
-// swarm returns the scenario with random faults, with a claim for services.
-func swarm() scenario.Scenario {
-	sc := schedule.Swarm()
-	sc.Claim = "The service stays linearizable during random faults, and answers its clients after the faults stop."
-	sc.Seeds = 20
-	return sc
-}
-
 // Programs returns the scenarios for a whole program.
 func Programs(p raftiface.Program) scenario.Suite {
 	return scenario.Suite{
 		Name:      "programs",
 		About:     "Clients of an unmodified program see one copy of the data, whatever happens to its machines.",
-		Pinned:    Suite.Pinned,
-		Scenarios: schedule.Programs(p),
+		Pinned:    schedule.Program.Scheduled,
+		Scenarios: schedule.ForProgram(p),
 	}
 }

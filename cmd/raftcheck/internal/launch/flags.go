@@ -72,7 +72,8 @@ func (f *Flags) Check(may func(scenario.Scenario) bool) (err error) {
 		return err
 	}
 	if f.Schedule != "" {
-		if _, err := schedule.ReadFile(f.Schedule); err != nil {
+		_, subject := f.scheduled()
+		if _, err := schedule.ReadFile(f.Schedule, subject); err != nil {
 			return fmt.Errorf("-schedule: %w", err)
 		}
 	}
@@ -182,13 +183,19 @@ func (f *Flags) Drop(name string) (dropped []string, areLeft bool) {
 	return dropped, len(f.chosen) > 0
 }
 
+// scheduled returns the suite that runs the file of -schedule, and its subject.
+func (f *Flags) scheduled() (suite string, subject schedule.Subject) {
+	if f.Services && strings.HasPrefix(f.Run, kv.Suite.Name+"/") {
+		return kv.Suite.Name, schedule.Service
+	}
+	return chaos.Suite.Name, schedule.Raft
+}
+
 // available returns the scenarios to choose from.
 func (f *Flags) available(may func(scenario.Scenario) bool) (all []suite) {
 	if f.Schedule != "" {
-		if f.Services && strings.HasPrefix(f.Run, kv.Suite.Name+"/") {
-			return []suite{{kv.Suite.Name, []string{schedule.FileScenario}}}
-		}
-		return []suite{{chaos.Suite.Name, []string{schedule.FileScenario}}}
+		name, _ := f.scheduled()
+		return []suite{{name, []string{schedule.FileScenario}}}
 	}
 	possible := suites.All()
 	if f.Services {

@@ -1,0 +1,67 @@
+package schedule
+
+import (
+	"fmt"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/raftcheck/raftcheck/raftiface"
+)
+
+// TestEveryGenerator checks that each schedule is valid for its subject, and that its file has all of it.
+func TestEveryGenerator(t *testing.T) {
+	drawn := map[Kind]bool{}
+	for _, sizes := range [][]int{nil, {1}, {2}, {3}} {
+		program := raftiface.Program{Sizes: sizes, From: "old", AnyClocks: true}
+		impls := map[Subject]raftiface.Implementation{Raft: {Features: everything, Sizes: sizes}, Service: {Sizes: sizes}}
+		for _, g := range generators(program) {
+			for seed := uint64(0); seed < 20 && g.Lacks == ""; seed++ {
+				s, name := g.generate(g.subject, seed, impls[g.subject]), fmt.Sprint(g.subject, g.Name, sizes, seed)
+				require.True(t, sizes == nil || s.Replicas == sizes[0], "%s has %d replicas", name, s.Replicas)
+				again, err := Decode(s.Encode(), g.subject)
+				require.NoError(t, err, name)
+				if len(s.Actions) == 0 { // A file does not tell nil from empty.
+					s.Actions = []Action{}
+				}
+				if len(s.Operations) == 0 {
+					s.Operations = []Operation{}
+				}
+				require.Equal(t, s, again, name)
+				for _, a := range s.Actions {
+					drawn[a.Do] = true
+				}
+			}
+		}
+	}
+	for kind := range verbs {
+		require.True(t, drawn[kind], "no seed draws %q", kind)
+	}
+}
+
+func TestFileMustFitItsSubject(t *testing.T) {
+	action := func(fields string) string { return `"actions": [{"at": "0s", ` + fields + `}]` }
+	for _, c := range []struct {
+		content       string
+		fits, refuses Subject
+		says          string
+	}{
+		{action(`"do": "kill", "replica": 0`), Program, Raft,
+			"action 1 of 1: kill: the test has a Raft, but this action is for a whole program"},
+		{action(`"do": "propose", "replica": 0, "count": 1`), Raft, Service, "this action is for a Raft"},
+		{action(`"do": "thaw", "replica": 0`), Service, Program, "this action is for a Raft or a service"},
+		{action(`"do": "probe", "promises": ["quorums"]`), Raft, Service,
+			`has "quorums", but the probe of a service checks only ["spare" "late"]`},
+		{action(`"do": "probe", "promises": ["spare"]`), Service, Program, "a whole program checks only []"},
+		{`"clients": 2`, Program, Raft, `the test has a Raft, but the field "clients" is for another subject`},
+		{`"snapshot_every": 2`, Raft, Service, `the field "snapshot_every"`},
+		{`"operations": [{"at": "0s", "client": 1, "replica": 0, "kind": "get", "key": "a"}]`, Program, Service,
+			`the field "replica" of an operation`},
+	} {
+		file := []byte(`{"schema": "raftcheck/schedule/1", "replicas": 3, "length": "1s", ` + c.content + `}`)
+		_, err := Decode(file, c.fits)
+		require.NoError(t, err, c.content)
+		_, err = Decode(file, c.refuses)
+		require.ErrorContains(t, err, c.says)
+	}
+}

@@ -1,0 +1,85 @@
+package schedule
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/raftcheck/raftcheck/internal/clients"
+	"github.com/raftcheck/raftcheck/internal/cluster"
+	"github.com/raftcheck/raftcheck/internal/programs"
+	"github.com/raftcheck/raftcheck/internal/scenario"
+	"github.com/raftcheck/raftcheck/internal/services"
+	"github.com/raftcheck/raftcheck/internal/sim"
+)
+
+// A Subject is the kind of code that a schedule tests. It decides which actions, promises and fields the schedule may
+// have. Its value is for messages.
+type Subject string
+
+// These are the subjects.
+const (
+	Raft    Subject = "a Raft"
+	Service Subject = "a service"
+	Program Subject = "a whole program"
+)
+
+// promisesOf has what the probe of each subject can check.
+var promisesOf = map[Subject][]sim.Promise{Raft: cluster.Promises, Service: services.Promises}
+
+// A target is a running subject.
+type target struct {
+	*sim.Sim
+	workload
+	subject Subject
+	leader  func() (replica int, ok bool)
+}
+
+// A workload is the type of the subject's own package, such as [cluster.Cluster].
+type workload interface {
+	NewClient() *clients.Client
+	Leader() (replica int, ok bool)
+	// Write starts n writes, and Read starts some reads. Neither waits for the results.
+	Write(n int)
+	Read()
+	// Probe ends all faults, and checks that the subject works and keeps some promises.
+	Probe(promises []sim.Promise)
+}
+
+// setRun gives a scenario the function for the subject of the schedule.
+func (s Schedule) setRun(sc *scenario.Scenario) {
+	switch s.Subject {
+	case Raft:
+		sc.SnapshotEvery = s.SnapshotEvery
+		sc.Run = func(c *cluster.Cluster) { s.run(c.Sim, c) }
+	case Service:
+		sc.MaxRaftState = []int{0, 1, 1000}[s.Seed%3]
+		sc.Service = func(c *services.Services) { s.run(c.Sim, c) }
+	case Program:
+		sc.StartsOld = s.Upgrades
+		sc.Program = func(c *programs.Programs) {
+			c.StartBusyClients(s.Clients)
+			formed := Moment(c.Now())
+			s.timed(func(at Moment) Moment { return formed + at }).run(c.Sim, c)
+		}
+	}
+}
+
+// validateSubject returns an error if the schedule has a field that its subject would ignore.
+func (s Schedule) validateSubject() error {
+	asksOne := slices.ContainsFunc(s.Operations, func(op Operation) bool { return op.Replica != nil })
+	for _, field := range []struct {
+		name         string
+		isSet, isFor bool
+	}{
+		{`"members"`, s.Members != 0, s.Subject == Raft},
+		{`"snapshot_every"`, s.SnapshotEvery != 0, s.Subject == Raft},
+		{`"clients"`, s.Clients != 0, s.Subject == Program},
+		{`"upgrades"`, s.Upgrades, s.Subject == Program},
+		{`"replica" of an operation`, asksOne, s.Subject != Service},
+	} {
+		if field.isSet && !field.isFor {
+			return fmt.Errorf("the test has %s, but the field %s is for another subject", s.Subject, field.name)
+		}
+	}
+	return nil
+}

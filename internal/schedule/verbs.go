@@ -1,0 +1,198 @@
+package schedule
+
+import (
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/raftcheck/raftcheck/internal/cluster"
+	"github.com/raftcheck/raftcheck/internal/programs"
+	"github.com/raftcheck/raftcheck/internal/services"
+	"github.com/raftcheck/raftcheck/internal/sim"
+	"github.com/raftcheck/raftcheck/raftiface"
+)
+
+// A verb has the required fields of a kind of action, and the functions that perform it.
+type verb struct {
+	replica, link, groups, count, conditions bool // required fields
+	form, fate                               bool // whether Messages (with With) or Earlier is required
+	cues, promises                           bool // whether On and Count, or Promises are allowed
+	waits                                    bool // The time of the schedule stands still during the action.
+	span, size                               bool // whether For or Kilobytes is allowed
+	do                                       performers
+}
+
+// performers has a function for each subject to which a verb applies. replica is -1 if the action has none.
+type performers map[Subject]performer
+
+type performer func(c target, a Action, replica int)
+
+func (v verb) appliesTo(s Subject) bool { return v.do[s] != nil }
+
+// subjects names those to which the verb applies.
+func (v verb) subjects() string {
+	var names []string
+	for _, subject := range slices.Sorted(maps.Keys(v.do)) {
+		names = append(names, string(subject))
+	}
+	return strings.Join(names, " or ")
+}
+
+var verbs = map[Kind]verb{
+	Network:    {conditions: true, do: onAll(func(c target, a Action, _ int) { c.SetNetwork(a.Conditions.network()) })},
+	Cut:        onLink((*sim.Sim).CutLink),
+	Mend:       onLink((*sim.Sim).MendLink),
+	Hold:       onLink((*sim.Sim).HoldLink),
+	Release:    onLink((*sim.Sim).ReleaseLink),
+	Partition:  {groups: true, do: onAll(func(c target, a Action, _ int) { c.Partition(a.Groups...) })},
+	Isolate:    {replica: true, do: onAll(func(c target, _ Action, replica int) { c.Disconnect(replica) })},
+	Connect:    {replica: true, do: onAll(func(c target, _ Action, replica int) { c.Connect(replica) })},
+	Heal:       {do: onAll(func(c target, _ Action, _ int) { c.Heal() })},
+	Crash:      {replica: true, do: whenUp(func(c target, _ Action, replica int) { c.Crash(replica) })},
+	Restart:    {replica: true, do: onAll(restart)},
+	CrashAll:   {do: onAll(func(c target, _ Action, _ int) { c.CrashAll() })},
+	RestartAll: {do: onAll(func(c target, _ Action, _ int) { c.RestartAll() })},
+	BeforeSave: {replica: true, count: true, do: whenUp(func(c target, a Action, replica int) {
+		c.CrashBeforeSave(replica, a.Count)
+	})},
+	AfterSave: {replica: true, count: true, do: whenUp(func(c target, a Action, replica int) {
+		c.CrashAfterSave(replica, a.Count)
+	})},
+	Pause: {replica: true, span: true, do: onAll(func(c target, a Action, replica int) {
+		c.Pause(replica, time.Duration(a.For))
+	})},
+	SlowStorage: {replica: true, span: true, do: inProcess(
+		func(c target, a Action, replica int) { c.SlowStorage(replica, time.Duration(a.For)) },
+	).and(onProgram(func(c *programs.Programs, a Action, server int) { c.SlowSyncs(server, time.Duration(a.For)) }))},
+	Stall: {count: true, span: true, do: inProcess(
+		func(c target, a Action, _ int) { c.StallLocks(a.Count, time.Duration(a.For)) },
+	).and(onProgram(func(c *programs.Programs, a Action, _ int) { c.DelayLocks(a.Count, time.Duration(a.For)) }))},
+
+	Await:   {span: true, cues: true, waits: true, do: onAll(await)},
+	Block:   {replica: true, form: true, fate: true, do: onAll(block)},
+	Unblock: {fate: true, do: onAll(func(c target, a Action, _ int) { c.Unblock(a.Earlier) })},
+	Write:   {count: true, do: onAll(func(c target, a Action, _ int) { c.Write(a.Count) })},
+	Read:    {do: onAll(func(c target, _ Action, _ int) { c.Read() })},
+	Probe:   {promises: true, waits: true, do: onAll(func(c target, a Action, _ int) { c.Probe(a.Promises) })},
+	Thaw:    {replica: true, do: inProcess(func(c target, _ Action, replica int) { c.Thaw(replica) })},
+	Freeze: {count: true, span: true, do: inProcess(func(c target, a Action, _ int) {
+		c.Freeze(a.Count, time.Duration(a.For))
+	})},
+
+	SlowService: {replica: true, span: true, do: onRaft(func(c *cluster.Cluster, a Action, replica int) {
+		c.SlowService(replica, time.Duration(a.For))
+	})},
+	Compact: {replica: true, count: true, do: onRaft(func(c *cluster.Cluster, a Action, replica int) {
+		c.SnapshotEvery(replica, a.Count)
+	})},
+	Transfer: {replica: true, do: onRaft(transfer)},
+	Join:     onMember(raftiface.Membership.WithVoter),
+	Learn:    onMember(raftiface.Membership.WithLearner),
+	Remove:   onMember(raftiface.Membership.Without),
+	Change:   {groups: true, do: onRaft(func(c *cluster.Cluster, a Action, _ int) { askLeader(c, a.membership()) })},
+	Propose: {replica: true, count: true, size: true, do: onRaft(func(c *cluster.Cluster, a Action, replica int) {
+		c.StartLarge(replica, a.Count, a.Kilobytes<<10)
+	})},
+
+	CutOffClient: {count: true, span: true, do: only(Service, func(c *services.Services, a Action, _ int) {
+		c.CutOffClient(a.Count, time.Duration(a.For))
+	})},
+
+	Kill:     onServer((*programs.Programs).Kill),
+	Shutdown: onServer((*programs.Programs).Shutdown),
+	Upgrade:  onServer((*programs.Programs).Upgrade),
+	Reset:    onServer((*programs.Programs).ResetConnections),
+	FillDisk: onServer((*programs.Programs).FillDisk),
+	FreeDisk: onServer((*programs.Programs).FreeDisk),
+	BeforeWrite: {replica: true, count: true, do: onProgram(func(c *programs.Programs, a Action, server int) {
+		c.CrashAtWrite(server, a.Count)
+	})},
+	FailDisk: {replica: true, count: true, do: onProgram(func(c *programs.Programs, a Action, server int) {
+		c.FailDisk(server, a.Count)
+	})},
+	Forward: {replica: true, span: true, do: onProgram(func(c *programs.Programs, a Action, server int) {
+		c.SetClock(server, time.Duration(a.For), 100)
+	})},
+	Back: {replica: true, span: true, do: onProgram(func(c *programs.Programs, a Action, server int) {
+		c.SetClock(server, -time.Duration(a.For), 100)
+	})},
+	Speed: {replica: true, count: true, do: onProgram(func(c *programs.Programs, a Action, server int) {
+		c.SetClock(server, 0, a.Count)
+	})},
+}
+
+// perform performs the action. It does nothing if the action needs a role that no replica has.
+func (a Action) perform(c target) {
+	replica := -1
+	if a.Replica != nil {
+		var ok bool
+		if replica, ok = c.replicaOf(*a.Replica); !ok {
+			return
+		}
+	}
+	verbs[a.Do].do[c.subject](c, a, replica)
+}
+
+func onAll(do performer) performers { return performers{Raft: do, Service: do, Program: do} }
+
+// inProcess is for the subjects that use raftcheck's disks and locks.
+func inProcess(do performer) performers { return performers{Raft: do, Service: do} }
+
+// only is for one subject, whose package has the type T.
+func only[T workload](s Subject, do func(T, Action, int)) performers {
+	return performers{s: func(c target, a Action, replica int) { do(c.workload.(T), a, replica) }}
+}
+
+func onRaft(do func(*cluster.Cluster, Action, int)) performers { return only(Raft, do) }
+
+func onProgram(do func(*programs.Programs, Action, int)) performers { return only(Program, do) }
+
+func (p performers) and(others performers) performers {
+	maps.Copy(p, others)
+	return p
+}
+
+func onLink(change func(s *sim.Sim, from, to int)) verb {
+	return verb{link: true, do: onAll(func(c target, a Action, _ int) { change(c.Sim, *a.From, *a.To) })}
+}
+
+// onServer returns the verb for a fault that needs only a server of a whole program.
+func onServer(do func(*programs.Programs, int)) verb {
+	return verb{replica: true, do: onProgram(func(c *programs.Programs, _ Action, server int) { do(c, server) })}
+}
+
+// onMember returns the verb that changes one member of the latest known configuration.
+func onMember(change func(raftiface.Membership, int) raftiface.Membership) verb {
+	return verb{replica: true, do: onRaft(func(c *cluster.Cluster, _ Action, replica int) {
+		askLeader(c, change(c.Members(), replica))
+	})}
+}
+
+// whenUp is for all subjects, and does nothing if the replica is down.
+func whenUp(do performer) performers {
+	return onAll(func(c target, a Action, replica int) {
+		if c.IsUp(replica) {
+			do(c, a, replica)
+		}
+	})
+}
+
+func restart(c target, _ Action, replica int) {
+	if !c.IsUp(replica) {
+		c.Restart(replica)
+	}
+}
+
+func transfer(c *cluster.Cluster, _ Action, replica int) {
+	if leader, ok := c.Leader(); ok && c.IsUp(leader) { // it can crash while another replica answers
+		c.Transfer(leader, replica)
+	}
+}
+
+// askLeader asks the leader to change the members. It does nothing if no voter would remain.
+func askLeader(c *cluster.Cluster, to raftiface.Membership) {
+	if leader, ok := c.Leader(); ok && c.IsUp(leader) && len(to.Voters) > 0 { // it can crash while it answers
+		c.AskChange(leader, to)
+	}
+}
