@@ -18,8 +18,8 @@ import (
 	"github.com/raftcheck/raftcheck/internal/testenv"
 )
 
-// programOf returns the code of a submission with its types.
-func programOf(t *testing.T, dir string) (p *program, module string) {
+// assembled returns a builder whose module has the code of a submission.
+func assembled(t *testing.T, dir string) *builder {
 	t.Helper()
 	c, err := detect(dir, true)
 	require.NoError(t, err)
@@ -29,20 +29,7 @@ func programOf(t *testing.T, dir string) (p *program, module string) {
 	b, err := newBuilder(temp, false, true)
 	require.NoError(t, err)
 	require.NoError(t, assemble(c, b.dir))
-	p, err = b.load(t.Context())
-	require.NoError(t, err)
-	return p, b.dir
-}
-
-// TestNoSharedVariables tests that the note about package variables does not name those of usual solutions.
-func TestNoSharedVariables(t *testing.T) {
-	for _, testdata := range []string{"2024", "2026", "tinykv"} {
-		dir, err := filepath.Abs(filepath.Join("testdata", testdata))
-		require.NoError(t, err)
-		p, _ := programOf(t, dir)
-		require.NotEmpty(t, p.files)
-		require.Empty(t, p.sharedVariables(dir))
-	}
+	return b
 }
 
 // TestFilesThatAreLeftOut tests a submission with files that the go command does not compile, or only with some tags.
@@ -59,7 +46,7 @@ func TestFilesThatAreLeftOut(t *testing.T) {
 	if err == nil { // its path may be too long
 		defer socket.Close()
 	}
-	_, module := programOf(t, dir)
+	module := assembled(t, dir).dir
 	var names []string
 	for name := range contents(t, filepath.Join(module, "raft")) {
 		names = append(names, filepath.Base(name))
@@ -129,169 +116,16 @@ replace (
 		for _, at := range []string{"", "vendor/github.com/anishathalye/"} {
 			writeFile(t, filepath.Join(dir, "src", at, "porcupine", "porcupine.go"), "package porcupine\n")
 		}
-		p, generated := programOf(t, dir)
-		data, err := os.ReadFile(filepath.Join(generated, "go.mod"))
+		b := assembled(t, dir)
+		data, err := os.ReadFile(filepath.Join(b.dir, "go.mod"))
 		require.NoError(t, err)
 		require.NotContains(t, string(data), "judge")
 		require.Contains(t, string(data), "module 6.5840\n")
-		require.NotContains(t, p.packages["github.com/anishathalye/porcupine"].Dir, generated)
+		found, err := outputOf(b.goCommand(t.Context(), "list", "-f={{.Dir}}", "github.com/anishathalye/porcupine"))
+		require.NoError(t, err, "%s", found)
+		require.Contains(t, string(found), "porcupine")
+		require.NotContains(t, string(found), b.dir)
 	}
-}
-
-// TestSharedVariables tests a Raft with package variables. Some of them change, so that they survive crashes.
-func TestSharedVariables(t *testing.T) {
-	const imports = `	"bytes"
-	"encoding/binary"
-	"encoding/json"
-	"fmt"
-	"io"
-	"log"
-	"math/rand"
-	"os"
-	"reflect"
-	"sort"
-	"sync/atomic"`
-	dir := checkoutOf(t, "2024", `	"math/rand"`, imports, "// Make starts", `type table struct {
-	mu   sync.Mutex
-	rows map[int]int
-}
-
-func (t *table) put(k, v int) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	t.rows[k] = v
-}
-
-func (t *table) get(k int) int {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	return t.rows[k]
-}
-
-func (t *table) both(k int) { t.put(k, t.get(k)) }
-
-var ( // these change
-	badAssigned = map[int]int{}
-	badMap      sync.Map
-	badAtomic   atomic.Int64
-	badNumber   int64
-	badGuarded  = &table{rows: map[int]int{}}
-	badRow      [3]table
-	badFilled   struct{ Term int }
-	badResult   table
-	badDeleted  = map[int]int{}
-	badArgument []int
-	badSorted   []int
-	badAlias    = &table{}
-	badChannel  = make(chan int, 1)
-	badAny      any = map[int]int{}
-	badClosure  = counter()
-	badFields   struct{ table *table }
-	badPool     = sync.Pool{New: func() any { return new([]byte) }}
-	badOnce     sync.Once
-	badLocal    map[int]int
-	badSwitch   any = &table{}
-	badFull     = make(chan *table, 1)
-	badKeys     = map[*table]bool{{}: true}
-	badBytes    = make([]byte, 8)
-	badWriter   io.Writer = new(bytes.Buffer)
-	badValue    = map[int]int{}
-)
-
-var ( // these do not
-	debug   bool
-	once    sync.Once
-	settings map[string]int
-	names   = [...]string{"follower", "leader"}
-	primes  = []int{2, 3}
-	start   = time.Now()
-	guard   sync.Mutex
-	logger  = log.New(os.Stderr, "", 0)
-	failure = error(nil)
-	role    int
-)
-
-func init() { debug = true }
-
-func counter() func() int {
-	n := 0
-	return func() int { n++; return n }
-}
-
-func result() *table { return &badResult }
-
-func set(list []int, at int) { list[at]++ }
-
-func (r *Raft) vote(me, term int) error {
-	badAssigned[me] = term
-	badMap.Store(me, term)
-	badAtomic.Add(1)
-	atomic.AddInt64(&badNumber, 1)
-	badGuarded.both(me)
-	row := &badRow[1]
-	row.rows = nil
-	json.Unmarshal(nil, &badFilled)
-	result().rows = nil
-	delete(badDeleted, me)
-	set(badArgument, me)
-	sort.Ints(badSorted)
-	alias := badAlias
-	alias.rows = nil
-	badChannel <- me
-	badAny.(map[int]int)[me] = 1
-	badClosure()
-	copied := badFields
-	copied.table.rows = nil
-	badPool.Put(copied)
-	badOnce = sync.Once{}
-	new(sync.Once).Do(func() { badLocal = nil })
-	switch t := badSwitch.(type) {
-	case *table:
-		t.rows = nil
-	}
-	(<-badFull).rows = nil
-	for t := range badKeys {
-		t.rows = nil
-	}
-	binary.BigEndian.PutUint64(badBytes, 1)
-	fmt.Fprint(badWriter, me)
-	reflect.ValueOf(badValue).SetMapIndex(reflect.ValueOf(1), reflect.ValueOf(2))
-
-	role := 1
-	role++
-	once.Do(func() { settings = map[string]int{"a": 1} })
-	guard.Lock()
-	defer guard.Unlock()
-	logger = log.New(os.Stderr, names[role], 0)
-	logger.SetPrefix("x")
-	if a, ok := settings["a"]; ok {
-		start = start.Add(time.Duration(a))
-	}
-	logger.Println(start.Add(time.Second), settings["a"], debug, primes)
-	for _, p := range primes {
-		p += len(primes)
-	}
-	err := failure
-	if me > 1 {
-		err = io.EOF
-	}
-	return err
-}
-
-// Make starts`)
-	p, _ := programOf(t, dir)
-	notes := p.sharedVariables(dir)
-	var names []string
-	for _, note := range notes {
-		_, rest, _ := strings.Cut(note, " may change the package variable ")
-		name, _, _ := strings.Cut(rest, ".")
-		names = append(names, name)
-	}
-	require.Equal(t, strings.Fields("badResult badAssigned badMap badAtomic badNumber badGuarded badRow badFilled "+
-		"badDeleted badArgument badSorted badAlias badChannel badAny badClosure badFields badPool badOnce badLocal "+
-		"badSwitch badFull badKeys badBytes badWriter badValue start"),
-		names, strings.Join(notes, "\n"))
-	require.Regexp(t, `raft\.go:\d+:2 may change the package variable badAssigned\.$`, notes[1])
 }
 
 // TestSandbox runs a shell in the sandbox of submissions.

@@ -90,10 +90,6 @@ func (b *builder) buildAndExamine(ctx context.Context, c *checkout) (d glue.Desc
 	if b.graded {
 		s := b.submission(c, fit.Description.Snapshots)
 		fit.Description, b.environ = s.Raft, append(b.environ, s.Variable())
-	} else if shared, err := b.sharedVariables(ctx, c.studentsDir()); err != nil {
-		return d, nil, err
-	} else if shared != nil {
-		notes = append(notes, strings.Join(append(shared, sharing), " "))
 	}
 	if further := c.furtherParams(); len(further) > 0 && !strings.HasPrefix(further[0], "...") {
 		notes = append(notes,
@@ -103,22 +99,6 @@ func (b *builder) buildAndExamine(ctx context.Context, c *checkout) (d glue.Desc
 		notes = append(notes, b.toolchain.Note)
 	}
 	return fit.Description, notes, nil
-}
-
-// sharedVariables names the package variables that the code in a directory may change.
-func (b *builder) sharedVariables(ctx context.Context, dir string) ([]string, error) {
-	var shared []string
-	var unloaded error
-	err := buildLimit.call(ctx, func() {
-		var p *program
-		if p, unloaded = b.load(ctx); unloaded == nil {
-			shared = p.sharedVariables(dir)
-		}
-	})
-	if err != nil { // The function may still run.
-		return nil, fmt.Errorf("the code is too complex: %w", err)
-	}
-	return shared, unloaded
 }
 
 // build compiles the test.

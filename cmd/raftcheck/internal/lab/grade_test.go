@@ -1,17 +1,13 @@
 package lab
 
 import (
-	"context"
 	"encoding/json"
 	"io"
 	"os"
 	"path/filepath"
-	"runtime"
 	"slices"
 	"strings"
 	"testing"
-	"testing/synctest"
-	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -135,22 +131,4 @@ func TestGradeNeedsASandbox(t *testing.T) {
 	require.NoError(t, err)
 	_, err = parse([]string{"-grade", "-container", "-race", "testdata/2024"}, io.Discard)
 	require.ErrorContains(t, err, "-grade cannot use the race detector")
-}
-
-func TestLimitOfACall(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		end := make(chan struct{})
-		defer close(end)
-		endless, l := func() { <-end }, limit{1 << 20, time.Second}
-		require.NoError(t, l.call(t.Context(), func() {}))
-		require.ErrorContains(t, l.call(t.Context(), endless), "takes longer than 1s")
-		greedy := func() {
-			defer runtime.KeepAlive(make([]byte, 2<<20))
-			endless()
-		}
-		require.ErrorContains(t, limit{0, time.Hour}.call(t.Context(), greedy), "needs more than 0 MiB")
-		ctx, cancel := context.WithCancel(t.Context())
-		cancel()
-		require.ErrorIs(t, l.call(ctx, endless), context.Canceled)
-	})
 }

@@ -1,10 +1,8 @@
 package lab
 
 import (
-	"context"
 	"fmt"
 	"os/exec"
-	"runtime/metrics"
 	"slices"
 	"time"
 )
@@ -37,7 +35,7 @@ type limit struct {
 }
 
 var (
-	// buildLimit is for each process of the compiler, and for the search for shared variables.
+	// buildLimit is for each process of the compiler.
 	buildLimit = limit{2048, 2 * time.Minute}
 	// runLimit is above the memory at which a worker fails its run and ends itself.
 	runLimit = limit{memory: 5120}
@@ -50,31 +48,4 @@ func (l limit) command(words ...string) []string {
 		script += fmt.Sprintf("ulimit -t %d 2>/dev/null; ", int(l.processor.Seconds()))
 	}
 	return append([]string{"/bin/sh", "-c", script + `exec "$@"`, "sh"}, words...)
-}
-
-// call calls f in this process, and waits until it returns, ctx ends, or the limit is exceeded in memory or in real
-// time. Nested types can make package go/types compute for years, and nothing can stop it. So after an error, f may run
-// until the process ends.
-func (l limit) call(ctx context.Context, f func()) error {
-	done := make(chan struct{})
-	go func() {
-		defer close(done)
-		f()
-	}()
-	late, look := time.After(l.processor), time.Tick(100*time.Millisecond)
-	heap := []metrics.Sample{{Name: "/memory/classes/heap/objects:bytes"}}
-	for {
-		select {
-		case <-done:
-			return nil
-		case <-ctx.Done():
-			return context.Cause(ctx)
-		case <-late:
-			return fmt.Errorf("the check of its types takes longer than %v", l.processor)
-		case <-look:
-			if metrics.Read(heap); heap[0].Value.Uint64()>>20 > uint64(l.memory) {
-				return fmt.Errorf("the check of its types needs more than %d MiB of memory", l.memory)
-			}
-		}
-	}
 }

@@ -158,9 +158,6 @@ type edit struct {
 	text     string
 }
 
-// lineComment is before the name of the student's file. Only copies of such files have it.
-const lineComment = "//line "
-
 // text returns the file with the packages of the generated module in place of some
 // imports. The compiler reports positions in the student's file. If old is set, loops have
 // the meaning that they had before Go 1.22.
@@ -197,7 +194,7 @@ func (s source) text(imports map[*ast.ImportSpec]string, old bool) string {
 	if old {
 		version = "go1.21"
 	}
-	return fmt.Sprintf("//go:build %s\n\n%s%s:1:1\n%s", version, lineComment, s.path, text)
+	return fmt.Sprintf("//go:build %s\n\n//line %s:1:1\n%s", version, s.path, text)
 }
 
 // importPath returns the path of an import. The parser has checked that it is a string.

@@ -27,15 +27,6 @@ func detectTinyKV(dir string) *checkout {
 	return c
 }
 
-// studentsDir returns the directory with the code of the student. In TinyKV, the other packages that the Raft imports
-// are those of the course.
-func (c *checkout) studentsDir() string {
-	if c.tinyKV {
-		return c.raftDir()
-	}
-	return c.top
-}
-
 // writeTinyKVTest describes the Raft for the test.
 func (m *module) writeTinyKVTest() error {
 	edits := []string{

@@ -39,20 +39,3 @@ func TestTinyKVForgetsItsTerm(t *testing.T) {
 	_, stdout := execute(t, built(t, dir), "-run", "election/InitialElection")
 	require.Contains(t, stdout, "after newRaft, Term is 0 and Vote is 0, but Storage.InitialState has Term 5")
 }
-
-// A student cannot do anything about the package variables of the course.
-func TestTinyKVSharedVariables(t *testing.T) {
-	dir := t.TempDir()
-	require.NoError(t, os.CopyFS(dir, os.DirFS(filepath.Join("testdata", "tinykv"))))
-	replaceIn(t, filepath.Join(dir, "proto", "pkg", "eraftpb", "eraftpb.pb.go"), "// Entry is an",
-		"func Rename(t int32, name string) { names[t] = name }\n\n// Entry is an")
-	replaceIn(t, filepath.Join(dir, "raft", "raft.go"), "func (r *Raft) tick() {",
-		"var ticks int\n\nfunc (r *Raft) tick() {\n\tticks++")
-	c, err := detect(dir, false)
-	require.NoError(t, err)
-	p, _ := programOf(t, dir)
-	require.Len(t, p.sharedVariables(dir), 2)
-	notes := p.sharedVariables(c.studentsDir())
-	require.Len(t, notes, 1)
-	require.Contains(t, notes[0], "ticks")
-}
