@@ -48,7 +48,6 @@ func Implementation() raftiface.Implementation {
 	}{
 		{"chaos/Swarm", "Commit Liveness", raftiface.FactIgnoresOlderTerm},
 		{"chaos/Swarm", "Catch-Up Liveness", raftiface.FactIgnoresOlderTerm},
-		{"chaos/Ambush", "Commit Liveness", raftiface.FactIgnoresOlderTerm},
 		{"chaos/Ambush", "Catch-Up Liveness", raftiface.FactIgnoresOlderTerm},
 		{"membership/CandidateUnknown", "Election Liveness", raftiface.FactAsksFormerVoters},
 		{"membership/ElectedByBoth", "Progress", raftiface.FactIgnoresOlderTerm},
@@ -71,12 +70,6 @@ var stuck = raftiface.KnownIssue{
 		"it rejects them. It does not start an election itself.",
 	Address: "https://github.com/etcd-io/etcd/issues/10563",
 	Rare:    true,
-}
-
-// inAmbush returns an issue of chaos/Swarm for the other scenario with random faults.
-func inAmbush(issue raftiface.KnownIssue) raftiface.KnownIssue {
-	issue.Scenario = "chaos/Ambush"
-	return issue
 }
 
 // reusesID describes a replica that comes back without its disk.
@@ -155,7 +148,7 @@ func describe(name string, v variant) raftiface.Implementation {
 		Options: raftiface.Options{
 			Timing:    timing,
 			Translate: translate,
-			Known:     []raftiface.KnownIssue{stuck, inAmbush(stuck), reusesID},
+			Known:     []raftiface.KnownIssue{stuck, reusesID},
 			Efficient: true,
 		},
 	}

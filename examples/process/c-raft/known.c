@@ -13,7 +13,6 @@ static const struct
     {"agreement/Figure8Committed", "Commit Quorum", COUNTS, false},
     {"agreement/Figure8Overwritten", "Commit Quorum", COUNTS, false},
     {"chaos/Swarm", "Commit Quorum", COUNTS, true},
-    {"chaos/Ambush", "Commit Quorum", COUNTS, true},
     {"agreement/LongDivergence", "Efficiency", "A leader goes back by one entry for each rejection.", NULL, false},
     {"unreliable/UnreliableChurn", "Catch-Up Liveness",
         "A follower acknowledges entries that nobody compared.", NULL, true},
