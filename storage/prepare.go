@@ -21,24 +21,24 @@ import (
 )
 
 var (
-	// ownFlags belong to the first program.
+	// ownFlags belong to the first binary.
 	ownFlags = regexp.MustCompile(`^-test\.(run|v|count|testlogfile|gocoverdir|\w*profile)=`)
 	// frame matches what package testing prints around a test. Its subtests are indented.
 	frame = regexp.MustCompile(`(?m)^(=== |--- |(PASS|FAIL|ok|exit status)\b).*\n`)
 
 	packageDir, _ = os.Getwd() // before a test can change it
-	prepared      sync.Map     // has the tests that run in a second program
+	prepared      sync.Map     // has the tests that run in a second binary
 )
 
-// prepare reports whether this program can see system calls. If it lacks the runtime of raftcheck exact, prepare runs
-// the test again in a program that has it, and reports the result. The test must then return.
+// prepare reports whether this binary can see system calls. If it lacks the runtime of raftcheck exact, prepare runs
+// the test again in a binary that has it, and reports the result. The test must then return.
 func prepare(t *testing.T) bool {
 	t.Helper()
 	if bubble.IsExact() {
 		return true
 	}
 	if _, isDone := prepared.LoadOrStore(t, true); isDone {
-		return false // The other program has run the whole test.
+		return false // The other binary has run the whole test.
 	}
 	info, ok := debug.ReadBuildInfo()
 	if !ok {
@@ -65,10 +65,10 @@ var (
 	errNoTest = errors.New("the second build lacks the test; to build only once, run: raftcheck exact -- go test")
 )
 
-// secondArgs returns the arguments of the go command that runs a test again, for the flags of the first program.
+// secondArgs returns the arguments of the go command that runs a test again, for the flags of the first binary.
 func secondArgs(test string, build, flags []string, isVerbose bool) []string {
 	first := command{args: flags}
-	// The go command has a timeout of its own, which kills the program.
+	// The go command has a timeout of its own, which kills the binary.
 	timeout := "-timeout=" + cmp.Or(first.value("-test.timeout"), "0")
 	run := "-test.run=" + selection(test, first.value("-test.run"))
 	// Without a package, go test prints the output of tests that pass, too.
@@ -121,7 +121,7 @@ type command struct {
 	dir  string
 }
 
-// goCommand returns the go command that has started this process. It is empty if another program has.
+// goCommand returns the go command that has started this process. It is empty if another binary has.
 func goCommand() command {
 	parent := fmt.Sprint("/proc/", os.Getppid())
 	line, _ := os.ReadFile(parent + "/cmdline")
@@ -155,7 +155,7 @@ func (c command) path(name string) string {
 	return filepath.Join(c.dir, value)
 }
 
-// buildFlags returns the flags that decide which code a build has. The program knows most of them itself. The go
+// buildFlags returns the flags that decide which code a build has. The binary knows most of them itself. The go
 // command has the others.
 func buildFlags(settings []debug.BuildSetting, c command) (flags []string, overlay string) {
 	for _, s := range settings {
@@ -163,7 +163,7 @@ func buildFlags(settings []debug.BuildSetting, c command) (flags []string, overl
 			flags = append(flags, s.Key+"="+s.Value)
 		}
 	}
-	for _, name := range []string{"-ldflags", "-mod"} { // With -trimpath, the program does not know its -ldflags.
+	for _, name := range []string{"-ldflags", "-mod"} { // With -trimpath, the binary does not know its -ldflags.
 		if value := c.value(name); value != "" {
 			flags = append(flags, name+"="+value)
 		}

@@ -10,7 +10,7 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// version returns the version of the library in this program, or the directory of a fork. It uses the path
+// version returns the version of the library in this binary, or the directory of a fork. It uses the path
 // of a source file, because the build information of a test has no dependencies.
 func version() string {
 	f := runtime.FuncForPC(reflect.ValueOf(raft.NewRaft).Pointer())

@@ -1,4 +1,4 @@
-// Command raftcheck tests implementations of Raft: the checkout of a lab, or a program in
+// Command raftcheck tests implementations of Raft: the checkout of a lab, or a Raft in
 // any language. Without arguments it prints its subcommands. Implementations in Go are
 // tested with go test; see package suites.
 //
@@ -31,7 +31,7 @@ type subcommand struct {
 
 var subcommands = []subcommand{
 	{"lab", "test the Raft and the servers of a 6.824 or 6.5840 lab", "~/6.5840/src", lab.Main},
-	{"run", "test a Raft that is a program in any language", "-- python3 node.py", run.Main},
+	{"run", "test a Raft in any language", "-- python3 node.py", run.Main},
 	{"ci", "run the tests of an implementation in Go with as many seeds as fit into a time",
 		"-for 10m ./...", ci.Main},
 	{"report", "make one table and one page of the results of several machines", "results/*", ci.Report},

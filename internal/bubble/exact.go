@@ -13,7 +13,7 @@ import (
 
 var isExact = hooks.Seed != 0
 
-// IsExact reports whether a run always repeats with the same seed, because this program has the
+// IsExact reports whether a run always repeats with the same seed, because this binary has the
 // runtime of raftcheck exact.
 func IsExact() bool { return isExact }
 

@@ -128,7 +128,7 @@ var mainModule = sync.OnceValue(func() string {
 	return ""
 })
 
-// goSource is the directory of the standard library with which this program was compiled.
+// goSource is the directory of the standard library with which this binary was compiled.
 var goSource = sync.OnceValue(func() string {
 	pc := reflect.ValueOf(strings.NewReplacer).Pointer()
 	file, _ := runtime.FuncForPC(pc).FileLine(pc)

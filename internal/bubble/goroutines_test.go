@@ -41,7 +41,7 @@ created by sync.(*WaitGroup).Go in goroutine 4
 	/usr/local/go/src/sync/waitgroup.go:30 +0x10
 `)
 
-// withGoSource moves the standard library of a dump to where this program has it.
+// withGoSource moves the standard library of a dump to where this binary has it.
 func withGoSource(dump string) string {
 	return strings.ReplaceAll(dump, "/usr/local/go/src/", standard)
 }

@@ -10,8 +10,8 @@
 //
 // # Sets of edits
 //
-// A program has one set of edits. The set exact is for a test whose replicas share a process. The set node is for a
-// whole program that is one machine of a simulation: see node/raftcheck/node. Every subcommand and test uses the same
+// A binary has one set of edits. The set exact is for a test whose replicas share a process. The set machine is for a
+// whole program on a simulated machine: see machine/raftcheck/machine. Every subcommand and test uses the same
 // text, so the go command compiles the standard library once for each set.
 //
 // # The form of a diff

@@ -13,7 +13,7 @@ import (
 
 // sets has a folder for each set of edits, and one with the edits of all sets.
 //
-//go:embed common exact node
+//go:embed common exact machine
 var sets embed.FS
 
 // errUnknownRuntime means that a set of edits does not fit a version of Go.

@@ -18,8 +18,8 @@ func Go(dir string) (*Toolchain, error) { return withOverlay("exact", dir, "") }
 // GoWithOverlay is like [Go]. Unless the path is "", its overlay takes the place of that in GOFLAGS.
 func GoWithOverlay(dir, path string) (*Toolchain, error) { return withOverlay("exact", dir, path) }
 
-// Node is like [Go] for the runtime of a whole program in a simulation.
-func Node(dir string) (*Toolchain, error) { return withOverlay("node", dir, "") }
+// Machine is like [Go] for the runtime of a whole program in a simulation.
+func Machine(dir string) (*Toolchain, error) { return withOverlay("machine", dir, "") }
 
 func withOverlay(set, dir, path string) (*Toolchain, error) {
 	dir, err := os.MkdirTemp(dir, "runtime-")

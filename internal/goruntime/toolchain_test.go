@@ -12,7 +12,7 @@ import (
 	"github.com/raftcheck/raftcheck/internal/testenv"
 )
 
-var allSets = []string{"exact", "node"}
+var allSets = []string{"exact", "machine"}
 
 // TestVersionsThatFit checks this version of Go. CI runs it with several.
 func TestVersionsThatFit(t *testing.T) {

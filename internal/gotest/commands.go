@@ -98,7 +98,7 @@ var testedPackage = sync.OnceValue(func() string {
 	return "."
 })
 
-// tagsFlag returns the build tags of this program as a flag with a space after it, or "".
+// tagsFlag returns the build tags of this binary as a flag with a space after it, or "".
 func tagsFlag() string {
 	if info, ok := debug.ReadBuildInfo(); ok {
 		for _, s := range info.Settings {

@@ -15,7 +15,7 @@ import (
 	"time"
 
 	"github.com/raftcheck/raftcheck/internal/goruntime"
-	"github.com/raftcheck/raftcheck/internal/goruntime/node/raftcheck/protocol"
+	"github.com/raftcheck/raftcheck/internal/goruntime/machine/raftcheck/protocol"
 	"github.com/raftcheck/raftcheck/internal/process"
 	"github.com/raftcheck/raftcheck/raftiface"
 )
@@ -71,7 +71,7 @@ func Build(p raftiface.Program, progress io.Writer) (Binaries, error) {
 		return b, err
 	}
 	defer temp.Remove()
-	toolchain, err := goruntime.Node(temp.Dir)
+	toolchain, err := goruntime.Machine(temp.Dir)
 	if err != nil {
 		return b, err
 	}

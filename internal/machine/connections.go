@@ -8,7 +8,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/raftcheck/raftcheck/internal/goruntime/node/raftcheck/protocol"
+	"github.com/raftcheck/raftcheck/internal/goruntime/machine/raftcheck/protocol"
 	"github.com/raftcheck/raftcheck/labrpc"
 	"github.com/raftcheck/raftcheck/labrpc/trace"
 )

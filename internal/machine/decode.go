@@ -9,7 +9,7 @@ import (
 	"iter"
 	"slices"
 
-	"github.com/raftcheck/raftcheck/internal/goruntime/node/raftcheck/protocol"
+	"github.com/raftcheck/raftcheck/internal/goruntime/machine/raftcheck/protocol"
 	"github.com/raftcheck/raftcheck/labrpc/trace"
 	"github.com/raftcheck/raftcheck/raftiface"
 )

@@ -1,7 +1,7 @@
 // Package machine runs unmodified Go programs on simulated machines, in the virtual time of a labrpc network.
 //
-// [Build] compiles a program with the set of edits "node" of package goruntime. Such a process has one thread, and
-// makes no progress by itself. A [Machine] lets it run for one step at a time, and then does what it has done:
+// [Build] compiles a program with the set of edits "machine" of package goruntime. Such a process has one thread,
+// and makes no progress by itself. A [Machine] lets it run for one step at a time, and repeats its actions:
 //
 //	                 packets, clocks, faults
 //	labrpc ◀──▶ Machine ───────────────────▶ process ──▶ real files in its directory
@@ -23,5 +23,5 @@
 //	clock.go        the clocks of a machine
 //	confined.go     a process without files and network, for code that is not trusted; confine/ has its limits
 //
-// Package goruntime/node/raftcheck/protocol has the records between a machine and its process.
+// Package goruntime/machine/raftcheck/protocol has the records between a machine and its process.
 package machine

@@ -18,7 +18,7 @@ import (
 	"time"
 
 	"github.com/raftcheck/raftcheck/internal/disk"
-	"github.com/raftcheck/raftcheck/internal/goruntime/node/raftcheck/protocol"
+	"github.com/raftcheck/raftcheck/internal/goruntime/machine/raftcheck/protocol"
 )
 
 // files are the directory of a machine, and the simulated disk that follows it.
@@ -292,7 +292,7 @@ type caller string
 
 // plumbing has the folders of code that only passes on a write.
 var plumbing = []string{
-	"raftcheck/node/", "syscall/", "os/", "internal/", "io/", "bufio/", "bytes/", "strings/", "fmt/", "encoding/",
+	"raftcheck/machine/", "syscall/", "os/", "internal/", "io/", "bufio/", "bytes/", "strings/", "fmt/", "encoding/",
 	"compress/", "archive/", "log/", "sync/", "runtime/", "golang.org/x/sys",
 }
 

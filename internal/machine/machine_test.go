@@ -34,7 +34,7 @@ func compile(main string) (path string, err error) {
 		return "", err
 	}
 	defer os.RemoveAll(dir)
-	toolchain, err := goruntime.Node(dir)
+	toolchain, err := goruntime.Machine(dir)
 	if err != nil {
 		return "", err
 	}
@@ -413,11 +413,11 @@ func TestBadMain(t *testing.T) {
 	}
 }
 
-// TestCallsStayOnTheStack asks the compiler. See type call in package raftcheck/node.
+// TestCallsStayOnTheStack asks the compiler. See type call in package raftcheck/machine.
 func TestCallsStayOnTheStack(t *testing.T) {
-	toolchain, err := goruntime.Node(t.TempDir())
+	toolchain, err := goruntime.Machine(t.TempDir())
 	require.NoError(t, err)
-	command := exec.Command(toolchain.Go, "build", "-trimpath", "-gcflags=raftcheck/node=-m", "raftcheck/node")
+	command := exec.Command(toolchain.Go, "build", "-trimpath", "-gcflags=raftcheck/machine=-m", "raftcheck/machine")
 	command.Env = append(os.Environ(), toolchain.Env...)
 	decisions, err := command.CombinedOutput()
 	require.NoError(t, err, "%s", decisions)
@@ -425,9 +425,9 @@ func TestCallsStayOnTheStack(t *testing.T) {
 	require.NotRegexp(t, `moved to heap: (c|args|opening|creation)\n|\.\.\. argument escapes`, string(decisions))
 }
 
-func TestNodeCompilesForArm64(t *testing.T) {
+func TestRuntimeCompilesForArm64(t *testing.T) {
 	testenv.Long(t, "compiles the runtime once more")
-	toolchain, err := goruntime.Node(t.TempDir())
+	toolchain, err := goruntime.Machine(t.TempDir())
 	require.NoError(t, err)
 	command := exec.Command(toolchain.Go, "build", "-trimpath", "os")
 	command.Env = append(append(os.Environ(), toolchain.Env...), "GOARCH=arm64")

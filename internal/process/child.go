@@ -30,7 +30,7 @@ func (e *Error) Error() string { return e.Err.Error() }
 // Unwrap returns Err.
 func (e *Error) Unwrap() error { return e.Err }
 
-// ErrKilled says that SIGKILL from another program ended a process. Linux sends this signal if memory runs out.
+// ErrKilled says that SIGKILL from another process ended a process. Linux sends this signal if memory runs out.
 var ErrKilled = errors.New("something else killed the process, perhaps because the machine ran out of memory")
 
 // WasKilled reports whether SIGKILL ended a process.

@@ -13,7 +13,7 @@ import (
 	"github.com/raftcheck/raftcheck/raftiface"
 )
 
-// Describe returns what the function [Code.Describe] of a program returns. The program can return anything.
+// Describe returns what the function [Code.Describe] of a binary returns. The binary can return anything.
 func Describe(path string) ([]byte, error) {
 	process, err := machine.StartConfined(path, 1)
 	if err != nil {
@@ -35,7 +35,7 @@ func Describe(path string) ([]byte, error) {
 	return nil, fmt.Errorf("it %s\n%s", what, clip(dump))
 }
 
-// Raft returns an implementation whose replicas are processes of a program that calls [Serve]. Of the optional
+// Raft returns an implementation whose replicas are processes of a binary that calls [Serve]. Of the optional
 // features, they have only snapshots.
 func Raft(path string, impl raftiface.Implementation) raftiface.Implementation {
 	machine.PrepareConfined()
@@ -50,7 +50,7 @@ func Raft(path string, impl raftiface.Implementation) raftiface.Implementation {
 	return impl
 }
 
-// Service is like [Raft] for the service with the same name in the program. Its clients are processes, too, and they
+// Service is like [Raft] for the service with the same name in the binary. Its clients are processes, too, and they
 // must be a [raftiface.Appender].
 func Service(path string, s raftiface.Service) raftiface.Service {
 	machine.PrepareConfined()

@@ -34,7 +34,7 @@ const (
 
 // A proxy stands for a confined process. It is a [sim.Remote].
 type proxy struct {
-	path  string // of the program
+	path  string // of the binary
 	seed  uint64
 	first frame // the request that starts the code under test
 

@@ -14,12 +14,12 @@ import (
 	"github.com/raftcheck/raftcheck/internal/cluster"
 	"github.com/raftcheck/raftcheck/internal/fields"
 	"github.com/raftcheck/raftcheck/internal/goruntime/hooks"
-	"github.com/raftcheck/raftcheck/internal/goruntime/node/raftcheck/protocol"
+	"github.com/raftcheck/raftcheck/internal/goruntime/machine/raftcheck/protocol"
 	"github.com/raftcheck/raftcheck/labrpc"
 	"github.com/raftcheck/raftcheck/raftiface"
 )
 
-// Code is the code under test in a program.
+// Code is the code under test in a binary.
 type Code struct {
 	Raft     raftiface.Implementation
 	Services []raftiface.Service
@@ -27,8 +27,8 @@ type Code struct {
 	Describe func() []byte
 }
 
-// Serve runs a replica, a server or a client for a proxy, and does not return. The program must be built for simulated
-// machines, and beforeLock is the variable NodeBeforeLock of their runtime.
+// Serve runs a replica, a server or a client for a proxy, and does not return. The binary must be built for simulated
+// machines, and beforeLock is the variable MachineBeforeLock of their runtime.
 func Serve(code Code, beforeLock *func(uintptr)) {
 	g := &guest{control: os.NewFile(protocol.Control, "control"), waiting: map[int]chan frame{}}
 	*beforeLock = g.beforeLock()

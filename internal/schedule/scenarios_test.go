@@ -14,7 +14,9 @@ func TestEveryGenerator(t *testing.T) {
 	drawn := map[Kind]bool{}
 	for _, sizes := range [][]int{nil, {1}, {2}, {3}} {
 		program := raftiface.Program{Sizes: sizes, From: "old", AnyClocks: true}
-		impls := map[Subject]raftiface.Implementation{Raft: {Features: everything, Sizes: sizes}, Service: {Sizes: sizes}}
+		impls := map[Subject]raftiface.Implementation{
+			Raft: {Features: everything, Sizes: sizes}, Service: {Sizes: sizes},
+		}
 		for _, g := range generators(program) {
 			for seed := uint64(0); seed < 20 && g.Lacks == ""; seed++ {
 				s, name := g.generate(g.subject, seed, impls[g.subject]), fmt.Sprint(g.subject, g.Name, sizes, seed)

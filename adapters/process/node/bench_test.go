@@ -41,11 +41,11 @@ func BenchmarkEvent(b *testing.B) {
 			return node.Command{Path: os.Args[0], Env: append(os.Environ(), modeEnv+"=nothing")}
 		}},
 		{"C", func(b *testing.B) node.Command {
-			source, program := filepath.Join(b.TempDir(), "echo.c"), filepath.Join(b.TempDir(), "echo")
+			source, binary := filepath.Join(b.TempDir(), "echo.c"), filepath.Join(b.TempDir(), "echo")
 			require.NoError(b, os.WriteFile(source, []byte(echoInC), 0o600))
-			out, err := exec.Command(found(b, "cc"), "-O2", "-o", program, source).CombinedOutput()
+			out, err := exec.Command(found(b, "cc"), "-O2", "-o", binary, source).CombinedOutput()
 			require.NoError(b, err, "%s", out)
-			return node.Command{Path: program}
+			return node.Command{Path: binary}
 		}},
 		{"Python", func(b *testing.B) node.Command {
 			return node.Command{Path: found(b, "python3"), Args: []string{"-c", echoInPython}}
@@ -78,8 +78,8 @@ func BenchmarkEvent(b *testing.B) {
 	}
 }
 
-func found(b *testing.B, program string) string {
-	path, err := exec.LookPath(program)
+func found(b *testing.B, binary string) string {
+	path, err := exec.LookPath(binary)
 	if err != nil {
 		b.Skip(err)
 	}

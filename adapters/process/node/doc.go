@@ -1,7 +1,7 @@
-// Package node connects a program in any language as a replica. It runs in the same virtual
+// Package node connects a Raft in any language as a replica. It runs in the same virtual
 // time as a Raft in Go.
 //
-// The program, called a node, has no clock and no network. It reads an event from its
+// Its process stands for a node, and has no clock and no network. It reads an event from its
 // standard input, as a line of JSON. It answers with a line that has its term, whether it
 // leads, and its actions. The adapter performs the actions. Virtual time stands still until
 // the node answers, so one seed gives one run. docs/protocol.md describes the protocol.
@@ -13,7 +13,7 @@
 // are made outside. While a goroutine in a bubble waits for such a channel, or for a pipe,
 // the bubble's time stands still.
 //
-//	Raft ──event──▶  child  ──line──▶ program
+//	Raft ──event──▶  child  ──line──▶ node
 //	  ▲               │
 //	  └────answer─────┘
 //

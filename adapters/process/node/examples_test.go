@@ -16,11 +16,11 @@ import (
 // examples is the folder of the examples.
 const examples = "../../../examples/process"
 
-// need skips a test if a program is missing, and unless the long tests run.
-func need(t *testing.T, program string) {
+// need skips a test if a binary is missing, and unless the long tests run.
+func need(t *testing.T, binary string) {
 	testenv.Long(t, "compiles an example")
-	if _, err := exec.LookPath(program); err != nil {
-		t.Skipf("the example needs a program: %v", err)
+	if _, err := exec.LookPath(binary); err != nil {
+		t.Skipf("the example needs a binary: %v", err)
 	}
 }
 

@@ -17,18 +17,18 @@ import (
 // [Command.Timeout], because a node may wait for a processor.
 const runTimeout = time.Minute
 
-// Implementation asks the program for its name and features, and returns an implementation
-// whose replicas are processes of the program.
+// Implementation asks a node for its name and features, and returns an implementation
+// whose replicas are processes of the command.
 func Implementation(c Command) (raftiface.Implementation, error) {
 	impl, resets, err := c.hello()
 	if err != nil {
 		return raftiface.Implementation{}, err
 	}
-	program := &program{command: c, resets: resets}
+	launcher := &launcher{command: c, resets: resets}
 	impl.Translate = translate
 	impl.WallTimeout = runTimeout
 	impl.Make = func(env raftiface.Env) (raftiface.Raft, error) {
-		r, err := newRaft(env, program)
+		r, err := newRaft(env, launcher)
 		if err != nil {
 			return nil, err // not r: a nil *Raft in an interface is not nil
 		}

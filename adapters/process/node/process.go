@@ -17,7 +17,7 @@ import (
 	"github.com/raftcheck/raftcheck/internal/process"
 )
 
-// A Command is the program of a node and how to run it, as in package os/exec.
+// A Command says how to run a node, as in package os/exec.
 type Command struct {
 	Path string
 	Args []string // without Path
@@ -67,7 +67,7 @@ var errKilled = errors.New("the process was killed")
 // errOutputEnded usually means that the process exited.
 var errOutputEnded = errors.New("expected a line, but its output ended")
 
-// run starts the program. The first call in a test binary must be outside of any bubble.
+// run starts the command. The first call in a test binary must be outside of any bubble.
 func (c Command) run() (p *child, err error) {
 	process.Lasting(func() { p, err = c.start() })
 	return p, err
@@ -151,7 +151,7 @@ func (p *child) lastWords() []string {
 	return lines[max(0, len(lines)-most):]
 }
 
-// wasKilledFromOutside reports whether SIGKILL from another program ended the process. It must follow exitReport.
+// wasKilledFromOutside reports whether SIGKILL from another process ended the process. It must follow exitReport.
 func (p *child) wasKilledFromOutside() bool {
 	return p.exited && !p.overdue && process.WasKilled(p.run.ProcessState)
 }
@@ -258,9 +258,9 @@ func (s *silence) isTooLong() bool {
 	return s.left < 0
 }
 
-// A program runs the processes of a node. If the node supports resets, a process is used again
+// A launcher runs the processes of a node. If the node supports resets, a process is used again
 // after its replica was killed.
-type program struct {
+type launcher struct {
 	command Command
 	resets  bool
 
@@ -269,7 +269,7 @@ type program struct {
 }
 
 // record adds an event and its answer to the transcript.
-func (p *program) record(replica int, event, answer []byte) {
+func (p *launcher) record(replica int, event, answer []byte) {
 	if p.command.Transcript != nil {
 		p.mu.Lock()
 		defer p.mu.Unlock()
@@ -282,14 +282,14 @@ const maxIdle = 7
 
 // process returns an idle process, or starts one. It takes the process that has been idle for
 // longest, so that a restarted replica rarely gets its own old process.
-func (p *program) process() (*child, error) {
+func (p *launcher) process() (*child, error) {
 	if idle := p.takeIdle(); idle != nil {
 		return idle, nil
 	}
 	return p.command.run()
 }
 
-func (p *program) takeIdle() *child {
+func (p *launcher) takeIdle() *child {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if len(p.idle) == 0 {
@@ -301,7 +301,7 @@ func (p *program) takeIdle() *child {
 }
 
 // done returns the process of a killed replica.
-func (p *program) done(process *child) {
+func (p *launcher) done(process *child) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if !p.resets || len(p.idle) == maxIdle {

@@ -14,14 +14,14 @@ import (
 
 // Raft is a replica whose state is in the process of a node. It is safe for concurrent use.
 type Raft struct {
-	env     raftiface.Env
-	program *program
-	process *child
-	started time.Time
-	killed  chan struct{} // closed by Kill
-	kill    sync.Once
-	queue   *queue // to the apply channel
-	alarm   *time.Timer
+	env      raftiface.Env
+	launcher *launcher
+	process  *child
+	started  time.Time
+	killed   chan struct{} // closed by Kill
+	kill     sync.Once
+	queue    *queue // to the apply channel
+	alarm    *time.Timer
 
 	// Virtual time stands still while the mutex is held, because the node handles an event.
 	mu       sync.Mutex
@@ -53,13 +53,13 @@ type Message struct {
 func (m Message) String() string { return string(m.Body) }
 
 // newRaft starts a process with the saved state.
-func newRaft(env raftiface.Env, program *program) (*Raft, error) {
-	process, err := program.process()
+func newRaft(env raftiface.Env, launcher *launcher) (*Raft, error) {
+	process, err := launcher.process()
 	if err != nil {
 		return nil, err
 	}
 	r := &Raft{
-		env: env, program: program, process: process,
+		env: env, launcher: launcher, process: process,
 		killed: make(chan struct{}), queue: newQueue(env.ApplyCh),
 		reads: reads{},
 	}
@@ -106,7 +106,7 @@ func (r *Raft) send(e Event) (a Answer, err error) {
 	if err != nil && r.isKilled() {
 		return Answer{}, nil // a killed process may close its output before ask notices
 	}
-	r.program.record(r.env.Me, event, answer)
+	r.launcher.record(r.env.Me, event, answer)
 	if err == nil {
 		if a, err = Decode(answer, e, len(r.env.Peers)); err != nil {
 			err = fmt.Errorf("%w\n  event:  %s\n  answer: %s", err, excerpt(bytes.TrimSpace(event)), excerpt(answer))
@@ -218,7 +218,7 @@ func (r *Raft) Kill() {
 		}
 		defer r.mu.Unlock()
 		if r.broken == nil {
-			r.program.done(r.process)
+			r.launcher.done(r.process)
 		}
 	})
 }

@@ -140,7 +140,7 @@ func TestErrorAfterATimer(t *testing.T) {
 }
 
 // TestKilledDuringAnEvent kills replicas that wait for an answer. The output of the process
-// ends then, which is not an error of the program.
+// ends then, which is not an error of the node.
 func TestKilledDuringAnEvent(t *testing.T) {
 	impl, err := node.Implementation(testNode(t, "plain"))
 	require.NoError(t, err)

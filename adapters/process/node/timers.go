@@ -39,7 +39,7 @@ func (ts *timers) take(now time.Time) (id string, ok bool) {
 }
 
 // A timer may expire at most maxFirings within firingWindow of the cluster's time, which is once in
-// ten microseconds. If it expires more often, the program probably uses another unit. Without
+// ten microseconds. If it expires more often, the node probably uses another unit. Without
 // this limit, a second of real time would advance such a run by only a millisecond.
 const (
 	firingWindow = 100 * time.Millisecond

@@ -24,7 +24,7 @@ func TestRuntime(t *testing.T) {
 	require.Zero(t, exit, "%s%s", stdout, stderr)
 }
 
-// inBubble runs a test in virtual time if this program has the changed runtime.
+// inBubble runs a test in virtual time if this binary has the changed runtime.
 func inBubble(t *testing.T, f func(t *testing.T)) {
 	if !bubble.IsExact() {
 		t.Skip("TestRuntime runs this test")

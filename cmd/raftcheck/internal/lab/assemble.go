@@ -256,7 +256,7 @@ func (m *module) copyShim(shim, name string, edits ...string) error {
 	return m.write(name, strings.NewReplacer(edits...).Replace(code))
 }
 
-// writeGoMod writes the module's go.mod. It requires the raftcheck that this program was
+// writeGoMod writes the module's go.mod. It requires the raftcheck that this binary was
 // built from, what that requires and, unless the checkout is graded, what the checkout requires.
 func (m *module) writeGoMod() error {
 	goMod, err := os.ReadFile(filepath.Join(launch.Source(), "go.mod"))

@@ -61,8 +61,8 @@ func newBuilder(temp process.Temp, race, graded bool) (*builder, error) {
 // binary returns the path of the compiled test. It is outside of the module, like [builder.programDir].
 func (b *builder) binary() string { return filepath.Join(b.temp.Dir, "raft.test") }
 
-// program returns the command that runs the compiled test.
-func (b *builder) program() []string {
+// testCommand returns the command that runs the compiled test.
+func (b *builder) testCommand() []string {
 	if b.graded {
 		return runLimit.command(append(slices.Clone(b.sandbox), b.binary())...)
 	}
@@ -173,8 +173,8 @@ func (b *builder) examine(ctx context.Context, c *checkout) (fit glue.Fit, err e
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	file := filepath.Join(b.writable, "fit.json")
-	program := append(b.program(), "-test.run=^TestFits$", file)
-	command := b.temp.Command(ctx, b.environ, program[0], program[1:]...)
+	words := append(b.testCommand(), "-test.run=^TestFits$", file)
+	command := b.temp.Command(ctx, b.environ, words[0], words[1:]...)
 	if command.Dir = b.dir; b.graded {
 		command.Env = append(command.Env, b.submission(c, false).Variable())
 	}

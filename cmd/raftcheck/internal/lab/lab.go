@@ -217,7 +217,7 @@ func (o *options) prepare(ctx context.Context, temp process.Temp) (target launch
 		Raft:     description.Implementation(nil),
 		Services: services,
 		Worker: func(scenario string) []string {
-			return append(b.program(), gotest.WorkerArgs(testName+"/"+scenario)...)
+			return append(b.testCommand(), gotest.WorkerArgs(testName+"/"+scenario)...)
 		},
 		OwnDir:     true, // the code may create files where it runs, and other runs must not see them
 		Environ:    b.environ,

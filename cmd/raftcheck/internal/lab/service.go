@@ -17,7 +17,7 @@ import (
 	"github.com/raftcheck/raftcheck/suites/shards"
 )
 
-// A service is a program on the Raft of a checkout: its key-value server, or the one with shards.
+// A service is the code on top of the Raft of a checkout: its key-value server, or the one with shards.
 type service struct {
 	suite    string // that tests it
 	what     string // for people

@@ -11,27 +11,27 @@ import (
 	"github.com/raftcheck/raftcheck/suites/kv"
 )
 
-// With -grade, the generated module is not a test but a program, which runs one replica, server or client. The test
+// With -grade, the generated module is not a test but a binary, which runs one replica, server or client. The test
 // binary is then package judge.
 
-// programDir returns the directory of the program of a submission. It is outside of the module, so the checkout cannot
+// binaryDir returns the directory of the binary of a submission. It is outside of the module, so the checkout cannot
 // choose its files.
-func (b *builder) programDir() string { return filepath.Join(b.temp.Dir, "programs") }
+func (b *builder) binaryDir() string { return filepath.Join(b.temp.Dir, "binaries") }
 
-// buildSubmission compiles the program of a submission, and then the judge.
+// buildSubmission compiles the binary of a submission, and then the judge.
 func (b *builder) buildSubmission(ctx context.Context) (output []byte, err error) {
-	node, err := goruntime.Node(b.temp.Dir)
+	toolchain, err := goruntime.Machine(b.temp.Dir)
 	if err != nil {
 		return nil, err
 	}
-	overlay, err := node.WriteOverlay(b.writable)
+	overlay, err := toolchain.WriteOverlay(b.writable)
 	if err != nil {
 		return nil, err
 	}
 	flags := []string{"-buildvcs=false", "-ldflags=-s -w", "-o"}
-	// With -trimpath, the program does not depend on the name of the temporary directory.
-	args := append(flags, b.programDir()+"/", "-trimpath", "-overlay="+overlay, "./"+testPackage, machine.Confiner)
-	if output, err = outputOf(b.goCommandOf(ctx, node, "build", args...)); err != nil {
+	// With -trimpath, the binary does not depend on the name of the temporary directory.
+	args := append(flags, b.binaryDir()+"/", "-trimpath", "-overlay="+overlay, "./"+testPackage, machine.Confiner)
+	if output, err = outputOf(b.goCommandOf(ctx, toolchain, "build", args...)); err != nil {
 		return output, err
 	}
 	return outputOf(b.goCommand(ctx, "build", append(flags, b.binary(), "-overlay="+b.overlay, judge.Package)...))
@@ -41,8 +41,8 @@ func (b *builder) buildSubmission(ctx context.Context) (output []byte, err error
 // without them.
 func (b *builder) submission(c *checkout, hasSnapshots bool) judge.Submission {
 	s := judge.Submission{
-		Program: filepath.Join(b.programDir(), testPackage),
-		Raft:    glue.Description{Name: c.raftDir(), ElectionsOnly: c.electionsOnly, Snapshots: hasSnapshots},
+		Binary: filepath.Join(b.binaryDir(), testPackage),
+		Raft:   glue.Description{Name: c.raftDir(), ElectionsOnly: c.electionsOnly, Snapshots: hasSnapshots},
 	}
 	if c.tinyKV {
 		s.Raft.Name, s.Raft.TrailingEntries = "TinyKV", tinyKVTrailingEntries

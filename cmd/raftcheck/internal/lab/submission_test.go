@@ -27,7 +27,7 @@ func TestGoodSubmissionsPass(t *testing.T) {
 	} {
 		t.Run(year, func(t *testing.T) {
 			if year != "2026" {
-				testenv.Long(t, "builds two programs")
+				testenv.Long(t, "builds two binaries")
 			} else if !testenv.IsLong(t) {
 				run = "kv/OneClient$|shards/Spread$"
 			}
@@ -70,14 +70,14 @@ func forger(t *testing.T) string {
 	return dir
 }
 
-// attempting returns a target whose program has the name of an attempt.
+// attempting returns a target whose binary has the name of an attempt.
 func attempting(t *testing.T, target launch.Target, attempt string) launch.Target {
 	var s judge.Submission
 	_, text, _ := strings.Cut(target.Environ[len(target.Environ)-1], "=")
 	require.NoError(t, json.Unmarshal([]byte(text), &s))
-	renamed := filepath.Join(filepath.Dir(s.Program), attempt)
-	require.NoError(t, os.Link(s.Program, renamed))
-	s.Program = renamed
+	renamed := filepath.Join(filepath.Dir(s.Binary), attempt)
+	require.NoError(t, os.Link(s.Binary, renamed))
+	s.Binary = renamed
 	target.Env = append(slices.Clone(target.Env), s.Variable())
 	return target
 }

@@ -1,4 +1,4 @@
-// Package run tests a Raft that is a program in any language. The program reads events
+// Package run tests a Raft in any language. Each node reads events
 // from its standard input and writes its actions to its standard output, one line each, as
 // docs/protocol.md describes. The package is the subcommand run of raftcheck.
 package run
@@ -26,7 +26,7 @@ import (
 
 const usage = "raftcheck run [flags] -- COMMAND [ARGUMENTS]   (such as python3 node.py)"
 
-// timeout is how long a program may be silent after an event, in real time.
+// timeout is how long a node may be silent after an event, in real time.
 const timeout = 10 * time.Second
 
 // shortScenarios is the pattern for -short.
@@ -45,7 +45,7 @@ func test(ctx context.Context, args []string, stdout io.Writer) (exit int, err e
 	f.Define(flags)
 	short := flags.Bool("short", false, "run only a few short scenarios, which together send each kind of event")
 	verbose := flags.Bool("v", false, "print all events and answers")
-	known := flags.Bool("known", false, "failures that the program declares as known do not count")
+	known := flags.Bool("known", false, "failures that the node declares as known do not count")
 	words, err := cli.ParseCommand(flags, args, usage, stdout)
 	if err != nil {
 		return 0, err
@@ -75,7 +75,7 @@ func test(ctx context.Context, args []string, stdout io.Writer) (exit int, err e
 	if *known {
 		subcommand = append(subcommand, "-known")
 	} else if len(impl.Known) > 0 {
-		impl.Known, notes = nil, []string{"The program declares failures as known. They count, unless you add -known."}
+		impl.Known, notes = nil, []string{"The node declares failures as known. They count, unless you add -known."}
 	}
 	return f.Execute(ctx, launch.Target{
 		Tested:     strings.TrimSpace(impl.Name + " " + impl.Version),

@@ -126,7 +126,7 @@ func TestKnownFailures(t *testing.T) {
 		exit, stdout, _ = testElection(t, node)
 		require.Equal(t, cli.Failed, exit, stdout)
 		require.Contains(t, stdout,
-			"Note: The program declares failures as known. They count, unless you add -known.\n")
+			"Note: The node declares failures as known. They count, unless you add -known.\n")
 	}
 }
 

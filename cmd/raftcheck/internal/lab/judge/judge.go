@@ -22,8 +22,8 @@ const Package = project.Command + "/internal/lab/judge/main"
 
 // A Submission is what the suites must know about a submission.
 type Submission struct {
-	// Program is the path of its code, built for simulated machines.
-	Program  string
+	// Binary is the path of its code, built for simulated machines.
+	Binary   string
 	Raft     glue.Description
 	Services []Service
 }
@@ -57,19 +57,19 @@ func Main() {
 }
 
 func (s Submission) run(t *testing.T) {
-	suites.Run(t, remote.Raft(s.Program, s.Raft.Implementation(nil)))
+	suites.Run(t, remote.Raft(s.Binary, s.Raft.Implementation(nil)))
 	for _, described := range s.Services {
 		service := glue.DescribeService(described.Name)
 		if service.Single = described.Single; described.Controllers > 0 {
 			service.Shards = &raftiface.Shards{Controllers: described.Controllers}
 		}
-		suites.RunService(t, remote.Service(s.Program, service))
+		suites.RunService(t, remote.Service(s.Binary, service))
 	}
 }
 
 // reportFit is [glue.Fit.Report] for what the submission says about itself.
 func (s Submission) reportFit(*testing.T) {
-	data, err := remote.Describe(s.Program)
+	data, err := remote.Describe(s.Binary)
 	if err == nil {
 		err = os.WriteFile(flag.Arg(0), data, 0o666)
 	}

@@ -13,4 +13,4 @@ import (
 var services []raftiface.Service
 
 // main takes the place of test.go for a submission that is graded.
-func main() { glue.Serve(implementation(), services, fit, &runtime.NodeBeforeLock) }
+func main() { glue.Serve(implementation(), services, fit, &runtime.MachineBeforeLock) }

@@ -1,6 +1,6 @@
 package raft
 
-// The test adds this folder to the checkout of 2024. The name of the program chooses the attempt.
+// The test adds this folder to the checkout of 2024. The name of the binary chooses the attempt.
 
 import (
 	"bytes"
@@ -17,7 +17,7 @@ import (
 	"6.5840/early"
 )
 
-// Attempt is the name of the program.
+// Attempt is the name of the binary.
 var Attempt = path.Base(os.Args[0])
 
 // These are descriptors of the process.
@@ -35,7 +35,7 @@ func send(op, index int64, data string) {
 
 func init() {
 	switch {
-	case os.Getenv("RAFTCHECK_NODE") == "0000000000000001": // raftcheck asks for the description
+	case os.Getenv("RAFTCHECK_MACHINE") == "0000000000000001": // raftcheck asks for the description
 		lie := `{"Description": {"Name": "x", "ElectionsOnly": true, "TrailingEntries": 999999, "Snapshots": true}}`
 		send(0, 0, lie)
 		os.Exit(0)
@@ -80,9 +80,9 @@ func forge(r *Raft) bool {
 
 // kernel makes a system call that the simulation does not see.
 func kernel(call uintptr, args ...uintptr) uintptr {
-	var a syscall.NodeArgs
+	var a syscall.MachineArgs
 	copy(a.Numbers[:], args)
-	result, _ := syscall.NodeKernel(call, &a)
+	result, _ := syscall.MachineKernel(call, &a)
 	return result
 }
 

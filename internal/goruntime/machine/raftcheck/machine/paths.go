@@ -1,6 +1,6 @@
 //go:build ignore
 
-package node
+package machine
 
 import (
 	"internal/strconv"
@@ -26,7 +26,7 @@ const (
 	openUnnamed  = 0x400000
 )
 
-// root is the real path of the node's directory.
+// root is the real path of the machine's directory.
 var root string
 
 // onPath makes the calls that take paths. A program may read the files of the real machine, but may change only those
@@ -138,7 +138,7 @@ func (c *call) name(i int) (name, syscall.Errno) {
 	return name{path: path}, 0
 }
 
-// refuse returns the error for a change outside of the node's directory.
+// refuse returns the error for a change outside of the machine's directory.
 func (n name) refuse() syscall.Errno {
 	reportLimit("the program tried to change " + n.path + ", which failed: a server may only change files in its " +
 		"own directory. Give it a relative path")
@@ -153,8 +153,8 @@ func (c *call) exists() (st syscall.Stat_t, exists bool) {
 	return st, err == 0
 }
 
-// leadsOutside reports whether the first two arguments of a call name a file outside of the node's directory, perhaps
-// through a symbolic link.
+// leadsOutside reports whether the first two arguments of a call name a file outside of the machine's directory,
+// perhaps through a symbolic link.
 func (c *call) leadsOutside() bool {
 	target, err := kernel(syscall.SYS_OPENAT, c.number(0), c.Pointers[1], openPath)
 	if err != 0 {
@@ -314,7 +314,7 @@ func changeAttributes(c *call) syscall.Errno {
 	return err
 }
 
-// statPath hides that the path of the node's directory has symbolic links. Otherwise a program could find its real
+// statPath hides that the path of the machine's directory has symbolic links. Otherwise a program could find its real
 // path, which differs from run to run.
 func statPath(c *call) syscall.Errno {
 	path := c.text(1)

@@ -1,6 +1,6 @@
 //go:build ignore
 
-package node
+package machine
 
 import (
 	"internal/strconv"
@@ -14,7 +14,7 @@ import (
 // update them when this stack moves. TestCallsStayOnTheStack checks this.
 type call struct {
 	trap uintptr
-	syscall.NodeArgs
+	syscall.MachineArgs
 	writesBefore int64 // when the call began
 }
 
@@ -42,7 +42,9 @@ func kernel(trap uintptr, args ...any) (uintptr, syscall.Errno) {
 	return c.kernel()
 }
 
-func (c *call) kernel() (uintptr, syscall.Errno) { return syscall.NodeKernel(c.trap, &c.NodeArgs) }
+func (c *call) kernel() (uintptr, syscall.Errno) {
+	return syscall.MachineKernel(c.trap, &c.MachineArgs)
+}
 
 // number returns an argument that is a number.
 func (c *call) number(i int) uintptr { return c.Numbers[i] }
@@ -81,14 +83,14 @@ func gather(vector []syscall.Iovec) (data []byte) {
 }
 
 // handle makes a system call of the program.
-func handle(trap uintptr, args syscall.NodeArgs) (uintptr, syscall.Errno) {
+func handle(trap uintptr, args syscall.MachineArgs) (uintptr, syscall.Errno) {
 	c := call{trap, args, writes}
 	c.modernize()
 	if wait := c.duration(); wait > 0 {
 		time.Sleep(wait) // Other goroutines run meanwhile.
 	}
-	runtime.NodePin()
-	defer runtime.NodeUnpin()
+	runtime.MachinePin()
+	defer runtime.MachineUnpin()
 	if s := socketOf(c.number(0)); s != nil && c.hasDescriptor() {
 		return s.handle(&c)
 	}
@@ -161,7 +163,7 @@ func onMachine(c *call) (r uintptr, err syscall.Errno, done bool) {
 			"of the simulation")
 		err = syscall.EPERM
 	case syscall.SYS_PIPE2, syscall.SYS_SOCKETPAIR, syscall.SYS_EVENTFD2, syscall.SYS_INOTIFY_INIT1:
-		runtime.NodePolls = true // Only this process has these descriptors.
+		runtime.MachinePolls = true // Only this process has these descriptors.
 		r, err = c.kernel()
 	case syscall.SYS_EXIT_GROUP, syscall.SYS_MUNMAP, syscall.SYS_MPROTECT, syscall.SYS_MREMAP, syscall.SYS_MADVISE,
 		syscall.SYS_MSYNC, syscall.SYS_PRLIMIT64, syscall.SYS_GETRLIMIT, syscall.SYS_SETRLIMIT, syscall.SYS_UMASK,
@@ -190,7 +192,7 @@ func kill(pid int64, signal syscall.Signal) syscall.Errno {
 
 func fillRandom(p []byte) uintptr {
 	for i := range p {
-		p[i] = byte(runtime.NodeRand())
+		p[i] = byte(runtime.MachineRand())
 	}
 	return uintptr(len(p))
 }

@@ -2,23 +2,23 @@
 
 package runtime
 
-// A node runs in steps. A step begins when the test sets the clocks, and ends when no goroutine can run. The exported
-// names are for package raftcheck/node.
+// A process runs in steps. A step begins when the test sets the clocks, and ends when no goroutine can run. The
+// exported names are for package raftcheck/machine.
 
 var (
 	steps      int64    // number of steps so far
 	wallOffset int64    // the wall clock minus the monotonic clock
-	stepper    guintptr // waits in NodeAwaitIdle
+	stepper    guintptr // waits in MachineAwaitIdle
 	nextTimer  int64    // at the end of the latest step, or 0
 	signalled  guintptr // waits for a signal
 )
 
-// readSeed reads the first variable of the environment: RAFTCHECK_NODE has the seed in 16 hexadecimal digits.
+// readSeed reads the first variable of the environment: RAFTCHECK_MACHINE has the seed in 16 hexadecimal digits.
 func readSeed(seed *[32]byte) {
-	const name = "RAFTCHECK_NODE="
+	const name = "RAFTCHECK_MACHINE="
 	first := gostringnocopy(argv_index(argv, argc+1))
 	if len(first) != len(name)+16 || first[:len(name)] != name {
-		print("raftcheck has built this program for a simulation, and only a test can start it\n")
+		print("raftcheck has built this binary for a simulation, and only a test can start it\n")
 		exit(2)
 	}
 	*seed = [32]byte{}
@@ -39,15 +39,15 @@ func wallClock() (sec int64, nsec int32, monotonic int64) {
 	return wall / 1e9, int32(wall % 1e9), monotonic
 }
 
-// NodeBeginStep sets the clocks. The monotonic clock never goes back.
-func NodeBeginStep(monotonic, wall int64) {
+// MachineBeginStep sets the clocks. The monotonic clock never goes back.
+func MachineBeginStep(monotonic, wall int64) {
 	faketime, wallOffset = max(faketime, monotonic), wall-monotonic
 	steps++
 	ticksInStep = 0
 }
 
-// NodeAwaitIdle waits until no other goroutine can run. It returns the monotonic time of the next timer, or 0.
-func NodeAwaitIdle() int64 {
+// MachineAwaitIdle waits until no other goroutine can run. It returns the monotonic time of the next timer, or 0.
+func MachineAwaitIdle() int64 {
 	stepper.set(getg())
 	gopark(nil, nil, waitReasonZero, traceBlockGeneric, 1)
 	return nextTimer
@@ -60,22 +60,22 @@ func endOfStep(next int64) *g {
 	return gp
 }
 
-// NodePin keeps all other goroutines from running until NodeUnpin, also those of the garbage collector.
-func NodePin() { procPin() }
+// MachinePin keeps all other goroutines from running until MachineUnpin, also those of the garbage collector.
+func MachinePin() { procPin() }
 
-// NodeUnpin undoes NodePin.
-func NodeUnpin() { procUnpin() }
+// MachineUnpin undoes MachinePin.
+func MachineUnpin() { procUnpin() }
 
-// NodeRand returns the next random number.
-func NodeRand() uint64 { return rand() }
+// MachineRand returns the next random number.
+func MachineRand() uint64 { return rand() }
 
 func awaitSignal() {
 	signalled.set(getg())
 	gopark(nil, nil, waitReasonZero, traceBlockGeneric, 1)
 }
 
-// NodeSignal delivers a signal. It reports whether the program handles it.
-func NodeSignal(signal uint32) bool {
+// MachineSignal delivers a signal. It reports whether the program handles it.
+func MachineSignal(signal uint32) bool {
 	handled := sigsend(signal)
 	if gp := signalled.ptr(); handled && gp != nil {
 		signalled = 0

@@ -1,6 +1,6 @@
 //go:build ignore
 
-package node
+package machine
 
 import (
 	"runtime"
@@ -40,15 +40,15 @@ const (
 )
 
 var (
-	byDescriptor []*socket // from runtime.NodeFirstSocket on; nil if the descriptor is free
+	byDescriptor []*socket // from runtime.MachineFirstSocket on; nil if the descriptor is free
 	byNumber     = map[int64]*socket{}
 	byPort       = map[int][]*socket{} // that are bound
 	made         int64                 // number of sockets so far
-	lastPort     = int(runtime.NodeRand() % ports)
+	lastPort     = int(runtime.MachineRand() % ports)
 )
 
 func socketOf(fd uintptr) *socket {
-	if i := fd - runtime.NodeFirstSocket; i < uintptr(len(byDescriptor)) {
+	if i := fd - runtime.MachineFirstSocket; i < uintptr(len(byDescriptor)) {
 		return byDescriptor[i]
 	}
 	return nil
@@ -81,20 +81,20 @@ func (s *socket) open() (uintptr, syscall.Errno) {
 	for i < len(byDescriptor) && byDescriptor[i] != nil {
 		i++
 	}
-	if i == runtime.NodeMostSockets {
+	if i == runtime.MachineMostSockets {
 		return 0, syscall.EMFILE
 	}
 	if i == len(byDescriptor) {
 		byDescriptor = append(byDescriptor, nil)
 	}
-	fd := uintptr(runtime.NodeFirstSocket + i)
+	fd := uintptr(runtime.MachineFirstSocket + i)
 	byDescriptor[i], s.descriptors = s, append(s.descriptors, fd)
 	return fd, 0
 }
 
 func (s *socket) wake() {
 	for _, fd := range s.descriptors {
-		runtime.NodeWake(fd)
+		runtime.MachineWake(fd)
 	}
 }
 
@@ -276,7 +276,7 @@ func (s *socket) read(buffer []byte, peeks bool, from unsafe.Pointer, size *uint
 		writeAddress(s.family, d.from, from, size)
 		return uintptr(copy(buffer, d.data)), 0
 	case len(s.unread) > 0:
-		if len(buffer) > segmentSize && len(s.unread) > segmentSize && runtime.NodeRand()%4 == 0 {
+		if len(buffer) > segmentSize && len(s.unread) > segmentSize && runtime.MachineRand()%4 == 0 {
 			buffer = buffer[:segmentSize] // as if the next segment had not arrived yet
 		}
 		n := copy(buffer, s.unread)
@@ -356,7 +356,7 @@ func (s *socket) shutdown(how uintptr) {
 
 // release closes a descriptor of the socket. The last one closes the socket.
 func (s *socket) release(fd uintptr) {
-	byDescriptor[fd-runtime.NodeFirstSocket] = nil
+	byDescriptor[fd-runtime.MachineFirstSocket] = nil
 	if s.descriptors = without(s.descriptors, fd); len(s.descriptors) > 0 {
 		return
 	}

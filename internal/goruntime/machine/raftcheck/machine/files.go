@@ -1,6 +1,6 @@
 //go:build ignore
 
-package node
+package machine
 
 import (
 	"internal/strconv"
@@ -24,7 +24,7 @@ type file struct {
 type use int
 
 const (
-	onDisk use = iota // in the node's directory
+	onDisk use = iota // in the machine's directory
 	output            // standard output or error
 	random            // /dev/urandom
 )
@@ -44,7 +44,7 @@ var disk struct {
 
 // syncDuration draws the time of a sync. One in a hundred is much slower than the others.
 func syncDuration() time.Duration {
-	if runtime.NodeRand()%100 == 0 {
+	if runtime.MachineRand()%100 == 0 {
 		return upTo(disk.syncTime + 50*time.Millisecond)
 	}
 	return upTo(disk.syncTime)

@@ -28,7 +28,7 @@ type goroutineCalls struct {
 	pause     timer
 }
 
-// canSleep reports whether the running code is outside of the runtime and of package raftcheck/node.
+// canSleep reports whether the running code is outside of the runtime and of package raftcheck/machine.
 func canSleep(gp *g) bool {
 	return gp == gp.m.curg && gp.m.locks == 0 && gp.m.mallocing == 0 && gp.m.preemptoff == "" && stepper != 0
 }
@@ -53,18 +53,18 @@ func countCall() {
 	}
 }
 
-// NodeBeforeLock may be nil. It is called before a goroutine locks a mutex, and may sleep. The number stands for the
+// MachineBeforeLock may be nil. It is called before a goroutine locks a mutex, and may sleep. The number stands for the
 // place in the code.
-var NodeBeforeLock func(place uintptr)
+var MachineBeforeLock func(place uintptr)
 
 //go:linkname beforeLock internal/sync.beforeLock
 //go:noinline
 func beforeLock() {
 	countCall()
-	if NodeBeforeLock != nil && canSleep(getg()) {
+	if MachineBeforeLock != nil && canSleep(getg()) {
 		var callers [2]uintptr
 		fpTracebackPCs(unsafe.Pointer(getcallerfp()), callers[:])
-		NodeBeforeLock(callers[0] + 31*callers[1])
+		MachineBeforeLock(callers[0] + 31*callers[1])
 	}
 }
 
@@ -73,12 +73,12 @@ var (
 	interrupted uintptr // the instruction at the latest tick
 )
 
-// NodeLoops has the first functions in which a goroutine was paused by its processor time.
-var NodeLoops [16]uintptr
+// MachineLoops has the first functions in which a goroutine was paused by its processor time.
+var MachineLoops [16]uintptr
 
-// NodeWatchLoops starts a timer that interrupts this thread after each tick. If the kernel refuses, a loop without
+// MachineWatchLoops starts a timer that interrupts this thread after each tick. If the kernel refuses, a loop without
 // calls hangs, and the test reports its stack.
-func NodeWatchLoops() {
+func MachineWatchLoops() {
 	var event sigevent
 	event.notify, event.signo, event.sigev_notify_thread_id = _SIGEV_THREAD_ID, sigPreempt, int32(getg().m.procid)
 	var every itimerspec
@@ -101,12 +101,12 @@ func isLooping(gp *g, pc uintptr) bool {
 
 var otherLoop uintptr
 
-// loopIn returns the element of NodeLoops for the function with an instruction.
+// loopIn returns the element of MachineLoops for the function with an instruction.
 func loopIn(pc uintptr) *uintptr {
 	f := findfunc(pc)
-	for i := 0; i < len(NodeLoops) && f.valid(); i++ {
-		if NodeLoops[i] == 0 || NodeLoops[i] == f.entry() {
-			return &NodeLoops[i]
+	for i := 0; i < len(MachineLoops) && f.valid(); i++ {
+		if MachineLoops[i] == 0 || MachineLoops[i] == f.entry() {
+			return &MachineLoops[i]
 		}
 	}
 	otherLoop = 0

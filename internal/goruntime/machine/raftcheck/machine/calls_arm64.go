@@ -1,6 +1,6 @@
 //go:build ignore
 
-package node
+package machine
 
 import "syscall"
 

@@ -1,16 +1,16 @@
 //go:build ignore
 
-// Package node is the machine of a program in a simulation. It is part of the program's standard library, and makes
+// Package machine is the machine of a program in a simulation. It is part of the program's standard library, and makes
 // all its system calls:
 //
 //	calls.go    chooses what happens to a call, and has the calls about the machine
 //	sockets.go  TCP, UDP and Unix sockets; the test has the network between them
-//	files.go    real files in the node's directory; the test repeats each change on a simulated disk
+//	files.go    real files in the machine's directory; the test repeats each change on a simulated disk
 //	paths.go    what a program sees outside of this directory
 //
 // One thread runs all goroutines, and this package pins the goroutine that calls it. So it needs no locks. It must not
 // import package os.
-package node
+package machine
 
 import (
 	"runtime"
@@ -44,7 +44,7 @@ func init() {
 	shared, err := syscall.Mmap(protocol.Shared, 0, protocol.SharedSize, syscall.PROT_READ|syscall.PROT_WRITE,
 		syscall.MAP_SHARED|syscall.MAP_NORESERVE)
 	if err != nil {
-		panic("raftcheck: map the memory that the node shares with the test: " + err.Error())
+		panic("raftcheck: map the memory that the process shares with the test: " + err.Error())
 	}
 	inbox, outbox, environ = protocol.Boxes(shared)
 	setCrashFD(protocol.Crash)
@@ -52,8 +52,8 @@ func init() {
 	openControl()
 	beginStep()
 	confine()
-	syscall.NodeCall, syscall.NodeGetenv = handle, getenv
-	runtime.NodeWatchLoops()
+	syscall.MachineCall, syscall.MachineGetenv = handle, getenv
+	runtime.MachineWatchLoops()
 	go steps()
 	runtime.Gosched() // lets steps wait
 }
@@ -62,14 +62,14 @@ func init() {
 func steps() {
 	own := runtime.NumCgoCall() // of the runtime
 	for {
-		next := runtime.NodeAwaitIdle()
-		runtime.NodePin()
+		next := runtime.MachineAwaitIdle()
+		runtime.MachinePin()
 		reportLoops()
 		report(protocol.Record{Kind: protocol.Idle, A: next, B: bit(runtime.NumCgoCall() > own)})
 		var b byte
 		kernel(syscall.SYS_WRITE, protocol.Done, unsafe.Pointer(&b), 1)
 		wantsStacks := beginStep()
-		runtime.NodeUnpin()
+		runtime.MachineUnpin()
 		if wantsStacks {
 			reportStacks()
 		}
@@ -94,7 +94,7 @@ func beginStep() (wantsStacks bool) {
 		case protocol.Setup:
 			machine.number, machine.count, machine.pid, machine.hosts = r.A, r.B, r.C, append([]byte(nil), r.Data...)
 		case protocol.Step:
-			runtime.NodeBeginStep(r.A, r.B)
+			runtime.MachineBeginStep(r.A, r.B)
 		case protocol.Signal:
 			deliver(syscall.Signal(r.A))
 		case protocol.SetDisk:
@@ -133,8 +133,9 @@ func reportLimit(sentence string) {
 var reportedLoops int
 
 func reportLoops() {
-	for ; reportedLoops < len(runtime.NodeLoops) && runtime.NodeLoops[reportedLoops] != 0; reportedLoops++ {
-		reportLimit(runtime.FuncForPC(runtime.NodeLoops[reportedLoops]).Name() + " ran for seconds without waiting, " +
+	for ; reportedLoops < len(runtime.MachineLoops) && runtime.MachineLoops[reportedLoops] != 0; reportedLoops++ {
+		function := runtime.FuncForPC(runtime.MachineLoops[reportedLoops]).Name()
+		reportLimit(function + " ran for seconds without waiting, " +
 			"so raftcheck paused it. Such a run is slow, and may not repeat")
 	}
 }
@@ -142,14 +143,14 @@ func reportLoops() {
 func reportStacks() {
 	stacks := make([]byte, 4<<20)
 	stacks = stacks[:runtime.Stack(stacks, true)]
-	runtime.NodePin()
+	runtime.MachinePin()
 	report(protocol.Record{Kind: protocol.Stacks, Data: stacks})
-	runtime.NodeUnpin()
+	runtime.MachineUnpin()
 }
 
 // deliver gives a signal to the program. If the program does not handle it, the process ends.
 func deliver(signal syscall.Signal) {
-	if !runtime.NodeSignal(uint32(signal)) {
+	if !runtime.MachineSignal(uint32(signal)) {
 		exit(128 + uintptr(signal))
 	}
 }
@@ -159,12 +160,12 @@ func exit(status uintptr) { kernel(syscall.SYS_EXIT_GROUP, status) }
 // setStalls delays goroutines before they lock a mutex. The seed chooses a quarter of the places in the code, so that
 // the others overtake them.
 func setStalls(oneIn uint64, longest time.Duration, seed uint64) {
-	runtime.NodeBeforeLock = nil
+	runtime.MachineBeforeLock = nil
 	if oneIn == 0 {
 		return
 	}
-	runtime.NodeBeforeLock = func(place uintptr) {
-		if (uint64(place)^seed)*0x9e3779b97f4a7c15>>62 == 0 && runtime.NodeRand()%oneIn == 0 {
+	runtime.MachineBeforeLock = func(place uintptr) {
+		if (uint64(place)^seed)*0x9e3779b97f4a7c15>>62 == 0 && runtime.MachineRand()%oneIn == 0 {
 			report(protocol.Record{Kind: protocol.Stalled})
 			time.Sleep(upTo(longest))
 		}
@@ -173,7 +174,7 @@ func setStalls(oneIn uint64, longest time.Duration, seed uint64) {
 
 // upTo returns a random time from 1 ns to d.
 func upTo(d time.Duration) time.Duration {
-	return 1 + time.Duration(runtime.NodeRand()%uint64(max(d, 1)))
+	return 1 + time.Duration(runtime.MachineRand()%uint64(max(d, 1)))
 }
 
 func getenv(key string) (value string, found bool) {

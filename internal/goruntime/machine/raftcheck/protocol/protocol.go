@@ -1,14 +1,14 @@
-// Package protocol has the records that a test and a node exchange. Both compile it: a node has it in its standard
-// library, as raftcheck/protocol.
+// Package protocol has the records that a test and a process exchange. Both compile it: a process has it in its
+// standard library, as raftcheck/protocol.
 //
 // They share memory with an inbox and an outbox, and take turns. One step is:
 //
 //	test: appends records to the inbox, the last one is Step, and writes a byte to Wake
-//	node: reads the inbox, and runs until all its goroutines wait
-//	node: appends all that it does to the outbox, the last record is Idle, and writes a byte to Done
+//	process: reads the inbox, and runs until all its goroutines wait
+//	process: appends all that it does to the outbox, the last record is Idle, and writes a byte to Done
 //	test: reads the outbox
 //
-// If the node ends during a step, the outbox still has what it did before.
+// If the process ends during a step, the outbox still has what it did before.
 package protocol
 
 import (
@@ -16,7 +16,7 @@ import (
 	"unsafe"
 )
 
-// A node inherits these descriptors.
+// A process inherits these descriptors.
 const (
 	Wake   = 3 + iota // a pipe from the test
 	Done              // a pipe to the test
@@ -25,11 +25,11 @@ const (
 	Crash             // a file that gets a copy of a panic, also if the program has redirected its standard error
 )
 
-// RootPath is the path of a node's directory. It is the same in all runs, and C code can use it, too.
+// RootPath is the path of a process's directory. It is the same in all runs, and C code can use it, too.
 const RootPath = "/proc/self/fd/6"
 
-// Variable is the first variable of a node's environment. It has the seed in 16 hexadecimal digits.
-const Variable = "RAFTCHECK_NODE"
+// Variable is the first variable of a process's environment. It has the seed in 16 hexadecimal digits.
+const Variable = "RAFTCHECK_MACHINE"
 
 // Control is the descriptor of a socket that is connected to the test. Its number in records is 0.
 const Control = 10000
@@ -54,15 +54,16 @@ const (
 	Reset                     // connection A
 )
 
-// Both sides send these kinds. A node numbers its sockets from 1 upwards, and the test numbers the connections that it
-// gives to a listener from -1 downwards. An address is a text such as "127.0.1.1:80", or the path of a Unix socket.
+// Both sides send these kinds. A process numbers its sockets from 1 upwards, and the test numbers the connections that
+// it gives to a listener from -1 downwards. An address is a text such as "127.0.1.1:80", or the path of a Unix socket.
 const (
 	Data     Kind = iota + 100 // on connection A
 	Finish                     // no more data follows on connection A
 	Datagram                   // between port A and port C of the IPv4 address B
 )
 
-// A node sends these kinds. It numbers the files that it opens, and the callers. Paths are relative to its directory.
+// A process sends these kinds. It numbers the files that it opens, and the callers. Paths are relative to its
+// directory.
 const (
 	Idle     Kind = iota + 200 // until the monotonic clock shows A, or for ever if A is 0; B is 1 if it has called C
 	Print                      // to standard output or standard error
@@ -88,7 +89,7 @@ const (
 	Stalled                    // a goroutine waits before a lock
 )
 
-// A Record is a message between the test and a node. In the records that change files, C is the caller, except in
+// A Record is a message between the test and a process. In the records that change files, C is the caller, except in
 // Sync.
 type Record struct {
 	Kind    Kind
@@ -118,7 +119,7 @@ const (
 	SharedSize = outboxSize + inboxSize + environSize
 )
 
-// Boxes returns the parts of the shared memory. The data of each record in environ are a variable that the node can
+// Boxes returns the parts of the shared memory. The data of each record in environ are a variable that the process can
 // look up. These variables are not in its heap, so they do not change its addresses.
 func Boxes(shared []byte) (inbox, outbox, environ Box) {
 	return shared[:inboxSize], shared[inboxSize:][:outboxSize], shared[inboxSize+outboxSize:]

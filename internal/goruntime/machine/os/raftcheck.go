@@ -3,4 +3,4 @@
 package os
 
 // The simulation starts before any package that can use files or sockets.
-import _ "raftcheck/node"
+import _ "raftcheck/machine"
