@@ -3,6 +3,7 @@ package fields
 import (
 	"reflect"
 	"slices"
+	"sync"
 
 	"github.com/raftcheck/raftcheck/raftiface"
 )
@@ -79,9 +80,18 @@ func pointee(t reflect.Type) reflect.Type {
 	return t
 }
 
-// exported returns the fields of a struct that a message carries. It replaces an embedded struct by its fields.
+// exported returns the fields of a struct that a message carries. It replaces an embedded struct by its fields. The
+// caller must not change the result.
 func exported(t reflect.Type) []reflect.StructField {
-	return slices.DeleteFunc(reflect.VisibleFields(t), func(f reflect.StructField) bool {
-		return !f.IsExported() || f.Anonymous && pointee(f.Type).Kind() == reflect.Struct
-	})
+	all, known := exportedFields.Load(t)
+	if !known {
+		all = slices.DeleteFunc(reflect.VisibleFields(t), func(f reflect.StructField) bool {
+			return !f.IsExported() || f.Anonymous && pointee(f.Type).Kind() == reflect.Struct
+		})
+		exportedFields.Store(t, all)
+	}
+	return all.([]reflect.StructField)
 }
+
+// exportedFields has the results of exported by type, because each message needs them.
+var exportedFields sync.Map
