@@ -28,6 +28,11 @@ type Operation struct {
 	checker.Input
 }
 
+// IsWritten reports whether the operation has changed its key, if it is done with this result.
+func (op Operation) IsWritten(out checker.Output) bool {
+	return op.Kind != checker.Get && (op.Kind != checker.CompareAndSet || out.Swapped)
+}
+
 // An Answer is what a port has learned about an operation.
 type Answer struct {
 	Outcome checker.Outcome
@@ -47,9 +52,10 @@ type Client struct {
 	Port Port
 	*Workload
 
-	pool     *Pool
-	own      ownKeys
-	answerer int // the server that has answered last
+	pool      *Pool
+	own       ownKeys
+	hasFailed bool // Its latest operation got no answer.
+	answerer  int  // the server that has answered last
 }
 
 // Get reads a key.
@@ -83,13 +89,14 @@ func (cl *Client) PutTo(server int, key, value string) (ok bool) {
 // itself, so it ignores the server. If the subject lacks the operation, another one replaces it.
 func (cl *Client) DoAt(server int, input checker.Input) (output checker.Output, ok bool) {
 	cl.Step() // an operation that begins in the instant in which another one ends would count as concurrent
-	op := cl.Begin(server, adapt(input, cl.Port.Has))
+	op := cl.Begin(server, cl.adapt(input))
 	answer := cl.Port.Try(op)
 	cl.End(op, answer)
-	if ok = answer.Outcome == checker.Done; ok {
+	ok = answer.Outcome == checker.Done
+	if cl.hasFailed = !ok; ok {
 		cl.answerer = answer.Server
-		cl.Note(op.Input, answer.Output)
-		if op.Kind != checker.Get {
+		cl.Saw(op.Input, answer.Output)
+		if op.IsWritten(answer.Output) {
 			cl.pool.sim.NoteAcknowledgement(server)
 		}
 	}

@@ -28,22 +28,23 @@ const (
 // Perform is [Client.DoAt] for an operation of a random schedule. If the state machine is under test, the client reads
 // the key after a write, and follows up. Without this read, Porcupine must try too many orders of concurrent writes.
 func (cl *Client) Perform(server int, input checker.Input) {
-	_, ok := cl.DoAt(server, input)
-	if cl.pool.habits.TestsState && input.Kind != checker.Get {
-		_, ok = cl.Get(input.Key)
+	if cl.DoAt(server, input); cl.pool.habits.TestsState && input.Kind != checker.Get {
+		cl.Get(input.Key)
 	}
-	if ok && server == AnyServer {
+	if server == AnyServer {
 		cl.followUp(input.Key)
 	}
 }
 
-// followUp executes the optional operations that the subject has, after a random one on a key has succeeded.
+// followUp executes the optional operations that the subject has, after a random one on a key. It ends at an error.
 func (cl *Client) followUp(key string) {
-	if !cl.pool.habits.TestsState {
+	if cl.hasFailed || !cl.pool.habits.TestsState {
 		return
 	}
-	if cl.changeSharedKey(key); cl.Port.Has(checker.Delete) {
-		cl.replaceOwnKey(key)
+	if cl.changeSharedKey(key); cl.hasFailed || !cl.Port.Has(checker.Delete) {
+		return
+	}
+	if cl.replaceOwnKey(key); !cl.hasFailed {
 		cl.readDeletedKeys()
 	}
 }
@@ -72,11 +73,11 @@ func (cl *Client) replaceOwnKey(prefix string) {
 	// Some services choose the shard by the first letter.
 	key := fmt.Sprintf("%s-%d-%d", prefix, cl.ID, len(own.kept)+len(own.deleted))
 	cl.Do(cl.Make(checker.Put, key))
-	if own.kept = append(own.kept, key); len(own.kept) > keptKeys {
+	if own.kept = append(own.kept, key); len(own.kept) > keptKeys && !cl.hasFailed {
 		cl.Do(cl.Make(checker.Delete, own.kept[0]))
 		own.kept, own.deleted = own.kept[1:], append(own.deleted, own.kept[0])
 	}
-	if len(own.kept) == keptKeys {
+	if len(own.kept) >= keptKeys {
 		most := s.Scaled(4*cl.pool.habits.LongestPause) * time.Duration(1+len(own.deleted))
 		own.nextAt = s.Now() + time.Duration(cl.Rand.Int64N(int64(most)))
 	}

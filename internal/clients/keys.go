@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"math"
 	"math/rand/v2"
+	"slices"
 	"strconv"
 	"sync"
 )
@@ -39,6 +40,15 @@ func (k *Keys) RetireAll() {
 	for i := range k.inUse {
 		k.inUse[i].writes = k.writesPerKey
 	}
+}
+
+// isInUse reports whether a key may get another write.
+func (k *Keys) isInUse(name string) bool {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	return slices.ContainsFunc(k.inUse, func(key key) bool {
+		return key.writes < k.writesPerKey && k.prefix+strconv.Itoa(key.number) == name
+	})
 }
 
 func (k *Keys) toWrite(r *rand.Rand) string {

@@ -14,20 +14,17 @@ type kind struct {
 	// function is its name in the client of a user.
 	function string
 	// weight is its share of the random operations. With 0, only followup.go uses it.
-	weight int
-	// value formats a value that is unique, from the client and a number. It is "" if the operation has no value.
-	value string
+	weight   int
+	hasValue bool
 	// instead replaces the operation if the subject lacks it.
 	instead checker.Kind
 }
 
-// kinds has all kinds. No value is the end of another one, so a read shows which write it has seen. Whole programs get
-// only letters, digits and hyphens.
 var kinds = []kind{
 	{Kind: checker.Get, function: "Get", weight: 4},
-	{Kind: checker.Put, function: "Put", weight: 3, value: "v%d-%d"},
-	{Kind: checker.Append, function: "Append", weight: 3, value: "a%d-%d", instead: checker.Put},
-	{Kind: checker.CompareAndSet, function: "CompareAndSet", weight: 1, value: "v%d-%d", instead: checker.Put},
+	{Kind: checker.Put, function: "Put", weight: 3, hasValue: true},
+	{Kind: checker.Append, function: "Append", weight: 3, hasValue: true, instead: checker.Put},
+	{Kind: checker.CompareAndSet, function: "CompareAndSet", weight: 1, hasValue: true, instead: checker.Put},
 	{Kind: checker.Delete, function: "Delete", instead: checker.Get},
 }
 
@@ -38,13 +35,15 @@ func kindOf(k checker.Kind) kind {
 // FunctionOf returns the name of the user's function for a kind of operation, such as "CompareAndSet".
 func FunctionOf(k checker.Kind) string { return kindOf(k).function }
 
-// adapt returns an operation that the subject has. A compare-and-set never expects "", as package raftiface promises.
-func adapt(in checker.Input, has func(checker.Kind) bool) checker.Input {
+// adapt returns an operation that the subject has. The client of a user never gets a compare-and-set that expects "",
+// as package raftiface promises.
+func (cl *Client) adapt(in checker.Input) checker.Input {
 	k := kindOf(in.Kind)
-	if k.instead == "" || has(in.Kind) && (in.Kind != checker.CompareAndSet || in.Expect != "") {
+	isEmptySwap := in.Kind == checker.CompareAndSet && in.Expect == "" && cl.pool.habits.TestsState
+	if k.instead == "" || cl.Port.Has(in.Kind) && !isEmptySwap {
 		return in
 	}
-	if kindOf(k.instead).value == "" {
+	if !kindOf(k.instead).hasValue {
 		in.Value = ""
 	}
 	return checker.Input{Kind: k.instead, Key: in.Key, Value: in.Value}

@@ -12,6 +12,8 @@ import (
 
 // Habits say how the clients of a subject behave.
 type Habits struct {
+	// Values is the format of values, see [NewWorkload].
+	Values string
 	// A busy client waits between these times before each operation.
 	ShortestPause, LongestPause time.Duration
 	// ErrorPause, if not 0, is its further pause after an error. It then only reads until it gets an answer, because
@@ -21,8 +23,9 @@ type Habits struct {
 	TestsState bool
 }
 
-// UsualHabits are those for a subject that runs in raftcheck's process.
-var UsualHabits = Habits{ShortestPause: 15 * time.Millisecond, LongestPause: 50 * time.Millisecond}
+// UsualHabits are those for a subject that runs in raftcheck's process. The checker needs the brackets to find the
+// appends in a value.
+var UsualHabits = Habits{Values: "<%d.%d>", ShortestPause: 15 * time.Millisecond, LongestPause: 50 * time.Millisecond}
 
 // A Pool has the clients of a run, and their history.
 type Pool struct {
@@ -49,7 +52,7 @@ func NewPool(s *sim.Sim, habits Habits, newClient func() *Client) *Pool {
 func (p *Pool) Add() *Client {
 	id := int(p.count.Add(1)) - 1
 	r := rand.New(rand.NewPCG(p.sim.Seed(), uint64(id)))
-	return &Client{ID: id, Rand: r, Workload: NewWorkload(id, r), pool: p}
+	return &Client{ID: id, Rand: r, Workload: NewWorkload(id, p.habits.Values, r), pool: p}
 }
 
 // Prober returns the client of the probes. They share one, because the number of clients may be limited.
@@ -72,14 +75,14 @@ func (p *Pool) Start(n int, keys *Keys) {
 // KeepBusy lets a client execute random operations until Stop.
 func (p *Pool) KeepBusy(cl *Client, keys *Keys) {
 	p.Go(func() {
-		for ok := false; !p.IsStopped(); {
+		for cl.hasFailed = true; !p.IsStopped(); {
 			pause, mix := cl.Between(p.habits.ShortestPause, p.habits.LongestPause), usualMix
-			if !ok && p.habits.ErrorPause > 0 {
-				pause, mix = pause+p.habits.ErrorPause, Mix{checker.Get}
+			if cl.hasFailed && p.habits.ErrorPause > 0 {
+				pause, mix = pause+p.habits.ErrorPause, Reads
 			}
 			cl.Sleep(pause)
 			input := cl.Draw(mix, keys)
-			if _, ok = cl.Do(input); ok && !p.IsStopped() {
+			if cl.Do(input); !p.IsStopped() && keys.isInUse(input.Key) {
 				cl.followUp(input.Key)
 			}
 		}
@@ -107,8 +110,8 @@ type spare struct {
 // MostSpares limits the spare clients of a run. More concurrent operations make histories hard to check.
 const MostSpares = 12
 
-// InBackground gives an operation to an idle spare client. It does nothing if the first few of them are busy.
-func (p *Pool) InBackground(few int, operation func(cl *Client)) {
+// OnSpare gives an operation to an idle spare client. It does nothing if the first few of them are busy.
+func (p *Pool) OnSpare(few int, operation func(cl *Client)) {
 	p.sim.Step()
 	p.spared++
 	for n := range few {

@@ -14,7 +14,11 @@ type Mix []checker.Kind
 // usualMix is the mix of clients that draw during a run.
 var usualMix = mixOf(func(k kind) int { return k.weight })
 
-var usualWrites = slices.DeleteFunc(slices.Clone(usualMix), func(k checker.Kind) bool { return k == checker.Get })
+// Writes is the usual mix without reads.
+var Writes = slices.DeleteFunc(slices.Clone(usualMix), func(k checker.Kind) bool { return k == checker.Get })
+
+// Reads has only reads.
+var Reads = Mix{checker.Get}
 
 // RandomMix returns a mix with random shares, which may lack any kind of write.
 func RandomMix(r *rand.Rand) Mix {
@@ -36,28 +40,21 @@ func mixOf(share func(kind) int) (mix Mix) {
 // A Workload draws the operations of one client. Each write has a unique value. It is used by one goroutine at a time.
 type Workload struct {
 	client int
+	format string
 	rand   *rand.Rand
 	values int               // how many it has drawn
 	seen   map[string]string // by key, the latest value that the client has read or written
 }
 
-// NewWorkload returns the workload of the client with a number.
-func NewWorkload(client int, r *rand.Rand) *Workload {
-	return &Workload{client: client, rand: r, seen: map[string]string{}}
+// NewWorkload returns the workload of the client with a number. The format makes a value from this number and a count.
+// Workloads with the same number need different formats.
+func NewWorkload(client int, format string, r *rand.Rand) *Workload {
+	return &Workload{client: client, format: format, rand: r, seen: map[string]string{}}
 }
 
 // Draw returns a random operation.
 func (w *Workload) Draw(mix Mix, keys *Keys) checker.Input {
-	return w.draw(mix[w.rand.IntN(len(mix))], keys)
-}
-
-// DrawRead returns a read of a random key.
-func (w *Workload) DrawRead(keys *Keys) checker.Input { return w.draw(checker.Get, keys) }
-
-// DrawWrite returns a random operation that is not a read.
-func (w *Workload) DrawWrite(keys *Keys) checker.Input { return w.Draw(usualWrites, keys) }
-
-func (w *Workload) draw(k checker.Kind, keys *Keys) checker.Input {
+	k := mix[w.rand.IntN(len(mix))]
 	if k == checker.Get {
 		return w.Make(k, keys.toRead(w.rand))
 	}
@@ -67,9 +64,9 @@ func (w *Workload) draw(k checker.Kind, keys *Keys) checker.Input {
 // Make returns an operation of a kind on a key. A compare-and-set expects the value that the client has seen last.
 func (w *Workload) Make(k checker.Kind, key string) checker.Input {
 	in := checker.Input{Kind: k, Key: key}
-	if format := kindOf(k).value; format != "" {
+	if kindOf(k).hasValue {
 		w.values++
-		in.Value = fmt.Sprintf(format, w.client, w.values)
+		in.Value = fmt.Sprintf(w.format, w.client, w.values)
 	}
 	if k == checker.CompareAndSet {
 		in.Expect = w.seen[key]
@@ -77,8 +74,8 @@ func (w *Workload) Make(k checker.Kind, key string) checker.Input {
 	return in
 }
 
-// Note records the result of an operation.
-func (w *Workload) Note(in checker.Input, out checker.Output) {
+// Saw records the result of an operation.
+func (w *Workload) Saw(in checker.Input, out checker.Output) {
 	if in.Kind == checker.Put || out.Swapped {
 		w.seen[in.Key] = in.Value
 	} else {

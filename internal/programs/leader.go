@@ -43,9 +43,9 @@ func (c *Programs) askForLeader() (leader int, ok bool) {
 	return 0, false
 }
 
-// findLeaders asks for the leader until the faults stop, if nothing decodes the messages of the program.
+// findLeaders asks for the leader until the faults stop, unless decoded messages show it.
 func (c *Programs) findLeaders() {
-	if c.program.Decode != nil {
+	if c.program.Decode != nil && c.Size() > 1 { // A single server sends no messages.
 		return
 	}
 	c.pool.Go(func() {

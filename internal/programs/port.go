@@ -191,7 +191,7 @@ func (cl *port) Try(op clients.Operation) clients.Answer {
 			cl.server = 0
 		}
 	}
-	if !got.Failed && op.Kind != checker.Get && !got.Output.Hidden {
+	if !got.Failed && op.IsWritten(got.Output) {
 		c.requests.mu.Lock()
 		defer c.requests.mu.Unlock()
 		c.requests.lastWriter = answer.Server

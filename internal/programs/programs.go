@@ -97,7 +97,7 @@ func Run(t *testing.T, config sim.Config, p Setup, scenario func(c *Programs)) *
 	})
 	c.pool = clients.NewPool(c.Sim, clients.Habits{
 		ShortestPause: 2 * time.Millisecond, LongestPause: c.timing.Election / 8, ErrorPause: errorPause,
-		TestsState: true,
+		Values: "%d-%d", TestsState: true,
 	}, c.NewClient)
 	for i := range all {
 		binary := p.Binaries.Main

@@ -9,8 +9,8 @@ import (
 func (c *Programs) Write(n int) {
 	for i := range min(n, c.Size()) {
 		server := c.NextAfter(max(0, c.Roles().Leader), i)
-		c.pool.InBackground(clients.MostSpares, func(cl *clients.Client) {
-			cl.DoAt(server, cl.DrawWrite(c.keys))
+		c.pool.OnSpare(clients.MostSpares, func(cl *clients.Client) {
+			cl.DoAt(server, cl.Draw(clients.Writes, c.keys))
 		})
 	}
 }
@@ -18,7 +18,7 @@ func (c *Programs) Write(n int) {
 // Read lets idle clients read at each server. It does not wait for them.
 func (c *Programs) Read() {
 	for server := range c.Size() {
-		c.pool.InBackground(clients.MostSpares, func(cl *clients.Client) { cl.DoAt(server, cl.DrawRead(c.keys)) })
+		c.pool.OnSpare(clients.MostSpares, func(cl *clients.Client) { cl.DoAt(server, cl.Draw(clients.Reads, c.keys)) })
 	}
 }
 

@@ -10,7 +10,7 @@ import (
 	"github.com/raftcheck/raftcheck/labrpc/trace"
 )
 
-// These explainers need only the events of a run that has failed. Package cluster has the list of all explainers.
+// These explainers need only the events of a run that has failed. Package sim has the list of all explainers.
 
 // ExplainDoubleVote names a vote for two candidates as the cause of two leaders, if the run ignored that rule.
 func (r *Result) ExplainDoubleVote() (e Explanation) {

@@ -25,7 +25,7 @@ const (
 	Heal        Kind = "heal"         // reverts all faults above except Network
 	Crash       Kind = "crash"        // crashes a Replica; it keeps its saved state
 	Restart     Kind = "restart"      // restarts a Replica that is down
-	CrashAll    Kind = "crash-all"    // crashes every replica
+	CrashAll    Kind = "crash-all"    // crashes every replica at once
 	RestartAll  Kind = "restart-all"  // restarts every replica that is down
 	BeforeSave  Kind = "before-save"  // crashes a Replica just before its Count-th save from now
 	AfterSave   Kind = "after-save"   // crashes a Replica just after its Count-th save from now

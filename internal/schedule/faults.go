@@ -144,7 +144,7 @@ func (g *generator) setCrashPoints(at Moment, most int, kinds ...Kind) Moment {
 		}
 		g.add(at, Action{Do: kinds[g.rand.IntN(len(kinds))], Replica: &victim, Count: 1 + g.rand.IntN(most)})
 	}
-	return g.restartAll(at + g.span(100*time.Millisecond, 100*time.Millisecond) + g.outage())
+	return g.restartAll(at + g.span(100*time.Millisecond, 300*time.Millisecond) + g.outage())
 }
 
 func (g *generator) crashAroundSave(at Moment) Moment {

@@ -159,11 +159,11 @@ func (g *generator) drawOperations() {
 	mix := clients.RandomMix(g.rand)
 	for client := 1; client <= writers; client++ {
 		gap := time.Duration(g.between(8*time.Millisecond, 150*time.Millisecond)).Round(10 * time.Microsecond)
-		workload, most := clients.NewWorkload(client, g.rand), mostOperations*client/writers
+		workload, most := clients.NewWorkload(client, "<s%d.%d>", g.rand), mostOperations*client/writers
 		for at := g.span(gap, 10*gap); at < g.Length && len(g.Operations) < most; at += g.span(gap/4, 2*gap) {
 			input := workload.Draw(mix, keys)
 			if input.Kind != checker.Get { // The results are not known yet, so each write counts as a put.
-				workload.Note(input, checker.Output{Swapped: true})
+				workload.Saw(input, checker.Output{Swapped: true})
 			}
 			g.Operations = append(g.Operations, Operation{At: at, Client: client, Input: input})
 		}

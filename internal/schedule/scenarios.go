@@ -141,7 +141,7 @@ func (s Schedule) does(kinds ...Kind) bool {
 
 // run runs the operations and actions of the schedule, and returns at its end. Only actions
 // delay locks, so that a reduced schedule shows whether the delays matter.
-func (s Schedule) run(simulation *sim.Sim, w workload) {
+func (s Schedule) run(simulation *sim.Sim, w runner) {
 	c := target{simulation, w, s.Subject, w.Leader}
 	c.StopStalls()
 	if s.followsCues() {

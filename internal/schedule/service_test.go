@@ -38,3 +38,15 @@ func TestSchedulesWithAbsentClientsAreValid(t *testing.T) {
 		}
 	}
 }
+
+// TestValuesOfSwarmAreUnique compares those of the schedule with those that the clients add.
+func TestValuesOfSwarmAreUnique(t *testing.T) {
+	s := generateSwarm(Service, 1, kv.Service().Implementation())
+	limits, isWritten := bubble.Limits{Timeout: time.Minute, Memory: 2048}, map[string]bool{}
+	r := scenario.Service(kv.Service()).Play(t, s.Scenario(), sim.Config{Seed: s.Seed, Limits: limits})
+	require.Contains(t, r.Check.Kinds, checker.Delete)
+	for _, op := range r.History {
+		require.False(t, isWritten[op.Input.Value], op)
+		isWritten[op.Input.Value] = op.Input.Value != ""
+	}
+}

@@ -29,13 +29,13 @@ var promisesOf = map[Subject][]sim.Promise{Raft: cluster.Promises, Service: serv
 // A target is a running subject.
 type target struct {
 	*sim.Sim
-	workload
+	runner
 	subject Subject
 	leader  func() (replica int, ok bool)
 }
 
-// A workload is the type of the subject's own package, such as [cluster.Cluster].
-type workload interface {
+// A runner is the main type of the subject's own package, such as [cluster.Cluster].
+type runner interface {
 	NewClient() *clients.Client
 	Leader() (replica int, ok bool)
 	// Write starts n writes, and Read starts some reads. Neither waits for the results.

@@ -51,7 +51,7 @@ var verbs = map[Kind]verb{
 	Heal:       {do: onAll(func(c target, _ Action, _ int) { c.Heal() })},
 	Crash:      {replica: true, do: whenUp(func(c target, _ Action, replica int) { c.Crash(replica) })},
 	Restart:    {replica: true, do: onAll(restart)},
-	CrashAll:   {do: onAll(func(c target, _ Action, _ int) { c.CrashAll() })},
+	CrashAll:   {do: onAll(crashAll)},
 	RestartAll: {do: onAll(func(c target, _ Action, _ int) { c.RestartAll() })},
 	BeforeSave: {replica: true, count: true, do: whenUp(func(c target, a Action, replica int) {
 		c.CrashBeforeSave(replica, a.Count)
@@ -140,8 +140,8 @@ func onAll(do performer) performers { return performers{Raft: do, Service: do, P
 func inProcess(do performer) performers { return performers{Raft: do, Service: do} }
 
 // only is for one subject, whose package has the type T.
-func only[T workload](s Subject, do func(T, Action, int)) performers {
-	return performers{s: func(c target, a Action, replica int) { do(c.workload.(T), a, replica) }}
+func only[T runner](s Subject, do func(T, Action, int)) performers {
+	return performers{s: func(c target, a Action, replica int) { do(c.runner.(T), a, replica) }}
 }
 
 func onRaft(do func(*cluster.Cluster, Action, int)) performers { return only(Raft, do) }
@@ -176,6 +176,13 @@ func whenUp(do performer) performers {
 			do(c, a, replica)
 		}
 	})
+}
+
+// crashAll crashes all replicas in one instant. So none has time to catch up after a cue.
+func crashAll(c target, _ Action, _ int) {
+	if up := slices.DeleteFunc(c.Others(), func(i int) bool { return !c.IsUp(i) }); len(up) > 0 {
+		c.Crash(up...)
+	}
 }
 
 func restart(c target, _ Action, replica int) {

@@ -3,6 +3,7 @@ package services
 import (
 	"slices"
 
+	"github.com/raftcheck/raftcheck/checker"
 	"github.com/raftcheck/raftcheck/internal/clients"
 	"github.com/raftcheck/raftcheck/internal/sim"
 )
@@ -10,11 +11,14 @@ import (
 // serviceSpares is the number of spare clients of a service.
 const serviceSpares = 5
 
+// spareWrites are their operations. Some are deletes, because a snapshot may soon undo one.
+var spareWrites = append(slices.Clone(clients.Writes), checker.Delete, checker.Delete)
+
 // Write lets up to n idle clients change a key and read it. It does not wait for them.
 func (c *Services) Write(n int) {
 	for range min(n, serviceSpares-2) {
-		c.pool.InBackground(serviceSpares, func(cl *clients.Client) {
-			cl.Perform(clients.AnyServer, cl.DrawWrite(c.spareKeys))
+		c.pool.OnSpare(serviceSpares, func(cl *clients.Client) {
+			cl.Perform(clients.AnyServer, cl.Draw(spareWrites, c.spareKeys))
 		})
 	}
 }
@@ -22,7 +26,7 @@ func (c *Services) Write(n int) {
 // Read lets idle clients read each key of Write. It does not wait for them.
 func (c *Services) Read() {
 	for _, key := range []string{"s0", "s1"} {
-		c.pool.InBackground(serviceSpares, func(cl *clients.Client) { cl.Get(key) })
+		c.pool.OnSpare(serviceSpares, func(cl *clients.Client) { cl.Get(key) })
 	}
 }
 

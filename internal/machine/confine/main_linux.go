@@ -2,7 +2,7 @@
 
 // Command confine replaces itself by the program that the variable RAFTCHECK_CONFINED names. That program can compute,
 // and use the descriptors that it inherits. The kernel refuses all else from its first instruction on: files, sockets,
-// threads, other processes, and signals to them. See [program.Confined].
+// threads, other processes, and signals to them. See [machine.Confined].
 //
 // This command must not import package os. In the runtime for whole programs, that package waits for the first step.
 package main
