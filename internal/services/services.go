@@ -201,6 +201,9 @@ func (c *Services) settle() {
 	c.StopClients()
 	reader := c.NewClient()
 	c.within(func() {
+		if len(c.pool.Recorder.History()) == 0 { // A shrunk schedule may have no operation.
+			reader.Get("k0")
+		}
 		if key, ok := reader.ReadAll(clients.AnyServer, sim.SettleTimeout); !ok {
 			c.failErrors("read of key " + key)
 		}

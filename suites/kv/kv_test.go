@@ -12,6 +12,7 @@ import (
 	"github.com/raftcheck/raftcheck/internal/results"
 	"github.com/raftcheck/raftcheck/internal/rules"
 	"github.com/raftcheck/raftcheck/internal/scenario"
+	"github.com/raftcheck/raftcheck/internal/schedule"
 	"github.com/raftcheck/raftcheck/internal/worker"
 	"github.com/raftcheck/raftcheck/raftiface"
 	"github.com/raftcheck/raftcheck/suites/kv"
@@ -81,4 +82,13 @@ func TestWritesMustSucceedWithoutFaults(t *testing.T) {
 	r := run("OneClient", func(string) bool { writes++; return writes < 5 })
 	require.Nil(t, r.Failure, "%v", r.Failure)
 	require.Empty(t, r.NotReached)
+}
+
+// TestScheduleWithoutOperations runs what shrinking leaves of a failure at the start. The repaired service must pass.
+func TestScheduleWithoutOperations(t *testing.T) {
+	service := example.Service()
+	sc := schedule.Schedule{Subject: schedule.Service, Seed: 1, Replicas: 3}.Scenario()
+	r := worker.New(t, scenario.Service(service), "", sc).Execute(worker.Options{}, 1, false).Run
+	require.Nil(t, r.Failure, "%v", r.Failure)
+	require.Positive(t, r.Operations)
 }
