@@ -7,6 +7,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -31,13 +32,17 @@ type driving struct {
 	written   int            // how many of them are in runs.jsonl
 }
 
-func beginDriving(t *testing.T, test Test) *driving {
+func beginDriving(t *testing.T, test Test, suites []scenario.Suite) *driving {
 	t.Helper()
 	s := &driving{test: test, artifacts: flags.artifacts}
 	if s.artifacts == "" && isOn("test.artifacts") {
 		s.artifacts = t.ArtifactDir()
 	}
 	plan, err := flags.plan()
+	if plan.Schedule != "" && !slices.ContainsFunc(suites, func(s scenario.Suite) bool { return s.Pinned != nil }) {
+		err = fmt.Errorf("-raft.schedule: want a test with suite chaos, kv or programs, but %s has none of them; "+
+			"select the right test with -run", t.Name())
+	}
 	if err == nil {
 		plan.ResultsOnly, plan.Dir = test.ResultsOnly, sync.OnceValue(s.dirForReports)
 		plan.KeepPassed = s.artifacts != "" && testing.Verbose() && !flags.isolate
