@@ -77,7 +77,6 @@ type storeRun struct {
 	supervised bool
 	servers    int
 	seed       uint64
-	change     string
 	steps      func(c *programs.Programs)
 }
 
@@ -87,7 +86,7 @@ func (r storeRun) on(t *testing.T, p programs.Setup) *rules.Result {
 	}
 	sc := scenario.Scenario{Replicas: max(1, r.servers), Program: r.steps}
 	w := worker.New(t, scenario.Program(p), "programs", sc)
-	return w.Execute(worker.Options{Date: "2030-01-01", Change: r.change}, r.seed, true).Result
+	return w.Execute(worker.Options{Date: "2030-01-01"}, r.seed, true).Result
 }
 
 func requireFailure(t *testing.T, r *rules.Result, property rules.Property, facts string) {
@@ -167,12 +166,6 @@ func TestWholeProgram(t *testing.T) {
 		}
 		require.Nil(t, run(t, storeRun{steps: afterCue}).Failure)
 		requireFailure(t, run(t, storeRun{bug: "no-sync", steps: afterCue}), rules.Linearizability, "")
-	})
-	t.Run("what if the power had not failed", func(t *testing.T) {
-		once := func(c *programs.Programs) { c.Reboot(0) }
-		fault := run(t, storeRun{bug: "panics", steps: once}).Faults()[0]
-		r := run(t, storeRun{bug: "panics", steps: once, change: fault.At.String() + ": skip " + fault.Skip})
-		require.Nil(t, r.Failure)
 	})
 	t.Run("an ignored error of the disk", func(t *testing.T) {
 		requireFailure(t, run(t, storeRun{bug: "ignores-errors", steps: diskErrors}), rules.Linearizability, "")

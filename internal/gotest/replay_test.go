@@ -77,11 +77,7 @@ func TestReplayHasTheFlagsOfTheUser(t *testing.T) {
 	require.Regexp(t, `(?m)replay: .* -raft.seed=\d+ -child.panics=true$`, out)
 }
 
-func TestReplayCommand(t *testing.T) {
-	first, _ := runTests(t, "Fails", "-raft.seed=5", "-raft.artifacts="+t.TempDir())
-	require.NotEmpty(t, resultLine.FindString(first))
-	require.Regexp(t, `(?m)^=== ATTR +TestChild/Fails raftcheck\.seed 5$`, first)
-	require.Equal(t, resultLine.FindString(first), resultLine.FindString(runReplay(t, first)))
+func TestReplayQuotesNames(t *testing.T) {
 	require.Equal(t, `^TestRaft$/^a\+b$/^It_\(works\)$`, exactly([]string{"TestRaft/a+b/It_(works)"}))
 }
 

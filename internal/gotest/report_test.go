@@ -20,6 +20,7 @@ func TestReport(t *testing.T) {
 	dir := t.TempDir()
 	out, passed := runTests(t, "Fails", "-raft.seed=3", "-raft.artifacts="+dir)
 	require.False(t, passed)
+	require.Regexp(t, `(?m)^=== ATTR +TestChild/Fails raftcheck\.seed 3$`, out)
 
 	dir = filepath.Join(dir, "child-Fails-seed3")
 	const replay = "go test github.com/raftcheck/raftcheck/internal/gotest " +

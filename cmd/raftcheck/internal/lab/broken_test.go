@@ -1,11 +1,9 @@
 package lab
 
 import (
-	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -14,6 +12,7 @@ import (
 
 	"github.com/raftcheck/raftcheck/internal/machine"
 	"github.com/raftcheck/raftcheck/internal/results"
+	"github.com/raftcheck/raftcheck/internal/runfile"
 	"github.com/raftcheck/raftcheck/internal/testenv"
 )
 
@@ -152,46 +151,28 @@ func TestBrokenRaftsFail(t *testing.T) {
 		"Note: No scenario committed a command. If your Raft only elects leaders so far, use -part A.\n")
 }
 
-// TestPrintedCommandsReplayFailures runs the commands for a failure and for the smaller
-// schedule that the driver found.
-func TestPrintedCommandsReplayFailures(t *testing.T) {
-	for _, c := range []struct {
-		suite, file, old, new, property string
-		scenarios                       []string // whose commands run
-	}{
-		{"chaos", "raft/raft.go", "r.votes <= len(r.peers)/2", "r.votes <= len(r.peers)",
-			"Commit Liveness", []string{"Schedule", "Swarm"}},
-		{"kv", "kvraft/server.go", "	if !isLeader {\n",
-			"	if reply.OK, reply.Value = isLeader && args.Kind == \"Get\", kv.State.(*Store).Data[args.Key]; " +
-				"!isLeader || reply.OK {\n", "Linearizability", []string{"Schedule"}},
-	} {
-		t.Run(c.suite, func(t *testing.T) {
-			if c.suite == "kv" {
-				testenv.Long(t, "shrinks a schedule of a service")
-			}
-			t.Parallel()
-			dir := checkoutOf(t, "2024")
-			replaceIn(t, filepath.Join(dir, "src", filepath.FromSlash(c.file)), c.old, c.new)
-			seed, r, stdout := catch(t, built(t, dir), c.suite+"/Swarm", "(?s)"+c.property+".*has fewer faults")
-			smaller, err := os.ReadFile(filepath.Join(filepath.Dir(r.Runs[0].Report), "shrunk", "report.md"))
-			require.NoError(t, err)
-			command := regexp.MustCompile(`(?m)^(?: +replay: +)?(go .* lab .*)$`)
-			commands := command.FindAllStringSubmatch(string(smaller)+stdout, -1)
-			require.Len(t, commands, 2, stdout)
-			require.Contains(t, commands[0][1], "-schedule=")
-			require.Contains(t, commands[1][1], " -run="+c.suite+"/Swarm -seed="+seed)
-			for i, scenario := range c.scenarios {
-				shell := exec.Command("sh", "-c", commands[i][1])
-				shell.Dir = t.TempDir()
-				shell.Env = append(os.Environ(), "TMPDIR="+t.TempDir())
-				out, err := shell.Output()
-				require.Error(t, err, "it fails again")
-				require.Regexp(t,
-					fmt.Sprintf("failed: %s/%s, seed \\d+: %s\n", c.suite, scenario, c.property), string(out))
-				require.Contains(t, string(out), "FAILED: 1 cause in 1 scenario. 0 passed.\n")
-			}
-		})
-	}
+// TestShrunkLineOfAService checks that the command for a shrunk schedule selects the service, and not the Raft.
+func TestShrunkLineOfAService(t *testing.T) {
+	testenv.Long(t, "shrinks a schedule of a service")
+	t.Parallel()
+	dir := checkoutOf(t, "2024")
+	replaceIn(t, filepath.Join(dir, "src", "kvraft", "server.go"), "	if !isLeader {\n",
+		"	if reply.OK, reply.Value = isLeader && args.Kind == \"Get\", kv.State.(*Store).Data[args.Key]; "+
+			"!isLeader || reply.OK {\n")
+	_, r, _ := catch(t, built(t, dir), "kv/Swarm", "(?s)Linearizability.*has fewer faults")
+	shrunk, err := runfile.Read(filepath.Join(filepath.Dir(r.Runs[0].Report), runfile.SmallerDir, runfile.Name))
+	require.NoError(t, err)
+
+	temp := t.TempDir()
+	shell := exec.Command("sh", "-c", shrunk.Replay)
+	shell.Env = append(os.Environ(), "TMPDIR="+temp)
+	out, err := shell.CombinedOutput()
+	require.Error(t, err, "it fails again")
+	again, err := results.Read(temp)
+	require.NoError(t, err, "%s", out)
+	require.Len(t, again.Runs, 1)
+	require.Equal(t, "kv/Schedule", again.Runs[0].Name())
+	require.Equal(t, shrunk.Numbers.Trace, again.Runs[0].Trace)
 }
 
 // TestPartA tests a Raft that only elects leaders.

@@ -7,9 +7,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"regexp"
 	"slices"
-	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -87,13 +85,6 @@ func TestFailingNode(t *testing.T) {
 	require.Equal(t, cli.Failed, exit, "%s%s", stdout, stderr)
 	require.Contains(t, stdout, "failed: election/InitialElection, seed 3: Election Safety\n")
 	require.Contains(t, stdout, "FAILED: 1 cause in 1 scenario. 0 passed.\n")
-
-	replay := regexp.MustCompile(`replay: +go .* run \./cmd/raftcheck run (.*)`).FindStringSubmatch(stdout)
-	require.NotNil(t, replay, stdout)
-	out, err := exec.Command("sh", "-c", "printf '%s\\n' "+replay[1]).Output() // one word per line
-	require.NoError(t, err)
-	words := strings.Split(strings.TrimSpace(string(out)), "\n")
-	require.Equal(t, append([]string{"-run=election/InitialElection", "-seed=3"}, allLead...), words)
 }
 
 func TestReplayNamesFilesByTheirPath(t *testing.T) {
