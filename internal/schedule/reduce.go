@@ -245,7 +245,7 @@ func (s Schedule) timed(other func(Moment) Moment) Schedule {
 	return s
 }
 
-// maxMisses is the number of random candidates without improvement, per part, after which
+// maxMisses is the number of random candidates without improvement, for each part after the first, after which
 // reduceRandomly ends.
 const maxMisses = 200
 
@@ -255,7 +255,7 @@ const maxMisses = 200
 // smaller schedule needs another seed.
 func (d *reducer) reduceRandomly() {
 	rng := rand.New(rand.NewPCG(d.best.Seed, uint64(d.best.parts())))
-	for misses := 0; misses < maxMisses*d.best.parts() && !d.Spent(); misses++ {
+	for misses := 0; misses < maxMisses*(d.best.parts()-1) && !d.Spent(); misses++ {
 		if before := d.size(); d.try(d.best.randomlyReduced(rng)) && d.size() < before {
 			d.round()
 			misses = 0
