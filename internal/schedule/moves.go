@@ -78,8 +78,6 @@ func (g *ambusher) chooseFaults() {
 		sometimes(g, 1, g.block(sim.Mute)),
 		sometimes(g, 1, g.block(sim.Deaf)),
 		sometimes(g, 2, g.block(sim.Entries)),
-		sometimes(g, 1, g.block(sim.Elections)),
-		sometimes(g, 1, g.block(sim.Half)),
 		sometimes(g, 1, g.block(sim.Others)),
 		sometimes(g, 1, g.block(sim.First)),
 		sometimes(g, 2, g.crash(Crash)),

@@ -89,7 +89,7 @@ func (g *ambusher) cutOff(m move) {
 		return
 	}
 	m.with = g.rand.Perm(g.Replicas)[:pick(g, 0, g.Replicas, g.Replicas, g.Replicas)]
-	g.block(pick(g, sim.Voters, sim.Voters, sim.Unheard))(m)
+	g.block(sim.Voters)(m)
 }
 
 // partialForm draws a form that lets some messages pass.
@@ -97,7 +97,7 @@ func (g *ambusher) partialForm() sim.Form {
 	if g.isProgram { // Its streams keep their order.
 		return pick(g, sim.Deaf, sim.Deaf, sim.Mute)
 	}
-	return pick(g, sim.Deaf, sim.Deaf, sim.Entries, sim.Elections, sim.First, sim.First)
+	return pick(g, sim.Deaf, sim.Deaf, sim.Entries, sim.First, sim.First)
 }
 
 // lag lets a follower miss some requests, or lets its leader miss the replies. Then a fault hits its return.

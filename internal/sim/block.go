@@ -14,14 +14,12 @@ import (
 // A Form says which messages between the victims of [Sim.Block] and the other replicas must wait.
 type Form string
 
-// These are the forms. A message that raftcheck cannot read has no entries, and is not about an election.
+// These are the forms. A message that raftcheck cannot read has no entries.
 const (
-	Apart     Form = "all"      // all messages
-	Mute      Form = "from"     // messages from the victims
-	Deaf      Form = "to"       // messages to the victims
-	Entries   Form = "entries"  // entries and snapshots
-	Elections Form = "election" // all messages except entries, heartbeats, snapshots and their replies
-	Half      Form = "half"     // a random half of the messages
+	Apart   Form = "all"     // all messages
+	Mute    Form = "from"    // messages from the victims
+	Deaf    Form = "to"      // messages to the victims
+	Entries Form = "entries" // entries and snapshots
 	// Others blocks the messages among the other replicas, and those of the leader if it is not a victim. So a victim
 	// is likely to win the next election.
 	Others Form = "others"
@@ -32,12 +30,10 @@ const (
 	First Form = "first"
 	// Voters is Apart, but the other side keeps a quorum of the voters, and only voters.
 	Voters Form = "voters"
-	// Unheard is Voters, but the messages of the further victims to the first one wait, too.
-	Unheard Form = "unheard"
 )
 
 // Forms has all forms.
-var Forms = []Form{Apart, Mute, Deaf, Entries, Elections, Half, Others, Requests, First, Voters, Unheard}
+var Forms = []Form{Apart, Mute, Deaf, Entries, Others, Requests, First, Voters}
 
 // A Fate says what happens to waiting messages when their block ends.
 type Fate string
@@ -59,7 +55,7 @@ var Fates = []Fate{Deliver, Trickle, Lose, Shuffle, Keep}
 func (s *Sim) Block(victims []int, form Form, earlier Fate) {
 	s.Step()
 	switch {
-	case form == Voters || form == Unheard:
+	case form == Voters:
 		victims = s.besideQuorum(victims)
 	case form == Requests && len(s.victims) > 0 && s.victims[0] == victims[0]:
 		victims = s.victims
@@ -119,11 +115,9 @@ func (s *Sim) setGate(gate labrpc.Gate, earlier Fate) {
 func (f Form) describe() string {
 	return map[Form]string{
 		Apart: "messages from and to them wait", Mute: "messages from them wait", Deaf: "messages to them wait",
-		Entries: "entries from and to them wait", Elections: "messages about elections from and to them wait",
-		Half: "half of the messages from and to them wait", Others: "only their messages pass",
+		Entries: "entries from and to them wait", Others: "only their messages pass",
 		Requests: "messages from and to them wait, except replies to them",
 		First:    "the first message of each kind from and to them waits",
-		Unheard:  "messages from and to them wait, and all to the first one",
 		Voters:   "messages from and to them wait",
 	}[f]
 }
@@ -135,8 +129,6 @@ func (f Form) gate(victims []int, leader int) labrpc.Gate {
 		switch {
 		case f == Others:
 			return !isFrom && (!isTo || from == leader)
-		case f == Unheard && to == victims[0]:
-			return true
 		case isFrom == isTo:
 			return false
 		case f == Mute:
@@ -145,10 +137,6 @@ func (f Form) gate(victims []int, leader int) labrpc.Gate {
 			return isTo
 		case f == Entries:
 			return m.Raft != nil && (len(m.Raft.Entries) > 0 || m.Raft.Kind == raftiface.MessageInstallSnapshot)
-		case f == Elections:
-			return m.Raft != nil && m.Raft.Kind <= raftiface.MessageRequestVoteReply
-		case f == Half:
-			return m.ID>>20&1 == 0
 		case f == Requests:
 			return isFrom || !isReply(m)
 		case f == First:

@@ -38,7 +38,7 @@ func TestVotersLeavesAQuorum(t *testing.T) {
 }
 
 func TestForms(t *testing.T) {
-	beat := &trace.Message{Raft: &raftiface.Message{Kind: raftiface.MessageAppendEntries}, ID: 1 << 20}
+	beat := &trace.Message{Raft: &raftiface.Message{Kind: raftiface.MessageAppendEntries}}
 	entry := &trace.Message{Raft: &raftiface.Message{Kind: beat.Raft.Kind, Entries: make([]raftiface.EntryID, 1)}}
 	vote := &trace.Message{Raft: &raftiface.Message{Kind: raftiface.MessageRequestVote}}
 	// Replicas 0 and 1 are victims, and replica 2 is leader.
@@ -47,8 +47,7 @@ func TestForms(t *testing.T) {
 		*trace.Message
 	}{{0, 1, vote}, {0, 2, vote}, {2, 0, beat}, {2, 0, entry}, {3, 0, &trace.Message{}}, {3, 2, vote}}
 	for form, want := range map[Form]string{
-		Apart: ".WWWW.", Mute: ".W....", Deaf: "..WWW.", Entries: "...W..", Elections: ".W....", Half: ".W.WW.",
-		Others: "..WW.W",
+		Apart: ".WWWW.", Mute: ".W....", Deaf: "..WWW.", Entries: "...W..", Others: "..WW.W",
 	} {
 		got := ""
 		for _, m := range messages {

@@ -26,10 +26,8 @@ const (
 	Answers       Cue = "answers"        // It accepts a heartbeat.
 	Rejects       Cue = "rejects"        // It rejects entries or a heartbeat.
 	Commits       Cue = "commits"        // It is the first to commit an index.
-	StepsDown     Cue = "steps-down"     // It stops being leader.
 	SendsSnapshot Cue = "sends-snapshot" // It sends a snapshot.
 	Installs      Cue = "installs"       // It delivers a snapshot to its service.
-	Compacts      Cue = "compacts"       // Its service takes a snapshot.
 	Configures    Cue = "configures"     // It is the first to apply a configuration.
 )
 
@@ -47,8 +45,7 @@ var OuterCues = []Cue{Elected, FirstCommit, Acknowledges, Saves, Starts}
 
 // Cues has all cues.
 var Cues = append([]Cue{
-	Asks, Campaigns, Votes, SendsEntries, Accepts, Answers, Rejects, Commits, StepsDown, SendsSnapshot, Installs,
-	Compacts, Configures,
+	Asks, Campaigns, Votes, SendsEntries, Accepts, Answers, Rejects, Commits, SendsSnapshot, Installs, Configures,
 }, OuterCues...)
 
 // Roles are replicas that the cues have shown. -1 means that no replica has the role.
@@ -79,8 +76,7 @@ type cues struct {
 	term      int           // of roles.Leader
 	elected   time.Duration // when roles.Leader was elected; 0 after its first commit
 	committed int
-	asked     []int  // by replica, the latest term in which it requested votes
-	leads     []bool // by replica, whether it is leader as far as the events show
+	asked     []int // by replica, the latest term in which it requested votes
 
 	isOfMessages bool // no event shows what replicas apply, so commits are read from messages
 }
@@ -89,7 +85,7 @@ type cues struct {
 func (s *Sim) FollowCues() {
 	s.Step()
 	q := &s.cues
-	q.wake, q.asked, q.leads = make(chan struct{}, 1), make([]int, s.Size()), make([]bool, s.Size())
+	q.wake, q.asked = make(chan struct{}, 1), make([]int, s.Size())
 	q.roles, q.term = Roles{-1, -1, -1, -1, -1}, -1
 	q.isOfMessages = s.system.Rules.Groups != nil
 	q.isOn.Store(true)
@@ -115,7 +111,7 @@ func (s *Sim) Roles() Roles {
 
 // watch receives each event of the run at once.
 func (q *cues) watch(e trace.Event) {
-	if !q.isOn.Load() || e.From < 0 || max(e.From, e.To) >= len(q.leads) {
+	if !q.isOn.Load() || e.From < 0 || max(e.From, e.To) >= len(q.asked) {
 		return
 	}
 	q.mu.Lock()
@@ -124,9 +120,6 @@ func (q *cues) watch(e trace.Event) {
 	case trace.Shown:
 		if e.Leader {
 			q.leadLocked(e, e.Term)
-		} else if q.leads[e.From] {
-			q.leads[e.From] = false
-			q.addLocked(StepsDown, e)
 		}
 	case trace.Configured:
 		if e.Index > q.committed {
@@ -137,12 +130,9 @@ func (q *cues) watch(e trace.Event) {
 		q.commitLocked(e, e.Index)
 	case trace.Installed:
 		q.addLocked(Installs, e)
-	case trace.Compacted:
-		q.addLocked(Compacts, e)
 	case trace.Saved:
 		q.addLocked(Saves, e)
 	case trace.Booted:
-		q.leads[e.From] = false
 		q.addLocked(Starts, e)
 	case trace.Sent:
 		if e.Message.Raft != nil {
@@ -197,7 +187,7 @@ func (q *cues) leadLocked(e trace.Event, term int) {
 	if q.roles.Leader != e.From {
 		q.roles.Former = q.roles.Leader
 	}
-	q.roles.Leader, q.term, q.elected, q.leads[e.From] = e.From, term, e.At, true
+	q.roles.Leader, q.term, q.elected = e.From, term, e.At
 	e.To = q.roles.Former
 	q.addLocked(Elected, e)
 }
@@ -314,6 +304,6 @@ func (q *cues) cast(found sighting) {
 		q.roles.Actor = max(0, q.roles.Leader)
 	}
 	if found.peer < 0 {
-		q.roles.Peer = (q.roles.Actor + 1) % len(q.leads)
+		q.roles.Peer = (q.roles.Actor + 1) % len(q.asked)
 	}
 }

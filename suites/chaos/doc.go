@@ -31,13 +31,13 @@
 //
 // These are the values of the fields:
 //
-//   - on: asks, campaigns, votes, sends-entries, accepts, answers, rejects, commits, steps-down,
-//     sends-snapshot, installs, compacts and configures need readable messages or the apply channel.
+//   - on: asks, campaigns, votes, sends-entries, accepts, answers, rejects, commits,
+//     sends-snapshot, installs and configures need readable messages or the apply channel.
 //     Clients and disks show elected, first-commit, acknowledges, saves and starts.
 //   - replica: a number, or a role: leader, former, actor and peer (of the last cue), victim (of the
 //     last block), voter (a follower that votes) or outsider (a replica that does not).
-//   - messages: all, from or to the victims, entries, election, half, those of the others, requests (all
-//     but replies to the victims), or the first of each kind. With voters and unheard, the other side
+//   - messages: all, from or to the victims, entries, those of the others, requests (all
+//     but replies to the victims), or the first of each kind. With voters, the other side
 //     keeps just a quorum.
 //   - earlier: deliver, trickle, lose, shuffle or keep.
 //   - promises about the recovery: spare (the cluster works without the victims), bridge (a former leader
@@ -46,6 +46,9 @@
 //   - promises that follow in the given order: refusals, changes, transfers, quorums (a quorum
 //     commits without its leader), minority (it elects no leader), restarts and costs. The last one is
 //     always grows (a small cluster gets more voters).
+//
+// A service has only the promises spare and late, and a whole program has none. A file with an action or a promise for
+// another subject is an error.
 //
 // The files in testdata/regressions are schedules that failed once. They run first, in this
 // package and in every other package that runs the suite.
