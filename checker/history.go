@@ -120,8 +120,8 @@ func (op Operation) Validate() error {
 		return fmt.Errorf("replica is %d, want 0 or more, or -1 for none", op.Replica)
 	case op.Index < 0:
 		return fmt.Errorf("index is %d, want 1 or more, or 0 for not known", op.Index)
-	case !slices.Contains([]Kind{Get, Put, Append, CompareAndSet, Delete}, in.Kind):
-		return fmt.Errorf("kind is %s, want get, put, append, cas or delete", quote(string(in.Kind)))
+	case !slices.Contains(kinds, in.Kind):
+		return fmt.Errorf("kind is %s, want one of %v", quote(string(in.Kind)), kinds)
 	case !in.Kind.hasValue() && in.Value != "":
 		return fmt.Errorf("a %s has the value %s, want none", in.Kind, quote(in.Value))
 	case in.Kind != CompareAndSet && in.Expect != "":

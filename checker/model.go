@@ -21,6 +21,9 @@ const (
 	Delete        Kind = "delete"
 )
 
+// kinds has each [Kind].
+var kinds = []Kind{Get, Put, Append, CompareAndSet, Delete}
+
 // overwrites reports whether the operation returns nothing, and has the same effect on every state.
 func (k Kind) overwrites() bool { return k == Put || k == Delete }
 
@@ -35,6 +38,13 @@ type Input struct {
 	// value Expect. It is empty for Get and Delete.
 	Value  string `json:"value,omitempty"`
 	Expect string `json:"expect,omitempty"`
+}
+
+// resets reports whether the state after the operation does not depend on the state before it.
+func (in Input) resets() bool {
+	first, _ := Apply(State{}, in)
+	second, _ := Apply(State{true, "?"}, in)
+	return first == second
 }
 
 // String returns the request as a call, such as put(x, "a").

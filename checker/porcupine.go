@@ -113,8 +113,10 @@ func (v visible) mergeStates(m porcupine.Model) porcupine.Model {
 	step := m.Step
 	m.Step = func(state, input, output any) (bool, any) {
 		if state == (invisible{}) {
-			if !input.(Input).Kind.overwrites() {
-				return output == nil || output.(Output).Hidden, state
+			in := input.(Input)
+			showsNothing := output == nil || output.(Output).Hidden || in.Kind.overwrites()
+			if !showsNothing || !in.resets() {
+				return showsNothing, state
 			}
 			state = State{}
 		}

@@ -222,7 +222,7 @@ func TestAgainstTheDefinition(t *testing.T) {
 		}
 		g.kinds = [][]Kind{
 			allKinds, registerKinds, {Get, Get, Put, Append, Append},
-			deletingKinds, {Get, Get, Put, Delete}, {Get, Get, Put, Append, CompareAndSet, Delete},
+			deletingKinds, {Get, Get, Put, Delete}, append([]Kind{Get}, kinds...),
 		}[r.IntN(6)]
 		g.unknown = []float64{0.2, 0.5}[r.IntN(2)]
 		g.hidden = float64(r.IntN(3)) / 2

@@ -190,10 +190,10 @@ func (vs *versions) find(state State, finder, reader *Operation) (*version, *Con
 	v.exists = true
 	vs.all = append(vs.all, v)
 	before := v.write.before()
-	switch v.write.Input.Kind {
-	case Put, Delete:
+	switch {
+	case v.write.Input.resets():
 		return v, nil
-	case Append:
+	case v.write.Input.Kind == Append:
 		v.state, vs.writers[state] = state, found
 		vs.appends = slices.DeleteFunc(vs.appends, func(other *version) bool { return other == v })
 		before.Value = strings.TrimSuffix(state.Value, v.write.Input.Value)

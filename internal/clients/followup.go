@@ -60,7 +60,9 @@ func (cl *Client) changeSharedKey(key string) {
 	default:
 		return
 	}
-	cl.Get(key)
+	if !cl.hasFailed {
+		cl.Get(key)
+	}
 }
 
 // replaceOwnKey writes a new key and deletes the oldest one, if it is time for that. The pauses grow, so a long run

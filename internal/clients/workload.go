@@ -76,9 +76,9 @@ func (w *Workload) Make(k checker.Kind, key string) checker.Input {
 
 // Saw records the result of an operation.
 func (w *Workload) Saw(in checker.Input, out checker.Output) {
-	if in.Kind == checker.Put || out.Swapped {
-		w.seen[in.Key] = in.Value
-	} else {
+	if in.Kind == checker.Get || in.Kind == checker.Append || in.Kind == checker.CompareAndSet && !out.Swapped {
 		w.seen[in.Key] = out.Value
+	} else {
+		w.seen[in.Key] = in.Value
 	}
 }
