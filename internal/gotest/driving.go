@@ -16,6 +16,7 @@ import (
 	"github.com/raftcheck/raftcheck/internal/driver"
 	"github.com/raftcheck/raftcheck/internal/results"
 	"github.com/raftcheck/raftcheck/internal/scenario"
+	"github.com/raftcheck/raftcheck/internal/schedule"
 	"github.com/raftcheck/raftcheck/internal/terminal"
 	"github.com/raftcheck/raftcheck/internal/worker"
 )
@@ -30,19 +31,17 @@ type driving struct {
 	artifacts string         // the directory for runs.jsonl, "" for none
 	lines     []results.Line // the results so far
 	written   int            // how many of them are in runs.jsonl
+	// hasRunFile means that the scenario for -raft.schedule has started.
+	hasRunFile bool
 }
 
-func beginDriving(t *testing.T, test Test, suites []scenario.Suite) *driving {
+func beginDriving(t *testing.T, test Test) *driving {
 	t.Helper()
 	s := &driving{test: test, artifacts: flags.artifacts}
 	if s.artifacts == "" && isOn("test.artifacts") {
 		s.artifacts = t.ArtifactDir()
 	}
 	plan, err := flags.plan()
-	if plan.Schedule != "" && !slices.ContainsFunc(suites, func(s scenario.Suite) bool { return s.Pinned != nil }) {
-		err = fmt.Errorf("-raft.schedule: want a test with suite chaos, kv or programs, but %s has none of them; "+
-			"select the right test with -run", t.Name())
-	}
 	if err == nil {
 		plan.ResultsOnly, plan.Dir = test.ResultsOnly, sync.OnceValue(s.dirForReports)
 		plan.KeepPassed = s.artifacts != "" && testing.Verbose() && !flags.isolate
@@ -84,6 +83,10 @@ func (s *driving) Run(t *testing.T, suite scenario.Suite) {
 	if err := errors.Join(err, suite.Validate()); err != nil {
 		t.Fatal(err)
 	}
+	if flags.Schedule != "" {
+		isOther := func(sc scenario.Scenario) bool { return sc.Name != schedule.FileScenario }
+		scenarios = slices.DeleteFunc(slices.Clone(scenarios), isOther)
+	}
 	impl := s.test.Subject.Describe()
 	if lacking := suite.Lacking(impl.Features); s.test.Required && lacking != nil {
 		t.Errorf("suites: the test names suite %s, but %s would skip all its scenarios: it does not declare %s",
@@ -105,6 +108,7 @@ func (s *driving) Run(t *testing.T, suite scenario.Suite) {
 
 // runScenario is the subtest of a scenario.
 func (s *driving) runScenario(t *testing.T, suite string, sc scenario.Scenario) {
+	s.hasRunFile = s.hasRunFile || sc.Name == schedule.FileScenario
 	r := &reporter{t: t, session: s, stopProgress: func() {}}
 	task := driver.Task{Suite: suite, Scenario: sc, ID: t.Name(), Test: nameOf(t), Reporter: r}
 	task.Workers.Command = workerCommand
@@ -125,7 +129,12 @@ func (s *driving) runScenario(t *testing.T, suite string, sc scenario.Scenario) 
 	}
 }
 
-func (s *driving) End() {
+func (s *driving) End(t *testing.T) {
+	if flags.Schedule != "" && !s.hasRunFile {
+		s.reportProblem(t, results.Problem{Where: nameOf(t), Text: fmt.Sprintf("-raft.schedule: want a test that "+
+			"runs the scenario %s of suite chaos, kv or programs, but %s did not; select it with -run",
+			schedule.FileScenario, t.Name())})
+	}
 	var text strings.Builder
 	all := results.Of(s.lines...)
 	if s.test.GroupsFailures {

@@ -39,7 +39,7 @@ func nextCall(t *testing.T) string {
 type idle struct{}
 
 func (idle) Run(*testing.T, scenario.Suite) {}
-func (idle) End()                           {}
+func (idle) End(*testing.T)                 {}
 
 // RunProgram tests a whole program with one suite, which is a subtest.
 func RunProgram(t *testing.T, p raftiface.Program, suite scenario.Suite) {

@@ -126,6 +126,12 @@ func TestReplayThatEndsItsProcess(t *testing.T) {
 	}
 }
 
+func TestScheduleThatDoesNotRunIsNoPass(t *testing.T) {
+	out, passed := runTests(t, "Reducible", "-raft.schedule=any.json", "-test.run=^TestChild$/^Reducible$")
+	require.False(t, passed)
+	require.Contains(t, out, "want a test that runs the scenario Schedule")
+}
+
 func TestSmallerScenario(t *testing.T) {
 	dir := t.TempDir()
 	out, passed := runTests(t, "Reducible", "-raft.artifacts="+dir)

@@ -30,11 +30,11 @@ type session interface {
 	// Run runs a suite. Each scenario is a subtest of t, which runs the seeds that the flags select.
 	Run(t *testing.T, suite scenario.Suite)
 	// End prints what the suites have checked.
-	End()
+	End(t *testing.T)
 }
 
 // begin returns the session for the role of this process. It ends t if the test or the flags are invalid.
-func (test Test) begin(t *testing.T, suites ...scenario.Suite) session {
+func (test Test) begin(t *testing.T) session {
 	t.Helper()
 	if err := test.Subject.Validate(); err != nil {
 		t.Fatal(err)
@@ -45,14 +45,14 @@ func (test Test) begin(t *testing.T, suites ...scenario.Suite) session {
 	if assignment := worker.Assigned(); assignment != nil {
 		return working{test.Subject, assignment}
 	}
-	return beginDriving(t, test, suites)
+	return beginDriving(t, test)
 }
 
 // RunSuites runs a whole session. Each suite is a subtest.
 func (test Test) RunSuites(t *testing.T, suites ...scenario.Suite) {
 	t.Helper()
-	s := test.begin(t, suites...)
-	defer s.End()
+	s := test.begin(t)
+	defer s.End(t)
 	for _, suite := range suites {
 		t.Run(suite.Name, func(t *testing.T) { s.Run(t, suite) })
 	}
@@ -61,8 +61,8 @@ func (test Test) RunSuites(t *testing.T, suites ...scenario.Suite) {
 // Run runs a whole session with one suite. Its scenarios are subtests of t itself.
 func (test Test) Run(t *testing.T, suite scenario.Suite) {
 	t.Helper()
-	s := test.begin(t, suite)
-	defer s.End()
+	s := test.begin(t)
+	defer s.End(t)
 	s.Run(t, suite)
 }
 
@@ -103,4 +103,4 @@ func (w working) Run(t *testing.T, suite scenario.Suite) {
 	}
 }
 
-func (working) End() {}
+func (working) End(*testing.T) {}
