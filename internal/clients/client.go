@@ -135,6 +135,16 @@ func (cl *Client) ReadAll(server int, patience time.Duration) (unread string, ok
 	return "", true
 }
 
+// Repeat tries a write like an earlier one until it gets an answer, each time with a new value. It returns false if
+// that takes longer than patience.
+func (cl *Client) Repeat(write checker.Input, patience time.Duration) (ok bool) {
+	return cl.Retry(patience, func() bool {
+		write.Value = cl.Make(write.Kind, write.Key).Value
+		_, ok := cl.Do(write)
+		return ok
+	})
+}
+
 // Begin records that the client begins an operation. Only a subject that bypasses the port calls it.
 func (cl *Client) Begin(server int, input checker.Input) Operation {
 	return Operation{cl.pool.Recorder.Call(cl.ID, server, input), server, input}

@@ -101,6 +101,25 @@ func (p *Pool) Stop() (wait func()) {
 // IsStopped reports whether Stop was called after the last Start.
 func (p *Pool) IsStopped() bool { return p.stopped.Load() }
 
+// UnprovenWrites returns one write of each kind that clients have tried, and that has never got an answer. A history of
+// errors is linearizable, but it shows nothing. So the subject must answer such a write when the faults have stopped.
+func (p *Pool) UnprovenWrites() (unproven []checker.Operation, hasWritten bool) {
+	examples := map[checker.Kind]checker.Operation{}
+	for _, op := range p.Recorder.History() {
+		if op.Input.Kind != checker.Get && examples[op.Input.Kind].Outcome != checker.Done {
+			examples[op.Input.Kind] = op
+		}
+	}
+	for _, k := range kinds {
+		if op, isTried := examples[k.Kind]; op.Outcome == checker.Done {
+			hasWritten = true
+		} else if isTried {
+			unproven = append(unproven, op)
+		}
+	}
+	return unproven, hasWritten
+}
+
 // A spare is a client for single operations, for which the scenario does not wait.
 type spare struct {
 	*Client

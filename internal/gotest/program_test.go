@@ -5,6 +5,7 @@ import (
 	"bytes"
 	"compress/gzip"
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -42,6 +43,9 @@ func connectToStore(_ context.Context, n raftiface.Node) (raftiface.Connection, 
 			return err
 		},
 		Delete: func(ctx context.Context, key string) error {
+			if key == "locked" {
+				return errors.New("the key is locked")
+			}
 			_, err := do(ctx, http.MethodPut, key, "")
 			return err
 		},
@@ -125,6 +129,12 @@ func TestWholeProgram(t *testing.T) {
 		}})
 		require.Nil(t, r.Failure)
 		require.Contains(t, r.Check.Kinds, checker.Delete)
+	})
+	t.Run("each kind of write must succeed", func(t *testing.T) {
+		r := run(t, storeRun{steps: func(c *programs.Programs) {
+			c.NewClient().Do(checker.Input{Kind: checker.Delete, Key: "locked"})
+		}})
+		requireFailure(t, r, rules.ServiceLiveness, "each Delete has returned an error.*the key is locked")
 	})
 	t.Run("a seed repeats", func(t *testing.T) {
 		hash := func(seed uint64) uint64 { return run(t, storeRun{seed: seed, steps: powerLosses}).Trace.Hash() }

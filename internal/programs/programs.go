@@ -264,6 +264,13 @@ func (c *Programs) settle() {
 	c.pool.Stop()()
 	client := c.newClient(usualTimeout)
 	c.awaitWrite(client, "after the faults stopped")
+	unproven, _ := c.pool.UnprovenWrites()
+	for _, op := range unproven {
+		if !client.Repeat(op.Input, c.patience()) {
+			c.failLiveness(fmt.Sprintf("each %s has returned an error, also for %v after the faults stopped",
+				clients.FunctionOf(op.Input.Kind), c.patience()))
+		}
+	}
 	if c.isAnsweredByAll {
 		for server := range c.servers {
 			c.readAll(client, server)

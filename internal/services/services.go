@@ -207,11 +207,16 @@ func (c *Services) settle() {
 		if key, ok := reader.ReadAll(clients.AnyServer, sim.SettleTimeout); !ok {
 			c.failErrors("read of key " + key)
 		}
-		if failed, isNeeded := c.unprovenWrite(); isNeeded {
+		unproven, hasWritten := c.pool.UnprovenWrites()
+		if unproven != nil && !hasWritten {
 			c.NoteNotReached("each write of the scenario returned an error")
-			key, writer := failed.Input.Key, c.byID[failed.Client].Load().Client // the reader must ask the servers
-			c.MustWrite(writer, checker.Input{Kind: checker.Put, Key: key, Value: "last write"})
-			c.mustRead(reader, key)
+		}
+		for _, op := range unproven {
+			writer := c.byID[op.Client].Load() // another client than the reader, which must ask the servers
+			if !writer.Repeat(op.Input, sim.SettleTimeout) {
+				c.failErrors(fmt.Sprintf("%s of key %s", clients.FunctionOf(op.Input.Kind), op.Input.Key))
+			}
+			c.mustRead(reader, op.Input.Key)
 		}
 	}, "reads of all keys")
 	c.CheckMessages()
@@ -246,20 +251,6 @@ func (c *Services) mustRead(client *clients.Client, key string) {
 func (c *Services) failErrors(operation string) {
 	c.Fail(rules.ServiceLiveness,
 		fmt.Sprintf("the client returned an error for each %s for %v without a fault", operation, sim.SettleTimeout))
-}
-
-// unprovenWrite returns a write, if clients have tried to write and all their writes returned errors.
-func (c *Services) unprovenWrite() (write checker.Operation, found bool) {
-	for _, op := range c.pool.Recorder.History() {
-		if op.Input.Kind == checker.Get {
-			continue
-		}
-		if op.Outcome == checker.Done {
-			return op, false
-		}
-		write, found = op, true
-	}
-	return write, found
 }
 
 // lastLed returns the latest term in which a server sent a message as leader, or 0.

@@ -153,7 +153,7 @@ func (c failingClient) Put(key, value string) error {
 // TestClientThatOnlyReturnsErrors has histories that are linearizable because nothing happens in them.
 func TestClientThatOnlyReturnsErrors(t *testing.T) {
 	for operation, client := range map[string]failingClient{
-		"read": {get: raftiface.ErrMaybe}, "write": {put: raftiface.ErrMaybe},
+		"read": {get: raftiface.ErrMaybe}, "Put": {put: raftiface.ErrMaybe},
 	} {
 		service := kv.Service()
 		newClient := service.NewClient
@@ -165,6 +165,24 @@ func TestClientThatOnlyReturnsErrors(t *testing.T) {
 		require.Equal(t, rules.ServiceLiveness, r.Failure.Property)
 		require.Contains(t, r.Failure.Facts()[0], "returned an error for each "+operation+" of key x")
 	}
+}
+
+// An undeletingClient returns an error for each Delete.
+type undeletingClient struct{ raftiface.Client }
+
+func (undeletingClient) Delete(string) error { return raftiface.ErrMaybe }
+
+func TestEachKindOfWriteMustSucceed(t *testing.T) {
+	service := kv.Service()
+	newClient := service.NewClient
+	service.NewClient = func(env raftiface.ClientEnv) raftiface.Client { return undeletingClient{newClient(env)} }
+	r := runKV(t, 1, service, func(c *Services) {
+		client := c.NewClient()
+		client.Put("x", "a")
+		client.Do(checker.Input{Kind: checker.Delete, Key: "x"})
+	})
+	require.NotNil(t, r.Failure)
+	require.Contains(t, r.Failure.Facts()[0], "returned an error for each Delete of key x")
 }
 
 // A localClient asks one server for each read, and then says that the key has no value.
@@ -209,13 +227,13 @@ func TestHintsExplainAWrongAnswer(t *testing.T) {
 	require.Equal(t, "Put returned an error, but took effect", r.Failure.Causes[0])
 }
 
-// A forgetfulClient sends nothing. It keeps the last writes of a run to itself, and returns errors for the others.
+// A forgetfulClient sends nothing. It returns an error for the value "a", and keeps other writes to itself.
 type forgetfulClient map[string]string
 
 func (c forgetfulClient) Get(key string) (string, error) { return c[key], nil }
 
 func (c forgetfulClient) Put(key, value string) error {
-	if !strings.HasPrefix(value, "last ") {
+	if value == "a" {
 		return raftiface.ErrMaybe
 	}
 	c[key] = value
