@@ -8,8 +8,14 @@ import (
 	"github.com/raftcheck/raftcheck/raftiface"
 )
 
-// absentClients is how many clients a schedule cuts off.
-const absentClients = 3
+// absentees has the clients that a schedule cuts off: their write, and the request after which they are cut off. Some
+// clients read before they write, so the write is their second request.
+var absentees = [...]struct {
+	kind    checker.Kind
+	request int
+}{{checker.Append, 1}, {checker.Put, 1}, {checker.Append, 2}, {checker.Delete, 1}}
+
+const absentClients = len(absentees)
 
 // generateAbsences returns a schedule in which each absent client writes a key of its own. A further client reads and
 // overwrites these keys meanwhile, so a second execution shows.
@@ -24,11 +30,11 @@ func generateAbsences(subject Subject, seed uint64, impl raftiface.Implementatio
 	}
 	// Clients have time to find the leader, and each write has its own second.
 	begin, gap := g.span(5*time.Second, 5*time.Second), g.span(time.Second, time.Second)
-	back := begin + absentClients*gap + away
+	back := begin + Moment(absentClients)*gap + away
 	g.Length = back + g.span(15*time.Second, 15*time.Second)
 	operate := func(at Moment, client int, kind checker.Kind, key int) {
 		input := checker.Input{Kind: kind, Key: fmt.Sprint(key)}
-		if kind != checker.Get {
+		if kind != checker.Get && kind != checker.Delete {
 			input.Value = fmt.Sprintf("<%d>", len(g.Operations))
 		}
 		g.Operations = append(g.Operations, Operation{At: at, Client: client, Input: input})
@@ -36,20 +42,23 @@ func generateAbsences(subject Subject, seed uint64, impl raftiface.Implementatio
 	const other = absentClients + 1
 	for client := 1; client <= absentClients; client++ {
 		at := begin + Moment(client-1)*gap
-		operate(g.span(time.Millisecond, time.Second), client, checker.Get, client)
-		operate(at-gap/2, client, checker.Get, client)
-		// Some clients read before they write, so the write is their second request.
-		g.add(at, Action{Do: CutOffClient, Count: 1 + client/absentClients, For: away})
-		for i := range Moment(2) {
-			operate(at+gap/10+i, client, []checker.Kind{checker.Put, checker.Append}[client%2], client)
+		absentee, first := absentees[client-1], checker.Get
+		if absentee.kind == checker.Delete { // Only the delete of a key that exists shows.
+			first = checker.Put
 		}
-		for at := begin + absentClients*gap; at < g.Length; at += 1 + Moment(g.rand.Int64N(int64(away/4))) {
+		operate(g.span(time.Millisecond, time.Second), client, first, client)
+		operate(at-gap/2, client, checker.Get, client)
+		g.add(at, Action{Do: CutOffClient, Count: absentee.request, For: away})
+		for i := range Moment(2) {
+			operate(at+gap/10+i, client, absentee.kind, client)
+		}
+		for at := begin + Moment(absentClients)*gap; at < g.Length; at += 1 + Moment(g.rand.Int64N(int64(away/4))) {
 			operate(at, other, checker.Get, client)
 			operate(at, other, checker.Put, client)
 		}
 	}
 	if g.rand.IntN(2) == 0 { // What the servers remember must also survive a restart or another leader.
-		at := begin + absentClients*gap + Moment(g.rand.Int64N(int64(away)))
+		at := begin + Moment(absentClients)*gap + Moment(g.rand.Int64N(int64(away)))
 		g.crashSome(at)
 	}
 	return g.finish()

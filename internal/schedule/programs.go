@@ -158,6 +158,9 @@ func (g *generator) swarm(families []family) Schedule {
 			}
 		}
 	}
+	if g.Replicas == 1 { // Its family is for several servers, but the goroutines of one server race, too.
+		chosen = append(chosen, (*generator).stall)
+	}
 	last := Moment(0)
 	for at := g.span(300*time.Millisecond, time.Second); at < g.Length; {
 		end := chosen[g.rand.IntN(len(chosen))](g, at)
