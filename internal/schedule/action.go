@@ -3,6 +3,7 @@ package schedule
 import (
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 
 	"github.com/raftcheck/raftcheck/raftiface"
@@ -75,7 +76,7 @@ func (a Action) membership() raftiface.Membership {
 func (a Action) validate(subject Subject, replicas int) error {
 	v, known := verbs[a.Do]
 	if !known {
-		return errors.New("unknown action")
+		return fmt.Errorf("unknown action, want one of %v", slices.Sorted(maps.Keys(verbs)))
 	}
 	if !v.appliesTo(subject) {
 		return fmt.Errorf("the test has %s, but this action is for %s", subject, v.subjects())

@@ -246,7 +246,7 @@ func (s Schedule) timed(other func(Moment) Moment) Schedule {
 }
 
 // maxMisses is the number of random candidates without improvement, for each part after the first, after which
-// reduceRandomly ends.
+// reduceRandomly ends. So the last part stays, even if another seed would fail without it.
 const maxMisses = 200
 
 // reduceRandomly removes random parts and also changes the seed. A removed part changes the

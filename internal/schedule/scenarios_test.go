@@ -59,6 +59,10 @@ func TestFileMustFitItsSubject(t *testing.T) {
 		{`"snapshot_every": 2`, Raft, Service, `the field "snapshot_every"`},
 		{`"operations": [{"at": "0s", "client": 1, "replica": 0, "kind": "get", "key": "a"}]`, Program, Service,
 			`the field "replica" of an operation`},
+		{`"operations": [{"at": "0s", "client": 1, "kind": "put", "key": "a"}]`, Raft, Service,
+			`operation 1 of 1: want a "value"`},
+		{`"operations": [{"at": "0s", "client": 1, "kind": "get", "key": "a b"}]`, Service, Program, "only letters"},
+		{`"operations": [{"at": "0s", "client": 25, "kind": "get", "key": "a"}]`, Raft, Service, "client is 25"},
 	} {
 		file := []byte(`{"schema": "raftcheck/schedule/1", "replicas": 3, "length": "1s", ` + c.content + `}`)
 		_, err := Decode(file, c.fits)

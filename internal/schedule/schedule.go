@@ -153,7 +153,7 @@ func (s Schedule) Validate() error {
 				i+1, len(s.Operations), *op.Replica, s.Replicas-1)
 		}
 		probe := checker.Operation{ID: 1, Client: op.Client, Input: op.Input, Outcome: checker.Unknown}
-		if err := cmp.Or(probe.Validate(), op.bounded()); err != nil {
+		if err := cmp.Or(probe.Validate(), op.bounded(), op.validateFor(s.Subject)); err != nil {
 			return fmt.Errorf("operation %d of %d: %w", i+1, len(s.Operations), err)
 		}
 		last = op.At
@@ -175,6 +175,8 @@ const (
 	mostText      = 64 << 10
 	mostBytes     = 64 << 20 // of a file
 	longest       = Moment(24 * time.Hour)
+
+	mostServiceClients = 12 // The network of a service has room for few clients, and probes need some of them.
 )
 
 // bounded returns an error if the schedule as a whole exceeds a limit.

@@ -2,8 +2,10 @@ package schedule
 
 import (
 	"fmt"
+	"regexp"
 	"slices"
 
+	"github.com/raftcheck/raftcheck/checker"
 	"github.com/raftcheck/raftcheck/internal/clients"
 	"github.com/raftcheck/raftcheck/internal/cluster"
 	"github.com/raftcheck/raftcheck/internal/programs"
@@ -80,6 +82,22 @@ func (s Schedule) validateSubject() error {
 		if field.isSet && !field.isFor {
 			return fmt.Errorf("the test has %s, but the field %s is for another subject", s.Subject, field.name)
 		}
+	}
+	return nil
+}
+
+// plainWord matches the keys and values that [raftiface.Connection] promises.
+var plainWord = regexp.MustCompile(`^[A-Za-z0-9-]*$`)
+
+// validateFor returns an error if the operation breaks a promise of package raftiface to the client of a subject.
+func (op Operation) validateFor(subject Subject) error {
+	switch {
+	case subject != Raft && op.Value == "" && op.Kind != checker.Get && op.Kind != checker.Delete:
+		return fmt.Errorf(`want a "value", because for %s "" means that the key does not exist`, subject)
+	case subject == Program && (op.Key == "" || !plainWord.MatchString(op.Key+op.Value+op.Expect)):
+		return fmt.Errorf("%v: want a key, and only letters, digits and hyphens for %s", op.Input, subject)
+	case subject == Service && op.Client > mostServiceClients:
+		return fmt.Errorf("client is %d, want at most %d for %s", op.Client, mostServiceClients, subject)
 	}
 	return nil
 }
