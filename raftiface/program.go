@@ -31,8 +31,8 @@ type Program struct {
 	// Files returns the files that are in a server's directory before its first start, by their relative paths.
 	Files func(Node) map[string]string
 
-	// Connect returns a client of one server. It runs in a simulated process, too, so it uses ordinary sockets and
-	// the program's own library. This process is the test once more: the test must reach the same call of
+	// Connect returns a client of one server. It runs on a simulated machine, too, so it uses ordinary sockets and
+	// the program's own library. Its process is the test once more: the test must reach the same call of
 	// suites.RunProgram there. The context ends with the first operation.
 	Connect func(ctx context.Context, server Node) (Connection, error)
 
@@ -58,7 +58,7 @@ type Program struct {
 	Options
 }
 
-// A Node is the machine of a server.
+// A Node is a member of the simulated network, on which a server runs.
 type Node struct {
 	// Number counts the servers from 0.
 	Number int

@@ -20,7 +20,7 @@ type Work struct {
 const tick = 10 * time.Millisecond
 
 // GroupWork returns the work of a command that is [InGroup], with its child processes. The
-// command may be a script that waits for another program.
+// command may be a script that waits for another command.
 func GroupWork(c *exec.Cmd) (w Work) {
 	stats, _ := filepath.Glob("/proc/[0-9]*/stat")
 	for _, path := range stats {

@@ -142,7 +142,7 @@ func (s *Sim) Wipe(nodes ...int) {
 	}
 }
 
-// CrashAll stops every node that is running.
+// CrashAll stops the running nodes one after the other, as a lab's tester does. [Sim.Crash] stops several at once.
 func (s *Sim) CrashAll() {
 	for i := range s.nodes {
 		if s.IsUp(i) {

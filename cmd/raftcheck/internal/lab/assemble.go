@@ -229,7 +229,7 @@ func (m *module) writeTestFile(name string, f testFile) error {
 }
 
 // copyToTest is copyShim for a file of the test package, whose name has no extension. With -grade, that package is a
-// program.
+// command.
 func (m *module) copyToTest(shim, name string, edits ...string) error {
 	if m.c.graded {
 		edits = append(edits, "\npackage raftcheck\n", "\npackage main\n")

@@ -183,10 +183,10 @@ func (b *builder) examine(ctx context.Context, c *checkout) (fit glue.Fit, err e
 	var exit *exec.ExitError
 	switch {
 	case errors.Is(ctx.Err(), context.DeadlineExceeded):
-		return fit, fmt.Errorf("the program hangs for %v before main starts: "+
+		return fit, fmt.Errorf("the test binary hangs for %v before main starts: "+
 			"look for an init function or a package variable that waits", timeout)
 	case unread != nil && (err == nil || errors.As(err, &exit)):
-		return fit, fmt.Errorf("the program ended before the tests started, "+
+		return fit, fmt.Errorf("the test binary ended before the tests started, "+
 			"in an init function or while a package variable was set: %v\n%s", command.ProcessState, output)
 	case unread != nil:
 		return fit, errors.Join(err, unread)

@@ -50,10 +50,10 @@ func TestUnusableCheckoutsAreExplained(t *testing.T) {
 				`found .*Kill\(\).*, Start\(interface \{\}\) \(int, int, bool\)`},
 		{"the end in an init function",
 			checkoutOf(t, "2024", "// Make starts", "func init() { panic(\"too early\") }\n\n// Make starts"),
-			`the program ended before the tests started, .*: exit status 2\npanic: too early`},
+			`the test binary ended before the tests started, .*: exit status 2\npanic: too early`},
 		{"a success in an init function", checkoutOf(t, "2024", "// Make starts",
 			"func init() { os.Exit(0) }\n\n// Make starts", `	"math/rand"`, "	\"math/rand\"\n\t\"os\""),
-			`the program ended before the tests started, .*: exit status 0\n`},
+			`the test binary ended before the tests started, .*: exit status 0\n`},
 		{"assembly", checkoutOf(t, "2024", "// Make starts", "func add(a, b int) int\n\n// Make starts"),
 			`missing function body\n\(raftcheck copies only Go files, no assembly\.\)\n$`},
 	} {

@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// bwrap starts a program without a network and other processes. It can read only the files of the system.
+// bwrap starts a binary without a network and other processes. It can read only the files of the system.
 // See https://github.com/containers/bubblewrap.
 var bwrap = []string{"bwrap", "--unshare-all", "--die-with-parent", "--new-session",
 	"--dev", "/dev", "--proc", "/proc",
@@ -19,7 +19,7 @@ func hasSandbox() bool {
 }
 
 // sandbox returns the beginning of a command line that runs a submission in a sandbox, or nil if that does not work
-// here. The program can also read the files in dir, and write to one directory.
+// here. The submission can also read the files in dir, and write to one directory.
 func sandbox(dir, writable string) []string {
 	if !hasSandbox() {
 		return nil

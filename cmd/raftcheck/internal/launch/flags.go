@@ -224,7 +224,7 @@ func Find(name, schedule string) (scenario.Scenario, error) {
 	return scenario.Scenario{}, fmt.Errorf("there is no scenario %s", name)
 }
 
-// Source returns the directory of the module that this binary was built from. A released program was built on
+// Source returns the directory of the module that this binary was built from. A released binary was built on
 // another machine, with -trimpath, so the go command downloads the module.
 var Source = sync.OnceValue(func() string {
 	_, file, _, _ := runtime.Caller(0)
