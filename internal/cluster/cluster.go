@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"fmt"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -98,6 +99,10 @@ func (c *Cluster) settle() {
 		return
 	}
 	timeout = sim.SettleTimeout + c.Timeout()
-	key, ok := c.NewClient().ReadAll(clients.AnyServer, timeout)
+	reader := c.NewClient()
+	for k := range scenarioKeys { // These reads make the leader commit several entries, also after a quiet scenario.
+		reader.Get(fmt.Sprintf("k%d", k))
+	}
+	key, ok := reader.ReadAll(clients.AnyServer, timeout)
 	c.CheckProgress(ok, "no replica answered a read of key %s within %v, after the faults stopped", key, timeout)
 }
