@@ -109,7 +109,8 @@ func testBug(t *testing.T, binary string, p *patch) {
 		}
 	}
 	other := "the scenario passed"
-	for seed := *seedFlag; seed < *seedFlag+seeds; seed++ {
+	first := *seedFlag + p.skipped
+	for seed := first; seed < first+seeds; seed++ {
 		r, _ := run(t, binary, p, p.scenario, seed, 1, "-raft.isolate", "-test.failfast")
 		for _, run := range r.Runs {
 			if run.Failure == nil || run.Failure.Property.Class() == rules.NoVerdict {

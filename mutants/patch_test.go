@@ -20,6 +20,8 @@ type patch struct {
 	// scenario must fail with this property. If both are empty, any failure is accepted.
 	scenario string
 	property rules.Property
+	// skipped is the number of seeds that are known to miss a rare bug.
+	skipped int
 	// correct is the reason why the patched Raft is correct. It is empty for a bug.
 	correct string
 	// slow is the reason why the patched Raft may exceed the limits for costs.
@@ -83,11 +85,11 @@ func readPatch(path string) (*patch, error) {
 		return nil, err
 	}
 	defer f.Close()
-	var caughtBy, equivalent, ignored string
+	var caughtBy, equivalent, rare, ignored string
 	p := &patch{path: path}
 	fields := map[string]*string{
 		"What": &p.what, "Schedule": &ignored, "Source": &ignored, "Needs": &p.needs, "Slow": &p.slow,
-		"Caught-by": &caughtBy, "Correct": &p.correct, "Equivalent": &equivalent,
+		"Caught-by": &caughtBy, "Correct": &p.correct, "Equivalent": &equivalent, "Rare": &rare,
 	}
 	lines := bufio.NewScanner(f)
 	for n := 1; lines.Scan() && lines.Text() != "" && !isDiff(lines.Text()); n++ {
@@ -99,6 +101,9 @@ func readPatch(path string) (*patch, error) {
 		*fields[key] = value
 	}
 	p.correct += equivalent
+	if _, err := fmt.Sscanf(rare, "%d seeds miss it", &p.skipped); rare != "" && err != nil {
+		return nil, fmt.Errorf("%s: Rare: want a text such as \"99 seeds miss it\", got %q", path, rare)
+	}
 	if _, ok := constructors[p.needs]; !ok {
 		return nil, fmt.Errorf("%s: Needs: want \"features\", \"leases\", \"service\" or \"shards\", got %q",
 			path, p.needs)
