@@ -405,7 +405,7 @@ func TestUnseenWritesAreKeptAndNamed(t *testing.T) {
 func TestBadMain(t *testing.T) {
 	for main, want := range map[string]string{
 		"./missing": "want the directory of a main package, relative to ",
-		".":         "want a main package, got package program",
+		".":         "want a main package, got package machine",
 		"no/such":   "no/such is not in std",
 	} {
 		_, err := compile(main)
