@@ -26,7 +26,7 @@ func assembled(t *testing.T, dir string) *builder {
 	temp, err := process.NewTemp("raftcheck-lab-")
 	require.NoError(t, err)
 	t.Cleanup(func() { temp.Remove() })
-	b, err := newBuilder(temp, false, true)
+	b, err := newBuilder(temp, false, true, "")
 	require.NoError(t, err)
 	require.NoError(t, assemble(c, b.dir))
 	return b
@@ -134,7 +134,7 @@ func TestSandbox(t *testing.T) {
 	writable := filepath.Join(dir, "files")
 	require.NoError(t, os.Mkdir(writable, 0o777))
 	writeFile(t, secret, "")
-	command := sandbox(dir, writable)
+	command := sandbox(writable, dir)
 	if command == nil {
 		testenv.Missing(t, "bwrap of the package bubblewrap does not work")
 	}

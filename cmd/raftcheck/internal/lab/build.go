@@ -36,7 +36,8 @@ type builder struct {
 	environ  []string
 }
 
-func newBuilder(temp process.Temp, race, graded bool) (*builder, error) {
+// newBuilder returns a builder whose test can read the file of a schedule, if that is not "".
+func newBuilder(temp process.Temp, race, graded bool, schedule string) (*builder, error) {
 	b := &builder{
 		temp:     temp,
 		dir:      filepath.Join(temp.Dir, "module"),
@@ -53,7 +54,7 @@ func newBuilder(temp process.Temp, race, graded bool) (*builder, error) {
 	}
 	if graded {
 		b.environ = []string{"PATH=" + os.Getenv("PATH")}
-		b.sandbox = sandbox(temp.Dir, b.writable)
+		b.sandbox = sandbox(b.writable, temp.Dir, schedule)
 	}
 	return b, os.Mkdir(b.writable, 0o777)
 }

@@ -170,7 +170,7 @@ func (o *options) prepare(ctx context.Context, temp process.Temp) (target launch
 	if err != nil {
 		return target, err
 	}
-	b, err := newBuilder(temp, o.race, o.grade)
+	b, err := newBuilder(temp, o.race, o.grade, o.Schedule)
 	if err != nil {
 		return target, err
 	}

@@ -19,13 +19,18 @@ func hasSandbox() bool {
 }
 
 // sandbox returns the beginning of a command line that runs a submission in a sandbox, or nil if that does not work
-// here. The submission can also read the files in dir, and write to one directory.
-func sandbox(dir, writable string) []string {
+// here. The submission can also write to one directory, and read some paths. An empty path does not count.
+func sandbox(writable string, readable ...string) []string {
 	if !hasSandbox() {
 		return nil
 	}
-	files := []string{"--ro-bind", dir, dir, "--bind", writable, writable, "--setenv", "TMPDIR", writable, "--"}
-	return slices.Concat(bwrap, files)
+	words := slices.Clone(bwrap)
+	for _, path := range readable {
+		if path != "" {
+			words = append(words, "--ro-bind", path, path)
+		}
+	}
+	return append(words, "--bind", writable, writable, "--setenv", "TMPDIR", writable, "--")
 }
 
 // A limit is what each process may use for a submission. Processor time does not depend on the load of the machine.
