@@ -223,7 +223,11 @@ func (c *Cluster) checkVoterLeads() {
 		return
 	}
 	timeout := c.patience()
-	c.CheckProgress(c.Until(timeout, func() bool { return c.Members().Votes(leader) || !c.Leads(leader, term) }),
+	hasMadeWay := func() bool {
+		_, newest := c.newestLeader(c.Others()) // Nobody needs to tell a removed replica about its successor.
+		return c.Members().Votes(leader) || !c.Leads(leader, term) || newest > term
+	}
+	c.CheckProgress(c.Until(timeout, hasMadeWay),
 		"replica %d is still leader after %v without faults, although the members are %v", leader, timeout, c.Members())
 }
 
