@@ -72,6 +72,12 @@ var stuck = raftiface.KnownIssue{
 	Rare:    true,
 }
 
+// inAmbush returns an issue of chaos/Swarm for the other scenario with random faults.
+func inAmbush(issue raftiface.KnownIssue) raftiface.KnownIssue {
+	issue.Scenario = "chaos/Ambush"
+	return issue
+}
+
 // reusesID describes a replica that comes back without its disk.
 var reusesID = raftiface.KnownIssue{
 	Scenario: "membership/ComesBackEmpty",
@@ -148,7 +154,7 @@ func describe(name string, v variant) raftiface.Implementation {
 		Options: raftiface.Options{
 			Timing:    timing,
 			Translate: translate,
-			Known:     []raftiface.KnownIssue{stuck, reusesID},
+			Known:     []raftiface.KnownIssue{stuck, inAmbush(stuck), reusesID},
 			Efficient: true,
 		},
 	}
