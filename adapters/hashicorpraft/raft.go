@@ -136,9 +136,16 @@ func (r *Raft) placeOf(future raft.Future, placed <-chan place) (p place, ok boo
 	case <-time.After(startTimeout):
 	}
 	// The library has refused the request, and the future has an error. During long delays, the
-	// library may only be slow. Then Error waits for it.
-	if err := future.Error(); err != nil {
-		r.logf("not appended: %v", err)
+	// library may only be slow. Then Error waits until the entry is committed, which may be never.
+	ended := make(chan error, 1)
+	go func() { ended <- future.Error() }()
+	select {
+	case p := <-placed:
+		return p, true
+	case err := <-ended:
+		if err != nil {
+			r.logf("not appended: %v", err)
+		}
 	}
 	select {
 	case p := <-placed:
