@@ -90,6 +90,12 @@ var (
 		Address: "https://github.com/hashicorp/raft/issues/696",
 		Rare:    true,
 	}
+	forgetsTimeoutNow = raftiface.KnownIssue{
+		Reason: "TimeoutNow makes a replica a candidate before it records the transfer, so a heartbeat in between " +
+			"makes it a follower again",
+		Address: "https://github.com/hashicorp/raft/blob/v1.8.0/raft.go#L2232",
+		Rare:    true,
+	}
 	transferLeaks = raftiface.KnownIssue{
 		Quote:   `github\.com/hashicorp/raft\.`, // a leak of the adapter still fails
 		Reason:  transferNeverEnds.Reason,
@@ -111,6 +117,7 @@ var known = slices.Concat(
 	inScenarios(rare(obeysLateTimeoutNow), "Election Timeout", "transfer/LateRequest"),
 	inScenarios(rare(obeysLateTimeoutNow), "Progress", "transfer/LateRequest"),
 	inScenarios(transferNeverEnds, "Progress", "transfer/Lagging", "transfer/BehindSnapshot"),
+	inScenarios(forgetsTimeoutNow, "Progress", "transfer/Around"),
 	anywhere(transferLeaks, "Goroutine Leak"),
 	inScenarios(countsEarlierReplies, "Read Index", "reads/LateAnswers", "reads/Handover"),
 	// Without raftcheck exact, the library passes this scenario in one of twenty runs.
