@@ -43,6 +43,9 @@ type Program struct {
 
 	// Sizes are the numbers of servers that the program supports. The default is 1, 3 and 5.
 	Sizes []int
+	// Copies is the number of servers that have each key and vote on it, if that is not all of them. The program must
+	// accept writes while fewer than half of these are away. With 1 or 2, it promises nothing while a server is away.
+	Copies int
 	// Joins means that server 0 starts a cluster of one, and the others join it. Each starts when the cluster
 	// answers. Otherwise all servers start at once.
 	Joins bool
@@ -94,6 +97,10 @@ type Connection struct {
 	Delete func(ctx context.Context, key string) error
 	// CompareAndSet writes a key if it has the value old, which is never "". Otherwise it returns false and no error.
 	CompareAndSet func(ctx context.Context, key, old, value string) (swapped bool, err error)
+	// GetLocal returns the value in the server's own copy, which may be old. After the faults, each copy must reach the
+	// value that Get returns. Without it, a wrong copy stays hidden behind a server that forwards its reads. It is not
+	// used in a cluster with more servers than [Program.Copies].
+	GetLocal func(ctx context.Context, key string) (value string, err error)
 	// Close is called after an error. The next operation then has a new connection. Without Close, the connection
 	// stays, and must recover by itself.
 	Close func()
@@ -120,6 +127,9 @@ func (p Program) Validate() error {
 	errs := []error{p.Options.Validate()}
 	if p.Name == "" || p.Main == "" || p.Args == nil || p.Connect == nil {
 		errs = append(errs, errors.New("raftiface: a Program needs Name, Main, Args and Connect"))
+	}
+	if p.Copies < 0 {
+		errs = append(errs, fmt.Errorf("raftiface: Program.Copies is %d, want at least 0", p.Copies))
 	}
 	for _, n := range p.Sizes {
 		if n < 1 || n > 64 {

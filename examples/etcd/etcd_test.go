@@ -26,17 +26,20 @@ func etcd(reads ...clientv3.OpOption) raftiface.Program {
 		},
 		Connect: func(_ context.Context, n raftiface.Node) (raftiface.Connection, error) {
 			c, err := clientv3.NewFromURL(n.Host + ":2379")
-			return raftiface.Connection{
-				Put: func(ctx context.Context, key, value string) error {
-					_, err := c.Put(ctx, key, value)
-					return err
-				},
-				Get: func(ctx context.Context, key string) (string, error) {
-					r, err := c.Get(ctx, key, reads...)
+			get := func(options ...clientv3.OpOption) func(context.Context, string) (string, error) {
+				return func(ctx context.Context, key string) (string, error) {
+					r, err := c.Get(ctx, key, options...)
 					if err != nil || len(r.Kvs) == 0 {
 						return "", err
 					}
 					return string(r.Kvs[0].Value), nil
+				}
+			}
+			return raftiface.Connection{
+				Get: get(reads...), GetLocal: get(clientv3.WithSerializable()),
+				Put: func(ctx context.Context, key, value string) error {
+					_, err := c.Put(ctx, key, value)
+					return err
 				},
 				Delete: func(ctx context.Context, key string) error {
 					_, err := c.Delete(ctx, key)

@@ -1,10 +1,8 @@
 package clients
 
 import (
-	"maps"
 	"math"
 	"math/rand/v2"
-	"slices"
 	"time"
 
 	"github.com/raftcheck/raftcheck/checker"
@@ -123,11 +121,7 @@ func (cl *Client) Retry(within time.Duration, try func() (ok bool)) (ok bool) {
 // ReadAll makes the last reads of a run at a server, so that the history shows lost writes. It reads each key of the
 // history until it gets an answer. If that takes longer than patience, it returns false and the key.
 func (cl *Client) ReadAll(server int, patience time.Duration) (unread string, ok bool) {
-	keys := map[string]bool{}
-	for _, op := range cl.pool.Recorder.History() {
-		keys[op.Input.Key] = true
-	}
-	for _, key := range slices.Sorted(maps.Keys(keys)) {
+	for _, key := range cl.pool.Keys() {
 		if !cl.Retry(patience, func() bool { _, ok := cl.GetFrom(server, key); return ok }) {
 			return key, false
 		}

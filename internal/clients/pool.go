@@ -1,7 +1,9 @@
 package clients
 
 import (
+	"maps"
 	"math/rand/v2"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -53,6 +55,15 @@ func (p *Pool) Add() *Client {
 	id := int(p.count.Add(1)) - 1
 	r := rand.New(rand.NewPCG(p.sim.Seed(), uint64(id)))
 	return &Client{ID: id, Rand: r, Workload: NewWorkload(id, p.habits.Values, r), pool: p}
+}
+
+// Keys returns the keys of the history, in order.
+func (p *Pool) Keys() []string {
+	keys := map[string]bool{}
+	for _, op := range p.Recorder.History() {
+		keys[op.Input.Key] = true
+	}
+	return slices.Sorted(maps.Keys(keys))
 }
 
 // Prober returns the client of the probes. They share one, because the number of clients may be limited.

@@ -24,7 +24,7 @@ import (
 // ProblemAttr is the attribute of a test that failed for a problem which is in the results. See [testing.T.Attr].
 const ProblemAttr = "raftcheck.problem"
 
-// driving is the session of the process that go test has started.
+// driving is the session of the process that go test has started, or was refused.
 type driving struct {
 	test      Test
 	driver    *driver.Driver
@@ -81,6 +81,7 @@ func (s *driving) Run(t *testing.T, suite scenario.Suite) {
 	s.record(t, results.Line{Started: batch})
 	scenarios, err := suite.All(flags.Schedule)
 	if err := errors.Join(err, suite.Validate()); err != nil {
+		s.hasRunFile = true // The error says why it cannot run.
 		t.Fatal(err)
 	}
 	if flags.Schedule != "" {

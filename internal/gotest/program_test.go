@@ -24,17 +24,24 @@ import (
 	"github.com/raftcheck/raftcheck/raftiface"
 )
 
+func send(ctx context.Context, method, address, value string) (string, error) {
+	request, _ := http.NewRequestWithContext(ctx, method, "http://"+address, strings.NewReader(value))
+	reply, err := http.DefaultClient.Do(request)
+	if err != nil {
+		return "", err
+	}
+	defer reply.Body.Close()
+	body, err := io.ReadAll(reply.Body)
+	if reply.StatusCode != http.StatusOK {
+		return "", fmt.Errorf("%s: %s", reply.Status, body)
+	}
+	return string(body), err
+}
+
 // connectToStore returns a client of testdata/store.
 func connectToStore(_ context.Context, n raftiface.Node) (raftiface.Connection, error) {
 	do := func(ctx context.Context, method, key, value string) (string, error) {
-		request, _ := http.NewRequestWithContext(ctx, method, "http://"+n.Host+"/"+key, strings.NewReader(value))
-		reply, err := http.DefaultClient.Do(request)
-		if err != nil {
-			return "", err
-		}
-		defer reply.Body.Close()
-		body, err := io.ReadAll(reply.Body)
-		return string(body), err
+		return send(ctx, method, n.Host+"/"+key, value)
 	}
 	return raftiface.Connection{
 		Get: func(ctx context.Context, key string) (string, error) { return do(ctx, http.MethodGet, key, "") },

@@ -48,6 +48,7 @@ type Cluster struct {
 	limits   map[string]bool
 	decoding *decoding
 	refusals map[refusal]time.Duration // the latest time of each
+	missed   string                    // see [Cluster.MissedPowerLoss]
 	isClosed bool
 }
 
@@ -101,6 +102,13 @@ func (c *Cluster) Limits() []string {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return slices.Sorted(maps.Keys(c.limits))
+}
+
+// MissedPowerLoss returns why a power loss has left the files as they were, or "" if none has.
+func (c *Cluster) MissedPowerLoss() string {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.missed
 }
 
 // Host returns the IPv4 address of the machine with a number.
@@ -242,7 +250,7 @@ func (m *Machine) Kill() {
 const keepAlive = 15 * time.Second
 
 // LosePower ends the process, and destroys some of the changes that it has not synced. If the simulated disk has not
-// seen all changes, the files stay as they are, and [Cluster.Limits] says so.
+// seen all changes, the files stay as they are, and [Cluster.MissedPowerLoss] says so.
 func (m *Machine) LosePower() []disk.Loss {
 	defer m.lock()()
 	if in := m.instance; in != nil {
@@ -257,6 +265,7 @@ func (m *Machine) LosePower() []disk.Loss {
 	}
 	losses, missed := m.files.losePower(m.rand)
 	if missed != "" {
+		m.cluster.missed = missed
 		m.cluster.limits["power losses were NOT tested, and were only kill -9: "+missed] = true
 	}
 	return losses

@@ -1,12 +1,15 @@
 // Package programs is the subject for a whole program. Each node is a simulated machine that runs a server, and one
 // more machine runs the clients. A scenario calls methods of [Programs], and those of package sim.
 //
-//	programs.go  the start and the end of servers, and the end of a run
-//	start.go     how the cluster forms, and the mistakes in a test that prevent it
-//	faults.go    the faults that only a real machine has
-//	port.go      sends operations to the process of the clients
-//	serve.go     that process
-//	requests.go  the requests and the probe of random schedules
-//	leader.go    finds the leader
-//	report.go    what a failure says about the program
+//	programs.go      the start and the end of servers, and the end of a run
+//	start.go         how the cluster forms, and the mistakes in a test that prevent it
+//	faults.go        the faults that only a real machine has
+//	availability.go  the probe: a majority accepts writes, and all servers come back
+//	copies.go        compares the own copies of the servers
+//	port.go          sends operations to the process of the clients
+//	serve.go         that process
+//	requests.go      the requests of random schedules
+//	leader.go        finds the leader
+//	evidence.go      what a run has reached
+//	report.go        what a failure says about the program
 package programs

@@ -143,8 +143,9 @@ func (c *Programs) DelayLocks(n int, longest time.Duration) {
 	})
 }
 
-// repairMachines ends the faults of this file. A wall clock stays where it has jumped.
-func (c *Programs) repairMachines() {
+// repairMachines ends the faults of this file, and restarts the servers that are down, except some. A wall clock stays
+// where it has jumped.
+func (c *Programs) repairMachines(except []int) {
 	for _, s := range c.servers {
 		s.update(func() { s.changesLeft = 0 })
 		s.machine.SetSyncTime(0)
@@ -152,5 +153,16 @@ func (c *Programs) repairMachines() {
 		s.machine.FailDisk(0)
 		s.machine.StallLocks(0, 0, 0)
 		s.machine.SetClock(0, 100)
+	}
+	for i, s := range c.servers { // A program may refuse all work after an error of its disk.
+		if failed, _ := s.machine.DiskErrors(); failed {
+			c.Note("the operator restarts server %d, because its disk has returned an error", i)
+			c.killOrReboot(s.instance.Load())
+		}
+	}
+	for _, i := range c.Others(except...) {
+		if !c.IsUp(i) {
+			c.Restart(i)
+		}
 	}
 }

@@ -99,7 +99,8 @@ func (r *requests) receive(data []byte) {
 type port struct {
 	*clients.Client
 	c       *Programs
-	server  int // the next operation goes there, unless it names a server
+	server  int  // the next operation goes there, unless it names a server
+	isBusy  bool // see [Programs.StartBusyClients]
 	stays   bool
 	timeout time.Duration
 }
@@ -192,6 +193,7 @@ func (cl *port) Try(op clients.Operation) clients.Answer {
 		}
 	}
 	if !got.Failed && op.IsWritten(got.Output) {
+		c.evidence.acknowledge(c.FaultsInEffect(), cl.isBusy)
 		c.requests.mu.Lock()
 		defer c.requests.mu.Unlock()
 		c.requests.lastWriter = answer.Server
@@ -213,7 +215,7 @@ func (c *Programs) StartBusyClients(n int) {
 	c.StopIfFailed()
 	for i := range n {
 		cl := c.newClient(0)
-		cl.server, cl.stays = i/2%c.Size(), i%2 == 1
+		cl.server, cl.stays, cl.isBusy, c.evidence.hasBusy = i/2%c.Size(), i%2 == 1, true, true
 		if cl.timeout = cl.Between(c.timing.Election/20, c.timing.Election/5); cl.stays {
 			cl.timeout = cl.Between(c.timing.Election/5, 3*c.timing.Election/2)
 		}

@@ -45,6 +45,8 @@ type Programs struct {
 
 	isAnsweredByAll bool // each server has answered a read before the faults
 	hasFormed       atomic.Bool
+	formation       time.Duration // from the start of the last server until all have got data
+	evidence        evidence
 	notes           []string
 }
 
@@ -63,6 +65,7 @@ type server struct {
 	losses      []loss
 	stacks      string
 	args        []string      // of the latest process
+	startedAt   time.Duration // of the latest process
 	heardAt     time.Duration // when data from another server last arrived
 }
 
@@ -110,30 +113,16 @@ func Run(t *testing.T, config sim.Config, p Setup, scenario func(c *Programs)) *
 	if !r.Abandoned {
 		r.Hints = slices.Concat(r.Hints, machines.Limits(), c.notes, c.describeDecoding(r))
 		r.Rules.Unread = nil
+		c.addEvidence(r)
 		r.Files = c.files(config.Contents)
 	}
 	return r
 }
 
-// patience is how long a cluster without faults may take to answer.
-func (c *Programs) patience() time.Duration { return sim.SettleTimeout + c.ElectionTimeout() }
-
-// awaitWrite waits until one of the servers has accepted a write. It returns when this write began.
-func (c *Programs) awaitWrite(client *port, when string) (began time.Duration) {
-	wasRead := false
-	written := client.Retry(c.patience(), func() bool {
-		_, ok := client.Get(firstKey) // A write that fails makes the history harder to check.
-		wasRead, began = wasRead || ok, c.Now()
-		return ok && client.putFirstKey(clients.AnyServer)
-	})
-	switch {
-	case !wasRead:
-		c.checkGetOfMissingKey(client)
-		c.failLiveness(fmt.Sprintf("no server has answered a read within %v %s", c.patience(), when))
-	case !written:
-		c.failLiveness(fmt.Sprintf("no server has accepted a write within %v %s", c.patience(), when))
-	}
-	return began
+// patience is how long a cluster without faults may take to answer. It grows with the time that the cluster needed to
+// form.
+func (c *Programs) patience() time.Duration {
+	return sim.SettleTimeout + c.ElectionTimeout() + 2*c.formation
 }
 
 // boot starts the process of a server.
@@ -142,7 +131,7 @@ func (c *Programs) boot(in *sim.Instance) (crashed, kill func()) {
 	s.instance.Store(in)
 	command := c.commandOf(in)
 	s.update(func() {
-		command.Path, s.args = s.binary, command.Args[1:]
+		command.Path, s.args, s.startedAt = s.binary, command.Args[1:], c.Now()
 		s.isStopping, s.isKilled, s.changesLeft = false, false, 0
 	})
 	err := s.machine.Start(c.Network(), in.Net, command, machine.Events{
@@ -247,23 +236,16 @@ func (c *Programs) monitor() {
 	}
 }
 
-// settle ends every scenario: the faults stop, all servers run, and the cluster must accept a write. Then a client
+// settle ends every scenario: the faults stop, all servers run, and the cluster must accept writes. Then a client
 // reads every key from every server, so that the history shows lost writes and servers that differ.
 func (c *Programs) settle() {
 	c.StopIfFailed()
 	c.WaitForScenario()
 	c.BeginSettling("servers")
-	c.repairMachines()
-	for i, s := range c.servers { // A program may refuse all work after an error of its disk.
-		if failed, _ := s.machine.DiskErrors(); failed {
-			c.Note("the operator restarts server %d, because its disk has returned an error", i)
-			c.killOrReboot(s.instance.Load())
-		}
-	}
-	c.RestartAll()
+	c.repairMachines(nil)
 	c.pool.Stop()()
 	client := c.newClient(usualTimeout)
-	c.awaitWrite(client, "after the faults stopped")
+	c.awaitAll(client)
 	unproven, _ := c.pool.UnprovenWrites()
 	for _, op := range unproven {
 		if !client.Repeat(op.Input, c.patience()) {
@@ -280,6 +262,7 @@ func (c *Programs) settle() {
 		c.notes = append(c.notes, "some servers did not answer reads before the faults, so the last reads asked "+
 			"only a server that answered")
 	}
+	c.compareCopies(client)
 }
 
 func (c *Programs) readAll(client *port, server int) {

@@ -110,8 +110,11 @@ func (c *Programs) failureOfClients(exit machine.Exit) rules.Failure {
 	return f
 }
 
-// failLiveness fails the run because the cluster does not answer. It keeps the stacks of the servers.
-func (c *Programs) failLiveness(what string) {
+// failLiveness fails the run because the cluster does not answer.
+func (c *Programs) failLiveness(what string) { c.FailWith(c.failureOfLiveness(what)) }
+
+// failureOfLiveness describes a cluster that does not answer, with the stacks of the servers.
+func (c *Programs) failureOfLiveness(what string) rules.Failure {
 	for _, s := range c.servers {
 		c.Step()
 		stacks := s.machine.Stacks()
@@ -133,7 +136,7 @@ func (c *Programs) failLiveness(what string) {
 	if !c.hasFormed.Load() {
 		f.Causes = append(f.Causes, c.describeStart(0))
 	}
-	c.FailWith(f)
+	return f
 }
 
 // describeErrors lists the errors that the client has returned since a time, the latest first.

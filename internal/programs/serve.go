@@ -28,6 +28,7 @@ import (
 const (
 	isLeader = "IsLeader"
 	join     = "Join"
+	getLocal = "GetLocal"
 )
 
 // A request asks a client to call a function of its connection once.
@@ -142,6 +143,8 @@ func perform(ctx context.Context, conn *raftiface.Connection, r request) (result
 		result.Output, err = call(ctx, r.Input)
 	case r.Function == isLeader && conn.IsLeader != nil:
 		result.IsLeader, err = conn.IsLeader(ctx)
+	case r.Function == getLocal && conn.GetLocal != nil:
+		result.Output.Value, err = conn.GetLocal(ctx, r.Input.Key)
 	case r.Function == join && conn.Join != nil:
 		err = conn.Join(ctx, nodeOf(r.Joiner, r.Servers))
 	default:

@@ -21,15 +21,21 @@ import (
 func (c *Programs) begin() {
 	c.startClients()
 	client := c.newClient(usualTimeout)
+	var lastStart time.Duration
 	for i := range c.servers {
 		c.SleepBriefly()
 		c.Boot(i)
+		lastStart = c.Now()
 		if c.program.Joins {
 			c.awaitJoin(client, i)
 		}
 	}
-	c.awaitReplication(client, c.awaitWrite(client, "after the servers started"))
+	c.awaitReplication(client, c.awaitFirstWrite(client, "after the servers started"))
 	c.hasFormed.Store(true)
+	c.formation = c.Now() - lastStart
+	if c.program.Joins { // Some programs let a new server vote only after it has been healthy for about ten seconds.
+		c.Sleep(3 * c.timing.Election)
+	}
 	answered := map[int]bool{}
 	c.isAnsweredByAll = client.Retry(c.timing.Election, func() bool {
 		for i := range c.servers {
@@ -83,7 +89,7 @@ func (c *Programs) awaitJoin(client *port, server int) {
 	if got.Lacking { // Nothing shows when a server has joined by itself.
 		c.Sleep(c.timing.Election / 2)
 	}
-	c.awaitWrite(client, fmt.Sprintf("after server %d started", server))
+	c.awaitFirstWrite(client, fmt.Sprintf("after server %d started", server))
 }
 
 // observe notices that a server gets data from another one.
@@ -182,4 +188,22 @@ func (c *Programs) describeSockets(since time.Duration) string {
 	}
 	refusals := c.machines.DescribeRefusals(since)
 	return strings.Join(slices.Concat(refusals[:min(len(refusals), mostErrors)], lines), "\n")
+}
+
+// awaitFirstWrite waits until one of the servers has accepted a write. It returns when this write began.
+func (c *Programs) awaitFirstWrite(client *port, when string) (began time.Duration) {
+	wasRead := false
+	written := client.Retry(c.patience(), func() bool {
+		_, ok := client.Get(firstKey) // A write that fails makes the history harder to check.
+		wasRead, began = wasRead || ok, c.Now()
+		return ok && client.putFirstKey(clients.AnyServer)
+	})
+	switch {
+	case !wasRead:
+		c.checkGetOfMissingKey(client)
+		c.failLiveness(fmt.Sprintf("no server has answered a read within %v %s", c.patience(), when))
+	case !written:
+		c.failLiveness(fmt.Sprintf("no server has accepted a write within %v %s", c.patience(), when))
+	}
+	return began
 }

@@ -1,6 +1,7 @@
 package results
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"maps"
@@ -30,6 +31,8 @@ type Evidence struct {
 	Operations, Histories, ByPorcupine int
 	Kinds                              []string
 	Promises                           map[string]int
+	// Program is nil unless a run has tested a whole program.
+	Program *rules.ProgramEvidence
 }
 
 // Evidence returns the sum of what the runs have checked.
@@ -49,6 +52,9 @@ func (r *Results) Evidence() Evidence {
 		e.Faults += run.Faults
 		for promise, n := range run.Promises {
 			e.Promises[promise] += n
+		}
+		if run.Program != nil {
+			e.Program = new(run.Program.Plus(*cmp.Or(e.Program, &rules.ProgramEvidence{})))
 		}
 		e.MessagesSeen += run.MessagesSeen
 		e.MessagesRead += run.MessagesRead
@@ -77,6 +83,9 @@ func (r *Results) Summary() (lines []string) {
 	if len(e.Promises) > 0 {
 		lines = append(lines, e.promises())
 	}
+	if e.Program != nil {
+		lines = append(lines, describeProgram(*e.Program))
+	}
 	if hasOthers {
 		lines = append(lines,
 			fmt.Sprintf("%s with %s; %s took effect; %s",
@@ -92,6 +101,15 @@ func (e Evidence) promises() string {
 		counts = append(counts, fmt.Sprint(promise, " ", e.Promises[promise]))
 	}
 	return "promises that probes checked: " + strings.Join(counts, ", ")
+}
+
+func describeProgram(e rules.ProgramEvidence) string {
+	copies := "no server's own copy was compared"
+	if e.Copies > 0 {
+		copies = count(e.Copies, "value") + " of the servers' own copies compared"
+	}
+	return fmt.Sprintf("%s acknowledged during faults, and %d between them; a server was away %s while the others "+
+		"had to serve; %s", count(e.WritesInFaults, "write"), e.WritesBetween, count(e.Absences, "time"), copies)
 }
 
 func (e Evidence) seeds() string {

@@ -158,6 +158,8 @@ type Run struct {
 	// Kinds are the kinds of those operations that have a result, such as "get" and "delete".
 	Kinds []string `json:"kinds,omitempty"`
 
+	// Program is nil unless the run has tested a whole program.
+	Program *rules.ProgramEvidence `json:"program,omitempty"`
 	// Store is nil unless the run has tested a store.
 	Store *rules.StoreEvidence `json:"store,omitempty"`
 

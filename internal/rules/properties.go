@@ -71,6 +71,7 @@ const (
 	Heartbeats       Property = "Heartbeats"
 	Progress         Property = "Progress"
 	ServiceLiveness  Property = "Service Liveness"
+	EqualCopies      Property = "Equal Copies"
 	Claim            Property = "Claim"
 	Efficiency       Property = "Efficiency"
 	ContractMake     Property = "Make"
@@ -159,6 +160,7 @@ var properties = map[Property]struct {
 	Heartbeats:       {Liveness, "a new leader must send heartbeats, so that the others start no election (§5.2)"},
 	Progress:         {Liveness, "the cluster must reach the state that the scenario requires in bounded time"},
 	ServiceLiveness:  {Liveness, "a service with a connected quorum must answer its clients in bounded time"},
+	EqualCopies:      {Safety, "without faults, the own copy of each server must reach the values that clients read"},
 	Claim:            {Safety, "the cluster must do what the scenario requires"},
 	Efficiency:       {Cost, "the replicas must not need more messages, bytes or storage than the bound"},
 	ContractMake:     {Contract, "Make failed, or raftcheck cannot use its result (raftiface.Implementation)"},

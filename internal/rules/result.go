@@ -27,6 +27,8 @@ type Result struct {
 	FaultsInEffect int
 	// Promises says how often probes have checked each promise.
 	Promises map[string]int
+	// Program is nil unless the run has tested a whole program.
+	Program *ProgramEvidence
 	// Injected has the faults that another run can leave out, also those that this run has left out.
 	Injected []Fault
 	// Delays has the waits of goroutines before they locked a mutex.
@@ -161,4 +163,23 @@ func (r *Result) StatusAt(at time.Duration) []Status {
 		}
 	}
 	return all
+}
+
+// ProgramEvidence says what runs of a whole program have reached.
+type ProgramEvidence struct {
+	// WritesInFaults were acknowledged between a fault and the next probe, and WritesBetween at other times.
+	WritesInFaults int `json:"writes_in_faults"`
+	WritesBetween  int `json:"writes_between"`
+	// Absences counts the servers that were away while the others had to accept writes.
+	Absences int `json:"absences"`
+	// Copies counts the values in the own copies of servers that were compared with a read.
+	Copies int `json:"copies"`
+}
+
+// Plus returns the sum of two runs.
+func (e ProgramEvidence) Plus(other ProgramEvidence) ProgramEvidence {
+	return ProgramEvidence{
+		e.WritesInFaults + other.WritesInFaults, e.WritesBetween + other.WritesBetween,
+		e.Absences + other.Absences, e.Copies + other.Copies,
+	}
 }

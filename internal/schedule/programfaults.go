@@ -31,7 +31,8 @@ func (g *generator) pauseWithLatePackets(at Moment) Moment {
 	for range 2 {
 		g.add(at, Action{Do: Read})
 	}
-	return g.add(at+g.span(10*time.Millisecond, 100*time.Millisecond), Action{Do: Unblock, Earlier: sim.Trickle})
+	at = g.add(at+g.span(10*time.Millisecond, 100*time.Millisecond), Action{Do: Unblock, Earlier: sim.Trickle})
+	return at + g.span(time.Second, 2*time.Second) // The old packets arrive one by one, before a probe.
 }
 
 func (g *generator) stall(at Moment) Moment {
@@ -69,7 +70,8 @@ func (g *generator) losePowerAtAck(at Moment) Moment {
 func (g *generator) fillDisk(at Moment) Moment {
 	server := Target(g.replica())
 	g.addOn(at, FillDisk, server)
-	return g.addOn(at+g.outage(), FreeDisk, server)
+	// The server may write behind a partial record, before a probe restarts it.
+	return g.addOn(at+g.outage(), FreeDisk, server) + g.span(time.Second, 3*time.Second)
 }
 
 // failDisk makes a call fail on some servers. A server that goes on as if nothing had happened then loses power.

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/raftcheck/raftcheck/internal/programs"
 	"github.com/raftcheck/raftcheck/internal/scenario"
 	"github.com/raftcheck/raftcheck/internal/sim"
 	"github.com/raftcheck/raftcheck/raftiface"
@@ -133,7 +134,8 @@ func newProgramGenerator(p raftiface.Program, seed uint64, name string, needsNet
 	return g
 }
 
-// inTurn returns a schedule in which one fault follows the other. Each kind comes once before any comes again.
+// inTurn returns a schedule in which one fault follows the other. Each kind comes once before any comes again. A probe
+// ends each fault.
 func (g *generator) inTurn(faults []fault) Schedule {
 	if len(faults) == 0 {
 		g.Length /= 4
@@ -141,9 +143,21 @@ func (g *generator) inTurn(faults []fault) Schedule {
 	}
 	at := g.span(300*time.Millisecond, time.Second)
 	for i, order := 0, g.rand.Perm(len(faults)); at < g.Length || i < len(faults); i++ {
-		at = faults[order[i%len(order)]](g, at) + g.span(time.Second, 3*time.Second)
+		at = g.probeAt(faults[order[i%len(order)]](g, at)) + g.span(500*time.Millisecond, 2*time.Second)
 	}
 	return g.endAt(at)
+}
+
+// probeAt adds a probe at the end of a fault. Half of the time it replaces a repair that would bring back servers, so
+// the others must first work without them.
+func (g *generator) probeAt(end Moment) Moment {
+	if last := len(g.Actions) - 1; last >= 0 && g.rand.IntN(2) == 0 {
+		if repair := &g.Actions[last]; repair.At == end && (repair.Do == Heal || repair.Do == RestartAll) {
+			*repair = Action{At: end, Do: Probe, Promises: []sim.Promise{sim.Spare}}
+			return end
+		}
+	}
+	return g.add(end, Action{Do: Probe})
 }
 
 // swarm returns a schedule with a random subset of all faults, which may overlap.
@@ -165,7 +179,7 @@ func (g *generator) swarm(families []family) Schedule {
 	for at := g.span(300*time.Millisecond, time.Second); at < g.Length; {
 		end := chosen[g.rand.IntN(len(chosen))](g, at)
 		if last = max(last, end); g.rand.IntN(2) == 0 {
-			at = last
+			at = g.probeAt(last)
 		}
 		at += g.span(100*time.Millisecond, 4*time.Second)
 	}
@@ -189,7 +203,7 @@ func (g *generator) ambush(p raftiface.Program) Schedule {
 		sometimes(a, 1, a.crashAtSave),
 	)
 	a.requests = []func(Target){a.write, a.read}
-	return a.rounds(4, nil)
+	return a.rounds(4, func(a *ambusher) { a.do(Action{Do: Probe, Promises: []sim.Promise{programs.Minorities}}) })
 }
 
 // upgrade returns a schedule that gives one server after the other the main version, and then restarts them all.
@@ -199,7 +213,7 @@ func (g *generator) upgrade() Schedule {
 	for _, server := range g.rand.Perm(g.Replicas) {
 		g.addOn(at, Upgrade, Target(server))
 		g.addOn(at, Shutdown, Target(server))
-		at = g.restartAll(at + g.span(100*time.Millisecond, 2*time.Second))
+		at = g.probeAt(g.restartAll(at + g.span(100*time.Millisecond, 2*time.Second)))
 		at += g.span(2*time.Second, 4*time.Second)
 	}
 	for server := range g.Replicas {
@@ -208,7 +222,8 @@ func (g *generator) upgrade() Schedule {
 	return g.endAt(g.restartAll(at) + g.span(3*time.Second, 3*time.Second))
 }
 
+// endAt returns the schedule with a last probe, which needs each server.
 func (g *generator) endAt(end Moment) Schedule {
-	g.Length = end
+	g.Length = g.add(end, Action{Do: Probe, Promises: []sim.Promise{programs.Minorities}}) + Moment(time.Millisecond)
 	return g.finish()
 }

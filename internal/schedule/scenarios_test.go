@@ -54,7 +54,7 @@ func TestFileMustFitItsSubject(t *testing.T) {
 		{action(`"do": "thaw", "replica": 0`), Service, Program, "this action is for a Raft or a service"},
 		{action(`"do": "probe", "promises": ["quorums"]`), Raft, Service,
 			`has "quorums", but the probe of a service checks only ["spare" "late"]`},
-		{action(`"do": "probe", "promises": ["spare"]`), Service, Program, "a whole program checks only []"},
+		{action(`"do": "probe", "promises": ["late"]`), Service, Program, `checks only ["spare" "minorities"]`},
 		{`"clients": 2`, Program, Raft, `the test has a Raft, but the field "clients" is for another subject`},
 		{`"snapshot_every": 2`, Raft, Service, `the field "snapshot_every"`},
 		{`"operations": [{"at": "0s", "client": 1, "replica": 0, "kind": "get", "key": "a"}]`, Program, Service,

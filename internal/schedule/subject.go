@@ -26,7 +26,9 @@ const (
 )
 
 // promisesOf has what the probe of each subject can check.
-var promisesOf = map[Subject][]sim.Promise{Raft: cluster.Promises, Service: services.Promises}
+var promisesOf = map[Subject][]sim.Promise{
+	Raft: cluster.Promises, Service: services.Promises, Program: programs.Promises,
+}
 
 // A target is a running subject.
 type target struct {

@@ -35,7 +35,7 @@ type failedCall struct {
 
 // followRequest follows the requests of clients from their delivery to their reply.
 func (c *Services) followRequest(e trace.Event) {
-	if !c.IsFaultless() {
+	if c.FaultsInEffect() > 0 {
 		return
 	}
 	u := &c.unanswered
@@ -52,7 +52,7 @@ func (c *Services) followRequest(e trace.Event) {
 // watchCall is called before a call of a client. The caller calls the result if no reply comes.
 func (cl *port) watchCall(server int, method string) (noReply func()) {
 	c := cl.c
-	if !c.IsFaultless() || c.Groups() > 0 {
+	if c.FaultsInEffect() > 0 || c.Groups() > 0 {
 		return func() {}
 	}
 	begin, operation, term := c.Now(), cl.operations.Load(), c.leadingTerm(server)
@@ -98,7 +98,7 @@ func (c *Services) firstUnanswered() (first failedCall, found bool) {
 
 // checkAnswered fails a run without faults in which a leader has never answered a request.
 func (c *Services) checkAnswered() {
-	for c.IsFaultless() {
+	for c.FaultsInEffect() == 0 {
 		call, found := c.firstUnanswered()
 		if !found {
 			return

@@ -156,10 +156,12 @@ func (s *Sim) skip(f fault) bool {
 // If the faults stopped after the last change, the cluster must still recover.
 func (s *Sim) excuse(f rules.Failure) rules.Failure {
 	p := f.Property
-	isExpectation := p.Class() == rules.Liveness || p.Class() == rules.Cost ||
+	isExpectation := p.Class() == rules.Liveness || p.Class() == rules.Cost || p == rules.EqualCopies ||
 		slices.Contains([]rules.Property{rules.Claim, rules.Harness, rules.ElectionQuorum, rules.CommitQuorum}, p)
 	mustRecover := s.changes.settling.Load() > s.changes.latest.Load() &&
-		slices.Contains([]rules.Property{rules.CommitLiveness, rules.CatchUpLiveness, rules.ServiceLiveness}, p)
+		slices.Contains([]rules.Property{
+			rules.CommitLiveness, rules.CatchUpLiveness, rules.ServiceLiveness, rules.EqualCopies,
+		}, p)
 	if s.isChanged() && isExpectation && !mustRecover {
 		heading := fmt.Sprintf("without changes, this would be reported as %s:", p)
 		f.Property, f.What = rules.Expectation, append([]string{heading}, f.What...)

@@ -47,7 +47,7 @@
 //	cues.go      NoteLeader, NoteAcknowledgement
 //	probe.go     RunProbe, CountPromise
 //	monitor.go   PollStates, FollowMessages, Throttle
-//	evidence.go  CountFault, CountIfBlocked, IsFaultless, NoteInstall, NoteNotReached
+//	evidence.go  CountFault, CountIfBlocked, FaultsInEffect, NoteInstall, NoteNotReached
 //	failure.go   Failure and FailureFrom make one. Report and ReportPanic return; Fail, FailWith and FailBecause end
 //	             the scenario. Obstacles, StopIfFailed, IsStopping, Guard
 //	explain.go   HasLostSnapshot

@@ -93,5 +93,5 @@ func (s *Sim) recordNetwork(e trace.Event) {
 	s.observer.Add(e)
 }
 
-// IsFaultless reports whether no fault has taken effect so far.
-func (s *Sim) IsFaultless() bool { return s.evidence.faults.Load() == 0 }
+// FaultsInEffect returns how many faults have taken effect so far.
+func (s *Sim) FaultsInEffect() int { return int(s.evidence.faults.Load()) }

@@ -38,7 +38,7 @@ func (s *Sim) result(outcome bubble.Outcome) *rules.Result {
 		r.Groups = groups
 	}
 	s.injected.addTo(r)
-	r.FaultsInEffect = int(s.evidence.faults.Load())
+	r.FaultsInEffect = s.FaultsInEffect()
 	s.evidence.mu.Lock()
 	r.Promises = maps.Clone(s.evidence.promises)
 	s.evidence.mu.Unlock()

@@ -1,0 +1,187 @@
+// Quorum is a replicated key-value server without a leader (Attiya, Bar-Noy and Dolev, 1995). A read and a write each
+// ask a majority twice. Its arguments are a bug, its number, and the hosts of all servers.
+package main
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"io"
+	"log"
+	"net/http"
+	"os"
+	"strings"
+	"sync"
+	"syscall"
+	"time"
+)
+
+// An entry is a value of a key. The one with the highest version and then the highest value is the latest.
+type entry struct {
+	Key, Value string
+	Version    int
+}
+
+func (e entry) isAfter(other entry) bool {
+	return e.Version > other.Version || e.Version == other.Version && e.Value > other.Value
+}
+
+var (
+	bug, me, hosts = os.Args[1], os.Args[2], os.Args[3:]
+
+	mu         sync.Mutex
+	latest     = map[string]entry{}
+	file       *os.File
+	isRestart  bool
+	clientPuts int
+)
+
+func main() {
+	if bug == "sleeps" { // This is correct.
+		time.Sleep(30 * time.Second)
+	}
+	load()
+	if bug == "maps" {
+		changeMappedFile()
+	}
+	if bug == "one-copy" {
+		go ping()
+	}
+	http.HandleFunc("POST /exchange", exchange)
+	http.HandleFunc("GET /local/{key}", func(w http.ResponseWriter, r *http.Request) {
+		if bug != "hides-an-empty-copy" || me != "2" {
+			io.WriteString(w, keep(entry{Key: r.PathValue("key")}).Value)
+		}
+	})
+	http.HandleFunc("/{key}", serveClient)
+	log.Fatal(http.ListenAndServe(":80", nil))
+}
+
+func load() {
+	old, err := os.ReadFile("log")
+	isRestart = err == nil
+	file, err = os.OpenFile("log", os.O_CREATE|os.O_WRONLY|os.O_APPEND, 0o666)
+	check(err)
+	complete := 0
+	for line := range bytes.Lines(old) {
+		var e entry
+		if !bytes.HasSuffix(line, []byte("\n")) || json.Unmarshal(line, &e) != nil {
+			break
+		}
+		latest[e.Key], complete = e, complete+len(line)
+	}
+	check(errors.Join(file.Truncate(int64(complete)), file.Sync()))
+}
+
+// keep saves an entry if it is the latest one, and returns the latest one.
+func keep(e entry) entry {
+	mu.Lock()
+	defer mu.Unlock()
+	if e.isAfter(latest[e.Key]) {
+		check(json.NewEncoder(file).Encode(e))
+		if bug != "maps" {
+			check(file.Sync())
+		}
+		latest[e.Key] = e
+	}
+	return latest[e.Key]
+}
+
+func exchange(w http.ResponseWriter, r *http.Request) {
+	var e entry
+	if json.NewDecoder(r.Body).Decode(&e) == nil && !(bug == "leaves" && me == "2" && isRestart) {
+		json.NewEncoder(w).Encode(keep(e))
+	}
+}
+
+// askMajority sends an entry to all servers, and returns the latest one that a majority has.
+func askMajority(ctx context.Context, e entry) (entry, error) {
+	among := hosts
+	if bug == "one-copy" {
+		among = hosts[:1]
+	}
+	ctx, cancel := context.WithTimeout(ctx, time.Second)
+	defer cancel()
+	answers := make(chan entry, len(among))
+	body, _ := json.Marshal(e)
+	for _, host := range among {
+		go func() {
+			var answer entry
+			if post(host, body, &answer) == nil {
+				answers <- answer
+			}
+		}()
+	}
+	for range len(among)/2 + 1 {
+		select {
+		case answer := <-answers:
+			if answer.isAfter(e) {
+				e = answer
+			}
+		case <-ctx.Done():
+			return e, errors.New("no majority")
+		}
+	}
+	return e, nil
+}
+
+var peers = &http.Client{Timeout: time.Second, Transport: &http.Transport{MaxIdleConnsPerHost: 10}}
+
+func post(host string, body []byte, answer *entry) error {
+	reply, err := peers.Post("http://"+host+"/exchange", "", bytes.NewReader(body))
+	if err != nil {
+		return err
+	}
+	defer reply.Body.Close()
+	return json.NewDecoder(reply.Body).Decode(answer)
+}
+
+func serveClient(w http.ResponseWriter, r *http.Request) {
+	if bug == "one-copy" && me == "1" {
+		http.Redirect(w, r, "http://"+hosts[0]+r.URL.Path, http.StatusTemporaryRedirect)
+		return
+	}
+	value, err := io.ReadAll(r.Body)
+	e := entry{Key: r.PathValue("key")}
+	if err == nil {
+		e, err = askMajority(r.Context(), e)
+	}
+	if r.Method == http.MethodPut {
+		e.Value, e.Version = string(value), e.Version+1
+		if clientPuts++; bug == "refuses" && strings.HasPrefix(e.Key, "k") && clientPuts%4 != 0 {
+			err = errors.New("try again")
+		}
+	}
+	if err == nil {
+		_, err = askMajority(r.Context(), e)
+	}
+	if err != nil {
+		http.Error(w, err.Error(), http.StatusServiceUnavailable)
+		return
+	}
+	io.WriteString(w, e.Value)
+}
+
+// ping makes the servers look like a cluster.
+func ping() {
+	for range time.Tick(time.Second) {
+		for _, host := range hosts {
+			post(host, []byte("{}"), new(entry))
+		}
+	}
+}
+
+func changeMappedFile() {
+	f, err := os.OpenFile("mapped", os.O_CREATE|os.O_RDWR, 0o666)
+	check(errors.Join(err, f.Truncate(4096)))
+	memory, err := syscall.Mmap(int(f.Fd()), 0, 4096, syscall.PROT_WRITE, syscall.MAP_SHARED)
+	check(err)
+	memory[0]++
+}
+
+func check(err error) {
+	if err != nil {
+		log.Fatal(err)
+	}
+}

@@ -1,0 +1,133 @@
+package programs
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/raftcheck/raftcheck/checker"
+	"github.com/raftcheck/raftcheck/internal/clients"
+	"github.com/raftcheck/raftcheck/internal/rules"
+	"github.com/raftcheck/raftcheck/internal/sim"
+)
+
+// Minorities means that the program works without each of its servers. One largest minority after the other is cut off.
+// So each server is also needed once, and one that has not really come back is found.
+const Minorities sim.Promise = "minorities"
+
+// Promises are those that [Programs.Probe] can check. For [sim.Spare], servers that are down or disconnected count as
+// victims, too.
+var Promises = []sim.Promise{sim.Spare, Minorities}
+
+// streak is how many writes in a row show that a program accepts writes.
+const streak = 5
+
+// Probe ends all faults, and waits until all servers are back and the program accepts writes. So the next fault hits a
+// cluster that works, also if the program is slow to start or to elect.
+func (c *Programs) Probe(promises []sim.Promise) {
+	away := c.Others(c.AllConnected()...)
+	c.RunProbe(promises, c.canSpare, func(absent []int) {
+		client := c.pool.Prober().Port.(*port)
+		if absent == nil && slices.Contains(promises, sim.Spare) && c.canSpare(away) {
+			absent = away
+			c.CountPromise(sim.Spare)
+		}
+		if c.repairMachines(absent); absent != nil {
+			c.serveWithout(client, absent)
+		}
+		c.awaitAll(client)
+		if slices.Contains(promises, Minorities) && c.tolerance() > 0 {
+			c.probeMinorities(client)
+		}
+	})
+}
+
+// tolerance returns how many servers may be away while the program must work.
+func (c *Programs) tolerance() int {
+	return (min(c.Size(), cmp.Or(c.program.Copies, c.Size())) - 1) / 2
+}
+
+func (c *Programs) canSpare(absent []int) bool {
+	return 0 < len(absent) && len(absent) <= c.tolerance()
+}
+
+// probeMinorities cuts off each server at least once. The seed decides which ones are away together.
+func (c *Programs) probeMinorities(client *port) {
+	order := c.Rand.Perm(c.Size())
+	for first := 0; first < c.Size(); first += c.tolerance() {
+		var absent []int
+		for i := range c.tolerance() {
+			absent = append(absent, order[(first+i)%c.Size()])
+		}
+		slices.Sort(absent)
+		c.serveWithout(client, absent)
+	}
+	c.CountPromise(Minorities)
+	c.awaitAll(client)
+}
+
+// serveWithout cuts off some servers until the others have accepted writes. Clients cannot reach them either, because
+// a client may follow a redirection.
+func (c *Programs) serveWithout(client *port, absent []int) {
+	if c.Separate(absent); slices.ContainsFunc(absent, c.Connected) { // A change has left out this partition.
+		return
+	}
+	for _, server := range absent {
+		link := c.Network().Link(c.Size(), server)
+		link.Cut()
+		defer link.Mend()
+	}
+	present := c.Others(absent...)
+	if lack := c.awaitWrites(client, present); lack != "" {
+		f := c.failureOfLiveness(fmt.Sprintf("none of the servers %v has %s within %v while the servers %v were away. "+
+			"They are a majority, and there was no other fault", present, lack, c.patience(), absent))
+		f.Context = append(f.Context, "if only some servers vote or have each key, set Program.Copies")
+		c.FailWith(f)
+	}
+	c.evidence.add(rules.ProgramEvidence{Absences: len(absent)})
+	c.Separate(nil)
+}
+
+// awaitAll restarts the servers that are down, and waits until they are back and the program accepts writes.
+func (c *Programs) awaitAll(client *port) {
+	c.RestartAll()
+	c.evidence.recover(c.FaultsInEffect())
+	if lack := c.awaitWrites(client, c.Others()); lack != "" {
+		c.failLiveness(fmt.Sprintf("no server has %s within %v after the faults stopped", lack, c.patience()))
+	}
+	for i, s := range c.servers {
+		if !c.isAnsweredByAll { // Nothing shows when a follower is back, so it gets as long as at the first start.
+			var startedAt time.Duration
+			s.update(func() { startedAt = s.startedAt })
+			c.Sleep(startedAt + c.formation - c.Now())
+		} else if !client.Retry(c.patience(), func() bool { _, ok := client.GetFrom(i, firstKey); return ok }) {
+			c.failLiveness(fmt.Sprintf("server %d has not answered a read of key %s within %v after the faults stopped",
+				i, firstKey, c.patience()))
+		}
+	}
+}
+
+// awaitWrites asks some servers in turn until one has accepted a streak of writes. If that takes too long, it returns
+// what no server has done.
+func (c *Programs) awaitWrites(client *port, among []int) (lack string) {
+	lack, tries := "answered a read", 0
+	accepts := func() bool {
+		server := among[tries%len(among)]
+		tries++
+		if _, ok := client.GetFrom(server, firstKey); !ok { // A write that fails makes the history harder to check.
+			return false
+		}
+		lack = fmt.Sprintf("accepted %d writes in a row", streak)
+		for range streak {
+			if _, ok := client.DoAt(server, client.Draw(clients.Mix{checker.Put}, c.keys)); !ok {
+				return false
+			}
+		}
+		return true
+	}
+	if client.Retry(c.patience(), accepts) {
+		return ""
+	}
+	return lack
+}

@@ -1,0 +1,47 @@
+package programs
+
+import (
+	"fmt"
+
+	"github.com/raftcheck/raftcheck/checker"
+	"github.com/raftcheck/raftcheck/internal/rules"
+)
+
+// compareCopies reads each key in the own copy of each server, if the connection can do that. No fault may be in
+// effect, and no other client may write.
+func (c *Programs) compareCopies(client *port) {
+	if c.program.Copies > 0 && c.program.Copies < c.Size() { // Nothing says which servers have a key.
+		return
+	}
+	for _, key := range c.pool.Keys() {
+		var read checker.Output
+		for server := range c.servers {
+			var own reply
+			isEqual := func() bool {
+				own = client.ask(request{Server: server, Function: getLocal, Input: checker.Input{Key: key}})
+				client.Sleep(0)
+				return own.Lacking || !own.Failed && own.Output.Value == read.Value
+			}
+			isRead := server > 0
+			// A write with an unknown outcome may take effect even now, so each further try reads the key again.
+			agrees := isRead && isEqual() || client.Retry(c.patience(), func() bool {
+				read, isRead = client.Get(key)
+				return isRead && isEqual()
+			})
+			switch {
+			case own.Lacking:
+				return
+			case agrees:
+				c.evidence.add(rules.ProgramEvidence{Copies: 1})
+			case own.Failed || !isRead:
+				c.failLiveness(fmt.Sprintf("server %d has not answered Get and GetLocal of key %s within %v after the "+
+					"faults stopped", server, key, c.patience()))
+			default:
+				fact := fmt.Sprintf("the own copy of server %d has %q for key %s, but Get returns %q. One of them is "+
+					"wrong: they have differed for %v without a fault",
+					server, own.Output.Value, key, read.Value, c.patience())
+				c.Fail(rules.EqualCopies, fact, quoteLog(fmt.Sprint("server ", server), c.lastLines(server, c.Now())))
+			}
+		}
+	}
+}

@@ -1,0 +1,62 @@
+package programs
+
+import (
+	"fmt"
+	"sync"
+
+	"github.com/raftcheck/raftcheck/internal/rules"
+)
+
+// evidence records what a run has reached. It is safe for concurrent use.
+type evidence struct {
+	mu         sync.Mutex
+	sum        rules.ProgramEvidence
+	repaired   int // the number of faults that have ended
+	busyWrites int // that were acknowledged to busy clients
+	hasBusy    bool
+}
+
+func (e *evidence) add(more rules.ProgramEvidence) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	e.sum = e.sum.Plus(more)
+}
+
+// recover records that a number of faults have ended.
+func (e *evidence) recover(faults int) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	e.repaired = faults
+}
+
+// acknowledge records a write that was acknowledged after a number of faults.
+func (e *evidence) acknowledge(faults int, isOfBusyClient bool) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	if faults > e.repaired {
+		e.sum.WritesInFaults++
+	} else {
+		e.sum.WritesBetween++
+	}
+	if isOfBusyClient {
+		e.busyWrites++
+	}
+}
+
+// addEvidence adds to the result of a run that has ended what it has reached, and what not.
+func (c *Programs) addEvidence(r *rules.Result) {
+	r.Program = &c.evidence.sum
+	switch missed := c.machines.MissedPowerLoss(); {
+	case r.NotReached != "":
+	case missed != "":
+		r.NotReached = "a power loss was only kill -9, because " + missed
+	case c.evidence.hasBusy && c.evidence.busyWrites == 0 && r.Failure == nil:
+		r.NotReached = "no write of the busy clients was acknowledged"
+	}
+	if copies := c.program.Copies; 0 < copies && c.tolerance() < (c.Size()-1)/2 {
+		r.Hints = append(r.Hints, fmt.Sprintf("Program.Copies is %d, so at most %d of %d servers were away while the "+
+			"others had to serve", copies, c.tolerance(), c.Size()))
+	} else if c.Size() == 2 {
+		r.Hints = append(r.Hints, "two servers cannot spare one, so replication was not checked with this size")
+	}
+}
