@@ -132,6 +132,8 @@ var known = slices.Concat(
 	inScenarios(rare(obeysLateTimeoutNow), "Election Timeout", "chaos/Ambush"),
 	inScenarios(rare(countsEarlierReplies), "Read Index", "chaos/Ambush"),
 	inScenarios(rare(slowBacktracking), "Efficiency", "chaos/Ambush"),
+	inScenarios(rare(rejectsAfterSnapshot), "Progress", "chaos/Ambush"),
+	inScenarios(rejectsFirstEntries, "Catch-Up Liveness", "chaos/Ambush"),
 	inScenarios(candidateKeepsLeader, "Election Liveness", "chaos/Ambush"),
 )
 
