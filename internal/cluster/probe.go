@@ -224,7 +224,7 @@ func (c *Cluster) checkVoterLeads() {
 	}
 	timeout := c.patience()
 	hasMadeWay := func() bool {
-		_, newest := c.newestLeader(c.Others()) // Nobody needs to tell a removed replica about its successor.
+		_, newest := c.newestLeader(c.Others()) // A removed replica may never hear from its successor.
 		return c.Members().Votes(leader) || !c.Leads(leader, term) || newest > term
 	}
 	c.CheckProgress(c.Until(timeout, hasMadeWay),

@@ -13,7 +13,7 @@ import (
 )
 
 // Minorities means that the program works without each of its servers. One largest minority after the other is cut off.
-// So each server is also needed once, and one that has not really come back is found.
+// So each server is also needed once. This finds a server that has not rejoined the cluster.
 const Minorities sim.Promise = "minorities"
 
 // Promises are those that [Programs.Probe] can check. For [sim.Spare], servers that are down or disconnected count as
