@@ -16,6 +16,7 @@ import (
 	"slices"
 	"strings"
 	"time"
+	"weak"
 
 	"github.com/raftcheck/raftcheck/internal/disk"
 	"github.com/raftcheck/raftcheck/internal/goruntime/machine/raftcheck/protocol"
@@ -23,16 +24,18 @@ import (
 
 // files are the directory of a machine, and the simulated disk that follows it.
 type files struct {
-	dir      string
-	disk     *disk.Disk
-	modified map[*disk.File]time.Time
-	isStale  bool   // the directory must get the content of the disk
-	mayMiss  bool   // a process has called C or mapped a file, so it can change files without a record
-	missed   string // describes the first such change; the disk then no longer follows the directory
+	dir  string
+	disk *disk.Disk
+	// modified has weak keys, because a program may replace thousands of large files.
+	modified map[weak.Pointer[disk.File]]time.Time
+
+	isStale bool   // the directory must get the content of the disk
+	mayMiss bool   // a process has called C or mapped a file, so it can change files without a record
+	missed  string // describes the first such change; the disk then no longer follows the directory
 }
 
 func newFiles(dir string) *files {
-	return &files{dir: dir, disk: disk.New(), modified: map[*disk.File]time.Time{}, isStale: true}
+	return &files{dir: dir, disk: disk.New(), modified: map[weak.Pointer[disk.File]]time.Time{}, isStale: true}
 }
 
 // install puts files on the empty disk.
@@ -54,7 +57,7 @@ func (f *files) install(contents map[string]string, now time.Time) error {
 	}
 	f.disk.SyncAll()
 	for _, file := range f.disk.All() {
-		f.modified[file] = now
+		f.modified[weak.Make(file)] = now
 	}
 	return nil
 }
@@ -73,7 +76,7 @@ func (f *files) mount() error {
 	for name, file := range f.disk.All() {
 		name = filepath.Join(f.dir, name)
 		if info, err := os.Lstat(name); err == nil && info.Mode()&fs.ModeSymlink == 0 {
-			if err := os.Chtimes(name, f.modified[file], f.modified[file]); err != nil {
+			if err := os.Chtimes(name, f.modified[weak.Make(file)], f.modified[weak.Make(file)]); err != nil {
 				return err
 			}
 		}
@@ -245,7 +248,7 @@ func (in *instance) change(r protocol.Record) (err error) {
 		delete(in.openFiles, r.A)
 	}
 	for _, file := range changed {
-		in.files.modified[file] = in.wall()
+		in.files.modified[weak.Make(file)] = in.wall()
 	}
 	return err
 }
