@@ -26,6 +26,9 @@ type Program struct {
 
 	// Args returns the arguments of a server. It runs in its own directory, and may change only the files there.
 	Args func(Node) []string
+	// Init returns the arguments of a command that prepares a server's directory, such as "init". It may be nil. The
+	// program runs with them once before its first start, and must exit with status 0.
+	Init func(Node) []string
 	// Env returns further variables of a server's environment, such as "DEBUG=1".
 	Env func(Node) []string
 	// Files returns the files that are in a server's directory before its first start, by their relative paths.
@@ -46,6 +49,9 @@ type Program struct {
 	// Copies is the number of servers that have each key and vote on it, if that is not all of them. The program must
 	// accept writes while fewer than half of these are away. With 1 or 2, it promises nothing while a server is away.
 	Copies int
+	// LargestValue is the most bytes of a value, from 16 to 1,000,000. The default is the highest of these. Only some
+	// seeds have values of more than 16 bytes.
+	LargestValue int
 	// Joins means that server 0 starts a cluster of one, and the others join it. Each starts when the cluster
 	// answers. Otherwise all servers start at once.
 	Joins bool
@@ -88,8 +94,8 @@ func (n Node) List(format string) string {
 //
 // Get and Put are required. If one connection has Delete or CompareAndSet, all must have it.
 type Connection struct {
-	// Get returns the value of a key, or "" if the key does not exist. Keys and values are short, and have only
-	// letters, digits and hyphens.
+	// Get returns the value of a key, or "" if the key does not exist. Keys and values have only letters,
+	// digits and hyphens. Keys are short; for values, see [Program.LargestValue].
 	Get func(ctx context.Context, key string) (value string, err error)
 	// Put writes a key.
 	Put func(ctx context.Context, key, value string) error
@@ -101,6 +107,9 @@ type Connection struct {
 	// value that Get returns. Without it, a wrong copy stays hidden behind a server that forwards its reads. It is not
 	// used in a cluster with more servers than [Program.Copies].
 	GetLocal func(ctx context.Context, key string) (value string, err error)
+	// SetUp prepares the cluster before the first operation, for example with a table. It is called at one server
+	// after the other, until it returns no error. So it must be safe to repeat.
+	SetUp func(ctx context.Context) error
 	// Close is called after an error. The next operation then has a new connection. Without Close, the connection
 	// stays, and must recover by itself.
 	Close func()
@@ -130,6 +139,9 @@ func (p Program) Validate() error {
 	}
 	if p.Copies < 0 {
 		errs = append(errs, fmt.Errorf("raftiface: Program.Copies is %d, want at least 0", p.Copies))
+	}
+	if n := p.LargestValue; n != 0 && (n < 16 || n > 1_000_000) {
+		errs = append(errs, fmt.Errorf("raftiface: Program.LargestValue is %d, want 16 to 1000000", n))
 	}
 	for _, n := range p.Sizes {
 		if n < 1 || n > 64 {

@@ -1,6 +1,8 @@
 package etcd
 
 import (
+	"slices"
+	"strings"
 	"testing"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
@@ -29,6 +31,9 @@ func TestUpgrade(t *testing.T) {
 func TestLostWrite(t *testing.T) {
 	p := withKnownIssues(etcd())
 	p.Main, p.Version = p.Main+"@v3.5.4", "3.5.4"
+	p.Args = func(n raftiface.Node) []string { // This version lacks a flag.
+		return slices.DeleteFunc(etcd().Args(n), func(arg string) bool { return strings.Contains(arg, "catchup") })
+	}
 	p.Known = append(p.Known, mustFail("programs/PowerLosses", raftiface.KnownIssue{
 		Reason:  "a single server answers before it has synced its log",
 		Address: "https://github.com/etcd-io/etcd/issues/14370",

@@ -20,7 +20,7 @@ func TestServer(t *testing.T) {
 	}
 	suites.RunProgram(t, raftiface.Program{
 		Name: "kv on hashicorp/raft", Main: ".", Connect: connect, Decode: hashicorpraft.Decode,
-		Joins: true, AnyClocks: true,
+		Joins: true, AnyClocks: true, LargestValue: maxValueSize,
 		Args: func(n raftiface.Node) []string {
 			const format = "-address %[1]s:7000 -http %[1]s:8000 -max-log 50 -bootstrap=%t"
 			return strings.Fields(fmt.Sprintf(format, n.Host, n.Number == 0))

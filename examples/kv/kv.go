@@ -136,6 +136,13 @@ func (s *Server) Do(op *Op, reply *Reply) {
 	}
 }
 
+// Local returns the value of a key in the state of this server, which may be old.
+func (s *Server) Local(key string) string {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.state.Data[key]
+}
+
 func (s *Server) applyAll(applied <-chan raftiface.ApplyMsg) {
 	for {
 		select {

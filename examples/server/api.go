@@ -43,10 +43,11 @@ type session struct {
 //	PUT    /keys/{key}        stores the body
 //	PUT    /keys/{key}?old=x  stores the body if the value is x, and returns the value that it found
 //	DELETE /keys/{key}        removes the key
+//	GET    /local/{key}       returns the value in this server's own copy, which may be old
 //	GET    /leader            returns true if this server believes that it is the leader, and otherwise false
 //
 // After status 503, a write may or may not take effect.
-func newAPI(servers []raftiface.Peer, replica raftiface.Raft) http.Handler {
+func newAPI(servers []raftiface.Peer, replica raftiface.Raft, store *kv.Server) http.Handler {
 	a, mux := &api{servers: servers}, http.NewServeMux()
 	mux.HandleFunc("GET /keys/{key}", func(w http.ResponseWriter, r *http.Request) {
 		a.answer(w, r, kv.Op{Kind: "get", Key: r.PathValue("key")})
@@ -65,6 +66,10 @@ func newAPI(servers []raftiface.Peer, replica raftiface.Raft) http.Handler {
 	})
 	mux.HandleFunc("DELETE /keys/{key}", func(w http.ResponseWriter, r *http.Request) {
 		a.answer(w, r, kv.Op{Kind: "delete", Key: r.PathValue("key")})
+	})
+	mux.HandleFunc("GET /local/{key}", func(w http.ResponseWriter, r *http.Request) {
+		w.Header().Set("Content-Type", "text/plain; charset=utf-8")
+		io.WriteString(w, store.Local(r.PathValue("key")))
 	})
 	mux.HandleFunc("GET /leader", func(w http.ResponseWriter, _ *http.Request) {
 		_, isLeader := replica.GetState()

@@ -84,7 +84,7 @@ func run(ctx context.Context) error {
 	}
 	replica := store.Receivers()[0].(*raft.Raft)
 
-	web := &http.Server{Handler: newAPI(peers, replica), ReadTimeout: requestTimeout}
+	web := &http.Server{Handler: newAPI(peers, replica, store.(*kv.Server)), ReadTimeout: requestTimeout}
 	failed := make(chan error, 2)
 	go func() { failed <- servePeers(forPeers, replica, store.(*kv.Server)) }()
 	go func() { failed <- web.Serve(forClients) }()

@@ -16,7 +16,7 @@ import (
 
 func TestServer(t *testing.T) {
 	p := raftiface.Program{
-		Name: "server", Main: ".", Connect: connect, Decode: decode, AnyClocks: true,
+		Name: "server", Main: ".", Connect: connect, Decode: decode, AnyClocks: true, LargestValue: maxValueSize,
 		Args: func(n raftiface.Node) []string {
 			me := fmt.Sprint(n.Number)
 			return []string{"-peers", n.List("%s:7000"), "-me", me, "-http", n.Host + ":8000", "-max-log", "4000"}
@@ -30,9 +30,9 @@ func TestServer(t *testing.T) {
 }
 
 func connect(_ context.Context, n raftiface.Node) (raftiface.Connection, error) {
-	client, keys := &http.Client{Transport: &http.Transport{}}, "http://"+n.Host+":8000/keys/"
-	send := func(ctx context.Context, method, key, body string) (string, error) {
-		request, _ := http.NewRequestWithContext(ctx, method, keys+key, strings.NewReader(body))
+	client := &http.Client{Transport: &http.Transport{}}
+	send := func(ctx context.Context, method, path, body string) (string, error) {
+		request, _ := http.NewRequestWithContext(ctx, method, "http://"+n.Host+":8000"+path, strings.NewReader(body))
 		reply, err := client.Do(request)
 		if err != nil {
 			return "", err
@@ -44,13 +44,17 @@ func connect(_ context.Context, n raftiface.Node) (raftiface.Connection, error) 
 		}
 		return string(text), err
 	}
+	write := func(ctx context.Context, method, key, value string) error {
+		_, err := send(ctx, method, "/keys/"+key, value)
+		return err
+	}
 	return raftiface.Connection{
-		Get: func(ctx context.Context, key string) (string, error) { return send(ctx, "GET", key, "") },
-		Put: func(ctx context.Context, key, value string) error { _, err := send(ctx, "PUT", key, value); return err },
-
-		Delete: func(ctx context.Context, key string) error { _, err := send(ctx, "DELETE", key, ""); return err },
+		Get:      func(ctx context.Context, key string) (string, error) { return send(ctx, "GET", "/keys/"+key, "") },
+		GetLocal: func(ctx context.Context, key string) (string, error) { return send(ctx, "GET", "/local/"+key, "") },
+		Put:      func(ctx context.Context, key, value string) error { return write(ctx, "PUT", key, value) },
+		Delete:   func(ctx context.Context, key string) error { return write(ctx, "DELETE", key, "") },
 		CompareAndSet: func(ctx context.Context, key, old, value string) (bool, error) {
-			found, err := send(ctx, "PUT", key+"?old="+old, value)
+			found, err := send(ctx, "PUT", "/keys/"+key+"?old="+old, value)
 			return found == old, err
 		},
 	}, nil

@@ -121,7 +121,12 @@ func (cl *Client) Retry(within time.Duration, try func() (ok bool)) (ok bool) {
 // ReadAll makes the last reads of a run at a server, so that the history shows lost writes. It reads each key of the
 // history until it gets an answer. If that takes longer than patience, it returns false and the key.
 func (cl *Client) ReadAll(server int, patience time.Duration) (unread string, ok bool) {
-	for _, key := range cl.pool.Keys() {
+	return cl.ReadEach(cl.pool.Keys(), server, patience)
+}
+
+// ReadEach is [Client.ReadAll] for some keys.
+func (cl *Client) ReadEach(keys []string, server int, patience time.Duration) (unread string, ok bool) {
+	for _, key := range keys {
 		if !cl.Retry(patience, func() bool { _, ok := cl.GetFrom(server, key); return ok }) {
 			return key, false
 		}

@@ -39,6 +39,7 @@ type Pool struct {
 	newClient func() *Client
 	count     atomic.Int64
 	stopped   atomic.Bool    // by Stop
+	restEnd   atomic.Int64   // see Rest
 	running   sync.WaitGroup // the functions of Go
 	spares    [MostSpares]spare
 	spared    int     // counts the operations of spare clients
@@ -91,7 +92,7 @@ func (p *Pool) KeepBusy(cl *Client, keys *Keys) {
 			if cl.hasFailed && p.habits.ErrorPause > 0 {
 				pause, mix = pause+p.habits.ErrorPause, Reads
 			}
-			cl.Sleep(pause)
+			cl.Sleep(pause + max(0, time.Duration(p.restEnd.Load())-p.sim.Now()))
 			input := cl.Draw(mix, keys)
 			if cl.Do(input); !p.IsStopped() && keys.isInUse(input.Key) {
 				cl.followUp(input.Key)
@@ -99,6 +100,9 @@ func (p *Pool) KeepBusy(cl *Client, keys *Keys) {
 		}
 	})
 }
+
+// Rest lets the busy clients pause for d after their present operations. The caller has an instant of its own.
+func (p *Pool) Rest(d time.Duration) { p.restEnd.Store(int64(p.sim.Now() + d)) }
 
 // Go runs f on another goroutine. f must return soon after Stop.
 func (p *Pool) Go(f func()) { p.running.Go(func() { p.sim.Guard(f) }) }

@@ -39,6 +39,9 @@ func mixOf(share func(kind) int) (mix Mix) {
 
 // A Workload draws the operations of one client. Each write has a unique value. It is used by one goroutine at a time.
 type Workload struct {
+	// Suffix, if not nil, draws the end of each value.
+	Suffix func() string
+
 	client int
 	format string
 	rand   *rand.Rand
@@ -67,6 +70,9 @@ func (w *Workload) Make(k checker.Kind, key string) checker.Input {
 	if kindOf(k).hasValue {
 		w.values++
 		in.Value = fmt.Sprintf(w.format, w.client, w.values)
+		if w.Suffix != nil {
+			in.Value += w.Suffix()
+		}
 	}
 	if k == checker.CompareAndSet {
 		in.Expect = w.seen[key]
@@ -82,3 +88,6 @@ func (w *Workload) Saw(in checker.Input, out checker.Output) {
 		w.seen[in.Key] = in.Value
 	}
 }
+
+// Seen returns the latest value of a key that the client has read or written.
+func (w *Workload) Seen(key string) string { return w.seen[key] }

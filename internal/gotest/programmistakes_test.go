@@ -31,6 +31,18 @@ func connectWrongly(t *testing.T) func(context.Context, raftiface.Node) (raftifa
 		}
 		c, err := connectToStore(ctx, n)
 		get := c.Get
+		if mistake == "set-up" {
+			c.SetUp = func(context.Context) error { return errors.New("no such type") }
+		}
+		if mistake == "none, with a table" {
+			c.SetUp = func(ctx context.Context) error { return c.Put(ctx, "table", "1") }
+			get = func(ctx context.Context, key string) (string, error) {
+				if table, _ := send(ctx, "GET", n.Host+"/table", ""); table == "" {
+					return "", errors.New("no such table")
+				}
+				return send(ctx, "GET", n.Host+"/"+key, "")
+			}
+		}
 		c.Get = func(ctx context.Context, key string) (string, error) {
 			value, err := get(ctx, key)
 			if mistake == "missing key" && value == "" {
@@ -69,6 +81,9 @@ func TestMistakesInTheTestOfAProgram(t *testing.T) {
 		"an error for a missing key": {
 			client: "missing key", property: rules.ContractProgram, facts: "key that does not exist.*not found",
 		},
+		"a set-up that fails": {
+			client: "set-up", property: rules.ServiceLiveness, facts: "SetUp has failed .*no such type",
+		},
 		"t.Fatal in the client": {
 			client: "fatal", property: rules.ContractProgram, facts: `t.Fatal.*_test.go:\d+: no password`,
 		},
@@ -97,6 +112,13 @@ func TestMistakesInTheTestOfAProgram(t *testing.T) {
 		}
 		require.Positive(t, connections(noSteps))
 		require.Equal(t, connections(noSteps), connections(func(c *programs.Programs) { c.Leader() }))
+	})
+	t.Run("the set-up comes before the first operation", func(t *testing.T) {
+		p := built
+		p.Environ = append([]string{"MISTAKE=none, with a table"}, p.Environ...)
+		r := storeRun{steps: noSteps}.on(t, p)
+		require.Nil(t, r.Failure, "%v", r.Failure)
+		require.NotContains(t, string(r.Files["client.log"]), "no such table")
 	})
 	t.Run("Args expects more servers", func(t *testing.T) {
 		p := built

@@ -1,14 +1,20 @@
 package gotest
 
 import (
+	"bytes"
 	"context"
+	"errors"
 	"fmt"
 	"net/http"
+	"os"
+	"path/filepath"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/raftcheck/raftcheck/internal/machine"
+	"github.com/raftcheck/raftcheck/internal/programs"
 	"github.com/raftcheck/raftcheck/internal/rules"
 	"github.com/raftcheck/raftcheck/internal/scenario"
 	"github.com/raftcheck/raftcheck/internal/schedule"
@@ -26,19 +32,30 @@ func connectToQuorum(ctx context.Context, n raftiface.Node) (raftiface.Connectio
 	return conn, err
 }
 
+// runScenario runs one seed of a usual scenario.
+func runScenario(t *testing.T, p programs.Setup, name string, seed uint64) *rules.Result {
+	sc, err := scenario.Suite{Scenarios: schedule.ForProgram(p.Program)}.Find(name, "")
+	require.NoError(t, err)
+	return worker.New(t, scenario.Program(p), "", sc).Execute(worker.Options{Date: "2030-01-01"}, seed, false).Result
+}
+
+// These seeds of NoFaults have much data.
+const seedWithLargeValues, seedWithManyKeys = 3, 4
+
 // TestWhatAPassOfAProgramProves runs the usual scenarios on three servers of testdata/quorum.
 func TestWhatAPassOfAProgramProves(t *testing.T) {
 	built := prepare(t, raftiface.Program{
 		Name: "quorum", Main: "./testdata/quorum", Connect: connectToQuorum, Sizes: []int{3},
 		Options: raftiface.Options{Timing: raftiface.Timing{Election: 2 * time.Second}},
 	})
+	runWith := func(t *testing.T, p programs.Setup, bug string, name string, seed uint64) *rules.Result {
+		p.Args = func(n raftiface.Node) []string { return append([]string{bug, fmt.Sprint(n.Number)}, n.Hosts...) }
+		return runScenario(t, p, name, seed)
+	}
 	run := func(t *testing.T, bug string, copies int, name string) *rules.Result {
 		p := built
 		p.Copies = copies
-		p.Args = func(n raftiface.Node) []string { return append([]string{bug, fmt.Sprint(n.Number)}, n.Hosts...) }
-		sc, err := scenario.Suite{Scenarios: schedule.ForProgram(p.Program)}.Find(name, "")
-		require.NoError(t, err)
-		return worker.New(t, scenario.Program(p), "", sc).Execute(worker.Options{Date: "2030-01-01"}, 1, false).Result
+		return runWith(t, p, bug, name, 1)
 	}
 
 	t.Run("a correct server has evidence, also if it starts slowly", func(t *testing.T) {
@@ -77,4 +94,77 @@ func TestWhatAPassOfAProgramProves(t *testing.T) {
 		requireFailure(t, run(t, "hides-an-empty-copy", 0, "NoFaults"), rules.EqualCopies,
 			`the own copy of server 2 has "" for key k0`)
 	})
+	t.Run("a server acknowledges a write after it has waited for a majority in vain", func(t *testing.T) {
+		requireFailure(t, run(t, "gives-up", 0, "Partitions"), rules.Linearizability, "")
+	})
+	t.Run("a large value is cut", func(t *testing.T) {
+		requireFailure(t, runWith(t, built, "cuts-values", "NoFaults", seedWithLargeValues), rules.Linearizability,
+			`B, cut after 4096 bytes`)
+	})
+	t.Run("a program may refuse large values", func(t *testing.T) {
+		p := built
+		r := runWith(t, p, "limits-values", "NoFaults", seedWithLargeValues)
+		require.Nil(t, r.Failure, "%v", r.Failure)
+		require.Equal(t, "no server has accepted a value of 1000000 bytes", r.NotReached)
+		require.Regexp(t, "set Program.LargestValue.*the value is too large", r.Hints)
+
+		p.LargestValue = 1000
+		r = runWith(t, p, "limits-values", "NoFaults", seedWithLargeValues)
+		require.Nil(t, r.Failure, "%v", r.Failure)
+		require.Empty(t, r.NotReached)
+		require.Equal(t, 1000, r.Program.LargestValue)
+	})
+	t.Run("the number of keys is limited", func(t *testing.T) {
+		requireFailure(t, runWith(t, built, "has-1000-keys", "NoFaults", seedWithManyKeys), rules.EqualCopies,
+			"key once-.* is not linearizable")
+	})
+	t.Run("a command prepares the directory", func(t *testing.T) {
+		p := built
+		p.Supervised = true
+		requireFailure(t, runWith(t, p, "needs-init", "NoFaults", 1), rules.ServiceLiveness,
+			`server 0 has exited after each of its last \d\d starts.*run init first`)
+
+		p.Init = func(raftiface.Node) []string { return []string{"init", "0"} }
+		r := runWith(t, p, "needs-init", "PowerLosses", 1)
+		require.Nil(t, r.Failure, "%v", r.Failure)
+
+		p.Init = func(raftiface.Node) []string { return []string{"needs-init", "0"} }
+		requireFailure(t, runWith(t, p, "needs-init", "NoFaults", 1), rules.ServerError, "the command of Program.Init")
+	})
+}
+
+// TestCatchUpFindsAWrongSnapshot runs examples/server, whose followers forward their reads. A follower takes only the
+// index of a snapshot.
+func TestCatchUpFindsAWrongSnapshot(t *testing.T) {
+	if !machine.IsSimulated() {
+		const right = "if err := s.restore(m.Snapshot);"
+		const wrong = "s.state.Index = m.SnapshotIndex\nif err := error(nil);"
+		original, err := filepath.Abs("../../examples/kv/kv.go")
+		require.NoError(t, err)
+		source, err := os.ReadFile(original)
+		require.NoError(t, err)
+		require.Contains(t, string(source), right)
+		changed, overlay := filepath.Join(t.TempDir(), "kv.go"), filepath.Join(t.TempDir(), "overlay.json")
+		require.NoError(t, errors.Join(
+			os.WriteFile(changed, bytes.Replace(source, []byte(right), []byte(wrong), 1), 0o666),
+			os.WriteFile(overlay, fmt.Appendf(nil, `{"Replace": {%q: %q}}`, original, changed), 0o666)))
+		t.Setenv("GOFLAGS", os.Getenv("GOFLAGS")+" -overlay="+overlay)
+	}
+	p := prepare(t, raftiface.Program{
+		Name: "server", Main: "../../examples/server", Sizes: []int{3},
+		Args: func(n raftiface.Node) []string {
+			me := fmt.Sprint(n.Number)
+			return []string{"-peers", n.List("%s:7000"), "-me", me, "-http", n.Host + ":80", "-max-log", "20000"}
+		},
+		Connect: func(ctx context.Context, n raftiface.Node) (raftiface.Connection, error) {
+			own, _ := connectToQuorum(ctx, n)
+			conn, err := connectToStore(ctx, raftiface.Node{Host: n.Host + "/keys"})
+			conn.Delete, conn.GetLocal = nil, own.GetLocal
+			return conn, err
+		},
+		Options: raftiface.Options{Timing: raftiface.Timing{Election: time.Second}},
+	})
+	r := runScenario(t, p, "CatchUp", 1)
+	require.NotNil(t, r.Failure)
+	require.Contains(t, []rules.Property{rules.EqualCopies, rules.Linearizability}, r.Failure.Property, r.Failure)
 }

@@ -271,6 +271,12 @@ func (m *Machine) LosePower() []disk.Loss {
 	return losses
 }
 
+// SyncDisk syncs all files, as the command sync does. No process may run.
+func (m *Machine) SyncDisk() {
+	defer m.lock()()
+	m.files.disk.SyncAll()
+}
+
 // Terminate sends SIGTERM.
 func (m *Machine) Terminate() {
 	defer m.lock()()

@@ -68,32 +68,59 @@ func (c *Programs) probeMinorities(client *port) {
 }
 
 // serveWithout cuts off some servers until the others have accepted writes. Clients cannot reach them either, because
-// a client may follow a redirection.
+// a client may follow a redirection. Then both sides get reads, however long the election has taken.
 func (c *Programs) serveWithout(client *port, absent []int) {
 	if c.Separate(absent); slices.ContainsFunc(absent, c.Connected) { // A change has left out this partition.
 		return
 	}
 	for _, server := range absent {
-		link := c.Network().Link(c.Size(), server)
-		link.Cut()
-		defer link.Mend()
+		c.Network().Link(c.Size(), server).Cut()
 	}
 	present := c.Others(absent...)
-	if lack := c.awaitWrites(client, present); lack != "" {
+	last, lack := c.awaitWrites(client, present)
+	if lack != "" {
 		f := c.failureOfLiveness(fmt.Sprintf("none of the servers %v has %s within %v while the servers %v were away. "+
 			"They are a majority, and there was no other fault", present, lack, c.patience(), absent))
 		f.Context = append(f.Context, "if only some servers vote or have each key, set Program.Copies")
 		c.FailWith(f)
 	}
 	c.evidence.add(rules.ProgramEvidence{Absences: len(absent)})
+	c.readOldKeys(client, last.Server)
+	for _, server := range absent {
+		c.Network().Link(c.Size(), server).Mend()
+	}
+	for _, server := range absent {
+		if c.IsUp(server) {
+			c.hastyClient().GetFrom(server, last.Key)
+		}
+	}
 	c.Separate(nil)
+}
+
+// readOldKeys reads some keys from anywhere in the history. A wrong copy may show only while its server leads.
+func (c *Programs) readOldKeys(client *port, server int) {
+	const reads = 10
+	keys := c.pool.Keys()
+	for range reads {
+		if _, ok := client.GetFrom(server, keys[client.Rand.IntN(len(keys))]); !ok {
+			return
+		}
+	}
+}
+
+// hastyClient returns the client that asks servers that are cut off. A correct one does not answer.
+func (c *Programs) hastyClient() *port {
+	if c.hasty == nil {
+		c.hasty = c.newClient(c.timing.Election / 20)
+	}
+	return c.hasty
 }
 
 // awaitAll restarts the servers that are down, and waits until they are back and the program accepts writes.
 func (c *Programs) awaitAll(client *port) {
 	c.RestartAll()
 	c.evidence.recover(c.FaultsInEffect())
-	if lack := c.awaitWrites(client, c.Others()); lack != "" {
+	if _, lack := c.awaitWrites(client, c.Others()); lack != "" {
 		c.failLiveness(fmt.Sprintf("no server has %s within %v after the faults stopped", lack, c.patience()))
 	}
 	for i, s := range c.servers {
@@ -108,9 +135,9 @@ func (c *Programs) awaitAll(client *port) {
 	}
 }
 
-// awaitWrites asks some servers in turn until one has accepted a streak of writes. If that takes too long, it returns
-// what no server has done.
-func (c *Programs) awaitWrites(client *port, among []int) (lack string) {
+// awaitWrites asks some servers in turn until one has accepted a streak of writes, and returns the last one. If that
+// takes too long, it returns what no server has done.
+func (c *Programs) awaitWrites(client *port, among []int) (last clients.Operation, lack string) {
 	lack, tries := "answered a read", 0
 	accepts := func() bool {
 		server := among[tries%len(among)]
@@ -120,14 +147,15 @@ func (c *Programs) awaitWrites(client *port, among []int) (lack string) {
 		}
 		lack = fmt.Sprintf("accepted %d writes in a row", streak)
 		for range streak {
-			if _, ok := client.DoAt(server, client.Draw(clients.Mix{checker.Put}, c.keys)); !ok {
+			last = clients.Operation{Server: server, Input: client.Draw(clients.Mix{checker.Put}, c.keys)}
+			if _, ok := client.DoAt(server, last.Input); !ok {
 				return false
 			}
 		}
 		return true
 	}
 	if client.Retry(c.patience(), accepts) {
-		return ""
+		return last, ""
 	}
-	return lack
+	return last, lack
 }

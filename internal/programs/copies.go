@@ -7,24 +7,24 @@ import (
 	"github.com/raftcheck/raftcheck/internal/rules"
 )
 
-// compareCopies reads each key in the own copy of each server, if the connection can do that. No fault may be in
-// effect, and no other client may write.
+// compareCopies reads the own copy of each server, if the connection can do that. The client has read all keys. No
+// fault may be in effect, and no other client may write.
 func (c *Programs) compareCopies(client *port) {
 	if c.program.Copies > 0 && c.program.Copies < c.Size() { // Nothing says which servers have a key.
 		return
 	}
-	for _, key := range c.pool.Keys() {
-		var read checker.Output
-		for server := range c.servers {
+	for server := range c.servers {
+		for _, key := range c.keysAt(server) {
+			read := checker.Output{Value: client.Seen(key)}
 			var own reply
 			isEqual := func() bool {
 				own = client.ask(request{Server: server, Function: getLocal, Input: checker.Input{Key: key}})
 				client.Sleep(0)
 				return own.Lacking || !own.Failed && own.Output.Value == read.Value
 			}
-			isRead := server > 0
+			isRead := true
 			// A write with an unknown outcome may take effect even now, so each further try reads the key again.
-			agrees := isRead && isEqual() || client.Retry(c.patience(), func() bool {
+			agrees := isEqual() || client.Retry(c.patience(), func() bool {
 				read, isRead = client.Get(key)
 				return isRead && isEqual()
 			})

@@ -8,7 +8,8 @@
 //	copies.go        compares the own copies of the servers
 //	port.go          sends operations to the process of the clients
 //	serve.go         that process
-//	requests.go      the requests of random schedules
+//	requests.go      the requests of random schedules, and the last reads
+//	values.go        large values
 //	leader.go        finds the leader
 //	evidence.go      what a run has reached
 //	report.go        what a failure says about the program

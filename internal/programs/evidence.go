@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"sync"
 
+	"github.com/raftcheck/raftcheck/checker"
 	"github.com/raftcheck/raftcheck/internal/rules"
 )
 
@@ -11,9 +12,12 @@ import (
 type evidence struct {
 	mu         sync.Mutex
 	sum        rules.ProgramEvidence
-	repaired   int // the number of faults that have ended
-	busyWrites int // that were acknowledged to busy clients
-	hasBusy    bool
+	repaired   int             // the number of faults that have ended
+	busyWrites int             // that were acknowledged to busy clients
+	written    map[string]bool // the keys with an acknowledged write
+
+	// Only the goroutine of the scenario uses these.
+	hasBusy, awaitsSyncs bool
 }
 
 func (e *evidence) add(more rules.ProgramEvidence) {
@@ -30,9 +34,11 @@ func (e *evidence) recover(faults int) {
 }
 
 // acknowledge records a write that was acknowledged after a number of faults.
-func (e *evidence) acknowledge(faults int, isOfBusyClient bool) {
+func (e *evidence) acknowledge(write checker.Input, faults int, isOfBusyClient bool) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
+	e.written[write.Key] = true
+	e.sum.MostKeys, e.sum.LargestValue = len(e.written), max(e.sum.LargestValue, sizeOf(write.Value))
 	if faults > e.repaired {
 		e.sum.WritesInFaults++
 	} else {
@@ -52,6 +58,9 @@ func (c *Programs) addEvidence(r *rules.Result) {
 		r.NotReached = "a power loss was only kill -9, because " + missed
 	case c.evidence.hasBusy && c.evidence.busyWrites == 0 && r.Failure == nil:
 		r.NotReached = "no write of the busy clients was acknowledged"
+	case c.evidence.awaitsSyncs && c.program.Decode != nil && r.Program.Snapshots == 0 && r.Failure == nil:
+		r.NotReached = "no server received a snapshot. Let the program take one after about 50 writes, " +
+			"and keep few older entries"
 	}
 	if copies := c.program.Copies; 0 < copies && c.tolerance() < (c.Size()-1)/2 {
 		r.Hints = append(r.Hints, fmt.Sprintf("Program.Copies is %d, so at most %d of %d servers were away while the "+

@@ -8,6 +8,7 @@ import (
 	"regexp"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/raftcheck/raftcheck/checker"
@@ -103,6 +104,9 @@ type port struct {
 	isBusy  bool // see [Programs.StartBusyClients]
 	stays   bool
 	timeout time.Duration
+
+	freshKeys int         // that it has written
+	isTaken   atomic.Bool // A goroutine uses the patient client.
 }
 
 // NewClient returns a client. It tries each operation once, and asks the next server after an error.
@@ -111,6 +115,9 @@ func (c *Programs) NewClient() *clients.Client { return c.newClient(usualTimeout
 func (c *Programs) newClient(timeout time.Duration) *port {
 	cl := &port{Client: c.pool.Add(), c: c, timeout: timeout}
 	cl.Port, cl.server = cl, cl.ID%c.Size()
+	if c.largestValue > 0 {
+		cl.Suffix = func() string { return c.drawSize(cl.Client) }
+	}
 	return cl
 }
 
@@ -193,7 +200,7 @@ func (cl *port) Try(op clients.Operation) clients.Answer {
 		}
 	}
 	if !got.Failed && op.IsWritten(got.Output) {
-		c.evidence.acknowledge(c.FaultsInEffect(), cl.isBusy)
+		c.evidence.acknowledge(op.Input, c.FaultsInEffect(), cl.isBusy)
 		c.requests.mu.Lock()
 		defer c.requests.mu.Unlock()
 		c.requests.lastWriter = answer.Server

@@ -42,7 +42,10 @@ type Programs struct {
 	requests requests
 	keys     *clients.Keys
 	asker    *port // asks for the leader; nil before the first question
+	hasty    *port // or nil
+	loaders  []*port
 
+	largestValue    int  // in bytes; 0 means that all values are short
 	isAnsweredByAll bool // each server has answered a read before the faults
 	hasFormed       atomic.Bool
 	formation       time.Duration // from the start of the last server until all have got data
@@ -54,12 +57,16 @@ type Programs struct {
 type server struct {
 	machine  *machine.Machine
 	instance atomic.Pointer[sim.Instance] // the latest one, or nil
+	patient  *port                        // or nil
 
 	mu          sync.Mutex
 	binary      string
-	isStopping  bool   // after SIGTERM
-	isKilled    bool   // The latest process ends without a loss of power.
-	changesLeft int    // until the power fails; 0 means never
+	isStopping  bool // after SIGTERM
+	isKilled    bool // The latest process ends without a loss of power.
+	changesLeft int  // until the power fails; 0 means never
+	syncsLeft   int  // until synced gets a value; 0 means never
+	synced      chan struct{}
+	exits       int    // by itself, of the latest processes in a row
 	count       func() // counts a fault of the disk or of locks, once
 	log         []trace.Event
 	losses      []loss
@@ -90,6 +97,7 @@ func Run(t *testing.T, config sim.Config, p Setup, scenario func(c *Programs)) *
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))
 
 	c := &Programs{config: config, timing: p.Timing.WithDefaults(), program: p, machines: machines}
+	c.evidence.written = map[string]bool{}
 	c.keys = clients.NewKeys("k", keysInUse, writesPerKey)
 	all := raftiface.AllVoters(config.Replicas).Voters
 	c.Sim = sim.New(config, sim.System{
@@ -138,7 +146,7 @@ func (c *Programs) boot(in *sim.Instance) (crashed, kill func()) {
 		Printed:  func(line string) { c.print(in, line) },
 		Changing: func() { c.beforeChange(in) },
 		Syncing:  in.BeginSave,
-		Synced:   func() { in.Disk.Save(nil, nil) },
+		Synced:   func() { c.afterSync(in) },
 		Affected: func() { s.countFault() },
 		Received: func([]byte) {},
 		Exited:   func(exit machine.Exit) { c.Guard(func() { c.exited(in, exit) }) },
@@ -171,6 +179,7 @@ func (c *Programs) print(in *sim.Instance, line string) {
 // has not synced.
 func (c *Programs) crashed(in *sim.Instance) {
 	s, isKilled := c.servers[in.Node], false
+	s.endWait()
 	if s.update(func() { isKilled = s.isKilled }); isKilled || c.HasEnded() { // The report has the files as they were.
 		s.machine.Kill()
 		return
@@ -200,18 +209,27 @@ func (c *Programs) killOrReboot(in *sim.Instance) {
 	}
 }
 
-// restartDelay is how long a supervisor waits before it starts a server again.
-const restartDelay = time.Second
+// restartDelay returns how long a supervisor waits after some exits in a row. It backs off, as Kubernetes does.
+func restartDelay(exits int) time.Duration { return time.Second << min(max(0, exits-4), 3) }
 
 // exited handles a process that has ended by itself.
 func (c *Programs) exited(in *sim.Instance, exit machine.Exit) {
-	var wasAsked bool
-	c.servers[in.Node].update(func() { wasAsked = c.servers[in.Node].isStopping })
+	s, wasAsked, exits := c.servers[in.Node], false, 0
+	s.update(func() {
+		if wasAsked = s.isStopping; wasAsked || c.Now()-s.startedAt > c.timing.Election {
+			s.exits = 0
+		}
+		s.exits++
+		exits = s.exits
+	})
 	isExcused := exit.DiskFailed || exit.Crash == "" && (wasAsked || c.program.Supervised)
+	if c.isInit(in) {
+		wasAsked, isExcused = true, exit.Status == 0
+	}
 	if exit.Err != nil || exit.Hung || exit.Killed || !isExcused {
 		f := c.failureOf(fmt.Sprint("server ", in.Node), c.lastLines(in.Node, c.Now()), exit)
 		if f.Property == rules.ServerError && !f.External {
-			f.Causes = append(f.Causes, c.explainExit(in.Node))
+			f.Causes = append(f.Causes, c.explainExit(in))
 		}
 		c.Report(f)
 		c.kill(in)
@@ -220,7 +238,7 @@ func (c *Programs) exited(in *sim.Instance, exit machine.Exit) {
 	c.Note("server %d exits with status %d", in.Node, exit.Status)
 	c.killOrReboot(in)
 	if !wasAsked {
-		c.Network().AfterAs(uint64(in.Node), restartDelay, func() {
+		c.Network().AfterAs(uint64(in.Node), restartDelay(exits), func() {
 			if c.servers[in.Node].instance.Load() == in && !c.HasEnded() && !c.IsStopping() {
 				c.Note("the supervisor restarts server %d", in.Node)
 				c.Guard(func() { c.Boot(in.Node) })
@@ -263,15 +281,4 @@ func (c *Programs) settle() {
 			"only a server that answered")
 	}
 	c.compareCopies(client)
-}
-
-func (c *Programs) readAll(client *port, server int) {
-	if key, ok := client.ReadAll(server, c.patience()); !ok {
-		who := fmt.Sprintf("server %d has not", server)
-		if server == clients.AnyServer {
-			who = "no server has"
-		}
-		c.failLiveness(fmt.Sprintf("%s answered a read of key %s within %v after the faults stopped",
-			who, key, c.patience()))
-	}
 }

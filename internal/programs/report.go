@@ -124,7 +124,10 @@ func (c *Programs) failureOfLiveness(what string) rules.Failure {
 	f := c.Failure(rules.ServiceLiveness, what)
 	for i, s := range c.servers {
 		s.update(func() { f.Detail += fmt.Sprintf("server %d:\n%s\n", i, s.stacks) })
-		if c.hasStarted(i) && !c.IsUp(i) {
+		exits := 0
+		if s.update(func() { exits = s.exits }); exits > 1 && c.Now()-s.startedAt < 2*restartDelay(exits) {
+			f.Causes = append(f.Causes, fmt.Sprintf("server %d has exited after each of its last %d starts", i, exits))
+		} else if c.hasStarted(i) && !c.IsUp(i) {
 			f.Causes = append(f.Causes, fmt.Sprintf("server %d is not running", i))
 		}
 	}
@@ -151,6 +154,19 @@ func (c *Programs) describeErrors(since time.Duration) string {
 			e.server, e.times, e.last.Seconds(), shorten(e.text))
 	}
 	return text
+}
+
+// describeLastError quotes the latest error that the client has returned since a time, without that time.
+func (c *Programs) describeLastError(since time.Duration) string {
+	c.requests.mu.Lock()
+	defer c.requests.mu.Unlock()
+	last := &clientError{last: since}
+	for _, e := range c.requests.errors {
+		if e.last >= last.last {
+			last = e
+		}
+	}
+	return "The last error was: " + last.text
 }
 
 // explain implements [sim.System.Explain]. The servers of an abandoned run may still change.

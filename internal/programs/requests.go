@@ -1,22 +1,120 @@
 package programs
 
 import (
+	"fmt"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"github.com/raftcheck/raftcheck/checker"
 	"github.com/raftcheck/raftcheck/internal/clients"
 )
 
-// Write lets up to n idle clients write, each at another server. It does not wait for them.
+// freshPrefix begins each key that is written only once. So no later write hides the loss of its value.
+const freshPrefix = "once-"
+
+func isFresh(key string) bool { return strings.HasPrefix(key, freshPrefix) }
+
+// putFreshKey writes a key that no other write has.
+func (cl *port) putFreshKey(server int) (ok bool) {
+	cl.freshKeys++
+	_, ok = cl.DoAt(server, cl.Make(checker.Put, fmt.Sprintf("%s%d-%d", freshPrefix, cl.ID, cl.freshKeys)))
+	return ok
+}
+
+// Write lets idle clients write at up to n servers, the leader first. It does not wait for them. At each server, one
+// client writes a busy key. Another one writes a fresh key, and waits long for a server that cannot reach a majority.
 func (c *Programs) Write(n int) {
 	for i := range min(n, c.Size()) {
 		server := c.NextAfter(max(0, c.Roles().Leader), i)
 		c.pool.OnSpare(clients.MostSpares, func(cl *clients.Client) {
 			cl.DoAt(server, cl.Draw(clients.Writes, c.keys))
 		})
+		c.Step()
+		patient := c.patientClient(server)
+		if !patient.isTaken.Swap(true) {
+			c.Go(func() {
+				defer patient.isTaken.Store(false)
+				patient.putFreshKey(server)
+			})
+		}
 	}
+}
+
+// patientClient returns the client that waits long for one server.
+func (c *Programs) patientClient(server int) *port {
+	s := c.servers[server]
+	if s.patient == nil {
+		s.patient = c.newClient(3 * c.timing.Election)
+	}
+	return s.patient
 }
 
 // Read lets idle clients read at each server. It does not wait for them.
 func (c *Programs) Read() {
 	for server := range c.Size() {
 		c.pool.OnSpare(clients.MostSpares, func(cl *clients.Client) { cl.DoAt(server, cl.Draw(clients.Reads, c.keys)) })
+	}
+}
+
+// loaders is the number of clients of [Programs.Load].
+const loaders = 8
+
+// Load writes fresh keys until n of them are acknowledged, or until a time has passed.
+func (c *Programs) Load(n int, within time.Duration) {
+	c.Step()
+	for len(c.loaders) < loaders {
+		c.loaders = append(c.loaders, c.newClient(c.timing.Election/5))
+	}
+	var written atomic.Int64
+	var functions []func()
+	deadline := c.Now() + within
+	for _, cl := range c.loaders {
+		functions = append(functions, func() {
+			for written.Load() < int64(n) && c.Now() < deadline {
+				if cl.putFreshKey(clients.AnyServer) {
+					written.Add(1)
+				} else {
+					cl.Sleep(errorPause)
+				}
+			}
+		})
+	}
+	c.InBackground(functions...)()
+	c.Step()
+	c.Note("%d new keys are written", written.Load())
+}
+
+// Rest lets the busy clients pause, and waits as long. So an outage of a minute costs few operations.
+func (c *Programs) Rest(d time.Duration) {
+	c.Step()
+	c.Note("the busy clients rest for %v", d)
+	c.pool.Rest(d)
+	c.Sleep(d)
+}
+
+// keysAt returns the keys of the history that a client reads at a server in the end. Fresh keys may be thousands, so
+// each server gets a share of them.
+func (c *Programs) keysAt(server int) []string {
+	fresh := 0
+	return slices.DeleteFunc(c.pool.Keys(), func(key string) bool {
+		if !isFresh(key) || server == clients.AnyServer {
+			return false
+		}
+		fresh++
+		return fresh%c.Size() != server
+	})
+}
+
+// readAll makes the last reads at a server.
+func (c *Programs) readAll(client *port, server int) {
+	if key, ok := client.ReadEach(c.keysAt(server), server, c.patience()); !ok {
+		who := fmt.Sprintf("server %d has not", server)
+		if server == clients.AnyServer {
+			who = "no server has"
+		}
+		c.failLiveness(fmt.Sprintf("%s answered a read of key %s within %v after the faults stopped",
+			who, key, c.patience()))
 	}
 }

@@ -29,6 +29,7 @@ const (
 	isLeader = "IsLeader"
 	join     = "Join"
 	getLocal = "GetLocal"
+	setUp    = "SetUp"
 )
 
 // A request asks a client to call a function of its connection once.
@@ -124,7 +125,7 @@ func (c *connections) execute(r request) reply {
 	}
 	result, err := perform(ctx, conn, r)
 	if err != nil {
-		result = reply{ID: r.ID, Failed: true, Error: err.Error()}
+		result = reply{ID: r.ID, Failed: true, Error: shorten(err.Error())}
 	}
 	if err == nil || conn.Close == nil {
 		conn = c.swap(r, conn) // The test has made another one if this call came back late.
@@ -140,6 +141,7 @@ func perform(ctx context.Context, conn *raftiface.Connection, r request) (result
 	result.ID, result.Kinds = r.ID, slices.Sorted(maps.Keys(calls))
 	switch call := calls[r.Input.Kind]; {
 	case call != nil:
+		r.Input.Value, r.Input.Expect = expand(r.Input.Value), expand(r.Input.Expect)
 		result.Output, err = call(ctx, r.Input)
 	case r.Function == isLeader && conn.IsLeader != nil:
 		result.IsLeader, err = conn.IsLeader(ctx)
@@ -147,8 +149,11 @@ func perform(ctx context.Context, conn *raftiface.Connection, r request) (result
 		result.Output.Value, err = conn.GetLocal(ctx, r.Input.Key)
 	case r.Function == join && conn.Join != nil:
 		err = conn.Join(ctx, nodeOf(r.Joiner, r.Servers))
+	case r.Function == setUp && conn.SetUp != nil:
+		err = conn.SetUp(ctx)
 	default:
 		result.Lacking = true
 	}
+	result.Output.Value = abridge(result.Output.Value)
 	return result, err
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/raftcheck/raftcheck/internal/rules"
 	"github.com/raftcheck/raftcheck/internal/sim"
 	"github.com/raftcheck/raftcheck/labrpc/trace"
+	"github.com/raftcheck/raftcheck/raftiface"
 )
 
 // begin starts the clients and the servers, and waits until the cluster answers. So the faults hit a cluster that has
@@ -23,9 +24,13 @@ func (c *Programs) begin() {
 	client := c.newClient(usualTimeout)
 	var lastStart time.Duration
 	for i := range c.servers {
+		c.initialize(i)
 		c.SleepBriefly()
 		c.Boot(i)
 		lastStart = c.Now()
+		if c.program.Joins && i == 0 || !c.program.Joins && i == c.Size()-1 {
+			c.setUp(client)
+		}
 		if c.program.Joins {
 			c.awaitJoin(client, i)
 		}
@@ -47,12 +52,50 @@ func (c *Programs) begin() {
 	})
 }
 
+// initialize runs the command of [raftiface.Program.Init] to its end.
+func (c *Programs) initialize(server int) {
+	if c.program.Init == nil {
+		return
+	}
+	c.SleepBriefly()
+	c.Boot(server)
+	s := c.servers[server]
+	if !c.Until(c.patience(), s.instance.Load().IsDown) {
+		c.Fail(rules.ContractProgram, fmt.Sprintf("the command of Program.Init has not exited within %v", c.patience()),
+			c.describeStart(server), quoteLog(fmt.Sprint("server ", server), c.lastLines(server, c.Now())))
+	}
+	s.machine.SyncDisk()
+}
+
+// isInit reports whether an instance runs the command of [raftiface.Program.Init].
+func (c *Programs) isInit(in *sim.Instance) bool { return c.program.Init != nil && in.Start == 1 }
+
+// setUp calls [raftiface.Connection.SetUp] at the running servers in turn, until it succeeds.
+func (c *Programs) setUp(client *port) {
+	function, tries, got := setUp, 0, reply{}
+	isDone := client.Retry(c.patience(), func() bool {
+		for ; !c.hasStarted(tries % c.Size()); tries++ {
+		}
+		got = client.ask(request{Function: setUp, Server: tries % c.Size()})
+		tries++
+		client.Sleep(0)
+		c.StopIfFailed()
+		return !got.Failed
+	})
+	if got.NotSent {
+		function = "Connect"
+	}
+	if !isDone {
+		c.failLiveness(fmt.Sprintf("%s has failed for %v after the servers started", function, c.patience()))
+	}
+}
+
 // commandOf asks the functions of the test for the command of a process.
 func (c *Programs) commandOf(in *sim.Instance) (command machine.Command) {
 	defer func() {
 		if v := recover(); v != nil {
-			f := c.Failure(rules.ContractProgram,
-				fmt.Sprintf("Args, Env or Files panicked for server %d in a cluster of %d: %v", in.Node, c.Size(), v))
+			f := c.Failure(rules.ContractProgram, fmt.Sprintf(
+				"Args, Init, Env or Files panicked for server %d in a cluster of %d: %v", in.Node, c.Size(), v))
 			f.Detail = string(debug.Stack())
 			f.Places = bubble.Culprit(f.Detail)
 			f.Causes = []string{"if the program does not support this number of servers, set Program.Sizes"}
@@ -60,8 +103,12 @@ func (c *Programs) commandOf(in *sim.Instance) (command machine.Command) {
 		}
 	}()
 	node := nodeOf(in.Node, c.Size())
-	node.Restarted = in.Start > 1
-	command.Args = append([]string{c.program.Name}, c.program.Args(node)...)
+	node.Restarted = in.Start > 2 || in.Start == 2 && c.program.Init == nil
+	args := c.program.Args
+	if c.isInit(in) {
+		args = c.program.Init
+	}
+	command.Args = append([]string{c.program.Name}, args(node)...)
 	if c.program.Env != nil {
 		command.Env = c.program.Env(node)
 	}
@@ -92,8 +139,11 @@ func (c *Programs) awaitJoin(client *port, server int) {
 	c.awaitFirstWrite(client, fmt.Sprintf("after server %d started", server))
 }
 
-// observe notices that a server gets data from another one.
+// observe notices that a server gets data or a snapshot from another one.
 func (c *Programs) observe(e trace.Event) {
+	if e.Kind == trace.Delivered && e.Message.Raft != nil && e.Message.Raft.Kind == raftiface.MessageInstallSnapshot {
+		c.evidence.add(rules.ProgramEvidence{Snapshots: 1})
+	}
 	if e.Kind == trace.Delivered && max(e.From, e.To) < c.Size() && e.Message.Size > 0 && !c.hasFormed.Load() {
 		s := c.servers[e.To]
 		s.update(func() { s.heardAt = e.At })
@@ -154,12 +204,15 @@ func (c *Programs) checkGetOfMissingKey(client *port) {
 }
 
 // explainExit says what the test may have to change if a server has exited by itself.
-func (c *Programs) explainExit(server int) string {
+func (c *Programs) explainExit(in *sim.Instance) string {
 	const supervise = "if a supervisor restarts the program after such an exit, set Program.Supervised"
-	if c.hasFormed.Load() {
+	switch {
+	case c.isInit(in):
+		return "this was the command of Program.Init: " + c.describeStart(in.Node)
+	case c.hasFormed.Load():
 		return supervise
 	}
-	return c.describeStart(server) + "\n" + supervise
+	return c.describeStart(in.Node) + "\n" + supervise
 }
 
 // describeStart has the arguments of a server, and the beginning of its log. A program prints an error about a flag

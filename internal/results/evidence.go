@@ -84,7 +84,7 @@ func (r *Results) Summary() (lines []string) {
 		lines = append(lines, e.promises())
 	}
 	if e.Program != nil {
-		lines = append(lines, describeProgram(*e.Program))
+		lines = append(lines, describeProgram(*e.Program)...)
 	}
 	if hasOthers {
 		lines = append(lines,
@@ -103,13 +103,20 @@ func (e Evidence) promises() string {
 	return "promises that probes checked: " + strings.Join(counts, ", ")
 }
 
-func describeProgram(e rules.ProgramEvidence) string {
-	copies := "no server's own copy was compared"
+func describeProgram(e rules.ProgramEvidence) []string {
+	copies, snapshots := "no server's own copy was compared", "no snapshot was seen"
 	if e.Copies > 0 {
 		copies = count(e.Copies, "value") + " of the servers' own copies compared"
 	}
-	return fmt.Sprintf("%s acknowledged during faults, and %d between them; a server was away %s while the others "+
-		"had to serve; %s", count(e.WritesInFaults, "write"), e.WritesBetween, count(e.Absences, "time"), copies)
+	if e.Snapshots > 0 {
+		snapshots = count(e.Snapshots, "snapshot") + " sent"
+	}
+	return []string{
+		fmt.Sprintf("%s acknowledged during faults, and %d between them; up to %s, and values of up to %s",
+			count(e.WritesInFaults, "write"), e.WritesBetween, count(e.MostKeys, "key"), count(e.LargestValue, "byte")),
+		fmt.Sprintf("a server was away %s while the others had to serve; %s; %s",
+			count(e.Absences, "time"), snapshots, copies),
+	}
 }
 
 func (e Evidence) seeds() string {

@@ -174,12 +174,18 @@ type ProgramEvidence struct {
 	Absences int `json:"absences"`
 	// Copies counts the values in the own copies of servers that were compared with a read.
 	Copies int `json:"copies"`
+	// Snapshots counts the messages with a snapshot that reached a server. Only a decoder shows them.
+	Snapshots int `json:"snapshots"`
+	// MostKeys is the highest number of keys that a run has written, and LargestValue the most bytes of one write.
+	MostKeys     int `json:"most_keys"`
+	LargestValue int `json:"largest_value"`
 }
 
 // Plus returns the sum of two runs.
 func (e ProgramEvidence) Plus(other ProgramEvidence) ProgramEvidence {
 	return ProgramEvidence{
 		e.WritesInFaults + other.WritesInFaults, e.WritesBetween + other.WritesBetween,
-		e.Absences + other.Absences, e.Copies + other.Copies,
+		e.Absences + other.Absences, e.Copies + other.Copies, e.Snapshots + other.Snapshots,
+		max(e.MostKeys, other.MostKeys), max(e.LargestValue, other.LargestValue),
 	}
 }

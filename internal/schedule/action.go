@@ -67,6 +67,13 @@ const (
 	Speed       Kind = "speed"        // lets the clocks of a Replica run at Count percent of the true speed
 )
 
+// These kinds are for whole programs, too. The time of the schedule stands still during them.
+const (
+	Load       Kind = "load"        // writes Count new keys, for at most the time For
+	Rest       Kind = "rest"        // lets the busy clients pause For a time
+	AwaitSyncs Kind = "await-syncs" // waits for Count syncs of a Replica, for at most the time For
+)
+
 // membership returns the configuration of a [Change].
 func (a Action) membership() raftiface.Membership {
 	return raftiface.Membership{Voters: a.Groups[0], Learners: a.Groups[1]}

@@ -10,5 +10,6 @@
 //	cues.go                            its actions
 //	absence.go                         clients of a service that are cut off for long
 //	programs.go, programfaults.go      the scenarios for whole programs
+//	catchup.go                         their scenario CatchUp
 //	reduce.go                          the search for a smaller schedule
 package schedule

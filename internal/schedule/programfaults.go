@@ -1,6 +1,7 @@
 package schedule
 
 import (
+	"slices"
 	"time"
 
 	"github.com/raftcheck/raftcheck/internal/sim"
@@ -8,6 +9,17 @@ import (
 )
 
 // These faults need the machines of a whole program.
+
+// withWrites lets each server get writes just after a fault has begun, while a leader still believes that it leads.
+func withWrites(f fault) fault {
+	return func(g *generator, at Moment) Moment {
+		first := len(g.Actions)
+		end := f(g, at)
+		write := Action{At: at + Moment(time.Millisecond), Do: Write, Count: g.Replicas}
+		g.Actions = slices.Insert(g.Actions, first, write) // A probe may replace the last action.
+		return end
+	}
+}
 
 func (g *generator) reset(at Moment) Moment {
 	for range 1 + g.rand.IntN(8) {

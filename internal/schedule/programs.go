@@ -1,6 +1,7 @@
 package schedule
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -32,8 +33,8 @@ var families = []family{
 	{
 		name: "Partitions", claim: "A server that is cut off does not answer with old data.", isOfNetwork: true,
 		faults: []fault{
-			(*generator).isolate, (*generator).isolate, (*generator).split,
-			(*generator).cutOneWay,
+			withWrites((*generator).isolate), withWrites((*generator).isolate), withWrites((*generator).split),
+			withWrites((*generator).cutOneWay),
 		},
 	},
 	{
@@ -100,7 +101,12 @@ func programGenerators(p raftiface.Program) (all []random) {
 		})
 	}
 	lacks := ""
-	if p.From == "" {
+	if slices.Max(sizes) < 3 {
+		lacks = "three servers"
+	}
+	add("CatchUp", "A server that has missed many writes gets them all, also if it is hit meanwhile.", 4, lacks,
+		func(seed uint64) Schedule { return newProgramGenerator(p, seed, "CatchUp", true).catchUp() })
+	if lacks = ""; p.From == "" {
 		lacks = "Program.From"
 	}
 	add("Upgrade", "The cluster keeps its data while one server after the other gets another version.", 3, lacks,
@@ -131,6 +137,12 @@ func newProgramGenerator(p raftiface.Program, seed uint64, name string, needsNet
 	}
 	g.Replicas = sizes[(seed-1)%uint64(len(sizes))]
 	g.Clients, g.Length = max(4, 2*g.Replicas), g.span(20*time.Second, 20*time.Second)
+	switch { // Much data costs time, so few seeds have it. The divisors are prime, so each size gets such seeds.
+	case seed%5 == 3:
+		g.ValueBytes = cmp.Or(p.LargestValue, mostValue)
+	case seed%11 == 4:
+		g.add(0, Action{Do: Load, Count: 1100 + g.rand.IntN(2000), For: g.span(20*time.Second, 20*time.Second)})
+	}
 	return g
 }
 

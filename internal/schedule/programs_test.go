@@ -22,6 +22,23 @@ func TestDefaultRunOfAProgramHasEachSize(t *testing.T) {
 	}
 }
 
+func TestDefaultRunOfAProgramHasMuchData(t *testing.T) {
+	var large, many []string
+	for _, sc := range programGenerators(raftiface.Program{}) {
+		for seed := 1; seed <= sc.Seeds && sc.Lacks == ""; seed++ {
+			s := sc.generate(Program, uint64(seed), raftiface.Implementation{})
+			if s.ValueBytes == 1_000_000 && s.Replicas > 1 {
+				large = append(large, sc.Name)
+			}
+			if slices.ContainsFunc(s.Actions, func(a Action) bool { return a.Do == Load && a.Count > 1000 }) {
+				many = append(many, sc.Name)
+			}
+		}
+	}
+	require.Subset(t, large, []string{"PowerLosses", "CatchUp"})
+	require.Subset(t, many, []string{"CatchUp"})
+}
+
 func TestClocksNeedPermission(t *testing.T) {
 	var lacking []string
 	for _, sc := range programGenerators(raftiface.Program{}) {

@@ -136,8 +136,12 @@ func (d *reducer) fewerOperations() {
 	})
 }
 
-// fewerClients halves the busy clients of a whole program.
+// fewerClients makes the values of a whole program short, and halves its busy clients.
 func (d *reducer) fewerClients() {
+	if candidate := d.best; candidate.ValueBytes > 0 {
+		candidate.ValueBytes = 0
+		d.try(candidate)
+	}
 	for candidate := d.best; candidate.Clients > 1; candidate = d.best {
 		if candidate.Clients /= 2; !d.try(candidate) {
 			return

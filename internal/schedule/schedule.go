@@ -27,6 +27,8 @@ type Schedule struct {
 	SnapshotEvery int `json:"snapshot_every,omitempty"`
 	// Clients is the number of further clients of a whole program, which read and write all the time.
 	Clients int `json:"clients,omitempty"`
+	// ValueBytes is the size of the largest value of these clients. 0 means that all values are short.
+	ValueBytes int `json:"value_bytes,omitempty"`
 	// Upgrades means that the servers of a whole program start with its other version.
 	Upgrades bool `json:"upgrades,omitempty"`
 	// Length is the duration of faults and operations.
@@ -125,6 +127,8 @@ func (s Schedule) Validate() error {
 		return fmt.Errorf("snapshot_every is %d, want at least 0", s.SnapshotEvery)
 	case s.Clients < 0:
 		return fmt.Errorf("clients is %d, want at least 0", s.Clients)
+	case s.ValueBytes < 0:
+		return fmt.Errorf("value_bytes is %d, want at least 0", s.ValueBytes)
 	case s.Length < 0:
 		return fmt.Errorf("length is %v, want at least 0", time.Duration(s.Length))
 	}
@@ -173,7 +177,8 @@ const (
 	mostCount     = 10_000  // commands, saves before a crash, or calls of Lock for one that stalls
 	mostKilobytes = 10_000  // of the commands of an action
 	mostText      = 64 << 10
-	mostBytes     = 64 << 20 // of a file
+	mostValue     = 1_000_000 // bytes, for a whole program
+	mostBytes     = 64 << 20  // of a file
 	longest       = Moment(24 * time.Hour)
 
 	mostServiceClients = 12 // The network of a service has room for few clients, and probes need some of them.
@@ -184,6 +189,7 @@ func (s Schedule) bounded() error {
 	return cmp.Or(
 		atMost("replicas", s.Replicas, mostReplicas),
 		atMost("clients", s.Clients, mostClients),
+		atMost("value_bytes", s.ValueBytes, mostValue),
 		atMost("length", s.Length, longest),
 		atMost("the number of actions", len(s.Actions), mostParts),
 		atMost("the number of operations", len(s.Operations), mostParts),

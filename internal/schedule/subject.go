@@ -61,6 +61,9 @@ func (s Schedule) setRun(sc *scenario.Scenario) {
 	case Program:
 		sc.StartsOld = s.Upgrades
 		sc.Program = func(c *programs.Programs) {
+			if s.ValueBytes > 0 {
+				c.UseLargeValues(s.ValueBytes)
+			}
 			c.StartBusyClients(s.Clients)
 			formed := Moment(c.Now())
 			s.timed(func(at Moment) Moment { return formed + at }).run(c.Sim, c)
@@ -78,6 +81,7 @@ func (s Schedule) validateSubject() error {
 		{`"members"`, s.Members != 0, s.Subject == Raft},
 		{`"snapshot_every"`, s.SnapshotEvery != 0, s.Subject == Raft},
 		{`"clients"`, s.Clients != 0, s.Subject == Program},
+		{`"value_bytes"`, s.ValueBytes != 0, s.Subject == Program},
 		{`"upgrades"`, s.Upgrades, s.Subject == Program},
 		{`"replica" of an operation`, asksOne, s.Subject != Service},
 	} {
@@ -98,6 +102,9 @@ func (op Operation) validateFor(subject Subject) error {
 		return fmt.Errorf(`want a "value", because for %s "" means that the key does not exist`, subject)
 	case subject == Program && (op.Key == "" || !plainWord.MatchString(op.Key+op.Value+op.Expect)):
 		return fmt.Errorf("%v: want a key, and only letters, digits and hyphens for %s", op.Input, subject)
+	case subject == Program && max(len(op.Value), len(op.Expect)) > programs.LongestName:
+		return fmt.Errorf(`want values of at most %d bytes for %s; "1-1-5000B" stands for one of 5000 bytes`,
+			programs.LongestName, subject)
 	case subject == Service && op.Client > mostServiceClients:
 		return fmt.Errorf("client is %d, want at most %d for %s", op.Client, mostServiceClients, subject)
 	}

@@ -120,6 +120,15 @@ var verbs = map[Kind]verb{
 	Speed: {replica: true, count: true, do: onProgram(func(c *programs.Programs, a Action, server int) {
 		c.SetClock(server, 0, a.Count)
 	})},
+	Load: {count: true, span: true, waits: true, do: onProgram(func(c *programs.Programs, a Action, _ int) {
+		c.Load(a.Count, time.Duration(a.For))
+	})},
+	Rest: {span: true, waits: true, do: onProgram(func(c *programs.Programs, a Action, _ int) {
+		c.Rest(time.Duration(a.For))
+	})},
+	AwaitSyncs: {replica: true, count: true, span: true, waits: true, do: onProgram(
+		func(c *programs.Programs, a Action, server int) { c.AwaitSyncs(server, a.Count, time.Duration(a.For)) },
+	)},
 }
 
 // perform performs the action. It does nothing if the action needs a role that no replica has.

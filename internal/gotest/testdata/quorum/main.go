@@ -41,6 +41,13 @@ func main() {
 	if bug == "sleeps" { // This is correct.
 		time.Sleep(30 * time.Second)
 	}
+	if bug == "init" { // This is a command for the operator.
+		check(os.WriteFile("initialized", []byte("yes"), 0o666))
+		return
+	}
+	if mark, _ := os.ReadFile("initialized"); bug == "needs-init" && string(mark) != "yes" {
+		log.Fatal("run init first")
+	}
 	load()
 	if bug == "maps" {
 		changeMappedFile()
@@ -78,7 +85,10 @@ func load() {
 func keep(e entry) entry {
 	mu.Lock()
 	defer mu.Unlock()
-	if e.isAfter(latest[e.Key]) {
+	if e.isAfter(latest[e.Key]) && (bug != "has-1000-keys" || len(latest) < 1000 || latest[e.Key].Version > 0) {
+		if bug == "cuts-values" {
+			e.Value = e.Value[:min(len(e.Value), 4096)]
+		}
 		check(json.NewEncoder(file).Encode(e))
 		if bug != "maps" {
 			check(file.Sync())
@@ -144,6 +154,9 @@ func serveClient(w http.ResponseWriter, r *http.Request) {
 	}
 	value, err := io.ReadAll(r.Body)
 	e := entry{Key: r.PathValue("key")}
+	if bug == "limits-values" && len(value) > 1000 { // This is correct.
+		err = errors.New("the value is too large")
+	}
 	if err == nil {
 		e, err = askMajority(r.Context(), e)
 	}
@@ -155,6 +168,10 @@ func serveClient(w http.ResponseWriter, r *http.Request) {
 	}
 	if err == nil {
 		_, err = askMajority(r.Context(), e)
+	}
+	if bug == "gives-up" && r.Method == http.MethodPut && err != nil {
+		time.Sleep(2 * time.Second)
+		err = nil
 	}
 	if err != nil {
 		http.Error(w, err.Error(), http.StatusServiceUnavailable)

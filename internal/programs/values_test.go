@@ -1,0 +1,28 @@
+package programs
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+func TestOnlyAnIntactValueGetsItsName(t *testing.T) {
+	const name = "4-6-5000B"
+	whole := expand(name)
+	require.Regexp(t, "^"+name+"[a-z]+$", whole)
+	require.Len(t, whole, 5000)
+	require.Equal(t, "4-6", expand("4-6"))
+	for bytes, want := range map[string]string{
+		"":                              "",
+		"4-6":                           "4-6",
+		whole:                           name,
+		name:                            name + ", cut after 9 bytes",
+		whole[:4096]:                    name + ", cut after 4096 bytes",
+		whole + "x":                     name + ", wrong after 5000 of 5001 bytes",
+		whole[:100] + "-" + whole[101:]: name + ", wrong after 100 of 5000 bytes",
+		strings.Repeat("x", 70) + whole: "xxxxxxxxxxxxxxxx… (5070 bytes)",
+	} {
+		require.Equal(t, want, abridge(bytes))
+	}
+}
