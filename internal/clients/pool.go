@@ -38,8 +38,8 @@ type Pool struct {
 	habits    Habits
 	newClient func() *Client
 	count     atomic.Int64
-	stopped   atomic.Bool    // by Stop
-	restEnd   atomic.Int64   // see Rest
+	stopped   atomic.Bool // by Stop
+	isResting atomic.Bool
 	running   sync.WaitGroup // the functions of Go
 	spares    [MostSpares]spare
 	spared    int     // counts the operations of spare clients
@@ -92,7 +92,9 @@ func (p *Pool) KeepBusy(cl *Client, keys *Keys) {
 			if cl.hasFailed && p.habits.ErrorPause > 0 {
 				pause, mix = pause+p.habits.ErrorPause, Reads
 			}
-			cl.Sleep(pause + max(0, time.Duration(p.restEnd.Load())-p.sim.Now()))
+			for cl.Sleep(pause); p.isResting.Load() && !p.IsStopped(); {
+				cl.Sleep(retryPause)
+			}
 			input := cl.Draw(mix, keys)
 			if cl.Do(input); !p.IsStopped() && keys.isInUse(input.Key) {
 				cl.followUp(input.Key)
@@ -101,8 +103,8 @@ func (p *Pool) KeepBusy(cl *Client, keys *Keys) {
 	})
 }
 
-// Rest lets the busy clients pause for d after their present operations. The caller has an instant of its own.
-func (p *Pool) Rest(d time.Duration) { p.restEnd.Store(int64(p.sim.Now() + d)) }
+// SetResting says whether the busy clients pause after their present operations. The caller has an instant of its own.
+func (p *Pool) SetResting(is bool) { p.isResting.Store(is) }
 
 // Go runs f on another goroutine. f must return soon after Stop.
 func (p *Pool) Go(f func()) { p.running.Go(func() { p.sim.Guard(f) }) }

@@ -37,6 +37,8 @@ func (c *Programs) Probe(promises []sim.Promise) {
 			c.serveWithout(client, absent)
 		}
 		c.awaitAll(client)
+		c.checkLoadedKeys(client)
+		c.pool.SetResting(false)
 		if slices.Contains(promises, Minorities) && c.tolerance() > 0 {
 			c.probeMinorities(client)
 		}

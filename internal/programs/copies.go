@@ -7,14 +7,13 @@ import (
 	"github.com/raftcheck/raftcheck/internal/rules"
 )
 
-// compareCopies reads the own copy of each server, if the connection can do that. The client has read all keys. No
-// fault may be in effect, and no other client may write.
-func (c *Programs) compareCopies(client *port) {
+// compareCopies reads the own copy of each server, if the connection can do that. The client has just read these keys.
+func (c *Programs) compareCopies(client *port, keysAt func(server int) []string) {
 	if c.program.Copies > 0 && c.program.Copies < c.Size() { // Nothing says which servers have a key.
 		return
 	}
 	for server := range c.servers {
-		for _, key := range c.keysAt(server) {
+		for _, key := range keysAt(server) {
 			read := checker.Output{Value: client.Seen(key)}
 			var own reply
 			isEqual := func() bool {

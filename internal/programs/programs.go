@@ -44,6 +44,7 @@ type Programs struct {
 	asker    *port // asks for the leader; nil before the first question
 	hasty    *port // or nil
 	loaders  []*port
+	loaded   []string // the keys of the last Load, until a probe has read some
 
 	largestValue    int  // in bytes; 0 means that all values are short
 	isAnsweredByAll bool // each server has answered a read before the faults
@@ -271,14 +272,8 @@ func (c *Programs) settle() {
 				clients.FunctionOf(op.Input.Kind), c.patience()))
 		}
 	}
-	if c.isAnsweredByAll {
-		for server := range c.servers {
-			c.readAll(client, server)
-		}
-	} else {
-		c.readAll(client, clients.AnyServer)
+	if c.readBack(client, c.keysAt); !c.isAnsweredByAll {
 		c.notes = append(c.notes, "some servers did not answer reads before the faults, so the last reads asked "+
 			"only a server that answered")
 	}
-	c.compareCopies(client)
 }

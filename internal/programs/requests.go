@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"sync/atomic"
+	"sync"
 	"time"
 
 	"github.com/raftcheck/raftcheck/checker"
@@ -17,10 +17,11 @@ const freshPrefix = "once-"
 func isFresh(key string) bool { return strings.HasPrefix(key, freshPrefix) }
 
 // putFreshKey writes a key that no other write has.
-func (cl *port) putFreshKey(server int) (ok bool) {
+func (cl *port) putFreshKey(server int) (key string, ok bool) {
 	cl.freshKeys++
-	_, ok = cl.DoAt(server, cl.Make(checker.Put, fmt.Sprintf("%s%d-%d", freshPrefix, cl.ID, cl.freshKeys)))
-	return ok
+	key = fmt.Sprintf("%s%d-%d", freshPrefix, cl.ID, cl.freshKeys)
+	_, ok = cl.DoAt(server, cl.Make(checker.Put, key))
+	return key, ok
 }
 
 // Write lets idle clients write at up to n servers, the leader first. It does not wait for them. At each server, one
@@ -67,15 +68,20 @@ func (c *Programs) Load(n int, within time.Duration) {
 	for len(c.loaders) < loaders {
 		c.loaders = append(c.loaders, c.newClient(c.timing.Election/5))
 	}
-	var written atomic.Int64
+	var mu sync.Mutex
+	var written []string
 	var functions []func()
 	deadline := c.Now() + within
 	for _, cl := range c.loaders {
 		functions = append(functions, func() {
-			for written.Load() < int64(n) && c.Now() < deadline {
-				if cl.putFreshKey(clients.AnyServer) {
-					written.Add(1)
-				} else {
+			for count := 0; count < n && c.Now() < deadline; {
+				key, ok := cl.putFreshKey(clients.AnyServer)
+				mu.Lock()
+				if ok {
+					written = append(written, key)
+				}
+				count = len(written)
+				if mu.Unlock(); !ok {
 					cl.Sleep(errorPause)
 				}
 			}
@@ -83,15 +89,26 @@ func (c *Programs) Load(n int, within time.Duration) {
 	}
 	c.InBackground(functions...)()
 	c.Step()
-	c.Note("%d new keys are written", written.Load())
+	c.Note("%d new keys are written", len(written))
+	c.loaded = written
 }
 
-// Rest lets the busy clients pause, and waits as long. So an outage of a minute costs few operations.
-func (c *Programs) Rest(d time.Duration) {
+// checkLoadedKeys reads some keys of the last load from each server, and in its own copy.
+func (c *Programs) checkLoadedKeys(client *port) {
+	const samples = 4
+	var keys []string
+	for i := 0; i < samples && len(c.loaded) > 0; i++ {
+		keys = append(keys, c.loaded[i*(len(c.loaded)-1)/(samples-1)])
+	}
+	c.loaded = nil
+	c.readBack(client, func(int) []string { return keys })
+}
+
+// Rest lets the busy clients pause until the next probe. So an outage of a minute costs few operations.
+func (c *Programs) Rest() {
 	c.Step()
-	c.Note("the busy clients rest for %v", d)
-	c.pool.Rest(d)
-	c.Sleep(d)
+	c.Note("the busy clients rest")
+	c.pool.SetResting(true)
 }
 
 // keysAt returns the keys of the history that a client reads at a server in the end. Fresh keys may be thousands, so
@@ -107,14 +124,22 @@ func (c *Programs) keysAt(server int) []string {
 	})
 }
 
-// readAll makes the last reads at a server.
-func (c *Programs) readAll(client *port, server int) {
-	if key, ok := client.ReadEach(c.keysAt(server), server, c.patience()); !ok {
-		who := fmt.Sprintf("server %d has not", server)
-		if server == clients.AnyServer {
-			who = "no server has"
-		}
-		c.failLiveness(fmt.Sprintf("%s answered a read of key %s within %v after the faults stopped",
-			who, key, c.patience()))
+// readBack reads keys from each server, and compares the own copies. No fault may be in effect, and no other client may
+// write these keys.
+func (c *Programs) readBack(client *port, keysAt func(server int) []string) {
+	servers := c.Others()
+	if !c.isAnsweredByAll {
+		servers = []int{clients.AnyServer}
 	}
+	for _, server := range servers {
+		if key, ok := client.ReadEach(keysAt(server), server, c.patience()); !ok {
+			who := fmt.Sprintf("server %d has not", server)
+			if server == clients.AnyServer {
+				who = "no server has"
+			}
+			c.failLiveness(fmt.Sprintf("%s answered a read of key %s within %v after the faults stopped",
+				who, key, c.patience()))
+		}
+	}
+	c.compareCopies(client, keysAt)
 }

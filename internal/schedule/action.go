@@ -67,10 +67,10 @@ const (
 	Speed       Kind = "speed"        // lets the clocks of a Replica run at Count percent of the true speed
 )
 
-// These kinds are for whole programs, too. The time of the schedule stands still during them.
+// These kinds are for whole programs, too. The time of the schedule stands still during Load and AwaitSyncs.
 const (
 	Load       Kind = "load"        // writes Count new keys, for at most the time For
-	Rest       Kind = "rest"        // lets the busy clients pause For a time
+	Rest       Kind = "rest"        // lets the busy clients pause until the next Probe
 	AwaitSyncs Kind = "await-syncs" // waits for Count syncs of a Replica, for at most the time For
 )
 

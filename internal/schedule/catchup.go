@@ -6,35 +6,37 @@ import (
 	"github.com/raftcheck/raftcheck/internal/sim"
 )
 
-// catchUp returns a schedule in which a server of a whole program stays away until it needs a snapshot, and is hit
-// while it catches up. A second snapshot would repair what the first one has destroyed, so this happens only once.
+// catchUp returns a schedule for a whole program. In each round a server stays away until it needs a snapshot, and is
+// hit while it catches up. Syncs divide the installation into steps, and each round hits one sync later.
 //
-// Syncs divide the installation into steps. Each hit comes one or two syncs later than the one before. The transfer
-// starts again until the snapshot is durable, so some hit comes just after that.
+// A second snapshot would repair what the first one has destroyed. So with odd seeds the clients rest, and the leader
+// dies with the victim. The next leader then believes what the victim says about its log.
 func (g *generator) catchUp() Schedule {
-	at := g.span(time.Second, 3*time.Second)
-	at = g.takeAway(at, []Target{Voter, Voter, Leader}[g.rand.IntN(3)])
-	if g.rand.IntN(2) == 0 {
-		g.addOn(at, []Kind{Kill, Crash, Shutdown}[g.rand.IntN(3)], Victim)
-	}
-	g.add(at, Action{Do: Load, Count: 200 + g.rand.IntN(300), For: g.span(20*time.Second, 20*time.Second)})
-	at += g.span(time.Second, 2*time.Second) // Some programs take snapshots by a timer.
-	if g.Seed%3 == 0 {                       // Some programs give up on a peer after a time.
-		g.add(at, Action{Do: Rest, For: g.minutes(20*time.Second, 90*time.Second)})
-	}
-	hits := []hit{hitWith(Kill), hitWith(Crash), (*generator).hitAtWrite, (*generator).hitTransfer}
-	hit, stride := hits[g.rand.IntN(len(hits))], 1+g.rand.IntN(2)
-	for n, syncs := 0, 1+g.rand.IntN(stride); n < 6; n, syncs = n+1, syncs+stride {
+	const rounds = 8
+	hits := []hit{(*generator).hitTransfer, hitWith(Kill), (*generator).hitAtWrite, hitWith(Crash), hitWith(Crash)}
+	hit, isQuiet, longRound := hits[g.Seed%uint64(len(hits))], g.Seed%2 == 1, 1+g.rand.IntN(rounds)
+	at := g.span(time.Second, 2*time.Second)
+	for round := 1; round <= rounds; round++ {
+		victim := []Target{Voter, Voter, Leader}[g.rand.IntN(3)]
+		g.add(at, Action{Do: Block, Replica: &victim, Messages: sim.Apart, Earlier: sim.Lose})
+		if g.rand.IntN(2) == 0 {
+			g.addOn(at, Kill, Victim)
+		}
+		g.add(at, Action{Do: Load, Count: 120 + g.rand.IntN(60), For: g.span(20*time.Second, 20*time.Second)})
+		isLong := round == longRound && g.Seed%3 == 0 // Some programs give up on a peer after a time.
+		if isQuiet || isLong {
+			g.add(at, Action{Do: Rest})
+		}
+		if at += g.span(time.Second, 2*time.Second); isLong { // Some programs take snapshots by a timer.
+			at += g.minutes(20*time.Second, 90*time.Second)
+		}
 		at = g.bringBack(at)
-		hit(g, at, syncs)
-		at = g.takeAway(at, Victim)
+		if hit(g, at, round); isQuiet {
+			g.addOn(at, Kill, Leader)
+		}
+		at = g.add(at, Action{Do: Probe}) + g.span(100*time.Millisecond, 500*time.Millisecond)
 	}
 	return g.endAt(at)
-}
-
-// takeAway cuts a server off, and gives it the role of the victim.
-func (g *generator) takeAway(at Moment, server Target) Moment {
-	return g.add(at, Action{Do: Block, Replica: &server, Messages: sim.Apart, Earlier: sim.Lose})
 }
 
 // bringBack lets the victim finish its start before it gets packets, so its next syncs are those of catching up. Its

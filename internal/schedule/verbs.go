@@ -123,9 +123,7 @@ var verbs = map[Kind]verb{
 	Load: {count: true, span: true, waits: true, do: onProgram(func(c *programs.Programs, a Action, _ int) {
 		c.Load(a.Count, time.Duration(a.For))
 	})},
-	Rest: {span: true, waits: true, do: onProgram(func(c *programs.Programs, a Action, _ int) {
-		c.Rest(time.Duration(a.For))
-	})},
+	Rest: {do: onProgram(func(c *programs.Programs, _ Action, _ int) { c.Rest() })},
 	AwaitSyncs: {replica: true, count: true, span: true, waits: true, do: onProgram(
 		func(c *programs.Programs, a Action, server int) { c.AwaitSyncs(server, a.Count, time.Duration(a.For)) },
 	)},
