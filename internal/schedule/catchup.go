@@ -16,6 +16,7 @@ func (g *generator) catchUp() Schedule {
 	hits := []hit{(*generator).hitTransfer, hitWith(Kill), (*generator).hitAtWrite, hitWith(Crash), hitWith(Crash)}
 	hit, isQuiet, longRound := hits[g.Seed%uint64(len(hits))], g.Seed%2 == 1, 1+g.rand.IntN(rounds)
 	at := g.span(time.Second, 2*time.Second)
+	g.Clients = 3
 	for round := 1; round <= rounds; round++ {
 		victim := []Target{Voter, Voter, Leader}[g.rand.IntN(3)]
 		g.add(at, Action{Do: Block, Replica: &victim, Messages: sim.Apart, Earlier: sim.Lose})

@@ -104,7 +104,7 @@ func programGenerators(p raftiface.Program) (all []random) {
 	if slices.Max(sizes) < 3 {
 		lacks = "three servers"
 	}
-	add("CatchUp", "A server that has missed many writes gets them all, also if it is hit meanwhile.", 4, lacks,
+	add("CatchUp", "A server that has missed many writes gets them all, also if it is hit meanwhile.", 3, lacks,
 		func(seed uint64) Schedule { return newProgramGenerator(p, seed, "CatchUp", true).catchUp() })
 	if lacks = ""; p.From == "" {
 		lacks = "Program.From"
@@ -132,8 +132,11 @@ func newProgramGenerator(p raftiface.Program, seed uint64, name string, needsNet
 	if len(sizes) == 0 || impl.Supports(1) && !needsNetwork {
 		sizes = slices.Insert(sizes, min(1, len(sizes)), 1)
 	}
-	if name == "Swarm" {
+	switch name {
+	case "Swarm":
 		sizes = append(sizes, sizes[0], sizes[0])
+	case "CatchUp": // Its runs are long, and need only one server that the others can spare.
+		sizes = sizes[max(0, slices.IndexFunc(sizes, func(n int) bool { return n >= 3 })):][:1]
 	}
 	g.Replicas = sizes[(seed-1)%uint64(len(sizes))]
 	g.Clients, g.Length = max(4, 2*g.Replicas), g.span(20*time.Second, 20*time.Second)

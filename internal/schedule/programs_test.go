@@ -36,7 +36,7 @@ func TestDefaultRunOfAProgramHasMuchData(t *testing.T) {
 		}
 	}
 	require.Subset(t, large, []string{"PowerLosses", "CatchUp"})
-	require.Subset(t, many, []string{"CatchUp"})
+	require.Subset(t, many, []string{"PowerLosses", "Swarm"})
 }
 
 func TestClocksNeedPermission(t *testing.T) {
