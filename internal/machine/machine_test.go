@@ -51,7 +51,8 @@ type bench struct {
 	net     *labrpc.Network
 	path    string
 	nodes   [2]*labrpc.Node
-	changes func() // is called before each change of a file; may be nil
+	files   map[string]string // are on the disk at the first start
+	changes func()            // is called before each change of a file; may be nil
 
 	mu     sync.Mutex
 	output [2][]string
@@ -92,7 +93,7 @@ func (b *bench) start(machine int, args ...string) {
 		defer b.mu.Unlock()
 		b.exits[machine] = &exit
 	}
-	command := Command{Path: b.path, Args: append([]string{"probe"}, args...)}
+	command := Command{Path: b.path, Args: append([]string{"probe"}, args...), Files: b.files}
 	require.NoError(b, m.Start(b.net, b.nodes[machine], command, events))
 	b.net.Sleep(time.Millisecond)
 }
