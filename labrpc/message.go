@@ -22,10 +22,11 @@ type datagram struct {
 	delivery  Delivery // if changed
 	changed   bool     // by [Config.Change]
 
-	arrive  func()  // takes the place of the content and of a handler; see [Node.Transmit]
-	stream  *Stream // or nil
-	tries   uint64  // how often the stream has sent it again
-	isEarly bool    // it has arrived before earlier messages of its stream
+	arrive   func()        // takes the place of the content and of a handler; see [Node.Transmit]
+	stream   *Stream       // or nil
+	tries    uint64        // how often the stream has sent it again
+	leavesAt time.Duration // not before this time
+	isEarly  bool          // it has arrived before earlier messages of its stream
 }
 
 func (d *datagram) isReply() bool { return d.info.Request != nil }
@@ -43,7 +44,7 @@ func (d *datagram) hash(seed uint64) digest.Hash {
 func (n *Network) sendLocked(d *datagram) {
 	hash := d.hash(n.config.Seed)
 	d.sent = n.Now()
-	if d.sender.haltedBefore(d.sent) {
+	if d.sender.haltedBefore(d.sent) && !d.outlivesSender() {
 		d.info.ID = uint64(hash)
 		n.failLocked(d)
 		return
@@ -80,8 +81,8 @@ func (n *Network) departAfterLocked(wait time.Duration, d *datagram) {
 // departLocked lets a message leave its sender, unless the sender is stalled.
 func (n *Network) departLocked(d *datagram, now time.Duration) {
 	link := n.links[d.from][d.to]
-	switch wait := d.sender.stalledUntil - now; {
-	case d.sender.haltedBefore(now):
+	switch wait := max(d.sender.stalledUntil, d.leavesAt) - now; {
+	case d.sender.haltedBefore(now) && !d.outlivesSender():
 		n.loseLocked(trace.Lost, now, d)
 	case wait > 0:
 		n.departAfterLocked(wait, d)
@@ -124,7 +125,7 @@ func (n *Network) arrive(d *datagram) (target *Node) {
 	defer n.mu.Unlock()
 	now := n.Now()
 	switch link := n.links[d.from][d.to]; {
-	case d.sender.halted && d.sender.haltedAt == d.sent:
+	case d.sender.halted && d.sender.haltedAt == d.sent && !d.outlivesSender():
 		// The order of a replica's goroutines in the instant of its crash is random, so all
 		// messages of this instant are lost.
 		n.loseLocked(trace.Lost, now, d)

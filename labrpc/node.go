@@ -19,7 +19,7 @@ type Node struct {
 	stalledUntil time.Duration
 	halted       bool
 	haltedAt     time.Duration
-	refuses      bool // see Refuse
+	hasKernel    bool // see SetKernel
 	flood        flood
 	flooded      atomic.Bool   // sent too many messages
 	gone         chan struct{} // closed when the node halts

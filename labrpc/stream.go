@@ -13,6 +13,9 @@ const (
 	lastRetry  = 16 * firstRetry
 )
 
+// timePerKilobyte is how long a stream needs to send 1024 bytes. That is a gigabit per second.
+const timePerKilobyte = 8 * time.Microsecond
+
 // A Stream is one direction of a TCP connection. Its messages arrive in their order, at most once, and all at one
 // node. The stream sends lost messages again, later each time. Its methods are safe for concurrent use.
 type Stream struct {
@@ -24,6 +27,7 @@ type Stream struct {
 	queue   []*datagram // sent and not delivered, in order
 	lost    []*datagram // these wait for the next retry
 	retryIn time.Duration
+	freeAt  time.Duration // when all messages so far have left
 	closed  bool
 }
 
@@ -35,13 +39,16 @@ func (node *Node) Transmit(to int, m *trace.Message, arrive func()) {
 	node.net.sendLocked(&datagram{sender: node, from: node.replica, to: to, info: m, arrive: arrive})
 }
 
-// Refuse says that the machine of a halted node is still running, as after kill -9. It refuses streams. Otherwise they
-// repeat their messages until the replica has a new node.
-func (node *Node) Refuse() {
+// SetKernel says whether the machine of a halted node is still running, as after kill -9. Then the node's streams go on
+// sending, and it refuses those of others. Otherwise these repeat their messages until the replica has a new node.
+func (node *Node) SetKernel(isRunning bool) {
 	node.net.mu.Lock()
 	defer node.net.mu.Unlock()
-	node.refuses = true
+	node.hasKernel = isRunning
 }
+
+// outlivesSender reports whether a message goes on although its sender has halted.
+func (d *datagram) outlivesSender() bool { return d.stream != nil && d.sender.hasKernel }
 
 // Stream returns a new stream to a replica. If a message finds that the receiver has forgotten the stream, the stream
 // is closed, and refused is called on another goroutine.
@@ -55,13 +62,15 @@ func (node *Node) Stream(to int, refused func()) *Stream {
 	return s
 }
 
-// Send is [Node.Transmit] on a stream.
+// Send is [Node.Transmit] on a stream. The message leaves after the large messages before it.
 func (s *Stream) Send(m *trace.Message, arrive func()) {
 	n := s.node.net
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	d := &datagram{sender: s.node, from: s.node.replica, to: s.to, info: m, arrive: arrive, stream: s}
 	s.queue = append(s.queue, d)
+	d.leavesAt = max(s.freeAt, n.Now())
+	s.freeAt = d.leavesAt + time.Duration(m.Size/1024)*timePerKilobyte
 	n.sendLocked(d)
 }
 
@@ -75,10 +84,10 @@ func (s *Stream) Close() {
 // retriesLocked is called when a message is lost. It reports whether the stream sends the message again.
 func (s *Stream) retriesLocked(d *datagram, kind trace.Kind) bool {
 	n := s.node.net
-	if s.closed || s.node.halted {
+	if s.closed || s.node.halted && !d.outlivesSender() {
 		return false
 	}
-	if receiver := n.nodes[s.to]; kind == trace.Unreachable && (!receiver.halted || receiver.refuses) {
+	if receiver := n.nodes[s.to]; kind == trace.Unreachable && (!receiver.halted || receiver.hasKernel) {
 		s.closed = true
 		n.schedule.after(Reliable.Delay, d.info.ID, s.refused)
 		return false

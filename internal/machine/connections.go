@@ -6,7 +6,7 @@ import (
 	"maps"
 	"net/netip"
 	"slices"
-	"time"
+	"syscall"
 
 	"github.com/raftcheck/raftcheck/internal/goruntime/machine/raftcheck/protocol"
 	"github.com/raftcheck/raftcheck/labrpc"
@@ -17,7 +17,8 @@ import (
 type sockets struct {
 	ends      map[int64]*end // that are open, by their numbers in records
 	listeners []listener
-	accepted  int64 // number of connections so far
+	accepted  int64  // number of connections so far
+	emptied   []*end // in this step; they may have to announce their windows
 }
 
 type listener struct {
@@ -29,22 +30,25 @@ type listener struct {
 // later connection.
 type end struct {
 	*instance
-	socket     int64          // its number in records
-	peer       *end           // nil until the other machine has seen the connection
-	stream     *labrpc.Stream // to the peer; nil if both ends are on one machine
-	name       string         // for the trace, such as "TCP 2380"
-	decoder    *decoder       // or nil
-	isFinished bool           // it sends no more data
-	isClosed   bool
-}
+	socket  int64          // its number in records
+	peer    *end           // nil until the other machine has seen the connection
+	stream  *labrpc.Stream // to the peer; nil if both ends are on one machine
+	name    string         // for the trace, such as "TCP 2380"
+	decoder *decoder       // or nil
+	options protocol.Options
+	flow
+	timers
 
-// probe is the kind of a packet that only finds out whether the other end exists.
-const probe protocol.Kind = 0
+	isFinished bool // it sends no more data
+	isClosed   bool
+	isReset    bool // it has sent RST
+	isGone     bool // it sends no packet again
+}
 
 // packetNames are the names of packets without data in the trace.
 var packetNames = map[protocol.Kind]string{
 	protocol.Dial: " SYN", protocol.Connected: " SYN-ACK", protocol.Finish: " FIN", protocol.Reset: " RST",
-	probe: " keep-alive",
+	protocol.Window: " window", probe: " keep-alive", probeAnswer: " ACK",
 }
 
 // repeatOnNetwork repeats a record about a socket.
@@ -59,7 +63,7 @@ func (in *instance) repeatOnNetwork(r protocol.Record) {
 	case r.Kind == protocol.Listen:
 		in.sockets.listeners = append(in.sockets.listeners, listener{r.A, string(r.Data)})
 	case r.Kind == protocol.Dial:
-		in.dial(r.A, uint16(r.B), string(r.Data))
+		in.dial(r.A, string(r.Data[:r.B]), string(r.Data[r.B:]))
 	case r.Kind == protocol.Close && e == nil:
 		in.sockets.listeners = slices.DeleteFunc(in.sockets.listeners, func(l listener) bool { return l.number == r.A })
 	case e == nil: // The connection was reset meanwhile.
@@ -67,11 +71,14 @@ func (in *instance) repeatOnNetwork(r protocol.Record) {
 		e.sendData(bytes.Clone(r.Data))
 	case r.Kind == protocol.Finish:
 		e.finish()
-	case r.B == 1 || e.peer == nil:
-		e.reset()
+	case r.Kind == protocol.Consumed:
+		e.consume(r.B)
+	case r.Kind == protocol.SetOptions:
+		copy(e.options.Bytes(), r.Data)
+		e.announceWindow()
+		e.watch()
 	default:
-		e.finish()
-		e.close()
+		e.release()
 	}
 }
 
@@ -119,31 +126,38 @@ func (in *instance) sendDatagram(r protocol.Record) {
 	})
 }
 
-// dial opens a connection from a port. The address is that of TCP, or the path of a Unix socket.
-func (in *instance) dial(socket int64, port uint16, address string) {
+// dial opens a connection. An address is that of TCP, or the path of a Unix socket.
+func (in *instance) dial(socket int64, from, address string) {
 	parsed, _ := netip.ParseAddrPort(address)
-	to, source := in.machineAt(parsed.Addr()), Host(in.number)
-	if to == in.Machine && parsed.Addr().String() != source {
-		source = "127.0.0.1"
-	}
+	to := in.machineAt(parsed.Addr())
 	e := in.newEnd(socket, to, fmt.Sprint("TCP ", parsed.Port()))
 	e.transmit(protocol.Dial, nil, func() {
 		if !e.isClosed && to.instance != nil {
-			to.instance.accept(e, address, fmt.Sprint(source, ":", port))
+			to.instance.accept(e, address, from)
 		}
 	})
 }
 
 func (in *instance) newEnd(socket int64, to *Machine, name string) *end {
-	e := &end{instance: in, socket: socket, name: name}
+	now := in.cluster.net.Now()
+	e := &end{
+		instance: in, socket: socket, name: name,
+		options: protocol.Options{ReceiveBuffer: protocol.ReceiveBuffer, ResetsOnClose: true}, // until it is accepted
+		flow:    flow{window: protocol.ReceiveBuffer}, timers: timers{heardAt: now, waitsSince: now},
+	}
 	if to != in.Machine {
-		e.stream = in.node.Stream(to.number, func() {
-			defer in.lock()()
-			e.receive(protocol.Reset, nil)
-		})
+		e.stream, e.windows = in.node.Stream(to.number, e.refused), in.node.Stream(to.number, func() {})
 	}
 	in.sockets.ends[socket] = e
 	return e
+}
+
+// refused is called when a packet has found that the process of the other end has ended.
+func (e *end) refused() {
+	defer e.lock()()
+	if onlyFinish := e.isFinished && e.peer != nil && e.sent == e.peer.received; !onlyFinish || !e.peer.isClosed {
+		e.receive(protocol.Reset, nil)
+	}
 }
 
 // accept answers the first packet of a connection.
@@ -154,12 +168,17 @@ func (in *instance) accept(dialer *end, address, from string) {
 	parsed, _ := netip.ParseAddrPort(address)
 	dialer.decoder, e.decoder = in.cluster.decoding.connect(dialer.number, in.number, int(parsed.Port()))
 	everywhere := fmt.Sprint("0.0.0.0:", parsed.Port())
+	var listeners []listener // several with SO_REUSEPORT
 	for _, l := range in.sockets.listeners {
 		if l.address == address || l.address == everywhere && parsed.IsValid() {
-			in.tell(protocol.Record{Kind: protocol.Incoming, A: e.socket, B: l.number, Data: []byte(from)})
-			e.send(protocol.Connected, nil)
-			return
+			listeners = append(listeners, l)
 		}
+	}
+	if len(listeners) > 0 {
+		l := listeners[in.sockets.accepted%int64(len(listeners))]
+		in.tell(protocol.Record{Kind: protocol.Incoming, A: e.socket, B: l.number, Data: []byte(from)})
+		e.send(protocol.Connected)
+		return
 	}
 	in.cluster.refusals[refusal{dialer.number, address}] = in.cluster.net.Now()
 	e.reset()
@@ -177,38 +196,60 @@ func (e *end) transmit(kind protocol.Kind, data []byte, arrive func()) {
 	})
 }
 
-func (e *end) send(kind protocol.Kind, data []byte) {
-	e.transmit(kind, data, func() { e.peer.receive(kind, data) })
+// send sends a packet without data.
+func (e *end) send(kind protocol.Kind) {
+	e.transmit(kind, nil, func() { e.peer.receive(kind, nil) })
 }
 
 func (e *end) receive(kind protocol.Kind, data []byte) {
-	switch {
-	case e.hasEnded:
+	e.hear()
+	switch needsAnswer := kind == protocol.Data || kind == protocol.Connected; {
+	case e.hasEnded || e.isGone:
+		if needsAnswer {
+			e.sendOnce(protocol.Reset)
+		}
 	case e.isClosed:
-		if kind != protocol.Reset && kind != protocol.Finish {
-			e.send(protocol.Reset, nil)
+		if needsAnswer {
+			e.send(protocol.Reset)
 		}
 	case kind == protocol.Reset:
-		e.tell(protocol.Record{Kind: kind, A: e.socket})
-		e.close()
-		e.stopRetries()
-	case kind != probe:
+		e.fail(0)
+	default:
+		e.received += int64(len(data))
 		e.decoder.receive(data)
 		e.tell(protocol.Record{Kind: kind, A: e.socket, Data: data})
 	}
 }
 
+// fail ends the connection with an error for the program. See [protocol.Reset].
+func (e *end) fail(err syscall.Errno) {
+	e.tell(protocol.Record{Kind: protocol.Reset, A: e.socket, B: int64(err)})
+	e.close()
+	e.stopRetries()
+}
+
+// release closes the end as Linux does after a call of close, or at the end of a process.
+func (e *end) release() {
+	if e.options.ResetsOnClose || e.consumed < e.received || e.peer == nil {
+		e.reset()
+		return
+	}
+	e.finish()
+	e.close()
+}
+
 func (e *end) finish() {
 	if !e.isFinished {
 		e.isFinished = true
-		e.send(protocol.Finish, nil)
+		e.send(protocol.Finish)
 	}
 }
 
 // reset closes this end, and makes the other one fail.
 func (e *end) reset() {
 	if e.close(); e.peer != nil {
-		e.send(protocol.Reset, nil)
+		e.isReset = true
+		e.send(protocol.Reset)
 	} else {
 		e.stopRetries()
 	}
@@ -216,37 +257,47 @@ func (e *end) reset() {
 
 func (e *end) close() {
 	e.isClosed = true
+	e.stopTimer()
 	e.decoder.close()
 	delete(e.sockets.ends, e.socket)
 }
 
 func (e *end) stopRetries() {
 	if e.stream != nil {
+		e.isGone = true
 		e.stream.Close()
+		e.windows.Close()
 	}
 }
 
 // remoteEnds returns the open ends of connections to other machines, in a fixed order.
 func (in *instance) remoteEnds() (ends []*end) {
 	for _, socket := range slices.Sorted(maps.Keys(in.sockets.ends)) {
-		if e := in.sockets.ends[socket]; e.stream != nil && e.peer != nil {
+		if e := in.sockets.ends[socket]; e.stream != nil {
 			ends = append(ends, e)
 		}
 	}
 	return ends
 }
 
-// abandonConnections makes the other ends send a packet after a delay. So they find out that the process has ended.
-func (in *instance) abandonConnections(delay time.Duration) {
-	ends := in.remoteEnds()
-	in.cluster.net.AfterAs(uint64(in.number), delay, func() {
+// releaseConnections closes the connections of a process that has ended. Its kernel sends the rest of their data.
+func (in *instance) releaseConnections() {
+	in.node.SetKernel(true)
+	in.killed = append(in.killed, in.node)
+	in.cluster.net.AfterAs(uint64(in.number), 0, func() { // Several processes may end at one instant, in any order.
 		defer in.lock()()
-		for _, e := range ends {
-			if !e.peer.isClosed && !e.peer.hasEnded {
-				e.peer.send(probe, nil)
-			}
+		for _, e := range in.remoteEnds() {
+			e.release()
 		}
 	})
+}
+
+// forgetConnections ends the work of the kernel for the processes that have ended.
+func (m *Machine) forgetConnections() {
+	for _, node := range m.killed {
+		node.SetKernel(false)
+	}
+	m.killed = nil
 }
 
 // ResetConnections resets all connections of the process to other machines, as a firewall may. It returns their number.
@@ -255,7 +306,7 @@ func (m *Machine) ResetConnections() int {
 	if m.instance == nil {
 		return 0
 	}
-	ends := m.instance.remoteEnds()
+	ends := slices.DeleteFunc(m.instance.remoteEnds(), func(e *end) bool { return e.peer == nil })
 	for _, e := range ends {
 		e.tell(protocol.Record{Kind: protocol.Reset, A: e.socket})
 		e.reset()

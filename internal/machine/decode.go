@@ -9,7 +9,6 @@ import (
 	"iter"
 	"slices"
 
-	"github.com/raftcheck/raftcheck/internal/goruntime/machine/raftcheck/protocol"
 	"github.com/raftcheck/raftcheck/labrpc/trace"
 	"github.com/raftcheck/raftcheck/raftiface"
 )
@@ -208,24 +207,22 @@ func (d *decoder) configure(entry raftiface.EntryID, change func(raftiface.Membe
 	}
 }
 
-// sendData sends bytes, and the messages that end in them. Each message is a packet of its own, so that the trace and
-// the page show it. The last packet has the bytes.
-func (e *end) sendData(data []byte) {
+// sendDecoded sends the messages that end in data. Each is a packet of its own, so that the trace and the page show it.
+// The last one has the size, and calls arrive. sendDecoded reports whether there was a message.
+func (e *end) sendDecoded(data []byte, size int, arrive func()) bool {
 	messages := e.decoder.write(data)
-	if len(messages) == 0 {
-		e.send(protocol.Data, data)
-		return
-	}
 	for i, m := range messages {
 		m.Method = cmp.Or(m.Method, e.name)
 		m.Decoded.HidesSyncs, m.Decoded.HasDiskError = e.files.mayMiss, e.exit.DiskFailed
-		arrive := func() {}
-		if i == len(messages)-1 {
-			m.Size, arrive = len(data), func() {
-				defer e.lock()()
-				e.peer.receive(protocol.Data, data)
-			}
+		if i < len(messages)-1 {
+			e.stream.Send(m, func() {})
+			continue
 		}
-		e.stream.Send(m, arrive)
+		m.Size = size
+		e.stream.Send(m, func() {
+			defer e.lock()()
+			arrive()
+		})
 	}
+	return len(messages) > 0
 }

@@ -17,6 +17,8 @@
 //	step.go         one step, and the end of a process
 //	process_*.go    the real process
 //	connections.go  TCP and UDP on top of labrpc
+//	flow.go         the segments and the windows of a connection
+//	keepalive.go    when a connection to a silent peer ends
 //	decode.go       the Raft messages in the bytes of a connection
 //	addresses.go    where processes listen, and which connections were refused
 //	files.go        the simulated disk, and the directory

@@ -137,7 +137,8 @@ type Machine struct {
 	syncTime time.Duration
 	isFull   bool
 	starts   int
-	instance *instance // or nil
+	instance *instance      // or nil
+	killed   []*labrpc.Node // of the processes that have ended since the last power loss
 }
 
 // defaultSyncTime is the longest time of most syncs. It is that of an SSD.
@@ -235,19 +236,16 @@ func (m *Machine) tell(r protocol.Record) {
 	}
 }
 
-// Kill ends the process like kill -9. The kernel keeps what the process has written, and resets its connections.
+// Kill ends the process like kill -9. The kernel keeps what the process has written, and closes its connections.
 func (m *Machine) Kill() {
 	defer m.lock()()
 	if in := m.instance; in != nil {
 		in.finishWrites()
-		in.end(0)
-		in.node.Refuse()
+		in.end()
+		in.releaseConnections()
 		m.files.disk.Kill()
 	}
 }
-
-// keepAlive is the time after which Go's sockets find out that the other end is gone.
-const keepAlive = 15 * time.Second
 
 // LosePower ends the process, and destroys some of the changes that it has not synced. If the simulated disk has not
 // seen all changes, the files stay as they are, and [Cluster.MissedPowerLoss] says so.
@@ -261,8 +259,9 @@ func (m *Machine) LosePower() []disk.Loss {
 			}
 			in.finishWrites()
 		}
-		in.end(keepAlive)
+		in.end()
 	}
+	m.forgetConnections()
 	losses, missed := m.files.losePower(m.rand)
 	if missed != "" {
 		m.cluster.missed = missed

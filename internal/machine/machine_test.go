@@ -316,7 +316,7 @@ func TestConnections(t *testing.T) {
 		onBench(t, 1, func(b *bench) {
 			connect(b)
 			b.kill(0)
-			require.Equal(b, "closed true", b.printed(1, 10*time.Millisecond))
+			require.Equal(b, "closed false", b.printed(1, 10*time.Millisecond))
 		})
 	})
 	t.Run("a machine without power is silent", func(t *testing.T) {

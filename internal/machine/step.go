@@ -3,6 +3,7 @@ package machine
 import (
 	"bytes"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/raftcheck/raftcheck/internal/disk"
@@ -130,6 +131,10 @@ func (in *instance) collect() []protocol.Record {
 			records[last].Data = append(records[last].Data, r.Data...)
 			continue
 		}
+		if r.Kind == protocol.Consumed && last >= 0 && records[last].Kind == protocol.Data {
+			records = slices.Insert(records, last, r) // A read does not end the packet.
+			continue
+		}
 		if r.Kind == protocol.Idle && r.B == 1 && !in.hasCalledC {
 			in.hasCalledC, in.files.mayMiss = true, true
 			in.cluster.limits["the program calls C code, which sees the real clock and real random numbers. "+
@@ -161,6 +166,7 @@ func (in *instance) repeat(r protocol.Record) {
 	in.pending = in.pending[1:]
 	switch r.Kind {
 	case protocol.Idle:
+		in.announceWindows()
 		if r.A != 0 {
 			in.stepBy(max(in.clock.when(r.A), in.cluster.net.Now()) + latency)
 		}
@@ -172,7 +178,8 @@ func (in *instance) repeat(r protocol.Record) {
 		in.cluster.limits[in.describeLimit(string(r.Data))] = true
 	case protocol.Stalled:
 		in.outside(in.events.Affected)
-	case protocol.Data, protocol.Finish, protocol.Datagram, protocol.Listen, protocol.Dial, protocol.Close:
+	case protocol.Data, protocol.Finish, protocol.Datagram, protocol.Listen, protocol.Dial, protocol.Close,
+		protocol.Consumed, protocol.SetOptions:
 		in.repeatOnNetwork(r)
 	default:
 		in.repeatOnDisk(r)
@@ -214,8 +221,8 @@ func (in *instance) finishWrites() {
 	in.pending = nil
 }
 
-// end ends the process. After the delay, the other ends of its connections try to reach it.
-func (in *instance) end(delay time.Duration) {
+// end ends the process.
+func (in *instance) end() {
 	in.passOnWrites(nil, in.writes)
 	in.hasEnded, in.pending, in.Machine.instance = true, nil, nil
 	in.cancelStep()
@@ -223,5 +230,4 @@ func (in *instance) end(delay time.Duration) {
 	for _, e := range in.remoteEnds() {
 		e.decoder.close()
 	}
-	in.abandonConnections(delay)
 }

@@ -30,6 +30,9 @@ func isOther(ip uint32) bool {
 // isOwn reports whether an IP address reaches this machine.
 func isOwn(ip uint32) bool { return ip == 0 || ip>>24 == 127 && !isOther(ip) }
 
+// hasFile reports whether the address is a path. The other Unix sockets have no name, or an abstract one.
+func (a address) hasFile() bool { return a.path != "" && a.path[0] != '@' }
+
 // String returns the address for people.
 func (a address) String() string {
 	if a.path != "" {
@@ -41,7 +44,7 @@ func (a address) String() string {
 
 // resolved is like String, but all paths of one Unix socket have the same result.
 func (a address) resolved() string {
-	if a.path != "" && a.path[0] != '@' {
+	if a.hasFile() {
 		lookup := newCall(0, atCurrentDir, a.path)
 		if n, err := lookup.name(0); err == 0 {
 			return n.path
@@ -107,7 +110,11 @@ func writeAddress(family int, a address, to unsafe.Pointer, size *uint32) {
 		raw = byteorder.BEAppendUint32(byteorder.BEAppendUint16(raw, uint16(a.port)), a.ip)
 		raw = append(raw, make([]byte, 8)...)
 	case syscall.AF_UNIX:
-		raw = append(append(raw, a.path...), 0)
+		if raw = append(raw, a.path...); a.hasFile() {
+			raw = append(raw, 0)
+		} else if a.path != "" {
+			raw[2] = 0
+		}
 	default:
 		raw = append(raw, make([]byte, syscall.SizeofSockaddrNetlink-2)...)
 	}

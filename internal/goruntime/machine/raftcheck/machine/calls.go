@@ -92,7 +92,11 @@ func handle(trap uintptr, args syscall.MachineArgs) (uintptr, syscall.Errno) {
 	runtime.MachinePin()
 	defer runtime.MachineUnpin()
 	if s := socketOf(c.number(0)); s != nil && c.hasDescriptor() {
-		return s.handle(&c)
+		r, err := s.handle(&c)
+		if s.blocks && (err == syscall.EAGAIN || err == syscall.EINPROGRESS) {
+			reportLack("waited for a socket in blocking mode")
+		}
+		return r, err
 	}
 	if r, err, done := onFile(&c); done {
 		return r, err
@@ -104,13 +108,6 @@ func handle(trap uintptr, args syscall.MachineArgs) (uintptr, syscall.Errno) {
 		return r, err
 	}
 	return 0, c.refuse()
-}
-
-// refuse returns the error for a call that this package lacks.
-func (c *call) refuse() syscall.Errno {
-	reportLimit("the program made system call number " + strconv.Itoa(int(c.trap)) + ", which failed: " +
-		"raftcheck does not simulate it")
-	return syscall.ENOSYS
 }
 
 // duration returns how much virtual time a call takes.
@@ -132,7 +129,7 @@ func (c *call) duration() time.Duration {
 func onMachine(c *call) (r uintptr, err syscall.Errno, done bool) {
 	switch c.trap {
 	case syscall.SYS_SOCKET:
-		r, err = newSocket(int(c.number(0)), int(c.number(1)&0xf))
+		r, err = newSocket(int(c.number(0)), int(c.number(1)), int(c.number(2)))
 	case syscall.SYS_GETPID:
 		r = uintptr(machine.pid)
 	case sysGetrandom:
@@ -170,9 +167,8 @@ func onMachine(c *call) (r uintptr, err syscall.Errno, done bool) {
 		syscall.SYS_GETGROUPS, syscall.SYS_GETPRIORITY, syscall.SYS_PRCTL, syscall.SYS_RT_SIGACTION,
 		syscall.SYS_RT_SIGPROCMASK, syscall.SYS_INOTIFY_ADD_WATCH, syscall.SYS_INOTIFY_RM_WATCH:
 		r, err = c.kernel()
-	case syscall.SYS_SENDFILE, syscall.SYS_SPLICE, sysCopyFileRange, sysPidfdOpen, sysStatx, sysOpenat2,
-		syscall.SYS_SCHED_GETAFFINITY:
-		err = syscall.ENOSYS // as on an old kernel; programs then use other calls
+	case syscall.SYS_SENDFILE, syscall.SYS_SPLICE, sysCopyFileRange, sysPidfdOpen:
+		err = c.refuseShortcut()
 	default:
 		return 0, 0, false
 	}

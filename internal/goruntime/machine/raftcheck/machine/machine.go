@@ -4,7 +4,8 @@
 // all its system calls:
 //
 //	calls.go    chooses what happens to a call, and has the calls about the machine
-//	sockets.go  TCP, UDP and Unix sockets; the test has the network between them
+//	lacks.go    names the calls that fail because this package lacks them
+//	sockets.go  TCP, UDP and Unix sockets, with streams.go, datagrams.go and options.go; the test has the network
 //	files.go    real files in the machine's directory; the test repeats each change on a simulated disk
 //	paths.go    what a program sees outside of this directory
 //

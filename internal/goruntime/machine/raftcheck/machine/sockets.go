@@ -3,6 +3,7 @@
 package machine
 
 import (
+	"internal/strconv"
 	"runtime"
 	"syscall"
 	"unsafe"
@@ -10,40 +11,37 @@ import (
 	"raftcheck/protocol"
 )
 
-// A socket never waits: it returns EAGAIN, and wakes the goroutines of its descriptors later. Its buffers have no
-// limit.
+// A socket never waits: it returns EAGAIN, and wakes the goroutines of its descriptors later.
 type socket struct {
 	number        int64 // in records
 	descriptors   []uintptr
 	family, kind  int
 	local, remote address
+	key           string // in byPath, or ""
 	err           syscall.Errno
+	options       map[option]int32 // that the program has set
+	linger        syscall.Linger
+	blocks        bool // the program expects that calls wait
 
-	isBound, isListening, isDialed, isConnected bool
-	isFinished, isAtEnd                         bool // no more data can be written, or read
-	resetsOnClose                               bool
+	isBound, isListening, isDialed, isConnected, isReset bool
+	isFinished, isAtEnd                                  bool // no more data can be written, or read
 
-	unread    []byte
-	datagrams []datagram
-	incoming  []*socket
+	unread          []byte
+	written, window int64 // offsets; see protocol.Window
+	firstBuffer     int64 // the size from which the send buffer grows
+	datagrams       []datagram
+	senders         []*socket // these wait for room among the datagrams
+	incoming        []*socket
 }
 
-type datagram struct {
-	from address
-	data []byte
-}
-
-const (
-	firstPort, ports = 32768, 28000 // that the kernel chooses
-	segmentSize      = 1448
-	mostDatagrams    = 1000 // that wait in a socket
-)
+const firstPort, ports = 32768, 28000 // that the kernel chooses
 
 var (
 	byDescriptor []*socket // from runtime.MachineFirstSocket on; nil if the descriptor is free
 	byNumber     = map[int64]*socket{}
-	byPort       = map[int][]*socket{} // that are bound
-	made         int64                 // number of sockets so far
+	byPort       = map[int][]*socket{}  // that are bound
+	byPath       = map[string]*socket{} // that are bound, by their resolved addresses
+	made         int64                  // number of sockets so far
 	lastPort     = int(runtime.MachineRand() % ports)
 )
 
@@ -54,25 +52,45 @@ func socketOf(fd uintptr) *socket {
 	return nil
 }
 
-// openControl opens the socket protocol.Control.
-func openControl() {
-	byNumber[0] = &socket{family: syscall.AF_UNIX, kind: syscall.SOCK_STREAM, isConnected: true}
-	byNumber[0].open()
+// addSocket returns a new socket without a descriptor.
+func addSocket(number int64, family, kind int) *socket {
+	byNumber[number] = &socket{
+		number: number, family: family, kind: kind, options: map[option]int32{}, window: protocol.ReceiveBuffer,
+	}
+	return byNumber[number]
 }
 
-func newSocket(family, kind int) (uintptr, syscall.Errno) {
+// openControl opens the socket protocol.Control.
+func openControl() {
+	s := addSocket(0, syscall.AF_UNIX, syscall.SOCK_STREAM)
+	s.isConnected = true
+	s.open()
+}
+
+func newSocket(family, flags, transport int) (uintptr, syscall.Errno) {
+	const multipathTCP = 262
+	kind := flags & 0xf
+	isTCP := kind == syscall.SOCK_STREAM && (transport == 0 || transport == syscall.IPPROTO_TCP)
+	isUDP := kind == syscall.SOCK_DGRAM && (transport == 0 || transport == syscall.IPPROTO_UDP)
 	switch {
-	case family == syscall.AF_NETLINK:
-		kind = syscall.SOCK_DGRAM
-	case family != syscall.AF_INET && family != syscall.AF_UNIX:
+	case family == syscall.AF_INET6: // Package net tries this and the next one, and then uses TCP over IPv4.
 		return 0, syscall.EAFNOSUPPORT
-	case kind != syscall.SOCK_STREAM && kind != syscall.SOCK_DGRAM:
-		reportLimit("the program tried to open a raw socket, which failed: raftcheck has TCP, UDP and Unix sockets")
+	case transport == multipathTCP:
+		return 0, syscall.EPROTONOSUPPORT
+	case family == syscall.AF_NETLINK && transport == syscall.NETLINK_ROUTE:
+		kind = syscall.SOCK_DGRAM
+	case family == syscall.AF_INET && (isTCP || isUDP):
+	case family == syscall.AF_UNIX && (isTCP || isUDP || kind == syscall.SOCK_SEQPACKET):
+	default:
+		reportLimit("the program tried to open a socket of family " + strconv.Itoa(family) + ", type " +
+			strconv.Itoa(kind) + " and protocol " + strconv.Itoa(transport) + ", which failed: raftcheck has TCP, " +
+			"UDP and Unix sockets")
 		return 0, syscall.EPERM
 	}
 	made++
-	byNumber[made] = &socket{number: made, family: family, kind: kind}
-	return byNumber[made].open()
+	s := addSocket(made, family, kind)
+	s.blocks = flags&syscall.SOCK_NONBLOCK == 0
+	return s.open()
 }
 
 // open gives the socket a further descriptor.
@@ -98,6 +116,12 @@ func (s *socket) wake() {
 	}
 }
 
+// takeError returns the pending error. As on Linux, only one call gets it.
+func (s *socket) takeError() (err syscall.Errno) {
+	err, s.err = s.err, 0
+	return err
+}
+
 // handle makes a system call on the socket.
 func (s *socket) handle(c *call) (uintptr, syscall.Errno) {
 	size := func(i int) *uint32 { return (*uint32)(c.Pointers[i]) }
@@ -105,8 +129,7 @@ func (s *socket) handle(c *call) (uintptr, syscall.Errno) {
 	case syscall.SYS_BIND:
 		return 0, s.bind(readAddress(s.family, c.bytes(1)))
 	case syscall.SYS_LISTEN:
-		s.isListening = true
-		report(protocol.Record{Kind: protocol.Listen, A: s.number, Data: []byte(s.local.resolved())})
+		return 0, s.listen()
 	case syscall.SYS_CONNECT:
 		return 0, s.connect(readAddress(s.family, c.bytes(1)))
 	case syscall.SYS_ACCEPT, syscall.SYS_ACCEPT4:
@@ -116,6 +139,8 @@ func (s *socket) handle(c *call) (uintptr, syscall.Errno) {
 		accepted := s.incoming[0]
 		s.incoming = s.incoming[1:]
 		writeAddress(s.family, accepted.remote, c.Pointers[1], size(2))
+		accepted.blocks = c.trap == syscall.SYS_ACCEPT || c.number(3)&syscall.SOCK_NONBLOCK == 0
+		accepted.beginConnection()
 		return accepted.open()
 	case syscall.SYS_GETSOCKNAME:
 		writeAddress(s.family, s.local, c.Pointers[1], size(2))
@@ -124,20 +149,33 @@ func (s *socket) handle(c *call) (uintptr, syscall.Errno) {
 			return 0, syscall.ENOTCONN
 		}
 		writeAddress(s.family, s.remote, c.Pointers[1], size(2))
-	case syscall.SYS_READ, syscall.SYS_RECVFROM:
-		const peek = syscall.MSG_PEEK
-		return s.read(c.bytes(1), c.trap == syscall.SYS_RECVFROM && c.number(3)&peek != 0, c.Pointers[4], size(5))
+	case syscall.SYS_READ:
+		return s.read(c.bytes(1), 0, &syscall.Msghdr{})
+	case syscall.SYS_RECVFROM:
+		if c.Pointers[4] == nil {
+			return s.read(c.bytes(1), c.number(3), &syscall.Msghdr{})
+		}
+		m := syscall.Msghdr{Name: (*byte)(c.Pointers[4]), Namelen: *size(5)}
+		n, err := s.read(c.bytes(1), c.number(3), &m)
+		*size(5) = m.Namelen
+		return n, err
 	case syscall.SYS_RECVMSG:
 		m := (*syscall.Msghdr)(c.Pointers[1])
-		m.Controllen, m.Flags = 0, 0
-		return s.read(unsafe.Slice(m.Iov.Base, m.Iov.Len), false, unsafe.Pointer(m.Name), &m.Namelen)
+		if m.Iovlen != 1 {
+			return 0, c.refuse()
+		}
+		return s.read(unsafe.Slice(m.Iov.Base, m.Iov.Len), c.number(2), m)
 	case syscall.SYS_WRITE, syscall.SYS_SENDTO:
 		return s.write(c.bytes(1), c.bytes(4))
 	case syscall.SYS_WRITEV:
-		return s.write(gather(c.vector(1)), nil)
+		return s.write(s.gather(c.vector(1)), nil)
 	case syscall.SYS_SENDMSG:
 		m := (*syscall.Msghdr)(c.Pointers[1])
-		return s.write(gather(unsafe.Slice(m.Iov, m.Iovlen)), unsafe.Slice(m.Name, m.Namelen))
+		if m.Controllen > 0 {
+			reportLack("sent a control message")
+			return 0, syscall.EINVAL
+		}
+		return s.write(s.gather(unsafe.Slice(m.Iov, m.Iovlen)), unsafe.Slice(m.Name, m.Namelen))
 	case syscall.SYS_SHUTDOWN:
 		s.shutdown(c.number(1))
 	case syscall.SYS_CLOSE:
@@ -150,26 +188,19 @@ func (s *socket) handle(c *call) (uintptr, syscall.Errno) {
 
 // handleOption makes the calls that set or get a property of the socket.
 func (s *socket) handleOption(c *call) (uintptr, syscall.Errno) {
-	isOption := func(name uintptr) bool { return c.number(1) == syscall.SOL_SOCKET && c.number(2) == name }
 	switch c.trap {
 	case syscall.SYS_SETSOCKOPT:
-		if isOption(syscall.SO_LINGER) {
-			s.resetsOnClose = *(*syscall.Linger)(c.Pointers[3]) == syscall.Linger{Onoff: 1}
-		}
+		return 0, s.setOption(c)
 	case syscall.SYS_GETSOCKOPT:
-		value := (*int32)(c.Pointers[3])
-		switch *value = 0; {
-		case isOption(syscall.SO_ERROR):
-			*value = int32(s.err)
-		case isOption(syscall.SO_TYPE):
-			*value = int32(s.kind)
-		}
+		return 0, s.getOption(c)
 	case syscall.SYS_FCNTL:
-		if isDuplication(c.number(1)) {
+		switch command := c.number(1); {
+		case isDuplication(command):
 			return s.open()
-		}
-		if c.number(1) == syscall.F_GETFL {
-			return syscall.O_RDWR | syscall.O_NONBLOCK, 0
+		case command == syscall.F_GETFL:
+			return syscall.O_RDWR | uintptr(bit(!s.blocks))*syscall.O_NONBLOCK, 0
+		case command == syscall.F_SETFL:
+			s.blocks = c.number(2)&syscall.O_NONBLOCK == 0
 		}
 	case syscall.SYS_DUP:
 		return s.open()
@@ -182,12 +213,24 @@ func (s *socket) handleOption(c *call) (uintptr, syscall.Errno) {
 }
 
 func (s *socket) bind(a address) syscall.Errno {
-	if s.family == syscall.AF_UNIX && a.path != "" && a.path[0] != '@' {
-		if err := createSocketFile(a.path); err != 0 {
-			return err
-		}
+	if s.isBound {
+		return syscall.EINVAL
 	}
-	if s.family == syscall.AF_INET {
+	switch s.family {
+	case syscall.AF_UNIX:
+		if a.path == "" {
+			a.path = "@" + strconv.FormatInt(0x10000+s.number, 16)
+		}
+		if a.hasFile() {
+			if err := createSocketFile(a.path); err != 0 {
+				return err
+			}
+		} else if byPath[a.path] != nil {
+			return syscall.EADDRINUSE
+		}
+		s.key = a.resolved()
+		byPath[s.key] = s
+	case syscall.AF_INET:
 		if !isOwn(a.ip) {
 			return syscall.EADDRNOTAVAIL
 		}
@@ -196,8 +239,10 @@ func (s *socket) bind(a address) syscall.Errno {
 				a.port = firstPort + lastPort
 			}
 		}
-		if boundAt(s.kind, a) != nil {
-			return syscall.EADDRINUSE
+		for _, other := range byPort[a.port] {
+			if other.overlaps(s.kind, a) && !s.canShare(other) {
+				return syscall.EADDRINUSE
+			}
 		}
 		byPort[a.port] = append(byPort[a.port], s)
 	}
@@ -205,24 +250,40 @@ func (s *socket) bind(a address) syscall.Errno {
 	return 0
 }
 
-// boundAt returns the socket of a kind that has an address, or nil.
-func boundAt(kind int, a address) *socket {
-	for _, s := range byPort[a.port] {
-		if s.kind == kind && (s.local.ip == a.ip || s.local.ip == 0 || a.ip == 0) {
-			return s
+// overlaps reports whether a socket with the port of an address has a kind, and shares an IP address with it.
+func (s *socket) overlaps(kind int, a address) bool {
+	return s.kind == kind && (s.local.ip == a.ip || s.local.ip == 0 || a.ip == 0)
+}
+
+func (s *socket) listen() syscall.Errno {
+	if !s.isBound {
+		s.bind(address{})
+	}
+	for _, other := range byPort[s.local.port] {
+		if other != s && other.overlaps(s.kind, s.local) && !s.canShare(other) {
+			return syscall.EADDRINUSE
 		}
 	}
-	return nil
+	if !s.isListening {
+		s.isListening = true
+		report(protocol.Record{Kind: protocol.Listen, A: s.number, Data: []byte(s.local.resolved())})
+	}
+	return 0
 }
 
 // route returns an error if nothing can be sent to an address. It binds the socket if necessary.
 func (s *socket) route(to *address) syscall.Errno {
 	switch {
-	case s.family == syscall.AF_UNIX && s.kind == syscall.SOCK_DGRAM:
-		return syscall.ENOENT
 	case s.family == syscall.AF_UNIX:
+		if _, err := kernel(syscall.SYS_FACCESSAT, atCurrentDir, to.path, 0); err != 0 && to.hasFile() {
+			return err
+		} else if peer := byPath[to.resolved()]; peer == nil {
+			return syscall.ECONNREFUSED
+		} else if peer.kind != s.kind {
+			return syscall.EPROTOTYPE
+		}
 		return 0
-	case !isOwn(to.ip) && !isOther(to.ip):
+	case s.kind == syscall.SOCK_STREAM && !isOwn(to.ip) && !isOther(to.ip):
 		reportLimit("the program tried to reach " + to.String() + ", which failed: the address is outside of the " +
 			"simulation")
 		return syscall.ENETUNREACH
@@ -246,112 +307,79 @@ func (s *socket) connect(to address) syscall.Errno {
 		return err
 	}
 	s.remote = to
-	if s.local.ip == 0 && s.family == syscall.AF_INET {
-		s.local.ip = sourceFor(to.ip)
+	from := s.local.path
+	if s.family == syscall.AF_INET {
+		s.local.ip = s.sourceFor(to.ip)
+		from = s.local.String()
 	}
 	if s.kind == syscall.SOCK_DGRAM {
 		s.isConnected = true
 		return 0
 	}
+	if isOther(to.ip) { // The peer must be able to answer.
+		from = address{ip: ownIP(), port: s.local.port}.String()
+	}
 	s.isDialed = true
-	report(protocol.Record{Kind: protocol.Dial, A: s.number, B: int64(s.local.port), Data: []byte(to.resolved())})
+	report(protocol.Record{Kind: protocol.Dial, A: s.number, B: int64(len(from)), Data: []byte(from + to.resolved())})
+	s.beginConnection()
 	return syscall.EINPROGRESS
 }
 
-// sourceFor returns the address that this machine has for a peer.
-func sourceFor(peer uint32) uint32 {
-	if isOther(peer) || peer == ownIP() {
+// sourceFor returns the IP address that the socket has for a peer.
+func (s *socket) sourceFor(peer uint32) uint32 {
+	switch {
+	case s.local.ip != 0:
+		return s.local.ip
+	case !isOwn(peer) || peer == ownIP():
 		return ownIP()
 	}
 	return loopback
 }
 
-func (s *socket) read(buffer []byte, peeks bool, from unsafe.Pointer, size *uint32) (uintptr, syscall.Errno) {
-	switch {
-	case len(s.datagrams) > 0:
-		d := s.datagrams[0]
-		if !peeks {
-			s.datagrams = s.datagrams[1:]
-		}
-		writeAddress(s.family, d.from, from, size)
-		return uintptr(copy(buffer, d.data)), 0
-	case len(s.unread) > 0:
-		if len(buffer) > segmentSize && len(s.unread) > segmentSize && runtime.MachineRand()%4 == 0 {
-			buffer = buffer[:segmentSize] // as if the next segment had not arrived yet
-		}
-		n := copy(buffer, s.unread)
-		if !peeks {
-			s.unread = s.unread[n:]
-		}
-		return uintptr(n), 0
-	case s.isAtEnd:
-		return 0, 0
-	case s.err != 0 && s.kind == syscall.SOCK_DGRAM:
-		err := s.err
-		s.err = 0
-		return 0, err
-	case s.err != 0:
-		return 0, s.err
+// read is like recvmsg, but m has only the sender and the flags of the result.
+func (s *socket) read(buffer []byte, flags uintptr, m *syscall.Msghdr) (uintptr, syscall.Errno) {
+	peeks := flags&syscall.MSG_PEEK != 0
+	if m.Controllen, m.Flags = 0, 0; s.kind != syscall.SOCK_DGRAM {
+		return s.readStream(buffer, peeks)
 	}
-	return 0, syscall.EAGAIN
+	d, err := s.nextDatagram(peeks)
+	if err != 0 {
+		return 0, err
+	}
+	if s.family != syscall.AF_UNIX || d.from.path != "" {
+		writeAddress(s.family, d.from, unsafe.Pointer(m.Name), &m.Namelen)
+	}
+	if len(d.data) > len(buffer) {
+		m.Flags = syscall.MSG_TRUNC
+	}
+	return uintptr(copy(buffer, d.data)), 0
 }
 
 // write sends data to the peer, or to a struct sockaddr.
 func (s *socket) write(data, to []byte) (uintptr, syscall.Errno) {
 	switch {
 	case s.family == syscall.AF_NETLINK:
-		s.datagrams = append(s.datagrams, datagram{data: describeInterfaces(data)})
-	case s.kind == syscall.SOCK_DGRAM && len(to) > 0:
+		s.keep(address{}, describeInterfaces(data))
+		return uintptr(len(data)), 0
+	case s.kind != syscall.SOCK_DGRAM:
+		return s.writeStream(data)
+	case len(to) > 0:
 		return s.sendDatagram(data, readAddress(s.family, to))
-	case s.kind == syscall.SOCK_DGRAM:
-		return s.sendDatagram(data, s.remote)
-	case s.err != 0 || s.isFinished:
-		return 0, syscall.EPIPE
 	case !s.isConnected:
-		return 0, syscall.ENOTCONN
-	case len(data) > 0:
-		report(protocol.Record{Kind: protocol.Data, A: s.number, Data: data})
+		return 0, syscall.EDESTADDRREQ
 	}
-	return uintptr(len(data)), 0
-}
-
-func (s *socket) sendDatagram(data []byte, to address) (uintptr, syscall.Errno) {
-	if err := s.route(&to); err != 0 {
-		return 0, err
-	}
-	switch {
-	case len(data) > 65507:
-		return 0, syscall.EMSGSIZE
-	case isOther(to.ip):
-		report(protocol.Record{
-			Kind: protocol.Datagram, A: int64(s.local.port), B: int64(to.ip), C: int64(to.port), Data: data,
-		})
-	case !receiveDatagram(address{ip: sourceFor(to.ip), port: s.local.port}, to, data) && s.isConnected:
-		s.err = syscall.ECONNREFUSED
-		s.wake()
-	}
-	return uintptr(len(data)), 0
-}
-
-// receiveDatagram reports whether a socket has the address.
-func receiveDatagram(from, to address, data []byte) bool {
-	s := boundAt(syscall.SOCK_DGRAM, to)
-	if s != nil && len(s.datagrams) < mostDatagrams && (!s.isConnected || s.remote == from) {
-		s.datagrams = append(s.datagrams, datagram{from, append([]byte(nil), data...)})
-		s.wake()
-	}
-	return s != nil
+	return s.sendDatagram(data, s.remote)
 }
 
 func (s *socket) shutdown(how uintptr) {
 	if how != syscall.SHUT_WR {
 		s.isAtEnd = true
-		s.wake()
 	}
-	if how != syscall.SHUT_RD && s.isConnected && s.kind == syscall.SOCK_STREAM && !s.isFinished {
+	if how != syscall.SHUT_RD && s.isConnected && s.hasConnection() && !s.isFinished {
 		s.isFinished = true
 		report(protocol.Record{Kind: protocol.Finish, A: s.number})
 	}
+	s.wake()
 }
 
 // release closes a descriptor of the socket. The last one closes the socket.
@@ -365,16 +393,20 @@ func (s *socket) release(fd uintptr) {
 			delete(byPort, port)
 		}
 	}
-	s.close(s.resetsOnClose || len(s.unread) > 0)
+	if byPath[s.key] == s {
+		delete(byPath, s.key)
+	}
+	s.wakeSenders()
+	s.close()
 	for _, waiting := range s.incoming {
-		waiting.close(true)
+		waiting.close()
 	}
 }
 
-func (s *socket) close(resets bool) {
+func (s *socket) close() {
 	delete(byNumber, s.number)
-	if s.kind == syscall.SOCK_STREAM && (s.isListening || s.isDialed || s.isConnected) {
-		report(protocol.Record{Kind: protocol.Close, A: s.number, B: bit(resets)})
+	if s.isListening || s.hasConnection() {
+		report(protocol.Record{Kind: protocol.Close, A: s.number})
 	}
 }
 
@@ -396,7 +428,7 @@ func receive(r protocol.Record) {
 		return
 	case protocol.Incoming:
 		if s = byNumber[r.B]; s == nil {
-			report(protocol.Record{Kind: protocol.Close, A: r.A, B: 1})
+			report(protocol.Record{Kind: protocol.Close, A: r.A})
 		}
 	}
 	if s == nil { // The program has closed it meanwhile.
@@ -404,13 +436,7 @@ func receive(r protocol.Record) {
 	}
 	switch r.Kind {
 	case protocol.Incoming:
-		accepted := &socket{number: r.A, family: s.family, kind: s.kind, local: s.local, isConnected: true}
-		if s.family == syscall.AF_INET {
-			if accepted.remote = parseAddress(r.Data); accepted.local.ip == 0 {
-				accepted.local.ip = sourceFor(accepted.remote.ip)
-			}
-		}
-		byNumber[r.A], s.incoming = accepted, append(s.incoming, accepted)
+		s.incoming = append(s.incoming, s.newIncoming(r.A, r.Data))
 	case protocol.Connected:
 		s.isConnected = true
 	case protocol.Data:
@@ -418,9 +444,23 @@ func receive(r protocol.Record) {
 	case protocol.Finish:
 		s.isAtEnd = true
 	case protocol.Reset:
-		if s.err = syscall.ECONNRESET; !s.isConnected {
-			s.err = syscall.ECONNREFUSED
-		}
+		s.reset(syscall.Errno(r.B))
+	case protocol.Window:
+		s.window = r.B
 	}
 	s.wake()
+}
+
+// newIncoming returns the socket of a connection to this listener. It inherits the options.
+func (s *socket) newIncoming(number int64, from []byte) *socket {
+	n := addSocket(number, s.family, s.kind)
+	n.local, n.remote, n.linger, n.isConnected = s.local, address{path: string(from)}, s.linger, true
+	if s.family == syscall.AF_INET {
+		n.remote = parseAddress(from)
+		n.local.ip = s.sourceFor(n.remote.ip)
+	}
+	for o, value := range s.options {
+		n.options[o] = value
+	}
+	return n
 }

@@ -51,7 +51,7 @@ const (
 	AskStacks                 // of all goroutines
 	Incoming                  // the listener B has the connection A from the address Data
 	Connected                 // connection A
-	Reset                     // connection A
+	Reset                     // connection A; B is the number of the error, or 0 after a packet RST
 )
 
 // Both sides send these kinds. A process numbers its sockets from 1 upwards, and the test numbers the connections that
@@ -70,8 +70,8 @@ const (
 	Stacks                     // of all goroutines
 	Limit                      // the program has reached a limit of the simulation; Data is a sentence about it
 	Listen                     // socket A listens at the address Data
-	Dial                       // socket A with port B connects to the address Data
-	Close                      // socket A; B is 1 if this resets its connection
+	Dial                       // socket A; the first B bytes of Data are its address, and the others the peer's
+	Close                      // socket A
 	Caller                     // A has the frames in Data, one per line: a function, a tab, a file and a line
 	Open                       // the path Data as file A; B is 1 if this creates it
 	Mkdir                      // the path Data
