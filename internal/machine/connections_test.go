@@ -153,13 +153,14 @@ func TestWriteCanBeCutAnywhere(t *testing.T) {
 
 func TestFullBuffersStopAWriter(t *testing.T) {
 	const write = "sleep deadline 20000000"
+	pause := func(b *bench) { b.Machine(0).Pause(time.Hour) }
 	for name, test := range map[string]struct {
 		acceptor, dialer string
 		fault            func(b *bench)
 		least, most      int
 	}{
 		"the peer does not read": {"stay", write, func(*bench) {}, 128 << 10, 512 << 10},
-		"the peer is paused":     {"read", write, func(b *bench) { b.Machine(0).Pause(time.Hour) }, 128 << 10, 512 << 10},
+		"the peer is paused":     {"read", write, pause, 128 << 10, 512 << 10},
 		"the peer is cut off":    {"read", write, func(b *bench) { b.net.Link(1, 0).Cut() }, 128 << 10, 512 << 10},
 		"small buffers":          {"small stay", "small " + write, func(*bench) {}, 16 << 10, 16 << 10},
 	} {
@@ -187,6 +188,7 @@ func TestFullBuffersStopAWriter(t *testing.T) {
 
 func TestSilentPeer(t *testing.T) {
 	off := func(b *bench) { b.losePower(0) }
+	cut := func(b *bench) { b.net.Link(0, 1).Cut() }
 	reboot := func(b *bench) { b.losePower(0); b.start(0, "term") }
 	for name, test := range map[string]struct {
 		dialer string
@@ -196,7 +198,7 @@ func TestSilentPeer(t *testing.T) {
 		"idle":               {"read", func(*bench) {}, ""},
 		"paused":             {"read", func(b *bench) { b.Machine(0).Pause(2 * time.Hour) }, ""},
 		"no power":           {"read", off, "read 0 connection timed out after 2m30s"},
-		"cut off":            {"read", func(b *bench) { b.net.Link(0, 1).Cut() }, "read 0 connection timed out after 2m30s"},
+		"cut off":            {"read", cut, "read 0 connection timed out after 2m30s"},
 		"reboot":             {"read", reboot, "read 0 connection reset by peer after 15s"},
 		"no keep-alive":      {"quiet read", reboot, ""},
 		"user timeout":       {"impatient read", off, "read 0 connection timed out after 30s"},

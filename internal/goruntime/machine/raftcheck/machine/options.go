@@ -32,7 +32,8 @@ var defaults = map[option]int32{
 	reuseAddress: 0, reusePort: 0, sendBuffer: 16 << 10, receiveBuffer: protocol.ReceiveBuffer, linger: 0,
 	keepAlive: 0, keepIdle: 7200, keepInterval: 75, keepCount: 9, userTimeout: 0,
 	{syscall.SOL_SOCKET, syscall.SO_BROADCAST}: 0, {syscall.SOL_TCP, syscall.TCP_NODELAY}: 0,
-	{syscall.SOL_TCP, syscall.TCP_QUICKACK}: 1, {syscall.SOL_IP, syscall.IP_TOS}: 0, {syscall.SOL_IP, syscall.IP_TTL}: 64,
+	{syscall.SOL_TCP, syscall.TCP_QUICKACK}: 1, {syscall.SOL_IP, syscall.IP_TOS}: 0,
+	{syscall.SOL_IP, syscall.IP_TTL}: 64,
 }
 
 func (o option) String() string {
