@@ -4,6 +4,7 @@
 //	programs.go      the start and the end of servers, and the end of a run
 //	start.go         how the cluster forms, and the mistakes in a test that prevent it
 //	faults.go        the faults that only a real machine has
+//	progress.go      waits for the syncs and the data of a server that catches up
 //	availability.go  the probe: a majority accepts writes, and all servers come back
 //	copies.go        compares the own copies of the servers
 //	port.go          sends operations to the process of the clients

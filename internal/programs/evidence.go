@@ -17,7 +17,7 @@ type evidence struct {
 	written    map[string]bool // the keys with an acknowledged write
 
 	// Only the goroutine of the scenario uses these.
-	hasBusy, awaitsSyncs bool
+	hasBusy, awaitsProgress bool
 }
 
 func (e *evidence) add(more rules.ProgramEvidence) {
@@ -58,7 +58,7 @@ func (c *Programs) addEvidence(r *rules.Result) {
 		r.NotReached = "a power loss was only kill -9, because " + missed
 	case c.evidence.hasBusy && c.evidence.busyWrites == 0 && r.Failure == nil:
 		r.NotReached = "no write of the busy clients was acknowledged"
-	case c.evidence.awaitsSyncs && c.program.Decode != nil && r.Program.Snapshots == 0 && r.Failure == nil:
+	case c.evidence.awaitsProgress && c.program.Decode != nil && r.Program.Snapshots == 0 && r.Failure == nil:
 		r.NotReached = "no server received a snapshot. Let the program take one after about 50 writes, " +
 			"and keep few older entries"
 	}

@@ -65,40 +65,6 @@ func (c *Programs) beforeChange(in *sim.Instance) {
 	}
 }
 
-// AwaitSyncs waits until a server has ended n more syncs or is down, at most for a time. A sync takes time, so the next
-// fault finds the server in the sync after these, or idle.
-func (c *Programs) AwaitSyncs(server, n int, within time.Duration) {
-	c.Step()
-	c.evidence.awaitsSyncs = true
-	if !c.IsUp(server) {
-		return
-	}
-	s, synced := c.servers[server], make(chan struct{}, 1)
-	s.update(func() { s.syncsLeft, s.synced = n, synced })
-	sim.Receive(c.Sim, 0, synced, within)
-	c.Step()
-	s.update(func() { n, s.syncsLeft, s.synced = n-s.syncsLeft, 0, nil })
-	c.Note("server %d has synced %d time(s) meanwhile", server, n)
-}
-
-func (c *Programs) afterSync(in *sim.Instance) {
-	in.Disk.Save(nil, nil)
-	s, isDue := c.servers[in.Node], false
-	if s.update(func() { isDue, s.syncsLeft = s.syncsLeft == 1, max(0, s.syncsLeft-1) }); isDue {
-		s.endWait()
-	}
-}
-
-// endWait lets [Programs.AwaitSyncs] return, if it waits for this server.
-func (s *server) endWait() {
-	s.update(func() {
-		select {
-		case s.synced <- struct{}{}:
-		default:
-		}
-	})
-}
-
 // ResetConnections resets all TCP connections of a server.
 func (c *Programs) ResetConnections(server int) {
 	c.on(server, "reset", fmt.Sprintf("reset the connections of server %d", server), func(*sim.Instance) {

@@ -65,8 +65,7 @@ type server struct {
 	isStopping  bool // after SIGTERM
 	isKilled    bool // The latest process ends without a loss of power.
 	changesLeft int  // until the power fails; 0 means never
-	syncsLeft   int  // until synced gets a value; 0 means never
-	synced      chan struct{}
+	wait        wait
 	exits       int    // by itself, of the latest processes in a row
 	count       func() // counts a fault of the disk or of locks, once
 	log         []trace.Event
@@ -147,7 +146,7 @@ func (c *Programs) boot(in *sim.Instance) (crashed, kill func()) {
 		Printed:  func(line string) { c.print(in, line) },
 		Changing: func() { c.beforeChange(in) },
 		Syncing:  in.BeginSave,
-		Synced:   func() { c.afterSync(in) },
+		Synced:   func() { in.Disk.Save(nil, nil); s.advance(progress{syncs: 1}) },
 		Affected: func() { s.countFault() },
 		Received: func([]byte) {},
 		Exited:   func(exit machine.Exit) { c.Guard(func() { c.exited(in, exit) }) },

@@ -141,12 +141,15 @@ func (c *Programs) awaitJoin(client *port, server int) {
 
 // observe notices that a server gets data or a snapshot from another one.
 func (c *Programs) observe(e trace.Event) {
-	if e.Kind == trace.Delivered && e.Message.Raft != nil && e.Message.Raft.Kind == raftiface.MessageInstallSnapshot {
+	if e.Kind != trace.Delivered || max(e.From, e.To) >= c.Size() {
+		return
+	}
+	if m := e.Message.Raft; m != nil && m.Kind == raftiface.MessageInstallSnapshot {
 		c.evidence.add(rules.ProgramEvidence{Snapshots: 1})
 	}
-	if e.Kind == trace.Delivered && max(e.From, e.To) < c.Size() && e.Message.Size > 0 && !c.hasFormed.Load() {
-		s := c.servers[e.To]
+	if s := c.servers[e.To]; e.Message.Size > 0 {
 		s.update(func() { s.heardAt = e.At })
+		s.advance(progress{bytes: e.Message.Size})
 	}
 }
 

@@ -67,11 +67,12 @@ const (
 	Speed       Kind = "speed"        // lets the clocks of a Replica run at Count percent of the true speed
 )
 
-// These kinds are for whole programs, too. The time of the schedule stands still during Load and AwaitSyncs.
+// These kinds are for whole programs, too. The time of the schedule stands still during all of them except Rest.
 const (
 	Load       Kind = "load"        // writes Count new keys, for at most the time For
 	Rest       Kind = "rest"        // lets the busy clients pause until the next Probe
 	AwaitSyncs Kind = "await-syncs" // waits for Count syncs of a Replica, for at most the time For
+	AwaitData  Kind = "await-data"  // the same for Count KB that the Replica gets from other servers
 )
 
 // membership returns the configuration of a [Change].

@@ -13,7 +13,7 @@ import (
 // dies with the victim. The next leader then believes what the victim says about its log.
 func (g *generator) catchUp() Schedule {
 	const rounds = 8
-	hits := []hit{(*generator).hitTransfer, hitWith(Kill), (*generator).hitAtWrite, hitWith(Crash), hitWith(Crash)}
+	hits := []hit{hitWith(Crash), hitWith(Kill), (*generator).hitAtWrite}
 	hit, isQuiet, longRound := hits[g.Seed%uint64(len(hits))], g.Seed%2 == 1, 1+g.rand.IntN(rounds)
 	at := g.span(time.Second, 2*time.Second)
 	g.Clients = 3
@@ -31,7 +31,9 @@ func (g *generator) catchUp() Schedule {
 		if at += g.span(time.Second, 2*time.Second); isLong { // Some programs take snapshots by a timer.
 			at += g.minutes(20*time.Second, 90*time.Second)
 		}
-		at = g.bringBack(at)
+		if at = g.bringBack(at); g.ValueBytes > 0 || g.Seed%5 == 0 {
+			g.hitTransfer(at, round)
+		}
 		if hit(g, at, round); isQuiet {
 			g.addOn(at, Kill, Leader)
 		}
@@ -49,30 +51,33 @@ func (g *generator) bringBack(at Moment) Moment {
 	return g.add(at, Action{Do: Unblock, Earlier: sim.Lose})
 }
 
-// A hit is a fault after a number of syncs of the victim.
-type hit func(g *generator, at Moment, syncs int)
+// A hit is a fault while the victim catches up. It comes later in each round.
+type hit func(g *generator, at Moment, round int)
 
-// awaitSyncs waits long, because a leader backs off from a server that has been away.
-func (g *generator) awaitSyncs(at Moment, n int) Moment {
+// awaitVictim waits long, because a leader backs off from a server that has been away.
+func (g *generator) awaitVictim(at Moment, kind Kind, n int) Moment {
 	if n > 0 {
-		g.add(at, Action{Do: AwaitSyncs, Replica: new(Victim), Count: n, For: g.span(12*time.Second, 12*time.Second)})
+		g.add(at, Action{Do: kind, Replica: new(Victim), Count: n, For: g.span(12*time.Second, 12*time.Second)})
 	}
 	return at
 }
 
 func hitWith(kind Kind) hit {
-	return func(g *generator, at Moment, syncs int) { g.addOn(g.awaitSyncs(at, syncs), kind, Victim) }
+	return func(g *generator, at Moment, round int) { g.addOn(g.awaitVictim(at, AwaitSyncs, round), kind, Victim) }
 }
 
-// hitAtWrite lets the power fail at a write before the last of the syncs. The first such writes are in the transfer.
-func (g *generator) hitAtWrite(at Moment, syncs int) {
-	g.add(g.awaitSyncs(at, syncs-1), Action{Do: BeforeWrite, Replica: new(Victim), Count: 1 + g.rand.IntN(4)})
-	g.addOn(g.awaitSyncs(at, 2), Crash, Victim)
+// hitAtWrite lets the power fail between two syncs.
+func (g *generator) hitAtWrite(at Moment, round int) {
+	g.awaitVictim(at, AwaitSyncs, round-1)
+	g.add(at, Action{Do: BeforeWrite, Replica: new(Victim), Count: 1 + g.rand.IntN(4)})
+	g.addOn(g.awaitVictim(at, AwaitSyncs, 2), Crash, Victim)
 }
 
-// hitTransfer ends the connections of the victim, or the server that sends to it.
-func (g *generator) hitTransfer(at Moment, syncs int) {
-	if g.awaitSyncs(at, syncs); g.rand.IntN(2) == 0 {
+// hitTransfer ends the connections of the victim, or kills its sender, while data is on its way. Only a transfer that
+// exceeds the buffers ends early after a kill.
+func (g *generator) hitTransfer(at Moment, round int) {
+	g.awaitVictim(at, AwaitData, round*(1+g.ValueBytes>>15))
+	if g.rand.IntN(2) == 0 {
 		g.addOn(at, Reset, Victim)
 	} else {
 		g.addOn(at, Kill, Leader)

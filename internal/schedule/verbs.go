@@ -127,6 +127,11 @@ var verbs = map[Kind]verb{
 	AwaitSyncs: {replica: true, count: true, span: true, waits: true, do: onProgram(
 		func(c *programs.Programs, a Action, server int) { c.AwaitSyncs(server, a.Count, time.Duration(a.For)) },
 	)},
+	AwaitData: {replica: true, count: true, span: true, waits: true, do: onProgram(
+		func(c *programs.Programs, a Action, server int) {
+			c.AwaitData(server, a.Count<<10, time.Duration(a.For))
+		},
+	)},
 }
 
 // perform performs the action. It does nothing if the action needs a role that no replica has.
