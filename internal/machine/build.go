@@ -26,9 +26,9 @@ type Binaries struct {
 	Client     string // the tests of the current directory
 }
 
-// Locate returns where [Build] puts the parts of a program. The go command updates them there, so a second build
-// without changes links nothing.
-func Locate(p raftiface.Program) (b Binaries, err error) {
+// inCache returns where the go command puts the parts of a program. It updates them there, so a second build without
+// changes links nothing.
+func inCache(p raftiface.Program) (b Binaries, err error) {
 	here, err := os.Getwd()
 	if err != nil {
 		return b, err
@@ -60,9 +60,10 @@ func tags() []string {
 	return nil
 }
 
-// Build compiles a program and its client for simulated machines. It says what it is building.
+// Build compiles a program and its client for simulated machines. It says what it is building. Later builds do not
+// change the results, which last as long as this process.
 func Build(p raftiface.Program, progress io.Writer) (Binaries, error) {
-	b, err := Locate(p)
+	b, err := inCache(p)
 	if err != nil {
 		return b, err
 	}
@@ -87,7 +88,7 @@ func Build(p raftiface.Program, progress io.Writer) (Binaries, error) {
 		err = c.build("the client in this test", b.Client, func() error { return c.client(b.Client) })
 	}
 	removeUnused(filepath.Dir(filepath.Dir(b.Main)))
-	return b, err
+	return b.kept(), err
 }
 
 type compiler struct {
@@ -110,12 +111,16 @@ func (c compiler) build(what, output string, compile func() error) error {
 	}
 	defer lock.Close()
 	note := ""
+	removeIfDamaged(output)
 	if _, err := os.Stat(output); err != nil {
 		note = " (the first time can take minutes)"
 	}
 	fmt.Fprintf(c.progress, "raftcheck: building %s for simulated machines%s\n", what, note)
 	if err := compile(); err != nil {
 		return fmt.Errorf("build %s: %w", what, err)
+	}
+	if err := keep(output); err != nil {
+		return err
 	}
 	now := time.Now()
 	return os.Chtimes(dir, now, now)

@@ -13,6 +13,7 @@
 // left on the simulated disk.
 //
 //	build.go        compiles servers and clients, and keeps the results
+//	binaries.go     keeps the results of a build whole, and the same during a run
 //	machine.go      the life of a process, and the faults
 //	step.go         one step, and the end of a process
 //	process_*.go    the real process

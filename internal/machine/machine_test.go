@@ -25,7 +25,7 @@ import (
 
 // compile builds a main package like a server.
 func compile(main string) (path string, err error) {
-	b, err := Locate(raftiface.Program{Main: main})
+	b, err := inCache(raftiface.Program{Main: main})
 	if err != nil {
 		return "", err
 	}
@@ -39,7 +39,8 @@ func compile(main string) (path string, err error) {
 		return "", err
 	}
 	c := compiler{toolchain, io.Discard}
-	return b.Main, c.build(main, b.Main, func() error { return c.server(main, b.Main) })
+	err = c.build(main, b.Main, func() error { return c.server(main, b.Main) })
+	return b.kept().Main, err
 }
 
 var probePath = sync.OnceValues(func() (string, error) { return compile("./testdata/probe") })

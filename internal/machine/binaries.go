@@ -1,0 +1,66 @@
+package machine
+
+import (
+	"crypto/sha256"
+	"fmt"
+	"os"
+	"path/filepath"
+	"sync"
+
+	"github.com/raftcheck/raftcheck/internal/process"
+	"github.com/raftcheck/raftcheck/raftiface"
+)
+
+// The go command replaces a binary in the cache when its source has changed. So a test runs its own link to the binary.
+// A variable has the path of this link, and the test's workers inherit it.
+
+// Locate returns the results of [Build] in this process, or in the one that has started it.
+func Locate(p raftiface.Program) (Binaries, error) {
+	b, err := inCache(p)
+	return b.kept(), err
+}
+
+// kept returns the links to binaries in the cache.
+func (b Binaries) kept() Binaries {
+	return Binaries{os.Getenv(variableOf(b.Main)), os.Getenv(variableOf(b.From)), os.Getenv(variableOf(b.Client))}
+}
+
+func variableOf(cached string) string {
+	return "RAFTCHECK_BINARY_" + filepath.Base(filepath.Dir(cached))
+}
+
+// keptDirs has the directories with the links as keys. Without a reference, such a directory would be removed early.
+var keptDirs sync.Map
+
+// keep makes the link to a binary that was just built, and records its checksum.
+func keep(cached string) error {
+	content, err := os.ReadFile(cached)
+	if err != nil {
+		return err
+	}
+	temp, err := process.NewTempIn(filepath.Dir(cached), "run-")
+	if err != nil {
+		return err
+	}
+	keptDirs.Store(&temp, nil)
+	link := filepath.Join(temp.Dir, filepath.Base(cached))
+	if os.Link(cached, link) != nil { // Some file systems have no links.
+		if err := os.WriteFile(link, content, 0o777); err != nil {
+			return err
+		}
+	}
+	if err := os.WriteFile(cached+".sum", []byte(checksum(content)), 0o666); err != nil {
+		return err
+	}
+	return os.Setenv(variableOf(cached), link)
+}
+
+func checksum(content []byte) string { return fmt.Sprintf("%x\n", sha256.Sum256(content)) }
+
+// removeIfDamaged removes a binary that is not the result of a complete build. The go command only reads its beginning.
+func removeIfDamaged(cached string) {
+	content, _ := os.ReadFile(cached)
+	if sum, _ := os.ReadFile(cached + ".sum"); string(sum) != checksum(content) {
+		os.Remove(cached)
+	}
+}
