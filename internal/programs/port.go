@@ -37,7 +37,7 @@ type requests struct {
 	count      int
 	waiting    map[int]chan reply // by ID
 	unread     []byte
-	log        []string       // the output of the process
+	log        log            // the output of the process
 	errors     []*clientError // in the order of their first times
 	lastWriter int            // the server that has answered the latest write
 	kinds      []checker.Kind // of the connection that has answered last
@@ -67,7 +67,7 @@ func (c *Programs) startClients() {
 		Printed: func(line string) {
 			r.mu.Lock()
 			defer r.mu.Unlock()
-			r.log = append(r.log, fmt.Sprintf("%12.6fs  %s", c.Now().Seconds(), line))
+			r.log.add(c.Now(), line)
 		},
 		Exited: func(exit machine.Exit) {
 			host.Kill()

@@ -68,7 +68,7 @@ type server struct {
 	wait        wait
 	exits       int    // by itself, of the latest processes in a row
 	count       func() // counts a fault of the disk or of locks, once
-	log         []trace.Event
+	log         log
 	losses      []loss
 	stacks      string
 	args        []string      // of the latest process
@@ -172,7 +172,7 @@ func (s *server) countFault() {
 func (c *Programs) print(in *sim.Instance, line string) {
 	in.Logf("%s", line)
 	s := c.servers[in.Node]
-	s.update(func() { s.log = append(s.log, trace.Event{At: c.Now(), Text: line}) })
+	s.update(func() { s.log.add(c.Now(), line) })
 }
 
 // crashed ends the process of an instance. Unless it was killed, its power has failed, which destroys some of what it

@@ -12,7 +12,6 @@ import (
 	"github.com/raftcheck/raftcheck/internal/machine"
 	"github.com/raftcheck/raftcheck/internal/rules"
 	"github.com/raftcheck/raftcheck/internal/runfile"
-	"github.com/raftcheck/raftcheck/labrpc/trace"
 	"github.com/raftcheck/raftcheck/raftiface"
 )
 
@@ -35,16 +34,16 @@ func shorten(line string) string {
 	return line
 }
 
-func quoteLine(e trace.Event) string {
-	return fmt.Sprintf("%12.6fs  %s", e.At.Seconds(), shorten(e.Text))
+func quoteLine(e line) string {
+	return fmt.Sprintf("%12.6fs  %s", e.at.Seconds(), shorten(e.text))
 }
 
 // lastLines returns the end of a server's log up to a time.
 func (c *Programs) lastLines(server int, until time.Duration) (lines []string) {
 	s := c.servers[server]
 	s.update(func() {
-		for _, e := range slices.Backward(s.log) {
-			if e.At <= until && len(lines) < quotedLines {
+		for _, e := range slices.Backward(s.log.lines()) {
+			if e.at <= until && len(lines) < quotedLines {
 				lines = append(lines, quoteLine(e))
 			}
 		}
@@ -96,7 +95,8 @@ const theClients = "the process of the clients"
 func (c *Programs) lastLinesOfClients() []string {
 	c.requests.mu.Lock()
 	defer c.requests.mu.Unlock()
-	return c.requests.log[max(0, len(c.requests.log)-2*quotedLines):]
+	lines := c.requests.log.texts()
+	return lines[max(0, len(lines)-2*quotedLines):]
 }
 
 // failureOfClients describes the end of the process of the clients.
@@ -235,7 +235,7 @@ func (c *Programs) explainLogs(r *rules.Result) (e rules.Explanation) {
 
 // files returns the log of the clients, and perhaps the files of each server. Packing these can take a second.
 func (c *Programs) files(withDisks bool) map[string][]byte {
-	log := strings.Join(slices.Concat(c.requests.log, c.describeAllErrors()), "\n") + "\n"
+	log := strings.Join(slices.Concat(c.requests.log.texts(), c.describeAllErrors()), "\n") + "\n"
 	files := map[string][]byte{runfile.ClientLogName: []byte(log)}
 	for i := 0; i < c.Size() && withDisks; i++ {
 		if packed, err := c.servers[i].machine.Archive(); err == nil {

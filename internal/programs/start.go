@@ -224,9 +224,9 @@ func (c *Programs) describeStart(server int) (text string) {
 	s := c.servers[server]
 	s.update(func() {
 		text = fmt.Sprintf("server %d has the arguments %q", server, s.args)
-		if before := min(quotedLines, len(s.log)-quotedLines); before > 0 {
+		if before := min(quotedLines, len(s.log.last)); before > 0 {
 			text += ", and its first output was:"
-			for _, e := range s.log[:before] {
+			for _, e := range s.log.first[:before] {
 				text += "\n" + quoteLine(e)
 			}
 		}

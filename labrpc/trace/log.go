@@ -10,6 +10,9 @@ import (
 // limit is how many of the latest events a log keeps. The hash covers all of them.
 const limit = 1 << 18
 
+// printedLimit is how many bytes of the latest printed lines a log keeps. Older lines lose their text.
+const printedLimit = 32 << 20
+
 // blockSize is how many events are kept together.
 const blockSize = 1 << 8
 
@@ -18,6 +21,7 @@ type Log struct {
 	instant []Event // the events of the latest instant, as they were added
 	spare   []Event // what Add returned last
 	closed  int     // number of events of earlier instants
+	printed int     // bytes since the latest call of trimPrinted
 	hash    digest.Hash
 	kept    [][]Event // the latest of the closed events, in blocks
 }
@@ -28,7 +32,27 @@ type Log struct {
 func (l *Log) Add(e Event) (closed []Event) {
 	closed = l.CloseBefore(e.At)
 	l.instant = append(l.instant, e)
+	if e.Kind == Printed {
+		if l.printed += len(e.Text); l.printed > printedLimit {
+			l.trimPrinted()
+		}
+	}
 	return closed
+}
+
+// trimPrinted removes the text of old printed lines.
+func (l *Log) trimPrinted() {
+	l.printed = 0
+	size := 0
+	for _, events := range slices.Backward(append(slices.Clip(l.kept), l.instant)) {
+		for i, e := range slices.Backward(events) {
+			if e.Kind == Printed {
+				if size += len(e.Text); size > printedLimit {
+					events[i].Text = "…"
+				}
+			}
+		}
+	}
 }
 
 // CloseBefore returns the events of the latest instant if it was before a time, like

@@ -182,3 +182,16 @@ func TestNamesOfKinds(t *testing.T) {
 	var k Kind
 	require.EqualError(t, k.UnmarshalText([]byte("x")), `trace: unknown kind of event "x"`)
 }
+
+func TestLogKeepsTheEndOfPrintedText(t *testing.T) {
+	l, line := &Log{}, string(make([]byte, 1<<20))
+	for i := range 1000 {
+		l.Add(Event{At: time.Duration(i / 300), Kind: Printed, Text: line})
+	}
+	events, size := l.Events(), 0
+	for _, e := range events {
+		size += len(e.Text)
+	}
+	require.LessOrEqual(t, size, 3*printedLimit)
+	require.True(t, events[len(events)-1].Text == line)
+}
