@@ -5,6 +5,7 @@ import (
 	"math"
 	"math/rand/v2"
 	"path"
+	"time"
 )
 
 const (
@@ -15,6 +16,10 @@ const (
 
 // A File is a file, a directory or a symbolic link. It stays the same when its names change.
 type File struct {
+	// Mode and Modified are for the user of the model. A power loss does not change them.
+	Mode     uint32
+	Modified time.Time
+
 	disk    *Disk
 	name    name             // the latest one
 	entries map[string]*File // not nil for a directory
@@ -84,6 +89,9 @@ func (f *File) IsDir() bool { return f.entries != nil }
 
 // Size returns the length that a process sees.
 func (f *File) Size() int64 { return f.length }
+
+// Space returns the number of bytes that the file takes: its pages except for holes, and one for its name.
+func (f *File) Space() int64 { return int64(1+len(f.cached)) * PageSize }
 
 // IsSynced reports whether the content and the length are durable.
 func (f *File) IsSynced() bool { return len(f.writes) == 0 }

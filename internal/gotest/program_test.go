@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"os/exec"
 	"strings"
 	"testing"
 	"time"
@@ -16,10 +17,12 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/raftcheck/raftcheck/checker"
+	"github.com/raftcheck/raftcheck/internal/machine"
 	"github.com/raftcheck/raftcheck/internal/programs"
 	"github.com/raftcheck/raftcheck/internal/rules"
 	"github.com/raftcheck/raftcheck/internal/scenario"
 	"github.com/raftcheck/raftcheck/internal/sim"
+	"github.com/raftcheck/raftcheck/internal/testenv"
 	"github.com/raftcheck/raftcheck/internal/worker"
 	"github.com/raftcheck/raftcheck/raftiface"
 )
@@ -203,10 +206,29 @@ func TestWholeProgram(t *testing.T) {
 		requireFailure(t, r, rules.ServerError, "status 1.*no peers yet.*Program.Supervised")
 		require.Nil(t, run(t, storeRun{bug: "exits-once", supervised: true, steps: kills}).Failure)
 	})
+	t.Run("a loop or too much memory ends the run", func(t *testing.T) {
+		testenv.Long(t, "needs seconds of processor time, and gigabytes of memory")
+		wait := func(c *programs.Programs) { c.Sleep(2 * time.Second) }
+		requireFailure(t, run(t, storeRun{bug: "spins", supervised: true, steps: wait}), rules.ContractStuck,
+			`server 0 has run in a loop .*, in main.spin \(main.go:\d+\)`)
+		requireFailure(t, run(t, storeRun{bug: "grows", supervised: true, steps: wait}), rules.ContractProgram,
+			"server 0 has taken more than 2 GiB of memory")
+	})
 	t.Run("a server that hangs has its stacks", func(t *testing.T) {
 		r := run(t, storeRun{bug: "deadlocks", steps: kills})
 		requireFailure(t, r, rules.ServiceLiveness, "for server 0, .*context deadline exceeded")
-		require.Regexp(t, `(?s)sync.Mutex.Lock.*main.main.func1`, r.Failure.Detail)
+		require.Regexp(t, `(?s)sync.Mutex.Lock.*main.main.func`, r.Failure.Detail)
 		require.Contains(t, string(r.Files["client.log"]), "context deadline exceeded")
 	})
+}
+
+func TestFilesOfCCannotLosePower(t *testing.T) {
+	if _, err := exec.LookPath("gcc"); err != nil && !machine.IsSimulated() {
+		testenv.Missing(t, "this needs gcc")
+	}
+	built := prepare(t, raftiface.Program{Name: "withc", Main: "./testdata/withc", Connect: connectToStore})
+	r := storeRun{steps: powerLosses}.on(t, built)
+	require.Nil(t, r.Failure)
+	require.Regexp(t, `only kill -9, because C code has changed the file start \(.* called save\).*CGO_ENABLED=0`,
+		r.NotReached)
 }

@@ -86,9 +86,16 @@ func TestWhatAPassOfAProgramProves(t *testing.T) {
 	t.Run("most writes are refused", func(t *testing.T) {
 		requireFailure(t, run(t, "refuses", 0, "NoFaults"), rules.ServiceLiveness, "accepted 5 writes in a row")
 	})
-	t.Run("a mapped file hides the missing syncs", func(t *testing.T) {
-		r := run(t, "maps", 0, "PowerLosses")
-		require.Regexp(t, "a power loss was only kill -9, .* such as mapped", r.NotReached)
+	t.Run("a mapped file does not hide missing syncs", func(t *testing.T) {
+		for _, bug := range []string{"maps", "maps-log-without-sync"} {
+			requireFailure(t, run(t, bug, 0, "PowerLosses"), rules.Linearizability, "the power of server .* log")
+		}
+	})
+	t.Run("a mapped log with msync passes, and repeats", func(t *testing.T) {
+		r := run(t, "maps-log", 0, "PowerLosses")
+		require.Nil(t, r.Failure, "%v", r.Failure)
+		require.Empty(t, r.NotReached)
+		require.Equal(t, r.Trace.Hash(), run(t, "maps-log", 0, "PowerLosses").Trace.Hash())
 	})
 	t.Run("a wrong copy is behind right answers", func(t *testing.T) {
 		requireFailure(t, run(t, "hides-an-empty-copy", 0, "NoFaults"), rules.EqualCopies,

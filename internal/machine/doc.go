@@ -23,6 +23,8 @@
 //	decode.go       the Raft messages in the bytes of a connection
 //	addresses.go    where processes listen, and which connections were refused
 //	files.go        the simulated disk, and the directory
+//	unseen.go       changes of files through mapped memory and by C code
+//	bounds.go       how much memory, disk and output a process may have
 //	clock.go        the clocks of a machine
 //	confined.go     a process without files and network, for code that is not trusted; confine/ has its limits
 //

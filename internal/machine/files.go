@@ -5,18 +5,18 @@ import (
 	"bytes"
 	"cmp"
 	"compress/gzip"
+	"encoding/binary"
 	"errors"
 	"fmt"
 	"io/fs"
 	"maps"
-	"math/rand/v2"
 	"os"
 	"path"
 	"path/filepath"
 	"slices"
 	"strings"
+	"syscall"
 	"time"
-	"weak"
 
 	"github.com/raftcheck/raftcheck/internal/disk"
 	"github.com/raftcheck/raftcheck/internal/goruntime/machine/raftcheck/protocol"
@@ -24,18 +24,15 @@ import (
 
 // files are the directory of a machine, and the simulated disk that follows it.
 type files struct {
-	dir  string
-	disk *disk.Disk
-	// modified has weak keys, because a program may replace thousands of large files.
-	modified map[weak.Pointer[disk.File]]time.Time
-
+	dir     string
+	disk    *disk.Disk
 	isStale bool   // the directory must get the content of the disk
-	mayMiss bool   // a process has called C or mapped a file, so it can change files without a record
+	mayMiss bool   // a process has called C, so it can change files without a record
 	missed  string // describes the first such change; the disk then no longer follows the directory
 }
 
 func newFiles(dir string) *files {
-	return &files{dir: dir, disk: disk.New(), modified: map[weak.Pointer[disk.File]]time.Time{}, isStale: true}
+	return &files{dir: dir, disk: disk.New(), isStale: true}
 }
 
 // install puts files on the empty disk.
@@ -57,12 +54,12 @@ func (f *files) install(contents map[string]string, now time.Time) error {
 	}
 	f.disk.SyncAll()
 	for _, file := range f.disk.All() {
-		f.modified[weak.Make(file)] = now
+		file.Modified = now
 	}
 	return nil
 }
 
-// mount prepares the directory for a process. Its files get their virtual times.
+// mount prepares the directory for a process. Its files get their virtual times, and their modes.
 func (f *files) mount() error {
 	if f.isStale {
 		if err := os.RemoveAll(f.dir); err != nil {
@@ -76,26 +73,15 @@ func (f *files) mount() error {
 	for name, file := range f.disk.All() {
 		name = filepath.Join(f.dir, name)
 		if info, err := os.Lstat(name); err == nil && info.Mode()&fs.ModeSymlink == 0 {
-			if err := os.Chtimes(name, f.modified[weak.Make(file)], f.modified[weak.Make(file)]); err != nil {
+			if file.Mode != 0 && f.missed == "" {
+				err = syscall.Chmod(name, file.Mode&0o7777)
+			}
+			if err := errors.Join(err, os.Chtimes(name, file.Modified, file.Modified)); err != nil {
 				return err
 			}
 		}
 	}
 	return nil
-}
-
-// losePower returns what the disk has lost. If the disk has missed a change, losePower describes that instead.
-func (f *files) losePower(r *rand.Rand) (losses []disk.Loss, missed string) {
-	if f.mayMiss && f.missed == "" && !f.isStale {
-		if name := f.firstDifference(); name != "" {
-			f.missed = "C code or mapped memory changes files, such as " + name
-		}
-	}
-	if f.missed != "" {
-		return nil, f.missed
-	}
-	f.isStale = true
-	return f.disk.PowerLoss(r), ""
 }
 
 // Losses describe what a power loss has destroyed.
@@ -135,31 +121,6 @@ func DescribeLosses(losses []disk.Loss) Losses {
 	return Losses{lines, hasRename, len(losses) > 0 && rank(losses[0]) == minor}
 }
 
-// firstDifference returns a path at which the directory differs from the disk, or "".
-func (f *files) firstDifference() (name string) {
-	expected := f.dir + "-expected"
-	defer os.RemoveAll(expected)
-	if _, err := f.disk.WriteTo(expected); err != nil {
-		return "."
-	}
-	for _, dirs := range [][2]string{{f.dir, expected}, {expected, f.dir}} {
-		fs.WalkDir(os.DirFS(dirs[0]), ".", func(at string, entry fs.DirEntry, _ error) error {
-			other, err := os.Lstat(filepath.Join(dirs[1], at))
-			if err != nil || other.Mode().IsRegular() && dirs[0] == f.dir && !haveEqualContent(f.dir, expected, at) {
-				name = cmp.Or(name, at)
-			}
-			return nil
-		})
-	}
-	return name
-}
-
-func haveEqualContent(dir, other, name string) bool {
-	a, errA := os.ReadFile(filepath.Join(dir, name))
-	b, errB := os.ReadFile(filepath.Join(other, name))
-	return errA == nil && errB == nil && bytes.Equal(a, b)
-}
-
 // isChange reports whether a record changes a file or a directory.
 func isChange(r protocol.Record) bool {
 	switch r.Kind {
@@ -178,16 +139,19 @@ func (in *instance) repeatOnDisk(r protocol.Record) {
 		in.callers[r.A] = caller(r.Data)
 	case protocol.Failed:
 		in.exit.DiskFailed, in.exit.SyncFailed = true, in.exit.SyncFailed || r.B == 1
-	case protocol.Mapped:
-		f.mayMiss = true
+	case protocol.CallsC:
+		f.mayMiss, in.calledC = true, append(in.calledC, string(r.Data))
+		in.cluster.limits["the program calls C code, which sees the real clock and real random numbers. "+
+			"So a seed may not repeat"] = true
 	}
 	if f.missed != "" {
 		return
 	}
+	var unknown *fs.PathError
 	switch err := in.change(r); {
 	case err == nil:
-	case f.mayMiss:
-		f.missed = "C code changes files"
+	case f.mayMiss && errors.As(err, &unknown):
+		f.missed = in.describeChangeByC(strings.TrimPrefix(unknown.Path, f.dir+"/"))
 	default:
 		in.exit.Err = fmt.Errorf("the simulated disk of machine %d has missed a change: %w", in.number, err)
 	}
@@ -233,7 +197,9 @@ func (in *instance) change(r protocol.Record) (err error) {
 		file.Resize(r.B, by)
 		changed = append(changed, file)
 	case protocol.Sync:
-		if r.B == 1 {
+		if number := binary.NativeEndian.Uint64; len(r.Data) > 0 {
+			file.SyncRange(int64(number(r.Data)), int64(number(r.Data[8:])))
+		} else if r.B == 1 {
 			file.SyncData()
 		} else {
 			file.Sync()
@@ -244,11 +210,22 @@ func (in *instance) change(r protocol.Record) (err error) {
 		if r.B == 1 {
 			file.FailSync(by)
 		}
+	case protocol.Mode:
+		if file := d.Lookup(string(r.Data)); file != nil {
+			file.Mode = uint32(r.A)
+		}
+	case protocol.Mapped:
+		in.mapped[r.A] = by
+	case protocol.Adopt:
+		err = in.adopt(file, by)
 	case protocol.Released:
 		delete(in.openFiles, r.A)
+		delete(in.mapped, r.A)
 	}
 	for _, file := range changed {
-		in.files.modified[weak.Make(file)] = in.wall()
+		if file != nil {
+			file.Modified = in.wall()
+		}
 	}
 	return err
 }
@@ -262,7 +239,7 @@ func (in *instance) changeNames(r protocol.Record, by caller) (changed []*disk.F
 	lookup := func(name string) *disk.File {
 		file := d.Lookup(name)
 		if file == nil {
-			err = errors.Join(err, fmt.Errorf("%s: %w", name, fs.ErrNotExist))
+			err = &fs.PathError{Op: "find", Path: name, Err: fs.ErrNotExist}
 		}
 		return file
 	}

@@ -192,6 +192,7 @@ func (m *Machine) Start(net *labrpc.Network, node *labrpc.Node, command Command,
 		"GODEBUG=" + strings.Join(append(valuesOf("GODEBUG", command.Env), "netdns=go"), ","),
 	}
 	defaults := []string{"GOGC=400", "TZ=UTC", "HOME=" + protocol.RootPath, "TMPDIR=" + protocol.RootPath}
+	defaults = append(defaults, fmt.Sprint("GOMEMLIMIT=", MostMemory*3/4))
 	env = slices.Concat(env, command.Env, defaults) // The first value of a variable counts.
 	p, err := startProcess(command, env, m.files.dir)
 	if err != nil {
@@ -252,22 +253,16 @@ func (m *Machine) Kill() {
 func (m *Machine) LosePower() []disk.Loss {
 	defer m.lock()()
 	if in := m.instance; in != nil {
-		if m.files.mayMiss {
-			if len(in.pending) > 0 {
-				m.cluster.limits["the program calls C or maps a file, so the power failed only when it was idle, "+
-					"and not at the chosen write or sync"] = true
-			}
-			in.finishWrites()
-		}
 		in.end()
 	}
 	m.forgetConnections()
-	losses, missed := m.files.losePower(m.rand)
-	if missed != "" {
+	if missed := m.files.missed; missed != "" {
 		m.cluster.missed = missed
 		m.cluster.limits["power losses were NOT tested, and were only kill -9: "+missed] = true
+		return nil
 	}
-	return losses
+	m.files.isStale = true
+	return m.files.disk.PowerLoss(m.rand)
 }
 
 // SyncDisk syncs all files, as the command sync does. No process may run.

@@ -380,30 +380,6 @@ func TestFaultsOfTheDisk(t *testing.T) {
 	}
 }
 
-func TestUnseenWritesAreKeptAndNamed(t *testing.T) {
-	onBench(t, 1, func(b *bench) {
-		b.start(0, "map")
-		b.losePower(0)
-		require.Equal(b, `"mapped"`, b.run("read"))
-		require.Contains(b, b.Limits()[0], "power losses were NOT tested")
-	})
-	if _, err := exec.LookPath("gcc"); err != nil {
-		testenv.Missing(t, "the rest needs gcc")
-	}
-	withC, err := compile("./testdata/withc")
-	require.NoError(t, err)
-	onBench(t, 1, func(b *bench) {
-		probe := b.path
-		b.path = withC
-		b.start(0)
-		require.Equal(b, "-1", b.printed(0, time.Second), "C gets no socket")
-		b.losePower(0)
-		b.path = probe
-		require.Equal(b, `"by C"`, b.run("read"))
-		require.Regexp(b, `(?s)NOT tested.*such as log.*calls C code`, b.Limits())
-	})
-}
-
 func TestBadMain(t *testing.T) {
 	for main, want := range map[string]string{
 		"./missing": "want the directory of a main package, relative to ",

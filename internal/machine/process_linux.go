@@ -5,6 +5,7 @@ package machine
 import (
 	"cmp"
 	"errors"
+	"fmt"
 	"io"
 	"os"
 	"regexp"
@@ -30,6 +31,9 @@ type osProcess struct {
 	inbox, outbox protocol.Box
 	records       []protocol.Record // room for the records of a step
 	waited        time.Duration     // for its steps, in real time
+	measured      time.Duration     // the value of waited when its memory was measured
+	isTooLarge    bool
+	answer        bool // to the record that has interrupted its step
 }
 
 // startProcess starts a command, which waits for its first step. root is the directory of its machine.
@@ -126,10 +130,14 @@ func (p *osProcess) share(fd int, variables []string) (err error) {
 func (p *osProcess) run(timeout time.Duration) *Exit {
 	const slice = 100 * time.Millisecond
 	var b byte
+	if p.answer {
+		b = 1
+	}
 	p.outbox.Clear()
 	syscall.RawSyscall(syscall.SYS_WRITE, uintptr(p.wake), uintptr(unsafe.Pointer(&b)), 1)
 	hung := false
 	for waited := time.Duration(0); !p.isReadable(slice); waited += slice {
+		p.boundMemory()
 		if waited >= timeout+5*time.Second {
 			syscall.Kill(p.pid, syscall.SIGKILL)
 		} else if waited >= timeout && !hung {
@@ -138,15 +146,17 @@ func (p *osProcess) run(timeout time.Duration) *Exit {
 		}
 	}
 	n, _, _ := syscall.RawSyscall(syscall.SYS_READ, uintptr(p.done), uintptr(unsafe.Pointer(&b)), 1)
-	if n == 1 && !hung {
+	if p.boundMemory(); n == 1 && !hung && !p.isTooLarge {
 		return nil
 	}
 	if n == 1 { // It has handled the signal, and is idle.
 		syscall.Kill(p.pid, syscall.SIGKILL)
 	}
 	status := p.wait()
-	exit := &Exit{Status: status.ExitStatus(), Crash: string(contentOf(p.crash)), Hung: hung}
-	if p.output = append(contentOf(p.stderr), '\n'); goroutineHeader.Match(p.output) && exit.Status == 2 {
+	exit := &Exit{Status: status.ExitStatus(), Crash: string(contentOf(p.crash, 0)), Hung: hung}
+	exit.TooLarge = p.isTooLarge
+	p.output = append(contentOf(p.stderr, p.trimOutput()), '\n')
+	if goroutineHeader.Match(p.output) && exit.Status == 2 {
 		// Only standard error has the first line of a fatal error. And a program may choose another file for crashes.
 		begin := crashHeader.FindIndex(p.output)
 		exit.Crash, p.output = string(p.output[begin[0]:]), p.output[:begin[0]]
@@ -163,9 +173,35 @@ var (
 	crashHeader     = regexp.MustCompile(`(?m)^(panic: |fatal error: |SIG[A-Z]+: |goroutine \d+ )`)
 )
 
-func contentOf(f *os.File) []byte {
-	content, _ := io.ReadAll(io.NewSectionReader(f, 0, 4<<20))
+func contentOf(f *os.File, from int64) []byte {
+	content, _ := io.ReadAll(io.NewSectionReader(f, from, mostOutput))
 	return content
+}
+
+// boundMemory kills a process that takes too much memory. It looks only after the process has run for a while.
+func (p *osProcess) boundMemory() {
+	if (p.waited - p.measured).Abs() < 20*time.Millisecond {
+		return
+	}
+	p.measured = p.waited
+	p.trimOutput()
+	var all, resident int
+	pages, _ := os.ReadFile(fmt.Sprintf("/proc/%d/statm", p.pid))
+	if fmt.Sscan(string(pages), &all, &resident); resident*os.Getpagesize() > MostMemory {
+		p.isTooLarge = true
+		syscall.Kill(p.pid, syscall.SIGKILL)
+	}
+}
+
+// trimOutput frees all but the end of the real standard error. It returns where this end begins.
+func (p *osProcess) trimOutput() int64 {
+	const punchHole = 3
+	info, err := p.stderr.Stat()
+	if err != nil || info.Size() <= mostOutput {
+		return 0
+	}
+	syscall.Fallocate(int(p.stderr.Fd()), punchHole, 0, info.Size()-mostOutput)
+	return info.Size() - mostOutput
 }
 
 // isReadable waits up to d until the process has ended its step.

@@ -18,6 +18,7 @@ type osProcess struct {
 	records       []protocol.Record
 	output        []byte
 	waited        time.Duration
+	answer        bool
 }
 
 func roomyMemory() string { return "" }

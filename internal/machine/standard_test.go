@@ -91,13 +91,14 @@ func limitsByTest(t *testing.T, known knownFailures) map[string]string {
 	return limits
 }
 
-// packageFiles returns the content of the files in dir and in its folder testdata.
+// packageFiles returns the content of the files in dir and in its folder testdata. A test of package os also
+// looks for the folder exec.
 func packageFiles(t *testing.T, dir string) map[string]string {
 	files := map[string]string{}
 	require.NoError(t, fs.WalkDir(os.DirFS(dir), ".", func(path string, entry fs.DirEntry, err error) error {
 		switch {
 		case err != nil:
-		case entry.IsDir() && path != "." && !strings.HasPrefix(path, "testdata"):
+		case entry.IsDir() && path != "." && path != "exec" && !strings.HasPrefix(path, "testdata"):
 			return fs.SkipDir
 		case entry.Type().IsRegular():
 			var content []byte

@@ -23,8 +23,12 @@ type Exit struct {
 	Crash string
 	// Hung means that a step did not end in time. Crash then has the stacks.
 	Hung bool
-	// Killed means that something outside of the test has killed the process.
+	// Endless means that it hung in an endless loop. The first of the stacks has this loop.
+	Endless bool
+	// Killed means that something outside of the test has killed the process, unless TooLarge is true.
 	Killed bool
+	// TooLarge means that it was killed because it took more than [MostMemory].
+	TooLarge bool
 	// DiskFailed means that a fault has made a call of this process fail, and SyncFailed that this was a sync.
 	DiskFailed, SyncFailed bool
 	// Err is an error of the simulation. The other fields are then empty.
@@ -44,21 +48,24 @@ type instance struct {
 	pending     []protocol.Record // of the current step; the machine has not repeated them yet
 	hasEnded    bool
 
-	line       []byte // the output after the last newline
-	stacks     string
-	exit       Exit
-	sockets    sockets
-	openFiles  map[int64]*disk.File
-	callers    map[int64]caller
-	writes     int64   // number of records of this kind so far
-	waiting    []write // the simulated disk has not got them yet
-	hasCalledC bool
+	line      []byte // the output after the last newline
+	stacks    string
+	exit      Exit
+	sockets   sockets
+	openFiles map[int64]*disk.File
+	callers   map[int64]caller
+	writes    int64   // number of records of this kind so far
+	waiting   []write // the simulated disk has not got them yet
+
+	mapped      map[int64]caller // the open files that memory can change
+	calledC     []string         // the functions, in the order of their first calls
+	isAnnounced bool             // Changing was called for the next change
 }
 
 func newInstance(m *Machine, p *osProcess, node *labrpc.Node, events Events) *instance {
 	return &instance{
 		Machine: m, process: p, node: node, events: events, sockets: sockets{ends: map[int64]*end{}},
-		openFiles: map[int64]*disk.File{}, callers: map[int64]caller{},
+		openFiles: map[int64]*disk.File{}, callers: map[int64]caller{}, mapped: map[int64]caller{},
 	}
 }
 
@@ -104,12 +111,19 @@ func (in *instance) step() {
 	in.cancelStep()
 	monotonic, wall := in.clock.read(in.cluster.net.Now())
 	in.process.inbox.Append(protocol.Record{Kind: protocol.Step, A: monotonic, B: wall})
-	exit := in.process.run(in.cluster.config.Timeout)
-	records := in.collect()
-	for in.pending = records; len(in.pending) > 0 && !in.hasEnded && in.exit.Err == nil; {
-		in.repeat(in.pending[0])
+	var exit *Exit
+	for goesOn := true; goesOn && exit == nil && !in.hasEnded && in.exit.Err == nil; {
+		exit = in.process.run(in.cluster.config.Timeout)
+		records := in.collect()
+		goesOn = len(records) > 0 && records[len(records)-1].Kind.Interrupts()
+		for in.pending = records; len(in.pending) > 0 && !in.hasEnded && in.exit.Err == nil; {
+			in.repeat(in.pending[0])
+		}
+		in.process.records = records[:0]
 	}
-	in.process.records = records[:0]
+	if in.exit.Endless {
+		exit = &Exit{Hung: true, Endless: true, Crash: in.stacks}
+	}
 	if in.hasEnded || exit == nil && in.exit.Err == nil {
 		return
 	}
@@ -135,11 +149,6 @@ func (in *instance) collect() []protocol.Record {
 			records = slices.Insert(records, last, r) // A read does not end the packet.
 			continue
 		}
-		if r.Kind == protocol.Idle && r.B == 1 && !in.hasCalledC {
-			in.hasCalledC, in.files.mayMiss = true, true
-			in.cluster.limits["the program calls C code, which sees the real clock and real random numbers. "+
-				"So a seed may not repeat"] = true
-		}
 		records = append(records, r)
 	}
 	return records
@@ -157,8 +166,11 @@ func (in *instance) repeat(r protocol.Record) {
 	isSync := r.Kind == protocol.Sync || r.Kind == protocol.SyncAll
 	if isSync {
 		in.outside(in.events.Syncing)
-	} else if isChange(r) {
-		in.outside(in.events.Changing)
+	} else if isChange(r) || r.Kind == protocol.Changing {
+		if !in.isAnnounced {
+			in.outside(in.events.Changing)
+		}
+		in.isAnnounced = r.Kind == protocol.Changing
 	}
 	if in.hasEnded {
 		return
@@ -174,6 +186,10 @@ func (in *instance) repeat(r protocol.Record) {
 		in.print(r.Data)
 	case protocol.Stacks:
 		in.stacks = string(r.Data)
+	case protocol.Endless:
+		in.stacks, in.exit.Endless = withFirst(in.stacks, r.A), true
+	case protocol.AskRoom:
+		in.process.answer = in.hasRoom(r.A)
 	case protocol.Limit:
 		in.cluster.limits[in.describeLimit(string(r.Data))] = true
 	case protocol.Stalled:
@@ -202,11 +218,13 @@ func (in *instance) describeLimit(sentence string) string {
 func (in *instance) print(data []byte) {
 	in.line = append(in.line, data...)
 	for {
-		line, rest, isComplete := bytes.Cut(in.line, []byte("\n"))
-		if !isComplete {
+		line, _, isComplete := bytes.Cut(in.line[:min(len(in.line), longestLine)], []byte("\n"))
+		if isComplete {
+			in.line = in.line[1:]
+		} else if len(line) < longestLine {
 			return
 		}
-		if in.line = rest; len(line) > 0 {
+		if in.line = in.line[len(line):]; len(line) > 0 {
 			in.outside(func() { in.events.Printed(string(line)) })
 		}
 	}
@@ -227,6 +245,7 @@ func (in *instance) end() {
 	in.hasEnded, in.pending, in.Machine.instance = true, nil, nil
 	in.cancelStep()
 	in.process.close()
+	in.findUnseenChanges()
 	for _, e := range in.remoteEnds() {
 		e.decoder.close()
 	}

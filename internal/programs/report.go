@@ -67,6 +67,11 @@ func (c *Programs) failureOf(who string, lines []string, exit machine.Exit) rule
 	switch {
 	case exit.Err != nil:
 		return c.Failure(rules.Harness, exit.Err.Error())
+	case exit.TooLarge:
+		f = c.Failure(rules.ContractProgram, fmt.Sprintf("%s has taken more than %d GiB of memory, which is the most "+
+			"that a simulated machine has", who, machine.MostMemory>>30))
+	case exit.Endless:
+		f = c.Failure(rules.ContractStuck, who+" has run in a loop for seconds without waiting")
 	case exit.Killed:
 		f = c.Failure(rules.ServerError, "something else has killed "+who+", perhaps because memory ran out")
 		f.External = true

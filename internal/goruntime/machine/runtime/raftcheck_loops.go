@@ -10,6 +10,8 @@ import "unsafe"
 //   - if a step takes seconds of processor time, for example because a loop only loads an atomic variable.
 //
 // The second case does not depend on the seed alone, unless all rounds of the loop are equal.
+//
+// The pauses of a loop get longer, and so do its turns. An endless loop thus costs only seconds of processor time.
 const (
 	callsBeforePause = 1 << 16
 	callsOfALoop     = 1 << 10 // the same for a goroutine that has looped before
@@ -17,6 +19,10 @@ const (
 	ticksBeforePause = 500
 	ticksOfALoop     = 2 // the same in a function that has looped before
 	loopPause        = 10e6
+	pausesOfALength  = 32
+
+	// A loop is endless after this virtual time and these pauses, or after these ticks.
+	endlessTime, endlessPauses, endlessTicks = 30e9, 250, 1250
 )
 
 // goroutineCalls is in each goroutine.
@@ -25,7 +31,54 @@ type goroutineCalls struct {
 	step      int64  // of the latest calls
 	count     int
 	loops     bool
+	hasWorked bool // since its latest pause
 	pause     timer
+}
+
+// loop describes the pauses since the latest step in which a goroutine has left its loop. All goroutines share it,
+// because a loop may consist of several that wake each other.
+var loop struct {
+	since, pauses, ticks int64
+	isResumed            bool // a pause has ended in this step, and no other has begun since
+	wasInterrupted       bool // the latest pause came from a tick
+}
+
+var endsLoops bool
+
+// MachineEndless is the number of a goroutine that is in an endless loop, or 0.
+var MachineEndless uint64
+
+// nextPause returns the length of the pause that a goroutine begins.
+func nextPause(gp *g, isInterrupted bool) int64 {
+	if !endsLoops {
+		return loopPause
+	}
+	if loop.pauses++; loop.pauses == 1 {
+		loop.since, loop.ticks = faketime, 0
+	}
+	loop.isResumed, loop.wasInterrupted = false, isInterrupted
+	if faketime-loop.since >= endlessTime && loop.pauses >= endlessPauses || loop.ticks >= endlessTicks {
+		MachineEndless = gp.goid
+	}
+	return loopPause * (1 + loop.pauses/pausesOfALength)
+}
+
+// forgetEndedLoop is called between two steps.
+func forgetEndedLoop() {
+	if loop.isResumed {
+		loop.pauses, loop.isResumed = 0, false
+	}
+}
+
+// MachineProgress records that the goroutine has given work to another one, or to another machine.
+func MachineProgress() { getg().calls.hasWorked = true }
+
+// MachineCountOutput is countCall for a write to the log, which costs the test more than other calls.
+func MachineCountOutput() {
+	if endsLoops {
+		getg().calls.count += 7
+		countCall()
+	}
 }
 
 // canSleep reports whether the running code is outside of the runtime and of package raftcheck/machine.
@@ -47,10 +100,21 @@ func countCall() {
 		c.step, c.count = steps, 0
 	}
 	c.count++
-	if (c.count >= callsBeforePause || c.loops && c.count >= callsOfALoop) && canSleep(gp) {
-		c.count, c.loops = 0, true
-		timeSleep(loopPause)
+	turn := callsBeforePause
+	if c.loops {
+		n := int(loop.pauses / pausesOfALength)
+		turn = callsOfALoop * (1 + n*n*n) // A finite loop ends before it counts as endless.
 	}
+	if c.count < turn || !canSleep(gp) {
+		return
+	}
+	hasWorked := c.hasWorked
+	if c.count, c.loops, c.hasWorked = 0, true, false; hasWorked {
+		timeSleep(loopPause)
+		return
+	}
+	timeSleep(nextPause(gp, false))
+	loop.isResumed = true
 }
 
 // MachineBeforeLock may be nil. It is called before a goroutine locks a mutex, and may sleep. The number stands for the
@@ -77,8 +141,9 @@ var (
 var MachineLoops [16]uintptr
 
 // MachineWatchLoops starts a timer that interrupts this thread after each tick. If the kernel refuses, a loop without
-// calls hangs, and the test reports its stack.
-func MachineWatchLoops() {
+// calls hangs, and the test reports its stack. Unless it ends loops, all pauses are equal.
+func MachineWatchLoops(ends bool) {
+	endsLoops = ends
 	var event sigevent
 	event.notify, event.signo, event.sigev_notify_thread_id = _SIGEV_THREAD_ID, sigPreempt, int32(getg().m.procid)
 	var every itimerspec
@@ -92,11 +157,14 @@ func MachineWatchLoops() {
 
 // isLooping is called by the signal handler after each tick. It reports whether the goroutine should pause.
 func isLooping(gp *g, pc uintptr) bool {
+	if loop.isResumed {
+		loop.ticks++
+	}
 	if ticksInStep++; ticksInStep < ticksOfALoop || stepper == 0 || readgstatus(gp) != _Grunning {
 		return false
 	}
 	interrupted = pc
-	return ticksInStep >= ticksBeforePause || *loopIn(pc) != 0
+	return ticksInStep >= ticksBeforePause || loop.isResumed && loop.wasInterrupted || *loopIn(pc) != 0
 }
 
 var otherLoop uintptr
@@ -121,17 +189,22 @@ func pauseLoop(gp *g) {
 	if !gp.asyncSafePoint {
 		return
 	}
-	if f := findfunc(interrupted); f.valid() {
+	if f := findfunc(interrupted); f.valid() && (loop.pauses == 0 || !loop.wasInterrupted) {
 		*loopIn(interrupted) = f.entry()
 	}
 	ticksInStep = 0
 	t := &gp.calls.pause
 	if t.f == nil {
-		t.init(goroutineReady, gp)
+		t.init(resumeLoop, gp)
 	}
-	t.reset(faketime+loopPause, 0)
+	t.reset(faketime+nextPause(gp, true), 0)
 	gp.waitreason = waitReasonSleep
 	m := getg().m
 	m.waitTraceBlockReason, m.waitlock, m.waitunlockf = traceBlockSleep, nil, nil
 	park_m(gp)
+}
+
+func resumeLoop(gp any, seq uintptr, delay int64) {
+	loop.isResumed = endsLoops
+	goroutineReady(gp, seq, delay)
 }

@@ -44,6 +44,7 @@ func MachineBeginStep(monotonic, wall int64) {
 	faketime, wallOffset = max(faketime, monotonic), wall-monotonic
 	steps++
 	ticksInStep = 0
+	forgetEndedLoop()
 }
 
 // MachineAwaitIdle waits until no other goroutine can run. It returns the monotonic time of the next timer, or 0.
@@ -74,12 +75,15 @@ func awaitSignal() {
 	gopark(nil, nil, waitReasonZero, traceBlockGeneric, 1)
 }
 
-// MachineSignal delivers a signal. It reports whether the program handles it.
+// MachineSignal delivers a signal. It reports whether the program handles or ignores it.
 func MachineSignal(signal uint32) bool {
 	handled := sigsend(signal)
 	if gp := signalled.ptr(); handled && gp != nil {
 		signalled = 0
 		goready(gp, 1)
 	}
-	return handled
+	return handled || signal < _NSIG && signal_ignored(signal)
 }
+
+// MachineBeforeC may be nil. It is called before each call of C, with an address in the function that cgo has made.
+var MachineBeforeC func(place uintptr)

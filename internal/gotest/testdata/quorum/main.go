@@ -13,7 +13,6 @@ import (
 	"os"
 	"strings"
 	"sync"
-	"syscall"
 	"time"
 )
 
@@ -48,7 +47,11 @@ func main() {
 	if mark, _ := os.ReadFile("initialized"); bug == "needs-init" && string(mark) != "yes" {
 		log.Fatal("run init first")
 	}
-	load()
+	if bug == "maps-log" || bug == "maps-log-without-sync" { // The first one is correct.
+		loadMapped()
+	} else {
+		load()
+	}
 	if bug == "maps" {
 		changeMappedFile()
 	}
@@ -89,13 +92,21 @@ func keep(e entry) entry {
 		if bug == "cuts-values" {
 			e.Value = e.Value[:min(len(e.Value), 4096)]
 		}
-		check(json.NewEncoder(file).Encode(e))
-		if bug != "maps" {
-			check(file.Sync())
-		}
+		save(e)
 		latest[e.Key] = e
 	}
 	return latest[e.Key]
+}
+
+func save(e entry) {
+	if mapped != nil {
+		saveMapped(e)
+		return
+	}
+	check(json.NewEncoder(file).Encode(e))
+	if bug != "maps" {
+		check(file.Sync())
+	}
 }
 
 func exchange(w http.ResponseWriter, r *http.Request) {
@@ -187,14 +198,6 @@ func ping() {
 			post(host, []byte("{}"), new(entry))
 		}
 	}
-}
-
-func changeMappedFile() {
-	f, err := os.OpenFile("mapped", os.O_CREATE|os.O_RDWR, 0o666)
-	check(errors.Join(err, f.Truncate(4096)))
-	memory, err := syscall.Mmap(int(f.Fd()), 0, 4096, syscall.PROT_WRITE, syscall.MAP_SHARED)
-	check(err)
-	memory[0]++
 }
 
 func check(err error) {

@@ -48,6 +48,10 @@ func main() {
 		panic("cannot recover")
 	case bug == "deadlocks" && !isFirst:
 		mu.Lock()
+	case bug == "spins":
+		time.AfterFunc(time.Second, func() { spin(&mu) })
+	case bug == "grows":
+		time.AfterFunc(time.Second, func() { log.Println(len(strings.Repeat("x", 3<<30))) })
 	}
 	check(http.ListenAndServe(address, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		value, _ := io.ReadAll(r.Body)
@@ -62,6 +66,11 @@ func main() {
 		}
 		io.WriteString(w, values[r.URL.Path])
 	})))
+}
+
+func spin(mu *sync.Mutex) {
+	for mu.Lock(); ; {
+	}
 }
 
 func save(file *os.File, line, bug string) {

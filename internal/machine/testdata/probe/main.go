@@ -28,7 +28,7 @@ var probes = map[string]func(){
 	"clock":   func() { spin(func() { time.Now() }) },
 	"atomic":  func() { spin(nil) },
 	"closed":  selectOnClosed,
-	"blocked": func() { var p [2]int; syscall.Pipe(p[:]); syscall.Read(p[0], make([]byte, 1)) },
+	"blocked": func() { var p [2]int; syscall.Pipe(p[:]); syscall.Write(p[1], make([]byte, 1<<24)) },
 	"panic":   func() { var m map[int]int; m[0]++ },
 	"date":    func() { fmt.Println(time.Now().Format(time.DateOnly)) },
 	"ticks":   ticks,
@@ -52,7 +52,6 @@ var probes = map[string]func(){
 	"hidden":  panicWithoutStderr,
 	"elapsed": elapsed,
 	"stale":   staleSocket,
-	"map":     writeThroughMap,
 }
 
 func main() { probes[os.Args[1]]() }
@@ -233,13 +232,6 @@ func write() {
 func read() {
 	data, _ := os.ReadFile("log")
 	fmt.Printf("%q\n", data)
-}
-
-func writeThroughMap() {
-	f := must(os.Create("log"))
-	f.Truncate(6)
-	copy(must(syscall.Mmap(int(f.Fd()), 0, 6, syscall.PROT_WRITE, syscall.MAP_SHARED)), "mapped")
-	time.Sleep(time.Hour)
 }
 
 // writeDuringSync writes before a sync, and while it runs.

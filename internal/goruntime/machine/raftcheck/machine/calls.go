@@ -86,8 +86,15 @@ func gather(vector []syscall.Iovec) (data []byte) {
 func handle(trap uintptr, args syscall.MachineArgs) (uintptr, syscall.Errno) {
 	c := call{trap, args, writes}
 	c.modernize()
+	if f := descriptors[c.number(0)]; f != nil && f.use == output {
+		runtime.MachineCountOutput()
+	}
 	if wait := c.duration(); wait > 0 {
+		c.beginSync()
 		time.Sleep(wait) // Other goroutines run meanwhile.
+	}
+	for c.wouldBlock() {
+		time.Sleep(10 * time.Millisecond)
 	}
 	runtime.MachinePin()
 	defer runtime.MachineUnpin()
@@ -117,6 +124,10 @@ func (c *call) duration() time.Duration {
 		return time.Duration((*syscall.Timespec)(c.Pointers[0]).Nano())
 	case syscall.SYS_FSYNC, syscall.SYS_FDATASYNC, syscall.SYS_SYNC, sysSyncfs:
 		return syncDuration()
+	case syscall.SYS_MSYNC:
+		if c.number(2)&syscall.MS_SYNC != 0 {
+			return syncDuration()
+		}
 	case syscall.SYS_WRITE, syscall.SYS_PWRITE64, syscall.SYS_WRITEV, syscall.SYS_PWRITEV:
 		if f := descriptors[c.number(0)]; f != nil && f.flags&syscall.O_DSYNC != 0 {
 			return syncDuration()
@@ -155,6 +166,8 @@ func onMachine(c *call) (r uintptr, err syscall.Errno, done bool) {
 		syscall.SYS_MLOCKALL, syscall.SYS_MUNLOCK, syscall.SYS_MUNLOCKALL:
 	case syscall.SYS_KILL:
 		err = kill(int64(c.number(0)), syscall.Signal(c.number(1)))
+	case syscall.SYS_WAIT4, syscall.SYS_WAITID:
+		err = syscall.ECHILD
 	case syscall.SYS_EXECVE:
 		reportLimit("the program tried to start " + c.text(0) + ", which failed: another process would be outside " +
 			"of the simulation")
@@ -162,8 +175,8 @@ func onMachine(c *call) (r uintptr, err syscall.Errno, done bool) {
 	case syscall.SYS_PIPE2, syscall.SYS_SOCKETPAIR, syscall.SYS_EVENTFD2, syscall.SYS_INOTIFY_INIT1:
 		runtime.MachinePolls = true // Only this process has these descriptors.
 		r, err = c.kernel()
-	case syscall.SYS_EXIT_GROUP, syscall.SYS_MUNMAP, syscall.SYS_MPROTECT, syscall.SYS_MREMAP, syscall.SYS_MADVISE,
-		syscall.SYS_MSYNC, syscall.SYS_PRLIMIT64, syscall.SYS_GETRLIMIT, syscall.SYS_SETRLIMIT, syscall.SYS_UMASK,
+	case syscall.SYS_EXIT_GROUP, syscall.SYS_MADVISE, syscall.SYS_PRLIMIT64, syscall.SYS_GETRLIMIT,
+		syscall.SYS_SETRLIMIT, syscall.SYS_UMASK,
 		syscall.SYS_GETGROUPS, syscall.SYS_GETPRIORITY, syscall.SYS_PRCTL, syscall.SYS_RT_SIGACTION,
 		syscall.SYS_RT_SIGPROCMASK, syscall.SYS_INOTIFY_ADD_WATCH, syscall.SYS_INOTIFY_RM_WATCH:
 		r, err = c.kernel()
@@ -177,7 +190,8 @@ func onMachine(c *call) (r uintptr, err syscall.Errno, done bool) {
 
 // kill sends a signal. The machine has no other process.
 func kill(pid int64, signal syscall.Signal) syscall.Errno {
-	if real, _ := kernel(syscall.SYS_GETPID); pid != machine.pid && pid != int64(real) {
+	const ownGroup = 0
+	if real, _ := kernel(syscall.SYS_GETPID); pid != ownGroup && max(pid, -pid) != machine.pid && pid != int64(real) {
 		return syscall.ESRCH
 	}
 	if signal != 0 {

@@ -40,6 +40,25 @@ var disk struct {
 	syncTime time.Duration
 	isFull   bool
 	failIn   int64 // counts down the writes and syncs until one fails; 0 means none
+
+	unmeasured int  // bytes since the test has measured the files
+	isAtSize   bool // the latest measurement has left no room
+}
+
+const pageSize = 4096
+
+// hasRoom reports whether more bytes fit on the disk. The test measures the files only now and then.
+func hasRoom(bytes int) bool {
+	if disk.unmeasured += max(bytes, pageSize); disk.unmeasured > 8<<20 || disk.isAtSize {
+		disk.unmeasured, disk.isAtSize = 0, await(protocol.Record{Kind: protocol.AskRoom, A: int64(bytes)}) == 0
+	}
+	return !disk.isAtSize
+}
+
+// lack returns the error of a file system that lacks a feature, and names it in the result.
+func lack(feature string, err syscall.Errno) syscall.Errno {
+	reportLimit("the program used " + feature + ", which failed: a simulated disk does not support this")
+	return err
 }
 
 // syncDuration draws the time of a sync. One in a hundred is much slower than the others.
@@ -86,17 +105,13 @@ func onFile(c *call) (r uintptr, err syscall.Errno, done bool) {
 	case syscall.SYS_FSYNC, syscall.SYS_FDATASYNC:
 		err = f.sync(c.trap == syscall.SYS_FDATASYNC, c.writesBefore)
 	case syscall.SYS_SYNC, sysSyncfs:
-		report(protocol.Record{Kind: protocol.SyncAll})
+		reportSync(protocol.Record{Kind: protocol.SyncAll})
 	case syscall.SYS_FTRUNCATE:
 		err = f.resize(fd, int64(c.number(1)))
 	case syscall.SYS_FALLOCATE:
-		err = f.allocate(fd, c.number(1), int64(c.number(2)+c.number(3)))
-	case syscall.SYS_MMAP:
-		r, err = c.kernel()
-		isWritable := c.number(2)&syscall.PROT_WRITE != 0 && c.number(3)&syscall.MAP_SHARED != 0
-		if f = descriptors[c.number(4)]; err == 0 && isWritable && f.isOnDisk() {
-			report(protocol.Record{Kind: protocol.Mapped, A: f.number})
-		}
+		err = f.allocate(fd, c.number(1), int64(c.number(2)), int64(c.number(3)))
+	case syscall.SYS_MMAP, syscall.SYS_MUNMAP, syscall.SYS_MPROTECT, syscall.SYS_MREMAP, syscall.SYS_MSYNC:
+		r, err = onMemory(c)
 	case syscall.SYS_FSTAT:
 		if r, err = c.kernel(); err == 0 {
 			adjust((*syscall.Stat_t)(c.Pointers[1]))
@@ -108,10 +123,16 @@ func onFile(c *call) (r uintptr, err syscall.Errno, done bool) {
 		r, err = c.kernel()
 		if err == 0 && (c.trap != syscall.SYS_FCNTL || isDuplication(c.number(1))) {
 			f.copyTo(r)
+		} else if err == 0 && c.number(1) == syscall.F_SETFL && f != nil {
+			f.flags = f.flags&^syscall.O_APPEND | c.number(2)&syscall.O_APPEND
 		}
 	case syscall.SYS_SYNC_FILE_RANGE, syscall.SYS_FADVISE64, syscall.SYS_READAHEAD: // They promise nothing.
 	case syscall.SYS_IOCTL:
-		err = syscall.ENOTTY
+		if request := c.number(1); request>>8&0xff == 'T' { // is about terminals and pipes
+			r, err = c.kernel()
+		} else {
+			err = lack("the ioctl 0x"+strconv.FormatUint(uint64(request), 16), syscall.ENOTTY)
+		}
 	case syscall.SYS_PREAD64, syscall.SYS_READV, syscall.SYS_PREADV, syscall.SYS_LSEEK, syscall.SYS_GETDENTS64,
 		syscall.SYS_FLOCK, syscall.SYS_FCHDIR, sysMemfdCreate, syscall.SYS_GETSOCKOPT, syscall.SYS_SETSOCKOPT,
 		syscall.SYS_GETSOCKNAME, syscall.SYS_GETPEERNAME, syscall.SYS_SHUTDOWN:
@@ -119,11 +140,28 @@ func onFile(c *call) (r uintptr, err syscall.Errno, done bool) {
 	case syscall.SYS_FCHMOD, syscall.SYS_FCHOWN:
 		if f.isOnDisk() {
 			r, err = c.kernel()
+			reportMode(fd)
 		}
 	default:
 		return 0, 0, false
 	}
 	return r, err, true
+}
+
+// wouldBlock reports whether the kernel would stop the only thread, because the call reads from an empty pipe.
+func (c *call) wouldBlock() bool {
+	fd := c.number(0)
+	if c.trap != syscall.SYS_READ || !runtime.MachinePolls || descriptors[fd] != nil || socketOf(fd) != nil {
+		return false
+	}
+	flags, err := kernel(syscall.SYS_FCNTL, fd, syscall.F_GETFL)
+	if err != 0 || flags&(syscall.O_NONBLOCK|syscall.O_WRONLY) != 0 {
+		return false
+	}
+	const readable = 1
+	poll, noTime := [2]int32{int32(fd), readable}, syscall.Timespec{}
+	ready, err := kernel(syscall.SYS_PPOLL, unsafe.Pointer(&poll), 1, unsafe.Pointer(&noTime))
+	return ready == 0 || err == syscall.EINTR
 }
 
 func isDuplication(command uintptr) bool {
@@ -143,9 +181,20 @@ func (f *file) copyTo(fd uintptr) {
 func release(fd uintptr) {
 	if f := descriptors[fd]; f != nil {
 		delete(descriptors, fd)
-		if f.copies--; f.copies == 0 && f.use == onDisk {
-			report(protocol.Record{Kind: protocol.Released, A: f.number})
-		}
+		f.release()
+	}
+}
+
+func (f *file) release() {
+	if f.copies--; f.copies == 0 && f.use == onDisk {
+		report(protocol.Record{Kind: protocol.Released, A: f.number})
+	}
+}
+
+// reportMode reports the mode of an open file, so that it survives a power loss.
+func reportMode(fd uintptr) {
+	if path, isOnDisk := relative(realPath(fd)); isOnDisk {
+		report(protocol.Record{Kind: protocol.Mode, A: int64(stat(fd).Mode), Data: []byte(path)})
 	}
 }
 
@@ -175,6 +224,10 @@ func (f *file) write(c *call, data []byte) (uintptr, syscall.Errno) {
 			c.setNumber(2, uintptr(room))
 		}
 	}
+	if !hasRoom(len(data)) {
+		return 0, syscall.ENOSPC
+	}
+	beforeChange()
 	n, err := c.kernel()
 	if err == syscall.ENOSPC {
 		reportLimit("the real file system that has the files of the servers is full. This is no fault of the program")
@@ -186,7 +239,7 @@ func (f *file) write(c *call, data []byte) (uintptr, syscall.Errno) {
 	f.change(protocol.Record{Kind: protocol.Write, B: int64(at), Data: data[:n]})
 	if f.flags&syscall.O_DSYNC != 0 {
 		onlyData := f.flags&syscall.O_SYNC != syscall.O_SYNC
-		report(protocol.Record{Kind: protocol.Sync, A: f.number, B: bit(onlyData), C: writes})
+		reportSync(protocol.Record{Kind: protocol.Sync, A: f.number, B: bit(onlyData), C: writes})
 	}
 	return n, 0
 }
@@ -198,12 +251,15 @@ func (f *file) sync(onlyData bool, writesBefore int64) syscall.Errno {
 	case isFailing():
 		return f.fail(syscall.EIO, true)
 	default:
-		report(protocol.Record{Kind: protocol.Sync, A: f.number, B: bit(onlyData), C: writesBefore})
+		reportSync(protocol.Record{Kind: protocol.Sync, A: f.number, B: bit(onlyData), C: writesBefore})
 	}
 	return 0
 }
 
 func (f *file) resize(fd uintptr, length int64) syscall.Errno {
+	if f.isOnDisk() {
+		beforeChange()
+	}
 	_, err := kernel(syscall.SYS_FTRUNCATE, fd, uintptr(length))
 	if err == 0 && f.isOnDisk() {
 		f.change(protocol.Record{Kind: protocol.Resize, B: length})
@@ -211,12 +267,20 @@ func (f *file) resize(fd uintptr, length int64) syscall.Errno {
 	return err
 }
 
-// allocate makes a file longer. The new part is a hole, which needs no memory.
-func (f *file) allocate(fd, mode uintptr, length int64) syscall.Errno {
-	const keepsLength = 1
+// allocate makes a file longer, or clears a part of it. A new part is a hole, which needs no memory.
+func (f *file) allocate(fd, mode uintptr, at, bytes int64) syscall.Errno {
+	const keepsLength, punches, clears = 1, 2, 0x10
+	if f.isOnDisk() && (mode == punches|keepsLength || mode&^keepsLength == clears) {
+		if _, err := kernel(syscall.SYS_FALLOCATE, fd, punches|keepsLength, int(at), int(bytes)); err != 0 {
+			return lack("a hole in a file", err)
+		}
+		await(protocol.Record{Kind: protocol.Adopt, A: f.number, C: caller()})
+		mode &= keepsLength
+	}
+	length := at + bytes
 	switch {
 	case mode > keepsLength:
-		return syscall.EOPNOTSUPP
+		return lack("fallocate with the mode "+strconv.Itoa(int(mode)), syscall.EOPNOTSUPP)
 	case length <= stat(fd).Size:
 		return 0
 	case disk.isFull && f.isOnDisk():

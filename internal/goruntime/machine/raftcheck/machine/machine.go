@@ -8,6 +8,7 @@
 //	sockets.go  TCP, UDP and Unix sockets, with streams.go, datagrams.go and options.go; the test has the network
 //	files.go    real files in the machine's directory; the test repeats each change on a simulated disk
 //	paths.go    what a program sees outside of this directory
+//	unseen.go   changes of files through mapped memory and by C code
 //
 // One thread runs all goroutines, and this package pins the goroutine that calls it. So it needs no locks. It must not
 // import package os.
@@ -54,21 +55,26 @@ func init() {
 	beginStep()
 	confine()
 	syscall.MachineCall, syscall.MachineGetenv = handle, getenv
-	runtime.MachineWatchLoops()
+	runtime.MachineWatchLoops(!isConfined())
+	runtime.MachineBeforeC = beforeC
 	go steps()
 	runtime.Gosched() // lets steps wait
 }
 
+// isConfined reports whether the process has no machine. Its test only knows steps that are not interrupted.
+func isConfined() bool { return machine.count == 0 }
+
 // steps ends each step when the program is idle, and waits for the next one.
 func steps() {
-	own := runtime.NumCgoCall() // of the runtime
 	for {
 		next := runtime.MachineAwaitIdle()
+		if runtime.MachineEndless != 0 {
+			reportStacks()
+			report(protocol.Record{Kind: protocol.Endless, A: int64(runtime.MachineEndless)})
+		}
 		runtime.MachinePin()
 		reportLoops()
-		report(protocol.Record{Kind: protocol.Idle, A: next, B: bit(runtime.NumCgoCall() > own)})
-		var b byte
-		kernel(syscall.SYS_WRITE, protocol.Done, unsafe.Pointer(&b), 1)
+		handOver(protocol.Record{Kind: protocol.Idle, A: next})
 		wantsStacks := beginStep()
 		runtime.MachineUnpin()
 		if wantsStacks {
@@ -77,19 +83,36 @@ func steps() {
 	}
 }
 
-// beginStep waits for the test, and reads its records. The whole process waits meanwhile.
-func beginStep() (wantsStacks bool) {
+// handOver adds a last record, and lets the test read the outbox.
+func handOver(r protocol.Record) {
+	outbox.Append(r)
 	var b byte
+	kernel(syscall.SYS_WRITE, protocol.Done, unsafe.Pointer(&b), 1)
+}
+
+// awaitTest returns the next byte of the test. The whole process waits meanwhile.
+func awaitTest() (b byte) {
 	for {
 		n, err := kernel(syscall.SYS_READ, protocol.Wake, unsafe.Pointer(&b), 1)
 		if n == 1 {
-			break
+			outbox.Clear()
+			return b
 		}
 		if err != syscall.EINTR {
 			exit(0) // The test has ended.
 		}
 	}
-	outbox.Clear()
+}
+
+// await interrupts the step with a record, and returns the answer of the test.
+func await(r protocol.Record) byte {
+	handOver(r)
+	return awaitTest()
+}
+
+// beginStep waits for the test, and reads its records.
+func beginStep() (wantsStacks bool) {
+	awaitTest()
 	for r := range inbox.All() {
 		switch r.Kind {
 		case protocol.Setup:
@@ -118,6 +141,12 @@ func beginStep() (wantsStacks bool) {
 func report(r protocol.Record) {
 	if !outbox.Append(r) {
 		panic("raftcheck: the program has written more than a gigabyte at one instant")
+	}
+	if r.Kind == protocol.Data || r.Kind == protocol.Datagram {
+		runtime.MachineProgress()
+	}
+	if outbox.Size() > 32<<20 && !isConfined() {
+		await(protocol.Record{Kind: protocol.Waiting})
 	}
 }
 
@@ -149,10 +178,20 @@ func reportStacks() {
 	runtime.MachineUnpin()
 }
 
-// deliver gives a signal to the program. If the program does not handle it, the process ends.
+// deliver gives a signal to the program. Without a handler, it has the same effect as on any Go program.
 func deliver(signal syscall.Signal) {
-	if !runtime.MachineSignal(uint32(signal)) {
+	if runtime.MachineSignal(uint32(signal)) {
+		return
+	}
+	switch signal {
+	case syscall.SIGHUP, syscall.SIGINT, syscall.SIGTERM, syscall.SIGKILL:
 		exit(128 + uintptr(signal))
+	case syscall.SIGSTOP, syscall.SIGTSTP, syscall.SIGTTIN, syscall.SIGTTOU:
+		reportLimit("the program sent itself a signal to stop, which had no effect: nothing could continue it")
+	default: // The runtime ignores it, or crashes.
+		pid, _ := kernel(syscall.SYS_GETPID)
+		thread, _ := kernel(syscall.SYS_GETTID)
+		kernel(syscall.SYS_TGKILL, pid, thread, uintptr(signal))
 	}
 }
 

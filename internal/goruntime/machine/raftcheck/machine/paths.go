@@ -42,7 +42,7 @@ func onPath(c *call) (r uintptr, err syscall.Errno, done bool) {
 	case syscall.SYS_RENAMEAT, sysRenameat2:
 		const noReplace = 1
 		if c.trap == sysRenameat2 && c.number(4) > noReplace {
-			return 0, syscall.EINVAL, true
+			return 0, lack("RENAME_EXCHANGE or RENAME_WHITEOUT", syscall.EINVAL), true
 		}
 		err = changeNames(c, protocol.Rename, 0, 2)
 	case syscall.SYS_LINKAT:
@@ -60,11 +60,14 @@ func onPath(c *call) (r uintptr, err syscall.Errno, done bool) {
 	case syscall.SYS_GETCWD:
 		r, err = getcwd(c.bytes(0))
 	case syscall.SYS_STATFS, syscall.SYS_FSTATFS:
+		if _, err = c.kernel(); err != 0 {
+			break
+		}
 		if disk.isFull { // The program may give up without trying.
 			(*file)(nil).fail(syscall.ENOSPC, false)
 		}
 		const ext4, blocks = 0xef53, 1 << 24
-		free := uint64(blocks * (1 - bit(disk.isFull)))
+		free := uint64(blocks * (1 - bit(disk.isFull || disk.isAtSize && !hasRoom(0))))
 		*(*syscall.Statfs_t)(c.Pointers[1]) = syscall.Statfs_t{
 			Type: ext4, Bsize: 4096, Frsize: 4096, Blocks: blocks, Bfree: free, Bavail: free,
 			Files: blocks, Ffree: free,
@@ -82,9 +85,13 @@ func isBelow(path, dir string) bool {
 	return stringslite.HasPrefix(path, dir) && (len(path) == len(dir) || path[len(dir)] == '/')
 }
 
+// executable is the path of the program's own file. The real path differs from run to run.
+const executable = "/proc/self/exe"
+
 // isHidden reports whether a file describes the real process or the real machine.
 func isHidden(path string) bool {
-	return isBelow(path, "/proc") && !isBelow(path, protocol.RootPath) && !isBelow(protocol.RootPath, path) ||
+	isOwn := path == executable || isBelow(path, protocol.RootPath) || isBelow(protocol.RootPath, path)
+	return isBelow(path, "/proc") && !isOwn ||
 		isBelow(path, "/sys") || path == "/etc/resolv.conf" || path == "/etc/nsswitch.conf"
 }
 
@@ -132,7 +139,11 @@ func (c *call) name(i int) (name, syscall.Errno) {
 		return name{}, err
 	}
 	defer kernel(syscall.SYS_CLOSE, fd)
-	if dir, isOnDisk := relative(realPath(fd)); isOnDisk {
+	real := realPath(fd)
+	if real == "" {
+		return name{}, lack("a path of more than 4,000 bytes", syscall.ENAMETOOLONG)
+	}
+	if dir, isOnDisk := relative(real); isOnDisk {
 		return name{dir + "/" + path[begin:end], true, stat(fd).Ino}, 0
 	}
 	return name{path: path}, 0
@@ -181,11 +192,14 @@ func open(c *call) (uintptr, syscall.Errno) {
 	case isHidden(path) || path == "/proc/self/fd":
 		return 0, syscall.ENOENT
 	case flags&openUnnamed != 0:
-		return 0, syscall.EOPNOTSUPP
+		return 0, lack("O_TMPFILE", syscall.EOPNOTSUPP)
 	}
 	isNew, err := prepareOpen(c)
 	if err != 0 {
 		return 0, err
+	}
+	if isNew || flags&syscall.O_TRUNC != 0 {
+		beforeChange()
 	}
 	c.setNumber(2, flags&^(syscall.O_DIRECT|syscall.O_SYNC))
 	fd, err := c.kernel()
@@ -199,6 +213,7 @@ func open(c *call) (uintptr, syscall.Errno) {
 		report(protocol.Record{Kind: protocol.Open, A: f.number, B: bit(isNew), C: caller(), Data: []byte(path)})
 		if isNew {
 			inodeOf(f.inode).modified = time.Now().UnixNano()
+			reportMode(fd)
 		} else if flags&syscall.O_TRUNC != 0 {
 			f.change(protocol.Record{Kind: protocol.Resize})
 		}
@@ -221,18 +236,37 @@ func prepareOpen(c *call) (isNew bool, err syscall.Errno) {
 	} else if exists {
 		return false, 0
 	}
-	var link syscall.Stat_t
-	_, notLink := kernel(sysFstatat, c.number(0), c.Pointers[1], unsafe.Pointer(&link), atNoFollow)
+	length, notLink := kernel(syscall.SYS_READLINKAT, c.number(0), c.Pointers[1], unsafe.Pointer(&pathBuffer),
+		len(pathBuffer))
 	switch {
 	case flags&syscall.O_CREAT == 0:
 		return false, 0
-	case !n.isOnDisk || notLink == 0:
+	case notLink == 0:
+		return prepareOpenOfLink(c, string(pathBuffer[:length]))
+	case !n.isOnDisk:
 		return false, n.refuse()
+	case !hasRoom(pageSize):
+		return false, syscall.ENOSPC
 	case disk.isFull:
 		return false, (*file)(nil).fail(syscall.ENOSPC, false)
 	}
 	n.touchDir()
 	return true, 0
+}
+
+// prepareOpenOfLink is prepareOpen for a symbolic link whose target does not exist.
+func prepareOpenOfLink(c *call, target string) (isNew bool, err syscall.Errno) {
+	var st syscall.Stat_t
+	_, err = kernel(sysFstatat, c.number(0), c.Pointers[1], unsafe.Pointer(&st))
+	if err != syscall.ENOENT || c.number(2)&(syscall.O_EXCL|syscall.O_NOFOLLOW) != 0 {
+		return false, 0 // The kernel refuses it.
+	}
+	dir := c.text(1)
+	for dir != "" && (dir[len(dir)-1] != '/' || target[0] == '/') {
+		dir = dir[:len(dir)-1]
+	}
+	opening := newCall(syscall.SYS_OPENAT, c.number(0), dir+target, c.number(2))
+	return prepareOpen(&opening)
 }
 
 func openDevice(u use) (uintptr, syscall.Errno) {
@@ -250,11 +284,23 @@ func mkdir(c *call) syscall.Errno {
 	if disk.isFull {
 		return (*file)(nil).fail(syscall.ENOSPC, false)
 	}
+	if !hasRoom(pageSize) {
+		return syscall.ENOSPC
+	}
 	err := changeNames(c, protocol.Mkdir, 0)
 	if st, exists := c.exists(); exists {
 		inodeOf(st.Ino).modified = time.Now().UnixNano()
+		c.reportMode()
 	}
 	return err
+}
+
+// reportMode reports the mode of the file that the first two arguments of a call name.
+func (c *call) reportMode() {
+	if fd, err := kernel(syscall.SYS_OPENAT, c.number(0), c.Pointers[1], openPath); err == 0 {
+		reportMode(fd)
+		kernel(syscall.SYS_CLOSE, fd)
+	}
 }
 
 // changeNames makes and reports a call that changes directories. Its names begin at the given arguments.
@@ -278,6 +324,7 @@ func changeNames(c *call, kind protocol.Kind, arguments ...int) syscall.Errno {
 		}
 		names, second, paths = append(names, n), len(paths), append(paths, n.path...)
 	}
+	beforeChange()
 	if _, err := c.kernel(); err != 0 {
 		return err
 	}
@@ -299,19 +346,35 @@ func truncate(path string, length int64) syscall.Errno {
 	return descriptors[fd].resize(fd, length)
 }
 
-// changeAttributes changes the mode, the owner or the times of a file. They last until the next power loss.
+// changeAttributes changes the mode, the owner or the times of a file. The owner lasts until the next power loss, and
+// the times until the next start.
 func changeAttributes(c *call) syscall.Errno {
 	if c.Pointers[1] == nil { // futimens
+		if !descriptors[c.number(0)].isOnDisk() {
+			return 0
+		}
+		c.setTime(stat(c.number(0)).Ino)
 		return 0
 	}
 	if c.leadsOutside() {
 		return name{path: c.text(1)}.refuse()
 	}
 	_, err := c.kernel()
-	if st, exists := c.exists(); exists && c.trap == syscall.SYS_UTIMENSAT {
-		inodeOf(st.Ino).modified = 0
+	if st, exists := c.exists(); exists && err == 0 && c.trap == syscall.SYS_UTIMENSAT {
+		c.setTime(st.Ino)
 	}
+	c.reportMode()
 	return err
+}
+
+// setTime gives a file the time of its last change from a call of utimensat.
+func (c *call) setTime(inode uint64) {
+	const now, omit = 1<<30 - 1, 1<<30 - 2
+	if times := (*[2]syscall.Timespec)(c.Pointers[2]); times == nil || times[1].Nsec == now {
+		inodeOf(inode).modified = time.Now().UnixNano()
+	} else if times[1].Nsec != omit {
+		inodeOf(inode).modified = times[1].Nano()
+	}
 }
 
 // statPath hides that the path of the machine's directory has symbolic links. Otherwise a program could find its real
@@ -321,7 +384,7 @@ func statPath(c *call) syscall.Errno {
 	if isHidden(path) {
 		return syscall.ENOENT
 	}
-	if isBelow(protocol.RootPath, path) {
+	if path != "" && isBelow(protocol.RootPath, path) || path == executable {
 		c.setNumber(3, 0)
 	}
 	_, err := c.kernel()
@@ -333,7 +396,7 @@ func statPath(c *call) syscall.Errno {
 
 func readlink(c *call) (uintptr, syscall.Errno) {
 	switch path := c.text(1); {
-	case path == "/proc/self/exe":
+	case path == executable:
 		return uintptr(copy(c.bytes(2), path)), 0
 	case isHidden(path):
 		return 0, syscall.ENOENT

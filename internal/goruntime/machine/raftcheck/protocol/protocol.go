@@ -8,7 +8,8 @@
 //	process: appends all that it does to the outbox, the last record is Idle, and writes a byte to Done
 //	test: reads the outbox
 //
-// If the process ends during a step, the outbox still has what it did before.
+// If the process ends during a step, the outbox still has what it did before. It may also interrupt a step with a
+// record that asks the test to catch up. The test then reads the outbox, and answers with a byte to Wake.
 package protocol
 
 import (
@@ -65,7 +66,7 @@ const (
 // A process sends these kinds. It numbers the files that it opens, and the callers. Paths are relative to its
 // directory.
 const (
-	Idle     Kind = iota + 200 // until the monotonic clock shows A, or for ever if A is 0; B is 1 if it has called C
+	Idle     Kind = iota + 200 // until the monotonic clock shows A, or for ever if A is 0
 	Print                      // to standard output or standard error
 	Stacks                     // of all goroutines
 	Limit                      // the program has reached a limit of the simulation; Data is a sentence about it
@@ -87,10 +88,24 @@ const (
 	Mapped                     // file A can be changed through memory
 	Released                   // file A
 	Stalled                    // a goroutine waits before a lock
+	Mode                       // the path Data has the mode A of stat
+	CallsC                     // the process calls the C function Data for the first time
+	Endless                    // goroutine A is in an endless loop; the latest Stacks have it
 )
 
+// A process interrupts a step with these kinds.
+const (
+	Waiting  Kind = iota + 300 // for the test to repeat the earlier records
+	Changing                   // a change of a file follows, unless its call fails
+	Adopt                      // file A has changes that no record shows
+	AskRoom                    // for A more bytes on the disk; the answer is 1 if they fit
+)
+
+// Interrupts reports whether a process waits for the test after a record of this kind.
+func (k Kind) Interrupts() bool { return Waiting <= k && k <= AskRoom }
+
 // A Record is a message between the test and a process. In the records that change files, C is the caller, except in
-// Sync.
+// Sync. The Data of a Sync of only some pages are their offset and their length, as two int64.
 type Record struct {
 	Kind    Kind
 	A, B, C int64
@@ -126,6 +141,9 @@ func Boxes(shared []byte) (inbox, outbox, environ Box) {
 }
 
 func (b Box) used() *int { return (*int)(unsafe.Pointer(&b[0])) }
+
+// Size returns the number of bytes of all records.
+func (b Box) Size() int { return *b.used() }
 
 // Append adds a record. It reports whether there was room for it.
 func (b Box) Append(r Record) bool {

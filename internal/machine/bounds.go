@@ -1,0 +1,50 @@
+package machine
+
+import (
+	"fmt"
+	"strings"
+
+	"github.com/raftcheck/raftcheck/internal/disk"
+)
+
+// These bounds keep a program from taking all memory of the real machine.
+const (
+	// MostMemory is the number of bytes that a process may keep in memory. Its garbage collector aims at less.
+	MostMemory = 2 << 30
+	// diskSize is the number of bytes of all files. Holes do not count, and so neither does preallocated space.
+	diskSize = 256 << 20
+	// longestLine is the number of bytes after which a line of the output is broken.
+	longestLine = 64 << 10
+	// mostOutput is how many bytes are kept of what println and C code print.
+	mostOutput = 4 << 20
+)
+
+// hasRoom reports whether more bytes fit on the disk.
+func (in *instance) hasRoom(bytes int64) bool {
+	in.passOnWrites(nil, in.writes)
+	files := map[*disk.File]bool{}
+	for _, file := range in.files.disk.All() {
+		files[file] = true
+	}
+	for _, file := range in.openFiles {
+		files[file] = file != nil
+	}
+	for file, exists := range files {
+		if exists {
+			bytes += file.Space()
+		}
+	}
+	if bytes > diskSize {
+		in.cluster.limits[in.describeLimit(fmt.Sprintf("the program has filled its disk, so calls failed with ENOSPC. "+
+			"A simulated disk has %d MiB", diskSize>>20))] = true
+	}
+	return bytes <= diskSize
+}
+
+// withFirst returns the stacks of goroutines in an order that begins with one of them.
+func withFirst(stacks string, goroutine int64) string {
+	if at := strings.Index(stacks, fmt.Sprintf("\ngoroutine %d [", goroutine)); at >= 0 {
+		return stacks[at+1:] + "\n" + stacks[:at]
+	}
+	return stacks
+}
