@@ -70,10 +70,13 @@ func (f *files) mount() error {
 		}
 		f.isStale = false
 	}
+	if f.missed != "" { // Only the directory knows them.
+		return nil
+	}
 	for name, file := range f.disk.All() {
 		name = filepath.Join(f.dir, name)
 		if info, err := os.Lstat(name); err == nil && info.Mode()&fs.ModeSymlink == 0 {
-			if file.Mode != 0 && f.missed == "" {
+			if file.Mode != 0 {
 				err = syscall.Chmod(name, file.Mode&0o7777)
 			}
 			if err := errors.Join(err, os.Chtimes(name, file.Modified, file.Modified)); err != nil {

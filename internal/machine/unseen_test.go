@@ -89,6 +89,13 @@ func TestPowerLossWithC(t *testing.T) {
 			}
 		})
 	}
+	t.Run("a file keeps its time after C has changed another one", func(t *testing.T) {
+		onBench(t, 1, func(b *bench) {
+			before := start(b, "times")
+			b.kill(0)
+			require.Equal(b, before, start(b, "times"))
+		})
+	})
 	for _, what := range []string{"save", "reopen"} {
 		t.Run(what+" changes a file", func(t *testing.T) {
 			onBench(t, 1, func(b *bench) {

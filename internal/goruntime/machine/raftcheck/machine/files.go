@@ -237,6 +237,7 @@ func (f *file) write(c *call, data []byte) (uintptr, syscall.Errno) {
 	}
 	writes++
 	f.change(protocol.Record{Kind: protocol.Write, B: int64(at), Data: data[:n]})
+	f.shareTimeWithC(fd)
 	if f.flags&syscall.O_DSYNC != 0 {
 		onlyData := f.flags&syscall.O_SYNC != syscall.O_SYNC
 		reportSync(protocol.Record{Kind: protocol.Sync, A: f.number, B: bit(onlyData), C: writes})
@@ -263,6 +264,7 @@ func (f *file) resize(fd uintptr, length int64) syscall.Errno {
 	_, err := kernel(syscall.SYS_FTRUNCATE, fd, uintptr(length))
 	if err == 0 && f.isOnDisk() {
 		f.change(protocol.Record{Kind: protocol.Resize, B: length})
+		f.shareTimeWithC(fd)
 	}
 	return err
 }

@@ -31,7 +31,10 @@ func reportSync(r protocol.Record) {
 	}
 }
 
-var placesOfC = map[uintptr]bool{}
+var (
+	placesOfC = map[uintptr]bool{}
+	callsC    bool
+)
 
 // beforeC reports the first call of each C function, except for those that only manage memory.
 func beforeC(place uintptr) {
@@ -47,8 +50,18 @@ func beforeC(place uintptr) {
 	}
 	isAllocation := name == "calloc" || name == "realloc" || stringslite.HasSuffix(name, "._cgo_cmalloc")
 	if !isAllocation && name != "free" {
-		hasUnseenWrites = true
+		hasUnseenWrites, callsC = true, true
 		report(protocol.Record{Kind: protocol.CallsC, Data: []byte(name)})
+	}
+}
+
+// shareTimeWithC gives the real file the time of its latest change. So stat shows a later change by C code, and the
+// next process sees the same time.
+func (f *file) shareTimeWithC(fd uintptr) {
+	if in := inodeOf(f.inode); callsC {
+		now := syscall.NsecToTimespec(in.modified)
+		kernel(syscall.SYS_UTIMENSAT, fd, 0, unsafe.Pointer(&[2]syscall.Timespec{now, now}))
+		in.modified = 0
 	}
 }
 
