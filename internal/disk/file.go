@@ -96,6 +96,14 @@ func (f *File) Space() int64 { return int64(1+len(f.cached)) * PageSize }
 // IsSynced reports whether the content and the length are durable.
 func (f *File) IsSynced() bool { return len(f.writes) == 0 }
 
+// Unsynced returns the number of bytes in the writes since the last sync.
+func (f *File) Unsynced() (bytes int64) {
+	for _, w := range f.writes {
+		bytes += int64(len(w.data))
+	}
+	return bytes
+}
+
 // touch records that the latest change in the journal is about this file. fdatasync writes only the changes that
 // a reader of the file needs.
 func (f *File) touch(needed bool) {

@@ -11,8 +11,10 @@ import (
 const (
 	// MostMemory is the number of bytes that a process may keep in memory. Its garbage collector aims at less.
 	MostMemory = 2 << 30
-	// diskSize is the number of bytes of all files. Holes do not count, and so neither does preallocated space.
+	// diskSize is the number of bytes of all files. Holes do not count, and so neither does fallocate.
 	diskSize = 256 << 20
+	// mostUnsynced is the number of bytes of a file after which the kernel writes them to the disk without a sync.
+	mostUnsynced = 32 << 20
 	// longestLine is the number of bytes after which a line of the output is broken.
 	longestLine = 64 << 10
 	// mostOutput is how many bytes are kept of what println and C code print.
@@ -21,7 +23,15 @@ const (
 
 // hasRoom reports whether more bytes fit on the disk.
 func (in *instance) hasRoom(bytes int64) bool {
-	in.passOnWrites(nil, in.writes)
+	var waiting int64
+	for _, w := range in.waiting {
+		waiting += int64(len(w.data))
+	}
+	if waiting > mostUnsynced { // Otherwise they wait, because a sync that has begun must not cover them.
+		in.passOnWrites(nil, in.writes)
+		waiting = 0
+	}
+	bytes += waiting
 	files := map[*disk.File]bool{}
 	for _, file := range in.files.disk.All() {
 		files[file] = true
@@ -30,8 +40,11 @@ func (in *instance) hasRoom(bytes int64) bool {
 		files[file] = file != nil
 	}
 	for file, exists := range files {
-		if exists {
-			bytes += file.Space()
+		if !exists {
+			continue
+		}
+		if bytes += file.Space(); file.Unsynced() > mostUnsynced {
+			file.SyncData()
 		}
 	}
 	if bytes > diskSize {

@@ -35,6 +35,21 @@ func TestOtherLoopsGoOn(t *testing.T) {
 		require.Equal(b, "ended true", b.run("finite"))
 		require.Equal(b, "ended", b.run("poll"))
 	})
+	onBench(t, 1, func(b *bench) {
+		b.start(0, "applier")
+		b.start(1, "send", "read")
+		require.Equal(b, "done", b.printed(0, time.Minute))
+	})
+}
+
+func TestKernelWritesManyUnsyncedBytes(t *testing.T) {
+	onBench(t, 1, func(b *bench) {
+		b.start(0, "overwrite")
+		b.net.Sleep(time.Second)
+		b.kill(0)
+		require.Less(b, b.Machine(0).files.disk.Lookup("log").Unsynced(), int64(3*mostUnsynced))
+		require.Empty(b, b.Limits())
+	})
 }
 
 func TestMemoryIsBounded(t *testing.T) {

@@ -222,3 +222,20 @@ func TestSilentPeer(t *testing.T) {
 		})
 	})
 }
+
+func TestWaitingDataFindAPeerThatHasForgottenTheConnection(t *testing.T) {
+	onBench(t, 1, func(b *bench) {
+		b.connect("quiet stay", "quiet 20000000")
+		b.net.Sleep(time.Second)
+		b.losePower(0)
+		b.start(0, "term")
+		require.Contains(b, b.printed(1, 2*retryInterval), "connection reset by peer", "the window is full")
+	})
+	onBench(t, 1, func(b *bench) {
+		b.connect("impatient sleep 1 read stay", strings.Repeat("sleep ", 23)+"1 read")
+		b.net.Link(0, 1).Cut()
+		b.net.Sleep(25 * time.Second)
+		b.net.Link(0, 1).Mend()
+		require.Contains(b, b.printed(1, 2*retryInterval), "connection reset by peer", "the first reset is lost")
+	})
+}

@@ -36,7 +36,8 @@ func (e *end) sendData(data []byte) {
 	}
 	if rest != nil {
 		e.transmit(protocol.Data, rest, func() {
-			e.isCut = e.isCut || e.isReset
+			// Linux sends the first ten segments at once, so a later reset does not discard them.
+			e.isCut = e.isCut || e.isReset && len(data) > 10*protocol.SegmentSize
 			e.deliver(rest)
 		})
 	}

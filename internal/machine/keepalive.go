@@ -15,6 +15,10 @@ const (
 	sendTimeout = 924 * time.Second
 )
 
+// retryInterval is the time between the probes of an end whose data wait. They stand for the retransmissions and the
+// window probes of Linux, which find out that the peer has forgotten the connection.
+const retryInterval = 5 * time.Second
+
 // These kinds of packets find out whether the other end exists. No process sees them.
 const (
 	probe protocol.Kind = iota + 1000
@@ -26,6 +30,7 @@ type timers struct {
 	heardAt    time.Duration // the last sign of the peer
 	probes     int           // since then
 	waitsSince time.Duration // for the next acknowledgement, if data are in flight
+	retriedAt  time.Duration
 
 	checkAt     time.Duration // is not after the deadline, if cancelCheck is set
 	cancelCheck func() bool   // or nil
@@ -50,9 +55,18 @@ func (e *end) deadline() (at time.Duration, isKeepAlive bool) {
 	return never, false
 }
 
+// nextRetry returns when the end sends a probe because its data wait.
+func (e *end) nextRetry() time.Duration {
+	if e.peer == nil || e.sent <= min(e.peer.received, e.peer.window) {
+		return never
+	}
+	return max(e.heardAt, e.waitsSince, e.retriedAt) + retryInterval
+}
+
 // watch makes sure that check is called by the deadline. Most packets only move the deadline back, and need no timer.
 func (e *end) watch() {
 	at, _ := e.deadline()
+	at = min(at, e.nextRetry())
 	if e.stream == nil || e.isClosed || e.hasEnded || at == never || e.cancelCheck != nil && e.checkAt <= at {
 		return
 	}
@@ -75,7 +89,10 @@ func (e *end) check() {
 		hasGivenUp = e.probes > 0 && now-e.heardAt >= timeout
 	}
 	switch at, isKeepAlive := e.deadline(); {
-	case e.isClosed || e.hasEnded || now < at:
+	case e.isClosed || e.hasEnded || now < min(at, e.nextRetry()):
+	case now < at:
+		e.retriedAt = now
+		e.sendOnce(probe)
 	case isKeepAlive && !hasGivenUp:
 		e.probes++
 		e.sendOnce(probe)

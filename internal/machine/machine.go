@@ -258,7 +258,6 @@ func (m *Machine) LosePower() []disk.Loss {
 	m.forgetConnections()
 	if missed := m.files.missed; missed != "" {
 		m.cluster.missed = missed
-		m.cluster.limits["power losses were NOT tested, and were only kill -9: "+missed] = true
 		return nil
 	}
 	m.files.isStale = true

@@ -167,7 +167,7 @@ func (in *instance) repeat(r protocol.Record) {
 	if isSync {
 		in.outside(in.events.Syncing)
 	} else if isChange(r) || r.Kind == protocol.Changing {
-		if !in.isAnnounced {
+		if !in.isAnnounced || r.Kind == protocol.Changing { // The announced call may have failed.
 			in.outside(in.events.Changing)
 		}
 		in.isAnnounced = r.Kind == protocol.Changing

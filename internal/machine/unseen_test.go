@@ -108,3 +108,11 @@ func TestPowerLossWithC(t *testing.T) {
 		})
 	}
 }
+
+func TestSocketsWorkBesideAMappedFile(t *testing.T) {
+	onBench(t, 1, func(b *bench) {
+		b.start(0, "send-and-map")
+		b.start(1, "send", "read")
+		require.Equal(b, "done", b.printed(0, time.Minute))
+	})
+}

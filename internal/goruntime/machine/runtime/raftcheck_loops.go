@@ -73,6 +73,14 @@ func forgetEndedLoop() {
 // MachineProgress records that the goroutine has given work to another one, or to another machine.
 func MachineProgress() { getg().calls.hasWorked = true }
 
+// MachineSent records that the process has sent a packet. A loop that polls may have made that possible, so it is not
+// endless. That does not excuse a loop without calls, because its turns cost too much processor time.
+func MachineSent() {
+	if !loop.wasInterrupted {
+		loop.pauses = 0
+	}
+}
+
 // MachineCountOutput is countCall for a write to the log, which costs the test more than other calls.
 func MachineCountOutput() {
 	if endsLoops {

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"maps"
+	"net"
 	"os"
 	"os/signal"
 	"path/filepath"
@@ -253,4 +254,50 @@ func flood() {
 		print(string(data))
 	}
 	println("the end")
+}
+
+func init() {
+	probes["send-and-map"] = sendAndWriteMapped
+	probes["overwrite"] = overwrite
+	probes["applier"] = applier
+}
+
+// sendAndWriteMapped writes a socket and then a mapped file, three times.
+func sendAndWriteMapped() {
+	f := must(os.Create("log"))
+	f.Truncate(4096)
+	must(syscall.Mmap(int(f.Fd()), 0, 4096, syscall.PROT_WRITE, syscall.MAP_SHARED))
+	c := must(must(net.Listen("tcp", ":7")).Accept())
+	for i := range 3 {
+		c.Write([]byte{byte(i)})
+		f.WriteAt([]byte("x"), 0)
+		time.Sleep(time.Second)
+	}
+	fmt.Println("done")
+}
+
+// overwrite writes 300 MiB to a file of one, and never syncs.
+func overwrite() {
+	f, data := must(os.Create("log")), make([]byte, 1<<20)
+	for range 300 {
+		must(f.WriteAt(data, 0))
+	}
+	time.Sleep(time.Hour)
+}
+
+// applier polls with a lock, while another goroutine answers a client.
+func applier() {
+	var mu sync.Mutex
+	go func() {
+		for {
+			mu.Lock()
+			mu.Unlock()
+		}
+	}()
+	c := must(must(net.Listen("tcp", ":7")).Accept())
+	for i := range 45 {
+		time.Sleep(time.Second)
+		c.Write([]byte{byte(i)})
+	}
+	fmt.Println("done")
 }

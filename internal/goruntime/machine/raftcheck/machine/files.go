@@ -55,12 +55,6 @@ func hasRoom(bytes int) bool {
 	return !disk.isAtSize
 }
 
-// lack returns the error of a file system that lacks a feature, and names it in the result.
-func lack(feature string, err syscall.Errno) syscall.Errno {
-	reportLimit("the program used " + feature + ", which failed: a simulated disk does not support this")
-	return err
-}
-
 // syncDuration draws the time of a sync. One in a hundred is much slower than the others.
 func syncDuration() time.Duration {
 	if runtime.MachineRand()%100 == 0 {

@@ -53,3 +53,9 @@ func callingFunction() (function, caller string) {
 	}
 	return function, function
 }
+
+// lack returns the error of a file system that lacks a feature, and names it in the result.
+func lack(feature string, err syscall.Errno) syscall.Errno {
+	reportLimit("the program used " + feature + ", which failed: a simulated disk does not support this")
+	return err
+}

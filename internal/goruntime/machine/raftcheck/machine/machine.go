@@ -139,6 +139,9 @@ func beginStep() (wantsStacks bool) {
 
 // report adds a record for the test.
 func report(r protocol.Record) {
+	if r.Kind == protocol.Data || r.Kind == protocol.Datagram || r.Kind == protocol.Dial {
+		runtime.MachineSent()
+	}
 	if !outbox.Append(r) {
 		panic("raftcheck: the program has written more than a gigabyte at one instant")
 	}

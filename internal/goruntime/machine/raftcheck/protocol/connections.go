@@ -5,13 +5,6 @@ import (
 	"unsafe"
 )
 
-// These kinds control the flow on connection A. Offsets count the bytes of one direction from its beginning.
-const (
-	SetOptions Kind = iota + 300 // from a process: it has dialed, accepted or changed A, and Data are its [Options]
-	Consumed                     // from a process: the program has read B more bytes
-	Window                       // from the test: the other end has room for the bytes before the offset B
-)
-
 // ReceiveBuffer is the size of a receive buffer, unless the program sets it. It is the default of Linux.
 const ReceiveBuffer = 128 << 10
 

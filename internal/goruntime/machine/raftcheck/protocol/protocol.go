@@ -101,6 +101,13 @@ const (
 	AskRoom                    // for A more bytes on the disk; the answer is 1 if they fit
 )
 
+// These kinds control the flow on connection A. Offsets count the bytes of one direction from its beginning.
+const (
+	SetOptions Kind = iota + 400 // from a process: it has dialed, accepted or changed A, and Data are its [Options]
+	Consumed                     // from a process: the program has read B more bytes
+	Window                       // from the test: the other end has room for the bytes before the offset B
+)
+
 // Interrupts reports whether a process waits for the test after a record of this kind.
 func (k Kind) Interrupts() bool { return Waiting <= k && k <= AskRoom }
 
