@@ -103,12 +103,13 @@ type Connection struct {
 	Delete func(ctx context.Context, key string) error
 	// CompareAndSet writes a key if it has the value old, which is never "". Otherwise it returns false and no error.
 	CompareAndSet func(ctx context.Context, key, old, value string) (swapped bool, err error)
-	// GetLocal returns the value in the server's own copy, which may be old. After the faults, each copy must reach the
-	// value that Get returns. Without it, a wrong copy stays hidden behind a server that forwards its reads. It is not
-	// used in a cluster with more servers than [Program.Copies].
+	// GetLocal returns the value in the server's own copy, which may be old, or "" if it lacks the key. After the
+	// faults, each copy must reach the value that Get returns. Without it, a wrong copy stays hidden behind a server
+	// that forwards its reads. It is not used in a cluster with more servers than [Program.Copies].
 	GetLocal func(ctx context.Context, key string) (value string, err error)
 	// SetUp prepares the cluster before the first operation, for example with a table. It is called at one server
-	// after the other, until it returns no error. So it must be safe to repeat.
+	// after the other, until it returns no error. So it must be safe to repeat. Its context ends after twice
+	// Timing.Election.
 	SetUp func(ctx context.Context) error
 	// Close is called after an error. The next operation then has a new connection. Without Close, the connection
 	// stays, and must recover by itself.

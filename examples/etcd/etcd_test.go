@@ -19,7 +19,7 @@ func etcd(reads ...clientv3.OpOption) raftiface.Program {
 	return raftiface.Program{
 		Name: "etcd", Main: "go.etcd.io/etcd/server/v3", AnyClocks: true,
 		Args: func(n raftiface.Node) []string {
-			return strings.Fields(strings.ReplaceAll(`--name HOST --data-dir data 
+			return strings.Fields(strings.ReplaceAll(`--name HOST --data-dir data
 				--snapshot-count=50 --snapshot-catchup-entries=10
 				--listen-client-urls http://HOST:2379 --advertise-client-urls http://HOST:2379
 				--listen-peer-urls http://HOST:2380 --initial-advertise-peer-urls http://HOST:2380

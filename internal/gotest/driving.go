@@ -24,14 +24,14 @@ import (
 // ProblemAttr is the attribute of a test that failed for a problem which is in the results. See [testing.T.Attr].
 const ProblemAttr = "raftcheck.problem"
 
-// driving is the session of the process that go test has started, or was refused.
+// driving is the session of the process that go test has started.
 type driving struct {
 	test      Test
 	driver    *driver.Driver
 	artifacts string         // the directory for runs.jsonl, "" for none
 	lines     []results.Line // the results so far
 	written   int            // how many of them are in runs.jsonl
-	// hasRunFile means that the scenario for -raft.schedule has started.
+	// hasRunFile means that the scenario for -raft.schedule has started, or was refused.
 	hasRunFile bool
 }
 

@@ -146,6 +146,13 @@ func TestWholeProgram(t *testing.T) {
 		}})
 		requireFailure(t, r, rules.ServiceLiveness, "each Delete has returned an error.*the key is locked")
 	})
+	t.Run("a probe waits for the end of a pause", func(t *testing.T) {
+		r := run(t, storeRun{steps: func(c *programs.Programs) {
+			c.Pause(0, 5*time.Minute)
+			c.Probe(nil)
+		}})
+		require.Nil(t, r.Failure, "%v", r.Failure)
+	})
 	t.Run("a seed repeats", func(t *testing.T) {
 		hash := func(seed uint64) uint64 { return run(t, storeRun{seed: seed, steps: powerLosses}).Trace.Hash() }
 		require.Equal(t, hash(1), hash(1))

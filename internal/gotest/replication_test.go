@@ -64,7 +64,7 @@ func TestWhatAPassOfAProgramProves(t *testing.T) {
 			require.Nil(t, r.Failure, "%v", r.Failure)
 			require.Empty(t, r.NotReached)
 			require.GreaterOrEqual(t, r.Program.Absences, 3)
-			require.Positive(t, min(r.Program.WritesInFaults, r.Program.WritesBetween, r.Program.Copies))
+			require.Positive(t, min(r.Program.WritesInFaults, r.Program.WritesBetween, r.Program.Compared))
 		}
 		require.Greater(t, slow.Check.Operations, prompt.Check.Operations*9/10)
 	})
@@ -122,8 +122,13 @@ func TestWhatAPassOfAProgramProves(t *testing.T) {
 		require.Equal(t, 1000, r.Program.LargestValue)
 	})
 	t.Run("the number of keys is limited", func(t *testing.T) {
-		requireFailure(t, runWith(t, built, "has-1000-keys", "NoFaults", seedWithManyKeys), rules.EqualCopies,
-			"key once-.* is not linearizable")
+		r := runWith(t, built, "has-1000-keys", "NoFaults", seedWithManyKeys)
+		require.NotNil(t, r.Failure)
+		require.Regexp(t, "key once-.* is not linearizable", r.Failure.Facts())
+	})
+	t.Run("new keys are refused", func(t *testing.T) {
+		r := runWith(t, built, "refuses-new-keys", "NoFaults", seedWithManyKeys)
+		require.Regexp(t, "accepted only 0 of", r.NotReached)
 	})
 	t.Run("a command prepares the directory", func(t *testing.T) {
 		p := built
@@ -134,6 +139,7 @@ func TestWhatAPassOfAProgramProves(t *testing.T) {
 		p.Init = func(raftiface.Node) []string { return []string{"init", "0"} }
 		r := runWith(t, p, "needs-init", "PowerLosses", 1)
 		require.Nil(t, r.Failure, "%v", r.Failure)
+		require.Zero(t, runWith(t, p, "needs-init", "NoFaults", 1).FaultsInEffect)
 
 		p.Init = func(raftiface.Node) []string { return []string{"needs-init", "0"} }
 		requireFailure(t, runWith(t, p, "needs-init", "NoFaults", 1), rules.ServerError, "the command of Program.Init")

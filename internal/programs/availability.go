@@ -29,12 +29,13 @@ func (c *Programs) Probe(promises []sim.Promise) {
 	away := c.Others(c.AllConnected()...)
 	c.RunProbe(promises, c.canSpare, func(absent []int) {
 		client := c.pool.Prober().Port.(*port)
-		if absent == nil && slices.Contains(promises, sim.Spare) && c.canSpare(away) {
+		client.isProber = true
+		isCounted := absent != nil // by the simulator
+		if !isCounted && slices.Contains(promises, sim.Spare) && c.canSpare(away) {
 			absent = away
-			c.CountPromise(sim.Spare)
 		}
-		if c.repairMachines(absent); absent != nil {
-			c.serveWithout(client, absent)
+		if c.repairMachines(absent); absent != nil && c.serveWithout(client, absent) && !isCounted {
+			c.CountPromise(sim.Spare)
 		}
 		c.awaitAll(client)
 		c.checkLoadedKeys(client)
@@ -56,24 +57,26 @@ func (c *Programs) canSpare(absent []int) bool {
 
 // probeMinorities cuts off each server at least once. The seed decides which ones are away together.
 func (c *Programs) probeMinorities(client *port) {
-	order := c.Rand.Perm(c.Size())
+	order, isComplete := c.Rand.Perm(c.Size()), true
 	for first := 0; first < c.Size(); first += c.tolerance() {
 		var absent []int
 		for i := range c.tolerance() {
 			absent = append(absent, order[(first+i)%c.Size()])
 		}
 		slices.Sort(absent)
-		c.serveWithout(client, absent)
+		isComplete = c.serveWithout(client, absent) && isComplete
 	}
-	c.CountPromise(Minorities)
+	if isComplete {
+		c.CountPromise(Minorities)
+	}
 	c.awaitAll(client)
 }
 
 // serveWithout cuts off some servers until the others have accepted writes. Clients cannot reach them either, because
 // a client may follow a redirection. Then both sides get reads, however long the election has taken.
-func (c *Programs) serveWithout(client *port, absent []int) {
+func (c *Programs) serveWithout(client *port, absent []int) (wereAway bool) {
 	if c.Separate(absent); slices.ContainsFunc(absent, c.Connected) { // A change has left out this partition.
-		return
+		return false
 	}
 	for _, server := range absent {
 		c.Network().Link(c.Size(), server).Cut()
@@ -97,6 +100,7 @@ func (c *Programs) serveWithout(client *port, absent []int) {
 		}
 	}
 	c.Separate(nil)
+	return true
 }
 
 // readOldKeys reads some keys from anywhere in the history. A wrong copy may show only while its server leads.
@@ -121,7 +125,7 @@ func (c *Programs) hastyClient() *port {
 // awaitAll restarts the servers that are down, and waits until they are back and the program accepts writes.
 func (c *Programs) awaitAll(client *port) {
 	c.RestartAll()
-	c.evidence.recover(c.FaultsInEffect())
+	c.evidence.noteRepair(c.FaultsInEffect())
 	if _, lack := c.awaitWrites(client, c.Others()); lack != "" {
 		c.failLiveness(fmt.Sprintf("no server has %s within %v after the faults stopped", lack, c.patience()))
 	}

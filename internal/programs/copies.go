@@ -30,10 +30,14 @@ func (c *Programs) compareCopies(client *port, keysAt func(server int) []string)
 			switch {
 			case own.Lacking:
 				return
+			case agrees && read.Value == "": // Any copy lacks a key that was never written.
 			case agrees:
-				c.evidence.add(rules.ProgramEvidence{Copies: 1})
-			case own.Failed || !isRead:
-				c.failLiveness(fmt.Sprintf("server %d has not answered Get and GetLocal of key %s within %v after the "+
+				c.evidence.add(rules.ProgramEvidence{Compared: 1})
+			case !isRead:
+				c.failLiveness(fmt.Sprintf("no server has answered a read of key %s within %v after the faults stopped",
+					key, c.patience()))
+			case own.Failed:
+				c.failLiveness(fmt.Sprintf("server %d has not answered GetLocal of key %s within %v after the "+
 					"faults stopped", server, key, c.patience()))
 			default:
 				fact := fmt.Sprintf("the own copy of server %d has %q for key %s, but Get returns %q. One of them is "+

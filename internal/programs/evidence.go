@@ -17,7 +17,7 @@ type evidence struct {
 	written    map[string]bool // the keys with an acknowledged write
 
 	// Only the goroutine of the scenario uses these.
-	hasBusy, awaitsProgress bool
+	hasBusy, awaitsProgress, hasSeenSync bool
 }
 
 func (e *evidence) add(more rules.ProgramEvidence) {
@@ -26,25 +26,27 @@ func (e *evidence) add(more rules.ProgramEvidence) {
 	e.sum = e.sum.Plus(more)
 }
 
-// recover records that a number of faults have ended.
-func (e *evidence) recover(faults int) {
+// noteRepair records that a number of faults have ended.
+func (e *evidence) noteRepair(faults int) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	e.repaired = faults
 }
 
 // acknowledge records a write that was acknowledged after a number of faults.
-func (e *evidence) acknowledge(write checker.Input, faults int, isOfBusyClient bool) {
+func (e *evidence) acknowledge(write checker.Input, faults int, by *port) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	e.written[write.Key] = true
 	e.sum.MostKeys, e.sum.LargestValue = len(e.written), max(e.sum.LargestValue, sizeOf(write.Value))
-	if faults > e.repaired {
+	switch {
+	case by.isProber:
+	case faults > e.repaired:
 		e.sum.WritesInFaults++
-	} else {
+	default:
 		e.sum.WritesBetween++
 	}
-	if isOfBusyClient {
+	if by.isBusy {
 		e.busyWrites++
 	}
 }
@@ -52,12 +54,18 @@ func (e *evidence) acknowledge(write checker.Input, faults int, isOfBusyClient b
 // addEvidence adds to the result of a run that has ended what it has reached, and what not.
 func (c *Programs) addEvidence(r *rules.Result) {
 	r.Program = &c.evidence.sum
-	switch missed := c.machines.MissedPowerLoss(); {
+	missed := c.machines.MissedPowerLoss()
+	if missed != "" { // The runs of a scenario that has passed do not show why they were not reached.
+		r.Hints = append(r.Hints, "power losses were NOT tested, and were only kill -9: "+missed)
+	}
+	switch {
 	case r.NotReached != "":
 	case missed != "":
 		r.NotReached = "a power loss was only kill -9, because " + missed
 	case c.evidence.hasBusy && c.evidence.busyWrites == 0 && r.Failure == nil:
 		r.NotReached = "no write of the busy clients was acknowledged"
+	case c.evidence.awaitsProgress && !c.evidence.hasSeenSync && r.Failure == nil:
+		r.NotReached = "no server synced a file while it caught up"
 	case c.evidence.awaitsProgress && c.program.Decode != nil && r.Program.Snapshots == 0 && r.Failure == nil:
 		r.NotReached = "no server received a snapshot. Let the program take one after about 50 writes, " +
 			"and keep few older entries"

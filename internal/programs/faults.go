@@ -47,6 +47,12 @@ func (c *Programs) Upgrade(server int) {
 	})
 }
 
+// standStill implements [sim.System.StandStill].
+func (c *Programs) standStill(server int, d time.Duration) {
+	c.pauseEnd = max(c.pauseEnd, c.Now()+d)
+	c.servers[server].machine.Pause(d)
+}
+
 // CrashAtWrite sets a crash point: the power of a server fails just before its k-th change of a file or a directory
 // from now, k from 1. A restart removes the crash point.
 func (c *Programs) CrashAtWrite(server, k int) {
@@ -144,8 +150,11 @@ func (c *Programs) DelayLocks(n int, longest time.Duration) {
 }
 
 // repairMachines ends the faults of this file, and restarts the servers that are down, except some. A wall clock stays
-// where it has jumped.
+// where it has jumped, and a pause takes its time.
 func (c *Programs) repairMachines(except []int) {
+	if left := c.pauseEnd - c.Now(); left > 0 {
+		c.Sleep(left)
+	}
 	for _, s := range c.servers {
 		s.update(func() { s.changesLeft = 0 })
 		s.machine.SetSyncTime(0)

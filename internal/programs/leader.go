@@ -2,6 +2,8 @@ package programs
 
 import (
 	"time"
+
+	"github.com/raftcheck/raftcheck/raftiface"
 )
 
 // Leader returns the running server whose decoded messages show the latest leader. Otherwise it asks the servers.
@@ -56,3 +58,6 @@ func (c *Programs) findLeaders() {
 		}
 	})
 }
+
+// Members returns all servers as voters. They have joined before the faults, but only a decoder would show that.
+func (c *Programs) Members() raftiface.Membership { return raftiface.AllVoters(c.Size()) }

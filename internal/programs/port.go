@@ -99,11 +99,12 @@ func (r *requests) receive(data []byte) {
 // A port executes the operations of a client in the process of the clients. It tries each one once.
 type port struct {
 	*clients.Client
-	c       *Programs
-	server  int  // the next operation goes there, unless it names a server
-	isBusy  bool // see [Programs.StartBusyClients]
-	stays   bool
-	timeout time.Duration
+	c        *Programs
+	server   int  // the next operation goes there, unless it names a server
+	isBusy   bool // see [Programs.StartBusyClients]
+	isProber bool
+	stays    bool
+	timeout  time.Duration
 
 	freshKeys int         // that it has written
 	isTaken   atomic.Bool // A goroutine uses the patient client.
@@ -200,7 +201,7 @@ func (cl *port) Try(op clients.Operation) clients.Answer {
 		}
 	}
 	if !got.Failed && op.IsWritten(got.Output) {
-		c.evidence.acknowledge(op.Input, c.FaultsInEffect(), cl.isBusy)
+		c.evidence.acknowledge(op.Input, c.FaultsInEffect(), cl)
 		c.requests.mu.Lock()
 		defer c.requests.mu.Unlock()
 		c.requests.lastWriter = answer.Server

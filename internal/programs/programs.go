@@ -46,8 +46,9 @@ type Programs struct {
 	loaders  []*port
 	loaded   []string // the keys of the last Load, until a probe has read some
 
-	largestValue    int  // in bytes; 0 means that all values are short
-	isAnsweredByAll bool // each server has answered a read before the faults
+	pauseEnd        time.Duration // of the latest pause
+	largestValue    int           // in bytes; 0 means that all values are short
+	isAnsweredByAll bool          // each server has answered a read before the faults
 	hasFormed       atomic.Bool
 	formation       time.Duration // from the start of the last server until all have got data
 	evidence        evidence
@@ -103,7 +104,7 @@ func Run(t *testing.T, config sim.Config, p Setup, scenario func(c *Programs)) *
 	c.Sim = sim.New(config, sim.System{
 		Rules: rules.Config{Groups: [][]int{all}, Clients: 1, Compacts: true, Bytes: true}, IsSupervised: true,
 		Begin: c.begin, Boot: c.boot, Monitor: c.monitor, Observe: c.observe, FindLeaders: c.findLeaders,
-		StandStill: func(server int, d time.Duration) { c.servers[server].machine.Pause(d) },
+		StandStill: c.standStill,
 		Settle:     c.settle, History: func() checker.History { return c.pool.Recorder.History() }, Explain: c.explain,
 	})
 	c.pool = clients.NewPool(c.Sim, clients.Habits{
@@ -224,7 +225,7 @@ func (c *Programs) exited(in *sim.Instance, exit machine.Exit) {
 	})
 	isExcused := exit.DiskFailed || exit.Crash == "" && (wasAsked || c.program.Supervised)
 	if c.isInit(in) {
-		wasAsked, isExcused = true, exit.Status == 0
+		isExcused = exit.Status == 0
 	}
 	if exit.Err != nil || exit.Hung || exit.Killed || !isExcused {
 		f := c.failureOf(fmt.Sprint("server ", in.Node), c.lastLines(in.Node, c.Now()), exit)
@@ -236,6 +237,11 @@ func (c *Programs) exited(in *sim.Instance, exit machine.Exit) {
 		return
 	}
 	c.Note("server %d exits with status %d", in.Node, exit.Status)
+	if c.isInit(in) {
+		s.update(func() { s.isKilled, s.exits = true, 0 })
+		in.End()
+		return
+	}
 	c.killOrReboot(in)
 	if !wasAsked {
 		c.Network().AfterAs(uint64(in.Node), restartDelay(exits), func() {
@@ -255,7 +261,7 @@ func (c *Programs) monitor() {
 }
 
 // settle ends every scenario: the faults stop, all servers run, and the cluster must accept writes. Then a client
-// reads every key from every server, so that the history shows lost writes and servers that differ.
+// reads the keys from the servers, so that the history shows lost writes and servers that differ.
 func (c *Programs) settle() {
 	c.StopIfFailed()
 	c.WaitForScenario()

@@ -40,9 +40,10 @@ func (c *Programs) await(server int, wanted progress, within time.Duration) (lef
 	}
 	s, ended := c.servers[server], make(chan struct{}, 1)
 	s.update(func() { s.wait = wait{wanted, ended} })
-	sim.Receive(c.Sim, 0, ended, within)
+	sim.Receive(c.Sim, 0, ended, within+c.formation) // The server may still be starting.
 	c.Step()
 	s.update(func() { left, s.wait = s.wait.left, wait{} })
+	c.evidence.hasSeenSync = c.evidence.hasSeenSync || left.syncs < wanted.syncs
 	return left, true
 }
 

@@ -90,7 +90,10 @@ func (c *Programs) Load(n int, within time.Duration) {
 	c.InBackground(functions...)()
 	c.Step()
 	c.Note("%d new keys are written", len(written))
-	c.loaded = written
+	const fewest = 100 // A slow program need not write thousands.
+	if c.loaded = written; len(written) < min(n, fewest) {
+		c.NoteNotReached(fmt.Sprintf("the program has accepted only %d of %d new keys in %v", len(written), n, within))
+	}
 }
 
 // checkLoadedKeys reads some keys of the last load from each server, and in its own copy.

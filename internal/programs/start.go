@@ -29,7 +29,7 @@ func (c *Programs) begin() {
 		c.Boot(i)
 		lastStart = c.Now()
 		if c.program.Joins && i == 0 || !c.program.Joins && i == c.Size()-1 {
-			c.setUp(client)
+			c.setUp()
 		}
 		if c.program.Joins {
 			c.awaitJoin(client, i)
@@ -71,7 +71,8 @@ func (c *Programs) initialize(server int) {
 func (c *Programs) isInit(in *sim.Instance) bool { return c.program.Init != nil && in.Start == 1 }
 
 // setUp calls [raftiface.Connection.SetUp] at the running servers in turn, until it succeeds.
-func (c *Programs) setUp(client *port) {
+func (c *Programs) setUp() {
+	client := c.newClient(max(usualTimeout, c.ElectionTimeout()))
 	function, tries, got := setUp, 0, reply{}
 	isDone := client.Retry(c.patience(), func() bool {
 		for ; !c.hasStarted(tries % c.Size()); tries++ {

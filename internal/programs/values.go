@@ -14,8 +14,12 @@ import (
 
 // The history has a name for each large value, such as "4-6-65536B". Only the process of the clients has its bytes.
 
-// LongestName is the most bytes of a value in the history.
-const LongestName = 64
+const (
+	// MostValueBytes is the size of the largest value that a client may write.
+	MostValueBytes = 1_000_000
+	// longestName is the most bytes of a value in the history.
+	longestName = 64
+)
 
 // largeName matches the name at the beginning of a large value.
 var largeName = regexp.MustCompile(`^\d+-\d+-(\d{1,7})B`)
@@ -27,6 +31,15 @@ func sizeOf(value string) int {
 		return max(size, len(value))
 	}
 	return len(value)
+}
+
+// ValidateValue returns an error if a client cannot write a value of the history, and read it back.
+func ValidateValue(value string) error {
+	if sizeOf(value) > MostValueBytes || abridge(expand(value)) != value {
+		return fmt.Errorf(`want a value of at most %d bytes, or a name such as "1-1-5000B" for one of up to %d bytes; `+
+			"got %.70q", longestName, MostValueBytes, value)
+	}
+	return nil
 }
 
 // expand returns the bytes of a value of the history. Random letters follow a name, so compression gains little.
@@ -43,8 +56,8 @@ func expand(value string) string {
 // abridge returns the value for the history. For damaged bytes, it is a description that no client has written.
 func abridge(bytes string) string {
 	name := largeName.FindString(bytes)
-	if name == "" && len(bytes) > LongestName {
-		return fmt.Sprintf("%s… (%d bytes)", bytes[:LongestName/4], len(bytes))
+	if name == "" && len(bytes) > longestName {
+		return fmt.Sprintf("%s… (%d bytes)", bytes[:longestName/4], len(bytes))
 	} else if name == "" {
 		return bytes
 	}
@@ -68,10 +81,17 @@ func (c *Programs) UseLargeValues(size int) {
 	for try := range 2 * c.Size() {
 		input := client.Make(checker.Put, fmt.Sprint("large-", try))
 		input.Value += fmt.Sprintf("-%dB", size)
-		if _, ok := client.Do(input); ok {
-			c.largestValue = size
-			return
+		if _, ok := client.Do(input); !ok {
+			continue
 		}
+		if _, ok := client.ReadEach([]string{input.Key}, clients.AnyServer, c.patience()); !ok {
+			f := c.failureOfLiveness(fmt.Sprintf("a server has accepted a value of %d bytes, but each read of it has "+
+				"failed for %v", size, c.patience()))
+			f.Causes = append(f.Causes, "if the program or Get supports only smaller values, set Program.LargestValue")
+			c.FailWith(f)
+		}
+		c.largestValue = size
+		return
 	}
 	c.NoteNotReached(fmt.Sprintf("no server has accepted a value of %d bytes", size))
 	c.notes = append(c.notes, fmt.Sprintf("no server has accepted a value of %d bytes. If the program has a lower "+

@@ -26,3 +26,12 @@ func TestOnlyAnIntactValueGetsItsName(t *testing.T) {
 		require.Equal(t, want, abridge(bytes))
 	}
 }
+
+func TestValidateValue(t *testing.T) {
+	for _, value := range []string{"", "a", "1-1-5000B", "1-1-3B"} {
+		require.NoError(t, ValidateValue(value))
+	}
+	for _, value := range []string{"1-1-5Bx", "1-1-9999999B", strings.Repeat("a", 65)} {
+		require.ErrorContains(t, ValidateValue(value), value)
+	}
+}

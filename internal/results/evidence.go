@@ -105,11 +105,11 @@ func (e Evidence) promises() string {
 
 func describeProgram(e rules.ProgramEvidence) []string {
 	copies, snapshots := "no server's own copy was compared", "no snapshot was seen"
-	if e.Copies > 0 {
-		copies = count(e.Copies, "value") + " of the servers' own copies compared"
+	if e.Compared > 0 {
+		copies = count(e.Compared, "value") + " of the servers' own copies compared"
 	}
 	if e.Snapshots > 0 {
-		snapshots = count(e.Snapshots, "snapshot") + " sent"
+		snapshots = count(e.Snapshots, "message") + " with a snapshot"
 	}
 	return []string{
 		fmt.Sprintf("%s acknowledged during faults, and %d between them; up to %s, and values of up to %s",

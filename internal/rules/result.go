@@ -167,14 +167,15 @@ func (r *Result) StatusAt(at time.Duration) []Status {
 
 // ProgramEvidence says what runs of a whole program have reached.
 type ProgramEvidence struct {
-	// WritesInFaults were acknowledged between a fault and the next probe, and WritesBetween at other times.
+	// WritesInFaults were acknowledged between a fault and the next probe, and WritesBetween at other times. They lack
+	// the writes of probes.
 	WritesInFaults int `json:"writes_in_faults"`
 	WritesBetween  int `json:"writes_between"`
 	// Absences counts the servers that were away while the others had to accept writes.
 	Absences int `json:"absences"`
-	// Copies counts the values in the own copies of servers that were compared with a read.
-	Copies int `json:"copies"`
-	// Snapshots counts the messages with a snapshot that reached a server. Only a decoder shows them.
+	// Compared counts the values in the own copies of servers that were compared with a read.
+	Compared int `json:"compared"`
+	// Snapshots counts the messages with a snapshot or a part of one that began to arrive. Only a decoder shows them.
 	Snapshots int `json:"snapshots"`
 	// MostKeys is the highest number of keys that a run has written, and LargestValue the most bytes of one write.
 	MostKeys     int `json:"most_keys"`
@@ -185,7 +186,7 @@ type ProgramEvidence struct {
 func (e ProgramEvidence) Plus(other ProgramEvidence) ProgramEvidence {
 	return ProgramEvidence{
 		e.WritesInFaults + other.WritesInFaults, e.WritesBetween + other.WritesBetween,
-		e.Absences + other.Absences, e.Copies + other.Copies, e.Snapshots + other.Snapshots,
+		e.Absences + other.Absences, e.Compared + other.Compared, e.Snapshots + other.Snapshots,
 		max(e.MostKeys, other.MostKeys), max(e.LargestValue, other.LargestValue),
 	}
 }

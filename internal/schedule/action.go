@@ -67,7 +67,8 @@ const (
 	Speed       Kind = "speed"        // lets the clocks of a Replica run at Count percent of the true speed
 )
 
-// These kinds are for whole programs, too. The time of the schedule stands still during all of them except Rest.
+// These kinds are for whole programs, too. The time of the schedule stands still during all of them except Rest. A run
+// that awaits a Replica is not reached if it sees no sync, or if a decoder sees no snapshot.
 const (
 	Load       Kind = "load"        // writes Count new keys, for at most the time For
 	Rest       Kind = "rest"        // lets the busy clients pause until the next Probe
@@ -114,6 +115,9 @@ func (a Action) validate(subject Subject, replicas int) error {
 	}
 	if a.For != 0 && !v.span {
 		return errors.New("the field \"for\" is not allowed here")
+	}
+	if a.For == 0 && v.waits && v.count {
+		return errors.New("the field \"for\" is missing")
 	}
 	if a.Kilobytes != 0 && !v.size {
 		return errors.New("the field \"kilobytes\" is not allowed here")

@@ -18,13 +18,13 @@ func (g *generator) catchUp() Schedule {
 	at := g.span(time.Second, 2*time.Second)
 	g.Clients = 3
 	for round := 1; round <= rounds; round++ {
-		victim := []Target{Voter, Voter, Leader}[g.rand.IntN(3)]
+		victim := Target(g.replica())
 		g.add(at, Action{Do: Block, Replica: &victim, Messages: sim.Apart, Earlier: sim.Lose})
 		if g.rand.IntN(2) == 0 {
 			g.addOn(at, Kill, Victim)
 		}
 		g.add(at, Action{Do: Load, Count: 120 + g.rand.IntN(60), For: g.span(20*time.Second, 20*time.Second)})
-		isLong := round == longRound && g.Seed%3 == 0 // Some programs give up on a peer after a time.
+		isLong := round == longRound && g.Seed%5 == 3 // Some programs give up on a peer after a time.
 		if isQuiet || isLong {
 			g.add(at, Action{Do: Rest})
 		}
@@ -42,7 +42,7 @@ func (g *generator) catchUp() Schedule {
 	return g.endAt(at)
 }
 
-// bringBack lets the victim finish its start before it gets packets, so its next syncs are those of catching up. Its
+// bringBack gives the victim a moment for its start, so that its next syncs are likely those of catching up. Its
 // disk is slow, and its connections are new. Old ones might still deliver the entries that it lacks.
 func (g *generator) bringBack(at Moment) Moment {
 	at = g.restartAll(at) + g.span(200*time.Millisecond, 500*time.Millisecond)

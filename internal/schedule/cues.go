@@ -81,7 +81,7 @@ func (c target) replicaOf(t Target) (replica int, ok bool) {
 	}
 	roles := c.Roles()
 	if t == Voter || t == Outsider {
-		members := c.Members()
+		members := c.runner.Members()
 		for n := range c.Size() {
 			if i := c.NextAfter(max(0, roles.Peer), n); i != roles.Leader && members.Votes(i) == (t == Voter) {
 				return i, true

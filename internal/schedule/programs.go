@@ -140,9 +140,9 @@ func newProgramGenerator(p raftiface.Program, seed uint64, name string, needsNet
 	}
 	g.Replicas = sizes[(seed-1)%uint64(len(sizes))]
 	g.Clients, g.Length = max(4, 2*g.Replicas), g.span(20*time.Second, 20*time.Second)
-	switch { // Much data costs time, so few seeds have it. The divisors are prime, so each size gets such seeds.
-	case seed%5 == 3:
-		g.ValueBytes = cmp.Or(p.LargestValue, mostValue)
+	switch { // Much data costs time, so few seeds have it. No other choice has these divisors.
+	case seed%7 == 3:
+		g.ValueBytes = cmp.Or(p.LargestValue, programs.MostValueBytes)
 	case seed%11 == 4:
 		g.add(0, Action{Do: Load, Count: 1100 + g.rand.IntN(2000), For: g.span(20*time.Second, 20*time.Second)})
 	}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/raftcheck/raftcheck/checker"
+	"github.com/raftcheck/raftcheck/internal/programs"
 	"github.com/raftcheck/raftcheck/internal/sim"
 	"github.com/raftcheck/raftcheck/labrpc"
 )
@@ -177,8 +178,7 @@ const (
 	mostCount     = 10_000  // commands, saves before a crash, or calls of Lock for one that stalls
 	mostKilobytes = 10_000  // of the commands of an action
 	mostText      = 64 << 10
-	mostValue     = 1_000_000 // bytes, for a whole program
-	mostBytes     = 64 << 20  // of a file
+	mostBytes     = 64 << 20 // of a file
 	longest       = Moment(24 * time.Hour)
 
 	mostServiceClients = 12 // The network of a service has room for few clients, and probes need some of them.
@@ -189,7 +189,7 @@ func (s Schedule) bounded() error {
 	return cmp.Or(
 		atMost("replicas", s.Replicas, mostReplicas),
 		atMost("clients", s.Clients, mostClients),
-		atMost("value_bytes", s.ValueBytes, mostValue),
+		atMost("value_bytes", s.ValueBytes, programs.MostValueBytes),
 		atMost("length", s.Length, longest),
 		atMost("the number of actions", len(s.Actions), mostParts),
 		atMost("the number of operations", len(s.Operations), mostParts),

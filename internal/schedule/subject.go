@@ -1,6 +1,7 @@
 package schedule
 
 import (
+	"cmp"
 	"fmt"
 	"regexp"
 	"slices"
@@ -12,6 +13,7 @@ import (
 	"github.com/raftcheck/raftcheck/internal/scenario"
 	"github.com/raftcheck/raftcheck/internal/services"
 	"github.com/raftcheck/raftcheck/internal/sim"
+	"github.com/raftcheck/raftcheck/raftiface"
 )
 
 // A Subject is the kind of code that a schedule tests. It decides which actions, promises and fields the schedule may
@@ -42,6 +44,7 @@ type target struct {
 type runner interface {
 	NewClient() *clients.Client
 	Leader() (replica int, ok bool)
+	Members() raftiface.Membership
 	// Write starts n writes, and Read starts some reads. Neither waits for the results.
 	Write(n int)
 	Read()
@@ -102,11 +105,10 @@ func (op Operation) validateFor(subject Subject) error {
 		return fmt.Errorf(`want a "value", because for %s "" means that the key does not exist`, subject)
 	case subject == Program && (op.Key == "" || !plainWord.MatchString(op.Key+op.Value+op.Expect)):
 		return fmt.Errorf("%v: want a key, and only letters, digits and hyphens for %s", op.Input, subject)
-	case subject == Program && max(len(op.Value), len(op.Expect)) > programs.LongestName:
-		return fmt.Errorf(`want values of at most %d bytes for %s; "1-1-5000B" stands for one of 5000 bytes`,
-			programs.LongestName, subject)
 	case subject == Service && op.Client > mostServiceClients:
 		return fmt.Errorf("client is %d, want at most %d for %s", op.Client, mostServiceClients, subject)
+	case subject == Program:
+		return cmp.Or(programs.ValidateValue(op.Value), programs.ValidateValue(op.Expect))
 	}
 	return nil
 }

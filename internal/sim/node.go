@@ -86,12 +86,17 @@ func (s *Sim) Boot(node int) {
 
 // Crash disconnects the instance from the network and its disk. It returns false if the instance was down before.
 // Unlike [Sim.Crash], it records no action.
-func (in *Instance) Crash() bool {
+func (in *Instance) Crash() bool { return in.end(true) }
+
+// End is Crash for an instance that has done its work. It counts no fault.
+func (in *Instance) End() { in.end(false) }
+
+func (in *Instance) end(isFault bool) bool {
 	before := in.state.Swap(down)
 	if before == down {
 		return false
 	}
-	if !in.sim.HasEnded() {
+	if isFault && !in.sim.HasEnded() {
 		in.sim.CountFault()
 	}
 	in.disk.close()

@@ -47,7 +47,8 @@
 //     commits without its leader), minority (it elects no leader), restarts and costs. The last one is
 //     always grows (a small cluster gets more voters).
 //
-// A service has only the promises spare and late, and a whole program has spare and minorities. A file with an action
+// A service has only the promises spare and late, and a whole program has spare and minorities (each server is
+// cut off once, and the others accept writes). A file with an action
 // or a promise for another subject is an error.
 //
 // The files in testdata/regressions are schedules that failed once. They run first, in this

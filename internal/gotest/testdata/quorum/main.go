@@ -165,6 +165,9 @@ func serveClient(w http.ResponseWriter, r *http.Request) {
 	}
 	value, err := io.ReadAll(r.Body)
 	e := entry{Key: r.PathValue("key")}
+	if bug == "refuses-new-keys" && len(value) > 0 && strings.HasPrefix(e.Key, "once") {
+		err = errors.New("there are too many keys")
+	}
 	if bug == "limits-values" && len(value) > 1000 { // This is correct.
 		err = errors.New("the value is too large")
 	}
