@@ -11,12 +11,14 @@ import (
 	"github.com/raftcheck/raftcheck/suites"
 )
 
-// withKnownIssues adds the bug that docs/findings.md describes. About one seed in a hundred shows it.
+// withKnownIssues adds the bug that docs/findings.md describes. Some seeds of CatchUp show it.
 func withKnownIssues(p raftiface.Program) raftiface.Program {
-	p.Known = append(p.Known, raftiface.KnownIssue{
-		Property: "Linearizability", Fact: raftiface.FactLostRename, Rare: true,
-		Reason: "after a snapshot and a power loss, the old database can return with the index of the new one",
-	})
+	for _, property := range []string{"Linearizability", "Equal Copies"} {
+		p.Known = append(p.Known, raftiface.KnownIssue{
+			Property: property, Fact: raftiface.FactLostRename, Rare: true,
+			Reason: "after a snapshot and a power loss, the old database can return with the index of the new one",
+		})
+	}
 	return p
 }
 

@@ -35,6 +35,7 @@ func TestSocketsOfOneMachine(t *testing.T) {
 		"route":     "127.0.1.1",
 		"reuse":     "address already in use",
 		"unixgram":  "1999 no such file or directory",
+		"info":      "0 <nil>",
 		"options":   "20000 15",
 		"once":      "connection reset by peer, broken pipe, EOF",
 	} {
@@ -54,7 +55,7 @@ func TestLimitsOfSocketsAreNamed(t *testing.T) {
 		"sendfile": "in syscall.Sendfile, which failed",
 		"unknown":  "in syscall.Chroot, which failed",
 		"set":      "set the socket option 3 of level 6 in main.",
-		"get":      "asked for the socket option 11 of level 6",
+		"get":      "asked for the socket option 13 of level 6",
 		"blocking": "waited for a socket in blocking mode",
 	} {
 		t.Run(probe, func(t *testing.T) {

@@ -22,7 +22,8 @@ func init() {
 		"raw":      func() { fmt.Println(net.ListenPacket("ip4:1", "0.0.0.0")) },
 		"sendfile": func() { fmt.Println(syscall.Sendfile(1, 0, nil, 1)) },
 		"set":      func() { fmt.Println(syscall.SetsockoptInt(rawSocket(), syscall.SOL_TCP, syscall.TCP_CORK, 1)) },
-		"get":      func() { fmt.Println(syscall.GetsockoptInt(rawSocket(), syscall.SOL_TCP, syscall.TCP_INFO)) },
+		"get":      func() { fmt.Println(syscall.GetsockoptInt(rawSocket(), syscall.SOL_TCP, syscall.TCP_CONGESTION)) },
+		"info":     func() { fmt.Println(syscall.GetsockoptInt(rawSocket(), syscall.SOL_TCP, syscall.TCP_INFO)) },
 		"blocking": func() { fd := rawSocket(); syscall.Listen(fd, 1); fmt.Println(syscall.Accept(fd)) },
 	})
 }

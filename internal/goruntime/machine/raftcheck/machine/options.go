@@ -6,6 +6,7 @@ import (
 	"internal/strconv"
 	"syscall"
 	"time"
+	"unsafe"
 
 	"raftcheck/protocol"
 )
@@ -86,6 +87,9 @@ func (s *socket) getOption(c *call) syscall.Errno {
 		*value = int32(bit(s.isListening))
 	case linger:
 		*(*syscall.Linger)(c.Pointers[3]) = s.linger
+	case option{syscall.SOL_SOCKET, syscall.SO_RCVTIMEO}, option{syscall.SOL_SOCKET, syscall.SO_SNDTIMEO},
+		option{syscall.SOL_TCP, syscall.TCP_INFO}: // gRPC reads these for its statistics.
+		clear(unsafe.Slice((*byte)(c.Pointers[3]), *(*uint32)(c.Pointers[4])))
 	default:
 		if _, isKnown := defaults[o]; !isKnown {
 			reportLack("asked for " + o.String())
