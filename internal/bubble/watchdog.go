@@ -161,6 +161,13 @@ func memoryHeld() int {
 	return int((samples[0].Value.Uint64() - samples[1].Value.Uint64()) >> 20)
 }
 
+// memoryInUse returns the MiB of the stacks, and of the objects that the latest garbage collection has found.
+func memoryInUse() int {
+	samples := []metrics.Sample{{Name: "/gc/heap/live:bytes"}, {Name: "/memory/classes/heap/stacks:bytes"}}
+	metrics.Read(samples)
+	return int((samples[0].Value.Uint64() + samples[1].Value.Uint64()) >> 20)
+}
+
 // tooMuchMemory returns a message if the process holds more memory than the limit, and ""
 // otherwise. It first frees the garbage of earlier runs.
 func tooMuchMemory(limit int) string {
@@ -169,7 +176,8 @@ func tooMuchMemory(limit int) string {
 	}
 	debug.FreeOSMemory()
 	held := memoryHeld()
-	if held <= limit {
+	// On one processor, freeing takes many seconds. A run that goes on meanwhile fills the heap with garbage again.
+	if held <= limit || memoryInUse() <= limit/2 {
 		return ""
 	}
 	return fmt.Sprintf("the process uses %d MiB of memory and has %d goroutines; the limit is %d MiB",

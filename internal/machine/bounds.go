@@ -13,6 +13,8 @@ const (
 	MostMemory = 2 << 30
 	// diskSize is the number of bytes of all files. Holes do not count, and so neither does fallocate.
 	diskSize = 256 << 20
+	// DiskMemory is the most bytes that a disk takes in the test. It has the cached and the durable content.
+	DiskMemory = 3 * diskSize
 	// mostUnsynced is the number of bytes of a file after which the kernel writes them to the disk without a sync.
 	mostUnsynced = 32 << 20
 	// longestLine is the number of bytes after which a line of the output is broken.

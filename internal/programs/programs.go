@@ -81,6 +81,9 @@ type server struct {
 func Run(t *testing.T, config sim.Config, p Setup, scenario func(c *Programs)) *rules.Result {
 	config.Implementation = p.Implementation()
 	config.Implementation.MayLeak = true
+	if config.Limits.Memory > 0 { // The disks are in this process, and the servers are not.
+		config.Limits.Memory += config.Replicas * machine.DiskMemory >> 20
+	}
 	if p.Joins {
 		config.Members = 1
 	}
