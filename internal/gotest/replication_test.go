@@ -39,7 +39,7 @@ func runScenario(t *testing.T, p programs.Setup, name string, seed uint64) *rule
 	return worker.New(t, scenario.Program(p), "", sc).Execute(worker.Options{Date: "2030-01-01"}, seed, false).Result
 }
 
-// These seeds of NoFaults have much data.
+// These seeds have much data.
 const seedWithLargeValues, seedWithManyKeys = 3, 4
 
 // TestWhatAPassOfAProgramProves runs the usual scenarios on three servers of testdata/quorum.
@@ -107,6 +107,10 @@ func TestWhatAPassOfAProgramProves(t *testing.T) {
 	t.Run("a large value is cut", func(t *testing.T) {
 		requireFailure(t, runWith(t, built, "cuts-values", "NoFaults", seedWithLargeValues), rules.Linearizability,
 			`B, cut after 4096 bytes`)
+	})
+	t.Run("only one server has a large value", func(t *testing.T) {
+		r := runWith(t, built, "keeps-large-values", "Network", seedWithLargeValues)
+		requireFailure(t, r, rules.ServiceLiveness, `answered a read of key .* were away`)
 	})
 	t.Run("a program may refuse large values", func(t *testing.T) {
 		p := built

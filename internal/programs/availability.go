@@ -64,7 +64,7 @@ func (c *Programs) probeMinorities(client *port) {
 			absent = append(absent, order[(first+i)%c.Size()])
 		}
 		slices.Sort(absent)
-		isComplete = c.serveWithout(client, absent) && isComplete
+		isComplete = c.serveWithout(client, absent, c.writeAtEach(client, absent)...) && isComplete
 	}
 	if isComplete {
 		c.CountPromise(Minorities)
@@ -72,9 +72,25 @@ func (c *Programs) probeMinorities(client *port) {
 	c.awaitAll(client)
 }
 
+// writeAtEach writes a fresh key at each of some servers, with the largest value of the run. It returns the keys whose
+// writes were acknowledged. No client has read them, so only replication can have brought them to other servers.
+func (c *Programs) writeAtEach(client *port, servers []int) (keys []string) {
+	if c.largestValue > 0 {
+		defer func(usual func() string) { client.Suffix = usual }(client.Suffix)
+		client.Suffix = func() string { return fmt.Sprintf("-%dB", c.largestValue) }
+	}
+	for _, server := range servers {
+		if key, ok := client.putFreshKey(server); ok {
+			keys = append(keys, key)
+		}
+	}
+	return keys
+}
+
 // serveWithout cuts off some servers until the others have accepted writes. Clients cannot reach them either, because
-// a client may follow a redirection. Then both sides get reads, however long the election has taken.
-func (c *Programs) serveWithout(client *port, absent []int) (wereAway bool) {
+// a client may follow a redirection. Then both sides get reads, however long the election has taken. The others must
+// answer for the given keys, and for some old ones.
+func (c *Programs) serveWithout(client *port, absent []int, keys ...string) (wereAway bool) {
 	if c.Separate(absent); slices.ContainsFunc(absent, c.Connected) { // A change has left out this partition.
 		return false
 	}
@@ -83,6 +99,9 @@ func (c *Programs) serveWithout(client *port, absent []int) (wereAway bool) {
 	}
 	present := c.Others(absent...)
 	last, lack := c.awaitWrites(client, present)
+	if lack == "" {
+		lack = c.awaitReads(client, present, last.Server, keys)
+	}
 	if lack != "" {
 		f := c.failureOfLiveness(fmt.Sprintf("none of the servers %v has %s within %v while the servers %v were away. "+
 			"They are a majority, and there was no other fault", present, lack, c.patience(), absent))
@@ -90,7 +109,6 @@ func (c *Programs) serveWithout(client *port, absent []int) (wereAway bool) {
 		c.FailWith(f)
 	}
 	c.evidence.add(rules.ProgramEvidence{Absences: len(absent)})
-	c.readOldKeys(client, last.Server)
 	for _, server := range absent {
 		c.Network().Link(c.Size(), server).Mend()
 	}
@@ -103,15 +121,28 @@ func (c *Programs) serveWithout(client *port, absent []int) (wereAway bool) {
 	return true
 }
 
-// readOldKeys reads some keys from anywhere in the history. A wrong copy may show only while its server leads.
-func (c *Programs) readOldKeys(client *port, server int) {
-	const reads = 10
-	keys := c.pool.Keys()
-	for range reads {
-		if _, ok := client.GetFrom(server, keys[client.Rand.IntN(len(keys))]); !ok {
-			return
+// awaitReads reads keys, and some from anywhere in the history, because a wrong copy may show only while its server
+// leads. It begins at one server, and asks the next after an error. If that takes too long, it returns what no server
+// has done.
+func (c *Programs) awaitReads(client *port, among []int, first int, keys []string) (lack string) {
+	const oldKeys = 10
+	all, at := c.pool.Keys(), slices.Index(among, first)
+	for range oldKeys {
+		keys = append(keys, all[client.Rand.IntN(len(all))])
+	}
+	for _, key := range keys {
+		isRead := client.Retry(c.patience(), func() bool {
+			_, ok := client.GetFrom(among[at%len(among)], key)
+			if !ok {
+				at++
+			}
+			return ok
+		})
+		if !isRead {
+			return "answered a read of key " + key
 		}
 	}
+	return ""
 }
 
 // hastyClient returns the client that asks servers that are cut off. A correct one does not answer.

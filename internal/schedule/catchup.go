@@ -14,22 +14,26 @@ import (
 func (g *generator) catchUp() Schedule {
 	const rounds = 8
 	hits := []hit{hitWith(Crash), hitWith(Kill), (*generator).hitAtWrite}
-	hit, isQuiet, longRound := hits[g.Seed%uint64(len(hits))], g.Seed%2 == 1, 1+g.rand.IntN(rounds)
+	hit, isQuiet, longRound := hits[g.Seed%uint64(len(hits))], g.Seed%2 == 1, 1+g.rand.IntN(rounds-1)
 	at := g.span(time.Second, 2*time.Second)
 	g.Clients = 3
 	for round := 1; round <= rounds; round++ {
-		victim := Target(g.replica())
+		// Some programs give up on a peer after a time. The leader is away for long, and then any server.
+		victim, isLong := Target(g.replica()), g.Seed%5 == 3 && (round == longRound || round == longRound+1)
+		if isLong && round == longRound {
+			victim = Leader
+		}
 		g.add(at, Action{Do: Block, Replica: &victim, Messages: sim.Apart, Earlier: sim.Lose})
-		if g.rand.IntN(2) == 0 {
+		if g.rand.IntN(2) == 0 && victim != Leader {
 			g.addOn(at, Kill, Victim)
 		}
 		g.add(at, Action{Do: Load, Count: 120 + g.rand.IntN(60), For: g.span(20*time.Second, 20*time.Second)})
-		isLong := round == longRound && g.Seed%5 == 3 // Some programs give up on a peer after a time.
 		if isQuiet || isLong {
 			g.add(at, Action{Do: Rest})
 		}
 		if at += g.span(time.Second, 2*time.Second); isLong { // Some programs take snapshots by a timer.
-			at += g.minutes(20*time.Second, 90*time.Second)
+			at = g.add(at+g.minutes(35*time.Second, 90*time.Second), Action{Do: Write, Count: g.Replicas})
+			at += g.span(time.Second, 2*time.Second)
 		}
 		if at = g.bringBack(at); g.ValueBytes > 0 || g.Seed%5 == 0 {
 			g.hitTransfer(at, round)

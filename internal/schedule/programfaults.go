@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/raftcheck/raftcheck/internal/programs"
 	"github.com/raftcheck/raftcheck/internal/sim"
 	"github.com/raftcheck/raftcheck/labrpc"
 )
@@ -60,6 +61,19 @@ func (g *generator) kill(at Moment) Moment {
 }
 
 func (g *generator) shutdown(at Moment) Moment { return g.endSome(at, Shutdown) }
+
+// flap lets the same servers lose power many times, and then needs each server. Their peers keep running, so what each
+// loss leaves behind there adds up.
+func (g *generator) flap(at Moment) Moment {
+	servers := g.rand.Perm(g.Replicas)[:1+g.rand.IntN(max(1, g.Replicas-1))]
+	for range 10 {
+		for _, server := range servers {
+			g.addOn(at, Crash, Target(server))
+		}
+		at = g.restartAll(at) + g.span(200*time.Millisecond, 1500*time.Millisecond)
+	}
+	return g.add(at, Action{Do: Probe, Promises: []sim.Promise{programs.Minorities}})
+}
 
 func (g *generator) losePowerAtWrite(at Moment) Moment { return g.setCrashPoints(at, 30, BeforeWrite) }
 

@@ -57,7 +57,7 @@ var families = []family{
 		name: "PowerLosses", claim: "Acknowledged writes survive a power loss at any write or sync.", seeds: 6,
 		faults: []fault{
 			(*generator).crashSome, (*generator).losePowerAtWrite, (*generator).crashAroundSave,
-			(*generator).losePowerAtAck, (*generator).losePowerAtAck,
+			(*generator).losePowerAtAck, (*generator).losePowerAtAck, (*generator).flap,
 		},
 	},
 	{

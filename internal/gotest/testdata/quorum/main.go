@@ -64,6 +64,10 @@ func main() {
 			io.WriteString(w, keep(entry{Key: r.PathValue("key")}).Value)
 		}
 	})
+	http.HandleFunc("GET /large/{name}", func(w http.ResponseWriter, r *http.Request) {
+		value, _ := large.Load(r.PathValue("name"))
+		w.Write(value.([]byte))
+	})
 	http.HandleFunc("/{key}", serveClient)
 	log.Fatal(http.ListenAndServe(":80", nil))
 }
@@ -168,6 +172,10 @@ func serveClient(w http.ResponseWriter, r *http.Request) {
 	if bug == "refuses-new-keys" && len(value) > 0 && strings.HasPrefix(e.Key, "once") {
 		err = errors.New("there are too many keys")
 	}
+	if bug == "keeps-large-values" && len(value) > 4096 { // The other servers get only its place.
+		large.Store(string(value[:20]), value)
+		value = []byte("at " + hosts[me[0]-'0'] + "/large/" + string(value[:20]))
+	}
 	if bug == "limits-values" && len(value) > 1000 { // This is correct.
 		err = errors.New("the value is too large")
 	}
@@ -187,11 +195,27 @@ func serveClient(w http.ResponseWriter, r *http.Request) {
 		time.Sleep(2 * time.Second)
 		err = nil
 	}
+	if place, isLarge := strings.CutPrefix(e.Value, "at "); isLarge && err == nil {
+		e.Value, err = fetch(place)
+	}
 	if err != nil {
 		http.Error(w, err.Error(), http.StatusServiceUnavailable)
 		return
 	}
 	io.WriteString(w, e.Value)
+}
+
+// large has the values that only this server knows.
+var large sync.Map
+
+func fetch(place string) (string, error) {
+	reply, err := peers.Get("http://" + place)
+	if err != nil {
+		return "", err
+	}
+	defer reply.Body.Close()
+	value, err := io.ReadAll(reply.Body)
+	return string(value), err
 }
 
 // ping makes the servers look like a cluster.
