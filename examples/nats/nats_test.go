@@ -15,7 +15,7 @@ import (
 	"github.com/raftcheck/raftcheck/suites"
 )
 
-func TestNATS(t *testing.T) { suites.RunProgram(t, server("sync_interval: always")) }
+func TestNATS(t *testing.T) { suites.RunProgram(t, withKnownIssues(server("sync_interval: always"))) }
 
 // server describes the version of the server that go.mod names, with further settings for JetStream.
 func server(settings string) raftiface.Program {

@@ -7,6 +7,15 @@ import (
 	"github.com/raftcheck/raftcheck/suites"
 )
 
+// withKnownIssues adds the outage that docs/findings.md describes.
+func withKnownIssues(p raftiface.Program) raftiface.Program {
+	p.Known = append(p.Known, raftiface.KnownIssue{
+		Scenario: "programs/CatchUp", Property: "Service Liveness", Rare: true,
+		Reason: "a stream elects no leader while one of two connected servers waits for a leader to catch up",
+	})
+	return p
+}
+
 // TestLostWrites has the default settings. It passes only if raftcheck finds that they lose writes.
 func TestLostWrites(t *testing.T) {
 	p := server("")
