@@ -15,7 +15,7 @@ const (
 	diskSize = 256 << 20
 	// DiskMemory is the most bytes that a disk takes in the test. It has the cached and the durable content.
 	DiskMemory = 3 * diskSize
-	// mostUnsynced is the number of bytes of a file after which the kernel writes them to the disk without a sync.
+	// mostUnsynced is the number of bytes after which the kernel writes them to the disk without a sync.
 	mostUnsynced = 32 << 20
 	// longestLine is the number of bytes after which a line of the output is broken.
 	longestLine = 64 << 10
@@ -41,13 +41,21 @@ func (in *instance) hasRoom(bytes int64) bool {
 	for _, file := range in.openFiles {
 		files[file] = file != nil
 	}
+	var unsynced int64
 	for file, exists := range files {
-		if !exists {
-			continue
+		if exists {
+			bytes, unsynced = bytes+file.Space(), unsynced+file.Unsynced()
 		}
-		if bytes += file.Space(); file.Unsynced() > mostUnsynced {
-			file.SyncData()
+	}
+	if unsynced > mostUnsynced {
+		in.files.disk.SyncAll()
+		for _, file := range in.openFiles { // It may have no name.
+			if file != nil {
+				file.SyncData()
+			}
 		}
+		in.cluster.limits[fmt.Sprintf("a server had more than %d MiB without a sync, so its kernel wrote them to "+
+			"the disk", mostUnsynced>>20)] = true
 	}
 	if bytes > diskSize {
 		in.cluster.limits[in.describeLimit(fmt.Sprintf("the program has filled its disk, so calls failed with ENOSPC. "+

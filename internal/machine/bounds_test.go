@@ -48,7 +48,7 @@ func TestKernelWritesManyUnsyncedBytes(t *testing.T) {
 		b.net.Sleep(time.Second)
 		b.kill(0)
 		require.Less(b, b.Machine(0).files.disk.Lookup("log").Unsynced(), int64(3*mostUnsynced))
-		require.Empty(b, b.Limits())
+		require.Regexp(b, `^\[a server had more than 32 MiB without a sync[^\]]*disk\]$`, b.Limits())
 	})
 }
 
@@ -64,7 +64,7 @@ func TestMemoryIsBounded(t *testing.T) {
 func TestDiskHasASize(t *testing.T) {
 	onBench(t, 1, func(b *bench) {
 		require.Regexp(b, `^2[56]\d write log: no space left on device <nil> <nil>$`, b.run("fill"))
-		require.Contains(b, b.Limits()[0], "A simulated disk has 256 MiB")
+		require.Regexp(b, "A simulated disk has 256 MiB", b.Limits())
 	})
 }
 

@@ -36,7 +36,7 @@ func (e *end) sendData(data []byte) {
 	}
 	if rest != nil {
 		e.transmit(protocol.Data, rest, func() {
-			// Linux sends the first ten segments at once, so a later reset does not discard them.
+			// Linux sends a write of up to ten segments at once, so a later reset does not cut it.
 			e.isCut = e.isCut || e.isReset && len(data) > 10*protocol.SegmentSize
 			e.deliver(rest)
 		})

@@ -80,9 +80,13 @@ func (c *Programs) writeAtEach(client *port, servers []int) (keys []string) {
 		client.Suffix = func() string { return fmt.Sprintf("-%dB", c.largestValue) }
 	}
 	for _, server := range servers {
-		if key, ok := client.putFreshKey(server); ok {
-			keys = append(keys, key)
-		}
+		client.Retry(c.timing.Election/5, func() bool { // A follower may always refuse.
+			key, ok := client.putFreshKey(server)
+			if ok {
+				keys = append(keys, key)
+			}
+			return ok
+		})
 	}
 	return keys
 }

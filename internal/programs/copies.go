@@ -21,11 +21,14 @@ func (c *Programs) compareCopies(client *port, keysAt func(server int) []string)
 				client.Sleep(0)
 				return own.Lacking || !own.Failed && own.Output.Value == read.Value
 			}
-			isRead := true
+			isRead := false
 			// A write with an unknown outcome may take effect even now, so each further try reads the key again.
 			agrees := isEqual() || client.Retry(c.patience(), func() bool {
-				read, isRead = client.Get(key)
-				return isRead && isEqual()
+				again, ok := client.Get(key)
+				if ok {
+					read, isRead = again, true
+				}
+				return ok && isEqual()
 			})
 			switch {
 			case own.Lacking:

@@ -82,7 +82,7 @@ func Run(t *testing.T, config sim.Config, p Setup, scenario func(c *Programs)) *
 	config.Implementation = p.Implementation()
 	config.Implementation.MayLeak = true
 	if config.Limits.Memory > 0 { // The disks are in this process, and the servers are not.
-		config.Limits.Memory += config.Replicas * machine.DiskMemory >> 20
+		config.Limits.Memory += 2 * config.Replicas * machine.DiskMemory >> 20 // Half of the limit is for garbage.
 	}
 	if p.Joins {
 		config.Members = 1

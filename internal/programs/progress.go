@@ -18,7 +18,8 @@ type wait struct {
 	ended chan struct{} // nil if the scenario does not wait
 }
 
-// AwaitSyncs waits until a server has ended n more syncs or is down, at most for a time. A sync takes time, so the next
+// AwaitSyncs waits until a server has ended n more syncs or is down, at most for a time. Syncs count only after it has
+// got data from another server. A sync takes time, so the next
 // fault finds the server in the sync after these, or idle.
 func (c *Programs) AwaitSyncs(server, n int, within time.Duration) {
 	if left, isUp := c.await(server, progress{syncs: n}, within); isUp {
@@ -51,6 +52,9 @@ func (c *Programs) await(server int, wanted progress, within time.Duration) (lef
 func (s *server) advance(by progress) {
 	isDone := false
 	s.update(func() {
+		if s.heardAt < s.startedAt { // These are the syncs of its start.
+			return
+		}
 		left := &s.wait.left
 		left.syncs, left.bytes = left.syncs-by.syncs, left.bytes-by.bytes
 		isDone = left.syncs <= 0 && left.bytes <= 0
