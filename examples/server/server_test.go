@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"flag"
 	"fmt"
 	"io"
 	"net/http"
@@ -25,6 +26,11 @@ func TestServer(t *testing.T) {
 	}
 	if !testenv.IsLong(t) { // This keeps the tests of raftcheck short. Leave it out of your copy.
 		p.Sizes, p.Timing.Election = []int{1, 3}, time.Second
+		isChosen := false
+		flag.Visit(func(f *flag.Flag) { isChosen = isChosen || strings.HasPrefix(f.Name, "raft.") })
+		if !isChosen {
+			flag.Set("raft.seeds", "2")
+		}
 	}
 	suites.RunProgram(t, p)
 }

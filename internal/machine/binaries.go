@@ -14,7 +14,7 @@ import (
 // The go command replaces a binary in the cache when its source has changed. So a test runs its own link to the binary.
 // A variable has the path of this link, and the test's workers inherit it.
 
-// Locate returns the results of [Build] in this process, or in the one that has started it.
+// Locate returns the results of [Build] in this process, or in its parent.
 func Locate(p raftiface.Program) (Binaries, error) {
 	b, err := inCache(p)
 	return b.kept(), err
