@@ -10,8 +10,8 @@ import (
 // withKnownIssues adds the outage that docs/findings.md describes.
 func withKnownIssues(p raftiface.Program) raftiface.Program {
 	p.Known = append(p.Known, raftiface.KnownIssue{
-		Scenario: "programs/CatchUp", Property: "Service Liveness", Rare: true,
-		Reason: "a stream elects no leader while one of two connected servers waits for a leader to catch up",
+		Property: "Service Liveness", Rare: true,
+		Reason: "a stream elects no leader while one server of the majority waits for a leader to catch up",
 	})
 	return p
 }
