@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/raftcheck/raftcheck/internal/cli"
+	"github.com/raftcheck/raftcheck/internal/driver"
 	"github.com/raftcheck/raftcheck/internal/process"
 	"github.com/raftcheck/raftcheck/internal/report"
 	"github.com/raftcheck/raftcheck/internal/results"
@@ -61,7 +62,7 @@ const usage = "raftcheck ci [flags] [PACKAGE...]   (packages whose tests call su
 func parse(args []string, stdout io.Writer) (o options, err error) {
 	flags := flag.NewFlagSet("ci", flag.ContinueOnError)
 	flags.DurationVar(&o.time, "for", 0,
-		"run as many seeds as fit into this `TIME`; stop early if the first seed fails")
+		"after the default seeds have passed, run more until this `TIME` is over")
 	flags.Uint64Var(&o.seed, "seed", 1, "first seed")
 	flags.Uint64Var(&o.seeds, "seeds", 0, "run each scenario with `N` seeds")
 	flags.Var(&o.shard, "shard", "run `PART` 1/4 of the seeds, the first of four machines")
@@ -158,13 +159,18 @@ func run(ctx context.Context, args []string, stdout, stderr io.Writer) (exit int
 	return exit, err
 }
 
-// runAll runs the first seed of each scenario, and then more seeds if there is time left.
+// runAll runs the default seeds of each scenario, and then more seeds if there is time left.
 func (o *options) runAll(ctx context.Context, stderr io.Writer) error {
 	temp, err := process.NewTemp("raftcheck-ci-")
 	if err != nil {
 		return err
 	}
 	defer temp.Remove()
+	stopProgress, err := results.ShowProgress(o.dir, stderr)
+	if err != nil {
+		return err
+	}
+	defer stopProgress()
 	batch := o.batch()
 	tested, err := testedPackages(ctx, temp, o.packages, stderr)
 	if err != nil {
@@ -177,16 +183,11 @@ func (o *options) runAll(ctx context.Context, stderr io.Writer) error {
 	}
 	began := time.Now()
 	fmt.Fprintf(stderr, "Running %v\nResults: %s\n", batch, o.dir)
-	stopProgress, err := results.ShowProgress(o.dir, 0, stderr)
-	if err != nil {
-		return err
-	}
-	defer stopProgress()
 	if err := o.goTest(ctx, temp, stderr, batch.First, batch.Count, 0); err != nil {
 		return err
 	}
 	if o.time > 0 && ctx.Err() == nil {
-		if err := o.fill(ctx, temp, stderr, batch.First+1, time.Since(began)); err != nil {
+		if err := o.fill(ctx, temp, stderr, batch.First, time.Since(began)); err != nil {
 			return err
 		}
 	}
@@ -211,8 +212,7 @@ func (o *options) runAll(ctx context.Context, stderr io.Writer) error {
 	return results.Append(o.dir, append(lines, results.Line{Finished: &batch})...)
 }
 
-// fill runs more seeds of every scenario in the remaining time. It does nothing if the first
-// seed failed.
+// fill runs more seeds in the remaining time, unless something has failed.
 func (o *options) fill(
 	ctx context.Context, temp process.Temp, stderr io.Writer, first uint64, spent time.Duration,
 ) error {
@@ -220,31 +220,33 @@ func (o *options) fill(
 	if err != nil {
 		return err
 	}
-	rows := r.Rows()
-	if left := o.time - spent; len(rows) > 0 && len(r.Groups()) == 0 && len(r.Problems) == 0 && left > spent {
-		each := left / time.Duration(len(rows))
-		fmt.Fprintf(stderr, "ci: the first seed passed after %v; %v more for each of %d scenarios\n",
-			spent.Round(time.Second), each.Round(time.Millisecond), len(rows))
-		return o.goTest(ctx, temp, stderr, first, 0, each)
+	left := o.time - spent
+	if left <= 0 {
+		note := fmt.Sprintf("the default seeds took %v, longer than -for %v", spent.Round(time.Second), o.time)
+		return results.Append(o.dir, results.Line{Note: note})
 	}
-	return nil
+	each := driver.Each(r, left)
+	if each == 0 {
+		return nil
+	}
+	terminal.Println(stderr, fmt.Sprintf("Passed so far. More seeds run for %v.", left.Round(time.Second)))
+	return o.goTest(ctx, temp, stderr, first, 0, each)
 }
 
 // summarize prints the results and returns the exit code. It writes the report page if page is
 // not empty.
 func summarize(stdout io.Writer, r *results.Results, page string, verbose bool) (exit int, err error) {
-	w := new(strings.Builder)
 	if verbose {
-		r.WriteTable(w)
-		fmt.Fprintln(w)
+		var table strings.Builder
+		r.WriteTable(&table)
+		terminal.Println(stdout, table.String())
 	}
-	r.WriteGroups(w)
 	if page != "" {
-		if err = report.Write(page, r); err == nil {
-			fmt.Fprintf(w, "Page with timelines: %s\n", page)
+		err = report.Write(page, r)
+		if page = "Page with timelines: " + page; err != nil {
+			page = ""
 		}
 	}
-	r.WriteSummary(w)
-	_, unwritten := io.WriteString(stdout, terminal.Printable(w.String()))
+	unwritten := r.Print(stdout, page)
 	return cli.Exit(r.Verdict()), errors.Join(err, unwritten, reportToGitHub(stdout, r))
 }

@@ -134,6 +134,12 @@ Run: func(c suites.Cluster) { c.CheckOneLeader() }},
 Run: func(c suites.Cluster) { c.Commit(3) }})
 }
 
+func TestRandom(t *testing.T) {
+	if os.Getenv("GATE_TEST") == "random" {
+		suites.Run(t, raft.Implementation(), "chaos")
+	}
+}
+
 func TestOther(t *testing.T) {
 	if os.Getenv("GATE_TEST") == "other" {
 		t.Error("this error has nothing to do with Raft")
@@ -212,6 +218,13 @@ func TestGate(t *testing.T) {
 		all, err := results.Read(dir)
 		require.NoError(t, err)
 		require.Greater(t, len(all.Runs), 10)
+	})
+	t.Run("too little time", func(t *testing.T) {
+		t.Setenv("GATE_TEST", "random")
+		r := command(t, Main, "-for=1ms", "-seed=7", "-tests=TestRandom/chaos/Swarm", ".")
+		require.Equal(t, cli.Passed, r.exit)
+		require.Regexp(t, `Note: the default seeds took \w+, longer than -for 1ms\n`, r.out)
+		require.Contains(t, r.out, "\n15 runs with seeds 7 to 21")
 	})
 	t.Run("shards", func(t *testing.T) {
 		dir := t.TempDir()

@@ -66,9 +66,8 @@ var (
 // summary returns the results in Markdown.
 func summary(r *results.Results) string {
 	var text strings.Builder
-	r.WriteGroups(&text)
-	r.WriteSummary(&text)
-	return "## raftcheck\n\n" + block(terminal.Printable(text.String()), maxSummary/2) + "\n"
+	_ = r.Print(&text, "") // a builder takes everything
+	return "## raftcheck\n\n" + block(text.String(), maxSummary/2) + "\n"
 }
 
 // block returns the text as a Markdown code block. It truncates long texts and replaces code

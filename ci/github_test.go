@@ -40,7 +40,7 @@ func TestAnnotationsAreEscapedAndFew(t *testing.T) {
 func TestSummaryFitsIntoAMebibyte(t *testing.T) {
 	small := summary(failures(2))
 	require.Equal(t, 2, strings.Count(small, "```"), "facts cannot end the block")
-	require.Contains(t, small, "s/S0000")
+	require.Contains(t, small, "2. one, 1, in 1 scenario")
 	require.Less(t, len(summary(failures(9000))), maxSummary)
 }
 
@@ -55,7 +55,7 @@ func TestReportEscapes(t *testing.T) {
 	t.Setenv("GITHUB_STEP_SUMMARY", "")
 	var stdout, stderr bytes.Buffer
 	require.Equal(t, cli.Failed, Report(t.Context(), []string{"-page", "", dir}, &stdout, &stderr), "%s", &stderr)
-	require.Contains(t, stdout.String(), "   replay:    'go test p; rm -rf ~ #'\n")
+	require.Contains(t, stdout.String(), "   replay: 'go test p; rm -rf ~ #'\n")
 	require.Contains(t, stdout.String(), "·[31mred")
 	require.NotContains(t, stdout.String(), "\x1b")
 	require.NotContains(t, stdout.String(), "::warning")

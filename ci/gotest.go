@@ -19,6 +19,7 @@ import (
 	"github.com/raftcheck/raftcheck/internal/gotest"
 	"github.com/raftcheck/raftcheck/internal/process"
 	"github.com/raftcheck/raftcheck/internal/results"
+	"github.com/raftcheck/raftcheck/internal/terminal"
 )
 
 // goTest runs the tests of the packages, with a number of seeds or for a given time per scenario.
@@ -34,7 +35,7 @@ func (o *options) goTest(
 	// scenario if there are several, and different packages otherwise.
 	processors := runtime.GOMAXPROCS(0)
 	procs := driver.Processes(seeds, processors)
-	if each > 0 {
+	if each > 0 || len(o.packages) == 1 {
 		procs = processors
 	}
 	args := []string{"test", "-json", "-count=1", "-timeout=0", "-cpu=1", fmt.Sprint("-p=", max(1, processors/procs))}
@@ -46,9 +47,7 @@ func (o *options) goTest(
 	}
 	args = append(args, o.packages...)
 	args = append(args, "-raft.isolate", fmt.Sprint("-raft.procs=", procs), "-raft.artifacts="+dir)
-	if o.seeds > 0 || o.time > 0 || first != 1 { // otherwise use the defaults of the scenarios
-		args = append(args, fmt.Sprint("-raft.seed=", first), fmt.Sprint("-raft.seeds=", max(1, seeds)))
-	}
+	args = append(args, fmt.Sprint("-raft.seed=", first), fmt.Sprint("-raft.seeds=", seeds))
 	if each > 0 {
 		args = append(args, fmt.Sprint("-raft.each=", each))
 	}
@@ -59,7 +58,8 @@ func (o *options) goTest(
 	if toolchain.Note != "" {
 		fmt.Fprintln(stderr, "ci:", toolchain.Note)
 	}
-	command := temp.Command(ctx, append(os.Environ(), toolchain.Env...), toolchain.Go, args...)
+	environ := append(os.Environ(), terminal.RelayVar+"="+os.DevNull) // the results show the progress
+	command := temp.Command(ctx, append(environ, toolchain.Env...), toolchain.Go, args...)
 	var messages process.Tail
 	command.Stderr = &messages
 	output, err := command.StdoutPipe()

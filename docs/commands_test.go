@@ -25,8 +25,8 @@ var isRunByCI = map[string]bool{
 // fewer makes long commands short. A later -run of the same command takes precedence.
 var fewer = strings.NewReplacer(
 	"seeds=1000", "seeds=2", "seeds=100", "seeds=2", "-seeds 400", "-seeds 2", "-seeds 20", "-seeds 1",
-	"-for 10m", "-for 5s", "each=10s", "each=10ms", "-for 2m", "-for 5s",
-	"raftcheck lab ", "raftcheck lab -run InitialElection ",
+	"-for 10m", "-for 5s", "-for 2m", "-for 5s",
+	"raftcheck lab ", "raftcheck lab -more 1s -run InitialElection ",
 	"run -- ", "run -run InitialElection -- ",
 	"/|agreement/|reads/|persistence/|unreliable/|snapshot/|chaos/", "/InitialElection",
 	"-run kv/", "-run kv/OneClient",

@@ -18,6 +18,7 @@ import (
 
 	"github.com/raftcheck/raftcheck/internal/bubble"
 	"github.com/raftcheck/raftcheck/internal/goruntime"
+	"github.com/raftcheck/raftcheck/internal/terminal"
 )
 
 var (
@@ -52,7 +53,10 @@ func prepare(t *testing.T) bool {
 	args := secondArgs(t.Name(), build, os.Args[1:], testing.Verbose())
 	command := exec.Command(toolchain.Go, args...)
 	command.Dir, command.Env = packageDir, append(os.Environ(), toolchain.Env...)
+	stop := terminal.ShowProgress(os.Stdout, func() string { return "compiling and running " + t.Name() })
+	command.Env = append(command.Env, terminal.RelayVar+"="+os.DevNull)
 	output, err := command.CombinedOutput()
+	stop()
 	fmt.Print(frame.ReplaceAllString(string(output), ""))
 	if err != nil || noTest.Match(output) {
 		t.Errorf("the test did not pass with the runtime of raftcheck exact: %v", cmp.Or(err, errNoTest))

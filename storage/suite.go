@@ -32,5 +32,5 @@ func test(t *testing.T, subject subject, options []Option) {
 		})
 	}
 	store := scenario.Store(t.Name(), raftiface.Options{Known: s.known, WallTimeout: wallTimeout})
-	gotest.Test{Subject: store, GroupsFailures: true}.Run(t, suite)
+	gotest.Test{Subject: store}.Run(t, suite)
 }

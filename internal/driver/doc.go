@@ -2,6 +2,12 @@
 // of the implementation: package worker does that. Its callers are package gotest for go test, and the subcommands lab
 // and run. Each makes a [Plan] from its flags, and gives the [Driver] one [Task] for each scenario.
 //
+// # Spending time
+//
+// All commands spend their time in the same way (policy.go). First each scenario runs its default seeds, the cheapest
+// scenarios first. If these pass, a command may run the scenarios again with [Plan.Each], which gives most of the time
+// to the random ones. When runs only repeat known causes, the driver leaves out the rest, and says so in the results.
+//
 // # From a seed to a report
 //
 // A run is one scenario with one seed, in virtual time. Each run has a result, a line of runs.jsonl. A failed run also
@@ -9,9 +15,9 @@
 // and report.md. Package report makes the page from run.json.
 //
 // The driver repeats a failed run in a new process (replay.go). There the trace also has the contents of messages. That
-// process then finds the faults and the delay that the failure needs. If the scenario can be reduced, it also searches
-// for a smaller one that fails in the same way. If the run does not fail there, the driver repeats the runs before it
-// as well: package variables and pools may keep data between runs.
+// process then finds the faults and the delay that the failure needs. For the first run with a cause, it also searches
+// for a smaller scenario that fails in the same way. If the run does not fail there, the driver repeats the runs before
+// it as well: package variables and pools may keep data between runs.
 //
 // # Processes
 //

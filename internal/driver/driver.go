@@ -1,6 +1,7 @@
 package driver
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -24,7 +25,8 @@ import (
 type Plan struct {
 	// First is the first seed, and Seeds their number. 0 seeds means the default of the scenario.
 	First, Seeds uint64
-	// Each, if not 0, is the time for each scenario. It runs as many seeds as fit.
+	// Each, if not 0, replaces the default seeds by those after them. It is the time for a scenario with one default
+	// seed, and the others get more. See [Each].
 	Each time.Duration
 	// Options must be valid.
 	worker.Options
@@ -35,10 +37,8 @@ type Plan struct {
 	Processes int
 	// FailFast ends a scenario at its first failure.
 	FailFast bool
-	// Repeat says which failures run again.
-	Repeat Repeat
-	// SearchFor is [worker.Job.SearchFor].
-	SearchFor time.Duration
+	// Alone means that the user waits for only one scenario. The searches that explain its failures then take longer.
+	Alone bool
 	// ResultsOnly turns off what only helps people who debug their Raft: the second run of a failure, the search for a
 	// smaller scenario, and all conclusions from earlier failures.
 	ResultsOnly bool
@@ -51,16 +51,6 @@ type Plan struct {
 	// Remedy, if not "", says what users can do if a run does not repeat.
 	Remedy string
 }
-
-// Repeat selects the failures that run again, among those with a full report.
-type Repeat int
-
-const (
-	// RepeatAll selects all.
-	RepeatAll Repeat = iota
-	// RepeatSimplest selects a run only if it is the simplest one with its signature so far.
-	RepeatSimplest
-)
 
 // isWhatIf reports whether the user changes runs. Then each run has all details and files, and runs only once.
 func (p *Plan) isWhatIf() bool { return p.Change != "" || p.Socket != "" }
@@ -109,7 +99,8 @@ type Replay struct {
 type Driver struct {
 	plan    Plan
 	impl    raftiface.Implementation
-	summary *summary
+	policy  *policy
+	base    *Driver  // of the Raft on which the implementation runs, or nil
 	ranHere []string // the IDs of the latest tasks that ran in this process
 }
 
@@ -120,11 +111,25 @@ func New(plan Plan, impl raftiface.Implementation) (*Driver, error) {
 			return nil, fmt.Errorf("known issues: %s names the unknown property %q", k.Scenario, k.Property)
 		}
 	}
-	return &Driver{plan: plan, impl: impl, summary: newSummary()}, nil
+	return &Driver{plan: plan, impl: impl, policy: newPolicy(plan.Seeds > 0)}, nil
 }
 
-// ReasonToStop returns why more tasks would show nothing new, "" if they may.
-func (d *Driver) ReasonToStop() string { return d.summary.reasonToStop() }
+// Above returns a driver for a service that runs on the Raft of d.
+func (d *Driver) Above(service raftiface.Implementation) (*Driver, error) {
+	above, err := New(d.plan, service)
+	if err == nil {
+		above.base = d
+	}
+	return above, err
+}
+
+// reasonToOmit returns why further runs would only repeat known causes, or nil.
+func (d *Driver) reasonToOmit() error {
+	if d.base != nil && d.base.policy.isBadBase() {
+		return errBase
+	}
+	return context.Cause(d.policy.stopped)
+}
 
 // Skipped returns why the implementation cannot run a task, or nil if it can.
 func (d *Driver) Skipped(t Task) *results.Skipped { return Skipped(d.impl, t.Suite, t.Scenario) }
@@ -138,18 +143,29 @@ func (d *Driver) Run(ctx context.Context, t Task) error {
 	s := &task{
 		Case:   worker.Case{Implementation: d.impl, Suite: t.Suite, Scenario: t.Scenario},
 		Driver: d, id: t.ID, test: t.Test, workers: t.Workers, reporter: t.Reporter,
-		options: d.plan.Ignoring(d.summary.brokenRules()...), began: time.Now(),
+		options: d.plan.Ignoring(d.policy.brokenRules()...), began: time.Now(),
 	}
 	if skipped := d.Skipped(t); skipped != nil {
 		s.reporter.Report(results.Line{Skipped: skipped}, "")
 		return nil
 	}
-	first, seeds := s.seeds()
+	first, seeds := d.plan.seeds(t.Scenario)
 	switch {
 	case d.plan.isWhatIf() && seeds != 1:
 		return ErrSeeds
 	case d.plan.Socket != "":
 		return s.serve(ctx, first)
+	}
+	if reason := d.reasonToOmit(); reason != nil {
+		s.omit(seeds, true, reason)
+		return nil
+	}
+	if d.plan.Each > 0 {
+		// A run can take longer than the share of its scenario. The next scenarios pay for that.
+		if s.within = d.policy.save(d.plan.Each * share(t.Scenario.Seeds)); s.within <= 0 || t.Scenario.Seed != nil {
+			return nil
+		}
+		defer func() { d.policy.save(-time.Since(s.began)) }()
 	}
 	return s.run(ctx, first, seeds)
 }
@@ -164,7 +180,8 @@ type task struct {
 
 	options worker.Options // those of the plan, with the rules that earlier scenarios broke
 	began   time.Time
-	exits   atomic.Int64 // the number of seeds that ended their process
+	within  time.Duration // the time for all seeds, 0 if their number is given
+	exits   atomic.Int64  // the number of seeds that ended their process
 }
 
 // A run is the answer of a worker, with the runs that came before it in its process.
@@ -178,8 +195,12 @@ type run struct {
 func (s *task) run(ctx context.Context, first, seeds uint64) error {
 	batch := &results.Batch{Name: s.test, Scenario: s.Name(), First: first, Count: seeds}
 	s.reporter.Report(results.Line{Started: batch}, "")
-	ran, stopped, quota, unseen := uint64(0), false, worker.Quota{}, s.expectedIssues()
-	for r, err := range s.runs(ctx, first, seeds) {
+	running, stop := context.WithCancel(ctx) // Another scenario may end the test.
+	defer stop()
+	defer context.AfterFunc(s.policy.stopped, stop)()
+	ran, hasFailedFast, quota, unseen := uint64(0), false, worker.Quota{}, s.expectedIssues()
+	repeats := 0 // the runs in a row that failed for known causes
+	for r, err := range s.runs(running, first, seeds) {
 		if err != nil {
 			s.reportProblem(err.Error())
 			break
@@ -189,16 +210,26 @@ func (s *task) run(ctx context.Context, first, seeds uint64) error {
 			isSeen := func(k raftiface.KnownIssue) bool { return r.Failure.IsKnown(k, s.Name()) }
 			unseen = slices.DeleteFunc(unseen, isSeen)
 		}
-		result := s.report(ctx, r, quota)
-		if !s.plan.ResultsOnly {
-			s.summary.add(result)
+		r.Test, r.Known = s.test, s.ReasonToIgnore(r.Failure)
+		isNew := !s.plan.ResultsOnly && s.policy.add(r.Run)
+		if repeats++; isNew || !r.Failed() || s.plan.ResultsOnly || s.policy.runsAll {
+			repeats = 0
 		}
-		if stopped = result.Failed() && s.plan.FailFast || s.ReasonToStop() != ""; stopped {
+		s.report(ctx, r, quota, isNew)
+		hasFailedFast = r.Failed() && s.plan.FailFast
+		if hasFailedFast || repeats == sameFailures || s.policy.stopped.Err() != nil {
 			break
 		}
 	}
+	reason := context.Cause(s.policy.stopped)
+	if reason == nil && repeats == sameFailures {
+		reason = errRepeats
+	}
 	switch {
-	case stopped:
+	case hasFailedFast:
+	case reason != nil && ran < seeds:
+		s.omit(seeds-ran, ran == 0, reason)
+		unseen = nil
 	case ctx.Err() != nil && (seeds == 0 || ran < seeds):
 		return fmt.Errorf("interrupted (%v) after %d seeds", context.Cause(ctx), ran)
 	case ran < seeds:
@@ -212,10 +243,16 @@ func (s *task) run(ctx context.Context, first, seeds uint64) error {
 	return nil
 }
 
+// omit reports that seeds do not run.
+func (s *task) omit(seeds uint64, whole bool, reason error) {
+	omitted := &results.Omitted{Scenario: s.Name(), Seeds: seeds, Whole: whole, Reason: reason.Error()}
+	s.reporter.Report(results.Line{Omitted: omitted}, "")
+}
+
 // expectedIssues returns the known issues that a run of the scenario must show.
 func (s *task) expectedIssues() []raftiface.KnownIssue {
 	return slices.DeleteFunc(slices.Clone(s.impl.Known), func(k raftiface.KnownIssue) bool {
-		return k.Scenario != s.Name() || k.Rare || s.plan.isWhatIf()
+		return k.Scenario != s.Name() || k.Rare || s.plan.isWhatIf() || s.plan.Each > 0
 	})
 }
 
@@ -243,29 +280,27 @@ func Skipped(impl raftiface.Implementation, suite string, sc scenario.Scenario) 
 	return skipped
 }
 
-// seeds returns the first seed and the number of seeds. The number is 0 if the time decides.
-func (s *task) seeds() (first, n uint64) {
-	switch {
-	case s.Scenario.Seed != nil:
-		return *s.Scenario.Seed, 1
-	case s.plan.Each > 0:
-		return s.plan.First, 0
-	case s.plan.Seeds > 0:
-		return s.plan.First, s.plan.Seeds
+// seeds returns the first seed and the number of seeds of a scenario. The number is 0 if the time decides.
+func (p *Plan) seeds(sc scenario.Scenario) (first, n uint64) {
+	switch n = cmp.Or(p.Seeds, uint64(max(1, sc.Seeds))); {
+	case sc.Seed != nil:
+		return *sc.Seed, 1
+	case p.Each > 0:
+		return p.First + n, 0
 	}
-	return s.plan.First, uint64(max(1, s.Scenario.Seeds))
+	return p.First, n
 }
 
 // isSpent reports whether the time for the scenario is over.
-func (s *task) isSpent() bool { return s.plan.Each > 0 && time.Since(s.began) > s.plan.Each }
+func (s *task) isSpent() bool { return s.within > 0 && time.Since(s.began) > s.within }
 
 // job returns the job that runs seeds for the first time.
 func (s *task) job(first, seeds uint64) worker.Job {
 	job := worker.Job{Scenario: s.Name(), First: first, Seeds: seeds, Options: s.options}
-	if s.plan.Each > 0 {
-		job.Within = max(1, s.plan.Each-time.Since(s.began))
+	if s.within > 0 {
+		job.Within = max(1, s.within-time.Since(s.began))
 	}
-	_, all := s.seeds()
+	_, all := s.plan.seeds(s.Scenario)
 	job.Contents, job.Passed = s.plan.isWhatIf(), s.plan.isWhatIf() || s.plan.KeepPassed && all == 1
 	return job
 }
@@ -275,7 +310,7 @@ func (s *task) runs(ctx context.Context, first, seeds uint64) iter.Seq2[run, err
 	if seeds == 0 {
 		seeds = math.MaxUint64 - first
 	}
-	if n := s.processesFor(seeds); n > 1 || s.workers.Here == nil {
+	if n := s.plan.processesFor(seeds); n > 1 || s.workers.Here == nil {
 		return s.inProcesses(ctx, first, first+seeds, n)
 	}
 	return func(yield func(run, error) bool) {

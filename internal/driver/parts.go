@@ -1,9 +1,11 @@
 package driver
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"iter"
+	"math"
 	"runtime"
 	"time"
 
@@ -19,11 +21,17 @@ func Processes(seeds uint64, processors int) int {
 }
 
 // processesFor returns the number of workers that share a number of seeds.
-func (s *task) processesFor(seeds uint64) int {
-	if s.plan.Processes <= 0 {
+func (p *Plan) processesFor(seeds uint64) int {
+	if p.Processes <= 0 {
 		return Processes(seeds, runtime.GOMAXPROCS(0))
 	}
-	return int(min(uint64(s.plan.Processes), seeds))
+	return int(min(uint64(p.Processes), seeds))
+}
+
+// ProcessesFor returns the number of workers that a task has at the same time.
+func (d *Driver) ProcessesFor(t Task) int {
+	_, seeds := d.plan.seeds(t.Scenario)
+	return d.plan.processesFor(cmp.Or(seeds, math.MaxUint64))
 }
 
 // maxPart is the largest number of seeds for a process. It is large enough to pay for the

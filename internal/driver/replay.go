@@ -13,27 +13,26 @@ import (
 	"github.com/raftcheck/raftcheck/internal/worker"
 )
 
-// replay repeats a failed run in a new process. It returns the answer to show, and a sentence about the result. If
-// the run does not fail alone, replay repeats it after the runs that came before it in its process.
-func (s *task) replay(ctx context.Context, failed run) (worker.Answer, string) {
+// replay repeats a failed run in a new process. It returns the answer to show, and how the second run differs, or "".
+// If the run does not fail alone, replay repeats it after the runs that came before it in its process.
+func (s *task) replay(ctx context.Context, failed run, shrinks bool) (worker.Answer, string) {
 	alone := run{failed.Answer, []string{s.id}, failed.Seed}
-	second, err := s.repeat(ctx, alone)
+	second, err := s.repeat(ctx, alone, shrinks)
 	switch {
 	case ctx.Err() != nil:
 		return failed.Answer, "not tried: interrupted"
 	case err != nil:
 		return failed.Answer, fmt.Sprintf("not replayed: the second run ended its process (%v)", err)
 	case isSame(second, failed.Answer):
-		return second, fmt.Sprintf("same trace (%d events)", failed.Events)
+		return second, ""
 	}
 	if !failed.isAlone() {
 		// If each run has another trace, the earlier runs are not the cause.
-		third, err := s.repeat(ctx, alone)
+		third, err := s.repeat(ctx, alone, false)
 		if err == nil && third.Trace == second.Trace {
-			third, err = s.repeat(ctx, failed)
+			third, err = s.repeat(ctx, failed, false)
 			if err == nil && isSame(third, failed.Answer) {
-				return third, "only after the earlier runs of its process. " +
-					"Probably a package variable or a pool keeps data between runs. " +
+				return third, "only after the earlier runs of its process, which keeps data between runs. " +
 					"The replay command includes the earlier runs"
 			}
 		}
@@ -56,13 +55,16 @@ func isSame(a, failed worker.Answer) bool {
 var errNoDetails = errors.New("the worker did not send the details of its run")
 
 // repeat repeats a failed run in a new process, after the runs that came before it.
-func (s *task) repeat(ctx context.Context, failed run) (found worker.Answer, err error) {
+func (s *task) repeat(ctx context.Context, failed run, shrinks bool) (found worker.Answer, err error) {
 	w := workerProcess{ids: failed.ids, job: worker.Job{
 		Scenario: s.Name(), First: failed.first, Seeds: failed.Seed - failed.first + 1,
 		Options: s.options, Repeat: true,
 	}}
 	if failed.isAlone() {
-		w.job.Reduce, w.job.SearchFor = failed.Trace, s.plan.SearchFor
+		w.job.Explain, w.job.Shrink = failed.Trace, shrinks
+	}
+	if !s.plan.Alone && s.plan.Seeds == 0 {
+		w.job.SearchFor = searchFor(failed.Run)
 	}
 	exit, err := s.start(ctx, w, func(a worker.Answer) error {
 		if s.isRun(a, failed.Seed) {

@@ -2,6 +2,7 @@ package driver
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -21,9 +22,9 @@ func (s *task) reportProblem(text string) {
 	s.reporter.Report(results.Line{Problem: &results.Problem{Where: s.Name(), Text: text}}, "")
 }
 
-// report reports a run, and returns its complete result.
-func (s *task) report(ctx context.Context, r run, quota worker.Quota) results.Run {
-	r.Test, r.Known, r.Report = s.test, s.ReasonToIgnore(r.Failure), ""
+// report reports a run. isNew means that it has failed for a new cause.
+func (s *task) report(ctx context.Context, r run, quota worker.Quota, isNew bool) {
+	r.Report, r.Unrepeated = "", ""
 	r.Replay = s.command([]string{s.id}, r.Seed, r.Seed)
 	r.WithoutRules = nil
 	if s.plan.WithoutRules && r.Failed() && rules.IsRule(r.Failure.Property) {
@@ -31,8 +32,8 @@ func (s *task) report(ctx context.Context, r run, quota worker.Quota) results.Ru
 	}
 	text := ""
 	switch {
-	case r.Failure != nil && quota.Take(r.Known) && r.Details != nil:
-		text = s.fullReport(ctx, &r)
+	case r.Failure != nil && quota.Take(r.Known, r.Signature) && r.Details != nil:
+		text = s.fullReport(ctx, &r, isNew)
 	case r.Failure != nil:
 		text = fmt.Sprintf("seed %d: %s", r.Seed, r.Failure.Property)
 	case r.Details != nil:
@@ -43,20 +44,17 @@ func (s *task) report(ctx context.Context, r run, quota worker.Quota) results.Ru
 		}
 	}
 	s.reporter.Report(results.Line{Run: &r.Run}, text)
-	return r.Run
 }
 
 // fullReport writes the files of a failed run. It returns a text that describes the failure, and says whether it
 // replays, where its files are, and which smaller scenario fails in the same way.
-func (s *task) fullReport(ctx context.Context, r *run) string {
+func (s *task) fullReport(ctx context.Context, r *run, shrinks bool) string {
 	shown, replayed := r.Answer, ""
 	if s.shouldRepeat(*r) {
-		shown, replayed = s.replay(ctx, *r)
+		shown, r.Unrepeated = s.replay(ctx, *r, shrinks)
+		replayed = "  replayed:  " + cmp.Or(r.Unrepeated, fmt.Sprintf("same trace (%d events)", r.Events)) + "\n"
 	}
-	text := shown.Details.Text + fmt.Sprintf("  replay:    %s\n", shown.Replay)
-	if replayed != "" {
-		text += fmt.Sprintf("  replayed:  %s\n", replayed)
-	}
+	text := shown.Details.Text + fmt.Sprintf("  replay:    %s\n", shown.Replay) + replayed
 	if err := s.keep(r, shown); err != nil {
 		return text + fmt.Sprintf("  report:    could not be written: %v\n%s", err, r.Failure.Detail)
 	}
@@ -69,10 +67,7 @@ func (s *task) fullReport(ctx context.Context, r *run) string {
 
 // shouldRepeat reports whether a failed run should run again. Otherwise its replay command adds the details.
 func (s *task) shouldRepeat(r run) bool {
-	if r.Abandoned || s.plan.ResultsOnly || s.plan.isWhatIf() {
-		return false
-	}
-	return s.plan.Repeat == RepeatAll || s.summary.isSimplest(r.Run)
+	return !r.Abandoned && !s.plan.ResultsOnly && !s.plan.isWhatIf() && s.policy.shouldRepeat(r.Run)
 }
 
 // keep writes the files of a run and adds them to its result. The answer to show is that of the run, or of a replay.
@@ -107,11 +102,10 @@ func (s *task) reportSmaller(smaller *worker.Smaller, wholeDir string) string {
 	replay := Replay{IDs: []string{id}, First: a.Seed, Seeds: 1, Options: s.options}
 	replay.Schedule = filepath.Join(dir, runfile.ScheduleName)
 	a.Replay = s.reporter.Command(replay)
-	events := strings.Join(smaller.Events, "\n")
-	text := fmt.Sprintf("%s, in %.1f s\n  replay:    %s\n  events:\n    %s",
-		smaller.Summary, smaller.Took.Seconds(), a.Replay, strings.ReplaceAll(events, "\n", "\n    "))
+	text := fmt.Sprintf("%s, in %.1f s\n  replay:    %s\n  report:    %s",
+		smaller.Summary, smaller.Took.Seconds(), a.Replay, filepath.Join(dir, runfile.ReportName))
 	files := filesOf(*a,
-		markdown.Section{Title: "Events", Text: events},
+		markdown.Section{Title: "Events", Text: strings.Join(smaller.Events, "\n")},
 		markdown.Section{Title: runfile.ScheduleName, Text: string(a.Details.Files[runfile.ScheduleName])})
 	if err := runfile.WriteDir(dir, files); err != nil {
 		text += fmt.Sprintf("\n  artifacts: could not be written: %v", err)

@@ -10,7 +10,6 @@ import (
 	"slices"
 	"strings"
 	"sync"
-	"sync/atomic"
 	"testing"
 
 	"github.com/raftcheck/raftcheck/internal/driver"
@@ -26,18 +25,23 @@ const ProblemAttr = "raftcheck.problem"
 
 // driving is the session of the process that go test has started.
 type driving struct {
-	test      Test
-	driver    *driver.Driver
-	artifacts string         // the directory for runs.jsonl, "" for none
-	lines     []results.Line // the results so far
-	written   int            // how many of them are in runs.jsonl
+	test         Test
+	driver       *driver.Driver
+	artifacts    string         // the directory for runs.jsonl, "" for none
+	lines        []results.Line // the results so far
+	written      int            // how many of them are in runs.jsonl
+	progress     results.Progress
+	stopProgress func()
 	// hasRunFile means that the scenario for -raft.schedule has started, or was refused.
 	hasRunFile bool
 }
 
 func beginDriving(t *testing.T, test Test) *driving {
 	t.Helper()
-	s := &driving{test: test, artifacts: flags.artifacts}
+	s := &driving{test: test, artifacts: flags.artifacts, progress: results.Progress{News: os.Stdout}}
+	if testing.Verbose() { // then each run has its own lines
+		s.progress.News = io.Discard
+	}
 	if s.artifacts == "" && isOn("test.artifacts") {
 		s.artifacts = t.ArtifactDir()
 	}
@@ -54,6 +58,7 @@ func beginDriving(t *testing.T, test Test) *driving {
 		s.reportProblem(t, results.Problem{Where: nameOf(t), Text: err.Error()})
 		t.FailNow()
 	}
+	s.stopProgress = terminal.ShowProgress(os.Stdout, s.progress.String)
 	return s
 }
 
@@ -93,13 +98,10 @@ func (s *driving) Run(t *testing.T, suite scenario.Suite) {
 		t.Errorf("suites: the test names suite %s, but %s would skip all its scenarios: it does not declare %s",
 			suite.Name, impl.Name, strings.Join(lacking, ", "))
 	}
-	for i, sc := range scenarios {
-		reason := s.driver.ReasonToStop()
+	for _, sc := range slices.SortedStableFunc(slices.Values(scenarios), driver.CompareCost) {
 		if untilSignal.Err() != nil {
-			reason = fmt.Sprintf("interrupted (%v)", context.Cause(untilSignal))
-		}
-		if reason != "" {
-			s.reportProblem(t, results.NotRun(suite.Name, len(scenarios)-i, reason))
+			s.reportProblem(t, results.Problem{Where: suite.Name, Text: fmt.Sprintf(
+				"interrupted (%v): %s and the scenarios after it did not run", context.Cause(untilSignal), sc.Name)})
 			break
 		}
 		t.Run(sc.Name, func(t *testing.T) { s.runScenario(t, suite.Name, sc) })
@@ -110,45 +112,49 @@ func (s *driving) Run(t *testing.T, suite scenario.Suite) {
 // runScenario is the subtest of a scenario.
 func (s *driving) runScenario(t *testing.T, suite string, sc scenario.Scenario) {
 	s.hasRunFile = s.hasRunFile || sc.Name == schedule.FileScenario
-	r := &reporter{t: t, session: s, stopProgress: func() {}}
+	r := &reporter{t: t, session: s}
 	task := driver.Task{Suite: suite, Scenario: sc, ID: t.Name(), Test: nameOf(t), Reporter: r}
 	task.Workers.Command = workerCommand
 	if !flags.isolate {
 		task.Workers.Here = worker.New(t, s.test.Subject, suite, sc).Run
 	}
 	err := s.driver.Run(untilSignal, task)
-	r.stopProgress()
 	switch {
 	case errors.Is(err, driver.ErrSeeds):
 		t.Fatal("-raft.change: want one seed, such as -raft.seed=1: ", err)
 	case err != nil:
 		t.Fatal(err)
-	case r.skipped != nil:
-		t.Skip(r.skipped.Reason)
-	case r.ran.Load() > 1:
-		t.Logf("%d of %d seeds failed", r.failed, r.ran.Load())
+	case r.skipped != "":
+		t.Skip(r.skipped)
+	case r.ran > 1 && testing.Verbose():
+		t.Logf("%d of %d seeds failed", r.failed, r.ran)
 	}
 }
 
 func (s *driving) End(t *testing.T) {
+	s.stopProgress()
 	if flags.Schedule != "" && !s.hasRunFile {
 		s.reportProblem(t, results.Problem{Where: nameOf(t), Text: fmt.Sprintf("-raft.schedule: want a test that "+
 			"runs the scenario %s of suite chaos, kv or programs, but %s did not; select it with -run",
 			schedule.FileScenario, t.Name())})
 	}
-	var text strings.Builder
-	all := results.Of(s.lines...)
-	if s.test.GroupsFailures {
-		all.WriteGroups(&text)
+	// go test shows standard output also without -v, if it tests the current directory. But it lists the failed
+	// subtests after that, and the causes belong at the end.
+	all, w, page := results.Of(s.lines...), io.Writer(os.Stdout), ""
+	if len(all.Groups()) > 0 {
+		w = t.Output()
+		fmt.Fprintln(w)
+		if s.artifacts != "" {
+			page = "Page with timelines: " + pageCommand(s.artifacts)
+		}
 	}
-	all.WriteSummary(&text)
-	// go test shows standard output also without -v, if it tests the current directory.
-	fmt.Print(terminal.Printable(text.String()))
+	_ = all.Print(w, page) // there is no other place for the error
 }
 
 // record keeps a line for the summary, and adds it to runs.jsonl if there is one.
 func (s *driving) record(t *testing.T, line results.Line) {
 	s.lines = append(s.lines, line)
+	s.progress.Add(line)
 	if s.artifacts == "" {
 		return
 	}
@@ -168,13 +174,11 @@ func (s *driving) reportProblem(t *testing.T, p results.Problem) {
 
 // A reporter is the [driver.Reporter] for the subtest of a scenario.
 type reporter struct {
-	t            *testing.T
-	session      *driving
-	stopProgress func()
+	t       *testing.T
+	session *driving
 
-	skipped *results.Skipped
-	ran     atomic.Int64
-	failed  int
+	skipped     string // why no seed runs
+	ran, failed int
 }
 
 func (*reporter) Command(r driver.Replay) string { return replayCommand(r) }
@@ -185,35 +189,32 @@ func (r *reporter) Report(line results.Line, text string) {
 		r.session.reportProblem(r.t, *line.Problem)
 		return
 	case line.Skipped != nil:
-		r.skipped = line.Skipped
+		r.skipped = line.Skipped.Reason
+	case line.Omitted != nil && line.Omitted.Whole:
+		r.skipped = "left out, because " + line.Omitted.Reason
 	case line.Run != nil:
 		r.reportRun(*line.Run, terminal.Printable(text))
-	case line.Started != nil && line.Started.Count != 1 && !flags.isolate: // raftcheck ci shows the progress itself
-		r.stopProgress = terminal.ShowProgress(io.Discard, func() string {
-			return fmt.Sprintf("%s, %d seeds done", line.Started.Scenario, r.ran.Load())
-		})
 	}
 	r.session.record(r.t, line)
 }
 
+// reportRun describes a run only with -v. Otherwise the causes at the end are the whole output.
 func (r *reporter) reportRun(run results.Run, text string) {
-	r.ran.Add(1)
-	if run.Failure != nil {
+	if r.ran++; run.Failure != nil {
 		r.failed++
 	}
-	r.t.Log(run)
-	switch {
-	case run.Failed():
+	if run.Failed() {
 		r.t.Attr("raftcheck.property", string(run.Failure.Property))
 		r.t.Attr("raftcheck.seed", fmt.Sprint(run.Seed))
 		r.t.Attr("raftcheck.replay", run.Replay)
-		if run.Report != "" {
-			text += "\n  page:      " + pageCommand(filepath.Dir(filepath.Dir(run.Report)))
+		r.t.Fail()
+	} else if run.Failure != nil {
+		text = fmt.Sprintf("does not count: %s\n%s", run.Known, text)
+	}
+	if testing.Verbose() {
+		r.t.Log(run)
+		if text != "" {
+			r.t.Log(text)
 		}
-		r.t.Error(text)
-	case run.Failure != nil:
-		r.t.Logf("does not count: %s\n%s", run.Known, text)
-	case text != "":
-		r.t.Log(text)
 	}
 }

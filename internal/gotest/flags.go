@@ -1,6 +1,7 @@
 package gotest
 
 import (
+	"cmp"
 	"flag"
 	"fmt"
 	"math"
@@ -34,8 +35,9 @@ func defineFlags(set *flag.FlagSet) *flagValues {
 	f := &flagValues{}
 	f.Define(set, prefix)
 	set.Uint64Var(&f.seed, prefix+"seed", 1, "seed of the first run of each scenario")
-	set.IntVar(&f.seeds, prefix+"seeds", 1, "number of seeds to run each scenario with")
-	set.DurationVar(&f.each, prefix+"each", 0, "run each scenario with as many seeds as fit into this time")
+	set.IntVar(&f.seeds, prefix+"seeds", 1, "number of seeds to run each scenario with; 0 means its default")
+	set.DurationVar(&f.each, prefix+"each", 0,
+		"run the seeds after the default ones: each scenario for this time, and the random ones longer")
 	set.StringVar(&f.artifacts, prefix+"artifacts", "",
 		"directory for runs.jsonl and the reports of failing runs (default: reports go to a new temporary directory)")
 	set.BoolVar(&f.isolate, prefix+"isolate", false,
@@ -47,8 +49,8 @@ func defineFlags(set *flag.FlagSet) *flagValues {
 
 // plan returns what the flags ask for, without a directory.
 func (f *flagValues) plan() (driver.Plan, error) {
-	if f.seeds < 1 || f.seed > math.MaxUint64-uint64(f.seeds) {
-		return driver.Plan{}, fmt.Errorf("-raft.seeds: want at least 1, and seeds below 2^64; got %d from %d on",
+	if f.seeds < 0 || f.seed > math.MaxUint64-uint64(cmp.Or(f.seeds, math.MaxInt16)) {
+		return driver.Plan{}, fmt.Errorf("-raft.seeds: want at least 0, and seeds below 2^64; got %d from %d on",
 			f.seeds, f.seed)
 	}
 	plan := driver.Plan{

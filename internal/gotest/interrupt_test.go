@@ -48,7 +48,7 @@ func TestInterruptedParentReportsResults(t *testing.T) {
 			out := interrupted(t, s, "Passes|Waits|FailsOften", "-raft.isolate")
 			require.Contains(t, out, "--- PASS: TestChild/Passes")
 			require.Contains(t, out, "interrupted ("+s.String()+") after 0 seeds")
-			require.Contains(t, out, "interrupted ("+s.String()+"): 2 scenarios of suite child did not run")
+			require.Contains(t, out, "interrupted ("+s.String()+"): Costs and the scenarios after it did not run")
 			require.NotContains(t, out, "violated")
 		})
 	}
@@ -57,7 +57,7 @@ func TestInterruptedParentReportsResults(t *testing.T) {
 func TestInterruptedParentOfSeveral(t *testing.T) {
 	out := interrupted(t, syscall.SIGINT, "WaitsLater|FailsOften", "-raft.procs=2", "-raft.seeds=7")
 	require.Regexp(t, `(?s)Passed.*seed 1,.*Passed.*seed 2,.*interrupted \(interrupt\) after 2 seeds`, out)
-	require.Contains(t, out, "interrupted (interrupt): 3 scenarios of suite child did not run")
+	require.Contains(t, out, "interrupted (interrupt): Waits and the scenarios after it did not run")
 	require.NotContains(t, out, "violated")
 }
 

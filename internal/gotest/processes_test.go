@@ -19,6 +19,9 @@ import (
 var differs = regexp.MustCompile(`0x[0-9a-f]+|(goroutine|bubble) \d+|\(\d+\.\d\ds\)|(?i:"wall(_ns)?":)\d+|` +
 	`in \d+\.\d s|"time":"[^"]*"|-raft.procs=\d`)
 
+// progress matches the lines that a slow machine adds.
+var progress = regexp.MustCompile(`(?m)^\d\w*s: .*\n`)
+
 // TestSameResultsWithWorkers compares the output and the files of one process and of several.
 func TestSameResultsWithWorkers(t *testing.T) {
 	const some = "(Passes|Fails|FailsOften|KnownFails|KnownOther)"
@@ -37,7 +40,7 @@ func TestSameResultsWithWorkers(t *testing.T) {
 			results := func(procs string) (output string, files map[string]string) {
 				require.NoError(t, os.RemoveAll(dir))
 				out, _ := runTests(t, c.scenarios, append(c.flags, procs, "-raft.artifacts="+dir)...)
-				return differs.ReplaceAllString(out, "T"), filesIn(t, dir)
+				return differs.ReplaceAllString(progress.ReplaceAllString(out, ""), "T"), filesIn(t, dir)
 			}
 			output, files := results("-raft.procs=1")
 			childOutput, childFiles := results("-raft.procs=3")

@@ -121,8 +121,8 @@ func TestReplayThatEndsItsProcess(t *testing.T) {
 		require.False(t, passed)
 		require.Contains(t, out, "3 of 3 seeds failed")
 		const ended = "replayed:  not replayed: the second run ended its process (exit status 3)"
-		require.Equal(t, 3, strings.Count(out, ended))
-		require.Regexp(t, `(?s)seed 1 is wrong.*seed 2 is wrong.*seed 3 is wrong`, out)
+		require.Contains(t, out, ended)
+		require.Contains(t, out, "seed 1 is wrong")
 	}
 }
 
@@ -140,10 +140,9 @@ func TestSmallerScenario(t *testing.T) {
 	schedule := filepath.Join(dir, "child-Reducible-seed1", "shrunk", "schedule.json")
 	require.Regexp(t, `shrunk:    in 8 runs, in \d+\.\d s\n`+
 		`\s+replay:    go test .* -run '\^TestChild\$/\^Schedule\$' -count=1 -v `+
-		`-raft.seed=11 -raft.schedule=`+schedule+`\n\s+events:\n`, out)
-	require.Regexp(t, `events:\n(.*\n)+.*put\(k1, "v1"\).*\n(.*\n)+.*5 is too many`, out)
+		`-raft.seed=11 -raft.schedule=`+schedule+`\n\s+report: .*/shrunk/report.md\n`, out)
+	require.Regexp(t, `(?s)## Events\n.*put\(k1, "v1"\).*5 is too many`, read(t, filepath.Dir(schedule), "report.md"))
 	require.Equal(t, "{}", read(t, filepath.Dir(schedule), "schedule.json"))
-	require.Contains(t, read(t, filepath.Dir(schedule), "report.md"), "5 is too many")
 
 	out, _ = runTests(t, "Reducible", "-child.resultsonly", "-raft.artifacts="+t.TempDir())
 	require.NotContains(t, out, "shrunk")

@@ -35,8 +35,6 @@ func TestReport(t *testing.T) {
           replay:    ` + replay + `
           replayed:  same trace (53 events)
           report:    ` + dir + `/report.md
-          page:      go run github.com/raftcheck/raftcheck/cmd/raftcheck report -page ` +
-		filepath.Dir(dir) + `/report.html ` + filepath.Dir(dir) + `
 `
 	got := regexp.MustCompile(` +\d+\.\d{6}s`).ReplaceAllString(out, " T")
 	blanks := regexp.MustCompile(`[ \t]+`)
@@ -87,7 +85,7 @@ func TestReport(t *testing.T) {
 func TestFailureWithoutArtifactsHasResults(t *testing.T) {
 	t.Setenv("TMPDIR", t.TempDir())
 	out, _ := runTests(t, "(Passes|Fails)")
-	page := regexp.MustCompile(`page: .* report -page \S+ (\S+)\n`).FindStringSubmatch(out)
+	page := regexp.MustCompile(`Page with timelines: .* report -page \S+ (\S+)\n`).FindStringSubmatch(out)
 	require.NotNil(t, page, out)
 	r, err := results.Read(page[1])
 	require.NoError(t, err)

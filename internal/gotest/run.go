@@ -15,8 +15,6 @@ import (
 // A Test says what is tested.
 type Test struct {
 	Subject scenario.Subject
-	// GroupsFailures adds a list of the causes to the summary. It is for a subject whose bugs fail all its scenarios.
-	GroupsFailures bool
 	// Required fails a suite if the implementation lacks features for each of its scenarios.
 	Required bool
 	// ResultsOnly is [driver.Plan.ResultsOnly].

@@ -224,9 +224,9 @@ func TestSummaryOfGoTest(t *testing.T) {
 		`passed: 1 of 2 scenarios passed, 1 with failures that do not count, `+
 		`1 skipped \(no PreVote, ReadIndex\)\n`, out)
 
-	out, passed = runTests(t, "Passes", "-raft.seeds=0")
+	out, passed = runTests(t, "Passes", "-raft.seeds=-1")
 	require.False(t, passed)
-	require.Contains(t, out, "-raft.seeds: want at least 1")
+	require.Contains(t, out, "-raft.seeds: want at least 0")
 }
 
 func TestPanicSendsNoCommands(t *testing.T) {
@@ -277,8 +277,7 @@ func TestReportsAfterKnownIssues(t *testing.T) {
 		require.False(t, passed)
 		require.FileExists(t, filepath.Join(dir, "child-KnownMostly-seed1", "run.json"))
 		require.FileExists(t, filepath.Join(dir, "child-KnownMostly-seed10", "run.json"))
-		require.FileExists(t, filepath.Join(dir, "child-KnownMostly-seed11", "run.json"))
-		require.Equal(t, 3, strings.Count(out, "  replay: "), "full reports")
+		require.Equal(t, 2, strings.Count(out, "  replayed: "), "full reports")
 		require.Equal(t, 9, strings.Count(out, ": does not count: known issue: "))
 	}
 }
@@ -305,11 +304,11 @@ func TestFullReportsAreLimited(t *testing.T) {
 	out, passed := runTests(t, "FailsOften", "-raft.seeds=10", "-raft.artifacts="+dir)
 	require.False(t, passed)
 	require.Contains(t, out, "5 of 10 seeds failed")
-	require.Equal(t, worker.MaxReports, strings.Count(out, "  replay: "), "full reports")
+	require.Equal(t, 1, strings.Count(out, "  replayed: "), "full reports")
 	require.Contains(t, out, "seed 9: Claim")
 	files, err := os.ReadDir(dir)
 	require.NoError(t, err)
-	require.Len(t, files, worker.MaxReports+1, "and runs.jsonl")
+	require.Len(t, files, 2, "and runs.jsonl")
 }
 
 func TestFailFast(t *testing.T) {
@@ -334,8 +333,8 @@ func TestEarlyStop(t *testing.T) {
 	out, passed := runTests(t, "", "-child.panics", "-raft.seeds=2", "-raft.artifacts="+t.TempDir())
 	require.False(t, passed)
 	require.Equal(t, 3, strings.Count(out, "FAILED --"))
-	require.Contains(t, out, "the first 3 runs all failed in the same way (Panic)")
-	require.Regexp(t, `\d+ scenarios of suite child did not run`, out)
+	require.Regexp(t, `Left out, because the first 3 runs all failed in the same way: `+
+		`1 seed of child/Fails, child/KnownFails, .* and \d+ more\n`, out)
 
 	out, _ = runTests(t, "(Passes|Fails|FailsOften)", "-child.panics", "-raft.seeds=2", "-child.resultsonly",
 		"-raft.artifacts="+t.TempDir())
@@ -360,4 +359,21 @@ func TestRequiredSuite(t *testing.T) {
 	require.False(t, passed)
 	require.Contains(t, out, "names suite lacking, but raftcheck/raft would skip all its scenarios")
 	require.Contains(t, out, "--- PASS: TestChild/Passes")
+}
+
+// TestCausesComeLast runs without -v. Then the subtests print nothing.
+func TestCausesComeLast(t *testing.T) {
+	out, passed := runTests(t, "(Passes|Fails|FailsOften|OtherTrace)", "-test.v=false", "-raft.seeds=9",
+		"-raft.procs=1", "-raft.artifacts="+t.TempDir())
+	require.False(t, passed)
+	require.Contains(t, out, "failed: child/Fails, seed 1: Claim in Fails\n")
+	require.Regexp(t, `--- FAIL: TestChild .*\n(    --- FAIL: .*\n){3} *\n    1\. Claim in `, out)
+	require.Contains(t, out, "again:  not replayed: first difference")
+	require.Regexp(t, `\n    FAILED: 3 causes in 3 scenarios. 1 passed.\nFAIL\n$`, out)
+}
+
+func TestEachCauseIsShrunkOnce(t *testing.T) {
+	out, _ := runTests(t, "Reducible", "-raft.seeds=3", "-raft.artifacts="+t.TempDir())
+	require.Contains(t, out, "3 of 3 seeds failed")
+	require.Equal(t, 1, strings.Count(out, "  shrunk: "))
 }

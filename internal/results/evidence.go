@@ -3,9 +3,7 @@ package results
 import (
 	"cmp"
 	"fmt"
-	"io"
 	"maps"
-	"math"
 	"slices"
 	"strings"
 
@@ -173,28 +171,6 @@ func (e Evidence) scenarios() string {
 	return text
 }
 
-// WriteNotes writes at most a number of lines for the notes, and then all gaps.
-func (r *Results) WriteNotes(w io.Writer, most int) {
-	notes := r.AllNotes()
-	if len(notes) > most {
-		notes = append(notes[:most-1], fmt.Sprintf("the page has %d more notes", len(notes)-most+1))
-	}
-	for _, note := range notes {
-		fmt.Fprintf(w, "Note: %s\n", note)
-	}
-	for _, p := range r.Gaps() {
-		fmt.Fprintf(w, "%s: %s\n", p.Where, p.Text)
-	}
-}
-
-// WriteSummary writes the notes, the gaps and the summary.
-func (r *Results) WriteSummary(w io.Writer) {
-	r.WriteNotes(w, math.MaxInt)
-	for _, line := range r.Summary() {
-		fmt.Fprintln(w, line)
-	}
-}
-
 // AllNotes returns the notes, and what is to say about runs beside the failures that count.
 func (r *Results) AllNotes() []string {
 	runs, examples := map[string]int{}, map[string]string{} // by note
@@ -216,7 +192,7 @@ func (r *Results) AllNotes() []string {
 	for _, note := range slices.Sorted(maps.Keys(runs)) {
 		all = append(all, fmt.Sprintf("%s (%s)%s", note, count(runs[note], "run"), examples[note]))
 	}
-	return slices.Concat(all, r.ignoredNote(), r.rulesOffNote(), r.notReachedNote())
+	return slices.Concat(all, r.ignoredNote(), r.rulesOffNote(), r.notReachedNote(), r.fewSeedsNote())
 }
 
 // ignoredNote names the rules that runs ignored, if there are any.
@@ -270,4 +246,18 @@ func (r *Results) notReachedNote() []string {
 		return nil
 	}
 	return []string{"no seed reached the situation that these scenarios test; try more seeds: " + names(runs)}
+}
+
+// fewSeedsNote names the scenarios that passed with fewer seeds than they have by default, if nothing failed.
+func (r *Results) fewSeedsNote() []string {
+	var few []string
+	for _, row := range r.Rows() {
+		if usual := row.First.DefaultSeeds; row.Seeds < usual {
+			few = append(few, fmt.Sprintf("%s (%d of %d)", row.First.Name(), row.Seeds, usual))
+		}
+	}
+	if few == nil || r.Verdict() == Failed {
+		return nil
+	}
+	return []string{"these scenarios ran fewer seeds than by default: " + some(few)}
 }

@@ -3,7 +3,6 @@ package results
 import (
 	"cmp"
 	"fmt"
-	"io"
 	"math"
 	"slices"
 	"strings"
@@ -22,6 +21,8 @@ type Group struct {
 	Runs []Run `json:"runs"`
 	// Seeds has the failing seeds of each scenario.
 	Seeds map[string][]uint64 `json:"seeds"`
+	// Size, if not "", says that only clusters of one size have failed.
+	Size string `json:"-"`
 }
 
 // Groups returns the failures that count, grouped by their likely cause. Rules that failed so often
@@ -59,12 +60,39 @@ func (r *Results) Groups() (all []Group) {
 		for _, fact := range facts[:min(len(facts), 3)] {
 			all[i].Facts = append(all[i].Facts, firstLines(fact, 6))
 		}
+		if all[i].Size = r.onlySize(g); all[i].Size != "" {
+			all[i].Facts = append(all[i].Facts, all[i].Size)
+		}
 	}
 	slices.SortStableFunc(all, func(a, b Group) int {
 		return cmp.Or(-cmp.Compare(rule(a), rule(b)), cmp.Compare(a.Runs[0].consequence(), b.Runs[0].consequence()),
 			-cmp.Compare(len(a.Runs), len(b.Runs)))
 	})
 	return all
+}
+
+// onlySize describes the size of the clusters that fail, if the scenarios of a group never pass with this size, and
+// pass with others. Otherwise it returns "".
+func (r *Results) onlySize(g Group) string {
+	size, failed, passed := g.Runs[0].Replicas, 0, 0
+	for _, run := range r.Runs {
+		switch seeds := g.Seeds[run.Name()]; {
+		case seeds == nil:
+		case slices.Contains(seeds, run.Seed) && run.Failed():
+			if failed++; run.Replicas != size {
+				return ""
+			}
+		case run.Failure == nil:
+			if passed++; run.Replicas == size {
+				return ""
+			}
+		}
+	}
+	if min(failed, passed) < 3 { // fewer could be a coincidence
+		return ""
+	}
+	return fmt.Sprintf("only clusters of size %d fail: %d runs failed, and %d runs of other sizes passed",
+		size, failed, passed)
 }
 
 // causesOf returns a name for each signature, which is equal for signatures with the same likely cause. That is a
@@ -100,9 +128,9 @@ func causesOf(failed []Run) map[string]string {
 	return causes
 }
 
-// CompareSimplicity orders failed runs by how easy they are to understand. Those with a likely cause come first, then
-// those about which further runs have shown most, and then those in which less happens. A wrong answer without faults
-// counts as explained: it shows that the restarts in other runs do not matter.
+// CompareSimplicity orders failed runs by how easy they are to understand. Those with a report and a cause come first,
+// then those about which further runs have shown most, and then those in which less happens. A wrong answer without
+// faults counts as explained: it shows that the restarts in other runs do not matter.
 func CompareSimplicity(a, b Run) int {
 	explained := func(r Run) int {
 		if r.Failure.Property == rules.Linearizability && r.Faults == 0 {
@@ -110,7 +138,8 @@ func CompareSimplicity(a, b Run) int {
 		}
 		return min(1, len(r.Failure.Causes)+len(r.Failure.Needs.DescribeDelay()))
 	}
-	return cmp.Or(-cmp.Compare(explained(a), explained(b)), cmp.Compare(a.doubt(), b.doubt()),
+	return cmp.Or(-cmp.Compare(min(1, len(a.Report)), min(1, len(b.Report))),
+		-cmp.Compare(explained(a), explained(b)), cmp.Compare(a.doubt(), b.doubt()),
 		cmp.Compare(a.complexity(), b.complexity()), cmp.Compare(a.Events, b.Events))
 }
 
@@ -147,24 +176,6 @@ func (r Run) consequence() int {
 		}
 	}
 	return 1
-}
-
-// WriteGroups writes each group with its claim, the facts of one run, and the paths to more
-// information.
-func (r *Results) WriteGroups(w io.Writer) {
-	for i, g := range r.Groups() {
-		run := g.Runs[0]
-		fmt.Fprintf(w, "%d. %s, in %s\n", i+1, g.Signature, count(len(g.Runs), "scenario"))
-		fmt.Fprintf(w, "   %s\n", g.Claim)
-		for _, fact := range g.Facts {
-			fmt.Fprintf(w, "     %s\n", strings.ReplaceAll(fact, "\n", "\n     "))
-		}
-		fmt.Fprintf(w, "   scenarios: %s\n", names(g.Runs))
-		if run.Report != "" {
-			fmt.Fprintf(w, "   report:    %s\n", run.Report)
-		}
-		fmt.Fprintf(w, "   replay:    %s\n\n", run.Replay)
-	}
 }
 
 func firstLines(text string, n int) string {

@@ -8,70 +8,94 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"sync"
 
 	"github.com/raftcheck/raftcheck/internal/terminal"
 )
 
-// ShowProgress shows what other processes have written to the results in dir, until stop is called. total is
-// the number of scenarios, or 0 if it is not known.
-func ShowProgress(dir string, total int, stderr io.Writer) (stop func(), err error) {
+// Progress counts the results of a command while it runs. Its methods may be called at the same time.
+type Progress struct {
+	// Total is the number of scenarios, or 0 if it is not known.
+	Total int
+	// News gets a line for the first failure with each signature, so that users need not wait for the end.
+	News io.Writer
+
+	mu           sync.Mutex
+	running      []Batch // of single scenarios, the oldest first
+	ended        map[string]bool
+	signatures   []string
+	runs, failed int
+}
+
+// Add counts a line.
+func (p *Progress) Add(line Line) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.ended == nil {
+		p.ended = map[string]bool{}
+	}
+	switch run := line.Run; {
+	case line.Started != nil && line.Started.Scenario != "":
+		p.running = append(p.running, *line.Started)
+	case line.Finished != nil && line.Finished.Scenario != "":
+		p.ended[line.Finished.Scenario] = true
+		p.running = slices.DeleteFunc(p.running, func(b Batch) bool { return b == *line.Finished })
+	case line.Omitted != nil:
+		p.ended[line.Omitted.Scenario] = true
+	case run != nil:
+		if p.runs++; !run.Failed() {
+			return
+		}
+		if p.failed++; !slices.Contains(p.signatures, run.Signature) {
+			p.signatures = append(p.signatures, run.Signature)
+			terminal.Println(p.News, fmt.Sprintf("failed: %s, seed %d: %s", run.Name(), run.Seed, run.Signature))
+		}
+	}
+}
+
+// String describes the lines so far.
+func (p *Progress) String() string {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.runs == 0 && len(p.running) == 0 {
+		return "no scenario has begun; the first build also compiles Go's standard library"
+	}
+	text := fmt.Sprintf("%s, %d failed", count(p.runs, "run"), p.failed)
+	if p.Total > 0 {
+		text = fmt.Sprintf("%d of %s; %s", len(p.ended), count(p.Total, "scenario"), text)
+	}
+	if len(p.running) > 0 {
+		text += "; running " + p.running[0].Scenario
+	}
+	return text
+}
+
+// ShowProgress shows what other processes write to the results in dir, until stop is called.
+func ShowProgress(dir string, stderr io.Writer) (stop func(), err error) {
 	f, err := os.Open(filepath.Join(dir, FileName))
 	if err != nil {
 		return nil, err
 	}
-	p := &progress{file: bufio.NewReader(f), total: total}
-	stopShowing := terminal.ShowProgress(stderr, p.describe)
+	stopShowing := terminal.ShowProgress(stderr, follow(f, &Progress{News: stderr}))
 	return func() {
 		stopShowing()
 		f.Close()
 	}, nil
 }
 
-// A progress counts the lines of a file of results while it grows.
-type progress struct {
-	file                     *bufio.Reader
-	partial                  []byte  // a line without its end
-	running                  []Batch // of single scenarios, the oldest first
-	runs, failed, operations int
-	finished, total          int // scenarios
-}
-
-// describe reads the new lines and describes all lines so far.
-func (p *progress) describe() string {
-	for {
-		text, err := p.file.ReadBytes('\n')
-		if p.partial = append(p.partial, text...); err != nil {
-			break
-		}
-		var line Line
-		_ = json.Unmarshal(p.partial, &line) // the summary reports an invalid line
-		p.partial = nil
-		if line.Started != nil && line.Started.Scenario != "" {
-			p.running = append(p.running, *line.Started)
-		}
-		if line.Skipped != nil || line.Finished != nil && line.Finished.Scenario != "" {
-			p.finished++
-		}
-		if line.Finished != nil {
-			p.running = slices.DeleteFunc(p.running, func(b Batch) bool { return b == *line.Finished })
-		}
-		if line.Run != nil {
-			p.runs++
-			p.operations += line.Run.Operations
-			if line.Run.Failed() {
-				p.failed++
+// follow returns a function that adds the new lines of a growing file to p, and describes p.
+func follow(file io.Reader, p *Progress) func() string {
+	lines, partial := bufio.NewReader(file), []byte(nil)
+	return func() string {
+		for {
+			text, err := lines.ReadBytes('\n')
+			if partial = append(partial, text...); err != nil {
+				return p.String()
 			}
+			var line Line
+			_ = json.Unmarshal(partial, &line) // the summary reports an invalid line
+			p.Add(line)
+			partial = nil
 		}
 	}
-	if p.runs == 0 && len(p.running) == 0 {
-		return "preparing the first scenario"
-	}
-	text := fmt.Sprintf("%s, %d failed, %s", count(p.runs, "run"), p.failed, count(p.operations, "operation"))
-	if p.total > 0 {
-		text = fmt.Sprintf("%d of %s; %s", p.finished, count(p.total, "scenario"), text)
-	}
-	if len(p.running) > 0 {
-		text += "; running " + p.running[0].Scenario
-	}
-	return text
 }

@@ -1,8 +1,8 @@
 package results
 
 import (
-	"bufio"
 	"bytes"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -10,13 +10,17 @@ import (
 
 func TestProgress(t *testing.T) {
 	var file bytes.Buffer
-	p := &progress{file: bufio.NewReader(&file)}
-	require.Equal(t, "preparing the first scenario", p.describe())
-	file.WriteString(`{"started":{"scenario":"election/A"}}` + "\n")
-	file.WriteString(`{"run":{"operations":7}}` + "\n" + `{"run":{"fail`)
-	require.Equal(t, "1 run, 0 failed, 7 operations; running election/A", p.describe())
-	file.WriteString(`ure":{}}}` + "\n" + `{"finished":{"scenario":"election/A"}}` + "\n")
-	require.Equal(t, "2 runs, 1 failed, 7 operations", p.describe())
-	p.total = 9
-	require.Equal(t, "1 of 9 scenarios; 2 runs, 1 failed, 7 operations", p.describe())
+	var news strings.Builder
+	p := &Progress{News: &news}
+	describe := follow(&file, p)
+	require.Contains(t, describe(), "no scenario has begun")
+	file.WriteString(`{"started":{"scenario":"election/A"}}` + "\n" + `{"run":{}}` + "\n")
+	const failed = `{"run":{"suite":"election","scenario":"A","seed":2,"signature":"One Vote","failure":{}}}` + "\n"
+	file.WriteString(failed[:20])
+	require.Equal(t, "1 run, 0 failed; running election/A", describe())
+	file.WriteString(failed[20:] + failed + `{"finished":{"scenario":"election/A"}}` + "\n")
+	require.Equal(t, "3 runs, 2 failed", describe())
+	p.Total = 9
+	require.Equal(t, "1 of 9 scenarios; 3 runs, 2 failed", describe())
+	require.Equal(t, "failed: election/A, seed 2: One Vote\n", news.String())
 }

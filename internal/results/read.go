@@ -23,6 +23,7 @@ type Results struct {
 	// failure is kept.
 	Runs     []Run
 	Skipped  []Skipped
+	Omitted  []Omitted
 	Problems []Problem
 	Notes    []string
 	// Origins are the commands that created the files. They ran from Began to Ended.
@@ -201,6 +202,8 @@ func (r *reader) results() *Results {
 			all.Runs = append(all.Runs, *line.Run)
 		case line.Skipped != nil && !slices.ContainsFunc(all.Skipped, line.Skipped.same):
 			all.Skipped = append(all.Skipped, *line.Skipped)
+		case line.Omitted != nil:
+			all.Omitted = append(all.Omitted, *line.Omitted)
 		case line.Problem != nil && !slices.Contains(all.Problems, *line.Problem):
 			all.Problems = append(all.Problems, *line.Problem)
 		case line.Note != "" && !slices.Contains(all.Notes, line.Note):

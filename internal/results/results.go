@@ -38,6 +38,8 @@ type Line struct {
 	Run *Run `json:"run,omitempty"`
 	// Skipped is a scenario that the implementation does not support.
 	Skipped *Skipped `json:"skipped,omitempty"`
+	// Omitted has the seeds of a scenario that did not run because of earlier failures.
+	Omitted *Omitted `json:"omitted,omitempty"`
 	// Problem is a failure that is not the result of a run.
 	Problem *Problem `json:"problem,omitempty"`
 	// Note is what people should know when they read the results.
@@ -108,6 +110,8 @@ type Run struct {
 	Scenario string `json:"scenario"`
 	Seed     uint64 `json:"seed"`
 	Replicas int    `json:"replicas"`
+	// DefaultSeeds is the number of seeds that the scenario has by default. 0 means 1.
+	DefaultSeeds int `json:"default_seeds,omitempty"`
 	// Failure is nil if the run passed.
 	Failure *rules.Failure `json:"failure,omitempty"`
 	// Known is the reason why the failure does not count. It is empty if the failure counts.
@@ -121,6 +125,8 @@ type Run struct {
 	// relative, and below the directory of the file.
 	Report string `json:"report,omitempty"`
 	Replay string `json:"replay,omitempty"`
+	// Unrepeated says how a second run with the same seed differed. It is "" if there was none, or if it was equal.
+	Unrepeated string `json:"unrepeated,omitempty"`
 
 	// Virtual is the duration of the scenario in virtual time, Wall in real time.
 	Virtual time.Duration `json:"virtual_ns"`
@@ -216,7 +222,12 @@ type Problem struct {
 	Text  string `json:"text"`
 }
 
-// NotRun returns the problem that a number of scenarios of a suite did not run.
-func NotRun(suite string, scenarios int, reason string) Problem {
-	return Problem{suite, fmt.Sprintf("%s: %s of suite %s did not run", reason, count(scenarios, "scenario"), suite)}
+// Omitted are the last seeds of a scenario, or all of them.
+type Omitted struct {
+	Scenario string `json:"scenario"` // the full name
+	Seeds    uint64 `json:"seeds"`
+	// Whole means that no seed of the scenario ran.
+	Whole bool `json:"whole,omitempty"`
+	// Reason is equal for the seeds that one decision has left out.
+	Reason string `json:"reason"`
 }

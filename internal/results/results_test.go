@@ -248,14 +248,14 @@ func TestSummary(t *testing.T) {
 
 	var text strings.Builder
 	r.WriteTable(&text)
-	r.WriteGroups(&text)
+	require.NoError(t, r.Print(&text, ""))
 	r.WriteSummary(&text)
 	for _, want := range []string{
 		"election         A         3      2        4.0    0.00        20      0        0           0  passed\n",
 		"FAILED 2 of 2: One Vote, seed 1\n",
-		"1. One Vote, in 2 scenarios\n",
-		"     two is three\n   scenarios: election/D, election/C\n   replay:    go test -run D\n",
-		"2. Commit Liveness, in 1 scenario\n",
+		"1. One Vote, in 2 scenarios: ",
+		"     two is three\n", "   replay: go test -run D\n", "\nFAILED: 2 causes in 3 scenarios. 2 passed.\n",
+		"2. Commit Liveness, in 1 scenario: ",
 		"not finished: B, seeds 1 to 2\n", "\nfailed: 2 of 5 scenarios passed, 1 skipped (no ReadIndex)\n",
 		"Note: Decode returned an error (1 run)\n",
 		"Note: messages were not checked for One Vote (1 run). A rule is ignored on request",

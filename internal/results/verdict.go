@@ -2,6 +2,7 @@ package results
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 
 	"github.com/raftcheck/raftcheck/internal/rules"
@@ -32,7 +33,7 @@ func (r *Results) Verdict() Verdict {
 
 // Gaps returns what was asked for but not checked.
 func (r *Results) Gaps() []Problem {
-	gaps := slices.Clone(r.Problems)
+	gaps := slices.Concat(r.Problems, r.omissions())
 	for _, b := range r.Missing {
 		gaps = append(gaps, Problem{"not finished", b.String()})
 	}
@@ -58,6 +59,21 @@ func (r *Results) Gaps() []Problem {
 			text = "each run ended with a known failure, or did not reach the situation of its scenario"
 		}
 		gaps = append(gaps, Problem{"nothing was checked", text})
+	}
+	return gaps
+}
+
+// omissions returns a gap for each reason to leave out seeds.
+func (r *Results) omissions() (gaps []Problem) {
+	names := map[string][]string{} // by reason
+	for _, o := range r.Omitted {
+		if !o.Whole {
+			o.Scenario = count(int(o.Seeds), "seed") + " of " + o.Scenario
+		}
+		names[o.Reason] = append(names[o.Reason], o.Scenario)
+	}
+	for _, reason := range slices.Sorted(maps.Keys(names)) {
+		gaps = append(gaps, Problem{"Left out, because " + reason, some(names[reason])})
 	}
 	return gaps
 }

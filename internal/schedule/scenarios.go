@@ -84,7 +84,10 @@ func (s Schedule) Scenario() scenario.Scenario {
 	sc := scenario.Scenario{
 		Name: FileScenario, Paper: figure3,
 		Claim: map[Subject]string{Raft: raftClaim, Service: serviceClaim, Program: programClaim}[s.Subject],
-		Seed:  &s.Seed, Replicas: s.Replicas, Members: s.Members, Needs: s.needs(), Reduce: s.reduce,
+		Seed:  &s.Seed, Replicas: s.Replicas, Members: s.Members, Needs: s.needs(),
+	}
+	if s.parts() > 0 {
+		sc.Reduce = s.reduce
 	}
 	s.setRun(&sc)
 	return sc

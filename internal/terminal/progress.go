@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"sync/atomic"
 	"time"
 )
 
@@ -16,25 +17,64 @@ const (
 	inLog      = 10 * time.Second
 )
 
+// RelayVar is an environment variable with the path of a file. A command that runs go test sets it, because go test
+// holds back what its tests print. Their progress then replaces the content of this file, and the command shows it.
+const RelayVar = "RAFTCHECK_PROGRESS"
+
+// relay is read before any test runs. Otherwise go test would never use a cached result.
+var relay = os.Getenv(RelayVar)
+
+// isShown means that the terminal has a line of progress.
+var isShown atomic.Bool
+
+// Println writes a printable line to w. It first removes the line of progress from the terminal.
+func Println(w io.Writer, line string) {
+	if isShown.Swap(false) {
+		if tty, err := os.OpenFile("/dev/tty", os.O_WRONLY, 0); err == nil {
+			fmt.Fprint(tty, clearLine)
+			tty.Close()
+		}
+	}
+	fmt.Fprintln(w, Printable(line))
+}
+
 // ShowProgress shows what describe returns until stop is called. On the terminal of this process, each line replaces
 // the one before. Standard output would not do, because go test holds it back. Without a terminal, ShowProgress writes
 // a line to log now and then.
 func ShowProgress(log io.Writer, describe func() string) (stop func()) {
-	w, every, before, after := log, inLog, "", "\n"
-	tty, err := os.OpenFile("/dev/tty", os.O_WRONLY, 0)
-	if err == nil {
-		// The cursor goes back to the start, so other output overwrites the line.
-		w, every, before, after = tty, onTerminal, clearLine, "\r"
+	began := time.Now()
+	line := func() string {
+		return fmt.Sprintf("%v: %s", time.Since(began).Round(time.Second), Printable(describe()))
 	}
+	if relay != "" {
+		write := func(text string) { _ = os.WriteFile(relay, []byte(text), 0o666) } // progress is not worth an error
+		return repeat(onTerminal, func() { write(describe()) }, func() { write("") })
+	}
+	tty, err := os.OpenFile("/dev/tty", os.O_WRONLY, 0)
+	if err != nil {
+		return repeat(inLog, func() { fmt.Fprintln(log, line()) }, func() {})
+	}
+	return repeat(onTerminal, func() {
+		fmt.Fprint(tty, clearLine, line(), "\r") // The cursor goes back, so other output overwrites the line.
+		isShown.Store(true)
+	}, func() {
+		fmt.Fprint(tty, clearLine)
+		isShown.Store(false)
+		tty.Close()
+	})
+}
+
+// repeat calls tick periodically until stop is called. stop then calls last.
+func repeat(every time.Duration, tick, last func()) (stop func()) {
 	stopping, stopped := make(chan struct{}), make(chan struct{})
 	go func() {
 		defer close(stopped)
-		began, ticker := time.Now(), time.NewTicker(every)
+		ticker := time.NewTicker(every)
 		defer ticker.Stop()
 		for {
 			select {
 			case <-ticker.C:
-				fmt.Fprintf(w, "%s%v: %s%s", before, time.Since(began).Round(time.Second), Printable(describe()), after)
+				tick()
 			case <-stopping:
 				return
 			}
@@ -43,9 +83,6 @@ func ShowProgress(log io.Writer, describe func() string) (stop func()) {
 	return func() {
 		close(stopping)
 		<-stopped
-		if err == nil {
-			fmt.Fprint(tty, clearLine)
-			tty.Close()
-		}
+		last()
 	}
 }

@@ -30,9 +30,11 @@ type Job struct {
 	Passed bool `json:",omitempty"`
 	// Repeat says that the last seed has failed before. Its answer has all details, with the contents of messages.
 	Repeat bool `json:",omitempty"`
-	// Reduce is the trace that the repeated run had before. If the run has it again, the worker searches for what the
-	// failure needs, and for a smaller scenario that fails in the same way. Then it answers again. "" means no search.
-	Reduce string `json:",omitempty"`
+	// Explain is the trace that the repeated run had before. If the run has it again, the worker searches for what the
+	// failure needs, and then answers again. "" means no search.
+	Explain string `json:",omitempty"`
+	// Shrink adds the search for a smaller scenario that fails in the same way.
+	Shrink bool `json:",omitempty"`
 	// SearchFor, if not 0, is the time after which each of these searches begins no further run.
 	SearchFor time.Duration `json:",omitempty"`
 	// Watch asks for each event when it happens, because the run may end its process.
@@ -77,15 +79,12 @@ type Smaller struct {
 	Events []string `json:",omitempty"`
 }
 
-// A Quota limits the number of full reports of a scenario. It counts by the reason why a failure does not count.
-type Quota map[string]int
+// A Quota limits the full reports of a scenario to the first one for each kind of failure.
+type Quota map[string]bool
 
-// MaxReports is the number of full reports for failures that count. Of failures that do not count, only the first one
-// for each reason has a full report.
-const MaxReports = 3
-
-// Take reports whether there is a full report for one more failure.
-func (q Quota) Take(reason string) bool {
-	q[reason]++
-	return q[reason] == 1 || reason == "" && q[reason] <= MaxReports
+// Take reports whether a failure gets a full report. reason is why the failure does not count, or "".
+func (q Quota) Take(reason, signature string) bool {
+	isTaken := q[reason+signature]
+	q[reason+signature] = true
+	return !isTaken
 }

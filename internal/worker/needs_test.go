@@ -49,7 +49,7 @@ func manyFaults(c *cluster.Cluster) {
 
 // answersOf returns the answers for a seed that has failed with a trace.
 func answersOf(w Worker, seed uint64, trace string) []Answer {
-	job := Job{Scenario: w.Name(), First: seed, Seeds: 1, Repeat: true, Reduce: trace}
+	job := Job{Scenario: w.Name(), First: seed, Seeds: 1, Repeat: true, Explain: trace}
 	return slices.Collect(w.Run(w.t.Context(), job))
 }
 

@@ -53,7 +53,7 @@ func (c Case) WallTimeout() time.Duration { return cmp.Or(c.Implementation.WallT
 func (c Case) Result(seed uint64, replicas int, f *rules.Failure) results.Run {
 	return results.Run{
 		Implementation: c.Tested(), Suite: c.Suite, Scenario: c.Scenario.Name, Seed: seed, Replicas: replicas,
-		Failure: f, Signature: results.SignatureOf(f, c.Scenario.Name),
+		DefaultSeeds: c.Scenario.Seeds, Failure: f, Signature: results.SignatureOf(f, c.Scenario.Name),
 	}
 }
 
@@ -132,7 +132,7 @@ var collectLess = sync.OnceFunc(func() {
 // first runs a seed for the first time.
 func (w Worker) first(job Job, seed uint64, quota Quota) Answer {
 	e := w.Execute(job.Options, seed, job.Contents)
-	if e.Run.Failure == nil && job.Passed || e.Run.Failure != nil && quota.Take(w.ReasonToIgnore(e.Run.Failure)) {
+	if f := e.Run.Failure; f == nil && job.Passed || f != nil && quota.Take(w.ReasonToIgnore(f), e.Run.Signature) {
 		return e.Answer()
 	}
 	return Answer{Run: e.Run}
@@ -145,7 +145,7 @@ func (w Worker) repeat(job Job, seed uint64, yield func(Answer) bool) {
 	e := w.Execute(job.Options, seed, true)
 	a := e.Answer()
 	counts := a.Failure != nil && w.ReasonToIgnore(a.Failure) == ""
-	a.Last = !counts || job.Reduce == "" || job.Reduce != a.Trace
+	a.Last = !counts || job.Explain == "" || job.Explain != a.Trace
 	if !yield(a) || a.Last {
 		return
 	}
@@ -153,7 +153,7 @@ func (w Worker) repeat(job Job, seed uint64, yield func(Answer) bool) {
 	explained.Needs = w.needsOf(job.Options, e)
 	e.Run.Failure, e.Result.Failure = &explained, &explained
 	a = e.Answer()
-	if e.Scenario.Reduce != nil {
+	if job.Shrink && e.Scenario.Reduce != nil {
 		a.Smaller = w.reduce(job.Options, e)
 	}
 	a.Last = true

@@ -1,6 +1,7 @@
 package exact
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"flag"
@@ -8,11 +9,13 @@ import (
 	"io"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"time"
 
 	"github.com/raftcheck/raftcheck/internal/cli"
 	"github.com/raftcheck/raftcheck/internal/goruntime"
 	"github.com/raftcheck/raftcheck/internal/process"
+	"github.com/raftcheck/raftcheck/internal/terminal"
 )
 
 const usage = "raftcheck exact -- COMMAND [ARGUMENTS]   (such as go test ./...)"
@@ -47,12 +50,21 @@ func runWith(ctx context.Context, args []string, stdout, stderr io.Writer) (exit
 	if toolchain.Note != "" {
 		fmt.Fprintln(stderr, "raftcheck exact:", toolchain.Note)
 	}
+	environ := append(os.Environ(), toolchain.Env...)
+	if len(args) > 1 && args[0] == "go" && args[1] == "test" {
+		relay := filepath.Join(temp, "progress")
+		environ = append(environ, terminal.RelayVar+"="+relay)
+		defer terminal.ShowProgress(stderr, func() string {
+			text, _ := os.ReadFile(relay) // It exists after the first second of a test.
+			return cmp.Or(string(text), "go test is compiling, or runs tests without scenarios")
+		})()
+	}
 	if args[0] == "go" {
 		args[0] = toolchain.Go
 	}
 	command := exec.CommandContext(ctx, args[0], args[1:]...)
 	command.Stdout, command.Stderr = stdout, stderr
-	command.Env = append(os.Environ(), toolchain.Env...)
+	command.Env = environ
 	process.AskAllToEnd(command)
 	command.WaitDelay = 10 * time.Second
 	err = command.Run()

@@ -17,10 +17,12 @@ import (
 	"fmt"
 	"go/ast"
 	"io"
+	"os"
 	"path"
 	"path/filepath"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/raftcheck/raftcheck/adapters/lab/glue"
 	"github.com/raftcheck/raftcheck/cmd/raftcheck/internal/launch"
@@ -32,6 +34,7 @@ import (
 	"github.com/raftcheck/raftcheck/internal/results"
 	"github.com/raftcheck/raftcheck/internal/rules"
 	"github.com/raftcheck/raftcheck/internal/scenario"
+	"github.com/raftcheck/raftcheck/internal/terminal"
 	"github.com/raftcheck/raftcheck/raftiface"
 	"github.com/raftcheck/raftcheck/suites"
 	"github.com/raftcheck/raftcheck/suites/kv"
@@ -39,6 +42,9 @@ import (
 )
 
 const usage = "raftcheck lab [flags] DIRECTORY   (such as ~/6.5840/src)"
+
+// more is the time for further seeds after a pass. A scenario shows many bugs only with some of its seeds.
+const more = 30 * time.Second
 
 // The first parts of the labs. Part A is only about elections. In both, a Raft does not
 // persist anything yet.
@@ -68,6 +74,7 @@ func Main(ctx context.Context, args []string, stdout, stderr io.Writer) (exit in
 
 func parse(args []string, stdout io.Writer) (o options, err error) {
 	flags := flag.NewFlagSet("lab", flag.ContinueOnError)
+	o.More = more
 	o.Define(flags)
 	o.Services = true
 	flags.StringVar(&o.part, "part", "", "`PART` of the lab: run only what a Raft can do after part A or part B")
@@ -100,7 +107,11 @@ func parse(args []string, stdout io.Writer) (o options, err error) {
 	if o.part != "" {
 		o.Options = o.Ignoring(rules.PersistBeforeReply)
 	}
-	return o, o.explainPart(o.Check(o.isInPart))
+	o.OneSeed = o.grade
+	if err = o.Check(o.isInPart); err == nil && o.grade && o.More > 0 {
+		err = errors.New("-grade cannot use -more, because a grade must not depend on the machine. Use -seeds")
+	}
+	return o, o.explainPart(err)
 }
 
 // isInPart reports whether a Raft can pass a scenario after the part of the lab that is tested.
@@ -140,8 +151,11 @@ func (o *options) test(ctx context.Context, stdout io.Writer) (exit int, err err
 	}
 	defer temp.Remove()
 	exam := exam{o.Chosen(), o.Schedule, o.Seeds} // before the checkout rules out any scenario
+	stop := terminal.ShowProgress(os.Stderr, func() string {
+		return "compiling your code; the first build also compiles Go's standard library"
+	})
 	target, err := o.prepare(ctx, temp)
-	if err == nil {
+	if stop(); err == nil {
 		exit, err = o.Execute(ctx, target, stdout)
 	} else if o.Out != "" {
 		problem := results.Problem{Where: o.dir, Text: err.Error()}
@@ -213,7 +227,6 @@ func (o *options) prepare(ctx context.Context, temp process.Temp) (target launch
 	}
 	target = launch.Target{
 		Tested:   strings.Join(tested, ", "),
-		IsLab:    true,
 		Raft:     description.Implementation(nil),
 		Services: services,
 		Worker: func(scenario string) []string {

@@ -14,6 +14,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"time"
 
 	"github.com/raftcheck/raftcheck/internal/driver"
 	"github.com/raftcheck/raftcheck/internal/project"
@@ -30,16 +31,21 @@ import (
 type Flags struct {
 	Run   string // a pattern; "" matches all scenarios
 	Seed  uint64
-	Seeds int
-	Out   string // the directory for results; "" for a new temporary directory
+	Seeds int // 0 means the default of each scenario
+	// More is the time for further seeds after a pass. Its value at the call of Define is the default.
+	More time.Duration
+	Out  string // the directory for results; "" for a new temporary directory
 	worker.Options
 
 	// Services adds the suites for services to those that users can choose from.
 	Services bool
 
+	// OneSeed makes one seed the default of all scenarios.
+	OneSeed bool
 	// Lenient means that a part of Run may match only scenarios that the implementation does not support.
 	Lenient bool
 
+	set    *flag.FlagSet
 	wishes []wish
 	chosen []suite
 	dir    *results.Dir
@@ -50,7 +56,9 @@ func (f *Flags) Define(flags *flag.FlagSet) {
 	flags.StringVar(&f.Run, "run", "",
 		"run only the scenarios that match `PATTERN`: election/, ReElection or election/ReElection")
 	flags.Uint64Var(&f.Seed, "seed", 1, "first seed")
-	flags.IntVar(&f.Seeds, "seeds", 1, "run each scenario with `N` seeds")
+	flags.IntVar(&f.Seeds, "seeds", 1, "run all scenarios with `N` seeds; by default, the random ones have more")
+	flags.DurationVar(&f.More, "more", f.More, "after a pass, run more seeds for this `TIME`")
+	f.set = flags
 	flags.StringVar(&f.Out, "o", "", "write results and reports to `DIR` (default: a new temporary directory)")
 	f.Options.Define(flags, "")
 }
@@ -61,6 +69,17 @@ func (f *Flags) Define(flags *flag.FlagSet) {
 func (f *Flags) Check(may func(scenario.Scenario) bool) (err error) {
 	if f.Seeds < 1 {
 		return fmt.Errorf("-seeds must be at least 1, got %d", f.Seeds)
+	}
+	if f.More < 0 {
+		return fmt.Errorf("-more: want a positive time or 0, got %v", f.More)
+	}
+	isSet := map[string]bool{}
+	f.set.Visit(func(given *flag.Flag) { isSet[given.Name] = true })
+	if !isSet["seed"] && !isSet["seeds"] && !f.OneSeed && f.Change == "" {
+		f.Seeds = 0
+	}
+	if !isSet["more"] && (f.Seeds > 0 || f.Schedule != "") { // The user has chosen the runs.
+		f.More = 0
 	}
 	if f.Seed > math.MaxUint64-uint64(f.Seeds) {
 		return fmt.Errorf("-seeds: want seeds below 2^64; got %d from %d on", f.Seeds, f.Seed)

@@ -8,26 +8,28 @@ import (
 	"io"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"runtime"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
 	"github.com/raftcheck/raftcheck/internal/cli"
 	"github.com/raftcheck/raftcheck/internal/driver"
 	"github.com/raftcheck/raftcheck/internal/process"
+	"github.com/raftcheck/raftcheck/internal/report"
 	"github.com/raftcheck/raftcheck/internal/results"
 	"github.com/raftcheck/raftcheck/internal/scenario"
 	"github.com/raftcheck/raftcheck/internal/terminal"
 	"github.com/raftcheck/raftcheck/raftiface"
+	"github.com/raftcheck/raftcheck/suites/kv"
 )
 
 // A Target is what a subcommand tests. Its code runs only in worker processes, so it cannot change the results.
 type Target struct {
 	// Tested names it in the first line of output.
 	Tested string
-	// IsLab means that the target has the tests of a course, with which the summary compares failures.
-	IsLab bool
 	// Raft describes the implementation. Services describes those for the suites of services, by the name of the suite.
 	Raft     raftiface.Implementation
 	Services map[string]raftiface.Implementation
@@ -63,7 +65,7 @@ func (f *Flags) Execute(ctx context.Context, target Target, stdout io.Writer) (e
 	}
 	defer temp.Remove()
 	e := &execution{flags: f, target: target, temp: temp, reporter: newReporter(target, stdout)}
-	tasks, err := e.tasks()
+	tasks, err := e.tasks(0)
 	if err == nil && f.Out == "" {
 		err = f.openDir()
 	}
@@ -84,17 +86,50 @@ func (f *Flags) Execute(ctx context.Context, target Target, stdout io.Writer) (e
 	}
 	fmt.Fprintf(stdout, "Testing %s with %s. Results: %s\n",
 		terminal.Printable(target.Tested), count(len(tasks), "scenario"), f.Out)
-	stopProgress, err := results.ShowProgress(f.Out, len(tasks), os.Stderr)
-	if err != nil {
-		return cli.NotChecked, err
-	}
+	e.reporter.progress.Total = len(tasks)
+	stopProgress := terminal.ShowProgress(os.Stderr, e.reporter.progress.String)
 	e.runAll(ctx, tasks)
+	err = e.runMore(ctx)
 	stopProgress()
-	r, err := e.finish(ctx, batch, len(tasks))
-	if err != nil {
+	r, unread := e.finish(ctx, batch, len(tasks))
+	if err := errors.Join(err, unread); err != nil {
 		return cli.NotChecked, err
 	}
-	return cli.Exit(r.Verdict()), summarize(f.Out, r, target.IsLab, stdout)
+	return cli.Exit(r.Verdict()), summarize(f.Out, r, stdout)
+}
+
+// runMore runs further seeds for the time of [Flags.More], if the first ones have passed.
+func (e *execution) runMore(ctx context.Context) error {
+	if e.flags.More == 0 || ctx.Err() != nil {
+		return nil
+	}
+	r, err := results.Read(e.flags.Out)
+	if err != nil {
+		return err
+	}
+	each := driver.Each(r, e.flags.More)
+	if each == 0 {
+		return nil
+	}
+	tasks, err := e.tasks(each)
+	terminal.Println(e.reporter, fmt.Sprintf("Passed so far. More seeds run for %v (-more).", e.flags.More))
+	e.runAll(ctx, tasks)
+	return err
+}
+
+// summarize writes the table and the page to files in dir, and prints the last lines.
+func summarize(dir string, r *results.Results, stdout io.Writer) error {
+	var table strings.Builder
+	r.WriteTable(&table)
+	if err := os.WriteFile(filepath.Join(dir, results.TableName), []byte(table.String()), 0o666); err != nil {
+		return err
+	}
+	page := filepath.Join(dir, results.PageName)
+	if err := report.Write(page, r); err != nil {
+		return err
+	}
+	fmt.Fprintln(stdout)
+	return r.Print(stdout, "Page with timelines: "+page+" (all scenarios are also in "+results.TableName+")")
 }
 
 // An execution is a call of [Flags.Execute].
@@ -111,37 +146,18 @@ type task struct {
 	driver *driver.Driver
 }
 
-// processes returns the number of processes for the seeds of one scenario, and the number of scenarios at a time.
-func (e *execution) processes() (each, scenarios int) {
-	if e.target.Verbose {
-		return 1, 1
-	}
-	processors := runtime.GOMAXPROCS(0)
-	if e.target.Graded { // The seeds that share a worker must not depend on the number of processors.
-		return 1, processors
-	}
-	each = driver.Processes(uint64(e.flags.Seeds), processors)
-	return each, processors / each
-}
-
-// searchAmongOthers is the time for each search that explains a failure, if the user waits for other scenarios, too.
-// The replay command searches longer.
-const searchAmongOthers = 4 * time.Second
-
-// tasks returns the chosen scenarios in order.
-func (e *execution) tasks() (all []task, err error) {
+// tasks returns the chosen scenarios in order. each is [driver.Plan.Each].
+func (e *execution) tasks(each time.Duration) (all []task, err error) {
 	f := e.flags
 	plan := driver.Plan{
-		First: f.Seed, Seeds: uint64(f.Seeds), Options: f.Options, Socket: os.Getenv(driver.ServeVar),
-		Repeat: driver.RepeatSimplest, // the summary shows no others
-		Dir:    func() string { return f.Out },
+		First: f.Seed, Seeds: uint64(f.Seeds), Each: each, Options: f.Options, Socket: os.Getenv(driver.ServeVar),
+		Alone: len(f.Chosen()) == 1, Dir: func() string { return f.Out },
 
 		ResultsOnly: e.target.Graded, WithoutRules: e.target.Graded,
 	}
-	if len(f.Chosen()) > 1 {
-		plan.SearchFor = searchAmongOthers
+	if e.target.Verbose || e.target.Graded { // The seeds that share a worker must not depend on the processors.
+		plan.Processes = 1
 	}
-	plan.Processes, _ = e.processes()
 	raft, err := driver.New(plan, e.target.Raft)
 	if err != nil {
 		return nil, err
@@ -149,10 +165,14 @@ func (e *execution) tasks() (all []task, err error) {
 	for _, s := range f.chosen {
 		d := raft
 		if service, ok := e.target.Services[s.name]; ok {
-			if d, err = driver.New(plan, service); err != nil {
+			if d, err = raft.Above(service); s.name == kv.Single.Name { // a single server has no Raft
+				d, err = driver.New(plan, service)
+			}
+			if err != nil {
 				return nil, err
 			}
 		}
+		before := len(all)
 		for _, name := range s.scenarios {
 			id := s.name + "/" + name
 			t := driver.Task{Suite: s.name, ID: id, Test: id, Workers: e.workers(), Reporter: e.reporter}
@@ -161,6 +181,7 @@ func (e *execution) tasks() (all []task, err error) {
 			}
 			all = append(all, task{t, d})
 		}
+		slices.SortStableFunc(all[before:], func(a, b task) int { return driver.CompareCost(a.Scenario, b.Scenario) })
 	}
 	isOmitted := func(t task) bool { return e.target.Omits != nil && e.target.Omits(t.Suite, t.Scenario) }
 	if left := slices.DeleteFunc(slices.Clone(all), isOmitted); len(left) > 0 { // or the results say why nothing runs
@@ -189,31 +210,26 @@ func (e *execution) workers() (w driver.Workers) {
 
 // runAll runs tasks of any suites at the same time, so that all processors work until the end.
 func (e *execution) runAll(ctx context.Context, tasks []task) {
-	_, atOnce := e.processes()
-	slots := make(chan struct{}, atOnce)
+	slots := make(chan struct{}, runtime.GOMAXPROCS(0))
+	if e.target.Verbose {
+		slots = make(chan struct{}, 1)
+	}
 	var running sync.WaitGroup
 	defer running.Wait()
-	for len(tasks) > 0 {
-		slots <- struct{}{}
+	for _, t := range tasks {
+		n := min(t.driver.ProcessesFor(t.Task), cap(slots))
+		for range n {
+			slots <- struct{}{}
+		}
 		if ctx.Err() != nil {
 			return
 		}
-		t := tasks[0]
-		if reason := t.driver.ReasonToStop(); reason != "" {
-			others := slices.DeleteFunc(slices.Clone(tasks), func(other task) bool { return other.driver == t.driver })
-			e.reporter.reportProblem(results.Problem{
-				Where: "stopped at " + t.ID,
-				Text:  fmt.Sprintf("%s: %s did not run", reason, count(len(tasks)-len(others), "scenario")),
-			})
-			tasks = others
-			<-slots
-			continue
-		}
-		tasks = tasks[1:]
 		running.Go(func() {
-			defer func() { <-slots }()
 			if err := t.driver.Run(ctx, t.Task); err != nil && ctx.Err() == nil {
 				e.reporter.reportProblem(results.Problem{Where: t.ID, Text: err.Error()})
+			}
+			for range n {
+				<-slots
 			}
 		})
 	}
@@ -227,10 +243,12 @@ func (e *execution) finish(ctx context.Context, batch *results.Batch, total int)
 	}
 	lines := []results.Line{{Finished: batch}}
 	if ctx.Err() != nil {
-		lines = append(lines, results.Line{Problem: &results.Problem{
-			Where: fmt.Sprintf("interrupted (%v)", context.Cause(ctx)),
-			Text:  fmt.Sprintf("%d of %s did not run", total-len(r.Rows()), count(total, "scenario")),
-		}})
+		text := fmt.Sprintf("%d of %s did not run", total-len(r.Rows()), count(total, "scenario"))
+		if len(r.Rows()) == total {
+			text = "each scenario ran, but not with all its seeds"
+		}
+		where := fmt.Sprintf("interrupted (%v)", context.Cause(ctx))
+		lines = append(lines, results.Line{Problem: &results.Problem{Where: where, Text: text}})
 	} else {
 		lines = append(lines, e.flags.unmet(r)...)
 	}
@@ -244,4 +262,11 @@ func (e *execution) finish(ctx context.Context, batch *results.Batch, total int)
 		return nil, err
 	}
 	return results.Read(e.flags.Out)
+}
+
+func count(n int, what string) string {
+	if n == 1 {
+		return "1 " + what
+	}
+	return fmt.Sprintf("%d %ss", n, what)
 }

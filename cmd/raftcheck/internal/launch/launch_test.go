@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -146,8 +147,8 @@ func TestWorkerCannotChooseItsCommand(t *testing.T) {
 func TestEarlyStop(t *testing.T) {
 	exit, out := execute(t, Target{Verbose: true}, "exit 3", "-run", "election/|agreement/BasicAgree")
 	require.Equal(t, cli.Failed, exit, out)
-	require.Regexp(t, `the first 3 runs all failed in the same way \(Exit\): \d+ scenarios did`, out)
-	require.Equal(t, 1, strings.Count(out, "did not run"), "one line is for all suites")
+	require.Regexp(t, `Left out, because the first 3 runs all failed in the same way: election/.* and \d+ more`, out)
+	require.Equal(t, 1, strings.Count(out, "Left out"), "one line is for all suites")
 	require.Contains(t, out, "\nFAILED: 1 cause in 3 scenarios. 0 passed.\n")
 }
 
@@ -167,4 +168,27 @@ func TestCostsNameNoOption(t *testing.T) {
 	script := answer(`,"Last":true,"failure":{"property":"Efficiency"}`)
 	_, out := execute(t, Target{}, script, "-run", "agreement/BasicAgree")
 	require.Contains(t, out, "Note: Efficiency failed, but does not count: a correct Raft may have high costs")
+}
+
+func TestSeedsAndMore(t *testing.T) {
+	for args, want := range map[string][]any{
+		"":                  {0, time.Minute},
+		"-run Ambush":       {0, time.Minute},
+		"-seed 3":           {1, time.Duration(0)},
+		"-seeds 3 -more 1s": {3, time.Second},
+	} {
+		f, flags := &Flags{More: time.Minute}, flag.NewFlagSet("test", flag.ContinueOnError)
+		f.Define(flags)
+		require.NoError(t, flags.Parse(strings.Fields(args)))
+		require.NoError(t, f.Check(all))
+		require.Equal(t, want, []any{f.Seeds, f.More}, args)
+	}
+}
+
+// TestMoreSeedsAfterAPass has a worker that passes with seed 1, and exits with all others.
+func TestMoreSeedsAfterAPass(t *testing.T) {
+	script := `case "$RAFTCHECK_JOB" in *'"First":1,'*) ` + answer(`,"Last":true`) + `; *) exit 3; esac`
+	exit, out := execute(t, Target{Verbose: true}, script, "-run", "agreement/BasicAgree", "-more", "1h")
+	require.Equal(t, cli.Failed, exit, out)
+	require.Contains(t, out, "More seeds run for 1h0m0s (-more).\nfailed: agreement/BasicAgree, seed 2: Exit\n")
 }

@@ -17,20 +17,21 @@ import (
 	"github.com/raftcheck/raftcheck/internal/terminal"
 )
 
-// A reporter is the [driver.Reporter] of all scenarios of a subcommand. It writes runs.jsonl, and prints the first
-// failure with each signature, so that users need not wait for the summary.
+// A reporter is the [driver.Reporter] of all scenarios of a subcommand. It writes runs.jsonl.
 type reporter struct {
-	target Target
-	dir    string // for results
+	target   Target
+	dir      string // for results
+	progress results.Progress
 
-	mu      sync.Mutex
-	stdout  io.Writer
-	printed map[string]bool // signatures
-	err     error           // the first one of runs.jsonl
+	mu     sync.Mutex
+	stdout io.Writer
+	err    error // the first one of runs.jsonl
 }
 
 func newReporter(target Target, stdout io.Writer) *reporter {
-	return &reporter{target: target, stdout: stdout, printed: map[string]bool{}}
+	r := &reporter{target: target, stdout: stdout}
+	r.progress.News = r
+	return r
 }
 
 // Report ignores the text, because the summary has the main facts.
@@ -40,14 +41,10 @@ func (r *reporter) Report(line results.Line, _ string) {
 		withoutOption.Known = "a correct Raft may have high costs"
 		line.Run = &withoutOption
 	}
+	r.progress.Add(line)
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.err = cmp.Or(r.err, results.Append(r.dir, line))
-	if run := line.Run; run != nil && run.Failed() && !r.printed[run.Signature] {
-		r.printed[run.Signature] = true
-		text := fmt.Sprintf("failed: %s, seed %d: %s\n", run.Name(), run.Seed, run.Signature)
-		fmt.Fprint(r.stdout, terminal.Printable(text))
-	}
 }
 
 func (r *reporter) reportProblem(p results.Problem) { r.Report(results.Line{Problem: &p}, "") }

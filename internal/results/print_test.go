@@ -1,4 +1,4 @@
-package launch
+package results
 
 import (
 	"fmt"
@@ -8,7 +8,6 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/raftcheck/raftcheck/internal/results"
 	"github.com/raftcheck/raftcheck/internal/rules"
 	"github.com/raftcheck/raftcheck/internal/runfile"
 )
@@ -17,10 +16,10 @@ import (
 // facts.
 func summaryOf(t *testing.T, causes int) string {
 	dir := t.TempDir()
-	lines := []results.Line{{Run: &results.Run{Suite: "election", Scenario: "Good"}}}
+	lines := []Line{{Run: &Run{Suite: "election", Scenario: "Good"}}}
 	for i := range causes {
 		name := fmt.Sprint("Bad", i)
-		lines = append(lines, results.Line{Run: &results.Run{
+		lines = append(lines, Line{Run: &Run{
 			Suite: "election", Scenario: name, Seed: 1, Signature: "Stuck in " + name, Events: 1 + i, Faults: i,
 			Replay: "raftcheck lab -run " + name, Report: filepath.Join(dir, name, runfile.ReportName),
 			Failure: &rules.Failure{
@@ -32,11 +31,11 @@ func summaryOf(t *testing.T, causes int) string {
 	}
 	smaller := filepath.Join(dir, "Bad0", runfile.SmallerDir)
 	require.NoError(t, runfile.WriteDir(smaller, map[string][]byte{runfile.ReportName: []byte("short")}))
-	require.NoError(t, results.Append(dir, lines...))
-	r, err := results.Read(dir)
+	require.NoError(t, Append(dir, lines...))
+	r, err := Read(dir)
 	require.NoError(t, err)
 	var text strings.Builder
-	require.NoError(t, summarize(dir, r, true, &text))
+	require.NoError(t, r.Print(&text, "the page"))
 	return text.String()
 }
 
@@ -44,7 +43,7 @@ func TestSummaryFitsOneScreen(t *testing.T) {
 	text := summaryOf(t, 4)
 	const before, notes = 5, 5 // the first line and one for each cause are printed earlier
 	require.LessOrEqual(t, before+strings.Count(text, "\n")+notes, 50, text)
-	require.Regexp(t, `^\n1\. Stuck in Bad0, in 1 scenario: a connected quorum .*\n`+
+	require.Regexp(t, `^1\. Stuck in Bad0, in 1 scenario: a connected quorum .*\n`+
 		`     no commit\n     a mutex is held since raft.go:12\n`, text)
 	require.Equal(t, 4, strings.Count(text, "   risk:   clients wait without an answer"))
 	require.Equal(t, 4, strings.Count(text, "   replay: raftcheck lab -run Bad"))
@@ -66,7 +65,7 @@ func TestEachRuleHasARisk(t *testing.T) {
 
 func TestRiskComparesFaultsWithTheLab(t *testing.T) {
 	risk := func(needs rules.Needs, isLab bool) string {
-		return riskOf(results.Run{Faults: 2, Failure: &rules.Failure{Property: rules.NoPanic, Needs: &needs}}, isLab)
+		return riskOf(Run{Faults: 2, Failure: &rules.Failure{Property: rules.NoPanic, Needs: &needs}}, isLab)
 	}
 	usual := []rules.Fault{{Kind: "crash"}, {Kind: "network"}}
 	require.Equal(t, crashes, risk(rules.Needs{}, true))
@@ -79,6 +78,38 @@ func TestRiskComparesFaultsWithTheLab(t *testing.T) {
 
 func TestObservationWithoutCausesIsCutToItsShare(t *testing.T) {
 	what := strings.Split("a b c d e f", " ")
-	run := results.Run{Failure: &rules.Failure{Property: rules.CommitLiveness, What: what}}
+	run := Run{Failure: &rules.Failure{Property: rules.CommitLiveness, What: what}}
 	require.Equal(t, what[:4], factsOf(run, 4))
+}
+
+func printed(t *testing.T, lines ...Line) string {
+	var text strings.Builder
+	require.NoError(t, Of(lines...).Print(&text, ""))
+	return text.String()
+}
+
+func TestOnlyOneSizeFails(t *testing.T) {
+	var lines []Line
+	for seed, size := range []int{1, 3, 5, 1, 3, 5, 1} {
+		r := &Run{Suite: "programs", Scenario: "Kills", Seed: uint64(seed), Replicas: size}
+		if size == 1 {
+			r.Failure, r.Signature = &rules.Failure{Property: rules.ServiceLiveness}, "Service Liveness"
+		}
+		lines = append(lines, Line{Run: r})
+	}
+	require.Contains(t, printed(t, lines...), "only clusters of size 1 fail: 3 runs failed, and 4 runs of other")
+	require.NotContains(t, printed(t, lines[:4]...), "only clusters", "two runs could be a coincidence")
+	lines[1].Run.Replicas = 1
+	require.NotContains(t, printed(t, lines...), "only clusters", "a run of this size has passed")
+}
+
+func TestSeedsThatDidNotRunAreNamed(t *testing.T) {
+	passed := Line{Run: &Run{Suite: "chaos", Scenario: "Ambush", DefaultSeeds: 51}}
+	require.Contains(t, printed(t, passed), "fewer seeds than by default: chaos/Ambush (1 of 51)\n")
+	lines := []Line{
+		passed, {Omitted: &Omitted{Scenario: "chaos/Ambush", Seeds: 50, Reason: "of this"}},
+		{Omitted: &Omitted{Scenario: "kv/Basic", Seeds: 1, Whole: true, Reason: "of this"}},
+	}
+	require.Contains(t, printed(t, lines...), "\nLeft out, because of this: 50 seeds of chaos/Ambush, kv/Basic\n")
+	require.Equal(t, NotChecked, Of(lines...).Verdict())
 }

@@ -1,11 +1,10 @@
-package launch
+package results
 
 import (
 	"cmp"
 	"slices"
 	"strings"
 
-	"github.com/raftcheck/raftcheck/internal/results"
 	"github.com/raftcheck/raftcheck/internal/rules"
 )
 
@@ -54,7 +53,7 @@ var (
 )
 
 // riskOf says what a failure can lead to, and how rare its faults are. It returns "" if that is not known.
-func riskOf(run results.Run, isLab bool) string {
+func riskOf(run Run, isLab bool) string {
 	p, needs := run.Failure.Property, run.Failure.Needs
 	risk := cmp.Or(risks[p], classRisks[p.Class()])
 	switch {

@@ -1,15 +1,14 @@
-package launch
+package results
 
 import (
 	"fmt"
 	"io"
+	"math"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
 
-	"github.com/raftcheck/raftcheck/internal/report"
-	"github.com/raftcheck/raftcheck/internal/results"
 	"github.com/raftcheck/raftcheck/internal/rules"
 	"github.com/raftcheck/raftcheck/internal/runfile"
 	"github.com/raftcheck/raftcheck/internal/terminal"
@@ -28,39 +27,54 @@ const (
 	beforeCauses = 2
 )
 
-// summarize writes the table and the page to files in dir. It prints the causes of failures, or else the evidence.
-func summarize(dir string, r *results.Results, isLab bool, stdout io.Writer) error {
-	var table, text strings.Builder
-	r.WriteTable(&table)
-	if err := os.WriteFile(filepath.Join(dir, results.TableName), []byte(table.String()), 0o666); err != nil {
-		return err
+// Print writes the last lines of every command: the causes of failures, the notes, and the verdict. Without a failure,
+// it writes the evidence. page, if not "", is a line that leads to the page.
+func (r *Results) Print(w io.Writer, page string) error {
+	var text strings.Builder
+	groups := r.Groups()
+	writeCauses(&text, groups)
+	if page != "" {
+		fmt.Fprintln(&text, page)
 	}
-	page := filepath.Join(dir, results.PageName)
-	if err := report.Write(page, r); err != nil {
-		return err
-	}
-	fmt.Fprintln(&text)
-	writeCauses(&text, r.Groups(), isLab)
-	fmt.Fprintf(&text, "Page with timelines: %s (all scenarios are also in %s)\n", page, results.TableName)
-	if r.Verdict() == results.Failed {
-		r.WriteNotes(&text, mostNotes)
-		fmt.Fprintln(&text, failedLine(r))
+	if r.Verdict() == Failed {
+		r.writeNotes(&text, mostNotes)
+		fmt.Fprintln(&text, r.failedLine(len(groups)))
 	} else {
 		r.WriteSummary(&text)
 	}
-	_, err := io.WriteString(stdout, terminal.Printable(text.String()))
+	_, err := io.WriteString(w, terminal.Printable(text.String()))
 	return err
 }
 
+// WriteSummary writes all notes, the gaps and the evidence.
+func (r *Results) WriteSummary(w io.Writer) {
+	r.writeNotes(w, math.MaxInt)
+	fmt.Fprintln(w, strings.Join(r.Summary(), "\n"))
+}
+
+// writeNotes writes at most a number of lines for the notes, and then all gaps.
+func (r *Results) writeNotes(w io.Writer, most int) {
+	notes := r.AllNotes()
+	if len(notes) > most {
+		notes = append(notes[:most-1], fmt.Sprintf("the page has %d more notes", len(notes)-most+1))
+	}
+	for _, note := range notes {
+		fmt.Fprintf(w, "Note: %s\n", note)
+	}
+	for _, p := range r.Gaps() {
+		fmt.Fprintf(w, "%s: %s\n", p.Where, p.Text)
+	}
+}
+
 // failedLine returns the verdict of results with failures.
-func failedLine(r *results.Results) string {
+func (r *Results) failedLine(causes int) string {
 	e := r.Evidence()
-	return fmt.Sprintf("FAILED: %s in %s. %d passed.", count(len(r.Groups()), "cause"),
-		count(e.Scenarios[results.ScenarioFailed], "scenario"), e.Scenarios[results.ScenarioPassed])
+	return fmt.Sprintf("FAILED: %s in %s. %d passed.", count(causes, "cause"),
+		count(e.Scenarios[ScenarioFailed], "scenario"), e.Scenarios[ScenarioPassed])
 }
 
 // writeCauses writes a few lines for each group of failures.
-func writeCauses(w io.Writer, groups []results.Group, isLab bool) {
+func writeCauses(w io.Writer, groups []Group) {
 	for i, g := range groups {
 		run := g.Runs[0]
 		title := fmt.Sprintf("%d. %s, in %s", i+1, g.Signature, count(len(g.Runs), "scenario"))
@@ -76,20 +90,25 @@ func writeCauses(w io.Writer, groups []results.Group, isLab bool) {
 		for _, line := range factsOf(run, factLines/min(len(groups), fullCauses)) {
 			fmt.Fprintf(w, "     %s\n", line)
 		}
-		// Other runs of a group may need only the faults that the lab makes.
-		if risk := riskOf(run, isLab && len(g.Runs) == 1); risk != "" {
-			fmt.Fprintf(w, "   risk:   %s\n", risk)
+		report := run.Report
+		if report != "" {
+			report += smallerOf(report)
 		}
-		if run.Report != "" {
-			fmt.Fprintf(w, "   report: %s%s\n", run.Report, smallerOf(run.Report))
+		for _, line := range [][2]string{
+			{"size:", g.Size}, {"risk:", riskOf(run, false)}, {"report:", report}, {"replay:", run.Replay},
+			{"again:", run.Unrepeated},
+		} {
+			if line[1] != "" {
+				fmt.Fprintf(w, "   %-7s %s\n", line[0], strings.ReplaceAll(line[1], "\n", "\n       "))
+			}
 		}
-		fmt.Fprintf(w, "   replay: %s\n\n", run.Replay)
+		fmt.Fprintln(w)
 	}
 }
 
 // factsOf returns at most a number of lines about a failed run. The likely causes have the lines of code, so a long
 // observation leaves them room.
-func factsOf(run results.Run, most int) []string {
+func factsOf(run Run, most int) []string {
 	f := run.Failure
 	faults, reasons := f.Needs.DescribeFaults(), f.Reasons()
 	causes := linesOf(reasons[:len(reasons)-len(faults)])
@@ -124,11 +143,4 @@ func smallerOf(report string) string {
 		return ""
 	}
 	return fmt.Sprintf(" (%s beside it has fewer faults)", smaller)
-}
-
-func count(n int, what string) string {
-	if n == 1 {
-		return "1 " + what
-	}
-	return fmt.Sprintf("%d %ss", n, what)
 }
