@@ -77,6 +77,7 @@ type policy struct {
 	stop    context.CancelCauseFunc
 
 	kinds    []results.Line         // a failed run for each signature
+	hidden   map[string]bool        // the signatures that the summary counts for the cause of another one
 	repeated map[string]results.Run // by signature, the last run that was repeated
 	saved    time.Duration          // what earlier scenarios left of their time; negative if they took more
 }
@@ -84,7 +85,7 @@ type policy struct {
 func newPolicy(runsAll bool) *policy {
 	p := &policy{
 		runsAll: runsAll, broken: map[rules.Property]map[string]bool{}, failed: map[string]bool{},
-		repeated: map[string]results.Run{},
+		hidden: map[string]bool{}, repeated: map[string]results.Run{},
 	}
 	p.stopped, p.stop = context.WithCancelCause(context.Background())
 	return p
@@ -136,7 +137,9 @@ func (p *policy) addKind(r results.Run) bool {
 	}
 	causes := len(results.Of(p.kinds...).Groups())
 	p.kinds = append(p.kinds, results.Line{Run: &r})
-	return len(results.Of(p.kinds...).Groups()) > causes
+	groups, isShown := results.Of(p.kinds...).Groups(), func(g results.Group) bool { return g.Signature == r.Signature }
+	p.hidden[r.Signature] = !slices.ContainsFunc(groups, isShown)
+	return len(groups) > causes
 }
 
 // failsOften reports whether several scenarios have failed, and more than a quarter. The caller holds the lock.
@@ -159,10 +162,14 @@ func (p *policy) isBadBase() bool {
 
 // shouldRepeat reports whether a failed run is the first one with its signature, or is simpler than the last one that
 // was repeated and has less than half of its events. So all repetitions take at most twice the time of the first.
+// A run that the summary cannot show is not repeated.
 func (p *policy) shouldRepeat(r results.Run) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	kind := r.Known + r.Signature
+	if p.hidden[kind] {
+		return false
+	}
 	if last, ok := p.repeated[kind]; ok && (2*r.Events >= last.Events || results.CompareSimplicity(last, r) < 0) {
 		return false
 	}

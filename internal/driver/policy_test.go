@@ -165,3 +165,11 @@ func TestFurtherTimeGoesToRandomScenarios(t *testing.T) {
 	random.Failure = lostEntry
 	require.Zero(t, Each(results.Of(results.Line{Run: random}), time.Hour), "a failure ends the search")
 }
+
+func TestConsequencesAreNotRepeated(t *testing.T) {
+	cause := results.Run{Scenario: "A", Signature: "One Vote", Failure: &rules.Failure{Property: rules.OneVote}}
+	effect := results.Run{Scenario: "B", Signature: "Election Safety", Failure: &rules.Failure{Lead: "One Vote"}}
+	p := newPolicy(false)
+	require.Equal(t, []bool{true, true}, []bool{p.add(cause), p.shouldRepeat(cause)})
+	require.Equal(t, []bool{false, false}, []bool{p.add(effect), p.shouldRepeat(effect)})
+}

@@ -38,10 +38,7 @@ type driving struct {
 
 func beginDriving(t *testing.T, test Test) *driving {
 	t.Helper()
-	s := &driving{test: test, artifacts: flags.artifacts, progress: results.Progress{News: os.Stdout}}
-	if testing.Verbose() { // then each run has its own lines
-		s.progress.News = io.Discard
-	}
+	s := &driving{test: test, artifacts: flags.artifacts}
 	if s.artifacts == "" && isOn("test.artifacts") {
 		s.artifacts = t.ArtifactDir()
 	}

@@ -366,7 +366,6 @@ func TestCausesComeLast(t *testing.T) {
 	out, passed := runTests(t, "(Passes|Fails|FailsOften|OtherTrace)", "-test.v=false", "-raft.seeds=9",
 		"-raft.procs=1", "-raft.artifacts="+t.TempDir())
 	require.False(t, passed)
-	require.Contains(t, out, "failed: child/Fails, seed 1: Claim in Fails\n")
 	require.Regexp(t, `--- FAIL: TestChild .*\n(    --- FAIL: .*\n){3} *\n    1\. Claim in `, out)
 	require.Contains(t, out, "again:  not replayed: first difference")
 	require.Regexp(t, `\n    FAILED: 3 causes in 3 scenarios. 1 passed.\nFAIL\n$`, out)

@@ -2,6 +2,7 @@ package results
 
 import (
 	"bufio"
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"io"
@@ -17,7 +18,7 @@ import (
 type Progress struct {
 	// Total is the number of scenarios, or 0 if it is not known.
 	Total int
-	// News gets a line for the first failure with each signature, so that users need not wait for the end.
+	// News, if not nil, gets a line for the first failure with each signature, so that users need not wait for the end.
 	News io.Writer
 
 	mu           sync.Mutex
@@ -48,7 +49,8 @@ func (p *Progress) Add(line Line) {
 		}
 		if p.failed++; !slices.Contains(p.signatures, run.Signature) {
 			p.signatures = append(p.signatures, run.Signature)
-			terminal.Println(p.News, fmt.Sprintf("failed: %s, seed %d: %s", run.Name(), run.Seed, run.Signature))
+			terminal.Println(cmp.Or(p.News, io.Discard),
+				fmt.Sprintf("failed: %s, seed %d: %s", run.Name(), run.Seed, run.Signature))
 		}
 	}
 }
