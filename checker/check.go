@@ -115,7 +115,7 @@ func check(h History, limit time.Duration, fast fastChecker) Result {
 		r.Verdict, r.Key, r.history, r.opinions = verdict, ops[0].Input.Key, ops, o
 		switch verdict {
 		case Illegal:
-			r.Contradiction = explain(ops, o.contradiction, limit/2)
+			r.Contradiction = explain(ops, h.ofKey(ops), o.contradiction, limit/2)
 			return r
 		case Disputed:
 			r.reason = o.describeDispute(r.Key)

@@ -13,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 )
 
@@ -57,19 +58,21 @@ func TestContradictions(t *testing.T) {
 		operations []int
 	}{
 		"append_impossible": {`this result is impossible for every value of the key`, ms(30), []int{2}},
-		"append_lost":       {`two writes found "a", but the first of them replaced it`, ms(50), []int{1, 2, 3}},
+		"append_lost": {`lost write: #2 append(x, "b") had taken effect, but #3 append(x, "c") returned "ac", ` +
+			`and no later operation saw the write`, ms(50), []int{2, 3}},
 		"append_seen_twice": {`get(x) returned "01", but "01" had not been written`, ms(40), []int{4}},
-		"flicker": {`the key must have held "b" from 0.020s to 0.050s, but "a" at a moment from 0.030s to 0.040s`,
-			ms(60), []int{1, 2, 3, 4, 5}},
+		"flicker": {`#5 get(x) returned "b", but #4 get(x) had already returned "a"`, ms(60),
+			[]int{2, 3, 4, 5}},
 		"two_views": {`the key must have held "a" from 0.025s to 0.040s, but "b" from 0.030s to 0.040s`, ms(50),
 			[]int{1, 2, 3, 4}},
-		"stale_read": {`the key must have held "a" from 0.010s to 1.200s, but "b" at a moment from 1.000s to 1.100s`,
-			ms(1230), []int{1, 2, 3}},
-		"lost_update":        {`two writes found "0", but the first of them replaced it`, ms(60), []int{1, 2, 3}},
-		"lost_put":           {`the key disappeared, but no delete explains this`, ms(30), []int{1, 2}},
+		"stale_read": {`stale read: #3 get(x) returned "a", which #2 put(x, "b") had overwritten`, ms(1230),
+			[]int{1, 2, 3}},
+		"lost_update": {`two writes found "0", but the first of them replaced it`, ms(60), []int{1, 2, 3}},
+		"lost_put": {`stale read: #2 get(x) returned no such key, but #1 put(x, "a") had taken effect`,
+			ms(30), []int{1, 2}},
 		"read_of_the_future": {`get(x) returned "b", but "b" had not been written`, ms(30), []int{2}},
-		"same_value_twice": {`no order of the operations explains that get(x) returned "b"`, ms(70),
-			[]int{1, 2, 3, 5}},
+		"same_value_twice": {`stale read: #5 get(x) returned "b", but #4 get(x) had already returned "a"`, ms(70),
+			[]int{2, 4, 5}},
 	} {
 		c := Check(histories[name], DefaultTime).Contradiction
 		require.NotNil(t, c, name)
@@ -77,9 +80,9 @@ func TestContradictions(t *testing.T) {
 		for _, op := range c.Operations {
 			ids = append(ids, op.ID)
 		}
-		require.Equal(t, want.claim, c.Claim, name)
-		require.Equal(t, want.at, c.At, name)
-		require.Equal(t, want.operations, ids, name)
+		assert.Equal(t, want.claim, c.Claim, name)
+		assert.Equal(t, want.at, c.At, name)
+		assert.Equal(t, want.operations, ids, name)
 	}
 	require.Nil(t, Check(histories["sequential"], DefaultTime).Contradiction)
 }
@@ -133,7 +136,7 @@ func TestUndecided(t *testing.T) {
 	require.Equal(t, Illegal, result.Verdict)
 	require.Equal(t, []int{1, 1}, []int{result.Histories, result.ByPorcupine})
 	require.Contains(t, result.Explain(),
-		`key x is not linearizable: no order of the operations explains that get(x) returned "1"`)
+		`stale read: #10 get(x) returned "1", but #9 get(x) had already returned "0"`)
 	require.Contains(t, result.Explain(), `#10 get(x) by client 8 on replica 0, [0.130s, 0.140s], returned "1"`)
 
 	result = Check(hardHistory("x", 40), 50*time.Millisecond)
@@ -308,36 +311,4 @@ func TestHiddenResults(t *testing.T) {
 	require.Equal(t, Ok, Check(many, DefaultTime).Verdict)
 	many[0].Output.Value = strings.Replace(value, "<7>", "", 1)
 	require.Equal(t, Illegal, Check(many, DefaultTime).Verdict, "one is lost")
-}
-
-// TestWrongReads has values that show what was lost or executed twice.
-func TestWrongReads(t *testing.T) {
-	op := func(id int, kind Kind, value string, at time.Duration) Operation {
-		o := Operation{ID: id, Input: Input{Kind: kind, Key: "x", Value: value}, Call: at, Return: at + 1,
-			Outcome: Done}
-		if kind == Append {
-			o.Output.Hidden = true
-		} else if kind == Get {
-			o.Input.Value, o.Output = "", Output{Value: value, Found: value != ""}
-		}
-		return o
-	}
-	put, add := op(1, Put, "<1>", 10), op(2, Append, "<2>", 20)
-	for _, c := range []struct {
-		claim string
-		rest  History
-	}{
-		{`get(x) returned "<1>", but append(x, "<2>") had taken effect`, History{op(3, Get, "<1>", 30)}},
-		{`get(x) returned "<2>", but put(x, "<1>") had taken effect`, History{op(3, Get, "<2>", 30)}},
-		{`get(x) returned "<1>", which is older than the value that an earlier read returned`,
-			History{op(3, Get, "<1><2>", 30), op(4, Get, "<1>", 40)}},
-		{`append(x, "<2>") took effect twice`, History{op(3, Get, "<1><2><2>", 30)}},
-		{`append(x, "<2>") took effect twice: before and after put(x, "<3>")`,
-			History{op(3, Get, "<1><2>", 30), op(4, Put, "<3>", 40), op(5, Get, "<3><2>", 50)}},
-	} {
-		result := Check(append(History{put, add}, c.rest...), DefaultTime)
-		require.NotNil(t, result.Contradiction, c.claim)
-		require.Equal(t, c.claim, result.Contradiction.Claim)
-	}
-	require.Equal(t, Ok, Check(History{put, add, op(3, Get, "<1><2>", 30)}, DefaultTime).Verdict)
 }

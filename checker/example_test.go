@@ -24,10 +24,10 @@ func ExampleCheck() {
 	fmt.Println(result.Explain())
 	// Output:
 	// illegal
-	// key x is not linearizable: the key disappeared, but no delete explains this
+	// stale read: #2 get(x) returned no such key, but #1 put(x, "b") had taken effect
 	//   #1 put(x, "b") by client 1 on replica 0, [0.100s, 0.200s], returned
 	//   #2 get(x) by client 2 on replica 0, [0.300s, 0.400s], returned no such key
-	//   decided by Porcupine, and confirmed by raftcheck's fast checker
+	//   key x is not linearizable, decided by Porcupine, and confirmed by raftcheck's fast checker
 }
 
 // A store stands for the client of your service.

@@ -11,7 +11,9 @@ import (
 
 // Contradiction explains why a history is not linearizable.
 type Contradiction struct {
-	// Claim says in half a sentence what is wrong.
+	// Anomaly is "" unless the history proves one.
+	Anomaly Anomaly
+	// Claim says in half a sentence what is wrong. It begins with the anomaly, if there is one.
 	Claim string
 	// At is the earliest time at which the results were known to contradict each other.
 	At time.Duration
@@ -58,6 +60,10 @@ func (r Result) Explain() string {
 	case Ok:
 		return fmt.Sprintf("linearizable (operations: %d), decided by %s", r.Operations, r.deciders()) + r.notes()
 	case Illegal:
+		if r.Contradiction.Anomaly != "" {
+			return fmt.Sprintf("%v\n  key %s is not linearizable, decided by %s",
+				r.Contradiction, name(r.Key), r.deciders())
+		}
 		claim := fmt.Sprintf("key %s is not linearizable: %v", name(r.Key), r.Contradiction)
 		return claim + "\n  decided by " + r.deciders()
 	}
@@ -105,11 +111,11 @@ func (o opinions) describeDispute(key string) string {
 }
 
 // explain returns the earliest contradiction in an illegal history of one key. c is one in the whole
-// history, or nil if only Porcupine has decided.
+// history, or nil if only Porcupine has decided. all also has the operations without effect.
 //
 // A history stays illegal when operations are added. So a binary search finds the first return after
 // which it is illegal. Without the later operations there is less to understand.
-func explain(ops History, c *Contradiction, limit time.Duration) *Contradiction {
+func explain(ops, all History, c *Contradiction, limit time.Duration) *Contradiction {
 	deadline := time.Now().Add(limit)
 	if c == nil {
 		c = unexplained(ops)
@@ -136,10 +142,14 @@ func explain(ops History, c *Contradiction, limit time.Duration) *Contradiction 
 		}
 		return verdict == Illegal
 	})
-	isLast := func(op Operation) bool { return op.Outcome == Done && op.Return == c.At }
-	if i := slices.IndexFunc(ops, isLast); i >= 0 {
-		if simple := wrongRead(ops.until(c.At), &ops[i]); simple != nil {
+	known := slices.DeleteFunc(all.until(c.At), func(op Operation) bool { return op.Outcome == NeverHappened })
+	for _, op := range known {
+		if op.Return != c.At || !op.showsValue() || !op.Output.isPossible(op.Input) {
+			continue
+		}
+		if simple := wrongResult(&op, known, all); simple != nil {
 			simple.At, c = c.At, simple
+			break
 		}
 	}
 	for i, op := range c.Operations { // as they ended later
@@ -163,69 +173,6 @@ func (h History) until(at time.Duration) History {
 		}
 	}
 	return known
-}
-
-// wrongRead explains why a read cannot have returned its value, if values such as "<3>" show all writes
-// that led to it. It returns nil if the reason is not simple.
-func wrongRead(ops History, read *Operation) *Contradiction {
-	writes := bracketedWrites(ops)
-	deletes := slices.ContainsFunc(ops, func(op Operation) bool { return op.Input.Kind == Delete })
-	if read.Input.Kind != Get || writes == nil || deletes && read.Output.Value == "" {
-		return nil
-	}
-	seen := map[string]bool{}
-	var base *Operation // the write that the appends in the value follow
-	for part := range strings.SplitAfterSeq(read.Output.Value, ">") {
-		write := writes[part]
-		switch {
-		case part == "":
-			continue
-		case write == nil:
-			return nil
-		case write.isRefused():
-			return newContradiction(fmt.Sprintf("%s did not swap, but took effect", write.Input), write, read)
-		case seen[part]:
-			return newContradiction(fmt.Sprintf("%s took effect twice", write.Input), write, read)
-		}
-		seen[part] = true
-		if base == nil {
-			base = write
-			continue
-		}
-		for i := range ops {
-			if earlier := &ops[i]; earlier.isReadBefore(base) && strings.Contains(earlier.Output.Value, part) {
-				claim := fmt.Sprintf("%s took effect twice: before and after %s", write.Input, base.Input)
-				return newContradiction(claim, write, earlier, base, read)
-			}
-		}
-	}
-	answer := fmt.Sprintf("%s %s", read.Input, read.Answer())
-	for i := range ops {
-		earlier := &ops[i]
-		more, hasPrefix := strings.CutPrefix(earlier.Output.Value, read.Output.Value)
-		if earlier.isReadBefore(read) && hasPrefix && more != "" {
-			claim := answer + ", which is older than the value that an earlier read returned"
-			return newContradiction(claim, base, earlier, read)
-		}
-	}
-	for i := range ops {
-		write := &ops[i]
-		tookEffect := write.Input.Kind != Get && write.Outcome == Done && !write.isRefused()
-		if !tookEffect || write.Return >= read.Call || seen[write.Input.Value] {
-			continue
-		}
-		after := base == nil || base.Outcome == Done && write.Call > base.Return
-		// Without deletes, a value that begins with an append follows no other write.
-		if after || !deletes && base.Input.Kind == Append && write.Return < base.Call {
-			return newContradiction(fmt.Sprintf("%s, but %s had taken effect", answer, write.Input), base, write, read)
-		}
-	}
-	return nil
-}
-
-// isReadBefore reports whether the operation is a read that returned before another one was called.
-func (op *Operation) isReadBefore(other *Operation) bool {
-	return op.Input.Kind == Get && op.Outcome == Done && op.Return < other.Call
 }
 
 // maxWrites is how many writes a contradiction shows that Porcupine found.

@@ -74,7 +74,7 @@ func (c *Cluster) makes(p sim.Promise) bool {
 	case Transfers:
 		return features.LeaderTransfer
 	case Costs:
-		return c.config.Implementation.Efficient
+		return c.IsEfficient()
 	}
 	return true
 }
@@ -262,3 +262,6 @@ func (c *Cluster) undoneWhileIdle() string {
 	}
 	return ""
 }
+
+// IsEfficient reports whether the Raft sets [raftiface.Options.Efficient].
+func (c *Cluster) IsEfficient() bool { return c.config.Implementation.Efficient }

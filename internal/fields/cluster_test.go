@@ -2,9 +2,11 @@ package fields_test
 
 import (
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/raftcheck/raftcheck/internal/bubble"
 	"github.com/raftcheck/raftcheck/internal/cluster"
 	"github.com/raftcheck/raftcheck/internal/rules"
 	"github.com/raftcheck/raftcheck/internal/sim"
@@ -98,6 +100,11 @@ type forgetful struct{ raftiface.Persister }
 
 func (forgetful) Save(_, _ []byte) {}
 
+func configOf(impl raftiface.Implementation, seed uint64) sim.Config {
+	limits := bubble.Limits{Timeout: time.Minute, Memory: 4096}
+	return sim.Config{Implementation: impl, Replicas: 3, Seed: seed, Limits: limits}
+}
+
 // runWith commits commands with a Raft that speaks a dialect.
 func runWith[T comparable](t *testing.T, d dialect[T], saves bool) *rules.Result {
 	impl := raftiface.Implementation{Name: "dialect", Options: raftiface.Options{Timing: raft.Implementation().Timing}}
@@ -117,7 +124,7 @@ func runWith[T comparable](t *testing.T, d dialect[T], saves bool) *rules.Result
 		}
 		return wrapper{r, &Numbers{receiver[int]{r, any(d).(dialect[int])}}}, err
 	}
-	return cluster.Run(t, sim.Config{Implementation: impl, Replicas: 3, Seed: 1}, 0, func(c *cluster.Cluster) {
+	return cluster.Run(t, configOf(impl, 1), 0, func(c *cluster.Cluster) {
 		c.Commit(3)
 		c.Crash(c.CheckOneLeader())
 		c.Commit(2)
@@ -146,5 +153,4 @@ func TestUnsavedVoteThatIsANumber(t *testing.T) {
 	require.Equal(t, rules.PersistBeforeReply, f.Property)
 	require.Contains(t, f.Facts()[0], "votes for replica")
 	require.Contains(t, f.String(), "VoteGranted with 1 for true and 0 for false")
-	require.Contains(t, f.String(), "Translate")
 }

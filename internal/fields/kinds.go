@@ -43,7 +43,7 @@ func hintOf(text string) hint {
 		h.kind = raftiface.MessageInstallSnapshot
 	case has("vote"):
 		h.kind = raftiface.MessageRequestVote
-	case has("append") || has("heartbeat") || h.exact:
+	case has("append") || has("heartbeat") || has("logrequest") || has("logresponse") || h.exact:
 		h.kind = raftiface.MessageAppendEntries
 	default:
 		return hint{} // not stored, because a field may have any number of texts

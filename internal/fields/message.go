@@ -141,7 +141,6 @@ func (b *body) read(kind raftiface.MessageKind) reading {
 	case b.shared && b.terms > 1:
 		reason = ", which has several fields for the term of the sender"
 	case b.hasNoLog() && (kind == raftiface.MessageRequestVote || kind == raftiface.MessageAppendEntries):
-		b.guess("a request with only a term and a sender as that of a Raft without a log")
 	case kind == raftiface.MessageRequestVote:
 		m.Last, ok = b.entry(lastLogIndex, lastLogTerm)
 	case kind == raftiface.MessageAppendEntries:
@@ -238,7 +237,17 @@ func (b *body) appendEntries(m *raftiface.Message) (reason string) {
 		m.Commit = commit
 	}
 	list, ok := b.value(entries)
+	terms := b.parallelTerms(list)
 	switch {
+	case terms.IsValid():
+		for n := range terms.Len() {
+			e := raftiface.EntryID{Index: m.Prev.Index + 1 + n}
+			if e.Term, _ = integer(terms.Index(n)); e.Term <= 0 {
+				return ", whose entries may be placeholders"
+			}
+			m.Entries = append(m.Entries, e)
+		}
+		return ""
 	case !ok && !b.opaque && !b.hidden:
 		return "" // heartbeats may have a type of their own
 	case !ok || list.Kind() != reflect.Slice:
@@ -268,6 +277,33 @@ func (b *body) appendEntries(m *raftiface.Message) (reason string) {
 		}
 	}
 	return ""
+}
+
+// parallelTerms returns the slice with the term of each entry, or an invalid value. It is beside the slice of the
+// entries, or these are a struct of slices. All slices must have the same length.
+func (b *body) parallelTerms(list reflect.Value) (terms reflect.Value) {
+	parent, name := b.Value, ""
+	if list.Kind() == reflect.Struct {
+		parent = list
+	} else if list.Kind() != reflect.Slice || isLog(list.Type()) {
+		return terms
+	}
+	lengths := map[int]bool{}
+	for _, f := range exported(parent.Type()) {
+		v, _ := parent.FieldByIndexErr(f.Index)
+		if v.Kind() != reflect.Slice && list.Kind() == reflect.Struct { // it may be an offset
+			return reflect.Value{}
+		} else if v.Kind() == reflect.Slice {
+			if lengths[v.Len()] = true; isInteger(f.Type.Elem().Kind()) && termsName.MatchString(normalize(f.Name)) {
+				terms, name = v, f.Name
+			}
+		}
+	}
+	if len(lengths) != 1 || name == "" {
+		return reflect.Value{}
+	}
+	b.guess(name + " as the terms of the entries")
+	return terms
 }
 
 // indexOfEntry returns the index that an entry has in a field of its own, or 0.

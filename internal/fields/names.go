@@ -45,14 +45,18 @@ var paperNames = [fieldCount]string{
 }
 
 // spellings are the names of fields in the form that normalize returns. An earlier one is preferred.
+//
+// Kleppmann's lecture has lengths in place of indexes: cLogLength, prefixLen and ack. A length is the index of the last
+// entry, if the first one has index 1. Package rules checks that votes and entries count from the same index.
 var spellings = [fieldCount][]string{
-	term: {"term", "currentterm", "leaderterm", "candidateterm", "followerterm", "voterterm", "peerterm", "replyterm"},
+	term: {"term", "currentterm", "leaderterm", "candidateterm", "followerterm", "voterterm", "peerterm", "replyterm",
+		"cterm"},
 
-	lastLogIndex: {"lastlogindex", "lastindex"},
-	lastLogTerm:  {"lastlogterm", "lastterm"},
-	prevLogIndex: {"prevlogindex", "prevlogentry", "previndex", "previouslogindex", "prev"},
-	prevLogTerm:  {"prevlogterm", "prevterm", "previouslogterm"},
-	entries:      {"entries", "logentries", "logs", "log", "entry"},
+	lastLogIndex: {"lastlogindex", "lastindex", "cloglength"},
+	lastLogTerm:  {"lastlogterm", "lastterm", "clogterm"},
+	prevLogIndex: {"prevlogindex", "prevlogentry", "previndex", "previouslogindex", "prev", "prefixlen"},
+	prevLogTerm:  {"prevlogterm", "prevterm", "previouslogterm", "prefixterm"},
+	entries:      {"entries", "logentries", "logs", "log", "entry", "suffix"},
 	leaderCommit: {"leadercommit", "leadercommitindex", "leadercommitidx", "commitindex", "commit"},
 
 	lastIncludedIndex: {"lastincludedindex", "lastincludedlogindex", "lastincludeindex", "lastincindex",
@@ -65,7 +69,7 @@ var spellings = [fieldCount][]string{
 	success:    {"success", "succ", "accepted", "ok", "successful", "issuccess"},
 	preVote:    {"prevote", "isprevote", "pre"},
 	entryTerm:  {"logterm", "entryterm", "logentryterm", "commandterm"},
-	matchIndex: {"matchindex", "match"},
+	matchIndex: {"matchindex", "match", "ack"},
 	rejected:   {"reject", "rejected", "refused", "denied"},
 	status:     {"status", "result", "outcome", "code"},
 	messageType: {"type", "kind", "msgtype", "messagetype", "msgkind", "messagekind", "rpctype", "requesttype",
@@ -88,6 +92,8 @@ var (
 		`sender|candidate|leader|follower|voter|peer|server|node|s)+term(id|no|num|number)?$`)
 	// ownIndex is the field of a log entry that has its index.
 	ownIndex = regexp.MustCompile(`^(log|entry)?(index|idx)$`)
+	// termsName is a slice that has the term of each entry.
+	termsName = regexp.MustCompile(`^(logs?|entry|entries)?terms?$`)
 	// negated is the opposite of a name that it resembles, such as NotGranted.
 	negated = regexp.MustCompile(`^(no|un)`)
 )

@@ -362,3 +362,47 @@ func TestGuesses(t *testing.T) {
 	require.Equal(t, []string{"LastIndex as LastLogIndex"},
 		guesses("Raft.Vote", nil, struct{ Term, LastIndex, LastLogTerm int }{3, 7, 2}))
 }
+
+func TestTermsInASliceOfTheirOwn(t *testing.T) {
+	type columns struct {
+		Logs  []any
+		Terms []int
+	}
+	type withOffset struct {
+		Logs  []any
+		Terms []int
+		Base  int
+	}
+	type beside struct {
+		Term, PrevLogIndex, PrevLogTerm, LeaderCommit int
+		Entries, EntryTerms                           []int
+	}
+	const method, unread = "Raft.AppendEntries", "without a slice Entries"
+	x := []any{"x"}
+	requireShapes(t, []shape{
+		{"struct", method, appendWith[columns]{3, 4, 2, 4, columns{x, []int{3}}}, wantAppend, ""},
+		{"heartbeat", method, appendWith[*columns]{3, 4, 2, 4, nil}, wantBeat, ""},
+		{"beside", method, beside{3, 4, 2, 4, []int{99}, []int{3}}, wantAppend, ""},
+		{"lengths differ", method, appendWith[columns]{3, 4, 2, 4, columns{x, []int{2, 3}}}, nil, unread},
+		{"offset", method, appendWith[withOffset]{3, 4, 2, 4, withOffset{x, []int{3}, 4}}, nil, unread},
+		{"placeholder", method, appendWith[columns]{3, 4, 2, 4, columns{x, []int{0}}}, nil, "placeholders"},
+		{"only commands", method, appendWith[[]int]{3, 4, 2, 4, []int{3}}, nil, "have no Term"},
+	})
+}
+
+func TestNamesOfKleppmannsLecture(t *testing.T) {
+	type voteRequest struct{ CId, CTerm, CLogLength, CLogTerm int }
+	type logRequest struct {
+		LeaderId, Term, PrefixLen, PrefixTerm, LeaderCommit int
+		Suffix                                              []logEntry
+	}
+	type logResponse struct {
+		Follower, Term, Ack int
+		Success             bool
+	}
+	requireShapes(t, []shape{
+		{"vote", "Raft.VoteRequest", voteRequest{1, 3, 7, 2}, wantVote, ""},
+		{"entries", "Raft.LogRequest", logRequest{1, 3, 4, 2, 4, []logEntry{{3, "x"}}}, wantAppend, ""},
+		{"acknowledgement", "Raft.LogResponse", logResponse{1, 3, 5, true}, wantAck, ""},
+	})
+}

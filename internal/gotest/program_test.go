@@ -176,8 +176,22 @@ func TestWholeProgram(t *testing.T) {
 				c.Reboot(0)
 			}
 		}})
-		requireFailure(t, r, rules.ServerError, "the rename of new to renamed")
+		requireFailure(t, r, rules.Recovery,
+			"server 0 does not start after a power loss.*the rename is undone.*the rename of new to renamed")
 		require.Equal(t, []raftiface.FactKind{raftiface.FactLostRename}, r.Failure.Kinds)
+	})
+	t.Run("a server does not start", func(t *testing.T) {
+		for _, supervised := range []bool{false, true} {
+			r := run(t, storeRun{bug: "marker", supervised: supervised, steps: powerLosses})
+			requireFailure(t, r, rules.Recovery,
+				`server 0 does not start after a power loss.*marker differs.*lost.*marker`)
+			require.Contains(t, r.Failure.String(), "Recovery violated (does not start after a power loss)")
+
+			r = run(t, storeRun{bug: "lock-file", supervised: supervised, steps: kills})
+			requireFailure(t, r, rules.Recovery, `server 0 does not start after a kill.*file exists`)
+			require.Empty(t, r.Failure.Causes)
+		}
+		requireFailure(t, run(t, storeRun{bug: "exits-later", steps: kills}), rules.ServerError, "it is tired")
 	})
 	t.Run("a power loss waits for a cue", func(t *testing.T) {
 		afterCue := func(c *programs.Programs) {

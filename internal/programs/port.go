@@ -185,7 +185,11 @@ func (cl *port) Try(op clients.Operation) clients.Answer {
 		answer.Server = cl.server
 	}
 	function := clients.FunctionOf(op.Kind)
+	s, calledAt := c.servers[answer.Server], c.Now()
 	got := cl.ask(request{Server: answer.Server, Function: function, Input: op.Input})
+	if !got.Failed {
+		s.update(func() { s.answeredAt = max(s.answeredAt, calledAt) })
+	}
 	switch answer.Output = got.Output; {
 	case got.Lacking:
 		c.Fail(rules.ContractProgram, "Program.Connect returned a Connection without "+function)

@@ -50,7 +50,8 @@ type Programs struct {
 	largestValue    int           // in bytes; 0 means that all values are short
 	isAnsweredByAll bool          // each server has answered a read before the faults
 	hasFormed       atomic.Bool
-	formation       time.Duration // from the start of the last server until all have got data
+	formation       time.Duration            // from the start of the last server until all have got data
+	failedRecovery  atomic.Pointer[recovery] // the first one that was reported
 	evidence        evidence
 	notes           []string
 }
@@ -65,7 +66,9 @@ type server struct {
 	binary      string
 	isStopping  bool // after SIGTERM
 	isKilled    bool // The latest process ends without a loss of power.
-	changesLeft int  // until the power fails; 0 means never
+	hasExited   bool // The latest process has ended by itself.
+	recovery    recovery
+	changesLeft int // until the power fails; 0 means never
 	wait        wait
 	exits       int    // by itself, of the latest processes in a row
 	count       func() // counts a fault of the disk or of locks, once
@@ -74,6 +77,7 @@ type server struct {
 	stacks      string
 	args        []string      // of the latest process
 	startedAt   time.Duration // of the latest process
+	answeredAt  time.Duration // the call of the latest operation that it has answered
 	heardAt     time.Duration // when data from another server last arrived
 }
 
@@ -144,7 +148,7 @@ func (c *Programs) boot(in *sim.Instance) (crashed, kill func()) {
 	command := c.commandOf(in)
 	s.update(func() {
 		command.Path, s.args, s.startedAt = s.binary, command.Args[1:], c.Now()
-		s.isStopping, s.isKilled, s.changesLeft = false, false, 0
+		s.isStopping, s.isKilled, s.hasExited, s.changesLeft = false, false, false, 0
 	})
 	err := s.machine.Start(c.Network(), in.Net, command, machine.Events{
 		Printed:  func(line string) { c.print(in, line) },
@@ -184,7 +188,8 @@ func (c *Programs) print(in *sim.Instance, line string) {
 func (c *Programs) crashed(in *sim.Instance) {
 	s, isKilled := c.servers[in.Node], false
 	s.endWait()
-	if s.update(func() { isKilled = s.isKilled }); isKilled || c.HasEnded() { // The report has the files as they were.
+	s.update(func() { isKilled = s.isKilled; c.noteCrash(s) })
+	if isKilled || c.HasEnded() { // The report has the files as they were.
 		s.machine.Kill()
 		return
 	}
@@ -230,7 +235,8 @@ func (c *Programs) exited(in *sim.Instance, exit machine.Exit) {
 	if c.isInit(in) {
 		isExcused = exit.Status == 0
 	}
-	if exit.Err != nil || exit.Hung || exit.Killed || !isExcused {
+	if c.noteExit(in.Node, exit); exit.Err != nil || exit.Hung || exit.Killed || !isExcused {
+		c.reportRecovery(in.Node) // Only the first failure counts.
 		f := c.failureOf(fmt.Sprint("server ", in.Node), c.lastLines(in.Node, c.Now()), exit)
 		if f.Property == rules.ServerError && !f.External {
 			f.Causes = append(f.Causes, c.explainExit(in))

@@ -120,7 +120,8 @@ func (c *Programs) failLiveness(what string) { c.FailWith(c.failureOfLiveness(wh
 
 // failureOfLiveness describes a cluster that does not answer, with the stacks of the servers.
 func (c *Programs) failureOfLiveness(what string) rules.Failure {
-	for _, s := range c.servers {
+	for i, s := range c.servers {
+		c.reportRecovery(i) // A supervisor has started it in vain.
 		c.Step()
 		stacks := s.machine.Stacks()
 		s.update(func() { s.stacks = stacks })
@@ -184,6 +185,9 @@ func (c *Programs) explain(r *rules.Result) (bug, cause, context rules.Explanati
 
 // suspects returns the time in which a failure came about, and the servers that have shown it.
 func (c *Programs) suspects(r *rules.Result) (from, to time.Duration, servers []int) {
+	if failed := c.failedRecovery.Load(); failed != nil && r.Failure.Property == rules.Recovery {
+		return failed.since, r.Failure.At, []int{failed.server}
+	}
 	wrong := r.Check.Contradiction
 	if r.Failure.Property != rules.Linearizability || wrong == nil {
 		return 0, r.Failure.At, c.Others()
@@ -207,7 +211,8 @@ func (c *Programs) explainLosses(r *rules.Result) (e rules.Explanation) {
 	}
 	for i, s := range c.servers {
 		losses := slices.DeleteFunc(slices.Clone(s.losses), func(l loss) bool { return !matters(l) })
-		if len(losses) == 0 || r.Failure.Property == rules.Harness {
+		isOther := r.Failure.Property == rules.Recovery && i != servers[0]
+		if len(losses) == 0 || isOther || r.Failure.Property == rules.Harness {
 			continue
 		}
 		hasRename := slices.ContainsFunc(losses, func(l loss) bool { return l.HasRename })

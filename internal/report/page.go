@@ -29,7 +29,7 @@ var assets embed.FS
 // scripts are the page's, in the order in which they need each other.
 var scripts = []string{
 	"format.js", "model.js", "state.js", "focus.js", "axis.js", "layout.js", "view.js", "paint.js", "arrows.js",
-	"rails.js", "pick.js", "panel.js", "timeline.js", "run.js", "whatif.js", "store.js", "results.js",
+	"rails.js", "overview.js", "pick.js", "panel.js", "timeline.js", "run.js", "whatif.js", "store.js", "results.js",
 }
 
 const (

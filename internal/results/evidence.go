@@ -24,8 +24,8 @@ type Evidence struct {
 
 	Faults                     int
 	MessagesSeen, MessagesRead int
-	// RulesOff has the message rules that were off in any run, for any reason.
-	RulesOff                           []rules.Property
+	// Missed has the message rules that were off in any run, for any reason, and how many messages each has missed.
+	Missed                             map[rules.Property]int
 	Operations, Histories, ByPorcupine int
 	Kinds                              []string
 	Promises                           map[string]int
@@ -36,6 +36,7 @@ type Evidence struct {
 // Evidence returns the sum of what the runs have checked.
 func (r *Results) Evidence() Evidence {
 	e := Evidence{Scenarios: map[Status]int{}, Promises: map[string]int{}, Runs: len(r.Runs), Skipped: len(r.Skipped)}
+	e.Missed = map[rules.Property]int{}
 	for _, row := range r.Rows() {
 		e.Ran++
 		e.Scenarios[row.Status]++
@@ -56,7 +57,9 @@ func (r *Results) Evidence() Evidence {
 		}
 		e.MessagesSeen += run.MessagesSeen
 		e.MessagesRead += run.MessagesRead
-		e.RulesOff = distinct(slices.Concat(e.RulesOff, run.RulesOff, run.Ignored))
+		for _, rule := range distinct(slices.Concat(run.RulesOff, run.Ignored)) {
+			e.Missed[rule] += run.MessagesSeen - run.RulesSaw[rule]
+		}
 		e.Operations += run.Operations
 		e.Histories += run.Histories
 		e.ByPorcupine += run.ByPorcupine
@@ -132,10 +135,23 @@ func (e Evidence) messages() string {
 		return "no message between replicas was checked"
 	}
 	text := fmt.Sprintf("%d of %s read; ", e.MessagesRead, count(e.MessagesSeen, "message"))
-	if len(e.RulesOff) == 0 {
+	if len(e.Missed) == 0 {
 		return text + "all message rules were on"
 	}
-	return text + fmt.Sprintf("%d of %d message rules were OFF", len(e.RulesOff), len(rules.Rules()))
+	byShare := map[int]int{}
+	for _, rule := range rules.Rules() {
+		byShare[e.share(rule)]++
+	}
+	var parts []string
+	for _, share := range slices.Backward(slices.Sorted(maps.Keys(byShare))) {
+		parts = append(parts, fmt.Sprintf("%d saw %d%%", byShare[share], share))
+	}
+	return text + fmt.Sprintf("of %d message rules, %s", len(rules.Rules()), strings.Join(parts, ", "))
+}
+
+// share returns the percentage of the messages that a rule has checked, rounded down.
+func (e Evidence) share(rule rules.Property) int {
+	return 100 * (e.MessagesSeen - e.Missed[rule]) / max(1, e.MessagesSeen)
 }
 
 func (e Evidence) histories() string {
@@ -177,22 +193,23 @@ func (r *Results) AllNotes() []string {
 	for _, run := range r.Runs {
 		if run.Failure != nil && run.Known != "" {
 			note := fmt.Sprintf("%s failed, but does not count: %s", run.Failure.Property, run.Known)
-			if runs[note]++; runs[note] == 1 && run.Failure.Property.Class() == rules.Cost {
+			isCost := run.Failure.Property.Class() == rules.Cost
+			if isCost {
+				note = run.Known
+			}
+			if runs[note]++; runs[note] == 1 && isCost {
 				examples[note] = fmt.Sprintf(". In %s: %s", run.Name(), strings.Join(run.Failure.What, "; "))
 			}
 		}
 		for _, hint := range run.Hints {
 			runs[hint]++
 		}
-		for _, message := range run.Unread {
-			runs["raftcheck cannot read "+message]++
-		}
 	}
 	all := slices.Clone(r.Notes)
 	for _, note := range slices.Sorted(maps.Keys(runs)) {
 		all = append(all, fmt.Sprintf("%s (%s)%s", note, count(runs[note], "run"), examples[note]))
 	}
-	return slices.Concat(all, r.ignoredNote(), r.rulesOffNote(), r.notReachedNote(), r.fewSeedsNote())
+	return slices.Concat(r.unreadNote(), all, r.ignoredNote(), r.notReachedNote(), r.fewSeedsNote())
 }
 
 // ignoredNote names the rules that runs ignored, if there are any.
@@ -215,23 +232,24 @@ func (r *Results) ignoredNote() []string {
 		strings.Join(ignored, ", "))}
 }
 
-// rulesOffNote names the rules that unread messages turned off, if there are any.
-func (r *Results) rulesOffNote() []string {
-	var off []string
+// unreadNote names the messages that could not be read, if there are any, and the rules that have missed them.
+func (r *Results) unreadNote() []string {
+	var unread, off []string
+	e := r.Evidence()
 	for _, run := range r.Runs {
 		if len(run.Unread) == 0 { // A whole program has its reasons in the hints.
 			continue
 		}
 		for _, rule := range run.RulesOff {
-			off = append(off, string(rule))
+			off = append(off, fmt.Sprintf("%s %d%%", rule, e.share(rule)))
 		}
-		off = distinct(off)
+		unread, off = distinct(append(unread, run.Unread...)), distinct(off)
 	}
-	if off == nil {
+	if unread == nil {
 		return nil
 	}
-	return []string{fmt.Sprintf("unread messages turn off these rules, so raftcheck misses bugs: %s. "+
-		"To turn them on, %s", strings.Join(off, ", "), rules.Advice)}
+	return []string{fmt.Sprintf("raftcheck cannot read %s. So it misses bugs. These rules saw only a share of the "+
+		"messages: %s. To turn them on, %s", strings.Join(unread, "; "), strings.Join(off, ", "), rules.Advice)}
 }
 
 // notReachedNote names the scenarios that no seed brought into their situation, if there are any.

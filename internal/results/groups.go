@@ -37,7 +37,9 @@ func (r *Results) Groups() (all []Group) {
 	}
 	rule := func(g Group) int { return ignored[g.Runs[0].Failure.Property] }
 	failed := slices.DeleteFunc(slices.Clone(r.Runs), func(run Run) bool { return !run.Failed() })
-	slices.SortStableFunc(failed, CompareSimplicity)
+	slices.SortStableFunc(failed, func(a, b Run) int { // A run without a report has no timeline to look at.
+		return cmp.Or(-cmp.Compare(min(1, len(a.Report)), min(1, len(b.Report))), CompareSimplicity(a, b))
+	})
 	causes := causesOf(failed)
 	isCause := func(run Run) bool { return run.Failure.Line != "" || causes[run.Signature] == run.Signature }
 	consequences := slices.DeleteFunc(slices.Clone(failed), isCause)

@@ -66,3 +66,9 @@ func TestGroupsByLine(t *testing.T) {
 		"Commit Quorum at raft.go:10: /A, /B, /C", "One Vote at raft.go:30: /E, /F", "Commit Quorum at raft.go:20: /D",
 	}, got)
 }
+
+func TestFirstRunOfAGroupHasAReport(t *testing.T) {
+	f := &rules.Failure{Property: rules.Linearizability}
+	r := Results{Runs: []Run{{Seed: 1, Failure: f, Events: 1}, {Seed: 2, Failure: f, Events: 9, Report: "report.md"}}}
+	require.Equal(t, uint64(2), r.Groups()[0].Runs[0].Seed)
+}

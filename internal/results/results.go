@@ -156,6 +156,8 @@ type Run struct {
 	// the user or earlier failures turned off.
 	RulesOff []rules.Property `json:"rules_off,omitempty"`
 	Ignored  []rules.Property `json:"ignored,omitempty"`
+	// RulesSaw says how many messages the rules in RulesOff have still checked.
+	RulesSaw map[rules.Property]int `json:"rules_saw,omitempty"`
 	// Operations is the number of client operations that were checked for linearizability. They form Histories, one
 	// for each key. Porcupine decided ByPorcupine of these.
 	Operations  int `json:"operations"`
@@ -182,8 +184,8 @@ func (r Run) Name() string { return r.Suite + "/" + r.Scenario }
 func (r Run) Failed() bool { return r.Failure != nil && r.Known == "" }
 
 // String returns a line like those of the 6.824 lab's tests. It has virtual seconds, replicas,
-// messages, bytes and commits, then the seed, the number of checked operations, and the hash of
-// the trace.
+// messages, bytes and commits, then the seed, the number of checked operations if any, and the
+// hash of the trace.
 func (r Run) String() string {
 	result := "... Passed --"
 	if r.Failed() {
@@ -191,8 +193,12 @@ func (r Run) String() string {
 	} else if r.Failure != nil {
 		result = "... Known  --"
 	}
-	line := fmt.Sprintf("%s %5.1f %2d %6d %9d %5d   seed %d, %d operations checked, trace %s",
-		result, r.Virtual.Seconds(), r.Replicas, r.Messages, r.Bytes, r.Commits, r.Seed, r.Operations, r.Trace)
+	checked := ""
+	if r.Operations > 0 {
+		checked = fmt.Sprintf("%d operations checked, ", r.Operations)
+	}
+	line := fmt.Sprintf("%s %5.1f %2d %6d %9d %5d   seed %d, %strace %s",
+		result, r.Virtual.Seconds(), r.Replicas, r.Messages, r.Bytes, r.Commits, r.Seed, checked, r.Trace)
 	if r.Store != nil {
 		line = fmt.Sprintf("%s seed %d, %d power losses, trace %s", result, r.Seed, r.Store.PowerLosses, r.Trace)
 	}

@@ -164,13 +164,15 @@ func TestEvidence(t *testing.T) {
 
 	c.Run.NotReached, c.Run.MessagesSeen, c.Run.Unread = "no second leader", 5, []string{"Raft.Vote"}
 	c.Run.RulesOff, c.Run.Ignored = []rules.Property{rules.OneVote}, []rules.Property{rules.CommitQuorum}
+	c.Run.MessagesRead, c.Run.RulesSaw, c.Run.Hints = 4, map[rules.Property]int{rules.OneVote: 4}, []string{"a hint"}
 	r := written(t, b, c, Line{Skipped: &Skipped{Suite: "reads", Scenario: "Idle", Lacking: []string{"ReadIndex"}}})
-	require.Regexp(t, `0 of 5 messages read; 2 of \d+ message rules were OFF$`, r.Summary()[0])
+	require.Regexp(t, `4 of 5 messages read; of 12 message rules, 10 saw 100%, 1 saw 80%, 1 saw 0%$`, r.Summary()[0])
 	require.Equal(t, []string{
 		"no client operation was checked for linearizability",
 		"passed: 1 of 2 scenarios passed, 1 not reached, 1 skipped (no ReadIndex)",
 	}, r.Summary()[1:])
-	require.Regexp(t, `(?s)misses bugs: One Vote\..*try more seeds: election/B`, strings.Join(r.AllNotes(), "\n"))
+	require.Regexp(t, `(?s)^raftcheck cannot read Raft.Vote\..*: One Vote 80%\..*a hint.*try more seeds: election/B`,
+		strings.Join(r.AllNotes(), "\n"))
 }
 
 // TestFailuresAreNotOverwritten has a run that failed in one file and passed in others.
@@ -259,7 +261,7 @@ func TestSummary(t *testing.T) {
 		"not finished: B, seeds 1 to 2\n", "\nfailed: 2 of 5 scenarios passed, 1 skipped (no ReadIndex)\n",
 		"Note: Decode returned an error (1 run)\n",
 		"Note: messages were not checked for One Vote (1 run). A rule is ignored on request",
-		"Note: raftcheck cannot read Raft.Vote{Epoch int} (1 run)",
+		"Note: raftcheck cannot read Raft.Vote{Epoch int}. So it misses bugs",
 	} {
 		require.Contains(t, text.String(), want)
 	}

@@ -12,7 +12,8 @@ import (
 
 // SignatureOf returns a text that is equal for failures that probably have the same cause: the statement or the bug
 // that is their likely cause, the place in which the implementation panicked or hung, or the property. Each scenario
-// has its own requirements for Progress and Claim, so these also get its name.
+// has its own requirements for Progress and Claim, so these also get its name. The anomaly does not count: the
+// same bug shows as a stale read in one run, and as a lost write in the next.
 func SignatureOf(f *rules.Failure, scenario string) string {
 	switch {
 	case f == nil:
@@ -23,7 +24,10 @@ func SignatureOf(f *rules.Failure, scenario string) string {
 		return numbers.ReplaceAllString(f.Bug, "…")
 	case f.Property == rules.StoreError:
 		return fmt.Sprintf("%s %q", f.Property, numbers.ReplaceAllString(f.Quote, "…"))
-	case f.Property == rules.NoExit && f.Quote != "" && len(f.Places) == 0:
+	case f.Property == rules.Recovery && f.Quote != "":
+		return fmt.Sprintf("%s: a server does not start, and prints %q",
+			f.Property, numbers.ReplaceAllString(f.Quote, "…"))
+	case (f.Property == rules.NoExit || f.Property == rules.ServerError) && f.Quote != "" && len(f.Places) == 0:
 		return fmt.Sprintf("%s after %q", f.Property, numbers.ReplaceAllString(f.Quote, "…"))
 	case len(f.Places) > 0:
 		property := f.Property
@@ -41,5 +45,5 @@ func SignatureOf(f *rules.Failure, scenario string) string {
 	return string(f.Property)
 }
 
-// numbers matches what differs in lines with the same meaning, such as times.
-var numbers = regexp.MustCompile(`\d[\d:/.]*\d|\d`)
+// numbers matches what differs in lines with the same meaning, such as times and checksums.
+var numbers = regexp.MustCompile(`\b(0x[[:xdigit:]]+|[[:xdigit:]]{6,})\b|\d[\d:/.]*\d|\d`)

@@ -19,10 +19,15 @@ func TestSignatures(t *testing.T) {
 		`Exit after "… … server …: no shard"`: {
 			Property: rules.NoExit, Quote: "2026/12/24 08:15:01 server 7: no shard",
 		},
-		"Panic":                 {Property: rules.NoPanic},
-		"One Vote":              {Property: rules.ElectionSafety, Bug: "One Vote", Places: []string{start}},
-		"Commit Liveness":       {Property: rules.CommitLiveness},
-		"Progress in LateVotes": {Property: rules.Progress},
+		`Recovery: a server does not start, and prints "member …: checksum …, want …"`: {
+			Property: rules.Recovery, Quote: "member 8e9e05c52164694d: checksum 0x3fa, want 0xbeef",
+		},
+		`Server Error after "no peers"`: {Property: rules.ServerError, Quote: "no peers"},
+		"Linearizability":               {Property: rules.Linearizability, Anomaly: "stale read"},
+		"Panic":                         {Property: rules.NoPanic},
+		"One Vote":                      {Property: rules.ElectionSafety, Bug: "One Vote", Places: []string{start}},
+		"Commit Liveness":               {Property: rules.CommitLiveness},
+		"Progress in LateVotes":         {Property: rules.Progress},
 	} {
 		f.What = []string{"an endless loop in raft.other (other.go:1), after it printed 7"}
 		require.Equal(t, want, SignatureOf(&f, "LateVotes"))

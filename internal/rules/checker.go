@@ -69,6 +69,7 @@ func newChecker(config Config) *Checker {
 	c.spread, c.costs = newSpread(config.Replicas), costs{}
 	c.variables = newVariables(config.Replicas)
 	c.reading.guesses = map[raftiface.MessageKind][]string{}
+	c.reading.empty = map[raftiface.MessageKind]int{}
 	if config.Groups == nil {
 		c.safety = newSafety(config.Replicas)
 		c.models = slices.Repeat([]*model{newModel(c.shown, c.variables.memories, config.Members)}, config.Replicas)

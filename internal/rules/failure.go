@@ -16,6 +16,8 @@ import (
 type Failure struct {
 	// Property is what was violated.
 	Property Property
+	// Anomaly is the usual name of what was seen, such as "stale read", or "". One bug can show as several anomalies.
+	Anomaly string `json:",omitempty"`
 	// At is the virtual time at which the failure was noticed, or 0 if it is unknown.
 	At time.Duration
 
@@ -119,19 +121,22 @@ func (f Failure) IsKnown(k raftiface.KnownIssue, scenario string) bool {
 // String returns the failure as a few lines of text.
 func (f Failure) String() string {
 	var b strings.Builder
-	fmt.Fprintf(&b, "%s: %s", Headline(f.Property, f.At), f.Property.Claim())
+	fmt.Fprintf(&b, "%s: %s", Headline(f.Property, f.Anomaly, f.At), f.Property.Claim())
 	for _, fact := range f.Facts() {
 		fmt.Fprintf(&b, "\n    %s", strings.ReplaceAll(fact, "\n", "\n    "))
 	}
 	return b.String()
 }
 
-// Headline names a failure and its time, which is 0 if it is unknown: "One Vote
-// violated at 1.500000s", "Panic".
-func Headline(p Property, at time.Duration) string {
+// Headline names a failure and its time, which is 0 if it is unknown: "One Vote violated at 1.500000s", "Panic",
+// "Linearizability violated (stale read)".
+func Headline(p Property, anomaly string, at time.Duration) string {
 	s := string(p)
 	if class := p.Class(); class != Contract && class != NoVerdict {
 		s += " violated"
+	}
+	if anomaly != "" {
+		s += " (" + anomaly + ")"
 	}
 	if at > 0 {
 		s += fmt.Sprintf(" at %.6fs", at.Seconds())

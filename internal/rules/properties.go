@@ -72,6 +72,7 @@ const (
 	Progress         Property = "Progress"
 	ServiceLiveness  Property = "Service Liveness"
 	EqualCopies      Property = "Equal Copies"
+	Recovery         Property = "Recovery"
 	Claim            Property = "Claim"
 	Efficiency       Property = "Efficiency"
 	ContractMake     Property = "Make"
@@ -161,6 +162,7 @@ var properties = map[Property]struct {
 	Progress:         {Liveness, "the cluster must reach the state that the scenario requires in bounded time"},
 	ServiceLiveness:  {Liveness, "a service with a connected quorum must answer its clients in bounded time"},
 	EqualCopies:      {Safety, "without faults, the own copy of each server must reach the values that clients read"},
+	Recovery:         {Safety, "a server must start again with the files that a power loss or a kill has left"},
 	Claim:            {Safety, "the cluster must do what the scenario requires"},
 	Efficiency:       {Cost, "the replicas must not need more messages, bytes or storage than the bound"},
 	ContractMake:     {Contract, "Make failed, or raftcheck cannot use its result (raftiface.Implementation)"},
@@ -174,7 +176,7 @@ var properties = map[Property]struct {
 	ContractMemory:  {Contract, "the replicas use more and more memory"},
 	ContractProgram: {Contract, "the test describes the program wrongly (raftiface.Program)"},
 	SharedState:     {Contract, "nodes share data without sending it in a message"},
-	ServerError:     {Contract, "a server of a program exited, although nothing had failed (raftiface.Program)"},
+	ServerError:     {Contract, "a server of a program exited by itself (raftiface.Program)"},
 	NoPanic:         {Contract, "the implementation panicked, or ended a goroutine that called it"},
 	NoExit:          {Contract, "the implementation ended its process"},
 	NoRace: {Contract,

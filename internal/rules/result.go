@@ -114,7 +114,7 @@ func (r *Result) addCheck() {
 	case checker.Ok, checker.Empty: // A Raft that only elects has no clients.
 		return
 	case checker.Illegal:
-		f.Property = Linearizability
+		f.Property, f.Anomaly = Linearizability, string(r.Check.Contradiction.Anomaly)
 	case checker.Undecided:
 		f.Property = Undecided
 	}

@@ -29,7 +29,7 @@ func TestClass(t *testing.T) {
 	}
 	for p := range properties {
 		require.NotEmpty(t, p.Claim(), "%s has no claim", p)
-		isViolated := strings.HasSuffix(Headline(p, 0), " violated")
+		isViolated := strings.HasSuffix(Headline(p, "", 0), " violated")
 		require.Equal(t, isViolated, strings.Contains(p.Claim(), "must ") && p != ContractStuck,
 			"after the word violated, the claim of %s must not read like a fact", p)
 	}
@@ -41,12 +41,12 @@ func TestHistoryWithoutVerdict(t *testing.T) {
 		checker.Undecided: Undecided, checker.Disputed: Harness, checker.Malformed: Harness,
 	} {
 		for _, before := range []*Failure{nil, {Property: Efficiency}} {
-			r := &Result{Failure: before, Check: checker.Result{Verdict: verdict}}
+			r := &Result{Failure: before, Check: checked(verdict)}
 			r.addCheck()
 			require.Equal(t, want, r.Failure.Property, verdict)
 			require.Equal(t, NoVerdict, r.Failure.Property.Class(), verdict)
 		}
-		r := &Result{Failure: &Failure{Property: ElectionSafety}, Check: checker.Result{Verdict: verdict}}
+		r := &Result{Failure: &Failure{Property: ElectionSafety}, Check: checked(verdict)}
 		r.addCheck()
 		if verdict == checker.Disputed {
 			require.Equal(t, Harness, r.Failure.Property)
@@ -109,4 +109,8 @@ func TestPanicOfTheCheckBlamesRaftcheck(t *testing.T) {
 	r.checkWith(func(checker.History, time.Duration) checker.Result { panic("a bug") })
 	require.Equal(t, Harness, r.Failure.Property)
 	require.Equal(t, []string{"the check of the history panicked: a bug"}, r.Failure.Facts())
+}
+
+func checked(verdict checker.Verdict) checker.Result {
+	return checker.Result{Verdict: verdict, Contradiction: &checker.Contradiction{}}
 }

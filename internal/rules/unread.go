@@ -60,6 +60,10 @@ type reading struct {
 	// unclear has the kinds of replies of which one could not be read. That casts doubt on the guesses about the
 	// others: if VoteGranted can be 2, then 1 may mean no.
 	unclear parts
+	// empty has the index with which the first request of each kind describes an empty log.
+	empty map[raftiface.MessageKind]int
+	// complete counts the messages before the first one that could not be read.
+	complete int
 	// guesses has the first [trace.Message.Guesses] of each kind of message.
 	guesses map[raftiface.MessageKind][]string
 }
@@ -93,10 +97,10 @@ func (r *reading) describeGuesses(of parts) string {
 	if len(all) == 0 {
 		return ""
 	}
-	return "this failure rests on a guess: raftcheck read " + strings.Join(all, "; ") + ". If that is wrong: " + Advice
+	return "raftcheck read " + strings.Join(all, "; ")
 }
 
-// Advice says what to do about messages that raftcheck cannot read, or reads wrongly.
+// Advice says what to do about messages that raftcheck cannot read.
 const Advice = "use the names and types of Figure 2 of the paper in the messages (or, in a Go test, Options.Translate)"
 
 // count counts a message that is sent.
@@ -114,8 +118,15 @@ func (c *Checker) count(m *trace.Message) {
 		return
 	}
 	c.Sent++
+	if m.Raft != nil && r.countsDifferently(m) {
+		r.unread |= voteRequests
+		c.Unread = addText(c.Unread, "the logs of candidates, because votes and entries count from different indexes")
+		return
+	}
 	if m.Raft != nil {
-		c.Read++
+		if c.Read++; c.Read == c.Sent {
+			r.complete++
+		}
 		r.add(m)
 		return
 	}
@@ -124,6 +135,18 @@ func (c *Checker) count(m *trace.Message) {
 		r.unclear |= mayBe(m)
 	}
 	c.Unread = addText(c.Unread, m.Unread)
+}
+
+// countsDifferently reports whether a message is the first one to show that a guessed field may be a length where its
+// counterpart is an index. No rule compares the two after a message that was not read.
+func (r *reading) countsDifferently(m *trace.Message) bool {
+	const votes, entries = raftiface.MessageRequestVote, raftiface.MessageAppendEntries
+	kind, last := m.Raft.Kind, cmp.Or(m.Raft.Last, m.Raft.Prev)
+	if _, isKnown := r.empty[kind]; isKnown || last.Term > 0 || kind != votes && len(m.Raft.Entries) == 0 {
+		return false
+	}
+	r.empty[kind] = last.Index
+	return len(r.empty) == 2 && r.empty[votes] != r.empty[entries] && len(m.Guesses)+len(r.guesses[votes]) > 0
 }
 
 // add records a message that was read.
@@ -223,4 +246,21 @@ func (c *Checker) Off() (off []Property) {
 		}
 	}
 	return off
+}
+
+// Saw returns how many messages each rule of [Checker.Off] has checked. It omits the rules that lack a field or all
+// their messages.
+func (c *Checker) Saw() map[Property]int {
+	saw, off := map[Property]int{}, c.Off()
+	for _, r := range rules {
+		switch {
+		case !slices.Contains(off, r.property), slices.Contains(c.unobserved(), r.property):
+		case c.Read == c.Sent, r.reads&c.reading.seen == 0:
+		case r.needsAll:
+			saw[r.property] = c.reading.complete
+		default:
+			saw[r.property] = c.Read
+		}
+	}
+	return saw
 }

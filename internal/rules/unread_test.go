@@ -102,9 +102,7 @@ func voteTwice(s *script) *Checker {
 
 func TestFailureNamesItsGuesses(t *testing.T) {
 	facts := voteTwice(elected()).First.Facts
-	require.Equal(t, "this failure rests on a guess: raftcheck read Ok as VoteGranted. If that is wrong: "+Advice,
-		facts[len(facts)-1])
-	require.Contains(t, Advice, "Translate")
+	require.Equal(t, "raftcheck read Ok as VoteGranted", facts[len(facts)-1])
 }
 
 func TestUnclearAnswerEndsTheGuess(t *testing.T) {

@@ -54,6 +54,7 @@ type Subject struct {
 // Failure is the reason why a run failed.
 type Failure struct {
 	Property string        `json:"property"`
+	Anomaly  string        `json:"anomaly,omitempty"`
 	Class    rules.Class   `json:"class"`
 	Claim    string        `json:"claim"` // the property's
 	At       time.Duration `json:"at"`    // when it was found; 0: not known

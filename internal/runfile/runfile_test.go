@@ -60,7 +60,7 @@ func TestMomentOfAHistory(t *testing.T) {
 	})
 	require.Equal(t, time.Duration(31), m.At)
 	require.Equal(t, []int{1, 2, 3}, m.Operations)
-	require.Contains(t, m.Why, "must have held")
+	require.Contains(t, m.Why, "stale read")
 }
 
 // TestListsAreNotNull has a failure without facts. The scripts of the page count on lists.

@@ -102,7 +102,7 @@ func TestForgottenInSnapshot(t *testing.T) {
 	for name, want := range map[string]string{
 		"Owners": `(?s)has received no answer to get\(.*the last reply of .*server 5: ` +
 			`{OK:false Value:""}\n.*  server 5 restarted from a snapshot at 0\.`,
-		"Data": `(?s)the key disappeared.*\nserver [345] restarted from a snapshot at 0\.` +
+		"Data": `(?s)returned no such key.*\nserver [345] restarted from a snapshot at 0\.` +
 			`.*all messages between the servers are valid`,
 	} {
 		service := kv.WithShards()

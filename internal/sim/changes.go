@@ -182,7 +182,7 @@ func (s *Sim) checkChanges(r *rules.Result) {
 	}
 	end := "passed"
 	if r.Failure != nil {
-		end = rules.Headline(r.Failure.Property, 0)
+		end = rules.Headline(r.Failure.Property, "", 0)
 	}
 	end = fmt.Sprintf("the run ended at %.6fs: %s", r.Virtual.Seconds(), end)
 	r.Failure = &rules.Failure{Property: rules.UnmatchedChange, What: facts, Context: []string{end}}

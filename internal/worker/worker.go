@@ -210,6 +210,7 @@ func (w Worker) Execute(o Options, seed uint64, contents bool) Execution {
 		r.Kinds = append(r.Kinds, string(kind))
 	}
 	r.MessagesSeen, r.MessagesRead, r.RulesOff, r.Ignored = a.Rules.Sent, a.Rules.Read, a.Rules.Off(), o.Ignored()
+	r.RulesSaw = a.Rules.Saw()
 	if a.Trace != nil {
 		r.Events, r.Trace = a.Trace.Len(), fmt.Sprintf("%016x", a.Trace.Hash())
 	}

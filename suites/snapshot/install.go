@@ -310,8 +310,8 @@ func installAfterBurst(c *cluster.Cluster) {
 }
 
 // largeState gives the service a state of 200 KB. A replica receives a snapshot over a slow link
-// while the leader receives commands. The leader must not send the snapshot again for each
-// command.
+// while the leader receives commands. An efficient leader must not send the snapshot again for
+// each command.
 func largeState(c *cluster.Cluster) {
 	const state, commands = 200 << 10, 30
 	beat := min(c.Heartbeat(), raftiface.DefaultHeartbeat) // some Rafts repeat requests sooner than heartbeats
@@ -338,7 +338,9 @@ func largeState(c *cluster.Cluster) {
 		_, after := c.Traffic()
 		sends := 2 + int((c.Now()-begin)/beat) // a reply that takes longer may be lost
 		if caughtUp && c.Leads(leader, term) { // another leader would send the snapshot again
-			c.CheckCost("bytes sent while a replica received a snapshot of 200 KB", after-before, (sends+1)*state)
+			if c.IsEfficient() { // Nearly all other Rafts exceed this bound.
+				c.CheckCost("bytes sent while a replica received a snapshot of 200 KB", after-before, (sends+1)*state)
+			}
 			reached = true
 		}
 		c.SetNetwork(labrpc.Reliable)

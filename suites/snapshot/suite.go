@@ -227,7 +227,7 @@ var Suite = scenario.Suite{
 		{
 			Name: "LargeState",
 			Claim: "A replica receives a snapshot of 200 KB over a slow link. " +
-				"The leader does not send it again with each new command.",
+				"An efficient leader does not send it again with each new command.",
 			Paper:         "§7",
 			Replicas:      3,
 			Needs:         snapshots,

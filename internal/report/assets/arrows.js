@@ -19,6 +19,7 @@ raftcheck.arrows = (() => {
   }
 
   const visible = (scene, flight) =>
+    !scene.layout.chart &&
     scene.shown.kinds.has(flight.group) &&
     scene.layout.lanes[flight.from] &&
     scene.layout.lanes[flight.to] &&
@@ -81,7 +82,7 @@ raftcheck.arrows = (() => {
     ];
     const dense = shown.length > glyphsBelow;
     for (const style of styles) {
-      const drawn = dense ? thin(scene, shown.filter(style.pick)) : shown.filter(style.pick);
+      const drawn = shown.filter(style.pick);
       ctx.strokeStyle = ctx.fillStyle = style.colour;
       ctx.lineWidth = style.width;
       ctx.globalAlpha = dense ? 0.45 : 0.9;
@@ -98,23 +99,6 @@ raftcheck.arrows = (() => {
       if (!dense) for (const flight of drawn) glyph(scene, flight, ends(scene, flight));
     }
     return shown;
-  }
-
-  // thin leaves out flights that would be drawn on top of each other.
-  function thin(scene, list) {
-    const seen = new Set();
-    const n = scene.model.replicas;
-    return list.filter((flight) => {
-      const key =
-        (Math.round(scene.x(flight.t0)) * 8192 + Math.min(8191, Math.round(scene.x(flight.t1) - scene.x(flight.t0)))) *
-          n *
-          n +
-        flight.from * n +
-        flight.to;
-      if (seen.has(key)) return false;
-      seen.add(key);
-      return true;
-    });
   }
 
   // glyph ends a flight: an arrow head, ✕ for lost, ⊣ for a cut link, ○ for a

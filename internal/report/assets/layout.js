@@ -8,20 +8,23 @@ raftcheck.layout = (() => {
   const axis = flags + 18;
   const faultRow = 15;
   const faultRows = 2;
-  const gaps = { least: 20, most: 84 }; // between two replicas, where the messages are
+  const gaps = { least: 20, most: 84, overview: 12 }; // between two replicas, where the messages are
 
   // make returns a layout that is at most room pixels high, unless its replicas would be too close.
-  function make(model, shown, room) {
-    const hasLog = shown.kinds.has("log") && model.marks.some((marks) => marks.some((mark) => mark.index));
+  function make(model, shown, room, isOverview) {
+    const hasLog = !isOverview && shown.kinds.has("log") && model.marks.flat().some((mark) => mark.index);
     const rail = { cut: 4, role: 20, log: hasLog ? 13 : 0 }; // the parts of a replica's rail
     const railHeight = rail.cut + rail.role + rail.log;
     const layout = { gutter, flags, axis, rail, railHeight, faultRow, faults: axis, lanes: [], groups: [] };
     let y = axis + (shown.kinds.has("faults") ? faultRows * faultRow : 0);
-    y = placeClients(layout, model, shown, y) + 14;
     const visible = [...Array(model.replicas).keys()].filter((i) => shown.replicas.has(i));
     const below = 20;
+    const rails = visible.length * (railHeight + gaps.overview) + (model.run.groups?.length ?? 0) * 14;
+    layout.chart = isOverview && { top: y, bottom: Math.max(y + 170, room - below - rails - 2) };
+    y = placeClients(layout, model, shown, isOverview ? layout.chart.bottom : y) + 14;
     const free = room - y - below - visible.length * railHeight;
     layout.gap = Math.max(gaps.least, Math.min(gaps.most, Math.floor(free / Math.max(1, visible.length - 1))));
+    if (isOverview) layout.gap = gaps.overview;
     for (const [n, i] of visible.entries()) {
       if (n > 0) y += layout.gap;
       const group = model.group(i);
@@ -41,9 +44,9 @@ raftcheck.layout = (() => {
   function placeClients(layout, model, shown, y) {
     layout.operations = model.operations.filter((op) => op.bad || shown.kinds.has("clients"));
     layout.clients = [];
-    const clients = [...new Set(layout.operations.map((op) => op.client))].sort((a, b) => a - b);
+    const clients = layout.chart ? [] : [...new Set(layout.operations.map((op) => op.client))];
     const pitch = clients.length > 8 ? 13 : 20;
-    for (const client of clients) {
+    for (const client of clients.sort((a, b) => a - b)) {
       const ends = []; // of the latest operation in each row of the client
       const top = y + 2;
       for (const op of layout.operations) {

@@ -49,6 +49,7 @@ raftcheck.model = (() => {
     model.group = (i) => groups.get(i); // undefined if the run has only one
     model.name = (i) => `replica ${i}` + (groups.has(i) ? ` of group ${groups.get(i)}` : "");
     model.end = Math.max(1e-3, run.numbers.virtual_ns / ns, model.faults.at(-1)?.t ?? 0, (run.moment?.at ?? 0) / ns);
+    model.showsRoles = events.some((e) => e.kind === "state" || e.raft);
     model.roles = raftcheck.state.roles(model);
     model.cuts = cuts(run.replicas, ofKind("link"), model.end);
     model.operations = operations(run, events, model.end);

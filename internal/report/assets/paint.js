@@ -45,7 +45,8 @@ raftcheck.paint = (() => {
     folds(scene);
     lanes(scene);
     if (scene.shown.kinds.has("faults")) faults(scene);
-    clients(scene);
+    if (scene.layout.chart) raftcheck.overview.draw(scene);
+    else clients(scene);
     const flights = raftcheck.arrows.draw(scene);
     raftcheck.rails.draw(scene);
     raftcheck.rails.flags(scene);
@@ -56,6 +57,7 @@ raftcheck.paint = (() => {
     raftcheck.rails.facts(scene);
     ctx.restore();
     raftcheck.rails.names(scene);
+    if (scene.layout.chart) raftcheck.overview.names(scene);
   }
 
   // text writes text that fits, cut short if need be, and reports whether it
@@ -150,7 +152,7 @@ raftcheck.paint = (() => {
       const y = layout.faults + (i % 2) * layout.faultRow + 7;
       ctx.fillStyle = ctx.strokeStyle = colours.warn;
       diamond(ctx, px, y, 4);
-      ctx.globalAlpha = 0.35;
+      ctx.globalAlpha = layout.chart ? 0.15 : 0.35;
       line(ctx, Math.round(px) + 0.5, y + 5, Math.round(px) + 0.5, layout.height - 18);
       ctx.globalAlpha = 1;
       scene.boxes.push({ x0: px - 6, x1: px + 6, y0: y - 7, y1: y + 6, item: { fault: faults[0] } });
@@ -204,10 +206,10 @@ raftcheck.paint = (() => {
       if (op.t0 < a && px1 < scene.layout.gutter) continue;
       operation(scene, op, px0, px1);
       const next = op.bad && layout.operations.find((other, j) => j > i && other.y === op.y);
-      const rooms = [[Math.max(px0, layout.gutter) + (op.bad ? 13 : 5), Math.min(px1, scene.width) - 3]];
+      const rooms = [[Math.max(px0, layout.gutter) + (op.bad ? 24 : 5), Math.min(px1, scene.width) - 3]];
       if (op.bad) {
-        rooms.push([Math.max(px0 + 13, px1 + 4), Math.min(scene.width - 3, next ? x(next.t0) - 13 : Infinity)]);
-        rooms.push([(free.get(op.y) ?? layout.gutter) + 16, px0 - 13], [rooms[0][0], rooms[1][1]]);
+        rooms.push([Math.max(px0 + 24, px1 + 4), Math.min(scene.width - 3, next ? x(next.t0) - 24 : Infinity)]);
+        rooms.push([(free.get(op.y) ?? layout.gutter) + 16, px0 - 24], [rooms[0][0], rooms[1][1]]);
       }
       free.set(op.y, Math.max(px1, operationLabel(scene, op, rooms)));
       scene.boxes.push({ x0: px0, x1: px1, y0: op.y, y1: op.y + op.h, item: { operation: op } });

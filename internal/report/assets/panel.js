@@ -77,7 +77,8 @@ raftcheck.panel = (() => {
   function explain({ model, goToItem }) {
     const { failure } = model.run;
     const link = (item, ...text) => el("li", {}, el("button", { type: "button", onclick: () => goToItem(item) }, text));
-    const parts = [el("h1", { class: failure ? "bad" : "ok" }, failure?.property ?? "Passed")];
+    const title = failure ? [failure.property, failure.anomaly].filter(Boolean).join(": ") : "Passed";
+    const parts = [el("h1", { class: failure ? "bad" : "ok" }, title)];
     if (failure) {
       const { what, items } = whatHappened(model);
       const badge = (number) => el("span", { class: "badge" }, String(number));
@@ -115,7 +116,7 @@ raftcheck.panel = (() => {
     const bad = operations.filter((op) => op.bad).sort((a, b) => a.bad - b.bad);
     const text = (op) =>
       `${op.input} ${op.answer || "got no answer"}` + (op.replica < 0 ? "" : `, ${name(op.replica)}`);
-    const items = bad.map((operation) => [operation.bad, { operation }, text(operation)]);
+    const items = bad.map((operation) => [`#${operation.id}`, { operation }, text(operation)]);
     const isOfHistory = bad.length > 0 && run.failure.property === "Linearizability"; // then they are all that happened
     return { what: isOfHistory ? [run.moment.why] : run.failure.what, items };
   }
@@ -127,12 +128,12 @@ raftcheck.panel = (() => {
   }
 
   // numbers says how much the run has, what raftcheck understood, and what the page left out.
-  function numbers({ run: { numbers, messages, dropped }, end }) {
+  function numbers({ run: { numbers, messages, dropped }, operations, end }) {
     const figures = [
       `${span(end)} of virtual time`,
       plural(numbers.events, "event"),
       plural(numbers.messages, "request"),
-      plural(numbers.judged, "checked operation"),
+      plural(operations.length, "client operation"),
     ];
     return el(
       "p",
@@ -144,7 +145,7 @@ raftcheck.panel = (() => {
   }
 
   function understood({ read, sent }) {
-    const result = read < sent ? ": most message rules were not checked." : "; all of them are valid.";
+    const result = read < sent ? ", and no rule has checked the others." : "; all of them are valid.";
     return `${count(read)} of ${count(sent)} messages were understood${result}`;
   }
 
@@ -165,6 +166,7 @@ raftcheck.panel = (() => {
       ["■", "snapshot"],
       ["◆", "fault, in red if the run also fails with only these; on an operation: its index was first applied"],
       ["①", "contradict each other"],
+      ["⁘", "in a long view, each operation at its call: failed (without effect), unknown, or answered"],
       ["▶", "the first invalid message"],
       ["◆", "a message that contradicts the first invalid message"],
     ];

@@ -45,9 +45,9 @@ raftcheck.pick = (() => {
     if (operation) return { title: `#${operation.id} ${operation.input}`, lines: operationLines(operation) };
     if (role) {
       const name = raftcheck.state.roleName(model, role.role);
-      const what = role.role === "down" ? "is down; its last term was" : `is ${name} in term`;
+      const term = role.role === "down" ? "; its last term was" : " in term";
       return {
-        title: `${model.name(item.replica)} ${what} ${role.term}`,
+        title: `${model.name(item.replica)} is ${name}` + (model.showsRoles ? `${term} ${role.term}` : ""),
         lines: [`from ${seconds(role.t0)} to ${seconds(role.t1)}`, span(role.t1 - role.t0)],
       };
     }

@@ -88,6 +88,7 @@ raftcheck.rails = (() => {
   // roleNames are what a stretch may be called, the longest first.
   function roleNames(model, { role, term }) {
     if (role === "down") return ["✕ down", "✕"];
+    if (role === "running") return [role];
     const star = role === "leader" ? "★ " : "";
     const name = star + raftcheck.state.roleName(model, role);
     const short = role === "candidate" ? [`cand. T${term}`] : [];
@@ -249,11 +250,12 @@ raftcheck.rails = (() => {
     const { x, layout } = scene;
     const ends = new Map(); // by row, where the latest badge is
     function number(op, t, y) {
-      const px = Math.max(x(t), (ends.get(y) ?? -Infinity) + 19);
-      ends.set(y, px);
-      badge(scene, px, y, op.bad, { operation: op });
+      const px = Math.max(x(t), (ends.get(y) ?? -Infinity) + radiusOf(`#${op.id}`) + 1);
+      ends.set(y, px + radiusOf(`#${op.id}`));
+      badge(scene, px, y, `#${op.id}`, { operation: op });
     }
     const bad = layout.operations.filter((op) => op.bad);
+    if (layout.chart) return bad.forEach((op) => number(op, op.t0, layout.chart.bottom + 3));
     for (const op of bad) number(op, op.t0, op.y + op.h / 2);
     const answered = bad.filter((op) => op.outcome === "done" && layout.lanes[op.replica]);
     for (const op of answered.sort((a, b) => a.t1 - b.t1)) number(op, op.t1, layout.lanes[op.replica].top - 5);
@@ -265,13 +267,16 @@ raftcheck.rails = (() => {
     badge(scene, scene.x(fact.t), lane.top - 5, i + 1, { fact, number: i + 1 });
   }
 
+  const radiusOf = (sign) => 5 + 4 * String(sign).length;
+
   function badge(scene, px, y, sign, item) {
     const { ctx, colours } = scene;
+    const r = radiusOf(sign);
     ctx.fillStyle = colours.bad;
     ctx.strokeStyle = colours.panel;
     ctx.lineWidth = 2;
     ctx.beginPath();
-    ctx.arc(px, y, 9, 0, 7);
+    ctx.roundRect(px - r, y - 9, 2 * r, 18, 9);
     ctx.fill();
     ctx.stroke();
     ctx.fillStyle = colours.panel;
@@ -279,7 +284,7 @@ raftcheck.rails = (() => {
     ctx.textAlign = "center";
     ctx.fillText(String(sign), px, y + 1);
     ctx.textAlign = "left";
-    scene.boxes.push({ x0: px - 9, x1: px + 9, y0: y - 9, y1: y + 9, item });
+    scene.boxes.push({ x0: px - r, x1: px + r, y0: y - 9, y1: y + 9, item });
   }
 
   // selection draws where the selected step is.

@@ -79,10 +79,10 @@
     return el(
       "article",
       { class: "card item" },
-      el("h2", {}, `${i + 1}. ${group.signature}`),
+      el("h2", {}, `${i + 1}. ${group.signature}`, first.failure.Anomaly && ` (${first.failure.Anomaly})`),
       el("p", {}, group.claim),
       (group.facts || []).map((fact) => el("pre", {}, fact)),
-      el("p", {}, typeof open === "string" ? el("span", { class: "quiet" }, "This run has no timeline.") : open),
+      typeof open !== "string" && el("p", {}, open),
       command(first.replay),
       el(
         "p",

@@ -14,7 +14,8 @@ raftcheck.state = (() => {
       if (!replica) continue;
       switch (e.kind) {
         case "boot":
-          Object.assign(replica, { role: "follower", commit: 0, offered: 0, applied: 0 });
+          Object.assign(replica, { commit: 0, offered: 0, applied: 0 });
+          replica.role = model.showsRoles ? "follower" : "running";
           break;
         case "halt":
           replica.role = "down";

@@ -24,8 +24,11 @@ raftcheck.timeline = (() => {
     let index = -1; // of the selected step
     view.attach(canvas);
 
+    const isOverview = () => !view.isByOrder() && raftcheck.overview.isNeeded(model, view.domain());
+
     function relayout(room) {
-      scene.layout = raftcheck.layout.make(model, shown, room);
+      scene.room = room;
+      scene.layout = raftcheck.layout.make(model, shown, room, isOverview());
       const scale = devicePixelRatio || 1;
       canvas.width = Math.round(view.width() * scale);
       canvas.height = Math.round(scene.layout.height * scale);
@@ -34,6 +37,7 @@ raftcheck.timeline = (() => {
     }
 
     function draw() {
+      if (isOverview() !== !!scene.layout.chart) relayout(scene.room);
       const scale = devicePixelRatio || 1;
       scene.x = view.scale();
       scene.width = view.width();
@@ -121,7 +125,7 @@ raftcheck.timeline = (() => {
     // stepOf returns the step for an item that was clicked at a time.
     function stepOf({ flight, operation, fault, mark, fact, role, cut, replica }, at) {
       const other = (t, lane, text) => ({ t, lane, who: lane < 0 ? "fault" : String(lane), text });
-      if (role) return { ...other(at, replica, `in term ${role.term}`), since: role.t0 };
+      if (role) return { ...other(at, replica, model.showsRoles ? `in term ${role.term}` : role.role), since: role.t0 };
       if (cut) return { ...other(at, -1, cut.text), since: cut.t0 };
       if (fact) return other(fact.t, fact.replica, fact.text);
       if (flight) return model.steps.find(({ event }) => event?.datagram === flight.id && event.kind === "send");

@@ -112,7 +112,7 @@ func TestNoInvalidMessage(t *testing.T) {
 	b = open(t, f)
 	b.openRun(0)
 	require.Contains(t, get[string](b, `document.body.innerText`),
-		"3 of 400 messages were understood: most message rules were not checked.")
+		"3 of 400 messages were understood, and no rule has checked the others.")
 	require.Contains(t, get[string](b, `document.querySelector(".states").innerText`), "\t?\t",
 		"the logs are not known")
 }

@@ -262,3 +262,50 @@ func TestNeededFaultAndDelay(t *testing.T) {
 	require.Equal(t, []string{"crash [0]"},
 		get[[]string](b, `raftcheck.current.model.faults.filter(f => f.needed).map(f => f.text)`))
 }
+
+// A long view has the clients' answers, errors and latencies in place of arrows, and bands for the faults.
+func TestOverview(t *testing.T) {
+	f := runFile(t, raft.Implementation(), "Outage", 3, func(c *cluster.Cluster) {
+		c.StartClients(4, 3)
+		for _, fault := range []func(...int){c.Crash, c.Disconnect} {
+			c.Sleep(3 * time.Second)
+			leader := c.CheckOneLeader()
+			fault(leader, c.NextAfter(leader, 1))
+			c.Sleep(3 * time.Second)
+			c.RestartAll()
+			c.Heal()
+		}
+		c.Sleep(2 * time.Second)
+		c.StopClients()
+	})
+	outcomes := map[checker.Outcome]int{}
+	for _, op := range f.Operations {
+		outcomes[op.Outcome]++
+	}
+	require.Positive(t, outcomes[checker.Unknown]+outcomes[checker.NeverHappened])
+	b := open(t, f)
+	b.openRun(0)
+	b.click("Whole run")
+	b.screenshot("report-overview")
+	b.requireOnScreen("canvas")
+	require.Zero(t, get[int](b, `raftcheck.current.flightsInView()`))
+	require.Len(t, b.find(fmt.Sprintf(`^(%d failed|%d unknown|[\d,]+ answered|10 ms|replica down|links cut)$`,
+		outcomes[checker.NeverHappened], outcomes[checker.Unknown])), 6)
+	require.Equal(t, len(f.Operations), get[int](b, `raftcheck.current.boxes().filter(b => b.item.operation).length`))
+	b.clickItem("raftcheck.current", `item.operation?.outcome === "done"`)
+	require.Contains(t, get[string](b, `document.querySelector(".chosen").innerText`), "client ")
+
+	b.press(strings.Repeat("+", 9))
+	require.Positive(t, get[int](b, `raftcheck.current.flightsInView()`), "the arrows are back")
+}
+
+// Nothing shows the role or the term of a single server of a whole program.
+func TestNoRoleWithoutEvidence(t *testing.T) {
+	f := stalled(t, rules.ServiceLiveness)
+	f.Events = slices.DeleteFunc(f.Events, func(e runfile.Event) bool { return e.Kind != trace.Booted })
+	b := open(t, f)
+	b.openRun(0)
+	require.Len(t, b.find(`^running$`), 3)
+	require.Empty(t, b.find(`follower|term`))
+	require.NotContains(t, get[string](b, `document.querySelector(".states").innerText`), "follower")
+}

@@ -31,7 +31,8 @@ func Report(f *runfile.File, more ...Section) string {
 	if f.Failure == nil {
 		fmt.Fprintf(&b, "passed\n\n")
 	} else {
-		fmt.Fprintf(&b, "%s\n\n%s: %s.\n\n%s", rules.Headline(rules.Property(f.Failure.Property), f.Failure.At),
+		headline := rules.Headline(rules.Property(f.Failure.Property), f.Failure.Anomaly, f.Failure.At)
+		fmt.Fprintf(&b, "%s\n\n%s: %s.\n\n%s", headline,
 			f.Failure.Property, f.Failure.Claim, block(strings.Join(f.Failure.Facts(), "\n")))
 	}
 	if s := f.FirstInvalid(); s != nil {

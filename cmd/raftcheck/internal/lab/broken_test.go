@@ -138,7 +138,7 @@ func TestBrokenRaftsFail(t *testing.T) {
 	target.Env = with("costs")
 	r, stdout := execute(t, target, "-run", "agreement/Count")
 	require.Equal(t, results.Passed, r.Verdict(), stdout)
-	require.Contains(t, stdout, "Note: Efficiency failed, but does not count: ")
+	require.Contains(t, stdout, "Note: a correct Raft may have high costs")
 
 	target.Env = with("busy loop")
 	r, stdout = execute(t, target, "-run", "election/InitialElection")

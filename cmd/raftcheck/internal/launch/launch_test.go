@@ -167,7 +167,7 @@ func TestOmittedScenarios(t *testing.T) {
 func TestCostsNameNoOption(t *testing.T) {
 	script := answer(`,"Last":true,"failure":{"property":"Efficiency"}`)
 	_, out := execute(t, Target{}, script, "-run", "agreement/BasicAgree")
-	require.Contains(t, out, "Note: Efficiency failed, but does not count: a correct Raft may have high costs")
+	require.Contains(t, out, "Note: a correct Raft may have high costs")
 }
 
 func TestSeedsAndMore(t *testing.T) {

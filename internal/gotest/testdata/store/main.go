@@ -16,6 +16,13 @@ func main() {
 	switch bug {
 	case "renames":
 		renameWithoutSync()
+	case "marker":
+		if old, err := os.ReadFile("marker"); err == nil && string(old) != "version 1" {
+			log.Fatalf("the marker differs: it has %d bytes", len(old))
+		}
+		check(os.WriteFile("marker", []byte("version 1"), 0o666)) // at each start, so each power loss can damage it
+	case "lock-file":
+		check(os.Mkdir("lock", 0o777))
 	case "localhost":
 		address = "localhost:80"
 	case "usage":
@@ -44,6 +51,8 @@ func main() {
 	switch {
 	case bug == "exits-once" && isFirst:
 		log.Fatal("no peers yet")
+	case bug == "exits-later" && !isFirst:
+		time.AfterFunc(900*time.Millisecond, func() { log.Fatal("it is tired") })
 	case bug == "panics" && !isFirst:
 		panic("cannot recover")
 	case bug == "deadlocks" && !isFirst:
