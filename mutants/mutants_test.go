@@ -118,6 +118,7 @@ func testBug(t *testing.T, binary string, p *patch) {
 			}
 			if p.scenario == "" || run.Failure.Property == p.property {
 				t.Logf("caught by %s, seed %d: %v", run.Name(), run.Seed, run.Failure)
+				checkExplanation(t, p, run.Failure)
 				return
 			}
 			other = fmt.Sprintf("with seed %d, %v", run.Seed, run.Failure)

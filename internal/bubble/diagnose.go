@@ -56,16 +56,14 @@ func diagnose(dumps [][]goroutine) Finding {
 			"\n  in each round, it must sleep or wait on a channel or a sync.Cond", loop.Places}
 	}
 	last := dumps[len(dumps)-1]
-	var locked, outside, real, durable []goroutine
+	var locked, outside, real []goroutine
 	for _, g := range last {
 		switch {
 		case g.waitsForMutex():
 			locked = append(locked, g)
 		case g.state == "IO wait" || g.state == "syscall":
 			real = append(real, g)
-		case g.durable:
-			durable = append(durable, g)
-		default:
+		case !g.durable:
 			outside = append(outside, g)
 		}
 	}
@@ -80,28 +78,17 @@ func diagnose(dumps [][]goroutine) Finding {
 			"such as a channel in a package variable: in %q at %v", g.state, g.where())
 		return Finding{text, placesOf(g.where())}
 	case len(locked) > 0:
-		return diagnoseMutex(locked, durable)
+		return diagnoseMutex(locked)
 	}
 	return Finding{Text: fmt.Sprintf("none of the %d goroutines of the scenario is an obvious cause", len(last))}
 }
 
-// diagnoseMutex blames the likely holder of a mutex, or else a goroutine that waits for it.
-func diagnoseMutex(locked, durable []goroutine) Finding {
-	blamed := preferImplementation(locked)[0]
-	text := fmt.Sprintf("a goroutine blocks while it holds a mutex:\n"+
-		"  %d goroutine(s) wait for a mutex, for example in %v", len(locked), blamed.where())
-	if holders := likelyHolders(blamed, durable); len(holders) > 0 {
-		var named []string
-		for _, g := range holders {
-			name := fmt.Sprintf("%q at %v", g.state, g.where())
-			if !slices.Contains(named, name) && len(named) < maxHolders {
-				named = append(named, name)
-			}
-		}
-		text += "\n  the holder is probably in " + strings.Join(named, "\n  or in ")
-		blamed = holders[0]
-	}
-	return Finding{text + mutexAdvice(), placesOf(blamed.where())}
+// diagnoseMutex names a goroutine that waits for a mutex. Only the runtime of raftcheck exact knows the holder. The
+// waiter is a matter of chance, so the finding has no place.
+func diagnoseMutex(locked []goroutine) Finding {
+	return Finding{Text: fmt.Sprintf("a goroutine blocks while it holds a mutex:\n"+
+		"  %d goroutine(s) wait for a mutex, for example in %v%s",
+		len(locked), preferImplementation(locked)[0].where(), mutexAdvice())}
 }
 
 // mutexAdvice says that the runtime may be the cause if a run is stuck at a mutex.
@@ -109,8 +96,8 @@ func mutexAdvice() string {
 	if isExact {
 		return ""
 	}
-	return "\n  your code may be correct: with plain go test, virtual time stops while a goroutine waits for a mutex." +
-		"\n  It goes on with: go tool raftcheck exact -- go test"
+	return "\n  with plain go test, virtual time stops while a goroutine waits for a mutex, also in correct code." +
+		"\n  This command goes on, and names the holder in a deadlock: go tool raftcheck exact -- go test"
 }
 
 // spinners returns the goroutines that ran in the most dumps. Each has only the part of its
@@ -209,60 +196,4 @@ func preferImplementation(gs []goroutine) []goroutine {
 		return own
 	}
 	return gs
-}
-
-// waits has the states in which a goroutine may hold a mutex, the most likely first. It does not
-// include sync.Cond.Wait, which unlocks the mutex.
-var waits = []string{"chan send", "select", "chan receive", "sync.WaitGroup.Wait", "sleep"}
-
-// maxHolders is the maximum number of possible holders in a diagnosis.
-const maxHolders = 3
-
-// likelyHolders returns the goroutines that may hold the mutex for which another one waits. These
-// are goroutines of the implementation that wait for something else. If some of them are in a
-// method of the same value, it returns only those.
-func likelyHolders(waiter goroutine, durable []goroutine) []goroutine {
-	var holders, related []goroutine
-	for _, g := range durable {
-		if g.isOwn() || !slices.Contains(waits, g.state) {
-			continue
-		}
-		holders = append(holders, g)
-		if g.shares(waiter) {
-			related = append(related, g)
-		}
-	}
-	if len(related) > 0 {
-		holders = related
-	}
-	slices.SortStableFunc(holders, func(a, b goroutine) int {
-		return cmp.Compare(slices.Index(waits, a.state), slices.Index(waits, b.state))
-	})
-	return holders
-}
-
-// shares reports whether both goroutines are in methods of the same value, as far as the stacks
-// show the receivers.
-func (g goroutine) shares(other goroutine) bool {
-	receivers := map[string]bool{}
-	for _, f := range g.stack {
-		if r := f.receiver(); r != "" {
-			receivers[r] = true
-		}
-	}
-	return slices.ContainsFunc(other.stack, func(f frame) bool { return receivers[f.receiver()] })
-}
-
-// receiver returns the address of a method's receiver, or "" if the receiver is not a pointer or
-// the method is not the implementation's.
-func (f frame) receiver() string {
-	if !strings.Contains(f.function, ".(*") || !f.isForeign() {
-		return ""
-	}
-	first, _, _ := strings.Cut(f.arguments, ",")
-	first = strings.TrimSuffix(first, "?")
-	if !strings.HasPrefix(first, "0x") || len(first) < len("0xc000000") {
-		return ""
-	}
-	return first
 }

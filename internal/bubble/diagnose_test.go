@@ -25,29 +25,10 @@ func TestDiagnoseSpinIgnoresShortWork(t *testing.T) {
 func TestDiagnoseMutex(t *testing.T) {
 	idle := parseGoroutines(dump)[1:]
 	require.Equal(t, `a goroutine blocks while it holds a mutex:
-  1 goroutine(s) wait for a mutex, for example in example.com/raft.(*Raft).GetState (/home/me/raft/raft.go:30)
-  the holder is probably in "chan send" at example.com/raft.(*Raft).apply (/home/me/raft/apply.go:7)`+mutexAdvice(),
+  1 goroutine(s) wait for a mutex, for example in example.com/raft.(*Raft).GetState (/home/me/raft/raft.go:30)`+
+		mutexAdvice(),
 		diagnose([][]goroutine{inBubble(idle, 3)}).Text)
 	require.Equal(t, !isExact, strings.Contains(mutexAdvice(), "raftcheck exact -- go test"))
-}
-
-func TestDiagnoseMutexPrefersTheSameReplica(t *testing.T) {
-	others := `goroutine 11 [chan send (durable), synctest bubble 3]:
-example.com/raft.(*Raft).other(0xc000098760)
-	/home/me/raft/other.go:7 +0x10
-
-`
-	all := append(parseGoroutines(others), parseGoroutines(dump)[1:]...)
-	require.Contains(t, diagnose([][]goroutine{inBubble(all, 3)}).Text, "apply.go")
-	require.NotContains(t, diagnose([][]goroutine{inBubble(all, 3)}).Text, "other.go", "a method of another replica")
-}
-
-func TestDiagnoseMutexWithoutAHolder(t *testing.T) {
-	alone := parseGoroutines(dump)[3:]
-	want := `a goroutine blocks while it holds a mutex:
-  1 goroutine(s) wait for a mutex, for example in example.com/raft.(*Raft).GetState (/home/me/raft/raft.go:30)`
-	require.Equal(t, want+mutexAdvice(),
-		diagnose([][]goroutine{alone}).Text)
 }
 
 func TestDiagnoseOtherStates(t *testing.T) {
@@ -94,6 +75,5 @@ func TestPlacesOfADiagnosis(t *testing.T) {
 	loop := []string{raft + "spin (raft.go)", raft + "loop (raft.go:20)"}
 	require.Equal(t, loop, diagnose([][]goroutine{all}).Places, "the line in a loop is a matter of chance")
 	require.Equal(t, loop, busiest([][]goroutine{all}).Places)
-	require.Equal(t, []string{raft + "apply (apply.go:7)"}, diagnose([][]goroutine{all[2:]}).Places, "the holder")
-	require.Equal(t, []string{raft + "GetState (raft.go:30)"}, diagnose([][]goroutine{all[3:]}).Places, "the waiter")
+	require.Empty(t, diagnose([][]goroutine{all[2:]}).Places, "the waiter for a mutex is a matter of chance")
 }

@@ -18,9 +18,8 @@ import (
 
 // A frame is one line of a goroutine's stack.
 type frame struct {
-	function  string // "example.com/raft.(*Raft).ticker"
-	arguments string // "0xc000123456, 0x1", "..." if the function was inlined
-	position  string // "/home/…/raft.go:123"
+	function string // "example.com/raft.(*Raft).ticker"
+	position string // "/home/…/raft.go:123"
 }
 
 // String returns the function and the position.

@@ -96,17 +96,12 @@ func (g *goroutine) parseStack(lines []string) {
 			g.maker = frame{function: made, position: position}
 			return
 		}
-		function, arguments := splitCall(lines[i])
-		g.stack = append(g.stack, frame{function, arguments, position})
+		function := lines[i] // such as "raft.(*Raft).tick(0xc000012345, 0x1)"
+		if arguments := strings.LastIndex(function, "("); arguments > 0 {
+			function = function[:arguments]
+		}
+		g.stack = append(g.stack, frame{function, position})
 	}
-}
-
-// splitCall splits a line such as "raft.(*Raft).tick(0xc000012345, 0x1)".
-func splitCall(line string) (function, arguments string) {
-	if i := strings.LastIndex(line, "("); i > 0 {
-		return line[:i], strings.TrimSuffix(line[i+1:], ")")
-	}
-	return line, ""
 }
 
 // bubbleGoroutines returns the goroutines of the caller's bubble, without the caller and those of

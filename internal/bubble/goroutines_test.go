@@ -59,8 +59,8 @@ func TestParseGoroutines(t *testing.T) {
 	require.Equal(t, 3, spin.bubble)
 	require.False(t, spin.durable)
 	require.Equal(t, []frame{
-		{"example.com/raft.(*Raft).spin", "...", "/home/me/raft/raft.go:10"},
-		{"example.com/raft.(*Raft).loop", "0xc000012340, {0x1, 0x2}", "/home/me/raft/raft.go:20"},
+		{"example.com/raft.(*Raft).spin", "/home/me/raft/raft.go:10"},
+		{"example.com/raft.(*Raft).loop", "/home/me/raft/raft.go:20"},
 	}, spin.stack)
 	require.Equal(t, frame{function: "example.com/raft.Make", position: "/home/me/raft/raft.go:5"}, spin.maker)
 

@@ -171,14 +171,16 @@ func (c *Cluster) commitWithin(timeout time.Duration, value string, atLeast func
 	}
 	what := fmt.Sprintf("no command was applied by %d of %d replicas within %v; last attempt: %s",
 		atLeast(), c.everyMember(), timeout, last)
-	obstacles := c.Obstacles() // before the next command changes them
+	obstacles, at := c.Obstacles(), c.Now() // before the next command changes them
 	states := c.describeStates(c.AllConnected())
 	applied := fmt.Sprintf("connected: %v; applied up to: %s", c.AllConnected(), c.describeApplied())
 	// If an entry is missing or at a wrong index, the next one shows it, and a safety property
 	// fails instead.
 	c.startOnLeader("")
 	c.Sleep(2 * time.Second)
-	c.FailBecause(c.Failure(c.missing(attempts...), what, states, applied), obstacles)
+	f := c.Failure(c.missing(attempts...), what, states, applied)
+	f.At = at // A report shows the replicas at this time.
+	c.FailBecause(f, obstacles)
 	return 0
 }
 

@@ -87,7 +87,7 @@ func TestSilentAfterReelection(t *testing.T) {
 	})
 	require.NotNil(t, a.Failure)
 	require.Equal(t, rules.Heartbeats, a.Failure.Property)
-	require.Regexp(t, `^it sent heartbeats as leader of term \d+\. Probably`, a.Failure.Facts()[1])
+	require.Regexp(t, `^it had sent heartbeats as leader of term \d+$`, a.Failure.Facts()[1])
 }
 
 // firstTerm is a peer to which a leader sends in only one term.
@@ -129,6 +129,17 @@ func TestFailureDescribesElections(t *testing.T) {
 		require.Regexp(t, `^replica \d last started an election at \d+\.\d{6}s, in term \d+: votes from \[\], `+
 			`rejected by \[\]$`, fact)
 	}
+}
+
+// The scenario goes on for two seconds after the facts. A report shows the replicas at the time of the failure.
+func TestFailureHasTheTimeOfItsFacts(t *testing.T) {
+	var deadline time.Duration
+	r := Run(t, configFor(raft.Implementation()), 0, func(c *Cluster) {
+		c.Crash(c.Others(c.CheckOneLeader())...)
+		deadline = c.Now() + c.AfterOutage(c.Timeout())
+		c.Commit(1)
+	})
+	require.InDelta(t, deadline.Seconds(), r.Failure.At.Seconds(), 0.5)
 }
 
 func TestFailureWithUnreadableMessages(t *testing.T) {

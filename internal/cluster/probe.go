@@ -177,20 +177,21 @@ func (c *Cluster) recoverWithout(absent []int, isIdle bool) {
 	if rules.Ask(c.Observer(), func(r *rules.Checker) bool { return len(r.MembersFrom(0)) == 1 }) {
 		c.CheckOneLeader() // Otherwise removed replicas may delay the election.
 	}
-	var undone string
+	var undone *rules.Failure
 	var obstacles rules.Explanation
 	if isIdle {
 		c.CountPromise(Idle)
-		if undone = c.undoneWhileIdle(); undone != "" {
-			obstacles = c.Obstacles() // before the next command removes them
+		if what := c.undoneWhileIdle(); what != "" { // All facts are of the time before the next command.
+			undone = new(c.Failure(rules.Progress, what+". The cluster went on only after the next command"))
+			obstacles = c.Obstacles()
 		}
 	}
 	present := func() int {
 		return len(slices.DeleteFunc(c.Members().Members(), func(i int) bool { return slices.Contains(absent, i) }))
 	}
 	index := c.commitWithin(c.patience(), "", present)
-	if undone != "" {
-		c.FailBecause(c.Failure(rules.Progress, undone+". The cluster went on only after the next command"), obstacles)
+	if undone != nil {
+		c.FailBecause(*undone, obstacles)
 	}
 	if c.Members().Joint() {
 		c.checkLeavesJoint()

@@ -11,6 +11,7 @@ package fields
 import (
 	"cmp"
 	"reflect"
+	"slices"
 	"strings"
 	"sync"
 
@@ -51,6 +52,7 @@ func Reader(translate Translator) func(m *trace.Message, content any) {
 		if r.ok {
 			raft := r.Message
 			m.Raft, m.Guesses, m.FirstIndex = &raft, r.guesses, r.first
+			m.IsEmptySnapshot = raft.Kind == raftiface.MessageInstallSnapshot && hasNoData(content)
 			return
 		}
 		m.Unread = m.Method + describe(content) + r.reason
@@ -117,4 +119,16 @@ func describeFields(t reflect.Type, nested bool) string {
 		fields = append(fields, field.Name+" "+text)
 	}
 	return "{" + strings.Join(fields, ", ") + "}"
+}
+
+// hasNoData reports whether a struct has an empty slice in place of the data of a snapshot.
+func hasNoData(content any) bool {
+	v := indirect(reflect.ValueOf(content))
+	if v.Kind() != reflect.Struct {
+		return false
+	}
+	f, ok := v.Type().FieldByNameFunc(func(name string) bool {
+		return slices.Contains([]string{"data", "snapshot", "snapshotdata"}, normalize(name))
+	})
+	return ok && len(f.Index) == 1 && f.Type == reflect.TypeFor[[]byte]() && v.Field(f.Index[0]).Len() == 0
 }

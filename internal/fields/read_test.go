@@ -251,3 +251,9 @@ func TestEncodedMessages(t *testing.T) {
 	require.Nil(t, reply.Raft, "the kind does not answer the request")
 	require.NotEmpty(t, reply.Unread)
 }
+
+func TestHasNoData(t *testing.T) {
+	require.True(t, hasNoData(&struct{ Data []byte }{}))
+	require.False(t, hasNoData(struct{ Snapshot []byte }{[]byte{1}}))
+	require.False(t, hasNoData(struct{ Peers []byte }{}), "the data may take another way")
+}

@@ -224,7 +224,7 @@ func TestWholeProgram(t *testing.T) {
 	})
 	t.Run("an exit needs a supervisor", func(t *testing.T) {
 		r := run(t, storeRun{bug: "exits-once", steps: kills})
-		requireFailure(t, r, rules.ServerError, "status 1.*no peers yet.*Program.Supervised")
+		requireFailure(t, r, rules.ServerError, "status 1.*no peers yet")
 		require.Nil(t, run(t, storeRun{bug: "exits-once", supervised: true, steps: kills}).Failure)
 	})
 	t.Run("a loop or too much memory ends the run", func(t *testing.T) {

@@ -70,7 +70,7 @@ func TestWhatAPassOfAProgramProves(t *testing.T) {
 	})
 	t.Run("only one server has the data", func(t *testing.T) {
 		requireFailure(t, run(t, "one-copy", 0, "Network"), rules.ServiceLiveness,
-			`none of the servers \[1 2\] has answered a read .* while the servers \[0\] were away.*Program.Copies`)
+			`none of the servers \[1 2\] has answered a read .* while the servers \[0\] were away`)
 	})
 	t.Run("a program that declares one copy passes with a note", func(t *testing.T) {
 		r := run(t, "one-copy", 1, "Network")

@@ -92,6 +92,8 @@ type Losses struct {
 	// Lines has a line for each of the most important losses, and one for the others.
 	Lines     []string
 	HasRename bool
+	// HasWrite means that a file which the program had not removed has lost content.
+	HasWrite bool
 	// AreMinor means that all losses belong to files that the program had removed.
 	AreMinor bool
 }
@@ -121,7 +123,8 @@ func DescribeLosses(losses []disk.Loss) Losses {
 		lines = append(lines, fmt.Sprintf("and %d more changes", len(losses)-most))
 	}
 	hasRename := slices.ContainsFunc(losses, func(l disk.Loss) bool { return l.Op.Kind == disk.Rename })
-	return Losses{lines, hasRename, len(losses) > 0 && rank(losses[0]) == minor}
+	hasWrite := len(losses) > 0 && losses[0].Op.Kind == disk.Write && rank(losses[0]) != minor
+	return Losses{lines, hasRename, hasWrite, len(losses) > 0 && rank(losses[0]) == minor}
 }
 
 // isChange reports whether a record changes a file or a directory.

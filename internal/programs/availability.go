@@ -107,10 +107,8 @@ func (c *Programs) serveWithout(client *port, absent []int, keys ...string) (wer
 		lack = c.awaitReads(client, present, last.Server, keys)
 	}
 	if lack != "" {
-		f := c.failureOfLiveness(fmt.Sprintf("none of the servers %v has %s within %v while the servers %v were away. "+
+		c.failLiveness(fmt.Sprintf("none of the servers %v has %s within %v while the servers %v were away. "+
 			"They are a majority, and there was no other fault", present, lack, c.patience(), absent))
-		f.Context = append(f.Context, "if only some servers vote or have each key, set Program.Copies")
-		c.FailWith(f)
 	}
 	c.evidence.add(rules.ProgramEvidence{Absences: len(absent)})
 	for _, server := range absent {

@@ -239,7 +239,7 @@ func (c *Programs) exited(in *sim.Instance, exit machine.Exit) {
 		c.reportRecovery(in.Node) // Only the first failure counts.
 		f := c.failureOf(fmt.Sprint("server ", in.Node), c.lastLines(in.Node, c.Now()), exit)
 		if f.Property == rules.ServerError && !f.External {
-			f.Causes = append(f.Causes, c.explainExit(in))
+			f.Causes = append(f.Causes, c.explainExit(in)...)
 		}
 		c.Report(f)
 		c.kill(in)

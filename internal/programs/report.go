@@ -209,6 +209,7 @@ func (c *Programs) explainLosses(r *rules.Result) (e rules.Explanation) {
 	if !slices.ContainsFunc(c.servers, func(s *server) bool { return slices.ContainsFunc(s.losses, matters) }) {
 		matters = func(l loss) bool { return from <= l.at && l.at <= to }
 	}
+	writes := 0 // The servers that have lost content come first.
 	for i, s := range c.servers {
 		losses := slices.DeleteFunc(slices.Clone(s.losses), func(l loss) bool { return !matters(l) })
 		isOther := r.Failure.Property == rules.Recovery && i != servers[0]
@@ -223,7 +224,12 @@ func (c *Programs) explainLosses(r *rules.Result) (e rules.Explanation) {
 		if from > 0 {
 			l = losses[0]
 		}
-		e.Causes = append(e.Causes, fmt.Sprintf("the power of server %d failed at %.6fs, and it lost\n  %s",
+		place := len(e.Causes)
+		if l.HasWrite {
+			place, writes = writes, writes+1
+		}
+		e.Causes = slices.Insert(e.Causes, place, fmt.Sprintf(
+			"the power of server %d failed at %.6fs, and it lost\n  %s",
 			i, l.at.Seconds(), strings.Join(l.Lines, "\n  ")))
 	}
 	return e

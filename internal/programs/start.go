@@ -207,16 +207,15 @@ func (c *Programs) checkGetOfMissingKey(client *port) {
 	}
 }
 
-// explainExit says what the test may have to change if a server has exited by itself.
-func (c *Programs) explainExit(in *sim.Instance) string {
-	const supervise = "if a supervisor restarts the program after such an exit, set Program.Supervised"
+// explainExit has the start of a server that has exited before the cluster worked.
+func (c *Programs) explainExit(in *sim.Instance) []string {
 	switch {
 	case c.isInit(in):
-		return "this was the command of Program.Init: " + c.describeStart(in.Node)
+		return []string{"this was the command of Program.Init: " + c.describeStart(in.Node)}
 	case c.hasFormed.Load():
-		return supervise
+		return nil
 	}
-	return c.describeStart(in.Node) + "\n" + supervise
+	return []string{c.describeStart(in.Node)}
 }
 
 // describeStart has the arguments of a server, and the beginning of its log. A program prints an error about a flag

@@ -95,7 +95,7 @@ func writeCauses(w io.Writer, groups []Group) {
 			report += smallerOf(report)
 		}
 		for _, line := range [][2]string{
-			{"size:", g.Size}, {"risk:", riskOf(run, false)}, {"report:", report}, {"replay:", run.Replay},
+			{"size:", g.Size}, {"risk:", riskOf(run)}, {"report:", report}, {"replay:", run.Replay},
 			{"again:", run.Unrepeated},
 		} {
 			if line[1] != "" {

@@ -63,17 +63,13 @@ func TestEachRuleHasARisk(t *testing.T) {
 	}
 }
 
-func TestRiskComparesFaultsWithTheLab(t *testing.T) {
-	risk := func(needs rules.Needs, isLab bool) string {
-		return riskOf(Run{Faults: 2, Failure: &rules.Failure{Property: rules.NoPanic, Needs: &needs}}, isLab)
+// The labs' tests also delay messages, in their own way. So a risk does not say whether they make the faults of a run.
+func TestRiskSaysOnlyWhatRunsHaveShown(t *testing.T) {
+	risk := func(needs rules.Needs) string {
+		return riskOf(Run{Faults: 2, Failure: &rules.Failure{Property: rules.NoPanic, Needs: &needs}})
 	}
-	usual := []rules.Fault{{Kind: "crash"}, {Kind: "network"}}
-	require.Equal(t, crashes, risk(rules.Needs{}, true))
-	require.Equal(t, crashes, risk(rules.Needs{Faults: usual}, false))
-	require.Equal(t, crashes+". It needs no fault", risk(rules.Needs{Faultless: true}, true))
-	require.Equal(t, crashes+". The lab's own tests make such faults, too", risk(rules.Needs{Faults: usual}, true))
-	require.Regexp(t, "never make: duplicated messages, slow disks$",
-		risk(rules.Needs{Faults: append(usual, rules.Fault{Kind: "slow-storage"}), Duplicates: true}, true))
+	require.Equal(t, crashes, risk(rules.Needs{Faults: []rules.Fault{{Kind: "hold"}, {Kind: "block"}}}))
+	require.Equal(t, crashes+". It needs no fault", risk(rules.Needs{Faultless: true}))
 }
 
 func TestObservationWithoutCausesIsCutToItsShare(t *testing.T) {

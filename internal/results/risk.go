@@ -2,8 +2,6 @@ package results
 
 import (
 	"cmp"
-	"slices"
-	"strings"
 
 	"github.com/raftcheck/raftcheck/internal/rules"
 )
@@ -52,8 +50,8 @@ var (
 	}
 )
 
-// riskOf says what a failure can lead to, and how rare its faults are. It returns "" if that is not known.
-func riskOf(run Run, isLab bool) string {
+// riskOf says what a failure can lead to, and whether it needs no fault. It returns "" if that is not known.
+func riskOf(run Run) string {
 	p, needs := run.Failure.Property, run.Failure.Needs
 	risk := cmp.Or(risks[p], classRisks[p.Class()])
 	switch {
@@ -62,37 +60,6 @@ func riskOf(run Run, isLab bool) string {
 		risk += ". This run failed without any fault"
 	case needs != nil && needs.Faultless:
 		risk += ". It needs no fault"
-	case needs != nil && len(needs.Faults) > 0 && isLab:
-		risk += ". " + compareWithLab(needs)
 	}
 	return risk
-}
-
-// unusual has the kinds of faults that the tests of the labs never make. Those tests crash and disconnect servers,
-// and lose and delay messages at random.
-var unusual = map[string]string{
-	"cut":          "links that fail in one direction",
-	"star":         "partial partitions",
-	"hold":         "requests that arrive very late",
-	"block":        "requests that arrive very late",
-	"pause":        "pauses of a server",
-	"slow-storage": "slow disks",
-	"slow-service": "a slow service",
-}
-
-// compareWithLab says whether the tests of the labs make the faults that suffice for a failure.
-func compareWithLab(needs *rules.Needs) string {
-	var names []string
-	if needs.Duplicates {
-		names = append(names, "duplicated messages")
-	}
-	for _, f := range needs.Faults {
-		if name := unusual[f.Kind]; name != "" && !slices.Contains(names, name) {
-			names = append(names, name)
-		}
-	}
-	if names == nil {
-		return "The lab's own tests make such faults, too"
-	}
-	return "This run has real faults that the lab's own tests never make: " + strings.Join(names, ", ")
 }

@@ -15,6 +15,8 @@ type activity struct {
 	led        int          // the latest term in which it sent a message as leader since its start
 	replicated int          // the latest term in which it sent entries, a heartbeat or a snapshot
 	beats      map[int]sent // by follower, the last message that it sent as leader
+	// hasSentData means that it has sent a snapshot with data since its start. The last chunk of one may be empty.
+	hasSentData bool
 
 	committed  int           // a lower bound of its commit index since its start
 	commitTime time.Duration // when it showed this index for the first time
@@ -37,19 +39,21 @@ type election struct {
 type pair struct {
 	ignored  int       // messages in a row with an older term, without any message in return
 	rejected rejection // by a follower, of a leader
+	acked    Entry     // the highest index and the latest term of the acknowledgements that have reached the leader
 	skipped  silence   // by a leader, of a follower
 }
 
 // A rejection counts what happened since a follower last accepted entries of a leader, in its present
 // term. The last rejected entries were after the entry prev, up to the index last, and the last snapshot
-// ended at the index snapshot. The same number of requests in a row had the same prev. Heartbeats only
-// matter for this until the follower rejects a request that is filled with entries.
+// ended at the index snapshot. The same number of requests in a row had the same prev, with no snapshot
+// between them. Heartbeats only matter for this until the follower rejects a request that is filled with entries.
 type rejection struct {
 	entries, snapshots, last, same, snapshot int
 	prev                                     raftiface.EntryID
 	filled                                   bool
 	// laterTerm is the term of the last rejection if the request had an earlier one, otherwise 0.
 	laterTerm int
+	reply     string // see [trace.Message.Content]
 }
 
 // A silence counts the messages that a leader sent to others since its last one to a follower.
@@ -78,7 +82,12 @@ func (m *model) count(s sent) {
 		m.commitsShown = m.commitsShown || s.Kind == raftiface.MessageAppendEntries && s.Commit >= 0
 		if s.Kind == raftiface.MessageInstallSnapshot {
 			r := &m.replicas[s.to].pairs[s.from].rejected
-			r.snapshots, r.snapshot = r.snapshots+1, s.Last.Index
+			r.snapshots, r.snapshot, r.same = r.snapshots+1, s.Last.Index, 0
+			isEmpty := s.event.Message.IsEmptySnapshot
+			if isEmpty && !sender.hasSentData && s.Last.Index > 0 && m.emptySnapshot == nil {
+				m.emptySnapshot = s.event
+			}
+			sender.hasSentData = sender.hasSentData || !isEmpty
 		}
 	case raftiface.MessageAppendEntriesReply:
 		m.countReply(s)
@@ -112,6 +121,7 @@ func (m *model) countReply(s sent) {
 			r.same = 0
 		}
 		r.prev, r.last, r.same, r.filled = request.Prev, last, r.same+1, request.Prev.Index < last
+		r.reply = s.event.Message.Content
 	case s.request == nil || last > 0: // not the answer to a request without any entry
 		*r = rejection{}
 	}

@@ -7,7 +7,7 @@ import (
 	"github.com/raftcheck/raftcheck/raftiface"
 )
 
-// ExplainWrongEntry names the request after which a follower applied an entry that its leader does not have.
+// ExplainWrongEntry names the requests after which a follower applied an entry that its leader does not have.
 func (r *Result) ExplainWrongEntry() (e Explanation) {
 	v := r.Rules.Violation
 	if v == nil || v.Property != StateMachineSafety || r.Failure.Property != v.Property || len(v.Facts) != 2 {
@@ -47,53 +47,41 @@ func appliedAt(events []trace.Event, f Fact) (applied trace.Event, term int) {
 	return applied, term
 }
 
-// describeCommit describes the first request of a later leader that told a replica to commit an entry of a term.
-// It returns "" without such a request, or if the replica may have handled it correctly.
+// describeCommit describes the requests of later leaders that told a replica to commit its entry of a term. It returns
+// "" without such a request, or if the reply to one is not known.
 func describeCommit(events []trace.Event, applied trace.Event, term int) string {
-	var delivery trace.Event
+	pending := map[*trace.Message]bool{}
+	var best *raftiface.Message // of the accepted ones that reach the index, the one that begins first
+	commit := 0
 	for _, e := range events {
 		switch {
-		case e.At > applied.At:
-		case e.Kind == trace.Booted && e.From == applied.From:
-			delivery = trace.Event{}
-		case e.Kind == trace.Delivered && e.To == applied.From && delivery.Kind == 0:
+		case e.Kind == trace.Booted && e.From == applied.From && e.At <= applied.At:
+			clear(pending)
+			best, commit = nil, 0
+		case e.Kind == trace.Delivered && e.To == applied.From && e.At <= applied.At:
 			m := e.Message.Raft
 			if m != nil && m.Kind == raftiface.MessageAppendEntries && m.Term > term && m.Commit >= applied.Index {
-				delivery = e
+				pending[e.Message], commit = true, m.Commit
+			}
+		case e.Kind == trace.Sent && pending[e.Message.Request] && e.Message.Raft != nil:
+			delete(pending, e.Message.Request)
+			m, yes := e.Message.Request.Raft, e.Message.Raft.Yes
+			if yes && lastOf(m).Index >= applied.Index && (best == nil || m.Prev.Index < best.Prev.Index) {
+				best = m
 			}
 		}
 	}
-	if delivery.Kind == 0 {
+	did := fmt.Sprintf("the entry of replica %d has term %d. It received the commit index %d from a later leader",
+		applied.From, term, commit)
+	switch {
+	case commit == 0 || len(pending) > 0:
 		return ""
+	case best == nil:
+		return did + fmt.Sprintf(", but accepted no such request that reaches index %d. It may commit only up to the "+
+			"end of a request that it accepts (Figure 2, AppendEntries, step 5)", applied.Index)
+	case best.Prev.Index < applied.Index:
+		return did + ", and accepted another entry for this index, but applied its old one"
 	}
-	request, reply := delivery.Message.Raft, replyTo(events, delivery.Message)
-	did := fmt.Sprintf("the entry of replica %d has term %d. At %.6fs it received the commit index %d of term %d",
-		applied.From, term, delivery.At.Seconds(), request.Commit, request.Term)
-	switch last := lastOf(request).Index; {
-	case reply == nil:
-		return ""
-	case !reply.Yes && delivery.At == applied.At:
-		return did + ", and rejected that request. It may only take the commit index of a request that it accepts"
-	case !reply.Yes:
-		return ""
-	case last < applied.Index:
-		return did + fmt.Sprintf(", in a request that ends at index %d. It may commit only up to the end of the "+
-			"request, not up to the end of its own log (Figure 2, AppendEntries, step 5)", last)
-	case request.Prev.Index < applied.Index:
-		return did + ", and accepted another entry for this index. It must replace its own entry " +
-			"(Figure 2, AppendEntries, step 3)"
-	}
-	return did + fmt.Sprintf(", and accepted that request, which follows %s. But its log differs from the leader's "+
-		"at index %d. It must compare the previous entry of each request, also of a heartbeat (step 2 in Figure 2)",
-		nameOf(request.Prev), applied.Index)
-}
-
-// replyTo returns the reply that was sent for a request, or nil.
-func replyTo(events []trace.Event, request *trace.Message) *raftiface.Message {
-	for _, e := range events {
-		if e.Kind == trace.Sent && e.Message.Request == request {
-			return e.Message.Raft
-		}
-	}
-	return nil
+	return did + fmt.Sprintf(", and accepted a request that follows %s. But its log differs from the leader's at "+
+		"index %d", nameOf(best.Prev), applied.Index)
 }

@@ -17,7 +17,7 @@ type blame struct {
 	line string
 	// isUnsaved means that a save is missing after the statement. That is usually so in several places.
 	isUnsaved bool
-	// isWhole means that the fact replaces the guesses that the messages allow.
+	// isWhole means that the fact replaces those that the messages show.
 	isWhole bool
 	bug     string // see [Failure.Bug]
 }
@@ -61,7 +61,10 @@ func (b blame) addTo(f *Failure) {
 		f.Causes = nil
 	}
 	if b.fact != "" {
-		f.Causes, f.Line, f.Bug = append([]string{b.fact}, f.Causes...), b.line, b.bug
+		f.Causes, f.Line = append([]string{b.fact}, f.Causes...), b.line
+	}
+	if b.bug != "" || b.line != "" && !b.isUnsaved { // the statement says more than the messages
+		f.Bug = b.bug
 	}
 	if b.isUnsaved {
 		f.Lead = string(PersistBeforeReply)
@@ -207,8 +210,8 @@ func (m *memory) blameCrash(v Variable, since time.Duration) blame {
 	case v != CurrentTerm: // The replica may have changed the others again.
 		return blame{}
 	}
-	return blame{fact: fmt.Sprintf("the replica persisted after its %s had changed. "+
-		"So the saved state lacks the %[1]s, or Make does not restore it, or overwrites it", nouns[v])}
+	return blame{fact: fmt.Sprintf("the replica persisted after its %s had changed, but did not have this %[1]s after "+
+		"its restart", nouns[v])}
 }
 
 // termAt returns the term of the replica at the end of an instant.
@@ -270,8 +273,8 @@ func (c *Checker) blameLeader(replica, term int, at time.Duration) blame {
 	case won == nil:
 		return blame{}
 	case won != role:
-		b := pointTo(role, "had ended its leadership. So the code that sends the request has read the new term, "+
-			"and has not checked the role again. It must read both while it holds its mutex once").whole()
+		b := pointTo(role, "had ended its leadership. The code that sends the request must check the role "+
+			"when it reads the term").whole()
 		b.bug = afterSteppingDown
 		return b
 	case changed != nil && (changed.order > won.order || changed.at == won.at):
@@ -345,7 +348,8 @@ func (c *Checker) blameCommit(s sent) blame {
 			acknowledged = acks[follower]
 		}
 		match := m.histories[slot{MatchIndex, follower}].lastChange(commit.at, nil)
-		if follower != s.from && match != nil && match.value >= commit.value && acknowledged < commit.value {
+		isRecent := match != nil && match.at >= model.replicas[s.from].elections[0].at // a new slice is not reported
+		if follower != s.from && isRecent && match.value >= commit.value && acknowledged < commit.value {
 			return blameFor(match, "set matchIndex of replica %d to %d. In term %d, that replica has acknowledged "+
 				"entries only up to index %d", follower, match.value, s.Term, acknowledged)
 		}

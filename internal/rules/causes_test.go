@@ -1,6 +1,7 @@
 package rules
 
 import (
+	"cmp"
 	"strings"
 	"testing"
 	"time"
@@ -50,15 +51,15 @@ func TestCausesNeedEvidence(t *testing.T) {
 		cause  string
 	}{
 		"second vote":          {func(s *script) { vote(s, 1, 4, 2); vote(s, 3, 4, 2) }, ""},
-		"vote of a candidate":  {func(s *script) { vote(s, 1, 4, 2); vote(s, 3, 1, 2) }, "must record its own vote"},
-		"vote of a leader":     {func(s *script) { vote(s, 2, 0, 1) }, "became leader in between"},
+		"vote of a candidate":  {func(s *script) { vote(s, 1, 4, 2); vote(s, 3, 1, 2) }, ""},
+		"vote of a leader":     {func(s *script) { vote(s, 2, 0, 1) }, ""},
 		"vote after heartbeat": {func(s *script) { vote(s, 2, 1, 1) }, "a message of the leader of term 1"},
 
 		"lost entry": {func(s *script) { s.request(1, 2, requestVote(2, Entry{}), nil) }, ""},
 		"lost in a crash": {func(s *script) {
 			s.restart(1)
 			s.request(1, 2, requestVote(2, Entry{}), nil)
-		}, "crashed at"},
+		}, "replica 1 crashed"},
 		"old leader obeyed": {func(s *script) {
 			s.elect(1, 2, entry(1, 1), 2, 3)
 			s.request(1, 3, appendEntries(2, entry(1, 1), 1, 2), yes(2))
@@ -69,7 +70,7 @@ func TestCausesNeedEvidence(t *testing.T) {
 			s.elect(1, 2, entry(1, 1), 2, 3)
 			s.request(1, 3, appendEntries(2, entry(1, 1), 1, 2), yes(2))
 			s.request(3, 2, requestVote(3, entry(5, 1)), nil)
-		}, "also remove all entries after it"},
+		}, ""},
 		"vote that no truncation excuses": {func(s *script) {
 			s.request(0, 1, appendEntries(1, entry(1, 1), 1, 1), yes(1))
 			s.request(0, 1, appendEntries(1, entry(1, 1), 1), yes(1))
@@ -79,7 +80,7 @@ func TestCausesNeedEvidence(t *testing.T) {
 			s.request(0, 3, appendEntries(1, entry(1, 1), 1, 1), yes(1))
 			s.elect(1, 2, entry(1, 1), 2, 4)
 			s.requestUnsaved(1, 3, appendEntries(2, entry(1, 1), 1, 2), yes(2))
-		}, "did not replace that entry"},
+		}, "had received an entry of an earlier term"},
 	} {
 		s := elected()
 		c.events(s)
@@ -93,10 +94,10 @@ func TestCausesNeedEvidence(t *testing.T) {
 // Replica 0 has an entry of term 1 at index 2, and applies it after a request of the next leader.
 func TestExplainWrongEntry(t *testing.T) {
 	for cause, request := range map[string]*trace.Message{
-		"in a request that ends at index 1":  appendEntries(2, entry(1, 1), 2),
-		"It must replace its own entry":      appendEntries(2, entry(1, 1), 2, 2),
-		"It must compare the previous entry": appendEntries(2, entry(2, 2), 2),
-		"":                                   appendEntries(2, entry(1, 1), 1),
+		"no such request that reaches index 2": appendEntries(2, entry(1, 1), 2),
+		"but applied its old one":              appendEntries(2, entry(1, 1), 2, 2),
+		"its log differs from the leader's":    appendEntries(2, entry(2, 2), 2),
+		"":                                     appendEntries(2, entry(1, 1), 1),
 	} {
 		s := elected()
 		s.command(trace.Accepted, 0, "old", entry(2, 1))
@@ -167,14 +168,10 @@ func TestObstaclesNeedEvidence(t *testing.T) {
 		}
 	}
 	for want, events := range map[string]func(s *script){
-		"the leader must send earlier entries": func(s *script) { reject(s, 2) },
-		"the leader must send InstallSnapshot": func(s *script) {
+		"the leader has repeated the request that follows entry 1 (term 1) 20 times": func(s *script) { reject(s, 2) },
+		"That entry is in the leader's snapshot": func(s *script) {
 			s.command(trace.Compacted, 0, "", entry(1, 0))
 			reject(s, 2)
-		},
-		"which replica 3 had acknowledged to this leader. It crashed": func(s *script) {
-			s.restart(3)
-			reject(s, 3)
 		},
 		"replica 0 received a reply of term 2": func(s *script) {
 			s.show(0, 1, true)
@@ -223,41 +220,30 @@ func TestRequestWithoutTerm(t *testing.T) {
 	require.NotContains(t, f.String(), "persisted")
 }
 
-func TestShownTermIsLostInACrash(t *testing.T) {
-	for _, crashes := range []bool{true, false} {
-		s := elected()
-		s.restart(2)
-		s.show(2, 3, false)
-		if crashes {
-			s.restart(2)
-		}
-		s.show(2, 1, false)
-		r := s.result()
-		require.Equal(t, TermMonotonicity, r.Failure.Property)
-		causes := strings.Join(r.ExplainLoweredTerm().Causes, "\n")
-		require.Equal(t, crashes, strings.Contains(causes, "had not persisted term 3"), causes)
-	}
-}
-
-func TestWrongLastLogTerm(t *testing.T) {
-	l := newMessageLog(3)
-	bug := func() string {
-		r := &Result{Failure: &Failure{Property: LeaderCompleteness, At: time.Minute}, Rules: *l.checker}
-		return r.ExplainLastLogTerm().Bug
-	}
-	l.event(trace.Sent, 0, 1, requestVote(5, entry(3, 4)))
-	require.Empty(t, bug())
-	l.event(trace.Sent, 0, 1, requestVote(6, entry(3, 6)))
-	require.Equal(t, "Wrong LastLogTerm", bug())
-}
-
 func TestLossesNearASnapshot(t *testing.T) {
 	l := newMessageLog(3)
-	had := statement{term: 5, entry: entry(9, 5), event: &trace.Event{At: time.Second}}
-	require.Contains(t, l.loss(1, had, &Entry{Index: 9}), "LastLogTerm must be the term of the snapshot's last entry")
-	require.Empty(t, l.loss(1, had, &Entry{Index: 8, Term: 5}))
-	had.beganInSnapshot = true
-	require.Contains(t, l.loss(1, had, &Entry{Index: 8, Term: 5}), "a request that began inside its snapshot")
+	loss := func(last Entry) string {
+		had := statement{term: 5, entry: entry(9, 5), event: &trace.Event{At: time.Second}}
+		return strings.Join(l.addLoss(&InvalidMessage{}, 1, had, &last).Facts, "\n")
+	}
+	require.Contains(t, loss(entry(9, 0)), "LastLogTerm must be the term of the last entry")
+	require.Empty(t, loss(entry(8, 5)))
 	l.replicas[1].installed = entry(7, 5)
-	require.Contains(t, l.loss(1, had, &Entry{}), "must include the entries in the snapshot")
+	require.Equal(t, "it has received a snapshot up to index 7", loss(Entry{}))
+}
+
+// A Raft can have both bugs, and a summary must not hide one behind the other.
+func TestVoteLostInACrashHasItsOwnName(t *testing.T) {
+	for _, bug := range []string{"", oneVoteAcrossCrash} {
+		s := elected()
+		if bug != "" {
+			s.restart(1)
+		}
+		s.request(2, 1, requestVote(1, entry(1, 1)), yes(1))
+		require.Equal(t, bug, s.result().Failure.Bug)
+
+		r := s.result(OneVote)
+		r.Failure = &Failure{Property: ElectionSafety}
+		require.Equal(t, cmp.Or(bug, string(OneVote)), r.ExplainDoubleVote().Bug)
+	}
 }

@@ -80,7 +80,12 @@ func (s *safety) accept(r *instance, call startCall, e trace.Event) {
 	}
 	switch {
 	case call.highest.Kind != 0 && call.highest.Term == e.Term && call.highest.Index >= e.Index:
-		s.violated(LeaderAppendOnly, e.At, factOf(call.highest), factOf(e))
+		when := "twice"
+		if call.highest.Index > e.Index {
+			when = fmt.Sprint("after index ", call.highest.Index)
+		}
+		s.violated(StartIndex, e.At, factOf(call.highest),
+			factOf(e, fmt.Sprintf(". So Start returned index %d %s in term %d", e.Index, when, e.Term)))
 	case ok && first.Text != e.Text && first.At >= r.start:
 		s.violated(LogMatching, e.At, factOf(first), factOf(e))
 	}

@@ -9,7 +9,7 @@ import (
 	"github.com/raftcheck/raftcheck/raftiface"
 )
 
-// ExplainDelivery explains why a replica gave its service an old snapshot or an old command, or skipped a command.
+// ExplainDelivery explains why a replica gave its service an old snapshot, or skipped a command.
 func (r *Result) ExplainDelivery() (e Explanation) {
 	v := r.Rules.Violation
 	if v == nil || r.Failure.Property != v.Property || len(v.Facts) != 2 {
@@ -19,8 +19,6 @@ func (r *Result) ExplainDelivery() (e Explanation) {
 	switch first, second := v.Facts[0], v.Facts[1]; {
 	case v.Property == SnapshotMonotonicity:
 		cause, e.AnyOrder = r.serviceOf(second).describeOldSnapshot(min(first.Index, second.Index))
-	case v.Property == ApplyOrder && r.Failure.Line == "":
-		cause = r.describeRepetition(first, second)
 	case v.Property == StateMachineSafety && first.Index < second.Index:
 		cause = r.describeGap(second, first.Index)
 	case v.Property == StateMachineSafety && second.Index < first.Index:
@@ -35,7 +33,6 @@ func (r *Result) ExplainDelivery() (e Explanation) {
 // A service has what a replica has received and delivered since its last start.
 type service struct {
 	replica   int
-	restarted bool
 	arrivals  []trace.Event // of InstallSnapshot
 	delivered []trace.Event // commands, configurations and snapshots
 }
@@ -52,7 +49,7 @@ func (r *Result) serviceOf(f Fact) service {
 			}
 		case e.From != f.Replica:
 		case e.Kind == trace.Halted:
-			s = service{replica: f.Replica, restarted: true}
+			s = service{replica: f.Replica}
 		case e.Kind == trace.Applied, e.Kind == trace.Configured, e.Kind == trace.Installed:
 			s.delivered = append(s.delivered, e)
 		}
@@ -93,79 +90,31 @@ func (s service) describeOldSnapshot(index int) (cause string, arrivedOld bool) 
 		return "", false
 	case late > 0:
 		return fmt.Sprintf("the snapshot arrived at %.6fs, when replica %d had already applied later entries. "+
-			"It must compare the snapshot with its commit index, not only with its last snapshot",
-			late.Seconds(), s.replica), true
+			"It must ignore such a snapshot", late.Seconds(), s.replica), true
 	}
-	return fmt.Sprintf("the snapshot arrived at %.6fs, and replica %d delivered index %d before it. "+
-		"One goroutine must deliver all commands and snapshots, and skip a snapshot that has become old",
+	return fmt.Sprintf("the snapshot arrived at %.6fs, and replica %d delivered index %d before it",
 		early.Seconds(), s.replica, later.Index), false
 }
 
-// describeRepetition names the election after which a replica began again with the first command in its log.
-func (r *Result) describeRepetition(before, again Fact) string {
-	start, won := 0, trace.Event{}
-	for _, e := range r.Trace.Events() {
-		switch {
-		case e.From != again.Replica || e.At > again.At:
-		case e.Kind == trace.Compacted, e.Kind == trace.Installed, e.Kind == trace.Restored:
-			start = e.Index
-		case e.Kind == trace.Shown && e.Leader && e.At > before.At && e.Term > won.Term:
-			won = e
-		}
-	}
-	isAgain := func(e trace.Event) bool { return e.Index == again.Index && e.At < again.At }
-	switch s := r.serviceOf(again); {
-	case s.restarted && len(s.delivered) <= 1 && again.Index <= start:
-		return "after a restart, the last applied index must begin at the index of the snapshot"
-	case won.Kind != 0 && again.Index == start+1:
-	case slices.ContainsFunc(s.delivered, isAgain):
-		return fmt.Sprintf("replica %d had applied index %d before, and has not restarted since then. "+
-			"It must apply only entries after lastApplied, and increase lastApplied before it releases its mutex",
-			again.Replica, again.Index)
-	default:
-		return ""
-	}
-	return fmt.Sprintf("replica %d became leader of term %d in between, and began again with its first entry. "+
-		"An election must not reset commitIndex or lastApplied (Figure 2)", again.Replica, won.Term)
-}
-
-// describeGap says why a replica applied a command, but not the one at an earlier index. It returns "" without
-// evidence.
+// describeGap names the snapshot with which a replica should have passed an index, or returns "".
 func (r *Result) describeGap(applied Fact, skipped int) string {
-	s := r.serviceOf(applied)
-	if s.restarted && (len(s.delivered) == 0 || s.delivered[0].Index >= applied.Index) && len(s.arrivals) == 0 {
-		return "after a restart, it must apply everything after its snapshot again, because lastApplied is volatile " +
-			"(Figure 2)"
-	}
-	for _, e := range s.arrivals {
+	for _, e := range r.serviceOf(applied).arrivals {
 		if last := e.Message.Raft.Last.Index; skipped <= last && last < applied.Index {
-			return fmt.Sprintf("replica %d received a snapshot up to index %d at %.6fs, and had not delivered it. "+
-				"It must deliver the snapshot before the commands after it, from the same goroutine",
-				s.replica, last, e.At.Seconds())
+			return fmt.Sprintf("replica %d received a snapshot up to index %d at %.6fs, and had not delivered it",
+				applied.Replica, last, e.At.Seconds())
 		}
 	}
-	isFirst := len(s.delivered) == 0 || s.delivered[0].Index >= applied.Index
-	isComplete := r.Rules.Sent > 0 && r.Rules.Read == r.Rules.Sent && len(r.Trace.Events()) == r.Trace.Len()
-	if s.restarted && isFirst || !isComplete || r.termsAt(skipped) != 1 {
-		return ""
-	}
-	return fmt.Sprintf("replica %d skipped index %d, and received no snapshot that replaces it. Either it increased "+
-		"lastApplied too far, or it dropped the command because the service did not take it at once",
-		s.replica, skipped)
+	return ""
 }
 
-// termsAt returns how many different entries leaders have sent for an index. Of several, one may be a no-op, which a
-// replica need not deliver.
-func (r *Result) termsAt(index int) int {
-	terms := map[int]bool{}
-	for _, e := range r.events(trace.Sent) {
-		if m := e.Message.Raft; m != nil {
-			for _, entry := range m.Entries {
-				if entry.Index == index {
-					terms[entry.Term] = true
-				}
-			}
-		}
+// ExplainSendOrder names the statement of a lab that sent commands to its service out of order. In a run of a service,
+// no event shows what a Raft applies.
+func (r *Result) ExplainSendOrder() Explanation {
+	follows := []Property{ApplyOrder, StateMachineSafety, Linearizability, ServiceLiveness}
+	a := r.Rules.variables.sends.disorder
+	if a == nil || a.at > r.Moment() || r.Failure.Line != "" || !slices.Contains(follows, r.Failure.Property) {
+		return Explanation{}
 	}
-	return len(terms)
+	cause := pointTo(a, "sent the command at index %d to its service after the one at index %d", a.value, a.before)
+	return Explanation{Bug: string(ApplyOrder), Causes: []string{cause.fact}}
 }

@@ -1,5 +1,5 @@
 // Package rules checks a run from its events. It has all properties that raftcheck checks (properties.go), and finds
-// the likely cause of a failure.
+// the facts that explain a failure. A fact says what the events show, and never what the code may have done.
 //
 // An [Observer] receives the events while the run goes on, and keeps the first [Failure]. Two parts find it:
 //   - safety.go and commands.go check what replicas return and apply.

@@ -17,9 +17,7 @@ func checkTerm(m *model, s sent) *InvalidMessage {
 			}
 			return s.invalid(before.event,
 				"replica %d is in term %d after its restart, but at %.6fs, before the restart, it was in term %d",
-				s.from, s.Term, before.event.At.Seconds(), before.term).
-				because(fmt.Sprintf("replica %d crashed at %.6fs, and probably had not persisted its term",
-					s.from, r.haltedAt.Seconds()))
+				s.from, s.Term, before.event.At.Seconds(), before.term)
 		}
 		return nil
 	}
@@ -62,17 +60,9 @@ func checkRestriction(m *model, s sent) *InvalidMessage {
 	if !s.votes() || !r.lacks(s.request.Term, s.request.Last) {
 		return nil
 	}
-	cause := ""
-	if !isAfter(r.shorter.entry, s.request.Last) { // otherwise the shorter log would not excuse the vote either
-		cause = m.truncation(s.from)
-	}
-	if cause == "" && r.has.beganInSnapshot && r.haltedAt < r.has.event.At {
-		cause = describeSkip(s.from)
-	}
 	return s.invalid(r.has.event, "replica %d votes for replica %d in term %d. But replica %[2]d has %[4]s, "+
 		"and replica %[1]d had %[5]s at %.6[6]fs. No later leader has overwritten that entry",
-		s.from, s.to, s.request.Term, logUpTo(s.request.Last), nameOf(r.has.entry), r.has.event.At.Seconds()).
-		because(cause)
+		s.from, s.to, s.request.Term, logUpTo(s.request.Last), nameOf(r.has.entry), r.has.event.At.Seconds())
 }
 
 func checkOneVote(m *model, s sent) *InvalidMessage {
@@ -93,8 +83,13 @@ func checkOneVote(m *model, s sent) *InvalidMessage {
 	if b.candidate == s.from {
 		does = "requests votes for itself"
 	}
-	return s.invalid(given.event, "replica %d %s in term %d, but voted for replica %d in the same term at %.6fs",
-		s.from, does, b.term, given.candidate, given.event.At.Seconds()).because(m.secondVote(s, b, given))
+	first := fmt.Sprint("replica ", given.candidate)
+	if given.candidate == s.from {
+		first = "itself"
+	}
+	invalid := s.invalid(given.event, "replica %d %s in term %d, but voted for %s in the same term at %.6fs",
+		s.from, does, b.term, first, given.event.At.Seconds())
+	return m.addSecondVote(invalid, s, b, given)
 }
 
 func checkOneLeader(m *model, s sent) *InvalidMessage {

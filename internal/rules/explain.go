@@ -15,7 +15,7 @@ import (
 // ExplainDoubleVote names a vote for two candidates as the cause of two leaders, if the run ignored that rule.
 func (r *Result) ExplainDoubleVote() (e Explanation) {
 	if m := r.Rules.tolerated(OneVote); m != nil && r.Failure.Property == ElectionSafety {
-		e.Bug, e.Line, e.Causes = string(m.Rule), m.blame.line, m.explained()
+		e.Bug, e.Line, e.Causes = m.name(), m.blame.line, m.explained()
 	}
 	return e
 }
@@ -41,7 +41,7 @@ func (r *Result) ExplainBrokenRule() (e Explanation) {
 	if i := slices.IndexFunc(r.Rules.Tolerated, r.mayFollowFrom); i >= 0 {
 		m := r.Rules.Tolerated[i]
 		if e.Line, e.Bug = m.blame.line, m.blame.bug; e.Line == "" {
-			e.Lead = string(m.Rule)
+			e.Lead = m.name()
 		}
 		if r.ExplainDoubleVote().Bug == "" {
 			e.Causes = []string{fmt.Sprintf("before that, at %.6fs, a message broke the rule %s: %s",
@@ -79,8 +79,8 @@ func (r *Result) hasUnelectedLeader() bool {
 	return c.First != nil && c.unelected(c.First.Event.From, c.First.Event.Message.Raft.Term) != nil
 }
 
-// ExplainLostState names a restart after a reply that was not persisted, if the run ignored that rule. A save between
-// the two has probably stored what the reply relied on.
+// ExplainLostState names a restart after a reply that was not persisted, if the run ignored that rule, and no save
+// is known to have followed the reply.
 func (r *Result) ExplainLostState() Explanation {
 	m := r.Rules.firstTolerated(PersistBeforeReply)
 	if m == nil || r.Failure.Line != "" {
@@ -95,7 +95,7 @@ func (r *Result) ExplainLostState() Explanation {
 		case e.Kind == trace.Halted:
 			crash = e
 		case e.Kind == trace.Booted:
-			cause := fmt.Sprintf("replica %d crashed at %.6fs, and probably lost its state: %s",
+			cause := fmt.Sprintf("replica %d crashed at %.6fs, after a message that it had not persisted: %s",
 				e.From, crash.At.Seconds(), strings.Join(m.explained(), "\n"))
 			return Explanation{Bug: string(m.Rule), Causes: []string{cause}}
 		}
@@ -111,9 +111,8 @@ func (r *Result) ExplainMisplacedEntries() (e Explanation) {
 	for _, m := range r.Rules.models {
 		if sent := m.misplaced; sent != nil && sent.At <= r.Moment() {
 			return Explanation{Bug: misplacedEntries, Causes: []string{fmt.Sprintf(
-				"at %.6fs replica %d sent PrevLogIndex %d with entries that begin at index %d. It must choose "+
-					"both while it holds its mutex once", sent.At.Seconds(), sent.From,
-				sent.Message.Raft.Prev.Index, sent.Message.FirstIndex)}}
+				"at %.6fs replica %d sent PrevLogIndex %d with entries that begin at index %d",
+				sent.At.Seconds(), sent.From, sent.Message.Raft.Prev.Index, sent.Message.FirstIndex)}}
 		}
 	}
 	return e
@@ -129,8 +128,8 @@ func (r *Result) ExplainLastLogTerm() (e Explanation) {
 		if sent := m.wrongLast; sent != nil && sent.At <= r.Moment() {
 			request := sent.Message.Raft
 			return Explanation{Bug: "Wrong LastLogTerm", Causes: []string{fmt.Sprintf(
-				"at %.6fs replica %d requested votes in term %d with LastLogTerm %d, which no entry can have yet. "+
-					"It must send the term of its last entry, not its current term (§5.4.1)",
+				"at %.6fs replica %d requested votes in term %d with LastLogTerm %d, but that term had no leader yet. "+
+					"It must send the term of its last entry (§5.4.1)",
 				sent.At.Seconds(), sent.From, request.Term, request.Last.Term)}}
 		}
 	}
@@ -139,6 +138,27 @@ func (r *Result) ExplainLastLogTerm() (e Explanation) {
 
 // misplacedEntries is the bug of leaders whose entries do not follow the previous entry of their request.
 const misplacedEntries = "Misplaced Entries"
+
+// ErasedSnapshot is the bug of replicas that have compacted their log, and lack the data of their snapshot.
+const ErasedSnapshot = "Erased Snapshot"
+
+// ExplainEmptySnapshot names a snapshot without data, unless an election has failed the run.
+func (r *Result) ExplainEmptySnapshot() (e Explanation) {
+	for _, m := range r.Rules.models {
+		sent := m.emptySnapshot
+		if sent == nil || sent.At > r.Moment() || slices.Contains(electionRules, r.Failure.Property) {
+			continue
+		}
+		cause := fmt.Sprintf("at %.6fs replica %d sent a snapshot of 0 bytes up to index %d",
+			sent.At.Seconds(), sent.From, sent.Message.Raft.Last.Index)
+		isCrash := func(e trace.Event) bool { return e.From == sent.From && e.At < sent.At }
+		if slices.ContainsFunc(r.events(trace.Halted), isCrash) {
+			cause += ", after a restart"
+		}
+		return Explanation{Bug: ErasedSnapshot, Causes: []string{cause}}
+	}
+	return e
+}
 
 // ExplainOldTerm names the request whose term a replica has not adopted.
 func (r *Result) ExplainOldTerm() (e Explanation) {
@@ -154,26 +174,6 @@ func (r *Result) ExplainOldTerm() (e Explanation) {
 		if d.To == behind.Replica && d.At <= behind.At && m != nil && replicates(m) && m.Term > term {
 			e.Causes = []string{fmt.Sprintf("at %.6fs replica %d received %s of term %d, and stayed in term %d. "+
 				"This handler must adopt a later term, too", d.At.Seconds(), d.To, d.Message.Method, m.Term, term)}
-		}
-	}
-	return e
-}
-
-// ExplainLoweredTerm names the reply or the crash after which a term decreased.
-func (r *Result) ExplainLoweredTerm() (e Explanation) {
-	if r.Failure.Property == TermMonotonicity || r.Failure.Property == OneVote {
-		if cause := loweredTerm(r.Trace.Events()); cause != "" {
-			e.Causes = []string{cause}
-		}
-	}
-	if v := r.Rules.Violation; v != nil && v.Property == TermMonotonicity && r.Failure.Property == v.Property {
-		before, after := v.Facts[0], v.Facts[1]
-		for _, crash := range r.events(trace.Halted) {
-			if crash.From == after.Replica && before.At <= crash.At && crash.At <= after.At && e.Causes == nil {
-				e.Causes = []string{fmt.Sprintf("replica %d crashed at %.6fs, and probably had not persisted term %d, "+
-					"or did not read it again. It must persist each change of its term, also as a candidate",
-					crash.From, crash.At.Seconds(), before.Term)}
-			}
 		}
 	}
 	return e
@@ -202,33 +202,4 @@ func (r *Result) describeLeaders(at time.Duration) string {
 		}
 	}
 	return fmt.Sprintf("observed leaders at %.6fs: %s", at.Seconds(), cmp.Or(strings.Join(leaders, ", "), "none"))
-}
-
-// loweredTerm returns the reply after which a running replica went back to an earlier term. It
-// returns "" if no replica did so, or if the reason is another one.
-func loweredTerm(events []trace.Event) string {
-	shown := map[int]int{}         // by replica, its term
-	later := map[int]trace.Event{} // by replica, the last reply with a later term than the request
-	for _, e := range events {
-		switch e.Kind {
-		case trace.Halted:
-			delete(shown, e.From)
-		case trace.Delivered:
-			m := e.Message
-			if m.Raft != nil && m.Request != nil && m.Request.Raft != nil && m.Raft.Term > m.Request.Raft.Term {
-				later[e.To] = e
-			}
-		case trace.Shown:
-			if reply := later[e.From]; e.Term < shown[e.From] && reply.Message != nil {
-				sent, received := reply.Message.Request.Raft.Term, reply.Message.Raft.Term
-				if e.Term == sent || e.Term == received {
-					return fmt.Sprintf("at %.6fs replica %d received a reply of term %d to its request of term %d, "+
-						"and probably went back to term %d. It may only adopt a later term than its current one",
-						reply.At.Seconds(), e.From, received, sent, e.Term)
-				}
-			}
-			shown[e.From] = e.Term
-		}
-	}
-	return ""
 }

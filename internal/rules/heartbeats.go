@@ -40,8 +40,7 @@ func (o *Observer) CheckHeartbeats(replica int, heartbeat time.Duration, isDelay
 			"replica %d was leader of term %d from %.6fs to %.6fs, but sent no message in this time",
 			replica, l.term, l.since.Seconds(), now.Seconds())}
 		if led > 0 {
-			facts = append(facts, fmt.Sprintf("it sent heartbeats as leader of term %d. "+
-				"Probably their timer or goroutine ended with that term, and did not start again", led))
+			facts = append(facts, fmt.Sprintf("it had sent heartbeats as leader of term %d", led))
 		}
 		f := Failure{Property: Heartbeats, At: now, What: facts[:1], Causes: facts[1:]}
 		if votes := c.unelected(replica, l.term); votes != nil { // it was right to be silent, but not to lead

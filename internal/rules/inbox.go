@@ -50,6 +50,12 @@ func (m *model) deliver(e trace.Event, raft *raftiface.Message) {
 	if own := m.shown[e.To].Term; isReply && raft.Term > own && r.later.term <= own {
 		r.later.term, r.later.at = raft.Term, e.At
 	}
+	if s := m.read(e); s.acceptsEntries() || raft.Kind == raftiface.MessageInstallSnapshotReply && s.request != nil {
+		acked, got := &m.replicas[e.From].pairs[e.To].acked, Entry{Index: lastOf(s.request).Index, Term: s.request.Term}
+		if isAfter(got, *acked) {
+			*acked = got
+		}
+	}
 	switch {
 	case replicates(raft):
 		if raft.Term < m.shown[e.To].Term {

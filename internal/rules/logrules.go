@@ -2,7 +2,6 @@ package rules
 
 import (
 	"fmt"
-	"math"
 	"slices"
 
 	"github.com/raftcheck/raftcheck/raftiface"
@@ -14,10 +13,10 @@ import (
 func checkAcknowledged(m *model, s sent) *InvalidMessage {
 	r := m.replicas[s.from]
 	if s.Kind == raftiface.MessageRequestVote && r.lacks(s.Term, s.Last) {
-		return s.invalid(r.has.event, "replica %d requests votes in term %d with %s. "+
+		invalid := s.invalid(r.has.event, "replica %d requests votes in term %d with %s. "+
 			"But it had %s at %.6fs, and no later leader has overwritten that entry",
-			s.from, s.Term, logUpTo(s.Last), nameOf(r.has.entry), r.has.event.At.Seconds()).
-			because(m.loss(s.from, r.has, &s.Last))
+			s.from, s.Term, logUpTo(s.Last), nameOf(r.has.entry), r.has.event.At.Seconds())
+		return m.addLoss(invalid, s.from, r.has, &s.Last)
 	}
 	last := r.acknowledged
 	if s.Kind != raftiface.MessageAppendEntriesReply || s.accepts() || s.request == nil || last.event == nil ||
@@ -31,9 +30,10 @@ func checkAcknowledged(m *model, s sent) *InvalidMessage {
 	if !sameLeader || !isLater || len(s.request.Entries) == 0 {
 		return nil
 	}
-	return s.invalid(last.event,
+	invalid := s.invalid(last.event,
 		"replica %d rejects entries after %s, but acknowledged that entry to the same leader at %.6fs",
-		s.from, nameOf(last.entry), last.event.At.Seconds()).because(m.loss(s.from, last, nil))
+		s.from, nameOf(last.entry), last.event.At.Seconds())
+	return m.addLoss(invalid, s.from, last, nil)
 }
 
 // checkAppendOnly checks that a leader does not replace entries of its log. If an entry has a
@@ -50,7 +50,7 @@ func checkAppendOnly(m *model, s sent) *InvalidMessage {
 			does, cause := "has", ""
 			if s.Kind == raftiface.MessageInstallSnapshot {
 				does = "sends a snapshot up to"
-				cause = "the term of a snapshot must be that of its last entry, not the current term"
+				cause = "the term of a snapshot must be that of its last entry"
 			}
 			return s.invalid(there.event, "replica %d, the leader of term %d, %s %s, but at %.6fs, in the same term, "+
 				"it had an entry of term %d at this index",
@@ -74,21 +74,14 @@ func checkLogMatching(m *model, s sent) *InvalidMessage {
 	return nil
 }
 
-// describeAlias returns the likely cause if a request has an entry of a later term than its own, or "".
+// describeAlias says if a request has an entry of a later term than its own.
 func describeAlias(s sent) string {
-	i := slices.IndexFunc(s.Entries, func(e Entry) bool { return e.Term > s.Term })
-	const built = "Or the sender took its term and its entries at different times, and did not check the term again"
-	switch {
-	case s.Prev.Term > s.Term:
-		return fmt.Sprintf("this request of term %d follows %s. "+
-			"So the sender has combined an old term with its new log. "+
-			"It must check its term again when it builds the request",
-			s.Term, nameOf(s.Prev))
-	case i < 0:
-		return ""
+	for _, e := range placed(s.Message) {
+		if e.Term > s.Term {
+			return fmt.Sprintf("this request of term %d has %s, which is of a later term", s.Term, nameOf(e))
+		}
 	}
-	return fmt.Sprintf("this request of term %d contains %s. Either its entries are a slice of the log, which has "+
-		"changed since then: copy them. %s", s.Term, nameOf(s.Entries[i]), built)
+	return ""
 }
 
 func checkConsistency(m *model, s sent) *InvalidMessage {
@@ -115,13 +108,10 @@ func checkPersisted(m *model, s sent) *InvalidMessage {
 			continue
 		}
 		cause := r.replaced(s.from, entry)
-		switch first, snapshot := s.request.Prev.Index+1, max(r.compacted, r.installed.Index); {
-		case cause != "":
-		case snapshot == math.MaxInt:
-			cause = "if the request starts in its snapshot, it may skip only the entries in the snapshot"
-		case first <= snapshot:
-			cause = fmt.Sprintf("the request starts at index %d, and replica %d has a snapshot up to index %d. "+
-				"It may skip only the entries in the snapshot", first, s.from, snapshot)
+		first, snapshot := s.request.Prev.Index+1, r.snapshot()
+		if cause == "" && first <= snapshot {
+			cause = fmt.Sprintf("the request starts at index %d, and replica %d has a snapshot up to index %d",
+				first, s.from, snapshot)
 		}
 		return s.invalid(nil, "replica %d acknowledges %s, but has not stored it: the replica has persisted nothing %s",
 			s.from, nameOf(entry), s.since("it received this entry")).because(cause)

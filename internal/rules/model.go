@@ -2,6 +2,7 @@ package rules
 
 import (
 	"maps"
+	"math"
 	"time"
 
 	"github.com/raftcheck/raftcheck/labrpc/trace"
@@ -40,6 +41,8 @@ type model struct {
 	elected []time.Duration // when replicas became leader
 	// wrongLast is the last request for votes whose last entry cannot exist yet, or nil.
 	wrongLast *trace.Event
+	// emptySnapshot is the first snapshot without data, or nil.
+	emptySnapshot *trace.Event
 	// misplaced is the last request whose entries have other indexes than their place shows, or nil.
 	misplaced  *trace.Event
 	wellPlaced map[int]int // by term, the last entry that was sent in its place
@@ -83,6 +86,14 @@ func newReplica(replicas int) *replica {
 		},
 		activity: activity{beats: map[int]sent{}, pairs: make([]pair, replicas)},
 	}
+}
+
+// snapshot returns the highest index of a snapshot that a replica is known to have taken or received.
+func (r *replica) snapshot() int {
+	if r.compacted == math.MaxInt { // see [Config.Compacts]
+		return r.installed.Index
+	}
+	return max(r.compacted, r.installed.Index)
 }
 
 // A leader is the leader of a term.
@@ -185,7 +196,7 @@ func (m *model) halt(number int, at time.Duration) {
 	r := m.replicas[number]
 	r.halted, r.haltedAt, r.beforeCrash, r.has = true, at, r.highest, r.acknowledged
 	r.firstTerm, r.applied, r.led, r.committed, r.received, r.contacts = 0, 0, 0, 0, 0, [2]time.Duration{}
-	r.leadership, r.later.term = leadership{}, 0
+	r.leadership, r.later.term, r.hasSentData = leadership{}, 0, false
 	maps.DeleteFunc(r.votes, func(term int, given vote) bool {
 		l := m.leaders[term]
 		return given.candidate == number && (l == nil || l.replica != number)

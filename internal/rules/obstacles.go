@@ -39,7 +39,7 @@ type Conditions struct {
 	Heartbeat, ElectionTimeout time.Duration
 }
 
-// Obstacles returns the likely reasons why a cluster makes no progress, as far as the events show them.
+// Obstacles returns what the events show about a cluster that makes no progress.
 func (c *Checker) Obstacles(now Conditions) (e Explanation) {
 	for i, m := range c.models {
 		voters := m.members.at(0).Voters
@@ -104,9 +104,7 @@ func (o *obstacles) findShortLeaderships() {
 	before, _ := slices.BinarySearch(o.elected, o.Quiet)
 	n, lasted := len(o.elected)-before, o.Now-o.Quiet
 	if len(o.facts) == 0 && n >= manyLeaders && lasted/time.Duration(n) < shortLeadership {
-		o.add("replicas became leader %d times in %.1fs without a new fault, so no leader stays. Perhaps leaders send "+
-			"heartbeats too rarely, heartbeats do not reset the election timer, or the timeout is too short",
-			n, lasted.Seconds())
+		o.add("replicas became leader %d times in %.1fs without a new fault", n, lasted.Seconds())
 	}
 }
 
@@ -206,84 +204,47 @@ func (o *obstacles) findRejected() {
 				o.addBlame(o.memories[leader].blameNextIndex(by))
 				continue
 			}
-			fact := fmt.Sprintf("replica %d, which has applied entries up to index %d, "+
-				"has rejected entries from replica %d %d times in a row", by, o.applied(by), leader, r.entries)
-			if r.last > 0 {
-				fact += fmt.Sprintf(", the last ones up to index %d", r.last)
-			}
-			if r.snapshots > 0 {
-				fact += fmt.Sprintf(". It has received %d snapshots meanwhile, the last one up to index %d",
-					r.snapshots, r.snapshot)
-				o.mark(raftiface.FactRejectsAfterSnapshot)
-			}
-			if r.prev.Index == 0 {
-				o.mark(raftiface.FactRejectsFirstEntry)
-			}
-			o.facts = append(o.facts, fact)
-			if r.snapshots > 0 && o.applied(by) < o.replicas[by].received && r.prev.Index <= o.replicas[by].received {
-				o.add("replica %d has not installed that snapshot, although it is newer than its state. "+
-					"So its handler of InstallSnapshot ignores it, or does not pass it on", by)
-				continue
-			}
-			cause := cmp.Or(o.describeLack(leader, by, r), r.describe(by, o.applied(by), o.termOf(r.prev.Index)))
-			if cause != "" {
-				o.facts = append(o.facts, cause)
-			}
-			if r.laterTerm == 0 && r.prev.Index > o.applied(by) { // otherwise the follower is wrong, or the term
-				o.addBlame(o.memories[leader].blameNextIndex(by))
-			}
+			o.addRejections(leader, by, r)
 		}
 	}
 }
 
-// describeLack explains why a leader cannot send the entry that a follower lacks, or why it need not. It returns "" if
-// the leader must just send it.
-func (o *obstacles) describeLack(leader, follower int, r rejection) string {
-	if r.laterTerm > 0 || r.prev.Index <= o.applied(follower) || r.same < manyRejected {
-		return ""
+// addRejections describes a follower that rejects requests again and again. Either side can end this: the follower
+// with another answer, or the leader with another request. So the facts describe both.
+func (o *obstacles) addRejections(leader, follower int, r rejection) {
+	applied := o.applied(follower)
+	fact := fmt.Sprintf("replica %d, the leader, makes no progress with replica %d, which has rejected entries "+
+		"%d times in a row, and has applied entries up to index %d", leader, follower, r.entries, applied)
+	if r.snapshots > 0 {
+		fact += fmt.Sprintf(". The leader has sent %d snapshots meanwhile, the last one up to index %d",
+			r.snapshots, r.snapshot)
+		o.mark(raftiface.FactRejectsAfterSnapshot)
 	}
-	l, crash := o.replicas[leader], o.replicas[follower].haltedAt
-	acks := o.acks[ackKind{o.shown[leader].Term, false}]
-	switch {
-	case acks != nil && acks[follower] >= r.prev.Index && crash > o.leaders[o.shown[leader].Term].at():
-		return fmt.Sprintf("these requests follow %s, which replica %d had acknowledged to this leader. "+
-			"It crashed at %.6fs, and probably had not persisted that entry or the snapshot with it",
-			nameOf(r.prev), follower, crash.Seconds())
-	case r.snapshots > 0 || r.prev.Index > max(l.compacted, l.installed.Index):
-		return ""
-	case l.compacted == math.MaxInt:
-		return fmt.Sprintf("the last %d of these requests follow %s. After a rejection, the leader must send earlier "+
-			"entries, or its snapshot if it has compacted them (§5.3, §7)", r.same, nameOf(r.prev))
+	if r.prev.Index == 0 {
+		o.mark(raftiface.FactRejectsFirstEntry)
 	}
-	return fmt.Sprintf("the last %d of these requests follow %s, which is in the leader's snapshot. "+
-		"So the leader must send InstallSnapshot, and it sends none (§7)", r.same, nameOf(r.prev))
-}
-
-// describe explains why a follower that rejects requests again and again is wrong, or its leader. It
-// returns "" if that is not known. term is that of the committed entry at the index prev, or 0.
-func (r rejection) describe(follower, applied, term int) string {
-	const accepts = "it must accept the request, also if its snapshot contains that entry"
-	request := fmt.Sprintf("the last request follows entry %d (term %d)", r.prev.Index, r.prev.Term)
-	switch {
+	request := "the last request follows " + nameOf(r.prev)
+	if r.same >= manyRejected {
+		request = fmt.Sprintf("the leader has repeated the request that follows %s %d times, without a snapshot "+
+			"in between", nameOf(r.prev), r.same)
+	}
+	switch term := o.termOf(r.prev.Index); {
 	case r.laterTerm > 0:
-		return fmt.Sprintf("the last rejection has term %d, which is later than that of the request. "+
+		request = fmt.Sprintf("the last rejection has term %d, which is later than that of the request. "+
 			"So the leader must step down (§5.1)", r.laterTerm)
-	case r.prev.Index > applied && r.same < manyRejected:
-		return ""
-	case r.prev.Index > applied:
-		return fmt.Sprintf("the last %d of these requests follow entry %d (term %d). "+
-			"After a rejection, the leader must send earlier entries (§5.3)", r.same, r.prev.Index, r.prev.Term)
-	case r.prev.Index == 0:
-		return fmt.Sprintf("the last request begins with the first entry. "+
-			"So replica %d must accept it, also if it has a snapshot, and whatever term it keeps for index 0", follower)
-	case term == 0 || r.prev.Term <= 0:
-		return fmt.Sprintf("%s, and replica %d has applied an entry at this index. If it is the same entry, %s",
-			request, follower, accepts)
-	case term != r.prev.Term:
-		return fmt.Sprintf("%s, but the entry that replica %d has applied there has term %d. "+
-			"So the leader sends a wrong term, or lacks a committed entry", request, follower, term)
+	case r.prev.Index <= applied && term > 0 && r.prev.Term > 0 && term != r.prev.Term:
+		request += fmt.Sprintf(". The committed entry at this index has term %d", term)
+	case r.prev.Index > applied && r.prev.Index <= o.replicas[leader].snapshot():
+		request += ". That entry is in the leader's snapshot"
+	case r.prev.Index <= applied && r.prev.Index < o.replicas[follower].snapshot():
+		request += fmt.Sprintf(". Replica %d has a snapshot up to index %d", follower, o.replicas[follower].snapshot())
 	}
-	return fmt.Sprintf("%s, which replica %d has applied. So %s", request, follower, accepts)
+	if r.reply != "" {
+		request += ". The last reply was " + r.reply
+	}
+	if o.facts = append(o.facts, fact, request); r.laterTerm == 0 && r.prev.Index > applied {
+		o.addBlame(o.memories[leader].blameNextIndex(follower))
+	}
 }
 
 // describeSnapshots describes a leader that sends snapshots again and again.
@@ -300,15 +261,29 @@ func (r rejection) describeSnapshots(leader, follower, applied int) string {
 // findNotCommitted finds leaders that do not commit what a quorum has acknowledged.
 func (o *obstacles) findNotCommitted() {
 	for i, r := range o.replicas {
-		if !o.leads(i) || !o.commitsShown || o.Now-r.commitTime < o.Heartbeat { // its next message may show more
+		term := o.shown[i].Term
+		n := o.acknowledgedTo(term, i)
+		isRecent := o.Now-r.commitTime < o.Heartbeat // its next message may show more
+		if !o.leads(i) || !o.commitsShown || isRecent || n <= r.committed || n == math.MaxInt {
 			continue
 		}
-		term := o.shown[i].Term
-		if n := o.acknowledgedTo(term, i); r.committed < n && n < math.MaxInt {
-			o.add("a quorum has sent acknowledgements up to index %d to replica %d, the leader of term %d, "+
-				"but its commit index is %d", n, i, term, r.committed)
-			o.addBlame(o.memories[i].blameNotCommitted(o.Now, i, o.acks[ackKind{term, false}], n))
+		arrived, lost := make([]int, len(o.replicas)), []int(nil)
+		for follower, sent := range o.acks[ackKind{term, false}] {
+			if acked := o.replicas[follower].pairs[i].acked; acked.Term == term {
+				arrived[follower] = acked.Index
+			}
+			if follower != i && sent >= n && arrived[follower] < n {
+				lost = append(lost, follower)
+			}
 		}
+		if !o.current.Quorum(func(voter int) bool { return voter == i || arrived[voter] >= n }) && lost != nil {
+			o.add("the replicas %v have stored index %d, but their replies never reached replica %d, the leader of "+
+				"term %d. It has received no other reply for this index since", lost, n, i, term)
+			continue
+		}
+		o.add("replica %d, the leader of term %d, has received acknowledgements of a quorum up to index %d, "+
+			"but its commit index is %d", i, term, n, r.committed)
+		o.addBlame(o.memories[i].blameNotCommitted(o.Now, i, arrived, n))
 	}
 }
 
@@ -349,7 +324,7 @@ func (o *obstacles) findElections() {
 		}
 	}
 	voters := slices.DeleteFunc(o.current.Members(), func(i int) bool { return !o.Connected[i] || !o.current.Votes(i) })
-	slices.SortStableFunc(voters, func(a, b int) int { // a voter that waits is the more likely cause
+	slices.SortStableFunc(voters, func(a, b int) int { // a voter that waits comes first
 		return cmp.Compare(o.replicas[a].elections[0].at, o.replicas[b].elections[0].at)
 	})
 	for _, i := range voters {
@@ -377,12 +352,11 @@ func (o *obstacles) findElection(voter int) {
 		switch recent := o.Now - o.ElectionTimeout/2; {
 		case r.validRequest > recent || r.hasVotedSince(recent):
 		case r.oldRequest > recent:
-			fact += ". It only receives requests of an older term, and these must not restart its election timer"
+			fact += ". It only receives requests of an older term"
 			timer = o.memories[voter].blameTimer(recent)
 		default:
 			if timer = o.memories[voter].blameTimer(recent); timer.fact == "" && e.term > 0 && r.led == e.term {
-				fact += ". It won that election, " +
-					"so its election timer probably did not start again when it stepped down"
+				fact += ". It won that election, and has stepped down since"
 			}
 		}
 		o.mark(raftiface.FactRequestsNoVotes)
@@ -425,7 +399,7 @@ func (o *obstacles) describeResult(candidate int, e election) string {
 		showsLog := r.elections[0].term > max(r.led, r.leaderTerm) // its log has not changed since its own requests
 		if request != nil && !hasVoted && showsLog && r.highest.term == e.term && !isAfter(r.has.entry, request.Last) {
 			return fmt.Sprintf(". But replica %d has not voted in this term, and its log is not more up-to-date. "+
-				"So it must grant its vote; a later term frees the vote (Figure 2, RequestVote)", i)
+				"So it must grant its vote (Figure 2, RequestVote)", i)
 		}
 	}
 	return ""

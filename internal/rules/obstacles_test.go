@@ -72,14 +72,14 @@ func TestRejectedEntries(t *testing.T) {
 	reply(true, heartbeat)
 	reply(false, entries)
 	p.message(trace.Sent, 0, 1, raftiface.Message{Kind: raftiface.MessageInstallSnapshot})
-	require.Equal(t, rejection{entries: 2, snapshots: 1, prev: entries.Prev, last: 3, same: 2},
+	require.Equal(t, rejection{entries: 2, snapshots: 1, prev: entries.Prev, last: 3},
 		p.replicas[1].pairs[0].rejected)
 	require.Zero(t, p.replicas[0].pairs[1].rejected)
 	filled := entries
 	filled.Entries = []raftiface.EntryID{{Index: 4, Term: 1}}
 	reply(false, filled)
 	reply(false, raftiface.Message{Prev: raftiface.EntryID{Index: 9, Term: 1}})
-	require.Equal(t, rejection{entries: 4, snapshots: 1, prev: entries.Prev, last: 4, same: 3, filled: true},
+	require.Equal(t, rejection{entries: 4, snapshots: 1, prev: entries.Prev, last: 4, same: 1, filled: true},
 		p.replicas[1].pairs[0].rejected)
 	reply(true, entries)
 	require.Zero(t, p.replicas[1].pairs[0].rejected)
@@ -102,37 +102,17 @@ func TestRejectionsOfALaterTerm(t *testing.T) {
 				Request: &trace.Message{Raft: &request},
 			})
 		}
-		return p.replicas[1].pairs[0].rejected.describe(1, 0, 0)
+		o := obstacles{model: p.model, safety: p.checker.safety}
+		o.addRejections(0, 1, p.replicas[1].pairs[0].rejected)
+		return o.facts[1]
 	}
 	require.Contains(t, describe(2), "has term 2, which is later than that of the request. So the leader must step")
 	request.Term = 2
-	require.Contains(t, describe(2), "the leader must send earlier entries")
+	require.Contains(t, describe(2), "the leader has repeated the request")
 }
 
-func TestDescribeRejection(t *testing.T) {
-	r := rejection{prev: raftiface.EntryID{Index: 3, Term: 2}, same: 20}
-	for _, c := range []struct {
-		prev, applied, term int
-		want                string
-	}{
-		{3, 2, 0, "the last 20 of these requests follow entry 3 (term 2). " +
-			"After a rejection, the leader must send earlier entries (§5.3)"},
-		{3, 3, 2, "the last request follows entry 3 (term 2), which replica 1 has applied. " +
-			"So it must accept the request, also if its snapshot contains that entry"},
-		{3, 3, 1,
-			"the last request follows entry 3 (term 2), but the entry that replica 1 has applied there has term 1. " +
-				"So the leader sends a wrong term, or lacks a committed entry"},
-		{3, 3, 0, "the last request follows entry 3 (term 2), and replica 1 has applied an entry at this index. " +
-			"If it is the same entry, it must accept the request, also if its snapshot contains that entry"},
-		{0, 3, 0, "the last request begins with the first entry. " +
-			"So replica 1 must accept it, also if it has a snapshot, and whatever term it keeps for index 0"},
-	} {
-		r.prev.Index = c.prev
-		require.Equal(t, c.want, r.describe(1, c.applied, c.term))
-	}
-	require.Empty(t, rejection{prev: r.prev, same: 1}.describe(1, -1, 0))
-
-	r = rejection{snapshots: 94850, snapshot: 7}
+func TestDescribeSnapshots(t *testing.T) {
+	r := rejection{snapshots: 94850, snapshot: 7}
 	require.Equal(t,
 		"replica 0, the leader, has sent 94850 snapshots in a row to replica 1, the last one up to index 7",
 		r.describeSnapshots(0, 1, 6))
@@ -181,10 +161,10 @@ func TestObstaclesOfFollower(t *testing.T) {
 		messages func(messageLog)
 		want     string // the last fact
 	}{
-		{"the follower is wrong", func(l messageLog) { reject(l, 1) },
-			`^the last request follows entry 3 \(term 1\), which replica 1 has applied. So it must accept`},
+		{"both have the entry", func(l messageLog) { reject(l, 1) },
+			`^the leader has repeated the request that follows entry 3 \(term 1\) 20 times, [^.]*$`},
 		{"the leader names a wrong term", func(l messageLog) { reject(l, 2) },
-			`entry 3 \(term 2\), but the entry that replica 1 has applied there has term 1`},
+			`entry 3 \(term 2\) .* The committed entry at this index has term 1`},
 		{"the rejections are of an earlier leadership", func(l messageLog) {
 			reject(l, 1)
 			l.message(trace.Sent, 0, 1, raftiface.Message{Kind: raftiface.MessageAppendEntries, Term: 6})
@@ -270,7 +250,7 @@ func TestKindsOfObstacles(t *testing.T) {
 }
 
 func TestFormerLeaderWithoutTimer(t *testing.T) {
-	const cause = "its election timer probably did not start again"
+	const cause = "It won that election, and has stepped down since"
 	l := newMessageLog(3)
 	now := Conditions{Now: time.Minute, Connected: []bool{true, false, false}, ElectionTimeout: 10 * time.Second}
 	l.event(trace.Sent, 0, 1, requestVote(5, Entry{}))

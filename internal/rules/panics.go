@@ -2,17 +2,14 @@ package rules
 
 import (
 	"fmt"
-	"math"
-	"regexp"
 	"strings"
 	"time"
 
 	"github.com/raftcheck/raftcheck/raftiface"
 )
 
-// ExplainPanic returns what the variables of a replica show when it panics or exits. The quote has the
-// value of the panic.
-func (c *Checker) ExplainPanic(replica int, now time.Duration, quote string) Explanation {
+// ExplainPanic returns what the variables of a replica show when it panics or exits.
+func (c *Checker) ExplainPanic(replica int, now time.Duration) Explanation {
 	if replica < 0 || replica >= len(c.variables.memories) {
 		return Explanation{}
 	}
@@ -21,32 +18,9 @@ func (c *Checker) ExplainPanic(replica int, now time.Duration, quote string) Exp
 	if m.crash.Kind != 0 || mayBeEarlier { // the caller may belong to a killed instance
 		return Explanation{}
 	}
-	snapshot := r.installed.Index
-	if r.compacted < math.MaxInt {
-		snapshot = max(snapshot, r.compacted)
-	}
-	f := Failure{Context: m.describe(snapshot, now)}
-	b := firstOf(m.describeOldCall(snapshot, now), m.blameTruncation(now-time.Second), m.blameOverrun(r, now))
-	if negativeIndex.MatchString(quote) {
-		b = firstOf(b, m.describeBehind(snapshot))
-	}
-	b.addTo(&f)
+	f := Failure{Context: m.describe(r.snapshot(), now)}
+	firstOf(m.describeOldCall(r.snapshot(), now), m.blameTruncation(now-time.Second)).addTo(&f)
 	return f.Explanation()
-}
-
-// negativeIndex matches the errors of Go's runtime for such an index.
-var negativeIndex = regexp.MustCompile(`out of range \[:?-`)
-
-// describeBehind names a variable that is below the snapshot.
-func (m *memory) describeBehind(snapshot int) (b blame) {
-	for _, v := range []Variable{LastApplied, CommitIndex} {
-		if h := m.of(v); h != nil && !m.isShifted && h.latest.value < snapshot {
-			b.fact = fmt.Sprintf("its %s is %d (set at %s), which is below its snapshot at index %d. "+
-				"It must raise that index with the snapshot, or check for this case",
-				nouns[v], h.latest.value, h.latest.site.Line(), snapshot)
-		}
-	}
-	return b
 }
 
 // appending returns the AppendEntries request that has arrived at an instant, or nil.
@@ -86,8 +60,7 @@ func (m *memory) describe(snapshot int, now time.Duration) []string {
 // describeOldCall says if the replica has just received an index that its snapshot contains.
 func (m *memory) describeOldCall(snapshot int, now time.Duration) (b blame) {
 	if request := m.appending(now); request != nil && request.Prev.Index < snapshot && snapshot > 0 {
-		b.fact = fmt.Sprintf("it had just received PrevLogIndex %d, but has a snapshot up to index %d. "+
-			"A late request can begin inside the snapshot, and the handler must check that",
+		b.fact = fmt.Sprintf("it had just received PrevLogIndex %d, but has a snapshot up to index %d",
 			request.Prev.Index, snapshot)
 	}
 	if call := m.compaction; call.Kind != 0 && call.At == now && call.Index < snapshot {
@@ -95,29 +68,4 @@ func (m *memory) describeOldCall(snapshot int, now time.Duration) (b blame) {
 			"index %d meanwhile. It must ignore such a call", call.Index, snapshot)
 	}
 	return b
-}
-
-// blameOverrun names an assignment that put nextIndex beyond the log of a leader. The first values after its election
-// show where the log ends.
-func (m *memory) blameOverrun(r *replica, now time.Duration) blame {
-	elected := r.elections[0]
-	if r.led != elected.term || r.compacted+r.installed.Index > 0 || m.of(Log) == nil {
-		return blame{}
-	}
-	for follower := range r.pairs {
-		h := m.histories[slot{NextIndex, follower}]
-		first := h.firstChange(func(a *assignment) bool { return a.at > elected.at })
-		if first == nil {
-			continue
-		}
-		usual := 1 // nextIndex minus the length of the log, if the follower has all entries
-		if log := m.of(Log).lastChange(first.at, nil); log != nil && first.value <= log.value {
-			usual = 0
-		}
-		if last := h.lastChange(now, nil); last.value-m.of(Log).latest.value > usual {
-			return blameFor(last, "set nextIndex of replica %d to %d, beyond the end of the leader's log",
-				follower, last.value)
-		}
-	}
-	return blame{}
 }

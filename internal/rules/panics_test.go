@@ -13,16 +13,14 @@ func TestPanicsNearASnapshot(t *testing.T) {
 	l := newMessageLog(3)
 	l.replicas[1].installed = entry(14, 5)
 	l.memories[1].histories = map[slot]*history{{Variable: CommitIndex}: {latest: assignment{value: 12}}}
-	causes := func(e trace.Event, quote string) []string {
+	causes := func(e trace.Event) []string {
 		l.checker.variables.follow(e, nil)
-		return l.checker.ExplainPanic(1, e.At, quote).Causes
+		return l.checker.ExplainPanic(1, e.At).Causes
 	}
 
 	late := trace.Event{At: time.Second, Kind: trace.Delivered, To: 1, Message: appendEntries(5, entry(11, 5), 0)}
-	require.Contains(t, causes(late, "")[0], "PrevLogIndex 11, but has a snapshot up to index 14")
+	require.Contains(t, causes(late)[0], "PrevLogIndex 11, but has a snapshot up to index 14")
 	call := trace.Event{At: 2 * time.Second, Kind: trace.Compacted, From: 1, Index: 13}
-	require.Contains(t, causes(call, "")[0], "called Snapshot for index 13")
-	later := trace.Event{At: 3 * time.Second}
-	require.Empty(t, causes(later, "nil map"))
-	require.Contains(t, causes(later, "index out of range [-2]")[0], "its commit index is 12")
+	require.Contains(t, causes(call)[0], "called Snapshot for index 13")
+	require.Empty(t, causes(trace.Event{At: 3 * time.Second}), "a commit index below the snapshot may be harmless")
 }

@@ -127,8 +127,8 @@ var properties = map[Property]struct {
 	SnapshotMonotonicity: {Safety,
 		"a replica must never deliver a snapshot that is older than what it has applied (raftiface, messages)"},
 	SnapshotContent: {Safety, "a replica must deliver only snapshots that a service took at the same index (§7)"},
-	StartIndex: {Safety, "a replica must apply a command only if Start accepted it, " +
-		"and at the index that Start returned (raftiface, apply order)"},
+	StartIndex: {Safety, "Start must return a new index for each command that it accepts, " +
+		"and a replica must apply only such commands, at these indexes (raftiface, apply order)"},
 	ReadIndex: {Safety, "ReadIndex must not return an index below that of a command that was applied before the call " +
 		"(thesis, section 6.4)"},
 

@@ -9,7 +9,6 @@ import (
 
 	"github.com/raftcheck/raftcheck/checker"
 	"github.com/raftcheck/raftcheck/labrpc/trace"
-	"github.com/raftcheck/raftcheck/raftiface"
 )
 
 func TestClass(t *testing.T) {
@@ -58,9 +57,18 @@ func TestHistoryWithoutVerdict(t *testing.T) {
 	}
 }
 
+func TestLostWriteComesBeforeUnequalCopies(t *testing.T) {
+	check := checker.Result{Verdict: checker.Illegal, Contradiction: &checker.Contradiction{}}
+	r := &Result{Failure: &Failure{Property: EqualCopies}, Check: check}
+	r.addCheck()
+	require.Equal(t, Linearizability, r.Failure.Property)
+}
+
 func TestTwoVotesElectTwoLeaders(t *testing.T) {
 	r := &Result{Failure: &Failure{Property: ElectionSafety, What: []string{"two leaders"}}}
-	r.Rules.Tolerated = []*InvalidMessage{{Rule: OneVote, Facts: []string{"two votes"}}}
+	r.Rules.Tolerated = []*InvalidMessage{
+		{Rule: OneVote, Facts: []string{"two votes"}, Event: trace.Event{Message: &trace.Message{}}},
+	}
 	r.Failure = r.Failure.Explained(r.ExplainDoubleVote())
 	require.Equal(t, string(OneVote), r.Failure.Bug)
 	require.Equal(t, []string{"two leaders", "two votes"}, r.Failure.Facts())
@@ -86,22 +94,6 @@ func TestDescribeLeaders(t *testing.T) {
 	require.Equal(t,
 		"observed leaders at 4.000000s: replica 0 (term 2, since 2.000000s)", r.describeLeaders(4*time.Second))
 	require.Equal(t, "observed leaders at 5.000000s: none", r.describeLeaders(5*time.Second))
-}
-
-func TestLoweredTerm(t *testing.T) {
-	request := &trace.Message{Raft: &raftiface.Message{Term: 3}}
-	reply := &trace.Message{Raft: &raftiface.Message{Term: 5}, Request: request}
-	events := []trace.Event{
-		{Kind: trace.Shown, From: 1, Term: 4},
-		{At: time.Second, Kind: trace.Delivered, From: 0, To: 1, Message: reply},
-		{Kind: trace.Shown, From: 1, Term: 3},
-	}
-	require.Equal(t, "at 1.000000s replica 1 received a reply of term 5 to its request of term 3, "+
-		"and probably went back to term 3. It may only adopt a later term than its current one", loweredTerm(events))
-	events[2].Term = 2
-	require.Empty(t, loweredTerm(events), "neither term of the reply")
-	events[2].Term = 5
-	require.Empty(t, loweredTerm(events), "a later term")
 }
 
 func TestPanicOfTheCheckBlamesRaftcheck(t *testing.T) {

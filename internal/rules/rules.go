@@ -1,6 +1,7 @@
 package rules
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -59,13 +60,14 @@ type InvalidMessage struct {
 	Against []trace.Event
 
 	guess string // the last fact, if it says how fields with other names were read
+	bug   string // see [Failure.Bug]
 	blame blame
 }
 
 // failure returns the failure of a run that ends with the message. The sender is only context: the bug is often in
 // code that ran before.
 func (m *InvalidMessage) failure() Failure {
-	f := Failure{Property: m.Rule, At: m.Event.At, What: m.Facts[:1], Causes: m.Facts[1:]}
+	f := Failure{Property: m.Rule, At: m.Event.At, What: m.Facts[:1], Causes: m.Facts[1:], Bug: m.bug}
 	if place := m.Event.Message.Place; place != "" {
 		f.Context = []string{"the message was sent by " + place}
 	}
@@ -75,6 +77,9 @@ func (m *InvalidMessage) failure() Failure {
 	m.blame.addTo(&f)
 	return f
 }
+
+// name returns the name that failures share which follow from the message.
+func (m *InvalidMessage) name() string { return cmp.Or(m.failure().Bug, string(m.Rule)) }
 
 // explained returns the facts with the statement to blame, if there is one.
 func (m *InvalidMessage) explained() []string {

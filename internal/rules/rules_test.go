@@ -378,9 +378,7 @@ func TestMessagesOfAService(t *testing.T) {
 }
 
 func TestFacts(t *testing.T) {
-	const late = "replica 0 requested no votes in term 2. It was leader of term 1: " +
-		"either it adopted the later term and did not step down, " +
-		"or a goroutine read the term and did not check the role again"
+	const late = "replica 0 won term 1, and requested no votes in term 2"
 	for _, c := range []struct {
 		name     string
 		scenario func(s *script)
@@ -388,38 +386,33 @@ func TestFacts(t *testing.T) {
 	}{
 		{"a candidate that has voted", func(s *script) { s.request(1, 2, requestVote(1, entry(1, 1)), no(1)) },
 			[]string{"replica 1 requests votes for itself in term 1, " +
-				"but voted for replica 0 in the same term at 0.003000s",
-				"it did not adopt term 1 when it voted, or did not increase its term for this election, " +
-					"or had not recorded its own vote, or a goroutine of an earlier election read the term too late"}},
+				"but voted for replica 0 in the same term at 0.003000s"}},
 		{"a replica that has lost its vote in a crash",
 			func(s *script) { s.restart(1); s.request(2, 1, requestVote(1, entry(1, 1)), yes(1)) },
 			[]string{"replica 1 votes for replica 2 in term 1, but voted for replica 0 in the same term at 0.003000s",
-				"replica 1 crashed at 0.021000s, and probably had not persisted its vote"}},
+				"in between, at 0.021000s, replica 1 crashed"}},
 		{"a leader that has forgotten its vote",
 			func(s *script) { s.request(2, 0, requestVote(1, entry(1, 1)), yes(1)) },
-			[]string{"replica 0 votes for replica 2 in term 1, but voted for replica 0 in the same term at 0.001000s",
-				"replica 0 became leader in between. It must keep its vote until its term increases"}},
+			[]string{"replica 0 votes for replica 2 in term 1, but voted for itself in the same term at 0.001000s"}},
 		{"a replica that has lost its term in a crash", func(s *script) {
 			s.request(2, 1, requestVote(5, entry(1, 1)), no(5))
 			s.restart(1)
 			s.request(1, 0, requestVote(2, entry(1, 1)), nil)
-		}, []string{"replica 1 is in term 2 after its restart, but at 0.023000s, before the restart, it was in term 5",
-			"replica 1 crashed at 0.025000s, and probably had not persisted its term"}},
+		}, []string{"replica 1 is in term 2 after its restart, " +
+			"but at 0.023000s, before the restart, it was in term 5"}},
 		{"a follower that removed entries because of a late request", func(s *script) {
 			s.request(0, 1, appendEntries(1, Entry{}, 0), yes(1))
 			s.request(0, 1, appendEntries(1, entry(1, 1), 1, 1), no(1))
 		}, []string{"replica 1 rejects entries after entry 1 (term 1), " +
 			"but acknowledged that entry to the same leader at 0.011000s",
-			"at 0.023000s replica 1 accepted a request that ends at index 0, and probably removed the entries after " +
-				"it. It may remove only entries that conflict with new ones (Figure 2, AppendEntries, step 3)"}},
+			"in between, at 0.023000s, replica 1 accepted a request that ends at index 0"}},
 		{"a follower that keeps only a snapshot", func(s *script) {
 			s.request(0, 1, appendEntries(1, entry(1, 1), 1, 1), yes(1))
 			s.request(0, 1, installSnapshot(1, entry(1, 1)), yes(1))
 			s.request(0, 1, appendEntries(1, entry(2, 1), 1, 1), no(1))
 		}, []string{"replica 1 rejects entries after entry 2 (term 1), " +
 			"but acknowledged that entry to the same leader at 0.023000s",
-			"at 0.027000s replica 1 accepted a snapshot up to index 1, and probably removed the entries after it. " +
-				"It must keep them if it has the last entry of the snapshot (Figure 13, step 6)"}},
+			"in between, at 0.027000s, replica 1 accepted a snapshot that ends at index 1"}},
 		{"a follower that keeps only a snapshot, and accepts a heartbeat in the same instant", func(s *script) {
 			s.request(0, 1, appendEntries(1, entry(1, 1), 1, 1), yes(1))
 			snapshot, heartbeat := installSnapshot(1, entry(1, 1)), appendEntries(1, entry(1, 1), 1)
@@ -433,8 +426,7 @@ func TestFacts(t *testing.T) {
 			s.request(0, 1, appendEntries(1, entry(2, 1), 1, 1), no(1))
 		}, []string{"replica 1 rejects entries after entry 2 (term 1), " +
 			"but acknowledged that entry to the same leader at 0.023000s",
-			"at 0.029000s replica 1 accepted a snapshot up to index 1, and probably removed the entries after it. " +
-				"It must keep them if it has the last entry of the snapshot (Figure 13, step 6)"}},
+			"in between, at 0.029000s, replica 1 accepted a snapshot that ends at index 1"}},
 		{"a leader of the next term that was not elected",
 			func(s *script) { s.request(0, 1, appendEntries(2, entry(1, 1), 1), nil) },
 			[]string{
@@ -444,15 +436,12 @@ func TestFacts(t *testing.T) {
 			s.request(2, 4, requestVote(2, entry(1, 1)), yes(2))
 			s.request(2, 4, appendEntries(3, entry(1, 1), 1), nil)
 		}, []string{"replica 2 is leader of term 3 with votes from [2], which is not a quorum of voters [0 1 2 3 4]",
-			"replica 2 requested votes in term 2, but not in term 3. Probably the term changed before it became " +
-				"leader, or a signal of the earlier election was still in a channel"}},
+			"replica 2 requested votes in term 2, but not in term 3"}},
 		{"a leader of the next term without a quorum", func(s *script) {
 			s.request(0, 2, requestVote(2, entry(1, 1)), yes(2))
 			s.request(0, 1, appendEntries(2, entry(1, 1), 1), nil)
 		}, []string{
 			"replica 0 is leader of term 2 with votes from [0 2], which is not a quorum of voters [0 1 2 3 4]",
-			"replica 0 may have counted the votes of [1 3] in term 1, because it did not reset its counter; " +
-				"or a vote twice, or it needs too few votes",
 		}},
 		{"a candidate that counts a vote of its earlier election", func(s *script) {
 			early := requestVote(2, entry(1, 1))
@@ -461,8 +450,7 @@ func TestFacts(t *testing.T) {
 			s.reply(2, 3, early, yes(2))
 			s.request(2, 4, appendEntries(3, entry(1, 1), 1), nil)
 		}, []string{"replica 2 is leader of term 3 with votes from [2 4], which is not a quorum of voters [0 1 2 3 4]",
-			"replica 2 also received a vote for term 2 after it had started the election of term 3, " +
-				"and probably counted it"}},
+			"replica 2 also received a vote for term 2 after it had started the election of term 3"}},
 		{"a leader that counts an acknowledgement of its earlier term", func(s *script) {
 			early := appendEntries(1, entry(1, 1), 1, 1)
 			s.request(0, 3, early, nil)
@@ -472,20 +460,18 @@ func TestFacts(t *testing.T) {
 			s.request(0, 1, appendEntries(2, entry(1, 1), 2), nil)
 		}, []string{"replica 0, in term 2, says that index 2 is committed, " +
 			"but a quorum has acknowledged entries only up to index 1 (voters [0 1 2 3 4])",
-			"replica 0 also received an acknowledgement of term 1 after it had started the election of term 2, " +
-				"and probably counted it"}},
+			"replica 0 also received an acknowledgement of term 1 after it had started the election of term 2"}},
 		{"a snapshot with the leader's term", func(s *script) {
 			s.elect(0, 2, entry(1, 1), 1, 3)
 			s.request(0, 2, appendEntries(2, Entry{}, 1, 1), nil)
 			s.request(0, 2, installSnapshot(2, entry(1, 2)), nil)
 		}, []string{"replica 0, the leader of term 2, sends a snapshot up to entry 1 (term 2), but at 0.029000s, " +
 			"in the same term, it had an entry of term 1 at this index",
-			"the term of a snapshot must be that of its last entry, not the current term"}},
+			"the term of a snapshot must be that of its last entry"}},
 		{"a snapshot of what is not committed",
 			func(s *script) { s.request(0, 2, installSnapshot(1, entry(2, 1)), nil) },
 			[]string{"replica 0, in term 1, sends a snapshot up to index 2, " +
-				"but a quorum has acknowledged entries only up to index 1 (voters [0 1 2 3 4])",
-				"matchIndex can be at most 1 for replica 1, 0 for replica 2, 1 for replica 3, 0 for replica 4"}},
+				"but a quorum has acknowledged entries only up to index 1 (voters [0 1 2 3 4])"}},
 		{"an entry of an earlier term is committed alone", func(s *script) {
 			s.request(0, 1, appendEntries(1, entry(1, 1), 1, 1), nil)
 			s.elect(0, 2, entry(2, 1), 2, 4)
@@ -501,8 +487,7 @@ func TestFacts(t *testing.T) {
 			s.requestUnsaved(0, 1, appendEntries(1, Entry{}, 1, 1, 1), yes(1))
 		}, []string{"replica 1 acknowledges entry 2 (term 1), but has not stored it: " +
 			"the replica has persisted nothing since it received this entry",
-			"the request starts at index 1, and replica 1 has a snapshot up to index 1. " +
-				"It may skip only the entries in the snapshot"}},
+			"the request starts at index 1, and replica 1 has a snapshot up to index 1"}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			s := elected()

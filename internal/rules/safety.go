@@ -261,9 +261,7 @@ func (s *safety) apply(r *instance, e trace.Event) {
 	if e.Index <= r.position.Index {
 		cause := ""
 		if r.position.Kind == trace.Installed {
-			cause = ", which the snapshot contains. " +
-				"Probably the replica took the command from its log before the snapshot arrived. " +
-				"One goroutine must send all commands and snapshots"
+			cause = ", which the snapshot contains"
 		}
 		s.violated(ApplyOrder, e.At, factOf(r.position), factOf(e, cause))
 	}

@@ -227,11 +227,11 @@ func TestSafety(t *testing.T) {
 			r.see(5, 1, 9, true)
 		}},
 
-		{"Start returns an index twice", LeaderAppendOnly, func(r run) {
+		{"Start returns an index twice", StartIndex, func(r run) {
 			r.start(1, 0, "a", 5, 3)
 			r.start(2, 0, "b", 5, 3)
 		}},
-		{"Start returns a lower index", LeaderAppendOnly, func(r run) {
+		{"Start returns a lower index", StartIndex, func(r run) {
 			r.start(1, 0, "a", 5, 3)
 			r.start(2, 0, "b", 4, 3)
 		}},
@@ -245,7 +245,7 @@ func TestSafety(t *testing.T) {
 			r.accept(1, 0, "b", 6, 3)
 			r.accept(1, 0, "a", 5, 3)
 		}},
-		{"two calls of Start, one after the other in one instant", LeaderAppendOnly, func(r run) {
+		{"two calls of Start, one after the other in one instant", StartIndex, func(r run) {
 			r.start(1, 0, "a", 6, 3)
 			r.start(1, 0, "b", 5, 3)
 		}},
@@ -606,7 +606,7 @@ func TestCommandsThatASnapshotContains(t *testing.T) {
 	r.apply(4, 1, 4, "a")
 	require.Equal(t, ApplyOrder, r.first.Property)
 	require.Contains(t, r.first.Facts[1].String(),
-		"replica 1 applied a at index 4, which the snapshot contains. Probably")
+		"replica 1 applied a at index 4, which the snapshot contains")
 }
 
 func TestSafetyKeepsTheFirst(t *testing.T) {

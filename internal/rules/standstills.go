@@ -14,22 +14,20 @@ func (m *memory) blameNotApplied(now time.Duration, applied, committed int) blam
 		return blameFor(last, "set the last applied index to %d at the start of the replica. "+
 			"It must begin at 0 or at the snapshot, because the service has lost its state", last.value)
 	case last != nil && last.value > applied:
-		return pointTo(last, "set the last applied index to %d, but the service has not received that entry. "+
-			"The goroutine that must send it waits, or has dropped it", last.value)
+		return pointTo(last, "set the last applied index to %d, but the service has not received that entry",
+			last.value)
 	case commit == nil:
 		return blame{}
 	case commit.value > applied && commit.at == m.bootedAt:
 		return blameFor(commit, "set the commit index to %d at the start of the replica, "+
 			"and nothing applies these entries until it increases", commit.value)
 	case commit.value > applied:
-		return pointTo(commit, "set the commit index to %d, but nothing applies it. The applier must "+
-			"check commitIndex > lastApplied before each wait, or it misses a signal. "+
-			"Or it waits for something else", commit.value)
+		return pointTo(commit, "set the commit index to %d, but nothing applies it", commit.value)
 	case commit.value >= committed:
 		return blame{}
 	}
-	return pointTo(commit, "was the last change of its commit index, to %d. "+
-		"So the replica has not taken the commit index of the requests that it accepted since then", commit.value)
+	return pointTo(commit, "was the last change of its commit index, to %d, although it has accepted a higher one",
+		commit.value)
 }
 
 // blameNotCommitted says whether a leader has recorded the acknowledgements of an index.
@@ -41,7 +39,7 @@ func (m *memory) blameNotCommitted(now time.Duration, leader int, acks []int, in
 		case follower == leader || match == nil || acknowledged < index:
 		case match.value < index:
 			return pointTo(match, "was the last change of matchIndex of replica %d, to %d. "+
-				"But that replica has acknowledged index %d", follower, match.value, acknowledged)
+				"But that replica has acknowledged index %d to it", follower, match.value, acknowledged)
 		case recorded == nil || match.order > recorded.order:
 			recorded = match
 		}
@@ -49,8 +47,7 @@ func (m *memory) blameNotCommitted(now time.Duration, leader int, acks []int, in
 	if recorded == nil {
 		return blame{}
 	}
-	return pointTo(recorded, "was the last change of matchIndex, which has a quorum for index %d. "+
-		"So the code that increases the commit index does not run after each reply, or counts wrongly", index)
+	return pointTo(recorded, "was the last change of matchIndex, which has a quorum for index %d", index)
 }
 
 // blameNextIndex names the last assignment of a follower's nextIndex.

@@ -27,8 +27,6 @@ type statement struct {
 	term  int
 	entry Entry
 	event *trace.Event // nil if the replica has not made the statement
-	// beganInSnapshot means that the statement accepts a request whose previous entry may be before the log.
-	beganInSnapshot bool
 }
 
 // A ballot is the vote for a candidate in a term.
@@ -63,7 +61,8 @@ func (m *model) send(s sent) {
 	case raftiface.MessageRequestVote:
 		// The leader of this term may overwrite the entry.
 		r.has.update(r, statement{term: s.Term - 1, entry: s.Last, event: s.event})
-		if s.Last.Term >= s.Term && s.Term > 1 {
+		// A late goroutine may send a request when the term has its leader and entries.
+		if s.Last.Term >= s.Term && s.Term > max(1, r.elections[0].term) && m.leaders[s.Term] == nil {
 			m.wrongLast = s.event
 		}
 		if s.Last.Term == s.Term && m.leaders[s.Term] == nil {
@@ -89,8 +88,7 @@ func (m *model) send(s sent) {
 			r.obeyed = statement{term: s.request.Term, event: s.event}
 		}
 		if s.accepts() {
-			snapshot := max(min(r.compacted, r.committed), r.installed.Index)
-			c := statement{s.request.Term, lastOf(s.request), s.event, s.request.Prev.Index < snapshot}
+			c := statement{s.request.Term, lastOf(s.request), s.event}
 			r.shorten(c)
 			if len(s.request.Entries) > 0 {
 				r.has.update(r, c)

@@ -33,6 +33,8 @@ const (
 	Role
 	// Timer is whatever restarts the election timeout: a timer, a time, a flag or a channel.
 	Timer
+	// ApplyCh is the channel to the service. Its value is the message that the replica is about to send, or its index.
+	ApplyCh
 )
 
 // variableNames match the names of fields in lower case. The first match counts.
@@ -46,7 +48,8 @@ var variableNames = []*regexp.Regexp{
 	MatchIndex:  regexp.MustCompile(`^match(ed)?(index|idx|indices)?(e?s)?$`),
 	Role: regexp.MustCompile(`^(cur|curr|current|my|server|node|peer|raft)?(state|role|status|identity)$|` +
 		`^isleader$`),
-	Timer: regexp.MustCompile(`elect|timer|timeout|deadline|heart|^last(contact|heard|rec|activ|reset|rpc|time)`),
+	Timer:   regexp.MustCompile(`elect|timer|timeout|deadline|heart|^last(contact|heard|rec|activ|reset|rpc|time)`),
+	ApplyCh: regexp.MustCompile(`^apply(msg)?(ch|chan|channel)$`),
 }
 
 var variablesByName sync.Map
@@ -170,10 +173,32 @@ func (m *memory) of(v Variable) *history { return m.histories[slot{Variable: v}]
 type variables struct {
 	memories []*memory
 	owners   map[any]*memory // The goroutines of a crashed instance may go on.
+	sends    sends
+}
+
+// sends follows the commands that replicas send to their services.
+type sends struct {
+	last     map[any]int // by channel, the index of the last command. Each instance has its own channel.
+	disorder *assignment // the first send that did not increase this index, or nil
+}
+
+func (s *sends) add(reported bubble.Assignment, at time.Duration) {
+	v := reflect.Indirect(reflect.ValueOf(reported.Value))
+	if v.Kind() == reflect.Struct {
+		valid := v.FieldByName("CommandValid")
+		if v = v.FieldByName("CommandIndex"); valid.Kind() != reflect.Bool || !valid.Bool() {
+			v = reflect.Value{}
+		}
+	}
+	index, _ := numberOf(v) // 0 for a snapshot, after which any index may follow
+	if last := s.last[reported.Owner]; 0 < index && index <= last && s.disorder == nil {
+		s.disorder = &assignment{statement: reported.Statement, site: reported.Site, at: at, value: index, before: last}
+	}
+	s.last[reported.Owner] = index
 }
 
 func newVariables(replicas int) variables {
-	v := variables{owners: map[any]*memory{}}
+	v := variables{owners: map[any]*memory{}, sends: sends{last: map[any]int{}}}
 	for range replicas {
 		v.memories = append(v.memories, &memory{})
 	}
@@ -209,6 +234,10 @@ func (o *Observer) Assign(replica int, reported bubble.Assignment) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	v := o.checker.variables
+	if VariableOf(reported.Field) == ApplyCh && !o.over.Load() { // also in the instant of a failure
+		o.checker.variables.sends.add(reported, o.now())
+		return
+	}
 	if replica < 0 || replica >= len(v.memories) || o.IsOver() {
 		return
 	}

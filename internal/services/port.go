@@ -244,8 +244,7 @@ func (cl *port) asked() string {
 	case 0:
 		return "it has sent no request"
 	case 1:
-		text = fmt.Sprintf("it has sent all its requests to one server, %s. "+
-			"If a server is not the leader or does not answer, the client must try the next one", requests[0])
+		text = "it has sent all its requests to one server, " + requests[0]
 	}
 	for _, reply := range slices.Sorted(maps.Keys(servers)) {
 		if names := strings.Join(servers[reply], ", "); reply == "" {
@@ -257,13 +256,7 @@ func (cl *port) asked() string {
 	if absent := cl.c.Others(cl.c.AllConnected()...); len(absent) > 0 {
 		text += fmt.Sprintf("\n  down or disconnected: servers %v", absent)
 	}
-	text += cl.describeRetries()
-	for i := range cl.contacts {
-		if start := cl.c.restarts.latest(i, cl.c.Now()); start.fromSnapshot && cl.contacts[i].reply.Load() != "" {
-			text += fmt.Sprintf("\n  server %d %v", i, start)
-		}
-	}
-	return text
+	return text + cl.describeRetries()
 }
 
 // describeRetries returns a line about a client that was slowed down, with its most frequent reply, or "".

@@ -38,7 +38,6 @@ type Services struct {
 	spareKeys *clients.Keys                    // of [Services.Write]
 	byID      [maxClients]atomic.Pointer[port] // of the clients
 
-	restarts      restarts
 	unanswered    unanswered
 	absences      absences
 	ignoredAnswer atomic.Pointer[string] // describes a client that asks again and again for a missing key
@@ -71,9 +70,6 @@ func Run(t *testing.T, config sim.Config, service Setup, scenario func(c *Servic
 
 // boot starts a server on a node.
 func (c *Services) boot(in *sim.Instance) (crashed, kill func()) {
-	if in.Start > 1 {
-		c.restarts.add(restart{in.Node, c.Now(), in.Disk.SnapshotSize() > 0})
-	}
 	group, me := c.place(in.Node)
 	links := c.links(in.Net)
 	env := raftiface.ServerEnv{

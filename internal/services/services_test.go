@@ -101,9 +101,8 @@ func (p emptied) ReadSnapshot() []byte {
 func TestForgottenInSnapshot(t *testing.T) {
 	for name, want := range map[string]string{
 		"Owners": `(?s)has received no answer to get\(.*the last reply of .*server 5: ` +
-			`{OK:false Value:""}\n.*  server 5 restarted from a snapshot at 0\.`,
-		"Data": `(?s)returned no such key.*\nserver [345] restarted from a snapshot at 0\.` +
-			`.*all messages between the servers are valid`,
+			`{OK:false Value:""}`,
+		"Data": `(?s)returned no such key.*no message between the servers broke a rule of Raft`,
 	} {
 		service := kv.WithShards()
 		start := service.Start
@@ -214,17 +213,6 @@ func TestReadWithoutAMessageIsNamed(t *testing.T) {
 		require.Equal(t, rules.Linearizability, r.Failure.Property)
 		require.Contains(t, r.Failure.Causes[0], fmt.Sprintf("server %d answered get(x) from its own state", follower))
 	}
-}
-
-func TestHintsExplainAWrongAnswer(t *testing.T) {
-	service := kv.Service()
-	newClient := service.NewClient
-	service.NewClient = func(env raftiface.ClientEnv) raftiface.Client {
-		labrpc.Hint("Put returned an error, but took effect")
-		return localClient{newClient(env), env.Servers[0]}
-	}
-	r := runKV(t, 1, service, func(c *Services) { c.NewClient().Put("x", "1") })
-	require.Equal(t, "Put returned an error, but took effect", r.Failure.Causes[0])
 }
 
 // A forgetfulClient sends nothing. It returns an error for the value "a", and keeps other writes to itself.

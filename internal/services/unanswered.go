@@ -122,8 +122,7 @@ func (c *Services) failureOfCall(call failedCall) rules.Failure {
 		f.Places = where.Places
 	}
 	if rules.Ask(c.Observer(), func(r *rules.Checker) bool { return r.HasCommittedAll(call.server) }) {
-		f.Causes = []string{"its Raft has committed all its entries. So the handler has missed the result, " +
-			"for example because the command was applied before the handler began to wait for it"}
+		f.Causes = []string{"its Raft has committed all its entries"}
 	}
 	f.Context = []string{fmt.Sprintf(
 		"the network ended the call after %.0fs. Without this limit, the client would wait for ever",

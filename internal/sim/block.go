@@ -60,7 +60,7 @@ func (s *Sim) Block(victims []int, form Form, earlier Fate) {
 	case form == Requests && len(s.victims) > 0 && s.victims[0] == victims[0]:
 		victims = s.victims
 	}
-	text := fmt.Sprintf("block %v: %s; earlier messages: %s", victims, form.describe(), earlier)
+	text := fmt.Sprintf("block %v: the network holds back "+formTexts[form]+". %[2]s", victims, earlier.describe())
 	s.doNow(fault{"block", victims, text}, func() {
 		s.cues.setVictim(victims[0])
 		count, waits := s.countFaultOnce(), form.gate(victims, s.Roles().Leader)
@@ -90,7 +90,7 @@ func (s *Sim) besideQuorum(victims []int) []int {
 // Unblock ends the block.
 func (s *Sim) Unblock(earlier Fate) {
 	s.Step()
-	s.Note("unblock; earlier messages: %s", earlier)
+	s.Note("unblock: the network lets new messages pass. %s", earlier.describe())
 	s.setGate(nil, earlier)
 }
 
@@ -112,13 +112,20 @@ func (s *Sim) setGate(gate labrpc.Gate, earlier Fate) {
 	})
 }
 
-func (f Form) describe() string {
-	return map[Form]string{
-		Apart: "messages from and to them wait", Mute: "messages from them wait", Deaf: "messages to them wait",
-		Entries: "entries from and to them wait", Others: "only their messages pass",
-		Requests: "messages from and to them wait, except replies to them",
-		First:    "the first message of each kind from and to them waits",
-		Voters:   "messages from and to them wait",
+// formTexts say which messages wait. Each is a format for the victims.
+var formTexts = map[Form]string{
+	Apart: "all messages between %[1]v and the others", Voters: "all messages between %[1]v and the others",
+	Mute: "messages from %[1]v to the others", Deaf: "messages from the others to %[1]v",
+	Entries:  "entries and snapshots between %[1]v and the others",
+	Others:   "messages among the others, and those of the leader unless it is in %[1]v",
+	Requests: "messages between %[1]v and the others, except replies to %[1]v",
+	First:    "the first message of each kind between %[1]v and the others",
+}
+
+func (f Fate) describe() string {
+	return "Messages held so far " + map[Fate]string{
+		Deliver: "arrive", Trickle: "arrive one by one", Lose: "are lost", Keep: "stay held",
+		Shuffle: "arrive in random order or are lost",
 	}[f]
 }
 

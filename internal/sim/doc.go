@@ -50,7 +50,6 @@
 //	evidence.go  CountFault, CountIfBlocked, FaultsInEffect, NoteInstall, NoteNotReached
 //	failure.go   Failure and FailureFrom make one. Report and ReportPanic return; Fail, FailWith and FailBecause end
 //	             the scenario. Obstacles, StopIfFailed, IsStopping, Guard
-//	explain.go   HasLostSnapshot
 //	result.go    FailureOf, for a run that did not end by itself
 //
 // # Determinism

@@ -20,6 +20,7 @@ func (s *Sim) explain(r *rules.Result) *rules.Failure {
 	}
 	return r.Failure.Explained(
 		s.explainErasedSnapshot(),
+		r.ExplainEmptySnapshot(),
 		s.explainTornSave(r),
 		bug,
 		r.ExplainDoubleVote(),
@@ -29,12 +30,11 @@ func (s *Sim) explain(r *rules.Result) *rules.Failure {
 		r.ExplainBrokenRule(),
 		r.ExplainWrongEntry(),
 		r.ExplainDelivery(),
+		r.ExplainSendOrder(),
 		s.explainLocks(r),
 		s.sceneOf(r).obstacles,
 		r.Failure.Explanation(),
-		r.ExplainLoweredTerm(),
 		r.ExplainOldTerm(),
-		s.explainMistakes(r),
 		cause,
 		r.ExplainLeaders(),
 		context,
@@ -76,32 +76,17 @@ func (s *Sim) explainLocks(r *rules.Result) (e rules.Explanation) {
 	return e
 }
 
-// explainMistakes repeats the hints of a run if they can be the cause: data was not what its sender or writer meant.
-func (s *Sim) explainMistakes(r *rules.Result) (e rules.Explanation) {
-	scene, p := s.sceneOf(r), r.Failure.Property
-	if p == rules.Linearizability || p.Class() == rules.Liveness && len(scene.locks)+len(scene.obstacles.Causes) == 0 {
-		e.Causes = s.failures.mistakes
-	}
-	return e
-}
-
-// erasedSnapshot is the bug of replicas that save their state without their snapshot.
-const erasedSnapshot = "Erased Snapshot"
-
 // explainErasedSnapshot names a replica that lost its snapshot in a crash.
 func (s *Sim) explainErasedSnapshot() rules.Explanation {
 	for _, n := range s.nodes {
 		if place := n.storage.lostSnapshot(); place != "" {
 			cause := fmt.Sprintf("replica %d lost its snapshot in a crash: "+
 				"it had saved its state with an empty snapshot in %s", n.number, place)
-			return rules.Explanation{Bug: erasedSnapshot, Causes: []string{cause}}
+			return rules.Explanation{Bug: rules.ErasedSnapshot, Causes: []string{cause}}
 		}
 	}
 	return rules.Explanation{}
 }
-
-// HasLostSnapshot reports whether a node has lost its snapshot in a crash. That explains many failures.
-func (s *Sim) HasLostSnapshot() bool { return s.explainErasedSnapshot().Bug != "" }
 
 // explainTornSave names a replica that crashed between the saves of its state and its snapshot. A Raft that keeps
 // entries before its snapshot may save them apart.

@@ -25,7 +25,6 @@ type failures struct {
 	scene      atomic.Pointer[scene]         // of the first failure, if the Sim reported it
 	firstCrash atomic.Pointer[rules.Failure] // a panic or an exit, also after another failure
 	lastLine   atomic.Pointer[trace.Event]   // that a node printed
-	mistakes   []string                      // the hints about encodings and clients, after the run
 }
 
 // Report reports a failure that the events do not show. It may be called on any goroutine, and it returns.
@@ -88,7 +87,7 @@ func (s *Sim) reportExit(code int) {
 // addVariables adds to a panic or an exit what the variables of the caller's replica show.
 func (s *Sim) addVariables(f *rules.Failure) {
 	node := labrpc.Current()
-	e := rules.Ask(s.observer, func(c *rules.Checker) rules.Explanation { return c.ExplainPanic(node, f.At, f.Quote) })
+	e := rules.Ask(s.observer, func(c *rules.Checker) rules.Explanation { return c.ExplainPanic(node, f.At) })
 	f.Causes, f.Context, f.Line = e.Causes, e.Context, e.Line
 }
 
@@ -208,7 +207,7 @@ func (s *Sim) Guard(f func()) {
 	returned = true
 }
 
-// Obstacles returns the likely reasons why the connected replicas, or the given ones, make no progress.
+// Obstacles returns the facts about the connected replicas, or the given ones, if they make no progress.
 func (s *Sim) Obstacles(among ...int) rules.Explanation {
 	now := rules.Conditions{
 		Now: s.Now(), Heartbeat: s.Heartbeat(), ElectionTimeout: s.ElectionTimeout(),

@@ -30,9 +30,8 @@ func (s *Sim) result(outcome bubble.Outcome) *rules.Result {
 	if crash := s.failures.firstCrash.Load(); crash != nil && s.mayNotCount(r.Failure) {
 		r.Failure = crash
 	}
-	s.failures.mistakes = labrpc.Hints()
 	r.Replicas, r.Virtual = s.Size(), time.Duration(s.life.ended.Load())
-	r.Hints = slices.Concat(s.failures.mistakes, loops())
+	r.Hints = slices.Concat(labrpc.Hints(), loops())
 	r.Abandoned, r.Leaked = outcome.Abandoned(), outcome.Left
 	if groups := s.system.Rules.Groups; len(groups) > 1 {
 		r.Groups = groups

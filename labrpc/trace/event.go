@@ -131,6 +131,8 @@ type Message struct {
 	Guesses []string
 	// FirstIndex is the index that the first entry of AppendEntries has in a field of its own, or 0.
 	FirstIndex int
+	// IsEmptySnapshot means that InstallSnapshot has a field for the data, and no byte in it.
+	IsEmptySnapshot bool
 	// Decoded is set if the message was read from the bytes of a whole program.
 	Decoded *Decoded
 	// Clock is the vector clock of the sender: how many writes of each node it may know.

@@ -199,10 +199,10 @@ var safety = []bug{
 				return (index + 1) / 2, term, leads
 			}}
 		},
-		property: rules.LeaderAppendOnly,
+		property: rules.StartIndex,
 		says: []string{
 			at + `accepted ` + command + ` at index 1 as the leader of term 1\n` + at + `accepted ` + command +
-				` at index 1 as the leader of term 1`,
+				` at index 1 as the leader of term 1\. So Start returned index 1 twice in term 1`,
 		},
 	},
 	{

@@ -112,8 +112,7 @@ var waiting = []bug{
 		property: rules.ContractStuck,
 		says: []string{
 			`a goroutine blocks while it holds a mutex`,
-			`1 goroutine\(s\) wait for a mutex, for example in .*broken\..*locked\.\d \(.*/waiting_test\.go:\d+\)\n` +
-				`  the holder is probably in "chan send" at .*broken\..*locked\.\d \(.*/waiting_test\.go:\d+\)`,
+			`1 goroutine\(s\) wait for a mutex, for example in .*broken\..*locked\.\d \(.*/waiting_test\.go:\d+\)`,
 		},
 	},
 	{
@@ -138,7 +137,7 @@ var waiting = []bug{
 		},
 		property: rules.ContractStuck,
 		says: []string{`a goroutine blocks while it holds a mutex:\n  \d goroutine\(s\) wait for a mutex, ` +
-			`for example in .*broken.*\n  the holder is probably in "sleep" at .*broken`},
+			`for example in .*broken`},
 	},
 	{
 		name: "waits for a channel from outside", in: commits, hangs: true,

@@ -34,8 +34,7 @@ func randomText(c *cluster.Cluster, size int) string {
 func count(c *cluster.Cluster) {
 	leader := c.CheckOneLeader()
 	messages, _ := c.Traffic()
-	c.Check(messages > 0, "replica %d is leader without having sent a message. A replica must start as a follower, "+
-		"so check its initial state", leader)
+	c.Check(messages > 0, "replica %d is leader without having sent a message", leader)
 	elections := max(1, c.Term(leader)) // some may have been split votes
 	c.CheckCost("messages for an election, per term", messages/elections, 30)
 

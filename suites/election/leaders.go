@@ -94,8 +94,7 @@ func staleHeartbeats(c *cluster.Cluster) {
 		}
 		elected := c.Until(6*c.ElectionTimeout(), func() bool { return leadsAfter(c, term, rest...) })
 		c.CheckProgress(elected, "none of replicas %[4]v became leader within %[1]v after replica %[3]d, "+
-			"the leader of term %[2]d, crashed; they only receive heartbeats of an older term from replica %[5]d. "+
-			"Such a request must not restart the election timer",
+			"the leader of term %[2]d, crashed; they only receive heartbeats of an older term from replica %[5]d",
 			6*c.ElectionTimeout(), term, newer, rest, stale)
 		c.Heal()
 		c.Restart(newer)

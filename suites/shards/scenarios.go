@@ -78,7 +78,7 @@ func spread(c *services.Services) {
 			"Some must belong to that group, and others to group %d", group, n, 3-group)
 		restarted := ""
 		if group == 2 {
-			restarted = ". It had restarted before. Check that it then knows again which shards it owns"
+			restarted = ". It had restarted before"
 		}
 		c.Check(answered > 0, "while group %d was down, clients could read none of %d keys. "+
 			"Group %d was up, and must serve its own keys%s", group, n, 3-group, restarted)

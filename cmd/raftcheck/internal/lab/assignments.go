@@ -19,7 +19,7 @@ const raftType = "Raft"
 // assignedFile declares raftcheckAssigned.
 const assignedFile = project.Generated + "assigned.go"
 
-// A report is a call of raftcheckAssigned after a statement. It is on the same line, and evaluates only names. So the
+// A report is a call of raftcheckAssigned beside a statement. It is on the same line, and evaluates only names. So the
 // code keeps its positions and its meaning.
 type report struct {
 	edit
@@ -53,8 +53,9 @@ func withReports(sources []source, hasIndexes bool) []source {
 }
 
 var (
-	paperName = regexp.MustCompile(`(?i)^(currentTerm|votedFor|log|commitIndex|lastApplied|nextIndex|matchIndex)$`)
-	indexes   = []rules.Variable{rules.CommitIndex, rules.LastApplied, rules.NextIndex, rules.MatchIndex}
+	paperName = regexp.MustCompile(
+		`(?i)^(currentTerm|votedFor|log|commitIndex|lastApplied|nextIndex|matchIndex|applyCh)$`)
+	indexes = []rules.Variable{rules.CommitIndex, rules.LastApplied, rules.NextIndex, rules.MatchIndex}
 	// logType matches the name of a type for the log, and messageType that of a message or an entry.
 	logType     = regexp.MustCompile(`(?i)log`)
 	messageType = regexp.MustCompile(`(?i)arg|req|repl|resp|msg|message|entry$|logger`)
@@ -167,6 +168,7 @@ func (s source) reportsOf(statement ast.Stmt, owners map[string]string) (all []r
 	case *ast.IncDecStmt:
 		targets = []ast.Expr{statement.X}
 	case *ast.SendStmt:
+		all = s.reportsOfSend(statement)
 		targets, isTimer = []ast.Expr{statement.Chan}, true
 	case *ast.ExprStmt:
 		if call, ok := statement.X.(*ast.CallExpr); ok && selects(call.Fun, "Reset") {
@@ -199,6 +201,35 @@ func (s source) reportsOf(statement ast.Stmt, owners map[string]string) (all []r
 		add(p, v, index, value)
 	}
 	return all
+}
+
+// reportsOfSend returns a report for a send to the service. It comes before the statement, because goroutines wait at a
+// channel in the order of their sends, but go on in any order.
+func (s source) reportsOfSend(send *ast.SendStmt) []report {
+	channel, ok := pathOf(send.Chan)
+	field := append([]string{channel.root}, channel.fields...)[len(channel.fields)]
+	if !ok || rules.VariableOf(field) != rules.ApplyCh {
+		return nil
+	}
+	message, value := send.Value, "nil"
+	if literal, ok := message.(*ast.CompositeLit); ok {
+		given := map[string]ast.Expr{}
+		for _, element := range literal.Elts {
+			if pair, ok := element.(*ast.KeyValueExpr); ok {
+				given[types.ExprString(pair.Key)] = pair.Value
+			}
+		}
+		if valid, _ := pathOf(given["CommandValid"]); valid.root == "true" {
+			message = given["CommandIndex"]
+		}
+	}
+	if _, ok := pathOf(message); ok {
+		value = types.ExprString(message)
+	}
+	at := s.offset(send.Pos())
+	call := fmt.Sprintf("raftcheckAssigned(%q, %q, %s, nil, %s); ",
+		s.quote(send), field, types.ExprString(send.Chan), value)
+	return []report{{edit{at, at, call}, rules.ApplyCh, field}}
 }
 
 // sliceOf returns s for s[i] and s[i].field, and otherwise nil.
@@ -259,7 +290,7 @@ func (p fieldPath) variable(owners map[string]string) rules.Variable {
 	last := len(p.fields) - 1
 	v := rules.VariableOf(p.fields[last])
 	switch isRafts := owners[p.root] == raftType && !slices.ContainsFunc(p.fields[:last], otherState.MatchString); {
-	case (v == rules.NextIndex || v == rules.MatchIndex) != (p.index != nil):
+	case v == rules.ApplyCh, (v == rules.NextIndex || v == rules.MatchIndex) != (p.index != nil):
 		return 0
 	case !isRafts && v != rules.Log && v != rules.CommitIndex && v != rules.LastApplied:
 		return 0

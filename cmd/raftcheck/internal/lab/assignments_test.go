@@ -41,6 +41,11 @@ func TestWhichStatementsReport(t *testing.T) {
 		"rf.electionTimer.Reset(d)":               {"electionTimer: rf, nil, nil"},
 		"go func() { rf.heartbeatCh <- true }()":  {"heartbeatCh: rf, nil, nil"},
 
+		"rf.applyCh <- msg":                                 {"applyCh: rf.applyCh, nil, msg"},
+		"rf.applyCh <- rf.next()":                           {"applyCh: rf.applyCh, nil, nil"},
+		"applyCh <- M{CommandValid: true, CommandIndex: i}": {"applyCh: applyCh, nil, i"},
+		"applyCh <- M{CommandIndex: i}":                     {"applyCh: applyCh, nil, nil"},
+
 		"for rf.lastApplied = 0; ok; rf.lastApplied++ {}": nil, // no statement can follow there
 		"select { case rf.heartbeatCh <- true: }":         nil,
 		"rf.nextIndex[next()] = 1":                        nil, // the index has an effect
@@ -89,8 +94,6 @@ var plantedBugs = []plantedBug{
 		"agreement/ConcurrentStarts", `set matchIndex of replica \d to \d+. In term 1, that replica has acknowledged`},
 	{"hides", "r.advanceCommit()\n	if r.next", "true", "r.match[peer] = 0", "",
 		"agreement/BasicAgree", `was the last change of matchIndex of replica \d, to 0`},
-	{"overruns", "r.advanceCommit()\n	if r.next", "index > 0", "r.next[peer] = index + 9", "",
-		"agreement/BasicAgree", `set nextIndex of replica \d to 10, beyond the end of the leader's log`},
 	{"gives up", "r.next[peer] = maxInt", "true", "r.next[peer] = r.last() + 1", "return",
 		"agreement/FailAgree", "was the leader's last assignment to nextIndex"},
 	{"trusts", "go r.applyLoop()", "true", "r.commit = r.last()", "",

@@ -24,7 +24,7 @@ type bug struct {
 }
 
 var bugs = []bug{
-	{"vote forgotten", "election/VoteSurvivesCrash", `^One Vote$`, nil},
+	{"vote forgotten", "election/VoteSurvivesCrash", `^One Vote across a crash$`, nil},
 	{"no up-to-date check", "election/LongerOlderLog", `^Election Restriction$`, nil},
 	{"mutex held across a send", "snapshot/InstallCrash", `^Stuck in .*raft\.go:\d+`,
 		[]string{`a mutex is held since Lock in .*applyLoop \(.*raft\.go:\d+\)\n *the holder waits in "chan send" at ` +
@@ -48,7 +48,9 @@ var bugs = []bug{
 		[]string{`that function has returned without an Unlock`}},
 	{"retries", "kv/WaitingForSnapshot", `^Ignored Answer$`, []string{`with ErrNoKey 100 times, but the client asks`}},
 	{"first append", "kv/OneClient", `^Linearizability$`,
-		[]string{`Append must treat a missing key as an empty value`}},
+		[]string{`no append has created a key in this run`}},
+	{"reordered commands", "kv/Restarts$", `^Apply Order$`,
+		[]string{"`r.applyCh <- m` .* sent the command at index \\d+ to its service after the one at index"}},
 	{"never elects", "election/InitialElection", `^Election Liveness$`, []string{`did not elect a leader`}},
 	{"nil", "election/InitialElection", `^Make$`, []string{`returned a nil Raft`}},
 }
@@ -95,6 +97,11 @@ func buggy(t *testing.T) (dir string) {
 		"func minInt", "func (r *Raft) hold() {\n\tif has(\"no Unlock\") {\n\t\tr.mu.Lock()\n\t}\n}\n\nfunc minInt",
 		"		r.hold()\n",
 		"		r.hold()\n		for has(\"no Unlock\") {\n\t\t\ttime.Sleep(time.Second)\n\t\t}\n",
+		"		r.mu.Unlock()\n		r.applyCh <- msg\n",
+		"		if m := msg; has(\"reordered commands\") {\n"+
+			"			go func() { time.Sleep(time.Duration(rand.Intn(999))); r.applyCh <- m }()\n"+
+			"			continue\n		}\n"+
+			"		r.mu.Unlock()\n		r.applyCh <- msg\n",
 		`	"math/rand"`, "	\"log\"\n\t\"math/rand\"\n\t\"os\"",
 	)
 	file := filepath.Join(dir, "src", "raft", "raft.go")

@@ -24,7 +24,7 @@ func TestBrokenServicesFail(t *testing.T) {
 		{"repeats operations", "2024", "kvraft/server.go", "op.Number > s.Last[op.Client]", "op.Number > 0",
 			"kv/ConcurrentAppends", "took effect twice"},
 		{"forgets the snapshot", "2024", "kvraft/server.go", "	kv.restore(persister.ReadSnapshot())\n", "",
-			"kv/SnapshotsAndRestarts", "the bug is in the service, or in what its Raft saves or applies"},
+			"kv/SnapshotsAndRestarts", "no message between the servers broke a rule of Raft"},
 		{"keeps old keys", "2024", "kvraft/server.go",
 			"kv.State = reflect.New(reflect.TypeOf(kv.State).Elem()).Interface().(State)",
 			"_ = reflect.TypeOf(kv.State)", "shards/MissedChanges",

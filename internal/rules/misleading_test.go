@@ -1,0 +1,164 @@
+package rules
+
+import (
+	"math"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/raftcheck/raftcheck/internal/bubble"
+	"github.com/raftcheck/raftcheck/labrpc/trace"
+)
+
+// Each of these tests has events that look like those of another bug. The facts must state what happened.
+
+// obstacles returns the facts about the cluster of a script, in which replica 0 is leader and nothing happens anymore.
+func (s *script) obstacles() string {
+	s.show(0, 1, true)
+	return strings.Join(s.result(Rules()...).Rules.Obstacles(Conditions{
+		Now: 10 * time.Second, Connected: []bool{true, true, true, true, true}, ElectionTimeout: 11 * time.Second,
+	}).Causes, "\n")
+}
+
+func TestStartReturnsAnIndexTwice(t *testing.T) {
+	s := elected()
+	for _, command := range []string{"a", "b"} {
+		s.command(trace.Starting, 0, command, Entry{})
+		s.command(trace.Accepted, 0, command, entry(2, 1))
+	}
+	f := s.result().Failure
+	require.Equal(t, StartIndex, f.Property)
+	require.Contains(t, f.String(), "Start returned index 2 twice in term 1")
+}
+
+func TestOrderOfSendsInAService(t *testing.T) {
+	type applyMsg struct {
+		CommandValid bool
+		CommandIndex int
+	}
+	explain := func(p Property, channels []string, values ...any) Explanation {
+		o := Observe(Config{Replicas: 3, Groups: [][]int{{0, 1, 2}}})
+		o.Begin(func() time.Duration { return time.Second })
+		for i, value := range values {
+			o.Assign(0,
+				bubble.Assignment{Statement: "applyCh <- m", Field: "applyCh", Owner: channels[i], Value: value})
+		}
+		return o.End(&Failure{Property: p, At: time.Minute}).ExplainSendOrder()
+	}
+	same, restarted := []string{"a", "a"}, []string{"a", "b"}
+	e := explain(Linearizability, same, applyMsg{true, 3}, 2)
+	require.Equal(t, string(ApplyOrder), e.Bug)
+	require.Regexp(t, "`applyCh <- m` .* sent the command at index 2 .* after the one at index 3", e.Causes[0])
+	require.Zero(t, explain(Linearizability, same, 2, &applyMsg{true, 3}))
+	require.Zero(t, explain(Linearizability, same, 3, applyMsg{false, 2}), "a snapshot")
+	require.Zero(t, explain(Linearizability, restarted, 3, 2))
+	require.Zero(t, explain(OneVote, same, 3, 2))
+}
+
+// A server has installed a snapshot, so its log is short. It was leader before, with the usual nextIndex.
+func TestPanicDoesNotBlameNextIndex(t *testing.T) {
+	l := newMessageLog(3)
+	r := l.replicas[1]
+	r.compacted, r.installed, r.led, r.elections[0] = math.MaxInt, entry(14, 5), 5, election{term: 5}
+	next := assignment{at: time.Second, value: 11}
+	l.memories[1].histories = map[slot]*history{
+		{Variable: Log}: {latest: assignment{value: 1}}, {NextIndex, 0}: {changes: []assignment{next}, latest: next},
+	}
+	e := l.checker.ExplainPanic(1, 5*time.Second)
+	require.Empty(t, e.Causes)
+	require.Contains(t, e.Context[0], "a snapshot up to index 14")
+}
+
+func TestEmptySnapshot(t *testing.T) {
+	causes := func(areEmpty ...bool) []string {
+		s := elected()
+		s.restart(0)
+		for _, isEmpty := range areEmpty {
+			snapshot := installSnapshot(1, entry(1, 1))
+			snapshot.IsEmptySnapshot = isEmpty
+			s.request(0, 2, snapshot, nil)
+		}
+		r := s.result()
+		r.Failure = &Failure{Property: NoPanic, At: time.Minute}
+		return r.ExplainEmptySnapshot().Causes
+	}
+	require.Equal(t,
+		[]string{"at 0.023000s replica 0 sent a snapshot of 0 bytes up to index 1, after a restart"}, causes(true))
+	require.Empty(t, causes(false, true), "the last chunk")
+}
+
+func TestLostAcknowledgement(t *testing.T) {
+	for isLost, want := range map[bool]string{
+		true:  "the replicas [3] have stored index 2, but their replies never reached replica 0",
+		false: "has received acknowledgements of a quorum up to index 2, but its commit index is 1",
+	} {
+		s := elected()
+		for _, follower := range []int{1, 3} {
+			s.request(0, follower, appendEntries(1, entry(1, 1), 1, 1), yes(1))
+		}
+		if isLost {
+			s.events[len(s.events)-1].Kind = trace.Lost
+		}
+		require.Contains(t, s.obstacles(), want)
+	}
+}
+
+// The follower crashes before it has installed a snapshot. The leader never sends it again.
+func TestSnapshotIsNotRepeated(t *testing.T) {
+	s := elected()
+	s.command(trace.Compacted, 0, "", entry(1, 0))
+	s.request(0, 2, installSnapshot(1, entry(1, 1)), yes(1))
+	s.restart(2)
+	for range manyRejected {
+		s.request(0, 2, appendEntries(1, entry(1, 1), 1, 1), no(1))
+	}
+	facts := s.obstacles()
+	require.Contains(t, facts, "the leader has repeated the request that follows entry 1 (term 1) 20 times, "+
+		"without a snapshot in between. That entry is in the leader's snapshot")
+	require.NotRegexp(t, "crash|persist", facts)
+}
+
+// A follower may reject a request that begins in its snapshot, if its reply says where to go on.
+func TestHintPointsForwards(t *testing.T) {
+	s := elected()
+	s.command(trace.Compacted, 1, "", entry(1, 0))
+	for range manyRejected {
+		reply := no(1)
+		reply.Content = "{Next:2}"
+		s.request(0, 1, appendEntries(1, Entry{}, 1, 1), reply)
+	}
+	facts := s.obstacles()
+	require.Regexp(t, `the leader has repeated .* Replica 1 has a snapshot up to index 1. The last reply was {Next:2}`,
+		facts)
+	require.NotContains(t, facts, "must")
+}
+
+func TestLastLogTermOfALateRequest(t *testing.T) {
+	bug := func(candidate, term int) string {
+		s := elected()
+		s.elect(0, 5, entry(1, 1), 1, 3)
+		s.request(candidate, 4, requestVote(term, entry(2, term)), nil)
+		r := s.result(Rules()...)
+		r.Failure = &Failure{Property: LeaderCompleteness, At: time.Minute}
+		return r.ExplainLastLogTerm().Bug
+	}
+	require.Empty(t, bug(0, 5), "the candidate has won, and has appended an entry")
+	require.Equal(t, "Wrong LastLogTerm", bug(2, 6))
+}
+
+// The command at index 2 comes after the one at index 3. It was neither dropped nor skipped.
+func TestReorderedCommands(t *testing.T) {
+	s := elected()
+	s.command(trace.Accepted, 0, "a", entry(2, 1))
+	s.command(trace.Accepted, 0, "b", entry(3, 1))
+	for _, follower := range []int{1, 3} {
+		s.request(0, follower, appendEntries(1, entry(1, 1), 1, 1, 1), yes(1))
+	}
+	s.command(trace.Applied, 0, "a", Entry{Index: 2})
+	s.command(trace.Applied, 1, "b", Entry{Index: 3})
+	r := s.result()
+	require.Contains(t, r.Failure.String(), "replica 1 applied b at index 3, but nothing at indexes 1 to 2")
+	require.Zero(t, r.ExplainDelivery())
+}
