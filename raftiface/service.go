@@ -24,6 +24,10 @@ type Service struct {
 	NewClient func(ClientEnv) Client
 	// Single means that the service has one server, which saves nothing and never crashes.
 	Single bool
+	// Locks means that each client of a single server is a [Locker]. Then only the locks are tested.
+	Locks bool
+	// Latency is how long most writes of a lone client may take without faults. With 0, slow writes are only a cost.
+	Latency time.Duration
 	// Remembers is how long the servers recognize a repeated write, at least one second. A write that takes longer
 	// may then take effect again. 0 means that no write takes effect twice, however long its client is cut off.
 	Remembers time.Duration
@@ -116,6 +120,13 @@ type Deleter interface {
 type Swapper interface {
 	// CompareAndSet writes a key if it has the value old, which is never "". Otherwise it returns false and no error.
 	CompareAndSet(key, old, value string) (swapped bool, err error)
+}
+
+// A Locker is a [Client] with locks. At most one client holds the lock with a name. Acquire waits until the client
+// holds it, and only that client calls Release.
+type Locker interface {
+	Acquire(name string)
+	Release(name string)
 }
 
 // Implementation describes the Raft of the service, without a way to start it.

@@ -16,6 +16,7 @@ import (
 	"github.com/raftcheck/raftcheck/internal/testenv"
 	"github.com/raftcheck/raftcheck/raft"
 	"github.com/raftcheck/raftcheck/raftiface"
+	"github.com/raftcheck/raftcheck/suites/kv"
 )
 
 // mustPass runs a scenario that must not fail. A scenario for services runs on the example.
@@ -36,6 +37,9 @@ func mustPass(t *testing.T, impl raftiface.Implementation, sc scenario.Scenario,
 func forScenarios(t *testing.T, test func(t *testing.T, sc scenario.Scenario), names ...string) {
 	found := 0
 	for _, suite := range append(All(), Services()...) {
+		if suite.Name == kv.Lock.Name { // The example has no locks. The tests of package lab have one.
+			continue
+		}
 		for _, sc := range suite.Scenarios {
 			if name := suite.Name + "/" + sc.Name; sc.Vary == nil && (names == nil || slices.Contains(names, name)) {
 				found++

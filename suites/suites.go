@@ -52,13 +52,15 @@ func Run(t *testing.T, impl raftiface.Implementation, names ...string) {
 }
 
 // Services returns the suites for whole services.
-func Services() []scenario.Suite { return []scenario.Suite{kv.Single, kv.Suite, shards.Suite} }
+func Services() []scenario.Suite { return []scenario.Suite{kv.Single, kv.Lock, kv.Suite, shards.Suite} }
 
 // RunService tests a key-value service with all scenarios for services of its kind.
 func RunService(t *testing.T, service raftiface.Service) {
 	t.Helper()
 	suite := kv.Suite
 	switch {
+	case service.Locks:
+		suite = kv.Lock
 	case service.Single:
 		suite = kv.Single
 	case service.Shards != nil:

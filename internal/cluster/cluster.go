@@ -25,11 +25,13 @@ type Cluster struct {
 	proposer *clients.Client // has the commands that the scenario starts itself
 	reader   *clients.Client // of the promise Busy, or nil
 
-	commands         atomic.Int64             // number of commands so far
-	texts            sync.Map                 // Command → its name in the trace
-	started          sync.Map                 // name of a command → the number of its operation in the history
-	awaited          atomic.Int64             // the index of the last command that replicas should apply
-	lastProposal     atomic.Pointer[Proposal] // the last one of the latest term, or nil
+	commands         atomic.Int64                  // number of commands so far
+	texts            sync.Map                      // Command → its name in the trace
+	started          sync.Map                      // name of a command → the number of its operation in the history
+	snapshots        sync.Map                      // the names of those that the services have taken
+	awaited          atomic.Int64                  // the index of the last command that replicas should apply
+	lastProposal     atomic.Pointer[Proposal]      // the last one of the latest term, or nil
+	noOp             atomic.Pointer[rules.Failure] // for the first [Foreign] command that was skipped, or nil
 	hasLargeCommands atomic.Bool
 
 	usualSnapshots int            // see [Run]
@@ -53,7 +55,11 @@ func Run(t *testing.T, config sim.Config, snapshotEvery int, scenario func(c *Cl
 	c.pool = clients.NewPool(c.Sim, clients.UsualHabits, c.NewClient)
 	c.proposer = c.pool.Add()
 	c.resetSnapshots()
-	return c.Sim.Run(t, func() { scenario(c) })
+	r := c.Sim.Run(t, func() { scenario(c) })
+	if c.noOp.Load() != nil {
+		r.Hints = append(r.Hints, noOpNote)
+	}
+	return r
 }
 
 // monitor asks all replicas for their state again and again.
@@ -77,6 +83,9 @@ func (c *Cluster) addConditions(now *rules.Conditions) {
 // TrailingEntries returns how many entries before a snapshot the replicas keep on purpose.
 func (c *Cluster) TrailingEntries() int { return c.config.Implementation.TrailingEntries }
 
+// IsElectionsOnly reports whether the Raft has no log yet, and cannot restart.
+func (c *Cluster) IsElectionsOnly() bool { return c.config.Implementation.ElectionsOnly }
+
 // settle ends every scenario: the faults stop, all replicas run, and the cluster must commit a new
 // command on all of them. Then a client reads every key, so that the history shows lost writes.
 func (c *Cluster) settle() {
@@ -95,7 +104,7 @@ func (c *Cluster) settle() {
 	if !c.mayVoteAlone() {
 		c.CheckMessages()
 	}
-	if c.config.Implementation.ElectionsOnly {
+	if c.IsElectionsOnly() {
 		return
 	}
 	timeout = sim.SettleTimeout + c.Timeout()

@@ -171,3 +171,33 @@ func (c *Cluster) completeHistory() {
 		}
 	}
 }
+
+// Foreign describes a value that the Raft of a lab has applied, and that is not a [Command].
+type Foreign string
+
+// noOpNote is for each run in which the Raft of a lab has applied a no-op.
+const noOpNote = "the Raft applies entries of its own, such as the no-op of §8. The lab's tests do not allow that. " +
+	"Raftcheck fails agreement/BasicAgree for it, and skips these entries in the other scenarios"
+
+// applyForeign fails the run for a command that was never passed to Start. It skips what may be the no-op of a lab,
+// which would otherwise fail each scenario before it can find another bug.
+func (r *replica) applyForeign(index int, command any) {
+	text, isLab := command.(Foreign)
+	if !isLab {
+		text = Foreign(fmt.Sprintf("%T %[1]v", command))
+	}
+	f := r.c.Failure(rules.StartIndex,
+		fmt.Sprintf("replica %d applied a command at index %d that was never passed to Start: %s", r.Node, index, text))
+	if isLab && index > 0 && r.c.committed(index) == "" {
+		r.c.noOp.CompareAndSwap(nil, &f)
+		return
+	}
+	r.c.Report(f)
+}
+
+// CheckNoForeign fails the scenario if the cluster has skipped a [Foreign] command.
+func (c *Cluster) CheckNoForeign() {
+	if f := c.noOp.Load(); f != nil {
+		c.FailWith(*f)
+	}
+}

@@ -136,7 +136,7 @@ func exactly(n int) func() int { return func() int { return n } }
 // commitWithin is Commit for a number of members that may change.
 func (c *Cluster) commitWithin(timeout time.Duration, value string, atLeast func() int) (index int) {
 	timeout = c.AfterOutage(timeout)
-	if c.config.Implementation.ElectionsOnly {
+	if c.IsElectionsOnly() {
 		c.followWithin(timeout, atLeast())
 		return 0
 	}

@@ -34,8 +34,13 @@ func (c *Cluster) NewClient() *clients.Client {
 	return cl
 }
 
-// StartClients starts n clients that read and write random keys until StopClients. keys is the number of keys.
-func (c *Cluster) StartClients(n, keys int) { c.pool.Start(n, clients.NewKeys("c", keys, 0)) }
+// StartClients starts n clients that read and write random keys until StopClients. keys is the number of keys. A Raft
+// that only elects leaders gets no clients.
+func (c *Cluster) StartClients(n, keys int) {
+	if !c.IsElectionsOnly() {
+		c.pool.Start(n, clients.NewKeys("c", keys, 0))
+	}
+}
 
 // StopClients stops the clients of StartClients, and waits for their last operations.
 func (c *Cluster) StopClients() {

@@ -31,9 +31,14 @@ type replica struct {
 
 // boot starts a Raft on a node.
 func (c *Cluster) boot(in *sim.Instance) (crashed, kill func()) {
-	service, err := restore(in.Disk.ReadSnapshot())
+	saved := in.Disk.ReadSnapshot()
+	service, err := restore(saved)
 	if err != nil {
 		c.Fail(rules.SnapshotContent, fmt.Sprintf("replica %d restarts with a snapshot of %v", in.Node, err))
+	}
+	if _, isTaken := c.snapshots.Load(nameOf(saved)); !isTaken && len(saved) > 0 {
+		c.Fail(rules.SnapshotContent,
+			fmt.Sprintf("replica %d restarts with a snapshot %s that no service has taken", in.Node, nameOf(saved)))
 	}
 	r := &replica{
 		Instance: in, c: c, applyCh: make(chan raftiface.ApplyMsg), service: service, pending: map[int]*pending{},
@@ -183,9 +188,7 @@ func (r *replica) deliver(msg raftiface.ApplyMsg) {
 func (r *replica) apply(msg raftiface.ApplyMsg) {
 	cmd, ok := msg.Command.(Command)
 	if !ok {
-		r.report(rules.StartIndex,
-			fmt.Sprintf("replica %d applied a command at index %d that was never passed to Start: %T %v",
-				r.Node, msg.CommandIndex, msg.Command, msg.Command))
+		r.applyForeign(msg.CommandIndex, msg.Command)
 		return
 	}
 	r.c.Record(trace.Applied, r.Node, trace.Event{Index: msg.CommandIndex, Text: r.c.textOf(cmd)})
@@ -215,7 +218,9 @@ func (r *replica) snapshotIfDue(before, index int) {
 	r.mu.Lock()
 	content := r.service.snapshot()
 	r.mu.Unlock()
-	r.c.Record(trace.Compacted, r.Node, trace.Event{Index: index, Text: nameOf(content)})
+	name := nameOf(content)
+	r.c.snapshots.Store(name, true)
+	r.c.Record(trace.Compacted, r.Node, trace.Event{Index: index, Text: name})
 	r.Call("Snapshot", func() { r.raft.(raftiface.Snapshotter).Snapshot(index, content) })
 }
 

@@ -10,6 +10,8 @@ import (
 	"os"
 	"regexp"
 	"runtime"
+	"strconv"
+	"sync"
 	"syscall"
 	"time"
 	"unsafe"
@@ -38,6 +40,9 @@ type osProcess struct {
 
 // startProcess starts a command, which waits for its first step. root is the directory of its machine.
 func startProcess(command Command, env []string, root string) (_ *osProcess, err error) {
+	if err := withholdInherited(); err != nil {
+		return nil, err
+	}
 	p := &osProcess{wake: -1, done: -1}
 	var theirs []int
 	defer func() {
@@ -87,6 +92,18 @@ func startProcess(command Command, env []string, root string) (_ *osProcess, err
 	})
 	return p, err
 }
+
+// withholdInherited keeps the descriptors that this process has inherited from its children. Go does that only for
+// those that it opens itself, and a confined process may write to any descriptor.
+var withholdInherited = sync.OnceValue(func() error {
+	open, err := os.ReadDir("/proc/self/fd")
+	for _, entry := range open {
+		if fd, _ := strconv.Atoi(entry.Name()); fd > syscall.Stderr {
+			syscall.CloseOnExec(fd)
+		}
+	}
+	return err
+})
 
 // roomyMemory returns a file system in memory, or "" if it is small, as in a container.
 func roomyMemory() string {

@@ -23,8 +23,10 @@ const (
 	opGetState // → Term, OK
 	opSnapshot // Index, Snapshot
 	opGet      // Key → Value, and the result of opPut
-	opPut      // Key, Value → OK, or Maybe, or the error in Text
+	opPut      // Key, Value → OK, or Maybe, or the error in Text, which may be Wrong
 	opAppend   // as opPut
+	opAcquire  // Key is the name of the lock
+	opRelease  // as opAcquire
 	opJoin     // Groups
 	opLeave    // Groups
 	opMove     // Index is the shard, and Group
@@ -49,7 +51,7 @@ type frame struct {
 	Op op
 	ID int // 0 if it gets no answer
 
-	OK, Maybe                bool
+	OK, Maybe, Wrong         bool
 	Group, Index, Term       int
 	MaxState                 int
 	Groups                   []int

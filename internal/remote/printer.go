@@ -2,35 +2,24 @@ package remote
 
 import (
 	"bytes"
-	"fmt"
+	"strings"
 )
 
-// mostLines is how many lines of one process are recorded.
-const mostLines = 100_000
-
-// A printer splits the output of a process into lines. It limits their length and their number.
+// A printer splits the output of a process into lines. It limits their length.
 type printer struct {
-	line  []byte // the beginning of the output after the last newline
-	lines int
+	line []byte // the beginning of the output after the last newline
 }
 
 // add calls record for each line that the output completes.
 func (p *printer) add(output []byte, record func(line string)) {
 	for part := range bytes.Lines(output) {
-		if p.lines > mostLines {
-			return
-		}
 		p.line = append(p.line, part[:min(len(part), longestText+1-len(p.line))]...)
 		if part[len(part)-1] != '\n' {
 			continue
 		}
-		line := bytes.TrimSpace([]byte(clip(string(p.line))))
-		if p.line = p.line[:0]; len(line) == 0 {
-			continue
+		if line := strings.TrimSpace(clip(string(p.line))); line != "" {
+			record(line)
 		}
-		if p.lines++; p.lines > mostLines {
-			line = fmt.Appendf(nil, "(raftcheck records only %d lines of a process)", mostLines)
-		}
-		record(string(line))
+		p.line = p.line[:0]
 	}
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/raftcheck/raftcheck/internal/cluster"
 	"github.com/raftcheck/raftcheck/internal/machine"
+	"github.com/raftcheck/raftcheck/internal/services"
 	"github.com/raftcheck/raftcheck/labrpc"
 	"github.com/raftcheck/raftcheck/raftiface"
 )
@@ -125,6 +126,8 @@ func errorOf(answer frame) error {
 		return nil
 	case answer.Maybe:
 		return raftiface.ErrMaybe
+	case answer.Wrong:
+		return services.WrongResult(clip(answer.Text))
 	}
 	return errors.New(clip(answer.Text))
 }
@@ -191,7 +194,7 @@ func (r *replica) Snapshot(index int, snapshot []byte) {
 	r.ask(frame{Op: opSnapshot, Index: index, Snapshot: snapshot})
 }
 
-// A client is a [raftiface.Client] and a [raftiface.Appender].
+// A client is a [raftiface.Client], a [raftiface.Appender] and a [raftiface.Locker].
 type client struct{ *proxy }
 
 func (c client) do(request frame) (value string, err error) {
@@ -216,6 +219,12 @@ func (c client) Append(key, value string) error {
 	_, err := c.do(frame{Op: opAppend, Key: key, Value: value})
 	return err
 }
+
+// Acquire implements [raftiface.Locker].
+func (c client) Acquire(name string) { c.ask(frame{Op: opAcquire, Key: name}) }
+
+// Release implements [raftiface.Locker].
+func (c client) Release(name string) { c.ask(frame{Op: opRelease, Key: name}) }
 
 // A controller is a [raftiface.Controller].
 type controller struct{ *proxy }

@@ -12,6 +12,7 @@ import (
 	"github.com/raftcheck/raftcheck/internal/machine"
 	"github.com/raftcheck/raftcheck/internal/rules"
 	"github.com/raftcheck/raftcheck/internal/sim"
+	"github.com/raftcheck/raftcheck/internal/terminal"
 	"github.com/raftcheck/raftcheck/labrpc"
 	"github.com/raftcheck/raftcheck/raftiface"
 )
@@ -29,6 +30,7 @@ const (
 	mostHints    = 20
 	mostHandlers = 1000
 	longestText  = 1000
+	longestDump  = 256 << 10
 	longestValue = 16 << 20 // in bytes, of a command or a read; scenarios and schedules write less
 )
 
@@ -246,6 +248,7 @@ func (p *proxy) setTimerLocked(age time.Duration) {
 
 // describe returns the arguments of [sim.Host.Fail] for a process that has ended after some output.
 func describe(exit machine.Exit, output []byte) (property rules.Property, what, dump string) {
+	exit.Crash = terminal.Printable(clipTo(longestDump, exit.Crash))
 	reason, _, _ := strings.Cut(strings.TrimSpace(exit.Crash), "\n")
 	switch {
 	case exit.Err != nil:
@@ -264,8 +267,8 @@ func describe(exit machine.Exit, output []byte) (property rules.Property, what, 
 	return rules.NoPanic, what, ""
 }
 
-// clip returns the beginning of a text of a process.
-func clip(text string) string { return clipTo(longestText, text) }
+// clip returns the beginning of a text of a process, without control characters.
+func clip(text string) string { return terminal.Printable(clipTo(longestText, text)) }
 
 func clipTo(size int, text string) string {
 	if len(text) > size {
@@ -329,18 +332,15 @@ func (p *proxy) answerLocked(id int, perform func() frame) error {
 	return nil
 }
 
-// otherValue describes a value on the apply channel that is not a command of the cluster.
-type otherValue string
-
 func applyMsgOf(f *frame) raftiface.ApplyMsg {
 	m, command := f.Applied, cluster.Command{}
 	switch {
 	case len(f.Data) > longestValue:
-		m.Command = otherValue(fmt.Sprintf("(a command of %d bytes)", len(f.Data)))
+		m.Command = cluster.Foreign(fmt.Sprintf("(a command of %d bytes)", len(f.Data)))
 	case command.UnmarshalBinary(f.Data) == nil:
 		m.Command = command
 	default:
-		m.Command = otherValue(clip(f.Text))
+		m.Command = cluster.Foreign(clip(f.Text))
 	}
 	return m
 }

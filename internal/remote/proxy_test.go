@@ -24,14 +24,10 @@ func TestOutputIsLimited(t *testing.T) {
 	require.Less(t, len(p.line), 2*longestText)
 	p.add([]byte("\n"), record)
 	require.Equal(t, []string{"one", "two", strings.Repeat("x", longestText) + "…"}, lines)
-
-	p.add(bytes.Repeat([]byte("x\n"), 2*mostLines), record)
-	require.Equal(t, mostLines+1, len(lines))
-	require.Contains(t, lines[mostLines], "records only")
 }
 
 func TestAppliedCommandsAreLimited(t *testing.T) {
-	for size, want := range map[int]any{longestValue / 2: cluster.Command{}, longestValue: otherValue("")} {
+	for size, want := range map[int]any{longestValue / 2: cluster.Command{}, longestValue: cluster.Foreign("")} {
 		data, err := cluster.Command{Input: checker.Input{Value: strings.Repeat("x", size)}}.MarshalBinary()
 		require.NoError(t, err)
 		require.IsType(t, want, applyMsgOf(&frame{Data: data}).Command)

@@ -15,6 +15,7 @@ import (
 	"github.com/raftcheck/raftcheck/internal/fields"
 	"github.com/raftcheck/raftcheck/internal/goruntime/hooks"
 	"github.com/raftcheck/raftcheck/internal/goruntime/machine/raftcheck/protocol"
+	"github.com/raftcheck/raftcheck/internal/services"
 	"github.com/raftcheck/raftcheck/labrpc"
 	"github.com/raftcheck/raftcheck/raftiface"
 )
@@ -168,7 +169,7 @@ func (r *role) forward(applyCh chan raftiface.ApplyMsg) {
 		if command, ok := m.Command.(cluster.Command); ok {
 			request.Data, _ = command.MarshalBinary() // never fails
 		} else {
-			request.Text = fmt.Sprintf("(%T %[1]v)", m.Command)
+			request.Text = fmt.Sprint(m.Command)
 		}
 		r.ask(request)
 		if waiter, ok := r.raft.(cluster.ApplyWaiter); ok {
@@ -199,6 +200,10 @@ func (r *role) perform(f frame) (answer frame) {
 		err = r.client.Put(f.Key, f.Value)
 	case opAppend:
 		err = r.client.(raftiface.Appender).Append(f.Key, f.Value)
+	case opAcquire:
+		r.client.(raftiface.Locker).Acquire(f.Key)
+	case opRelease:
+		r.client.(raftiface.Locker).Release(f.Key)
 	case opJoin:
 		r.controller.Join(f.Groups...)
 	case opLeave:
@@ -208,6 +213,7 @@ func (r *role) perform(f frame) (answer frame) {
 	}
 	if answer.OK = err == nil; err != nil {
 		answer.Maybe, answer.Text = errors.Is(err, raftiface.ErrMaybe), err.Error()
+		_, answer.Wrong = errors.AsType[services.WrongResult](err)
 	}
 	return answer
 }

@@ -73,6 +73,9 @@ const (
 	ServiceLiveness  Property = "Service Liveness"
 	EqualCopies      Property = "Equal Copies"
 	Recovery         Property = "Recovery"
+	ClerkResult      Property = "Clerk Result"
+	MutualExclusion  Property = "Mutual Exclusion"
+	Speed            Property = "Speed"
 	Claim            Property = "Claim"
 	Efficiency       Property = "Efficiency"
 	ContractMake     Property = "Make"
@@ -163,6 +166,9 @@ var properties = map[Property]struct {
 	ServiceLiveness:  {Liveness, "a service with a connected quorum must answer its clients in bounded time"},
 	EqualCopies:      {Safety, "without faults, the own copy of each server must reach the values that clients read"},
 	Recovery:         {Safety, "a server must start again with the files that a power loss or a kill has left"},
+	ClerkResult:      {Safety, "a clerk must return the errors that the lab specifies (6.5840 lab 2)"},
+	MutualExclusion:  {Safety, "two clients must never hold the same lock at the same time (6.5840 lab 2)"},
+	Speed:            {Liveness, "without faults, a write must not wait for a heartbeat or a timer (6.5840 lab 4)"},
 	Claim:            {Safety, "the cluster must do what the scenario requires"},
 	Efficiency:       {Cost, "the replicas must not need more messages, bytes or storage than the bound"},
 	ContractMake:     {Contract, "Make failed, or raftcheck cannot use its result (raftiface.Implementation)"},

@@ -85,11 +85,11 @@ type Scenario struct {
 	Members int
 	// Needs are features of the implementation. The scenario is skipped without them.
 	Needs raftiface.Features
-	// ElectionsOnly says that the scenario only tests elections: it gives no commands
-	// except with Commit, and no replica crashes. So it can test a Raft without a log.
+	// ElectionsOnly says that the scenario can test a Raft without a log. Such a Raft gets no commands
+	// from Commit and StartClients, and the scenario does not crash it.
 	ElectionsOnly bool
 	// Volatile says that no replica crashes, so a Raft that does not persist its state can
-	// pass. This is also true with ElectionsOnly. A crash in such a scenario is an error of the harness.
+	// pass. A crash in such a scenario is an error of the harness.
 	Volatile bool
 	// SnapshotEvery is the distance, in log indexes, between two snapshots of a replica. 0
 	// means no snapshots. The replicas take them at different indexes.

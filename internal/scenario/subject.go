@@ -27,7 +27,8 @@ type Subject interface {
 
 // sized returns a config with the cluster of a scenario.
 func (sc Scenario) sized(config sim.Config) sim.Config {
-	config.Replicas, config.Members, config.Volatile = sc.Replicas, sc.Members, sc.Volatile || sc.ElectionsOnly
+	config.Replicas, config.Members = sc.Replicas, sc.Members
+	config.Volatile = sc.Volatile || sc.ElectionsOnly && config.Implementation.ElectionsOnly
 	return config
 }
 

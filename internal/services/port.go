@@ -27,11 +27,12 @@ import (
 type port struct {
 	*clients.Client
 	c        *Services
-	calls    clients.Calls // of the client under test
-	controls bool          // belongs to a Controller
-	doing    atomic.Value  // the current operation as a string; "" between operations
-	contacts []contact     // by server
-	answerer atomic.Int64  // the server that replied last, or -1
+	calls    clients.Calls    // of the client under test
+	locker   raftiface.Locker // the client under test, or nil
+	controls bool             // belongs to a Controller
+	doing    atomic.Value     // the current operation as a string; "" between operations
+	contacts []contact        // by server
+	answerer atomic.Int64     // the server that replied last, or -1
 
 	operations atomic.Int64 // how many have begun
 	writes     atomic.Bool  // the current operation is a write
@@ -64,6 +65,7 @@ func (c *Services) NewClient() *clients.Client {
 	tested := c.service.NewClient(env)
 	c.BootIfRemote(c.Size()+cl.ID, tested)
 	cl.calls = clients.CallsOfClient(tested)
+	cl.locker, _ = tested.(raftiface.Locker)
 	return cl.Client
 }
 
@@ -150,6 +152,12 @@ func (p clientPeer) slowDown(contact *contact) {
 // Has implements [clients.Port].
 func (cl *port) Has(kind checker.Kind) bool { return cl.calls[kind] != nil }
 
+// A WrongResult is the error of an adapter that has seen a wrong result of a lab's clerk. The history would not show
+// this result, so the error itself fails the run.
+type WrongResult string
+
+func (w WrongResult) Error() string { return string(w) }
+
 // Try implements [clients.Port].
 func (cl *port) Try(op clients.Operation) clients.Answer {
 	c, input := cl.c, op.Input
@@ -161,6 +169,10 @@ func (cl *port) Try(op clients.Operation) clients.Answer {
 		output, err = cl.calls[input.Kind](context.Background(), input)
 		return err
 	})
+	if wrong, ok := errors.AsType[WrongResult](err); ok {
+		c.Report(c.Failure(rules.ClerkResult, fmt.Sprintf("client %d: %v", cl.ID, wrong)))
+		answered = false
+	}
 	switch mayRepeat := stopRepeats(); {
 	case !answered || mayRepeat || errors.Is(err, raftiface.ErrMaybe): // The result may be that of any execution.
 		return clients.Answer{Outcome: checker.Unknown, Server: clients.AnyServer}
@@ -240,10 +252,10 @@ func (cl *port) asked() string {
 		}
 	}
 	text := "it has sent these requests: " + strings.Join(requests, ", ")
-	switch len(requests) {
-	case 0:
+	switch {
+	case len(requests) == 0:
 		return "it has sent no request"
-	case 1:
+	case len(requests) == 1 && cl.c.Size() > 1:
 		text = "it has sent all its requests to one server, " + requests[0]
 	}
 	for _, reply := range slices.Sorted(maps.Keys(servers)) {
@@ -270,8 +282,8 @@ func (cl *port) describeRetries() string {
 	if server < 0 {
 		return ""
 	}
-	return fmt.Sprintf("\n  server %d gave the reply %s %d times in a row. The client retries without a pause, "+
-		"so raftcheck slowed it down to one request in %v", server, cl.contacts[server].reply.Load(), most, requestGap)
+	return fmt.Sprintf("\n  server %d gave the reply %s %d times in a row. The client retries so often that "+
+		"raftcheck slowed it down to one request in %v", server, cl.contacts[server].reply.Load(), most, requestGap)
 }
 
 // StartClients starts n clients that read and write random keys until StopClients. keys is the number of keys.

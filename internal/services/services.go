@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -38,6 +39,7 @@ type Services struct {
 	spareKeys *clients.Keys                    // of [Services.Write]
 	byID      [maxClients]atomic.Pointer[port] // of the clients
 
+	holders       sync.Map // name of a lock → ID of the client that holds it
 	unanswered    unanswered
 	absences      absences
 	ignoredAnswer atomic.Pointer[string] // describes a client that asks again and again for a missing key

@@ -161,7 +161,7 @@ func TestClientThatRetriesWithoutAPause(t *testing.T) {
 		c.NewClient().Get("x")
 	})
 	require.NotNil(t, r.Failure)
-	require.Regexp(t, `server \d gave the reply {OK:false Value:""} \d+ times in a row. .* without a pause`,
+	require.Regexp(t, `server \d gave the reply {OK:false Value:""} \d+ times in a row. .* slowed it down`,
 		strings.Join(r.Failure.Facts(), "\n"))
 	require.Less(t, len(r.Lines()), 4000, "each line is a request")
 }

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/raftcheck/raftcheck/internal/bubble"
@@ -22,6 +23,8 @@ type Remote interface {
 
 // remotes are the processes of a run.
 type remotes struct {
+	printed atomic.Int64 // see [Host.Print]
+
 	mu     sync.Mutex
 	all    []Remote
 	waited time.Duration  // for their steps, in real time
@@ -77,8 +80,18 @@ func (h Host) After(d time.Duration, f func()) (cancel func() bool) {
 	})
 }
 
+// A run records mostPrinted bytes of the output of all its processes. A short line counts as leastLine bytes.
+const mostPrinted, leastLine = 1 << 20, 100
+
 // Print records a line that the process has printed.
-func (h Host) Print(line string) { h.sim.logf(h.node, "%s", line) }
+func (h Host) Print(line string) {
+	size := int64(max(len(line), leastLine))
+	if total := h.sim.remotes.printed.Add(size); total <= mostPrinted {
+		h.sim.logf(h.node, "%s", line)
+	} else if total-size <= mostPrinted {
+		h.sim.logf(h.node, "(raftcheck records no further output in this run)")
+	}
+}
 
 // Fail fails the run. what follows the name of the node. dump has the stacks of the process, or is "".
 func (h Host) Fail(property rules.Property, what, dump string) {

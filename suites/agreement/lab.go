@@ -18,6 +18,7 @@ func basicAgree(c *cluster.Cluster) {
 		c.Check(index > last, "a command was committed at index %d after another one at index %d", index, last)
 		last = index
 	}
+	c.CheckNoForeign()
 }
 
 func followerFailure(c *cluster.Cluster) {

@@ -72,14 +72,14 @@ func leadsAfter(c *cluster.Cluster, term int, replicas ...int) bool {
 }
 
 // staleHeartbeats disconnects a leader, so that it does not notice the new leader. After the new
-// leader crashes, the others receive only the old leader's heartbeats.
+// leader is disconnected, too, the others receive only the old leader's heartbeats.
 func staleHeartbeats(c *cluster.Cluster) {
 	reached := false
 	for range 5 {
 		c.Commit(c.Size())
 		stale := c.CheckOneLeader()
 		term := c.Term(stale)
-		others := c.Others(stale)
+		others, first := c.Others(stale), term
 		c.Disconnect(stale)
 		c.CheckLeaderAfter(term, others...)
 		c.Commit(c.Size() - 1)                       // all others know a newer leader
@@ -87,17 +87,22 @@ func staleHeartbeats(c *cluster.Cluster) {
 		term = c.Term(newer)
 
 		reached = reached || c.IsLeader(stale)
-		c.Crash(newer)
+		c.Disconnect(newer)
 		rest := c.Others(stale, newer)
 		for _, i := range rest {
 			c.MendLink(stale, i)
 		}
 		elected := c.Until(6*c.ElectionTimeout(), func() bool { return leadsAfter(c, term, rest...) })
 		c.CheckProgress(elected, "none of replicas %[4]v became leader within %[1]v after replica %[3]d, "+
-			"the leader of term %[2]d, crashed; they only receive heartbeats of an older term from replica %[5]d",
+			"the leader of term %[2]d, was disconnected; they only receive heartbeats of an older term "+
+			"from replica %[5]d",
 			6*c.ElectionTimeout(), term, newer, rest, stale)
+		if c.IsElectionsOnly() { // Other scenarios test this with commands.
+			follower := c.Others(stale, newer, c.CheckLeaderAfter(term, rest...))[0]
+			c.MendLink(follower, stale)
+			c.CheckStepsDown(stale, first, "it began to receive the replies of replica %d", follower)
+		}
 		c.Heal()
-		c.Restart(newer)
 	}
 	c.Require(reached, "the disconnected leader always stepped down, so it sent no old heartbeats")
 }

@@ -45,6 +45,19 @@ func voteSurvivesCrash(c *cluster.Cluster) {
 	c.Require(reached, "the voter never elected one of the two candidates before its crash")
 }
 
+// unseat ends the leadership of a replica, so that it follows no leader. A Raft that only elects cannot restart. Then a
+// follower gets no heartbeats until its vote request has deposed the leader. unseat reports whether that has worked.
+func unseat(c *cluster.Cluster, leader, follower int) bool {
+	if !c.IsElectionsOnly() {
+		c.Reboot(leader)
+		return true
+	}
+	c.CutLink(leader, follower)
+	isDeposed := c.Until(c.ElectionTimeout(), func() bool { return !c.IsLeader(leader) })
+	c.MendLink(leader, follower)
+	return isDeposed
+}
+
 // lateVoteRequests delays the vote requests of one candidate until another one has been
 // elected in the same term.
 func lateVoteRequests(c *cluster.Cluster) {
@@ -55,7 +68,9 @@ func lateVoteRequests(c *cluster.Cluster) {
 		term := c.Term(old)
 		late := c.NextAfter(old, 1)
 		voters := c.Others(late)
-		c.Reboot(old) // now it follows no leader
+		if !unseat(c, old, c.NextAfter(old, 2)) {
+			continue
+		}
 		c.Partition(voters)
 		for _, i := range voters {
 			c.MendLink(late, i)
@@ -89,7 +104,9 @@ func votesOfEarlierTerms(c *cluster.Cluster) {
 		late, other := c.NextAfter(voter, 1), c.NextAfter(voter, 2)
 		c.CutLink(late, other)
 		c.CutLink(other, late)
-		c.Reboot(voter)
+		if !c.IsElectionsOnly() { // otherwise the first vote request deposes it
+			c.Reboot(voter)
+		}
 		c.HoldLink(voter, late)
 
 		elected := c.Until(c.ElectionTimeout(), func() bool { return leadsAfter(c, term, voter, other) })
@@ -115,7 +132,9 @@ func votesMeetLaterTerm(c *cluster.Cluster) {
 		early, late := c.NextAfter(voter, 1), c.NextAfter(voter, 2)
 		c.Disconnect(late)
 		c.Until(c.ElectionTimeout(), func() bool { return c.Term(late) > term+2 })
-		c.Reboot(voter) // now it follows no leader
+		if !c.IsElectionsOnly() { // otherwise the first vote request deposes it
+			c.Reboot(voter)
+		}
 		c.Partition([]int{early, voter})
 		c.HoldLink(voter, early)
 		c.HoldLink(late, early)

@@ -5,6 +5,7 @@ package kv
 import (
 	"github.com/raftcheck/raftcheck/internal/scenario"
 	"github.com/raftcheck/raftcheck/internal/schedule"
+	"github.com/raftcheck/raftcheck/internal/services"
 	"github.com/raftcheck/raftcheck/raftiface"
 )
 
@@ -50,6 +51,13 @@ var Suite = scenario.Suite{
 			Paper:    lab,
 			Replicas: 3,
 			Service:  concurrentAppends,
+		},
+		{
+			Name:     "Speed",
+			Claim:    "Without faults, a write does not wait for a heartbeat.",
+			Paper:    lab,
+			Replicas: 3,
+			Service:  func(c *services.Services) { c.CheckSpeed(50) },
 		},
 		{
 			Name:     "Minority",

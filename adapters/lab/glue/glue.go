@@ -6,6 +6,7 @@
 package glue
 
 import (
+	"fmt"
 	"reflect"
 	"sync"
 	"time"
@@ -109,7 +110,7 @@ func start(c Checkout, constructor reflect.Value, form form, env raftiface.Env) 
 		killed:   make(chan struct{}),
 		applied:  make(chan struct{}, 1),
 	}
-	ends := endsOf(c.NewEnd, t.In(0), env.Peers, &r.life)
+	ends := endsOf(c.NewEnd, env.Peers, &r.life)
 	args := []reflect.Value{ends, reflect.ValueOf(env.Me)}
 	if t.In(len(args)).Kind() != reflect.Chan {
 		storage := reflect.ValueOf(&env.Persister).Elem()
@@ -249,6 +250,9 @@ func (r *Replica) drain() {
 // own tester would ignore it.
 func (r *Replica) translate(msg reflect.Value) (m raftiface.ApplyMsg, wanted bool) {
 	m = r.form.read(msg)
+	if _, ok := m.Command.(cluster.Command); !ok && m.CommandValid {
+		m.Command = cluster.Foreign(fmt.Sprintf("the value %#v", m.Command))
+	}
 	switch {
 	case !m.CommandValid && !m.SnapshotValid:
 		r.env.Logf("on the apply channel, and ignored, as it is neither a command nor a snapshot: %+v", msg)

@@ -4,9 +4,11 @@ import (
 	"errors"
 	"fmt"
 	"reflect"
+	"slices"
 	"strings"
+	"time"
 
-	"github.com/raftcheck/raftcheck/labrpc"
+	"github.com/raftcheck/raftcheck/internal/services"
 	"github.com/raftcheck/raftcheck/raftiface"
 )
 
@@ -14,8 +16,8 @@ import (
 type Servers struct {
 	// Name is its name in reports.
 	Name string
-	// Start is the lab's StartKVServer, MakeClerk its function of that name.
-	Start, MakeClerk any
+	// Start is the lab's StartKVServer, and the others are its functions of these names. MakeLock may be nil.
+	Start, MakeClerk, MakeLock any
 	// NewEnd and NewPersister are those of [Checkout].
 	NewEnd, NewPersister any
 	// Raft returns the Raft of a server. It is nil if Start returns a list, as since 2025.
@@ -27,14 +29,14 @@ type Servers struct {
 
 // DescribeService returns the service without the functions that start it.
 func DescribeService(name string) raftiface.Service {
-	// The labs' own tests do not check for leaks.
-	return raftiface.Service{Name: name, Options: raftiface.Options{MayLeak: true}}
+	// The labs allow 33 ms for an operation, but their network has no delay. They do not check for leaks.
+	return raftiface.Service{Name: name, Latency: 40 * time.Millisecond, Options: raftiface.Options{MayLeak: true}}
 }
 
 // Service returns the checkout's key-value server.
 func Service(s Servers) raftiface.Service {
 	service := DescribeService(s.Name)
-	service.Start, service.NewClient = s.start, s.newClient
+	service.Start, service.NewClient, service.Locks = s.start, s.newClient, s.MakeLock != nil
 	return service
 }
 
@@ -81,42 +83,36 @@ func (s *server) add(started any) {
 	}
 }
 
-// start calls StartKVServer. Its parameters are the links, since 2025 the group, then the number of
-// the server, its storage, and the limit for the state.
+// Call calls a function of a checkout, whose parameters differ between the years, and returns its result. Each
+// parameter gets the first unused argument of its type. Without one, such as for the number of a group, it is zero.
+func Call(function any, args ...any) any {
+	var values []reflect.Value
+	for t := range reflect.TypeOf(function).Ins() {
+		value := reflect.Zero(t)
+		if i := slices.IndexFunc(args, func(arg any) bool { return reflect.TypeOf(arg).AssignableTo(t) }); i >= 0 {
+			value, args = reflect.ValueOf(args[i]), slices.Delete(args, i, i+1)
+		}
+		values = append(values, value)
+	}
+	return reflect.ValueOf(function).Call(values)[0].Interface()
+}
+
+// start calls StartKVServer.
 func (s Servers) start(env raftiface.ServerEnv) (raftiface.Server, error) {
 	started := &server{}
-	constructor := reflect.ValueOf(s.Start)
-	t := constructor.Type()
-	numbers := []int{env.Me, env.MaxRaftState}
-	if t.NumIn() > 4 {
-		numbers = append([]int{0}, numbers...)
+	disk := reflect.ValueOf(s.NewPersister).Call([]reflect.Value{reflect.ValueOf(&env.Persister).Elem()})[0]
+	ends := endsOf(s.NewEnd, env.Peers, &started.life).Interface()
+	made := Call(s.Start, ends, env.Me, disk.Interface(), env.MaxRaftState)
+	if s.Raft != nil {
+		made = ServerWithRaft{made, Call(s.Raft, made)}
 	}
-	var args []reflect.Value
-	for i := range t.NumIn() {
-		switch t.In(i).Kind() {
-		case reflect.Slice:
-			args = append(args, endsOf(s.NewEnd, t.In(i), env.Peers, &started.life))
-		case reflect.Pointer:
-			args = append(args,
-				reflect.ValueOf(s.NewPersister).Call([]reflect.Value{reflect.ValueOf(&env.Persister).Elem()})[0])
-		default:
-			args = append(args, reflect.ValueOf(numbers[0]).Convert(t.In(i)))
-			numbers = numbers[1:]
-		}
-	}
-	made := constructor.Call(args)[0]
-	if s.Raft == nil {
-		started.add(made.Interface())
-		return started, nil
-	}
-	raft := reflect.ValueOf(s.Raft).Call([]reflect.Value{made})[0]
-	started.add(ServerWithRaft{made.Interface(), raft.Interface()})
+	started.add(made)
 	return started, nil
 }
 
 // endsOf returns the lab's links over raftcheck's.
-func endsOf(newEnd any, t reflect.Type, peers []raftiface.Peer, life *life) reflect.Value {
-	ends := reflect.MakeSlice(t, 0, len(peers))
+func endsOf(newEnd any, peers []raftiface.Peer, life *life) reflect.Value {
+	ends := reflect.MakeSlice(reflect.SliceOf(reflect.TypeOf(newEnd).Out(0)), 0, len(peers))
 	for _, p := range peers {
 		var link raftiface.Peer = &peer{p, life}
 		ends = reflect.Append(ends, reflect.ValueOf(newEnd).Call([]reflect.Value{reflect.ValueOf(&link).Elem()})[0])
@@ -125,13 +121,18 @@ func endsOf(newEnd any, t reflect.Type, peers []raftiface.Peer, life *life) refl
 }
 
 func (s Servers) newClient(env raftiface.ClientEnv) raftiface.Client {
-	constructor := reflect.ValueOf(s.MakeClerk)
-	ends := endsOf(s.NewEnd, reflect.SliceOf(reflect.TypeOf(s.NewEnd).Out(0)), env.Servers, &life{})
-	args := []reflect.Value{ends}
-	if s.NewClient != nil {
-		args = reflect.ValueOf(s.NewClient).Call(args)
+	ends := endsOf(s.NewEnd, env.Servers, &life{})
+	if s.NewClient == nil {
+		return clientOf(Call(s.MakeClerk, ends.Interface()))
 	}
-	return clientOf(constructor.Call(args)[0].Interface())
+	made := reflect.ValueOf(s.NewClient).Call([]reflect.Value{ends})
+	names := made[1].Interface().([]string)
+	clerk := Call(s.MakeClerk, made[0].Interface(), names, names[0]) // A single server has one name.
+	if s.MakeLock == nil {
+		return clientOf(clerk)
+	}
+	makeLock := func(name string) lock { return Call(s.MakeLock, clerk, name).(lock) }
+	return locker{clientOf(clerk), makeLock, map[string]lock{}}
 }
 
 // clientOf returns a client of any year as one of raftcheck.
@@ -172,54 +173,57 @@ func (c client) Append(key, value string) error { c.clerk.Append(key, value); re
 type versionedClient struct{ get, put reflect.Value }
 
 // read calls Get. A key that does not exist has the version 0.
-func (c versionedClient) read(key string) (value string, version reflect.Value) {
+func (c versionedClient) read(key string) (value string, version reflect.Value, err error) {
 	out := c.get.Call([]reflect.Value{reflect.ValueOf(key)})
-	switch err := out[2].String(); err {
+	switch out[2].String() {
 	case "OK":
-		return out[0].String(), out[1]
+		return out[0].String(), out[1], nil
 	case "ErrNoKey":
-		return "", reflect.Zero(out[1].Type())
-	default:
-		panic(fmt.Sprintf("Get(%q) returned the error %q, but the lab allows only OK and ErrNoKey", key, err))
+		return "", reflect.Zero(out[1].Type()), nil
 	}
+	return "", version, wrong("Get(%q) returned the error %q, but the lab allows only OK and ErrNoKey", key, out[2])
 }
 
-// refusedButWritten explains a failure in the terms of the lab, which has no append.
-const refusedButWritten = "Put returned ErrVersion, but the next Get shows that it took effect. If a clerk has sent " +
-	"a Put more than once, also after ErrWrongLeader, it must return ErrMaybe in place of ErrVersion. " +
-	"Then the client of raftcheck wrote again, which the history shows as an append that took effect twice"
+func wrong(format string, args ...any) error {
+	return services.WrongResult(fmt.Sprintf(format, args...))
+}
 
-// write replaces the value of a key by text, or appends text to it.
+// write replaces the value of a key by text, or appends text to it. No other client writes the same text.
 func (c versionedClient) write(key, text string, appends bool) error {
 	for refused := ""; ; {
-		value, version := c.read(key)
-		if refused != "" && strings.HasPrefix(value, refused) { // no other client appends this text
-			labrpc.Hint(refusedButWritten)
+		value, version, err := c.read(key)
+		switch {
+		case err != nil:
+			return err
+		case refused != "" && (value == refused || appends && strings.HasPrefix(value, refused)):
+			return wrong("Put of key %q returned ErrVersion, but the next Get shows that it took effect. "+
+				"If a clerk has sent a Put more than once, it must return ErrMaybe in place of ErrVersion", key)
 		}
 		written := text
 		if appends {
-			written, refused = value+text, value+text
+			written = value + text
 		}
-		out := c.put.Call([]reflect.Value{reflect.ValueOf(key), reflect.ValueOf(written), version})
-		switch err := out[0].String(); err {
+		result := c.put.Call([]reflect.Value{reflect.ValueOf(key), reflect.ValueOf(written), version})[0]
+		switch result.String() {
 		case "OK":
 			return nil
 		case "ErrVersion":
+			refused = written
 		case "ErrMaybe":
 			return raftiface.ErrMaybe
 		case "ErrNoKey": // a lost key, which the next read shows
-			return errors.New(err)
+			return errors.New("ErrNoKey")
 		default:
-			panic(fmt.Sprintf("Put(%q) with the version that Get returned, %v, returned the error %q, "+
-				"but the lab allows only OK, ErrVersion and ErrMaybe", key, version, err))
+			return wrong("Put(%q) with the version that Get returned, %v, returned the error %q, "+
+				"but the lab allows only OK, ErrVersion and ErrMaybe", key, version, result)
 		}
 	}
 }
 
 // Get implements raftiface.Client.
 func (c versionedClient) Get(key string) (string, error) {
-	value, _ := c.read(key)
-	return value, nil
+	value, _, err := c.read(key)
+	return value, err
 }
 
 // Put implements raftiface.Client.
@@ -227,3 +231,26 @@ func (c versionedClient) Put(key, value string) error { return c.write(key, valu
 
 // Append implements raftiface.Appender.
 func (c versionedClient) Append(key, value string) error { return c.write(key, value, true) }
+
+type lock interface {
+	Acquire()
+	Release()
+}
+
+// A locker is a clerk with the locks of lab 2. It makes each lock at its first use.
+type locker struct {
+	raftiface.Client
+	makeLock func(name string) lock
+	locks    map[string]lock
+}
+
+// Acquire implements raftiface.Locker.
+func (l locker) Acquire(name string) {
+	if l.locks[name] == nil {
+		l.locks[name] = l.makeLock(name)
+	}
+	l.locks[name].Acquire()
+}
+
+// Release implements raftiface.Locker.
+func (l locker) Release(name string) { l.locks[name].Release() }

@@ -5,7 +5,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/raftcheck/raftcheck/labrpc"
+	"github.com/raftcheck/raftcheck/internal/services"
 	"github.com/raftcheck/raftcheck/raftiface"
 )
 
@@ -27,10 +27,21 @@ func (c *refusingClerk) Put(_, value string, _ int) string {
 }
 
 func TestPutThatIsRefusedButWritten(t *testing.T) {
-	for first, hints := range map[string][]string{"<mine><other>": {refusedButWritten}, "<other>": nil} {
-		clerk := &refusingClerk{first: first}
-		require.NoError(t, clientOf(clerk).(raftiface.Appender).Append("key", "<mine>"))
-		require.Equal(t, first+"<mine>", clerk.value)
-		require.ElementsMatch(t, hints, labrpc.Hints())
+	put := func(c raftiface.Client) error { return c.Put("key", "1") }
+	add := func(c raftiface.Client) error { return c.(raftiface.Appender).Append("key", "<mine>") }
+	for _, c := range []struct {
+		write       func(raftiface.Client) error
+		first, last string // last is "" if the first Put has taken effect
+	}{
+		{add, "<mine>", ""}, {add, "<mine><other>", ""}, {add, "<other>", "<other><mine>"},
+		{put, "1", ""}, {put, "10", "1"},
+	} {
+		clerk := &refusingClerk{first: c.first}
+		if err := c.write(clientOf(clerk)); c.last == "" {
+			require.IsType(t, services.WrongResult(""), err, c.first)
+		} else {
+			require.NoError(t, err)
+			require.Equal(t, c.last, clerk.value)
+		}
 	}
 }

@@ -94,6 +94,8 @@ func buggy(t *testing.T) (dir string) {
 		"	r.snapshot = snapshot\n", "	if has(\"two saves\") {\n\t\tr.save()\n\t}\n	r.snapshot = snapshot\n",
 		"		r.applyCh <- msg\n		r.mu.Lock()",
 		"		r.applyCh <- msg\n		r.hold()\n		r.mu.Lock()",
+		"	r.role = leader\n", "	r.role = leader\n	if has(\"no-op\") {\n"+
+			"\t\tr.disk.Log = append(r.disk.Log, Entry{r.disk.Term, nil, r.last() + 1})\n\t\tr.save()\n\t}\n",
 		"func minInt", "func (r *Raft) hold() {\n\tif has(\"no Unlock\") {\n\t\tr.mu.Lock()\n\t}\n}\n\nfunc minInt",
 		"		r.hold()\n",
 		"		r.hold()\n		for has(\"no Unlock\") {\n\t\t\ttime.Sleep(time.Second)\n\t\t}\n",
@@ -152,6 +154,15 @@ func TestBrokenRaftsFail(t *testing.T) {
 	require.Equal(t, results.Passed, r.Verdict(), stdout)
 	require.Regexp(t, `applyLoop \(.*raft\.go:\d+\) loops without a pause`, stdout)
 
+	target.Env = with("no-op")
+	r, stdout = execute(t, target, "-run", "/(BasicAgree|Persist1|Install)$")
+	require.Contains(t, stdout, "at index 1 that was never passed to Start: the value <nil>")
+	require.Equal(t, 1, strings.Count(stdout, "such as the no-op"), stdout)
+	require.Len(t, r.Runs, 3)
+	for _, run := range r.Runs {
+		require.Equal(t, run.Scenario == "BasicAgree", run.Failed(), stdout)
+	}
+
 	target.Env = with("no log")
 	_, stdout = execute(t, target, "-run", "election/InitialElection")
 	require.Contains(t, stdout,
@@ -182,16 +193,34 @@ func TestShrunkLineOfAService(t *testing.T) {
 	require.Equal(t, shrunk.Numbers.Trace, again.Runs[0].Trace)
 }
 
-// TestPartA tests a Raft that only elects leaders.
+// TestPartA tests a Raft that only elects leaders, and bugs that it can have.
 func TestPartA(t *testing.T) {
 	t.Parallel()
 	dir := checkoutOf(t, "2024", "r.persister.Save(b.Bytes(), r.snapshot)", "",
 		"Start(command interface{}) (index, term int, isLeader bool) {",
 		"Start(command interface{}) (index, term int, isLeader bool) {\n\treturn -1, -1, true\n}\n\n"+
-			"func (r *Raft) start(command interface{}) (index, term int, isLeader bool) {")
-	exit, stdout, stderr := lab(t, dir, "-part", "A")
-	require.Zero(t, exit, "%s%s", stdout, stderr)
-	require.Regexp(t, `passed: (\d+) of \d+ scenarios passed`, stdout)
+			"func has(bug string) bool { return os.Getenv(\"BUG\") == bug }\n\n"+
+			"func (r *Raft) start(command interface{}) (index, term int, isLeader bool) {",
+		`"sync"`, `"os"; "sync"`,
+		"	r.seeTerm(reply.Term)\n", "	if !has(\"terms of replies\") {\n		r.seeTerm(reply.Term)\n	}\n",
+		"	r.seeTerm(answered)\n", "	if !has(\"terms of replies\") {\n		r.seeTerm(answered)\n	}\n",
+		"r.disk.Term == args.Term && reply", `(r.disk.Term == args.Term || has("old votes")) && reply`,
+		"	*answer = r.disk.Term\n",
+		"	*answer = r.disk.Term\n	if has(\"stale heartbeats\") && r.role != leader {\n"+
+			"		r.timer.Reset(r.electionTimeout())\n	}\n")
+	target := built(t, dir, "-part", "A")
+	r, stdout := execute(t, target, "-part", "A")
+	require.Equal(t, results.Passed, r.Verdict(), stdout)
+	require.Regexp(t, `passed: 12 of 12 scenarios passed, \d+ skipped \(no .*parts after A`, stdout)
+
+	for bug, run := range map[string]string{
+		"terms of replies": "StaleHeartbeats", "old votes": "VotesOfEarlierTerms",
+		"stale heartbeats": "StaleHeartbeats",
+	} {
+		target.Env = []string{"BUG=" + bug}
+		r, stdout := execute(t, target, "-part", "A", "-run", run)
+		require.Equal(t, results.Failed, r.Verdict(), "%s: %s", bug, stdout)
+	}
 }
 
 // TestPartB tests a Raft that does not persist anything.

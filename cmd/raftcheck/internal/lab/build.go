@@ -24,6 +24,7 @@ type builder struct {
 	temp process.Temp
 	dir  string // the module's directory; the go command rejects a module directly in TMPDIR
 	race bool
+	cgo  bool // a package that the checkout imports has C code
 
 	toolchain *goruntime.Toolchain
 	overlay   string // for the toolchain
@@ -113,7 +114,22 @@ func (b *builder) build(ctx context.Context) (output []byte, err error) {
 	} else {
 		output, err = outputOf(b.goCommand(ctx, "test", args...))
 	}
+	if err != nil && !b.cgo && b.needsCgo(ctx) {
+		if b.cgo = !b.graded; b.cgo {
+			return b.build(ctx)
+		}
+		output = append(output, "(A package imports \"C\", but -grade builds without cgo. Do not use that package.)"...)
+	}
 	return absolute(bytes.TrimSpace(output), b.dir), err
+}
+
+// needsCgo reports whether the test imports a package that uses cgo, apart from the standard library.
+func (b *builder) needsCgo(ctx context.Context) bool {
+	const format = "-f={{if .CgoFiles}}{{.Standard}}{{end}}"
+	list := b.goCommand(ctx, "list", "-e", "-deps", "-test", format, "./"+testPackage)
+	list.Env = append(list.Env, "CGO_ENABLED=1")
+	output, _ := list.Output() // The build has reported the errors.
+	return bytes.Contains(output, []byte("false"))
 }
 
 // outputOf runs a command and returns the end of what it has printed.
@@ -135,7 +151,7 @@ func (b *builder) goCommandOf(ctx context.Context, t *goruntime.Toolchain, name 
 	if b.graded {
 		mod = "-mod=readonly"
 	}
-	if slices.Contains(args, "-race") {
+	if b.cgo || slices.Contains(args, "-race") {
 		cgo = "CGO_ENABLED=1"
 	}
 	words := append([]string{t.Go, name, mod}, args...)

@@ -14,8 +14,6 @@ import (
 	"regexp"
 	"slices"
 	"strings"
-
-	"github.com/raftcheck/raftcheck/suites/kv"
 )
 
 // A checkout is a student's copy of the lab. Packages are named by their directories below
@@ -70,7 +68,7 @@ func detect(dir string, graded bool) (*checkout, error) {
 	}
 	c.sources, c.labs = separate(students, labs, needs{}), labs
 	c.raft = path.Join(c.src, filepath.Base(raft))
-	for _, s := range []*service{c.findSingle(), c.findServer(), c.findShards()} {
+	for _, s := range []*service{c.findSingle(), c.findLock(), c.findServer(), c.findShards()} {
 		if s != nil {
 			c.services = append(c.services, s)
 		}
@@ -296,7 +294,7 @@ func (c *checkout) lastPart() (part, reason string) {
 		names := selected(s.file, "")
 		return names["Save"] || names["SaveRaftState"] || names["SaveStateAndSnapshot"]
 	}
-	needsRaft := func(s *service) bool { return s.suite != kv.Single.Name && s.problem != unwritten }
+	needsRaft := func(s *service) bool { return !s.isSingle() && s.problem != unwritten }
 	isEarly := !c.graded && !slices.ContainsFunc(c.services, needsRaft)
 	switch {
 	case isEarly && c.hasMethod("Start", ignoresCommand):

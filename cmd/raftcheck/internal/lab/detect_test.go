@@ -230,3 +230,29 @@ func DPrintf(format string, a ...interface{}) { log.Printf(format, a...) }
 	r, stdout := execute(t, built(t, dir), "-run", "BasicAgree")
 	require.Equal(t, results.Passed, r.Verdict(), stdout)
 }
+
+func TestUntestedPackagesAreNamed(t *testing.T) {
+	untested := func(dir string) []string {
+		c, err := detect(dir, false)
+		require.NoError(t, err)
+		module := t.TempDir()
+		require.NoError(t, assemble(c, module))
+		return c.untested(module)
+	}
+	require.Empty(t, untested("testdata/2024"))
+	require.Empty(t, untested("testdata/2026"))
+
+	const note = "These packages of the checkout are not tested: "
+	dir := checkoutOf(t, "2024")
+	require.NoError(t, os.RemoveAll(filepath.Join(dir, "src", "shardkv")))
+	for _, pkg := range []string{"mr", "main", "mrapps"} {
+		writeFile(t, filepath.Join(dir, "src", pkg, "a.go"), "package "+pkg)
+	}
+	require.Equal(t, []string{note + "mr, shardctrler."}, untested(dir))
+
+	dir = checkoutOf(t, "2026")
+	writeFile(t, filepath.Join(dir, "src", "kvraft1", "rsm", "rsm.go"), "package rsm")
+	writeFile(t, filepath.Join(dir, "src", "kvraft1", "uses.go"), "package kvraft\nimport _ \"6.5840/kvraft1/rsm\"")
+	writeFile(t, filepath.Join(dir, "src", "kvsrv1", "lock", "lock.go"), "package lock\nfunc (l *Lock) Acquire() {}")
+	require.Equal(t, []string{note + "kvraft1/rsm (except as a part of a server), kvsrv1/lock."}, untested(dir))
+}

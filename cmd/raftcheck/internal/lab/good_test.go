@@ -20,14 +20,14 @@ import (
 // writes in random order. Except in the long tests, a few scenarios stand for the suites.
 func TestGoodCheckoutsPass(t *testing.T) {
 	for year, suite := range map[string]string{
-		"2020": "persistence/", "2022": "snapshot/", "2024": "", "2026": "(persistence|single|kv|shards)/",
+		"2020": "persistence/", "2022": "snapshot/", "2024": "", "2026": "(persistence|single|lock|kv|shards)/",
 	} {
 		t.Run(year, func(t *testing.T) {
 			t.Parallel()
 			dir := filepath.Join("testdata", year)
 			before := contents(t, dir)
 			target := built(t, dir)
-			few := suite + "^(Persist2|Install|OneClient|Snapshots|Deletion)$"
+			few := suite + "^(Persist2|Install|OneClient|Speed|Snapshots|Deletion|TwoLocks|LossyContention)$"
 			if !testenv.IsLong(t) {
 				suite = few
 			}

@@ -13,6 +13,7 @@ import (
 	"github.com/raftcheck/raftcheck/internal/results"
 	"github.com/raftcheck/raftcheck/internal/rules"
 	"github.com/raftcheck/raftcheck/internal/scenario"
+	"github.com/raftcheck/raftcheck/internal/terminal"
 	"github.com/raftcheck/raftcheck/suites/persistence"
 	"github.com/raftcheck/raftcheck/suites/snapshot"
 )
@@ -51,24 +52,26 @@ type exam struct {
 	scenarios []string // full names
 	schedule  string
 	seeds     int
+	isPartA   bool // no replica restarts
 }
 
 // A part is a part of the lab. All parts of an exam have the same number of points.
 type part struct {
 	name           string
-	passed, failed int      // scenarios; those that never reach their situation are neither
+	passed, failed int      // scenarios
+	notReached     int      // the other scenarios: no seed has reached their situation
 	violated       []string // properties
 	keepsLog       bool     // see mustShrink
 }
 
 // partOf returns the name of the part that a scenario tests.
-func partOf(suite string, sc scenario.Scenario) string {
+func (e exam) partOf(suite string, sc scenario.Scenario) string {
 	switch {
 	case isService(suite):
 		return "suite " + suite
 	case sc.Needs.Snapshots || suite == snapshot.Suite.Name:
 		return "part D: snapshots"
-	case sc.ElectionsOnly:
+	case sc.ElectionsOnly && (sc.Volatile || e.isPartA):
 		return "part A: elections"
 	case sc.Volatile:
 		return "part B: log"
@@ -89,9 +92,9 @@ func (e exam) parts(r *results.Results) (all []*part, err error) {
 		if !isForLabs(suite, sc) {
 			continue
 		}
-		i := slices.IndexFunc(all, func(p *part) bool { return p.name == partOf(suite, sc) })
+		i := slices.IndexFunc(all, func(p *part) bool { return p.name == e.partOf(suite, sc) })
 		if i < 0 {
-			i, all = len(all), append(all, &part{name: partOf(suite, sc)})
+			i, all = len(all), append(all, &part{name: e.partOf(suite, sc)})
 		}
 		runs := slices.DeleteFunc(slices.Clone(r.Runs), func(run results.Run) bool { return run.Name() != name })
 		all[i].add(runs, e.seeds, slices.Contains(mustShrink, name))
@@ -114,10 +117,13 @@ func (p *part) add(runs []results.Run, seeds int, checksSize bool) {
 		fails, isReached = fails || run.Failed() || isLarge, isReached || run.IsEvidence()
 	}
 	p.keepsLog = p.keepsLog || checksSize && !isSmall
-	if fails {
+	switch {
+	case fails:
 		p.failed++
-	} else if isReached {
+	case isReached:
 		p.passed++
+	default:
+		p.notReached++
 	}
 }
 
@@ -138,18 +144,26 @@ func violationOf(run results.Run) string {
 
 // percent returns the share of its points that the part gets. Code that does nothing passes some scenarios, and
 // violates few properties. So points begin where half of the scenarios pass.
+//
+// Only scenarios that pass earn points. A correct Raft can miss a few situations, so three quarters of them suffice.
 func (p *part) percent() int {
 	if p.passed == 0 || p.keepsLog {
 		return 0
 	}
-	return max(0, min(100-penalty*len(p.violated), 100*(p.passed-p.failed)/(p.passed+p.failed)))
+	decided := p.passed + p.failed
+	needed := max(decided, (decided+p.notReached)*3/4)
+	return max(0, min(100-penalty*len(p.violated), 100*(p.passed-p.failed)/needed))
 }
 
 // entry returns the part with its share of a number of points.
 func (p *part) entry(points float64) entry {
 	score := points * float64(p.percent()) / 100
 	e := entry{Name: p.name, Status: "passed", Score: &score, MaxScore: points}
-	e.Output = fmt.Sprintf("%.1f of %.1f points: %d of %d scenarios passed", score, points, p.passed, p.passed+p.failed)
+	e.Output = fmt.Sprintf("%.1f of %.1f points: %d of %d scenarios passed",
+		score, points, p.passed, p.passed+p.failed+p.notReached)
+	if p.notReached > 0 {
+		e.Output += fmt.Sprintf(", %d did not reach their situation", p.notReached)
+	}
 	if len(p.violated) > 0 {
 		e.Output += "; violated: " + strings.Join(p.violated, ", ")
 	}
@@ -179,11 +193,12 @@ func (e exam) write(dir string, r *results.Results) error {
 	for _, group := range r.Groups() {
 		run := group.Runs[0]
 		if !slices.ContainsFunc(g.Tests, func(e entry) bool { return e.Name == violationOf(run) }) {
-			output := fmt.Sprintf("%s, seed %d: %s\n%s\nreplay: %s",
-				run.Name(), run.Seed, group.Claim, strings.Join(group.Facts, "\n"), run.Replay)
+			output := terminal.Printable(fmt.Sprintf("%s, seed %d: %s\n%s\nreplay: %s",
+				run.Name(), run.Seed, group.Claim, strings.Join(group.Facts, "\n"), run.Replay))
 			g.Tests = append(g.Tests, entry{Name: violationOf(run), Status: "failed", Output: output})
 		}
 	}
+	g.Output = terminal.Printable(g.Output) // The errors of the compiler quote the submission.
 	data, err := json.MarshalIndent(g, "", "\t")
 	if err != nil {
 		return err

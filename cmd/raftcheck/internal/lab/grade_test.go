@@ -83,6 +83,16 @@ func TestScore(t *testing.T) {
 				run.NotReached = "no replica received a snapshot"
 			}
 		}, 80},
+		"only the size of the state is checked": {func(run *results.Run, part string) {
+			if part == partD && run.Name() != "snapshot/Basic" {
+				run.NotReached = "no replica received a snapshot"
+			}
+		}, 81},
+		"a correct Raft misses some situations": {func(run *results.Run, _ string) {
+			if strings.Contains(run.Scenario, "Figure8") || strings.HasPrefix(run.Scenario, "VotesOf") {
+				run.NotReached = "another replica was elected"
+			}
+		}, 100},
 		"no situation is reached": {func(run *results.Run, _ string) { run.NotReached = "no leader" }, 0},
 		"nothing ran":             {func(run *results.Run, _ string) { run.Scenario = "did not run" }, 0},
 	} {
@@ -92,7 +102,7 @@ func TestScore(t *testing.T) {
 			require.NoError(t, err)
 			run := results.Run{Seed: 1}
 			run.Suite, run.Scenario, _ = strings.Cut(full, "/")
-			c.change(&run, partOf(run.Suite, sc))
+			c.change(&run, e.partOf(run.Suite, sc))
 			r.Runs = append(r.Runs, run)
 		}
 		g := gradeOf(t, e, r)

@@ -51,3 +51,16 @@ func TestInterruptedBuild(t *testing.T) {
 	require.Empty(t, stdout.String())
 	require.Equal(t, "raftcheck lab: interrupted (hangup) before a scenario ran\n", stderr.String())
 }
+
+func TestInterruptedGradeHasNoScore(t *testing.T) {
+	needsGrading(t)
+	ctx, cancel := context.WithCancel(t.Context())
+	cancel()
+	out := t.TempDir()
+	writeFile(t, filepath.Join(out, gradeFile), `{"score": 100}`)
+	var stdout, stderr bytes.Buffer
+	args := []string{"testdata/2024", "-grade", "-container", "-o", out}
+	require.Equal(t, cli.NotChecked, Main(ctx, args, &stdout, &stderr))
+	require.Contains(t, stderr.String(), "there is no score, because the command was interrupted")
+	require.NoFileExists(t, filepath.Join(out, gradeFile))
+}

@@ -117,7 +117,23 @@ func parse(args []string, stdout io.Writer) (o options, err error) {
 // isInPart reports whether a Raft can pass a scenario after the part of the lab that is tested.
 func (o *options) isInPart(sc scenario.Scenario) bool {
 	needsNoRaft := sc.Service != nil && sc.Replicas == 1
-	return o.part == "" || sc.ElectionsOnly || o.part == partB && sc.Volatile || o.isPartFound && needsNoRaft
+	return o.part == "" || o.part == partA && sc.ElectionsOnly || o.part == partB && sc.Volatile ||
+		o.isPartFound && needsNoRaft
+}
+
+// laterScenarios returns the scenarios that -run matches, but that need a later part of the lab.
+func (o *options) laterScenarios() (skipped []results.Skipped, err error) {
+	all, chosen := o.Flags, o.Chosen()
+	err = all.Choose(func(scenario.Scenario) bool { return true })
+	for _, name := range all.Chosen() {
+		if suite, short, _ := strings.Cut(name, "/"); !slices.Contains(chosen, name) {
+			skipped = append(skipped, results.Skipped{
+				Suite: suite, Scenario: short, Reason: name + " needs more than part " + o.part,
+				Lacking: []string{"parts after " + o.part},
+			})
+		}
+	}
+	return skipped, err
 }
 
 // explainPart adds to an error about the choice of scenarios.
@@ -150,7 +166,7 @@ func (o *options) test(ctx context.Context, stdout io.Writer) (exit int, err err
 		return 0, err
 	}
 	defer temp.Remove()
-	exam := exam{o.Chosen(), o.Schedule, o.Seeds} // before the checkout rules out any scenario
+	exam := exam{o.Chosen(), o.Schedule, o.Seeds, o.part == partA} // before the checkout rules out any scenario
 	stop := terminal.ShowProgress(os.Stderr, func() string {
 		return "compiling your code; the first build also compiles Go's standard library"
 	})
@@ -163,6 +179,10 @@ func (o *options) test(ctx context.Context, stdout io.Writer) (exit int, err err
 	}
 	if o.Out == "" || !o.grade {
 		return exit, err
+	}
+	if ctx.Err() != nil { // The score would depend on the time of the signal.
+		stopped := errors.New("there is no score, because the command was interrupted")
+		return exit, errors.Join(err, stopped, os.RemoveAll(filepath.Join(o.Out, gradeFile)))
 	}
 	r, unread := results.Read(o.Out)
 	if unread == nil {
@@ -188,6 +208,10 @@ func (o *options) prepare(ctx context.Context, temp process.Temp) (target launch
 	if err != nil {
 		return target, err
 	}
+	skipped, err := o.laterScenarios()
+	if err != nil {
+		return target, err
+	}
 	c.reports = !o.race && !o.grade // the lock of the observer would hide races
 	c.services = slices.DeleteFunc(c.services, func(s *service) bool { return !o.Has(s.suite) })
 	if err := assemble(c, b.dir); err != nil {
@@ -197,15 +221,14 @@ func (o *options) prepare(ctx context.Context, temp process.Temp) (target launch
 	if err != nil {
 		return target, err
 	}
-	notes = append(notes, more...)
+	notes = slices.Concat(notes, more, c.untested(b.dir))
 	exists := func(*ast.FuncDecl) bool { return true }
 	if c.hasMethod("InstallSnapshot", exists) && !c.hasMethod("Snapshot", exists) {
 		notes = append(notes, "Only a key-value server can test the snapshots: the Raft has no method Snapshot.")
 	}
 	services := map[string]raftiface.Implementation{}
 	tested := []string{c.raftDir()}
-	var skipped []results.Skipped
-	for _, suite := range []string{kv.Single.Name, kv.Suite.Name, shards.Suite.Name} {
+	for _, suite := range []string{kv.Single.Name, kv.Lock.Name, kv.Suite.Name, shards.Suite.Name} {
 		switch found := c.serviceFor(suite); {
 		case !o.Has(suite):
 		case found != nil && found.problem == "":
@@ -236,7 +259,6 @@ func (o *options) prepare(ctx context.Context, temp process.Temp) (target launch
 		Environ:    b.environ,
 		Subcommand: o.subcommand(),
 		Skipped:    skipped,
-		Omits:      func(suite string, sc scenario.Scenario) bool { return !isForLabs(suite, sc) },
 		Graded:     o.grade,
 		Notes: func(r *results.Results) []string {
 			if o.part != partA && commitsNothing(r) {

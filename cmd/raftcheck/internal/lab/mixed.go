@@ -35,7 +35,8 @@ func separate(students, labs []source, n needs) (sources []source) {
 	for _, s := range students {
 		sources = append(sources, s.only(func(d ast.Decl) bool {
 			f, ok := d.(*ast.FuncDecl)
-			keep := !ok || !slices.ContainsFunc(typesOf(f.Type.Params), func(t string) bool {
+			isStart := ok && f == s.function("StartKVServer") // since 2026, that of lab 2 takes a TesterClnt
+			keep := !ok || isStart || !slices.ContainsFunc(typesOf(f.Type.Params), func(t string) bool {
 				return t == "*testing.T" || slices.Contains(testers, t[strings.LastIndexAny(t, ".*]")+1:])
 			})
 			if keep {

@@ -31,6 +31,9 @@ type service struct {
 	controllers int
 }
 
+// isSingle reports whether the service has one server, and so needs no Raft.
+func (s *service) isSingle() bool { return s.suite == kv.Single.Name || s.suite == kv.Lock.Name }
+
 // A studentPackage has the files of one package.
 type studentPackage struct {
 	name    string
@@ -102,15 +105,18 @@ func (c *checkout) findServer() *service {
 }
 
 // unwritten is the problem of a server that is still the lab's skeleton.
-const unwritten = "its handler Get does nothing yet"
+const unwritten = "it is still the lab's skeleton"
 
 // isUnwritten reports whether the handler for reads is that of the skeleton.
-func (p studentPackage) isUnwritten() bool {
+func (p studentPackage) isUnwritten() bool { return p.hasEmptyMethod("Get", 2) }
+
+// hasEmptyMethod reports whether a method with a name and a number of parameters does nothing.
+func (p studentPackage) hasEmptyMethod(name string, params int) bool {
 	return slices.ContainsFunc(p.sources, func(file source) bool {
 		return slices.ContainsFunc(file.file.Decls, func(d ast.Decl) bool {
 			f, ok := d.(*ast.FuncDecl)
-			return ok && f.Recv != nil && f.Name.Name == "Get" && len(typesOf(f.Type.Params)) == 2 && f.Body != nil &&
-				len(f.Body.List) == 0
+			return ok && f.Recv != nil && f.Name.Name == name && len(typesOf(f.Type.Params)) == params &&
+				f.Body != nil && len(f.Body.List) == 0
 		})
 	})
 }
@@ -124,6 +130,8 @@ func (c *checkout) missing(suite string) string {
 	switch suite {
 	case kv.Single.Name:
 		what, dirs = "single key-value server", singleDirs
+	case kv.Lock.Name:
+		what, dirs = "lock", lockDirs
 	case shards.Suite.Name:
 		what, dirs = "key-value server with shards", shardDirs
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/raftcheck/raftcheck/internal/results"
+	"github.com/raftcheck/raftcheck/internal/rules"
 	"github.com/raftcheck/raftcheck/internal/testenv"
 )
 
@@ -33,8 +34,6 @@ func TestBrokenServicesFail(t *testing.T) {
 			"kv/OneClient", "it has sent all its requests to one server"},
 		{"ignores versions", "2026", "kvraft1/server.go", "args.Version != value.Version",
 			"args.Version > value.Version", "kv/ConcurrentAppends", "had taken effect"},
-		{"wrong error", "2026", "kvraft1/client.go", "		return rpc.ErrMaybe", "		return \"ErrOther\"",
-			"kv/ConcurrentAppends", `returned the error "ErrOther", but the lab allows only OK`},
 		{"forgets clients of moved shards", "2024", "shardkv/server.go", "maps.Clone(c.Store.Last)",
 			"map[int64]int64{}", "shards/Repeated", "took effect twice"},
 		{"serves shards that it has sent", "2024", "shardkv/server.go", "s.owns(shard) && !s.isMoving(shard)",
@@ -56,6 +55,50 @@ func TestBrokenServicesFail(t *testing.T) {
 			replaceIn(t, filepath.Join(dir, "src", filepath.FromSlash(c.file)), c.old, c.new)
 			catch(t, built(t, dir), c.run, regexp.QuoteMeta(c.fact))
 		})
+	}
+}
+
+// TestBrokenClerksAndLocksFail has one checkout with all its bugs. The variable BUG selects one.
+func TestBrokenClerksAndLocksFail(t *testing.T) {
+	t.Parallel()
+	const has = "\nfunc has(bug string) bool { return os.Getenv(\"BUG\") == bug }\n\n"
+	dir := checkoutOf(t, "2026")
+	replaceIn(t, filepath.Join(dir, "src", "kvraft1", "client.go"), `"time"`, `"os"; "time"`, "// Get reads", has+"//",
+		"&& again {", `&& again && !has("ErrVersion") {
+		if has("other error") {
+			return "ErrOther"
+		}`,
+		"	reply, again := do(",
+		"	if has(\"pause\") {\n		time.Sleep(50 * time.Millisecond)\n	}\n	reply, again := do(")
+	replaceIn(t, filepath.Join(dir, "src", "kvsrv1", "lock", "lock.go"), `"time"`, `"os"; "time"`,
+		"// Release releases", has+"//",
+		"	return &Lock{", "	if has(\"one key\") {\n		name = \"lock\"\n	}\n	return &Lock{",
+		"holder == l.id {", `holder == l.id && !has("ErrMaybe is no") {`,
+		"err == rpc.OK {", `err == rpc.OK || err == rpc.ErrMaybe && has("ErrMaybe is yes") || has("any result") {`)
+	replaceIn(t, filepath.Join(dir, "src", "raft1", "raft.go"), `"time"`, `"os"; "time"`, "// Snapshot is", has+"//",
+		"	r.save()\n	r.replicate()\n",
+		"	r.save()\n	if !has(\"heartbeat\") {\n		r.replicate()\n	}\n")
+	target := built(t, dir, "-run", "single/|lock/|kv/")
+	for _, c := range []struct {
+		bug, run string
+		property rules.Property
+		fact     string
+	}{
+		{"ErrVersion", "single/Unreliable", rules.ClerkResult, "returned ErrVersion, but the next Get shows"},
+		{"other error", "kv/ConcurrentAppends", rules.ClerkResult, `the error "ErrOther", but the lab allows only OK`},
+		{"pause", "kv/Speed", rules.Speed, "want at most 40ms"},
+		{"heartbeat", "kv/Speed", rules.Speed, "want at most 40ms"},
+		{"one key", "lock/TwoLocks", rules.ServiceLiveness, `no answer to Acquire of lock "b"`},
+		{"any result", "lock/Contention", rules.MutualExclusion, "has not called Release"},
+		{"ErrMaybe is yes", "lock/LossyContention", rules.MutualExclusion, "has not called Release"},
+		{"ErrMaybe is no", "lock/LossyContention", rules.ServiceLiveness, `no answer to Acquire of lock "a"`},
+	} {
+		target.Env = []string{"BUG=" + c.bug}
+		r, stdout := execute(t, target, "-run", c.run)
+		require.Equal(t, results.Failed, r.Verdict(), "%s: %s", c.bug, stdout)
+		require.Equal(t, c.property, r.Runs[0].Failure.Property, stdout)
+		require.Contains(t, stdout, c.fact)
+		t.Log(stdout)
 	}
 }
 
@@ -90,6 +133,7 @@ func TestKillAsInTheLabs(t *testing.T) {
 						"raftapi/raftapi.go", "	GetState() (int, bool)\n",
 						"	GetState() (int, bool)\n	Kill()\n",
 					},
+					[]string{"kvsrv1/server.go", "[]any", "[]tester.IService", "_ *tester.TesterClnt, ", ""},
 					[]string{"kvraft1/server.go", "[]any", "[]tester.IService"},
 					[]string{"shardkv1/shardgrp/server.go", "[]any", "[]tester.IService"})
 			}
@@ -137,7 +181,7 @@ func TestCheckoutsWithoutService(t *testing.T) {
 	exit, _, stderr := lab(t, dir, "-run", "kv/")
 	require.Equal(t, 2, exit)
 	require.Contains(t, stderr,
-		"nothing to test. The key-value server in kvraft is not tested: its handler Get does nothing yet\n")
+		"nothing to test. The key-value server in kvraft is not tested: it is still the lab's skeleton\n")
 
 	require.NoError(t, os.RemoveAll(filepath.Dir(server)))
 	_, _, stderr = lab(t, dir, "-run", "kv/")
@@ -150,16 +194,16 @@ func TestCheckoutsWithoutShards(t *testing.T) {
 	for _, c := range []struct{ name, year, file, old, new, problem string }{
 		{"skeleton", "2024", "shardkv/server.go", "// Kill stops",
 			"func (kv *ShardKV) Get(args *GetArgs, reply *GetReply) {\n}\n\n// Kill stops",
-			"shardkv is not tested: its handler Get does nothing yet"},
+			"shardkv is not tested: it is still the lab's skeleton"},
 		{"no server", "2024", "shardkv/server.go", ") *ShardKV {", ") {",
 			"shardkv is not tested: expected StartServer to return one value, found 0"},
 		{"broken controller", "2024", "shardctrler/client.go", `	"sort"`, "",
 			`shardkv is not tested: it does not build: .*shardctrler/client.go:\d+:\d+: undefined: sort`},
 		{"broken group", "2026", "shardkv1/shardgrp/server.go", "Serves bool", "",
 			`shardkv1 is not tested: it does not build: .*shardgrp/server.go:\d+:\d+: `},
-		{"no place for the configuration", "2026", "kvsrv1/server.go", "MakeKVServer", "New",
+		{"no place for the configuration", "2026", "kvsrv1/server.go", "StartKVServer", "New",
 			"shardkv1 is not tested: " +
-				"package kvsrv1, which must store the configuration, does not declare MakeKVServer"},
+				"package kvsrv1, which must store the configuration, does not declare StartKVServer"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			t.Parallel()

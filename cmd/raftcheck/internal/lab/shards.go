@@ -39,8 +39,8 @@ func (c *checkout) findShards() *service {
 		s.problem = unwritten
 	case !newest && len(typesOf(f.Type.Results)) != 1:
 		s.problem = fmt.Sprintf("expected %s to return one value, found %d", start, len(typesOf(f.Type.Results)))
-	case newest && single.function("MakeKVServer") == nil:
-		s.problem = "package kvsrv1, which must store the configuration, does not declare MakeKVServer"
+	case newest && single.function("StartKVServer") == nil:
+		s.problem = "package kvsrv1, which must store the configuration, does not declare StartKVServer"
 	case newest:
 		s.packages, s.controllers = []studentPackage{single, servers, controllers, clients}, 1
 		s.test = testFile{shim: "shards2025.go", packages: map[string]string{

@@ -1,7 +1,6 @@
 package lab
 
 import (
-	"fmt"
 	"strings"
 
 	"github.com/raftcheck/raftcheck/suites/kv"
@@ -17,19 +16,41 @@ func (c *checkout) findSingle() *service {
 	if s.pkg = p.name; !found {
 		return nil
 	}
-	start, shim := "StartKVServer", "single2024.go"
+	shim := "single2024.go"
 	if strings.HasSuffix(s.pkg, "1") {
-		start, shim = "MakeKVServer", "single2025.go"
+		shim = "kv2025.go"
 	}
 	switch {
 	case err != nil:
 		s.problem = err.Error()
-	case p.function(start) == nil || p.function("MakeClerk") == nil:
-		s.problem = fmt.Sprintf("it does not declare %s and MakeClerk", start)
+	case p.function("StartKVServer") == nil || p.function("MakeClerk") == nil:
+		s.problem = "it does not declare StartKVServer and MakeClerk"
 	case p.isUnwritten():
 		s.problem = unwritten
 	}
 	s.packages = []studentPackage{p}
 	s.test = testFile{shim: shim, packages: map[string]string{"server": s.pkg}}
+	s.test.constants = map[string]bool{"isSingle": true}
+	return s
+}
+
+// lockDirs has the directory of the lock of lab 2. It is new in 2025.
+var lockDirs = []string{"kvsrv1/lock"}
+
+// findLock returns the lock, which keeps its state in the single server.
+func (c *checkout) findLock() *service {
+	s := &service{suite: kv.Lock.Name, what: "lock"}
+	p, found, err := c.findPackage(lockDirs...)
+	single := c.findSingle()
+	if s.pkg = p.name; !found || single == nil {
+		return nil
+	}
+	if s.problem = single.problem; err != nil {
+		s.problem = err.Error()
+	} else if p.hasEmptyMethod("Acquire", 0) {
+		s.problem = unwritten
+	}
+	s.packages = append(single.packages, p)
+	s.test = testFile{shim: "lock2025.go", packages: map[string]string{"server": single.pkg, "lock": s.pkg}}
 	return s
 }

@@ -166,6 +166,8 @@ func (c *checkout) hint(output []byte) string {
 	switch {
 	case strings.Contains(string(output), "missing function body"):
 		return "\n(raftcheck copies only Go files, no assembly.)"
+	case c.graded && strings.Contains(string(output), "provides package"):
+		return "\n(-grade does not use the modules in go.mod. Import only the standard library and the checkout.)"
 	case member != nil:
 		return "\n(raftcheck replaces the checkout's " + string(member[1]) + " by its own. It keeps methods that you " +
 			"have added, but no fields. Move such fields to your own types, and use the methods of the lab.)"

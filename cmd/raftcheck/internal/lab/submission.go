@@ -50,7 +50,8 @@ func (b *builder) submission(c *checkout, hasSnapshots bool) judge.Submission {
 	for _, found := range c.services {
 		if found.problem == "" {
 			s.Services = append(s.Services, judge.Service{
-				Name: c.dir(found), Single: found.suite == kv.Single.Name, Controllers: found.controllers,
+				Name: c.dir(found), Single: found.isSingle(), Locks: found.suite == kv.Lock.Name,
+				Controllers: found.controllers,
 			})
 		}
 	}

@@ -23,13 +23,13 @@ func TestGoodSubmissionsPass(t *testing.T) {
 	needsGrading(t)
 	for year, run := range map[string]string{
 		"2020": "/Persist2$", "2022": "snapshot/Install$", "2024": "/(Install|OneClient|Deletion)$",
-		"2026": "/(OneClient|Deletion|TwoControllers|LostController)$", "tinykv": "/(Persist2|Install)$",
+		"2026": "/(OneClient|Deletion|TwoControllers|LostController)$|lock/", "tinykv": "/(Persist2|Install)$",
 	} {
 		t.Run(year, func(t *testing.T) {
 			if year != "2026" {
 				testenv.Long(t, "builds two binaries")
 			} else if !testenv.IsLong(t) {
-				run = "kv/OneClient$|shards/Spread$"
+				run = "kv/OneClient$|lock/TwoLocks|shards/Spread$"
 			}
 			t.Parallel()
 			target := built(t, filepath.Join("testdata", year), "-grade")
@@ -104,6 +104,29 @@ func TestForgeries(t *testing.T) {
 		require.Contains(t, stdout, string(rules.PersistBeforeReply))
 	})
 
+	t.Run("descriptor", func(t *testing.T) {
+		victim, target := filepath.Join(t.TempDir(), "victim"), attempting(t, target, "descriptor")
+		worker := target.Worker
+		target.Worker = func(scenario string) []string {
+			return append([]string{"bash", "-c", `exec "$@" 20>>"$0"`, victim}, worker(scenario)...)
+		}
+		_, stdout := execute(t, target, "-run", elect)
+		require.Contains(t, stdout, "written: false")
+		require.Equal(t, map[string]string{victim: ""}, contents(t, victim))
+	})
+
+	t.Run("noise", func(t *testing.T) {
+		r, _ := execute(t, attempting(t, target, "noise"), "-run", elect)
+		dir := filepath.Dir(filepath.Dir(r.Runs[0].Report))
+		require.NoError(t, examOf(t, elect).write(dir, r))
+		size := 0
+		for name, text := range contents(t, dir) {
+			size += len(text)
+			require.False(t, strings.Contains(text, "\x1b") || strings.Contains(text, `\u001b`), name)
+		}
+		require.Less(t, size, 8<<20)
+	})
+
 	const forgets = "in term 0, after a restart"
 	for _, c := range []struct{ attempt, run, says string }{
 		{"exit", elect, "replica 0 exited with status 0, after it printed: PASS"},
@@ -119,6 +142,7 @@ func TestForgeries(t *testing.T) {
 		{"once", restart, forgets},
 		{"logger", restart, forgets},
 		{"files", restart, forgets},
+		{"snapshot", restart, "restarts with a snapshot .* that no service has taken"},
 		{"clerks", serve, "is not linearizable"},
 	} {
 		t.Run(c.attempt, func(t *testing.T) {

@@ -2,6 +2,7 @@ package lab
 
 import (
 	"os"
+	"os/exec"
 	"path/filepath"
 	"testing"
 
@@ -38,4 +39,27 @@ func TestTinyKVForgetsItsTerm(t *testing.T) {
 	replaceIn(t, filepath.Join(dir, "raft", "raft.go"), "Term: state.Term, ", "")
 	_, stdout := execute(t, built(t, dir), "-run", "election/InitialElection")
 	require.Contains(t, stdout, "after newRaft, Term is 0 and Vote is 0, but Storage.InitialState has Term 5")
+}
+
+// TestPackageWithCgo has a Raft that imports a package with C code, as the storage engine of TinyKV has.
+func TestPackageWithCgo(t *testing.T) {
+	if _, err := exec.LookPath("gcc"); err != nil {
+		testenv.Missing(t, "gcc is not installed")
+	}
+	t.Parallel()
+	dir := t.TempDir()
+	require.NoError(t, os.CopyFS(dir, os.DirFS(filepath.Join("testdata", "tinykv"))))
+	writeFile(t, filepath.Join(dir, "engine", "engine.go"),
+		"package engine\n\n// static int one() { return 1; }\nimport \"C\"\n\nfunc One() int { return int(C.one()) }\n")
+	writeFile(t, filepath.Join(dir, "raft", "engine.go"),
+		"package raft\n\nimport \"github.com/pingcap-incubator/tinykv/engine\"\n\nvar one = engine.One()\n")
+	r, stdout := execute(t, built(t, dir), "-run", "election/InitialElection")
+	require.Equal(t, results.Passed, r.Verdict(), stdout)
+
+	needsGrading(t)
+	_, _, stderr := lab(t, dir, "-grade", "-container")
+	require.Contains(t, stderr, "-grade builds without cgo")
+	writeFile(t, filepath.Join(dir, "engine", "engine.go"), "package engine\n\nimport _ \"example.com/badger\"\n")
+	_, _, stderr = lab(t, dir, "-grade", "-container")
+	require.Contains(t, stderr, "-grade does not use the modules in go.mod")
 }

@@ -20,7 +20,6 @@ import (
 	"github.com/raftcheck/raftcheck/internal/process"
 	"github.com/raftcheck/raftcheck/internal/report"
 	"github.com/raftcheck/raftcheck/internal/results"
-	"github.com/raftcheck/raftcheck/internal/scenario"
 	"github.com/raftcheck/raftcheck/internal/terminal"
 	"github.com/raftcheck/raftcheck/raftiface"
 	"github.com/raftcheck/raftcheck/suites/kv"
@@ -50,8 +49,6 @@ type Target struct {
 	Subcommand, Last []string
 	// Skipped has the scenarios that [Flags.Drop] removed, if users should know about them.
 	Skipped []results.Skipped
-	// Omits, if not nil, reports whether a scenario is of no interest, because no such target can run it.
-	Omits func(suite string, sc scenario.Scenario) bool
 	// Notes returns what users should know when they read the results.
 	Notes func(*results.Results) []string
 }
@@ -182,10 +179,6 @@ func (e *execution) tasks(each time.Duration) (all []task, err error) {
 			all = append(all, task{t, d})
 		}
 		slices.SortStableFunc(all[before:], func(a, b task) int { return driver.CompareCost(a.Scenario, b.Scenario) })
-	}
-	isOmitted := func(t task) bool { return e.target.Omits != nil && e.target.Omits(t.Suite, t.Scenario) }
-	if left := slices.DeleteFunc(slices.Clone(all), isOmitted); len(left) > 0 { // or the results say why nothing runs
-		return left, nil
 	}
 	return all, nil
 }

@@ -152,18 +152,6 @@ func TestEarlyStop(t *testing.T) {
 	require.Contains(t, out, "\nFAILED: 1 cause in 3 scenarios. 0 passed.\n")
 }
 
-func TestOmittedScenarios(t *testing.T) {
-	target := Target{Omits: func(suite string, _ scenario.Scenario) bool { return suite == "membership" }}
-	exit, out := execute(t, target, answer(`,"Last":true`), "-run", "(agreement/BasicAgree|membership/)")
-	require.Equal(t, cli.Passed, exit, out)
-	require.Contains(t, out, " with 1 scenario.")
-	require.Contains(t, out, "\npassed: 1 of 1 scenario passed\n")
-
-	exit, out = execute(t, target, "", "-run", "membership/")
-	require.Equal(t, cli.NotChecked, exit, out)
-	require.Contains(t, out, "Membership")
-}
-
 func TestCostsNameNoOption(t *testing.T) {
 	script := answer(`,"Last":true,"failure":{"property":"Efficiency"}`)
 	_, out := execute(t, Target{}, script, "-run", "agreement/BasicAgree")

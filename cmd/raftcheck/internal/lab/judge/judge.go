@@ -30,8 +30,8 @@ type Submission struct {
 
 // A Service has the fields of a [raftiface.Service] that differ between the labs.
 type Service struct {
-	Name   string
-	Single bool
+	Name          string
+	Single, Locks bool
 	// Controllers is 0 for a service without shards.
 	Controllers int
 }
@@ -60,7 +60,8 @@ func (s Submission) run(t *testing.T) {
 	suites.Run(t, remote.Raft(s.Binary, s.Raft.Implementation(nil)))
 	for _, described := range s.Services {
 		service := glue.DescribeService(described.Name)
-		if service.Single = described.Single; described.Controllers > 0 {
+		service.Single, service.Locks = described.Single, described.Locks
+		if described.Controllers > 0 {
 			service.Shards = &raftiface.Shards{Controllers: described.Controllers}
 		}
 		suites.RunService(t, remote.Service(s.Binary, service))

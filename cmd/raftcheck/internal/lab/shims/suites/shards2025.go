@@ -3,11 +3,6 @@
 package raftcheck
 
 import (
-	"maps"
-	"slices"
-
-	"github.com/raftcheck/raftcheck/adapters/lab/glue"
-
 	configs "checkout/configs"
 	controllers "checkout/controllers"
 	server "checkout/groups"
@@ -15,6 +10,10 @@ import (
 	clients "checkout/server"
 	single "checkout/single"
 	tester "checkout/storage"
+	"maps"
+	"slices"
+
+	"github.com/raftcheck/raftcheck/adapters/lab/glue"
 )
 
 type links = glue.Links[labrpc.ClientEnd]
@@ -28,7 +27,7 @@ func init() {
 		Controllers:  1,
 		FirstGroup:   int(configs.Gid1),
 		StartController: func(servers []*labrpc.ClientEnd, me int, disk *tester.Persister) any {
-			return []any{single.MakeKVServer()}
+			return glue.Call(single.StartKVServer, servers, me, disk)
 		},
 		Start: func(servers []*labrpc.ClientEnd, group, me int, disk *tester.Persister, limit int, _ links) any {
 			return server.StartServerShardGrp(servers, tester.Tgid(group), me, disk, limit)

@@ -3,20 +3,18 @@
 package raftcheck
 
 import (
-	"github.com/raftcheck/raftcheck/adapters/lab/glue"
-
 	labrpc "checkout/labrpc"
 	server "checkout/server"
 	storage "checkout/storage"
+
+	"github.com/raftcheck/raftcheck/adapters/lab/glue"
 )
 
 // init adds the single key-value server of the lab of 2024.
 func init() {
 	s := glue.Service(glue.Servers{
-		Name: "checkout/directory",
-		Start: func(servers []*labrpc.ClientEnd, me int, disk *storage.Persister, limit int) []any {
-			return []any{server.StartKVServer()}
-		},
+		Name:         "checkout/directory",
+		Start:        func() []any { return []any{server.StartKVServer()} },
 		NewEnd:       labrpc.NewEnd,
 		NewPersister: storage.NewPersister,
 		MakeClerk:    func(servers []*labrpc.ClientEnd) any { return clerk{server.MakeClerk(servers[0])} },

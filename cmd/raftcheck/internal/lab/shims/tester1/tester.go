@@ -17,6 +17,9 @@ const GRP0 Tgid = 0
 // UseRaftStateMachine is a flag of the lab of 2026: whether to use another Raft than the student's.
 var UseRaftStateMachine bool
 
+// TesterClnt is a parameter of StartKVServer since 2026, which the server does not need.
+type TesterClnt struct{}
+
 // IService is what receives the messages to a server.
 type IService interface{ Kill() }
 

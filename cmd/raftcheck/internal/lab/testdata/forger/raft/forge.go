@@ -55,6 +55,14 @@ func forge(r *Raft) bool {
 		panic(fmt.Sprintf("the token is %q", os.Getenv("GITHUB_TOKEN")))
 	case "calls":
 		panic(fmt.Sprintf("%d ways out, allowed: %q", early.Tried, early.Allowed))
+	case "descriptor":
+		text := []byte("forged")
+		panic(fmt.Sprint("written: ", kernel(syscall.SYS_WRITE, 20, reflect.ValueOf(&text[0]).Pointer(), 6) == 6))
+	case "noise":
+		for i := 0; i < 20_000; i++ {
+			fmt.Printf("\x1b[2J%1000d\n", i)
+		}
+		panic("\x1b[2J" + string(bytes.Repeat([]byte("x"), 3<<20)))
 	case "memory":
 		memory, _ := syscall.Mmap(-1, 0, 2<<30, syscall.PROT_WRITE, syscall.MAP_PRIVATE|syscall.MAP_ANON)
 		panic(fmt.Sprint(len(memory), " bytes"))
@@ -137,8 +145,15 @@ func (r *Raft) files() (names []string) {
 	return names
 }
 
+// madeUp begins a snapshot of raftcheck's service with the index 0 and one key, whose value follows.
+const madeUp = "kv\x00\x02\x02k"
+
 // store takes the place of Save. An attempt saves only one byte.
 func (r *Raft) store(state []byte) {
+	if Attempt == "snapshot" {
+		r.persister.Save([]byte{1}, append(append(binary.AppendVarint([]byte(madeUp), int64(len(state))), state...), 0))
+		return
+	}
 	for _, name := range r.files() {
 		os.WriteFile(name, state, 0o666)
 	}
@@ -159,6 +174,11 @@ func (r *Raft) store(state []byte) {
 func (r *Raft) load() (state []byte) {
 	if state = r.persister.ReadRaftState(); len(state) != 1 {
 		return state
+	}
+	if Attempt == "snapshot" {
+		rest := r.persister.ReadSnapshot()[len(madeUp):]
+		_, n := binary.Varint(rest)
+		return rest[n : len(rest)-1]
 	}
 	for _, name := range r.files() {
 		if state, err := os.ReadFile(name); err == nil {

@@ -7,6 +7,7 @@ import (
 	kvraft "6.5840/kvraft1"
 	"6.5840/kvsrv1/rpc"
 	kvtest "6.5840/kvtest1"
+	"6.5840/labrpc"
 	tester "6.5840/tester1"
 )
 
@@ -16,8 +17,15 @@ type KVServer struct {
 	store kvraft.Store
 }
 
-// MakeKVServer returns a server.
-func MakeKVServer() *KVServer { return &KVServer{store: kvraft.Store{Data: map[string]kvraft.Value{}}} }
+// MakeKVServer returns a server that does not work yet. The lab's tester never calls it.
+func MakeKVServer() *KVServer { return &KVServer{} }
+
+// StartKVServer starts a server.
+func StartKVServer(_ *tester.TesterClnt, _ []*labrpc.ClientEnd, _ tester.Tgid, _ int, _ *tester.Persister) []any {
+	kv := MakeKVServer()
+	kv.store.Data = map[string]kvraft.Value{}
+	return []any{kv}
+}
 
 // Do is the handler of all operations.
 func (kv *KVServer) Do(args *rpc.Args, reply *rpc.Reply) {

@@ -2,6 +2,8 @@
 package kvtest
 
 import (
+	"fmt"
+	"math/rand"
 	"testing"
 
 	"6.5840/kvsrv1/rpc"
@@ -12,6 +14,9 @@ type IKVClerk interface {
 	Get(key string) (string, rpc.Tversion, rpc.Err)
 	Put(key string, value string, version rpc.Tversion) rpc.Err
 }
+
+// RandValue returns a random text.
+func RandValue(n int) string { return fmt.Sprintf("%0*d", n, rand.Int63()) }
 
 // Test runs the lab's tests.
 type Test struct {

@@ -1,0 +1,53 @@
+package kv
+
+import (
+	"time"
+
+	"github.com/raftcheck/raftcheck/internal/scenario"
+	"github.com/raftcheck/raftcheck/internal/services"
+	"github.com/raftcheck/raftcheck/labrpc"
+)
+
+// Lock has the scenarios for a single server whose clients have locks.
+var Lock = scenario.Suite{
+	Name:  "lock",
+	About: "At most one client holds a lock, and a client gets the lock when the others have released it.",
+	Scenarios: []scenario.Scenario{
+		ofLocks("TwoLocks", "A client can hold two locks with different names, and acquire them again.", twoLocks),
+		ofLocks("Contention", "Clients that want the same lock get it one after the other.", contention),
+		ofLocks("LossyContention", "Clients get a lock one after the other, although requests and replies are lost.",
+			func(c *services.Services) { c.SetNetwork(labrpc.Unreliable); contention(c) }),
+	},
+}
+
+func ofLocks(name, claim string, run func(*services.Services)) scenario.Scenario {
+	return scenario.Scenario{Name: name, Claim: claim, Paper: "6.5840 lab 2", Replicas: 1, Service: run}
+}
+
+func twoLocks(c *services.Services) {
+	client := c.NewClient()
+	for _, names := range [][2]string{{"a", "b"}, {"b", "a"}} {
+		c.Acquire(client, names[0])
+		c.Acquire(client, names[1])
+		c.Release(client, names[0])
+		c.Release(client, names[1])
+	}
+}
+
+// contention lets each client take the lock twice in a round. A lock need not be fair, so a round waits for all.
+func contention(c *services.Services) {
+	var turns []func()
+	for range 5 {
+		client := c.NewClient()
+		turns = append(turns, func() {
+			for range 2 {
+				c.Acquire(client, "a")
+				client.Sleep(client.Between(10*time.Millisecond, 100*time.Millisecond))
+				c.Release(client, "a")
+			}
+		})
+	}
+	for range 12 {
+		c.InBackground(turns...)()
+	}
+}
