@@ -105,12 +105,15 @@ raftcheck.focus = (() => {
   }
 
   // longestWait returns the first call after the last fault that gets no answer, or else the last such call. A
-  // scenario may have given up on earlier ones.
+  // scenario may have given up on earlier ones. If calls have failed before it, it returns the last answer.
   function longestWait(model) {
     const waiting = model.operations.filter((op) => op.open && op.t1 >= model.end);
     const sinceLastFault = waiting.filter((op) => op.t0 >= (model.faults.at(-1)?.t ?? 0));
     const operation = sinceLastFault[0] ?? waiting.at(-1);
+    const answer = lastAnswer(model);
+    const hasFailedSince = (op) => !op.open && op.t0 > (answer?.t ?? 0) && op.t1 <= operation.t0;
     if (!operation) return undefined;
+    if (model.operations.some(hasFailedSince)) return answer ?? start;
     return { t: operation.t0, operation, text: `client ${operation.client} calls ${operation.input} in vain` };
   }
 
