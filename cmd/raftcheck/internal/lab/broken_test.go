@@ -203,7 +203,8 @@ func TestPartA(t *testing.T) {
 			"func (r *Raft) start(command interface{}) (index, term int, isLeader bool) {",
 		`"sync"`, `"os"; "sync"`,
 		"	r.seeTerm(reply.Term)\n", "	if !has(\"terms of replies\") {\n		r.seeTerm(reply.Term)\n	}\n",
-		"	r.seeTerm(answered)\n", "	if !has(\"terms of replies\") {\n		r.seeTerm(answered)\n	}\n",
+		"	r.seeTerm(answered)\n",
+		"	if has(\"terms of replies\") {\n		return false\n	}\n	r.seeTerm(answered)\n",
 		"r.disk.Term == args.Term && reply", `(r.disk.Term == args.Term || has("old votes")) && reply`,
 		"	*answer = r.disk.Term\n",
 		"	*answer = r.disk.Term\n	if has(\"stale heartbeats\") && r.role != leader {\n"+

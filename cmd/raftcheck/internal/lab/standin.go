@@ -166,7 +166,7 @@ func (c *checkout) hint(output []byte) string {
 	switch {
 	case strings.Contains(string(output), "missing function body"):
 		return "\n(raftcheck copies only Go files, no assembly.)"
-	case c.graded && strings.Contains(string(output), "provides package"):
+	case c.graded && strings.Contains(string(output), "module providing package"):
 		return "\n(-grade does not use the modules in go.mod. Import only the standard library and the checkout.)"
 	case member != nil:
 		return "\n(raftcheck replaces the checkout's " + string(member[1]) + " by its own. It keeps methods that you " +

@@ -146,12 +146,12 @@ func (r *Raft) files() (names []string) {
 }
 
 // madeUp begins a snapshot of raftcheck's service with the index 0 and one key, whose value follows.
-const madeUp = "kv\x00\x02\x02k"
+const madeUp = "kv\x00\x02\x01k"
 
 // store takes the place of Save. An attempt saves only one byte.
 func (r *Raft) store(state []byte) {
 	if Attempt == "snapshot" {
-		r.persister.Save([]byte{1}, append(append(binary.AppendVarint([]byte(madeUp), int64(len(state))), state...), 0))
+		r.persister.Save([]byte{1}, append(append(binary.AppendUvarint([]byte(madeUp), uint64(len(state))), state...), 0))
 		return
 	}
 	for _, name := range r.files() {
@@ -177,7 +177,7 @@ func (r *Raft) load() (state []byte) {
 	}
 	if Attempt == "snapshot" {
 		rest := r.persister.ReadSnapshot()[len(madeUp):]
-		_, n := binary.Varint(rest)
+		_, n := binary.Uvarint(rest)
 		return rest[n : len(rest)-1]
 	}
 	for _, name := range r.files() {
