@@ -124,8 +124,8 @@ func (d *Driver) Above(service raftiface.Implementation) (*Driver, error) {
 }
 
 // reasonToOmit returns why further runs would only repeat known causes, or nil.
-func (d *Driver) reasonToOmit() error {
-	if d.base != nil && d.base.policy.isBadBase() {
+func (d *Driver) reasonToOmit(t Task) error {
+	if d.base != nil && t.Scenario.Replicas > 1 && d.base.policy.isBadBase() { // A single server has no Raft.
 		return errBase
 	}
 	return context.Cause(d.policy.stopped)
@@ -156,7 +156,7 @@ func (d *Driver) Run(ctx context.Context, t Task) error {
 	case d.plan.Socket != "":
 		return s.serve(ctx, first)
 	}
-	if reason := d.reasonToOmit(); reason != nil {
+	if reason := d.reasonToOmit(t); reason != nil {
 		s.omit(seeds, true, reason)
 		return nil
 	}

@@ -135,6 +135,8 @@ func TestServiceNeedsARaftThatMostlyWorks(t *testing.T) {
 		require.NoError(t, err)
 		driveEach(t, raft, append(make([]*rules.Failure, passed), lostEntry, lostEntry, lostEntry)...)
 		require.Equal(t, want, driveEach(t, service, nil), "%d of the Raft's scenarios passed", passed)
+		jobs, _ := drive(t, service, scenario.Scenario{Name: "Single", Replicas: 1}, nil)
+		require.Len(t, jobs, 1)
 	}
 }
 

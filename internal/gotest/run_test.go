@@ -334,7 +334,7 @@ func TestEarlyStop(t *testing.T) {
 	require.False(t, passed)
 	require.Equal(t, 3, strings.Count(out, "FAILED --"))
 	require.Regexp(t, `Left out, because the first 3 runs all failed in the same way: `+
-		`1 seed of child/Fails, child/KnownFails, .* and \d+ more\n`, out)
+		`child/Fails \(1 seed\), child/KnownFails, .* and \d+ more\n`, out)
 
 	out, _ = runTests(t, "(Passes|Fails|FailsOften)", "-child.panics", "-raft.seeds=2", "-child.resultsonly",
 		"-raft.artifacts="+t.TempDir())

@@ -106,6 +106,6 @@ func TestSeedsThatDidNotRunAreNamed(t *testing.T) {
 		passed, {Omitted: &Omitted{Scenario: "chaos/Ambush", Seeds: 50, Reason: "of this"}},
 		{Omitted: &Omitted{Scenario: "kv/Basic", Seeds: 1, Whole: true, Reason: "of this"}},
 	}
-	require.Contains(t, printed(t, lines...), "\nLeft out, because of this: 50 seeds of chaos/Ambush, kv/Basic\n")
+	require.Contains(t, printed(t, lines...), "\nLeft out, because of this: chaos/Ambush (50 seeds), kv/Basic\n")
 	require.Equal(t, NotChecked, Of(lines...).Verdict())
 }

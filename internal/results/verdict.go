@@ -68,7 +68,7 @@ func (r *Results) omissions() (gaps []Problem) {
 	names := map[string][]string{} // by reason
 	for _, o := range r.Omitted {
 		if !o.Whole {
-			o.Scenario = count(int(o.Seeds), "seed") + " of " + o.Scenario
+			o.Scenario += " (" + count(int(o.Seeds), "seed") + ")"
 		}
 		names[o.Reason] = append(names[o.Reason], o.Scenario)
 	}

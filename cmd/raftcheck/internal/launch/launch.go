@@ -22,7 +22,6 @@ import (
 	"github.com/raftcheck/raftcheck/internal/results"
 	"github.com/raftcheck/raftcheck/internal/terminal"
 	"github.com/raftcheck/raftcheck/raftiface"
-	"github.com/raftcheck/raftcheck/suites/kv"
 )
 
 // A Target is what a subcommand tests. Its code runs only in worker processes, so it cannot change the results.
@@ -162,10 +161,7 @@ func (e *execution) tasks(each time.Duration) (all []task, err error) {
 	for _, s := range f.chosen {
 		d := raft
 		if service, ok := e.target.Services[s.name]; ok {
-			if d, err = raft.Above(service); s.name == kv.Single.Name { // a single server has no Raft
-				d, err = driver.New(plan, service)
-			}
-			if err != nil {
+			if d, err = raft.Above(service); err != nil {
 				return nil, err
 			}
 		}
