@@ -177,7 +177,7 @@ type Foreign string
 
 // noOpNote is for each run in which the Raft of a lab has applied a no-op.
 const noOpNote = "the Raft applies entries of its own, such as the no-op of §8. The lab's tests do not allow that. " +
-	"Raftcheck fails agreement/BasicAgree for it, and skips these entries in the other scenarios"
+	"Raftcheck skips these entries in most scenarios, to find other bugs"
 
 // applyForeign fails the run for a command that was never passed to Start. It skips what may be the no-op of a lab,
 // which would otherwise fail each scenario before it can find another bug.

@@ -157,7 +157,9 @@ func (d *Driver) Run(ctx context.Context, t Task) error {
 		return s.serve(ctx, first)
 	}
 	if reason := d.reasonToOmit(t); reason != nil {
-		s.omit(seeds, true, reason)
+		if seeds > 0 { // otherwise its default seeds have run
+			s.omit(seeds, true, reason)
+		}
 		return nil
 	}
 	if d.plan.Each > 0 {

@@ -123,6 +123,8 @@ func (s *driving) runScenario(t *testing.T, suite string, sc scenario.Scenario) 
 		t.Fatal(err)
 	case r.skipped != "":
 		t.Skip(r.skipped)
+	case r.ran == 0 && flags.each > 0:
+		t.Skip("no further seed ran")
 	case r.ran > 1 && testing.Verbose():
 		t.Logf("%d of %d seeds failed", r.failed, r.ran)
 	}

@@ -2,6 +2,7 @@ package gotest
 
 import (
 	"cmp"
+	"errors"
 	"flag"
 	"fmt"
 	"math"
@@ -52,6 +53,9 @@ func (f *flagValues) plan() (driver.Plan, error) {
 	if f.seeds < 0 || f.seed > math.MaxUint64-uint64(cmp.Or(f.seeds, math.MaxInt16)) {
 		return driver.Plan{}, fmt.Errorf("-raft.seeds: want at least 0, and seeds below 2^64; got %d from %d on",
 			f.seeds, f.seed)
+	}
+	if f.each > 0 && f.Schedule != "" {
+		return driver.Plan{}, errors.New("-raft.each and -raft.schedule exclude each other: a schedule has one seed")
 	}
 	plan := driver.Plan{
 		First: f.seed, Each: f.each, Options: f.Options, Socket: os.Getenv(driver.ServeVar), Processes: f.procs,

@@ -65,16 +65,16 @@ func (m *model) addLoss(invalid *InvalidMessage, number int, had statement, last
 	return invalid.because(m.crashSince(number, had.event.At))
 }
 
-// oneVoteAcrossCrash is the bug of a replica whose vote does not survive a crash. A Raft can have it beside a bug in
+// OneVoteAcrossCrash is the bug of a replica whose vote does not survive a crash. A Raft can have it beside a bug in
 // its handlers, so it has its own name.
-const oneVoteAcrossCrash = "One Vote across a crash"
+const OneVoteAcrossCrash = "One Vote across a crash"
 
 // addSecondVote adds what happened to a replica between two votes of a term.
 func (m *model) addSecondVote(invalid *InvalidMessage, s sent, b ballot, given vote) *InvalidMessage {
 	term, isKnown := m.memories[s.from].termAt(given.event.At)
 	switch crash := m.crashSince(s.from, given.event.At); {
 	case crash != "":
-		invalid.because(crash).bug = oneVoteAcrossCrash
+		invalid.because(crash).bug = OneVoteAcrossCrash
 	case given.event.Message.Request != nil && isKnown && term < b.term:
 		invalid.because(fmt.Sprintf("it stayed in term %d when it gave the first vote. "+
 			"It must adopt the term of a request before it votes", term))

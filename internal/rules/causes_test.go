@@ -234,7 +234,7 @@ func TestLossesNearASnapshot(t *testing.T) {
 
 // A Raft can have both bugs, and a summary must not hide one behind the other.
 func TestVoteLostInACrashHasItsOwnName(t *testing.T) {
-	for _, bug := range []string{"", oneVoteAcrossCrash} {
+	for _, bug := range []string{"", OneVoteAcrossCrash} {
 		s := elected()
 		if bug != "" {
 			s.restart(1)

@@ -165,7 +165,7 @@ var properties = map[Property]struct {
 	Progress:         {Liveness, "the cluster must reach the state that the scenario requires in bounded time"},
 	ServiceLiveness:  {Liveness, "a service with a connected quorum must answer its clients in bounded time"},
 	EqualCopies:      {Safety, "without faults, the own copy of each server must reach the values that clients read"},
-	Recovery:         {Safety, "a server must start again with the files that a power loss or a kill has left"},
+	Recovery:         {Safety, "a server must start again after a power loss or a kill"},
 	ClerkResult:      {Safety, "a clerk must return the errors that the lab specifies (6.5840 lab 2)"},
 	MutualExclusion:  {Safety, "two clients must never hold the same lock at the same time (6.5840 lab 2)"},
 	Speed:            {Liveness, "without faults, a write must not wait for a heartbeat or a timer (6.5840 lab 4)"},

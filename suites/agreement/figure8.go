@@ -57,6 +57,7 @@ func figure8Overwritten(c *cluster.Cluster) {
 	elected := c.Until(c.ElectionTimeout(), func() bool { return c.IsLeader(s.s5) })
 	c.Require(elected, "in step (d), S5 (replica %d) was not elected. It cannot win if leaders append a no-op", s.s5)
 	commitMany(c, []int{s.s5, s.s2, s.s3, s.s4}, 1)
+	c.CheckNoForeign() // Some leaders append a no-op only after entries of earlier terms.
 }
 
 // figure8Committed continues with step (e).

@@ -37,6 +37,12 @@ func DescribeService(name string) raftiface.Service {
 func Service(s Servers) raftiface.Service {
 	service := DescribeService(s.Name)
 	service.Start, service.NewClient, service.Locks = s.start, s.newClient, s.MakeLock != nil
+	if s.Raft != nil {
+		rf, _ := reflect.TypeOf(s.Raft).In(0).Elem().FieldByName("rf") // s.Raft returns this field
+		if _, isNew := rf.Type.MethodByName("Snapshot"); !isNew {
+			service.Latency = 0 // The labs have tested the speed since they have this method.
+		}
+	}
 	return service
 }
 

@@ -178,7 +178,7 @@ func TestNoRaft(t *testing.T) {
 	exit, stdout, stderr := runExact(t, dir, "--", "go", "test", "-run", "//^InitialElection$", ".",
 		"-raft.artifacts", t.TempDir())
 	require.Equal(t, 1, exit, stderr)
-	require.Contains(t, stdout, "  replay:    go run "+project.Command+" exact -- go test example.com/tested "+
+	require.Contains(t, stdout, " replay: go run "+project.Command+" exact -- go test example.com/tested "+
 		"-run '^TestRaft$/^election$/^InitialElection$' -count=1 -v -raft.seed=1\n")
 	require.Regexp(t, `a mutex is held since Lock in \S*stuck\).GetState \(`+dir+`/raft_test.go:15\)`, stdout)
 
@@ -187,7 +187,7 @@ func TestNoRaft(t *testing.T) {
 	require.Zero(t, exit, stderr)
 	out, err := exec.Command(binary, "-test.run=TestNoRaft//^InitialElection$", "-raft.artifacts", t.TempDir()).Output()
 	require.Error(t, err)
-	require.Contains(t, string(out), "  replay:    go run "+project.Command+" exact -- go test example.com/tested "+
+	require.Contains(t, string(out), " replay: go run "+project.Command+" exact -- go test example.com/tested "+
 		"-run '^TestNoRaft$/^election$/^InitialElection$'")
 }
 

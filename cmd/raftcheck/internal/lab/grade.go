@@ -136,6 +136,9 @@ func (p *part) addViolation(run results.Run) {
 // violationOf names what a failed run has violated. The consequences of a broken rule have the name of that rule. Other
 // bugs are named in only some of their runs, so they would count twice.
 func violationOf(run results.Run) string {
+	if run.Failure.Bug == rules.OneVoteAcrossCrash {
+		return string(rules.OneVote)
+	}
 	if rule := rules.Property(run.Failure.Bug); rules.IsRule(rule) {
 		return string(rule)
 	}
@@ -151,7 +154,7 @@ func (p *part) percent() int {
 		return 0
 	}
 	decided := p.passed + p.failed
-	needed := max(decided, (decided+p.notReached)*3/4)
+	needed := max(decided, (3*(decided+p.notReached)+3)/4)
 	return max(0, min(100-penalty*len(p.violated), 100*(p.passed-p.failed)/needed))
 }
 

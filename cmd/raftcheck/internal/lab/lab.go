@@ -43,8 +43,8 @@ import (
 
 const usage = "raftcheck lab [flags] DIRECTORY   (such as ~/6.5840/src)"
 
-// more is the time for further seeds after a pass. A scenario shows many bugs only with some of its seeds.
-const more = 30 * time.Second
+// moreTime is the time for further seeds after a pass. A scenario shows many bugs only with some of its seeds.
+const moreTime = 30 * time.Second
 
 // The first parts of the labs. Part A is only about elections. In both, a Raft does not
 // persist anything yet.
@@ -74,7 +74,7 @@ func Main(ctx context.Context, args []string, stdout, stderr io.Writer) (exit in
 
 func parse(args []string, stdout io.Writer) (o options, err error) {
 	flags := flag.NewFlagSet("lab", flag.ContinueOnError)
-	o.More = more
+	o.More = moreTime
 	o.Define(flags)
 	o.Services = true
 	flags.StringVar(&o.part, "part", "", "`PART` of the lab: run only what a Raft can do after part A or part B")

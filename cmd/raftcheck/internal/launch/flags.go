@@ -56,7 +56,7 @@ func (f *Flags) Define(flags *flag.FlagSet) {
 	flags.StringVar(&f.Run, "run", "",
 		"run only the scenarios that match `PATTERN`: election/, ReElection or election/ReElection")
 	flags.Uint64Var(&f.Seed, "seed", 1, "first seed")
-	flags.IntVar(&f.Seeds, "seeds", 1, "run all scenarios with `N` seeds; by default, the random ones have more")
+	flags.IntVar(&f.Seeds, "seeds", 1, "run each scenario with `N` seeds")
 	flags.DurationVar(&f.More, "more", f.More, "after a pass, run more seeds for this `TIME`")
 	f.set = flags
 	flags.StringVar(&f.Out, "o", "", "write results and reports to `DIR` (default: a new temporary directory)")

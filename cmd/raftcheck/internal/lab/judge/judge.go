@@ -61,6 +61,9 @@ func (s Submission) run(t *testing.T) {
 	for _, described := range s.Services {
 		service := glue.DescribeService(described.Name)
 		service.Single, service.Locks = described.Single, described.Locks
+		if !s.Raft.Snapshots { // as in the labs before 2021, which do not test the speed
+			service.Latency = 0
+		}
 		if described.Controllers > 0 {
 			service.Shards = &raftiface.Shards{Controllers: described.Controllers}
 		}
