@@ -39,6 +39,7 @@ var (
 		rules.Linearizability:      "clients read stale values, or their writes are lost or take effect twice",
 		rules.ElectionTimeout:      "needless elections delay clients",
 		rules.Heartbeats:           "needless elections delay clients",
+		rules.MutualExclusion:      "two clients work on the same data at the same time",
 		rules.Speed:                "each write is slow",
 		rules.ContractStuck:        "the server hangs",
 		rules.NoPanic:              crashes,

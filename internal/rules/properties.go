@@ -168,7 +168,7 @@ var properties = map[Property]struct {
 	Recovery:         {Safety, "a server must start again after a power loss or a kill"},
 	ClerkResult:      {Safety, "a clerk must return the errors that the lab specifies (6.5840 lab 2)"},
 	MutualExclusion:  {Safety, "two clients must never hold the same lock at the same time (6.5840 lab 2)"},
-	Speed:            {Liveness, "without faults, a write must not wait for a heartbeat or a timer (6.5840 lab 4)"},
+	Speed:            {Liveness, "without faults, most writes must be as fast as the lab requires (6.5840 lab 4)"},
 	Claim:            {Safety, "the cluster must do what the scenario requires"},
 	Efficiency:       {Cost, "the replicas must not need more messages, bytes or storage than the bound"},
 	ContractMake:     {Contract, "Make failed, or raftcheck cannot use its result (raftiface.Implementation)"},

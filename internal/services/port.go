@@ -122,7 +122,8 @@ func (p clientPeer) Call(method string, args, reply any) bool {
 			contact.repeats.Store(0)
 		}
 		contact.repeats.Add(1)
-		if strings.Contains(answer, "ErrNoKey") && contact.missing.Add(1) == manyRequests && !p.client.controls {
+		mayRepeat := p.client.controls || p.client.c.service.Locks // these have code above the clerk
+		if strings.Contains(answer, "ErrNoKey") && contact.missing.Add(1) == manyRequests && !mayRepeat {
 			p.client.c.ignoredAnswer.Store(new(fmt.Sprintf("server %d has answered %s of client %d with ErrNoKey %d "+
 				"times, but the client asks again. It must return when a key does not exist",
 				p.server, p.client.doing.Load(), p.client.ID, manyRequests)))

@@ -68,7 +68,11 @@ func lateVoteRequests(c *cluster.Cluster) {
 		term := c.Term(old)
 		late := c.NextAfter(old, 1)
 		voters := c.Others(late)
+		if c.IsElectionsOnly() { // otherwise the follower that deposes the leader gets the vote of late
+			c.CutLink(c.NextAfter(old, 2), late)
+		}
 		if !unseat(c, old, c.NextAfter(old, 2)) {
+			c.Heal()
 			continue
 		}
 		c.Partition(voters)

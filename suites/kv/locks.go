@@ -14,9 +14,10 @@ var Lock = scenario.Suite{
 	About: "At most one client holds a lock, and a client gets the lock when the others have released it.",
 	Scenarios: []scenario.Scenario{
 		ofLocks("TwoLocks", "A client can hold two locks with different names, and acquire them again.", twoLocks),
-		ofLocks("Contention", "Clients that want the same lock get it one after the other.", contention),
+		ofLocks("Contention", "Clients that want the same lock get it one after the other.",
+			func(c *services.Services) { contend(c, 5, 12, 100*time.Millisecond) }),
 		ofLocks("LossyContention", "Clients get a lock one after the other, although requests and replies are lost.",
-			func(c *services.Services) { c.SetNetwork(labrpc.Unreliable); contention(c) }),
+			lossyContention),
 	},
 }
 
@@ -34,20 +35,27 @@ func twoLocks(c *services.Services) {
 	}
 }
 
-// contention lets each client take the lock twice in a round. A lock need not be fair, so a round waits for all.
-func contention(c *services.Services) {
+func lossyContention(c *services.Services) {
+	c.SetNetwork(labrpc.Unreliable)
+	contend(c, 5, 12, 100*time.Millisecond)
+	contend(c, 2, 30, 2*time.Second) // longer than a lost reply, its retry and another Acquire
+}
+
+// contend lets each client take the lock twice in a round, and hold it for up to a time. A lock need not be fair, so a
+// round waits for all.
+func contend(c *services.Services, clients, rounds int, hold time.Duration) {
 	var turns []func()
-	for range 5 {
+	for range clients {
 		client := c.NewClient()
 		turns = append(turns, func() {
 			for range 2 {
 				c.Acquire(client, "a")
-				client.Sleep(client.Between(10*time.Millisecond, 100*time.Millisecond))
+				client.Sleep(client.Between(hold/10, hold))
 				c.Release(client, "a")
 			}
 		})
 	}
-	for range 12 {
+	for range rounds {
 		c.InBackground(turns...)()
 	}
 }

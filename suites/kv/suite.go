@@ -54,7 +54,7 @@ var Suite = scenario.Suite{
 		},
 		{
 			Name:     "Speed",
-			Claim:    "Without faults, a write does not wait for a heartbeat.",
+			Claim:    "Without faults, most writes take no longer than the service declares.",
 			Paper:    lab,
 			Replicas: 3,
 			Service:  func(c *services.Services) { c.CheckSpeed(50) },

@@ -208,7 +208,8 @@ func TestPartA(t *testing.T) {
 		"r.disk.Term == args.Term && reply", `(r.disk.Term == args.Term || has("old votes")) && reply`,
 		"	*answer = r.disk.Term\n",
 		"	*answer = r.disk.Term\n	if has(\"stale heartbeats\") && r.role != leader {\n"+
-			"		r.timer.Reset(r.electionTimeout())\n	}\n")
+			"		r.timer.Reset(r.electionTimeout())\n	}\n"+
+			"	if has(\"forgets\") && r.role != leader {\n		r.disk.Vote = 0\n	}\n")
 	target := built(t, dir, "-part", "A")
 	r, stdout := execute(t, target, "-part", "A")
 	require.Equal(t, results.Passed, r.Verdict(), stdout)
@@ -216,7 +217,7 @@ func TestPartA(t *testing.T) {
 
 	for bug, run := range map[string]string{
 		"terms of replies": "StaleHeartbeats", "old votes": "VotesOfEarlierTerms",
-		"stale heartbeats": "StaleHeartbeats",
+		"stale heartbeats": "StaleHeartbeats", "forgets": "LateVoteRequests",
 	} {
 		target.Env = []string{"BUG=" + bug}
 		r, stdout := execute(t, target, "-part", "A", "-run", run)

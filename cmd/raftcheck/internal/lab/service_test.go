@@ -73,6 +73,11 @@ func TestBrokenClerksAndLocksFail(t *testing.T) {
 	replaceIn(t, filepath.Join(dir, "src", "kvsrv1", "lock", "lock.go"), `"time"`, `"os"; "time"`,
 		"// Release releases", has+"//",
 		"	return &Lock{", "	if has(\"one key\") {\n		name = \"lock\"\n	}\n	return &Lock{",
+		"	l.clerk.Put(l.key, \"\", version)\n",
+		`	for l.clerk.Put(l.key, "", version) != rpc.OK && has("frees again") {
+		_, version, _ = l.clerk.Get(l.key)
+	}
+`,
 		"holder == l.id {", `holder == l.id && !has("ErrMaybe is no") {`,
 		"err == rpc.OK {", `err == rpc.OK || err == rpc.ErrMaybe && has("ErrMaybe is yes") || has("any result") {`)
 	replaceIn(t, filepath.Join(dir, "src", "raft1", "raft.go"), `"time"`, `"os"; "time"`, "// Snapshot is", has+"//",
@@ -91,6 +96,7 @@ func TestBrokenClerksAndLocksFail(t *testing.T) {
 		{"one key", "lock/TwoLocks", rules.ServiceLiveness, `no answer to Acquire of lock "b"`},
 		{"any result", "lock/Contention", rules.MutualExclusion, "has not called Release"},
 		{"ErrMaybe is yes", "lock/LossyContention", rules.MutualExclusion, "has not called Release"},
+		{"frees again", "lock/LossyContention", rules.MutualExclusion, "has not called Release"},
 		{"ErrMaybe is no", "lock/LossyContention", rules.ServiceLiveness, `no answer to Acquire of lock "a"`},
 	} {
 		target.Env = []string{"BUG=" + c.bug}
