@@ -49,7 +49,7 @@ var bugs = []bug{
 	{"retries", "kv/WaitingForSnapshot", `^Ignored Answer$`, []string{`with ErrNoKey 100 times, but the client asks`}},
 	{"first append", "kv/OneClient", `^Linearizability$`,
 		[]string{`no append has created a key in this run`}},
-	{"reordered commands", "kv/Restarts$", `^Apply Order$`,
+	{"reordered commands", "kv/SnapshotsAndRestarts", `^Apply Order$`,
 		[]string{"`r.applyCh <- m` .* sent the command at index \\d+ to its service after the one at index"}},
 	{"never elects", "election/InitialElection", `^Election Liveness$`, []string{`did not elect a leader`}},
 	{"nil", "election/InitialElection", `^Make$`, []string{`returned a nil Raft`}},
