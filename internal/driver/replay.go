@@ -63,7 +63,7 @@ func (s *task) repeat(ctx context.Context, failed run, shrinks bool) (found work
 	if failed.isAlone() {
 		w.job.Explain, w.job.Shrink = failed.Trace, shrinks
 	}
-	if !s.plan.Alone && s.plan.Seeds == 0 {
+	if !s.plan.Alone {
 		w.job.SearchFor = searchFor(failed.Run)
 	}
 	exit, err := s.start(ctx, w, func(a worker.Answer) error {

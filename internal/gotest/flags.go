@@ -62,7 +62,7 @@ func (f *flagValues) plan() (driver.Plan, error) {
 		FailFast: isOn("test.failfast"), // package testing only stops between tests, and not between seeds
 	}
 	if isSet(func(name string) bool { return name == prefix+"seed" || name == prefix+"seeds" }) {
-		plan.Seeds = uint64(f.seeds)
+		plan.Seeds, plan.Alone = uint64(f.seeds), f.seeds > 0 // as in a replay command
 	}
 	if f.procs <= 0 && isMeasured() {
 		plan.Processes = 1

@@ -169,10 +169,6 @@ func TestObstaclesNeedEvidence(t *testing.T) {
 	}
 	for want, events := range map[string]func(s *script){
 		"the leader has repeated the request that follows entry 1 (term 1) 20 times": func(s *script) { reject(s, 2) },
-		"That entry is in the leader's snapshot": func(s *script) {
-			s.command(trace.Compacted, 0, "", entry(1, 0))
-			reject(s, 2)
-		},
 		"replica 0 received a reply of term 2": func(s *script) {
 			s.show(0, 1, true)
 			s.request(0, 2, appendEntries(1, entry(1, 1), 1), no(2))

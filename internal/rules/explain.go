@@ -118,24 +118,6 @@ func (r *Result) ExplainMisplacedEntries() (e Explanation) {
 	return e
 }
 
-// ExplainLastLogTerm names a request for votes with an impossible last entry, if a leader has lacked entries since.
-func (r *Result) ExplainLastLogTerm() (e Explanation) {
-	p := r.Failure.Property
-	if !slices.Contains(consequences[ElectionRestriction], p) && p != CommitLiveness && p != CatchUpLiveness {
-		return e
-	}
-	for _, m := range r.Rules.models {
-		if sent := m.wrongLast; sent != nil && sent.At <= r.Moment() {
-			request := sent.Message.Raft
-			return Explanation{Bug: "Wrong LastLogTerm", Causes: []string{fmt.Sprintf(
-				"at %.6fs replica %d requested votes in term %d with LastLogTerm %d, but that term had no leader yet. "+
-					"It must send the term of its last entry (§5.4.1)",
-				sent.At.Seconds(), sent.From, request.Term, request.Last.Term)}}
-		}
-	}
-	return e
-}
-
 // misplacedEntries is the bug of leaders whose entries do not follow the previous entry of their request.
 const misplacedEntries = "Misplaced Entries"
 

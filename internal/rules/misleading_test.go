@@ -115,8 +115,7 @@ func TestSnapshotIsNotRepeated(t *testing.T) {
 		s.request(0, 2, appendEntries(1, entry(1, 1), 1, 1), no(1))
 	}
 	facts := s.obstacles()
-	require.Contains(t, facts, "the leader has repeated the request that follows entry 1 (term 1) 20 times, "+
-		"without a snapshot in between. That entry is in the leader's snapshot")
+	require.Contains(t, facts, "the leader has repeated the request that follows entry 1 (term 1) 20 times")
 	require.NotRegexp(t, "crash|persist", facts)
 }
 
@@ -133,19 +132,6 @@ func TestHintPointsForwards(t *testing.T) {
 	require.Regexp(t, `the leader has repeated .* Replica 1 has a snapshot up to index 1. The last reply was {Next:2}`,
 		facts)
 	require.NotContains(t, facts, "must")
-}
-
-func TestLastLogTermOfALateRequest(t *testing.T) {
-	bug := func(candidate, term int) string {
-		s := elected()
-		s.elect(0, 5, entry(1, 1), 1, 3)
-		s.request(candidate, 4, requestVote(term, entry(2, term)), nil)
-		r := s.result(Rules()...)
-		r.Failure = &Failure{Property: LeaderCompleteness, At: time.Minute}
-		return r.ExplainLastLogTerm().Bug
-	}
-	require.Empty(t, bug(0, 5), "the candidate has won, and has appended an entry")
-	require.Equal(t, "Wrong LastLogTerm", bug(2, 6))
 }
 
 // The command at index 2 comes after the one at index 3. It was neither dropped nor skipped.

@@ -39,8 +39,6 @@ type model struct {
 	hadTwoLeaders       bool // in one term
 
 	elected []time.Duration // when replicas became leader
-	// wrongLast is the last request for votes whose last entry cannot exist yet, or nil.
-	wrongLast *trace.Event
 	// emptySnapshot is the first snapshot without data, or nil.
 	emptySnapshot *trace.Event
 	// misplaced is the last request whose entries have other indexes than their place shows, or nil.

@@ -225,8 +225,7 @@ func (o *obstacles) addRejections(leader, follower int, r rejection) {
 	}
 	request := "the last request follows " + nameOf(r.prev)
 	if r.same >= manyRejected {
-		request = fmt.Sprintf("the leader has repeated the request that follows %s %d times, without a snapshot "+
-			"in between", nameOf(r.prev), r.same)
+		request = fmt.Sprintf("the leader has repeated the request that follows %s %d times", nameOf(r.prev), r.same)
 	}
 	switch term := o.termOf(r.prev.Index); {
 	case r.laterTerm > 0:
@@ -234,8 +233,6 @@ func (o *obstacles) addRejections(leader, follower int, r rejection) {
 			"So the leader must step down (§5.1)", r.laterTerm)
 	case r.prev.Index <= applied && term > 0 && r.prev.Term > 0 && term != r.prev.Term:
 		request += fmt.Sprintf(". The committed entry at this index has term %d", term)
-	case r.prev.Index > applied && r.prev.Index <= o.replicas[leader].snapshot():
-		request += ". That entry is in the leader's snapshot"
 	case r.prev.Index <= applied && r.prev.Index < o.replicas[follower].snapshot():
 		request += fmt.Sprintf(". Replica %d has a snapshot up to index %d", follower, o.replicas[follower].snapshot())
 	}

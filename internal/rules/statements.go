@@ -61,10 +61,6 @@ func (m *model) send(s sent) {
 	case raftiface.MessageRequestVote:
 		// The leader of this term may overwrite the entry.
 		r.has.update(r, statement{term: s.Term - 1, entry: s.Last, event: s.event})
-		// A late goroutine may send a request when the term has its leader and entries.
-		if s.Last.Term >= s.Term && s.Term > max(1, r.elections[0].term) && m.leaders[s.Term] == nil {
-			m.wrongLast = s.event
-		}
 		if s.Last.Term == s.Term && m.leaders[s.Term] == nil {
 			m.bootstrapped = s.Last
 		}

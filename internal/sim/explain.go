@@ -26,7 +26,6 @@ func (s *Sim) explain(r *rules.Result) *rules.Failure {
 		r.ExplainDoubleVote(),
 		r.ExplainLostState(),
 		r.ExplainMisplacedEntries(),
-		r.ExplainLastLogTerm(),
 		r.ExplainBrokenRule(),
 		r.ExplainWrongEntry(),
 		r.ExplainDelivery(),
@@ -76,12 +75,11 @@ func (s *Sim) explainLocks(r *rules.Result) (e rules.Explanation) {
 	return e
 }
 
-// explainErasedSnapshot names a replica that lost its snapshot in a crash.
+// explainErasedSnapshot names a replica that has overwritten its snapshot with an empty one.
 func (s *Sim) explainErasedSnapshot() rules.Explanation {
 	for _, n := range s.nodes {
 		if place := n.storage.lostSnapshot(); place != "" {
-			cause := fmt.Sprintf("replica %d lost its snapshot in a crash: "+
-				"it had saved its state with an empty snapshot in %s", n.number, place)
+			cause := fmt.Sprintf("replica %d saved its state with an empty snapshot in %s", n.number, place)
 			return rules.Explanation{Bug: rules.ErasedSnapshot, Causes: []string{cause}}
 		}
 	}

@@ -52,7 +52,7 @@ func TestErasedSnapshot(t *testing.T) {
 	})
 	require.NotNil(t, r.Failure)
 	require.Equal(t, "Erased Snapshot", r.Failure.Bug)
-	require.Contains(t, strings.Join(r.Failure.Facts(), "\n"), "it had saved its state with an empty snapshot in ")
+	require.Contains(t, strings.Join(r.Failure.Facts(), "\n"), " saved its state with an empty snapshot in ")
 }
 
 func TestLostState(t *testing.T) {
