@@ -162,7 +162,7 @@ func TestObstaclesOfFollower(t *testing.T) {
 		want     string // the last fact
 	}{
 		{"both have the entry", func(l messageLog) { reject(l, 1) },
-			`^the leader has repeated the request that follows entry 3 \(term 1\) 20 times, [^.]*$`},
+			`^the leader has repeated the request that follows entry 3 \(term 1\) 20 times$`},
 		{"the leader names a wrong term", func(l messageLog) { reject(l, 2) },
 			`entry 3 \(term 2\) .* The committed entry at this index has term 1`},
 		{"the rejections are of an earlier leadership", func(l messageLog) {

@@ -36,6 +36,9 @@ func (fails symptom) reduction(t *testing.T, s Schedule, tries int) scenario.Red
 
 // scheduleOf returns the schedule of a scenario.
 func scheduleOf(t *testing.T, sc scenario.Scenario) Schedule {
+	if sc.Reduce == nil { // It has no actions and no operations.
+		return Schedule{}
+	}
 	r := sc.Reduce(scenario.Reduction{Spent: func() bool { return true }})
 	s, err := decode(r.Content)
 	require.NoError(t, err)

@@ -404,7 +404,7 @@ var messages = []bug{
 		},
 		property: rules.OneVote,
 		says: []string{
-			`replica (\d) votes for replica \d in term (\d+), but voted for replica \d in the same term at \d+\.\d+s`,
+			`replica (\d) votes for replica \d in term (\d+), but voted for itself in the same term at \d+\.\d+s`,
 		},
 	},
 	{

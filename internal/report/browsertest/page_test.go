@@ -345,7 +345,7 @@ func TestSmooth(t *testing.T) {
 	}
 	messages, whole, part := get[int](b, `raftcheck.current.model.flights.length`), lines(0, 1), lines(0.4, 0.41)
 	t.Logf("%d messages: %d lines for the whole run, %d for a hundredth", messages, whole, part)
-	require.Less(t, whole, 3*messages, "an arrow with its head has three lines")
+	require.Less(t, whole, messages, "the whole run shows the clients in place of the arrows")
 	require.Positive(t, part)
-	require.Less(t, part, whole/10)
+	require.Less(t, part, 3*messages/10, "an arrow with its head has three lines")
 }

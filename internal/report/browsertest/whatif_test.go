@@ -31,7 +31,7 @@ func serveUnsavedVote(t *testing.T) *browser {
 	t.Setenv("GOFLAGS", os.Getenv("GOFLAGS")+" -overlay="+overlay)
 	out, _ = exec.Command("go", "test", "github.com/raftcheck/raftcheck/suites/election", "-run",
 		"TestElection4A/VoteSurvivesCrash", "-raft.artifacts="+dir).CombinedOutput()
-	require.Contains(t, string(out), "One Vote violated")
+	require.Contains(t, string(out), "1. One Vote across a crash")
 
 	r, err := results.Read(dir)
 	require.NoError(t, err)
