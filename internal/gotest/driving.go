@@ -147,7 +147,7 @@ func (s *driving) End(t *testing.T) {
 			page = "Page with timelines: " + pageCommand(s.artifacts)
 		}
 	}
-	_ = all.Print(w, page) // there is no other place for the error
+	_ = all.Print(w, page) // The test has only this output.
 }
 
 // record keeps a line for the summary, and adds it to runs.jsonl if there is one.

@@ -125,7 +125,7 @@ type Run struct {
 	// relative, and below the directory of the file.
 	Report string `json:"report,omitempty"`
 	Replay string `json:"replay,omitempty"`
-	// Unrepeated says how a second run with the same seed differed. It is "" if there was none, or if it was equal.
+	// Unrepeated says how a second run with the same seed differed. It is "" unless such a run has differed.
 	Unrepeated string `json:"unrepeated,omitempty"`
 
 	// Virtual is the duration of the scenario in virtual time, Wall in real time.
