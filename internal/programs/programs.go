@@ -51,7 +51,7 @@ type Programs struct {
 	isAnsweredByAll bool          // each server has answered a read before the faults
 	hasFormed       atomic.Bool
 	formation       time.Duration            // from the start of the last server until all have got data
-	failedRecovery  atomic.Pointer[recovery] // the first one that was reported
+	failedRecovery  atomic.Pointer[recovery] // the first failed start of the run
 	evidence        evidence
 	notes           []string
 }
