@@ -2,8 +2,8 @@
 //
 // A [Network] has a [Link] for each ordered pair of replicas. The [Conditions] of a link can
 // delay, lose and duplicate messages. A link can also be cut, or hold messages until it is
-// released. An RPC ([raftiface.Peer.Call]) is two messages: the request on one link, and the
-// reply on the opposite one. A datagram ([raftiface.Peer.Send]) is one message.
+// released. Large messages take time, see [Network.SetBandwidth]. An RPC ([raftiface.Peer.Call]) is two messages: the
+// request on one link, and the reply on the opposite one. A datagram ([raftiface.Peer.Send]) is one message.
 //
 // # One seed, one trace
 //

@@ -1,6 +1,8 @@
 package labrpc
 
 import (
+	"time"
+
 	"github.com/raftcheck/raftcheck/labrpc/trace"
 )
 
@@ -9,6 +11,7 @@ type Link struct {
 	net        *Network
 	from, to   int
 	conditions Conditions
+	freeAt     time.Duration // when all large messages so far have left
 	cut        bool
 	holding    bool
 	held       []*datagram // copies that wait, in order of arrival

@@ -25,7 +25,7 @@ type datagram struct {
 	arrive   func()        // takes the place of the content and of a handler; see [Node.Transmit]
 	stream   *Stream       // or nil
 	tries    uint64        // how often the stream has sent it again
-	leavesAt time.Duration // not before this time
+	leavesAt time.Duration // when the last byte of a large message leaves; 0 until that is known
 	isEarly  bool          // it has arrived before earlier messages of its stream
 }
 
@@ -55,15 +55,20 @@ func (n *Network) sendLocked(d *datagram) {
 	}
 	n.occurrences[hash]++
 	d.info.ID = uint64(hash.Number(n.occurrences[hash]))
+	d.info.IsTooLarge = n.config.MaxMessage > 0 && d.content.size > n.config.MaxMessage
 	n.bytes += d.info.Size
 	if !d.isReply() {
 		n.messages[d.from]++
 	}
 	n.recordLocked(trace.Sent, d.sent, d)
+	if d.info.IsTooLarge {
+		n.loseLocked(trace.Lost, d.sent, d)
+		return
+	}
 	if n.config.Change != nil {
 		d.delivery, d.changed = n.config.Change(d.from, d.to, d.info)
 	}
-	if n.deferred[d.from] {
+	if n.deferred[d.from] || d.needsQueue() { // Go chooses the order of the messages of one instant.
 		n.departAfterLocked(0, d)
 		return
 	}
@@ -71,6 +76,7 @@ func (n *Network) sendLocked(d *datagram) {
 }
 
 func (n *Network) departAfterLocked(wait time.Duration, d *datagram) {
+	n.busyUntil = max(n.busyUntil, n.Now()+wait)
 	n.schedule.after(wait, d.info.ID, func() {
 		n.mu.Lock()
 		defer n.mu.Unlock()
@@ -78,7 +84,7 @@ func (n *Network) departAfterLocked(wait time.Duration, d *datagram) {
 	})
 }
 
-// departLocked lets a message leave its sender, unless the sender is stalled.
+// departLocked lets a message leave its sender, unless the sender is stalled or the link is busy.
 func (n *Network) departLocked(d *datagram, now time.Duration) {
 	link := n.links[d.from][d.to]
 	switch wait := max(d.sender.stalledUntil, d.leavesAt) - now; {
@@ -88,8 +94,12 @@ func (n *Network) departLocked(d *datagram, now time.Duration) {
 		n.departAfterLocked(wait, d)
 	case link.cut && !d.changed:
 		n.loseLocked(trace.Cut, now, d)
-	default:
+	case !d.needsQueue() || n.nodes[d.to].halted: // A transfer to a replica that is down fails at its start.
 		n.transmitLocked(link, now, d)
+	case link.enqueueLocked(now, d):
+		n.departAfterLocked(d.leavesAt-now, d)
+	default:
+		n.loseLocked(trace.Lost, now, d)
 	}
 }
 
@@ -114,6 +124,7 @@ func (n *Network) transmitLocked(link *Link, now time.Duration, d *datagram) {
 		if !d.changed {
 			delay = max(delay, n.leastDelay)
 		}
+		n.busyUntil = max(n.busyUntil, now+delay)
 		n.schedule.after(delay, d.info.ID, func() { n.deliver(d, n.arrive(d)) })
 	}
 }

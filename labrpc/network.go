@@ -3,6 +3,7 @@ package labrpc
 import (
 	"fmt"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/raftcheck/raftcheck/internal/digest"
@@ -29,6 +30,9 @@ type Config struct {
 	// AtMostOnce means that the request of a Call arrives at most once, even if the
 	// conditions duplicate messages.
 	AtMostOnce bool
+	// MaxMessage, if not 0, is the size in bytes of the largest request, reply or datagram. A larger one is lost at
+	// once, and its call fails. What Read adds to [trace.Message.Size] does not count.
+	MaxMessage int
 	// Change may be nil. It is called with each message that is sent, and must not block or use the network. If it
 	// changes the message, its result replaces the conditions, and the message also passes a cut link.
 	Change func(from, to int, m *trace.Message) (delivery Delivery, changed bool)
@@ -36,7 +40,7 @@ type Config struct {
 	// does not change the run.
 	Contents bool
 	// Read may be nil. It is called with each message that is sent, and may set the fields
-	// Raft and Unread. The content is the value that was sent, or the error that a handler
+	// Raft and Unread, or increase Size. The content is the value that was sent, or the error that a handler
 	// returned instead of a reply. Read must not keep references to it.
 	Read func(m *trace.Message, content any)
 	// Record may be nil. It is called with each event. It must not block or use the
@@ -66,8 +70,9 @@ func (e *PanicError) Error() string { return fmt.Sprintf("%s panicked: %v", e.Me
 // network that was made in a synctest bubble belongs to the bubble, and must be closed
 // before the bubble ends.
 type Network struct {
-	config   Config
-	schedule *schedule
+	config    Config
+	schedule  *schedule
+	bandwidth atomic.Int64 // of each link, in bytes per second
 
 	mu          sync.Mutex  // not held while a handler or Report runs
 	links       [][]*Link   // by sender and receiver
@@ -78,6 +83,7 @@ type Network struct {
 	gate        Gate        // or nil
 	gated       []*datagram // copies that wait for the gate, in order of arrival
 	failWithin  time.Duration
+	busyUntil   time.Duration          // see BusyUntil
 	leastDelay  time.Duration          // see SetLeastDelay
 	occurrences map[digest.Hash]uint64 // how often a content was sent on a link
 }
@@ -100,6 +106,7 @@ func New(config Config) *Network {
 		failWithin:  defaultFailWithin,
 		occurrences: map[digest.Hash]uint64{},
 	}
+	n.SetBandwidth(defaultBandwidth)
 	for from := range config.Replicas {
 		n.nodes = append(n.nodes, &Node{net: n, replica: from, halted: true})
 		row := make([]*Link, config.Replicas)
@@ -164,6 +171,7 @@ func (n *Network) Stall(replica int, d time.Duration) {
 	defer n.mu.Unlock()
 	node := n.nodes[replica]
 	node.stalledUntil = max(node.stalledUntil, n.Now()+d)
+	n.busyUntil = max(n.busyUntil, node.stalledUntil)
 }
 
 // DeferSends delays the messages of a replica by an instant from now on. Call it before

@@ -13,9 +13,6 @@ const (
 	lastRetry  = 16 * firstRetry
 )
 
-// timePerKilobyte is how long a stream needs to send 1024 bytes. That is a gigabit per second.
-const timePerKilobyte = 8 * time.Microsecond
-
 // A Stream is one direction of a TCP connection. Its messages arrive in their order, at most once, and all at one
 // node. The stream sends lost messages again, later each time. Its methods are safe for concurrent use.
 type Stream struct {
@@ -27,7 +24,6 @@ type Stream struct {
 	queue   []*datagram // sent and not delivered, in order
 	lost    []*datagram // these wait for the next retry
 	retryIn time.Duration
-	freeAt  time.Duration // when all messages so far have left
 	closed  bool
 }
 
@@ -62,15 +58,16 @@ func (node *Node) Stream(to int, refused func()) *Stream {
 	return s
 }
 
-// Send is [Node.Transmit] on a stream. The message leaves after the large messages before it.
+// Send is [Node.Transmit] on a stream.
 func (s *Stream) Send(m *trace.Message, arrive func()) {
 	n := s.node.net
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	d := &datagram{sender: s.node, from: s.node.replica, to: s.to, info: m, arrive: arrive, stream: s}
 	s.queue = append(s.queue, d)
-	d.leavesAt = max(s.freeAt, n.Now())
-	s.freeAt = d.leavesAt + time.Duration(m.Size/1024)*timePerKilobyte
+	if d.needsQueue() { // at once, so that the parts of a write leave in their order
+		n.links[d.from][d.to].enqueueLocked(n.Now(), d)
+	}
 	n.sendLocked(d)
 }
 
@@ -93,6 +90,7 @@ func (s *Stream) retriesLocked(d *datagram, kind trace.Kind) bool {
 		return false
 	}
 	if s.lost = append(s.lost, d); len(s.lost) == 1 {
+		n.busyUntil = max(n.busyUntil, n.Now()+s.retryIn)
 		n.schedule.after(s.retryIn, d.info.ID, s.retry)
 		s.retryIn = min(2*s.retryIn, lastRetry)
 	}

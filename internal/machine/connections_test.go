@@ -126,7 +126,7 @@ func TestWriteCanBeCutAnywhere(t *testing.T) {
 					b.connect("read", fmt.Sprint("sleep ", size, " stay"))
 					for b.printed(1, 100*time.Microsecond) == "" {
 					}
-					b.net.Sleep(500 * time.Microsecond) // The write needs two milliseconds.
+					b.net.Sleep(time.Millisecond) // The write needs two, and a packet leaves with its last byte.
 					fault(b)
 					if n, _ := b.count(b.printed(0, 5*time.Minute)); 0 < n && n < size {
 						prefixes[n] = true

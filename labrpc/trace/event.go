@@ -131,6 +131,8 @@ type Message struct {
 	Guesses []string
 	// FirstIndex is the index that the first entry of AppendEntries has in a field of its own, or 0.
 	FirstIndex int
+	// IsTooLarge means that the network has refused the message for its size.
+	IsTooLarge bool
 	// IsEmptySnapshot means that InstallSnapshot has a field for the data, and no byte in it.
 	IsEmptySnapshot bool
 	// Decoded is set if the message was read from the bytes of a whole program.
@@ -173,6 +175,8 @@ func (e Event) String() string {
 // Description says in a few words what happened, without the time and the replicas.
 func (e Event) Description() string {
 	switch m := e.Message; {
+	case e.Kind == Lost && m != nil && m.IsTooLarge:
+		return fmt.Sprintf("%s is too large (%d bytes, %016x)", m.Method, m.Size, m.ID)
 	case m != nil && m.Request != nil:
 		return fmt.Sprintf("%s reply (%d bytes, %016x)", m.Method, m.Size, m.ID)
 	case m != nil:
