@@ -30,6 +30,14 @@ func wasteful(impl raftiface.Implementation) raftiface.Implementation {
 	return impl
 }
 
+// wastefulService is wasteful for a service.
+//
+//lint:ignore U1000 the generated file calls it
+func wastefulService(service raftiface.Service) raftiface.Service {
+	service.Efficient = false
+	return service
+}
+
 // build makes a test binary of this package that contains a patched copy of package raft
 // for each patch, and returns its path. One binary for all patches takes much less time
 // than one for each.
@@ -98,13 +106,13 @@ func compile(dir, binary string, patches []*patch, toolchain *goruntime.Toolchai
 			continue
 		}
 		implementation := fmt.Sprintf("p%d.%s()", i, constructors[p.needs])
-		if p.slow != "" {
-			implementation = "wasteful(" + implementation + ")"
-		}
 		fmt.Fprintf(&imports, "import p%d %q\n", i, copies+p.name+"/"+p.folder())
-		registry := "patched"
+		registry, excuse := "patched", "wasteful"
 		if p.isService() {
-			registry = "patchedServices"
+			registry, excuse = "patchedServices", "wastefulService"
+		}
+		if p.slow != "" {
+			implementation = excuse + "(" + implementation + ")"
 		}
 		fmt.Fprintf(&elements, "\t%s[%q] = %s\n", registry, p.name, implementation)
 	}

@@ -35,12 +35,16 @@ import (
 // bugSeeds is the number of seeds that may be needed to catch a bug.
 const bugSeeds = 10
 
+// defaultSeeds is the value of -raft.seeds with which each scenario has its own number, as in a user's run.
+const defaultSeeds = 0
+
 var (
-	patchesFlag = flag.String("patches", "", "test the patches in this folder, "+
-		"and run all scenarios on correct Rafts. A relative path starts at the root of the module")
+	patchesFlag = flag.String("patches", "", "test the patches in this folder, first with a user's default run, "+
+		"and then with -seeds if it is set. A relative path starts at the root of the module")
 	seedFlag  = flag.Int("seed", 1, "the first seed")
 	seedsFlag = flag.Int("seeds", 0,
-		"number of seeds: a bug must be caught with one of them (default 10), a correct Raft must pass all (default 1)")
+		"number of seeds: a bug must be caught with one of them (default 10), "+
+			"a correct Raft must pass all (default 1). With -patches, the default is 0")
 )
 
 // TestPatches has a subtest for each patch. It passes if the bug is caught, or if the
@@ -109,27 +113,42 @@ func testBug(t *testing.T, binary string, p *patch) {
 		}
 	}
 	other := "the scenario passed"
-	first := *seedFlag + p.skipped
-	for seed := first; seed < first+seeds; seed++ {
-		r, _ := run(t, binary, p, p.scenario, seed, 1, "-raft.isolate", "-test.failfast")
+	isCaught := func(seed, seeds int) bool {
+		r, _ := run(t, binary, p, p.scenario, seed, seeds, "-raft.isolate", "-test.failfast")
 		for _, run := range r.Runs {
-			if run.Failure == nil || run.Failure.Property.Class() == rules.NoVerdict {
+			if !run.Failed() || run.Failure.Property.Class() == rules.NoVerdict {
 				continue
 			}
 			if p.scenario == "" || run.Failure.Property == p.property {
 				t.Logf("caught by %s, seed %d: %v", run.Name(), run.Seed, run.Failure)
 				checkExplanation(t, p, run.Failure)
-				return
+				return true
 			}
 			other = fmt.Sprintf("with seed %d, %v", run.Seed, run.Failure)
+		}
+		return false
+	}
+	tried := fmt.Sprintf("with one of %d seeds", seeds)
+	if *patchesFlag != "" {
+		if isCaught(1, defaultSeeds) {
+			t.Log("a default run catches it")
+			return
+		}
+		if seeds, tried = seedsOr(0), "in a default run"; seeds > 0 {
+			tried += fmt.Sprintf(", or with one of %d further seeds", seeds)
+		}
+	}
+	first := *seedFlag + p.skipped
+	for seed := first; seed < first+seeds; seed++ {
+		if isCaught(seed, 1) {
+			return
 		}
 	}
 	want := "any scenario fails"
 	if p.scenario != "" {
 		want = fmt.Sprintf("%s fails with %s", p.scenario, p.property)
 	}
-	t.Errorf("not caught: %s\nwant: %s, with one of %d seeds\ngot:  %s\nrepeat: %s",
-		p.what, want, seeds, other, repeat(t))
+	t.Errorf("not caught: %s\nwant: %s, %s\ngot:  %s\nrepeat: %s", p.what, want, tried, other, repeat(t))
 }
 
 // turns is the number of correct Rafts that share the scenarios, except in the long tests.
@@ -161,7 +180,13 @@ func scenariosFor(t *testing.T, p *patch, n int) string {
 
 // testCorrect fails the test if a scenario fails with the nth patch.
 func testCorrect(t *testing.T, binary string, p *patch, n int) {
-	r, _ := run(t, binary, p, scenariosFor(t, p, n), *seedFlag, seedsOr(1))
+	r := &results.Results{}
+	if *patchesFlag != "" {
+		r, _ = run(t, binary, p, "", 1, defaultSeeds)
+	}
+	if *patchesFlag == "" || *seedsFlag > 0 && r.Verdict() == results.Passed {
+		r, _ = run(t, binary, p, scenariosFor(t, p, n), *seedFlag, seedsOr(1))
+	}
 	if r.Verdict() == results.Passed {
 		return
 	}

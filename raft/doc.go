@@ -19,7 +19,7 @@
 //	thesis                                                file
 //	Pre-vote                               9.6            prevote.go
 //	Check quorum                           6.2            checkquorum.go
-//	Leadership transfer                    3.10           transfer.go
+//	Leadership transfer                    3.10           transfer.go, shutdown.go
 //	Membership changes (the paper's §6)    4              membership.go
 //	Reads that bypass the log              6.4, §8        readindex.go
 //	Reads by lease                         6.4.1          lease.go

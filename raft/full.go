@@ -8,7 +8,7 @@ import (
 
 // Full describes this Raft to the suites with extensions from Ongaro's thesis:
 // pre-vote (prevote.go), check quorum (checkquorum.go), leadership transfer
-// (transfer.go), membership changes (membership.go) and reads that bypass the log
+// (transfer.go, shutdown.go), membership changes (membership.go) and reads that bypass the log
 // (readindex.go).
 func Full() raftiface.Implementation {
 	impl := Implementation()
@@ -20,6 +20,7 @@ func Full() raftiface.Implementation {
 	impl.Features.JointConsensus = true
 	impl.Features.Learners = true
 	impl.Features.ReadIndex = true
+	impl.Features.Shutdown = true
 	impl.Make = func(env raftiface.Env) (raftiface.Raft, error) {
 		return startFull(env, extensions{features: impl.Features})
 	}

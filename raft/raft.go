@@ -77,7 +77,8 @@ func Implementation() raftiface.Implementation {
 				Election:  raftiface.DefaultElection,
 				Heartbeat: heartbeatInterval,
 			},
-			Efficient: true,
+			MaxMessage: 1 << 20,
+			Efficient:  true,
 		},
 	}
 }

@@ -105,6 +105,8 @@ type Features struct {
 	// A new member can join as a learner and become a voter later. A voter can
 	// become a learner.
 	Learners bool
+	// Shutdown: the Raft is a [Shutdowner]. Random runs then stop replicas cleanly, too.
+	Shutdown bool
 }
 
 // Lacking returns the names of the features that are needed but not declared, in

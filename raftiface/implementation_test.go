@@ -40,6 +40,8 @@ func TestValidateImplementation(t *testing.T) {
 		{"quote that is not a pattern", func(i *raftiface.Implementation) {
 			i.Known = []raftiface.KnownIssue{{Scenario: "a/B", Property: "Claim", Reason: "it is wrong", Quote: "("}}
 		}, "Known[0].Quote is not a regular expression: error parsing regexp: missing closing"},
+		{"small MaxMessage", func(i *raftiface.Implementation) { i.MaxMessage = 4096 },
+			"Options.MaxMessage is 4096, want 0 or at least 1 MiB"},
 		{"learners without Membership", func(i *raftiface.Implementation) { i.Features.Learners = true },
 			"Features declare JointConsensus false and Learners true, but not Membership"},
 		{"cluster without replicas", func(i *raftiface.Implementation) { i.Sizes = []int{3, 0} },

@@ -50,10 +50,13 @@ const (
 	// FactLostRename is a server of a whole program that shows the failure after a power
 	// loss has undone a rename.
 	FactLostRename FactKind = "lost-rename"
+	// FactStandsStill is a cluster that recovers after the faults, but first makes no
+	// progress for a long time.
+	FactStandsStill FactKind = "stands-still"
 )
 
 var factKinds = []FactKind{
 	FactIgnoresOlderTerm, FactRejectsAfterSnapshot, FactRejectsFirstEntry,
 	FactRequestsNoVotes, FactWaitsInOldConfiguration, FactAsksFormerVoters,
-	FactLostRename,
+	FactLostRename, FactStandsStill,
 }

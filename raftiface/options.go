@@ -32,8 +32,14 @@ type Options struct {
 	// because virtual time cannot pass while a goroutine waits for a mutex. Most
 	// Rafts hold theirs while they save.
 	UnlockedSaves bool
-	// Efficient means that a scenario fails if the replicas need more messages, bytes
-	// or storage than usual implementations. Otherwise the cost is only reported,
+	// MaxMessage is the size in bytes of the largest message that the transport carries,
+	// such as 4 << 20 for gRPC. The network refuses a larger one: it is lost, and Call
+	// returns false. Random runs then let a follower miss more than this, if it is at
+	// most 8 MiB. Their commands and snapshots stay smaller. 0 means no limit, and
+	// other values must be at least 1 MiB.
+	MaxMessage int
+	// Efficient means that a scenario fails if the replicas need more messages, bytes,
+	// storage or time than usual implementations. Otherwise the cost is only reported,
 	// because a slow Raft can be correct.
 	Efficient bool
 	// MayLeak means that goroutines may still run after Kill has returned.
@@ -86,6 +92,9 @@ func (o Options) Validate() error {
 	}
 	if o.WallTimeout < 0 {
 		fail("raftiface: Options.WallTimeout is negative: %v", o.WallTimeout)
+	}
+	if o.MaxMessage != 0 && o.MaxMessage < 1<<20 {
+		fail("raftiface: Options.MaxMessage is %d, want 0 or at least 1 MiB (%d)", o.MaxMessage, 1<<20)
 	}
 	for i, k := range o.Known {
 		if k.Property == "" || k.Reason == "" {

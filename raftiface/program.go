@@ -63,7 +63,7 @@ type Program struct {
 	AnyClocks bool
 
 	// Options are what a program has in common with a Raft. Timing.Election also sets how long faults last. The
-	// default of WallTimeout is a minute. Translate, UnlockedSaves, Efficient and MayLeak have no effect.
+	// default of WallTimeout is a minute. Translate, UnlockedSaves, MaxMessage and MayLeak have no effect.
 	Options
 }
 

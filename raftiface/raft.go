@@ -83,6 +83,21 @@ type LeaderTransferrer interface {
 	TransferLeadership(to int) bool
 }
 
+// Shutdowner is the part of a replica that prepares a planned stop, as a server does
+// after SIGTERM. A Raft whose Features declare Shutdown implements it, and a [Server]
+// may.
+type Shutdowner interface {
+	// Shutdown returns when the replica is ready to end. It is called at most once,
+	// and Kill follows. Network, disk and service work until then, and methods and
+	// handlers are still called. A handler that cannot follow the protocol anymore
+	// returns an error. Shutdown must return within a minute, also if it reaches no
+	// other replica. A crash can still come meanwhile, and Kill then runs beside it.
+	//
+	// A Raft that also declares LeaderTransfer should hand over its leadership. If
+	// the others wait for an election timeout instead, that is a cost.
+	Shutdown()
+}
+
 // A Wrapper is a Raft whose RPC handlers are methods of other values, such as the Raft
 // that it wraps.
 type Wrapper interface {

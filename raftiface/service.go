@@ -31,6 +31,10 @@ type Service struct {
 	// Remembers is how long the servers recognize a repeated write, at least one second. A write that takes longer
 	// may then take effect again. 0 means that no write takes effect twice, however long its client is cut off.
 	Remembers time.Duration
+	// State is optional. It returns the index of the last entry in a saved snapshot, and the replicated state as a
+	// text. The servers of a group must have the same text at the same index, so it leaves out what is local, and has
+	// the keys of maps in order. State is called on the goroutines that save.
+	State func(snapshot []byte) (index int, state string, err error)
 	// Shards is set if the service spreads its keys over several groups of servers.
 	Shards *Shards
 	// Options are the same as for a Raft. The messages between the servers are checked as those of a Raft.
@@ -77,7 +81,7 @@ type ServerEnv struct {
 	Logf         func(format string, args ...any)
 }
 
-// A Server is a running server.
+// A Server is a running server. If it is a [Shutdowner], random runs also stop it cleanly.
 type Server interface {
 	// Receivers returns the values whose methods answer the messages of servers and clients.
 	Receivers() []any

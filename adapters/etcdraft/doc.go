@@ -36,8 +36,8 @@
 //   - RPCs (wire.go). Make returns a Raft, and two of its methods are RPC handlers: Step for
 //     datagrams, and Install for snapshots.
 //   - Features (implementation.go). The library supports Snapshots, ReadIndex, Membership,
-//     JointConsensus and Learners. A second variant adds PreVote, CheckQuorum and
-//     LeaderTransfer. A third one answers reads by lease, and runs only suite reads.
+//     JointConsensus and Learners, and the adapter adds Shutdown. A second variant adds PreVote,
+//     CheckQuorum and LeaderTransfer. A third one answers reads by lease, and runs only suite reads.
 //
 // # Traps
 //

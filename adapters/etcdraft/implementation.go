@@ -55,6 +55,13 @@ func Implementation() raftiface.Implementation {
 		issue.Scenario, issue.Property, issue.Fact = shown.scenario, shown.property, shown.fact
 		known = append(known, issue)
 	}
+	known = append(known, raftiface.KnownIssue{
+		Scenario: "chaos/Ambush",
+		Property: "Congestion",
+		Reason: "Without CheckQuorum and PreVote, a removed replica deposes each leader. " +
+			"A large snapshot then arrives only in a later term, and the follower ignores it.",
+		Rare: true,
+	})
 	impl.Known = slices.Concat(known, impl.Known)
 	return impl
 }
@@ -130,7 +137,7 @@ type variant struct {
 
 func (v variant) features() raftiface.Features {
 	return raftiface.Features{
-		Snapshots: true, ReadIndex: true, Membership: true, JointConsensus: true, Learners: true,
+		Snapshots: true, ReadIndex: true, Membership: true, JointConsensus: true, Learners: true, Shutdown: true,
 		PreVote: v.checked, CheckQuorum: v.checked, LeaderTransfer: v.checked,
 	}
 }
@@ -152,10 +159,11 @@ func describe(name string, v variant) raftiface.Implementation {
 		},
 		Features: v.features(),
 		Options: raftiface.Options{
-			Timing:    timing,
-			Translate: translate,
-			Known:     []raftiface.KnownIssue{stuck, inAmbush(stuck), reusesID},
-			Efficient: true,
+			Timing:     timing,
+			Translate:  translate,
+			Known:      []raftiface.KnownIssue{stuck, inAmbush(stuck), reusesID},
+			Efficient:  true,
+			MaxMessage: 1 << 20,
 		},
 	}
 }

@@ -34,6 +34,7 @@ var (
 
 	_ raftiface.LeaderTransferrer = (*Raft)(nil)
 	_ raftiface.MembershipChanger = (*Raft)(nil)
+	_ raftiface.Shutdowner        = (*Raft)(nil)
 )
 
 func newRaft(env raftiface.Env, v variant) (*Raft, error) {
@@ -105,6 +106,36 @@ func (r *Raft) TransferLeadership(to int) (accepted bool) {
 		accepted = true
 	})
 	return accepted
+}
+
+// Shutdown implements [raftiface.Shutdowner]. The library leaves that to its user. Like the etcd
+// server, a leader first transfers its leadership. The library ends a transfer after an election
+// timeout.
+func (r *Raft) Shutdown() {
+	r.do(func() {
+		status := r.node.Status()
+		if status.RaftState != raft.StateLeader || status.LeadTransferee != raft.None || !r.config.CheckQuorum {
+			return
+		}
+		next := raft.None
+		for _, voter := range r.disk.membership().Voters {
+			id := nodeID(voter)
+			if id != status.ID && (next == raft.None || status.Progress[id].Match > status.Progress[next].Match) {
+				next = id
+			}
+		}
+		if next != raft.None {
+			r.node.TransferLeader(next)
+		}
+	})
+	for r.isTransferring() {
+		time.Sleep(tickEvery)
+	}
+}
+
+func (r *Raft) isTransferring() (is bool) {
+	r.do(func() { is = r.node.BasicStatus().LeadTransferee != raft.None })
+	return is
 }
 
 // GetState implements [raftiface.Raft].

@@ -17,7 +17,7 @@ func Implementation() raftiface.Implementation {
 		Make: maker(func(*raft.Config) {}),
 		Features: raftiface.Features{
 			Snapshots: true, PreVote: true, CheckQuorum: true, ReadIndex: true, LeaderTransfer: true,
-			Membership: true, Learners: true,
+			Membership: true, Learners: true, Shutdown: true,
 		},
 		Options: raftiface.Options{
 			Timing:        raftiface.Timing{Election: 5 * time.Second, Heartbeat: 100 * time.Millisecond},

@@ -96,6 +96,18 @@ var (
 		Address: "https://github.com/hashicorp/raft/blob/v1.8.0/raft.go#L2232",
 		Rare:    true,
 	}
+	backsOff = raftiface.KnownIssue{
+		Fact: raftiface.FactStandsStill,
+		Reason: "the pause before the leader sends entries again grows to 10 s while a follower is away, " +
+			"and an answered heartbeat does not end it",
+		Address: "https://github.com/hashicorp/raft/blob/v1.8.0/replication.go#L213",
+		Rare:    true,
+	}
+	shutdownBlocks = raftiface.KnownIssue{
+		Quote:   `waitShutdown`,
+		Reason:  pipelineBlocks.Reason + ", so Shutdown waits for ever",
+		Address: pipelineBlocks.Address,
+	}
 	transferLeaks = raftiface.KnownIssue{
 		Quote:   `github\.com/hashicorp/raft\.`, // a leak of the adapter still fails
 		Reason:  transferNeverEnds.Reason,
@@ -119,6 +131,7 @@ var known = slices.Concat(
 	inScenarios(transferNeverEnds, "Progress", "transfer/Lagging", "transfer/BehindSnapshot"),
 	inScenarios(forgetsTimeoutNow, "Progress", "transfer/Around"),
 	anywhere(transferLeaks, "Goroutine Leak"),
+	anywhere(shutdownBlocks, "Stuck"),
 	inScenarios(countsEarlierReplies, "Read Index", "reads/LateAnswers", "reads/Handover"),
 	// Without raftcheck exact, the library passes this scenario in one of twenty runs.
 	inScenarios(rare(countsEarlierReplies), "Read Index", "reads/LateHandover"),
@@ -135,6 +148,8 @@ var known = slices.Concat(
 	inScenarios(rare(rejectsAfterSnapshot), "Progress", "chaos/Ambush"),
 	inScenarios(rejectsFirstEntries, "Catch-Up Liveness", "chaos/Ambush"),
 	inScenarios(candidateKeepsLeader, "Election Liveness", "chaos/Ambush"),
+	inScenarios(transferNeverEnds, "Feature", "chaos/Ambush"), // The adapter does not know of that transfer.
+	inScenarios(backsOff, "Recovery Time", "chaos/Ambush"),
 )
 
 // anywhere returns an issue for each property. It may appear in any scenario.

@@ -33,6 +33,7 @@ var (
 
 	_ raftiface.LeaderTransferrer = (*Raft)(nil)
 	_ raftiface.MembershipChanger = (*Raft)(nil)
+	_ raftiface.Shutdowner        = (*Raft)(nil)
 	_ raftiface.Wrapper           = (*Raft)(nil)
 )
 
@@ -201,6 +202,23 @@ func (r *Raft) takeSnapshots() {
 // shutdownDelay is how long the library may take to answer VerifyLeader after Kill. It is longer
 // than the slowest save.
 const shutdownDelay = 2 * time.Second
+
+// Shutdown implements [raftiface.Shutdowner]. A leader first transfers its leadership, as the
+// servers of Consul do. Then the library stops, unless a call of VerifyLeader is pending: see Kill.
+func (r *Raft) Shutdown() {
+	if r.raft.State() == raft.Leader && r.transfer.CompareAndSwap(false, true) {
+		ended := make(chan error, 1)
+		go func() { ended <- r.raft.LeadershipTransfer().Error() }()
+		select {
+		case err := <-ended:
+			r.logf("transfer before the shutdown: %v", err)
+		case <-time.After(shutdownDelay): // see transferNeverEnds
+		}
+	}
+	if r.verifying.Load() == 0 {
+		r.raft.Shutdown().Error()
+	}
+}
 
 // Kill implements [raftiface.Raft]. The library does not answer pending requests after a
 // shutdown. So if a call of VerifyLeader is pending, the library continues for a while, without

@@ -22,7 +22,9 @@ func On(impl raftiface.Implementation) raftiface.Service {
 		Name: "kv on " + impl.Name, Version: impl.Version,
 		Options: raftiface.Options{
 			Timing: impl.Timing, Translate: impl.Translate, WallTimeout: impl.WallTimeout, MayLeak: impl.MayLeak,
+			MaxMessage: impl.MaxMessage, Efficient: impl.Efficient,
 		},
+		State: stateOf,
 		Start: func(env raftiface.ServerEnv) (raftiface.Server, error) { return start(env, impl) },
 		NewClient: func(env raftiface.ClientEnv) raftiface.Client {
 			return &Client{servers: env.Servers, id: env.Rand.Int64()}
@@ -51,6 +53,7 @@ type Server struct {
 	env    raftiface.ServerEnv
 	raft   snapshotter
 	killed chan struct{}
+	stops  bool // The Raft declares Shutdown.
 
 	mu      sync.Mutex
 	state   state
@@ -68,6 +71,13 @@ type state struct {
 	Data    map[string]string
 	Answers map[int64]answer // the latest answer of each client
 	Shards  shards           `json:",omitzero"` // of a group that stores shards
+}
+
+// stateOf is [raftiface.Service.State]. A snapshot has nothing that is local, and its keys are in order.
+func stateOf(snapshot []byte) (index int, text string, err error) {
+	var head struct{ Index int }
+	err = json.Unmarshal(snapshot, &head)
+	return head.Index, string(snapshot), err
 }
 
 // An answer is the result of an operation.
@@ -96,7 +106,7 @@ func start(env raftiface.ServerEnv, impl raftiface.Implementation) (raftiface.Se
 	if err != nil {
 		return nil, err
 	}
-	s.raft = r.(snapshotter)
+	s.raft, s.stops = r.(snapshotter), impl.Features.Shutdown
 	go s.applyAll(applied)
 	if env.Group > 0 {
 		go s.moveShards(reads)
@@ -116,6 +126,13 @@ func (s *Server) Receivers() []any {
 func (s *Server) Kill() {
 	s.raft.Kill()
 	close(s.killed)
+}
+
+// Shutdown implements [raftiface.Shutdowner].
+func (s *Server) Shutdown() {
+	if s.stops {
+		s.raft.(raftiface.Shutdowner).Shutdown()
+	}
 }
 
 // Do is the RPC of clients.

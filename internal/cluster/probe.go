@@ -42,6 +42,8 @@ const (
 	Minority sim.Promise = "minority"
 	// Restarts means that restarted replicas apply their entries again.
 	Restarts sim.Promise = "restarts"
+	// Handover means that a leader that is shut down has a successor before an election timeout ends.
+	Handover sim.Promise = "handover"
 	// Costs means that an idle leader sends few messages, and that snapshots keep the saved state small.
 	Costs sim.Promise = "costs"
 )
@@ -49,6 +51,7 @@ const (
 // Promises are those that [Cluster.Probe] can check.
 var Promises = []sim.Promise{
 	sim.Spare, Bridge, Idle, Busy, sim.Late, Refusals, Changes, Grows, Transfers, Quorums, Minority, Restarts, Costs,
+	sim.Speed, Handover,
 }
 
 // Probe ends all faults, and checks that the cluster commits a command and keeps some promises.
@@ -73,6 +76,8 @@ func (c *Cluster) makes(p sim.Promise) bool {
 		return features.Membership
 	case Transfers:
 		return features.LeaderTransfer
+	case Handover:
+		return features.LeaderTransfer && features.Shutdown
 	case Costs:
 		return c.IsEfficient()
 	}
@@ -100,6 +105,10 @@ func (c *Cluster) checkPromises(promises []sim.Promise, absent []int, suspect in
 			c.probeRestarts(suspect)
 		case Costs:
 			c.probeCosts(suspect)
+		case sim.Speed:
+			c.probeSpeed(suspect)
+		case Handover:
+			c.probeHandover()
 		}
 	}
 	if slices.Contains(promises, Grows) {
@@ -174,6 +183,23 @@ func (c *Cluster) recoverWithout(absent []int, isIdle bool) {
 			c.Restart(i)
 		}
 	}
+	goal := "all members had applied a new command"
+	if absent != nil {
+		goal = fmt.Sprintf("all members except %v had applied a new command", absent)
+	}
+	c.TimeRecovery(goal, absent, 0, func() { c.awaitRecovery(absent, isIdle) })
+	if absent == nil {
+		c.checkVoterLeads()
+	}
+	for _, i := range absent {
+		if c.config.Implementation.Features.CheckQuorum && c.isLeader(i) {
+			c.CheckStepsDown(i, c.Term(i), "it could reach only the replicas %v", absent)
+		}
+	}
+}
+
+// awaitRecovery is the wait of recoverWithout.
+func (c *Cluster) awaitRecovery(absent []int, isIdle bool) {
 	if rules.Ask(c.Observer(), func(r *rules.Checker) bool { return len(r.MembersFrom(0)) == 1 }) {
 		c.CheckOneLeader() // Otherwise removed replicas may delay the election.
 	}
@@ -199,12 +225,6 @@ func (c *Cluster) recoverWithout(absent []int, isIdle bool) {
 	}
 	if absent == nil {
 		c.upToDate = index
-		c.checkVoterLeads()
-	}
-	for _, i := range absent {
-		if c.config.Implementation.Features.CheckQuorum && c.isLeader(i) {
-			c.CheckStepsDown(i, c.Term(i), "it could reach only the replicas %v", absent)
-		}
 	}
 }
 

@@ -52,6 +52,9 @@ func (c *Cluster) boot(in *sim.Instance) (crashed, kill func()) {
 	c.replicas[in.Node].Store(r)
 	close(made)
 	c.checkFeatures(r.raft)
+	if c.config.Implementation.Features.Shutdown {
+		in.Shutdown = r.raft.(raftiface.Shutdowner).Shutdown
+	}
 	in.Serve(receiversOf(r.raft)...)
 	return r.loseCommands, r.raft.Kill
 }
@@ -108,6 +111,7 @@ func (c *Cluster) checkFeatures(raft raftiface.Raft) {
 	_, reads := raft.(raftiface.ReadIndexer)
 	_, transfers := raft.(raftiface.LeaderTransferrer)
 	_, changes := raft.(raftiface.MembershipChanger)
+	_, stops := raft.(raftiface.Shutdowner)
 	for _, f := range []struct {
 		name          string
 		declared, has bool
@@ -117,6 +121,7 @@ func (c *Cluster) checkFeatures(raft raftiface.Raft) {
 		{"ReadIndex", features.ReadIndex, reads, "ReadIndex() (index int, ok bool)"},
 		{"LeaderTransfer", features.LeaderTransfer, transfers, "TransferLeadership(to int) bool"},
 		{"Membership", features.Membership, changes, "ChangeMembership(to raftiface.Membership) bool"},
+		{"Shutdown", features.Shutdown, stops, "Shutdown()"},
 	} {
 		if f.declared && !f.has {
 			c.Fail(rules.ContractMake,

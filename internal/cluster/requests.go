@@ -27,3 +27,10 @@ func (c *Cluster) Read() {
 		}
 	}
 }
+
+// WriteLarge gives n commands of some bytes each to the latest leader. It does not wait for them.
+func (c *Cluster) WriteLarge(n, bytes int) {
+	if leader := c.Roles().Leader; leader >= 0 {
+		c.StartLarge(leader, n, bytes)
+	}
+}

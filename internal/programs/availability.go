@@ -37,7 +37,9 @@ func (c *Programs) Probe(promises []sim.Promise) {
 		if c.repairMachines(absent); absent != nil && c.serveWithout(client, absent) && !isCounted {
 			c.CountPromise(sim.Spare)
 		}
-		c.awaitAll(client)
+		c.RestartAll()
+		// A request that a fault has lost ends only with the timeout of the client.
+		c.TimeRecovery("each server was back", nil, c.ElectionTimeout()+2*c.formation, func() { c.awaitAll(client) })
 		c.checkLoadedKeys(client)
 		c.pool.SetResting(false)
 		if slices.Contains(promises, Minorities) && c.tolerance() > 0 {

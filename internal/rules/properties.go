@@ -12,7 +12,7 @@ const (
 	// Contract: the implementation broke the contract of package raftiface, or it ended or hung
 	// the process.
 	Contract Class = "contract"
-	// Cost: the replicas needed more messages, bytes or storage than the bound. A correct Raft
+	// Cost: the replicas needed more messages, bytes, storage or time than the bound. A correct Raft
 	// may do that.
 	Cost Class = "cost"
 	// NoVerdict: the run says nothing about the implementation.
@@ -72,12 +72,15 @@ const (
 	Progress         Property = "Progress"
 	ServiceLiveness  Property = "Service Liveness"
 	EqualCopies      Property = "Equal Copies"
+	EqualStates      Property = "Equal States"
 	Recovery         Property = "Recovery"
 	ClerkResult      Property = "Clerk Result"
 	MutualExclusion  Property = "Mutual Exclusion"
 	Speed            Property = "Speed"
 	Claim            Property = "Claim"
 	Efficiency       Property = "Efficiency"
+	RecoveryTime     Property = "Recovery Time"
+	Congestion       Property = "Congestion"
 	ContractMake     Property = "Make"
 	ContractApplyMsg Property = "ApplyMsg"
 	ContractRPC      Property = "RPC"
@@ -165,12 +168,15 @@ var properties = map[Property]struct {
 	Progress:         {Liveness, "the cluster must reach the state that the scenario requires in bounded time"},
 	ServiceLiveness:  {Liveness, "a service with a connected quorum must answer its clients in bounded time"},
 	EqualCopies:      {Safety, "without faults, the own copy of each server must reach the values that clients read"},
+	EqualStates:      {Safety, "servers that have applied the same entries must have the same state (§2)"},
 	Recovery:         {Safety, "a server must start again after a power loss or a kill"},
 	ClerkResult:      {Safety, "a clerk must return the errors that the lab specifies (6.5840 lab 2)"},
 	MutualExclusion:  {Safety, "two clients must never hold the same lock at the same time (6.5840 lab 2)"},
 	Speed:            {Liveness, "without faults, most writes must be as fast as the lab requires (6.5840 lab 4)"},
 	Claim:            {Safety, "the cluster must do what the scenario requires"},
 	Efficiency:       {Cost, "the replicas must not need more messages, bytes or storage than the bound"},
+	RecoveryTime:     {Cost, "when the faults have stopped, a cluster must soon be as fast as it was before"},
+	Congestion:       {Cost, "a large snapshot or backlog must not keep a cluster from its work (§5.6, §7)"},
 	ContractMake:     {Contract, "Make failed, or raftcheck cannot use its result (raftiface.Implementation)"},
 	ContractApplyMsg: {Contract, "a replica delivered an invalid ApplyMsg (raftiface, messages)"},
 	ContractRPC: {Contract,

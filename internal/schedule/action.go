@@ -25,6 +25,7 @@ const (
 	Connect     Kind = "connect"      // reverts Isolate; a former leader needs its number here
 	Heal        Kind = "heal"         // reverts all faults above except Network
 	Crash       Kind = "crash"        // crashes a Replica; it keeps its saved state
+	Shutdown    Kind = "shutdown"     // stops a Replica cleanly, or else crashes it; later actions wait for that
 	Restart     Kind = "restart"      // restarts a Replica that is down
 	CrashAll    Kind = "crash-all"    // crashes every replica at once
 	RestartAll  Kind = "restart-all"  // restarts every replica that is down
@@ -47,15 +48,20 @@ const (
 	Propose     Kind = "propose"      // starts Count commands of at least Kilobytes KB on a Replica, leader or not
 )
 
+// These kinds are for Rafts and services.
+const (
+	Grow       Kind = "grow"        // lets each snapshot count as Kilobytes KB more on links and disks
+	WriteLarge Kind = "write-large" // gives Count commands of Kilobytes KB to the leader, or to a client
+)
+
 // CutOffClient is for services. It cuts off the client that sends the Count-th request for a write from now, For a
 // time. That request still arrives.
 const CutOffClient Kind = "cut-off-client"
 
-// These kinds are for whole programs. For a program, Crash is a power loss, and a save is a sync.
+// These kinds are for whole programs. For a program, Crash is a power loss, Shutdown is SIGTERM, and a save is a sync.
 // Stall delays locks by up to For, until the next Stall.
 const (
 	Kill        Kind = "kill"         // ends the process of a Replica like kill -9
-	Shutdown    Kind = "shutdown"     // sends SIGTERM to a Replica; later actions wait until it has exited
 	Upgrade     Kind = "upgrade"      // gives a Replica the main version, from its next start on
 	BeforeWrite Kind = "before-write" // crashes a Replica just before its Count-th change of a file from now
 	Reset       Kind = "reset"        // resets the connections of a Replica
@@ -121,6 +127,9 @@ func (a Action) validate(subject Subject, replicas int) error {
 	}
 	if a.Kilobytes != 0 && !v.size {
 		return errors.New("the field \"kilobytes\" is not allowed here")
+	}
+	if a.Kilobytes == 0 && (a.Do == Grow || a.Do == WriteLarge) {
+		return errors.New("the field \"kilobytes\" is missing")
 	}
 	if a.Kilobytes < 0 {
 		return fmt.Errorf("kilobytes is %d, want at least 0", a.Kilobytes)

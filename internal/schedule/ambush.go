@@ -62,10 +62,11 @@ type ambusher struct {
 	kinds    deck[func()]
 	promises deck[sim.Promise]
 
-	conditions *Conditions // of the network in this round
-	greeting   int         // the number of commands for each new leader in this round
-	burst      int         // the number of commands of a write in this round, or 0 for a few
-	isDown     bool        // A replica may have crashed since the last restart.
+	conditions   *Conditions // of the network in this round
+	greeting     int         // the number of commands for each new leader in this round
+	burst        int         // the number of commands of a write in this round, or 0 for a few
+	transferTime Moment      // of a snapshot on a link, or 0 while that is small
+	isDown       bool        // A replica may have crashed since the last restart.
 }
 
 // A deck deals each of its cards once before it deals any again.
@@ -121,6 +122,11 @@ func generateAmbush(subject Subject, seed uint64, impl raftiface.Implementation)
 	g.chooseFaults()
 	g.chooseRequests()
 	g.choosePromises()
+	g.kinds.cards = append(g.kinds.cards, g.relapse)
+	grows := setup.rest == nil && g.planGrowth()
+	if g.begin(); grows {
+		return g.rounds(setup.rounds/2, func(g *ambusher) { g.grow(impl.MaxMessage) })
+	}
 	return g.rounds(setup.rounds, setup.rest)
 }
 
@@ -162,7 +168,6 @@ func (g *ambusher) election() Moment { return g.span(700*time.Millisecond, 700*t
 
 // rounds returns the schedule with n rounds. If rest is not nil, it comes after them.
 func (g *ambusher) rounds(n int, rest func(g *ambusher)) Schedule {
-	g.do(Action{Do: Probe})
 	for range n {
 		g.round()
 	}
@@ -207,7 +212,10 @@ func (g *ambusher) round() {
 
 func (g *ambusher) choosePromises() {
 	cards := []sim.Promise{cluster.Quorums, cluster.Quorums, cluster.Quorums, cluster.Restarts, cluster.Restarts}
-	cards = append(cards, cluster.Costs, cluster.Minority)
+	cards = append(cards, cluster.Costs, cluster.Minority, sim.Speed, sim.Speed)
+	if g.features.LeaderTransfer && g.features.Shutdown {
+		cards = append(cards, cluster.Handover)
+	}
 	if g.features.PreVote || g.Members > 0 {
 		cards = append(cards, cluster.Minority)
 	}
@@ -224,6 +232,9 @@ func (g *ambusher) choosePromises() {
 func (g *ambusher) probe(promises ...sim.Promise) {
 	if slices.Contains(promises, sim.Spare) && g.oneIn(2) {
 		promises = append(promises, cluster.Bridge)
+	}
+	if g.Subject == Service && g.oneIn(4) { // It has few other promises.
+		promises = append(promises, sim.Speed)
 	}
 	if !g.oneIn(3) {
 		promises = append(promises, cluster.Idle)

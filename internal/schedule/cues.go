@@ -61,7 +61,8 @@ func await(c target, a Action, _ int) {
 // followsCues reports whether an action of the schedule needs the cues.
 func (s Schedule) followsCues() bool {
 	hasRole := func(a Action) bool { return a.Replica != nil && *a.Replica < Leader }
-	return s.does(Await, Block, Write, Read, Probe) || slices.ContainsFunc(s.Actions, hasRole)
+	return s.does(Await, Block, Write, WriteLarge, Read, Probe) || s.Machines != Machines{} ||
+		slices.ContainsFunc(s.Actions, hasRole)
 }
 
 // following returns the target with the leader that the cues show. A frozen replica would not answer GetState.

@@ -7,6 +7,7 @@
 //	faults.go                          the faults of all subjects
 //	generate.go, extend.go             scenario Swarm
 //	ambush.go, rounds.go, moves.go     scenario Ambush
+//	life.go                            its start, second outages, and large data
 //	cues.go                            its actions
 //	absence.go                         clients of a service that are cut off for long
 //	programs.go, programfaults.go      the scenarios for whole programs

@@ -115,6 +115,17 @@ func (s Schedule) reading(scale float64) Schedule {
 	})
 }
 
+// shuttingDown replaces half of the crashes by clean stops, for one seed in three.
+func (s Schedule) shuttingDown() Schedule {
+	return s.with(0x5709, 1, func(g *generator) {
+		for i, a := range g.Actions {
+			if a.Do == Crash && s.Seed%3 == 0 && g.rand.IntN(2) == 0 {
+				g.Actions[i].Do = Shutdown
+			}
+		}
+	})
+}
+
 // filling adds large commands, for one seed in four: single ones of up to 100 KB, or several of about 10 KB
 // at once, which do not all fit into one request.
 func (s Schedule) filling() Schedule {

@@ -46,6 +46,9 @@ func generateSwarm(subject Subject, seed uint64, impl raftiface.Implementation) 
 	if impl.Features.ReadIndex {
 		s = s.reading(g.scale)
 	}
+	if impl.Features.Shutdown {
+		s = s.shuttingDown()
+	}
 	return s.filling().hanging().stalling().idling()
 }
 

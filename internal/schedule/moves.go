@@ -84,6 +84,9 @@ func (g *ambusher) chooseFaults() {
 		sometimes(g, 2, g.reboot(Crash)),
 		sometimes(g, 1, g.crashAtSave),
 	)
+	if g.features.Shutdown || g.Subject == Service {
+		g.faults = slices.Concat(g.faults, sometimes(g, 1, g.shutDown), sometimes(g, 1, g.reboot(Shutdown)))
+	}
 }
 
 // restart restarts the replicas that an earlier fault has crashed.
@@ -130,6 +133,13 @@ func (g *ambusher) reboot(how Kind) func(move) {
 		g.isDown = true
 		g.restart()
 	}
+}
+
+// shutDown stops the victim cleanly until the next fault. The fault before goes on.
+func (g *ambusher) shutDown(m move) {
+	g.restart()
+	g.doOn(Shutdown, m.victim)
+	g.isDown = true
 }
 
 // pause stops the victim for a time. The fault before goes on.

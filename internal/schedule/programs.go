@@ -143,6 +143,7 @@ func newProgramGenerator(p raftiface.Program, seed uint64, name string, needsNet
 	switch { // Much data costs time, so few seeds have it. No other choice has these divisors.
 	case seed%7 == 3:
 		g.ValueBytes = cmp.Or(p.LargestValue, programs.MostValueBytes)
+		g.Machines.Link = 12_500 // 100 megabits
 	case seed%11 == 4:
 		g.add(0, Action{Do: Load, Count: 1100 + g.rand.IntN(2000), For: g.span(20*time.Second, 20*time.Second)})
 	}
@@ -218,6 +219,7 @@ func (g *generator) ambush(p raftiface.Program) Schedule {
 		sometimes(a, 1, a.crashAtSave),
 	)
 	a.requests = []func(Target){a.write, a.read}
+	a.do(Action{Do: Probe})
 	return a.rounds(4, func(a *ambusher) { a.do(Action{Do: Probe, Promises: []sim.Promise{programs.Minorities}}) })
 }
 

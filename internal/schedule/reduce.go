@@ -39,6 +39,7 @@ func (d *reducer) round() {
 	for before := -1; before != d.size() && !d.Spent(); {
 		before = d.size()
 		d.calmer()
+		d.faster()
 		d.fewerReplicas()
 		d.fewerMoments()
 		d.fewerActions()
@@ -61,6 +62,14 @@ func (d *reducer) calmer() {
 		if candidate.parts() < d.best.parts() && d.try(candidate) {
 			return
 		}
+	}
+}
+
+// faster removes the limits of the machines.
+func (d *reducer) faster() {
+	if candidate := d.best; candidate.Machines != (Machines{}) {
+		candidate.Machines = Machines{}
+		d.try(candidate)
 	}
 }
 

@@ -323,7 +323,8 @@ func (g *ambusher) restWithoutQuorum() {
 		alone = append(alone, []int{i})
 	}
 	g.do(Action{Do: Partition, Groups: alone})
+	g.write(Leader) // Its client may back off.
 	g.await(2 * g.minute())
 	g.block(sim.Apart)(move{victim: Leader, earlier: sim.Lose})
-	g.probe(sim.Spare)
+	g.probe(sim.Spare, sim.Speed)
 }

@@ -129,7 +129,7 @@ func (subject Subject) Scheduled(path string) ([]scenario.Scenario, error) {
 // needs returns the features that the schedule requires.
 func (s Schedule) needs() raftiface.Features {
 	return raftiface.Features{
-		Snapshots:      s.SnapshotEvery > 0 || s.does(Compact),
+		Snapshots:      s.SnapshotEvery > 0 || s.does(Compact, Grow),
 		LeaderTransfer: s.does(Transfer),
 		Membership:     s.Members > 0 || s.does(Join, Learn, Remove, Change),
 		JointConsensus: s.does(Change),
@@ -146,9 +146,18 @@ func (s Schedule) does(kinds ...Kind) bool {
 // delay locks, so that a reduced schedule shows whether the delays matter.
 func (s Schedule) run(simulation *sim.Sim, w runner) {
 	c := target{simulation, w, s.Subject, w.Leader}
+	for _, a := range s.Actions {
+		if most := c.MaxMessage() >> 10; (a.Do == Propose || a.Do == WriteLarge) && most > 0 && a.Kilobytes >= most {
+			c.Require(false, "%s has commands of %d KB; want less than MaxMessage, which is %d KB",
+				a.Do, a.Kilobytes, most)
+		}
+	}
 	c.StopStalls()
 	if s.followsCues() {
 		c = c.following()
+	}
+	if s.Machines != (Machines{}) {
+		c.SetMachines(s.Machines.Link<<10, s.Machines.Disk<<10)
 	}
 	c.AllowOutage(time.Duration(s.Length) - c.Now())
 	for _, own := range s.byClient() {

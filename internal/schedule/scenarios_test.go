@@ -53,7 +53,7 @@ func TestFileMustFitItsSubject(t *testing.T) {
 		{action(`"do": "propose", "replica": 0, "count": 1`), Raft, Service, "this action is for a Raft"},
 		{action(`"do": "thaw", "replica": 0`), Service, Program, "this action is for a Raft or a service"},
 		{action(`"do": "probe", "promises": ["quorums"]`), Raft, Service,
-			`has "quorums", but the probe of a service checks only ["spare" "late"]`},
+			`has "quorums", but the probe of a service checks only ["spare" "late" "speed"]`},
 		{action(`"do": "probe", "promises": ["late"]`), Service, Program, `checks only ["spare" "minorities"]`},
 		{`"clients": 2`, Program, Raft, `the test has a Raft, but the field "clients" is for another subject`},
 		{`"snapshot_every": 2`, Raft, Service, `the field "snapshot_every"`},

@@ -32,6 +32,8 @@ type Schedule struct {
 	ValueBytes int `json:"value_bytes,omitempty"`
 	// Upgrades means that the servers of a whole program start with its other version.
 	Upgrades bool `json:"upgrades,omitempty"`
+	// Machines say how much time large data takes, also after the faults.
+	Machines Machines `json:"machines,omitzero"`
 	// Length is the duration of faults and operations.
 	Length Moment `json:"length"`
 	// Actions are the actions on the cluster, ordered by time.
@@ -39,6 +41,13 @@ type Schedule struct {
 	// Operations are the operations of clients, ordered by time. If a client still waits for an
 	// answer, its next operation starts later.
 	Operations []Operation `json:"operations,omitempty"`
+}
+
+// Machines has the speeds of all links and disks, in KB per second. 0 stands for a gigabit link, and for a disk without
+// a limit.
+type Machines struct {
+	Link int `json:"link,omitempty"`
+	Disk int `json:"disk,omitempty"`
 }
 
 // A Moment is a time since the start of the run. For a whole program, it counts from when the cluster has formed. In
@@ -130,6 +139,8 @@ func (s Schedule) Validate() error {
 		return fmt.Errorf("clients is %d, want at least 0", s.Clients)
 	case s.ValueBytes < 0:
 		return fmt.Errorf("value_bytes is %d, want at least 0", s.ValueBytes)
+	case min(s.Machines.Link, s.Machines.Disk) < 0:
+		return fmt.Errorf("machines are %+v, want speeds of at least 0", s.Machines)
 	case s.Length < 0:
 		return fmt.Errorf("length is %v, want at least 0", time.Duration(s.Length))
 	}
@@ -174,9 +185,10 @@ func (m Moment) String() string { return time.Duration(m).String() }
 const (
 	mostReplicas  = 64
 	mostClients   = 1000
-	mostParts     = 100_000 // actions; the same limit holds for operations
-	mostCount     = 10_000  // commands, saves before a crash, or calls of Lock for one that stalls
-	mostKilobytes = 10_000  // of the commands of an action
+	mostParts     = 100_000  // actions; the same limit holds for operations
+	mostCount     = 10_000   // commands, saves before a crash, or calls of Lock for one that stalls
+	mostKilobytes = 10_000   // of the commands of an action
+	mostSpeed     = 10 << 20 // KB per second
 	mostText      = 64 << 10
 	mostBytes     = 64 << 20 // of a file
 	longest       = Moment(24 * time.Hour)
@@ -190,6 +202,7 @@ func (s Schedule) bounded() error {
 		atMost("replicas", s.Replicas, mostReplicas),
 		atMost("clients", s.Clients, mostClients),
 		atMost("value_bytes", s.ValueBytes, programs.MostValueBytes),
+		atMost("the speed of machines", max(s.Machines.Link, s.Machines.Disk), mostSpeed),
 		atMost("length", s.Length, longest),
 		atMost("the number of actions", len(s.Actions), mostParts),
 		atMost("the number of operations", len(s.Operations), mostParts),

@@ -59,7 +59,7 @@ func (s Schedule) setRun(sc *scenario.Scenario) {
 		sc.SnapshotEvery = s.SnapshotEvery
 		sc.Run = func(c *cluster.Cluster) { s.run(c.Sim, c) }
 	case Service:
-		sc.MaxRaftState = []int{0, 1, 1000}[s.Seed%3]
+		sc.MaxRaftState = maxRaftState(s.Seed)
 		sc.Service = func(c *services.Services) { s.run(c.Sim, c) }
 	case Program:
 		sc.StartsOld = s.Upgrades
@@ -74,6 +74,9 @@ func (s Schedule) setRun(sc *scenario.Scenario) {
 	}
 }
 
+// maxRaftState returns the [scenario.Scenario.MaxRaftState] of a service for a seed.
+func maxRaftState(seed uint64) int { return []int{0, 1, 1000}[seed%3] }
+
 // validateSubject returns an error if the schedule has a field that its subject would ignore.
 func (s Schedule) validateSubject() error {
 	asksOne := slices.ContainsFunc(s.Operations, func(op Operation) bool { return op.Replica != nil })
@@ -85,6 +88,7 @@ func (s Schedule) validateSubject() error {
 		{`"snapshot_every"`, s.SnapshotEvery != 0, s.Subject == Raft},
 		{`"clients"`, s.Clients != 0, s.Subject == Program},
 		{`"value_bytes"`, s.ValueBytes != 0, s.Subject == Program},
+		{`"disk"`, s.Machines.Disk != 0, s.Subject != Program},
 		{`"upgrades"`, s.Upgrades, s.Subject == Program},
 		{`"replica" of an operation`, asksOne, s.Subject != Service},
 	} {

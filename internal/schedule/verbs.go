@@ -40,16 +40,18 @@ func (v verb) subjects() string {
 }
 
 var verbs = map[Kind]verb{
-	Network:    {conditions: true, do: onAll(func(c target, a Action, _ int) { c.SetNetwork(a.Conditions.network()) })},
-	Cut:        onLink((*sim.Sim).CutLink),
-	Mend:       onLink((*sim.Sim).MendLink),
-	Hold:       onLink((*sim.Sim).HoldLink),
-	Release:    onLink((*sim.Sim).ReleaseLink),
-	Partition:  {groups: true, do: onAll(func(c target, a Action, _ int) { c.Partition(a.Groups...) })},
-	Isolate:    {replica: true, do: onAll(func(c target, _ Action, replica int) { c.Disconnect(replica) })},
-	Connect:    {replica: true, do: onAll(func(c target, _ Action, replica int) { c.Connect(replica) })},
-	Heal:       {do: onAll(func(c target, _ Action, _ int) { c.Heal() })},
-	Crash:      {replica: true, do: whenUp(func(c target, _ Action, replica int) { c.Crash(replica) })},
+	Network:   {conditions: true, do: onAll(func(c target, a Action, _ int) { c.SetNetwork(a.Conditions.network()) })},
+	Cut:       onLink((*sim.Sim).CutLink),
+	Mend:      onLink((*sim.Sim).MendLink),
+	Hold:      onLink((*sim.Sim).HoldLink),
+	Release:   onLink((*sim.Sim).ReleaseLink),
+	Partition: {groups: true, do: onAll(func(c target, a Action, _ int) { c.Partition(a.Groups...) })},
+	Isolate:   {replica: true, do: onAll(func(c target, _ Action, replica int) { c.Disconnect(replica) })},
+	Connect:   {replica: true, do: onAll(func(c target, _ Action, replica int) { c.Connect(replica) })},
+	Heal:      {do: onAll(func(c target, _ Action, _ int) { c.Heal() })},
+	Crash:     {replica: true, do: whenUp(func(c target, _ Action, replica int) { c.Crash(replica) })},
+	Shutdown: {replica: true, do: whenUp(func(c target, _ Action, replica int) { c.Sim.Shutdown(replica) }).and(
+		onServer((*programs.Programs).Shutdown).do)},
 	Restart:    {replica: true, do: onAll(restart)},
 	CrashAll:   {do: onAll(crashAll)},
 	RestartAll: {do: onAll(func(c target, _ Action, _ int) { c.RestartAll() })},
@@ -80,6 +82,11 @@ var verbs = map[Kind]verb{
 		c.Freeze(a.Count, time.Duration(a.For))
 	})},
 
+	Grow: {size: true, do: inProcess(func(c target, a Action, _ int) { c.Grow(a.Kilobytes << 10) })},
+	WriteLarge: {count: true, size: true, do: inProcess(func(c target, a Action, _ int) {
+		c.runner.(interface{ WriteLarge(n, bytes int) }).WriteLarge(a.Count, a.Kilobytes<<10)
+	})},
+
 	SlowService: {replica: true, span: true, do: onRaft(func(c *cluster.Cluster, a Action, replica int) {
 		c.SlowService(replica, time.Duration(a.For))
 	})},
@@ -100,7 +107,6 @@ var verbs = map[Kind]verb{
 	})},
 
 	Kill:     onServer((*programs.Programs).Kill),
-	Shutdown: onServer((*programs.Programs).Shutdown),
 	Upgrade:  onServer((*programs.Programs).Upgrade),
 	Reset:    onServer((*programs.Programs).ResetConnections),
 	FillDisk: onServer((*programs.Programs).FillDisk),

@@ -2,6 +2,7 @@ package services
 
 import (
 	"slices"
+	"strings"
 
 	"github.com/raftcheck/raftcheck/checker"
 	"github.com/raftcheck/raftcheck/internal/clients"
@@ -23,6 +24,17 @@ func (c *Services) Write(n int) {
 	}
 }
 
+// WriteLarge lets an idle client write n values of some bytes each. It does not wait for them.
+func (c *Services) WriteLarge(n, bytes int) {
+	c.pool.OnSpare(serviceSpares, func(cl *clients.Client) {
+		for range n {
+			write := cl.Make(checker.Put, "large")
+			write.Value += strings.Repeat("x", bytes)
+			cl.Do(write)
+		}
+	})
+}
+
 // Read lets idle clients read each key of Write. It does not wait for them.
 func (c *Services) Read() {
 	for _, key := range []string{"s0", "s1"} {
@@ -31,10 +43,11 @@ func (c *Services) Read() {
 }
 
 // Promises are those that [Services.Probe] can check.
-var Promises = []sim.Promise{sim.Spare, sim.Late}
+var Promises = []sim.Promise{sim.Spare, sim.Late, sim.Speed}
 
 // Probe ends all faults, and checks that the service answers.
 func (c *Services) Probe(promises []sim.Promise) {
+	suspect := c.Roles().Victim
 	isMinority := func(servers []int) bool { return 2*len(servers) < c.Size() }
 	c.RunProbe(promises, isMinority, func(absent []int) {
 		prober := c.pool.Prober()
@@ -45,8 +58,10 @@ func (c *Services) Probe(promises []sim.Promise) {
 				c.Restart(i)
 			}
 		}
-		c.mustRead(prober, "s0")
-		c.RestartAll()
+		c.timeRead(prober)
+		if c.RestartAll(); slices.Contains(promises, sim.Speed) {
+			c.probeSpeed(prober, suspect)
+		}
 		c.Step()
 	})
 }

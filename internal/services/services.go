@@ -42,6 +42,8 @@ type Services struct {
 	holders       sync.Map // name of a lock → ID of the client that holds it
 	unanswered    unanswered
 	absences      absences
+	states        states
+	newClients    int                    // of the probes
 	ignoredAnswer atomic.Pointer[string] // describes a client that asks again and again for a missing key
 }
 
@@ -57,6 +59,7 @@ const (
 func Run(t *testing.T, config sim.Config, service Setup, scenario func(c *Services)) *rules.Result {
 	c := &Services{service: service, spareKeys: clients.NewKeys("s", 2, 0)}
 	c.unanswered.handling = map[*trace.Message]trace.Event{}
+	c.states.first = map[[2]int]*savedState{}
 	c.groups, config.Replicas = service.arrange(config.Replicas)
 	config.Implementation = service.Implementation()
 	c.Sim = sim.New(config, sim.System{
@@ -75,7 +78,7 @@ func (c *Services) boot(in *sim.Instance) (crashed, kill func()) {
 	group, me := c.place(in.Node)
 	links := c.links(in.Net)
 	env := raftiface.ServerEnv{
-		Peers: links[group], Groups: links, Group: group, Me: me, Persister: in.Disk,
+		Peers: links[group], Groups: links, Group: group, Me: me, Persister: c.diskOf(in),
 		MaxRaftState: cmp.Or(c.service.MaxRaftState, -1),
 		Rand:         in.Rand(),
 		Logf:         in.Logf,
@@ -91,6 +94,9 @@ func (c *Services) boot(in *sim.Instance) (crashed, kill func()) {
 			in.Node, in.Start, err)
 		c.FailWith(c.FailureFrom(rules.ContractMake, err, what))
 	}
+	if stopper, ok := server.(raftiface.Shutdowner); ok {
+		in.Shutdown = stopper.Shutdown
+	}
 	in.Serve(server.Receivers()...)
 	return nil, server.Kill
 }
@@ -103,6 +109,7 @@ func (c *Services) observe(e trace.Event) {
 	case e.Kind == trace.Delivered && e.Message.Request == nil && e.Message.Raft == nil &&
 		c.areInOneGroup(e.From, e.To):
 		c.NoteInstall() // a message that cannot be read may be a snapshot
+		c.states.isUnread.Store(true)
 	}
 }
 

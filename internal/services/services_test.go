@@ -105,6 +105,7 @@ func TestForgottenInSnapshot(t *testing.T) {
 		"Data": `(?s)returned no such key.*no message between the servers broke a rule of Raft`,
 	} {
 		service := kv.WithShards()
+		service.State = nil // Otherwise the states differ before a client notices it.
 		start := service.Start
 		service.Start = func(env raftiface.ServerEnv) (raftiface.Server, error) {
 			env.Persister = emptied{env.Persister, name}

@@ -5,6 +5,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/raftcheck/raftcheck/checker"
+	"github.com/raftcheck/raftcheck/internal/clients"
 	"github.com/raftcheck/raftcheck/internal/rules"
 )
 
@@ -23,8 +25,7 @@ func (c *Services) CheckSpeed(writes int) {
 		client.Get("x")
 		read := c.Now() - begin
 		if client.Put("x", fmt.Sprint(i)) && cl.answerer.Load() >= 0 {
-			lastCall := c.Now() - time.Duration(cl.contacts[cl.answerer.Load()].sent.Load())
-			took = append(took, max(lastCall, c.Now()-begin-2*read))
+			took = append(took, max(cl.lastCall(), c.Now()-begin-2*read))
 		}
 	}
 	c.Require(len(took) > 0, "no server has answered a write")
@@ -37,4 +38,51 @@ func (c *Services) CheckSpeed(writes int) {
 			"one client wrote %d times without a fault, and half of the writes took %v or longer; want at most %v",
 			len(took), median.Round(time.Millisecond), most)))
 	}
+}
+
+// timeRead waits until a client gets an answer. No fault may be in effect.
+func (c *Services) timeRead(client *clients.Client) {
+	goal := fmt.Sprintf("client %d had an answer to a read", client.ID)
+	c.TimeRecovery(goal, nil, 0, func() { c.mustRead(client, "s0") })
+}
+
+// mostNewClients limits the new clients of the probes, because the network has room for few.
+const mostNewClients = 4
+
+// probeSpeed checks [sim.Speed]. The operations that began during the faults must end first, and a new client must get
+// its first answer. A client may try other servers before the leader, so only its last call counts for a write.
+func (c *Services) probeSpeed(prober *clients.Client, suspect int) {
+	for id := range c.byID {
+		if cl := c.byID[id].Load(); cl != nil && cl.doing.Load() != "" && !cl.isAbsent.Load() {
+			operation := cl.operations.Load()
+			hasEnded := func() bool { return cl.doing.Load() == "" || cl.operations.Load() > operation }
+			c.TimeRecovery(fmt.Sprintf("client %d had an answer to %v", id, cl.doing.Load()), nil, 0, func() {
+				c.Until(answerTimeout, hasEnded) // The client itself reports it if no answer comes.
+			})
+		}
+	}
+	if c.newClients < mostNewClients && c.FaultsInEffect() > 0 {
+		c.newClients++
+		c.timeRead(c.NewClient())
+	}
+	c.Step()
+	cl := c.byID[prober.ID].Load()
+	remove := func(absent []int) bool {
+		c.Crash(absent...)
+		return true
+	}
+	c.ProbeSpeed(suspect, c.Others(), remove, func(int) (took time.Duration, ok bool) {
+		if _, ok = prober.Do(prober.Make(checker.Put, "speed")); !ok || cl.answerer.Load() < 0 {
+			return 0, false
+		}
+		took = cl.lastCall()
+		c.Step()
+		return took, true
+	})
+	c.RestartAll()
+}
+
+// lastCall returns the time since the latest request to the server that has answered.
+func (cl *port) lastCall() time.Duration {
+	return cl.c.Now() - time.Duration(cl.contacts[cl.answerer.Load()].sent.Load())
 }

@@ -161,6 +161,7 @@ func (s *Sim) excuse(f rules.Failure) rules.Failure {
 	mustRecover := s.changes.settling.Load() > s.changes.latest.Load() &&
 		slices.Contains([]rules.Property{
 			rules.CommitLiveness, rules.CatchUpLiveness, rules.ServiceLiveness, rules.EqualCopies,
+			rules.RecoveryTime, rules.Congestion,
 		}, p)
 	if s.isChanged() && isExpectation && !mustRecover {
 		heading := fmt.Sprintf("without changes, this would be reported as %s:", p)

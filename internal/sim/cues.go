@@ -76,7 +76,12 @@ type cues struct {
 	term      int           // of roles.Leader
 	elected   time.Duration // when roles.Leader was elected; 0 after its first commit
 	committed int
-	asked     []int // by replica, the latest term in which it requested votes
+	asked     []int                 // by replica, the latest term in which it requested votes
+	rejected  []int                 // by replica, the index before the entries that it rejected last
+	latest    map[Cue]time.Duration // of the progressCues
+	heard     time.Duration         // when roles.Leader last sent entries or a heartbeat
+	vacancy   time.Duration         // from that time of the leader before it to its election
+	stopwatch stopwatch
 
 	isOfMessages bool // no event shows what replicas apply, so commits are read from messages
 }
@@ -85,8 +90,8 @@ type cues struct {
 func (s *Sim) FollowCues() {
 	s.Step()
 	q := &s.cues
-	q.wake, q.asked = make(chan struct{}, 1), make([]int, s.Size())
-	q.roles, q.term = Roles{-1, -1, -1, -1, -1}, -1
+	q.wake, q.asked, q.rejected = make(chan struct{}, 1), make([]int, s.Size()), make([]int, s.Size())
+	q.roles, q.term, q.latest = Roles{-1, -1, -1, -1, -1}, -1, map[Cue]time.Duration{}
 	q.isOfMessages = s.system.Rules.Groups != nil
 	q.isOn.Store(true)
 	if s.system.FindLeaders != nil {
@@ -159,7 +164,9 @@ func (q *cues) readLocked(e trace.Event, m *raftiface.Message) {
 			q.addLocked(Votes, e)
 		}
 	case raftiface.MessageAppendEntries:
-		q.leadLocked(e, m.Term)
+		if q.leadLocked(e, m.Term); m.Term == q.term {
+			q.heard = e.At
+		}
 		if len(m.Entries) > 0 {
 			q.addLocked(SendsEntries, e)
 		}
@@ -169,6 +176,7 @@ func (q *cues) readLocked(e trace.Event, m *raftiface.Message) {
 	case raftiface.MessageAppendEntriesReply:
 		if !m.Yes {
 			q.addLocked(Rejects, e)
+			q.rejectLocked(e)
 		} else if request == nil || request.Raft == nil || len(request.Raft.Entries) > 0 {
 			q.addLocked(Accepts, e)
 		} else {
@@ -177,6 +185,42 @@ func (q *cues) readLocked(e trace.Event, m *raftiface.Message) {
 	case raftiface.MessageInstallSnapshot:
 		q.addLocked(SendsSnapshot, e)
 	}
+}
+
+// rejectLocked counts a rejection as progress if the leader searches for the end of the log, or may do so.
+func (q *cues) rejectLocked(e trace.Event) {
+	if request := e.Message.Request; request != nil && request.Raft != nil {
+		if q.rejected[e.From] == request.Raft.Prev.Index {
+			return
+		}
+		q.rejected[e.From] = request.Raft.Prev.Index
+	}
+	q.stopwatch.progress(e.At)
+}
+
+// swapStopwatch replaces the stopwatch, and returns the old one.
+func (q *cues) swapStopwatch(w stopwatch) (old stopwatch) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	old, q.stopwatch = q.stopwatch, w
+	return old
+}
+
+// last returns the time of the latest of some progressCues, or 0.
+func (q *cues) last(cues ...Cue) (at time.Duration) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	for _, cue := range cues {
+		at = max(at, q.latest[cue])
+	}
+	return at
+}
+
+// Vacancy returns how long no leader had sent a message before the latest election. The run must follow cues.
+func (s *Sim) Vacancy() time.Duration {
+	s.cues.mu.Lock()
+	defer s.cues.mu.Unlock()
+	return s.cues.vacancy
 }
 
 // leadLocked records that the replica of an event is leader of a term.
@@ -188,6 +232,7 @@ func (q *cues) leadLocked(e trace.Event, term int) {
 		q.roles.Former = q.roles.Leader
 	}
 	q.roles.Leader, q.term, q.elected = e.From, term, e.At
+	q.vacancy, q.heard = e.At-q.heard, e.At
 	e.To = q.roles.Former
 	q.addLocked(Elected, e)
 }
@@ -207,6 +252,10 @@ func (q *cues) commitLocked(e trace.Event, index int) {
 
 func (q *cues) addLocked(cue Cue, e trace.Event) {
 	q.seen = append(q.seen, sighting{e.At, cue, e.From, e.To})
+	if slices.Contains(progressCues, cue) && !slices.Contains(q.stopwatch.absent, e.From) {
+		q.stopwatch.progress(e.At)
+		q.latest[cue] = e.At
+	}
 	if slices.Contains(q.wanted, cue) {
 		select {
 		case q.wake <- struct{}{}:

@@ -24,6 +24,14 @@ type storage struct {
 	// if saves take no time.
 	onSave func(saves int)
 	saved  func() // called when a save has returned; may be nil
+	// onWrite is called before onSave. It is nil if the size of a save does not matter.
+	onWrite func(write)
+}
+
+// A write has the size of a save. As in a real log, only what a save adds to the Raft state counts.
+type write struct {
+	bytes, total int
+	snapshot     int // the size of the snapshot, or 0 if it is the same as before
 }
 
 // A crashPoint crashes the node at a save.
@@ -70,6 +78,30 @@ func (s *storage) afterSaves(f func(saves int)) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.onSave = f
+}
+
+// afterWrites sets the function that gets the size of each save.
+func (s *storage) afterWrites(f func(write)) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.onWrite = f
+}
+
+// afterLocked returns what to do after a save with this content.
+func (s *storage) afterLocked(raftState, snapshot []byte) func(saves int) {
+	onSave, onWrite := s.onSave, s.onWrite
+	if onWrite == nil {
+		return onSave
+	}
+	w := write{bytes: max(0, len(raftState)-len(s.raftState)), total: len(raftState) + len(snapshot)}
+	if !bytes.Equal(snapshot, s.snapshot) {
+		w.bytes, w.snapshot = w.bytes+len(snapshot), len(snapshot)
+	}
+	return func(saves int) {
+		if onWrite(w); onSave != nil {
+			onSave(saves)
+		}
+	}
 }
 
 // isSlow reports whether saves take time.
@@ -155,6 +187,7 @@ func (d *disk) save(raftState, snapshot []byte) (after func(saves int), saves in
 		return nil, 0
 	}
 	s.saves++
+	after = s.afterLocked(raftState, snapshot)
 	point := s.point
 	if point != nil && point.atSave != s.saves {
 		point = nil
@@ -175,7 +208,7 @@ func (d *disk) save(raftState, snapshot []byte) (after func(saves int), saves in
 		}
 		return func(int) { point.crash() }, s.saves
 	}
-	return s.onSave, s.saves
+	return after, s.saves
 }
 
 // ReadRaftState implements [raftiface.Persister].

@@ -21,14 +21,15 @@
 //
 //	sim.go       Rand, Seed, Size, Others, NextAfter, Members, Traffic, Sent
 //	time.go      Now, Sleep, Until, Go, InBackground; Scaled, Heartbeat and ElectionTimeout follow the Raft
-//	faults.go    IsUp, Crash, Restart, Reboot, CrashAll, RestartAll, Wipe, CrashBeforeSave, CrashAfterSave,
-//	             SlowStorage, Pause, Nemesis
+//	faults.go    IsUp, Crash, Shutdown, Restart, Reboot, CrashAll, RestartAll, Wipe, CrashBeforeSave,
+//	             CrashAfterSave, SlowStorage, Pause, Nemesis
 //	links.go     SetNetwork, SetLink, CutLink, MendLink, HoldLink, ReleaseLink, Disconnect, Connect, Connected,
 //	             Partition, Star, Heal
 //	stalls.go    StallLocks, Freeze, Thaw, StopStalls
 //	cues.go      FollowCues, Await and Roles, to wait for a step of the protocol
 //	block.go     Block and Unblock, to keep back some messages just then
 //	disk.go      RaftStateSize, SnapshotSize
+//	sizes.go     SetMachines and Grow, so that large data takes time
 //	outage.go    AllowOutage
 //	failure.go   Check, CheckCost
 //	evidence.go  Require and RequireInstall, for a situation that a correct Raft may prevent
@@ -46,6 +47,7 @@
 //	links.go     AllConnected, Separate
 //	cues.go      NoteLeader, NoteAcknowledgement
 //	probe.go     RunProbe, CountPromise
+//	pace.go      TimeRecovery, ProbeSpeed and FailSlow, which compare a cluster with itself
 //	monitor.go   PollStates, FollowMessages, Throttle
 //	evidence.go  CountFault, CountIfBlocked, FaultsInEffect, NoteInstall, NoteNotReached
 //	failure.go   Failure and FailureFrom make one. Report and ReportPanic return; Fail, FailWith and FailBecause end

@@ -89,6 +89,7 @@ func (s *Sim) recordNetwork(e trace.Event) {
 	if s.system.Observe != nil {
 		s.system.Observe(e)
 	}
+	s.followSizes(e)
 	s.cues.watch(e)
 	s.observer.Add(e)
 }

@@ -24,6 +24,7 @@ import (
 type failures struct {
 	scene      atomic.Pointer[scene]         // of the first failure, if the Sim reported it
 	firstCrash atomic.Pointer[rules.Failure] // a panic or an exit, also after another failure
+	cost       atomic.Pointer[rules.Failure] // the first one that was postponed
 	lastLine   atomic.Pointer[trace.Event]   // that a node printed
 }
 
@@ -44,7 +45,7 @@ func (s *Sim) submit(f rules.Failure, obstacles rules.Explanation) {
 	if f.Property == rules.NoPanic || f.Property == rules.NoExit {
 		s.failures.firstCrash.CompareAndSwap(nil, &f)
 	}
-	if first := s.observer.Fail(s.excuse(f)); first != nil {
+	if first := s.observer.Fail(s.excuse(s.explainSizes(f))); first != nil {
 		s.failures.scene.Store(&scene{first, locks, obstacles})
 	}
 }
@@ -126,7 +127,7 @@ func (s *Sim) reportRPC(node int, err error) {
 	switch {
 	case errors.As(err, &p):
 		s.ReportPanic(p.Value, p.Stack, "replica %d panicked in %s: %v", node, p.Method, p.Value)
-	case errors.As(err, &f) && f.Within > 0 && len(s.remotes.list()) == 0: // see postponeCost
+	case errors.As(err, &f) && f.Within > 0 && len(s.remotes.list()) == 0: // see CheckCost
 		s.Report(s.Failure(rules.Efficiency, fmt.Sprintf("replica %d %v", node, f)))
 	case errors.As(err, &f):
 		s.Report(s.Failure(rules.ContractStuck, fmt.Sprintf("replica %d %v", node, f)))
@@ -168,10 +169,14 @@ func (s *Sim) CheckCost(what string, got, most int) {
 		return
 	}
 	fact := fmt.Sprintf("%s: %d, want at most %d", what, got, most)
-	if !s.remotes.postponeCost(s.Failure(rules.Efficiency, fact)) {
+	if len(s.remotes.list()) == 0 { // Code that is graded must not escape the other checks by its costs.
 		s.Fail(rules.Efficiency, fact)
 	}
+	s.postponeCost(s.Failure(rules.Efficiency, fact))
 }
+
+// postponeCost keeps a cost that does not count for the end of the run. Any other failure replaces it.
+func (s *Sim) postponeCost(f rules.Failure) { s.failures.cost.CompareAndSwap(nil, &f) }
 
 // stopScenario is the value of panics that end the scenario after a failure.
 type stopScenario struct{}

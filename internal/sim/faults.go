@@ -3,6 +3,7 @@ package sim
 import (
 	"fmt"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/raftcheck/raftcheck/internal/rules"
@@ -98,6 +99,35 @@ func (s *Sim) Crash(nodes ...int) {
 		}
 	})
 }
+
+// Shutdown stops a node cleanly, and waits until it is down. A node that has no clean stop crashes.
+func (s *Sim) Shutdown(node int) {
+	in := s.nodes[node].running()
+	if in == nil || in.Shutdown == nil {
+		s.Crash(node)
+		return
+	}
+	s.mustPersist("Shutdown")
+	s.Inject("shutdown", []int{node}, fmt.Sprintf("shut down %d", node), func() {
+		if in.IsDown() { // it has reached a crash point meanwhile
+			return
+		}
+		var hasReturned atomic.Bool
+		timeout := shutdownTimeout + stalledTimeout + s.ElectionTimeout()
+		go func() {
+			defer hasReturned.Store(true)
+			in.CallWithin(timeout, "Shutdown", in.Shutdown)
+		}()
+		s.Sleep(time.Millisecond) // Its last messages leave.
+		s.Until(timeout+time.Second, func() bool { return hasReturned.Load() || in.IsDown() })
+		s.SleepBriefly()
+		s.AllowOutage(0)
+		in.Crash()
+	})
+}
+
+// shutdownTimeout is the time that [raftiface.Shutdowner] allows. Slow locks, disks and services add to it.
+const shutdownTimeout = time.Minute
 
 // Restart starts crashed nodes with what they saved.
 func (s *Sim) Restart(nodes ...int) {
@@ -208,13 +238,18 @@ func (s *Sim) delaySaves(node int, d time.Duration) {
 	count := s.countFaultOnce()
 	s.nodes[node].storage.afterSaves(func(saves int) {
 		count()
-		took := s.Drawn(d, node, saves)
-		if s.config.Implementation.UnlockedSaves {
-			s.net.Sleep(took)
-		} else {
-			s.net.Stall(node, took)
-		}
+		s.delaySave(node, s.Drawn(d, node, saves))
 	})
+}
+
+// delaySave lets the present save of a node take a time.
+func (s *Sim) delaySave(node int, took time.Duration) {
+	if s.config.Implementation.UnlockedSaves {
+		raise(&s.pace.heldUntil, int64(s.Now()+took))
+		s.net.Sleep(took)
+	} else {
+		s.net.Stall(node, took)
+	}
 }
 
 // Pause cuts a node off from the network for d, like a process that is not scheduled. The node

@@ -69,6 +69,7 @@ func (s *Sim) Throttle(slowDown func(time.Duration)) (stop func()) {
 			default:
 				delay := min(s.timing.Heartbeat, raftiface.DefaultHeartbeat) / 10
 				s.Note("the replicas have sent %d messages in a second; each now takes %v", sent-before, delay)
+				s.pace.isThrottled.Store(true)
 				slowDown(delay)
 			}
 		})

@@ -22,7 +22,9 @@ type node struct {
 	wiped   bool                     // it lost its disk while it was down
 	latest  atomic.Pointer[Instance] // nil before the first start
 
-	disconnected atomic.Bool // by Disconnect
+	disconnected atomic.Bool  // by Disconnect
+	isInstalling atomic.Bool  // It has received a snapshot since it last saved a new one.
+	received     atomic.Int64 // the index of that snapshot
 }
 
 // running returns the node's instance, or nil if it is down or still starting.
@@ -40,6 +42,8 @@ type Instance struct {
 	IsWiped bool                // The node has lost its disk, see [Sim.Wipe].
 	Disk    raftiface.Persister // It ignores saves after the crash.
 	Net     *labrpc.Node
+	// Shutdown prepares a clean stop, or is nil. [System.Boot] may set it.
+	Shutdown func()
 
 	sim           *Sim
 	disk          *disk

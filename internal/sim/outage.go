@@ -1,16 +1,20 @@
 package sim
 
-import "time"
+import (
+	"sync/atomic"
+	"time"
+)
 
 // Liveness only holds after the faults have ended. So the time of an outage does not count for the timeouts of a run.
 
 // AllowOutage says that the faults of the scenario may prevent all progress for d from now. Clients of a service may
 // wait during this time, and their timeouts start after it.
-func (s *Sim) AllowOutage(d time.Duration) {
-	for end := int64(s.Now() + d); ; {
-		if before := s.outageEnd.Load(); before >= end || s.outageEnd.CompareAndSwap(before, end) {
-			return
-		}
+func (s *Sim) AllowOutage(d time.Duration) { raise(&s.outageEnd, int64(s.Now()+d)) }
+
+// raise sets a variable to a value, unless it is larger already.
+func raise(v *atomic.Int64, to int64) {
+	for before := v.Load(); before < to && !v.CompareAndSwap(before, to); {
+		before = v.Load()
 	}
 }
 

@@ -34,6 +34,7 @@ func (s *Sim) RunProbe(promises []Promise, canSpare func(absent []int) bool, che
 	}
 	if s.victims = nil; slices.Contains(promises, Late) {
 		s.AllowOutage(lateCalls)
+		raise(&s.pace.heldUntil, int64(s.Now()+lateCalls))
 		blocked = Keep
 	}
 	s.stopFaults(blocked)
@@ -44,6 +45,13 @@ func (s *Sim) RunProbe(promises []Promise, canSpare func(absent []int) bool, che
 		s.CountPromise(Late)
 	}
 	s.cues.forget()
+}
+
+// ExpectPromise lets the summary show a promise, even if it is never checked.
+func (s *Sim) ExpectPromise(p Promise) {
+	s.evidence.mu.Lock()
+	defer s.evidence.mu.Unlock()
+	s.evidence.promises[string(p)] += 0
 }
 
 // CountPromise records that a probe has checked a promise. A probe does not count what it had to skip.

@@ -1,7 +1,6 @@
 package sim
 
 import (
-	"cmp"
 	"fmt"
 	"math/rand/v2"
 	"sync"
@@ -27,8 +26,7 @@ type remotes struct {
 
 	mu     sync.Mutex
 	all    []Remote
-	waited time.Duration  // for their steps, in real time
-	cost   *rules.Failure // the first bound on costs that was exceeded, or nil
+	waited time.Duration // for their steps, in real time
 }
 
 // BootIfRemote starts the code of a node if it is a [Remote].
@@ -46,24 +44,6 @@ func (p *remotes) list() []Remote {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.all
-}
-
-// postponeCost keeps a failure of [rules.Efficiency] for the end of a run with processes, and reports whether it has.
-// Such a failure does not count. If it ended the run, code could escape the other checks by its costs.
-func (p *remotes) postponeCost(f rules.Failure) bool {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	if len(p.all) > 0 {
-		p.cost = cmp.Or(p.cost, &f)
-	}
-	return len(p.all) > 0
-}
-
-// reportPostponedCost reports the failure of postponeCost, if there is one.
-func (s *Sim) reportPostponedCost(r *rules.Result) {
-	s.remotes.mu.Lock()
-	defer s.remotes.mu.Unlock()
-	r.Failure = cmp.Or(r.Failure, s.remotes.cost)
 }
 
 // A Host is the node of a [Remote]. Its methods are safe for concurrent use.

@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"cmp"
 	"fmt"
 	"sync"
 	"sync/atomic"
@@ -34,8 +35,7 @@ func (s *Sim) Run(t *testing.T, scenario func()) *rules.Result {
 		}
 	}))
 	r.CheckHistory()
-	s.reportPostponedCost(r)
-	if r.Failure != nil {
+	if r.Failure = cmp.Or(r.Failure, s.failures.cost.Load()); r.Failure != nil {
 		r.Failure = s.explain(r)
 	}
 	s.checkChanges(r)

@@ -109,6 +109,8 @@ type Sim struct {
 	failures  failures
 	remotes   remotes
 	cues      cues
+	sizes     sizes
+	pace      pace
 	victims   []int        // of the last Block since the last probe
 	outageEnd atomic.Int64 // the time of the latest fault or repair, or the end of an allowed outage
 }
@@ -146,6 +148,7 @@ func (s *Sim) open() {
 		Seed:       s.config.Seed,
 		Conditions: labrpc.Reliable,
 		AtMostOnce: s.config.Implementation.CallsAtMostOnce,
+		MaxMessage: s.config.Implementation.MaxMessage,
 		Change:     s.changeMessage,
 		Contents:   s.config.Contents,
 		Read:       s.reader(),
@@ -159,11 +162,11 @@ func (s *Sim) open() {
 // code that sends a message.
 func (s *Sim) reader() func(m *trace.Message, content any) {
 	read := fields.Reader(s.config.Implementation.Translate)
-	if !s.config.Contents {
-		return read
-	}
 	return func(m *trace.Message, content any) {
 		read(m, content)
+		if s.sizes.addBallast(m); !s.config.Contents {
+			return
+		}
 		if m.Request == nil {
 			m.Place = bubble.Foreign(string(debug.Stack()))
 		} else if place, ok := s.places.Load(m.Method); ok {

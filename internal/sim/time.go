@@ -16,8 +16,9 @@ const PollEvery = 10 * time.Millisecond
 func (s *Sim) Now() time.Duration { return s.net.Now() }
 
 // ElectionTimeout returns how long a scenario waits for an election: twice the longest time that
-// the implementation declares, because a correct Raft may have some split votes.
-func (s *Sim) ElectionTimeout() time.Duration { return 2 * s.timing.Election }
+// the implementation declares, because a correct Raft may have some split votes. Most other timeouts follow from it, so
+// it also grows with the time that large data takes.
+func (s *Sim) ElectionTimeout() time.Duration { return 2*s.timing.Election + s.dataTime() }
 
 // Heartbeat returns the longest time between two messages of a leader to a follower that the
 // implementation declares. If it declares none, this is the default, or the measured time if that is
@@ -70,11 +71,15 @@ func (s *Sim) Drawn(most time.Duration, numbers ...int) time.Duration {
 // for election timeouts of 300 to 600 ms. Before the first election, Scaled returns d: wait for a
 // leader first.
 func (s *Sim) Scaled(d time.Duration) time.Duration {
-	firstMessage := rules.Ask(s.observer, (*rules.Checker).FirstMessage)
-	for wait := firstMessage - s.life.begun; wait >= 600*time.Millisecond; wait /= 2 {
+	for wait := s.FirstWait(); wait >= usualWait; wait /= 2 {
 		d *= 2
 	}
 	return d
+}
+
+// FirstWait returns how long the new cluster waited before its first message. It is not positive before that message.
+func (s *Sim) FirstWait() time.Duration {
+	return rules.Ask(s.observer, (*rules.Checker).FirstMessage) - s.life.begun
 }
 
 // Until waits until a condition holds, and reports whether it did within the time. The

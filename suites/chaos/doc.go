@@ -29,6 +29,13 @@
 //	{"at":"0s","do":"block","replica":"actor","messages":"all","earlier":"deliver"},
 //	{"at":"0s","do":"probe","promises":["spare","idle"]}
 //
+// Most of these schedules begin with faults before the first entry. Some have slow machines, and end with
+// a large snapshot or backlog:
+//
+//	"machines": {"link": 1000, "disk": 30000},
+//	{"at":"0s","do":"grow","kilobytes":1500},
+//	{"at":"0s","do":"write-large","count":20,"kilobytes":64}
+//
 // These are the values of the fields:
 //
 //   - on: asks, campaigns, votes, sends-entries, accepts, answers, rejects, commits,
@@ -44,10 +51,11 @@
 //     steps down), idle (no further command is needed), busy (a client reads all the time) and late (the
 //     blocked messages still wait).
 //   - promises that follow in the given order: refusals, changes, transfers, quorums (a quorum
-//     commits without its leader), minority (it elects no leader), restarts and costs. The last one is
-//     always grows (a small cluster gets more voters).
+//     commits without its leader), minority (it elects no leader), restarts, costs, speed (writes
+//     are as fast as before) and handover (a leader that is shut down has a successor at once). The last
+//     one is always grows (a small cluster gets more voters).
 //
-// A service has only the promises spare and late, and a whole program has spare and minorities (each server is
+// A service has only the promises spare, late and speed, and a whole program has spare and minorities (each server is
 // cut off once, and the others accept writes). A file with an action
 // or a promise for another subject is an error.
 //

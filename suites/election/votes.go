@@ -12,7 +12,7 @@ import (
 // vote in the same term.
 func voteSurvivesCrash(c *cluster.Cluster) {
 	reached := false
-	for range 30 {
+	for round := range 30 {
 		c.Commit(c.Size()) // both candidates are as up-to-date as the voter
 		voter := c.CheckOneLeader()
 		candidates := c.Others(voter)
@@ -34,7 +34,9 @@ func voteSurvivesCrash(c *cluster.Cluster) {
 			return c.IsLeader(winner) || !c.IsUp(voter)
 		})
 		reached = reached || c.IsLeader(winner)
-		if c.IsUp(voter) {
+		if c.IsUp(voter) && round%3 == 2 {
+			c.Shutdown(voter)
+		} else if c.IsUp(voter) {
 			c.Crash(voter)
 		}
 		c.Partition([]int{voter, loser})

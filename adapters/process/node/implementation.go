@@ -114,7 +114,9 @@ func DecodeHello(line []byte) (impl raftiface.Implementation, resets bool, err e
 func featuresNamed(names []string) (features raftiface.Features, err error) {
 	var known []string
 	for field := range reflect.TypeOf(features).Fields() {
-		known = append(known, field.Name)
+		if field.Name != "Shutdown" { // The protocol has no request for it.
+			known = append(known, field.Name)
+		}
 	}
 	for i, name := range names {
 		if !slices.Contains(known, name) {

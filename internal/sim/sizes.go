@@ -1,0 +1,222 @@
+package sim
+
+import (
+	"cmp"
+	"fmt"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/raftcheck/raftcheck/internal/rules"
+	"github.com/raftcheck/raftcheck/labrpc"
+	"github.com/raftcheck/raftcheck/labrpc/trace"
+	"github.com/raftcheck/raftcheck/raftiface"
+)
+
+// Large messages and saves take time. That is not a fault, so it stays when the faults stop, and timeouts grow with it.
+//
+// Real snapshots of megabytes would be copied at each save. So a run only counts further bytes for each snapshot, the
+// ballast. It slows down the link and the disk of a replica that receives the snapshot. A replica writes its own
+// snapshots in the background (thesis, section 5.1.1).
+
+// sizes has the state of [Sim.SetMachines] and [Sim.Grow].
+type sizes struct {
+	isLimited atomic.Bool
+	disk      atomic.Int64 // bytes per second; 0 means that saves take no time
+	ballast   atomic.Int64 // bytes
+	whole     atomic.Int64 // the real size of the largest snapshot; a smaller message is a part of one
+	largest   atomic.Int64 // the most real bytes that a node has saved
+
+	mu            sync.Mutex
+	slow, refused series // the messages that take long, and those that are too large
+}
+
+// A series counts messages of a sort since the last fault or repair.
+type series struct {
+	last  trace.Event
+	count int
+}
+
+// largeSnapshots counts, among the promises of a run, how often a replica has saved a snapshot with ballast.
+const largeSnapshots Promise = "large-snapshots"
+
+// slowTransfer is the time on a link from which on a message can disturb an election timer.
+const slowTransfer = 20 * time.Millisecond
+
+// SetMachines sets how many bytes the links and the disks of all nodes take in a second. 0 stands for the default: a
+// gigabit for links, and no limit for disks.
+func (s *Sim) SetMachines(link, disk int) {
+	s.Step()
+	s.sizes.isLimited.Store(true)
+	if link > 0 {
+		s.Note("each link carries %s in a second", megabytes(link))
+		s.net.SetBandwidth(link)
+	}
+	if disk > 0 {
+		s.Note("each disk writes %s in a second", megabytes(disk))
+		s.sizes.disk.Store(int64(disk))
+	}
+	for _, n := range s.nodes {
+		if disk > 0 {
+			s.net.DeferSends(n.number) // it may send in the instant in which it saves
+		}
+		n.storage.afterWrites(func(w write) { s.delayWrite(n, w) })
+	}
+}
+
+// MaxMessage returns [raftiface.Options.MaxMessage].
+func (s *Sim) MaxMessage() int { return s.config.Implementation.MaxMessage }
+
+// Grow lets each snapshot that raftcheck can read count as so many bytes more from now on.
+func (s *Sim) Grow(bytes int) {
+	s.Inject("grow", nil, fmt.Sprintf("the state grows: each snapshot counts as %s more", megabytes(bytes)), func() {
+		for i := range s.nodes {
+			raise(&s.sizes.whole, int64(s.SnapshotSize(i)))
+		}
+		s.sizes.ballast.Store(int64(bytes))
+	})
+}
+
+func megabytes(bytes int) string { return fmt.Sprintf("%.3g MB", float64(bytes)/1e6) }
+
+// addBallast increases the size of a message with a snapshot, or with a part of one.
+func (z *sizes) addBallast(m *trace.Message) {
+	if ballast := z.ballast.Load(); ballast > 0 && isSnapshot(m) {
+		whole := max(1, z.whole.Load())
+		m.Size += int(ballast * min(int64(m.Size), whole) / whole)
+	}
+}
+
+func isSnapshot(m *trace.Message) bool {
+	return m.Raft != nil && m.Raft.Kind == raftiface.MessageInstallSnapshot
+}
+
+// delayWrite lets a large save take its time.
+func (s *Sim) delayWrite(n *node, w write) {
+	const page = 4 << 10
+	raise(&s.sizes.largest, int64(w.total))
+	if whole := int64(w.snapshot); whole > s.sizes.whole.Load() {
+		// Go chooses the order of the saves and sends of one instant.
+		s.net.AfterAs(uint64(n.number), 0, func() { raise(&s.sizes.whole, whole) })
+	}
+	if ballast := s.sizes.ballast.Load(); w.snapshot > 0 && n.isInstalling.Swap(false) && ballast > 0 {
+		s.CountPromise(largeSnapshots)
+		w.bytes += int(ballast)
+	}
+	if took := s.sizes.saveTime(w.bytes); w.bytes > page && took > 0 {
+		s.delaySave(n.number, took)
+	}
+}
+
+func (z *sizes) saveTime(bytes int) time.Duration {
+	if disk := z.disk.Load(); disk > 0 {
+		return time.Duration(float64(bytes) / float64(disk) * float64(time.Second))
+	}
+	return 0
+}
+
+// dataTime returns how long a replica may need to get and save all data of the run. The queue of its link may be full,
+// and the transfer may begin again some times. It is 0 without SetMachines, and while all data is small.
+func (s *Sim) dataTime() time.Duration {
+	const tries = 3
+	if !s.sizes.isLimited.Load() {
+		return 0
+	}
+	bytes := int(s.sizes.ballast.Load() + s.sizes.largest.Load())
+	once := s.net.TransferTime(bytes) + s.sizes.saveTime(bytes)
+	if once < slowTransfer {
+		return 0
+	}
+	return tries * (labrpc.LongestQueue + once)
+}
+
+// followSizes receives each event of the network.
+func (s *Sim) followSizes(e trace.Event) {
+	switch m := e.Message; {
+	case e.Kind == trace.Delivered && isSnapshot(m) && e.To < s.Size():
+		s.nodes[e.To].receive(m.Raft.Last.Index)
+	case e.Kind != trace.Sent:
+	case m.IsTooLarge:
+		s.addTo(&s.sizes.refused, e)
+	case s.sizes.isLimited.Load() && s.net.TransferTime(m.Size) >= slowTransfer:
+		s.addTo(&s.sizes.slow, e)
+	}
+}
+
+// receive records that a snapshot has arrived. A node ignores one that it has got before.
+func (n *node) receive(index int) {
+	if before := n.received.Swap(int64(index)); before != int64(index) || index == 0 {
+		n.isInstalling.Store(true)
+	}
+}
+
+// ReceivedSnapshot returns the index of the snapshot that has last arrived at a node, or 0.
+func (s *Sim) ReceivedSnapshot(node int) int { return int(s.nodes[node].received.Load()) }
+
+func (s *Sim) addTo(to *series, e trace.Event) {
+	s.sizes.mu.Lock()
+	defer s.sizes.mu.Unlock()
+	if to.last.At <= time.Duration(s.outageEnd.Load()) {
+		to.count = 0
+	}
+	// Go chooses the order of the messages of one instant.
+	last := to.last
+	if to.count++; e.At > last.At || cmp.Or(e.From-last.From, e.To-last.To, e.Message.Size-last.Message.Size) > 0 {
+		to.last = e
+	}
+}
+
+// describe says how many messages there were, and which was the last. It returns "" if none was sent after a time.
+func (r series) describe(after time.Duration) string {
+	if r.last.At <= after {
+		return ""
+	}
+	m := r.last.Message
+	return fmt.Sprintf("%d since the last fault or repair. The last one is %s of %s from %d to %d",
+		r.count, m.Method, megabytes(m.Size), r.last.From, r.last.To)
+}
+
+// explainSizes adds to a lack of progress what large messages have to do with it.
+//
+// Raft is only live if messages arrive well within an election timeout (§5.6). So the failure becomes a cost if slow
+// messages come with new elections until the end. It also does if they come with commits for which no client waits
+// anymore: the retries of clients can keep a link full. And it does if they have ballast, because a Raft cannot adapt
+// its timeouts to a size that it does not see.
+func (s *Sim) explainSizes(f rules.Failure) rules.Failure {
+	if f.Property.Class() != rules.Liveness && f.Property != rules.RecoveryTime {
+		return f
+	}
+	s.sizes.mu.Lock()
+	slow, refused := s.sizes.slow, s.sizes.refused
+	s.sizes.mu.Unlock()
+	quiet := time.Duration(s.outageEnd.Load())
+	lately := (quiet + f.At) / 2
+	if fact := refused.describe(lately); fact != "" {
+		f.Bug = "Message Too Large"
+		f.Causes = append(f.Causes, fmt.Sprintf("the network refuses messages above MaxMessage, which is %s: %s",
+			megabytes(s.MaxMessage()), fact))
+		return f
+	}
+	fact := slow.describe(quiet)
+	if fact == "" {
+		return f
+	}
+	f.What = append(f.What, fmt.Sprintf("large messages were sent: %s. Its link needs %v for it",
+		fact, s.net.TransferTime(slow.last.Message.Size).Round(time.Millisecond)))
+	if slow.last.At <= lately || f.Property == rules.RecoveryTime || s.system.IsSupervised {
+		return f
+	}
+	if elections := s.cues.last(Campaigns, Elected); elections > lately {
+		f.Property = rules.Congestion
+		f.What = append(f.What, fmt.Sprintf("elections went on until %.6fs", elections.Seconds()))
+	} else if commits := s.cues.last(Commits); commits > lately && f.Property == rules.ServiceLiveness {
+		f.Property = rules.Congestion
+		f.What = append(f.What, fmt.Sprintf("the servers committed entries until %.6fs", commits.Seconds()))
+	}
+	if isSnapshot(slow.last.Message) && s.sizes.ballast.Load() > 0 {
+		f.Property = rules.Congestion
+		f.What = append(f.What, "only the network and the disks count this size, and the Raft sees a small snapshot. "+
+			"So this failure says nothing about a Raft whose chunks or timeouts follow the size")
+	}
+	return f
+}
