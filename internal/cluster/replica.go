@@ -22,6 +22,7 @@ type replica struct {
 	c       *Cluster
 	raft    raftiface.Raft
 	applyCh chan raftiface.ApplyMsg
+	repeat  func() // the latest call of Snapshot; only the service uses it
 
 	mu        sync.Mutex
 	service   *service
@@ -218,6 +219,9 @@ func (r *replica) snapshotIfDue(before, index int) {
 	}
 	offset := r.Node * every / r.c.Size()
 	if (index+offset)/every == (before+offset)/every {
+		if r.repeat != nil && r.c.FollowsCues() && r.c.Seed()%2 == 0 && r.c.Drawn(3, r.Node, index) == 0 {
+			r.repeat() // A service with a timer passes an index again, and the Raft must ignore it.
+		}
 		return
 	}
 	r.mu.Lock()
@@ -226,7 +230,8 @@ func (r *replica) snapshotIfDue(before, index int) {
 	name := nameOf(content)
 	r.c.snapshots.Store(name, true)
 	r.c.Record(trace.Compacted, r.Node, trace.Event{Index: index, Text: name})
-	r.Call("Snapshot", func() { r.raft.(raftiface.Snapshotter).Snapshot(index, content) })
+	r.repeat = func() { r.Call("Snapshot", func() { r.raft.(raftiface.Snapshotter).Snapshot(index, content) }) }
+	r.repeat()
 }
 
 // SnapshotEvery makes the service of a replica take a snapshot after every n indexes from now on. The

@@ -76,11 +76,11 @@ type cues struct {
 	term      int           // of roles.Leader
 	elected   time.Duration // when roles.Leader was elected; 0 after its first commit
 	committed int
-	asked     []int                 // by replica, the latest term in which it requested votes
-	rejected  []int                 // by replica, the index before the entries that it rejected last
-	latest    map[Cue]time.Duration // of the progressCues
-	heard     time.Duration         // when roles.Leader last sent entries or a heartbeat
-	vacancy   time.Duration         // from that time of the leader before it to its election
+	asked     []int         // by replica, the latest term in which it requested votes
+	rejected  []int         // by replica, the index before the entries that it rejected last
+	election  time.Duration // see lastElection
+	heard     time.Duration // when roles.Leader last sent entries or a heartbeat
+	vacancy   time.Duration // from that time of the leader before it to its election
 	stopwatch stopwatch
 
 	isOfMessages bool // no event shows what replicas apply, so commits are read from messages
@@ -91,13 +91,16 @@ func (s *Sim) FollowCues() {
 	s.Step()
 	q := &s.cues
 	q.wake, q.asked, q.rejected = make(chan struct{}, 1), make([]int, s.Size()), make([]int, s.Size())
-	q.roles, q.term, q.latest = Roles{-1, -1, -1, -1, -1}, -1, map[Cue]time.Duration{}
+	q.roles, q.term = Roles{-1, -1, -1, -1, -1}, -1
 	q.isOfMessages = s.system.Rules.Groups != nil
 	q.isOn.Store(true)
 	if s.system.FindLeaders != nil {
 		s.system.FindLeaders()
 	}
 }
+
+// FollowsCues reports whether [Sim.FollowCues] was called.
+func (s *Sim) FollowsCues() bool { return s.cues.isOn.Load() }
 
 // NoteLeader gives the cue that a node has become leader, for a system whose events do not show that.
 func (s *Sim) NoteLeader(node int) {
@@ -206,14 +209,11 @@ func (q *cues) swapStopwatch(w stopwatch) (old stopwatch) {
 	return old
 }
 
-// last returns the time of the latest of some progressCues, or 0.
-func (q *cues) last(cues ...Cue) (at time.Duration) {
+// lastElection returns when a replica last began or won an election, or 0.
+func (q *cues) lastElection() time.Duration {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	for _, cue := range cues {
-		at = max(at, q.latest[cue])
-	}
-	return at
+	return q.election
 }
 
 // Vacancy returns how long no leader had sent a message before the latest election. The run must follow cues.
@@ -242,7 +242,7 @@ func (q *cues) commitLocked(e trace.Event, index int) {
 	if index <= q.committed {
 		return
 	}
-	q.committed, e.To = index, -1
+	q.committed, e.To, e.Index = index, -1, index
 	q.addLocked(Commits, e)
 	if e.From == q.roles.Leader && 0 < q.elected && q.elected < e.At {
 		q.elected, e.To = 0, q.roles.Former
@@ -253,8 +253,9 @@ func (q *cues) commitLocked(e trace.Event, index int) {
 func (q *cues) addLocked(cue Cue, e trace.Event) {
 	q.seen = append(q.seen, sighting{e.At, cue, e.From, e.To})
 	if slices.Contains(progressCues, cue) && !slices.Contains(q.stopwatch.absent, e.From) {
-		q.stopwatch.progress(e.At)
-		q.latest[cue] = e.At
+		if q.stopwatch.see(cue, e); cue == Campaigns || cue == Elected {
+			q.election = e.At
+		}
 	}
 	if slices.Contains(q.wanted, cue) {
 		select {

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/raftcheck/raftcheck/internal/rules"
+	"github.com/raftcheck/raftcheck/labrpc/trace"
 	"github.com/raftcheck/raftcheck/raftiface"
 )
 
@@ -30,6 +31,7 @@ type stopwatch struct {
 	absent   []int         // The steps of these replicas are no progress.
 	last     time.Duration // of the latest progress; it may be in the future
 	from, to time.Duration // the longest time so far
+	goal     int           // the first index that was committed since the start or the last election, or 0
 }
 
 func (w *stopwatch) progress(at time.Duration) {
@@ -37,6 +39,24 @@ func (w *stopwatch) progress(at time.Duration) {
 		w.from, w.to = w.last, at
 	}
 	w.last = max(w.last, at)
+}
+
+// see counts a cue as progress. Further commands of the test do not count: the replicas that are up to date would hide
+// one that is stuck.
+func (w *stopwatch) see(cue Cue, e trace.Event) {
+	switch {
+	case cue == Elected:
+		w.goal = 0
+	case cue == Commits && w.goal == 0:
+		w.goal = e.Index
+	case cue == Commits:
+		return
+	case cue == Accepts && w.goal > 0:
+		if request := e.Message.Request; request != nil && request.Raft != nil && request.Raft.Prev.Index >= w.goal {
+			return
+		}
+	}
+	w.progress(e.At)
 }
 
 // progressCues show that a recovery goes on. A rejection counts if it is for another index than the last one.
@@ -65,7 +85,7 @@ func (s *Sim) TimeRecovery(goal string, absent []int, allowed time.Duration, wai
 	}
 	facts := []string{
 		fmt.Sprintf("after the faults, it took %v until %s", rounded(s.Now()-begin), goal),
-		fmt.Sprintf("for %v from %.6fs on, raftcheck saw no election, no accepted entry and no commit; want at most %v",
+		fmt.Sprintf("for %v from %.6fs on, raftcheck saw no election, and no replica that caught up; want at most %v",
 			rounded(w.to-w.from), w.from.Seconds(), rounded(limit)),
 	}
 	if isBlind {

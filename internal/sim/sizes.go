@@ -178,10 +178,8 @@ func (r series) describe(after time.Duration) string {
 
 // explainSizes adds to a lack of progress what large messages have to do with it.
 //
-// Raft is only live if messages arrive well within an election timeout (§5.6). So the failure becomes a cost if slow
-// messages come with new elections until the end. It also does if they come with commits for which no client waits
-// anymore: the retries of clients can keep a link full. And it does if they have ballast, because a Raft cannot adapt
-// its timeouts to a size that it does not see.
+// Raft is only live if messages arrive well within its timeouts (§5.6). So the failure becomes a cost if slow messages
+// go on until the end. Runs with small data find the bugs that do not depend on time.
 func (s *Sim) explainSizes(f rules.Failure) rules.Failure {
 	if f.Property.Class() != rules.Liveness && f.Property != rules.RecoveryTime {
 		return f
@@ -206,15 +204,11 @@ func (s *Sim) explainSizes(f rules.Failure) rules.Failure {
 	if slow.last.At <= lately || f.Property == rules.RecoveryTime || s.system.IsSupervised {
 		return f
 	}
-	if elections := s.cues.last(Campaigns, Elected); elections > lately {
-		f.Property = rules.Congestion
+	f.Property = rules.Congestion
+	if elections := s.cues.lastElection(); elections > lately {
 		f.What = append(f.What, fmt.Sprintf("elections went on until %.6fs", elections.Seconds()))
-	} else if commits := s.cues.last(Commits); commits > lately && f.Property == rules.ServiceLiveness {
-		f.Property = rules.Congestion
-		f.What = append(f.What, fmt.Sprintf("the servers committed entries until %.6fs", commits.Seconds()))
 	}
 	if isSnapshot(slow.last.Message) && s.sizes.ballast.Load() > 0 {
-		f.Property = rules.Congestion
 		f.What = append(f.What, "only the network and the disks count this size, and the Raft sees a small snapshot. "+
 			"So this failure says nothing about a Raft whose chunks or timeouts follow the size")
 	}
