@@ -31,7 +31,8 @@ type stopwatch struct {
 	absent   []int         // The steps of these replicas are no progress.
 	last     time.Duration // of the latest progress; it may be in the future
 	from, to time.Duration // the longest time so far
-	goal     int           // the first index that was committed since the start or the last election, or 0
+	goal     int           // the end of the first series of commits since the start or the last election, or 0
+	goalAt   time.Duration
 }
 
 func (w *stopwatch) progress(at time.Duration) {
@@ -47,8 +48,8 @@ func (w *stopwatch) see(cue Cue, e trace.Event) {
 	switch {
 	case cue == Elected:
 		w.goal = 0
-	case cue == Commits && w.goal == 0:
-		w.goal = e.Index
+	case cue == Commits && (w.goal == 0 || e.At-w.goalAt < time.Second): // A backlog is committed in parts.
+		w.goal, w.goalAt = e.Index, e.At
 	case cue == Commits:
 		return
 	case cue == Accepts && w.goal > 0:
