@@ -149,6 +149,8 @@ var known = slices.Concat(
 	inScenarios(rejectsFirstEntries, "Catch-Up Liveness", "chaos/Ambush"),
 	inScenarios(candidateKeepsLeader, "Election Liveness", "chaos/Ambush"),
 	inScenarios(transferNeverEnds, "Feature", "chaos/Ambush"), // The adapter does not know of that transfer.
+	inScenarios(rare(sendsNewerEntries), "Leader Append-Only", "chaos/Ambush"),
+	inScenarios(pipelineBlocks, "Catch-Up Liveness", "chaos/Ambush"),
 	inScenarios(backsOff, "Recovery Time", "chaos/Ambush"),
 )
 
