@@ -38,6 +38,7 @@ func TestRaft(t *testing.T) {
 
 func TestService(t *testing.T) {
 	service := kv.Service()
+	service.State = nil // Otherwise the states differ before a client notices it.
 	start := service.Start
 	service.Start = func(env raftiface.ServerEnv) (raftiface.Server, error) {
 		env.Persister = blank{env.Persister}
