@@ -35,6 +35,9 @@ import (
 // bugSeeds is the number of seeds that may be needed to catch a bug.
 const bugSeeds = 10
 
+// clientsOnlyVar turns off the comparison of states. Many services lack it, so their clients must find a bug.
+const clientsOnlyVar = "RAFTCHECK_CLIENTS_ONLY"
+
 // defaultSeeds is the value of -raft.seeds with which each scenario has its own number, as in a user's run.
 const defaultSeeds = 0
 
@@ -244,6 +247,9 @@ func run(
 		"-raft.artifacts="+artifacts, fmt.Sprint("-raft.seed=", seed), fmt.Sprint("-raft.seeds=", seeds))...)
 	// The other processors run other patches.
 	command.Env = append(os.Environ(), "GOMAXPROCS=1", patchVar+"="+p.name)
+	if p.property == rules.Linearizability {
+		command.Env = append(command.Env, clientsOnlyVar+"=1")
+	}
 	output, err := command.CombinedOutput()
 	r, readErr := results.Read(artifacts)
 	if readErr != nil {
@@ -256,7 +262,9 @@ func run(
 // that build makes.
 func TestPatched(t *testing.T) {
 	if service, ok := patchedServices[os.Getenv(patchVar)]; ok {
-		service.WallTimeout = 3 * time.Second
+		if service.WallTimeout = 3 * time.Second; os.Getenv(clientsOnlyVar) != "" {
+			service.State = nil
+		}
 		suite := kv.Suite
 		if service.Shards != nil {
 			suite = shards.Suite
