@@ -25,7 +25,7 @@ func script(text string) (h History) {
 		case CompareAndSet:
 			op.Input.Expect, op.Input.Value, op.Output = words[1], words[2], Output{words[1], true, true, false}
 		case "refused":
-			op.Input, op.Output.Hidden = Input{CompareAndSet, "x", words[2], words[1]}, true
+			op.Input, op.Output.Hidden = Input{Kind: CompareAndSet, Key: "x", Value: words[2], Expect: words[1]}, true
 		}
 		switch step[len(step)-1] {
 		case '?':

@@ -167,7 +167,7 @@ func (h History) byKey() []History {
 	var all []History
 	places := map[string]int{}
 	for _, op := range h {
-		if op.Outcome == NeverHappened || op.Outcome == Unknown && op.Input.Kind == Get {
+		if op.Outcome == NeverHappened || op.Outcome == Unknown && op.Input.Kind == Get || !op.Input.Kind.HasKey() {
 			continue
 		}
 		place, known := places[op.Input.Key]

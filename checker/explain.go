@@ -9,7 +9,7 @@ import (
 	"time"
 )
 
-// Contradiction explains why a history is not linearizable.
+// Contradiction explains why a history is not linearizable, or why its watches are wrong.
 type Contradiction struct {
 	// Anomaly is "" unless the history proves one.
 	Anomaly Anomaly

@@ -80,15 +80,24 @@ func isOurs(text []byte) bool {
 
 // A line is an operation in a file of JSON lines.
 type line struct {
-	ID      int      `json:"id"`
-	Client  int      `json:"client"`
-	Replica int      `json:"replica"`
-	Call    duration `json:"call"`
-	Return  duration `json:"return,omitzero"`
-	Input   Input    `json:"input"`
-	Outcome Outcome  `json:"outcome"`
-	Output  Output   `json:"output,omitzero"`
-	Index   int      `json:"index,omitempty"`
+	ID      int            `json:"id"`
+	Client  int            `json:"client"`
+	Replica int            `json:"replica"`
+	Call    duration       `json:"call"`
+	Return  duration       `json:"return,omitzero"`
+	Input   Input          `json:"input"`
+	Outcome Outcome        `json:"outcome"`
+	Output  Output         `json:"output,omitzero"`
+	Index   int            `json:"index,omitempty"`
+	Changes []changeInLine `json:"changes,omitempty"`
+}
+
+// A changeInLine is a [Change] in a file.
+type changeInLine struct {
+	Position int64    `json:"position"`
+	Key      string   `json:"key,omitempty"`
+	Value    string   `json:"value,omitempty"`
+	At       duration `json:"at"`
 }
 
 // A duration is written as in Go, such as "1.2s".
@@ -113,7 +122,10 @@ func (h History) Write(w io.Writer) error {
 	for _, op := range h {
 		l := line{
 			op.ID, op.Client, op.Replica, duration(op.Call), duration(op.Return),
-			op.Input, op.Outcome, op.Output, op.Index,
+			op.Input, op.Outcome, op.Output, op.Index, nil,
+		}
+		for _, c := range op.Changes {
+			l.Changes = append(l.Changes, changeInLine{c.Position, c.Key, c.Value, duration(c.At)})
 		}
 		if err := enc.Encode(l); err != nil {
 			return fmt.Errorf("checker: write operation %d: %w", op.ID, err)
@@ -161,6 +173,9 @@ func parseLine(text []byte) (Operation, error) {
 	op := Operation{
 		ID: l.ID, Client: l.Client, Replica: l.Replica, Input: l.Input, Output: l.Output,
 		Call: time.Duration(l.Call), Return: time.Duration(l.Return), Outcome: l.Outcome, Index: l.Index,
+	}
+	for _, c := range l.Changes {
+		op.Changes = append(op.Changes, Change{c.Position, c.Key, c.Value, time.Duration(c.At)})
 	}
 	if err := op.Validate(); err != nil || op.Outcome == Done || op.Output == (Output{}) {
 		return op, err

@@ -37,6 +37,8 @@ type Operation struct {
 	// Index is the log index at which the operation took effect, or 0. It is shown to people and
 	// not checked.
 	Index int
+	// Changes are what a [Watch] has delivered, in this order.
+	Changes []Change
 
 	source source
 }
@@ -96,12 +98,15 @@ func (op Operation) Answer() string {
 	if op.Outcome != Done {
 		return ""
 	}
+	if op.Input.Kind == Watch {
+		return describeChanges(op.Changes)
+	}
 	return op.Output.describe(op.Input)
 }
 
 // showsValue reports whether the operation returned the state of its key.
 func (op Operation) showsValue() bool {
-	return op.Outcome == Done && !op.Input.Kind.overwrites() && !op.Output.Hidden
+	return op.Outcome == Done && op.Input.Kind.HasKey() && !op.Input.Kind.overwrites() && !op.Output.Hidden
 }
 
 // isRefused reports whether the operation is a compare-and-set that returned without a swap.
@@ -120,12 +125,16 @@ func (op Operation) Validate() error {
 		return fmt.Errorf("replica is %d, want 0 or more, or -1 for none", op.Replica)
 	case op.Index < 0:
 		return fmt.Errorf("index is %d, want 1 or more, or 0 for not known", op.Index)
-	case !slices.Contains(kinds, in.Kind):
+	case in.Kind.HasKey() && !slices.Contains(kinds, in.Kind):
 		return fmt.Errorf("kind is %s, want one of %v", quote(string(in.Kind)), kinds)
 	case !in.Kind.hasValue() && in.Value != "":
 		return fmt.Errorf("a %s has the value %s, want none", in.Kind, quote(in.Value))
 	case in.Kind != CompareAndSet && in.Expect != "":
 		return fmt.Errorf("a %s expects %s; only a cas expects a value", in.Kind, quote(in.Expect))
+	case in.Kind != Watch && len(op.Changes) > 0:
+		return fmt.Errorf("a %s has changes; only a watch has these", in.Kind)
+	case in.Kind == Watch && op.from() < 1:
+		return fmt.Errorf("a watch has the value %s, want its first position, from 1 on", quote(in.Value))
 	case !slices.Contains([]Outcome{Done, NeverHappened, Unknown}, op.Outcome):
 		return fmt.Errorf("outcome is %s, want done, never or unknown", quote(string(op.Outcome)))
 	case op.Output.Hidden && (in.Kind != Append && in.Kind != CompareAndSet || op.Output != Output{Hidden: true}):
@@ -202,6 +211,14 @@ func (r *Recorder) Return(id int, out Output, index int) {
 	defer r.mu.Unlock()
 	op := r.lock(id)
 	op.Outcome, op.Output, op.Return, op.Index = Done, out, r.now(), index
+}
+
+// Deliver records that a [Watch] has delivered a change, and sets the time of the change.
+func (r *Recorder) Deliver(id int, change Change) {
+	defer r.mu.Unlock()
+	op := r.lock(id)
+	change.At = r.now()
+	op.Changes = append(op.Changes, change)
 }
 
 // NeverHappened records that the operation certainly has no effect, also not later. It may follow

@@ -21,8 +21,19 @@ const (
 	Delete        Kind = "delete"
 )
 
-// kinds has each [Kind].
+// [Check] skips these operations.
+const (
+	// Watch delivers changes from a position on. See [CheckWatches].
+	Watch Kind = "watch"
+	// Do is an operation of a user's own model. The values of its input and its output are only for people.
+	Do Kind = "do"
+)
+
+// kinds has each [Kind] that [Apply] specifies.
 var kinds = []Kind{Get, Put, Append, CompareAndSet, Delete}
+
+// HasKey reports whether [Apply] specifies the operation.
+func (k Kind) HasKey() bool { return k != Watch && k != Do }
 
 // overwrites reports whether the operation returns nothing, and has the same effect on every state.
 func (k Kind) overwrites() bool { return k == Put || k == Delete }
@@ -35,7 +46,7 @@ type Input struct {
 	Kind Kind   `json:"kind"`
 	Key  string `json:"key,omitempty"`
 	// Value is stored by Put, appended by Append, and stored by CompareAndSet if the key has the
-	// value Expect. It is empty for Get and Delete.
+	// value Expect. It is empty for Get and Delete. For Watch, it is the first position as a decimal number.
 	Value  string `json:"value,omitempty"`
 	Expect string `json:"expect,omitempty"`
 }
@@ -54,6 +65,10 @@ func (in Input) String() string {
 		return string(in.Kind) + "(" + name(in.Key) + ")"
 	case CompareAndSet:
 		return "cas(" + name(in.Key) + ", " + quote(in.Expect) + ", " + quote(in.Value) + ")"
+	case Watch:
+		return "watch(from " + in.Value + ")"
+	case Do:
+		return "do(" + in.Value + ")"
 	}
 	return string(in.Kind) + "(" + name(in.Key) + ", " + quote(in.Value) + ")"
 }
@@ -78,6 +93,8 @@ func (out Output) fits(applied Output) bool { return out == applied || out.Hidde
 // describe returns the result of an operation as a predicate, such as: returned "a".
 func (out Output) describe(in Input) string {
 	switch {
+	case in.Kind == Do:
+		return "returned " + out.Value
 	case out.Hidden && in.Kind == CompareAndSet:
 		return "did not swap"
 	case out.Hidden:

@@ -5,11 +5,14 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math/rand/v2"
 	"strings"
 	"time"
+
+	"github.com/anishathalye/porcupine"
 )
 
-// A Program describes a replicated key-value service whose servers are processes of an unmodified Go program. Each
+// A Program describes a replicated service whose servers are processes of an unmodified Go program. Each
 // server runs on a simulated machine with its own clock, address and disk. See docs/programs.md.
 //
 // Name, Main, Args and Connect are required.
@@ -39,6 +42,18 @@ type Program struct {
 	// suites.RunProgram there. The context ends with the first operation.
 	Connect func(ctx context.Context, server Node) (Connection, error)
 
+	// Admin has the operations of an administrator by their names, such as "compact". Each runs on the machine of the
+	// clients, at random times, and may fail. It must not change the keys. It may discard the changes before the
+	// position, which a watch has delivered, or is 0. Its context ends after Timing.Election.
+	Admin map[string]func(ctx context.Context, server Node, position int64) error
+
+	// Model specifies the operations of [Connection.Do]. If a client has got no result, the output is nil. Step then
+	// returns the state for the case that the operation has taken effect; raftcheck also tries the other case.
+	Model porcupine.Model
+	// Draw returns the input of a client's next operation. last is the previous one of this client; before the first,
+	// it has only its ClientId. Model and Draw run in the process of the test.
+	Draw func(r *rand.Rand, last porcupine.Operation) (input any)
+
 	// Decode reads the Raft messages in a TCP connection between two servers, and may be nil. With it, the suite checks
 	// the rules for messages, and knows the leader. The adapters for hashicorp/raft and etcd each have one. It returns
 	// nil if the connection has no more such messages. An error or a panic turns off rules, and the result says so.
@@ -55,6 +70,9 @@ type Program struct {
 	// Joins means that server 0 starts a cluster of one, and the others join it. Each starts when the cluster
 	// answers. Otherwise all servers start at once.
 	Joins bool
+	// Leaves means that servers can leave a running cluster, and that servers with an empty disk can join it. It needs
+	// [Connection.Leave]. See also [Node.Joining] and [Connection.Join].
+	Leaves bool
 	// Supervised means that a server may exit with an error, and starts again as with systemd or Kubernetes.
 	// Otherwise only an error of its disk allows that. A panic without such an error always fails the run.
 	Supervised bool
@@ -73,10 +91,14 @@ type Node struct {
 	Number int
 	// Host is the IPv4 address of the machine, such as "127.0.1.1". Its name is "server" and the number.
 	Host string
-	// Hosts has the address of each server, by its number.
+	// Hosts has the addresses of the members and of this server, in the order of their numbers. Only with
+	// [Program.Leaves] can a number be missing.
 	Hosts []string
 	// Restarted is false at the first start of the server. It is always false in Connect.
 	Restarted bool
+	// Joining means that the server has come to a running cluster with an empty disk, so it must not begin a new
+	// cluster. It stays true after a restart. It is always false in Connect.
+	Joining bool
 }
 
 // List returns a text for each of the hosts, separated by commas. The format has the verb %s for the host, or
@@ -90,9 +112,9 @@ func (n Node) List(format string) string {
 }
 
 // A Connection is a client of one server. Each function tries its operation once, and returns when the context ends.
-// After an error, a write may still take effect. Only one function runs at a time.
+// After an error other than [ErrRefused], a write may still take effect. Only one function runs at a time.
 //
-// Get and Put are required. If one connection has Delete or CompareAndSet, all must have it.
+// A connection needs Put and Get, or Put and Watch, or Do. All connections must have the same functions.
 type Connection struct {
 	// Get returns the value of a key, or "" if the key does not exist. Keys and values have only letters,
 	// digits and hyphens. Keys are short; for values, see [Program.LargestValue].
@@ -107,6 +129,13 @@ type Connection struct {
 	// faults, each copy must reach the value that Get returns. Without it, a wrong copy stays hidden behind a server
 	// that forwards its reads. It is not used in a cluster with more servers than [Program.Copies].
 	GetLocal func(ctx context.Context, key string) (value string, err error)
+	// Watch delivers the changes of all keys from a position on, in their order, until the context ends. It returns an
+	// error if it cannot go on, for example because an administrator has discarded these changes. The program must
+	// not discard any by itself.
+	Watch func(ctx context.Context, from int64, deliver func(Change)) error
+	// Do tries an operation of [Program.Draw], and returns an output that is not nil. Inputs and outputs travel with
+	// encoding/gob, so call gob.Register for your own types. Reports show them as %+v does.
+	Do func(ctx context.Context, input any) (output any, err error)
 	// SetUp prepares the cluster before the first operation, for example with a table. It is called at one server
 	// after the other, until it returns no error. So it must be safe to repeat. Its context ends after twice
 	// Timing.Election.
@@ -117,9 +146,26 @@ type Connection struct {
 	// IsLeader reports whether the server believes that it is the leader. Without it, faults that aim at the leader
 	// hit the server that has answered the latest write.
 	IsLeader func(ctx context.Context) (bool, error)
-	// Join adds a server to the cluster, if servers do not join by themselves. It is called on a connection to
-	// server 0 after the first start of each other server, until it returns no error. It needs [Program.Joins].
+	// Join adds a server to the cluster, if servers do not join by themselves. It needs [Program.Joins] or
+	// [Program.Leaves]. It is called after the first start of the server until it returns no error: at server 0
+	// while the cluster forms, and later at one member after the other. So it must succeed for a member, too.
 	Join func(ctx context.Context, server Node) error
+	// Leave removes a server, which may be down for ever. It is called like Join, and must succeed if the server is no
+	// longer a member. It needs [Program.Leaves].
+	Leave func(ctx context.Context, server Node) error
+}
+
+// ErrRefused says that an operation of a [Connection] has no effect, also not later. Wrap it if the server has said so,
+// for example because it is not the leader. The history is then easier to check.
+var ErrRefused = errors.New("refused")
+
+// A Change is a write with its place in the log of a service: a revision, a sequence number or an offset. Positions
+// begin at 1 or later. They may have gaps, and several changes may have the same one.
+type Change struct {
+	Position int64
+	// Key is "" for a mark, which says that the watch has delivered all changes up to Position. Value is "" for a
+	// delete.
+	Key, Value string
 }
 
 // Implementation describes the Raft of the program, without a way to start it.
@@ -128,6 +174,7 @@ func (p Program) Implementation() Implementation {
 	if len(impl.Sizes) == 0 {
 		impl.Sizes = []int{1, 3, 5}
 	}
+	impl.Features.Membership = p.Leaves
 	impl.WallTimeout, impl.Translate = cmp.Or(impl.WallTimeout, time.Minute), nil
 	return impl
 }
@@ -137,6 +184,14 @@ func (p Program) Validate() error {
 	errs := []error{p.Options.Validate()}
 	if p.Name == "" || p.Main == "" || p.Args == nil || p.Connect == nil {
 		errs = append(errs, errors.New("raftiface: a Program needs Name, Main, Args and Connect"))
+	}
+	if hasModel := p.Model.Init != nil && p.Model.Step != nil; hasModel != (p.Draw != nil) {
+		errs = append(errs, errors.New("raftiface: a Program needs Draw, Model.Init and Model.Step together"))
+	}
+	for name, operation := range p.Admin {
+		if name == "" || operation == nil {
+			errs = append(errs, fmt.Errorf("raftiface: Program.Admin has %q, want a name and a function", name))
+		}
 	}
 	if p.Copies < 0 {
 		errs = append(errs, fmt.Errorf("raftiface: Program.Copies is %d, want at least 0", p.Copies))

@@ -3,10 +3,13 @@ package main
 import (
 	"bytes"
 	"context"
+	"errors"
 	"flag"
 	"fmt"
 	"io"
+	"maps"
 	"os"
+	"slices"
 	"time"
 
 	"github.com/raftcheck/raftcheck/checker"
@@ -55,13 +58,44 @@ func checkHistory(ctx context.Context, args []string, stdout io.Writer) (exit in
 			return cli.NotChecked, fmt.Errorf("-page: %w", err)
 		}
 	}
-	switch r.Verdict {
-	case checker.Ok:
-		return cli.Passed, nil
-	case checker.Illegal:
+	var broken map[checker.WatchRule]*checker.Contradiction
+	if hasKind(h, checker.Watch) && r.Verdict != checker.Malformed {
+		if err := validateWatched(h); err != nil {
+			return cli.NotChecked, err
+		}
+		broken = checker.CheckWatches(h)
+	}
+	for _, rule := range slices.Sorted(maps.Keys(broken)) {
+		fmt.Fprintf(stdout, "%s violated: %v\n", rule, broken[rule])
+	}
+	switch {
+	case r.Verdict == checker.Illegal || len(broken) > 0:
 		return cli.Failed, nil
+	case hasKind(h, checker.Do):
+		return cli.NotChecked, errors.New(`the operations of the kind "do" need the model in the test that made them`)
+	case r.Verdict == checker.Ok:
+		return cli.Passed, nil
 	}
 	return cli.NotChecked, nil
+}
+
+func hasKind(h checker.History, kind checker.Kind) bool {
+	return slices.ContainsFunc(h, func(op checker.Operation) bool { return op.Input.Kind == kind })
+}
+
+// validateWatched returns an error unless a change names its write.
+func validateWatched(h checker.History) error {
+	isWritten := map[[2]string]bool{}
+	for _, op := range h {
+		in := op.Input
+		write, isPut := [2]string{in.Key, in.Value}, in.Kind == checker.Put || in.Kind == checker.CompareAndSet
+		if in.Kind == checker.Append || isPut && (in.Value == "" || isWritten[write]) {
+			return fmt.Errorf("a history with watches must write each value once, and has no appends; got #%d %v",
+				op.ID, in)
+		}
+		isWritten[write] = isWritten[write] || isPut
+	}
+	return nil
 }
 
 // await returns the result of f, or an error when the context ends. Then f runs until the process exits.

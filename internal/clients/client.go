@@ -48,6 +48,8 @@ type Client struct {
 	ID   int // in the history
 	Rand *rand.Rand
 	Port Port
+	// Replace, if not nil, may choose another operation for one that the client wants to execute.
+	Replace func(checker.Input) (other checker.Input, isReplaced bool)
 	*Workload
 
 	pool      *Pool

@@ -33,11 +33,21 @@ func kindOf(k checker.Kind) kind {
 }
 
 // FunctionOf returns the name of the user's function for a kind of operation, such as "CompareAndSet".
-func FunctionOf(k checker.Kind) string { return kindOf(k).function }
+func FunctionOf(k checker.Kind) string {
+	if k == checker.Do {
+		return "Do"
+	}
+	return kindOf(k).function
+}
 
 // adapt returns an operation that the subject has. The client of a user never gets a compare-and-set that expects "",
 // as package raftiface promises.
 func (cl *Client) adapt(in checker.Input) checker.Input {
+	if cl.Replace != nil {
+		if other, isReplaced := cl.Replace(in); isReplaced {
+			return other
+		}
+	}
 	k := kindOf(in.Kind)
 	isEmptySwap := in.Kind == checker.CompareAndSet && in.Expect == "" && cl.pool.habits.TestsState
 	if k.instead == "" || cl.Port.Has(in.Kind) && !isEmptySwap {

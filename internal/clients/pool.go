@@ -23,6 +23,8 @@ type Habits struct {
 	ErrorPause time.Duration
 	// TestsState means that the state machine is a part of the subject. See [Client.Perform].
 	TestsState bool
+	// Deletes is the percentage of the writes of a busy client that are deletes, besides those that follow up.
+	Deletes int
 }
 
 // UsualHabits are those for a subject that runs in raftcheck's process. The checker needs the brackets to find the
@@ -62,7 +64,9 @@ func (p *Pool) Add() *Client {
 func (p *Pool) Keys() []string {
 	keys := map[string]bool{}
 	for _, op := range p.Recorder.History() {
-		keys[op.Input.Key] = true
+		if op.Input.Kind.HasKey() {
+			keys[op.Input.Key] = true
+		}
 	}
 	return slices.Sorted(maps.Keys(keys))
 }
@@ -92,16 +96,28 @@ func (p *Pool) KeepBusy(cl *Client, keys *Keys) {
 			if cl.hasFailed && p.habits.ErrorPause > 0 {
 				pause, mix = pause+p.habits.ErrorPause, Reads
 			}
-			for cl.Sleep(pause); p.isResting.Load() && !p.IsStopped(); {
-				cl.Sleep(retryPause)
-			}
+			cl.Pause(pause)
 			input := cl.Draw(mix, keys)
+			mayDelete := p.habits.Deletes > 0 && input.Kind != checker.Get && cl.Port.Has(checker.Delete)
+			if mayDelete && cl.Rand.IntN(100) < p.habits.Deletes {
+				input = cl.Make(checker.Delete, input.Key)
+			}
 			if cl.Do(input); !p.IsStopped() && keys.isInUse(input.Key) {
 				cl.followUp(input.Key)
 			}
 		}
 	})
 }
+
+// Pause is [Client.Sleep] for a busy client. It takes longer while these rest.
+func (cl *Client) Pause(d time.Duration) {
+	for cl.Sleep(d); cl.pool.isResting.Load() && !cl.pool.IsStopped(); {
+		cl.Sleep(retryPause)
+	}
+}
+
+// SetHabits changes the habits, before the busy clients start.
+func (p *Pool) SetHabits(change func(*Habits)) { change(&p.habits) }
 
 // SetResting says whether the busy clients pause after their present operations. The caller has an instant of its own.
 func (p *Pool) SetResting(is bool) { p.isResting.Store(is) }

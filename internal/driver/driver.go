@@ -272,10 +272,10 @@ func Skipped(impl raftiface.Implementation, suite string, sc scenario.Scenario) 
 		skipped.Reason = fmt.Sprintf("%s needs %s, which %s does not declare", s.Name(), sc.Lacks, impl.Name)
 	case impl.ElectionsOnly && !sc.ElectionsOnly:
 		skipped.Reason = fmt.Sprintf("%s needs a log, but %s only elects leaders", s.Name(), impl.Name)
-	case sc.Vary == nil && !impl.Supports(sc.Replicas):
-		skipped.Lacking = []string{fmt.Sprint("clusters of ", sc.Replicas)}
+	case sc.Vary == nil && !impl.Supports(sc.Size()):
+		skipped.Lacking = []string{fmt.Sprint("clusters of ", sc.Size())}
 		skipped.Reason = fmt.Sprintf("%s needs %d replicas, but %s supports only clusters of %v",
-			s.Name(), sc.Replicas, impl.Name, impl.Sizes)
+			s.Name(), sc.Size(), impl.Name, impl.Sizes)
 	default:
 		return nil
 	}

@@ -24,11 +24,12 @@ import (
 
 // files are the directory of a machine, and the simulated disk that follows it.
 type files struct {
-	dir     string
-	disk    *disk.Disk
-	isStale bool   // the directory must get the content of the disk
-	mayMiss bool   // a process has called C, so it can change files without a record
-	missed  string // describes the first such change; the disk then no longer follows the directory
+	dir         string
+	disk        *disk.Disk
+	isInstalled bool   // The disk has got the files of the first process.
+	isStale     bool   // the directory must get the content of the disk
+	mayMiss     bool   // a process has called C, so it can change files without a record
+	missed      string // describes the first such change; the disk then no longer follows the directory
 }
 
 func newFiles(dir string) *files {

@@ -179,7 +179,8 @@ func (m *Machine) Start(net *labrpc.Network, node *labrpc.Node, command Command,
 	if m.cluster.net = net; m.cluster.isClosed {
 		return errors.New("the run has ended")
 	}
-	if m.starts++; m.starts == 1 {
+	if m.starts++; !m.files.isInstalled {
+		m.files.isInstalled = true
 		if err := m.files.install(command.Files, m.wall()); err != nil {
 			return err
 		}
@@ -262,6 +263,13 @@ func (m *Machine) LosePower() []disk.Loss {
 	}
 	m.files.isStale = true
 	return m.files.disk.PowerLoss(m.rand)
+}
+
+// Wipe gives the machine a new disk, and reboots it. No process may run.
+func (m *Machine) Wipe() {
+	defer m.lock()()
+	m.forgetConnections()
+	m.files, m.isFull = newFiles(m.files.dir), false
 }
 
 // SyncDisk syncs all files, as the command sync does. No process may run.

@@ -26,7 +26,7 @@ const streak = 5
 // Probe ends all faults, and waits until all servers are back and the program accepts writes. So the next fault hits a
 // cluster that works, also if the program is slow to start or to elect.
 func (c *Programs) Probe(promises []sim.Promise) {
-	away := c.Others(c.AllConnected()...)
+	away := slices.DeleteFunc(c.members(), c.Connected)
 	c.RunProbe(promises, c.canSpare, func(absent []int) {
 		client := c.pool.Prober().Port.(*port)
 		client.isProber = true
@@ -38,32 +38,38 @@ func (c *Programs) Probe(promises []sim.Promise) {
 			c.CountPromise(sim.Spare)
 		}
 		c.RestartAll()
+		c.awaitOperator()
 		// A request that a fault has lost ends only with the timeout of the client.
 		c.TimeRecovery("each server was back", nil, c.ElectionTimeout()+2*c.formation, func() { c.awaitAll(client) })
+		c.endChanges()
 		c.checkLoadedKeys(client)
 		c.pool.SetResting(false)
 		if slices.Contains(promises, Minorities) && c.tolerance() > 0 {
 			c.probeMinorities(client)
+		} else if slices.Contains(promises, Minorities) && len(c.members()) < c.operator.size {
+			c.NoteNotReached(fmt.Sprintf("only the members %v were left, which cannot spare a server", c.members()))
 		}
 	})
 }
 
 // tolerance returns how many servers may be away while the program must work.
 func (c *Programs) tolerance() int {
-	return (min(c.Size(), cmp.Or(c.program.Copies, c.Size())) - 1) / 2
+	return (min(len(c.members()), cmp.Or(c.program.Copies, c.Size())) - 1) / 2
 }
 
 func (c *Programs) canSpare(absent []int) bool {
-	return 0 < len(absent) && len(absent) <= c.tolerance()
+	return 0 < len(absent) && len(absent) <= c.tolerance() && c.isIdle()
 }
 
 // probeMinorities cuts off each server at least once. The seed decides which ones are away together.
 func (c *Programs) probeMinorities(client *port) {
-	order, isComplete := c.Rand.Perm(c.Size()), true
-	for first := 0; first < c.Size(); first += c.tolerance() {
+	c.awaitVotes()
+	members := c.members()
+	order, isComplete := c.Rand.Perm(len(members)), true
+	for first := 0; first < len(members); first += c.tolerance() {
 		var absent []int
 		for i := range c.tolerance() {
-			absent = append(absent, order[(first+i)%c.Size()])
+			absent = append(absent, members[order[(first+i)%len(members)]])
 		}
 		slices.Sort(absent)
 		isComplete = c.serveWithout(client, absent, c.writeAtEach(client, absent)...) && isComplete
@@ -103,9 +109,9 @@ func (c *Programs) serveWithout(client *port, absent []int, keys ...string) (wer
 	for _, server := range absent {
 		c.Network().Link(c.Size(), server).Cut()
 	}
-	present := c.Others(absent...)
+	present := slices.DeleteFunc(c.members(), func(i int) bool { return slices.Contains(absent, i) })
 	last, lack := c.awaitWrites(client, present)
-	if lack == "" {
+	if lack == "" && client.Has(checker.Get) {
 		lack = c.awaitReads(client, present, last.Server, keys)
 	}
 	if lack != "" {
@@ -161,17 +167,18 @@ func (c *Programs) hastyClient() *port {
 func (c *Programs) awaitAll(client *port) {
 	c.RestartAll()
 	c.evidence.noteRepair(c.FaultsInEffect())
-	if _, lack := c.awaitWrites(client, c.Others()); lack != "" {
+	if _, lack := c.awaitWrites(client, c.members()); lack != "" {
 		c.failLiveness(fmt.Sprintf("no server has %s within %v after the faults stopped", lack, c.patience()))
 	}
-	for i, s := range c.servers {
+	for _, i := range c.members() {
 		if !c.isAnsweredByAll { // Nothing shows when a follower is back, so it gets as long as at the first start.
+			s := c.servers[i]
 			var startedAt time.Duration
 			s.update(func() { startedAt = s.startedAt })
 			c.Sleep(startedAt + c.formation - c.Now())
 		} else if !client.Retry(c.patience(), func() bool { _, ok := client.GetFrom(i, firstKey); return ok }) {
-			c.failLiveness(fmt.Sprintf("server %d has not answered a read of key %s within %v after the faults stopped",
-				i, firstKey, c.patience()))
+			c.failLiveness(fmt.Sprintf("server %d has not answered %s within %v after the faults stopped",
+				i, client.describeRead(firstKey), c.patience()))
 		}
 	}
 }
@@ -179,7 +186,7 @@ func (c *Programs) awaitAll(client *port) {
 // awaitWrites asks some servers in turn until one has accepted a streak of writes, and returns the last one. If that
 // takes too long, it returns what no server has done.
 func (c *Programs) awaitWrites(client *port, among []int) (last clients.Operation, lack string) {
-	lack, tries := "answered a read", 0
+	lack, tries := "answered "+client.describeRead(""), 0
 	accepts := func() bool {
 		server := among[tries%len(among)]
 		tries++

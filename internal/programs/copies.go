@@ -9,10 +9,10 @@ import (
 
 // compareCopies reads the own copy of each server, if the connection can do that. The client has just read these keys.
 func (c *Programs) compareCopies(client *port, keysAt func(server int) []string) {
-	if c.program.Copies > 0 && c.program.Copies < c.Size() { // Nothing says which servers have a key.
+	if c.program.Copies > 0 && c.program.Copies < len(c.members()) { // Nothing says which servers have a key.
 		return
 	}
-	for server := range c.servers {
+	for _, server := range c.members() {
 		for _, key := range keysAt(server) {
 			read := checker.Output{Value: client.Seen(key)}
 			var own reply

@@ -10,6 +10,11 @@
 //	port.go          sends operations to the process of the clients
 //	serve.go         that process
 //	requests.go      the requests of random schedules, and the last reads
+//	watches.go       the clients that watch, and the last watches
+//	admin.go         the operations of the administrator
+//	members.go       an operator removes and adds servers
+//	model.go         the user's own operations
+//	search.go        checks these operations with Porcupine
 //	values.go        large values
 //	leader.go        finds the leader
 //	evidence.go      what a run has reached

@@ -54,6 +54,7 @@ func (e *evidence) acknowledge(write checker.Input, faults int, by *port) {
 // addEvidence adds to the result of a run that has ended what it has reached, and what not.
 func (c *Programs) addEvidence(r *rules.Result) {
 	r.Program = &c.evidence.sum
+	r.Program.Watched = c.watches.changes
 	missed := c.machines.MissedPowerLoss()
 	if missed != "" { // The runs of a scenario that has passed do not show why they were not reached.
 		r.Hints = append(r.Hints, "power losses were NOT tested, and were only kill -9: "+missed)
@@ -70,9 +71,9 @@ func (c *Programs) addEvidence(r *rules.Result) {
 		r.NotReached = "no server received a snapshot. Let the program take one after about 50 writes, " +
 			"and keep few older entries"
 	}
-	if copies := c.program.Copies; 0 < copies && c.tolerance() < (c.Size()-1)/2 {
+	if copies := c.program.Copies; 0 < copies && c.tolerance() < (len(c.members())-1)/2 {
 		r.Hints = append(r.Hints, fmt.Sprintf("Program.Copies is %d, so at most %d of %d servers were away while the "+
-			"others had to serve", copies, c.tolerance(), c.Size()))
+			"others had to serve", copies, c.tolerance(), len(c.members())))
 	} else if c.Size() == 2 {
 		r.Hints = append(r.Hints, "two servers cannot spare one, so replication was not checked with this size")
 	}

@@ -2,8 +2,6 @@ package programs
 
 import (
 	"time"
-
-	"github.com/raftcheck/raftcheck/raftiface"
 )
 
 // Leader returns the running server whose decoded messages show the latest leader. Otherwise it asks the servers.
@@ -58,6 +56,3 @@ func (c *Programs) findLeaders() {
 		}
 	})
 }
-
-// Members returns all servers as voters. They have joined before the faults, but only a decoder would show that.
-func (c *Programs) Members() raftiface.Membership { return raftiface.AllVoters(c.Size()) }

@@ -2,6 +2,7 @@ package programs
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"os"
@@ -16,6 +17,7 @@ import (
 	"github.com/raftcheck/raftcheck/internal/machine"
 	"github.com/raftcheck/raftcheck/internal/rules"
 	"github.com/raftcheck/raftcheck/internal/sim"
+	"github.com/raftcheck/raftcheck/raftiface"
 )
 
 const (
@@ -35,7 +37,8 @@ const (
 type requests struct {
 	mu         sync.Mutex
 	count      int
-	waiting    map[int]chan reply // by ID
+	waiting    map[int]chan reply             // by ID
+	watching   map[int]func(raftiface.Change) // by ID
 	unread     []byte
 	log        log            // the output of the process
 	errors     []*clientError // in the order of their first times
@@ -55,7 +58,7 @@ type clientError struct {
 // startClients starts the process of the clients. Its machine never fails.
 func (c *Programs) startClients() {
 	r := &c.requests
-	r.waiting = map[int]chan reply{}
+	r.waiting, r.watching = map[int]chan reply{}, map[int]func(raftiface.Change){}
 	dir, _ := os.Getwd()
 	command := machine.Command{
 		Path: c.program.Binaries.Client, Args: append([]string{"client"}, c.program.ClientArgs...),
@@ -90,8 +93,13 @@ func (r *requests) receive(data []byte) {
 			return
 		}
 		var got reply
-		if r.unread = rest; json.Unmarshal(line, &got) == nil && r.waiting[got.ID] != nil {
+		switch r.unread = rest; {
+		case json.Unmarshal(line, &got) != nil || r.waiting[got.ID] == nil:
+		case got.Change != nil:
+			r.watching[got.ID](*got.Change)
+		default:
 			r.waiting[got.ID] <- got
+			delete(r.waiting, got.ID)
 		}
 	}
 }
@@ -106,8 +114,10 @@ type port struct {
 	stays    bool
 	timeout  time.Duration
 
+	deliver   func(raftiface.Change) // of its present watch
+	own       ownOperations
 	freshKeys int         // that it has written
-	isTaken   atomic.Bool // A goroutine uses the patient client.
+	isTaken   atomic.Bool // A goroutine uses this patient client or administrator.
 }
 
 // NewClient returns a client. It tries each operation once, and asks the next server after an error.
@@ -115,7 +125,7 @@ func (c *Programs) NewClient() *clients.Client { return c.newClient(usualTimeout
 
 func (c *Programs) newClient(timeout time.Duration) *port {
 	cl := &port{Client: c.pool.Add(), c: c, timeout: timeout}
-	cl.Port, cl.server = cl, cl.ID%c.Size()
+	cl.Port, cl.Replace, cl.server = cl, cl.replace, cl.ID%c.Size()
 	if c.largestValue > 0 {
 		cl.Suffix = func() string { return c.drawSize(cl.Client) }
 	}
@@ -128,8 +138,8 @@ func (cl *port) ask(asked request) reply {
 	c, r, replied := cl.c, &cl.c.requests, make(chan reply, 1)
 	r.mu.Lock()
 	r.count++
-	asked.ID, asked.Client, asked.Servers, asked.Timeout = r.count, cl.ID, c.Size(), cl.timeout
-	r.waiting[asked.ID] = replied
+	asked.ID, asked.Client, asked.Members, asked.Timeout = r.count, cl.ID, c.members(), cl.timeout
+	r.waiting[asked.ID], r.watching[asked.ID] = replied, cl.deliver
 	r.mu.Unlock()
 
 	line, _ := json.Marshal(asked)
@@ -147,11 +157,12 @@ func (cl *port) ask(asked request) reply {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	delete(r.waiting, asked.ID)
+	delete(r.watching, asked.ID)
 	if got.Kinds != nil {
 		r.kinds = got.Kinds
 	}
 	if got.Error != "" && asked.Function != isLeader {
-		r.addError(asked.Server, fmt.Sprintf("%s: %s", asked.Function, got.Error), c.Now())
+		r.addError(asked.Server, fmt.Sprintf("%s: %s", cmp.Or(asked.Name, asked.Function), got.Error), c.Now())
 	}
 	return got
 }
@@ -178,6 +189,18 @@ func (cl *port) Has(kind checker.Kind) bool {
 	return slices.Contains(r.kinds, kind)
 }
 
+// replace implements [clients.Client.Replace]. Scenarios read and write keys, but a service may lack that. A log gets a
+// write in place of a read, and a service with a model gets one of its own operations.
+func (cl *port) replace(in checker.Input) (other checker.Input, isReplaced bool) {
+	switch {
+	case cl.c.program.Draw != nil && (cl.own.isOnly || !cl.Has(checker.Put)):
+		return cl.drawOwn(), true
+	case in.Kind == checker.Get && cl.Has(checker.Watch) && !cl.Has(checker.Get):
+		return cl.Make(checker.Put, in.Key), true
+	}
+	return in, false
+}
+
 // Try implements [clients.Port].
 func (cl *port) Try(op clients.Operation) clients.Answer {
 	c, answer := cl.c, clients.Answer{Outcome: checker.Done, Server: op.Server}
@@ -186,19 +209,25 @@ func (cl *port) Try(op clients.Operation) clients.Answer {
 	}
 	function := clients.FunctionOf(op.Kind)
 	s, calledAt := c.servers[answer.Server], c.Now()
-	got := cl.ask(request{Server: answer.Server, Function: function, Input: op.Input})
+	if op.Kind == checker.Do {
+		cl.beginOwn(op.ID)
+	}
+	got := cl.ask(request{Server: answer.Server, Function: function, Input: op.Input, Encoded: cl.own.encoded})
 	if !got.Failed {
 		s.update(func() { s.answeredAt = max(s.answeredAt, calledAt) })
 	}
 	switch answer.Output = got.Output; {
 	case got.Lacking:
 		c.Fail(rules.ContractProgram, "Program.Connect returned a Connection without "+function)
-	case got.NotSent || got.Failed && op.Kind == checker.Get:
+	case got.NotSent || got.Refused || got.Failed && op.Kind == checker.Get:
 		answer.Outcome = checker.NeverHappened
 	case got.Failed:
 		answer.Outcome = checker.Unknown
 	}
 	cl.Sleep(0) // Several replies may have come in one step.
+	if op.Kind == checker.Do {
+		cl.endOwn(op.ID, got, &answer)
+	}
 	if got.Failed && op.Server == clients.AnyServer && !cl.stays {
 		if cl.server = c.NextAfter(cl.server, 1); !c.hasStarted(cl.server) {
 			cl.server = 0
@@ -219,6 +248,14 @@ func (cl *port) putFirstKey(server int) (ok bool) {
 	return ok
 }
 
+// SetHabits sets the pauses of the busy clients in percent of the usual ones, and [clients.Habits.Deletes].
+func (c *Programs) SetHabits(pauses, deletes int) {
+	c.pool.SetHabits(func(h *clients.Habits) {
+		h.ShortestPause = h.ShortestPause * time.Duration(pauses) / 100
+		h.LongestPause, h.Deletes = h.LongestPause*time.Duration(pauses)/100, deletes
+	})
+}
+
 // StartBusyClients starts n clients that read and write until the faults stop.
 //
 // Each server has a client that stays with it and waits long, so a server that is cut off or paused gets requests. The
@@ -228,6 +265,7 @@ func (c *Programs) StartBusyClients(n int) {
 	for i := range n {
 		cl := c.newClient(0)
 		cl.server, cl.stays, cl.isBusy, c.evidence.hasBusy = i/2%c.Size(), i%2 == 1, true, true
+		cl.own.isOnly = i%4 >= 2
 		if cl.timeout = cl.Between(c.timing.Election/20, c.timing.Election/5); cl.stays {
 			cl.timeout = cl.Between(c.timing.Election/5, 3*c.timing.Election/2)
 		}

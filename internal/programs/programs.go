@@ -4,11 +4,14 @@ import (
 	"cmp"
 	"fmt"
 	"runtime"
+	"runtime/debug"
 	"slices"
 	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"github.com/anishathalye/porcupine"
 
 	"github.com/raftcheck/raftcheck/checker"
 	"github.com/raftcheck/raftcheck/internal/clients"
@@ -40,6 +43,9 @@ type Programs struct {
 	machines *machine.Cluster
 	servers  []*server
 	requests requests
+	operator operator
+	watches  watches
+	model    model
 	keys     *clients.Keys
 	asker    *port // asks for the leader; nil before the first question
 	hasty    *port // or nil
@@ -61,9 +67,13 @@ type server struct {
 	machine  *machine.Machine
 	instance atomic.Pointer[sim.Instance] // the latest one, or nil
 	patient  *port                        // or nil
+	admin    *port                        // or nil
 
 	mu          sync.Mutex
 	binary      string
+	oldStarts   int  // with earlier disks
+	isJoining   bool // see [raftiface.Node.Joining]
+	mayExit     bool // It may not be a member.
 	isStopping  bool // after SIGTERM
 	isKilled    bool // The latest process ends without a loss of power.
 	hasExited   bool // The latest process has ended by itself.
@@ -88,6 +98,7 @@ func Run(t *testing.T, config sim.Config, p Setup, scenario func(c *Programs)) *
 	if config.Limits.Memory > 0 { // The disks are in this process, and the servers are not.
 		config.Limits.Memory += 2 * config.Replicas * machine.DiskMemory >> 20 // Half of the limit is for garbage.
 	}
+	members := raftiface.AllVoters(cmp.Or(config.Members, config.Replicas)).Voters
 	if p.Joins {
 		config.Members = 1
 	}
@@ -105,14 +116,15 @@ func Run(t *testing.T, config sim.Config, p Setup, scenario func(c *Programs)) *
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))
 
 	c := &Programs{config: config, timing: p.Timing.WithDefaults(), program: p, machines: machines}
-	c.evidence.written = map[string]bool{}
+	c.evidence.written, c.operator.members, c.operator.size = map[string]bool{}, members, len(members)
+	c.model.values = map[int]porcupine.Operation{}
 	c.keys = clients.NewKeys("k", keysInUse, writesPerKey)
 	all := raftiface.AllVoters(config.Replicas).Voters
 	c.Sim = sim.New(config, sim.System{
 		Rules: rules.Config{Groups: [][]int{all}, Clients: 1, Compacts: true, Bytes: true}, IsSupervised: true,
 		Begin: c.begin, Boot: c.boot, Monitor: c.monitor, Observe: c.observe, FindLeaders: c.findLeaders,
-		StandStill: c.standStill,
-		Settle:     c.settle, History: func() checker.History { return c.pool.Recorder.History() }, Explain: c.explain,
+		StandStill: c.standStill, Check: c.check,
+		Settle: c.settle, History: func() checker.History { return c.pool.Recorder.History() }, Explain: c.explain,
 	})
 	c.pool = clients.NewPool(c.Sim, clients.Habits{
 		ShortestPause: 2 * time.Millisecond, LongestPause: c.timing.Election / 8, ErrorPause: errorPause,
@@ -124,6 +136,9 @@ func Run(t *testing.T, config sim.Config, p Setup, scenario func(c *Programs)) *
 			binary = cmp.Or(p.Binaries.From, binary)
 		}
 		c.servers = append(c.servers, &server{machine: machines.Machine(i), binary: binary, count: func() {}})
+	}
+	for _, i := range c.Others(members...) {
+		c.SetRetired(i, true)
 	}
 	r := c.Sim.Run(t, func() { scenario(c) })
 	if !r.Abandoned {
@@ -223,17 +238,17 @@ func restartDelay(exits int) time.Duration { return time.Second << min(max(0, ex
 
 // exited handles a process that has ended by itself.
 func (c *Programs) exited(in *sim.Instance, exit machine.Exit) {
-	s, wasAsked, exits := c.servers[in.Node], false, 0
+	s, wasAsked, mayExit, exits := c.servers[in.Node], false, false, 0
 	s.update(func() {
 		if wasAsked = s.isStopping; wasAsked || c.Now()-s.startedAt > c.timing.Election {
 			s.exits = 0
 		}
 		s.exits++
-		exits = s.exits
+		exits, mayExit = s.exits, s.mayExit
 	})
-	isExcused := exit.DiskFailed || exit.Crash == "" && (wasAsked || c.program.Supervised)
+	isExcused := exit.DiskFailed || exit.Crash == "" && (wasAsked || mayExit || c.program.Supervised)
 	if c.isInit(in) {
-		isExcused = exit.Status == 0
+		isExcused = exit.Status == 0 || exit.DiskFailed || wasAsked && exit.Crash == ""
 	}
 	if c.noteExit(in.Node, exit); exit.Err != nil || exit.Hung || exit.Killed || !isExcused {
 		c.reportRecovery(in.Node) // Only the first failure counts.
@@ -247,14 +262,14 @@ func (c *Programs) exited(in *sim.Instance, exit machine.Exit) {
 	}
 	c.Note("server %d exits with status %d", in.Node, exit.Status)
 	if c.isInit(in) {
-		s.update(func() { s.isKilled, s.exits = true, 0 })
+		s.update(func() { s.isKilled, s.exits, s.hasExited = true, 0, exit.Status == 0 })
 		in.End()
 		return
 	}
 	c.killOrReboot(in)
 	if !wasAsked {
 		c.Network().AfterAs(uint64(in.Node), restartDelay(exits), func() {
-			if c.servers[in.Node].instance.Load() == in && !c.HasEnded() && !c.IsStopping() {
+			if c.servers[in.Node].instance.Load() == in && !c.IsRetired(in.Node) && !c.HasEnded() && !c.IsStopping() {
 				c.Note("the supervisor restarts server %d", in.Node)
 				c.Guard(func() { c.Boot(in.Node) })
 			}
@@ -276,6 +291,7 @@ func (c *Programs) settle() {
 	c.WaitForScenario()
 	c.BeginSettling("servers")
 	c.repairMachines(nil)
+	c.awaitOperator()
 	c.pool.Stop()()
 	client := c.newClient(usualTimeout)
 	c.awaitAll(client)
@@ -286,8 +302,50 @@ func (c *Programs) settle() {
 				clients.FunctionOf(op.Input.Kind), c.patience()))
 		}
 	}
-	if c.readBack(client, c.keysAt); !c.isAnsweredByAll {
+	c.proveOwn(client)
+	c.readBack(client, c.keysAt)
+	c.watchAll(client)
+	if c.proveAdmin(); !c.isAnsweredByAll {
 		c.notes = append(c.notes, "some servers did not answer reads before the faults, so the last reads asked "+
 			"only a server that answered")
 	}
+}
+
+// check implements [sim.System.Check]. Known issues may excuse some rules, so a violation of another one comes first.
+func (c *Programs) check(r *rules.Result) {
+	defer func() {
+		if v := recover(); v != nil {
+			fact := fmt.Sprint("the check of the history panicked: ", v)
+			r.Failure = &rules.Failure{Property: rules.Harness, What: []string{fact}, Detail: string(debug.Stack())}
+		}
+	}()
+	found := slices.Concat(checkWatches(r.History), c.checkModel(r))
+	isKnown := func(f *rules.Failure) bool {
+		return slices.ContainsFunc(c.program.Known, func(k raftiface.KnownIssue) bool {
+			return k.Property == string(f.Property)
+		})
+	}
+	isSafety := func(f *rules.Failure) bool { return f.Property.Class() == rules.Safety }
+	for _, v := range found {
+		before, f := r.Failure, &v.Failure
+		switch {
+		case before == nil:
+		case !isKnown(f) && (isKnown(before) || isSafety(f) && !isSafety(before)):
+			f.Context = append(f.Context, "the run also failed with: "+before.String())
+		default:
+			before.Context = append(before.Context, "the run also failed with: "+rules.Headline(f.Property, "", f.At))
+			continue
+		}
+		r.Failure, r.Check.Contradiction, r.Check.Key = f, v.contradiction, ""
+	}
+}
+
+// A violation is a failure that the history shows.
+type violation struct {
+	rules.Failure
+	contradiction *checker.Contradiction // or nil
+}
+
+func violationOf(p rules.Property, c *checker.Contradiction) violation {
+	return violation{rules.Failure{Property: p, Anomaly: string(c.Anomaly), At: c.At, What: []string{c.String()}}, c}
 }

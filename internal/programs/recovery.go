@@ -43,7 +43,7 @@ func (c *Programs) noteExit(server int, exit machine.Exit) {
 	defer s.mu.Unlock()
 	s.hasExited, s.recovery.failure = true, nil
 	isOwn := f.Property == rules.ServerError && !f.External || f.Property == rules.NoPanic
-	if !isOwn || exit.DiskFailed || s.isStopping || s.recovery.after == "" || !c.isStarting(s) {
+	if !isOwn || exit.DiskFailed || s.isStopping || s.mayExit || s.recovery.after == "" || !c.isStarting(s) {
 		return
 	}
 	f.Anomaly = "does not start after " + s.recovery.after

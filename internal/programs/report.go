@@ -133,7 +133,7 @@ func (c *Programs) failureOfLiveness(what string) rules.Failure {
 		exits := 0
 		if s.update(func() { exits = s.exits }); exits > 1 && c.Now()-s.startedAt < 2*restartDelay(exits) {
 			f.Causes = append(f.Causes, fmt.Sprintf("server %d has exited after each of its last %d starts", i, exits))
-		} else if c.hasStarted(i) && !c.IsUp(i) {
+		} else if c.hasStarted(i) && !c.IsUp(i) && !c.IsRetired(i) {
 			f.Causes = append(f.Causes, fmt.Sprintf("server %d is not running", i))
 		}
 	}
@@ -189,16 +189,30 @@ func (c *Programs) suspects(r *rules.Result) (from, to time.Duration, servers []
 		return failed.since, r.Failure.At, []int{failed.server}
 	}
 	wrong := r.Check.Contradiction
-	if r.Failure.Property != rules.Linearizability || wrong == nil {
+	if !isOfHistory(r) {
 		return 0, r.Failure.At, c.Others()
 	}
 	for _, op := range wrong.Operations {
-		if op.Input.Kind != checker.Get {
+		if kind := op.Input.Kind; kind == checker.Watch {
+			servers = append(servers, op.Replica)
+		} else if kind != checker.Get && kind != checker.Do {
 			from = max(from, op.Call)
 		}
 	}
+	if r.Check.Verdict != checker.Illegal || r.Failure.Property != rules.Linearizability {
+		if servers == nil {
+			servers = c.Others()
+		}
+		return from, wrong.At, slices.Compact(slices.Sorted(slices.Values(servers)))
+	}
 	last := wrong.Operations[len(wrong.Operations)-1]
 	return from, max(last.Call, last.Return), []int{last.Replica}
+}
+
+// isOfHistory reports whether the failure is the contradiction in the history.
+func isOfHistory(r *rules.Result) bool {
+	wrong := r.Check.Contradiction
+	return wrong != nil && (r.Failure.Property == rules.Linearizability || r.Failure.At == wrong.At)
 }
 
 // explainLosses names what the power losses before a failure have destroyed. After a wrong answer, these are the first
@@ -237,7 +251,7 @@ func (c *Programs) explainLosses(r *rules.Result) (e rules.Explanation) {
 
 // explainLogs quotes what the servers printed just before a wrong answer, or before the run gave up.
 func (c *Programs) explainLogs(r *rules.Result) (e rules.Explanation) {
-	if p := r.Failure.Property; p != rules.Linearizability && p != rules.ServiceLiveness {
+	if !isOfHistory(r) && r.Failure.Property != rules.ServiceLiveness {
 		return e
 	}
 	_, to, servers := c.suspects(r)

@@ -117,20 +117,23 @@ func (c *Programs) Rest() {
 // keysAt returns the keys of the history that a client reads at a server in the end. Fresh keys may be thousands, so
 // each server gets a share of them.
 func (c *Programs) keysAt(server int) []string {
-	fresh := 0
+	fresh, members := 0, c.members()
 	return slices.DeleteFunc(c.pool.Keys(), func(key string) bool {
 		if !isFresh(key) || server == clients.AnyServer {
 			return false
 		}
 		fresh++
-		return fresh%c.Size() != server
+		return members[fresh%len(members)] != server
 	})
 }
 
 // readBack reads keys from each server, and compares the own copies. No fault may be in effect, and no other client may
 // write these keys.
 func (c *Programs) readBack(client *port, keysAt func(server int) []string) {
-	servers := c.Others()
+	if !client.Has(checker.Get) {
+		return
+	}
+	servers := c.members()
 	if !c.isAnsweredByAll {
 		servers = []int{clients.AnyServer}
 	}

@@ -30,6 +30,8 @@ const (
 	join     = "Join"
 	getLocal = "GetLocal"
 	setUp    = "SetUp"
+	leave    = "Leave"
+	admin    = "Admin"
 )
 
 // A request asks a client to call a function of its connection once.
@@ -38,29 +40,36 @@ type request struct {
 	Client, Server int // Each pair has its own connection.
 	Function       string
 	Input          checker.Input `json:",omitzero"`  // of an operation
-	Joiner         int           `json:",omitempty"` // of Join
-	Servers        int
+	Encoded        []byte        `json:",omitempty"` // the input of Do
+	Other          int           `json:",omitempty"` // the server of Join and Leave
+	Name           string        `json:",omitempty"` // of an operation of the administrator
+	Position       int64         `json:",omitempty"` // of that operation, or of a watch
+	Members        []int
 	Timeout        time.Duration
 }
 
 // A reply is the result of a request.
 type reply struct {
 	ID       int
-	Output   checker.Output `json:",omitzero"`
-	IsLeader bool           `json:",omitempty"`
-	Failed   bool           `json:",omitempty"`
-	Error    string         `json:",omitempty"`
-	Lacking  bool           `json:",omitempty"` // The connection lacks the function.
-	NotSent  bool           `json:",omitempty"` // Connect failed.
-	Ended    bool           `json:",omitempty"` // The function has ended its goroutine.
+	Output   checker.Output    `json:",omitzero"`
+	Encoded  []byte            `json:",omitempty"` // the output of Do
+	Mistake  string            `json:",omitempty"` // in that output
+	Change   *raftiface.Change `json:",omitempty"` // of a watch, which goes on
+	IsLeader bool              `json:",omitempty"`
+	Failed   bool              `json:",omitempty"`
+	Error    string            `json:",omitempty"`
+	Lacking  bool              `json:",omitempty"` // The connection lacks the function.
+	NotSent  bool              `json:",omitempty"` // Connect failed.
+	Refused  bool              `json:",omitempty"` // The error is [raftiface.ErrRefused].
+	Ended    bool              `json:",omitempty"` // The function has ended its goroutine.
 	// Kinds are the operations of the connection. It is nil if the request has failed, or has not used a connection.
 	Kinds []checker.Kind `json:",omitempty"`
 }
 
-// nodeOf describes a server of a cluster.
-func nodeOf(number, servers int) raftiface.Node {
+// nodeOf describes a server, and the members of its cluster.
+func nodeOf(number int, members []int) raftiface.Node {
 	n := raftiface.Node{Number: number, Host: machine.Host(number)}
-	for i := range servers {
+	for _, i := range (raftiface.Membership{Voters: members}).WithVoter(number).Voters {
 		n.Hosts = append(n.Hosts, machine.Host(i))
 	}
 	return n
@@ -69,7 +78,8 @@ func nodeOf(number, servers int) raftiface.Node {
 // ServeClients executes the requests of the test. It runs in the process of the clients, and does not return.
 func ServeClients(p raftiface.Program) {
 	control := os.NewFile(protocol.Control, "control")
-	all := &connections{connect: p.Connect, idle: map[[2]int]*raftiface.Connection{}}
+	send := func(r reply) { json.NewEncoder(control).Encode(r) }
+	all := &connections{program: p, send: send, idle: map[[2]int]*raftiface.Connection{}}
 	for lines := bufio.NewReader(control); ; {
 		var r request
 		line, err := lines.ReadBytes('\n')
@@ -80,10 +90,10 @@ func ServeClients(p raftiface.Program) {
 			hasReturned := false
 			defer func() {
 				if !hasReturned { // After a panic, the process ends before the time has passed.
-					time.AfterFunc(1, func() { json.NewEncoder(control).Encode(reply{ID: r.ID, Ended: true}) })
+					time.AfterFunc(1, func() { send(reply{ID: r.ID, Ended: true}) })
 				}
 			}()
-			json.NewEncoder(control).Encode(all.execute(r))
+			send(all.execute(r))
 			hasReturned = true
 		}()
 	}
@@ -91,7 +101,8 @@ func ServeClients(p raftiface.Program) {
 
 // connections are those of all clients.
 type connections struct {
-	connect func(context.Context, raftiface.Node) (raftiface.Connection, error)
+	program raftiface.Program
+	send    func(reply)
 	mu      sync.Mutex
 	idle    map[[2]int]*raftiface.Connection // by client and server
 
@@ -114,18 +125,26 @@ func (c *connections) execute(r request) reply {
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), r.Timeout)
 	defer cancel()
+	server := nodeOf(r.Server, r.Members)
+	if r.Function == admin {
+		if err := c.program.Admin[r.Name](ctx, server, r.Position); err != nil {
+			return reply{ID: r.ID, Failed: true, Error: shorten(err.Error())}
+		}
+		return reply{ID: r.ID}
+	}
 	conn := c.swap(r, nil)
 	if conn == nil {
-		made, err := c.connect(ctx, nodeOf(r.Server, r.Servers))
+		made, err := c.program.Connect(ctx, server)
 		if err != nil {
 			return reply{ID: r.ID, Failed: true, NotSent: true, Error: "Connect: " + err.Error()}
 		}
 		conn = &made
 		c.lacksIsLeader.Store(made.IsLeader == nil)
 	}
-	result, err := perform(ctx, conn, r)
+	result, err := c.perform(ctx, conn, r)
 	if err != nil {
 		result = reply{ID: r.ID, Failed: true, Error: shorten(err.Error())}
+		result.Refused = errors.Is(err, raftiface.ErrRefused)
 	}
 	if err == nil || conn.Close == nil {
 		conn = c.swap(r, conn) // The test has made another one if this call came back late.
@@ -136,9 +155,12 @@ func (c *connections) execute(r request) reply {
 	return result
 }
 
-func perform(ctx context.Context, conn *raftiface.Connection, r request) (result reply, err error) {
+func (c *connections) perform(ctx context.Context, conn *raftiface.Connection, r request) (result reply, err error) {
 	calls := clients.CallsOfConnection(*conn)
 	result.ID, result.Kinds = r.ID, slices.Sorted(maps.Keys(calls))
+	if conn.Watch != nil {
+		result.Kinds = append(result.Kinds, checker.Watch)
+	}
 	switch call := calls[r.Input.Kind]; {
 	case call != nil:
 		r.Input.Value, r.Input.Expect = expand(r.Input.Value), expand(r.Input.Expect)
@@ -148,7 +170,19 @@ func perform(ctx context.Context, conn *raftiface.Connection, r request) (result
 	case r.Function == getLocal && conn.GetLocal != nil:
 		result.Output.Value, err = conn.GetLocal(ctx, r.Input.Key)
 	case r.Function == join && conn.Join != nil:
-		err = conn.Join(ctx, nodeOf(r.Joiner, r.Servers))
+		err = conn.Join(ctx, nodeOf(r.Other, r.Members))
+	case r.Function == leave && conn.Leave != nil:
+		err = conn.Leave(ctx, nodeOf(r.Other, r.Members))
+	case r.Input.Kind == checker.Do && conn.Do != nil:
+		result.Encoded, result.Mistake, err = do(ctx, conn, r.Encoded)
+	case r.Input.Kind == checker.Watch && conn.Watch != nil:
+		err = conn.Watch(ctx, r.Position, func(change raftiface.Change) {
+			change.Value = abridge(change.Value)
+			c.send(reply{ID: r.ID, Change: &change})
+		})
+		if ctx.Err() != nil { // Each watch ends in this way.
+			err = nil
+		}
 	case r.Function == setUp && conn.SetUp != nil:
 		err = conn.SetUp(ctx)
 	default:

@@ -23,12 +23,12 @@ func (c *Programs) begin() {
 	c.startClients()
 	client := c.newClient(usualTimeout)
 	var lastStart time.Duration
-	for i := range c.servers {
+	for i := range c.operator.size {
 		c.initialize(i)
 		c.SleepBriefly()
 		c.Boot(i)
 		lastStart = c.Now()
-		if c.program.Joins && i == 0 || !c.program.Joins && i == c.Size()-1 {
+		if c.program.Joins && i == 0 || !c.program.Joins && i == c.operator.size-1 {
 			c.setUp()
 		}
 		if c.program.Joins {
@@ -38,24 +38,24 @@ func (c *Programs) begin() {
 	c.awaitReplication(client, c.awaitFirstWrite(client, "after the servers started"))
 	c.hasFormed.Store(true)
 	c.formation = c.Now() - lastStart
-	if c.program.Joins { // Some programs let a new server vote only after it has been healthy for about ten seconds.
-		c.Sleep(3 * c.timing.Election)
+	if c.program.Joins {
+		c.Sleep(votesWithin * c.timing.Election)
 	}
 	answered := map[int]bool{}
 	c.isAnsweredByAll = client.Retry(c.timing.Election, func() bool {
-		for i := range c.servers {
+		for _, i := range c.members() {
 			if !answered[i] {
 				_, answered[i] = client.GetFrom(i, firstKey)
 			}
 		}
-		return !slices.ContainsFunc(c.Others(), func(i int) bool { return !answered[i] })
+		return !slices.ContainsFunc(c.members(), func(i int) bool { return !answered[i] })
 	})
 }
 
-// initialize runs the command of [raftiface.Program.Init] to its end.
-func (c *Programs) initialize(server int) {
+// initialize runs the command of [raftiface.Program.Init]. It returns false if a fault has ended the command.
+func (c *Programs) initialize(server int) (ok bool) {
 	if c.program.Init == nil {
-		return
+		return true
 	}
 	c.SleepBriefly()
 	c.Boot(server)
@@ -65,10 +65,19 @@ func (c *Programs) initialize(server int) {
 			c.describeStart(server), quoteLog(fmt.Sprint("server ", server), c.lastLines(server, c.Now())))
 	}
 	s.machine.SyncDisk()
+	s.update(func() { ok = s.hasExited })
+	return ok
 }
 
 // isInit reports whether an instance runs the command of [raftiface.Program.Init].
-func (c *Programs) isInit(in *sim.Instance) bool { return c.program.Init != nil && in.Start == 1 }
+func (c *Programs) isInit(in *sim.Instance) bool { return c.program.Init != nil && c.startOf(in) == 1 }
+
+// startOf returns the number of an instance among those with the present disk, from 1.
+func (c *Programs) startOf(in *sim.Instance) (start int) {
+	s := c.servers[in.Node]
+	s.update(func() { start = in.Start - s.oldStarts })
+	return start
+}
 
 // setUp calls [raftiface.Connection.SetUp] at the running servers in turn, until it succeeds.
 func (c *Programs) setUp() {
@@ -85,6 +94,10 @@ func (c *Programs) setUp() {
 	})
 	if got.NotSent {
 		function = "Connect"
+	}
+	if len(got.Kinds) > 0 && !client.Has(checker.Put) && c.program.Draw != nil {
+		c.Fail(rules.ContractProgram,
+			fmt.Sprintf("Program.Connect returned a Connection with %v, but without Put", got.Kinds))
 	}
 	if !isDone {
 		c.failLiveness(fmt.Sprintf("%s has failed for %v after the servers started", function, c.patience()))
@@ -103,8 +116,9 @@ func (c *Programs) commandOf(in *sim.Instance) (command machine.Command) {
 			c.FailWith(f)
 		}
 	}()
-	node := nodeOf(in.Node, c.Size())
-	node.Restarted = in.Start > 2 || in.Start == 2 && c.program.Init == nil
+	node, start, s := nodeOf(in.Node, c.members()), c.startOf(in), c.servers[in.Node]
+	node.Restarted = start > 2 || start == 2 && c.program.Init == nil
+	s.update(func() { node.Joining = s.isJoining || c.program.Joins && in.Node > 0 })
 	args := c.program.Args
 	if c.isInit(in) {
 		args = c.program.Init
@@ -113,7 +127,7 @@ func (c *Programs) commandOf(in *sim.Instance) (command machine.Command) {
 	if c.program.Env != nil {
 		command.Env = c.program.Env(node)
 	}
-	if c.program.Files != nil && in.Start == 1 {
+	if c.program.Files != nil && start == 1 {
 		command.Files = c.program.Files(node)
 	}
 	return command
@@ -127,7 +141,7 @@ func (c *Programs) awaitJoin(client *port, server int) {
 	var got reply
 	if server > 0 {
 		joined := client.Retry(c.patience(), func() bool {
-			got = client.ask(request{Function: join, Joiner: server})
+			got = client.ask(request{Function: join, Other: server})
 			return !got.Failed
 		})
 		if !joined {
@@ -159,7 +173,7 @@ func (c *Programs) observe(e trace.Event) {
 func (c *Programs) awaitReplication(client *port, since time.Duration) {
 	var silent []int
 	areAllMembers := func() bool {
-		silent = slices.DeleteFunc(c.Others(), func(i int) (hasHeard bool) {
+		silent = slices.DeleteFunc(c.members(), func(i int) (hasHeard bool) {
 			c.servers[i].update(func() { hasHeard = c.servers[i].heardAt > since })
 			return hasHeard
 		})
@@ -257,9 +271,21 @@ func (c *Programs) awaitFirstWrite(client *port, when string) (began time.Durati
 	switch {
 	case !wasRead:
 		c.checkGetOfMissingKey(client)
-		c.failLiveness(fmt.Sprintf("no server has answered a read within %v %s", c.patience(), when))
+		c.failLiveness(fmt.Sprintf("no server has answered %s within %v %s",
+			client.describeRead(""), c.patience(), when))
 	case !written:
 		c.failLiveness(fmt.Sprintf("no server has accepted a write within %v %s", c.patience(), when))
 	}
 	return began
+}
+
+// describeRead names the read of a key, or of any key if it is "". A service without Get has got another operation.
+func (cl *port) describeRead(key string) string {
+	switch {
+	case !cl.Has(checker.Get) && (cl.Has(checker.Watch) || cl.c.program.Draw != nil):
+		return "an operation"
+	case key == "":
+		return "a read"
+	}
+	return "a read of key " + key
 }

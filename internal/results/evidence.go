@@ -112,12 +112,30 @@ func describeProgram(e rules.ProgramEvidence) []string {
 	if e.Snapshots > 0 {
 		snapshots = count(e.Snapshots, "message") + " with a snapshot"
 	}
-	return []string{
+	var further []string
+	if e.Watched > 0 {
+		further = append(further, "watches delivered "+count(e.Watched, "change"))
+	}
+	if e.Joined+e.Left > 0 {
+		further = append(further, fmt.Sprintf("%s left, and %d joined", count(e.Left, "member"), e.Joined))
+	}
+	for _, name := range slices.Sorted(maps.Keys(e.Admin)) {
+		if n := e.Admin[name]; n == 0 {
+			further = append(further, name+" NEVER succeeded")
+		} else {
+			further = append(further, name+" succeeded "+count(n, "time"))
+		}
+	}
+	lines := []string{
 		fmt.Sprintf("%s acknowledged during faults, and %d between them; up to %s, and values of up to %s",
 			count(e.WritesInFaults, "write"), e.WritesBetween, count(e.MostKeys, "key"), count(e.LargestValue, "byte")),
 		fmt.Sprintf("a server was away %s while the others had to serve; %s; %s",
 			count(e.Absences, "time"), snapshots, copies),
 	}
+	if further != nil {
+		lines = append(lines, strings.Join(further, "; "))
+	}
+	return lines
 }
 
 func (e Evidence) seeds() string {

@@ -1,5 +1,7 @@
 package rules
 
+import "github.com/raftcheck/raftcheck/checker"
+
 // A Class says how severe the violation of a property is.
 type Class string
 
@@ -58,6 +60,16 @@ const (
 	CommitQuorum        Property = "Commit Quorum"
 	PersistBeforeReply  Property = "Persist Before Reply"
 	ElectionTimeout     Property = "Election Timeout"
+)
+
+// Properties of the watches of a whole program.
+const (
+	WatchStart        = Property(checker.WatchStart)
+	WatchOrder        = Property(checker.WatchOrder)
+	WatchCompleteness = Property(checker.WatchCompleteness)
+	WatchAgreement    = Property(checker.WatchAgreement)
+	WriteOnce         = Property(checker.WriteOnce)
+	LoggedWrites      = Property(checker.LoggedWrites)
 )
 
 // Properties that scenarios, clients and the simulator check.
@@ -158,6 +170,13 @@ var properties = map[Property]struct {
 	RecoveredData:  {Safety, "what a store returns after a kill must survive a later power loss"},
 	StoreError:     {Contract, "a store returned an error, although no system call of its process had failed"},
 	UnseenWrite:    {NoVerdict, "raftcheck did not see a write of the store, so it cannot test this store"},
+
+	WatchStart:        {Safety, "a watch must deliver nothing before the position at which it begins"},
+	WatchOrder:        {Safety, "a watch must go forward, and deliver each change once"},
+	WatchCompleteness: {Safety, "a watch must not skip a change"},
+	WatchAgreement:    {Safety, "all watches must show the same changes at a position"},
+	WriteOnce:         {Safety, "a write must have one position in the log"},
+	LoggedWrites:      {Safety, "the log must have the acknowledged writes in their order, and no others"},
 
 	Linearizability: {Safety,
 		"clients must get results as if each operation took effect at one moment between its call and its return"},

@@ -2,6 +2,7 @@ package rules
 
 import (
 	"fmt"
+	"maps"
 	"runtime/debug"
 	"slices"
 	"time"
@@ -181,13 +182,28 @@ type ProgramEvidence struct {
 	// MostKeys is the highest number of keys that a run has written, and LargestValue the most bytes of one write.
 	MostKeys     int `json:"most_keys"`
 	LargestValue int `json:"largest_value"`
+	// Watched counts the changes that watches have delivered.
+	Watched int `json:"watched,omitempty"`
+	// Joined and Left count the changes of members.
+	Joined int `json:"joined,omitempty"`
+	Left   int `json:"left,omitempty"`
+	// Admin says how often each operation of the administrator has succeeded.
+	Admin map[string]int `json:"admin,omitempty"`
 }
 
 // Plus returns the sum of two runs.
 func (e ProgramEvidence) Plus(other ProgramEvidence) ProgramEvidence {
+	admin := maps.Clone(e.Admin)
+	for name, n := range other.Admin {
+		if admin == nil {
+			admin = map[string]int{}
+		}
+		admin[name] += n
+	}
 	return ProgramEvidence{
 		e.WritesInFaults + other.WritesInFaults, e.WritesBetween + other.WritesBetween,
 		e.Absences + other.Absences, e.Compared + other.Compared, e.Snapshots + other.Snapshots,
 		max(e.MostKeys, other.MostKeys), max(e.LargestValue, other.LargestValue),
+		e.Watched + other.Watched, e.Joined + other.Joined, e.Left + other.Left, admin,
 	}
 }

@@ -25,6 +25,14 @@ type Subject interface {
 	CanOmit() bool
 }
 
+// Size returns the size that the subject must support. For a whole program, a spare machine does not count.
+func (sc Scenario) Size() int {
+	if sc.Program != nil && sc.Members > 0 {
+		return sc.Members
+	}
+	return sc.Replicas
+}
+
 // sized returns a config with the cluster of a scenario.
 func (sc Scenario) sized(config sim.Config) sim.Config {
 	config.Replicas, config.Members = sc.Replicas, sc.Members

@@ -41,11 +41,15 @@ const (
 	SlowService Kind = "slow-service" // delays the service of a Replica by For at each message; "0s" reverts it
 	Compact     Kind = "compact"      // lets the service of a Replica take a snapshot every Count indexes
 	Transfer    Kind = "transfer"     // asks the leader to transfer its leadership to a Replica
-	Join        Kind = "join"         // asks the leader to make a Replica a voter
 	Learn       Kind = "learn"        // asks the leader to make a Replica a learner
-	Remove      Kind = "remove"       // asks the leader to remove a Replica
 	Change      Kind = "change"       // asks the leader for a configuration: Groups has the voters and the learners
 	Propose     Kind = "propose"      // starts Count commands of at least Kilobytes KB on a Replica, leader or not
+)
+
+// These kinds are for Rafts and whole programs. A Raft's leader is asked once. A program is asked until it succeeds.
+const (
+	Join   Kind = "join"   // makes a Replica a voter; a server of a program begins with an empty disk
+	Remove Kind = "remove" // removes a Replica from the members
 )
 
 // These kinds are for Rafts and services.
@@ -62,6 +66,8 @@ const CutOffClient Kind = "cut-off-client"
 // Stall delays locks by up to For, until the next Stall.
 const (
 	Kill        Kind = "kill"         // ends the process of a Replica like kill -9
+	Destroy     Kind = "destroy"      // ends a Replica for ever, and removes it from the members
+	Admin       Kind = "admin"        // starts the operation of the administrator with this Name on a Replica
 	Upgrade     Kind = "upgrade"      // gives a Replica the main version, from its next start on
 	BeforeWrite Kind = "before-write" // crashes a Replica just before its Count-th change of a file from now
 	Reset       Kind = "reset"        // resets the connections of a Replica
@@ -101,6 +107,7 @@ func (a Action) validate(subject Subject, replicas int) error {
 		has, required bool
 	}{
 		{"replica", a.Replica != nil, v.replica},
+		{"name", a.Name != "", a.Do == Admin},
 		{"from", a.From != nil, v.link},
 		{"to", a.To != nil, v.link},
 		{"groups", a.Groups != nil, v.groups},

@@ -21,11 +21,12 @@ var slow = pace{
 
 // A family is a scenario with some kinds of faults. So the name of a failing scenario points to the cause.
 type family struct {
-	name, claim string
-	faults      []fault
-	isOfNetwork bool // The faults mean nothing to a single server.
-	isOfClocks  bool
-	seeds       int // if more than usual
+	name, claim   string
+	faults        []fault
+	isOfNetwork   bool // The faults mean nothing to a single server.
+	isOfClocks    bool
+	endsProcesses bool
+	seeds         int // if more than usual
 }
 
 var families = []family{
@@ -50,11 +51,12 @@ var families = []family{
 		},
 	},
 	{
-		name: "Restarts", claim: "Acknowledged writes survive kill -9 and SIGTERM.",
+		name: "Restarts", claim: "Acknowledged writes survive kill -9 and SIGTERM.", endsProcesses: true,
 		faults: []fault{(*generator).kill, (*generator).kill, (*generator).shutdown},
 	},
 	{
 		name: "PowerLosses", claim: "Acknowledged writes survive a power loss at any write or sync.", seeds: 6,
+		endsProcesses: true,
 		faults: []fault{
 			(*generator).crashSome, (*generator).losePowerAtWrite, (*generator).crashAroundSave,
 			(*generator).losePowerAtAck, (*generator).losePowerAtAck, (*generator).flap,
@@ -79,7 +81,9 @@ func programGenerators(p raftiface.Program) (all []random) {
 	add := func(name, claim string, seeds int, lacks string, generate func(seed uint64) Schedule) {
 		all = append(all, random{scenario.Scenario{
 			Name: name, Claim: claim, Paper: "§8, Jepsen", Replicas: slices.Max(sizes), Seeds: seeds, Lacks: lacks,
-		}, Program, func(_ Subject, seed uint64, _ raftiface.Implementation) Schedule { return generate(seed) }})
+		}, Program, func(_ Subject, seed uint64, _ raftiface.Implementation) Schedule {
+			return generate(seed).withHabits(p, name)
+		}})
 	}
 	var allowed []family
 	for _, f := range families {
@@ -97,7 +101,7 @@ func programGenerators(p raftiface.Program) (all []random) {
 		}
 		add(f.name, f.claim, seeds, lacks, func(seed uint64) Schedule {
 			g := newProgramGenerator(p, seed, f.name, f.isOfNetwork)
-			return g.inTurn(f.faults)
+			return g.inTurn(g.sometimesStalled(f))
 		})
 	}
 	lacks := ""
@@ -106,11 +110,21 @@ func programGenerators(p raftiface.Program) (all []random) {
 	}
 	add("CatchUp", "A server that has missed many writes gets them all, also if it is hit meanwhile.", 3, lacks,
 		func(seed uint64) Schedule { return newProgramGenerator(p, seed, "CatchUp", true).catchUp() })
+	if !p.Leaves {
+		lacks = "Program.Leaves"
+	}
+	add("Members", "Servers leave and join during faults. The new members then tolerate the loss of any minority.", 4,
+		lacks, func(seed uint64) Schedule { return newProgramGenerator(p, seed, "Members", true).members(allowed) })
+	if lacks = ""; len(p.Admin) == 0 {
+		lacks = "Program.Admin"
+	}
+	add(maintenance, "The operations of an administrator do no harm, even if a fault interrupts them.", 6, lacks,
+		func(seed uint64) Schedule { return newProgramGenerator(p, seed, maintenance, false).maintenance(p) })
 	if lacks = ""; p.From == "" {
 		lacks = "Program.From"
 	}
 	add("Upgrade", "The cluster keeps its data while one server after the other gets another version.", 3, lacks,
-		func(seed uint64) Schedule { return newProgramGenerator(p, seed, "Upgrade", false).upgrade() })
+		func(seed uint64) Schedule { return newProgramGenerator(p, seed, "Upgrade", false).upgrade(p.Leaves) })
 	add("Swarm", programClaim, 10, "",
 		func(seed uint64) Schedule { return newProgramGenerator(p, seed, "Swarm", false).swarm(allowed) })
 	add("Ambush", "Faults just after a write, a sync, a start or an election do no harm.", 3, "",
@@ -121,12 +135,8 @@ func programGenerators(p raftiface.Program) (all []random) {
 // newProgramGenerator chooses the size of the cluster. Consecutive seeds have each size in turn, the smallest cluster
 // with a majority first.
 func newProgramGenerator(p raftiface.Program, seed uint64, name string, needsNetwork bool) *generator {
-	var stream uint64
-	for _, letter := range name {
-		stream = 31*stream + uint64(letter)
-	}
 	impl := p.Implementation()
-	g := newGenerator(Program, seed, stream, impl)
+	g := newGenerator(Program, seed, streamOf(name), impl)
 	g.pace = slow
 	sizes := slices.DeleteFunc(slices.Sorted(slices.Values(impl.Sizes)), func(n int) bool { return n == 1 })
 	if len(sizes) == 0 || impl.Supports(1) && !needsNetwork {
@@ -135,12 +145,13 @@ func newProgramGenerator(p raftiface.Program, seed uint64, name string, needsNet
 	switch name {
 	case "Swarm":
 		sizes = append(sizes, sizes[0], sizes[0])
-	case "CatchUp": // Its runs are long, and need only one server that the others can spare.
+	case "CatchUp", "Members": // Their runs are long, and need only one server that the others can spare.
 		sizes = sizes[max(0, slices.IndexFunc(sizes, func(n int) bool { return n >= 3 })):][:1]
 	}
 	g.Replicas = sizes[(seed-1)%uint64(len(sizes))]
 	g.Clients, g.Length = max(4, 2*g.Replicas), g.span(20*time.Second, 20*time.Second)
 	switch { // Much data costs time, so few seeds have it. No other choice has these divisors.
+	case p.Draw != nil: // The model decides about the data.
 	case seed%7 == 3:
 		g.ValueBytes = cmp.Or(p.LargestValue, programs.MostValueBytes)
 		g.Machines.Link = 12_500 // 100 megabits
@@ -148,6 +159,13 @@ func newProgramGenerator(p raftiface.Program, seed uint64, name string, needsNet
 		g.add(0, Action{Do: Load, Count: 1100 + g.rand.IntN(2000), For: g.span(20*time.Second, 20*time.Second)})
 	}
 	return g
+}
+
+func streamOf(name string) (stream uint64) {
+	for _, letter := range name {
+		stream = 31*stream + uint64(letter)
+	}
+	return stream
 }
 
 // inTurn returns a schedule in which one fault follows the other. Each kind comes once before any comes again. A probe
@@ -224,10 +242,17 @@ func (g *generator) ambush(p raftiface.Program) Schedule {
 }
 
 // upgrade returns a schedule that gives one server after the other the main version, and then restarts them all.
-func (g *generator) upgrade() Schedule {
+// If the members can change, half of the larger clusters replace one on the way.
+func (g *generator) upgrade(canChange bool) Schedule {
 	g.Upgrades = true
-	at := g.span(2*time.Second, 4*time.Second)
-	for _, server := range g.rand.Perm(g.Replicas) {
+	at, order, changeAt := g.span(2*time.Second, 4*time.Second), g.rand.Perm(g.Replicas), -1
+	if canChange && g.Replicas >= 3 && g.Seed%2 == 1 {
+		g.Members, g.Replicas, changeAt = g.Replicas, g.Replicas+1, 1+g.rand.IntN(g.Replicas-1)
+	}
+	for i, server := range order {
+		if i == changeAt {
+			g.changeMembers(at, g.rand.IntN(waysToReplace))
+		}
 		g.addOn(at, Upgrade, Target(server))
 		g.addOn(at, Shutdown, Target(server))
 		at = g.probeAt(g.restartAll(at + g.span(100*time.Millisecond, 2*time.Second)))

@@ -13,7 +13,7 @@ func TestDefaultRunOfAProgramHasEachSize(t *testing.T) {
 	for _, sc := range programGenerators(raftiface.Program{}) {
 		var sizes []int
 		for seed := range uint64(sc.Seeds) {
-			sizes = append(sizes, sc.generate(Program, seed+1, raftiface.Implementation{}).Replicas)
+			sizes = append(sizes, sc.generate(Program, seed+1, raftiface.Implementation{}).Scenario().Size())
 		}
 		require.Contains(t, sizes, 3, sc.Name)
 		if slices.Contains([]string{"Restarts", "PowerLosses", "Disks", "Swarm"}, sc.Name) {
@@ -48,8 +48,8 @@ func TestClocksNeedPermission(t *testing.T) {
 		}
 		for seed := range uint64(50) {
 			s := sc.generate(Program, seed, raftiface.Implementation{})
-			require.False(t, s.does(Forward, Back, Speed, Upgrade), sc.Name)
+			require.False(t, s.does(Forward, Back, Speed, Upgrade, Join, Remove, Destroy, Admin), sc.Name)
 		}
 	}
-	require.Equal(t, []string{"Clocks", "Upgrade"}, lacking)
+	require.Equal(t, []string{"Clocks", "Members", "Maintenance", "Upgrade"}, lacking)
 }

@@ -145,10 +145,14 @@ func (d *reducer) fewerOperations() {
 	})
 }
 
-// fewerClients makes the values of a whole program short, and halves its busy clients.
+// fewerClients makes the values of a whole program short, removes its watchers, and halves its busy clients.
 func (d *reducer) fewerClients() {
 	if candidate := d.best; candidate.ValueBytes > 0 {
 		candidate.ValueBytes = 0
+		d.try(candidate)
+	}
+	if candidate := d.best; candidate.Watchers > 0 {
+		candidate.Watchers = 0
 		d.try(candidate)
 	}
 	for candidate := d.best; candidate.Clients > 1; candidate = d.best {

@@ -131,7 +131,7 @@ func (s Schedule) needs() raftiface.Features {
 	return raftiface.Features{
 		Snapshots:      s.SnapshotEvery > 0 || s.does(Compact, Grow),
 		LeaderTransfer: s.does(Transfer),
-		Membership:     s.Members > 0 || s.does(Join, Learn, Remove, Change),
+		Membership:     s.Members > 0 || s.does(Join, Learn, Remove, Change, Destroy),
 		JointConsensus: s.does(Change),
 		Learners:       s.does(Learn),
 	}

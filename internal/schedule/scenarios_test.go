@@ -1,6 +1,7 @@
 package schedule
 
 import (
+	"context"
 	"fmt"
 	"testing"
 
@@ -13,14 +14,15 @@ import (
 func TestEveryGenerator(t *testing.T) {
 	drawn := map[Kind]bool{}
 	for _, sizes := range [][]int{nil, {1}, {2}, {3}} {
-		program := raftiface.Program{Sizes: sizes, From: "old", AnyClocks: true}
+		program := raftiface.Program{Sizes: sizes, From: "old", AnyClocks: true, Leaves: true}
+		program.Admin = map[string]func(context.Context, raftiface.Node, int64) error{"compact": nil}
 		impls := map[Subject]raftiface.Implementation{
 			Raft: {Features: everything, Sizes: sizes}, Service: {Sizes: sizes},
 		}
 		for _, g := range generators(program) {
 			for seed := uint64(0); seed < 20 && g.Lacks == ""; seed++ {
 				s, name := g.generate(g.subject, seed, impls[g.subject]), fmt.Sprint(g.subject, g.Name, sizes, seed)
-				require.True(t, sizes == nil || s.Replicas == sizes[0], "%s has %d replicas", name, s.Replicas)
+				require.True(t, sizes == nil || s.Scenario().Size() == sizes[0], "%s has %d replicas", name, s.Replicas)
 				again, err := Decode(s.Encode(), g.subject)
 				require.NoError(t, err, name)
 				if len(s.Actions) == 0 { // A file does not tell nil from empty.

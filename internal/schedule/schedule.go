@@ -30,6 +30,12 @@ type Schedule struct {
 	Clients int `json:"clients,omitempty"`
 	// ValueBytes is the size of the largest value of these clients. 0 means that all values are short.
 	ValueBytes int `json:"value_bytes,omitempty"`
+	// Pauses are those of these clients, in percent of the usual ones. 0 means 100.
+	Pauses int `json:"pauses,omitempty"`
+	// Deletes is the percentage of their writes that are further deletes.
+	Deletes int `json:"deletes,omitempty"`
+	// Watchers is the number of clients that watch all the time.
+	Watchers int `json:"watchers,omitempty"`
 	// Upgrades means that the servers of a whole program start with its other version.
 	Upgrades bool `json:"upgrades,omitempty"`
 	// Machines say how much time large data takes, also after the faults.
@@ -76,6 +82,7 @@ type Action struct {
 	Do Kind   `json:"do"`
 
 	Replica    *Target     `json:"replica,omitempty"`
+	Name       string      `json:"name,omitempty"`
 	From       *int        `json:"from,omitempty"`
 	To         *int        `json:"to,omitempty"`
 	Groups     [][]int     `json:"groups,omitempty"`
@@ -137,6 +144,9 @@ func (s Schedule) Validate() error {
 		return fmt.Errorf("snapshot_every is %d, want at least 0", s.SnapshotEvery)
 	case s.Clients < 0:
 		return fmt.Errorf("clients is %d, want at least 0", s.Clients)
+	case min(s.Pauses, s.Deletes, s.Watchers) < 0:
+		return fmt.Errorf("pauses, deletes and watchers are %d, %d and %d, want at least 0",
+			s.Pauses, s.Deletes, s.Watchers)
 	case s.ValueBytes < 0:
 		return fmt.Errorf("value_bytes is %d, want at least 0", s.ValueBytes)
 	case min(s.Machines.Link, s.Machines.Disk) < 0:
@@ -201,6 +211,9 @@ func (s Schedule) bounded() error {
 	return cmp.Or(
 		atMost("replicas", s.Replicas, mostReplicas),
 		atMost("clients", s.Clients, mostClients),
+		atMost("watchers", s.Watchers, mostClients),
+		atMost("pauses", s.Pauses, mostCount),
+		atMost("deletes", s.Deletes, 100),
 		atMost("value_bytes", s.ValueBytes, programs.MostValueBytes),
 		atMost("the speed of machines", max(s.Machines.Link, s.Machines.Disk), mostSpeed),
 		atMost("length", s.Length, longest),

@@ -188,7 +188,7 @@ func TestDecodeRefuses(t *testing.T) {
 			`"earlier": "lose"}`, ""), "unknown replica 3"},
 		"extra cues": {with(`{"at": "1s", "do": "heal", "on": ["votes"]}`, ""), `the field "on" is not allowed here`},
 		"no such action": {with(`{"at": "1s", "do": "explode"}`, ""),
-			"schedule: action 1 of 1: explode: unknown action, want one of [after-save"},
+			"schedule: action 1 of 1: explode: unknown action, want one of [admin after-save"},
 		"no such replica": {with(`{"at": "1s", "do": "crash", "replica": 3}`, ""),
 			"schedule: action 1 of 1: crash: unknown replica 3, want 0 to 2"},
 		"no such group": {with(`{"at": "1s", "do": "partition", "groups": [[0, 7]]}`, ""), "unknown replica 7"},

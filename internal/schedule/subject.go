@@ -67,7 +67,9 @@ func (s Schedule) setRun(sc *scenario.Scenario) {
 			if s.ValueBytes > 0 {
 				c.UseLargeValues(s.ValueBytes)
 			}
+			c.SetHabits(cmp.Or(s.Pauses, 100), s.Deletes)
 			c.StartBusyClients(s.Clients)
+			c.StartWatchers(s.Watchers)
 			formed := Moment(c.Now())
 			s.timed(func(at Moment) Moment { return formed + at }).run(c.Sim, c)
 		}
@@ -84,9 +86,12 @@ func (s Schedule) validateSubject() error {
 		name         string
 		isSet, isFor bool
 	}{
-		{`"members"`, s.Members != 0, s.Subject == Raft},
+		{`"members"`, s.Members != 0, s.Subject != Service},
 		{`"snapshot_every"`, s.SnapshotEvery != 0, s.Subject == Raft},
 		{`"clients"`, s.Clients != 0, s.Subject == Program},
+		{`"pauses"`, s.Pauses != 0, s.Subject == Program},
+		{`"deletes"`, s.Deletes != 0, s.Subject == Program},
+		{`"watchers"`, s.Watchers != 0, s.Subject == Program},
 		{`"value_bytes"`, s.ValueBytes != 0, s.Subject == Program},
 		{`"disk"`, s.Machines.Disk != 0, s.Subject != Program},
 		{`"upgrades"`, s.Upgrades, s.Subject == Program},
@@ -105,6 +110,8 @@ var plainWord = regexp.MustCompile(`^[A-Za-z0-9-]*$`)
 // validateFor returns an error if the operation breaks a promise of package raftiface to the client of a subject.
 func (op Operation) validateFor(subject Subject) error {
 	switch {
+	case !op.Kind.HasKey():
+		return fmt.Errorf("%v: want an operation on a key", op.Input)
 	case subject != Raft && op.Value == "" && op.Kind != checker.Get && op.Kind != checker.Delete:
 		return fmt.Errorf(`want a "value", because for %s "" means that the key does not exist`, subject)
 	case subject == Program && (op.Key == "" || !plainWord.MatchString(op.Key+op.Value+op.Expect)):

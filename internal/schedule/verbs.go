@@ -94,9 +94,9 @@ var verbs = map[Kind]verb{
 		c.SnapshotEvery(replica, a.Count)
 	})},
 	Transfer: {replica: true, do: onRaft(transfer)},
-	Join:     onMember(raftiface.Membership.WithVoter),
+	Join:     onMember(raftiface.Membership.WithVoter).and(onServer((*programs.Programs).Join)),
 	Learn:    onMember(raftiface.Membership.WithLearner),
-	Remove:   onMember(raftiface.Membership.Without),
+	Remove:   onMember(raftiface.Membership.Without).and(onServer((*programs.Programs).Remove)),
 	Change:   {groups: true, do: onRaft(func(c *cluster.Cluster, a Action, _ int) { askLeader(c, a.membership()) })},
 	Propose: {replica: true, count: true, size: true, do: onRaft(func(c *cluster.Cluster, a Action, replica int) {
 		c.StartLarge(replica, a.Count, a.Kilobytes<<10)
@@ -106,7 +106,11 @@ var verbs = map[Kind]verb{
 		c.CutOffClient(a.Count, time.Duration(a.For))
 	})},
 
-	Kill:     onServer((*programs.Programs).Kill),
+	Kill:    onServer((*programs.Programs).Kill),
+	Destroy: onServer((*programs.Programs).Destroy),
+	Admin: {replica: true, do: onProgram(func(c *programs.Programs, a Action, server int) {
+		c.Administer(server, a.Name)
+	})},
 	Upgrade:  onServer((*programs.Programs).Upgrade),
 	Reset:    onServer((*programs.Programs).ResetConnections),
 	FillDisk: onServer((*programs.Programs).FillDisk),
@@ -169,6 +173,12 @@ func onProgram(do func(*programs.Programs, Action, int)) performers { return onl
 func (p performers) and(others performers) performers {
 	maps.Copy(p, others)
 	return p
+}
+
+// and returns the verb for the subjects of both. They must have the same fields.
+func (v verb) and(other verb) verb {
+	v.do.and(other.do)
+	return v
 }
 
 func onLink(change func(s *sim.Sim, from, to int)) verb {

@@ -131,13 +131,14 @@ const shutdownTimeout = time.Minute
 
 // Restart starts crashed nodes with what they saved.
 func (s *Sim) Restart(nodes ...int) {
+	nodes = slices.DeleteFunc(slices.Clone(nodes), s.IsRetired)
 	if !s.isUnpredictable() || slices.ContainsFunc(nodes, func(i int) bool { return !s.IsUp(i) }) {
 		s.Note("restart %v", nodes)
 	}
 	for _, i := range nodes {
 		s.SleepBriefly()
 		s.nodes[i].storage.removeCrashPoint()
-		if s.isUnpredictable() && !s.nodes[i].latest.Load().IsDown() {
+		if s.IsRetired(i) || s.isUnpredictable() && !s.nodes[i].latest.Load().IsDown() {
 			continue
 		}
 		if s.IsUp(i) {
@@ -146,6 +147,12 @@ func (s *Sim) Restart(nodes ...int) {
 		s.Boot(i)
 	}
 }
+
+// SetRetired says whether a node is out of service. [Sim.Restart] does not start such a node.
+func (s *Sim) SetRetired(node int, is bool) { s.nodes[node].isRetired.Store(is) }
+
+// IsRetired returns what [Sim.SetRetired] has set.
+func (s *Sim) IsRetired(node int) bool { return s.nodes[node].isRetired.Load() }
 
 // Reboot crashes nodes and restarts them at once. A node may be down already, for example after its crash point.
 func (s *Sim) Reboot(nodes ...int) {

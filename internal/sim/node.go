@@ -23,6 +23,7 @@ type node struct {
 	latest  atomic.Pointer[Instance] // nil before the first start
 
 	disconnected atomic.Bool  // by Disconnect
+	isRetired    atomic.Bool  // by SetRetired
 	isInstalling atomic.Bool  // It has received a snapshot since it last saved a new one.
 	received     atomic.Int64 // the index of that snapshot
 }

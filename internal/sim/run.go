@@ -34,7 +34,9 @@ func (s *Sim) Run(t *testing.T, scenario func()) *rules.Result {
 			s.system.End()
 		}
 	}))
-	r.CheckHistory()
+	if r.CheckHistory(); s.system.Check != nil && !r.Abandoned {
+		s.system.Check(r)
+	}
 	if r.Failure = cmp.Or(r.Failure, s.failures.cost.Load()); r.Failure != nil {
 		r.Failure = s.explain(r)
 	}

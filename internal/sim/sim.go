@@ -76,6 +76,8 @@ type System struct {
 
 	// History returns the operations of the clients. It may be called outside of the bubble.
 	History func() checker.History
+	// Check may be nil. It makes further checks of the history, outside of the bubble.
+	Check func(*rules.Result)
 	// AddConditions adds what the system knows to the input of [Sim.Obstacles].
 	AddConditions func(*rules.Conditions)
 	// Explain returns what the system knows about the failure of a run that has ended. The report has a bug before the

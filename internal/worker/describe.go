@@ -101,8 +101,11 @@ func (e Execution) mainEvents() []string {
 			all = append(all, line{event.At, fmt.Sprintf("replica %d leads term %d", event.From, event.Term)})
 		}
 	}
-	illegal := e.Result.Check.Verdict == checker.Illegal
-	for _, op := range e.Result.History {
+	illegal, history := e.Result.Check.Verdict == checker.Illegal && e.Result.Check.Key != "", e.Result.History
+	if wrong := e.Result.Check.Contradiction; wrong != nil && !illegal { // of watches, or of the user's model
+		history = wrong.Operations
+	}
+	for _, op := range history {
 		if op.Outcome != checker.NeverHappened && (!illegal || op.Input.Key == e.Result.Check.Key) {
 			all = append(all, line{op.Call, op.String()})
 		}

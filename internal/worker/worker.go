@@ -172,7 +172,7 @@ func (w Worker) reduce(o Options, e Execution) *Smaller {
 		Failure: *e.Run.Failure,
 		Spent:   func() bool { return time.Since(began) > cmp.Or(w.searchFor, shrinkFor) },
 		Fails: func(candidate scenario.Scenario) *rules.Result {
-			if w.Implementation.Supports(candidate.Replicas) {
+			if w.Implementation.Supports(candidate.Size()) {
 				if r := execute(candidate, false).Result; w.isSameFailure(e.Run.Failure, r.Failure) {
 					return r
 				}

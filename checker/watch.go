@@ -1,0 +1,215 @@
+package checker
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+	"time"
+)
+
+// A Change is a write that a watch has delivered. Several changes may have the same position.
+type Change struct {
+	Position int64
+	// Key is "" for a mark. A mark says that the watch has delivered all changes up to its position.
+	Key string
+	// Value is "" for a delete.
+	Value string
+	At    time.Duration // of the delivery
+}
+
+// String returns the write as a call, such as put(x, "a").
+func (c Change) String() string {
+	switch {
+	case c.Key == "":
+		return "a mark"
+	case c.Value == "":
+		return Input{Kind: Delete, Key: c.Key}.String()
+	}
+	return Input{Kind: Put, Key: c.Key, Value: c.Value}.String()
+}
+
+// from returns the first position of a watch, or 0 if that is no number.
+func (op Operation) from() int64 {
+	from, _ := strconv.ParseInt(op.Input.Value, 10, 64)
+	return from
+}
+
+func describeChanges(all []Change) string {
+	if len(all) == 0 {
+		return "delivered nothing"
+	}
+	return fmt.Sprintf("delivered the positions %d to %d", all[0].Position, all[len(all)-1].Position)
+}
+
+// A WatchRule is a promise about watches.
+type WatchRule string
+
+// These are the rules of [CheckWatches].
+const (
+	// WatchStart says that a watch delivers nothing before the position at which it begins.
+	WatchStart WatchRule = "Watch Start"
+	// WatchOrder says that a watch goes forward, and repeats no change.
+	WatchOrder WatchRule = "Watch Order"
+	// WatchCompleteness says that a watch skips no change that another watch has delivered.
+	WatchCompleteness WatchRule = "Watch Completeness"
+	// WatchAgreement says that all watches have the same changes at a position.
+	WatchAgreement WatchRule = "Watch Agreement"
+	// WriteOnce says that a write has one position.
+	WriteOnce WatchRule = "Write Once"
+	// LoggedWrites says that the log has the acknowledged writes in the order of real time, and no writes that no
+	// client has made.
+	LoggedWrites WatchRule = "Logged Writes"
+)
+
+// CheckWatches decides whether the watches of a history show parts of one log, and whether this log fits the writes.
+// It returns the earliest contradiction for each rule that is broken. The history must be valid, and clients must write
+// each value only once. So the check needs no search. It ignores the changes of keys that no operation has.
+func CheckWatches(h History) map[WatchRule]*Contradiction {
+	c := &watchCheck{found: map[WatchRule]*Contradiction{}, log: map[int64][]sighting{}}
+	c.keys = map[string]bool{}
+	for _, op := range h {
+		c.keys[op.Input.Key] = true
+	}
+	for i := range h {
+		if h[i].Input.Kind == Watch {
+			c.add(&h[i])
+		}
+	}
+	c.merge()
+	for _, w := range c.watches {
+		c.findSkipped(w)
+	}
+	c.checkWrites(h)
+	return c.found
+}
+
+// A sighting is a change with the watch that has delivered it.
+type sighting struct {
+	Change
+	by    *Operation
+	place int // among the changes of this watch at this position
+}
+
+func (s sighting) String() string {
+	return fmt.Sprintf("%v at position %d (#%d, replica %d, at %s)", s.Change, s.Position, s.by.ID, s.by.Replica,
+		seconds(s.At))
+}
+
+func (s sighting) is(other sighting) bool { return s.Key == other.Key && s.Value == other.Value }
+
+// A span has the positions from one on, and before another one.
+type span struct{ from, to int64 }
+
+// A watchCheck is the state of [CheckWatches].
+type watchCheck struct {
+	found     map[WatchRule]*Contradiction
+	keys      map[string]bool      // of the history
+	watches   [][]sighting         // of each watch, those that go forward
+	log       map[int64][]sighting // by position, the first sighting of each change
+	positions []int64              // of the log, in order
+	disputed  []int64              // the positions at which watches differ
+	covered   []span               // each has all changes of the log, says a watch
+}
+
+// report keeps the earliest contradiction of a rule.
+func (c *watchCheck) report(rule WatchRule, at time.Duration, claim string, ops ...*Operation) *Contradiction {
+	wrong := newContradiction(claim, ops...)
+	if wrong.At = at; c.found[rule] == nil || at < c.found[rule].At {
+		c.found[rule] = wrong
+	}
+	return wrong
+}
+
+// add checks a watch by itself. What breaks a rule here is left out of the other checks.
+func (c *watchCheck) add(w *Operation) {
+	var kept []sighting
+	from := w.from()
+	for _, change := range w.Changes {
+		s, isMark := sighting{Change: change, by: w}, change.Key == ""
+		if !isMark && !c.keys[s.Key] {
+			continue
+		}
+		if s.Position < from && !(isMark && s.Position == from-1) {
+			c.report(WatchStart, s.At, fmt.Sprintf("a watch from position %d has delivered %v", from, s), w)
+			continue
+		}
+		if len(kept) > 0 {
+			last := kept[len(kept)-1]
+			isRepeated := false
+			if s.Position == last.Position && !isMark {
+				s.place = last.place + 1
+				isRepeated = last.Key == "" || slices.ContainsFunc(kept[len(kept)-s.place:], s.is)
+			}
+			if s.Position < last.Position || isRepeated {
+				c.report(WatchOrder, s.At, fmt.Sprintf("a watch has gone back: %v\n  follows %v", s, last), w)
+				continue
+			}
+		}
+		kept = append(kept, s)
+	}
+	c.watches = append(c.watches, kept)
+}
+
+// merge builds the log from all watches.
+func (c *watchCheck) merge() {
+	all := slices.DeleteFunc(slices.Concat(c.watches...), func(s sighting) bool { return s.Key == "" })
+	slices.SortStableFunc(all, func(a, b sighting) int { return cmp.Compare(a.At, b.At) })
+	for _, s := range all {
+		if known := c.log[s.Position]; s.place >= len(known) {
+			c.log[s.Position] = append(known, s)
+		} else if first := known[s.place]; !first.is(s) {
+			claim := fmt.Sprintf("two watches differ: one has %v,\n  and the other %v", first, s)
+			c.report(WatchAgreement, s.At, claim, first.by, s.by)
+			c.disputed = append(c.disputed, s.Position)
+		}
+	}
+	for _, position := range c.disputed { // Nothing says what the log has there.
+		delete(c.log, position)
+	}
+	c.positions = slices.Sorted(maps.Keys(c.log))
+}
+
+// findSkipped compares a watch with the log. A change that the watch has delivered late is not missing.
+func (c *watchCheck) findSkipped(w []sighting) {
+	if len(w) == 0 {
+		return
+	}
+	watch, counts, isCounted := w[0].by, map[int64]int{}, map[Change]bool{}
+	for _, change := range watch.Changes {
+		if change.At = 0; change.Key != "" && c.keys[change.Key] && !isCounted[change] {
+			counts[change.Position], isCounted[change] = counts[change.Position]+1, true
+		}
+	}
+	next := watch.from()
+	for _, s := range w {
+		end := s.Position
+		if s.Key == "" {
+			end++
+		}
+		i, _ := slices.BinarySearch(c.positions, next)
+		for ; i < len(c.positions) && c.positions[i] < end; i++ {
+			if known := c.log[c.positions[i]]; counts[c.positions[i]] < len(known) {
+				missing := known[len(known)-1]
+				claim := fmt.Sprintf("a watch has skipped %v\n  and has delivered %v", missing, s)
+				c.report(WatchCompleteness, max(s.At, missing.At), claim, missing.by, watch)
+			}
+		}
+		next = max(next, end)
+	}
+	c.covered = append(c.covered, span{watch.from(), next})
+}
+
+// isCovered reports whether watches have shown all changes in a span. The spans must be in order.
+func (c *watchCheck) isCovered(s span) bool {
+	if slices.ContainsFunc(c.disputed, func(position int64) bool { return s.from <= position && position < s.to }) {
+		return false
+	}
+	for _, by := range c.covered {
+		if by.from <= s.from {
+			s.from = max(s.from, by.to)
+		}
+	}
+	return s.from >= s.to
+}

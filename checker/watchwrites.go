@@ -1,0 +1,152 @@
+package checker
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"sort"
+	"time"
+)
+
+// An entry is a change in the log, with the put or swap that has made it.
+type entry struct {
+	sighting
+	write *Operation // nil for a delete
+}
+
+// knownAt returns the first time at which a client knew that the entry is in the log.
+func (e entry) knownAt() time.Duration {
+	if e.write != nil && e.write.Outcome == Done {
+		return min(e.At, e.write.Return)
+	}
+	return e.At
+}
+
+// checkWrites compares the log with the writes of the history.
+func (c *watchCheck) checkWrites(h History) {
+	log := c.entries(h)
+	slices.SortFunc(c.covered, func(a, b span) int { return cmp.Compare(a.from, b.from) })
+	// From an entry on, none was known before known[i]. Up to an entry, no write was called after called[i].
+	known, called := make([]time.Duration, len(log)), make([]time.Duration, len(log))
+	places := map[*Operation]int{}
+	for i, e := range log {
+		if called[i] = called[max(0, i-1)]; e.write != nil {
+			called[i], places[e.write] = max(called[i], e.write.Call), i
+		}
+	}
+	for i, e := range slices.Backward(log) {
+		if known[i] = e.knownAt(); i+1 < len(log) {
+			known[i] = min(known[i], known[i+1])
+		}
+	}
+	effects := effectsIn(h)
+	for i := range h {
+		op := &h[i]
+		// The write belongs between these two entries.
+		before := sort.Search(len(log), func(i int) bool { return known[i] >= op.Call }) - 1
+		place, isLogged := places[op]
+		if isLogged && place < before {
+			claim := fmt.Sprintf("%s was called after another change had happened, but is before it in the log:\n"+
+				"  %v\n  %v", op.cited(), log[place], log[before])
+			c.report(LoggedWrites, max(log[place].At, log[before].At), claim, op, log[before].write)
+		}
+		by, hasEffect := effects[op]
+		if isLogged || !hasEffect {
+			continue
+		}
+		after := sort.Search(len(log), func(i int) bool { return called[i] > by.Return })
+		if before < after && after < len(log) && c.lacks(log[:after+1], before, op) {
+			claim := fmt.Sprintf("%s: %s had taken effect, but the log lacks it\n  and has the later write %v",
+				LostWrite, op.cited(), log[after])
+			c.report(LoggedWrites, log[after].At, claim, op, by, log[after].by).Anomaly = LostWrite
+		}
+	}
+}
+
+// entries returns the log in its order. It reports the changes that no write explains, and leaves them out.
+func (c *watchCheck) entries(h History) (log []entry) {
+	writes, deletes := map[Change]*Operation{}, map[string][]time.Duration{}
+	for i, op := range h {
+		switch in := op.Input; {
+		case in.Kind == Put || in.Kind == CompareAndSet:
+			writes[Change{Key: in.Key, Value: in.Value}] = &h[i]
+		case in.Kind == Delete && op.Outcome != NeverHappened:
+			deletes[in.Key] = append(deletes[in.Key], op.Call)
+		}
+	}
+	first, deleted := map[*Operation]sighting{}, map[string]int{}
+	for _, position := range c.positions {
+		for _, s := range c.log[position] {
+			write := writes[Change{Key: s.Key, Value: s.Value}]
+			isLater := func(call time.Duration) bool { return call > s.At }
+			calls := len(slices.DeleteFunc(slices.Clone(deletes[s.Key]), isLater))
+			switch earlier, isRepeated := first[write]; {
+			case s.Value == "" && deleted[s.Key] < calls:
+				deleted[s.Key]++
+				log = append(log, entry{s, nil})
+			case s.Value == "" && calls > 0:
+				claim := fmt.Sprintf("clients have called %v %d time(s), but the log has it once more:\n  %v",
+					s.Change, calls, s)
+				c.report(WriteOnce, s.At, claim, s.by)
+				log = append(log, entry{s, nil})
+			case write == nil || write.Call > s.At:
+				c.report(LoggedWrites, s.At, fmt.Sprint("no client has made the write ", s), s.by)
+			case write.Outcome == NeverHappened || write.isRefused():
+				claim := fmt.Sprintf("%s was refused, but the log has %v", write.cited(), s)
+				c.report(LoggedWrites, s.At, claim, write, s.by)
+			case isRepeated:
+				claim := fmt.Sprintf("%s has two positions:\n  %v\n  %v", write.cited(), earlier, s)
+				c.report(WriteOnce, max(earlier.At, s.At), claim, write, earlier.by, s.by)
+			default:
+				first[write] = s
+				log = append(log, entry{s, write})
+			}
+		}
+	}
+	return log
+}
+
+// effectsIn returns the writes that have taken effect. For each, it has the first operation whose result shows that:
+// the write itself, or a read of its value.
+func effectsIn(h History) map[*Operation]*Operation {
+	read := map[Change]*Operation{}
+	for i, op := range h {
+		value := Change{Key: op.Input.Key, Value: op.Output.Value}
+		if op.Input.Kind == Get && op.Outcome == Done && (read[value] == nil || op.Return < read[value].Return) {
+			read[value] = &h[i]
+		}
+	}
+	effects := map[*Operation]*Operation{}
+	for i, op := range h {
+		switch by := read[Change{Key: op.Input.Key, Value: op.Input.Value}]; {
+		case !op.Input.Kind.overwrites() && op.Input.Kind != CompareAndSet || op.isRefused():
+		case op.Outcome == Done:
+			effects[&h[i]] = &h[i]
+		case op.Outcome == Unknown && op.Input.Kind != Delete && by != nil:
+			effects[&h[i]] = by
+		}
+	}
+	return effects
+}
+
+// lacks reports whether a write is certainly missing between an entry, or -1, and the last one. A delete needs no entry
+// unless its key existed during all that time.
+func (c *watchCheck) lacks(log []entry, before int, write *Operation) bool {
+	if write.Input.Kind == Delete {
+		hasKey := func(e entry) bool { return e.Key == write.Input.Key }
+		if slices.ContainsFunc(log[before+1:], func(e entry) bool { return hasKey(e) && e.write == nil }) {
+			return false
+		}
+		for before >= 0 && !hasKey(log[before]) {
+			before--
+		}
+		if before < 0 || log[before].write == nil {
+			return false
+		}
+	}
+	from := int64(1)
+	if before >= 0 {
+		from = log[before].Position
+	}
+	return c.isCovered(span{from, log[len(log)-1].Position})
+}

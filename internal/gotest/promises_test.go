@@ -1,0 +1,195 @@
+package gotest
+
+import (
+	"context"
+	"encoding/gob"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"net/http"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/anishathalye/porcupine"
+	"github.com/stretchr/testify/require"
+
+	"github.com/raftcheck/raftcheck/checker"
+	"github.com/raftcheck/raftcheck/internal/programs"
+	"github.com/raftcheck/raftcheck/internal/rules"
+	"github.com/raftcheck/raftcheck/raftiface"
+)
+
+// connectToLog returns a client of testdata/log.
+func connectToLog(ctx context.Context, n raftiface.Node) (raftiface.Connection, error) {
+	watch := func(ctx context.Context, from int64, deliver func(raftiface.Change)) error {
+		for ; ; time.Sleep(50 * time.Millisecond) {
+			text, err := send(ctx, http.MethodGet, fmt.Sprint(n.Host, "/changes/", from), "")
+			var changes []raftiface.Change
+			if err = errors.Join(err, json.Unmarshal([]byte(text), &changes)); err != nil {
+				return err
+			}
+			for _, c := range changes {
+				deliver(c)
+				from = c.Position + 1
+			}
+		}
+	}
+	keys := n
+	keys.Host += "/keys"
+	c, err := connectToStore(ctx, keys)
+	c.Watch = watch
+	return c, err
+}
+
+// watched is a scenario in which clients write and watch, and the administrator acts if there is one.
+func watched(operations ...string) func(c *programs.Programs) {
+	return func(c *programs.Programs) {
+		c.SetHabits(100, 20)
+		c.StartBusyClients(4)
+		c.StartWatchers(4)
+		for range 20 {
+			for _, name := range operations {
+				c.Administer(0, name)
+			}
+			c.Sleep(250 * time.Millisecond)
+		}
+	}
+}
+
+func TestWatches(t *testing.T) {
+	built := prepare(t, raftiface.Program{Name: "log", Main: "./testdata/log", Connect: connectToLog})
+	for _, bug := range []string{"none", "own-keys"} {
+		r := storeRun{bug: bug, steps: watched()}.on(t, built)
+		require.Nil(t, r.Failure, "%s: %v", bug, r.Failure)
+		require.Greater(t, r.Program.Watched, 500)
+	}
+	for _, test := range []struct {
+		bug   string
+		rule  checker.WatchRule
+		facts string
+	}{
+		{"early", checker.WatchStart, `a watch from position \d+ has delivered a mark at position -1`},
+		{"repeats", checker.WatchOrder, "a watch has gone back"},
+		{"skips", checker.WatchCompleteness, "a watch has skipped"},
+		{"differs", checker.WatchAgreement, "two watches differ"},
+		{"twice", checker.WriteOnce, "has two positions"},
+		{"loses", checker.LoggedWrites, `lost write: #\d+ put.* the log lacks it`},
+		{"no-deletes", checker.LoggedWrites, `lost write: #\d+ delete.* the log lacks it`},
+		{"invents", checker.LoggedWrites, `no client has made the write put\(.*"ghost"`},
+	} {
+		t.Run(test.bug, func(t *testing.T) {
+			r := storeRun{bug: test.bug, steps: watched()}.on(t, built)
+			requireFailure(t, r, rules.Property(test.rule), test.facts)
+			require.Len(t, checker.CheckWatches(r.History), 1, "only this rule is broken")
+		})
+	}
+	t.Run("the last watch finds a lost write", func(t *testing.T) {
+		r := storeRun{bug: "loses", steps: func(c *programs.Programs) { c.Load(50, time.Second) }}.on(t, built)
+		requireFailure(t, r, rules.LoggedWrites, "the log lacks it")
+	})
+	t.Run("a known issue hides no other rule", func(t *testing.T) {
+		for known, other := range map[rules.Property]rules.Property{
+			rules.WriteOnce: rules.WatchOrder, rules.WatchOrder: rules.WriteOnce,
+		} {
+			excused := built
+			excused.Known = []raftiface.KnownIssue{{Property: string(known), Reason: "it is allowed", Rare: true}}
+			requireFailure(t, storeRun{bug: "twice repeats", steps: watched()}.on(t, excused), other, "")
+		}
+	})
+	t.Run("a watch must deliver", func(t *testing.T) {
+		r := storeRun{bug: "silent", steps: func(*programs.Programs) {}}.on(t, built)
+		requireFailure(t, r, rules.ServiceLiveness, "no watch on server 0 has delivered put")
+	})
+}
+
+func TestLogWithoutGet(t *testing.T) {
+	connect := func(ctx context.Context, n raftiface.Node) (raftiface.Connection, error) {
+		c, err := connectToLog(ctx, n)
+		return raftiface.Connection{Put: c.Put, Watch: c.Watch}, err
+	}
+	built := prepare(t, raftiface.Program{Name: "log", Main: "./testdata/log", Connect: connect})
+	r := storeRun{steps: watched()}.on(t, built)
+	require.Nil(t, r.Failure, "%v", r.Failure)
+	require.Equal(t, []checker.Kind{checker.Put}, r.Check.Kinds)
+	requireFailure(t, storeRun{bug: "loses", steps: watched()}.on(t, built), rules.LoggedWrites, "the log lacks it")
+}
+
+func TestAdministrator(t *testing.T) {
+	built := prepare(t, raftiface.Program{
+		Name: "log", Main: "./testdata/log", Connect: connectToLog,
+		Admin: map[string]func(context.Context, raftiface.Node, int64) error{
+			"trim": func(ctx context.Context, n raftiface.Node, position int64) error {
+				_, err := send(ctx, http.MethodPut, fmt.Sprint(n.Host, "/trim/", position), "")
+				return err
+			},
+			"vacuum": func(context.Context, raftiface.Node, int64) error { return errors.New("access denied") },
+		},
+	})
+	r := storeRun{steps: watched("trim")}.on(t, built)
+	require.Nil(t, r.Failure, "%v", r.Failure)
+	require.Equal(t, map[string]int{"trim": 20, "vacuum": 0}, r.Program.Admin)
+	require.Equal(t, "vacuum has never succeeded", r.NotReached)
+	require.Contains(t, strings.Join(r.Hints, "\n"), "vacuum: access denied")
+
+	r = storeRun{bug: "trims-too-much", steps: watched("trim")}.on(t, built)
+	requireFailure(t, r, rules.WatchCompleteness, "a watch has skipped")
+}
+
+type addition struct{ By int }
+
+func init() { gob.Register(addition{}) }
+
+func TestOwnModel(t *testing.T) {
+	calls := 0
+	connect := func(_ context.Context, n raftiface.Node) (raftiface.Connection, error) {
+		return raftiface.Connection{Do: func(ctx context.Context, input any) (any, error) {
+			switch calls++; calls % 40 {
+			case 10:
+				return nil, fmt.Errorf("busy: %w", raftiface.ErrRefused)
+			case 20:
+				return nil, errors.New("the request is lost")
+			}
+			text, err := send(ctx, http.MethodPut, fmt.Sprint(n.Host, "/add/", input.(addition).By), "")
+			if calls%40 == 30 || err != nil {
+				return nil, errors.New("the reply is lost")
+			}
+			return strconv.Atoi(text)
+		}}, nil
+	}
+	built := prepare(t, raftiface.Program{
+		Name: "log", Main: "./testdata/log", Connect: connect,
+		Draw: func(r *rand.Rand, _ porcupine.Operation) any { return addition{2 + 5*r.IntN(2)} },
+		Model: porcupine.Model{
+			Init: func() any { return 0 },
+			Step: func(sum, input, output any) (bool, any) {
+				sum = sum.(int) + input.(addition).By
+				return output == nil || output == sum, sum
+			},
+		},
+	})
+	r := storeRun{steps: watched()}.on(t, built)
+	require.Nil(t, r.Failure, "%v", r.Failure)
+	require.Equal(t, []checker.Kind{checker.Do}, r.Check.Kinds)
+	require.Greater(t, r.Check.Operations, 100)
+	requireFailure(t, storeRun{bug: "counts-twice", steps: watched()}.on(t, built), rules.Linearizability,
+		`no order explains that #\d+ do\({By:\d}\) returned \d+`)
+
+	for want, change := range map[string]func(*programs.Setup){
+		"Program.Model panicked.*its output is nil": func(p *programs.Setup) {
+			p.Model.Step = func(_, _, output any) (bool, any) { return true, output.(int) }
+		},
+		"call gob.Register": func(p *programs.Setup) {
+			p.Draw = func(*rand.Rand, porcupine.Operation) any { return struct{ by int }{1} }
+		},
+		"Model.Partition has returned 0 of": func(p *programs.Setup) {
+			p.Model.Partition = func([]porcupine.Operation) [][]porcupine.Operation { return nil }
+		},
+	} {
+		wrong := built
+		change(&wrong)
+		requireFailure(t, storeRun{steps: watched()}.on(t, wrong), rules.ContractProgram, want)
+	}
+}
