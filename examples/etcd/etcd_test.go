@@ -12,7 +12,7 @@ import (
 	"github.com/raftcheck/raftcheck/suites"
 )
 
-func TestEtcd(t *testing.T) { suites.RunProgram(t, withKnownIssues(etcd())) }
+func TestEtcd(t *testing.T) { suites.RunProgram(t, withKnownIssues(withPromises(etcd()))) }
 
 // etcd describes the version of the server that go.mod names.
 func etcd(reads ...clientv3.OpOption) raftiface.Program {

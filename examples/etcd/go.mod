@@ -3,6 +3,7 @@ module github.com/raftcheck/raftcheck/examples/etcd
 go 1.26.0
 
 require (
+	github.com/anishathalye/porcupine v1.3.1
 	github.com/raftcheck/raftcheck v0.0.0
 	github.com/raftcheck/raftcheck/adapters/etcdraft v0.0.0
 	go.etcd.io/etcd/api/v3 v3.7.5
@@ -10,7 +11,6 @@ require (
 )
 
 require (
-	github.com/anishathalye/porcupine v1.3.1 // indirect
 	github.com/beorn7/perks v1.0.1 // indirect
 	github.com/cenkalti/backoff/v5 v5.0.3 // indirect
 	github.com/cespare/xxhash/v2 v2.3.0 // indirect

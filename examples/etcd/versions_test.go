@@ -24,7 +24,7 @@ func withKnownIssues(p raftiface.Program) raftiface.Program {
 
 // TestUpgrade starts with the previous minor version. Only the scenario Upgrade differs from TestEtcd.
 func TestUpgrade(t *testing.T) {
-	p := withKnownIssues(etcd())
+	p := withKnownIssues(withPromises(etcd()))
 	p.From = p.Main + "@v3.6.8"
 	suites.RunProgram(t, p)
 }

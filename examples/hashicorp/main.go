@@ -5,7 +5,7 @@
 //	go run . -address 127.0.0.1:7001 -http 127.0.0.1:8001 -dir /tmp/server1
 //	curl -X PUT 127.0.0.1:8000/servers/127.0.0.1:7001
 //
-// Only the leader answers clients:
+// The method DELETE removes a server. Only the leader answers clients:
 //
 //	curl -X PUT -d blue 127.0.0.1:8000/keys/color
 //	curl 127.0.0.1:8000/keys/color
@@ -119,6 +119,9 @@ func newAPI(replica *raft.Raft, data *store) http.Handler {
 	handle("PUT /servers/{address}", func(r *http.Request) (string, error) {
 		joiner := r.PathValue("address")
 		return "", replica.AddVoter(raft.ServerID(joiner), raft.ServerAddress(joiner), 0, timeout).Error()
+	})
+	handle("DELETE /servers/{address}", func(r *http.Request) (string, error) {
+		return "", replica.RemoveServer(raft.ServerID(r.PathValue("address")), 0, timeout).Error()
 	})
 	handle("GET /leader", func(*http.Request) (string, error) {
 		return fmt.Sprint(replica.State() == raft.Leader), nil

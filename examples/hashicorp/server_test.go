@@ -18,15 +18,19 @@ func TestServer(t *testing.T) {
 	if testing.Short() {
 		t.Skip("takes minutes")
 	}
-	suites.RunProgram(t, raftiface.Program{
+	suites.RunProgram(t, server())
+}
+
+func server() raftiface.Program {
+	return raftiface.Program{
 		Name: "kv on hashicorp/raft", Main: ".", Connect: connect, Decode: hashicorpraft.Decode,
-		Joins: true, AnyClocks: true, LargestValue: maxValueSize,
+		Joins: true, Leaves: true, AnyClocks: true, LargestValue: maxValueSize,
 		Args: func(n raftiface.Node) []string {
 			const format = "-address %[1]s:7000 -http %[1]s:8000 -max-log 50 -bootstrap=%t"
-			return strings.Fields(fmt.Sprintf(format, n.Host, n.Number == 0))
+			return strings.Fields(fmt.Sprintf(format, n.Host, !n.Joining))
 		},
 		Options: raftiface.Options{Timing: raftiface.Timing{Election: 8 * time.Second}},
-	})
+	}
 }
 
 func connect(_ context.Context, n raftiface.Node) (raftiface.Connection, error) {
@@ -49,5 +53,9 @@ func connect(_ context.Context, n raftiface.Node) (raftiface.Connection, error) 
 		Get:  func(ctx context.Context, key string) (string, error) { return send(ctx, "GET", "/keys/"+key, "") },
 		Put:  func(ctx context.Context, key, value string) error { return put(ctx, "/keys/"+key, value) },
 		Join: func(ctx context.Context, n raftiface.Node) error { return put(ctx, "/servers/"+n.Host+":7000", "") },
+		Leave: func(ctx context.Context, n raftiface.Node) error {
+			_, err := send(ctx, "DELETE", "/servers/"+n.Host+":7000", "")
+			return err
+		},
 	}, nil
 }

@@ -1,10 +1,11 @@
-// Package nats tests the NATS server with JetStream, unmodified. A key is the last message of a subject in a stream.
+// Package nats tests the NATS server with JetStream, unmodified. A stream is a log: clients append and watch.
 package nats
 
 import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 	"testing"
 	"time"
 
@@ -29,38 +30,74 @@ func server(settings string) raftiface.Program {
 			}
 			return map[string]string{"server.conf": conf}
 		},
+		Admin:   map[string]func(context.Context, raftiface.Node, int64) error{"step down": stepDown},
 		Options: raftiface.Options{Timing: raftiface.Timing{Election: 10 * time.Second}},
 	}
 }
 
-func connect(ctx context.Context, n raftiface.Node) (c raftiface.Connection, err error) {
+func connect(_ context.Context, n raftiface.Node) (raftiface.Connection, error) {
 	conn, err := nats.Connect(n.Host, nats.NoReconnect())
 	if err != nil {
-		return c, err
+		return raftiface.Connection{}, err
 	}
-	js, _ := jetstream.New(conn)
-	config := jetstream.StreamConfig{Name: "kv", Subjects: []string{"kv.*"}, Replicas: len(n.Hosts)}
-	stream, err := js.CreateStream(ctx, config)
+	js, err := jetstream.New(conn)
+	return raftiface.Connection{
+		SetUp: func(ctx context.Context) error {
+			config := jetstream.StreamConfig{Name: "log", Subjects: []string{"log.*"}, Replicas: len(n.Hosts)}
+			_, err := js.CreateStream(ctx, config)
+			return err
+		},
+		Put: func(ctx context.Context, key, value string) error {
+			_, err := js.Publish(ctx, "log."+key, []byte(value), jetstream.WithRetryAttempts(0))
+			return err
+		},
+		Watch: func(ctx context.Context, from int64, deliver func(raftiface.Change)) error {
+			return watch(ctx, js, from, deliver)
+		},
+		Close: conn.Close,
+	}, err
+}
+
+func watch(ctx context.Context, js jetstream.JetStream, from int64, deliver func(raftiface.Change)) error {
+	consumer, err := js.CreateConsumer(ctx, "log", jetstream.ConsumerConfig{
+		DeliverPolicy: jetstream.DeliverByStartSequencePolicy, OptStartSeq: uint64(from),
+		AckPolicy: jetstream.AckNonePolicy, InactiveThreshold: 2 * time.Second, MemoryStorage: true, Replicas: 1,
+	})
 	if err != nil {
-		conn.Close()
-		return c, err
-	}
-	once := jetstream.WithRetryAttempts(0)
-	c.Close = conn.Close
-	c.Put = func(ctx context.Context, key, value string) error {
-		_, err := js.Publish(ctx, "kv."+key, []byte(value), once)
 		return err
 	}
-	// NATS does not promise linearizable reads. So Get writes the value again, on condition that it is still the last.
-	c.Get = func(ctx context.Context, key string) (string, error) {
-		last, err := stream.GetLastMsgForSubject(ctx, "kv."+key)
-		if errors.Is(err, jetstream.ErrMsgNotFound) {
-			last = &jetstream.RawStreamMsg{}
-		} else if err != nil {
-			return "", err
-		}
-		_, err = js.Publish(ctx, "kv."+key, last.Data, jetstream.WithExpectLastSequencePerSubject(last.Sequence), once)
-		return string(last.Data), err
+	messages, err := consumer.Messages()
+	if err != nil {
+		return err
 	}
-	return c, nil
+	defer context.AfterFunc(ctx, messages.Stop)()
+	for count := uint64(1); ; count++ {
+		m, err := messages.Next()
+		if err != nil {
+			return err
+		}
+		meta, err := m.Metadata()
+		if err != nil {
+			return err
+		}
+		if meta.Sequence.Consumer != count {
+			return errors.New("a delivery was dropped, as NATS allows")
+		}
+		key := strings.TrimPrefix(m.Subject(), "log.")
+		deliver(raftiface.Change{Position: int64(meta.Sequence.Stream), Key: key, Value: string(m.Data())})
+	}
+}
+
+// stepDown makes the leader of the stream hand over.
+func stepDown(ctx context.Context, n raftiface.Node, _ int64) error {
+	conn, err := nats.Connect(n.Host, nats.NoReconnect())
+	if err != nil {
+		return err
+	}
+	defer conn.Close()
+	reply, err := conn.RequestWithContext(ctx, "$JS.API.STREAM.LEADER.STEPDOWN.log", nil)
+	if err == nil && len(n.Hosts) > 1 && !strings.Contains(string(reply.Data), `"success":true`) {
+		return errors.New(string(reply.Data))
+	}
+	return err
 }

@@ -1,0 +1,83 @@
+package etcd
+
+import (
+	"context"
+	"maps"
+	"math/rand/v2"
+	"slices"
+	"testing"
+
+	"github.com/anishathalye/porcupine"
+	clientv3 "go.etcd.io/etcd/client/v3"
+	"go.etcd.io/etcd/client/v3/concurrency"
+
+	"github.com/raftcheck/raftcheck/raftiface"
+	"github.com/raftcheck/raftcheck/suites"
+)
+
+// TestLock checks the fencing tokens of a lock: each holder has a higher one than the holders before it. It does not
+// check that there is one holder at a time, because a holder may not know that its lease has ended.
+func TestLock(t *testing.T) {
+	p := etcd()
+	p.Draw = func(*rand.Rand, porcupine.Operation) any { return "lock" }
+	p.Model = porcupine.Model{
+		Init: func() any { return int64(0) },
+		Step: func(highest, _, token any) (bool, any) {
+			if token == nil { // The outcome is unknown.
+				return true, highest
+			}
+			return token.(int64) > highest.(int64), token
+		},
+	}
+	p.Connect = func(_ context.Context, n raftiface.Node) (raftiface.Connection, error) {
+		c, err := clientv3.NewFromURL(n.Host + ":2379")
+		return raftiface.Connection{
+			Do:    func(ctx context.Context, _ any) (any, error) { return lock(ctx, c) },
+			Close: func() { c.Close() },
+		}, err
+	}
+	suites.RunProgram(t, p)
+}
+
+// lock takes the lock, releases it, and returns the token.
+func lock(ctx context.Context, c *clientv3.Client) (token int64, err error) {
+	session, err := concurrency.NewSession(c, concurrency.WithTTL(2), concurrency.WithContext(ctx))
+	if err != nil {
+		return 0, err
+	}
+	defer session.Close()
+	m := concurrency.NewMutex(session, "lock")
+	if err := m.Lock(ctx); err != nil {
+		return 0, err
+	}
+	return m.Header().Revision, nil
+}
+
+// TestUniqueIDs uses the revision of a write as an ID. Each ID has its own history, in which it can be taken once.
+func TestUniqueIDs(t *testing.T) {
+	p := etcd()
+	p.Draw = func(*rand.Rand, porcupine.Operation) any { return "new ID" }
+	p.Model = porcupine.Model{
+		Partition: func(history []porcupine.Operation) [][]porcupine.Operation {
+			byID := map[any][]porcupine.Operation{}
+			for _, op := range history {
+				byID[op.Output] = append(byID[op.Output], op)
+			}
+			return slices.Collect(maps.Values(byID))
+		},
+		Init: func() any { return false },
+		Step: func(isTaken, _, _ any) (bool, any) { return !isTaken.(bool), true },
+	}
+	p.Connect = func(_ context.Context, n raftiface.Node) (raftiface.Connection, error) {
+		c, err := clientv3.NewFromURL(n.Host + ":2379")
+		newID := func(ctx context.Context, _ any) (any, error) {
+			r, err := c.Put(ctx, "id", "")
+			if err != nil {
+				return nil, err
+			}
+			return r.Header.Revision, nil
+		}
+		return raftiface.Connection{Do: newID, Close: func() { c.Close() }}, err
+	}
+	suites.RunProgram(t, p)
+}
