@@ -30,7 +30,7 @@ func (c Change) String() string {
 	return Input{Kind: Put, Key: c.Key, Value: c.Value}.String()
 }
 
-// from returns the first position of a watch, or 0 if that is no number.
+// from returns the first position of a watch, or 0 if its value is not a number.
 func (op Operation) from() int64 {
 	from, _ := strconv.ParseInt(op.Input.Value, 10, 64)
 	return from

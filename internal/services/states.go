@@ -78,7 +78,7 @@ func (c *Services) compareState(in *sim.Instance, snapshot []byte) {
 	own := &savedState{text: text, server: in.Node, start: in.Start}
 	isCopy := c.ReceivedSnapshot(in.Node) == index || c.states.isUnread.Load()
 	switch other, equalAt := c.states.add(group, index, own, isCopy); {
-	case other == own, other.text == text && isCopy: // A copy of the leader's snapshot is no evidence.
+	case other == own, other.text == text && isCopy: // A copy of the leader's snapshot proves nothing.
 	case other.text == text:
 		c.CountPromise(equalStates)
 	default:

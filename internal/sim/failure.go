@@ -24,7 +24,7 @@ import (
 type failures struct {
 	scene      atomic.Pointer[scene]         // of the first failure, if the Sim reported it
 	firstCrash atomic.Pointer[rules.Failure] // a panic or an exit, also after another failure
-	cost       atomic.Pointer[rules.Failure] // the first one that was postponed
+	cost       atomic.Pointer[rules.Failure] // the first postponed cost
 	lastLine   atomic.Pointer[trace.Event]   // that a node printed
 }
 

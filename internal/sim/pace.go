@@ -28,7 +28,7 @@ type pace struct {
 
 // A stopwatch finds the longest time without progress.
 type stopwatch struct {
-	absent   []int         // The steps of these replicas are no progress.
+	absent   []int         // The steps of these replicas do not count as progress.
 	last     time.Duration // of the latest progress; it may be in the future
 	from, to time.Duration // the longest time so far
 	goal     int           // the end of the first series of commits since the start or the last election, or 0
@@ -43,7 +43,7 @@ func (w *stopwatch) progress(at time.Duration) {
 }
 
 // see counts a cue as progress. Further commands of the test do not count: the replicas that are up to date would hide
-// one that is stuck.
+// a stuck follower.
 func (w *stopwatch) see(cue Cue, e trace.Event) {
 	switch {
 	case cue == Elected:

@@ -28,7 +28,7 @@ type sizes struct {
 	largest   atomic.Int64 // the most real bytes that a node has saved
 
 	mu            sync.Mutex
-	slow, refused series // the messages that take long, and those that are too large
+	slow, refused series // slow messages, and messages above MaxMessage
 }
 
 // A series counts messages of a sort since the last fault or repair.
@@ -67,7 +67,7 @@ func (s *Sim) SetMachines(link, disk int) {
 // MaxMessage returns [raftiface.Options.MaxMessage].
 func (s *Sim) MaxMessage() int { return s.config.Implementation.MaxMessage }
 
-// Grow lets each snapshot that raftcheck can read count as so many bytes more from now on.
+// Grow adds some bytes of ballast to each later snapshot that raftcheck can read.
 func (s *Sim) Grow(bytes int) {
 	s.Inject("grow", nil, fmt.Sprintf("the state grows: each snapshot counts as %s more", megabytes(bytes)), func() {
 		for i := range s.nodes {
