@@ -158,6 +158,7 @@ func (c *Programs) wipe(server int) {
 		s.oldStarts, s.isJoining, s.mayExit, s.recovery, s.exits = starts, true, true, recovery{}, 0
 		s.binary = c.program.Binaries.Main
 	})
+	c.operator.client.Sleep(errorPause) // The rules must see the wipe before the start.
 }
 
 // repeat calls Join or Leave at one member after the other, until it succeeds.
