@@ -16,18 +16,19 @@ func withKnownIssues(p raftiface.Program) raftiface.Program {
 	return p
 }
 
-// TestLostWrites has the default settings. It passes only if raftcheck finds that they lose writes.
+// TestLostWrites has the default settings. It passes only if raftcheck finds that a power loss destroys the stream.
 func TestLostWrites(t *testing.T) {
 	p := server("")
 	p.Main, p.Version = p.Main+"@v2.12.1", "2.12.1"
 	issue := raftiface.KnownIssue{
-		Property: "Linearizability", Reason: "by default, the server syncs its files only every two minutes",
+		Property: "Service Liveness", Reason: "by default, the server syncs its files only every two minutes",
 		Address: "https://github.com/nats-io/nats-server/issues/7564",
 	}
 	certain, possible := issue, issue
 	certain.Scenario, possible.Rare = "programs/PowerLosses", true
-	stuck := possible // After some power losses, the stream never answers again.
-	stuck.Property = "Service Liveness"
-	p.Known = []raftiface.KnownIssue{certain, possible, stuck}
+	p.Known = []raftiface.KnownIssue{certain, possible}
+	for _, possible.Property = range []string{"Logged Writes", "Watch Agreement"} { // if the stream loses only its end
+		p.Known = append(p.Known, possible)
+	}
 	suites.RunProgram(t, p)
 }
