@@ -1,8 +1,9 @@
 """A client of ovsdb-server (RFC 7047) that answers raftcheck's lines."""
-import json, socket, sys
+import json, socket, sys, threading
 from concurrent.futures import ThreadPoolExecutor
 
 sockets = {}  # by connection
+output = threading.Lock()  # A long line needs several writes.
 
 
 def transact(q, *operations):
@@ -49,7 +50,8 @@ def answer(q):
         reply = {"value": do(q)}
     except Exception as error:
         reply = {"error": repr(error)}
-    sys.stdout.write(json.dumps({"id": q["id"], **reply}) + "\n")
+    with output:
+        print(json.dumps({"id": q["id"], **reply}), flush=True)
 
 
 with ThreadPoolExecutor(1000) as threads:

@@ -1,11 +1,12 @@
 """A client of ZooKeeper on the library kazoo that answers raftcheck's lines."""
-import json, sys
+import json, sys, threading
 from concurrent.futures import ThreadPoolExecutor
 
 from kazoo.client import KazooClient
 from kazoo.exceptions import NodeExistsError, NoNodeError
 
 sessions = {}  # by connection
+output = threading.Lock()  # A long line needs several writes.
 
 
 def put(zk, key, value, timeout):
@@ -45,7 +46,8 @@ def answer(q):
         reply = {"value": do(q)}
     except Exception as error:
         reply = {"error": repr(error)}
-    sys.stdout.write(json.dumps({"id": q["id"], **reply}) + "\n")
+    with output:
+        print(json.dumps({"id": q["id"], **reply}), flush=True)
 
 
 with ThreadPoolExecutor(1000) as threads:
