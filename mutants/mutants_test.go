@@ -18,12 +18,12 @@ import (
 	"testing"
 	"time"
 
+	"github.com/raftcheck/raftcheck/internal/catalog"
 	"github.com/raftcheck/raftcheck/internal/gotest"
 	"github.com/raftcheck/raftcheck/internal/results"
 	"github.com/raftcheck/raftcheck/internal/rules"
 	"github.com/raftcheck/raftcheck/internal/scenario"
 	"github.com/raftcheck/raftcheck/internal/testenv"
-	"github.com/raftcheck/raftcheck/suites"
 	"github.com/raftcheck/raftcheck/suites/agreement"
 	"github.com/raftcheck/raftcheck/suites/chaos"
 	"github.com/raftcheck/raftcheck/suites/election"
@@ -277,5 +277,5 @@ func TestPatched(t *testing.T) {
 		t.Skip("TestPatches runs this test")
 	}
 	impl.WallTimeout = 3 * time.Second
-	gotest.Test{Subject: scenario.Raft(impl), ResultsOnly: true}.RunSuites(t, suites.All()...)
+	gotest.Test{Subject: scenario.Raft(impl), ResultsOnly: true}.RunSuites(t, catalog.Rafts()...)
 }

@@ -5,12 +5,12 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/raftcheck/raftcheck/internal/catalog"
 	"github.com/raftcheck/raftcheck/internal/gotest"
 	"github.com/raftcheck/raftcheck/internal/scenario"
 	"github.com/raftcheck/raftcheck/internal/testenv"
 	"github.com/raftcheck/raftcheck/raft"
 	"github.com/raftcheck/raftcheck/raftiface"
-	"github.com/raftcheck/raftcheck/suites"
 	"github.com/raftcheck/raftcheck/suites/chaos"
 	"github.com/raftcheck/raftcheck/suites/election"
 	"github.com/raftcheck/raftcheck/suites/leadership"
@@ -22,7 +22,7 @@ import (
 // The suites already run the other scenarios on it. Those of suite chaos run with
 // several seeds, because they also transfer leadership and change members.
 func TestFullReference(t *testing.T) {
-	for _, s := range suites.All() {
+	for _, s := range catalog.Rafts() {
 		for _, sc := range s.Scenarios {
 			if raft.Implementation().Features.Lacking(sc.Needs) != nil {
 				continue

@@ -10,6 +10,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/raftcheck/raftcheck/internal/catalog"
 	"github.com/raftcheck/raftcheck/internal/scenario"
 )
 
@@ -30,7 +31,7 @@ func TestCatalogueIsUpToDate(t *testing.T) {
 
 // catalogue returns the page that lists all scenarios, in Markdown.
 func catalogue() string {
-	all := append(All(), Services()...)
+	all := append(catalog.Rafts(), catalog.Services()...)
 	scenarios := 0
 	for _, s := range all {
 		scenarios += len(s.Scenarios)

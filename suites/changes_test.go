@@ -12,6 +12,7 @@ import (
 
 	example "github.com/raftcheck/raftcheck/examples/kv"
 	"github.com/raftcheck/raftcheck/internal/bubble"
+	"github.com/raftcheck/raftcheck/internal/catalog"
 	"github.com/raftcheck/raftcheck/internal/rules"
 	"github.com/raftcheck/raftcheck/internal/scenario"
 	"github.com/raftcheck/raftcheck/internal/sim"
@@ -26,7 +27,7 @@ import (
 func TestChangesAccuseNoCorrectRaft(t *testing.T) {
 	impl := raft.Implementation()
 	var all []scenario.Scenario
-	for _, suite := range All() {
+	for _, suite := range catalog.Rafts() {
 		for _, sc := range suite.Scenarios {
 			if impl.Features.Lacking(sc.Needs) == nil {
 				all = append(all, sc)

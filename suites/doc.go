@@ -1,17 +1,19 @@
-// Package suites tests a Raft implementation with all suites. A module with a Raft needs
-// only a test of a few lines:
+// Package suites tests an implementation with raftcheck's scenarios. Choose the function by the code that you have:
+//
+//   - [RunProgram]: a replicated store, as the program that you ship. This needs the least code.
+//   - [Run]: a Raft that uses raftcheck's network and disk. [RunScenarios] adds scenarios of your own.
+//   - [RunService]: a key-value service that uses raftcheck's network and disk, as in the labs.
+//
+// A module with a Raft needs only this test:
 //
 //	func TestRaft(t *testing.T) {
-//		suites.Run(t, raftiface.Implementation{
-//			Name: "my raft",
-//			Make: func(env raftiface.Env) (raftiface.Raft, error) { … },
-//		})
+//		suites.Run(t, raftiface.Implementation{Name: "my raft", Make: Make})
 //	}
 //
 // Each suite is a subtest, and each scenario is a subtest of its suite:
 //
 //	go test -run 'TestRaft/election/ReElection' -v
 //
-// Flags such as -raft.seeds select the seeds; "go test -args -h" lists them. docs/scenarios.md
-// lists the scenarios.
+// Flags such as -raft.seeds select the seeds; "go test -args -h" lists them. docs/scenarios.md lists the scenarios. The
+// packages below this one have their steps. Read them, but do not import them: [Run] takes the name of a suite.
 package suites

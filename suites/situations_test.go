@@ -10,6 +10,7 @@ import (
 
 	example "github.com/raftcheck/raftcheck/examples/kv"
 	"github.com/raftcheck/raftcheck/internal/bubble"
+	"github.com/raftcheck/raftcheck/internal/catalog"
 	"github.com/raftcheck/raftcheck/internal/rules"
 	"github.com/raftcheck/raftcheck/internal/scenario"
 	"github.com/raftcheck/raftcheck/internal/sim"
@@ -36,7 +37,7 @@ func mustPass(t *testing.T, impl raftiface.Implementation, sc scenario.Scenario,
 // forScenarios has a subtest for each scenario that is not random, or only for the named ones.
 func forScenarios(t *testing.T, test func(t *testing.T, sc scenario.Scenario), names ...string) {
 	found := 0
-	for _, suite := range append(All(), Services()...) {
+	for _, suite := range append(catalog.Rafts(), catalog.Services()...) {
 		if suite.Name == kv.Lock.Name { // The example has no locks. The tests of package lab have one.
 			continue
 		}

@@ -6,6 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/raftcheck/raftcheck/internal/catalog"
 	"github.com/raftcheck/raftcheck/internal/gotest"
 	"github.com/raftcheck/raftcheck/internal/results"
 	"github.com/raftcheck/raftcheck/internal/scenario"
@@ -15,7 +16,7 @@ import (
 
 func TestTablesAreComplete(t *testing.T) {
 	names := map[string]bool{}
-	for _, s := range All() {
+	for _, s := range catalog.Rafts() {
 		require.NoError(t, s.Validate())
 		require.False(t, names[s.Name], "two suites are called %s", s.Name)
 		names[s.Name] = true
@@ -32,7 +33,7 @@ func TestChoose(t *testing.T) {
 
 	chosen, err = choose(nil)
 	require.NoError(t, err)
-	require.Len(t, chosen, len(All()))
+	require.Len(t, chosen, len(catalog.Rafts()))
 
 	_, err = choose([]string{"elections"})
 	require.ErrorContains(t, err, `there is no suite "elections"; there are `)
@@ -57,7 +58,7 @@ func reference(sc scenario.Scenario) raftiface.Implementation {
 // TestEveryMessageIsRead runs the first scenario of each suite. If messages could not be read, the
 // rules would not check them.
 func TestEveryMessageIsRead(t *testing.T) {
-	for _, suite := range All() {
+	for _, suite := range catalog.Rafts() {
 		sc := suite.Scenarios[0]
 		t.Run(suite.Name+"/"+sc.Name, func(t *testing.T) {
 			_, r := gotest.RunSeed(t, reference(sc), suite.Name, sc, 3)
@@ -76,7 +77,7 @@ const everyNth = 12
 func TestSameSeedSameTrace(t *testing.T) {
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(0))
 	n := 0
-	for _, suite := range All() {
+	for _, suite := range catalog.Rafts() {
 		for _, sc := range suite.Scenarios {
 			n++
 			alone := sc.Replicas == 1 // it commits in the instant of the request

@@ -5,10 +5,10 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/raftcheck/raftcheck/internal/catalog"
 	"github.com/raftcheck/raftcheck/internal/gotest"
 	"github.com/raftcheck/raftcheck/internal/rules"
 	"github.com/raftcheck/raftcheck/raftiface"
-	"github.com/raftcheck/raftcheck/suites"
 )
 
 // A lateDisk is a persister that writes the latest save only after a message was sent.
@@ -58,7 +58,7 @@ func sendsFirst(impl raftiface.Implementation) raftiface.Implementation {
 // order of saving and sending.
 func TestSuitesCatchSendBeforeSave(t *testing.T) {
 	for _, impl := range []raftiface.Implementation{Implementation(), WithPreVote()} {
-		for _, suite := range suites.All()[:2] { // without crashes, so no save is lost
+		for _, suite := range catalog.Rafts()[:2] { // without crashes, so no save is lost
 			r, result := gotest.RunSeed(t, sendsFirst(impl), suite.Name, suite.Scenarios[0], 1)
 			require.NotNil(t, r.Failure, "%s/%s", suite.Name, r.Scenario)
 			require.Equal(t, rules.PersistBeforeReply, r.Failure.Property)

@@ -9,6 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/raftcheck/raftcheck/internal/catalog"
 	"github.com/raftcheck/raftcheck/internal/gotest"
 	"github.com/raftcheck/raftcheck/internal/results"
 	"github.com/raftcheck/raftcheck/internal/rules"
@@ -16,7 +17,6 @@ import (
 	"github.com/raftcheck/raftcheck/internal/scenario"
 	"github.com/raftcheck/raftcheck/raft"
 	"github.com/raftcheck/raftcheck/raftiface"
-	"github.com/raftcheck/raftcheck/suites"
 )
 
 // A bug is a broken Raft and the failure that raftcheck must report.
@@ -101,7 +101,7 @@ func TestSuitesFindBugs(t *testing.T) {
 	for _, c := range slices.Concat(safety, liveness) {
 		t.Run(c.name, func(t *testing.T) {
 			impl := c.implementation()
-			for _, suite := range suites.All() {
+			for _, suite := range catalog.Rafts() {
 				for _, sc := range suite.Scenarios {
 					if len(impl.Features.Lacking(sc.Needs)) > 0 || c.in.Needs.Snapshots && !sc.Needs.Snapshots {
 						continue

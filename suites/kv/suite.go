@@ -6,7 +6,6 @@ import (
 	"github.com/raftcheck/raftcheck/internal/scenario"
 	"github.com/raftcheck/raftcheck/internal/schedule"
 	"github.com/raftcheck/raftcheck/internal/services"
-	"github.com/raftcheck/raftcheck/raftiface"
 )
 
 // The sources of the scenarios.
@@ -181,14 +180,4 @@ func single() (all []scenario.Scenario) {
 		all = append(all, sc)
 	}
 	return all
-}
-
-// Programs returns the scenarios for a whole program.
-func Programs(p raftiface.Program) scenario.Suite {
-	return scenario.Suite{
-		Name:      "programs",
-		About:     "Clients of an unmodified program see one copy of the data, whatever happens to its machines.",
-		Pinned:    schedule.Program.Scheduled,
-		Scenarios: schedule.ForProgram(p),
-	}
 }

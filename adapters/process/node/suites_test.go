@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/raftcheck/raftcheck/adapters/process/node"
+	"github.com/raftcheck/raftcheck/internal/catalog"
 	"github.com/raftcheck/raftcheck/internal/gotest"
 	"github.com/raftcheck/raftcheck/internal/results"
 	"github.com/raftcheck/raftcheck/internal/scenario"
@@ -67,7 +68,7 @@ func TestSameSeedSameTrace(t *testing.T) {
 // scenarioNamed returns the scenario with a name such as election/InitialElection.
 func scenarioNamed(t *testing.T, name string) (suite string, sc scenario.Scenario) {
 	suite, wanted, _ := strings.Cut(name, "/")
-	for _, s := range suites.All() {
+	for _, s := range catalog.Rafts() {
 		for _, sc := range s.Scenarios {
 			if s.Name == suite && sc.Name == wanted {
 				return suite, sc

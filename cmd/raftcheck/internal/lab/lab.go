@@ -26,6 +26,7 @@ import (
 
 	"github.com/raftcheck/raftcheck/adapters/lab/glue"
 	"github.com/raftcheck/raftcheck/cmd/raftcheck/internal/launch"
+	"github.com/raftcheck/raftcheck/internal/catalog"
 	"github.com/raftcheck/raftcheck/internal/cli"
 	"github.com/raftcheck/raftcheck/internal/driver"
 	"github.com/raftcheck/raftcheck/internal/gotest"
@@ -36,7 +37,6 @@ import (
 	"github.com/raftcheck/raftcheck/internal/scenario"
 	"github.com/raftcheck/raftcheck/internal/terminal"
 	"github.com/raftcheck/raftcheck/raftiface"
-	"github.com/raftcheck/raftcheck/suites"
 	"github.com/raftcheck/raftcheck/suites/kv"
 	"github.com/raftcheck/raftcheck/suites/shards"
 )
@@ -281,7 +281,7 @@ func isForLabs(suite string, sc scenario.Scenario) bool {
 }
 
 func isService(suite string) bool {
-	return slices.ContainsFunc(suites.Services(), func(s scenario.Suite) bool { return s.Name == suite })
+	return slices.ContainsFunc(catalog.Services(), func(s scenario.Suite) bool { return s.Name == suite })
 }
 
 // commitsNothing reports whether no scenario committed a command, and some failed for it.

@@ -16,6 +16,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/raftcheck/raftcheck/internal/catalog"
 	"github.com/raftcheck/raftcheck/internal/cli"
 	"github.com/raftcheck/raftcheck/internal/driver"
 	"github.com/raftcheck/raftcheck/internal/project"
@@ -23,7 +24,6 @@ import (
 	"github.com/raftcheck/raftcheck/internal/scenario"
 	"github.com/raftcheck/raftcheck/internal/schedule"
 	"github.com/raftcheck/raftcheck/internal/worker"
-	"github.com/raftcheck/raftcheck/suites"
 	"github.com/raftcheck/raftcheck/suites/chaos"
 	"github.com/raftcheck/raftcheck/suites/kv"
 )
@@ -235,9 +235,9 @@ func (f *Flags) available(may func(scenario.Scenario) bool) (all []suite) {
 		name, _ := f.scheduled()
 		return []suite{{name, []string{schedule.FileScenario}}}
 	}
-	possible := suites.All()
+	possible := catalog.Rafts()
 	if f.Services {
-		possible = append(possible, suites.Services()...)
+		possible = append(possible, catalog.Services()...)
 	}
 	if f.Program != nil {
 		possible = []scenario.Suite{*f.Program}
@@ -257,7 +257,7 @@ func (f *Flags) available(may func(scenario.Scenario) bool) (all []suite) {
 // Find returns the scenario with a full name, such as "election/ReElection". It may be the schedule in a file.
 func Find(name, schedule string) (scenario.Scenario, error) {
 	suite, short, _ := strings.Cut(name, "/")
-	for _, s := range append(suites.All(), suites.Services()...) {
+	for _, s := range append(catalog.Rafts(), catalog.Services()...) {
 		if s.Name == suite {
 			return s.Find(short, schedule)
 		}

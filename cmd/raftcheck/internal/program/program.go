@@ -21,6 +21,7 @@ import (
 	"time"
 
 	"github.com/raftcheck/raftcheck/cmd/raftcheck/internal/launch"
+	"github.com/raftcheck/raftcheck/internal/catalog"
 	"github.com/raftcheck/raftcheck/internal/cli"
 	"github.com/raftcheck/raftcheck/internal/machine"
 	"github.com/raftcheck/raftcheck/internal/machine/supervisor"
@@ -28,7 +29,6 @@ import (
 	"github.com/raftcheck/raftcheck/internal/results"
 	"github.com/raftcheck/raftcheck/internal/scenario"
 	"github.com/raftcheck/raftcheck/internal/worker"
-	"github.com/raftcheck/raftcheck/suites/kv"
 )
 
 const usage = "raftcheck program [flags] FILE   (such as raftcheck.yaml)"
@@ -68,7 +68,7 @@ func test(ctx context.Context, args []string, stdout io.Writer) (exit int, err e
 	if err != nil {
 		return cli.NotChecked, err
 	}
-	suite := kv.Programs(setup.Program)
+	suite := catalog.Program(setup.Program)
 	if assignment := worker.Assigned(); assignment != nil {
 		sc, err := suite.Find(path.Base(assignment.Scenario), assignment.Schedule)
 		if err = cmp.Or(err, os.Chdir(filepath.Dir(name))); err == nil { // The machines see this directory.
