@@ -2,7 +2,6 @@ package main
 
 import (
 	"context"
-	"flag"
 	"fmt"
 	"io"
 	"net/http"
@@ -10,29 +9,19 @@ import (
 	"testing"
 	"time"
 
-	"github.com/raftcheck/raftcheck/internal/testenv"
 	"github.com/raftcheck/raftcheck/raftiface"
 	"github.com/raftcheck/raftcheck/suites"
 )
 
 func TestServer(t *testing.T) {
-	p := raftiface.Program{
+	suites.RunProgram(t, raftiface.Program{
 		Name: "server", Main: ".", Connect: connect, Decode: decode, AnyClocks: true, LargestValue: maxValueSize,
 		Args: func(n raftiface.Node) []string {
 			me := fmt.Sprint(n.Number)
 			return []string{"-peers", n.List("%s:7000"), "-me", me, "-http", n.Host + ":8000", "-max-log", "4000"}
 		},
 		Options: raftiface.Options{Timing: raftiface.Timing{Election: 2 * time.Second}},
-	}
-	if !testenv.IsLong(t) { // This keeps the tests of raftcheck short. Leave it out of your copy.
-		p.Sizes, p.Timing.Election = []int{1, 3}, time.Second
-		isChosen := false
-		flag.Visit(func(f *flag.Flag) { isChosen = isChosen || strings.HasPrefix(f.Name, "raft.") })
-		if !isChosen {
-			flag.Set("raft.seeds", "2")
-		}
-	}
-	suites.RunProgram(t, p)
+	})
 }
 
 func connect(_ context.Context, n raftiface.Node) (raftiface.Connection, error) {
