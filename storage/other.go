@@ -2,8 +2,13 @@
 
 package storage
 
-import "testing"
+import (
+	"testing"
+
+	"github.com/raftcheck/raftcheck/internal/gotest"
+)
 
 func test(t *testing.T, _ subject, _ []Option) {
-	t.Skip("raftcheck can take the power of a store only on Linux, for example in a container")
+	t.Helper()
+	gotest.SkipWithoutLinux(t)
 }

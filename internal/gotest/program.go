@@ -64,7 +64,7 @@ func prepare(t *testing.T, p raftiface.Program) programs.Setup {
 		return programs.Setup{Program: p}
 	}
 	if machine.Unsupported != nil {
-		t.Skip(machine.Unsupported)
+		SkipWithoutLinux(t)
 	}
 	binaries, err := machine.Locate(p)
 	if err == nil && worker.Assigned() == nil {

@@ -21,7 +21,7 @@ import (
 	"github.com/raftcheck/raftcheck/internal/process"
 )
 
-// Unsupported is nil if this machine can run whole programs. Otherwise it says what to do.
+// Unsupported is nil if this machine can run whole programs. Otherwise it says what they need.
 var Unsupported error
 
 // An osProcess is a real process. It ends when this process ends.

@@ -9,9 +9,8 @@ import (
 	"github.com/raftcheck/raftcheck/internal/goruntime/machine/raftcheck/protocol"
 )
 
-// Unsupported is nil if this machine can run whole programs. Otherwise it says what to do.
-var Unsupported = errors.New("raftcheck runs whole programs only on Linux with amd64 or arm64. In a container: " +
-	`docker run --rm -v "$PWD":/src -w /src golang:1.26 go test ./...`)
+// Unsupported is nil if this machine can run whole programs. Otherwise it says what they need.
+var Unsupported = errors.New("raftcheck runs whole programs only on Linux with amd64 or arm64")
 
 type osProcess struct {
 	inbox, outbox protocol.Box
