@@ -5,21 +5,26 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"go/version"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 )
 
 // fitting is a version of Go that the edits fit. It replaces versions with another runtime.
 const fitting = "go1.27.5"
 
+// tested has the versions of Go with which the long tests run.
+var tested = []string{"go1.26", "go1.27"}
+
 // A Toolchain is a version of Go whose standard library is partly replaced.
 type Toolchain struct {
 	Go    string            // the go command
 	Env   []string          // variables that it needs
 	Files map[string]string // replacements by the path of the originals
-	Note  string            // why it is not the installed version, or ""
+	Note  string            // says that it is not the installed version, or not a tested one; or is ""
 
 	flags string // GOFLAGS of the user
 }
@@ -40,7 +45,8 @@ func withEdits(set, dir string) (*Toolchain, error) {
 		return nil, fmt.Errorf("%w\nraftcheck needs %s instead: %w", unfit, fitting, err)
 	}
 	t.Note = "raftcheck compiles with " + fitting +
-		", because it does not know the runtime of the installed version of Go"
+		", because it does not know the runtime of the installed version of Go. " +
+		"A module whose go.mod asks for a newer version does not build: lower its go line, or update raftcheck"
 	return t, nil
 }
 
@@ -50,7 +56,7 @@ func edit(set, dir string, env ...string) (*Toolchain, error) {
 	if err != nil {
 		return nil, fmt.Errorf("go env: %w", err)
 	}
-	t := &Toolchain{Go: "go", Files: map[string]string{}, flags: settings.GOFLAGS}
+	t := &Toolchain{Go: "go", Files: map[string]string{}, Note: noteOn(settings.GOVERSION), flags: settings.GOFLAGS}
 	goroot := settings.GOROOT
 	// The go command does not replace files in a version that it has downloaded, except through a link.
 	if rel, err := filepath.Rel(settings.GOMODCACHE, goroot); err == nil && filepath.IsLocal(rel) {
@@ -77,6 +83,17 @@ func edit(set, dir string, env ...string) (*Toolchain, error) {
 	return t, nil
 }
 
+// noteOn returns a note if a version of Go is not tested, and otherwise "". The edits can fit a runtime that has new
+// sources of chance.
+func noteOn(goVersion string) string {
+	name, _, _ := strings.Cut(goVersion, " ") // Experiments follow the name.
+	if slices.Contains(tested, version.Lang(name)) {
+		return ""
+	}
+	return fmt.Sprintf("raftcheck is tested with %s. With %s, a seed may not repeat",
+		strings.Join(tested, " and "), goVersion)
+}
+
 // editedPrefix begins the names of the files that edit writes.
 const editedPrefix = "goruntime-"
 
@@ -84,8 +101,8 @@ const editedPrefix = "goruntime-"
 func isEdited(path string) bool { return strings.HasPrefix(filepath.Base(path), editedPrefix) }
 
 // goEnv returns the settings of the go command that runs with env.
-func goEnv(env []string) (settings struct{ GOROOT, GOMODCACHE, GOFLAGS string }, err error) {
-	command := exec.Command("go", "env", "-json", "GOROOT", "GOMODCACHE", "GOFLAGS")
+func goEnv(env []string) (settings struct{ GOROOT, GOMODCACHE, GOFLAGS, GOVERSION string }, err error) {
+	command := exec.Command("go", "env", "-json", "GOROOT", "GOMODCACHE", "GOFLAGS", "GOVERSION")
 	command.Env = append(os.Environ(), env...)
 	out, err := command.Output()
 	if failed := new(exec.ExitError); errors.As(err, &failed) {
