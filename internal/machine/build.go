@@ -162,6 +162,9 @@ func (c compiler) server(main, output string) error {
 		}
 	}
 	if err := c.watchSources(dir, target, flags); err != nil {
+		if target == main && target != "." { // go mod tidy removes what only the main package of a dependency needs.
+			return fmt.Errorf("%w\nIf Main is a package of another module, first run: go get -tool %s", err, main)
+		}
 		return err
 	}
 	_, err := c.run(dir, append(append([]string{"build", "-o", output}, append(flags, buildFlags...)...), target)...)
