@@ -67,20 +67,21 @@ func TestCommandsRun(t *testing.T) {
 	paths := strings.NewReplacer("~/", home+"/", "$HOME/", home+"/", "/tmp/", home+"/tmp/")
 	printed := map[string]string{}
 	for _, page := range []string{
-		"../README.md", "go.md", "lab.md", "protocol.md", "failures.md", "../mutants/README.md", "ci.md",
+		"../README.md", "install.md", "go.md", "lab.md", "protocol.md", "failures.md", "../mutants/README.md", "ci.md",
 	} {
 		dir := filepath.Join(home, "mine")
 		if page == "../README.md" {
-			dir = filepath.Join(home, "raftcheck") // until the section Install
+			dir = filepath.Join(home, "raftcheck")
 		}
-		for _, m := range shellLine.FindAllStringSubmatch(read(t, page), -1) {
+		text := read(t, page)
+		if _, fromClone, ok := strings.Cut(text, "## From a clone"); ok {
+			text = fromClone // TestRelease runs the commands for a release.
+		}
+		for _, m := range shellLine.FindAllStringSubmatch(text, -1) {
 			if isRunByCI[m[1]] {
 				continue
 			}
 			line := paths.Replace(fewer.Replace(m[1]))
-			if strings.HasPrefix(line, "go -C "+home+"/raftcheck install") {
-				dir = filepath.Join(home, "mine")
-			}
 			if to, ok := strings.CutPrefix(line, "cd "); ok {
 				dir = to
 				continue

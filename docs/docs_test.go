@@ -139,4 +139,27 @@ func TestREADMEBeginsWithTheMainCommands(t *testing.T) {
 		"go -C examples/external tool raftcheck ci -for 2m ./...", "go test ./examples/server", "go test ./...",
 	}, commands)
 	require.Contains(t, read(t, "../.ci/run"), "\ngo test ./...\n")
+	require.LessOrEqual(t, strings.Count(read(t, "../README.md"), "\n"), 130, "lines of the README")
+}
+
+func TestIndexNamesEachPage(t *testing.T) {
+	index := read(t, "README.md")
+	for page := range pages(t) {
+		if filepath.Dir(page) == "." && page != "README.md" {
+			require.Contains(t, index, "]("+page, "the index of the manual has no link to %s", page)
+		}
+	}
+}
+
+func TestWeeklyRunHasEachPart(t *testing.T) {
+	word := regexp.MustCompile(`[\w-]+`)
+	listed := func(path, list string) []string {
+		return word.FindAllString(regexp.MustCompile(list).FindStringSubmatch(read(t, path))[1], -1)
+	}
+	var defined []string
+	for _, m := range regexp.MustCompile(`(?m)^part_([\w-]+)\(`).FindAllStringSubmatch(read(t, "../.ci/full"), -1) {
+		defined = append(defined, m[1])
+	}
+	require.Equal(t, defined, listed("../.ci/full", `parts=\(([^)]+)`))
+	require.Equal(t, defined, listed("../.github/workflows/weekly.yml", `part: \[([^]]+)`))
 }
