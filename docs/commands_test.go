@@ -22,6 +22,9 @@ var isRunByCI = map[string]bool{
 	"go test ./examples/server": true, "go -C examples/etcd test -v -run TestEtcd//NoFaults": true,
 }
 
+// vendor runs last, because it changes how all later commands build.
+const vendor = "go mod vendor"
+
 // fewer makes long commands short. A later -run of the same command takes precedence.
 var fewer = strings.NewReplacer(
 	"seeds=1000", "seeds=2", "seeds=100", "seeds=2", "-seeds 400", "-seeds 2", "-seeds 20", "-seeds 1",
@@ -78,7 +81,7 @@ func TestCommandsRun(t *testing.T) {
 			text = fromClone // TestRelease runs the commands for a release.
 		}
 		for _, m := range shellLine.FindAllStringSubmatch(text, -1) {
-			if isRunByCI[m[1]] {
+			if isRunByCI[m[1]] || m[1] == vendor {
 				continue
 			}
 			line := paths.Replace(fewer.Replace(m[1]))
@@ -93,6 +96,9 @@ func TestCommandsRun(t *testing.T) {
 			printed[page] += output
 		}
 	}
+	require.Contains(t, read(t, "install.md"), vendor)
+	output, exit = shell(t, filepath.Join(home, "mine"), vendor+fewer.Replace(" && go tool raftcheck ci -seeds 1"))
+	require.Zero(t, exit, output)
 	require.Equal(t, 2, strings.Count(printed["lab.md"], "score: 100\n"), printed["lab.md"])
 
 	_, history, _ := strings.Cut(read(t, "failures.md"), "```json\n")

@@ -42,9 +42,13 @@ func (r rehearsal) run(t *testing.T, dir, script string) string {
 func copyCheckout(t *testing.T) rehearsal {
 	checkout, err := filepath.Abs("..")
 	require.NoError(t, err)
+	if _, err := os.Stat("../.git"); err != nil {
+		testenv.Missing(t, "this is not a clone: %v", err)
+	}
 	r := rehearsal{t.TempDir(), []string{"CHECKOUT=" + checkout, "GIT_CONFIG_GLOBAL=" + os.DevNull}}
 	r.run(t, ".", `mkdir clone
-		git -C "$CHECKOUT" ls-files -co --exclude-standard | tar -c -C "$CHECKOUT" -T - | tar -x -C clone
+		git -c safe.directory='*' -C "$CHECKOUT" ls-files -co --exclude-standard |
+			tar -c -C "$CHECKOUT" -T - | tar -x -C clone
 		cd clone && git init -q && git config user.name owner && git config user.email owner@example.org
 		echo "## `+released[1:]+`" >> CHANGELOG.md
 		git add -A && git commit -qm "Copy the checkout"`)

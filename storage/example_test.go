@@ -34,9 +34,14 @@ func ExampleTestKV() {
 			}
 			return sync(dir)
 		}
+		remove := func(key []byte) error {
+			if err := os.Remove(path(key)); err != nil && !errors.Is(err, fs.ErrNotExist) {
+				return err
+			}
+			return sync(dir)
+		}
 		return storage.KV{
-			Set:      set,
-			Delete:   func(key []byte) error { return set(key, nil) },
+			Set: set, Delete: remove,
 			Get:      func(key []byte) ([]byte, error) { return os.ReadFile(path(key)) },
 			NotFound: fs.ErrNotExist, Close: func() error { return nil },
 		}, nil

@@ -50,6 +50,9 @@ func prepare(t *testing.T) bool {
 	if err != nil {
 		t.Fatal(err)
 	}
+	if toolchain.Note != "" {
+		fmt.Println(toolchain.Note)
+	}
 	args := secondArgs(t.Name(), build, os.Args[1:], testing.Verbose())
 	command := exec.Command(toolchain.Go, args...)
 	command.Dir, command.Env = packageDir, append(os.Environ(), toolchain.Env...)

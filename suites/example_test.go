@@ -57,7 +57,7 @@ func ExampleRunProgram() {
 // t stands for the argument of the user's test.
 var t *testing.T
 
-// TestExamples runs the examples that need a test, which go test would only compile.
+// TestExamples runs ExampleRun, which go test would only compile. ExampleRunProgram lacks its server.
 func TestExamples(test *testing.T) {
 	test.Run("Run", func(test *testing.T) { t = test; ExampleRun() })
 }

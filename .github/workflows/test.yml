@@ -12,14 +12,14 @@ concurrency:
 jobs:
   linux:
     runs-on: ubuntu-latest
+    # The tests expect the versions of programs that Debian 12 has.
+    container:
+      image: golang:1.26-bookworm
+      options: --privileged --shm-size 4g
     timeout-minutes: 60
     steps:
       - uses: actions/checkout@v7
-      - uses: actions/setup-go@v7
-        with:
-          go-version-file: go.mod
-      - name: Allow user namespaces
-        run: sudo sysctl kernel.apparmor_restrict_unprivileged_userns=0
+      - run: git config --global --add safe.directory "$PWD"
       - run: .ci/run
   macos:
     runs-on: macos-latest

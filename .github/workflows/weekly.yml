@@ -7,6 +7,9 @@ on:
   workflow_dispatch:
 permissions:
   contents: read
+defaults:
+  run:
+    shell: bash
 jobs:
   full:
     runs-on: ubuntu-latest
@@ -31,6 +34,4 @@ jobs:
       - uses: actions/setup-go@v7
         with:
           go-version: ${{ steps.go.outputs.version }}
-      - if: matrix.part == 'manual'
-        run: .ci/install npm
       - run: .ci/full ${{ matrix.part }}

@@ -25,7 +25,7 @@ func SkipWithoutLinux(t testing.TB) {
 func skipVisibly(t testing.TB, device string, isVerbose bool) {
 	t.Helper()
 	line := fmt.Sprintf("raftcheck: %s has checked nothing, because it needs Linux with amd64 or arm64. "+
-		"In a container:\n    %s", t.Name(), container)
+		"Use WSL on Windows, or a container:\n    %s", t.Name(), container)
 	if !isVerbose {
 		out := os.Stdout
 		if tty, err := os.OpenFile(device, os.O_WRONLY, 0); err == nil {
