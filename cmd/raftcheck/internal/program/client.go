@@ -18,6 +18,14 @@ type client struct {
 	Operations []string
 }
 
+// names returns those of the operations.
+func (c client) names() []string {
+	if c.HTTP != nil {
+		return slices.Sorted(maps.Keys(c.HTTP))
+	}
+	return c.Operations
+}
+
 // An answer is the result of an operation.
 type answer struct {
 	Value string `json:"value"`
@@ -39,9 +47,9 @@ const adminPrefix = "admin "
 // describeClient sets the fields Connect and Admin.
 func (f *file) describeClient(p *raftiface.Program) error {
 	c := f.Client
-	names, open := c.Operations, (&command{file: f}).open
+	names, open := c.names(), (&command{file: f}).open
 	if c.HTTP != nil {
-		names, open = slices.Sorted(maps.Keys(c.HTTP)), c.openHTTP
+		open = c.openHTTP
 	}
 	switch has := func(name string) bool { return slices.Contains(names, name) }; {
 	case (c.Command != "") == (c.HTTP != nil):
@@ -53,17 +61,21 @@ func (f *file) describeClient(p *raftiface.Program) error {
 	case has("watch") && c.HTTP != nil:
 		return errors.New("a watch needs a client with a command")
 	}
+	// alone tries an operation on a connection of its own.
+	alone := func(ctx context.Context, name string, n raftiface.Node, at int64, deliver func(raftiface.Change)) error {
+		v := f.valuesOf(n)
+		try, end, err := open(ctx, v)
+		if v.Position = at; err == nil {
+			defer end()
+			err = needYes(try(ctx, name, v, deliver))
+		}
+		return err
+	}
 	p.Admin = map[string]func(context.Context, raftiface.Node, int64) error{}
 	for _, name := range names {
 		if short, isAdmin := strings.CutPrefix(name, adminPrefix); isAdmin {
 			p.Admin[short] = func(ctx context.Context, n raftiface.Node, position int64) error {
-				v := f.valuesOf(n)
-				try, end, err := open(ctx, v)
-				if v.Position = position; err == nil {
-					defer end()
-					err = needYes(try(ctx, name, v, nil))
-				}
-				return err
+				return alone(ctx, name, n, position, nil)
 			}
 		} else if !slices.Contains(ofConnection, name) {
 			return fmt.Errorf("want one of the operations %q, or %q and a name; got %q",
@@ -75,6 +87,11 @@ func (f *file) describeClient(p *raftiface.Program) error {
 		conn := raftiface.Connection{Close: end}
 		for _, name := range names {
 			addOperation(&conn, name, f.valuesOf(n), try)
+		}
+		if slices.Contains(names, "watch") { // A watch usually ends with its timeout, while changes are in flight.
+			conn.Watch = func(ctx context.Context, from int64, deliver func(raftiface.Change)) error {
+				return alone(ctx, "watch", n, from, deliver)
+			}
 		}
 		return conn, err
 	}
@@ -89,7 +106,7 @@ func needYes(got answer, err error) error {
 	return err
 }
 
-// addOperation sets the function of a connection that has a name.
+// addOperation sets the function of a connection that has a name, except for Watch.
 func addOperation(conn *raftiface.Connection, name string, v values, try try) {
 	call := func(ctx context.Context, a arguments, other raftiface.Node) (answer, error) {
 		v := v
@@ -123,12 +140,6 @@ func addOperation(conn *raftiface.Connection, name string, v values, try try) {
 		conn.CompareAndSet = func(ctx context.Context, key, old, value string) (bool, error) {
 			got, err := call(ctx, arguments{Key: key, Expected: old, Value: value}, v.Node)
 			return !got.No, err
-		}
-	case "watch":
-		conn.Watch = func(ctx context.Context, from int64, deliver func(raftiface.Change)) error {
-			v.Position = from
-			_, err := try(ctx, name, v, deliver)
-			return err
 		}
 	case "set-up":
 		conn.SetUp = func(ctx context.Context) error { return do(ctx, arguments{}) }

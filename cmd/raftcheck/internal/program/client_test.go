@@ -1,6 +1,7 @@
 package program
 
 import (
+	"context"
 	"fmt"
 	"io"
 	"net/http"
@@ -127,4 +128,39 @@ func TestLinesOfACommand(t *testing.T) {
 	require.Equal(t, []raftiface.Change{{Position: 7, Key: "k", Value: "1"}, {Position: 8, Key: "k"}}, changes)
 	require.EqualError(t, conn.Join(ctx, raftiface.Node{Host: "new"}), "new")
 	require.EqualError(t, p.Admin["compact"](ctx, raftiface.Node{Host: "host"}, 9), "9")
+}
+
+func TestWatchOfACommand(t *testing.T) {
+	testenv.NeedCommands(t, "python3")
+	_, conn := connect(t, `  operations: [put, get, watch]
+  command: |
+    exec python3 -uc '
+    import json, sys
+    seen = []
+    for line in sys.stdin:
+        q = json.loads(line)
+        say = lambda **reply: print(json.dumps({"id": q["id"], **reply}))
+        seen.append("%(operation)s %(connection)d" % q)
+        if q["operation"] != "watch":
+            say(value=", ".join(seen))
+            continue
+        if q["position"] < 5:
+            say(position=5, error="compacted")
+        say(position=5, key="k", value="1")
+    '
+`, "host")
+
+	ctx, cancel := context.WithCancel(t.Context())
+	defer cancel()
+	require.ErrorIs(t, conn.Watch(ctx, 5, func(raftiface.Change) { cancel() }), context.Canceled)
+	questions, err := conn.Get(t.Context(), "k")
+	require.NoError(t, err)
+	require.Equal(t, "connect 1, connect 2, watch 2, close 2, get 1", questions)
+
+	ctx, cancel = context.WithCancel(t.Context())
+	defer cancel()
+	require.EqualError(t, conn.Watch(ctx, 1, func(raftiface.Change) { cancel() }), "compacted")
+	_, err = conn.Get(t.Context(), "k") // Its reply comes after all those of the watch.
+	require.NoError(t, err)
+	require.NoError(t, ctx.Err(), "a watch must deliver no change with or after its error")
 }

@@ -39,7 +39,7 @@ type question struct {
 	Timeout float64 `json:"timeout,omitempty"` // in seconds
 }
 
-// A reply is a line from the command. With a position, it is a change of a watch.
+// A reply is a line from the command. With a position and without an error, it is a change of a watch.
 type reply struct {
 	ID int `json:"id"`
 	answer
@@ -129,11 +129,14 @@ func (c *command) send(q question, waiter func(reply)) int {
 }
 
 func (c *command) ask(ctx context.Context, q question, deliver func(raftiface.Change)) (answer, error) {
-	last := make(chan reply, 1)
+	last, hasEnded := make(chan reply, 1), false
 	id := c.send(q, func(r reply) {
-		if r.Position != nil && deliver != nil {
+		switch {
+		case hasEnded:
+		case r.Position != nil && deliver != nil && r.err() == nil:
 			deliver(raftiface.Change{Position: *r.Position, Key: r.Key, Value: r.Value})
-		} else if len(last) == 0 {
+		default:
+			hasEnded = true
 			last <- r
 		}
 	})

@@ -160,6 +160,9 @@ func (f *file) program(content []byte) (raftiface.Program, error) {
 	if err := f.describeClient(&p); err != nil {
 		return p, atLine(fields["client"].Line, err)
 	}
+	if f.Leaves && !slices.Contains(f.Client.names(), "leave") {
+		return p, atLine(fields["leaves"].Line, errors.New("leaves needs a client with the operation leave"))
+	}
 	err := p.Validate()
 	for _, name := range slices.Sorted(maps.Keys(fields)) { // A field is wrong if a file with only this one is.
 		only, key := &file{}, &yaml.Node{Kind: yaml.ScalarNode, Value: name}

@@ -28,6 +28,7 @@ func TestMistakesHaveTheirLine(t *testing.T) {
 		begin + "sizes: three\n":             "line 3: .*three",
 		begin + someClient + "sizes: [0]\n":  "line 4: .*0",
 		begin + someClient + "election: 5\n": "line 4: .*5",
+		begin + someClient + "leaves: true":  "line 4: leaves needs a client with the operation leave",
 		begin + "env: {A: {{.Host}}}\n":      "line 3: want a text. Put it in quotes",
 		begin + "init: {{.Dir}}/a\n":         "(?s).*line 3: put a text that begins with {{ in quotes",
 		begin + "init: a {{.Hots}}\n":        "line 3: .*Hots",
