@@ -111,8 +111,14 @@ func (c *Programs) lastLinesOfClients() []string {
 	return lines[max(0, len(lines)-2*quotedLines):]
 }
 
+// ClientErrorStatus is the exit status of a native process of the clients after an error of the user's client command.
+const ClientErrorStatus = 3
+
 // failureOfClients describes the end of the process of the clients.
 func (c *Programs) failureOfClients(exit machine.Exit) rules.Failure {
+	if c.program.HasNativeClient && exit.Status == ClientErrorStatus {
+		return c.Failure(rules.ClientError, quoteLog("the client command", c.lastLinesOfClients()))
+	}
 	f := c.failureOf(theClients, c.lastLinesOfClients(), exit)
 	if f.Property == rules.ServerError && !f.External {
 		if f.Property = rules.Harness; c.program.HasNativeClient {

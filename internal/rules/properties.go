@@ -77,6 +77,8 @@ const (
 	Linearizability Property = "Linearizability"
 	// Unsimulated is a failure after a program has used what raftcheck lacks.
 	Unsimulated Property = "Not Simulated"
+	// ClientError means that the user's client command has ended, or has written an invalid reply.
+	ClientError Property = "Client Error"
 	// Undecided is never a pass: Porcupine gave up.
 	Undecided        Property = "Undecided"
 	ElectionLiveness Property = "Election Liveness"
@@ -215,6 +217,7 @@ var properties = map[Property]struct {
 	NoRace: {Contract,
 		"two goroutines accessed the same memory without synchronization, and one of them wrote (go test -race)"},
 	Unsimulated: {NoVerdict, "the program has tried something that raftcheck lacks, and has then failed"},
+	ClientError: {NoVerdict, "the client command has ended, or has written an invalid reply"},
 	Undecided:   {NoVerdict, "Porcupine could not decide in bounded time whether the history is linearizable"},
 	Expectation: {NoVerdict,
 		"after a change, the run did not go as the scenario expects; a correct Raft may do the same"},

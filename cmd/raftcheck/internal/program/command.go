@@ -14,6 +14,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/raftcheck/raftcheck/internal/programs"
 	"github.com/raftcheck/raftcheck/raftiface"
 )
 
@@ -79,14 +80,17 @@ func (c *command) start() {
 	input, errIn := process.StdinPipe()
 	output, errOut := process.StdoutPipe()
 	if err := errors.Join(errIn, errOut, process.Start()); err != nil {
-		giveUp("the command of the client does not start: %v", err)
+		giveUp("the client command does not start: %v", err)
 	}
 	c.input, c.waiting = input, map[int]func(reply){}
 	go func() {
 		for lines := bufio.NewReader(output); ; {
 			line, err := lines.ReadBytes('\n')
 			if err != nil {
-				giveUp("the command of the client has ended (%v). It must read its input until the end", process.Wait())
+				if process.Wait(); len(line) > 0 {
+					fmt.Fprintf(os.Stderr, "%s\n", line)
+				}
+				giveUp("the client command has ended (%v). It must read its input until the end", process.ProcessState)
 			}
 			c.receive(line)
 		}
@@ -96,7 +100,7 @@ func (c *command) start() {
 // giveUp ends the process of the clients. The result quotes its last lines.
 func giveUp(format string, args ...any) {
 	fmt.Fprintf(os.Stderr, format+"\n", args...)
-	os.Exit(1)
+	os.Exit(programs.ClientErrorStatus)
 }
 
 func (c *command) receive(line []byte) {

@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/raftcheck/raftcheck/internal/cli"
+	"github.com/raftcheck/raftcheck/internal/rules"
 	"github.com/raftcheck/raftcheck/internal/testenv"
 )
 
@@ -47,10 +48,13 @@ func TestUserWithoutGo(t *testing.T) {
 	})
 	t.Run("a wrong client has no verdict", func(t *testing.T) {
 		for command, want := range map[string]string{
-			"echo hello; cat": `want a line such as .* got "hello`, "exit 3": "the command of the client has ended",
+			"echo hello; cat":                    `want a line such as .* got "hello`,
+			"echo sorry >&2; printf bye; exit 7": `sorry\n.*bye\n.*client command has ended \(exit status 7\)`,
 		} {
 			file := server + "client: {operations: [get, put], command: '" + command + "'}"
-			require.Regexp(t, want, run(t, cli.NotChecked, file, noFaults))
+			output := run(t, cli.NotChecked, file, noFaults)
+			require.Regexp(t, "(?s)"+string(rules.ClientError)+".*"+want, output)
+			require.NotContains(t, output, rules.Harness.Claim())
 		}
 	})
 	t.Run("a client without its server does not pass", func(t *testing.T) {
