@@ -41,6 +41,7 @@ func TestCommand(t *testing.T) {
 			require.Nil(t, r.Failure, "%v", r.Failure)
 			require.GreaterOrEqual(t, r.FaultsInEffect, 5)
 			require.Empty(t, r.Hints)
+			require.True(t, r.Program.IsCommand)
 		}
 	})
 	t.Run("wrong programs fail as with Main", func(t *testing.T) {

@@ -54,7 +54,7 @@ func (e *evidence) acknowledge(write checker.Input, faults int, by *port) {
 // addEvidence adds to the result of a run that has ended what it has reached, and what not.
 func (c *Programs) addEvidence(r *rules.Result) {
 	r.Program = new(c.evidence.sum) // A pointer into c would keep the disks in memory as long as the result.
-	r.Program.Watched = c.watches.changes
+	r.Program.Watched, r.Program.IsCommand = c.watches.changes, c.program.Command != ""
 	missed := c.machines.MissedPowerLoss()
 	if missed != "" { // The runs of a scenario that has passed do not show why they were not reached.
 		r.Hints = append(r.Hints, "power losses were NOT tested, and were only kill -9: "+missed)

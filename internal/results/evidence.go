@@ -123,6 +123,8 @@ func describeProgram(e rules.ProgramEvidence) []string {
 		further = append(further, count(e.Unrepeated, "seed")+" did NOT repeat")
 	} else if e.Repeated > 0 {
 		further = append(further, fmt.Sprintf("a second run made the same %d system calls", e.Repeated))
+	} else if e.IsCommand {
+		further = append(further, "the repetition of system calls was NOT checked (it needs a pass of NoFaults)")
 	}
 	for _, name := range slices.Sorted(maps.Keys(e.Admin)) {
 		if n := e.Admin[name]; n == 0 {

@@ -266,3 +266,19 @@ func TestSummary(t *testing.T) {
 		require.Contains(t, text.String(), want)
 	}
 }
+
+func TestSummarySaysIfTheRepetitionWasNotChecked(t *testing.T) {
+	summary := func(programs ...rules.ProgramEvidence) string {
+		var r Results
+		for _, p := range programs {
+			r.Runs = append(r.Runs, Run{Program: &p})
+		}
+		return strings.Join(r.Summary(), "\n")
+	}
+	const unchecked = "the repetition of system calls was NOT checked"
+	once := rules.ProgramEvidence{IsCommand: true}
+	require.Contains(t, summary(once, once), unchecked)
+	require.NotContains(t, summary(once, rules.ProgramEvidence{IsCommand: true, Repeated: 9}), unchecked)
+	require.NotContains(t, summary(once, rules.ProgramEvidence{IsCommand: true, Unrepeated: 1}), unchecked)
+	require.NotContains(t, summary(rules.ProgramEvidence{}), unchecked)
+}

@@ -187,6 +187,8 @@ type ProgramEvidence struct {
 	// Joined and Left count the changes of members.
 	Joined int `json:"joined,omitempty"`
 	Left   int `json:"left,omitempty"`
+	// IsCommand means that the servers were not built for the simulation. Only a second run shows that they repeat.
+	IsCommand bool `json:"is_command,omitempty"`
 	// Repeated counts the system calls of a command that were the same in a second run, and Unrepeated the runs that
 	// have differed from their second one.
 	Repeated   int `json:"repeated,omitempty"`
@@ -209,6 +211,6 @@ func (e ProgramEvidence) Plus(other ProgramEvidence) ProgramEvidence {
 		e.Absences + other.Absences, e.Compared + other.Compared, e.Snapshots + other.Snapshots,
 		max(e.MostKeys, other.MostKeys), max(e.LargestValue, other.LargestValue),
 		e.Watched + other.Watched, e.Joined + other.Joined, e.Left + other.Left,
-		e.Repeated + other.Repeated, e.Unrepeated + other.Unrepeated, admin,
+		e.IsCommand || other.IsCommand, e.Repeated + other.Repeated, e.Unrepeated + other.Unrepeated, admin,
 	}
 }
