@@ -4,6 +4,7 @@ package launch
 
 import (
 	"encoding/json"
+	"errors"
 	"flag"
 	"fmt"
 	"math"
@@ -90,6 +91,9 @@ func (f *Flags) Check(may func(scenario.Scenario) bool) (err error) {
 		f.Seeds = 0
 	}
 	if f.IsGate {
+		if f.More != 0 && (f.Schedule != "" || f.Change != "") {
+			return errors.New("-for runs further seeds, so it excludes -schedule and -change, which are for one run")
+		}
 		if err := cli.CheckBudget(f.More, uint64(f.Seeds), f.shard); err != nil {
 			return err
 		}

@@ -1,15 +1,18 @@
 package program
 
 import (
+	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/raftcheck/raftcheck/internal/cli"
+	"github.com/raftcheck/raftcheck/internal/results"
 	"github.com/raftcheck/raftcheck/internal/rules"
 	"github.com/raftcheck/raftcheck/internal/testenv"
 )
@@ -41,6 +44,25 @@ func TestUserWithoutGo(t *testing.T) {
 			raftcheck report out`)
 		require.Regexp(t, `(?s)a second run made the same \d+ system calls.*2 runs with seeds 1 to 2`, output)
 		run(t, cli.NotChecked, right, "raftcheck report out/1")
+	})
+	t.Run("a time adds seeds", func(t *testing.T) {
+		began, out := time.Now(), t.TempDir()
+		runFor := func(d time.Duration) results.Evidence {
+			run(t, cli.Passed, right, fmt.Sprintf("%s -for %v -o %s", noFaults, d, out))
+			r, err := results.Read(out)
+			require.NoError(t, err)
+			return r.Evidence()
+		}
+		require.Equal(t, 1, runFor(time.Nanosecond).Runs, "the default seed must run, and no other one")
+		e := runFor(4*time.Since(began) + time.Second)
+		require.Greater(t, e.Runs, 1)
+		require.Equal(t, e.Runs, e.Seeds)
+	})
+	t.Run("a time does not fit one run", func(t *testing.T) {
+		for _, flag := range []string{"-schedule a.json", "-change '1s: crash 0'"} {
+			output := run(t, cli.NotChecked, right, "raftcheck program -for 1h my.yaml "+flag)
+			require.Contains(t, output, "it excludes -schedule and -change")
+		}
 	})
 	t.Run("a wrong command has its output and a replay line", func(t *testing.T) {
 		output := run(t, cli.Failed, strings.Replace(right, "store.py", "stor.py", 1), noFaults)
