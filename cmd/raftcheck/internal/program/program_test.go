@@ -17,12 +17,18 @@ import (
 	"github.com/raftcheck/raftcheck/internal/testenv"
 )
 
+// build returns a directory with the command raftcheck.
+func build(t *testing.T) (bin string) {
+	bin = t.TempDir()
+	output, err := exec.Command("go", "build", "-o", bin, "../..").CombinedOutput()
+	require.NoError(t, err, "%s", output)
+	return bin
+}
+
 // TestUserWithoutGo runs the command on a store that is correct.
 func TestUserWithoutGo(t *testing.T) {
 	testenv.NeedCommands(t, "/usr/bin/python3", "unshare")
-	bin, store := t.TempDir(), t.TempDir()
-	output, err := exec.Command("go", "build", "-o", bin, "../..").CombinedOutput()
-	require.NoError(t, err, "%s", output)
+	bin, store := build(t), t.TempDir()
 	require.NoError(t, os.CopyFS(store, os.DirFS("../../../../mutants/table/testdata/command")))
 	content, err := os.ReadFile(filepath.Join(store, "raftcheck.yaml"))
 	require.NoError(t, err)
@@ -46,6 +52,7 @@ func TestUserWithoutGo(t *testing.T) {
 		run(t, cli.NotChecked, right, "raftcheck report out/1")
 	})
 	t.Run("a time adds seeds", func(t *testing.T) {
+		testenv.Long(t, "it takes as long as five runs")
 		began, out := time.Now(), t.TempDir()
 		runFor := func(d time.Duration) results.Evidence {
 			run(t, cli.Passed, right, fmt.Sprintf("%s -for %v -o %s", noFaults, d, out))
@@ -88,4 +95,35 @@ func TestUserWithoutGo(t *testing.T) {
 			"unshare -Ur sh -c 'echo 0 >/proc/sys/user/max_user_namespaces; "+noFaults+"'")
 		require.Contains(t, output, "sysctl kernel.apparmor_restrict_unprivileged_userns=0")
 	})
+}
+
+// TestPromisesOfAFile runs a store that needs from, init, join and leave to work. Its old version cannot compact.
+func TestPromisesOfAFile(t *testing.T) {
+	testenv.Long(t, "it shrinks a failure of four servers in Python")
+	testenv.NeedCommands(t, "/usr/bin/python3")
+	raftcheck, store := filepath.Join(build(t), "raftcheck"), t.TempDir()
+	require.NoError(t, os.CopyFS(store, os.DirFS("testdata/log")))
+	run := func(exit int) results.Run {
+		out := t.TempDir()
+		command := exec.Command(raftcheck, "program", "-schedule=schedule.json", "-o="+out, "raftcheck.yaml")
+		command.Dir = store
+		output, _ := command.CombinedOutput()
+		require.Equal(t, exit, command.ProcessState.ExitCode(), "%s", output)
+		r, err := results.Read(out)
+		require.NoError(t, err)
+		require.Len(t, r.Runs, 1)
+		return r.Runs[0]
+	}
+
+	e := run(cli.Passed).Program
+	require.Equal(t, 1, e.Joined)
+	require.Equal(t, 1, e.Left)
+	require.Positive(t, e.Watched)
+	require.Positive(t, e.Admin["compact"])
+
+	code, err := os.ReadFile("testdata/log/server.py")
+	require.NoError(t, err)
+	early := strings.Replace(string(code), `watch(q["position"],`, `watch(max(first, q["position"] - 1),`, 1)
+	require.NoError(t, os.WriteFile(filepath.Join(store, "server.py"), []byte(early), 0o666))
+	require.Equal(t, rules.WatchStart, run(cli.Failed).Failure.Property)
 }
