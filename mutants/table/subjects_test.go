@@ -23,9 +23,9 @@ type subject struct {
 	command func(raftcheck, out string, flags ...string) []string
 	// property is what the run violates.
 	property rules.Property
-	// dir has the code. The user runs replay lines and raftcheck ci there.
+	// dir has the code. The user runs replay lines there.
 	dir string
-	// gate is for raftcheck ci, which cannot run a schedule from a file.
+	// gate is for raftcheck ci, which cannot run a schedule from a file. Its test is in forgetful.
 	gate scenario
 }
 
@@ -55,7 +55,7 @@ func command(t *testing.T) subject {
 	testenv.NeedCommands(t, "/usr/bin/python3")
 	dir := copyWithBug(t, "mutants/table/testdata/command", "store.py", "os.fdatasync(log)", "")
 	s := subcommand(dir, "program", "-"+schedule(t, "busy-clients.json"), filepath.Join(dir, "raftcheck.yaml"))
-	s.property = rules.Linearizability
+	s.property, s.gate = rules.Linearizability, scenario{"TestCommand/programs/PowerLosses", rules.Linearizability}
 	return s
 }
 
@@ -80,16 +80,18 @@ func node(t *testing.T) subject {
 	return subcommand(dir, "run", "-"+schedule(t, "one-replica.json"), "--", "python3", filepath.Join(dir, "node.py"))
 }
 
-// goTest returns a subject in testdata/forgetful. It fails a scenario with a flag.
+const forgetful = "testdata/forgetful"
+
+// goTest returns a subject in forgetful. It fails a scenario with a flag.
 func goTest(run scenario, flag string, gate scenario) subject {
 	command := func(_, out string, flags ...string) []string {
-		words := []string{"go", "test", "./testdata/forgetful", "-run=" + run.pattern}
+		words := []string{"go", "test", "./" + forgetful, "-run=" + run.pattern}
 		for _, flag := range append(flags, flag, "artifacts="+out) {
 			words = append(words, "-raft."+flag)
 		}
 		return words
 	}
-	return subject{command: command, property: run.property, dir: "testdata/forgetful", gate: gate}
+	return subject{command: command, property: run.property, dir: forgetful, gate: gate}
 }
 
 // checkout returns a lab that does not read its state.

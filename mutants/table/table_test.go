@@ -22,7 +22,7 @@ var table = []struct {
 	{"Raft", raft, cells{fails, replays, shrinks, shrunkLineFails, whatIf, page, ci}},
 	{"Service", service, cells{fails, replays, shrinks, shrunkLineFails, whatIf, page, ci}},
 	{"Program", program, cells{fails, replays, shrinks, shrunkLineFails, whatIf, page, ci}},
-	{"Command", command, cells{fails, replays, shrinks, shrunkLineFails, whatIf, page, noGoTest}},
+	{"Command", command, cells{fails, replays, shrinks, shrunkLineFails, whatIf, page, ci}},
 	{"Store", store, cells{fails, replays, shrinksInPlace, noSchedule, noChanges, page, ci}},
 	{"Lab", lab, cells{fails, replays, shrinks, shrunkLineFails, whatIf, page, noGoTest}},
 	{"GradedLab", gradedLab, cells{fails, replays, onlyResults, onlyResults, whatIf, page, noGoTest}},

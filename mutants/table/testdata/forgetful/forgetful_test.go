@@ -55,6 +55,19 @@ func TestProgram(t *testing.T) {
 	})
 }
 
+func TestCommand(t *testing.T) {
+	code, err := os.ReadFile("../command/store.py")
+	if err != nil {
+		t.Fatal(err)
+	}
+	wrong := strings.NewReplacer("os.fdatasync(log)", "", "8000", "80").Replace(string(code))
+	suites.RunProgram(t, raftiface.Program{
+		Name: "store", Command: "/usr/bin/python3", Sizes: []int{1}, Connect: connect,
+		Args:    func(raftiface.Node) []string { return []string{"-c", wrong} },
+		Options: raftiface.Options{Timing: raftiface.Timing{Election: 200 * time.Millisecond}},
+	})
+}
+
 func connect(_ context.Context, n raftiface.Node) (raftiface.Connection, error) {
 	send := func(ctx context.Context, method, key, value string) (string, error) {
 		request, _ := http.NewRequestWithContext(ctx, method, "http://"+n.Host+"/"+key, strings.NewReader(value))
