@@ -3,6 +3,7 @@
 package machine
 
 import (
+	"crypto/rand"
 	"math/bits"
 	"syscall"
 	"testing"
@@ -25,4 +26,18 @@ func TestPinEndsWithItsLastUser(t *testing.T) {
 	require.Equal(t, 1, count())
 	second()
 	require.Equal(t, all, count())
+}
+
+func TestClaimsSpreadOverTheProcessors(t *testing.T) {
+	group, set := rand.Text(), &processorSet{0b1010}
+	next := func(want int) (release func()) {
+		got, release := claim(group, set, 3)
+		require.Equal(t, want, got)
+		return release
+	}
+	defer next(3)()
+	next(1)()
+	defer next(1)()
+	defer next(3)()
+	defer next(1)()
 }
