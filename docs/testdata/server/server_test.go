@@ -13,7 +13,7 @@ import (
 
 func TestServer(t *testing.T) {
 	suites.RunProgram(t, raftiface.Program{
-		Name: "product", Main: "../cmd/server", Options: raftiface.Options{Sizes: []int{1}},
+		Name: "product", Main: "../cmd/server", Sizes: []int{1},
 		Args: func(n raftiface.Node) []string { return []string{n.Host} },
 		Connect: func(_ context.Context, n raftiface.Node) (raftiface.Connection, error) {
 			send := func(ctx context.Context, method, key, value string) (string, error) {

@@ -106,8 +106,8 @@ func giveUp(format string, args ...any) {
 func (c *command) receive(line []byte) {
 	var r reply
 	if err := json.Unmarshal(line, &r); err != nil || r.ID == 0 {
-		giveUp(`want a line such as {"id":1,"value":"a"} from the client, got %.200q. Print logs to standard error`,
-			line)
+		giveUp(`want a line such as {"id":1,"value":"a"} from the client, got %.200q. `+
+			"Print logs to standard error, and write each line under a lock", line)
 	}
 	strict := json.NewDecoder(bytes.NewReader(line))
 	if strict.DisallowUnknownFields(); strict.Decode(&r) != nil { // An error with another name must not be a success.

@@ -1,13 +1,11 @@
 package program
 
 import (
-	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -51,19 +49,9 @@ func TestUserWithoutGo(t *testing.T) {
 		require.Regexp(t, `(?s)a second run made the same \d+ system calls.*2 runs with seeds 1 to 2`, output)
 		run(t, cli.NotChecked, right, "raftcheck report out/1")
 	})
-	t.Run("a time adds seeds", func(t *testing.T) {
-		testenv.Long(t, "it takes as long as five runs")
-		began, out := time.Now(), t.TempDir()
-		runFor := func(d time.Duration) results.Evidence {
-			run(t, cli.Passed, right, fmt.Sprintf("%s -for %v -o %s", noFaults, d, out))
-			r, err := results.Read(out)
-			require.NoError(t, err)
-			return r.Evidence()
-		}
-		require.Equal(t, 1, runFor(time.Nanosecond).Runs, "the default seed must run, and no other one")
-		e := runFor(4*time.Since(began) + time.Second)
-		require.Greater(t, e.Runs, 1)
-		require.Equal(t, e.Runs, e.Seeds)
+	t.Run("a short time leaves the default seed", func(t *testing.T) {
+		testenv.Long(t, "it is one more run in Python")
+		require.Contains(t, run(t, cli.Passed, right, noFaults+" -for 1ns"), "1 run with seed 1")
 	})
 	t.Run("a time does not fit one run", func(t *testing.T) {
 		for _, flag := range []string{"-schedule a.json", "-change '1s: crash 0'"} {

@@ -2,11 +2,12 @@
 import json, socket, sys, threading
 
 sockets, replies = {}, {}  # by connection
+output = threading.Lock()
 
 
 def say(q, reply):
-    sys.stdout.write(json.dumps({"id": q["id"], **reply}) + "\n")
-    sys.stdout.flush()
+    with output:
+        print(json.dumps({"id": q["id"], **reply}), flush=True)
 
 
 def do(q, connection):
