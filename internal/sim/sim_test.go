@@ -156,12 +156,15 @@ func TestMemoryLimit(t *testing.T) {
 	var held runtime.MemStats
 	runtime.ReadMemStats(&held)
 	limit := int((held.Sys-held.HeapReleased)>>20) * 3 / 4 // the process itself may use twice as much
-	c := newIdle(func(config *Config, _ *System) { config.Limits.Memory = limit })
-	r := c.Run(t, func() {
-		for {
-			c.Sleep(time.Second)
-		}
+	// A channel from outside the bubble stops virtual time, so the run cannot end before the watchdog has looked.
+	release, ended := make(chan struct{}), make(chan struct{})
+	c := newIdle(func(config *Config, system *System) {
+		config.Limits.Memory = limit
+		system.End = func() { close(ended) }
 	})
+	r := c.Run(t, func() { <-release })
+	close(release)
+	<-ended // The abandoned run must not overlap the next test.
 	require.NotNil(t, r.Failure)
 	require.Equal(t, rules.ContractMemory, r.Failure.Property)
 	require.Regexp(t, fmt.Sprintf(`^the process uses \d+ MiB of memory and has \d+ goroutines; the limit is %d MiB$`,
