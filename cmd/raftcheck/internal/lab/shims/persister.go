@@ -33,6 +33,8 @@ func (ps *Persister) Save(raftstate []byte, snapshot []byte) {
 
 // raftcheckSave saves the fields. It ends each method that a student has added, and that assigns them. The caller of
 // such a method may hold the mutex.
+//
+//lint:ignore U1000 the edited methods of a lab call it
 func (ps *Persister) raftcheckSave() {
 	isFree := ps.mu.TryLock()
 	raftstate, snapshot := ps.raftstate, ps.snapshot
