@@ -117,11 +117,16 @@ func DescribeLosses(losses []disk.Loss) Losses {
 	}
 	losses = slices.SortedStableFunc(slices.Values(losses), func(a, b disk.Loss) int { return rank(b) - rank(a) })
 	var lines []string
-	for _, l := range losses[:min(len(losses), most)] {
-		lines = append(lines, l.String())
+	for _, l := range losses {
+		if len(lines) == most {
+			break
+		}
+		if line := l.String(); !slices.Contains(lines, line) {
+			lines = append(lines, line)
+		}
 	}
-	if len(losses) > most {
-		lines = append(lines, fmt.Sprintf("and %d more changes", len(losses)-most))
+	if len(losses) > len(lines) {
+		lines = append(lines, fmt.Sprintf("and %d more changes", len(losses)-len(lines)))
 	}
 	hasRename := slices.ContainsFunc(losses, func(l disk.Loss) bool { return l.Op.Kind == disk.Rename })
 	hasWrite := len(losses) > 0 && losses[0].Op.Kind == disk.Write && rank(losses[0]) != minor

@@ -16,3 +16,10 @@ func TestRemovedFilesAreMinorLosses(t *testing.T) {
 	require.False(t, all.AreMinor)
 	require.Contains(t, all.Lines[0], "the creation of wal")
 }
+
+func TestEqualLossesDoNotHideOthers(t *testing.T) {
+	rename := disk.Loss{Op: disk.Op{Kind: disk.Rename, Path: "meta.tmp", To: "meta"}}
+	log := disk.Loss{Op: disk.Op{Kind: disk.Create, Path: "wal"}}
+	require.Equal(t, []string{rename.String(), log.String(), "and 2 more changes"},
+		DescribeLosses([]disk.Loss{rename, rename, rename, log}).Lines)
+}

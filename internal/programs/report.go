@@ -233,8 +233,7 @@ func isOfHistory(r *rules.Result) bool {
 	return wrong != nil && (r.Failure.Property == rules.Linearizability || r.Failure.At == wrong.At)
 }
 
-// explainLosses names what the power losses before a failure have destroyed. After a wrong answer, these are the first
-// ones after the write that is missing. Otherwise they are the last ones. Minor losses only count without others.
+// explainLosses names what the power losses before a failure have destroyed. Minor losses only count without others.
 func (c *Programs) explainLosses(r *rules.Result) (e rules.Explanation) {
 	from, to, servers := c.suspects(r)
 	matters := func(l loss) bool { return from <= l.at && l.at <= to && !l.AreMinor }
@@ -252,23 +251,33 @@ func (c *Programs) explainLosses(r *rules.Result) (e rules.Explanation) {
 		if hasRename && e.Kinds == nil && slices.Contains(servers, i) {
 			e.Kinds = []raftiface.FactKind{raftiface.FactLostRename}
 		}
-		l := losses[len(losses)-1]
-		if from > 0 {
-			l = losses[0]
-		}
-		place := len(e.Causes)
-		if l.HasWrite {
-			place, writes = writes, writes+1
-		}
-		e.Causes = slices.Insert(e.Causes, place, fmt.Sprintf(
-			"the power of server %d failed at %.6fs, and it lost\n  %s",
-			i, l.at.Seconds(), strings.Join(l.Lines, "\n  ")))
-		if last := s.losses[len(s.losses)-1]; from == 0 && last.at < s.lostPowerAt && s.lostPowerAt <= to {
-			e.Causes[place] = fmt.Sprintf("the power of server %d last failed at %.6fs, and it lost nothing then. ",
-				i, s.lostPowerAt.Seconds()) + "Earlier, " + e.Causes[place]
+		for _, l := range lossesToQuote(losses, r.Failure.Property, from) {
+			text := fmt.Sprintf("the power of server %d failed at %.6fs, and it lost\n  %s",
+				i, l.at.Seconds(), strings.Join(l.Lines, "\n  "))
+			if last := s.losses[len(s.losses)-1]; from == 0 && last.at < s.lostPowerAt && s.lostPowerAt <= to {
+				text = fmt.Sprintf("the power of server %d last failed at %.6fs, and it lost nothing then. Earlier, %s",
+					i, s.lostPowerAt.Seconds(), text)
+			}
+			place := len(e.Causes)
+			if l.HasWrite {
+				place, writes = writes, writes+1
+			}
+			e.Causes = slices.Insert(e.Causes, place, text)
 		}
 	}
 	return e
+}
+
+// lossesToQuote chooses among the power losses of a server between a time and a failure. A server that does not start
+// can have been damaged by each of them. After a wrong answer, the first one follows the write that is missing.
+func lossesToQuote(losses []loss, failed rules.Property, from time.Duration) []loss {
+	switch {
+	case failed == rules.Recovery:
+		return losses
+	case from > 0:
+		return losses[:1]
+	}
+	return losses[len(losses)-1:]
 }
 
 // explainLogs quotes what the servers printed just before a wrong answer, or before the run gave up.
