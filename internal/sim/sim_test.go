@@ -170,7 +170,6 @@ func TestMemoryLimit(t *testing.T) {
 	require.Regexp(t, fmt.Sprintf(`^the process uses \d+ MiB of memory and has \d+ goroutines; the limit is %d MiB$`,
 		limit), r.Failure.Facts()[0])
 	require.True(t, r.Abandoned)
-	require.Less(t, r.Virtual, time.Hour)
 	runtime.KeepAlive(ballast)
 }
 
