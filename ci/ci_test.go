@@ -14,6 +14,7 @@ import (
 
 	"github.com/raftcheck/raftcheck/internal/cli"
 	"github.com/raftcheck/raftcheck/internal/results"
+	"github.com/raftcheck/raftcheck/internal/testenv"
 )
 
 // ran has the exit code and the output of a command.
@@ -70,6 +71,7 @@ func TestShardsHaveAllSeeds(t *testing.T) {
 // module creates a module with a test that runs two scenarios with the reference Raft. The
 // variable GATE_TEST selects a bug.
 func module(t *testing.T) {
+	testenv.Slow(t, "needs the runtime of raftcheck exact")
 	root, err := filepath.Abs("..")
 	require.NoError(t, err)
 	dir := t.TempDir()

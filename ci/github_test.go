@@ -11,6 +11,7 @@ import (
 	"github.com/raftcheck/raftcheck/internal/cli"
 	"github.com/raftcheck/raftcheck/internal/results"
 	"github.com/raftcheck/raftcheck/internal/rules"
+	"github.com/raftcheck/raftcheck/internal/testenv"
 )
 
 // failures returns results with n groups of failures.
@@ -38,6 +39,7 @@ func TestAnnotationsAreEscapedAndFew(t *testing.T) {
 }
 
 func TestSummaryFitsIntoAMebibyte(t *testing.T) {
+	testenv.Slow(t, "groups 9,000 different failures")
 	small := summary(failures(2))
 	require.Equal(t, 2, strings.Count(small, "```"), "facts cannot end the block")
 	require.Contains(t, small, "2. one, 1, in 1 scenario")

@@ -138,7 +138,7 @@ func TestREADMEBeginsWithTheMainCommands(t *testing.T) {
 		"go test ./suites/...", "go test -race ./suites/... -run 4A", "go -C examples/external test",
 		"go -C examples/external tool raftcheck ci -for 2m ./...", "go test ./examples/server", "go test ./...",
 	}, commands)
-	require.Contains(t, read(t, "../.ci/run"), "\ngo test ./...\n")
+	require.Contains(t, read(t, "../.ci/run"), "\ngo test ./... ")
 	require.LessOrEqual(t, strings.Count(read(t, "../README.md"), "\n"), 130, "lines of the README")
 }
 

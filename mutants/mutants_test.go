@@ -53,6 +53,9 @@ var (
 // TestPatches has a subtest for each patch. It passes if the bug is caught, or if the
 // correct Raft passes.
 func TestPatches(t *testing.T) {
+	if *patchesFlag == "" && !strings.Contains(flag.Lookup("test.run").Value.String(), "/") {
+		testenv.Slow(t, "compiles all patches, unless -run Patches/NAME selects some")
+	}
 	patches, err := findPatches()
 	if err != nil {
 		t.Fatal(err)
@@ -62,9 +65,6 @@ func TestPatches(t *testing.T) {
 	compileSelected := sync.OnceValues(func() (string, error) { return build(dir, selected) })
 	for i, p := range patches {
 		t.Run(p.name, func(t *testing.T) {
-			if isSample() && i%sampled != 0 {
-				testenv.Long(t, "by default a sample of the patches runs, and -run Patches/ selects all")
-			}
 			selected = append(selected, p)
 			t.Parallel() // returns after all selected subtests have reached this line
 			binary, err := compileSelected()
@@ -81,14 +81,6 @@ func TestPatches(t *testing.T) {
 			}
 		})
 	}
-}
-
-// sampled is the distance between the patches of the sample. Compiling all of them takes minutes.
-const sampled = 12
-
-// isSample reports whether the user has not selected patches.
-func isSample() bool {
-	return *patchesFlag == "" && !strings.Contains(flag.Lookup("test.run").Value.String(), "/")
 }
 
 func findPatches() ([]*patch, error) {

@@ -14,6 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/raftcheck/raftcheck/internal/results"
+	"github.com/raftcheck/raftcheck/internal/testenv"
 )
 
 // An object has the fields of a Job or a PersistentVolumeClaim that the test needs.
@@ -75,6 +76,7 @@ func containers(t *testing.T) (pod, merge container) {
 
 // TestTwoIndexes runs the job with two pods, four seeds and one scenario of examples/external.
 func TestTwoIndexes(t *testing.T) {
+	testenv.Slow(t, "needs the runtime of raftcheck exact")
 	pod, merge := containers(t)
 	volume := t.TempDir()
 	smaller := strings.NewReplacer(

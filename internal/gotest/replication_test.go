@@ -45,6 +45,7 @@ const seedWithLargeValues, seedWithManyKeys = 3, 4
 
 // TestWhatAPassOfAProgramProves runs the usual scenarios on three servers of testdata/quorum.
 func TestWhatAPassOfAProgramProves(t *testing.T) {
+	testenv.Slow(t, "runs many scenarios on whole programs")
 	built := prepare(t, raftiface.Program{
 		Name: "quorum", Main: "./testdata/quorum", Connect: connectToQuorum, Sizes: []int{3},
 		Options: raftiface.Options{Timing: raftiface.Timing{Election: 2 * time.Second}},

@@ -1,9 +1,10 @@
 // Package testenv decides which of the project's own tests run.
 //
-// By default, go test skips the long tests, and tests that need a program that is missing. The
+// By default, go test skips the slow and the long tests, and tests that need a program that is missing. The
 // environment variable RAFTCHECK_TESTS changes this. It has these words, separated by commas:
 //
-//	long    run the long tests, too, as .ci/full does
+//	slow    run the slow tests, too, as .ci/run does
+//	long    run the slow and the long tests, as .ci/full does
 //	strict  fail a test if something that it needs is missing, as .ci/run and .ci/full do
 package testenv
 
@@ -18,6 +19,15 @@ import (
 )
 
 const variable = "RAFTCHECK_TESTS"
+
+// Slow skips the test unless the slow tests run. The reason says what takes the time. Most of these tests need another
+// runtime, which takes two minutes of processor time to build with an empty cache.
+func Slow(t testing.TB, reason string) {
+	t.Helper()
+	if !has(t, "slow") && !IsLong(t) {
+		t.Skipf("%s; set %s=slow to run it", reason, variable)
+	}
+}
 
 // IsLong reports whether the long tests run.
 func IsLong(t testing.TB) bool {
@@ -63,8 +73,8 @@ func has(t testing.TB, word string) bool {
 	t.Helper()
 	words := strings.FieldsFunc(os.Getenv(variable), func(r rune) bool { return r == ',' })
 	for _, w := range words {
-		if w != "long" && w != "strict" {
-			t.Fatalf(`%s: want "long", "strict" or "long,strict", got %q`, variable, os.Getenv(variable))
+		if w != "slow" && w != "long" && w != "strict" {
+			t.Fatalf(`%s: want "slow", "long" or "strict", separated by commas, got %q`, variable, os.Getenv(variable))
 		}
 	}
 	return slices.Contains(words, word)

@@ -24,19 +24,22 @@ func (r *recorder) stop(end string) {
 }
 
 func TestWords(t *testing.T) {
-	for _, c := range []struct{ words, long, missing string }{
-		{"", "skipped", "skipped"},
-		{"long", "ran", "skipped"},
-		{"strict", "skipped", "failed"},
-		{"long,strict", "ran", "failed"},
-		{"1", "failed", "failed"},
+	for _, c := range []struct{ words, slow, long, missing string }{
+		{"", "skipped", "skipped", "skipped"},
+		{"slow", "ran", "skipped", "skipped"},
+		{"long", "ran", "ran", "skipped"},
+		{"strict", "skipped", "skipped", "failed"},
+		{"long,strict", "ran", "ran", "failed"},
+		{"1", "failed", "failed", "failed"},
 	} {
 		t.Setenv(variable, c.words)
-		long, missing := &recorder{t, "ran"}, &recorder{t, "ran"}
+		slow, long, missing := &recorder{t, "ran"}, &recorder{t, "ran"}, &recorder{t, "ran"}
 		var wg sync.WaitGroup
+		wg.Go(func() { Slow(slow, "takes a minute") })
 		wg.Go(func() { Long(long, "takes an hour") })
 		wg.Go(func() { Missing(missing, "no Python") })
 		wg.Wait()
+		assert.Equal(t, c.slow, slow.end, "a slow test with %q", c.words)
 		assert.Equal(t, c.long, long.end, "a long test with %q", c.words)
 		assert.Equal(t, c.missing, missing.end, "a test without its program with %q", c.words)
 	}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/raftcheck/raftcheck/internal/gotest"
 	"github.com/raftcheck/raftcheck/internal/rules"
+	"github.com/raftcheck/raftcheck/internal/testenv"
 	"github.com/raftcheck/raftcheck/raft"
 	"github.com/raftcheck/raftcheck/raftiface"
 )
@@ -18,6 +19,7 @@ import (
 // TestWaiting has replicas that stop virtual time or do not end. raftcheck must abandon each run,
 // explain why it hangs, and run the next scenario in the same process.
 func TestWaiting(t *testing.T) {
+	testenv.Slow(t, "reaches limits only after seconds")
 	for _, c := range waiting {
 		enough.Store(false)
 		check(t, []bug{c})

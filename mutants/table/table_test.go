@@ -8,6 +8,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/raftcheck/raftcheck/internal/testenv"
 )
 
 // features are the columns of the table.
@@ -56,6 +58,7 @@ func empty(check cell, reason string) cell {
 }
 
 func TestTable(t *testing.T) {
+	testenv.Slow(t, "needs all changed runtimes")
 	raftcheck := build(t)
 	for _, row := range table {
 		t.Run(row.name, func(t *testing.T) {

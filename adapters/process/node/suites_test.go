@@ -44,6 +44,7 @@ func TestPython(t *testing.T) {
 // TestSameSeedSameTrace checks that only the seed decides the trace, not the number of
 // processors, or whether a process ran another replica before.
 func TestSameSeedSameTrace(t *testing.T) {
+	testenv.Slow(t, "runs three scenarios three times in Python")
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(0))
 	impl, err := node.Implementation(python(t))
 	require.NoError(t, err)

@@ -13,6 +13,7 @@ import (
 
 	"github.com/raftcheck/raftcheck/internal/cli"
 	"github.com/raftcheck/raftcheck/internal/project"
+	"github.com/raftcheck/raftcheck/internal/testenv"
 )
 
 const raftcheck = project.Module
@@ -33,6 +34,7 @@ func runExact(t *testing.T, dir string, args ...string) (exit int, stdout, stder
 // directory.
 func moduleOf(t *testing.T, name string, files map[string]string) (dir string) {
 	t.Helper()
+	testenv.Slow(t, "needs the runtime of raftcheck exact")
 	root, err := filepath.Abs(moduleRoot)
 	require.NoError(t, err)
 	own, err := os.ReadFile(filepath.Join(root, "go.mod"))

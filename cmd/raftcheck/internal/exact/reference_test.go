@@ -17,6 +17,7 @@ var tracesOf = regexp.MustCompile(`seed \d+, .*, trace \w+`)
 
 // TestSameSeedSameTrace runs the reference on 1, 2 and 4 processors.
 func TestSameSeedSameTrace(t *testing.T) {
+	testenv.Slow(t, "needs the runtime of raftcheck exact")
 	for suite, args := range map[string][]string{
 		"agreement": {"-raft.seeds=1"},
 		"chaos":     {"-raft.seeds=2"},

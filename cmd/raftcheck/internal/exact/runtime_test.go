@@ -14,11 +14,13 @@ import (
 
 	"github.com/raftcheck/raftcheck/internal/bubble"
 	"github.com/raftcheck/raftcheck/internal/goruntime/hooks"
+	"github.com/raftcheck/raftcheck/internal/testenv"
 	"github.com/raftcheck/raftcheck/labrpc"
 )
 
 // TestRuntime runs the tests that need the changed runtime. Their names begin with TestExact.
 func TestRuntime(t *testing.T) {
+	testenv.Slow(t, "needs the runtime of raftcheck exact")
 	exit, stdout, stderr := runExact(t, moduleRoot, "--", "go", "test", "-run", "^TestExact",
 		"./cmd/raftcheck/internal/exact", "./mutants/broken", "./internal/bubble", "./internal/cluster",
 		"./internal/sim")

@@ -16,11 +16,13 @@ import (
 
 	"github.com/raftcheck/raftcheck/internal/cli"
 	"github.com/raftcheck/raftcheck/internal/process/processtest"
+	"github.com/raftcheck/raftcheck/internal/testenv"
 )
 
 // TestInterrupted interrupts the command when one of three scenarios has a result, one
 // hangs, and one has not started.
 func TestInterrupted(t *testing.T) {
+	testenv.Slow(t, "needs the runtime of raftcheck exact")
 	t.Parallel()
 	life, temp, out := processtest.NewLife(t), t.TempDir(), t.TempDir()
 	dir := checkoutOf(t, "2024", "	go r.applyLoop()\n", "	stopSecond()\n	go r.applyLoop()\n")
@@ -53,6 +55,7 @@ func TestInterruptedBuild(t *testing.T) {
 }
 
 func TestInterruptedGradeHasNoScore(t *testing.T) {
+	testenv.Slow(t, "needs the runtime of raftcheck exact")
 	needsGrading(t)
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()

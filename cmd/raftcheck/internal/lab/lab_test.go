@@ -18,6 +18,7 @@ import (
 	"github.com/raftcheck/raftcheck/internal/machine"
 	"github.com/raftcheck/raftcheck/internal/process"
 	"github.com/raftcheck/raftcheck/internal/results"
+	"github.com/raftcheck/raftcheck/internal/testenv"
 )
 
 // commandEnv makes the test binary the command.
@@ -33,6 +34,7 @@ func TestMain(m *testing.M) {
 // lab runs the subcommand and returns what it printed.
 func lab(t *testing.T, args ...string) (exit int, stdout, stderr string) {
 	t.Helper()
+	testenv.Slow(t, "needs the runtime of raftcheck exact")
 	var out, errs bytes.Buffer
 	exit = Main(context.Background(), append(args, "-more=0", "-o", t.TempDir()), &out, &errs)
 	return exit, out.String(), errs.String()
@@ -48,6 +50,7 @@ func needsGrading(t *testing.T) {
 // built builds the test binary for a checkout. It can run many times.
 func built(t *testing.T, dir string, flags ...string) launch.Target {
 	t.Helper()
+	testenv.Slow(t, "needs the runtime of raftcheck exact")
 	if slices.Contains(flags, "-grade") {
 		flags = append(flags, "-container") // the code of these tests needs no sandbox
 	}
