@@ -38,6 +38,9 @@ func (s *Sim) SetLink(from, to int, c labrpc.Conditions) {
 	if c.Duplicate > 0 {
 		text += fmt.Sprintf(", duplicates %.0f%%", 100*c.Duplicate)
 	}
+	if c.Late > 0 {
+		text += fmt.Sprintf(", late %.0f%% by up to %v", 100*c.Late, c.LateBy)
+	}
 	s.setConditions(fault{"link", []int{from, to}, text}, c, s.net.Link(from, to).SetConditions)
 }
 

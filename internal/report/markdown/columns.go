@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 	"unicode"
 
 	"github.com/raftcheck/raftcheck/internal/rules"
@@ -37,7 +38,7 @@ func columns(f *runfile.File) string {
 	if len(f.Events) == 0 {
 		return "The trace is empty.\n"
 	}
-	marks, hidden := marksOf(f), hiddenEvents(f)
+	marks, hidden, overtaken := marksOf(f), hiddenEvents(f), overtakenMessages(f)
 	shown := shownEvents(f, marks, hidden)
 	width := max(1, (lineWidth-firstColumn-lastColumn)/max(1, f.Replicas))
 	up := slices.Repeat([]bool{f.Dropped > 0}, f.Replicas)
@@ -54,7 +55,11 @@ func columns(f *runfile.File) string {
 				fmt.Fprintf(&b, "  … %d more\n", omitted)
 			}
 			omitted = 0
-			fmt.Fprintf(&b, "%s\n", row(e, marks[i], up, width))
+			text := eventText(e)
+			if at, isLate := overtaken[i]; isLate {
+				text += fmt.Sprintf(" (late: sent at %.6f)", at.Seconds())
+			}
+			fmt.Fprintf(&b, "%s\n", row(e, text, marks[i], up, width))
 		case !hidden[i]:
 			omitted++
 		}
@@ -73,6 +78,24 @@ func marksOf(f *runfile.File) map[int]rune {
 	}
 	delete(marks, -1)
 	return marks
+}
+
+// overtakenMessages finds the deliveries that follow a later message on their link. It returns when each was sent.
+func overtakenMessages(f *runfile.File) map[int]time.Duration {
+	sent, latest, overtaken := map[string]time.Duration{}, map[[2]int]time.Duration{}, map[int]time.Duration{}
+	for i, e := range f.Events {
+		at, isKnown := sent[e.Datagram]
+		switch link := [2]int{e.From, e.To}; {
+		case e.Kind == trace.Sent:
+			sent[e.Datagram] = e.At
+		case e.Kind != trace.Delivered || !isKnown:
+		case at < latest[link]:
+			overtaken[i] = at
+		default:
+			latest[link] = at
+		}
+	}
+	return overtaken
 }
 
 // middle returns the position of the event to look at first: the first invalid message, the
@@ -166,7 +189,7 @@ func header(f *runfile.File, width int) string {
 }
 
 // row renders an event. Its text starts in the column of its replica and may cover others.
-func row(e runfile.Event, mark rune, up []bool, width int) string {
+func row(e runfile.Event, description string, mark rune, up []bool, width int) string {
 	line := []rune(strings.Repeat(" ", lineWidth))
 	for i := range up {
 		if at := firstColumn + i*width; up[i] && at < lineWidth {
@@ -181,7 +204,7 @@ func row(e runfile.Event, mark rune, up []bool, width int) string {
 	if e.Kind == trace.Delivered {
 		replica = e.To
 	}
-	text := []rune(printable(eventText(e)) + " ")
+	text := []rune(printable(description) + " ")
 	room := line[min(firstColumn+max(0, replica)*width, lineWidth):]
 	if copy(room, text) < len(text)-1 && len(room) > 0 {
 		room[len(room)-1] = '…'

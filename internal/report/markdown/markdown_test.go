@@ -70,6 +70,15 @@ func TestMessages(t *testing.T) {
 `+legend, columns(twoVotes()))
 }
 
+func TestOvertakenMessageSaysWhenItWasSent(t *testing.T) {
+	f := &runfile.File{Replicas: 2, Events: []runfile.Event{
+		message(1, trace.Sent, 0, 1, "a", "old"), message(2, trace.Delivered, 0, 1, "a", "old"),
+		message(3, trace.Sent, 0, 1, "b", "new"), message(4, trace.Delivered, 0, 1, "b", "new"),
+		message(5, trace.Delivered, 0, 1, "a", "old"),
+	}}
+	require.Regexp(t, `←0 old\n.*\n.*←0 new\n.*←0 old \(late: sent at 0.001000\)\n`, columns(f))
+}
+
 // TestDistantMessages shows only the messages around the first invalid one, and those that it
 // contradicts.
 func TestDistantMessages(t *testing.T) {
