@@ -107,7 +107,7 @@ func (w *Row) result() string {
 	return "passed"
 }
 
-// WriteTable writes a line for each scenario.
+// WriteTable writes a line for each scenario. The skipped ones come last.
 func (r *Results) WriteTable(w io.Writer) {
 	table := tabwriter.NewWriter(w, 0, 0, 2, ' ', tabwriter.AlignRight)
 	fmt.Fprintln(table,
@@ -116,6 +116,9 @@ func (r *Results) WriteTable(w io.Writer) {
 		fmt.Fprintf(table, "%s\t%s\t%d\t%d\t%.1f\t%.2f\t%d\t%d\t%d\t%d\t  %s\n",
 			row.Suite, row.Scenario, row.Replicas, row.Seeds, row.Virtual.Seconds(), row.Wall.Seconds(),
 			row.Messages, row.Bytes, row.Commits, row.Operations, row.result())
+	}
+	for _, s := range r.Skipped {
+		fmt.Fprintf(table, "%s\t%s\t\t\t\t\t\t\t\t\t  skipped: %s\n", s.Suite, s.Scenario, s.Reason)
 	}
 	table.Flush()
 }

@@ -150,7 +150,10 @@ func (o *options) adaptTo(c *checkout) (notes []string, err error) {
 	if part != "" && o.part == "" {
 		note := fmt.Sprintf("%s, so the Raft is tested as with -part %s", reason, part)
 		o.part, o.isPartFound, o.Options = part, true, o.Ignoring(rules.PersistBeforeReply)
-		notes = []string{note + "."}
+		notes = []string{fmt.Sprintf("%s, without the rule %s.", note, rules.PersistBeforeReply)}
+		if part == partB {
+			notes[0] += " Also run -part A, which has other elections."
+		}
 		if err := o.explainPart(o.Choose(o.isInPart)); err != nil {
 			return nil, fmt.Errorf("%s: %w", note, err)
 		}
