@@ -31,6 +31,7 @@ type options struct {
 	tests    string // a pattern for -run of go test
 	race     bool
 	dir      string // for results and reports
+	keepsDir bool   // the user has named dir
 	verbose  bool
 }
 
@@ -76,7 +77,7 @@ func run(ctx context.Context, args []string, stdout, stderr io.Writer) (exit int
 	if err != nil {
 		return 0, err
 	}
-	keep := o.dir != ""
+	o.keepsDir = o.dir != ""
 	dir, err := results.OpenDir(o.dir)
 	if err != nil {
 		return cli.NotChecked, fmt.Errorf("-o: %w", err)
@@ -91,14 +92,26 @@ func run(ctx context.Context, args []string, stdout, stderr io.Writer) (exit int
 		return cli.NotChecked, err
 	}
 	page := ""
-	if keep || r.Verdict() != results.Passed {
+	if o.keepsDir || r.Verdict() != results.Passed {
 		page = filepath.Join(o.dir, results.PageName)
 	}
 	exit, err = summarize(stdout, r, page, o.verbose)
-	if exit == cli.Passed && err == nil && !keep {
+	if exit == cli.Passed && err == nil && !o.keepsDir {
 		os.RemoveAll(o.dir)
 	}
 	return exit, err
+}
+
+// announce prints what runs, and where its results are.
+func (o *options) announce(stderr io.Writer, batch results.Batch) {
+	only, removed := "", ""
+	if o.tests != "" {
+		only = ", only -tests " + o.tests
+	}
+	if !o.keepsDir {
+		removed = " (removed after a pass, because -o is not set)"
+	}
+	fmt.Fprintf(stderr, "Running %v%s\nResults: %s%s\n", batch, only, o.dir, removed)
 }
 
 // runAll runs the default seeds of each scenario, and then more seeds if there is time left.
@@ -124,7 +137,7 @@ func (o *options) runAll(ctx context.Context, stderr io.Writer) error {
 		return err
 	}
 	began := time.Now()
-	fmt.Fprintf(stderr, "Running %v\nResults: %s\n", batch, o.dir)
+	o.announce(stderr, batch)
 	if err := o.goTest(ctx, temp, stderr, batch.First, batch.Count, 0); err != nil {
 		return err
 	}

@@ -167,6 +167,7 @@ func TestGate(t *testing.T) {
 		require.Contains(t, r.out, "passed: 2 of 2 scenarios passed\n")
 		require.Regexp(t, `3 runs with seed 1; \d+ faults took effect; .*\n.*Porcupine decided`, r.out)
 		require.NotContains(t, r.out, "timelines:", "the page is deleted with the results")
+		require.Contains(t, r.errors, " (removed after a pass, because -o is not set)\n")
 	})
 	t.Run("fails", func(t *testing.T) {
 		t.Setenv("GATE_TEST", "panics")
@@ -197,6 +198,7 @@ func TestGate(t *testing.T) {
 		r := command(t, Main, "-tests=election/")
 		require.Equal(t, cli.NotChecked, r.exit)
 		require.Contains(t, r.out, "no scenario was checked in this package with -tests election/")
+		require.Contains(t, r.errors, ", only -tests election/\n")
 	})
 	t.Run("a package runs nothing", func(t *testing.T) {
 		for _, how := range []string{"exits", "skips"} {
