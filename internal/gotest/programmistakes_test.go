@@ -82,7 +82,7 @@ func TestMistakesInTheTestOfAProgram(t *testing.T) {
 			client: "missing key", property: rules.ContractProgram, facts: "key that does not exist.*not found",
 		},
 		"a set-up that fails": {
-			client: "set-up", property: rules.ServiceLiveness, facts: "SetUp has failed .*no such type",
+			client: "set-up", property: rules.ServiceLiveness, facts: "SetUp has failed .*no such type.*one server",
 		},
 		"t.Fatal in the client": {
 			client: "fatal", property: rules.ContractProgram, facts: `t.Fatal.*_test.go:\d+: no password`,

@@ -40,18 +40,27 @@ func quoteLine(e line) string {
 }
 
 // afterMessage matches the lines that the runtimes of Java, JavaScript and Rust print after the message of a crash.
-var afterMessage = regexp.MustCompile(`^\s+(at |\.\.\. \d+ more)|^Node\.js v|^note: run with .RUST_BACKTRACE`)
+var afterMessage = regexp.MustCompile(`^\s+(at |\.\.\. \d+ more)|^note: run with .RUST_BACKTRACE`)
 
 // lastLines returns the end of a server's log up to a time, without stack traces.
 func (c *Programs) lastLines(server int, until time.Duration) (lines []string) {
 	s := c.servers[server]
-	s.update(func() {
-		for _, e := range slices.Backward(s.log.lines()) {
-			if e.at <= until && len(lines) < quotedLines && !afterMessage.MatchString(e.text) {
-				lines = append(lines, quoteLine(e))
-			}
+	s.update(func() { lines = quoteEnd(s.log.lines(), until) })
+	return lines
+}
+
+func quoteEnd(log []line, until time.Duration) (lines []string) {
+	isInFields := false // Node.js prints the fields of an error between its stack trace and its own version.
+	for _, e := range slices.Backward(log) {
+		if e.at > until || len(lines) == quotedLines {
+			continue
 		}
-	})
+		isInFields = strings.HasPrefix(e.text, "Node.js v") ||
+			isInFields && (e.text == "" || e.text == "}" || strings.HasPrefix(e.text, "  "))
+		if !isInFields && !afterMessage.MatchString(e.text) {
+			lines = append(lines, quoteLine(e))
+		}
+	}
 	slices.Reverse(lines)
 	return lines
 }
@@ -159,6 +168,9 @@ func (c *Programs) failureOfLiveness(what string) rules.Failure {
 	}
 	if !c.hasFormed.Load() {
 		f.Causes = append(f.Causes, c.describeStart(0))
+		if c.Size() == 1 {
+			f.Causes = append(f.Causes, "this run has one server. If the program needs more, set Program.Sizes")
+		}
 	}
 	return f
 }

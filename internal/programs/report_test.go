@@ -16,3 +16,15 @@ func TestLossesToQuote(t *testing.T) {
 	require.Equal(t, []loss{first}, lossesToQuote(both, rules.Linearizability, time.Second))
 	require.Equal(t, []loss{last}, lossesToQuote(both, rules.ServiceLiveness, 0))
 }
+
+func TestQuoteEndsWithTheMessageOfNode(t *testing.T) {
+	var l log
+	for _, text := range []string{
+		"  throw err;", "Error: Cannot find module 'a'", "    at node:internal/main:28:49 {",
+		"  code: 'MODULE_NOT_FOUND',", "  requireStack: []", "}", "", "Node.js v20.19.2",
+	} {
+		l.add(0, text)
+	}
+	require.Equal(t, []string{"    0.000000s    throw err;", "    0.000000s  Error: Cannot find module 'a'"},
+		quoteEnd(l.lines(), 0))
+}

@@ -205,7 +205,7 @@ func (c *Programs) awaitReplication(client *port, since time.Duration) {
 	f := c.Failure(rules.ContractProgram, fmt.Sprintf("the servers are not one cluster: a write has succeeded, "+
 		"but the servers %v have got no data from any other server for %v", silent, c.patience()))
 	f.Causes = []string{
-		"each server must get the addresses of the others, from Node.Hosts. " +
+		"each server must get the addresses of the others, from Node.Hosts or Node.List. " +
 			"If a server can only join a cluster that has a leader, set Program.Joins",
 		c.describeSockets(since),
 	}

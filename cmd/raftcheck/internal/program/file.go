@@ -55,6 +55,14 @@ func (s server) Servers() (all []server) {
 	return all
 }
 
+// List is [raftiface.Node.List] with an error for a wrong format.
+func (s server) List(format string) (string, error) {
+	if strings.Contains(fmt.Sprintf(format, s.Host), "%!") {
+		return "", fmt.Errorf("want %%s once, or %%[1]s several times; got %q", format)
+	}
+	return s.Node.List(format), nil
+}
+
 func serverOf(n raftiface.Node) server { return server{n, n.Number + 1} }
 
 // values are those of a text.

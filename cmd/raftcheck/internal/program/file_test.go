@@ -33,6 +33,7 @@ func TestMistakesHaveTheirLine(t *testing.T) {
 		begin + "init: {{.Dir}}/a\n":         "(?s).*line 3: put a text that begins with {{ in quotes",
 		begin + "init: a {{.Hots}}\n":        "line 3: .*Hots",
 		begin + "init: |\n  a\n  {{if}}\n":   "line 5: .*if",
+		`init: a {{.List "%s=%s"}}`:          `line 1: .*want %s once, or %\[1\]s several times`,
 		begin + "\tinit: a\n":                "line [23]: .*tab",
 		begin + http:                         `line 4: want the operations put and get, .*; got \["get"\]`,
 		begin + http + "    put: http://a\n": "line 6: want a request such as GET",

@@ -126,8 +126,10 @@ func (r request) interpret(reply string) (answer, error) {
 		return answer{}, fmt.Errorf("%w: %s", raftiface.ErrRefused, reply)
 	case (match == nil || r.OK == nil) && r.No != nil && r.No.MatchString(reply):
 		return answer{No: true}, nil
+	case match == nil && succeeded.MatchString(reply):
+		return answer{}, fmt.Errorf("line %d: neither ok nor no matches %s", r.line, strings.TrimSpace(reply))
 	case match == nil:
-		return answer{}, fmt.Errorf("the reply is %s", reply)
+		return answer{}, fmt.Errorf("the reply is %s", strings.TrimSpace(reply))
 	case r.Base64:
 		value, err := base64.StdEncoding.DecodeString(match[1])
 		return answer{Value: string(value)}, err
