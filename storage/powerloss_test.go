@@ -203,6 +203,9 @@ func TestFileSystems(t *testing.T) {
 	}
 	for _, system := range []string{"ext4", "xfs"} {
 		t.Run(system, func(t *testing.T) {
+			if _, err := exec.LookPath("mkfs." + system); err != nil {
+				testenv.Missing(t, "%v", err)
+			}
 			image, mount := filepath.Join(t.TempDir(), "image"), t.TempDir()
 			run := func(command string, args ...string) {
 				output, err := exec.Command(command, args...).CombinedOutput()

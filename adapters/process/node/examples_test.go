@@ -20,7 +20,7 @@ const examples = "../../../examples/process"
 func need(t *testing.T, binary string) {
 	testenv.Long(t, "compiles an example")
 	if _, err := exec.LookPath(binary); err != nil {
-		t.Skipf("the example needs a binary: %v", err)
+		testenv.Missing(t, "the example needs a binary: %v", err)
 	}
 }
 
@@ -42,7 +42,7 @@ func TestCRaft(t *testing.T) {
 	output := run(t, dir, "make", "--always-make", "node")
 	built := filepath.Join(dir, "node")
 	if _, err := os.Stat(built); err != nil {
-		t.Skip(output)
+		testenv.Missing(t, "%s", output)
 	}
 	impl, err := node.Implementation(node.Command{Path: built})
 	require.NoError(t, err)
