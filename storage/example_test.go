@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"testing"
 
+	"github.com/raftcheck/raftcheck/internal/testenv"
 	"github.com/raftcheck/raftcheck/storage"
 )
 
@@ -53,5 +54,6 @@ var t *testing.T
 
 // TestExamples runs the examples that need a test, which go test would only compile.
 func TestExamples(test *testing.T) {
+	testenv.Slow(test, "needs the runtime of raftcheck exact")
 	test.Run("TestKV", func(test *testing.T) { t = test; ExampleTestKV() })
 }

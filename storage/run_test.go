@@ -66,6 +66,7 @@ func passing(t *testing.T, s subject, name string) *rules.Result {
 
 // TestStores has subtests, because each test needs a second build.
 func TestStores(t *testing.T) {
+	testenv.Slow(t, "needs the runtime of raftcheck exact")
 	if !prepare(t) {
 		return
 	}

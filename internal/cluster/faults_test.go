@@ -25,7 +25,7 @@ func (p sleepy) GetState() (term int, isLeader bool) {
 // runtime.
 func TestExactCallsMayTakeLongerDuringStalls(t *testing.T) {
 	if !bubble.IsExact() {
-		t.Skip("go test ./cmd/raftcheck/internal/exact runs this test")
+		t.Skip("RAFTCHECK_TESTS=slow go test ./cmd/raftcheck/internal/exact runs this test")
 	}
 	impl := fakeImplementation()
 	start := impl.Make

@@ -54,7 +54,7 @@ func TestTheHolderOfAMutexIsBlamed(t *testing.T) {
 // with the changed runtime.
 func TestExactLocksAreNamedFirst(t *testing.T) {
 	if !bubble.IsExact() {
-		t.Skip("go test ./cmd/raftcheck/internal/exact runs this test")
+		t.Skip("RAFTCHECK_TESTS=slow go test ./cmd/raftcheck/internal/exact runs this test")
 	}
 	synctest.Test(t, func(t *testing.T) {
 		var mu sync.Mutex

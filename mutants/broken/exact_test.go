@@ -30,7 +30,7 @@ var backlog = newScenario("Backlog", func(c *cluster.Cluster) {
 // the changed runtime.
 func TestExact(t *testing.T) {
 	if !bubble.IsExact() {
-		t.Skip("go test ./cmd/raftcheck/internal/exact runs this test")
+		t.Skip("RAFTCHECK_TESTS=slow go test ./cmd/raftcheck/internal/exact runs this test")
 	}
 	run := func(t *testing.T, sc scenario.Scenario, broken func(raftiface.Env) breakage) *rules.Failure {
 		enough.Store(false)
@@ -66,7 +66,7 @@ func TestExact(t *testing.T) {
 // TestExactStalls has a replica that locks a mutex each second.
 func TestExactStalls(t *testing.T) {
 	if !bubble.IsExact() {
-		t.Skip("go test ./cmd/raftcheck/internal/exact runs this test")
+		t.Skip("RAFTCHECK_TESTS=slow go test ./cmd/raftcheck/internal/exact runs this test")
 	}
 	run := func(seed uint64, n int) (delays []time.Duration) {
 		impl := implementation(func(env raftiface.Env) breakage {
@@ -109,7 +109,7 @@ func TestExactStalls(t *testing.T) {
 // TestExactShortStalls has a scenario that does not ask for stalls, and a GetState with many locks.
 func TestExactShortStalls(t *testing.T) {
 	if !bubble.IsExact() {
-		t.Skip("go test ./cmd/raftcheck/internal/exact runs this test")
+		t.Skip("RAFTCHECK_TESTS=slow go test ./cmd/raftcheck/internal/exact runs this test")
 	}
 	var first, all []time.Duration // how long the first lock of each call took, and all its locks
 	impl := implementation(func(raftiface.Env) breakage {
