@@ -35,7 +35,7 @@ var fewer = strings.NewReplacer(
 	"-run kv/", "-run kv/OneClient",
 	"go test . ", "go test . -run TestRaft/election/InitialElection ",
 	"raftcheck ci ", "raftcheck ci -tests TestRaft/election/InitialElection ",
-	"./mutants   ", "./mutants -run Patches/corpus/commit/at-once ",
+	"Patches/ -timeout", "Patches/corpus/commit/at-once -timeout",
 	"corpus/election ", "corpus/election/vote-not-saved ", "Patches/variants", "Patches/variants/back-up-by-one",
 )
 
