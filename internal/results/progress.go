@@ -60,7 +60,7 @@ func (p *Progress) String() string {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.runs == 0 && len(p.running) == 0 {
-		return "no scenario has begun; builds and other tests come first. The first build compiles Go's standard library"
+		return "no scenario has begun; builds and other tests come first. A first build compiles the standard library"
 	}
 	text := fmt.Sprintf("%s, %d failed", count(p.runs, "run"), p.failed)
 	if p.Total > 0 {
