@@ -2,7 +2,9 @@ package exact
 
 import (
 	"math"
+	"math/rand/v2"
 	"reflect"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -280,6 +282,8 @@ func TestExactTimePassesInLoops(t *testing.T) {
 		"atomic": func(done *atomic.Bool) {
 			for !done.Load() {
 			}
+			// The goroutine also pauses in this sort, which is not the place of its loop.
+			slices.Sort(rand.Perm(1 << 20))
 		},
 	} {
 		t.Run(name, func(t *testing.T) {

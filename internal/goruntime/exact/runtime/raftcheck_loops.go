@@ -111,10 +111,14 @@ func countCall() {
 	c.pauses, c.woke = c.pauses+1, gp.bubble.now
 }
 
+// addLoop keeps the first of the places that are a matter of chance. Later pauses follow a short run, which need not be
+// in the loop.
 func addLoop(loop goroutineLoop) {
 	for i := range bubbleLoops {
 		if b := &bubbleLoops[i]; b.start == loop.start || b.start == 0 {
-			*b = loop
+			if !b.chance || !loop.chance {
+				*b = loop
+			}
 			return
 		}
 	}
