@@ -65,3 +65,13 @@ func TestSkippedFaultIsNotInEffect(t *testing.T) {
 	require.Nil(t, r.Failure, "%v", r.Failure)
 	require.Zero(t, r.FaultsInEffect)
 }
+
+func TestFaultOfLinkNamesAllConditions(t *testing.T) {
+	r := referencePasses(t, func(c *Cluster) {
+		c.SetLink(0, 1, labrpc.Conditions{
+			Delay: time.Millisecond, Jitter: 2 * time.Millisecond, Loss: 0.1, Duplicate: 0.2,
+			Late: 0.3, LateBy: time.Second,
+		})
+	})
+	require.Equal(t, "link 0→1: loss 10%, delay 1ms to 3ms, duplicates 20%, late 30% by up to 1s", r.Faults()[0].Text)
+}
