@@ -199,7 +199,7 @@ func testPowerLoss(t *testing.T) {
 func TestFileSystems(t *testing.T) {
 	testenv.Long(t, "makes file systems")
 	if os.Getuid() != 0 {
-		t.Skip("needs root, because it mounts file systems")
+		testenv.Missing(t, "needs root, because it mounts file systems")
 	}
 	for _, system := range []string{"ext4", "xfs"} {
 		t.Run(system, func(t *testing.T) {
@@ -210,7 +210,7 @@ func TestFileSystems(t *testing.T) {
 			run := func(command string, args ...string) {
 				output, err := exec.Command(command, args...).CombinedOutput()
 				if err != nil {
-					t.Skipf("%s: %v: %s", command, err, output)
+					testenv.Missing(t, "%s: %v: %s", command, err, output)
 				}
 			}
 			must(os.WriteFile(image, nil, 0o600))
