@@ -11,6 +11,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/raftcheck/raftcheck/internal/project"
 )
 
 // Run calls f in virtual time. It returns when f has returned and its goroutines have ended or
@@ -86,6 +88,19 @@ func Place(dump string) Finding {
 func Foreign(dump string) string {
 	all := parseGoroutines(dump)
 	if len(all) == 0 {
+		return ""
+	}
+	return all[0].foreignPath().Text
+}
+
+// Sender is [Foreign] for a goroutine that sends a message. It returns "" for a node in another language, because only
+// raftcheck's adapter is on the stack.
+func Sender(dump string) string {
+	all := parseGoroutines(dump)
+	if len(all) == 0 {
+		return ""
+	}
+	if f, _ := all[0].foreign(); f.importPath() == project.Module+"/adapters/process/node" {
 		return ""
 	}
 	return all[0].foreignPath().Text

@@ -170,7 +170,7 @@ func (s *Sim) reader() func(m *trace.Message, content any) {
 			return
 		}
 		if m.Request == nil {
-			m.Place = bubble.Foreign(string(debug.Stack()))
+			m.Place = bubble.Sender(string(debug.Stack()))
 		} else if place, ok := s.places.Load(m.Method); ok {
 			m.Place = place.(string)
 		}
