@@ -71,7 +71,7 @@ type helloJSON struct {
 	TrailingEntries *natural   `json:"trailing_entries,omitempty"`
 	ElectionsOnly   bool       `json:"elections_only,omitempty"`
 	Known           []struct {
-		Scenario *name              `json:"scenario"`
+		Scenario name               `json:"scenario,omitempty"`
 		Property *string            `json:"property"`
 		Fact     raftiface.FactKind `json:"fact,omitempty"`
 		Quote    string             `json:"quote,omitempty"`
@@ -102,7 +102,7 @@ func DecodeHello(line []byte) (impl raftiface.Implementation, resets bool, err e
 	}
 	for _, k := range j.Known {
 		impl.Known = append(impl.Known, raftiface.KnownIssue{
-			Scenario: string(*k.Scenario), Property: *k.Property, Fact: k.Fact, Quote: k.Quote,
+			Scenario: string(k.Scenario), Property: *k.Property, Fact: k.Fact, Quote: k.Quote,
 			Reason: *k.Reason, Address: k.Address, Rare: k.Rare,
 		})
 	}

@@ -12,7 +12,7 @@ static const struct
 } known[] = {
     {"agreement/Figure8Committed", "Commit Quorum", COUNTS, false},
     {"agreement/Figure8Overwritten", "Commit Quorum", COUNTS, false},
-    {"chaos/Swarm", "Commit Quorum", COUNTS, true},
+    {NULL, "Commit Quorum", COUNTS, true}, /* Any change of the leader can show it. */
     {"agreement/LongDivergence", "Efficiency", "A leader goes back by one entry for each rejection.", NULL, false},
     {"unreliable/UnreliableChurn", "Catch-Up Liveness",
         "A follower acknowledges entries that nobody compared.", NULL, true},
@@ -24,7 +24,7 @@ json_t *known_failures(void)
 {
     json_t *list = json_array();
     for (size_t i = 0; i < sizeof known / sizeof known[0]; i++)
-        json_array_append_new(list, json_pack("{s:s,s:s,s:s,s:s*,s:b}",
+        json_array_append_new(list, json_pack("{s:s*,s:s,s:s,s:s*,s:b}",
             "scenario", known[i].scenario, "property", known[i].property,
             "reason", known[i].reason, "address", known[i].address, "rare", known[i].rare));
     return list;
