@@ -36,6 +36,7 @@ var fewer = strings.NewReplacer(
 	"go test . ", "go test . -run TestRaft/election/InitialElection ",
 	"raftcheck ci ", "raftcheck ci -tests TestRaft/election/InitialElection ",
 	"Patches/ -timeout", "Patches/corpus/commit/at-once -timeout",
+	"Search/open ", "Search/open/corpus/commit/by-half ", "Search/held ", "Search/held/corpus/commit/at-once ",
 	"corpus/election ", "corpus/election/vote-not-saved ", "Patches/variants", "Patches/variants/back-up-by-one",
 )
 
