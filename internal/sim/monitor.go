@@ -24,6 +24,7 @@ func (s *Sim) PollStates(ask func(node int)) {
 		}
 		s.net.Sleep(pause)
 		s.life.clock.Store(int64(s.Now()))
+		s.limitMessages()
 		if sent, _ := s.Traffic(); sent > manyMessages {
 			throttle()
 		}
@@ -44,6 +45,7 @@ func (s *Sim) PollStates(ask func(node int)) {
 func (s *Sim) FollowMessages() {
 	for !isClosed(s.life.closing) {
 		s.net.Sleep(watchEvery + time.Microsecond)
+		s.limitMessages()
 		for i := range s.nodes {
 			if shown := s.LastShown(i); s.IsUp(i) {
 				s.Record(trace.Shown, i, trace.Event{Term: shown.Term, Leader: shown.Leader})

@@ -21,6 +21,8 @@ type Omissions struct {
 	Often bool
 	// After, if not 0, is the time at which the run ends with [rules.Expectation].
 	After time.Duration
+	// Messages, if not 0, ends the run in the same way soon after it has sent more messages than this.
+	Messages int
 }
 
 // injected has the faults and delays of a run so far.
@@ -47,11 +49,22 @@ func (s *Sim) omits(f fault, duplicates bool) bool {
 // scheduleEnd ends the run at [Omissions.After].
 func (s *Sim) scheduleEnd() {
 	if after := s.config.Without.After; after > 0 {
-		s.net.After(after, func() {
-			if !s.HasEnded() {
-				s.Report(s.Failure(rules.Expectation, "the rest of the run is left out"))
-			}
-		})
+		s.net.After(after, s.omitRest)
+	}
+}
+
+// limitMessages ends the run after [Omissions.Messages].
+func (s *Sim) limitMessages() {
+	if limit := s.config.Without.Messages; limit > 0 {
+		if sent, _ := s.Traffic(); sent > limit {
+			s.omitRest()
+		}
+	}
+}
+
+func (s *Sim) omitRest() {
+	if !s.HasEnded() {
+		s.Report(s.Failure(rules.Expectation, "the rest of the run is left out"))
 	}
 }
 

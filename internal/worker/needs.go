@@ -24,7 +24,7 @@ type search struct {
 
 	began        time.Time
 	runs, events int  // what the search may still use
-	isOver       bool // a run was refused or abandoned, so its result is not known
+	isOver       bool // a run was refused, abandoned or cut short, so its result is not known
 	hasHung      bool // a run was abandoned, and may still be running
 }
 
@@ -69,11 +69,13 @@ func (s *search) rerun(later uint64, without sim.Omissions) (e Execution, fails 
 	if s.isOver = s.isOver || isLate || s.runs <= 0 || s.events <= 0; s.isOver {
 		return e, false
 	}
+	// Without its faults, a run can do a hundred times more work. A message has about two events.
+	without.Messages = s.events/2 + 2*s.failed.Run.Messages + 1
 	w := s.worker
 	w.without = without
 	e = w.Execute(s.options, s.failed.Run.Seed+later, false)
 	s.runs, s.events = s.runs-1, s.events-e.Run.Events
-	s.hasHung, s.isOver = e.Result.Abandoned, e.Result.Abandoned
+	s.hasHung, s.isOver = e.Result.Abandoned, e.Result.Abandoned || e.Run.Messages > without.Messages
 	return e, w.isSameFailure(s.failed.Run.Failure, e.Run.Failure)
 }
 

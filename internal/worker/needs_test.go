@@ -94,6 +94,24 @@ func TestSearchIsBounded(t *testing.T) {
 	require.Equal(t, 2+maxRuns, runs)
 }
 
+// TestLongRunEndsTheSearch has a scenario that fails at once with its fault, and runs for a minute without it.
+func TestLongRunEndsTheSearch(t *testing.T) {
+	w := forgetful(t, func(c *cluster.Cluster) {
+		c.Commit(3)
+		c.Crash(2)
+		c.Check(c.IsUp(2), "replica 2 is down")
+		c.Sleep(time.Minute)
+	})
+	failed := w.Execute(Options{}, 1, false)
+	for events, isCut := range map[int]bool{200: true, faultEvents: false} {
+		s := &search{worker: w, failed: failed, runs: maxRuns, events: events}
+		e, fails := s.rerun(0, onlyFaults(nil))
+		require.False(t, fails)
+		require.Equal(t, isCut, e.Run.Virtual < time.Minute, "with %d events, it ran for %v", events, e.Run.Virtual)
+		require.Equal(t, isCut, s.isOver)
+	}
+}
+
 // TestUntestedFaultIsNotNamed has a failure that counts only in a run with all its faults.
 func TestUntestedFaultIsNotNamed(t *testing.T) {
 	w := forgetful(t, func(c *cluster.Cluster) {
