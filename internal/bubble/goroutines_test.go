@@ -227,14 +227,13 @@ github.com/raftcheck/raftcheck/suites/chaos.Schedule.performOperations(0xc000020
 	require.Empty(t, Foreign("no dump"))
 }
 
-func TestSenderIsNotTheAdapterOfANode(t *testing.T) {
+func TestAdapterOfANodeIsNotAPlace(t *testing.T) {
 	const dump = `goroutine 9 [running, synctest bubble 3]:
 github.com/raftcheck/raftcheck/labrpc.(*Peer).Send(0xc000010000)
 	/src/labrpc/call.go:50 +0x1
 %s.(*Raft).send(0xc000010000)
 	/src/raft.go:10 +0x1
 `
-	require.Equal(t, "example.com/raft.(*Raft).send (/src/raft.go:10)", Sender(fmt.Sprintf(dump, "example.com/raft")))
-	require.Empty(t, Sender(fmt.Sprintf(dump, "github.com/raftcheck/raftcheck/adapters/process/node")))
-	require.Empty(t, Sender("no dump"))
+	require.Equal(t, "example.com/raft.(*Raft).send (/src/raft.go:10)", Foreign(fmt.Sprintf(dump, "example.com/raft")))
+	require.Equal(t, InNode, Foreign(fmt.Sprintf(dump, "github.com/raftcheck/raftcheck/adapters/process/node")))
 }

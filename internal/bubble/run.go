@@ -84,24 +84,17 @@ func Place(dump string) Finding {
 	return all[0].path()
 }
 
-// Foreign is like the text of [Place], but only has frames of the implementation.
+// InNode is the place of all that a node in another language does. Only raftcheck's adapter is on the stack then.
+const InNode = "the process of the node"
+
+// Foreign is like the text of [Place], but only has frames of the implementation. It can be [InNode].
 func Foreign(dump string) string {
 	all := parseGoroutines(dump)
 	if len(all) == 0 {
 		return ""
 	}
-	return all[0].foreignPath().Text
-}
-
-// Sender is [Foreign] for a goroutine that sends a message. It returns "" for a node in another language, because only
-// raftcheck's adapter is on the stack.
-func Sender(dump string) string {
-	all := parseGoroutines(dump)
-	if len(all) == 0 {
-		return ""
-	}
 	if f, _ := all[0].foreign(); f.importPath() == project.Module+"/adapters/process/node" {
-		return ""
+		return InNode
 	}
 	return all[0].foreignPath().Text
 }

@@ -170,7 +170,9 @@ func (s *Sim) reader() func(m *trace.Message, content any) {
 			return
 		}
 		if m.Request == nil {
-			m.Place = bubble.Sender(string(debug.Stack()))
+			if place := bubble.Foreign(string(debug.Stack())); place != bubble.InNode {
+				m.Place = place
+			}
 		} else if place, ok := s.places.Load(m.Method); ok {
 			m.Place = place.(string)
 		}
