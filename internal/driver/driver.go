@@ -108,7 +108,8 @@ type Driver struct {
 func New(plan Plan, impl raftiface.Implementation) (*Driver, error) {
 	for _, k := range impl.Known {
 		if rules.Property(k.Property).Claim() == "" {
-			return nil, fmt.Errorf("known issues: %s names the unknown property %q", k.Scenario, k.Property)
+			return nil, fmt.Errorf("known issues: %s names the unknown property %q",
+				cmp.Or(k.Scenario, "one for all scenarios"), k.Property)
 		}
 	}
 	return &Driver{plan: plan, impl: impl, policy: newPolicy(plan.Seeds > 0)}, nil

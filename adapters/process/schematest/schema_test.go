@@ -118,7 +118,7 @@ var answers = map[string]string{
 		"timing":{"election":5000000000,"heartbeat":100000000},
 		"sizes":[3],"trailing_entries":4,"elections_only":false,"resets":true,
 		"known":[{"scenario":"s","property":"p","fact":"requests-no-votes","quote":"q",
-			"reason":"r","address":"a","rare":true}]}`,
+			"reason":"r","address":"a","rare":true},{"property":"p","reason":"r","rare":true}]}`,
 	node.Init: `{"term":1,"leader":false,"actions":[{"save":{"state":{"a":1},"snapshot":"AAE="}},
 		{"send":{"to":1,"body":{"b":1}}},{"timer":{"id":"e","after":5}},
 		{"stop":{"id":"e"}},

@@ -13,7 +13,7 @@ static const struct
     {"agreement/Figure8Committed", "Commit Quorum", COUNTS, false},
     {"agreement/Figure8Overwritten", "Commit Quorum", COUNTS, false},
     {NULL, "Commit Quorum", COUNTS, true}, /* Any change of the leader can show it. */
-    {NULL, "Feature", "A candidate starts further elections without a pre-vote.",
+    {"persistence/SlowElections", "Feature", "A candidate starts further elections without a pre-vote.",
         "https://github.com/canonical/raft/issues/196", true},
     {"agreement/LongDivergence", "Efficiency", "A leader goes back by one entry for each rejection.", NULL, false},
     {"unreliable/UnreliableChurn", "Catch-Up Liveness",
