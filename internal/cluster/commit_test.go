@@ -14,12 +14,12 @@ import (
 
 // overtakenRaft is a Raft whose Start calls meanwhile before it returns.
 type overtakenRaft struct {
-	raftiface.Raft
-	meanwhile func(command any)
+	*fakeRaft
+	meanwhile func()
 }
 
-func (r overtakenRaft) Start(command any) (index, term int, isLeader bool) {
-	r.meanwhile(command)
+func (r *overtakenRaft) Start(any) (index, term int, isLeader bool) {
+	r.meanwhile()
 	return 1, 1, true
 }
 
@@ -43,11 +43,15 @@ func TestStartIsOvertaken(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			var got []checker.Outcome
-			result := runFake(t, func(c *Cluster) {
+			impl, fakes := fakeImplementation(), &fakeCluster{}
+			impl.Make = func(env raftiface.Env) (raftiface.Raft, error) {
+				return &overtakenRaft{fakeRaft: fakes.newRaft(env)}, nil
+			}
+			result := Run(t, configFor(impl), 0, func(c *Cluster) {
 				r := c.running(0)
 				c.Record(trace.Starting, 0, trace.Event{Text: c.textOf(other)})
 				c.Record(trace.Compacted, 1, trace.Event{Index: 1, Text: nameOf(snapshotOf(write).Snapshot)})
-				r.raft = overtakenRaft{r.raft, func(any) { test.meanwhile(r) }}
+				r.raft.(*overtakenRaft).meanwhile = func() { test.meanwhile(r) }
 				op := c.proposer.Begin(0, write.Input)
 				r.startCommand(op.ID, write, func(answer clients.Answer) { got = append(got, answer.Outcome) })
 				c.Check(false, "the end")
