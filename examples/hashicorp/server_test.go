@@ -18,7 +18,13 @@ func TestServer(t *testing.T) {
 	if testing.Short() {
 		t.Skip("takes minutes")
 	}
-	suites.RunProgram(t, server())
+	p := server()
+	p.Known = []raftiface.KnownIssue{{
+		Scenario: "programs/Disks", Property: "Persist Before Reply", Rare: true,
+		Reason:  "a vote takes two writes, and if the second one fails, the previous candidate has the new vote",
+		Address: "https://github.com/hashicorp/raft/issues/661",
+	}}
+	suites.RunProgram(t, p)
 }
 
 func server() raftiface.Program {
