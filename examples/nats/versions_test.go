@@ -33,5 +33,10 @@ func TestLostWrites(t *testing.T) {
 	for _, possible.Property = range []string{"Logged Writes", "Watch Agreement"} { // if the stream loses only its end
 		p.Known = append(p.Known, possible)
 	}
+	p.Known = append(p.Known, raftiface.KnownIssue{
+		Scenario: "programs/Disks", Property: "Watch Completeness", Rare: true,
+		Reason:  "after a failed write, a server drops the message and stores the next ones",
+		Address: "https://github.com/nats-io/nats-server/pull/7788",
+	})
 	suites.RunProgram(t, p)
 }
