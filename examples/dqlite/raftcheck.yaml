@@ -6,6 +6,13 @@ sizes: [1, 3]
 command: >
   exec dqlite-demo --dir data --api {{.Host}}:8000 --db {{.Host}}:9000
   {{if .Number}} --join {{index .Hosts 0}}:9000 {{end}}
+known:
+  # Restarts ends with a probe that cuts off each server, and so also the leader.
+  - scenario: programs/Restarts
+    property: Linearizability
+    rare: true
+    reason: an old leader answers a read with old data
+    address: https://github.com/canonical/go-dqlite/issues/207
 client:
   http:
     put:
