@@ -94,6 +94,8 @@ func TestChangesOfReplicas(t *testing.T) {
 		"1s: crash 2":                        "halt 2, boot 2, ",
 		"1s: crash 1; 1.5s: restart 1":       "halt 1, boot 1, halt 2, boot 2, ",
 		"0.1s: crash 2 before its next save": "halt 2, boot 2, ",
+		// The crash point ends with its instance.
+		"1.5s: crash 1 after its next save; 1.501s: restart 1": "halt 1, boot 1, halt 2, boot 2, ",
 	} {
 		r, got := runChanged(t, "%s", change), ""
 		require.Nil(t, r.Failure, change)

@@ -80,6 +80,7 @@ func (in *Instance) BeginSave() { in.disk.beginSave() }
 func (s *Sim) Boot(node int) {
 	n := s.nodes[node]
 	n.starts++
+	n.storage.removeCrashPoint() // It would close the new disk, but crash the old instance.
 	in := &Instance{Node: node, Start: n.starts, IsWiped: n.wiped, sim: s, disk: n.storage.open()}
 	in.Disk, in.Net = in.disk, s.net.Boot(node)
 	n.latest.Store(in)
