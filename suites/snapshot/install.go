@@ -313,7 +313,8 @@ func installAfterBurst(c *cluster.Cluster) {
 // while the leader receives commands. An efficient leader must not send the snapshot again for
 // each command.
 func largeState(c *cluster.Cluster) {
-	const state, commands = 200 << 10, 30
+	const commands = 30
+	const state, smallMessage, leastChunk = 200 << 10, 2 << 10, 32 // bytes
 	beat := min(c.Heartbeat(), raftiface.DefaultHeartbeat) // some Rafts repeat requests sooner than heartbeats
 	c.Commit(c.Size())
 	c.NewClient().Put("large", strings.Repeat("x", state))
@@ -327,12 +328,18 @@ func largeState(c *cluster.Cluster) {
 			c.Commit(c.Size() - 1)
 		}
 		c.SetLink(leader, behind, labrpc.Conditions{Delay: beat / 2})
-		_, before := c.Traffic()
+		messagesBefore, before := c.Traffic()
 		begin := c.Now()
 		c.Restart(behind)
 		for range commands {
 			c.Start(leader)
 			c.Sleep(beat / 10)
+		}
+		// Each chunk of a snapshot may need a round trip. A leader that repeats large messages gets no further time.
+		isOver := func() bool { return c.Applied(behind) >= c.Applied(leader) || !c.Leads(leader, term) }
+		c.Until(timeout, isOver)
+		if messages, bytes := c.Traffic(); bytes-before < (messages-messagesBefore)*smallMessage {
+			c.Until(state/leastChunk*raftiface.DefaultHeartbeat, isOver)
 		}
 		caughtUp := checkCatchesUp(c, leader, behind)
 		_, after := c.Traffic()
