@@ -9,6 +9,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"runtime"
 	"slices"
 	"strings"
 	"syscall"
@@ -206,6 +207,7 @@ func TestFileSystems(t *testing.T) {
 			if _, err := exec.LookPath("mkfs." + system); err != nil {
 				testenv.Missing(t, "%v", err)
 			}
+			ownMounts(t)
 			image, mount := filepath.Join(t.TempDir(), "image"), t.TempDir()
 			run := func(command string, args ...string) {
 				output, err := exec.Command(command, args...).CombinedOutput()
@@ -246,6 +248,16 @@ func TestFileSystems(t *testing.T) {
 			}
 		})
 	}
+}
+
+// ownMounts gives the goroutine and its commands a mount namespace, which ends with it. A sandbox of another test
+// copies all mounts that it sees. Its copy would keep a file system alive, so the next mount would find it shut down.
+func ownMounts(t *testing.T) {
+	runtime.LockOSThread()
+	if err := syscall.Unshare(syscall.CLONE_NEWNS); err != nil {
+		testenv.Missing(t, "needs a mount namespace: %v", err)
+	}
+	require.NoError(t, syscall.Mount("", "/", "", syscall.MS_REC|syscall.MS_PRIVATE, ""))
 }
 
 // writeBack writes the content of files, but not their lengths, as the kernel does at any time.
