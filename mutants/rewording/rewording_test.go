@@ -29,7 +29,7 @@ var bugs = []struct{ name, run, signature string }{
 	{"panics", "TestRaft/agreement/(BasicAgree|FailAgree)$", "Panic in bugs.(*Raft).Start"},
 	{"panics, which is known", "TestRaft/agreement/BasicAgree", ""},
 	{"crashes", "TestRaft/agreement/BasicAgree", "Panic in bugs.(*Raft).Start"},
-	{"exits", "TestRaft/agreement/(BasicAgree|FailAgree)$", "Exit after"},
+	{"exits", "TestRaft/agreement/(BasicAgree|FailAgree)$", "Exit in bugs.(*Raft).Start"},
 	{"is killed", "TestRaft/agreement/BasicAgree", "Exit"},
 	{"deadlocks", "TestRaft/agreement/(BasicAgree|FailAgree)$", "Stuck in bugs.(*Raft).Start"},
 	{"leaks", "TestRaft/agreement/BasicAgree", "Goroutine Leak in bugs.(*Raft).Start"},
