@@ -13,6 +13,11 @@ known:
     rare: true
     reason: an old leader answers a read with old data
     address: https://github.com/canonical/go-dqlite/issues/207
+  - scenario: programs/Restarts
+    property: Service Liveness
+    rare: true
+    reason: the driver keeps using a connection that the server has closed
+    address: https://github.com/canonical/go-dqlite/issues/182
 client:
   http:
     put:

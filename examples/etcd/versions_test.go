@@ -11,14 +11,19 @@ import (
 	"github.com/raftcheck/raftcheck/suites"
 )
 
-// withKnownIssues adds the bug that docs/findings.md describes. Some seeds of CatchUp show it.
+// withKnownIssues adds the bugs that docs/findings.md describes. Only some seeds show them.
 func withKnownIssues(p raftiface.Program) raftiface.Program {
-	for _, property := range []string{"Linearizability", "Equal Copies"} {
+	for _, property := range []string{"Linearizability", "Equal Copies", "Watch Agreement"} {
 		p.Known = append(p.Known, raftiface.KnownIssue{
 			Property: property, Fact: raftiface.FactLostRename, Rare: true,
 			Reason: "after a snapshot and a power loss, the old database can return with the index of the new one",
 		})
 	}
+	p.Known = append(p.Known, raftiface.KnownIssue{
+		Property: "Panic", Quote: "failed to find local ID in cluster members", Rare: true,
+		Reason:  "a server that was just removed panics if a client asks for its status",
+		Address: "https://github.com/etcd-io/etcd/issues/21966",
+	})
 	return p
 }
 
