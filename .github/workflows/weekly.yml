@@ -21,8 +21,8 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        part: [lint, versions, packages, programs, lab, mutants, manual, adapters, databases, etcd, old-etcd, nats,
-          hashicorp, languages, race, seeds, soak]
+        part: [lint, versions, packages, programs, lab, mutants, manual, adapters, databases, etcd, etcd-messages,
+          etcd-models, etcd-bugs, old-etcd, nats, hashicorp, languages, race, race-internal, seeds, soak]
     steps:
       - uses: actions/checkout@v7
       - name: Find the newest Go
