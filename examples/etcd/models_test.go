@@ -1,7 +1,6 @@
 package etcd
 
 import (
-	"cmp"
 	"context"
 	"maps"
 	"math/rand/v2"
@@ -22,23 +21,12 @@ func TestLock(t *testing.T) {
 	p := etcd()
 	p.Draw = func(*rand.Rand, porcupine.Operation) any { return "lock" }
 	p.Model = porcupine.Model{
-		// Many clients wait for the lock at once. Porcupine need not try all their orders if each operation has the
-		// next lower token as its input.
-		Partition: func(history []porcupine.Operation) [][]porcupine.Operation {
-			tokenOf := func(op porcupine.Operation) int64 { token, _ := op.Output.(int64); return token }
-			slices.SortFunc(history, func(a, b porcupine.Operation) int { return cmp.Compare(tokenOf(a), tokenOf(b)) })
-			var lower int64
-			for i, op := range history {
-				history[i].Input, lower = lower, tokenOf(op)
-			}
-			return [][]porcupine.Operation{history}
-		},
 		Init: func() any { return int64(0) },
-		Step: func(highest, lower, token any) (bool, any) {
+		Step: func(highest, _, token any) (bool, any) {
 			if token == nil { // The outcome is unknown.
 				return true, highest
 			}
-			return highest == lower && token.(int64) > highest.(int64), token
+			return token.(int64) > highest.(int64), token
 		},
 	}
 	p.Connect = func(_ context.Context, n raftiface.Node) (raftiface.Connection, error) {

@@ -335,16 +335,19 @@ func largeState(c *cluster.Cluster) {
 			c.Start(leader)
 			c.Sleep(beat / 10)
 		}
-		// Each chunk of a snapshot may need a round trip. A leader that repeats large messages gets no further time.
+		idle := c.Now()
 		isOver := func() bool { return c.Applied(behind) >= c.Applied(leader) || !c.Leads(leader, term) }
-		c.Until(timeout, isOver)
-		if messages, bytes := c.Traffic(); bytes-before < (messages-messagesBefore)*smallMessage {
-			c.Until(state/leastChunk*raftiface.DefaultHeartbeat, isOver)
+		done := c.Until(timeout, isOver)
+		// Each chunk of a snapshot may need a round trip. A leader that repeats large messages gets no further time.
+		if messages, bytes := c.Traffic(); !done && bytes-before < (messages-messagesBefore)*smallMessage {
+			done = c.Until(state/leastChunk*raftiface.DefaultHeartbeat, isOver)
 		}
-		caughtUp := checkCatchesUp(c, leader, behind)
+		c.CheckProgress(done, "replica %d has applied entries up to index %d, but its leader, replica %d, up to %d; "+
+			"the link between them is slow, but there were no other faults and no commands for %v",
+			behind, c.Applied(behind), leader, c.Applied(leader), (c.Now() - idle).Round(time.Second))
 		_, after := c.Traffic()
 		sends := 2 + int((c.Now()-begin)/beat) // a reply that takes longer may be lost
-		if caughtUp && c.Leads(leader, term) { // another leader would send the snapshot again
+		if c.Leads(leader, term) { // another leader would send the snapshot again
 			if c.IsEfficient() { // Nearly all other Rafts exceed this bound.
 				c.CheckCost("bytes sent while a replica received a snapshot of 200 KB", after-before, (sends+1)*state)
 			}
