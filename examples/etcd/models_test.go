@@ -2,6 +2,7 @@ package etcd
 
 import (
 	"context"
+	"fmt"
 	"maps"
 	"math/rand/v2"
 	"slices"
@@ -19,9 +20,11 @@ import (
 // check that there is one holder at a time, because a holder may not know that its lease has ended.
 func TestLock(t *testing.T) {
 	p := etcd()
-	p.Draw = func(*rand.Rand, porcupine.Operation) any { return "lock" }
+	// Eight clients share a lock. Each further one that waits can double the work of Porcupine.
+	p.Draw = func(_ *rand.Rand, last porcupine.Operation) any { return fmt.Sprint("lock", last.ClientId/8) }
 	p.Model = porcupine.Model{
-		Init: func() any { return int64(0) },
+		Partition: partitionBy(func(op porcupine.Operation) any { return op.Input }),
+		Init:      func() any { return int64(0) },
 		Step: func(highest, _, token any) (bool, any) {
 			if token == nil { // The outcome is unknown.
 				return true, highest
@@ -32,21 +35,21 @@ func TestLock(t *testing.T) {
 	p.Connect = func(_ context.Context, n raftiface.Node) (raftiface.Connection, error) {
 		c, err := clientv3.NewFromURL(n.Host + ":2379")
 		return raftiface.Connection{
-			Do:    func(ctx context.Context, _ any) (any, error) { return lock(ctx, c) },
+			Do:    func(ctx context.Context, name any) (any, error) { return lock(ctx, c, name.(string)) },
 			Close: func() { c.Close() },
 		}, err
 	}
 	suites.RunProgram(t, p)
 }
 
-// lock takes the lock, releases it, and returns the token.
-func lock(ctx context.Context, c *clientv3.Client) (token int64, err error) {
+// lock takes a lock, releases it, and returns the token.
+func lock(ctx context.Context, c *clientv3.Client, name string) (token int64, err error) {
 	session, err := concurrency.NewSession(c, concurrency.WithTTL(2), concurrency.WithContext(ctx))
 	if err != nil {
 		return 0, err
 	}
 	defer session.Close()
-	m := concurrency.NewMutex(session, "lock")
+	m := concurrency.NewMutex(session, name)
 	if err := m.Lock(ctx); err != nil {
 		return 0, err
 	}
@@ -58,15 +61,9 @@ func TestUniqueIDs(t *testing.T) {
 	p := etcd()
 	p.Draw = func(*rand.Rand, porcupine.Operation) any { return "new ID" }
 	p.Model = porcupine.Model{
-		Partition: func(history []porcupine.Operation) [][]porcupine.Operation {
-			byID := map[any][]porcupine.Operation{}
-			for _, op := range history {
-				byID[op.Output] = append(byID[op.Output], op)
-			}
-			return slices.Collect(maps.Values(byID))
-		},
-		Init: func() any { return false },
-		Step: func(isTaken, _, _ any) (bool, any) { return !isTaken.(bool), true },
+		Partition: partitionBy(func(op porcupine.Operation) any { return op.Output }),
+		Init:      func() any { return false },
+		Step:      func(isTaken, _, _ any) (bool, any) { return !isTaken.(bool), true },
 	}
 	p.Connect = func(_ context.Context, n raftiface.Node) (raftiface.Connection, error) {
 		c, err := clientv3.NewFromURL(n.Host + ":2379")
@@ -80,4 +77,15 @@ func TestUniqueIDs(t *testing.T) {
 		return raftiface.Connection{Do: newID, Close: func() { c.Close() }}, err
 	}
 	suites.RunProgram(t, p)
+}
+
+// partitionBy returns a function that makes one history for each key.
+func partitionBy(key func(porcupine.Operation) any) func([]porcupine.Operation) [][]porcupine.Operation {
+	return func(history []porcupine.Operation) [][]porcupine.Operation {
+		parts := map[any][]porcupine.Operation{}
+		for _, op := range history {
+			parts[key(op)] = append(parts[key(op)], op)
+		}
+		return slices.Collect(maps.Values(parts))
+	}
 }
