@@ -30,8 +30,9 @@ func TestOldBugs(t *testing.T) {
 	for _, bug := range oldBugs {
 		t.Run(bug.issue, func(t *testing.T) {
 			run := fmt.Sprintf("-test.run=TestOldVersion/%s//%s", bug.issue, bug.scenario)
-			test := exec.CommandContext(t.Context(), os.Args[0], run, "-test.v", fmt.Sprint("-raft.seeds=", bug.seeds))
-			output, err := test.CombinedOutput()
+			seeds := fmt.Sprint("-raft.seeds=", bug.seeds)
+			date := fmt.Sprint("-raft.date=", flag.Lookup("raft.date").Value)
+			output, err := exec.CommandContext(t.Context(), os.Args[0], run, "-test.v", seeds, date).CombinedOutput()
 			passed := fmt.Sprintf("--- PASS: TestOldVersion/%s/programs/%s", bug.issue, bug.scenario)
 			if t.Logf("%s", output); err != nil || !bytes.Contains(output, []byte(passed)) {
 				t.Fatal("the scenario has not found the bug: ", err)
