@@ -19,11 +19,13 @@ func withKnownIssues(p raftiface.Program) raftiface.Program {
 			Reason: "after a snapshot and a power loss, the old database can return with the index of the new one",
 		})
 	}
-	p.Known = append(p.Known, raftiface.KnownIssue{
-		Property: "Panic", Quote: "failed to find local ID in cluster members", Rare: true,
-		Reason:  "a server that was just removed panics if a client asks for its status",
-		Address: "https://github.com/etcd-io/etcd/issues/21966",
-	})
+	for _, scenario := range []string{"programs/Members", "programs/Upgrade"} { // Both remove servers.
+		p.Known = append(p.Known, raftiface.KnownIssue{
+			Scenario: scenario, Property: "Panic", Quote: "failed to find local ID in cluster members", Rare: true,
+			Reason:  "a server that was just removed panics if a client asks for its status",
+			Address: "https://github.com/etcd-io/etcd/issues/21966",
+		})
+	}
 	return p
 }
 
