@@ -29,14 +29,14 @@ func TestLostWrites(t *testing.T) {
 	}
 	certain, possible := issue, issue
 	certain.Scenario, possible.Rare = "programs/PowerLosses", true
-	p.Known = []raftiface.KnownIssue{certain, possible}
-	for _, possible.Property = range []string{"Logged Writes", "Watch Agreement"} { // if the stream loses only its end
-		p.Known = append(p.Known, possible)
-	}
-	p.Known = append(p.Known, raftiface.KnownIssue{
+	p.Known = []raftiface.KnownIssue{certain, possible, {
 		Scenario: "programs/Disks", Property: "Watch Completeness", Rare: true,
 		Reason:  "after a failed write, a server drops the message and stores the next ones",
 		Address: "https://github.com/nats-io/nats-server/pull/7788",
-	})
+	}}
+	// The stream may lose only its end, or only its beginning.
+	for _, possible.Property = range []string{"Logged Writes", "Watch Agreement", "Watch Completeness"} {
+		p.Known = append(p.Known, possible)
+	}
 	suites.RunProgram(t, p)
 }
