@@ -315,7 +315,7 @@ func installAfterBurst(c *cluster.Cluster) {
 func largeState(c *cluster.Cluster) {
 	const commands = 30
 	const state, smallMessage, leastChunk = 200 << 10, 2 << 10, 32 // bytes
-	beat := min(c.Heartbeat(), raftiface.DefaultHeartbeat) // some Rafts repeat requests sooner than heartbeats
+	beat := min(c.Heartbeat(), raftiface.DefaultHeartbeat)         // some Rafts repeat requests sooner than heartbeats
 	c.Commit(c.Size())
 	c.NewClient().Put("large", strings.Repeat("x", state))
 	reached := false
@@ -347,7 +347,7 @@ func largeState(c *cluster.Cluster) {
 			behind, c.Applied(behind), leader, c.Applied(leader), (c.Now() - idle).Round(time.Second))
 		_, after := c.Traffic()
 		sends := 2 + int((c.Now()-begin)/beat) // a reply that takes longer may be lost
-		if c.Leads(leader, term) { // another leader would send the snapshot again
+		if c.Leads(leader, term) {             // another leader would send the snapshot again
 			if c.IsEfficient() { // Nearly all other Rafts exceed this bound.
 				c.CheckCost("bytes sent while a replica received a snapshot of 200 KB", after-before, (sends+1)*state)
 			}
