@@ -25,6 +25,13 @@ var oldBugs = []struct {
 	{"15271", "a watch goes back after its server has got a snapshot", "Watch Order", "Pauses", 3, 24},
 }
 
+// oldNames gives the settings the names that they have in etcd 3.5, which ignores unknown names.
+var oldNames = strings.NewReplacer(
+	"snapshot-catchup-entries", "SnapshotCatchUpEntries",
+	"compaction-batch-limit", "experimental-compaction-batch-limit",
+	"watch-progress-notify-interval", "experimental-watch-progress-notify-interval",
+)
+
 // TestOldBugs passes only if raftcheck finds each bug. Only flags can choose a scenario, so it starts this test again.
 func TestOldBugs(t *testing.T) {
 	for _, bug := range oldBugs {
@@ -50,12 +57,13 @@ func TestOldVersion(t *testing.T) {
 		t.Run(bug.issue, func(t *testing.T) {
 			p := withPromises(etcd())
 			p.Main, p.Version, p.Sizes, p.LargestValue = p.Main+"@v3.5.5", "3.5.5", []int{bug.servers}, 16
-			if bug.property != "Watch Start" { // This version also sends marks too early, which would hide the bug.
-				files := p.Files
-				p.Files = func(n raftiface.Node) map[string]string {
-					text := strings.ReplaceAll(files(n)["etcd.yml"], "notify-interval", "ignored")
-					return map[string]string{"etcd.yml": text}
+			files := p.Files
+			p.Files = func(n raftiface.Node) map[string]string {
+				text := oldNames.Replace(files(n)["etcd.yml"])
+				if bug.property != "Watch Start" { // This version also sends marks too early, which would hide the bug.
+					text = strings.ReplaceAll(text, "notify-interval", "ignored")
 				}
+				return map[string]string{"etcd.yml": text}
 			}
 			p.Known = []raftiface.KnownIssue{{
 				Scenario: "programs/" + bug.scenario, Property: bug.property, Reason: bug.reason,

@@ -12,7 +12,7 @@ import (
 	"github.com/raftcheck/raftcheck/raftiface"
 )
 
-// settings has small limits, so that rare work happens in each run. Each version ignores the names of the others.
+// settings has small limits, so that rare work happens in each run.
 const settings = `
 name: HOST
 data-dir: data
@@ -22,11 +22,8 @@ listen-peer-urls: http://HOST:2380
 initial-advertise-peer-urls: http://HOST:2380
 snapshot-count: 20
 snapshot-catchup-entries: 10
-SnapshotCatchUpEntries: 10
 compaction-batch-limit: 10
-experimental-compaction-batch-limit: 10
 watch-progress-notify-interval: 500000000
-experimental-watch-progress-notify-interval: 500000000
 `
 
 // withPromises adds watches, maintenance and changes of members.
