@@ -34,9 +34,12 @@ func TestLostWrites(t *testing.T) {
 		Reason:  "after a failed write, a server drops the message and stores the next ones",
 		Address: "https://github.com/nats-io/nats-server/pull/7788",
 	}}
-	// The stream may lose only its end, or only its beginning.
-	for _, possible.Property = range []string{"Logged Writes", "Watch Agreement", "Watch Completeness"} {
-		p.Known = append(p.Known, possible)
+	// In each scenario with power losses, the stream may lose only its end, or only its beginning.
+	for _, scenario := range []string{"PowerLosses", "Disks", "CatchUp", "Maintenance", "Swarm", "Ambush"} {
+		possible.Scenario = "programs/" + scenario
+		for _, possible.Property = range []string{"Logged Writes", "Watch Agreement", "Watch Completeness"} {
+			p.Known = append(p.Known, possible)
+		}
 	}
 	suites.RunProgram(t, p)
 }
