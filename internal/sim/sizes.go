@@ -27,6 +27,8 @@ type sizes struct {
 	whole     atomic.Int64 // the real size of the largest snapshot; a smaller message is a part of one
 	largest   atomic.Int64 // the most real bytes that a node has saved
 
+	chunks, chunkBytes atomic.Int64 // see [Sim.SnapshotTraffic]
+
 	mu            sync.Mutex
 	slow, refused series // slow messages, and messages above MaxMessage
 }
@@ -132,6 +134,10 @@ func (s *Sim) dataTime() time.Duration {
 
 // followSizes receives each event of the network.
 func (s *Sim) followSizes(e trace.Event) {
+	if e.Kind == trace.Delivered && mayBeChunk(e.Message) {
+		s.sizes.chunks.Add(1)
+		s.sizes.chunkBytes.Add(int64(e.Message.Size))
+	}
 	switch m := e.Message; {
 	case e.Kind == trace.Delivered && isSnapshot(m) && e.To < s.Size():
 		s.nodes[e.To].receive(m.Raft.Last.Index)
@@ -141,6 +147,16 @@ func (s *Sim) followSizes(e trace.Event) {
 	case s.sizes.isLimited.Load() && s.net.TransferTime(m.Size) >= slowTransfer:
 		s.addTo(&s.sizes.slow, e)
 	}
+}
+
+// mayBeChunk reports whether a request has a part of a snapshot, or has a content that raftcheck does not know.
+func mayBeChunk(m *trace.Message) bool {
+	return m.Request == nil && (m.Raft == nil || m.Raft.Kind == raftiface.MessageOther || isSnapshot(m))
+}
+
+// SnapshotTraffic counts the delivered requests that have, or may have, a snapshot or a part of one.
+func (s *Sim) SnapshotTraffic() (messages, bytes int) {
+	return int(s.sizes.chunks.Load()), int(s.sizes.chunkBytes.Load())
 }
 
 // receive records that a snapshot has arrived. A node ignores one that it has got before.

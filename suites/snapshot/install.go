@@ -314,10 +314,9 @@ func installAfterBurst(c *cluster.Cluster) {
 // each command.
 func largeState(c *cluster.Cluster) {
 	const commands = 30
-	const state, smallMessage, leastChunk = 200 << 10, 2 << 10, 32 // bytes
-	beat := min(c.Heartbeat(), raftiface.DefaultHeartbeat)         // some Rafts repeat requests sooner than heartbeats
+	beat := min(c.Heartbeat(), raftiface.DefaultHeartbeat) // some Rafts repeat requests sooner than heartbeats
 	c.Commit(c.Size())
-	c.NewClient().Put("large", strings.Repeat("x", state))
+	c.NewClient().Put("large", strings.Repeat("x", largeSnapshot))
 	reached := false
 	for range 3 {
 		c.Commit(c.Size())
@@ -328,7 +327,7 @@ func largeState(c *cluster.Cluster) {
 			c.Commit(c.Size() - 1)
 		}
 		c.SetLink(leader, behind, labrpc.Conditions{Delay: beat / 2})
-		messagesBefore, before := c.Traffic()
+		_, before := c.Traffic()
 		begin := c.Now()
 		c.Restart(behind)
 		for range commands {
@@ -337,11 +336,7 @@ func largeState(c *cluster.Cluster) {
 		}
 		idle := c.Now()
 		isOver := func() bool { return c.Applied(behind) >= c.Applied(leader) || !c.Leads(leader, term) }
-		done := c.Until(timeout, isOver)
-		// Each chunk of a snapshot may need a round trip. A leader that repeats large messages gets no further time.
-		if messages, bytes := c.Traffic(); !done && bytes-before < (messages-messagesBefore)*smallMessage {
-			done = c.Until(state/leastChunk*raftiface.DefaultHeartbeat, isOver)
-		}
+		done := waitForTransfer(c, isOver)
 		c.CheckProgress(done, "replica %d has applied entries up to index %d, but its leader, replica %d, up to %d; "+
 			"the link between them is slow, but there were no other faults and no commands for %v",
 			behind, c.Applied(behind), leader, c.Applied(leader), (c.Now() - idle).Round(time.Second))
@@ -349,14 +344,40 @@ func largeState(c *cluster.Cluster) {
 		sends := 2 + int((c.Now()-begin)/beat) // a reply that takes longer may be lost
 		if c.Leads(leader, term) {             // another leader would send the snapshot again
 			if c.IsEfficient() { // Nearly all other Rafts exceed this bound.
-				c.CheckCost("bytes sent while a replica received a snapshot of 200 KB", after-before, (sends+1)*state)
+				most := (sends + 1) * largeSnapshot
+				c.CheckCost("bytes sent while a replica received a snapshot of 200 KB", after-before, most)
 			}
 			reached = true
 		}
 		c.SetNetwork(labrpc.Reliable)
+		if c.Now()-idle > timeout {
+			break // Three slow transfers would not fit into the time of a run.
+		}
 	}
 	c.Require(reached, "the leader was always replaced while it sent the snapshot")
 	c.RequireInstall()
+}
+
+// largeSnapshot is the size of the state in largeState, in bytes.
+const largeSnapshot = 200 << 10
+
+// waitForTransfer waits until a follower has a large snapshot. It waits beyond the timeout only while chunks arrive,
+// so a leader that sends nothing or repeats the whole snapshot gets no further time.
+func waitForTransfer(c *cluster.Cluster, isOver func() bool) bool {
+	// Each chunk may take a heartbeat. The leader may compact its log meanwhile, and then sends a second snapshot.
+	const leastChunk = 32 // bytes
+	end := c.Now() + timeout + 2*largeSnapshot/leastChunk*raftiface.DefaultHeartbeat
+	for c.Now() < end {
+		messagesBefore, bytesBefore := c.SnapshotTraffic()
+		if c.Until(timeout, isOver) {
+			return true
+		}
+		messages, bytes := c.SnapshotTraffic()
+		if messages == messagesBefore || (bytes-bytesBefore)/(messages-messagesBefore) > largeSnapshot/2 {
+			break
+		}
+	}
+	return false
 }
 
 // firstEntriesAgain delivers the first entries again after a follower has replaced them
