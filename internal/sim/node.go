@@ -26,6 +26,8 @@ type node struct {
 	isRetired    atomic.Bool  // by SetRetired
 	isInstalling atomic.Bool  // It has received a snapshot since it last saved a new one.
 	received     atomic.Int64 // the index of that snapshot
+	chunks       atomic.Int64 // see [Sim.SnapshotTraffic]
+	chunkBytes   atomic.Int64
 }
 
 // running returns the node's instance, or nil if it is down or still starting.

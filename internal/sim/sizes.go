@@ -27,8 +27,6 @@ type sizes struct {
 	whole     atomic.Int64 // the real size of the largest snapshot; a smaller message is a part of one
 	largest   atomic.Int64 // the most real bytes that a node has saved
 
-	chunks, chunkBytes atomic.Int64 // see [Sim.SnapshotTraffic]
-
 	mu            sync.Mutex
 	slow, refused series // slow messages, and messages above MaxMessage
 }
@@ -134,9 +132,9 @@ func (s *Sim) dataTime() time.Duration {
 
 // followSizes receives each event of the network.
 func (s *Sim) followSizes(e trace.Event) {
-	if e.Kind == trace.Delivered && mayBeChunk(e.Message) {
-		s.sizes.chunks.Add(1)
-		s.sizes.chunkBytes.Add(int64(e.Message.Size))
+	if e.Kind == trace.Delivered && mayBeChunk(e.Message) && e.To < s.Size() {
+		s.nodes[e.To].chunks.Add(1)
+		s.nodes[e.To].chunkBytes.Add(int64(e.Message.Size))
 	}
 	switch m := e.Message; {
 	case e.Kind == trace.Delivered && isSnapshot(m) && e.To < s.Size():
@@ -154,9 +152,10 @@ func mayBeChunk(m *trace.Message) bool {
 	return m.Request == nil && (m.Raft == nil || m.Raft.Kind == raftiface.MessageOther || isSnapshot(m))
 }
 
-// SnapshotTraffic counts the delivered requests that have, or may have, a snapshot or a part of one.
-func (s *Sim) SnapshotTraffic() (messages, bytes int) {
-	return int(s.sizes.chunks.Load()), int(s.sizes.chunkBytes.Load())
+// SnapshotTraffic counts the requests that a node has received with a snapshot or a part of one. Requests with an
+// unknown content count, too, even if they are heartbeats.
+func (s *Sim) SnapshotTraffic(node int) (messages, bytes int) {
+	return int(s.nodes[node].chunks.Load()), int(s.nodes[node].chunkBytes.Load())
 }
 
 // receive records that a snapshot has arrived. A node ignores one that it has got before.

@@ -336,7 +336,7 @@ func largeState(c *cluster.Cluster) {
 		}
 		idle := c.Now()
 		isOver := func() bool { return c.Applied(behind) >= c.Applied(leader) || !c.Leads(leader, term) }
-		done := waitForTransfer(c, isOver)
+		done := waitForTransfer(c, behind, isOver)
 		c.CheckProgress(done, "replica %d has applied entries up to index %d, but its leader, replica %d, up to %d; "+
 			"the link between them is slow, but there were no other faults and no commands for %v",
 			behind, c.Applied(behind), leader, c.Applied(leader), (c.Now() - idle).Round(time.Second))
@@ -361,23 +361,23 @@ func largeState(c *cluster.Cluster) {
 // largeSnapshot is the size of the state in largeState, in bytes.
 const largeSnapshot = 200 << 10
 
-// waitForTransfer waits until a follower has a large snapshot. It waits beyond the timeout only while chunks arrive,
-// so a leader that sends nothing or repeats the whole snapshot gets no further time.
-func waitForTransfer(c *cluster.Cluster, isOver func() bool) bool {
-	// Each chunk may take a heartbeat. The leader may compact its log meanwhile, and then sends a second snapshot.
-	const leastChunk = 32 // bytes
-	end := c.Now() + timeout + 2*largeSnapshot/leastChunk*raftiface.DefaultHeartbeat
-	for c.Now() < end {
-		messagesBefore, bytesBefore := c.SnapshotTraffic()
-		if c.Until(timeout, isOver) {
-			return true
+// waitForTransfer waits until a follower has a large snapshot. It waits beyond the timeout only while chunks may be
+// arriving. A leader that sends none, or that has repeated the snapshot in large messages, gets no further time.
+func waitForTransfer(c *cluster.Cluster, follower int, isOver func() bool) bool {
+	const leastRate = 320      // bytes per second: 32 with each heartbeat of the labs
+	const largeChunk = 2 << 10 // bytes; a smaller message may consist mostly of its header
+	// The leader may compact its log meanwhile, and then sends a second snapshot.
+	end := c.Now() + timeout + 2*largeSnapshot/leastRate*time.Second
+	messagesBefore, bytesBefore := c.SnapshotTraffic(follower)
+	for seen := messagesBefore; !c.Until(timeout, isOver); {
+		messages, bytes := c.SnapshotTraffic(follower)
+		hasRepeated := bytes-bytesBefore > max(3*largeSnapshot, (messages-messagesBefore)*largeChunk)
+		if messages == seen || hasRepeated || c.Now() >= end {
+			return false
 		}
-		messages, bytes := c.SnapshotTraffic()
-		if messages == messagesBefore || (bytes-bytesBefore)/(messages-messagesBefore) > largeSnapshot/2 {
-			break
-		}
+		seen = messages
 	}
-	return false
+	return true
 }
 
 // firstEntriesAgain delivers the first entries again after a follower has replaced them
