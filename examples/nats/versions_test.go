@@ -29,15 +29,16 @@ func TestLostWrites(t *testing.T) {
 	}
 	certain, possible := issue, issue
 	certain.Scenario, possible.Rare = "programs/PowerLosses", true
-	p.Known = []raftiface.KnownIssue{certain, possible, {
+	p.Known = []raftiface.KnownIssue{certain, {
 		Scenario: "programs/Disks", Property: "Watch Completeness", Rare: true,
 		Reason:  "after a failed write, a server drops the message and stores the next ones",
 		Address: "https://github.com/nats-io/nats-server/pull/7788",
 	}}
-	// In each scenario with power losses, the stream may lose only its end, or only its beginning.
+	// In each scenario with power losses, the stream may be lost, or only its end, or only its beginning.
+	properties := []string{"Service Liveness", "Logged Writes", "Watch Agreement", "Watch Completeness"}
 	for _, scenario := range []string{"PowerLosses", "Disks", "CatchUp", "Maintenance", "Swarm", "Ambush"} {
 		possible.Scenario = "programs/" + scenario
-		for _, possible.Property = range []string{"Logged Writes", "Watch Agreement", "Watch Completeness"} {
+		for _, possible.Property = range properties {
 			p.Known = append(p.Known, possible)
 		}
 	}
