@@ -361,17 +361,18 @@ func largeState(c *cluster.Cluster) {
 // largeSnapshot is the size of the state in largeState, in bytes.
 const largeSnapshot = 200 << 10
 
-// waitForTransfer waits until a follower has a large snapshot. It waits beyond the timeout only while chunks may be
-// arriving. A leader that sends none, or that has repeated the snapshot in large messages, gets no further time.
+// waitForTransfer waits until a follower has a large snapshot. It gives up after a timeout without a message that may
+// be a chunk, or when large messages have carried the snapshot too often.
 func waitForTransfer(c *cluster.Cluster, follower int, isOver func() bool) bool {
 	const leastRate = 320      // bytes per second: 32 with each heartbeat of the labs
 	const largeChunk = 2 << 10 // bytes; a smaller message may consist mostly of its header
+	const mostCopies = 6       // two snapshots, each chunk sent twice, and half as much again for the encoding
 	// The leader may compact its log meanwhile, and then sends a second snapshot.
 	end := c.Now() + timeout + 2*largeSnapshot/leastRate*time.Second
 	messagesBefore, bytesBefore := c.SnapshotTraffic(follower)
 	for seen := messagesBefore; !c.Until(timeout, isOver); {
 		messages, bytes := c.SnapshotTraffic(follower)
-		hasRepeated := bytes-bytesBefore > max(3*largeSnapshot, (messages-messagesBefore)*largeChunk)
+		hasRepeated := bytes-bytesBefore > max(mostCopies*largeSnapshot, (messages-messagesBefore)*largeChunk)
 		if messages == seen || hasRepeated || c.Now() >= end {
 			return false
 		}
