@@ -361,8 +361,8 @@ func largeState(c *cluster.Cluster) {
 // largeSnapshot is the size of the state in largeState, in bytes.
 const largeSnapshot = 200 << 10
 
-// waitForTransfer waits until a follower has a large snapshot. It gives up after a timeout without a message that may
-// be a chunk, or when large messages have carried the snapshot too often.
+// waitForTransfer waits until a follower has a large snapshot. It gives up if no chunk arrives for a whole timeout, or
+// if chunks arrive too slowly. It also gives up if large messages have carried the snapshot too often.
 func waitForTransfer(c *cluster.Cluster, follower int, isOver func() bool) bool {
 	const leastRate = 320      // bytes per second: 32 with each heartbeat of the labs
 	const largeChunk = 2 << 10 // bytes; a smaller message may consist mostly of its header
