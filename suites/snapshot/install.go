@@ -315,6 +315,15 @@ func installAfterBurst(c *cluster.Cluster) {
 func largeState(c *cluster.Cluster) {
 	const commands = 30
 	beat := min(c.Heartbeat(), raftiface.DefaultHeartbeat) // some Rafts repeat requests sooner than heartbeats
+	// Services take snapshots only from the crash of a follower to the last command of that round. A later snapshot
+	// could force another slow transfer, and only waitForTransfer waits long enough for a transfer.
+	const never = 1_000_000 // an interval so long that no replica reaches its first snapshot
+	snapshotEvery := func(n int) {
+		for _, i := range c.Others() {
+			c.SnapshotEvery(i, n)
+		}
+	}
+	snapshotEvery(never)
 	c.Commit(c.Size())
 	c.NewClient().Put("large", strings.Repeat("x", largeSnapshot))
 	reached := false
@@ -323,6 +332,7 @@ func largeState(c *cluster.Cluster) {
 		leader := c.CheckOneLeader()
 		term, behind := c.Term(leader), c.NextAfter(leader, 1)
 		c.Crash(behind)
+		snapshotEvery(interval)
 		for range 2 * interval {
 			c.Commit(c.Size() - 1)
 		}
@@ -334,6 +344,7 @@ func largeState(c *cluster.Cluster) {
 			c.Start(leader)
 			c.Sleep(beat / 10)
 		}
+		snapshotEvery(never)
 		idle := c.Now()
 		isOver := func() bool { return c.Applied(behind) >= c.Applied(leader) || !c.Leads(leader, term) }
 		done := waitForTransfer(c, behind, isOver)
