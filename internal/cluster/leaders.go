@@ -186,13 +186,15 @@ func (c *Cluster) Transfer(replica, to int) (accepted bool) {
 	if r == nil { // it has reached a crash point meanwhile
 		return false
 	}
-	c.Note("replica %d is asked to transfer leadership to %d", replica, to)
+	c.NoteRequest("replica %d is asked to transfer leadership to %d", replica, to)
 	r.Call("TransferLeadership", func() {
 		accepted = r.raft.(raftiface.LeaderTransferrer).TransferLeadership(to)
 	})
 	accepted = accepted && !r.IsDown()
-	if !accepted {
-		c.Note("it refuses")
+	if accepted {
+		c.AllowOutage(0)
+	} else {
+		c.NoteRequest("it refuses")
 	}
 	c.StopIfFailed()
 	return accepted

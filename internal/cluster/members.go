@@ -51,7 +51,7 @@ func (r *replica) configure(msg raftiface.ApplyMsg) {
 func (c *Cluster) AskChange(replica int, to raftiface.Membership) (accepted bool) {
 	c.MustBeUp(replica, "AskChange")
 	c.Step()
-	c.Note("replica %d is asked to change the members to %v", replica, to)
+	c.NoteRequest("replica %d is asked to change the members to %v", replica, to)
 	c.Record(trace.Asked, replica, trace.Event{Members: &to})
 	r := c.running(replica)
 	if r == nil { // it has reached a crash point meanwhile
@@ -61,8 +61,10 @@ func (c *Cluster) AskChange(replica int, to raftiface.Membership) (accepted bool
 		accepted = r.raft.(raftiface.MembershipChanger).ChangeMembership(to)
 	})
 	accepted = accepted && !r.IsDown()
-	if !accepted && !r.IsDown() {
-		c.Note("it refuses")
+	if accepted {
+		c.AllowOutage(0)
+	} else if !r.IsDown() {
+		c.NoteRequest("it refuses")
 		c.Record(trace.Refused, replica, trace.Event{})
 	}
 	if len(to.Voters) == 1 || c.mayVoteAlone() {

@@ -3,6 +3,7 @@ package cluster
 import (
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -163,4 +164,25 @@ func TestChangeAfterRefusal(t *testing.T) {
 	require.NotNil(t, r.Failure)
 	require.Equal(t, rules.ContractApplyMsg, r.Failure.Property, "%v", r.Failure)
 	require.Contains(t, r.Failure.Facts()[0], "no accepted change leads to it")
+}
+
+// A scenario repeats a refused request until its timeout. The explanation of that failure looks at the time since the
+// last fault or repair, so the refusals must not count as either.
+func TestRefusedRequestIsNotAFault(t *testing.T) {
+	r := Run(t, configFor(raft.Full()), 0, func(c *Cluster) {
+		c.Commit(c.Size())
+		leader := c.CheckOneLeader()
+		follower := c.NextAfter(leader, 1)
+		for _, ask := range []func(replica int) bool{
+			func(replica int) bool { return c.AskChange(replica, c.Members().Without(c.NextAfter(leader, 2))) },
+			func(replica int) bool { return c.Transfer(replica, follower) },
+		} {
+			c.Sleep(time.Second)
+			require.False(t, ask(follower))
+			require.GreaterOrEqual(t, c.SinceOutage(), time.Second)
+			require.True(t, ask(leader))
+			require.Less(t, c.SinceOutage(), time.Second)
+		}
+	})
+	require.Nil(t, r.Failure, "%v", r.Failure)
 }

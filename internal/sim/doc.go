@@ -43,7 +43,7 @@
 //	remote.go    BootIfRemote, Remote and Host, for code in a confined process
 //	time.go      Step, SleepBriefly, SleepAs, Drawn, Receive, WaitFor, WaitForScenario
 //	outage.go    AfterOutage, SinceOutage
-//	faults.go    Inject and InjectUnless for a new fault, Note for any other action, MustBeUp
+//	faults.go    Inject and InjectUnless for a new fault, Note and NoteRequest for other actions, MustBeUp
 //	links.go     AllConnected, Separate
 //	cues.go      NoteLeader, NoteAcknowledgement
 //	probe.go     RunProbe, CountPromise

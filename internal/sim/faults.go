@@ -60,6 +60,12 @@ func (s *Sim) Note(format string, args ...any) {
 	s.Record(trace.Fault, -1, trace.Event{Text: fmt.Sprintf(format, args...)})
 }
 
+// NoteRequest is Note for a request that a node may refuse, and for the refusal. Neither counts as a fault or a repair,
+// because a refused request changes nothing. If the node accepts, the caller calls [Sim.AllowOutage].
+func (s *Sim) NoteRequest(format string, args ...any) {
+	s.record(trace.Fault, -1, trace.Event{Text: fmt.Sprintf(format, args...)})
+}
+
 // IsUp reports whether a node is running.
 func (s *Sim) IsUp(node int) bool { return s.nodes[node].running() != nil }
 

@@ -213,10 +213,14 @@ func (s *Sim) Sent(node int) (messages int) { return s.net.Sent(node) }
 
 // Record records an event of a node that happens now. -1 stands for no node.
 func (s *Sim) Record(kind trace.Kind, node int, e trace.Event) {
-	e.At, e.Kind, e.From, e.To = s.Now(), kind, node, -1
 	if kind == trace.Fault {
 		s.AllowOutage(0)
 	}
+	s.record(kind, node, e)
+}
+
+func (s *Sim) record(kind trace.Kind, node int, e trace.Event) {
+	e.At, e.Kind, e.From, e.To = s.Now(), kind, node, -1
 	s.cues.watch(e)
 	s.observer.Add(e)
 }
