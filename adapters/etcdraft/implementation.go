@@ -50,6 +50,7 @@ func Implementation() raftiface.Implementation {
 		{"chaos/Swarm", "Catch-Up Liveness", raftiface.FactIgnoresOlderTerm},
 		{"chaos/Ambush", "Commit Liveness", raftiface.FactIgnoresOlderTerm},
 		{"chaos/Ambush", "Catch-Up Liveness", raftiface.FactIgnoresOlderTerm},
+		{"chaos/Ambush", "Progress", raftiface.FactIgnoresOlderTerm},
 		{"membership/CandidateUnknown", "Election Liveness", raftiface.FactAsksFormerVoters},
 		{"membership/ElectedByBoth", "Progress", raftiface.FactIgnoresOlderTerm},
 	} {
