@@ -311,12 +311,12 @@ func installAfterBurst(c *cluster.Cluster) {
 
 // largeState gives the service a state of 200 KB. A replica receives a snapshot over a slow link
 // while the leader receives commands. An efficient leader must not send the snapshot again for
-// each command.
+// each command. Then the replica's service takes a snapshot, and the replica restarts.
 func largeState(c *cluster.Cluster) {
 	const commands = 30
 	beat := min(c.Heartbeat(), raftiface.DefaultHeartbeat) // some Rafts repeat requests sooner than heartbeats
-	// Services take snapshots only from the crash of a follower to the last command of that round. A later snapshot
-	// could force another slow transfer, and only waitForTransfer waits long enough for a transfer.
+	// All services take snapshots from the crash of a follower to the last command on the slow link. After that, only
+	// this follower does: a snapshot of the leader could force another slow transfer, which nothing would wait for.
 	const never = 1_000_000 // an interval so long that no replica reaches its first snapshot
 	snapshotEvery := func(n int) {
 		for _, i := range c.Others() {
@@ -361,12 +361,30 @@ func largeState(c *cluster.Cluster) {
 			reached = true
 		}
 		c.SetNetwork(labrpc.Reliable)
+		if c.Leads(leader, term) {
+			c.SnapshotEvery(behind, interval)
+			awaitOwnSnapshot(c, behind)
+			c.SnapshotEvery(behind, never)
+			c.Reboot(behind)
+		}
 		if c.Now()-idle > timeout {
 			break // Three slow transfers would not fit into the time of a run.
 		}
 	}
 	c.Require(reached, "the leader was always replaced while it sent the snapshot")
 	c.RequireInstall()
+}
+
+// awaitOwnSnapshot commits enough commands for a snapshot of a follower, and gives it time to save the snapshot.
+func awaitOwnSnapshot(c *cluster.Cluster, follower int) {
+	index := 0
+	for range interval {
+		index = c.Commit(c.Size() - 1) // A correct leader may send its snapshot to the follower again.
+	}
+	done := waitForTransfer(c, follower, func() bool { return c.Applied(follower) >= index })
+	c.CheckProgress(done, "replica %d had caught up and there are no faults, but it has applied entries "+
+		"up to index %d, and the others up to %d", follower, c.Applied(follower), index)
+	c.Sleep(2 * time.Second) // Some Rafts compact their logs in the background.
 }
 
 // largeSnapshot is the size of the state in largeState, in bytes.

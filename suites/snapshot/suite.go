@@ -227,7 +227,8 @@ var Suite = scenario.Suite{
 		{
 			Name: "LargeState",
 			Claim: "A replica receives a snapshot of 200 KB over a slow link. " +
-				"An efficient leader does not send it again with each new command.",
+				"An efficient leader does not send it again with each new command. " +
+				"The replica then takes its own snapshot, and loses nothing in a restart.",
 			Paper:         "§7",
 			Replicas:      3,
 			Needs:         snapshots,
