@@ -23,9 +23,9 @@ func callers() Stack {
 func Here() Stack { return callers() }
 
 // passing has the packages that only pass calls on: this one, the standard library, and others that wrap system calls.
-var passing = strings.Fields(`github.com/raftcheck/raftcheck/internal golang.org/x/sys modernc.org/libc archive bufio
-	bytes compress context crypto database encoding fmt internal io iter log maps os path reflect runtime slices sort
-	strings sync syscall testing text time`)
+var passing = strings.Fields(`github.com/raftcheck/raftcheck/internal
+	golang.org/x/sys modernc.org/libc archive bufio bytes compress context crypto database encoding fmt internal io iter
+	log maps os path reflect runtime slices sort strings sync syscall testing text time`)
 
 // Frames yields the functions that do more than pass the call on, the innermost first.
 func (s Stack) Frames() iter.Seq[runtime.Frame] {
