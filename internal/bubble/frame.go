@@ -134,6 +134,11 @@ var goSource = sync.OnceValue(func() string {
 	return path.Dir(path.Dir(file))
 })
 
+// downloadedGo begins the directory name of each version of Go that the go command downloads. Package goruntime
+// compiles through a temporary link with that name. The build cache keeps the link's path for the edited files. So a
+// later binary can name a directory that no longer exists.
+const downloadedGo = "toolchain@v0.0.1-go"
+
 // isInGoSource reports whether a directory is in the source of the standard library. The dump of a crash may come from
 // a program that another Go has compiled.
 func isInGoSource(dir string) bool {
@@ -142,6 +147,9 @@ func isInGoSource(dir string) bool {
 	}
 	for ; path.Dir(dir) != dir; dir = path.Dir(dir) {
 		if path.Base(dir) == "src" {
+			if strings.HasPrefix(path.Base(path.Dir(dir)), downloadedGo) {
+				return true
+			}
 			if _, err := os.Stat(dir + "/runtime/proc.go"); err == nil {
 				return true
 			}

@@ -16,6 +16,7 @@ func TestIsStandard(t *testing.T) {
 	otherGo := filepath.ToSlash(t.TempDir()) + "/src"
 	require.NoError(t, os.MkdirAll(otherGo+"/runtime", 0o777))
 	require.NoError(t, os.WriteFile(otherGo+"/runtime/proc.go", nil, 0o666))
+	const removedLink = "/tmp/removed/toolchain@v0.0.1-go1.27.5.linux-amd64/src"
 	for _, c := range []struct {
 		function, file string
 		want           bool
@@ -25,6 +26,9 @@ func TestIsStandard(t *testing.T) {
 		{"container/heap.Pop", standard + "container/heap/heap.go", true},
 		{"vendor/golang.org/x/net/idna.ToASCII", standard + "vendor/golang.org/x/net/idna/idna.go", true},
 		{"log.Panicf", otherGo + "/log/log.go", true},
+		{"internal/sync.(*Mutex).Lock", removedLink + "/internal/sync/mutex.go", true},
+		{"time.Sleep", removedLink + "/runtime/time.go", true},
+		{"raft.Make", "/home/me/go/pkg/mod/example.com/toolchain@v1.0.0/src/raft/raft.go", false},
 		{"main.main", "/home/me/main.go", false},
 		{"raft.(*Raft).tick", "/home/me/6.824/src/raft/raft.go", false},
 		{"log/raft.Make", "/home/me/log/raft/raft.go", false},

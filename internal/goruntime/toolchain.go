@@ -59,6 +59,7 @@ func edit(set, dir string, env ...string) (*Toolchain, error) {
 	t := &Toolchain{Go: "go", Files: map[string]string{}, Note: noteOn(settings.GOVERSION), flags: settings.GOFLAGS}
 	goroot := settings.GOROOT
 	// The go command does not replace files in a version that it has downloaded, except through a link.
+	// The link keeps the name of the directory, because package bubble recognizes the standard library by it.
 	if rel, err := filepath.Rel(settings.GOMODCACHE, goroot); err == nil && filepath.IsLocal(rel) {
 		link := filepath.Join(dir, filepath.Base(goroot))
 		if err := os.Symlink(goroot, link); err != nil {
