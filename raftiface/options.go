@@ -39,8 +39,9 @@ type Options struct {
 	// other values must be at least 1 MiB.
 	MaxMessage int
 	// Efficient means that a scenario fails if the replicas need more messages, bytes,
-	// storage or time than usual implementations. Otherwise the cost is only reported,
-	// because a slow Raft can be correct.
+	// storage or time than usual implementations. Otherwise that is only a warning,
+	// because a slow Raft can be correct. Either way the run goes on, and a cluster
+	// that never recovers violates liveness.
 	Efficient bool
 	// MayLeak means that goroutines may still run after Kill has returned.
 	MayLeak bool

@@ -112,8 +112,8 @@ const retryPause = 200 * time.Millisecond
 
 // Retry calls a function until it succeeds, and reports whether it did within the time.
 func (cl *Client) Retry(within time.Duration, try func() (ok bool)) (ok bool) {
-	for deadline := cl.pool.sim.Now() + within; !try(); cl.Sleep(retryPause) {
-		if cl.pool.sim.Now() > deadline {
+	for deadline := cl.pool.sim.NewDeadline(within); !try(); cl.Sleep(retryPause) {
+		if deadline.Missed() {
 			return false
 		}
 	}

@@ -140,10 +140,10 @@ func (c *Cluster) commitWithin(timeout time.Duration, value string, atLeast func
 		c.followWithin(timeout, atLeast())
 		return 0
 	}
-	deadline := c.Now() + timeout
+	deadline := c.NewDeadline(timeout)
 	last := "no connected replica accepted it"
 	var attempts []Proposal
-	for c.Now() < deadline {
+	for !deadline.Missed() {
 		p, ok := c.startOnLeader(value)
 		if !ok {
 			c.Sleep(5 * sim.PollEvery)
@@ -156,12 +156,11 @@ func (c *Cluster) commitWithin(timeout time.Duration, value string, atLeast func
 			return index > 0 || c.mayBeLost(p)
 		}
 		// If requests overtake each other, a leader may search for the end of a log more than once.
-		for least := c.leastApplied(p.Index); !c.Until(deadline-c.Now(), isDecided); least = c.leastApplied(p.Index) {
+		for least := c.leastApplied(p.Index); !deadline.Await(isDecided); least = c.leastApplied(p.Index) {
 			if c.missing(p) != rules.CatchUpLiveness || c.leastApplied(p.Index) <= least {
 				break
 			}
-			more := c.Timeout()
-			deadline, timeout = deadline+more, timeout+more
+			deadline.Renew(c.Timeout())
 		}
 		if index > 0 {
 			return index
@@ -170,7 +169,7 @@ func (c *Cluster) commitWithin(timeout time.Duration, value string, atLeast func
 			p.Replica, p.Index, p.Term, c.appliedOn(p.Index))
 	}
 	what := fmt.Sprintf("no command was applied by %d of %d replicas within %v; last attempt: %s",
-		atLeast(), c.everyMember(), timeout, last)
+		atLeast(), c.everyMember(), deadline.Total().Round(time.Millisecond), last)
 	obstacles, at := c.Obstacles(), c.Now() // before the next command changes them
 	states := c.describeStates(c.AllConnected())
 	applied := fmt.Sprintf("connected: %v; applied up to: %s", c.AllConnected(), c.describeApplied())

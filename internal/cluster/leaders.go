@@ -72,7 +72,7 @@ func (c *Cluster) CheckLeaderAfter(term int, among ...int) (leader int) {
 	if len(among) == 0 {
 		among = c.AllConnected()
 	}
-	found := c.Until(c.AfterOutage(c.ElectionTimeout()), func() bool {
+	found := c.Eventually(c.AfterOutage(c.ElectionTimeout()), func() bool {
 		newest, newestTerm := c.newestLeader(among)
 		leader = newest
 		return newest >= 0 && newestTerm > term
@@ -110,7 +110,8 @@ func (c *Cluster) CheckNoLeader(among ...int) {
 // CheckStepsDown waits until a replica is no longer leader of a term. since says what happened, as
 // "it …".
 func (c *Cluster) CheckStepsDown(leader, term int, since string, args ...any) {
-	steppedDown := c.Until(c.ElectionTimeout(), func() bool { return !c.IsLeader(leader) || c.Term(leader) > term })
+	hasSteppedDown := func() bool { return !c.IsLeader(leader) || c.Term(leader) > term }
+	steppedDown := c.Eventually(c.ElectionTimeout(), hasSteppedDown)
 	c.CheckProgress(steppedDown, "replica %d is still leader of term %d, %v after "+since,
 		append([]any{leader, term, c.ElectionTimeout()}, args...)...)
 }

@@ -231,7 +231,7 @@ func (c *Cluster) awaitRecovery(absent []int, isIdle bool) {
 // checkLeavesJoint waits until the configuration is not joint. A command must have been committed since the faults.
 func (c *Cluster) checkLeavesJoint() {
 	timeout := c.patience()
-	left := c.Until(timeout, func() bool { return !c.Members().Joint() })
+	left := c.Eventually(timeout, func() bool { return !c.Members().Joint() })
 	c.CheckProgress(left, "the cluster is still in the joint configuration %v, %v after the faults stopped",
 		c.Members(), timeout)
 }
@@ -248,7 +248,7 @@ func (c *Cluster) checkVoterLeads() {
 		_, newest := c.newestLeader(c.Others()) // A removed replica may never hear from its successor.
 		return c.Members().Votes(leader) || !c.Leads(leader, term) || newest > term
 	}
-	c.CheckProgress(c.Until(timeout, hasMadeWay),
+	c.CheckProgress(c.Eventually(timeout, hasMadeWay),
 		"replica %d is still leader after %v without faults, although the members are %v", leader, timeout, c.Members())
 }
 
@@ -262,7 +262,7 @@ func (c *Cluster) undoneWhileIdle() string {
 			return c.Applied(i) < p.Index && !slices.ContainsFunc(c.possibleMembers(), isLeftOut)
 		}
 		isOver := func() bool { return !slices.ContainsFunc(c.AllConnected(), isBehind) || c.mayBeLost(*p) }
-		if !c.Until(timeout, isOver) {
+		if !c.Eventually(timeout, isOver) {
 			return fmt.Sprintf("replica %d accepted a command at index %d in term %d and is still leader, "+
 				"but %v after the faults stopped, not all members had applied it: %s",
 				p.Replica, p.Index, p.Term, timeout, c.describeApplied())
@@ -272,7 +272,7 @@ func (c *Cluster) undoneWhileIdle() string {
 		return ""
 	}
 	prober := c.pool.Prober()
-	answered := c.Until(timeout, func() (ok bool) {
+	answered := c.Eventually(timeout, func() (ok bool) {
 		if leader, _ := c.newestLeader(c.AllConnected()); leader >= 0 {
 			_, ok = prober.GetFrom(leader, "k0")
 		}

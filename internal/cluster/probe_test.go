@@ -121,7 +121,7 @@ func TestEachPromiseFindsItsFlaw(t *testing.T) {
 
 			r, isProbed = run(test.flaw, test.promise)
 			failure := r.Failure
-			require.False(t, isProbed)
+			require.Equal(t, test.property.Class() == rules.Cost, isProbed, "only a violation ends the run")
 			require.Equal(t, test.property, failure.Property, "%v", failure)
 			require.Contains(t, failure.What[0], test.says)
 		})

@@ -89,12 +89,12 @@ func (c *Cluster) probeGrowth() {
 // complete it without a further command. But it may give up while it waits for a new voter (thesis, section 4.2.1).
 func (c *Cluster) changeTo(goal func(present raftiface.Membership) raftiface.Membership) {
 	timeout := c.patience()
-	for deadline := c.Now() + timeout; ; c.Sleep(sim.PollEvery) {
+	for deadline := c.NewDeadline(timeout); ; c.Sleep(sim.PollEvery) {
 		to := goal(c.Members())
 		if c.Members().Equal(to) || len(to.Voters) == 0 {
 			return
 		}
-		if c.Now() >= deadline {
+		if deadline.Missed() {
 			c.failChange(to, timeout)
 		}
 		leader, term := c.newestLeader(c.Others())
@@ -112,20 +112,20 @@ func (c *Cluster) changeTo(goal func(present raftiface.Membership) raftiface.Mem
 		if !c.Until(c.ElectionTimeout(), isOver) && slices.ContainsFunc(to.Voters, isNew) {
 			continue
 		}
-		c.CheckProgress(c.Until(timeout, isOver), "replica %d accepted a change of the members to %v and is still "+
-			"leader, but after %v without faults the members are %v", leader, to, timeout, c.Members())
+		c.CheckProgress(c.Eventually(timeout, isOver), "replica %d accepted a change of the members to %v and is "+
+			"still leader, but after %v without faults the members are %v", leader, to, timeout, c.Members())
 	}
 }
 
 // probeTransfers asks the leaders to transfer their leadership to a replica until it is leader, if it is a voter.
 func (c *Cluster) probeTransfers(next int) {
 	timeout := c.patience()
-	for deadline := c.Now() + timeout; c.Members().Votes(next); c.Sleep(c.Heartbeat() / 2) {
+	for deadline := c.NewDeadline(timeout); c.Members().Votes(next); c.Sleep(c.Heartbeat() / 2) {
 		leader, term := c.newestLeader(c.Others())
 		if leader == next {
 			return
 		}
-		c.CheckProgress(c.Now() < deadline, "replica %d is a voter, but has not become leader within %v without "+
+		c.CheckProgress(!deadline.Missed(), "replica %d is a voter, but has not become leader within %v without "+
 			"faults, although the leaders were constantly asked to transfer leadership to it", next, timeout)
 		if leader >= 0 {
 			c.transferOnce(leader, term, next)
@@ -235,7 +235,11 @@ func (c *Cluster) leadWithout(leader, term int, absent []int) (stays bool) {
 	c.Separate(absent)
 	if isSettled && features.LeaderTransfer && c.Rand.IntN(2) == 0 && c.Transfer(leader, absent[0]) {
 		timeout := c.patience()
-		c.CheckProgress(c.Until(timeout, func() bool { _, ok := c.Start(leader); return ok || !c.Leads(leader, term) }),
+		acceptsCommands := func() bool {
+			_, ok := c.Start(leader)
+			return ok || !c.Leads(leader, term)
+		}
+		c.CheckProgress(c.Eventually(timeout, acceptsCommands),
 			"replica %d accepts no command, %v after it was asked to transfer leadership to replica %d, "+
 				"which is unreachable", leader, timeout, absent[0])
 		if !c.CheckStays(leader, term, "after it was asked to transfer leadership to an unreachable replica") {

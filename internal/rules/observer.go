@@ -24,7 +24,8 @@ type Observer struct {
 	log       trace.Log
 	checker   *Checker
 	failure   *Failure
-	saves     []int // by replica, how many saves have returned
+	warning   *Failure // the first one
+	saves     []int    // by replica, how many saves have returned
 	causality causality
 }
 
@@ -108,7 +109,7 @@ func (o *Observer) check(events []trace.Event) {
 			o.fail(Failure{Property: Feature, At: e.At, What: []string{broken}})
 		}
 		if cost := o.checker.exceededCost(e); cost != "" {
-			o.fail(Failure{Property: Efficiency, At: e.At, What: []string{cost}})
+			o.warn(Failure{Property: Efficiency, At: e.At, What: []string{cost}})
 		}
 	}
 }
@@ -147,6 +148,27 @@ func (o *Observer) fail(f Failure) (first *Failure) {
 	o.failed.Store(true)
 	close(o.stopped)
 	return o.failure
+}
+
+// Warn records a performance warning. The run goes on.
+func (o *Observer) Warn(f Failure) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	o.check(o.log.CloseBefore(o.now()))
+	o.warn(f)
+}
+
+func (o *Observer) warn(f Failure) {
+	if o.warning == nil && !o.over.Load() {
+		o.warning = &f
+	}
+}
+
+// Warning returns the first performance warning of the run, or nil.
+func (o *Observer) Warning() *Failure {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	return o.warning
 }
 
 // IsOver reports whether there was a failure, or the run has ended.

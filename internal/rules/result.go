@@ -123,7 +123,6 @@ func (r *Result) addCheck() {
 	case before == nil:
 		r.Failure = &f
 	case r.Check.Verdict == checker.Disputed, // The other failure may be a known issue, which passes.
-		before.Property.Class() == Cost, // A run may pass in spite of its costs.
 		f.Property == Linearizability && (before.Property.Class() != Safety || before.Property == Claim),
 		f.Property == Linearizability && before.Property == EqualCopies: // The history says which write is lost.
 		f.Context = []string{"the run also failed with: " + before.String()}

@@ -39,13 +39,12 @@ func TestHistoryWithoutVerdict(t *testing.T) {
 	for verdict, want := range map[checker.Verdict]Property{
 		checker.Undecided: Undecided, checker.Disputed: Harness, checker.Malformed: Harness,
 	} {
-		for _, before := range []*Failure{nil, {Property: Efficiency}} {
-			r := &Result{Failure: before, Check: checked(verdict)}
-			r.addCheck()
-			require.Equal(t, want, r.Failure.Property, verdict)
-			require.Equal(t, NoVerdict, r.Failure.Property.Class(), verdict)
-		}
-		r := &Result{Failure: &Failure{Property: ElectionSafety}, Check: checked(verdict)}
+		r := &Result{Check: checked(verdict)}
+		r.addCheck()
+		require.Equal(t, want, r.Failure.Property, verdict)
+		require.Equal(t, NoVerdict, r.Failure.Property.Class(), verdict)
+
+		r = &Result{Failure: &Failure{Property: ElectionSafety}, Check: checked(verdict)}
 		r.addCheck()
 		if verdict == checker.Disputed {
 			require.Equal(t, Harness, r.Failure.Property)

@@ -96,11 +96,16 @@ func meddling(meddler func() func(method string, call func() bool) bool) raftifa
 	return impl
 }
 
-func TestElectionsDuringASnapshotAreACost(t *testing.T) {
-	r := playFile(t, meddling(func() func(string, func() bool) bool {
+// withoutHeartbeatsDuringSnapshots returns the reference, but a link that carries a snapshot carries no heartbeats. The
+// follower then deposes the leader before a large snapshot arrives. After the given time, it sends no more snapshots.
+func withoutHeartbeatsDuringSnapshots(givesUpAfter time.Duration) raftiface.Implementation {
+	return meddling(func() func(string, func() bool) bool {
 		var isSending atomic.Bool
+		started := time.Now()
 		return func(method string, call func() bool) bool {
 			switch {
+			case method == "Raft.InstallSnapshot" && time.Since(started) > givesUpAfter:
+				return false
 			case method == "Raft.InstallSnapshot" && !isSending.Swap(true):
 				defer isSending.Store(false)
 			case method != "Raft.RequestVote" && isSending.Load():
@@ -108,13 +113,24 @@ func TestElectionsDuringASnapshotAreACost(t *testing.T) {
 			}
 			return call()
 		}
-	}), largeSnapshot)
+	})
+}
+
+func TestCongestedClusterMustRecoverOnFastLinks(t *testing.T) {
+	r := playFile(t, withoutHeartbeatsDuringSnapshots(time.Hour), largeSnapshot)
 	require.NotNil(t, r.Failure)
 	require.Equal(t, rules.Congestion, r.Failure.Property, "%v", r.Failure)
 	require.Contains(t, r.Failure.What[1], "Raft.InstallSnapshot of 2.05 MB")
+	for i, replica := range r.StatusAt(r.Virtual) {
+		require.Greater(t, replica.Applied, 8, "replica %d has not caught up", i)
+	}
+
+	r = playFile(t, withoutHeartbeatsDuringSnapshots(time.Minute), largeSnapshot)
+	require.NotNil(t, r.Failure)
+	require.Equal(t, rules.CatchUpLiveness, r.Failure.Property, "%v", r.Failure)
 }
 
-func TestSlowRecoveryEndsOnlyTheRunOfAnEfficientRaft(t *testing.T) {
+func TestSlowRecoveryDoesNotEndTheRun(t *testing.T) {
 	impl := meddling(func() func(string, func() bool) bool {
 		var hasWaited atomic.Bool
 		return func(method string, call func() bool) bool {
@@ -135,7 +151,7 @@ func TestSlowRecoveryEndsOnlyTheRunOfAnEfficientRaft(t *testing.T) {
 			{"at": "1s", "do": "probe"}]}`)
 		require.NotNil(t, r.Failure)
 		require.Equal(t, rules.RecoveryTime, r.Failure.Property, "%v", r.Failure)
-		require.Equal(t, impl.Efficient, r.Virtual < 30*time.Second)
+		require.Greater(t, r.Virtual, 30*time.Second)
 	}
 }
 

@@ -220,10 +220,12 @@ func (cl *port) call(what any, f func() error) (err error, answered bool) {
 func (cl *port) await(what any, done <-chan error) (err error, answered bool) {
 	c := cl.c
 	begin, timeout := c.Now(), answerTimeout+c.ElectionTimeout()
-	for left := timeout; left > 0; left = timeout - c.SinceOutage() {
-		if err, answered = sim.Receive(c.Sim, cl.Caller(), done, left); answered || c.IsStopping() {
+	for deadline := c.NewDeadline(timeout); !deadline.Missed(); {
+		err, answered = sim.Receive(c.Sim, cl.Caller(), done, deadline.Left())
+		if answered || c.IsStopping() {
 			return err, answered
 		}
+		deadline.Renew(timeout - c.SinceOutage())
 	}
 	waited := (c.Now() - begin).Round(time.Second)
 	fact := fmt.Sprintf("client %d has received no answer to %v for %v", cl.ID, what, waited)

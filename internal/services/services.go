@@ -164,7 +164,7 @@ func (c *Services) setLoss(lose bool, kind string, server int, text string, link
 // time, the scenario fails. If no message names a leader, it returns any other server: perhaps the messages
 // cannot be read, or the first term is 0.
 func (c *Services) WaitForLeader(except ...int) (leader int) {
-	elected := c.Until(c.ElectionTimeout(), func() (ok bool) {
+	elected := c.Eventually(c.ElectionTimeout(), func() (ok bool) {
 		leader, ok = c.Leader()
 		return ok && !slices.Contains(except, leader)
 	})

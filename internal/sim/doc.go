@@ -31,7 +31,9 @@
 //	disk.go      RaftStateSize, SnapshotSize
 //	sizes.go     SetMachines and Grow, so that large data takes time
 //	outage.go    AllowOutage
-//	failure.go   Check, CheckCost
+//	failure.go   Check
+//	warnings.go  CheckCost and WarnSlow, which do not end the run
+//	deadline.go  NewDeadline and Eventually, to wait for what liveness requires; see also congestion.go
 //	evidence.go  Require and RequireInstall, for a situation that a correct Raft may prevent
 //
 // # For subjects
@@ -47,7 +49,7 @@
 //	links.go     AllConnected, Separate
 //	cues.go      NoteLeader, NoteAcknowledgement
 //	probe.go     RunProbe, CountPromise
-//	pace.go      TimeRecovery, ProbeSpeed and FailSlow, which compare a cluster with itself
+//	pace.go      TimeRecovery and ProbeSpeed, which compare a cluster with itself
 //	monitor.go   PollStates, FollowMessages, Throttle
 //	evidence.go  CountFault, CountIfBlocked, FaultsInEffect, NoteInstall, NoteNotReached
 //	failure.go   Failure and FailureFrom make one. Report and ReportPanic return; Fail, FailWith and FailBecause end

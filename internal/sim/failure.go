@@ -24,7 +24,6 @@ import (
 type failures struct {
 	scene      atomic.Pointer[scene]         // of the first failure, if the Sim reported it
 	firstCrash atomic.Pointer[rules.Failure] // a panic or an exit, also after another failure
-	cost       atomic.Pointer[rules.Failure] // the first postponed cost
 	lastLine   atomic.Pointer[trace.Event]   // that a node printed
 }
 
@@ -127,13 +126,23 @@ func (s *Sim) reportRPC(node int, err error) {
 	switch {
 	case errors.As(err, &p):
 		s.ReportPanic(p.Value, p.Stack, "replica %d panicked in %s: %v", node, p.Method, p.Value)
-	case errors.As(err, &f) && f.Within > 0 && len(s.remotes.list()) == 0: // see CheckCost
-		s.Report(s.Failure(rules.Efficiency, fmt.Sprintf("replica %d %v", node, f)))
 	case errors.As(err, &f):
-		s.Report(s.Failure(rules.ContractStuck, fmt.Sprintf("replica %d %v", node, f)))
+		s.reportFlood(node, f)
 	default:
 		s.Report(s.Failure(rules.ContractRPC, fmt.Sprintf("replica %d: %v", node, err)))
 	}
+}
+
+// reportFlood ends a run in which the network has blocked a node for sending too much. A loop that sends without any
+// pause is a bug. Mere waste exceeds a limit of the simulator and leaves the run without a verdict, unless the
+// implementation claims to be efficient, or is graded and could escape the other checks this way.
+func (s *Sim) reportFlood(node int, flood *labrpc.FloodError) {
+	f := s.Failure(rules.ContractStuck, fmt.Sprintf("replica %d %v", node, flood))
+	if flood.Within > 0 && !s.config.Implementation.Efficient && len(s.remotes.list()) == 0 {
+		f.External = true
+		f.What = append(f.What, "raftcheck cannot simulate that many messages, so the rest of the run was not checked")
+	}
+	s.Report(f)
 }
 
 // Fail reports a failure on a goroutine of the scenario, and ends the scenario.
@@ -161,22 +170,6 @@ func (s *Sim) Check(ok bool, format string, args ...any) {
 		s.Fail(rules.Claim, fmt.Sprintf(format, args...))
 	}
 }
-
-// CheckCost fails the scenario with [rules.Efficiency] if got is more than most.
-func (s *Sim) CheckCost(what string, got, most int) {
-	s.StopIfFailed()
-	if got <= most {
-		return
-	}
-	fact := fmt.Sprintf("%s: %d, want at most %d", what, got, most)
-	if len(s.remotes.list()) == 0 { // Code that is graded must not escape the other checks by its costs.
-		s.Fail(rules.Efficiency, fact)
-	}
-	s.postponeCost(s.Failure(rules.Efficiency, fact))
-}
-
-// postponeCost keeps a cost that does not count for the end of the run. Any other failure replaces it.
-func (s *Sim) postponeCost(f rules.Failure) { s.failures.cost.CompareAndSwap(nil, &f) }
 
 // stopScenario is the value of panics that end the scenario after a failure.
 type stopScenario struct{}

@@ -6,7 +6,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/raftcheck/raftcheck/internal/rules"
 	"github.com/raftcheck/raftcheck/labrpc/trace"
 	"github.com/raftcheck/raftcheck/raftiface"
 )
@@ -96,7 +95,7 @@ func (s *Sim) TimeRecovery(goal string, absent []int, allowed time.Duration, wai
 	if first := s.FirstWait(); first > 0 {
 		facts = append(facts, fmt.Sprintf("the new cluster sent its first message after %v", rounded(first)))
 	}
-	s.FailSlow(facts, raftiface.FactStandsStill)
+	s.WarnSlow(facts, raftiface.FactStandsStill)
 }
 
 // ProbeSpeed times writes while only a quorum of the voters is present. The suspect belongs to it. remove takes the
@@ -124,7 +123,7 @@ func (s *Sim) ProbeSpeed(
 	if slices.Sort(took); p.usual > 0 {
 		s.CountPromise(Speed)
 		if took[0] > limit {
-			s.FailSlow([]string{
+			s.WarnSlow([]string{
 				fmt.Sprintf("after the faults, each of %d writes took %v or longer; want at most %v",
 					len(took), rounded(took[0]), rounded(limit)),
 				fmt.Sprintf("replica %d was leader, and the replicas %v were away. In such a quorum, "+
@@ -135,16 +134,6 @@ func (s *Sim) ProbeSpeed(
 	if median := max(1, took[len(took)/2]); p.usual == 0 || median < p.usual {
 		p.usual, p.usualAt = median, s.Now()
 	}
-}
-
-// FailSlow reports [rules.RecoveryTime]. If that does not count for the subject, the scenario goes on, so that the cost
-// hides no violation.
-func (s *Sim) FailSlow(facts []string, kinds ...raftiface.FactKind) {
-	f := rules.Failure{Property: rules.RecoveryTime, At: s.Now(), What: facts, Kinds: kinds}
-	if s.config.Implementation.Efficient && len(s.remotes.list()) == 0 {
-		s.FailWith(f)
-	}
-	s.postponeCost(s.excuse(s.explainSizes(f)))
 }
 
 func rounded(d time.Duration) time.Duration {

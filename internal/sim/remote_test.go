@@ -35,22 +35,6 @@ func runRemotes(t *testing.T, scenario func(c *Sim, remotes []*fakeRemote)) *rul
 	return r.Failure
 }
 
-// High costs do not count, so they must not hide a later failure.
-func TestCostsDoNotEndARunWithProcesses(t *testing.T) {
-	f := runRemotes(t, func(c *Sim, _ []*fakeRemote) {
-		c.CheckCost("bytes", 11, 10)
-		c.Check(false, "a bug")
-	})
-	require.Equal(t, rules.Claim, f.Property)
-
-	f = runRemotes(t, func(c *Sim, _ []*fakeRemote) {
-		c.CheckCost("bytes", 11, 10)
-		c.CheckCost("messages", 11, 10)
-	})
-	require.Equal(t, rules.Efficiency, f.Property)
-	require.Equal(t, []string{"bytes: 11, want at most 10"}, f.What)
-}
-
 func TestFloodOfAProcessCounts(t *testing.T) {
 	f := runRemotes(t, func(c *Sim, remotes []*fakeRemote) {
 		c.Disconnect(0)

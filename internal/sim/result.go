@@ -55,7 +55,7 @@ func (s *Sim) result(outcome bubble.Outcome) *rules.Result {
 func (s *Sim) mayNotCount(f *rules.Failure) bool {
 	isKnown := func(k raftiface.KnownIssue) bool { return k.Property == string(f.Property) }
 	return f != nil && f.Property != rules.NoPanic && f.Property != rules.NoExit &&
-		(f.Property.Class() == rules.Cost || slices.ContainsFunc(s.config.Implementation.Known, isKnown))
+		slices.ContainsFunc(s.config.Implementation.Known, isKnown)
 }
 
 // loops returns a hint for each loop without a pause since the last run.

@@ -37,7 +37,8 @@ func (s *Sim) Run(t *testing.T, scenario func()) *rules.Result {
 	if r.CheckHistory(); s.system.Check != nil && !r.Abandoned {
 		s.system.Check(r)
 	}
-	if r.Failure = cmp.Or(r.Failure, s.failures.cost.Load()); r.Failure != nil {
+	r.Failure = cmp.Or(r.Failure, s.observer.Warning())
+	if r.Failure != nil {
 		r.Failure = s.explain(r)
 	}
 	s.checkChanges(r)

@@ -7,7 +7,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/raftcheck/raftcheck/internal/rules"
 	"github.com/raftcheck/raftcheck/labrpc"
 	"github.com/raftcheck/raftcheck/labrpc/trace"
 	"github.com/raftcheck/raftcheck/raftiface"
@@ -26,6 +25,7 @@ type sizes struct {
 	ballast   atomic.Int64 // bytes
 	whole     atomic.Int64 // the real size of the largest snapshot; a smaller message is a part of one
 	largest   atomic.Int64 // the most real bytes that a node has saved
+	drained   atomic.Int64 // see relieveCongestion
 
 	mu            sync.Mutex
 	slow, refused series // slow messages, and messages above MaxMessage
@@ -139,6 +139,7 @@ func (s *Sim) followSizes(e trace.Event) {
 	switch m := e.Message; {
 	case e.Kind == trace.Delivered && isSnapshot(m) && e.To < s.Size():
 		s.nodes[e.To].receive(m.Raft.Last.Index)
+		s.recordTransfer(e)
 	case e.Kind != trace.Sent:
 	case m.IsTooLarge:
 		s.addTo(&s.sizes.refused, e)
@@ -189,43 +190,4 @@ func (r series) describe(after time.Duration) string {
 	m := r.last.Message
 	return fmt.Sprintf("%d since the last fault or repair. The last one is %s of %s from %d to %d",
 		r.count, m.Method, megabytes(m.Size), r.last.From, r.last.To)
-}
-
-// explainSizes adds to a lack of progress what large messages have to do with it.
-//
-// Raft is only live if messages arrive well within its timeouts (§5.6). So the failure becomes a cost if slow messages
-// go on until the end. Runs with small data find the bugs that do not depend on time.
-func (s *Sim) explainSizes(f rules.Failure) rules.Failure {
-	if f.Property.Class() != rules.Liveness && f.Property != rules.RecoveryTime {
-		return f
-	}
-	s.sizes.mu.Lock()
-	slow, refused := s.sizes.slow, s.sizes.refused
-	s.sizes.mu.Unlock()
-	quiet := time.Duration(s.outageEnd.Load())
-	lately := (quiet + f.At) / 2
-	if fact := refused.describe(lately); fact != "" {
-		f.Bug = "Message Too Large"
-		f.Causes = append(f.Causes, fmt.Sprintf("the network refuses messages above MaxMessage, which is %s: %s",
-			megabytes(s.MaxMessage()), fact))
-		return f
-	}
-	fact := slow.describe(quiet)
-	if fact == "" {
-		return f
-	}
-	f.What = append(f.What, fmt.Sprintf("large messages were sent: %s. Its link needs %v for it",
-		fact, s.net.TransferTime(slow.last.Message.Size).Round(time.Millisecond)))
-	if slow.last.At <= lately || f.Property == rules.RecoveryTime || s.system.IsSupervised {
-		return f
-	}
-	f.Property = rules.Congestion
-	if elections := s.cues.lastElection(); elections > lately {
-		f.What = append(f.What, fmt.Sprintf("elections went on until %.6fs", elections.Seconds()))
-	}
-	if isSnapshot(slow.last.Message) && s.sizes.ballast.Load() > 0 {
-		f.What = append(f.What, "only the network and the disks count this size, and the Raft sees a small snapshot. "+
-			"So this failure says nothing about a Raft whose chunks or timeouts follow the size")
-	}
-	return f
 }

@@ -154,15 +154,18 @@ func (s *Sim) waitUnless(f func(), timeout time.Duration, stopped <-chan struct{
 		defer close(done)
 		s.Guard(f)
 	}()
-	late, cancel := s.timer(0, timeout)
-	defer cancel()
-	select {
-	case <-done:
-	case <-stopped:
-	case <-late:
-		return false
+	for deadline := s.NewDeadline(timeout); !deadline.Missed(); {
+		late, cancel := s.timer(0, deadline.Left())
+		select {
+		case <-late:
+			continue
+		case <-done:
+		case <-stopped:
+		}
+		cancel()
+		return true
 	}
-	return true
+	return false
 }
 
 // Receive waits for a value from a channel. ok is false if the timeout ends or the run fails first. Callers at the same

@@ -1,0 +1,141 @@
+package sim
+
+import (
+	"fmt"
+	"time"
+
+	"github.com/raftcheck/raftcheck/internal/rules"
+	"github.com/raftcheck/raftcheck/labrpc"
+	"github.com/raftcheck/raftcheck/labrpc/trace"
+)
+
+// Raft promises progress only while messages arrive well within its timeouts (§5.6), so a correct cluster may stall as
+// long as large messages cross a slow link. When a [Deadline] expires in that state, the simulator records a warning
+// and makes the links and disks fast. A cluster that stays stalled after that violates liveness.
+//
+// A snapshot livelock gets no such help. If a leader stays in office and its snapshot reaches the follower again and
+// again, then the network does its job, and the replicas fail to use what it delivers.
+
+// livelockCopies is how many times over a snapshot must have arrived before the transfer can count as a livelock. It
+// leaves room for a slow transfer that sends each chunk twice.
+const livelockCopies = 6
+
+// fastLink is a gigabit per second, in bytes.
+const fastLink = 125_000_000
+
+// A transfer describes the deliveries of one snapshot by one leader since the last fault or repair.
+type transfer struct {
+	leader, term, index int
+	first, last         time.Duration // the times of the first and the latest delivery
+	messages, bytes     int
+}
+
+// recordTransfer records that a snapshot, or a chunk of one, was delivered.
+func (s *Sim) recordTransfer(e trace.Event) {
+	s.sizes.mu.Lock()
+	defer s.sizes.mu.Unlock()
+
+	m := e.Message.Raft
+	t := &s.nodes[e.To].transfer
+	isSame := t.leader == e.From && t.term == m.Term && t.index == m.Last.Index
+	if !isSame || t.first <= time.Duration(s.outageEnd.Load()) {
+		*t = transfer{leader: e.From, term: m.Term, index: m.Last.Index, first: e.At}
+	}
+	t.last = e.At
+	t.messages++
+	t.bytes += e.Message.Size
+}
+
+// describeLivelock describes a follower that has received the same large snapshot for much longer than a transfer
+// takes, and still did so after the given time. It returns "" if there is none. The caller holds s.sizes.mu.
+func (s *Sim) describeLivelock(lately time.Duration) string {
+	ballast := int(s.sizes.ballast.Load())
+	if ballast == 0 {
+		return ""
+	}
+	for _, n := range s.nodes {
+		t := n.transfer
+		if t.last > lately && t.last-t.first > s.dataTime() && t.bytes >= livelockCopies*ballast {
+			return fmt.Sprintf("replica %d keeps sending its snapshot up to index %d, although the messages arrive: "+
+				"in term %d, replica %d received %d of them within %v, %d times the size of the snapshot",
+				t.leader, t.index, t.term, n.number, t.messages, rounded(t.last-t.first), t.bytes/ballast)
+		}
+	}
+	return ""
+}
+
+// relieveCongestion is called when a wait that began at the given time has expired. If slow messages can explain that,
+// it warns, and makes links and disks fast for the rest of the run. It returns the time by which the last slow message
+// has been delivered and saved, or 0 if the run has not been relieved.
+func (s *Sim) relieveCongestion(begin time.Duration) (drained time.Duration) {
+	if !s.sizes.isLimited.Load() || s.system.IsSupervised || s.HasEnded() {
+		return time.Duration(s.sizes.drained.Load())
+	}
+
+	lately := (begin + s.Now()) / 2
+	s.sizes.mu.Lock()
+	slow := s.sizes.slow
+	livelock := s.describeLivelock(lately)
+	s.sizes.mu.Unlock()
+	if slow.last.At <= lately || livelock != "" {
+		return 0
+	}
+
+	warning := s.Failure(rules.Congestion, fmt.Sprintf(
+		"the cluster stalled for %v, and recovered only after raftcheck had made its links and disks fast",
+		rounded(s.Now()-begin)))
+	warning.What = append(warning.What, s.describeSlow(slow))
+	if election := s.cues.lastElection(); election > lately {
+		warning.What = append(warning.What, fmt.Sprintf("elections went on until %.6fs", election.Seconds()))
+	}
+	s.warn(warning)
+
+	drained = max(s.Now()+s.dataTime(), s.net.BusyUntil())
+	s.sizes.drained.Store(int64(drained))
+	s.AllowOutage(drained - s.Now())
+	s.removeLimits()
+	return drained
+}
+
+// removeLimits undoes [Sim.SetMachines] and [Sim.Grow].
+func (s *Sim) removeLimits() {
+	s.Note("links and disks are fast from now on, because the cluster is congested")
+	s.sizes.isLimited.Store(false)
+	s.sizes.disk.Store(0)
+	s.sizes.ballast.Store(0)
+	s.net.SetBandwidth(fastLink)
+}
+
+// describeSlow describes a series of slow messages, which must not be empty.
+func (s *Sim) describeSlow(slow series) string {
+	return fmt.Sprintf("large messages were sent: %s. Its link needs %v for it",
+		slow.describe(0), s.net.TransferTime(slow.last.Message.Size).Round(time.Millisecond))
+}
+
+// explainSizes adds to a lack of progress what large messages have to do with it.
+func (s *Sim) explainSizes(f rules.Failure) rules.Failure {
+	if f.Property.Class() != rules.Liveness && f.Property != rules.RecoveryTime {
+		return f
+	}
+	s.sizes.mu.Lock()
+	defer s.sizes.mu.Unlock()
+
+	quiet := time.Duration(s.outageEnd.Load())
+	lately := (quiet + f.At) / 2
+	if fact := s.sizes.refused.describe(lately); fact != "" {
+		f.Bug = "Message Too Large"
+		f.Causes = append(f.Causes, fmt.Sprintf("the network refuses messages above MaxMessage, which is %s: %s",
+			megabytes(s.MaxMessage()), fact))
+		return f
+	}
+	if s.sizes.slow.last.At > quiet {
+		f.What = append(f.What, s.describeSlow(s.sizes.slow))
+	}
+	if fact := s.describeLivelock(lately); fact != "" {
+		f.Causes = append(f.Causes, fact)
+		f.Context = append(f.Context, fmt.Sprintf("the snapshot is actually small, but the network and the disks "+
+			"delay it as if it had %s. A link drops a large message that would wait more than %v behind others",
+			megabytes(int(s.sizes.ballast.Load())), labrpc.LongestQueue))
+	}
+	return f
+}

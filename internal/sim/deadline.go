@@ -1,0 +1,56 @@
+package sim
+
+import "time"
+
+// A Deadline bounds a wait for something that every correct cluster does eventually, so missing it violates liveness.
+// Unlike a plain timeout, it starts over once if slow links can explain the delay. See congestion.go.
+//
+// A Deadline belongs to one goroutine of the scenario.
+type Deadline struct {
+	sim     *Sim
+	begin   time.Duration
+	timeout time.Duration // as first requested
+	end     time.Duration // at least begin+timeout; never decreases
+}
+
+// NewDeadline returns a deadline that is a timeout from now.
+func (s *Sim) NewDeadline(timeout time.Duration) *Deadline {
+	now := s.Now()
+	return &Deadline{sim: s, begin: now, timeout: timeout, end: now + timeout}
+}
+
+// Left returns the remaining time, which is not positive if the deadline was missed. When the time is up in a
+// congested cluster, Left makes the links and disks fast and grants the timeout again.
+func (d *Deadline) Left() time.Duration {
+	now := d.sim.Now()
+	if now >= d.end {
+		if drained := d.sim.relieveCongestion(d.begin); drained > d.begin {
+			d.end = max(d.end, drained+d.timeout)
+		}
+	}
+	return d.end - now
+}
+
+// Missed reports whether no time is left.
+func (d *Deadline) Missed() bool { return d.Left() <= 0 }
+
+// Renew moves the deadline to a timeout from now, unless it is later already.
+func (d *Deadline) Renew(timeout time.Duration) { d.end = max(d.end, d.sim.Now()+timeout) }
+
+// Total returns the whole time that was granted.
+func (d *Deadline) Total() time.Duration { return d.end - d.begin }
+
+// Await waits until a condition holds, and reports whether it did before the deadline.
+func (d *Deadline) Await(condition func() bool) bool {
+	for !d.sim.Until(d.end-d.sim.Now(), condition) {
+		if d.Missed() {
+			return false
+		}
+	}
+	return true
+}
+
+// Eventually is [Sim.Until] for a condition that every correct cluster reaches. See [Deadline].
+func (s *Sim) Eventually(timeout time.Duration, condition func() bool) bool {
+	return s.NewDeadline(timeout).Await(condition)
+}

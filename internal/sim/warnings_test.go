@@ -1,0 +1,24 @@
+package sim
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/raftcheck/raftcheck/internal/rules"
+)
+
+func TestWarningHidesNoViolation(t *testing.T) {
+	require.Equal(t, "a bug", idleFails(t, rules.Claim, func(c *Sim) {
+		c.CheckCost("bytes", 11, 10)
+		c.WarnSlow([]string{"slow"})
+		c.Check(false, "a bug")
+	}))
+}
+
+func TestFirstWarningIsTheResult(t *testing.T) {
+	require.Equal(t, "bytes: 11, want at most 10", idleFails(t, rules.Efficiency, func(c *Sim) {
+		c.CheckCost("bytes", 11, 10)
+		c.CheckCost("messages", 11, 10)
+	}))
+}
