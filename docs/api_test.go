@@ -95,7 +95,7 @@ func TestPublicPackagesHaveExamples(t *testing.T) {
 			return ok && strings.HasPrefix(f.Name.Name, "Example")
 		}
 		switch {
-		case path.Dir(dir) == "suites" || dir == "adapters/lab/glue" || dir == "adapters/process/schematest":
+		case path.Dir(dir) == "suites" || path.Dir(dir) == "adapters/lab" || dir == "adapters/process/schematest":
 		case !strings.HasSuffix(name, "_test.go"):
 			packages[dir] = true
 		case slices.ContainsFunc(file.Decls, isExample):

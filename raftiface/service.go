@@ -22,6 +22,9 @@ type Service struct {
 	Start func(ServerEnv) (Server, error)
 	// NewClient returns a client, which has no state on a disk.
 	NewClient func(ClientEnv) Client
+	// Sizes are the numbers of servers that the service supports, in each group if it has shards; empty means all.
+	// Random runs use only these sizes, and scenarios with another size are skipped.
+	Sizes []int
 	// Single means that the service has one server, which saves nothing and never crashes.
 	Single bool
 	// Locks means that each client of a single server is a [Locker]. Then only the locks are tested.
@@ -135,7 +138,7 @@ type Locker interface {
 
 // Implementation describes the Raft of the service, without a way to start it.
 func (s Service) Implementation() Implementation {
-	return Implementation{Name: s.Name, Version: s.Version, Options: s.Options, CallsAtMostOnce: true}
+	return Implementation{Name: s.Name, Version: s.Version, Sizes: s.Sizes, Options: s.Options, CallsAtMostOnce: true}
 }
 
 // Validate returns an error if the description is not complete, or if an option is invalid.
@@ -145,6 +148,14 @@ func (s Service) Validate() error {
 	}
 	if s.Remembers != 0 && s.Remembers < time.Second {
 		return fmt.Errorf("raftiface: Service.Remembers is %v, want 0 or at least 1s", s.Remembers)
+	}
+	for _, n := range s.Sizes {
+		if n < 1 {
+			return fmt.Errorf("raftiface: Service.Sizes has %d; a cluster has at least one server", n)
+		}
+		if s.Single && n != 1 {
+			return fmt.Errorf("raftiface: Service.Sizes has %d, but a Single service has one server", n)
+		}
 	}
 	return s.Options.Validate()
 }

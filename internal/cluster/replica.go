@@ -219,7 +219,8 @@ func (r *replica) snapshotIfDue(before, index int) {
 	}
 	offset := r.Node * every / r.c.Size()
 	if (index+offset)/every == (before+offset)/every {
-		if r.repeat != nil && r.c.FollowsCues() && r.c.Seed()%2 == 0 && r.c.Drawn(3, r.Node, index) == 0 {
+		repeats := r.c.config.Demands(sim.RepeatedSnapshots) && r.c.FollowsCues() && r.c.Seed()%2 == 0
+		if repeats && r.repeat != nil && r.c.Drawn(3, r.Node, index) == 0 {
 			r.repeat() // A service with a timer passes an index again, and the Raft must ignore it.
 		}
 		return

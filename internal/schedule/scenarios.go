@@ -53,16 +53,16 @@ func generators(p raftiface.Program) []random {
 }
 
 // ForRafts returns the random scenarios for a Raft.
-func ForRafts() []scenario.Scenario { return scenariosFor(Raft, raftiface.Program{}) }
+func ForRafts() []scenario.Scenario { return scenariosFor(Raft, generators(raftiface.Program{})) }
 
 // ForServices returns the random scenarios for a service without shards.
-func ForServices() []scenario.Scenario { return scenariosFor(Service, raftiface.Program{}) }
+func ForServices() []scenario.Scenario { return scenariosFor(Service, generators(raftiface.Program{})) }
 
 // ForProgram returns the scenarios for a whole program.
-func ForProgram(p raftiface.Program) []scenario.Scenario { return scenariosFor(Program, p) }
+func ForProgram(p raftiface.Program) []scenario.Scenario { return scenariosFor(Program, generators(p)) }
 
-func scenariosFor(subject Subject, p raftiface.Program) (all []scenario.Scenario) {
-	for _, r := range generators(p) {
+func scenariosFor(subject Subject, candidates []random) (all []scenario.Scenario) {
+	for _, r := range candidates {
 		if r.subject != subject {
 			continue
 		}

@@ -12,7 +12,11 @@ import (
 
 // explain implements [sim.System.Explain].
 func (c *Services) explain(r *rules.Result) (bug, cause, context rules.Explanation) {
-	return c.explainIgnoredAnswer(r), explainWrongAnswer(r), c.explainGroups()
+	cause = explainWrongAnswer(r)
+	if c.Size() == 1 && !c.service.Single && r.Failure.Property.Class() == rules.Liveness {
+		cause.Causes = append(cause.Causes, "this run has one server. If the service needs more, set Service.Sizes")
+	}
+	return c.explainIgnoredAnswer(r), cause, c.explainGroups()
 }
 
 // explainIgnoredAnswer names a client that goes on asking although a server has answered that a key is missing.

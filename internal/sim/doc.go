@@ -39,6 +39,7 @@
 // # For subjects
 //
 //	sim.go       New, Config, System; Network, Observer, Record, LastShown
+//	demands.go   Demand, for what a run may leave out
 //	run.go       Run, BeginSettling, CheckMessages, HasEnded, Daemon
 //	node.go      Boot, and the Instance: its disk, its links, its log, and its crash
 //	calls.go     Instance.Call and CallWithin, which notice panics and calls that hang

@@ -2,6 +2,7 @@ package sim
 
 import (
 	"cmp"
+	"math"
 	"math/rand/v2"
 	"runtime/debug"
 	"slices"
@@ -35,6 +36,8 @@ type Config struct {
 	Changes []Change
 	// Without has what the run leaves out.
 	Without Omissions
+	// Waived are the demands that the code under test need not meet.
+	Waived []Demand
 	// Contents means that the trace has the contents of messages for people.
 	Contents bool
 	// Ignored are the message rules that are not checked.
@@ -157,6 +160,9 @@ func (s *Sim) open() {
 		Record:     s.recordNetwork,
 		Report:     s.reportRPC,
 	})
+	if !s.config.Demands(LimitedBandwidth) {
+		s.net.SetBandwidth(math.MaxInt)
+	}
 	s.life.stopped = s.observer.Begin(s.net.Now)
 }
 

@@ -46,6 +46,7 @@ const slowTransfer = 20 * time.Millisecond
 // SetMachines sets how many bytes the links and the disks of all nodes take in a second. 0 stands for the default: a
 // gigabit for links, and no limit for disks.
 func (s *Sim) SetMachines(link, disk int) {
+	s.Require(s.config.Demands(LimitedBandwidth), "the run needs slow links or disks, which this test leaves out")
 	s.Step()
 	s.sizes.isLimited.Store(true)
 	if link > 0 {

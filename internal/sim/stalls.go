@@ -111,7 +111,9 @@ func (s *stalls) areLong() bool {
 // begin starts the short stalls of every scenario. They are much shorter than the time between two heartbeats, so they
 // cause no election.
 func (s *stalls) begin() {
-	s.mode.Store(&stallMode{oneIn: 50, longest: s.short(), end: math.MaxInt64})
+	if s.sim.config.Demands(DelayedLocks) {
+		s.mode.Store(&stallMode{oneIn: 50, longest: s.short(), end: math.MaxInt64})
+	}
 }
 
 // short returns the longest delay of the short stalls.

@@ -58,7 +58,6 @@ func (d Description) Implementation(start func(raftiface.Env) (raftiface.Raft, e
 		Name:            d.Name,
 		Make:            start,
 		Features:        raftiface.Features{Snapshots: d.Snapshots},
-		Sizes:           []int{3, 5, 7}, // those of the labs' own tests
 		ElectionsOnly:   d.ElectionsOnly,
 		TrailingEntries: d.TrailingEntries,
 		Options:         raftiface.Options{MayLeak: true}, // the labs' own tests do not check for leaks

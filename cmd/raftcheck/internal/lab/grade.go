@@ -9,7 +9,10 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/raftcheck/raftcheck/adapters/lab/glue"
+	"github.com/raftcheck/raftcheck/adapters/lab/profile"
 	"github.com/raftcheck/raftcheck/cmd/raftcheck/internal/launch"
+	"github.com/raftcheck/raftcheck/internal/driver"
 	"github.com/raftcheck/raftcheck/internal/results"
 	"github.com/raftcheck/raftcheck/internal/rules"
 	"github.com/raftcheck/raftcheck/internal/scenario"
@@ -89,7 +92,7 @@ func (e exam) parts(r *results.Results) (all []*part, err error) {
 			return nil, err
 		}
 		suite, _, _ := strings.Cut(name, "/")
-		if !isForLabs(suite, sc) {
+		if !isGraded(suite, sc) {
 			continue
 		}
 		i := slices.IndexFunc(all, func(p *part) bool { return p.name == e.partOf(suite, sc) })
@@ -101,6 +104,16 @@ func (e exam) parts(r *results.Results) (all []*part, err error) {
 	}
 	slices.SortFunc(all, func(a, b *part) int { return cmp.Compare(a.name, b.name) })
 	return all, nil
+}
+
+// isGraded reports whether a finished lab runs a scenario. A schedule file may need features that no lab has.
+func isGraded(suite string, sc scenario.Scenario) bool {
+	finished := profile.Raft(glue.Description{Snapshots: true}.Implementation(nil))
+	if isService(suite) {
+		finished = describeService("", suite)
+	}
+	_, isExcluded := profile.Excludes(suite, sc.Name)
+	return !isExcluded && driver.Skipped(finished, suite, sc) == nil
 }
 
 // add adds the runs of a scenario. A scenario that only breaks message rules passes, but its properties count.

@@ -25,10 +25,10 @@ import (
 	"time"
 
 	"github.com/raftcheck/raftcheck/adapters/lab/glue"
+	"github.com/raftcheck/raftcheck/adapters/lab/profile"
 	"github.com/raftcheck/raftcheck/cmd/raftcheck/internal/launch"
 	"github.com/raftcheck/raftcheck/internal/catalog"
 	"github.com/raftcheck/raftcheck/internal/cli"
-	"github.com/raftcheck/raftcheck/internal/driver"
 	"github.com/raftcheck/raftcheck/internal/gotest"
 	"github.com/raftcheck/raftcheck/internal/machine"
 	"github.com/raftcheck/raftcheck/internal/process"
@@ -235,7 +235,7 @@ func (o *options) prepare(ctx context.Context, temp process.Temp) (target launch
 		switch found := c.serviceFor(suite); {
 		case !o.Has(suite):
 		case found != nil && found.problem == "":
-			services[suite] = glue.DescribeService(c.dir(found)).Implementation()
+			services[suite] = describeService(c.dir(found), suite)
 			tested = append(tested, path.Base(found.pkg))
 		default:
 			dropped, areLeft := o.Drop(suite)
@@ -253,7 +253,7 @@ func (o *options) prepare(ctx context.Context, temp process.Temp) (target launch
 	}
 	target = launch.Target{
 		Tested:   strings.Join(tested, ", "),
-		Raft:     description.Implementation(nil),
+		Raft:     profile.Raft(description.Implementation(nil)),
 		Services: services,
 		Worker: func(scenario string) []string {
 			return append(b.testCommand(), gotest.WorkerArgs(testName+"/"+scenario)...)
@@ -262,6 +262,7 @@ func (o *options) prepare(ctx context.Context, temp process.Temp) (target launch
 		Environ:    b.environ,
 		Subcommand: o.subcommand(),
 		Skipped:    skipped,
+		Excludes:   profile.Excludes,
 		Graded:     o.grade,
 		Notes: func(r *results.Results) []string {
 			if o.part != partA && commitsNothing(r) {
@@ -274,13 +275,11 @@ func (o *options) prepare(ctx context.Context, temp process.Temp) (target launch
 	return target, nil
 }
 
-// isForLabs reports whether a finished lab can run a scenario. The labs never have the features that the others need.
-func isForLabs(suite string, sc scenario.Scenario) bool {
-	finished := glue.Description{Snapshots: true}.Implementation(nil)
-	if isService(suite) {
-		finished = glue.DescribeService("").Implementation()
-	}
-	return driver.Skipped(finished, suite, sc) == nil
+// describeService describes the service in a directory, which a suite tests.
+func describeService(dir, suite string) raftiface.Implementation {
+	service := glue.DescribeService(dir)
+	service.Single = suite == kv.Single.Name || suite == kv.Lock.Name
+	return profile.Service(service).Implementation()
 }
 
 func isService(suite string) bool {

@@ -50,6 +50,8 @@ type Target struct {
 	Subcommand, Last []string
 	// Skipped has the scenarios that [Flags.Drop] removed, if users should know about them.
 	Skipped []results.Skipped
+	// Excludes, if not nil, reports whether to skip a scenario that the implementation could run, and why.
+	Excludes func(suite, scenario string) (reason string, isExcluded bool)
 	// Notes returns what users should know when they read the results.
 	Notes func(*results.Results) []string
 }
@@ -77,7 +79,7 @@ func (f *Flags) Execute(ctx context.Context, target Target, stdout io.Writer) (e
 	}
 	e.reporter.dir = f.Out
 	tasks = slices.DeleteFunc(tasks, func(t task) bool { // users count only the scenarios that run
-		skipped := t.driver.Skipped(t.Task)
+		skipped := e.skipped(t)
 		if skipped != nil {
 			e.target.Skipped = append(e.target.Skipped, *skipped)
 		}
@@ -122,6 +124,7 @@ func (e *execution) runMore(ctx context.Context, spent time.Duration) error {
 		return nil
 	}
 	tasks, err := e.tasks(each)
+	tasks = slices.DeleteFunc(tasks, func(t task) bool { return e.skipped(t) != nil })
 	terminal.Println(e.reporter, fmt.Sprintf("Passed so far. More seeds run for %v (%s).", left, flag))
 	e.runAll(ctx, tasks)
 	return err
@@ -197,6 +200,20 @@ func (e *execution) tasks(each time.Duration) (all []task, err error) {
 		slices.SortStableFunc(all[before:], func(a, b task) int { return driver.CompareCost(a.Scenario, b.Scenario) })
 	}
 	return all, nil
+}
+
+// skipped returns why a task does not run, or nil if it does.
+func (e *execution) skipped(t task) *results.Skipped {
+	skipped := t.driver.Skipped(t.Task)
+	if skipped != nil || e.target.Excludes == nil {
+		return skipped
+	}
+
+	reason, isExcluded := e.target.Excludes(t.Suite, t.Scenario.Name)
+	if !isExcluded {
+		return nil
+	}
+	return &results.Skipped{Suite: t.Suite, Scenario: t.Scenario.Name, Reason: t.ID + " is left out because " + reason}
 }
 
 // workers returns the means to start the processes of the target.

@@ -11,10 +11,10 @@ import (
 	"testing"
 
 	"github.com/raftcheck/raftcheck/adapters/lab/glue"
+	"github.com/raftcheck/raftcheck/adapters/lab/profile"
 	"github.com/raftcheck/raftcheck/internal/project"
 	"github.com/raftcheck/raftcheck/internal/remote"
 	"github.com/raftcheck/raftcheck/raftiface"
-	"github.com/raftcheck/raftcheck/suites"
 )
 
 // Package is the main package that calls [Main].
@@ -57,7 +57,7 @@ func Main() {
 }
 
 func (s Submission) run(t *testing.T) {
-	suites.Run(t, remote.Raft(s.Binary, s.Raft.Implementation(nil)))
+	var services []raftiface.Service
 	for _, described := range s.Services {
 		service := glue.DescribeService(described.Name)
 		service.Single, service.Locks = described.Single, described.Locks
@@ -67,8 +67,9 @@ func (s Submission) run(t *testing.T) {
 		if described.Controllers > 0 {
 			service.Shards = &raftiface.Shards{Controllers: described.Controllers}
 		}
-		suites.RunService(t, remote.Service(s.Binary, service))
+		services = append(services, remote.Service(s.Binary, service))
 	}
+	profile.Run(t, remote.Raft(s.Binary, s.Raft.Implementation(nil)), services)
 }
 
 // reportFit is [glue.Fit.Report] for what the submission says about itself.

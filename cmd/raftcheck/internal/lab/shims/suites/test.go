@@ -5,18 +5,13 @@ package raftcheck
 import (
 	"testing"
 
+	"github.com/raftcheck/raftcheck/adapters/lab/profile"
 	"github.com/raftcheck/raftcheck/raftiface"
-	"github.com/raftcheck/raftcheck/suites"
 )
 
 // services are added by the other files.
 var services []raftiface.Service
 
-func TestRaft(t *testing.T) {
-	suites.Run(t, implementation())
-	for _, s := range services {
-		suites.RunService(t, s)
-	}
-}
+func TestRaft(t *testing.T) { profile.Run(t, implementation(), services) }
 
 func TestFits(t *testing.T) { fit().Report() }

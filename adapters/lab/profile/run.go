@@ -1,0 +1,85 @@
+package profile
+
+import (
+	"slices"
+	"testing"
+
+	"github.com/raftcheck/raftcheck/internal/catalog"
+	"github.com/raftcheck/raftcheck/internal/gotest"
+	"github.com/raftcheck/raftcheck/internal/rules"
+	"github.com/raftcheck/raftcheck/internal/scenario"
+	"github.com/raftcheck/raftcheck/internal/schedule"
+	"github.com/raftcheck/raftcheck/internal/sim"
+	"github.com/raftcheck/raftcheck/raftiface"
+)
+
+// Run tests the Raft and the services of a lab within the profile. It is the whole test of a worker process, with and
+// without -grade. The command chooses the scenarios, see [Excludes].
+func Run(t *testing.T, raft raftiface.Implementation, services []raftiface.Service) {
+	var suites []scenario.Suite
+	for _, suite := range catalog.Rafts() {
+		suites = append(suites, restrict(suite, schedule.Raft))
+	}
+	gotest.Test{Subject: subject{scenario.Raft(Raft(raft))}}.RunSuites(t, suites...)
+
+	for _, s := range services {
+		suite := restrict(catalog.Service(s), schedule.Service)
+		gotest.Test{Subject: subject{scenario.Service(Service(s))}}.RunSuites(t, suite)
+	}
+}
+
+// Raft limits a Raft to the cluster sizes of the profile.
+func Raft(impl raftiface.Implementation) raftiface.Implementation {
+	impl.Sizes = sizes
+	return impl
+}
+
+// Service limits a replicated service to the cluster sizes of the profile.
+func Service(s raftiface.Service) raftiface.Service {
+	if !s.Single {
+		s.Sizes = sizes
+	}
+	return s
+}
+
+// Excludes reports whether labs never run a scenario, and why. A schedule file is the user's own choice, so it runs.
+func Excludes(suite, name string) (reason string, isExcluded bool) {
+	if name == schedule.FileScenario || slices.Contains(scenarios[suite], name) {
+		return "", false
+	}
+	if reason, ok := excludedScenarios[suite+"/"+name]; ok {
+		return reason, true
+	}
+	return "the labs do not ask for it", true
+}
+
+// restrict replaces the scenarios of a suite that generate schedules by ones that stay within the profile.
+func restrict(suite scenario.Suite, kind schedule.Subject) scenario.Suite {
+	allowed := schedule.AllowList{
+		Actions:  actions,
+		Promises: promises,
+		Machines: slices.Contains(demands, sim.LimitedBandwidth),
+	}
+
+	suite.Scenarios = slices.Clone(suite.Scenarios)
+	for _, restricted := range allowed.Scenarios(kind) {
+		for i, sc := range suite.Scenarios {
+			if sc.Vary != nil && sc.Name == restricted.Name {
+				suite.Scenarios[i].Vary = restricted.Vary
+			}
+		}
+	}
+	return suite
+}
+
+// A subject is the code of a lab. Its runs make only the demands of the profile.
+type subject struct{ scenario.Subject }
+
+func (s subject) Play(t *testing.T, sc scenario.Scenario, config sim.Config) *rules.Result {
+	for _, d := range sim.Demands {
+		if !slices.Contains(demands, d) {
+			config.Waived = append(config.Waived, d)
+		}
+	}
+	return s.Subject.Play(t, sc, config)
+}

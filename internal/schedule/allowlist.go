@@ -1,0 +1,53 @@
+package schedule
+
+import (
+	"maps"
+	"slices"
+
+	"github.com/raftcheck/raftcheck/internal/scenario"
+	"github.com/raftcheck/raftcheck/internal/sim"
+	"github.com/raftcheck/raftcheck/raftiface"
+)
+
+// An AllowList names what generated schedules may contain. Everything else is removed before a schedule runs, so the
+// file of a failed run shows exactly what happened.
+type AllowList struct {
+	Actions  []Kind
+	Promises []sim.Promise
+	// Machines allows slow links and disks. See [Schedule.Machines].
+	Machines bool
+}
+
+// Kinds returns the kinds of actions that apply to the subject, in alphabetical order.
+func (subject Subject) Kinds() []Kind {
+	all := slices.Sorted(maps.Keys(verbs))
+	return slices.DeleteFunc(all, func(kind Kind) bool { return !verbs[kind].appliesTo(subject) })
+}
+
+// Scenarios is like [ForRafts] or [ForServices], but the schedules contain only what the list allows.
+func (list AllowList) Scenarios(subject Subject) []scenario.Scenario {
+	all := generators(raftiface.Program{})
+	for i, original := range all {
+		all[i].generate = func(subject Subject, seed uint64, impl raftiface.Implementation) Schedule {
+			return list.filter(original.generate(subject, seed, impl))
+		}
+	}
+	return scenariosFor(subject, all)
+}
+
+func (list AllowList) filter(s Schedule) Schedule {
+	isForbidden := func(p sim.Promise) bool { return !slices.Contains(list.Promises, p) }
+	var allowed []Action
+	for _, a := range s.Actions {
+		if slices.Contains(list.Actions, a.Do) {
+			a.Promises = slices.DeleteFunc(slices.Clone(a.Promises), isForbidden)
+			allowed = append(allowed, a)
+		}
+	}
+	s.Actions = allowed
+
+	if !list.Machines {
+		s.Machines = Machines{}
+	}
+	return s
+}
