@@ -16,11 +16,12 @@ type Encoded struct {
 	// Data is the content in the format of encoding/gob, and Text the result of [Render].
 	Data []byte
 	Text string
-	// Size, Raft, Unread and Guesses are the fields of a trace.Message.
-	Size    int
-	Raft    *raftiface.Message
-	Unread  string
-	Guesses []string
+	// Size, Raft, Unread, Guesses and FirstIndex are the fields of a trace.Message.
+	Size       int
+	Raft       *raftiface.Message
+	Unread     string
+	Guesses    []string
+	FirstIndex int
 }
 
 // Encode returns a message with its data, its text and its size.

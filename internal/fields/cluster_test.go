@@ -154,3 +154,86 @@ func TestUnsavedVoteThatIsANumber(t *testing.T) {
 	require.Contains(t, f.Facts()[0], "votes for replica")
 	require.Contains(t, f.String(), "VoteGranted with 1 for true and 0 for false")
 }
+
+// OverlapArgs are entries that carry their indexes, and begin with the entry at PrevLogIndex.
+type OverlapArgs struct {
+	Term, LeaderID, PrevLogIndex, PrevLogTerm, LeaderCommit int
+	Entries                                                 []IndexedEntry
+}
+
+type IndexedEntry struct {
+	raft.LogEntry
+	Index int
+}
+
+// An overlapSender turns the AppendEntries requests of the reference into OverlapArgs. If isShifted is set, it repeats
+// no entry, and numbers the entries from 0 instead.
+type overlapSender struct {
+	raftiface.Peer
+	isShifted bool
+}
+
+func (s overlapSender) Call(method string, args, reply any) bool {
+	a, isAppend := args.(*raft.AppendEntriesArgs)
+	if !isAppend {
+		return s.Peer.Call("Overlap.RequestVote", args, reply)
+	}
+
+	entries := a.Entries
+	if !s.isShifted {
+		entries = append([]raft.LogEntry{{Term: a.PrevLogTerm}}, entries...)
+	}
+	sent := OverlapArgs{a.Term, a.LeaderID, a.PrevLogIndex, a.PrevLogTerm, a.LeaderCommit, nil}
+	for i, e := range entries {
+		sent.Entries = append(sent.Entries, IndexedEntry{e, a.PrevLogIndex + i})
+	}
+	return s.Peer.Call("Overlap.AppendEntries", &sent, reply)
+}
+
+// Overlap receives the requests of an overlapSender.
+type Overlap struct {
+	*raft.Raft
+	isShifted bool
+}
+
+func (o *Overlap) AppendEntries(a *OverlapArgs, reply *raft.AppendEntriesReply) {
+	args := raft.AppendEntriesArgs{Term: a.Term, LeaderID: a.LeaderID, PrevLogIndex: a.PrevLogIndex,
+		PrevLogTerm: a.PrevLogTerm, LeaderCommit: a.LeaderCommit}
+	for i, e := range a.Entries {
+		if i > 0 || o.isShifted {
+			args.Entries = append(args.Entries, e.LogEntry)
+		}
+	}
+	o.Raft.AppendEntries(&args, reply)
+}
+
+func TestIndexesThatContradictPrevLogIndex(t *testing.T) {
+	run := func(isShifted bool) *rules.Result {
+		impl := raftiface.Implementation{Name: "overlap"}
+		impl.Make = func(env raftiface.Env) (raftiface.Raft, error) {
+			var peers []raftiface.Peer
+			for _, peer := range env.Peers {
+				peers = append(peers, overlapSender{peer, isShifted})
+			}
+			env.Peers = peers
+			r, err := raft.New(env)
+			return wrapper{r, &Overlap{r, isShifted}}, err
+		}
+		return cluster.Run(t, configOf(impl, 1), 0, func(c *cluster.Cluster) {
+			c.Commit(3)
+			c.Crash(c.CheckOneLeader())
+			c.Commit(2)
+		})
+	}
+
+	r := run(false)
+	require.Nil(t, r.Failure)
+	require.Len(t, r.Rules.Unread, 1)
+	require.Contains(t, r.Rules.Unread[0], "PrevLogIndex")
+	require.Contains(t, r.Rules.Off(), rules.LogMatching)
+	require.NotContains(t, r.Rules.Off(), rules.OneVote)
+
+	r = run(true)
+	require.Nil(t, r.Failure)
+	require.Empty(t, r.Rules.Off(), "entries that count from 0 contradict nothing")
+}

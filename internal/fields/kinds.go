@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"reflect"
 	"regexp"
+	"slices"
 	"strings"
 	"sync"
 
@@ -17,13 +18,16 @@ type hint struct {
 	// known means that the name contains a kind, and exact that it contains nothing else.
 	known, exact bool
 	reply        bool
+	// election means that the name has another word for a vote. It counts only if the fields agree.
+	election bool
 }
 
 var (
 	exactName = regexp.MustCompile(`^(msg|message|type|kind|rpc|raft|handle|on|send|receive|recv|process)*` +
 		`(pre)?(request)?(pre)?(vote|app|append(entries|entry|log)?|heartbeat|(install)?snap(shot)?|timeoutnow)` +
 		`(request|req|args)?(reply|response|resp|result|ack)?(msg|message|type|rpc|handler)*$`)
-	replyName = regexp.MustCompile(`(reply|response|resp|result|ack)(msg|message|type|rpc|handler)*$`)
+	electionName = regexp.MustCompile(`elect|ballot|campaign|candida`)
+	replyName    = regexp.MustCompile(`(reply|response|resp|result|ack)(msg|message|type|rpc|handler)*$`)
 )
 
 var hints sync.Map // by name
@@ -60,6 +64,7 @@ func hintOfMethod(method string) hint {
 		return h
 	}
 	h := hintOf(receiver)
+	h.election = electionName.MatchString(normalize(name)) && !strings.Contains(normalize(name), "pre")
 	if name != "" {
 		h.exact, h.reply = false, false
 	}
@@ -75,13 +80,19 @@ func isRequest(kind raftiface.MessageKind) bool {
 }
 
 // findKind returns the kind of a request or datagram, or the reason why it is unknown. A field such as Type decides
-// first. The names of the method and of the Go type follow, and then the fields.
+// first. A name that says nothing but a kind follows, then the fields, and then a word in a longer name.
 func (b *body) findKind(method hint) (kind raftiface.MessageKind, reason string) {
 	h := method
 	if named := hintOf(b.Type().Name()); !h.known && named.exact {
 		h = named
 	}
+	if byFields, ok := b.kindByFields(method); ok && !h.exact {
+		h.kind = byFields
+		h.known = true
+	}
+
 	if b.tag.IsValid() {
+		advice := " (rename " + b.tagName + " if it means something else)"
 		text, isText := textOf(b.tag)
 		switch tag := hintOf(text); {
 		case tag.exact && (!method.known || method.kind == tag.kind || tag.kind == raftiface.MessageOther):
@@ -90,9 +101,9 @@ func (b *body) findKind(method hint) (kind raftiface.MessageKind, reason string)
 		case h.known && h.kind != raftiface.MessageRequestVote && !b.shared && !tag.exact:
 			// The field distinguishes variants of one RPC. For votes, a variant may be a pre-vote.
 		case isText:
-			return 0, fmt.Sprintf(", whose %s %.30q does not show its kind", b.tagName, text)
+			return 0, fmt.Sprintf(", whose %s %.30q does not show its kind", b.tagName, text) + advice
 		default:
-			return 0, fmt.Sprintf(", whose %s has no String method that shows its kind", b.tagName)
+			return 0, fmt.Sprintf(", whose %s has no String method that shows its kind", b.tagName) + advice
 		}
 	}
 	switch {
@@ -101,13 +112,44 @@ func (b *body) findKind(method hint) (kind raftiface.MessageKind, reason string)
 	case b.has(prevLogIndex, prevLogTerm) &&
 		(!h.known || !h.exact && h.kind == raftiface.MessageInstallSnapshot && b.has(entries) && !b.opaque):
 		return raftiface.MessageAppendEntries, ""
+	case !h.known && b.has(lastLogIndex, lastLogTerm) && !b.opaque:
+		return 0, ", whose kind is unknown (add Vote or PreVote to the name of the method)"
 	case !h.known:
-		return 0, ", whose kind is unknown"
+		return 0, ", whose kind is unknown (add Vote, Append or Snapshot to the name of the method)"
 	case !b.shared || h.reply:
 		// A handler of requests may have a name such as VoteResponse, so the fields must agree.
 		h.reply = (h.reply || hintOf(b.Type().Name()).reply) && b.mayReplyTo(h.kind)
 	}
 	return h.messageKind(), ""
+}
+
+// kindByFields returns the kind of request whose fields a struct has. ok is false if they leave a doubt.
+func (b *body) kindByFields(method hint) (kind raftiface.MessageKind, ok bool) {
+	switch {
+	case b.shared || b.tag.IsValid() && !method.known: // One struct may serve several kinds.
+		return 0, false
+	case b.has(prevLogIndex, prevLogTerm, entries):
+		mayHaveSnapshot := b.opaque && method.kind == raftiface.MessageInstallSnapshot
+		return raftiface.MessageAppendEntries, !mayHaveSnapshot
+	case b.has(entries) || b.has(prevLogIndex):
+		return 0, false
+	case b.opaque: // It has room for the data of a snapshot.
+		return raftiface.MessageInstallSnapshot, b.hasSnapshot() || b.hasSnapshotPart()
+	case b.has(lastLogIndex, lastLogTerm) && !b.has(leaderCommit):
+		// A pre-vote has the same fields, so a name must tell the two apart.
+		named := hintOf(b.Type().Name())
+		isVote := named.kind == raftiface.MessageRequestVote && method.kind != raftiface.MessageAppendEntries
+		return raftiface.MessageRequestVote, isVote || method.election && !named.known
+	}
+	return 0, false
+}
+
+// hasSnapshotPart reports whether a field is a struct with the index and the term of a snapshot.
+func (b *body) hasSnapshotPart() bool {
+	return slices.ContainsFunc(exported(b.Type()), func(f reflect.StructField) bool {
+		part := pointee(f.Type)
+		return part.Kind() == reflect.Struct && layoutOf(part).hasSnapshot()
+	})
 }
 
 // messageKind returns the kind of the request or of its reply.

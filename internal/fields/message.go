@@ -31,7 +31,8 @@ func findBody(content any) (b body) {
 	v := indirect(reflect.ValueOf(content))
 	for depth := 0; depth <= maxDepth && v.Kind() == reflect.Struct; depth++ {
 		b.Value, b.layout, b.depth = v, layoutOf(v.Type()), depth
-		if tag, ok := b.value(messageType); ok {
+		// A field with a name such as RPC may hold the body instead of its kind.
+		if tag, ok := b.value(messageType); ok && !hasTerm(tag, maxDepth) {
 			b.tag, b.tagName = tag, b.fields[messageType].Name
 		}
 		if pre, ok := b.value(preVote); ok && !pre.IsZero() {
@@ -177,16 +178,18 @@ var needed = map[raftiface.MessageKind][]field{
 // without names the fields that a message lacks for a kind, or that are not numbers.
 func (b *body) without(kind raftiface.MessageKind) string {
 	var missing, all []string
+	var toRename []field
 	for _, name := range append([]field{term}, needed[kind]...) {
 		all = append(all, paperNames[name])
 		if b.layout == nil || !b.has(name) {
 			missing = append(missing, paperNames[name])
+			toRename = append(toRename, name)
 		}
 	}
 	if len(missing) == 0 {
 		return " without a number in each of " + strings.Join(all, ", ")
 	}
-	return " without " + strings.Join(missing, ", ")
+	return " without " + strings.Join(missing, ", ") + b.adviseRenaming(toRename)
 }
 
 // lastIncluded returns the last entry of a snapshot.
@@ -256,22 +259,30 @@ func (b *body) appendEntries(m *raftiface.Message) (reason string) {
 	b.guess(b.guesses[entries])
 	first := m.Prev.Index + 1
 	for n := range list.Len() {
-		// An index in the entry is ignored, because some implementations number only the commands there.
+		// The position decides the index, because some implementations number only their commands in the entries.
+		// Package rules notices if the two contradict each other.
 		e, value := raftiface.EntryID{Index: first + n}, indirect(list.Index(n))
 		if e.Term, ok = b.termOfEntry(value); !ok {
 			return ", whose entries have no Term"
 		}
 		isPlaceholder := e.Term < 0 || e.Term == 0 && m.Term > 0 && isBlank(value)
+		ownIndex, hasIndex := indexOfEntry(value)
+		mayBeDummy := n == 0 && m.Prev.Index == 0 && e.Term <= 0 && m.Term > 0
 		switch {
 		case isPlaceholder && list.Len() == 1:
 			b.guess("a single entry without a valid term as a placeholder in a heartbeat")
 		case isPlaceholder && n == 0 && e.Index == 0:
 			m.Prev = e // the log begins with a placeholder
+		case mayBeDummy && hasIndex && ownIndex == 0:
+			b.guess("an entry with index 0 as the dummy entry at the start of the log")
+			first--
+		case mayBeDummy && isPlaceholder && !hasIndex: // PrevLogIndex may be a length, which counts the dummy entry.
+			return ", which has a dummy entry after PrevLogIndex 0 (leave it out, or give entries a field Index)"
 		case e.Term < 0:
 			return ", which mixes entries with placeholders of a negative term"
 		default:
-			if n == 0 {
-				b.first = indexOfEntry(value)
+			if len(m.Entries) == 0 {
+				b.first = ownIndex
 			}
 			m.Entries = append(m.Entries, e)
 		}
@@ -306,12 +317,12 @@ func (b *body) parallelTerms(list reflect.Value) (terms reflect.Value) {
 	return terms
 }
 
-// indexOfEntry returns the index that an entry has in a field of its own, or 0.
-func indexOfEntry(entry reflect.Value) (index int) {
+// indexOfEntry returns the index that an entry has in a field of its own. ok is false without such a field.
+func indexOfEntry(entry reflect.Value) (index int, ok bool) {
 	if path := layoutOf(entry.Type()).entryIndex; path != nil {
-		index, _ = integer(orZero(entry.FieldByIndex(path)))
+		return integer(orZero(entry.FieldByIndex(path)))
 	}
-	return index
+	return 0, false
 }
 
 // termOfEntry returns the term of an entry of a log.

@@ -60,9 +60,9 @@ var spellings = [fieldCount][]string{
 	leaderCommit: {"leadercommit", "leadercommitindex", "leadercommitidx", "commitindex", "commit"},
 
 	lastIncludedIndex: {"lastincludedindex", "lastincludedlogindex", "lastincludeindex", "lastincindex",
-		"lastsnapshotindex", "lastsnapindex", "snapshotindex", "lastlogindex", "index"},
+		"lastsnapshotindex", "lastsnapindex", "snapshotindex", "lastlogindex", "lastindex", "index"},
 	lastIncludedTerm: {"lastincludedterm", "lastincludedindexterm", "lastincludeterm", "lastincterm",
-		"lastsnapshotterm", "lastsnapterm", "snapshotterm", "lastlogterm", "indexterm"},
+		"lastsnapshotterm", "lastsnapterm", "snapshotterm", "lastlogterm", "lastterm", "indexterm"},
 
 	voteGranted: {"votegranted", "granted", "voted", "grant", "votegrant", "votedgranted", "votedinfavour",
 		"isvote", "isvoted", "isgranted", "isvotegranted", "givevote"},
@@ -94,6 +94,8 @@ var (
 	ownIndex = regexp.MustCompile(`^(log|entry)?(index|idx)$`)
 	// termsName is a slice that has the term of each entry.
 	termsName = regexp.MustCompile(`^(logs?|entry|entries)?terms?$`)
+	// snapshotEnd is what precedes Index or Term in the many other names of the last entry of a snapshot.
+	snapshotEnd = regexp.MustCompile(`^(last)?(inc|incl|included?|snap|snapshot)(last|included?|log|entry)*$`)
 	// negated is the opposite of a name that it resembles, such as NotGranted.
 	negated = regexp.MustCompile(`^(no|un)`)
 )
@@ -163,7 +165,7 @@ func spell(t reflect.Type) map[string]reflect.StructField {
 				inner := normalize(f.Name)
 				f.Name, f.Index = outer.Name+"."+f.Name, slices.Concat(outer.Index, f.Index)
 				switch {
-				case headerName.MatchString(name):
+				case headerName.MatchString(name), holdsArguments(t, part):
 					below[inner], isReplaced = f, true
 				case slices.ContainsFunc(spellings[lastLogIndex:entries], func(all []string) bool {
 					return slices.Contains(all, name+inner)
@@ -178,6 +180,38 @@ func spell(t reflect.Type) map[string]reflect.StructField {
 	}
 	maps.Copy(below, spelt)
 	return below
+}
+
+// holdsArguments reports whether a request has its term at the top, and its position in the log in a part that is its
+// only struct.
+func holdsArguments(request, part reflect.Type) bool {
+	has := func(t reflect.Type, name field) bool {
+		return slices.ContainsFunc(exported(t), func(f reflect.StructField) bool {
+			return slices.Contains(spellings[name], normalize(f.Name))
+		})
+	}
+	ownContent := []field{lastLogIndex, prevLogIndex, lastIncludedIndex, voteGranted, success, rejected, status}
+	for _, name := range ownContent {
+		if has(request, name) {
+			return false
+		}
+	}
+
+	structs := 0
+	for _, f := range exported(request) {
+		if pointee(f.Type).Kind() == reflect.Struct {
+			structs++
+		}
+	}
+	hasPosition := has(part, prevLogIndex) && has(part, prevLogTerm) ||
+		has(part, lastLogIndex) && has(part, lastLogTerm)
+	return structs == 1 && has(request, term) && hasPosition
+}
+
+// isSnapshotEnd reports whether a name says that a field is the index or the term of a snapshot, given that suffix.
+func isSnapshotEnd(name, suffix string) bool {
+	prefix, ok := strings.CutSuffix(name, suffix)
+	return ok && snapshotEnd.MatchString(prefix)
 }
 
 // match finds the fields by their spellings, and then by similar names and by their types.
@@ -210,6 +244,10 @@ func (l *layout) match(spelt map[string]reflect.StructField) {
 		switch t := pointee(unmatched[name].Type); {
 		case !l.has(term) && isInteger(t.Kind()) && slices.Equal(terms, []string{name}):
 			match(term, name)
+		case !l.has(lastIncludedIndex) && (isSnapshotEnd(name, "index") || isSnapshotEnd(name, "idx")):
+			match(lastIncludedIndex, name)
+		case !l.has(lastIncludedTerm) && isSnapshotEnd(name, "term"):
+			match(lastIncludedTerm, name)
 		case !l.has(entries) && isLog(t):
 			match(entries, name)
 		case t.Kind() == reflect.String:

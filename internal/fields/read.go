@@ -6,6 +6,7 @@
 // says how it was read.
 //
 // kinds.go finds the kind of a message, and names.go its fields. message.go and answer.go read their values.
+// advice.go suggests how to make an unread message readable.
 package fields
 
 import (
@@ -42,6 +43,7 @@ func Reader(translate Translator) func(m *trace.Message, content any) {
 		case isEncoded:
 			r = translated(func(string, any, bool) (raftiface.Message, bool) { return *encoded.Raft, true }, m, content)
 			r.guesses = encoded.Guesses
+			r.first = encoded.FirstIndex
 		case translate != nil:
 			r = translated(translate, m, content)
 		case m.Request != nil:

@@ -77,7 +77,7 @@ func (c *codec) message(m *labrpc.Encoded) {
 	isRead := m.Raft != nil
 	c.flags(&isRead)
 	c.bytes(&m.Data)
-	c.numbers(&m.Size)
+	c.numbers(&m.Size, &m.FirstIndex)
 	c.texts(&m.Text, &m.Unread)
 	c.textLists(&m.Guesses)
 	if isRead && c.reads {

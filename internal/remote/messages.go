@@ -23,6 +23,7 @@ func (g *guest) encode(method string, content any, request *labrpc.Encoded) labr
 	}
 	g.read(&m, content)
 	e.Raft, e.Unread, e.Guesses = m.Raft, m.Unread, m.Guesses
+	e.FirstIndex = m.FirstIndex
 	return e
 }
 

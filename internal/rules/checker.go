@@ -183,7 +183,7 @@ func (c *Checker) check(m *model, s sent) *InvalidMessage {
 	for _, r := range rules {
 		earlier := c.tolerated(r.property)
 		isKnown := earlier != nil && earlier.Event.Message.Raft.Term >= s.Term
-		if r.needsAll && c.Read < c.Sent || isKnown || !canCheck(r.property, s.event.Message) {
+		if c.hasStopped(r) || isKnown || !canCheck(r.property, s.event.Message) {
 			continue
 		}
 		invalid := r.check(m, s)

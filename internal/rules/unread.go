@@ -22,6 +22,7 @@ const (
 	snapshotRequests
 	snapshotReplies
 	commitIndexes // of AppendEntries
+	entryIndexes  // of AppendEntries, see [reading.contradicts]
 
 	voting      = voteRequests | voteReplies
 	appending   = appendRequests | appendReplies
@@ -62,6 +63,8 @@ type reading struct {
 	unclear parts
 	// empty has the index with which the first request of each kind describes an empty log.
 	empty map[raftiface.MessageKind]int
+	// ownNumbering means that the indexes which entries carry are not those that PrevLogIndex uses.
+	ownNumbering bool
 	// complete counts the messages before the first one that could not be read.
 	complete int
 	// guesses has the first [trace.Message.Guesses] of each kind of message.
@@ -101,7 +104,7 @@ func (r *reading) describeGuesses(of parts) string {
 }
 
 // Advice says what to do about messages that raftcheck cannot read.
-const Advice = "use the names and types of Figure 2 of the paper in the messages (or, in a Go test, Options.Translate)"
+const Advice = "change what is named above to match Figure 2 of the paper (or, in a Go test, Options.Translate)"
 
 // count counts a message that is sent.
 func (c *Checker) count(m *trace.Message) {
@@ -123,6 +126,13 @@ func (c *Checker) count(m *trace.Message) {
 		c.Unread = addText(c.Unread, "the logs of candidates, because votes and entries count from different indexes")
 		return
 	}
+	r.learnNumbering(m)
+	if r.contradicts(m) {
+		r.unread |= entryIndexes
+		c.Unread = addText(c.Unread, "the entries of some requests to "+m.Method+
+			", whose own indexes contradict PrevLogIndex (in Figure 2, they begin at PrevLogIndex+1)")
+		return
+	}
 	if m.Raft != nil {
 		if c.Read++; c.Read == c.Sent {
 			r.complete++
@@ -135,6 +145,35 @@ func (c *Checker) count(m *trace.Message) {
 		r.unclear |= mayBe(m)
 	}
 	c.Unread = addText(c.Unread, m.Unread)
+}
+
+// learnNumbering looks at the first entry of a log. If the index that it carries is below its position, the
+// implementation counts in another way there, for example from 0 or only its commands.
+func (r *reading) learnNumbering(m *trace.Message) {
+	if m.Raft == nil || len(m.Raft.Entries) == 0 {
+		return
+	}
+	first := m.Raft.Entries[0]
+	startsLog := m.Raft.Prev.Index <= 0 && m.Raft.Prev.Term < first.Term
+	countsFromOne := first.Index == 0 && m.FirstIndex == 1 // while the positions count from 0
+	if startsLog && (m.FirstIndex < first.Index || countsFromOne) {
+		r.ownNumbering = true
+	}
+}
+
+// contradicts reports whether the first entry of a request carries another index than the one after PrevLogIndex. That
+// is harmless if the receiver uses the entry's index, and a bug if it uses the position. Messages do not show which, so
+// the rules about entries stop. The bug still shows in what the replicas apply.
+func (r *reading) contradicts(m *trace.Message) bool {
+	if r.ownNumbering || m.FirstIndex <= 0 || m.Raft == nil || len(m.Raft.Entries) == 0 {
+		return false
+	}
+	return m.FirstIndex != m.Raft.Entries[0].Index
+}
+
+// hasStopped reports whether a rule could blame a correct Raft because of a message that was not understood.
+func (c *Checker) hasStopped(r rule) bool {
+	return r.needsAll && c.Read < c.Sent || r.reads&c.reading.unread&entryIndexes != 0
 }
 
 // countsDifferently reports whether a message is the first one to show that a guessed field may be a length where its
@@ -239,7 +278,7 @@ func (c *Checker) noteOmissions() {
 // [Checker.Unread] names these. Off is for the Checker of a [Result]. It omits the rules that the run ignored.
 func (c *Checker) Off() (off []Property) {
 	for _, r := range rules {
-		isOff := r.needsAll && c.Read < c.Sent || r.reads&c.reading.unread != 0 ||
+		isOff := c.hasStopped(r) || r.reads&c.reading.unread != 0 ||
 			slices.Contains(c.unobserved(), r.property)
 		if isOff && !slices.Contains(c.config.Ignored, r.property) {
 			off = append(off, r.property)
@@ -256,7 +295,7 @@ func (c *Checker) Saw() map[Property]int {
 		switch {
 		case !slices.Contains(off, r.property), slices.Contains(c.unobserved(), r.property):
 		case c.Read == c.Sent, r.reads&c.reading.seen == 0:
-		case r.needsAll:
+		case c.hasStopped(r):
 			saw[r.property] = c.reading.complete
 		default:
 			saw[r.property] = c.Read
