@@ -13,12 +13,14 @@ type Raft interface {
 	//
 	// True is not a promise, because the leader may lose its leadership before the
 	// command is committed. Indexes start at 1. Two calls on one leader in one term
-	// never return the same index.
+	// never return the same index. The term is that of the new entry, so it must be
+	// read in the same critical section that appends the entry.
 	Start(command any) (index, term int, isLeader bool)
 
 	// GetState returns the replica's current term and whether it believes that it
 	// is the leader. A replica's term never decreases, not even across a restart
-	// (Raft paper, section 5.1).
+	// (Raft paper, section 5.1). Both results must describe the same moment, so
+	// read them in one critical section.
 	//
 	// If a replica saves its state later than it changes it, GetState must return
 	// the saved term. The replica must also not deliver an entry that was committed

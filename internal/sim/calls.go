@@ -69,6 +69,7 @@ func (in *Instance) CallWithin(timeout time.Duration, name string, f func()) {
 	}()
 	f()
 	returned = true
+	s.noteReturn(c)
 }
 
 // overdueCall returns the oldest call that should have returned, or nil.

@@ -23,6 +23,7 @@ func (s *Sim) explain(r *rules.Result) *rules.Failure {
 		r.ExplainEmptySnapshot(),
 		s.explainTornSave(r),
 		bug,
+		s.explainSlowCall(r),
 		r.ExplainDoubleVote(),
 		r.ExplainLostState(),
 		r.ExplainMisplacedEntries(),

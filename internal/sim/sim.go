@@ -108,6 +108,7 @@ type Sim struct {
 
 	life      life
 	stalls    stalls
+	slowCalls slowCalls
 	changes   changes
 	injected  injected
 	evidence  evidence
