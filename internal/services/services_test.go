@@ -329,3 +329,24 @@ func TestRandomClientsUseTheOperationsThatTheyHave(t *testing.T) {
 		}
 	}
 }
+
+// A waitingClient never gets the answer to a read in time.
+type waitingClient struct{ raftiface.Client }
+
+func (c waitingClient) Get(key string) (string, error) {
+	time.Sleep(2 * answerTimeout)
+	return c.Client.Get(key)
+}
+
+func TestFailureOfOneServerNamesSizes(t *testing.T) {
+	service := kv.Service()
+	newClient := service.NewClient
+	service.NewClient = func(env raftiface.ClientEnv) raftiface.Client { return waitingClient{newClient(env)} }
+	read := func(c *Services) { c.NewClient().Get("x") }
+
+	for servers, want := range map[int]bool{1: true, 3: false} {
+		f := Run(t, configFor(servers, 1), Setup{Service: service}, read).Failure
+		require.NotNil(t, f)
+		require.Equal(t, want, strings.Contains(f.String(), "Service.Sizes"), f.String())
+	}
+}

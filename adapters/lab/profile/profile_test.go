@@ -118,6 +118,9 @@ func TestRunsStayWithinProfile(t *testing.T) {
 	for _, suite := range catalog.Rafts() {
 		check(scenario.Raft(labRaft()), restrict(suite, schedule.Raft))
 	}
+	if !testenv.IsLong(t) { // The services take most of the time.
+		return
+	}
 	for _, s := range []raftiface.Service{kv.Service(), kv.WithShards()} {
 		check(scenario.Service(Service(s)), restrict(catalog.Service(s), schedule.Service))
 	}

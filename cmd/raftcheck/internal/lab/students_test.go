@@ -17,13 +17,13 @@ import (
 // These changes give the lab of 2024 habits that correct solutions of students have. That lab already resends its
 // entries or its snapshot with every heartbeat. See [checkoutOf] for the format.
 var (
-	votesOnlyInReplies = []string{"	r.votes = 0\n	r.save()\n	r.countVote()\n", "	r.votes = 1\n	r.save()\n"}
+	votesOnlyInReplies = []string{"\tr.votes = 0\n\tr.save()\n\tr.countVote()\n", "\tr.votes = 1\n\tr.save()\n"}
 
 	sendsDummyEntry = []string{
 		"	Command interface{}\n}", "	Command interface{}\n	Index int\n}",
 		"Entry{r.disk.Term, command}", "Entry{r.disk.Term, command, r.last() + 1}",
 		"		go r.send(i,",
-		"		if prev == 0 {\n			entries = append([]Entry{r.at(0)}, entries...)\n		}\n		go r.send(i,",
+		"\t\tif prev == 0 {\n\t\t\tentries = append([]Entry{r.at(0)}, entries...)\n\t\t}\n\t\tgo r.send(i,",
 		"	if reply.Success {", "	args.skipDummy()\n	if reply.Success {",
 		"	for i, e := range args.Entries {", "	args.skipDummy()\n	for i, e := range args.Entries {",
 		"// AppendReply is", `func (args *AppendArgs) skipDummy() {
