@@ -31,12 +31,18 @@ func TestValidateImplementation(t *testing.T) {
 		{"known issue without reason", func(i *raftiface.Implementation) {
 			i.Known = []raftiface.KnownIssue{{Scenario: "election/InitialElection"}}
 		}, `Known[0] needs a property and a reason; got "" and ""`},
-		{"known issue without scenario", func(i *raftiface.Implementation) {
+		{"known issue without evidence", func(i *raftiface.Implementation) {
 			i.Known = []raftiface.KnownIssue{{Property: "Claim", Reason: "it is wrong"}}
-		}, "Known[0] names no scenario, so it must be Rare"},
+		}, `Known[0] would excuse every bug that violates "Claim"`},
+		{"a scenario is no evidence", func(i *raftiface.Implementation) {
+			i.Known = []raftiface.KnownIssue{{Scenario: "a/B", Property: "Claim", Reason: "it is wrong"}}
+		}, "Known[0] would excuse every bug"},
+		{"seeds without a scenario", func(i *raftiface.Implementation) {
+			i.Known = []raftiface.KnownIssue{{Seeds: []uint64{3}, Property: "Claim", Reason: "it is wrong"}}
+		}, "Known[0] has the seeds [3], but does not name their scenario"},
 		{"unknown kind of fact", func(i *raftiface.Implementation) {
 			i.Known = []raftiface.KnownIssue{{Scenario: "a/B", Property: "Claim", Reason: "it is wrong", Fact: "sad"}}
-		}, `Known[0].Fact is "sad"; want one of ["ignores-older-term" `},
+		}, `Known[0].Fact is "sad"; want one of ["`},
 		{"quote that is not a pattern", func(i *raftiface.Implementation) {
 			i.Known = []raftiface.KnownIssue{{Scenario: "a/B", Property: "Claim", Reason: "it is wrong", Quote: "("}}
 		}, "Known[0].Quote is not a regular expression: error parsing regexp: missing closing"},
@@ -103,4 +109,17 @@ func ExampleImplementation() {
 	}
 	fmt.Println(impl.Validate())
 	// Output: <nil>
+}
+
+func TestQuoteMustIdentifyABug(t *testing.T) {
+	validate := func(quote string) error {
+		known := []raftiface.KnownIssue{{Property: "Panic", Quote: quote, Reason: "r"}}
+		return raftiface.Options{Known: known}.Validate()
+	}
+	for _, quote := range []string{".", ".*", "(?s).+", "^", `\w{3}`, "[a-z]+", "e", "full|", "full|.", "(full)?"} {
+		require.ErrorContains(t, validate(quote), "does not identify a bug", quote)
+	}
+	for _, quote := range []string{"EOF", `tocommit\(\d+\)`, "(?i)disk full|no space", "(pre-)?vote"} {
+		require.NoError(t, validate(quote), quote)
+	}
 }

@@ -1,62 +1,96 @@
 package raftiface
 
-// KnownIssue declares that an implementation fails a scenario, how, and why. Other
-// failures of that scenario are not expected.
+import (
+	"errors"
+	"fmt"
+	"regexp/syntax"
+	"slices"
+	"unicode"
+)
+
+// A KnownIssue excuses the failures that one bug causes, so that they do not fail the test.
+//
+// Many bugs violate the same property, so an entry also needs evidence that identifies its bug: Fact, Quote or, as a
+// last resort, Seeds. A failure is excused only if it has all the evidence that the entry gives. Without Seeds, the
+// entry applies in every scenario and in replayed schedules. Each failure prints an entry that would declare it.
 type KnownIssue struct {
-	// Scenario is the scenario's full name, such as "persistence/Figure8". It is
-	// empty if the issue may appear in any scenario. Then Rare must be true.
-	Scenario string
-	// Property is the violated property as failures print it, such as "State
-	// Machine Safety".
+	// Property is the violated property as failures print it, such as "State Machine Safety".
 	Property string
-	// Fact is optional. The failure must have a fact of this kind.
+	// Fact is a mechanism that the trace must show at the failure.
 	Fact FactKind
-	// Quote is an optional regular expression (package regexp) for the words of the
-	// implementation in the failure. It must match the value of a panic, an error, the
-	// last line before an exit, or the function in which a goroutine hangs or leaks.
+	// Quote is a regular expression (package regexp) for the implementation's own words: the value of a panic, an
+	// error, the last line before an exit, or the function in which a goroutine panics, hangs or leaks. If the failure
+	// is not a panic, an error or an exit, Quote may also match a line that a replica involved logged shortly before
+	// it, or an error that the client of an unavailable program returned. Each alternative of the expression must
+	// spell out at least three letters or digits.
 	Quote string
+	// Scenario is the full name of a scenario that shows the bug, such as "persistence/Figure8". It is optional unless
+	// Seeds is set. If the scenario runs without showing the bug, a note says so, but the verdict does not change.
+	Scenario string
+	// Seeds restricts the entry to these runs of Scenario. It is the weakest evidence, because a change to the
+	// implementation or to raftcheck can make a seed take another course.
+	Seeds []uint64
 	// Reason explains in one sentence what is wrong.
 	Reason string
 	// Address is a link to the reported issue, if there is one.
 	Address string
-	// Rare says that the scenario fails only with some seeds, or not every time
-	// with the same seed.
-	Rare bool
 }
 
-// A FactKind is a likely cause of a failure. It tells apart failures with the
-// same property. The sentences of a failure may change in any
-// version of raftcheck, but the kinds stay. runs.jsonl has the Kinds of each failure.
-type FactKind string
+// shortestQuote is the number of letters or digits that [KnownIssue.Quote] must spell out.
+const shortestQuote = 3
 
-const (
-	// FactIgnoresOlderTerm is a replica that does not reply to messages of an older term.
-	FactIgnoresOlderTerm FactKind = "ignores-older-term"
-	// FactRejectsAfterSnapshot is a follower that keeps rejecting entries, although it
-	// receives snapshots meanwhile.
-	FactRejectsAfterSnapshot FactKind = "rejects-after-snapshot"
-	// FactRejectsFirstEntry is a follower that keeps rejecting entries, even a request
-	// that begins with the first entry.
-	FactRejectsFirstEntry FactKind = "rejects-first-entry"
-	// FactRequestsNoVotes is a voter that does not request votes, although the cluster lacks
-	// a leader.
-	FactRequestsNoVotes FactKind = "requests-no-votes"
-	// FactWaitsInOldConfiguration is such a voter that has not applied the latest
-	// configuration.
-	FactWaitsInOldConfiguration FactKind = "waits-in-old-configuration"
-	// FactAsksFormerVoters is a candidate that has not applied the latest configuration.
-	// Replicas that are not voters anymore reject it.
-	FactAsksFormerVoters FactKind = "asks-former-voters"
-	// FactLostRename is a server of a whole program that shows the failure after a power
-	// loss has undone a rename.
-	FactLostRename FactKind = "lost-rename"
-	// FactStandsStill is a cluster that recovers after the faults, but first makes no
-	// progress for a long time.
-	FactStandsStill FactKind = "stands-still"
-)
+// validate returns all mistakes in the entry at an index of [Options.Known].
+func (k KnownIssue) validate(index int) error {
+	var errs []error
+	fail := func(format string, args ...any) {
+		errs = append(errs, fmt.Errorf("raftiface: Options.Known[%d]%w", index, fmt.Errorf(format, args...)))
+	}
 
-var factKinds = []FactKind{
-	FactIgnoresOlderTerm, FactRejectsAfterSnapshot, FactRejectsFirstEntry,
-	FactRequestsNoVotes, FactWaitsInOldConfiguration, FactAsksFormerVoters,
-	FactLostRename, FactStandsStill,
+	if k.Property == "" || k.Reason == "" {
+		fail(" needs a property and a reason; got %q and %q", k.Property, k.Reason)
+	}
+	if k.Fact == "" && k.Quote == "" && len(k.Seeds) == 0 {
+		fail(" would excuse every bug that violates %q; want a fact, a quote, or a scenario with seeds. "+
+			"Run the test without this entry, and the failure prints one that identifies it", k.Property)
+	}
+	if len(k.Seeds) > 0 && k.Scenario == "" {
+		fail(" has the seeds %v, but does not name their scenario", k.Seeds)
+	}
+	if k.Fact != "" && !slices.Contains(factKinds, k.Fact) {
+		fail(".Fact is %q; want one of %q", k.Fact, factKinds)
+	}
+
+	pattern, err := syntax.Parse(k.Quote, syntax.Perl)
+	switch {
+	case err != nil:
+		fail(".Quote is not a regular expression: %w", err)
+	case k.Quote != "" && spelledOut(pattern) < shortestQuote:
+		fail(".Quote is %q, which does not identify a bug; want the implementation's own words, "+
+			"with at least %d letters or digits in each alternative", k.Quote, shortestQuote)
+	}
+	return errors.Join(errs...)
+}
+
+// spelledOut returns the least number of literal letters and digits in a match of the pattern.
+func spelledOut(pattern *syntax.Regexp) (n int) {
+	switch pattern.Op {
+	case syntax.OpLiteral:
+		for _, r := range pattern.Rune {
+			if unicode.IsLetter(r) || unicode.IsDigit(r) {
+				n++
+			}
+		}
+	case syntax.OpConcat, syntax.OpCapture, syntax.OpPlus:
+		for _, part := range pattern.Sub {
+			n += spelledOut(part)
+		}
+	case syntax.OpRepeat:
+		n = pattern.Min * spelledOut(pattern.Sub[0])
+	case syntax.OpAlternate:
+		n = spelledOut(pattern.Sub[0])
+		for _, alternative := range pattern.Sub[1:] {
+			n = min(n, spelledOut(alternative))
+		}
+	}
+	return n
 }

@@ -3,8 +3,6 @@ package raftiface
 import (
 	"errors"
 	"fmt"
-	"regexp"
-	"slices"
 	"time"
 )
 
@@ -45,9 +43,7 @@ type Options struct {
 	Efficient bool
 	// MayLeak means that goroutines may still run after Kill has returned.
 	MayLeak bool
-	// Known lists expected failures. Their scenarios still run, and the failure is
-	// reported as known. A scenario that passes is an error unless the issue is
-	// Rare, so that the list stays correct.
+	// Known lists bugs whose failures are reported, but do not fail the test.
 	Known []KnownIssue
 }
 
@@ -98,18 +94,7 @@ func (o Options) Validate() error {
 		fail("raftiface: Options.MaxMessage is %d, want 0 or at least 1 MiB (%d)", o.MaxMessage, 1<<20)
 	}
 	for i, k := range o.Known {
-		if k.Property == "" || k.Reason == "" {
-			fail("raftiface: Options.Known[%d] needs a property and a reason; got %q and %q", i, k.Property, k.Reason)
-		}
-		if k.Scenario == "" && !k.Rare {
-			fail("raftiface: Options.Known[%d] names no scenario, so it must be Rare", i)
-		}
-		if k.Fact != "" && !slices.Contains(factKinds, k.Fact) {
-			fail("raftiface: Options.Known[%d].Fact is %q; want one of %q", i, k.Fact, factKinds)
-		}
-		if _, err := regexp.Compile(k.Quote); err != nil {
-			fail("raftiface: Options.Known[%d].Quote is not a regular expression: %w", i, err)
-		}
+		errs = append(errs, k.validate(i))
 	}
 	return errors.Join(errs...)
 }

@@ -32,5 +32,9 @@ func test(t *testing.T, subject subject, options []Option) {
 		})
 	}
 	store := scenario.Store(t.Name(), raftiface.Options{Known: s.known, WallTimeout: wallTimeout})
-	gotest.Test{Subject: store}.Run(t, suite)
+	skipped := scenario.Suite{Name: suite.Name}
+	for _, name := range s.skipped {
+		skipped.Scenarios = append(skipped.Scenarios, scenario.Scenario{Name: name})
+	}
+	gotest.Test{Subject: store, Catalog: []scenario.Suite{skipped}}.Run(t, suite)
 }

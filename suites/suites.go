@@ -21,7 +21,8 @@ func Run(t *testing.T, impl raftiface.Implementation, names ...string) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	gotest.Test{Subject: scenario.Raft(impl), Required: len(names) > 0}.RunSuites(t, chosen...)
+	test := gotest.Test{Subject: scenario.Raft(impl), Required: len(names) > 0, Catalog: catalog.Rafts()}
+	test.RunSuites(t, chosen...)
 }
 
 // RunService tests a key-value service with all scenarios for services of its kind.
@@ -36,6 +37,15 @@ func RunService(t *testing.T, service raftiface.Service) {
 func RunProgram(t *testing.T, p raftiface.Program) {
 	t.Helper()
 	gotest.RunProgram(t, p, catalog.Program(p))
+}
+
+// ExpectFailure checks that raftcheck finds a bug in a program, such as a published bug in an old release, or one that
+// you planted to try out your test. It runs one scenario, such as "programs/PowerLosses", with up to the given number
+// of seeds from -raft.seed on. The test passes as soon as a run violates the property, and fails if none does. Other
+// failures are only logged, and known issues play no part.
+func ExpectFailure(t *testing.T, p raftiface.Program, scenario, property string, seeds int) {
+	t.Helper()
+	gotest.ExpectFailure(t, p, catalog.Program(p), scenario, property, seeds)
 }
 
 func choose(names []string) (chosen []scenario.Suite, err error) {

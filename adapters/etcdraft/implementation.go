@@ -1,7 +1,6 @@
 package etcdraft
 
 import (
-	"slices"
 	"time"
 
 	"go.etcd.io/raft/v3"
@@ -30,71 +29,7 @@ var timing = raftiface.Timing{
 // Implementation describes etcd's Raft with its default configuration, without PreVote and
 // CheckQuorum.
 func Implementation() raftiface.Implementation {
-	impl := describe("etcd-raft", variant{})
-	issue := raftiface.KnownIssue{
-		Scenario: "election/Bridge",
-		Property: "Progress",
-		Fact:     raftiface.FactIgnoresOlderTerm,
-		Reason: "Without CheckQuorum and PreVote, a replica does not answer messages of an older term. " +
-			"So an old leader does not learn the new term from followers, and accepts commands forever.",
-		Address: "https://github.com/etcd-io/etcd/pull/5468",
-	}
-	known := []raftiface.KnownIssue{issue}
-	// Partitioned members, and members that do not know that they were removed, raise the term.
-	issue.Rare = true
-	for _, shown := range []struct {
-		scenario, property string
-		fact               raftiface.FactKind
-	}{
-		{"chaos/Swarm", "Commit Liveness", raftiface.FactIgnoresOlderTerm},
-		{"chaos/Swarm", "Catch-Up Liveness", raftiface.FactIgnoresOlderTerm},
-		{"chaos/Ambush", "Commit Liveness", raftiface.FactIgnoresOlderTerm},
-		{"chaos/Ambush", "Catch-Up Liveness", raftiface.FactIgnoresOlderTerm},
-		{"chaos/Ambush", "Progress", raftiface.FactIgnoresOlderTerm},
-		{"membership/CandidateUnknown", "Election Liveness", raftiface.FactAsksFormerVoters},
-		{"membership/ElectedByBoth", "Progress", raftiface.FactIgnoresOlderTerm},
-	} {
-		issue.Scenario, issue.Property, issue.Fact = shown.scenario, shown.property, shown.fact
-		known = append(known, issue)
-	}
-	known = append(known, raftiface.KnownIssue{
-		Scenario: "chaos/Ambush",
-		Property: "Congestion",
-		Reason: "Without CheckQuorum and PreVote, a removed replica deposes each leader. " +
-			"A large snapshot then arrives only in a later term, and the follower ignores it.",
-		Rare: true,
-	})
-	impl.Known = slices.Concat(known, impl.Known)
-	return impl
-}
-
-// stuck describes a cluster whose leader removed itself.
-var stuck = raftiface.KnownIssue{
-	Scenario: "chaos/Swarm",
-	Property: "Commit Liveness",
-	Fact:     raftiface.FactAsksFormerVoters,
-	Reason: "A leader that removes itself steps down when the change is committed. " +
-		"The other voters may not know that yet, and still use the old configuration. " +
-		"If none of them can win without the vote of the old leader, and their logs lack an entry that it has, " +
-		"it rejects them. It does not start an election itself.",
-	Address: "https://github.com/etcd-io/etcd/issues/10563",
-	Rare:    true,
-}
-
-// inAmbush returns an issue of chaos/Swarm for the other scenario with random faults.
-func inAmbush(issue raftiface.KnownIssue) raftiface.KnownIssue {
-	issue.Scenario = "chaos/Ambush"
-	return issue
-}
-
-// reusesID describes a replica that comes back without its disk.
-var reusesID = raftiface.KnownIssue{
-	Scenario: "membership/ComesBackEmpty",
-	Property: "Panic",
-	Quote:    `tocommit\(\d+\) is out of range`,
-	Reason: "The ID of a removed replica must not be used again. " +
-		"The leader counts what the replica with this ID acknowledged before.",
-	Address: "https://github.com/etcd-io/raft/blob/v3.7.0/doc.go#L167",
+	return describe("etcd-raft", variant{})
 }
 
 // WithPreVote describes etcd's Raft with PreVote and CheckQuorum, as the etcd
@@ -106,29 +41,7 @@ func WithPreVote() raftiface.Implementation {
 // WithLeaseReads is like [WithPreVote], but a leader answers reads without a heartbeat until it
 // notices that it has lost its quorum.
 func WithLeaseReads() raftiface.Implementation {
-	impl := describe("etcd-raft with reads by lease", variant{checked: true, reads: raft.ReadOnlyLeaseBased})
-	for _, scenario := range []string{
-		"reads/OldSide", "reads/PausedLeader", "reads/OneWay", "reads/EarlierAnswers", "reads/AnswersAfterPause",
-		"reads/ForgetfulVoters", "reads/LearnersConfirm", "reads/NewVotersConfirm", "reads/FormerLeader",
-	} {
-		impl.Known = append(impl.Known, raftiface.KnownIssue{
-			Scenario: scenario,
-			Property: "Read Index",
-			Reason: "Once per election timeout, a leader checks whether a quorum has answered since the last check. " +
-				"So it may take two timeouts to notice that it has lost the quorum. " +
-				"The other replicas elect a new leader after one.",
-			Address: "https://github.com/etcd-io/raft/issues/166",
-		})
-	}
-	for _, scenario := range []string{"reads/LateAnswers", "reads/Handover", "reads/LateHandover"} {
-		impl.Known = append(impl.Known, raftiface.KnownIssue{
-			Scenario: scenario,
-			Property: "Read Index",
-			Reason: "During a transfer of leadership, the old leader answers reads until it receives a message of " +
-				"the next term. The new leader is elected before any timeout.",
-		})
-	}
-	return impl
+	return describe("etcd-raft with reads by lease", variant{checked: true, reads: raft.ReadOnlyLeaseBased})
 }
 
 // A variant is a way to configure the library.
@@ -145,10 +58,6 @@ func (v variant) features() raftiface.Features {
 }
 
 func describe(name string, v variant) raftiface.Implementation {
-	stuck := stuck
-	if v.checked {
-		stuck.Fact = raftiface.FactWaitsInOldConfiguration // it only sends pre-votes
-	}
 	return raftiface.Implementation{
 		Name:    name,
 		Version: version,
@@ -163,7 +72,7 @@ func describe(name string, v variant) raftiface.Implementation {
 		Options: raftiface.Options{
 			Timing:     timing,
 			Translate:  translate,
-			Known:      []raftiface.KnownIssue{stuck, inAmbush(stuck), reusesID},
+			Known:      v.known(),
 			Efficient:  true,
 			MaxMessage: 1 << 20,
 		},

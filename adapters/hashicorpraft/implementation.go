@@ -2,7 +2,6 @@ package hashicorpraft
 
 import (
 	"math"
-	"slices"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -45,12 +44,6 @@ func WithTrailingLogs() raftiface.Implementation {
 	impl.Name += " with trailing logs"
 	impl.Make = maker(func(c *raft.Config) { c.TrailingLogs = entries })
 	impl.TrailingEntries = entries
-	// No scenario needs 128 entries for this conflict.
-	impl.Known = slices.DeleteFunc(slices.Clone(impl.Known), func(k raftiface.KnownIssue) bool {
-		return k.Address == keepsConflict.Address
-	})
-	impl.Known = append(impl.Known,
-		inScenarios(rejectsFirstEntries, "Catch-Up Liveness", "snapshot/InstallAfterBurst")...)
 	return impl
 }
 

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/dgraph-io/badger/v4"
+
 	"github.com/raftcheck/raftcheck/raftiface"
 	"github.com/raftcheck/raftcheck/storage"
 )
@@ -12,10 +13,10 @@ import (
 // docs/findings.md has the bugs. A compaction loses data after an error of the disk.
 func TestBadger(t *testing.T) {
 	storage.TestKV(t, openBadger, storage.Skip("WriteErrors", "FullDisk"), storage.Known(raftiface.KnownIssue{
-		Scenario: "storage/Kill", Property: "Store Error", Quote: "file does not exist for table", Rare: true,
+		Property: "Store Error", Quote: "file does not exist for table",
 		Reason: "Open removes old tables although the manifest without them is not durable",
 	}, raftiface.KnownIssue{
-		Property: "Store Error", Quote: "manifest has checksum mismatch", Rare: true,
+		Property: "Store Error", Quote: "manifest has checksum mismatch",
 		Reason: "Open refuses a manifest whose last record is incomplete",
 	}))
 }

@@ -7,15 +7,12 @@ command: >
   exec dqlite-demo --dir data --api {{.Host}}:8000 --db {{.Host}}:9000
   {{if .Number}} --join {{index .Hosts 0}}:9000 {{end}}
 known:
-  # Restarts ends with a probe that cuts off each server, and so also the leader.
-  - scenario: programs/Restarts
-    property: Linearizability
-    rare: true
+  - property: Linearizability
+    fact: stale-read-in-partition
     reason: an old leader answers a read with old data
     address: https://github.com/canonical/go-dqlite/issues/207
-  - scenario: programs/Restarts
-    property: Service Liveness
-    rare: true
+  - property: Service Liveness
+    quote: 'Error: .*EOF'
     reason: the driver keeps using a connection that the server has closed
     address: https://github.com/canonical/go-dqlite/issues/182
 client:

@@ -20,9 +20,5 @@ func TestNoSyncs(t *testing.T) {
 	p, safe := etcd(), etcd()
 	p.Decode, p.Sizes = etcdraft.Decode, []int{3}
 	p.Args = func(n raftiface.Node) []string { return append(safe.Args(n), "--unsafe-no-fsync") }
-	p.Known = []raftiface.KnownIssue{
-		{Scenario: "programs/NoFaults", Property: "Persist Before Reply", Reason: "the flag turns off all syncs"},
-		{Rare: true, Property: "Persist Before Reply", Reason: "the flag turns off all syncs"},
-	}
-	suites.RunProgram(t, p)
+	suites.ExpectFailure(t, p, "programs/NoFaults", "Persist Before Reply", 1)
 }

@@ -1,12 +1,6 @@
 package etcd
 
 import (
-	"bytes"
-	"flag"
-	"fmt"
-	"os"
-	"os/exec"
-	"slices"
 	"strings"
 	"testing"
 
@@ -32,27 +26,8 @@ var oldNames = strings.NewReplacer(
 	"watch-progress-notify-interval", "experimental-watch-progress-notify-interval",
 )
 
-// TestOldBugs passes only if raftcheck finds each bug. Only flags can choose a scenario, so it starts this test again.
+// TestOldBugs passes only if raftcheck finds each bug.
 func TestOldBugs(t *testing.T) {
-	for _, bug := range oldBugs {
-		t.Run(bug.issue, func(t *testing.T) {
-			run := fmt.Sprintf("-test.run=TestOldVersion/%s//%s", bug.issue, bug.scenario)
-			seeds := fmt.Sprint("-raft.seeds=", bug.seeds)
-			date := fmt.Sprint("-raft.date=", flag.Lookup("raft.date").Value)
-			output, err := exec.CommandContext(t.Context(), os.Args[0], run, "-test.v", seeds, date).CombinedOutput()
-			passed := fmt.Sprintf("--- PASS: TestOldVersion/%s/programs/%s", bug.issue, bug.scenario)
-			if t.Logf("%s", output); err != nil || !bytes.Contains(output, []byte(passed)) {
-				t.Fatal("the scenario has not found the bug: ", err)
-			}
-		})
-	}
-}
-
-// TestOldVersion requires one bug, and excuses the others of this version.
-func TestOldVersion(t *testing.T) {
-	if !strings.Contains(flag.Lookup("test.run").Value.String(), "TestOldVersion") {
-		t.Skip("TestOldBugs runs it")
-	}
 	for _, bug := range oldBugs {
 		t.Run(bug.issue, func(t *testing.T) {
 			p := withPromises(etcd())
@@ -65,17 +40,8 @@ func TestOldVersion(t *testing.T) {
 				}
 				return map[string]string{"etcd.yml": text}
 			}
-			p.Known = []raftiface.KnownIssue{{
-				Scenario: "programs/" + bug.scenario, Property: bug.property, Reason: bug.reason,
-				Address: "https://github.com/etcd-io/etcd/issues/" + bug.issue,
-			}}
-			for _, other := range slices.DeleteFunc([]string{
-				"Watch Start", "Watch Order", "Watch Completeness", "Watch Agreement", "Write Once", "Logged Writes",
-				"Linearizability", "Equal Copies",
-			}, func(property string) bool { return property == bug.property }) {
-				p.Known = append(p.Known, raftiface.KnownIssue{Property: other, Rare: true, Reason: "another old bug"})
-			}
-			suites.RunProgram(t, p)
+			t.Logf("https://github.com/etcd-io/etcd/issues/%s: %s", bug.issue, bug.reason)
+			suites.ExpectFailure(t, p, "programs/"+bug.scenario, bug.property, bug.seeds)
 		})
 	}
 }

@@ -15,17 +15,15 @@ import (
 func withKnownIssues(p raftiface.Program) raftiface.Program {
 	for _, property := range []string{"Linearizability", "Equal Copies", "Watch Agreement"} {
 		p.Known = append(p.Known, raftiface.KnownIssue{
-			Property: property, Fact: raftiface.FactLostRename, Rare: true,
+			Property: property, Fact: raftiface.FactLostRename,
 			Reason: "after a snapshot and a power loss, the old database can return with the index of the new one",
 		})
 	}
-	for _, scenario := range []string{"programs/Members", "programs/Upgrade"} { // Both remove servers.
-		p.Known = append(p.Known, raftiface.KnownIssue{
-			Scenario: scenario, Property: "Panic", Quote: "failed to find local ID in cluster members", Rare: true,
-			Reason:  "a server that was just removed panics if a client asks for its status",
-			Address: "https://github.com/etcd-io/etcd/issues/21966",
-		})
-	}
+	p.Known = append(p.Known, raftiface.KnownIssue{
+		Property: "Panic", Quote: "failed to find local ID in cluster members",
+		Reason:  "a server that was just removed panics if a client asks for its status",
+		Address: "https://github.com/etcd-io/etcd/issues/21966",
+	})
 	return p
 }
 
@@ -36,42 +34,28 @@ func TestUpgrade(t *testing.T) {
 	suites.RunProgram(t, p)
 }
 
-// TestLostWrite passes only if raftcheck finds the bug.
+// TestLostWrite passes only if raftcheck finds https://github.com/etcd-io/etcd/issues/14370: a single server
+// answers before it has synced its log.
 func TestLostWrite(t *testing.T) {
-	p := withKnownIssues(etcd())
+	p := etcd()
 	p.Main, p.Version = p.Main+"@v3.5.4", "3.5.4"
+	p.Sizes = []int{1}
 	p.Args = func(n raftiface.Node) []string { // This version lacks a flag.
 		return slices.DeleteFunc(etcd().Args(n), func(arg string) bool { return strings.Contains(arg, "catchup") })
 	}
-	p.Known = append(p.Known, mustFail("programs/PowerLosses", raftiface.KnownIssue{
-		Reason:  "a single server answers before it has synced its log",
-		Address: "https://github.com/etcd-io/etcd/issues/14370",
-	})...)
-	suites.RunProgram(t, p)
+	suites.ExpectFailure(t, p, "programs/PowerLosses", "Linearizability", 12)
 }
 
-// TestStaleRead passes only if raftcheck finds the bug. Run it with -run TestStaleRead//Pauses -raft.seeds=100.
+// TestStaleRead passes only if raftcheck finds https://github.com/etcd-io/etcd/issues/20418: old replies to a
+// repeated request for a read index confirm a former leader.
 func TestStaleRead(t *testing.T) {
-	p := withKnownIssues(etcd())
+	p := etcd()
 	p.Main, p.Version, p.Sizes = p.Main+"@v3.6.8", "3.6.8", []int{3}
-	p.Known = append(p.Known, mustFail("programs/Pauses", raftiface.KnownIssue{
-		Reason:  "old replies to a repeated request for a read index confirm a former leader",
-		Address: "https://github.com/etcd-io/etcd/issues/20418",
-	})...)
-	suites.RunProgram(t, p)
+	suites.ExpectFailure(t, p, "programs/Pauses", "Linearizability", 100)
 }
 
 // TestSerializableReads passes only if raftcheck finds a stale read.
 func TestSerializableReads(t *testing.T) {
 	p := etcd(clientv3.WithSerializable())
-	p.Known = mustFail("programs/Partitions", raftiface.KnownIssue{Reason: "serializable reads may be stale"})
-	suites.RunProgram(t, p)
-}
-
-// mustFail declares a violation of linearizability that one scenario must show, and the others may.
-func mustFail(scenario string, issue raftiface.KnownIssue) []raftiface.KnownIssue {
-	issue.Property = "Linearizability"
-	certain, possible := issue, issue
-	certain.Scenario, possible.Rare = scenario, true
-	return []raftiface.KnownIssue{certain, possible}
+	suites.ExpectFailure(t, p, "programs/Partitions", "Linearizability", 12)
 }

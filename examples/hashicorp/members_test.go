@@ -8,8 +8,7 @@ import (
 	"github.com/raftcheck/raftcheck/suites"
 )
 
-// TestForgottenMember passes only if raftcheck finds that a removed server still counts for the quorum. Run it with
-// -run TestForgottenMember//Members.
+// TestForgottenMember passes only if raftcheck finds that a removed server still counts for the quorum.
 func TestForgottenMember(t *testing.T) {
 	if testing.Short() {
 		t.Skip("takes minutes")
@@ -20,8 +19,5 @@ func TestForgottenMember(t *testing.T) {
 		c.Leave = func(context.Context, raftiface.Node) error { return nil }
 		return c, err
 	}
-	p.Known = []raftiface.KnownIssue{
-		{Scenario: "programs/Members", Property: "Service Liveness", Reason: "Leave does nothing"},
-	}
-	suites.RunProgram(t, p)
+	suites.ExpectFailure(t, p, "programs/Members", "Service Liveness", 3)
 }

@@ -20,7 +20,7 @@ func TestServer(t *testing.T) {
 	}
 	p := server()
 	p.Known = []raftiface.KnownIssue{{
-		Scenario: "programs/Disks", Property: "Persist Before Reply", Rare: true,
+		Property: "Persist Before Reply", Quote: "duplicate requestVote from",
 		Reason:  "a vote takes two writes, and if the second one fails, the previous candidate has the new vote",
 		Address: "https://github.com/hashicorp/raft/issues/661",
 	}}

@@ -19,4 +19,3 @@ known:
   - property: Recovery
     quote: advances commit index
     reason: a follower keeps an entry in memory that it could not write, and later stores a commit index for it
-    rare: true

@@ -194,6 +194,7 @@ func (c *Cluster) Transfer(replica, to int) (accepted bool) {
 	accepted = accepted && !r.IsDown()
 	if accepted {
 		c.AllowOutage(0)
+		c.NoteTransfer(replica, to)
 	} else {
 		c.NoteRequest("it refuses")
 	}

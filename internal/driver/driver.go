@@ -15,7 +15,6 @@ import (
 	"time"
 
 	"github.com/raftcheck/raftcheck/internal/results"
-	"github.com/raftcheck/raftcheck/internal/rules"
 	"github.com/raftcheck/raftcheck/internal/scenario"
 	"github.com/raftcheck/raftcheck/internal/worker"
 	"github.com/raftcheck/raftcheck/raftiface"
@@ -50,6 +49,10 @@ type Plan struct {
 	Dir func() string
 	// Remedy, if not "", says what users can do if a run does not repeat.
 	Remedy string
+	// Suites has all suites for the implementation, including those that do not run. Known issues name their scenarios.
+	Suites []scenario.Suite
+	// Declare formats a known issue in the way that the user declares one. It is nil if the user cannot.
+	Declare func(raftiface.KnownIssue) string
 }
 
 // isWhatIf reports whether the user changes runs. Then each run has all details and files, and runs only once.
@@ -106,11 +109,8 @@ type Driver struct {
 
 // New returns a driver. The implementation is only a description, so it needs no Make.
 func New(plan Plan, impl raftiface.Implementation) (*Driver, error) {
-	for _, k := range impl.Known {
-		if rules.Property(k.Property).Claim() == "" {
-			return nil, fmt.Errorf("known issues: %s names the unknown property %q",
-				cmp.Or(k.Scenario, "one for all scenarios"), k.Property)
-		}
+	if err := checkKnown(impl.Known, plan.Suites); err != nil {
+		return nil, err
 	}
 	return &Driver{plan: plan, impl: impl, policy: newPolicy(plan.Seeds > 0)}, nil
 }
@@ -201,7 +201,7 @@ func (s *task) run(ctx context.Context, first, seeds uint64) error {
 	running, stop := context.WithCancel(ctx) // Another scenario may end the test.
 	defer stop()
 	defer context.AfterFunc(s.policy.stopped, stop)()
-	ran, hasFailedFast, quota, unseen := uint64(0), false, worker.Quota{}, s.expectedIssues()
+	ran, hasFailedFast, quota, unseen := uint64(0), false, worker.Quota{}, s.expectedIssues(first, seeds)
 	repeats := 0 // the runs in a row that failed for known causes
 	for r, err := range s.runs(running, first, seeds) {
 		if err != nil {
@@ -210,10 +210,10 @@ func (s *task) run(ctx context.Context, first, seeds uint64) error {
 		}
 		ran++
 		if r.Failure != nil {
-			isSeen := func(k raftiface.KnownIssue) bool { return r.Failure.IsKnown(k, s.Name()) }
+			isSeen := func(k raftiface.KnownIssue) bool { return r.Failure.IsKnown(k, s.Name(), r.Seed) }
 			unseen = slices.DeleteFunc(unseen, isSeen)
 		}
-		r.Test, r.Known = s.test, s.ReasonToIgnore(r.Failure)
+		r.Test, r.Known = s.test, s.ReasonToIgnore(r.Failure, r.Seed)
 		isNew := !s.plan.ResultsOnly && s.policy.add(r.Run)
 		if repeats++; isNew || !r.Failed() || s.plan.ResultsOnly || s.policy.runsAll {
 			repeats = 0
@@ -239,8 +239,7 @@ func (s *task) run(ctx context.Context, first, seeds uint64) error {
 		return fmt.Errorf("only %d of %d seeds ran", ran, seeds)
 	}
 	for _, k := range unseen {
-		s.reportProblem(fmt.Sprintf("%s did not fail as the known issue says (%s: %s). "+
-			"If only some seeds fail, set Rare; otherwise delete the known issue.", s.Name(), k.Property, k.Reason))
+		s.noteUnseen(k)
 	}
 	s.reporter.Report(results.Line{Finished: batch}, "")
 	return nil
@@ -250,13 +249,6 @@ func (s *task) run(ctx context.Context, first, seeds uint64) error {
 func (s *task) omit(seeds uint64, whole bool, reason error) {
 	omitted := &results.Omitted{Scenario: s.Name(), Seeds: seeds, Whole: whole, Reason: reason.Error()}
 	s.reporter.Report(results.Line{Omitted: omitted}, "")
-}
-
-// expectedIssues returns the known issues that a run of the scenario must show.
-func (s *task) expectedIssues() []raftiface.KnownIssue {
-	return slices.DeleteFunc(slices.Clone(s.impl.Known), func(k raftiface.KnownIssue) bool {
-		return k.Scenario != s.Name() || k.Rare || s.plan.isWhatIf() || s.plan.Each > 0
-	})
 }
 
 // Skipped returns why an implementation cannot run a scenario, or nil if it can.

@@ -83,7 +83,7 @@ func TestOnlyMuchSimplerFailuresAreRepeated(t *testing.T) {
 }
 
 var (
-	lostEntry = &rules.Failure{Property: rules.LeaderCompleteness}
+	lostEntry = &rules.Failure{Property: rules.LeaderCompleteness, Quote: "entry lost"}
 	noCommit  = &rules.Failure{Property: rules.CommitLiveness}
 )
 
@@ -123,7 +123,7 @@ func TestSeedsEndWhenTheyRepeatKnownCauses(t *testing.T) {
 	require.Equal(t, []results.Omitted{{Scenario: "s/Random", Seeds: 47, Reason: errRepeats.Error()}}, r.Omitted)
 
 	known := raftiface.Implementation{}
-	known.Known = []raftiface.KnownIssue{{Property: string(rules.LeaderCompleteness), Reason: "why"}}
+	known.Known = []raftiface.KnownIssue{{Property: string(rules.LeaderCompleteness), Quote: "lost", Reason: "why"}}
 	_, r = drive(t, newDriver(t, Plan{}, known), random, lostEntry)
 	require.Len(t, r.Runs, 51, "a known issue must not hide a new bug")
 }

@@ -85,7 +85,7 @@ func (s *task) withoutRules(ctx context.Context, seed uint64) (second *results.R
 	w.job.Options = s.options.Ignoring(rules.Rules()...)
 	exit, err := s.start(ctx, w, func(a worker.Answer) error {
 		if s.isRun(a, seed) {
-			a.Known, a.WithoutRules = s.ReasonToIgnore(a.Failure), nil
+			a.Known, a.WithoutRules = s.ReasonToIgnore(a.Failure, seed), nil
 			second = &a.Run
 		}
 		return nil

@@ -26,6 +26,7 @@ func (s *task) reportProblem(text string) {
 func (s *task) report(ctx context.Context, r run, quota worker.Quota, isNew bool) {
 	r.Report, r.Unrepeated = "", ""
 	r.Replay = s.command([]string{s.id}, r.Seed, r.Seed)
+	r.Declaration = s.declaration(r.Run)
 	r.WithoutRules = nil
 	if s.plan.WithoutRules && r.Failed() && rules.IsRule(r.Failure.Property) {
 		r.WithoutRules = s.withoutRules(ctx, r.Seed)

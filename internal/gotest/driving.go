@@ -36,7 +36,7 @@ type driving struct {
 	hasRunFile bool
 }
 
-func beginDriving(t *testing.T, test Test) *driving {
+func beginDriving(t *testing.T, test Test, suites []scenario.Suite) *driving {
 	t.Helper()
 	s := &driving{test: test, artifacts: flags.artifacts}
 	if s.artifacts == "" && isOn("test.artifacts") {
@@ -46,6 +46,8 @@ func beginDriving(t *testing.T, test Test) *driving {
 	if err == nil {
 		plan.ResultsOnly, plan.Dir = test.ResultsOnly, sync.OnceValue(s.dirForReports)
 		plan.KeepPassed = s.artifacts != "" && testing.Verbose() && !flags.isolate
+		plan.Suites = slices.Concat(suites, test.Catalog)
+		plan.Declare = driver.DeclareInGo
 		if test.adjust != nil {
 			test.adjust(&plan)
 		}

@@ -2,6 +2,7 @@ package gotest
 
 import (
 	"cmp"
+	"errors"
 	"flag"
 	"fmt"
 	"os"
@@ -14,6 +15,7 @@ import (
 	"github.com/raftcheck/raftcheck/internal/goruntime/machine/raftcheck/protocol"
 	"github.com/raftcheck/raftcheck/internal/machine"
 	"github.com/raftcheck/raftcheck/internal/programs"
+	"github.com/raftcheck/raftcheck/internal/rules"
 	"github.com/raftcheck/raftcheck/internal/scenario"
 	"github.com/raftcheck/raftcheck/internal/terminal"
 	"github.com/raftcheck/raftcheck/internal/worker"
@@ -50,6 +52,51 @@ func RunProgram(t *testing.T, p raftiface.Program, suite scenario.Suite) {
 	}
 	adjust := func(plan *driver.Plan) { plan.Date, plan.Remedy = cmp.Or(plan.Date, nextDay()), "" }
 	Test{Subject: scenario.Program(prepare(t, p)), adjust: adjust}.RunSuites(t, suite)
+}
+
+// ExpectFailure runs a scenario of a program with up to a number of seeds, and fails t unless a run violates the
+// property. Runs that fail in another way are only logged.
+func ExpectFailure(t *testing.T, p raftiface.Program, suite scenario.Suite, name, property string, seeds int) {
+	t.Helper()
+	sc, unknown := suite.Find(strings.TrimPrefix(name, suite.Name+"/"), "")
+	if err := errors.Join(p.Validate(), unknown, flags.Validate(prefix)); err != nil {
+		t.Fatal(err)
+	}
+	want := rules.Property(property)
+	if want.Class() == "" {
+		t.Fatalf("want a property as failures print it, such as %q; got %q", rules.Linearizability, want)
+	}
+
+	subject := scenario.Program(prepare(t, p))
+	if machine.IsSimulated() || worker.Assigned() != nil { // This process is on its way to another call in the test.
+		return
+	}
+	if skipped := driver.Skipped(subject.Describe(), suite.Name, sc); skipped != nil {
+		t.Fatal(skipped.Reason)
+	}
+
+	w := worker.New(t, subject, suite.Name, sc)
+	options := flags.Options
+	options.Date = cmp.Or(options.Date, nextDay())
+	for _, rule := range rules.WatchRules() { // A history can break several, and a run reports only the first.
+		if rule != want {
+			options = options.Ignoring(rule)
+		}
+	}
+
+	for i := 0; i < seeds && untilSignal.Err() == nil; i++ {
+		run := w.Execute(options, flags.seed+uint64(i), false).Run
+		if run.Failure == nil {
+			t.Log(run)
+			continue
+		}
+		t.Logf("seed %d: %s", run.Seed, terminal.Printable(run.Failure.String()))
+		if run.Failure.Property == want && !run.Failure.External {
+			return
+		}
+	}
+	t.Errorf("want a violation of %s in %s within %d seeds from %d on, but no run showed one",
+		want, w.Name(), seeds, flags.seed)
 }
 
 // prepare returns a program with its compiled parts. The driver builds them, and its workers find them. In the process

@@ -95,7 +95,9 @@ func TestWatches(t *testing.T) {
 			rules.WriteOnce: rules.WatchOrder, rules.WatchOrder: rules.WriteOnce,
 		} {
 			excused := built
-			excused.Known = []raftiface.KnownIssue{{Property: string(known), Reason: "it is allowed", Rare: true}}
+			excused.Known = []raftiface.KnownIssue{
+				{Property: string(known), Scenario: "programs/Test", Seeds: []uint64{0, 1}, Reason: "it is allowed"},
+			}
 			requireFailure(t, storeRun{bug: "twice repeats", steps: watched()}.on(t, excused), other, "")
 		}
 	})

@@ -19,6 +19,8 @@ type Test struct {
 	Required bool
 	// ResultsOnly is [driver.Plan.ResultsOnly].
 	ResultsOnly bool
+	// Catalog has further suites for the subject, which need not run. Known issues may name their scenarios.
+	Catalog []scenario.Suite
 
 	adjust func(*driver.Plan) // changes what the flags ask for; may be nil
 }
@@ -32,7 +34,7 @@ type session interface {
 }
 
 // begin returns the session for the role of this process. It ends t if the test or the flags are invalid.
-func (test Test) begin(t *testing.T) session {
+func (test Test) begin(t *testing.T, suites ...scenario.Suite) session {
 	t.Helper()
 	if err := test.Subject.Validate(); err != nil {
 		t.Fatal(err)
@@ -43,13 +45,13 @@ func (test Test) begin(t *testing.T) session {
 	if assignment := worker.Assigned(); assignment != nil {
 		return working{test.Subject, assignment}
 	}
-	return beginDriving(t, test)
+	return beginDriving(t, test, suites)
 }
 
 // RunSuites runs a whole session. Each suite is a subtest.
 func (test Test) RunSuites(t *testing.T, suites ...scenario.Suite) {
 	t.Helper()
-	s := test.begin(t)
+	s := test.begin(t, suites...)
 	defer s.End(t)
 	for _, suite := range suites {
 		t.Run(suite.Name, func(t *testing.T) { s.Run(t, suite) })
@@ -59,7 +61,7 @@ func (test Test) RunSuites(t *testing.T, suites ...scenario.Suite) {
 // Run runs a whole session with one suite. Its scenarios are subtests of t itself.
 func (test Test) Run(t *testing.T, suite scenario.Suite) {
 	t.Helper()
-	s := test.begin(t)
+	s := test.begin(t, suite)
 	defer s.End(t)
 	s.Run(t, suite)
 }

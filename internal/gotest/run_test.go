@@ -49,11 +49,16 @@ func TestChild(t *testing.T) {
 	impl.Sizes = []int{3, 5}
 	impl.Efficient, impl.WallTimeout = !*wastefulFlag, *timeoutFlag
 	impl.Known = []raftiface.KnownIssue{
-		{Scenario: "child/KnownFails", Property: "Claim", Reason: "it counts wrong", Address: "https://example.com/1"},
-		{Scenario: "child/KnownPasses", Property: "Claim", Reason: "it counted wrong once"},
-		{Scenario: "child/KnownRare", Property: "Claim", Reason: "it counts wrong at times", Rare: true},
-		{Scenario: "child/KnownOther", Property: "Claim", Quote: "two is", Reason: "it counts three wrong", Rare: true},
-		{Scenario: "child/KnownMostly", Property: "Claim", Reason: "it counts to ten only"},
+		{
+			Scenario: "child/KnownFails", Seeds: []uint64{1, 2, 3}, Property: "Claim",
+			Reason: "it counts wrong", Address: "https://example.com/1",
+		},
+		{Scenario: "child/KnownPasses", Seeds: []uint64{1}, Property: "Claim", Reason: "it counted wrong once"},
+		{Property: "Claim", Quote: "two is", Reason: "it counts three wrong"},
+		{
+			Scenario: "child/KnownMostly", Seeds: []uint64{1, 2, 3, 4, 5, 6, 7, 8, 9}, Property: "Claim",
+			Reason: "it counts to ten only",
+		},
 	}
 	named := func(name string, steps func(c *cluster.Cluster)) scenario.Scenario {
 		return scenario.Scenario{Name: name, Claim: "Two is two.", Paper: "§0", Replicas: 3, Run: steps}
@@ -72,6 +77,7 @@ func TestChild(t *testing.T) {
 	reducible.Reduce = fewerCommits(reducible)
 	if *requiredFlag {
 		lacking := scenario.Suite{Name: "lacking", Scenarios: []scenario.Scenario{needs}}
+		impl.Known = nil
 		Test{Subject: scenario.Raft(impl), Required: true}.Run(t, lacking)
 	}
 	test := Test{Subject: scenario.Raft(impl), ResultsOnly: *resultsOnlyFlag}
@@ -81,7 +87,6 @@ func TestChild(t *testing.T) {
 		needs,
 		named("KnownFails", fails),
 		named("KnownPasses", passes),
-		named("KnownRare", passes),
 		named("KnownOther", fails),
 		named("KnownMostly", func(c *cluster.Cluster) {
 			c.CheckProgress(c.Seed() < 10, "seed %d is too large", c.Seed())
@@ -258,14 +263,15 @@ func TestKnownIssues(t *testing.T) {
 	require.Contains(t, out, "two is 3")
 
 	out, passed = runTests(t, "KnownPasses")
-	require.False(t, passed)
-	require.Contains(t, out, "child/KnownPasses did not fail as the known issue says (Claim: it counted wrong once). "+
-		"If only some seeds fail, set Rare; otherwise delete the known issue.")
-	_, passed = runTests(t, "KnownRare")
 	require.True(t, passed)
+	require.Contains(t, out, "Note: child/KnownPasses did not show its known issue (Claim: it counted wrong once). "+
+		"If the bug is fixed, delete the entry.")
+
 	out, passed = runTests(t, "KnownOther", "-raft.artifacts="+t.TempDir())
 	require.False(t, passed, "another failure of the same scenario")
 	require.NotContains(t, out, "known issue")
+	require.Contains(t, out,
+		`excuse: raftiface.KnownIssue{Property: "Claim", Scenario: "child/KnownOther", Seeds: []uint64{1}, Reason: "`)
 	require.Contains(t, out, "two is 3")
 }
 

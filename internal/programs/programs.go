@@ -139,7 +139,8 @@ func run(
 		Rules: rules.Config{Groups: [][]int{all}, Clients: 1, Compacts: true, Bytes: true}, IsSupervised: true,
 		Begin: c.begin, Boot: c.boot, Monitor: c.monitor, Observe: c.observe, FindLeaders: c.findLeaders,
 		StandStill: c.standStill, Check: c.check,
-		Settle: c.settle, History: func() checker.History { return c.pool.Recorder.History() }, Explain: c.explain,
+		Settle: c.settle, History: func() checker.History { return c.pool.Recorder.History() },
+		LoggedNear: c.loggedNear, Explain: c.explain,
 	})
 	c.pool = clients.NewPool(c.Sim, clients.Habits{
 		ShortestPause: 2 * time.Millisecond, LongestPause: c.timing.Election / 8, ErrorPause: errorPause,
@@ -327,8 +328,7 @@ func (c *Programs) settle() {
 	}
 }
 
-// check implements [sim.System.Check]. Known issues may excuse some rules, so a violation of another one comes first.
-// Next is an issue that a scenario must show.
+// check implements [sim.System.Check]. A violation that a known issue excuses never hides one that counts.
 func (c *Programs) check(r *rules.Result) {
 	defer func() {
 		if v := recover(); v != nil {
@@ -337,27 +337,18 @@ func (c *Programs) check(r *rules.Result) {
 		}
 	}()
 	found := slices.DeleteFunc(checkWatches(r.History), func(v violation) bool {
+		if slices.Contains(c.config.Ignored, v.Property) {
+			return true
+		}
 		return v.Anomaly == string(checker.StaleRead) && r.Check.Verdict == checker.Illegal // Porcupine has it.
 	})
 	found = append(found, c.checkModel(r)...)
-	rank := func(f *rules.Failure) int {
-		const unknown, required, rare = 0, 1, 2
-		rank := unknown
-		for _, k := range c.program.Known {
-			if k.Property == string(f.Property) && !k.Rare {
-				return required
-			} else if k.Property == string(f.Property) {
-				rank = rare
-			}
-		}
-		return rank
-	}
 	isSafety := func(f *rules.Failure) bool { return f.Property.Class() == rules.Safety }
 	for _, v := range found {
 		before, f := r.Failure, &v.Failure
 		switch {
 		case before == nil:
-		case rank(f) < rank(before), rank(f) == 0 && isSafety(f) && !isSafety(before):
+		case !c.isExcused(v.resultIn(*r)) && (c.isExcused(r) || isSafety(f) && !isSafety(before)):
 			f.Context = append(f.Context, "the run also failed with: "+before.String())
 		default:
 			before.Context = append(before.Context, "the run also failed with: "+rules.Headline(f.Property, "", f.At))
@@ -371,6 +362,13 @@ func (c *Programs) check(r *rules.Result) {
 type violation struct {
 	rules.Failure
 	contradiction *checker.Contradiction // or nil
+}
+
+// resultIn returns the result that a run would have if it failed with the violation.
+func (v violation) resultIn(r rules.Result) *rules.Result {
+	r.Failure = &v.Failure
+	r.Check.Contradiction = v.contradiction
+	return &r
 }
 
 func violationOf(p rules.Property, c *checker.Contradiction) violation {

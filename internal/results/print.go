@@ -84,6 +84,9 @@ func writeCauses(w io.Writer, groups []Group) {
 			for _, line := range facts[:min(len(facts), briefLines)] {
 				fmt.Fprintf(w, "     %s\n", line)
 			}
+			if run.Declaration != "" {
+				fmt.Fprintf(w, "   excuse: %s\n", run.Declaration)
+			}
 			continue
 		}
 		fmt.Fprintf(w, "%s: %s\n", title, g.Claim)
@@ -96,7 +99,7 @@ func writeCauses(w io.Writer, groups []Group) {
 		}
 		for _, line := range [][2]string{
 			{"size:", g.Size}, {"risk:", riskOf(run)}, {"report:", report}, {"replay:", run.Replay},
-			{"again:", run.Unrepeated},
+			{"again:", run.Unrepeated}, {"excuse:", run.Declaration},
 		} {
 			if line[1] != "" {
 				fmt.Fprintf(w, "   %-7s %s\n", line[0], strings.ReplaceAll(line[1], "\n", "\n       "))

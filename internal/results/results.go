@@ -116,6 +116,8 @@ type Run struct {
 	Failure *rules.Failure `json:"failure,omitempty"`
 	// Known is the reason why the failure does not count. It is empty if the failure counts.
 	Known string `json:"known,omitempty"`
+	// Declaration is a known issue that would excuse the failure, in the user's syntax. It is empty if none can.
+	Declaration string `json:"declaration,omitempty"`
 	// WithoutRules is the same run with all message rules off. It shows what else the implementation does after it has
 	// broken a rule. Only such runs have it, and only if they are graded.
 	WithoutRules *Run `json:"without_rules,omitempty"`

@@ -3,6 +3,7 @@ package rules
 import (
 	"time"
 
+	"github.com/raftcheck/raftcheck/labrpc/trace"
 	"github.com/raftcheck/raftcheck/raftiface"
 )
 
@@ -10,6 +11,12 @@ import (
 type activity struct {
 	elections [2]election // the last one that it started, and the one before
 	preVotes  bool        // it has sent a request that is not in Figure 2
+	// requestedAt is when it last sent a message that is not the reply to a call.
+	requestedAt time.Duration
+	// longestLog is the highest index at which it may ever have stored an entry. Snapshots do not count.
+	longestLog int
+	// unanswered is the last index of the latest entries that it has received, or 0 once it has answered them.
+	unanswered int
 
 	leadership leadership
 	led        int          // the latest term in which it sent a message as leader since its start
@@ -51,6 +58,8 @@ type rejection struct {
 	entries, snapshots, last, same, snapshot int
 	prev                                     raftiface.EntryID
 	filled                                   bool
+	// installed is the index of the last snapshot that the follower has accepted meanwhile, or 0.
+	installed int
 	// laterTerm is the term of the last rejection if the request had an earlier one, otherwise 0.
 	laterTerm int
 	reply     string // see [trace.Message.Content]
@@ -91,6 +100,27 @@ func (m *model) count(s sent) {
 		}
 	case raftiface.MessageAppendEntriesReply:
 		m.countReply(s)
+	case raftiface.MessageInstallSnapshotReply:
+		if s.request != nil && s.Term <= s.request.Term {
+			sender.pairs[s.to].rejected.installed = s.request.Last.Index
+		}
+	}
+}
+
+// followLog updates longestLog. A follower may store entries and crash before it acknowledges them, so the entries of
+// a request count unless the follower rejects them.
+func (m *model) followLog(e trace.Event) {
+	r := m.replicas[e.From]
+	switch {
+	case e.Kind == trace.Accepted:
+		r.longestLog = max(r.longestLog, e.Index)
+	case e.Kind == trace.Halted:
+		r.longestLog = max(r.longestLog, r.unanswered)
+	case e.Message == nil || e.Message.Raft == nil:
+	case e.Kind == trace.Delivered && len(e.Message.Raft.Entries) > 0:
+		m.replicas[e.To].unanswered = lastOf(e.Message.Raft).Index
+	case e.Kind == trace.Sent && len(e.Message.Raft.Entries) > 0:
+		r.longestLog = max(r.longestLog, lastOf(e.Message.Raft).Index)
 	}
 }
 
@@ -101,8 +131,15 @@ func (m *model) countReply(s sent) {
 		request = &raftiface.Message{Term: s.Term}
 	}
 	last := request.Prev.Index + len(request.Entries)
+	follower := m.replicas[s.from]
+	if last == follower.unanswered {
+		follower.unanswered = 0
+	}
+	if s.Yes && len(request.Entries) > 0 {
+		follower.longestLog = max(follower.longestLog, last)
+	}
 	if s.Yes {
-		m.replicas[s.from].showCommit(s.event.At, min(last, request.Commit))
+		follower.showCommit(s.event.At, min(last, request.Commit))
 	}
 	if request.Term < m.replicas[s.to].led {
 		return

@@ -162,12 +162,16 @@ func (c *Checker) Check(e trace.Event) *InvalidMessage {
 		return nil
 	}
 	m := c.models[e.From]
+	m.followLog(e)
 	if e.Kind != trace.Sent {
 		m.update(e)
 		return nil
 	}
 	sender := m.replicas[e.From]
 	sender.pairs[e.To].ignored = 0 // any message is an answer
+	if e.Message.Request == nil {
+		sender.requestedAt = e.At
+	}
 	if m.knows(e) && !c.reading.doubts(e.Message) {
 		s := m.read(e)
 		m.readConfigurations(s)

@@ -19,6 +19,9 @@
 //
 // features.go holds a Raft to the features that it declares, and costs.go an efficient Raft to some bounds.
 //
+// known.go matches a failure with known issues. facts.go lists the mechanisms that such an issue can name as its
+// evidence, and electionfacts.go, logfacts.go and their siblings detect them.
+//
 // # What the rules for messages assume
 //
 // A replica sends a message when it leaves the replica. The messages of the instant of a

@@ -3,7 +3,6 @@ package rules
 import (
 	"cmp"
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -46,7 +45,9 @@ type Failure struct {
 	Places []string `json:",omitempty"`
 	// Quote has words of the implementation: the value of a panic, an error, or the last line before an exit.
 	Quote string `json:",omitempty"`
-	// Kinds has the kinds of those Causes that a known issue can name.
+	// Logged has the lines that the replicas involved logged near the failure, as far as a known issue quotes them.
+	Logged []string `json:",omitempty"`
+	// Kinds has the mechanisms that the trace shows at the failure. A known issue can name one as its evidence.
 	Kinds []raftiface.FactKind `json:",omitempty"`
 	// AnyOrder means that the Causes hold in any order of goroutines. A delay has only changed the timing then.
 	AnyOrder bool `json:",omitempty"`
@@ -104,18 +105,6 @@ func (f Failure) Reasons() []string {
 		return slices.Concat(f.Causes, f.Needs.DescribeDelay(), f.Needs.DescribeFaults())
 	}
 	return slices.Concat(f.Needs.DescribeDelay(), f.Causes, f.Needs.DescribeFaults())
-}
-
-// IsKnown reports whether the failure is an instance of a valid known issue. The scenario has its full name.
-func (f Failure) IsKnown(k raftiface.KnownIssue, scenario string) bool {
-	switch {
-	case k.Scenario != "" && k.Scenario != scenario, k.Property != string(f.Property):
-		return false
-	case k.Fact != "" && !slices.Contains(f.Kinds, k.Fact):
-		return false
-	}
-	quote := regexp.MustCompile(k.Quote) // an empty one matches everything
-	return quote.MatchString(f.Quote) || len(f.Places) > 0 && quote.MatchString(f.Places[0])
 }
 
 // String returns the failure as a few lines of text.

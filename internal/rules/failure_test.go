@@ -25,28 +25,6 @@ func TestFactsHaveAFixedOrder(t *testing.T) {
 }
 
 func TestEachKindIsListedOnce(t *testing.T) {
-	e := Explanation{Kinds: []raftiface.FactKind{raftiface.FactRequestsNoVotes}}
+	e := Explanation{Kinds: []raftiface.FactKind{raftiface.FactLostRename}}
 	require.Equal(t, e.Kinds, Failure{}.Explained(e, e).Kinds)
-}
-
-func TestIsKnown(t *testing.T) {
-	f := Failure{
-		Property: NoPanic, What: []string{"a sentence"}, Quote: "term 7",
-		Places: []string{"a/raft.tick (raft.go:1)", "a/adapter.run (run.go:1)"},
-		Kinds:  []raftiface.FactKind{raftiface.FactRequestsNoVotes},
-	}
-	for k, want := range map[raftiface.KnownIssue]bool{
-		{Property: "Panic"}:                                       true,
-		{Property: "Claim"}:                                       false,
-		{Property: "Panic", Scenario: "a/B"}:                      true,
-		{Property: "Panic", Scenario: "a/C"}:                      false,
-		{Property: "Panic", Fact: raftiface.FactRequestsNoVotes}:  true,
-		{Property: "Panic", Fact: raftiface.FactIgnoresOlderTerm}: false,
-		{Property: "Panic", Quote: `^term \d+$`}:                  true,
-		{Property: "Panic", Quote: `a/raft\.`}:                    true,
-		{Property: "Panic", Quote: `a/adapter\.`}:                 false,
-		{Property: "Panic", Quote: "a sentence"}:                  false,
-	} {
-		require.Equal(t, want, f.IsKnown(k, "a/B"), "%+v", k)
-	}
 }

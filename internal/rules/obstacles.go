@@ -195,6 +195,7 @@ func (o *obstacles) findRejected() {
 				o.addBlame(o.memories[leader].blameNextIndex(by))
 			}
 			r := o.replicas[by].pairs[leader].rejected
+			o.markRejections(by, r)
 			heartbeats := !r.filled && 0 < r.last && r.last <= o.applied(by) // some Rafts reject every heartbeat
 			if heartbeats || r.entries < manyRejected && r.snapshots < manyIgnored {
 				continue
@@ -218,10 +219,6 @@ func (o *obstacles) addRejections(leader, follower int, r rejection) {
 	if r.snapshots > 0 {
 		fact += fmt.Sprintf(". The leader has sent %d snapshots meanwhile, the last one up to index %d",
 			r.snapshots, r.snapshot)
-		o.mark(raftiface.FactRejectsAfterSnapshot)
-	}
-	if r.prev.Index == 0 {
-		o.mark(raftiface.FactRejectsFirstEntry)
 	}
 	request := "the last request follows " + nameOf(r.prev)
 	if r.same >= manyRejected {
@@ -310,6 +307,7 @@ func (o *obstacles) findElections() {
 	if !readable || o.votesUnread || slices.ContainsFunc(o.current.Members(), o.leads) {
 		return
 	}
+	o.markMembers()
 	for i := range o.Connected {
 		for j := range i {
 			a, b := o.replicas[i].elections, o.replicas[j].elections
@@ -356,10 +354,6 @@ func (o *obstacles) findElection(voter int) {
 				fact += ". It won that election, and has stepped down since"
 			}
 		}
-		o.mark(raftiface.FactRequestsNoVotes)
-		if isOutdated {
-			o.mark(raftiface.FactWaitsInOldConfiguration)
-		}
 	} else {
 		granted, refused := slices.Sorted(slices.Values(r.votesFor[e.term])), slices.Sorted(slices.Values(e.refused))
 		fact = fmt.Sprintf("replica %d last started an election at %.6fs, in term %d: votes from %v, rejected by %v",
@@ -367,7 +361,7 @@ func (o *obstacles) findElection(voter int) {
 		fact += o.describeResult(voter, e)
 		if former := slices.DeleteFunc(refused, o.current.Votes); len(former) > 0 {
 			fact += fmt.Sprintf("; %v are not voters anymore", former)
-			if isOutdated {
+			if isOutdated && !o.withheldVote(voter) {
 				o.mark(raftiface.FactAsksFormerVoters)
 			}
 		}

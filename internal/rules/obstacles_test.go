@@ -211,6 +211,7 @@ func TestKindsOfObstacles(t *testing.T) {
 		two := raftiface.AllVoters(2)
 		l.checker.Check(trace.Event{Kind: trace.Configured, From: 2, Index: 1, Members: &two})
 	}
+	afterSnapshot := rejection{prev: Entry{Index: 3}, filled: true, snapshots: 1, installed: 3}
 	type kinds = []raftiface.FactKind
 	for name, c := range map[string]struct {
 		arrange func(messageLog)
@@ -220,20 +221,31 @@ func TestKindsOfObstacles(t *testing.T) {
 			l.checker.checkNow(trace.Event{Kind: trace.Shown, From: 1, Term: 6})
 			l.replicas[1].pairs[0].ignored = manyIgnored
 		}, kinds{raftiface.FactIgnoresOlderTerm}},
-		"rejections": {func(l messageLog) { reject(l, rejection{prev: Entry{Index: 3}}) }, nil},
-		"rejections and snapshots": {
-			func(l messageLog) { reject(l, rejection{prev: Entry{Index: 3}, snapshots: 1}) },
-			kinds{raftiface.FactRejectsAfterSnapshot},
-		},
-		"rejections of the first entry": {
-			func(l messageLog) { reject(l, rejection{}) }, kinds{raftiface.FactRejectsFirstEntry},
-		},
-		"recent elections": {func(l messageLog) { elect(l, now, 2) }, nil},
-		"old elections":    {func(l messageLog) { elect(l, 0) }, kinds{raftiface.FactRequestsNoVotes}},
-		"old elections and an old configuration": {
-			func(l messageLog) { elect(l, 0); removeThird(l) },
-			kinds{raftiface.FactRequestsNoVotes, raftiface.FactWaitsInOldConfiguration},
-		},
+		"rejections":               {func(l messageLog) { reject(l, rejection{prev: Entry{Index: 3}}) }, nil},
+		"rejections and snapshots": {func(l messageLog) { reject(l, afterSnapshot) }, nil},
+		"rejections and snapshots with a longer log": {func(l messageLog) {
+			reject(l, afterSnapshot)
+			l.replicas[1].longestLog = 4
+		}, kinds{raftiface.FactRejectsAfterSnapshot}},
+		"rejections of the first entry": {func(l messageLog) { reject(l, rejection{filled: true}) }, nil},
+		"rejections of the first entry after a compaction": {func(l messageLog) {
+			reject(l, rejection{filled: true})
+			l.replicas[1].compacted = 4
+		}, kinds{raftiface.FactRejectsFirstEntry}},
+		"recent elections":                       {func(l messageLog) { elect(l, now, 2) }, nil},
+		"old elections":                          {func(l messageLog) { elect(l, 0) }, nil},
+		"old elections and an old configuration": {func(l messageLog) { elect(l, 0); removeThird(l) }, nil},
+		"the last leader is removed, and has the longest log": {func(l messageLog) {
+			elect(l, 0)
+			removeThird(l)
+			l.checker.models[0].leaders[4] = &leader{replica: 2}
+			l.replicas[2].longestLog = 2
+			l.replicas[0].requestedAt = now
+		}, kinds{raftiface.FactWaitsInOldConfiguration}},
+		"a voter has accepted its own removal": {func(l messageLog) {
+			elect(l, 0)
+			l.checker.Check(trace.Event{Kind: trace.Asked, From: 0, Members: new(raftiface.AllVoters(3).Without(0))})
+		}, kinds{raftiface.FactUncommittedRemoval}},
 		"a voter rejects": {func(l messageLog) { elect(l, now, 1); removeThird(l) }, nil},
 		"a former voter rejects": {
 			func(l messageLog) { elect(l, now, 2); removeThird(l) }, kinds{raftiface.FactAsksFormerVoters},

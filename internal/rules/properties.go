@@ -72,6 +72,11 @@ const (
 	LoggedWrites      = Property(checker.LoggedWrites)
 )
 
+// WatchRules returns the properties of watches. A program need not guarantee them all.
+func WatchRules() []Property {
+	return []Property{WatchStart, WatchOrder, WatchCompleteness, WatchAgreement, WriteOnce, LoggedWrites}
+}
+
 // Properties that scenarios, clients and the simulator check.
 const (
 	Linearizability Property = "Linearizability"

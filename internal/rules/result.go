@@ -34,6 +34,8 @@ type Result struct {
 	Injected []Fault
 	// Delays has the waits of goroutines before they locked a mutex.
 	Delays []Delay
+	// Transfers has the leadership transfers that replicas have accepted, in order.
+	Transfers []Transfer
 	// Virtual is how long the scenario took in virtual time.
 	Virtual time.Duration
 	// Trace has the events of the run.

@@ -5,6 +5,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"github.com/raftcheck/raftcheck/internal/rules"
 	"github.com/raftcheck/raftcheck/labrpc"
 	"github.com/raftcheck/raftcheck/labrpc/trace"
 	"github.com/raftcheck/raftcheck/raftiface"
@@ -17,8 +18,9 @@ type evidence struct {
 	blocked    atomic.Int64           // how often a link was cut or began to hold messages
 	installed  atomic.Bool            // a replica has received a snapshot, or may have
 
-	mu       sync.Mutex
-	promises map[string]int // how often each was checked
+	mu        sync.Mutex
+	promises  map[string]int // how often each was checked
+	transfers []rules.Transfer
 }
 
 // skipSteps is the value of panics that end the steps of a scenario without a failure.
@@ -96,3 +98,12 @@ func (s *Sim) recordNetwork(e trace.Event) {
 
 // FaultsInEffect returns how many faults have taken effect so far.
 func (s *Sim) FaultsInEffect() int { return int(s.evidence.faults.Load()) }
+
+// NoteTransfer records that a replica has accepted to transfer its leadership.
+func (s *Sim) NoteTransfer(from, to int) {
+	transfer := rules.Transfer{At: s.Now(), From: from, To: to}
+
+	s.evidence.mu.Lock()
+	defer s.evidence.mu.Unlock()
+	s.evidence.transfers = append(s.evidence.transfers, transfer)
+}

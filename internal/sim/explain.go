@@ -8,17 +8,17 @@ import (
 	"github.com/raftcheck/raftcheck/internal/rules"
 )
 
-// explain returns the failure of a run that has ended, with its causes and its context. Each explainer changes nothing,
+// Explain returns the failure of a run that has ended, with its causes and its context. Each explainer changes nothing,
 // and sees the failure as the check reported it.
 //
 // Causes and context appear in the order of this list, and summaries show only the first three facts of a failure. So
 // an explainer that finds the bug comes before one that finds its consequences.
-func (s *Sim) explain(r *rules.Result) *rules.Failure {
+func (s *Sim) Explain(r *rules.Result) *rules.Failure {
 	var bug, cause, context rules.Explanation
 	if s.system.Explain != nil {
 		bug, cause, context = s.system.Explain(r)
 	}
-	return r.Failure.Explained(
+	f := r.Failure.Explained(
 		s.explainErasedSnapshot(),
 		r.ExplainEmptySnapshot(),
 		s.explainTornSave(r),
@@ -38,7 +38,20 @@ func (s *Sim) explain(r *rules.Result) *rules.Failure {
 		cause,
 		r.ExplainLeaders(),
 		context,
+		r.ExplainMechanisms(),
 	)
+	if known := s.config.Implementation.Known; len(known) > 0 {
+		f.Logged = f.Quoted(known, s.loggedNear(r))
+	}
+	return f
+}
+
+// loggedNear returns the lines near a failure that a known issue may quote.
+func (s *Sim) loggedNear(r *rules.Result) []string {
+	if s.system.LoggedNear != nil {
+		return s.system.LoggedNear(r)
+	}
+	return r.LoggedBefore(2*s.ElectionTimeout(), r.Involved())
 }
 
 // A scene has what is gone after the run, because all replicas are killed then.

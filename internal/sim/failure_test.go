@@ -45,8 +45,8 @@ func TestTheHolderOfAMutexIsBlamed(t *testing.T) {
 	} {
 		s := &Sim{}
 		s.failures.scene.Store(&scene{failure: &f, locks: locks})
-		require.Equal(t, []string{want}, s.explain(&rules.Result{Failure: &f}).Places)
-		require.Empty(t, s.explain(&rules.Result{Failure: &rules.Failure{}}).Causes, "the scene of another failure")
+		require.Equal(t, []string{want}, s.Explain(&rules.Result{Failure: &f}).Places)
+		require.Empty(t, s.Explain(&rules.Result{Failure: &rules.Failure{}}).Causes, "the scene of another failure")
 	}
 }
 
@@ -66,7 +66,7 @@ func TestExactLocksAreNamedFirst(t *testing.T) {
 			s.observer.Begin(func() time.Duration { return 0 })
 			f := rules.Failure{Property: p, What: []string{"what"}, Context: []string{"context"}}
 			s.submit(f, rules.Explanation{Causes: []string{"obstacle"}})
-			return s.explain(s.observer.End(nil))
+			return s.Explain(s.observer.End(nil))
 		}
 		facts := strings.Join(explained(rules.CatchUpLiveness).Facts(), "|")
 		require.Regexp(t, `^what\|a mutex is held since Lock in [^|]*\|obstacle\|context$`, facts)

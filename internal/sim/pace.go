@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/raftcheck/raftcheck/labrpc/trace"
-	"github.com/raftcheck/raftcheck/raftiface"
 )
 
 // A cluster that does not recover violates liveness. A cluster that recovers late, or stays slow, is correct: Raft does
@@ -95,7 +94,7 @@ func (s *Sim) TimeRecovery(goal string, absent []int, allowed time.Duration, wai
 	if first := s.FirstWait(); first > 0 {
 		facts = append(facts, fmt.Sprintf("the new cluster sent its first message after %v", rounded(first)))
 	}
-	s.WarnSlow(facts, raftiface.FactStandsStill)
+	s.WarnSlow(facts)
 }
 
 // ProbeSpeed times writes while only a quorum of the voters is present. The suspect belongs to it. remove takes the

@@ -40,6 +40,7 @@ func (s *Sim) result(outcome bubble.Outcome) *rules.Result {
 	r.FaultsInEffect = s.FaultsInEffect()
 	s.evidence.mu.Lock()
 	r.Promises = maps.Clone(s.evidence.promises)
+	r.Transfers = slices.Clone(s.evidence.transfers)
 	s.evidence.mu.Unlock()
 	if why := s.evidence.notReached.Load(); why != nil {
 		r.NotReached = *why

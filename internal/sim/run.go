@@ -39,7 +39,7 @@ func (s *Sim) Run(t *testing.T, scenario func()) *rules.Result {
 	}
 	r.Failure = cmp.Or(r.Failure, s.observer.Warning())
 	if r.Failure != nil {
-		r.Failure = s.explain(r)
+		r.Failure = s.Explain(r)
 	}
 	s.checkChanges(r)
 	return r

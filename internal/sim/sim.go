@@ -83,6 +83,9 @@ type System struct {
 	Check func(*rules.Result)
 	// AddConditions adds what the system knows to the input of [Sim.Obstacles].
 	AddConditions func(*rules.Conditions)
+	// LoggedNear returns the lines near a failure that a known issue may quote. If it is nil, these are the lines that
+	// the replicas involved logged within the last two election timeouts.
+	LoggedNear func(*rules.Result) []string
 	// Explain returns what the system knows about the failure of a run that has ended. The report has a bug before the
 	// causes that the events show, a cause after them, and the context at its end.
 	Explain func(*rules.Result) (bug, cause, context rules.Explanation)

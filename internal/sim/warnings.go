@@ -4,7 +4,6 @@ import (
 	"fmt"
 
 	"github.com/raftcheck/raftcheck/internal/rules"
-	"github.com/raftcheck/raftcheck/raftiface"
 )
 
 // A performance warning is a finding of class [rules.Cost]. It never ends a run, because it would hide the violations
@@ -19,8 +18,8 @@ func (s *Sim) CheckCost(what string, got, most int) {
 }
 
 // WarnSlow records a warning of [rules.RecoveryTime].
-func (s *Sim) WarnSlow(facts []string, kinds ...raftiface.FactKind) {
-	s.warn(s.explainSizes(rules.Failure{Property: rules.RecoveryTime, At: s.Now(), What: facts, Kinds: kinds}))
+func (s *Sim) WarnSlow(facts []string) {
+	s.warn(s.explainSizes(rules.Failure{Property: rules.RecoveryTime, At: s.Now(), What: facts}))
 }
 
 func (s *Sim) warn(f rules.Failure) { s.observer.Warn(s.excuse(f)) }

@@ -76,7 +76,7 @@ func (s *search) rerun(later uint64, without sim.Omissions) (e Execution, fails 
 	e = w.Execute(s.options, s.failed.Run.Seed+later, false)
 	s.runs, s.events = s.runs-1, s.events-e.Run.Events
 	s.hasHung, s.isOver = e.Result.Abandoned, e.Result.Abandoned || e.Run.Messages > without.Messages
-	return e, w.isSameFailure(s.failed.Run.Failure, e.Run.Failure)
+	return e, w.isSameFailure(s.failed.Run, e.Run.Failure)
 }
 
 func (s *search) fails(later uint64, without sim.Omissions) bool {

@@ -27,7 +27,7 @@ type Options struct {
 // Define defines a flag for each option. Its name begins with prefix, and its default is the present value.
 func (o *Options) Define(flags *flag.FlagSet, prefix string) {
 	flags.StringVar(&o.Ignore, prefix+"ignore", o.Ignore,
-		"`RULES` for messages that are not checked, separated by commas, such as \"One Vote\"")
+		"`RULES` for messages or watches that are not checked, separated by commas, such as \"One Vote\"")
 	flags.StringVar(&o.Change, prefix+"change", o.Change,
 		"`CHANGES` to the run of one seed, such as \"0.9s: crash 1; 1.002775s: lose 1->2\"")
 	flags.StringVar(&o.Schedule, prefix+"schedule", o.Schedule,
@@ -62,7 +62,7 @@ func (o Options) Args(prefix string) (args []string) {
 // Validate returns an error that names the flag if an option is invalid.
 func (o Options) Validate(prefix string) error {
 	for _, p := range o.Ignored() {
-		if !rules.IsRule(p) {
+		if !rules.IsRule(p) && !slices.Contains(rules.WatchRules(), p) {
 			return fmt.Errorf("-%signore: want message rules such as %q, got %q", prefix, rules.OneVote, p)
 		}
 	}

@@ -57,13 +57,13 @@ func (c Case) Result(seed uint64, replicas int, f *rules.Failure) results.Run {
 	}
 }
 
-// ReasonToIgnore returns why a failure does not count, "" if it does.
-func (c Case) ReasonToIgnore(f *rules.Failure) string {
+// ReasonToIgnore returns why the failure of a seed does not count, "" if it does.
+func (c Case) ReasonToIgnore(f *rules.Failure, seed uint64) string {
 	if f == nil {
 		return ""
 	}
 	for _, k := range c.Implementation.Known {
-		if f.IsKnown(k, c.Name()) {
+		if f.IsKnown(k, c.Name(), seed) {
 			return strings.TrimSpace("known issue: " + k.Reason + " " + k.Address)
 		}
 	}
@@ -75,10 +75,11 @@ func (c Case) ReasonToIgnore(f *rules.Failure) string {
 
 // isSameFailure reports whether another run, which may have passed, fails in the same way as a failed one. A known
 // issue is not the same as a failure that counts.
-func (c Case) isSameFailure(failed, other *rules.Failure) bool {
+func (c Case) isSameFailure(run results.Run, other *rules.Failure) bool {
+	failed := run.Failure
 	return other != nil && other.Property == failed.Property &&
 		results.SignatureOf(other, c.Scenario.Name) == results.SignatureOf(failed, c.Scenario.Name) &&
-		c.ReasonToIgnore(other) == c.ReasonToIgnore(failed)
+		c.ReasonToIgnore(other, run.Seed) == c.ReasonToIgnore(failed, run.Seed)
 }
 
 // A Worker runs a case. Its subject has the code of the implementation.
@@ -132,7 +133,8 @@ var collectLess = sync.OnceFunc(func() {
 // first runs a seed for the first time.
 func (w Worker) first(job Job, seed uint64, quota Quota) Answer {
 	e := w.Execute(job.Options, seed, job.Contents)
-	if f := e.Run.Failure; f == nil && job.Passed || f != nil && quota.Take(w.ReasonToIgnore(f), e.Run.Signature) {
+	f := e.Run.Failure
+	if f == nil && job.Passed || f != nil && quota.Take(w.ReasonToIgnore(f, seed), e.Run.Signature) {
 		return e.Answer()
 	}
 	return Answer{Run: e.Run}
@@ -144,7 +146,7 @@ func (w Worker) repeat(job Job, seed uint64, yield func(Answer) bool) {
 	w.searchFor = job.SearchFor
 	e := w.Execute(job.Options, seed, true)
 	a := e.Answer()
-	counts := a.Failure != nil && w.ReasonToIgnore(a.Failure) == ""
+	counts := a.Failure != nil && w.ReasonToIgnore(a.Failure, seed) == ""
 	a.Last = !counts || job.Explain == "" || job.Explain != a.Trace
 	if !yield(a) || a.Last {
 		return
@@ -173,7 +175,7 @@ func (w Worker) reduce(o Options, e Execution) *Smaller {
 		Spent:   func() bool { return time.Since(began) > cmp.Or(w.searchFor, shrinkFor) },
 		Fails: func(candidate scenario.Scenario) *rules.Result {
 			if w.Implementation.Supports(candidate.Size()) {
-				if r := execute(candidate, false).Result; w.isSameFailure(e.Run.Failure, r.Failure) {
+				if r := execute(candidate, false).Result; w.isSameFailure(e.Run, r.Failure) {
 					return r
 				}
 			}
@@ -181,7 +183,7 @@ func (w Worker) reduce(o Options, e Execution) *Smaller {
 		},
 	})
 	smaller := &Smaller{Summary: found.Summary, Scenario: found.Scenario.Name}
-	if again := execute(found.Scenario, true); w.isSameFailure(e.Run.Failure, again.Run.Failure) {
+	if again := execute(found.Scenario, true); w.isSameFailure(e.Run, again.Run.Failure) {
 		w.Scenario = found.Scenario
 		again.Run.Failure.Needs = w.needsOf(o, again)
 		a := again.Answer()

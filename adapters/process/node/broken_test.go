@@ -147,9 +147,9 @@ var faults = map[string]fault{
 		"", "declare JointConsensus false and Learners true, but not Membership"},
 	"no name": {node.Hello, instead(`{"protocol":1,"name":"","version":"v"}`), "",
 		"Implementation.Name is empty"},
-	"known failure without a scenario": {node.Hello,
+	"known failure without evidence": {node.Hello,
 		instead(`{"protocol":1,"name":"n","version":"v","known":[{"property":"Claim","reason":"r"}]}`), "",
-		"Known[0] names no scenario, so it must be Rare"},
+		"Known[0] would excuse every bug"},
 	"no heartbeat": {node.Hello, instead(`{"protocol":1,"name":"n","version":"v","timing":{"heartbeat":0}}`),
 		"", "timing.heartbeat: expected an integer of at least 1, got 0"},
 }

@@ -77,7 +77,7 @@ type helloJSON struct {
 		Quote    string             `json:"quote,omitempty"`
 		Reason   *string            `json:"reason"`
 		Address  string             `json:"address,omitempty"`
-		Rare     bool               `json:"rare,omitempty"`
+		Seeds    []natural          `json:"seeds,omitempty"`
 	} `json:"known,omitempty"`
 	Resets bool `json:"resets,omitempty"`
 }
@@ -101,9 +101,13 @@ func DecodeHello(line []byte) (impl raftiface.Implementation, resets bool, err e
 		impl.Sizes = append(impl.Sizes, int(size))
 	}
 	for _, k := range j.Known {
+		var seeds []uint64
+		for _, seed := range k.Seeds {
+			seeds = append(seeds, uint64(seed))
+		}
 		impl.Known = append(impl.Known, raftiface.KnownIssue{
 			Scenario: string(k.Scenario), Property: *k.Property, Fact: k.Fact, Quote: k.Quote,
-			Reason: *k.Reason, Address: k.Address, Rare: k.Rare,
+			Reason: *k.Reason, Address: k.Address, Seeds: seeds,
 		})
 	}
 	impl.Features, err = featuresNamed(j.Features)

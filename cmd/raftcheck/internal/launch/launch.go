@@ -15,11 +15,13 @@ import (
 	"sync"
 	"time"
 
+	"github.com/raftcheck/raftcheck/internal/catalog"
 	"github.com/raftcheck/raftcheck/internal/cli"
 	"github.com/raftcheck/raftcheck/internal/driver"
 	"github.com/raftcheck/raftcheck/internal/process"
 	"github.com/raftcheck/raftcheck/internal/report"
 	"github.com/raftcheck/raftcheck/internal/results"
+	"github.com/raftcheck/raftcheck/internal/scenario"
 	"github.com/raftcheck/raftcheck/internal/terminal"
 	"github.com/raftcheck/raftcheck/raftiface"
 )
@@ -43,6 +45,8 @@ type Target struct {
 
 	// Graded makes the result of each scenario independent of other scenarios, and of the number of processors.
 	Graded bool
+	// Declare is [driver.Plan.Declare].
+	Declare func(raftiface.KnownIssue) string
 
 	// Self has the words that start raftcheck in replay commands. nil means a command for its version.
 	Self []string
@@ -171,6 +175,11 @@ func (e *execution) tasks(each time.Duration) (all []task, err error) {
 	}
 	if e.target.Verbose || e.target.Graded { // The seeds that share a worker must not depend on the processors.
 		plan.Processes = 1
+	}
+	plan.Declare = e.target.Declare
+	plan.Suites = catalog.Rafts()
+	if f.Program != nil {
+		plan.Suites = []scenario.Suite{*f.Program}
 	}
 	raft, err := driver.New(plan, e.target.Raft)
 	if err != nil {

@@ -23,6 +23,7 @@ import (
 	"github.com/raftcheck/raftcheck/cmd/raftcheck/internal/launch"
 	"github.com/raftcheck/raftcheck/internal/catalog"
 	"github.com/raftcheck/raftcheck/internal/cli"
+	"github.com/raftcheck/raftcheck/internal/driver"
 	"github.com/raftcheck/raftcheck/internal/machine"
 	"github.com/raftcheck/raftcheck/internal/machine/supervisor"
 	"github.com/raftcheck/raftcheck/internal/programs"
@@ -83,7 +84,8 @@ func test(ctx context.Context, args []string, stdout io.Writer) (exit int, err e
 		return cli.NotChecked, err
 	}
 	return f.Execute(ctx, launch.Target{
-		Tested: strings.TrimSpace(setup.Name + " " + setup.Version), Raft: setup.Implementation(),
+		Declare: driver.DeclareInYAML,
+		Tested:  strings.TrimSpace(setup.Name + " " + setup.Version), Raft: setup.Implementation(),
 		Worker: func(string) []string { return []string{setup.Binaries.Client, "program", name} },
 		Self:   self(setup.Binaries.Client), Subcommand: []string{"program"}, Last: []string{name},
 		Notes: func(*results.Results) []string { return nil },

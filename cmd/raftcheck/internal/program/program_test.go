@@ -4,6 +4,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -62,6 +63,23 @@ func TestUserWithoutGo(t *testing.T) {
 	t.Run("a wrong command has its output and a replay line", func(t *testing.T) {
 		output := run(t, cli.Failed, strings.Replace(right, "store.py", "stor.py", 1), noFaults)
 		require.Regexp(t, `(?s)can't open file.*stor.py.*replay: raftcheck program -run=programs/NoFaults`, output)
+	})
+	t.Run("the printed known issue excuses the failure in another scenario", func(t *testing.T) {
+		wrong := strings.Replace(right, "store.py", "stor.py", 1)
+		entry := regexp.MustCompile(`excuse: (.*)`).FindStringSubmatch(run(t, cli.Failed, wrong, noFaults))
+		require.NotNil(t, entry)
+
+		output := run(t, cli.NotChecked, wrong+"known:\n"+entry[1], "raftcheck program -run Restarts -seed 2 my.yaml")
+		require.Contains(t, output, "known issue: describe the bug here")
+	})
+	t.Run("a known issue is checked although its scenario does not run", func(t *testing.T) {
+		for entry, want := range map[string]string{
+			"scenario: Disks, property: Recovery": `scenario "Disks"; want a full name such as "programs/Disks"`,
+			"property: Not Simulated":             "cannot be excused",
+		} {
+			file := right + "known: [{quote: disk full, reason: why, " + entry + "}]"
+			require.Contains(t, run(t, cli.NotChecked, file, noFaults), want)
+		}
 	})
 	t.Run("a wrong client has no verdict", func(t *testing.T) {
 		for command, want := range map[string]string{

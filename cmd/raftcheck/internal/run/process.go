@@ -19,6 +19,7 @@ import (
 	"github.com/raftcheck/raftcheck/adapters/process/node"
 	"github.com/raftcheck/raftcheck/cmd/raftcheck/internal/launch"
 	"github.com/raftcheck/raftcheck/internal/cli"
+	"github.com/raftcheck/raftcheck/internal/driver"
 	"github.com/raftcheck/raftcheck/internal/results"
 	"github.com/raftcheck/raftcheck/internal/scenario"
 	"github.com/raftcheck/raftcheck/internal/worker"
@@ -81,6 +82,7 @@ func test(ctx context.Context, args []string, stdout io.Writer) (exit int, err e
 		Tested:     strings.TrimSpace(impl.Name + " " + impl.Version),
 		Raft:       impl,
 		Worker:     func(string) []string { return append([]string{self, "run"}, args...) },
+		Declare:    driver.DeclareInJSON,
 		Verbose:    *verbose,
 		Subcommand: subcommand,
 		Last:       append([]string{"--"}, absolute(words)...),

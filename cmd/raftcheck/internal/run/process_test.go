@@ -7,6 +7,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"testing"
 
@@ -99,13 +100,13 @@ func TestKnownFailures(t *testing.T) {
 		known, says string
 		exit        int
 	}{
-		{`"property":"Election Safety","address":"https://example.com/1"`,
+		{`"property":"Election Safety","seeds":[1],"address":"https://example.com/1"`,
 			"Note: Election Safety failed, but does not count: " +
 				"known issue: all lead https://example.com/1 (1 run)\n", cli.NotChecked},
-		{`"property":"Election Safety","fact":"requests-no-votes"`,
-			"did not fail as the known issue says (Election Safety: all lead)", cli.Failed},
-		{`"property":"One Vote","rare":true`, "FAILED: 1 cause in 1 scenario. 0 passed.\n", cli.Failed},
-		{`"property":"Elections"`, `election/InitialElection names the unknown property "Elections"`, cli.NotChecked},
+		{`"property":"Election Safety","fact":"ignores-older-term"`,
+			"did not show its known issue (Election Safety: all lead)", cli.Failed},
+		{`"property":"One Vote","seeds":[1]`, "FAILED: 1 cause in 1 scenario. 0 passed.\n", cli.Failed},
+		{`"property":"Elections","seeds":[1]`, `(all lead) names the unknown property "Elections"`, cli.NotChecked},
 	} {
 		node := shell(`{"protocol":1,"name":"shell","version":"1",`+
 			`"known":[{"scenario":"election/InitialElection","reason":"all lead",`+c.known+`}]}`,
@@ -119,6 +120,17 @@ func TestKnownFailures(t *testing.T) {
 		require.Contains(t, stdout,
 			"Note: The node declares failures as known. They count, unless you add -known.\n")
 	}
+}
+
+func TestPrintedKnownIssueExcusesTheFailure(t *testing.T) {
+	declaring := func(entry string) string {
+		hello := `{"protocol":1,"name":"shell","version":"1","known":[` + entry + `]}`
+		_, stdout, stderr := testElection(t, shell(hello, `{"term":1,"leader":true}`), "-known")
+		return stdout + stderr
+	}
+	entry := regexp.MustCompile(`excuse: (.*)`).FindStringSubmatch(declaring(""))
+	require.NotNil(t, entry)
+	require.Contains(t, declaring(entry[1]), "known issue: describe the bug here")
 }
 
 func TestUnusablePrograms(t *testing.T) {

@@ -1,0 +1,75 @@
+package etcdraft
+
+import (
+	"slices"
+
+	"go.etcd.io/raft/v3"
+
+	"github.com/raftcheck/raftcheck/raftiface"
+)
+
+// These are bugs and documented limits of the library, each with the evidence that identifies it.
+var (
+	stuck = raftiface.KnownIssue{
+		Fact: raftiface.FactWaitsInOldConfiguration,
+		Reason: "A leader that removes itself steps down when the change is committed. " +
+			"The other voters may not know that yet, and still use the old configuration. " +
+			"If none of them can win without the vote of the old leader, and their logs lack an entry that it has, " +
+			"it rejects them. It does not start an election itself.",
+		Address: "https://github.com/etcd-io/etcd/issues/10563",
+	}
+	reusesID = raftiface.KnownIssue{
+		Fact:  raftiface.FactAcknowledgedBeforeWipe,
+		Quote: `tocommit\(\d+\) is out of range`,
+		Reason: "The ID of a removed replica must not be used again. " +
+			"The leader counts what the replica with this ID acknowledged before.",
+		Address: "https://github.com/etcd-io/raft/blob/v3.7.0/doc.go#L167",
+	}
+	ignoresOlderTerm = raftiface.KnownIssue{
+		Fact: raftiface.FactIgnoresOlderTerm,
+		Reason: "Without CheckQuorum and PreVote, a replica does not answer messages of an older term. " +
+			"So an old leader or a candidate does not learn the new term from it.",
+		Address: "https://github.com/etcd-io/etcd/pull/5468",
+	}
+	outdatedDisrupts = raftiface.KnownIssue{
+		Fact: raftiface.FactAsksFormerVoters,
+		Reason: "Without PreVote, a voter with an old configuration starts elections that it cannot win. " +
+			"The new voters do not hear of them, so they ask for its vote in terms in which it has already voted.",
+		Address: ignoresOlderTerm.Address,
+	}
+	removedDisrupts = raftiface.KnownIssue{
+		Fact: raftiface.FactFormerVoterDisrupts,
+		Reason: "Without CheckQuorum and PreVote, a removed replica deposes each leader. " +
+			"A large snapshot then arrives only in a later term, and the follower ignores it.",
+	}
+	leaseOutlastsLeader = raftiface.KnownIssue{
+		Fact: raftiface.FactUnconfirmedRead,
+		Reason: "A leader may take two election timeouts to notice that it has lost its quorum, and answers reads " +
+			"meanwhile. The others elect a new leader after one timeout, or at once in a leadership transfer.",
+		Address: "https://github.com/etcd-io/raft/issues/166",
+	}
+)
+
+// known returns the issues that the library has in this configuration.
+func (v variant) known() []raftiface.KnownIssue {
+	known := slices.Concat(violating(stuck, "Commit Liveness", "Election Liveness"), violating(reusesID, "Panic"))
+	if !v.checked {
+		known = slices.Concat(known,
+			violating(ignoresOlderTerm, "Progress", "Election Liveness", "Commit Liveness", "Catch-Up Liveness"),
+			violating(outdatedDisrupts, "Election Liveness", "Commit Liveness"),
+			violating(removedDisrupts, "Commit Liveness", "Catch-Up Liveness", "Congestion"))
+	}
+	if v.reads == raft.ReadOnlyLeaseBased {
+		known = slices.Concat(known, violating(leaseOutlastsLeader, "Read Index"))
+	}
+	return known
+}
+
+// violating returns an entry for each property that a bug violates.
+func violating(issue raftiface.KnownIssue, properties ...string) (all []raftiface.KnownIssue) {
+	for _, property := range properties {
+		issue.Property = property
+		all = append(all, issue)
+	}
+	return all
+}

@@ -1,0 +1,129 @@
+package rules
+
+import (
+	"slices"
+
+	"github.com/raftcheck/raftcheck/labrpc/trace"
+	"github.com/raftcheck/raftcheck/raftiface"
+)
+
+// changedTermsConcurrently detects [raftiface.FactConcurrentTermChanges].
+func changedTermsConcurrently(v *review) bool {
+	if violation := v.violation(); violation != nil {
+		last := violation.Facts[len(violation.Facts)-1]
+		return v.racedWithLaterTerm(last.Replica, last.Term)
+	}
+
+	m := v.invalidMessage()
+	if m == nil {
+		return false
+	}
+	replica := m.Event.From
+	if request := m.Event.Message.Request; request != nil && request.Raft != nil {
+		return v.racedWithLaterTerm(replica, request.Raft.Term)
+	}
+	// A candidate has already incremented the term to which it fell back.
+	term := m.Event.Message.Raft.Term
+	return v.racedWithLaterTerm(replica, term) || v.racedWithLaterTerm(replica, term-1)
+}
+
+// racedWithLaterTerm reports whether a replica adopted a term and a later one concurrently, one from a heartbeat.
+func (v *review) racedWithLaterTerm(replica, term int) bool {
+	// Requests that arrive when the replica is already in a later term are simply stale. So are datagrams as far as the
+	// trace can tell, because it does not show how long their handlers take.
+	timely := filter(v.receivedBy(replica), func(x *exchange) bool {
+		return x.Kind != raftiface.MessageOther && x.ownTerm <= term && v.hasReplies
+	})
+	earlier := filter(timely, func(x *exchange) bool { return x.Term == term && x.end > x.begin })
+	later := filter(timely, func(x *exchange) bool { return x.Term > term })
+
+	// A slow heartbeat handler overwrites the later term.
+	left := slices.IndexFunc(v.past, func(e trace.Event) bool { return e.From == replica && termShownBy(e) > term })
+	for _, heartbeat := range filter(earlier, (*exchange).isHeartbeat) {
+		overlaps := func(x *exchange) bool { return x.overlaps(heartbeat.begin, heartbeat.end) }
+		if left >= 0 && heartbeat.end >= v.past[left].At || slices.ContainsFunc(later, overlaps) {
+			return true
+		}
+	}
+
+	// The term of a heartbeat is overwritten by a slow handler, by a new election, or by the term of a reply.
+	for _, heartbeat := range filter(later, (*exchange).isHeartbeat) {
+		overlaps := func(x *exchange) bool { return x.overlaps(heartbeat.begin, heartbeat.end) }
+		isSlow := heartbeat.end > heartbeat.begin || v.wasDelayed(replica, heartbeat.begin, heartbeat.end)
+		if slices.ContainsFunc(earlier, overlaps) || heartbeat.ownTerm < term && isSlow {
+			return true
+		}
+	}
+	return false
+}
+
+// leadsTermOfHeartbeat detects [raftiface.FactLeadsTermOfHeartbeat].
+func leadsTermOfHeartbeat(v *review) bool {
+	if m := v.invalidMessage(); m != nil {
+		return v.tookOverTerm(m.Event.From, m.Event.Message.Raft.Term)
+	}
+	violation := v.violation()
+	return violation != nil &&
+		slices.ContainsFunc(violation.Facts, func(f Fact) bool { return v.tookOverTerm(f.Replica, f.Term) })
+}
+
+// tookOverTerm reports whether a replica won its last election, which was for an earlier term than the given one, and
+// received a heartbeat of the given term before it first acted as leader.
+func (v *review) tookOverTerm(replica, term int) bool {
+	sent := v.sentBy(replica)
+	election := latest(sent, func(x *exchange) bool { return x.Kind == raftiface.MessageRequestVote })
+	if election == nil || election.Term >= term {
+		return false
+	}
+	votes := filter(sent, func(x *exchange) bool {
+		return x.Kind == raftiface.MessageRequestVote && x.Term == election.Term && x.isAccepted()
+	})
+	if !v.isQuorum(replica, votes) {
+		return false
+	}
+
+	ledAt := never
+	leads := func(x *exchange) bool { return replicates(&x.Message) && x.Term >= election.Term }
+	if i := slices.IndexFunc(sent, leads); i >= 0 {
+		ledAt = sent[i].begin
+	}
+	return slices.ContainsFunc(v.receivedBy(replica), func(x *exchange) bool {
+		return x.isHeartbeat() && x.Term == term && x.begin <= ledAt
+	})
+}
+
+// isQuorum reports whether a replica and the receivers of its requests are a quorum of a configuration that it may use.
+func (v *review) isQuorum(replica int, requests []*exchange) bool {
+	has := func(voter int) bool {
+		return voter == replica || slices.ContainsFunc(requests, func(x *exchange) bool { return x.to == voter })
+	}
+	possible := v.Rules.models[replica].members.from(v.status[replica].Applied)
+	return slices.ContainsFunc(possible, func(members raftiface.Membership) bool { return members.Quorum(has) })
+}
+
+// candidateGotSnapshot detects [raftiface.FactCandidateGotSnapshot].
+func candidateGotSnapshot(v *review) bool {
+	if v.leader() >= 0 {
+		return false
+	}
+	for replica, status := range v.status {
+		fromLeaders := filter(v.receivedBy(replica), func(x *exchange) bool {
+			return replicates(&x.Message) && x.Term >= x.ownTerm
+		})
+		if !status.Up || len(fromLeaders) == 0 {
+			continue
+		}
+		snapshot := fromLeaders[len(fromLeaders)-1]
+		if snapshot.Kind != raftiface.MessageInstallSnapshot || snapshot.Term != snapshot.ownTerm {
+			continue
+		}
+
+		// The only requests of a replica that is not leader are those for votes and pre-votes.
+		campaign := latest(v.sentBy(replica), func(x *exchange) bool { return x.begin <= snapshot.end })
+		followed := latest(fromLeaders, func(x *exchange) bool { return x.Kind == raftiface.MessageAppendEntries })
+		if campaign != nil && (followed == nil || followed.begin < campaign.begin) {
+			return true
+		}
+	}
+	return false
+}

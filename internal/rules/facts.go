@@ -1,0 +1,234 @@
+package rules
+
+import (
+	"math"
+	"slices"
+	"time"
+
+	"github.com/raftcheck/raftcheck/labrpc/trace"
+	"github.com/raftcheck/raftcheck/raftiface"
+)
+
+// detectors find the facts that a known issue can name. A fact excuses failures, so its detector must recognize the
+// mechanism that led to this failure, and not a symptom that other bugs share. Facts that depend on which replicas are
+// connected come from [Checker.Obstacles] instead.
+var detectors = []struct {
+	kind       raftiface.FactKind
+	holds      func(*review) bool
+	properties []Property // that the mechanism can violate
+}{
+	{raftiface.FactConcurrentTermChanges, changedTermsConcurrently, []Property{TermMonotonicity, AcknowledgedEntries}},
+	{raftiface.FactLeadsTermOfHeartbeat, leadsTermOfHeartbeat, []Property{ElectionSafety, ElectionQuorum}},
+	{raftiface.FactCandidateGotSnapshot, candidateGotSnapshot, []Property{ElectionLiveness, CommitLiveness}},
+	{raftiface.FactCommitsEarlierTerm, commitsEarlierTerm, []Property{CommitQuorum}},
+	{raftiface.FactSendsSuccessorsLog, sentSuccessorsLog, []Property{LeaderAppendOnly, LogMatching}},
+	{raftiface.FactSendsSuccessorsLog, receivedSuccessorsLog, []Property{TermUpdate}},
+	{raftiface.FactBacktracksByOne, backtracksByOne, []Property{Efficiency}},
+	{raftiface.FactStopsAfterRejection, stopsAfterRejection, []Property{CatchUpLiveness, CommitLiveness, Progress}},
+	{raftiface.FactStopsAfterRejection, hangsAfterRejection, []Property{ContractStuck}},
+	{raftiface.FactBacksOff, backsOff, []Property{RecoveryTime}},
+	{raftiface.FactInstallsOlderSnapshot, installsOlderSnapshot, []Property{SnapshotMonotonicity}},
+	{raftiface.FactCountsEarlierReplies, countsEarlierReplies, []Property{ReadIndex}},
+	{raftiface.FactUnconfirmedRead, readsUnconfirmed, []Property{ReadIndex}},
+	{raftiface.FactObeysLateTimeoutNow, obeysLateTimeoutNow, []Property{ElectionTimeout, Progress}},
+	{raftiface.FactHeartbeatCancelsTimeoutNow, heartbeatCancelsTimeoutNow, []Property{Progress}},
+	{raftiface.FactTransferNeverEnded, transferNeverEnded, []Property{Progress, Feature, CommitLiveness}},
+	{raftiface.FactFormerVoterDisrupts, formerVoterDisrupts, []Property{CatchUpLiveness, CommitLiveness, Congestion}},
+	{raftiface.FactAcknowledgedBeforeWipe, acknowledgedBeforeWipe, []Property{NoPanic}},
+	{raftiface.FactStaleReadInPartition, staleReadInPartition, []Property{Linearizability}},
+	{raftiface.FactDuplicateInPartition, duplicateInPartition, []Property{WriteOnce}},
+}
+
+// ExplainMechanisms returns the kinds of facts that the trace shows at the failure.
+func (r *Result) ExplainMechanisms() (e Explanation) {
+	if r.Trace == nil {
+		return e
+	}
+
+	var v *review
+	for _, d := range detectors {
+		if !slices.Contains(d.properties, r.Failure.Property) {
+			continue
+		}
+		if v == nil {
+			v = newReview(r)
+		}
+		if d.holds(v) {
+			e.Kinds = append(e.Kinds, d.kind)
+		}
+	}
+	return e
+}
+
+// A review has the events of a run up to its failure, with the requests matched to their replies. Unlike these,
+// the models of the result include what happened after the failure.
+type review struct {
+	*Result
+	now    time.Duration // of the failure
+	past   []trace.Event
+	status []Status        // by replica, at the failure
+	booted []time.Duration // by replica, when it last started
+
+	sent     []*exchange // in the order of sending
+	received []*exchange // in the order of arrival, one for each copy of a duplicated request
+	// hasReplies is false if the replicas send their answers as datagrams.
+	hasReplies bool
+}
+
+// never is the time of something that has not happened before the failure.
+const never = time.Duration(math.MaxInt64)
+
+// An exchange is a request or a datagram with its reply, as either its sender or its receiver saw it.
+type exchange struct {
+	raftiface.Message // of kind MessageOther if it cannot be read
+
+	message  *trace.Message
+	from, to int
+	// For the sender, an exchange lasts from sending the request to receiving the reply. For the receiver, it lasts
+	// from receiving the request to sending the reply, or to a crash. Without either, end is never.
+	begin, end time.Duration
+	reply      *raftiface.Message // nil if there is none, or if it cannot be read
+	// ownTerm is the highest term that the replica on this side had shown or sent when the exchange began.
+	ownTerm int
+}
+
+func newReview(r *Result) *review {
+	v := &review{Result: r, now: r.Failure.At, past: r.Trace.Events(), booted: make([]time.Duration, r.Replicas)}
+	v.past = slices.DeleteFunc(v.past, func(e trace.Event) bool { return e.At > v.now })
+	v.status = r.StatusAt(v.now)
+
+	terms := make([]int, r.Replicas)
+	calling := make([]openExchanges, r.Replicas)
+	handling := make([]openExchanges, r.Replicas)
+	for _, e := range v.past {
+		switch {
+		case e.Kind == trace.Booted:
+			v.booted[e.From] = e.At
+		case e.Kind == trace.Halted:
+			handling[e.From].abandon(e.At)
+		case e.Kind == trace.Wiped:
+			terms[e.From] = 0
+		case e.Kind == trace.Sent && e.Message.Request == nil:
+			v.sent = append(v.sent, calling[e.From].open(e, terms[e.From]))
+		case e.Kind == trace.Delivered && e.Message.Request == nil:
+			v.received = append(v.received, handling[e.To].open(e, terms[e.To]))
+		case e.Kind == trace.Sent:
+			handling[e.From].answer(e)
+		case e.Kind == trace.Delivered:
+			calling[e.To].answer(e)
+		}
+		if term := termShownBy(e); term > 0 {
+			terms[e.From] = max(terms[e.From], term)
+		}
+	}
+	v.hasReplies = slices.ContainsFunc(v.received, (*exchange).isAccepted)
+	return v
+}
+
+// termShownBy returns the term that the replica From shows in an event, or 0.
+func termShownBy(e trace.Event) int {
+	switch {
+	case e.Kind == trace.Shown:
+		return e.Term
+	case e.Kind == trace.Sent && e.Message.Raft != nil && e.Message.Raft.Kind != raftiface.MessageOther:
+		return e.Message.Raft.Term
+	}
+	return 0
+}
+
+// openExchanges has the exchanges of one replica that have no reply yet, by their request.
+type openExchanges map[*trace.Message][]*exchange
+
+func (o *openExchanges) open(request trace.Event, ownTerm int) *exchange {
+	x := &exchange{
+		message: request.Message, from: request.From, to: request.To, begin: request.At, end: never, ownTerm: ownTerm,
+	}
+	if x.message.Raft != nil {
+		x.Message = *x.message.Raft
+	}
+
+	if *o == nil {
+		*o = openExchanges{}
+	}
+	(*o)[x.message] = append((*o)[x.message], x)
+	return x
+}
+
+func (o openExchanges) answer(reply trace.Event) {
+	request := reply.Message.Request
+	if copies := o[request]; len(copies) > 0 {
+		copies[0].end = reply.At
+		copies[0].reply = reply.Message.Raft
+		o[request] = copies[1:]
+	}
+}
+
+func (o openExchanges) abandon(at time.Duration) {
+	for _, copies := range o {
+		for _, x := range copies {
+			x.end = at
+		}
+	}
+	clear(o)
+}
+
+// isHeartbeat reports whether the request is an AppendEntries that says nothing about the log.
+func (x *exchange) isHeartbeat() bool {
+	return x.Kind == raftiface.MessageAppendEntries && x.Prev.Index == 0 && len(x.Entries) == 0
+}
+
+// carriesLog reports whether the request has entries, a snapshot, or a position in the log to compare.
+func (x *exchange) carriesLog() bool { return replicates(&x.Message) && !x.isHeartbeat() }
+
+func (x *exchange) isAccepted() bool { return x.reply != nil && x.reply.Yes }
+func (x *exchange) isRejected() bool { return x.reply != nil && !x.reply.Yes }
+
+func (x *exchange) overlaps(begin, end time.Duration) bool { return x.begin <= end && begin <= x.end }
+
+// filter returns the exchanges that match, in order.
+func filter(all []*exchange, matches func(*exchange) bool) (matching []*exchange) {
+	for _, x := range all {
+		if matches(x) {
+			matching = append(matching, x)
+		}
+	}
+	return matching
+}
+
+// latest returns the last exchange that matches, or nil.
+func latest(all []*exchange, matches func(*exchange) bool) *exchange {
+	for _, x := range slices.Backward(all) {
+		if matches(x) {
+			return x
+		}
+	}
+	return nil
+}
+
+// sentBy returns the requests of a replica since it last started.
+func (v *review) sentBy(replica int) []*exchange {
+	return filter(v.sent, func(x *exchange) bool { return x.from == replica && x.begin >= v.booted[replica] })
+}
+
+// receivedBy returns the requests that have reached a replica, including those before a restart.
+func (v *review) receivedBy(replica int) []*exchange {
+	return filter(v.received, func(x *exchange) bool { return x.to == replica })
+}
+
+// leader returns the replica that leads the highest term at the failure, or -1.
+func (v *review) leader() int {
+	leader := -1
+	for i, s := range v.status {
+		if s.Leader && (leader < 0 || s.Term > v.status[leader].Term) {
+			leader = i
+		}
+	}
+	return leader
+}
+
+// wasDelayed reports whether a goroutine of a replica was held before a lock at some time in an interval.
+func (v *review) wasDelayed(replica int, begin, end time.Duration) bool {
+	return slices.ContainsFunc(v.Delays, func(d Delay) bool {
+		return (d.Replica == replica || d.Replica < 0) && d.Since <= end && begin <= d.Until
+	})
+}

@@ -1,0 +1,133 @@
+package rules
+
+import (
+	"path"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/raftcheck/raftcheck/raftiface"
+)
+
+// IsKnown reports whether a valid known issue excuses the failure of a run. The scenario has its full name.
+func (f Failure) IsKnown(k raftiface.KnownIssue, scenario string, seed uint64) bool {
+	switch {
+	case !f.canBeKnown(), k.Property != string(f.Property):
+		return false
+	case len(k.Seeds) > 0 && (k.Scenario != scenario || !slices.Contains(k.Seeds, seed)):
+		return false
+	case k.Fact != "" && !slices.Contains(f.Kinds, k.Fact):
+		return false
+	case k.Quote == "":
+		return true
+	}
+
+	matches := regexp.MustCompile(k.Quote).MatchString
+	return matches(f.Quote) || len(f.Places) > 0 && matches(f.Places[0]) || slices.ContainsFunc(f.Logged, matches)
+}
+
+// canBeKnown reports whether the failure is a verdict on the implementation. Otherwise there is no bug to excuse.
+func (f Failure) canBeKnown() bool { return !f.External && f.Property.Class() != NoVerdict }
+
+// KnownIssue returns a valid entry that excuses the failure of a run, with the best evidence that the failure has. It
+// returns false if no entry can excuse the failure.
+func (f Failure) KnownIssue(scenario string, seed uint64) (raftiface.KnownIssue, bool) {
+	k := raftiface.KnownIssue{Property: string(f.Property), Reason: "describe the bug here"}
+	if len(f.Kinds) > 0 {
+		k.Fact = f.Kinds[0]
+	}
+
+	for _, k.Quote = range append(f.patterns(), "") {
+		err := raftiface.Options{Known: []raftiface.KnownIssue{k}}.Validate()
+		if err == nil && f.IsKnown(k, scenario, seed) {
+			return k, true
+		}
+	}
+
+	k.Scenario = scenario
+	k.Seeds = []uint64{seed}
+	return k, f.canBeKnown()
+}
+
+// longestQuote is how many bytes of a message a suggested pattern covers.
+const longestQuote = 200
+
+// variable matches the parts of a message that differ between runs, such as indexes, addresses and checksums.
+var variable = regexp.MustCompile(`\w*\d\w*`)
+
+// patterns returns regular expressions for the implementation's words in the failure, the most specific first.
+func (f Failure) patterns() []string {
+	message, _, _ := strings.Cut(strings.TrimSpace(f.Quote), "\n")
+	message = strings.ToValidUTF8(message[:min(len(message), longestQuote)], "")
+
+	var patterns []string
+	if message != "" {
+		patterns = append(patterns, variable.ReplaceAllLiteralString(regexp.QuoteMeta(message), `\w+`))
+	}
+	if len(f.Places) > 0 {
+		function, _, _ := strings.Cut(f.Places[0], " (") // The line number changes with every edit.
+		patterns = append(patterns, regexp.QuoteMeta(path.Base(function))+`\b`)
+	}
+	if strings.Contains(message, "runtime error: ") { // Go uses the same words for many bugs.
+		slices.Reverse(patterns)
+	}
+	return patterns
+}
+
+// Quoted returns the value of [Failure.Logged], given the lines that were logged near the failure.
+func (f Failure) Quoted(known []raftiface.KnownIssue, lines []string) (quoted []string) {
+	if f.Quote != "" { // An earlier line must not excuse a crash with another message.
+		return nil
+	}
+	for _, k := range known {
+		if k.Quote == "" || k.Property != string(f.Property) {
+			continue
+		}
+		if i := slices.IndexFunc(lines, regexp.MustCompile(k.Quote).MatchString); i >= 0 {
+			quoted = append(quoted, lines[i])
+		}
+	}
+	return quoted
+}
+
+// LoggedBefore returns the lines that some replicas logged within a time before the failure. nil means all replicas.
+func (r *Result) LoggedBefore(within time.Duration, replicas []int) (lines []string) {
+	moment := r.Moment()
+	for _, e := range r.Lines() {
+		if moment-within <= e.At && e.At <= moment && (replicas == nil || slices.Contains(replicas, e.From)) {
+			lines = append(lines, e.Text)
+		}
+	}
+	return lines
+}
+
+// Involved returns the replicas whose messages or results violate the property, or nil if the failure is one of the
+// whole cluster.
+func (r *Result) Involved() (replicas []int) {
+	if m := r.invalidMessage(); m != nil {
+		return []int{m.Event.From}
+	}
+	if v := r.violation(); v != nil {
+		for _, fact := range v.Facts {
+			replicas = append(replicas, fact.Replica)
+		}
+	}
+	return replicas
+}
+
+// invalidMessage returns the message that failed the run, or nil if the run failed for something else.
+func (r *Result) invalidMessage() *InvalidMessage {
+	if m := r.Rules.First; m != nil && m.Rule == r.Failure.Property && m.Event.At == r.Failure.At {
+		return m
+	}
+	return nil
+}
+
+// violation returns the violation that failed the run, or nil if the run failed for something else.
+func (r *Result) violation() *Violation {
+	if v := r.Rules.Violation; v != nil && v.Property == r.Failure.Property && v.At == r.Failure.At {
+		return v
+	}
+	return nil
+}

@@ -1,0 +1,90 @@
+package rules
+
+import (
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/raftcheck/raftcheck/labrpc/trace"
+	"github.com/raftcheck/raftcheck/raftiface"
+)
+
+func TestIsKnown(t *testing.T) {
+	f := Failure{
+		Property: NoPanic, What: []string{"a sentence"}, Quote: "term 7",
+		Places: []string{"a/raft.tick (raft.go:1)", "a/adapter.run (run.go:1)"},
+		Kinds:  []raftiface.FactKind{raftiface.FactLostRename},
+	}
+	external := f
+	external.External = true
+
+	for _, k := range []raftiface.KnownIssue{
+		{Property: "Panic", Fact: raftiface.FactLostRename},
+		{Property: "Panic", Quote: `^term \d+$`},
+		{Property: "Panic", Quote: `a/raft\.`},
+		{Property: "Panic", Quote: "term", Scenario: "a/Other"},
+		{Property: "Panic", Scenario: "a/B", Seeds: []uint64{2, 3}},
+	} {
+		require.True(t, f.IsKnown(k, "a/B", 3), "%+v", k)
+		require.False(t, external.IsKnown(k, "a/B", 3), "%+v", k)
+	}
+	for _, k := range []raftiface.KnownIssue{
+		{Property: "Claim", Quote: "term"},
+		{Property: "Panic", Fact: raftiface.FactIgnoresOlderTerm, Quote: "term"},
+		{Property: "Panic", Fact: raftiface.FactLostRename, Quote: "index"},
+		{Property: "Panic", Quote: `a/adapter\.`},
+		{Property: "Panic", Quote: "a sentence"},
+		{Property: "Panic", Scenario: "a/B", Seeds: []uint64{2}},
+		{Property: "Panic", Scenario: "a/Other", Seeds: []uint64{3}},
+	} {
+		require.False(t, f.IsKnown(k, "a/B", 3), "%+v", k)
+	}
+}
+
+func TestSuggestedKnownIssue(t *testing.T) {
+	places := []string{"a/raft.(*Raft).tick (raft.go:1)"}
+	for _, c := range []struct {
+		failure  Failure
+		quote    string
+		isPinned bool
+	}{
+		{Failure{Quote: "tocommit(12) at 0xc0ffee\nmore", Places: places}, `tocommit\(\w+\) at \w+`, false},
+		{Failure{Quote: "runtime error: index out of range", Places: places}, `raft\.\(\*Raft\)\.tick\b`, false},
+		{Failure{Kinds: []raftiface.FactKind{raftiface.FactLostRename}}, "", false},
+		{Failure{Quote: "42"}, "", true},
+		{Failure{}, "", true},
+	} {
+		c.failure.Property = NoPanic
+		k, ok := c.failure.KnownIssue("a/B", 3)
+		require.True(t, ok)
+		require.Equal(t, c.quote, k.Quote)
+		require.NoError(t, raftiface.Options{Known: []raftiface.KnownIssue{k}}.Validate())
+		require.True(t, c.failure.IsKnown(k, "a/B", 3))
+		require.Equal(t, !c.isPinned, c.failure.IsKnown(k, "chaos/Schedule", 4))
+	}
+
+	_, ok := Failure{Property: Unsimulated, Quote: "no io_uring"}.KnownIssue("a/B", 3)
+	require.False(t, ok, "a run without a verdict")
+}
+
+func TestOnlyLinesNearTheFailureAreEvidence(t *testing.T) {
+	r := Result{Trace: new(trace.Log), Failure: &Failure{Property: OneVote, At: 10 * time.Second}}
+	r.Rules.First = &InvalidMessage{Rule: OneVote, Event: trace.Event{At: r.Failure.At, From: 1}}
+	for _, e := range []trace.Event{
+		{At: 1 * time.Second, From: 1, Text: "too early"},
+		{At: 8 * time.Second, From: 2, Text: "another replica"},
+		{At: 9 * time.Second, From: 1, Text: "vote lost"},
+		{At: 11 * time.Second, From: 1, Text: "too late"},
+	} {
+		e.Kind = trace.Printed
+		r.Trace.Add(e)
+	}
+	lines := r.LoggedBefore(5*time.Second, r.Involved())
+	require.Equal(t, []string{"vote lost"}, lines)
+
+	known := []raftiface.KnownIssue{{Property: "One Vote", Quote: "lost"}, {Property: "Panic", Quote: "lost"}}
+	r.Failure.Logged = r.Failure.Quoted(known, lines)
+	require.True(t, r.Failure.IsKnown(known[0], "a/B", 1))
+	require.Empty(t, Failure{Property: NoPanic, Quote: "nil map"}.Quoted(known, lines))
+}

@@ -1,0 +1,224 @@
+package rules
+
+import (
+	"slices"
+	"time"
+
+	"github.com/raftcheck/raftcheck/labrpc/trace"
+	"github.com/raftcheck/raftcheck/raftiface"
+)
+
+const (
+	// longPause is far longer than a working leader leaves a lagging follower without entries.
+	longPause = 2 * time.Second
+	// manyRetries is how many failed requests in a row an exponential backoff needs to reach a long pause.
+	manyRetries = 5
+)
+
+// commitsEarlierTerm detects [raftiface.FactCommitsEarlierTerm].
+func commitsEarlierTerm(v *review) bool {
+	invalid := v.invalidMessage()
+	if invalid == nil {
+		return false
+	}
+	leader := invalid.Event.From
+	request := invalid.Event.Message.Raft
+	m := v.Rules.models[leader]
+
+	acks := m.acks[ackKind{request.Term, false}]
+	stored := func(voter int) bool { return voter == leader || acks[voter] >= m.committed(request) }
+	return acks != nil && m.members.from(m.replicas[leader].applied)[0].Quorum(stored)
+}
+
+// sentSuccessorsLog detects [raftiface.FactSendsSuccessorsLog] in an invalid message.
+func sentSuccessorsLog(v *review) bool {
+	m := v.invalidMessage()
+	return m != nil && v.isFromSuccessor(m.Event.Message)
+}
+
+// receivedSuccessorsLog detects [raftiface.FactSendsSuccessorsLog] at a follower that has applied an entry of a later
+// term than its own.
+func receivedSuccessorsLog(v *review) bool {
+	return slices.ContainsFunc(v.Involved(), func(replica int) bool {
+		return slices.ContainsFunc(v.receivedBy(replica), func(x *exchange) bool {
+			return x.carriesLog() && x.Term == v.status[replica].Term && lastOf(&x.Message).Term > x.Term &&
+				v.isFromSuccessor(x.message)
+		})
+	})
+}
+
+// isFromSuccessor reports whether the sender of a request had already received entries from a later leader.
+func (v *review) isFromSuccessor(m *trace.Message) bool {
+	request := latest(v.sent, func(x *exchange) bool { return x.message == m })
+	return request != nil && slices.ContainsFunc(v.receivedBy(request.from), func(x *exchange) bool {
+		return x.carriesLog() && x.Term > request.Term && x.begin <= request.begin && !x.isRejected()
+	})
+}
+
+// backtracksByOne detects [raftiface.FactBacktracksByOne].
+func backtracksByOne(v *review) bool {
+	last := latest(v.received, func(x *exchange) bool { return x.end == v.now && x.isRejected() })
+	if last == nil {
+		return false
+	}
+
+	// Beyond the end of the follower's log, nothing conflicts.
+	logEnd := v.logEndBefore(last.to, last.Term)
+	rejected := map[int]bool{}
+	for _, x := range v.receivedBy(last.to) {
+		if x.Term == last.Term && x.isRejected() && x.Prev.Index <= logEnd {
+			rejected[x.Prev.Index] = true
+		}
+	}
+	steps := 0
+	for rejected[last.Prev.Index+steps] {
+		steps++
+	}
+	return steps > mostSteps/2
+}
+
+// logEndBefore returns the highest index that a replica is known to have stored in the terms before the given one.
+func (v *review) logEndBefore(replica, term int) (index int) {
+	for _, e := range v.past {
+		if e.Kind == trace.Accepted && e.From == replica && e.Term < term {
+			index = max(index, e.Index)
+		}
+	}
+	for _, x := range v.receivedBy(replica) {
+		if x.carriesLog() && x.Term < term && !x.isRejected() {
+			index = max(index, lastOf(&x.Message).Index)
+		}
+	}
+	return index
+}
+
+// replication returns the requests with which a leader has replicated its log to a follower, by term.
+func (v *review) replication(leader, follower int) map[int][]*exchange {
+	byTerm := map[int][]*exchange{}
+	for _, x := range v.sentBy(leader) {
+		if x.to == follower && x.carriesLog() {
+			byTerm[x.Term] = append(byTerm[x.Term], x)
+		}
+	}
+	return byTerm
+}
+
+// endsAfterRejection reports whether the requests to a follower stopped long ago, with one that was pipelined behind a
+// rejected one. A request that reacts to the rejection would go back in the log.
+func (v *review) endsAfterRejection(requests []*exchange) bool {
+	if len(requests) < 2 {
+		return false
+	}
+	rejected := requests[len(requests)-2]
+	last := requests[len(requests)-1]
+	return rejected.isRejected() && last.Kind == raftiface.MessageAppendEntries &&
+		last.Prev.Index >= rejected.Prev.Index && v.now-last.begin > longPause
+}
+
+// stopsAfterRejection detects [raftiface.FactStopsAfterRejection] at the current leader.
+func stopsAfterRejection(v *review) bool {
+	leader := v.leader()
+	if leader < 0 {
+		return false
+	}
+	for follower := range v.Replicas {
+		if v.endsAfterRejection(v.replication(leader, follower)[v.status[leader].Term]) &&
+			v.answeredHeartbeat(leader, follower, v.now-longPause, v.now) {
+			return true
+		}
+	}
+	return false
+}
+
+// hangsAfterRejection detects [raftiface.FactStopsAfterRejection] at a replica that is no longer leader, but still
+// sends the heartbeats of its old term to that follower.
+func hangsAfterRejection(v *review) bool {
+	for replica, status := range v.status {
+		sent := v.sentBy(replica)
+		for follower := range v.Replicas {
+			for term, requests := range v.replication(replica, follower) {
+				last := latest(sent, func(x *exchange) bool { return x.to == follower && x.Term == term })
+				keepsSending := last.end == never || v.now-last.end < longPause
+				if status.Up && !status.Leader && last.isHeartbeat() && keepsSending && v.endsAfterRejection(requests) {
+					return true
+				}
+			}
+		}
+	}
+	return false
+}
+
+// answeredHeartbeat reports whether a follower's reply to a heartbeat reached the leader in an interval.
+func (v *review) answeredHeartbeat(leader, follower int, begin, end time.Duration) bool {
+	return slices.ContainsFunc(v.sent, func(x *exchange) bool {
+		return x.from == leader && x.to == follower && x.isHeartbeat() && begin <= x.end && x.end <= end
+	})
+}
+
+// backsOff detects [raftiface.FactBacksOff]. The pause must have ended after the last fault or repair, which is when
+// the slow recovery began.
+func backsOff(v *review) bool {
+	leader := v.leader()
+	if leader < 0 {
+		return false
+	}
+	var repaired time.Duration
+	for _, e := range v.past {
+		if (e.Kind == trace.LinkChanged || e.Kind == trace.Booted) && e.At < v.now-longPause {
+			repaired = e.At
+		}
+	}
+
+	for follower := range v.Replicas {
+		requests := v.replication(leader, follower)[v.status[leader].Term]
+		failures := 0
+		for i, x := range requests {
+			if failures >= manyRetries {
+				since := max(repaired, requests[i-1].begin)
+				if x.begin-since > longPause && v.answeredHeartbeat(leader, follower, since, x.begin) {
+					return true
+				}
+			}
+			failures++
+			if x.isAccepted() {
+				failures = 0
+			}
+		}
+	}
+	return false
+}
+
+// installsOlderSnapshot detects [raftiface.FactInstallsOlderSnapshot].
+func installsOlderSnapshot(v *review) bool {
+	violation := v.violation()
+	if violation == nil {
+		return false
+	}
+	applied := violation.Facts[0]
+	installed := violation.Facts[1]
+
+	// The service's state in a snapshot may be older than the snapshot's last entry.
+	return slices.ContainsFunc(v.receivedBy(installed.Replica), func(x *exchange) bool {
+		return x.Kind == raftiface.MessageInstallSnapshot && x.Term >= x.ownTerm && x.end >= v.now &&
+			installed.Index <= x.Last.Index && x.Last.Index < applied.Index
+	})
+}
+
+// markRejections adds the facts about a follower that keeps rejecting a leader's entries.
+func (o *obstacles) markRejections(follower int, r rejection) {
+	if r.entries < manyIgnored && r.snapshots < manyIgnored {
+		return
+	}
+	if r.snapshots >= manyIgnored && r.snapshot < o.applied(follower) {
+		o.mark(raftiface.FactResendsOlderSnapshot)
+	}
+
+	f := o.replicas[follower]
+	wasInLog := f.longestLog >= r.prev.Index || f.snapshot() > r.prev.Index
+	if r.snapshots > 0 && r.filled && r.prev.Index <= r.installed && wasInLog {
+		o.mark(raftiface.FactRejectsAfterSnapshot)
+	}
+	if r.filled && r.prev.Index == 0 && f.snapshot() > 0 {
+		o.mark(raftiface.FactRejectsFirstEntry)
+	}
+}

@@ -1,0 +1,121 @@
+package rules
+
+import (
+	"maps"
+	"slices"
+
+	"github.com/raftcheck/raftcheck/labrpc/trace"
+	"github.com/raftcheck/raftcheck/raftiface"
+)
+
+// markMembers adds the facts about membership changes that keep the connected replicas from electing a leader.
+func (o *obstacles) markMembers() {
+	for i := range o.replicas {
+		if o.Connected[i] && o.isUnknownCandidate(i) {
+			o.mark(raftiface.FactUnknownCandidate)
+		}
+		if o.Connected[i] && o.awaitsOwnRemoval(i) {
+			o.mark(raftiface.FactUncommittedRemoval)
+		}
+		if o.Connected[i] && o.waitsForRemovedLeader(i) {
+			o.mark(raftiface.FactWaitsInOldConfiguration)
+		}
+	}
+}
+
+// campaigns reports whether a replica has recently asked for votes or pre-votes.
+func (o *obstacles) campaigns(replica int) bool {
+	return o.Now-o.replicas[replica].requestedAt < o.ElectionTimeout/2
+}
+
+// isUnknownCandidate reports whether a candidate has a quorum only with replicas that cannot know that it is a voter.
+func (o *obstacles) isUnknownCandidate(candidate int) bool {
+	isConnected := func(voter int) bool { return o.Connected[voter] }
+	knows := func(voter int) bool {
+		r := o.replicas[voter]
+		stored := max(r.acknowledged.entry.Index, r.has.entry.Index, o.applied(voter))
+		return voter == candidate || o.Connected[voter] && o.members.at(stored).Votes(candidate)
+	}
+	return o.campaigns(candidate) && o.current.Votes(candidate) &&
+		o.current.Quorum(isConnected) && !o.current.Quorum(knows)
+}
+
+// withheldVote reports whether a replica was recently asked by a voter in a term in which it has voted for nobody.
+func (o *obstacles) withheldVote(replica int) bool {
+	r := o.replicas[replica]
+	for b, request := range r.asked {
+		_, hasVoted := r.votes[b.term]
+		if !hasVoted && o.current.Votes(b.candidate) && o.Now-o.arrived[request].at < o.ElectionTimeout/2 {
+			return true
+		}
+	}
+	return false
+}
+
+// awaitsOwnRemoval reports whether a voter has accepted its own removal, and does not campaign.
+func (o *obstacles) awaitsOwnRemoval(replica int) bool {
+	removesItself := func(c change) bool {
+		return c.replica == replica && !c.refused && !c.isLost() && !c.to.Votes(replica)
+	}
+	return o.current.Votes(replica) && !o.campaigns(replica) && slices.ContainsFunc(o.members.changes, removesItself)
+}
+
+// waitsForRemovedLeader reports whether a candidate still counts the last leader as a voter, although that one is
+// removed, and has a longer log than the candidate.
+func (o *obstacles) waitsForRemovedLeader(candidate int) bool {
+	if len(o.leaders) == 0 || !o.current.Votes(candidate) || !o.campaigns(candidate) {
+		return false
+	}
+	last := o.leaders[slices.Max(slices.Collect(maps.Keys(o.leaders)))].replica
+	r := o.replicas[candidate]
+	isShorter := max(r.acknowledged.entry.Index, r.has.entry.Index) < o.replicas[last].longestLog
+	return isShorter && !o.current.Votes(last) && o.members.at(o.applied(candidate)).Votes(last)
+}
+
+// formerVoterDisrupts detects [raftiface.FactFormerVoterDisrupts].
+func formerVoterDisrupts(v *review) bool {
+	const window = manyLeaders * shortLeadership
+
+	led := map[int]bool{} // the terms that had a leader in the window
+	for _, x := range v.sent {
+		if x.Kind == raftiface.MessageAppendEntries && x.begin >= v.now-window {
+			led[x.Term] = true
+		}
+	}
+
+	deposed := 0
+	for _, x := range v.received {
+		members := v.Rules.models[x.from].members
+		isUnaware := !members.latest().members.Votes(x.from) && members.at(v.status[x.from].Applied).Votes(x.from)
+		if x.Kind == raftiface.MessageRequestVote && isUnaware && x.Term > x.ownTerm && led[x.ownTerm] {
+			delete(led, x.ownTerm)
+			deposed++
+		}
+	}
+	return deposed >= manyLeaders/2
+}
+
+// acknowledgedBeforeWipe detects [raftiface.FactAcknowledgedBeforeWipe].
+func acknowledgedBeforeWipe(v *review) bool {
+	for _, wipe := range v.events(trace.Wiped) {
+		acknowledged := map[int]int{} // the highest index before the wipe, by term
+		stored := 0                   // the highest index since the wipe
+		for _, x := range v.sent {
+			switch {
+			case x.from != wipe.From || x.Kind != raftiface.MessageAppendEntriesReply:
+			case x.begin <= wipe.At:
+				acknowledged[x.Term] = max(acknowledged[x.Term], x.Match)
+			default:
+				stored = max(stored, x.Match)
+			}
+		}
+
+		for _, x := range v.receivedBy(wipe.From) {
+			isBeingHandled := x.begin == v.now || x.begin > wipe.At && v.wasDelayed(x.to, v.now, v.now)
+			if isBeingHandled && stored < x.Commit && x.Commit <= acknowledged[x.Term] {
+				return true
+			}
+		}
+	}
+	return false
+}

@@ -1,0 +1,71 @@
+package rules
+
+import (
+	"slices"
+
+	"github.com/raftcheck/raftcheck/labrpc/trace"
+)
+
+// deposedRead returns the read that failed the run, and the term that its replica led. It returns false unless the read
+// was right for that term, and missed only what a later leader has committed.
+func (v *review) deposedRead() (read trace.Event, term int, ok bool) {
+	violation := v.violation()
+	if violation == nil {
+		return read, 0, false
+	}
+	answer := violation.Facts[len(violation.Facts)-1]
+	for _, e := range v.past {
+		isIt := e.Kind == trace.Read && e.At == answer.At && e.From == answer.Replica && e.Index == answer.Index
+		if isIt && e.Since >= read.Since {
+			read = e
+		}
+	}
+
+	led := latest(v.sentBy(read.From), func(x *exchange) bool { return replicates(&x.Message) })
+	if led == nil {
+		return read, 0, false
+	}
+	term = led.Term
+
+	wasDeposed := slices.ContainsFunc(v.sent, func(x *exchange) bool {
+		return replicates(&x.Message) && x.Term > term && x.begin <= read.Since
+	})
+	missesOwnEntry := slices.ContainsFunc(v.past, func(e trace.Event) bool {
+		return e.Kind == trace.Applied && e.From == read.From && e.At < read.Since && e.Index > read.Index
+	})
+	return read, term, read.Kind == trace.Read && wasDeposed && !missesOwnEntry
+}
+
+// countsEarlierReplies detects [raftiface.FactCountsEarlierReplies].
+func countsEarlierReplies(v *review) bool {
+	read, term, ok := v.deposedRead()
+	if !ok {
+		return false
+	}
+
+	// A goroutine that is delayed when the read begins may hold a reply that arrived before.
+	since := read.Since
+	for _, d := range slices.Backward(v.Delays) {
+		if d.Replica == read.From && d.Since < since && since <= d.Until {
+			since = d.Since
+		}
+	}
+	confirmations := filter(v.sentBy(read.From), func(x *exchange) bool {
+		return replicates(&x.Message) && x.Term == term && x.isAccepted() && x.end >= since
+	})
+	isEarlier := func(x *exchange) bool { return x.begin < read.Since }
+	return v.isQuorum(read.From, confirmations) && slices.ContainsFunc(confirmations, isEarlier)
+}
+
+// readsUnconfirmed detects [raftiface.FactUnconfirmedRead].
+func readsUnconfirmed(v *review) bool {
+	read, term, ok := v.deposedRead()
+	if !ok {
+		return false
+	}
+	knowsSuccessor := slices.ContainsFunc(v.receivedBy(read.From), func(x *exchange) bool {
+		return replicates(&x.Message) && x.Term > term && x.begin < read.Since && !v.wasDelayed(x.to, x.begin, read.At)
+	})
+	hasWaited := read.At > read.Since && !v.wasDelayed(read.From, read.Since, read.At)
+	return !knowsSuccessor && !hasWaited
+}

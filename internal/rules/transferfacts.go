@@ -1,0 +1,123 @@
+package rules
+
+import (
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/raftcheck/raftcheck/labrpc/trace"
+	"github.com/raftcheck/raftcheck/raftiface"
+)
+
+// A Transfer is a request to transfer leadership that a replica has accepted.
+type Transfer struct {
+	At       time.Duration
+	From, To int
+}
+
+// isTimeoutNow reports whether the request asks its receiver to start an election (thesis, section 3.10). The message
+// is not in Figure 2, so only its name shows that.
+func (x *exchange) isTimeoutNow() bool {
+	return x.Kind == raftiface.MessageOther &&
+		strings.Contains(strings.ToLower(strings.ReplaceAll(x.message.Method, "_", "")), "timeoutnow")
+}
+
+// obeysLateTimeoutNow detects [raftiface.FactObeysLateTimeoutNow].
+func obeysLateTimeoutNow(v *review) bool {
+	involved := v.Involved()
+	summons := latest(v.received, func(x *exchange) bool {
+		return x.isTimeoutNow() && (involved == nil || x.to == involved[0])
+	})
+	if summons == nil {
+		return false
+	}
+	sending := latest(v.sent, func(x *exchange) bool { return x.message == summons.message })
+	if sending == nil {
+		return false
+	}
+	led := latest(v.sent, func(x *exchange) bool {
+		return x.from == summons.from && replicates(&x.Message) && x.begin <= sending.begin
+	})
+
+	// The receiver's next election must skip the term that the transfer was meant for, without asking for pre-votes.
+	requests := filter(v.sentBy(summons.to), func(x *exchange) bool {
+		return x.begin >= summons.begin && !replicates(&x.Message)
+	})
+	if led == nil || len(requests) == 0 {
+		return false
+	}
+	election := requests[0]
+	if election.Kind != raftiface.MessageRequestVote || election.Term <= led.Term+1 {
+		return false
+	}
+
+	if m := v.invalidMessage(); m != nil {
+		return m.Event.Message.Raft.Term == election.Term
+	}
+	// Otherwise that election must be the last thing that disturbed a cluster which has a leader again.
+	isLaterFault := func(e trace.Event) bool { return e.Kind == trace.Fault && e.At > summons.begin }
+	return v.leader() >= 0 && !slices.ContainsFunc(v.past, isLaterFault)
+}
+
+// heartbeatCancelsTimeoutNow detects [raftiface.FactHeartbeatCancelsTimeoutNow] for the last transfer.
+func heartbeatCancelsTimeoutNow(v *review) bool {
+	summons := latest(v.received, (*exchange).isTimeoutNow)
+	if summons == nil || summons.end == never || summons.from != v.leader() {
+		return false
+	}
+	isLater := func(t Transfer) bool { return t.At > summons.begin }
+	campaigns := func(x *exchange) bool { return x.Kind == raftiface.MessageRequestVote && x.begin >= summons.begin }
+	if slices.ContainsFunc(v.Transfers, isLater) || slices.ContainsFunc(v.sentBy(summons.to), campaigns) {
+		return false
+	}
+	return slices.ContainsFunc(v.receivedBy(summons.to), func(x *exchange) bool {
+		return x.isHeartbeat() && x.overlaps(summons.begin, summons.end)
+	})
+}
+
+// transferNeverEnded detects [raftiface.FactTransferNeverEnded].
+func transferNeverEnded(v *review) bool {
+	leader := v.leader()
+	if leader < 0 {
+		return false
+	}
+	sent := v.sentBy(leader)
+	since := v.booted[leader]
+	if summons := latest(sent, (*exchange).isTimeoutNow); summons != nil {
+		since = summons.begin
+	}
+
+	// Of the transfers to a follower in one term, the last one is the most likely to have been left waiting.
+	type target struct{ follower, term int }
+	seen := map[target]bool{}
+	for _, t := range slices.Backward(v.Transfers) {
+		if t.From != leader || t.At <= since || t.At >= v.now {
+			continue
+		}
+		before := latest(sent, func(x *exchange) bool { return x.begin <= t.At })
+		if before == nil || seen[target{t.To, before.ownTerm}] {
+			continue
+		}
+		seen[target{t.To, before.ownTerm}] = true
+		if v.leftWaiting(t, before.ownTerm) {
+			return true
+		}
+	}
+	return false
+}
+
+// leftWaiting reports whether a transfer still waited for its target to catch up when its term ended, or still waits
+// because replication to the target is stalled.
+func (v *review) leftWaiting(t Transfer, term int) bool {
+	requests := v.replication(t.From, t.To)[term]
+	if term < v.status[t.From].Term {
+		logEnd := v.logEndBefore(t.From, term+1)
+		return !slices.ContainsFunc(requests, func(x *exchange) bool {
+			return x.begin >= t.At && x.isAccepted() && lastOf(&x.Message).Index >= logEnd
+		})
+	}
+
+	appends := func(x *exchange) bool { return x.Kind == raftiface.MessageAppendEntries && x.isAccepted() }
+	recent := requests[max(0, len(requests)-manyRetries):]
+	return v.endsAfterRejection(requests) || !slices.ContainsFunc(recent, appends)
+}

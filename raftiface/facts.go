@@ -1,0 +1,117 @@
+package raftiface
+
+// A FactKind names a mechanism that the trace shows at a failure, on the replicas involved. It tells apart bugs that
+// violate the same property. The sentences of a failure may change in any version of raftcheck, but the kinds stay.
+// runs.jsonl has the Kinds of each failure.
+type FactKind string
+
+// Facts about terms and elections.
+const (
+	// FactIgnoresOlderTerm is a replica that does not reply to a voter's messages of an older term.
+	FactIgnoresOlderTerm FactKind = "ignores-older-term"
+	// FactConcurrentTermChanges is a replica that fell back to an earlier term after it had adopted that term and a
+	// later one concurrently, one of them from a heartbeat.
+	FactConcurrentTermChanges FactKind = "concurrent-term-changes"
+	// FactLeadsTermOfHeartbeat is a candidate that received a quorum of votes and a heartbeat of a later term, and then
+	// led that later term.
+	FactLeadsTermOfHeartbeat FactKind = "leads-term-of-heartbeat"
+	// FactCandidateGotSnapshot is a cluster without a leader, in which a candidate has received a snapshot of its own
+	// term, and no AppendEntries since.
+	FactCandidateGotSnapshot FactKind = "candidate-got-snapshot"
+)
+
+// Facts about replication and snapshots.
+const (
+	// FactCommitsEarlierTerm is a leader that commits an entry of an earlier term because a quorum has stored it.
+	FactCommitsEarlierTerm FactKind = "commits-earlier-term"
+	// FactSendsSuccessorsLog is a deposed leader that sends, in its old term, what it has received from a later leader.
+	FactSendsSuccessorsLog FactKind = "sends-successors-log"
+	// FactBacktracksByOne is a leader that goes back through a follower's conflicting entries one by one.
+	FactBacktracksByOne FactKind = "backtracks-by-one"
+	// FactStopsAfterRejection is a leader that sent a follower one more request after a rejected one, and has sent it
+	// only heartbeats since.
+	FactStopsAfterRejection FactKind = "stops-after-rejection"
+	// FactBacksOff is a leader that waits for seconds before it retries after a series of failed requests, although
+	// the follower answers its heartbeats.
+	FactBacksOff FactKind = "backs-off"
+	// FactRejectsAfterSnapshot is a follower that keeps accepting a snapshot and rejecting the entries after it, and
+	// whose log already reached the end of that snapshot.
+	FactRejectsAfterSnapshot FactKind = "rejects-after-snapshot"
+	// FactRejectsFirstEntry is a follower with a snapshot that keeps rejecting entries, even a request that begins
+	// with the first entry.
+	FactRejectsFirstEntry FactKind = "rejects-first-entry"
+	// FactResendsOlderSnapshot is a leader that keeps sending a snapshot to a follower that has applied later entries.
+	FactResendsOlderSnapshot FactKind = "resends-older-snapshot"
+	// FactInstallsOlderSnapshot is a follower that installs a snapshot from its current leader, although it has already
+	// applied later entries.
+	FactInstallsOlderSnapshot FactKind = "installs-older-snapshot"
+)
+
+// Facts about reads.
+const (
+	// FactCountsEarlierReplies is a deposed leader that confirmed a read with a quorum of replies, some of which answer
+	// requests from before the read.
+	FactCountsEarlierReplies FactKind = "counts-earlier-replies"
+	// FactUnconfirmedRead is a deposed leader that has not heard of its successor, and answered a read without waiting
+	// for any reply.
+	FactUnconfirmedRead FactKind = "unconfirmed-read"
+)
+
+// Facts about leadership transfers. They need a message whose name contains "TimeoutNow", in any case and with or
+// without an underscore.
+const (
+	// FactObeysLateTimeoutNow is a replica that started an election after a TimeoutNow from the leader of an earlier
+	// term.
+	FactObeysLateTimeoutNow FactKind = "obeys-late-timeout-now"
+	// FactHeartbeatCancelsTimeoutNow is a replica that handled a TimeoutNow concurrently with a heartbeat, and started
+	// no election.
+	FactHeartbeatCancelsTimeoutNow FactKind = "heartbeat-cancels-timeout-now"
+	// FactTransferNeverEnded is a leader that once accepted a transfer to a lagging follower, never brought it
+	// up to date in that term, and has not sent a TimeoutNow since.
+	FactTransferNeverEnded FactKind = "transfer-never-ended"
+)
+
+// Facts about membership changes.
+const (
+	// FactUnknownCandidate is a cluster without a leader, in which a quorum needs a replica whose log lacks the
+	// configuration that made another one a voter.
+	FactUnknownCandidate FactKind = "unknown-candidate"
+	// FactUncommittedRemoval is a cluster without a leader, in which a former leader has not campaigned since it
+	// accepted its own removal, which is not committed.
+	FactUncommittedRemoval FactKind = "uncommitted-removal"
+	// FactWaitsInOldConfiguration is a cluster without a leader, whose last leader has applied its own removal. A voter
+	// with a shorter log has not applied it, and campaigns in vain.
+	FactWaitsInOldConfiguration FactKind = "waits-in-old-configuration"
+	// FactAsksFormerVoters is a candidate that has not applied the latest configuration. Replicas that are not voters
+	// anymore reject it, and it has always voted for itself by the time that a current voter asks for its vote.
+	FactAsksFormerVoters FactKind = "asks-former-voters"
+	// FactFormerVoterDisrupts is a replica that has not learned that it is no longer a voter, and whose elections
+	// depose one leader after another.
+	FactFormerVoterDisrupts FactKind = "former-voter-disrupts"
+	// FactAcknowledgedBeforeWipe is a replica that panics at a leader's message, whose commit index covers entries
+	// that the replica acknowledged to this leader before it lost its disk.
+	FactAcknowledgedBeforeWipe FactKind = "acknowledged-before-wipe"
+)
+
+// Facts about whole programs.
+const (
+	// FactLostRename is a server that shows the failure after a power loss has undone a rename.
+	FactLostRename FactKind = "lost-rename"
+	// FactStaleReadInPartition is a stale read that missed a write from the same network partition: a link between
+	// servers was down from that write until the read.
+	FactStaleReadInPartition FactKind = "stale-read-in-partition"
+	// FactDuplicateInPartition is a write that took effect twice, and whose server could not reach another one while it
+	// handled the write.
+	FactDuplicateInPartition FactKind = "duplicate-in-partition"
+)
+
+var factKinds = []FactKind{
+	FactIgnoresOlderTerm, FactConcurrentTermChanges, FactLeadsTermOfHeartbeat, FactCandidateGotSnapshot,
+	FactCommitsEarlierTerm, FactSendsSuccessorsLog, FactBacktracksByOne, FactStopsAfterRejection, FactBacksOff,
+	FactRejectsAfterSnapshot, FactRejectsFirstEntry, FactResendsOlderSnapshot, FactInstallsOlderSnapshot,
+	FactCountsEarlierReplies, FactUnconfirmedRead,
+	FactObeysLateTimeoutNow, FactHeartbeatCancelsTimeoutNow, FactTransferNeverEnded,
+	FactUnknownCandidate, FactUncommittedRemoval, FactWaitsInOldConfiguration, FactAsksFormerVoters,
+	FactFormerVoterDisrupts, FactAcknowledgedBeforeWipe,
+	FactLostRename, FactStaleReadInPartition, FactDuplicateInPartition,
+}
