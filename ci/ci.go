@@ -11,11 +11,11 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"time"
 
 	"github.com/raftcheck/raftcheck/internal/cli"
-	"github.com/raftcheck/raftcheck/internal/driver"
 	"github.com/raftcheck/raftcheck/internal/process"
 	"github.com/raftcheck/raftcheck/internal/report"
 	"github.com/raftcheck/raftcheck/internal/results"
@@ -23,12 +23,12 @@ import (
 )
 
 type options struct {
+	cli.Selection
+	// At most one of goTests and scenarios is set. They have the two forms of -run.
+	goTests   string
+	scenarios cli.Pattern
+
 	packages []string
-	seed     uint64
-	seeds    uint64        // 0 means the default of each scenario
-	time     time.Duration // 0 means only the given number of seeds
-	shard    cli.Shard
-	tests    string // a pattern for -run of go test
 	race     bool
 	dir      string // for results and reports
 	keepsDir bool   // the user has named dir
@@ -39,10 +39,8 @@ const usage = "raftcheck ci [flags] [PACKAGE...]   (packages whose tests call su
 
 func parse(args []string, stdout io.Writer) (o options, err error) {
 	flags := flag.NewFlagSet("ci", flag.ContinueOnError)
-	cli.DefineBudget(flags, &o.time, &o.shard)
-	flags.Uint64Var(&o.seed, "seed", 1, "first seed")
-	flags.Uint64Var(&o.seeds, "seeds", 0, "run each scenario with `N` seeds")
-	flags.StringVar(&o.tests, "tests", "", "run only the Go tests that match `PATTERN`, such as TestRaft/election")
+	o.Define(flags)
+	flags.Lookup("run").Usage += "; or name a Go test first, as in TestRaft/election"
 	flags.BoolVar(&o.race, "race", false, "build with the race detector; a race is a failure")
 	flags.StringVar(&o.dir, "o", "", "write results and reports to `DIR` (default: a new temporary directory)")
 	flags.BoolVar(&o.verbose, "v", false, "print a line for each scenario")
@@ -52,17 +50,21 @@ func parse(args []string, stdout io.Writer) (o options, err error) {
 	if len(o.packages) == 0 {
 		o.packages = []string{"./..."}
 	}
-	return o, cli.CheckBudget(o.time, o.seeds, o.shard)
+	switch {
+	case namesGoTest.MatchString(o.Run):
+		o.goTests = o.Run
+	case o.Run != "":
+		o.scenarios, err = cli.ParsePattern(o.Run)
+	}
+	return o, errors.Join(err, o.Resolve())
 }
+
+// namesGoTest matches a value of -run that begins with the name of a test function. It is a pattern for go test.
+var namesGoTest = regexp.MustCompile(`^[(^]*Test`)
 
 // batch returns the seeds of this machine.
 func (o *options) batch() results.Batch {
-	// Only shards with the same name belong together.
-	name := "raftcheck ci "
-	if o.shard.Of > 0 && o.seeds > 0 {
-		name += fmt.Sprintf("-seeds=%d ", o.seeds)
-	}
-	return o.shard.Batch(name+strings.Join(o.packages, " "), o.seed, o.seeds)
+	return o.Batch("raftcheck ci " + strings.Join(o.packages, " "))
 }
 
 // Main is the command raftcheck ci. It returns the exit code: 0 if all scenarios passed, 1 if
@@ -105,8 +107,8 @@ func run(ctx context.Context, args []string, stdout, stderr io.Writer) (exit int
 // announce prints what runs, and where its results are.
 func (o *options) announce(stderr io.Writer, batch results.Batch) {
 	only, removed := "", ""
-	if o.tests != "" {
-		only = ", only -tests " + o.tests
+	if o.Run != "" {
+		only = ", only -run " + o.Run
 	}
 	if !o.keepsDir {
 		removed = " (removed after a pass, because -o is not set)"
@@ -141,8 +143,9 @@ func (o *options) runAll(ctx context.Context, stderr io.Writer) error {
 	if err := o.goTest(ctx, temp, stderr, batch.First, batch.Count, 0); err != nil {
 		return err
 	}
-	if o.time > 0 && ctx.Err() == nil {
-		if err := o.fill(ctx, temp, stderr, batch.First, time.Since(began)); err != nil {
+	if ctx.Err() == nil {
+		again := func(each time.Duration) error { return o.goTest(ctx, temp, stderr, batch.First, 0, each) }
+		if err := o.RunMore(o.dir, time.Since(began), stderr, again); err != nil {
 			return err
 		}
 	}
@@ -156,36 +159,30 @@ func (o *options) runAll(ctx context.Context, stderr io.Writer) error {
 	}
 	var lines []results.Line
 	if len(r.Problems) == 0 { // otherwise these explain why nothing ran
-		for _, p := range idlePackages(tested, r, o.tests) {
-			lines = append(lines, results.Line{Problem: &p})
-		}
-		if ran := uint64(r.Evidence().Seeds); lines == nil && ran < batch.Count && r.Verdict() != results.Failed {
-			text := fmt.Sprintf("only %d of %d seeds ran", ran, batch.Count)
-			lines = append(lines, results.Line{Problem: &results.Problem{Where: "-seeds", Text: text}})
-		}
+		lines = o.unchecked(r, tested, batch.Count)
 	}
 	return results.Append(o.dir, append(lines, results.Line{Finished: &batch})...)
 }
 
-// fill runs more seeds in the remaining time, unless something has failed.
-func (o *options) fill(
-	ctx context.Context, temp process.Temp, stderr io.Writer, first uint64, spent time.Duration,
-) error {
-	r, err := results.Read(o.dir)
-	if err != nil {
-		return err
+// unchecked returns a problem for everything that the command line asks for and the results lack.
+func (o *options) unchecked(r *results.Results, packages []string, seeds uint64) (lines []results.Line) {
+	switch {
+	case o.Run == "":
+		for _, p := range idlePackages(packages, r) {
+			lines = append(lines, results.Line{Problem: &p})
+		}
+	case len(r.Runs) == 0 && len(r.Skipped) == 0:
+		problem := &results.Problem{Where: "-run " + o.Run, Text: "matches no scenario; docs/scenarios.md lists them"}
+		lines = append(lines, results.Line{Problem: problem})
+	default: // As in go test, a pattern need not select something in every package.
+		lines = o.scenarios.Unchecked(r)
 	}
-	left := o.time - spent
-	if left <= 0 {
-		note := fmt.Sprintf("the default seeds took %v, longer than -for %v", spent.Round(time.Second), o.time)
-		return results.Append(o.dir, results.Line{Note: note})
+
+	if ran := uint64(r.Evidence().Seeds); lines == nil && ran < seeds && r.Verdict() != results.Failed {
+		text := fmt.Sprintf("only %d of %d seeds ran", ran, seeds)
+		lines = append(lines, results.Line{Problem: &results.Problem{Where: "-seeds", Text: text}})
 	}
-	each := driver.Each(r, left)
-	if each == 0 {
-		return nil
-	}
-	terminal.Println(stderr, fmt.Sprintf("Passed so far. More seeds run for %v.", left.Round(time.Second)))
-	return o.goTest(ctx, temp, stderr, first, 0, each)
+	return lines
 }
 
 // summarize prints the results and returns the exit code. It writes the report page if page is

@@ -56,7 +56,7 @@ func TestUsage(t *testing.T) {
 func TestShardsHaveAllSeeds(t *testing.T) {
 	next := uint64(5)
 	for number := uint64(1); number <= 4; number++ {
-		o := options{seed: 5, seeds: 11, shard: cli.Shard{Number: number, Of: 4}}
+		o := options{Selection: cli.Selection{Seed: 5, Seeds: 11, Shard: cli.Shard{Number: number, Of: 4}}}
 		b := o.batch()
 		require.Equal(t, next, b.First)
 		require.Contains(t, []uint64{2, 3}, b.Count)
@@ -64,7 +64,7 @@ func TestShardsHaveAllSeeds(t *testing.T) {
 	}
 	require.Equal(t, uint64(16), next)
 
-	o := options{seed: 5, time: time.Minute, shard: cli.Shard{Number: 3, Of: 4}}
+	o := options{Selection: cli.Selection{Seed: 5, For: time.Minute, Shard: cli.Shard{Number: 3, Of: 4}}}
 	require.Equal(t, uint64(2_000_005), o.batch().First)
 }
 
@@ -195,10 +195,20 @@ func TestGate(t *testing.T) {
 		require.Regexp(t, `example.com/gate TestOther: (?s).*this error has nothing to do with Raft`, r.out)
 	})
 	t.Run("no scenario matches", func(t *testing.T) {
-		r := command(t, Main, "-tests=election/")
+		r := command(t, Main, "-run=election/")
 		require.Equal(t, cli.NotChecked, r.exit)
-		require.Contains(t, r.out, "no scenario was checked in this package with -tests election/")
-		require.Contains(t, r.errors, ", only -tests election/\n")
+		require.Contains(t, r.out, "-run election/: matches no scenario")
+		require.Contains(t, r.errors, ", only -run election/\n")
+	})
+	t.Run("a pattern selects scenarios in some packages", func(t *testing.T) {
+		for _, pattern := range []string{"Commits", "own/Commits", "TestRaft/Commits"} {
+			r := command(t, Main, "-run", pattern, "-seed=7")
+			require.Equal(t, cli.Passed, r.exit)
+			require.Contains(t, r.out, "1 run with seed 7;")
+		}
+		r := command(t, Main, "-run=Commits|Typo")
+		require.Equal(t, cli.NotChecked, r.exit)
+		require.Contains(t, r.out, "-run Typo: no scenario of these was checked")
 	})
 	t.Run("a package runs nothing", func(t *testing.T) {
 		for _, how := range []string{"exits", "skips"} {
@@ -215,9 +225,9 @@ func TestGate(t *testing.T) {
 	})
 	t.Run("time", func(t *testing.T) {
 		dir, began := t.TempDir(), time.Now()
-		command(t, Main, "-tests=TestRaft/Elects", ".")
+		command(t, Main, "-run=TestRaft/Elects", ".")
 		oneSeed := time.Since(began) // mostly the time for the build
-		r := command(t, Main, fmt.Sprint("-for=", 4*oneSeed), "-tests=TestRaft/Elects", "-o="+dir, ".")
+		r := command(t, Main, fmt.Sprint("-for=", 4*oneSeed), "-run=TestRaft/Elects", "-o="+dir, ".")
 		require.Equal(t, cli.Passed, r.exit)
 		all, err := results.Read(dir)
 		require.NoError(t, err)
@@ -225,7 +235,7 @@ func TestGate(t *testing.T) {
 	})
 	t.Run("too little time", func(t *testing.T) {
 		t.Setenv("GATE_TEST", "random")
-		r := command(t, Main, "-for=1ms", "-seed=7", "-tests=TestRandom/chaos/Swarm", ".")
+		r := command(t, Main, "-for=1ms", "-seed=7", "-run=TestRandom/chaos/Swarm", ".")
 		require.Equal(t, cli.Passed, r.exit)
 		require.Regexp(t, `Note: the default seeds took \w+, longer than -for 1ms\n`, r.out)
 		require.Contains(t, r.out, "\n15 runs with seeds 7 to 21")
@@ -233,7 +243,7 @@ func TestGate(t *testing.T) {
 	t.Run("shards", func(t *testing.T) {
 		dir := t.TempDir()
 		for _, shard := range []string{"1/2", "2/2"} {
-			require.Equal(t, cli.Passed, command(t, Main, "-seeds=5", "-shard="+shard, "-tests=TestRaft/Elects",
+			require.Equal(t, cli.Passed, command(t, Main, "-seeds=5", "-shard="+shard, "-run=TestRaft/Elects",
 				"-o="+filepath.Join(dir, shard[:1]), ".").exit)
 		}
 		page := filepath.Join(dir, "page.html")

@@ -42,12 +42,15 @@ func (o *options) goTest(
 	if o.race {
 		args = append(args, "-race")
 	}
-	if o.tests != "" {
-		args = append(args, "-run="+o.tests)
+	if o.goTests != "" {
+		args = append(args, "-run="+o.goTests)
 	}
 	args = append(args, o.packages...)
 	args = append(args, "-raft.isolate", fmt.Sprint("-raft.procs=", procs), "-raft.artifacts="+dir)
 	args = append(args, fmt.Sprint("-raft.seed=", first), fmt.Sprint("-raft.seeds=", seeds))
+	if o.scenarios != nil {
+		args = append(args, "-raft.run="+o.Run)
+	}
 	if each > 0 {
 		args = append(args, fmt.Sprint("-raft.each=", each))
 	}

@@ -36,6 +36,8 @@ func merge(ctx context.Context, args []string, stdout io.Writer) (exit int, err 
 		return 0, err
 	case len(dirs) == 0:
 		return cli.NotChecked, fmt.Errorf("want a directory with results\nusage: %s", reportUsage)
+	case *serves && flags.NFlag() > 1:
+		return cli.NotChecked, errors.New("-serve writes no file and prints no table, so it excludes -page and -v")
 	}
 	r, err := results.Merge(dirs...)
 	if err != nil {

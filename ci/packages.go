@@ -65,7 +65,7 @@ func testedPackages(ctx context.Context, temp process.Temp, patterns []string, s
 func isSamePattern(a, b string) bool { return path.Clean(a) == path.Clean(b) }
 
 // idlePackages returns a problem for each package in which no scenario ran to a result.
-func idlePackages(packages []string, r *results.Results, pattern string) (all []results.Problem) {
+func idlePackages(packages []string, r *results.Results) (all []results.Problem) {
 	for _, name := range packages {
 		if slices.ContainsFunc(r.Runs, func(run results.Run) bool {
 			return strings.HasPrefix(run.Test, name+" ") && (run.IsEvidence() || run.Failure != nil)
@@ -74,10 +74,6 @@ func idlePackages(packages []string, r *results.Results, pattern string) (all []
 		}
 		text := "no scenario was checked in this package. Its test may have skipped them, or ended before them. " +
 			"If the package is not meant to have scenarios, leave it out"
-		if pattern != "" {
-			text = fmt.Sprintf("no scenario was checked in this package with -tests %s. "+
-				"A pattern begins with the name of your test, such as TestRaft/election", pattern)
-		}
 		all = append(all, results.Problem{Where: name, Text: text})
 	}
 	return all

@@ -41,5 +41,5 @@ func TestSleepy(t *testing.T) {
 	suites.Run(t, impl, "election")
 }
 `), 0o666))
-	require.Equal(t, cli.Passed, command(t, Main, "-tests=TestSleepy//InitialElection", ".").exit)
+	require.Equal(t, cli.Passed, command(t, Main, "-run=TestSleepy//InitialElection", ".").exit)
 }

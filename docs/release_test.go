@@ -115,11 +115,11 @@ func TestRelease(t *testing.T) {
 		require.Contains(t, r.run(t, ".", "raftcheck lab -run election/InitialElection lab"), passed)
 	})
 	t.Run("library", func(t *testing.T) {
-		require.Contains(t, r.run(t, "library", newModule+"\n"+ci+" -tests TestRaft/election/InitialElection"), passed)
+		require.Contains(t, r.run(t, "library", newModule+"\n"+ci+" -run TestRaft/election/InitialElection"), passed)
 	})
 	t.Run("program", func(t *testing.T) {
 		before := r.run(t, "product", "ls; cat go.mod")
-		require.Contains(t, r.run(t, "product/simtest", newModule+"\n"+ci+" -tests TestServer//NoFaults"), passed)
+		require.Contains(t, r.run(t, "product/simtest", newModule+"\n"+ci+" -run TestServer//NoFaults"), passed)
 		require.Equal(t, before, r.run(t, "product", "ls; cat go.mod"))
 	})
 	t.Run("program without Go", func(t *testing.T) {

@@ -80,7 +80,7 @@ func TestTwoIndexes(t *testing.T) {
 	pod, merge := containers(t)
 	volume := t.TempDir()
 	smaller := strings.NewReplacer(
-		"/out", volume, "))/8 ", "))/2 ", "-seeds=8000", "-seeds=4 -tests=TestRaft/election/InitialElection")
+		"/out", volume, "))/8 ", "))/2 ", "-seeds=8000", "-seeds=4 -run=TestRaft/election/InitialElection")
 	run := func(want int, c container, env ...string) {
 		t.Helper()
 		command := exec.Command(c.Command[0], append(c.Command[1:], smaller.Replace(c.Args[0]))...)

@@ -24,6 +24,8 @@ import (
 type Plan struct {
 	// First is the first seed, and Seeds their number. 0 seeds means the default of the scenario.
 	First, Seeds uint64
+	// IsSeedGiven means that the user has chosen First.
+	IsSeedGiven bool
 	// Each, if not 0, replaces the default seeds by those after them. It is the time for a scenario with one default
 	// seed, and the others get more. See [Each].
 	Each time.Duration
@@ -154,6 +156,9 @@ func (d *Driver) Run(ctx context.Context, t Task) error {
 	switch {
 	case d.plan.isWhatIf() && seeds != 1:
 		return ErrSeeds
+	case d.plan.Schedule != "" && (d.plan.Seeds > seeds || d.plan.IsSeedGiven && d.plan.First != first):
+		return fmt.Errorf("the schedule %s runs once, with its own seed %d, but the flags ask for %d from seed %d on",
+			d.plan.Schedule, first, max(1, d.plan.Seeds), d.plan.First)
 	case d.plan.Socket != "":
 		return s.serve(ctx, first)
 	}

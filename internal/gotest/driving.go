@@ -12,6 +12,7 @@ import (
 	"sync"
 	"testing"
 
+	"github.com/raftcheck/raftcheck/internal/cli"
 	"github.com/raftcheck/raftcheck/internal/driver"
 	"github.com/raftcheck/raftcheck/internal/results"
 	"github.com/raftcheck/raftcheck/internal/scenario"
@@ -92,6 +93,7 @@ func (s *driving) Run(t *testing.T, suite scenario.Suite) {
 		isOther := func(sc scenario.Scenario) bool { return sc.Name != schedule.FileScenario }
 		scenarios = slices.DeleteFunc(slices.Clone(scenarios), isOther)
 	}
+	scenarios = selectScenarios(t, suite.Name, scenarios)
 	impl := s.test.Subject.Describe()
 	if lacking := suite.Lacking(impl.Features); s.test.Required && lacking != nil {
 		t.Errorf("suites: the test names suite %s, but %s would skip all its scenarios: it does not declare %s",
@@ -106,6 +108,22 @@ func (s *driving) Run(t *testing.T, suite scenario.Suite) {
 		t.Run(sc.Name, func(t *testing.T) { s.runScenario(t, suite.Name, sc) })
 	}
 	s.record(t, results.Line{Finished: batch})
+}
+
+// selectScenarios returns the scenarios of a suite that -raft.run selects.
+func selectScenarios(t *testing.T, suite string, all []scenario.Scenario) []scenario.Scenario {
+	pattern, err := cli.ParsePattern(flags.run)
+	if err != nil {
+		t.Fatal(err)
+	}
+	var names []string
+	for _, sc := range all {
+		names = append(names, suite+"/"+sc.Name)
+	}
+	selected := pattern.Select(names)
+	return slices.DeleteFunc(slices.Clone(all), func(sc scenario.Scenario) bool {
+		return !slices.Contains(selected, suite+"/"+sc.Name)
+	})
 }
 
 // runScenario is the subtest of a scenario.

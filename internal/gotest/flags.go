@@ -24,6 +24,7 @@ var flags = defineFlags(flag.CommandLine)
 
 type flagValues struct {
 	worker.Options
+	run       string
 	seed      uint64
 	seeds     int
 	each      time.Duration
@@ -35,7 +36,8 @@ type flagValues struct {
 func defineFlags(set *flag.FlagSet) *flagValues {
 	f := &flagValues{}
 	f.Define(set, prefix)
-	set.Uint64Var(&f.seed, prefix+"seed", 1, "seed of the first run of each scenario")
+	set.StringVar(&f.run, prefix+"run", "", "run only the scenarios that match this pattern, in any test")
+	set.Uint64Var(&f.seed, prefix+"seed", 1, "run only this seed, or start there if -raft.seeds is set")
 	set.IntVar(&f.seeds, prefix+"seeds", 1, "number of seeds to run each scenario with; 0 means its default")
 	set.DurationVar(&f.each, prefix+"each", 0,
 		"run the seeds after the default ones: each scenario for this time, and the random ones longer")
@@ -64,6 +66,7 @@ func (f *flagValues) plan() (driver.Plan, error) {
 	if isSet(func(name string) bool { return name == prefix+"seed" || name == prefix+"seeds" }) {
 		plan.Seeds, plan.Alone = uint64(f.seeds), f.seeds > 0 // as in a replay command
 	}
+	plan.IsSeedGiven = isSet(func(name string) bool { return name == prefix+"seed" })
 	if f.procs <= 0 && isMeasured() {
 		plan.Processes = 1
 	}

@@ -118,7 +118,7 @@ func page(t *testing.T, f *failure) {
 // ci checks that the gate fails because of a run, and leaves a page with this run.
 func ci(t *testing.T, f *failure) {
 	out := t.TempDir()
-	run := execute(t, forgetful, f.raftcheck, "ci", "-seeds=1", "-tests="+f.gate.pattern, "-o="+out, ".").
+	run := execute(t, forgetful, f.raftcheck, "ci", "-seeds=1", "-run="+f.gate.pattern, "-o="+out, ".").
 		onlyRun(t, out, 1, results.Failed)
 	require.Equal(t, f.gate.property, run.Failure.Property)
 

@@ -74,7 +74,7 @@ func Main(ctx context.Context, args []string, stdout, stderr io.Writer) (exit in
 
 func parse(args []string, stdout io.Writer) (o options, err error) {
 	flags := flag.NewFlagSet("lab", flag.ContinueOnError)
-	o.More = moreTime
+	o.Extra = moreTime
 	o.Define(flags)
 	o.Services = true
 	flags.StringVar(&o.part, "part", "", "`PART` of the lab: run only what a Raft can do after part A or part B")
@@ -93,6 +93,10 @@ func parse(args []string, stdout io.Writer) (o options, err error) {
 			"-part must be A or B, got %q; for later parts, -run selects suites, such as -run agreement/", o.part)
 	case o.container && !o.grade:
 		return o, errors.New("-container has a meaning only with -grade")
+	case o.grade && (o.For != 0 || o.Shard.Of > 0):
+		return o, errors.New("-grade cannot use -for or -shard: a grade must not depend on the machine. Use -seeds")
+	case o.grade && o.IsSet("seeds") && o.Seeds == 0:
+		return o, errors.New("-grade gives all scenarios the same number of seeds, so -seeds must be at least 1")
 	case o.grade && o.race:
 		return o, errors.New("-grade cannot use the race detector. Run -race separately, with code that you trust")
 	case o.grade && machine.Unsupported != nil:
@@ -108,10 +112,7 @@ func parse(args []string, stdout io.Writer) (o options, err error) {
 		o.Options = o.Ignoring(rules.PersistBeforeReply)
 	}
 	o.OneSeed = o.grade
-	if err = o.Check(o.isInPart); err == nil && o.grade && o.More > 0 {
-		err = errors.New("-grade cannot use -more, because a grade must not depend on the machine. Use -seeds")
-	}
-	return o, o.explainPart(err)
+	return o, o.explainPart(o.Check(o.isInPart))
 }
 
 // isInPart reports whether a Raft can pass a scenario after the part of the lab that is tested.
@@ -169,7 +170,7 @@ func (o *options) test(ctx context.Context, stdout io.Writer) (exit int, err err
 		return 0, err
 	}
 	defer temp.Remove()
-	exam := exam{o.Chosen(), o.Schedule, o.Seeds, o.part == partA} // before the checkout rules out any scenario
+	exam := exam{o.Chosen(), o.Schedule, int(o.Seeds), o.part == partA} // before the checkout rules out any scenario
 	stop := terminal.ShowProgress(os.Stderr, func() string {
 		return "compiling your code; the first build also compiles Go's standard library"
 	})

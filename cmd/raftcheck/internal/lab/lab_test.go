@@ -36,7 +36,7 @@ func lab(t *testing.T, args ...string) (exit int, stdout, stderr string) {
 	t.Helper()
 	testenv.Slow(t, "needs the runtime of raftcheck exact")
 	var out, errs bytes.Buffer
-	exit = Main(context.Background(), append(args, "-more=0", "-o", t.TempDir()), &out, &errs)
+	exit = Main(context.Background(), append(args, "-for=0", "-o", t.TempDir()), &out, &errs)
 	return exit, out.String(), errs.String()
 }
 
@@ -67,7 +67,7 @@ func built(t *testing.T, dir string, flags ...string) launch.Target {
 // execute runs scenarios with a test binary and returns the results.
 func execute(t *testing.T, target launch.Target, args ...string) (r *results.Results, stdout string) {
 	t.Helper()
-	o, err := parse(slices.Concat([]string{"-more=0"}, args, []string{"-o", t.TempDir(), target.Tested}), os.Stderr)
+	o, err := parse(slices.Concat([]string{"-for=0"}, args, []string{"-o", t.TempDir(), target.Tested}), os.Stderr)
 	require.NoError(t, err)
 	var out bytes.Buffer
 	exit, err := o.Execute(t.Context(), target, &out)

@@ -7,7 +7,6 @@ import (
 	"errors"
 	"flag"
 	"fmt"
-	"math"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -15,7 +14,6 @@ import (
 	"slices"
 	"strings"
 	"sync"
-	"time"
 
 	"github.com/raftcheck/raftcheck/internal/catalog"
 	"github.com/raftcheck/raftcheck/internal/cli"
@@ -31,12 +29,8 @@ import (
 
 // Flags are the flags that the subcommands share.
 type Flags struct {
-	Run   string // a pattern; "" matches all scenarios
-	Seed  uint64
-	Seeds int // 0 means the default of each scenario
-	// More is the time for further seeds after a pass. Its value at the call of Define is the default.
-	More time.Duration
-	Out  string // the directory for results; "" for a new temporary directory
+	cli.Selection
+	Out string // the directory for results; "" for a new temporary directory
 	worker.Options
 
 	// Services adds the suites for services to those that users can choose from.
@@ -44,33 +38,19 @@ type Flags struct {
 	// Program is the only suite to choose from, or nil.
 	Program *scenario.Suite
 
-	// IsGate gives the subcommand the flags -for and -shard of ci. More is then the time of all seeds.
-	IsGate bool
-
 	// OneSeed makes one seed the default of all scenarios.
 	OneSeed bool
 	// Lenient means that a part of Run may match only scenarios that the implementation does not support.
 	Lenient bool
 
-	set    *flag.FlagSet
-	shard  cli.Shard
-	wishes []wish
-	chosen []suite
-	dir    *results.Dir
+	pattern cli.Pattern
+	chosen  []suite
+	dir     *results.Dir
 }
 
 // Define defines the flags.
 func (f *Flags) Define(flags *flag.FlagSet) {
-	flags.StringVar(&f.Run, "run", "",
-		"run only the scenarios that match `PATTERN`: election/, ReElection or election/ReElection")
-	flags.Uint64Var(&f.Seed, "seed", 1, "first seed")
-	flags.IntVar(&f.Seeds, "seeds", 1, "run each scenario with `N` seeds")
-	if f.IsGate {
-		cli.DefineBudget(flags, &f.More, &f.shard)
-	} else {
-		flags.DurationVar(&f.More, "more", f.More, "after a pass, run more seeds for this `TIME`")
-	}
-	f.set = flags
+	f.Selection.Define(flags)
 	flags.StringVar(&f.Out, "o", "", "write results and reports to `DIR` (default: a new temporary directory)")
 	f.Options.Define(flags, "")
 }
@@ -79,33 +59,8 @@ func (f *Flags) Define(flags *flag.FlagSet) {
 // returns true. It creates the directory for results if the user names one, and
 // deletes the results of an earlier run there.
 func (f *Flags) Check(may func(scenario.Scenario) bool) (err error) {
-	if f.Seeds < 1 {
-		return fmt.Errorf("-seeds must be at least 1, got %d", f.Seeds)
-	}
-	if f.More < 0 && !f.IsGate {
-		return fmt.Errorf("-more: want a positive time or 0, got %v", f.More)
-	}
-	isSet := map[string]bool{}
-	f.set.Visit(func(given *flag.Flag) { isSet[given.Name] = true })
-	if (!isSet["seed"] || isSet["for"]) && !isSet["seeds"] && !f.OneSeed && f.Change == "" {
-		f.Seeds = 0
-	}
-	if f.IsGate {
-		if f.More != 0 && (f.Schedule != "" || f.Change != "") {
-			return errors.New("-for runs further seeds, so it excludes -schedule and -change, which are for one run")
-		}
-		if err := cli.CheckBudget(f.More, uint64(f.Seeds), f.shard); err != nil {
-			return err
-		}
-	}
-	if !isSet["more"] && (f.Seeds > 0 || f.Schedule != "") { // The user has chosen the runs.
-		f.More = 0
-	}
-	if f.Seed > math.MaxUint64-uint64(f.Seeds) {
-		return fmt.Errorf("-seeds: want seeds below 2^64; got %d from %d on", f.Seeds, f.Seed)
-	}
-	if f.Change != "" && f.Seeds != 1 {
-		return fmt.Errorf("-change: want one seed, got %d: %w", f.Seeds, driver.ErrSeeds)
+	if err := f.checkSeeds(); err != nil {
+		return err
 	}
 	if err := f.Validate(""); err != nil {
 		return err
@@ -128,6 +83,21 @@ func (f *Flags) Check(may func(scenario.Scenario) bool) (err error) {
 		return err
 	}
 	return f.openDir()
+}
+
+// checkSeeds sets the number of seeds where other flags imply it, and returns an error if they contradict it.
+func (f *Flags) checkSeeds() error {
+	isOneRun := f.Schedule != "" || f.Change != ""
+	if isOneRun && f.For != 0 {
+		return errors.New("-for runs further seeds, so it excludes -schedule and -change, which are for one run")
+	}
+	if (isOneRun || f.OneSeed) && !f.IsSet("seeds") {
+		f.Seeds = 1
+	}
+	if f.Change != "" && f.Seeds != 1 {
+		return fmt.Errorf("-change: want one seed, got %d: %w", f.Seeds, driver.ErrSeeds)
+	}
+	return f.Resolve()
 }
 
 // Choose selects the scenarios again, among those for which may returns true.
@@ -167,13 +137,18 @@ func (f *Flags) choose(may func(scenario.Scenario) bool) (all []suite, err error
 			names = append(names, s.name+"/"+name)
 		}
 	}
-	if f.wishes, err = wishes(f.Run, names); err != nil {
+	f.pattern, err = cli.ParsePattern(f.Run)
+	if err != nil {
 		return nil, err
 	}
+	if unmatched := f.pattern.Unmatched(names); len(unmatched) > 0 {
+		return nil, fmt.Errorf("-run %s matches no scenario; docs/scenarios.md lists them", unmatched[0])
+	}
+
+	selected := f.pattern.Select(names)
 	for _, s := range available {
 		s.scenarios = slices.DeleteFunc(s.scenarios, func(name string) bool {
-			isFor := func(w wish) bool { return slices.Contains(w.scenarios, s.name+"/"+name) }
-			return !slices.ContainsFunc(f.wishes, isFor)
+			return !slices.Contains(selected, s.name+"/"+name)
 		})
 		if len(s.scenarios) > 0 {
 			all = append(all, s)
@@ -184,18 +159,10 @@ func (f *Flags) choose(may func(scenario.Scenario) bool) (all []suite, err error
 
 // unmet returns a problem for each alternative of -run of which no scenario was checked.
 func (f *Flags) unmet(r *results.Results) (lines []results.Line) {
-	if f.Lenient || len(f.wishes) == 1 { // then the verdict needs evidence anyway
+	if f.Lenient || len(f.pattern) == 1 { // then the verdict needs evidence anyway
 		return nil
 	}
-	for _, w := range f.wishes {
-		if !slices.ContainsFunc(r.Runs, func(run results.Run) bool {
-			return slices.Contains(w.scenarios, run.Name()) && (run.IsEvidence() || run.Failure != nil)
-		}) {
-			problem := &results.Problem{Where: "-run " + w.pattern, Text: "no scenario of these was checked"}
-			lines = append(lines, results.Line{Problem: problem})
-		}
-	}
-	return lines
+	return f.pattern.Unchecked(r)
 }
 
 // Chosen returns the full names of the scenarios that are to run.

@@ -68,11 +68,8 @@ func (f *Flags) Execute(ctx context.Context, target Target, stdout io.Writer) (e
 		return cli.NotChecked, err
 	}
 	defer temp.Remove()
-	name := target.Tested
-	if f.shard.Of > 0 && f.Seeds > 0 { // Only shards with the same name belong together.
-		name += fmt.Sprintf(" -seeds=%d", f.Seeds)
-	}
-	batch, began := new(f.shard.Batch(name, f.Seed, uint64(f.Seeds))), time.Now()
+	batch := new(f.Batch(target.Tested))
+	began := time.Now()
 	e := &execution{flags: f, target: target, batch: batch, temp: temp, reporter: newReporter(target, stdout)}
 	tasks, err := e.tasks(0)
 	if err == nil && f.Out == "" {
@@ -106,32 +103,17 @@ func (f *Flags) Execute(ctx context.Context, target Target, stdout io.Writer) (e
 	return cli.Exit(r.Verdict()), summarize(f.Out, r, stdout)
 }
 
-// runMore runs further seeds for the time of [Flags.More], if the first ones have passed.
+// runMore runs further seeds if there is time for them.
 func (e *execution) runMore(ctx context.Context, spent time.Duration) error {
-	left, flag := e.flags.More, "-more"
-	if left == 0 || ctx.Err() != nil {
+	if ctx.Err() != nil {
 		return nil
 	}
-	if e.flags.IsGate {
-		if left, flag = (left - spent).Round(time.Second), "-for"; left <= 0 {
-			spent = spent.Round(time.Second)
-			note := fmt.Sprintf("the default seeds took %v, longer than -for %v", spent, e.flags.More)
-			return results.Append(e.flags.Out, results.Line{Note: note})
-		}
-	}
-	r, err := results.Read(e.flags.Out)
-	if err != nil {
+	return e.flags.RunMore(e.flags.Out, spent, e.reporter, func(each time.Duration) error {
+		tasks, err := e.tasks(each)
+		tasks = slices.DeleteFunc(tasks, func(t task) bool { return e.skipped(t) != nil })
+		e.runAll(ctx, tasks)
 		return err
-	}
-	each := driver.Each(r, left)
-	if each == 0 {
-		return nil
-	}
-	tasks, err := e.tasks(each)
-	tasks = slices.DeleteFunc(tasks, func(t task) bool { return e.skipped(t) != nil })
-	terminal.Println(e.reporter, fmt.Sprintf("Passed so far. More seeds run for %v (%s).", left, flag))
-	e.runAll(ctx, tasks)
-	return err
+	})
 }
 
 // summarize writes the table and the page to files in dir, and prints the last lines.
@@ -168,7 +150,7 @@ type task struct {
 func (e *execution) tasks(each time.Duration) (all []task, err error) {
 	f := e.flags
 	plan := driver.Plan{
-		First: e.batch.First, Seeds: e.batch.Count, Each: each, Options: f.Options,
+		First: e.batch.First, Seeds: e.batch.Count, IsSeedGiven: f.IsSet("seed"), Each: each, Options: f.Options,
 		Socket: os.Getenv(driver.ServeVar), Alone: len(f.Chosen()) == 1, Dir: func() string { return f.Out },
 
 		ResultsOnly: e.target.Graded, WithoutRules: e.target.Graded,

@@ -32,7 +32,7 @@ func parse(t *testing.T, args ...string) (f *Flags, rest []string) {
 func TestFlagsMayFollowArguments(t *testing.T) {
 	f, rest := parse(t, "-seed", "2", "one", "-run", "Rejoin", "two", "-seeds=3")
 	require.Equal(t, []string{"one", "two"}, rest)
-	require.Equal(t, []any{uint64(2), "Rejoin", 3}, []any{f.Seed, f.Run, f.Seeds})
+	require.Equal(t, []any{uint64(2), "Rejoin", uint64(3)}, []any{f.Seed, f.Run, f.Seeds})
 }
 
 func TestChoose(t *testing.T) {
@@ -59,7 +59,8 @@ func TestWrongFlags(t *testing.T) {
 	require.NoError(t, os.WriteFile(damaged, []byte(`{"schema": "raftcheck/schedule/1", "replicas": 1000000}`), 0o666))
 	const good = "../../../../suites/chaos/testdata/regressions/snapshot-forgotten.json"
 	for _, c := range []struct{ args, says string }{
-		{"-seeds 0", "-seeds must be at least 1, got 0"},
+		{"-seeds 3 -for 1s", "-for and -seeds exclude each other"},
+		{"-schedule " + good + " -for 1s", "excludes -schedule and -change"},
 		{"-seed 18446744073709551615", "-seeds: want seeds below 2^64"},
 		{"-ignore Vote", `-ignore: want message rules such as "One Vote", got "Vote"`},
 		{"-change 1s:heal -seeds 2", "-change: want one seed, got 2"},
@@ -160,23 +161,34 @@ func TestCostsNameNoOption(t *testing.T) {
 
 func TestSeedsAndMore(t *testing.T) {
 	for args, want := range map[string][]any{
-		"":                  {0, time.Minute},
-		"-run Ambush":       {0, time.Minute},
-		"-seed 3":           {1, time.Duration(0)},
-		"-seeds 3 -more 1s": {3, time.Second},
+		"":                 {0, time.Minute},
+		"-run Ambush":      {0, time.Minute},
+		"-seed 3":          {1, time.Duration(0)},
+		"-seed 3 -seeds 0": {0, time.Duration(0)},
+		"-seed 3 -for 1s":  {0, time.Duration(0)},
+		"-for 0":           {0, time.Duration(0)},
 	} {
-		f, flags := &Flags{More: time.Minute}, flag.NewFlagSet("test", flag.ContinueOnError)
+		f, flags := &Flags{Selection: cli.Selection{Extra: time.Minute}}, flag.NewFlagSet("test", flag.ContinueOnError)
 		f.Define(flags)
 		require.NoError(t, flags.Parse(strings.Fields(args)))
 		require.NoError(t, f.Check(all))
-		require.Equal(t, want, []any{f.Seeds, f.More}, args)
+		require.Equal(t, want, []any{int(f.Seeds), f.Extra}, args)
 	}
 }
 
 // TestMoreSeedsAfterAPass has a worker that passes with seed 1, and exits with all others.
 func TestMoreSeedsAfterAPass(t *testing.T) {
 	script := `case "$RAFTCHECK_JOB" in *'"First":1,'*) ` + answer(`,"Last":true`) + `; *) exit 3; esac`
-	exit, out := execute(t, Target{Verbose: true}, script, "-run", "agreement/BasicAgree", "-more", "1h")
+	exit, out := execute(t, Target{Verbose: true}, script, "-run", "agreement/BasicAgree", "-for", "1h")
 	require.Equal(t, cli.Failed, exit, out)
-	require.Contains(t, out, "More seeds run for 1h0m0s (-more).\nfailed: agreement/BasicAgree, seed 2: Exit\n")
+	require.Regexp(t, `More seeds run for (1h0m0|59m\d+)s \(-for\).\nfailed: agreement/BasicAgree, seed 2: Exit\n`, out)
+}
+
+func TestScheduleIgnoresNoSeedFlag(t *testing.T) {
+	const file = "../../../../suites/chaos/testdata/regressions/snapshot-forgotten.json"
+	for _, seeds := range []string{"-seeds=3", "-seed=12345"} {
+		exit, out := execute(t, Target{}, "exit 3", "-schedule", file, seeds)
+		require.Equal(t, cli.NotChecked, exit, out)
+		require.Contains(t, out, "runs once, with its own seed")
+	}
 }

@@ -51,7 +51,7 @@ func test(ctx context.Context, args []string, stdout io.Writer) (exit int, err e
 		}
 		return cli.NotChecked, err
 	}
-	f := launch.Flags{IsGate: true}
+	var f launch.Flags
 	flags := flag.NewFlagSet("program", flag.ContinueOnError)
 	f.Define(flags)
 	f.DefineDate(flags, "")

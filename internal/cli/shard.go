@@ -2,9 +2,7 @@ package cli
 
 import (
 	"errors"
-	"flag"
 	"fmt"
-	"time"
 
 	"github.com/raftcheck/raftcheck/internal/results"
 )
@@ -28,25 +26,6 @@ func (s *Shard) Set(text string) error {
 		return errors.New("want NUMBER/TOTAL, such as 1/4 for the first of four machines")
 	}
 	*s = got
-	return nil
-}
-
-// DefineBudget defines the flags -for and -shard.
-func DefineBudget(flags *flag.FlagSet, total *time.Duration, s *Shard) {
-	flags.DurationVar(total, "for", 0, "after the default seeds have passed, run more until this `TIME` is over")
-	flags.Var(s, "shard", "run `PART` 1/4 of the seeds, the first of four machines")
-}
-
-// CheckBudget returns an error if the flags -for, -seeds and -shard do not fit together. A missing flag is zero.
-func CheckBudget(total time.Duration, seeds uint64, s Shard) error {
-	switch {
-	case total < 0:
-		return fmt.Errorf("-for: want a positive time, got %v", total)
-	case total > 0 && seeds > 0:
-		return errors.New("-for and -seeds exclude each other: either the time or the number of seeds is given")
-	case s.Of > 0 && total == 0 && seeds < s.Of:
-		return fmt.Errorf("-shard=%v: want at least %d -seeds, one for each machine, or -for; got %d", &s, s.Of, seeds)
-	}
 	return nil
 }
 

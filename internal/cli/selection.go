@@ -1,0 +1,105 @@
+package cli
+
+import (
+	"errors"
+	"flag"
+	"fmt"
+	"io"
+	"math"
+	"time"
+
+	"github.com/raftcheck/raftcheck/internal/driver"
+	"github.com/raftcheck/raftcheck/internal/results"
+	"github.com/raftcheck/raftcheck/internal/terminal"
+)
+
+// A Selection has the flags that choose scenarios and seeds. They mean the same in every subcommand that runs
+// scenarios.
+type Selection struct {
+	Run   string        // see [Pattern]
+	Seed  uint64        // the first one
+	Seeds uint64        // per scenario; 0 means the default of each
+	For   time.Duration // the time for all seeds; 0 means that no further seeds follow
+	Shard Shard
+
+	// Extra is not a flag. It is the time for further seeds after a pass if the user has chosen neither seeds nor a time.
+	Extra time.Duration
+
+	flags *flag.FlagSet
+}
+
+// Define defines the flags.
+func (s *Selection) Define(flags *flag.FlagSet) {
+	s.flags = flags
+	flags.StringVar(&s.Run, "run", "",
+		"run only the scenarios that match `PATTERN`: election/, ReElection or election/ReElection")
+	flags.Uint64Var(&s.Seed, "seed", 1, "run only seed `N`, or start there if -seeds or -for is set")
+	flags.Uint64Var(&s.Seeds, "seeds", 0, "run each scenario with `N` seeds; 0 means the scenario's default number")
+	flags.DurationVar(&s.For, "for", 0, "after the default seeds have passed, run more until this `TIME` is over")
+	flags.Var(&s.Shard, "shard", "run `PART` 1/4 of the seeds, the first of four machines")
+}
+
+// IsSet reports whether the command line has the flag with a name.
+func (s *Selection) IsSet(name string) (isSet bool) {
+	s.flags.Visit(func(f *flag.Flag) { isSet = isSet || f.Name == name })
+	return isSet
+}
+
+// Resolve sets the defaults that depend on other flags, and returns an error if the flags do not fit together.
+func (s *Selection) Resolve() error {
+	if s.IsSet("seed") && !s.IsSet("seeds") && s.For == 0 {
+		s.Seeds = 1
+	}
+	if s.IsSet("for") || s.IsSet("seeds") || s.Seeds > 0 {
+		s.Extra = 0
+	}
+
+	reserved := s.Seeds
+	if reserved == 0 {
+		reserved = shardSeeds * max(1, s.Shard.Of)
+	}
+	switch {
+	case s.For < 0:
+		return fmt.Errorf("-for: want a positive time, got %v", s.For)
+	case s.For > 0 && s.Seeds > 0:
+		return errors.New("-for and -seeds exclude each other: either the time or the number of seeds is given")
+	case s.For == 0 && s.Seeds < s.Shard.Of:
+		return fmt.Errorf("-shard=%v: want at least %d -seeds, one for each machine, or -for; got %d",
+			&s.Shard, s.Shard.Of, s.Seeds)
+	case s.Seed > math.MaxUint64-reserved:
+		return fmt.Errorf("-seeds: want seeds below 2^64; got %d from %d on", reserved, s.Seed)
+	}
+	return nil
+}
+
+// Batch returns this machine's seeds for the command with a name.
+func (s *Selection) Batch(name string) results.Batch {
+	if s.Shard.Of > 0 && s.Seeds > 0 { // Only shards with the same name belong together.
+		name += fmt.Sprintf(" -seeds=%d", s.Seeds)
+	}
+	return s.Shard.Batch(name, s.Seed, s.Seeds)
+}
+
+// RunMore spends the remaining time on further seeds, unless something has failed. The default seeds took the time
+// spent, and their results are in dir. run runs all scenarios again with a [driver.Plan.Each].
+func (s *Selection) RunMore(dir string, spent time.Duration, w io.Writer, run func(each time.Duration) error) error {
+	left := s.Extra
+	if s.For > 0 {
+		left = s.For - spent
+	}
+	if left < 0 {
+		note := fmt.Sprintf("the default seeds took %v, longer than -for %v", spent.Round(time.Second), s.For)
+		return results.Append(dir, results.Line{Note: note})
+	}
+
+	r, err := results.Read(dir)
+	if err != nil {
+		return err
+	}
+	each := driver.Each(r, left)
+	if each == 0 {
+		return nil
+	}
+	terminal.Println(w, fmt.Sprintf("Passed so far. More seeds run for %v (-for).", left.Round(time.Second)))
+	return run(each)
+}
