@@ -52,6 +52,7 @@ func (s *task) report(ctx context.Context, r run, quota worker.Quota, isNew bool
 func (s *task) fullReport(ctx context.Context, r *run, shrinks bool) string {
 	shown, replayed := r.Answer, ""
 	if s.shouldRepeat(*r) {
+		s.reportEarly(*r)
 		shown, r.Unrepeated = s.replay(ctx, *r, shrinks)
 		replayed = "  replayed:  " + cmp.Or(r.Unrepeated, fmt.Sprintf("same trace (%d events)", r.Events)) + "\n"
 	}
@@ -64,6 +65,14 @@ func (s *task) fullReport(ctx context.Context, r *run, shrinks bool) string {
 		text += "\n  shrunk:    " + s.reportSmaller(shown.Smaller, filepath.Dir(r.Report))
 	}
 	return text
+}
+
+// reportEarly saves and reports a failure before it is repeated and shrunk, so that it survives a kill of raftcheck.
+func (s *task) reportEarly(r run) {
+	if r.Failed() {
+		_ = s.keep(&r, r.Answer) // The final report writes the same files, and reports an error.
+		s.reporter.Report(results.Line{Found: &r.Run}, "")
+	}
 }
 
 // shouldRepeat reports whether a failed run should run again. Otherwise its replay command adds the details.

@@ -1,6 +1,7 @@
 package results
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -70,8 +71,8 @@ func (d *Dir) clear() error {
 	}
 	isOurs := len(earlier.lines) > 0 && earlier.lines[0].Origin != nil
 	for _, line := range earlier.lines {
-		if isOurs && line.Run != nil && line.Run.Report != "" {
-			runfile.Remove(filepath.Dir(line.Run.Report))
+		if run := cmp.Or(line.Run, line.Found); isOurs && run != nil && run.Report != "" {
+			runfile.Remove(filepath.Dir(run.Report))
 		}
 	}
 	for _, name := range []string{PageName, TableName, FileName} {
@@ -127,6 +128,9 @@ func Append(dir string, lines ...Line) error {
 		line.Time = time.Now().UTC().Truncate(time.Second)
 		if line.Run != nil {
 			line.Run = line.Run.forFile(dir)
+		}
+		if line.Found != nil {
+			line.Found = line.Found.forFile(dir)
 		}
 		if err := encoder.Encode(line); err != nil {
 			return fmt.Errorf("results: %w", err)

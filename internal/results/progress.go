@@ -2,7 +2,6 @@ package results
 
 import (
 	"bufio"
-	"cmp"
 	"encoding/json"
 	"fmt"
 	"io"
@@ -43,16 +42,24 @@ func (p *Progress) Add(line Line) {
 		p.running = slices.DeleteFunc(p.running, func(b Batch) bool { return b == *line.Finished })
 	case line.Omitted != nil:
 		p.ended[line.Omitted.Scenario] = true
+	case line.Found != nil:
+		p.announce(*line.Found)
 	case run != nil:
-		if p.runs++; !run.Failed() {
-			return
-		}
-		if p.failed++; !slices.Contains(p.signatures, run.Signature) {
-			p.signatures = append(p.signatures, run.Signature)
-			terminal.Println(cmp.Or(p.News, io.Discard),
-				fmt.Sprintf("failed: %s, seed %d: %s", run.Name(), run.Seed, run.Signature))
+		p.runs++
+		if run.Failed() {
+			p.failed++
+			p.announce(*run)
 		}
 	}
+}
+
+// announce prints a failed run if it is the first one with its signature. The caller holds the lock.
+func (p *Progress) announce(run Run) {
+	if p.News == nil || slices.Contains(p.signatures, run.Signature) {
+		return
+	}
+	p.signatures = append(p.signatures, run.Signature)
+	terminal.Println(p.News, fmt.Sprintf("failed: %s, seed %d: %s", run.Name(), run.Seed, run.Signature))
 }
 
 // String describes the lines so far.

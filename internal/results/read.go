@@ -150,7 +150,7 @@ func parseLine(text []byte, dir string) (line Line, err error) {
 			return line, fmt.Errorf("want one of at most %d shards, got shard %d of %d", maxShards, b.Shard, b.Shards)
 		}
 	}
-	run := line.Run
+	run := cmp.Or(line.Run, line.Found)
 	if run == nil {
 		return line, nil
 	}
@@ -183,6 +183,7 @@ func isBelow(dir, report string) bool {
 func (r *reader) results() *Results {
 	all := &Results{}
 	var started []Batch
+	var found []Run
 	done := map[Batch]bool{}
 	for _, line := range r.lines {
 		if all.Began.IsZero() || line.Time.Before(all.Began) {
@@ -200,6 +201,8 @@ func (r *reader) results() *Results {
 			done[*line.Finished] = true
 		case line.Run != nil:
 			all.Runs = append(all.Runs, *line.Run)
+		case line.Found != nil:
+			found = append(found, *line.Found)
 		case line.Skipped != nil && !slices.ContainsFunc(all.Skipped, line.Skipped.same):
 			all.Skipped = append(all.Skipped, *line.Skipped)
 		case line.Omitted != nil:
@@ -210,6 +213,7 @@ func (r *reader) results() *Results {
 			all.Notes = append(all.Notes, line.Note)
 		}
 	}
+	all.Runs = append(all.Runs, found...) // last, so that the final result of the same run is the one that stays
 	slices.SortStableFunc(all.Runs, compare)
 	all.Runs = slices.CompactFunc(all.Runs, Run.same)
 	for _, b := range started {
