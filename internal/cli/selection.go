@@ -22,7 +22,7 @@ type Selection struct {
 	For   time.Duration // the time for all seeds; 0 means that no further seeds follow
 	Shard Shard
 
-	// Extra is not a flag. It is the time for further seeds after a pass if the user has chosen neither seeds nor a time.
+	// Extra is not a flag. It is the time for further seeds after a pass, unless the user chooses seeds or a time.
 	Extra time.Duration
 
 	flags *flag.FlagSet

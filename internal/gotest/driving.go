@@ -58,6 +58,7 @@ func beginDriving(t *testing.T, test Test, suites []scenario.Suite) *driving {
 		s.reportProblem(t, results.Problem{Where: nameOf(t), Text: err.Error()})
 		t.FailNow()
 	}
+	s.progress.News = os.Stdout
 	s.stopProgress = terminal.ShowProgress(os.Stdout, s.progress.String)
 	return s
 }
@@ -157,9 +158,29 @@ func (s *driving) End(t *testing.T) {
 			"runs the scenario %s of suite chaos, kv or programs, but %s did not; select it with -run",
 			schedule.FileScenario, t.Name())})
 	}
+
+	all := results.Of(s.lines...)
+	if len(all.Runs) == 0 && len(all.Problems) == 0 {
+		if flags.maySelectNothing() {
+			fmt.Printf("%s: no scenario ran\n", t.Name())
+			return
+		}
+		s.reportProblem(t, results.Problem{Where: nameOf(t), Text: "no scenario ran"})
+		all = results.Of(s.lines...)
+	}
+	// The further seeds of raftcheck ci are only a part of the results, which ci judges as a whole.
+	if all.Verdict() != results.Passed && !t.Failed() && flags.each == 0 {
+		t.Attr(ProblemAttr, nameOf(t))
+		t.Fail()
+	}
+	s.print(t, all)
+}
+
+// print prints the summary.
+func (s *driving) print(t *testing.T, all *results.Results) {
 	// go test shows standard output also without -v, if it tests the current directory. But it lists the failed
 	// subtests after that, and the causes belong at the end.
-	all, w, page := results.Of(s.lines...), io.Writer(os.Stdout), ""
+	w, page := io.Writer(os.Stdout), ""
 	if len(all.Groups()) > 0 {
 		w = t.Output()
 		fmt.Fprintln(w)

@@ -76,6 +76,13 @@ func (f *flagValues) plan() (driver.Plan, error) {
 	return plan, f.Validate(prefix)
 }
 
+// maySelectNothing reports whether the flags can be the reason that a test ran no scenario. That is not a failure in
+// Go, because one pattern applies to all packages.
+func (f *flagValues) maySelectNothing() bool {
+	selectsSubtests := func(name string) bool { return strings.Contains(flag.Lookup(name).Value.String(), "/") }
+	return selectsSubtests("test.run") || selectsSubtests("test.skip") || f.run != "" || f.each > 0
+}
+
 // isOn reports whether a flag of package testing is true.
 func isOn(name string) bool { return flag.Lookup(name).Value.String() == "true" }
 

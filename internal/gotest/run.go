@@ -29,7 +29,7 @@ type Test struct {
 type session interface {
 	// Run runs a suite. Each scenario is a subtest of t, which runs the seeds that the flags select.
 	Run(t *testing.T, suite scenario.Suite)
-	// End prints what the suites have checked.
+	// End prints what the suites have checked, and fails t unless the verdict is a pass.
 	End(t *testing.T)
 }
 

@@ -227,7 +227,7 @@ func TestSummaryOfGoTest(t *testing.T) {
 	require.Regexp(t, `\n4 runs with seeds 1 to 2; \d+ faults took effect; .* all message rules were on\n`+
 		`.* Porcupine decided [1-9]\d* of \d+ histories\n`+
 		`passed: 1 of 2 scenarios passed, 1 with failures that do not count, `+
-		`1 skipped \(no PreVote, ReadIndex\)\n`, out)
+		`1 skipped \(no PreVote, ReadIndex\); 2 of 4 runs excused by known issues\n`, out)
 
 	out, passed = runTests(t, "Passes", "-raft.seeds=-1")
 	require.False(t, passed)
@@ -254,7 +254,7 @@ func TestReasonsToSkip(t *testing.T) {
 
 func TestKnownIssues(t *testing.T) {
 	dir := t.TempDir()
-	out, passed := runTests(t, "KnownFails", "-raft.artifacts="+dir)
+	out, passed := runTests(t, "(Passes|KnownFails)", "-raft.artifacts="+dir)
 	require.True(t, passed)
 	require.Contains(t, out, "  replay:    go test ")
 	require.FileExists(t, filepath.Join(dir, "child-KnownFails-seed1", "run.json"))
@@ -329,7 +329,8 @@ func TestFailFast(t *testing.T) {
 		require.NoError(t, err)
 		require.Len(t, files, 2, "runs.jsonl and a report")
 
-		out, passed = runTests(t, "KnownFails", "-raft.seeds=3", "-test.failfast", how, "-raft.artifacts="+t.TempDir())
+		out, passed = runTests(t, "(Passes|KnownFails)", "-raft.seeds=3", "-test.failfast", how,
+			"-raft.artifacts="+t.TempDir())
 		require.True(t, passed)
 		require.Equal(t, 3, strings.Count(out, "... Known "), "known issues do not stop the test")
 	}

@@ -93,7 +93,22 @@ func (r *Results) Summary() (lines []string) {
 				count(e.Runs, "run"), e.seeds(), count(e.Faults, "fault"), e.messages()),
 			e.histories())
 	}
-	return append(lines, fmt.Sprintf("%s: %s", r.Verdict(), e.scenarios()))
+	return append(lines, fmt.Sprintf("%s: %s%s", r.Verdict(), e.scenarios(), r.reservations()))
+}
+
+// reservations returns the end of the last line, which counts the runs that neither failed nor passed cleanly. It is ""
+// if there are none.
+func (r *Results) reservations() (text string) {
+	if n := countRuns(r.Runs, Run.IsExcused); n > 0 {
+		text += fmt.Sprintf("; %d of %s excused by known issues", n, count(len(r.Runs), "run"))
+	}
+	if n := countRuns(r.Runs, Run.HasWarning); n > 0 {
+		text += fmt.Sprintf("; %s with a performance warning", count(n, "run"))
+	}
+	if n := countRuns(r.Runs, Run.isInconclusive); n > 0 {
+		text += fmt.Sprintf("; %s without a verdict", count(n, "run"))
+	}
+	return text
 }
 
 func (e Evidence) promises() string {

@@ -69,8 +69,8 @@ func (r *Results) writeNotes(w io.Writer, most int) {
 // failedLine returns the verdict of results with failures.
 func (r *Results) failedLine(causes int) string {
 	e := r.Evidence()
-	return fmt.Sprintf("FAILED: %s in %s. %d passed.", count(causes, "cause"),
-		count(e.Scenarios[ScenarioFailed], "scenario"), e.Scenarios[ScenarioPassed])
+	return fmt.Sprintf("FAILED: %s in %s. %d passed%s.", count(causes, "cause"),
+		count(e.Scenarios[ScenarioFailed], "scenario"), e.Scenarios[ScenarioPassed], r.reservations())
 }
 
 // writeCauses writes a few lines for each group of failures.

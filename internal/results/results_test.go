@@ -43,6 +43,10 @@ func TestVerdict(t *testing.T) {
 	passed, failed := run("A", 1, ""), run("A", 2, rules.OneVote)
 	known := run("A", 3, rules.OneVote)
 	known.Run.Known = "reported"
+	knownAgain := run("A", 4, rules.OneVote)
+	knownAgain.Run.Known = "reported"
+	otherTest := run("A", 1, "")
+	otherTest.Run.Test = "example.com/other TestOther/election/A"
 	killed := run("A", 2, rules.NoExit)
 	killed.Run.Failure.External = true
 	complains := run("A", 2, rules.NoPanic)
@@ -70,6 +74,8 @@ func TestVerdict(t *testing.T) {
 		"some not reached":          {Passed, []Line{passed, notReached}},
 		"all not reached":           {NotChecked, []Line{notReached}},
 		"only known failures":       {NotChecked, []Line{known}},
+		"mostly known failures":     {NotChecked, []Line{passed, known, knownAgain}},
+		"another test passes":       {NotChecked, []Line{known, otherTest}},
 		"only high costs":           {Passed, []Line{costly}},
 		"some skipped":              {Passed, []Line{passed, skipped}},
 		"all skipped":               {NotChecked, []Line{skipped}},
@@ -78,6 +84,10 @@ func TestVerdict(t *testing.T) {
 	} {
 		require.Equal(t, c.want, written(t, c.lines...).Verdict(), name)
 	}
+
+	summary := written(t, passed, knownAgain, costly).Summary()
+	require.Equal(t, "passed: 1 of 1 scenario passed; 1 of 3 runs excused by known issues; "+
+		"1 run with a performance warning", summary[len(summary)-1])
 }
 
 // TestMerge merges the directories of several shards. One of them is given twice.

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/raftcheck/raftcheck/internal/rules"
 )
@@ -20,7 +21,8 @@ const (
 	NotChecked Verdict = "not checked"
 )
 
-// Verdict summarizes the results. A failure counts more than a gap. All subcommands take their exit code from here.
+// Verdict summarizes the results. A failure counts more than a gap. The result of go test and the exit code of every
+// subcommand come from here.
 func (r *Results) Verdict() Verdict {
 	switch {
 	case slices.ContainsFunc(r.Runs, func(run Run) bool { return run.Failed() && !run.isInconclusive() }):
@@ -53,14 +55,64 @@ func (r *Results) Gaps() []Problem {
 			count(n, "failed run"), names(slices.CompactFunc(inconclusive, hasSameName)))
 		gaps = append(gaps, Problem{"no verdict", text})
 	}
-	if len(gaps) == 0 && !slices.ContainsFunc(r.Runs, func(run Run) bool { return run.IsEvidence() || run.Failed() }) {
-		text := "no scenario ran"
-		if len(r.Runs) > 0 {
-			text = "each run ended with a known failure, or did not reach the situation of its scenario"
+	if len(gaps) > 0 {
+		return gaps
+	}
+	if len(r.Runs) == 0 {
+		return []Problem{{"nothing was checked", "no scenario ran"}}
+	}
+	return r.missingEvidence()
+}
+
+// missingEvidence returns a gap for each implementation in each test whose runs say too little for a pass. They are
+// judged apart, so that the verdict of a test does not depend on which other tests ran with it.
+func (r *Results) missingEvidence() (gaps []Problem) {
+	tested := map[string][]Run{}
+	for _, run := range r.Runs {
+		tested[run.tested()] = append(tested[run.tested()], run)
+	}
+	for _, name := range slices.Sorted(maps.Keys(tested)) {
+		if gap, ok := missingEvidenceIn(tested[name]); ok {
+			if len(tested) > 1 {
+				gap.Where += " for " + name
+			}
+			gaps = append(gaps, gap)
 		}
-		gaps = append(gaps, Problem{"nothing was checked", text})
 	}
 	return gaps
+}
+
+func missingEvidenceIn(runs []Run) (gap Problem, isMissing bool) {
+	excused := countRuns(runs, Run.IsExcused)
+	switch {
+	case slices.ContainsFunc(runs, Run.Failed):
+		return Problem{}, false
+	case 2*excused > len(runs):
+		return Problem{"too little was checked", fmt.Sprintf("known issues ended %d of %s early, and could hide "+
+			"other bugs. A pass needs at least half of the runs without one", excused, count(len(runs), "run"))}, true
+	case !slices.ContainsFunc(runs, Run.IsEvidence):
+		return Problem{"nothing was checked", "no run both reached the state that its scenario tests and passed"}, true
+	}
+	return Problem{}, false
+}
+
+// tested names the implementation of a run, and its test function if go test ran it.
+func (r Run) tested() string {
+	pkg, test, isGoTest := strings.Cut(r.Test, " ")
+	if !isGoTest {
+		return r.Implementation
+	}
+	function, _, _ := strings.Cut(test, "/")
+	return fmt.Sprintf("%s in %s %s", r.Implementation, pkg, function)
+}
+
+func countRuns(runs []Run, counts func(Run) bool) (n int) {
+	for _, run := range runs {
+		if counts(run) {
+			n++
+		}
+	}
+	return n
 }
 
 // omissions returns a gap for each reason to leave out seeds.
@@ -81,10 +133,18 @@ func (r *Results) omissions() (gaps []Problem) {
 func hasSameName(a, b Run) bool { return a.Name() == b.Name() }
 
 // IsEvidence reports whether the run speaks for the implementation: it reached the situation of its scenario, and
-// found nothing but costs that do not count.
+// found at most a performance warning.
 func (r Run) IsEvidence() bool {
-	return r.NotReached == "" && (r.Failure == nil || !r.Failed() && r.Failure.Property.Class() == rules.Cost)
+	return r.NotReached == "" && (r.Failure == nil || r.HasWarning())
 }
+
+// HasWarning reports whether the run went on to its end with a performance warning that does not count.
+func (r Run) HasWarning() bool {
+	return r.Failure != nil && !r.Failed() && r.Failure.Property.Class() == rules.Cost
+}
+
+// IsExcused reports whether the run ended in a violation that a known issue excuses.
+func (r Run) IsExcused() bool { return r.Failure != nil && !r.Failed() && !r.HasWarning() }
 
 // isInconclusive reports whether the run failed, but says nothing about the implementation: a check could not decide,
 // or the machine ended the process.

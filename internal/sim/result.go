@@ -75,8 +75,11 @@ func FailureOf(o bubble.Outcome) *rules.Failure {
 	switch o.End {
 	case bubble.Returned:
 		return nil
-	case bubble.Stuck, bubble.Slow:
+	case bubble.Stuck:
 		f.Property = rules.ContractStuck
+	case bubble.Slow: // A faster host might have finished the run.
+		f.Property = rules.ContractStuck
+		f.External = true
 	case bubble.TooLarge:
 		f.Property = rules.ContractMemory
 	default:

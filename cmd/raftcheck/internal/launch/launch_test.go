@@ -185,7 +185,9 @@ func TestMoreSeedsAfterAPass(t *testing.T) {
 }
 
 func TestScheduleIgnoresNoSeedFlag(t *testing.T) {
-	const file = "../../../../suites/chaos/testdata/regressions/snapshot-forgotten.json"
+	const schedule = `{"schema": "raftcheck/schedule/1", "seed": 7, "replicas": 3, "length": "1s"}`
+	file := filepath.Join(t.TempDir(), "schedule.json")
+	require.NoError(t, os.WriteFile(file, []byte(schedule), 0o666))
 	for _, seeds := range []string{"-seeds=3", "-seed=12345"} {
 		exit, out := execute(t, Target{}, "exit 3", "-schedule", file, seeds)
 		require.Equal(t, cli.NotChecked, exit, out)
