@@ -26,11 +26,13 @@ func planWrite(c *call) effect {
 	op := disk.Op{Kind: disk.Write, Path: f.Path(), Bytes: c.length}
 	return effect{disk: f.disk, op: op, grows: c.length > 0, record: func(uintptr) {
 		f.Write(at, c.data, c.stack)
+
+		// Linux makes only the written range durable, and not what other descriptors have written to the file.
 		switch {
 		case flags&syscall.O_SYNC == syscall.O_SYNC, c.flags&rwfSync != 0:
-			f.Sync()
+			f.SyncRange(at, int64(len(c.data)), false)
 		case flags&syscall.O_DSYNC != 0, c.flags&rwfDsync != 0:
-			f.SyncData()
+			f.SyncRange(at, int64(len(c.data)), true)
 		}
 	}}
 }
