@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"strings"
 	"time"
 
@@ -86,7 +87,8 @@ type Program struct {
 	AnyClocks bool
 
 	// Options are what a program has in common with a Raft. Timing.Election also sets how long faults last. The
-	// default of WallTimeout is a minute. Translate, UnlockedSaves, MaxMessage and MayLeak have no effect.
+	// default of WallTimeout is a minute: a server may use half of it in CPU time without a pause, and a whole run ten
+	// times as much. Translate, UnlockedSaves, MaxMessage and MayLeak must be unset.
 	Options
 }
 
@@ -109,8 +111,12 @@ type Node struct {
 }
 
 // List returns a text for each of the hosts, separated by commas. The format has the verb %s for the host, or
-// %[1]s several times.
+// %[1]s several times. List panics if it has other verbs, or none.
 func (n Node) List(format string) string {
+	if strings.Contains(fmt.Sprintf(format, n.Host), "%!") {
+		panic(fmt.Errorf("raftiface: Node.List: want %%s once, or %%[1]s several times; got %q", format))
+	}
+
 	var all []string
 	for _, host := range n.Hosts {
 		all = append(all, fmt.Sprintf(format, host))
@@ -202,6 +208,14 @@ func (p Program) Validate() error {
 	}
 	if p.Copies < 0 {
 		errs = append(errs, fmt.Errorf("raftiface: Program.Copies is %d, want at least 0", p.Copies))
+	}
+	if largest := slices.Max(p.Implementation().Sizes); p.Copies > largest {
+		errs = append(errs, fmt.Errorf("raftiface: Program.Copies is %d, want at most %d, the largest of Program.Sizes",
+			p.Copies, largest))
+	}
+	if p.Translate != nil || p.UnlockedSaves || p.MaxMessage != 0 || p.MayLeak {
+		errs = append(errs, errors.New("raftiface: Options.Translate, UnlockedSaves, MaxMessage and MayLeak "+
+			"do not apply to a Program; leave them unset"))
 	}
 	if n := p.LargestValue; n != 0 && (n < 16 || n > 1_000_000) {
 		errs = append(errs, fmt.Errorf("raftiface: Program.LargestValue is %d, want 16 to 1000000", n))

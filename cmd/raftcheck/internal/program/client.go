@@ -54,6 +54,8 @@ func (f *file) describeClient(p *raftiface.Program) error {
 	switch has := func(name string) bool { return slices.Contains(names, name) }; {
 	case (c.Command != "") == (c.HTTP != nil):
 		return errors.New("want a client with either the field http or the field command")
+	case c.HTTP != nil && c.Operations != nil:
+		return errors.New("the field operations is only for a client with a command; http lists its own operations")
 	case !has("put") || !has("get") && !has("watch"):
 		return fmt.Errorf("want the operations put and get, or put and watch; got %q", names)
 	case has("compare-and-set") && c.HTTP != nil && c.HTTP["compare-and-set"].No == nil:

@@ -18,7 +18,7 @@ import (
 )
 
 func connect(t *testing.T, client, host string) (raftiface.Program, raftiface.Connection) {
-	p, err := read(fileWith(t, "command: a\nclient:\n"+client))
+	p, err := read(fileWith(t, "command: a\njoins: true\nclient:\n"+client))
 	require.NoError(t, err)
 	conn, err := p.Connect(t.Context(), raftiface.Node{Host: host})
 	require.NoError(t, err)

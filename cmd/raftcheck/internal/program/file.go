@@ -35,6 +35,7 @@ type file struct {
 	Joins, Leaves, Supervised bool
 	AnyClocks                 bool `yaml:"any-clocks"`
 	Election                  time.Duration
+	WallTimeout               time.Duration `yaml:"wall-timeout"`
 	Known                     []raftiface.KnownIssue
 
 	dir string
@@ -53,14 +54,6 @@ func (s server) Servers() (all []server) {
 		all = append(all, server{raftiface.Node{Number: id - 1, Host: host, Hosts: s.Hosts}, id})
 	}
 	return all
-}
-
-// List is [raftiface.Node.List] with an error for a wrong format.
-func (s server) List(format string) (string, error) {
-	if strings.Contains(fmt.Sprintf(format, s.Host), "%!") {
-		return "", fmt.Errorf("want %%s once, or %%[1]s several times; got %q", format)
-	}
-	return s.Node.List(format), nil
 }
 
 func serverOf(n raftiface.Node) server { return server{n, n.Number + 1} }
@@ -147,6 +140,9 @@ func read(name string) (p raftiface.Program, err error) {
 		err = errors.New("want the field command, with the shell command of a server")
 	}
 	if err == nil {
+		err = checkNothingIgnored(content)
+	}
+	if err == nil {
 		p, err = f.program(content)
 	} else if at := unquoted.FindIndex(content); at != nil && yaml.Unmarshal(content, &yaml.Node{}) != nil {
 		line := 1 + bytes.Count(content[:at[0]], []byte("\n"))
@@ -160,6 +156,43 @@ func read(name string) (p raftiface.Program, err error) {
 	return p, nil
 }
 
+// checkNothingIgnored returns an error for the parts of a file that decoding skips: missing values, and all documents
+// after the first.
+func checkNothingIgnored(content []byte) error {
+	decoder := yaml.NewDecoder(bytes.NewReader(content))
+	var first, second yaml.Node
+	if err := decoder.Decode(&first); err != nil {
+		return err
+	}
+
+	err := decoder.Decode(&second)
+	if err == nil {
+		return fmt.Errorf("line %d: want one YAML document, but a second one begins here", second.Line)
+	}
+	if !errors.Is(err, io.EOF) {
+		return err
+	}
+	return checkValues(&first)
+}
+
+// checkValues returns an error for the first null below a node.
+func checkValues(node *yaml.Node) error {
+	for i, child := range node.Content {
+		isNull := child.ShortTag() == "!!null"
+		if isNull && node.Kind == yaml.MappingNode && i%2 == 1 {
+			key := node.Content[i-1]
+			return fmt.Errorf("line %d: %s has no value. Give it one, or remove it", key.Line, key.Value)
+		}
+		if isNull {
+			return fmt.Errorf("line %d: want a value, got an empty item", child.Line)
+		}
+		if err := checkValues(child); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
 // program returns the valid program of a file with a content.
 func (f *file) program(content []byte) (raftiface.Program, error) {
 	var fields map[string]yaml.Node
@@ -171,10 +204,21 @@ func (f *file) program(content []byte) (raftiface.Program, error) {
 	if f.Leaves && !slices.Contains(f.Client.names(), "leave") {
 		return p, atLine(fields["leaves"].Line, errors.New("leaves needs a client with the operation leave"))
 	}
+	if !f.Leaves && slices.Contains(f.Client.names(), "leave") {
+		return p, atLine(fields["client"].Line, errors.New("the operation leave is never used without leaves: true"))
+	}
+	if !f.Joins && !f.Leaves && slices.Contains(f.Client.names(), "join") {
+		return p, atLine(fields["client"].Line,
+			errors.New("the operation join is never used without joins: true or leaves: true"))
+	}
+
 	err := p.Validate()
 	for _, name := range slices.Sorted(maps.Keys(fields)) { // A field is wrong if a file with only this one is.
 		only, key := &file{}, &yaml.Node{Kind: yaml.ScalarNode, Value: name}
 		(&yaml.Node{Kind: yaml.MappingNode, Content: []*yaml.Node{key, new(fields[name])}}).Decode(only)
+		if name == "copies" && len(f.Sizes) > 0 { // Its upper bound is the largest size.
+			only.Sizes = []int{slices.Max(f.Sizes)}
+		}
 		alone := only.servers()
 		if alone.Connect = p.Connect; err != nil && alone.Validate() != nil {
 			return p, atLine(fields[name].Line, alone.Validate())
@@ -201,7 +245,7 @@ func (f *file) servers() raftiface.Program {
 		Name: cmp.Or(f.Name, filepath.Base(f.dir)), Version: f.Version, Command: shell,
 		Sizes: f.Sizes, Copies: f.Copies, LargestValue: f.LargestValue,
 		Joins: f.Joins, Leaves: f.Leaves, Supervised: f.Supervised, AnyClocks: f.AnyClocks,
-		Options: raftiface.Options{Timing: raftiface.Timing{Election: f.Election}, Known: f.Known},
+		Options: raftiface.Options{Timing: raftiface.Timing{Election: f.Election}, WallTimeout: f.WallTimeout, Known: f.Known},
 	}
 	p.Args = func(n raftiface.Node) []string {
 		if n.Old {

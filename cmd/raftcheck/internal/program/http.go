@@ -104,6 +104,9 @@ func (r request) send(ctx context.Context, web *http.Client, v values) (string, 
 	for name, value := range r.Headers {
 		sent.Header.Set(name, value.with(v))
 	}
+	if host := sent.Header.Get("Host"); host != "" { // Package http does not send this one from the map.
+		sent.Host = host
+	}
 	reply, err := web.Do(sent)
 	if err != nil {
 		return "", err
