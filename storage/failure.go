@@ -101,9 +101,9 @@ func place(f runtime.Frame) string {
 
 // abandoned returns a run with only a failure. The goroutines of the abandoned one may still change it.
 func (r *run) abandoned() *run {
-	f := rules.Failure{Property: rules.ContractStuck, What: r.outcome.Facts, Detail: r.outcome.Goroutines}
-	if r.outcome.End == bubble.TooLarge {
-		f.Property = rules.ContractMemory
+	f := rules.Failure{
+		Property: rules.ResourceLimit, External: true,
+		What: r.outcome.Facts, Places: r.outcome.Places, Detail: r.outcome.Goroutines,
 	}
 	return &run{setup: r.setup, aimer: newAimer(), outcome: r.outcome, failure: &failure{Failure: f}}
 }

@@ -82,6 +82,8 @@ type Workers struct {
 	Scratch string
 	// Output, if not nil, gets what the processes print while they run a seed for the first time.
 	Output io.Writer
+	// Observe, if not nil, gets the progress of the runs in these processes. It may be called on any goroutine.
+	Observe func(results.Activity)
 }
 
 // A Reporter is the user's side of a task.

@@ -4,13 +4,13 @@ import (
 	"errors"
 	"fmt"
 	"os/exec"
-	"path"
 	"regexp"
 	"strings"
 
 	"github.com/raftcheck/raftcheck/internal/bubble"
 	"github.com/raftcheck/raftcheck/internal/process"
 	"github.com/raftcheck/raftcheck/internal/rules"
+	"github.com/raftcheck/raftcheck/internal/sanitizer"
 	"github.com/raftcheck/raftcheck/internal/sim"
 )
 
@@ -45,6 +45,7 @@ func (e exit) failure() *rules.Failure {
 	f := &rules.Failure{Property: rules.NoExit}
 	var ended *exec.ExitError
 	outcome, gaveUp := bubble.OutcomeOfPanic(crash)
+	report := sanitizer.Find(e.output)
 	switch {
 	case errors.Is(e.err, errSilent):
 		f.Property = rules.ContractStuck
@@ -57,8 +58,8 @@ func (e exit) failure() *rules.Failure {
 		f.What, f.Places = []string{"the implementation ended the process with os.Exit(0)" + in}, place.Places
 	case gaveUp:
 		f = sim.FailureOf(outcome)
-	case strings.Contains(e.output, raceWarning):
-		f = failureOfRace(e.output)
+	case report != "":
+		f = sanitizer.Failure(report)
 	case crash != "":
 		f.Property, f.Quote, f.Places = rules.NoPanic, crash, bubble.Culprit(stack)
 		f.What = []string{"the process crashed with a " + crash + in}
@@ -70,24 +71,5 @@ func (e exit) failure() *rules.Failure {
 		f.What, f.Context = []string{what}, []string{last}
 	}
 	f.Detail = e.output
-	return f
-}
-
-// raceWarning is the first line of a report of the race detector.
-const raceWarning = "WARNING: DATA RACE"
-
-// raceAccess matches an access in such a report: its kind, the function, and the line.
-var raceAccess = regexp.MustCompile(`(?m)^ *([A-Z].*) at 0x\w+ by .*:\n\s+(\S+)\(\)\n\s+(\S.*) \+0x`)
-
-// failureOfRace returns the two accesses of the first race, and blames the first one.
-func failureOfRace(output string) *rules.Failure {
-	f := &rules.Failure{Property: rules.NoRace}
-	_, output, _ = strings.Cut(output, raceWarning)
-	for i, m := range raceAccess.FindAllStringSubmatch(output, 2) {
-		f.What = append(f.What, fmt.Sprintf("%s in %s (%s)", m[1], m[2], m[3]))
-		if i == 0 {
-			f.Places = []string{fmt.Sprintf("%s (%s)", m[2], path.Base(m[3]))}
-		}
-	}
 	return f
 }

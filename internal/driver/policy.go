@@ -57,6 +57,7 @@ const (
 // endless are the properties whose violation in the first runs ends a test.
 var endless = []rules.Property{
 	rules.ContractStuck, rules.NoPanic, rules.NoExit, rules.ContractMake, rules.ContractApplyMsg, rules.ContractRPC,
+	rules.ResourceLimit, rules.ClientError,
 }
 
 // A policy has what the runs of an implementation so far say about the next ones.

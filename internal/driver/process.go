@@ -57,7 +57,7 @@ func (s *task) start(ctx context.Context, p workerProcess, got func(worker.Answe
 		close(ended)
 	}()
 	silence := 15 * s.WallTimeout() // the worker's own watchdog is faster if it still works
-	if err := readAnswers(from, ended, silence, got, cancel); err != nil {
+	if err := readAnswers(from, ended, silence, s.observing(got), cancel); err != nil {
 		cancel(err)
 		<-ended
 		return exit{}, err
@@ -68,6 +68,19 @@ func (s *task) start(ctx context.Context, p workerProcess, got func(worker.Answe
 		e.err = cause
 	}
 	return e, nil
+}
+
+// observing returns a function that passes activities to [Workers.Observe], and all other answers to got.
+func (s *task) observing(got func(worker.Answer) error) func(worker.Answer) error {
+	return func(a worker.Answer) error {
+		if a.Activity == nil {
+			return got(a)
+		}
+		if s.workers.Observe != nil {
+			s.workers.Observe(*a.Activity)
+		}
+		return nil
+	}
 }
 
 // commandFor returns the command of a worker process, without its job.

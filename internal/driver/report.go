@@ -77,6 +77,9 @@ func (s *task) reportEarly(r run) {
 
 // shouldRepeat reports whether a failed run should run again. Otherwise its replay command adds the details.
 func (s *task) shouldRepeat(r run) bool {
+	if r.Failure.Property == rules.ResourceLimit { // It depends on the host, and would take as long again.
+		return false
+	}
 	return !r.Abandoned && !s.plan.ResultsOnly && !s.plan.isWhatIf() && s.policy.shouldRepeat(r.Run)
 }
 

@@ -21,6 +21,19 @@ func GoWithOverlay(dir, path string) (*Toolchain, error) { return withOverlay("e
 // Machine is like [Go] for the runtime of a whole program in a simulation.
 func Machine(dir string) (*Toolchain, error) { return withOverlay("machine", dir, "") }
 
+// Unedited is like [Go] for the ordinary runtime. It undoes the edits that GOFLAGS has under raftcheck exact.
+func Unedited(dir string) (*Toolchain, error) {
+	settings, err := goEnv(nil)
+	if err != nil {
+		return nil, fmt.Errorf("go env: %w", err)
+	}
+	dir, err = os.MkdirTemp(dir, "runtime-")
+	if err != nil {
+		return nil, err
+	}
+	return addOverlay(&Toolchain{Go: "go", flags: settings.GOFLAGS}, dir, "")
+}
+
 func withOverlay(set, dir, path string) (*Toolchain, error) {
 	dir, err := os.MkdirTemp(dir, "runtime-")
 	if err != nil {
@@ -30,6 +43,11 @@ func withOverlay(set, dir, path string) (*Toolchain, error) {
 	if err != nil {
 		return nil, err
 	}
+	return addOverlay(t, dir, path)
+}
+
+// addOverlay merges the files of a toolchain with the user's overlay, and names the result in its Env.
+func addOverlay(t *Toolchain, dir, path string) (*Toolchain, error) {
 	flags := t.flags
 	if path != "" {
 		flags = "'-overlay=" + path + "'"

@@ -66,14 +66,15 @@ func TestCommand(t *testing.T) {
 	})
 	t.Run("a failure after a missing call has no verdict", func(t *testing.T) {
 		testenv.NeedCommands(t, "ipcmk")
-		r := storeRun{steps: powerLosses}.on(t, afterScript(p, "ipcmk --queue", "no-sync"))
+		r := storeRun{steps: kills}.on(t, afterScript(p, "ipcmk --queue", "deadlocks"))
 		requireFailure(t, r, rules.Unsimulated, "the system call msgget")
 		require.Equal(t, rules.NoVerdict, r.Failure.Property.Class())
 	})
 	t.Run("a cluster that has worked excuses an optional call", func(t *testing.T) {
-		always, later := afterScript(p, "mkfifo a", "no-sync"), afterScript(p, "test -e log && mkfifo a", "no-sync")
-		requireFailure(t, storeRun{steps: powerLosses}.on(t, always), rules.Linearizability, "")
-		requireFailure(t, storeRun{steps: powerLosses}.on(t, later), rules.Unsimulated, "Linearizability: .*mknod")
+		always := afterScript(p, "mkfifo a", "lock-file")
+		later := afterScript(p, "test -e log && mkfifo a", "lock-file")
+		requireFailure(t, storeRun{steps: kills}.on(t, always), rules.Recovery, "")
+		requireFailure(t, storeRun{steps: kills}.on(t, later), rules.Unsimulated, "Recovery: .*mknod")
 	})
 	t.Run("a server must stay in the foreground until SIGTERM", func(t *testing.T) {
 		r := storeRun{steps: kills}.on(t, afterScript(p, "sleep 1000 & exit", ""))

@@ -133,8 +133,11 @@ func (s *driving) runScenario(t *testing.T, suite string, sc scenario.Scenario) 
 	r := &reporter{t: t, session: s}
 	task := driver.Task{Suite: suite, Scenario: sc, ID: t.Name(), Test: nameOf(t), Reporter: r}
 	task.Workers.Command = workerCommand
+	task.Workers.Observe = s.progress.Observe
 	if !flags.isolate {
-		task.Workers.Here = worker.New(t, s.test.Subject, suite, sc).Run
+		here := worker.New(t, s.test.Subject, suite, sc)
+		here.Observe = s.progress.Observe
+		task.Workers.Here = here.Run
 	}
 	err := s.driver.Run(untilSignal, task)
 	switch {

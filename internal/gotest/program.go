@@ -1,7 +1,6 @@
 package gotest
 
 import (
-	"cmp"
 	"errors"
 	"flag"
 	"fmt"
@@ -9,7 +8,6 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"time"
 
 	"github.com/raftcheck/raftcheck/internal/driver"
 	"github.com/raftcheck/raftcheck/internal/goruntime/machine/raftcheck/protocol"
@@ -22,7 +20,7 @@ import (
 	"github.com/raftcheck/raftcheck/raftiface"
 )
 
-// callVar tells the process of the clients which call of prepare it serves. A test may have several.
+// callVar tells the process of the clients which call of build it serves. A test may have several.
 const callVar = "RAFTCHECK_PROGRAM"
 
 var calls = struct {
@@ -30,7 +28,7 @@ var calls = struct {
 	of map[*testing.T]int
 }{of: map[*testing.T]int{}}
 
-// nextCall returns a name for a call of prepare, which is the same in each process.
+// nextCall returns a name for a call of build, which is the same in each process.
 func nextCall(t *testing.T) string {
 	calls.Lock()
 	defer calls.Unlock()
@@ -50,8 +48,8 @@ func RunProgram(t *testing.T, p raftiface.Program, suite scenario.Suite) {
 	if err := p.Validate(); err != nil {
 		t.Fatal(err)
 	}
-	adjust := func(plan *driver.Plan) { plan.Date, plan.Remedy = cmp.Or(plan.Date, nextDay()), "" }
-	Test{Subject: scenario.Program(prepare(t, p)), adjust: adjust}.RunSuites(t, suite)
+	adjust := func(plan *driver.Plan) { plan.Remedy = "" }
+	Test{Subject: scenario.Program(build(t, p, machine.HasRaceDetector())), adjust: adjust}.RunSuites(t, suite)
 }
 
 // ExpectFailure runs a scenario of a program with up to a number of seeds, and fails t unless a run violates the
@@ -67,7 +65,7 @@ func ExpectFailure(t *testing.T, p raftiface.Program, suite scenario.Suite, name
 		t.Fatalf("want a property as failures print it, such as %q; got %q", rules.Linearizability, want)
 	}
 
-	subject := scenario.Program(prepare(t, p))
+	subject := scenario.Program(build(t, p, machine.HasRaceDetector()))
 	if machine.IsSimulated() || worker.Assigned() != nil { // This process is on its way to another call in the test.
 		return
 	}
@@ -77,7 +75,6 @@ func ExpectFailure(t *testing.T, p raftiface.Program, suite scenario.Suite, name
 
 	w := worker.New(t, subject, suite.Name, sc)
 	options := flags.Options
-	options.Date = cmp.Or(options.Date, nextDay())
 	for _, rule := range rules.WatchRules() { // A history can break several, and a run reports only the first.
 		if rule != want {
 			options = options.Ignoring(rule)
@@ -99,9 +96,9 @@ func ExpectFailure(t *testing.T, p raftiface.Program, suite scenario.Suite, name
 		want, w.Name(), seeds, flags.seed)
 }
 
-// prepare returns a program with its compiled parts. The driver builds them, and its workers find them. In the process
-// of the clients, prepare does not return for their program, and adds no parts to another one.
-func prepare(t *testing.T, p raftiface.Program) programs.Setup {
+// build returns a program with its compiled parts. The driver builds them, and its workers find them. In the process
+// of the clients, build does not return for their program, and adds no parts to another one.
+func build(t *testing.T, p raftiface.Program, race bool) programs.Setup {
 	t.Helper()
 	call := nextCall(t)
 	if machine.IsSimulated() {
@@ -113,10 +110,10 @@ func prepare(t *testing.T, p raftiface.Program) programs.Setup {
 	if machine.Unsupported != nil {
 		SkipWithoutLinux(t)
 	}
-	binaries, err := machine.Locate(p)
+	binaries, err := machine.Locate(p, race)
 	if err == nil && worker.Assigned() == nil {
 		stop := terminal.ShowProgress(os.Stdout, func() string { return "building " + p.Name })
-		binaries, err = machine.Build(p, os.Stdout)
+		binaries, err = machine.Build(p, race, os.Stdout)
 		stop()
 	}
 	if err != nil {
@@ -131,6 +128,3 @@ func prepare(t *testing.T, p raftiface.Program) programs.Setup {
 	environ := append([]string{callVar + "=" + call}, os.Environ()...)
 	return programs.Setup{Program: p, Binaries: binaries, ClientArgs: args, Environ: environ}
 }
-
-// nextDay returns the default of the flag for the date. A certificate that was made today is valid then.
-func nextDay() string { return time.Now().UTC().AddDate(0, 0, 1).Format(time.DateOnly) }

@@ -29,6 +29,9 @@ import (
 	"github.com/raftcheck/raftcheck/raftiface"
 )
 
+// prepare builds a program for the simulated runtime, even if these tests have the race detector.
+func prepare(t *testing.T, p raftiface.Program) programs.Setup { return build(t, p, false) }
+
 func send(ctx context.Context, method, address, value string) (string, error) {
 	request, _ := http.NewRequestWithContext(ctx, method, "http://"+address, strings.NewReader(value))
 	reply, err := http.DefaultClient.Do(request)
@@ -232,9 +235,9 @@ func TestWholeProgram(t *testing.T) {
 	t.Run("a loop or too much memory ends the run", func(t *testing.T) {
 		testenv.Long(t, "needs seconds of processor time, and gigabytes of memory")
 		wait := func(c *programs.Programs) { c.Sleep(2 * time.Second) }
-		requireFailure(t, run(t, storeRun{bug: "spins", supervised: true, steps: wait}), rules.ContractStuck,
+		requireFailure(t, run(t, storeRun{bug: "spins", supervised: true, steps: wait}), rules.ResourceLimit,
 			`server 0 has run in a loop .*, in main.spin \(main.go:\d+\)`)
-		requireFailure(t, run(t, storeRun{bug: "grows", supervised: true, steps: wait}), rules.ContractProgram,
+		requireFailure(t, run(t, storeRun{bug: "grows", supervised: true, steps: wait}), rules.ResourceLimit,
 			"server 0 has taken more than 2 GiB of memory")
 	})
 	t.Run("a server that hangs has its stacks", func(t *testing.T) {
@@ -251,9 +254,7 @@ func TestFilesOfCCannotLosePower(t *testing.T) {
 	}
 	built := prepare(t, raftiface.Program{Name: "withc", Main: "./testdata/withc", Connect: connectToStore})
 	r := storeRun{steps: powerLosses}.on(t, built)
-	require.Nil(t, r.Failure)
-	require.Regexp(t, `only kill -9, because C code has changed the file start, .*Program.Command`,
-		r.NotReached)
+	requireFailure(t, r, rules.Unsimulated, `could not inject a power loss.*changed the file start, .*Program.Command`)
 }
 
 // A test keeps the results of all its runs.

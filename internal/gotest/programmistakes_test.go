@@ -26,6 +26,8 @@ func connectWrongly(t *testing.T) func(context.Context, raftiface.Node) (raftifa
 			n.Host += ":81"
 		case "localhost":
 			n.Host = "localhost"
+		case "panic":
+			panic("no driver")
 		case "fatal":
 			t.Fatal("no password")
 		}
@@ -72,7 +74,7 @@ func TestMistakesInTheTestOfAProgram(t *testing.T) {
 			facts: `answered a read.*Get: .*client connects to 127.0.1.1:81, where nothing.*0 listens on 0.0.0.0:80`,
 		},
 		"a client of localhost": {
-			client: "localhost", property: rules.ServiceLiveness, facts: "127.0.0.1:80, .* its own machine",
+			client: "localhost", property: rules.ClientError, facts: "127.0.0.1:80, .* its own machine",
 		},
 		"a server on localhost": {
 			server: storeRun{bug: "localhost"}, property: rules.ServiceLiveness,
@@ -82,11 +84,12 @@ func TestMistakesInTheTestOfAProgram(t *testing.T) {
 			client: "missing key", property: rules.ContractProgram, facts: "key that does not exist.*not found",
 		},
 		"a set-up that fails": {
-			client: "set-up", property: rules.ServiceLiveness, facts: "SetUp has failed .*no such type.*one server",
+			client: "set-up", property: rules.ClientError, facts: "SetUp has failed .*no such type.*one server",
 		},
 		"t.Fatal in the client": {
 			client: "fatal", property: rules.ContractProgram, facts: `t.Fatal.*_test.go:\d+: no password`,
 		},
+		"a panic in the client": {client: "panic", property: rules.ClientError, facts: "no driver"},
 		"a wrong flag": {
 			server: storeRun{bug: "usage"}, property: rules.ServerError, facts: `arguments \["usage"\].*unknown flag`,
 		},

@@ -61,3 +61,9 @@ func (m *Machine) DescribeListeners() string {
 	}
 	return "listens on " + strings.Join(addresses, ", ")
 }
+
+// HasAcceptedClient reports whether a TCP connection of the clients has ever found a listener on this machine.
+func (m *Machine) HasAcceptedClient() bool {
+	defer m.lock()()
+	return m.hasAcceptedClient
+}

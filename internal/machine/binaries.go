@@ -18,8 +18,11 @@ import (
 // A variable has the path of this link, and the test's workers inherit it.
 
 // Locate returns the results of [Build] in this process, or in its parent.
-func Locate(p raftiface.Program) (Binaries, error) {
-	b, err := inCache(p)
+func Locate(p raftiface.Program, race bool) (Binaries, error) {
+	b, err := inCache(p, race)
+	if b.Race && runtime.GOARCH != "amd64" {
+		return b, errors.New("raftcheck can run Program.Main with -race only on amd64; run this test without -race")
+	}
 	if b = b.kept(); p.Command != "" && err == nil {
 		if b.Main, err = FindCommand(p.Command); err == nil && p.From != "" {
 			b.From, err = FindCommand(p.From)
@@ -42,7 +45,10 @@ func FindCommand(name string) (string, error) {
 
 // kept returns the links to binaries in the cache.
 func (b Binaries) kept() Binaries {
-	return Binaries{os.Getenv(variableOf(b.Main)), os.Getenv(variableOf(b.From)), os.Getenv(variableOf(b.Client))}
+	b.Main = os.Getenv(variableOf(b.Main))
+	b.From = os.Getenv(variableOf(b.From))
+	b.Client = os.Getenv(variableOf(b.Client))
+	return b
 }
 
 func variableOf(cached string) string {

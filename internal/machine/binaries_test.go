@@ -28,7 +28,7 @@ func TestBinariesStayWhole(t *testing.T) {
 			require.Equal(b, word, b.run())
 		})
 	}
-	cached, err := inCache(raftiface.Program{Main: dir})
+	cached, err := inCache(raftiface.Program{Main: dir}, false)
 	require.NoError(t, err)
 	defer os.RemoveAll(filepath.Dir(cached.Main))
 

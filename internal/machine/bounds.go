@@ -60,7 +60,7 @@ func (in *instance) hasRoom(bytes int64) bool {
 	}
 	if bytes > diskSize {
 		in.cluster.limits[in.describeLimit(fmt.Sprintf("the program has filled its disk, so calls failed with ENOSPC. "+
-			"A simulated disk has %d MiB", diskSize>>20))] = protocol.Harmless
+			"A simulated disk has %d MiB", diskSize>>20))] = protocol.Harmful
 	}
 	return bytes <= diskSize
 }

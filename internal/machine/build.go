@@ -11,6 +11,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"runtime/debug"
+	"slices"
 	"strings"
 	"time"
 
@@ -24,11 +25,14 @@ import (
 type Binaries struct {
 	Main, From string // From is "" if the program has no other version.
 	Client     string // the tests of the current directory
+	// Race means that Main and From are Go packages that were built with the race detector. The detector needs Go's
+	// ordinary runtime, so they run under a supervisor.
+	Race bool
 }
 
 // inCache returns where the go command puts the parts of a program. It updates them there, so a second build without
 // changes links nothing.
-func inCache(p raftiface.Program) (b Binaries, err error) {
+func inCache(p raftiface.Program, race bool) (b Binaries, err error) {
 	here, err := os.Getwd()
 	if err != nil {
 		return b, err
@@ -41,29 +45,44 @@ func inCache(p raftiface.Program) (b Binaries, err error) {
 		key := sha256.Sum256([]byte(here + "\x00" + target + "\x00" + strings.Join(tags(), "")))
 		return filepath.Join(cache, "raftcheck", "programs", fmt.Sprintf("%x", key[:8]), "program")
 	}
-	b = Binaries{Main: path(p.Main), Client: path("")}
+	variant := ""
+	if race {
+		variant = " -race"
+	}
+	b = Binaries{Main: path(p.Main + variant), Client: path(""), Race: race && p.Main != ""}
 	if p.From != "" {
-		b.From = path(p.From)
+		b.From = path(p.From + variant)
 	}
 	return b, nil
 }
 
 // tags returns the flag for the build tags of this test, if it has any.
 func tags() []string {
-	if info, ok := debug.ReadBuildInfo(); ok {
-		for _, setting := range info.Settings {
-			if setting.Key == "-tags" {
-				return []string{"-tags=" + setting.Value}
-			}
-		}
+	if value := buildSetting("-tags"); value != "" {
+		return []string{"-tags=" + value}
 	}
 	return nil
 }
 
+// HasRaceDetector reports whether this test was built with -race.
+func HasRaceDetector() bool { return buildSetting("-race") == "true" }
+
+// buildSetting returns the value of a flag with which this test was built, or "".
+func buildSetting(flag string) string {
+	if info, ok := debug.ReadBuildInfo(); ok {
+		for _, setting := range info.Settings {
+			if setting.Key == flag {
+				return setting.Value
+			}
+		}
+	}
+	return ""
+}
+
 // Build compiles a program and its client for simulated machines. It says what it is building. Later builds do not
-// change the results, which last as long as this process.
-func Build(p raftiface.Program, progress io.Writer) (Binaries, error) {
-	b, err := inCache(p)
+// change the results, which last as long as this process. With race, [raftiface.Program.Main] gets the race detector.
+func Build(p raftiface.Program, race bool, progress io.Writer) (Binaries, error) {
+	b, err := inCache(p, race)
 	if err != nil {
 		return b, err
 	}
@@ -79,12 +98,20 @@ func Build(p raftiface.Program, progress io.Writer) (Binaries, error) {
 	if toolchain.Note != "" {
 		fmt.Fprintln(progress, toolchain.Note)
 	}
-	c := compiler{toolchain, progress}
+	c := compiler{Toolchain: toolchain, progress: progress}
+	servers := c
+	if b.Race {
+		servers.race = true
+		servers.Toolchain, err = goruntime.Unedited(temp.Dir)
+		if err != nil {
+			return b, err
+		}
+	}
 	if p.Main != "" {
-		err = c.build(p.Main, b.Main, func() error { return c.server(p.Main, b.Main) })
+		err = c.build(p.Main, b.Main, func() error { return servers.server(p.Main, b.Main) })
 	}
 	if err == nil && p.Main != "" && p.From != "" {
-		err = c.build(p.From, b.From, func() error { return c.server(p.From, b.From) })
+		err = c.build(p.From, b.From, func() error { return servers.server(p.From, b.From) })
 	}
 	if err == nil {
 		err = c.build("the client in this test", b.Client, func() error { return c.client(b.Client) })
@@ -93,12 +120,13 @@ func Build(p raftiface.Program, progress io.Writer) (Binaries, error) {
 	if err != nil {
 		return b, err
 	}
-	return Locate(p)
+	return Locate(p, race)
 }
 
 type compiler struct {
 	*goruntime.Toolchain
 	progress io.Writer
+	race     bool
 }
 
 // build calls compile while no other test builds the same output.
@@ -167,7 +195,11 @@ func (c compiler) server(main, output string) error {
 		}
 		return err
 	}
-	_, err := c.run(dir, append(append([]string{"build", "-o", output}, append(flags, buildFlags...)...), target)...)
+	flags = append(flags, buildFlags...)
+	if c.race {
+		flags = append(flags, "-race")
+	}
+	_, err := c.run(dir, slices.Concat([]string{"build", "-o", output}, flags, []string{target})...)
 	return err
 }
 

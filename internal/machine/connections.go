@@ -178,6 +178,7 @@ func (in *instance) accept(dialer *end, address, from string) {
 		l := listeners[in.sockets.accepted%int64(len(listeners))]
 		in.tell(protocol.Record{Kind: protocol.Incoming, A: e.socket, B: l.number, Data: []byte(from)})
 		e.send(protocol.Connected)
+		in.hasAcceptedClient = in.hasAcceptedClient || dialer.number == in.cluster.config.Servers
 		return
 	}
 	in.cluster.refusals[refusal{dialer.number, address}] = in.cluster.net.Now()

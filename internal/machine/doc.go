@@ -27,6 +27,9 @@
 //	files.go        the simulated disk, and the directory
 //	unseen.go       changes of files through mapped memory and by C code
 //	bounds.go       how much memory, disk and output a process may have
+//	cpu.go          how much CPU time it may use
+//	scratch.go      synced files outside of the disk, which a restart loses
+//	stderr.go       panics and sanitizer reports of a native program
 //	clock.go        the clocks of a machine
 //	confined.go     a process without files and network, for code that is not trusted; confine/ has its limits
 //

@@ -29,7 +29,7 @@ type Config struct {
 	Seed    uint64
 	// Date is what all wall clocks show at the start.
 	Date time.Time
-	// Timeout is the real time that a step may take.
+	// Timeout is the real time that a step may take. It also limits CPU time; see cpu.go.
 	Timeout time.Duration
 	// Contents means that messages in the trace have the beginning of their data.
 	Contents bool
@@ -145,6 +145,11 @@ type Machine struct {
 	starts   int
 	instance *instance      // or nil
 	killed   []*labrpc.Node // of the processes that have ended since the last power loss
+	scratch  scratch
+
+	cpuTime           time.Duration // of all its processes
+	busiest           string        // the command line of a native program's busiest process
+	hasAcceptedClient bool
 }
 
 // defaultSyncTime is the longest time of most syncs. It is that of an SSD.
@@ -206,6 +211,7 @@ func (m *Machine) Start(net *labrpc.Network, node *labrpc.Node, command Command,
 		return fmt.Errorf("start %s: %w", command.Path, err)
 	}
 	m.clock.boot(net.Now())
+	m.scratch.restart(net.Now())
 	m.instance = newInstance(m, p, node, events)
 	const firstProcess = 5_000_000 // Linux has no such process.
 	m.instance.tell(protocol.Record{
@@ -290,6 +296,7 @@ func (m *Machine) Wipe() {
 	defer m.lock()()
 	m.forgetConnections()
 	m.files, m.isFull = newFiles(m.files.dir), false
+	m.scratch.synced = nil
 }
 
 // SyncDisk syncs all files, as the command sync does. No process may run.

@@ -25,7 +25,7 @@ import (
 
 // compile builds a main package like a server.
 func compile(main string) (path string, err error) {
-	b, err := inCache(raftiface.Program{Main: main})
+	b, err := inCache(raftiface.Program{Main: main}, false)
 	if err != nil {
 		return "", err
 	}
@@ -38,7 +38,7 @@ func compile(main string) (path string, err error) {
 	if err != nil {
 		return "", err
 	}
-	c := compiler{toolchain, io.Discard}
+	c := compiler{Toolchain: toolchain, progress: io.Discard}
 	err = c.build(main, b.Main, func() error { return c.server(main, b.Main) })
 	return b.kept().Main, err
 }

@@ -34,7 +34,7 @@ func nativeEnv(own []string) (env []string) {
 			env = append(env, variable)
 		}
 	}
-	return env
+	return withSanitizerOptions(env)
 }
 
 func startSupervisor(command Command, seed uint64, root string) (*osProcess, error) {
@@ -103,8 +103,21 @@ func (in *instance) repeatOfSupervisor(r protocol.Record) {
 	case protocol.Exited:
 		crash := string(r.Data)
 		in.supervised = &Exit{
-			Status: int(r.A), Crash: withNames(crash), Place: strings.Join(placesOf(crash), ""), TooLarge: r.B == 1,
+			Status:    int(r.A),
+			Crash:     cmp.Or(withNames(crash), in.stderr.panicBefore(int(r.A))),
+			Place:     strings.Join(placesOf(crash), ""),
+			Sanitizer: in.stderr.reports.Report(),
+			TooLarge:  protocol.Ending(r.B) == protocol.ByMemoryLimit,
+			Killed:    protocol.Ending(r.B) == protocol.ByHost,
 		}
+	case protocol.Stderr:
+		in.stderr.add(r.Data)
+	case protocol.Busiest:
+		in.busiest = string(r.Data)
+	case protocol.ScratchSynced:
+		in.scratch.synced[string(r.Data)] = true
+	case protocol.ScratchRemoved:
+		delete(in.scratch.synced, string(r.Data))
 	case protocol.Thread:
 		in.threads[int32(r.A)] = string(r.Data)
 	default:
@@ -123,6 +136,9 @@ func (in *instance) exitOfSupervised(own Exit) *Exit {
 	switch {
 	case in.supervised != nil:
 		return in.supervised
+	case own.Hung:
+		in.process.output = nil // It has the stacks of the supervisor.
+		return &Exit{Hung: true}
 	case own.Killed:
 		return &own
 	case own.Status == supervisor.Forbidden:

@@ -10,6 +10,7 @@ import (
 	"os"
 	"regexp"
 	"runtime"
+	"slices"
 	"strconv"
 	"sync"
 	"syscall"
@@ -196,10 +197,14 @@ func (p *osProcess) run(timeout time.Duration) *Exit {
 		exit.Crash, p.output = string(p.output[begin[0]:]), p.output[:begin[0]]
 	}
 	if status.Signaled() {
-		exit.Status, exit.Killed = 128+int(status.Signal()), status.Signal() == syscall.SIGKILL && !hung
+		exit.Status = 128 + int(status.Signal())
+		exit.Killed = !hung && slices.Contains(hostSignals, status.Signal())
 	}
 	return exit
 }
+
+// hostSignals can only come from outside of the test, because a simulated signal of these kinds makes a process exit.
+var hostSignals = []syscall.Signal{syscall.SIGKILL, syscall.SIGTERM, syscall.SIGINT, syscall.SIGHUP}
 
 // These lines are in a report of Go's runtime.
 var (

@@ -13,6 +13,7 @@ import (
 var Unsupported = errors.New("raftcheck runs whole programs only on Linux with amd64 or arm64")
 
 type osProcess struct {
+	pid           int
 	inbox, outbox protocol.Box
 	records       []protocol.Record
 	output        []byte

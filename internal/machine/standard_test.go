@@ -27,7 +27,7 @@ func standardCompiler(t *testing.T) (c compiler, src string) {
 	testenv.Long(t, "compiles and runs tests of Go's standard library")
 	toolchain, err := goruntime.Machine(t.TempDir())
 	require.NoError(t, err)
-	c = compiler{toolchain, io.Discard}
+	c = compiler{Toolchain: toolchain, progress: io.Discard}
 	root, err := c.run(".", "env", "GOROOT")
 	require.NoError(t, err)
 	return c, filepath.Join(strings.TrimSpace(root), "src")

@@ -21,13 +21,17 @@ const latency = 50 * time.Microsecond
 type Exit struct {
 	// Status is the exit status, or 128 and the number of a signal.
 	Status int
-	// Crash has the report of Go's runtime about a panic or a fatal error, with the stacks. Otherwise it is "".
+	// Crash has the report of a panic, a fatal error or a fatal signal, with the stacks. Otherwise it is "".
 	Crash string
 	// Place is the function that has crashed, in a program that has a supervisor.
 	Place string
+	// Sanitizer is the report of a sanitizer, or "". Such a report ends a process even if the sanitizer would go on.
+	Sanitizer string
+	// Overloaded is "" unless the run has reached a limit on CPU time. It then says which process has used that time.
+	Overloaded string
 	// Hung means that a step did not end in time. Crash then has the stacks.
 	Hung bool
-	// Endless means that it hung in an endless loop. The first of the stacks has this loop.
+	// Endless means that it hung in a loop, or in a long computation. The first of the stacks has this code.
 	Endless bool
 	// Killed means that something outside of the test has killed the process, unless TooLarge is true.
 	Killed bool
@@ -37,6 +41,11 @@ type Exit struct {
 	DiskFailed, SyncFailed bool
 	// Err is an error of the simulation. The other fields are then empty.
 	Err error
+}
+
+// IsForced reports whether the simulation or the host has ended the process, so that the run cannot go on.
+func (e Exit) IsForced() bool {
+	return e.Err != nil || e.Hung || e.Killed || e.TooLarge || e.Overloaded != "" || e.Sanitizer != ""
 }
 
 // An instance is a process on a machine. Its methods expect the mutex of the cluster to be held.
@@ -63,6 +72,10 @@ type instance struct {
 	writes     int64   // number of records of this kind so far
 	waiting    []write // the simulated disk has not got them yet
 
+	stderr       *stderr
+	cpu          cpuUsage
+	wasPreempted bool // see [protocol.Preempted]
+
 	mapped      map[int64]caller // the open files that memory can change
 	hasCalledC  bool
 	isAnnounced bool // Changing was called for the next change
@@ -72,7 +85,7 @@ func newInstance(m *Machine, p *osProcess, node *labrpc.Node, events Events) *in
 	return &instance{
 		Machine: m, process: p, node: node, events: events, sockets: sockets{ends: map[int64]*end{}},
 		openFiles: map[int64]*disk.File{}, callers: map[int64]caller{}, mapped: map[int64]caller{},
-		threads: map[int32]string{},
+		threads: map[int32]string{}, stderr: newStderr(), cpu: cpuUsage{burstBegan: m.cluster.net.Now()},
 	}
 }
 
@@ -134,6 +147,12 @@ func (in *instance) step() {
 	if in.exit.Endless {
 		exit = &Exit{Hung: true, Endless: true, Crash: in.stacks}
 	}
+	if exit == nil && in.stderr.reports.IsComplete() {
+		exit = &Exit{Sanitizer: in.stderr.reports.Report()}
+	}
+	if exit == nil && !in.hasEnded {
+		exit = in.checkCPU()
+	}
 	if in.hasEnded || exit == nil && in.exit.Err == nil {
 		return
 	}
@@ -189,6 +208,9 @@ func (in *instance) repeat(r protocol.Record) {
 	switch r.Kind {
 	case protocol.Idle:
 		in.announceWindows()
+		if r.B == 0 {
+			in.noteIdle()
+		}
 		if r.A != 0 {
 			in.stepBy(max(in.clock.when(r.A), in.cluster.net.Now()) + latency)
 		}
@@ -201,11 +223,13 @@ func (in *instance) repeat(r protocol.Record) {
 	case protocol.AskRoom:
 		in.process.answer = in.hasRoom(r.A)
 	case protocol.Limit:
+		in.wasPreempted = in.wasPreempted || protocol.Harm(r.A) == protocol.Preempted
 		sentence := in.describeLimit(string(r.Data))
 		if _, isOld := in.cluster.limits[sentence]; !isOld {
 			in.cluster.limits[sentence] = protocol.Harm(r.A)
 		}
-	case protocol.Exited, protocol.Thread, protocol.Calls:
+	case protocol.Exited, protocol.Thread, protocol.Calls, protocol.Stderr, protocol.Busiest,
+		protocol.ScratchSynced, protocol.ScratchRemoved:
 		in.repeatOfSupervisor(r)
 	case protocol.Stalled:
 		in.outside(in.events.Affected)

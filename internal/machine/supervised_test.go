@@ -81,9 +81,14 @@ func TestReportsOfNativePrograms(t *testing.T) {
 		require.Contains(b, b.run("call", fmt.Sprint(syscall.SYS_SPLICE)), "Invalid argument")
 	})
 	run("UDP has no segments", func(b *bench) { require.Contains(b, b.run("segments"), "Protocol not available") })
-	run("O_DSYNC in /tmp is harmful", func(b *bench) {
+	run("O_DSYNC in /tmp matters after a restart", func(b *bench) {
 		b.run("scratch")
-		require.Regexp(b, `^\[the program has synced a file in /tmp, `, b.Lacks(true))
+		before := b.net.Now() - 1
+		require.Empty(b, b.LostScratch(before))
+
+		b.run("scratch")
+		require.Empty(b, b.LostScratch(before))
+		require.Regexp(b, `^\[server 0 had synced /tmp/log, and lost it`, b.LostScratch(b.net.Now()))
 	})
 	run("an unknown call is harmful", func(b *bench) {
 		require.Contains(b, b.run("call", fmt.Sprint(syscall.SYS_MSGGET)), "Function not implemented")

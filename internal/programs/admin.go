@@ -29,6 +29,21 @@ func (c *Programs) Administer(server int, name string) {
 	})
 }
 
+// AimAtAdmin says that the run reaches its target state only if a crash interrupts an operation of the administrator.
+func (c *Programs) AimAtAdmin() { c.evidence.aimsAtAdmin = true }
+
+// noteInterruption counts the end of a server's process if the administrator is waiting for that server.
+func (c *Programs) noteInterruption(s *server) {
+	isHit := false
+	s.update(func() {
+		isHit = s.isAdministered
+		s.isAdministered = false
+	})
+	if isHit && !c.HasEnded() {
+		c.evidence.add(rules.ProgramEvidence{Interrupted: 1})
+	}
+}
+
 func (c *Programs) adminNames() []string { return slices.Sorted(maps.Keys(c.program.Admin)) }
 
 func (c *Programs) adminClient(server int) *port {
@@ -46,7 +61,12 @@ func (cl *port) administer(server int, name string) (ok bool) {
 	position := max(w.trimmed, []int64{w.latest, w.latest - int64(cl.Between(1, 100)), w.latest / 2}[cl.Rand.IntN(3)])
 	w.trimmed = position
 	w.mu.Unlock()
+
+	s := cl.c.servers[server]
+	s.update(func() { s.isAdministered = true })
 	got := cl.ask(request{Server: server, Function: admin, Name: name, Position: position})
+	s.update(func() { s.isAdministered = false })
+
 	hasEffect := position > 0 || !cl.Has(checker.Watch) // There is nothing to discard before position 0.
 	if cl.Sleep(0); !got.Failed && hasEffect {
 		cl.c.evidence.add(rules.ProgramEvidence{Admin: map[string]int{name: 1}})

@@ -18,5 +18,7 @@
 //	values.go        large values
 //	leader.go        finds the leader
 //	evidence.go      what a run has reached
+//	silent.go        servers and clients that do not answer
+//	verdict.go       the failures for which the program may not be to blame
 //	report.go        what a failure says about the program
 package programs

@@ -18,6 +18,8 @@ type evidence struct {
 
 	// Only the goroutine of the scenario uses these.
 	hasBusy, awaitsProgress, hasSeenSync bool
+	aimsAtAdmin                          bool // see [Programs.AimAtAdmin]
+	hasGuessedLeader                     bool // see [Programs.GuessLeader]
 }
 
 func (e *evidence) add(more rules.ProgramEvidence) {
@@ -54,15 +56,13 @@ func (e *evidence) acknowledge(write checker.Input, faults int, by *port) {
 // addEvidence adds to the result of a run that has ended what it has reached, and what not.
 func (c *Programs) addEvidence(r *rules.Result) {
 	r.Program = new(c.evidence.sum) // A pointer into c would keep the disks in memory as long as the result.
-	r.Program.Watched, r.Program.IsCommand = c.watches.changes, c.program.Command != ""
-	missed := c.machines.MissedPowerLoss()
-	if missed != "" { // The runs of a scenario that has passed do not show why they were not reached.
-		r.Hints = append(r.Hints, "power losses were NOT tested, and were only kill -9: "+missed)
-	}
+	r.Program.Watched, r.Program.IsCommand = c.watches.changes, c.program.isNative()
 	switch {
 	case r.NotReached != "":
-	case missed != "":
-		r.NotReached = "a power loss was only kill -9, because " + missed
+	case c.evidence.aimsAtAdmin && r.Program.Interrupted == 0 && r.Failure == nil:
+		r.NotReached = "no crash hit a server during an operation of the administrator"
+	case c.operator.client != nil && r.Program.Joined+r.Program.Left == 0 && r.Failure == nil:
+		r.NotReached = "each membership change was left out, because it would have been unsafe at its time"
 	case c.evidence.hasBusy && c.evidence.busyWrites == 0 && r.Failure == nil:
 		r.NotReached = "no write of the busy clients was acknowledged"
 	case c.evidence.awaitsProgress && !c.evidence.hasSeenSync && r.Failure == nil:

@@ -2,7 +2,6 @@ package programs
 
 import (
 	"fmt"
-	"slices"
 	"testing"
 
 	"github.com/raftcheck/raftcheck/internal/machine"
@@ -13,8 +12,8 @@ import (
 // RunTwice is like [Run], but repeats a run of a command that has passed. A note says if the second run differs.
 // If that one fails, it is the result.
 func RunTwice(t *testing.T, config sim.Config, p Setup, scenario func(c *Programs)) *rules.Result {
-	r, first := run(t, config, p, scenario, p.Command != "")
-	if p.Command == "" || r.Failure != nil || r.Program == nil {
+	r, first := run(t, config, p, scenario, p.isNative())
+	if !p.isNative() || r.Failure != nil || r.Program == nil {
 		return r
 	}
 	config.Watch = nil
@@ -50,23 +49,4 @@ func describeDifference(first, second []machine.Call) string {
 		return fmt.Sprintf("The first call that differs is %s in one run, and %s in the other", a, b)
 	}
 	return fmt.Sprintf("The first call that differs is %v. It has other data, another place or another time", first[0])
-}
-
-// withholdVerdict changes a failure that a lack of the simulation can have caused. For a program that was built for the
-// simulation, only harmful lacks count. They can stop a server, but do not excuse a wrong answer.
-func (c *Programs) withholdVerdict(r *rules.Result) {
-	f, isBuilt := r.Failure, c.program.Command == ""
-	if f == nil || f.Property.Class() == rules.NoVerdict || isBuilt && isOfHistory(r) {
-		return
-	} else if isBuilt {
-		c.machines.ExcuseLacks()
-	}
-	lacks := c.machines.Lacks(isBuilt || c.hasFormed.Load() || f.Property == rules.ContractProgram)
-	if len(lacks) > 0 && len(f.What) > 0 {
-		what := slices.Concat([]string{fmt.Sprintf("%s: %s", f.Property, f.What[0])}, f.What[1:])
-		r.Failure = &rules.Failure{
-			Property: rules.Unsimulated, At: f.At, What: what, Quote: f.Quote, Detail: f.Detail,
-			Causes: append(lacks, f.Causes...), Context: f.Context,
-		}
-	}
 }

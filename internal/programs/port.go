@@ -44,6 +44,7 @@ type requests struct {
 	errors     []*clientError // in the order of their first times
 	lastWriter int            // the server that has answered the latest write
 	kinds      []checker.Kind // of the connection that has answered last
+	silence    string         // the error of the latest failed request if that was [ErrSilentClient], or ""
 }
 
 // A clientError is an error that the client has returned for a server, perhaps several times.
@@ -166,6 +167,10 @@ func (cl *port) ask(asked request) reply {
 	}
 	if got.Error != "" && asked.Function != isLeader {
 		r.addError(asked.Server, fmt.Sprintf("%s: %s", cmp.Or(asked.Name, asked.Function), got.Error), c.Now())
+		r.silence = ""
+		if got.Silent {
+			r.silence = got.Error
+		}
 	}
 	return got
 }

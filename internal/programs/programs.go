@@ -34,6 +34,9 @@ type Setup struct {
 	HasNativeClient bool
 }
 
+// isNative reports whether the servers run under a supervisor.
+func (s Setup) isNative() bool { return s.Command != "" || s.Binaries.Race }
+
 // Programs has servers that are processes of a whole program, and a machine with their clients. A scenario also calls
 // the methods of [sim.Sim]. Crash is a power loss, and a save is a sync.
 type Programs struct {
@@ -58,6 +61,7 @@ type Programs struct {
 	largestValue    int           // in bytes; 0 means that all values are short
 	isAnsweredByAll bool          // each server has answered a read before the faults
 	wasAsked        atomic.Bool   // A server has got data from a client.
+	clientSentAt    atomic.Int64  // the virtual time of the clients' latest packet
 	hasFormed       atomic.Bool
 	formation       time.Duration            // from the start of the last server until all have got data
 	failedRecovery  atomic.Pointer[recovery] // the first failed start of the run
@@ -72,27 +76,29 @@ type server struct {
 	patient  *port                        // or nil
 	admin    *port                        // or nil
 
-	mu          sync.Mutex
-	isOld       bool          // It has the version [raftiface.Program.From].
-	lostPowerAt time.Duration // the last time
-	oldStarts   int           // with earlier disks
-	isJoining   bool          // see [raftiface.Node.Joining]
-	mayExit     bool          // It may not be a member.
-	isStopping  bool          // after SIGTERM
-	isKilled    bool          // The latest process ends without a loss of power.
-	hasExited   bool          // The latest process has ended by itself.
-	recovery    recovery
-	changesLeft int // until the power fails; 0 means never
-	wait        wait
-	exits       int    // by itself, of the latest processes in a row
-	count       func() // counts a fault of the disk or of locks, once
-	log         log
-	losses      []loss
-	stacks      string
-	args        []string      // of the latest process
-	startedAt   time.Duration // of the latest process
-	answeredAt  time.Duration // the call of the latest operation that it has answered
-	heardAt     time.Duration // when data from another server last arrived
+	mu             sync.Mutex
+	isOld          bool          // It has the version [raftiface.Program.From].
+	lostPowerAt    time.Duration // the last time
+	oldStarts      int           // with earlier disks
+	isJoining      bool          // see [raftiface.Node.Joining]
+	mayExit        bool          // It may not be a member.
+	isStopping     bool          // after SIGTERM
+	isKilled       bool          // The latest process ends without a loss of power.
+	hasExited      bool          // The latest process has ended by itself.
+	wasRestarted   bool          // Only [raftiface.Program.Supervised] has excused one of its exits.
+	isAdministered bool          // An operation of the administrator is in progress.
+	recovery       recovery
+	changesLeft    int // until the power fails; 0 means never
+	wait           wait
+	exits          int    // by itself, of the latest processes in a row
+	count          func() // counts a fault of the disk or of locks, once
+	log            log
+	losses         []loss
+	stacks         string
+	args           []string      // of the latest process
+	startedAt      time.Duration // of the latest process
+	answeredAt     time.Duration // the call of the latest operation that it has answered
+	heardAt        time.Duration // when data from another server last arrived
 }
 
 // Run runs a scenario on servers of a program, and returns the checked result.
@@ -126,7 +132,7 @@ func run(
 	defer machines.Close()
 	// Only one goroutine or process runs at a time. More processors would only be woken in vain.
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))
-	if p.Command != "" {
+	if p.isNative() {
 		defer machine.Pin()()
 	}
 
@@ -154,8 +160,10 @@ func run(
 		c.SetRetired(i, true)
 	}
 	r := c.Sim.Run(t, func() { scenario(c) })
-	if !r.Abandoned {
-		r.Hints = slices.Concat(r.Hints, machines.Limits(), c.notes, c.describeDecoding(r))
+	if r.Abandoned {
+		c.blameLimit(r)
+	} else {
+		r.Hints = slices.Concat(r.Hints, machines.Limits(), c.notes, c.describeRestarts(), c.describeDecoding(r))
 		r.Rules.Unread = nil
 		c.addEvidence(r)
 		r.Files = c.files(config.Contents)
@@ -216,6 +224,10 @@ func (c *Programs) print(in *sim.Instance, line string) {
 // has not synced.
 func (c *Programs) crashed(in *sim.Instance) {
 	s, isKilled := c.servers[in.Node], false
+	if report := s.machine.SanitizerReport(); report != "" {
+		c.Report(c.failureOfSanitizer(fmt.Sprint("server ", in.Node), report))
+	}
+	c.noteInterruption(s)
 	s.endWait()
 	s.update(func() { isKilled = s.isKilled; c.noteCrash(s) })
 	if isKilled || c.HasEnded() { // The report has the files as they were.
@@ -265,7 +277,8 @@ func (c *Programs) exited(in *sim.Instance, exit machine.Exit) {
 	if c.isInit(in) {
 		isExcused = exit.Status == 0 || exit.DiskFailed || wasAsked && exit.Crash == ""
 	}
-	if c.noteExit(in.Node, exit); exit.Err != nil || exit.Hung || exit.Killed || !isExcused {
+	c.noteExit(in.Node, exit)
+	if exit.IsForced() || !isExcused {
 		c.reportRecovery(in.Node) // Only the first failure counts.
 		f := c.failureOf(fmt.Sprint("server ", in.Node), c.lastLines(in.Node, c.Now()), exit)
 		if f.Property == rules.ServerError && !f.External {
@@ -281,7 +294,16 @@ func (c *Programs) exited(in *sim.Instance, exit machine.Exit) {
 		in.End()
 		return
 	}
-	c.killOrReboot(in)
+	if wasAsked || exit.DiskFailed {
+		c.killOrReboot(in)
+	} else { // No fault has ended the process, so none is counted.
+		s.update(func() {
+			s.isKilled = true
+			s.wasRestarted = s.wasRestarted || !mayExit
+		})
+		in.End()
+		c.keys.RetireAll()
+	}
 	if !wasAsked {
 		c.Network().AfterAs(uint64(in.Node), restartDelay(exits), func() {
 			if c.servers[in.Node].instance.Load() == in && !c.IsRetired(in.Node) && !c.HasEnded() && !c.IsStopping() {
@@ -290,6 +312,14 @@ func (c *Programs) exited(in *sim.Instance, exit machine.Exit) {
 			}
 		})
 	}
+}
+
+// describeRestarts returns a note if a server has exited, and [raftiface.Program.Supervised] has excused that.
+func (c *Programs) describeRestarts() []string {
+	if !slices.ContainsFunc(c.servers, func(s *server) bool { return s.wasRestarted }) {
+		return nil
+	}
+	return []string{"a server exited by itself and was restarted, which Program.Supervised allows"}
 }
 
 // monitor records the terms and leaders in decoded messages. Without these, only a request shows the state of a server.
@@ -325,7 +355,9 @@ func (c *Programs) settle() {
 	if !c.isAnsweredByAll {
 		c.notes = append(c.notes, "some servers did not answer reads before the faults, so the last reads asked "+
 			"only a server that answered")
+		c.notes = append(c.notes, c.describeSilentServers()...)
 	}
+	c.proveLeader()
 }
 
 // check implements [sim.System.Check]. A violation that a known issue excuses never hides one that counts.

@@ -13,6 +13,7 @@ import (
 	"github.com/raftcheck/raftcheck/internal/machine"
 	"github.com/raftcheck/raftcheck/internal/rules"
 	"github.com/raftcheck/raftcheck/internal/runfile"
+	"github.com/raftcheck/raftcheck/internal/sanitizer"
 	"github.com/raftcheck/raftcheck/raftiface"
 )
 
@@ -80,18 +81,24 @@ func (c *Programs) failureOf(who string, lines []string, exit machine.Exit) rule
 	switch {
 	case exit.Err != nil:
 		return c.Failure(rules.Harness, exit.Err.Error())
+	case exit.Sanitizer != "":
+		return c.failureOfSanitizer(who, exit.Sanitizer)
 	case exit.TooLarge:
-		f = c.Failure(rules.ContractProgram, fmt.Sprintf("%s has taken more than %d GiB of memory, which is the most "+
+		f = c.failureOfLimit(fmt.Sprintf("%s has taken more than %d GiB of memory, which is the most "+
 			"that a simulated machine has", who, machine.MostMemory>>30))
+	case exit.Overloaded != "":
+		return c.failureOfLimit(exit.Overloaded, raiseTimeout)
 	case exit.Endless:
-		f = c.Failure(rules.ContractStuck, who+" has run in a loop for seconds without waiting")
+		f = c.failureOfLimit(who+" has run in a loop for seconds without waiting",
+			"raftcheck cannot tell an endless loop from a long computation. If this code does end, make it cheaper "+
+				"in the test")
 	case exit.Killed:
-		f = c.Failure(rules.ServerError, "something else has killed "+who+", perhaps because memory ran out")
-		f.External = true
+		f = c.failureOfLimit(fmt.Sprintf("a signal from outside of the test has ended %s with status %d, "+
+			"perhaps because the host ran out of memory", who, exit.Status))
 	case exit.Hung:
-		f = c.Failure(rules.ContractStuck, fmt.Sprintf("%s has not become idle within %v of real time. "+
-			"It waits in a system call or in C code", who, c.config.Limits.Timeout/2))
-	case bubble.Culprit(exit.Crash) != nil, c.program.Command != "" && exit.Crash != "":
+		f = c.failureOfLimit(fmt.Sprintf("%s has not become idle within %v of real time",
+			who, c.config.Limits.Timeout/2), raiseTimeout)
+	case exit.Crash != "":
 		f = c.Failure(rules.NoPanic, who+" crashed: "+shorten(firstLine))
 		f.Quote = firstLine
 	default:
@@ -108,6 +115,18 @@ func (c *Programs) failureOf(who string, lines []string, exit machine.Exit) rule
 		f.What[0] += ", in " + f.Places[0]
 	}
 	f.What = append(f.What, quoteLog(who, lines))
+	return f
+}
+
+// failureOfSanitizer describes the report of a sanitizer, and quotes its beginning.
+func (c *Programs) failureOfSanitizer(who, report string) rules.Failure {
+	const mostLines = 40
+	lines := strings.Split(strings.TrimSpace(report), "\n")
+	quoted := strings.Join(lines[:min(len(lines), mostLines)], "\n  ")
+
+	f := *sanitizer.Failure(report)
+	f.At = c.Now()
+	f.Causes = []string{who + " printed:\n  " + quoted}
 	return f
 }
 
@@ -129,10 +148,14 @@ func (c *Programs) failureOfClients(exit machine.Exit) rules.Failure {
 		return c.Failure(rules.ClientError, quoteLog("the client command", c.lastLinesOfClients()))
 	}
 	f := c.failureOf(theClients, c.lastLinesOfClients(), exit)
-	if f.Property == rules.ServerError && !f.External {
-		if f.Property = rules.Harness; c.program.HasNativeClient {
-			return f
-		}
+	switch {
+	case f.Property.Class() == rules.NoVerdict:
+	case f.Property != rules.ServerError:
+		f.Property = rules.ClientError
+	case c.program.HasNativeClient:
+		f.Property = rules.Harness
+	default:
+		f.Property = rules.ClientError
 		f.Causes = append(f.Causes, "this process is the test once more, on a simulated machine. The test must reach "+
 			"the same call of suites.RunProgram there, and cannot start programs or write files before it")
 	}
@@ -172,6 +195,7 @@ func (c *Programs) failureOfLiveness(what string) rules.Failure {
 			f.Causes = append(f.Causes, "this run has one server. If the program needs more, set Program.Sizes")
 		}
 	}
+	c.blameClient(&f, since)
 	return f
 }
 

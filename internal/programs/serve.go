@@ -60,6 +60,7 @@ type reply struct {
 	Lacking  bool              `json:",omitempty"` // The connection lacks the function.
 	NotSent  bool              `json:",omitempty"` // Connect failed.
 	Refused  bool              `json:",omitempty"` // The error is [raftiface.ErrRefused].
+	Silent   bool              `json:",omitempty"` // The error is [ErrSilentClient].
 	Ended    bool              `json:",omitempty"` // The function has ended its goroutine.
 	// Kinds are the operations of the connection. It is nil if the request has failed, or has not used a connection.
 	Kinds []checker.Kind `json:",omitempty"`
@@ -139,7 +140,8 @@ func (c *connections) execute(r request) reply {
 			err = errors.New("the Connection has Do, but Program.Draw and Program.Model are not set")
 		}
 		if err != nil {
-			return reply{ID: r.ID, Failed: true, NotSent: true, Error: "Connect: " + err.Error()}
+			isSilent := errors.Is(err, ErrSilentClient)
+			return reply{ID: r.ID, Failed: true, NotSent: true, Silent: isSilent, Error: "Connect: " + err.Error()}
 		}
 		conn = &made
 		c.lacksIsLeader.Store(made.IsLeader == nil)
@@ -148,6 +150,7 @@ func (c *connections) execute(r request) reply {
 	if err != nil {
 		result = reply{ID: r.ID, Failed: true, Error: shorten(err.Error())}
 		result.Refused = errors.Is(err, raftiface.ErrRefused)
+		result.Silent = errors.Is(err, ErrSilentClient)
 	}
 	if err == nil || conn.Close == nil {
 		conn = c.swap(r, conn) // The test has made another one if this call came back late.

@@ -11,6 +11,7 @@ import (
 	"github.com/raftcheck/raftcheck/internal/bubble"
 	"github.com/raftcheck/raftcheck/internal/clients"
 	"github.com/raftcheck/raftcheck/internal/machine"
+	"github.com/raftcheck/raftcheck/internal/machine/supervisor"
 	"github.com/raftcheck/raftcheck/internal/rules"
 	"github.com/raftcheck/raftcheck/internal/sim"
 	"github.com/raftcheck/raftcheck/labrpc/trace"
@@ -46,15 +47,7 @@ func (c *Programs) begin() {
 	if c.program.Joins {
 		c.Sleep(votesWithin * c.timing.Election)
 	}
-	answered := map[int]bool{}
-	c.isAnsweredByAll = client.Retry(c.timing.Election, func() bool {
-		for _, i := range c.members() {
-			if !answered[i] {
-				_, answered[i] = client.GetFrom(i, firstKey)
-			}
-		}
-		return !slices.ContainsFunc(c.members(), func(i int) bool { return !answered[i] })
-	})
+	c.findSilentServers(client)
 }
 
 // initialize runs the command of [raftiface.Program.Init]. It returns false if a fault has ended the command.
@@ -129,14 +122,19 @@ func (c *Programs) commandOf(in *sim.Instance) (command machine.Command) {
 		args = c.program.Init
 	}
 	command.Args = append([]string{c.program.Name}, args(node)...)
-	if command.Path, command.IsNative = c.program.Binaries.Main, c.program.Command != ""; node.Old {
+	command.IsNative = c.program.isNative()
+	command.Path = c.program.Binaries.Main
+	if node.Old {
 		command.Path = c.program.Binaries.From
 	}
-	if command.IsNative { // Many programs find their other files by this name.
+	if c.program.Command != "" { // Many programs find their other files by this name.
 		command.Args[0] = command.Path
 	}
 	if c.program.Env != nil {
 		command.Env = c.program.Env(node)
+	}
+	if c.program.Binaries.Race { // Main has its temporary files on its disk.
+		command.Env = append(slices.Clone(command.Env), "TMPDIR="+supervisor.Root)
 	}
 	if c.program.Files != nil && start == 1 {
 		command.Files = c.program.Files(node)
@@ -167,6 +165,9 @@ func (c *Programs) awaitJoin(client *port, server int) {
 
 // observe notices that a server gets data or a snapshot from another one.
 func (c *Programs) observe(e trace.Event) {
+	if e.Kind == trace.Sent && e.From == c.Size() {
+		c.clientSentAt.Store(int64(e.At))
+	}
 	if e.Kind == trace.Delivered && e.From == c.Size() && e.To < c.Size() && e.Message.Size > 0 {
 		c.wasAsked.Store(true)
 	}

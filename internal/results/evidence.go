@@ -148,6 +148,9 @@ func describeProgram(e rules.ProgramEvidence) []string {
 			further = append(further, name+" succeeded "+count(n, "time"))
 		}
 	}
+	if e.Interrupted > 0 {
+		further = append(further, "a crash interrupted the administrator "+count(e.Interrupted, "time"))
+	}
 	lines := []string{
 		fmt.Sprintf("%s acknowledged during faults, and %d between them; up to %s, and values of up to %s",
 			count(e.WritesInFaults, "write"), e.WritesBetween, count(e.MostKeys, "key"), count(e.LargestValue, "byte")),

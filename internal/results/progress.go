@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"slices"
 	"sync"
+	"time"
 
 	"github.com/raftcheck/raftcheck/internal/terminal"
 )
@@ -25,6 +26,35 @@ type Progress struct {
 	ended        map[string]bool
 	signatures   []string
 	runs, failed int
+	activities   map[string]Activity // the latest one of each scenario
+}
+
+// An Activity says how far an unfinished run has come.
+type Activity struct {
+	Scenario string // with its suite
+	Seed     uint64
+	Virtual  time.Duration
+	// IsRerun means that the seed has failed, and that this run confirms or shrinks the failure.
+	IsRerun bool `json:",omitempty"`
+}
+
+// String describes the activity without its scenario.
+func (a Activity) String() string {
+	text := fmt.Sprintf("seed %d at %.1fs of virtual time", a.Seed, a.Virtual.Seconds())
+	if a.IsRerun {
+		text += " (rerun of a failure)"
+	}
+	return text
+}
+
+// Observe records an activity.
+func (p *Progress) Observe(a Activity) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.activities == nil {
+		p.activities = map[string]Activity{}
+	}
+	p.activities[a.Scenario] = a
 }
 
 // Add counts a line.
@@ -75,6 +105,9 @@ func (p *Progress) String() string {
 	}
 	if len(p.running) > 0 {
 		text += "; running " + p.running[0].Scenario
+		if a, ok := p.activities[p.running[0].Scenario]; ok {
+			text += ", " + a.String()
+		}
 	}
 	return text
 }

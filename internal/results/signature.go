@@ -18,6 +18,9 @@ func SignatureOf(f *rules.Failure, scenario string) string {
 	switch {
 	case f == nil:
 		return ""
+	case f.Property == rules.NoRace && len(f.Places) == 2: // Either access may come first.
+		a, b := path.Base(f.Places[0]), path.Base(f.Places[1])
+		return fmt.Sprintf("%s in %s and %s", f.Property, min(a, b), max(a, b))
 	case f.Line != "" && len(f.Places) == 0:
 		return fmt.Sprintf("%s at %s", cmp.Or(f.Bug, string(f.Property)), f.Line)
 	case f.Bug != "":

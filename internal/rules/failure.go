@@ -41,7 +41,7 @@ type Failure struct {
 	// failures with the same line into one group, unless they have a Lead.
 	Line string `json:",omitempty"`
 	// Places has the function in which the implementation panicked or hangs, and perhaps its caller. An example is
-	// "example.com/raft.(*Raft).tick (raft.go:12)".
+	// "example.com/raft.(*Raft).tick (raft.go:12)". For a data race, it has the two accesses.
 	Places []string `json:",omitempty"`
 	// Quote has words of the implementation: the value of a panic, an error, or the last line before an exit.
 	Quote string `json:",omitempty"`

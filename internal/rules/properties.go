@@ -82,7 +82,11 @@ const (
 	Linearizability Property = "Linearizability"
 	// Unsimulated is a failure after a program has used what raftcheck lacks.
 	Unsimulated Property = "Not Simulated"
-	// ClientError means that the user's client command has ended, or has written an invalid reply.
+	// ResourceLimit means that a run needed more CPU time, real time or memory than it may have.
+	ResourceLimit Property = "Resource Limit"
+	// NoSanitizerReport is violated by any report of a sanitizer, except for one of a data race.
+	NoSanitizerReport Property = "Sanitizer Report"
+	// ClientError means that the user's client of a program has ended, is silent, or has written an invalid reply.
 	ClientError Property = "Client Error"
 	// Undecided is never a pass: Porcupine gave up.
 	Undecided        Property = "Undecided"
@@ -214,16 +218,18 @@ var properties = map[Property]struct {
 	Feature:         {Contract, "a replica does something that a declared feature rules out (raftiface.Features)"},
 	ContractLeak:    {Contract, "goroutines of a killed replica are still running (raftiface, Kill)"},
 	ContractMemory:  {Contract, "the replicas use more and more memory"},
-	ContractProgram: {Contract, "the test describes the program wrongly (raftiface.Program)"},
+	ContractProgram: {NoVerdict, "the test describes the program wrongly (raftiface.Program)"},
 	SharedState:     {Contract, "nodes share data without sending it in a message"},
 	ServerError:     {Contract, "a server of a program exited by itself"},
 	NoPanic:         {Contract, "the implementation panicked, or ended a goroutine that called it"},
 	NoExit:          {Contract, "the implementation ended its process"},
 	NoRace: {Contract,
-		"two goroutines accessed the same memory without synchronization, and one of them wrote (go test -race)"},
-	Unsimulated: {NoVerdict, "the program has tried something that raftcheck lacks, and has then failed"},
-	ClientError: {NoVerdict, "the client command has ended, or has written an invalid reply"},
-	Undecided:   {NoVerdict, "Porcupine could not decide in bounded time whether the history is linearizable"},
+		"two goroutines or threads accessed the same memory without synchronization, and one of them wrote"},
+	NoSanitizerReport: {Contract, "a sanitizer that is compiled into the program has found an error"},
+	ResourceLimit:     {NoVerdict, "the run needed more time or memory than raftcheck allows; the code may be correct"},
+	Unsimulated:       {NoVerdict, "the result depends on something that raftcheck does not simulate"},
+	ClientError:       {NoVerdict, "the test's client does not work, so the run says nothing about the servers"},
+	Undecided:         {NoVerdict, "Porcupine could not decide in bounded time whether the history is linearizable"},
 	Expectation: {NoVerdict,
 		"after a change, the run did not go as the scenario expects; a correct Raft may do the same"},
 	UnmatchedChange: {NoVerdict, "a change matches nothing: at its time the run has no such message, " +

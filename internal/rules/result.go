@@ -196,6 +196,8 @@ type ProgramEvidence struct {
 	Unrepeated int `json:"unrepeated,omitempty"`
 	// Admin says how often each operation of the administrator has succeeded.
 	Admin map[string]int `json:"admin,omitempty"`
+	// Interrupted counts the operations of the administrator during which their server crashed.
+	Interrupted int `json:"interrupted,omitempty"`
 }
 
 // Plus returns the sum of two runs.
@@ -213,5 +215,6 @@ func (e ProgramEvidence) Plus(other ProgramEvidence) ProgramEvidence {
 		max(e.MostKeys, other.MostKeys), max(e.LargestValue, other.LargestValue),
 		e.Watched + other.Watched, e.Joined + other.Joined, e.Left + other.Left,
 		e.IsCommand || other.IsCommand, e.Repeated + other.Repeated, e.Unrepeated + other.Unrepeated, admin,
+		e.Interrupted + other.Interrupted,
 	}
 }

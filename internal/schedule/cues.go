@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/raftcheck/raftcheck/internal/programs"
 	"github.com/raftcheck/raftcheck/internal/sim"
 )
 
@@ -78,7 +79,11 @@ func (c target) replicaOf(t Target) (replica int, ok bool) {
 	case t >= 0:
 		return int(t), true
 	case t == Leader:
-		return c.leader()
+		replica, ok = c.leader()
+		if p, isProgram := c.runner.(*programs.Programs); isProgram && !ok {
+			return p.GuessLeader(), true
+		}
+		return replica, ok
 	}
 	roles := c.Roles()
 	if t == Voter || t == Outsider {

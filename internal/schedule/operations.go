@@ -56,6 +56,14 @@ func (g *generator) sometimesStalled(f family) []fault {
 
 const maintenance = "Maintenance"
 
+// aimedAtAdmin returns steps that count as reached only if a fault interrupts an operation of the administrator.
+func aimedAtAdmin(steps func(*programs.Programs)) func(*programs.Programs) {
+	return func(c *programs.Programs) {
+		c.AimAtAdmin()
+		steps(c)
+	}
+}
+
 // maintenance returns a schedule in which a fault aims at a server during each operation of the administrator.
 func (g *generator) maintenance(p raftiface.Program) Schedule {
 	var faults []fault

@@ -69,6 +69,9 @@ func scenariosFor(subject Subject, candidates []random) (all []scenario.Scenario
 		r.Vary = func(seed uint64, impl raftiface.Implementation) scenario.Scenario {
 			varied := r.generate(subject, seed, impl).Scenario()
 			varied.Name, varied.Claim, varied.Paper, varied.RunsTwice = r.Name, r.Claim, r.Paper, r.RunsTwice
+			if r.Name == maintenance {
+				varied.Program = aimedAtAdmin(varied.Program)
+			}
 			return varied
 		}
 		all = append(all, r.Scenario)

@@ -55,6 +55,9 @@ func (s *Sim) Daemon(f func(closing <-chan struct{})) {
 
 // progress is called by the watchdog outside of the bubble.
 func (s *Sim) progress() bubble.Progress {
+	if s.config.Progress != nil {
+		s.config.Progress(time.Duration(s.life.clock.Load()))
+	}
 	return bubble.Progress{
 		Now: time.Duration(s.life.clock.Load()), Judged: s.IsStopping(),
 		Events: s.observer.Len(), Printed: int(s.life.printed.Load()),

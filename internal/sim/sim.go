@@ -45,6 +45,8 @@ type Config struct {
 	// Watch, if not nil, receives each event at once, also those before the end of the process. It gets the events
 	// of one instant in any order.
 	Watch func(trace.Event)
+	// Progress, if not nil, gets the virtual time about ten times per real second, outside of the bubble.
+	Progress func(now time.Duration)
 	// Limits are the limits for real time and memory.
 	Limits bubble.Limits
 	// Date is what the wall clocks of simulated machines show at the start.

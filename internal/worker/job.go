@@ -54,6 +54,8 @@ type Answer struct {
 	Last bool `json:",omitempty"`
 	// Event, without any other field, is an event of the present run. See [Job.Watch].
 	Event *trace.Event `json:",omitempty"`
+	// Activity, without any other field, is the progress of the present run. See [Worker.Observe].
+	Activity *results.Activity `json:",omitempty"`
 }
 
 // Details are the data for the report of a run.

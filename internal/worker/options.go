@@ -24,6 +24,10 @@ type Options struct {
 	Date string `json:",omitempty"`
 }
 
+// defaultDate is a constant because programs derive IDs and random numbers from the time, so that another day gives
+// other runs.
+const defaultDate = "2027-01-01"
+
 // Define defines a flag for each option. Its name begins with prefix, and its default is the present value.
 func (o *Options) Define(flags *flag.FlagSet, prefix string) {
 	flags.StringVar(&o.Ignore, prefix+"ignore", o.Ignore,
@@ -40,7 +44,7 @@ func (o *Options) Define(flags *flag.FlagSet, prefix string) {
 // DefineDate defines the flag for Date, which only go test and the subcommand program have.
 func (o *Options) DefineDate(flags *flag.FlagSet, prefix string) {
 	flags.StringVar(&o.Date, prefix+"date", o.Date,
-		"the clocks of a whole program start on this `DAY`, such as 2027-01-31 (default: the next midnight in UTC)")
+		"the clocks of a whole program start on this `DAY`, such as 2027-01-31 (default "+defaultDate+")")
 }
 
 // Args returns the flags that set these options, in the order of their names.

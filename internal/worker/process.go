@@ -10,6 +10,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/raftcheck/raftcheck/internal/results"
 	"github.com/raftcheck/raftcheck/labrpc/trace"
 )
 
@@ -61,6 +62,7 @@ func (a *Assignment) Do(w Worker) {
 	done := make(chan struct{})
 	defer close(done)
 	go a.showActivity(done)
+	w.Observe = func(activity results.Activity) { a.send(Answer{Activity: &activity}) }
 	if a.Watch {
 		w.watch = func(e trace.Event) { a.send(Answer{Event: &e}) }
 	}

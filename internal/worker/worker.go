@@ -85,17 +85,23 @@ func (c Case) isSameFailure(run results.Run, other *rules.Failure) bool {
 // A Worker runs a case. Its subject has the code of the implementation.
 type Worker struct {
 	Case
+	// Observe, if not nil, gets the progress of each run of a whole program. Other runs are too short to need that.
+	Observe func(results.Activity)
+
+	name    string // of the case; it stays while a search runs smaller scenarios
 	subject scenario.Subject
 	t       *testing.T // for package testing/synctest; a run never fails it
 
 	watch     func(trace.Event) // see [Job.Watch]
 	without   sim.Omissions
 	searchFor time.Duration // see [Job.SearchFor]
+	isRerun   bool          // see [Job.Repeat]
 }
 
 // New returns the worker for a scenario of a suite.
 func New(t *testing.T, subject scenario.Subject, suite string, sc scenario.Scenario) Worker {
-	return Worker{Case: Case{subject.Describe(), suite, sc}, subject: subject, t: t}
+	c := Case{subject.Describe(), suite, sc}
+	return Worker{Case: c, name: c.Name(), subject: subject, t: t}
 }
 
 // Run runs the seeds of a job and yields their answers in order. After ctx has ended, no further seed begins. The
@@ -144,6 +150,7 @@ func (w Worker) first(job Job, seed uint64, quota Quota) Answer {
 // These runs may end the process, so the first answer does not wait for them.
 func (w Worker) repeat(job Job, seed uint64, yield func(Answer) bool) {
 	w.searchFor = job.SearchFor
+	w.isRerun = true
 	e := w.Execute(job.Options, seed, true)
 	a := e.Answer()
 	counts := a.Failure != nil && w.ReasonToIgnore(a.Failure, seed) == ""
@@ -222,10 +229,17 @@ func (w Worker) Execute(o Options, seed uint64, contents bool) Execution {
 // play runs a scenario that does not vary.
 func (w Worker) play(sc scenario.Scenario, o Options, seed uint64, contents bool) *rules.Result {
 	changes, _ := sim.ParseChanges(o.Change) // the options are valid
-	date, _ := time.Parse(time.DateOnly, o.Date)
+	date, _ := time.Parse(time.DateOnly, cmp.Or(o.Date, defaultDate))
+
+	var progress func(time.Duration)
+	if w.Observe != nil && sc.Program != nil {
+		progress = func(now time.Duration) {
+			w.Observe(results.Activity{Scenario: w.name, Seed: seed, Virtual: now, IsRerun: w.isRerun})
+		}
+	}
 	return w.subject.Play(w.t, sc, sim.Config{
 		Seed: seed, Date: date, Changes: changes, Without: w.without,
-		Ignored: o.Ignored(), Contents: contents, Watch: w.watch,
+		Ignored: o.Ignored(), Contents: contents, Watch: w.watch, Progress: progress,
 		Limits: bubble.Limits{Timeout: w.WallTimeout(), Memory: memory},
 	})
 }

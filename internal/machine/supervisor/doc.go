@@ -16,6 +16,8 @@
 //	calls.go        what happens to each call, with names.go
 //	system.go       the calls about the machine
 //	signals.go      signals, and the ends of child processes
+//	endings.go      why a program has ended: its standard error, and signals from the host
+//	work.go         which process keeps the machine busy
 //	waits.go        how a call waits; sleeps and futexes
 //	timers.go       alarm and timerfd
 //	descriptors.go  what a descriptor stands for

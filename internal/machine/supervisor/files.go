@@ -7,7 +7,6 @@ import (
 	"cmp"
 	"encoding/binary"
 	"hash/crc32"
-	"path/filepath"
 	"slices"
 	"strings"
 	"syscall"
@@ -107,13 +106,37 @@ func (t *thread) sync(f *devices.File, onlyData bool) result {
 	return failure(f.EndSync(t.syncStart, onlyData))
 }
 
-// syncElsewhere says if the program relies on a file that its next start will not find.
+// syncedScratch has the paths in [ScratchDirs] that the program has synced and not removed since.
+var syncedScratch = map[string]bool{}
+
+// syncElsewhere tells the test if the program relies on a file that its next start will not find.
 func (d *description) syncElsewhere() result {
-	if path := d.path(); d.isScratch && !d.isOutput && !strings.HasSuffix(path, " (deleted)") {
-		devices.ReportLack(protocol.Harmful, "the program has synced a file in "+filepath.Dir(path)+", which is empty "+
-			"at each start. A server must keep its data in its own directory. Give it a relative path")
+	path := d.path()
+	if d.isScratch && !d.isOutput && !strings.HasSuffix(path, " (deleted)") {
+		addScratch(path)
 	}
 	return 0
+}
+
+func addScratch(path string) {
+	if !syncedScratch[path] {
+		syncedScratch[path] = true
+		devices.Report(protocol.Record{Kind: protocol.ScratchSynced, Data: []byte(path)})
+	}
+}
+
+// followScratch updates [syncedScratch] after a successful change of names outside of the disk.
+func followScratch(kind protocol.Kind, from, to string) {
+	if !syncedScratch[from] {
+		return
+	}
+	if kind == protocol.Remove || kind == protocol.Rename {
+		delete(syncedScratch, from)
+		devices.Report(protocol.Record{Kind: protocol.ScratchRemoved, Data: []byte(from)})
+	}
+	if kind == protocol.Rename || kind == protocol.Link {
+		addScratch(to)
+	}
 }
 
 // lock makes a call about the lock of a file, with an argument that does not wait.

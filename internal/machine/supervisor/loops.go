@@ -71,6 +71,7 @@ func (t *thread) watch() {
 	}
 	if l.asleep += tick; total-l.began > l.spent {
 		l.asleep = 0
+		t.work += callsPerTick
 	}
 	if l.spent = total - l.began; l.asleep > longestSleep {
 		giveUp(fmt.Sprintf("thread %q has waited in the kernel after the call %s, where raftcheck cannot hold it",
@@ -90,14 +91,14 @@ func boundMemory() {
 		total += (resident - shared) * pageSize
 	}
 	if total > mostMemory {
-		exit(protocol.Record{A: 128 + int64(syscall.SIGKILL), B: 1})
+		exit(protocol.Record{A: signalStatus + int64(syscall.SIGKILL), B: int64(protocol.ByMemoryLimit)})
 	}
 }
 
 // giveUp ends a program that raftcheck cannot run.
 func giveUp(sentence string) {
 	devices.ReportLack(protocol.Harmful, sentence)
-	exit(protocol.Record{A: 128 + int64(syscall.SIGKILL)})
+	exit(protocol.Record{A: signalStatus + int64(syscall.SIGKILL)})
 }
 
 // how returns the request of ptrace that continues the thread.
@@ -152,8 +153,8 @@ func (t *thread) probe(how uintptr) bool {
 		l.seen, l.pausesAt = nil, nil
 		return false
 	default:
-		devices.ReportLimit(fmt.Sprintf("thread %q ran for seconds without a system call, so raftcheck paused it. "+
-			"Such a run is slow, and may not repeat\n%s", t.name, t.describeStack()))
+		devices.ReportLack(protocol.Preempted, fmt.Sprintf("thread %q ran for seconds without a system call, "+
+			"so raftcheck paused it. Such a run is slow, and may not repeat\n%s", t.name, t.describeStack()))
 	}
 	t.spins++
 	t.isHeld, t.until = true, now+stepTime<<min(t.spins-1, 10)

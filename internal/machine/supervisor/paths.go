@@ -231,7 +231,11 @@ func (t *thread) changeNames(kind protocol.Kind, places ...place) result {
 		touchParent(to)
 		return toKernel
 	} else if !isOnDisk {
-		if t.execute() == failure(syscall.EROFS) && exists == (kind != protocol.Mkdir && kind != protocol.Symlink) {
+		r := t.execute()
+		if r == 0 {
+			followScratch(kind, from, to)
+		}
+		if r == failure(syscall.EROFS) && exists == (kind != protocol.Mkdir && kind != protocol.Symlink) {
 			devices.RefuseChange(to)
 		}
 		return made

@@ -115,6 +115,9 @@ func (t *thread) receive(s syscall.Signal) syscall.Signal {
 	if t.load(); stopping&setOf(s) != 0 {
 		return 0
 	}
+	if silent&setOf(s) == 0 && t.isSignalFromHost() {
+		exitByHost(s)
+	}
 	if t.restarts != 0 {
 		t.regs.Orig_rax, t.restarts = t.restarts-1, 0
 		t.amend(failure(restartsCall))
@@ -167,6 +170,7 @@ func (t *thread) kill() result {
 	if t.number(0) == supervisor {
 		return failure(syscall.EPERM)
 	}
+	t.noteKill()
 	target := int(t.number(1))
 	isToThread := t.regs.Orig_rax == syscall.SYS_TGKILL && syscall.Signal(t.number(2)) != syscall.SIGKILL
 	if t.execute(); !isToThread {

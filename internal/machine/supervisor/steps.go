@@ -63,9 +63,11 @@ func beginStep() {
 
 func endStep() {
 	next := int64(never)
+	var canRun int64
 	for _, t := range threads {
 		if !t.isHeld {
 			next = now
+			canRun = 1
 		} else if t.until != 0 {
 			next = min(next, t.until)
 		}
@@ -76,7 +78,8 @@ func endStep() {
 	if reportCalls(); next != never {
 		next = max(next, now)
 	}
-	devices.HandOver(protocol.Record{Kind: protocol.Idle, A: next % never})
+	reportBusiest()
+	devices.HandOver(protocol.Record{Kind: protocol.Idle, A: next % never, B: canRun})
 }
 
 func reportCalls() {
@@ -139,6 +142,10 @@ func (t *thread) makeCall() bool {
 		hasChanged = true
 	case r != made:
 		t.answer(r)
+	}
+	t.work++
+	if number == syscall.SYS_WRITE {
+		t.reportStderr()
 	}
 	if logsCalls {
 		calls = append(calls, protocol.Call{

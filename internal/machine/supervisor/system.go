@@ -82,6 +82,8 @@ func (t *thread) prctl() result {
 	case syscall.PR_SET_NAME:
 		name := t.text(t.arg(1))
 		t.setName(name[:min(len(name), 15)])
+	case syscall.PR_SET_PDEATHSIG:
+		t.expectsKill = t.expectsKill || syscall.Signal(t.number(1)) == syscall.SIGKILL
 	case syscall.PR_SET_DUMPABLE: // It would hide the memory from the supervisor.
 		return 0
 	case syscall.PR_SET_TSC, syscall.PR_SET_SECCOMP:

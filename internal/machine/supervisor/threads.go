@@ -26,6 +26,8 @@ type process struct {
 	crash       []byte                 // describes the signal that has ended it
 	hasExited   bool
 	status      syscall.WaitStatus
+	expectsKill bool // The program itself may have sent it SIGKILL.
+	work        int  // in syscalls; see [callsPerTick]
 
 	space int    // numbers its address space
 	image        // of its present program
@@ -188,6 +190,9 @@ func awaitAny(watched *thread) (tid int, status syscall.WaitStatus) {
 		if t.remove(); tid == t.pid { // The first thread ends last.
 			t.hasExited, t.status = true, status
 		}
+		if t.hasExited && status.Signal() == syscall.SIGKILL && !t.expectsKill {
+			exitByHost(syscall.SIGKILL)
+		}
 	}
 	return tid, status
 }
@@ -242,6 +247,9 @@ func (t *thread) exec() {
 			other.remove()
 		}
 	}
+	if busiest == t.process { // Its command line has changed.
+		busiest = nil
+	}
 	t.tid, t.clearsAt = t.pid, 0
 	t.forgetAll(func(n int32) bool {
 		_, err := os.Lstat(fmt.Sprint("/proc/", t.pid, "/fd/", n))
@@ -264,6 +272,7 @@ func (p *process) reap() {
 		p.endMachine()
 	}
 	if p.crash != nil {
+		lastCrashed = p
 		devices.Report(protocol.Record{Kind: protocol.Print, Data: fmt.Appendf(nil, "%s\n", firstLine(p.crash))})
 	}
 	p.forgetAll(func(int32) bool { return true })
@@ -281,13 +290,13 @@ func firstLine(text []byte) []byte {
 func (p *process) endMachine() {
 	status := p.status.ExitStatus()
 	if p.status.Signaled() {
-		status = 128 + int(p.status.Signal())
+		status = signalStatus + int(p.status.Signal())
 	}
 	if status == 0 && len(processes) > 0 {
 		devices.ReportLack(protocol.Probed, "the command has exited while its other processes ran, so raftcheck "+
 			"ended them. A server must stay in the foreground")
 	}
-	exit(protocol.Record{A: int64(status), Data: p.crash})
+	exit(protocol.Record{A: int64(status), Data: crashOf(p, status)})
 }
 
 func (t *thread) exitProcess() result {

@@ -178,6 +178,7 @@ func (e *execution) tasks(each time.Duration) (all []task, err error) {
 		for _, name := range s.scenarios {
 			id := s.name + "/" + name
 			t := driver.Task{Suite: s.name, ID: id, Test: id, Workers: e.workers(), Reporter: e.reporter}
+			t.Workers.Observe = e.reporter.progress.Observe
 			if f.Program != nil {
 				t.Scenario, err = f.Program.Find(name, f.Schedule)
 			} else {

@@ -25,9 +25,15 @@ type command struct {
 	mu          sync.Mutex
 	input       io.Writer // nil before the start
 	connections int
-	count       int
+	asked       []string            // the operation of each question; its ID is the index plus 1
 	waiting     map[int]func(reply) // by ID
+
+	hasReplied   map[string]bool // by operation
+	overdueSince time.Time       // the first timeout after the latest reply, or zero
 }
+
+// longestSilence is how long a command that still works may be late with all its replies.
+const longestSilence = 20 * time.Second
 
 // A question is a line to the command.
 type question struct {
@@ -83,6 +89,7 @@ func (c *command) start() {
 		giveUp("the client command does not start: %v", err)
 	}
 	c.input, c.waiting = input, map[int]func(reply){}
+	c.hasReplied = map[string]bool{}
 	go func() {
 		for lines := bufio.NewReader(output); ; {
 			line, err := lines.ReadBytes('\n')
@@ -114,8 +121,15 @@ func (c *command) receive(line []byte) {
 		giveUp("want only the fields id, value, no, error, refused, position and key from the client, got %.200q", line)
 	}
 	c.mu.Lock()
+	if r.ID < 0 || r.ID > len(c.asked) {
+		giveUp("want the id of a question (1 to %d so far) from the client, got %.200q", len(c.asked), line)
+	}
+	c.hasReplied[c.asked[r.ID-1]] = true
+	c.overdueSince = time.Time{}
 	waiter := c.waiting[r.ID]
-	if c.mu.Unlock(); waiter != nil { // Otherwise the reply is late.
+	c.mu.Unlock()
+
+	if waiter != nil { // Otherwise the reply is late.
 		waiter(r)
 	}
 }
@@ -123,10 +137,11 @@ func (c *command) receive(line []byte) {
 // send gives a question its ID, and returns that.
 func (c *command) send(q question, waiter func(reply)) int {
 	c.mu.Lock()
-	if c.count++; waiter != nil {
-		c.waiting[c.count] = waiter
+	c.asked = append(c.asked, q.Operation)
+	q.ID = len(c.asked)
+	if waiter != nil {
+		c.waiting[q.ID] = waiter
 	}
-	q.ID = c.count
 	c.mu.Unlock()
 	json.NewEncoder(c.input).Encode(q) // After an error, the output ends, too.
 	return q.ID
@@ -151,10 +166,29 @@ func (c *command) ask(ctx context.Context, q question, deliver func(raftiface.Ch
 	}()
 	select {
 	case <-ctx.Done():
-		return answer{}, ctx.Err()
+		return answer{}, c.timedOut(q.Operation, ctx.Err())
 	case r := <-last:
 		return r.answer, r.err()
 	}
+}
+
+// timedOut returns the error of a question that has no reply in time. A working command replies a little later, when it
+// gives up, so only one that stays silent is to blame.
+func (c *command) timedOut(operation string, err error) error {
+	if operation == "watch" { // It may have nothing to deliver.
+		return err
+	}
+
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.overdueSince.IsZero() {
+		c.overdueSince = time.Now()
+	}
+	if c.hasReplied[operation] && time.Since(c.overdueSince) < longestSilence {
+		return err
+	}
+	return fmt.Errorf("%w to %s. It must write and flush a line with the id of each question, "+
+		"with an error if the timeout has passed", programs.ErrSilentClient, operation)
 }
 
 // err returns nil for a success.

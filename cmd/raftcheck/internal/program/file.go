@@ -245,7 +245,9 @@ func (f *file) servers() raftiface.Program {
 		Name: cmp.Or(f.Name, filepath.Base(f.dir)), Version: f.Version, Command: shell,
 		Sizes: f.Sizes, Copies: f.Copies, LargestValue: f.LargestValue,
 		Joins: f.Joins, Leaves: f.Leaves, Supervised: f.Supervised, AnyClocks: f.AnyClocks,
-		Options: raftiface.Options{Timing: raftiface.Timing{Election: f.Election}, WallTimeout: f.WallTimeout, Known: f.Known},
+		Options: raftiface.Options{
+			Timing: raftiface.Timing{Election: f.Election}, WallTimeout: f.WallTimeout, Known: f.Known,
+		},
 	}
 	p.Args = func(n raftiface.Node) []string {
 		if n.Old {

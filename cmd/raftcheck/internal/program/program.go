@@ -18,7 +18,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/raftcheck/raftcheck/cmd/raftcheck/internal/launch"
 	"github.com/raftcheck/raftcheck/internal/catalog"
@@ -78,7 +77,7 @@ func test(ctx context.Context, args []string, stdout io.Writer) (exit int, err e
 		}
 		return 0, err
 	}
-	f.Program, f.Date = &suite, cmp.Or(f.Date, time.Now().UTC().AddDate(0, 0, 1).Format(time.DateOnly))
+	f.Program = &suite
 	defer f.Close()
 	if err := f.Check(func(scenario.Scenario) bool { return true }); err != nil {
 		return cli.NotChecked, err

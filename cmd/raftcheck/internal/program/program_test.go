@@ -83,6 +83,9 @@ func TestUserWithoutGo(t *testing.T) {
 	})
 	t.Run("a wrong client has no verdict", func(t *testing.T) {
 		for command, want := range map[string]string{
+			"cat >/dev/null":                     "does not reply to connect. It must write and flush",
+			`sed -u "s/,.*/000}/"`:               `want the id of a question \(1 to 1 so far\)`,
+			`sed -un "/\"connect\"/s/,.*/}/p"`:   "the client command does not reply to get",
 			"echo hello; cat":                    `want a line such as .* got "hello`,
 			"echo sorry >&2; printf bye; exit 7": `sorry\n.*bye\n.*client command has ended \(exit status 7\)`,
 		} {
@@ -94,7 +97,22 @@ func TestUserWithoutGo(t *testing.T) {
 	})
 	t.Run("a client without its server does not pass", func(t *testing.T) {
 		file := server + `client: {operations: [get, put], command: 'sed -u "s/,.*/}/"'}`
-		require.Contains(t, run(t, cli.Failed, file, noFaults), "no server has got any data from it")
+		require.Contains(t, run(t, cli.NotChecked, file, noFaults), "no server has got any data from it")
+	})
+	t.Run("a script that never sleeps is named", func(t *testing.T) {
+		testenv.Slow(t, "needs seconds of CPU time")
+		_, client, _ := strings.Cut(right, "client:")
+		const loop = "until test -e ready; do /bin/true; done"
+		file := "sizes: [1]\nwall-timeout: 22s\ncommand: " + loop + "\nclient:" + client
+
+		// Without a terminal, the output gets a line of progress every ten seconds.
+		output := run(t, cli.NotChecked, file, "setsid --wait "+noFaults)
+		require.Regexp(t, `running programs/NoFaults, seed 1 at [\d.]+s of virtual time`, output)
+		require.Regexp(t, `server 0 has used \d+s of CPU time .* busiest process is "/bin/sh -c `+loop, output)
+	})
+	t.Run("the date does not follow the calendar", func(t *testing.T) {
+		file := strings.Replace(right, "exec ", "date +%F; exit 1; ", 1)
+		require.Contains(t, run(t, cli.Failed, file, noFaults), "s  2027-01-01")
 	})
 	t.Run("forbidden namespaces name the setting", func(t *testing.T) {
 		output := run(t, cli.NotChecked, right,

@@ -5,6 +5,7 @@ package main
 import (
 	"bytes"
 	"context"
+	"crypto/sha256"
 	"encoding/json"
 	"errors"
 	"io"
@@ -40,6 +41,12 @@ func main() {
 	if bug == "sleeps" { // This is correct.
 		time.Sleep(30 * time.Second)
 	}
+	if bug == "computes" && me == "0" { // This is correct, too.
+		var sum [sha256.Size]byte
+		for range 200_000_000 {
+			sum = sha256.Sum256(sum[:])
+		}
+	}
 	if bug == "init" { // This is a command for the operator.
 		check(os.WriteFile("initialized", []byte("yes"), 0o666))
 		return
@@ -69,6 +76,9 @@ func main() {
 		w.Write(value.([]byte))
 	})
 	http.HandleFunc("/{key}", serveClient)
+	if bug == "one-client-port" && me == "0" {
+		go http.ListenAndServe(":81", nil)
+	}
 	log.Fatal(http.ListenAndServe(":80", nil))
 }
 

@@ -6,6 +6,7 @@ import (
 	"log"
 	"net/http"
 	"os"
+	"os/exec"
 	"strings"
 	"sync"
 	"time"
@@ -23,6 +24,11 @@ func main() {
 		check(os.WriteFile("marker", []byte("version 1"), 0o666)) // at each start, so each power loss can damage it
 	case "lock-file":
 		check(os.Mkdir("lock", 0o777))
+	case "race":
+		go countTicks()
+		go countTicks()
+	case "starts-a-helper":
+		check(exec.Command("/bin/true").Run())
 	case "localhost":
 		address = "localhost:80"
 	case "usage":
@@ -75,6 +81,15 @@ func main() {
 		}
 		io.WriteString(w, values[r.URL.Path])
 	})))
+}
+
+var ticks int
+
+func countTicks() {
+	for {
+		time.Sleep(100 * time.Millisecond)
+		ticks++
+	}
 }
 
 func spin(mu *sync.Mutex) {

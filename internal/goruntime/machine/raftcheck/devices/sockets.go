@@ -230,8 +230,8 @@ func (s *Socket) route(to *address) syscall.Errno {
 		}
 		return 0
 	case s.kind == syscall.SOCK_STREAM && !isOwn(to.ip) && !isOther(to.ip):
-		ReportLimit("the program tried to reach " + to.String() + ", which failed: the address is outside of the " +
-			"simulation")
+		ReportLack(protocol.Optional, "the program tried to reach "+to.String()+", which failed: "+
+			"the address is outside of the simulation")
 		return syscall.ENETUNREACH
 	case to.ip == 0:
 		to.ip = loopback

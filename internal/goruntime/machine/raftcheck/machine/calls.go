@@ -10,6 +10,7 @@ import (
 	"unsafe"
 
 	"raftcheck/devices"
+	"raftcheck/protocol"
 )
 
 // A call is a system call. It must never be in the heap, because its pointers may point into a stack. Go would not
@@ -178,8 +179,8 @@ func onMachine(c *call) (r uintptr, err syscall.Errno, done bool) {
 	case syscall.SYS_WAIT4, syscall.SYS_WAITID:
 		err = syscall.ECHILD
 	case syscall.SYS_EXECVE:
-		devices.ReportLimit("the program tried to start " + c.text(0) + ", which failed: another process would be " +
-			"outside of the simulation")
+		devices.ReportLack(protocol.Optional, "the program tried to start "+c.text(0)+", which failed: "+
+			"another process would be outside of the simulation")
 		err = syscall.EPERM
 	case syscall.SYS_PIPE2, syscall.SYS_SOCKETPAIR, syscall.SYS_EVENTFD2, syscall.SYS_INOTIFY_INIT1:
 		runtime.MachinePolls = true // Only this process has these descriptors.

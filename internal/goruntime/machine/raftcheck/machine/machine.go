@@ -104,7 +104,7 @@ var reportedLoops int
 func reportLoops() {
 	for ; reportedLoops < len(runtime.MachineLoops) && runtime.MachineLoops[reportedLoops] != 0; reportedLoops++ {
 		function := runtime.FuncForPC(runtime.MachineLoops[reportedLoops]).Name()
-		devices.ReportLimit(function + " ran for seconds without waiting, " +
+		devices.ReportLack(protocol.Preempted, function+" ran for seconds without waiting, "+
 			"so raftcheck paused it. Such a run is slow, and may not repeat")
 	}
 }

@@ -67,7 +67,7 @@ const (
 // A process sends these kinds. It numbers the files that it opens, and the callers. Paths are relative to its
 // directory.
 const (
-	Idle     Kind = iota + 200 // until the monotonic clock shows A, or for ever if A is 0
+	Idle     Kind = iota + 200 // until the monotonic clock shows A, or for ever if A is 0; B is 1 if a thread can run
 	Print                      // to standard output or standard error
 	Stacks                     // of all goroutines
 	Limit                      // of the simulation with the [Harm] A; Data is a sentence about it
@@ -96,9 +96,22 @@ const (
 
 // Only a supervisor sends these kinds.
 const (
-	Exited Kind = iota + 250 // the program, with the status A; Data describes a crash; B is 1 if memory ran out
-	Thread                   // A has the name Data
-	Calls                    // Data has a [Call] for each system call
+	Exited         Kind = iota + 250 // the program, with the status A; Data describes a crash; B is an [Ending]
+	Thread                           // A has the name Data
+	Calls                            // Data has a [Call] for each system call
+	Stderr                           // a process has written Data to descriptor 2, wherever that leads
+	Busiest                          // the running process that has done the most work has the command line Data
+	ScratchSynced                    // the program has synced the path Data, which its next start will not find
+	ScratchRemoved                   // the program has removed such a path
+)
+
+// An Ending says who has ended the program of a supervisor.
+type Ending int64
+
+const (
+	ByItself      Ending = iota // It has exited or crashed.
+	ByMemoryLimit               // The supervisor has killed it.
+	ByHost                      // It has got a signal from outside of the simulation.
 )
 
 // A Call is a system call of a program.
@@ -112,10 +125,11 @@ type Call struct {
 type Harm int64
 
 const (
-	Harmless Harm = iota // It cannot.
-	Probed               // Runtimes often reach it, without harm. It can only keep a cluster from forming.
-	Optional             // Many programs do without the feature. A cluster that has worked since then does.
-	Harmful              // It can, at any time.
+	Harmless  Harm = iota // It cannot.
+	Probed                // Runtimes often reach it, without harm. It can only keep a cluster from forming.
+	Optional              // Many programs do without the feature. A cluster that has worked since then does.
+	Harmful               // It can, at any time.
+	Preempted             // A computation was paused, so its virtual duration depends on the host's speed.
 )
 
 // A process interrupts a step with these kinds.

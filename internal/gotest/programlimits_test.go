@@ -1,0 +1,155 @@
+package gotest
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/raftcheck/raftcheck/internal/programs"
+	"github.com/raftcheck/raftcheck/internal/rules"
+	"github.com/raftcheck/raftcheck/internal/testenv"
+	"github.com/raftcheck/raftcheck/raftiface"
+)
+
+// TestLimitsAreNotTheProgramsFault covers both sides of each limit: what it excuses, and what it does not.
+func TestLimitsAreNotTheProgramsFault(t *testing.T) {
+	built := prepare(t, raftiface.Program{Name: "store", Main: "./testdata/store", Connect: connectToStore})
+	command := asCommand(t, built)
+
+	t.Run("a synced file in /tmp matters only if a restart loses it", func(t *testing.T) {
+		const script = "echo >/tmp/l; sync /tmp/l"
+		r := storeRun{steps: twoSeconds}.on(t, afterScript(command, script+"; touch log", "exits-later"))
+		requireFailure(t, r, rules.ServerError, "it is tired")
+
+		r = storeRun{steps: kills}.on(t, afterScript(command, script, "lock-file"))
+		requireFailure(t, r, rules.Unsimulated, "server 0 had synced /tmp/l, and lost it when it restarted")
+
+		r = storeRun{steps: kills}.on(t, afterScript(command, script+"; mv /tmp/l /tmp/m; rm /tmp/m", "lock-file"))
+		requireFailure(t, r, rules.Recovery, "")
+	})
+	t.Run("timeout does not excuse a lost write", func(t *testing.T) {
+		p := afterScript(command, "exec timeout 1h "+command.Command+" no-sync", "")
+		requireFailure(t, storeRun{steps: powerLosses}.on(t, p), rules.Linearizability, "")
+	})
+	t.Run("Main cannot start another program", func(t *testing.T) {
+		requireFailure(t, storeRun{bug: "starts-a-helper", steps: noSteps}.on(t, built), rules.Unsimulated, "/bin/true")
+	})
+	t.Run("a script does not hide a crash", func(t *testing.T) {
+		for _, script := range []string{command.Command + " panics 2>errors", `sh -c 'kill -SEGV $$'`} {
+			r := storeRun{supervised: true, steps: kills}.on(t, afterScript(command, script+"; exit $?", ""))
+			requireFailure(t, r, rules.NoPanic, "cannot recover|segmentation fault")
+		}
+	})
+	t.Run("an excused exit is a note and not a fault", func(t *testing.T) {
+		r := storeRun{bug: "exits-once", supervised: true, steps: noSteps}.on(t, command)
+		require.Nil(t, r.Failure, "%v", r.Failure)
+		require.Zero(t, r.FaultsInEffect)
+		require.Regexp(t, "exited by itself and was restarted", r.Hints)
+	})
+	t.Run("a signal from the host", func(t *testing.T) {
+		marker := fmt.Sprint("server-of-test-", os.Getpid())
+		for _, p := range []programs.Setup{built, command} {
+			for _, signal := range []syscall.Signal{syscall.SIGKILL, syscall.SIGTERM} {
+				r := storeRun{bug: marker, supervised: true, steps: func(c *programs.Programs) {
+					c.Check(signalProcess(marker, signal), "the server has no process")
+				}}.on(t, p)
+				requireFailure(t, r, rules.ResourceLimit, "a signal from outside of the test has ended server 0")
+			}
+		}
+
+		r := storeRun{steps: noSteps}.on(t, afterScript(command, "sleep 9 & kill -9 $!; wait; kill -9 $$", ""))
+		requireFailure(t, r, rules.ServerError, "status 137")
+	})
+	t.Run("a certificate for another day", func(t *testing.T) {
+		script := "echo 'x509: certificate has expired or is not yet valid'; exit 1"
+		r := storeRun{steps: noSteps}.on(t, afterScript(command, script, ""))
+		requireFailure(t, r, rules.ContractProgram, "clocks start on 2030-01-01.*-date")
+	})
+}
+
+// signalProcess sends a signal to the process that has a last argument.
+func signalProcess(argument string, signal os.Signal) (ok bool) {
+	paths, _ := filepath.Glob("/proc/[0-9]*/cmdline")
+	for _, path := range paths {
+		args, _ := os.ReadFile(path)
+		if strings.HasSuffix(string(args), "\x00"+argument+"\x00") {
+			pid, _ := strconv.Atoi(filepath.Base(filepath.Dir(path)))
+			process, err := os.FindProcess(pid)
+			return err == nil && process.Signal(signal) == nil
+		}
+	}
+	return false
+}
+
+// threeServers describes testdata/quorum with a bug.
+func threeServers(bug string) raftiface.Program {
+	return raftiface.Program{
+		Name: "quorum", Main: "./testdata/quorum", Connect: connectToQuorum, Sizes: []int{3},
+		Args:    func(n raftiface.Node) []string { return append([]string{bug, fmt.Sprint(n.Number)}, n.Hosts...) },
+		Options: raftiface.Options{Timing: raftiface.Timing{Election: 2 * time.Second}},
+	}
+}
+
+func TestLongComputationHasNoVerdict(t *testing.T) {
+	testenv.Long(t, "computes 200 million hashes in each run")
+	p := prepare(t, threeServers("computes"))
+	for _, name := range []string{"NoFaults", "Partitions"} {
+		requireFailure(t, runScenario(t, p, name, 1), rules.ResourceLimit, "server 0 .*main.main")
+	}
+}
+
+func TestServersThatNeverAnswerAreNamed(t *testing.T) {
+	p := threeServers("one-client-port")
+	p.Connect = func(ctx context.Context, n raftiface.Node) (raftiface.Connection, error) {
+		return connectToStore(ctx, raftiface.Node{Host: n.Host + ":81"})
+	}
+
+	r := storeRun{servers: 3, steps: noSteps}.on(t, prepare(t, p))
+	require.Nil(t, r.Failure, "%v", r.Failure)
+	notes := strings.Join(r.Hints, "\n")
+	require.Regexp(t, "WARNING: server 1 NEVER accepted a connection.*127.0.1.2:81.*connection refused", notes)
+	require.Regexp(t, "WARNING: server 2 NEVER accepted a connection.*127.0.1.3:81.*connection refused", notes)
+	require.NotContains(t, notes, "server 0")
+}
+
+func TestFaultsWithoutALeader(t *testing.T) {
+	testenv.Slow(t, "runs a whole scenario on three servers")
+	p := threeServers("")
+	p.Connect = func(ctx context.Context, n raftiface.Node) (raftiface.Connection, error) {
+		conn, err := connectToQuorum(ctx, n)
+		conn.IsLeader = func(context.Context) (bool, error) { return false, nil }
+		return conn, err
+	}
+	requireFailure(t, runScenario(t, prepare(t, p), "Pauses", 1), rules.ContractProgram, "could not aim at the leader")
+}
+
+func TestMaintenanceMustBeInterrupted(t *testing.T) {
+	testenv.Slow(t, "runs a whole scenario twice")
+	lasting := func(d time.Duration) programs.Setup {
+		compact := func(context.Context, raftiface.Node, int64) error {
+			time.Sleep(d)
+			return nil
+		}
+		return prepare(t, raftiface.Program{
+			Name: "store", Main: "./testdata/store", Connect: connectToStore, Sizes: []int{1},
+			Args:  func(raftiface.Node) []string { return []string{""} },
+			Admin: map[string]func(context.Context, raftiface.Node, int64) error{"compact": compact},
+		})
+	}
+	instant := lasting(0)
+	slow := lasting(time.Second)
+
+	require.Contains(t, runScenario(t, instant, "Maintenance", 1).NotReached, "no crash hit a server during")
+
+	r := runScenario(t, slow, "Maintenance", 1)
+	require.Empty(t, r.NotReached)
+	require.Positive(t, r.Program.Interrupted)
+}
