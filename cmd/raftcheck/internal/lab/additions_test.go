@@ -78,6 +78,38 @@ func (e *ClientEnd) Describe() string { return "a link" }
 	require.Len(t, r.Runs, 2, stdout)
 }
 
+// TestChangedSave tests a Raft that passes nil for an unchanged snapshot, which only its own Persister allows.
+func TestChangedSave(t *testing.T) {
+	t.Parallel()
+	dir := checkoutOf(t, "2024", "	r.persister.Save(b.Bytes(), r.snapshot)", `	changed := r.snapshot
+	if bytes.Equal(changed, r.persister.ReadSnapshot()) {
+		changed = nil
+	}
+	r.persister.Save(b.Bytes(), changed)`)
+	writeFile(t, filepath.Join(dir, "src", "raft", "persister.go"), `package raft
+
+import "sync"
+
+type Persister struct {
+	mu                  sync.Mutex
+	raftstate, snapshot []byte
+}
+
+func (ps *Persister) Save(state, snapshot []byte) {
+	ps.mu.Lock()
+	defer ps.mu.Unlock()
+	ps.raftstate = clone(state)
+	if snapshot != nil {
+		ps.snapshot = clone(snapshot)
+	}
+}
+
+func clone(data []byte) []byte { return append([]byte{}, data...) }
+`)
+	exit, stdout, stderr := lab(t, dir, "-run", "snapshot/(AllCrash|Init|EverySave)$")
+	require.Zero(t, exit, "%s%s", stdout, stderr)
+}
+
 // TestFormOfAnotherCourse tests a Make without a Persister, with a channel of pointers on which it can only send. The
 // directory of its package labrpc has another name.
 func TestFormOfAnotherCourse(t *testing.T) {

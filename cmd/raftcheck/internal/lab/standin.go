@@ -70,6 +70,10 @@ func (m *module) writeStandIns(pkg string) (standIn, error) {
 		if pkg == m.c.storedIn && m.readsCopies() {
 			edits = append(edits, "neverNil = false", "neverNil = true")
 		}
+		for _, name := range m.changedSaves(pkg, provided) {
+			edits = append(edits, "*Persister) "+name+"(", "*Persister) raftcheckReplaced"+name+"(")
+			provided.remove(persisterType, name)
+		}
 		if err := m.copyShim(shim, path.Join(pkg, project.Generated+path.Base(shim)), edits...); err != nil {
 			return nil, err
 		}
@@ -83,6 +87,41 @@ func (m *module) readsCopies() bool {
 	return slices.ContainsFunc(m.read(m.c.storedIn).labs, func(s source) bool {
 		return s.declares(persisterType) && s.function("clone") != nil
 	})
+}
+
+// changedSaves returns the methods for saving in which the checkout's version takes the place of the stand-in's. The
+// lab's own versions have no condition. Students add one so that nil keeps the snapshot, and their Raft relies on it.
+func (m *module) changedSaves(pkg string, provided standIn) (names []string) {
+	if !provided.declares(persisterType) {
+		return nil
+	}
+	for _, s := range m.read(pkg).labs {
+		for _, d := range s.file.Decls {
+			f, receiver := methodOf(d)
+			if receiver != persisterType || !slices.Contains(provided[receiver], f.Name.Name) {
+				continue
+			}
+			if strings.HasPrefix(f.Name.Name, "Save") && hasCondition(f) && provided.supports(f, receiver, nil) {
+				names = append(names, f.Name.Name)
+			}
+		}
+	}
+	return names
+}
+
+func hasCondition(f *ast.FuncDecl) bool {
+	for n := range ast.Preorder(f) {
+		switch n.(type) {
+		case *ast.IfStmt, *ast.SwitchStmt:
+			return true
+		}
+	}
+	return false
+}
+
+// remove removes a field or method of a type.
+func (s standIn) remove(receiver, member string) {
+	s[receiver] = slices.DeleteFunc(s[receiver], func(name string) bool { return name == member })
 }
 
 // add adds the declarations of a file.
@@ -117,9 +156,11 @@ func fieldsOf(d ast.Decl) (names []string) {
 // canHave reports whether a method of the checkout works on the stand-in's type: this type does not have the method,
 // but has all fields and methods that it uses. added are the methods that the checkout declares for the type.
 func (s standIn) canHave(method *ast.FuncDecl, receiver string, added []string) bool {
-	if slices.Contains(s[receiver], method.Name.Name) {
-		return false
-	}
+	return !slices.Contains(s[receiver], method.Name.Name) && s.supports(method, receiver, added)
+}
+
+// supports reports whether a method uses only the fields and methods of the stand-in's type, and the added ones.
+func (s standIn) supports(method *ast.FuncDecl, receiver string, added []string) bool {
 	for _, self := range method.Recv.List[0].Names {
 		for name := range selected(method, self.Name) {
 			if !slices.Contains(s[receiver], name) && !slices.Contains(added, name) {

@@ -24,7 +24,10 @@ func NewPersister(storage raftiface.Persister) *Persister {
 }
 
 // Save replaces state and snapshot (since 2023).
-func (ps *Persister) Save(raftstate []byte, snapshot []byte) {
+func (ps *Persister) Save(raftstate []byte, snapshot []byte) { ps.raftcheckStore(raftstate, snapshot) }
+
+// raftcheckStore does the work of all methods that save, because a checkout may replace any one of them.
+func (ps *Persister) raftcheckStore(raftstate []byte, snapshot []byte) {
 	ps.storage.Save(raftstate, snapshot)
 	ps.mu.Lock()
 	defer ps.mu.Unlock()
@@ -45,13 +48,17 @@ func (ps *Persister) raftcheckSave() {
 }
 
 // SaveRaftState replaces the state and keeps the snapshot (until 2022).
-func (ps *Persister) SaveRaftState(state []byte) { ps.Save(state, ps.storage.ReadSnapshot()) }
+func (ps *Persister) SaveRaftState(state []byte) { ps.raftcheckStore(state, ps.storage.ReadSnapshot()) }
 
 // SaveSnapshot replaces the snapshot and keeps the state (until 2017).
-func (ps *Persister) SaveSnapshot(snapshot []byte) { ps.Save(ps.storage.ReadRaftState(), snapshot) }
+func (ps *Persister) SaveSnapshot(snapshot []byte) {
+	ps.raftcheckStore(ps.storage.ReadRaftState(), snapshot)
+}
 
 // SaveStateAndSnapshot replaces state and snapshot (until 2022).
-func (ps *Persister) SaveStateAndSnapshot(state []byte, snapshot []byte) { ps.Save(state, snapshot) }
+func (ps *Persister) SaveStateAndSnapshot(state []byte, snapshot []byte) {
+	ps.raftcheckStore(state, snapshot)
+}
 
 // ReadRaftState returns the saved state.
 func (ps *Persister) ReadRaftState() []byte { return ps.read(ps.storage.ReadRaftState()) }
