@@ -18,6 +18,9 @@ const (
 	// FactCandidateGotSnapshot is a cluster without a leader, in which a candidate has received a snapshot of its own
 	// term, and no AppendEntries since.
 	FactCandidateGotSnapshot FactKind = "candidate-got-snapshot"
+	// FactRetriesWithoutPreVote is a candidate that asked for pre-votes before its first election, but not before the
+	// following ones.
+	FactRetriesWithoutPreVote FactKind = "retries-without-pre-vote"
 )
 
 // Facts about replication and snapshots.
@@ -57,8 +60,8 @@ const (
 	FactUnconfirmedRead FactKind = "unconfirmed-read"
 )
 
-// Facts about leadership transfers. They need a message whose name contains "TimeoutNow", in any case and with or
-// without an underscore.
+// Facts about leadership transfers. A TimeoutNow is a message whose method has that word in its name, in any case and
+// with or without an underscore.
 const (
 	// FactObeysLateTimeoutNow is a replica that started an election after a TimeoutNow from the leader of an earlier
 	// term.
@@ -66,6 +69,9 @@ const (
 	// FactHeartbeatCancelsTimeoutNow is a replica that handled a TimeoutNow concurrently with a heartbeat, and started
 	// no election.
 	FactHeartbeatCancelsTimeoutNow FactKind = "heartbeat-cancels-timeout-now"
+	// FactTransferOvertakesEntries is a leader that stays in office after its request to take over reached the
+	// successor ahead of earlier entries.
+	FactTransferOvertakesEntries FactKind = "transfer-overtakes-entries"
 	// FactTransferNeverEnded is a leader that once accepted a transfer to a lagging follower, never brought it
 	// up to date in that term, and has not sent a TimeoutNow since.
 	FactTransferNeverEnded FactKind = "transfer-never-ended"
@@ -107,10 +113,11 @@ const (
 
 var factKinds = []FactKind{
 	FactIgnoresOlderTerm, FactConcurrentTermChanges, FactLeadsTermOfHeartbeat, FactCandidateGotSnapshot,
+	FactRetriesWithoutPreVote,
 	FactCommitsEarlierTerm, FactSendsSuccessorsLog, FactBacktracksByOne, FactStopsAfterRejection, FactBacksOff,
 	FactRejectsAfterSnapshot, FactRejectsFirstEntry, FactResendsOlderSnapshot, FactInstallsOlderSnapshot,
 	FactCountsEarlierReplies, FactUnconfirmedRead,
-	FactObeysLateTimeoutNow, FactHeartbeatCancelsTimeoutNow, FactTransferNeverEnded,
+	FactObeysLateTimeoutNow, FactHeartbeatCancelsTimeoutNow, FactTransferOvertakesEntries, FactTransferNeverEnded,
 	FactUnknownCandidate, FactUncommittedRemoval, FactWaitsInOldConfiguration, FactAsksFormerVoters,
 	FactFormerVoterDisrupts, FactAcknowledgedBeforeWipe,
 	FactLostRename, FactStaleReadInPartition, FactDuplicateInPartition,

@@ -127,3 +127,22 @@ func candidateGotSnapshot(v *review) bool {
 	}
 	return false
 }
+
+// retriesWithoutPreVote detects [raftiface.FactRetriesWithoutPreVote].
+func retriesWithoutPreVote(v *review) bool {
+	for replica := range v.Replicas {
+		sent := v.sentBy(replica)
+		preVote := latest(sent, func(x *exchange) bool { return x.Kind == raftiface.MessageOther })
+		if preVote == nil || v.Rules.lonely[replica] < lonelyElections {
+			continue
+		}
+		// It must have been a candidate ever since.
+		follows := func(x *exchange) bool {
+			return replicates(&x.Message) && x.begin > preVote.begin && x.Term >= x.ownTerm
+		}
+		if !slices.ContainsFunc(v.receivedBy(replica), follows) {
+			return true
+		}
+	}
+	return false
+}

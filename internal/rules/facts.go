@@ -20,6 +20,7 @@ var detectors = []struct {
 	{raftiface.FactConcurrentTermChanges, changedTermsConcurrently, []Property{TermMonotonicity, AcknowledgedEntries}},
 	{raftiface.FactLeadsTermOfHeartbeat, leadsTermOfHeartbeat, []Property{ElectionSafety, ElectionQuorum}},
 	{raftiface.FactCandidateGotSnapshot, candidateGotSnapshot, []Property{ElectionLiveness, CommitLiveness}},
+	{raftiface.FactRetriesWithoutPreVote, retriesWithoutPreVote, []Property{Feature}},
 	{raftiface.FactCommitsEarlierTerm, commitsEarlierTerm, []Property{CommitQuorum}},
 	{raftiface.FactSendsSuccessorsLog, sentSuccessorsLog, []Property{LeaderAppendOnly, LogMatching}},
 	{raftiface.FactSendsSuccessorsLog, receivedSuccessorsLog, []Property{TermUpdate}},
@@ -32,6 +33,7 @@ var detectors = []struct {
 	{raftiface.FactUnconfirmedRead, readsUnconfirmed, []Property{ReadIndex}},
 	{raftiface.FactObeysLateTimeoutNow, obeysLateTimeoutNow, []Property{ElectionTimeout, Progress}},
 	{raftiface.FactHeartbeatCancelsTimeoutNow, heartbeatCancelsTimeoutNow, []Property{Progress}},
+	{raftiface.FactTransferOvertakesEntries, transferOvertakesEntries, []Property{Progress}},
 	{raftiface.FactTransferNeverEnded, transferNeverEnded, []Property{Progress, Feature, CommitLiveness}},
 	{raftiface.FactFormerVoterDisrupts, formerVoterDisrupts, []Property{CatchUpLiveness, CommitLiveness, Congestion}},
 	{raftiface.FactAcknowledgedBeforeWipe, acknowledgedBeforeWipe, []Property{NoPanic}},
@@ -121,7 +123,7 @@ func newReview(r *Result) *review {
 			terms[e.From] = max(terms[e.From], term)
 		}
 	}
-	v.hasReplies = slices.ContainsFunc(v.received, (*exchange).isAccepted)
+	v.hasReplies = slices.ContainsFunc(v.received, (*exchange).isAppended)
 	return v
 }
 
@@ -180,8 +182,17 @@ func (x *exchange) isHeartbeat() bool {
 // carriesLog reports whether the request has entries, a snapshot, or a position in the log to compare.
 func (x *exchange) carriesLog() bool { return replicates(&x.Message) && !x.isHeartbeat() }
 
-func (x *exchange) isAccepted() bool { return x.reply != nil && x.reply.Yes }
-func (x *exchange) isRejected() bool { return x.reply != nil && !x.reply.Yes }
+// isAccepted reports whether the reply is positive. The reply to a snapshot has only a term (Figure 13).
+func (x *exchange) isAccepted() bool {
+	return x.reply != nil && (x.reply.Yes || x.Kind == raftiface.MessageInstallSnapshot && x.reply.Term <= x.Term)
+}
+
+func (x *exchange) isRejected() bool { return x.reply != nil && !x.isAccepted() }
+
+// isAppended reports whether the request is an AppendEntries that the follower has accepted.
+func (x *exchange) isAppended() bool {
+	return x.Kind == raftiface.MessageAppendEntries && x.isAccepted()
+}
 
 func (x *exchange) overlaps(begin, end time.Duration) bool { return x.begin <= end && begin <= x.end }
 

@@ -180,7 +180,7 @@ func backsOff(v *review) bool {
 				}
 			}
 			failures++
-			if x.isAccepted() {
+			if x.isAppended() {
 				failures = 0
 			}
 		}

@@ -75,10 +75,32 @@ func heartbeatCancelsTimeoutNow(v *review) bool {
 	})
 }
 
+// transferOvertakesEntries detects [raftiface.FactTransferOvertakesEntries] for the last transfer. The leader's first
+// request after it that is not in Figure 2 counts as its TimeoutNow.
+func transferOvertakesEntries(v *review) bool {
+	if len(v.Transfers) == 0 {
+		return false
+	}
+	t := v.Transfers[len(v.Transfers)-1]
+	requests := filter(v.receivedBy(t.To), func(x *exchange) bool { return x.from == t.From && x.begin >= t.At })
+	summons := slices.IndexFunc(requests, func(x *exchange) bool { return x.Kind == raftiface.MessageOther })
+	if summons < 0 || t.From != v.leader() {
+		return false
+	}
+
+	isEarlierEntry := func(entry Entry) bool {
+		accepted, ok := v.Rules.safety.accepted[entry]
+		return ok && accepted.At <= requests[summons].begin
+	}
+	return slices.ContainsFunc(requests[summons:], func(x *exchange) bool {
+		return slices.ContainsFunc(x.Entries, isEarlierEntry)
+	})
+}
+
 // transferNeverEnded detects [raftiface.FactTransferNeverEnded].
 func transferNeverEnded(v *review) bool {
 	leader := v.leader()
-	if leader < 0 {
+	if leader < 0 || !v.hasReplies {
 		return false
 	}
 	sent := v.sentBy(leader)
@@ -113,11 +135,10 @@ func (v *review) leftWaiting(t Transfer, term int) bool {
 	if term < v.status[t.From].Term {
 		logEnd := v.logEndBefore(t.From, term+1)
 		return !slices.ContainsFunc(requests, func(x *exchange) bool {
-			return x.begin >= t.At && x.isAccepted() && lastOf(&x.Message).Index >= logEnd
+			return x.begin >= t.At && x.isAppended() && lastOf(&x.Message).Index >= logEnd
 		})
 	}
 
-	appends := func(x *exchange) bool { return x.Kind == raftiface.MessageAppendEntries && x.isAccepted() }
 	recent := requests[max(0, len(requests)-manyRetries):]
-	return v.endsAfterRejection(requests) || !slices.ContainsFunc(recent, appends)
+	return v.endsAfterRejection(requests) || !slices.ContainsFunc(recent, (*exchange).isAppended)
 }

@@ -1,0 +1,128 @@
+package rules
+
+import (
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/raftcheck/raftcheck/checker"
+	"github.com/raftcheck/raftcheck/labrpc"
+	"github.com/raftcheck/raftcheck/labrpc/trace"
+	"github.com/raftcheck/raftcheck/raftiface"
+)
+
+// failing returns the result of a script whose last event violates a property.
+func (s *script) failing(p Property) *Result {
+	c := newChecker(Config{Replicas: 5, Members: raftiface.AllVoters(5)})
+	r := &Result{Replicas: 5, Trace: new(trace.Log), Failure: &Failure{Property: p, At: s.at}}
+	for i := range r.Replicas {
+		r.Trace.Add(trace.Event{Kind: trace.Booted, From: i, To: -1})
+	}
+	for _, e := range s.events {
+		r.Trace.Add(e)
+		c.checkNow(e)
+		c.Check(e)
+	}
+	r.Rules = *c
+	return r
+}
+
+func (s *script) showState(replica, term int, leader bool) {
+	e := s.add(trace.Shown, replica, -1, nil)
+	e.Term = term
+	e.Leader = leader
+	e.Since = e.At
+}
+
+func bareHeartbeat(term int) *trace.Message { return appendEntries(term, Entry{}, 0) }
+
+func otherRequest(method string) *trace.Message {
+	return &trace.Message{Method: method, Raft: &raftiface.Message{}}
+}
+
+// TestFactsNeedTheirMechanism plays each failure twice: with the mechanism, and with only its symptom.
+func TestFactsNeedTheirMechanism(t *testing.T) {
+	for kind, play := range map[raftiface.FactKind]func(s *script, withMechanism bool) *Result{
+		raftiface.FactConcurrentTermChanges: func(s *script, isConcurrent bool) *Result {
+			heartbeat := bareHeartbeat(1)
+			if isConcurrent {
+				s.request(0, 2, heartbeat, nil)
+			}
+			s.request(4, 2, requestVote(2, Entry{}), no(2))
+			s.showState(2, 2, false)
+			if !isConcurrent {
+				s.request(0, 2, heartbeat, nil)
+			}
+			s.reply(0, 2, heartbeat, yes(1))
+			s.showState(2, 1, false)
+			return s.failing(TermMonotonicity)
+		},
+		raftiface.FactLeadsTermOfHeartbeat: func(s *script, hasQuorum bool) *Result {
+			s.elect(1, 2, entry(1, 1), 2)
+			if hasQuorum {
+				s.elect(1, 2, entry(1, 1), 4)
+			}
+			s.elect(3, 3, entry(1, 1), 2, 4)
+			s.request(3, 1, bareHeartbeat(3), yes(3))
+			s.add(trace.Sent, 1, 2, bareHeartbeat(3))
+			return s.failing(ElectionSafety)
+		},
+		raftiface.FactCandidateGotSnapshot: func(s *script, isCandidate bool) *Result {
+			if isCandidate {
+				s.request(3, 4, otherRequest("RequestPreVote"), nil)
+			}
+			s.request(0, 3, installSnapshot(1, entry(1, 1)), yes(1))
+			return s.failing(ElectionLiveness)
+		},
+		raftiface.FactStopsAfterRejection: func(s *script, isPipelined bool) *Result {
+			s.showState(0, 1, true)
+			s.request(0, 2, appendEntries(1, entry(1, 1), 1, 1), no(1))
+			if isPipelined {
+				s.request(0, 2, appendEntries(1, entry(2, 1), 1, 1), no(1))
+			}
+			s.at += time.Minute
+			s.request(0, 2, bareHeartbeat(1), yes(1))
+			return s.failing(CatchUpLiveness)
+		},
+		raftiface.FactHeartbeatCancelsTimeoutNow: func(s *script, isConcurrent bool) *Result {
+			s.showState(0, 1, true)
+			summons := otherRequest("Node.TimeoutNow")
+			s.request(0, 1, summons, nil)
+			if isConcurrent {
+				s.request(0, 1, bareHeartbeat(1), yes(1))
+			}
+			s.add(trace.Sent, 1, 0, &trace.Message{Request: summons})
+			s.request(0, 1, bareHeartbeat(1), yes(1))
+			return s.failing(Progress)
+		},
+		raftiface.FactStaleReadInPartition: func(s *script, isStillCut bool) *Result {
+			s.add(trace.LinkChanged, 0, 1, nil).Text = labrpc.LinkCut
+			if !isStillCut {
+				s.add(trace.LinkChanged, 0, 1, nil).Text = labrpc.LinkOpen
+			}
+			r := s.failing(Linearizability)
+			r.Check.Contradiction = &checker.Contradiction{Anomaly: checker.StaleRead, Operations: []checker.Operation{
+				{Input: checker.Input{Kind: checker.Put}, Replica: 1, Call: time.Second, Return: 2 * time.Second},
+				{Input: checker.Input{Kind: checker.Get}, Call: 3 * time.Second, Return: 4 * time.Second},
+			}}
+			return r
+		},
+		raftiface.FactDuplicateInPartition: func(s *script, isCutOff bool) *Result {
+			s.add(trace.LinkChanged, 2, 3, nil).Text = labrpc.LinkCut
+			if isCutOff {
+				s.add(trace.LinkChanged, 1, 0, nil).Text = labrpc.LinkCut
+			}
+			r := s.failing(WriteOnce)
+			r.Check.Contradiction = &checker.Contradiction{Operations: []checker.Operation{
+				{Input: checker.Input{Kind: checker.Put}, Replica: 1, Call: time.Second, Return: 2 * time.Second},
+			}}
+			return r
+		},
+	} {
+		t.Run(string(kind), func(t *testing.T) {
+			require.Equal(t, []raftiface.FactKind{kind}, play(elected(), true).ExplainMechanisms().Kinds)
+			require.Empty(t, play(elected(), false).ExplainMechanisms().Kinds)
+		})
+	}
+}
