@@ -100,12 +100,20 @@ var testedPackage = sync.OnceValue(func() string {
 
 // tagsFlag returns the build tags of this binary as a flag with a space after it, or "".
 func tagsFlag() string {
+	if buildTags() == "" {
+		return ""
+	}
+	return process.Shell("-tags="+buildTags()) + " "
+}
+
+// buildTags returns the build tags of this binary, separated by commas.
+var buildTags = sync.OnceValue(func() string {
 	if info, ok := debug.ReadBuildInfo(); ok {
 		for _, s := range info.Settings {
 			if s.Key == "-tags" {
-				return process.Shell("-tags="+s.Value) + " "
+				return s.Value
 			}
 		}
 	}
 	return ""
-}
+})

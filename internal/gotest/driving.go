@@ -44,6 +44,7 @@ func beginDriving(t *testing.T, test Test, suites []scenario.Suite) *driving {
 		s.artifacts = t.ArtifactDir()
 	}
 	plan, err := flags.plan()
+	err = errors.Join(err, checkVendor())
 	if err == nil {
 		plan.ResultsOnly, plan.Dir = test.ResultsOnly, sync.OnceValue(s.dirForReports)
 		plan.KeepPassed = s.artifacts != "" && testing.Verbose() && !flags.isolate
