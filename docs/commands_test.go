@@ -22,14 +22,11 @@ var isRunByCI = map[string]bool{
 	"go test ./examples/server": true, "go -C examples/etcd test -v -run TestEtcd//NoFaults": true,
 }
 
-// vendor runs last, because it changes how all later commands build.
-const vendor = "go mod vendor"
-
 // fewer makes long commands short. A later -run of the same command takes precedence.
 var fewer = strings.NewReplacer(
 	"seeds=1000", "seeds=2", "seeds=100", "seeds=2", "-seeds 400", "-seeds 2", "-seeds 20", "-seeds 1",
 	"-for 10m", "-for 5s", "-for 2m", "-for 5s",
-	"raftcheck lab ", "raftcheck lab -for 1s -run InitialElection ",
+	"raftcheck lab ", "raftcheck lab -for 0 -run InitialElection ",
 	"run -- ", "run -run InitialElection -- ",
 	"/|agreement/|reads/|persistence/|unreliable/|snapshot/|chaos/", "/InitialElection",
 	"-run kv/", "-run kv/OneClient",
@@ -82,7 +79,7 @@ func TestCommandsRun(t *testing.T) {
 			text = fromClone // TestRelease runs the commands for a release.
 		}
 		for _, m := range shellLine.FindAllStringSubmatch(text, -1) {
-			if isRunByCI[m[1]] || m[1] == vendor {
+			if isRunByCI[m[1]] || strings.Contains(m[1], "third_party") { // TestDocumentedGate runs the latter.
 				continue
 			}
 			line := paths.Replace(fewer.Replace(m[1]))
@@ -97,9 +94,6 @@ func TestCommandsRun(t *testing.T) {
 			printed[page] += output
 		}
 	}
-	require.Contains(t, read(t, "install.md"), vendor)
-	output, exit = shell(t, filepath.Join(home, "mine"), vendor+fewer.Replace(" && go tool raftcheck ci -seeds 1"))
-	require.Zero(t, exit, output)
 	require.Equal(t, 2, strings.Count(printed["lab.md"], "score: 100\n"), printed["lab.md"])
 
 	_, history, _ := strings.Cut(read(t, "failures.md"), "```json\n")

@@ -4,6 +4,8 @@ name: raftcheck
 on: [push, pull_request]
 permissions:
   contents: read
+env:
+  TEST_MODULE: simtest # the directory of the module that has raftcheck as a tool, or . for your own module
 jobs:
   test:
     runs-on: ubuntu-latest
@@ -15,8 +17,8 @@ jobs:
       - uses: actions/checkout@v7
       - uses: actions/setup-go@v7
         with:
-          go-version-file: go.mod
-      - run: go tool raftcheck ci -seeds 400 -shard ${{ matrix.shard }}/4 -o out ./...
+          go-version-file: ${{ env.TEST_MODULE }}/go.mod
+      - run: go -C "$TEST_MODULE" tool raftcheck ci -seeds 400 -shard ${{ matrix.shard }}/4 -o "$PWD/out" ./...
       - uses: actions/upload-artifact@v7
         if: ${{ !cancelled() }}
         with:
@@ -30,12 +32,12 @@ jobs:
       - uses: actions/checkout@v7
       - uses: actions/setup-go@v7
         with:
-          go-version-file: go.mod
+          go-version-file: ${{ env.TEST_MODULE }}/go.mod
       - uses: actions/download-artifact@v8
         with:
           pattern: raftcheck-*
           path: shards
-      - run: go tool raftcheck report -page report.html shards
+      - run: go -C "$TEST_MODULE" tool raftcheck report -page "$PWD/report.html" "$PWD/shards"
       - uses: actions/upload-artifact@v7
         if: ${{ !cancelled() }}
         with:
