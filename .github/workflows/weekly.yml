@@ -21,8 +21,9 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        part: [lint, versions, packages, programs, lab, mutants, manual, adapters, databases, etcd, etcd-messages,
-          etcd-models, etcd-bugs, old-etcd, nats, hashicorp, languages, race, race-internal, seeds, soak]
+        part: [lint, versions, packages, programs, lab, mutants, manual, kubernetes, adapters, databases, etcd,
+          etcd-messages, etcd-models, etcd-bugs, old-etcd, nats, hashicorp, languages, race, race-internal,
+          seeds, soak]
     steps:
       - uses: actions/checkout@v7
       - name: Find the newest Go
@@ -34,4 +35,6 @@ jobs:
       - uses: actions/setup-go@v7
         with:
           go-version: ${{ steps.go.outputs.version }}
+      - uses: mamba-org/setup-micromamba@v2
+        if: matrix.part == 'kubernetes'
       - run: .ci/full ${{ matrix.part }}

@@ -1,8 +1,8 @@
 # Runs 8000 seeds in eight pods, and merges their results. You need Kubernetes 1.29, and a storage class with
-# ReadWriteMany. Copy this folder to kubernetes/ in a module that has raftcheck as a tool, and replace the name of the
-# image in this file.
+# ReadWriteMany. Copy this folder to kubernetes/ in your repository, replace the name of the image in this file, and
+# check TEST_MODULE in the Dockerfile.
 #
-# 1. Make the image. If go.mod refers to a clone of raftcheck, run go mod vendor first.
+# 1. Make the image. If go.mod refers to a clone of raftcheck, first copy it as docs/install.md says.
 #
 #	docker build -f kubernetes/Dockerfile -t registry.example.com/your/raft:latest .
 #	docker push registry.example.com/your/raft:latest
@@ -17,7 +17,7 @@
 # 3. Merge the results. The last command succeeds only if all seeds ran and passed. The volume then has report.html.
 #
 #	kubectl patch job raftcheck-report -p '{"spec": {"suspend": false}}'
-#	until kubectl get job raftcheck-report -page jsonpath='{.status.conditions[*].type}' | grep -qwE 'Complete|Failed'
+#	until kubectl get job raftcheck-report -o jsonpath='{.status.conditions[*].type}' | grep -qwE 'Complete|Failed'
 #	do sleep 10; done
 #	kubectl logs job/raftcheck-report
 #	kubectl wait --for=condition=Complete --timeout=0 job/raftcheck-report
@@ -49,7 +49,6 @@ spec:
       containers:
         - name: raftcheck
           image: registry.example.com/your/raft:latest
-          workingDir: /src
           command: [sh, -c]
           args:
             - |
@@ -80,7 +79,6 @@ spec:
       containers:
         - name: raftcheck
           image: registry.example.com/your/raft:latest
-          workingDir: /src
           command: [sh, -c]
           args:
             - exec go tool raftcheck report -page /out/report.html /out

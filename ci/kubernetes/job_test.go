@@ -1,4 +1,4 @@
-// Package kubernetes tests the commands of job.yaml and of the Dockerfile, without a cluster.
+// Package kubernetes tests the commands of job.yaml and of the Dockerfile.
 package kubernetes
 
 import (
@@ -37,6 +37,7 @@ type object struct {
 }
 
 type container struct {
+	Name          string
 	Command, Args []string
 	WorkingDir    string `yaml:"workingDir"`
 	Mounts        []struct {
@@ -68,7 +69,7 @@ func containers(t *testing.T) (pod, merge container) {
 		require.Equal(t, claim.Metadata.Name, volume.Claim.Name)
 		require.Equal(t, volume.Name, c.Mounts[0].Name)
 		require.Equal(t, "/out", c.Mounts[0].Path)
-		require.Contains(t, read(t, "Dockerfile"), "\nWORKDIR "+c.WorkingDir+"\n")
+		require.Empty(t, c.WorkingDir, "the Dockerfile chooses the module")
 		all = append(all, c)
 	}
 	return all[0], all[1]
