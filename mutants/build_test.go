@@ -22,22 +22,6 @@ var patched = map[string]raftiface.Implementation{}
 // patchedServices are the same for patches of the service.
 var patchedServices = map[string]raftiface.Service{}
 
-// wasteful returns the implementation without limits for its costs.
-//
-//lint:ignore U1000 the generated file calls it
-func wasteful(impl raftiface.Implementation) raftiface.Implementation {
-	impl.Efficient = false
-	return impl
-}
-
-// wastefulService is wasteful for a service.
-//
-//lint:ignore U1000 the generated file calls it
-func wastefulService(service raftiface.Service) raftiface.Service {
-	service.Efficient = false
-	return service
-}
-
 // build makes a test binary of this package that contains a patched copy of package raft
 // for each patch, and returns its path. One binary for all patches takes much less time
 // than one for each.
@@ -107,12 +91,9 @@ func compile(dir, binary string, patches []*patch, toolchain *goruntime.Toolchai
 		}
 		implementation := fmt.Sprintf("p%d.%s()", i, constructors[p.needs])
 		fmt.Fprintf(&imports, "import p%d %q\n", i, copies+p.name+"/"+p.folder())
-		registry, excuse := "patched", "wasteful"
+		registry := "patched"
 		if p.isService() {
-			registry, excuse = "patchedServices", "wastefulService"
-		}
-		if p.slow != "" {
-			implementation = excuse + "(" + implementation + ")"
+			registry = "patchedServices"
 		}
 		fmt.Fprintf(&elements, "\t%s[%q] = %s\n", registry, p.name, implementation)
 	}

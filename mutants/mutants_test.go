@@ -32,7 +32,7 @@ import (
 	"github.com/raftcheck/raftcheck/suites/snapshot"
 )
 
-// bugSeeds is the number of seeds that may be needed to catch a bug.
+// bugSeeds is the number of seeds within which the scenario in a header must catch its bug.
 const bugSeeds = 10
 
 // clientsOnlyVar turns off the comparison of states. Many services lack it, so their clients must find a bug.
@@ -48,6 +48,7 @@ var (
 	seedsFlag = flag.Int("seeds", 0,
 		"number of seeds: a bug must be caught with one of them (default 10), "+
 			"a correct Raft must pass all (default 1). With -patches, the default is 0")
+	efficientFlag = flag.Bool("efficient", false, "set Options.Efficient in TestPatched")
 )
 
 // TestPatches has a subtest for each patch. It passes if the bug is caught, or if the
@@ -99,52 +100,87 @@ func findPatches() ([]*patch, error) {
 	return slices.Concat(bugs, variants), err
 }
 
-// testBug fails the test if no seed shows the bug.
+// testBug fails the test unless a user's default run catches the bug, and the scenario in the header does so with the
+// expected property.
 func testBug(t *testing.T, binary string, p *patch) {
-	seeds := seedsOr(bugSeeds)
-	for _, sc := range chaos.Suite.Scenarios {
-		if p.scenario == chaos.Suite.Name+"/"+sc.Name {
-			seeds = seedsOr(max(bugSeeds, sc.Seeds)) // as in a user's run
-		}
-	}
-	other := "the scenario passed"
-	isCaught := func(seed, seeds int) bool {
-		r, _ := run(t, binary, p, p.scenario, seed, seeds, "-raft.isolate", "-test.failfast")
-		for _, run := range r.Runs {
-			if !run.Failed() || run.Failure.Property.Class() == rules.NoVerdict {
-				continue
-			}
-			if p.scenario == "" || run.Failure.Property == p.property {
-				t.Logf("caught by %s, seed %d: %v", run.Name(), run.Seed, run.Failure)
-				checkExplanation(t, p, run.Failure)
-				return true
-			}
-			other = fmt.Sprintf("with seed %d, %v", run.Seed, run.Failure)
-		}
-		return false
-	}
-	tried := fmt.Sprintf("with one of %d seeds", seeds)
-	if *patchesFlag != "" {
-		if isCaught(1, defaultSeeds) {
-			t.Log("a default run catches it")
-			return
-		}
-		if seeds, tried = seedsOr(0), "in a default run"; seeds > 0 {
-			tried += fmt.Sprintf(", or with one of %d further seeds", seeds)
-		}
-	}
+	c := &catcher{t: t, binary: binary, patch: p, got: "the scenario passed"}
 	first := *seedFlag + p.skipped
-	for seed := first; seed < first+seeds; seed++ {
-		if isCaught(seed, 1) {
-			return
-		}
+	if c.catches(p.scenario, first, defaultSeeds) {
+		return
 	}
+
 	want := "any scenario fails"
 	if p.scenario != "" {
 		want = fmt.Sprintf("%s fails with %s", p.scenario, p.property)
 	}
-	t.Errorf("not caught: %s\nwant: %s, %s\ngot:  %s\nrepeat: %s", p.what, want, tried, other, repeat(t))
+	seeds := seedsOr(bugSeeds)
+	for _, sc := range chaos.Suite.Scenarios {
+		if p.scenario == chaos.Suite.Name+"/"+sc.Name { // An earlier default seed may have failed in another way.
+			seeds = seedsOr(max(bugSeeds, sc.Seeds))
+		}
+	}
+	if *patchesFlag != "" {
+		seeds = seedsOr(0)
+	}
+	if !c.catchesWithin(first, seeds) {
+		t.Fatalf("not caught: %s\nwant: %s, in a default run or within %d seeds\ngot:  %s\nrepeat: %s",
+			p.what, want, seeds, c.got, repeat(t))
+	}
+
+	switch {
+	case c.failsDefaultRun:
+	case *patchesFlag != "":
+		t.Log("the default seeds miss it")
+	case testenv.IsLong(t) && !c.catches("", first, defaultSeeds):
+		t.Errorf("a default run passes, and only further seeds catch the bug: %s\nrepeat: %s", p.what, repeat(t))
+	}
 }
+
+// A catcher runs scenarios on a bug.
+type catcher struct {
+	t      *testing.T
+	binary string
+	patch  *patch
+
+	got             string // describes the latest result that was not the expected one
+	failsDefaultRun bool   // a default seed has failed, with any property
+}
+
+// catchesWithin reports whether the scenario of the patch catches the bug with one of some seeds.
+func (c *catcher) catchesWithin(first, seeds int) bool {
+	for seed := first; seed < first+seeds; seed++ {
+		if c.catches(c.patch.scenario, seed, 1) {
+			return true
+		}
+	}
+	return false
+}
+
+// catches reports whether the first failure of a scenario has the expected property. If scenario is "", all scenarios
+// run and any property counts.
+func (c *catcher) catches(scenario string, first, seeds int) bool {
+	r, _ := run(c.t, c.binary, c.patch, scenario, first, seeds,
+		"-raft.isolate", "-test.failfast", efficient(c.patch.isPerformanceBug()))
+	if r.Verdict() != results.Failed {
+		return false
+	}
+	c.failsDefaultRun = c.failsDefaultRun || seeds == defaultSeeds
+
+	failed := r.Runs[slices.IndexFunc(r.Runs, results.Run.Failed)]
+	if scenario != "" && failed.Failure.Property != c.patch.property {
+		c.got = fmt.Sprintf("with seed %d, %v", failed.Seed, failed.Failure)
+		return false
+	}
+	c.t.Logf("caught by %s, seed %d: %v", failed.Name(), failed.Seed, failed.Failure)
+	if seeds == defaultSeeds {
+		c.t.Log("a default run catches it")
+	}
+	checkExplanation(c.t, c.patch, failed.Failure)
+	return true
+}
+
+// efficient returns the flag that turns performance warnings into failures, or leaves them off as a user does.
+func efficient(isOn bool) string { return fmt.Sprint("-efficient=", isOn) }
 
 // turns is the number of correct Rafts that share the scenarios, except in the long tests.
 const turns = 6
@@ -173,15 +209,24 @@ func scenariosFor(t *testing.T, p *patch, n int) string {
 	return "(" + strings.Join(suiteNames, "|") + ")/(" + strings.Join(names, "|") + ")"
 }
 
-// testCorrect fails the test if a scenario fails with the nth patch.
+// testCorrect fails the test if a scenario fails with the nth patch. Unless the patch is declared slow, it must also
+// pass without a performance warning.
 func testCorrect(t *testing.T, binary string, p *patch, n int) {
-	r := &results.Results{}
-	if *patchesFlag != "" {
-		r, _ = run(t, binary, p, "", 1, defaultSeeds)
+	if *patchesFlag != "" || testenv.IsLong(t) {
+		r, _ := run(t, binary, p, "", *seedFlag, defaultSeeds, efficient(false))
+		requirePass(t, p, r)
+		for _, run := range r.Runs {
+			if run.Failure != nil && p.slow == "" {
+				t.Errorf("the patch is not declared slow, but %s, seed %d: %v", run.Name(), run.Seed, run.Failure)
+			}
+		}
 	}
-	if *patchesFlag == "" || *seedsFlag > 0 && r.Verdict() == results.Passed {
-		r, _ = run(t, binary, p, scenariosFor(t, p, n), *seedFlag, seedsOr(1))
-	}
+	r, _ := run(t, binary, p, scenariosFor(t, p, n), *seedFlag, seedsOr(1), efficient(p.slow == ""))
+	requirePass(t, p, r)
+}
+
+// requirePass ends the test unless the results of a correct patch are a pass.
+func requirePass(t *testing.T, p *patch, r *results.Results) {
 	if r.Verdict() == results.Passed {
 		return
 	}
@@ -191,7 +236,10 @@ func testCorrect(t *testing.T, binary string, p *patch, n int) {
 			fmt.Fprintf(&failures, "%s, seed %d: %v\n", run.Name(), run.Seed, run.Failure)
 		}
 	}
-	t.Errorf("a correct Raft fails: %s\nwhy it is correct: %s\n%srepeat: %s", p.what, p.correct, &failures, repeat(t))
+	for _, gap := range r.Gaps() {
+		fmt.Fprintf(&failures, "%s: %s\n", gap.Where, gap.Text)
+	}
+	t.Fatalf("a correct Raft fails: %s\nwhy it is correct: %s\n%srepeat: %s", p.what, p.correct, &failures, repeat(t))
 }
 
 func seedsOr(n int) int {
@@ -257,6 +305,7 @@ func TestPatched(t *testing.T) {
 		if service.WallTimeout = 3 * time.Second; os.Getenv(clientsOnlyVar) != "" {
 			service.State = nil
 		}
+		service.Efficient = *efficientFlag
 		suite := kv.Suite
 		if service.Shards != nil {
 			suite = shards.Suite
@@ -269,5 +318,6 @@ func TestPatched(t *testing.T) {
 		t.Skip("TestPatches runs this test")
 	}
 	impl.WallTimeout = 3 * time.Second
+	impl.Efficient = *efficientFlag
 	gotest.Test{Subject: scenario.Raft(impl), ResultsOnly: true}.RunSuites(t, catalog.Rafts()...)
 }

@@ -95,11 +95,11 @@ func search(t *testing.T, binary string, p *patch) (how string, spent time.Durat
 			}
 			seeds := max(1, sc.Seeds/3)
 			r, took := run(t, binary, p, sc.Name, *seedFlag+turn*seeds, seeds,
-				"-raft.isolate", "-raft.procs=1", "-test.failfast")
+				"-raft.isolate", "-raft.procs=1", "-test.failfast", efficient(p.isPerformanceBug()))
 			require.NotEmpty(t, r.Runs, "%s did not run", sc.Name)
 			spent += took
 			for _, run := range r.Runs {
-				if run.Failure != nil && run.Failure.Property.Class() != rules.NoVerdict && spent <= *searchFlag {
+				if run.Failed() && run.Failure.Property.Class() != rules.NoVerdict && spent <= *searchFlag {
 					return fmt.Sprintf("%s, seed %d: %v", run.Name(), run.Seed, run.Failure), spent
 				}
 			}
