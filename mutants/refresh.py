@@ -25,6 +25,7 @@ def git(*args, ok=(0,), **options):
 def refresh(patch, rev):
     """Writes the new diff and reports whether there was a conflict."""
     header, diff = re.fullmatch(r'(.*?)(^--- .*)', open(patch).read(), re.S | re.M).groups()
+    header, diff = (re.sub(r'^(diff --git|index) .*\n', '', text, flags=re.M) for text in (header, diff))
     diff = re.sub(r'^--- a/(.*)', r'diff --git a/\1 b/\1\n\g<0>', diff, flags=re.M)  # --recount needs these lines
     git('read-tree', rev)
     git('apply', '--cached', '--recount', '--ignore-whitespace', input=diff)

@@ -11,6 +11,7 @@
 //	Follower, candidate, leader            §5.1           role.go
 //	Leader election                        §5.2, §5.4.1   election.go
 //	Log replication                        §5.3           appendentries.go, replication.go
+//	Retries of large requests              §5.5, §7       backoff.go
 //	Commitment and application             §5.3, §5.4.2   commit.go, apply.go
 //	The log and its indexes                §5.3, §7       log.go
 //	Persistent state                       Figure 2       persist.go, record.go

@@ -143,3 +143,11 @@ func (l *raftLog) batch(index int) (last int, more bool) {
 func (l *raftLog) slice(first, last int) []LogEntry {
 	return slices.Clone(l.entries[first-l.base-1 : last-l.base])
 }
+
+// bytes returns the encoded size of the entries from first to last.
+func (l *raftLog) bytes(first, last int) (size int) {
+	for index := first; index <= last; index++ {
+		size += l.records.size(index - l.base - 1)
+	}
+	return size
+}

@@ -191,7 +191,9 @@ func TestLostSnapshot(t *testing.T) {
 	withServer(t, 3, savedState{term: 4, base: 6, baseTerm: 3}, func(t *testing.T, s *testServer) {
 		term := s.elect()
 		s.request(1).replyAppend(AppendEntriesReply{Term: term, XLen: 4})
-		require.IsType(t, &InstallSnapshotArgs{}, s.request(1).args)
+		lost := s.request(1)
+		require.IsType(t, &InstallSnapshotArgs{}, lost.args)
+		lost.answer <- false
 
 		sleep(heartbeatInterval)
 		q, a := s.appendEntriesTo(1)

@@ -32,6 +32,8 @@ type progress struct {
 	began     time.Time // when this leader started to count its replies
 	lastReply time.Time // when that server last replied; initially began
 	confirmed time.Time // when the latest request that it answered was sent
+
+	backoffs map[int]*backoff // large requests with pending calls, by their first index
 }
 
 // newProgress returns the initial progress of a follower.
@@ -94,6 +96,9 @@ func (p *progress) backUp(next int) {
 func (r *Raft) replicate(peer int) {
 	for p := &r.progress[peer]; p.canSend(); {
 		next := p.nextToSend()
+		if r.isBackingOff(peer, next) {
+			return
+		}
 		if next <= r.log.base {
 			if p.isIdle() {
 				r.sendSnapshot(peer)
@@ -112,7 +117,9 @@ func (r *Raft) replicate(peer int) {
 func (r *Raft) sendEntries(peer, first, last int) {
 	p := &r.progress[peer]
 	p.recordSent(last)
-	go r.appendEntries(peer, p.round, r.appendEntriesArgs(first-1, r.log.slice(first, last)))
+	round := p.round
+	args := r.appendEntriesArgs(first-1, r.log.slice(first, last))
+	r.startCall(peer, first, last, func() { r.appendEntries(peer, round, args) })
 }
 
 // sendHeartbeat sends an AppendEntries without entries. While the follower is
@@ -143,7 +150,7 @@ func (r *Raft) appendEntriesArgs(prev int, entries []LogEntry) *AppendEntriesArg
 // handleHeartbeatTimeout runs when a follower was sent nothing for a heartbeat
 // interval. Requests without a reply count as lost, and their entries are sent
 // again once. If that gets no reply either, the follower is probably down. It then
-// receives only heartbeats until it replies.
+// receives only heartbeats until it replies. Large requests wait longer, see backoff.go.
 func (r *Raft) handleHeartbeatTimeout(peer, term int) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -157,7 +164,7 @@ func (r *Raft) handleHeartbeatTimeout(peer, term int) {
 	p := &r.progress[peer]
 	lost := !p.isIdle()
 	p.inFlight = nil
-	if lost && !p.probing {
+	if lost && !p.probing && !r.isBackingOff(peer, p.nextIndex) {
 		p.probing = true
 		r.replicate(peer)
 		return

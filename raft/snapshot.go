@@ -78,7 +78,7 @@ func (r *Raft) sendSnapshot(peer int) {
 		Members:           r.baseConfig,
 	}
 	r.progress[peer].recordSent(args.LastIncludedIndex)
-	go r.installSnapshot(peer, args)
+	r.startCall(peer, snapshotStart, args.LastIncludedIndex, func() { r.installSnapshot(peer, args) })
 }
 
 // installSnapshot sends a snapshot to a follower and handles the reply.
