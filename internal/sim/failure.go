@@ -134,11 +134,15 @@ func (s *Sim) reportRPC(node int, err error) {
 }
 
 // reportFlood ends a run in which the network has blocked a node for sending too much. A loop that sends without any
-// pause is a bug. Mere waste exceeds a limit of the simulator and leaves the run without a verdict, unless the
-// implementation claims to be efficient, or is graded and could escape the other checks this way.
+// pause is a bug, and graded code must not escape the other checks by a flood. Otherwise the waste fails only an
+// implementation that claims to be efficient. For any other, it is a limit of the simulator.
 func (s *Sim) reportFlood(node int, flood *labrpc.FloodError) {
 	f := s.Failure(rules.ContractStuck, fmt.Sprintf("replica %d %v", node, flood))
-	if flood.Within > 0 && !s.config.Implementation.Efficient && len(s.remotes.list()) == 0 {
+	switch {
+	case flood.Within == 0 || len(s.remotes.list()) > 0:
+	case s.config.Implementation.Efficient:
+		f.Property = rules.Efficiency
+	default:
 		f.External = true
 		f.What = append(f.What, "raftcheck cannot simulate that many messages, so the rest of the run was not checked")
 	}
