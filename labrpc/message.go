@@ -55,6 +55,7 @@ func (n *Network) sendLocked(d *datagram) {
 	}
 	n.occurrences[hash]++
 	d.info.ID = uint64(hash.Number(n.occurrences[hash]))
+	d.info.ContentID = uint64(hash)
 	d.info.IsTooLarge = n.config.MaxMessage > 0 && d.content.size > n.config.MaxMessage
 	n.bytes += d.info.Size
 	if !d.isReply() {

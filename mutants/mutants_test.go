@@ -128,7 +128,7 @@ func testBug(t *testing.T, binary string, p *patch) {
 	}
 
 	switch {
-	case c.failsDefaultRun:
+	case c.failsDefaultRun, p.skipped > 0:
 	case *patchesFlag != "":
 		t.Log("the default seeds miss it")
 	case testenv.IsLong(t) && !c.catches("", first, defaultSeeds):

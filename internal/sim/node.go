@@ -28,7 +28,8 @@ type node struct {
 	received     atomic.Int64 // the index of that snapshot
 	chunks       atomic.Int64 // see [Sim.SnapshotTraffic]
 	chunkBytes   atomic.Int64
-	transfer     transfer // of the latest snapshot that it has received; guarded by sizes.mu
+	lastChunk    atomic.Uint64 // its ContentID
+	transfer     transfer      // of the latest snapshot that it has received; guarded by sizes.mu
 }
 
 // running returns the node's instance, or nil if it is down or still starting.

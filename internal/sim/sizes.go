@@ -134,8 +134,7 @@ func (s *Sim) dataTime() time.Duration {
 // followSizes receives each event of the network.
 func (s *Sim) followSizes(e trace.Event) {
 	if e.Kind == trace.Delivered && mayBeChunk(e.Message) && e.To < s.Size() {
-		s.nodes[e.To].chunks.Add(1)
-		s.nodes[e.To].chunkBytes.Add(int64(e.Message.Size))
+		s.nodes[e.To].countChunk(e.Message)
 	}
 	switch m := e.Message; {
 	case e.Kind == trace.Delivered && isSnapshot(m) && e.To < s.Size():
@@ -154,8 +153,20 @@ func mayBeChunk(m *trace.Message) bool {
 	return m.Request == nil && (m.Raft == nil || m.Raft.Kind == raftiface.MessageOther || isSnapshot(m))
 }
 
+// countChunk adds a request to the [Sim.SnapshotTraffic] of a node.
+func (n *node) countChunk(m *trace.Message) {
+	const smallChunk = 16 << 10
+	previous := n.lastChunk.Swap(m.ContentID)
+	if previous == m.ContentID && m.Size <= smallChunk {
+		return
+	}
+	n.chunks.Add(1)
+	n.chunkBytes.Add(int64(m.Size))
+}
+
 // SnapshotTraffic counts the requests that a node has received with a snapshot or a part of one. Requests with an
-// unknown content count, too, even if they are heartbeats.
+// unknown content count, too, even if they are heartbeats. A small chunk that arrives several times in a row counts
+// once, because that neither advances a transfer nor starts it over.
 func (s *Sim) SnapshotTraffic(node int) (messages, bytes int) {
 	return int(s.nodes[node].chunks.Load()), int(s.nodes[node].chunkBytes.Load())
 }

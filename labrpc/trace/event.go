@@ -119,10 +119,12 @@ type Event struct {
 type Message struct {
 	// ID identifies the message in all runs that were equal until it was sent. It follows
 	// from the seed, the link and the content.
-	ID      uint64
-	Method  string
-	Size    int      // in bytes
-	Request *Message // the request that a reply answers, or nil
+	ID uint64
+	// ContentID is equal for requests with the same content on the same link.
+	ContentID uint64
+	Method    string
+	Size      int      // in bytes
+	Request   *Message // the request that a reply answers, or nil
 	// Raft is the content in the terms of the Raft paper, nil if it cannot be read.
 	Raft *raftiface.Message
 	// Unread describes a message that cannot be read. It is empty for the reply to such a request.

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/raftcheck/raftcheck/internal/cluster"
+	"github.com/raftcheck/raftcheck/internal/sim"
 	"github.com/raftcheck/raftcheck/labrpc"
 	"github.com/raftcheck/raftcheck/raftiface"
 )
@@ -135,9 +136,12 @@ func twoLeaders(c *cluster.Cluster) {
 		if c.AskChange(first, voters(0, 1, 2, 3, 4)) {
 			reached = true
 		}
+		// The partition must come before the second leader's first entry, or others[0] would not vote for the first.
+		c.SetNetwork(labrpc.Conditions{Delay: 2 * sim.PollEvery})
 		second := c.CheckOneLeader(others...)
 		others = without(others, second)
 		c.Partition([]int{first, 4, others[0]}, []int{second, others[1]})
+		c.SetNetwork(labrpc.Reliable)
 		for range 20 {
 			adds(c, second, without([]int{0, 1, 2, 3}, first))
 			for _, i := range []int{first, others[0]} {

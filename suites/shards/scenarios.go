@@ -154,9 +154,18 @@ func outdated(c *services.Services) {
 	for shard := range 6 {
 		controller.Move(shard, 1)
 		c.Sleep(pause)
-		setLinks(c, 1, 2, late)
+		untilCrash := time.Duration(c.Rand.IntN(int(pause / 2)))
+		if receiver, ok := c.LeaderOf(2); ok && shard%3 > 0 {
+			// With this delay, the first copy arrives while group 2 waits for the shard the second time.
+			untilCrash = pause / 2
+			for _, sender := range c.Group(1) {
+				c.SetLink(sender, receiver, labrpc.Conditions{Delay: c.Scaled(pause) + 3*pause/2})
+			}
+		} else {
+			setLinks(c, 1, 2, late)
+		}
 		controller.Move(shard, 2)
-		c.Sleep(time.Duration(c.Rand.IntN(int(pause / 2))))
+		c.Sleep(untilCrash)
 		if leader, ok := c.LeaderOf(1); ok {
 			c.Reboot(leader)
 			reached = true
@@ -170,7 +179,23 @@ func outdated(c *services.Services) {
 		c.Sleep(2 * pause)
 		c.Restart(c.Group(1)...)
 	}
+	unacknowledged(c, controller)
 	c.Require(reached, "no message showed which server led the group that sent the shard")
+}
+
+// unacknowledged moves all shards to group 2 while its replies to group 1 are lost. Group 1 then sends the shards
+// again, after clients have changed them.
+func unacknowledged(c *services.Services, controller *services.Controller) {
+	c.Sleep(c.Scaled(2 * pause))
+	for _, from := range c.Group(2) {
+		for _, to := range c.Group(1) {
+			c.CutLink(from, to)
+		}
+	}
+	changed := c.InBackground(func() { controller.Leave(1) })
+	c.Sleep(3 * pause)
+	c.Heal()
+	changed()
 }
 
 // setLinks sets the conditions of the links from one group to another.

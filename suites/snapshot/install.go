@@ -41,26 +41,34 @@ func lateInstall(c *cluster.Cluster) {
 	c.RequireInstall()
 }
 
-// installOnLeader sends a lagging replica its snapshots twice. The late copies arrive after the
-// election of another leader, which is often this replica.
+// installOnLeader sends a lagging replica its snapshots twice. The late copies arrive after this
+// replica has become leader.
 func installOnLeader(c *cluster.Cluster) {
 	reached := false
 	for range 10 {
 		c.CommitWithin(timeout, c.Size())
 		first := c.CheckOneLeader()
-		behind := c.NextAfter(first, 1)
+		behind, other := c.NextAfter(first, 1), c.NextAfter(first, 2)
 		c.Disconnect(behind)
+		before := c.ReceivedSnapshot(behind)
 		for range 2 * interval {
 			c.Commit(2)
 		}
 		late := overtaken(c)
+		late.LateBy = c.Scaled(6 * time.Second) // much longer than the election below
 		c.SetLink(first, behind, late)
 		c.Connect(behind)
+		c.Until(c.Scaled(time.Second), func() bool { return c.ReceivedSnapshot(behind) != before })
+		c.SetLink(first, behind, labrpc.Reliable)
 		c.CommitWithin(timeout, c.Size())
+
+		c.Disconnect(other) // It misses an entry, so it cannot win the next election.
+		c.CommitWithin(timeout, 2)
 		c.HoldLink(first, behind)
 		if term := c.Term(first); c.IsLeader(first) { // a late message may have replaced it
 			c.Pause(first, 2*c.ElectionTimeout())
-			if next, elected := stableSuccessor(c, term, late.LateBy/2); elected {
+			c.Connect(other)
+			if next, elected := stableSuccessor(c, term, c.Scaled(time.Second)); elected {
 				reached = true
 				term = c.Term(next)
 				c.ReleaseLink(first, behind)
@@ -70,7 +78,7 @@ func installOnLeader(c *cluster.Cluster) {
 			}
 		}
 		c.ReleaseLink(first, behind)
-		c.SetLink(first, behind, labrpc.Reliable)
+		c.Connect(other)
 		c.CommitWithin(timeout, c.Size())
 	}
 	c.Require(reached, "no other leader was elected while the snapshot was delayed")
@@ -333,10 +341,13 @@ func largeState(c *cluster.Cluster) {
 		term, behind := c.Term(leader), c.NextAfter(leader, 1)
 		c.Crash(behind)
 		snapshotEvery(interval)
+		missed := 0
 		for range 2 * interval {
-			c.Commit(c.Size() - 1)
+			missed = c.Commit(c.Size() - 1)
 		}
-		c.SetLink(leader, behind, labrpc.Conditions{Delay: beat / 2})
+		for _, sender := range c.Others(behind) {
+			c.SetLink(sender, behind, labrpc.Conditions{Delay: beat / 2})
+		}
 		_, before := c.Traffic()
 		begin := c.Now()
 		c.Restart(behind)
@@ -359,6 +370,8 @@ func largeState(c *cluster.Cluster) {
 				c.CheckCost("bytes sent while a replica received a snapshot of 200 KB", after-before, most)
 			}
 			reached = true
+		} else {
+			awaitTransferByLaterLeader(c, behind, missed)
 		}
 		c.SetNetwork(labrpc.Reliable)
 		if c.Leads(leader, term) {
@@ -373,6 +386,27 @@ func largeState(c *cluster.Cluster) {
 	}
 	c.Require(reached, "the leader was always replaced while it sent the snapshot")
 	c.RequireInstall()
+}
+
+// awaitTransferByLaterLeader waits until a follower has applied an index, after the leader that began the transfer was
+// replaced. Each new leader may start over, but one of them must finish.
+func awaitTransferByLaterLeader(c *cluster.Cluster, follower, index int) {
+	const leastLeaders = 3
+	begin := c.Now()
+	hasCaughtUp := func() bool { return c.Applied(follower) >= index }
+	leaders := 0
+	for !hasCaughtUp() && (leaders < leastLeaders || c.Now()-begin < timeout) {
+		leader := c.CheckOneLeader()
+		term := c.Term(leader)
+		leaders++
+		if !waitForTransfer(c, follower, func() bool { return hasCaughtUp() || !c.Leads(leader, term) }) {
+			break
+		}
+		c.Sleep(c.Heartbeat())
+	}
+	c.CheckProgress(hasCaughtUp(), "replica %d has applied entries up to index %d, but the others up to %d; its links "+
+		"are slow, but there were no other faults for %v, and %d further leaders have not sent it a whole snapshot",
+		follower, c.Applied(follower), index, (c.Now() - begin).Round(time.Second), leaders)
 }
 
 // awaitOwnSnapshot commits enough commands for a snapshot of a follower, and gives it time to save the snapshot.
