@@ -189,10 +189,13 @@ func (m *model) update(e trace.Event) {
 }
 
 // halt forgets what a replica had only in memory. That includes votes for itself in lost
-// elections: only the candidate counts them, so it may persist them after its requests.
+// elections: only the candidate counts them, so it may persist them and their terms after its requests.
 func (m *model) halt(number int, at time.Duration) {
 	r := m.replicas[number]
-	r.halted, r.haltedAt, r.beforeCrash, r.has = true, at, r.highest, r.acknowledged
+	r.halted, r.haltedAt = true, at
+	r.highest = r.durable
+	r.beforeCrash = r.durable
+	r.has = r.acknowledged
 	r.firstTerm, r.applied, r.led, r.committed, r.received, r.contacts = 0, 0, 0, 0, 0, [2]time.Duration{}
 	r.leadership, r.later.term, r.hasSentData = leadership{}, 0, false
 	maps.DeleteFunc(r.votes, func(term int, given vote) bool {

@@ -156,6 +156,11 @@ func TestRules(t *testing.T) {
 			s.request(2, 1, requestVote(5, Entry{}), no(5))
 			s.request(0, 1, appendEntries(1, entry(1, 1), 1, 1), yes(1))
 		}},
+		{"a crash loses a term that only vote requests have shown", "", func(s *script) {
+			s.request(1, 2, requestVote(5, entry(1, 1)), nil)
+			s.restart(1)
+			s.request(0, 1, appendEntries(1, entry(1, 1), 1), yes(1))
+		}},
 		{"a candidate in an older term after a restart", TermMonotonicity, func(s *script) {
 			s.request(2, 1, requestVote(5, entry(1, 1)), no(5))
 			s.restart(1)

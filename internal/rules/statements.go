@@ -12,7 +12,8 @@ import (
 type statements struct {
 	firstTerm    int          // the term of its first message since its restart, or 0
 	highest      statement    // the message with the highest term
-	beforeCrash  statement    // the same of its earlier instances
+	durable      statement    // the same without vote requests, which a candidate may send before it saves
+	beforeCrash  statement    // durable at its last crash
 	votes        map[int]vote // by term
 	has          statement    // the last entry that it said it has
 	acknowledged statement    // the last entry that it acknowledged, which a crash does not erase
@@ -103,6 +104,9 @@ func (m *model) send(s sent) {
 	}
 	if s.Term > r.highest.term {
 		r.highest = statement{term: s.Term, event: s.event}
+	}
+	if s.Term > r.durable.term && s.Kind != raftiface.MessageRequestVote {
+		r.durable = statement{term: s.Term, event: s.event}
 	}
 }
 
