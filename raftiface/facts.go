@@ -7,7 +7,8 @@ type FactKind string
 
 // Facts about terms and elections.
 const (
-	// FactIgnoresOlderTerm is a replica that does not reply to a voter's messages of an older term.
+	// FactIgnoresOlderTerm is a replica that does not reply to a voter's messages of an older term, so that the
+	// voter never hears of the later one.
 	FactIgnoresOlderTerm FactKind = "ignores-older-term"
 	// FactConcurrentTermChanges is a replica that fell back to an earlier term after it had adopted that term and a
 	// later one concurrently, one of them from a heartbeat.
@@ -101,7 +102,8 @@ const (
 
 // Facts about whole programs.
 const (
-	// FactLostRename is a server that shows the failure after a power loss has undone a rename.
+	// FactLostRename is a server that shows the failure after a power loss has undone a rename. Unless the
+	// server has crashed or exited, [KnownIssue.Quote] may match the file's new name.
 	FactLostRename FactKind = "lost-rename"
 	// FactStaleReadInPartition is a stale read that missed a write from the same network partition: a link between
 	// servers was down from that write until the read.

@@ -15,7 +15,7 @@ import (
 func withKnownIssues(p raftiface.Program) raftiface.Program {
 	for _, property := range []string{"Linearizability", "Equal Copies", "Watch Agreement"} {
 		p.Known = append(p.Known, raftiface.KnownIssue{
-			Property: property, Fact: raftiface.FactLostRename,
+			Property: property, Fact: raftiface.FactLostRename, Quote: `member/snap/db$`,
 			Reason: "after a snapshot and a power loss, the old database can return with the index of the new one",
 		})
 	}

@@ -91,8 +91,9 @@ func (f *files) mount() error {
 // Losses describe what a power loss has destroyed.
 type Losses struct {
 	// Lines has a line for each of the most important losses, and one for the others.
-	Lines     []string
-	HasRename bool
+	Lines []string
+	// Renamed has the new names of the files whose rename was undone.
+	Renamed []string
 	// HasWrite means that a file which the program had not removed has lost content.
 	HasWrite bool
 	// AreMinor means that all losses belong to files that the program had removed.
@@ -128,9 +129,14 @@ func DescribeLosses(losses []disk.Loss) Losses {
 	if len(losses) > len(lines) {
 		lines = append(lines, fmt.Sprintf("and %d more changes", len(losses)-len(lines)))
 	}
-	hasRename := slices.ContainsFunc(losses, func(l disk.Loss) bool { return l.Op.Kind == disk.Rename })
+	var renamed []string
+	for _, l := range losses {
+		if l.Op.Kind == disk.Rename {
+			renamed = append(renamed, l.Op.To)
+		}
+	}
 	hasWrite := len(losses) > 0 && losses[0].Op.Kind == disk.Write && rank(losses[0]) != minor
-	return Losses{lines, hasRename, hasWrite, len(losses) > 0 && rank(losses[0]) == minor}
+	return Losses{lines, renamed, hasWrite, len(losses) > 0 && rank(losses[0]) == minor}
 }
 
 // isChange reports whether a record changes a file or a directory.

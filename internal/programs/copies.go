@@ -46,6 +46,7 @@ func (c *Programs) compareCopies(client *port, keysAt func(server int) []string)
 				fact := fmt.Sprintf("the own copy of server %d has %q for key %s, but Get returns %q. One of them is "+
 					"wrong: they have differed for %v without a fault",
 					server, own.Output.Value, key, read.Value, c.patience())
+				c.wrongCopy.CompareAndSwap(nil, &server)
 				c.Fail(rules.EqualCopies, fact, quoteLog(fmt.Sprint("server ", server), c.lastLines(server, c.Now())))
 			}
 		}

@@ -2,7 +2,9 @@ package programs
 
 import (
 	"slices"
+	"time"
 
+	"github.com/raftcheck/raftcheck/checker"
 	"github.com/raftcheck/raftcheck/internal/rules"
 	"github.com/raftcheck/raftcheck/raftiface"
 )
@@ -25,14 +27,42 @@ func (c *Programs) loggedNear(r *rules.Result) []string {
 		return nil
 	}
 	if r.Failure.Property == rules.ServiceLiveness {
-		return append(r.LoggedBefore(c.patience(), nil), c.lastErrors(r)...)
+		return slices.Concat(r.LoggedBefore(c.outage(r), nil), c.lastErrors(r), c.lostRenames(r))
 	}
 
 	servers := r.Involved()
 	if servers == nil {
 		_, _, servers = c.suspects(r)
 	}
-	return r.LoggedBefore(c.ElectionTimeout(), servers)
+	return append(r.LoggedBefore(c.ElectionTimeout(), servers), c.lostRenames(r)...)
+}
+
+// lostRenames returns the new names of the files whose rename was undone on a server that then showed the failure.
+func (c *Programs) lostRenames(r *rules.Result) (names []string) {
+	from, to, suspects := c.suspects(r)
+	for i, s := range c.servers {
+		for _, l := range s.losses {
+			if slices.Contains(suspects, i) && from <= l.at && l.at <= to {
+				names = append(names, l.Renamed...)
+			}
+		}
+	}
+	return names
+}
+
+// outage returns how long the cluster has been unavailable at a failure. That may have begun during the faults, before
+// the run started to wait.
+func (c *Programs) outage(r *rules.Result) time.Duration {
+	var lastWrite time.Duration
+	for _, op := range r.History {
+		if op.Input.Kind == checker.Put && op.Outcome == checker.Done {
+			lastWrite = max(lastWrite, op.Call)
+		}
+	}
+	if lastWrite == 0 {
+		return c.patience()
+	}
+	return max(c.patience(), r.Failure.At-lastWrite)
 }
 
 // lastErrors returns the errors that the client still returned when the run gave up waiting for an answer.

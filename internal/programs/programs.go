@@ -65,6 +65,7 @@ type Programs struct {
 	hasFormed       atomic.Bool
 	formation       time.Duration            // from the start of the last server until all have got data
 	failedRecovery  atomic.Pointer[recovery] // the first failed start of the run
+	wrongCopy       atomic.Pointer[int]      // the server that has violated Equal Copies
 	evidence        evidence
 	notes           []string
 }

@@ -242,6 +242,9 @@ func (c *Programs) suspects(r *rules.Result) (from, to time.Duration, servers []
 	if failed := c.failedRecovery.Load(); failed != nil && r.Failure.Property == rules.Recovery {
 		return failed.since, r.Failure.At, []int{failed.server}
 	}
+	if server := c.wrongCopy.Load(); server != nil && r.Failure.Property == rules.EqualCopies {
+		return 0, r.Failure.At, []int{*server}
+	}
 	wrong := r.Check.Contradiction
 	if !isOfHistory(r) {
 		return 0, r.Failure.At, c.Others()
@@ -276,16 +279,15 @@ func (c *Programs) explainLosses(r *rules.Result) (e rules.Explanation) {
 	if !slices.ContainsFunc(c.servers, func(s *server) bool { return slices.ContainsFunc(s.losses, matters) }) {
 		matters = func(l loss) bool { return from <= l.at && l.at <= to }
 	}
+	if len(c.lostRenames(r)) > 0 {
+		e.Kinds = []raftiface.FactKind{raftiface.FactLostRename}
+	}
 	writes := 0 // The servers that have lost content come first.
 	for i, s := range c.servers {
 		losses := slices.DeleteFunc(slices.Clone(s.losses), func(l loss) bool { return !matters(l) })
 		isOther := r.Failure.Property == rules.Recovery && i != servers[0]
 		if len(losses) == 0 || isOther || r.Failure.Property == rules.Harness {
 			continue
-		}
-		hasRename := slices.ContainsFunc(losses, func(l loss) bool { return l.HasRename })
-		if hasRename && e.Kinds == nil && slices.Contains(servers, i) {
-			e.Kinds = []raftiface.FactKind{raftiface.FactLostRename}
 		}
 		for _, l := range lossesToQuote(losses, r.Failure.Property, from) {
 			text := fmt.Sprintf("the power of server %d failed at %.6fs, and it lost\n  %s",

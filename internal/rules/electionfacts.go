@@ -19,12 +19,18 @@ func changedTermsConcurrently(v *review) bool {
 		return false
 	}
 	replica := m.Event.From
+	fellBackTo := func(term int) bool {
+		// Unlike Term Monotonicity, other rules do not imply that the replica has been in a later term.
+		isLater := func(x *exchange) bool { return x.Kind != raftiface.MessageOther && x.Term > term }
+		wasLater := m.Rule == TermMonotonicity || slices.ContainsFunc(v.receivedBy(replica), isLater)
+		return wasLater && v.racedWithLaterTerm(replica, term)
+	}
 	if request := m.Event.Message.Request; request != nil && request.Raft != nil {
-		return v.racedWithLaterTerm(replica, request.Raft.Term)
+		return fellBackTo(request.Raft.Term)
 	}
 	// A candidate has already incremented the term to which it fell back.
 	term := m.Event.Message.Raft.Term
-	return v.racedWithLaterTerm(replica, term) || v.racedWithLaterTerm(replica, term-1)
+	return fellBackTo(term) || fellBackTo(term-1)
 }
 
 // racedWithLaterTerm reports whether a replica adopted a term and a later one concurrently, one from a heartbeat.
@@ -145,4 +151,13 @@ func retriesWithoutPreVote(v *review) bool {
 		}
 	}
 	return false
+}
+
+// markIgnored adds the fact about a replica whose messages are ignored for their term. If a request has told it of a
+// later term, the missing replies are not what keeps it behind.
+func (o *obstacles) markIgnored(replica int) {
+	r := o.replicas[replica]
+	if r.requestTerm <= max(o.shown[replica].Term, r.highest.term) {
+		o.mark(raftiface.FactIgnoresOlderTerm)
+	}
 }

@@ -22,6 +22,8 @@ type inbox struct {
 	contacts [2]time.Duration
 	// oldRequest and validRequest are the times of the last requests of a leader with an older term, and with another.
 	oldRequest, validRequest time.Duration
+	// requestTerm is the highest term of the requests that it has received since its start.
+	requestTerm int
 	// summoned is the latest term whose leader may have asked the replica to start an election. The replica may ask for
 	// pre-votes first, and answer that leader meanwhile.
 	summoned int
@@ -40,6 +42,7 @@ func (m *model) deliver(e trace.Event, raft *raftiface.Message) {
 	r := m.replicas[e.To]
 	_, again := m.arrived[raft]
 	if replicates(raft) || raft.Kind == raftiface.MessageRequestVote {
+		r.requestTerm = max(r.requestTerm, raft.Term)
 		if raft.Term < m.shown[e.To].Term {
 			r.pairs[e.From].ignored++
 		} else {

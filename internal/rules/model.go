@@ -198,6 +198,7 @@ func (m *model) halt(number int, at time.Duration) {
 	r.has = r.acknowledged
 	r.firstTerm, r.applied, r.led, r.committed, r.received, r.contacts = 0, 0, 0, 0, 0, [2]time.Duration{}
 	r.leadership, r.later.term, r.hasSentData = leadership{}, 0, false
+	r.requestTerm = 0
 	maps.DeleteFunc(r.votes, func(term int, given vote) bool {
 		l := m.leaders[term]
 		return given.candidate == number && (l == nil || l.replica != number)

@@ -175,7 +175,7 @@ func (o *obstacles) findIgnored() {
 			if o.current.Votes(from) && o.Connected[from] && o.Connected[by] && n >= manyIgnored && older < later {
 				o.add("replica %d, in term %d, did not reply to the last %d messages of replica %d, "+
 					"which have an older term", by, later, n, from)
-				o.mark(raftiface.FactIgnoresOlderTerm)
+				o.markIgnored(from)
 			}
 		}
 	}
