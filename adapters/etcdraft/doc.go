@@ -37,7 +37,7 @@
 //     datagrams, and Install for snapshots.
 //   - Features (implementation.go). The library supports Snapshots, ReadIndex, Membership,
 //     JointConsensus and Learners, and the adapter adds Shutdown. A second variant adds PreVote,
-//     CheckQuorum and LeaderTransfer. A third one answers reads by lease, and runs only suite reads.
+//     CheckQuorum and LeaderTransfer. A third one answers reads by lease.
 //
 // # Traps
 //

@@ -15,7 +15,8 @@ func TestRaftWithPreVote(t *testing.T) {
 	suites.Run(t, etcdraft.WithPreVote())
 }
 
-// TestRaftWithLeaseReads runs only suite reads, because the variant changes nothing else.
+// TestRaftWithLeaseReads runs the suites for reads, and for the two ways in which a lease ends. Suite reads alone is no
+// pass, because more than half of its scenarios end in the known stale read.
 func TestRaftWithLeaseReads(t *testing.T) {
-	suites.Run(t, etcdraft.WithLeaseReads(), "reads")
+	suites.Run(t, etcdraft.WithLeaseReads(), "leadership", "transfer", "reads")
 }

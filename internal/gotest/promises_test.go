@@ -8,6 +8,8 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"net/http"
+	"os"
+	"os/exec"
 	"strconv"
 	"strings"
 	"testing"
@@ -19,6 +21,8 @@ import (
 	"github.com/raftcheck/raftcheck/checker"
 	"github.com/raftcheck/raftcheck/internal/programs"
 	"github.com/raftcheck/raftcheck/internal/rules"
+	"github.com/raftcheck/raftcheck/internal/scenario"
+	"github.com/raftcheck/raftcheck/internal/testenv"
 	"github.com/raftcheck/raftcheck/raftiface"
 )
 
@@ -109,6 +113,35 @@ func TestWatches(t *testing.T) {
 		r = storeRun{bug: "other-keys", steps: func(*programs.Programs) {}}.on(t, built)
 		requireFailure(t, r, rules.ContractProgram, `with the key "/keys/end"`)
 	})
+}
+
+// TestExpectFailureChild runs for TestExpectFailure. Its log breaks two rules for watches.
+func TestExpectFailureChild(t *testing.T) {
+	property := os.Getenv(childEnv)
+	if rules.Property(property).Class() == "" {
+		t.Skip("TestExpectFailure runs this test")
+	}
+	p := raftiface.Program{Name: "log", Main: "./testdata/log", Connect: connectToLog}
+	p.Args = func(raftiface.Node) []string { return []string{"twice repeats"} }
+	suite := scenario.Suite{Name: "programs", Scenarios: []scenario.Scenario{
+		{Name: "Watched", Replicas: 1, Program: watched()},
+	}}
+	ExpectFailure(t, p, suite, "programs/Watched", property, 2)
+}
+
+func TestExpectFailure(t *testing.T) {
+	testenv.Slow(t, "it builds a whole program")
+	for property, want := range map[rules.Property]string{
+		rules.WriteOnce:  "Write Once violated",
+		rules.WatchOrder: "Watch Order violated",
+		rules.Recovery:   "want a violation of Recovery in programs/Watched within 2 seeds",
+	} {
+		child := exec.Command(os.Args[0], "-test.run=^TestExpectFailureChild$", "-test.v")
+		child.Env = append(os.Environ(), childEnv+"="+string(property))
+		output, err := child.CombinedOutput()
+		require.Contains(t, string(output), want)
+		require.Equal(t, property == rules.Recovery, err != nil, "%s", output)
+	}
 }
 
 func TestLogWithoutGet(t *testing.T) {
