@@ -199,8 +199,8 @@ func (r *Raft) takeSnapshots() {
 	}
 }
 
-// shutdownDelay is how long the library may take to answer VerifyLeader after Kill. It is longer
-// than the slowest save.
+// shutdownDelay is how long the library may take to answer VerifyLeader after Kill, unless it waits
+// for its disk.
 const shutdownDelay = 2 * time.Second
 
 // Shutdown implements [raftiface.Shutdowner]. A leader first transfers its leadership, as the
@@ -230,6 +230,10 @@ func (r *Raft) Kill() {
 			r.raft.Shutdown()
 			return
 		}
-		time.AfterFunc(shutdownDelay, func() { r.raft.Shutdown() })
+		time.AfterFunc(shutdownDelay, func() {
+			r.node.disk.awaitSave()
+			time.Sleep(startTimeout) // The main goroutine takes the requests that queued up behind the save.
+			r.raft.Shutdown()
+		})
 	})
 }

@@ -1,0 +1,30 @@
+package hashicorpraft_test
+
+import (
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/raftcheck/raftcheck/adapters/hashicorpraft"
+	"github.com/raftcheck/raftcheck/internal/cluster"
+	"github.com/raftcheck/raftcheck/internal/gotest"
+	"github.com/raftcheck/raftcheck/internal/scenario"
+)
+
+// TestKillDuringSlowSave kills a leader whose main goroutine waits for the disk while reads are queued behind it.
+func TestKillDuringSlowSave(t *testing.T) {
+	sc := scenario.Scenario{Name: "KillDuringSlowSave", Replicas: 3, Run: func(c *cluster.Cluster) {
+		c.Commit(3)
+		leader := c.CheckOneLeader()
+		c.SlowStorage(leader, 8*time.Second)
+		c.Start(leader)
+		c.Read()
+		c.Sleep(10 * time.Millisecond)
+		c.Crash(leader)
+	}}
+	for seed := range uint64(5) {
+		run, _ := gotest.RunSeed(t, hashicorpraft.Implementation(), "adapter", sc, seed)
+		require.Nil(t, run.Failure, "seed %d: %v", seed, run.Failure)
+	}
+}
