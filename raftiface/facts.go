@@ -28,7 +28,7 @@ const (
 const (
 	// FactCommitsEarlierTerm is a leader that commits an entry of an earlier term because a quorum has stored it.
 	FactCommitsEarlierTerm FactKind = "commits-earlier-term"
-	// FactSendsSuccessorsLog is a deposed leader that sends, in its old term, what it has received from a later leader.
+	// FactSendsSuccessorsLog is a deposed leader that sends, in its old term, the log that it has in a later term.
 	FactSendsSuccessorsLog FactKind = "sends-successors-log"
 	// FactBacktracksByOne is a leader that goes back through a follower's conflicting entries one by one.
 	FactBacktracksByOne FactKind = "backtracks-by-one"

@@ -75,6 +75,16 @@ func TestFactsNeedTheirMechanism(t *testing.T) {
 			s.request(0, 3, installSnapshot(1, entry(1, 1)), yes(1))
 			return s.failing(ElectionLiveness)
 		},
+		raftiface.FactSendsSuccessorsLog: func(s *script, leadsAgain bool) *Result {
+			s.elect(0, 2, entry(1, 1), 1, 3)
+			s.request(0, 1, appendEntries(2, entry(1, 1), 1, 2), yes(2))
+			if leadsAgain {
+				s.elect(0, 3, entry(2, 2), 1, 3)
+				s.request(0, 1, bareHeartbeat(3), yes(3))
+			}
+			s.add(trace.Sent, 0, 2, appendEntries(2, entry(1, 1), 1, 1))
+			return s.failing(LeaderAppendOnly)
+		},
 		raftiface.FactStopsAfterRejection: func(s *script, isPipelined bool) *Result {
 			s.showState(0, 1, true)
 			s.request(0, 2, appendEntries(1, entry(1, 1), 1, 1), no(1))

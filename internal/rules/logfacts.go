@@ -47,10 +47,17 @@ func receivedSuccessorsLog(v *review) bool {
 	})
 }
 
-// isFromSuccessor reports whether the sender of a request had already received entries from a later leader.
+// isFromSuccessor reports whether the sender of a request already had entries of a later leader. It may have been
+// elected again itself.
 func (v *review) isFromSuccessor(m *trace.Message) bool {
 	request := latest(v.sent, func(x *exchange) bool { return x.message == m })
-	return request != nil && slices.ContainsFunc(v.receivedBy(request.from), func(x *exchange) bool {
+	if request == nil {
+		return false
+	}
+	leadsAgain := slices.ContainsFunc(v.sentBy(request.from), func(x *exchange) bool {
+		return replicates(&x.Message) && x.Term > request.Term && x.begin <= request.begin
+	})
+	return leadsAgain || slices.ContainsFunc(v.receivedBy(request.from), func(x *exchange) bool {
 		return x.carriesLog() && x.Term > request.Term && x.begin <= request.begin && !x.isRejected()
 	})
 }
