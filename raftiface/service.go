@@ -29,7 +29,8 @@ type Service struct {
 	Single bool
 	// Locks means that each client of a single server is a [Locker]. Then only the locks are tested.
 	Locks bool
-	// Latency is how long most writes of a lone client may take without faults. With 0, slow writes are only a cost.
+	// Latency is how long the writes of a lone client may take on average without faults, ignoring the slowest tenth.
+	// With 0, slow writes are only a performance warning.
 	Latency time.Duration
 	// Remembers is how long the servers recognize a repeated write, at least one second. A write that takes longer
 	// may then take effect again. 0 means that no write takes effect twice, however long its client is cut off.

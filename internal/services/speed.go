@@ -10,7 +10,7 @@ import (
 	"github.com/raftcheck/raftcheck/internal/rules"
 )
 
-// CheckSpeed lets one client write a number of times, and checks the median of their durations. No fault may be in
+// CheckSpeed lets one client write a number of times, and checks the mean of their durations. No fault may be in
 // effect.
 //
 // A client may read before it writes, and a read may be slow. So the duration of a write is the longer of two lower
@@ -29,15 +29,26 @@ func (c *Services) CheckSpeed(writes int) {
 		}
 	}
 	c.Require(len(took) > 0, "no server has answered a write")
-	slices.Sort(took)
-	switch median, most := took[len(took)/2], c.service.Latency; {
+
+	mean := trimmedMean(took)
+	switch most := c.service.Latency; {
 	case most == 0:
-		c.CheckCost("milliseconds for a write", int(median.Milliseconds()), int(c.Heartbeat().Milliseconds()/2))
-	case median > most:
-		c.FailWith(c.Failure(rules.Speed, fmt.Sprintf(
-			"one client wrote %d times without a fault, and half of the writes took %v or longer; want at most %v",
-			len(took), median.Round(time.Millisecond), most)))
+		c.CheckCost("milliseconds for a write", int(mean.Milliseconds()), int(c.Heartbeat().Milliseconds()/2))
+	case mean > most:
+		c.FailWith(c.Failure(rules.Speed, fmt.Sprintf("one client wrote %d times without a fault. Even without the "+
+			"slowest tenth, a write took %v on average; want at most %v",
+			len(took), mean.Round(time.Millisecond), most)))
 	}
+}
+
+// trimmedMean returns the mean without the longest tenth of the durations, which an election may have delayed.
+func trimmedMean(durations []time.Duration) time.Duration {
+	kept := slices.Sorted(slices.Values(durations))[:len(durations)-len(durations)/10]
+	var sum time.Duration
+	for _, d := range kept {
+		sum += d
+	}
+	return sum / time.Duration(len(kept))
 }
 
 // timeRead waits until a client gets an answer. No fault may be in effect.

@@ -29,8 +29,8 @@ type Servers struct {
 
 // DescribeService returns the service without the functions that start it.
 func DescribeService(name string) raftiface.Service {
-	// The labs allow 33 ms for an operation, but their network has no delay. They do not check for leaks.
-	return raftiface.Service{Name: name, Latency: 40 * time.Millisecond, Options: raftiface.Options{MayLeak: true}}
+	// The labs allow 33 ms for an operation, and our network adds up to 2 ms. They do not check for leaks.
+	return raftiface.Service{Name: name, Latency: 36 * time.Millisecond, Options: raftiface.Options{MayLeak: true}}
 }
 
 // Service returns the checkout's key-value server.
@@ -127,27 +127,28 @@ func endsOf(newEnd any, peers []raftiface.Peer, life *life) reflect.Value {
 }
 
 func (s Servers) newClient(env raftiface.ClientEnv) raftiface.Client {
-	ends := endsOf(s.NewEnd, env.Servers, &life{})
+	probe := &versionProbe{isSingle: len(env.Servers) == 1}
+	ends := endsOf(s.NewEnd, probe.watch(env.Servers), &life{})
 	if s.NewClient == nil {
-		return clientOf(Call(s.MakeClerk, ends.Interface()))
+		return clientOf(Call(s.MakeClerk, ends.Interface()), probe)
 	}
 	made := reflect.ValueOf(s.NewClient).Call([]reflect.Value{ends})
 	names := made[1].Interface().([]string)
 	clerk := Call(s.MakeClerk, made[0].Interface(), names, names[0]) // A single server has one name.
 	if s.MakeLock == nil {
-		return clientOf(clerk)
+		return clientOf(clerk, probe)
 	}
 	makeLock := func(name string) lock { return Call(s.MakeLock, clerk, name).(lock) }
-	return locker{clientOf(clerk), makeLock, map[string]lock{}}
+	return locker{clientOf(clerk, nil), makeLock, map[string]lock{}}
 }
 
-// clientOf returns a client of any year as one of raftcheck.
-func clientOf(clerk any) raftiface.Client {
+// clientOf returns a client of any year as one of raftcheck. The probe may be nil.
+func clientOf(clerk any, probe *versionProbe) raftiface.Client {
 	if plain, ok := clerk.(Clerk); ok {
 		return client{plain}
 	}
 	v := reflect.ValueOf(clerk)
-	return versionedClient{get: v.MethodByName("Get"), put: v.MethodByName("Put")}
+	return versionedClient{get: v.MethodByName("Get"), put: v.MethodByName("Put"), probe: probe}
 }
 
 // A Clerk is a client of the labs until 2024.
@@ -176,7 +177,10 @@ func (c client) Append(key, value string) error { c.clerk.Append(key, value); re
 // Put writes only if the key has that version. An operation of raftiface.Client reads the version
 // first, and starts again if another client was faster. So a service that accepts an old version loses
 // an append.
-type versionedClient struct{ get, put reflect.Value }
+type versionedClient struct {
+	get, put reflect.Value
+	probe    *versionProbe
+}
 
 // read calls Get. A key that does not exist has the version 0.
 func (c versionedClient) read(key string) (value string, version reflect.Value, err error) {
@@ -205,6 +209,10 @@ func (c versionedClient) write(key, text string, appends bool) error {
 			return wrong("Put of key %q returned ErrVersion, but the next Get shows that it took effect. "+
 				"If a clerk has sent a Put more than once, it must return ErrMaybe in place of ErrVersion", key)
 		}
+		if err := c.probe.beforeWrite(c.put, key, value, version); err != nil {
+			return err
+		}
+
 		written := text
 		if appends {
 			written = value + text

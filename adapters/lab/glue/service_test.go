@@ -37,7 +37,7 @@ func TestPutThatIsRefusedButWritten(t *testing.T) {
 		{put, "1", ""}, {put, "10", "1"},
 	} {
 		clerk := &refusingClerk{first: c.first}
-		if err := c.write(clientOf(clerk)); c.last == "" {
+		if err := c.write(clientOf(clerk, nil)); c.last == "" {
 			require.IsType(t, services.WrongResult(""), err, c.first)
 		} else {
 			require.NoError(t, err)

@@ -87,7 +87,7 @@ func ShardedService[End, Disk any](s ShardedServers[End, Disk]) raftiface.Servic
 	service := DescribeService(s.Name)
 	service.Start = s.start
 	service.NewClient = func(env raftiface.ClientEnv) raftiface.Client {
-		return clientOf(s.NewClerk(s.links(env.Groups, &life{})))
+		return clientOf(s.NewClerk(s.links(env.Groups, &life{})), nil)
 	}
 	newController := func(env raftiface.ClientEnv) raftiface.Controller {
 		links := s.links(env.Groups, &life{})

@@ -64,12 +64,20 @@ func TestBrokenClerksAndLocksFail(t *testing.T) {
 	const has = "\nfunc has(bug string) bool { return os.Getenv(\"BUG\") == bug }\n\n"
 	dir := checkoutOf(t, "2026")
 	replaceIn(t, filepath.Join(dir, "src", "kvraft1", "client.go"), `"time"`, `"os"; "time"`, "// Get reads", has+"//",
-		"&& again {", `&& again && !has("ErrVersion") {
+		"&& again {", `&& (again || has("always ErrMaybe")) && !has("ErrVersion") {
 		if has("other error") {
 			return "ErrOther"
 		}`,
 		"	reply, again := do(",
-		"	if has(\"pause\") {\n		time.Sleep(50 * time.Millisecond)\n	}\n	reply, again := do(")
+		`	if has("pause") {
+		time.Sleep(38 * time.Millisecond)
+	}
+	if has("some long pauses") && version%5 < 2 {
+		time.Sleep(time.Second)
+	}
+	reply, again := do(`)
+	replaceIn(t, filepath.Join(dir, "src", "kvraft1", "server.go"), "args.Version != value.Version:",
+		`args.Version < value.Version, args.Version > value.Version && !has("high version"):`)
 	replaceIn(t, filepath.Join(dir, "src", "kvsrv1", "lock", "lock.go"), `"time"`, `"os"; "time"`,
 		"// Release releases", has+"//",
 		"	return &Lock{", "	if has(\"one key\") {\n		name = \"lock\"\n	}\n	return &Lock{",
@@ -91,8 +99,11 @@ func TestBrokenClerksAndLocksFail(t *testing.T) {
 	}{
 		{"ErrVersion", "single/Unreliable", rules.ClerkResult, "returned ErrVersion, but the next Get shows"},
 		{"other error", "kv/ConcurrentAppends", rules.ClerkResult, `the error "ErrOther", but the lab allows only OK`},
-		{"pause", "kv/Speed", rules.Speed, "want at most 40ms"},
-		{"heartbeat", "kv/Speed", rules.Speed, "want at most 40ms"},
+		{"always ErrMaybe", "single/OneClient", rules.ClerkResult, "although the clerk sent it only once"},
+		{"high version", "kv/OneClient", rules.ClerkResult, "A server must refuse every version other than"},
+		{"some long pauses", "kv/Speed", rules.Speed, "want at most 36ms"},
+		{"pause", "kv/Speed", rules.Speed, "want at most 36ms"},
+		{"heartbeat", "kv/Speed", rules.Speed, "want at most 36ms"},
 		{"one key", "lock/TwoLocks", rules.ServiceLiveness, `no answer to Acquire of lock "b"`},
 		{"any result", "lock/Contention", rules.MutualExclusion, "has not called Release"},
 		{"ErrMaybe is yes", "lock/LossyContention", rules.MutualExclusion, "has not called Release"},
