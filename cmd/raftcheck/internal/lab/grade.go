@@ -49,13 +49,27 @@ type entry struct {
 	MaxScore float64  `json:"max_score,omitempty"`
 }
 
-// An exam has what the grader has asked for. It does not depend on the submission, so leaving something out costs
-// points.
+// An exam has what the grader has asked for. With -run, it does not depend on the submission, so leaving something out
+// costs points.
 type exam struct {
-	scenarios []string // full names
-	schedule  string
-	seeds     int
-	isPartA   bool // no replica restarts
+	scenarios  []string // full names
+	schedule   string
+	seeds      int
+	isPartA    bool     // no replica restarts
+	unassigned []string // parts that do not count; see [checkout.unassignedParts]
+}
+
+// exam returns what the flags ask for. Without a choice of scenarios, that is all that the checkout's edition of the
+// course assigns.
+func (o *options) exam() exam {
+	e := exam{scenarios: o.Chosen(), schedule: o.Schedule, seeds: int(o.Seeds), isPartA: o.part == partA}
+	if !o.grade || o.Run != "" || o.Schedule != "" {
+		return e
+	}
+	if c, err := detect(o.dir, o.grade); err == nil { // prepare reports the error
+		e.unassigned = c.unassignedParts()
+	}
+	return e
 }
 
 // A part is a part of the lab. All parts of an exam have the same number of points.
@@ -67,13 +81,17 @@ type part struct {
 	keepsLog       bool     // see mustShrink
 }
 
+const snapshotPart = "part D: snapshots"
+
+func servicePart(suite string) string { return "suite " + suite }
+
 // partOf returns the name of the part that a scenario tests.
 func (e exam) partOf(suite string, sc scenario.Scenario) string {
 	switch {
 	case isService(suite):
-		return "suite " + suite
+		return servicePart(suite)
 	case sc.Needs.Snapshots || suite == snapshot.Suite.Name:
-		return "part D: snapshots"
+		return snapshotPart
 	case sc.ElectionsOnly && (sc.Volatile || e.isPartA):
 		return "part A: elections"
 	case sc.Volatile:
@@ -92,7 +110,7 @@ func (e exam) parts(r *results.Results) (all []*part, err error) {
 			return nil, err
 		}
 		suite, _, _ := strings.Cut(name, "/")
-		if !isGraded(suite, sc) {
+		if !isGraded(suite, sc) || slices.Contains(e.unassigned, e.partOf(suite, sc)) {
 			continue
 		}
 		i := slices.IndexFunc(all, func(p *part) bool { return p.name == e.partOf(suite, sc) })
@@ -199,6 +217,10 @@ func (e exam) write(dir string, r *results.Results) error {
 		return err
 	}
 	var summary strings.Builder
+	if len(e.unassigned) > 0 {
+		fmt.Fprintf(&summary, "Not graded, because the checkout has the form of a year without these parts: %s. "+
+			"Use -run to choose the parts yourself.\n", strings.Join(e.unassigned, ", "))
+	}
 	r.WriteSummary(&summary)
 	g := grade{Output: summary.String(), Tests: []entry{}}
 	for _, p := range parts {

@@ -113,6 +113,35 @@ func TestScore(t *testing.T) {
 	}
 }
 
+// TestCompleteLabOfEachYearGetsFullMarks passes all scenarios except those of the parts that later years have added.
+func TestCompleteLabOfEachYearGetsFullMarks(t *testing.T) {
+	needsGrading(t)
+	score := func(missing []string, args ...string) int {
+		o, err := parse(append(args, "-grade", "-container"), io.Discard)
+		require.NoError(t, err)
+		e := o.exam()
+
+		r := new(results.Results)
+		for _, name := range e.scenarios {
+			sc, err := launch.Find(name, "")
+			require.NoError(t, err)
+			suite, _, _ := strings.Cut(name, "/")
+			if !slices.Contains(missing, e.partOf(suite, sc)) {
+				r.Runs = append(r.Runs, results.Run{Suite: suite, Scenario: sc.Name, Seed: 1})
+			}
+		}
+		return gradeOf(t, e, r).Score
+	}
+
+	newestFirst := []string{"suite lock", "suite single", "part D: snapshots", "suite kv"}
+	for lacks, year := range []string{"2026", "2024", "2022", "2020"} {
+		dir := filepath.Join("testdata", year)
+		require.Equal(t, 100, score(newestFirst[:lacks], dir), year)
+		require.Less(t, score(newestFirst[:lacks+1], dir), 100, "%s without a part of its own", year)
+	}
+	require.Equal(t, 50, score(newestFirst[:1], "-run", "single/|lock/", "testdata/2024"))
+}
+
 // TestScenariosOfAGradeAreIndependent has a Raft that saves nothing, so it breaks the same rule in every scenario.
 // Without -grade, the later ones would ignore the rule, and the number of processors would decide which these are.
 func TestScenariosOfAGradeAreIndependent(t *testing.T) {

@@ -170,7 +170,7 @@ func (o *options) test(ctx context.Context, stdout io.Writer) (exit int, err err
 		return 0, err
 	}
 	defer temp.Remove()
-	exam := exam{o.Chosen(), o.Schedule, int(o.Seeds), o.part == partA} // before the checkout rules out any scenario
+	exam := o.exam() // before the checkout rules out any scenario
 	stop := terminal.ShowProgress(os.Stderr, func() string {
 		return "compiling your code; the first build also compiles Go's standard library"
 	})
