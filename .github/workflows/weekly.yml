@@ -22,8 +22,8 @@ jobs:
       fail-fast: false
       matrix:
         part: [lint, versions, packages, programs, lab, mutants, variants, manual, kubernetes, adapters, databases,
-          etcd, etcd-messages, etcd-models, etcd-bugs, old-etcd, nats, hashicorp, languages, race,
-          race-internal, seeds, soak]
+          etcd, etcd-messages, etcd-models, etcd-bugs, old-etcd, nats, hashicorp, languages, ovsdb, zookeeper, ra,
+          dqlite, race, race-internal, seeds, soak]
     steps:
       - uses: actions/checkout@v7
       - name: Find the newest Go

@@ -32,11 +32,23 @@ def write(key, value):
             {"op": "insert", "table": "T", "row": {"k": key, "v": value}})
 
 
+def at_most_once(q):
+    """Returns operations that abort a transaction if it has committed before.
+
+    ovsdb-server executes a transaction again if it has not committed within two election timeouts, although the first
+    attempt may still commit. repeated.py shows this.
+    """
+    key, value = f"last-put-{q['connection']}", str(q["id"])
+    is_new = {"op": "wait", "timeout": 0, "table": "T", "where": [["k", "==", key], ["v", "==", value]],
+              "columns": ["v"], "until": "==", "rows": []}
+    return is_new, *write(key, value)
+
+
 def do(q):
     if q["operation"] == "connect":
         sockets[q["connection"]] = socket.create_connection((q["host"], 6640), q["timeout"])
     elif q["operation"] == "put":
-        transact(q, *write(q["key"], q["value"]))
+        transact(q, *at_most_once(q), *write(q["key"], q["value"]))
     elif q["operation"] == "get":  # Any server answers a read from its own copy. With a write, it goes through the log.
         read = {"op": "select", "table": "T", "where": [["k", "==", q["key"]]]}
         rows = transact(q, read, *write("nonce", str(q["id"])))[0]["rows"]

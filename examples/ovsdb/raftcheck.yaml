@@ -2,6 +2,9 @@
 #   apt-get install openvswitch-common python3
 name: ovsdb-server
 joins: true
+# A follower never catches up if its backlog takes longer to transfer than an election timeout, which can happen with
+# values of a megabyte. The schedule backlog.json shows that bug.
+largest-value: 65536
 command: |
   {{if .Number -}}
   test -e db || ovsdb-tool join-cluster db KV tcp:{{.Host}}:6644 tcp:{{index .Hosts 0}}:6644
@@ -17,5 +20,5 @@ client:
   operations: [get, put]
 known:
   - property: Recovery
-    quote: advances commit index
-    reason: a follower keeps an entry in memory that it could not write, and later stores a commit index for it
+    quote: advances commit index|skips past expected index
+    reason: a follower keeps an entry in memory that it could not write, so its log file later has a gap
