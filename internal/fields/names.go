@@ -57,7 +57,8 @@ var spellings = [fieldCount][]string{
 	prevLogIndex: {"prevlogindex", "prevlogentry", "previndex", "previouslogindex", "prev", "prefixlen"},
 	prevLogTerm:  {"prevlogterm", "prevterm", "previouslogterm", "prefixterm"},
 	entries:      {"entries", "logentries", "logs", "log", "entry", "suffix"},
-	leaderCommit: {"leadercommit", "leadercommitindex", "leadercommitidx", "commitindex", "commit"},
+	leaderCommit: {"leadercommit", "leadercommitindex", "leadercommitidx", "commitindex", "commit",
+		"committedindex", "leadercommitted"},
 
 	lastIncludedIndex: {"lastincludedindex", "lastincludedlogindex", "lastincludeindex", "lastincindex",
 		"lastsnapshotindex", "lastsnapindex", "snapshotindex", "lastlogindex", "lastindex", "index"},

@@ -88,3 +88,12 @@ func TestReasonNamesTheWordToChange(t *testing.T) {
 		{"a tag", "Raft.Vote", struct{ Term, LastLogIndex, LastLogTerm, Kind int }{}, nil, "rename Kind if"},
 	})
 }
+
+func TestOtherNamesOfLeaderCommit(t *testing.T) {
+	type index struct{ Term, PrevLogIndex, PrevLogTerm, CommittedIndex int }
+	type leaders struct{ Term, PrevLogIndex, PrevLogTerm, LeaderCommitted int }
+	requireShapes(t, []shape{
+		{"CommittedIndex", "Raft.AppendEntries", index{3, 4, 2, 4}, wantBeat, ""},
+		{"LeaderCommitted", "Raft.AppendEntries", leaders{3, 4, 2, 4}, wantBeat, ""},
+	})
+}
