@@ -125,7 +125,9 @@ func candidateGotSnapshot(v *review) bool {
 		}
 
 		// The only requests of a replica that is not leader are those for votes and pre-votes.
-		campaign := latest(v.sentBy(replica), func(x *exchange) bool { return x.begin <= snapshot.end })
+		campaign := latest(v.sentBy(replica), func(x *exchange) bool {
+			return x.begin <= snapshot.end && !replicates(&x.Message)
+		})
 		followed := latest(fromLeaders, func(x *exchange) bool { return x.Kind == raftiface.MessageAppendEntries })
 		if campaign != nil && (followed == nil || followed.begin < campaign.begin) {
 			return true

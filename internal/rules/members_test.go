@@ -250,3 +250,16 @@ func TestVoterIsLearnerFirst(t *testing.T) {
 		checker.Check(e)
 	}
 }
+
+// The events of one instant list a crash first, although the replica has applied the configuration before it.
+func TestRestartForgetsConfigurationAppliedAtTheCrash(t *testing.T) {
+	s := elected()
+	smaller := raftiface.Membership{Voters: []int{0, 1, 2, 3}}
+	s.add(trace.Halted, 0, -1, nil)
+	s.events = append(s.events, trace.Event{At: s.at, Kind: trace.Configured, To: -1, Index: 1, Members: &smaller})
+	s.add(trace.Booted, 0, -1, nil)
+
+	s.elect(0, 2, entry(1, 1), 1, 4)
+	s.request(0, 1, appendEntries(2, entry(1, 1), 0), yes(2))
+	s.requireInvalid(t, "", raftiface.AllVoters(5))
+}

@@ -163,6 +163,7 @@ func (m *model) update(e trace.Event) {
 		m.halt(e.From, e.At)
 	case trace.Booted:
 		m.replicas[e.From].halted = false
+		m.replicas[e.From].applied = 0 // What it applied in the instant of its crash comes after Halted.
 	case trace.Wiped:
 		m.replicas[e.From] = newReplica(len(m.replicas))
 		m.replicas[e.From].halted = true
