@@ -83,10 +83,16 @@ func formerVoterDisrupts(v *review) bool {
 		}
 	}
 
+	// The members may have changed since, because a run goes on after a performance warning.
+	applied := 0
+	for _, s := range v.status {
+		applied = max(applied, s.Applied)
+	}
+
 	deposed := 0
 	for _, x := range v.received {
 		members := v.Rules.models[x.from].members
-		isUnaware := !members.latest().members.Votes(x.from) && members.at(v.status[x.from].Applied).Votes(x.from)
+		isUnaware := !members.at(applied).Votes(x.from) && members.at(v.status[x.from].Applied).Votes(x.from)
 		if x.Kind == raftiface.MessageRequestVote && isUnaware && x.Term > x.ownTerm && led[x.ownTerm] {
 			delete(led, x.ownTerm)
 			deposed++
