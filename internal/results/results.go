@@ -36,8 +36,8 @@ type Line struct {
 	Finished *Batch `json:"finished,omitempty"`
 	// Run is one run of a scenario.
 	Run *Run `json:"run,omitempty"`
-	// Found is a failed run that is about to be repeated and shrunk, which can take minutes. A line with Run replaces it
-	// afterwards, unless the process is killed first.
+	// Found is a failed run that is about to be repeated and shrunk, which can take minutes. A line with Run replaces
+	// it afterwards, unless the process is killed first.
 	Found *Run `json:"found,omitempty"`
 	// Skipped is a scenario that the implementation does not support.
 	Skipped *Skipped `json:"skipped,omitempty"`

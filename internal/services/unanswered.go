@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/raftcheck/raftcheck/internal/bubble"
+	"github.com/raftcheck/raftcheck/internal/clients"
 	"github.com/raftcheck/raftcheck/internal/rules"
 	"github.com/raftcheck/raftcheck/labrpc/trace"
 )
@@ -35,9 +36,6 @@ type failedCall struct {
 
 // followRequest follows the requests of clients from their delivery to their reply.
 func (c *Services) followRequest(e trace.Event) {
-	if c.FaultsInEffect() > 0 {
-		return
-	}
 	u := &c.unanswered
 	u.mu.Lock()
 	defer u.mu.Unlock()
@@ -46,6 +44,22 @@ func (c *Services) followRequest(e trace.Event) {
 		u.handling[e.Message] = e
 	case e.Kind == trace.Sent:
 		delete(u.handling, e.Message.Request)
+	}
+}
+
+// PendingHandlers returns a condition that holds when a server has returned from the requests of a client that it is
+// handling now. Unlike the client's calls, handlers have no time limit.
+func (c *Services) PendingHandlers(client *clients.Client, server int) (haveReturned func() bool) {
+	now := c.Now()
+	return func() bool {
+		c.unanswered.mu.Lock()
+		defer c.unanswered.mu.Unlock()
+		for _, e := range c.unanswered.handling {
+			if e.From == c.Size()+client.ID && e.To == server && e.At < now {
+				return false
+			}
+		}
+		return true
 	}
 }
 

@@ -240,23 +240,26 @@ func neededAfterSnapshot(c *services.Services) {
 
 // waitingForSnapshot compares how long a client waits for a leader that was cut off and returns. First the leader
 // receives the missing entries one by one, then in a snapshot. A call without an answer fails after seven seconds, so
-// the second wait is much longer if the server forgets the client. A server that gives up after five seconds passes.
+// the second wait is much longer if the server forgets the client. A server that merely has a long timeout is correct.
 func waitingForSnapshot(c *services.Services) {
-	entries := waitForFormerLeader(c, 2, 1)
-	snapshot := waitForFormerLeader(c, 10, maxState/2)
-	c.Check(snapshot <= 2*entries+c.Scaled(5*time.Second),
-		"a leader was cut off while a client waited for its answer. When it was connected again, "+
+	entries, _ := waitForFormerLeader(c, 2, 1)
+	snapshot, hasAnswered := waitForFormerLeader(c, 10, maxState/2)
+	if snapshot > 2*entries+c.Scaled(5*time.Second) {
+		fact := fmt.Sprintf("a leader was cut off while a client waited for its answer. When it was connected again, "+
 			"it received the missing entries in a snapshot, and the client waited for another %.1fs. "+
-			"Without a snapshot the client waited for %.1fs. "+
-			"A server that installs a snapshot must answer the clients that wait for an entry in it",
-		snapshot.Seconds(), entries.Seconds())
+			"Without a snapshot the client waited for %.1fs", snapshot.Seconds(), entries.Seconds())
+		c.Check(c.Until(time.Minute, hasAnswered), "%s. A minute later, the handler had still not returned. "+
+			"A server that installs a snapshot must answer the clients that wait for an entry in it", fact)
+		c.WarnSlow([]string{fact})
+	}
 	requireKnownLeader(c)
 	c.RequireInstall()
 }
 
 // waitForFormerLeader cuts off a leader that a client waits for, writes values of some size at the others, and connects
-// the leader again. It returns how long the client waits for that server from then on.
-func waitForFormerLeader(c *services.Services, writes, size int) (wait time.Duration) {
+// the leader again. It returns how long the client waits for that server from then on, and a condition that holds once
+// the server has answered.
+func waitForFormerLeader(c *services.Services, writes, size int) (wait time.Duration, hasAnswered func() bool) {
 	leader := c.WaitForLeader()
 	client, writer := c.NewClient(), c.NewClient()
 	client.Get("x") // it knows the leader now
@@ -275,10 +278,11 @@ func waitForFormerLeader(c *services.Services, writes, size int) (wait time.Dura
 	c.LoseRequests(leader, false)
 	c.Connect(leader)
 	connected, haveEnded := c.Now(), c.PendingCalls(client, leader)
+	hasAnswered = c.PendingHandlers(client, leader)
 	c.Until(time.Minute, func() bool { return haveEnded() || isAnswered.Load() })
 	wait = c.Now() - connected
 	answered()
-	return wait
+	return wait, hasAnswered
 }
 
 // laggingServer loses most of the messages that a leader sends to a follower. Readers ask this follower
