@@ -6,20 +6,7 @@ import (
 
 	"github.com/raftcheck/raftcheck/checker"
 	"github.com/raftcheck/raftcheck/internal/rules"
-	"github.com/raftcheck/raftcheck/raftiface"
 )
-
-// isExcused reports whether a known issue has the evidence for the failure of a run. A run does not know the name of
-// its scenario, so a pinned issue counts if it has the seed. The driver makes the final decision.
-func (c *Programs) isExcused(r *rules.Result) bool {
-	if len(c.program.Known) == 0 {
-		return false
-	}
-	f := c.Explain(r)
-	return slices.ContainsFunc(c.program.Known, func(k raftiface.KnownIssue) bool {
-		return f.IsKnown(k, k.Scenario, c.Seed())
-	})
-}
 
 // loggedNear implements [sim.System.LoggedNear]. The servers of an abandoned run may still change.
 func (c *Programs) loggedNear(r *rules.Result) []string {

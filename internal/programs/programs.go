@@ -381,7 +381,7 @@ func (c *Programs) check(r *rules.Result) {
 		before, f := r.Failure, &v.Failure
 		switch {
 		case before == nil:
-		case !c.isExcused(v.resultIn(*r)) && (c.isExcused(r) || isSafety(f) && !isSafety(before)):
+		case !c.IsExcused(v.resultIn(*r)) && (c.IsExcused(r) || isSafety(f) && !isSafety(before)):
 			f.Context = append(f.Context, "the run also failed with: "+before.String())
 		default:
 			before.Context = append(before.Context, "the run also failed with: "+rules.Headline(f.Property, "", f.At))

@@ -34,7 +34,8 @@ func (s *Sim) Run(t *testing.T, scenario func()) *rules.Result {
 			s.system.End()
 		}
 	}))
-	if r.CheckHistory(); s.system.Check != nil && !r.Abandoned {
+	s.checkHistory(r)
+	if s.system.Check != nil && !r.Abandoned {
 		s.system.Check(r)
 	}
 	r.Failure = cmp.Or(r.Failure, s.observer.Warning())

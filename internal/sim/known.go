@@ -1,0 +1,31 @@
+package sim
+
+import (
+	"slices"
+
+	"github.com/raftcheck/raftcheck/internal/rules"
+	"github.com/raftcheck/raftcheck/raftiface"
+)
+
+// IsExcused reports whether a known issue has the evidence for the failure of a run. A run does not know the name of
+// its scenario, so a pinned issue counts if it has the seed. The driver makes the final decision.
+func (s *Sim) IsExcused(r *rules.Result) bool {
+	known := s.config.Implementation.Known
+	if len(known) == 0 {
+		return false
+	}
+	f := s.Explain(r)
+	return slices.ContainsFunc(known, func(k raftiface.KnownIssue) bool { return f.IsKnown(k, k.Scenario, s.Seed()) })
+}
+
+// checkHistory checks the client history. Its violation usually replaces a crash or a lack of progress as the failure
+// of the run, but not if a known issue would then excuse a run whose other failure counts.
+func (s *Sim) checkHistory(r *rules.Result) {
+	before := *r
+	r.CheckHistory()
+
+	isReplaced := before.Failure != nil && r.Failure != before.Failure
+	if isReplaced && s.IsExcused(r) && !s.IsExcused(&before) {
+		r.Failure = before.Failure
+	}
+}

@@ -1,0 +1,33 @@
+package sim
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/raftcheck/raftcheck/checker"
+	"github.com/raftcheck/raftcheck/internal/rules"
+	"github.com/raftcheck/raftcheck/raftiface"
+)
+
+func TestExcusedHistoryHidesNoCrash(t *testing.T) {
+	wrongRead := checker.Operation{
+		ID: 1, Call: 1, Return: 2, Outcome: checker.Done,
+		Input: checker.Input{Kind: checker.Get, Key: "k"}, Output: checker.Output{Value: "never written"},
+	}
+	failureWith := func(known ...raftiface.KnownIssue) rules.Property {
+		s := newIdle(func(config *Config, system *System) {
+			config.Implementation.Known = known
+			system.History = func() checker.History { return checker.History{wrongRead} }
+		})
+		return s.Run(t, func() { s.Fail(rules.NoPanic, "another bug") }).Failure.Property
+	}
+
+	issue := raftiface.KnownIssue{Property: "Linearizability", Scenario: "a/B", Seeds: []uint64{1}, Reason: "why"}
+	require.Equal(t, rules.Linearizability, failureWith())
+	require.Equal(t, rules.NoPanic, failureWith(issue))
+
+	crash := issue
+	crash.Property = "Panic"
+	require.Equal(t, rules.Linearizability, failureWith(issue, crash))
+}
