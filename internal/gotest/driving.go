@@ -174,10 +174,20 @@ func (s *driving) End(t *testing.T) {
 	}
 	// The further seeds of raftcheck ci are only a part of the results, which ci judges as a whole.
 	if all.Verdict() != results.Passed && !t.Failed() && flags.each == 0 {
-		t.Attr(ProblemAttr, nameOf(t))
-		t.Fail()
+		s.failFor(t, all.Gaps())
 	}
 	s.print(t, all)
+}
+
+// failFor fails a test for the gaps that its summary lists. It also records them, because raftcheck ci would overlook
+// them among the runs of other sessions in the same test function.
+func (s *driving) failFor(t *testing.T, gaps []results.Problem) {
+	t.Attr(ProblemAttr, nameOf(t))
+	t.Fail()
+	for _, gap := range gaps {
+		problem := results.Problem{Where: nameOf(t), Text: gap.Where + ": " + gap.Text}
+		s.record(t, results.Line{Problem: &problem})
+	}
 }
 
 // print prints the summary.

@@ -36,6 +36,10 @@ func TestVerdictChild(t *testing.T) {
 			r, err := raft.New(env)
 			return panicsInGetState{r}, err
 		}
+	case "not reached after a pass":
+		passing := scenario.Suite{Name: "first", Scenarios: []scenario.Scenario{sc}}
+		t.Run("first", func(t *testing.T) { Run(t, impl, passing) })
+		fallthrough
 	case "not reached":
 		sc.Run = func(c *cluster.Cluster) { c.Require(false, "no second leader") }
 	case "skipped":
@@ -67,6 +71,7 @@ func TestGoTestObeysTheVerdict(t *testing.T) {
 	for how, want := range map[string]results.Verdict{
 		"correct": results.Passed, "excused": results.NotChecked,
 		"not reached": results.NotChecked, "skipped": results.NotChecked,
+		"not reached after a pass": results.NotChecked,
 	} {
 		t.Run(how, func(t *testing.T) {
 			r, output, passed := runVerdictChild(t, how, "")
