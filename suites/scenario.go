@@ -4,6 +4,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/raftcheck/raftcheck/internal/catalog"
 	"github.com/raftcheck/raftcheck/internal/cluster"
 	"github.com/raftcheck/raftcheck/internal/gotest"
 	"github.com/raftcheck/raftcheck/internal/scenario"
@@ -89,7 +90,7 @@ func RunScenarios(t *testing.T, impl raftiface.Implementation, scenarios ...Scen
 	if len(scenarios) == 0 {
 		t.Fatal("suites: RunScenarios wants at least one scenario, got none")
 	}
-	suite := scenario.Suite{Name: "own"}
+	suite := scenario.Suite{Name: scenario.OwnSuite}
 	for i, sc := range scenarios {
 		if sc.Name == "" || sc.Claim == "" || sc.Run == nil {
 			t.Fatalf("suites: scenario %d (%q) needs a Name, a Claim and Run", i+1, sc.Name)
@@ -100,5 +101,5 @@ func RunScenarios(t *testing.T, impl raftiface.Implementation, scenarios ...Scen
 			Run:   func(c *cluster.Cluster) { sc.Run(c) },
 		})
 	}
-	gotest.Run(t, impl, suite)
+	gotest.Test{Subject: scenario.Raft(impl), Catalog: catalog.Rafts()}.Run(t, suite)
 }

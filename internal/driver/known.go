@@ -42,7 +42,8 @@ func checkProperty(p rules.Property) error {
 }
 
 func checkScenario(name string, suites []scenario.Suite) error {
-	if name == "" {
+	// The user's own scenarios may be in other tests, which this one cannot see.
+	if name == "" || path.Dir(name) == scenario.OwnSuite {
 		return nil
 	}
 

@@ -23,6 +23,9 @@ import (
 	"github.com/raftcheck/raftcheck/raftiface"
 )
 
+// OwnSuite is the name of each suite of scenarios that a user has written.
+const OwnSuite = "own"
+
 // A Suite is a table of scenarios about one topic.
 type Suite struct {
 	// Name is the suite's package name, such as "election".
