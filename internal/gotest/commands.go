@@ -15,6 +15,7 @@ import (
 
 	"github.com/raftcheck/raftcheck/internal/bubble"
 	"github.com/raftcheck/raftcheck/internal/driver"
+	"github.com/raftcheck/raftcheck/internal/machine"
 	"github.com/raftcheck/raftcheck/internal/process"
 	"github.com/raftcheck/raftcheck/internal/project"
 	"github.com/raftcheck/raftcheck/internal/results"
@@ -59,8 +60,8 @@ const exactPrefix = "go run " + project.Command + " exact -- "
 
 // replayCommand returns the user's command for a replay. It works anywhere in the module.
 func replayCommand(r driver.Replay) string {
-	command := fmt.Sprintf("go test %s%s -run '%s' -count=1 -v -raft.seed=%d",
-		tagsFlag(), testedPackage(), exactly(r.IDs), r.First)
+	command := fmt.Sprintf("go test %s%s%s -run '%s' -count=1 -v -raft.seed=%d",
+		raceFlag(), tagsFlag(), testedPackage(), exactly(r.IDs), r.First)
 	if bubble.IsExact() {
 		command = exactPrefix + command
 	}
@@ -97,6 +98,15 @@ var testedPackage = sync.OnceValue(func() string {
 	}
 	return "."
 })
+
+// raceFlag returns "-race " if this binary has the race detector, or "". Without it, a replay would miss a race, and
+// the seed of a whole program would give another run.
+func raceFlag() string {
+	if machine.HasRaceDetector() {
+		return "-race "
+	}
+	return ""
+}
 
 // tagsFlag returns the build tags of this binary as a flag with a space after it, or "".
 func tagsFlag() string {

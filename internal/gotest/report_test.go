@@ -23,7 +23,7 @@ func TestReport(t *testing.T) {
 	require.Regexp(t, `(?m)^=== ATTR +TestChild/Fails raftcheck\.seed 3$`, out)
 
 	dir = filepath.Join(dir, "child-Fails-seed3")
-	const replay = "go test github.com/raftcheck/raftcheck/internal/gotest " +
+	replay := "go test " + raceFlag() + "github.com/raftcheck/raftcheck/internal/gotest " +
 		"-run '^TestChild$/^Fails$' -count=1 -v -raft.seed=3"
 	want := `    child/Fails, seed 3: Claim violated at T: the cluster must do what the scenario requires
             two is 3
@@ -43,7 +43,7 @@ func TestReport(t *testing.T) {
 	report := read(t, dir, runfile.ReportName)
 	require.Contains(t, report, "# child/Fails, seed 3: Claim violated")
 	require.Contains(t, report, "two is 3")
-	require.Contains(t, report, "go test github.com/")
+	require.Contains(t, report, "go test "+raceFlag()+"github.com/")
 	events := read(t, dir, runfile.TraceName)
 	require.Contains(t, events, "crash [2]")
 	require.Contains(t, events, `put(k1, "v1") at index 1`)
