@@ -65,6 +65,7 @@ func ExpectFailure(t *testing.T, p raftiface.Program, suite scenario.Suite, name
 		t.Fatalf("want a property as failures print it, such as %q; got %q", rules.Linearizability, want)
 	}
 
+	p.Known = nil // They would decide which of several violations a run reports.
 	subject := scenario.Program(build(t, p, machine.HasRaceDetector()))
 	if machine.IsSimulated() || worker.Assigned() != nil { // This process is on its way to another call in the test.
 		return
