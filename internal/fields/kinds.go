@@ -27,7 +27,10 @@ var (
 		`(pre)?(request)?(pre)?(vote|app|append(entries|entry|log)?|heartbeat|(install)?snap(shot)?|timeoutnow)` +
 		`(request|req|args)?(reply|response|resp|result|ack)?(msg|message|type|rpc|handler)*$`)
 	electionName = regexp.MustCompile(`elect|ballot|campaign|candida`)
-	replyName    = regexp.MustCompile(`(reply|response|resp|result|ack)(msg|message|type|rpc|handler)*$`)
+	// electionMethod allows no further word, which could mark a pre-vote, as in CanCampaign.
+	electionMethod = regexp.MustCompile(`^(handle|on|receive|process|request|leader)*` +
+		`(elect|election|ballot|campaign|candidacy|candidate)(leader|request|rpc|handler)*$`)
+	replyName = regexp.MustCompile(`(reply|response|resp|result|ack)(msg|message|type|rpc|handler)*$`)
 )
 
 var hints sync.Map // by name
@@ -42,7 +45,7 @@ func hintOf(text string) hint {
 	has := func(word string) bool { return strings.Contains(name, word) }
 	_, afterPre, _ := strings.Cut(name, "pre")
 	switch {
-	case strings.Contains(afterPre, "vote") || has("timeoutnow"):
+	case strings.Contains(afterPre, "vote") || electionName.MatchString(afterPre) || has("timeoutnow"):
 	case has("snap") || has("install"):
 		h.kind = raftiface.MessageInstallSnapshot
 	case has("vote"):
@@ -64,7 +67,7 @@ func hintOfMethod(method string) hint {
 		return h
 	}
 	h := hintOf(receiver)
-	h.election = electionName.MatchString(normalize(name)) && !strings.Contains(normalize(name), "pre")
+	h.election = electionMethod.MatchString(normalize(name))
 	if name != "" {
 		h.exact, h.reply = false, false
 	}

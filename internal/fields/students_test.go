@@ -42,7 +42,9 @@ func TestFieldsDecideTheKind(t *testing.T) {
 		{"a snapshot without a known word", "Raft.CatchUp", image{3, 9, 1, nil}, wantSnapshot, ""},
 		{"a vote with the word install", "Raft.InstallLeader", voteArgs{3, 7, 2}, wantVote, ""},
 		{"an election", "Raft.HandleElection", ask{3, 7, 2}, wantVote, ""},
-		{"perhaps a pre-vote", "Raft.PreElect", ask{3, 7, 2}, nil, "add Vote or PreVote to the name"},
+		{"perhaps a pre-vote", "Raft.CanCampaign", ask{3, 7, 2}, nil, "add Vote or PreVote to the name"},
+		{"a pre-vote with the type of a vote", "Raft.PreElection", voteArgs{3, 7, 2},
+			message(raftiface.MessageOther, 3, raftiface.Message{Commit: -1}), ""},
 		{"no known word", "Raft.Poll", ask{3, 7, 2}, nil, "add Vote or PreVote to the name"},
 	})
 }
