@@ -57,7 +57,7 @@ func RunProgram(t *testing.T, p raftiface.Program, suite scenario.Suite) {
 func ExpectFailure(t *testing.T, p raftiface.Program, suite scenario.Suite, name, property string, seeds int) {
 	t.Helper()
 	sc, unknown := suite.Find(strings.TrimPrefix(name, suite.Name+"/"), "")
-	if err := errors.Join(p.Validate(), unknown, flags.Validate(prefix)); err != nil {
+	if err := errors.Join(p.Validate(), unknown, flags.Validate(prefix), checkVendor()); err != nil {
 		t.Fatal(err)
 	}
 	want := rules.Property(property)
@@ -68,6 +68,11 @@ func ExpectFailure(t *testing.T, p raftiface.Program, suite scenario.Suite, name
 	p.Known = nil // They would decide which of several violations a run reports.
 	subject := scenario.Program(build(t, p, machine.HasRaceDetector()))
 	if machine.IsSimulated() || worker.Assigned() != nil { // This process is on its way to another call in the test.
+		return
+	}
+	isSelected := len(selectScenarios(t, suite.Name, []scenario.Scenario{sc})) > 0
+	if !isSelected || flags.each > 0 || flags.Schedule != "" {
+		t.Logf("not searching for a failure of %s, because the flags ask for other runs", name)
 		return
 	}
 	if skipped := driver.Skipped(subject.Describe(), suite.Name, sc); skipped != nil {
