@@ -16,6 +16,7 @@ import (
 // A client may read before it writes, and a read may be slow. So the duration of a write is the longer of two lower
 // bounds: that of its last call, and what it takes longer than a read.
 func (c *Services) CheckSpeed(writes int) {
+	c.StopStalls()
 	client := c.NewClient()
 	cl := c.byID[client.ID].Load()
 	c.mustRead(client, "x") // it knows the leader now
