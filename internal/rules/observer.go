@@ -24,8 +24,8 @@ type Observer struct {
 	log       trace.Log
 	checker   *Checker
 	failure   *Failure
-	warning   *Failure // the first one
-	saves     []int    // by replica, how many saves have returned
+	warnings  []*Failure
+	saves     []int // by replica, how many saves have returned
 	causality causality
 }
 
@@ -158,17 +158,26 @@ func (o *Observer) Warn(f Failure) {
 	o.warn(f)
 }
 
+// mostWarnings limits the warnings of one property in a run, because every further message may repeat one.
+const mostWarnings = 4
+
 func (o *Observer) warn(f Failure) {
-	if o.warning == nil && !o.over.Load() {
-		o.warning = &f
+	same := 0
+	for _, earlier := range o.warnings {
+		if earlier.Property == f.Property {
+			same++
+		}
+	}
+	if same < mostWarnings && !o.IsOver() {
+		o.warnings = append(o.warnings, &f)
 	}
 }
 
-// Warning returns the first performance warning of the run, or nil.
-func (o *Observer) Warning() *Failure {
+// Warnings returns the performance warnings of a run that has ended, the earliest first.
+func (o *Observer) Warnings() []*Failure {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	return o.warning
+	return o.warnings
 }
 
 // IsOver reports whether there was a failure, or the run has ended.

@@ -134,7 +134,8 @@ func (s *Sim) explainSizes(f rules.Failure) rules.Failure {
 	if fact := s.describeLivelock(lately); fact != "" {
 		f.Causes = append(f.Causes, fact)
 		f.Context = append(f.Context, fmt.Sprintf("the snapshot is actually small, but the network and the disks "+
-			"delay it as if it had %s. A link drops a large message that would wait more than %v behind others",
+			"delay it as if it had %s. If your timeout for a snapshot follows its size, allow ten seconds in this "+
+			"test. A link drops a large message that would wait more than %v behind others",
 			megabytes(int(s.sizes.ballast.Load())), labrpc.LongestQueue))
 	}
 	return f

@@ -29,3 +29,15 @@ func (s *Sim) checkHistory(r *rules.Result) {
 		r.Failure = before.Failure
 	}
 }
+
+// preferUnexcused replaces the failure of a run by another finding, which may be nil, if only the former is excused.
+func (s *Sim) preferUnexcused(r *rules.Result, other *rules.Failure) {
+	if r.Failure == nil || other == nil || !s.IsExcused(r) {
+		return
+	}
+	changed := *r
+	changed.Failure = other
+	if !s.IsExcused(&changed) {
+		r.Failure = other
+	}
+}

@@ -31,3 +31,29 @@ func TestExcusedHistoryHidesNoCrash(t *testing.T) {
 	crash.Property = "Panic"
 	require.Equal(t, rules.Linearizability, failureWith(issue, crash))
 }
+
+func TestExcusedFindingHidesNoOther(t *testing.T) {
+	failureOf := func(scenario func(*Sim), known ...raftiface.KnownIssue) rules.Property {
+		s := newIdle(func(config *Config, _ *System) {
+			config.Implementation.Known = known
+			config.Implementation.Efficient = true
+		})
+		return s.Run(t, func() { scenario(s) }).Failure.Property
+	}
+	issue := func(p rules.Property, seed uint64) raftiface.KnownIssue {
+		return raftiface.KnownIssue{Property: string(p), Scenario: "a/B", Seeds: []uint64{seed}, Reason: "why"}
+	}
+
+	twoWarnings := func(s *Sim) {
+		s.CheckCost("bytes", 11, 10)
+		s.WarnSlow([]string{"slow"})
+	}
+	require.Equal(t, rules.RecoveryTime, failureOf(twoWarnings, issue(rules.Efficiency, 1)))
+
+	panicsLater := func(s *Sim) {
+		s.Report(s.Failure(rules.Claim, "a bug"))
+		s.Fail(rules.NoPanic, "another bug")
+	}
+	require.Equal(t, rules.NoPanic, failureOf(panicsLater, issue(rules.Claim, 1)))
+	require.Equal(t, rules.Claim, failureOf(panicsLater, issue(rules.Claim, 2), issue(rules.NoPanic, 1)))
+}

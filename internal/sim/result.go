@@ -10,7 +10,6 @@ import (
 	"github.com/raftcheck/raftcheck/internal/bubble"
 	"github.com/raftcheck/raftcheck/internal/rules"
 	"github.com/raftcheck/raftcheck/labrpc"
-	"github.com/raftcheck/raftcheck/raftiface"
 )
 
 // result ends the run. It may be called outside of the bubble.
@@ -27,9 +26,6 @@ func (s *Sim) result(outcome bubble.Outcome) *rules.Result {
 		}
 	}
 	r := s.observer.End(f)
-	if crash := s.failures.firstCrash.Load(); crash != nil && s.mayNotCount(r.Failure) {
-		r.Failure = crash
-	}
 	r.Replicas, r.Virtual = s.Size(), time.Duration(s.life.ended.Load())
 	r.Hints = slices.Concat(labrpc.Hints(), loops())
 	r.Abandoned, r.Leaked = outcome.Abandoned(), outcome.Left
@@ -49,14 +45,6 @@ func (s *Sim) result(outcome bubble.Outcome) *rules.Result {
 		r.Messages, r.Bytes = s.net.Total()
 	}
 	return r
-}
-
-// mayNotCount reports whether a run may pass in spite of a failure, which may be nil. Such a failure must not hide a
-// later panic.
-func (s *Sim) mayNotCount(f *rules.Failure) bool {
-	isKnown := func(k raftiface.KnownIssue) bool { return k.Property == string(f.Property) }
-	return f != nil && f.Property != rules.NoPanic && f.Property != rules.NoExit &&
-		slices.ContainsFunc(s.config.Implementation.Known, isKnown)
 }
 
 // loops returns a hint for each loop without a pause since the last run.

@@ -1,7 +1,6 @@
 package sim
 
 import (
-	"cmp"
 	"fmt"
 	"sync"
 	"sync/atomic"
@@ -34,11 +33,12 @@ func (s *Sim) Run(t *testing.T, scenario func()) *rules.Result {
 			s.system.End()
 		}
 	}))
+	s.preferUnexcused(r, s.failures.firstCrash.Load())
 	s.checkHistory(r)
 	if s.system.Check != nil && !r.Abandoned {
 		s.system.Check(r)
 	}
-	r.Failure = cmp.Or(r.Failure, s.observer.Warning())
+	s.addWarnings(r)
 	if r.Failure != nil {
 		r.Failure = s.Explain(r)
 	}

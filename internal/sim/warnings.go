@@ -23,3 +23,18 @@ func (s *Sim) WarnSlow(facts []string) {
 }
 
 func (s *Sim) warn(f rules.Failure) { s.observer.Warn(s.excuse(f)) }
+
+// addWarnings makes the first warning the result of a run without a failure. Where warnings count, an excused warning
+// does not hide the later ones. An excused violation stays, because its bug may also have caused the warnings.
+func (s *Sim) addWarnings(r *rules.Result) {
+	warnings := s.observer.Warnings()
+	if r.Failure != nil || len(warnings) == 0 {
+		return
+	}
+	r.Failure = warnings[0]
+	if s.config.Implementation.Efficient {
+		for _, later := range warnings[1:] {
+			s.preferUnexcused(r, later)
+		}
+	}
+}
