@@ -85,8 +85,8 @@ func TestVerdict(t *testing.T) {
 		require.Equal(t, c.want, written(t, c.lines...).Verdict(), name)
 	}
 
-	summary := written(t, passed, knownAgain, costly).Summary()
-	require.Equal(t, "passed: 1 of 1 scenario passed; 1 of 3 runs excused by known issues; "+
+	summary := written(t, knownAgain, costly).Summary()
+	require.Equal(t, "passed: 1 of 1 scenario passed; 1 of 2 runs excused by known issues; "+
 		"1 run with a performance warning", summary[len(summary)-1])
 }
 

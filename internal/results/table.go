@@ -80,7 +80,7 @@ func (w *Row) add(r Run) {
 	switch {
 	case w.Failed > 0:
 		w.Status = ScenarioFailed
-	case w.Passed > 0:
+	case r.IsEvidence() || w.Status == ScenarioPassed: // A performance warning does not prevent a pass.
 		w.Status = ScenarioPassed
 	case w.Known > 0:
 		w.Status = ScenarioKnown
