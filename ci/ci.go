@@ -35,12 +35,12 @@ type options struct {
 	verbose  bool
 }
 
-const usage = "raftcheck ci [flags] [PACKAGE...]   (packages whose tests call suites.Run; default ./...)"
+const usage = "raftcheck ci [flags] [PACKAGE...]   (packages whose tests call suites.Run; default ./...)\n" +
+	"A pattern for -run may also begin with the name of a Go test, as in TestRaft/election."
 
 func parse(args []string, stdout io.Writer) (o options, err error) {
 	flags := flag.NewFlagSet("ci", flag.ContinueOnError)
 	o.Define(flags)
-	flags.Lookup("run").Usage += "; or name a Go test first, as in TestRaft/election"
 	flags.BoolVar(&o.race, "race", false, "build with the race detector; a race is a failure")
 	flags.StringVar(&o.dir, "o", "", "write results and reports to `DIR` (default: a new temporary directory)")
 	flags.BoolVar(&o.verbose, "v", false, "print a line for each scenario")
