@@ -173,7 +173,8 @@ func (s *driving) End(t *testing.T) {
 		all = results.Of(s.lines...)
 	}
 	// The further seeds of raftcheck ci are only a part of the results, which ci judges as a whole.
-	if all.Verdict() != results.Passed && !t.Failed() && flags.each == 0 {
+	isPart := flags.each > 0 && flags.isolate && flags.artifacts != ""
+	if all.Verdict() != results.Passed && !t.Failed() && !isPart {
 		s.failFor(t, all.Gaps())
 	}
 	s.print(t, all)

@@ -56,6 +56,9 @@ func (f *flagValues) plan() (driver.Plan, error) {
 		return driver.Plan{}, fmt.Errorf("-raft.seeds: want at least 0, and seeds below 2^64; got %d from %d on",
 			f.seeds, f.seed)
 	}
+	if f.each < 0 {
+		return driver.Plan{}, fmt.Errorf("-raft.each: want a positive time, got %v", f.each)
+	}
 	if f.each > 0 && f.Schedule != "" {
 		return driver.Plan{}, errors.New("-raft.each and -raft.schedule exclude each other: a schedule has one seed")
 	}
