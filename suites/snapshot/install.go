@@ -51,14 +51,15 @@ func installOnLeader(c *cluster.Cluster) {
 		behind, other := c.NextAfter(first, 1), c.NextAfter(first, 2)
 		c.Disconnect(behind)
 		before := c.ReceivedSnapshot(behind)
+		missed := 0
 		for range 2 * interval {
-			c.Commit(2)
+			missed = c.Commit(2)
 		}
 		late := overtaken(c)
 		late.LateBy = c.Scaled(6 * time.Second) // much longer than the election below
 		c.SetLink(first, behind, late)
 		c.Connect(behind)
-		c.Until(c.Scaled(time.Second), func() bool { return c.ReceivedSnapshot(behind) != before })
+		c.Until(late.LateBy, func() bool { return c.ReceivedSnapshot(behind) != before || c.Applied(behind) >= missed })
 		c.SetLink(first, behind, labrpc.Reliable)
 		c.CommitWithin(timeout, c.Size())
 
@@ -389,24 +390,13 @@ func largeState(c *cluster.Cluster) {
 }
 
 // awaitTransferByLaterLeader waits until a follower has applied an index, after the leader that began the transfer was
-// replaced. Each new leader may start over, but one of them must finish.
+// replaced. Later leaders may resume it or start over, but they must finish.
 func awaitTransferByLaterLeader(c *cluster.Cluster, follower, index int) {
-	const leastLeaders = 3
 	begin := c.Now()
-	hasCaughtUp := func() bool { return c.Applied(follower) >= index }
-	leaders := 0
-	for !hasCaughtUp() && (leaders < leastLeaders || c.Now()-begin < timeout) {
-		leader := c.CheckOneLeader()
-		term := c.Term(leader)
-		leaders++
-		if !waitForTransfer(c, follower, func() bool { return hasCaughtUp() || !c.Leads(leader, term) }) {
-			break
-		}
-		c.Sleep(c.Heartbeat())
-	}
-	c.CheckProgress(hasCaughtUp(), "replica %d has applied entries up to index %d, but the others up to %d; its links "+
-		"are slow, but there were no other faults for %v, and %d further leaders have not sent it a whole snapshot",
-		follower, c.Applied(follower), index, (c.Now() - begin).Round(time.Second), leaders)
+	done := waitForTransfer(c, follower, func() bool { return c.Applied(follower) >= index })
+	c.CheckProgress(done, "replica %d has applied entries up to index %d, but the others up to %d; its links are "+
+		"slow, but there were no other faults in the %v since the leader was replaced during a snapshot transfer",
+		follower, c.Applied(follower), index, (c.Now() - begin).Round(time.Second))
 }
 
 // awaitOwnSnapshot commits enough commands for a snapshot of a follower, and gives it time to save the snapshot.
