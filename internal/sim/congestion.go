@@ -2,23 +2,28 @@ package sim
 
 import (
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/raftcheck/raftcheck/internal/rules"
 	"github.com/raftcheck/raftcheck/labrpc"
 	"github.com/raftcheck/raftcheck/labrpc/trace"
+	"github.com/raftcheck/raftcheck/raftiface"
 )
 
 // Raft promises progress only while messages arrive well within its timeouts (§5.6), so a correct cluster may stall as
 // long as large messages cross a slow link. When a [Deadline] expires in that state, the simulator records a warning
 // and makes the links and disks fast. A cluster that stays stalled after that violates liveness.
 //
-// A snapshot livelock gets no such help. If a leader stays in office and its snapshot reaches the follower again and
-// again, then the network does its job, and the replicas fail to use what it delivers.
+// A snapshot livelock gets no such help. If a snapshot reaches a follower again and again, from a leader that the
+// follower still accepts, then the network does its job, and the replicas fail to use what it delivers.
 
 // livelockCopies is how many times over a snapshot must have arrived before the transfer can count as a livelock. It
 // leaves room for a slow transfer that sends each chunk twice.
 const livelockCopies = 6
+
+// unusedCopies is the same for snapshots that arrive in one message, each of which should have been enough.
+const unusedCopies = 3
 
 // fastLink is a gigabit per second, in bytes.
 const fastLink = 125_000_000
@@ -30,15 +35,50 @@ type transfer struct {
 	messages, bytes     int
 }
 
+// An inbound has what a node has received of large snapshots. It is guarded by sizes.mu.
+type inbound struct {
+	term     int // the highest one in a message that the node has sent
+	transfer transfer
+	// unused has the arrival times of whole snapshots from any current leader, since the node last installed one and
+	// since the last fault or repair.
+	unused []time.Duration
+}
+
+// recordTerm records the term of a message that a node sends.
+func (s *Sim) recordTerm(e trace.Event) {
+	m := e.Message.Raft
+	if m == nil || m.Kind == raftiface.MessageOther || e.From >= s.Size() {
+		return
+	}
+	s.sizes.mu.Lock()
+	defer s.sizes.mu.Unlock()
+	in := &s.nodes[e.From].inbound
+	in.term = max(in.term, m.Term)
+}
+
+// recordInstall records that a node has saved a snapshot that it received.
+func (s *Sim) recordInstall(n *node) {
+	s.sizes.mu.Lock()
+	defer s.sizes.mu.Unlock()
+	n.inbound.unused = nil
+}
+
 // recordTransfer records that a snapshot, or a chunk of one, was delivered.
 func (s *Sim) recordTransfer(e trace.Event) {
 	s.sizes.mu.Lock()
 	defer s.sizes.mu.Unlock()
 
 	m := e.Message.Raft
-	t := &s.nodes[e.To].transfer
+	in := &s.nodes[e.To].inbound
+	quiet := time.Duration(s.outageEnd.Load())
+	in.unused = slices.DeleteFunc(in.unused, func(at time.Duration) bool { return at <= quiet })
+	if m.Term >= in.term && s.sizes.isWhole(e.Message) {
+		in.unused = append(in.unused, e.At)
+	}
+
+	t := &in.transfer
 	isSame := t.leader == e.From && t.term == m.Term && t.index == m.Last.Index
-	if !isSame || t.first <= time.Duration(s.outageEnd.Load()) {
+	if !isSame || t.first <= quiet {
 		*t = transfer{leader: e.From, term: m.Term, index: m.Last.Index, first: e.At}
 	}
 	t.last = e.At
@@ -54,11 +94,20 @@ func (s *Sim) describeLivelock(lately time.Duration) string {
 		return ""
 	}
 	for _, n := range s.nodes {
-		t := n.transfer
+		t := n.inbound.transfer
 		if t.last > lately && t.last-t.first > s.dataTime() && t.bytes >= livelockCopies*ballast {
 			return fmt.Sprintf("replica %d keeps sending its snapshot up to index %d, although the messages arrive: "+
 				"in term %d, replica %d received %d of them within %v, %d times the size of the snapshot",
 				t.leader, t.index, t.term, n.number, t.messages, rounded(t.last-t.first), t.bytes/ballast)
+		}
+
+		unused := n.inbound.unused
+		if len(unused) < unusedCopies {
+			continue
+		}
+		if last := unused[len(unused)-1]; last > lately && last-unused[0] > s.dataTime() {
+			return fmt.Sprintf("replica %d received a snapshot from its leader %d times within %v, "+
+				"and none of them let it go on", n.number, len(unused), rounded(last-unused[0]))
 		}
 	}
 	return ""

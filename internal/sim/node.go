@@ -29,7 +29,7 @@ type node struct {
 	chunks       atomic.Int64 // see [Sim.SnapshotTraffic]
 	chunkBytes   atomic.Int64
 	lastChunk    atomic.Uint64 // its ContentID
-	transfer     transfer      // of the latest snapshot that it has received; guarded by sizes.mu
+	inbound      inbound
 }
 
 // running returns the node's instance, or nil if it is down or still starting.

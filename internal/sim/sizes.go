@@ -88,6 +88,12 @@ func (z *sizes) addBallast(m *trace.Message) {
 	}
 }
 
+// isWhole reports whether a message carries most of a snapshot with ballast, and not just a chunk.
+func (z *sizes) isWhole(m *trace.Message) bool {
+	ballast := z.ballast.Load()
+	return ballast > 0 && int64(m.Size) >= ballast*3/4
+}
+
 func isSnapshot(m *trace.Message) bool {
 	return m.Raft != nil && m.Raft.Kind == raftiface.MessageInstallSnapshot
 }
@@ -102,6 +108,7 @@ func (s *Sim) delayWrite(n *node, w write) {
 	}
 	if ballast := s.sizes.ballast.Load(); w.snapshot > 0 && n.isInstalling.Swap(false) && ballast > 0 {
 		s.CountPromise(largeSnapshots)
+		s.recordInstall(n)
 		w.bytes += int(ballast)
 	}
 	if took := s.sizes.saveTime(w.bytes); w.bytes > page && took > 0 {
@@ -135,6 +142,9 @@ func (s *Sim) dataTime() time.Duration {
 func (s *Sim) followSizes(e trace.Event) {
 	if e.Kind == trace.Delivered && mayBeChunk(e.Message) && e.To < s.Size() {
 		s.nodes[e.To].countChunk(e.Message)
+	}
+	if e.Kind == trace.Sent && s.sizes.isLimited.Load() {
+		s.recordTerm(e)
 	}
 	switch m := e.Message; {
 	case e.Kind == trace.Delivered && isSnapshot(m) && e.To < s.Size():
