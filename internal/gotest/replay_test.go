@@ -89,8 +89,8 @@ func TestFailureAfterEarlierRuns(t *testing.T) {
 			"-run '^TestChild$/^Passes$' -count=1 -v -raft.seed=1 -raft.seeds=2 -raft.procs=1"},
 		{"seeds in a worker", "Passes", "-raft.seed=3 -raft.seeds=4 -raft.procs=2",
 			"-run '^TestChild$/^Passes$' -count=1 -v -raft.seed=3 -raft.seeds=2 -raft.procs=1"},
-		{"scenarios", "(Passes|KnownRare)", "-raft.seed=7",
-			"-run '^TestChild$/^Passes$|^TestChild$/^KnownRare$' -count=1 -v -raft.seed=7"},
+		{"scenarios", "(Passes|KnownPasses)", "-raft.seed=7",
+			"-run '^TestChild$/^Passes$|^TestChild$/^KnownPasses$' -count=1 -v -raft.seed=7"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			out, passed := runTests(t, c.scenarios, append(strings.Fields(c.flags), "-raft.artifacts="+t.TempDir())...)
