@@ -20,6 +20,8 @@ type hint struct {
 	reply        bool
 	// election means that the name has another word for a vote. It counts only if the fields agree.
 	election bool
+	// mayBePreVote means that such a word comes with others, as in PreElection or CanCampaign.
+	mayBePreVote bool
 }
 
 var (
@@ -45,7 +47,7 @@ func hintOf(text string) hint {
 	has := func(word string) bool { return strings.Contains(name, word) }
 	_, afterPre, _ := strings.Cut(name, "pre")
 	switch {
-	case strings.Contains(afterPre, "vote") || electionName.MatchString(afterPre) || has("timeoutnow"):
+	case strings.Contains(afterPre, "vote") || has("timeoutnow"):
 	case has("snap") || has("install"):
 		h.kind = raftiface.MessageInstallSnapshot
 	case has("vote"):
@@ -68,6 +70,7 @@ func hintOfMethod(method string) hint {
 	}
 	h := hintOf(receiver)
 	h.election = electionMethod.MatchString(normalize(name))
+	h.mayBePreVote = !h.election && electionName.MatchString(normalize(name))
 	if name != "" {
 		h.exact, h.reply = false, false
 	}
@@ -82,9 +85,15 @@ func isRequest(kind raftiface.MessageKind) bool {
 		kind == raftiface.MessageInstallSnapshot
 }
 
+const unknownVote = ", whose kind is unknown (add Vote or PreVote to the name of the method)"
+
 // findKind returns the kind of a request or datagram, or the reason why it is unknown. A field such as Type decides
 // first. A name that says nothing but a kind follows, then the fields, and then a word in a longer name.
 func (b *body) findKind(method hint) (kind raftiface.MessageKind, reason string) {
+	if method.mayBePreVote && !b.tag.IsValid() && b.has(lastLogIndex, lastLogTerm) {
+		return 0, unknownVote
+	}
+
 	h := method
 	if named := hintOf(b.Type().Name()); !h.known && named.exact {
 		h = named
@@ -116,7 +125,7 @@ func (b *body) findKind(method hint) (kind raftiface.MessageKind, reason string)
 		(!h.known || !h.exact && h.kind == raftiface.MessageInstallSnapshot && b.has(entries) && !b.opaque):
 		return raftiface.MessageAppendEntries, ""
 	case !h.known && b.has(lastLogIndex, lastLogTerm) && !b.opaque:
-		return 0, ", whose kind is unknown (add Vote or PreVote to the name of the method)"
+		return 0, unknownVote
 	case !h.known:
 		return 0, ", whose kind is unknown (add Vote, Append or Snapshot to the name of the method)"
 	case !b.shared || h.reply:

@@ -43,8 +43,8 @@ func TestFieldsDecideTheKind(t *testing.T) {
 		{"a vote with the word install", "Raft.InstallLeader", voteArgs{3, 7, 2}, wantVote, ""},
 		{"an election", "Raft.HandleElection", ask{3, 7, 2}, wantVote, ""},
 		{"perhaps a pre-vote", "Raft.CanCampaign", ask{3, 7, 2}, nil, "add Vote or PreVote to the name"},
-		{"a pre-vote with the type of a vote", "Raft.PreElection", voteArgs{3, 7, 2},
-			message(raftiface.MessageOther, 3, raftiface.Message{Commit: -1}), ""},
+		{"a pre-vote with the type of a vote", "Raft.PreElection", voteArgs{3, 7, 2}, nil, "add Vote or PreVote"},
+		{"a question with the type of a vote", "Raft.CanCampaign", voteArgs{3, 7, 2}, nil, "add Vote or PreVote"},
 		{"no known word", "Raft.Poll", ask{3, 7, 2}, nil, "add Vote or PreVote to the name"},
 	})
 }
