@@ -62,6 +62,9 @@ func (o *options) goTest(
 		fmt.Fprintln(stderr, "ci:", toolchain.Note)
 	}
 	environ := append(os.Environ(), terminal.RelayVar+"="+os.DevNull) // the results show the progress
+	if each > 0 {
+		environ = append(environ, gotest.GateVar+"=1")
+	}
 	command := temp.Command(ctx, append(environ, toolchain.Env...), toolchain.Go, args...)
 	var messages process.Tail
 	command.Stderr = &messages

@@ -24,6 +24,9 @@ import (
 // ProblemAttr is the attribute of a test that failed for a problem which is in the results. See [testing.T.Attr].
 const ProblemAttr = "raftcheck.problem"
 
+// GateVar is set in the environment of the tests that raftcheck ci runs for further seeds.
+const GateVar = "RAFTCHECK_GATE"
+
 // driving is the session of the process that go test has started.
 type driving struct {
 	test         Test
@@ -173,7 +176,7 @@ func (s *driving) End(t *testing.T) {
 		all = results.Of(s.lines...)
 	}
 	// The further seeds of raftcheck ci are only a part of the results, which ci judges as a whole.
-	isPart := flags.each > 0 && flags.isolate && flags.artifacts != ""
+	isPart := flags.each > 0 && os.Getenv(GateVar) != ""
 	if all.Verdict() != results.Passed && !t.Failed() && !isPart {
 		s.failFor(t, all.Gaps())
 	}
