@@ -103,7 +103,7 @@ func (r storeRun) on(t *testing.T, p programs.Setup) *rules.Result {
 	if p.Supervised = r.supervised; p.Args == nil {
 		p.Args = func(raftiface.Node) []string { return []string{r.bug} }
 	}
-	sc := scenario.Scenario{Replicas: max(1, r.servers), Program: r.steps}
+	sc := scenario.Scenario{Name: "Test", Replicas: max(1, r.servers), Program: r.steps}
 	w := worker.New(t, scenario.Program(p), "programs", sc)
 	return w.Execute(worker.Options{Date: "2030-01-01"}, r.seed, true).Result
 }

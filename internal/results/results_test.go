@@ -55,6 +55,9 @@ func TestVerdict(t *testing.T) {
 	notReached.Run.NotReached = "no second leader"
 	costly := run("A", 3, rules.Efficiency)
 	costly.Run.Known = "it may be slow"
+	flooded := run("A", 5, rules.Efficiency)
+	flooded.Run.Known = "reported"
+	flooded.Run.Failure.EndedRun = true
 	skipped := Line{Skipped: &Skipped{Suite: "shards", Scenario: "A"}}
 	broken := Line{Skipped: &Skipped{Suite: "shards", Scenario: "A", Broken: true}}
 	for name, c := range map[string]struct {
@@ -76,6 +79,7 @@ func TestVerdict(t *testing.T) {
 		"only known failures":       {NotChecked, []Line{known}},
 		"mostly known failures":     {NotChecked, []Line{passed, known, knownAgain}},
 		"another test passes":       {NotChecked, []Line{known, otherTest}},
+		"a known flood":             {NotChecked, []Line{passed, known, flooded}},
 		"only high costs":           {Passed, []Line{costly}},
 		"some skipped":              {Passed, []Line{passed, skipped}},
 		"all skipped":               {NotChecked, []Line{skipped}},

@@ -51,6 +51,8 @@ type Failure struct {
 	Kinds []raftiface.FactKind `json:",omitempty"`
 	// AnyOrder means that the Causes hold in any order of goroutines. A delay has only changed the timing then.
 	AnyOrder bool `json:",omitempty"`
+	// EndedRun marks a finding of class [Cost] that is more than a warning, because the run could not go on.
+	EndedRun bool `json:",omitempty"`
 	// External means that the machine ended the run, for example for lack of memory. The implementation may be correct.
 	External bool `json:",omitempty"`
 }

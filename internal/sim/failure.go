@@ -142,7 +142,7 @@ func (s *Sim) reportFlood(node int, flood *labrpc.FloodError) {
 	case flood.Within == 0 || len(s.remotes.list()) > 0:
 	case s.config.Implementation.Efficient:
 		f.Property = rules.Efficiency
-		s.NoteNotReached("a flood of messages ended the run") // in case a known issue excuses it
+		f.EndedRun = true
 	default:
 		f.External = true
 		f.What = append(f.What, "raftcheck cannot simulate that many messages, so the rest of the run was not checked")

@@ -7,15 +7,16 @@ import (
 	"github.com/raftcheck/raftcheck/raftiface"
 )
 
-// IsExcused reports whether a known issue has the evidence for the failure of a run. A run does not know the name of
-// its scenario, so a pinned issue counts if it has the seed. The driver makes the final decision.
+// IsExcused reports whether a known issue has the evidence for the failure of a run.
 func (s *Sim) IsExcused(r *rules.Result) bool {
 	known := s.config.Implementation.Known
 	if len(known) == 0 {
 		return false
 	}
 	f := s.Explain(r)
-	return slices.ContainsFunc(known, func(k raftiface.KnownIssue) bool { return f.IsKnown(k, k.Scenario, s.Seed()) })
+	return slices.ContainsFunc(known, func(k raftiface.KnownIssue) bool {
+		return f.IsKnown(k, s.config.Scenario, s.Seed())
+	})
 }
 
 // checkHistory checks the client history. Its violation usually replaces a crash or a lack of progress as the failure

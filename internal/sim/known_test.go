@@ -17,6 +17,7 @@ func TestExcusedHistoryHidesNoCrash(t *testing.T) {
 	}
 	failureWith := func(known ...raftiface.KnownIssue) rules.Property {
 		s := newIdle(func(config *Config, system *System) {
+			config.Scenario = "a/B"
 			config.Implementation.Known = known
 			system.History = func() checker.History { return checker.History{wrongRead} }
 		})
@@ -35,6 +36,7 @@ func TestExcusedHistoryHidesNoCrash(t *testing.T) {
 func TestExcusedFindingHidesNoOther(t *testing.T) {
 	failureOf := func(scenario func(*Sim), known ...raftiface.KnownIssue) rules.Property {
 		s := newIdle(func(config *Config, _ *System) {
+			config.Scenario = "a/B"
 			config.Implementation.Known = known
 			config.Implementation.Efficient = true
 		})
@@ -56,4 +58,8 @@ func TestExcusedFindingHidesNoOther(t *testing.T) {
 	}
 	require.Equal(t, rules.NoPanic, failureOf(panicsLater, issue(rules.Claim, 1)))
 	require.Equal(t, rules.Claim, failureOf(panicsLater, issue(rules.Claim, 2), issue(rules.NoPanic, 1)))
+
+	elsewhere := issue(rules.NoPanic, 1)
+	elsewhere.Scenario = "a/Other"
+	require.Equal(t, rules.NoPanic, failureOf(panicsLater, issue(rules.Claim, 1), elsewhere))
 }

@@ -28,6 +28,8 @@ type Config struct {
 	// Members is how many of them are voters at the start, counted from node 0. The others are running, too, and may
 	// join. 0 means all.
 	Members int
+	// Scenario is the full name by which known issues refer to the scenario.
+	Scenario string
 	// Seed determines the run.
 	Seed uint64
 	// Volatile means that the scenario must not crash nodes, because the Raft may not persist its state.

@@ -238,7 +238,7 @@ func (w Worker) play(sc scenario.Scenario, o Options, seed uint64, contents bool
 		}
 	}
 	return w.subject.Play(w.t, sc, sim.Config{
-		Seed: seed, Date: date, Changes: changes, Without: w.without,
+		Scenario: w.name, Seed: seed, Date: date, Changes: changes, Without: w.without,
 		Ignored: o.Ignored(), Contents: contents, Watch: w.watch, Progress: progress,
 		Limits: bubble.Limits{Timeout: w.WallTimeout(), Memory: memory},
 	})
