@@ -51,6 +51,7 @@ func Run(t *testing.T, config sim.Config, snapshotEvery int, scenario func(c *Cl
 	c.Sim = sim.New(config, sim.System{
 		Boot: c.boot, Monitor: c.monitor, Settle: c.settle, End: c.completeHistory,
 		History: func() checker.History { return c.pool.Recorder.History() }, AddConditions: c.addConditions,
+		CanPad: true,
 	})
 	c.pool = clients.NewPool(c.Sim, clients.UsualHabits, c.NewClient)
 	c.proposer = c.pool.Add()

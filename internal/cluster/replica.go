@@ -226,7 +226,7 @@ func (r *replica) snapshotIfDue(before, index int) {
 		return
 	}
 	r.mu.Lock()
-	content := r.service.snapshot()
+	content := pad(r.service.snapshot(), r.c.SnapshotPadding())
 	r.mu.Unlock()
 	name := nameOf(content)
 	r.c.snapshots.Store(name, true)

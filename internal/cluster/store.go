@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"bytes"
 	"cmp"
 	"encoding/binary"
 	"errors"
@@ -45,6 +46,21 @@ func (s *service) snapshot() []byte {
 	return b
 }
 
+// paddingMark begins a snapshot with padding. The length of the padding, the padding and the content follow.
+const paddingMark = "pad"
+
+// pad makes a snapshot at least n bytes longer.
+func pad(snapshot []byte, n int) []byte {
+	if n == 0 {
+		return snapshot
+	}
+	header := appendNumbers([]byte(paddingMark), n)
+	padded := make([]byte, len(header)+n+len(snapshot))
+	copy(padded, header)
+	copy(padded[len(header)+n:], snapshot)
+	return padded
+}
+
 // restore returns the service of a snapshot. Without a snapshot it returns an empty service.
 func restore(snapshot []byte) (*service, error) {
 	s := newService()
@@ -52,6 +68,10 @@ func restore(snapshot []byte) (*service, error) {
 		return s, nil
 	}
 	r := reader{rest: snapshot}
+	if bytes.HasPrefix(snapshot, []byte(paddingMark)) {
+		r.take(len(paddingMark))
+		r.take(r.number())
+	}
 	r.bad = string(r.take(len(snapshotMark))) != snapshotMark
 	s.applied = r.number()
 	for n := r.number(); n > 0 && !r.bad; n-- {

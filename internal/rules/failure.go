@@ -53,6 +53,8 @@ type Failure struct {
 	AnyOrder bool `json:",omitempty"`
 	// EndedRun marks a finding of class [Cost] that is more than a warning, because the run could not go on.
 	EndedRun bool `json:",omitempty"`
+	// UnderBallast marks a livelock with a snapshot that was only delayed as if it were large.
+	UnderBallast bool `json:"-"`
 	// External means that the machine ended the run, for example for lack of memory. The implementation may be correct.
 	External bool `json:",omitempty"`
 }

@@ -182,10 +182,22 @@ func (s *Sim) explainSizes(f rules.Failure) rules.Failure {
 	}
 	if fact := s.describeLivelock(lately); fact != "" {
 		f.Causes = append(f.Causes, fact)
-		f.Context = append(f.Context, fmt.Sprintf("the snapshot is actually small, but the network and the disks "+
-			"delay it as if it had %s. If your timeout for a snapshot follows its size, allow ten seconds in this "+
-			"test. A link drops a large message that would wait more than %v behind others",
-			megabytes(int(s.sizes.ballast.Load())), labrpc.LongestQueue))
+		f = s.explainBallast(f)
 	}
+	return f
+}
+
+// explainBallast marks a snapshot livelock as possibly caused by ballast. It has no verdict if no run can check that.
+func (s *Sim) explainBallast(f rules.Failure) rules.Failure {
+	f.Context = append(f.Context, fmt.Sprintf("the snapshot is actually small, but the network and the disks delay "+
+		"it as if it had %s. A link drops a large message that would wait more than %v behind others",
+		megabytes(int(s.sizes.ballast.Load())), labrpc.LongestQueue))
+	if s.system.CanPad {
+		f.UnderBallast = true
+		return f
+	}
+	f.External = true
+	f.What = append(f.What, "this is a bug unless your timeout for a snapshot follows its size, because raftcheck "+
+		"can only pretend that the snapshot of a service is large. In that case, allow ten seconds in this test")
 	return f
 }

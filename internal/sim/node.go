@@ -29,6 +29,7 @@ type node struct {
 	chunks       atomic.Int64 // see [Sim.SnapshotTraffic]
 	chunkBytes   atomic.Int64
 	lastChunk    atomic.Uint64 // its ContentID
+	arrivals     atomic.Int64  // see [Sim.SnapshotArrivals]
 	inbound      inbound
 }
 

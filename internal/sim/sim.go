@@ -40,6 +40,8 @@ type Config struct {
 	Without Omissions
 	// Waived are the demands that the code under test need not meet.
 	Waived []Demand
+	// PadsSnapshots means that [Sim.Grow] makes snapshots large, instead of delaying them as if they were.
+	PadsSnapshots bool
 	// Contents means that the trace has the contents of messages for people.
 	Contents bool
 	// Ignored are the message rules that are not checked.
@@ -62,6 +64,8 @@ type System struct {
 	Rules rules.Config
 	// IsSupervised means that nodes may end and start by themselves.
 	IsSupervised bool
+	// CanPad means that the system obeys [Sim.SnapshotPadding].
+	CanPad bool
 
 	// Begin starts the nodes. By default, they start one after the other.
 	Begin func()
@@ -180,7 +184,8 @@ func (s *Sim) reader() func(m *trace.Message, content any) {
 	read := fields.Reader(s.config.Implementation.Translate)
 	return func(m *trace.Message, content any) {
 		read(m, content)
-		if s.sizes.addBallast(m); !s.config.Contents {
+		s.addBallast(m)
+		if !s.config.Contents {
 			return
 		}
 		if m.Request == nil {

@@ -17,6 +17,9 @@ import (
 // Real snapshots of megabytes would be copied at each save. So a run only counts further bytes for each snapshot, the
 // ballast. It slows down the link and the disk of a replica that receives the snapshot. A replica writes its own
 // snapshots in the background (thesis, section 5.1.1).
+//
+// Ballast misleads a Raft whose timeouts or chunks follow the size of the snapshot. So a livelock under ballast needs
+// to be confirmed by a second run with [Config.PadsSnapshots], in which the service adds these bytes for real.
 
 // sizes has the state of [Sim.SetMachines] and [Sim.Grow].
 type sizes struct {
@@ -78,12 +81,20 @@ func (s *Sim) Grow(bytes int) {
 	})
 }
 
+// SnapshotPadding returns how many bytes the service must add to a snapshot that it takes now.
+func (s *Sim) SnapshotPadding() int {
+	if !s.config.PadsSnapshots {
+		return 0
+	}
+	return int(s.sizes.ballast.Load())
+}
+
 func megabytes(bytes int) string { return fmt.Sprintf("%.3g MB", float64(bytes)/1e6) }
 
 // addBallast increases the size of a message with a snapshot, or with a part of one.
-func (z *sizes) addBallast(m *trace.Message) {
-	if ballast := z.ballast.Load(); ballast > 0 && isSnapshot(m) {
-		whole := max(1, z.whole.Load())
+func (s *Sim) addBallast(m *trace.Message) {
+	if ballast := s.sizes.ballast.Load(); ballast > 0 && isSnapshot(m) && !s.config.PadsSnapshots {
+		whole := max(1, s.sizes.whole.Load())
 		m.Size += int(ballast * min(int64(m.Size), whole) / whole)
 	}
 }
@@ -101,6 +112,10 @@ func isSnapshot(m *trace.Message) bool {
 // delayWrite lets a large save take its time.
 func (s *Sim) delayWrite(n *node, w write) {
 	const page = 4 << 10
+	if padding := s.SnapshotPadding(); padding > 0 { // It takes the same time as ballast does below.
+		w.total = max(0, w.total-padding)
+		w.bytes -= min(w.snapshot, padding)
+	}
 	raise(&s.sizes.largest, int64(w.total))
 	if whole := int64(w.snapshot); whole > s.sizes.whole.Load() {
 		// Go chooses the order of the saves and sends of one instant.
@@ -166,6 +181,7 @@ func mayBeChunk(m *trace.Message) bool {
 // countChunk adds a request to the [Sim.SnapshotTraffic] of a node.
 func (n *node) countChunk(m *trace.Message) {
 	const smallChunk = 16 << 10
+	n.arrivals.Add(1)
 	previous := n.lastChunk.Swap(m.ContentID)
 	if previous == m.ContentID && m.Size <= smallChunk {
 		return
@@ -180,6 +196,9 @@ func (n *node) countChunk(m *trace.Message) {
 func (s *Sim) SnapshotTraffic(node int) (messages, bytes int) {
 	return int(s.nodes[node].chunks.Load()), int(s.nodes[node].chunkBytes.Load())
 }
+
+// SnapshotArrivals counts the same requests as [Sim.SnapshotTraffic], including all repetitions.
+func (s *Sim) SnapshotArrivals(node int) int { return int(s.nodes[node].arrivals.Load()) }
 
 // receive records that a snapshot has arrived. A node ignores one that it has got before.
 func (n *node) receive(index int) {

@@ -96,6 +96,9 @@ type Worker struct {
 	without   sim.Omissions
 	searchFor time.Duration // see [Job.SearchFor]
 	isRerun   bool          // see [Job.Repeat]
+
+	isSearching   bool // the runs vary a failure that is already confirmed
+	padsSnapshots bool // see [sim.Config.PadsSnapshots]
 }
 
 // New returns the worker for a scenario of a suite.
@@ -158,6 +161,7 @@ func (w Worker) repeat(job Job, seed uint64, yield func(Answer) bool) {
 	if !yield(a) || a.Last {
 		return
 	}
+	w.isSearching = true
 	explained := *e.Run.Failure // the first answer keeps its failure
 	explained.Needs = w.needsOf(job.Options, e)
 	e.Run.Failure, e.Result.Failure = &explained, &explained
@@ -209,6 +213,9 @@ func (w Worker) Execute(o Options, seed uint64, contents bool) Execution {
 		sc = sc.Vary(seed, w.Implementation)
 	}
 	a := w.play(sc, o, seed, contents)
+	if a.Failure != nil && a.Failure.UnderBallast && !w.isSearching {
+		a = w.confirmLivelock(a, sc, o, seed)
+	}
 	r := w.Result(seed, a.Replicas, a.Failure)
 	r.Virtual, r.Wall = a.Virtual, time.Since(began)
 	r.Messages, r.Bytes, r.Commits, r.Operations = a.Messages, a.Bytes, a.Commits, a.Check.Operations
@@ -226,6 +233,20 @@ func (w Worker) Execute(o Options, seed uint64, contents bool) Execution {
 	return Execution{Run: r, Implementation: w.Implementation, Scenario: sc, Result: a}
 }
 
+// confirmLivelock repeats a failed run with snapshots that are really large, which is too expensive for every run. If
+// the cluster gets through that, it was only misled about their size, and the second run is the result.
+func (w Worker) confirmLivelock(failed *rules.Result, sc scenario.Scenario, o Options, seed uint64) *rules.Result {
+	w.padsSnapshots = true
+	w.watch = nil
+	padded := w.play(sc, o, seed, false)
+	if f := padded.Failure; f == nil || f.Property.Class() == rules.Cost && !f.EndedRun {
+		return padded
+	}
+	failed.Failure.Context = append(failed.Failure.Context, fmt.Sprintf(
+		"a second run, with a snapshot that really had this size, ended with %s", padded.Failure.Property))
+	return failed
+}
+
 // play runs a scenario that does not vary.
 func (w Worker) play(sc scenario.Scenario, o Options, seed uint64, contents bool) *rules.Result {
 	changes, _ := sim.ParseChanges(o.Change) // the options are valid
@@ -239,7 +260,7 @@ func (w Worker) play(sc scenario.Scenario, o Options, seed uint64, contents bool
 	}
 	return w.subject.Play(w.t, sc, sim.Config{
 		Scenario: w.name, Seed: seed, Date: date, Changes: changes, Without: w.without,
-		Ignored: o.Ignored(), Contents: contents, Watch: w.watch, Progress: progress,
+		Ignored: o.Ignored(), Contents: contents, Watch: w.watch, Progress: progress, PadsSnapshots: w.padsSnapshots,
 		Limits: bubble.Limits{Timeout: w.WallTimeout(), Memory: memory},
 	})
 }
