@@ -269,6 +269,8 @@ func everySave(c *cluster.Cluster) {
 				if !c.IsUp(replica) {
 					reached = true
 					c.Restart(replica)
+				} else {
+					c.Reboot(replica) // This removes the crash point, which a later save would still hit.
 				}
 				c.CommitWithin(timeout, c.Size())
 			}

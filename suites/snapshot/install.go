@@ -70,10 +70,11 @@ func installOnLeader(c *cluster.Cluster) {
 			c.Pause(first, 2*c.ElectionTimeout())
 			c.Connect(other)
 			if next, elected := stableSuccessor(c, term, c.Scaled(time.Second)); elected {
-				reached = true
 				term = c.Term(next)
+				arrived := c.SnapshotArrivals(behind)
 				c.ReleaseLink(first, behind)
 				c.Sleep(late.LateBy)
+				reached = reached || c.SnapshotArrivals(behind) > arrived
 				c.CheckStays(next, term, "after replica %d received a delayed snapshot, "+
 					"which replica %d had sent as leader of an earlier term", behind, first)
 			}
@@ -82,7 +83,7 @@ func installOnLeader(c *cluster.Cluster) {
 		c.Connect(other)
 		c.CommitWithin(timeout, c.Size())
 	}
-	c.Require(reached, "no other leader was elected while the snapshot was delayed")
+	c.Require(reached, "no delayed snapshot arrived after another leader was elected")
 	c.RequireInstall()
 }
 

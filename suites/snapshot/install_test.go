@@ -1,6 +1,7 @@
 package snapshot
 
 import (
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -9,6 +10,7 @@ import (
 	"github.com/raftcheck/raftcheck/internal/bubble"
 	"github.com/raftcheck/raftcheck/internal/cluster"
 	"github.com/raftcheck/raftcheck/internal/sim"
+	"github.com/raftcheck/raftcheck/internal/testenv"
 	"github.com/raftcheck/raftcheck/raft"
 	"github.com/raftcheck/raftcheck/raftiface"
 )
@@ -37,4 +39,38 @@ func TestAppendsAfterInstallWithSlowStart(t *testing.T) {
 		}, 4, appendsAfterInstall)
 		require.Nil(t, result.Failure, "seed %d: %v", seed+1, result.Failure)
 	}
+}
+
+// A slowSender needs a while to prepare a snapshot, and prepares one at a time.
+type slowSender struct {
+	raftiface.Peer
+	isBusy atomic.Bool
+}
+
+func (p *slowSender) Call(method string, args, reply any) bool {
+	if _, isSnapshot := args.(*raft.InstallSnapshotArgs); isSnapshot {
+		if !p.isBusy.CompareAndSwap(false, true) {
+			return false
+		}
+		defer p.isBusy.Store(false)
+		time.Sleep(1500 * time.Millisecond)
+	}
+	return p.Peer.Call(method, args, reply)
+}
+
+// TestEverySaveWithSlowSnapshots has followers that save so rarely that they miss their crash points.
+func TestEverySaveWithSlowSnapshots(t *testing.T) {
+	testenv.Slow(t, "waits for many snapshots under load")
+	impl := raft.Implementation()
+	impl.Make = func(env raftiface.Env) (raftiface.Raft, error) {
+		for i, peer := range env.Peers {
+			env.Peers[i] = &slowSender{Peer: peer}
+		}
+		return raft.Implementation().Make(env)
+	}
+	result := cluster.Run(t, sim.Config{
+		Implementation: impl, Replicas: 3, Seed: 1,
+		Limits: bubble.Limits{Timeout: time.Minute, Memory: 2048},
+	}, 4, everySave)
+	require.Nil(t, result.Failure, "%v", result.Failure)
 }
