@@ -238,18 +238,22 @@ func neededAfterSnapshot(c *services.Services) {
 	c.RequireInstall()
 }
 
-// waitingForSnapshot compares how long a client waits for a leader that was cut off and returns. First the leader
+// waitingForSnapshot measures how long a client waits for a leader that was cut off and returns. First the leader
 // receives the missing entries one by one, then in a snapshot. A call without an answer fails after seven seconds, so
-// the second wait is much longer if the server forgets the client. A server that merely has a long timeout is correct.
+// the wait is long if the server forgets the client. A server that merely has a long timeout is correct.
 func waitingForSnapshot(c *services.Services) {
+	longWait := c.Scaled(5 * time.Second)
 	entries, _ := waitForFormerLeader(c, 2, 1)
 	snapshot, hasAnswered := waitForFormerLeader(c, 10, maxState/2)
-	if snapshot > 2*entries+c.Scaled(5*time.Second) {
-		fact := fmt.Sprintf("a leader was cut off while a client waited for its answer. When it was connected again, "+
-			"it received the missing entries in a snapshot, and the client waited for another %.1fs. "+
-			"Without a snapshot the client waited for %.1fs", snapshot.Seconds(), entries.Seconds())
+	fact := fmt.Sprintf("a leader was cut off while a client waited for its answer. When it was connected again, "+
+		"it received the missing entries in a snapshot, and the client waited for another %.1fs. "+
+		"Without a snapshot the client waited for %.1fs", snapshot.Seconds(), entries.Seconds())
+
+	if snapshot > longWait {
 		c.Check(c.Until(time.Minute, hasAnswered), "%s. A minute later, the handler had still not returned. "+
-			"A server that installs a snapshot must answer the clients that wait for an entry in it", fact)
+			"A server must also answer a client whose entry was replaced, or is covered by a snapshot", fact)
+	}
+	if snapshot > 2*entries+longWait {
 		c.WarnSlow([]string{fact})
 	}
 	requireKnownLeader(c)
