@@ -75,7 +75,10 @@ func TestDocumentedGate(t *testing.T) {
 		g.install(t)
 		r.run(t, "product/simtest", "go mod vendor")
 		g.runStep(t, "cd simtest && go tool raftcheck ci ./...", cli.Passed)
+		goTest := "go test -run /" + g.scenario + " ./..."
+		r.run(t, "product/simtest", goTest)
 		r.run(t, "product", g.sabotage)
+		r.run(t, "product/simtest", "("+goTest+" || true) | grep 'stale copy'")
 		output := g.runStep(t, "cd simtest && go tool raftcheck ci ./...", cli.NotChecked)
 		require.Contains(t, output, "stale copy of example.com/product")
 	})

@@ -116,6 +116,9 @@ func build(t *testing.T, p raftiface.Program, race bool) programs.Setup {
 	if machine.Unsupported != nil {
 		SkipWithoutLinux(t)
 	}
+	if err := disableTestCache(); err != nil {
+		t.Fatal(err)
+	}
 	binaries, err := machine.Locate(p, race)
 	if err == nil && worker.Assigned() == nil {
 		stop := terminal.ShowProgress(os.Stdout, func() string { return "building " + p.Name })

@@ -62,6 +62,9 @@ func compareVendored(root string) error {
 			continue
 		}
 
+		if err := disableTestCache(); err != nil {
+			return err
+		}
 		original := filepath.Join(replacement, below)
 		name, err := firstDifference(filepath.Join(root, "vendor", line), original)
 		if err != nil {
