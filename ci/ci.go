@@ -174,6 +174,8 @@ func (o *options) unchecked(r *results.Results, packages []string, seeds uint64)
 	case len(r.Runs) == 0 && len(r.Skipped) == 0:
 		problem := &results.Problem{Where: "-run " + o.Run, Text: "matches no scenario; docs/scenarios.md lists them"}
 		lines = append(lines, results.Line{Problem: problem})
+	case o.goTests != "":
+		lines = cli.UncheckedTests(o.goTests, r)
 	default: // As in go test, a pattern need not select something in every package.
 		lines = o.scenarios.Unchecked(r)
 	}

@@ -209,6 +209,10 @@ func TestGate(t *testing.T) {
 		r := command(t, Main, "-run=Commits|Typo")
 		require.Equal(t, cli.NotChecked, r.exit)
 		require.Contains(t, r.out, "-run Typo: no scenario of these was checked")
+
+		r = command(t, Main, "-run=TestRaft/Elects|TestRaft/Typo")
+		require.Equal(t, cli.NotChecked, r.exit, r.out)
+		require.Contains(t, r.out, "-run TestRaft/Typo: no scenario of these was checked")
 	})
 	t.Run("a package runs nothing", func(t *testing.T) {
 		for _, how := range []string{"exits", "skips"} {

@@ -24,7 +24,7 @@ var withoutInnerAnchors = strings.NewReplacer("$/^", "/", "$/", "/", "/^", "/")
 
 // ParsePattern parses the value of -run. The empty string selects all scenarios.
 func ParsePattern(text string) (p Pattern, err error) {
-	for _, part := range splitAlternatives(text) {
+	for _, part := range splitAt('|', text) {
 		re, err := regexp.Compile(withoutInnerAnchors.Replace(part))
 		if err != nil {
 			return nil, fmt.Errorf("-run %s: %w", part, err)
@@ -59,15 +59,44 @@ func (p Pattern) Unmatched(names []string) (unmatched []string) {
 func (p Pattern) Unchecked(r *results.Results) (lines []results.Line) {
 	var checked []string
 	for _, run := range r.Runs {
-		if run.IsEvidence() || run.Failure != nil {
+		if wasChecked(run) {
 			checked = append(checked, run.Name())
 		}
 	}
 	for _, text := range p.Unmatched(slices.Compact(checked)) {
-		problem := &results.Problem{Where: "-run " + text, Text: "no scenario of these was checked"}
-		lines = append(lines, results.Line{Problem: problem})
+		lines = append(lines, uncheckedLine(text))
 	}
 	return lines
+}
+
+// UncheckedTests is [Pattern.Unchecked] for a pattern in the syntax of go test, such as "TestRaft/election".
+func UncheckedTests(pattern string, r *results.Results) (lines []results.Line) {
+	for _, text := range splitAt('|', pattern) {
+		isChecked := func(run results.Run) bool { return wasChecked(run) && selectsTest(text, run.Test) }
+		if !slices.ContainsFunc(r.Runs, isChecked) {
+			lines = append(lines, uncheckedLine(text))
+		}
+	}
+	return lines
+}
+
+// selectsTest reports whether go test runs a [results.Run.Test] for a pattern without alternatives.
+func selectsTest(pattern, test string) bool {
+	_, name, _ := strings.Cut(test, " ")
+	levels := strings.Split(name, "/")
+	parts := splitAt('/', strings.ReplaceAll(pattern, " ", "_"))
+	for i := range min(len(levels), len(parts)) {
+		if matches, _ := regexp.MatchString(parts[i], levels[i]); !matches {
+			return false
+		}
+	}
+	return true
+}
+
+func wasChecked(run results.Run) bool { return run.IsEvidence() || run.Failure != nil }
+
+func uncheckedLine(pattern string) results.Line {
+	return results.Line{Problem: &results.Problem{Where: "-run " + pattern, Text: "no scenario of these was checked"}}
 }
 
 func (a alternative) selects(name string, all []string) bool {
@@ -78,8 +107,8 @@ func (a alternative) selects(name string, all []string) bool {
 	return a.regexp.MatchString(name) || a.regexp.MatchString(short)
 }
 
-// splitAlternatives splits a regular expression at each | outside of brackets.
-func splitAlternatives(pattern string) (all []string) {
+// splitAt splits a regular expression at each separator outside of brackets.
+func splitAt(separator byte, pattern string) (all []string) {
 	depth, start := 0, 0
 	for i := 0; i < len(pattern); i++ {
 		switch pattern[i] {
@@ -89,7 +118,7 @@ func splitAlternatives(pattern string) (all []string) {
 			depth++
 		case ')', ']':
 			depth--
-		case '|':
+		case separator:
 			if depth == 0 {
 				all = append(all, pattern[start:i])
 				start = i + 1
