@@ -105,7 +105,7 @@ func (r *Results) reservations() (text string) {
 	if n := countRuns(r.Runs, Run.HasWarning); n > 0 {
 		text += fmt.Sprintf("; %s with a performance warning", count(n, "run"))
 	}
-	if n := countRuns(r.Runs, Run.isInconclusive); n > 0 {
+	if n := countRuns(r.Runs, Run.IsInconclusive); n > 0 {
 		text += fmt.Sprintf("; %s without a verdict", count(n, "run"))
 	}
 	return text

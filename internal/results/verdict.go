@@ -25,7 +25,7 @@ const (
 // subcommand come from here.
 func (r *Results) Verdict() Verdict {
 	switch {
-	case slices.ContainsFunc(r.Runs, func(run Run) bool { return run.Failed() && !run.isInconclusive() }):
+	case slices.ContainsFunc(r.Runs, func(run Run) bool { return run.Failed() && !run.IsInconclusive() }):
 		return Failed
 	case len(r.Gaps()) > 0:
 		return NotChecked
@@ -46,7 +46,7 @@ func (r *Results) Gaps() []Problem {
 	}
 	var inconclusive []Run
 	for _, run := range r.Runs {
-		if run.isInconclusive() {
+		if run.IsInconclusive() {
 			inconclusive = append(inconclusive, run)
 		}
 	}
@@ -146,8 +146,8 @@ func (r Run) HasWarning() bool {
 // IsExcused reports whether the run ended in a violation that a known issue excuses.
 func (r Run) IsExcused() bool { return r.Failure != nil && !r.Failed() && !r.HasWarning() }
 
-// isInconclusive reports whether the run failed, but says nothing about the implementation: a check could not decide,
+// IsInconclusive reports whether the run failed, but says nothing about the implementation: a check could not decide,
 // or the machine ended the process.
-func (r Run) isInconclusive() bool {
+func (r Run) IsInconclusive() bool {
 	return r.Failed() && (r.Failure.External || r.Failure.Property.Class() == rules.NoVerdict)
 }

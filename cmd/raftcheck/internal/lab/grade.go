@@ -76,6 +76,7 @@ func (o *options) exam() exam {
 type part struct {
 	name           string
 	passed, failed int      // scenarios
+	undecided      int      // scenarios without a failure in which a run has no verdict
 	notReached     int      // the other scenarios: no seed has reached their situation
 	violated       []string // properties
 	keepsLog       bool     // see mustShrink
@@ -137,11 +138,16 @@ func isGraded(suite string, sc scenario.Scenario) bool {
 // add adds the runs of a scenario. A scenario that only breaks message rules passes, but its properties count.
 func (p *part) add(runs []results.Run, seeds int, checksSize bool) {
 	fails, isReached, isSmall := len(runs) < seeds, false, false
+	isUndecided := false
 	for _, run := range runs {
 		p.addViolation(run)
 		if run.WithoutRules != nil {
 			run = *run.WithoutRules
 			p.addViolation(run)
+		}
+		if run.IsInconclusive() {
+			isUndecided = true
+			continue
 		}
 		isLarge := checksSize && run.Failure != nil && run.Failure.Property == rules.Efficiency
 		p.keepsLog, isSmall = p.keepsLog || isLarge, isSmall || run.Failure == nil && run.NotReached == ""
@@ -151,6 +157,8 @@ func (p *part) add(runs []results.Run, seeds int, checksSize bool) {
 	switch {
 	case fails:
 		p.failed++
+	case isUndecided:
+		p.undecided++
 	case isReached:
 		p.passed++
 	default:
@@ -159,7 +167,7 @@ func (p *part) add(runs []results.Run, seeds int, checksSize bool) {
 }
 
 func (p *part) addViolation(run results.Run) {
-	if run.Failed() && !slices.Contains(p.violated, violationOf(run)) {
+	if run.Failed() && !run.IsInconclusive() && !slices.Contains(p.violated, violationOf(run)) {
 		p.violated = append(p.violated, violationOf(run))
 	}
 }
@@ -176,6 +184,8 @@ func violationOf(run results.Run) string {
 	return string(run.Failure.Property)
 }
 
+func (p *part) scenarios() int { return p.passed + p.failed + p.undecided + p.notReached }
+
 // percent returns the share of its points that the part gets. Code that does nothing passes some scenarios, and
 // violates few properties. So points begin where half of the scenarios pass.
 //
@@ -185,7 +195,7 @@ func (p *part) percent() int {
 		return 0
 	}
 	decided := p.passed + p.failed
-	needed := max(decided, (3*(decided+p.notReached)+3)/4)
+	needed := max(decided, (3*p.scenarios()+3)/4)
 	return max(0, min(100-penalty*len(p.violated), 100*(p.passed-p.failed)/needed))
 }
 
@@ -194,9 +204,12 @@ func (p *part) entry(points float64) entry {
 	score := points * float64(p.percent()) / 100
 	e := entry{Name: p.name, Status: "passed", Score: &score, MaxScore: points}
 	e.Output = fmt.Sprintf("%.1f of %.1f points: %d of %d scenarios passed",
-		score, points, p.passed, p.passed+p.failed+p.notReached)
+		score, points, p.passed, p.scenarios())
 	if p.notReached > 0 {
 		e.Output += fmt.Sprintf(", %d did not reach their situation", p.notReached)
+	}
+	if p.undecided > 0 {
+		e.Output += fmt.Sprintf(", %d had no verdict and should be graded again", p.undecided)
 	}
 	if len(p.violated) > 0 {
 		e.Output += "; violated: " + strings.Join(p.violated, ", ")
@@ -230,6 +243,9 @@ func (e exam) write(dir string, r *results.Results) error {
 	g.Score /= max(1, len(parts))
 	for _, group := range r.Groups() {
 		run := group.Runs[0]
+		if run.IsInconclusive() {
+			continue
+		}
 		if !slices.ContainsFunc(g.Tests, func(e entry) bool { return e.Name == violationOf(run) }) {
 			output := terminal.Printable(fmt.Sprintf("%s, seed %d: %s\n%s\nreplay: %s",
 				run.Name(), run.Seed, group.Claim, strings.Join(group.Facts, "\n"), run.Replay))

@@ -60,6 +60,16 @@ func TestScore(t *testing.T) {
 				fail(run, rules.OneVote)
 			}
 		}, 96},
+		"the host kills one run": {func(run *results.Run, _ string) {
+			if run.Name() == "agreement/BasicAgree" {
+				fail(run, rules.NoExit)
+				run.Failure.External = true
+			}
+		}, 100},
+		"no run has a verdict": {func(run *results.Run, _ string) {
+			fail(run, rules.ContractStuck)
+			run.Failure.External = true
+		}, 0},
 		"no persistence and no snapshots": {func(run *results.Run, part string) {
 			if part == partC || part == together {
 				fail(run, rules.NoPanic)
