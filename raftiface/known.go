@@ -23,6 +23,9 @@ type KnownIssue struct {
 	// is not a panic, an error or an exit, Quote may also match a line that a replica involved logged shortly before
 	// it, or an error that the client of an unavailable program returned. Each alternative of the expression must
 	// spell out at least three letters or digits.
+	//
+	// Every leaked goroutine needs an excuse, from this entry or from another one. Quote is matched against the sorted
+	// names of their functions, one per line, so a match that spans lines excuses goroutines only if they leak together.
 	Quote string
 	// Scenario is the full name of a scenario that shows the bug, such as "persistence/Figure8". It is optional unless
 	// Seeds is set. If the scenario runs without showing the bug, a note says so, but the verdict does not change.

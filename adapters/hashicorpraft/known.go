@@ -127,7 +127,8 @@ var (
 		Address: pipelineBlocks.Address,
 	}
 	transferLeaks = raftiface.KnownIssue{
-		Quote:   `raft\.\(\*Raft\)\.(leadershipTransfer|leaderLoop\.func)`,
+		// The transfer leaks together with the goroutine that waits for it. Either one alone is another bug.
+		Quote:   `\.leaderLoop\.func\d+\n.*\.leadershipTransfer$`,
 		Reason:  transferNeverEnds.Reason,
 		Address: transferNeverEnds.Address,
 	}

@@ -59,6 +59,13 @@ func (o *Outcome) recordLeft(v any, bubble int) {
 	o.Left, o.Goroutines = len(left), describe(left)
 	o.Facts = []string{fmt.Sprintf("for example in %q at %s (%s)", g.state, f.function, f.position)}
 	o.Places = placesOf(f)
+
+	for _, g := range left {
+		f, _ := g.foreign()
+		o.LeftIn = append(o.LeftIn, f.function)
+	}
+	slices.Sort(o.LeftIn)
+	o.LeftIn = slices.Compact(o.LeftIn)
 }
 
 // A Finding is a text about goroutines, and the code that it blames.
@@ -146,6 +153,8 @@ type Outcome struct {
 	Places []string
 	// Left is the number of goroutines that remained after the function had returned.
 	Left int
+	// LeftIn has the functions of the implementation in which they remained, sorted and without duplicates.
+	LeftIn []string
 	// Goroutines describes the goroutines that remained, or those of an abandoned run.
 	Goroutines string
 }

@@ -43,6 +43,8 @@ type Failure struct {
 	// Places has the function in which the implementation panicked or hangs, and perhaps its caller. An example is
 	// "example.com/raft.(*Raft).tick (raft.go:12)". For a data race, it has the two accesses.
 	Places []string `json:",omitempty"`
+	// Leaks has the functions in which goroutines have leaked, sorted and without duplicates.
+	Leaks []string `json:",omitempty"`
 	// Quote has words of the implementation: the value of a panic, an error, or the last line before an exit.
 	Quote string `json:",omitempty"`
 	// Logged has the lines that the replicas involved logged near the failure, as far as a known issue quotes them.

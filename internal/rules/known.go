@@ -10,7 +10,42 @@ import (
 	"github.com/raftcheck/raftcheck/raftiface"
 )
 
-// IsKnown reports whether a valid known issue excuses the failure of a run. The scenario has its full name.
+// Excuse returns the first of the valid known issues that the failure of a run shows. It returns false unless they
+// account for the whole failure. The scenario has its full name.
+func (f Failure) Excuse(known []raftiface.KnownIssue, scenario string, seed uint64) (raftiface.KnownIssue, bool) {
+	var shown []raftiface.KnownIssue
+	var excusedLeaks []string
+	for _, k := range known {
+		if f.IsKnown(k, scenario, seed) {
+			shown = append(shown, k)
+			excusedLeaks = append(excusedLeaks, f.leaksMatching(k.Quote)...)
+		}
+	}
+
+	isNew := func(function string) bool { return !slices.Contains(excusedLeaks, function) }
+	if len(shown) == 0 || slices.ContainsFunc(f.Leaks, isNew) {
+		return raftiface.KnownIssue{}, false
+	}
+	return shown[0], true
+}
+
+// leaksMatching returns the elements of Leaks that a quote matches, alone or together with their neighbors. An empty
+// quote matches all.
+func (f Failure) leaksMatching(quote string) (matching []string) {
+	if len(f.Leaks) == 0 {
+		return nil
+	}
+	lines := strings.Join(f.Leaks, "\n")
+	for _, match := range regexp.MustCompile("(?m)"+quote).FindAllStringIndex(lines, -1) {
+		first := strings.Count(lines[:match[0]], "\n")
+		last := strings.Count(lines[:max(match[0], match[1]-1)], "\n")
+		matching = append(matching, f.Leaks[first:last+1]...)
+	}
+	return matching
+}
+
+// IsKnown reports whether the failure of a run shows a valid known issue, perhaps among other bugs. See
+// [Failure.Excuse] for the verdict.
 func (f Failure) IsKnown(k raftiface.KnownIssue, scenario string, seed uint64) bool {
 	switch {
 	case !f.canBeKnown(), k.Property != string(f.Property):
@@ -21,6 +56,8 @@ func (f Failure) IsKnown(k raftiface.KnownIssue, scenario string, seed uint64) b
 		return false
 	case k.Quote == "":
 		return true
+	case len(f.Leaks) > 0:
+		return len(f.leaksMatching(k.Quote)) > 0
 	}
 
 	matches := regexp.MustCompile(k.Quote).MatchString
@@ -58,6 +95,14 @@ var variable = regexp.MustCompile(`\w*\d\w*`)
 
 // patterns returns regular expressions for the implementation's words in the failure, the most specific first.
 func (f Failure) patterns() []string {
+	if len(f.Leaks) > 0 {
+		var functions []string
+		for _, function := range f.Leaks {
+			functions = append(functions, functionPattern(function))
+		}
+		return []string{strings.Join(functions, "|")}
+	}
+
 	message, _, _ := strings.Cut(strings.TrimSpace(f.Quote), "\n")
 	message = strings.ToValidUTF8(message[:min(len(message), longestQuote)], "")
 
@@ -67,12 +112,17 @@ func (f Failure) patterns() []string {
 	}
 	if len(f.Places) > 0 {
 		function, _, _ := strings.Cut(f.Places[0], " (") // The line number changes with every edit.
-		patterns = append(patterns, regexp.QuoteMeta(path.Base(function))+`\b`)
+		patterns = append(patterns, functionPattern(function))
 	}
 	if strings.Contains(message, "runtime error: ") { // Go uses the same words for many bugs.
 		slices.Reverse(patterns)
 	}
 	return patterns
+}
+
+// functionPattern returns a regular expression for the name of a function, which may end in "[...]".
+func functionPattern(function string) string {
+	return regexp.QuoteMeta(path.Base(strings.TrimSuffix(function, "[...]"))) + `\b`
 }
 
 // Quoted returns the value of [Failure.Logged], given the lines that were logged near the failure.

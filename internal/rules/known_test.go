@@ -88,3 +88,27 @@ func TestOnlyLinesNearTheFailureAreEvidence(t *testing.T) {
 	require.True(t, r.Failure.IsKnown(known[0], "a/B", 1))
 	require.Empty(t, Failure{Property: NoPanic, Quote: "nil map"}.Quoted(known, lines))
 }
+
+func TestEveryLeakNeedsAnExcuse(t *testing.T) {
+	f := Failure{
+		Property: ContractLeak, Leaks: []string{"a/raft.apply", "a/raft.send", "a/raft.tick[...]"},
+		Places: []string{"a/raft.apply (raft.go:1)"},
+	}
+	isExcused := func(quotes ...string) bool {
+		var known []raftiface.KnownIssue
+		for _, quote := range quotes {
+			known = append(known, raftiface.KnownIssue{Property: string(ContractLeak), Quote: quote})
+		}
+		_, ok := f.Excuse(known, "suite/Scenario", 1)
+		return ok
+	}
+
+	require.False(t, isExcused("apply"))
+	require.False(t, isExcused(`apply\n.*send\n`))
+	require.False(t, isExcused(`apply\n.*vote`, "send|tick"), "apply is known only together with vote")
+	require.True(t, isExcused(`apply\n.*send$`, "tick"))
+
+	suggested, _ := f.KnownIssue("suite/Scenario", 1)
+	require.Equal(t, `raft\.apply\b|raft\.send\b|raft\.tick\b`, suggested.Quote)
+	require.True(t, isExcused(suggested.Quote))
+}

@@ -1,11 +1,6 @@
 package sim
 
-import (
-	"slices"
-
-	"github.com/raftcheck/raftcheck/internal/rules"
-	"github.com/raftcheck/raftcheck/raftiface"
-)
+import "github.com/raftcheck/raftcheck/internal/rules"
 
 // IsExcused reports whether a known issue has the evidence for the failure of a run.
 func (s *Sim) IsExcused(r *rules.Result) bool {
@@ -13,10 +8,8 @@ func (s *Sim) IsExcused(r *rules.Result) bool {
 	if len(known) == 0 {
 		return false
 	}
-	f := s.Explain(r)
-	return slices.ContainsFunc(known, func(k raftiface.KnownIssue) bool {
-		return f.IsKnown(k, s.config.Scenario, s.Seed())
-	})
+	_, isExcused := s.Explain(r).Excuse(known, s.config.Scenario, s.Seed())
+	return isExcused
 }
 
 // checkHistory checks the client history. Its violation usually replaces a crash or a lack of progress as the failure

@@ -22,7 +22,7 @@ func (s *Sim) result(outcome bubble.Outcome) *rules.Result {
 			outcome.Left, s.killGrace(), strings.Join(outcome.Facts, "; "))
 		f = &rules.Failure{
 			Property: rules.ContractLeak, At: outcome.At, What: []string{what},
-			Places: outcome.Places, Detail: outcome.Goroutines,
+			Places: outcome.Places, Leaks: outcome.LeftIn, Detail: outcome.Goroutines,
 		}
 	}
 	r := s.observer.End(f)

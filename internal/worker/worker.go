@@ -62,10 +62,8 @@ func (c Case) ReasonToIgnore(f *rules.Failure, seed uint64) string {
 	if f == nil {
 		return ""
 	}
-	for _, k := range c.Implementation.Known {
-		if f.IsKnown(k, c.Name(), seed) {
-			return strings.TrimSpace("known issue: " + k.Reason + " " + k.Address)
-		}
+	if k, ok := f.Excuse(c.Implementation.Known, c.Name(), seed); ok {
+		return strings.TrimSpace("known issue: " + k.Reason + " " + k.Address)
 	}
 	if !c.Implementation.Efficient && f.Property.Class() == rules.Cost {
 		return "high costs fail only a Raft that sets Options.Efficient"
