@@ -24,7 +24,8 @@ const (
 	FactRetriesWithoutPreVote FactKind = "retries-without-pre-vote"
 )
 
-// Facts about replication and snapshots.
+// Facts about replication and snapshots. Those about a follower that is stuck after a rejection do not hold if any
+// follower is stuck because it rejected a request that follows its last entry.
 const (
 	// FactCommitsEarlierTerm is a leader that commits an entry of an earlier term because a quorum has stored it.
 	FactCommitsEarlierTerm FactKind = "commits-earlier-term"
@@ -57,7 +58,8 @@ const (
 	// requests from before the read.
 	FactCountsEarlierReplies FactKind = "counts-earlier-replies"
 	// FactUnconfirmedRead is a deposed leader that has not heard of its successor, and answered a read without waiting
-	// for any reply.
+	// for any reply, at most two election timeouts after it last heard from a quorum. The time until the first leader
+	// of the run was elected counts as the election timeout.
 	FactUnconfirmedRead FactKind = "unconfirmed-read"
 )
 

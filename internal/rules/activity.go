@@ -17,6 +17,7 @@ type activity struct {
 	longestLog int
 	// unanswered is the last index of the latest entries that it has received, or 0 once it has answered them.
 	unanswered int
+	end        logEnd
 
 	leadership leadership
 	led        int          // the latest term in which it sent a message as leader since its start
@@ -110,6 +111,8 @@ func (m *model) count(s sent) {
 // followLog updates longestLog. A follower may store entries and crash before it acknowledges them, so the entries of
 // a request count unless the follower rejects them.
 func (m *model) followLog(e trace.Event) {
+	m.followLogEnd(e)
+
 	r := m.replicas[e.From]
 	switch {
 	case e.Kind == trace.Accepted:

@@ -136,3 +136,40 @@ func TestFactsNeedTheirMechanism(t *testing.T) {
 		})
 	}
 }
+
+func TestRejectionMustBeJustified(t *testing.T) {
+	explain := func(prev Entry) []raftiface.FactKind {
+		s := elected()
+		s.showState(0, 1, true)
+		s.request(0, 2, appendEntries(1, Entry{}, 1, 1, 1, 1), yes(1))
+		s.add(trace.Compacted, 2, -1, nil).Index = 3
+		for range 2 {
+			s.request(0, 2, appendEntries(1, prev, 1, 1), no(1))
+		}
+		s.at += time.Minute
+		s.request(0, 2, bareHeartbeat(1), yes(1))
+		r := s.failing(CatchUpLiveness)
+		require.Nil(t, r.Rules.First)
+		return r.ExplainMechanisms().Kinds
+	}
+	require.NotEmpty(t, explain(entry(2, 1)), "the follower may have compacted this entry")
+	require.Empty(t, explain(entry(3, 1)), "this is its last entry")
+	require.NotEmpty(t, explain(entry(4, 1)), "it lacks this entry")
+}
+
+func TestLeaseIsBounded(t *testing.T) {
+	const timeout = time.Second
+	s := elected()
+	s.at = timeout
+	s.showState(0, 1, true)
+	s.request(0, 1, bareHeartbeat(1), yes(1))
+	s.request(0, 2, bareHeartbeat(1), yes(1))
+
+	isWithinLease := func(pause time.Duration) bool {
+		s.at += pause
+		s.request(0, 1, bareHeartbeat(1), yes(1)) // A minority does not renew the lease.
+		return newReview(s.failing(ReadIndex)).isWithinLease(trace.Event{Kind: trace.Read, At: s.at, Since: s.at})
+	}
+	require.True(t, isWithinLease(timeout*3/2))
+	require.False(t, isWithinLease(timeout))
+}

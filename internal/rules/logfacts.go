@@ -125,9 +125,13 @@ func (v *review) endsAfterRejection(requests []*exchange) bool {
 // stopsAfterRejection detects [raftiface.FactStopsAfterRejection] at the current leader.
 func stopsAfterRejection(v *review) bool {
 	leader := v.leader()
-	if leader < 0 {
+	if leader < 0 || v.Rules.models[leader].hasUnjustifiedRejection() {
 		return false
 	}
+	if v.Failure.Property == CommitLiveness && v.replicatesToQuorum(leader) {
+		return false
+	}
+
 	for follower := range v.Replicas {
 		if v.endsAfterRejection(v.replication(leader, follower)[v.status[leader].Term]) &&
 			v.answeredHeartbeat(leader, follower, v.now-longPause, v.now) {
@@ -137,10 +141,30 @@ func stopsAfterRejection(v *review) bool {
 	return false
 }
 
+// replicatesToQuorum reports whether a leader could commit without the followers that it has stopped replicating to.
+func (v *review) replicatesToQuorum(leader int) bool {
+	keepsUp := func(voter int) bool {
+		requests := v.replication(leader, voter)[v.status[leader].Term]
+		last := latest(requests, func(x *exchange) bool { return x.reply != nil })
+		return voter == leader || last != nil && last.isAppended() && v.now-last.begin < longPause
+	}
+	possible := v.Rules.models[leader].members.from(v.status[leader].Applied)
+	return !slices.ContainsFunc(possible, func(members raftiface.Membership) bool { return !members.Quorum(keepsUp) })
+}
+
+// hasUnjustifiedRejection reports whether a follower is stuck since it rejected a request that follows its last entry.
+// That is a bug of its own, whichever known mechanism it sets off.
+func (m *model) hasUnjustifiedRejection() bool {
+	return slices.ContainsFunc(m.replicas, func(r *replica) bool { return r.end.isDenied })
+}
+
 // hangsAfterRejection detects [raftiface.FactStopsAfterRejection] at a replica that is no longer leader, but still
 // sends the heartbeats of its old term to that follower.
 func hangsAfterRejection(v *review) bool {
 	for replica, status := range v.status {
+		if v.Rules.models[replica].hasUnjustifiedRejection() {
+			continue
+		}
 		sent := v.sentBy(replica)
 		for follower := range v.Replicas {
 			for term, requests := range v.replication(replica, follower) {
@@ -213,7 +237,7 @@ func installsOlderSnapshot(v *review) bool {
 
 // markRejections adds the facts about a follower that keeps rejecting a leader's entries.
 func (o *obstacles) markRejections(follower int, r rejection) {
-	if r.entries < manyIgnored && r.snapshots < manyIgnored {
+	if r.entries < manyIgnored && r.snapshots < manyIgnored || o.hasUnjustifiedRejection() {
 		return
 	}
 	if r.snapshots >= manyIgnored && r.snapshot < o.applied(follower) {

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/raftcheck/raftcheck/labrpc/trace"
+	"github.com/raftcheck/raftcheck/raftiface"
 )
 
 // deposedRead returns the read that failed the run, and the term that its replica led. It returns false unless the read
@@ -67,5 +68,41 @@ func readsUnconfirmed(v *review) bool {
 		return replicates(&x.Message) && x.Term > term && x.begin < read.Since && !v.wasDelayed(x.to, x.begin, read.At)
 	})
 	hasWaited := read.At > read.Since && !v.wasDelayed(read.From, read.Since, read.At)
-	return !knowsSuccessor && !hasWaited
+	return !knowsSuccessor && !hasWaited && v.isWithinLease(read)
+}
+
+// leaseTimeouts is how many election timeouts a leader may need to notice that it has lost its quorum, if it checks
+// once per timeout whether it has heard from one.
+const leaseTimeouts = 2
+
+// isWithinLease reports whether a leader had heard from a quorum within leaseTimeouts before a read. Implementations do
+// not declare their election timeout, but the first election of the run took at least that long.
+func (v *review) isWithinLease(read trace.Event) bool {
+	leader := read.From
+	m := v.Rules.models[leader]
+	if len(m.elected) == 0 {
+		return false
+	}
+	timeout := m.elected[0]
+	since := read.Since - leaseTimeouts*timeout
+
+	// A leader counts no time while it waits for a lock, and a transfer restarts its timer.
+	for _, d := range slices.Backward(v.Delays) {
+		if (d.Replica == leader || d.Replica < 0) && d.Since <= read.At && since <= d.Until {
+			since -= min(d.Until, read.At) - d.Since
+		}
+	}
+	for _, t := range slices.Backward(v.Transfers) {
+		if t.From == leader && since <= t.At && t.At <= read.At {
+			since -= timeout
+		}
+	}
+
+	wasHeard := func(voter int) bool {
+		return voter == leader || slices.ContainsFunc(v.past, func(e trace.Event) bool {
+			return e.Kind == trace.Delivered && e.From == voter && e.To == leader && e.At >= since
+		})
+	}
+	possible := m.members.from(v.status[leader].Applied)
+	return slices.ContainsFunc(possible, func(members raftiface.Membership) bool { return members.Quorum(wasHeard) })
 }
