@@ -62,6 +62,19 @@ var hashicorpBugs = []bug{
 		"heartbeat goroutine leaks", "replication.go", "defer close(stopHeartbeat)",
 		"defer close(stopHeartbeat); go func() { select {} }()", "TestRaft/election/InitialElection",
 	},
+	{
+		"each transfer leaks a goroutine", "raft.go", "doneCh := make(chan error, 1)",
+		"doneCh := make(chan error, 1); go func() { <-stopCh }()", "TestRaft/transfer/Around",
+	},
+	{
+		"deposed leader waits for a finished transfer", "raft.go", "future.respond(nil)\n\t\t\t\t\t<-doneCh",
+		"future.respond(nil); <-doneCh; <-doneCh", "TestRaft/transfer/Refused",
+	},
+	{
+		"follower looks up its compacted last entry", "raft.go", "if a.PrevLogEntry == lastIdx {",
+		"if last, _ := r.getLastLog(); a.PrevLogEntry == lastIdx && last != lastIdx {",
+		"TestRaft/snapshot/(Basic|Install)",
+	},
 }
 
 var etcdBugs = []bug{
@@ -85,6 +98,10 @@ var etcdBugs = []bug{
 		"no election after a removal", "raft.go", "pr != nil && !pr.IsLearner &&",
 		"pr != nil && !pr.IsLearner && (r.Term == 0 || r.lead == None || r.trk.Progress[r.lead] != nil) &&",
 		"TestRaftWithPreVote/membership/OneByOne",
+	},
+	{
+		"lease lasts twice as long", "raft.go", "if r.electionElapsed >= r.electionTimeout {",
+		"if r.electionElapsed >= 2*r.electionTimeout {", "TestLease/Expires",
 	},
 }
 
