@@ -107,11 +107,11 @@ const (
 	// FactLostRename is a server that shows the failure after a power loss has undone a rename. Unless the
 	// server has crashed or exited, [KnownIssue.Quote] may match the file's new name.
 	FactLostRename FactKind = "lost-rename"
-	// FactStaleReadInPartition is a stale read that missed a write from the same network partition: a link between
-	// servers was down from that write until the read.
+	// FactStaleReadInPartition is a stale read that a deposed leader can have answered: the read could reach a server
+	// that had been cut off from a majority ever since another server acknowledged the missed write.
 	FactStaleReadInPartition FactKind = "stale-read-in-partition"
 	// FactDuplicateInPartition is a write that took effect twice, and whose server could not reach another one while it
-	// handled the write.
+	// handled the write. The second copy appeared only after that link was restored.
 	FactDuplicateInPartition FactKind = "duplicate-in-partition"
 )
 

@@ -12,7 +12,7 @@ known:
     reason: an old leader answers a read with old data
     address: https://github.com/canonical/go-dqlite/issues/207
   - property: Service Liveness
-    quote: 'Error: .*EOF'
+    quote: 'Error: call (query|exec)-sql \(budget \S+\): receive: header: EOF'
     reason: the driver keeps using a connection that the server has closed
     address: https://github.com/canonical/go-dqlite/issues/182
 client:

@@ -65,3 +65,26 @@ func (c *Programs) lastErrors(r *rules.Result) (texts []string) {
 	}
 	return texts
 }
+
+// furtherDuplicates returns the first repeated write that counts, if the one among the violations is excused. The
+// checker reports only one violation of each rule.
+func (c *Programs) furtherDuplicates(r *rules.Result, found []violation) []violation {
+	i := slices.IndexFunc(found, func(v violation) bool { return v.Property == rules.WriteOnce })
+	if i < 0 || !c.IsExcused(found[i].resultIn(*r)) {
+		return nil
+	}
+
+	rest := slices.Clone(r.History)
+	for wrong := found[i].contradiction; wrong != nil; wrong = checker.CheckWatches(rest)[checker.WriteOnce] {
+		v := violationOf(rules.WriteOnce, wrong)
+		if !c.IsExcused(v.resultIn(*r)) {
+			return []violation{v}
+		}
+		write, ok := rules.RepeatedWrite(wrong)
+		if !ok {
+			break
+		}
+		rest = slices.DeleteFunc(rest, func(op checker.Operation) bool { return op.ID == write.ID })
+	}
+	return nil
+}

@@ -375,6 +375,7 @@ func (c *Programs) check(r *rules.Result) {
 		}
 		return v.Anomaly == string(checker.StaleRead) && r.Check.Verdict == checker.Illegal // Porcupine has it.
 	})
+	found = append(found, c.furtherDuplicates(r, found)...)
 	found = append(found, c.checkModel(r)...)
 	isSafety := func(f *rules.Failure) bool { return f.Property.Class() == rules.Safety }
 	for _, v := range found {

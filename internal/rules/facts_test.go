@@ -106,29 +106,6 @@ func TestFactsNeedTheirMechanism(t *testing.T) {
 			s.request(0, 1, bareHeartbeat(1), yes(1))
 			return s.failing(Progress)
 		},
-		raftiface.FactStaleReadInPartition: func(s *script, isStillCut bool) *Result {
-			s.add(trace.LinkChanged, 0, 1, nil).Text = labrpc.LinkCut
-			if !isStillCut {
-				s.add(trace.LinkChanged, 0, 1, nil).Text = labrpc.LinkOpen
-			}
-			r := s.failing(Linearizability)
-			r.Check.Contradiction = &checker.Contradiction{Anomaly: checker.StaleRead, Operations: []checker.Operation{
-				{Input: checker.Input{Kind: checker.Put}, Replica: 1, Call: time.Second, Return: 2 * time.Second},
-				{Input: checker.Input{Kind: checker.Get}, Call: 3 * time.Second, Return: 4 * time.Second},
-			}}
-			return r
-		},
-		raftiface.FactDuplicateInPartition: func(s *script, isCutOff bool) *Result {
-			s.add(trace.LinkChanged, 2, 3, nil).Text = labrpc.LinkCut
-			if isCutOff {
-				s.add(trace.LinkChanged, 1, 0, nil).Text = labrpc.LinkCut
-			}
-			r := s.failing(WriteOnce)
-			r.Check.Contradiction = &checker.Contradiction{Operations: []checker.Operation{
-				{Input: checker.Input{Kind: checker.Put}, Replica: 1, Call: time.Second, Return: 2 * time.Second},
-			}}
-			return r
-		},
 	} {
 		t.Run(string(kind), func(t *testing.T) {
 			require.Equal(t, []raftiface.FactKind{kind}, play(elected(), true).ExplainMechanisms().Kinds)
@@ -172,4 +149,54 @@ func TestLeaseIsBounded(t *testing.T) {
 	}
 	require.True(t, isWithinLease(timeout*3/2))
 	require.False(t, isWithinLease(timeout))
+}
+
+func TestStaleReadInPartition(t *testing.T) {
+	const writer, reader = 1, 0
+	holds := func(server int, cutFrom []int, states ...string) bool {
+		s := elected()
+		for _, other := range cutFrom {
+			for _, state := range states {
+				s.add(trace.LinkChanged, other, server, nil).Text = state
+			}
+		}
+		r := s.failing(Linearizability)
+		r.Check.Contradiction = &checker.Contradiction{Anomaly: checker.StaleRead, Operations: []checker.Operation{
+			{Input: checker.Input{Kind: checker.Put}, Replica: writer, Call: time.Second, Return: 2 * time.Second},
+			{Input: checker.Input{Kind: checker.Get}, Replica: reader, Call: 3 * time.Second, Return: 4 * time.Second},
+		}}
+		return len(r.ExplainMechanisms().Kinds) > 0
+	}
+
+	require.True(t, holds(reader, []int{1, 2, 3, 4}, labrpc.LinkCut))
+	require.True(t, holds(4, []int{1, 2, 3}, labrpc.LinkCut), "the reader may have forwarded the read")
+	require.False(t, holds(reader, []int{1, 2, 3, 4}, labrpc.LinkCut, labrpc.LinkOpen), "the partition has healed")
+	require.False(t, holds(reader, []int{1}, labrpc.LinkCut), "every server reaches a majority")
+	require.False(t, holds(4, []int{0, 1, 2, 3}, labrpc.LinkCut), "the read cannot have reached the isolated server")
+	require.False(t, holds(writer, []int{2, 3, 4}, labrpc.LinkCut), "the minority has acknowledged the write")
+}
+
+func TestDuplicateInPartition(t *testing.T) {
+	put := func(value string, at time.Duration) checker.Operation {
+		input := checker.Input{Kind: checker.Put, Key: "k", Value: value}
+		return checker.Operation{Input: input, Replica: 1, Call: at, Return: at + 1, Outcome: checker.Done}
+	}
+	watch := checker.Operation{Input: checker.Input{Kind: checker.Watch}, Changes: []checker.Change{
+		{Position: 1, Key: "k", Value: "a"}, {Position: 2, Key: "k", Value: "a"}, {Position: 3, Key: "k", Value: "b"},
+	}}
+	holds := func(cutOff int, healed time.Duration) bool {
+		s := elected()
+		s.add(trace.LinkChanged, cutOff, 0, nil).Text = labrpc.LinkCut
+		s.at = healed
+		s.add(trace.LinkChanged, cutOff, 0, nil).Text = labrpc.LinkOpen
+
+		r := s.failing(WriteOnce)
+		r.History = checker.History{watch, put("a", time.Second), put("b", 3*time.Second)}
+		r.Check.Contradiction = &checker.Contradiction{At: time.Minute, Operations: r.History[:2]}
+		return len(r.ExplainMechanisms().Kinds) > 0
+	}
+
+	require.True(t, holds(1, 2*time.Second))
+	require.False(t, holds(2, 2*time.Second), "the link belongs to other servers")
+	require.False(t, holds(1, 4*time.Second), "the log had both copies while the link was down")
 }

@@ -16,31 +16,84 @@ func staleReadInPartition(v *review) bool {
 		return false
 	}
 	read := wrong.Operations[len(wrong.Operations)-1]
-	var written time.Duration
-	for _, op := range wrong.Operations {
-		if op.Input.Kind != checker.Get && op.Return <= read.Call {
-			written = max(written, op.Return)
+	var missed checker.Operation // the write, or another read that had seen it
+	for _, op := range wrong.Operations[:len(wrong.Operations)-1] {
+		if missed.Return <= op.Return && op.Return <= read.Call {
+			missed = op
 		}
 	}
-	return slices.ContainsFunc(v.outages(), func(o outage) bool { return o.begin <= written && read.Call <= o.end })
-}
 
-// duplicateInPartition detects [raftiface.FactDuplicateInPartition].
-func duplicateInPartition(v *review) bool {
-	wrong := v.Check.Contradiction
-	if wrong == nil {
-		return false
-	}
-	for _, op := range wrong.Operations {
-		delays := func(o outage) bool {
-			isItsLink := o.from == op.Replica || o.to == op.Replica
-			return isItsLink && o.begin <= max(op.Call, op.Return) && op.Call <= o.end
+	outages := v.outages()
+	for deposed := range v.Replicas {
+		reachable := 0
+		for other := range v.Replicas {
+			if !isCutThroughout(outages, deposed, other, missed.Return, read.Call) {
+				reachable++
+			}
 		}
-		if op.Input.Kind != checker.Watch && slices.ContainsFunc(v.outages(), delays) {
+		isInMinority := reachable <= v.Replicas/2
+		mayHaveAnswered := !isCutThroughout(outages, deposed, read.Replica, read.Call, read.Return)
+		if isInMinority && mayHaveAnswered && deposed != missed.Replica {
 			return true
 		}
 	}
 	return false
+}
+
+// isCutThroughout reports whether at least one direction between two servers was down for a whole interval.
+func isCutThroughout(outages []outage, a, b int, begin, end time.Duration) bool {
+	return a != b && slices.ContainsFunc(outages, func(o outage) bool {
+		return o.touches(a) && o.touches(b) && o.begin <= begin && end <= o.end
+	})
+}
+
+// duplicateInPartition detects [raftiface.FactDuplicateInPartition].
+func duplicateInPartition(v *review) bool {
+	write, ok := RepeatedWrite(v.Check.Contradiction)
+	if !ok {
+		return false
+	}
+	repeated := v.repeatedBy(write)
+	return slices.ContainsFunc(v.outages(), func(o outage) bool {
+		holdsCopy := o.touches(write.Replica) && o.begin <= max(write.Call, write.Return) && write.Call <= o.end
+		return holdsCopy && o.end <= repeated
+	})
+}
+
+// RepeatedWrite returns the write in a violation of [WriteOnce]. It returns false for a delete, whose changes do not
+// identify their operation.
+func RepeatedWrite(wrong *checker.Contradiction) (checker.Operation, bool) {
+	if wrong != nil {
+		for _, op := range wrong.Operations {
+			if op.Input.Kind != checker.Watch {
+				return op, true
+			}
+		}
+	}
+	return checker.Operation{}, false
+}
+
+// repeatedBy returns a time by which the log had the second copy of a write, because a watch had delivered it or a
+// write at a later position had been acknowledged.
+func (v *review) repeatedBy(write checker.Operation) time.Duration {
+	type change struct{ key, value string }
+	positions := map[change][]int64{}
+	for _, op := range v.History {
+		for _, c := range op.Changes {
+			positions[change{c.Key, c.Value}] = append(positions[change{c.Key, c.Value}], c.Position)
+		}
+	}
+
+	by := v.Check.Contradiction.At
+	copies := positions[change{write.Input.Key, write.Input.Value}]
+	for _, op := range v.History {
+		own := positions[change{op.Input.Key, op.Input.Value}]
+		isLater := len(own) > 0 && len(copies) > 0 && slices.Min(own) > slices.Max(copies)
+		if op.Input.Kind == checker.Put && op.Outcome == checker.Done && isLater {
+			by = min(by, op.Return)
+		}
+	}
+	return by
 }
 
 // An outage is a time in which a link delivered nothing.
@@ -48,6 +101,8 @@ type outage struct {
 	from, to   int
 	begin, end time.Duration
 }
+
+func (o outage) touches(server int) bool { return o.from == server || o.to == server }
 
 func (v *review) outages() (all []outage) {
 	for _, e := range v.events(trace.LinkChanged) {

@@ -1,6 +1,12 @@
 package sim
 
-import "github.com/raftcheck/raftcheck/internal/rules"
+import (
+	"slices"
+
+	"github.com/raftcheck/raftcheck/checker"
+	"github.com/raftcheck/raftcheck/internal/rules"
+	"github.com/raftcheck/raftcheck/raftiface"
+)
 
 // IsExcused reports whether a known issue has the evidence for the failure of a run.
 func (s *Sim) IsExcused(r *rules.Result) bool {
@@ -22,6 +28,46 @@ func (s *Sim) checkHistory(r *rules.Result) {
 	if isReplaced && s.IsExcused(r) && !s.IsExcused(&before) {
 		r.Failure = before.Failure
 	}
+	s.checkRestOfHistory(r)
+}
+
+// checkRestOfHistory replaces an excused failure by a contradiction that counts, if the history has one. The checker
+// stops at the first contradiction, so each excused one is set aside before the next check.
+func (s *Sim) checkRestOfHistory(r *rules.Result) {
+	if r.Check.Verdict != checker.Illegal || !s.IsExcused(r) {
+		return
+	}
+
+	// An earlier violation of safety, such as a wrong read index, accounts for the results that clients got from it.
+	if r.Failure.Property != rules.Linearizability {
+		return
+	}
+
+	rest := *r
+	for s.IsExcused(&rest) {
+		rest.History = withoutContradiction(&rest)
+		rest.Failure = nil
+		rest.CheckHistory()
+		if rest.Failure == nil {
+			return
+		}
+	}
+	r.Failure = rest.Failure
+	r.Check = rest.Check
+}
+
+// withoutContradiction returns a copy of the history without the key that is not linearizable. If a deposed leader has
+// answered a read, the key itself is intact, so only that read is left out.
+func withoutContradiction(r *rules.Result) checker.History {
+	isAffected := func(op checker.Operation) bool { return op.Input.Key == r.Check.Key }
+	if slices.Contains(r.ExplainMechanisms().Kinds, raftiface.FactStaleReadInPartition) {
+		operations := r.Check.Contradiction.Operations
+		read := operations[len(operations)-1]
+		if read.Input.Kind == checker.Get {
+			isAffected = func(op checker.Operation) bool { return op.ID == read.ID }
+		}
+	}
+	return slices.DeleteFunc(slices.Clone(r.History), isAffected)
 }
 
 // preferUnexcused replaces the failure of a run by another finding, which may be nil, if only the former is excused.

@@ -2,6 +2,7 @@ package sim
 
 import (
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -62,4 +63,42 @@ func TestExcusedFindingHidesNoOther(t *testing.T) {
 	elsewhere := issue(rules.NoPanic, 1)
 	elsewhere.Scenario = "a/Other"
 	require.Equal(t, rules.NoPanic, failureOf(panicsLater, issue(rules.Claim, 1), elsewhere))
+}
+
+func TestExcusedStaleReadHidesNoOtherContradiction(t *testing.T) {
+	const isolated, connected = 0, 1
+	var history checker.History
+	add := func(server int, input checker.Input) {
+		id := len(history) + 1
+		at := time.Duration(id) * time.Second
+		history = append(history, checker.Operation{
+			ID: id, Client: id, Replica: server, Input: input, Call: at, Return: at + 1, Outcome: checker.Done,
+		})
+	}
+	missWrite := func(server int, key, value string) {
+		add(connected, checker.Input{Kind: checker.Put, Key: key, Value: value})
+		add(server, checker.Input{Kind: checker.Get, Key: key})
+		add(connected, checker.Input{Kind: checker.Get, Key: key})
+		history[len(history)-1].Output = checker.Output{Value: value, Found: true}
+	}
+	isExcused := func(secondServer int, secondKey string) bool {
+		history = nil
+		missWrite(isolated, "k", "a")
+		missWrite(secondServer, secondKey, "b")
+		s := newIdle(func(config *Config, system *System) {
+			config.Implementation.Known = []raftiface.KnownIssue{
+				{Property: "Linearizability", Fact: raftiface.FactStaleReadInPartition, Reason: "why"},
+			}
+			system.History = func() checker.History { return history }
+		})
+		return s.IsExcused(s.Run(t, func() {
+			s.Disconnect(isolated)
+			s.Sleep(time.Minute)
+		}))
+	}
+
+	for _, key := range []string{"other", "k"} {
+		require.True(t, isExcused(isolated, key), key)
+		require.False(t, isExcused(connected, key), key)
+	}
 }
