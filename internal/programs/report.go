@@ -249,7 +249,12 @@ func (c *Programs) suspects(r *rules.Result) (from, to time.Duration, servers []
 	if !isOfHistory(r) {
 		return 0, r.Failure.At, c.Others()
 	}
-	for _, op := range wrong.Operations {
+	for i, op := range wrong.Operations {
+		// A compare-and-set with a wrong result is the symptom, like a get, and not the write that went missing.
+		isLast := i > 0 && i == len(wrong.Operations)-1
+		if isLast && op.Input.Kind == checker.CompareAndSet && r.Failure.Property == rules.Linearizability {
+			continue
+		}
 		if kind := op.Input.Kind; kind == checker.Watch {
 			servers = append(servers, op.Replica)
 		} else if kind != checker.Get && kind != checker.Do {

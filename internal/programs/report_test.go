@@ -6,6 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/raftcheck/raftcheck/checker"
 	"github.com/raftcheck/raftcheck/internal/rules"
 )
 
@@ -27,4 +28,17 @@ func TestQuoteEndsWithTheMessageOfNode(t *testing.T) {
 	}
 	require.Equal(t, []string{"    0.000000s    throw err;", "    0.000000s  Error: Cannot find module 'a'"},
 		quoteEnd(l.lines(), 0))
+}
+
+func TestSuspectsBeginAtTheMissingWrite(t *testing.T) {
+	for _, witness := range []checker.Kind{checker.Get, checker.CompareAndSet} {
+		r := &rules.Result{Failure: &rules.Failure{Property: rules.Linearizability}}
+		r.Check.Verdict = checker.Illegal
+		r.Check.Contradiction = &checker.Contradiction{Operations: []checker.Operation{
+			{Input: checker.Input{Kind: checker.Put}, Call: time.Second},
+			{Input: checker.Input{Kind: witness}, Call: time.Minute},
+		}}
+		from, _, _ := new(Programs).suspects(r)
+		require.Equal(t, time.Second, from, witness)
+	}
 }
