@@ -15,6 +15,7 @@ type Link struct {
 	cut        bool
 	holding    bool
 	held       []*datagram // copies that wait, in order of arrival
+	outage     outage
 }
 
 // SetConditions sets what happens to messages that enter the link from now on. It panics if
@@ -30,7 +31,12 @@ func (l *Link) SetConditions(c Conditions) {
 func (l *Link) Cut() { l.change(func() { l.cut = true }) }
 
 // Mend undoes Cut.
-func (l *Link) Mend() { l.change(func() { l.cut = false }) }
+func (l *Link) Mend() {
+	l.change(func() {
+		l.cut = false
+		l.resetOutageLocked()
+	})
+}
 
 // Hold makes messages wait at the end of the link until Release.
 func (l *Link) Hold() { l.change(func() { l.holding = true }) }

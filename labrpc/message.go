@@ -227,6 +227,7 @@ func (n *Network) recordLocked(kind trace.Kind, now time.Duration, d *datagram) 
 // A call waits for the first copy of its reply. It fails when no copy of the request or the
 // reply is left, or after callLimit.
 type call struct {
+	caller   *Node
 	open     int // copies of request and reply in flight, and running handlers
 	finished bool
 	answer   chan *message // receives nil if the call fails
@@ -234,7 +235,7 @@ type call struct {
 
 // call sends a request and returns the reply, or nil if the call fails.
 func (n *Network) call(request *datagram) (answer *message) {
-	c := &call{open: 1, answer: make(chan *message, 1)}
+	c := &call{caller: request.sender, open: 1, answer: make(chan *message, 1)}
 	request.call = c
 	giveUp := n.startCall(c, request)
 	answer = <-c.answer
@@ -277,15 +278,19 @@ func (n *Network) failLocked(d *datagram) {
 	if c == nil {
 		return
 	}
-	if c.open--; c.open == 0 {
-		fresh := dice{digest.Mix(d.info.ID)} // the delay must not depend on what happened to the message
-		n.schedule.after(fresh.upTo(n.failWithin), d.info.ID, func() { n.finish(c, nil) })
+	c.open--
+	if c.open == 0 {
+		n.failSoonLocked(d)
 	}
 }
 
 func (n *Network) finish(c *call, answer *message) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
+	c.finishLocked(answer)
+}
+
+func (c *call) finishLocked(answer *message) {
 	if !c.finished {
 		c.finished = true
 		c.answer <- answer

@@ -35,6 +35,7 @@ func (n *Network) Boot(replica int) *Node {
 	}
 	node := &Node{net: n, replica: replica, gone: make(chan struct{})}
 	n.nodes[replica] = node
+	n.resetOutagesLocked(replica)
 	n.record(trace.Event{At: n.Now(), Kind: trace.Booted, From: replica, To: -1})
 	return node
 }
@@ -69,6 +70,7 @@ func (node *Node) Halt() {
 	if !node.halted {
 		node.halted, node.haltedAt = true, node.net.Now()
 		close(node.gone)
+		node.net.resetOutagesLocked(node.replica)
 		node.net.record(trace.Event{At: node.haltedAt, Kind: trace.Halted, From: node.replica, To: -1})
 	}
 }
