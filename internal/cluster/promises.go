@@ -202,7 +202,7 @@ func (c *Cluster) probeBridge(absent []int) {
 	before := rules.Ask(c.Observer(), told)
 	c.Until(3*c.Heartbeat(), func() bool { return !c.Leads(old, term) })
 	if rules.Ask(c.Observer(), told) > before { // A follower need not answer a former leader.
-		c.CheckStepsDown(old, term, "received replies of replica %d, which is in a later term", bridge)
+		c.CheckStepsDown(old, term, "it received replies of replica %d, which is in a later term", bridge)
 	}
 }
 
