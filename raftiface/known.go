@@ -25,7 +25,7 @@ type KnownIssue struct {
 	// spell out at least three letters or digits.
 	//
 	// Every leaked goroutine needs an excuse, from this entry or from another one. Quote is matched against the sorted
-	// names of their functions, one per line, so a match that spans lines excuses goroutines only if they leak together.
+	// names of their functions, one per line, so a match that spans lines excuses only goroutines that leak together.
 	Quote string
 	// Scenario is the full name of a scenario that shows the bug, such as "persistence/Figure8". It is optional unless
 	// Seeds is set. If the scenario runs without showing the bug, a note says so, but the verdict does not change.
