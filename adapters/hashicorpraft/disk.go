@@ -69,12 +69,6 @@ func (d *disk) change(modify func(*state) bool) {
 	d.state = s
 }
 
-// awaitSave returns when the save in progress, if any, has ended.
-func (d *disk) awaitSave() {
-	d.writing <- struct{}{}
-	<-d.writing
-}
-
 // append encodes the state without the snapshot's content.
 func (s state) append(b []byte) []byte {
 	b = appendNumber(b, uint64(len(s.values)))

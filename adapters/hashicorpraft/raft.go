@@ -2,6 +2,7 @@ package hashicorpraft
 
 import (
 	"fmt"
+	"reflect"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -20,7 +21,6 @@ type Raft struct {
 	starts    *starts
 	logf      func(format string, args ...any)
 	transfer  atomic.Bool   // whether a transfer is pending
-	verifying atomic.Int64  // number of pending calls of VerifyLeader
 	snapshots chan struct{} // wakes takeSnapshots
 	kill      sync.Once
 }
@@ -166,7 +166,7 @@ func (r *Raft) TransferLeadership(to int) bool {
 	}
 	future := r.raft.LeadershipTransferToServer(raft.ServerID(serverAddress(to)), serverAddress(to))
 	go func() {
-		if err := future.Error(); err != nil {
+		if err := r.await(future); err != nil {
 			r.logf("transfer: %v", err)
 		}
 		r.transfer.Store(false)
@@ -199,41 +199,39 @@ func (r *Raft) takeSnapshots() {
 	}
 }
 
-// shutdownDelay is how long the library may take to answer VerifyLeader after Kill, unless it waits
-// for its disk.
+// shutdownDelay is how long a leader waits for its transfer before it shuts down.
 const shutdownDelay = 2 * time.Second
 
 // Shutdown implements [raftiface.Shutdowner]. A leader first transfers its leadership, as the
-// servers of Consul do. Then the library stops, unless a call of VerifyLeader is pending: see Kill.
+// servers of Consul do. Then the library stops.
 func (r *Raft) Shutdown() {
 	if r.raft.State() == raft.Leader && r.transfer.CompareAndSwap(false, true) {
 		ended := make(chan error, 1)
-		go func() { ended <- r.raft.LeadershipTransfer().Error() }()
+		go func() { ended <- r.await(r.raft.LeadershipTransfer()) }()
 		select {
 		case err := <-ended:
 			r.logf("transfer before the shutdown: %v", err)
 		case <-time.After(shutdownDelay): // see transferNeverEnds
 		}
 	}
-	if r.verifying.Load() == 0 {
-		r.raft.Shutdown().Error()
-	}
+	r.raft.Shutdown().Error()
 }
 
-// Kill implements [raftiface.Raft]. The library does not answer pending requests after a
-// shutdown. So if a call of VerifyLeader is pending, the library continues for a while, without
-// network and service.
+// Kill implements [raftiface.Raft].
 func (r *Raft) Kill() {
 	r.kill.Do(func() {
 		close(r.node.stop)
-		if r.verifying.Load() == 0 {
-			r.raft.Shutdown()
-			return
-		}
-		time.AfterFunc(shutdownDelay, func() {
-			r.node.disk.awaitSave()
-			time.Sleep(startTimeout) // The main goroutine takes the requests that queued up behind the save.
-			r.raft.Shutdown()
-		})
+		r.raft.Shutdown()
 	})
+}
+
+// await waits for the result of a request, or for Kill. The library never answers a request that is still queued when
+// it shuts down, which would leak the adapter's goroutine. Its futures have a field for a channel that ends the wait,
+// but their types are not exported.
+func (r *Raft) await(future raft.Future) error {
+	cancel := reflect.Indirect(reflect.ValueOf(future)).FieldByName("ShutdownCh")
+	if cancel.CanSet() && cancel.IsNil() {
+		cancel.Set(reflect.ValueOf(r.node.stop))
+	}
+	return future.Error()
 }

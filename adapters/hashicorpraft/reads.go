@@ -27,16 +27,8 @@ func (r *Raft) ReadIndex() (index int, ok bool) {
 // verify calls VerifyLeader with a timeout. The library may never answer: for example after a
 // shutdown, or if it waits for replicas that were removed meanwhile.
 func (r *Raft) verify() bool {
-	r.verifying.Add(1)
-	if isClosed(r.node.stop) {
-		r.verifying.Add(-1)
-		return false
-	}
 	answer := make(chan error, 1)
-	go func() {
-		defer r.verifying.Add(-1)
-		answer <- r.raft.VerifyLeader().Error()
-	}()
+	go func() { answer <- r.await(r.raft.VerifyLeader()) }()
 	select {
 	case err := <-answer:
 		return err == nil
