@@ -68,6 +68,7 @@ const (
 // each value only once. So the check needs no search. It ignores the changes of keys that no operation has.
 func CheckWatches(h History) map[WatchRule]*Contradiction {
 	c := &watchCheck{found: map[WatchRule]*Contradiction{}, log: map[int64][]sighting{}}
+	c.disputed = map[int64]bool{}
 	c.keys = map[string]bool{}
 	for _, op := range h {
 		c.keys[op.Input.Key] = true
@@ -119,7 +120,7 @@ type watchCheck struct {
 	watches   [][]sighting         // of each watch, those that go forward
 	log       map[int64][]sighting // by position, the first sighting of each change
 	positions []int64              // of the log, in order
-	disputed  []int64              // the positions at which watches differ
+	disputed  map[int64]bool       // the positions at which watches differ; log has only one of their versions
 	covered   []span               // each has all changes of the log, says a watch
 }
 
@@ -172,11 +173,8 @@ func (c *watchCheck) merge() {
 		} else if first := known[s.place]; !first.is(s) {
 			claim := fmt.Sprintf("two watches differ: one has %v,\n  and the other %v", first, s)
 			c.report(WatchAgreement, s.At, claim, first.by, s.by)
-			c.disputed = append(c.disputed, s.Position)
+			c.disputed[s.Position] = true
 		}
-	}
-	for _, position := range c.disputed { // Nothing says what the log has there.
-		delete(c.log, position)
 	}
 	c.positions = slices.Sorted(maps.Keys(c.log))
 }
@@ -200,7 +198,11 @@ func (c *watchCheck) findSkipped(w []sighting) {
 		}
 		i, _ := slices.BinarySearch(c.positions, next)
 		for ; i < len(c.positions) && c.positions[i] < end; i++ {
-			if known := c.log[c.positions[i]]; len(seen[c.positions[i]]) < len(known) {
+			known := c.log[c.positions[i]]
+			if c.disputed[c.positions[i]] { // The versions only agree that there is a change.
+				known = known[:1]
+			}
+			if len(seen[c.positions[i]]) < len(known) {
 				missing := known[len(known)-1]
 				claim := fmt.Sprintf("a watch has skipped %v\n  and has delivered %v", missing, s)
 				c.report(WatchCompleteness, max(s.At, missing.At), claim, missing.by, watch)
@@ -213,8 +215,8 @@ func (c *watchCheck) findSkipped(w []sighting) {
 
 // isCovered reports whether watches have shown all changes in a span. The spans must be in order.
 func (c *watchCheck) isCovered(s span) bool {
-	if slices.ContainsFunc(c.disputed, func(position int64) bool { return s.from <= position && position < s.to }) {
-		return false
+	if c.isDisputed(s) { // The parts of different logs do not add up to one.
+		return slices.ContainsFunc(c.covered, func(by span) bool { return by.from <= s.from && s.to <= by.to })
 	}
 	for _, by := range c.covered {
 		if by.from <= s.from {
@@ -222,4 +224,14 @@ func (c *watchCheck) isCovered(s span) bool {
 		}
 	}
 	return s.from >= s.to
+}
+
+// isDisputed reports whether watches differ somewhere in a span.
+func (c *watchCheck) isDisputed(s span) bool {
+	for position := range c.disputed {
+		if s.from <= position && position < s.to {
+			return true
+		}
+	}
+	return false
 }

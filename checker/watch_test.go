@@ -91,3 +91,17 @@ func TestLogHasTheOrderThatReadsShow(t *testing.T) {
 		require.Len(t, CheckWatches(h), want)
 	}
 }
+
+func TestDisagreementHidesNoOtherViolation(t *testing.T) {
+	const writes = "put x a; unknown y b; unknown y c; put x d; "
+	for watches, others := range map[string][]WatchRule{
+		"watch 1 1:x=a 2:y=b 3:y=c; watch 2 2:y=c 3:y=b":                nil,
+		"watch 1 1:x=a 2:y=b; watch 2 2:y=invented":                     {LoggedWrites},
+		"watch 1 1:x=a 2:x=a; watch 2 2:y=b":                            {WriteOnce},
+		"watch 1 1:x=a 2:y=b 3:x=d; watch 2 2:y=c; watch 1 1:x=a 3:x=d": {WatchCompleteness},
+		"watch 1 1:y=b 2:x=d; watch 1 1:y=c":                            {LoggedWrites},
+	} {
+		broken := CheckWatches(watchedHistory(strings.Split(writes+watches, ";")...))
+		require.ElementsMatch(t, append(others, WatchAgreement), slices.Collect(maps.Keys(broken)), watches)
+	}
+}

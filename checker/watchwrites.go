@@ -101,8 +101,13 @@ func (c *watchCheck) entries(h History) (log []entry) {
 			deletes[in.Key] = append(deletes[in.Key], op.Call)
 		}
 	}
+	c.checkDisputed(writes)
+
 	first, deleted := map[*Operation]sighting{}, map[string]int{}
 	for _, position := range c.positions {
+		if c.disputed[position] { // Nothing says what the log has there.
+			continue
+		}
 		for _, s := range c.log[position] {
 			write := writes[Change{Key: s.Key, Value: s.Value}]
 			isLater := func(call time.Duration) bool { return call > s.At }
@@ -116,14 +121,10 @@ func (c *watchCheck) entries(h History) (log []entry) {
 					s.Change, calls, s)
 				c.report(WriteOnce, s.At, claim, s.by)
 				log = append(log, entry{s, nil})
-			case write == nil || write.Call > s.At:
-				c.report(LoggedWrites, s.At, fmt.Sprint("no client has made the write ", s), s.by)
-			case write.Outcome == NeverHappened || write.isRefused():
-				claim := fmt.Sprintf("%s was refused, but the log has %v", write.cited(), s)
-				c.report(LoggedWrites, s.At, claim, write, s.by)
+			case !isPossible(s, write):
+				c.reportImpossible(s, write)
 			case isRepeated:
-				claim := fmt.Sprintf("%s has two positions:\n  %v\n  %v", write.cited(), earlier, s)
-				c.report(WriteOnce, max(earlier.At, s.At), claim, write, earlier.by, s.by)
+				c.reportRepeated(write, earlier, s)
 			default:
 				first[write] = s
 				log = append(log, entry{s, write})
@@ -131,6 +132,47 @@ func (c *watchCheck) entries(h History) (log []entry) {
 		}
 	}
 	return log
+}
+
+// checkDisputed checks the puts at disputed positions for what must hold whichever watch is right.
+func (c *watchCheck) checkDisputed(writes map[Change]*Operation) {
+	for _, watch := range c.watches {
+		first := map[*Operation]sighting{}
+		for _, s := range watch {
+			write := writes[Change{Key: s.Key, Value: s.Value}]
+			earlier, isRepeated := first[write]
+			switch {
+			case s.Value == "": // a mark or a delete
+			case !isPossible(s, write):
+				if c.disputed[s.Position] {
+					c.reportImpossible(s, write)
+				}
+			case !isRepeated:
+				first[write] = s
+			case c.disputed[s.Position] || c.disputed[earlier.Position]:
+				c.reportRepeated(write, earlier, s)
+			}
+		}
+	}
+}
+
+// isPossible reports whether a write, which may be nil, can have made a change.
+func isPossible(s sighting, write *Operation) bool {
+	return write != nil && write.Call <= s.At && write.Outcome != NeverHappened && !write.isRefused()
+}
+
+func (c *watchCheck) reportImpossible(s sighting, write *Operation) {
+	if write == nil || write.Call > s.At {
+		c.report(LoggedWrites, s.At, fmt.Sprint("no client has made the write ", s), s.by)
+		return
+	}
+	claim := fmt.Sprintf("%s was refused, but the log has %v", write.cited(), s)
+	c.report(LoggedWrites, s.At, claim, write, s.by)
+}
+
+func (c *watchCheck) reportRepeated(write *Operation, earlier, later sighting) {
+	claim := fmt.Sprintf("%s has two positions:\n  %v\n  %v", write.cited(), earlier, later)
+	c.report(WriteOnce, max(earlier.At, later.At), claim, write, earlier.by, later.by)
 }
 
 // effectsIn returns the writes that have taken effect. For each, it has the first operation whose result shows that:
@@ -175,5 +217,16 @@ func (c *watchCheck) lacks(log []entry, before int, write *Operation) bool {
 	if before >= 0 {
 		from = log[before].Position
 	}
-	return c.isCovered(span{from, log[len(log)-1].Position})
+
+	between := span{from, log[len(log)-1].Position}
+	if c.isDisputed(between) && (write.Input.Kind == Delete || c.wasDelivered(write)) {
+		return false
+	}
+	return c.isCovered(between)
+}
+
+// wasDelivered reports whether any watch has delivered the value of a write.
+func (c *watchCheck) wasDelivered(write *Operation) bool {
+	hasValue := func(s sighting) bool { return s.Key == write.Input.Key && s.Value == write.Input.Value }
+	return slices.ContainsFunc(c.watches, func(w []sighting) bool { return slices.ContainsFunc(w, hasValue) })
 }

@@ -87,7 +87,12 @@ func TestWatches(t *testing.T) {
 		t.Run(test.bug, func(t *testing.T) {
 			r := storeRun{bug: test.bug, steps: watched()}.on(t, built)
 			requireFailure(t, r, rules.Property(test.rule), test.facts)
-			require.Len(t, checker.CheckWatches(r.History), 1, "only this rule is broken")
+			broken := checker.CheckWatches(r.History)
+			if test.bug == "differs" { // It delivers the previous write once more, in place of the next one.
+				require.Contains(t, broken, checker.WriteOnce)
+				delete(broken, checker.WriteOnce)
+			}
+			require.Len(t, broken, 1, "only this rule is broken")
 		})
 	}
 	t.Run("the last watch finds a lost write", func(t *testing.T) {
