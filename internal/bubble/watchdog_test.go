@@ -2,6 +2,7 @@ package bubble
 
 import (
 	"runtime"
+	"runtime/debug"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -142,4 +143,25 @@ func TestGarbageDoesNotCount(t *testing.T) {
 	kept = nil
 	require.Greater(t, memoryHeld(), limit, "the garbage is not collected yet")
 	require.Empty(t, tooMuchMemory(limit))
+}
+
+// TestOnlyLiveMemoryCounts fragments the heap, so that the process cannot return its garbage to the operating system.
+func TestOnlyLiveMemoryCounts(t *testing.T) {
+	const mebibytes, objectSize, keptOneIn = 128, 512, 8
+	objects := make([][]byte, mebibytes<<20/objectSize)
+	for i := range objects {
+		objects[i] = make([]byte, objectSize)
+	}
+	debug.FreeOSMemory()
+	limit := memoryHeld() - mebibytes/4
+	require.NotEmpty(t, tooMuchMemory(limit))
+
+	for i := range objects {
+		if i%keptOneIn != 0 {
+			objects[i] = nil
+		}
+	}
+	require.Empty(t, tooMuchMemory(limit))
+	require.Greater(t, memoryHeld(), limit)
+	runtime.KeepAlive(objects)
 }
