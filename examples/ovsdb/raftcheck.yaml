@@ -2,9 +2,6 @@
 #   apt-get install openvswitch-common python3
 name: ovsdb-server
 joins: true
-# A follower never catches up if its backlog takes longer to transfer than an election timeout, which can happen with
-# values of a megabyte. The schedule backlog.json shows that bug.
-largest-value: 65536
 command: |
   {{if .Number -}}
   test -e db || ovsdb-tool join-cluster db KV tcp:{{.Host}}:6644 tcp:{{index .Hosts 0}}:6644
@@ -22,3 +19,6 @@ known:
   - property: Recovery
     quote: advances commit index|skips past expected index
     reason: a follower keeps an entry in memory that it could not write, so its log file later has a gap
+  - property: Service Liveness
+    quote: raft-backlog-kB:\d{5} # 10 MB or more are queued for a peer, which is about a second on the simulated link
+    reason: a follower never catches up if its backlog takes longer to transfer than an election timeout
