@@ -66,7 +66,7 @@ func TestCommand(t *testing.T) {
 	})
 	t.Run("a failure after a missing call has no verdict", func(t *testing.T) {
 		testenv.NeedCommands(t, "ipcmk")
-		r := storeRun{steps: kills}.on(t, afterScript(p, "ipcmk --queue", "deadlocks"))
+		r := storeRun{steps: kills}.on(t, afterScript(p, "test -e log && ipcmk --queue", "deadlocks"))
 		requireFailure(t, r, rules.Unsimulated, "the system call msgget")
 		require.Equal(t, rules.NoVerdict, r.Failure.Property.Class())
 	})

@@ -2,9 +2,14 @@ package gotest
 
 import (
 	"context"
+	"crypto/ed25519"
+	"crypto/rand"
+	"crypto/x509"
+	"encoding/pem"
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"syscall"
@@ -15,7 +20,11 @@ import (
 
 	"github.com/raftcheck/raftcheck/internal/programs"
 	"github.com/raftcheck/raftcheck/internal/rules"
+	"github.com/raftcheck/raftcheck/internal/scenario"
+	"github.com/raftcheck/raftcheck/internal/sim"
 	"github.com/raftcheck/raftcheck/internal/testenv"
+	"github.com/raftcheck/raftcheck/internal/worker"
+	"github.com/raftcheck/raftcheck/labrpc/trace"
 	"github.com/raftcheck/raftcheck/raftiface"
 )
 
@@ -73,6 +82,26 @@ func TestLimitsAreNotTheProgramsFault(t *testing.T) {
 		r := storeRun{steps: noSteps}.on(t, afterScript(command, script, ""))
 		requireFailure(t, r, rules.ContractProgram, "clocks start on 2030-01-01.*-date")
 	})
+	t.Run("a certificate from the future, which the server rejects without a reason", func(t *testing.T) {
+		run := func(year int) *rules.Result {
+			p := afterScript(command, "echo handshake failure; exit 1", "")
+			files := map[string]string{"cert.pem": certificateFrom(t, year)}
+			p.Files = func(raftiface.Node) map[string]string { return files }
+			return storeRun{steps: noSteps}.on(t, p)
+		}
+		requireFailure(t, run(2031), rules.ContractProgram, "cert.pem is not valid before 2031-01-01.*-date")
+		requireFailure(t, run(2029), rules.ServerError, "clocks start on 2030-01-01.*-date")
+	})
+}
+
+// certificateFrom returns a certificate in PEM format that is valid for ten years.
+func certificateFrom(t *testing.T, year int) string {
+	key := ed25519.NewKeyFromSeed(make([]byte, ed25519.SeedSize))
+	from := time.Date(year, time.January, 1, 0, 0, 0, 0, time.UTC)
+	template := &x509.Certificate{NotBefore: from, NotAfter: from.AddDate(10, 0, 0)}
+	der, err := x509.CreateCertificate(rand.Reader, template, template, key.Public(), key)
+	require.NoError(t, err)
+	return string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der}))
 }
 
 // signalProcess sends a signal to the process that has a last argument.
@@ -152,4 +181,34 @@ func TestMaintenanceMustBeInterrupted(t *testing.T) {
 	r := runScenario(t, slow, "Maintenance", 1)
 	require.Empty(t, r.NotReached)
 	require.Positive(t, r.Program.Interrupted)
+}
+
+func TestSkippedFaultsAreNoEvidence(t *testing.T) {
+	built := prepare(t, threeServers(""))
+
+	t.Run("a probe whose partition is skipped", func(t *testing.T) {
+		sc := scenario.Scenario{Name: "Test", Replicas: 3, Program: func(c *programs.Programs) {
+			c.Block([]int{0}, sim.Apart, sim.Lose)
+			c.Probe([]sim.Promise{sim.Spare})
+		}}
+		run := func(change string) *rules.Result {
+			w := worker.New(t, scenario.Program(built), "programs", sc)
+			r := w.Execute(worker.Options{Change: change}, 1, false).Result
+			require.Nil(t, r.Failure, "%v", r.Failure)
+			return r
+		}
+
+		r := run("")
+		require.Equal(t, 1, r.Promises[string(sim.Spare)])
+		events := r.Trace.Events()
+		i := slices.IndexFunc(events, func(e trace.Event) bool { return strings.HasPrefix(e.Text, "partition") })
+		require.Zero(t, run(fmt.Sprint(events[i].At, ": skip partition")).Promises[string(sim.Spare)])
+	})
+	t.Run("a membership change that is left out", func(t *testing.T) {
+		p := built
+		p.Leaves = true
+		r := storeRun{servers: 3, steps: func(c *programs.Programs) { c.Join(0) }}.on(t, p)
+		require.Contains(t, r.NotReached, "each membership change was left out")
+		require.Regexp(t, "a membership change was left out", r.Hints)
+	})
 }

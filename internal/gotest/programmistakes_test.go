@@ -6,6 +6,7 @@ import (
 	"os"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -45,6 +46,9 @@ func connectWrongly(t *testing.T) func(context.Context, raftiface.Node) (raftifa
 				return send(ctx, "GET", n.Host+"/"+key, "")
 			}
 		}
+		if mistake == "backs off" || mistake == "gives up" {
+			get = withBackoff(get, mistake == "gives up")
+		}
 		c.Get = func(ctx context.Context, key string) (string, error) {
 			value, err := get(ctx, key)
 			if mistake == "missing key" && value == "" {
@@ -53,6 +57,31 @@ func connectWrongly(t *testing.T) func(context.Context, raftiface.Node) (raftifa
 			return value, err
 		}
 		return c, err
+	}
+}
+
+type getFunc = func(ctx context.Context, key string) (string, error)
+
+// withBackoff returns a Get that sends nothing for a long time after five errors in a row, or after the first one.
+func withBackoff(get getFunc, isImpatient bool) getFunc {
+	failures := 0
+	var retryAt time.Time
+	return func(ctx context.Context, key string) (string, error) {
+		if time.Now().Before(retryAt) {
+			return "", errors.New("backing off")
+		}
+
+		value, err := get(ctx, key)
+		if err == nil {
+			failures = 0
+			return value, nil
+		}
+
+		failures++
+		if failures >= 5 || isImpatient {
+			retryAt = time.Now().Add(2 * time.Minute)
+		}
+		return "", err
 	}
 }
 
@@ -70,7 +99,7 @@ func TestMistakesInTheTestOfAProgram(t *testing.T) {
 		facts    string
 	}{
 		"a wrong port": {
-			client: "port", property: rules.ServiceLiveness,
+			client: "port", property: rules.ContractProgram,
 			facts: `answered a read.*Get: .*client connects to 127.0.1.1:81, where nothing.*0 listens on 0.0.0.0:80`,
 		},
 		"a client of localhost": {
@@ -109,6 +138,17 @@ func TestMistakesInTheTestOfAProgram(t *testing.T) {
 			requireFailure(t, c.server.on(t, p), c.property, c.facts)
 		})
 	}
+	t.Run("a client that backs off is blamed only if the servers may work", func(t *testing.T) {
+		run := func(client, bug string) *rules.Result {
+			p := built
+			p.Environ = append([]string{"MISTAKE=" + client}, p.Environ...)
+			return storeRun{bug: bug, steps: func(c *programs.Programs) { c.Kill(0) }}.on(t, p)
+		}
+		requireFailure(t, run("backs off", "deadlocks"), rules.ServiceLiveness, "backing off")
+		requireFailure(t, run("backs off", "never-recovers"), rules.ServiceLiveness, "does not listen")
+		requireFailure(t, run("backs off", "recovers-slowly"), rules.ClientError, "without sending anything")
+		requireFailure(t, run("gives up", ""), rules.ClientError, "without sending anything")
+	})
 	t.Run("a client without IsLeader opens no connection for it", func(t *testing.T) {
 		connections := func(steps func(*programs.Programs)) int {
 			return strings.Count(string(storeRun{steps: steps}.on(t, built).Files["client.log"]), "connecting")

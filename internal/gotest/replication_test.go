@@ -1,19 +1,14 @@
 package gotest
 
 import (
-	"bytes"
 	"context"
-	"errors"
 	"fmt"
 	"net/http"
-	"os"
-	"path/filepath"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/raftcheck/raftcheck/internal/machine"
 	"github.com/raftcheck/raftcheck/internal/programs"
 	"github.com/raftcheck/raftcheck/internal/rules"
 	"github.com/raftcheck/raftcheck/internal/scenario"
@@ -114,6 +109,9 @@ func checkWhatAPassProves(t *testing.T, built programs.Setup) {
 	t.Run("a server acknowledges a write after it has waited for a majority in vain", func(t *testing.T) {
 		requireFailure(t, run(t, "gives-up", 0, "Partitions"), rules.Linearizability, "")
 	})
+	t.Run("a server that starts slowly serves between the power losses of a series", func(t *testing.T) {
+		requireFailure(t, run(t, "sleeps-and-leaks", 0, "PowerLosses"), rules.ServerError, "too many sessions")
+	})
 	t.Run("a large value is cut", func(t *testing.T) {
 		requireFailure(t, runWith(t, built, "cuts-values", "NoFaults", seedWithLargeValues), rules.Linearizability,
 			`B, cut after 4096 bytes`)
@@ -158,40 +156,4 @@ func checkWhatAPassProves(t *testing.T, built programs.Setup) {
 		p.Init = func(raftiface.Node) []string { return []string{"needs-init", "0"} }
 		requireFailure(t, runWith(t, p, "needs-init", "NoFaults", 1), rules.ServerError, "the command of Program.Init")
 	})
-}
-
-// TestCatchUpFindsAWrongSnapshot runs examples/server, whose followers forward their reads. A follower takes only the
-// index of a snapshot.
-func TestCatchUpFindsAWrongSnapshot(t *testing.T) {
-	if !machine.IsSimulated() {
-		const right = "if err := s.restore(m.Snapshot);"
-		const wrong = "s.state.Index = m.SnapshotIndex\nif err := error(nil);"
-		original, err := filepath.Abs("../../examples/kv/kv.go")
-		require.NoError(t, err)
-		source, err := os.ReadFile(original)
-		require.NoError(t, err)
-		require.Contains(t, string(source), right)
-		changed, overlay := filepath.Join(t.TempDir(), "kv.go"), filepath.Join(t.TempDir(), "overlay.json")
-		require.NoError(t, errors.Join(
-			os.WriteFile(changed, bytes.Replace(source, []byte(right), []byte(wrong), 1), 0o666),
-			os.WriteFile(overlay, fmt.Appendf(nil, `{"Replace": {%q: %q}}`, original, changed), 0o666)))
-		t.Setenv("GOFLAGS", os.Getenv("GOFLAGS")+" -overlay="+overlay)
-	}
-	p := prepare(t, raftiface.Program{
-		Name: "server", Main: "../../examples/server", Sizes: []int{3},
-		Args: func(n raftiface.Node) []string {
-			me := fmt.Sprint(n.Number)
-			return []string{"-peers", n.List("%s:7000"), "-me", me, "-http", n.Host + ":80", "-max-log", "20000"}
-		},
-		Connect: func(ctx context.Context, n raftiface.Node) (raftiface.Connection, error) {
-			own, _ := connectToQuorum(ctx, n)
-			conn, err := connectToStore(ctx, raftiface.Node{Host: n.Host + "/keys"})
-			conn.Delete, conn.GetLocal = nil, own.GetLocal
-			return conn, err
-		},
-		Options: raftiface.Options{Timing: raftiface.Timing{Election: time.Second}},
-	})
-	r := runScenario(t, p, "CatchUp", 1)
-	require.NotNil(t, r.Failure)
-	require.Contains(t, []rules.Property{rules.EqualCopies, rules.Linearizability}, r.Failure.Property, r.Failure)
 }

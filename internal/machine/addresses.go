@@ -2,6 +2,7 @@ package machine
 
 import (
 	"fmt"
+	"maps"
 	"net/netip"
 	"slices"
 	"strings"
@@ -66,4 +67,56 @@ func (m *Machine) DescribeListeners() string {
 func (m *Machine) HasAcceptedClient() bool {
 	defer m.lock()()
 	return m.hasAcceptedClient
+}
+
+// noteListen records that the process listens at an address, unless that is the path of a Unix socket.
+func (in *instance) noteListen(address string) {
+	parsed, err := netip.ParseAddrPort(address)
+	if err != nil {
+		return
+	}
+
+	in.probes = nil
+	if in.number < in.cluster.config.Servers {
+		in.cluster.serverPorts[parsed.Port()] = true
+	}
+}
+
+// noteDial records that the process connects to a machine.
+func (in *instance) noteDial(to *Machine, address netip.AddrPort) {
+	if to == in.Machine {
+		return
+	}
+
+	in.probes = nil
+	if in.number == in.cluster.config.Servers {
+		in.cluster.clientPorts[address.Port()] = true
+		in.cluster.clientDialedAt = in.cluster.net.Now()
+	}
+}
+
+// ClientDialedAt returns the virtual time at which the clients last tried to connect to a server, or 0.
+func (c *Cluster) ClientDialedAt() time.Duration {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.clientDialedAt
+}
+
+// Ports returns, in order, the TCP ports of servers that the clients have dialed, and those on which a server has
+// ever listened.
+func (c *Cluster) Ports() (dialed, opened []uint16) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return slices.Sorted(maps.Keys(c.clientPorts)), slices.Sorted(maps.Keys(c.serverPorts))
+}
+
+// IsClosedToClients reports whether the clients use TCP, and the machine now listens on none of their ports.
+func (m *Machine) IsClosedToClients() bool {
+	defer m.lock()()
+	isForClients := func(l listener) bool {
+		parsed, _ := netip.ParseAddrPort(l.address)
+		return m.cluster.clientPorts[parsed.Port()]
+	}
+	isOpen := m.instance != nil && slices.ContainsFunc(m.instance.sockets.listeners, isForClients)
+	return len(m.cluster.clientPorts) > 0 && !isOpen
 }

@@ -62,6 +62,7 @@ func (in *instance) repeatOnNetwork(r protocol.Record) {
 		in.outside(func() { in.events.Received(data) })
 	case r.Kind == protocol.Listen:
 		in.sockets.listeners = append(in.sockets.listeners, listener{r.A, string(r.Data)})
+		in.noteListen(string(r.Data))
 	case r.Kind == protocol.Dial:
 		in.dial(r.A, string(r.Data[:r.B]), string(r.Data[r.B:]))
 	case r.Kind == protocol.Close && e == nil:
@@ -130,6 +131,7 @@ func (in *instance) sendDatagram(r protocol.Record) {
 func (in *instance) dial(socket int64, from, address string) {
 	parsed, _ := netip.ParseAddrPort(address)
 	to := in.machineAt(parsed.Addr())
+	in.noteDial(to, parsed)
 	e := in.newEnd(socket, to, fmt.Sprint("TCP ", parsed.Port()))
 	e.transmit(protocol.Dial, nil, func() {
 		if !e.isClosed && to.instance != nil {

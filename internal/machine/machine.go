@@ -54,6 +54,10 @@ type Cluster struct {
 	refusals map[refusal]time.Duration // the latest time of each
 	missed   string                    // see [Cluster.MissedPowerLoss]
 	isClosed bool
+
+	clientDialedAt time.Duration   // see [Cluster.ClientDialedAt]
+	clientPorts    map[uint16]bool // the TCP ports of servers that the clients have dialed
+	serverPorts    map[uint16]bool // the TCP ports on which a server has ever listened
 }
 
 // NewCluster returns machines with empty disks. Call it outside of a bubble, and close the cluster after the run.
@@ -72,6 +76,7 @@ func NewCluster(config Config) (*Cluster, error) {
 	c := &Cluster{
 		config: config, temp: temp, decoding: newDecoding(config),
 		limits: map[string]protocol.Harm{}, refusals: map[refusal]time.Duration{},
+		clientPorts: map[uint16]bool{}, serverPorts: map[uint16]bool{},
 	}
 	for i := range config.Servers + 1 {
 		const length = 64 // Paths of another length would move the objects in the heap of a process.
@@ -105,9 +110,7 @@ func (c *Cluster) Machine(number int) *Machine { return c.machines[number] }
 func (c *Cluster) Limits() []string {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return slices.DeleteFunc(slices.Sorted(maps.Keys(c.limits)), func(sentence string) bool {
-		return c.limits[sentence] == protocol.Probed
-	})
+	return slices.Sorted(maps.Keys(c.limits))
 }
 
 // MissedPowerLoss returns why a power loss has left the files as they were, or "" if none has.
@@ -150,6 +153,7 @@ type Machine struct {
 	cpuTime           time.Duration // of all its processes
 	busiest           string        // the command line of a native program's busiest process
 	hasAcceptedClient bool
+	probes            []string // the [protocol.Probed] limits since a process last listened or dialed
 }
 
 // defaultSyncTime is the longest time of most syncs. It is that of an SSD.

@@ -52,17 +52,23 @@ func startSupervisor(command Command, seed uint64, root string) (*osProcess, err
 	return p, err
 }
 
-// Lacks returns the limits that can have made a correct program fail. Before it has worked, these are more.
+// Lacks returns the limits that can have made a correct program fail. Before it has worked, they include what a
+// runtime has probed, such as IPv6, unless it has fallen back and used the network since.
 func (c *Cluster) Lacks(hasWorked bool) (sentences []string) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for sentence, harm := range c.limits {
-		if harm >= protocol.Optional || harm == protocol.Probed && !hasWorked {
+		if harm >= protocol.Optional {
 			sentences = append(sentences, sentence)
 		}
 	}
+	if !hasWorked {
+		for _, m := range c.machines {
+			sentences = append(sentences, m.probes...)
+		}
+	}
 	slices.Sort(sentences)
-	return sentences
+	return slices.Compact(sentences)
 }
 
 // ExcuseLacks says that the program works without the optional features that it has tried so far.

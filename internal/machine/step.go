@@ -225,7 +225,9 @@ func (in *instance) repeat(r protocol.Record) {
 	case protocol.Limit:
 		in.wasPreempted = in.wasPreempted || protocol.Harm(r.A) == protocol.Preempted
 		sentence := in.describeLimit(string(r.Data))
-		if _, isOld := in.cluster.limits[sentence]; !isOld {
+		if protocol.Harm(r.A) == protocol.Probed {
+			in.probes = append(in.probes, sentence)
+		} else if _, isOld := in.cluster.limits[sentence]; !isOld {
 			in.cluster.limits[sentence] = protocol.Harm(r.A)
 		}
 	case protocol.Exited, protocol.Thread, protocol.Calls, protocol.Stderr, protocol.Busiest,

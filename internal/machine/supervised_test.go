@@ -90,7 +90,7 @@ func TestReportsOfNativePrograms(t *testing.T) {
 		require.Empty(b, b.LostScratch(before))
 		require.Regexp(b, `^\[server 0 had synced /tmp/log, and lost it`, b.LostScratch(b.net.Now()))
 	})
-	run("an unknown call is harmful", func(b *bench) {
+	run("an unknown call is named", func(b *bench) {
 		require.Contains(b, b.run("call", fmt.Sprint(syscall.SYS_MSGGET)), "Function not implemented")
 		require.Regexp(b, `^\[the program made the system call msgget, `, b.Lacks(true))
 	})

@@ -20,5 +20,6 @@
 //	evidence.go      what a run has reached
 //	silent.go        servers and clients that do not answer
 //	verdict.go       the failures for which the program may not be to blame
+//	certificates.go  certificates that are not valid on the simulated date
 //	report.go        what a failure says about the program
 package programs

@@ -71,6 +71,9 @@ func (c *Programs) addEvidence(r *rules.Result) {
 		r.NotReached = "no server received a snapshot. Let the program take one after about 50 writes, " +
 			"and keep few older entries"
 	}
+	if c.operator.hasLeftOut {
+		r.Hints = append(r.Hints, "a membership change was left out, because it would have been unsafe at its time")
+	}
 	if copies := c.program.Copies; 0 < copies && c.tolerance() < (len(c.members())-1)/2 {
 		r.Hints = append(r.Hints, fmt.Sprintf("Program.Copies is %d, so at most %d of %d servers were away while the "+
 			"others had to serve", copies, c.tolerance(), len(c.members())))

@@ -24,6 +24,7 @@ type operator struct {
 	queue      []func()
 	doing      string // the call that the operator repeats
 	isChanging bool   // A change has begun since the last probe, so a server may have an old configuration.
+	hasLeftOut bool   // The operator has left out a change.
 	events     []memberEvent
 	votesAt    time.Duration // the latest server that has joined votes from this time on
 }
@@ -98,7 +99,7 @@ func (c *Programs) Join(server int) {
 		members := c.members()
 		mustWait := slices.Contains(c.operator.removed, server)
 		if slices.Contains(members, server) || len(members) > c.operator.size || mustWait {
-			c.Note("the operator does not add server %d now", server)
+			c.leaveOut("add", server)
 			return
 		}
 		members = c.Members().WithVoter(server).Voters
@@ -148,10 +149,16 @@ func (c *Programs) operate() {
 func (c *Programs) mayRemove(server int, isSafe bool) bool {
 	members := c.members()
 	if !isSafe || !slices.Contains(members, server) || len(members) < max(3, c.operator.size) {
-		c.Note("the operator does not remove server %d now", server)
+		c.leaveOut("remove", server)
 		return false
 	}
 	return true
+}
+
+// leaveOut records that the operator does not add or remove a server.
+func (c *Programs) leaveOut(verb string, server int) {
+	c.Note("the operator does not %s server %d now", verb, server)
+	c.operator.update(func() { c.operator.hasLeftOut = true })
 }
 
 // awaitStart waits until a new server has got data from the others, and keeps running. Before that, it may need the

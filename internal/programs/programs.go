@@ -61,7 +61,8 @@ type Programs struct {
 	largestValue    int           // in bytes; 0 means that all values are short
 	isAnsweredByAll bool          // each server has answered a read before the faults
 	wasAsked        atomic.Bool   // A server has got data from a client.
-	clientSentAt    atomic.Int64  // the virtual time of the clients' latest packet
+	clientSentAt    atomic.Int64  // the virtual time of the clients' latest packet with data
+	startup         atomic.Int64  // how long the first server that sent data had run by then; 0 until then
 	hasFormed       atomic.Bool
 	formation       time.Duration            // from the start of the last server until all have got data
 	failedRecovery  atomic.Pointer[recovery] // the first failed start of the run
@@ -96,10 +97,13 @@ type server struct {
 	log            log
 	losses         []loss
 	stacks         string
-	args           []string      // of the latest process
-	startedAt      time.Duration // of the latest process
-	answeredAt     time.Duration // the call of the latest operation that it has answered
-	heardAt        time.Duration // when data from another server last arrived
+	files          map[string]string // see [raftiface.Program.Files]
+	args           []string          // of the latest process
+	startedAt      time.Duration     // of the latest process
+	answeredAt     time.Duration     // the call of the latest operation that it has answered
+	heardAt        time.Duration     // when data from another server last arrived
+	askedAt        time.Duration     // when data from a client last arrived
+	repliedAt      time.Duration     // when it last sent data to a client
 }
 
 // Run runs a scenario on servers of a program, and returns the checked result.

@@ -80,6 +80,15 @@ func (c *Programs) lastErrorOf(server int) string {
 
 // blameClient makes a liveness failure one of the client, if the servers have had no chance to answer since a time.
 func (c *Programs) blameClient(f *rules.Failure, since time.Duration) {
+	if mismatch := c.describePortMismatch(); mismatch != "" {
+		f.Property = rules.ContractProgram
+		f.What = append(f.What, mismatch)
+		return
+	}
+	if !slices.ContainsFunc(c.members(), c.mayBeServing) { // A correct client may back off from a dead cluster.
+		return
+	}
+
 	r := &c.requests
 	r.mu.Lock()
 	silence := r.silence
@@ -90,7 +99,7 @@ func (c *Programs) blameClient(f *rules.Failure, since time.Duration) {
 	switch {
 	case silence != "":
 		reason = silence
-	case hasErrors && time.Duration(c.clientSentAt.Load()) < since:
+	case hasErrors && max(time.Duration(c.clientSentAt.Load()), c.machines.ClientDialedAt()) < since:
 		reason = fmt.Sprintf("the client has returned errors without sending anything to a server since %.3fs",
 			since.Seconds())
 	default:
@@ -98,4 +107,36 @@ func (c *Programs) blameClient(f *rules.Failure, since time.Duration) {
 	}
 	f.Property = rules.ClientError
 	f.What = append(f.What, reason)
+}
+
+// mayBeServing reports whether a server might answer a client that asked. It is false if the port is closed, or if the
+// server got requests while the run waited for it, and sent nothing back.
+func (c *Programs) mayBeServing(server int) bool {
+	s := c.servers[server]
+	waitBegan := c.Now() - c.patience()
+	isMute := false
+	s.update(func() { isMute = s.askedAt >= waitBegan && s.repliedAt < waitBegan })
+
+	// Until the cluster has answered once, the client may be sending incomplete requests.
+	return !s.machine.IsClosedToClients() && !(isMute && c.hasFormed.Load())
+}
+
+// describePortMismatch returns "" unless the servers keep running, and have only ever listened on other ports than
+// those that the client dials.
+func (c *Programs) describePortMismatch() string {
+	dialed, opened := c.machines.Ports()
+	isOpened := func(port uint16) bool { return slices.Contains(opened, port) }
+	if c.wasAsked.Load() || len(dialed) == 0 || len(opened) == 0 || slices.ContainsFunc(dialed, isOpened) {
+		return ""
+	}
+
+	for _, s := range c.servers {
+		wasRestarted := false
+		s.update(func() { wasRestarted = s.wasRestarted })
+		if wasRestarted {
+			return ""
+		}
+	}
+	return fmt.Sprintf("the client dials the ports %v, but the servers have only listened on %v. Either the client "+
+		"has the wrong port, or the servers never got far enough to open it", dialed, opened)
 }

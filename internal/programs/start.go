@@ -138,6 +138,7 @@ func (c *Programs) commandOf(in *sim.Instance) (command machine.Command) {
 	}
 	if c.program.Files != nil && start == 1 {
 		command.Files = c.program.Files(node)
+		s.update(func() { s.files = command.Files })
 	}
 	return command
 }
@@ -165,11 +166,16 @@ func (c *Programs) awaitJoin(client *port, server int) {
 
 // observe notices that a server gets data or a snapshot from another one.
 func (c *Programs) observe(e trace.Event) {
-	if e.Kind == trace.Sent && e.From == c.Size() {
+	if e.Kind == trace.Sent && e.From == c.Size() && e.Message.Size > 0 {
 		c.clientSentAt.Store(int64(e.At))
 	}
 	if e.Kind == trace.Delivered && e.From == c.Size() && e.To < c.Size() && e.Message.Size > 0 {
 		c.wasAsked.Store(true)
+		s := c.servers[e.To]
+		s.update(func() { s.askedAt = e.At })
+	}
+	if e.Kind == trace.Sent && e.From < c.Size() && e.Message.Size > 0 {
+		c.observeSending(e)
 	}
 	if e.Kind != trace.Delivered || max(e.From, e.To) >= c.Size() {
 		return
@@ -180,6 +186,27 @@ func (c *Programs) observe(e trace.Event) {
 	if s := c.servers[e.To]; e.Message.Size > 0 {
 		s.update(func() { s.heardAt = e.At })
 		s.advance(progress{bytes: e.Message.Size})
+	}
+}
+
+// observeSending notices that a server sends data.
+func (c *Programs) observeSending(e trace.Event) {
+	s := c.servers[e.From]
+	s.mu.Lock()
+	defer s.mu.Unlock()
+
+	c.startup.CompareAndSwap(0, int64(e.At-s.startedAt))
+	if e.To == c.Size() {
+		s.repliedAt = e.At
+	}
+}
+
+// AwaitStartup gives servers that have just restarted the time that the program needed at its first start. It returns
+// at once for a program that starts quickly.
+func (c *Programs) AwaitStartup() {
+	const quick = 500 * time.Millisecond
+	if startup := time.Duration(c.startup.Load()); startup > quick {
+		c.Sleep(startup)
 	}
 }
 
@@ -285,9 +312,10 @@ func (c *Programs) awaitFirstWrite(client *port, when string) (began time.Durati
 	})
 	switch {
 	case !wasRead:
-		c.checkGetOfMissingKey(client)
-		c.failLiveness(fmt.Sprintf("no server has answered %s within %v %s",
+		f := c.failureOfLiveness(fmt.Sprintf("no server has answered %s within %v %s",
 			client.describeRead(""), c.patience(), when))
+		c.checkGetOfMissingKey(client) // Its requests must not count as those of the wait.
+		c.FailWith(f)
 	case !written:
 		c.failLiveness(fmt.Sprintf("no server has accepted a write within %v %s", c.patience(), when))
 	}

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"regexp"
 	"slices"
-	"time"
 
 	"github.com/raftcheck/raftcheck/internal/rules"
 )
@@ -22,7 +21,8 @@ func (c *Programs) withholdVerdict(r *rules.Result) {
 	}
 
 	isOfSanitizer := f.Property == rules.NoRace || f.Property == rules.NoSanitizerReport
-	if isOfSanitizer || f.Property.Class() == rules.NoVerdict && f.Property != rules.ContractProgram || f.External {
+	isOfTest := f.Property == rules.ContractProgram || f.Property == rules.ClientError
+	if isOfSanitizer || f.Property.Class() == rules.NoVerdict && !isOfTest || f.External {
 		return
 	}
 
@@ -30,11 +30,20 @@ func (c *Programs) withholdVerdict(r *rules.Result) {
 		r.Failure = reclassified(f, rules.ContractProgram, []string{advice})
 		return
 	}
+	if c.findAtStart(mentionOfTLS) != "" {
+		f.Causes = append(f.Causes, c.adviseDate("a certificate must be valid then"))
+	}
+	if f.Property == rules.ClientError {
+		return
+	}
 
 	// An unsupported syscall can stop a correct server, but only lost data can make it give a wrong answer.
 	limits := c.machines.LostScratch(r.Moment())
 	if !isWrongAnswer(f) {
 		limits = append(limits, c.machines.Lacks(c.hasFormed.Load() || f.Property == rules.ContractProgram)...)
+		if line := c.findAtStart(unsupportedFamily); line != "" {
+			limits = append(limits, fmt.Sprintf("simulated machines have no IPv6, and the program reported: %q", line))
+		}
 	}
 	if len(limits) > 0 {
 		r.Failure = reclassified(f, rules.Unsimulated, limits)
@@ -85,31 +94,26 @@ func (c *Programs) blameLimit(r *rules.Result) {
 	}
 }
 
-// untimelyCertificate matches how the TLS libraries of Go, C, Java, Erlang and Rust reject the dates of a certificate.
-var untimelyCertificate = regexp.MustCompile(
-	`(?i)cert(ificate)?[ _:(]*(has |is )?(expired|not ?yet ?valid|not ?valid ?yet)|validity check failed`)
+// unsupportedFamily matches the text of EAFNOSUPPORT, and Java's words for it.
+var unsupportedFamily = regexp.MustCompile(`(?i)address family not supported|EAFNOSUPPORT|protocol family unavailable`)
 
-// explainCertificate returns advice if the cluster has never worked, and a server or the client has complained that a
-// certificate is not valid on the simulated date. Otherwise it returns "".
-func (c *Programs) explainCertificate() string {
+// findAtStart returns the first error of the client or line of a log that matches a pattern. It returns "" if there is
+// none, or if the cluster has formed anyway.
+func (c *Programs) findAtStart(pattern *regexp.Regexp) string {
 	if c.hasFormed.Load() {
 		return ""
 	}
 
-	lines := c.requests.log.lines()
+	lines := c.requests.log.texts()
 	for _, e := range c.requests.errors {
-		lines = append(lines, line{e.last, e.text})
+		lines = append(lines, e.text)
 	}
 	for _, s := range c.servers {
-		lines = append(lines, s.log.lines()...)
+		lines = append(lines, s.log.texts()...)
 	}
 
-	for _, l := range lines {
-		if untimelyCertificate.MatchString(l.text) {
-			day := c.config.Date.Format(time.DateOnly)
-			return fmt.Sprintf("the simulated clocks start on %s, and a certificate was rejected: %q. Choose a day on "+
-				"which it is valid with -date (-raft.date for go test)", day, shorten(l.text))
-		}
+	if i := slices.IndexFunc(lines, pattern.MatchString); i >= 0 {
+		return shorten(lines[i])
 	}
 	return ""
 }

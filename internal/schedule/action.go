@@ -86,6 +86,8 @@ const (
 	Rest       Kind = "rest"        // lets the busy clients pause until the next Probe
 	AwaitSyncs Kind = "await-syncs" // waits for Count syncs of a Replica, for at most the time For
 	AwaitData  Kind = "await-data"  // the same for Count KB that the Replica gets from other servers
+
+	AwaitStartup Kind = "await-startup" // waits as long as a slow program needed for its first start
 )
 
 // membership returns the configuration of a [Change].

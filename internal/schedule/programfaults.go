@@ -70,7 +70,8 @@ func (g *generator) flap(at Moment) Moment {
 		for _, server := range servers {
 			g.addOn(at, Crash, Target(server))
 		}
-		at = g.restartAll(at) + g.span(200*time.Millisecond, 1500*time.Millisecond)
+		at = g.restartAll(at)
+		at = g.add(at, Action{Do: AwaitStartup}) + g.span(200*time.Millisecond, 1500*time.Millisecond)
 	}
 	return g.add(at, Action{Do: Probe, Promises: []sim.Promise{programs.Minorities}})
 }

@@ -177,8 +177,14 @@ func (s Schedule) run(simulation *sim.Sim, w runner) {
 	var waited Moment
 	for _, a := range s.Actions {
 		sleepUntil(c.Sim, waited+a.At)
-		if a.perform(c); verbs[a.Do].waits {
+		began := c.Now()
+		a.perform(c)
+
+		switch {
+		case verbs[a.Do].waits:
 			waited = Moment(c.Now()) - a.At
+		case verbs[a.Do].postpones:
+			waited += Moment(c.Now() - began)
 		}
 	}
 	sleepUntil(c.Sim, waited+s.Length)

@@ -19,6 +19,7 @@ type verb struct {
 	form, fate                               bool // whether Messages (with With) or Earlier is required
 	cues, promises                           bool // whether On and Count, or Promises are allowed
 	waits                                    bool // The time of the schedule stands still during the action.
+	postpones                                bool // Later actions move by its duration, which may be 0.
 	span, size                               bool // whether For or Kilobytes is allowed
 	do                                       performers
 }
@@ -133,7 +134,8 @@ var verbs = map[Kind]verb{
 	Load: {count: true, span: true, waits: true, do: onProgram(func(c *programs.Programs, a Action, _ int) {
 		c.Load(a.Count, time.Duration(a.For))
 	})},
-	Rest: {do: onProgram(func(c *programs.Programs, _ Action, _ int) { c.Rest() })},
+	Rest:         {do: onProgram(func(c *programs.Programs, _ Action, _ int) { c.Rest() })},
+	AwaitStartup: {postpones: true, do: onProgram(func(c *programs.Programs, _ Action, _ int) { c.AwaitStartup() })},
 	AwaitSyncs: {replica: true, count: true, span: true, waits: true, do: onProgram(
 		func(c *programs.Programs, a Action, server int) { c.AwaitSyncs(server, a.Count, time.Duration(a.For)) },
 	)},

@@ -38,7 +38,10 @@ func (s *Sim) RunProbe(promises []Promise, canSpare func(absent []int) bool, che
 		blocked = Keep
 	}
 	s.stopFaults(blocked)
-	if check(absent); absent != nil {
+	latestChange := s.changes.latest.Load()
+	check(absent)
+
+	if absent != nil && s.changes.latest.Load() == latestChange { // A change may have kept the victims in the cluster.
 		s.CountPromise(Spare)
 	}
 	if blocked == Keep {

@@ -25,6 +25,9 @@ type outcome struct {
 
 var passes = outcome{verdict: results.Passed}
 
+// onlyPrograms marks a row that is about simulated machines, on which a store does not run.
+var onlyPrograms = outcome{property: "only programs"}
+
 func fails(p rules.Property) outcome     { return outcome{results.Failed, p} }
 func unchecked(p rules.Property) outcome { return outcome{results.NotChecked, p} }
 
@@ -44,10 +47,24 @@ var table = []struct {
 		"dropped-puts-after-unsupported-syscall", "NoFaults",
 		fails(rules.Durability), fails(rules.Linearizability), fails(rules.Linearizability),
 	},
+	{
+		"deadlock-after-unsupported-syscall", "NoFaults",
+		fails(rules.ContractStuck), fails(rules.ServiceLiveness), fails(rules.ServiceLiveness),
+	},
+	{"never-ready", "NoFaults", onlyPrograms, fails(rules.ServiceLiveness), fails(rules.ServiceLiveness)},
+	{"needs-unsupported-syscall", "NoFaults", onlyPrograms, unchecked(rules.Unsimulated), unchecked(rules.Unsimulated)},
+	{"needs-IPv6", "NoFaults", onlyPrograms, unchecked(rules.Unsimulated), unchecked(rules.Unsimulated)},
+	{"polls-with-sleep", "NoFaults", onlyPrograms, fails(rules.ServiceLiveness), fails(rules.ServiceLiveness)},
+	{"polls-without-sleep", "NoFaults", onlyPrograms, unchecked(rules.ResourceLimit), unchecked(rules.ResourceLimit)},
 	// Only the supervisor of a command sees the syscalls of C code. The other paths must admit that they do not.
 	{
 		"no-fsync-and-C-writes-a-file", "(NoFaults|PowerLosses)",
 		unchecked(rules.UnseenWrite), unchecked(rules.Unsimulated), fails(rules.Linearizability),
+	},
+	// With Main, such a file has the time of the real clock, which could stop a correct server.
+	{
+		"deadlock-and-C-writes-a-file", "NoFaults",
+		onlyPrograms, unchecked(rules.Unsimulated), fails(rules.ServiceLiveness),
 	},
 }
 
@@ -65,11 +82,18 @@ func TestSameVerdictOnEveryPath(t *testing.T) {
 		for _, row := range table {
 			check := func(path, pattern string, want outcome) {
 				t.Run(name+"/"+row.bug+"/"+path, func(t *testing.T) {
+					if row.main.property == rules.ResourceLimit {
+						testenv.Long(t, "uses up the CPU time of a run")
+					}
 					command := inSubject(toolchain, test, "-test.run="+pattern, "-bug="+row.bug, "-server="+server)
 					requireOutcome(t, command, want)
 				})
 			}
-			check("store", "TestAsStore/PowerLoss", row.store)
+			if row.store != onlyPrograms {
+				check("store", "TestAsStore/PowerLoss", row.store)
+			} else if toolchain == exact {
+				continue // The machines have the same runtime with both toolchains.
+			}
 			check("Main", "TestAsMain//"+row.scenarios, row.main)
 			check("Command", "TestAsCommand//"+row.scenarios, row.command)
 		}

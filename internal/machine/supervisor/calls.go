@@ -78,7 +78,7 @@ func handlerOf(number uint64) handler {
 	if number < uint64(len(handlers)) && handlers[number] != nil {
 		return handlers[number]
 	}
-	return func(t *thread) result { return t.lack(protocol.Harmful, "", syscall.ENOSYS) }
+	return func(t *thread) result { return t.lack(protocol.Optional, "", syscall.ENOSYS) }
 }
 
 // lack makes a call fail that raftcheck does not simulate, and names it in the result. The form may be "".

@@ -41,6 +41,10 @@ func main() {
 	if bug == "sleeps" { // This is correct.
 		time.Sleep(30 * time.Second)
 	}
+	if bug == "sleeps-and-leaks" {
+		time.Sleep(3 * time.Second)
+		leakSessions()
+	}
 	if bug == "computes" && me == "0" { // This is correct, too.
 		var sum [sha256.Size]byte
 		for range 200_000_000 {
@@ -226,6 +230,24 @@ func fetch(place string) (string, error) {
 	defer reply.Body.Close()
 	value, err := io.ReadAll(reply.Body)
 	return string(value), err
+}
+
+// leakSessions opens a session at each peer. A server never frees the sessions of a peer's earlier processes.
+func leakSessions() {
+	const mostPerPeer = 7
+	sessions := map[string]int{}
+	http.HandleFunc("GET /session/{peer}", func(_ http.ResponseWriter, r *http.Request) {
+		mu.Lock()
+		defer mu.Unlock()
+		sessions[r.PathValue("peer")]++
+		if sessions[r.PathValue("peer")] > mostPerPeer {
+			log.Fatal("too many sessions")
+		}
+	})
+
+	for _, host := range hosts {
+		go fetch(host + "/session/" + me)
+	}
 }
 
 // ping makes the servers look like a cluster.

@@ -63,6 +63,10 @@ func main() {
 		panic("cannot recover")
 	case bug == "deadlocks" && !isFirst:
 		mu.Lock()
+	case bug == "never-recovers" && !isFirst:
+		time.Sleep(time.Hour)
+	case bug == "recovers-slowly" && !isFirst: // This is correct.
+		time.Sleep(5 * time.Second)
 	case bug == "spins":
 		time.AfterFunc(time.Second, func() { spin(&mu) })
 	case bug == "grows":

@@ -12,8 +12,10 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
+	"runtime"
 	"sync"
 	"syscall"
+	"time"
 	"unsafe"
 )
 
@@ -22,6 +24,9 @@ const valueOffset = 8192
 
 // fatalRequest is the request at which a store panics, races or deadlocks.
 const fatalRequest = 30
+
+// ErrNotReady is the only error after which the server goes on.
+var ErrNotReady = errors.New("the store is not ready")
 
 // A Store is safe for concurrent use.
 type Store struct {
@@ -35,15 +40,25 @@ type Store struct {
 // Open opens the store in a directory.
 func Open(dir, bug string) (*Store, error) {
 	switch bug {
-	case "no-fsync-and-C-writes-a-file":
+	case "no-fsync-and-C-writes-a-file", "deadlock-and-C-writes-a-file":
 		C.log_start(C.CString(filepath.Join(dir, "starts.log")))
-	case "dropped-puts-after-unsupported-syscall":
-		var timer int32
-		syscall.Syscall(syscall.SYS_TIMER_CREATE, 0, 0, uintptr(unsafe.Pointer(&timer)))
+	case "dropped-puts-after-unsupported-syscall", "deadlock-after-unsupported-syscall":
+		createTimer()
+	case "needs-IPv6":
+		if _, err := syscall.Socket(syscall.AF_INET6, syscall.SOCK_STREAM, 0); err != nil {
+			return nil, err
+		}
 	}
 
 	s := &Store{dir: dir, bug: bug}
 	return s, s.syncDir()
+}
+
+// createTimer makes a syscall that simulated machines do not support.
+func createTimer() syscall.Errno {
+	var timer int32
+	_, _, errno := syscall.Syscall(syscall.SYS_TIMER_CREATE, 0, 0, uintptr(unsafe.Pointer(&timer)))
+	return errno
 }
 
 // Get returns nil for a missing key.
@@ -51,6 +66,10 @@ func (s *Store) Get(key []byte) ([]byte, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.countRequest()
+
+	if s.bug == "never-ready" {
+		return nil, ErrNotReady
+	}
 
 	content, err := os.ReadFile(filepath.Join(s.dir, string(key)))
 	if err != nil && !errors.Is(err, os.ErrNotExist) {
@@ -131,7 +150,19 @@ func (s *Store) countRequest() {
 		}()
 	case "race":
 		go func() { s.requests++ }()
-	case "deadlock":
+	case "deadlock", "deadlock-after-unsupported-syscall", "deadlock-and-C-writes-a-file":
 		s.mu.Lock()
+	case "needs-unsupported-syscall":
+		if errno := createTimer(); errno != 0 {
+			go func() { panic(errno) }() // Package http would recover it.
+		}
+	case "polls-with-sleep":
+		for !s.mu.TryLock() {
+			time.Sleep(10 * time.Millisecond)
+		}
+	case "polls-without-sleep":
+		for !s.mu.TryLock() {
+			runtime.Gosched()
+		}
 	}
 }

@@ -2,6 +2,7 @@
 package main
 
 import (
+	"errors"
 	"io"
 	"log"
 	"net/http"
@@ -16,6 +17,10 @@ func main() {
 
 	http.HandleFunc("GET /{key}", func(w http.ResponseWriter, r *http.Request) {
 		value, err := store.Get([]byte(r.PathValue("key")))
+		if errors.Is(err, files.ErrNotReady) {
+			http.Error(w, err.Error(), http.StatusServiceUnavailable)
+			return
+		}
 		check(err)
 		w.Write(value)
 	})

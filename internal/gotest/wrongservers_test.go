@@ -1,0 +1,133 @@
+package gotest
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/raftcheck/raftcheck/internal/machine"
+	"github.com/raftcheck/raftcheck/internal/programs"
+	"github.com/raftcheck/raftcheck/internal/rules"
+	"github.com/raftcheck/raftcheck/internal/scenario"
+	"github.com/raftcheck/raftcheck/internal/schedule"
+	"github.com/raftcheck/raftcheck/internal/testenv"
+	"github.com/raftcheck/raftcheck/raftiface"
+)
+
+// An edit replaces a text that occurs once in a file of the repository. In the replacement, $0 stands for that text,
+// and $BUG is true if the bug is switched on. So one build has all bugs.
+type edit struct{ file, text, replacement string }
+
+// wrongServers are bugs in examples/server, each with a scenario whose default seeds must find it without a decoder.
+var wrongServers = []struct {
+	bug, scenario string
+	edits         []edit
+}{
+	{"takes only the index of a snapshot", "CatchUp", []edit{
+		{"examples/kv/kv.go", "if m.SnapshotValid {", "$0 if $BUG { s.state.Index = m.SnapshotIndex; return }"},
+	}},
+	{"acknowledges without a quorum after a second", "Partitions", []edit{
+		{"examples/kv/kv.go", "case <-time.After(time.Second):", `$0 reply.OK = $BUG && op.Kind == "put"`},
+	}},
+	{"reads the local state of a leader", "Partitions", []edit{
+		{"examples/kv/kv.go", "Do(op *Op, reply *Reply) {", `$0
+			if _, leads := s.raft.GetState(); $BUG && leads && op.Kind == "get" {
+				*reply = Reply{OK: true, Value: s.Local(op.Key)}
+				return
+			}`},
+	}},
+	{"never saves a received snapshot", "CatchUp", []edit{
+		{"raft/raft.go", "type Raft struct {", "$0 own []byte"},
+		{"raft/snapshot.go", "r.snapshot = snapshot", "$0; r.own = snapshot"},
+		{"raft/persist.go", "r.persister.ReadSnapshot()", "$0; r.own = r.snapshot"},
+		{"raft/persist.go", "r.persister.Save(", "if $BUG { r.persister.Save(state, r.own); return }; $0"},
+	}},
+}
+
+// plantBugs returns the path of an overlay with all wrongServers. The variable BUG chooses one of them.
+func plantBugs(t *testing.T) string {
+	sources := map[string]string{}
+	for _, server := range wrongServers {
+		for _, e := range server.edits {
+			path, err := filepath.Abs(filepath.Join("../..", e.file))
+			require.NoError(t, err)
+			if sources[path] == "" {
+				source, err := os.ReadFile(path)
+				require.NoError(t, err)
+				sources[path] = strings.Replace(string(source), "\nimport ", "\nimport env \"os\"; import ", 1) +
+					"var _ = env.Getenv\n"
+			}
+
+			require.Equal(t, 1, strings.Count(sources[path], e.text), "%s in %s", e.text, e.file)
+			variables := strings.NewReplacer("$0", e.text, "$BUG", fmt.Sprintf(`env.Getenv("BUG") == %q`, server.bug))
+			sources[path] = strings.Replace(sources[path], e.text, variables.Replace(e.replacement), 1)
+		}
+	}
+
+	copies := map[string]string{}
+	for path, source := range sources {
+		copies[path] = filepath.Join(t.TempDir(), filepath.Base(path))
+		require.NoError(t, os.WriteFile(copies[path], []byte(source), 0o666))
+	}
+
+	overlay := filepath.Join(t.TempDir(), "overlay.json")
+	content, err := json.Marshal(map[string]any{"Replace": copies})
+	require.NoError(t, err)
+	require.NoError(t, os.WriteFile(overlay, content, 0o666))
+	return overlay
+}
+
+func TestWrongServersFail(t *testing.T) {
+	if !machine.IsSimulated() {
+		t.Setenv("GOFLAGS", os.Getenv("GOFLAGS")+" -overlay="+plantBugs(t))
+	}
+	built := prepare(t, raftiface.Program{
+		Name: "server", Main: "../../examples/server", Sizes: []int{3}, LargestValue: 64 << 10,
+		Args: func(n raftiface.Node) []string {
+			me := fmt.Sprint(n.Number)
+			return []string{"-peers", n.List("%s:7000"), "-me", me, "-http", n.Host + ":80", "-max-log", "20000"}
+		},
+		Connect: func(ctx context.Context, n raftiface.Node) (raftiface.Connection, error) {
+			own, _ := connectToQuorum(ctx, n)
+			conn, err := connectToStore(ctx, raftiface.Node{Host: n.Host + "/keys"})
+			conn.Delete = nil
+			conn.GetLocal = own.GetLocal
+			return conn, err
+		},
+		Options: raftiface.Options{Timing: raftiface.Timing{Election: time.Second}},
+	})
+
+	for i, server := range wrongServers {
+		t.Run(server.bug, func(t *testing.T) {
+			if i > 0 {
+				testenv.Long(t, "runs up to all default seeds of a scenario")
+			}
+			p := built
+			p.Env = func(raftiface.Node) []string { return []string{"BUG=" + server.bug} }
+			requireFoundByDefault(t, p, server.scenario)
+		})
+	}
+}
+
+// requireFoundByDefault requires that one of the default seeds of a scenario shows wrong data or an outage.
+func requireFoundByDefault(t *testing.T, p programs.Setup, name string) {
+	sc, err := scenario.Suite{Scenarios: schedule.ForProgram(p.Program)}.Find(name, "")
+	require.NoError(t, err)
+
+	for seed := uint64(1); seed <= uint64(sc.Seeds); seed++ {
+		if f := runScenario(t, p, name, seed).Failure; f != nil {
+			t.Logf("seed %d: %s: %s", seed, f.Property, f.Facts()[0])
+			want := []rules.Property{rules.Linearizability, rules.EqualCopies, rules.ServiceLiveness}
+			require.Contains(t, want, f.Property, f)
+			return
+		}
+	}
+	t.Errorf("all %d default seeds of %s pass", sc.Seeds, name)
+}
