@@ -139,7 +139,7 @@ func (r *Raft) placeOf(future raft.Future, placed <-chan place) (p place, ok boo
 	// The library has refused the request, and the future has an error. During long delays, the
 	// library may only be slow. Then Error waits until the entry is committed, which may be never.
 	ended := make(chan error, 1)
-	go func() { ended <- future.Error() }()
+	go func() { ended <- r.await(future) }()
 	select {
 	case p := <-placed:
 		return p, true
@@ -190,7 +190,7 @@ func (r *Raft) takeSnapshots() {
 	for {
 		select {
 		case <-r.snapshots:
-			if err := r.raft.Snapshot().Error(); err != nil {
+			if err := r.await(r.raft.Snapshot()); err != nil {
 				r.logf("snapshot: %v", err)
 			}
 		case <-r.node.stop:
