@@ -53,6 +53,7 @@ func (r Impatient) InstallSnapshot(args *TimedSnapshotArgs, reply *raft.InstallS
 
 func withSnapshotTimeout(timeout func(bytes int) time.Duration) scenario.Subject {
 	impl := raftiface.Implementation{Name: "impatient", Features: raftiface.Features{Snapshots: true}}
+	impl.MaxMessage = 1 << 20
 	impl.Make = func(env raftiface.Env) (raftiface.Raft, error) {
 		for i, peer := range env.Peers {
 			env.Peers[i] = impatientPeer{peer, timeout}
@@ -80,6 +81,7 @@ func TestLivelockIsConfirmedWithALargeSnapshot(t *testing.T) {
 	fixed := failureOf(withSnapshotTimeout(func(int) time.Duration { return time.Second }))
 	require.NotNil(t, fixed)
 	require.Equal(t, rules.CatchUpLiveness, fixed.Property, "%v", fixed)
+	require.False(t, fixed.External)
 
 	scaled := withSnapshotTimeout(func(bytes int) time.Duration {
 		return time.Second + 5*time.Second*time.Duration(bytes)/megabyte
@@ -87,4 +89,16 @@ func TestLivelockIsConfirmedWithALargeSnapshot(t *testing.T) {
 	misled := scaled.Play(t, sc, sim.Config{Seed: 1, Limits: bubble.Limits{Timeout: time.Minute, Memory: 2048}})
 	require.NotNil(t, misled.Failure, "the small snapshot should have misled this Raft")
 	require.Nil(t, failureOf(scaled))
+
+	sc.Run = func(c *cluster.Cluster) {
+		c.SetMachines(megabyte, 0)
+		c.Crash(0)
+		for range 10 {
+			c.Commit(2)
+		}
+		c.Grow(2 * megabyte) // too late for padding
+	}
+	unconfirmed := failureOf(scaled)
+	require.NotNil(t, unconfirmed)
+	require.True(t, unconfirmed.External, "%v", unconfirmed)
 }

@@ -57,7 +57,7 @@ type Failure struct {
 	EndedRun bool `json:",omitempty"`
 	// UnderBallast marks a livelock with a snapshot that was only delayed as if it were large.
 	UnderBallast bool `json:"-"`
-	// External means that the machine ended the run, for example for lack of memory. The implementation may be correct.
+	// External means that a limit of the host or the simulator may be the cause, such as a lack of memory.
 	External bool `json:",omitempty"`
 }
 

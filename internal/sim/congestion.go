@@ -182,7 +182,9 @@ func (s *Sim) explainSizes(f rules.Failure) rules.Failure {
 	}
 	if fact := s.describeLivelock(lately); fact != "" {
 		f.Causes = append(f.Causes, fact)
-		f = s.explainBallast(f)
+		if !s.config.PadsSnapshots {
+			f = s.explainBallast(f)
+		}
 	}
 	return f
 }
@@ -192,12 +194,35 @@ func (s *Sim) explainBallast(f rules.Failure) rules.Failure {
 	f.Context = append(f.Context, fmt.Sprintf("the snapshot is actually small, but the network and the disks delay "+
 		"it as if it had %s. A link drops a large message that would wait more than %v behind others",
 		megabytes(int(s.sizes.ballast.Load())), labrpc.LongestQueue))
-	if s.system.CanPad {
-		f.UnderBallast = true
-		return f
+	f.UnderBallast = s.system.CanPad
+	if !s.system.CanPad {
+		leaveUnconfirmed(&f, "raftcheck can only pretend that the snapshot of a service is large")
 	}
-	f.External = true
-	f.What = append(f.What, "this is a bug unless your timeout for a snapshot follows its size, because raftcheck "+
-		"can only pretend that the snapshot of a service is large. In that case, allow ten seconds in this test")
 	return f
+}
+
+// ConfirmLivelock returns the result of a seed, given a run with [rules.Failure.UnderBallast] and its repetition with
+// [Config.PadsSnapshots]. A cluster that gets through the second run was only misled about the size of its snapshots.
+func ConfirmLivelock(first, padded *rules.Result) *rules.Result {
+	const rerun = "a second run, with snapshots that really had this size, "
+	f := padded.Failure
+	hasRecovered := f == nil || f.Property.Class() == rules.Cost && !f.EndedRun
+	switch {
+	case hasRecovered && padded.Promises[string(largeSnapshots)] == 0:
+		leaveUnconfirmed(first.Failure, rerun+"transferred none of them")
+	case hasRecovered || f.Property.Class() == rules.Safety || f.Property == rules.NoPanic:
+		return padded
+	case f.Property.Class() == rules.Liveness:
+		first.Failure.Context = append(first.Failure.Context, rerun+"violated "+string(f.Property))
+	default:
+		leaveUnconfirmed(first.Failure, rerun+"ended early with "+string(f.Property))
+	}
+	return first
+}
+
+// leaveUnconfirmed withholds the verdict on a livelock under ballast.
+func leaveUnconfirmed(f *rules.Failure, reason string) {
+	f.External = true
+	f.What = append(f.What, "this is a bug unless your timeout for a snapshot follows its size, in which case it "+
+		"should allow ten seconds in this test. There is no verdict, because "+reason)
 }

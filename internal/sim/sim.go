@@ -165,7 +165,7 @@ func (s *Sim) open() {
 		Seed:       s.config.Seed,
 		Conditions: labrpc.Reliable,
 		AtMostOnce: s.config.Implementation.CallsAtMostOnce,
-		MaxMessage: s.config.Implementation.MaxMessage,
+		MaxMessage: s.messageLimit(),
 		Change:     s.changeMessage,
 		Contents:   s.config.Contents,
 		Read:       s.reader(),

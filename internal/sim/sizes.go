@@ -71,6 +71,15 @@ func (s *Sim) SetMachines(link, disk int) {
 // MaxMessage returns [raftiface.Options.MaxMessage].
 func (s *Sim) MaxMessage() int { return s.config.Implementation.MaxMessage }
 
+// messageLimit returns the size above which the network refuses a message, or 0. The contract promises snapshots that
+// fit into a message, so a run that pads them has no limit.
+func (s *Sim) messageLimit() int {
+	if s.config.PadsSnapshots {
+		return 0
+	}
+	return s.MaxMessage()
+}
+
 // Grow adds some bytes of ballast to each later snapshot that raftcheck can read.
 func (s *Sim) Grow(bytes int) {
 	s.Inject("grow", nil, fmt.Sprintf("the state grows: each snapshot counts as %s more", megabytes(bytes)), func() {
@@ -121,7 +130,8 @@ func (s *Sim) delayWrite(n *node, w write) {
 		// Go chooses the order of the saves and sends of one instant.
 		s.net.AfterAs(uint64(n.number), 0, func() { raise(&s.sizes.whole, whole) })
 	}
-	if ballast := s.sizes.ballast.Load(); w.snapshot > 0 && n.isInstalling.Swap(false) && ballast > 0 {
+	isInstall := w.snapshot > 0 && n.isInstalling.Swap(false)
+	if ballast := s.sizes.ballast.Load(); isInstall && ballast > 0 && w.snapshot >= s.SnapshotPadding() {
 		s.CountPromise(largeSnapshots)
 		s.recordInstall(n)
 		w.bytes += int(ballast)

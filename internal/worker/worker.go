@@ -192,8 +192,10 @@ func (w Worker) reduce(o Options, e Execution) *Smaller {
 		},
 	})
 	smaller := &Smaller{Summary: found.Summary, Scenario: found.Scenario.Name}
+	w.isSearching = false // A replay of the smaller scenario must fail, too.
 	if again := execute(found.Scenario, true); w.isSameFailure(e.Run, again.Run.Failure) {
 		w.Scenario = found.Scenario
+		w.isSearching = true
 		again.Run.Failure.Needs = w.needsOf(o, again)
 		a := again.Answer()
 		a.Details.Files[runfile.ScheduleName] = found.Content
@@ -212,7 +214,10 @@ func (w Worker) Execute(o Options, seed uint64, contents bool) Execution {
 	}
 	a := w.play(sc, o, seed, contents)
 	if a.Failure != nil && a.Failure.UnderBallast && !w.isSearching {
-		a = w.confirmLivelock(a, sc, o, seed)
+		padding := w
+		padding.padsSnapshots = true
+		padding.watch = nil // It has the events of one run.
+		a = sim.ConfirmLivelock(a, padding.play(sc, o, seed, contents))
 	}
 	r := w.Result(seed, a.Replicas, a.Failure)
 	r.Virtual, r.Wall = a.Virtual, time.Since(began)
@@ -229,20 +234,6 @@ func (w Worker) Execute(o Options, seed uint64, contents bool) Execution {
 		r.Events, r.Trace = a.Trace.Len(), fmt.Sprintf("%016x", a.Trace.Hash())
 	}
 	return Execution{Run: r, Implementation: w.Implementation, Scenario: sc, Result: a}
-}
-
-// confirmLivelock repeats a failed run with snapshots that are really large, which is too expensive for every run. If
-// the cluster gets through that, it was only misled about their size, and the second run is the result.
-func (w Worker) confirmLivelock(failed *rules.Result, sc scenario.Scenario, o Options, seed uint64) *rules.Result {
-	w.padsSnapshots = true
-	w.watch = nil
-	padded := w.play(sc, o, seed, false)
-	if f := padded.Failure; f == nil || f.Property.Class() == rules.Cost && !f.EndedRun {
-		return padded
-	}
-	failed.Failure.Context = append(failed.Failure.Context, fmt.Sprintf(
-		"a second run, with a snapshot that really had this size, ended with %s", padded.Failure.Property))
-	return failed
 }
 
 // play runs a scenario that does not vary.
