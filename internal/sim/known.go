@@ -38,12 +38,17 @@ func (s *Sim) checkRestOfHistory(r *rules.Result) {
 		return
 	}
 
-	// An earlier violation of safety, such as a wrong read index, accounts for the results that clients got from it.
+	rest := *r
 	if r.Failure.Property != rules.Linearizability {
-		return
+		// An earlier violation, such as a wrong read index, accounts for the results that clients got from it. A server
+		// that cannot start gives none.
+		if r.Failure.At <= r.Check.Contradiction.At && r.Failure.Property != rules.Recovery {
+			return
+		}
+		rest.Failure = nil
+		rest.CheckHistory()
 	}
 
-	rest := *r
 	for s.IsExcused(&rest) {
 		rest.History = withoutContradiction(&rest)
 		rest.Failure = nil

@@ -34,6 +34,30 @@ func TestExcusedHistoryHidesNoCrash(t *testing.T) {
 	require.Equal(t, rules.Linearizability, failureWith(issue, crash))
 }
 
+func TestExcusedViolationHidesNoEarlierContradiction(t *testing.T) {
+	failureOf := func(excused rules.Property, wrongAt time.Duration) rules.Property {
+		wrongRead := checker.Operation{
+			ID: 1, Call: wrongAt - 1, Return: wrongAt, Outcome: checker.Done,
+			Input: checker.Input{Kind: checker.Get, Key: "k"}, Output: checker.Output{Value: "never written"},
+		}
+		s := newIdle(func(config *Config, system *System) {
+			config.Scenario = "a/B"
+			config.Implementation.Known = []raftiface.KnownIssue{
+				{Property: string(excused), Scenario: "a/B", Seeds: []uint64{1}, Reason: "why"},
+			}
+			system.History = func() checker.History { return checker.History{wrongRead} }
+		})
+		return s.Run(t, func() {
+			s.Sleep(2 * time.Second)
+			s.Fail(excused, "a known bug")
+		}).Failure.Property
+	}
+
+	require.Equal(t, rules.Linearizability, failureOf(rules.ReadIndex, time.Second))
+	require.Equal(t, rules.ReadIndex, failureOf(rules.ReadIndex, 3*time.Second))
+	require.Equal(t, rules.Linearizability, failureOf(rules.Recovery, 3*time.Second))
+}
+
 func TestExcusedFindingHidesNoOther(t *testing.T) {
 	failureOf := func(scenario func(*Sim), known ...raftiface.KnownIssue) rules.Property {
 		s := newIdle(func(config *Config, _ *System) {
