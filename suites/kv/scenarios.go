@@ -243,7 +243,13 @@ func neededAfterSnapshot(c *services.Services) {
 // the wait is long if the server forgets the client. A server that merely has a long timeout is correct.
 func waitingForSnapshot(c *services.Services) {
 	longWait := c.Scaled(5 * time.Second)
-	entries, _ := waitForFormerLeader(c, 2, 1)
+	entries, hasAnswered := waitForFormerLeader(c, 2, 1)
+	if entries > longWait {
+		c.Check(c.Until(time.Minute, hasAnswered), "a leader was cut off while a client waited for its answer, and "+
+			"the next leader replaced that entry. A minute after it was connected again, the handler had still not "+
+			"returned. A server must also answer a client whose entry was lost")
+	}
+
 	snapshot, hasAnswered := waitForFormerLeader(c, 10, maxState/2)
 	fact := fmt.Sprintf("a leader was cut off while a client waited for its answer. When it was connected again, "+
 		"it received the missing entries in a snapshot, and the client waited for another %.1fs. "+
@@ -251,7 +257,7 @@ func waitingForSnapshot(c *services.Services) {
 
 	if snapshot > longWait {
 		c.Check(c.Until(time.Minute, hasAnswered), "%s. A minute later, the handler had still not returned. "+
-			"A server must also answer a client whose entry was replaced, or is covered by a snapshot", fact)
+			"A server that installs a snapshot must answer the clients that wait for an entry in it", fact)
 	}
 	if snapshot > 2*entries+longWait {
 		c.WarnSlow([]string{fact})

@@ -142,7 +142,7 @@ var Suite = scenario.Suite{
 		},
 		{
 			Name:         "WaitingForSnapshot",
-			Claim:        "A client gets an answer if its entry reaches the server in a snapshot.",
+			Claim:        "A client gets an answer if its entry is replaced, or reaches the server in a snapshot.",
 			Paper:        "§7, §8",
 			Replicas:     3,
 			MaxRaftState: maxState,
