@@ -64,6 +64,11 @@ func TestCommand(t *testing.T) {
 		requireFailure(t, r, rules.ServiceLiveness, "context deadline exceeded")
 		require.Regexp(t, `thread "server" .* has been in epoll_pwait for`, r.Failure.Detail)
 	})
+	t.Run("a recovery that needs a missing call has no verdict", func(t *testing.T) {
+		testenv.NeedCommands(t, "ipcmk")
+		r := storeRun{steps: kills}.on(t, afterScript(p, "ipcmk --queue || test ! -e log || exit 1", ""))
+		requireFailure(t, r, rules.Unsimulated, "the system call msgget")
+	})
 	t.Run("a failure after a missing call has no verdict", func(t *testing.T) {
 		testenv.NeedCommands(t, "ipcmk")
 		r := storeRun{steps: kills}.on(t, afterScript(p, "test -e log && ipcmk --queue", "deadlocks"))

@@ -85,7 +85,8 @@ func (c *Programs) blameClient(f *rules.Failure, since time.Duration) {
 		f.What = append(f.What, mismatch)
 		return
 	}
-	if !slices.ContainsFunc(c.members(), c.mayBeServing) { // A correct client may back off from a dead cluster.
+	isOpen := func(server int) bool { return !c.servers[server].machine.IsClosedToClients() }
+	if !slices.ContainsFunc(c.members(), isOpen) {
 		return
 	}
 
@@ -99,6 +100,8 @@ func (c *Programs) blameClient(f *rules.Failure, since time.Duration) {
 	switch {
 	case silence != "":
 		reason = silence
+	case !slices.ContainsFunc(c.members(), c.mayBeServing): // A correct client may back off from a dead cluster.
+		return
 	case hasErrors && max(time.Duration(c.clientSentAt.Load()), c.machines.ClientDialedAt()) < since:
 		reason = fmt.Sprintf("the client has returned errors without sending anything to a server since %.3fs",
 			since.Seconds())

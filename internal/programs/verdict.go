@@ -31,7 +31,7 @@ func (c *Programs) withholdVerdict(r *rules.Result) {
 		return
 	}
 	if c.findAtStart(mentionOfTLS) != "" {
-		f.Causes = append(f.Causes, c.adviseDate("a certificate must be valid then"))
+		f.Context = append(f.Context, c.adviseDate("a certificate must be valid then"))
 	}
 	if f.Property == rules.ClientError {
 		return
@@ -41,6 +41,9 @@ func (c *Programs) withholdVerdict(r *rules.Result) {
 	limits := c.machines.LostScratch(r.Moment())
 	if !isWrongAnswer(f) {
 		limits = append(limits, c.machines.Lacks(c.hasFormed.Load() || f.Property == rules.ContractProgram)...)
+		if len(limits) == 0 && unsupportedSyscall.MatchString(f.Quote) {
+			limits = c.machines.Limits() // A recovery may need what the first start did without.
+		}
 		if line := c.findAtStart(unsupportedFamily); line != "" {
 			limits = append(limits, fmt.Sprintf("simulated machines have no IPv6, and the program reported: %q", line))
 		}
@@ -93,6 +96,9 @@ func (c *Programs) blameLimit(r *rules.Result) {
 		r.Failure.Causes = []string{c.machines.DescribeBusiest(f.At), raiseTimeout}
 	}
 }
+
+// unsupportedSyscall matches the text of ENOSYS.
+var unsupportedSyscall = regexp.MustCompile(`(?i)function not implemented|ENOSYS`)
 
 // unsupportedFamily matches the text of EAFNOSUPPORT, and Java's words for it.
 var unsupportedFamily = regexp.MustCompile(`(?i)address family not supported|EAFNOSUPPORT|protocol family unavailable`)
