@@ -57,6 +57,11 @@ func TestRaftWithLeaseReads(t *testing.T) {
 	gotest.Test{Subject: scenario.Raft(etcdraft.WithLeaseReads()), Required: true}.RunSuites(t, suite)
 }
 
+// TestLeadershipWithLeaseReads runs the suites for the two ways in which a lease ends.
+func TestLeadershipWithLeaseReads(t *testing.T) {
+	suites.Run(t, etcdraft.WithLeaseReads(), "leadership", "transfer")
+}
+
 // TestLease bounds the known issue. A run ends at its first stale read, so it cannot show how long they go on.
 func TestLease(t *testing.T) {
 	const (
