@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"math/rand/v2"
 	"slices"
 
 	"github.com/raftcheck/raftcheck/checker"
@@ -49,7 +50,7 @@ func (s *service) snapshot() []byte {
 // paddingMark begins a snapshot with padding. The length of the padding, the padding and the content follow.
 const paddingMark = "pad"
 
-// pad makes a snapshot at least n bytes longer.
+// pad makes a snapshot at least n bytes longer, even if the Raft compresses it.
 func pad(snapshot []byte, n int) []byte {
 	if n == 0 {
 		return snapshot
@@ -57,6 +58,7 @@ func pad(snapshot []byte, n int) []byte {
 	header := appendNumbers([]byte(paddingMark), n)
 	padded := make([]byte, len(header)+n+len(snapshot))
 	copy(padded, header)
+	rand.NewChaCha8([32]byte{}).Read(padded[len(header):][:n])
 	copy(padded[len(header)+n:], snapshot)
 	return padded
 }

@@ -55,8 +55,8 @@ type Failure struct {
 	AnyOrder bool `json:",omitempty"`
 	// EndedRun marks a finding of class [Cost] that is more than a warning, because the run could not go on.
 	EndedRun bool `json:",omitempty"`
-	// UnderBallast marks a livelock with a snapshot that was only delayed as if it were large.
-	UnderBallast bool `json:"-"`
+	// IsLivelock marks a lack of progress while the same large snapshot arrives over and over.
+	IsLivelock bool `json:"-"`
 	// External means that a limit of the host or the simulator may be the cause, such as a lack of memory.
 	External bool `json:",omitempty"`
 }

@@ -182,26 +182,26 @@ func (s *Sim) explainSizes(f rules.Failure) rules.Failure {
 	}
 	if fact := s.describeLivelock(lately); fact != "" {
 		f.Causes = append(f.Causes, fact)
-		if !s.config.PadsSnapshots {
+		f.IsLivelock = f.Property.Class() == rules.Liveness // A warning needs no confirmation.
+		if f.IsLivelock && !s.config.PadsSnapshots {
 			f = s.explainBallast(f)
 		}
 	}
 	return f
 }
 
-// explainBallast marks a snapshot livelock as possibly caused by ballast. It has no verdict if no run can check that.
+// explainBallast says that ballast may have caused a livelock, which has no verdict if no run can check that.
 func (s *Sim) explainBallast(f rules.Failure) rules.Failure {
 	f.Context = append(f.Context, fmt.Sprintf("the snapshot is actually small, but the network and the disks delay "+
 		"it as if it had %s. A link drops a large message that would wait more than %v behind others",
 		megabytes(int(s.sizes.ballast.Load())), labrpc.LongestQueue))
-	f.UnderBallast = s.system.CanPad
 	if !s.system.CanPad {
 		leaveUnconfirmed(&f, "raftcheck can only pretend that the snapshot of a service is large")
 	}
 	return f
 }
 
-// ConfirmLivelock returns the result of a seed, given a run with [rules.Failure.UnderBallast] and its repetition with
+// ConfirmLivelock returns the result of a seed, given a run with [rules.Failure.IsLivelock] and its repetition with
 // [Config.PadsSnapshots]. A cluster that gets through the second run was only misled about the size of its snapshots.
 func ConfirmLivelock(first, padded *rules.Result) *rules.Result {
 	const rerun = "a second run, with snapshots that really had this size, "
@@ -210,10 +210,11 @@ func ConfirmLivelock(first, padded *rules.Result) *rules.Result {
 	switch {
 	case hasRecovered && padded.Promises[string(largeSnapshots)] == 0:
 		leaveUnconfirmed(first.Failure, rerun+"transferred none of them")
-	case hasRecovered || f.Property.Class() == rules.Safety || f.Property == rules.NoPanic:
+	case hasRecovered, f.Property.Class() == rules.Safety, f.Property == rules.NoPanic,
+		f.Property == rules.ContractLeak:
 		return padded
-	case f.Property.Class() == rules.Liveness:
-		first.Failure.Context = append(first.Failure.Context, rerun+"violated "+string(f.Property))
+	case f.IsLivelock:
+		first.Failure.Context = append(first.Failure.Context, rerun+"showed the livelock, too")
 	default:
 		leaveUnconfirmed(first.Failure, rerun+"ended early with "+string(f.Property))
 	}

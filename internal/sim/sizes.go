@@ -178,7 +178,8 @@ func (s *Sim) followSizes(e trace.Event) {
 	case e.Kind != trace.Sent:
 	case m.IsTooLarge:
 		s.addTo(&s.sizes.refused, e)
-	case s.sizes.isLimited.Load() && s.net.TransferTime(m.Size) >= slowTransfer:
+	case s.sizes.isLimited.Load() && s.net.TransferTime(m.Size) >= slowTransfer,
+		s.SnapshotPadding() > 0 && isSnapshot(m): // Thousands of small chunks are slow, too.
 		s.addTo(&s.sizes.slow, e)
 	}
 }

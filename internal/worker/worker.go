@@ -213,7 +213,7 @@ func (w Worker) Execute(o Options, seed uint64, contents bool) Execution {
 		sc = sc.Vary(seed, w.Implementation)
 	}
 	a := w.play(sc, o, seed, contents)
-	if a.Failure != nil && a.Failure.UnderBallast && !w.isSearching {
+	if a.Failure != nil && a.Failure.IsLivelock && !a.Failure.External && !w.isSearching {
 		padding := w
 		padding.padsSnapshots = true
 		padding.watch = nil // It has the events of one run.

@@ -240,7 +240,7 @@ func neededAfterSnapshot(c *services.Services) {
 
 // waitingForSnapshot measures how long a client waits for a leader that was cut off and returns. First the leader
 // receives the missing entries one by one, then in a snapshot. A call without an answer fails after seven seconds, so
-// the wait is long if the server forgets the client. A server that merely has a long timeout is correct.
+// the wait is long if the server forgets the client. A server may have a timeout of up to a minute.
 func waitingForSnapshot(c *services.Services) {
 	longWait := c.Scaled(5 * time.Second)
 	entries, hasAnswered := waitForFormerLeader(c, 2, 1)
