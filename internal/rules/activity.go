@@ -18,6 +18,7 @@ type activity struct {
 	// unanswered is the last index of the latest entries that it has received, or 0 once it has answered them.
 	unanswered int
 	end        logEnd
+	compaction compaction
 
 	leadership leadership
 	led        int          // the latest term in which it sent a message as leader since its start
@@ -112,16 +113,23 @@ func (m *model) count(s sent) {
 // a request count unless the follower rejects them.
 func (m *model) followLog(e trace.Event) {
 	m.followLogEnd(e)
+	m.followCompaction(e)
 
 	r := m.replicas[e.From]
 	switch {
 	case e.Kind == trace.Accepted:
 		r.longestLog = max(r.longestLog, e.Index)
+	case e.Kind == trace.Asked: // The index of the configuration is not known, and it may never be sent.
+		r.longestLog++
 	case e.Kind == trace.Halted:
 		r.longestLog = max(r.longestLog, r.unanswered)
 	case e.Message == nil || e.Message.Raft == nil:
 	case e.Kind == trace.Delivered && len(e.Message.Raft.Entries) > 0:
-		m.replicas[e.To].unanswered = lastOf(e.Message.Raft).Index
+		follower := m.replicas[e.To]
+		follower.unanswered = lastOf(e.Message.Raft).Index
+		if follower.halted { // A request in the instant of a crash comes after Halted.
+			follower.longestLog = max(follower.longestLog, follower.unanswered)
+		}
 	case e.Kind == trace.Sent && len(e.Message.Raft.Entries) > 0:
 		r.longestLog = max(r.longestLog, lastOf(e.Message.Raft).Index)
 	}

@@ -31,6 +31,9 @@ func (m *model) followLogEnd(e trace.Event) {
 		m.replicas[e.From].end.halt()
 	case e.Kind == trace.Delivered && e.Message.Request == nil && isAboutLog(e.Message.Raft):
 		m.replicas[e.To].end.receive(e.Message.Raft)
+		if m.replicas[e.To].halted { // A request in the instant of a crash comes after Halted.
+			m.replicas[e.To].end.halt()
+		}
 	case e.Kind == trace.Sent && e.Message.Request == nil && e.Message.Raft != nil:
 		m.replicas[e.From].end.send(e.Message.Raft)
 	case e.Kind == trace.Sent && e.Message.Request != nil && isAboutLog(e.Message.Request.Raft):

@@ -1,0 +1,32 @@
+package rules
+
+import (
+	"time"
+
+	"github.com/raftcheck/raftcheck/labrpc/trace"
+)
+
+// A compaction bounds what a follower may have discarded. A library that chooses the index of a snapshot itself, as
+// hashicorp/raft does, can go beyond the index that the service has passed, up to its commit index at that time.
+type compaction struct {
+	leaderCommit int           // the highest one that the follower has received
+	at           time.Duration // when the service last passed a snapshot, or 0
+	upTo         int           // leaderCommit when that snapshot was taken
+}
+
+// followCompaction updates the compaction of the replica at which an event happens.
+func (m *model) followCompaction(e trace.Event) {
+	c := &m.replicas[e.From].compaction
+	switch {
+	case e.Kind == trace.Compacted:
+		c.at = e.At
+	case e.Kind == trace.Stalled && c.at > 0 && e.At-c.at < longPause: // The delay may have held up the snapshot.
+		c.upTo = c.leaderCommit
+	case e.Kind == trace.Delivered && e.Message.Request == nil && e.Message.Raft != nil:
+		c = &m.replicas[e.To].compaction
+		c.leaderCommit = max(c.leaderCommit, e.Message.Raft.Commit)
+	}
+	if c.at == e.At {
+		c.upTo = c.leaderCommit
+	}
+}
