@@ -57,6 +57,9 @@ const (
 	// FactCountsEarlierReplies is a deposed leader that confirmed a read with a quorum of replies, some of which answer
 	// requests from before the read.
 	FactCountsEarlierReplies FactKind = "counts-earlier-replies"
+	// FactCountsNonVoters is a deposed leader that confirmed a read with as many replicas as a quorum needs, some of
+	// which are not voters.
+	FactCountsNonVoters FactKind = "counts-non-voters"
 	// FactUnconfirmedRead is a deposed leader that has not heard of its successor, and answered a read without waiting
 	// for any reply, at most two election timeouts after it last heard from a quorum. The time until the first leader
 	// of the run was elected counts as the election timeout.
@@ -82,6 +85,9 @@ const (
 
 // Facts about membership changes.
 const (
+	// FactSnapshotRevertsMembers is a leader that was elected by the previous configuration. It had stored the current
+	// one and then installed a snapshot from before it, or it has its snapshot from such a replica.
+	FactSnapshotRevertsMembers FactKind = "snapshot-reverts-members"
 	// FactUnknownCandidate is a cluster without a leader, in which a quorum needs a replica whose log lacks the
 	// configuration that made another one a voter.
 	FactUnknownCandidate FactKind = "unknown-candidate"
@@ -120,7 +126,7 @@ var factKinds = []FactKind{
 	FactRetriesWithoutPreVote,
 	FactCommitsEarlierTerm, FactSendsSuccessorsLog, FactBacktracksByOne, FactStopsAfterRejection, FactBacksOff,
 	FactRejectsAfterSnapshot, FactRejectsFirstEntry, FactResendsOlderSnapshot, FactInstallsOlderSnapshot,
-	FactCountsEarlierReplies, FactUnconfirmedRead,
+	FactCountsEarlierReplies, FactCountsNonVoters, FactUnconfirmedRead, FactSnapshotRevertsMembers,
 	FactObeysLateTimeoutNow, FactHeartbeatCancelsTimeoutNow, FactTransferOvertakesEntries, FactTransferNeverEnded,
 	FactUnknownCandidate, FactUncommittedRemoval, FactWaitsInOldConfiguration, FactAsksFormerVoters,
 	FactFormerVoterDisrupts, FactAcknowledgedBeforeWipe,

@@ -75,6 +75,18 @@ var (
 			"so an old leader confirms its leadership",
 		Address: "https://github.com/hashicorp/raft/blob/v1.8.0/replication.go#L100",
 	}
+	countsNonVoters = raftiface.KnownIssue{
+		Fact: raftiface.FactCountsNonVoters,
+		Reason: "VerifyLeader counts the replies of non-voters, and a leader that is removing itself, " +
+			"so an old leader confirms its leadership",
+		Address: "https://github.com/hashicorp/raft/blob/v1.8.0/raft.go#L966",
+	}
+	snapshotRevertsMembers = raftiface.KnownIssue{
+		Fact: raftiface.FactSnapshotRevertsMembers,
+		Reason: "a follower that installs a snapshot takes its configuration, but keeps a later one in the log " +
+			"without using it again, so a removed server can be elected",
+		Address: "https://github.com/hashicorp/raft/blob/v1.8.0/raft.go#L1960",
+	}
 	rejectsUnknownCandidates = raftiface.KnownIssue{
 		Fact:  raftiface.FactUnknownCandidate,
 		Quote: `vote request since node is not (in configuration|a voter)`,
@@ -143,6 +155,7 @@ var known = slices.Concat(
 	violating(slowBacktracking, "Efficiency"),
 	violating(backsOff, "Recovery Time"),
 	violating(pipelineBlocks, "Catch-Up Liveness", "Commit Liveness", "Progress"),
+	violating(pipelineBlocks, "Efficiency"), // Its heartbeats go on in later terms.
 	violating(shutdownBlocks, "Stuck"),
 	violating(installsOlderSnapshot, "Snapshot Monotonicity"),
 	violating(rejectsAfterSnapshot, "Catch-Up Liveness", "Commit Liveness", "Progress"),
@@ -150,6 +163,8 @@ var known = slices.Concat(
 	violating(keepsConflict, "Catch-Up Liveness", "Commit Liveness", "Progress"),
 	violating(rejectsFirstEntries, "Catch-Up Liveness", "Commit Liveness"),
 	violating(countsEarlierReplies, "Read Index"),
+	violating(countsNonVoters, "Read Index"),
+	violating(snapshotRevertsMembers, "Election Quorum"),
 	// After a delay before a lock, a request for votes is valid, and only the end of the leadership shows the bug.
 	violating(obeysLateTimeoutNow, "Election Timeout", "Progress"),
 	violating(forgetsTimeoutNow, "Progress"),

@@ -68,6 +68,41 @@ func TestFactsNeedTheirMechanism(t *testing.T) {
 			s.add(trace.Sent, 1, 2, bareHeartbeat(3))
 			return s.failing(ElectionSafety)
 		},
+		raftiface.FactSnapshotRevertsMembers: func(s *script, isReverted bool) *Result {
+			smaller := raftiface.AllVoters(4)
+			s.add(trace.Asked, 0, -1, nil).Members = &smaller
+			for follower := 1; follower <= 4; follower++ {
+				s.request(0, follower, appendEntries(1, Entry{}, 0, 1, 1), yes(1))
+			}
+			if isReverted {
+				s.request(0, 4, installSnapshot(1, entry(1, 1)), yes(1))
+			}
+			removal := s.add(trace.Configured, 4, -1, nil)
+			removal.Index = 2
+			removal.Members = &smaller
+			s.elect(4, 2, entry(2, 1), 1, 2)
+			s.add(trace.Sent, 4, 1, bareHeartbeat(2))
+			return s.failing(ElectionQuorum)
+		},
+		raftiface.FactCountsNonVoters: func(s *script, learnerConfirms bool) *Result {
+			members := raftiface.AllVoters(3).WithLearner(4)
+			s.add(trace.Asked, 0, -1, nil).Members = &members
+			s.elect(1, 2, entry(1, 1), 2, 3)
+			s.request(1, 2, bareHeartbeat(2), yes(2))
+			started := s.add(trace.Accepted, 1, -1, nil)
+			started.Index = 1
+			started.Term = 2
+			started.Text = "a command"
+			missed := s.add(trace.Applied, 1, -1, nil)
+			missed.Index = 1
+			missed.Text = "a command"
+			begin := s.at + 1
+			if learnerConfirms {
+				s.request(0, 4, bareHeartbeat(1), yes(1))
+			}
+			s.add(trace.Read, 0, -1, nil).Since = begin
+			return s.failing(ReadIndex)
+		},
 		raftiface.FactCandidateGotSnapshot: func(s *script, isCandidate bool) *Result {
 			if isCandidate {
 				s.request(3, 4, otherRequest("RequestPreVote"), nil)
@@ -199,4 +234,17 @@ func TestDuplicateInPartition(t *testing.T) {
 	require.True(t, holds(1, 2*time.Second))
 	require.False(t, holds(2, 2*time.Second), "the link belongs to other servers")
 	require.False(t, holds(1, 4*time.Second), "the log had both copies while the link was down")
+}
+
+func TestSnapshotMayReachTheCommitIndex(t *testing.T) {
+	for commit, isValid := range map[int]bool{1: false, 2: true} {
+		s := elected()
+		s.request(0, 1, appendEntries(1, Entry{}, 0, 1, 1), yes(1))
+		s.request(0, 2, appendEntries(1, Entry{}, 0, 1, 1), yes(1))
+		s.request(0, 2, appendEntries(1, entry(2, 1), commit), yes(1))
+		s.add(trace.Compacted, 2, -1, nil).Index = 1
+		s.request(0, 2, appendEntries(1, entry(2, 1), 2, 1), no(1))
+		invalid := s.failing(AcknowledgedEntries).Rules.First
+		require.Equal(t, isValid, invalid == nil, "commit index %d: %v", commit, invalid)
+	}
 }

@@ -158,7 +158,7 @@ func (m *model) hasUnjustifiedRejection() bool {
 	return slices.ContainsFunc(m.replicas, func(r *replica) bool { return r.end.isDenied })
 }
 
-// hangsAfterRejection detects [raftiface.FactStopsAfterRejection] at a replica that is no longer leader, but still
+// hangsAfterRejection detects [raftiface.FactStopsAfterRejection] at a replica that was deposed, but still
 // sends the heartbeats of its old term to that follower.
 func hangsAfterRejection(v *review) bool {
 	for replica, status := range v.status {
@@ -170,7 +170,11 @@ func hangsAfterRejection(v *review) bool {
 			for term, requests := range v.replication(replica, follower) {
 				last := latest(sent, func(x *exchange) bool { return x.to == follower && x.Term == term })
 				keepsSending := last.end == never || v.now-last.end < longPause
-				if status.Up && !status.Leader && last.isHeartbeat() && keepsSending && v.endsAfterRejection(requests) {
+				isDeposed := !status.Leader
+				if v.Failure.Property == Efficiency { // The old heartbeats add to those of its new term.
+					isDeposed = status.Leader && term < status.Term
+				}
+				if status.Up && isDeposed && last.isHeartbeat() && keepsSending && v.endsAfterRejection(requests) {
 					return true
 				}
 			}

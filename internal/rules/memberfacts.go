@@ -101,6 +101,42 @@ func formerVoterDisrupts(v *review) bool {
 	return deposed >= manyLeaders/2
 }
 
+// snapshotRevertsMembers detects [raftiface.FactSnapshotRevertsMembers].
+func snapshotRevertsMembers(v *review) bool {
+	invalid := v.invalidMessage()
+	if invalid == nil {
+		return false
+	}
+	leader := invalid.Event.From
+	applied := v.Rules.models[leader].members.applied
+	if len(applied) < 2 {
+		return false
+	}
+	previous := applied[len(applied)-2]
+	current := applied[len(applied)-1]
+
+	voted := map[int]bool{leader: true}
+	for _, x := range v.sentBy(leader) {
+		if x.Kind == raftiface.MessageRequestVote && x.Term == invalid.Event.Message.Raft.Term && x.isAccepted() {
+			voted[x.to] = true
+		}
+	}
+
+	hasStored := map[int]bool{}
+	isReverted := map[int]bool{}
+	for _, x := range filter(v.received, (*exchange).isAccepted) {
+		switch {
+		case x.Kind == raftiface.MessageAppendEntries && lastOf(&x.Message).Index >= current.index:
+			hasStored[x.to] = true
+		case x.Kind == raftiface.MessageInstallSnapshot && x.Last.Index < current.index:
+			isReverted[x.to] = hasStored[x.to]
+		case x.Kind == raftiface.MessageInstallSnapshot: // It has the configuration that its sender believes in.
+			isReverted[x.to] = isReverted[x.from]
+		}
+	}
+	return isReverted[leader] && previous.members.Quorum(func(i int) bool { return voted[i] })
+}
+
 // acknowledgedBeforeWipe detects [raftiface.FactAcknowledgedBeforeWipe].
 func acknowledgedBeforeWipe(v *review) bool {
 	for _, wipe := range v.events(trace.Wiped) {

@@ -44,6 +44,30 @@ func countsEarlierReplies(v *review) bool {
 		return false
 	}
 
+	confirmations := v.confirmationsOf(read, term)
+	isEarlier := func(x *exchange) bool { return x.begin < read.Since }
+	return v.isQuorum(read.From, confirmations) && slices.ContainsFunc(confirmations, isEarlier)
+}
+
+// countsNonVoters detects [raftiface.FactCountsNonVoters].
+func countsNonVoters(v *review) bool {
+	read, term, ok := v.deposedRead()
+	if !ok {
+		return false
+	}
+
+	confirmed := map[int]bool{read.From: true}
+	for _, x := range v.confirmationsOf(read, term) {
+		confirmed[x.to] = true
+	}
+	possible := v.Rules.models[read.From].members.from(v.status[read.From].Applied)
+	return slices.ContainsFunc(possible, func(members raftiface.Membership) bool {
+		return len(confirmed) > len(members.Voters)/2 && !members.Quorum(func(i int) bool { return confirmed[i] })
+	})
+}
+
+// confirmationsOf returns the requests of a term whose positive replies a leader may have counted for a read.
+func (v *review) confirmationsOf(read trace.Event, term int) []*exchange {
 	// A goroutine that is delayed when the read begins may hold a reply that arrived before.
 	since := read.Since
 	for _, d := range slices.Backward(v.Delays) {
@@ -51,11 +75,9 @@ func countsEarlierReplies(v *review) bool {
 			since = d.Since
 		}
 	}
-	confirmations := filter(v.sentBy(read.From), func(x *exchange) bool {
+	return filter(v.sentBy(read.From), func(x *exchange) bool {
 		return replicates(&x.Message) && x.Term == term && x.isAccepted() && x.end >= since
 	})
-	isEarlier := func(x *exchange) bool { return x.begin < read.Since }
-	return v.isQuorum(read.From, confirmations) && slices.ContainsFunc(confirmations, isEarlier)
 }
 
 // readsUnconfirmed detects [raftiface.FactUnconfirmedRead].
