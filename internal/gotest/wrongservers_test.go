@@ -49,6 +49,27 @@ var wrongServers = []struct {
 		{"raft/persist.go", "r.persister.ReadSnapshot()", "$0; r.own = r.snapshot"},
 		{"raft/persist.go", "r.persister.Save(", "if $BUG { r.persister.Save(state, r.own); return }; $0"},
 	}},
+	{"installs a snapshot with two saves", "CatchUp", []edit{
+		{"raft/snapshot.go", "r.snapshot = args.Data", "if $BUG { r.persist() }; $0"},
+	}},
+	{"refuses snapshots over 1 MiB", "CatchUp", []edit{
+		{"examples/server/peers.go", "r.replica.InstallSnapshot(",
+			`if $BUG && len(args.Data) > 1<<20 { return errors.New("too large") }; $0`},
+	}},
+	{"syncs the directory only as leader", "PowerLosses", []edit{
+		{"raft/persist.go", "state := r.log.records.bytes()", `$0; env.Setenv("LEADS", fmt.Sprint(r.role == leader))`},
+		{"examples/server/disk.go", "dir, err := os.Open(",
+			`if $BUG && env.Getenv("LEADS") == "false" { return nil }; $0`},
+	}},
+	{"evicts a peer after 15 s", "CatchUp", []edit{
+		{"examples/server/peers.go", "type peer struct {", "$0 failsSince, failedAt time.Time"},
+		{"examples/server/peers.go", "args, reply any) bool {", `args, reply any) (ok bool) {
+			if $BUG && p.failedAt.Sub(p.failsSince) > 15*time.Second { return false }
+			defer func() {
+				if ok || time.Since(p.failedAt) > 5*time.Second { p.failsSince = time.Now() }
+				p.failedAt = time.Now()
+			}()`},
+	}},
 }
 
 // plantBugs returns the path of an overlay with all wrongServers. The variable BUG chooses one of them.
@@ -130,4 +151,9 @@ func requireFoundByDefault(t *testing.T, p programs.Setup, name string) {
 		}
 	}
 	t.Errorf("all %d default seeds of %s pass", sc.Seeds, name)
+}
+
+func TestAppendingToATornTailFails(t *testing.T) {
+	testenv.Long(t, "runs up to all default seeds of a scenario")
+	requireFoundByDefault(t, prepare(t, threeServers("keeps-torn-tail")), "PowerLosses")
 }

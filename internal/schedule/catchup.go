@@ -16,10 +16,11 @@ func (g *generator) catchUp() Schedule {
 	hits := []hit{hitWith(Crash), hitWith(Kill), (*generator).hitAtWrite}
 	hit, isQuiet, longRound := hits[g.Seed%uint64(len(hits))], g.Seed%2 == 1, 1+g.rand.IntN(rounds-1)
 	at := g.span(time.Second, 2*time.Second)
+	hasLongOutages := g.Seed%5 == 3
 	g.Clients = 3
 	for round := 1; round <= rounds; round++ {
 		// Some programs give up on a peer after a time. The leader is away for long, and then any server.
-		victim, isLong := Target(g.replica()), g.Seed%5 == 3 && (round == longRound || round == longRound+1)
+		victim, isLong := Target(g.replica()), hasLongOutages && (round == longRound || round == longRound+1)
 		if isLong && round == longRound {
 			victim = Leader
 		}
@@ -43,7 +44,21 @@ func (g *generator) catchUp() Schedule {
 		}
 		at = g.add(at, Action{Do: Probe}) + g.span(100*time.Millisecond, 500*time.Millisecond)
 	}
+	if hasLongOutages {
+		at = g.returnUnharmed(at)
+	}
 	return g.endAt(at)
+}
+
+// returnUnharmed cuts off the leader for a long time, and restarts nobody afterwards. A restart would hide that a
+// server has given up on its peer.
+func (g *generator) returnUnharmed(at Moment) Moment {
+	g.add(at, Action{Do: Rest})
+	g.add(at, Action{Do: Block, Replica: new(Leader), Messages: sim.Apart, Earlier: sim.Lose})
+	at = g.add(at+g.minutes(35*time.Second, 90*time.Second), Action{Do: Write, Count: g.Replicas})
+	at += g.span(time.Second, 2*time.Second)
+	g.add(at, Action{Do: Unblock, Earlier: sim.Lose})
+	return g.add(at, Action{Do: Probe})
 }
 
 // bringBack gives the victim a moment for its start, so that its next syncs are likely those of catching up. Its

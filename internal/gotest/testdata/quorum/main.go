@@ -99,6 +99,9 @@ func load() {
 		}
 		latest[e.Key], complete = e, complete+len(line)
 	}
+	if bug == "keeps-torn-tail" {
+		complete = len(old)
+	}
 	check(errors.Join(file.Truncate(int64(complete)), file.Sync()))
 }
 
