@@ -40,7 +40,7 @@ func (n *Network) failSoonLocked(d *datagram) {
 			link.outage.count(n.Now())
 			d.call.finishLocked(nil)
 		default:
-			link.outage.waiting = append(link.outage.waiting, d)
+			link.outage.add(d)
 		}
 	})
 }
@@ -51,6 +51,14 @@ func (o *outage) count(now time.Duration) {
 		o.failures = 0
 	}
 	o.failures++
+}
+
+// add makes a call wait for the end of the outage, and forgets the oldest ones that have ended meanwhile.
+func (o *outage) add(d *datagram) {
+	for len(o.waiting) > 0 && o.waiting[0].call.finished {
+		o.waiting = o.waiting[1:]
+	}
+	o.waiting = append(o.waiting, d)
 }
 
 // resetOutageLocked ends the link's retry storm, if it has one. Another one begins if the outage goes on.
