@@ -15,6 +15,9 @@ type activity struct {
 	requestedAt time.Duration
 	// longestLog is the highest index at which it may ever have stored an entry. Snapshots do not count.
 	longestLog int
+	// pendingChanges counts the membership changes that it has accepted and not applied. One of them may be in its log
+	// beyond longestLog, because its index is not known until it is sent.
+	pendingChanges int
 	// unanswered is the last index of the latest entries that it has received, or 0 once it has answered them.
 	unanswered int
 	end        logEnd
@@ -119,8 +122,12 @@ func (m *model) followLog(e trace.Event) {
 	switch {
 	case e.Kind == trace.Accepted:
 		r.longestLog = max(r.longestLog, e.Index)
-	case e.Kind == trace.Asked: // The index of the configuration is not known, and it may never be sent.
-		r.longestLog++
+	case e.Kind == trace.Asked:
+		r.pendingChanges++
+	case e.Kind == trace.Refused:
+		r.pendingChanges = max(0, r.pendingChanges-1)
+	case e.Kind == trace.Configured:
+		r.pendingChanges = 0
 	case e.Kind == trace.Halted:
 		r.longestLog = max(r.longestLog, r.unanswered)
 	case e.Message == nil || e.Message.Raft == nil:

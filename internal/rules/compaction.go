@@ -9,7 +9,7 @@ import (
 // A compaction bounds what a follower may have discarded. A library that chooses the index of a snapshot itself, as
 // hashicorp/raft does, can go beyond the index that the service has passed, up to its commit index at that time.
 type compaction struct {
-	leaderCommit int           // the highest one that the follower has received
+	leaderCommit int           // the highest one in a request that the follower could accept
 	at           time.Duration // when the service last passed a snapshot, or 0
 	upTo         int           // leaderCommit when that snapshot was taken
 }
@@ -18,15 +18,23 @@ type compaction struct {
 func (m *model) followCompaction(e trace.Event) {
 	c := &m.replicas[e.From].compaction
 	switch {
+	case e.Kind == trace.Booted:
+		c.leaderCommit = c.upTo
 	case e.Kind == trace.Compacted:
 		c.at = e.At
 	case e.Kind == trace.Stalled && c.at > 0 && e.At-c.at < longPause: // The delay may have held up the snapshot.
 		c.upTo = c.leaderCommit
 	case e.Kind == trace.Delivered && e.Message.Request == nil && e.Message.Raft != nil:
 		c = &m.replicas[e.To].compaction
-		c.leaderCommit = max(c.leaderCommit, e.Message.Raft.Commit)
+		request := e.Message.Raft
+		if follower := m.replicas[e.To]; request.Prev.Index <= follower.mayStoreUpTo() {
+			c.leaderCommit = max(c.leaderCommit, min(request.Commit, lastOf(request).Index))
+		}
 	}
 	if c.at == e.At {
 		c.upTo = c.leaderCommit
 	}
 }
+
+// mayStoreUpTo returns the highest index that a replica may have, including entries that it has not answered yet.
+func (r *replica) mayStoreUpTo() int { return max(r.longestLog, r.unanswered, r.snapshot()) }

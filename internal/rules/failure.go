@@ -55,6 +55,10 @@ type Failure struct {
 	AnyOrder bool `json:",omitempty"`
 	// EndedRun marks a finding of class [Cost] that is more than a warning, because the run could not go on.
 	EndedRun bool `json:",omitempty"`
+	// Excess is by how much a count exceeds its bound in a finding of [Efficiency], or 0 if that is unknown.
+	Excess int `json:"-"`
+	// UnderBallast marks a warning about time, from when snapshots were only delayed as if they were large.
+	UnderBallast bool `json:"-"`
 	// IsLivelock marks a lack of progress while the same large snapshot arrives over and over.
 	IsLivelock bool `json:"-"`
 	// External means that a limit of the host or the simulator may be the cause, such as a lack of memory.

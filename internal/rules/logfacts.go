@@ -172,7 +172,7 @@ func hangsAfterRejection(v *review) bool {
 				keepsSending := last.end == never || v.now-last.end < longPause
 				isDeposed := !status.Leader
 				if v.Failure.Property == Efficiency { // The old heartbeats add to those of its new term.
-					isDeposed = status.Leader && term < status.Term
+					isDeposed = status.Leader && term < status.Term && v.coversExcess(sent, status.Term)
 				}
 				if status.Up && isDeposed && last.isHeartbeat() && keepsSending && v.endsAfterRejection(requests) {
 					return true
@@ -181,6 +181,12 @@ func hangsAfterRejection(v *review) bool {
 		}
 	}
 	return false
+}
+
+// coversExcess reports whether the requests of earlier terms in the last second account for [Failure.Excess].
+func (v *review) coversExcess(sent []*exchange, term int) bool {
+	stale := filter(sent, func(x *exchange) bool { return x.Term < term && x.begin >= v.now-time.Second })
+	return 0 < v.Failure.Excess && v.Failure.Excess <= len(stale)
 }
 
 // answeredHeartbeat reports whether a follower's reply to a heartbeat reached the leader in an interval.
@@ -249,7 +255,7 @@ func (o *obstacles) markRejections(follower int, r rejection) {
 	}
 
 	f := o.replicas[follower]
-	wasInLog := f.longestLog >= r.prev.Index || f.snapshot() > r.prev.Index
+	wasInLog := f.longestLog+min(f.pendingChanges, 1) >= r.prev.Index || f.snapshot() > r.prev.Index
 	if r.snapshots > 0 && r.filled && r.prev.Index <= r.installed && wasInLog {
 		o.mark(raftiface.FactRejectsAfterSnapshot)
 	}

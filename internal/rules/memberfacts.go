@@ -122,14 +122,19 @@ func snapshotRevertsMembers(v *review) bool {
 		}
 	}
 
-	hasStored := map[int]bool{}
+	stored := map[int]Entry{} // by replica, its entry at the index of the current configuration
 	isReverted := map[int]bool{}
 	for _, x := range filter(v.received, (*exchange).isAccepted) {
 		switch {
-		case x.Kind == raftiface.MessageAppendEntries && lastOf(&x.Message).Index >= current.index:
-			hasStored[x.to] = true
+		case x.Kind == raftiface.MessageAppendEntries:
+			for _, entry := range placed(&x.Message) {
+				if entry.Index == current.index && entry != stored[x.to] { // A new entry takes effect.
+					stored[x.to] = entry
+					isReverted[x.to] = false
+				}
+			}
 		case x.Kind == raftiface.MessageInstallSnapshot && x.Last.Index < current.index:
-			isReverted[x.to] = hasStored[x.to]
+			isReverted[x.to] = stored[x.to].Index > 0
 		case x.Kind == raftiface.MessageInstallSnapshot: // It has the configuration that its sender believes in.
 			isReverted[x.to] = isReverted[x.from]
 		}

@@ -62,6 +62,13 @@ func countsNonVoters(v *review) bool {
 	}
 	possible := v.Rules.models[read.From].members.from(v.status[read.From].Applied)
 	return slices.ContainsFunc(possible, func(members raftiface.Membership) bool {
+		isOwn := func(e trace.Event) bool { return e.From == read.From && e.Members.Equal(members) }
+		for i := range confirmed {
+			removesItself := i == read.From && slices.ContainsFunc(v.events(trace.Asked), isOwn)
+			if !members.Has(i) && !removesItself {
+				return false
+			}
+		}
 		return len(confirmed) > len(members.Voters)/2 && !members.Quorum(func(i int) bool { return confirmed[i] })
 	})
 }

@@ -20,7 +20,8 @@ func (g *generator) catchUp() Schedule {
 	g.Clients = 3
 	for round := 1; round <= rounds; round++ {
 		// Some programs give up on a peer after a time. The leader is away for long, and then any server.
-		victim, isLong := Target(g.replica()), hasLongOutages && (round == longRound || round == longRound+1)
+		victim := Target(g.replica())
+		isLong := hasLongOutages && (round == longRound || round == longRound+1)
 		if isLong && round == longRound {
 			victim = Leader
 		}

@@ -182,7 +182,7 @@ func (s *Sim) explainSizes(f rules.Failure) rules.Failure {
 	}
 	if fact := s.describeLivelock(lately); fact != "" {
 		f.Causes = append(f.Causes, fact)
-		f.IsLivelock = f.Property.Class() == rules.Liveness // A warning needs no confirmation.
+		f.IsLivelock = f.Property.Class() == rules.Liveness
 		if f.IsLivelock && !s.config.PadsSnapshots {
 			f = s.explainBallast(f)
 		}
@@ -201,14 +201,16 @@ func (s *Sim) explainBallast(f rules.Failure) rules.Failure {
 	return f
 }
 
-// ConfirmLivelock returns the result of a seed, given a run with [rules.Failure.IsLivelock] and its repetition with
+// ConfirmWithPadding returns the result of a seed, given a run that failed under ballast and its repetition with
 // [Config.PadsSnapshots]. A cluster that gets through the second run was only misled about the size of its snapshots.
-func ConfirmLivelock(first, padded *rules.Result) *rules.Result {
+func ConfirmWithPadding(first, padded *rules.Result) *rules.Result {
 	const rerun = "a second run, with snapshots that really had this size, "
 	f := padded.Failure
 	hasRecovered := f == nil || f.Property.Class() == rules.Cost && !f.EndedRun
+	hasTransferred := padded.Promises[string(largeSnapshots)] > 0
 	switch {
-	case hasRecovered && padded.Promises[string(largeSnapshots)] == 0:
+	case !first.Failure.IsLivelock && (f != nil || !hasTransferred): // The warning stands.
+	case hasRecovered && !hasTransferred:
 		leaveUnconfirmed(first.Failure, rerun+"transferred none of them")
 	case hasRecovered, f.Property.Class() == rules.Safety, f.Property == rules.NoPanic,
 		f.Property == rules.ContractLeak:
@@ -216,7 +218,7 @@ func ConfirmLivelock(first, padded *rules.Result) *rules.Result {
 	case f.IsLivelock:
 		first.Failure.Context = append(first.Failure.Context, rerun+"showed the livelock, too")
 	default:
-		leaveUnconfirmed(first.Failure, rerun+"ended early with "+string(f.Property))
+		leaveUnconfirmed(first.Failure, rerun+"ended with "+string(f.Property))
 	}
 	return first
 }

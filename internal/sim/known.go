@@ -38,18 +38,17 @@ func (s *Sim) checkRestOfHistory(r *rules.Result) {
 		return
 	}
 
-	rest := *r
-	if r.Failure.Property != rules.Linearizability {
-		// An earlier violation, such as a wrong read index, accounts for the results that clients got from it. A server
-		// that cannot start gives none.
-		if r.Failure.At <= r.Check.Contradiction.At && r.Failure.Property != rules.Recovery {
-			return
-		}
-		rest.Failure = nil
-		rest.CheckHistory()
+	// An earlier violation, such as a wrong read index, accounts for the results that clients got from it. A server that
+	// cannot start gives none.
+	causesWrongAnswers := r.Failure.Property != rules.Linearizability && r.Failure.Property != rules.Recovery
+	isConsequence := func(wrong *checker.Contradiction) bool {
+		return causesWrongAnswers && wrong != nil && r.Failure.At <= wrong.At
 	}
 
-	for s.IsExcused(&rest) {
+	rest := *r
+	rest.Failure = nil
+	rest.CheckHistory()
+	for isConsequence(rest.Check.Contradiction) || s.IsExcused(&rest) {
 		rest.History = withoutContradiction(&rest)
 		rest.Failure = nil
 		rest.CheckHistory()

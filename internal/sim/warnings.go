@@ -13,7 +13,9 @@ import (
 func (s *Sim) CheckCost(what string, got, most int) {
 	s.StopIfFailed()
 	if got > most {
-		s.warn(s.Failure(rules.Efficiency, fmt.Sprintf("%s: %d, want at most %d", what, got, most)))
+		f := s.Failure(rules.Efficiency, fmt.Sprintf("%s: %d, want at most %d", what, got, most))
+		f.Excess = got - most
+		s.warn(f)
 	}
 }
 
@@ -22,7 +24,10 @@ func (s *Sim) WarnSlow(facts []string) {
 	s.warn(s.explainSizes(rules.Failure{Property: rules.RecoveryTime, At: s.Now(), What: facts}))
 }
 
-func (s *Sim) warn(f rules.Failure) { s.observer.Warn(s.excuse(f)) }
+func (s *Sim) warn(f rules.Failure) {
+	f.UnderBallast = f.Property != rules.Efficiency && s.system.CanPad && s.sizes.ballast.Load() > 0
+	s.observer.Warn(s.excuse(f))
+}
 
 // addWarnings makes the first warning the result of a run without a failure. Where warnings count, an excused warning
 // does not hide the later ones. An excused violation stays, because its bug may also have caused the warnings.

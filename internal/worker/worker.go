@@ -75,7 +75,7 @@ func (c Case) ReasonToIgnore(f *rules.Failure, seed uint64) string {
 // issue is not the same as a failure that counts.
 func (c Case) isSameFailure(run results.Run, other *rules.Failure) bool {
 	failed := run.Failure
-	return other != nil && other.Property == failed.Property &&
+	return other != nil && other.Property == failed.Property && other.External == failed.External &&
 		results.SignatureOf(other, c.Scenario.Name) == results.SignatureOf(failed, c.Scenario.Name) &&
 		c.ReasonToIgnore(other, run.Seed) == c.ReasonToIgnore(failed, run.Seed)
 }
@@ -213,11 +213,11 @@ func (w Worker) Execute(o Options, seed uint64, contents bool) Execution {
 		sc = sc.Vary(seed, w.Implementation)
 	}
 	a := w.play(sc, o, seed, contents)
-	if a.Failure != nil && a.Failure.IsLivelock && !a.Failure.External && !w.isSearching {
+	if w.needsPadding(a.Failure, seed) {
 		padding := w
 		padding.padsSnapshots = true
 		padding.watch = nil // It has the events of one run.
-		a = sim.ConfirmLivelock(a, padding.play(sc, o, seed, contents))
+		a = sim.ConfirmWithPadding(a, padding.play(sc, o, seed, contents))
 	}
 	r := w.Result(seed, a.Replicas, a.Failure)
 	r.Virtual, r.Wall = a.Virtual, time.Since(began)
@@ -234,6 +234,14 @@ func (w Worker) Execute(o Options, seed uint64, contents bool) Execution {
 		r.Events, r.Trace = a.Trace.Len(), fmt.Sprintf("%016x", a.Trace.Hash())
 	}
 	return Execution{Run: r, Implementation: w.Implementation, Scenario: sc, Result: a}
+}
+
+// needsPadding reports whether a failure, which may be nil, must be confirmed with snapshots that are really large.
+func (w Worker) needsPadding(f *rules.Failure, seed uint64) bool {
+	if f == nil || f.External || w.isSearching {
+		return false
+	}
+	return (f.IsLivelock || f.UnderBallast) && w.ReasonToIgnore(f, seed) == ""
 }
 
 // play runs a scenario that does not vary.
