@@ -155,7 +155,7 @@ var known = slices.Concat(
 	violating(slowBacktracking, "Efficiency"),
 	violating(backsOff, "Recovery Time"),
 	violating(pipelineBlocks, "Catch-Up Liveness", "Commit Liveness", "Progress"),
-	violating(pipelineBlocks, "Efficiency"), // Its heartbeats go on in later terms.
+	violating(pipelineBlocks, "Efficiency", "Election Liveness"), // Its heartbeats outlast the leadership.
 	violating(shutdownBlocks, "Stuck"),
 	violating(installsOlderSnapshot, "Snapshot Monotonicity"),
 	violating(rejectsAfterSnapshot, "Catch-Up Liveness", "Commit Liveness", "Progress"),

@@ -27,6 +27,7 @@ var detectors = []struct {
 	{raftiface.FactBacktracksByOne, backtracksByOne, []Property{Efficiency}},
 	{raftiface.FactStopsAfterRejection, stopsAfterRejection, []Property{CatchUpLiveness, CommitLiveness, Progress}},
 	{raftiface.FactStopsAfterRejection, hangsAfterRejection, []Property{ContractStuck, Efficiency}},
+	{raftiface.FactStopsAfterRejection, hangsAfterRejection, []Property{ElectionLiveness, CommitLiveness}},
 	{raftiface.FactBacksOff, backsOff, []Property{RecoveryTime}},
 	{raftiface.FactInstallsOlderSnapshot, installsOlderSnapshot, []Property{SnapshotMonotonicity}},
 	{raftiface.FactCountsEarlierReplies, countsEarlierReplies, []Property{ReadIndex}},

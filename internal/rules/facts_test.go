@@ -248,3 +248,20 @@ func TestSnapshotMayReachTheCommitIndex(t *testing.T) {
 		require.Equal(t, isValid, invalid == nil, "commit index %d: %v", commit, invalid)
 	}
 }
+
+func TestBlockedPipelineMayPreventElections(t *testing.T) {
+	explain := func(isPipelined bool) []raftiface.FactKind {
+		s := elected()
+		s.showState(2, 1, false)
+		s.request(0, 2, appendEntries(1, entry(1, 1), 1, 1), no(1))
+		if isPipelined {
+			s.request(0, 2, appendEntries(1, entry(2, 1), 1, 1), no(1))
+		}
+		s.showState(0, 1, false)
+		s.at += time.Minute
+		s.request(0, 2, bareHeartbeat(1), yes(1))
+		return s.failing(CommitLiveness).ExplainMechanisms().Kinds
+	}
+	require.Equal(t, []raftiface.FactKind{raftiface.FactStopsAfterRejection}, explain(true))
+	require.Empty(t, explain(false))
+}

@@ -170,11 +170,15 @@ func hangsAfterRejection(v *review) bool {
 			for term, requests := range v.replication(replica, follower) {
 				last := latest(sent, func(x *exchange) bool { return x.to == follower && x.Term == term })
 				keepsSending := last.end == never || v.now-last.end < longPause
-				isDeposed := !status.Leader
-				if v.Failure.Property == Efficiency { // The old heartbeats add to those of its new term.
-					isDeposed = status.Leader && term < status.Term && v.coversExcess(sent, status.Term)
+				isHarmful := !status.Leader
+				switch v.Failure.Property {
+				case Efficiency: // The old heartbeats add to those of its new term.
+					isHarmful = status.Leader && term < status.Term && v.coversExcess(sent, status.Term)
+				case ElectionLiveness, CommitLiveness: // They keep the follower from voting.
+					isHarmful = v.leader() < 0 && v.status[follower].Term == term &&
+						v.answeredHeartbeat(replica, follower, v.now-longPause, v.now)
 				}
-				if status.Up && isDeposed && last.isHeartbeat() && keepsSending && v.endsAfterRejection(requests) {
+				if status.Up && isHarmful && last.isHeartbeat() && keepsSending && v.endsAfterRejection(requests) {
 					return true
 				}
 			}

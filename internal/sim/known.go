@@ -38,8 +38,8 @@ func (s *Sim) checkRestOfHistory(r *rules.Result) {
 		return
 	}
 
-	// An earlier violation, such as a wrong read index, accounts for the results that clients got from it. A server that
-	// cannot start gives none.
+	// An earlier violation, such as a wrong read index, accounts for the results that clients got from it. A server
+	// that cannot start gives none.
 	causesWrongAnswers := r.Failure.Property != rules.Linearizability && r.Failure.Property != rules.Recovery
 	isConsequence := func(wrong *checker.Contradiction) bool {
 		return causesWrongAnswers && wrong != nil && r.Failure.At <= wrong.At
