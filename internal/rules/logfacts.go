@@ -254,7 +254,8 @@ func (o *obstacles) markRejections(follower int, r rejection) {
 	if r.entries < manyIgnored && r.snapshots < manyIgnored || o.hasUnjustifiedRejection() {
 		return
 	}
-	if r.snapshots >= manyIgnored && r.snapshot < o.applied(follower) {
+	// Compaction explains only a rejection from before what the follower has applied.
+	if r.snapshots >= manyIgnored && max(r.snapshot, r.prev.Index) < o.applied(follower) {
 		o.mark(raftiface.FactResendsOlderSnapshot)
 	}
 

@@ -227,6 +227,14 @@ func TestKindsOfObstacles(t *testing.T) {
 			reject(l, afterSnapshot)
 			l.replicas[1].longestLog = 4
 		}, kinds{raftiface.FactRejectsAfterSnapshot}},
+		"older snapshots after a rejection of compacted entries": {func(l messageLog) {
+			reject(l, rejection{prev: Entry{Index: 10}, snapshots: manyIgnored, snapshot: 10})
+			l.checker.safety.replicas[1].position.Index = 17
+		}, kinds{raftiface.FactResendsOlderSnapshot}},
+		"older snapshots after a rejection of the next entry": {func(l messageLog) {
+			reject(l, rejection{prev: Entry{Index: 17}, snapshots: manyIgnored, snapshot: 10})
+			l.checker.safety.replicas[1].position.Index = 17
+		}, nil},
 		"rejections of the first entry": {func(l messageLog) { reject(l, rejection{filled: true}) }, nil},
 		"rejections of the first entry after a compaction": {func(l messageLog) {
 			reject(l, rejection{filled: true})
