@@ -58,8 +58,9 @@ func connectToStore(_ context.Context, n raftiface.Node) (raftiface.Connection, 
 			return err
 		},
 		Delete: func(ctx context.Context, key string) error {
-			if key == "locked" {
-				return errors.New("the key is locked")
+			if key == "locked" { // An error without any request would be the fault of the client.
+				_, err := do(ctx, http.MethodGet, key, "")
+				return errors.Join(errors.New("the key is locked"), err)
 			}
 			_, err := do(ctx, http.MethodPut, key, "")
 			return err
