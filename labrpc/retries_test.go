@@ -9,7 +9,7 @@ import (
 )
 
 // startRetryLoops starts goroutines on replica 0 that each call replica 1 until a call succeeds or their node halts.
-// It returns the number of those that are still running.
+// It returns how many are still running.
 func (w *testNetwork) startRetryLoops(loops int) *atomic.Int64 {
 	var running atomic.Int64
 	running.Store(int64(loops))

@@ -43,7 +43,7 @@ func RunProgram(t *testing.T, p raftiface.Program) {
 // you planted to try out your test. It runs one scenario, such as "programs/PowerLosses", with up to the given number
 // of seeds from -raft.seed on. The test passes as soon as a run violates the property, and fails if none does. Other
 // failures are only logged, and known issues play no part. It runs nothing if -raft.run excludes the scenario, or with
-// -raft.schedule or -raft.each. Its runs are no evidence that a program is correct, so raftcheck ci does not count
+// -raft.schedule or -raft.each. Its runs do not show that a program is correct, so raftcheck ci does not count
 // them.
 func ExpectFailure(t *testing.T, p raftiface.Program, scenario, property string, seeds int) {
 	t.Helper()

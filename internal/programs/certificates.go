@@ -63,7 +63,7 @@ func (s *server) configuration() map[string]string {
 	return files
 }
 
-// validFrom returns when the first certificate in a PEM text becomes valid, or the zero time if there is none.
+// validFrom returns the NotBefore time of the first certificate in PEM data, or the zero time if there is none.
 func validFrom(text string) time.Time {
 	for block, rest := pem.Decode([]byte(text)); block != nil; block, rest = pem.Decode(rest) {
 		if certificate, err := x509.ParseCertificate(block.Bytes); err == nil {

@@ -51,7 +51,7 @@ func (g *generator) catchUp() Schedule {
 	return g.endAt(at)
 }
 
-// returnUnharmed cuts off the leader for a long time, and restarts nobody afterwards. A restart would hide that a
+// returnUnharmed isolates the leader for a long time, then heals without a restart. A restart would hide that a
 // server has given up on its peer.
 func (g *generator) returnUnharmed(at Moment) Moment {
 	g.add(at, Action{Do: Rest})
