@@ -56,6 +56,9 @@ var table = []struct {
 	{"needs-IPv6", "NoFaults", onlyPrograms, unchecked(rules.Unsimulated), unchecked(rules.Unsimulated)},
 	{"polls-with-sleep", "NoFaults", onlyPrograms, fails(rules.ServiceLiveness), fails(rules.ServiceLiveness)},
 	{"polls-without-sleep", "NoFaults", onlyPrograms, unchecked(rules.ResourceLimit), unchecked(rules.ResourceLimit)},
+	{"spins-on-the-clock", "NoFaults", onlyPrograms, unchecked(rules.ResourceLimit), unchecked(rules.ResourceLimit)},
+	// The supervisor preempts such a loop. Main cannot, so it does not know whether another goroutine would end it.
+	{"spins-on-memory", "NoFaults", onlyPrograms, unchecked(rules.ResourceLimit), fails(rules.ServiceLiveness)},
 	// Only the supervisor of a command sees the syscalls of C code. The other paths must admit that they do not.
 	{
 		"no-fsync-and-C-writes-a-file", "(NoFaults|PowerLosses)",

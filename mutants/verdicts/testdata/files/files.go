@@ -164,5 +164,11 @@ func (s *Store) countRequest() {
 		for !s.mu.TryLock() {
 			runtime.Gosched()
 		}
+	case "spins-on-memory":
+		for !s.mu.TryLock() {
+		}
+	case "spins-on-the-clock":
+		for time.Now().Year() < 3000 {
+		}
 	}
 }
