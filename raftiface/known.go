@@ -22,7 +22,8 @@ type KnownIssue struct {
 	// error, the last line before an exit, or the function in which a goroutine panics, hangs or leaks. If the failure
 	// is not a panic, an error or an exit, Quote may also match a line that a replica involved logged shortly before
 	// it, or an error that the client of an unavailable program returned. Each alternative of the expression must
-	// spell out at least three letters or digits.
+	// spell out at least three letters or digits. If no single line identifies the bug, begin the expression with
+	// (?s), and it may span several of these lines.
 	//
 	// Every leaked goroutine needs an excuse, from this entry or from another one. Quote is matched against the sorted
 	// names of their functions, one per line, so a match that spans lines excuses only goroutines that leak together.

@@ -20,5 +20,6 @@ known:
     quote: advances commit index|skips past expected index
     reason: a follower keeps an entry in memory that it could not write, so its log file later has a gap
   - property: Service Liveness
-    quote: raft-backlog-kB:\d{5} # 10 MB or more are queued for a peer, which is about a second on the simulated link
+    # At least 10 MB are queued for a peer, which times out and then rejects the entries because of their term.
+    quote: (?s)raft-backlog-kB:\d{5}.*?starting election.*?rejecting term \d+ < current term \d+ received in append_req
     reason: a follower never catches up if its backlog takes longer to transfer than an election timeout

@@ -134,8 +134,12 @@ func (f Failure) Quoted(known []raftiface.KnownIssue, lines []string) (quoted []
 		if k.Quote == "" || k.Property != string(f.Property) {
 			continue
 		}
-		if i := slices.IndexFunc(lines, regexp.MustCompile(k.Quote).MatchString); i >= 0 {
+
+		pattern := regexp.MustCompile(k.Quote)
+		if i := slices.IndexFunc(lines, pattern.MatchString); i >= 0 {
 			quoted = append(quoted, lines[i])
+		} else if strings.HasPrefix(k.Quote, "(?s)") {
+			quoted = append(quoted, pattern.FindAllString(strings.Join(lines, "\n"), 1)...)
 		}
 	}
 	return quoted

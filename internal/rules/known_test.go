@@ -112,3 +112,16 @@ func TestEveryLeakNeedsAnExcuse(t *testing.T) {
 	require.Equal(t, `raft\.apply\b|raft\.send\b|raft\.tick\b`, suggested.Quote)
 	require.True(t, isExcused(suggested.Quote))
 }
+
+func TestAQuoteSpansLinesOnlyIfItAsksTo(t *testing.T) {
+	isExcused := func(quote string, lines ...string) bool {
+		known := []raftiface.KnownIssue{{Property: string(ServiceLiveness), Quote: quote}}
+		f := Failure{Property: ServiceLiveness}
+		f.Logged = f.Quoted(known, lines)
+		return f.IsKnown(known[0], "programs/Swarm", 1)
+	}
+
+	require.True(t, isExcused(`(?s)backlog.*rejected`, "backlog", "election", "rejected"))
+	require.False(t, isExcused(`(?s)backlog.*rejected`, "rejected", "backlog", "deadlock"))
+	require.False(t, isExcused(`backlog\s+rejected`, "backlog", "rejected"))
+}
