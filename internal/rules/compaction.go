@@ -27,8 +27,10 @@ func (m *model) followCompaction(e trace.Event) {
 	case e.Kind == trace.Delivered && e.Message.Request == nil && e.Message.Raft != nil:
 		c = &m.replicas[e.To].compaction
 		request := e.Message.Raft
-		if follower := m.replicas[e.To]; request.Prev.Index <= follower.mayStoreUpTo() {
-			c.leaderCommit = max(c.leaderCommit, min(request.Commit, lastOf(request).Index))
+		if stored := m.replicas[e.To].mayStoreUpTo(); request.Prev.Index <= stored {
+			// hashicorp/raft commits up to the end of its own log, which may be beyond the end of the request.
+			logEnd := max(stored, lastOf(request).Index)
+			c.leaderCommit = max(c.leaderCommit, min(request.Commit, logEnd))
 		}
 	}
 	if c.at == e.At {

@@ -265,3 +265,55 @@ func TestBlockedPipelineMayPreventElections(t *testing.T) {
 	require.Equal(t, []raftiface.FactKind{raftiface.FactStopsAfterRejection}, explain(true))
 	require.Empty(t, explain(false))
 }
+
+func TestBlockedPipelineExcusesNoQuorumThatCouldElect(t *testing.T) {
+	explain := func(reachable ...int) []raftiface.FactKind {
+		s := elected()
+		s.showState(2, 1, false)
+		s.request(0, 2, appendEntries(1, entry(1, 1), 1, 1), no(1))
+		s.request(0, 2, appendEntries(1, entry(2, 1), 1, 1), no(1))
+		s.showState(0, 1, false)
+
+		s.at += time.Minute
+		for _, voter := range reachable {
+			s.request(0, voter, otherRequest("RequestPreVote"), no(1))
+		}
+		s.request(0, 2, bareHeartbeat(1), yes(1))
+		return s.failing(ElectionLiveness).ExplainMechanisms().Kinds
+	}
+	require.Contains(t, explain(1, 2), raftiface.FactStopsAfterRejection)
+	require.Empty(t, explain(1, 2, 3))
+}
+
+func TestCommitIndexMayPassAResentBatch(t *testing.T) {
+	s := elected()
+	s.request(0, 1, appendEntries(1, Entry{}, 0, 1, 1), yes(1))
+	s.request(0, 2, appendEntries(1, Entry{}, 0, 1, 1), yes(1))
+	s.request(0, 2, appendEntries(1, Entry{}, 2, 1), yes(1))
+	s.add(trace.Compacted, 2, -1, nil).Index = 1
+	s.request(0, 2, appendEntries(1, entry(2, 1), 2, 1), no(1))
+	require.Nil(t, s.failing(AcknowledgedEntries).Rules.First)
+}
+
+func TestRevertedMembersSpreadWithASnapshot(t *testing.T) {
+	s := elected()
+	smaller := raftiface.AllVoters(4)
+	s.add(trace.Asked, 0, -1, nil).Members = &smaller
+	for follower := 1; follower <= 3; follower++ {
+		s.request(0, follower, appendEntries(1, Entry{}, 0, 1, 1), yes(1))
+	}
+	s.request(0, 3, installSnapshot(1, entry(1, 1)), yes(1))
+
+	s.elect(3, 2, entry(2, 1), 0, 1, 2)
+	s.request(3, 4, installSnapshot(2, entry(2, 1)), yes(2))
+	s.request(3, 4, appendEntries(2, entry(2, 1), 2, 2), yes(2))
+	removal := s.add(trace.Configured, 4, -1, nil)
+	removal.Index = 2
+	removal.Members = &smaller
+
+	s.elect(4, 3, entry(3, 2), 1, 2)
+	s.add(trace.Sent, 4, 1, bareHeartbeat(3))
+	r := s.failing(ElectionQuorum)
+	require.NotNil(t, r.invalidMessage(), "%+v", r.Rules.First)
+	require.Contains(t, r.ExplainMechanisms().Kinds, raftiface.FactSnapshotRevertsMembers)
+}

@@ -176,7 +176,7 @@ func hangsAfterRejection(v *review) bool {
 					isHarmful = status.Leader && term < status.Term && v.coversExcess(sent, status.Term)
 				case ElectionLiveness, CommitLiveness: // They keep the follower from voting.
 					isHarmful = v.leader() < 0 && v.status[follower].Term == term &&
-						v.answeredHeartbeat(replica, follower, v.now-longPause, v.now)
+						v.answeredHeartbeat(replica, follower, v.now-longPause, v.now) && !v.reachesFreeQuorum(replica)
 				}
 				if status.Up && isHarmful && last.isHeartbeat() && keepsSending && v.endsAfterRejection(requests) {
 					return true
@@ -185,6 +185,20 @@ func hangsAfterRejection(v *review) bool {
 		}
 	}
 	return false
+}
+
+// reachesFreeQuorum reports whether a replica has lately heard from a quorum that no heartbeats keep from voting.
+func (v *review) reachesFreeQuorum(replica int) bool {
+	isRecent := func(x *exchange) bool { return v.now-longPause <= x.end && x.end <= v.now }
+	answered := filter(v.sent, isRecent)
+
+	isFree := func(voter int) bool {
+		requests := filter(answered, func(x *exchange) bool { return x.to == voter })
+		isReached := slices.ContainsFunc(requests, func(x *exchange) bool { return x.from == replica })
+		return (voter == replica || isReached) && !slices.ContainsFunc(requests, (*exchange).isHeartbeat)
+	}
+	possible := v.Rules.models[replica].members.from(v.status[replica].Applied)
+	return !slices.ContainsFunc(possible, func(members raftiface.Membership) bool { return !members.Quorum(isFree) })
 }
 
 // coversExcess reports whether the requests of earlier terms in the last second account for [Failure.Excess].

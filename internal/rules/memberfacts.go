@@ -122,19 +122,26 @@ func snapshotRevertsMembers(v *review) bool {
 		}
 	}
 
-	stored := map[int]Entry{} // by replica, its entry at the index of the current configuration
+	hasStored := map[int]bool{} // by replica, whether its log has reached the index of the current configuration
+	stored := map[int]Entry{}   // its entry at that index, if a request has shown it
 	isReverted := map[int]bool{}
 	for _, x := range filter(v.received, (*exchange).isAccepted) {
 		switch {
 		case x.Kind == raftiface.MessageAppendEntries:
-			for _, entry := range placed(&x.Message) {
+			if lastOf(&x.Message).Index >= current.index {
+				hasStored[x.to] = true
+			}
+			if x.Prev.Index == current.index {
+				stored[x.to] = x.Prev
+			}
+			for _, entry := range x.Entries {
 				if entry.Index == current.index && entry != stored[x.to] { // A new entry takes effect.
 					stored[x.to] = entry
 					isReverted[x.to] = false
 				}
 			}
 		case x.Kind == raftiface.MessageInstallSnapshot && x.Last.Index < current.index:
-			isReverted[x.to] = stored[x.to].Index > 0
+			isReverted[x.to] = hasStored[x.to]
 		case x.Kind == raftiface.MessageInstallSnapshot: // It has the configuration that its sender believes in.
 			isReverted[x.to] = isReverted[x.from]
 		}
