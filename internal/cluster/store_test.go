@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"bytes"
+	"compress/gzip"
 	"encoding/gob"
 	"testing"
 
@@ -102,4 +103,14 @@ func TestUnmarshalInvalidCommand(t *testing.T) {
 	var cmd Command
 	require.ErrorIs(t, cmd.UnmarshalBinary(b[:len(b)-1]), errEncoding)
 	require.ErrorIs(t, cmd.UnmarshalBinary(append(b, 0)), errRest)
+}
+
+func TestPaddingSurvivesCompression(t *testing.T) {
+	const padding = 100_000
+	var compressed bytes.Buffer
+	w := gzip.NewWriter(&compressed)
+	_, err := w.Write(pad(newService().snapshot(), padding))
+	require.NoError(t, err)
+	require.NoError(t, w.Close())
+	require.GreaterOrEqual(t, compressed.Len(), padding)
 }

@@ -203,17 +203,27 @@ func (s *Sim) explainBallast(f rules.Failure) rules.Failure {
 
 // ConfirmWithPadding returns the result of a seed, given a run that failed under ballast and its repetition with
 // [Config.PadsSnapshots]. A cluster that gets through the second run was only misled about the size of its snapshots.
-func ConfirmWithPadding(first, padded *rules.Result) *rules.Result {
+// isExcused means that the second run has a failure that does not count.
+func ConfirmWithPadding(first, padded *rules.Result, isExcused bool) *rules.Result {
 	const rerun = "a second run, with snapshots that really had this size, "
 	f := padded.Failure
 	hasRecovered := f == nil || f.Property.Class() == rules.Cost && !f.EndedRun
 	hasTransferred := padded.Promises[string(largeSnapshots)] > 0
+	isViolation := f != nil &&
+		(f.Property.Class() == rules.Safety || f.Property == rules.NoPanic || f.Property == rules.ContractLeak)
+
+	if !first.Failure.IsLivelock { // A warning stands unless the second run refutes it or finds something worse.
+		isRefuted := hasRecovered && hasTransferred && (f == nil || isExcused)
+		if isRefuted || isViolation && !isExcused {
+			return padded
+		}
+		return first
+	}
+
 	switch {
-	case !first.Failure.IsLivelock && (f != nil || !hasTransferred): // The warning stands.
 	case hasRecovered && !hasTransferred:
 		leaveUnconfirmed(first.Failure, rerun+"transferred none of them")
-	case hasRecovered, f.Property.Class() == rules.Safety, f.Property == rules.NoPanic,
-		f.Property == rules.ContractLeak:
+	case hasRecovered, isViolation:
 		return padded
 	case f.IsLivelock:
 		first.Failure.Context = append(first.Failure.Context, rerun+"showed the livelock, too")

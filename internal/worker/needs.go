@@ -54,7 +54,10 @@ func (w Worker) needsOf(o Options, e Execution) *rules.Needs {
 	s := &search{worker: w, options: o, failed: e, began: time.Now()}
 	needs := &rules.Needs{Total: len(e.Result.Injected)}
 	s.runs, s.events = maxRuns, delayEvents
-	if again, _ := s.rerun(0, sim.Omissions{}); again.Run.Trace != e.Run.Trace {
+
+	// A search makes no padded runs, so even the same trace can end with another verdict.
+	again, fails := s.rerun(0, sim.Omissions{})
+	if !fails || again.Run.Trace != e.Run.Trace {
 		return nil
 	}
 	needs.Delay, needs.Prompt = s.findDelay()

@@ -217,7 +217,8 @@ func (w Worker) Execute(o Options, seed uint64, contents bool) Execution {
 		padding := w
 		padding.padsSnapshots = true
 		padding.watch = nil // It has the events of one run.
-		a = sim.ConfirmWithPadding(a, padding.play(sc, o, seed, contents))
+		padded := padding.play(sc, o, seed, contents)
+		a = sim.ConfirmWithPadding(a, padded, w.ReasonToIgnore(padded.Failure, seed) != "")
 	}
 	r := w.Result(seed, a.Replicas, a.Failure)
 	r.Virtual, r.Wall = a.Virtual, time.Since(began)
