@@ -13,7 +13,7 @@ import (
 
 // withKnownIssues adds the bugs that docs/findings.md describes. Only some seeds show them.
 func withKnownIssues(p raftiface.Program) raftiface.Program {
-	for _, property := range []string{"Linearizability", "Equal Copies", "Watch Agreement"} {
+	for _, property := range []string{"Linearizability", "Equal Copies", "Watch Agreement", "Logged Writes"} {
 		p.Known = append(p.Known, raftiface.KnownIssue{
 			Property: property, Fact: raftiface.FactLostRename, Quote: `member/snap/db$`,
 			Reason: "after a snapshot and a power loss, the old database can return with the index of the new one",

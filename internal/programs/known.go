@@ -25,8 +25,30 @@ func (c *Programs) loggedNear(r *rules.Result) []string {
 }
 
 // lostRenames returns the new names of the files whose rename was undone on a server that then showed the failure.
-func (c *Programs) lostRenames(r *rules.Result) (names []string) {
+func (c *Programs) lostRenames(r *rules.Result) []string {
 	from, to, suspects := c.suspects(r)
+	if r.Failure.Property != rules.LoggedWrites || !isOfHistory(r) {
+		return c.renamesLostBetween(from, to, suspects)
+	}
+
+	writes := slices.DeleteFunc(slices.Clone(r.Check.Contradiction.Operations), func(op checker.Operation) bool {
+		return op.Input.Kind == checker.Watch || op.Input.Kind == checker.Get
+	})
+	switch {
+	case len(writes) == 0: // An old file does not explain a write that no client has made.
+		return nil
+	case len(writes) == 1 && writes[0].Input.Kind == checker.CompareAndSet:
+		// A server with old data decides a later compare-and-set differently from the others. It may be the one that
+		// has answered, or the one whose log contradicts the answer.
+		swap := writes[0]
+		answering := c.renamesLostBetween(0, max(swap.Call, swap.Return), []int{swap.Replica})
+		return append(answering, c.renamesLostBetween(0, to, suspects)...)
+	}
+	return c.renamesLostBetween(from, to, suspects)
+}
+
+// renamesLostBetween returns the new names of the files whose rename was undone on some servers in an interval.
+func (c *Programs) renamesLostBetween(from, to time.Duration, suspects []int) (names []string) {
 	for i, s := range c.servers {
 		for _, l := range s.losses {
 			if slices.Contains(suspects, i) && from <= l.at && l.at <= to {
