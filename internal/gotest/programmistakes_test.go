@@ -3,8 +3,11 @@ package gotest
 import (
 	"context"
 	"errors"
+	"io"
+	"net"
 	"os"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -49,6 +52,9 @@ func connectWrongly(t *testing.T) func(context.Context, raftiface.Node) (raftifa
 		if mistake == "backs off" || mistake == "gives up" {
 			get = withBackoff(get, mistake == "gives up")
 		}
+		if mistake == "hangs" {
+			get = withHang(get, n.Host)
+		}
 		c.Get = func(ctx context.Context, key string) (string, error) {
 			value, err := get(ctx, key)
 			if mistake == "missing key" && value == "" {
@@ -82,6 +88,30 @@ func withBackoff(get getFunc, isImpatient bool) getFunc {
 			retryAt = time.Now().Add(2 * time.Minute)
 		}
 		return "", err
+	}
+}
+
+// hangsAfter is long enough for the cluster to form.
+const hangsAfter = 10 * time.Second
+
+// firstGetAt returns when the process of the clients first called a Get of withHang.
+var firstGetAt = sync.OnceValue(time.Now)
+
+// withHang returns a Get that works for hangsAfter, and then stops halfway through each request. The server receives
+// data and sends none, as if it were the one that hangs.
+func withHang(get getFunc, host string) getFunc {
+	var open []net.Conn // The server would answer a closed connection with an error.
+	return func(ctx context.Context, key string) (string, error) {
+		if time.Since(firstGetAt()) < hangsAfter {
+			return get(ctx, key)
+		}
+
+		conn, err := new(net.Dialer).DialContext(ctx, "tcp", host+":80")
+		if err == nil {
+			open = append(open, conn)
+			_, err = io.WriteString(conn, "GE")
+		}
+		return "", errors.Join(programs.ErrSilentClient, err)
 	}
 }
 
@@ -148,6 +178,18 @@ func TestMistakesInTheTestOfAProgram(t *testing.T) {
 		requireFailure(t, run("backs off", "never-recovers"), rules.ServiceLiveness, "does not listen")
 		requireFailure(t, run("backs off", "recovers-slowly"), rules.ClientError, "without sending anything")
 		requireFailure(t, run("gives up", ""), rules.ClientError, "without sending anything")
+	})
+	t.Run("a hung client is blamed unless the servers are down", func(t *testing.T) {
+		p := built
+		p.Environ = append([]string{"MISTAKE=hangs"}, p.Environ...)
+		run := storeRun{steps: func(c *programs.Programs) {
+			c.Sleep(hangsAfter)
+			c.Kill(0)
+		}}
+		requireFailure(t, run.on(t, p), rules.ClientError, "does not reply")
+
+		run.bug = "never-recovers"
+		requireFailure(t, run.on(t, p), rules.ServiceLiveness, "does not listen")
 	})
 	t.Run("a client without IsLeader opens no connection for it", func(t *testing.T) {
 		connections := func(steps func(*programs.Programs)) int {

@@ -46,6 +46,45 @@ func TestWaitingForSnapshotBlamesOnlyTheFormerLeader(t *testing.T) {
 	}
 }
 
+// Server never answers the first write of WaitingForSnapshot if its entry is lost. Clients call it by this name.
+type Server struct {
+	*example.Server
+	killed chan struct{}
+}
+
+func (s Server) Receivers() []any { return []any{s.Server.Receivers()[0], s} }
+
+func (s Server) Kill() {
+	s.Server.Kill()
+	close(s.killed)
+}
+
+func (s Server) Do(op *example.Op, reply *example.Reply) {
+	began := time.Now()
+	s.Server.Do(op, reply)
+
+	isLost := !reply.OK && time.Since(began) > 0 // A follower refuses at once.
+	if isLost && op.Key == "x" && op.Value == "2" {
+		<-s.killed
+	}
+}
+
+func TestReplacedEntryNeedsAnAnswer(t *testing.T) {
+	service := example.Service()
+	start := service.Start
+	service.Start = func(env raftiface.ServerEnv) (raftiface.Server, error) {
+		s, err := start(env)
+		return Server{s.(*example.Server), make(chan struct{})}, err
+	}
+	sc, err := kv.Suite.Find("WaitingForSnapshot", "")
+	require.NoError(t, err)
+
+	f := worker.New(t, scenario.Service(service), "", sc).Execute(worker.Options{}, 1, false).Run.Failure
+	require.NotNil(t, f)
+	require.Equal(t, rules.Claim, f.Property, "%v", f)
+	require.Contains(t, f.What[0], "the next leader replaced that entry")
+}
+
 // A doubtfulClient returns an error in place of some writes.
 type doubtfulClient struct {
 	raftiface.Client
