@@ -33,8 +33,8 @@ const (
 	FactSendsSuccessorsLog FactKind = "sends-successors-log"
 	// FactBacktracksByOne is a leader that goes back through a follower's conflicting entries one by one.
 	FactBacktracksByOne FactKind = "backtracks-by-one"
-	// FactStopsAfterRejection is a leader that sent a follower one more request after a rejected one, and has sent it
-	// only heartbeats since.
+	// FactStopsAfterRejection is a leader that pipelined one more request to a follower behind a rejected one, and has
+	// sent it only heartbeats since.
 	FactStopsAfterRejection FactKind = "stops-after-rejection"
 	// FactBacksOff is a leader that waits for seconds before it retries after a series of failed requests, although
 	// the follower answers its heartbeats.

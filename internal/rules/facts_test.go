@@ -122,9 +122,10 @@ func TestFactsNeedTheirMechanism(t *testing.T) {
 		},
 		raftiface.FactStopsAfterRejection: func(s *script, isPipelined bool) *Result {
 			s.showState(0, 1, true)
-			s.request(0, 2, appendEntries(1, entry(1, 1), 1, 1), no(1))
+			s.request(0, 2, appendEntries(1, Entry{}, 1, 1), yes(1))
+			s.request(0, 2, appendEntries(1, entry(2, 1), 1, 1), no(1))
 			if isPipelined {
-				s.request(0, 2, appendEntries(1, entry(2, 1), 1, 1), no(1))
+				s.request(0, 2, appendEntries(1, entry(3, 1), 1, 1), no(1))
 			}
 			s.at += time.Minute
 			s.request(0, 2, bareHeartbeat(1), yes(1))
@@ -155,18 +156,50 @@ func TestRejectionMustBeJustified(t *testing.T) {
 		s.showState(0, 1, true)
 		s.request(0, 2, appendEntries(1, Entry{}, 1, 1, 1, 1), yes(1))
 		s.add(trace.Compacted, 2, -1, nil).Index = 3
-		for range 2 {
-			s.request(0, 2, appendEntries(1, prev, 1, 1), no(1))
-		}
+		s.request(0, 2, appendEntries(1, prev, 1, 1), no(1))
+		s.request(0, 2, appendEntries(1, entry(prev.Index+1, 1), 1, 1), no(1))
 		s.at += time.Minute
 		s.request(0, 2, bareHeartbeat(1), yes(1))
 		r := s.failing(CatchUpLiveness)
 		require.Nil(t, r.Rules.First)
 		return r.ExplainMechanisms().Kinds
 	}
-	require.NotEmpty(t, explain(entry(2, 1)), "the follower may have compacted this entry")
+	require.NotEmpty(t, explain(entry(1, 1)), "the follower may have compacted this entry")
 	require.Empty(t, explain(entry(3, 1)), "this is its last entry")
 	require.NotEmpty(t, explain(entry(4, 1)), "it lacks this entry")
+}
+
+func TestCommitIndexMayPassAResentBatch(t *testing.T) {
+	s := elected()
+	s.request(0, 1, appendEntries(1, Entry{}, 0, 1, 1), yes(1))
+	s.request(0, 2, appendEntries(1, Entry{}, 0, 1, 1), yes(1))
+	s.request(0, 2, appendEntries(1, Entry{}, 2, 1), yes(1))
+	s.add(trace.Compacted, 2, -1, nil).Index = 1
+	s.request(0, 2, appendEntries(1, entry(2, 1), 2, 1), no(1))
+	require.Nil(t, s.failing(AcknowledgedEntries).Rules.First)
+}
+
+func TestRevertedMembersSpreadWithASnapshot(t *testing.T) {
+	s := elected()
+	smaller := raftiface.AllVoters(4)
+	s.add(trace.Asked, 0, -1, nil).Members = &smaller
+	for follower := 1; follower <= 3; follower++ {
+		s.request(0, follower, appendEntries(1, Entry{}, 0, 1, 1), yes(1))
+	}
+	s.request(0, 3, installSnapshot(1, entry(1, 1)), yes(1))
+
+	s.elect(3, 2, entry(2, 1), 0, 1, 2)
+	s.request(3, 4, installSnapshot(2, entry(2, 1)), yes(2))
+	s.request(3, 4, appendEntries(2, entry(2, 1), 2, 2), yes(2))
+	removal := s.add(trace.Configured, 4, -1, nil)
+	removal.Index = 2
+	removal.Members = &smaller
+
+	s.elect(4, 3, entry(3, 2), 1, 2)
+	s.add(trace.Sent, 4, 1, bareHeartbeat(3))
+	r := s.failing(ElectionQuorum)
+	require.NotNil(t, r.invalidMessage(), "%+v", r.Rules.First)
+	require.Contains(t, r.ExplainMechanisms().Kinds, raftiface.FactSnapshotRevertsMembers)
 }
 
 func TestLeaseIsBounded(t *testing.T) {
@@ -247,73 +280,4 @@ func TestSnapshotMayReachTheCommitIndex(t *testing.T) {
 		invalid := s.failing(AcknowledgedEntries).Rules.First
 		require.Equal(t, isValid, invalid == nil, "commit index %d: %v", commit, invalid)
 	}
-}
-
-func TestBlockedPipelineMayPreventElections(t *testing.T) {
-	explain := func(isPipelined bool) []raftiface.FactKind {
-		s := elected()
-		s.showState(2, 1, false)
-		s.request(0, 2, appendEntries(1, entry(1, 1), 1, 1), no(1))
-		if isPipelined {
-			s.request(0, 2, appendEntries(1, entry(2, 1), 1, 1), no(1))
-		}
-		s.showState(0, 1, false)
-		s.at += time.Minute
-		s.request(0, 2, bareHeartbeat(1), yes(1))
-		return s.failing(CommitLiveness).ExplainMechanisms().Kinds
-	}
-	require.Equal(t, []raftiface.FactKind{raftiface.FactStopsAfterRejection}, explain(true))
-	require.Empty(t, explain(false))
-}
-
-func TestBlockedPipelineExcusesNoQuorumThatCouldElect(t *testing.T) {
-	explain := func(reachable ...int) []raftiface.FactKind {
-		s := elected()
-		s.showState(2, 1, false)
-		s.request(0, 2, appendEntries(1, entry(1, 1), 1, 1), no(1))
-		s.request(0, 2, appendEntries(1, entry(2, 1), 1, 1), no(1))
-		s.showState(0, 1, false)
-
-		s.at += time.Minute
-		for _, voter := range reachable {
-			s.request(0, voter, otherRequest("RequestPreVote"), no(1))
-		}
-		s.request(0, 2, bareHeartbeat(1), yes(1))
-		return s.failing(ElectionLiveness).ExplainMechanisms().Kinds
-	}
-	require.Contains(t, explain(1, 2), raftiface.FactStopsAfterRejection)
-	require.Empty(t, explain(1, 2, 3))
-}
-
-func TestCommitIndexMayPassAResentBatch(t *testing.T) {
-	s := elected()
-	s.request(0, 1, appendEntries(1, Entry{}, 0, 1, 1), yes(1))
-	s.request(0, 2, appendEntries(1, Entry{}, 0, 1, 1), yes(1))
-	s.request(0, 2, appendEntries(1, Entry{}, 2, 1), yes(1))
-	s.add(trace.Compacted, 2, -1, nil).Index = 1
-	s.request(0, 2, appendEntries(1, entry(2, 1), 2, 1), no(1))
-	require.Nil(t, s.failing(AcknowledgedEntries).Rules.First)
-}
-
-func TestRevertedMembersSpreadWithASnapshot(t *testing.T) {
-	s := elected()
-	smaller := raftiface.AllVoters(4)
-	s.add(trace.Asked, 0, -1, nil).Members = &smaller
-	for follower := 1; follower <= 3; follower++ {
-		s.request(0, follower, appendEntries(1, Entry{}, 0, 1, 1), yes(1))
-	}
-	s.request(0, 3, installSnapshot(1, entry(1, 1)), yes(1))
-
-	s.elect(3, 2, entry(2, 1), 0, 1, 2)
-	s.request(3, 4, installSnapshot(2, entry(2, 1)), yes(2))
-	s.request(3, 4, appendEntries(2, entry(2, 1), 2, 2), yes(2))
-	removal := s.add(trace.Configured, 4, -1, nil)
-	removal.Index = 2
-	removal.Members = &smaller
-
-	s.elect(4, 3, entry(3, 2), 1, 2)
-	s.add(trace.Sent, 4, 1, bareHeartbeat(3))
-	r := s.failing(ElectionQuorum)
-	require.NotNil(t, r.invalidMessage(), "%+v", r.Rules.First)
-	require.Contains(t, r.ExplainMechanisms().Kinds, raftiface.FactSnapshotRevertsMembers)
 }

@@ -15,6 +15,13 @@ type logEnd struct {
 	// confirmed is an entry that the replica has now, or zero. If it equals newest, it is the last one.
 	confirmed Entry
 
+	// written is the last command that the replica has accepted as leader, or a later entry of that term which it has
+	// sent. It is the last entry of the log if its term is after uncertainTerm.
+	written Entry
+	// uncertainTerm is the latest term in which the log may have changed otherwise: by a crash, an election, a leader's
+	// request, or a membership change, whose index no event shows.
+	uncertainTerm int
+
 	// pending counts the requests about the log that the replica has not answered, and offered is their newest entry.
 	pending int
 	offered Entry
@@ -29,6 +36,11 @@ func (m *model) followLogEnd(e trace.Event) {
 	switch {
 	case e.Kind == trace.Halted:
 		m.replicas[e.From].end.halt()
+	case e.Kind == trace.Accepted:
+		end := &m.replicas[e.From].end
+		end.written = newerOf(end.written, Entry{Index: e.Index, Term: e.Term})
+	case e.Kind == trace.Asked:
+		m.replicas[e.From].end.doubtWritten(m.shown[e.From].Term)
 	case e.Kind == trace.Delivered && e.Message.Request == nil && isAboutLog(e.Message.Raft):
 		m.replicas[e.To].end.receive(e.Message.Raft)
 		if m.replicas[e.To].halted { // A request in the instant of a crash comes after Halted.
@@ -45,7 +57,21 @@ func (m *model) followLogEnd(e trace.Event) {
 func isAboutLog(m *raftiface.Message) bool { return m != nil && (&exchange{Message: *m}).carriesLog() }
 
 // halt assumes that the replica has stored the entries of all requests that it was handling.
-func (l *logEnd) halt() { *l = logEnd{newest: newerOf(l.newest, l.offered), isDenied: l.isDenied} }
+func (l *logEnd) halt() {
+	l.newest = newerOf(l.newest, l.offered)
+	l.doubtWritten(l.written.Term)
+	*l = logEnd{newest: l.newest, uncertainTerm: l.uncertainTerm, isDenied: l.isDenied}
+}
+
+// doubtWritten records that the log may have changed in a term, or in the latest one that messages have shown.
+func (l *logEnd) doubtWritten(term int) { l.uncertainTerm = max(l.uncertainTerm, l.newest.Term, term) }
+
+// isLast reports whether an entry is known to be the last one of the log.
+func (l *logEnd) isLast(entry Entry) bool {
+	isReceived := entry == l.confirmed && entry == l.newest
+	isWritten := entry == l.written && entry.Term > l.uncertainTerm && l.pending == 0
+	return entry.Term > 0 && (isReceived || isWritten)
+}
 
 func (l *logEnd) receive(request *raftiface.Message) {
 	if l.pending > 0 { // The replica may handle the requests in either order.
@@ -57,11 +83,18 @@ func (l *logEnd) receive(request *raftiface.Message) {
 
 // send accounts for the entries that a leader appends and never sends. It may even crash before its first heartbeat.
 func (l *logEnd) send(request *raftiface.Message) {
+	if request.Kind == raftiface.MessageRequestVote || replicates(request) { // A new leader may append a no-op entry.
+		l.uncertainTerm = max(l.uncertainTerm, request.Term-1)
+	}
+
 	switch {
 	case request.Kind == raftiface.MessageRequestVote:
 		l.newest = newerOf(l.newest, Entry{Term: request.Term})
 	case replicates(request):
 		l.newest = newerOf(l.newest, Entry{Term: request.Term, Index: math.MaxInt})
+		if lastOf(request).Term == l.written.Term {
+			l.written = newerOf(l.written, lastOf(request))
+		}
 	}
 }
 
@@ -72,12 +105,12 @@ func (l *logEnd) answer(x *exchange) {
 	}
 
 	if x.isRejected() {
-		followsLast := x.Prev.Term > 0 && x.Prev == l.confirmed && x.Prev == l.newest
-		l.isDenied = l.isDenied || followsLast && x.reply.Term == x.Term
+		l.isDenied = l.isDenied || l.isLast(x.Prev) && x.reply.Term == x.Term
 		return
 	}
 
 	l.newest = newerOf(l.newest, lastOf(&x.Message))
+	l.doubtWritten(x.Term)
 	l.confirmed = Entry{}
 	if x.isAppended() {
 		l.isDenied = false

@@ -111,15 +111,17 @@ func (v *review) replication(leader, follower int) map[int][]*exchange {
 }
 
 // endsAfterRejection reports whether the requests to a follower stopped long ago, with one that was pipelined behind a
-// rejected one. A request that reacts to the rejection would go back in the log.
+// rejected one. Such a request continues where the rejected one ends, whereas a retry repeats it or goes back. A leader
+// opens a pipeline only after the follower has accepted a request.
 func (v *review) endsAfterRejection(requests []*exchange) bool {
 	if len(requests) < 2 {
 		return false
 	}
 	rejected := requests[len(requests)-2]
 	last := requests[len(requests)-1]
-	return rejected.isRejected() && last.Kind == raftiface.MessageAppendEntries &&
-		last.Prev.Index >= rejected.Prev.Index && v.now-last.begin > longPause
+	isPipelined := last.Kind == raftiface.MessageAppendEntries && last.Prev.Index == lastOf(&rejected.Message).Index &&
+		slices.ContainsFunc(requests[:len(requests)-2], (*exchange).isAppended)
+	return rejected.isRejected() && isPipelined && v.now-last.begin > longPause
 }
 
 // stopsAfterRejection detects [raftiface.FactStopsAfterRejection] at the current leader.
@@ -161,8 +163,25 @@ func (m *model) hasUnjustifiedRejection() bool {
 // hangsAfterRejection detects [raftiface.FactStopsAfterRejection] at a replica that was deposed, but still
 // sends the heartbeats of its old term to that follower.
 func hangsAfterRejection(v *review) bool {
+	blocked := v.blockedPipelines()
+	return slices.ContainsFunc(blocked, func(p pipeline) bool {
+		switch v.Failure.Property {
+		case Efficiency:
+			return v.status[p.from].Leader && v.coversExcess(p.from, blocked)
+		case ElectionLiveness, CommitLiveness:
+			return v.leader() < 0 && v.keepsFromVoting(p) && !v.canElectDespite(blocked, v.Rules.models[p.from])
+		}
+		return !v.status[p.from].Leader
+	})
+}
+
+// A pipeline carries the requests of the leader of a term to one follower.
+type pipeline struct{ from, to, term int }
+
+// blockedPipelines returns the pipelines that have stopped after a rejection, and whose heartbeats go on.
+func (v *review) blockedPipelines() (blocked []pipeline) {
 	for replica, status := range v.status {
-		if v.Rules.models[replica].hasUnjustifiedRejection() {
+		if !status.Up || v.Rules.models[replica].hasUnjustifiedRejection() {
 			continue
 		}
 		sent := v.sentBy(replica)
@@ -170,41 +189,54 @@ func hangsAfterRejection(v *review) bool {
 			for term, requests := range v.replication(replica, follower) {
 				last := latest(sent, func(x *exchange) bool { return x.to == follower && x.Term == term })
 				keepsSending := last.end == never || v.now-last.end < longPause
-				isHarmful := !status.Leader
-				switch v.Failure.Property {
-				case Efficiency: // The old heartbeats add to those of its new term.
-					isHarmful = status.Leader && term < status.Term && v.coversExcess(sent, status.Term)
-				case ElectionLiveness, CommitLiveness: // They keep the follower from voting.
-					isHarmful = v.leader() < 0 && v.status[follower].Term == term &&
-						v.answeredHeartbeat(replica, follower, v.now-longPause, v.now) && !v.reachesFreeQuorum(replica)
-				}
-				if status.Up && isHarmful && last.isHeartbeat() && keepsSending && v.endsAfterRejection(requests) {
-					return true
+				if last.isHeartbeat() && keepsSending && v.endsAfterRejection(requests) {
+					blocked = append(blocked, pipeline{replica, follower, term})
 				}
 			}
 		}
 	}
-	return false
+	return blocked
 }
 
-// reachesFreeQuorum reports whether a replica has lately heard from a quorum that no heartbeats keep from voting.
-func (v *review) reachesFreeQuorum(replica int) bool {
-	isRecent := func(x *exchange) bool { return v.now-longPause <= x.end && x.end <= v.now }
-	answered := filter(v.sent, isRecent)
-
-	isFree := func(voter int) bool {
-		requests := filter(answered, func(x *exchange) bool { return x.to == voter })
-		isReached := slices.ContainsFunc(requests, func(x *exchange) bool { return x.from == replica })
-		return (voter == replica || isReached) && !slices.ContainsFunc(requests, (*exchange).isHeartbeat)
-	}
-	possible := v.Rules.models[replica].members.from(v.status[replica].Applied)
-	return !slices.ContainsFunc(possible, func(members raftiface.Membership) bool { return !members.Quorum(isFree) })
-}
-
-// coversExcess reports whether the requests of earlier terms in the last second account for [Failure.Excess].
-func (v *review) coversExcess(sent []*exchange, term int) bool {
-	stale := filter(sent, func(x *exchange) bool { return x.Term < term && x.begin >= v.now-time.Second })
+// coversExcess reports whether the heartbeats that a leader sent in the last second for the blocked pipelines of its
+// earlier terms account for [Failure.Excess].
+func (v *review) coversExcess(leader int, blocked []pipeline) bool {
+	stale := filter(v.sentBy(leader), func(x *exchange) bool {
+		return x.Term < v.status[leader].Term && x.begin >= v.now-time.Second &&
+			slices.Contains(blocked, pipeline{leader, x.to, x.Term})
+	})
 	return 0 < v.Failure.Excess && v.Failure.Excess <= len(stale)
+}
+
+// keepsFromVoting reports whether the heartbeats of a blocked pipeline make its follower believe that it has a leader.
+func (v *review) keepsFromVoting(p pipeline) bool {
+	return v.status[p.to].Term == p.term && v.answeredHeartbeat(p.from, p.to, v.now-longPause, v.now)
+}
+
+// canElectDespite reports whether the running and connected replicas that no blocked pipeline keeps from voting are a
+// quorum of every configuration that may be in use.
+func (v *review) canElectDespite(blocked []pipeline, m *model) bool {
+	var free []int
+	applied := m.members.latest().index
+	for replica, status := range v.status {
+		isHeld := slices.ContainsFunc(blocked, func(p pipeline) bool { return p.to == replica && v.keepsFromVoting(p) })
+		if status.Up && !isHeld && v.Rules.models[replica] == m && m.members.latest().members.Votes(replica) {
+			free = append(free, replica)
+			applied = min(applied, status.Applied)
+		}
+	}
+
+	outages := v.outages()
+	return slices.ContainsFunc(free, func(candidate int) bool {
+		canVote := func(voter int) bool {
+			isCutOff := voter != candidate && slices.ContainsFunc(outages, func(o outage) bool {
+				return o.end == never && o.touches(candidate) && o.touches(voter)
+			})
+			return slices.Contains(free, voter) && !isCutOff
+		}
+		lacksQuorum := func(members raftiface.Membership) bool { return !members.Quorum(canVote) }
+		return !slices.ContainsFunc(m.members.from(applied), lacksQuorum)
+	})
 }
 
 // answeredHeartbeat reports whether a follower's reply to a heartbeat reached the leader in an interval.

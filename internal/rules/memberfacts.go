@@ -122,31 +122,60 @@ func snapshotRevertsMembers(v *review) bool {
 		}
 	}
 
-	hasStored := map[int]bool{} // by replica, whether its log has reached the index of the current configuration
-	stored := map[int]Entry{}   // its entry at that index, if a request has shown it
-	isReverted := map[int]bool{}
-	for _, x := range filter(v.received, (*exchange).isAccepted) {
+	return v.hasReverted(leader, current.index) && previous.members.Quorum(func(i int) bool { return voted[i] })
+}
+
+// A reversion follows whether a snapshot has made a replica forget the configuration at some index.
+type reversion struct {
+	hasStored bool  // the replica's log has reached that index
+	stored    Entry // its entry there, if a request has shown it
+	isActive  bool
+	// isDurable means that the replica's snapshot may cover the index and still have the older configuration. Otherwise
+	// a restart finds the later one in the log.
+	isDurable bool
+}
+
+// hasReverted reports whether a snapshot keeps a replica from using the configuration at an index.
+func (v *review) hasReverted(replica, index int) bool {
+	all := make([]reversion, v.Replicas)
+	for _, e := range v.past {
 		switch {
-		case x.Kind == raftiface.MessageAppendEntries:
-			if lastOf(&x.Message).Index >= current.index {
-				hasStored[x.to] = true
+		case e.Kind == trace.Wiped:
+			all[e.From] = reversion{}
+		case e.Kind == trace.Compacted:
+			all[e.From].isDurable = all[e.From].isActive
+		case e.Kind == trace.Booted && !v.Rules.config.Compacts:
+			all[e.From].isActive = all[e.From].isDurable
+		case e.Kind == trace.Sent && e.Message.Request != nil && isAboutLog(e.Message.Request.Raft):
+			x := exchange{Message: *e.Message.Request.Raft, reply: e.Message.Raft}
+			if x.isAccepted() {
+				all[e.From].accept(&x.Message, all[e.To], index)
 			}
-			if x.Prev.Index == current.index {
-				stored[x.to] = x.Prev
-			}
-			for _, entry := range x.Entries {
-				if entry.Index == current.index && entry != stored[x.to] { // A new entry takes effect.
-					stored[x.to] = entry
-					isReverted[x.to] = false
-				}
-			}
-		case x.Kind == raftiface.MessageInstallSnapshot && x.Last.Index < current.index:
-			isReverted[x.to] = hasStored[x.to]
-		case x.Kind == raftiface.MessageInstallSnapshot: // It has the configuration that its sender believes in.
-			isReverted[x.to] = isReverted[x.from]
 		}
 	}
-	return isReverted[leader] && previous.members.Quorum(func(i int) bool { return voted[i] })
+	return all[replica].isActive
+}
+
+func (r *reversion) accept(request *raftiface.Message, sender reversion, index int) {
+	switch {
+	case request.Kind == raftiface.MessageAppendEntries:
+		if lastOf(request).Index >= index {
+			r.hasStored = true
+		}
+		if request.Prev.Index == index {
+			r.stored = request.Prev
+		}
+		for _, entry := range request.Entries {
+			if entry.Index == index && entry != r.stored { // A new entry takes effect.
+				*r = reversion{hasStored: true, stored: entry}
+			}
+		}
+	case request.Last.Index < index:
+		r.isActive = r.hasStored
+	default: // The snapshot has the configuration that its sender believes in.
+		r.isActive = sender.isActive
+		r.isDurable = sender.isActive
+	}
 }
 
 // acknowledgedBeforeWipe detects [raftiface.FactAcknowledgedBeforeWipe].

@@ -62,6 +62,10 @@ func countsNonVoters(v *review) bool {
 	}
 	possible := v.Rules.models[read.From].members.from(v.status[read.From].Applied)
 	return slices.ContainsFunc(possible, func(members raftiface.Membership) bool {
+		if !v.mayKnow(read.From, term, members) {
+			return false
+		}
+
 		isOwn := func(e trace.Event) bool { return e.From == read.From && e.Members.Equal(members) }
 		for i := range confirmed {
 			removesItself := i == read.From && slices.ContainsFunc(v.events(trace.Asked), isOwn)
@@ -70,6 +74,27 @@ func countsNonVoters(v *review) bool {
 			}
 		}
 		return len(confirmed) > len(members.Voters)/2 && !members.Quorum(func(i int) bool { return confirmed[i] })
+	})
+}
+
+// mayKnow reports whether the leader of a term may have a configuration in its log. It learns of none that another
+// replica accepts after its election.
+func (v *review) mayKnow(leader, term int, members raftiface.Membership) bool {
+	m := v.Rules.models[leader]
+	if m.leaders[term] == nil || members.Equal(m.members.at(v.status[leader].Applied)) {
+		return true
+	}
+	elected := m.leaders[term].event.At
+
+	requests := slices.DeleteFunc(v.events(trace.Asked), func(e trace.Event) bool { return !e.Members.Equal(members) })
+	if len(requests) == 0 { // It was decoded from a message, or is a step towards a requested one.
+		return true
+	}
+	return slices.ContainsFunc(requests, func(e trace.Event) bool {
+		wasRefused := slices.ContainsFunc(m.members.changes, func(c change) bool {
+			return c.refused && c.replica == e.From && c.at == e.At && c.to.Equal(members)
+		})
+		return !wasRefused && (e.From == leader || e.At <= elected)
 	})
 }
 

@@ -59,6 +59,11 @@ var hashicorpBugs = []bug{
 		"<-s.stopCh; if resp.NoRetryBackoff {", "TestRaft/agreement/Rejoin",
 	},
 	{
+		"replication ends after one retry", "replication.go", "if resp.NoRetryBackoff {",
+		"_ = r.trans.AppendEntries(peer.ID, peer.Address, &req, &resp); <-s.stopCh; if resp.NoRetryBackoff {",
+		"TestRaft/agreement/Rejoin",
+	},
+	{
 		"heartbeat goroutine leaks", "replication.go", "defer close(stopHeartbeat)",
 		"defer close(stopHeartbeat); go func() { select {} }()", "TestRaft/election/InitialElection",
 	},
