@@ -38,5 +38,13 @@ func (m *model) followCompaction(e trace.Event) {
 	}
 }
 
+// mayHaveCompacted reports whether a snapshot can explain why a replica rejects the entries after one that it has
+// acknowledged. A snapshot that no event shows does not explain that for its last entry, or else a replica could lose
+// the committed entries after its snapshot unnoticed.
+func (r *replica) mayHaveCompacted(entry Entry) bool {
+	isShown := entry.Index <= max(r.compacted, r.installed.Index)
+	return isShown || entry.Index <= r.compaction.upTo && !r.end.isLast(entry)
+}
+
 // mayStoreUpTo returns the highest index that a replica may have, including entries that it has not answered yet.
 func (r *replica) mayStoreUpTo() int { return max(r.longestLog, r.unanswered, r.snapshot()) }

@@ -270,14 +270,20 @@ func TestDuplicateInPartition(t *testing.T) {
 }
 
 func TestSnapshotMayReachTheCommitIndex(t *testing.T) {
-	for commit, isValid := range map[int]bool{1: false, 2: true} {
+	mayReject := func(commit int, mayHaveMore bool) bool {
 		s := elected()
 		s.request(0, 1, appendEntries(1, Entry{}, 0, 1, 1), yes(1))
 		s.request(0, 2, appendEntries(1, Entry{}, 0, 1, 1), yes(1))
 		s.request(0, 2, appendEntries(1, entry(2, 1), commit), yes(1))
 		s.add(trace.Compacted, 2, -1, nil).Index = 1
+		if mayHaveMore {
+			s.request(0, 2, appendEntries(1, entry(2, 1), 2, 1), nil)
+			s.restart(2)
+		}
 		s.request(0, 2, appendEntries(1, entry(2, 1), 2, 1), no(1))
-		invalid := s.failing(AcknowledgedEntries).Rules.First
-		require.Equal(t, isValid, invalid == nil, "commit index %d: %v", commit, invalid)
+		return s.failing(AcknowledgedEntries).Rules.First == nil
 	}
+	require.True(t, mayReject(2, true))
+	require.False(t, mayReject(1, true), "the entry was not committed at the time of the snapshot")
+	require.False(t, mayReject(2, false), "a follower knows its last entry, however far it has compacted")
 }

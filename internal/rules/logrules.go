@@ -20,7 +20,7 @@ func checkAcknowledged(m *model, s sent) *InvalidMessage {
 	}
 	last := r.acknowledged
 	if s.Kind != raftiface.MessageAppendEntriesReply || s.accepts() || s.request == nil || last.event == nil ||
-		last.entry != s.request.Prev || last.entry.Index <= max(r.compacted, r.compaction.upTo, r.installed.Index) {
+		last.entry != s.request.Prev || r.mayHaveCompacted(last.entry) {
 		return nil
 	}
 	term := s.request.Term
