@@ -316,5 +316,5 @@ func (c *Cluster) probeCosts(suspect int) {
 			return
 		}
 	}
-	c.CheckCost("messages from the leader in an idle second", sent, most)
+	c.CheckIdleMessages(sent, most)
 }

@@ -55,7 +55,7 @@ type Failure struct {
 	AnyOrder bool `json:",omitempty"`
 	// EndedRun marks a finding of class [Cost] that is more than a warning, because the run could not go on.
 	EndedRun bool `json:",omitempty"`
-	// Excess is by how much a count exceeds its bound in a finding of [Efficiency], or 0 if that is unknown.
+	// Excess is how many messages an idle leader has sent too many in the last second. It is 0 for other failures.
 	Excess int `json:"-"`
 	// UnderBallast marks a warning about time, from when snapshots were only delayed as if they were large.
 	UnderBallast bool `json:"-"`

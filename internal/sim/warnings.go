@@ -10,11 +10,18 @@ import (
 // after it. The first warning becomes the result of a run that has no other failure.
 
 // CheckCost records a warning of [rules.Efficiency] if got is more than most.
-func (s *Sim) CheckCost(what string, got, most int) {
+func (s *Sim) CheckCost(what string, got, most int) { s.checkCost(what, got, most, 0) }
+
+// CheckIdleMessages is [Sim.CheckCost] for the messages that the leader has sent in the last second without commands.
+func (s *Sim) CheckIdleMessages(got, most int) {
+	s.checkCost("messages from the leader in an idle second", got, most, got-most)
+}
+
+func (s *Sim) checkCost(what string, got, most, excess int) {
 	s.StopIfFailed()
 	if got > most {
 		f := s.Failure(rules.Efficiency, fmt.Sprintf("%s: %d, want at most %d", what, got, most))
-		f.Excess = got - most
+		f.Excess = excess
 		s.warn(f)
 	}
 }

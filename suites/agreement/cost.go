@@ -58,7 +58,7 @@ func count(c *cluster.Cluster) {
 		if !c.IsLeader(leader) || c.Term(leader) != term {
 			return false
 		}
-		c.CheckCost("messages from the leader in an idle second", idle, 2*heartbeats(time.Second)+16)
+		c.CheckIdleMessages(idle, 2*heartbeats(time.Second)+16)
 		return true
 	})
 }
