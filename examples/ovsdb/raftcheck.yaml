@@ -23,3 +23,6 @@ known:
     # At least 10 MB are queued for a peer, which times out and then rejects the entries because of their term.
     quote: (?s)raft-backlog-kB:\d{5}.*?starting election.*?rejecting term \d+ < current term \d+ received in append_req
     reason: a follower never catches up if its backlog takes longer to transfer than an election timeout
+  - property: Service Liveness
+    quote: (?s)(sending backlog exceeded maximum number of messages.*?){3}
+    reason: new entries queue behind a follower's backlog until the leader drops the connection and starts over
