@@ -19,6 +19,9 @@ const (
 	// FactCandidateGotSnapshot is a cluster without a leader, in which a candidate has received a snapshot of its own
 	// term, and no AppendEntries since.
 	FactCandidateGotSnapshot FactKind = "candidate-got-snapshot"
+	// FactTransferTargetLost is a cluster without a leader, in which a candidate that had received TimeoutNow lost its
+	// election, and heard from the winner only before its next attempt.
+	FactTransferTargetLost FactKind = "transfer-target-lost"
 	// FactRetriesWithoutPreVote is a candidate that asked for pre-votes before its first election, but not before the
 	// following ones.
 	FactRetriesWithoutPreVote FactKind = "retries-without-pre-vote"
@@ -123,6 +126,7 @@ const (
 
 var factKinds = []FactKind{
 	FactIgnoresOlderTerm, FactConcurrentTermChanges, FactLeadsTermOfHeartbeat, FactCandidateGotSnapshot,
+	FactTransferTargetLost,
 	FactRetriesWithoutPreVote,
 	FactCommitsEarlierTerm, FactSendsSuccessorsLog, FactBacktracksByOne, FactStopsAfterRejection, FactBacksOff,
 	FactRejectsAfterSnapshot, FactRejectsFirstEntry, FactResendsOlderSnapshot, FactInstallsOlderSnapshot,

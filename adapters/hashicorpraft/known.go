@@ -107,6 +107,13 @@ var (
 			"so it rejects the pre-votes of all others after that leader is gone",
 		Address: "https://github.com/hashicorp/raft/blob/v1.8.0/raft.go#L1875",
 	}
+	transferTargetKeepsLeader = raftiface.KnownIssue{
+		Fact:  raftiface.FactTransferTargetLost,
+		Quote: candidateKeepsLeader.Quote,
+		Reason: "the target of a transfer stays a candidate if another replica wins its term, and remembers the " +
+			"winner, so it rejects the pre-votes of all others after that leader is gone",
+		Address: "https://github.com/hashicorp/raft/blob/v1.8.0/raft.go#L1480",
+	}
 	sendsNewerEntries = raftiface.KnownIssue{
 		Fact: raftiface.FactSendsSuccessorsLog,
 		Reason: "an old leader continues to send its log in its old term when the log already has entries of the new " +
@@ -151,6 +158,7 @@ var known = slices.Concat(
 	violating(termDecreases, "Term Monotonicity", "Acknowledged Entries"),
 	violating(leadsLaterTerm, "Election Safety", "Election Quorum"),
 	violating(candidateKeepsLeader, "Election Liveness", "Commit Liveness"),
+	violating(transferTargetKeepsLeader, "Election Liveness", "Commit Liveness"),
 	violating(sendsNewerEntries, "Term Update", "Leader Append-Only"),
 	violating(slowBacktracking, "Efficiency"),
 	violating(backsOff, "Recovery Time"),

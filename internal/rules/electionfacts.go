@@ -30,7 +30,18 @@ func changedTermsConcurrently(v *review) bool {
 	}
 	// A candidate has already incremented the term to which it fell back.
 	term := m.Event.Message.Raft.Term
-	return fellBackTo(term) || fellBackTo(term-1)
+	return fellBackTo(term) || fellBackTo(term-1) || v.racedWithOwnElection(replica, m.Event.Message.Raft)
+}
+
+// racedWithOwnElection reports whether a replica sends a vote request while it is accepting both a heartbeat and
+// entries of an earlier term. The heartbeat's handler has then overwritten the term of the election.
+func (v *review) racedWithOwnElection(replica int, request *raftiface.Message) bool {
+	concurrent := filter(v.receivedBy(replica), func(x *exchange) bool {
+		return x.Term < request.Term && x.begin < v.now && x.end == v.now && !x.isRejected()
+	})
+	return request.Kind == raftiface.MessageRequestVote &&
+		slices.ContainsFunc(concurrent, (*exchange).isHeartbeat) &&
+		slices.ContainsFunc(concurrent, (*exchange).carriesLog)
 }
 
 // racedWithLaterTerm reports whether a replica adopted a term and a later one concurrently, one from a heartbeat.

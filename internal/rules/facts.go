@@ -20,6 +20,7 @@ var detectors = []struct {
 	{raftiface.FactConcurrentTermChanges, changedTermsConcurrently, []Property{TermMonotonicity, AcknowledgedEntries}},
 	{raftiface.FactLeadsTermOfHeartbeat, leadsTermOfHeartbeat, []Property{ElectionSafety, ElectionQuorum}},
 	{raftiface.FactCandidateGotSnapshot, candidateGotSnapshot, []Property{ElectionLiveness, CommitLiveness}},
+	{raftiface.FactTransferTargetLost, transferTargetLost, []Property{ElectionLiveness, CommitLiveness}},
 	{raftiface.FactRetriesWithoutPreVote, retriesWithoutPreVote, []Property{Feature}},
 	{raftiface.FactCommitsEarlierTerm, commitsEarlierTerm, []Property{CommitQuorum}},
 	{raftiface.FactSendsSuccessorsLog, sentSuccessorsLog, []Property{LeaderAppendOnly, LogMatching}},

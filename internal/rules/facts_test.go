@@ -110,6 +110,19 @@ func TestFactsNeedTheirMechanism(t *testing.T) {
 			s.request(0, 3, installSnapshot(1, entry(1, 1)), yes(1))
 			return s.failing(ElectionLiveness)
 		},
+		raftiface.FactTransferTargetLost: func(s *script, isFirstAttempt bool) *Result {
+			timeoutNow := otherRequest("Node.TimeoutNow")
+			s.request(0, 3, timeoutNow, nil)
+			s.add(trace.Sent, 3, 0, &trace.Message{Request: timeoutNow})
+			s.request(3, 4, requestVote(2, entry(1, 1)), no(2))
+			s.showState(3, 2, false)
+			s.elect(1, 2, entry(1, 1), 2, 4)
+			if !isFirstAttempt {
+				s.request(3, 4, otherRequest("RequestPreVote"), nil)
+			}
+			s.request(1, 3, bareHeartbeat(2), yes(2))
+			return s.failing(ElectionLiveness)
+		},
 		raftiface.FactSendsSuccessorsLog: func(s *script, leadsAgain bool) *Result {
 			s.elect(0, 2, entry(1, 1), 1, 3)
 			s.request(0, 1, appendEntries(2, entry(1, 1), 1, 2), yes(2))

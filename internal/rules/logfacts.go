@@ -288,9 +288,10 @@ func installsOlderSnapshot(v *review) bool {
 	applied := violation.Facts[0]
 	installed := violation.Facts[1]
 
-	// The service's state in a snapshot may be older than the snapshot's last entry.
+	// The service's state in a snapshot may be older than the snapshot's last entry. A slow service receives the
+	// snapshot only after the reply.
 	return slices.ContainsFunc(v.receivedBy(installed.Replica), func(x *exchange) bool {
-		return x.Kind == raftiface.MessageInstallSnapshot && x.Term >= x.ownTerm && x.end >= v.now &&
+		return x.Kind == raftiface.MessageInstallSnapshot && x.Term >= x.ownTerm && x.end >= applied.At &&
 			installed.Index <= x.Last.Index && x.Last.Index < applied.Index
 	})
 }

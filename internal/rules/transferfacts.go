@@ -142,3 +142,33 @@ func (v *review) leftWaiting(t Transfer, term int) bool {
 	recent := requests[max(0, len(requests)-manyRetries):]
 	return v.endsAfterRejection(requests) || !slices.ContainsFunc(recent, (*exchange).isAppended)
 }
+
+// transferTargetLost detects [raftiface.FactTransferTargetLost].
+func transferTargetLost(v *review) bool {
+	if v.leader() >= 0 {
+		return false
+	}
+	for replica, status := range v.status {
+		timeoutNow := latest(v.receivedBy(replica), (*exchange).isTimeoutNow)
+		election := latest(v.sentBy(replica), func(x *exchange) bool { return x.Kind == raftiface.MessageRequestVote })
+		if !status.Up || timeoutNow == nil || election == nil || election.Term != status.Term {
+			continue
+		}
+		fromWinner := latest(v.receivedBy(replica), func(x *exchange) bool {
+			return replicates(&x.Message) && x.Term == election.Term
+		})
+		if fromWinner == nil || fromWinner.begin < timeoutNow.begin {
+			continue
+		}
+
+		// Any other attempt after TimeoutNow is an ordinary election, in which the winner's request ends the candidacy.
+		hasTriedAgain := slices.ContainsFunc(v.sentBy(replica), func(x *exchange) bool {
+			isOtherAttempt := !replicates(&x.Message) && x.Term != election.Term
+			return isOtherAttempt && timeoutNow.end < x.begin && x.begin < fromWinner.begin
+		})
+		if !hasTriedAgain {
+			return true
+		}
+	}
+	return false
+}
