@@ -36,8 +36,20 @@ func changedTermsConcurrently(v *review) bool {
 // racedWithOwnElection reports whether a replica sends a vote request while it is accepting both a heartbeat and
 // entries of an earlier term. The heartbeat's handler has then overwritten the term of the election.
 func (v *review) racedWithOwnElection(replica int, request *raftiface.Message) bool {
+	// The race does not explain the loss of an entry that the replica had acknowledged before.
+	earlier := latest(v.receivedBy(replica), func(x *exchange) bool {
+		return x.carriesLog() && x.isAppended() && x.end < v.now
+	})
+	if earlier != nil {
+		stored := lastOf(&earlier.Message)
+		if request.Last.Term < stored.Term || request.Last.Term == stored.Term && request.Last.Index < stored.Index {
+			return false
+		}
+	}
+
 	concurrent := filter(v.receivedBy(replica), func(x *exchange) bool {
-		return x.Term < request.Term && x.begin < v.now && x.end == v.now && !x.isRejected()
+		isTimely := x.ownTerm <= x.Term
+		return isTimely && x.Term < request.Term && x.begin < v.now && x.end == v.now && !x.isRejected()
 	})
 	return request.Kind == raftiface.MessageRequestVote &&
 		slices.ContainsFunc(concurrent, (*exchange).isHeartbeat) &&

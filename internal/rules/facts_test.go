@@ -121,6 +121,8 @@ func TestFactsNeedTheirMechanism(t *testing.T) {
 				s.request(3, 4, otherRequest("RequestPreVote"), nil)
 			}
 			s.request(1, 3, bareHeartbeat(2), yes(2))
+			s.request(3, 4, otherRequest("RequestPreVote"), nil)
+			s.request(4, 3, otherRequest("RequestPreVote"), no(2))
 			return s.failing(ElectionLiveness)
 		},
 		raftiface.FactSendsSuccessorsLog: func(s *script, leadsAgain bool) *Result {

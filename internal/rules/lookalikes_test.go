@@ -176,3 +176,92 @@ func TestFormerLeaderMustAcceptEntriesAfterItsOwn(t *testing.T) {
 		assert.False(t, isUnjustified(meanwhile), "the log may end elsewhere after %s", name)
 	}
 }
+
+func TestRaceWithOwnElection(t *testing.T) {
+	// Replica 1 has acknowledged entry 1. It accepts entry 2 in the instant in which it requests a vote.
+	holds := func(shownTerm int, last Entry, others ...*trace.Message) bool {
+		s := elected()
+		s.request(0, 1, appendEntries(1, Entry{}, 0, 1), yes(1))
+		s.showState(1, shownTerm, false)
+		requests := append(others, appendEntries(1, entry(1, 1), 0, 1))
+		for _, request := range requests {
+			s.request(0, 1, request, nil)
+		}
+
+		first := len(s.events)
+		for _, request := range requests {
+			s.reply(0, 1, request, yes(1))
+		}
+		vote := requestVote(2, last)
+		s.add(trace.Sent, 1, 2, vote)
+		for i := first; i < len(s.events); i++ {
+			s.events[i].At = s.at
+		}
+
+		r := s.failing(AcknowledgedEntries)
+		if shownTerm > 1 { // The replies are already invalid, so the vote request is not the reported message.
+			return newReview(r).racedWithOwnElection(1, vote.Raft)
+		}
+		assert.NotNil(t, r.invalidMessage())
+		return hasFact(r, raftiface.FactConcurrentTermChanges)
+	}
+	assert.True(t, holds(1, entry(1, 1), bareHeartbeat(1)))
+	assert.False(t, holds(1, entry(1, 1)), "no heartbeat has overwritten the term")
+	assert.False(t, holds(1, Entry{}, bareHeartbeat(1)), "an entry from before the race is missing too")
+	assert.False(t, holds(2, entry(1, 1), bareHeartbeat(1)), "the requests were stale when they arrived")
+}
+
+func TestSlowServiceReceivesOlderSnapshot(t *testing.T) {
+	holds := func(steps ...func(*script)) bool {
+		s := elected()
+		s.acceptCommand(0, entry(1, 1))
+		s.acceptCommand(0, entry(2, 1))
+		s.request(0, 1, appendEntries(1, Entry{}, 0, 1, 1), yes(1))
+		s.request(0, 2, appendEntries(1, Entry{}, 0, 1, 1), yes(1))
+		s.command(trace.Applied, 1, nameOf(entry(1, 1)), entry(1, 1))
+		s.command(trace.Compacted, 1, "state", entry(1, 1))
+		for _, step := range steps {
+			step(s)
+		}
+		s.at += time.Second
+		s.command(trace.Installed, 1, "state", entry(1, 1))
+
+		r := s.failing(SnapshotMonotonicity)
+		assert.NotNil(t, r.violation())
+		return hasFact(r, raftiface.FactInstallsOlderSnapshot)
+	}
+	apply := func(s *script) { s.command(trace.Applied, 1, nameOf(entry(2, 1)), entry(2, 1)) }
+	snapshot := func(s *script) { s.request(0, 1, installSnapshot(1, entry(1, 1)), yes(1)) }
+
+	assert.True(t, holds(apply, snapshot))
+	assert.False(t, holds(snapshot, apply), "the entry has overtaken the snapshot on the way to the service")
+	assert.False(t, holds(apply), "no leader has sent the snapshot")
+}
+
+func TestLostTransferMustObstructTheElection(t *testing.T) {
+	holds := func(steps ...func(*script)) bool {
+		s := elected()
+		timeoutNow := otherRequest("Node.TimeoutNow")
+		s.request(0, 3, timeoutNow, nil)
+		s.add(trace.Sent, 3, 0, &trace.Message{Request: timeoutNow})
+		for _, step := range steps {
+			step(s)
+		}
+		return hasFact(s.failing(ElectionLiveness), raftiface.FactTransferTargetLost)
+	}
+	lose := func(s *script) {
+		s.request(3, 4, requestVote(2, entry(1, 1)), no(2))
+		s.showState(3, 2, false)
+		s.elect(1, 2, entry(1, 1), 2, 4)
+		s.request(1, 3, bareHeartbeat(2), yes(2))
+	}
+	campaign := func(s *script) { s.request(3, 4, otherRequest("RequestPreVote"), nil) }
+	refuse := func(s *script) { s.request(4, 3, otherRequest("RequestPreVote"), no(2)) }
+	restart := func(s *script) { s.restart(3) }
+	wait := func(s *script) { s.at += time.Minute }
+
+	assert.True(t, holds(lose, wait, campaign, refuse))
+	assert.False(t, holds(restart, lose, campaign, refuse), "a restart has ended the transfer")
+	assert.False(t, holds(lose, wait, refuse), "a replica whose timer never fires has another bug")
+	assert.False(t, holds(lose, refuse, wait, campaign), "no candidate reaches the target anymore")
+}

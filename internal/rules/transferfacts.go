@@ -157,7 +157,7 @@ func transferTargetLost(v *review) bool {
 		fromWinner := latest(v.receivedBy(replica), func(x *exchange) bool {
 			return replicates(&x.Message) && x.Term == election.Term
 		})
-		if fromWinner == nil || fromWinner.begin < timeoutNow.begin {
+		if fromWinner == nil || fromWinner.begin < timeoutNow.begin || timeoutNow.begin < v.booted[replica] {
 			continue
 		}
 
@@ -166,9 +166,19 @@ func transferTargetLost(v *review) bool {
 			isOtherAttempt := !replicates(&x.Message) && x.Term != election.Term
 			return isOtherAttempt && timeoutNow.end < x.begin && x.begin < fromWinner.begin
 		})
-		if !hasTriedAgain {
+		if !hasTriedAgain && v.competesForVotes(replica, fromWinner.begin) {
 			return true
 		}
 	}
 	return false
+}
+
+// competesForVotes reports whether a replica has campaigned since a given time, and has lately answered another
+// candidate. Without a leader, the only requests that do not replicate the log are those for votes and pre-votes.
+func (v *review) competesForVotes(replica int, since time.Duration) bool {
+	const lately = 2 * longPause // several election timeouts, because requests may be lost
+
+	asksForVote := func(x *exchange) bool { return !replicates(&x.Message) && x.begin >= since }
+	answered := filter(v.receivedBy(replica), func(x *exchange) bool { return v.now-lately <= x.end && x.end <= v.now })
+	return slices.ContainsFunc(v.sentBy(replica), asksForVote) && slices.ContainsFunc(answered, asksForVote)
 }
