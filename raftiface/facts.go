@@ -16,6 +16,12 @@ const (
 	// FactLeadsTermOfHeartbeat is a candidate that received a quorum of votes and a heartbeat of a later term, and then
 	// led that later term.
 	FactLeadsTermOfHeartbeat FactKind = "leads-term-of-heartbeat"
+	// FactAppendsInSuccessorsTerm is a leader that adopted its successor's term from a heartbeat while it was delayed,
+	// and then acknowledged the successor's first entry, but has another entry at that index.
+	FactAppendsInSuccessorsTerm FactKind = "appends-in-successors-term"
+	// FactHeartbeatOutlastsTimeout is a cluster without a leader, in which a replica became a candidate while it was
+	// still handling the last heartbeat that it answered.
+	FactHeartbeatOutlastsTimeout FactKind = "heartbeat-outlasts-timeout"
 	// FactCandidateGotSnapshot is a cluster without a leader, in which a candidate has received a snapshot of its own
 	// term, and no AppendEntries since.
 	FactCandidateGotSnapshot FactKind = "candidate-got-snapshot"
@@ -82,7 +88,7 @@ const (
 	// successor ahead of earlier entries.
 	FactTransferOvertakesEntries FactKind = "transfer-overtakes-entries"
 	// FactTransferNeverEnded is a leader that once accepted a transfer to a lagging follower, never brought it
-	// up to date in that term, and has not sent a TimeoutNow since.
+	// up to date while it led, and has not sent a TimeoutNow since.
 	FactTransferNeverEnded FactKind = "transfer-never-ended"
 )
 
@@ -126,6 +132,7 @@ const (
 
 var factKinds = []FactKind{
 	FactIgnoresOlderTerm, FactConcurrentTermChanges, FactLeadsTermOfHeartbeat, FactCandidateGotSnapshot,
+	FactAppendsInSuccessorsTerm, FactHeartbeatOutlastsTimeout,
 	FactTransferTargetLost,
 	FactRetriesWithoutPreVote,
 	FactCommitsEarlierTerm, FactSendsSuccessorsLog, FactBacktracksByOne, FactStopsAfterRejection, FactBacksOff,

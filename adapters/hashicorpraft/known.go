@@ -114,6 +114,19 @@ var (
 			"winner, so it rejects the pre-votes of all others after that leader is gone",
 		Address: "https://github.com/hashicorp/raft/blob/v1.8.0/raft.go#L1480",
 	}
+	slowHeartbeatKeepsLeader = raftiface.KnownIssue{
+		Fact:  raftiface.FactHeartbeatOutlastsTimeout,
+		Quote: candidateKeepsLeader.Quote,
+		Reason: "a slow heartbeat handler records the leader after the replica has become a candidate, " +
+			"so the candidate rejects the pre-votes of all others",
+		Address: "https://github.com/hashicorp/raft/blob/v1.8.0/raft.go#L1489",
+	}
+	appendsInSuccessorsTerm = raftiface.KnownIssue{
+		Fact: raftiface.FactAppendsInSuccessorsTerm,
+		Reason: "a heartbeat raises the term of a leader just before it appends an entry, " +
+			"which then has the same index and term as the first entry of its successor",
+		Address: "https://github.com/hashicorp/raft/blob/v1.8.0/raft.go#L1249",
+	}
 	sendsNewerEntries = raftiface.KnownIssue{
 		Fact: raftiface.FactSendsSuccessorsLog,
 		Reason: "an old leader continues to send its log in its old term when the log already has entries of the new " +
@@ -159,6 +172,8 @@ var known = slices.Concat(
 	violating(leadsLaterTerm, "Election Safety", "Election Quorum"),
 	violating(candidateKeepsLeader, "Election Liveness", "Commit Liveness"),
 	violating(transferTargetKeepsLeader, "Election Liveness", "Commit Liveness"),
+	violating(slowHeartbeatKeepsLeader, "Election Liveness", "Commit Liveness"),
+	violating(appendsInSuccessorsTerm, "State Machine Safety"),
 	violating(sendsNewerEntries, "Term Update", "Leader Append-Only"),
 	violating(slowBacktracking, "Efficiency"),
 	violating(backsOff, "Recovery Time"),

@@ -186,3 +186,60 @@ func (o *obstacles) markIgnored(replica int) {
 		o.mark(raftiface.FactIgnoresOlderTerm)
 	}
 }
+
+// appendsInSuccessorsTerm detects [raftiface.FactAppendsInSuccessorsTerm].
+func appendsInSuccessorsTerm(v *review) bool {
+	violation := v.violation()
+	return violation != nil && slices.ContainsFunc(violation.Facts, func(applied Fact) bool {
+		return v.wasDeposedWhileAppending(applied.Replica, applied.Index)
+	})
+}
+
+// wasDeposedWhileAppending reports whether a delayed leader answered its successor's heartbeat, while the successor's
+// entry for an index that the leader had not replicated yet was still waiting.
+func (v *review) wasDeposedWhileAppending(leader, index int) bool {
+	received := filter(v.received, func(x *exchange) bool { return x.to == leader }) // It may have restarted since.
+	for _, heartbeat := range filter(received, (*exchange).isHeartbeat) {
+		if heartbeat.Term <= heartbeat.ownTerm || !v.wasDelayed(leader, heartbeat.begin, heartbeat.end) {
+			continue
+		}
+
+		asLeader := filter(v.sent, func(x *exchange) bool {
+			return x.from == leader && replicates(&x.Message) && x.Term == heartbeat.ownTerm &&
+				x.begin <= heartbeat.begin
+		})
+		hasIndex := func(x *exchange) bool { return lastOf(&x.Message).Index >= index }
+		waits := func(x *exchange) bool {
+			return x.Term == heartbeat.Term && x.isAppended() && x.Prev.Index == index-1 && x.end > heartbeat.end
+		}
+		if len(asLeader) > 0 && !slices.ContainsFunc(asLeader, hasIndex) && slices.ContainsFunc(received, waits) {
+			return true
+		}
+	}
+	return false
+}
+
+// heartbeatOutlastsTimeout detects [raftiface.FactHeartbeatOutlastsTimeout].
+func heartbeatOutlastsTimeout(v *review) bool {
+	if v.leader() >= 0 || !v.hasReplies {
+		return false
+	}
+	for replica, status := range v.status {
+		heartbeat := latest(v.receivedBy(replica), func(x *exchange) bool {
+			return x.isHeartbeat() && x.Term == status.Term
+		})
+		if !status.Up || heartbeat == nil || heartbeat.begin < v.booted[replica] {
+			continue
+		}
+
+		// The delay that held up the handler may also hold up the candidate's first request.
+		handling := heartbeat.end - heartbeat.begin
+		timedOut := slices.ContainsFunc(v.sentBy(replica), func(x *exchange) bool {
+			return !replicates(&x.Message) && heartbeat.begin < x.begin && x.begin-heartbeat.end < handling
+		})
+		if timedOut && v.competesForVotes(replica, heartbeat.end) {
+			return true
+		}
+	}
+	return false
+}

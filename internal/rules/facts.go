@@ -19,6 +19,8 @@ var detectors = []struct {
 }{
 	{raftiface.FactConcurrentTermChanges, changedTermsConcurrently, []Property{TermMonotonicity, AcknowledgedEntries}},
 	{raftiface.FactLeadsTermOfHeartbeat, leadsTermOfHeartbeat, []Property{ElectionSafety, ElectionQuorum}},
+	{raftiface.FactAppendsInSuccessorsTerm, appendsInSuccessorsTerm, []Property{StateMachineSafety}},
+	{raftiface.FactHeartbeatOutlastsTimeout, heartbeatOutlastsTimeout, []Property{ElectionLiveness, CommitLiveness}},
 	{raftiface.FactCandidateGotSnapshot, candidateGotSnapshot, []Property{ElectionLiveness, CommitLiveness}},
 	{raftiface.FactTransferTargetLost, transferTargetLost, []Property{ElectionLiveness, CommitLiveness}},
 	{raftiface.FactRetriesWithoutPreVote, retriesWithoutPreVote, []Property{Feature}},

@@ -125,6 +125,35 @@ func TestFactsNeedTheirMechanism(t *testing.T) {
 			s.request(4, 3, otherRequest("RequestPreVote"), no(2))
 			return s.failing(ElectionLiveness)
 		},
+		raftiface.FactHeartbeatOutlastsTimeout: func(s *script, isConcurrent bool) *Result {
+			heartbeat := bareHeartbeat(1)
+			s.request(0, 3, heartbeat, nil)
+			s.showState(3, 1, false)
+			if isConcurrent {
+				s.request(3, 4, otherRequest("RequestPreVote"), nil)
+			}
+			s.reply(0, 3, heartbeat, yes(1))
+			s.at += time.Second
+			s.request(3, 4, otherRequest("RequestPreVote"), nil)
+			s.request(4, 3, otherRequest("RequestPreVote"), no(1))
+			return s.failing(ElectionLiveness)
+		},
+		raftiface.FactAppendsInSuccessorsTerm: func(s *script, isDelayed bool) *Result {
+			s.acceptCommand(0, entry(2, 1))
+			s.elect(1, 2, entry(1, 1), 2, 3)
+			s.request(1, 0, bareHeartbeat(2), yes(2))
+			s.acceptCommand(1, entry(2, 2))
+			s.request(1, 0, appendEntries(2, entry(1, 1), 0, 2), yes(2))
+			s.request(1, 2, appendEntries(2, entry(1, 1), 0, 2), yes(2))
+			s.command(trace.Applied, 1, nameOf(entry(2, 2)), entry(2, 2))
+			s.command(trace.Applied, 0, nameOf(entry(2, 1)), entry(2, 2))
+
+			r := s.failing(StateMachineSafety)
+			if isDelayed {
+				r.Delays = []Delay{{Replica: 0, Until: s.at}}
+			}
+			return r
+		},
 		raftiface.FactSendsSuccessorsLog: func(s *script, leadsAgain bool) *Result {
 			s.elect(0, 2, entry(1, 1), 1, 3)
 			s.request(0, 1, appendEntries(2, entry(1, 1), 1, 2), yes(2))

@@ -135,7 +135,8 @@ func (v *review) leftWaiting(t Transfer, term int) bool {
 	if term < v.status[t.From].Term {
 		logEnd := v.logEndBefore(t.From, term+1)
 		return !slices.ContainsFunc(requests, func(x *exchange) bool {
-			return x.begin >= t.At && x.isAppended() && lastOf(&x.Message).Index >= logEnd
+			catchesUp := x.begin >= t.At && x.isAppended() && lastOf(&x.Message).Index >= logEnd
+			return catchesUp && v.StatusAt(x.begin)[t.From].Leader // A last request may follow the step-down.
 		})
 	}
 
