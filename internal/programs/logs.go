@@ -2,6 +2,7 @@ package programs
 
 import (
 	"fmt"
+	"regexp"
 	"slices"
 	"time"
 )
@@ -51,4 +52,18 @@ func (l *log) texts() (texts []string) {
 		texts = append(texts, fmt.Sprintf("%12.6fs  %s", line.at.Seconds(), line.text))
 	}
 	return texts
+}
+
+// helpLine matches the lines of a usage text: blank lines, headings, indented lines and the pointer to more help.
+var helpLine = regexp.MustCompile(`^$|:$|^\s|^Use "`)
+
+// withoutUsage removes a usage text from the end of a log. Programs built with cobra print one after every error, and
+// it would take the place of that error in the report.
+func withoutUsage(log []line) []line {
+	for i := len(log) - 1; i > 0 && helpLine.MatchString(log[i].text); i-- {
+		if log[i].text == "Usage:" {
+			return log[:i]
+		}
+	}
+	return log
 }

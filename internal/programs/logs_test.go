@@ -18,3 +18,11 @@ func TestLogKeepsItsBeginningAndItsEnd(t *testing.T) {
 	require.Equal(t, "(raftcheck has dropped 5900 lines)", lines[quotedLines].text)
 	require.Regexp(t, "^9999 ", lines[len(lines)-1].text)
 }
+
+func TestUsageDoesNotHideTheError(t *testing.T) {
+	log := []line{{text: "Error: corrupt"}, {text: "Usage:"}, {text: "  demo"}, {}, {text: "Flags:"}, {text: "  -v"}}
+	require.Equal(t, []string{quoteLine(log[0])}, quoteEnd(log, 0))
+
+	log = append(log, line{text: "listening"})
+	require.Equal(t, log, withoutUsage(log))
+}

@@ -51,9 +51,10 @@ func (c *Programs) lastLines(server int, until time.Duration) (lines []string) {
 }
 
 func quoteEnd(log []line, until time.Duration) (lines []string) {
+	log = slices.DeleteFunc(slices.Clone(log), func(l line) bool { return l.at > until })
 	isInFields := false // Node.js prints the fields of an error between its stack trace and its own version.
-	for _, e := range slices.Backward(log) {
-		if e.at > until || len(lines) == quotedLines {
+	for _, e := range slices.Backward(withoutUsage(log)) {
+		if len(lines) == quotedLines {
 			continue
 		}
 		isInFields = strings.HasPrefix(e.text, "Node.js v") ||
