@@ -123,7 +123,8 @@ const (
 	// server has crashed or exited, [KnownIssue.Quote] may match the file's new name.
 	FactLostRename FactKind = "lost-rename"
 	// FactStaleReadInPartition is a stale read that a deposed leader can have answered: the read could reach a server
-	// that had been cut off from a majority ever since another server acknowledged the missed write.
+	// that was cut off from a majority when another server acknowledged the missed write, and until at most a second
+	// before the read.
 	FactStaleReadInPartition FactKind = "stale-read-in-partition"
 	// FactDuplicateInPartition is a write that took effect twice, and whose server could not reach another one while it
 	// handled the write. The second copy appeared only after that link was restored.

@@ -15,6 +15,9 @@ known:
     quote: 'Error: call (query|exec)-sql \(budget \S+\): receive: header: EOF'
     reason: the driver keeps using a connection that the server has closed
     address: https://github.com/canonical/go-dqlite/issues/182
+  - property: Recovery
+    quote: 'unexpected closed segment \d+-\d+: first index should have been'
+    reason: a kill can leave two log segments that overlap, and the server then refuses to start
 client:
   http:
     put:

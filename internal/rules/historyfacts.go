@@ -23,11 +23,15 @@ func staleReadInPartition(v *review) bool {
 		}
 	}
 
+	// TCP backs off during a partition, so a server hears nothing for a moment after it has healed.
+	const retransmission = time.Second
+	isolatedUntil := max(missed.Return, read.Call-retransmission)
+
 	outages := v.outages()
 	for deposed := range v.Replicas {
 		reachable := 0
 		for other := range v.Replicas {
-			if !isCutThroughout(outages, deposed, other, missed.Return, read.Call) {
+			if !isCutThroughout(outages, deposed, other, missed.Return, isolatedUntil) {
 				reachable++
 			}
 		}
