@@ -13,11 +13,11 @@ const (
 
 // RequestVoteArgs is sent by candidates to gather votes (§5.2).
 type RequestVoteArgs struct {
-	Term         int  // candidate's term
-	CandidateID  int  // candidate requesting the vote
-	LastLogIndex int  // index of candidate's last log entry (§5.4)
-	LastLogTerm  int  // term of candidate's last log entry (§5.4)
-	Summoned     bool // the leader asked for this election with TimeoutNow (thesis, section 3.10)
+	Term               int  // candidate's term
+	CandidateID        int  // candidate requesting the vote
+	LastLogIndex       int  // index of candidate's last log entry (§5.4)
+	LastLogTerm        int  // term of candidate's last log entry (§5.4)
+	LeadershipTransfer bool // the leader asked for this election with TimeoutNow (thesis, section 3.10)
 }
 
 // RequestVoteReply answers a RequestVoteArgs.
@@ -34,7 +34,7 @@ func (r *Raft) RequestVote(args *RequestVoteArgs, reply *RequestVoteReply) {
 		return
 	}
 	reply.Term = r.currentTerm
-	if r.isBoundByLease() && !args.Summoned {
+	if r.isBoundByLease() && !args.LeadershipTransfer {
 		return
 	}
 	if args.Term > r.currentTerm {
@@ -98,11 +98,11 @@ func (r *Raft) campaign() {
 		return
 	}
 	args := &RequestVoteArgs{
-		Term:         r.currentTerm,
-		CandidateID:  r.me,
-		LastLogIndex: r.log.lastIndex(),
-		LastLogTerm:  r.log.lastTerm(),
-		Summoned:     r.timeoutNowTerm == r.currentTerm,
+		Term:               r.currentTerm,
+		CandidateID:        r.me,
+		LastLogIndex:       r.log.lastIndex(),
+		LastLogTerm:        r.log.lastTerm(),
+		LeadershipTransfer: r.timeoutNowTerm == r.currentTerm,
 	}
 	for peer := range r.others() {
 		go r.requestVote(peer, args)

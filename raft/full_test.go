@@ -24,7 +24,7 @@ import (
 func TestFullReference(t *testing.T) {
 	for _, s := range catalog.Rafts() {
 		for _, sc := range s.Scenarios {
-			if raft.Implementation().Features.Lacking(sc.Needs) != nil {
+			if raft.Implementation().Features.Missing(sc.Needs) != nil {
 				continue
 			}
 			seeds := max(1, sc.Seeds)

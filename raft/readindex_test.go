@@ -230,7 +230,7 @@ func TestVotersRespectLease(t *testing.T) {
 		sleep(minElectionTimeout - time.Millisecond)
 		require.Equal(t, RequestVoteReply{Term: 4}, s.sendRequestVote(good))
 		require.Equal(t, 4, s.state().term)
-		good.Summoned = true
+		good.LeadershipTransfer = true
 		require.Equal(t, RequestVoteReply{Term: 5, VoteGranted: true}, s.sendRequestVote(good))
 	})
 	withReads(t, true, func(t *testing.T, s *testServer) {
@@ -247,17 +247,17 @@ func TestVotersRespectLease(t *testing.T) {
 	})
 }
 
-// A candidate sets Summoned only in the election that TimeoutNow started.
-func TestCandidateSetsSummoned(t *testing.T) {
+// A candidate sets LeadershipTransfer only in the election that TimeoutNow started.
+func TestCandidateSetsLeadershipTransfer(t *testing.T) {
 	withReads(t, true, func(t *testing.T, s *testServer) {
 		s.TimeoutNow(&TimeoutNowArgs{Term: 4, LeaderID: 1}, &TimeoutNowReply{})
-		require.True(t, s.request(1).args.(*RequestVoteArgs).Summoned)
+		require.True(t, s.request(1).args.(*RequestVoteArgs).LeadershipTransfer)
 		sleep(maxElectionTimeout)
 		for peer := 1; peer <= 2; peer++ {
 			all := s.requests(peer)
 			all[len(all)-1].replyVote(RequestVoteReply{Term: 5, VoteGranted: true})
 		}
-		require.False(t, s.request(1).args.(*RequestVoteArgs).Summoned)
+		require.False(t, s.request(1).args.(*RequestVoteArgs).LeadershipTransfer)
 	})
 }
 

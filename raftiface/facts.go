@@ -120,7 +120,7 @@ const (
 // Facts about whole programs.
 const (
 	// FactLostRename is a server that shows the failure after a power loss has undone a rename. Unless the
-	// server has crashed or exited, [KnownIssue.Quote] may match the file's new name.
+	// server has crashed or exited, [KnownIssue.Pattern] may match the file's new name.
 	FactLostRename FactKind = "lost-rename"
 	// FactStaleReadInPartition is a stale read that a deposed leader can have answered: the read could reach a server
 	// that was cut off from a majority when another server acknowledged the missed write, and until at most a second

@@ -109,9 +109,9 @@ type Features struct {
 	Shutdown bool
 }
 
-// Lacking returns the names of the features that are needed but not declared, in
+// Missing returns the names of the features that are needed but not declared, in
 // the order of the fields.
-func (f Features) Lacking(needed Features) (names []string) {
+func (f Features) Missing(needed Features) (names []string) {
 	has, needs := reflect.ValueOf(f), reflect.ValueOf(needed)
 	for i := range needs.NumField() {
 		if needs.Field(i).Bool() && !has.Field(i).Bool() {

@@ -43,9 +43,9 @@ func TestValidateImplementation(t *testing.T) {
 		{"unknown kind of fact", func(i *raftiface.Implementation) {
 			i.Known = []raftiface.KnownIssue{{Scenario: "a/B", Property: "Claim", Reason: "it is wrong", Fact: "sad"}}
 		}, `Known[0].Fact is "sad"; want one of ["`},
-		{"quote that is not a pattern", func(i *raftiface.Implementation) {
-			i.Known = []raftiface.KnownIssue{{Scenario: "a/B", Property: "Claim", Reason: "it is wrong", Quote: "("}}
-		}, "Known[0].Quote is not a regular expression: error parsing regexp: missing closing"},
+		{"invalid pattern", func(i *raftiface.Implementation) {
+			i.Known = []raftiface.KnownIssue{{Scenario: "a/B", Property: "Claim", Reason: "it is wrong", Pattern: "("}}
+		}, "Known[0].Pattern is not a regular expression: error parsing regexp: missing closing"},
 		{"small MaxMessage", func(i *raftiface.Implementation) { i.MaxMessage = 4096 },
 			"Options.MaxMessage is 4096, want 0 or at least 1 MiB"},
 		{"learners without Membership", func(i *raftiface.Implementation) { i.Features.Learners = true },
@@ -77,11 +77,11 @@ func TestServiceHasTheOptionsOfARaft(t *testing.T) {
 	require.ErrorContains(t, service.Validate(), "WallTimeout is negative: -1s")
 }
 
-func TestLacking(t *testing.T) {
+func TestMissing(t *testing.T) {
 	has := raftiface.Features{Snapshots: true, PreVote: true}
-	require.Empty(t, has.Lacking(raftiface.Features{PreVote: true}))
+	require.Empty(t, has.Missing(raftiface.Features{PreVote: true}))
 	require.Equal(t, []string{"ReadIndex", "Learners"},
-		has.Lacking(raftiface.Features{Snapshots: true, ReadIndex: true, Learners: true}))
+		has.Missing(raftiface.Features{Snapshots: true, ReadIndex: true, Learners: true}))
 }
 
 func TestTimingWithDefaults(t *testing.T) {
@@ -111,9 +111,9 @@ func ExampleImplementation() {
 	// Output: <nil>
 }
 
-func TestQuoteMustIdentifyABug(t *testing.T) {
+func TestPatternMustIdentifyABug(t *testing.T) {
 	validate := func(quote string) error {
-		known := []raftiface.KnownIssue{{Property: "Panic", Quote: quote, Reason: "r"}}
+		known := []raftiface.KnownIssue{{Property: "Panic", Pattern: quote, Reason: "r"}}
 		return raftiface.Options{Known: known}.Validate()
 	}
 	for _, quote := range []string{".", ".*", "(?s).+", "^", `\w{3}`, "[a-z]+", "e", "full|", "full|.", "(full)?"} {

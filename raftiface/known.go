@@ -10,7 +10,7 @@ import (
 
 // A KnownIssue excuses the failures that one bug causes, so that they do not fail the test.
 //
-// Many bugs violate the same property, so an entry also needs evidence that identifies its bug: Fact, Quote or, as a
+// Many bugs violate the same property, so an entry also needs evidence that identifies its bug: Fact, Pattern or, as a
 // last resort, Seeds. A failure is excused only if it has all the evidence that the entry gives. Without Seeds, the
 // entry applies in every scenario and in replayed schedules. Each failure prints an entry that would declare it.
 type KnownIssue struct {
@@ -18,16 +18,17 @@ type KnownIssue struct {
 	Property string
 	// Fact is a mechanism that the trace must show at the failure.
 	Fact FactKind
-	// Quote is a regular expression (package regexp) for the implementation's own words: the value of a panic, an
+	// Pattern is a regular expression (package regexp) for the implementation's own words: the value of a panic, an
 	// error, the last line before an exit, or the function in which a goroutine panics, hangs or leaks. If the failure
-	// is not a panic, an error or an exit, Quote may also match a line that a replica involved logged shortly before
+	// is not a panic, an error or an exit, Pattern may also match a line that a replica involved logged shortly before
 	// it, or an error that the client of an unavailable program returned. Each alternative of the expression must
 	// spell out at least three letters or digits. If no single line identifies the bug, begin the expression with
 	// (?s), and it may span several of these lines.
 	//
-	// Every leaked goroutine needs an excuse, from this entry or from another one. Quote is matched against the sorted
-	// names of their functions, one per line, so a match that spans lines excuses only goroutines that leak together.
-	Quote string
+	// Every leaked goroutine needs an excuse, from this entry or from another one. Pattern is matched against the
+	// sorted names of their functions, one per line, so a match that spans lines excuses only goroutines that leak
+	// together.
+	Pattern string
 	// Scenario is the full name of a scenario that shows the bug, such as "persistence/Figure8". It is optional unless
 	// Seeds is set. If the scenario runs without showing the bug, a note says so, but the verdict does not change.
 	Scenario string
@@ -36,12 +37,12 @@ type KnownIssue struct {
 	Seeds []uint64
 	// Reason explains in one sentence what is wrong.
 	Reason string
-	// Address is a link to the reported issue, if there is one.
-	Address string
+	// URL is a link to the reported issue, if there is one.
+	URL string
 }
 
-// shortestQuote is the number of letters or digits that [KnownIssue.Quote] must spell out.
-const shortestQuote = 3
+// minPatternLetters is the number of letters or digits that [KnownIssue.Pattern] must spell out.
+const minPatternLetters = 3
 
 // validate returns all mistakes in the entry at an index of [Options.Known].
 func (k KnownIssue) validate(index int) error {
@@ -53,8 +54,8 @@ func (k KnownIssue) validate(index int) error {
 	if k.Property == "" || k.Reason == "" {
 		fail(" needs a property and a reason; got %q and %q", k.Property, k.Reason)
 	}
-	if k.Fact == "" && k.Quote == "" && len(k.Seeds) == 0 {
-		fail(" would excuse every bug that violates %q; want a fact, a quote, or a scenario with seeds. "+
+	if k.Fact == "" && k.Pattern == "" && len(k.Seeds) == 0 {
+		fail(" would excuse every bug that violates %q; want a fact, a pattern, or a scenario with seeds. "+
 			"Run the test without this entry, and the failure prints one that identifies it", k.Property)
 	}
 	if len(k.Seeds) > 0 && k.Scenario == "" {
@@ -64,13 +65,13 @@ func (k KnownIssue) validate(index int) error {
 		fail(".Fact is %q; want one of %q", k.Fact, factKinds)
 	}
 
-	pattern, err := syntax.Parse(k.Quote, syntax.Perl)
+	pattern, err := syntax.Parse(k.Pattern, syntax.Perl)
 	switch {
 	case err != nil:
-		fail(".Quote is not a regular expression: %w", err)
-	case k.Quote != "" && spelledOut(pattern) < shortestQuote:
-		fail(".Quote is %q, which does not identify a bug; want the implementation's own words, "+
-			"with at least %d letters or digits in each alternative", k.Quote, shortestQuote)
+		fail(".Pattern is not a regular expression: %w", err)
+	case k.Pattern != "" && spelledOut(pattern) < minPatternLetters:
+		fail(".Pattern is %q, which does not identify a bug; want the implementation's own words, "+
+			"with at least %d letters or digits in each alternative", k.Pattern, minPatternLetters)
 	}
 	return errors.Join(errs...)
 }

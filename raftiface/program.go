@@ -27,10 +27,10 @@ type Program struct {
 	// Command is an executable or a script in any language, in place of Main. It is a path, or a name in PATH. It needs
 	// Linux on amd64, and must stay in the foreground. See docs/languages.md.
 	Command string
-	// From is another version of the program, in the form of Main or Command.
+	// UpgradeFrom is another version of the program, in the form of Main or Command.
 	// One scenario starts the servers with it, and
 	// then changes one after the other to Main. With a newer version, this is a downgrade.
-	From string
+	UpgradeFrom string
 
 	// Args returns the arguments of a server. It runs in its own directory, and may change only the files there.
 	Args func(Node) []string
@@ -56,9 +56,9 @@ type Program struct {
 	// Model specifies the operations of [Connection.Do]. If a client has got no result, the output is nil. Step then
 	// returns the state for the case that the operation has taken effect; raftcheck also tries the other case.
 	Model porcupine.Model
-	// Draw returns the input of a client's next operation. last is the previous one of this client; before the first,
-	// it has only its ClientId. Model and Draw run in the process of the test.
-	Draw func(r *rand.Rand, last porcupine.Operation) (input any)
+	// Generate returns the input of a client's next operation. last is the previous one of this client; before the
+	// first, it has only its ClientId. Model and Generate run in the process of the test.
+	Generate func(r *rand.Rand, last porcupine.Operation) (input any)
 
 	// Decode reads the Raft messages in a TCP connection between two servers, and may be nil. With it, the suite checks
 	// the rules for messages, and knows the leader. The adapters for hashicorp/raft and etcd each have one. It returns
@@ -67,21 +67,22 @@ type Program struct {
 
 	// Sizes are the numbers of servers that the program supports. The default is 1, 3 and 5.
 	Sizes []int
-	// Copies is the number of servers that have each key and vote on it, if that is not all of them. The program must
-	// accept writes while fewer than half of these are away. With 1 or 2, it promises nothing while a server is away.
-	Copies int
-	// LargestValue is the most bytes of a value, from 16 to 1,000,000. The default is the highest of these. Only some
+	// ReplicationFactor is the number of servers that have each key and vote on it, if that is not all of them. The
+	// program must accept writes while fewer than half of these are away. With 1 or 2, it promises nothing while a
+	// server is away.
+	ReplicationFactor int
+	// MaxValueSize is the most bytes of a value, from 16 to 1,000,000. The default is the highest of these. Only some
 	// seeds have values of more than 16 bytes.
-	LargestValue int
+	MaxValueSize int
 	// Joins means that server 0 starts a cluster of one, and the others join it. Each starts when the cluster
 	// answers. Otherwise all servers start at once.
 	Joins bool
 	// Leaves means that servers can leave a running cluster, and that servers with an empty disk can join it. It needs
 	// [Connection.Leave]. See also [Node.Joining] and [Connection.Join].
 	Leaves bool
-	// Supervised means that a server may exit with an error, and starts again as with systemd or Kubernetes.
+	// RestartOnExit means that a server may exit with an error, and starts again as with systemd or Kubernetes.
 	// Otherwise only an error of its disk allows that. A panic without such an error always fails the run.
-	Supervised bool
+	RestartOnExit bool
 	// AnyClocks means that the program is correct even if clocks jump or run at different speeds. A program that
 	// reads with leases is not.
 	AnyClocks bool
@@ -106,7 +107,7 @@ type Node struct {
 	// Joining means that the server has come to a running cluster with an empty disk, so it must not begin a new
 	// cluster. It stays true after a restart. It is always false in Connect.
 	Joining bool
-	// Old means that the server has the version [Program.From]. It is always false in Connect.
+	// Old means that the server has the version [Program.UpgradeFrom]. It is always false in Connect.
 	Old bool
 }
 
@@ -130,7 +131,7 @@ func (n Node) List(format string) string {
 // A connection needs Put and Get, or Put and Watch, or Do. All connections must have the same functions.
 type Connection struct {
 	// Get returns the value of a key, or "" if the key does not exist. Keys and values have only letters,
-	// digits and hyphens. Keys are short; for values, see [Program.LargestValue].
+	// digits and hyphens. Keys are short; for values, see [Program.MaxValueSize].
 	Get func(ctx context.Context, key string) (value string, err error)
 	// Put writes a key.
 	Put func(ctx context.Context, key, value string) error
@@ -140,14 +141,14 @@ type Connection struct {
 	CompareAndSet func(ctx context.Context, key, old, value string) (swapped bool, err error)
 	// GetLocal returns the value in the server's own copy, which may be old, or "" if it lacks the key. After the
 	// faults, each copy must reach the value that Get returns. Without it, a wrong copy stays hidden behind a server
-	// that forwards its reads. It is not used in a cluster with more servers than [Program.Copies].
+	// that forwards its reads. It is not used in a cluster with more servers than [Program.ReplicationFactor].
 	GetLocal func(ctx context.Context, key string) (value string, err error)
 	// Watch delivers the changes of all keys from a position on, in their order, until the context ends. It returns an
 	// error if it cannot go on, for example because an administrator has discarded these changes. The program must
 	// not discard any by itself.
-	Watch func(ctx context.Context, from int64, deliver func(Change)) error
-	// Do tries an operation of [Program.Draw], and returns an output that is not nil. Inputs and outputs travel with
-	// encoding/gob, so call gob.Register for your own types. Reports show them as %+v does.
+	Watch func(ctx context.Context, from int64, deliver func(WatchEvent)) error
+	// Do tries an operation of [Program.Generate], and returns an output that is not nil. Inputs and outputs travel
+	// with encoding/gob, so call gob.Register for your own types. Reports show them as %+v does.
 	Do func(ctx context.Context, input any) (output any, err error)
 	// SetUp prepares the cluster before the first operation, for example with a table. It is called at one server
 	// after the other, until it returns no error. So it must be safe to repeat. Its context ends after twice
@@ -172,9 +173,9 @@ type Connection struct {
 // for example because it is not the leader. The history is then easier to check.
 var ErrRefused = errors.New("refused")
 
-// A Change is a write with its place in the log of a service: a revision, a sequence number or an offset. Positions
+// A WatchEvent is a write with its place in the log of a service: a revision, a sequence number or an offset. Positions
 // begin at 1 or later. They may have gaps, and several changes may have the same one.
-type Change struct {
+type WatchEvent struct {
 	Position int64
 	// Key is "" for a mark, which says that the watch has delivered all changes up to Position. Value is "" for a
 	// delete.
@@ -198,27 +199,27 @@ func (p Program) Validate() error {
 	if p.Name == "" || (p.Main == "") == (p.Command == "") || p.Args == nil || p.Connect == nil {
 		errs = append(errs, errors.New("raftiface: a Program needs Name, Args, Connect, and either Main or Command"))
 	}
-	if hasModel := p.Model.Init != nil && p.Model.Step != nil; hasModel != (p.Draw != nil) {
-		errs = append(errs, errors.New("raftiface: a Program needs Draw, Model.Init and Model.Step together"))
+	if hasModel := p.Model.Init != nil && p.Model.Step != nil; hasModel != (p.Generate != nil) {
+		errs = append(errs, errors.New("raftiface: a Program needs Generate, Model.Init and Model.Step together"))
 	}
 	for name, operation := range p.Admin {
 		if name == "" || operation == nil {
 			errs = append(errs, fmt.Errorf("raftiface: Program.Admin has %q, want a name and a function", name))
 		}
 	}
-	if p.Copies < 0 {
-		errs = append(errs, fmt.Errorf("raftiface: Program.Copies is %d, want at least 0", p.Copies))
+	if p.ReplicationFactor < 0 {
+		errs = append(errs, fmt.Errorf("raftiface: Program.ReplicationFactor is %d, want at least 0", p.ReplicationFactor))
 	}
-	if largest := slices.Max(p.Implementation().Sizes); p.Copies > largest {
-		errs = append(errs, fmt.Errorf("raftiface: Program.Copies is %d, want at most %d, the largest of Program.Sizes",
-			p.Copies, largest))
+	if largest := slices.Max(p.Implementation().Sizes); p.ReplicationFactor > largest {
+		errs = append(errs, fmt.Errorf("raftiface: Program.ReplicationFactor is %d, want at most %d, the largest of Program.Sizes",
+			p.ReplicationFactor, largest))
 	}
 	if p.Translate != nil || p.UnlockedSaves || p.MaxMessage != 0 || p.MayLeak {
 		errs = append(errs, errors.New("raftiface: Options.Translate, UnlockedSaves, MaxMessage and MayLeak "+
 			"do not apply to a Program; leave them unset"))
 	}
-	if n := p.LargestValue; n != 0 && (n < 16 || n > 1_000_000) {
-		errs = append(errs, fmt.Errorf("raftiface: Program.LargestValue is %d, want 16 to 1000000", n))
+	if n := p.MaxValueSize; n != 0 && (n < 16 || n > 1_000_000) {
+		errs = append(errs, fmt.Errorf("raftiface: Program.MaxValueSize is %d, want 16 to 1000000", n))
 	}
 	for _, n := range p.Sizes {
 		if n < 1 || n > 64 {

@@ -32,9 +32,9 @@ type Service struct {
 	// Latency is how long the writes of a lone client may take on average without faults, ignoring the slowest tenth.
 	// With 0, slow writes are only a performance warning.
 	Latency time.Duration
-	// Remembers is how long the servers recognize a repeated write, at least one second. A write that takes longer
+	// SessionTimeout is how long the servers recognize a repeated write, at least one second. A write that takes longer
 	// may then take effect again. 0 means that no write takes effect twice, however long its client is cut off.
-	Remembers time.Duration
+	SessionTimeout time.Duration
 	// State is optional. It returns the index of the last entry in a saved snapshot, and the replicated state as a
 	// text. The servers of a group must have the same text at the same index, so it leaves out what is local, and has
 	// the keys of maps in order. State is called on the goroutines that save.
@@ -147,8 +147,8 @@ func (s Service) Validate() error {
 	if s.Name == "" || s.Start == nil || s.NewClient == nil {
 		return errors.New("raftiface: a Service needs Name, Start and NewClient")
 	}
-	if s.Remembers != 0 && s.Remembers < time.Second {
-		return fmt.Errorf("raftiface: Service.Remembers is %v, want 0 or at least 1s", s.Remembers)
+	if s.SessionTimeout != 0 && s.SessionTimeout < time.Second {
+		return fmt.Errorf("raftiface: Service.SessionTimeout is %v, want 0 or at least 1s", s.SessionTimeout)
 	}
 	for _, n := range s.Sizes {
 		if n < 1 {

@@ -45,7 +45,7 @@ func Skip(scenarios ...string) Option {
 	return func(s *settings) { s.skipped = append(s.skipped, scenarios...) }
 }
 
-// Known declares failures that do not fail the test. The name of a scenario begins with "storage/". Quote may also
+// Known declares failures that do not fail the test. The name of a scenario begins with "storage/". Pattern may also
 // match the function whose change was lost.
 func Known(issues ...raftiface.KnownIssue) Option {
 	return func(s *settings) { s.known = append(s.known, issues...) }

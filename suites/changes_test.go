@@ -29,7 +29,7 @@ func TestChangesAccuseNoCorrectRaft(t *testing.T) {
 	var all []scenario.Scenario
 	for _, suite := range catalog.Rafts() {
 		for _, sc := range suite.Scenarios {
-			if impl.Features.Lacking(sc.Needs) == nil {
+			if impl.Features.Missing(sc.Needs) == nil {
 				all = append(all, sc)
 			}
 		}

@@ -62,7 +62,7 @@ func TestReferenceReachesEachSituation(t *testing.T) {
 	}
 	forScenarios(t, func(t *testing.T, sc scenario.Scenario) {
 		impl := raft.Implementation()
-		if impl.Features.Lacking(sc.Needs) != nil {
+		if impl.Features.Missing(sc.Needs) != nil {
 			impl = raft.Full()
 		}
 		var reasons []string

@@ -42,14 +42,14 @@ func TestChoose(t *testing.T) {
 func TestNamedSuiteNeedsAScenario(t *testing.T) {
 	chosen, err := choose([]string{"election", "membership"})
 	require.NoError(t, err)
-	require.Nil(t, chosen[0].Lacking(raft.Implementation().Features), "only one scenario needs more")
-	require.Contains(t, chosen[1].Lacking(raft.Implementation().Features), "Membership")
-	require.Nil(t, chosen[1].Lacking(raft.Full().Features))
+	require.Nil(t, chosen[0].MissingFeatures(raft.Implementation().Features), "only one scenario needs more")
+	require.Contains(t, chosen[1].MissingFeatures(raft.Implementation().Features), "Membership")
+	require.Nil(t, chosen[1].MissingFeatures(raft.Full().Features))
 }
 
 // reference returns the reference Raft, with extensions only if the scenario needs them.
 func reference(sc scenario.Scenario) raftiface.Implementation {
-	if impl := raft.Implementation(); impl.Features.Lacking(sc.Needs) == nil {
+	if impl := raft.Implementation(); impl.Features.Missing(sc.Needs) == nil {
 		return impl
 	}
 	return raft.Full()

@@ -16,26 +16,26 @@ var (
 			"The other voters may not know that yet, and still use the old configuration. " +
 			"If none of them can win without the vote of the old leader, and their logs lack an entry that it has, " +
 			"it rejects them. It does not start an election itself.",
-		Address: "https://github.com/etcd-io/etcd/issues/10563",
+		URL: "https://github.com/etcd-io/etcd/issues/10563",
 	}
 	reusesID = raftiface.KnownIssue{
-		Fact:  raftiface.FactAcknowledgedBeforeWipe,
-		Quote: `tocommit\(\d+\) is out of range`,
+		Fact:    raftiface.FactAcknowledgedBeforeWipe,
+		Pattern: `tocommit\(\d+\) is out of range`,
 		Reason: "The ID of a removed replica must not be used again. " +
 			"The leader counts what the replica with this ID acknowledged before.",
-		Address: "https://github.com/etcd-io/raft/blob/v3.7.0/doc.go#L167",
+		URL: "https://github.com/etcd-io/raft/blob/v3.7.0/doc.go#L167",
 	}
 	ignoresOlderTerm = raftiface.KnownIssue{
 		Fact: raftiface.FactIgnoresOlderTerm,
 		Reason: "Without CheckQuorum and PreVote, a replica does not answer messages of an older term. " +
 			"So an old leader or a candidate does not learn the new term from it.",
-		Address: "https://github.com/etcd-io/etcd/pull/5468",
+		URL: "https://github.com/etcd-io/etcd/pull/5468",
 	}
 	outdatedDisrupts = raftiface.KnownIssue{
 		Fact: raftiface.FactAsksFormerVoters,
 		Reason: "Without PreVote, a voter with an old configuration starts elections that it cannot win. " +
 			"The new voters do not hear of them, so they ask for its vote in terms in which it has already voted.",
-		Address: ignoresOlderTerm.Address,
+		URL: ignoresOlderTerm.URL,
 	}
 	removedDisrupts = raftiface.KnownIssue{
 		Fact: raftiface.FactFormerVoterDisrupts,
@@ -46,7 +46,7 @@ var (
 		Fact: raftiface.FactUnconfirmedRead,
 		Reason: "A leader may take two election timeouts to notice that it has lost its quorum, and answers reads " +
 			"meanwhile. The others elect a new leader after one timeout, or at once in a leadership transfer.",
-		Address: "https://github.com/etcd-io/raft/issues/166",
+		URL: "https://github.com/etcd-io/raft/issues/166",
 	}
 )
 

@@ -12,157 +12,157 @@ var (
 		Fact: raftiface.FactBacktracksByOne,
 		Reason: "if the follower's log is as long as its own, " +
 			"the leader decrements nextIndex by one for each rejection",
-		Address: "https://github.com/hashicorp/raft/blob/v1.8.0/replication.go#L256",
+		URL: "https://github.com/hashicorp/raft/blob/v1.8.0/replication.go#L256",
 	}
 	termDecreases = raftiface.KnownIssue{
-		Fact:    raftiface.FactConcurrentTermChanges,
-		Reason:  "the term decreases, because the heartbeat handler and the main goroutine save it at the same time",
-		Address: "https://github.com/hashicorp/raft/issues/695",
+		Fact:   raftiface.FactConcurrentTermChanges,
+		Reason: "the term decreases, because the heartbeat handler and the main goroutine save it at the same time",
+		URL:    "https://github.com/hashicorp/raft/issues/695",
 	}
 	leadsLaterTerm = raftiface.KnownIssue{
 		Fact: raftiface.FactLeadsTermOfHeartbeat,
 		Reason: "a heartbeat raises the term of a candidate concurrently with its main goroutine, " +
 			"which still counts votes of the old term and then leads the new one",
-		Address: "https://github.com/hashicorp/raft/issues/695",
+		URL: "https://github.com/hashicorp/raft/issues/695",
 	}
 	rejectsAfterSnapshot = raftiface.KnownIssue{
 		Fact:    raftiface.FactRejectsAfterSnapshot,
-		Quote:   `failed to get previous log`,
+		Pattern: `failed to get previous log`,
 		Reason:  "a follower rejects entries after its own snapshot, so the leader repeatedly sends a snapshot",
-		Address: "https://github.com/hashicorp/raft/issues/86",
+		URL:     "https://github.com/hashicorp/raft/issues/86",
 	}
 	resendsOlderSnapshot = raftiface.KnownIssue{
-		Fact:  raftiface.FactResendsOlderSnapshot,
-		Quote: `failed to open snapshot`,
+		Fact:    raftiface.FactResendsOlderSnapshot,
+		Pattern: `failed to open snapshot`,
 		Reason: "a follower rejects entries that its own snapshot covers, so the leader repeatedly sends an older " +
 			"snapshot, which the follower's store does not retain",
-		Address: rejectsAfterSnapshot.Address,
+		URL: rejectsAfterSnapshot.URL,
 	}
 	rejectsFirstEntries = raftiface.KnownIssue{
-		Fact:  raftiface.FactRejectsFirstEntry,
-		Quote: `failed to get log entry`,
+		Fact:    raftiface.FactRejectsFirstEntry,
+		Pattern: `failed to get log entry`,
 		Reason: "a follower whose log begins after its snapshot rejects all requests that begin with older entries, " +
 			"and the leader with trailing logs goes back to the first entry",
-		Address: "https://github.com/hashicorp/raft/blob/v1.8.0/raft.go#L1535",
+		URL: "https://github.com/hashicorp/raft/blob/v1.8.0/raft.go#L1535",
 	}
 	pipelineBlocks = raftiface.KnownIssue{
 		Fact: raftiface.FactStopsAfterRejection,
 		Reason: "after a rejection the leader does not read further replies, " +
 			"and blocks when it sends the next entries to that follower",
-		Address: "https://github.com/hashicorp/raft/issues/612",
+		URL: "https://github.com/hashicorp/raft/issues/612",
 	}
 	installsOlderSnapshot = raftiface.KnownIssue{
-		Fact:    raftiface.FactInstallsOlderSnapshot,
-		Reason:  "a follower installs every snapshot of the current term, even if it has already applied later entries",
-		Address: "https://github.com/hashicorp/raft/blob/v1.8.0/raft.go#L1837",
+		Fact:   raftiface.FactInstallsOlderSnapshot,
+		Reason: "a follower installs every snapshot of the current term, even if it has already applied later entries",
+		URL:    "https://github.com/hashicorp/raft/blob/v1.8.0/raft.go#L1837",
 	}
 	keepsConflict = raftiface.KnownIssue{
-		Fact:  raftiface.FactRejectsAfterSnapshot,
-		Quote: `previous log term mis-match`,
+		Fact:    raftiface.FactRejectsAfterSnapshot,
+		Pattern: `previous log term mis-match`,
 		Reason: "a follower that installs a snapshot keeps conflicting entries after it, " +
 			"and rejects the entries that follow",
-		Address: "https://github.com/hashicorp/raft/issues/697",
+		URL: "https://github.com/hashicorp/raft/issues/697",
 	}
 	obeysLateTimeoutNow = raftiface.KnownIssue{
 		Fact: raftiface.FactObeysLateTimeoutNow,
 		Reason: "TimeoutNow has no term, so a replica obeys a delayed request in any role, " +
 			"even as the leader of a later term",
-		Address: "https://github.com/hashicorp/raft/blob/v1.8.0/raft.go#L2232",
+		URL: "https://github.com/hashicorp/raft/blob/v1.8.0/raft.go#L2232",
 	}
 	countsEarlierReplies = raftiface.KnownIssue{
 		Fact: raftiface.FactCountsEarlierReplies,
 		Reason: "VerifyLeader counts replies to requests that were sent before the call, " +
 			"so an old leader confirms its leadership",
-		Address: "https://github.com/hashicorp/raft/blob/v1.8.0/replication.go#L100",
+		URL: "https://github.com/hashicorp/raft/blob/v1.8.0/replication.go#L100",
 	}
 	countsNonVoters = raftiface.KnownIssue{
 		Fact: raftiface.FactCountsNonVoters,
 		Reason: "VerifyLeader counts the replies of non-voters, and a leader that is removing itself, " +
 			"so an old leader confirms its leadership",
-		Address: "https://github.com/hashicorp/raft/blob/v1.8.0/raft.go#L966",
+		URL: "https://github.com/hashicorp/raft/blob/v1.8.0/raft.go#L966",
 	}
 	snapshotRevertsMembers = raftiface.KnownIssue{
 		Fact: raftiface.FactSnapshotRevertsMembers,
 		Reason: "a follower that installs a snapshot takes its configuration, but keeps a later one in the log " +
 			"without using it again, so a removed server can be elected",
-		Address: "https://github.com/hashicorp/raft/blob/v1.8.0/raft.go#L1960",
+		URL: "https://github.com/hashicorp/raft/blob/v1.8.0/raft.go#L1960",
 	}
 	rejectsUnknownCandidates = raftiface.KnownIssue{
-		Fact:  raftiface.FactUnknownCandidate,
-		Quote: `vote request since node is not (in configuration|a voter)`,
+		Fact:    raftiface.FactUnknownCandidate,
+		Pattern: `vote request since node is not (in configuration|a voter)`,
 		Reason: "a replica does not vote for a candidate outside its own configuration, " +
 			"so a replica that does not know the new members can prevent a majority",
-		Address: "https://github.com/hashicorp/raft/pull/526",
+		URL: "https://github.com/hashicorp/raft/pull/526",
 	}
 	removedNeverCandidate = raftiface.KnownIssue{
 		Fact: raftiface.FactUncommittedRemoval,
 		Reason: "if a leader steps down before its own removal is committed, it does not start an election, " +
 			"even if only its log is long enough to win",
-		Address: "https://github.com/hashicorp/raft/blob/v1.8.0/raft.go#L243",
+		URL: "https://github.com/hashicorp/raft/blob/v1.8.0/raft.go#L243",
 	}
 	candidateKeepsLeader = raftiface.KnownIssue{
-		Fact:  raftiface.FactCandidateGotSnapshot,
-		Quote: `rejecting pre-vote request since we have a leader`,
+		Fact:    raftiface.FactCandidateGotSnapshot,
+		Pattern: `rejecting pre-vote request since we have a leader`,
 		Reason: "a candidate that receives a snapshot of its own term stays a candidate and remembers the leader, " +
 			"so it rejects the pre-votes of all others after that leader is gone",
-		Address: "https://github.com/hashicorp/raft/blob/v1.8.0/raft.go#L1875",
+		URL: "https://github.com/hashicorp/raft/blob/v1.8.0/raft.go#L1875",
 	}
 	transferTargetKeepsLeader = raftiface.KnownIssue{
-		Fact:  raftiface.FactTransferTargetLost,
-		Quote: candidateKeepsLeader.Quote,
+		Fact:    raftiface.FactTransferTargetLost,
+		Pattern: candidateKeepsLeader.Pattern,
 		Reason: "the target of a transfer stays a candidate if another replica wins its term, and remembers the " +
 			"winner, so it rejects the pre-votes of all others after that leader is gone",
-		Address: "https://github.com/hashicorp/raft/blob/v1.8.0/raft.go#L1480",
+		URL: "https://github.com/hashicorp/raft/blob/v1.8.0/raft.go#L1480",
 	}
 	slowHeartbeatKeepsLeader = raftiface.KnownIssue{
-		Fact:  raftiface.FactHeartbeatOutlastsTimeout,
-		Quote: candidateKeepsLeader.Quote,
+		Fact:    raftiface.FactHeartbeatOutlastsTimeout,
+		Pattern: candidateKeepsLeader.Pattern,
 		Reason: "a slow heartbeat handler records the leader after the replica has become a candidate, " +
 			"so the candidate rejects the pre-votes of all others",
-		Address: "https://github.com/hashicorp/raft/blob/v1.8.0/raft.go#L1489",
+		URL: "https://github.com/hashicorp/raft/blob/v1.8.0/raft.go#L1489",
 	}
 	appendsInSuccessorsTerm = raftiface.KnownIssue{
 		Fact: raftiface.FactAppendsInSuccessorsTerm,
 		Reason: "a heartbeat raises the term of a leader just before it appends an entry, " +
 			"which then has the same index and term as the first entry of its successor",
-		Address: "https://github.com/hashicorp/raft/blob/v1.8.0/raft.go#L1249",
+		URL: "https://github.com/hashicorp/raft/blob/v1.8.0/raft.go#L1249",
 	}
 	sendsNewerEntries = raftiface.KnownIssue{
 		Fact: raftiface.FactSendsSuccessorsLog,
 		Reason: "an old leader continues to send its log in its old term when the log already has entries of the new " +
 			"leader, and the follower accepts them without the later term",
-		Address: "https://github.com/hashicorp/raft/blob/v1.8.0/replication.go#L570",
+		URL: "https://github.com/hashicorp/raft/blob/v1.8.0/replication.go#L570",
 	}
 	transferNeverEnds = raftiface.KnownIssue{
-		Fact:  raftiface.FactTransferNeverEnded,
-		Quote: `leadership transfer in progress`,
+		Fact:    raftiface.FactTransferNeverEnded,
+		Pattern: `leadership transfer in progress`,
 		Reason: "a transfer waits for the goroutine that replicates to the new leader, which may have ended, " +
 			"so the transfer never ends, and the replica refuses commands whenever it leads",
-		Address: "https://github.com/hashicorp/raft/issues/696",
+		URL: "https://github.com/hashicorp/raft/issues/696",
 	}
 	forgetsTimeoutNow = raftiface.KnownIssue{
 		Fact: raftiface.FactHeartbeatCancelsTimeoutNow,
 		Reason: "TimeoutNow makes a replica a candidate before it records the transfer, so a heartbeat in between " +
 			"makes it a follower again",
-		Address: "https://github.com/hashicorp/raft/blob/v1.8.0/raft.go#L2232",
+		URL: "https://github.com/hashicorp/raft/blob/v1.8.0/raft.go#L2232",
 	}
 	backsOff = raftiface.KnownIssue{
 		Fact: raftiface.FactBacksOff,
 		Reason: "the pause before the leader sends entries again grows to 10 s while a follower is away, " +
 			"and an answered heartbeat does not end it",
-		Address: "https://github.com/hashicorp/raft/blob/v1.8.0/replication.go#L213",
+		URL: "https://github.com/hashicorp/raft/blob/v1.8.0/replication.go#L213",
 	}
 	shutdownBlocks = raftiface.KnownIssue{
 		Fact:    raftiface.FactStopsAfterRejection,
-		Quote:   `waitShutdown`,
+		Pattern: `waitShutdown`,
 		Reason:  pipelineBlocks.Reason + ", so Shutdown waits for ever",
-		Address: pipelineBlocks.Address,
+		URL:     pipelineBlocks.URL,
 	}
 	transferLeaks = raftiface.KnownIssue{
 		// The transfer leaks together with the goroutine that waits for it. Either one alone is another bug.
-		Quote:   `\.leaderLoop\.func\d+\n.*\.leadershipTransfer$`,
+		Pattern: `\.leaderLoop\.func\d+\n.*\.leadershipTransfer$`,
 		Reason:  transferNeverEnds.Reason,
-		Address: transferNeverEnds.Address,
+		URL:     transferNeverEnds.URL,
 	}
 )
 

@@ -13,10 +13,10 @@ import (
 // docs/findings.md has the bugs. A compaction loses data after an error of the disk.
 func TestBadger(t *testing.T) {
 	storage.TestKV(t, openBadger, storage.Skip("WriteErrors", "FullDisk"), storage.Known(raftiface.KnownIssue{
-		Property: "Store Error", Quote: "file does not exist for table",
+		Property: "Store Error", Pattern: "file does not exist for table",
 		Reason: "Open removes old tables although the manifest without them is not durable",
 	}, raftiface.KnownIssue{
-		Property: "Store Error", Quote: "manifest has checksum mismatch",
+		Property: "Store Error", Pattern: "manifest has checksum mismatch",
 		Reason: "Open refuses a manifest whose last record is incomplete",
 	}))
 }

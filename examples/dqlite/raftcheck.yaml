@@ -10,13 +10,13 @@ known:
   - property: Linearizability
     fact: stale-read-in-partition
     reason: an old leader answers a read with old data
-    address: https://github.com/canonical/go-dqlite/issues/207
+    url: https://github.com/canonical/go-dqlite/issues/207
   - property: Service Liveness
-    quote: 'Error: call (query|exec)-sql \(budget \S+\): receive: header: EOF'
+    pattern: 'Error: call (query|exec)-sql \(budget \S+\): receive: header: EOF'
     reason: the driver keeps using a connection that the server has closed
-    address: https://github.com/canonical/go-dqlite/issues/182
+    url: https://github.com/canonical/go-dqlite/issues/182
   - property: Recovery
-    quote: 'unexpected closed segment \d+-\d+: first index should have been'
+    pattern: 'unexpected closed segment \d+-\d+: first index should have been'
     reason: a kill can leave two log segments that overlap, and the server then refuses to start
 client:
   http:

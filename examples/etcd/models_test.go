@@ -21,7 +21,7 @@ import (
 func TestLock(t *testing.T) {
 	p := etcd()
 	// Eight clients share a lock. Each further one that waits can double the work of Porcupine.
-	p.Draw = func(_ *rand.Rand, last porcupine.Operation) any { return fmt.Sprint("lock", last.ClientId/8) }
+	p.Generate = func(_ *rand.Rand, last porcupine.Operation) any { return fmt.Sprint("lock", last.ClientId/8) }
 	p.Model = porcupine.Model{
 		Partition: partitionBy(func(op porcupine.Operation) any { return op.Input }),
 		Init:      func() any { return int64(0) },
@@ -59,7 +59,7 @@ func lock(ctx context.Context, c *clientv3.Client, name string) (token int64, er
 // TestUniqueIDs uses the revision of a write as an ID. Each ID has its own history, in which it can be taken once.
 func TestUniqueIDs(t *testing.T) {
 	p := etcd()
-	p.Draw = func(*rand.Rand, porcupine.Operation) any { return "new ID" }
+	p.Generate = func(*rand.Rand, porcupine.Operation) any { return "new ID" }
 	p.Model = porcupine.Model{
 		Partition: partitionBy(func(op porcupine.Operation) any { return op.Output }),
 		Init:      func() any { return false },

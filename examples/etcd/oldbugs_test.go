@@ -31,7 +31,7 @@ func TestOldBugs(t *testing.T) {
 	for _, bug := range oldBugs {
 		t.Run(bug.issue, func(t *testing.T) {
 			p := withPromises(etcd())
-			p.Main, p.Version, p.Sizes, p.LargestValue = p.Main+"@v3.5.5", "3.5.5", []int{bug.servers}, 16
+			p.Main, p.Version, p.Sizes, p.MaxValueSize = p.Main+"@v3.5.5", "3.5.5", []int{bug.servers}, 16
 			files := p.Files
 			p.Files = func(n raftiface.Node) map[string]string {
 				text := oldNames.Replace(files(n)["etcd.yml"])

@@ -48,7 +48,7 @@ func withPromises(p raftiface.Program) raftiface.Program {
 	connect := p.Connect
 	p.Connect = func(ctx context.Context, n raftiface.Node) (raftiface.Connection, error) {
 		conn, err := connect(ctx, n)
-		conn.Watch = func(ctx context.Context, from int64, deliver func(raftiface.Change)) error {
+		conn.Watch = func(ctx context.Context, from int64, deliver func(raftiface.WatchEvent)) error {
 			return withClient(n, func(c *clientv3.Client) error { return watch(ctx, c, from, deliver) })
 		}
 		conn.Join = func(ctx context.Context, server raftiface.Node) error {
@@ -71,16 +71,16 @@ func withClient(n raftiface.Node, use func(*clientv3.Client) error) error {
 	return use(c)
 }
 
-func watch(ctx context.Context, c *clientv3.Client, from int64, deliver func(raftiface.Change)) error {
+func watch(ctx context.Context, c *clientv3.Client, from int64, deliver func(raftiface.WatchEvent)) error {
 	for r := range c.Watch(ctx, "", clientv3.WithPrefix(), clientv3.WithRev(from), clientv3.WithProgressNotify()) {
 		if r.Err() != nil {
 			return r.Err()
 		}
 		if r.IsProgressNotify() {
-			deliver(raftiface.Change{Position: r.Header.Revision})
+			deliver(raftiface.WatchEvent{Position: r.Header.Revision})
 		}
 		for _, e := range r.Events {
-			deliver(raftiface.Change{Position: e.Kv.ModRevision, Key: string(e.Kv.Key), Value: string(e.Kv.Value)})
+			deliver(raftiface.WatchEvent{Position: e.Kv.ModRevision, Key: string(e.Kv.Key), Value: string(e.Kv.Value)})
 		}
 	}
 	return nil

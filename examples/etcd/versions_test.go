@@ -15,14 +15,14 @@ import (
 func withKnownIssues(p raftiface.Program) raftiface.Program {
 	for _, property := range []string{"Linearizability", "Equal Copies", "Watch Agreement", "Logged Writes"} {
 		p.Known = append(p.Known, raftiface.KnownIssue{
-			Property: property, Fact: raftiface.FactLostRename, Quote: `member/snap/db$`,
+			Property: property, Fact: raftiface.FactLostRename, Pattern: `member/snap/db$`,
 			Reason: "after a snapshot and a power loss, the old database can return with the index of the new one",
 		})
 	}
 	p.Known = append(p.Known, raftiface.KnownIssue{
-		Property: "Panic", Quote: "failed to find local ID in cluster members",
-		Reason:  "a server that was just removed panics if a client asks for its status",
-		Address: "https://github.com/etcd-io/etcd/issues/21966",
+		Property: "Panic", Pattern: "failed to find local ID in cluster members",
+		Reason: "a server that was just removed panics if a client asks for its status",
+		URL:    "https://github.com/etcd-io/etcd/issues/21966",
 	})
 	return p
 }
@@ -30,7 +30,7 @@ func withKnownIssues(p raftiface.Program) raftiface.Program {
 // TestUpgrade starts with the previous minor version. Only the scenario Upgrade differs from TestEtcd.
 func TestUpgrade(t *testing.T) {
 	p := withKnownIssues(withPromises(etcd()))
-	p.From = p.Main + "@v3.6.8"
+	p.UpgradeFrom = p.Main + "@v3.6.8"
 	suites.RunProgram(t, p)
 }
 

@@ -20,9 +20,9 @@ func TestServer(t *testing.T) {
 	}
 	p := server()
 	p.Known = []raftiface.KnownIssue{{
-		Property: "Persist Before Reply", Quote: "duplicate requestVote from",
-		Reason:  "a vote takes two writes, and if the second one fails, the previous candidate has the new vote",
-		Address: "https://github.com/hashicorp/raft/issues/661",
+		Property: "Persist Before Reply", Pattern: "duplicate requestVote from",
+		Reason: "a vote takes two writes, and if the second one fails, the previous candidate has the new vote",
+		URL:    "https://github.com/hashicorp/raft/issues/661",
 	}}
 	suites.RunProgram(t, p)
 }
@@ -30,7 +30,7 @@ func TestServer(t *testing.T) {
 func server() raftiface.Program {
 	return raftiface.Program{
 		Name: "kv on hashicorp/raft", Main: ".", Connect: connect, Decode: hashicorpraft.Decode,
-		Joins: true, Leaves: true, AnyClocks: true, LargestValue: maxValueSize,
+		Joins: true, Leaves: true, AnyClocks: true, MaxValueSize: maxValueSize,
 		Args: func(n raftiface.Node) []string {
 			const format = "-address %[1]s:7000 -http %[1]s:8000 -max-log 50 -bootstrap=%t"
 			return strings.Fields(fmt.Sprintf(format, n.Host, !n.Joining))

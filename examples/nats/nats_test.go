@@ -51,14 +51,14 @@ func connect(_ context.Context, n raftiface.Node) (raftiface.Connection, error) 
 			_, err := js.Publish(ctx, "log."+key, []byte(value), jetstream.WithRetryAttempts(0))
 			return err
 		},
-		Watch: func(ctx context.Context, from int64, deliver func(raftiface.Change)) error {
+		Watch: func(ctx context.Context, from int64, deliver func(raftiface.WatchEvent)) error {
 			return watch(ctx, js, from, deliver)
 		},
 		Close: conn.Close,
 	}, err
 }
 
-func watch(ctx context.Context, js jetstream.JetStream, from int64, deliver func(raftiface.Change)) error {
+func watch(ctx context.Context, js jetstream.JetStream, from int64, deliver func(raftiface.WatchEvent)) error {
 	consumer, err := js.CreateConsumer(ctx, "log", jetstream.ConsumerConfig{
 		DeliverPolicy: jetstream.DeliverByStartSequencePolicy, OptStartSeq: uint64(from),
 		AckPolicy: jetstream.AckNonePolicy, InactiveThreshold: 2 * time.Second, MemoryStorage: true, Replicas: 1,
@@ -84,7 +84,7 @@ func watch(ctx context.Context, js jetstream.JetStream, from int64, deliver func
 			return errors.New("a delivery was dropped, as NATS allows")
 		}
 		key := strings.TrimPrefix(m.Subject(), "log.")
-		deliver(raftiface.Change{Position: int64(meta.Sequence.Stream), Key: key, Value: string(m.Data())})
+		deliver(raftiface.WatchEvent{Position: int64(meta.Sequence.Stream), Key: key, Value: string(m.Data())})
 	}
 }
 

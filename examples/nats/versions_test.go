@@ -10,7 +10,7 @@ import (
 // withKnownIssues adds what docs/findings.md describes.
 func withKnownIssues(p raftiface.Program) raftiface.Program {
 	p.Known = append(p.Known, raftiface.KnownIssue{
-		Property: "Service Liveness", Quote: "catchup aborted, no leader",
+		Property: "Service Liveness", Pattern: "catchup aborted, no leader",
 		Reason: "a stream elects no leader while one server of the majority waits for a leader to catch up",
 	}, raftiface.KnownIssue{
 		Property: "Write Once", Fact: raftiface.FactDuplicateInPartition,

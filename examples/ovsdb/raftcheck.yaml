@@ -17,12 +17,12 @@ client:
   operations: [get, put]
 known:
   - property: Recovery
-    quote: advances commit index|skips past expected index
+    pattern: advances commit index|skips past expected index
     reason: a follower keeps an entry in memory that it could not write, so its log file later has a gap
   - property: Service Liveness
     # At least 10 MB are queued for a peer, which times out and then rejects the entries because of their term.
-    quote: (?s)raft-backlog-kB:\d{5}.*?starting election.*?rejecting term \d+ < current term \d+ received in append_req
+    pattern: (?s)raft-backlog-kB:\d{5}.*?starting election.*?rejecting term \d+ < current term \d+ received in append_req
     reason: a follower never catches up if its backlog takes longer to transfer than an election timeout
   - property: Service Liveness
-    quote: (?s)(sending backlog exceeded maximum number of messages.*?){3}
+    pattern: (?s)(sending backlog exceeded maximum number of messages.*?){3}
     reason: new entries queue behind a follower's backlog until the leader drops the connection and starts over

@@ -2,7 +2,7 @@
 #   apt-get install rabbitmq-server
 name: Ra
 sizes: [3]
-supervised: true
+restart-on-exit: true
 env:
   ERL_CRASH_DUMP_SECONDS: 0
   # Without the first three flags, an idle scheduler spins before it sleeps, which only costs time.

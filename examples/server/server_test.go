@@ -15,7 +15,7 @@ import (
 
 func TestServer(t *testing.T) {
 	suites.RunProgram(t, raftiface.Program{
-		Name: "server", Main: ".", Connect: connect, Decode: decode, AnyClocks: true, LargestValue: maxValueSize,
+		Name: "server", Main: ".", Connect: connect, Decode: decode, AnyClocks: true, MaxValueSize: maxValueSize,
 		Args: func(n raftiface.Node) []string {
 			me := fmt.Sprint(n.Number)
 			return []string{"-peers", n.List("%s:7000"), "-me", me, "-http", n.Host + ":8000", "-max-log", "4000"}

@@ -2,7 +2,7 @@
 #   apt-get install libzookeeper-java default-jre-headless python3-kazoo
 name: ZooKeeper
 sizes: [3]
-largest-value: 500000
+max-value-size: 500000
 command: >
   exec java -Xmx256m -XX:TieredStopAtLevel=1 -Dorg.slf4j.simpleLogger.defaultLogLevel=warn
   -cp /usr/share/java/zookeeper.jar:/usr/share/java/slf4j-simple.jar

@@ -262,7 +262,7 @@ func (s *task) omit(seeds uint64, whole bool, reason error) {
 func Skipped(impl raftiface.Implementation, suite string, sc scenario.Scenario) *results.Skipped {
 	s := worker.Case{Implementation: impl, Suite: suite, Scenario: sc}
 	skipped := &results.Skipped{Implementation: s.Tested(), Suite: s.Suite, Scenario: sc.Name}
-	switch lacking := impl.Features.Lacking(sc.Needs); {
+	switch lacking := impl.Features.Missing(sc.Needs); {
 	case len(lacking) > 0:
 		skipped.Lacking = lacking
 		skipped.Reason = fmt.Sprintf("%s needs the feature %s, which %s does not declare",

@@ -135,8 +135,8 @@ func formatIssue(k raftiface.KnownIssue, field func(name string, value any) stri
 	if k.Fact != "" {
 		fields = append(fields, field("Fact", string(k.Fact)))
 	}
-	if k.Quote != "" {
-		fields = append(fields, field("Quote", k.Quote))
+	if k.Pattern != "" {
+		fields = append(fields, field("Pattern", k.Pattern))
 	}
 	if len(k.Seeds) > 0 {
 		fields = append(fields, field("Scenario", k.Scenario), field("Seeds", k.Seeds))

@@ -123,7 +123,7 @@ func TestSeedsEndWhenTheyRepeatKnownCauses(t *testing.T) {
 	require.Equal(t, []results.Omitted{{Scenario: "s/Random", Seeds: 47, Reason: errRepeats.Error()}}, r.Omitted)
 
 	known := raftiface.Implementation{}
-	known.Known = []raftiface.KnownIssue{{Property: string(rules.LeaderCompleteness), Quote: "lost", Reason: "why"}}
+	known.Known = []raftiface.KnownIssue{{Property: string(rules.LeaderCompleteness), Pattern: "lost", Reason: "why"}}
 	_, r = drive(t, newDriver(t, Plan{}, known), random, lostEntry)
 	require.Len(t, r.Runs, 51, "a known issue must not hide a new bug")
 }

@@ -100,7 +100,7 @@ func (s *driving) Run(t *testing.T, suite scenario.Suite) {
 	}
 	scenarios = selectScenarios(t, suite.Name, scenarios)
 	impl := s.test.Subject.Describe()
-	if lacking := suite.Lacking(impl.Features); s.test.Required && lacking != nil {
+	if lacking := suite.MissingFeatures(impl.Features); s.test.Required && lacking != nil {
 		t.Errorf("suites: the test names suite %s, but %s would skip all its scenarios: it does not declare %s",
 			suite.Name, impl.Name, strings.Join(lacking, ", "))
 	}

@@ -93,15 +93,15 @@ var (
 
 // A storeRun describes a run of testdata/store. The zero value is one correct server at seed 0.
 type storeRun struct {
-	bug        string
-	supervised bool
-	servers    int
-	seed       uint64
-	steps      func(c *programs.Programs)
+	bug           string
+	restartOnExit bool
+	servers       int
+	seed          uint64
+	steps         func(c *programs.Programs)
 }
 
 func (r storeRun) on(t *testing.T, p programs.Setup) *rules.Result {
-	if p.Supervised = r.supervised; p.Args == nil {
+	if p.RestartOnExit = r.restartOnExit; p.Args == nil {
 		p.Args = func(raftiface.Node) []string { return []string{r.bug} }
 	}
 	sc := scenario.Scenario{Name: "Test", Replicas: max(1, r.servers), Program: r.steps}
@@ -187,13 +187,13 @@ func TestWholeProgram(t *testing.T) {
 		require.Equal(t, []raftiface.FactKind{raftiface.FactLostRename}, r.Failure.Kinds)
 	})
 	t.Run("a server does not start", func(t *testing.T) {
-		for _, supervised := range []bool{false, true} {
-			r := run(t, storeRun{bug: "marker", supervised: supervised, steps: powerLosses})
+		for _, restartOnExit := range []bool{false, true} {
+			r := run(t, storeRun{bug: "marker", restartOnExit: restartOnExit, steps: powerLosses})
 			requireFailure(t, r, rules.Recovery,
 				`server 0 does not start after a power loss.*marker differs.*lost.*marker`)
 			require.Contains(t, r.Failure.String(), "Recovery violated (does not start after a power loss)")
 
-			r = run(t, storeRun{bug: "lock-file", supervised: supervised, steps: kills})
+			r = run(t, storeRun{bug: "lock-file", restartOnExit: restartOnExit, steps: kills})
 			requireFailure(t, r, rules.Recovery, `server 0 does not start after a kill.*file exists`)
 			require.Empty(t, r.Failure.Causes)
 		}
@@ -225,20 +225,20 @@ func TestWholeProgram(t *testing.T) {
 		require.Nil(t, r.Failure)
 	})
 	t.Run("a panic fails also with a supervisor", func(t *testing.T) {
-		r := run(t, storeRun{bug: "panics", supervised: true, steps: kills})
+		r := run(t, storeRun{bug: "panics", restartOnExit: true, steps: kills})
 		requireFailure(t, r, rules.NoPanic, `panic: cannot recover, in main.main \(main.go:\d+\).*serving`)
 	})
 	t.Run("an exit needs a supervisor", func(t *testing.T) {
 		r := run(t, storeRun{bug: "exits-once", steps: kills})
 		requireFailure(t, r, rules.ServerError, "status 1.*no peers yet")
-		require.Nil(t, run(t, storeRun{bug: "exits-once", supervised: true, steps: kills}).Failure)
+		require.Nil(t, run(t, storeRun{bug: "exits-once", restartOnExit: true, steps: kills}).Failure)
 	})
 	t.Run("a loop or too much memory ends the run", func(t *testing.T) {
 		testenv.Long(t, "needs seconds of processor time, and gigabytes of memory")
 		wait := func(c *programs.Programs) { c.Sleep(2 * time.Second) }
-		requireFailure(t, run(t, storeRun{bug: "spins", supervised: true, steps: wait}), rules.ResourceLimit,
+		requireFailure(t, run(t, storeRun{bug: "spins", restartOnExit: true, steps: wait}), rules.ResourceLimit,
 			`server 0 has run in a loop .*, in main.spin \(main.go:\d+\)`)
-		requireFailure(t, run(t, storeRun{bug: "grows", supervised: true, steps: wait}), rules.ResourceLimit,
+		requireFailure(t, run(t, storeRun{bug: "grows", restartOnExit: true, steps: wait}), rules.ResourceLimit,
 			"server 0 has taken more than 2 GiB of memory")
 	})
 	t.Run("a server that hangs has its stacks", func(t *testing.T) {

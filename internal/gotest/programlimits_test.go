@@ -53,12 +53,12 @@ func TestLimitsAreNotTheProgramsFault(t *testing.T) {
 	})
 	t.Run("a script does not hide a crash", func(t *testing.T) {
 		for _, script := range []string{command.Command + " panics 2>errors", `sh -c 'kill -SEGV $$'`} {
-			r := storeRun{supervised: true, steps: kills}.on(t, afterScript(command, script+"; exit $?", ""))
+			r := storeRun{restartOnExit: true, steps: kills}.on(t, afterScript(command, script+"; exit $?", ""))
 			requireFailure(t, r, rules.NoPanic, "cannot recover|segmentation fault")
 		}
 	})
 	t.Run("an excused exit is a note and not a fault", func(t *testing.T) {
-		r := storeRun{bug: "exits-once", supervised: true, steps: noSteps}.on(t, command)
+		r := storeRun{bug: "exits-once", restartOnExit: true, steps: noSteps}.on(t, command)
 		require.Nil(t, r.Failure, "%v", r.Failure)
 		require.Zero(t, r.FaultsInEffect)
 		require.Regexp(t, "exited by itself and was restarted", r.Hints)
@@ -67,7 +67,7 @@ func TestLimitsAreNotTheProgramsFault(t *testing.T) {
 		marker := fmt.Sprint("server-of-test-", os.Getpid())
 		for _, p := range []programs.Setup{built, command} {
 			for _, signal := range []syscall.Signal{syscall.SIGKILL, syscall.SIGTERM} {
-				r := storeRun{bug: marker, supervised: true, steps: func(c *programs.Programs) {
+				r := storeRun{bug: marker, restartOnExit: true, steps: func(c *programs.Programs) {
 					c.Check(signalProcess(marker, signal), "the server has no process")
 				}}.on(t, p)
 				requireFailure(t, r, rules.ResourceLimit, "a signal from outside of the test has ended server 0")

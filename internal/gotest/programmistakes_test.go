@@ -153,7 +153,7 @@ func TestMistakesInTheTestOfAProgram(t *testing.T) {
 			server: storeRun{bug: "usage"}, property: rules.ServerError, facts: `arguments \["usage"\].*unknown flag`,
 		},
 		"a wrong flag with a supervisor": {
-			server: storeRun{bug: "usage", supervised: true}, property: rules.ServiceLiveness, facts: "unknown flag",
+			server: storeRun{bug: "usage", restartOnExit: true}, property: rules.ServiceLiveness, facts: "unknown flag",
 		},
 		"servers that do not know each other": {
 			server: storeRun{servers: 3}, property: rules.ContractProgram, facts: `not one cluster.*\[0 1 2\]`,

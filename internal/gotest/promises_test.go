@@ -28,10 +28,10 @@ import (
 
 // connectToLog returns a client of testdata/log.
 func connectToLog(ctx context.Context, n raftiface.Node) (raftiface.Connection, error) {
-	watch := func(ctx context.Context, from int64, deliver func(raftiface.Change)) error {
+	watch := func(ctx context.Context, from int64, deliver func(raftiface.WatchEvent)) error {
 		for ; ; time.Sleep(50 * time.Millisecond) {
 			text, err := send(ctx, http.MethodGet, fmt.Sprint(n.Host, "/changes/", from), "")
-			var changes []raftiface.Change
+			var changes []raftiface.WatchEvent
 			if err = errors.Join(err, json.Unmarshal([]byte(text), &changes)); err != nil {
 				return err
 			}
@@ -208,7 +208,7 @@ func TestOwnModel(t *testing.T) {
 	}
 	built := prepare(t, raftiface.Program{
 		Name: "log", Main: "./testdata/log", Connect: connect,
-		Draw: func(r *rand.Rand, _ porcupine.Operation) any { return addition{2 + 5*r.IntN(2)} },
+		Generate: func(r *rand.Rand, _ porcupine.Operation) any { return addition{2 + 5*r.IntN(2)} },
 		Model: porcupine.Model{
 			Init: func() any { return 0 },
 			Step: func(sum, input, output any) (bool, any) {
@@ -229,7 +229,7 @@ func TestOwnModel(t *testing.T) {
 			p.Model.Step = func(_, _, output any) (bool, any) { return true, output.(int) }
 		},
 		"call gob.Register": func(p *programs.Setup) {
-			p.Draw = func(*rand.Rand, porcupine.Operation) any { return struct{ by int }{1} }
+			p.Generate = func(*rand.Rand, porcupine.Operation) any { return struct{ by int }{1} }
 		},
 		"has changed the Metadata": func(p *programs.Setup) {
 			p.Model.Partition = func(all []porcupine.Operation) [][]porcupine.Operation {

@@ -59,7 +59,7 @@ func checkWhatAPassProves(t *testing.T, built programs.Setup) {
 	}
 	run := func(t *testing.T, bug string, copies int, name string) *rules.Result {
 		p := built
-		p.Copies = copies
+		p.ReplicationFactor = copies
 		return runWith(t, p, bug, name, 1)
 	}
 
@@ -82,7 +82,7 @@ func checkWhatAPassProves(t *testing.T, built programs.Setup) {
 		require.Nil(t, r.Failure, "%v", r.Failure)
 		require.Zero(t, r.Program.Absences)
 		require.Contains(t, r.Hints,
-			"Program.Copies is 1, so at most 0 of 3 servers were away while the others had to serve")
+			"Program.ReplicationFactor is 1, so at most 0 of 3 servers were away while the others had to serve")
 	})
 	t.Run("a server only forwards after its restart", func(t *testing.T) {
 		requireFailure(t, run(t, "leaves", 0, "Restarts"), rules.ServiceLiveness,
@@ -125,9 +125,9 @@ func checkWhatAPassProves(t *testing.T, built programs.Setup) {
 		r := runWith(t, p, "limits-values", "NoFaults", seedWithLargeValues)
 		require.Nil(t, r.Failure, "%v", r.Failure)
 		require.Equal(t, "no server has accepted a value of 1000000 bytes", r.NotReached)
-		require.Regexp(t, "set Program.LargestValue.*the value is too large", r.Hints)
+		require.Regexp(t, "set Program.MaxValueSize.*the value is too large", r.Hints)
 
-		p.LargestValue = 1000
+		p.MaxValueSize = 1000
 		r = runWith(t, p, "limits-values", "NoFaults", seedWithLargeValues)
 		require.Nil(t, r.Failure, "%v", r.Failure)
 		require.Empty(t, r.NotReached)
@@ -144,7 +144,7 @@ func checkWhatAPassProves(t *testing.T, built programs.Setup) {
 	})
 	t.Run("a command prepares the directory", func(t *testing.T) {
 		p := built
-		p.Supervised = true
+		p.RestartOnExit = true
 		requireFailure(t, runWith(t, p, "needs-init", "NoFaults", 1), rules.ServiceLiveness,
 			`server 0 has exited after each of its last \d\d starts.*run init first`)
 

@@ -51,10 +51,10 @@ func TestChild(t *testing.T) {
 	impl.Known = []raftiface.KnownIssue{
 		{
 			Scenario: "child/KnownFails", Seeds: []uint64{1, 2, 3}, Property: "Claim",
-			Reason: "it counts wrong", Address: "https://example.com/1",
+			Reason: "it counts wrong", URL: "https://example.com/1",
 		},
 		{Scenario: "child/KnownPasses", Seeds: []uint64{1}, Property: "Claim", Reason: "it counted wrong once"},
-		{Property: "Claim", Quote: "two is", Reason: "it counts three wrong"},
+		{Property: "Claim", Pattern: "two is", Reason: "it counts three wrong"},
 		{
 			Scenario: "child/KnownMostly", Seeds: []uint64{1, 2, 3, 4, 5, 6, 7, 8, 9}, Property: "Claim",
 			Reason: "it counts to ten only",

@@ -56,7 +56,7 @@ func TestSanitizers(t *testing.T) {
 			require.Nil(t, r.Failure, "%v", r.Failure)
 
 			for _, script := range []string{"", "exec 2>server.log"} {
-				r := storeRun{steps: twoSeconds, supervised: true}.on(t, afterScript(p, script, c.bug))
+				r := storeRun{steps: twoSeconds, restartOnExit: true}.on(t, afterScript(p, script, c.bug))
 				requireFailure(t, r, c.property, c.quote)
 				require.Regexp(t, c.signature, results.SignatureOf(r.Failure, ""))
 			}

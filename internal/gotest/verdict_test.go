@@ -31,7 +31,7 @@ func TestVerdictChild(t *testing.T) {
 	case "":
 		t.Skip("other tests run this test")
 	case "excused":
-		impl.Known = []raftiface.KnownIssue{{Property: "Panic", Quote: "out of order", Reason: "it panics"}}
+		impl.Known = []raftiface.KnownIssue{{Property: "Panic", Pattern: "out of order", Reason: "it panics"}}
 		impl.Make = func(env raftiface.Env) (raftiface.Raft, error) {
 			r, err := raft.New(env)
 			return panicsInGetState{r}, err

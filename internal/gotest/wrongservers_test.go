@@ -110,7 +110,7 @@ func TestWrongServersFail(t *testing.T) {
 		t.Setenv("GOFLAGS", os.Getenv("GOFLAGS")+" -overlay="+plantBugs(t))
 	}
 	built := prepare(t, raftiface.Program{
-		Name: "server", Main: "../../examples/server", Sizes: []int{3}, LargestValue: 64 << 10,
+		Name: "server", Main: "../../examples/server", Sizes: []int{3}, MaxValueSize: 64 << 10,
 		Args: func(n raftiface.Node) []string {
 			me := fmt.Sprint(n.Number)
 			return []string{"-peers", n.List("%s:7000"), "-me", me, "-http", n.Host + ":80", "-max-log", "20000"}

@@ -24,8 +24,8 @@ func Locate(p raftiface.Program, race bool) (Binaries, error) {
 		return b, errors.New("raftcheck can run Program.Main with -race only on amd64; run this test without -race")
 	}
 	if b = b.kept(); p.Command != "" && err == nil {
-		if b.Main, err = FindCommand(p.Command); err == nil && p.From != "" {
-			b.From, err = FindCommand(p.From)
+		if b.Main, err = FindCommand(p.Command); err == nil && p.UpgradeFrom != "" {
+			b.From, err = FindCommand(p.UpgradeFrom)
 		}
 	}
 	return b, err

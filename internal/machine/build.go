@@ -50,8 +50,8 @@ func inCache(p raftiface.Program, race bool) (b Binaries, err error) {
 		variant = " -race"
 	}
 	b = Binaries{Main: path(p.Main + variant), Client: path(""), Race: race && p.Main != ""}
-	if p.From != "" {
-		b.From = path(p.From + variant)
+	if p.UpgradeFrom != "" {
+		b.From = path(p.UpgradeFrom + variant)
 	}
 	return b, nil
 }
@@ -110,8 +110,8 @@ func Build(p raftiface.Program, race bool, progress io.Writer) (Binaries, error)
 	if p.Main != "" {
 		err = c.build(p.Main, b.Main, func() error { return servers.server(p.Main, b.Main) })
 	}
-	if err == nil && p.Main != "" && p.From != "" {
-		err = c.build(p.From, b.From, func() error { return servers.server(p.From, b.From) })
+	if err == nil && p.Main != "" && p.UpgradeFrom != "" {
+		err = c.build(p.UpgradeFrom, b.From, func() error { return servers.server(p.UpgradeFrom, b.From) })
 	}
 	if err == nil {
 		err = c.build("the client in this test", b.Client, func() error { return c.client(b.Client) })

@@ -54,7 +54,7 @@ func (c *Programs) Probe(promises []sim.Promise) {
 
 // tolerance returns how many servers may be away while the program must work.
 func (c *Programs) tolerance() int {
-	return (min(len(c.members()), cmp.Or(c.program.Copies, c.Size())) - 1) / 2
+	return (min(len(c.members()), cmp.Or(c.program.ReplicationFactor, c.Size())) - 1) / 2
 }
 
 func (c *Programs) canSpare(absent []int) bool {

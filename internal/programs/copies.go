@@ -9,7 +9,7 @@ import (
 
 // compareCopies reads the own copy of each server, if the connection can do that. The client has just read these keys.
 func (c *Programs) compareCopies(client *port, keysAt func(server int) []string) {
-	if c.program.Copies > 0 && c.program.Copies < len(c.members()) { // Nothing says which servers have a key.
+	if c.program.ReplicationFactor > 0 && c.program.ReplicationFactor < len(c.members()) { // Nothing says which servers have a key.
 		return
 	}
 	for _, server := range c.members() {

@@ -74,8 +74,8 @@ func (c *Programs) addEvidence(r *rules.Result) {
 	if c.operator.hasLeftOut {
 		r.Hints = append(r.Hints, "a membership change was left out, because it would have been unsafe at its time")
 	}
-	if copies := c.program.Copies; 0 < copies && c.tolerance() < (len(c.members())-1)/2 {
-		r.Hints = append(r.Hints, fmt.Sprintf("Program.Copies is %d, so at most %d of %d servers were away while the "+
+	if copies := c.program.ReplicationFactor; 0 < copies && c.tolerance() < (len(c.members())-1)/2 {
+		r.Hints = append(r.Hints, fmt.Sprintf("Program.ReplicationFactor is %d, so at most %d of %d servers were away while the "+
 			"others had to serve", copies, c.tolerance(), len(c.members())))
 	} else if c.Size() == 2 {
 		r.Hints = append(r.Hints, "two servers cannot spare one, so replication was not checked with this size")

@@ -41,7 +41,7 @@ func (c *Programs) Shutdown(server int) {
 
 // Upgrade makes the next processes of a server those of [raftiface.Program.Main].
 func (c *Programs) Upgrade(server int) {
-	c.Require(c.program.From != "", "the schedule upgrades a server, but Program.From is not set")
+	c.Require(c.program.UpgradeFrom != "", "the schedule upgrades a server, but Program.UpgradeFrom is not set")
 	version := cmp.Or(c.program.Main, "the present version")
 	c.Inject("upgrade", []int{server}, fmt.Sprintf("server %d gets %s", server, version), func() {
 		s := c.servers[server]

@@ -69,7 +69,7 @@ func describe(value any) string { return fmt.Sprintf("%+v", value) }
 func do(ctx context.Context, conn *raftiface.Connection, encoded []byte) (result []byte, mistake string, err error) {
 	input, err := decode(encoded)
 	if err != nil {
-		return nil, fmt.Sprint("the process of the clients cannot read an input of Program.Draw: ", err), nil
+		return nil, fmt.Sprint("the process of the clients cannot read an input of Program.Generate: ", err), nil
 	}
 	output, err := conn.Do(ctx, input)
 	if err != nil {
@@ -85,13 +85,13 @@ func do(ctx context.Context, conn *raftiface.Connection, encoded []byte) (result
 func (cl *port) drawOwn() checker.Input {
 	own := &cl.own
 	own.last.ClientId = cl.ID
-	if f := catch("Program.Draw", func() { own.input = cl.c.program.Draw(cl.Rand, own.last) }); f != nil {
+	if f := catch("Program.Generate", func() { own.input = cl.c.program.Generate(cl.Rand, own.last) }); f != nil {
 		f.At = cl.c.Now()
 		cl.c.FailWith(*f)
 	}
 	var err error
 	if own.encoded, err = encode(own.input); err != nil {
-		cl.c.Fail(rules.ContractProgram, fmt.Sprint("Program.Draw has returned an input that cannot be sent: ", err))
+		cl.c.Fail(rules.ContractProgram, fmt.Sprint("Program.Generate has returned an input that cannot be sent: ", err))
 	}
 	return checker.Input{Kind: checker.Do, Value: shorten(describe(own.input))}
 }
@@ -144,7 +144,7 @@ func (cl *port) endOwn(id int, got reply, answer *clients.Answer) {
 
 // proveOwn requires an answer to an operation of the model. A history of errors is linearizable.
 func (c *Programs) proveOwn(cl *port) {
-	if c.program.Draw == nil {
+	if c.program.Generate == nil {
 		return
 	}
 	defer func() { cl.own.isOnly = false }()

@@ -37,8 +37,8 @@ const (
 type requests struct {
 	mu         sync.Mutex
 	count      int
-	waiting    map[int]chan reply             // by ID
-	watching   map[int]func(raftiface.Change) // by ID
+	waiting    map[int]chan reply                 // by ID
+	watching   map[int]func(raftiface.WatchEvent) // by ID
 	unread     []byte
 	log        log            // the output of the process
 	errors     []*clientError // in the order of their first times
@@ -59,7 +59,7 @@ type clientError struct {
 // startClients starts the process of the clients. Its machine never fails.
 func (c *Programs) startClients() {
 	r := &c.requests
-	r.waiting, r.watching = map[int]chan reply{}, map[int]func(raftiface.Change){}
+	r.waiting, r.watching = map[int]chan reply{}, map[int]func(raftiface.WatchEvent){}
 	dir, _ := os.Getwd()
 	command := machine.Command{
 		Path: c.program.Binaries.Client, Args: append([]string{"client"}, c.program.ClientArgs...),
@@ -118,7 +118,7 @@ type port struct {
 	stays    bool
 	timeout  time.Duration
 
-	deliver   func(raftiface.Change) // of its present watch
+	deliver   func(raftiface.WatchEvent) // of its present watch
 	own       ownOperations
 	freshKeys int         // that it has written
 	isTaken   atomic.Bool // A goroutine uses this patient client or administrator.
@@ -201,7 +201,7 @@ func (cl *port) Has(kind checker.Kind) bool {
 // write in place of a read, and a service with a model gets one of its own operations.
 func (cl *port) replace(in checker.Input) (other checker.Input, isReplaced bool) {
 	switch {
-	case cl.c.program.Draw != nil && (cl.own.isOnly || !cl.Has(checker.Put)):
+	case cl.c.program.Generate != nil && (cl.own.isOnly || !cl.Has(checker.Put)):
 		return cl.drawOwn(), true
 	case in.Kind == checker.Get && cl.Has(checker.Watch) && !cl.Has(checker.Get):
 		return cl.Make(checker.Put, in.Key), true

@@ -28,7 +28,7 @@ type Setup struct {
 	Binaries machine.Binaries
 	// ClientArgs make the binary of the client reach its test, and Environ is the environment of that test.
 	ClientArgs, Environ []string
-	// StartsOld means that the servers start with the version [raftiface.Program.From].
+	// StartsOld means that the servers start with the version [raftiface.Program.UpgradeFrom].
 	StartsOld bool
 	// HasNativeClient means that the binary of the client is not built for the simulation.
 	HasNativeClient bool
@@ -79,7 +79,7 @@ type server struct {
 	admin    *port                        // or nil
 
 	mu             sync.Mutex
-	isOld          bool          // It has the version [raftiface.Program.From].
+	isOld          bool          // It has the version [raftiface.Program.UpgradeFrom].
 	lostPowerAt    time.Duration // the last time
 	oldStarts      int           // with earlier disks
 	isJoining      bool          // see [raftiface.Node.Joining]
@@ -87,7 +87,7 @@ type server struct {
 	isStopping     bool          // after SIGTERM
 	isKilled       bool          // The latest process ends without a loss of power.
 	hasExited      bool          // The latest process has ended by itself.
-	wasRestarted   bool          // Only [raftiface.Program.Supervised] has excused one of its exits.
+	wasRestarted   bool          // Only [raftiface.Program.RestartOnExit] has excused one of its exits.
 	isAdministered bool          // An operation of the administrator is in progress.
 	recovery       recovery
 	changesLeft    int // until the power fails; 0 means never
@@ -278,7 +278,7 @@ func (c *Programs) exited(in *sim.Instance, exit machine.Exit) {
 		s.exits++
 		exits, mayExit = s.exits, s.mayExit
 	})
-	isExcused := exit.DiskFailed || exit.Crash == "" && (wasAsked || mayExit || c.program.Supervised)
+	isExcused := exit.DiskFailed || exit.Crash == "" && (wasAsked || mayExit || c.program.RestartOnExit)
 	if c.isInit(in) {
 		isExcused = exit.Status == 0 || exit.DiskFailed || wasAsked && exit.Crash == ""
 	}
@@ -319,12 +319,12 @@ func (c *Programs) exited(in *sim.Instance, exit machine.Exit) {
 	}
 }
 
-// describeRestarts returns a note if a server has exited, and [raftiface.Program.Supervised] has excused that.
+// describeRestarts returns a note if a server has exited, and [raftiface.Program.RestartOnExit] has excused that.
 func (c *Programs) describeRestarts() []string {
 	if !slices.ContainsFunc(c.servers, func(s *server) bool { return s.wasRestarted }) {
 		return nil
 	}
-	return []string{"a server exited by itself and was restarted, which Program.Supervised allows"}
+	return []string{"a server exited by itself and was restarted, which Program.RestartOnExit allows"}
 }
 
 // monitor records the terms and leaders in decoded messages. Without these, only a request shows the state of a server.

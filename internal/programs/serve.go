@@ -50,18 +50,18 @@ type request struct {
 // A reply is the result of a request.
 type reply struct {
 	ID       int
-	Output   checker.Output    `json:",omitzero"`
-	Encoded  []byte            `json:",omitempty"` // the output of Do
-	Mistake  string            `json:",omitempty"` // in that output
-	Change   *raftiface.Change `json:",omitempty"` // of a watch, which goes on
-	IsLeader bool              `json:",omitempty"`
-	Failed   bool              `json:",omitempty"`
-	Error    string            `json:",omitempty"`
-	Lacking  bool              `json:",omitempty"` // The connection lacks the function.
-	NotSent  bool              `json:",omitempty"` // Connect failed.
-	Refused  bool              `json:",omitempty"` // The error is [raftiface.ErrRefused].
-	Silent   bool              `json:",omitempty"` // The error is [ErrSilentClient].
-	Ended    bool              `json:",omitempty"` // The function has ended its goroutine.
+	Output   checker.Output        `json:",omitzero"`
+	Encoded  []byte                `json:",omitempty"` // the output of Do
+	Mistake  string                `json:",omitempty"` // in that output
+	Change   *raftiface.WatchEvent `json:",omitempty"` // of a watch, which goes on
+	IsLeader bool                  `json:",omitempty"`
+	Failed   bool                  `json:",omitempty"`
+	Error    string                `json:",omitempty"`
+	Lacking  bool                  `json:",omitempty"` // The connection lacks the function.
+	NotSent  bool                  `json:",omitempty"` // Connect failed.
+	Refused  bool                  `json:",omitempty"` // The error is [raftiface.ErrRefused].
+	Silent   bool                  `json:",omitempty"` // The error is [ErrSilentClient].
+	Ended    bool                  `json:",omitempty"` // The function has ended its goroutine.
 	// Kinds are the operations of the connection. It is nil if the request has failed, or has not used a connection.
 	Kinds []checker.Kind `json:",omitempty"`
 }
@@ -136,8 +136,8 @@ func (c *connections) execute(r request) reply {
 	conn := c.swap(r, nil)
 	if conn == nil {
 		made, err := c.program.Connect(ctx, server)
-		if err == nil && made.Do != nil && c.program.Draw == nil {
-			err = errors.New("the Connection has Do, but Program.Draw and Program.Model are not set")
+		if err == nil && made.Do != nil && c.program.Generate == nil {
+			err = errors.New("the Connection has Do, but Program.Generate and Program.Model are not set")
 		}
 		if err != nil {
 			isSilent := errors.Is(err, ErrSilentClient)
@@ -182,7 +182,7 @@ func (c *connections) perform(ctx context.Context, conn *raftiface.Connection, r
 	case r.Input.Kind == checker.Do && conn.Do != nil:
 		result.Encoded, result.Mistake, err = do(ctx, conn, r.Encoded)
 	case r.Input.Kind == checker.Watch && conn.Watch != nil:
-		err = conn.Watch(ctx, r.Position, func(change raftiface.Change) {
+		err = conn.Watch(ctx, r.Position, func(change raftiface.WatchEvent) {
 			change.Value = abridge(change.Value)
 			c.send(reply{ID: r.ID, Change: &change})
 		})

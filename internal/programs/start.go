@@ -93,7 +93,7 @@ func (c *Programs) setUp() {
 	if got.NotSent {
 		function = "Connect"
 	}
-	if len(got.Kinds) > 0 && !client.Has(checker.Put) && c.program.Draw != nil {
+	if len(got.Kinds) > 0 && !client.Has(checker.Put) && c.program.Generate != nil {
 		c.Fail(rules.ContractProgram,
 			fmt.Sprintf("Program.Connect returned a Connection with %v, but without Put", got.Kinds))
 	}
@@ -325,7 +325,7 @@ func (c *Programs) awaitFirstWrite(client *port, when string) (began time.Durati
 // describeRead names the read of a key, or of any key if it is "". A service without Get has got another operation.
 func (cl *port) describeRead(key string) string {
 	switch {
-	case !cl.Has(checker.Get) && (cl.Has(checker.Watch) || cl.c.program.Draw != nil):
+	case !cl.Has(checker.Get) && (cl.Has(checker.Watch) || cl.c.program.Generate != nil):
 		return "an operation"
 	case key == "":
 		return "a read"

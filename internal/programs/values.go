@@ -87,7 +87,7 @@ func (c *Programs) UseLargeValues(size int) {
 		if _, ok := client.ReadEach([]string{input.Key}, clients.AnyServer, c.patience()); !ok {
 			f := c.failureOfLiveness(fmt.Sprintf("a server has accepted a value of %d bytes, but each read of it has "+
 				"failed for %v", size, c.patience()))
-			f.Causes = append(f.Causes, "if the program or Get supports only smaller values, set Program.LargestValue")
+			f.Causes = append(f.Causes, "if the program or Get supports only smaller values, set Program.MaxValueSize")
 			c.FailWith(f)
 		}
 		c.largestValue = size
@@ -95,7 +95,7 @@ func (c *Programs) UseLargeValues(size int) {
 	}
 	c.NoteNotReached(fmt.Sprintf("no server has accepted a value of %d bytes", size))
 	c.notes = append(c.notes, fmt.Sprintf("no server has accepted a value of %d bytes. If the program has a lower "+
-		"limit, set Program.LargestValue. %s", size, c.describeLastError(began)))
+		"limit, set Program.MaxValueSize. %s", size, c.describeLastError(began)))
 }
 
 // drawSize makes one value in ten large. The logarithm of its size is uniformly distributed.

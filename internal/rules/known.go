@@ -18,7 +18,7 @@ func (f Failure) Excuse(known []raftiface.KnownIssue, scenario string, seed uint
 	for _, k := range known {
 		if f.IsKnown(k, scenario, seed) {
 			shown = append(shown, k)
-			excusedLeaks = append(excusedLeaks, f.leaksMatching(k.Quote)...)
+			excusedLeaks = append(excusedLeaks, f.leaksMatching(k.Pattern)...)
 		}
 	}
 
@@ -54,13 +54,13 @@ func (f Failure) IsKnown(k raftiface.KnownIssue, scenario string, seed uint64) b
 		return false
 	case k.Fact != "" && !slices.Contains(f.Kinds, k.Fact):
 		return false
-	case k.Quote == "":
+	case k.Pattern == "":
 		return true
 	case len(f.Leaks) > 0:
-		return len(f.leaksMatching(k.Quote)) > 0
+		return len(f.leaksMatching(k.Pattern)) > 0
 	}
 
-	matches := regexp.MustCompile(k.Quote).MatchString
+	matches := regexp.MustCompile(k.Pattern).MatchString
 	return matches(f.Quote) || len(f.Places) > 0 && matches(f.Places[0]) || slices.ContainsFunc(f.Logged, matches)
 }
 
@@ -75,7 +75,7 @@ func (f Failure) KnownIssue(scenario string, seed uint64) (raftiface.KnownIssue,
 		k.Fact = f.Kinds[0]
 	}
 
-	for _, k.Quote = range append(f.patterns(), "") {
+	for _, k.Pattern = range append(f.patterns(), "") {
 		err := raftiface.Options{Known: []raftiface.KnownIssue{k}}.Validate()
 		if err == nil && f.IsKnown(k, scenario, seed) {
 			return k, true
@@ -131,14 +131,14 @@ func (f Failure) Quoted(known []raftiface.KnownIssue, lines []string) (quoted []
 		return nil
 	}
 	for _, k := range known {
-		if k.Quote == "" || k.Property != string(f.Property) {
+		if k.Pattern == "" || k.Property != string(f.Property) {
 			continue
 		}
 
-		pattern := regexp.MustCompile(k.Quote)
+		pattern := regexp.MustCompile(k.Pattern)
 		if i := slices.IndexFunc(lines, pattern.MatchString); i >= 0 {
 			quoted = append(quoted, lines[i])
-		} else if strings.HasPrefix(k.Quote, "(?s)") {
+		} else if strings.HasPrefix(k.Pattern, "(?s)") {
 			quoted = append(quoted, pattern.FindAllString(strings.Join(lines, "\n"), 1)...)
 		}
 	}

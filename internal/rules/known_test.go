@@ -21,20 +21,20 @@ func TestIsKnown(t *testing.T) {
 
 	for _, k := range []raftiface.KnownIssue{
 		{Property: "Panic", Fact: raftiface.FactLostRename},
-		{Property: "Panic", Quote: `^term \d+$`},
-		{Property: "Panic", Quote: `a/raft\.`},
-		{Property: "Panic", Quote: "term", Scenario: "a/Other"},
+		{Property: "Panic", Pattern: `^term \d+$`},
+		{Property: "Panic", Pattern: `a/raft\.`},
+		{Property: "Panic", Pattern: "term", Scenario: "a/Other"},
 		{Property: "Panic", Scenario: "a/B", Seeds: []uint64{2, 3}},
 	} {
 		require.True(t, f.IsKnown(k, "a/B", 3), "%+v", k)
 		require.False(t, external.IsKnown(k, "a/B", 3), "%+v", k)
 	}
 	for _, k := range []raftiface.KnownIssue{
-		{Property: "Claim", Quote: "term"},
-		{Property: "Panic", Fact: raftiface.FactIgnoresOlderTerm, Quote: "term"},
-		{Property: "Panic", Fact: raftiface.FactLostRename, Quote: "index"},
-		{Property: "Panic", Quote: `a/adapter\.`},
-		{Property: "Panic", Quote: "a sentence"},
+		{Property: "Claim", Pattern: "term"},
+		{Property: "Panic", Fact: raftiface.FactIgnoresOlderTerm, Pattern: "term"},
+		{Property: "Panic", Fact: raftiface.FactLostRename, Pattern: "index"},
+		{Property: "Panic", Pattern: `a/adapter\.`},
+		{Property: "Panic", Pattern: "a sentence"},
 		{Property: "Panic", Scenario: "a/B", Seeds: []uint64{2}},
 		{Property: "Panic", Scenario: "a/Other", Seeds: []uint64{3}},
 	} {
@@ -58,7 +58,7 @@ func TestSuggestedKnownIssue(t *testing.T) {
 		c.failure.Property = NoPanic
 		k, ok := c.failure.KnownIssue("a/B", 3)
 		require.True(t, ok)
-		require.Equal(t, c.quote, k.Quote)
+		require.Equal(t, c.quote, k.Pattern)
 		require.NoError(t, raftiface.Options{Known: []raftiface.KnownIssue{k}}.Validate())
 		require.True(t, c.failure.IsKnown(k, "a/B", 3))
 		require.Equal(t, !c.isPinned, c.failure.IsKnown(k, "chaos/Schedule", 4))
@@ -83,7 +83,7 @@ func TestOnlyLinesNearTheFailureAreEvidence(t *testing.T) {
 	lines := r.LoggedBefore(5*time.Second, r.Involved())
 	require.Equal(t, []string{"vote lost"}, lines)
 
-	known := []raftiface.KnownIssue{{Property: "One Vote", Quote: "lost"}, {Property: "Panic", Quote: "lost"}}
+	known := []raftiface.KnownIssue{{Property: "One Vote", Pattern: "lost"}, {Property: "Panic", Pattern: "lost"}}
 	r.Failure.Logged = r.Failure.Quoted(known, lines)
 	require.True(t, r.Failure.IsKnown(known[0], "a/B", 1))
 	require.Empty(t, Failure{Property: NoPanic, Quote: "nil map"}.Quoted(known, lines))
@@ -97,7 +97,7 @@ func TestEveryLeakNeedsAnExcuse(t *testing.T) {
 	isExcused := func(quotes ...string) bool {
 		var known []raftiface.KnownIssue
 		for _, quote := range quotes {
-			known = append(known, raftiface.KnownIssue{Property: string(ContractLeak), Quote: quote})
+			known = append(known, raftiface.KnownIssue{Property: string(ContractLeak), Pattern: quote})
 		}
 		_, ok := f.Excuse(known, "suite/Scenario", 1)
 		return ok
@@ -109,13 +109,13 @@ func TestEveryLeakNeedsAnExcuse(t *testing.T) {
 	require.True(t, isExcused(`apply\n.*send$`, "tick"))
 
 	suggested, _ := f.KnownIssue("suite/Scenario", 1)
-	require.Equal(t, `raft\.apply\b|raft\.send\b|raft\.tick\b`, suggested.Quote)
-	require.True(t, isExcused(suggested.Quote))
+	require.Equal(t, `raft\.apply\b|raft\.send\b|raft\.tick\b`, suggested.Pattern)
+	require.True(t, isExcused(suggested.Pattern))
 }
 
 func TestAQuoteSpansLinesOnlyIfItAsksTo(t *testing.T) {
 	isExcused := func(quote string, lines ...string) bool {
-		known := []raftiface.KnownIssue{{Property: string(ServiceLiveness), Quote: quote}}
+		known := []raftiface.KnownIssue{{Property: string(ServiceLiveness), Pattern: quote}}
 		f := Failure{Property: ServiceLiveness}
 		f.Logged = f.Quoted(known, lines)
 		return f.IsKnown(known[0], "programs/Swarm", 1)

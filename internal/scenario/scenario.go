@@ -48,14 +48,14 @@ func (s Suite) All(schedule string) ([]Scenario, error) {
 	return append(pinned, s.Scenarios...), err
 }
 
-// Lacking returns the features that the first scenario needs, if each scenario needs more than the given ones.
+// Missing returns the features that the first scenario needs, if each scenario needs more than the given ones.
 // Otherwise it returns nil.
-func (s Suite) Lacking(has raftiface.Features) []string {
-	isPossible := func(sc Scenario) bool { return has.Lacking(sc.Needs) == nil }
+func (s Suite) MissingFeatures(has raftiface.Features) []string {
+	isPossible := func(sc Scenario) bool { return has.Missing(sc.Needs) == nil }
 	if len(s.Scenarios) == 0 || slices.ContainsFunc(s.Scenarios, isPossible) {
 		return nil
 	}
-	return has.Lacking(s.Scenarios[0].Needs)
+	return has.Missing(s.Scenarios[0].Needs)
 }
 
 // Find returns the scenario with a name, which may be a pinned one.
@@ -103,7 +103,7 @@ type Scenario struct {
 	// Service replaces Run in a scenario for whole services.
 	Service func(c *services.Services)
 	// Program replaces Run in a scenario for whole programs. With StartsOld, the servers start with the version
-	// [raftiface.Program.From].
+	// [raftiface.Program.UpgradeFrom].
 	Program   func(c *programs.Programs)
 	StartsOld bool
 	// RunsTwice checks that a command repeats with the same seed.

@@ -27,7 +27,7 @@ func TestAmbushNeedsOnlyDeclaredFeatures(t *testing.T) {
 		for seed := range uint64(100) {
 			s := generateAmbush(Raft, seed, declares(features))
 			require.NoError(t, s.Validate(), "seed %d", seed)
-			require.Empty(t, features.Lacking(s.Scenario().Needs), "seed %d", seed)
+			require.Empty(t, features.Missing(s.Scenario().Needs), "seed %d", seed)
 		}
 	}
 }

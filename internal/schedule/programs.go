@@ -121,8 +121,8 @@ func programGenerators(p raftiface.Program) (all []random) {
 	}
 	add(maintenance, "The operations of an administrator do no harm, even if a fault interrupts them.", 6, lacks,
 		func(seed uint64) Schedule { return newProgramGenerator(p, seed, maintenance, false).maintenance(p) })
-	if lacks = ""; p.From == "" {
-		lacks = "Program.From"
+	if lacks = ""; p.UpgradeFrom == "" {
+		lacks = "Program.UpgradeFrom"
 	}
 	add("Upgrade", "The cluster keeps its data while one server after the other gets another version.", 3, lacks,
 		func(seed uint64) Schedule { return newProgramGenerator(p, seed, "Upgrade", false).upgrade(p.Leaves) })
@@ -152,9 +152,9 @@ func newProgramGenerator(p raftiface.Program, seed uint64, name string, needsNet
 	g.Replicas = sizes[(seed-1)%uint64(len(sizes))]
 	g.Clients, g.Length = max(4, 2*g.Replicas), g.span(20*time.Second, 20*time.Second)
 	switch { // Much data costs time, so few seeds have it. No other choice has these divisors.
-	case p.Draw != nil: // The model decides about the data.
+	case p.Generate != nil: // The model decides about the data.
 	case seed%7 == 3:
-		g.ValueBytes = cmp.Or(p.LargestValue, programs.MostValueBytes)
+		g.ValueBytes = cmp.Or(p.MaxValueSize, programs.MostValueBytes)
 		g.Machines.Link = 12_500 // 100 megabits
 	case seed%11 == 4:
 		g.add(0, Action{Do: Load, Count: 1100 + g.rand.IntN(2000), For: g.span(20*time.Second, 20*time.Second)})

@@ -14,7 +14,7 @@ import (
 func TestEveryGenerator(t *testing.T) {
 	drawn := map[Kind]bool{}
 	for _, sizes := range [][]int{nil, {1}, {2}, {3}} {
-		program := raftiface.Program{Sizes: sizes, From: "old", AnyClocks: true, Leaves: true}
+		program := raftiface.Program{Sizes: sizes, UpgradeFrom: "old", AnyClocks: true, Leaves: true}
 		program.Admin = map[string]func(context.Context, raftiface.Node, int64) error{"compact": nil}
 		impls := map[Subject]raftiface.Implementation{
 			Raft: {Features: everything, Sizes: sizes}, Service: {Sizes: sizes},

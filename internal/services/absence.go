@@ -24,7 +24,7 @@ type absences struct {
 //
 // If the service only remembers writes for a time, d is at most three quarters of that.
 func (c *Services) CutOffClient(k int, d time.Duration) {
-	if remembers := c.service.Remembers; remembers > 0 {
+	if remembers := c.service.SessionTimeout; remembers > 0 {
 		d = min(d, remembers/4*3)
 	}
 	text := fmt.Sprintf("the client of write request number %d from now will be cut off for %v", k, d)
@@ -93,13 +93,13 @@ func (c *Services) endAbsences() {
 // caller calls the result when the write returns. It reports whether the write took that long.
 func (cl *port) allowRepeats(input checker.Input) (stop func() (mayRepeat bool)) {
 	c := cl.c
-	if c.service.Remembers == 0 || input.Kind == checker.Get {
+	if c.service.SessionTimeout == 0 || input.Kind == checker.Get {
 		return func() bool { return false }
 	}
 	var hasReturned, isForgotten atomic.Bool
 	var wait func()
 	wait = func() {
-		c.Network().AfterAs(cl.Caller(), c.service.Remembers, func() {
+		c.Network().AfterAs(cl.Caller(), c.service.SessionTimeout, func() {
 			if !hasReturned.Load() {
 				isForgotten.Store(true)
 				cl.Begin(clients.AnyServer, input)

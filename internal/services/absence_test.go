@@ -14,7 +14,7 @@ import (
 // cutOffWrite returns the history of a put whose client is cut off for two minutes. Another client reads meanwhile.
 func cutOffWrite(t *testing.T, remembers time.Duration, faults func(c *Services)) checker.History {
 	service := kv.Service()
-	service.Remembers = remembers
+	service.SessionTimeout = remembers
 	r := runKV(t, 1, service, func(c *Services) {
 		client, reader := c.NewClient(), c.NewClient()
 		client.Get("x") // it knows the leader now

@@ -63,7 +63,7 @@ func (c Case) ReasonToIgnore(f *rules.Failure, seed uint64) string {
 		return ""
 	}
 	if k, ok := f.Excuse(c.Implementation.Known, c.Name(), seed); ok {
-		return strings.TrimSpace("known issue: " + k.Reason + " " + k.Address)
+		return strings.TrimSpace("known issue: " + k.Reason + " " + k.URL)
 	}
 	if !c.Implementation.Efficient && f.Property.Class() == rules.Cost {
 		return "high costs fail only a Raft that sets Options.Efficient"

@@ -37,7 +37,7 @@ func TestShrinkingKeepsTheSameFailure(t *testing.T) {
 		return panicky{r, &with}, err
 	}
 	impl.Features.Snapshots = false
-	impl.Known = []raftiface.KnownIssue{{Property: string(rules.NoPanic), Quote: "known", Reason: "it is reported"}}
+	impl.Known = []raftiface.KnownIssue{{Property: string(rules.NoPanic), Pattern: "known", Reason: "it is reported"}}
 	panics := func(value string) scenario.Scenario {
 		return scenario.Scenario{Name: "Schedule", Replicas: 3, Seed: &seed, Run: func(c *cluster.Cluster) {
 			with = value

@@ -103,7 +103,7 @@ func TestSuitesFindBugs(t *testing.T) {
 			impl := c.implementation()
 			for _, suite := range catalog.Rafts() {
 				for _, sc := range suite.Scenarios {
-					if len(impl.Features.Lacking(sc.Needs)) > 0 || c.in.Needs.Snapshots && !sc.Needs.Snapshots {
+					if len(impl.Features.Missing(sc.Needs)) > 0 || c.in.Needs.Snapshots && !sc.Needs.Snapshots {
 						continue
 					}
 					if r, _ := gotest.RunSeed(t, impl, suite.Name, sc, 1); r.Failure != nil {

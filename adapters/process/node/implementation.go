@@ -74,9 +74,9 @@ type helloJSON struct {
 		Scenario name               `json:"scenario,omitempty"`
 		Property *string            `json:"property"`
 		Fact     raftiface.FactKind `json:"fact,omitempty"`
-		Quote    string             `json:"quote,omitempty"`
+		Pattern  string             `json:"pattern,omitempty"`
 		Reason   *string            `json:"reason"`
-		Address  string             `json:"address,omitempty"`
+		URL      string             `json:"url,omitempty"`
 		Seeds    []natural          `json:"seeds,omitempty"`
 	} `json:"known,omitempty"`
 	Resets bool `json:"resets,omitempty"`
@@ -106,8 +106,8 @@ func DecodeHello(line []byte) (impl raftiface.Implementation, resets bool, err e
 			seeds = append(seeds, uint64(seed))
 		}
 		impl.Known = append(impl.Known, raftiface.KnownIssue{
-			Scenario: string(k.Scenario), Property: *k.Property, Fact: k.Fact, Quote: k.Quote,
-			Reason: *k.Reason, Address: k.Address, Seeds: seeds,
+			Scenario: string(k.Scenario), Property: *k.Property, Fact: k.Fact, Pattern: k.Pattern,
+			Reason: *k.Reason, URL: k.URL, Seeds: seeds,
 		})
 	}
 	impl.Features, err = featuresNamed(j.Features)

@@ -4,7 +4,7 @@
 
 static const struct
 {
-    const char *property, *fact, *reason, *address;
+    const char *property, *fact, *reason, *url;
 } known[] = {
     {"Commit Quorum", "commits-earlier-term", "A leader commits entries of earlier terms by counting.",
         "https://github.com/canonical/raft/issues/220"},
@@ -19,6 +19,6 @@ json_t *known_failures(void)
     json_t *list = json_array();
     for (size_t i = 0; i < sizeof known / sizeof known[0]; i++)
         json_array_append_new(list, json_pack("{s:s,s:s,s:s,s:s}", "property", known[i].property,
-            "fact", known[i].fact, "reason", known[i].reason, "address", known[i].address));
+            "fact", known[i].fact, "reason", known[i].reason, "url", known[i].url));
     return list;
 }

@@ -19,7 +19,7 @@ func TestLog(t *testing.T) {
 		t.Skip("the linker has not set the speed")
 	}
 	storage.TestLog(t, open, storage.Known(raftiface.KnownIssue{
-		Scenario: "storage/ReadErrors", Property: "Durability", Quote: `fast\.open`, Reason: "never mind",
+		Scenario: "storage/ReadErrors", Property: "Durability", Pattern: `fast\.open`, Reason: "never mind",
 	}))
 }
 

@@ -34,7 +34,7 @@ type answer struct {
 }
 
 // A try tries an operation once. deliver is only for a watch.
-type try func(ctx context.Context, operation string, v values, deliver func(raftiface.Change)) (answer, error)
+type try func(ctx context.Context, operation string, v values, deliver func(raftiface.WatchEvent)) (answer, error)
 
 // ofConnection are the names of the operations in a [raftiface.Connection]. The others are those of an administrator,
 // and begin with adminPrefix.
@@ -64,7 +64,7 @@ func (f *file) describeClient(p *raftiface.Program) error {
 		return errors.New("a watch needs a client with a command")
 	}
 	// alone tries an operation on a connection of its own.
-	alone := func(ctx context.Context, name string, n raftiface.Node, at int64, deliver func(raftiface.Change)) error {
+	alone := func(ctx context.Context, name string, n raftiface.Node, at int64, deliver func(raftiface.WatchEvent)) error {
 		v := f.valuesOf(n)
 		try, end, err := open(ctx, v)
 		if v.Position = at; err == nil {
@@ -91,7 +91,7 @@ func (f *file) describeClient(p *raftiface.Program) error {
 			addOperation(&conn, name, f.valuesOf(n), try)
 		}
 		if slices.Contains(names, "watch") { // A watch usually ends with its timeout, while changes are in flight.
-			conn.Watch = func(ctx context.Context, from int64, deliver func(raftiface.Change)) error {
+			conn.Watch = func(ctx context.Context, from int64, deliver func(raftiface.WatchEvent)) error {
 				return alone(ctx, "watch", n, from, deliver)
 			}
 		}

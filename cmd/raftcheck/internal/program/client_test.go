@@ -126,9 +126,9 @@ func TestLinesOfACommand(t *testing.T) {
 		require.NoError(t, err)
 		require.Equal(t, want, got)
 	}
-	var changes []raftiface.Change
-	require.NoError(t, conn.Watch(ctx, 7, func(c raftiface.Change) { changes = append(changes, c) }))
-	require.Equal(t, []raftiface.Change{{Position: 7, Key: "k", Value: "1"}, {Position: 8, Key: "k"}}, changes)
+	var changes []raftiface.WatchEvent
+	require.NoError(t, conn.Watch(ctx, 7, func(c raftiface.WatchEvent) { changes = append(changes, c) }))
+	require.Equal(t, []raftiface.WatchEvent{{Position: 7, Key: "k", Value: "1"}, {Position: 8, Key: "k"}}, changes)
 	require.EqualError(t, conn.Join(ctx, raftiface.Node{Host: "new"}), "new")
 	require.EqualError(t, p.Admin["compact"](ctx, raftiface.Node{Host: "host"}, 9), "9")
 }
@@ -155,14 +155,14 @@ func TestWatchOfACommand(t *testing.T) {
 
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
-	require.ErrorIs(t, conn.Watch(ctx, 5, func(raftiface.Change) { cancel() }), context.Canceled)
+	require.ErrorIs(t, conn.Watch(ctx, 5, func(raftiface.WatchEvent) { cancel() }), context.Canceled)
 	questions, err := conn.Get(t.Context(), "k")
 	require.NoError(t, err)
 	require.Equal(t, "connect 1, connect 2, watch 2, close 2, get 1", questions)
 
 	ctx, cancel = context.WithCancel(t.Context())
 	defer cancel()
-	require.EqualError(t, conn.Watch(ctx, 1, func(raftiface.Change) { cancel() }), "compacted")
+	require.EqualError(t, conn.Watch(ctx, 1, func(raftiface.WatchEvent) { cancel() }), "compacted")
 	_, err = conn.Get(t.Context(), "k") // Its reply comes after all those of the watch.
 	require.NoError(t, err)
 	require.NoError(t, ctx.Err(), "a watch must deliver no change with or after its error")

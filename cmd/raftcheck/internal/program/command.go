@@ -64,7 +64,7 @@ func (c *command) open(ctx context.Context, v values) (_ try, end func(), _ erro
 	}
 	connection := c.connections
 	c.mu.Unlock()
-	try := func(ctx context.Context, operation string, v values, deliver func(raftiface.Change)) (answer, error) {
+	try := func(ctx context.Context, operation string, v values, deliver func(raftiface.WatchEvent)) (answer, error) {
 		deadline, _ := ctx.Deadline()
 		q := question{0, connection, operation, v.Host, v.arguments, "", max(time.Until(deadline).Seconds(), 0.001)}
 		if operation == "join" || operation == "leave" {
@@ -147,13 +147,13 @@ func (c *command) send(q question, waiter func(reply)) int {
 	return q.ID
 }
 
-func (c *command) ask(ctx context.Context, q question, deliver func(raftiface.Change)) (answer, error) {
+func (c *command) ask(ctx context.Context, q question, deliver func(raftiface.WatchEvent)) (answer, error) {
 	last, hasEnded := make(chan reply, 1), false
 	id := c.send(q, func(r reply) {
 		switch {
 		case hasEnded:
 		case r.Position != nil && deliver != nil && r.err() == nil:
-			deliver(raftiface.Change{Position: *r.Position, Key: r.Key, Value: r.Value})
+			deliver(raftiface.WatchEvent{Position: *r.Position, Key: r.Key, Value: r.Value})
 		default:
 			hasEnded = true
 			last <- r

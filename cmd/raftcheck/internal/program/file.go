@@ -22,23 +22,29 @@ import (
 	"github.com/raftcheck/raftcheck/raftiface"
 )
 
-// A file describes a program. docs/languages.md explains its fields.
+// A file is the YAML description of a program. docs/languages.md explains its fields.
 type file struct {
-	Name, Version       string
-	Command, From, Init text
-	Env, Files          map[string]text
-	Client              client
+	Name        string
+	Version     string
+	Command     text
+	UpgradeFrom text `yaml:"upgrade-from"`
+	Init        text
+	Env         map[string]text
+	Files       map[string]text
+	Client      client
 
-	Sizes                     []int
-	Copies                    int
-	LargestValue              int `yaml:"largest-value"`
-	Joins, Leaves, Supervised bool
-	AnyClocks                 bool `yaml:"any-clocks"`
-	Election                  time.Duration
-	WallTimeout               time.Duration `yaml:"wall-timeout"`
-	Known                     []raftiface.KnownIssue
+	Sizes             []int
+	ReplicationFactor int `yaml:"replication-factor"`
+	MaxValueSize      int `yaml:"max-value-size"`
+	Joins             bool
+	Leaves            bool
+	RestartOnExit     bool `yaml:"restart-on-exit"`
+	AnyClocks         bool `yaml:"any-clocks"`
+	Election          time.Duration
+	WallTimeout       time.Duration `yaml:"wall-timeout"`
+	Known             []raftiface.KnownIssue
 
-	dir string
+	dir string // the directory that contains the file
 }
 
 // A server is what a text knows about one.
@@ -216,7 +222,7 @@ func (f *file) program(content []byte) (raftiface.Program, error) {
 	for _, name := range slices.Sorted(maps.Keys(fields)) { // A field is wrong if a file with only this one is.
 		only, key := &file{}, &yaml.Node{Kind: yaml.ScalarNode, Value: name}
 		(&yaml.Node{Kind: yaml.MappingNode, Content: []*yaml.Node{key, new(fields[name])}}).Decode(only)
-		if name == "copies" && len(f.Sizes) > 0 { // Its upper bound is the largest size.
+		if name == "replication-factor" && len(f.Sizes) > 0 { // Its upper bound is the largest size.
 			only.Sizes = []int{slices.Max(f.Sizes)}
 		}
 		alone := only.servers()
@@ -243,20 +249,20 @@ func (f *file) valuesOf(n raftiface.Node) values { return values{server: serverO
 func (f *file) servers() raftiface.Program {
 	p := raftiface.Program{
 		Name: cmp.Or(f.Name, filepath.Base(f.dir)), Version: f.Version, Command: shell,
-		Sizes: f.Sizes, Copies: f.Copies, LargestValue: f.LargestValue,
-		Joins: f.Joins, Leaves: f.Leaves, Supervised: f.Supervised, AnyClocks: f.AnyClocks,
+		Sizes: f.Sizes, ReplicationFactor: f.ReplicationFactor, MaxValueSize: f.MaxValueSize,
+		Joins: f.Joins, Leaves: f.Leaves, RestartOnExit: f.RestartOnExit, AnyClocks: f.AnyClocks,
 		Options: raftiface.Options{
 			Timing: raftiface.Timing{Election: f.Election}, WallTimeout: f.WallTimeout, Known: f.Known,
 		},
 	}
 	p.Args = func(n raftiface.Node) []string {
 		if n.Old {
-			return []string{"-c", f.From.with(f.valuesOf(n))}
+			return []string{"-c", f.UpgradeFrom.with(f.valuesOf(n))}
 		}
 		return []string{"-c", f.Command.with(f.valuesOf(n))}
 	}
-	if f.From.isSet() {
-		p.From = shell
+	if f.UpgradeFrom.isSet() {
+		p.UpgradeFrom = shell
 	}
 	if f.Init.isSet() {
 		p.Init = func(n raftiface.Node) []string { return []string{"-c", f.Init.with(f.valuesOf(n))} }

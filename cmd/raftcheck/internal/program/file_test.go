@@ -42,11 +42,11 @@ func TestMistakesHaveTheirLine(t *testing.T) {
 		begin + http + "    put: PUT http://a\n    cas: PUT http://a\n":   `line 4: want one of the operations .*got "cas"`,
 		begin + http + "    put: PUT http://a\n    watch: GET http://a\n": "line 4: a watch needs a client with a command",
 
-		begin + http + "    put:\n":                           "line 6: put has no value",
-		begin + http + "    put: PUT http://a\n    delete:\n": "line 7: delete has no value",
-		begin + someClient + "init:\n":                        "line 4: init has no value",
-		begin + someClient + "sizes: [1]\ncopies: 9\n":        "line 5: .*Copies is 9, want at most 1",
-		begin + someClient + "---\nsizes: [1]\n":              "line 4: want one YAML document",
+		begin + http + "    put:\n":                                "line 6: put has no value",
+		begin + http + "    put: PUT http://a\n    delete:\n":      "line 7: delete has no value",
+		begin + someClient + "init:\n":                             "line 4: init has no value",
+		begin + someClient + "sizes: [1]\nreplication-factor: 9\n": "line 5: .*ReplicationFactor is 9, want at most 1",
+		begin + someClient + "---\nsizes: [1]\n":                   "line 4: want one YAML document",
 
 		begin + http + "    put: PUT http://a\n  operations: [get]\n": "line 4: the field operations is only for",
 		begin + "client: {command: a, operations: [get, put, join]}":  "line 3: the operation join is never used",

@@ -59,7 +59,7 @@ var (
 // openHTTP returns the functions of a new connection.
 func (c client) openHTTP(context.Context, values) (_ try, end func(), _ error) {
 	web := &http.Client{Transport: sendOnce{&http.Transport{}}}
-	return func(ctx context.Context, operation string, v values, _ func(raftiface.Change)) (answer, error) {
+	return func(ctx context.Context, operation string, v values, _ func(raftiface.WatchEvent)) (answer, error) {
 		r := c.HTTP[operation]
 		reply, err := r.send(ctx, web, v)
 		if err != nil {

@@ -113,7 +113,7 @@ func prepare(name string) (s programs.Setup, err error) {
 	if s.Binaries.Main, err = machine.FindCommand(s.Command); err != nil {
 		return s, err
 	}
-	s.Binaries.From, s.HasNativeClient, s.ClientArgs = s.From, true, []string{"program"}
+	s.Binaries.From, s.HasNativeClient, s.ClientArgs = s.UpgradeFrom, true, []string{"program"}
 	if s.Binaries.Client, err = os.Executable(); err != nil {
 		return s, err
 	}

@@ -77,7 +77,7 @@ func TestUserWithoutGo(t *testing.T) {
 			"scenario: Disks, property: Recovery": `scenario "Disks"; want a full name such as "programs/Disks"`,
 			"property: Not Simulated":             "cannot be excused",
 		} {
-			file := right + "known: [{quote: disk full, reason: why, " + entry + "}]"
+			file := right + "known: [{pattern: disk full, reason: why, " + entry + "}]"
 			require.Contains(t, run(t, cli.NotChecked, file, noFaults), want)
 		}
 	})

@@ -100,7 +100,7 @@ func TestKnownFailures(t *testing.T) {
 		known, says string
 		exit        int
 	}{
-		{`"property":"Election Safety","seeds":[1],"address":"https://example.com/1"`,
+		{`"property":"Election Safety","seeds":[1],"url":"https://example.com/1"`,
 			"Note: Election Safety failed, but does not count: " +
 				"known issue: all lead https://example.com/1 (1 run)\n", cli.NotChecked},
 		{`"property":"Election Safety","fact":"ignores-older-term"`,

@@ -66,7 +66,7 @@ func TestRaft(t *testing.T) {
 		return &Raft{Raft: r}, err
 	}
 	if bug == "panics, which is known" {
-		impl.Known = []raftiface.KnownIssue{{Property: "Panic", Quote: "^oh dear$", Reason: "it is sad"}}
+		impl.Known = []raftiface.KnownIssue{{Property: "Panic", Pattern: "^oh dear$", Reason: "it is sad"}}
 	}
 	suites.Run(t, impl)
 }

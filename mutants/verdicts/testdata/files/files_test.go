@@ -50,11 +50,11 @@ func TestAsCommand(t *testing.T) {
 
 func program() raftiface.Program {
 	return raftiface.Program{
-		Name:       "files",
-		Sizes:      []int{1},
-		Supervised: true,
-		Args:       func(raftiface.Node) []string { return []string{*bug} },
-		Connect:    connect,
+		Name:          "files",
+		Sizes:         []int{1},
+		RestartOnExit: true,
+		Args:          func(raftiface.Node) []string { return []string{*bug} },
+		Connect:       connect,
 	}
 }
 
