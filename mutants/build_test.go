@@ -9,6 +9,7 @@ import (
 
 	"github.com/raftcheck/raftcheck/internal/goruntime"
 	"github.com/raftcheck/raftcheck/raftiface"
+	"github.com/raftcheck/raftcheck/raftiface/serviceiface"
 )
 
 // copies is the import path of the patched copies of packages. They exist only in the
@@ -20,7 +21,7 @@ const copies = "github.com/raftcheck/raftcheck/mutants/patched/"
 var patched = map[string]raftiface.Implementation{}
 
 // patchedServices are the same for patches of the service.
-var patchedServices = map[string]raftiface.Service{}
+var patchedServices = map[string]serviceiface.Service{}
 
 // build makes a test binary of this package that contains a patched copy of package raft
 // for each patch, and returns its path. One binary for all patches takes much less time

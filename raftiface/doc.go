@@ -4,7 +4,12 @@
 // An [Implementation] describes your Raft: its name, a Make function that starts a
 // replica from an [Env], and what it supports ([Features] and [Options]). The
 // suites start a cluster of replicas on a simulated network, run a replicated key-value
-// service on it, and check the results.
+// service on it, and check the results. Make returns a [Raft], which talks to the others
+// through a [Peer] and saves its state with a [Persister].
+//
+// To test a whole key-value service instead, see
+// [github.com/raftcheck/raftcheck/raftiface/serviceiface]. For an unmodified program, see
+// [github.com/raftcheck/raftcheck/raftiface/programiface].
 //
 // # What a replica must do
 //

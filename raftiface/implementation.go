@@ -70,7 +70,7 @@ type Implementation struct {
 	// that handles the request of a [Peer.Call] at most once. The network then never
 	// duplicates these requests. It still duplicates datagrams.
 	CallsAtMostOnce bool
-	// Options are what a Raft has in common with a [Service].
+	// Options are what a Raft has in common with a service and a program.
 	Options
 }
 

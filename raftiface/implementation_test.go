@@ -63,20 +63,6 @@ func TestValidateImplementation(t *testing.T) {
 	require.ErrorContains(t, raftiface.Implementation{}.Validate(), "Make is nil")
 }
 
-func TestServiceHasTheOptionsOfARaft(t *testing.T) {
-	service := raftiface.Service{
-		Name:      "good",
-		Start:     func(raftiface.ServerEnv) (raftiface.Server, error) { return nil, errors.New("no server") },
-		NewClient: func(raftiface.ClientEnv) raftiface.Client { return nil },
-		Options:   raftiface.Options{Efficient: true, UnlockedSaves: true, WallTimeout: time.Minute},
-	}
-	require.NoError(t, service.Validate())
-	require.Equal(t, service.Options, service.Implementation().Options)
-
-	service.WallTimeout = -time.Second
-	require.ErrorContains(t, service.Validate(), "WallTimeout is negative: -1s")
-}
-
 func TestMissing(t *testing.T) {
 	has := raftiface.Features{Snapshots: true, PreVote: true}
 	require.Empty(t, has.Missing(raftiface.Features{PreVote: true}))

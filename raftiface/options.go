@@ -6,8 +6,8 @@ import (
 	"time"
 )
 
-// Options say what the suites may assume about the code under test. [Implementation] and
-// [Service] embed them. All fields are optional.
+// Options say what the suites may assume about the code under test. [Implementation],
+// serviceiface.Service and programiface.Program embed them. All fields are optional.
 type Options struct {
 	// Timing is what the suites may assume about elections and heartbeats.
 	Timing Timing
@@ -22,7 +22,7 @@ type Options struct {
 	Translate func(method string, content any, reply bool) (m Message, ok bool)
 	// WallTimeout is the real time that a run may take without progress before it
 	// fails. 0 means 8 seconds. An implementation that waits for other processes
-	// needs more. The whole run may use 20 times as much processor time.
+	// needs more. The whole run may use 20 times as much CPU time.
 	WallTimeout time.Duration
 	// UnlockedSaves means that a goroutine in [Persister.Save] holds no mutex that
 	// another goroutine waits for. The suites then simulate slow storage by a Save

@@ -86,7 +86,7 @@ type LeaderTransferrer interface {
 }
 
 // Shutdowner is the part of a replica that prepares a planned stop, as a server does
-// after SIGTERM. A Raft whose Features declare Shutdown implements it, and a [Server]
+// after SIGTERM. A Raft whose Features declare Shutdown implements it, and a service's server
 // may.
 type Shutdowner interface {
 	// Shutdown returns when the replica is ready to end. It is called at most once,

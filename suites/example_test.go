@@ -10,6 +10,7 @@ import (
 
 	"github.com/raftcheck/raftcheck/raft"
 	"github.com/raftcheck/raftcheck/raftiface"
+	"github.com/raftcheck/raftcheck/raftiface/programiface"
 	"github.com/raftcheck/raftcheck/suites"
 )
 
@@ -23,11 +24,11 @@ func ExampleRun() {
 
 // This tests a server whose API is HTTP. The directory examples/server has such a server with its test.
 func ExampleRunProgram() {
-	suites.RunProgram(t, raftiface.Program{
+	suites.RunProgram(t, programiface.Program{
 		Name: "my server",
 		Main: "../cmd/server",
-		Args: func(n raftiface.Node) []string { return []string{"-host", n.Host, "-peers", n.List("%s:7000")} },
-		Connect: func(_ context.Context, n raftiface.Node) (raftiface.Connection, error) {
+		Args: func(n programiface.Node) []string { return []string{"-host", n.Host, "-peers", n.List("%s:7000")} },
+		Connect: func(_ context.Context, n programiface.Node) (programiface.Connection, error) {
 			client := &http.Client{Transport: &http.Transport{}}
 			send := func(ctx context.Context, method, key, value string) (string, error) {
 				url := "http://" + n.Host + ":8000/keys/" + key
@@ -43,7 +44,7 @@ func ExampleRunProgram() {
 				body, err := io.ReadAll(reply.Body)
 				return string(body), err
 			}
-			return raftiface.Connection{
+			return programiface.Connection{
 				Get: func(ctx context.Context, key string) (string, error) { return send(ctx, "GET", key, "") },
 				Put: func(ctx context.Context, key, value string) error {
 					_, err := send(ctx, "PUT", key, value)

@@ -10,6 +10,8 @@ import (
 	"github.com/raftcheck/raftcheck/internal/gotest"
 	"github.com/raftcheck/raftcheck/internal/scenario"
 	"github.com/raftcheck/raftcheck/raftiface"
+	"github.com/raftcheck/raftcheck/raftiface/programiface"
+	"github.com/raftcheck/raftcheck/raftiface/serviceiface"
 )
 
 // Run tests an implementation with the named suites. Without names, it runs all suites. It skips the scenarios that
@@ -26,7 +28,7 @@ func Run(t *testing.T, impl raftiface.Implementation, names ...string) {
 }
 
 // RunService tests a key-value service with all scenarios for services of its kind.
-func RunService(t *testing.T, service raftiface.Service) {
+func RunService(t *testing.T, service serviceiface.Service) {
 	t.Helper()
 	gotest.Test{Subject: scenario.Service(service)}.RunSuites(t, catalog.Service(service))
 }
@@ -34,7 +36,7 @@ func RunService(t *testing.T, service raftiface.Service) {
 // RunProgram tests a key-value service whose servers are an unmodified program. It builds a program in Go, or starts
 // any executable, and runs it in virtual time with the faults of real machines. It needs Linux, and skips the test
 // elsewhere. See docs/programs.md.
-func RunProgram(t *testing.T, p raftiface.Program) {
+func RunProgram(t *testing.T, p programiface.Program) {
 	t.Helper()
 	gotest.RunProgram(t, p, catalog.Program(p))
 }
@@ -45,7 +47,7 @@ func RunProgram(t *testing.T, p raftiface.Program) {
 // failures are only logged, and known issues play no part. It runs nothing if -raft.run excludes the scenario, or with
 // -raft.schedule or -raft.each. Its runs do not show that a program is correct, so raftcheck ci does not count
 // them.
-func ExpectFailure(t *testing.T, p raftiface.Program, scenario, property string, seeds int) {
+func ExpectFailure(t *testing.T, p programiface.Program, scenario, property string, seeds int) {
 	t.Helper()
 	gotest.ExpectFailure(t, p, catalog.Program(p), scenario, property, seeds)
 }

@@ -18,13 +18,14 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/raftcheck/raftcheck/raftiface"
+	"github.com/raftcheck/raftcheck/raftiface/programiface"
 )
 
-// Decode is a [raftiface.Program.Decode] for rafthttp, the transport of etcd 3.5 to 3.7, without TLS.
+// Decode is a [programiface.Program.Decode] for rafthttp, the transport of etcd 3.5 to 3.7, without TLS.
 //
 // A server sends most messages in its endless reply to a GET of the receiver. It sends snapshots in a POST, and all
 // other messages while that reply does not exist.
-func Decode(w *raftiface.Wire) error {
+func Decode(w *programiface.Wire) error {
 	requests := w.Received
 	if w.Dialed {
 		requests = w.Sent
@@ -52,7 +53,7 @@ func Decode(w *raftiface.Wire) error {
 	}
 }
 
-type decoder struct{ *raftiface.Wire }
+type decoder struct{ *programiface.Wire }
 
 func (d decoder) readRequest(r *http.Request) error {
 	m := new(raftpb.Message)
@@ -192,7 +193,7 @@ func (d decoder) report(m *raftpb.Message) error {
 	return nil
 }
 
-// nameOf returns the name of a member in [raftiface.Wire.Servers].
+// nameOf returns the name of a member in [programiface.Wire.Servers].
 func nameOf(id uint64) string { return fmt.Sprintf("member %x", id) }
 
 // serversOf returns the numbers of the servers that have some IDs, in ascending order.

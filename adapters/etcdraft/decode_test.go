@@ -15,6 +15,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/raftcheck/raftcheck/raftiface"
+	"github.com/raftcheck/raftcheck/raftiface/programiface"
 )
 
 // waiting ends its goroutine, where a read of a Wire would wait.
@@ -30,7 +31,7 @@ func decodeBytes(dialed bool, sent, received string) (lines []string, err error)
 	members, done := raftiface.AllVoters(1), make(chan struct{})
 	go func() {
 		defer close(done)
-		err = Decode(&raftiface.Wire{
+		err = Decode(&programiface.Wire{
 			To: 1, Dialed: dialed, Sent: reader(sent), Received: reader(received), Servers: map[string]int{"third": 2},
 			Report: func(m raftiface.Message, _ int) {
 				lines = append(lines, fmt.Sprintf("kind %d, term %d, after %v, %d new, commit %d",

@@ -11,16 +11,17 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/raftcheck/raftcheck/raftiface"
+	"github.com/raftcheck/raftcheck/raftiface/programiface"
 )
 
-// Decode is a [raftiface.Program.Decode] for the library's NetworkTransport, without TLS. It skips connections of
+// Decode is a [programiface.Program.Decode] for the library's NetworkTransport, without TLS. It skips connections of
 // other protocols.
-func Decode(w *raftiface.Wire) error { return DecodeAfter()(w) }
+func Decode(w *programiface.Wire) error { return DecodeAfter()(w) }
 
 // DecodeAfter is [Decode] for a program that has several protocols on one port. The connections of its Raft begin with
 // the prefix, such as the byte 1 in Consul and rqlite.
-func DecodeAfter(prefix ...byte) func(*raftiface.Wire) error {
-	return func(w *raftiface.Wire) error {
+func DecodeAfter(prefix ...byte) func(*programiface.Wire) error {
+	return func(w *programiface.Wire) error {
 		requests := w.Received
 		if w.Dialed {
 			requests = w.Sent
@@ -79,7 +80,7 @@ func unpack(r io.Reader, value any) error { return codec.NewDecoder(r, &messageP
 var messagePack codec.MsgpackHandle
 
 // decodeCall reads a request. It reports the request or its reply, whichever this end sends.
-func decodeCall(w *raftiface.Wire, requests *bufio.Reader, call int) error {
+func decodeCall(w *programiface.Wire, requests *bufio.Reader, call int) error {
 	var request packet
 	kind, _ := requests.ReadByte()
 	if kind > preVoteRPC {
@@ -121,7 +122,7 @@ func (p *packet) meaning(kind byte) raftiface.Message {
 	return m
 }
 
-func decodeReply(w *raftiface.Wire, request raftiface.MessageKind, call int) error {
+func decodeReply(w *programiface.Wire, request raftiface.MessageKind, call int) error {
 	var failure string
 	var reply packet
 	if err := unpack(w.Sent, &failure); err != nil {
@@ -140,7 +141,7 @@ func decodeReply(w *raftiface.Wire, request raftiface.MessageKind, call int) err
 }
 
 // configure reports the configurations in a request.
-func (p *packet) configure(w *raftiface.Wire, m raftiface.Message) error {
+func (p *packet) configure(w *programiface.Wire, m raftiface.Message) error {
 	entries := p.Entries
 	if len(p.Configuration) > 0 {
 		entries = []packetEntry{{m.Last.Index, m.Last.Term, raft.LogConfiguration, p.Configuration}}

@@ -16,6 +16,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/raftcheck/raftcheck/raftiface"
+	"github.com/raftcheck/raftcheck/raftiface/programiface"
 )
 
 // A tap is a raft.StreamLayer with one connection in memory. It records both directions.
@@ -88,7 +89,7 @@ type waiting struct{}
 
 func (waiting) Read([]byte) (int, error) { runtime.Goexit(); return 0, nil }
 
-func decodeBytes(decode func(*raftiface.Wire) error, dialed bool, sent, received []byte) decoded {
+func decodeBytes(decode func(*programiface.Wire) error, dialed bool, sent, received []byte) decoded {
 	d := decoded{members: map[raftiface.EntryID]raftiface.Membership{}}
 	reader := func(data []byte) *bufio.Reader {
 		return bufio.NewReader(io.MultiReader(iotest.OneByteReader(bytes.NewReader(data)), waiting{}))
@@ -96,7 +97,7 @@ func decodeBytes(decode func(*raftiface.Wire) error, dialed bool, sent, received
 	done := make(chan struct{})
 	go func() {
 		defer close(done)
-		d.err = decode(&raftiface.Wire{
+		d.err = decode(&programiface.Wire{
 			Dialed: dialed, Sent: reader(sent), Received: reader(received), Servers: map[string]int{"a": 0, "b": 2},
 			Report: func(m raftiface.Message, call int) {
 				d.messages, d.calls = append(d.messages, m), append(d.calls, call)

@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"github.com/raftcheck/raftcheck/adapters/etcdraft"
-	"github.com/raftcheck/raftcheck/raftiface"
+	"github.com/raftcheck/raftcheck/raftiface/programiface"
 	"github.com/raftcheck/raftcheck/suites"
 )
 
@@ -19,6 +19,6 @@ func TestMessages(t *testing.T) {
 func TestNoSyncs(t *testing.T) {
 	p, safe := etcd(), etcd()
 	p.Decode, p.Sizes = etcdraft.Decode, []int{3}
-	p.Args = func(n raftiface.Node) []string { return append(safe.Args(n), "--unsafe-no-fsync") }
+	p.Args = func(n programiface.Node) []string { return append(safe.Args(n), "--unsafe-no-fsync") }
 	suites.ExpectFailure(t, p, "programs/NoFaults", "Persist Before Reply", 1)
 }

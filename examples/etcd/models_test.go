@@ -12,7 +12,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"go.etcd.io/etcd/client/v3/concurrency"
 
-	"github.com/raftcheck/raftcheck/raftiface"
+	"github.com/raftcheck/raftcheck/raftiface/programiface"
 	"github.com/raftcheck/raftcheck/suites"
 )
 
@@ -32,9 +32,9 @@ func TestLock(t *testing.T) {
 			return token.(int64) > highest.(int64), token
 		},
 	}
-	p.Connect = func(_ context.Context, n raftiface.Node) (raftiface.Connection, error) {
+	p.Connect = func(_ context.Context, n programiface.Node) (programiface.Connection, error) {
 		c, err := clientv3.NewFromURL(n.Host + ":2379")
-		return raftiface.Connection{
+		return programiface.Connection{
 			Do:    func(ctx context.Context, name any) (any, error) { return lock(ctx, c, name.(string)) },
 			Close: func() { c.Close() },
 		}, err
@@ -65,7 +65,7 @@ func TestUniqueIDs(t *testing.T) {
 		Init:      func() any { return false },
 		Step:      func(isTaken, _, _ any) (bool, any) { return !isTaken.(bool), true },
 	}
-	p.Connect = func(_ context.Context, n raftiface.Node) (raftiface.Connection, error) {
+	p.Connect = func(_ context.Context, n programiface.Node) (programiface.Connection, error) {
 		c, err := clientv3.NewFromURL(n.Host + ":2379")
 		newID := func(ctx context.Context, _ any) (any, error) {
 			r, err := c.Put(ctx, "id", "")
@@ -74,7 +74,7 @@ func TestUniqueIDs(t *testing.T) {
 			}
 			return r.Header.Revision, nil
 		}
-		return raftiface.Connection{Do: newID, Close: func() { c.Close() }}, err
+		return programiface.Connection{Do: newID, Close: func() { c.Close() }}, err
 	}
 	suites.RunProgram(t, p)
 }

@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/raftcheck/raftcheck/raftiface"
+	"github.com/raftcheck/raftcheck/raftiface/programiface"
 	"github.com/raftcheck/raftcheck/suites"
 )
 
@@ -33,7 +33,7 @@ func TestOldBugs(t *testing.T) {
 			p := withPromises(etcd())
 			p.Main, p.Version, p.Sizes, p.MaxValueSize = p.Main+"@v3.5.5", "3.5.5", []int{bug.servers}, 16
 			files := p.Files
-			p.Files = func(n raftiface.Node) map[string]string {
+			p.Files = func(n programiface.Node) map[string]string {
 				text := oldNames.Replace(files(n)["etcd.yml"])
 				if bug.property != "Watch Start" { // This version also sends marks too early, which would hide the bug.
 					text = strings.ReplaceAll(text, "notify-interval", "ignored")

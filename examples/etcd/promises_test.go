@@ -9,7 +9,7 @@ import (
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
 
-	"github.com/raftcheck/raftcheck/raftiface"
+	"github.com/raftcheck/raftcheck/raftiface/programiface"
 )
 
 // settings has small limits, so that rare work happens in each run.
@@ -27,34 +27,34 @@ watch-progress-notify-interval: 500000000
 `
 
 // withPromises adds watches, maintenance and changes of members.
-func withPromises(p raftiface.Program) raftiface.Program {
-	p.Args = func(raftiface.Node) []string { return []string{"--config-file", "etcd.yml"} }
-	p.Files = func(n raftiface.Node) map[string]string {
+func withPromises(p programiface.Program) programiface.Program {
+	p.Args = func(programiface.Node) []string { return []string{"--config-file", "etcd.yml"} }
+	p.Files = func(n programiface.Node) map[string]string {
 		text := strings.ReplaceAll(settings, "HOST", n.Host) + "initial-cluster: " + n.List("%[1]s=http://%[1]s:2380")
 		if n.Joining {
 			text += "\ninitial-cluster-state: existing"
 		}
 		return map[string]string{"etcd.yml": text}
 	}
-	p.Admin = map[string]func(context.Context, raftiface.Node, int64) error{
-		"compact": func(ctx context.Context, n raftiface.Node, position int64) error {
+	p.Admin = map[string]func(context.Context, programiface.Node, int64) error{
+		"compact": func(ctx context.Context, n programiface.Node, position int64) error {
 			return withClient(n, func(c *clientv3.Client) error { return errOf(c.Compact(ctx, position)) })
 		},
-		"defragment": func(ctx context.Context, n raftiface.Node, _ int64) error {
+		"defragment": func(ctx context.Context, n programiface.Node, _ int64) error {
 			return withClient(n, func(c *clientv3.Client) error { return errOf(c.Defragment(ctx, n.Host+":2379")) })
 		},
 	}
 	p.Leaves = true
 	connect := p.Connect
-	p.Connect = func(ctx context.Context, n raftiface.Node) (raftiface.Connection, error) {
+	p.Connect = func(ctx context.Context, n programiface.Node) (programiface.Connection, error) {
 		conn, err := connect(ctx, n)
-		conn.Watch = func(ctx context.Context, from int64, deliver func(raftiface.WatchEvent)) error {
+		conn.Watch = func(ctx context.Context, from int64, deliver func(programiface.WatchEvent)) error {
 			return withClient(n, func(c *clientv3.Client) error { return watch(ctx, c, from, deliver) })
 		}
-		conn.Join = func(ctx context.Context, server raftiface.Node) error {
+		conn.Join = func(ctx context.Context, server programiface.Node) error {
 			return withClient(n, func(c *clientv3.Client) error { return join(ctx, c, server) })
 		}
-		conn.Leave = func(ctx context.Context, server raftiface.Node) error {
+		conn.Leave = func(ctx context.Context, server programiface.Node) error {
 			return withClient(n, func(c *clientv3.Client) error { return leave(ctx, c, server) })
 		}
 		return conn, err
@@ -62,7 +62,7 @@ func withPromises(p raftiface.Program) raftiface.Program {
 	return p
 }
 
-func withClient(n raftiface.Node, use func(*clientv3.Client) error) error {
+func withClient(n programiface.Node, use func(*clientv3.Client) error) error {
 	c, err := clientv3.NewFromURL(n.Host + ":2379")
 	if err != nil {
 		return err
@@ -71,22 +71,22 @@ func withClient(n raftiface.Node, use func(*clientv3.Client) error) error {
 	return use(c)
 }
 
-func watch(ctx context.Context, c *clientv3.Client, from int64, deliver func(raftiface.WatchEvent)) error {
+func watch(ctx context.Context, c *clientv3.Client, from int64, deliver func(programiface.WatchEvent)) error {
 	for r := range c.Watch(ctx, "", clientv3.WithPrefix(), clientv3.WithRev(from), clientv3.WithProgressNotify()) {
 		if r.Err() != nil {
 			return r.Err()
 		}
 		if r.IsProgressNotify() {
-			deliver(raftiface.WatchEvent{Position: r.Header.Revision})
+			deliver(programiface.WatchEvent{Position: r.Header.Revision})
 		}
 		for _, e := range r.Events {
-			deliver(raftiface.WatchEvent{Position: e.Kv.ModRevision, Key: string(e.Kv.Key), Value: string(e.Kv.Value)})
+			deliver(programiface.WatchEvent{Position: e.Kv.ModRevision, Key: string(e.Kv.Key), Value: string(e.Kv.Value)})
 		}
 	}
 	return nil
 }
 
-func join(ctx context.Context, c *clientv3.Client, server raftiface.Node) error {
+func join(ctx context.Context, c *clientv3.Client, server programiface.Node) error {
 	_, err := c.MemberAdd(ctx, []string{"http://" + server.Host + ":2380"})
 	if errors.Is(err, rpctypes.ErrPeerURLExist) { // The reply to an earlier call was late.
 		return nil
@@ -94,7 +94,7 @@ func join(ctx context.Context, c *clientv3.Client, server raftiface.Node) error 
 	return err
 }
 
-func leave(ctx context.Context, c *clientv3.Client, server raftiface.Node) error {
+func leave(ctx context.Context, c *clientv3.Client, server programiface.Node) error {
 	list, err := c.MemberList(ctx)
 	if err != nil {
 		return err

@@ -8,11 +8,12 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/raftcheck/raftcheck/raftiface"
+	"github.com/raftcheck/raftcheck/raftiface/programiface"
 	"github.com/raftcheck/raftcheck/suites"
 )
 
 // withKnownIssues adds the bugs that docs/findings.md describes. Only some seeds show them.
-func withKnownIssues(p raftiface.Program) raftiface.Program {
+func withKnownIssues(p programiface.Program) programiface.Program {
 	for _, property := range []string{"Linearizability", "Equal Copies", "Watch Agreement", "Logged Writes"} {
 		p.Known = append(p.Known, raftiface.KnownIssue{
 			Property: property, Fact: raftiface.FactLostRename, Pattern: `member/snap/db$`,
@@ -40,7 +41,7 @@ func TestLostWrite(t *testing.T) {
 	p := etcd()
 	p.Main, p.Version = p.Main+"@v3.5.4", "3.5.4"
 	p.Sizes = []int{1}
-	p.Args = func(n raftiface.Node) []string { // This version lacks a flag.
+	p.Args = func(n programiface.Node) []string { // This version lacks a flag.
 		return slices.DeleteFunc(etcd().Args(n), func(arg string) bool { return strings.Contains(arg, "catchup") })
 	}
 	suites.ExpectFailure(t, p, "programs/PowerLosses", "Linearizability", 12)

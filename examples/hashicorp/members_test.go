@@ -4,7 +4,7 @@ import (
 	"context"
 	"testing"
 
-	"github.com/raftcheck/raftcheck/raftiface"
+	"github.com/raftcheck/raftcheck/raftiface/programiface"
 	"github.com/raftcheck/raftcheck/suites"
 )
 
@@ -14,9 +14,9 @@ func TestForgottenMember(t *testing.T) {
 		t.Skip("takes minutes")
 	}
 	p := server()
-	p.Connect = func(ctx context.Context, n raftiface.Node) (raftiface.Connection, error) {
+	p.Connect = func(ctx context.Context, n programiface.Node) (programiface.Connection, error) {
 		c, err := connect(ctx, n)
-		c.Leave = func(context.Context, raftiface.Node) error { return nil }
+		c.Leave = func(context.Context, programiface.Node) error { return nil }
 		return c, err
 	}
 	suites.ExpectFailure(t, p, "programs/Members", "Service Liveness", 3)

@@ -11,6 +11,7 @@ import (
 
 	"github.com/raftcheck/raftcheck/adapters/hashicorpraft"
 	"github.com/raftcheck/raftcheck/raftiface"
+	"github.com/raftcheck/raftcheck/raftiface/programiface"
 	"github.com/raftcheck/raftcheck/suites"
 )
 
@@ -27,11 +28,11 @@ func TestServer(t *testing.T) {
 	suites.RunProgram(t, p)
 }
 
-func server() raftiface.Program {
-	return raftiface.Program{
+func server() programiface.Program {
+	return programiface.Program{
 		Name: "kv on hashicorp/raft", Main: ".", Connect: connect, Decode: hashicorpraft.Decode,
 		Joins: true, Leaves: true, AnyClocks: true, MaxValueSize: maxValueSize,
-		Args: func(n raftiface.Node) []string {
+		Args: func(n programiface.Node) []string {
 			const format = "-address %[1]s:7000 -http %[1]s:8000 -max-log 50 -bootstrap=%t"
 			return strings.Fields(fmt.Sprintf(format, n.Host, !n.Joining))
 		},
@@ -39,7 +40,7 @@ func server() raftiface.Program {
 	}
 }
 
-func connect(_ context.Context, n raftiface.Node) (raftiface.Connection, error) {
+func connect(_ context.Context, n programiface.Node) (programiface.Connection, error) {
 	client := &http.Client{Transport: &http.Transport{}}
 	send := func(ctx context.Context, method, path, body string) (string, error) {
 		request, _ := http.NewRequestWithContext(ctx, method, "http://"+n.Host+":8000"+path, strings.NewReader(body))
@@ -55,11 +56,11 @@ func connect(_ context.Context, n raftiface.Node) (raftiface.Connection, error) 
 		return string(text), err
 	}
 	put := func(ctx context.Context, path, body string) error { _, err := send(ctx, "PUT", path, body); return err }
-	return raftiface.Connection{
+	return programiface.Connection{
 		Get:  func(ctx context.Context, key string) (string, error) { return send(ctx, "GET", "/keys/"+key, "") },
 		Put:  func(ctx context.Context, key, value string) error { return put(ctx, "/keys/"+key, value) },
-		Join: func(ctx context.Context, n raftiface.Node) error { return put(ctx, "/servers/"+n.Host+":7000", "") },
-		Leave: func(ctx context.Context, n raftiface.Node) error {
+		Join: func(ctx context.Context, n programiface.Node) error { return put(ctx, "/servers/"+n.Host+":7000", "") },
+		Leave: func(ctx context.Context, n programiface.Node) error {
 			_, err := send(ctx, "DELETE", "/servers/"+n.Host+":7000", "")
 			return err
 		},

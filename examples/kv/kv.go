@@ -11,22 +11,23 @@ import (
 
 	"github.com/raftcheck/raftcheck/raft"
 	"github.com/raftcheck/raftcheck/raftiface"
+	"github.com/raftcheck/raftcheck/raftiface/serviceiface"
 )
 
 // Service describes the service on the reference Raft to the suites.
-func Service() raftiface.Service { return On(raft.Implementation()) }
+func Service() serviceiface.Service { return On(raft.Implementation()) }
 
 // On describes the service on another Raft, which must support snapshots.
-func On(impl raftiface.Implementation) raftiface.Service {
-	return raftiface.Service{
+func On(impl raftiface.Implementation) serviceiface.Service {
+	return serviceiface.Service{
 		Name: "kv on " + impl.Name, Version: impl.Version,
 		Options: raftiface.Options{
 			Timing: impl.Timing, Translate: impl.Translate, WallTimeout: impl.WallTimeout, MayLeak: impl.MayLeak,
 			MaxMessage: impl.MaxMessage, Efficient: impl.Efficient,
 		},
 		State: stateOf,
-		Start: func(env raftiface.ServerEnv) (raftiface.Server, error) { return start(env, impl) },
-		NewClient: func(env raftiface.ClientEnv) raftiface.Client {
+		Start: func(env serviceiface.ServerEnv) (serviceiface.Server, error) { return start(env, impl) },
+		NewClient: func(env serviceiface.ClientEnv) serviceiface.Client {
 			return &Client{servers: env.Servers, id: env.Rand.Int64()}
 		},
 	}
@@ -50,7 +51,7 @@ type Reply struct {
 
 // A Server executes the committed operations.
 type Server struct {
-	env    raftiface.ServerEnv
+	env    serviceiface.ServerEnv
 	raft   snapshotter
 	killed chan struct{}
 	stops  bool // The Raft declares Shutdown.
@@ -73,7 +74,7 @@ type state struct {
 	Shards  shards           `json:",omitzero"` // of a group that stores shards
 }
 
-// stateOf is [raftiface.Service.State]. A snapshot has nothing that is local, and its keys are in order.
+// stateOf is [serviceiface.Service.State]. A snapshot has nothing that is local, and its keys are in order.
 func stateOf(snapshot []byte) (index int, text string, err error) {
 	var head struct{ Index int }
 	err = json.Unmarshal(snapshot, &head)
@@ -86,7 +87,7 @@ type answer struct {
 	Value string
 }
 
-func start(env raftiface.ServerEnv, impl raftiface.Implementation) (raftiface.Server, error) {
+func start(env serviceiface.ServerEnv, impl raftiface.Implementation) (serviceiface.Server, error) {
 	s := &Server{
 		env:     env,
 		state:   state{Data: map[string]string{}, Answers: map[int64]answer{}},
@@ -114,7 +115,7 @@ func start(env raftiface.ServerEnv, impl raftiface.Implementation) (raftiface.Se
 	return s, nil
 }
 
-// Receivers implements [raftiface.Server].
+// Receivers implements [serviceiface.Server].
 func (s *Server) Receivers() []any {
 	if r, ok := s.raft.(raftiface.Wrapper); ok {
 		return append(r.Receivers(), s)
@@ -122,7 +123,7 @@ func (s *Server) Receivers() []any {
 	return []any{s.raft, s}
 }
 
-// Kill implements [raftiface.Server].
+// Kill implements [serviceiface.Server].
 func (s *Server) Kill() {
 	s.raft.Kill()
 	close(s.killed)
@@ -243,19 +244,19 @@ type Client struct {
 	leader  int // the server that answered last
 }
 
-// Get implements [raftiface.Client].
+// Get implements [serviceiface.Client].
 func (c *Client) Get(key string) (value string, err error) { return c.do("get", key, ""), nil }
 
-// Put implements [raftiface.Client].
+// Put implements [serviceiface.Client].
 func (c *Client) Put(key, value string) error { c.do("put", key, value); return nil }
 
-// Append implements [raftiface.Appender].
+// Append implements [serviceiface.Appender].
 func (c *Client) Append(key, value string) error { c.do("append", key, value); return nil }
 
-// Delete implements [raftiface.Deleter].
+// Delete implements [serviceiface.Deleter].
 func (c *Client) Delete(key string) error { c.do("delete", key, ""); return nil }
 
-// CompareAndSet implements [raftiface.Swapper].
+// CompareAndSet implements [serviceiface.Swapper].
 func (c *Client) CompareAndSet(key, old, value string) (swapped bool, err error) {
 	return c.send(Op{Kind: "cas", Key: key, Old: old, Value: value}) == old, nil
 }

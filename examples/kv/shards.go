@@ -12,20 +12,22 @@ import (
 
 	"github.com/raftcheck/raftcheck/raft"
 	"github.com/raftcheck/raftcheck/raftiface"
+	"github.com/raftcheck/raftcheck/raftiface/serviceiface"
 )
 
 // WithShards describes the same service on several groups of servers. Group 0 stores the changes of the
 // configuration under one key. Each group reads them there, and sends the shards that it loses to their
 // new groups.
-func WithShards() raftiface.Service {
+func WithShards() serviceiface.Service {
 	s := Service()
 	s.Name = "kv with shards on " + raft.Implementation().Name
-	s.NewClient = func(env raftiface.ClientEnv) raftiface.Client {
+	s.NewClient = func(env serviceiface.ClientEnv) serviceiface.Client {
 		return &shardsClient{groups: env.Groups, reads: readChanges(env.Rand), id: env.Rand.Int64()}
 	}
-	s.Shards = &raftiface.Shards{Controllers: 3, NewController: func(env raftiface.ClientEnv) raftiface.Controller {
+	s.Shards = &serviceiface.Shards{Controllers: 3}
+	s.Shards.NewController = func(env serviceiface.ClientEnv) serviceiface.Controller {
 		return controller{&Client{servers: env.Servers, id: env.Rand.Int64()}}
-	}}
+	}
 	return s
 }
 
@@ -43,10 +45,10 @@ const changesKey = "changes"
 // A controller appends a change. So the changes of several controllers have an order.
 type controller struct{ client *Client }
 
-// Join implements [raftiface.Controller].
+// Join implements [serviceiface.Controller].
 func (c controller) Join(groups ...int) { c.change("join", groups) }
 
-// Leave implements [raftiface.Controller].
+// Leave implements [serviceiface.Controller].
 func (c controller) Leave(groups ...int) { c.change("leave", groups) }
 
 func (c controller) change(kind string, groups []int) {
@@ -57,7 +59,7 @@ func (c controller) change(kind string, groups []int) {
 	c.client.do("append", changesKey, lines.String())
 }
 
-// Move implements [raftiface.Controller].
+// Move implements [serviceiface.Controller].
 func (c controller) Move(shard, group int) {
 	c.client.do("append", changesKey, fmt.Sprintln("move", shard, group))
 }
@@ -300,16 +302,16 @@ type shardsClient struct {
 	number int
 }
 
-// Get implements [raftiface.Client].
+// Get implements [serviceiface.Client].
 func (c *shardsClient) Get(key string) (value string, err error) { return c.do("get", key, ""), nil }
 
-// Put implements [raftiface.Client].
+// Put implements [serviceiface.Client].
 func (c *shardsClient) Put(key, value string) error { c.do("put", key, value); return nil }
 
-// Append implements [raftiface.Appender].
+// Append implements [serviceiface.Appender].
 func (c *shardsClient) Append(key, value string) error { c.do("append", key, value); return nil }
 
-// Delete implements [raftiface.Deleter].
+// Delete implements [serviceiface.Deleter].
 func (c *shardsClient) Delete(key string) error { c.do("delete", key, ""); return nil }
 
 func (c *shardsClient) do(kind, key, value string) string {

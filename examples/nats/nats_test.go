@@ -13,35 +13,36 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 
 	"github.com/raftcheck/raftcheck/raftiface"
+	"github.com/raftcheck/raftcheck/raftiface/programiface"
 	"github.com/raftcheck/raftcheck/suites"
 )
 
 func TestNATS(t *testing.T) { suites.RunProgram(t, withKnownIssues(server("sync_interval: always"))) }
 
 // server describes the version of the server that go.mod names, with further settings for JetStream.
-func server(settings string) raftiface.Program {
-	return raftiface.Program{
+func server(settings string) programiface.Program {
+	return programiface.Program{
 		Name: "nats-server", Main: "github.com/nats-io/nats-server/v2", Connect: connect,
-		Args: func(raftiface.Node) []string { return []string{"-c", "server.conf"} },
-		Files: func(n raftiface.Node) map[string]string {
+		Args: func(programiface.Node) []string { return []string{"-c", "server.conf"} },
+		Files: func(n programiface.Node) map[string]string {
 			conf := fmt.Sprintf("server_name: n%d\njetstream { store_dir: data, %s }\n", n.Number, settings)
 			if len(n.Hosts) > 1 {
 				conf += "cluster { name: c, port: 6222, routes: [" + n.List("nats://%s:6222") + "] }\n"
 			}
 			return map[string]string{"server.conf": conf}
 		},
-		Admin:   map[string]func(context.Context, raftiface.Node, int64) error{"step down": stepDown},
+		Admin:   map[string]func(context.Context, programiface.Node, int64) error{"step down": stepDown},
 		Options: raftiface.Options{Timing: raftiface.Timing{Election: 10 * time.Second}},
 	}
 }
 
-func connect(_ context.Context, n raftiface.Node) (raftiface.Connection, error) {
+func connect(_ context.Context, n programiface.Node) (programiface.Connection, error) {
 	conn, err := nats.Connect(n.Host, nats.NoReconnect())
 	if err != nil {
-		return raftiface.Connection{}, err
+		return programiface.Connection{}, err
 	}
 	js, err := jetstream.New(conn)
-	return raftiface.Connection{
+	return programiface.Connection{
 		SetUp: func(ctx context.Context) error {
 			config := jetstream.StreamConfig{Name: "log", Subjects: []string{"log.*"}, Replicas: len(n.Hosts)}
 			_, err := js.CreateStream(ctx, config)
@@ -51,14 +52,14 @@ func connect(_ context.Context, n raftiface.Node) (raftiface.Connection, error) 
 			_, err := js.Publish(ctx, "log."+key, []byte(value), jetstream.WithRetryAttempts(0))
 			return err
 		},
-		Watch: func(ctx context.Context, from int64, deliver func(raftiface.WatchEvent)) error {
+		Watch: func(ctx context.Context, from int64, deliver func(programiface.WatchEvent)) error {
 			return watch(ctx, js, from, deliver)
 		},
 		Close: conn.Close,
 	}, err
 }
 
-func watch(ctx context.Context, js jetstream.JetStream, from int64, deliver func(raftiface.WatchEvent)) error {
+func watch(ctx context.Context, js jetstream.JetStream, from int64, deliver func(programiface.WatchEvent)) error {
 	consumer, err := js.CreateConsumer(ctx, "log", jetstream.ConsumerConfig{
 		DeliverPolicy: jetstream.DeliverByStartSequencePolicy, OptStartSeq: uint64(from),
 		AckPolicy: jetstream.AckNonePolicy, InactiveThreshold: 2 * time.Second, MemoryStorage: true, Replicas: 1,
@@ -84,12 +85,12 @@ func watch(ctx context.Context, js jetstream.JetStream, from int64, deliver func
 			return errors.New("a delivery was dropped, as NATS allows")
 		}
 		key := strings.TrimPrefix(m.Subject(), "log.")
-		deliver(raftiface.WatchEvent{Position: int64(meta.Sequence.Stream), Key: key, Value: string(m.Data())})
+		deliver(programiface.WatchEvent{Position: int64(meta.Sequence.Stream), Key: key, Value: string(m.Data())})
 	}
 }
 
 // stepDown makes the leader of the stream hand over.
-func stepDown(ctx context.Context, n raftiface.Node, _ int64) error {
+func stepDown(ctx context.Context, n programiface.Node, _ int64) error {
 	conn, err := nats.Connect(n.Host, nats.NoReconnect())
 	if err != nil {
 		return err

@@ -4,11 +4,12 @@ import (
 	"testing"
 
 	"github.com/raftcheck/raftcheck/raftiface"
+	"github.com/raftcheck/raftcheck/raftiface/programiface"
 	"github.com/raftcheck/raftcheck/suites"
 )
 
 // withKnownIssues adds what docs/findings.md describes.
-func withKnownIssues(p raftiface.Program) raftiface.Program {
+func withKnownIssues(p programiface.Program) programiface.Program {
 	p.Known = append(p.Known, raftiface.KnownIssue{
 		Property: "Service Liveness", Pattern: "catchup aborted, no leader",
 		Reason: "a stream elects no leader while one server of the majority waits for a leader to catch up",
@@ -20,7 +21,7 @@ func withKnownIssues(p raftiface.Program) raftiface.Program {
 }
 
 // oldServer describes a release with published bugs, in its default configuration.
-func oldServer() raftiface.Program {
+func oldServer() programiface.Program {
 	p := server("")
 	p.Main += "@v2.12.1"
 	p.Version = "2.12.1"

@@ -5,11 +5,12 @@ import (
 	"net/rpc"
 
 	"github.com/raftcheck/raftcheck/raftiface"
+	"github.com/raftcheck/raftcheck/raftiface/programiface"
 )
 
 // decode reads the calls of net/rpc. The end that has dialed sends requests, and the other one sends replies. Each is
 // a header and a body in gob.
-func decode(w *raftiface.Wire) error {
+func decode(w *programiface.Wire) error {
 	values := gob.NewDecoder(w.Sent)
 	for {
 		var header rpc.Response // It also has the fields of a request.

@@ -33,6 +33,7 @@ import (
 	"github.com/raftcheck/raftcheck/examples/kv"
 	"github.com/raftcheck/raftcheck/raft"
 	"github.com/raftcheck/raftcheck/raftiface"
+	"github.com/raftcheck/raftcheck/raftiface/serviceiface"
 )
 
 var (
@@ -75,7 +76,7 @@ func run(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	store, err := kv.Service().Start(raftiface.ServerEnv{
+	store, err := kv.Service().Start(serviceiface.ServerEnv{
 		Peers: peers, Me: *me, Persister: disk, MaxRaftState: *maxLog,
 		Rand: rand.New(rand.NewPCG(rand.Uint64(), rand.Uint64())), Logf: log.Printf,
 	})

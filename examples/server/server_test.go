@@ -10,13 +10,14 @@ import (
 	"time"
 
 	"github.com/raftcheck/raftcheck/raftiface"
+	"github.com/raftcheck/raftcheck/raftiface/programiface"
 	"github.com/raftcheck/raftcheck/suites"
 )
 
 func TestServer(t *testing.T) {
-	suites.RunProgram(t, raftiface.Program{
+	suites.RunProgram(t, programiface.Program{
 		Name: "server", Main: ".", Connect: connect, Decode: decode, AnyClocks: true, MaxValueSize: maxValueSize,
-		Args: func(n raftiface.Node) []string {
+		Args: func(n programiface.Node) []string {
 			me := fmt.Sprint(n.Number)
 			return []string{"-peers", n.List("%s:7000"), "-me", me, "-http", n.Host + ":8000", "-max-log", "4000"}
 		},
@@ -24,7 +25,7 @@ func TestServer(t *testing.T) {
 	})
 }
 
-func connect(_ context.Context, n raftiface.Node) (raftiface.Connection, error) {
+func connect(_ context.Context, n programiface.Node) (programiface.Connection, error) {
 	client := &http.Client{Transport: &http.Transport{}}
 	send := func(ctx context.Context, method, path, body string) (string, error) {
 		request, _ := http.NewRequestWithContext(ctx, method, "http://"+n.Host+":8000"+path, strings.NewReader(body))
@@ -43,7 +44,7 @@ func connect(_ context.Context, n raftiface.Node) (raftiface.Connection, error) 
 		_, err := send(ctx, method, "/keys/"+key, value)
 		return err
 	}
-	return raftiface.Connection{
+	return programiface.Connection{
 		Get:      func(ctx context.Context, key string) (string, error) { return send(ctx, "GET", "/keys/"+key, "") },
 		GetLocal: func(ctx context.Context, key string) (string, error) { return send(ctx, "GET", "/local/"+key, "") },
 		Put:      func(ctx context.Context, key, value string) error { return write(ctx, "PUT", key, value) },

@@ -4,7 +4,8 @@ package catalog
 import (
 	"github.com/raftcheck/raftcheck/internal/scenario"
 	"github.com/raftcheck/raftcheck/internal/schedule"
-	"github.com/raftcheck/raftcheck/raftiface"
+	"github.com/raftcheck/raftcheck/raftiface/programiface"
+	"github.com/raftcheck/raftcheck/raftiface/serviceiface"
 	"github.com/raftcheck/raftcheck/suites/agreement"
 	"github.com/raftcheck/raftcheck/suites/chaos"
 	"github.com/raftcheck/raftcheck/suites/election"
@@ -39,7 +40,7 @@ func Rafts() []scenario.Suite {
 func Services() []scenario.Suite { return []scenario.Suite{kv.Single, kv.Lock, kv.Suite, shards.Suite} }
 
 // Service returns the suite for services of this kind.
-func Service(s raftiface.Service) scenario.Suite {
+func Service(s serviceiface.Service) scenario.Suite {
 	switch {
 	case s.Locks:
 		return kv.Lock
@@ -52,7 +53,7 @@ func Service(s raftiface.Service) scenario.Suite {
 }
 
 // Program returns the suite for a whole program.
-func Program(p raftiface.Program) scenario.Suite {
+func Program(p programiface.Program) scenario.Suite {
 	return scenario.Suite{
 		Name:      "programs",
 		About:     "Clients of an unmodified program see one copy of the data, whatever happens to its machines.",

@@ -5,7 +5,8 @@ import (
 	"slices"
 
 	"github.com/raftcheck/raftcheck/checker"
-	"github.com/raftcheck/raftcheck/raftiface"
+	"github.com/raftcheck/raftcheck/raftiface/programiface"
+	"github.com/raftcheck/raftcheck/raftiface/serviceiface"
 )
 
 // A kind describes a kind of operation. [checker.Apply] specifies its effect.
@@ -63,21 +64,21 @@ func (cl *Client) adapt(in checker.Input) checker.Input {
 type Calls map[checker.Kind]func(context.Context, checker.Input) (checker.Output, error)
 
 // CallsOfClient returns the operations of the client of a service. They ignore their context.
-func CallsOfClient(client raftiface.Client) Calls {
-	conn := raftiface.Connection{
+func CallsOfClient(client serviceiface.Client) Calls {
+	conn := programiface.Connection{
 		Get: func(_ context.Context, key string) (string, error) { return client.Get(key) },
 		Put: func(_ context.Context, key, value string) error { return client.Put(key, value) },
 	}
-	if c, ok := client.(raftiface.Deleter); ok {
+	if c, ok := client.(serviceiface.Deleter); ok {
 		conn.Delete = func(_ context.Context, key string) error { return c.Delete(key) }
 	}
-	if c, ok := client.(raftiface.Swapper); ok {
+	if c, ok := client.(serviceiface.Swapper); ok {
 		conn.CompareAndSet = func(_ context.Context, key, old, value string) (bool, error) {
 			return c.CompareAndSet(key, old, value)
 		}
 	}
 	calls := CallsOfConnection(conn)
-	if c, ok := client.(raftiface.Appender); ok {
+	if c, ok := client.(serviceiface.Appender); ok {
 		calls[checker.Append] = func(_ context.Context, in checker.Input) (checker.Output, error) {
 			return checker.Output{Hidden: true}, c.Append(in.Key, in.Value)
 		}
@@ -86,7 +87,7 @@ func CallsOfClient(client raftiface.Client) Calls {
 }
 
 // CallsOfConnection returns the operations of a connection to a whole program.
-func CallsOfConnection(conn raftiface.Connection) Calls {
+func CallsOfConnection(conn programiface.Connection) Calls {
 	calls := Calls{}
 	if conn.Get != nil {
 		calls[checker.Get] = func(ctx context.Context, in checker.Input) (checker.Output, error) {

@@ -10,7 +10,7 @@ import (
 	"github.com/raftcheck/raftcheck/internal/programs"
 	"github.com/raftcheck/raftcheck/internal/rules"
 	"github.com/raftcheck/raftcheck/internal/testenv"
-	"github.com/raftcheck/raftcheck/raftiface"
+	"github.com/raftcheck/raftcheck/raftiface/programiface"
 )
 
 // asCommand returns the same program, built with the usual Go.
@@ -26,12 +26,12 @@ func asCommand(t *testing.T, p programs.Setup) programs.Setup {
 // afterScript returns a command that first runs a script of the shell.
 func afterScript(p programs.Setup, script, bug string) programs.Setup {
 	args := []string{"-c", script + "\nexec " + p.Command + " '" + bug + "'"}
-	p.Binaries.Main, p.Args = "/bin/sh", func(raftiface.Node) []string { return args }
+	p.Binaries.Main, p.Args = "/bin/sh", func(programiface.Node) []string { return args }
 	return p
 }
 
 func TestCommand(t *testing.T) {
-	p := asCommand(t, prepare(t, raftiface.Program{
+	p := asCommand(t, prepare(t, programiface.Program{
 		Name: "store", Main: "./testdata/store", Connect: connectToStore, Sizes: []int{1},
 	}))
 

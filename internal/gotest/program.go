@@ -17,7 +17,7 @@ import (
 	"github.com/raftcheck/raftcheck/internal/scenario"
 	"github.com/raftcheck/raftcheck/internal/terminal"
 	"github.com/raftcheck/raftcheck/internal/worker"
-	"github.com/raftcheck/raftcheck/raftiface"
+	"github.com/raftcheck/raftcheck/raftiface/programiface"
 )
 
 // callVar tells the process of the clients which call of build it serves. A test may have several.
@@ -43,7 +43,7 @@ func (idle) Run(*testing.T, scenario.Suite) {}
 func (idle) End(*testing.T)                 {}
 
 // RunProgram tests a whole program with one suite, which is a subtest.
-func RunProgram(t *testing.T, p raftiface.Program, suite scenario.Suite) {
+func RunProgram(t *testing.T, p programiface.Program, suite scenario.Suite) {
 	t.Helper()
 	if err := p.Validate(); err != nil {
 		t.Fatal(err)
@@ -54,7 +54,7 @@ func RunProgram(t *testing.T, p raftiface.Program, suite scenario.Suite) {
 
 // ExpectFailure runs a scenario of a program with up to a number of seeds, and fails t unless a run violates the
 // property. Runs that fail in another way are only logged.
-func ExpectFailure(t *testing.T, p raftiface.Program, suite scenario.Suite, name, property string, seeds int) {
+func ExpectFailure(t *testing.T, p programiface.Program, suite scenario.Suite, name, property string, seeds int) {
 	t.Helper()
 	sc, unknown := suite.Find(strings.TrimPrefix(name, suite.Name+"/"), "")
 	if err := errors.Join(p.Validate(), unknown, flags.Validate(prefix), checkVendor()); err != nil {
@@ -104,7 +104,7 @@ func ExpectFailure(t *testing.T, p raftiface.Program, suite scenario.Suite, name
 
 // build returns a program with its compiled parts. The driver builds them, and its workers find them. In the process
 // of the clients, build does not return for their program, and adds no parts to another one.
-func build(t *testing.T, p raftiface.Program, race bool) programs.Setup {
+func build(t *testing.T, p programiface.Program, race bool) programs.Setup {
 	t.Helper()
 	call := nextCall(t)
 	if machine.IsSimulated() {

@@ -27,10 +27,11 @@ import (
 	"github.com/raftcheck/raftcheck/internal/testenv"
 	"github.com/raftcheck/raftcheck/internal/worker"
 	"github.com/raftcheck/raftcheck/raftiface"
+	"github.com/raftcheck/raftcheck/raftiface/programiface"
 )
 
 // prepare builds a program for the simulated runtime, even if these tests have the race detector.
-func prepare(t *testing.T, p raftiface.Program) programs.Setup { return build(t, p, false) }
+func prepare(t *testing.T, p programiface.Program) programs.Setup { return build(t, p, false) }
 
 func send(ctx context.Context, method, address, value string) (string, error) {
 	request, _ := http.NewRequestWithContext(ctx, method, "http://"+address, strings.NewReader(value))
@@ -47,11 +48,11 @@ func send(ctx context.Context, method, address, value string) (string, error) {
 }
 
 // connectToStore returns a client of testdata/store.
-func connectToStore(_ context.Context, n raftiface.Node) (raftiface.Connection, error) {
+func connectToStore(_ context.Context, n programiface.Node) (programiface.Connection, error) {
 	do := func(ctx context.Context, method, key, value string) (string, error) {
 		return send(ctx, method, n.Host+"/"+key, value)
 	}
-	return raftiface.Connection{
+	return programiface.Connection{
 		Get: func(ctx context.Context, key string) (string, error) { return do(ctx, http.MethodGet, key, "") },
 		Put: func(ctx context.Context, key, value string) error {
 			_, err := do(ctx, http.MethodPut, key, value)
@@ -102,7 +103,7 @@ type storeRun struct {
 
 func (r storeRun) on(t *testing.T, p programs.Setup) *rules.Result {
 	if p.RestartOnExit = r.restartOnExit; p.Args == nil {
-		p.Args = func(raftiface.Node) []string { return []string{r.bug} }
+		p.Args = func(programiface.Node) []string { return []string{r.bug} }
 	}
 	sc := scenario.Scenario{Name: "Test", Replicas: max(1, r.servers), Program: r.steps}
 	w := worker.New(t, scenario.Program(p), "programs", sc)
@@ -117,7 +118,7 @@ func requireFailure(t *testing.T, r *rules.Result, property rules.Property, fact
 }
 
 func TestWholeProgram(t *testing.T) {
-	store := raftiface.Program{Name: "store", Main: "./testdata/store", Connect: connectToStore}
+	store := programiface.Program{Name: "store", Main: "./testdata/store", Connect: connectToStore}
 	built := prepare(t, store)
 	run := func(t *testing.T, r storeRun) *rules.Result { return r.on(t, built) }
 
@@ -253,14 +254,14 @@ func TestFilesOfCCannotLosePower(t *testing.T) {
 	if _, err := exec.LookPath("gcc"); err != nil && !machine.IsSimulated() {
 		testenv.Missing(t, "this needs gcc")
 	}
-	built := prepare(t, raftiface.Program{Name: "withc", Main: "./testdata/withc", Connect: connectToStore})
+	built := prepare(t, programiface.Program{Name: "withc", Main: "./testdata/withc", Connect: connectToStore})
 	r := storeRun{steps: powerLosses}.on(t, built)
 	requireFailure(t, r, rules.Unsimulated, `could not inject a power loss.*changed the file start, .*Program.Command`)
 }
 
 // A test keeps the results of all its runs.
 func TestResultDoesNotKeepItsRun(t *testing.T) {
-	built := prepare(t, raftiface.Program{Name: "store", Main: "./testdata/store", Connect: connectToStore})
+	built := prepare(t, programiface.Program{Name: "store", Main: "./testdata/store", Connect: connectToStore})
 	for _, fails := range []bool{false, true} {
 		var run weak.Pointer[programs.Programs]
 		r := storeRun{steps: func(c *programs.Programs) {

@@ -26,11 +26,12 @@ import (
 	"github.com/raftcheck/raftcheck/internal/worker"
 	"github.com/raftcheck/raftcheck/labrpc/trace"
 	"github.com/raftcheck/raftcheck/raftiface"
+	"github.com/raftcheck/raftcheck/raftiface/programiface"
 )
 
 // TestLimitsAreNotTheProgramsFault covers both sides of each limit: what it excuses, and what it does not.
 func TestLimitsAreNotTheProgramsFault(t *testing.T) {
-	built := prepare(t, raftiface.Program{Name: "store", Main: "./testdata/store", Connect: connectToStore})
+	built := prepare(t, programiface.Program{Name: "store", Main: "./testdata/store", Connect: connectToStore})
 	command := asCommand(t, built)
 
 	t.Run("a synced file in /tmp matters only if a restart loses it", func(t *testing.T) {
@@ -86,7 +87,7 @@ func TestLimitsAreNotTheProgramsFault(t *testing.T) {
 		run := func(year int) *rules.Result {
 			p := afterScript(command, "echo handshake failure; exit 1", "")
 			files := map[string]string{"cert.pem": certificateFrom(t, year)}
-			p.Files = func(raftiface.Node) map[string]string { return files }
+			p.Files = func(programiface.Node) map[string]string { return files }
 			return storeRun{steps: noSteps}.on(t, p)
 		}
 		requireFailure(t, run(2031), rules.ContractProgram, "cert.pem is not valid before 2031-01-01.*-date")
@@ -119,10 +120,10 @@ func signalProcess(argument string, signal os.Signal) (ok bool) {
 }
 
 // threeServers describes testdata/quorum with a bug.
-func threeServers(bug string) raftiface.Program {
-	return raftiface.Program{
+func threeServers(bug string) programiface.Program {
+	return programiface.Program{
 		Name: "quorum", Main: "./testdata/quorum", Connect: connectToQuorum, Sizes: []int{3},
-		Args:    func(n raftiface.Node) []string { return append([]string{bug, fmt.Sprint(n.Number)}, n.Hosts...) },
+		Args:    func(n programiface.Node) []string { return append([]string{bug, fmt.Sprint(n.Number)}, n.Hosts...) },
 		Options: raftiface.Options{Timing: raftiface.Timing{Election: 2 * time.Second}},
 	}
 }
@@ -137,8 +138,8 @@ func TestLongComputationHasNoVerdict(t *testing.T) {
 
 func TestServersThatNeverAnswerAreNamed(t *testing.T) {
 	p := threeServers("one-client-port")
-	p.Connect = func(ctx context.Context, n raftiface.Node) (raftiface.Connection, error) {
-		return connectToStore(ctx, raftiface.Node{Host: n.Host + ":81"})
+	p.Connect = func(ctx context.Context, n programiface.Node) (programiface.Connection, error) {
+		return connectToStore(ctx, programiface.Node{Host: n.Host + ":81"})
 	}
 
 	r := storeRun{servers: 3, steps: noSteps}.on(t, prepare(t, p))
@@ -152,7 +153,7 @@ func TestServersThatNeverAnswerAreNamed(t *testing.T) {
 func TestFaultsWithoutALeader(t *testing.T) {
 	testenv.Slow(t, "runs a whole scenario on three servers")
 	p := threeServers("")
-	p.Connect = func(ctx context.Context, n raftiface.Node) (raftiface.Connection, error) {
+	p.Connect = func(ctx context.Context, n programiface.Node) (programiface.Connection, error) {
 		conn, err := connectToQuorum(ctx, n)
 		conn.IsLeader = func(context.Context) (bool, error) { return false, nil }
 		return conn, err
@@ -163,14 +164,14 @@ func TestFaultsWithoutALeader(t *testing.T) {
 func TestMaintenanceMustBeInterrupted(t *testing.T) {
 	testenv.Slow(t, "runs a whole scenario twice")
 	lasting := func(d time.Duration) programs.Setup {
-		compact := func(context.Context, raftiface.Node, int64) error {
+		compact := func(context.Context, programiface.Node, int64) error {
 			time.Sleep(d)
 			return nil
 		}
-		return prepare(t, raftiface.Program{
+		return prepare(t, programiface.Program{
 			Name: "store", Main: "./testdata/store", Connect: connectToStore, Sizes: []int{1},
-			Args:  func(raftiface.Node) []string { return []string{""} },
-			Admin: map[string]func(context.Context, raftiface.Node, int64) error{"compact": compact},
+			Args:  func(programiface.Node) []string { return []string{""} },
+			Admin: map[string]func(context.Context, programiface.Node, int64) error{"compact": compact},
 		})
 	}
 	instant := lasting(0)

@@ -15,14 +15,14 @@ import (
 
 	"github.com/raftcheck/raftcheck/internal/programs"
 	"github.com/raftcheck/raftcheck/internal/rules"
-	"github.com/raftcheck/raftcheck/raftiface"
+	"github.com/raftcheck/raftcheck/raftiface/programiface"
 )
 
 func noSteps(*programs.Programs) {}
 
 // connectWrongly returns a client of testdata/store with the mistake that the variable MISTAKE names.
-func connectWrongly(t *testing.T) func(context.Context, raftiface.Node) (raftiface.Connection, error) {
-	return func(ctx context.Context, n raftiface.Node) (raftiface.Connection, error) {
+func connectWrongly(t *testing.T) func(context.Context, programiface.Node) (programiface.Connection, error) {
+	return func(ctx context.Context, n programiface.Node) (programiface.Connection, error) {
 		t.Log("connecting")
 		mistake := os.Getenv("MISTAKE")
 		switch mistake {
@@ -117,10 +117,10 @@ func withHang(get getFunc, host string) getFunc {
 
 func TestMistakesInTheTestOfAProgram(t *testing.T) {
 	// The process of the clients passes this call on its way to the next one.
-	other := raftiface.Program{Name: "store", Main: "./testdata/store"}
-	other.Connect = func(context.Context, raftiface.Node) (raftiface.Connection, error) { panic("the other program") }
+	other := programiface.Program{Name: "store", Main: "./testdata/store"}
+	other.Connect = func(context.Context, programiface.Node) (programiface.Connection, error) { panic("the other program") }
 	prepare(t, other)
-	built := prepare(t, raftiface.Program{Name: "store", Main: other.Main, Connect: connectWrongly(t)})
+	built := prepare(t, programiface.Program{Name: "store", Main: other.Main, Connect: connectWrongly(t)})
 
 	for name, c := range map[string]struct {
 		client   string
@@ -207,7 +207,7 @@ func TestMistakesInTheTestOfAProgram(t *testing.T) {
 	})
 	t.Run("Args expects more servers", func(t *testing.T) {
 		p := built
-		p.Args = func(n raftiface.Node) []string { return []string{n.Hosts[1]} }
+		p.Args = func(n programiface.Node) []string { return []string{n.Hosts[1]} }
 		requireFailure(t, storeRun{steps: noSteps}.on(t, p), rules.ContractProgram, "cluster of 1: .*Program.Sizes")
 	})
 	t.Run("servers that have not started yet are not blamed", func(t *testing.T) {

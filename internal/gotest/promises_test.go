@@ -24,14 +24,15 @@ import (
 	"github.com/raftcheck/raftcheck/internal/scenario"
 	"github.com/raftcheck/raftcheck/internal/testenv"
 	"github.com/raftcheck/raftcheck/raftiface"
+	"github.com/raftcheck/raftcheck/raftiface/programiface"
 )
 
 // connectToLog returns a client of testdata/log.
-func connectToLog(ctx context.Context, n raftiface.Node) (raftiface.Connection, error) {
-	watch := func(ctx context.Context, from int64, deliver func(raftiface.WatchEvent)) error {
+func connectToLog(ctx context.Context, n programiface.Node) (programiface.Connection, error) {
+	watch := func(ctx context.Context, from int64, deliver func(programiface.WatchEvent)) error {
 		for ; ; time.Sleep(50 * time.Millisecond) {
 			text, err := send(ctx, http.MethodGet, fmt.Sprint(n.Host, "/changes/", from), "")
-			var changes []raftiface.WatchEvent
+			var changes []programiface.WatchEvent
 			if err = errors.Join(err, json.Unmarshal([]byte(text), &changes)); err != nil {
 				return err
 			}
@@ -64,7 +65,7 @@ func watched(operations ...string) func(c *programs.Programs) {
 }
 
 func TestWatches(t *testing.T) {
-	built := prepare(t, raftiface.Program{Name: "log", Main: "./testdata/log", Connect: connectToLog})
+	built := prepare(t, programiface.Program{Name: "log", Main: "./testdata/log", Connect: connectToLog})
 	for _, bug := range []string{"none", "own-keys"} {
 		r := storeRun{bug: bug, steps: watched()}.on(t, built)
 		require.Nil(t, r.Failure, "%s: %v", bug, r.Failure)
@@ -126,8 +127,8 @@ func TestExpectFailureChild(t *testing.T) {
 	if rules.Property(property).Class() == "" {
 		t.Skip("TestExpectFailure runs this test")
 	}
-	p := raftiface.Program{Name: "log", Main: "./testdata/log", Connect: connectToLog}
-	p.Args = func(raftiface.Node) []string { return []string{"twice repeats"} }
+	p := programiface.Program{Name: "log", Main: "./testdata/log", Connect: connectToLog}
+	p.Args = func(programiface.Node) []string { return []string{"twice repeats"} }
 	suite := scenario.Suite{Name: "programs", Scenarios: []scenario.Scenario{
 		{Name: "Watched", Replicas: 1, Program: watched()},
 	}}
@@ -150,11 +151,11 @@ func TestExpectFailure(t *testing.T) {
 }
 
 func TestLogWithoutGet(t *testing.T) {
-	connect := func(ctx context.Context, n raftiface.Node) (raftiface.Connection, error) {
+	connect := func(ctx context.Context, n programiface.Node) (programiface.Connection, error) {
 		c, err := connectToLog(ctx, n)
-		return raftiface.Connection{Put: c.Put, Watch: c.Watch}, err
+		return programiface.Connection{Put: c.Put, Watch: c.Watch}, err
 	}
-	built := prepare(t, raftiface.Program{Name: "log", Main: "./testdata/log", Connect: connect})
+	built := prepare(t, programiface.Program{Name: "log", Main: "./testdata/log", Connect: connect})
 	r := storeRun{steps: watched()}.on(t, built)
 	require.Nil(t, r.Failure, "%v", r.Failure)
 	require.Equal(t, []checker.Kind{checker.Put}, r.Check.Kinds)
@@ -162,14 +163,14 @@ func TestLogWithoutGet(t *testing.T) {
 }
 
 func TestAdministrator(t *testing.T) {
-	built := prepare(t, raftiface.Program{
+	built := prepare(t, programiface.Program{
 		Name: "log", Main: "./testdata/log", Connect: connectToLog,
-		Admin: map[string]func(context.Context, raftiface.Node, int64) error{
-			"trim": func(ctx context.Context, n raftiface.Node, position int64) error {
+		Admin: map[string]func(context.Context, programiface.Node, int64) error{
+			"trim": func(ctx context.Context, n programiface.Node, position int64) error {
 				_, err := send(ctx, http.MethodPut, fmt.Sprint(n.Host, "/trim/", position), "")
 				return err
 			},
-			"vacuum": func(context.Context, raftiface.Node, int64) error { return errors.New("access denied") },
+			"vacuum": func(context.Context, programiface.Node, int64) error { return errors.New("access denied") },
 		},
 	})
 	r := storeRun{steps: watched("trim")}.on(t, built)
@@ -191,11 +192,11 @@ func init() { gob.Register(addition{}) }
 
 func TestOwnModel(t *testing.T) {
 	calls := 0
-	connect := func(_ context.Context, n raftiface.Node) (raftiface.Connection, error) {
-		return raftiface.Connection{Do: func(ctx context.Context, input any) (any, error) {
+	connect := func(_ context.Context, n programiface.Node) (programiface.Connection, error) {
+		return programiface.Connection{Do: func(ctx context.Context, input any) (any, error) {
 			switch calls++; calls % 40 {
 			case 10:
-				return nil, fmt.Errorf("busy: %w", raftiface.ErrRefused)
+				return nil, fmt.Errorf("busy: %w", programiface.ErrRefused)
 			case 20:
 				return nil, errors.New("the request is lost")
 			}
@@ -206,7 +207,7 @@ func TestOwnModel(t *testing.T) {
 			return strconv.Atoi(text)
 		}}, nil
 	}
-	built := prepare(t, raftiface.Program{
+	built := prepare(t, programiface.Program{
 		Name: "log", Main: "./testdata/log", Connect: connect,
 		Generate: func(r *rand.Rand, _ porcupine.Operation) any { return addition{2 + 5*r.IntN(2)} },
 		Model: porcupine.Model{

@@ -16,10 +16,11 @@ import (
 	"github.com/raftcheck/raftcheck/internal/testenv"
 	"github.com/raftcheck/raftcheck/internal/worker"
 	"github.com/raftcheck/raftcheck/raftiface"
+	"github.com/raftcheck/raftcheck/raftiface/programiface"
 )
 
 // connectToQuorum returns a client of testdata/quorum.
-func connectToQuorum(ctx context.Context, n raftiface.Node) (raftiface.Connection, error) {
+func connectToQuorum(ctx context.Context, n programiface.Node) (programiface.Connection, error) {
 	conn, err := connectToStore(ctx, n)
 	conn.Delete = nil
 	conn.GetLocal = func(ctx context.Context, key string) (string, error) {
@@ -41,7 +42,7 @@ const seedWithLargeValues, seedWithManyKeys = 3, 4
 // TestWhatAPassOfAProgramProves runs the usual scenarios on three servers of testdata/quorum.
 func TestWhatAPassOfAProgramProves(t *testing.T) {
 	testenv.Slow(t, "runs many scenarios on whole programs")
-	built := prepare(t, raftiface.Program{
+	built := prepare(t, programiface.Program{
 		Name: "quorum", Main: "./testdata/quorum", Connect: connectToQuorum, Sizes: []int{3},
 		Options: raftiface.Options{Timing: raftiface.Timing{Election: 2 * time.Second}},
 	})
@@ -54,7 +55,7 @@ func TestWhatAPassOfAProgramProves(t *testing.T) {
 
 func checkWhatAPassProves(t *testing.T, built programs.Setup) {
 	runWith := func(t *testing.T, p programs.Setup, bug string, name string, seed uint64) *rules.Result {
-		p.Args = func(n raftiface.Node) []string { return append([]string{bug, fmt.Sprint(n.Number)}, n.Hosts...) }
+		p.Args = func(n programiface.Node) []string { return append([]string{bug, fmt.Sprint(n.Number)}, n.Hosts...) }
 		return runScenario(t, p, name, seed)
 	}
 	run := func(t *testing.T, bug string, copies int, name string) *rules.Result {
@@ -148,12 +149,12 @@ func checkWhatAPassProves(t *testing.T, built programs.Setup) {
 		requireFailure(t, runWith(t, p, "needs-init", "NoFaults", 1), rules.ServiceLiveness,
 			`server 0 has exited after each of its last \d\d starts.*run init first`)
 
-		p.Init = func(raftiface.Node) []string { return []string{"init", "0"} }
+		p.Init = func(programiface.Node) []string { return []string{"init", "0"} }
 		r := runWith(t, p, "needs-init", "PowerLosses", 1)
 		require.Nil(t, r.Failure, "%v", r.Failure)
 		require.Zero(t, runWith(t, p, "needs-init", "NoFaults", 1).FaultsInEffect)
 
-		p.Init = func(raftiface.Node) []string { return []string{"needs-init", "0"} }
+		p.Init = func(programiface.Node) []string { return []string{"needs-init", "0"} }
 		requireFailure(t, runWith(t, p, "needs-init", "NoFaults", 1), rules.ServerError, "the command of Program.Init")
 	})
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/raftcheck/raftcheck/internal/scenario"
 	"github.com/raftcheck/raftcheck/internal/worker"
 	"github.com/raftcheck/raftcheck/raftiface"
+	"github.com/raftcheck/raftcheck/raftiface/serviceiface"
 )
 
 // A Test says what is tested.
@@ -73,7 +74,7 @@ func Run(t *testing.T, impl raftiface.Implementation, suite scenario.Suite) {
 }
 
 // RunService tests a service with one suite for whole services.
-func RunService(t *testing.T, service raftiface.Service, suite scenario.Suite) {
+func RunService(t *testing.T, service serviceiface.Service, suite scenario.Suite) {
 	t.Helper()
 	Test{Subject: scenario.Service(service)}.Run(t, suite)
 }

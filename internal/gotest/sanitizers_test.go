@@ -12,14 +12,14 @@ import (
 	"github.com/raftcheck/raftcheck/internal/results"
 	"github.com/raftcheck/raftcheck/internal/rules"
 	"github.com/raftcheck/raftcheck/internal/testenv"
-	"github.com/raftcheck/raftcheck/raftiface"
+	"github.com/raftcheck/raftcheck/raftiface/programiface"
 )
 
 func twoSeconds(c *programs.Programs) { c.Sleep(2 * time.Second) }
 
 func TestSanitizers(t *testing.T) {
 	testenv.Slow(t, "builds a server with each sanitizer")
-	store := prepare(t, raftiface.Program{Name: "store", Main: "./testdata/store", Connect: connectToStore})
+	store := prepare(t, programiface.Program{Name: "store", Main: "./testdata/store", Connect: connectToStore})
 	testenv.NeedCommands(t, "gcc")
 
 	for _, c := range []struct {
@@ -50,7 +50,7 @@ func TestSanitizers(t *testing.T) {
 			p := sanitized(t, store, c.sanitizer)
 			correct := p
 			if c.sanitizer == "address" { // ASan checks for leaks when main returns.
-				correct.Init = func(raftiface.Node) []string { return []string{"init"} }
+				correct.Init = func(programiface.Node) []string { return []string{"init"} }
 			}
 			r := storeRun{steps: twoSeconds}.on(t, correct)
 			require.Nil(t, r.Failure, "%v", r.Failure)
@@ -61,7 +61,7 @@ func TestSanitizers(t *testing.T) {
 				require.Regexp(t, c.signature, results.SignatureOf(r.Failure, ""))
 			}
 
-			p.Env = func(raftiface.Node) []string {
+			p.Env = func(programiface.Node) []string {
 				const own = "=halt_on_error=1 log_path=reports"
 				return []string{"GORACE" + own, "TSAN_OPTIONS" + own, "ASAN_OPTIONS" + own, "UBSAN_OPTIONS" + own}
 			}

@@ -19,6 +19,7 @@ import (
 	"github.com/raftcheck/raftcheck/internal/schedule"
 	"github.com/raftcheck/raftcheck/internal/testenv"
 	"github.com/raftcheck/raftcheck/raftiface"
+	"github.com/raftcheck/raftcheck/raftiface/programiface"
 )
 
 // An edit replaces a text that occurs once in a file of the repository. In the replacement, $0 stands for that text,
@@ -109,15 +110,15 @@ func TestWrongServersFail(t *testing.T) {
 	if !machine.IsSimulated() {
 		t.Setenv("GOFLAGS", os.Getenv("GOFLAGS")+" -overlay="+plantBugs(t))
 	}
-	built := prepare(t, raftiface.Program{
+	built := prepare(t, programiface.Program{
 		Name: "server", Main: "../../examples/server", Sizes: []int{3}, MaxValueSize: 64 << 10,
-		Args: func(n raftiface.Node) []string {
+		Args: func(n programiface.Node) []string {
 			me := fmt.Sprint(n.Number)
 			return []string{"-peers", n.List("%s:7000"), "-me", me, "-http", n.Host + ":80", "-max-log", "20000"}
 		},
-		Connect: func(ctx context.Context, n raftiface.Node) (raftiface.Connection, error) {
+		Connect: func(ctx context.Context, n programiface.Node) (programiface.Connection, error) {
 			own, _ := connectToQuorum(ctx, n)
-			conn, err := connectToStore(ctx, raftiface.Node{Host: n.Host + "/keys"})
+			conn, err := connectToStore(ctx, programiface.Node{Host: n.Host + "/keys"})
 			conn.Delete = nil
 			conn.GetLocal = own.GetLocal
 			return conn, err
@@ -131,7 +132,7 @@ func TestWrongServersFail(t *testing.T) {
 				testenv.Long(t, "runs up to all default seeds of a scenario")
 			}
 			p := built
-			p.Env = func(raftiface.Node) []string { return []string{"BUG=" + server.bug} }
+			p.Env = func(programiface.Node) []string { return []string{"BUG=" + server.bug} }
 			requireFoundByDefault(t, p, server.scenario)
 		})
 	}

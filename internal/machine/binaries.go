@@ -11,14 +11,14 @@ import (
 	"sync"
 
 	"github.com/raftcheck/raftcheck/internal/process"
-	"github.com/raftcheck/raftcheck/raftiface"
+	"github.com/raftcheck/raftcheck/raftiface/programiface"
 )
 
 // The go command replaces a binary in the cache when its source has changed. So a test runs its own link to the binary.
 // A variable has the path of this link, and the test's workers inherit it.
 
 // Locate returns the results of [Build] in this process, or in its parent.
-func Locate(p raftiface.Program, race bool) (Binaries, error) {
+func Locate(p programiface.Program, race bool) (Binaries, error) {
 	b, err := inCache(p, race)
 	if b.Race && runtime.GOARCH != "amd64" {
 		return b, errors.New("raftcheck can run Program.Main with -race only on amd64; run this test without -race")

@@ -9,7 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/raftcheck/raftcheck/raftiface"
+	"github.com/raftcheck/raftcheck/raftiface/programiface"
 )
 
 func TestBinariesStayWhole(t *testing.T) {
@@ -28,7 +28,7 @@ func TestBinariesStayWhole(t *testing.T) {
 			require.Equal(b, word, b.run())
 		})
 	}
-	cached, err := inCache(raftiface.Program{Main: dir}, false)
+	cached, err := inCache(programiface.Program{Main: dir}, false)
 	require.NoError(t, err)
 	defer os.RemoveAll(filepath.Dir(cached.Main))
 

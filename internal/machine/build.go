@@ -18,7 +18,7 @@ import (
 	"github.com/raftcheck/raftcheck/internal/goruntime"
 	"github.com/raftcheck/raftcheck/internal/goruntime/machine/raftcheck/protocol"
 	"github.com/raftcheck/raftcheck/internal/process"
-	"github.com/raftcheck/raftcheck/raftiface"
+	"github.com/raftcheck/raftcheck/raftiface/programiface"
 )
 
 // Binaries are the paths of a program's parts after [Build].
@@ -32,7 +32,7 @@ type Binaries struct {
 
 // inCache returns where the go command puts the parts of a program. It updates them there, so a second build without
 // changes links nothing.
-func inCache(p raftiface.Program, race bool) (b Binaries, err error) {
+func inCache(p programiface.Program, race bool) (b Binaries, err error) {
 	here, err := os.Getwd()
 	if err != nil {
 		return b, err
@@ -80,8 +80,9 @@ func buildSetting(flag string) string {
 }
 
 // Build compiles a program and its client for simulated machines. It says what it is building. Later builds do not
-// change the results, which last as long as this process. With race, [raftiface.Program.Main] gets the race detector.
-func Build(p raftiface.Program, race bool, progress io.Writer) (Binaries, error) {
+// change the results, which last as long as this process. With race, [programiface.Program.Main] gets the race
+// detector.
+func Build(p programiface.Program, race bool, progress io.Writer) (Binaries, error) {
 	b, err := inCache(p, race)
 	if err != nil {
 		return b, err
@@ -175,7 +176,7 @@ func removeUnused(cache string) {
 // buildFlags make a program the same in each folder. They also undo flags in GOFLAGS that a simulation cannot have.
 var buildFlags = []string{"-trimpath", "-buildvcs=false", "-race=false", "-cover=false", "-ldflags=-w"}
 
-// server compiles a main package in a form that [raftiface.Program.Main] describes.
+// server compiles a main package in a form that [programiface.Program.Main] describes.
 func (c compiler) server(main, output string) error {
 	dir, target, flags := ".", main, tags()
 	if info, err := os.Stat(main); err == nil && info.IsDir() {

@@ -11,11 +11,12 @@ import (
 
 	"github.com/raftcheck/raftcheck/labrpc/trace"
 	"github.com/raftcheck/raftcheck/raftiface"
+	"github.com/raftcheck/raftcheck/raftiface/programiface"
 )
 
 // decoding is what the decoders of a run share.
 type decoding struct {
-	decode  func(*raftiface.Wire) error // or nil
+	decode  func(*programiface.Wire) error // or nil
 	servers int
 	names   map[string]int
 	// configurations are all that messages have shown. The first one has the members at the start.
@@ -45,11 +46,11 @@ func (d *decoding) membersBefore(entry raftiface.EntryID) raftiface.Membership {
 	return latest.Members
 }
 
-// A decoder runs [raftiface.Program.Decode] for one end of a connection. The function is a coroutine, which runs only
-// in [decoder.write]. So a run repeats, and each message gets the time of the write that completes it.
+// A decoder runs [programiface.Program.Decode] for one end of a connection. The function is a coroutine, which runs
+// only in [decoder.write]. So a run repeats, and each message gets the time of the write that completes it.
 type decoder struct {
 	*decoding
-	wire           raftiface.Wire
+	wire           programiface.Wire
 	sent, received input
 	peer           *decoder // of the other end
 
@@ -87,13 +88,13 @@ func (d *decoding) connect(from, to, port int) (dialer, acceptor *decoder) {
 	if d.decode == nil || from == to || max(from, to) >= d.servers {
 		return nil, nil
 	}
-	dialer = d.newDecoder(raftiface.Wire{From: from, To: to, Port: port, Dialed: true})
-	acceptor = d.newDecoder(raftiface.Wire{From: to, To: from, Port: port})
+	dialer = d.newDecoder(programiface.Wire{From: from, To: to, Port: port, Dialed: true})
+	acceptor = d.newDecoder(programiface.Wire{From: to, To: from, Port: port})
 	dialer.peer, acceptor.peer = acceptor, dialer
 	return dialer, acceptor
 }
 
-func (d *decoding) newDecoder(wire raftiface.Wire) *decoder {
+func (d *decoding) newDecoder(wire programiface.Wire) *decoder {
 	r := &decoder{decoding: d, wire: wire, requests: map[int]*trace.Message{}}
 	r.wire.Sent, r.wire.Received = bufio.NewReader(&r.sent), bufio.NewReader(&r.received)
 	r.wire.Servers, r.wire.Report, r.wire.Configure = d.names, r.report, r.configure
@@ -168,7 +169,7 @@ var methods = map[raftiface.MessageKind]string{
 	raftiface.MessageInstallSnapshot: "InstallSnapshot",
 }
 
-// report implements [raftiface.Wire.Report].
+// report implements [programiface.Wire.Report].
 func (d *decoder) report(raft raftiface.Message, call int) {
 	raft.Entries = slices.Clone(raft.Entries)
 	m := &trace.Message{Method: methods[raft.Kind], Raft: &raft, Decoded: &trace.Decoded{Configurations: d.pending}}
@@ -194,7 +195,7 @@ func (d *decoder) report(raft raftiface.Message, call int) {
 	}
 }
 
-// configure implements [raftiface.Wire.Configure].
+// configure implements [programiface.Wire.Configure].
 func (d *decoder) configure(entry raftiface.EntryID, change func(raftiface.Membership) raftiface.Membership) {
 	c := trace.Configuration{EntryID: entry, Members: change(d.membersBefore(entry))}
 	if err := c.Members.Validate(d.servers); err != nil {

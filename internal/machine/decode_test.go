@@ -9,10 +9,11 @@ import (
 
 	"github.com/raftcheck/raftcheck/labrpc/trace"
 	"github.com/raftcheck/raftcheck/raftiface"
+	"github.com/raftcheck/raftcheck/raftiface/programiface"
 )
 
 // connected returns the decoders of a connection from server 0 to server 1 of three.
-func connected(t *testing.T, decode func(*raftiface.Wire) error) (dialer, acceptor *decoder) {
+func connected(t *testing.T, decode func(*programiface.Wire) error) (dialer, acceptor *decoder) {
 	d := newDecoding(Config{Servers: 3, Decode: decode, Members: raftiface.AllVoters(1)})
 	dialer, acceptor = d.connect(0, 1, 7000)
 	t.Cleanup(dialer.close)
@@ -21,7 +22,7 @@ func connected(t *testing.T, decode func(*raftiface.Wire) error) (dialer, accept
 }
 
 // decodeLines reads lines with the kind of a message and its call. It ignores errors, as a careless decoder does.
-func decodeLines(w *raftiface.Wire) error {
+func decodeLines(w *programiface.Wire) error {
 	for {
 		var m raftiface.Message
 		var call int
@@ -64,22 +65,22 @@ func TestOnlyConnectionsBetweenServersAreDecoded(t *testing.T) {
 
 func TestFailureOfADecoderIsAnUnreadMessage(t *testing.T) {
 	vote := raftiface.Message{Kind: raftiface.MessageRequestVote}
-	for want, fail := range map[string]func(*raftiface.Wire) error{
-		"unknown frame": func(*raftiface.Wire) error { return errors.New("unknown frame") },
-		"panic: broken": func(*raftiface.Wire) error { panic("broken") },
-		"it has waited for Wire.Received": func(w *raftiface.Wire) error {
+	for want, fail := range map[string]func(*programiface.Wire) error{
+		"unknown frame": func(*programiface.Wire) error { return errors.New("unknown frame") },
+		"panic: broken": func(*programiface.Wire) error { panic("broken") },
+		"it has waited for Wire.Received": func(w *programiface.Wire) error {
 			_, err := w.Received.ReadByte()
 			return err
 		},
-		"the other end has not reported this request": func(w *raftiface.Wire) error {
+		"the other end has not reported this request": func(w *programiface.Wire) error {
 			w.Report(raftiface.Message{Kind: raftiface.MessageRequestVoteReply}, 5)
 			return decodeLines(w)
 		},
-		"want a raftiface.MessageKind, got 9": func(w *raftiface.Wire) error {
+		"want a raftiface.MessageKind, got 9": func(w *programiface.Wire) error {
 			w.Report(raftiface.Message{Kind: 9}, 0)
 			return nil
 		},
-		"the members at index 4 of term 1: voters [0 3]": func(w *raftiface.Wire) error {
+		"the members at index 4 of term 1: voters [0 3]": func(w *programiface.Wire) error {
 			add := func(before raftiface.Membership) raftiface.Membership { return before.WithVoter(3) }
 			w.Configure(raftiface.EntryID{Index: 4, Term: 1}, add)
 			w.Report(vote, 0)
@@ -87,7 +88,7 @@ func TestFailureOfADecoderIsAnUnreadMessage(t *testing.T) {
 		},
 	} {
 		t.Run(want, func(t *testing.T) {
-			dialer, _ := connected(t, func(w *raftiface.Wire) error { w.Report(vote, 0); return fail(w) })
+			dialer, _ := connected(t, func(w *programiface.Wire) error { w.Report(vote, 0); return fail(w) })
 			messages := dialer.write([]byte("1 0\n"))
 			require.Len(t, messages, 2)
 			require.Equal(t, &vote, messages[0].Raft)
@@ -100,7 +101,7 @@ func TestFailureOfADecoderIsAnUnreadMessage(t *testing.T) {
 }
 
 func TestChangeOfMembersStartsFromItsOwnLog(t *testing.T) {
-	dialer, _ := connected(t, func(w *raftiface.Wire) error {
+	dialer, _ := connected(t, func(w *programiface.Wire) error {
 		for {
 			var entry raftiface.EntryID
 			var joiner int

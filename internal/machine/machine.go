@@ -20,6 +20,7 @@ import (
 	"github.com/raftcheck/raftcheck/internal/process"
 	"github.com/raftcheck/raftcheck/labrpc"
 	"github.com/raftcheck/raftcheck/raftiface"
+	"github.com/raftcheck/raftcheck/raftiface/programiface"
 )
 
 // Config describes the machines of a run.
@@ -33,8 +34,8 @@ type Config struct {
 	Timeout time.Duration
 	// Contents means that messages in the trace have the beginning of their data.
 	Contents bool
-	// Decode is [raftiface.Program.Decode], and Members are the servers of the cluster at the start.
-	Decode  func(*raftiface.Wire) error
+	// Decode is [programiface.Program.Decode], and Members are the servers of the cluster at the start.
+	Decode  func(*programiface.Wire) error
 	Members raftiface.Membership
 	// LogsCalls means that supervisors report each system call. See [Cluster.Calls].
 	LogsCalls bool

@@ -20,12 +20,12 @@ import (
 	"github.com/raftcheck/raftcheck/internal/goruntime"
 	"github.com/raftcheck/raftcheck/internal/testenv"
 	"github.com/raftcheck/raftcheck/labrpc"
-	"github.com/raftcheck/raftcheck/raftiface"
+	"github.com/raftcheck/raftcheck/raftiface/programiface"
 )
 
 // compile builds a main package like a server.
 func compile(main string) (path string, err error) {
-	b, err := inCache(raftiface.Program{Main: main}, false)
+	b, err := inCache(programiface.Program{Main: main}, false)
 	if err != nil {
 		return "", err
 	}

@@ -10,7 +10,7 @@ import (
 	"github.com/raftcheck/raftcheck/internal/sim"
 )
 
-// Administer starts an operation of [raftiface.Program.Admin] on a server, and does not wait for it. It does nothing
+// Administer starts an operation of [programiface.Program.Admin] on a server, and does not wait for it. It does nothing
 // while the server is down, or has another one.
 func (c *Programs) Administer(server int, name string) {
 	c.Require(c.program.Admin[name] != nil, "the schedule has the operation %q, but Program.Admin has only %q",

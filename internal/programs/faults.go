@@ -39,7 +39,7 @@ func (c *Programs) Shutdown(server int) {
 	})
 }
 
-// Upgrade makes the next processes of a server those of [raftiface.Program.Main].
+// Upgrade makes the next processes of a server those of [programiface.Program.Main].
 func (c *Programs) Upgrade(server int) {
 	c.Require(c.program.UpgradeFrom != "", "the schedule upgrades a server, but Program.UpgradeFrom is not set")
 	version := cmp.Or(c.program.Main, "the present version")

@@ -17,7 +17,7 @@ import (
 	"github.com/raftcheck/raftcheck/internal/bubble"
 	"github.com/raftcheck/raftcheck/internal/clients"
 	"github.com/raftcheck/raftcheck/internal/rules"
-	"github.com/raftcheck/raftcheck/raftiface"
+	"github.com/raftcheck/raftcheck/raftiface/programiface"
 )
 
 // The history has only the texts of the user's own operations. The model needs their values.
@@ -65,8 +65,8 @@ func decode(data []byte) (value any, err error) {
 
 func describe(value any) string { return fmt.Sprintf("%+v", value) }
 
-// do calls [raftiface.Connection.Do] in the process of the clients.
-func do(ctx context.Context, conn *raftiface.Connection, encoded []byte) (result []byte, mistake string, err error) {
+// do calls [programiface.Connection.Do] in the process of the clients.
+func do(ctx context.Context, conn *programiface.Connection, encoded []byte) (result []byte, mistake string, err error) {
 	input, err := decode(encoded)
 	if err != nil {
 		return nil, fmt.Sprint("the process of the clients cannot read an input of Program.Generate: ", err), nil

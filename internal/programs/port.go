@@ -17,7 +17,7 @@ import (
 	"github.com/raftcheck/raftcheck/internal/machine"
 	"github.com/raftcheck/raftcheck/internal/rules"
 	"github.com/raftcheck/raftcheck/internal/sim"
-	"github.com/raftcheck/raftcheck/raftiface"
+	"github.com/raftcheck/raftcheck/raftiface/programiface"
 )
 
 const (
@@ -37,8 +37,8 @@ const (
 type requests struct {
 	mu         sync.Mutex
 	count      int
-	waiting    map[int]chan reply                 // by ID
-	watching   map[int]func(raftiface.WatchEvent) // by ID
+	waiting    map[int]chan reply                    // by ID
+	watching   map[int]func(programiface.WatchEvent) // by ID
 	unread     []byte
 	log        log            // the output of the process
 	errors     []*clientError // in the order of their first times
@@ -59,7 +59,7 @@ type clientError struct {
 // startClients starts the process of the clients. Its machine never fails.
 func (c *Programs) startClients() {
 	r := &c.requests
-	r.waiting, r.watching = map[int]chan reply{}, map[int]func(raftiface.WatchEvent){}
+	r.waiting, r.watching = map[int]chan reply{}, map[int]func(programiface.WatchEvent){}
 	dir, _ := os.Getwd()
 	command := machine.Command{
 		Path: c.program.Binaries.Client, Args: append([]string{"client"}, c.program.ClientArgs...),
@@ -118,7 +118,7 @@ type port struct {
 	stays    bool
 	timeout  time.Duration
 
-	deliver   func(raftiface.WatchEvent) // of its present watch
+	deliver   func(programiface.WatchEvent) // of its present watch
 	own       ownOperations
 	freshKeys int         // that it has written
 	isTaken   atomic.Bool // A goroutine uses this patient client or administrator.

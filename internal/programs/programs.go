@@ -20,15 +20,16 @@ import (
 	"github.com/raftcheck/raftcheck/internal/sim"
 	"github.com/raftcheck/raftcheck/labrpc/trace"
 	"github.com/raftcheck/raftcheck/raftiface"
+	"github.com/raftcheck/raftcheck/raftiface/programiface"
 )
 
 // A Setup is a description of a program with its compiled parts.
 type Setup struct {
-	raftiface.Program
+	programiface.Program
 	Binaries machine.Binaries
 	// ClientArgs make the binary of the client reach its test, and Environ is the environment of that test.
 	ClientArgs, Environ []string
-	// StartsOld means that the servers start with the version [raftiface.Program.UpgradeFrom].
+	// StartsOld means that the servers start with the version [programiface.Program.UpgradeFrom].
 	StartsOld bool
 	// HasNativeClient means that the binary of the client is not built for the simulation.
 	HasNativeClient bool
@@ -79,15 +80,15 @@ type server struct {
 	admin    *port                        // or nil
 
 	mu             sync.Mutex
-	isOld          bool          // It has the version [raftiface.Program.UpgradeFrom].
+	isOld          bool          // It has the version [programiface.Program.UpgradeFrom].
 	lostPowerAt    time.Duration // the last time
 	oldStarts      int           // with earlier disks
-	isJoining      bool          // see [raftiface.Node.Joining]
+	isJoining      bool          // see [programiface.Node.Joining]
 	mayExit        bool          // It may not be a member.
 	isStopping     bool          // after SIGTERM
 	isKilled       bool          // The latest process ends without a loss of power.
 	hasExited      bool          // The latest process has ended by itself.
-	wasRestarted   bool          // Only [raftiface.Program.RestartOnExit] has excused one of its exits.
+	wasRestarted   bool          // Only [programiface.Program.RestartOnExit] has excused one of its exits.
 	isAdministered bool          // An operation of the administrator is in progress.
 	recovery       recovery
 	changesLeft    int // until the power fails; 0 means never
@@ -97,7 +98,7 @@ type server struct {
 	log            log
 	losses         []loss
 	stacks         string
-	files          map[string]string // see [raftiface.Program.Files]
+	files          map[string]string // see [programiface.Program.Files]
 	args           []string          // of the latest process
 	startedAt      time.Duration     // of the latest process
 	answeredAt     time.Duration     // the call of the latest operation that it has answered
@@ -319,7 +320,7 @@ func (c *Programs) exited(in *sim.Instance, exit machine.Exit) {
 	}
 }
 
-// describeRestarts returns a note if a server has exited, and [raftiface.Program.RestartOnExit] has excused that.
+// describeRestarts returns a note if a server has exited, and [programiface.Program.RestartOnExit] has excused that.
 func (c *Programs) describeRestarts() []string {
 	if !slices.ContainsFunc(c.servers, func(s *server) bool { return s.wasRestarted }) {
 		return nil

@@ -90,7 +90,7 @@ func checkPart(m porcupine.Model, ops []porcupine.Operation, h checker.History) 
 	})
 	if verdict != checker.Illegal {
 		fact := fmt.Sprintf("Porcupine has not decided within %d steps. Of %d operations, %d have an unknown outcome. "+
-			"Return raftiface.ErrRefused where that is true, or set Model.Partition and Model.Hash",
+			"Return programiface.ErrRefused where that is true, or set Model.Partition and Model.Hash",
 			mostSteps, len(ops), len(ops)-len(done))
 		return &violation{Failure: rules.Failure{Property: rules.Undecided, What: []string{fact}}}
 	}

@@ -17,13 +17,14 @@ import (
 	"github.com/raftcheck/raftcheck/internal/clients"
 	"github.com/raftcheck/raftcheck/internal/machine"
 	"github.com/raftcheck/raftcheck/raftiface"
+	"github.com/raftcheck/raftcheck/raftiface/programiface"
 )
 
 // The clients run in a process on a machine of their own. This process is the test once more, built like a server. So
 // a client's library uses ordinary sockets, and keeps nothing from earlier runs. The test sends each request as a
 // line of JSON, and gets a reply in the same way.
 
-// These functions of a [raftiface.Connection] are not operations of the history.
+// These functions of a [programiface.Connection] are not operations of the history.
 const (
 	isLeader = "IsLeader"
 	join     = "Join"
@@ -50,25 +51,25 @@ type request struct {
 // A reply is the result of a request.
 type reply struct {
 	ID       int
-	Output   checker.Output        `json:",omitzero"`
-	Encoded  []byte                `json:",omitempty"` // the output of Do
-	Mistake  string                `json:",omitempty"` // in that output
-	Change   *raftiface.WatchEvent `json:",omitempty"` // of a watch, which goes on
-	IsLeader bool                  `json:",omitempty"`
-	Failed   bool                  `json:",omitempty"`
-	Error    string                `json:",omitempty"`
-	Lacking  bool                  `json:",omitempty"` // The connection lacks the function.
-	NotSent  bool                  `json:",omitempty"` // Connect failed.
-	Refused  bool                  `json:",omitempty"` // The error is [raftiface.ErrRefused].
-	Silent   bool                  `json:",omitempty"` // The error is [ErrSilentClient].
-	Ended    bool                  `json:",omitempty"` // The function has ended its goroutine.
+	Output   checker.Output           `json:",omitzero"`
+	Encoded  []byte                   `json:",omitempty"` // the output of Do
+	Mistake  string                   `json:",omitempty"` // in that output
+	Change   *programiface.WatchEvent `json:",omitempty"` // of a watch, which goes on
+	IsLeader bool                     `json:",omitempty"`
+	Failed   bool                     `json:",omitempty"`
+	Error    string                   `json:",omitempty"`
+	Lacking  bool                     `json:",omitempty"` // The connection lacks the function.
+	NotSent  bool                     `json:",omitempty"` // Connect failed.
+	Refused  bool                     `json:",omitempty"` // The error is [programiface.ErrRefused].
+	Silent   bool                     `json:",omitempty"` // The error is [ErrSilentClient].
+	Ended    bool                     `json:",omitempty"` // The function has ended its goroutine.
 	// Kinds are the operations of the connection. It is nil if the request has failed, or has not used a connection.
 	Kinds []checker.Kind `json:",omitempty"`
 }
 
 // nodeOf describes a server, and the members of its cluster.
-func nodeOf(number int, members []int) raftiface.Node {
-	n := raftiface.Node{Number: number, Host: machine.Host(number)}
+func nodeOf(number int, members []int) programiface.Node {
+	n := programiface.Node{Number: number, Host: machine.Host(number)}
 	for _, i := range (raftiface.Membership{Voters: members}).WithVoter(number).Voters {
 		n.Hosts = append(n.Hosts, machine.Host(i))
 	}
@@ -77,10 +78,10 @@ func nodeOf(number int, members []int) raftiface.Node {
 
 // ServeClients executes the requests of the test. It runs in the process of the clients, and does not return. fd is the
 // socket to the test.
-func ServeClients(p raftiface.Program, fd uintptr) {
+func ServeClients(p programiface.Program, fd uintptr) {
 	control := os.NewFile(fd, "control")
 	send := func(r reply) { json.NewEncoder(control).Encode(r) }
-	all := &connections{program: p, send: send, idle: map[[2]int]*raftiface.Connection{}}
+	all := &connections{program: p, send: send, idle: map[[2]int]*programiface.Connection{}}
 	for lines := bufio.NewReader(control); ; {
 		var r request
 		line, err := lines.ReadBytes('\n')
@@ -102,16 +103,16 @@ func ServeClients(p raftiface.Program, fd uintptr) {
 
 // connections are those of all clients.
 type connections struct {
-	program raftiface.Program
+	program programiface.Program
 	send    func(reply)
 	mu      sync.Mutex
-	idle    map[[2]int]*raftiface.Connection // by client and server
+	idle    map[[2]int]*programiface.Connection // by client and server
 
 	lacksIsLeader atomic.Bool // A connection has lacked this function.
 }
 
 // swap replaces the idle connection of a request, and returns the previous one or nil.
-func (c *connections) swap(r request, with *raftiface.Connection) *raftiface.Connection {
+func (c *connections) swap(r request, with *programiface.Connection) *programiface.Connection {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	key := [2]int{r.Client, r.Server}
@@ -149,7 +150,7 @@ func (c *connections) execute(r request) reply {
 	result, err := c.perform(ctx, conn, r)
 	if err != nil {
 		result = reply{ID: r.ID, Failed: true, Error: shorten(err.Error())}
-		result.Refused = errors.Is(err, raftiface.ErrRefused)
+		result.Refused = errors.Is(err, programiface.ErrRefused)
 		result.Silent = errors.Is(err, ErrSilentClient)
 	}
 	if err == nil || conn.Close == nil {
@@ -161,7 +162,7 @@ func (c *connections) execute(r request) reply {
 	return result
 }
 
-func (c *connections) perform(ctx context.Context, conn *raftiface.Connection, r request) (result reply, err error) {
+func (c *connections) perform(ctx context.Context, conn *programiface.Connection, r request) (result reply, err error) {
 	calls := clients.CallsOfConnection(*conn)
 	result.ID, result.Kinds = r.ID, slices.Sorted(maps.Keys(calls))
 	if conn.Watch != nil {
@@ -182,7 +183,7 @@ func (c *connections) perform(ctx context.Context, conn *raftiface.Connection, r
 	case r.Input.Kind == checker.Do && conn.Do != nil:
 		result.Encoded, result.Mistake, err = do(ctx, conn, r.Encoded)
 	case r.Input.Kind == checker.Watch && conn.Watch != nil:
-		err = conn.Watch(ctx, r.Position, func(change raftiface.WatchEvent) {
+		err = conn.Watch(ctx, r.Position, func(change programiface.WatchEvent) {
 			change.Value = abridge(change.Value)
 			c.send(reply{ID: r.ID, Change: &change})
 		})

@@ -50,7 +50,7 @@ func (c *Programs) begin() {
 	c.findSilentServers(client)
 }
 
-// initialize runs the command of [raftiface.Program.Init]. It returns false if a fault has ended the command.
+// initialize runs the command of [programiface.Program.Init]. It returns false if a fault has ended the command.
 func (c *Programs) initialize(server int) (ok bool) {
 	if c.program.Init == nil {
 		return true
@@ -67,7 +67,7 @@ func (c *Programs) initialize(server int) (ok bool) {
 	return ok
 }
 
-// isInit reports whether an instance runs the command of [raftiface.Program.Init].
+// isInit reports whether an instance runs the command of [programiface.Program.Init].
 func (c *Programs) isInit(in *sim.Instance) bool { return c.program.Init != nil && c.startOf(in) == 1 }
 
 // startOf returns the number of an instance among those with the present disk, from 1.
@@ -77,7 +77,7 @@ func (c *Programs) startOf(in *sim.Instance) (start int) {
 	return start
 }
 
-// setUp calls [raftiface.Connection.SetUp] at the running servers in turn, until it succeeds.
+// setUp calls [programiface.Connection.SetUp] at the running servers in turn, until it succeeds.
 func (c *Programs) setUp() {
 	client := c.newClient(max(usualTimeout, c.ElectionTimeout()))
 	function, tries, got := setUp, 0, reply{}

@@ -10,7 +10,7 @@ import (
 
 	"github.com/raftcheck/raftcheck/checker"
 	"github.com/raftcheck/raftcheck/internal/rules"
-	"github.com/raftcheck/raftcheck/raftiface"
+	"github.com/raftcheck/raftcheck/raftiface/programiface"
 )
 
 // watches has what the clients know about the log of the service.
@@ -61,10 +61,10 @@ func (cl *port) keepWatching(server int) {
 }
 
 // watch watches at a server for a time, and returns what it has seen.
-func (cl *port) watch(server int, from int64, d time.Duration) (seen []raftiface.WatchEvent) {
+func (cl *port) watch(server int, from int64, d time.Duration) (seen []programiface.WatchEvent) {
 	cl.Step()
 	c, op := cl.c, cl.Begin(server, checker.Input{Kind: checker.Watch, Value: fmt.Sprint(from)})
-	cl.timeout, cl.deliver = d, func(change raftiface.WatchEvent) {
+	cl.timeout, cl.deliver = d, func(change programiface.WatchEvent) {
 		seen = append(seen, change)
 		c.pool.Recorder.Deliver(op.ID, checker.Change{Position: change.Position, Key: change.Key, Value: change.Value})
 		c.watches.mu.Lock()
@@ -140,7 +140,7 @@ func (cl *port) putLastKey() (in checker.Input, ok bool) {
 func (c *Programs) watchLive(cl, writer *port, server int, from int64) {
 	d, isAccepted := retryWatch, false
 	hasSeen := cl.Retry(c.patience(), func() bool {
-		var seen []raftiface.WatchEvent
+		var seen []programiface.WatchEvent
 		var write checker.Input
 		end, pause := c.Now()+d, d/4
 		wait := c.InBackground(func() {
@@ -156,7 +156,7 @@ func (c *Programs) watchLive(cl, writer *port, server int, from int64) {
 		}
 		wait()
 		d *= 2
-		return slices.ContainsFunc(seen, func(change raftiface.WatchEvent) bool { return change.Value == write.Value })
+		return slices.ContainsFunc(seen, func(change programiface.WatchEvent) bool { return change.Value == write.Value })
 	})
 	if !hasSeen && !isAccepted {
 		c.failLiveness(fmt.Sprintf("no server has accepted a write within %v after the faults stopped", c.patience()))

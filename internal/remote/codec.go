@@ -54,7 +54,7 @@ type codec struct {
 func (c *codec) frame(f *frame) {
 	c.numbers((*int)(&f.Op), &f.ID, &f.Group, &f.Index, &f.Term, &f.MaxState)
 	c.bytes(&f.Data, &f.Snapshot)
-	c.flags(&f.OK, &f.Maybe, &f.Wrong)
+	c.flags(&f.OK, &f.Refused, &f.Wrong)
 	c.texts(&f.Method, &f.Key, &f.Value, &f.Text)
 	list(c, &f.Groups, func(group *int) { c.numbers(group) })
 	c.textLists(&f.Calls, &f.Datagrams, &f.Hints)

@@ -23,7 +23,7 @@ const (
 	opGetState // → Term, OK
 	opSnapshot // Index, Snapshot
 	opGet      // Key → Value, and the result of opPut
-	opPut      // Key, Value → OK, or Maybe, or the error in Text, which may be Wrong
+	opPut      // Key, Value → OK, or Refused, or the error in Text, which may be Wrong
 	opAppend   // as opPut
 	opAcquire  // Key is the name of the lock
 	opRelease  // as opAcquire
@@ -51,7 +51,7 @@ type frame struct {
 	Op op
 	ID int // 0 if it gets no answer
 
-	OK, Maybe, Wrong         bool
+	OK, Refused, Wrong       bool
 	Group, Index, Term       int
 	MaxState                 int
 	Groups                   []int

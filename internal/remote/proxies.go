@@ -12,6 +12,7 @@ import (
 	"github.com/raftcheck/raftcheck/internal/services"
 	"github.com/raftcheck/raftcheck/labrpc"
 	"github.com/raftcheck/raftcheck/raftiface"
+	"github.com/raftcheck/raftcheck/raftiface/serviceiface"
 )
 
 // Describe returns what the function [Code.Describe] of a binary returns. The binary can return anything.
@@ -52,20 +53,20 @@ func Raft(path string, impl raftiface.Implementation) raftiface.Implementation {
 }
 
 // Service is like [Raft] for the service with the same name in the binary. Its clients are processes, too, and they
-// must be a [raftiface.Appender].
-func Service(path string, s raftiface.Service) raftiface.Service {
+// must be a [serviceiface.Appender].
+func Service(path string, s serviceiface.Service) serviceiface.Service {
 	machine.PrepareConfined()
 	s.WallTimeout = wallTimeout
-	s.Start = func(env raftiface.ServerEnv) (raftiface.Server, error) {
+	s.Start = func(env serviceiface.ServerEnv) (serviceiface.Server, error) {
 		first := frame{Op: opServer, Text: s.Name, Group: env.Group, Index: env.Me, MaxState: env.MaxRaftState}
 		return server{newProxy(path, first, env.Rand, env.Groups, env.Persister)}, nil
 	}
-	s.NewClient = func(env raftiface.ClientEnv) raftiface.Client {
+	s.NewClient = func(env serviceiface.ClientEnv) serviceiface.Client {
 		return client{newProxy(path, frame{Op: opClient, Text: s.Name}, env.Rand, env.Groups, nil)}
 	}
 	if s.Shards != nil {
-		s.Shards = &raftiface.Shards{Controllers: s.Shards.Controllers}
-		s.Shards.NewController = func(env raftiface.ClientEnv) raftiface.Controller {
+		s.Shards = &serviceiface.Shards{Controllers: s.Shards.Controllers}
+		s.Shards.NewController = func(env serviceiface.ClientEnv) serviceiface.Controller {
 			return controller{newProxy(path, frame{Op: opController, Text: s.Name}, env.Rand, env.Groups, nil)}
 		}
 	}
@@ -89,7 +90,7 @@ func seedOf(r *rand.Rand) uint64 {
 	return binary.LittleEndian.Uint64(sum[:])
 }
 
-// A server is a [raftiface.Server].
+// A server is a [serviceiface.Server].
 type server struct{ *proxy }
 
 var errEnded = errors.New("the process has ended")
@@ -124,8 +125,8 @@ func errorOf(answer frame) error {
 	switch {
 	case answer.OK:
 		return nil
-	case answer.Maybe:
-		return raftiface.ErrMaybe
+	case answer.Refused:
+		return serviceiface.ErrRefused
 	case answer.Wrong:
 		return services.WrongResult(clip(answer.Text))
 	}
@@ -194,46 +195,46 @@ func (r *replica) Snapshot(index int, snapshot []byte) {
 	r.ask(frame{Op: opSnapshot, Index: index, Snapshot: snapshot})
 }
 
-// A client is a [raftiface.Client], a [raftiface.Appender] and a [raftiface.Locker].
+// A client is a [serviceiface.Client], a [serviceiface.Appender] and a [serviceiface.Locker].
 type client struct{ *proxy }
 
 func (c client) do(request frame) (value string, err error) {
 	answer, ok := c.ask(request)
 	if !ok {
-		return "", raftiface.ErrMaybe
+		return "", errEnded
 	}
 	return clipTo(longestValue, answer.Value), errorOf(answer)
 }
 
-// Get implements [raftiface.Client].
+// Get implements [serviceiface.Client].
 func (c client) Get(key string) (string, error) { return c.do(frame{Op: opGet, Key: key}) }
 
-// Put implements [raftiface.Client].
+// Put implements [serviceiface.Client].
 func (c client) Put(key, value string) error {
 	_, err := c.do(frame{Op: opPut, Key: key, Value: value})
 	return err
 }
 
-// Append implements [raftiface.Appender].
+// Append implements [serviceiface.Appender].
 func (c client) Append(key, value string) error {
 	_, err := c.do(frame{Op: opAppend, Key: key, Value: value})
 	return err
 }
 
-// Acquire implements [raftiface.Locker].
+// Acquire implements [serviceiface.Locker].
 func (c client) Acquire(name string) { c.ask(frame{Op: opAcquire, Key: name}) }
 
-// Release implements [raftiface.Locker].
+// Release implements [serviceiface.Locker].
 func (c client) Release(name string) { c.ask(frame{Op: opRelease, Key: name}) }
 
-// A controller is a [raftiface.Controller].
+// A controller is a [serviceiface.Controller].
 type controller struct{ *proxy }
 
-// Join implements [raftiface.Controller].
+// Join implements [serviceiface.Controller].
 func (c controller) Join(groups ...int) { c.ask(frame{Op: opJoin, Groups: groups}) }
 
-// Leave implements [raftiface.Controller].
+// Leave implements [serviceiface.Controller].
 func (c controller) Leave(groups ...int) { c.ask(frame{Op: opLeave, Groups: groups}) }
 
-// Move implements [raftiface.Controller].
+// Move implements [serviceiface.Controller].
 func (c controller) Move(shard, group int) { c.ask(frame{Op: opMove, Index: shard, Group: group}) }

@@ -18,12 +18,13 @@ import (
 	"github.com/raftcheck/raftcheck/internal/services"
 	"github.com/raftcheck/raftcheck/labrpc"
 	"github.com/raftcheck/raftcheck/raftiface"
+	"github.com/raftcheck/raftcheck/raftiface/serviceiface"
 )
 
 // Code is the code under test in a binary.
 type Code struct {
 	Raft     raftiface.Implementation
-	Services []raftiface.Service
+	Services []serviceiface.Service
 	// Describe returns the result of the function [Describe].
 	Describe func() []byte
 }
@@ -61,8 +62,8 @@ type role struct {
 
 	raft       raftiface.Raft
 	handlers   labrpc.Handlers
-	client     raftiface.Client
-	controller raftiface.Controller
+	client     serviceiface.Client
+	controller serviceiface.Controller
 }
 
 // begin lets another goroutine serve a request. The goroutine then waits for more, because its stack has grown.
@@ -100,9 +101,9 @@ func (r *role) serve(request frame) {
 
 // start starts the code under test. It panics if that fails.
 func (r *role) start(f frame) (answer frame) {
-	service := raftiface.Service{Options: r.code.Raft.Options}
+	service := serviceiface.Service{Options: r.code.Raft.Options}
 	if f.Op != opRaft {
-		hasName := func(other raftiface.Service) bool { return other.Name == f.Text }
+		hasName := func(other serviceiface.Service) bool { return other.Name == f.Text }
 		service = r.code.Services[slices.IndexFunc(r.code.Services, hasName)]
 	}
 	r.read = fields.Reader(service.Translate)
@@ -111,13 +112,13 @@ func (r *role) start(f frame) (answer frame) {
 	r.step = hooks.Called
 	switch f.Op {
 	case opClient:
-		r.client = service.NewClient(raftiface.ClientEnv{Servers: peers[0], Groups: peers, Rand: random})
+		r.client = service.NewClient(serviceiface.ClientEnv{Servers: peers[0], Groups: peers, Rand: random})
 		return answer
 	case opController:
-		r.controller = service.Shards.NewController(raftiface.ClientEnv{Servers: peers[0], Groups: peers, Rand: random})
+		r.controller = service.Shards.NewController(serviceiface.ClientEnv{Servers: peers[0], Groups: peers, Rand: random})
 		return answer
 	case opServer:
-		server, err := service.Start(raftiface.ServerEnv{
+		server, err := service.Start(serviceiface.ServerEnv{
 			Peers: peers[f.Group], Me: f.Index, Groups: peers, Group: f.Group, Persister: saved,
 			MaxRaftState: f.MaxState, Rand: random, Logf: logf,
 		})
@@ -199,11 +200,11 @@ func (r *role) perform(f frame) (answer frame) {
 	case opPut:
 		err = r.client.Put(f.Key, f.Value)
 	case opAppend:
-		err = r.client.(raftiface.Appender).Append(f.Key, f.Value)
+		err = r.client.(serviceiface.Appender).Append(f.Key, f.Value)
 	case opAcquire:
-		r.client.(raftiface.Locker).Acquire(f.Key)
+		r.client.(serviceiface.Locker).Acquire(f.Key)
 	case opRelease:
-		r.client.(raftiface.Locker).Release(f.Key)
+		r.client.(serviceiface.Locker).Release(f.Key)
 	case opJoin:
 		r.controller.Join(f.Groups...)
 	case opLeave:
@@ -212,7 +213,7 @@ func (r *role) perform(f frame) (answer frame) {
 		r.controller.Move(f.Index, f.Group)
 	}
 	if answer.OK = err == nil; err != nil {
-		answer.Maybe, answer.Text = errors.Is(err, raftiface.ErrMaybe), err.Error()
+		answer.Refused, answer.Text = errors.Is(err, serviceiface.ErrRefused), err.Error()
 		_, answer.Wrong = errors.AsType[services.WrongResult](err)
 	}
 	return answer

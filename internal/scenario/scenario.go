@@ -103,7 +103,7 @@ type Scenario struct {
 	// Service replaces Run in a scenario for whole services.
 	Service func(c *services.Services)
 	// Program replaces Run in a scenario for whole programs. With StartsOld, the servers start with the version
-	// [raftiface.Program.UpgradeFrom].
+	// [programiface.Program.UpgradeFrom].
 	Program   func(c *programs.Programs)
 	StartsOld bool
 	// RunsTwice checks that a command repeats with the same seed.
@@ -112,7 +112,7 @@ type Scenario struct {
 	Lacks string
 	// Store replaces Run in a scenario for a store, which has no cluster. It returns the result for a seed.
 	Store func(t *testing.T, seed uint64) *rules.Result
-	// MaxRaftState is [raftiface.ServerEnv.MaxRaftState] for such a scenario. 0 means never.
+	// MaxRaftState is [serviceiface.ServerEnv.MaxRaftState] for such a scenario. 0 means never.
 	MaxRaftState int
 	// Groups is the number of groups that store shards. 0 means a service without shards.
 	Groups int

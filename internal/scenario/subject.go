@@ -10,6 +10,7 @@ import (
 	"github.com/raftcheck/raftcheck/internal/sim"
 	"github.com/raftcheck/raftcheck/labrpc/trace"
 	"github.com/raftcheck/raftcheck/raftiface"
+	"github.com/raftcheck/raftcheck/raftiface/serviceiface"
 )
 
 // A Subject is the code under test: a Raft, a service, a whole program or a store. Drivers and workers know it only
@@ -55,9 +56,9 @@ func (s raftSubject) Play(t *testing.T, sc Scenario, config sim.Config) *rules.R
 }
 
 // Service returns the subject for [Scenario.Service].
-func Service(service raftiface.Service) Subject { return serviceSubject{service} }
+func Service(service serviceiface.Service) Subject { return serviceSubject{service} }
 
-type serviceSubject struct{ raftiface.Service }
+type serviceSubject struct{ serviceiface.Service }
 
 func (s serviceSubject) Describe() raftiface.Implementation { return s.Implementation() }
 

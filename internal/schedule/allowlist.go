@@ -7,6 +7,7 @@ import (
 	"github.com/raftcheck/raftcheck/internal/scenario"
 	"github.com/raftcheck/raftcheck/internal/sim"
 	"github.com/raftcheck/raftcheck/raftiface"
+	"github.com/raftcheck/raftcheck/raftiface/programiface"
 )
 
 // An AllowList names what generated schedules may contain. Everything else is removed before a schedule runs, so the
@@ -26,7 +27,7 @@ func (subject Subject) Kinds() []Kind {
 
 // Scenarios is like [ForRafts] or [ForServices], but the schedules contain only what the list allows.
 func (list AllowList) Scenarios(subject Subject) []scenario.Scenario {
-	all := generators(raftiface.Program{})
+	all := generators(programiface.Program{})
 	for i, original := range all {
 		all[i].generate = func(subject Subject, seed uint64, impl raftiface.Implementation) Schedule {
 			return list.filter(original.generate(subject, seed, impl))

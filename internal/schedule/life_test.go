@@ -18,6 +18,7 @@ import (
 	"github.com/raftcheck/raftcheck/labrpc/trace"
 	"github.com/raftcheck/raftcheck/raft"
 	"github.com/raftcheck/raftcheck/raftiface"
+	"github.com/raftcheck/raftcheck/raftiface/programiface"
 )
 
 // largeSnapshot lets a follower need a snapshot that takes two seconds on its link, and half a second on its disk.
@@ -235,7 +236,7 @@ func TestStatesAreCompared(t *testing.T) {
 
 // TestDefaultSeedsHaveLargeData guards the choice of the seeds that grow.
 func TestDefaultSeedsHaveLargeData(t *testing.T) {
-	for _, r := range generators(raftiface.Program{}) {
+	for _, r := range generators(programiface.Program{}) {
 		if r.Name != "Ambush" || r.subject == Program {
 			continue
 		}

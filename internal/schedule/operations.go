@@ -9,14 +9,14 @@ import (
 
 	"github.com/raftcheck/raftcheck/internal/programs"
 	"github.com/raftcheck/raftcheck/internal/sim"
-	"github.com/raftcheck/raftcheck/raftiface"
+	"github.com/raftcheck/raftcheck/raftiface/programiface"
 )
 
 // These parts of a schedule are what the users and the operators of a whole program do.
 
 // withHabits chooses how the clients behave, and when the administrator acts. A busy client can hide a bug: a watch may
 // repair a state, and a write may flush a buffer. So some seeds are quiet.
-func (s Schedule) withHabits(p raftiface.Program, scenario string) Schedule {
+func (s Schedule) withHabits(p programiface.Program, scenario string) Schedule {
 	r := rand.New(rand.NewPCG(s.Seed, streamOf(scenario+" habits")))
 	s.Pauses, s.Deletes = []int{50, 0, 0, 400}[r.IntN(4)], []int{0, 40}[r.IntN(2)]
 	s.Watchers = []int{0, 1, 1, 2}[r.IntN(4)] * s.Replicas
@@ -65,7 +65,7 @@ func aimedAtAdmin(steps func(*programs.Programs)) func(*programs.Programs) {
 }
 
 // maintenance returns a schedule in which a fault aims at a server during each operation of the administrator.
-func (g *generator) maintenance(p raftiface.Program) Schedule {
+func (g *generator) maintenance(p programiface.Program) Schedule {
 	var faults []fault
 	for _, name := range slices.Sorted(maps.Keys(p.Admin)) {
 		faults = append(faults, func(g *generator, at Moment) Moment {

@@ -9,6 +9,7 @@ import (
 	"github.com/raftcheck/raftcheck/internal/scenario"
 	"github.com/raftcheck/raftcheck/internal/sim"
 	"github.com/raftcheck/raftcheck/raftiface"
+	"github.com/raftcheck/raftcheck/raftiface/programiface"
 )
 
 // slow is the pace of a whole program. Its elections take a second or two, and most faults are long enough for one.
@@ -76,7 +77,7 @@ var families = []family{
 }
 
 // programGenerators returns the scenarios for a whole program.
-func programGenerators(p raftiface.Program) (all []random) {
+func programGenerators(p programiface.Program) (all []random) {
 	sizes := p.Implementation().Sizes
 	add := func(name, claim string, seeds int, lacks string, generate func(seed uint64) Schedule) {
 		all = append(all, random{scenario.Scenario{
@@ -135,7 +136,7 @@ func programGenerators(p raftiface.Program) (all []random) {
 
 // newProgramGenerator chooses the size of the cluster. Consecutive seeds have each size in turn, the smallest cluster
 // with a majority first.
-func newProgramGenerator(p raftiface.Program, seed uint64, name string, needsNetwork bool) *generator {
+func newProgramGenerator(p programiface.Program, seed uint64, name string, needsNetwork bool) *generator {
 	impl := p.Implementation()
 	g := newGenerator(Program, seed, streamOf(name), impl)
 	g.pace = slow
@@ -222,7 +223,7 @@ func (g *generator) swarm(families []family) Schedule {
 }
 
 // ambush returns a schedule whose faults wait for what clients and disks show, and messages if they are decoded.
-func (g *generator) ambush(p raftiface.Program) Schedule {
+func (g *generator) ambush(p programiface.Program) Schedule {
 	cues := sim.OuterCues
 	if p.Decode != nil {
 		cues = sim.Cues

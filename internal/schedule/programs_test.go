@@ -7,10 +7,11 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/raftcheck/raftcheck/raftiface"
+	"github.com/raftcheck/raftcheck/raftiface/programiface"
 )
 
 func TestDefaultRunOfAProgramHasEachSize(t *testing.T) {
-	for _, sc := range programGenerators(raftiface.Program{}) {
+	for _, sc := range programGenerators(programiface.Program{}) {
 		var sizes []int
 		for seed := range uint64(sc.Seeds) {
 			sizes = append(sizes, sc.generate(Program, seed+1, raftiface.Implementation{}).Scenario().Size())
@@ -24,7 +25,7 @@ func TestDefaultRunOfAProgramHasEachSize(t *testing.T) {
 
 func TestDefaultRunOfAProgramHasMuchData(t *testing.T) {
 	var large, many []string
-	for _, sc := range programGenerators(raftiface.Program{}) {
+	for _, sc := range programGenerators(programiface.Program{}) {
 		for seed := 1; seed <= sc.Seeds && sc.Lacks == ""; seed++ {
 			s := sc.generate(Program, uint64(seed), raftiface.Implementation{})
 			if s.ValueBytes == 1_000_000 && s.Replicas > 1 {
@@ -41,7 +42,7 @@ func TestDefaultRunOfAProgramHasMuchData(t *testing.T) {
 
 func TestClocksNeedPermission(t *testing.T) {
 	var lacking []string
-	for _, sc := range programGenerators(raftiface.Program{}) {
+	for _, sc := range programGenerators(programiface.Program{}) {
 		if sc.Lacks != "" {
 			lacking = append(lacking, sc.Name)
 			continue

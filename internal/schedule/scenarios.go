@@ -12,6 +12,7 @@ import (
 	"github.com/raftcheck/raftcheck/internal/scenario"
 	"github.com/raftcheck/raftcheck/internal/sim"
 	"github.com/raftcheck/raftcheck/raftiface"
+	"github.com/raftcheck/raftcheck/raftiface/programiface"
 )
 
 // A random scenario has a schedule for each seed.
@@ -32,7 +33,7 @@ const (
 const figure3 = "§3, Figure 3"
 
 // generators returns all random scenarios. Those for whole programs depend on the description of one.
-func generators(p raftiface.Program) []random {
+func generators(p programiface.Program) []random {
 	of := func(name, claim, paper string, replicas, seeds int) scenario.Scenario {
 		return scenario.Scenario{Name: name, Claim: claim, Paper: paper, Replicas: replicas, Seeds: seeds}
 	}
@@ -53,13 +54,17 @@ func generators(p raftiface.Program) []random {
 }
 
 // ForRafts returns the random scenarios for a Raft.
-func ForRafts() []scenario.Scenario { return scenariosFor(Raft, generators(raftiface.Program{})) }
+func ForRafts() []scenario.Scenario { return scenariosFor(Raft, generators(programiface.Program{})) }
 
 // ForServices returns the random scenarios for a service without shards.
-func ForServices() []scenario.Scenario { return scenariosFor(Service, generators(raftiface.Program{})) }
+func ForServices() []scenario.Scenario {
+	return scenariosFor(Service, generators(programiface.Program{}))
+}
 
 // ForProgram returns the scenarios for a whole program.
-func ForProgram(p raftiface.Program) []scenario.Scenario { return scenariosFor(Program, generators(p)) }
+func ForProgram(p programiface.Program) []scenario.Scenario {
+	return scenariosFor(Program, generators(p))
+}
 
 func scenariosFor(subject Subject, candidates []random) (all []scenario.Scenario) {
 	for _, r := range candidates {

@@ -8,14 +8,15 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/raftcheck/raftcheck/raftiface"
+	"github.com/raftcheck/raftcheck/raftiface/programiface"
 )
 
 // TestEveryGenerator checks that each schedule is valid for its subject, and that its file has all of it.
 func TestEveryGenerator(t *testing.T) {
 	drawn := map[Kind]bool{}
 	for _, sizes := range [][]int{nil, {1}, {2}, {3}} {
-		program := raftiface.Program{Sizes: sizes, UpgradeFrom: "old", AnyClocks: true, Leaves: true}
-		program.Admin = map[string]func(context.Context, raftiface.Node, int64) error{"compact": nil}
+		program := programiface.Program{Sizes: sizes, UpgradeFrom: "old", AnyClocks: true, Leaves: true}
+		program.Admin = map[string]func(context.Context, programiface.Node, int64) error{"compact": nil}
 		impls := map[Subject]raftiface.Implementation{
 			Raft: {Features: everything, Sizes: sizes}, Service: {Sizes: sizes},
 		}

@@ -104,7 +104,7 @@ func (s Schedule) validateSubject() error {
 	return nil
 }
 
-// plainWord matches the keys and values that [raftiface.Connection] promises.
+// plainWord matches the keys and values that [programiface.Connection] promises.
 var plainWord = regexp.MustCompile(`^[A-Za-z0-9-]*$`)
 
 // validateFor returns an error if the operation breaks a promise of package raftiface to the client of a subject.

@@ -5,12 +5,12 @@ import (
 
 	"github.com/raftcheck/raftcheck/internal/clients"
 	"github.com/raftcheck/raftcheck/internal/rules"
-	"github.com/raftcheck/raftcheck/raftiface"
+	"github.com/raftcheck/raftcheck/raftiface/serviceiface"
 )
 
 // Acquire waits until a client has acquired a lock. The run fails if another client holds it.
 func (c *Services) Acquire(client *clients.Client, name string) {
-	c.callLocker(client, "Acquire", name, raftiface.Locker.Acquire)
+	c.callLocker(client, "Acquire", name, serviceiface.Locker.Acquire)
 	if other, isHeld := c.holders.LoadOrStore(name, client.ID); isHeld {
 		c.Fail(rules.MutualExclusion, fmt.Sprintf("Acquire of lock %q has returned for client %d, "+
 			"but client %d has acquired this lock before, and has not called Release", name, client.ID, other))
@@ -20,13 +20,13 @@ func (c *Services) Acquire(client *clients.Client, name string) {
 // Release releases a lock that a client holds.
 func (c *Services) Release(client *clients.Client, name string) {
 	c.holders.Delete(name)
-	c.callLocker(client, "Release", name, raftiface.Locker.Release)
+	c.callLocker(client, "Release", name, serviceiface.Locker.Release)
 }
 
-func (c *Services) callLocker(client *clients.Client, method, name string, call func(raftiface.Locker, string)) {
+func (c *Services) callLocker(client *clients.Client, method, name string, call func(serviceiface.Locker, string)) {
 	cl, what := c.byID[client.ID].Load(), fmt.Sprintf("%s of lock %q", method, name)
 	if cl.locker == nil {
-		c.Fail(rules.ContractMake, "the service declares Locks, but its client is not a raftiface.Locker")
+		c.Fail(rules.ContractMake, "the service declares Locks, but its client is not a serviceiface.Locker")
 	}
 	client.Step()
 	cl.call(what, func() error { call(cl.locker, name); return nil })

@@ -20,6 +20,7 @@ import (
 	"github.com/raftcheck/raftcheck/labrpc"
 	"github.com/raftcheck/raftcheck/labrpc/trace"
 	"github.com/raftcheck/raftcheck/raftiface"
+	"github.com/raftcheck/raftcheck/raftiface/serviceiface"
 )
 
 // A port executes the operations of a client with the client under test. It waits for each answer, and fails the run if
@@ -27,12 +28,12 @@ import (
 type port struct {
 	*clients.Client
 	c        *Services
-	calls    clients.Calls    // of the client under test
-	locker   raftiface.Locker // the client under test, or nil
-	controls bool             // belongs to a Controller
-	doing    atomic.Value     // the current operation as a string; "" between operations
-	contacts []contact        // by server
-	answerer atomic.Int64     // the server that replied last, or -1
+	calls    clients.Calls       // of the client under test
+	locker   serviceiface.Locker // the client under test, or nil
+	controls bool                // belongs to a Controller
+	doing    atomic.Value        // the current operation as a string; "" between operations
+	contacts []contact           // by server
+	answerer atomic.Int64        // the server that replied last, or -1
 
 	operations atomic.Int64 // how many have begun
 	writes     atomic.Bool  // the current operation is a write
@@ -65,12 +66,12 @@ func (c *Services) NewClient() *clients.Client {
 	tested := c.service.NewClient(env)
 	c.BootIfRemote(c.Size()+cl.ID, tested)
 	cl.calls = clients.CallsOfClient(tested)
-	cl.locker, _ = tested.(raftiface.Locker)
+	cl.locker, _ = tested.(serviceiface.Locker)
 	return cl.Client
 }
 
 // newClient returns a client without the code under test, and its links.
-func (c *Services) newClient(controls bool) (cl *port, env raftiface.ClientEnv) {
+func (c *Services) newClient(controls bool) (cl *port, env serviceiface.ClientEnv) {
 	client := c.pool.Add()
 	id := client.ID
 	if id >= maxClients {
@@ -88,7 +89,7 @@ func (c *Services) newClient(controls bool) (cl *port, env raftiface.ClientEnv) 
 		}
 	}
 	random := rand.New(rand.NewPCG(c.Seed(), 0xc11e47+uint64(id)))
-	return cl, raftiface.ClientEnv{Servers: links[0], Groups: links, Rand: random}
+	return cl, serviceiface.ClientEnv{Servers: links[0], Groups: links, Rand: random}
 }
 
 // A clientPeer is a client's link to a server. Clients repeat their requests for ever, so a call after
@@ -174,11 +175,14 @@ func (cl *port) Try(op clients.Operation) clients.Answer {
 		c.Report(c.Failure(rules.ClerkResult, fmt.Sprintf("client %d: %v", cl.ID, wrong)))
 		answered = false
 	}
-	switch mayRepeat := stopRepeats(); {
-	case !answered || mayRepeat || errors.Is(err, raftiface.ErrMaybe): // The result may be that of any execution.
+	mayRepeat := stopRepeats()
+	switch {
+	case !answered || mayRepeat: // The result may be that of any execution.
 		return clients.Answer{Outcome: checker.Unknown, Server: clients.AnyServer}
-	case err != nil:
+	case errors.Is(err, serviceiface.ErrRefused):
 		return clients.Answer{Outcome: checker.NeverHappened, Server: clients.AnyServer}
+	case err != nil:
+		return clients.Answer{Outcome: checker.Unknown, Server: clients.AnyServer}
 	}
 	c.Observer().CheckRead(cl.ID, input.Key, output.Value)
 	return clients.Answer{Outcome: checker.Done, Output: output, Server: int(cl.answerer.Load())}

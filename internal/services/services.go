@@ -17,12 +17,13 @@ import (
 	"github.com/raftcheck/raftcheck/labrpc"
 	"github.com/raftcheck/raftcheck/labrpc/trace"
 	"github.com/raftcheck/raftcheck/raftiface"
+	"github.com/raftcheck/raftcheck/raftiface/serviceiface"
 )
 
 // A Setup says how a service is deployed.
 type Setup struct {
-	raftiface.Service
-	// MaxRaftState is [raftiface.ServerEnv.MaxRaftState]. 0 means never.
+	serviceiface.Service
+	// MaxRaftState is [serviceiface.ServerEnv.MaxRaftState]. 0 means never.
 	MaxRaftState int
 	// Groups is the number of groups that store shards, each with [sim.Config.Replicas] servers. 0 means a service
 	// without shards.
@@ -77,13 +78,13 @@ func Run(t *testing.T, config sim.Config, service Setup, scenario func(c *Servic
 func (c *Services) boot(in *sim.Instance) (crashed, kill func()) {
 	group, me := c.place(in.Node)
 	links := c.links(in.Net)
-	env := raftiface.ServerEnv{
+	env := serviceiface.ServerEnv{
 		Peers: links[group], Groups: links, Group: group, Me: me, Persister: c.diskOf(in),
 		MaxRaftState: cmp.Or(c.service.MaxRaftState, -1),
 		Rand:         in.Rand(),
 		Logf:         in.Logf,
 	}
-	var server raftiface.Server
+	var server serviceiface.Server
 	var err error
 	in.Call("Start", func() {
 		server, err = c.service.Start(env)

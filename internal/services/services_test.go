@@ -2,6 +2,7 @@ package services
 
 import (
 	"fmt"
+	"os"
 	"regexp"
 	"slices"
 	"strings"
@@ -17,10 +18,11 @@ import (
 	"github.com/raftcheck/raftcheck/internal/sim"
 	"github.com/raftcheck/raftcheck/labrpc"
 	"github.com/raftcheck/raftcheck/raftiface"
+	"github.com/raftcheck/raftcheck/raftiface/serviceiface"
 )
 
 // runKV runs a scenario on five servers of the example.
-func runKV(t *testing.T, seed uint64, service raftiface.Service, scenario func(c *Services)) *rules.Result {
+func runKV(t *testing.T, seed uint64, service serviceiface.Service, scenario func(c *Services)) *rules.Result {
 	return Run(t, configFor(5, seed), Setup{Service: service, MaxRaftState: 1000}, scenario)
 }
 
@@ -54,8 +56,8 @@ func TestRunService(t *testing.T) {
 func TestClientWithoutAppend(t *testing.T) {
 	service := kv.Service()
 	newClient := service.NewClient
-	service.NewClient = func(env raftiface.ClientEnv) raftiface.Client {
-		return struct{ raftiface.Client }{newClient(env)}
+	service.NewClient = func(env serviceiface.ClientEnv) serviceiface.Client {
+		return struct{ serviceiface.Client }{newClient(env)}
 	}
 	r := runKV(t, 1, service, func(c *Services) {
 		client := c.NewClient()
@@ -107,7 +109,7 @@ func TestForgottenInSnapshot(t *testing.T) {
 		service := kv.WithShards()
 		service.State = nil // Otherwise the states differ before a client notices it.
 		start := service.Start
-		service.Start = func(env raftiface.ServerEnv) (raftiface.Server, error) {
+		service.Start = func(env serviceiface.ServerEnv) (serviceiface.Server, error) {
 			env.Persister = emptied{env.Persister, name}
 			return start(env)
 		}
@@ -132,7 +134,7 @@ func TestForgottenInSnapshot(t *testing.T) {
 
 // A failingClient returns errors in place of some operations.
 type failingClient struct {
-	raftiface.Client
+	serviceiface.Client
 	get, put error
 }
 
@@ -153,11 +155,11 @@ func (c failingClient) Put(key, value string) error {
 // TestClientThatOnlyReturnsErrors has histories that are linearizable because nothing happens in them.
 func TestClientThatOnlyReturnsErrors(t *testing.T) {
 	for operation, client := range map[string]failingClient{
-		"read": {get: raftiface.ErrMaybe}, "Put": {put: raftiface.ErrMaybe},
+		"read": {get: os.ErrDeadlineExceeded}, "Put": {put: os.ErrDeadlineExceeded},
 	} {
 		service := kv.Service()
 		newClient := service.NewClient
-		service.NewClient = func(env raftiface.ClientEnv) raftiface.Client {
+		service.NewClient = func(env serviceiface.ClientEnv) serviceiface.Client {
 			return failingClient{newClient(env), client.get, client.put}
 		}
 		r := runKV(t, 1, service, func(c *Services) { c.NewClient().Put("x", "a") })
@@ -168,14 +170,14 @@ func TestClientThatOnlyReturnsErrors(t *testing.T) {
 }
 
 // An undeletingClient returns an error for each Delete.
-type undeletingClient struct{ raftiface.Client }
+type undeletingClient struct{ serviceiface.Client }
 
-func (undeletingClient) Delete(string) error { return raftiface.ErrMaybe }
+func (undeletingClient) Delete(string) error { return os.ErrDeadlineExceeded }
 
 func TestEachKindOfWriteMustSucceed(t *testing.T) {
 	service := kv.Service()
 	newClient := service.NewClient
-	service.NewClient = func(env raftiface.ClientEnv) raftiface.Client { return undeletingClient{newClient(env)} }
+	service.NewClient = func(env serviceiface.ClientEnv) serviceiface.Client { return undeletingClient{newClient(env)} }
 	r := runKV(t, 1, service, func(c *Services) {
 		client := c.NewClient()
 		client.Put("x", "a")
@@ -187,7 +189,7 @@ func TestEachKindOfWriteMustSucceed(t *testing.T) {
 
 // A localClient asks one server for each read, and then says that the key has no value.
 type localClient struct {
-	raftiface.Client
+	serviceiface.Client
 	server raftiface.Peer
 }
 
@@ -200,7 +202,7 @@ func TestReadWithoutAMessageIsNamed(t *testing.T) {
 	for seed := range uint64(3) {
 		service, follower := kv.Service(), 0
 		newClient := service.NewClient
-		service.NewClient = func(env raftiface.ClientEnv) raftiface.Client {
+		service.NewClient = func(env serviceiface.ClientEnv) serviceiface.Client {
 			return localClient{newClient(env), env.Servers[follower]}
 		}
 		r := runKV(t, seed, service, func(c *Services) {
@@ -223,7 +225,7 @@ func (c forgetfulClient) Get(key string) (string, error) { return c[key], nil }
 
 func (c forgetfulClient) Put(key, value string) error {
 	if value == "a" {
-		return raftiface.ErrMaybe
+		return os.ErrDeadlineExceeded
 	}
 	c[key] = value
 	return nil
@@ -231,7 +233,7 @@ func (c forgetfulClient) Put(key, value string) error {
 
 func TestAnotherClientReadsTheLastWrite(t *testing.T) {
 	service := kv.Service()
-	service.NewClient = func(raftiface.ClientEnv) raftiface.Client { return forgetfulClient{} }
+	service.NewClient = func(serviceiface.ClientEnv) serviceiface.Client { return forgetfulClient{} }
 	r := runKV(t, 1, service, func(c *Services) {
 		c.WaitForLeader()
 		c.NewClient().Put("x", "a")
@@ -244,13 +246,13 @@ func TestRunWithoutASuccessfulWriteIsNoEvidence(t *testing.T) {
 	service := kv.Service()
 	newClient := service.NewClient
 	var client *failingClient // the latest one
-	service.NewClient = func(env raftiface.ClientEnv) raftiface.Client {
+	service.NewClient = func(env serviceiface.ClientEnv) serviceiface.Client {
 		client = &failingClient{Client: newClient(env)}
 		return client
 	}
 	r := runKV(t, 1, service, func(c *Services) {
 		writer := c.NewClient()
-		client.put = raftiface.ErrMaybe
+		client.put = os.ErrDeadlineExceeded
 		writer.Put("x", "a")
 		client.put = nil
 	})
@@ -262,11 +264,11 @@ func TestRunWithoutASuccessfulWriteIsNoEvidence(t *testing.T) {
 func TestClientsStartAtDifferentTimes(t *testing.T) {
 	service, clients, servers := kv.Service(), map[int64]bool{}, map[int64]bool{}
 	newClient, start := service.NewClient, service.Start
-	service.NewClient = func(env raftiface.ClientEnv) raftiface.Client {
+	service.NewClient = func(env serviceiface.ClientEnv) serviceiface.Client {
 		clients[time.Now().UnixMicro()] = true
 		return newClient(env)
 	}
-	service.Start = func(env raftiface.ServerEnv) (raftiface.Server, error) {
+	service.Start = func(env serviceiface.ServerEnv) (serviceiface.Server, error) {
 		servers[time.Now().UnixNano()] = true
 		return start(env)
 	}
@@ -284,24 +286,24 @@ func TestClientsStartAtDifferentTimes(t *testing.T) {
 
 func TestRandomClientsUseTheOperationsThatTheyHave(t *testing.T) {
 	type (
-		plain   struct{ raftiface.Client }
+		plain   struct{ serviceiface.Client }
 		deleter struct {
-			raftiface.Client
-			raftiface.Deleter
+			serviceiface.Client
+			serviceiface.Deleter
 		}
 		swapper struct {
-			raftiface.Client
-			raftiface.Swapper
+			serviceiface.Client
+			serviceiface.Swapper
 		}
 	)
-	for want, limit := range map[checker.Kind]func(*kv.Client) raftiface.Client{
-		checker.Put:           func(c *kv.Client) raftiface.Client { return plain{c} },
-		checker.Delete:        func(c *kv.Client) raftiface.Client { return deleter{c, c} },
-		checker.CompareAndSet: func(c *kv.Client) raftiface.Client { return swapper{c, c} },
+	for want, limit := range map[checker.Kind]func(*kv.Client) serviceiface.Client{
+		checker.Put:           func(c *kv.Client) serviceiface.Client { return plain{c} },
+		checker.Delete:        func(c *kv.Client) serviceiface.Client { return deleter{c, c} },
+		checker.CompareAndSet: func(c *kv.Client) serviceiface.Client { return swapper{c, c} },
 	} {
 		service := kv.Service()
 		newClient := service.NewClient
-		service.NewClient = func(env raftiface.ClientEnv) raftiface.Client { return limit(newClient(env).(*kv.Client)) }
+		service.NewClient = func(env serviceiface.ClientEnv) serviceiface.Client { return limit(newClient(env).(*kv.Client)) }
 		r := runKV(t, 1, service, func(c *Services) {
 			c.StartClients(3, 1)
 			c.Sleep(2 * time.Second)
@@ -331,7 +333,7 @@ func TestRandomClientsUseTheOperationsThatTheyHave(t *testing.T) {
 }
 
 // A waitingClient never gets the answer to a read in time.
-type waitingClient struct{ raftiface.Client }
+type waitingClient struct{ serviceiface.Client }
 
 func (c waitingClient) Get(key string) (string, error) {
 	time.Sleep(2 * answerTimeout)
@@ -341,7 +343,7 @@ func (c waitingClient) Get(key string) (string, error) {
 func TestFailureOfOneServerNamesSizes(t *testing.T) {
 	service := kv.Service()
 	newClient := service.NewClient
-	service.NewClient = func(env raftiface.ClientEnv) raftiface.Client { return waitingClient{newClient(env)} }
+	service.NewClient = func(env serviceiface.ClientEnv) serviceiface.Client { return waitingClient{newClient(env)} }
 	read := func(c *Services) { c.NewClient().Get("x") }
 
 	for servers, want := range map[int]bool{1: true, 3: false} {
@@ -349,4 +351,37 @@ func TestFailureOfOneServerNamesSizes(t *testing.T) {
 		require.NotNil(t, f)
 		require.Equal(t, want, strings.Contains(f.String(), "Service.Sizes"), f.String())
 	}
+}
+
+// A misreportingClient performs each Put, but then returns an error if the value is "a".
+type misreportingClient struct {
+	serviceiface.Client
+	err error
+}
+
+func (c misreportingClient) Put(key, value string) error {
+	if err := c.Client.Put(key, value); err != nil || value != "a" {
+		return err
+	}
+	return c.err
+}
+
+func TestOutcomeIsUnknownUnlessRefused(t *testing.T) {
+	failureWith := func(err error) *rules.Failure {
+		service := kv.Service()
+		newClient := service.NewClient
+		service.NewClient = func(env serviceiface.ClientEnv) serviceiface.Client {
+			return misreportingClient{Client: newClient(env), err: err}
+		}
+		return runKV(t, 1, service, func(c *Services) {
+			c.NewClient().Put("x", "a")
+			c.NewClient().Get("x")
+		}).Failure
+	}
+
+	require.Nil(t, failureWith(os.ErrDeadlineExceeded))
+
+	failure := failureWith(fmt.Errorf("not the leader: %w", serviceiface.ErrRefused))
+	require.NotNil(t, failure, "a refused write took effect")
+	require.Equal(t, rules.Linearizability, failure.Property)
 }

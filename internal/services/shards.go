@@ -8,6 +8,7 @@ import (
 
 	"github.com/raftcheck/raftcheck/labrpc"
 	"github.com/raftcheck/raftcheck/raftiface"
+	"github.com/raftcheck/raftcheck/raftiface/serviceiface"
 )
 
 // arrange gives nodes to the groups, and returns the number of all. Without shards there is only group 0.
@@ -66,7 +67,7 @@ func (c *Services) describeGroups() string {
 // A Controller is a client that changes which groups store the shards. It is used by one goroutine at a time.
 type Controller struct {
 	client     *port
-	controller raftiface.Controller
+	controller serviceiface.Controller
 }
 
 // NewController returns a controller.

@@ -14,7 +14,7 @@ import (
 )
 
 // Clients only see the state of the leader, and only a part of it. So servers may differ long before an answer is
-// wrong. Their snapshots show that at once, if the service has [raftiface.Service.State].
+// wrong. Their snapshots show that at once, if the service has [serviceiface.Service.State].
 
 // equalStates counts the comparisons among the promises of a run.
 const equalStates sim.Promise = "equal-states"

@@ -11,6 +11,7 @@ import (
 	"github.com/raftcheck/raftcheck/examples/kv"
 	"github.com/raftcheck/raftcheck/internal/rules"
 	"github.com/raftcheck/raftcheck/raftiface"
+	"github.com/raftcheck/raftcheck/raftiface/serviceiface"
 )
 
 // A Server is a server of the example that may keep an answer. Its name is that of the service for RPCs.
@@ -38,10 +39,10 @@ func (s *Server) Do(op *kv.Op, reply *kv.Reply) {
 }
 
 // keeping returns a service whose servers keep each answer for the time that keep returns.
-func keeping(keep func(op *kv.Op, reply *kv.Reply) time.Duration) raftiface.Service {
+func keeping(keep func(op *kv.Op, reply *kv.Reply) time.Duration) serviceiface.Service {
 	service := kv.Service()
 	start := service.Start
-	service.Start = func(env raftiface.ServerEnv) (raftiface.Server, error) {
+	service.Start = func(env serviceiface.ServerEnv) (serviceiface.Server, error) {
 		s, err := start(env)
 		return &Server{s.(*kv.Server), keep, make(chan struct{})}, err
 	}
@@ -49,7 +50,7 @@ func keeping(keep func(op *kv.Op, reply *kv.Reply) time.Duration) raftiface.Serv
 }
 
 // keepingOnce returns a service that keeps one answer to a Get: a result of the leader, or else a refusal.
-func keepingOnce(ofLeader bool, d time.Duration) raftiface.Service {
+func keepingOnce(ofLeader bool, d time.Duration) serviceiface.Service {
 	var kept atomic.Bool
 	return keeping(func(op *kv.Op, reply *kv.Reply) time.Duration {
 		if op.Kind != "get" || reply.OK != ofLeader || kept.Swap(true) {
@@ -135,7 +136,7 @@ func TestOutageDoesNotCountForClients(t *testing.T) {
 
 // An eagerClient repeats its request to all servers without a pause.
 type eagerClient struct {
-	raftiface.Client
+	serviceiface.Client
 	servers []raftiface.Peer
 }
 
@@ -151,7 +152,7 @@ func (c eagerClient) Get(key string) (string, error) {
 
 func TestClientThatRetriesWithoutAPause(t *testing.T) {
 	service := kv.WithShards()
-	service.NewClient = func(env raftiface.ClientEnv) raftiface.Client {
+	service.NewClient = func(env serviceiface.ClientEnv) serviceiface.Client {
 		return eagerClient{servers: env.Groups[1][:2]}
 	}
 	r := Run(t, configFor(3, 1), Setup{Service: service, Groups: 1}, func(c *Services) {

@@ -15,6 +15,7 @@ import (
 	"github.com/raftcheck/raftcheck/internal/scenario"
 	"github.com/raftcheck/raftcheck/internal/sim"
 	"github.com/raftcheck/raftcheck/raftiface"
+	"github.com/raftcheck/raftcheck/raftiface/serviceiface"
 	"github.com/raftcheck/raftcheck/suites/kv"
 )
 
@@ -148,10 +149,10 @@ func (m sharedMap) Put(key, value string) error {
 func TestClientsShareMemory(t *testing.T) {
 	var mu sync.Mutex
 	values := map[string]string{}
-	service := raftiface.Service{
+	service := serviceiface.Service{
 		Name:  "map",
-		Start: func(raftiface.ServerEnv) (raftiface.Server, error) { return idleServer{}, nil },
-		NewClient: func(env raftiface.ClientEnv) raftiface.Client {
+		Start: func(serviceiface.ServerEnv) (serviceiface.Server, error) { return idleServer{}, nil },
+		NewClient: func(env serviceiface.ClientEnv) serviceiface.Client {
 			return sharedMap{env.Servers, &mu, values}
 		},
 	}

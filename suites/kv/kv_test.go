@@ -1,6 +1,7 @@
 package kv_test
 
 import (
+	"os"
 	"strings"
 	"testing"
 	"time"
@@ -14,14 +15,14 @@ import (
 	"github.com/raftcheck/raftcheck/internal/scenario"
 	"github.com/raftcheck/raftcheck/internal/schedule"
 	"github.com/raftcheck/raftcheck/internal/worker"
-	"github.com/raftcheck/raftcheck/raftiface"
+	"github.com/raftcheck/raftcheck/raftiface/serviceiface"
 	"github.com/raftcheck/raftcheck/suites/kv"
 )
 
 func TestKV(t *testing.T) { gotest.RunService(t, example.Service(), kv.Suite) }
 
 // A slowClient takes long to return from a Put, after a server has answered it.
-type slowClient struct{ raftiface.Client }
+type slowClient struct{ serviceiface.Client }
 
 func (c slowClient) Put(key, value string) error {
 	err := c.Client.Put(key, value)
@@ -35,7 +36,7 @@ func (c slowClient) Put(key, value string) error {
 func TestWaitingForSnapshotBlamesOnlyTheFormerLeader(t *testing.T) {
 	service := example.Service()
 	newClient := service.NewClient
-	service.NewClient = func(env raftiface.ClientEnv) raftiface.Client { return slowClient{newClient(env)} }
+	service.NewClient = func(env serviceiface.ClientEnv) serviceiface.Client { return slowClient{newClient(env)} }
 	sc, err := kv.Suite.Find("WaitingForSnapshot", "")
 	require.NoError(t, err)
 	w := worker.New(t, scenario.Service(service), "", sc)
@@ -72,7 +73,7 @@ func (s Server) Do(op *example.Op, reply *example.Reply) {
 func TestReplacedEntryNeedsAnAnswer(t *testing.T) {
 	service := example.Service()
 	start := service.Start
-	service.Start = func(env raftiface.ServerEnv) (raftiface.Server, error) {
+	service.Start = func(env serviceiface.ServerEnv) (serviceiface.Server, error) {
 		s, err := start(env)
 		return Server{s.(*example.Server), make(chan struct{})}, err
 	}
@@ -87,13 +88,13 @@ func TestReplacedEntryNeedsAnAnswer(t *testing.T) {
 
 // A doubtfulClient returns an error in place of some writes.
 type doubtfulClient struct {
-	raftiface.Client
+	serviceiface.Client
 	fails func(value string) bool
 }
 
 func (c doubtfulClient) Put(key, value string) error {
 	if c.fails(value) {
-		return raftiface.ErrMaybe
+		return os.ErrDeadlineExceeded
 	}
 	return c.Client.Put(key, value)
 }
@@ -104,7 +105,7 @@ func TestWritesMustSucceedWithoutFaults(t *testing.T) {
 	run := func(name string, fails func(value string) bool) results.Run {
 		service := example.Service()
 		newClient := service.NewClient
-		service.NewClient = func(env raftiface.ClientEnv) raftiface.Client {
+		service.NewClient = func(env serviceiface.ClientEnv) serviceiface.Client {
 			return doubtfulClient{newClient(env), fails}
 		}
 		sc, err := kv.Suite.Find(name, "")

@@ -15,6 +15,7 @@ import (
 	"github.com/raftcheck/raftcheck/internal/cluster"
 	"github.com/raftcheck/raftcheck/internal/remote"
 	"github.com/raftcheck/raftcheck/raftiface"
+	"github.com/raftcheck/raftcheck/raftiface/serviceiface"
 )
 
 // drainFor is how long after Kill the messages of a Raft are still received.
@@ -85,7 +86,7 @@ func Implementation(c Checkout) raftiface.Implementation {
 
 // Serve is the function main of a submission that is graded. It runs one replica, server or client for another process.
 // beforeLock is a variable of the runtime for simulated machines.
-func Serve(raft raftiface.Implementation, services []raftiface.Service, fit func() Fit, beforeLock *func(uintptr)) {
+func Serve(raft raftiface.Implementation, services []serviceiface.Service, fit func() Fit, beforeLock *func(uintptr)) {
 	code := remote.Code{Raft: raft, Services: services, Describe: func() []byte { return fit().encode() }}
 	remote.Serve(code, beforeLock)
 }

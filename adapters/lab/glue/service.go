@@ -10,6 +10,7 @@ import (
 
 	"github.com/raftcheck/raftcheck/internal/services"
 	"github.com/raftcheck/raftcheck/raftiface"
+	"github.com/raftcheck/raftcheck/raftiface/serviceiface"
 )
 
 // Servers describes the key-value server of a checkout.
@@ -28,13 +29,13 @@ type Servers struct {
 }
 
 // DescribeService returns the service without the functions that start it.
-func DescribeService(name string) raftiface.Service {
+func DescribeService(name string) serviceiface.Service {
 	// The labs allow 33 ms for an operation, and our network adds up to 2 ms. They do not check for leaks.
-	return raftiface.Service{Name: name, Latency: 36 * time.Millisecond, Options: raftiface.Options{MayLeak: true}}
+	return serviceiface.Service{Name: name, Latency: 36 * time.Millisecond, Options: raftiface.Options{MayLeak: true}}
 }
 
 // Service returns the checkout's key-value server.
-func Service(s Servers) raftiface.Service {
+func Service(s Servers) serviceiface.Service {
 	service := DescribeService(s.Name)
 	service.Start, service.NewClient, service.Locks = s.start, s.newClient, s.MakeLock != nil
 	if s.Raft != nil {
@@ -57,11 +58,11 @@ type server struct {
 	life      life
 }
 
-// Receivers implements raftiface.Server.
+// Receivers implements serviceiface.Server.
 func (s *server) Receivers() []any { return s.receivers }
 
-// Kill implements raftiface.Server. It calls what the lab's tester calls, since some methods panic when they are called
-// twice.
+// Kill implements serviceiface.Server. It calls what the lab's tester calls, since some methods panic when they are
+// called twice.
 func (s *server) Kill() {
 	for _, k := range s.killed {
 		if k, ok := k.(killer); ok {
@@ -104,7 +105,7 @@ func Call(function any, args ...any) any {
 }
 
 // start calls StartKVServer.
-func (s Servers) start(env raftiface.ServerEnv) (raftiface.Server, error) {
+func (s Servers) start(env serviceiface.ServerEnv) (serviceiface.Server, error) {
 	started := &server{}
 	disk := reflect.ValueOf(s.NewPersister).Call([]reflect.Value{reflect.ValueOf(&env.Persister).Elem()})[0]
 	ends := endsOf(s.NewEnd, env.Peers, &started.life).Interface()
@@ -126,7 +127,7 @@ func endsOf(newEnd any, peers []raftiface.Peer, life *life) reflect.Value {
 	return ends
 }
 
-func (s Servers) newClient(env raftiface.ClientEnv) raftiface.Client {
+func (s Servers) newClient(env serviceiface.ClientEnv) serviceiface.Client {
 	probe := &versionProbe{isSingle: len(env.Servers) == 1}
 	ends := endsOf(s.NewEnd, probe.watch(env.Servers), &life{})
 	if s.NewClient == nil {
@@ -143,7 +144,7 @@ func (s Servers) newClient(env raftiface.ClientEnv) raftiface.Client {
 }
 
 // clientOf returns a client of any year as one of raftcheck. The probe may be nil.
-func clientOf(clerk any, probe *versionProbe) raftiface.Client {
+func clientOf(clerk any, probe *versionProbe) serviceiface.Client {
 	if plain, ok := clerk.(Clerk); ok {
 		return client{plain}
 	}
@@ -160,13 +161,13 @@ type Clerk interface {
 
 type client struct{ clerk Clerk }
 
-// Get implements raftiface.Client.
+// Get implements serviceiface.Client.
 func (c client) Get(key string) (string, error) { return c.clerk.Get(key), nil }
 
-// Put implements raftiface.Client.
+// Put implements serviceiface.Client.
 func (c client) Put(key, value string) error { c.clerk.Put(key, value); return nil }
 
-// Append implements raftiface.Appender.
+// Append implements serviceiface.Appender.
 func (c client) Append(key, value string) error { c.clerk.Append(key, value); return nil }
 
 // A versionedClient is a client of the labs since 2025:
@@ -174,7 +175,7 @@ func (c client) Append(key, value string) error { c.clerk.Append(key, value); re
 //	Get(key string) (value string, version Tversion, err Err)
 //	Put(key, value string, version Tversion) Err
 //
-// Put writes only if the key has that version. An operation of raftiface.Client reads the version
+// Put writes only if the key has that version. An operation of serviceiface.Client reads the version
 // first, and starts again if another client was faster. So a service that accepts an old version loses
 // an append.
 type versionedClient struct {
@@ -224,9 +225,9 @@ func (c versionedClient) write(key, text string, appends bool) error {
 		case "ErrVersion":
 			refused = written
 		case "ErrMaybe":
-			return raftiface.ErrMaybe
+			return errors.New("ErrMaybe")
 		case "ErrNoKey": // a lost key, which the next read shows
-			return errors.New("ErrNoKey")
+			return fmt.Errorf("%w: ErrNoKey", serviceiface.ErrRefused)
 		default:
 			return wrong("Put(%q) with the version that Get returned, %v, returned the error %q, "+
 				"but the lab allows only OK, ErrVersion and ErrMaybe", key, version, result)
@@ -234,16 +235,16 @@ func (c versionedClient) write(key, text string, appends bool) error {
 	}
 }
 
-// Get implements raftiface.Client.
+// Get implements serviceiface.Client.
 func (c versionedClient) Get(key string) (string, error) {
 	value, _, err := c.read(key)
 	return value, err
 }
 
-// Put implements raftiface.Client.
+// Put implements serviceiface.Client.
 func (c versionedClient) Put(key, value string) error { return c.write(key, value, false) }
 
-// Append implements raftiface.Appender.
+// Append implements serviceiface.Appender.
 func (c versionedClient) Append(key, value string) error { return c.write(key, value, true) }
 
 type lock interface {
@@ -253,12 +254,12 @@ type lock interface {
 
 // A locker is a clerk with the locks of lab 2. It makes each lock at its first use.
 type locker struct {
-	raftiface.Client
+	serviceiface.Client
 	makeLock func(name string) lock
 	locks    map[string]lock
 }
 
-// Acquire implements raftiface.Locker.
+// Acquire implements serviceiface.Locker.
 func (l locker) Acquire(name string) {
 	if l.locks[name] == nil {
 		l.locks[name] = l.makeLock(name)
@@ -266,5 +267,5 @@ func (l locker) Acquire(name string) {
 	l.locks[name].Acquire()
 }
 
-// Release implements raftiface.Locker.
+// Release implements serviceiface.Locker.
 func (l locker) Release(name string) { l.locks[name].Release() }

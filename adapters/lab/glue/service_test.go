@@ -6,7 +6,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/raftcheck/raftcheck/internal/services"
-	"github.com/raftcheck/raftcheck/raftiface"
+	"github.com/raftcheck/raftcheck/raftiface/serviceiface"
 )
 
 // A refusingClerk returns ErrVersion for its first Put, after which the key has the value first.
@@ -27,10 +27,10 @@ func (c *refusingClerk) Put(_, value string, _ int) string {
 }
 
 func TestPutThatIsRefusedButWritten(t *testing.T) {
-	put := func(c raftiface.Client) error { return c.Put("key", "1") }
-	add := func(c raftiface.Client) error { return c.(raftiface.Appender).Append("key", "<mine>") }
+	put := func(c serviceiface.Client) error { return c.Put("key", "1") }
+	add := func(c serviceiface.Client) error { return c.(serviceiface.Appender).Append("key", "<mine>") }
 	for _, c := range []struct {
-		write       func(raftiface.Client) error
+		write       func(serviceiface.Client) error
 		first, last string // last is "" if the first Put has taken effect
 	}{
 		{add, "<mine>", ""}, {add, "<mine><other>", ""}, {add, "<other>", "<other><mine>"},

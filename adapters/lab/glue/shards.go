@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"github.com/raftcheck/raftcheck/raftiface"
+	"github.com/raftcheck/raftcheck/raftiface/serviceiface"
 )
 
 // ShardedServers describes the sharded key-value server of a checkout. End is the lab's ClientEnd, and Disk
@@ -83,21 +84,21 @@ func (s ShardedServers[End, Disk]) links(groups [][]raftiface.Peer, life *life) 
 }
 
 // ShardedService returns the checkout's sharded key-value server.
-func ShardedService[End, Disk any](s ShardedServers[End, Disk]) raftiface.Service {
+func ShardedService[End, Disk any](s ShardedServers[End, Disk]) serviceiface.Service {
 	service := DescribeService(s.Name)
 	service.Start = s.start
-	service.NewClient = func(env raftiface.ClientEnv) raftiface.Client {
+	service.NewClient = func(env serviceiface.ClientEnv) serviceiface.Client {
 		return clientOf(s.NewClerk(s.links(env.Groups, &life{})), nil)
 	}
-	newController := func(env raftiface.ClientEnv) raftiface.Controller {
+	newController := func(env serviceiface.ClientEnv) serviceiface.Controller {
 		links := s.links(env.Groups, &life{})
 		return shardController{s.NewController(links), links.names, s.FirstGroup}
 	}
-	service.Shards = &raftiface.Shards{Controllers: s.Controllers, NewController: newController}
+	service.Shards = &serviceiface.Shards{Controllers: s.Controllers, NewController: newController}
 	return service
 }
 
-func (s ShardedServers[End, Disk]) start(env raftiface.ServerEnv) (raftiface.Server, error) {
+func (s ShardedServers[End, Disk]) start(env serviceiface.ServerEnv) (serviceiface.Server, error) {
 	started := &server{}
 	links, disk := s.links(env.Groups, &started.life), s.NewPersister(env.Persister)
 	var servers []*End
@@ -119,7 +120,7 @@ type shardController struct {
 	first int
 }
 
-// Join implements raftiface.Controller.
+// Join implements serviceiface.Controller.
 func (c shardController) Join(groups ...int) {
 	servers := map[int][]string{}
 	for _, g := range groups {
@@ -128,7 +129,7 @@ func (c shardController) Join(groups ...int) {
 	c.ShardController.Join(servers)
 }
 
-// Leave implements raftiface.Controller.
+// Leave implements serviceiface.Controller.
 func (c shardController) Leave(groups ...int) {
 	var numbers []int
 	for _, g := range groups {
@@ -137,5 +138,5 @@ func (c shardController) Leave(groups ...int) {
 	c.ShardController.Leave(numbers)
 }
 
-// Move implements raftiface.Controller.
+// Move implements serviceiface.Controller.
 func (c shardController) Move(shard, group int) { c.ShardController.Move(shard, c.first+group-1) }

@@ -24,6 +24,7 @@ import (
 	"github.com/raftcheck/raftcheck/labrpc"
 	"github.com/raftcheck/raftcheck/raft"
 	"github.com/raftcheck/raftcheck/raftiface"
+	"github.com/raftcheck/raftcheck/raftiface/serviceiface"
 	"github.com/raftcheck/raftcheck/suites/chaos"
 )
 
@@ -121,7 +122,7 @@ func TestRunsStayWithinProfile(t *testing.T) {
 	if !testenv.IsLong(t) { // The services take most of the time.
 		return
 	}
-	for _, s := range []raftiface.Service{kv.Service(), kv.WithShards()} {
+	for _, s := range []serviceiface.Service{kv.Service(), kv.WithShards()} {
 		check(scenario.Service(Service(s)), restrict(catalog.Service(s), schedule.Service))
 	}
 }

@@ -11,11 +11,12 @@ import (
 	"github.com/raftcheck/raftcheck/internal/schedule"
 	"github.com/raftcheck/raftcheck/internal/sim"
 	"github.com/raftcheck/raftcheck/raftiface"
+	"github.com/raftcheck/raftcheck/raftiface/serviceiface"
 )
 
 // Run tests the Raft and the services of a lab within the profile. It is the whole test of a worker process, with and
 // without -grade. The command chooses the scenarios, see [Excludes].
-func Run(t *testing.T, raft raftiface.Implementation, services []raftiface.Service) {
+func Run(t *testing.T, raft raftiface.Implementation, services []serviceiface.Service) {
 	var suites []scenario.Suite
 	for _, suite := range catalog.Rafts() {
 		suites = append(suites, restrict(suite, schedule.Raft))
@@ -35,7 +36,7 @@ func Raft(impl raftiface.Implementation) raftiface.Implementation {
 }
 
 // Service limits a replicated service to the cluster sizes of the profile.
-func Service(s raftiface.Service) raftiface.Service {
+func Service(s serviceiface.Service) serviceiface.Service {
 	if !s.Single {
 		s.Sizes = sizes
 	}

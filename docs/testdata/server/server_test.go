@@ -7,15 +7,15 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/raftcheck/raftcheck/raftiface"
+	"github.com/raftcheck/raftcheck/raftiface/programiface"
 	"github.com/raftcheck/raftcheck/suites"
 )
 
 func TestServer(t *testing.T) {
-	suites.RunProgram(t, raftiface.Program{
+	suites.RunProgram(t, programiface.Program{
 		Name: "product", Main: "../cmd/server", Sizes: []int{1},
-		Args: func(n raftiface.Node) []string { return []string{n.Host} },
-		Connect: func(_ context.Context, n raftiface.Node) (raftiface.Connection, error) {
+		Args: func(n programiface.Node) []string { return []string{n.Host} },
+		Connect: func(_ context.Context, n programiface.Node) (programiface.Connection, error) {
 			send := func(ctx context.Context, method, key, value string) (string, error) {
 				r, _ := http.NewRequestWithContext(ctx, method, "http://"+n.Host+":8000/"+key, strings.NewReader(value))
 				reply, err := http.DefaultClient.Do(r)
@@ -26,7 +26,7 @@ func TestServer(t *testing.T) {
 				body, err := io.ReadAll(reply.Body)
 				return string(body), err
 			}
-			return raftiface.Connection{
+			return programiface.Connection{
 				Get: func(ctx context.Context, key string) (string, error) { return send(ctx, "GET", key, "") },
 				Put: func(ctx context.Context, key, value string) error {
 					_, err := send(ctx, "PUT", key, value)

@@ -27,7 +27,7 @@ type service struct {
 	test     testFile         // describes the service to the suites
 	// withRaft is the type of a server that has its Raft in the field rf, as until 2024. Otherwise it is "".
 	withRaft string
-	// controllers is [raftiface.Shards.Controllers], or 0 for a service without shards.
+	// controllers is [serviceiface.Shards.Controllers], or 0 for a service without shards.
 	controllers int
 }
 

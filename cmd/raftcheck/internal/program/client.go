@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/raftcheck/raftcheck/raftiface"
+	"github.com/raftcheck/raftcheck/raftiface/programiface"
 )
 
 // A client has a request of HTTP for each operation, or a command with the names of its operations.
@@ -34,10 +34,10 @@ type answer struct {
 }
 
 // A try tries an operation once. deliver is only for a watch.
-type try func(ctx context.Context, operation string, v values, deliver func(raftiface.WatchEvent)) (answer, error)
+type try func(ctx context.Context, operation string, v values, deliver func(programiface.WatchEvent)) (answer, error)
 
-// ofConnection are the names of the operations in a [raftiface.Connection]. The others are those of an administrator,
-// and begin with adminPrefix.
+// ofConnection are the names of the operations in a [programiface.Connection]. The others are those of an
+// administrator, and begin with adminPrefix.
 var ofConnection = []string{
 	"get", "put", "delete", "compare-and-set", "get-local", "watch", "set-up", "is-leader", "join", "leave",
 }
@@ -45,7 +45,7 @@ var ofConnection = []string{
 const adminPrefix = "admin "
 
 // describeClient sets the fields Connect and Admin.
-func (f *file) describeClient(p *raftiface.Program) error {
+func (f *file) describeClient(p *programiface.Program) error {
 	c := f.Client
 	names, open := c.names(), (&command{file: f}).open
 	if c.HTTP != nil {
@@ -64,7 +64,7 @@ func (f *file) describeClient(p *raftiface.Program) error {
 		return errors.New("a watch needs a client with a command")
 	}
 	// alone tries an operation on a connection of its own.
-	alone := func(ctx context.Context, name string, n raftiface.Node, at int64, deliver func(raftiface.WatchEvent)) error {
+	alone := func(ctx context.Context, name string, n programiface.Node, at int64, deliver func(programiface.WatchEvent)) error {
 		v := f.valuesOf(n)
 		try, end, err := open(ctx, v)
 		if v.Position = at; err == nil {
@@ -73,10 +73,10 @@ func (f *file) describeClient(p *raftiface.Program) error {
 		}
 		return err
 	}
-	p.Admin = map[string]func(context.Context, raftiface.Node, int64) error{}
+	p.Admin = map[string]func(context.Context, programiface.Node, int64) error{}
 	for _, name := range names {
 		if short, isAdmin := strings.CutPrefix(name, adminPrefix); isAdmin {
-			p.Admin[short] = func(ctx context.Context, n raftiface.Node, position int64) error {
+			p.Admin[short] = func(ctx context.Context, n programiface.Node, position int64) error {
 				return alone(ctx, name, n, position, nil)
 			}
 		} else if !slices.Contains(ofConnection, name) {
@@ -84,14 +84,14 @@ func (f *file) describeClient(p *raftiface.Program) error {
 				ofConnection, adminPrefix, name)
 		}
 	}
-	p.Connect = func(ctx context.Context, n raftiface.Node) (raftiface.Connection, error) {
+	p.Connect = func(ctx context.Context, n programiface.Node) (programiface.Connection, error) {
 		try, end, err := open(ctx, f.valuesOf(n))
-		conn := raftiface.Connection{Close: end}
+		conn := programiface.Connection{Close: end}
 		for _, name := range names {
 			addOperation(&conn, name, f.valuesOf(n), try)
 		}
 		if slices.Contains(names, "watch") { // A watch usually ends with its timeout, while changes are in flight.
-			conn.Watch = func(ctx context.Context, from int64, deliver func(raftiface.WatchEvent)) error {
+			conn.Watch = func(ctx context.Context, from int64, deliver func(programiface.WatchEvent)) error {
 				return alone(ctx, "watch", n, from, deliver)
 			}
 		}
@@ -109,8 +109,8 @@ func needYes(got answer, err error) error {
 }
 
 // addOperation sets the function of a connection that has a name, except for Watch.
-func addOperation(conn *raftiface.Connection, name string, v values, try try) {
-	call := func(ctx context.Context, a arguments, other raftiface.Node) (answer, error) {
+func addOperation(conn *programiface.Connection, name string, v values, try try) {
+	call := func(ctx context.Context, a arguments, other programiface.Node) (answer, error) {
 		v := v
 		v.arguments, v.Other = a, serverOf(other)
 		return try(ctx, name, v, nil)
@@ -124,7 +124,7 @@ func addOperation(conn *raftiface.Connection, name string, v values, try try) {
 		got, err := call(ctx, arguments{Key: key}, v.Node)
 		return got.Value, err
 	}
-	change := func(ctx context.Context, other raftiface.Node) error {
+	change := func(ctx context.Context, other programiface.Node) error {
 		return needYes(call(ctx, arguments{}, other))
 	}
 	switch name {

@@ -14,13 +14,13 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/raftcheck/raftcheck/internal/testenv"
-	"github.com/raftcheck/raftcheck/raftiface"
+	"github.com/raftcheck/raftcheck/raftiface/programiface"
 )
 
-func connect(t *testing.T, client, host string) (raftiface.Program, raftiface.Connection) {
+func connect(t *testing.T, client, host string) (programiface.Program, programiface.Connection) {
 	p, err := read(fileWith(t, "command: a\njoins: true\nclient:\n"+client))
 	require.NoError(t, err)
-	conn, err := p.Connect(t.Context(), raftiface.Node{Host: host})
+	conn, err := p.Connect(t.Context(), programiface.Node{Host: host})
 	require.NoError(t, err)
 	return p, conn
 }
@@ -81,15 +81,15 @@ func TestPatternsOfHTTP(t *testing.T) {
 	swapped, err := conn.CompareAndSet(ctx, "found", "a", "b")
 	require.NoError(t, err)
 	require.True(t, swapped, "a redirect must keep the body")
-	require.ErrorIs(t, conn.Put(ctx, "busy", "1"), raftiface.ErrRefused)
+	require.ErrorIs(t, conn.Put(ctx, "busy", "1"), programiface.ErrRefused)
 	for _, key := range []string{"missing", "dropped"} {
 		err = conn.Put(ctx, key, "1")
 		require.Error(t, err)
-		require.NotErrorIs(t, err, raftiface.ErrRefused)
+		require.NotErrorIs(t, err, programiface.ErrRefused)
 	}
 	require.EqualValues(t, 1, dropped.Load(), "a write must not be sent again")
 	server.Close()
-	require.ErrorIs(t, conn.Put(ctx, "k", "1"), raftiface.ErrRefused)
+	require.ErrorIs(t, conn.Put(ctx, "k", "1"), programiface.ErrRefused)
 }
 
 func TestLinesOfACommand(t *testing.T) {
@@ -118,7 +118,7 @@ func TestLinesOfACommand(t *testing.T) {
 	value, err := conn.Get(ctx, "k")
 	require.NoError(t, err)
 	require.Equal(t, "host/k", value)
-	require.ErrorIs(t, conn.Put(ctx, "k", "1"), raftiface.ErrRefused)
+	require.ErrorIs(t, conn.Put(ctx, "k", "1"), programiface.ErrRefused)
 	require.EqualError(t, conn.Put(ctx, "k", "2"), "full")
 	require.ErrorContains(t, conn.Put(ctx, "k", ""), "empty field error")
 	for old, want := range map[string]bool{"a": true, "c": false} {
@@ -126,11 +126,11 @@ func TestLinesOfACommand(t *testing.T) {
 		require.NoError(t, err)
 		require.Equal(t, want, got)
 	}
-	var changes []raftiface.WatchEvent
-	require.NoError(t, conn.Watch(ctx, 7, func(c raftiface.WatchEvent) { changes = append(changes, c) }))
-	require.Equal(t, []raftiface.WatchEvent{{Position: 7, Key: "k", Value: "1"}, {Position: 8, Key: "k"}}, changes)
-	require.EqualError(t, conn.Join(ctx, raftiface.Node{Host: "new"}), "new")
-	require.EqualError(t, p.Admin["compact"](ctx, raftiface.Node{Host: "host"}, 9), "9")
+	var changes []programiface.WatchEvent
+	require.NoError(t, conn.Watch(ctx, 7, func(c programiface.WatchEvent) { changes = append(changes, c) }))
+	require.Equal(t, []programiface.WatchEvent{{Position: 7, Key: "k", Value: "1"}, {Position: 8, Key: "k"}}, changes)
+	require.EqualError(t, conn.Join(ctx, programiface.Node{Host: "new"}), "new")
+	require.EqualError(t, p.Admin["compact"](ctx, programiface.Node{Host: "host"}, 9), "9")
 }
 
 func TestWatchOfACommand(t *testing.T) {
@@ -155,14 +155,14 @@ func TestWatchOfACommand(t *testing.T) {
 
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
-	require.ErrorIs(t, conn.Watch(ctx, 5, func(raftiface.WatchEvent) { cancel() }), context.Canceled)
+	require.ErrorIs(t, conn.Watch(ctx, 5, func(programiface.WatchEvent) { cancel() }), context.Canceled)
 	questions, err := conn.Get(t.Context(), "k")
 	require.NoError(t, err)
 	require.Equal(t, "connect 1, connect 2, watch 2, close 2, get 1", questions)
 
 	ctx, cancel = context.WithCancel(t.Context())
 	defer cancel()
-	require.EqualError(t, conn.Watch(ctx, 1, func(raftiface.WatchEvent) { cancel() }), "compacted")
+	require.EqualError(t, conn.Watch(ctx, 1, func(programiface.WatchEvent) { cancel() }), "compacted")
 	_, err = conn.Get(t.Context(), "k") // Its reply comes after all those of the watch.
 	require.NoError(t, err)
 	require.NoError(t, ctx.Err(), "a watch must deliver no change with or after its error")

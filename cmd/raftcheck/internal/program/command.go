@@ -15,7 +15,7 @@ import (
 	"time"
 
 	"github.com/raftcheck/raftcheck/internal/programs"
-	"github.com/raftcheck/raftcheck/raftiface"
+	"github.com/raftcheck/raftcheck/raftiface/programiface"
 )
 
 // A command is the user's client. One process serves all connections, and gets each operation as a line of JSON.
@@ -64,7 +64,7 @@ func (c *command) open(ctx context.Context, v values) (_ try, end func(), _ erro
 	}
 	connection := c.connections
 	c.mu.Unlock()
-	try := func(ctx context.Context, operation string, v values, deliver func(raftiface.WatchEvent)) (answer, error) {
+	try := func(ctx context.Context, operation string, v values, deliver func(programiface.WatchEvent)) (answer, error) {
 		deadline, _ := ctx.Deadline()
 		q := question{0, connection, operation, v.Host, v.arguments, "", max(time.Until(deadline).Seconds(), 0.001)}
 		if operation == "join" || operation == "leave" {
@@ -147,13 +147,13 @@ func (c *command) send(q question, waiter func(reply)) int {
 	return q.ID
 }
 
-func (c *command) ask(ctx context.Context, q question, deliver func(raftiface.WatchEvent)) (answer, error) {
+func (c *command) ask(ctx context.Context, q question, deliver func(programiface.WatchEvent)) (answer, error) {
 	last, hasEnded := make(chan reply, 1), false
 	id := c.send(q, func(r reply) {
 		switch {
 		case hasEnded:
 		case r.Position != nil && deliver != nil && r.err() == nil:
-			deliver(raftiface.WatchEvent{Position: *r.Position, Key: r.Key, Value: r.Value})
+			deliver(programiface.WatchEvent{Position: *r.Position, Key: r.Key, Value: r.Value})
 		default:
 			hasEnded = true
 			last <- r
@@ -195,11 +195,11 @@ func (c *command) timedOut(operation string, err error) error {
 func (r reply) err() error {
 	switch {
 	case r.Error == nil && r.Refused:
-		return raftiface.ErrRefused
+		return programiface.ErrRefused
 	case r.Error == nil:
 		return nil
 	case r.Refused:
-		return fmt.Errorf("%w: %s", raftiface.ErrRefused, *r.Error)
+		return fmt.Errorf("%w: %s", programiface.ErrRefused, *r.Error)
 	}
 	return errors.New(cmp.Or(*r.Error, "the reply has an empty field error. A success must not have this field"))
 }

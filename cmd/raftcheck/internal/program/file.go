@@ -20,6 +20,7 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"github.com/raftcheck/raftcheck/raftiface"
+	"github.com/raftcheck/raftcheck/raftiface/programiface"
 )
 
 // A file is the YAML description of a program. docs/languages.md explains its fields.
@@ -49,7 +50,7 @@ type file struct {
 
 // A server is what a text knows about one.
 type server struct {
-	raftiface.Node
+	programiface.Node
 	ID int // is Number + 1
 }
 
@@ -57,12 +58,12 @@ type server struct {
 func (s server) Servers() (all []server) {
 	for _, host := range s.Hosts {
 		id, _ := strconv.Atoi(host[strings.LastIndexByte(host, '.')+1:])
-		all = append(all, server{raftiface.Node{Number: id - 1, Host: host, Hosts: s.Hosts}, id})
+		all = append(all, server{programiface.Node{Number: id - 1, Host: host, Hosts: s.Hosts}, id})
 	}
 	return all
 }
 
-func serverOf(n raftiface.Node) server { return server{n, n.Number + 1} }
+func serverOf(n programiface.Node) server { return server{n, n.Number + 1} }
 
 // values are those of a text.
 type values struct {
@@ -97,11 +98,11 @@ func (t *text) UnmarshalYAML(node *yaml.Node) (err error) {
 	}
 	if t.Template, err = template.New("").Funcs(functions).Parse(node.Value); err == nil {
 		hosts := []string{"127.0.1.1", "127.0.1.2", "127.0.1.3"}
-		try := func(n raftiface.Node) error {
+		try := func(n programiface.Node) error {
 			return t.Execute(io.Discard, values{server: serverOf(n), Other: serverOf(n)})
 		}
-		err = cmp.Or(try(raftiface.Node{Host: hosts[0], Hosts: hosts}),
-			try(raftiface.Node{Number: 1, Host: hosts[1], Hosts: hosts, Restarted: true, Joining: true}))
+		err = cmp.Or(try(programiface.Node{Host: hosts[0], Hosts: hosts}),
+			try(programiface.Node{Number: 1, Host: hosts[1], Hosts: hosts, Restarted: true, Joining: true}))
 	}
 	if err == nil {
 		return nil
@@ -134,7 +135,7 @@ var unknownField = regexp.MustCompile(`field (\S+) not found in type \S+`)
 var unquoted = regexp.MustCompile(`(?m)^ *[\w./-]+: +\{\{`)
 
 // read reads a file. An error has its name, and a line if it has one place.
-func read(name string) (p raftiface.Program, err error) {
+func read(name string) (p programiface.Program, err error) {
 	content, err := os.ReadFile(name)
 	if err != nil {
 		return p, err
@@ -155,7 +156,8 @@ func read(name string) (p raftiface.Program, err error) {
 		err = fmt.Errorf("%w\nline %d: put a text that begins with {{ in quotes", err, line)
 	}
 	if err != nil {
-		words := strings.NewReplacer("yaml: unmarshal errors:\n  ", "", "yaml: ", "", "raftiface: ", "")
+		words := strings.NewReplacer("yaml: unmarshal errors:\n  ", "", "yaml: ", "", "raftiface: ", "",
+			"programiface: ", "")
 		message := unknownField.ReplaceAllString(words.Replace(err.Error()), "there is no field $1 here")
 		return p, fmt.Errorf("%s: %s", name, message)
 	}
@@ -200,7 +202,7 @@ func checkValues(node *yaml.Node) error {
 }
 
 // program returns the valid program of a file with a content.
-func (f *file) program(content []byte) (raftiface.Program, error) {
+func (f *file) program(content []byte) (programiface.Program, error) {
 	var fields map[string]yaml.Node
 	yaml.Unmarshal(content, &fields) // The file has been decoded before.
 	p := f.servers()
@@ -243,11 +245,11 @@ func atLine(line int, err error) error {
 
 const shell = "/bin/sh"
 
-func (f *file) valuesOf(n raftiface.Node) values { return values{server: serverOf(n), Dir: f.dir} }
+func (f *file) valuesOf(n programiface.Node) values { return values{server: serverOf(n), Dir: f.dir} }
 
 // servers returns the program without its client.
-func (f *file) servers() raftiface.Program {
-	p := raftiface.Program{
+func (f *file) servers() programiface.Program {
+	p := programiface.Program{
 		Name: cmp.Or(f.Name, filepath.Base(f.dir)), Version: f.Version, Command: shell,
 		Sizes: f.Sizes, ReplicationFactor: f.ReplicationFactor, MaxValueSize: f.MaxValueSize,
 		Joins: f.Joins, Leaves: f.Leaves, RestartOnExit: f.RestartOnExit, AnyClocks: f.AnyClocks,
@@ -255,7 +257,7 @@ func (f *file) servers() raftiface.Program {
 			Timing: raftiface.Timing{Election: f.Election}, WallTimeout: f.WallTimeout, Known: f.Known,
 		},
 	}
-	p.Args = func(n raftiface.Node) []string {
+	p.Args = func(n programiface.Node) []string {
 		if n.Old {
 			return []string{"-c", f.UpgradeFrom.with(f.valuesOf(n))}
 		}
@@ -265,10 +267,10 @@ func (f *file) servers() raftiface.Program {
 		p.UpgradeFrom = shell
 	}
 	if f.Init.isSet() {
-		p.Init = func(n raftiface.Node) []string { return []string{"-c", f.Init.with(f.valuesOf(n))} }
+		p.Init = func(n programiface.Node) []string { return []string{"-c", f.Init.with(f.valuesOf(n))} }
 	}
 	p.Env = f.environment
-	p.Files = func(n raftiface.Node) map[string]string {
+	p.Files = func(n programiface.Node) map[string]string {
 		contents := map[string]string{}
 		for name, content := range f.Files {
 			contents[name] = content.with(f.valuesOf(n))
@@ -278,7 +280,7 @@ func (f *file) servers() raftiface.Program {
 	return p
 }
 
-func (f *file) environment(n raftiface.Node) (env []string) {
+func (f *file) environment(n programiface.Node) (env []string) {
 	for _, name := range slices.Sorted(maps.Keys(f.Env)) {
 		env = append(env, name+"="+f.Env[name].with(f.valuesOf(n)))
 	}

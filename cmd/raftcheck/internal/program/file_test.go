@@ -7,7 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/raftcheck/raftcheck/raftiface"
+	"github.com/raftcheck/raftcheck/raftiface/programiface"
 )
 
 // fileWith returns the name of a new file.
@@ -68,7 +68,7 @@ files: {peers: "{{range .Servers}}{{.ID}}={{.Host}};{{end}}"}
 `)
 	p, err := read(name)
 	require.NoError(t, err)
-	n := raftiface.Node{Number: 2, Host: "127.0.1.3", Hosts: []string{"127.0.1.1", "127.0.1.3"}, Restarted: true}
+	n := programiface.Node{Number: 2, Host: "127.0.1.3", Hosts: []string{"127.0.1.1", "127.0.1.3"}, Restarted: true}
 	require.Equal(t, []string{"-c", "new 3 127.0.1.1:1,127.0.1.3:1 again"}, p.Args(n))
 	require.Equal(t, []string{"A=1", "B=127.0.1.3"}, p.Env(n))
 	require.Equal(t, map[string]string{"peers": "1=127.0.1.1;3=127.0.1.3;"}, p.Files(n))

@@ -14,7 +14,7 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
-	"github.com/raftcheck/raftcheck/raftiface"
+	"github.com/raftcheck/raftcheck/raftiface/programiface"
 )
 
 // A request is a pattern of HTTP for an operation. Its expressions match the status, a space and the body of the reply.
@@ -59,7 +59,7 @@ var (
 // openHTTP returns the functions of a new connection.
 func (c client) openHTTP(context.Context, values) (_ try, end func(), _ error) {
 	web := &http.Client{Transport: sendOnce{&http.Transport{}}}
-	return func(ctx context.Context, operation string, v values, _ func(raftiface.WatchEvent)) (answer, error) {
+	return func(ctx context.Context, operation string, v values, _ func(programiface.WatchEvent)) (answer, error) {
 		r := c.HTTP[operation]
 		reply, err := r.send(ctx, web, v)
 		if err != nil {
@@ -85,7 +85,7 @@ func (t sendOnce) RoundTrip(r *http.Request) (*http.Response, error) {
 	}
 	reply, err := t.Transport.RoundTrip(r)
 	if isRedirect := r.Response != nil; err != nil && !isConnected.Load() && !isRedirect {
-		err = fmt.Errorf("%w: %w", raftiface.ErrRefused, err)
+		err = fmt.Errorf("%w: %w", programiface.ErrRefused, err)
 	}
 	if err == nil && reply.Header.Get("Location") != "" &&
 		(reply.StatusCode == http.StatusMovedPermanently || reply.StatusCode == http.StatusFound) {
@@ -126,7 +126,7 @@ func (r request) interpret(reply string) (answer, error) {
 	}
 	switch {
 	case r.Refused != nil && r.Refused.MatchString(reply):
-		return answer{}, fmt.Errorf("%w: %s", raftiface.ErrRefused, reply)
+		return answer{}, fmt.Errorf("%w: %s", programiface.ErrRefused, reply)
 	case (match == nil || r.OK == nil) && r.No != nil && r.No.MatchString(reply):
 		return answer{No: true}, nil
 	case match == nil && succeeded.MatchString(reply):

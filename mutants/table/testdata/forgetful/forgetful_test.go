@@ -15,6 +15,8 @@ import (
 	"github.com/raftcheck/raftcheck/examples/kv"
 	"github.com/raftcheck/raftcheck/raft"
 	"github.com/raftcheck/raftcheck/raftiface"
+	"github.com/raftcheck/raftcheck/raftiface/programiface"
+	"github.com/raftcheck/raftcheck/raftiface/serviceiface"
 	"github.com/raftcheck/raftcheck/storage"
 	"github.com/raftcheck/raftcheck/suites"
 )
@@ -40,7 +42,7 @@ func TestService(t *testing.T) {
 	service := kv.Service()
 	service.State = nil // Otherwise the states differ before a client notices it.
 	start := service.Start
-	service.Start = func(env raftiface.ServerEnv) (raftiface.Server, error) {
+	service.Start = func(env serviceiface.ServerEnv) (serviceiface.Server, error) {
 		env.Persister = blank{env.Persister}
 		return start(env)
 	}
@@ -48,9 +50,9 @@ func TestService(t *testing.T) {
 }
 
 func TestProgram(t *testing.T) {
-	suites.RunProgram(t, raftiface.Program{
+	suites.RunProgram(t, programiface.Program{
 		Name: "store", Main: "../../../../internal/gotest/testdata/store", Sizes: []int{1}, Connect: connect,
-		Args:    func(raftiface.Node) []string { return []string{"no-sync"} },
+		Args:    func(programiface.Node) []string { return []string{"no-sync"} },
 		Options: raftiface.Options{Timing: raftiface.Timing{Election: 200 * time.Millisecond}},
 	})
 }
@@ -61,14 +63,14 @@ func TestCommand(t *testing.T) {
 		t.Fatal(err)
 	}
 	wrong := strings.NewReplacer("os.fdatasync(log)", "", "8000", "80").Replace(string(code))
-	suites.RunProgram(t, raftiface.Program{
+	suites.RunProgram(t, programiface.Program{
 		Name: "store", Command: "/usr/bin/python3", Sizes: []int{1}, Connect: connect,
-		Args:    func(raftiface.Node) []string { return []string{"-c", wrong} },
+		Args:    func(programiface.Node) []string { return []string{"-c", wrong} },
 		Options: raftiface.Options{Timing: raftiface.Timing{Election: 200 * time.Millisecond}},
 	})
 }
 
-func connect(_ context.Context, n raftiface.Node) (raftiface.Connection, error) {
+func connect(_ context.Context, n programiface.Node) (programiface.Connection, error) {
 	send := func(ctx context.Context, method, key, value string) (string, error) {
 		request, _ := http.NewRequestWithContext(ctx, method, "http://"+n.Host+"/"+key, strings.NewReader(value))
 		reply, err := http.DefaultClient.Do(request)
@@ -79,7 +81,7 @@ func connect(_ context.Context, n raftiface.Node) (raftiface.Connection, error) 
 		body, err := io.ReadAll(reply.Body)
 		return string(body), err
 	}
-	return raftiface.Connection{
+	return programiface.Connection{
 		Get: func(ctx context.Context, key string) (string, error) { return send(ctx, "GET", key, "") },
 		Put: func(ctx context.Context, key, value string) error { _, err := send(ctx, "PUT", key, value); return err },
 	}, nil

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/raftcheck/raftcheck/raftiface"
+	"github.com/raftcheck/raftcheck/raftiface/programiface"
 	"github.com/raftcheck/raftcheck/storage"
 	"github.com/raftcheck/raftcheck/suites"
 )
@@ -48,18 +48,18 @@ func TestAsCommand(t *testing.T) {
 	suites.RunProgram(t, p)
 }
 
-func program() raftiface.Program {
-	return raftiface.Program{
+func program() programiface.Program {
+	return programiface.Program{
 		Name:          "files",
 		Sizes:         []int{1},
 		RestartOnExit: true,
-		Args:          func(raftiface.Node) []string { return []string{*bug} },
+		Args:          func(programiface.Node) []string { return []string{*bug} },
 		Connect:       connect,
 	}
 }
 
-func connect(_ context.Context, n raftiface.Node) (raftiface.Connection, error) {
-	return raftiface.Connection{
+func connect(_ context.Context, n programiface.Node) (programiface.Connection, error) {
+	return programiface.Connection{
 		Get: func(ctx context.Context, key string) (string, error) {
 			return send(ctx, http.MethodGet, n.Host+"/"+key, "")
 		},

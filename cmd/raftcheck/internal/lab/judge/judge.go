@@ -14,7 +14,7 @@ import (
 	"github.com/raftcheck/raftcheck/adapters/lab/profile"
 	"github.com/raftcheck/raftcheck/internal/project"
 	"github.com/raftcheck/raftcheck/internal/remote"
-	"github.com/raftcheck/raftcheck/raftiface"
+	"github.com/raftcheck/raftcheck/raftiface/serviceiface"
 )
 
 // Package is the main package that calls [Main].
@@ -28,7 +28,7 @@ type Submission struct {
 	Services []Service
 }
 
-// A Service has the fields of a [raftiface.Service] that differ between the labs.
+// A Service has the fields of a [serviceiface.Service] that differ between the labs.
 type Service struct {
 	Name          string
 	Single, Locks bool
@@ -57,7 +57,7 @@ func Main() {
 }
 
 func (s Submission) run(t *testing.T) {
-	var services []raftiface.Service
+	var services []serviceiface.Service
 	for _, described := range s.Services {
 		service := glue.DescribeService(described.Name)
 		service.Single, service.Locks = described.Single, described.Locks
@@ -65,7 +65,7 @@ func (s Submission) run(t *testing.T) {
 			service.Latency = 0
 		}
 		if described.Controllers > 0 {
-			service.Shards = &raftiface.Shards{Controllers: described.Controllers}
+			service.Shards = &serviceiface.Shards{Controllers: described.Controllers}
 		}
 		services = append(services, remote.Service(s.Binary, service))
 	}

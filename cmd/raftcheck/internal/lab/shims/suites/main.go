@@ -6,11 +6,11 @@ import (
 	"runtime"
 
 	"github.com/raftcheck/raftcheck/adapters/lab/glue"
-	"github.com/raftcheck/raftcheck/raftiface"
+	"github.com/raftcheck/raftcheck/raftiface/serviceiface"
 )
 
 // services are added by the other files.
-var services []raftiface.Service
+var services []serviceiface.Service
 
 // main takes the place of test.go for a submission that is graded.
 func main() { glue.Serve(implementation(), services, fit, &runtime.MachineBeforeLock) }

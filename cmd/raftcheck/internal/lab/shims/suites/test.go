@@ -6,11 +6,11 @@ import (
 	"testing"
 
 	"github.com/raftcheck/raftcheck/adapters/lab/profile"
-	"github.com/raftcheck/raftcheck/raftiface"
+	"github.com/raftcheck/raftcheck/raftiface/serviceiface"
 )
 
 // services are added by the other files.
-var services []raftiface.Service
+var services []serviceiface.Service
 
 func TestRaft(t *testing.T) { profile.Run(t, implementation(), services) }
 

@@ -1,6 +1,10 @@
-package raftiface
+package programiface
 
-import "bufio"
+import (
+	"bufio"
+
+	"github.com/raftcheck/raftcheck/raftiface"
+)
 
 // A Wire is one end of a TCP connection between two servers of a [Program]. [Program.Decode] reads it, and reports
 // the Raft messages that this end sends. The other end has a Wire of its own.
@@ -24,9 +28,9 @@ type Wire struct {
 	// Report reports a message that this end sends. Call it before reading past the end of the message.
 	//
 	// A request and its reply have the same call, which is not 0. It differs from that of the connection's other
-	// pending requests. The call is 0 if replies do not refer to requests. Then they need [Message.Match].
-	Report func(m Message, call int)
+	// pending requests. The call is 0 if replies do not refer to requests. Then they need [raftiface.Message.Match].
+	Report func(m raftiface.Message, call int)
 	// Configure says that the next message has an entry that changes the members. For a snapshot with members, this is
 	// its last entry. The function change returns the members from this entry on. Configure calls it at once.
-	Configure func(entry EntryID, change func(before Membership) Membership)
+	Configure func(entry raftiface.EntryID, change func(before raftiface.Membership) raftiface.Membership)
 }

@@ -1,15 +1,17 @@
-package raftiface
+package serviceiface
 
 import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
 	"time"
+
+	"github.com/raftcheck/raftcheck/raftiface"
 )
 
-// ErrMaybe is the error of a client that does not know whether its operation took effect. Any
-// other error says that it certainly did not, and never will.
-var ErrMaybe = errors.New("the operation may have taken effect")
+// ErrRefused means that an operation has not taken effect and never will. After any other error, the outcome is
+// unknown, and a write may still take effect later. These are Jepsen's :fail and :info. Test for it with [errors.Is].
+var ErrRefused = errors.New("refused")
 
 // A Service describes a replicated key-value service to the suites: its servers, and the clients
 // that find the right one. The clients see a linearizable service, whatever happens to servers
@@ -42,7 +44,7 @@ type Service struct {
 	// Shards is set if the service spreads its keys over several groups of servers.
 	Shards *Shards
 	// Options are the same as for a Raft. The messages between the servers are checked as those of a Raft.
-	Options
+	raftiface.Options
 }
 
 // Shards describes a service whose keys belong to shards. Each shard is stored by one group of servers,
@@ -68,16 +70,16 @@ type Controller interface {
 }
 
 // ServerEnv contains everything outside the server that it may use. The fields without a
-// comment are those of [Env].
+// comment are those of [raftiface.Env].
 type ServerEnv struct {
 	// Peers are links to all servers of the group, by their numbers. Peers[Me] is this server.
-	Peers []Peer
+	Peers []raftiface.Peer
 	Me    int
 	// Groups are links to the servers of all groups, and Group is the number of this server's group. A
 	// service without shards has only group 0.
-	Groups    [][]Peer
+	Groups    [][]raftiface.Peer
 	Group     int
-	Persister Persister
+	Persister raftiface.Persister
 	// MaxRaftState is the size in bytes of the saved Raft state from which on the server must
 	// take a snapshot, or -1 for never.
 	MaxRaftState int
@@ -85,11 +87,11 @@ type ServerEnv struct {
 	Logf         func(format string, args ...any)
 }
 
-// A Server is a running server. If it is a [Shutdowner], random runs also stop it cleanly.
+// A Server is a running server. If it is a [raftiface.Shutdowner], random runs also stop it cleanly.
 type Server interface {
 	// Receivers returns the values whose methods answer the messages of servers and clients.
 	Receivers() []any
-	// Kill stops the server after a crash. See [Raft].
+	// Kill stops the server after a crash. See [raftiface.Raft].
 	Kill()
 }
 
@@ -97,15 +99,16 @@ type Server interface {
 type ClientEnv struct {
 	// Servers are links to all servers of group 0, in their order. The network may lose messages, but
 	// it handles each call at most once.
-	Servers []Peer
+	Servers []raftiface.Peer
 	// Groups are links to the servers of all groups.
-	Groups [][]Peer
+	Groups [][]raftiface.Peer
 	Rand   *rand.Rand
 }
 
 // A Client sends one operation at a time. Its methods return when the operation has taken effect.
 // Until then they try one server after the other, for as long as it takes. If the servers cannot
-// recognize a repeated write, a client returns [ErrMaybe] and does not repeat it.
+// recognize a repeated write, a client returns an error instead of repeating it. The outcome of such an operation is
+// unknown, unless the error wraps [ErrRefused].
 type Client interface {
 	// Get returns the value of a key, or "" if the key does not exist. The suites never write
 	// an empty value.
@@ -138,24 +141,30 @@ type Locker interface {
 }
 
 // Implementation describes the Raft of the service, without a way to start it.
-func (s Service) Implementation() Implementation {
-	return Implementation{Name: s.Name, Version: s.Version, Sizes: s.Sizes, Options: s.Options, CallsAtMostOnce: true}
+func (s Service) Implementation() raftiface.Implementation {
+	return raftiface.Implementation{
+		Name:            s.Name,
+		Version:         s.Version,
+		Sizes:           s.Sizes,
+		CallsAtMostOnce: true,
+		Options:         s.Options,
+	}
 }
 
 // Validate returns an error if the description is not complete, or if an option is invalid.
 func (s Service) Validate() error {
 	if s.Name == "" || s.Start == nil || s.NewClient == nil {
-		return errors.New("raftiface: a Service needs Name, Start and NewClient")
+		return errors.New("serviceiface: a Service needs Name, Start and NewClient")
 	}
 	if s.SessionTimeout != 0 && s.SessionTimeout < time.Second {
-		return fmt.Errorf("raftiface: Service.SessionTimeout is %v, want 0 or at least 1s", s.SessionTimeout)
+		return fmt.Errorf("serviceiface: Service.SessionTimeout is %v, want 0 or at least 1s", s.SessionTimeout)
 	}
 	for _, n := range s.Sizes {
 		if n < 1 {
-			return fmt.Errorf("raftiface: Service.Sizes has %d; a cluster has at least one server", n)
+			return fmt.Errorf("serviceiface: Service.Sizes has %d; a cluster has at least one server", n)
 		}
 		if s.Single && n != 1 {
-			return fmt.Errorf("raftiface: Service.Sizes has %d, but a Single service has one server", n)
+			return fmt.Errorf("serviceiface: Service.Sizes has %d, but a Single service has one server", n)
 		}
 	}
 	return s.Options.Validate()
