@@ -75,3 +75,20 @@ func TestContributingNamesEachFolder(t *testing.T) {
 		}
 	}
 }
+
+// dependencies returns a package of this module and everything that it depends on outside the standard library.
+func dependencies(t *testing.T, pkg string) []string {
+	const format = "{{if not .Standard}}{{.ImportPath}}{{end}}"
+	list, err := exec.Command("go", "list", "-deps", "-f", format, module+pkg).Output()
+	require.NoError(t, err)
+	return strings.Fields(string(list))
+}
+
+func TestRaftContractNeedsOnlyTheStandardLibrary(t *testing.T) {
+	require.Equal(t, []string{module + "raftiface"}, dependencies(t, "raftiface"))
+}
+
+func TestOnlyProgramTestsCompileTheMachines(t *testing.T) {
+	require.NotContains(t, dependencies(t, "suites"), module+"internal/machine")
+	require.Contains(t, dependencies(t, "suites/programtest"), module+"internal/machine")
+}

@@ -1,8 +1,9 @@
 // Package suites tests an implementation with raftcheck's scenarios. Choose the function by the code that you have:
 //
-//   - [RunProgram]: a replicated store, as the program that you ship. This needs the least code.
 //   - [Run]: a Raft that uses raftcheck's network and disk. [RunScenarios] adds scenarios of your own.
 //   - [RunService]: a key-value service that uses raftcheck's network and disk, as in the labs.
+//   - [github.com/raftcheck/raftcheck/suites/programtest.Run]: a replicated store, as the program that you ship.
+//     This needs the least code.
 //
 // A module with a Raft needs only this test:
 //
@@ -15,5 +16,5 @@
 //	go test -run 'TestRaft/election/ReElection' -v
 //
 // Flags such as -raft.seeds select the seeds; "go test -args -h" lists them. docs/scenarios.md lists the scenarios. The
-// packages below this one have their steps. Read them, but do not import them: [Run] takes the name of a suite.
+// packages that are named after the suites have their steps. Read them, but do not import them: [Run] takes the name of a suite.
 package suites

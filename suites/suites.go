@@ -10,7 +10,6 @@ import (
 	"github.com/raftcheck/raftcheck/internal/gotest"
 	"github.com/raftcheck/raftcheck/internal/scenario"
 	"github.com/raftcheck/raftcheck/raftiface"
-	"github.com/raftcheck/raftcheck/raftiface/programiface"
 	"github.com/raftcheck/raftcheck/raftiface/serviceiface"
 )
 
@@ -31,25 +30,6 @@ func Run(t *testing.T, impl raftiface.Implementation, names ...string) {
 func RunService(t *testing.T, service serviceiface.Service) {
 	t.Helper()
 	gotest.Test{Subject: scenario.Service(service)}.RunSuites(t, catalog.Service(service))
-}
-
-// RunProgram tests a key-value service whose servers are an unmodified program. It builds a program in Go, or starts
-// any executable, and runs it in virtual time with the faults of real machines. It needs Linux, and skips the test
-// elsewhere. See docs/programs.md.
-func RunProgram(t *testing.T, p programiface.Program) {
-	t.Helper()
-	gotest.RunProgram(t, p, catalog.Program(p))
-}
-
-// ExpectFailure checks that raftcheck finds a bug in a program, such as a published bug in an old release, or one that
-// you planted to try out your test. It runs one scenario, such as "programs/PowerLosses", with up to the given number
-// of seeds from -raft.seed on. The test passes as soon as a run violates the property, and fails if none does. Other
-// failures are only logged, and known issues play no part. It runs nothing if -raft.run excludes the scenario, or with
-// -raft.schedule or -raft.each. Its runs do not show that a program is correct, so raftcheck ci does not count
-// them.
-func ExpectFailure(t *testing.T, p programiface.Program, scenario, property string, seeds int) {
-	t.Helper()
-	gotest.ExpectFailure(t, p, catalog.Program(p), scenario, property, seeds)
 }
 
 func choose(names []string) (chosen []scenario.Suite, err error) {

@@ -9,10 +9,10 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/raftcheck/raftcheck/raftiface/programiface"
-	"github.com/raftcheck/raftcheck/suites"
+	"github.com/raftcheck/raftcheck/suites/programtest"
 )
 
-func TestEtcd(t *testing.T) { suites.RunProgram(t, withKnownIssues(withPromises(etcd()))) }
+func TestEtcd(t *testing.T) { programtest.Run(t, withKnownIssues(withPromises(etcd()))) }
 
 // etcd describes the version of the server that go.mod names.
 func etcd(reads ...clientv3.OpOption) programiface.Program {

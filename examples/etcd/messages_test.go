@@ -5,14 +5,14 @@ import (
 
 	"github.com/raftcheck/raftcheck/adapters/etcdraft"
 	"github.com/raftcheck/raftcheck/raftiface/programiface"
-	"github.com/raftcheck/raftcheck/suites"
+	"github.com/raftcheck/raftcheck/suites/programtest"
 )
 
 // TestMessages also checks the messages between the servers.
 func TestMessages(t *testing.T) {
 	p := withKnownIssues(withPromises(etcd()))
 	p.Decode = etcdraft.Decode
-	suites.RunProgram(t, p)
+	programtest.Run(t, p)
 }
 
 // TestNoSyncs passes only if a rule for messages finds that etcd answers without a sync. No fault is needed.
@@ -20,5 +20,5 @@ func TestNoSyncs(t *testing.T) {
 	p, safe := etcd(), etcd()
 	p.Decode, p.Sizes = etcdraft.Decode, []int{3}
 	p.Args = func(n programiface.Node) []string { return append(safe.Args(n), "--unsafe-no-fsync") }
-	suites.ExpectFailure(t, p, "programs/NoFaults", "Persist Before Reply", 1)
+	programtest.ExpectFailure(t, p, "programs/NoFaults", "Persist Before Reply", 1)
 }

@@ -13,7 +13,7 @@ import (
 	"go.etcd.io/etcd/client/v3/concurrency"
 
 	"github.com/raftcheck/raftcheck/raftiface/programiface"
-	"github.com/raftcheck/raftcheck/suites"
+	"github.com/raftcheck/raftcheck/suites/programtest"
 )
 
 // TestLock checks the fencing tokens of a lock: each holder has a higher one than the holders before it. It does not
@@ -39,7 +39,7 @@ func TestLock(t *testing.T) {
 			Close: func() { c.Close() },
 		}, err
 	}
-	suites.RunProgram(t, p)
+	programtest.Run(t, p)
 }
 
 // lock takes a lock, releases it, and returns the token.
@@ -76,7 +76,7 @@ func TestUniqueIDs(t *testing.T) {
 		}
 		return programiface.Connection{Do: newID, Close: func() { c.Close() }}, err
 	}
-	suites.RunProgram(t, p)
+	programtest.Run(t, p)
 }
 
 // partitionBy returns a function that makes one history for each key.

@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"github.com/raftcheck/raftcheck/raftiface/programiface"
-	"github.com/raftcheck/raftcheck/suites"
+	"github.com/raftcheck/raftcheck/suites/programtest"
 )
 
 // oldBugs are published bugs of etcd 3.5.5. The default seeds of all scenarios find them, too, but take longer.
@@ -41,7 +41,7 @@ func TestOldBugs(t *testing.T) {
 				return map[string]string{"etcd.yml": text}
 			}
 			t.Logf("https://github.com/etcd-io/etcd/issues/%s: %s", bug.issue, bug.reason)
-			suites.ExpectFailure(t, p, "programs/"+bug.scenario, bug.property, bug.seeds)
+			programtest.ExpectFailure(t, p, "programs/"+bug.scenario, bug.property, bug.seeds)
 		})
 	}
 }

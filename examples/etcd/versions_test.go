@@ -9,7 +9,7 @@ import (
 
 	"github.com/raftcheck/raftcheck/raftiface"
 	"github.com/raftcheck/raftcheck/raftiface/programiface"
-	"github.com/raftcheck/raftcheck/suites"
+	"github.com/raftcheck/raftcheck/suites/programtest"
 )
 
 // withKnownIssues adds the bugs that docs/findings.md describes. Only some seeds show them.
@@ -32,7 +32,7 @@ func withKnownIssues(p programiface.Program) programiface.Program {
 func TestUpgrade(t *testing.T) {
 	p := withKnownIssues(withPromises(etcd()))
 	p.UpgradeFrom = p.Main + "@v3.6.8"
-	suites.RunProgram(t, p)
+	programtest.Run(t, p)
 }
 
 // TestLostWrite passes only if raftcheck finds https://github.com/etcd-io/etcd/issues/14370: a single server
@@ -44,7 +44,7 @@ func TestLostWrite(t *testing.T) {
 	p.Args = func(n programiface.Node) []string { // This version lacks a flag.
 		return slices.DeleteFunc(etcd().Args(n), func(arg string) bool { return strings.Contains(arg, "catchup") })
 	}
-	suites.ExpectFailure(t, p, "programs/PowerLosses", "Linearizability", 12)
+	programtest.ExpectFailure(t, p, "programs/PowerLosses", "Linearizability", 12)
 }
 
 // TestStaleRead passes only if raftcheck finds https://github.com/etcd-io/etcd/issues/20418: old replies to a
@@ -52,11 +52,11 @@ func TestLostWrite(t *testing.T) {
 func TestStaleRead(t *testing.T) {
 	p := etcd()
 	p.Main, p.Version, p.Sizes = p.Main+"@v3.6.8", "3.6.8", []int{3}
-	suites.ExpectFailure(t, p, "programs/Pauses", "Linearizability", 100)
+	programtest.ExpectFailure(t, p, "programs/Pauses", "Linearizability", 100)
 }
 
 // TestSerializableReads passes only if raftcheck finds a stale read.
 func TestSerializableReads(t *testing.T) {
 	p := etcd(clientv3.WithSerializable())
-	suites.ExpectFailure(t, p, "programs/Partitions", "Linearizability", 12)
+	programtest.ExpectFailure(t, p, "programs/Partitions", "Linearizability", 12)
 }

@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"github.com/raftcheck/raftcheck/raftiface/programiface"
-	"github.com/raftcheck/raftcheck/suites"
+	"github.com/raftcheck/raftcheck/suites/programtest"
 )
 
 // TestForgottenMember passes only if raftcheck finds that a removed server still counts for the quorum.
@@ -19,5 +19,5 @@ func TestForgottenMember(t *testing.T) {
 		c.Leave = func(context.Context, programiface.Node) error { return nil }
 		return c, err
 	}
-	suites.ExpectFailure(t, p, "programs/Members", "Service Liveness", 3)
+	programtest.ExpectFailure(t, p, "programs/Members", "Service Liveness", 3)
 }

@@ -12,7 +12,7 @@ import (
 	"github.com/raftcheck/raftcheck/adapters/hashicorpraft"
 	"github.com/raftcheck/raftcheck/raftiface"
 	"github.com/raftcheck/raftcheck/raftiface/programiface"
-	"github.com/raftcheck/raftcheck/suites"
+	"github.com/raftcheck/raftcheck/suites/programtest"
 )
 
 func TestServer(t *testing.T) {
@@ -25,7 +25,7 @@ func TestServer(t *testing.T) {
 		Reason: "a vote takes two writes, and if the second one fails, the previous candidate has the new vote",
 		URL:    "https://github.com/hashicorp/raft/issues/661",
 	}}
-	suites.RunProgram(t, p)
+	programtest.Run(t, p)
 }
 
 func server() programiface.Program {

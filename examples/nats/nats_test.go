@@ -14,10 +14,10 @@ import (
 
 	"github.com/raftcheck/raftcheck/raftiface"
 	"github.com/raftcheck/raftcheck/raftiface/programiface"
-	"github.com/raftcheck/raftcheck/suites"
+	"github.com/raftcheck/raftcheck/suites/programtest"
 )
 
-func TestNATS(t *testing.T) { suites.RunProgram(t, withKnownIssues(server("sync_interval: always"))) }
+func TestNATS(t *testing.T) { programtest.Run(t, withKnownIssues(server("sync_interval: always"))) }
 
 // server describes the version of the server that go.mod names, with further settings for JetStream.
 func server(settings string) programiface.Program {

@@ -5,7 +5,7 @@ import (
 
 	"github.com/raftcheck/raftcheck/raftiface"
 	"github.com/raftcheck/raftcheck/raftiface/programiface"
-	"github.com/raftcheck/raftcheck/suites"
+	"github.com/raftcheck/raftcheck/suites/programtest"
 )
 
 // withKnownIssues adds what docs/findings.md describes.
@@ -31,11 +31,11 @@ func oldServer() programiface.Program {
 // TestLostWrites passes only if raftcheck finds https://github.com/nats-io/nats-server/issues/7564: the server syncs
 // its files only every two minutes, so a power loss destroys the stream.
 func TestLostWrites(t *testing.T) {
-	suites.ExpectFailure(t, oldServer(), "programs/PowerLosses", "Service Liveness", 5)
+	programtest.ExpectFailure(t, oldServer(), "programs/PowerLosses", "Service Liveness", 5)
 }
 
 // TestSkippedMessage passes only if raftcheck finds https://github.com/nats-io/nats-server/pull/7788: after a failed
 // write, a server drops the message and stores the next ones.
 func TestSkippedMessage(t *testing.T) {
-	suites.ExpectFailure(t, oldServer(), "programs/Disks", "Watch Completeness", 20)
+	programtest.ExpectFailure(t, oldServer(), "programs/Disks", "Watch Completeness", 20)
 }

@@ -11,11 +11,11 @@ import (
 
 	"github.com/raftcheck/raftcheck/raftiface"
 	"github.com/raftcheck/raftcheck/raftiface/programiface"
-	"github.com/raftcheck/raftcheck/suites"
+	"github.com/raftcheck/raftcheck/suites/programtest"
 )
 
 func TestServer(t *testing.T) {
-	suites.RunProgram(t, programiface.Program{
+	programtest.Run(t, programiface.Program{
 		Name: "server", Main: ".", Connect: connect, Decode: decode, AnyClocks: true, MaxValueSize: maxValueSize,
 		Args: func(n programiface.Node) []string {
 			me := fmt.Sprint(n.Number)

@@ -116,8 +116,8 @@ func (cl *Client) Pause(d time.Duration) {
 	}
 }
 
-// SetHabits changes the habits, before the busy clients start.
-func (p *Pool) SetHabits(change func(*Habits)) { change(&p.habits) }
+// SetWorkload changes the habits, before the busy clients start.
+func (p *Pool) SetWorkload(change func(*Habits)) { change(&p.habits) }
 
 // SetResting says whether the busy clients pause after their present operations. The caller has an instant of its own.
 func (p *Pool) SetResting(is bool) { p.isResting.Store(is) }

@@ -7,12 +7,12 @@ import (
 	"path/filepath"
 )
 
-// disableTestCache keeps go test from reusing the result of this test binary. The cache watches only the files in the
+// DisableTestCache keeps go test from reusing the result of this test binary. The cache watches only the files in the
 // test's own module, so it would repeat a pass after a change to a program or library that lives elsewhere.
 //
 // Package testing has no API for this. Instead, the test makes its result depend on go test's own log of this run,
 // which is gone by the next one. The path leads through the package's directory, so that the cache watches it.
-func disableTestCache() error {
+func DisableTestCache() error {
 	if err := statTestLog(); err != nil {
 		return fmt.Errorf("want -count=1, because go test could repeat an outdated result from its cache: %w", err)
 	}

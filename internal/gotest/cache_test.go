@@ -19,7 +19,7 @@ import "testing"
 func TestPlain(t *testing.T) {}
 
 func TestDisabled(t *testing.T) {
-	if err := disableTestCache(); err != nil {
+	if err := DisableTestCache(); err != nil {
 		t.Fatal(err)
 	}
 }`

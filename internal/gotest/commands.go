@@ -15,7 +15,6 @@ import (
 
 	"github.com/raftcheck/raftcheck/internal/bubble"
 	"github.com/raftcheck/raftcheck/internal/driver"
-	"github.com/raftcheck/raftcheck/internal/machine"
 	"github.com/raftcheck/raftcheck/internal/process"
 	"github.com/raftcheck/raftcheck/internal/project"
 	"github.com/raftcheck/raftcheck/internal/results"
@@ -68,9 +67,9 @@ func replayCommand(r driver.Replay) string {
 	if r.Seeds > 1 {
 		command += fmt.Sprintf(" -raft.seeds=%d -raft.procs=1", r.Seeds)
 	}
-	args := r.Args(prefix)
+	args := r.Args(FlagPrefix)
 	flag.Visit(func(f *flag.Flag) { // The test may need the user's own flags to describe its implementation.
-		if !strings.HasPrefix(f.Name, "test.") && !strings.HasPrefix(f.Name, prefix) {
+		if !strings.HasPrefix(f.Name, "test.") && !strings.HasPrefix(f.Name, FlagPrefix) {
 			args = append(args, fmt.Sprintf("-%s=%v", f.Name, f.Value))
 		}
 	})
@@ -102,7 +101,7 @@ var testedPackage = sync.OnceValue(func() string {
 // raceFlag returns "-race " if this binary has the race detector, or "". Without it, a replay would miss a race, and
 // the seed of a whole program would give another run.
 func raceFlag() string {
-	if machine.HasRaceDetector() {
+	if project.HasRaceDetector() {
 		return "-race "
 	}
 	return ""
@@ -117,13 +116,4 @@ func tagsFlag() string {
 }
 
 // buildTags returns the build tags of this binary, separated by commas.
-var buildTags = sync.OnceValue(func() string {
-	if info, ok := debug.ReadBuildInfo(); ok {
-		for _, s := range info.Settings {
-			if s.Key == "-tags" {
-				return s.Value
-			}
-		}
-	}
-	return ""
-})
+var buildTags = sync.OnceValue(func() string { return project.BuildSetting("-tags") })

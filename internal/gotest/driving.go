@@ -53,8 +53,8 @@ func beginDriving(t *testing.T, test Test, suites []scenario.Suite) *driving {
 		plan.KeepPassed = s.artifacts != "" && testing.Verbose() && !flags.isolate
 		plan.Suites = slices.Concat(suites, test.Catalog)
 		plan.Declare = driver.DeclareInGo
-		if test.adjust != nil {
-			test.adjust(&plan)
+		if test.Adjust != nil {
+			test.Adjust(&plan)
 		}
 		s.driver, err = driver.New(plan, test.Subject.Describe())
 	}

@@ -16,8 +16,8 @@ import (
 	"github.com/raftcheck/raftcheck/internal/worker"
 )
 
-// prefix begins the names of all flags.
-const prefix = "raft."
+// FlagPrefix begins the names of all flags.
+const FlagPrefix = "raft."
 
 // flags are those of every test binary that runs scenarios. Only package flag sets them.
 var flags = defineFlags(flag.CommandLine)
@@ -35,17 +35,17 @@ type flagValues struct {
 
 func defineFlags(set *flag.FlagSet) *flagValues {
 	f := &flagValues{}
-	f.Define(set, prefix)
-	set.StringVar(&f.run, prefix+"run", "", "run only the scenarios that match this pattern, in any test")
-	set.Uint64Var(&f.seed, prefix+"seed", 1, "run only this seed, or start there if -raft.seeds is set")
-	set.IntVar(&f.seeds, prefix+"seeds", 1, "number of seeds to run each scenario with; 0 means its default")
-	set.DurationVar(&f.each, prefix+"each", 0,
+	f.Define(set, FlagPrefix)
+	set.StringVar(&f.run, FlagPrefix+"run", "", "run only the scenarios that match this pattern, in any test")
+	set.Uint64Var(&f.seed, FlagPrefix+"seed", 1, "run only this seed, or start there if -raft.seeds is set")
+	set.IntVar(&f.seeds, FlagPrefix+"seeds", 1, "number of seeds to run each scenario with; 0 means its default")
+	set.DurationVar(&f.each, FlagPrefix+"each", 0,
 		"run the seeds after the default ones: each scenario for this time, and the random ones longer")
-	set.StringVar(&f.artifacts, prefix+"artifacts", "",
+	set.StringVar(&f.artifacts, FlagPrefix+"artifacts", "",
 		"directory for runs.jsonl and the reports of failing runs (default: reports go to a new temporary directory)")
-	set.BoolVar(&f.isolate, prefix+"isolate", false,
+	set.BoolVar(&f.isolate, FlagPrefix+"isolate", false,
 		"run each scenario in a process of its own, so that a panic or an exit fails that scenario only")
-	set.IntVar(&f.procs, prefix+"procs", 0, "number of processes that share the seeds of a scenario; "+
+	set.IntVar(&f.procs, FlagPrefix+"procs", 0, "number of processes that share the seeds of a scenario; "+
 		"1 runs all in this process (default: one per processor, from four seeds on)")
 	return f
 }
@@ -66,17 +66,17 @@ func (f *flagValues) plan() (driver.Plan, error) {
 		First: f.seed, Each: f.each, Options: f.Options, Socket: os.Getenv(driver.ServeVar), Processes: f.procs,
 		FailFast: isOn("test.failfast"), // package testing only stops between tests, and not between seeds
 	}
-	if isSet(func(name string) bool { return name == prefix+"seed" || name == prefix+"seeds" }) {
+	if isSet(func(name string) bool { return name == FlagPrefix+"seed" || name == FlagPrefix+"seeds" }) {
 		plan.Seeds, plan.Alone = uint64(f.seeds), f.seeds > 0 // as in a replay command
 	}
-	plan.IsSeedGiven = isSet(func(name string) bool { return name == prefix+"seed" })
+	plan.IsSeedGiven = isSet(func(name string) bool { return name == FlagPrefix+"seed" })
 	if f.procs <= 0 && isMeasured() {
 		plan.Processes = 1
 	}
 	if !bubble.IsExact() {
 		plan.Remedy = "to let each seed repeat: " + exactPrefix + "go test " + testedPackage()
 	}
-	return plan, f.Validate(prefix)
+	return plan, f.Validate(FlagPrefix)
 }
 
 // maySelectNothing reports whether the flags can be the reason that a test ran no scenario. That is not a failure in

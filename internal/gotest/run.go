@@ -1,10 +1,11 @@
 package gotest
 
 import (
+	"os"
 	"testing"
 
 	"github.com/raftcheck/raftcheck/internal/driver"
-	"github.com/raftcheck/raftcheck/internal/machine"
+	"github.com/raftcheck/raftcheck/internal/goruntime/machine/raftcheck/protocol"
 	"github.com/raftcheck/raftcheck/internal/results"
 	"github.com/raftcheck/raftcheck/internal/rules"
 	"github.com/raftcheck/raftcheck/internal/scenario"
@@ -22,8 +23,8 @@ type Test struct {
 	ResultsOnly bool
 	// Catalog has further suites for the subject, which need not run. Known issues may name their scenarios.
 	Catalog []scenario.Suite
-
-	adjust func(*driver.Plan) // changes what the flags ask for; may be nil
+	// Adjust, if not nil, changes the plan that the flags ask for.
+	Adjust func(*driver.Plan)
 }
 
 // A session runs the suites of a test, one after the other.
@@ -40,7 +41,7 @@ func (test Test) begin(t *testing.T, suites ...scenario.Suite) session {
 	if err := test.Subject.Validate(); err != nil {
 		t.Fatal(err)
 	}
-	if machine.IsSimulated() {
+	if IsClientProcess() {
 		return idle{}
 	}
 	if assignment := worker.Assigned(); assignment != nil {
@@ -105,3 +106,12 @@ func (w working) Run(t *testing.T, suite scenario.Suite) {
 }
 
 func (working) End(*testing.T) {}
+
+// IsClientProcess reports whether this test binary runs on a simulated machine, as the clients of a whole program.
+func IsClientProcess() bool { return os.Getenv(protocol.Variable) != "" }
+
+// idle is the session of the client process, which skips every suite on its way to the program that it serves.
+type idle struct{}
+
+func (idle) Run(*testing.T, scenario.Suite) {}
+func (idle) End(*testing.T)                 {}

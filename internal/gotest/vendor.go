@@ -62,7 +62,7 @@ func compareVendored(root string) error {
 			continue
 		}
 
-		if err := disableTestCache(); err != nil {
+		if err := DisableTestCache(); err != nil {
 			return err
 		}
 		original := filepath.Join(replacement, below)

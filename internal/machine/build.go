@@ -10,14 +10,13 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"runtime/debug"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/raftcheck/raftcheck/internal/goruntime"
-	"github.com/raftcheck/raftcheck/internal/goruntime/machine/raftcheck/protocol"
 	"github.com/raftcheck/raftcheck/internal/process"
+	"github.com/raftcheck/raftcheck/internal/project"
 	"github.com/raftcheck/raftcheck/raftiface/programiface"
 )
 
@@ -58,25 +57,10 @@ func inCache(p programiface.Program, race bool) (b Binaries, err error) {
 
 // tags returns the flag for the build tags of this test, if it has any.
 func tags() []string {
-	if value := buildSetting("-tags"); value != "" {
+	if value := project.BuildSetting("-tags"); value != "" {
 		return []string{"-tags=" + value}
 	}
 	return nil
-}
-
-// HasRaceDetector reports whether this test was built with -race.
-func HasRaceDetector() bool { return buildSetting("-race") == "true" }
-
-// buildSetting returns the value of a flag with which this test was built, or "".
-func buildSetting(flag string) string {
-	if info, ok := debug.ReadBuildInfo(); ok {
-		for _, setting := range info.Settings {
-			if setting.Key == flag {
-				return setting.Value
-			}
-		}
-	}
-	return ""
 }
 
 // Build compiles a program and its client for simulated machines. It says what it is building. Later builds do not
@@ -257,6 +241,3 @@ func (c compiler) run(dir string, args ...string) (string, error) {
 	}
 	return string(out), nil
 }
-
-// IsSimulated reports whether this process runs on a simulated machine.
-func IsSimulated() bool { return os.Getenv(protocol.Variable) != "" }

@@ -9,16 +9,9 @@ import (
 	"github.com/raftcheck/raftcheck/checker"
 	"github.com/raftcheck/raftcheck/internal/clients"
 	"github.com/raftcheck/raftcheck/internal/rules"
+	"github.com/raftcheck/raftcheck/internal/scenario"
 	"github.com/raftcheck/raftcheck/internal/sim"
 )
-
-// Minorities means that the program works without each of its servers. One largest minority after the other is cut off.
-// So each server is also needed once. This finds a server that has not rejoined the cluster.
-const Minorities sim.Promise = "minorities"
-
-// Promises are those that [Programs.Probe] can check. For [sim.Spare], servers that are down or disconnected count as
-// victims, too.
-var Promises = []sim.Promise{sim.Spare, Minorities}
 
 // streak is how many writes in a row show that a program accepts writes.
 const streak = 5
@@ -44,9 +37,9 @@ func (c *Programs) Probe(promises []sim.Promise) {
 		c.endChanges()
 		c.checkLoadedKeys(client)
 		c.pool.SetResting(false)
-		if slices.Contains(promises, Minorities) && c.tolerance() > 0 {
+		if slices.Contains(promises, scenario.Minorities) && c.tolerance() > 0 {
 			c.probeMinorities(client)
-		} else if slices.Contains(promises, Minorities) && len(c.members()) < c.operator.size {
+		} else if slices.Contains(promises, scenario.Minorities) && len(c.members()) < c.operator.size {
 			c.NoteNotReached(fmt.Sprintf("only the members %v were left, which cannot spare a server", c.members()))
 		}
 	})
@@ -75,7 +68,7 @@ func (c *Programs) probeMinorities(client *port) {
 		isComplete = c.serveWithout(client, absent, c.writeAtEach(client, absent)...) && isComplete
 	}
 	if isComplete {
-		c.CountPromise(Minorities)
+		c.CountPromise(scenario.Minorities)
 	}
 	c.awaitAll(client)
 }

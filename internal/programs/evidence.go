@@ -5,6 +5,7 @@ import (
 	"sync"
 
 	"github.com/raftcheck/raftcheck/checker"
+	"github.com/raftcheck/raftcheck/internal/clients"
 	"github.com/raftcheck/raftcheck/internal/rules"
 )
 
@@ -40,7 +41,7 @@ func (e *evidence) acknowledge(write checker.Input, faults int, by *port) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	e.written[write.Key] = true
-	e.sum.MostKeys, e.sum.LargestValue = len(e.written), max(e.sum.LargestValue, sizeOf(write.Value))
+	e.sum.MostKeys, e.sum.LargestValue = len(e.written), max(e.sum.LargestValue, clients.ValueSize(write.Value))
 	switch {
 	case by.isProber:
 	case faults > e.repaired:

@@ -284,7 +284,7 @@ func (c *Programs) isIdle() (have bool) {
 func (c *Programs) awaitVotes() {
 	var left time.Duration
 	if c.operator.update(func() { left = c.operator.votesAt - c.Now() }); left > 0 {
-		c.Rest()
+		c.PauseClients()
 		c.Sleep(left)
 		c.pool.SetResting(false)
 	}

@@ -256,9 +256,9 @@ func (cl *port) putFirstKey(server int) (ok bool) {
 	return ok
 }
 
-// SetHabits sets the pauses of the busy clients in percent of the usual ones, and [clients.Habits.Deletes].
-func (c *Programs) SetHabits(pauses, deletes int) {
-	c.pool.SetHabits(func(h *clients.Habits) {
+// SetWorkload sets the pauses of the busy clients in percent of the usual ones, and [clients.Habits.Deletes].
+func (c *Programs) SetWorkload(pauses, deletes int) {
+	c.pool.SetWorkload(func(h *clients.Habits) {
 		h.ShortestPause = h.ShortestPause * time.Duration(pauses) / 100
 		h.LongestPause, h.Deletes = h.LongestPause*time.Duration(pauses)/100, deletes
 	})

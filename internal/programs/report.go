@@ -158,7 +158,7 @@ func (c *Programs) failureOfClients(exit machine.Exit) rules.Failure {
 	default:
 		f.Property = rules.ClientError
 		f.Causes = append(f.Causes, "this process is the test once more, on a simulated machine. The test must reach "+
-			"the same call of suites.RunProgram there, and cannot start programs or write files before it")
+			"the same call of programtest.Run there, and cannot start programs or write files before it")
 	}
 	return f
 }

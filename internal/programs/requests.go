@@ -107,8 +107,8 @@ func (c *Programs) checkLoadedKeys(client *port) {
 	c.readBack(client, func(int) []string { return keys })
 }
 
-// Rest lets the busy clients pause until the next probe. So an outage of a minute costs few operations.
-func (c *Programs) Rest() {
+// PauseClients pauses the busy clients until the next probe. So an outage of a minute costs few operations.
+func (c *Programs) PauseClients() {
 	c.Step()
 	c.Note("the busy clients rest")
 	c.pool.SetResting(true)

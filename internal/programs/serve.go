@@ -170,7 +170,7 @@ func (c *connections) perform(ctx context.Context, conn *programiface.Connection
 	}
 	switch call := calls[r.Input.Kind]; {
 	case call != nil:
-		r.Input.Value, r.Input.Expect = expand(r.Input.Value), expand(r.Input.Expect)
+		r.Input.Value, r.Input.Expect = clients.ExpandValue(r.Input.Value), clients.ExpandValue(r.Input.Expect)
 		result.Output, err = call(ctx, r.Input)
 	case r.Function == isLeader && conn.IsLeader != nil:
 		result.IsLeader, err = conn.IsLeader(ctx)
@@ -184,7 +184,7 @@ func (c *connections) perform(ctx context.Context, conn *programiface.Connection
 		result.Encoded, result.Mistake, err = do(ctx, conn, r.Encoded)
 	case r.Input.Kind == checker.Watch && conn.Watch != nil:
 		err = conn.Watch(ctx, r.Position, func(change programiface.WatchEvent) {
-			change.Value = abridge(change.Value)
+			change.Value = clients.AbridgeValue(change.Value)
 			c.send(reply{ID: r.ID, Change: &change})
 		})
 		if ctx.Err() != nil { // Each watch ends in this way.
@@ -195,6 +195,6 @@ func (c *connections) perform(ctx context.Context, conn *programiface.Connection
 	default:
 		result.Lacking = true
 	}
-	result.Output.Value = abridge(result.Output.Value)
+	result.Output.Value = clients.AbridgeValue(result.Output.Value)
 	return result, err
 }

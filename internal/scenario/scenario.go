@@ -17,9 +17,9 @@ import (
 	"testing"
 
 	"github.com/raftcheck/raftcheck/internal/cluster"
-	"github.com/raftcheck/raftcheck/internal/programs"
 	"github.com/raftcheck/raftcheck/internal/rules"
 	"github.com/raftcheck/raftcheck/internal/services"
+	"github.com/raftcheck/raftcheck/internal/sim"
 	"github.com/raftcheck/raftcheck/raftiface"
 )
 
@@ -104,7 +104,7 @@ type Scenario struct {
 	Service func(c *services.Services)
 	// Program replaces Run in a scenario for whole programs. With StartsOld, the servers start with the version
 	// [programiface.Program.UpgradeFrom].
-	Program   func(c *programs.Programs)
+	Program   func(s *sim.Sim, c Programs)
 	StartsOld bool
 	// RunsTwice checks that a command repeats with the same seed.
 	RunsTwice bool

@@ -4,7 +4,6 @@ import (
 	"testing"
 
 	"github.com/raftcheck/raftcheck/internal/cluster"
-	"github.com/raftcheck/raftcheck/internal/programs"
 	"github.com/raftcheck/raftcheck/internal/rules"
 	"github.com/raftcheck/raftcheck/internal/services"
 	"github.com/raftcheck/raftcheck/internal/sim"
@@ -34,8 +33,8 @@ func (sc Scenario) Size() int {
 	return sc.Replicas
 }
 
-// sized returns a config with the cluster of a scenario.
-func (sc Scenario) sized(config sim.Config) sim.Config {
+// Configure returns a config with the cluster of a scenario.
+func (sc Scenario) Configure(config sim.Config) sim.Config {
 	config.Replicas, config.Members = sc.Replicas, sc.Members
 	config.Volatile = sc.Volatile || sc.ElectionsOnly && config.Implementation.ElectionsOnly
 	return config
@@ -52,7 +51,7 @@ func (raftSubject) CanOmit() bool { return true }
 
 func (s raftSubject) Play(t *testing.T, sc Scenario, config sim.Config) *rules.Result {
 	config.Implementation = s.Implementation
-	return cluster.Run(t, sc.sized(config), sc.SnapshotEvery, sc.Run)
+	return cluster.Run(t, sc.Configure(config), sc.SnapshotEvery, sc.Run)
 }
 
 // Service returns the subject for [Scenario.Service].
@@ -66,25 +65,7 @@ func (serviceSubject) CanOmit() bool { return true }
 
 func (s serviceSubject) Play(t *testing.T, sc Scenario, config sim.Config) *rules.Result {
 	setup := services.Setup{Service: s.Service, MaxRaftState: sc.MaxRaftState, Groups: sc.Groups}
-	return services.Run(t, sc.sized(config), setup, sc.Service)
-}
-
-// Program returns the subject for [Scenario.Program].
-func Program(p programs.Setup) Subject { return programSubject{p} }
-
-type programSubject struct{ programs.Setup }
-
-func (s programSubject) Describe() raftiface.Implementation { return s.Implementation() }
-
-// CanOmit returns false, because a run takes seconds.
-func (programSubject) CanOmit() bool { return false }
-
-func (s programSubject) Play(t *testing.T, sc Scenario, config sim.Config) *rules.Result {
-	s.StartsOld = sc.StartsOld
-	if sc.RunsTwice {
-		return programs.RunTwice(t, sc.sized(config), s.Setup, sc.Program)
-	}
-	return programs.Run(t, sc.sized(config), s.Setup, sc.Program)
+	return services.Run(t, sc.Configure(config), setup, sc.Service)
 }
 
 // Store returns the subject for [Scenario.Store]. It runs without the simulator.

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/raftcheck/raftcheck/internal/programs"
+	"github.com/raftcheck/raftcheck/internal/scenario"
 	"github.com/raftcheck/raftcheck/internal/sim"
 )
 
@@ -80,7 +80,7 @@ func (c target) replicaOf(t Target) (replica int, ok bool) {
 		return int(t), true
 	case t == Leader:
 		replica, ok = c.leader()
-		if p, isProgram := c.runner.(*programs.Programs); isProgram && !ok {
+		if p, isProgram := c.runner.(scenario.Programs); isProgram && !ok {
 			return p.GuessLeader(), true
 		}
 		return replica, ok

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/raftcheck/raftcheck/internal/programs"
+	"github.com/raftcheck/raftcheck/internal/scenario"
 	"github.com/raftcheck/raftcheck/internal/sim"
 	"github.com/raftcheck/raftcheck/raftiface/programiface"
 )
@@ -57,10 +57,10 @@ func (g *generator) sometimesStalled(f family) []fault {
 const maintenance = "Maintenance"
 
 // aimedAtAdmin returns steps that count as reached only if a fault interrupts an operation of the administrator.
-func aimedAtAdmin(steps func(*programs.Programs)) func(*programs.Programs) {
-	return func(c *programs.Programs) {
+func aimedAtAdmin(steps func(*sim.Sim, scenario.Programs)) func(*sim.Sim, scenario.Programs) {
+	return func(s *sim.Sim, c scenario.Programs) {
 		c.AimAtAdmin()
-		steps(c)
+		steps(s, c)
 	}
 }
 
@@ -99,7 +99,7 @@ func (g *generator) members(families []family) Schedule {
 		at = g.changeMembers(at, (int(g.Seed%waysToReplace)+round)%waysToReplace)
 		at = max(at, f.faults[g.rand.IntN(len(f.faults))](g, begin))
 		if round < rounds-1 {
-			at = g.add(at, Action{Do: Probe, Promises: []sim.Promise{programs.Minorities}})
+			at = g.add(at, Action{Do: Probe, Promises: []sim.Promise{scenario.Minorities}})
 			at += g.span(time.Second, 2*time.Second)
 		}
 	}

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/raftcheck/raftcheck/internal/programs"
+	"github.com/raftcheck/raftcheck/internal/scenario"
 	"github.com/raftcheck/raftcheck/internal/sim"
 	"github.com/raftcheck/raftcheck/labrpc"
 )
@@ -73,7 +73,7 @@ func (g *generator) flap(at Moment) Moment {
 		at = g.restartAll(at)
 		at = g.add(at, Action{Do: AwaitStartup}) + g.span(200*time.Millisecond, 1500*time.Millisecond)
 	}
-	return g.add(at, Action{Do: Probe, Promises: []sim.Promise{programs.Minorities}})
+	return g.add(at, Action{Do: Probe, Promises: []sim.Promise{scenario.Minorities}})
 }
 
 func (g *generator) losePowerAtWrite(at Moment) Moment { return g.setCrashPoints(at, 30, BeforeWrite) }

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/raftcheck/raftcheck/internal/programs"
+	"github.com/raftcheck/raftcheck/internal/clients"
 	"github.com/raftcheck/raftcheck/internal/scenario"
 	"github.com/raftcheck/raftcheck/internal/sim"
 	"github.com/raftcheck/raftcheck/raftiface"
@@ -155,7 +155,7 @@ func newProgramGenerator(p programiface.Program, seed uint64, name string, needs
 	switch { // Much data costs time, so few seeds have it. No other choice has these divisors.
 	case p.Generate != nil: // The model decides about the data.
 	case seed%7 == 3:
-		g.ValueBytes = cmp.Or(p.MaxValueSize, programs.MostValueBytes)
+		g.ValueBytes = cmp.Or(p.MaxValueSize, clients.MaxValueSize)
 		g.Machines.Link = 12_500 // 100 megabits
 	case seed%11 == 4:
 		g.add(0, Action{Do: Load, Count: 1100 + g.rand.IntN(2000), For: g.span(20*time.Second, 20*time.Second)})
@@ -240,7 +240,7 @@ func (g *generator) ambush(p programiface.Program) Schedule {
 	)
 	a.requests = []func(Target){a.write, a.read}
 	a.do(Action{Do: Probe})
-	return a.rounds(4, func(a *ambusher) { a.do(Action{Do: Probe, Promises: []sim.Promise{programs.Minorities}}) })
+	return a.rounds(4, func(a *ambusher) { a.do(Action{Do: Probe, Promises: []sim.Promise{scenario.Minorities}}) })
 }
 
 // upgrade returns a schedule that gives one server after the other the main version, and then restarts them all.
@@ -269,6 +269,6 @@ func (g *generator) upgrade(canChange bool) Schedule {
 
 // endAt returns the schedule with a last probe, which needs each server.
 func (g *generator) endAt(end Moment) Schedule {
-	g.Length = g.add(end, Action{Do: Probe, Promises: []sim.Promise{programs.Minorities}}) + Moment(time.Millisecond)
+	g.Length = g.add(end, Action{Do: Probe, Promises: []sim.Promise{scenario.Minorities}}) + Moment(time.Millisecond)
 	return g.finish()
 }

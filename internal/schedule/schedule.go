@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/raftcheck/raftcheck/checker"
-	"github.com/raftcheck/raftcheck/internal/programs"
+	"github.com/raftcheck/raftcheck/internal/clients"
 	"github.com/raftcheck/raftcheck/internal/sim"
 	"github.com/raftcheck/raftcheck/labrpc"
 )
@@ -214,7 +214,7 @@ func (s Schedule) bounded() error {
 		atMost("watchers", s.Watchers, mostClients),
 		atMost("pauses", s.Pauses, mostCount),
 		atMost("deletes", s.Deletes, 100),
-		atMost("value_bytes", s.ValueBytes, programs.MostValueBytes),
+		atMost("value_bytes", s.ValueBytes, clients.MaxValueSize),
 		atMost("the speed of machines", max(s.Machines.Link, s.Machines.Disk), mostSpeed),
 		atMost("length", s.Length, longest),
 		atMost("the number of actions", len(s.Actions), mostParts),

@@ -9,7 +9,6 @@ import (
 	"github.com/raftcheck/raftcheck/checker"
 	"github.com/raftcheck/raftcheck/internal/clients"
 	"github.com/raftcheck/raftcheck/internal/cluster"
-	"github.com/raftcheck/raftcheck/internal/programs"
 	"github.com/raftcheck/raftcheck/internal/scenario"
 	"github.com/raftcheck/raftcheck/internal/services"
 	"github.com/raftcheck/raftcheck/internal/sim"
@@ -29,7 +28,7 @@ const (
 
 // promisesOf has what the probe of each subject can check.
 var promisesOf = map[Subject][]sim.Promise{
-	Raft: cluster.Promises, Service: services.Promises, Program: programs.Promises,
+	Raft: cluster.Promises, Service: services.Promises, Program: scenario.ProgramGuarantees,
 }
 
 // A target is a running subject.
@@ -63,15 +62,15 @@ func (s Schedule) setRun(sc *scenario.Scenario) {
 		sc.Service = func(c *services.Services) { s.run(c.Sim, c) }
 	case Program:
 		sc.StartsOld = s.Upgrades
-		sc.Program = func(c *programs.Programs) {
+		sc.Program = func(simulator *sim.Sim, c scenario.Programs) {
 			if s.ValueBytes > 0 {
 				c.UseLargeValues(s.ValueBytes)
 			}
-			c.SetHabits(cmp.Or(s.Pauses, 100), s.Deletes)
+			c.SetWorkload(cmp.Or(s.Pauses, 100), s.Deletes)
 			c.StartBusyClients(s.Clients)
 			c.StartWatchers(s.Watchers)
-			formed := Moment(c.Now())
-			s.timed(func(at Moment) Moment { return formed + at }).run(c.Sim, c)
+			formed := Moment(simulator.Now())
+			s.timed(func(at Moment) Moment { return formed + at }).run(simulator, c)
 		}
 	}
 }
@@ -119,7 +118,7 @@ func (op Operation) validateFor(subject Subject) error {
 	case subject == Service && op.Client > mostServiceClients:
 		return fmt.Errorf("client is %d, want at most %d for %s", op.Client, mostServiceClients, subject)
 	case subject == Program:
-		return cmp.Or(programs.ValidateValue(op.Value), programs.ValidateValue(op.Expect))
+		return cmp.Or(clients.ValidateValue(op.Value), clients.ValidateValue(op.Expect))
 	}
 	return nil
 }

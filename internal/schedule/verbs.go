@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/raftcheck/raftcheck/internal/cluster"
-	"github.com/raftcheck/raftcheck/internal/programs"
+	"github.com/raftcheck/raftcheck/internal/scenario"
 	"github.com/raftcheck/raftcheck/internal/services"
 	"github.com/raftcheck/raftcheck/internal/sim"
 	"github.com/raftcheck/raftcheck/raftiface"
@@ -52,7 +52,7 @@ var verbs = map[Kind]verb{
 	Heal:      {do: onAll(func(c target, _ Action, _ int) { c.Heal() })},
 	Crash:     {replica: true, do: whenUp(func(c target, _ Action, replica int) { c.Crash(replica) })},
 	Shutdown: {replica: true, do: whenUp(func(c target, _ Action, replica int) { c.Sim.Shutdown(replica) }).and(
-		onServer((*programs.Programs).Shutdown).do)},
+		onServer(scenario.Programs.Shutdown).do)},
 	Restart:    {replica: true, do: onAll(restart)},
 	CrashAll:   {do: onAll(crashAll)},
 	RestartAll: {do: onAll(func(c target, _ Action, _ int) { c.RestartAll() })},
@@ -67,10 +67,10 @@ var verbs = map[Kind]verb{
 	})},
 	SlowStorage: {replica: true, span: true, do: inProcess(
 		func(c target, a Action, replica int) { c.SlowStorage(replica, time.Duration(a.For)) },
-	).and(onProgram(func(c *programs.Programs, a Action, server int) { c.SlowSyncs(server, time.Duration(a.For)) }))},
+	).and(onProgram(func(c scenario.Programs, a Action, server int) { c.SlowSyncs(server, time.Duration(a.For)) }))},
 	Stall: {count: true, span: true, do: inProcess(
 		func(c target, a Action, _ int) { c.StallLocks(a.Count, time.Duration(a.For)) },
-	).and(onProgram(func(c *programs.Programs, a Action, _ int) { c.DelayLocks(a.Count, time.Duration(a.For)) }))},
+	).and(onProgram(func(c scenario.Programs, a Action, _ int) { c.DelayLocks(a.Count, time.Duration(a.For)) }))},
 
 	Await:   {span: true, cues: true, waits: true, do: onAll(await)},
 	Block:   {replica: true, form: true, fate: true, do: onAll(block)},
@@ -95,9 +95,9 @@ var verbs = map[Kind]verb{
 		c.SnapshotEvery(replica, a.Count)
 	})},
 	Transfer: {replica: true, do: onRaft(transfer)},
-	Join:     onMember(raftiface.Membership.WithVoter).and(onServer((*programs.Programs).Join)),
+	Join:     onMember(raftiface.Membership.WithVoter).and(onServer(scenario.Programs.Join)),
 	Learn:    onMember(raftiface.Membership.WithLearner),
-	Remove:   onMember(raftiface.Membership.Without).and(onServer((*programs.Programs).Remove)),
+	Remove:   onMember(raftiface.Membership.Without).and(onServer(scenario.Programs.Remove)),
 	Change:   {groups: true, do: onRaft(func(c *cluster.Cluster, a Action, _ int) { askLeader(c, a.membership()) })},
 	Propose: {replica: true, count: true, size: true, do: onRaft(func(c *cluster.Cluster, a Action, replica int) {
 		c.StartLarge(replica, a.Count, a.Kilobytes<<10)
@@ -107,40 +107,40 @@ var verbs = map[Kind]verb{
 		c.CutOffClient(a.Count, time.Duration(a.For))
 	})},
 
-	Kill:    onServer((*programs.Programs).Kill),
-	Destroy: onServer((*programs.Programs).Destroy),
-	Admin: {replica: true, do: onProgram(func(c *programs.Programs, a Action, server int) {
+	Kill:    onServer(scenario.Programs.Kill),
+	Destroy: onServer(scenario.Programs.Destroy),
+	Admin: {replica: true, do: onProgram(func(c scenario.Programs, a Action, server int) {
 		c.Administer(server, a.Name)
 	})},
-	Upgrade:  onServer((*programs.Programs).Upgrade),
-	Reset:    onServer((*programs.Programs).ResetConnections),
-	FillDisk: onServer((*programs.Programs).FillDisk),
-	FreeDisk: onServer((*programs.Programs).FreeDisk),
-	BeforeWrite: {replica: true, count: true, do: onProgram(func(c *programs.Programs, a Action, server int) {
+	Upgrade:  onServer(scenario.Programs.Upgrade),
+	Reset:    onServer(scenario.Programs.ResetConnections),
+	FillDisk: onServer(scenario.Programs.FillDisk),
+	FreeDisk: onServer(scenario.Programs.FreeDisk),
+	BeforeWrite: {replica: true, count: true, do: onProgram(func(c scenario.Programs, a Action, server int) {
 		c.CrashAtWrite(server, a.Count)
 	})},
-	FailDisk: {replica: true, count: true, do: onProgram(func(c *programs.Programs, a Action, server int) {
+	FailDisk: {replica: true, count: true, do: onProgram(func(c scenario.Programs, a Action, server int) {
 		c.FailDisk(server, a.Count)
 	})},
-	Forward: {replica: true, span: true, do: onProgram(func(c *programs.Programs, a Action, server int) {
+	Forward: {replica: true, span: true, do: onProgram(func(c scenario.Programs, a Action, server int) {
 		c.SetClock(server, time.Duration(a.For), 100)
 	})},
-	Back: {replica: true, span: true, do: onProgram(func(c *programs.Programs, a Action, server int) {
+	Back: {replica: true, span: true, do: onProgram(func(c scenario.Programs, a Action, server int) {
 		c.SetClock(server, -time.Duration(a.For), 100)
 	})},
-	Speed: {replica: true, count: true, do: onProgram(func(c *programs.Programs, a Action, server int) {
+	Speed: {replica: true, count: true, do: onProgram(func(c scenario.Programs, a Action, server int) {
 		c.SetClock(server, 0, a.Count)
 	})},
-	Load: {count: true, span: true, waits: true, do: onProgram(func(c *programs.Programs, a Action, _ int) {
+	Load: {count: true, span: true, waits: true, do: onProgram(func(c scenario.Programs, a Action, _ int) {
 		c.Load(a.Count, time.Duration(a.For))
 	})},
-	Rest:         {do: onProgram(func(c *programs.Programs, _ Action, _ int) { c.Rest() })},
-	AwaitStartup: {postpones: true, do: onProgram(func(c *programs.Programs, _ Action, _ int) { c.AwaitStartup() })},
+	Rest:         {do: onProgram(func(c scenario.Programs, _ Action, _ int) { c.PauseClients() })},
+	AwaitStartup: {postpones: true, do: onProgram(func(c scenario.Programs, _ Action, _ int) { c.AwaitStartup() })},
 	AwaitSyncs: {replica: true, count: true, span: true, waits: true, do: onProgram(
-		func(c *programs.Programs, a Action, server int) { c.AwaitSyncs(server, a.Count, time.Duration(a.For)) },
+		func(c scenario.Programs, a Action, server int) { c.AwaitSyncs(server, a.Count, time.Duration(a.For)) },
 	)},
 	AwaitData: {replica: true, count: true, span: true, waits: true, do: onProgram(
-		func(c *programs.Programs, a Action, server int) {
+		func(c scenario.Programs, a Action, server int) {
 			c.AwaitData(server, a.Count<<10, time.Duration(a.For))
 		},
 	)},
@@ -170,7 +170,7 @@ func only[T runner](s Subject, do func(T, Action, int)) performers {
 
 func onRaft(do func(*cluster.Cluster, Action, int)) performers { return only(Raft, do) }
 
-func onProgram(do func(*programs.Programs, Action, int)) performers { return only(Program, do) }
+func onProgram(do func(scenario.Programs, Action, int)) performers { return only(Program, do) }
 
 func (p performers) and(others performers) performers {
 	maps.Copy(p, others)
@@ -188,8 +188,8 @@ func onLink(change func(s *sim.Sim, from, to int)) verb {
 }
 
 // onServer returns the verb for a fault that needs only a server of a whole program.
-func onServer(do func(*programs.Programs, int)) verb {
-	return verb{replica: true, do: onProgram(func(c *programs.Programs, _ Action, server int) { do(c, server) })}
+func onServer(do func(scenario.Programs, int)) verb {
+	return verb{replica: true, do: onProgram(func(c scenario.Programs, _ Action, server int) { do(c, server) })}
 }
 
 // onMember returns the verb that changes one member of the latest known configuration.

@@ -45,7 +45,7 @@ type Program struct {
 
 	// Connect returns a client of one server. It runs on a simulated machine, too, so it uses ordinary sockets and
 	// the program's own library. Its process is the test once more: the test must reach the same call of
-	// suites.RunProgram there. The context ends with the first operation.
+	// programtest.Run there. The context ends with the first operation.
 	Connect func(ctx context.Context, server Node) (Connection, error)
 
 	// Admin has the operations of an administrator by their names, such as "compact". Each runs on the machine of the

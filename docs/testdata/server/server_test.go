@@ -8,11 +8,11 @@ import (
 	"testing"
 
 	"github.com/raftcheck/raftcheck/raftiface/programiface"
-	"github.com/raftcheck/raftcheck/suites"
+	"github.com/raftcheck/raftcheck/suites/programtest"
 )
 
 func TestServer(t *testing.T) {
-	suites.RunProgram(t, programiface.Program{
+	programtest.Run(t, programiface.Program{
 		Name: "product", Main: "../cmd/server", Sizes: []int{1},
 		Args: func(n programiface.Node) []string { return []string{n.Host} },
 		Connect: func(_ context.Context, n programiface.Node) (programiface.Connection, error) {

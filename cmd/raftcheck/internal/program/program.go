@@ -73,7 +73,7 @@ func test(ctx context.Context, args []string, stdout io.Writer) (exit int, err e
 		sc, err := suite.Find(path.Base(assignment.Scenario), assignment.Schedule)
 		if err = cmp.Or(err, os.Chdir(filepath.Dir(name))); err == nil { // The machines see this directory.
 			// testing/synctest only needs a parent for its own T.
-			assignment.Do(worker.New(new(testing.T), scenario.Program(setup), suite.Name, sc))
+			assignment.Do(worker.New(new(testing.T), programs.System(setup), suite.Name, sc))
 		}
 		return 0, err
 	}

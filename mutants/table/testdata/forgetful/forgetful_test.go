@@ -19,6 +19,7 @@ import (
 	"github.com/raftcheck/raftcheck/raftiface/serviceiface"
 	"github.com/raftcheck/raftcheck/storage"
 	"github.com/raftcheck/raftcheck/suites"
+	"github.com/raftcheck/raftcheck/suites/programtest"
 )
 
 // A blank persister saves, but reads nothing.
@@ -50,8 +51,8 @@ func TestService(t *testing.T) {
 }
 
 func TestProgram(t *testing.T) {
-	suites.RunProgram(t, programiface.Program{
-		Name: "store", Main: "../../../../internal/gotest/testdata/store", Sizes: []int{1}, Connect: connect,
+	programtest.Run(t, programiface.Program{
+		Name: "store", Main: "../../../../internal/gotest/programbuild/testdata/store", Sizes: []int{1}, Connect: connect,
 		Args:    func(programiface.Node) []string { return []string{"no-sync"} },
 		Options: raftiface.Options{Timing: raftiface.Timing{Election: 200 * time.Millisecond}},
 	})
@@ -63,7 +64,7 @@ func TestCommand(t *testing.T) {
 		t.Fatal(err)
 	}
 	wrong := strings.NewReplacer("os.fdatasync(log)", "", "8000", "80").Replace(string(code))
-	suites.RunProgram(t, programiface.Program{
+	programtest.Run(t, programiface.Program{
 		Name: "store", Command: "/usr/bin/python3", Sizes: []int{1}, Connect: connect,
 		Args:    func(programiface.Node) []string { return []string{"-c", wrong} },
 		Options: raftiface.Options{Timing: raftiface.Timing{Election: 200 * time.Millisecond}},

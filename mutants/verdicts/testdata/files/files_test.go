@@ -11,7 +11,7 @@ import (
 
 	"github.com/raftcheck/raftcheck/raftiface/programiface"
 	"github.com/raftcheck/raftcheck/storage"
-	"github.com/raftcheck/raftcheck/suites"
+	"github.com/raftcheck/raftcheck/suites/programtest"
 )
 
 var (
@@ -34,7 +34,7 @@ func TestAsStore(t *testing.T) {
 func TestAsMain(t *testing.T) {
 	p := program()
 	p.Main = "./server"
-	suites.RunProgram(t, p)
+	programtest.Run(t, p)
 }
 
 func TestRacyMain(t *testing.T) {
@@ -45,7 +45,7 @@ func TestRacyMain(t *testing.T) {
 func TestAsCommand(t *testing.T) {
 	p := program()
 	p.Command = *server
-	suites.RunProgram(t, p)
+	programtest.Run(t, p)
 }
 
 func program() programiface.Program {

@@ -1,4 +1,4 @@
-package gotest
+package programbuild
 
 import (
 	"archive/tar"
@@ -19,7 +19,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/raftcheck/raftcheck/checker"
-	"github.com/raftcheck/raftcheck/internal/machine"
+	"github.com/raftcheck/raftcheck/internal/gotest"
 	"github.com/raftcheck/raftcheck/internal/programs"
 	"github.com/raftcheck/raftcheck/internal/rules"
 	"github.com/raftcheck/raftcheck/internal/scenario"
@@ -31,7 +31,7 @@ import (
 )
 
 // prepare builds a program for the simulated runtime, even if these tests have the race detector.
-func prepare(t *testing.T, p programiface.Program) programs.Setup { return build(t, p, false) }
+func prepare(t *testing.T, p programiface.Program) programs.Setup { return Build(t, p, false) }
 
 func send(ctx context.Context, method, address, value string) (string, error) {
 	request, _ := http.NewRequestWithContext(ctx, method, "http://"+address, strings.NewReader(value))
@@ -105,9 +105,17 @@ func (r storeRun) on(t *testing.T, p programs.Setup) *rules.Result {
 	if p.RestartOnExit = r.restartOnExit; p.Args == nil {
 		p.Args = func(programiface.Node) []string { return []string{r.bug} }
 	}
-	sc := scenario.Scenario{Name: "Test", Replicas: max(1, r.servers), Program: r.steps}
-	w := worker.New(t, scenario.Program(p), "programs", sc)
+	sc := scenario.Scenario{Name: "Test", Replicas: max(1, r.servers), Program: asScenario(r.steps)}
+	w := worker.New(t, programs.System(p), "programs", sc)
 	return w.Execute(worker.Options{Date: "2030-01-01"}, r.seed, true).Result
+}
+
+// childEnv is set in a test binary that a test has started in order to read its output.
+const childEnv = "RAFTCHECK_TEST_CHILD"
+
+// asScenario adapts steps that use the concrete type to [scenario.Scenario.Program].
+func asScenario(steps func(*programs.Programs)) func(*sim.Sim, scenario.Programs) {
+	return func(_ *sim.Sim, c scenario.Programs) { steps(c.(*programs.Programs)) }
 }
 
 func requireFailure(t *testing.T, r *rules.Result, property rules.Property, facts string) {
@@ -251,7 +259,7 @@ func TestWholeProgram(t *testing.T) {
 }
 
 func TestFilesOfCCannotLosePower(t *testing.T) {
-	if _, err := exec.LookPath("gcc"); err != nil && !machine.IsSimulated() {
+	if _, err := exec.LookPath("gcc"); err != nil && !gotest.IsClientProcess() {
 		testenv.Missing(t, "this needs gcc")
 	}
 	built := prepare(t, programiface.Program{Name: "withc", Main: "./testdata/withc", Connect: connectToStore})

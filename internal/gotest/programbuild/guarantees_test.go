@@ -1,4 +1,4 @@
-package gotest
+package programbuild
 
 import (
 	"context"
@@ -19,6 +19,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/raftcheck/raftcheck/checker"
+	"github.com/raftcheck/raftcheck/internal/gotest"
 	"github.com/raftcheck/raftcheck/internal/programs"
 	"github.com/raftcheck/raftcheck/internal/rules"
 	"github.com/raftcheck/raftcheck/internal/scenario"
@@ -52,7 +53,7 @@ func connectToLog(ctx context.Context, n programiface.Node) (programiface.Connec
 // watched is a scenario in which clients write and watch, and the administrator acts if there is one.
 func watched(operations ...string) func(c *programs.Programs) {
 	return func(c *programs.Programs) {
-		c.SetHabits(100, 20)
+		c.SetWorkload(100, 20)
 		c.StartBusyClients(4)
 		c.StartWatchers(4)
 		for range 20 {
@@ -130,9 +131,12 @@ func TestExpectFailureChild(t *testing.T) {
 	p := programiface.Program{Name: "log", Main: "./testdata/log", Connect: connectToLog}
 	p.Args = func(programiface.Node) []string { return []string{"twice repeats"} }
 	suite := scenario.Suite{Name: "programs", Scenarios: []scenario.Scenario{
-		{Name: "Watched", Replicas: 1, Program: watched()},
+		{Name: "Watched", Replicas: 1, Program: asScenario(watched())},
 	}}
-	ExpectFailure(t, p, suite, "programs/Watched", property, 2)
+	expected := gotest.ExpectedFailure{
+		Suite: suite, Scenario: "programs/Watched", Property: rules.Property(property), Seeds: 2,
+	}
+	expected.Find(t, func() scenario.Subject { return programs.System(prepare(t, p)) })
 }
 
 func TestExpectFailure(t *testing.T) {

@@ -1,4 +1,4 @@
-package gotest
+package programbuild
 
 import (
 	"context"
@@ -188,12 +188,12 @@ func TestSkippedFaultsAreNoEvidence(t *testing.T) {
 	built := prepare(t, threeServers(""))
 
 	t.Run("a probe whose partition is skipped", func(t *testing.T) {
-		sc := scenario.Scenario{Name: "Test", Replicas: 3, Program: func(c *programs.Programs) {
-			c.Block([]int{0}, sim.Apart, sim.Lose)
+		sc := scenario.Scenario{Name: "Test", Replicas: 3, Program: func(s *sim.Sim, c scenario.Programs) {
+			s.Block([]int{0}, sim.Apart, sim.Lose)
 			c.Probe([]sim.Promise{sim.Spare})
 		}}
 		run := func(change string) *rules.Result {
-			w := worker.New(t, scenario.Program(built), "programs", sc)
+			w := worker.New(t, programs.System(built), "programs", sc)
 			r := w.Execute(worker.Options{Change: change}, 1, false).Result
 			require.Nil(t, r.Failure, "%v", r.Failure)
 			return r

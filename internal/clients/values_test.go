@@ -1,4 +1,4 @@
-package programs
+package clients
 
 import (
 	"strings"
@@ -9,10 +9,10 @@ import (
 
 func TestOnlyAnIntactValueGetsItsName(t *testing.T) {
 	const name = "4-6-5000B"
-	whole := expand(name)
+	whole := ExpandValue(name)
 	require.Regexp(t, "^"+name+"[a-z]+$", whole)
 	require.Len(t, whole, 5000)
-	require.Equal(t, "4-6", expand("4-6"))
+	require.Equal(t, "4-6", ExpandValue("4-6"))
 	for bytes, want := range map[string]string{
 		"":                              "",
 		"4-6":                           "4-6",
@@ -23,7 +23,7 @@ func TestOnlyAnIntactValueGetsItsName(t *testing.T) {
 		whole[:100] + "-" + whole[101:]: name + ", wrong after 100 of 5000 bytes",
 		strings.Repeat("x", 70) + whole: "xxxxxxxxxxxxxxxx… (5070 bytes)",
 	} {
-		require.Equal(t, want, abridge(bytes))
+		require.Equal(t, want, AbridgeValue(bytes))
 	}
 }
 

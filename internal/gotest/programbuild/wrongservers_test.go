@@ -1,4 +1,4 @@
-package gotest
+package programbuild
 
 import (
 	"context"
@@ -12,7 +12,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/raftcheck/raftcheck/internal/machine"
+	"github.com/raftcheck/raftcheck/internal/gotest"
 	"github.com/raftcheck/raftcheck/internal/programs"
 	"github.com/raftcheck/raftcheck/internal/rules"
 	"github.com/raftcheck/raftcheck/internal/scenario"
@@ -107,11 +107,11 @@ func plantBugs(t *testing.T) string {
 }
 
 func TestWrongServersFail(t *testing.T) {
-	if !machine.IsSimulated() {
+	if !gotest.IsClientProcess() {
 		t.Setenv("GOFLAGS", os.Getenv("GOFLAGS")+" -overlay="+plantBugs(t))
 	}
 	built := prepare(t, programiface.Program{
-		Name: "server", Main: "../../examples/server", Sizes: []int{3}, MaxValueSize: 64 << 10,
+		Name: "server", Main: "../../../examples/server", Sizes: []int{3}, MaxValueSize: 64 << 10,
 		Args: func(n programiface.Node) []string {
 			me := fmt.Sprint(n.Number)
 			return []string{"-peers", n.List("%s:7000"), "-me", me, "-http", n.Host + ":80", "-max-log", "20000"}

@@ -1,4 +1,4 @@
-package gotest
+package programbuild
 
 import (
 	"context"
@@ -33,7 +33,7 @@ func connectToQuorum(ctx context.Context, n programiface.Node) (programiface.Con
 func runScenario(t *testing.T, p programs.Setup, name string, seed uint64) *rules.Result {
 	sc, err := scenario.Suite{Scenarios: schedule.ForProgram(p.Program)}.Find(name, "")
 	require.NoError(t, err)
-	return worker.New(t, scenario.Program(p), "", sc).Execute(worker.Options{Date: "2030-01-01"}, seed, false).Result
+	return worker.New(t, programs.System(p), "", sc).Execute(worker.Options{Date: "2030-01-01"}, seed, false).Result
 }
 
 // These seeds have much data.

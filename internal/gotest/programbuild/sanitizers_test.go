@@ -1,4 +1,4 @@
-package gotest
+package programbuild
 
 import (
 	"os/exec"

@@ -1,0 +1,74 @@
+package scenario
+
+import (
+	"time"
+
+	"github.com/raftcheck/raftcheck/internal/clients"
+	"github.com/raftcheck/raftcheck/internal/sim"
+	"github.com/raftcheck/raftcheck/raftiface"
+)
+
+// Programs is a running cluster of a whole program, as a scenario sees it. Package programs implements and documents
+// the methods. The interface keeps the simulated machines out of the test binary of a Raft.
+type Programs interface {
+	ProgramServers
+	ProgramWorkload
+	ProgramFaults
+
+	// Probe heals all faults, and checks that the cluster recovers and keeps the given guarantees.
+	Probe(guarantees []sim.Promise)
+}
+
+// ProgramServers observes the servers of a program, and changes their versions and the membership.
+type ProgramServers interface {
+	Leader() (server int, ok bool)
+	GuessLeader() (server int)
+	Members() raftiface.Membership
+	AwaitStartup()
+	AwaitSyncs(server, syncs int, within time.Duration)
+	AwaitData(server, bytes int, within time.Duration)
+
+	Join(server int)
+	Remove(server int)
+	Destroy(server int)
+	Upgrade(server int)
+}
+
+// ProgramWorkload controls the clients of a program.
+type ProgramWorkload interface {
+	NewClient() *clients.Client
+	SetWorkload(pausePercent, deletes int)
+	UseLargeValues(maxBytes int)
+	StartBusyClients(n int)
+	StartWatchers(n int)
+	PauseClients()
+
+	Write(n int)
+	Read()
+	Load(keys int, within time.Duration)
+	Administer(server int, operation string)
+	AimAtAdmin()
+}
+
+// ProgramFaults injects the faults that need a simulated machine. [sim.Sim] has partitions and power losses.
+type ProgramFaults interface {
+	Kill(server int)
+	Shutdown(server int)
+	CrashAtWrite(server, k int)
+	ResetConnections(server int)
+	SlowSyncs(server int, maxDelay time.Duration)
+	FillDisk(server int)
+	FreeDisk(server int)
+	FailDisk(server, k int)
+	SetClock(server int, jump time.Duration, speedPercent int)
+	DelayLocks(oneIn int, maxDelay time.Duration)
+}
+
+// Minorities is the guarantee that a program stays available without any minority of its servers. The probe
+// disconnects one maximal minority after another, so that every server is needed for a quorum at least once. This
+// finds a server that has not rejoined the cluster.
+const Minorities sim.Promise = "minorities"
+
+// ProgramGuarantees are those that the probe of a program can check. For [sim.Spare], servers that are down or
+// disconnected count as victims too.
+var ProgramGuarantees = []sim.Promise{sim.Spare, Minorities}

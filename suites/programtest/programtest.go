@@ -1,0 +1,69 @@
+// Package programtest tests a replicated store as the unmodified program that you ship.
+//
+// Describe how to start a server and how to talk to it in a [programiface.Program], and pass that to [Run]:
+//
+//	func TestServer(t *testing.T) {
+//		programtest.Run(t, programiface.Program{Name: "mine", Main: ".", Args: args, Connect: connect})
+//	}
+//
+// Each scenario is a subtest, and flags such as -raft.seeds select the seeds. See docs/programs.md.
+package programtest
+
+import (
+	"testing"
+
+	"github.com/raftcheck/raftcheck/internal/catalog"
+	"github.com/raftcheck/raftcheck/internal/driver"
+	"github.com/raftcheck/raftcheck/internal/gotest"
+	"github.com/raftcheck/raftcheck/internal/gotest/programbuild"
+	"github.com/raftcheck/raftcheck/internal/programs"
+	"github.com/raftcheck/raftcheck/internal/project"
+	"github.com/raftcheck/raftcheck/internal/rules"
+	"github.com/raftcheck/raftcheck/internal/scenario"
+	"github.com/raftcheck/raftcheck/raftiface/programiface"
+)
+
+// Run tests a key-value service whose servers are an unmodified program. It builds a Go program, or starts any
+// executable, and runs it in virtual time with network, process and disk faults. It needs Linux, and skips the test
+// elsewhere.
+func Run(t *testing.T, p programiface.Program) {
+	t.Helper()
+	if err := p.Validate(); err != nil {
+		t.Fatal(err)
+	}
+
+	test := gotest.Test{
+		Subject: build(t, p),
+		// A program has its own deterministic runtime, so the advice to use raftcheck exact does not apply.
+		Adjust: func(plan *driver.Plan) { plan.Remedy = "" },
+	}
+	test.RunSuites(t, catalog.Program(p))
+}
+
+// ExpectFailure checks that raftcheck finds a bug in a program, such as a published bug in an old release, or one that
+// you planted to try out your test. It runs one scenario, such as "programs/PowerLosses", with up to the given number
+// of seeds from -raft.seed on. The test passes as soon as a run violates the property, and fails if none does. Other
+// failures are only logged, and known issues play no part. It runs nothing if -raft.run excludes the scenario, or with
+// -raft.schedule or -raft.each. Its runs do not show that a program is correct, so raftcheck ci does not count
+// them.
+func ExpectFailure(t *testing.T, p programiface.Program, scenarioName, property string, seeds int) {
+	t.Helper()
+	if err := p.Validate(); err != nil {
+		t.Fatal(err)
+	}
+
+	expected := gotest.ExpectedFailure{
+		Suite:    catalog.Program(p),
+		Scenario: scenarioName,
+		Property: rules.Property(property),
+		Seeds:    seeds,
+	}
+	p.Known = nil // Known issues would decide which of several violations a run reports.
+	expected.Find(t, func() scenario.Subject { return build(t, p) })
+}
+
+// build compiles the program, with the race detector if the test has it.
+func build(t *testing.T, p programiface.Program) scenario.Subject {
+	t.Helper()
+	return programs.System(programbuild.Build(t, p, project.HasRaceDetector()))
+}
