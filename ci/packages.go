@@ -18,6 +18,14 @@ import (
 // flagsPackage is the package that defines the flags -raft.….
 const flagsPackage = project.Module + "/internal/gotest"
 
+// entryPoints are the packages that ./suites/... matches although their tests check raftcheck itself, and run no
+// scenarios that could count towards a verdict.
+var entryPoints = []string{
+	project.Module + "/suites/programtest",
+	project.Module + "/suites/statemachine",
+	project.Module + "/suites/storage",
+}
+
 // A goPackage has a part of the output of go list -json.
 type goPackage struct {
 	ImportPath, ForTest string
@@ -46,7 +54,7 @@ func testedPackages(ctx context.Context, temp process.Temp, patterns []string, s
 			return nil, nil
 		case !isTest && p.ForTest == "": // go list prints these before the tests
 			matches[name] = p.Match
-		case isTest && slices.Contains(p.Deps, flagsPackage):
+		case isTest && slices.Contains(p.Deps, flagsPackage) && !slices.Contains(entryPoints, name):
 			tested, satisfied = append(tested, name), append(satisfied, matches[name]...)
 		case isTest:
 			fmt.Fprintf(stderr, "ci: %s has no scenarios; run its tests with go test\n", name)

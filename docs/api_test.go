@@ -36,7 +36,7 @@ func parseBelow(t *testing.T, folders ...string) map[string]*ast.File {
 }
 
 var publicFolders = []string{
-	"adapters", "checker", "ci", "labrpc", "raft", "raftiface", "statemachine", "storage", "suites",
+	"adapters", "checker", "ci", "labrpc", "raft", "raftiface", "suites",
 }
 
 // internalImports returns the names under which a file imports internal packages of raftcheck.
@@ -87,6 +87,7 @@ func receiverOf(method *ast.FuncDecl) string {
 
 // TestPublicPackagesHaveExamples leaves out the packages that users do not import, such as the scenarios.
 func TestPublicPackagesHaveExamples(t *testing.T) {
+	entryPoints := []string{"programtest", "statemachine", "storage"}
 	packages, has := map[string]bool{}, map[string]bool{}
 	for name, file := range parseBelow(t, publicFolders...) {
 		dir := path.Dir(name)
@@ -95,7 +96,7 @@ func TestPublicPackagesHaveExamples(t *testing.T) {
 			return ok && strings.HasPrefix(f.Name.Name, "Example")
 		}
 		switch {
-		case path.Dir(dir) == "suites" || path.Dir(dir) == "adapters/lab" || dir == "adapters/process/schematest":
+		case path.Dir(dir) == "suites" && !slices.Contains(entryPoints, path.Base(dir)) || path.Dir(dir) == "adapters/lab":
 		case !strings.HasSuffix(name, "_test.go"):
 			packages[dir] = true
 		case slices.ContainsFunc(file.Decls, isExample):

@@ -31,7 +31,7 @@ var (
 // pages returns the text of the pages that people write, by path.
 func pages(t *testing.T) map[string]string {
 	all := map[string]string{}
-	for _, pattern := range []string{"*.md", "../*.md", "../mutants/*.md", "../examples/*/*/*.md"} {
+	for _, pattern := range []string{"*.md", "../*.md", "../internal/mutants/*.md", "../examples/*/*/*.md"} {
 		paths, err := filepath.Glob(pattern)
 		require.NoError(t, err)
 		require.NotEmpty(t, paths)

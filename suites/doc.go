@@ -4,6 +4,8 @@
 //   - [RunService]: a key-value service that uses raftcheck's network and disk, as in the labs.
 //   - [github.com/raftcheck/raftcheck/suites/programtest.Run]: a replicated store, as the program that you ship.
 //     This needs the least code.
+//   - [github.com/raftcheck/raftcheck/suites/storage]: a log or key-value store on a disk that loses power.
+//   - [github.com/raftcheck/raftcheck/suites/statemachine]: a state machine and its snapshots, without a Raft.
 //
 // A module with a Raft needs only this test:
 //
@@ -16,5 +18,6 @@
 //	go test -run 'TestRaft/election/ReElection' -v
 //
 // Flags such as -raft.seeds select the seeds; "go test -args -h" lists them. docs/scenarios.md lists the scenarios. The
-// packages that are named after the suites have their steps. Read them, but do not import them: [Run] takes the name of a suite.
+// packages that are named after the suites have their steps. Read them, but do not import them: [Run] takes the name of
+// a suite.
 package suites

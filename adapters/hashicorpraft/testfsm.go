@@ -8,7 +8,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"github.com/raftcheck/raftcheck/statemachine"
+	"github.com/raftcheck/raftcheck/suites/statemachine"
 )
 
 // TestFSM tests a state machine for the library without a Raft, see [statemachine.Test]. The function start returns a

@@ -7,7 +7,7 @@ import (
 	"github.com/hashicorp/raft"
 	"github.com/stretchr/testify/require"
 
-	"github.com/raftcheck/raftcheck/statemachine"
+	"github.com/raftcheck/raftcheck/suites/statemachine"
 )
 
 // A persisting FSM is its own snapshot.

@@ -8,7 +8,8 @@ import (
 	"testing"
 
 	"github.com/hashicorp/raft"
-	"github.com/raftcheck/raftcheck/storage"
+
+	"github.com/raftcheck/raftcheck/suites/storage"
 )
 
 // Stores are the stores of one replica.

@@ -7,7 +7,7 @@ import (
 	"github.com/hashicorp/raft"
 	"github.com/stretchr/testify/require"
 
-	"github.com/raftcheck/raftcheck/storage"
+	"github.com/raftcheck/raftcheck/suites/storage"
 )
 
 // A forgetfulLog changes each entry that it returns.

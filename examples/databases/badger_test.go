@@ -7,7 +7,7 @@ import (
 	"github.com/dgraph-io/badger/v4"
 
 	"github.com/raftcheck/raftcheck/raftiface"
-	"github.com/raftcheck/raftcheck/storage"
+	"github.com/raftcheck/raftcheck/suites/storage"
 )
 
 // docs/findings.md has the bugs. A compaction loses data after an error of the disk.

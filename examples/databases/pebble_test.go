@@ -5,7 +5,8 @@ import (
 	"testing"
 
 	"github.com/cockroachdb/pebble/v2"
-	"github.com/raftcheck/raftcheck/storage"
+
+	"github.com/raftcheck/raftcheck/suites/storage"
 )
 
 func TestPebble(t *testing.T) { storage.TestKV(t, openPebble) }

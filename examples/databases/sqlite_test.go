@@ -5,8 +5,9 @@ import (
 	"errors"
 	"testing"
 
-	"github.com/raftcheck/raftcheck/storage"
 	_ "modernc.org/sqlite"
+
+	"github.com/raftcheck/raftcheck/suites/storage"
 )
 
 func TestSQLite(t *testing.T)    { storage.TestKV(t, openSQLite("delete")) }

@@ -10,8 +10,9 @@ import (
 
 	"github.com/hashicorp/raft"
 	raftboltdb "github.com/hashicorp/raft-boltdb/v2"
+
 	"github.com/raftcheck/raftcheck/adapters/hashicorpraft"
-	"github.com/raftcheck/raftcheck/storage"
+	"github.com/raftcheck/raftcheck/suites/storage"
 )
 
 // FileSnapshotStore skips a snapshot that it cannot read.

@@ -79,7 +79,7 @@ func (f frame) isForeign() bool { return !f.isStandard() && !f.isOwn() }
 
 // testedFolders are the folders of this module whose code runs as an implementation, at least in tests. All other
 // folders are raftcheck's own, so a new package needs no entry here.
-var testedFolders = []string{"raft", "examples", "adapters", "mutants", "cmd", "docs"}
+var testedFolders = []string{"raft", "examples", "adapters", "cmd", "docs", "internal/mutants", "internal/node"}
 
 // glue is the only package in testedFolders that is raftcheck's own.
 const glue = "adapters/lab/glue"
@@ -96,7 +96,10 @@ func (f frame) isOwn() bool {
 		return strings.HasPrefix(file, project.Generated) || path.Base(dir) == project.GeneratedTests
 	}
 	top, _, _ := strings.Cut(folder, "/")
-	return folder == glue || !slices.Contains(testedFolders, top) && !strings.HasSuffix(top, "_test")
+	isTested := slices.ContainsFunc(testedFolders, func(tested string) bool {
+		return strings.HasPrefix(strings.TrimSuffix(folder, "_test")+"/", tested+"/")
+	})
+	return folder == glue || !isTested && !strings.HasSuffix(top, "_test")
 }
 
 // importPath returns the package of the function.

@@ -235,5 +235,5 @@ github.com/raftcheck/raftcheck/labrpc.(*Peer).Send(0xc000010000)
 	/src/raft.go:10 +0x1
 `
 	require.Equal(t, "example.com/raft.(*Raft).send (/src/raft.go:10)", Foreign(fmt.Sprintf(dump, "example.com/raft")))
-	require.Equal(t, InNode, Foreign(fmt.Sprintf(dump, "github.com/raftcheck/raftcheck/adapters/process/node")))
+	require.Equal(t, InNode, Foreign(fmt.Sprintf(dump, "github.com/raftcheck/raftcheck/internal/node")))
 }

@@ -100,7 +100,7 @@ func Foreign(dump string) string {
 	if len(all) == 0 {
 		return ""
 	}
-	if f, _ := all[0].foreign(); f.importPath() == project.Module+"/adapters/process/node" {
+	if f, _ := all[0].foreign(); f.importPath() == project.Module+"/internal/node" {
 		return InNode
 	}
 	return all[0].foreignPath().Text

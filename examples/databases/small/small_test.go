@@ -11,11 +11,12 @@ import (
 	"github.com/akrylysov/pogreb"
 	"github.com/boltdb/bolt"
 	"github.com/peterbourgon/diskv/v3"
-	"github.com/raftcheck/raftcheck/storage"
 	"github.com/syndtr/goleveldb/leveldb"
 	"github.com/syndtr/goleveldb/leveldb/opt"
 	"github.com/tidwall/buntdb"
 	"github.com/tidwall/wal"
+
+	"github.com/raftcheck/raftcheck/suites/storage"
 )
 
 func TestTidwallWAL(t *testing.T) {

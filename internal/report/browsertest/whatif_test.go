@@ -24,7 +24,7 @@ func serveUnsavedVote(t *testing.T) *browser {
 	require.NoError(t, err)
 	source := filepath.Join(root, "raft/election.go")
 	patched, overlay := filepath.Join(dir, "election.go"), filepath.Join(dir, "overlay.json")
-	patch := filepath.Join(root, "mutants/corpus/election/vote-not-saved.patch")
+	patch := filepath.Join(root, "internal/mutants/corpus/election/vote-not-saved.patch")
 	out, err := exec.Command("patch", "-o", patched, source, patch).CombinedOutput()
 	require.NoError(t, err, "%s", out)
 	require.NoError(t, os.WriteFile(overlay, fmt.Appendf(nil, `{"Replace": {%q: %q}}`, source, patched), 0o666))

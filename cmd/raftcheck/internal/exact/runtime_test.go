@@ -24,7 +24,7 @@ import (
 func TestRuntime(t *testing.T) {
 	testenv.Slow(t, "needs the runtime of raftcheck exact")
 	exit, stdout, stderr := runExact(t, moduleRoot, "--", "go", "test", "-run", "^TestExact",
-		"./cmd/raftcheck/internal/exact", "./mutants/broken", "./internal/bubble", "./internal/cluster",
+		"./cmd/raftcheck/internal/exact", "./internal/mutants/broken", "./internal/bubble", "./internal/cluster",
 		"./internal/sim")
 	require.Zero(t, exit, "%s%s", stdout, stderr)
 }

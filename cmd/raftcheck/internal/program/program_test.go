@@ -28,7 +28,7 @@ func build(t *testing.T) (bin string) {
 func TestUserWithoutGo(t *testing.T) {
 	testenv.NeedCommands(t, "/usr/bin/python3", "unshare")
 	bin, store := build(t), t.TempDir()
-	require.NoError(t, os.CopyFS(store, os.DirFS("../../../../mutants/table/testdata/command")))
+	require.NoError(t, os.CopyFS(store, os.DirFS("../../../../internal/mutants/table/testdata/command")))
 	content, err := os.ReadFile(filepath.Join(store, "raftcheck.yaml"))
 	require.NoError(t, err)
 	run := func(t *testing.T, exit int, file, script string) string {

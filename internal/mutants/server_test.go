@@ -1,0 +1,74 @@
+package mutants
+
+import (
+	"encoding/json"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/raftcheck/raftcheck/internal/machine"
+	"github.com/raftcheck/raftcheck/internal/results"
+	"github.com/raftcheck/raftcheck/internal/rules"
+	"github.com/raftcheck/raftcheck/internal/testenv"
+)
+
+// TestPatchesInServer adds bugs to examples/server, and runs its test as a whole program.
+func TestPatchesInServer(t *testing.T) {
+	testenv.Long(t, "it builds a program for each patch")
+	if machine.Unsupported != nil {
+		t.Skip(machine.Unsupported)
+	}
+	// With the tag, the patched programs get another place in the cache than those of the example's own test.
+	binary := filepath.Join(t.TempDir(), "server.test")
+	output, err := exec.Command("go", "test", "-c", "-tags=patched", "-o="+binary, serverDir).CombinedOutput()
+	require.NoError(t, err, "%s", output)
+
+	for _, c := range []struct {
+		patch, scenario string
+		property        rules.Property
+	}{
+		{"persistence/follower-saves-later", "NoFaults", rules.PersistBeforeReply},
+		{"mechanical/commit-max-for-min", "Partitions", rules.NoPanic},
+		{"kv/leader-reads", "Partitions", rules.Linearizability},
+	} {
+		t.Run(c.patch, func(t *testing.T) {
+			artifacts := t.ArtifactDir()
+			command := exec.Command(binary, "-test.run=^TestServer$//^"+c.scenario+"$", "-raft.artifacts="+artifacts)
+			command.Dir = serverDir
+			command.Env = append(os.Environ(), "GOFLAGS="+os.Getenv("GOFLAGS")+" '-overlay="+overlayOf(t, c.patch)+"'")
+			output, _ := command.CombinedOutput()
+			r, err := results.Read(artifacts)
+			require.NoError(t, err, "%s", output)
+			var found []rules.Property
+			for _, run := range r.Runs {
+				if run.Failure != nil {
+					found = append(found, run.Failure.Property)
+				}
+			}
+			require.Contains(t, found, c.property, "%s", output)
+		})
+	}
+}
+
+const serverDir = "../../examples/server"
+
+// overlayOf returns the path of an overlay in which a patch of the corpus changes its package in place.
+func overlayOf(t *testing.T, name string) string {
+	p, err := readPatch(filepath.Join("corpus", name+".patch"))
+	require.NoError(t, err)
+	dir, copies, files := t.TempDir(), map[string]string{}, map[string]string{}
+	require.NoError(t, p.apply(dir, copies))
+	for _, patched := range copies {
+		original, err := filepath.Abs(filepath.Join("..", "..", p.folder(), filepath.Base(patched)))
+		require.NoError(t, err)
+		files[original] = patched
+	}
+	data, err := json.Marshal(map[string]any{"Replace": files})
+	require.NoError(t, err)
+	overlay := filepath.Join(dir, "overlay.json")
+	require.NoError(t, os.WriteFile(overlay, data, 0o666))
+	return overlay
+}
