@@ -44,7 +44,8 @@ func parse(args []string, stdout io.Writer) (o options, err error) {
 	flags.BoolVar(&o.race, "race", false, "build with the race detector; a race is a failure")
 	flags.StringVar(&o.dir, "o", "", "write results and reports to `DIR` (default: a new temporary directory)")
 	flags.BoolVar(&o.verbose, "v", false, "print a line for each scenario")
-	if o.packages, err = cli.Parse(flags, args, usage, stdout); err != nil {
+	o.packages, err = cli.Parse(flags, args, usage, stdout)
+	if err != nil {
 		return o, err
 	}
 	if len(o.packages) == 0 {
@@ -197,7 +198,8 @@ func summarize(stdout io.Writer, r *results.Results, page string, verbose bool) 
 	}
 	if page != "" {
 		err = report.Write(page, r)
-		if page = "Page with timelines: " + page; err != nil {
+		page = "Page with timelines: " + page
+		if err != nil {
 			page = ""
 		}
 	}

@@ -42,7 +42,8 @@ func reportToGitHub(w io.Writer, r *results.Results) error {
 func annotate(w io.Writer, r *results.Results) {
 	left := maxAnnotations
 	write := func(title, text string) {
-		if left--; left >= 0 {
+		left--
+		if left >= 0 {
 			title, text = terminal.Printable(title), terminal.Printable(text)
 			fmt.Fprintf(w, "::error title=%s::%s\n", propertyEscaper.Replace(title), dataEscaper.Replace(text))
 		}

@@ -62,8 +62,8 @@ func testedPackages(ctx context.Context, temp process.Temp, patterns []string, s
 	}
 	for _, pattern := range patterns {
 		if !slices.ContainsFunc(satisfied, func(match string) bool { return isSamePattern(match, pattern) }) {
-			return nil, fmt.Errorf(
-				"want a test that calls suites.Run, RunService, programtest.Run or storage.Test, found none in %s", pattern)
+			return nil, fmt.Errorf("want a test that calls suites.Run, RunService, programtest.Run or storage.Test, "+
+				"found none in %s", pattern)
 		}
 	}
 	return tested, nil

@@ -96,7 +96,8 @@ func TestPublicPackagesHaveExamples(t *testing.T) {
 			return ok && strings.HasPrefix(f.Name.Name, "Example")
 		}
 		switch {
-		case path.Dir(dir) == "suites" && !slices.Contains(entryPoints, path.Base(dir)) || path.Dir(dir) == "adapters/lab":
+		case path.Dir(dir) == "suites" && !slices.Contains(entryPoints, path.Base(dir)),
+			path.Dir(dir) == "adapters/lab":
 		case !strings.HasSuffix(name, "_test.go"):
 			packages[dir] = true
 		case slices.ContainsFunc(file.Decls, isExample):

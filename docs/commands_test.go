@@ -68,7 +68,8 @@ func TestCommandsRun(t *testing.T) {
 	paths := strings.NewReplacer("~/", home+"/", "$HOME/", home+"/", "/tmp/", home+"/tmp/")
 	printed := map[string]string{}
 	for _, page := range []string{
-		"../README.md", "install.md", "go.md", "lab.md", "protocol.md", "failures.md", "../internal/mutants/README.md", "ci.md",
+		"../README.md", "install.md", "go.md", "lab.md", "protocol.md", "failures.md",
+		"../internal/mutants/README.md", "ci.md",
 	} {
 		dir := filepath.Join(home, "mine")
 		if page == "../README.md" {

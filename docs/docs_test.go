@@ -89,7 +89,9 @@ func TestCommandsExist(t *testing.T) {
 	help := map[string]string{}
 	for page, text := range pages(t) {
 		for _, m := range command.FindAllStringSubmatch(text, -1) {
-			line, name, args := m[0], m[1], m[2]
+			line := m[0]
+			name := m[1]
+			args := m[2]
 			if name == "version" {
 				continue
 			}

@@ -106,7 +106,9 @@ func TestRelease(t *testing.T) {
 	for _, m := range shellLine.FindAllStringSubmatch(install, 4) {
 		commands = append(commands, m[1])
 	}
-	installCommand, newModule, ci := commands[0], commands[1]+"\n"+commands[2], commands[3]
+	installCommand := commands[0]
+	newModule := commands[1] + "\n" + commands[2]
+	ci := commands[3]
 	const passed = "passed: 1 of 1 scenario passed"
 
 	t.Run("lab", func(t *testing.T) {

@@ -25,7 +25,8 @@ func arrivals(t *testing.T, isStream bool, meanwhile func(w *testNetwork), sizes
 				defer mu.Unlock()
 				at[i] = w.Now().Milliseconds()
 			}
-			if w.Sleep(time.Microsecond); isStream {
+			w.Sleep(time.Microsecond)
+			if isStream {
 				stream.Send(m, arrive)
 			} else {
 				w.node(0).Transmit(1, m, arrive)

@@ -382,7 +382,8 @@ func (m *measure) addElements(v reflect.Value) error {
 
 // addContent adds the content of a slice, map, pointer or interface.
 func (m *measure) addContent(v reflect.Value) error {
-	if m.depth++; m.depth > maxDepth {
+	m.depth++
+	if m.depth > maxDepth {
 		return tooDeepError{v.Type()}
 	}
 	defer func() { m.depth-- }()

@@ -221,7 +221,11 @@ func TestCopiesShareNoMemory(t *testing.T) {
 			[1][]int{{1}}}
 	}
 	change := func(p parts) {
-		p.Bytes[0], p.List[0].Value, p.Any.([]any)[0], p.Map["key"][0], p.Array[0][0] = 'x', 2, 2, 2, 2
+		p.Bytes[0] = 'x'
+		p.List[0].Value = 2
+		p.Any.([]any)[0] = 2
+		p.Map["key"][0] = 2
+		p.Array[0][0] = 2
 		p.Map["new"] = nil
 	}
 	sent := full()

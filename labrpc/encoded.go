@@ -60,7 +60,9 @@ func HandlersOf(receivers ...any) (Handlers, error) {
 func (h Handlers) methods() (map[string]method, error) {
 	methods := map[string]method{}
 	for name, handler := range h {
-		fn, m, ok := reflect.ValueOf(handler), method{}, false
+		fn := reflect.ValueOf(handler)
+		m := method{}
+		ok := false
 		if fn.Kind() == reflect.Func {
 			m, ok = asMethod(fn)
 		}

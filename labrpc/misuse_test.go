@@ -50,7 +50,8 @@ func (p picky) MarshalBinary() ([]byte, error) {
 }
 
 func (p *picky) UnmarshalBinary(b []byte) error {
-	if p.n, _ = binary.Uvarint(b); p.n%2 == 1 {
+	p.n, _ = binary.Uvarint(b)
+	if p.n%2 == 1 {
 		return errors.New("odd")
 	}
 	return nil

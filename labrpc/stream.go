@@ -89,7 +89,8 @@ func (s *Stream) retriesLocked(d *datagram, kind trace.Kind) bool {
 		n.schedule.after(Reliable.Delay, d.info.ID, s.refused)
 		return false
 	}
-	if s.lost = append(s.lost, d); len(s.lost) == 1 {
+	s.lost = append(s.lost, d)
+	if len(s.lost) == 1 {
 		n.busyUntil = max(n.busyUntil, n.Now()+s.retryIn)
 		n.schedule.after(s.retryIn, d.info.ID, s.retry)
 		s.retryIn = min(2*s.retryIn, lastRetry)
@@ -112,10 +113,13 @@ func (s *Stream) retry() {
 // isNextLocked reports whether a message that has arrived at a node may be delivered. Otherwise it waits for the
 // messages before it.
 func (s *Stream) isNextLocked(d *datagram, target *Node) bool {
-	if d.isEarly = s.queue[0] != d; d.isEarly {
+	d.isEarly = s.queue[0] != d
+	if d.isEarly {
 		return false
 	}
-	s.queue, s.target, s.retryIn = slices.Delete(s.queue, 0, 1), target, firstRetry
+	s.queue = slices.Delete(s.queue, 0, 1)
+	s.target = target
+	s.retryIn = firstRetry
 	if len(s.queue) > 0 && s.queue[0].isEarly {
 		n, next := s.node.net, s.queue[0]
 		n.schedule.after(0, next.info.ID, func() { n.deliver(next, n.admit(target, next)) })

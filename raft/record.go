@@ -63,7 +63,9 @@ func (s *records) append(e LogEntry) {
 	begin := len(s.bytes())
 	start := byte(0)
 	if s.encoder == nil || s.run == streamLength {
-		start, s.encoder, s.run = startsStream, gob.NewEncoder(s), 0
+		start = startsStream
+		s.encoder = gob.NewEncoder(s)
+		s.run = 0
 	}
 	s.buf = append(s.buf, start)
 	if err := s.encoder.Encode(&e); err != nil {

@@ -51,7 +51,9 @@ func TestChangesAccuseNoCorrectRaft(t *testing.T) {
 				}
 				return subject.Play(t, sc, sim.Config{Seed: seed, Changes: changes, Limits: limits})
 			}
-			before, text, latest := run(""), "", time.Duration(0)
+			before := run("")
+			text := ""
+			latest := time.Duration(0)
 			for range 3 {
 				events := slices.DeleteFunc(before.Trace.Events(), func(e trace.Event) bool {
 					return e.At < latest+time.Millisecond || e.At > before.Virtual-time.Millisecond

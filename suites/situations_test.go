@@ -58,7 +58,9 @@ func TestReferenceReachesEachSituation(t *testing.T) {
 	names := []string{"election/VotesMeetLaterTerm", "agreement/OldReplies", "agreement/ReelectedLeader",
 		"agreement/Figure8Overwritten", "agreement/Figure8Committed", "snapshot/OldInstallReply"}
 	if testenv.IsLong(t) {
-		want, seeds, names = 3, 5, nil
+		want = 3
+		seeds = 5
+		names = nil
 	}
 	forScenarios(t, func(t *testing.T, sc scenario.Scenario) {
 		impl := raft.Implementation()

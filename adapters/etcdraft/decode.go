@@ -131,7 +131,10 @@ func (s *appendStream) read(m *raftpb.Message) error {
 }
 
 func (s *appendStream) readEntries(m *raftpb.Message) error {
-	m.Type, m.Term, m.LogTerm, m.Index = raftpb.MsgApp.Enum(), new(s.term), new(s.term), new(s.index)
+	m.Type = raftpb.MsgApp.Enum()
+	m.Term = new(s.term)
+	m.LogTerm = new(s.term)
+	m.Index = new(s.index)
 	var count uint64
 	if err := binary.Read(s.body, binary.BigEndian, &count); err != nil {
 		return err

@@ -46,7 +46,9 @@ func (d *disk) save(ready raft.Ready) {
 	installs := !raft.IsEmptySnap(ready.Snapshot)
 	if installs {
 		must(d.log.ApplySnapshot(ready.Snapshot))
-		d.base, d.snapshot, d.records = ready.Snapshot.GetMetadata(), ready.Snapshot.GetData(), records{}
+		d.base = ready.Snapshot.GetMetadata()
+		d.snapshot = ready.Snapshot.GetData()
+		d.records = records{}
 		d.remember(d.base.GetIndex(), d.base.GetConfState())
 	}
 	d.append(ready.Entries)

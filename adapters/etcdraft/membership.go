@@ -122,7 +122,8 @@ func validate(state *raftpb.ConfState, replicas int) error {
 	}
 	t := tracker.MakeProgressTracker(1, 0)
 	var err error
-	if t.Config, t.Progress, err = confchange.Restore(confchange.Changer{Tracker: t}, state); err != nil {
+	t.Config, t.Progress, err = confchange.Restore(confchange.Changer{Tracker: t}, state)
+	if err != nil {
 		return err
 	}
 	return state.Equivalent(t.ConfState())

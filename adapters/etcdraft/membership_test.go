@@ -16,7 +16,8 @@ func (w *rafts) change(to raftiface.Membership) {
 	w.Helper()
 	for range 100 {
 		for i, r := range w.rafts {
-			if r.ChangeMembership(to); to.Has(i) && w.holds(i).Equal(to) {
+			r.ChangeMembership(to)
+			if to.Has(i) && w.holds(i).Equal(to) {
 				return
 			}
 		}

@@ -87,7 +87,9 @@ func (r *Raft) Start(command any) (index, term int, isLeader bool) {
 		if err := r.node.Propose(data); err != nil {
 			return // dropped
 		}
-		index, term, isLeader = next, r.term(), true
+		index = next
+		term = r.term()
+		isLeader = true
 	})
 	return index, term, isLeader
 }

@@ -139,7 +139,9 @@ func meaningOf(m *raftpb.Message) raftiface.Message {
 	case raftpb.MsgHeartbeat:
 		meaning.Kind, meaning.Commit = raftiface.MessageAppendEntries, int(m.GetCommit())
 	case raftpb.MsgApp:
-		meaning.Kind, meaning.Commit, meaning.Prev = raftiface.MessageAppendEntries, int(m.GetCommit()), place
+		meaning.Kind = raftiface.MessageAppendEntries
+		meaning.Commit = int(m.GetCommit())
+		meaning.Prev = place
 		for _, e := range m.GetEntries() {
 			meaning.Entries = append(meaning.Entries,
 				raftiface.EntryID{Index: int(e.GetIndex()), Term: int(e.GetTerm())})

@@ -92,7 +92,8 @@ func decodeCall(w *programiface.Wire, requests *bufio.Reader, call int) error {
 	m := request.meaning(kind)
 	var err error
 	if w.Dialed {
-		if err = request.configure(w, m); err == nil {
+		err = request.configure(w, m)
+		if err == nil {
 			w.Report(m, call)
 		}
 	} else {

@@ -102,7 +102,8 @@ func decodeState(raftState, content []byte) (state, error) {
 	case 0:
 	case 1:
 		s.meta = d.meta()
-		if s.snapshot, err = joinSnapshot(d.string(), content); err != nil {
+		s.snapshot, err = joinSnapshot(d.string(), content)
+		if err != nil {
 			return state{}, err
 		}
 	default:

@@ -53,7 +53,9 @@ func (c *cluster) restart(t *testing.T, replica int, members raftiface.Membershi
 	c.rafts[replica].Kill()
 	c.nodes[replica].Halt()
 	c.mu.Lock()
-	c.log[replica], c.views[replica], c.last[replica] = map[int]any{}, map[int]raftiface.Membership{}, 0
+	c.log[replica] = map[int]any{}
+	c.views[replica] = map[int]raftiface.Membership{}
+	c.last[replica] = 0
 	c.mu.Unlock()
 	c.start(t, replica, members)
 }

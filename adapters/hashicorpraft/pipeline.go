@@ -51,7 +51,8 @@ func (p *pipeline) run() {
 		case <-p.stop:
 			return
 		}
-		if f.err = p.send(f.args, f.resp); f.err != nil {
+		f.err = p.send(f.args, f.resp)
+		if f.err != nil {
 			close(p.broken)
 		}
 		select {

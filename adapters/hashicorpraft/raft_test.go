@@ -37,7 +37,9 @@ func newCluster(t *testing.T, replicas int, members raftiface.Membership) *clust
 		Replicas: replicas, Seed: 1, Conditions: labrpc.Reliable, Report: func(_ int, err error) { t.Error(err) },
 	})
 	t.Cleanup(func() { close(c.done); c.net.Close() })
-	c.nodes, c.rafts, c.last = make([]*labrpc.Node, replicas), make([]*Raft, replicas), make([]int, replicas)
+	c.nodes = make([]*labrpc.Node, replicas)
+	c.rafts = make([]*Raft, replicas)
+	c.last = make([]int, replicas)
 	for i := range replicas {
 		c.log, c.views = append(c.log, map[int]any{}), append(c.views, map[int]raftiface.Membership{})
 		c.disks = append(c.disks, &slowDisk{})

@@ -172,12 +172,14 @@ func (s *testedStores) loadSnapshot() (e storage.Entry, err error) {
 	all, err := s.Snapshots.List()
 	for _, meta := range all {
 		var content io.ReadCloser
-		if _, content, err = s.Snapshots.Open(meta.ID); err != nil {
+		_, content, err = s.Snapshots.Open(meta.ID)
+		if err != nil {
 			continue
 		}
 		e = storage.Entry{Index: meta.Index, Term: meta.Term}
 		e.Data, err = io.ReadAll(content)
-		if err = errors.Join(err, content.Close()); err == nil {
+		err = errors.Join(err, content.Close())
+		if err == nil {
 			break
 		}
 	}

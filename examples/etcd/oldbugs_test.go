@@ -31,7 +31,10 @@ func TestOldBugs(t *testing.T) {
 	for _, bug := range oldBugs {
 		t.Run(bug.issue, func(t *testing.T) {
 			p := withPromises(etcd())
-			p.Main, p.Version, p.Sizes, p.MaxValueSize = p.Main+"@v3.5.5", "3.5.5", []int{bug.servers}, 16
+			p.Main = p.Main + "@v3.5.5"
+			p.Version = "3.5.5"
+			p.Sizes = []int{bug.servers}
+			p.MaxValueSize = 16
 			files := p.Files
 			p.Files = func(n programiface.Node) map[string]string {
 				text := oldNames.Replace(files(n)["etcd.yml"])

@@ -80,7 +80,8 @@ func watch(ctx context.Context, c *clientv3.Client, from int64, deliver func(pro
 			deliver(programiface.WatchEvent{Position: r.Header.Revision})
 		}
 		for _, e := range r.Events {
-			deliver(programiface.WatchEvent{Position: e.Kv.ModRevision, Key: string(e.Kv.Key), Value: string(e.Kv.Value)})
+			kv := e.Kv
+			deliver(programiface.WatchEvent{Position: kv.ModRevision, Key: string(kv.Key), Value: string(kv.Value)})
 		}
 	}
 	return nil

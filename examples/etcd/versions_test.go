@@ -51,7 +51,9 @@ func TestLostWrite(t *testing.T) {
 // repeated request for a read index confirm a former leader.
 func TestStaleRead(t *testing.T) {
 	p := etcd()
-	p.Main, p.Version, p.Sizes = p.Main+"@v3.6.8", "3.6.8", []int{3}
+	p.Main = p.Main + "@v3.6.8"
+	p.Version = "3.6.8"
+	p.Sizes = []int{3}
 	programtest.ExpectFailure(t, p, "programs/Pauses", "Linearizability", 100)
 }
 

@@ -153,12 +153,15 @@ func (r *Raft) askVote(peer int, args VoteArgs) {
 }
 
 func (r *Raft) countVote() {
-	if r.votes++; r.votes <= len(r.env.Peers)/2 {
+	r.votes++
+	if r.votes <= len(r.env.Peers)/2 {
 		return
 	}
 	r.role = leader
 	for i := range r.next {
-		r.next[i], r.match[i], r.busy[i] = r.last()+1, 0, false
+		r.next[i] = r.last() + 1
+		r.match[i] = 0
+		r.busy[i] = false
 	}
 	r.replicate()
 	r.timer.Reset(heartbeat)

@@ -54,7 +54,9 @@ func main() {
 func startRaft(data *store) (*raft.Raft, error) {
 	config := raft.DefaultConfig()
 	config.LocalID, config.LogLevel = raft.ServerID(*address), "info"
-	config.SnapshotInterval, config.SnapshotThreshold, config.TrailingLogs = time.Second, *maxLog, *maxLog
+	config.SnapshotInterval = time.Second
+	config.SnapshotThreshold = *maxLog
+	config.TrailingLogs = *maxLog
 	db, err := raftboltdb.NewBoltStore(filepath.Join(*dir, "raft.db"))
 	if err != nil {
 		return nil, err

@@ -210,7 +210,8 @@ func (s *Server) execute(op Op) answer {
 	case "delete":
 		delete(s.state.Data, op.Key)
 	case "cas":
-		if a.Value = s.state.Data[op.Key]; a.Value == op.Old {
+		a.Value = s.state.Data[op.Key]
+		if a.Value == op.Old {
 			s.state.Data[op.Key] = op.Value
 		}
 	case "get":

@@ -34,7 +34,8 @@ func openDisk(path string) (*disk, error) {
 	d := &disk{path: path}
 	data, err := os.ReadFile(path)
 	if err == nil {
-		if d.state, d.snapshot, err = decodeFile(data); err != nil {
+		d.state, d.snapshot, err = decodeFile(data)
+		if err != nil {
 			return nil, fmt.Errorf("%s: %w", path, err)
 		}
 	} else if !errors.Is(err, fs.ErrNotExist) {

@@ -32,7 +32,9 @@ type etcdStore struct {
 }
 
 func openEtcd(dir string) (*etcdStore, error) {
-	log, snapDir, walDir := zap.NewNop(), filepath.Join(dir, "snap"), filepath.Join(dir, "wal")
+	log := zap.NewNop()
+	snapDir := filepath.Join(dir, "snap")
+	walDir := filepath.Join(dir, "wal")
 	if err := os.MkdirAll(snapDir, 0o700); err != nil {
 		return nil, err
 	}
@@ -72,7 +74,9 @@ func openEtcd(dir string) (*etcdStore, error) {
 			return nil, errors.Join(err, w.Close())
 		}
 		s.Storage = etcdstorage.NewStorage(log, w, snapshots)
-		s.state.Term, s.state.Vote, s.state.Commit = hard.GetTerm(), hard.GetVote(), hard.GetCommit()
+		s.state.Term = hard.GetTerm()
+		s.state.Vote = hard.GetVote()
+		s.state.Commit = hard.GetCommit()
 		term := start.GetTerm()
 		for _, e := range entries {
 			if e.GetTerm() < term {

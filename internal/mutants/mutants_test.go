@@ -201,7 +201,8 @@ func scenariosFor(t *testing.T, p *patch, n int) string {
 	for _, suite := range chosen {
 		suiteNames = append(suiteNames, suite.Name)
 		for _, sc := range suite.Scenarios {
-			if n++; (n+*seedFlag-1)%turns == 0 { // other seeds get other scenarios
+			n++
+			if (n+*seedFlag-1)%turns == 0 { // other seeds get other scenarios
 				names = append(names, sc.Name)
 			}
 		}
@@ -302,7 +303,8 @@ func run(
 // that build makes.
 func TestPatched(t *testing.T) {
 	if service, ok := patchedServices[os.Getenv(patchVar)]; ok {
-		if service.WallTimeout = 3 * time.Second; os.Getenv(clientsOnlyVar) != "" {
+		service.WallTimeout = 3 * time.Second
+		if os.Getenv(clientsOnlyVar) != "" {
 			service.State = nil
 		}
 		service.Efficient = *efficientFlag

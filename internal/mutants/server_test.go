@@ -59,7 +59,9 @@ const serverDir = "../../examples/server"
 func overlayOf(t *testing.T, name string) string {
 	p, err := readPatch(filepath.Join("corpus", name+".patch"))
 	require.NoError(t, err)
-	dir, copies, files := t.TempDir(), map[string]string{}, map[string]string{}
+	dir := t.TempDir()
+	copies := map[string]string{}
+	files := map[string]string{}
 	require.NoError(t, p.apply(dir, copies))
 	for _, patched := range copies {
 		original, err := filepath.Abs(filepath.Join("..", "..", p.folder(), filepath.Base(patched)))

@@ -33,7 +33,8 @@ func (l *Log) Add(e Event) (closed []Event) {
 	closed = l.CloseBefore(e.At)
 	l.instant = append(l.instant, e)
 	if e.Kind == Printed {
-		if l.printed += len(e.Text); l.printed > printedLimit {
+		l.printed += len(e.Text)
+		if l.printed > printedLimit {
 			l.trimPrinted()
 		}
 	}
@@ -47,7 +48,8 @@ func (l *Log) trimPrinted() {
 	for _, events := range slices.Backward(append(slices.Clip(l.kept), l.instant)) {
 		for i, e := range slices.Backward(events) {
 			if e.Kind == Printed {
-				if size += len(e.Text); size > printedLimit {
+				size += len(e.Text)
+				if size > printedLimit {
 					events[i].Text = "…"
 				}
 			}

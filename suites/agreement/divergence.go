@@ -15,7 +15,9 @@ func longDivergence(c *cluster.Cluster) {
 	const delay = 20 * time.Millisecond
 	var lone, voter, away int
 	inOneTerm(c, func(leader int) (complete bool) {
-		lone, voter, away = leader, c.NextAfter(leader, 1), c.NextAfter(leader, 2)
+		lone = leader
+		voter = c.NextAfter(leader, 1)
+		away = c.NextAfter(leader, 2)
 		c.Crash(away)
 		c.CutLink(lone, voter)
 		if len(c.StartMany(lone, entries)) > 0 {

@@ -114,7 +114,9 @@ func votesOfTwoTerms(c *cluster.Cluster) {
 	for range 10 {
 		c.Commit(c.Size())
 		leader := c.CheckOneLeader()
-		candidate, first, second := c.NextAfter(leader, 1), c.NextAfter(leader, 2), c.NextAfter(leader, 3)
+		candidate := c.NextAfter(leader, 1)
+		first := c.NextAfter(leader, 2)
+		second := c.NextAfter(leader, 3)
 		c.Partition([]int{candidate, first}, c.Others(candidate, first))
 		term := c.Term(candidate)
 		c.Until(c.ElectionTimeout(), func() bool { return c.Term(candidate) > term })

@@ -90,7 +90,8 @@ func installOnLeader(c *cluster.Cluster) {
 // stableSuccessor waits for a leader of a later term than the given one, and then for d. It returns the replica that is
 // leader then, because another candidate may replace the first one.
 func stableSuccessor(c *cluster.Cluster, term int, d time.Duration) (leader int, elected bool) {
-	if _, elected = laterLeader(c, term); !elected {
+	_, elected = laterLeader(c, term)
+	if !elected {
 		return -1, false
 	}
 	c.Sleep(d)

@@ -271,7 +271,8 @@ type failingWriter struct {
 }
 
 func (w *failingWriter) Write(b []byte) (int, error) {
-	if w.left -= len(b); w.left < 0 {
+	w.left -= len(b)
+	if w.left < 0 {
 		w.failed = true
 		return 0, errDisk
 	}

@@ -61,7 +61,8 @@ func (p *peer) Call(svcMeth string, args, reply any) bool {
 // know a heartbeat by Entries == nil. The request itself stays as it is.
 func withoutEmptySlices(v reflect.Value) (sent reflect.Value, isChanged bool) {
 	if v.Kind() == reflect.Pointer && !v.IsNil() {
-		if sent, isChanged = withoutEmptySlices(v.Elem()); isChanged && sent.CanAddr() {
+		sent, isChanged = withoutEmptySlices(v.Elem())
+		if isChanged && sent.CanAddr() {
 			return sent.Addr(), true
 		}
 		return v, false

@@ -38,7 +38,10 @@ func TestReplyKeepsFieldsThatAreNotSent(t *testing.T) {
 	got := reply{Term: 1, Success: true, Entries: []int{7}, request: new(int)}
 	got.Inner.B = 4
 	want := got
-	want.Term, want.Data, want.At, want.Inner.A = 2, sent.Data, sent.At, 3
+	want.Term = 2
+	want.Data = sent.Data
+	want.At = sent.At
+	want.Inner.A = 3
 	p := peer{Peer: answering{reply: sent}, life: &life{}}
 	require.True(t, p.Call("Raft.AppendEntries", nil, &got))
 	require.Equal(t, want, got)

@@ -37,7 +37,9 @@ func DescribeService(name string) serviceiface.Service {
 // Service returns the checkout's key-value server.
 func Service(s Servers) serviceiface.Service {
 	service := DescribeService(s.Name)
-	service.Start, service.NewClient, service.Locks = s.start, s.newClient, s.MakeLock != nil
+	service.Start = s.start
+	service.NewClient = s.newClient
+	service.Locks = s.MakeLock != nil
 	if s.Raft != nil {
 		rf, _ := reflect.TypeOf(s.Raft).In(0).Elem().FieldByName("rf") // s.Raft returns this field
 		if _, isNew := rf.Type.MethodByName("Snapshot"); !isNew {

@@ -18,7 +18,8 @@ type refusingClerk struct {
 func (c *refusingClerk) Get(string) (string, int, string) { return c.value, c.version, "OK" }
 
 func (c *refusingClerk) Put(_, value string, _ int) string {
-	if c.version++; c.version == 1 {
+	c.version++
+	if c.version == 1 {
 		c.value = c.first
 		return "ErrVersion"
 	}

@@ -13,7 +13,9 @@ import (
 )
 
 func init() {
-	stores["badger"], stores["compaction"], stores["manifest"] = emptyFile, failedCompaction, unsyncedManifest
+	stores["badger"] = emptyFile
+	stores["compaction"] = failedCompaction
+	stores["manifest"] = unsyncedManifest
 	stores["checksum"] = tornManifest
 }
 

@@ -17,7 +17,9 @@ import (
 )
 
 func init() {
-	stores["wal"], stores["wal-zeros"], stores["bolt"] = tornWAL(false), tornWAL(true), tornBolt
+	stores["wal"] = tornWAL(false)
+	stores["wal-zeros"] = tornWAL(true)
+	stores["bolt"] = tornBolt
 	stores["buntdb"], stores["buntdb-sync"] = tornBuntDB, ignoredSync
 	stores["pogreb"], stores["pogreb-close"] = tornPogreb, lostIndex
 	stores["goleveldb"], stores["diskv"] = lostManifest, lostRename
@@ -32,7 +34,8 @@ func tornWAL(leavesZeros bool) func(dir string) {
 		must(log.Close())
 		tear(dir+"/00000000000000000001", 5, leavesZeros)
 		log, err = wal.Open(dir, nil)
-		if fmt.Println("Open:", err); err == nil {
+		fmt.Println("Open:", err)
+		if err == nil {
 			record, err := log.Read(2)
 			fmt.Printf("Read: %q, %v\n", record, err)
 		}

@@ -22,7 +22,9 @@ func main() {
 	dir := must(os.MkdirTemp("", "repeated"))
 	defer os.RemoveAll(dir)
 	var link sync.RWMutex // While it is locked, the bytes between a and c wait.
-	servers, proxies, routes := map[string]*server.Server{}, map[string]net.Listener{}, []string{}
+	servers := map[string]*server.Server{}
+	proxies := map[string]net.Listener{}
+	routes := []string{}
 	for _, name := range []string{"a", "b", "c"} {
 		proxies[name] = must(net.Listen("tcp", "127.0.0.1:0"))
 		routes = append(routes, "nats://"+proxies[name].Addr().String())

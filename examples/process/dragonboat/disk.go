@@ -61,7 +61,9 @@ func (d *disk) write(u pb.Update) bool {
 // compact removes the entries up to an index.
 func (d *disk) compact(index uint64) {
 	removed := index - d.Base.Index
-	d.Base.Index, d.Base.Term, d.Log = index, d.Log[removed-1].Term, d.Log[removed:]
+	d.Base.Index = index
+	d.Base.Term = d.Log[removed-1].Term
+	d.Log = d.Log[removed:]
 }
 
 // lastCommand returns the index of the last command or snapshot up to an index.

@@ -120,7 +120,9 @@ func (n *node) answer(e event) object {
 	if !n.isLeader() {
 		n.transferTicks = 0
 	}
-	answer["term"], answer["leader"], answer["actions"] = n.disk.State.Term, n.isLeader(), n.actions
+	answer["term"] = n.disk.State.Term
+	answer["leader"] = n.isLeader()
+	answer["actions"] = n.actions
 	return answer
 }
 
@@ -129,7 +131,10 @@ func (n *node) start(e event) {
 	source := reflect.ValueOf(random.LockGuardedRand).Elem().FieldByName("source")
 	reflect.NewAt(source.Type(), source.Addr().UnsafePointer()).Elem().Set(reflect.ValueOf(rand.NewSource(e.Seed)))
 
-	n.id, n.disk, n.snapshot, n.applied = e.Replica+1, e.State, e.Snapshot, e.State.Base.Index
+	n.id = e.Replica + 1
+	n.disk = e.State
+	n.snapshot = e.Snapshot
+	n.applied = e.State.Base.Index
 	n.disk.Base.Membership.Addresses = map[uint64]string{}
 	for replica := range e.Replicas {
 		n.disk.Base.Membership.Addresses[replica+1] = ""
@@ -170,7 +175,8 @@ func (n *node) update(received []byte) pb.Update {
 		n.send(m)
 	}
 	for _, entry := range u.CommittedEntries {
-		if n.applied = entry.Index; len(entry.Cmd) > 0 {
+		n.applied = entry.Index
+		if len(entry.Cmd) > 0 {
 			n.act("apply", object{"index": entry.Index, "command": entry.Cmd})
 		}
 	}

@@ -58,7 +58,8 @@ func newRaft(env raftiface.Env, b breakage) (*Raft, error) {
 		env.ApplyCh = make(chan raftiface.ApplyMsg)
 	}
 	var err error
-	if r.Raft, err = raft.New(env); err != nil {
+	r.Raft, err = raft.New(env)
+	if err != nil {
 		return nil, err
 	}
 	if b.deliver != nil {

@@ -23,7 +23,9 @@ var untouched = []string{"raft", "examples", "testdata", "shims", "goruntime", "
 
 // reword writes copies of raftcheck's sources with other sentences, and returns an overlay for the go command.
 func reword(t *testing.T, root string) (overlay string) {
-	dir, replace, sentences := t.TempDir(), map[string]string{}, 0
+	dir := t.TempDir()
+	replace := map[string]string{}
+	sentences := 0
 	err := filepath.WalkDir(root, func(path string, d fs.DirEntry, err error) error {
 		switch {
 		case err != nil:

@@ -157,7 +157,9 @@ func decisionOf(t *testing.T, run results.Run) decision {
 	require.NoError(t, err)
 	for _, e := range file.Events {
 		if e.Kind != trace.LinkChanged {
-			e.Text, e.Short, e.Content = "", "", ""
+			e.Text = ""
+			e.Short = ""
+			e.Content = ""
 		}
 		d.Page = append(d.Page, e)
 	}
