@@ -62,7 +62,7 @@ func TestMistakesHaveTheirLine(t *testing.T) {
 func TestTextsKnowTheirServer(t *testing.T) {
 	name := fileWith(t, someClient+`
 command: new {{.ID}} {{.List "%s:1"}}{{if .Restarted}} again{{end}}
-from: old {{.Dir}}
+upgrade-from: old {{.Dir}}
 env: {B: "{{.Host}}", A: 1}
 files: {peers: "{{range .Servers}}{{.ID}}={{.Host}};{{end}}"}
 `)
