@@ -15,9 +15,9 @@ const (
 	smallPacket = 1 << 10
 )
 
-// LongestQueue is how long a large message may wait for those before it. Otherwise it is lost, unless it belongs to a
+// MaxQueueDelay is how long a large message may wait for those before it. Otherwise it is lost, unless it belongs to a
 // [Stream]. So a sender that repeats a large message cannot block its link for ever.
-const LongestQueue = 2 * time.Second
+const MaxQueueDelay = 2 * time.Second
 
 // SetBandwidth sets how many bytes each link carries in a second. The default is a gigabit per second. Messages of more
 // than 4 KB, or 1 KB on a stream, leave one after the other. Smaller ones pass them. SetBandwidth panics unless the
@@ -50,7 +50,7 @@ func (d *datagram) needsQueue() bool {
 
 // enqueueLocked gives a large message a place in the queue of its link. It returns false if the queue is full.
 func (l *Link) enqueueLocked(now time.Duration, d *datagram) bool {
-	if d.stream == nil && l.freeAt-now > LongestQueue {
+	if d.stream == nil && l.freeAt-now > MaxQueueDelay {
 		return false
 	}
 	l.freeAt = max(l.freeAt, now) + l.net.TransferTime(d.info.Size)

@@ -68,10 +68,10 @@ func TestCall(t *testing.T) {
 			true, true, "send deliver (send) (deliver)", 2 * ms},
 		{"over a cut link", func(w *testNetwork) { w.Link(0, 1).Cut() },
 			false, false, "send cut", failed},
-		{"over a restored link", func(w *testNetwork) { w.Link(0, 1).Cut(); w.Link(0, 1).Mend() },
+		{"over a restored link", func(w *testNetwork) { w.Link(0, 1).Cut(); w.Link(0, 1).Heal() },
 			true, true, "send deliver (send) (deliver)", 2 * ms},
 		{"over a link that is cut and restored before the request arrives",
-			func(w *testNetwork) { w.Link(0, 1).Cut(); w.After(ms/2, w.Link(0, 1).Mend) },
+			func(w *testNetwork) { w.Link(0, 1).Cut(); w.After(ms/2, w.Link(0, 1).Heal) },
 			false, false, "send cut", failed},
 		{"over a link that is cut before the request arrives", func(w *testNetwork) { w.After(ms/2, w.Link(0, 1).Cut) },
 			false, false, "send cut", ms + failed},
@@ -189,7 +189,7 @@ func TestDuplicatesOfACall(t *testing.T) {
 			w.Link(1, 0).Cut()
 			w.server(1).onPing = func(*ping, *pong) {
 				if w.server(1).pinged() == 2 {
-					w.Link(1, 0).Mend()
+					w.Link(1, 0).Heal()
 				}
 			}
 			_, ok, _ := w.ping(3)

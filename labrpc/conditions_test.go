@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/raftcheck/raftcheck/internal/digest"
+	"github.com/raftcheck/raftcheck/internal/payload"
 	"github.com/raftcheck/raftcheck/labrpc/trace"
 )
 
@@ -153,7 +154,7 @@ func TestGivenDeliveries(t *testing.T) {
 // TestMessageIDs changes each part of a message on which its ID depends.
 func TestMessageIDs(t *testing.T) {
 	of := func(change func(d *datagram)) digest.Hash {
-		d := &datagram{from: 1, to: 2, content: message{hash: 7}, info: &trace.Message{Method: "T.M"}}
+		d := &datagram{from: 1, to: 2, content: payload.Payload{Hash: 7}, info: &trace.Message{Method: "T.M"}}
 		change(d)
 		return d.hash(1)
 	}
@@ -170,10 +171,11 @@ func TestMessageIDs(t *testing.T) {
 	add("to", of(func(d *datagram) { d.to = 3 }))
 	add("swapped", of(func(d *datagram) { d.from, d.to = 2, 1 }))
 	add("method", of(func(d *datagram) { d.info.Method = "T.N" }))
-	add("content", of(func(d *datagram) { d.content.hash = 8 }))
+	add("content", of(func(d *datagram) { d.content.Hash = 8 }))
 	add("reply", of(func(d *datagram) { d.info.Request = &trace.Message{ID: 5} }))
 	add("reply to another", of(func(d *datagram) { d.info.Request = &trace.Message{ID: 6} }))
-	add("seed", (&datagram{from: 1, to: 2, content: message{hash: 7}, info: &trace.Message{Method: "T.M"}}).hash(2))
+	same := &datagram{from: 1, to: 2, content: payload.Payload{Hash: 7}, info: &trace.Message{Method: "T.M"}}
+	add("seed", same.hash(2))
 	add("first", base.Number(1))
 	add("second", base.Number(2))
 }

@@ -138,7 +138,7 @@ func gossipRun(t *testing.T, seed uint64, c Conditions) (hash uint64, events []t
 		n.Link(3, 4).Release()
 		n.Sleep(50 * time.Millisecond)
 		all[2] = startGossip(n, 2)
-		n.Link(0, 2).Mend()
+		n.Link(0, 2).Heal()
 		n.Sleep(500 * time.Millisecond)
 		for _, g := range all {
 			n.Sleep(0)

@@ -30,8 +30,8 @@ func (l *Link) SetConditions(c Conditions) {
 // Cut cuts the link in this direction. Messages that enter or leave it are lost until Mend.
 func (l *Link) Cut() { l.change(func() { l.cut = true }) }
 
-// Mend undoes Cut.
-func (l *Link) Mend() {
+// Heal undoes Cut.
+func (l *Link) Heal() {
 	l.change(func() {
 		l.cut = false
 		l.resetOutageLocked()
@@ -53,22 +53,14 @@ func (l *Link) Release() {
 	})
 }
 
-// States of links in the events [trace.LinkChanged]. A link that is cut and holds messages
-// is LinkCut.
-const (
-	LinkOpen = "open"
-	LinkCut  = "cut"
-	LinkHeld = "held"
-)
-
 func (l *Link) stateLocked() string {
 	switch {
 	case l.cut:
-		return LinkCut
+		return trace.LinkCut
 	case l.holding:
-		return LinkHeld
+		return trace.LinkHeld
 	}
-	return LinkOpen
+	return trace.LinkOpen
 }
 
 // change changes the link, and records whether its state is another one.

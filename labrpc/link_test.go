@@ -236,7 +236,7 @@ func repeat(d time.Duration, times int) (all []time.Duration) {
 func TestLinkChanges(t *testing.T) {
 	withNetwork(t, Config{Conditions: steady}, func(w *testNetwork) {
 		l := w.Link(0, 1)
-		for _, change := range []func(){l.Mend, l.Hold, l.Cut, l.Cut, l.Release, l.Mend} {
+		for _, change := range []func(){l.Heal, l.Hold, l.Cut, l.Cut, l.Release, l.Heal} {
 			change()
 			w.Sleep(time.Millisecond)
 		}
@@ -247,13 +247,13 @@ func TestLinkChanges(t *testing.T) {
 				states = append(states, e.Text)
 			}
 		}
-		require.Equal(t, []string{LinkHeld, LinkCut, LinkOpen}, states)
+		require.Equal(t, []string{trace.LinkHeld, trace.LinkCut, trace.LinkOpen}, states)
 	})
 }
 
 func TestLeastDelayKeepsTheConditions(t *testing.T) {
 	withNetwork(t, Config{Conditions: steady}, func(w *testNetwork) {
-		w.SetLeastDelay(time.Second)
+		w.SetMinDelay(time.Second)
 		w.SetConditions(Conditions{Loss: 0.5})
 		w.noteEvery(time.Millisecond, 0, 100)
 		w.Sleep(time.Minute)

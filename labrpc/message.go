@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/raftcheck/raftcheck/internal/digest"
+	"github.com/raftcheck/raftcheck/internal/payload"
 	"github.com/raftcheck/raftcheck/labrpc/trace"
 )
 
@@ -13,7 +14,7 @@ type datagram struct {
 	sender    *Node
 	target    *Node // the only node that may receive it; nil for a datagram, which any instance may receive
 	from, to  int
-	content   message
+	content   payload.Payload
 	info      *trace.Message
 	replyType reflect.Type // of a request; nil if it has no reply
 	call      *call        // nil if the message belongs to no call
@@ -37,7 +38,7 @@ func (d *datagram) hash(seed uint64) digest.Hash {
 	if d.isReply() {
 		h = h.Number(d.info.Request.ID)
 	}
-	return h.Text(d.info.Method).Number(uint64(d.content.hash))
+	return h.Text(d.info.Method).Number(uint64(d.content.Hash))
 }
 
 // sendLocked puts a message on its link.
@@ -56,7 +57,7 @@ func (n *Network) sendLocked(d *datagram) {
 	n.occurrences[hash]++
 	d.info.ID = uint64(hash.Number(n.occurrences[hash]))
 	d.info.ContentID = uint64(hash)
-	d.info.IsTooLarge = n.config.MaxMessage > 0 && d.content.size > n.config.MaxMessage
+	d.info.IsTooLarge = n.config.MaxMessage > 0 && d.content.Size > n.config.MaxMessage
 	n.bytes += d.info.Size
 	if !d.isReply() {
 		n.messages[d.from]++
@@ -230,12 +231,12 @@ type call struct {
 	caller   *Node
 	open     int // copies of request and reply in flight, and running handlers
 	finished bool
-	answer   chan *message // receives nil if the call fails
+	answer   chan *payload.Payload // receives nil if the call fails
 }
 
 // call sends a request and returns the reply, or nil if the call fails.
-func (n *Network) call(request *datagram) (answer *message) {
-	c := &call{caller: request.sender, open: 1, answer: make(chan *message, 1)}
+func (n *Network) call(request *datagram) (answer *payload.Payload) {
+	c := &call{caller: request.sender, open: 1, answer: make(chan *payload.Payload, 1)}
 	request.call = c
 	giveUp := n.startCall(c, request)
 	answer = <-c.answer
@@ -254,7 +255,7 @@ func (n *Network) startCall(c *call, request *datagram) (giveUp *task) {
 // serve runs the handler for one copy of a request and sends the reply.
 func (n *Network) serve(request *datagram, target *Node) {
 	a, ok := target.handle(request)
-	info := &trace.Message{Method: request.info.Method, Request: request.info, Size: a.content.size}
+	info := &trace.Message{Method: request.info.Method, Request: request.info, Size: a.content.Size}
 	switch {
 	case a.err != nil:
 		n.describe(info, a.err)
@@ -284,13 +285,13 @@ func (n *Network) failLocked(d *datagram) {
 	}
 }
 
-func (n *Network) finish(c *call, answer *message) {
+func (n *Network) finish(c *call, answer *payload.Payload) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	c.finishLocked(answer)
 }
 
-func (c *call) finishLocked(answer *message) {
+func (c *call) finishLocked(answer *payload.Payload) {
 	if !c.finished {
 		c.finished = true
 		c.answer <- answer

@@ -12,6 +12,8 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/raftcheck/raftcheck/internal/hints"
 )
 
 // handlers has RPC handlers that senders call wrongly, and other methods.
@@ -146,10 +148,10 @@ func TestOtherTypes(t *testing.T) {
 	withNetwork(t, Config{Conditions: steady}, func(w *testNetwork) {
 		w.node(1).Halt()
 		require.NoError(t, w.Boot(1).Serve(handlers{}))
-		Hints()
+		hints.Take()
 		reply := doubled{Others: "stay"}
 		require.True(t, w.peer(0, 1).Call("handlers.AskByValue", number{21}, &reply))
-		require.Equal(t, doubled{pointerTo(int64(42)), "stay"}, reply)
+		require.Equal(t, doubled{new(int64(42)), "stay"}, reply)
 		type samePing ping
 		require.True(t, w.peer(0, 1).Call("handlers.AskByValue", samePing{}, &pong{}), "needs no hint")
 		require.True(t, w.peer(0, 1).Call("handlers.Scan", &textscanner.Scanner{}, &pong{}))
@@ -161,7 +163,7 @@ func TestOtherTypes(t *testing.T) {
 				"Only fields with equal names are copied",
 			"handlers.Scan takes a *go/scanner.Scanner, but was sent a *text/scanner.Scanner. " +
 				"Only fields with equal names are copied",
-		}, Hints())
+		}, hints.Take())
 	})
 }
 

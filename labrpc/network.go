@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/raftcheck/raftcheck/internal/digest"
+	"github.com/raftcheck/raftcheck/internal/payload"
 	"github.com/raftcheck/raftcheck/labrpc/trace"
 )
 
@@ -84,7 +85,7 @@ type Network struct {
 	gated       []*datagram // copies that wait for the gate, in order of arrival
 	failWithin  time.Duration
 	busyUntil   time.Duration          // see BusyUntil
-	leastDelay  time.Duration          // see SetLeastDelay
+	leastDelay  time.Duration          // see SetMinDelay
 	occurrences map[digest.Hash]uint64 // how often a content was sent on a link
 }
 
@@ -156,8 +157,8 @@ func (n *Network) SetConditions(c Conditions) {
 	}
 }
 
-// SetLeastDelay lets each later message take at least d, under all conditions, unless [Config.Change] changes it.
-func (n *Network) SetLeastDelay(d time.Duration) {
+// SetMinDelay lets each later message take at least d, under all conditions, unless [Config.Change] changes it.
+func (n *Network) SetMinDelay(d time.Duration) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	n.leastDelay = d
@@ -216,7 +217,7 @@ func (n *Network) record(e trace.Event) {
 // describe completes the description of a message that is being sent.
 func (n *Network) describe(m *trace.Message, content any) *trace.Message {
 	if n.config.Contents {
-		m.Content = renderAside(content)
+		m.Content = payload.RenderUnobserved(content)
 	}
 	if n.config.Read != nil {
 		n.config.Read(m, content)

@@ -7,6 +7,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/raftcheck/raftcheck/internal/goruntime/hooks"
+	"github.com/raftcheck/raftcheck/internal/payload"
 	"github.com/raftcheck/raftcheck/labrpc/trace"
 	"github.com/raftcheck/raftcheck/raftiface"
 )
@@ -103,7 +105,7 @@ func (node *Node) handle(d *datagram) (a answer, ok bool) {
 		node.net.config.Report(d.from, err)
 		return answer{}, false
 	}
-	Enter(node.replica)
+	hooks.EnterReplica(node.replica)
 	returned := false
 	defer func() {
 		if !returned && !node.isHalted() { // Code of a killed replica may end like its process.
@@ -124,7 +126,7 @@ func (node *Node) methodFor(d *datagram) (method, error) {
 	if !known {
 		return method{}, unknownMethod(d.info.Method, node.replica, node.methods)
 	}
-	return m, m.checkTypes(d.content.value.Type(), d.replyType)
+	return m, m.checkTypes(d.content.Type(), d.replyType)
 }
 
 // Peers returns the node's connections to all replicas, including itself.
@@ -175,7 +177,7 @@ func (p *peer) Call(svcMeth string, args, reply any) bool {
 	if answer == nil {
 		return false
 	}
-	if err := answer.copyTo(to.Elem()); err != nil {
+	if err := answer.CopyTo(to.Elem()); err != nil {
 		p.report(fmt.Errorf("labrpc: call %s: copy reply %T: %w", svcMeth, reply, err))
 		return false
 	}
@@ -198,11 +200,11 @@ func (p *peer) request(svcMeth string, args any) (*datagram, error) {
 	if p.node.flooded.Load() {
 		<-p.node.gone
 	}
-	content, err := newMessage(args)
+	content, err := payload.New(args)
 	if err != nil {
 		return nil, err
 	}
-	info := p.node.net.describe(&trace.Message{Method: svcMeth, Size: content.size}, args)
+	info := p.node.net.describe(&trace.Message{Method: svcMeth, Size: content.Size}, args)
 	return &datagram{sender: p.node, from: p.node.replica, to: p.to, content: content, info: info}, nil
 }
 

@@ -33,11 +33,11 @@ func TestRetryStormWaitsForTheEndOfAnOutage(t *testing.T) {
 	for name, test := range map[string]struct{ begin, end func(w *testNetwork) }{
 		"requests are cut": {
 			func(w *testNetwork) { w.Link(0, 1).Cut() },
-			func(w *testNetwork) { w.Link(0, 1).Mend() },
+			func(w *testNetwork) { w.Link(0, 1).Heal() },
 		},
 		"replies are cut": {
 			func(w *testNetwork) { w.Link(1, 0).Cut() },
-			func(w *testNetwork) { w.Link(1, 0).Mend() },
+			func(w *testNetwork) { w.Link(1, 0).Heal() },
 		},
 		"the receiver is down": {
 			func(w *testNetwork) { w.node(1).Halt() },
@@ -73,7 +73,7 @@ func TestFewRetryLoopsAreNoStorm(t *testing.T) {
 		w.Link(0, 1).Cut()
 		w.startRetryLoops(loops)
 		w.Sleep(outage)
-		w.Link(0, 1).Mend()
+		w.Link(0, 1).Heal()
 		w.Sleep(time.Second)
 
 		require.InEpsilon(t, loops*int(outage/(defaultFailWithin/2)), w.Sent(0), 0.1)

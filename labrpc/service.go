@@ -7,6 +7,8 @@ import (
 	"runtime/debug"
 	"slices"
 	"strings"
+
+	"github.com/raftcheck/raftcheck/internal/payload"
 )
 
 // A method handles RPCs or datagrams. It is an exported method of a receiver:
@@ -25,8 +27,8 @@ type method struct {
 
 // An answer is what a handler returned: a reply or an error.
 type answer struct {
-	reply   any     // a pointer
-	content message // a copy of the reply
+	reply   any             // a pointer
+	content payload.Payload // a copy of the reply
 	err     error
 }
 
@@ -39,7 +41,7 @@ func methodsOf(receiver any) (map[string]method, error) {
 	if !v.IsValid() {
 		return nil, fmt.Errorf("labrpc: cannot serve nil")
 	}
-	typeName := indirectType(v.Type()).Name()
+	typeName := payload.IndirectType(v.Type()).Name()
 	if typeName == "" {
 		return nil, fmt.Errorf("labrpc: cannot serve a %v: RPC names start with the name of a type, and it has none",
 			v.Type())
@@ -80,13 +82,6 @@ func returnsErrorAtMost(t reflect.Type) bool {
 	return t.NumOut() == 0 || t.NumOut() == 1 && t.Out(0) == reflect.TypeFor[error]()
 }
 
-func indirectType(t reflect.Type) reflect.Type {
-	for t.Kind() == reflect.Pointer {
-		t = t.Elem()
-	}
-	return t
-}
-
 // checkTypes returns an error if the method cannot handle a message of these types. reply is
 // nil for a datagram. The types are those behind pointers.
 func (m method) checkTypes(args, reply reflect.Type) error {
@@ -98,14 +93,14 @@ func (m method) checkTypes(args, reply reflect.Type) error {
 	case !hasSameFields(args, m.args):
 		takes, sent := distinctNames(m.args, args)
 		mismatch := fmt.Sprintf("%s takes a *%s, but was sent a *%s", m.name, takes, sent)
-		if err := allow(mismatch, convertible(m.args, args)); err != nil {
+		if err := allow(mismatch, payload.CheckConvertible(m.args, args)); err != nil {
 			return err
 		}
 	}
 	if !hasSameFields(reply, m.reply) {
 		answers, wanted := distinctNames(m.reply, reply)
 		return allow(fmt.Sprintf("%s answers a *%s, but was called for a *%s", m.name, answers, wanted),
-			convertible(reply, m.reply))
+			payload.CheckConvertible(reply, m.reply))
 	}
 	return nil
 }
@@ -136,14 +131,14 @@ func distinctNames(a, b reflect.Type) (nameA, nameB string) {
 
 // invoke runs the method with a copy of the arguments and returns the reply. A method for
 // datagrams has an empty one. A panic becomes a *PanicError.
-func (m method) invoke(arguments message) (a answer, err error) {
+func (m method) invoke(arguments payload.Payload) (a answer, err error) {
 	defer func() {
 		if v := recover(); v != nil {
 			err = &PanicError{Method: m.name, Value: v, Stack: debug.Stack()}
 		}
 	}()
 	args := reflect.New(m.args)
-	if err := arguments.copyTo(args.Elem()); err != nil {
+	if err := arguments.CopyTo(args.Elem()); err != nil {
 		return answer{}, fmt.Errorf("labrpc: %s: copy *%v: %w", m.name, m.args, err)
 	}
 	in := args
@@ -160,7 +155,7 @@ func (m method) invoke(arguments message) (a answer, err error) {
 		return answer{err: results[0].Interface().(error)}, nil
 	}
 	a.reply = reply.Interface()
-	a.content, err = newMessage(a.reply)
+	a.content, err = payload.New(a.reply)
 	if err != nil {
 		return answer{}, fmt.Errorf("labrpc: %s: reply *%v: %w", m.name, m.reply, err)
 	}

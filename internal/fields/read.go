@@ -16,7 +16,7 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/raftcheck/raftcheck/labrpc"
+	"github.com/raftcheck/raftcheck/internal/payload"
 	"github.com/raftcheck/raftcheck/labrpc/trace"
 	"github.com/raftcheck/raftcheck/raftiface"
 )
@@ -31,7 +31,7 @@ func Reader(translate Translator) func(m *trace.Message, content any) {
 	return func(m *trace.Message, content any) {
 		var r reading
 		_, failed := content.(error)
-		encoded, isEncoded := content.(*labrpc.Encoded)
+		encoded, isEncoded := content.(*payload.Encoded)
 		switch {
 		case m.Request != nil && m.Request.Raft == nil:
 			return // the request is already named as unread

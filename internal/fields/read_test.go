@@ -6,7 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/raftcheck/raftcheck/labrpc"
+	"github.com/raftcheck/raftcheck/internal/payload"
 	"github.com/raftcheck/raftcheck/labrpc/trace"
 	"github.com/raftcheck/raftcheck/raftiface"
 )
@@ -241,13 +241,13 @@ func TestEncodedMessages(t *testing.T) {
 	read := Reader(nil)
 	vote := message(raftiface.MessageRequestVote, 3, raftiface.Message{})
 	request, unread := &trace.Message{Method: "Raft.Vote"}, &trace.Message{Method: "Raft.Other"}
-	read(request, &labrpc.Encoded{Raft: vote, Guesses: []string{"T as Term"}})
+	read(request, &payload.Encoded{Raft: vote, Guesses: []string{"T as Term"}})
 	require.Equal(t, &trace.Message{Method: "Raft.Vote", Raft: vote, Guesses: []string{"T as Term"}}, request)
-	read(unread, &labrpc.Encoded{})
+	read(unread, &payload.Encoded{})
 	require.Equal(t, "Raft.Other", unread.Unread)
 
 	reply := &trace.Message{Method: "Raft.Vote", Request: request}
-	read(reply, &labrpc.Encoded{Raft: vote})
+	read(reply, &payload.Encoded{Raft: vote})
 	require.Nil(t, reply.Raft, "the kind does not answer the request")
 	require.NotEmpty(t, reply.Unread)
 }

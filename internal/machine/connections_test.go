@@ -105,7 +105,7 @@ func TestEndOfAProcessClosesItsConnections(t *testing.T) {
 				b.net.Sleep(2 * time.Second)
 				b.start(1, "term")
 				fault(b)
-				b.net.Link(1, 0).Mend()
+				b.net.Link(1, 0).Heal()
 				require.Contains(b, b.printed(0, time.Minute), want)
 			})
 		})
@@ -236,7 +236,7 @@ func TestWaitingDataFindAPeerThatHasForgottenTheConnection(t *testing.T) {
 		b.connect("impatient sleep 1 read stay", strings.Repeat("sleep ", 23)+"1 read")
 		b.net.Link(0, 1).Cut()
 		b.net.Sleep(25 * time.Second)
-		b.net.Link(0, 1).Mend()
+		b.net.Link(0, 1).Heal()
 		require.Contains(b, b.printed(1, 2*retryInterval), "connection reset by peer", "the first reset is lost")
 	})
 }

@@ -294,7 +294,7 @@ func TestConnections(t *testing.T) {
 			b.net.SetConditions(labrpc.Conditions{Jitter: time.Second, Loss: 0.3, Duplicate: 0.5})
 			b.net.Link(1, 0).Cut()
 			b.net.Sleep(5 * time.Second)
-			b.net.Link(1, 0).Mend()
+			b.net.Link(1, 0).Heal()
 			require.Equal(b, all, b.printed(0, time.Minute))
 			require.Equal(b, "closed false", b.printed(1, 0))
 		})

@@ -113,7 +113,7 @@ func (c *Programs) serveWithout(client *port, absent []int, keys ...string) (wer
 	}
 	c.evidence.add(rules.ProgramEvidence{Absences: len(absent)})
 	for _, server := range absent {
-		c.Network().Link(c.Size(), server).Mend()
+		c.Network().Link(c.Size(), server).Heal()
 	}
 	for _, server := range absent {
 		if c.IsUp(server) {

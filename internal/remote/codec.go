@@ -5,7 +5,7 @@ import (
 	"encoding/binary"
 	"errors"
 
-	"github.com/raftcheck/raftcheck/labrpc"
+	"github.com/raftcheck/raftcheck/internal/payload"
 	"github.com/raftcheck/raftcheck/raftiface"
 )
 
@@ -73,7 +73,7 @@ func (c *codec) frame(f *frame) {
 	}
 }
 
-func (c *codec) message(m *labrpc.Encoded) {
+func (c *codec) message(m *payload.Encoded) {
 	isRead := m.Raft != nil
 	c.flags(&isRead)
 	c.bytes(&m.Data)

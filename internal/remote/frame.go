@@ -2,7 +2,7 @@ package remote
 
 import (
 	"github.com/raftcheck/raftcheck/internal/bubble"
-	"github.com/raftcheck/raftcheck/labrpc"
+	"github.com/raftcheck/raftcheck/internal/payload"
 	"github.com/raftcheck/raftcheck/raftiface"
 )
 
@@ -57,7 +57,7 @@ type frame struct {
 	Groups                   []int
 	Method, Key, Value, Text string
 	Data, Snapshot           []byte
-	Message                  labrpc.Encoded
+	Message                  payload.Encoded
 	Applied                  raftiface.ApplyMsg // without its command, and without members
 	Place                    bubble.LockPlace
 	// Calls and Datagrams are the names of the methods that handle such messages.

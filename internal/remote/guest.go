@@ -11,8 +11,8 @@ import (
 
 	"github.com/raftcheck/raftcheck/internal/bubble"
 	"github.com/raftcheck/raftcheck/internal/goruntime/hooks"
+	"github.com/raftcheck/raftcheck/internal/hints"
 	"github.com/raftcheck/raftcheck/internal/sim"
-	"github.com/raftcheck/raftcheck/labrpc"
 	"github.com/raftcheck/raftcheck/labrpc/trace"
 	"github.com/raftcheck/raftcheck/raftiface"
 )
@@ -34,7 +34,7 @@ type guest struct {
 
 // tell sends a frame to the proxy.
 func (g *guest) tell(f frame) {
-	f.Hints = labrpc.Hints()
+	f.Hints = hints.Take()
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	g.out = appendFrame(g.out[:0], &f)

@@ -6,14 +6,14 @@ import (
 	"fmt"
 	"sync"
 
-	"github.com/raftcheck/raftcheck/labrpc"
+	"github.com/raftcheck/raftcheck/internal/payload"
 	"github.com/raftcheck/raftcheck/labrpc/trace"
 )
 
 // encode returns a message with its meaning. request is nil unless the message is a reply. Like the network of the
 // labs, it panics if the message cannot be sent.
-func (g *guest) encode(method string, content any, request *labrpc.Encoded) labrpc.Encoded {
-	e, err := labrpc.Encode(content)
+func (g *guest) encode(method string, content any, request *payload.Encoded) payload.Encoded {
+	e, err := payload.Encode(content)
 	if err != nil {
 		panic(fmt.Sprintf("labrpc: a message of %s: %v", method, err))
 	}
@@ -37,7 +37,7 @@ type decoder struct {
 var decoders sync.Map
 
 // decode decodes a message into what a pointer points to. It panics if the types do not fit.
-func decode(method string, e labrpc.Encoded, to any) {
+func decode(method string, e payload.Encoded, to any) {
 	types, value := splitTypes(e.Data)
 	if idle, ok := decoders.LoadAndDelete(string(types)); ok {
 		d := idle.(*decoder)

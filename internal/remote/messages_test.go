@@ -7,7 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/raftcheck/raftcheck/internal/cluster"
-	"github.com/raftcheck/raftcheck/labrpc"
+	"github.com/raftcheck/raftcheck/internal/payload"
 )
 
 // TestDecodersAreUsedAgain decodes messages of one type in any order. Some define a further type in an interface.
@@ -19,7 +19,7 @@ func TestDecodersAreUsedAgain(t *testing.T) {
 	all := []request{{}, {Term: 1}, {2, []any{cluster.Command{ID: 7}}}, {3, []any{strings.Repeat("x", 1000)}}}
 	for range 3 {
 		for _, sent := range all {
-			e, err := labrpc.Encode(&sent)
+			e, err := payload.Encode(&sent)
 			require.NoError(t, err)
 			types, _ := splitTypes(e.Data)
 			require.Equal(t, sent.Term == 2, len(types) == 0)
@@ -30,6 +30,6 @@ func TestDecodersAreUsedAgain(t *testing.T) {
 			require.Equal(t, sent.Term != 2, isKept)
 		}
 	}
-	e, _ := labrpc.Encode(all[1])
+	e, _ := payload.Encode(all[1])
 	require.Panics(t, func() { decode("Raft.Append", e, new(string)) })
 }

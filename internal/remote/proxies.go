@@ -9,6 +9,7 @@ import (
 
 	"github.com/raftcheck/raftcheck/internal/cluster"
 	"github.com/raftcheck/raftcheck/internal/machine"
+	"github.com/raftcheck/raftcheck/internal/payload"
 	"github.com/raftcheck/raftcheck/internal/services"
 	"github.com/raftcheck/raftcheck/labrpc"
 	"github.com/raftcheck/raftcheck/raftiface"
@@ -99,16 +100,16 @@ var errEnded = errors.New("the process has ended")
 func (s server) Receivers() []any {
 	handlers := labrpc.Handlers{}
 	for _, name := range s.started.Datagrams {
-		handlers[clip(name)] = func(request *labrpc.Encoded) { s.handle(name, request, new(labrpc.Encoded)) }
+		handlers[clip(name)] = func(request *payload.Encoded) { s.handle(name, request, new(payload.Encoded)) }
 	}
 	for _, name := range s.started.Calls {
-		handlers[clip(name)] = func(request, reply *labrpc.Encoded) error { return s.handle(name, request, reply) }
+		handlers[clip(name)] = func(request, reply *payload.Encoded) error { return s.handle(name, request, reply) }
 	}
 	return []any{handlers}
 }
 
-func (s server) handle(method string, request, reply *labrpc.Encoded) error {
-	m := labrpc.Encoded{Data: request.Data}
+func (s server) handle(method string, request, reply *payload.Encoded) error {
+	m := payload.Encoded{Data: request.Data}
 	if request.Raft != nil { // The meaning of the reply depends on it.
 		m.Raft = &raftiface.Message{Kind: request.Raft.Kind}
 	}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/raftcheck/raftcheck/internal/cluster"
 	"github.com/raftcheck/raftcheck/internal/machine"
+	"github.com/raftcheck/raftcheck/internal/payload"
 	"github.com/raftcheck/raftcheck/internal/rules"
 	"github.com/raftcheck/raftcheck/internal/sim"
 	"github.com/raftcheck/raftcheck/internal/terminal"
@@ -301,7 +302,7 @@ func (p *proxy) performLocked(f *frame) error {
 	case f.Op == opCall && hasPeer:
 		return p.answerLocked(f.ID, func() (answer frame) {
 			answer.OK = p.peers[f.Group][f.Index].Call(clip(f.Method), m, &answer.Message)
-			answer.Message = labrpc.Encoded{Data: answer.Message.Data}
+			answer.Message = payload.Encoded{Data: answer.Message.Data}
 			return answer
 		})
 	case f.Op == opApply && p.apply != nil:

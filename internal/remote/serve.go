@@ -15,6 +15,7 @@ import (
 	"github.com/raftcheck/raftcheck/internal/fields"
 	"github.com/raftcheck/raftcheck/internal/goruntime/hooks"
 	"github.com/raftcheck/raftcheck/internal/goruntime/machine/raftcheck/protocol"
+	"github.com/raftcheck/raftcheck/internal/payload"
 	"github.com/raftcheck/raftcheck/internal/services"
 	"github.com/raftcheck/raftcheck/labrpc"
 	"github.com/raftcheck/raftcheck/raftiface"
@@ -220,7 +221,7 @@ func (r *role) perform(f frame) (answer frame) {
 }
 
 // handle calls the handler of a message. See [labrpc.Node.Serve] for its forms.
-func (r *role) handle(method string, request labrpc.Encoded) (reply labrpc.Encoded, err error) {
+func (r *role) handle(method string, request payload.Encoded) (reply payload.Encoded, err error) {
 	handler := reflect.ValueOf(r.handlers[method])
 	t := handler.Type()
 	first := reflect.New(t.In(0))

@@ -7,7 +7,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/raftcheck/raftcheck/checker"
-	"github.com/raftcheck/raftcheck/labrpc"
 	"github.com/raftcheck/raftcheck/labrpc/trace"
 	"github.com/raftcheck/raftcheck/raftiface"
 )
@@ -280,12 +279,12 @@ func TestStaleReadInPartition(t *testing.T) {
 		return len(r.ExplainMechanisms().Kinds) > 0
 	}
 
-	require.True(t, holds(reader, []int{1, 2, 3, 4}, labrpc.LinkCut))
-	require.True(t, holds(4, []int{1, 2, 3}, labrpc.LinkCut), "the reader may have forwarded the read")
-	require.False(t, holds(reader, []int{1, 2, 3, 4}, labrpc.LinkCut, labrpc.LinkOpen), "the partition has healed")
-	require.False(t, holds(reader, []int{1}, labrpc.LinkCut), "every server reaches a majority")
-	require.False(t, holds(4, []int{0, 1, 2, 3}, labrpc.LinkCut), "the read cannot have reached the isolated server")
-	require.False(t, holds(writer, []int{2, 3, 4}, labrpc.LinkCut), "the minority has acknowledged the write")
+	require.True(t, holds(reader, []int{1, 2, 3, 4}, trace.LinkCut))
+	require.True(t, holds(4, []int{1, 2, 3}, trace.LinkCut), "the reader may have forwarded the read")
+	require.False(t, holds(reader, []int{1, 2, 3, 4}, trace.LinkCut, trace.LinkOpen), "the partition has healed")
+	require.False(t, holds(reader, []int{1}, trace.LinkCut), "every server reaches a majority")
+	require.False(t, holds(4, []int{0, 1, 2, 3}, trace.LinkCut), "the read cannot have reached the isolated server")
+	require.False(t, holds(writer, []int{2, 3, 4}, trace.LinkCut), "the minority has acknowledged the write")
 }
 
 func TestDuplicateInPartition(t *testing.T) {
@@ -298,9 +297,9 @@ func TestDuplicateInPartition(t *testing.T) {
 	}}
 	holds := func(cutOff int, healed time.Duration) bool {
 		s := elected()
-		s.add(trace.LinkChanged, cutOff, 0, nil).Text = labrpc.LinkCut
+		s.add(trace.LinkChanged, cutOff, 0, nil).Text = trace.LinkCut
 		s.at = healed
-		s.add(trace.LinkChanged, cutOff, 0, nil).Text = labrpc.LinkOpen
+		s.add(trace.LinkChanged, cutOff, 0, nil).Text = trace.LinkOpen
 
 		r := s.failing(WriteOnce)
 		r.History = checker.History{watch, put("a", time.Second), put("b", 3*time.Second)}

@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"github.com/raftcheck/raftcheck/checker"
-	"github.com/raftcheck/raftcheck/labrpc"
 	"github.com/raftcheck/raftcheck/labrpc/trace"
 )
 
@@ -114,9 +113,9 @@ func (v *review) outages() (all []outage) {
 			return o.from == e.From && o.to == e.To && o.end == never
 		})
 		switch {
-		case e.Text != labrpc.LinkOpen && ongoing < 0:
+		case e.Text != trace.LinkOpen && ongoing < 0:
 			all = append(all, outage{e.From, e.To, e.At, never})
-		case e.Text == labrpc.LinkOpen && ongoing >= 0:
+		case e.Text == trace.LinkOpen && ongoing >= 0:
 			all[ongoing].end = e.At
 		}
 	}

@@ -7,7 +7,6 @@ import (
 
 	"github.com/stretchr/testify/assert"
 
-	"github.com/raftcheck/raftcheck/labrpc"
 	"github.com/raftcheck/raftcheck/labrpc/trace"
 	"github.com/raftcheck/raftcheck/raftiface"
 )
@@ -117,7 +116,7 @@ func TestBlockedPipelineMustPreventEveryQuorum(t *testing.T) {
 		}
 		for _, replica := range isolated {
 			for other := range replica {
-				s.add(trace.LinkChanged, replica, other, nil).Text = labrpc.LinkCut
+				s.add(trace.LinkChanged, replica, other, nil).Text = trace.LinkCut
 			}
 		}
 

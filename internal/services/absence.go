@@ -64,9 +64,9 @@ func (cl *port) beginAbsence() (afterRequest func()) {
 		if !isOver.Swap(true) && !c.HasEnded() {
 			c.Note("client %d reaches the servers again", cl.ID)
 			cl.isAbsent.Store(false)
-			setRequests((*labrpc.Link).Mend)
+			setRequests((*labrpc.Link).Heal)
 			for i := range c.Size() {
-				c.Network().Link(i, node).Mend()
+				c.Network().Link(i, node).Heal()
 			}
 		}
 	}

@@ -15,6 +15,8 @@ import (
 
 	"github.com/raftcheck/raftcheck/checker"
 	"github.com/raftcheck/raftcheck/internal/clients"
+	"github.com/raftcheck/raftcheck/internal/goruntime/hooks"
+	"github.com/raftcheck/raftcheck/internal/payload"
 	"github.com/raftcheck/raftcheck/internal/rules"
 	"github.com/raftcheck/raftcheck/internal/sim"
 	"github.com/raftcheck/raftcheck/labrpc"
@@ -80,7 +82,7 @@ func (c *Services) newClient(controls bool) (cl *port, env serviceiface.ClientEn
 	cl = &port{Client: client, c: c, controls: controls, contacts: make([]contact, c.Size())}
 	client.Port = cl
 	cl.doing.Store("")
-	labrpc.Enter(c.Size() + id)
+	hooks.EnterReplica(c.Size() + id)
 	c.byID[id].Store(cl)
 	links := c.links(c.Network().Boot(c.Size() + id))
 	for g, group := range c.groups {
@@ -106,7 +108,7 @@ func (p clientPeer) Call(method string, args, reply any) bool {
 		p.slowDown(contact)
 	}
 	contact.sent.Store(int64(p.client.c.Now()))
-	request := method + labrpc.Render(args) // the client may change args during the call
+	request := method + payload.Render(args) // the client may change args during the call
 	noReply := p.client.watchCall(p.server, method)
 	afterRequest := p.client.beginAbsence()
 	contact.begun.Add(1)
@@ -118,7 +120,7 @@ func (p clientPeer) Call(method string, args, reply any) bool {
 	}
 	answer := "no reply"
 	if ok {
-		answer = labrpc.Render(reply)
+		answer = payload.Render(reply)
 		if contact.reply.Swap(answer) != answer {
 			contact.repeats.Store(0)
 		}
@@ -203,7 +205,7 @@ func (cl *port) call(what any, f func() error) (err error, answered bool) {
 	defer cl.doing.Store("")
 	done := make(chan error, 1)
 	go func() {
-		labrpc.Enter(c.Size() + cl.ID)
+		hooks.EnterReplica(c.Size() + cl.ID)
 		returned := false
 		defer func() {
 			switch v := recover(); {

@@ -105,7 +105,7 @@ func (ct *Controller) Draw(most time.Duration) time.Duration {
 func (ct *Controller) Disconnect() { ct.setLinks("disconnected", (*labrpc.Link).Cut) }
 
 // Connect undoes Disconnect.
-func (ct *Controller) Connect() { ct.setLinks("connected", (*labrpc.Link).Mend) }
+func (ct *Controller) Connect() { ct.setLinks("connected", (*labrpc.Link).Heal) }
 
 func (ct *Controller) setLinks(state string, change func(*labrpc.Link)) {
 	c, node := ct.client.c, ct.client.c.Size()+ct.client.ID

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/raftcheck/raftcheck/internal/bubble"
+	"github.com/raftcheck/raftcheck/internal/goruntime/hooks"
 	"github.com/raftcheck/raftcheck/internal/rules"
 	"github.com/raftcheck/raftcheck/labrpc"
 )
@@ -54,7 +55,7 @@ func (in *Instance) Call(name string, f func()) {
 // CallWithin is Call for a function that may take some time.
 func (in *Instance) CallWithin(timeout time.Duration, name string, f func()) {
 	s, node := in.sim, in.Node
-	labrpc.Enter(node)
+	hooks.EnterReplica(node)
 	c := &pendingCall{in, name, s.Now(), timeout}
 	s.calls.Store(c, nil)
 	defer s.calls.Delete(c)

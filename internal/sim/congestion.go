@@ -194,7 +194,7 @@ func (s *Sim) explainSizes(f rules.Failure) rules.Failure {
 func (s *Sim) explainBallast(f rules.Failure) rules.Failure {
 	f.Context = append(f.Context, fmt.Sprintf("the snapshot is actually small, but the network and the disks delay "+
 		"it as if it had %s. A link drops a large message that would wait more than %v behind others",
-		megabytes(int(s.sizes.ballast.Load())), labrpc.LongestQueue))
+		megabytes(int(s.sizes.ballast.Load())), labrpc.MaxQueueDelay))
 	if !s.system.CanPad {
 		leaveUnconfirmed(&f, "raftcheck can only pretend that the snapshot of a service is large")
 	}

@@ -6,7 +6,6 @@ import (
 	"sync/atomic"
 
 	"github.com/raftcheck/raftcheck/internal/rules"
-	"github.com/raftcheck/raftcheck/labrpc"
 	"github.com/raftcheck/raftcheck/labrpc/trace"
 	"github.com/raftcheck/raftcheck/raftiface"
 )
@@ -82,7 +81,7 @@ func (s *Sim) CountIfBlocked(change func()) {
 
 // recordNetwork records an event of the network.
 func (s *Sim) recordNetwork(e trace.Event) {
-	if e.Kind == trace.LinkChanged && e.Text != labrpc.LinkOpen {
+	if e.Kind == trace.LinkChanged && e.Text != trace.LinkOpen {
 		s.evidence.blocked.Add(1)
 	}
 	if e.Kind == trace.Delivered && e.Message.Raft != nil && e.Message.Raft.Kind == raftiface.MessageInstallSnapshot {

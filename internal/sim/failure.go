@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/raftcheck/raftcheck/internal/bubble"
+	"github.com/raftcheck/raftcheck/internal/goruntime/hooks"
 	"github.com/raftcheck/raftcheck/internal/process"
 	"github.com/raftcheck/raftcheck/internal/rules"
 	"github.com/raftcheck/raftcheck/labrpc"
@@ -86,14 +87,14 @@ func (s *Sim) reportExit(code int) {
 
 // addVariables adds to a panic or an exit what the variables of the caller's replica show.
 func (s *Sim) addVariables(f *rules.Failure) {
-	node := labrpc.Current()
+	node := hooks.CurrentReplica()
 	e := rules.Ask(s.observer, func(c *rules.Checker) rules.Explanation { return c.ExplainPanic(node, f.At) })
 	f.Causes, f.Context, f.Line = e.Causes, e.Context, e.Line
 }
 
 // describeCaller names the node to which the caller's goroutine belongs.
 func (s *Sim) describeCaller() string {
-	switch node := labrpc.Current(); {
+	switch node := hooks.CurrentReplica(); {
 	case node < 0:
 		return "the implementation"
 	case node >= s.Size():

@@ -50,7 +50,7 @@ func (s *Sim) CutLink(from, to int) {
 }
 
 // MendLink undoes CutLink.
-func (s *Sim) MendLink(from, to int) { s.changeLink("mend", from, to, (*labrpc.Link).Mend) }
+func (s *Sim) MendLink(from, to int) { s.changeLink("mend", from, to, (*labrpc.Link).Heal) }
 
 // HoldLink makes messages wait at the end of the link from one node to another.
 func (s *Sim) HoldLink(from, to int) {
@@ -95,7 +95,7 @@ func (s *Sim) setLinks(cut func(from, to int) bool) {
 				case cut(i, j):
 					s.net.Link(i, j).Cut()
 				default:
-					s.net.Link(i, j).Mend()
+					s.net.Link(i, j).Heal()
 				}
 			}
 		}
@@ -172,7 +172,7 @@ func (s *Sim) healLinks() {
 	s.connectAll()
 	for i := range s.nodes {
 		for j := range s.nodes {
-			s.net.Link(i, j).Mend()
+			s.net.Link(i, j).Heal()
 			s.net.Link(i, j).Release()
 		}
 	}

@@ -16,7 +16,7 @@ const manyMessages = 30_000
 // PollStates is a [System.Monitor] for nodes that can be asked for their state. It calls ask for each running node
 // again and again, and checks that leaders send heartbeats.
 func (s *Sim) PollStates(ask func(node int)) {
-	throttle := sync.OnceFunc(func() { s.Throttle(s.net.SetLeastDelay) }) // the faults of the scenario stay
+	throttle := sync.OnceFunc(func() { s.Throttle(s.net.SetMinDelay) }) // the faults of the scenario stay
 	for !s.HasEnded() && !s.IsStopping() {
 		pause := PollEvery
 		if s.cues.isOn.Load() { // Such runs are long, and this loop would take a third of their time.

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/raftcheck/raftcheck/internal/bubble"
+	"github.com/raftcheck/raftcheck/internal/goruntime/hooks"
 	"github.com/raftcheck/raftcheck/internal/rules"
-	"github.com/raftcheck/raftcheck/labrpc"
 )
 
 // A Remote is a Raft, a server or a client whose code runs in a process of its own. This code is not trusted.
@@ -55,7 +55,7 @@ type Host struct {
 // After calls f at an instant of its own, as [labrpc.Network.After] does.
 func (h Host) After(d time.Duration, f func()) (cancel func() bool) {
 	return h.sim.net.AfterAs(uint64(h.node), d, func() {
-		labrpc.Enter(h.node)
+		hooks.EnterReplica(h.node)
 		f()
 	})
 }

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/raftcheck/raftcheck/internal/bubble"
+	"github.com/raftcheck/raftcheck/internal/hints"
 	"github.com/raftcheck/raftcheck/internal/rules"
-	"github.com/raftcheck/raftcheck/labrpc"
 )
 
 // result ends the run. It may be called outside of the bubble.
@@ -27,7 +27,7 @@ func (s *Sim) result(outcome bubble.Outcome) *rules.Result {
 	}
 	r := s.observer.End(f)
 	r.Replicas, r.Virtual = s.Size(), time.Duration(s.life.ended.Load())
-	r.Hints = slices.Concat(labrpc.Hints(), loops())
+	r.Hints = slices.Concat(hints.Take(), loops())
 	r.Abandoned, r.Leaked = outcome.Abandoned(), outcome.Left
 	if groups := s.system.Rules.Groups; len(groups) > 1 {
 		r.Groups = groups

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/raftcheck/raftcheck/internal/bubble"
+	"github.com/raftcheck/raftcheck/internal/goruntime/hooks"
 	"github.com/raftcheck/raftcheck/internal/rules"
-	"github.com/raftcheck/raftcheck/labrpc"
 )
 
 // life has the state of a run from its beginning to its end.
@@ -70,8 +70,8 @@ func (s *Sim) progress() bubble.Progress {
 func (s *Sim) play(scenario func()) {
 	s.open()
 	defer s.net.Close()
-	defer bubble.Receive(func(line string) { s.logf(labrpc.Current(), "%s", line) })()
-	defer bubble.ReceiveAssignments(func(a bubble.Assignment) { s.observer.Assign(labrpc.Current(), a) })()
+	defer bubble.Receive(func(line string) { s.logf(hooks.CurrentReplica(), "%s", line) })()
+	defer bubble.ReceiveAssignments(func(a bubble.Assignment) { s.observer.Assign(hooks.CurrentReplica(), a) })()
 	bubble.CatchEnds(s.reportUncaught, s.reportExit)
 	s.scheduleChanges()
 	s.scheduleEnd()

@@ -160,7 +160,7 @@ func (s *Sim) dataTime() time.Duration {
 	if once < slowTransfer {
 		return 0
 	}
-	return tries * (labrpc.LongestQueue + once)
+	return tries * (labrpc.MaxQueueDelay + once)
 }
 
 // followSizes receives each event of the network.

@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"github.com/raftcheck/raftcheck/internal/bubble"
+	"github.com/raftcheck/raftcheck/internal/goruntime/hooks"
 	"github.com/raftcheck/raftcheck/internal/rules"
-	"github.com/raftcheck/raftcheck/labrpc"
 	"github.com/raftcheck/raftcheck/labrpc/trace"
 	"github.com/raftcheck/raftcheck/raftiface"
 )
@@ -156,7 +156,7 @@ func (s *stalls) wait(at stall, drawn uint64, mode *stallMode) {
 	ended, others := s.all.LoadOrStore(at, make(chan struct{}))
 	if !others {
 		lasts := time.Duration(1+drawn%uint64(mode.longest/time.Millisecond)) * time.Millisecond
-		f := &frozen{since: at.since, id: drawn, replica: labrpc.Current()}
+		f := &frozen{since: at.since, id: drawn, replica: hooks.CurrentReplica()}
 		f.end = func() {
 			waited := min(lasts, (s.sim.Now() - at.since).Round(time.Millisecond))
 			text := fmt.Sprintf("waited %v at %s", waited, at.place.Line)

@@ -243,3 +243,10 @@ func (e Event) addTo(h digest.Hash) digest.Hash {
 	}
 	return h
 }
+
+// These states of a link are the Text of a [LinkChanged] event. A link that is both cut and held is LinkCut.
+const (
+	LinkOpen = "open"
+	LinkCut  = "cut"
+	LinkHeld = "held"
+)

@@ -12,7 +12,6 @@ import (
 
 	"github.com/raftcheck/raftcheck/internal/rules"
 	"github.com/raftcheck/raftcheck/internal/runfile"
-	"github.com/raftcheck/raftcheck/labrpc"
 	"github.com/raftcheck/raftcheck/labrpc/trace"
 )
 
@@ -156,7 +155,7 @@ func unreachable(f *runfile.File, replica int, at time.Duration) (others []int) 
 		}
 	}
 	for i := range f.Replicas {
-		if s, changed := state[i]; changed && s != labrpc.LinkOpen {
+		if s, changed := state[i]; changed && s != trace.LinkOpen {
 			others = append(others, i)
 		}
 	}

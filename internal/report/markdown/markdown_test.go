@@ -11,7 +11,6 @@ import (
 
 	"github.com/raftcheck/raftcheck/internal/rules"
 	"github.com/raftcheck/raftcheck/internal/runfile"
-	"github.com/raftcheck/raftcheck/labrpc"
 	"github.com/raftcheck/raftcheck/labrpc/trace"
 )
 
@@ -42,11 +41,11 @@ func twoVotes() *runfile.File {
 			message(1, trace.Delivered, 0, 1, "a", "vote? T3 last 1/1"), first,
 			own(3, trace.Halted, 1, ""), own(4, trace.Fault, -1, "crash\x1b[2J [1]"), own(5, trace.Booted, 1, ""),
 			{At: 6 * time.Millisecond, Kind: trace.Shown, From: 0, To: -1, Term: 3, Leader: true},
-			{At: 7 * time.Millisecond, Kind: trace.LinkChanged, From: 2, To: 0, Text: labrpc.LinkCut},
+			{At: 7 * time.Millisecond, Kind: trace.LinkChanged, From: 2, To: 0, Text: trace.LinkCut},
 			message(7, trace.Sent, 2, 0, "c", "vote? T3 last 1/1"),
 			message(7, trace.Cut, 2, 0, "c", "vote? T3 last 1/1"),
 			second, own(9, trace.Printed, 1, "voted for\t2"), message(10, trace.Unreachable, 1, 0, "e", ""),
-			{At: 11 * time.Millisecond, Kind: trace.LinkChanged, From: 0, To: 2, Text: labrpc.LinkCut},
+			{At: 11 * time.Millisecond, Kind: trace.LinkChanged, From: 0, To: 2, Text: trace.LinkCut},
 		},
 	}
 }

@@ -17,7 +17,6 @@ import (
 	"github.com/raftcheck/raftcheck/internal/bubble"
 	"github.com/raftcheck/raftcheck/internal/goruntime/hooks"
 	"github.com/raftcheck/raftcheck/internal/testenv"
-	"github.com/raftcheck/raftcheck/labrpc"
 )
 
 // TestRuntime runs the tests that need the changed runtime. Their names begin with TestExact.
@@ -334,7 +333,7 @@ func TestExactNextCallIsNotALoop(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		var mu sync.Mutex
 		call := func(locks int) time.Duration {
-			labrpc.Enter(0)
+			hooks.EnterReplica(0)
 			begin := time.Now()
 			for range locks {
 				mu.Lock()
@@ -383,8 +382,8 @@ func TestExactTimersKnowTheirReplica(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		fired := make(chan int)
 		for replica := range 2 {
-			labrpc.Enter(replica)
-			time.AfterFunc(time.Duration(replica+1)*time.Second, func() { fired <- labrpc.Current() })
+			hooks.EnterReplica(replica)
+			time.AfterFunc(time.Duration(replica+1)*time.Second, func() { fired <- hooks.CurrentReplica() })
 		}
 		require.Equal(t, []int{0, 1}, []int{<-fired, <-fired})
 	})

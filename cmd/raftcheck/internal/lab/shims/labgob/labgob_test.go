@@ -6,7 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/raftcheck/raftcheck/labrpc"
+	"github.com/raftcheck/raftcheck/internal/hints"
 )
 
 type shard struct {
@@ -70,16 +70,16 @@ func TestHints(t *testing.T) {
 		"all fields replaced": {decode([]shard{{1, one, nil}}, &[]shard{{2, nil, nil}, {3, nil, nil}}), ""},
 		"empty map":           {decode(shard{Owner: 1}, &shard{Keys: map[string]string{}}), ""},
 	} {
-		labrpc.Hints()
+		hints.Take()
 		c.call()
-		hints := labrpc.Hints()
+		got := hints.Take()
 		if c.want == "" {
-			require.Empty(t, hints, name)
+			require.Empty(t, got, name)
 			continue
 		}
-		require.Len(t, hints, 1, name)
-		require.Contains(t, hints[0], c.want, name)
-		require.Contains(t, hints[0], "labgob_test.go:", name)
+		require.Len(t, got, 1, name)
+		require.Contains(t, got[0], c.want, name)
+		require.Contains(t, got[0], "labgob_test.go:", name)
 	}
 }
 

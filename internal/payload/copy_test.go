@@ -1,6 +1,7 @@
-package labrpc
+package payload
 
 import (
+	"errors"
 	"fmt"
 	"math"
 	"math/big"
@@ -67,17 +68,23 @@ type (
 	}
 )
 
-func pointerTo[T any](v T) *T { return &v }
+type secretive struct{ _ int }
+
+// picky has an encoding of its own, which always fails.
+type picky struct{ n int }
+
+func (picky) MarshalBinary() ([]byte, error) { return nil, errors.New("not today") }
+func (*picky) UnmarshalBinary([]byte) error  { return nil }
 
 // arrives sends a value and returns the copy that arrives, in a variable that had the value before.
 func arrives(t testing.TB, v any, before reflect.Value) any {
-	m, err := newMessage(v)
+	m, err := New(v)
 	require.NoError(t, err)
 	to := reflect.New(reflect.TypeOf(v)).Elem()
 	if before.IsValid() {
 		to.Set(before)
 	}
-	require.NoError(t, m.copyTo(to))
+	require.NoError(t, m.CopyTo(to))
 	return to.Interface()
 }
 
@@ -101,23 +108,23 @@ func TestCopyToAnotherType(t *testing.T) {
 		signed struct{ A uint8 }
 	)
 	for _, c := range []struct{ from, to, want any }{
-		{small{5, pointerTo("x"), 7, 1}, large{hidden: 2, More: []int{3}}, large{5, "x", 7, 2, []int{3}}},
-		{large{5, "x", 7, 1, []int{3}}, small{hidden: 2}, small{5, pointerTo("x"), 7, 2}},
+		{small{5, new("x"), 7, 1}, large{hidden: 2, More: []int{3}}, large{5, "x", 7, 2, []int{3}}},
+		{large{5, "x", 7, 1, []int{3}}, small{hidden: 2}, small{5, new("x"), 7, 2}},
 		{large{}, small{A: 5}, small{A: 5}}, // zero fields are not sent
 		{large{A: 1000}, small{}, "value for \"A\" out of range"},
-		{large{I: named{}}, small{}, "type not registered for interface: labrpc.named"},
+		{large{I: named{}}, small{}, "type not registered for interface: payload.named"},
 		{large{A: 1}, named{}, "wrong type"},
 		{large{A: 1}, signed{}, "wrong type"},
 	} {
-		m, err := newMessage(c.from)
+		m, err := New(c.from)
 		require.NoError(t, err)
 		to := reflect.New(reflect.TypeOf(c.to)).Elem()
 		to.Set(reflect.ValueOf(c.to))
 		if want, fails := c.want.(string); fails {
-			require.ErrorContains(t, m.copyTo(to), want)
+			require.ErrorContains(t, m.CopyTo(to), want)
 			continue
 		}
-		require.NoError(t, m.copyTo(to))
+		require.NoError(t, m.CopyTo(to))
 		require.Equal(t, c.want, to.Interface())
 	}
 }
@@ -164,7 +171,7 @@ func TestCopy(t *testing.T) {
 			1: "int", "1": "string", nil: nil, [1]int{1}: 2.5, number(1): []any{nil},
 		},
 		"nil pointer":              struct{ P *int }{},
-		"pointer":                  struct{ P **int }{pointerTo(pointerTo(7))},
+		"pointer":                  struct{ P **int }{new(new(7))},
 		"interface":                struct{ A, B, C, D, E any }{nil, 5, "x", tree{Value: 1}, &tree{Value: 2}},
 		"nil pointer in interface": struct{ A any }{(*tree)(nil)},
 		"nil slice in interface":   struct{ A, B any }{[]int(nil), []int{}},
@@ -229,13 +236,13 @@ func TestCopiesShareNoMemory(t *testing.T) {
 		p.Map["new"] = nil
 	}
 	sent := full()
-	m, err := newMessage(&sent)
+	m, err := New(&sent)
 	require.NoError(t, err)
 	change(sent)
 	var a, b parts
-	require.NoError(t, m.copyTo(reflect.ValueOf(&a).Elem()))
+	require.NoError(t, m.CopyTo(reflect.ValueOf(&a).Elem()))
 	change(a)
-	require.NoError(t, m.copyTo(reflect.ValueOf(&b).Elem()))
+	require.NoError(t, m.CopyTo(reflect.ValueOf(&b).Elem()))
 	require.Equal(t, full(), b)
 }
 
@@ -252,7 +259,7 @@ func TestCopyOfSpecialValues(t *testing.T) {
 	require.True(t, math.Signbit(arrives(t, math.Copysign(0, -1), reflect.Value{}).(float64)))
 	twoNaNs := map[float64]int{math.NaN(): 1, math.Float64frombits(0x7ff8000000000002): 2}
 	require.Len(t, arrives(t, twoNaNs, reflect.Value{}), 2)
-	require.Len(t, arrives(t, map[*int]int{pointerTo(1): 1, pointerTo(1): 2}, reflect.Value{}), 2)
+	require.Len(t, arrives(t, map[*int]int{new(1): 1, new(1): 2}, reflect.Value{}), 2)
 	require.Equal(t, derived{Own: 2}, arrives(t, derived{base{1}, 2}, reflect.Value{}),
 		"an embedded struct with an unexported name is not sent")
 
@@ -267,7 +274,7 @@ func TestCopyOfSpecialValues(t *testing.T) {
 func TestCopyOfTypesOfOneName(t *testing.T) {
 	one := func() any { type command struct{ A int }; return command{1} }()
 	two := func() any { type command struct{ B string }; return command{"x"} }()
-	require.Equal(t, fullName(reflect.TypeOf(one)), fullName(reflect.TypeOf(two)))
+	require.Equal(t, reflect.TypeOf(one).String(), reflect.TypeOf(two).String())
 	both := []any{one, two, one}
 	require.Equal(t, both, arrives(t, both, reflect.Value{}))
 }
@@ -292,10 +299,10 @@ func TestCannotBeSent(t *testing.T) {
 		{nil, "nil cannot be sent"},
 		{(*tree)(nil), "nil cannot be sent"},
 		{secretive{},
-			"a labrpc.secretive cannot be sent: it has no exported fields (names that start with a capital letter)"},
+			"a payload.secretive cannot be sent: it has no exported fields (names that start with a capital letter)"},
 		{forestOf[secretive]{make([]secretive, 1)},
-			"labrpc.forestOf[github.com/raftcheck/raftcheck/labrpc.secretive].Trees: " +
-				"a labrpc.secretive cannot be sent: " +
+			"payload.forestOf[github.com/raftcheck/raftcheck/internal/payload.secretive].Trees: " +
+				"a payload.secretive cannot be sent: " +
 				"it has no exported fields (names that start with a capital letter)"},
 		{func() {}, "a func() cannot be sent"},
 		{[]chan int{nil}, "a chan int cannot be sent"},
@@ -306,17 +313,17 @@ func TestCannotBeSent(t *testing.T) {
 		{withFuncs{}, ""},
 		{struct{ F func() }{},
 			"a struct { F func() } cannot be sent: it has no exported fields (names that start with a capital letter)"},
-		{picky{7}, "labrpc.picky: seven is not sent"},
-		{loop, "a *labrpc.tree is nested more than 10000 deep; does it contain itself?"},
-		{ring, "a []labrpc.forest is nested more than 10000 deep; does it contain itself?"},
-		{self, "a labrpc.nest is nested more than 10000 deep; does it contain itself?"},
-		{chain, "a labrpc.list is nested more than 10000 deep; does it contain itself?"},
+		{picky{n: 7}, "payload.picky: not today"},
+		{loop, "a *payload.tree is nested more than 10000 deep; does it contain itself?"},
+		{ring, "a []payload.forest is nested more than 10000 deep; does it contain itself?"},
+		{self, "a payload.nest is nested more than 10000 deep; does it contain itself?"},
+		{chain, "a payload.list is nested more than 10000 deep; does it contain itself?"},
 		{inside, "a []interface {} is nested more than 10000 deep; does it contain itself?"},
 	}
 	for _, test := range tests {
 		t.Run(fmt.Sprintf("%T", test.v), func(t *testing.T) {
 			for range 2 { // the second attempt uses cached data about the type
-				_, err := newMessage(test.v)
+				_, err := New(test.v)
 				if test.want == "" {
 					require.NoError(t, err)
 				} else {
@@ -338,14 +345,14 @@ func TestEqualValuesHaveEqualHashes(t *testing.T) {
 			m[fmt.Sprint(i)] = []any{i, number(i)}
 		}
 		return []any{m, map[float64]int{math.NaN(): 1, math.NaN(): 2, 3: 3},
-			map[*int]string{pointerTo(1): "b", pointerTo(1): "a"}}
+			map[*int]string{new(1): "b", new(1): "a"}}
 	}
-	want, err := newMessage(big())
+	want, err := New(big())
 	require.NoError(t, err)
 	for range 50 {
-		got, err := newMessage(big())
+		got, err := New(big())
 		require.NoError(t, err)
-		require.Equal(t, []any{want.hash, want.size}, []any{got.hash, got.size})
+		require.Equal(t, []any{want.Hash, want.Size}, []any{got.Hash, got.Size})
 	}
 }
 
@@ -353,30 +360,30 @@ func TestEqualValuesHaveEqualHashes(t *testing.T) {
 // the recorded schedules and traces must be updated.
 func TestHashDoesNotDependOnTheProcess(t *testing.T) {
 	type local struct{ A any }
-	m, err := newMessage([]any{
+	m, err := New([]any{
 		local{number(-3)},
 		tree{Value: 1, Left: &tree{}},
 		map[string]bool{"b": true, "a": false},
 		time.Unix(1e9, 0).UTC(),
 	})
 	require.NoError(t, err)
-	require.Equal(t, digest.Hash(0xd014c32b6bf1c642), m.hash)
-	require.Equal(t, 36, m.size)
+	require.Equal(t, digest.Hash(0xd014c32b6bf1c642), m.Hash)
+	require.Equal(t, 36, m.Size)
 }
 
 // TestDifferentValuesHaveDifferentHashes hashes values that are easy to confuse.
 func TestDifferentValuesHaveDifferentHashes(t *testing.T) {
 	values := []any{nil, 0, int64(0), uint(0), "", []int(nil), []int{}, []int{0}, [1]int{},
-		map[int]int{}, map[int]int{1: 2}, map[int]int{2: 1}, pointerTo(0), false, 0.0, math.Copysign(0, -1), tree{},
+		map[int]int{}, map[int]int{1: 2}, map[int]int{2: 1}, new(0), false, 0.0, math.Copysign(0, -1), tree{},
 		&tree{}, struct{}{},
 		[]string{"ab", "c"}, []string{"a", "bc"}}
 	seen := map[digest.Hash]any{}
 	for _, v := range values {
-		m, err := newMessage([]any{v})
+		m, err := New([]any{v})
 		require.NoError(t, err)
-		other, taken := seen[m.hash]
+		other, taken := seen[m.Hash]
 		require.False(t, taken, "%#v has the hash of %#v", v, other)
-		seen[m.hash] = v
+		seen[m.Hash] = v
 	}
 }
 

@@ -1,4 +1,4 @@
-package labrpc
+package payload
 
 import (
 	"fmt"
@@ -31,10 +31,10 @@ func Render(v any) string {
 	return r.text()
 }
 
-// renderAside renders a message, or the error of a handler, without an effect on the run. Only some runs of a seed
+// RenderUnobserved renders a message, or the error of a handler, without an effect on the run. Only some runs of a seed
 // have contents, and methods such as String belong to the implementation. So they get a copy of the message, as a
 // receiver does, and the changed runtime hides their locks and random numbers from the run.
-func renderAside(content any) (text string) {
+func RenderUnobserved(content any) (text string) {
 	render := func() {
 		defer func() {
 			if recover() != nil {
@@ -43,7 +43,7 @@ func renderAside(content any) (text string) {
 		}()
 		if err, failed := content.(error); failed {
 			text = "error: " + err.Error()
-		} else if own, err := newMessage(content); err == nil {
+		} else if own, err := New(content); err == nil {
 			text = Render(own.value.Interface())
 		}
 	}

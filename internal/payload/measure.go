@@ -1,0 +1,160 @@
+package payload
+
+import (
+	"cmp"
+	"fmt"
+	"math"
+	"math/bits"
+	"reflect"
+
+	"github.com/raftcheck/raftcheck/internal/digest"
+)
+
+// maxDepth is how deep a message may be nested. A deeper one probably contains itself.
+const maxDepth = 10_000
+
+// tooDeepError reports a value that is nested more than maxDepth deep.
+type tooDeepError struct{ t reflect.Type }
+
+func (e tooDeepError) Error() string {
+	return fmt.Sprintf("a %v is nested more than %d deep; does it contain itself?", e.t, maxDepth)
+}
+
+// A measure is the hash and the size of a value. They do not cover the names of types,
+// so a type can move without another trace.
+type measure struct {
+	hash  digest.Hash
+	size  int
+	depth int
+}
+
+// varintSize returns how many bytes encoding/binary needs for x.
+func varintSize(x uint64) int { return (bits.Len64(x|1) + 6) / 7 }
+
+func (m *measure) number(x uint64) {
+	m.hash = m.hash.Number(x)
+	m.size += varintSize(x)
+}
+
+func (m *measure) bytes(b []byte) {
+	m.hash = m.hash.Bytes(b)
+	m.size += varintSize(uint64(len(b))) + len(b)
+}
+
+// unordered adds bytes, but the hash does not depend on their order. Many services take snapshots
+// with encoding/gob, which writes maps in a random order.
+func (m *measure) unordered(b []byte) {
+	sum := uint64(0)
+	for _, x := range b {
+		sum += digest.Mix(uint64(x) + 1)
+	}
+	m.number(uint64(len(b)))
+	m.hash = m.hash.Number(sum)
+	m.size += len(b)
+}
+
+// add adds a value, or returns an error if it cannot be sent.
+func (m *measure) add(v reflect.Value, s *shape) error {
+	switch v.Kind() {
+	case reflect.Bool:
+		m.hash = m.hash.Bool(v.Bool())
+		m.size++
+	case reflect.Int, reflect.Int8, reflect.Int16, reflect.Int32, reflect.Int64:
+		x := v.Int()
+		m.number(uint64(x<<1 ^ x>>63)) // small if x is near 0
+	case reflect.Uint, reflect.Uint8, reflect.Uint16, reflect.Uint32, reflect.Uint64, reflect.Uintptr:
+		m.number(v.Uint())
+	case reflect.Float32, reflect.Float64:
+		m.number(math.Float64bits(v.Float()))
+	case reflect.Complex64, reflect.Complex128:
+		m.number(math.Float64bits(real(v.Complex())))
+		m.number(math.Float64bits(imag(v.Complex())))
+	case reflect.String:
+		m.bytes([]byte(v.String()))
+	default:
+		return m.addComposite(v, s)
+	}
+	return nil
+}
+
+func (m *measure) addComposite(v reflect.Value, s *shape) error {
+	if s.marshaler {
+		b, err := marshal(v)
+		m.bytes(b)
+		return err
+	}
+	switch v.Kind() {
+	case reflect.Struct:
+		return m.addFields(v, s.fields)
+	case reflect.Array:
+		return m.addElements(v)
+	case reflect.Slice, reflect.Map, reflect.Pointer, reflect.Interface:
+		if v.IsNil() {
+			m.number(0)
+			return nil
+		}
+		return m.addContent(v)
+	}
+	return fmt.Errorf("a %v cannot be sent", v.Type())
+}
+
+func (m *measure) addFields(v reflect.Value, fields []field) error {
+	if len(fields) == 0 && v.NumField() > 0 {
+		return fmt.Errorf("a %v cannot be sent: it has no exported fields (names that start with a capital letter)",
+			v.Type())
+	}
+	for _, f := range fields {
+		err := m.add(v.Field(f.index), f.shape)
+		if _, ok := err.(tooDeepError); ok {
+			return err
+		}
+		if err != nil {
+			return inField(v.Type(), f.index, err)
+		}
+	}
+	return nil
+}
+
+func (m *measure) addElements(v reflect.Value) error {
+	s := shapeOf(v.Type().Elem())
+	for i := range v.Len() {
+		if err := m.add(v.Index(i), s); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// addContent adds the content of a slice, map, pointer or interface.
+func (m *measure) addContent(v reflect.Value) error {
+	m.depth++
+	if m.depth > maxDepth {
+		return tooDeepError{v.Type()}
+	}
+	defer func() { m.depth-- }()
+	switch v.Kind() {
+	case reflect.Slice:
+		if v.Type().Elem().Kind() == reflect.Uint8 {
+			m.unordered(v.Bytes())
+			return nil
+		}
+		m.number(uint64(v.Len()) + 1)
+		return m.addElements(v)
+	case reflect.Map:
+		m.number(uint64(v.Len()) + 1)
+		sum := uint64(0) // does not depend on the order
+		keys, values := shapeOf(v.Type().Key()), shapeOf(v.Type().Elem())
+		for key, value := range v.Seq2() {
+			entry := measure{depth: m.depth}
+			if err := cmp.Or(entry.add(key, keys), entry.add(value, values)); err != nil {
+				return err
+			}
+			sum += uint64(entry.hash)
+			m.size += entry.size
+		}
+		m.hash = m.hash.Number(sum)
+		return nil
+	}
+	m.number(uint64(v.Elem().Kind()))
+	return m.add(v.Elem(), shapeOf(v.Elem().Type()))
+}
