@@ -14,7 +14,7 @@ import (
 
 const module = "github.com/raftcheck/raftcheck/"
 
-// layerLine is a line of the picture in CONTRIBUTING.md: a number, and the folders of this layer.
+// layerLine is a line of the picture in ARCHITECTURE.md: a number, and the folders of this layer.
 var layerLine = regexp.MustCompile(`(?m)^ {4,5}(\d+) +(\S.*)$`)
 
 // layerOf returns the layer of the longest folder that contains a package, or -1.
@@ -27,12 +27,12 @@ func layerOf(layers map[string]int, pkg string) int {
 	return -1
 }
 
-// TestImportsFollowTheLayers takes the layers from CONTRIBUTING.md, so the picture stays true.
+// TestImportsFollowTheLayers takes the layers from ARCHITECTURE.md, so the picture stays true.
 func TestImportsFollowTheLayers(t *testing.T) {
 	layers := map[string]int{}
-	for _, m := range layerLine.FindAllStringSubmatch(read(t, "../CONTRIBUTING.md"), -1) {
+	for _, m := range layerLine.FindAllStringSubmatch(read(t, "../ARCHITECTURE.md"), -1) {
 		for folder := range strings.FieldsSeq(m[2]) {
-			require.DirExists(t, "../"+folder, "CONTRIBUTING.md names this folder")
+			require.DirExists(t, "../"+folder, "ARCHITECTURE.md names this folder")
 			layers[folder], _ = strconv.Atoi(m[1])
 		}
 	}
@@ -41,7 +41,7 @@ func TestImportsFollowTheLayers(t *testing.T) {
 	for line := range strings.Lines(string(list)) {
 		fields := strings.Fields(line)
 		pkg, own := fields[0], layerOf(layers, fields[0])
-		require.NotEqual(t, -1, own, "the picture in CONTRIBUTING.md has no layer for %s", pkg)
+		require.NotEqual(t, -1, own, "the picture in ARCHITECTURE.md has no layer for %s", pkg)
 		for _, imported := range fields[1:] {
 			if strings.HasPrefix(imported, module) && layerOf(layers, imported) > own {
 				t.Errorf("%s imports %s, which is in a higher layer", pkg, imported)
@@ -56,10 +56,11 @@ func TestImportsFollowTheLayers(t *testing.T) {
 	}
 }
 
-func TestContributingNamesEachFolder(t *testing.T) {
-	page := read(t, "../CONTRIBUTING.md")
-	for _, m := range regexp.MustCompile("`([\\w/]+/)`").FindAllStringSubmatch(page, -1) {
-		require.DirExists(t, "../"+m[1], "CONTRIBUTING.md names this folder")
+func TestArchitectureNamesEachDirectory(t *testing.T) {
+	page := read(t, "../ARCHITECTURE.md")
+	both := page + read(t, "../CONTRIBUTING.md")
+	for _, m := range regexp.MustCompile("`([\\w/]+/)`").FindAllStringSubmatch(both, -1) {
+		require.DirExists(t, "../"+m[1], "ARCHITECTURE.md or CONTRIBUTING.md names this folder")
 	}
 	var files []string
 	for _, pattern := range []string{"../*/*.go", "../*/*/*.go"} {
@@ -68,9 +69,9 @@ func TestContributingNamesEachFolder(t *testing.T) {
 		files = append(files, found...)
 	}
 	for _, file := range files {
-		folder := "`" + strings.Split(filepath.ToSlash(file), "/")[1] + "/`"
+		folder := "`" + strings.Split(filepath.ToSlash(file), "/")[1] + "/"
 		if !strings.Contains(page, folder) {
-			t.Errorf("the table in CONTRIBUTING.md has no %s", folder)
+			t.Errorf("ARCHITECTURE.md does not mention %s", folder)
 			page += folder // report it once
 		}
 	}
