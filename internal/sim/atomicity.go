@@ -19,7 +19,7 @@ type slowCall struct {
 	since, until time.Duration
 }
 
-// slowCalls has those of a run.
+// slowCalls collects the slow calls of a run.
 type slowCalls struct {
 	mu  sync.Mutex
 	all []slowCall
@@ -34,7 +34,9 @@ func (s *Sim) noteReturn(c *pendingCall) {
 
 	s.slowCalls.mu.Lock()
 	defer s.slowCalls.mu.Unlock()
-	s.slowCalls.all = append(s.slowCalls.all, slowCall{c.instance.Node, c.name, c.since, s.Now()})
+	s.slowCalls.all = append(s.slowCalls.all, slowCall{
+		node: c.instance.Node, method: c.name, since: c.since, until: s.Now(),
+	})
 }
 
 // explainSlowCall says if a violation rests on the result of a call that was delayed at a lock. The first lock of a

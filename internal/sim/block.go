@@ -11,7 +11,7 @@ import (
 	"github.com/raftcheck/raftcheck/raftiface"
 )
 
-// A Form says which messages between the victims of [Sim.Block] and the other replicas must wait.
+// A Form selects the messages that [Sim.Block] holds back.
 type Form string
 
 // These are the forms. A message that raftcheck cannot read has no entries.
@@ -32,7 +32,7 @@ const (
 	Voters Form = "voters"
 )
 
-// Forms has all forms.
+// Forms lists all forms.
 var Forms = []Form{Apart, Mute, Deaf, Entries, Others, Requests, First, Voters}
 
 // A Fate says what happens to waiting messages when their block ends.
@@ -47,40 +47,53 @@ const (
 	Keep    Fate = "keep"    // They wait until the next block ends.
 )
 
-// Fates has all fates.
+// Fates lists all fates.
 var Fates = []Fate{Deliver, Trickle, Lose, Shuffle, Keep}
 
-// Block makes messages between some victims and the other replicas wait, also those in flight. There is only one block
-// at a time, so this ends the one before. The first victim gets the role [Roles.Victim].
+// Block holds back messages between the victims and the other replicas, including messages in flight. Only one block
+// is active at a time, so Block ends the previous one, and earlier decides what happens to the messages that it held.
+// The first victim becomes [Roles.Victim].
 func (s *Sim) Block(victims []int, form Form, earlier Fate) {
 	s.Step()
 	switch {
 	case form == Voters:
-		victims = s.besideQuorum(victims)
+		victims = s.minoritySide(victims)
 	case form == Requests && len(s.victims) > 0 && s.victims[0] == victims[0]:
 		victims = s.victims
 	}
+
 	text := fmt.Sprintf("block %v: the network holds back "+formTexts[form]+". %[2]s", victims, earlier.describe())
-	s.doNow(fault{"block", victims, text}, func() {
-		s.cues.setVictim(victims[0])
-		count, waits := s.countFaultOnce(), form.gate(victims, s.Roles().Leader)
+	s.injectNow(fault{kind: "block", nodes: victims, text: text}, func() {
+		s.triggers.setVictim(victims[0])
+		countFault := s.countFaultOnce()
+		holds := form.gate(victims, s.Roles().Leader)
 		s.victims = victims
 		s.setGate(func(from, to int, m *trace.Message) bool {
-			if max(from, to) >= s.Size() || from == to || !waits(from, to, m) {
+			involvesClient := max(from, to) >= s.Size()
+			if involvesClient || from == to {
 				return false
 			}
-			count()
-			return true
+			isHeld := holds(from, to, m)
+			if isHeld {
+				countFault()
+			}
+			return isHeld
 		}, earlier)
 	})
 }
 
-// besideQuorum returns the first victim, the further ones that a quorum does not need, and all that are not voters.
-func (s *Sim) besideQuorum(victims []int) []int {
-	members, side := s.Members(), []int{victims[0]}
+// minoritySide returns the victims' side of a [Voters] block: the first victim, as many of the other victims as a
+// quorum can do without, and all non-voters.
+func (s *Sim) minoritySide(victims []int) []int {
+	members := s.Members()
+	side := []int{victims[0]}
 	for _, i := range slices.Concat(victims, s.Others()) {
-		isLeft := func(j int) bool { return j != i && !slices.Contains(side, j) }
-		if !slices.Contains(side, i) && (!members.Votes(i) || slices.Contains(victims, i) && members.Quorum(isLeft)) {
+		if slices.Contains(side, i) {
+			continue
+		}
+		wouldRemain := func(j int) bool { return j != i && !slices.Contains(side, j) }
+		isDispensableVictim := slices.Contains(victims, i) && members.Quorum(wouldRemain)
+		if !members.Votes(i) || isDispensableVictim {
 			side = append(side, i)
 		}
 	}
@@ -94,18 +107,24 @@ func (s *Sim) Unblock(earlier Fate) {
 	s.setGate(nil, earlier)
 }
 
+// setGate replaces the network's gate, or removes it if gate is nil, and applies a fate to each message held so far.
 func (s *Sim) setGate(gate labrpc.Gate, earlier Fate) {
-	var last labrpc.Fate
+	var last labrpc.Fate // the delay of the previous message under Trickle
 	s.net.SetGate(gate, func() labrpc.Fate {
-		switch {
-		case earlier == Deliver:
+		switch earlier {
+		case Deliver:
 			return 0
-		case earlier == Trickle:
+		case Trickle:
 			last += labrpc.Fate(time.Millisecond)
 			return last
-		case earlier == Keep:
+		case Keep:
 			return labrpc.Keep
-		case earlier == Lose || s.Rand.IntN(3) == 0:
+		case Lose:
+			return labrpc.Lose
+		}
+
+		// The remaining fate is Shuffle.
+		if s.Rand.IntN(3) == 0 {
 			return labrpc.Lose
 		}
 		return labrpc.Fate(s.Rand.Int64N(int64(time.Millisecond)))
@@ -129,23 +148,25 @@ func (f Fate) describe() string {
 	}[f]
 }
 
+// gate returns a function that reports whether a block of this form holds back a message.
 func (f Form) gate(victims []int, leader int) labrpc.Gate {
 	firsts := map[messageKind]*trace.Message{} // The network calls a gate under its lock.
 	return func(from, to int, m *trace.Message) bool {
-		isFrom, isTo := slices.Contains(victims, from), slices.Contains(victims, to)
+		fromVictim := slices.Contains(victims, from)
+		toVictim := slices.Contains(victims, to)
 		switch {
 		case f == Others:
-			return !isFrom && (!isTo || from == leader)
-		case isFrom == isTo:
+			return !fromVictim && (!toVictim || from == leader)
+		case fromVictim == toVictim: // Both ends are on the same side.
 			return false
 		case f == Mute:
-			return isFrom
+			return fromVictim
 		case f == Deaf:
-			return isTo
+			return toVictim
 		case f == Entries:
 			return m.Raft != nil && (len(m.Raft.Entries) > 0 || m.Raft.Kind == raftiface.MessageInstallSnapshot)
 		case f == Requests:
-			return isFrom || !isReply(m)
+			return fromVictim || !isReply(m)
 		case f == First:
 			kind := kindOf(from, to, m)
 			if firsts[kind] == nil {
@@ -159,16 +180,18 @@ func (f Form) gate(victims []int, leader int) labrpc.Gate {
 
 // A messageKind is what the form [First] tells apart.
 type messageKind struct {
-	from, to            int
-	method              string
-	raft                raftiface.MessageKind
-	isReply, hasEntries bool // A reply has the entries of its request.
+	from, to   int
+	method     string
+	raft       raftiface.MessageKind
+	isReply    bool
+	hasEntries bool // A reply has the entries of its request.
 }
 
 func kindOf(from, to int, m *trace.Message) messageKind {
 	kind := messageKind{from: from, to: to, method: m.Method, isReply: isReply(m)}
-	if asked := cmp.Or(m.Request, m); asked.Raft != nil {
-		kind.raft, kind.hasEntries = asked.Raft.Kind, len(asked.Raft.Entries) > 0
+	if request := cmp.Or(m.Request, m); request.Raft != nil {
+		kind.raft = request.Raft.Kind
+		kind.hasEntries = len(request.Raft.Entries) > 0
 	}
 	return kind
 }

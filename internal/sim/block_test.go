@@ -14,7 +14,9 @@ func heartbeatMessage() *trace.Message {
 }
 
 func TestFirstBlocksOneMessageOfEachKind(t *testing.T) {
-	waits, first, entries := First.gate([]int{0}, 0), heartbeatMessage(), heartbeatMessage()
+	waits := First.gate([]int{0}, 0)
+	first := heartbeatMessage()
+	entries := heartbeatMessage()
 	entries.Raft.Entries = []raftiface.EntryID{{Index: 1, Term: 1}}
 	require.True(t, waits(0, 1, first))
 	require.True(t, waits(0, 1, first), "the network asks again while a message waits")
@@ -25,7 +27,8 @@ func TestFirstBlocksOneMessageOfEachKind(t *testing.T) {
 }
 
 func TestRequestsLetsOnlyRepliesToTheVictimsPass(t *testing.T) {
-	waits, reply := Requests.gate([]int{0}, 0), &trace.Message{Request: heartbeatMessage()}
+	waits := Requests.gate([]int{0}, 0)
+	reply := &trace.Message{Request: heartbeatMessage()}
 	require.False(t, waits(1, 0, reply))
 	require.True(t, waits(0, 1, reply))
 	require.True(t, waits(1, 0, heartbeatMessage()))

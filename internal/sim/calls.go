@@ -54,14 +54,18 @@ func (in *Instance) Call(name string, f func()) {
 
 // CallWithin is Call for a function that may take some time.
 func (in *Instance) CallWithin(timeout time.Duration, name string, f func()) {
-	s, node := in.sim, in.Node
+	s := in.sim
+	node := in.Node
 	hooks.EnterReplica(node)
-	c := &pendingCall{in, name, s.Now(), timeout}
+	c := &pendingCall{instance: in, name: name, since: s.Now(), timeout: timeout}
 	s.calls.Store(c, nil)
 	defer s.calls.Delete(c)
+
+	// If f neither returns nor panics, it has called runtime.Goexit.
 	returned := false
 	defer func() {
-		switch v := recover(); {
+		v := recover()
+		switch {
 		case v != nil:
 			s.ReportPanic(v, debug.Stack(), "replica %d panicked in %s: %v", node, name, v)
 		case !returned && !in.IsDown(): // A peer may end the goroutines of a killed replica.
@@ -92,16 +96,16 @@ func (c *pendingCall) compare(other *pendingCall) int {
 		cmp.Compare(c.since, other.since), c.instance.Node-other.instance.Node, cmp.Compare(c.name, other.name))
 }
 
-// watchEvery is how often pending calls are checked. It is not a multiple of PollEvery, so
+// callCheckInterval is how often pending calls are checked. It is not a multiple of PollEvery, so
 // that the two loops do not meet.
-const watchEvery = 95 * time.Millisecond
+const callCheckInterval = 95 * time.Millisecond
 
 // watchCalls fails the run if a call does not return while virtual time goes on. It also shows
 // the watchdog that time goes on.
 func (s *Sim) watchCalls() {
-	for !isClosed(s.life.closing) {
-		s.net.Sleep(watchEvery)
-		s.life.clock.Store(int64(s.Now()))
+	for !isClosed(s.lifecycle.closing) {
+		s.net.Sleep(callCheckInterval)
+		s.lifecycle.clock.Store(int64(s.Now()))
 		bubble.CollectGarbage()
 		c := s.overdueCall()
 		if c == nil || s.IsStopping() {
@@ -109,7 +113,8 @@ func (s *Sim) watchCalls() {
 		}
 		f := s.Failure(rules.ContractStuck, c.overdue())
 		if where := bubble.Inside(c.name); where.Text != "" {
-			f.What, f.Places = append(f.What, "its goroutine is in state "+where.Text), where.Places
+			f.What = append(f.What, "its goroutine is in state "+where.Text)
+			f.Places = where.Places
 		}
 		f.Detail = bubble.Others()
 		s.Report(f)

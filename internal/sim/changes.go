@@ -14,18 +14,29 @@ import (
 	"github.com/raftcheck/raftcheck/labrpc/trace"
 )
 
-// A Change makes a run differ from its scenario. Before its time, the run is the same.
+// A Change is a user's edit to a run, such as losing one message. Up to the time of the change, the run is identical
+// to the unchanged one, which is why a change can refer to a message or a fault by its time in the original trace.
 type Change struct {
 	at       time.Duration
-	text     string // without the time
-	verb     string
-	from, to int    // a link, or from is a replica
-	detail   string // the ID of a message, the name of a fault, or "before" or "after" a save
-	delivery labrpc.Delivery
+	text     string          // as the user wrote it, without the time
+	action   string          // "lose", "deliver", "cut", "crash", "restart" or "skip"
+	from     int             // the sender on a link, or the replica to crash or restart
+	to       int             // the receiver on a link
+	detail   string          // the ID of a message, the name of a fault, "before" or "after" a save, or ""
+	delivery labrpc.Delivery // the delay of each copy of the message; empty if it is lost
 }
 
-// changeForms has the forms of changes. The submatches are the verb, from, to, the detail and the delays.
-var changeForms = []*regexp.Regexp{
+// These are the indexes of the submatches in changePatterns.
+const (
+	actionGroup = iota + 1
+	fromGroup
+	toGroup
+	detailGroup
+	delaysGroup
+)
+
+// changePatterns is the syntax of changes. Empty groups give all patterns the same submatches.
+var changePatterns = []*regexp.Regexp{
 	regexp.MustCompile(`^(lose) (\d+)->(\d+)(?: #([0-9a-f]{16}))?()$`),
 	regexp.MustCompile(`^(deliver) (\d+)->(\d+)(?: #([0-9a-f]{16}))? after (\S+(?: and \S+)?)$`),
 	regexp.MustCompile(`^(cut) (\d+)->(\d+)()()$`),
@@ -49,75 +60,101 @@ func ParseChanges(text string) (all []Change, err error) {
 	return all, nil
 }
 
-func parseChange(text string) (c Change, ok bool) {
-	ok = true
-	duration := func(text string) time.Duration {
-		d, err := time.ParseDuration(text)
-		ok = ok && err == nil && d >= 0 && d <= 24*time.Hour
-		return d
+// parseChange parses a single change and reports whether it is valid.
+func parseChange(text string) (Change, bool) {
+	text = strings.ReplaceAll(text, "→", "->") // The user may have copied the arrow from a trace.
+	timeText, text, _ := strings.Cut(text, ": ")
+	at, ok := parseChangeTime(timeText)
+	if !ok {
+		return Change{}, false
 	}
-	at, text, _ := strings.Cut(strings.ReplaceAll(text, "→", "->"), ": ") // a user may copy the arrow of a trace
-	for _, form := range changeForms {
-		if m := form.FindStringSubmatch(text); m != nil {
-			c = Change{at: duration(at), text: text, verb: m[1], detail: m[4]}
-			c.from, _ = strconv.Atoi(m[2]) // a number that is too large matches nothing
-			c.to, _ = strconv.Atoi(m[3])
-			for delay := range strings.FieldsSeq(strings.Replace(m[5], " and ", " ", 1)) {
-				c.delivery = append(c.delivery, duration(delay))
-			}
-			return c, ok
+
+	for _, pattern := range changePatterns {
+		match := pattern.FindStringSubmatch(text)
+		if match == nil {
+			continue
 		}
+
+		c := Change{at: at, text: text, action: match[actionGroup], detail: match[detailGroup]}
+		// Atoi returns 0 for an empty group, and on overflow a number that matches no node.
+		c.from, _ = strconv.Atoi(match[fromGroup])
+		c.to, _ = strconv.Atoi(match[toGroup])
+		for field := range strings.FieldsSeq(strings.Replace(match[delaysGroup], " and ", " ", 1)) {
+			delay, ok := parseChangeTime(field)
+			if !ok {
+				return Change{}, false
+			}
+			c.delivery = append(c.delivery, delay)
+		}
+		return c, true
 	}
-	return c, false
+	return Change{}, false
+}
+
+// parseChangeTime parses a time or a delay, which must be between 0 and 24 hours.
+func parseChangeTime(text string) (time.Duration, bool) {
+	d, err := time.ParseDuration(text)
+	return d, err == nil && d >= 0 && d <= 24*time.Hour
 }
 
 // isAt reports whether a time is that of the change. Reports round times to microseconds.
 func (c Change) isAt(t time.Duration) bool { return (t - c.at).Abs() <= time.Microsecond/2 }
 
-// changes has what the changes of a run have done so far.
+// changes holds what the changes of a run have done so far.
 type changes struct {
 	made     []atomic.Bool // by the index in [Config.Changes]
 	latest   atomic.Int64  // the time of the latest change, or 0
-	settling atomic.Int64  // the time at which the faults stopped, or 0
+	healedAt atomic.Int64  // the time at which the faults stopped, or 0
 }
 
 // isChanged reports whether a change was made.
 func (s *Sim) isChanged() bool { return s.changes.latest.Load() > 0 }
 
-// recordChange records that a change is made.
+// recordChange marks the i-th change as made and adds it to the trace, unless that has been done already.
 func (s *Sim) recordChange(i int) {
-	if !s.changes.made[i].Swap(true) {
+	wasMade := s.changes.made[i].Swap(true)
+	if !wasMade {
 		s.changes.latest.Store(int64(s.Now()))
-		s.Record(trace.Fault, -1, trace.Event{Text: "change: " + s.config.Changes[i].text, Changed: true})
+		s.Record(trace.Fault, noNode, trace.Event{Text: "change: " + s.config.Changes[i].text, Changed: true})
 	}
 }
 
 // scheduleChanges schedules the changes of replicas and links. A timer has no effect on the run before it fires.
 func (s *Sim) scheduleChanges() {
 	for i, c := range s.config.Changes {
-		if slices.Contains([]string{"cut", "crash", "restart"}, c.verb) && max(c.from, c.to) < s.Size() {
+		if slices.Contains([]string{"cut", "crash", "restart"}, c.action) && max(c.from, c.to) < s.Size() {
 			s.net.After(c.at, func() { s.Guard(func() { s.makeChange(i, c) }) })
 		}
 	}
 }
 
+// makeChange makes the i-th change, which is a cut, a crash or a restart. A change that is impossible at this time
+// stays unmarked, so that checkChanges reports it.
 func (s *Sim) makeChange(i int, c Change) {
 	n := s.nodes[c.from]
 	in := n.latest.Load()
-	if in == nil || s.IsStopping() || s.HasEnded() || c.verb == "crash" && in.IsDown() {
+	if in == nil || s.IsStopping() || s.HasEnded() {
 		return
 	}
+	if c.action == "crash" && in.IsDown() {
+		return
+	}
+
 	s.recordChange(i)
-	switch {
-	case c.verb == "cut": // see changeMessage
+	switch c.action {
+	case "cut": // From now on, changeMessage drops the link's messages.
 		s.CountFault()
-	case c.detail != "":
-		n.storage.setCrashPoint(1, c.detail == "before", func() { in.Crash() })
-	case c.verb == "crash":
+	case "crash":
+		if c.detail == "" {
+			in.Crash()
+		} else {
+			n.storage.setCrashPoint(1, c.detail == "before", func() { in.Crash() })
+		}
+	case "restart":
 		in.Crash()
-	default:
-		in.Crash()
-		if s.Step(); n.latest.Load() == in && !s.HasEnded() { // the scenario has not restarted it
+		s.Step()
+		restartedByScenario := n.latest.Load() != in
+		if !restartedByScenario && !s.HasEnded() {
 			s.Boot(n.number)
 		}
 	}
@@ -126,48 +163,82 @@ func (s *Sim) makeChange(i int, c Change) {
 // changeMessage is [labrpc.Config.Change]. A cut lasts until the faults stop, even if the scenario restores the link.
 func (s *Sim) changeMessage(from, to int, m *trace.Message) (delivery labrpc.Delivery, changed bool) {
 	for i, c := range s.config.Changes {
-		switch settling := time.Duration(s.changes.settling.Load()); {
-		case c.from != from || c.to != to:
-		case c.verb == "cut":
-			changed = changed || s.changes.made[i].Load() && settling <= c.at
-		case len(c.delivery) > 1 && m.Request == nil && s.config.Implementation.CallsAtMostOnce:
-		case c.verb != "lose" && c.verb != "deliver" || !c.isAt(s.Now()):
-		case c.detail == "" || c.detail == fmt.Sprintf("%016x", m.ID):
-			s.recordChange(i)
-			s.CountFault()
-			delivery, changed = c.delivery, true
+		if c.from != from || c.to != to {
+			continue
+		}
+
+		switch c.action {
+		case "cut":
+			isHealed := time.Duration(s.changes.healedAt.Load()) > c.at
+			if s.changes.made[i].Load() && !isHealed {
+				changed = true // An empty delivery loses the message.
+			}
+		case "lose", "deliver":
+			if s.changeAppliesTo(c, m) {
+				s.recordChange(i)
+				s.CountFault()
+				delivery = c.delivery
+				changed = true
+			}
 		}
 	}
 	return delivery, changed
 }
 
-// skip reports whether a change skips a fault that is due now, and records this change.
-func (s *Sim) skip(f fault) bool {
-	for i, c := range s.config.Changes {
-		if c.verb == "skip" && c.isAt(s.Now()) && c.detail == f.name() {
-			s.recordChange(i)
-			return true
-		}
+// changeAppliesTo reports whether a "lose" or "deliver" change applies to a message that is now sent on its link.
+func (s *Sim) changeAppliesTo(c Change, m *trace.Message) bool {
+	duplicatesRequest := len(c.delivery) > 1 && m.Request == nil
+	if duplicatesRequest && s.config.Implementation.CallsAtMostOnce {
+		return false
 	}
-	return false
+	if !c.isAt(s.Now()) {
+		return false
+	}
+	return c.detail == "" || c.detail == fmt.Sprintf("%016x", m.ID)
 }
 
-// excuse replaces a failure that a correct Raft may have after a change, because the scenario does not know the change.
-// If the faults stopped after the last change, the cluster must still recover.
-func (s *Sim) excuse(f rules.Failure) rules.Failure {
-	p := f.Property
-	isExpectation := p.Class() == rules.Liveness || p.Class() == rules.Cost || p == rules.EqualCopies ||
-		slices.Contains([]rules.Property{rules.Claim, rules.Harness, rules.ElectionQuorum, rules.CommitQuorum}, p)
-	mustRecover := s.changes.settling.Load() > s.changes.latest.Load() &&
-		slices.Contains([]rules.Property{
-			rules.CommitLiveness, rules.CatchUpLiveness, rules.ServiceLiveness, rules.EqualCopies,
-			rules.RecoveryTime, rules.Congestion,
-		}, p)
-	if s.isChanged() && isExpectation && !mustRecover {
-		heading := fmt.Sprintf("without changes, this would be reported as %s:", p)
-		f.Property, f.What = rules.Expectation, append([]string{heading}, f.What...)
+// skippingChange returns the index of the change that skips a fault that is due now, or -1.
+func (s *Sim) skippingChange(f fault) int {
+	return slices.IndexFunc(s.config.Changes, func(c Change) bool {
+		return c.action == "skip" && c.isAt(s.Now()) && c.detail == f.name()
+	})
+}
+
+// downgradeIfChanged turns a failure into [rules.Expectation] if a change could have caused it in a correct Raft. For
+// example, the scenario may wait for a commit without knowing that a change has crashed the quorum. If all faults were
+// healed after the last change, the cluster must still recover.
+func (s *Sim) downgradeIfChanged(f rules.Failure) rules.Failure {
+	if !s.isChanged() || !dependsOnScenario(f.Property) {
+		return f
 	}
+	healedSinceChange := s.changes.healedAt.Load() > s.changes.latest.Load()
+	if healedSinceChange && holdsAfterHealing(f.Property) {
+		return f
+	}
+
+	heading := fmt.Sprintf("without changes, this would be reported as %s:", f.Property)
+	f.Property = rules.Expectation
+	f.What = append([]string{heading}, f.What...)
 	return f
+}
+
+// dependsOnScenario reports whether checking a property assumes that the scenario knows all faults.
+func dependsOnScenario(p rules.Property) bool {
+	switch p {
+	case rules.EqualCopies, rules.Claim, rules.Harness, rules.ElectionQuorum, rules.CommitQuorum:
+		return true
+	}
+	return p.Class() == rules.Liveness || p.Class() == rules.Cost
+}
+
+// holdsAfterHealing reports whether a property must hold once all faults are healed, whatever they were.
+func holdsAfterHealing(p rules.Property) bool {
+	switch p {
+	case rules.CommitLiveness, rules.CatchUpLiveness, rules.ServiceLiveness, rules.EqualCopies,
+		rules.RecoveryTime, rules.Congestion:
+		return true
+	}
+	return false
 }
 
 // checkChanges replaces the result if a change was not made.
@@ -181,10 +252,12 @@ func (s *Sim) checkChanges(r *rules.Result) {
 	if facts == nil {
 		return
 	}
+
 	end := "passed"
 	if r.Failure != nil {
 		end = rules.Headline(r.Failure.Property, "", 0)
 	}
+
 	end = fmt.Sprintf("the run ended at %.6fs: %s", r.Virtual.Seconds(), end)
 	r.Failure = &rules.Failure{Property: rules.UnmatchedChange, What: facts, Context: []string{end}}
 }

@@ -11,8 +11,8 @@ import (
 	"github.com/raftcheck/raftcheck/raftiface"
 )
 
-// Raft promises progress only while messages arrive well within its timeouts (§5.6), so a correct cluster may stall as
-// long as large messages cross a slow link. When a [Deadline] expires in that state, the simulator records a warning
+// Raft guarantees progress only while messages arrive well within its timeouts (§5.6), so a correct cluster may stall
+// as long as large messages cross a slow link. When a [Deadline] expires in that state, the simulator records a warning
 // and makes the links and disks fast. A cluster that stays stalled after that violates liveness.
 //
 // A snapshot livelock gets no such help. If a snapshot reaches a follower again and again, from a leader that the
@@ -30,9 +30,13 @@ const fastLink = 125_000_000
 
 // A transfer describes the deliveries of one snapshot by one leader since the last fault or repair.
 type transfer struct {
-	leader, term, index int
-	first, last         time.Duration // the times of the first and the latest delivery
-	messages, bytes     int
+	leader   int
+	term     int
+	index    int           // the last index that the snapshot covers
+	first    time.Duration // the time of the first delivery
+	last     time.Duration // the time of the latest delivery
+	messages int
+	bytes    int // including ballast
 }
 
 // An inbound has what a node has received of large snapshots. It is guarded by sizes.mu.
@@ -70,17 +74,18 @@ func (s *Sim) recordTransfer(e trace.Event) {
 
 	m := e.Message.Raft
 	in := &s.nodes[e.To].inbound
-	quiet := time.Duration(s.outageEnd.Load())
-	in.unused = slices.DeleteFunc(in.unused, func(at time.Duration) bool { return at <= quiet })
+	outageEnd := time.Duration(s.outageEnd.Load())
+	in.unused = slices.DeleteFunc(in.unused, func(at time.Duration) bool { return at <= outageEnd })
 	if m.Term >= in.term && s.sizes.isWhole(e.Message) {
 		in.unused = append(in.unused, e.At)
 	}
 
 	t := &in.transfer
 	isSame := t.leader == e.From && t.term == m.Term && t.index == m.Last.Index
-	if !isSame || t.first <= quiet {
+	if !isSame || t.first <= outageEnd {
 		*t = transfer{leader: e.From, term: m.Term, index: m.Last.Index, first: e.At}
 	}
+
 	t.last = e.At
 	t.messages++
 	t.bytes += e.Message.Size
@@ -88,14 +93,15 @@ func (s *Sim) recordTransfer(e trace.Event) {
 
 // describeLivelock describes a follower that has received the same large snapshot for much longer than a transfer
 // takes, and still did so after the given time. It returns "" if there is none. The caller holds s.sizes.mu.
-func (s *Sim) describeLivelock(lately time.Duration) string {
+func (s *Sim) describeLivelock(recentSince time.Duration) string {
 	ballast := int(s.sizes.ballast.Load())
 	if ballast == 0 {
 		return ""
 	}
+
 	for _, n := range s.nodes {
 		t := n.inbound.transfer
-		if t.last > lately && t.last-t.first > s.dataTime() && t.bytes >= livelockCopies*ballast {
+		if t.last > recentSince && t.last-t.first > s.dataTime() && t.bytes >= livelockCopies*ballast {
 			return fmt.Sprintf("replica %d keeps sending its snapshot up to index %d, although the messages arrive: "+
 				"in term %d, replica %d received %d of them within %v, %d times the size of the snapshot",
 				t.leader, t.index, t.term, n.number, t.messages, rounded(t.last-t.first), t.bytes/ballast)
@@ -105,7 +111,7 @@ func (s *Sim) describeLivelock(lately time.Duration) string {
 		if len(unused) < unusedCopies {
 			continue
 		}
-		if last := unused[len(unused)-1]; last > lately && last-unused[0] > s.dataTime() {
+		if last := unused[len(unused)-1]; last > recentSince && last-unused[0] > s.dataTime() {
 			return fmt.Sprintf("replica %d received a snapshot from its leader %d times within %v, "+
 				"and none of them let it go on", n.number, len(unused), rounded(last-unused[0]))
 		}
@@ -121,12 +127,12 @@ func (s *Sim) relieveCongestion(begin time.Duration) (drained time.Duration) {
 		return time.Duration(s.sizes.drained.Load())
 	}
 
-	lately := (begin + s.Now()) / 2
+	recentSince := (begin + s.Now()) / 2 // Only the second half of the wait counts as recent.
 	s.sizes.mu.Lock()
 	slow := s.sizes.slow
-	livelock := s.describeLivelock(lately)
+	livelock := s.describeLivelock(recentSince)
 	s.sizes.mu.Unlock()
-	if slow.last.At <= lately || livelock != "" {
+	if slow.last.At <= recentSince || livelock != "" {
 		return 0
 	}
 
@@ -134,9 +140,10 @@ func (s *Sim) relieveCongestion(begin time.Duration) (drained time.Duration) {
 		"the cluster stalled for %v, and recovered only after raftcheck had made its links and disks fast",
 		rounded(s.Now()-begin)))
 	warning.What = append(warning.What, s.describeSlow(slow))
-	if election := s.cues.lastElection(); election > lately {
+	if election := s.triggers.lastElection(); election > recentSince {
 		warning.What = append(warning.What, fmt.Sprintf("elections went on until %.6fs", election.Seconds()))
 	}
+
 	s.warn(warning)
 
 	drained = max(s.Now()+s.dataTime(), s.net.BusyUntil())
@@ -166,21 +173,22 @@ func (s *Sim) explainSizes(f rules.Failure) rules.Failure {
 	if f.Property.Class() != rules.Liveness && f.Property != rules.RecoveryTime {
 		return f
 	}
+
 	s.sizes.mu.Lock()
 	defer s.sizes.mu.Unlock()
 
-	quiet := time.Duration(s.outageEnd.Load())
-	lately := (quiet + f.At) / 2
-	if fact := s.sizes.refused.describe(lately); fact != "" {
+	outageEnd := time.Duration(s.outageEnd.Load())
+	recentSince := (outageEnd + f.At) / 2
+	if fact := s.sizes.refused.describe(recentSince); fact != "" {
 		f.Bug = "Message Too Large"
 		f.Causes = append(f.Causes, fmt.Sprintf("the network refuses messages above MaxMessage, which is %s: %s",
 			megabytes(s.MaxMessage()), fact))
 		return f
 	}
-	if s.sizes.slow.last.At > quiet {
+	if s.sizes.slow.last.At > outageEnd {
 		f.What = append(f.What, s.describeSlow(s.sizes.slow))
 	}
-	if fact := s.describeLivelock(lately); fact != "" {
+	if fact := s.describeLivelock(recentSince); fact != "" {
 		f.Causes = append(f.Causes, fact)
 		f.IsLivelock = f.Property.Class() == rules.Liveness
 		if f.IsLivelock && !s.config.PadsSnapshots {

@@ -21,7 +21,7 @@ func TestTinyChunksOfAPaddedSnapshotAreCongestion(t *testing.T) {
 			s.Grow(2_000_000)
 			s.Sleep(time.Second)
 
-			s.followSizes(trace.Event{At: s.Now(), Kind: trace.Sent, From: 0, To: 1, Message: chunk})
+			s.observeSizes(trace.Event{At: s.Now(), Kind: trace.Sent, From: 0, To: 1, Message: chunk})
 			isRelieved = s.relieveCongestion(0) > 0
 		})
 		require.Equal(t, isPadded, isRelieved)

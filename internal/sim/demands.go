@@ -16,7 +16,7 @@ const (
 	DelayedLocks Demand = "delayed locks"
 )
 
-// Demands has all demands.
+// Demands lists all demands.
 var Demands = []Demand{LimitedBandwidth, RepeatedSnapshots, DelayedLocks}
 
 // Demands reports whether the run makes a demand.

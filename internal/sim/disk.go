@@ -10,28 +10,33 @@ import (
 	"github.com/raftcheck/raftcheck/raftiface"
 )
 
-// storage is what the disk of a node contains.
+// storage is the persistent state of a node, which survives crashes. Each instance reaches it through a disk of its
+// own. A crash closes that disk, so the goroutines of a crashed instance, which keep running until they notice Kill,
+// cannot overwrite the state of the next instance.
 type storage struct {
-	mu        sync.Mutex
-	raftState []byte // the next save overwrites it and the snapshot
-	snapshot  []byte
-	saves     int         // of all instances
-	erased    string      // the code that saved an empty snapshot after another one, until the next save
-	lost      string      // the same at a crash
-	torn      string      // the code that was about to save the snapshot for the saved state at a crash
-	point     *crashPoint // or nil
-	// onSave is called after each save with the number of saves, without the lock. It is nil
-	// if saves take no time.
-	onSave func(saves int)
-	saved  func() // called when a save has returned; may be nil
-	// onWrite is called before onSave. It is nil if the size of a save does not matter.
-	onWrite func(write)
+	onSaved func() // called just before Save returns, or nil; never changes during a run
+
+	mu        sync.Mutex  // guards the fields below
+	raftState []byte      // overwritten in place by the next save
+	snapshot  []byte      // likewise
+	saves     int         // the number of saves by all instances
+	point     *crashPoint // the pending crash point, or nil
+
+	// These fields hold the call sites of suspicious saves, or "". They only serve to explain a failure.
+	erasedBy string // replaced the snapshot with an empty one; cleared when a snapshot is saved again
+	lostBy   string // the value of erasedBy at a crash, which made the loss permanent
+	tornBy   string // was about to save the snapshot for an already saved state when the node crashed
+
+	// These hooks make saves take time, and may be nil. They run in this order on the saving goroutine, without mu.
+	onWrite func(write)     // simulates limited disk bandwidth
+	onSave  func(saves int) // simulates [Sim.SlowStorage]
 }
 
-// A write has the size of a save. As in a real log, only what a save adds to the Raft state counts.
+// A write describes the size of a save, in bytes.
 type write struct {
-	bytes, total int
-	snapshot     int // the size of the snapshot, or 0 if it is the same as before
+	bytes    int // what a real log would write: the growth of the Raft state, plus the snapshot if it is new
+	total    int // the whole Raft state and snapshot
+	snapshot int // the snapshot, or 0 if it has not changed
 }
 
 // A crashPoint crashes the node at a save.
@@ -41,12 +46,17 @@ type crashPoint struct {
 	crash  func()
 }
 
-// A disk is an instance's access to its storage. Saves after the crash are ignored.
+// A disk is an instance's handle on its node's storage. Its mutable fields are guarded by storage.mu.
 type disk struct {
 	storage *storage
-	closed  bool // guarded by storage.mu
-	// last has what the storage contained at the crash, until the instance saves again in vain.
-	last *[2][]byte
+	closed  bool        // the instance has crashed, so its saves are discarded
+	atCrash *savedState // the content at the crash; nil before the crash and after the first discarded save
+}
+
+// A savedState is a copy of the content of a storage.
+type savedState struct {
+	raftState []byte
+	snapshot  []byte
 }
 
 var _ raftiface.Persister = (*disk)(nil)
@@ -70,35 +80,44 @@ func (s *storage) removeCrashPoint() {
 func (s *storage) wipe() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.raftState, s.snapshot, s.erased, s.lost, s.torn = nil, nil, "", "", ""
+	s.raftState = nil
+	s.snapshot = nil
+	s.erasedBy = ""
+	s.lostBy = ""
+	s.tornBy = ""
 }
 
-// afterSaves sets the function that is called after each save.
-func (s *storage) afterSaves(f func(saves int)) {
+// setOnSave sets the function that is called after each save.
+func (s *storage) setOnSave(f func(saves int)) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.onSave = f
 }
 
-// afterWrites sets the function that gets the size of each save.
-func (s *storage) afterWrites(f func(write)) {
+// setOnWrite sets the function that gets the size of each save.
+func (s *storage) setOnWrite(f func(write)) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.onWrite = f
 }
 
-// afterLocked returns what to do after a save with this content.
-func (s *storage) afterLocked(raftState, snapshot []byte) func(saves int) {
-	onSave, onWrite := s.onSave, s.onWrite
+// prepareHooksLocked returns a function that runs the hooks for a save, or nil if there are none. It must be called
+// before the new content is stored, because it compares that with the old content.
+func (s *storage) prepareHooksLocked(raftState, snapshot []byte) func(saves int) {
+	onSave := s.onSave
+	onWrite := s.onWrite
 	if onWrite == nil {
 		return onSave
 	}
+
 	w := write{bytes: max(0, len(raftState)-len(s.raftState)), total: len(raftState) + len(snapshot)}
 	if !bytes.Equal(snapshot, s.snapshot) {
-		w.bytes, w.snapshot = w.bytes+len(snapshot), len(snapshot)
+		w.bytes = w.bytes + len(snapshot)
+		w.snapshot = len(snapshot)
 	}
 	return func(saves int) {
-		if onWrite(w); onSave != nil {
+		onWrite(w)
+		if onSave != nil {
 			onSave(saves)
 		}
 	}
@@ -120,36 +139,39 @@ func (d *disk) close() {
 
 func (d *disk) closeLocked() {
 	if !d.closed {
-		d.last = &[2][]byte{bytes.Clone(d.storage.raftState), bytes.Clone(d.storage.snapshot)}
+		d.atCrash = &savedState{raftState: bytes.Clone(d.storage.raftState), snapshot: bytes.Clone(d.storage.snapshot)}
 	}
 	d.closed = true
-	if d.storage.erased != "" {
-		d.storage.lost = d.storage.erased
+	if d.storage.erasedBy != "" {
+		d.storage.lostBy = d.storage.erasedBy
 	}
 }
 
-// discardLocked looks at the first save that a crash has prevented. If only its snapshot is new, the instance has saved
-// the state for this snapshot in a step of its own.
+// discardLocked handles a save that the crash has prevented. If the first such save would only have changed the
+// snapshot, then the instance saves its state and its snapshot in separate steps, and the crash fell between them.
 func (d *disk) discardLocked(raftState, snapshot []byte) {
-	if last := d.last; last != nil && len(raftState) > 0 && len(snapshot) > 0 &&
-		bytes.Equal(last[0], raftState) && !bytes.Equal(last[1], snapshot) {
-		d.storage.torn = bubble.Foreign(string(debug.Stack()))
+	old := d.atCrash
+	d.atCrash = nil
+	if old == nil || len(raftState) == 0 || len(snapshot) == 0 {
+		return
 	}
-	d.last = nil
+	if bytes.Equal(old.raftState, raftState) && !bytes.Equal(old.snapshot, snapshot) {
+		d.storage.tornBy = bubble.Foreign(string(debug.Stack()))
+	}
 }
 
 // tornSave returns the code whose snapshot a crash has separated from its state, or "".
 func (s *storage) tornSave() string {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.torn
+	return s.tornBy
 }
 
 // lostSnapshot returns the code that erased a snapshot before a crash, or "".
 func (s *storage) lostSnapshot() string {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.lost
+	return s.lostBy
 }
 
 // Save implements [raftiface.Persister].
@@ -158,8 +180,8 @@ func (d *disk) Save(raftState, snapshot []byte) {
 	if after != nil {
 		after(saves)
 	}
-	if saves > 0 && d.storage.saved != nil {
-		d.storage.saved()
+	if saves > 0 && d.storage.onSaved != nil {
+		d.storage.onSaved()
 	}
 }
 
@@ -167,17 +189,16 @@ func (d *disk) Save(raftState, snapshot []byte) {
 func (d *disk) beginSave() {
 	d.storage.mu.Lock()
 	point := d.storage.point
-	if d.closed || point == nil || !point.before || point.atSave != d.storage.saves+1 {
-		point = nil
-	}
+	crashesNow := !d.closed && point != nil && point.before && point.atSave == d.storage.saves+1
 	d.storage.mu.Unlock()
-	if point != nil {
-		d.Save(nil, nil)
+
+	if crashesNow {
+		d.Save(nil, nil) // This save hits the crash point, so its content is discarded.
 	}
 }
 
-// save saves both, unless the instance has crashed or crashes before this save. It returns what
-// to do after the lock is released, and the number of saves, or 0 if the instance has crashed.
+// save is the part of Save that holds the lock. It returns a function to call after unlocking, which may be nil, and
+// the number of this save, which is 0 if the instance had already crashed.
 func (d *disk) save(raftState, snapshot []byte) (after func(saves int), saves int) {
 	s := d.storage
 	s.mu.Lock()
@@ -186,29 +207,36 @@ func (d *disk) save(raftState, snapshot []byte) (after func(saves int), saves in
 		d.discardLocked(raftState, snapshot)
 		return nil, 0
 	}
+
 	s.saves++
-	after = s.afterLocked(raftState, snapshot)
 	point := s.point
-	if point != nil && point.atSave != s.saves {
-		point = nil
+	if point == nil || point.atSave != s.saves {
+		after = s.prepareHooksLocked(raftState, snapshot)
+		s.storeLocked(raftState, snapshot)
+		return after, s.saves
 	}
-	if point == nil || !point.before {
-		if len(snapshot) > 0 {
-			s.erased = ""
-		} else if len(s.snapshot) > 0 {
-			s.erased = bubble.Foreign(string(debug.Stack()))
-		}
-		s.raftState = append(s.raftState[:0], raftState...)
-		s.snapshot = append(s.snapshot[:0], snapshot...)
+
+	// Close the disk before unlocking, so that no other goroutine can save between the crash point and the crash.
+	s.point = nil
+	if point.before {
+		d.closeLocked()
+		d.discardLocked(raftState, snapshot)
+	} else {
+		s.storeLocked(raftState, snapshot)
+		d.closeLocked()
 	}
-	if point != nil {
-		s.point = nil
-		if d.closeLocked(); point.before {
-			d.discardLocked(raftState, snapshot)
-		}
-		return func(int) { point.crash() }, s.saves
+	return func(int) { point.crash() }, s.saves
+}
+
+// storeLocked replaces the content, and remembers the caller if it erases the snapshot.
+func (s *storage) storeLocked(raftState, snapshot []byte) {
+	if len(snapshot) > 0 {
+		s.erasedBy = ""
+	} else if len(s.snapshot) > 0 {
+		s.erasedBy = bubble.Foreign(string(debug.Stack()))
 	}
-	return after, s.saves
+	s.raftState = append(s.raftState[:0], raftState...)
+	s.snapshot = append(s.snapshot[:0], snapshot...)
 }
 
 // ReadRaftState implements [raftiface.Persister].

@@ -1,13 +1,14 @@
 // Package sim runs nodes in virtual time, with a network, disks and faults, and keeps the first failure. It does not
-// know what runs on a node. A subject, such as package cluster, gives it a [System], and embeds the [Sim]:
+// know what runs on a node. The harness for one kind of system under test, such as package cluster, gives it a
+// [System], and embeds the [Sim]:
 //
-//	scenario ──▶ subject ──▶ Sim ──▶ network, disks, instances ──events──▶ observer ──▶ Result
+//	scenario ──▶ harness ──▶ Sim ──▶ network, disks, instances ──events──▶ observer ──▶ Result
 //	                │                         ▲      │
 //	                └─ clients ───────────────┘      └─▶ answers ──▶ history ──▶ Porcupine
 //
 // # A run
 //
-// [Sim.Run] starts the nodes, and the scenario begins. At its end the subject settles: all faults stop, and the system
+// [Sim.Run] starts the nodes, and the scenario begins. At its end the harness settles: all faults stop, and the system
 // must work. The nodes are killed, and ten seconds later none of their goroutines may be left.
 //
 // Package rules checks the events. The first [rules.Failure] ends the scenario. Porcupine checks the history at the
@@ -26,7 +27,7 @@
 //	links.go     SetNetwork, SetLink, CutLink, MendLink, HoldLink, ReleaseLink, Disconnect, Connect, Connected,
 //	             Partition, Star, Heal
 //	stalls.go    StallLocks, Freeze, Thaw, StopStalls
-//	cues.go      FollowCues, Await and Roles, to wait for a step of the protocol
+//	triggers.go  FollowCues, Await and Roles, to wait for a step of the protocol
 //	block.go     Block and Unblock, to keep back some messages just then
 //	disk.go      RaftStateSize, SnapshotSize
 //	sizes.go     SetMachines and Grow, so that large data takes time
@@ -34,9 +35,9 @@
 //	failure.go   Check
 //	warnings.go  CheckCost and WarnSlow, which do not end the run
 //	deadline.go  NewDeadline and Eventually, to wait for what liveness requires; see also congestion.go
-//	evidence.go  Require and RequireInstall, for a situation that a correct Raft may prevent
+//	evidence.go  Require and RequireInstall, for a target state that a correct Raft may prevent
 //
-// # For subjects
+// # For harnesses
 //
 //	sim.go       New, Config, System; Network, Observer, Record, LastShown
 //	demands.go   Demand, for what a run may leave out
@@ -48,9 +49,9 @@
 //	outage.go    AfterOutage, SinceOutage
 //	faults.go    Inject and InjectUnless for a new fault, Note and NoteRequest for other actions, MustBeUp
 //	links.go     AllConnected, Separate
-//	cues.go      NoteLeader, NoteAcknowledgement
+//	triggers.go  NoteLeader, NoteAcknowledgement
 //	probe.go     RunProbe, CountPromise
-//	pace.go      TimeRecovery and ProbeSpeed, which compare a cluster with itself
+//	speed.go     TimeRecovery and ProbeSpeed, which compare a cluster with itself
 //	monitor.go   PollStates, FollowMessages, Throttle
 //	evidence.go  CountFault, CountIfBlocked, FaultsInEffect, NoteInstall, NoteNotReached
 //	failure.go   Failure and FailureFrom make one. Report and ReportPanic return; Fail, FailWith and FailBecause end
@@ -61,13 +62,13 @@
 // # Determinism
 //
 // Two runs with the same seed have the same events at the same nanoseconds, on any number of
-// processors, if the implementation draws random numbers from Env.Rand and keeps its contract.
+// processors, if the implementation takes random numbers from Env.Rand and keeps its contract.
 // For this, no two events are at the same instant, and what happens to a message follows from
 // its content. A scenario must
 //
 //   - draw from [Sim.Rand], and only on one goroutine;
 //   - start goroutines with [Sim.Go], which gives each one its own instant;
-//   - synchronize them with methods of the Sim and not with channels, because Go chooses
+//   - synchronize them with methods of the Sim and not with channels, because the Go scheduler chooses
 //     the order of goroutines that wake up at one instant;
 //   - wait with [Sim.Sleep] and [Sim.Until] and not with package time, because the timers of
 //     replicas have round durations, too;
@@ -75,8 +76,8 @@
 //
 // # Locks
 //
-// The observer, each disk, the cues, the stalls and parts of each subject have a mutex. A goroutine never holds two of
-// them. The network may call the observer and the cues while it holds its own mutex, so they never call the network. No
-// code sleeps or calls the implementation while it holds a mutex, because in a synctest bubble a goroutine that waits
-// for a mutex stops the time.
+// The observer, each disk, the trigger tracker, the stalls and parts of each harness have a mutex. A goroutine never
+// holds two of them. The network may call the observer and the trigger tracker while it holds its own mutex, so they
+// never call the network. No code sleeps or calls the implementation while it holds a mutex, because in a synctest
+// bubble a goroutine that waits for a mutex stops the time.
 package sim

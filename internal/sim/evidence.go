@@ -17,16 +17,16 @@ type evidence struct {
 	blocked    atomic.Int64           // how often a link was cut or began to hold messages
 	installed  atomic.Bool            // a replica has received a snapshot, or may have
 
-	mu        sync.Mutex
-	promises  map[string]int // how often each was checked
-	transfers []rules.Transfer
+	mu         sync.Mutex
+	guarantees map[string]int // how often each was checked
+	transfers  []rules.Transfer
 }
 
 // skipSteps is the value of panics that end the steps of a scenario without a failure.
 type skipSteps struct{}
 
-// Require states a condition of the scenario's situation that a correct Raft need not meet, such as the winner of an
-// election. If ok is false, the calling goroutine skips its remaining steps, and the result says that the situation
+// Require states a condition of the scenario's target state that a correct Raft need not meet, such as the winner of an
+// election. If ok is false, the calling goroutine skips its remaining steps, and the result says that the target state
 // was not reached. This is not a failure: the cluster still settles, and the run is checked. The text says what
 // happened instead.
 func (s *Sim) Require(ok bool, format string, args ...any) {
@@ -40,7 +40,7 @@ func (s *Sim) Require(ok bool, format string, args ...any) {
 	panic(skipSteps{})
 }
 
-// NoteNotReached records that the run has not reached its situation. Unlike [Sim.Require], it skips no step.
+// NoteNotReached records that the run has not reached its target state. Unlike [Sim.Require], it skips no step.
 func (s *Sim) NoteNotReached(why string) { s.evidence.notReached.CompareAndSwap(nil, &why) }
 
 // NoteInstall records that a replica has received a snapshot, or may have.
@@ -90,8 +90,8 @@ func (s *Sim) recordNetwork(e trace.Event) {
 	if s.system.Observe != nil {
 		s.system.Observe(e)
 	}
-	s.followSizes(e)
-	s.cues.watch(e)
+	s.observeSizes(e)
+	s.triggers.observe(e)
 	s.observer.Add(e)
 }
 

@@ -18,6 +18,7 @@ func (s *Sim) Explain(r *rules.Result) *rules.Failure {
 	if s.system.Explain != nil {
 		bug, cause, context = s.system.Explain(r)
 	}
+
 	f := r.Failure.Explained(
 		s.explainErasedSnapshot(),
 		r.ExplainEmptySnapshot(),
@@ -32,7 +33,7 @@ func (s *Sim) Explain(r *rules.Result) *rules.Failure {
 		r.ExplainDelivery(),
 		r.ExplainSendOrder(),
 		s.explainLocks(r),
-		s.sceneOf(r).obstacles,
+		s.failureStateOf(r).obstacles,
 		r.Failure.Explanation(),
 		r.ExplainOldTerm(),
 		cause,
@@ -54,20 +55,20 @@ func (s *Sim) loggedNear(r *rules.Result) []string {
 	return r.LoggedBefore(2*s.ElectionTimeout(), r.Involved())
 }
 
-// A scene has what is gone after the run, because all replicas are killed then.
-type scene struct {
+// A failureState is captured at the moment of a failure, because killing the replicas destroys this information.
+type failureState struct {
 	failure   *rules.Failure
 	locks     []bubble.Lock // for which goroutines have waited long, the longest wait first
 	obstacles rules.Explanation
 }
 
-// sceneOf returns the scene of the failure of a run. It is empty if that failure was found in the events or the
-// history.
-func (s *Sim) sceneOf(r *rules.Result) scene {
-	if kept := s.failures.scene.Load(); kept != nil && kept.failure == r.Failure {
+// failureStateOf returns the state that was captured with the failure of a run. It is empty if that failure was found
+// in the events or the client history.
+func (s *Sim) failureStateOf(r *rules.Result) failureState {
+	if kept := s.failures.state.Load(); kept != nil && kept.failure == r.Failure {
 		return *kept
 	}
-	return scene{}
+	return failureState{}
 }
 
 // maxLocks is how many locks a failure lists.
@@ -76,12 +77,14 @@ const maxLocks = 4
 // explainLocks names the mutexes for which goroutines wait, and blames a holder. If a call does not return, only the
 // holder of the mutex for which this call waits can be blamed.
 func (s *Sim) explainLocks(r *rules.Result) (e rules.Explanation) {
-	locks, call := s.sceneOf(r).locks, r.Failure.Places
+	locks := s.failureStateOf(r).locks
+	call := r.Failure.Places
 	isAboutCall := r.Failure.Property == rules.ContractStuck && len(call) > 0
 	for _, lock := range locks[:min(len(locks), maxLocks)] {
 		switch {
 		case e.Places == nil && (!isAboutCall || slices.Contains(lock.Waiters, call[0])):
-			e.Places, e.Causes = lock.Places, slices.Insert(e.Causes, 0, lock.Text)
+			e.Places = lock.Places
+			e.Causes = slices.Insert(e.Causes, 0, lock.Text)
 		case !slices.Contains(e.Causes, lock.Text):
 			e.Causes = append(e.Causes, lock.Text)
 		}

@@ -21,9 +21,9 @@ import (
 // A failure takes this way: submit gives it to the observer, which keeps the first one. Then StopIfFailed ends each
 // goroutine of the scenario when it calls a method of the Sim. After the run, explain.go adds causes and context.
 
-// failures has what the explainers need to know about the failures of a run.
+// failures holds what the explainers need to know about the failures of a run.
 type failures struct {
-	scene      atomic.Pointer[scene]         // of the first failure, if the Sim reported it
+	state      atomic.Pointer[failureState]  // of the first failure, if the Sim reported it
 	firstCrash atomic.Pointer[rules.Failure] // a panic or an exit, also after another failure
 	lastLine   atomic.Pointer[trace.Event]   // that a node printed
 }
@@ -36,7 +36,7 @@ func (s *Sim) Failure(property rules.Property, what string, context ...string) r
 	return rules.Failure{Property: property, At: s.Now(), What: []string{what}, Context: context}
 }
 
-// submit gives a failure to the observer. If it is the first one, submit keeps its scene for the explainers.
+// submit gives a failure to the observer. If it is the first one, submit captures the state for the explainers.
 func (s *Sim) submit(f rules.Failure, obstacles rules.Explanation) {
 	var locks []bubble.Lock
 	if f.Property == rules.ContractStuck || f.Property.Class() == rules.Liveness {
@@ -45,8 +45,11 @@ func (s *Sim) submit(f rules.Failure, obstacles rules.Explanation) {
 	if f.Property == rules.NoPanic || f.Property == rules.NoExit {
 		s.failures.firstCrash.CompareAndSwap(nil, &f)
 	}
-	if first := s.observer.Fail(s.excuse(s.explainSizes(f))); first != nil {
-		s.failures.scene.Store(&scene{first, locks, obstacles})
+
+	reported := s.downgradeIfChanged(s.explainSizes(f))
+	first := s.observer.Fail(reported)
+	if first != nil {
+		s.failures.state.Store(&failureState{failure: first, locks: locks, obstacles: obstacles})
 	}
 }
 
@@ -57,7 +60,8 @@ const longWait = time.Second
 func (s *Sim) ReportPanic(value any, stack []byte, what string, args ...any) {
 	f := s.FailureFrom(rules.NoPanic, value, fmt.Sprintf(what, args...))
 	if f.Bug == "" {
-		f.Detail, f.Places = string(stack), bubble.Culprit(string(stack))
+		f.Detail = string(stack)
+		f.Places = bubble.Culprit(string(stack))
 		s.addVariables(&f)
 	}
 	s.Report(f)
@@ -79,7 +83,8 @@ func (s *Sim) reportExit(code int) {
 		f.What[0] += fmt.Sprintf(", after it printed %q", f.Quote)
 	}
 	f.What[0] += "\n  in " + bubble.Foreign(stack)
-	f.Detail, f.Places = stack, bubble.Culprit(stack)
+	f.Detail = stack
+	f.Places = bubble.Culprit(stack)
 	s.addVariables(&f)
 	s.Report(f)
 	runtime.Goexit()
@@ -89,7 +94,9 @@ func (s *Sim) reportExit(code int) {
 func (s *Sim) addVariables(f *rules.Failure) {
 	node := hooks.CurrentReplica()
 	e := rules.Ask(s.observer, func(c *rules.Checker) rules.Explanation { return c.ExplainPanic(node, f.At) })
-	f.Causes, f.Context, f.Line = e.Causes, e.Context, e.Line
+	f.Causes = e.Causes
+	f.Context = e.Context
+	f.Line = e.Line
 }
 
 // describeCaller names the node to which the caller's goroutine belongs.
@@ -111,9 +118,11 @@ func (s *Sim) FailureFrom(property rules.Property, value any, what string) rules
 	f := s.Failure(property, what)
 	if value != nil {
 		err, _ := value.(error)
-		f.Quote, f.External = fmt.Sprint(value), errors.Is(err, process.ErrKilled)
+		f.Quote = fmt.Sprint(value)
+		f.External = errors.Is(err, process.ErrKilled)
 		if p, ok := errors.AsType[*process.Error](err); ok { // any call may be the first one that notices it
-			f.Bug, f.Context = "Node failed: "+p.Reason, f.What
+			f.Bug = "Node failed: " + p.Reason
+			f.Context = f.What
 			f.What = []string{strings.Join(append([]string{"a node failed: " + p.Reason}, p.Before...), "\n  ")}
 		}
 	}
@@ -141,6 +150,7 @@ func (s *Sim) reportFlood(node int, flood *labrpc.FloodError) {
 	f := s.Failure(rules.ContractStuck, fmt.Sprintf("replica %d %v", node, flood))
 	switch {
 	case flood.Within == 0 || len(s.remotes.list()) > 0:
+		// A busy loop or graded code: the failure stands.
 	case s.config.Implementation.Efficient:
 		f.Property = rules.Efficiency
 		f.EndedRun = true
@@ -197,11 +207,13 @@ func (s *Sim) Guard(f func()) {
 	defer func() {
 		v := recover()
 		_, stopped := v.(stopScenario)
-		switch {
-		case returned || stopped && s.IsStopping():
-		case v == nil:
+		if returned || (stopped && s.IsStopping()) {
+			return
+		}
+
+		if v == nil {
 			s.ReportPanic(nil, debug.Stack(), "code that the scenario called %s", labrpc.Goexit)
-		default:
+		} else {
 			f := s.Failure(rules.Harness, fmt.Sprintf("the scenario panicked: %v", v))
 			f.Detail = string(debug.Stack())
 			s.Report(f)

@@ -26,10 +26,10 @@ func TestExcuse(t *testing.T) {
 		{rules.CommitLiveness, 2 * time.Second, true},
 	} {
 		s := &Sim{}
-		s.changes.settling.Store(int64(c.settling))
-		require.Equal(t, c.property, s.excuse(rules.Failure{Property: c.property}).Property, "before the change")
+		s.changes.healedAt.Store(int64(c.settling))
+		require.Equal(t, c.property, s.downgradeIfChanged(rules.Failure{Property: c.property}).Property, "before the change")
 		s.changes.latest.Store(int64(time.Second))
-		require.Equal(t, c.counts, s.excuse(rules.Failure{Property: c.property}).Property == c.property, c)
+		require.Equal(t, c.counts, s.downgradeIfChanged(rules.Failure{Property: c.property}).Property == c.property, c)
 	}
 }
 
@@ -44,9 +44,9 @@ func TestTheHolderOfAMutexIsBlamed(t *testing.T) {
 		"unlock": {Property: rules.ContractStuck, Places: []string{"unlock"}},
 	} {
 		s := &Sim{}
-		s.failures.scene.Store(&scene{failure: &f, locks: locks})
+		s.failures.state.Store(&failureState{failure: &f, locks: locks})
 		require.Equal(t, []string{want}, s.Explain(&rules.Result{Failure: &f}).Places)
-		require.Empty(t, s.Explain(&rules.Result{Failure: &rules.Failure{}}).Causes, "the scene of another failure")
+		require.Empty(t, s.Explain(&rules.Result{Failure: &rules.Failure{}}).Causes, "the state of another failure")
 	}
 }
 

@@ -13,9 +13,10 @@ import (
 
 // A fault is an action of a scenario that a [Change] can skip.
 type fault struct {
-	kind  string // in lower case, without spaces
-	nodes []int  // tell it from other faults of its kind in the same microsecond; may be empty
-	text  string // for people
+	kind       string // in lower case, without spaces
+	nodes      []int  // distinguish the fault from other faults of its kind in the same microsecond; may be empty
+	text       string // the description in the trace
+	duplicates bool   // the fault makes the network duplicate messages
 }
 
 // name returns what follows "skip" in a change, such as "crash [1]".
@@ -29,41 +30,49 @@ func (f fault) name() string {
 // Inject moves to an instant of its own, records a fault with a text, and calls inject. A [Change] can skip the fault
 // by its kind and its nodes, and [Omissions] can leave it out. The kind is in lower case, without spaces.
 func (s *Sim) Inject(kind string, nodes []int, text string, inject func()) {
-	s.InjectUnless(false, kind, nodes, text, inject)
+	s.Step()
+	s.injectNow(fault{kind: kind, nodes: nodes, text: text}, inject)
 }
 
-// doNow is Inject for a caller that has an instant of its own already.
-func (s *Sim) doNow(f fault, inject func()) {
-	if !s.omits(f, false) {
-		s.act(f, inject)
+// injectNow is Inject for a caller that has an instant of its own already.
+func (s *Sim) injectNow(f fault, inject func()) {
+	omitted := s.registerFault(f)
+	if !omitted {
+		s.perform(f, inject)
 	}
 }
 
-// InjectUnless is Inject for an action that may be a repair. A change can skip a repair, but [Omissions] cannot.
-func (s *Sim) InjectUnless(isRepair bool, kind string, nodes []int, text string, inject func()) {
-	f := fault{kind, nodes, text}
-	if s.Step(); isRepair || !s.omits(f, false) {
-		s.act(f, inject)
+// InjectUnless is Inject for an action that either injects or heals a fault. It calls apply in both cases. The
+// difference is that [Omissions] never leave out an action that heals, although a [Change] can still skip it.
+func (s *Sim) InjectUnless(heals bool, kind string, nodes []int, text string, apply func()) {
+	s.Step()
+	f := fault{kind: kind, nodes: nodes, text: text}
+	if heals {
+		s.perform(f, apply)
+	} else {
+		s.injectNow(f, apply)
 	}
 }
 
-// act records an action and calls inject, unless a change skips the action.
-func (s *Sim) act(f fault, inject func()) {
-	if !s.skip(f) {
-		s.Record(trace.Fault, -1, trace.Event{Text: f.text, Skip: f.name()})
-		inject()
+// perform adds an action to the trace and calls apply, unless a change skips the action.
+func (s *Sim) perform(f fault, apply func()) {
+	if i := s.skippingChange(f); i >= 0 {
+		s.recordChange(i)
+		return
 	}
+	s.Record(trace.Fault, noNode, trace.Event{Text: f.text, Skip: f.name()})
+	apply()
 }
 
 // Note records an action of the scenario that no change can skip, such as a repair.
 func (s *Sim) Note(format string, args ...any) {
-	s.Record(trace.Fault, -1, trace.Event{Text: fmt.Sprintf(format, args...)})
+	s.Record(trace.Fault, noNode, trace.Event{Text: fmt.Sprintf(format, args...)})
 }
 
 // NoteRequest is Note for a request that a node may refuse, and for the refusal. Neither counts as a fault or a repair,
 // because a refused request changes nothing. If the node accepts, the caller calls [Sim.AllowOutage].
 func (s *Sim) NoteRequest(format string, args ...any) {
-	s.record(trace.Fault, -1, trace.Event{Text: fmt.Sprintf(format, args...)})
+	s.record(trace.Fault, noNode, trace.Event{Text: fmt.Sprintf(format, args...)})
 }
 
 // IsUp reports whether a node is running.
@@ -71,7 +80,8 @@ func (s *Sim) IsUp(node int) bool { return s.nodes[node].running() != nil }
 
 // MustBeUp fails the run if the scenario calls a method for a node that is down.
 func (s *Sim) MustBeUp(node int, method string) {
-	if s.StopIfFailed(); !s.IsUp(node) {
+	s.StopIfFailed()
+	if !s.IsUp(node) {
 		s.Fail(rules.Harness, fmt.Sprintf("the scenario calls %s of replica %d, which is down", method, node))
 	}
 }
@@ -96,10 +106,11 @@ func (s *Sim) Crash(nodes ...int) {
 			s.MustBeUp(i, "Crash")
 		}
 	}
+
 	s.SleepBriefly()
-	s.doNow(fault{"crash", nodes, fmt.Sprintf("crash %v", nodes)}, func() {
+	s.injectNow(fault{kind: "crash", nodes: nodes, text: fmt.Sprintf("crash %v", nodes)}, func() {
 		for _, i := range nodes {
-			if in := s.nodes[i].running(); in != nil { // it has not reached a crash point meanwhile
+			if in := s.nodes[i].running(); in != nil { // the node has not reached a crash point meanwhile
 				in.Crash()
 			}
 		}
@@ -113,9 +124,10 @@ func (s *Sim) Shutdown(node int) {
 		s.Crash(node)
 		return
 	}
+
 	s.mustPersist("Shutdown")
 	s.Inject("shutdown", []int{node}, fmt.Sprintf("shut down %d", node), func() {
-		if in.IsDown() { // it has reached a crash point meanwhile
+		if in.IsDown() { // the node has reached a crash point meanwhile
 			return
 		}
 		var hasReturned atomic.Bool
@@ -124,7 +136,7 @@ func (s *Sim) Shutdown(node int) {
 			defer hasReturned.Store(true)
 			in.CallWithin(timeout, "Shutdown", in.Shutdown)
 		}()
-		s.Sleep(time.Millisecond) // Its last messages leave.
+		s.Sleep(time.Millisecond) // Let the node's last messages leave.
 		s.Until(timeout+time.Second, func() bool { return hasReturned.Load() || in.IsDown() })
 		s.SleepBriefly()
 		s.AllowOutage(0)
@@ -141,10 +153,14 @@ func (s *Sim) Restart(nodes ...int) {
 	if !s.isUnpredictable() || slices.ContainsFunc(nodes, func(i int) bool { return !s.IsUp(i) }) {
 		s.Note("restart %v", nodes)
 	}
+
 	for _, i := range nodes {
 		s.SleepBriefly()
 		s.nodes[i].storage.removeCrashPoint()
-		if s.IsRetired(i) || s.isUnpredictable() && !s.nodes[i].latest.Load().IsDown() {
+		if s.IsRetired(i) {
+			continue
+		}
+		if s.isUnpredictable() && !s.nodes[i].latest.Load().IsDown() { // A change or a supervisor got there first.
 			continue
 		}
 		if s.IsUp(i) {
@@ -205,11 +221,18 @@ func (s *Sim) RestartAll() {
 
 // CrashBeforeSave sets a crash point: the node crashes at its k-th save from now, k from 1, and
 // that save is lost. A restart removes the crash point.
-func (s *Sim) CrashBeforeSave(node, k int) { s.setCrashPoint("CrashBeforeSave", node, k, true) }
+func (s *Sim) CrashBeforeSave(node, k int) { s.setCrashPoint("CrashBeforeSave", node, k, beforeSave) }
 
 // CrashAfterSave sets a crash point after the node's k-th save from now. The save is kept.
-func (s *Sim) CrashAfterSave(node, k int) { s.setCrashPoint("CrashAfterSave", node, k, false) }
+func (s *Sim) CrashAfterSave(node, k int) { s.setCrashPoint("CrashAfterSave", node, k, afterSave) }
 
+// These are the values for the parameter before of setCrashPoint.
+const (
+	beforeSave = true
+	afterSave  = false
+)
+
+// setCrashPoint implements CrashBeforeSave and CrashAfterSave. method names the caller in error messages.
 func (s *Sim) setCrashPoint(method string, node, k int, before bool) {
 	s.mustPersist(method)
 	when := "after"
@@ -219,15 +242,18 @@ func (s *Sim) setCrashPoint(method string, node, k int, before bool) {
 	if !s.system.IsSupervised {
 		s.MustBeUp(node, method)
 	}
+
 	s.Step()
 	in := s.nodes[node].running()
-	if in == nil { // it has reached an earlier crash point meanwhile, or has ended by itself
+	if in == nil { // the node has reached an earlier crash point meanwhile, or has ended by itself
 		return
 	}
+
 	text := fmt.Sprintf("replica %d will crash just %s its save number %d from now", node, when, k)
-	s.doNow(fault{"crash-point", []int{node}, text}, func() {
+	s.injectNow(fault{kind: "crash-point", nodes: []int{node}, text: text}, func() {
 		s.nodes[node].storage.setCrashPoint(k, before, func() {
-			if in.Crash() {
+			crashed := in.Crash()
+			if crashed {
 				s.Note("crash [%d] at its crash point, just %s a save", node, when)
 			}
 		})
@@ -242,23 +268,25 @@ func (s *Sim) SlowStorage(node int, d time.Duration) {
 	s.InjectUnless(d == 0, "slow-storage", []int{node}, text, func() { s.delaySaves(node, d) })
 }
 
+// delaySaves makes each later save of a node take a random time below d, or no time if d is 0.
 func (s *Sim) delaySaves(node int, d time.Duration) {
-	s.net.DeferSends(node) // it may send in the instant in which it saves
+	s.net.DeferSends(node) // the node may send in the instant in which it saves
 	if d == 0 {
-		s.nodes[node].storage.afterSaves(nil)
+		s.nodes[node].storage.setOnSave(nil)
 		return
 	}
 	count := s.countFaultOnce()
-	s.nodes[node].storage.afterSaves(func(saves int) {
+	s.nodes[node].storage.setOnSave(func(saves int) {
 		count()
 		s.delaySave(node, s.Drawn(d, node, saves))
 	})
 }
 
-// delaySave lets the present save of a node take a time.
+// delaySave makes the save in progress take the given time. Most implementations save while holding a mutex, and
+// sleeping then could stop virtual time, so by default the node's messages are delayed instead.
 func (s *Sim) delaySave(node int, took time.Duration) {
 	if s.config.Implementation.UnlockedSaves {
-		raise(&s.pace.heldUntil, int64(s.Now()+took))
+		storeMax(&s.performance.heldUntil, int64(s.Now()+took))
 		s.net.Sleep(took)
 	} else {
 		s.net.Stall(node, took)
@@ -280,9 +308,9 @@ func (s *Sim) Pause(node int, d time.Duration) {
 	})
 }
 
-// stopFaults ends all faults except that nodes are down. blocked is the fate of the messages of a block.
-func (s *Sim) stopFaults(blocked Fate) {
-	s.changes.settling.Store(int64(s.Now()))
+// healAllFaults heals all faults, but does not restart nodes. blocked is the fate of the messages that a block holds.
+func (s *Sim) healAllFaults(blocked Fate) {
+	s.changes.healedAt.Store(int64(s.Now()))
 	s.StopStalls()
 	s.stalls.thaw(s.Others())
 	s.setGate(nil, blocked)
@@ -290,25 +318,36 @@ func (s *Sim) stopFaults(blocked Fate) {
 	s.net.SetConditions(labrpc.Reliable)
 	for _, n := range s.nodes {
 		n.storage.removeCrashPoint()
-		n.storage.afterSaves(nil)
+		n.storage.setOnSave(nil)
 	}
 }
 
-// Nemesis chooses a random fault: it disconnects a node, heals all links, restarts a node, or
-// cuts off a minority. Each of the further faults is as likely, and gets a random node. All nodes
-// must be running, and are running afterwards.
-func (s *Sim) Nemesis(further ...func(node int)) {
-	switch node, kind := s.Rand.IntN(s.Size()), s.Rand.IntN(4+len(further)); kind {
-	case 0:
+// Nemesis takes one random action: it disconnects a node, heals all links, reboots a node, partitions off a minority,
+// or calls one of the extra functions with a random node. All choices are equally likely. All nodes must be running,
+// and are running afterwards.
+func (s *Sim) Nemesis(extra ...func(node int)) {
+	const (
+		disconnect = iota
+		heal
+		reboot
+		partition
+		firstExtra
+	)
+	node := s.Rand.IntN(s.Size())
+	choice := s.Rand.IntN(firstExtra + len(extra))
+
+	switch choice {
+	case disconnect:
 		s.Disconnect(node)
-	case 1:
+	case heal:
 		s.Heal()
-	case 2:
+	case reboot:
 		s.Reboot(node)
-	case 3:
-		order, minority := s.Rand.Perm(s.Size()), (s.Size()-1)/2
+	case partition:
+		order := s.Rand.Perm(s.Size())
+		minority := (s.Size() - 1) / 2
 		s.Partition(order[:minority], order[minority:])
 	default:
-		further[kind-4](node)
+		extra[choice-firstExtra](node)
 	}
 }

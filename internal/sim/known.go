@@ -56,6 +56,7 @@ func (s *Sim) checkRestOfHistory(r *rules.Result) {
 			return
 		}
 	}
+
 	r.Failure = rest.Failure
 	r.Check = rest.Check
 }

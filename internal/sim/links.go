@@ -10,12 +10,17 @@ import (
 // setConditions is Inject for conditions of the network.
 func (s *Sim) setConditions(f fault, c labrpc.Conditions, set func(labrpc.Conditions)) {
 	s.Step()
-	isRepair := c == labrpc.Reliable
-	if !isRepair && s.omits(f, c.Duplicate > 0) {
-		return
+	heals := c == labrpc.Reliable
+	if !heals {
+		f.duplicates = c.Duplicate > 0
+		omitted := s.registerFault(f)
+		if omitted {
+			return
+		}
 	}
-	s.act(f, func() {
-		if !isRepair {
+
+	s.perform(f, func() {
+		if !heals {
 			s.CountFault()
 		}
 		if s.config.Without.Duplicates {
@@ -29,7 +34,7 @@ func (s *Sim) setConditions(f fault, c labrpc.Conditions, set func(labrpc.Condit
 func (s *Sim) SetNetwork(c labrpc.Conditions) {
 	text := fmt.Sprintf("network: delay %v to %v, loss %.0f%%, duplicates %.0f%%, late %.0f%% by up to %v",
 		c.Delay, c.Delay+c.Jitter, 100*c.Loss, 100*c.Duplicate, 100*c.Late, c.LateBy)
-	s.setConditions(fault{"network", nil, text}, c, s.net.SetConditions)
+	s.setConditions(fault{kind: "network", text: text}, c, s.net.SetConditions)
 }
 
 // SetLink sets the conditions of the link from one node to another.
@@ -41,7 +46,7 @@ func (s *Sim) SetLink(from, to int, c labrpc.Conditions) {
 	if c.Late > 0 {
 		text += fmt.Sprintf(", late %.0f%% by up to %v", 100*c.Late, c.LateBy)
 	}
-	s.setConditions(fault{"link", []int{from, to}, text}, c, s.net.Link(from, to).SetConditions)
+	s.setConditions(fault{kind: "link", nodes: []int{from, to}, text: text}, c, s.net.Link(from, to).SetConditions)
 }
 
 // CutLink cuts the link from one node to another, in this direction.
@@ -61,8 +66,9 @@ func (s *Sim) HoldLink(from, to int) {
 func (s *Sim) ReleaseLink(from, to int) { s.changeLink("release", from, to, (*labrpc.Link).Release) }
 
 func (s *Sim) changeLink(kind string, from, to int, change func(*labrpc.Link)) {
-	isRepair, text := kind == "mend" || kind == "release", fmt.Sprintf("%s %d→%d", kind, from, to)
-	s.InjectUnless(isRepair, kind, []int{from, to}, text, func() { change(s.net.Link(from, to)) })
+	heals := kind == "mend" || kind == "release"
+	text := fmt.Sprintf("%s %d→%d", kind, from, to)
+	s.InjectUnless(heals, kind, []int{from, to}, text, func() { change(s.net.Link(from, to)) })
 }
 
 // Disconnect cuts all links of nodes. It restores links that Partition, Star and CutLink have cut
@@ -90,11 +96,12 @@ func (s *Sim) setLinks(cut func(from, to int) bool) {
 	s.CountIfBlocked(func() {
 		for i := range s.nodes {
 			for j := range s.nodes {
-				switch {
-				case i == j:
-				case cut(i, j):
+				if i == j {
+					continue
+				}
+				if cut(i, j) {
 					s.net.Link(i, j).Cut()
-				default:
+				} else {
 					s.net.Link(i, j).Heal()
 				}
 			}
@@ -150,13 +157,15 @@ func (s *Sim) Separate(absent []int) {
 	})
 }
 
-// Star cuts all links except those between the centre and the given nodes. It undoes Disconnect
+// Star cuts all links except those between the center and the given nodes. It undoes Disconnect
 // and earlier partitions.
-func (s *Sim) Star(centre int, nodes ...int) {
-	s.Inject("star", []int{centre}, fmt.Sprintf("star: %d reaches %v", centre, nodes), func() {
+func (s *Sim) Star(center int, nodes ...int) {
+	s.Inject("star", []int{center}, fmt.Sprintf("star: %d reaches %v", center, nodes), func() {
 		s.connectAll()
 		s.setLinks(func(i, j int) (cut bool) {
-			return !(i == centre && slices.Contains(nodes, j) || j == centre && slices.Contains(nodes, i))
+			outbound := i == center && slices.Contains(nodes, j)
+			inbound := j == center && slices.Contains(nodes, i)
+			return !outbound && !inbound
 		})
 	})
 }

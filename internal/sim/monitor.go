@@ -1,7 +1,6 @@
 package sim
 
 import (
-	"math"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -19,11 +18,11 @@ func (s *Sim) PollStates(ask func(node int)) {
 	throttle := sync.OnceFunc(func() { s.Throttle(s.net.SetMinDelay) }) // the faults of the scenario stay
 	for !s.HasEnded() && !s.IsStopping() {
 		pause := PollEvery
-		if s.cues.isOn.Load() { // Such runs are long, and this loop would take a third of their time.
+		if s.triggers.enabled.Load() { // Such runs are long, and this loop would take a third of their time.
 			pause *= 5
 		}
 		s.net.Sleep(pause)
-		s.life.clock.Store(int64(s.Now()))
+		s.lifecycle.clock.Store(int64(s.Now()))
 		s.limitMessages()
 		if sent, _ := s.Traffic(); sent > manyMessages {
 			throttle()
@@ -43,8 +42,8 @@ func (s *Sim) PollStates(ask func(node int)) {
 
 // FollowMessages is a [System.Monitor] for other nodes. It records which of them send messages as leader.
 func (s *Sim) FollowMessages() {
-	for !isClosed(s.life.closing) {
-		s.net.Sleep(watchEvery + time.Microsecond)
+	for !isClosed(s.lifecycle.closing) {
+		s.net.Sleep(callCheckInterval + time.Microsecond)
 		s.limitMessages()
 		for i := range s.nodes {
 			if shown := s.LastShown(i); s.IsUp(i) {
@@ -54,29 +53,35 @@ func (s *Sim) FollowMessages() {
 	}
 }
 
-// stormMessages is how many messages in a second show that replicas repeat requests as fast as the network allows.
+// stormMessages is the number of messages per second, for every three replicas, which indicates that they resend
+// requests as fast as the network allows.
 const stormMessages = 500
 
-// Throttle calls slowDown with a delay for messages if the replicas begin a storm of them, until stop is called. A
-// minute of such a storm would take as much processor time as hundreds of runs.
+// Throttle checks once per second whether the replicas are in a message storm, until stop is called. At the first
+// storm it calls slowDown with a delay for all messages, because simulating a minute of the storm would take as much
+// CPU time as hundreds of runs.
 func (s *Sim) Throttle(slowDown func(time.Duration)) (stop func()) {
 	var isStopped atomic.Bool
-	var watch func(before int)
-	watch = func(before int) {
-		s.net.AfterAs(math.MaxUint32-1, time.Second, func() {
-			switch sent, _ := s.Traffic(); {
-			case isStopped.Load():
-			case sent-before < stormMessages*s.Size()/3:
-				watch(sent)
-			default:
-				delay := min(s.timing.Heartbeat, raftiface.DefaultHeartbeat) / 10
-				s.Note("the replicas have sent %d messages in a second; each now takes %v", sent-before, delay)
-				s.pace.isThrottled.Store(true)
-				slowDown(delay)
+	var scheduleCheck func(sentBefore int)
+	scheduleCheck = func(sentBefore int) {
+		s.net.AfterAs(throttleCaller, time.Second, func() {
+			sent, _ := s.Traffic()
+			if isStopped.Load() {
+				return
 			}
+			if sent-sentBefore < stormMessages*s.Size()/3 {
+				scheduleCheck(sent)
+				return
+			}
+
+			delay := min(s.timing.Heartbeat, raftiface.DefaultHeartbeat) / 10
+			s.Note("the replicas have sent %d messages in a second; each now takes %v", sent-sentBefore, delay)
+			s.performance.isThrottled.Store(true)
+			slowDown(delay)
 		})
 	}
+
 	sent, _ := s.Traffic()
-	watch(sent)
+	scheduleCheck(sent)
 	return func() { isStopped.Store(true) }
 }

@@ -18,17 +18,19 @@ import (
 type node struct {
 	number  int
 	storage storage
-	starts  int
+	starts  int                      // the number of instances so far
 	wiped   bool                     // it lost its disk while it was down
 	latest  atomic.Pointer[Instance] // nil before the first start
 
-	disconnected atomic.Bool  // by Disconnect
-	isRetired    atomic.Bool  // by SetRetired
-	isInstalling atomic.Bool  // It has received a snapshot since it last saved a new one.
-	received     atomic.Int64 // the index of that snapshot
-	chunks       atomic.Int64 // see [Sim.SnapshotTraffic]
-	chunkBytes   atomic.Int64
-	lastChunk    atomic.Uint64 // its ContentID
+	disconnected atomic.Bool // by Disconnect
+	isRetired    atomic.Bool // by SetRetired
+
+	// These fields track incoming snapshots. See sizes.go and congestion.go.
+	isInstalling atomic.Bool   // the node has received a snapshot since it last saved a new one.
+	received     atomic.Int64  // the index of that snapshot
+	chunks       atomic.Int64  // see [Sim.SnapshotTraffic]
+	chunkBytes   atomic.Int64  // the total size of those chunks
+	lastChunk    atomic.Uint64 // the ContentID of the latest chunk
 	arrivals     atomic.Int64  // see [Sim.SnapshotArrivals]
 	inbound      inbound
 }
@@ -51,10 +53,11 @@ type Instance struct {
 	// Shutdown prepares a clean stop, or is nil. [System.Boot] may set it.
 	Shutdown func()
 
-	sim           *Sim
-	disk          *disk
-	state         atomic.Int32
-	crashed, kill func() // see [System.Boot]
+	sim     *Sim
+	disk    *disk
+	state   atomic.Int32 // starting, up or down; never moves backwards
+	crashed func()       // from [System.Boot]; may be read once state has been up
+	kill    func()       // likewise
 }
 
 // The states of an instance.
@@ -87,10 +90,13 @@ func (s *Sim) Boot(node int) {
 	n.starts++
 	n.storage.removeCrashPoint() // It would close the new disk, but crash the old instance.
 	in := &Instance{Node: node, Start: n.starts, IsWiped: n.wiped, sim: s, disk: n.storage.open()}
-	in.Disk, in.Net = in.disk, s.net.Boot(node)
+	in.Disk = in.disk
+	in.Net = s.net.Boot(node)
 	n.latest.Store(in)
 	in.crashed, in.kill = s.system.Boot(in)
-	if !in.state.CompareAndSwap(starting, up) { // it crashed meanwhile
+
+	started := in.state.CompareAndSwap(starting, up)
+	if !started { // The instance crashed while it was starting.
 		in.stop()
 	}
 }
@@ -102,6 +108,8 @@ func (in *Instance) Crash() bool { return in.end(true) }
 // End is Crash for an instance that has done its work. It counts no fault.
 func (in *Instance) End() { in.end(false) }
 
+// end takes the instance down, and returns false if it was down already. If the instance is still starting, its
+// callbacks are not known yet, so [Sim.Boot] kills it afterwards.
 func (in *Instance) end(isFault bool) bool {
 	before := in.state.Swap(down)
 	if before == down {
@@ -110,6 +118,7 @@ func (in *Instance) end(isFault bool) bool {
 	if isFault && !in.sim.HasEnded() {
 		in.sim.CountFault()
 	}
+
 	in.disk.close()
 	in.Net.Halt()
 	if before == up {
@@ -121,6 +130,7 @@ func (in *Instance) end(isFault bool) bool {
 	return true
 }
 
+// stop calls Kill on a new goroutine, because the caller may be inside a save and hold the implementation's mutex.
 func (in *Instance) stop() {
 	if in.kill != nil {
 		go in.Call("Kill", in.kill)
@@ -130,7 +140,7 @@ func (in *Instance) stop() {
 // logf records a line that a node prints.
 func (s *Sim) logf(node int, format string, args ...any) {
 	text := fmt.Sprintf(format, args...)
-	s.life.printed.Add(int64(len(text)))
+	s.lifecycle.printed.Add(int64(len(text)))
 	s.failures.lastLine.Store(&trace.Event{At: s.Now(), Text: text})
 	s.Record(trace.Printed, node, trace.Event{Text: text})
 }
@@ -140,7 +150,7 @@ func (in *Instance) Serve(receivers ...any) {
 	s := in.sim
 	if s.config.Contents {
 		for _, r := range receivers {
-			s.placeMethods(r)
+			s.recordHandlerLocations(r)
 		}
 	}
 	if err := in.Net.Serve(receivers...); err != nil {
@@ -148,8 +158,8 @@ func (in *Instance) Serve(receivers ...any) {
 	}
 }
 
-// placeMethods finds the code of the methods that answer messages.
-func (s *Sim) placeMethods(receiver any) {
+// recordHandlerLocations finds the code of the methods that answer messages.
+func (s *Sim) recordHandlerLocations(receiver any) {
 	t := reflect.TypeOf(receiver)
 	name := t.Name()
 	if t.Kind() == reflect.Pointer {

@@ -32,9 +32,10 @@ type injected struct {
 	delays []rules.Delay
 }
 
-// omits records a fault that is due now, and reports whether the run leaves it out.
-func (s *Sim) omits(f fault, duplicates bool) bool {
-	due := rules.Fault{At: s.Now(), Kind: f.kind, Text: f.text, Duplicates: duplicates}
+// registerFault gives a fault that is due now the next number, and reports whether [Omissions] leave it out. An
+// omission counts as a change, because the scenario still assumes that the fault happened.
+func (s *Sim) registerFault(f fault) (omitted bool) {
+	due := rules.Fault{At: s.Now(), Kind: f.kind, Text: f.text, Duplicates: f.duplicates}
 	s.injected.mu.Lock()
 	number := len(s.injected.faults)
 	s.injected.faults = append(s.injected.faults, due)
@@ -78,5 +79,6 @@ func (in *injected) addDelay(d rules.Delay) {
 func (in *injected) addTo(r *rules.Result) {
 	in.mu.Lock()
 	defer in.mu.Unlock()
-	r.Injected, r.Delays = slices.Clone(in.faults), slices.Clone(in.delays)
+	r.Injected = slices.Clone(in.faults)
+	r.Delays = slices.Clone(in.delays)
 }

@@ -9,12 +9,18 @@ import (
 
 // AllowOutage says that the faults of the scenario may prevent all progress for d from now. Clients of a service may
 // wait during this time, and their timeouts start after it.
-func (s *Sim) AllowOutage(d time.Duration) { raise(&s.outageEnd, int64(s.Now()+d)) }
+func (s *Sim) AllowOutage(d time.Duration) { storeMax(&s.outageEnd, int64(s.Now()+d)) }
 
-// raise sets a variable to a value, unless it is larger already.
-func raise(v *atomic.Int64, to int64) {
-	for before := v.Load(); before < to && !v.CompareAndSwap(before, to); {
-		before = v.Load()
+// storeMax atomically sets v to the maximum of v and value.
+func storeMax(v *atomic.Int64, value int64) {
+	for {
+		old := v.Load()
+		if old >= value {
+			return
+		}
+		if v.CompareAndSwap(old, value) {
+			return
+		}
 	}
 }
 

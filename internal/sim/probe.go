@@ -5,13 +5,13 @@ import (
 	"time"
 )
 
-// A probe ends all faults and checks that an old cluster is as good as a new one. A scenario checks one promise on a
+// A probe ends all faults and checks that an old cluster is as good as a new one. A scenario checks one guarantee on a
 // new cluster, but a bug may leave its traces in a timer, a flag or a counter.
 
-// A Promise is a part of a probe. Each subject lists the promises that its probe can check.
+// A Promise is a part of a probe. Each harness lists the guarantees that its probe can check.
 type Promise string
 
-// These promises are about the faults that a probe leaves.
+// These guarantees are about the faults that a probe leaves.
 const (
 	// Spare means that the cluster works without the victims of the last block, if the others are a quorum.
 	Spare Promise = "spare"
@@ -19,25 +19,29 @@ const (
 	Late Promise = "late"
 )
 
-// lateCalls is how long a call may wait for a message that a probe keeps back.
-const lateCalls = 7 * time.Second
+// heldCallTimeout is how long a call may wait for a message that a probe keeps back.
+const heldCallTimeout = 7 * time.Second
 
-// RunProbe records a probe, ends all faults, and calls check. It passes the victims of the last block if they must stay
-// away. The cues of the probe do not end a later [Sim.Await].
-func (s *Sim) RunProbe(promises []Promise, canSpare func(absent []int) bool, check func(absent []int)) {
+// RunProbe heals all faults and calls check. If [Spare] is requested and canSpare agrees, check receives the victims of
+// the last block, which it must keep unavailable. Triggers that fire during the probe do not end a later [Sim.Await].
+func (s *Sim) RunProbe(guarantees []Promise, canSpare func(absent []int) bool, check func(absent []int)) {
 	s.Step()
-	s.Note("probe %v: faults stop", promises)
+	s.Note("probe %v: faults stop", guarantees)
 	var absent []int
 	blocked := Deliver
-	if len(s.victims) > 0 && slices.Contains(promises, Spare) && canSpare(s.victims) {
-		absent, blocked = s.victims, Lose
+	if len(s.victims) > 0 && slices.Contains(guarantees, Spare) && canSpare(s.victims) {
+		absent = s.victims
+		blocked = Lose
 	}
-	if s.victims = nil; slices.Contains(promises, Late) {
-		s.AllowOutage(lateCalls)
-		raise(&s.pace.heldUntil, int64(s.Now()+lateCalls))
+
+	s.victims = nil
+	if slices.Contains(guarantees, Late) {
+		s.AllowOutage(heldCallTimeout)
+		storeMax(&s.performance.heldUntil, int64(s.Now()+heldCallTimeout))
 		blocked = Keep
 	}
-	s.stopFaults(blocked)
+
+	s.healAllFaults(blocked)
 	latestChange := s.changes.latest.Load()
 	check(absent)
 
@@ -47,19 +51,22 @@ func (s *Sim) RunProbe(promises []Promise, canSpare func(absent []int) bool, che
 	if blocked == Keep {
 		s.CountPromise(Late)
 	}
-	s.cues.forget()
+
+	s.triggers.clearQueue()
 }
 
-// ExpectPromise lets the summary show a promise, even if it is never checked.
+// ExpectPromise lets the summary show a guarantee, even if it is never checked.
 func (s *Sim) ExpectPromise(p Promise) {
 	s.evidence.mu.Lock()
 	defer s.evidence.mu.Unlock()
-	s.evidence.promises[string(p)] += 0
+	if _, ok := s.evidence.guarantees[string(p)]; !ok {
+		s.evidence.guarantees[string(p)] = 0
+	}
 }
 
-// CountPromise records that a probe has checked a promise. A probe does not count what it had to skip.
+// CountPromise records that a probe has checked a guarantee. A probe does not count what it had to skip.
 func (s *Sim) CountPromise(p Promise) {
 	s.evidence.mu.Lock()
 	defer s.evidence.mu.Unlock()
-	s.evidence.promises[string(p)]++
+	s.evidence.guarantees[string(p)]++
 }

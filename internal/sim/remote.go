@@ -35,7 +35,7 @@ func (s *Sim) BootIfRemote(node int, code any) {
 		s.remotes.mu.Lock()
 		s.remotes.all = append(s.remotes.all, p)
 		s.remotes.mu.Unlock()
-		p.Boot(Host{s, node})
+		p.Boot(Host{sim: s, node: node})
 	}
 }
 
@@ -60,15 +60,19 @@ func (h Host) After(d time.Duration, f func()) (cancel func() bool) {
 	})
 }
 
-// A run records mostPrinted bytes of the output of all its processes. A short line counts as leastLine bytes.
-const mostPrinted, leastLine = 1 << 20, 100
+// A run records maxPrintedBytes bytes of the output of all its processes. A short line counts as minLineBytes bytes.
+const (
+	maxPrintedBytes = 1 << 20
+	minLineBytes    = 100
+)
 
 // Print records a line that the process has printed.
 func (h Host) Print(line string) {
-	size := int64(max(len(line), leastLine))
-	if total := h.sim.remotes.printed.Add(size); total <= mostPrinted {
+	size := int64(max(len(line), minLineBytes))
+	total := h.sim.remotes.printed.Add(size)
+	if total <= maxPrintedBytes {
 		h.sim.logf(h.node, "%s", line)
-	} else if total-size <= mostPrinted {
+	} else if total-size <= maxPrintedBytes {
 		h.sim.logf(h.node, "(raftcheck records no further output in this run)")
 	}
 }
@@ -80,25 +84,26 @@ func (h Host) Fail(property rules.Property, what, dump string) {
 		name = fmt.Sprint("client ", h.node-h.sim.Size())
 	}
 	f := h.sim.Failure(property, name+" "+what)
-	f.Detail, f.Places = dump, bubble.Culprit(dump)
+	f.Detail = dump
+	f.Places = bubble.Culprit(dump)
 	if place := bubble.Foreign(dump); place != "" {
 		f.What = append(f.What, "in "+place)
 	}
 	h.sim.Report(f)
 }
 
-// longestWait is the real time that a run may wait for all its processes together.
-const longestWait = 5 * time.Minute
+// maxRemoteWait is the real time that a run may wait for all its processes together.
+const maxRemoteWait = 5 * time.Minute
 
 // AddWait adds the real time of a step. It fails a run whose processes are too slow.
 func (h Host) AddWait(d time.Duration) {
 	p := &h.sim.remotes
 	p.mu.Lock()
 	p.waited += d
-	isOver := p.waited > longestWait
+	isOver := p.waited > maxRemoteWait
 	p.mu.Unlock()
 	if isOver {
-		h.Fail(rules.ContractStuck, fmt.Sprintf("and the others have run for %v of real time", longestWait), "")
+		h.Fail(rules.ContractStuck, fmt.Sprintf("and the others have run for %v of real time", maxRemoteWait), "")
 	}
 }
 
@@ -113,7 +118,10 @@ func (h Host) StallsOneIn() int {
 // Stall returns when a goroutine of the process may lock a mutex.
 func (h Host) Stall(place bubble.LockPlace) {
 	s := h.sim
-	if mode, now := s.stalls.mode.Load(), s.Now(); mode != nil && now < mode.end {
-		s.stalls.wait(stall{place, now}, rand.NewPCG(s.config.Seed^place.ID, uint64(now)).Uint64(), mode)
+	mode := s.stalls.mode.Load()
+	now := s.Now()
+	if mode != nil && now < mode.end {
+		random := rand.NewPCG(s.config.Seed^place.ID, uint64(now)).Uint64()
+		s.stalls.wait(stall{place: place, since: now}, random, mode)
 	}
 }

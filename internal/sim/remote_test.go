@@ -53,7 +53,7 @@ func TestFloodOfAProcessCounts(t *testing.T) {
 
 func TestSlowProcessesFail(t *testing.T) {
 	f := runRemotes(t, func(c *Sim, remotes []*fakeRemote) {
-		remotes[0].host.AddWait(longestWait)
+		remotes[0].host.AddWait(maxRemoteWait)
 		c.Check(true, "the limit is not exceeded")
 		remotes[1].host.AddWait(1)
 	})

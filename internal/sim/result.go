@@ -16,7 +16,7 @@ import (
 func (s *Sim) result(outcome bubble.Outcome) *rules.Result {
 	f := FailureOf(outcome)
 	if f != nil {
-		s.life.ended.CompareAndSwap(0, int64(f.At))
+		s.lifecycle.ended.CompareAndSwap(0, int64(f.At))
 	} else if outcome.Left > 0 && !s.config.Implementation.MayLeak {
 		what := fmt.Sprintf("%d goroutine(s) are still running %v after all replicas were killed, %s",
 			outcome.Left, s.killGrace(), strings.Join(outcome.Facts, "; "))
@@ -25,23 +25,29 @@ func (s *Sim) result(outcome bubble.Outcome) *rules.Result {
 			Places: outcome.Places, Leaks: outcome.LeftIn, Detail: outcome.Goroutines,
 		}
 	}
+
 	r := s.observer.End(f)
-	r.Replicas, r.Virtual = s.Size(), time.Duration(s.life.ended.Load())
+	r.Replicas = s.Size()
+	r.Virtual = time.Duration(s.lifecycle.ended.Load())
 	r.Hints = slices.Concat(hints.Take(), loops())
-	r.Abandoned, r.Leaked = outcome.Abandoned(), outcome.Left
+	r.Abandoned = outcome.Abandoned()
+	r.Leaked = outcome.Left
 	if groups := s.system.Rules.Groups; len(groups) > 1 {
 		r.Groups = groups
 	}
+
 	s.injected.addTo(r)
 	r.FaultsInEffect = s.FaultsInEffect()
 	s.evidence.mu.Lock()
-	r.Promises = maps.Clone(s.evidence.promises)
+	r.Promises = maps.Clone(s.evidence.guarantees)
 	r.Transfers = slices.Clone(s.evidence.transfers)
 	s.evidence.mu.Unlock()
 	if why := s.evidence.notReached.Load(); why != nil {
 		r.NotReached = *why
 	}
-	if r.History = s.system.History(); s.net != nil {
+
+	r.History = s.system.History()
+	if s.net != nil {
 		r.Messages, r.Bytes = s.net.Total()
 	}
 	return r

@@ -12,8 +12,8 @@ import (
 	"github.com/raftcheck/raftcheck/internal/rules"
 )
 
-// life has the state of a run from its beginning to its end.
-type life struct {
+// lifecycle has the state of a run from its beginning to its end.
+type lifecycle struct {
 	stopped    <-chan struct{} // closed at the first failure
 	closing    chan struct{}   // closed when background goroutines must end
 	scenario   sync.WaitGroup  // goroutines of the scenario
@@ -28,71 +28,87 @@ type life struct {
 // Run starts the nodes, runs a scenario in virtual time, and returns the checked result. The first failure ends the
 // scenario.
 func (s *Sim) Run(t *testing.T, scenario func()) *rules.Result {
-	r := s.result(bubble.Run(t, s.config.Seed, s.config.Limits, s.progress, func() {
-		if s.play(scenario); s.system.End != nil {
+	outcome := bubble.Run(t, s.config.Seed, s.config.Limits, s.progress, func() {
+		s.runInBubble(scenario)
+		if s.system.End != nil {
 			s.system.End()
 		}
-	}))
+	})
+	r := s.result(outcome)
+
+	// A run reports only one failure. Each of these steps may set or replace it.
 	s.preferUnexcused(r, s.failures.firstCrash.Load())
 	s.checkHistory(r)
 	if s.system.Check != nil && !r.Abandoned {
 		s.system.Check(r)
 	}
+
 	s.addWarnings(r)
+
 	if r.Failure != nil {
 		r.Failure = s.Explain(r)
 	}
+
 	s.checkChanges(r)
 	return r
 }
 
 // HasEnded reports whether the scenario is over. The nodes are killed then.
-func (s *Sim) HasEnded() bool { return s.life.ended.Load() != 0 }
+func (s *Sim) HasEnded() bool { return s.lifecycle.ended.Load() != 0 }
 
 // Daemon runs f on a goroutine that outlasts the scenario and the nodes. f must return when closing is closed.
 func (s *Sim) Daemon(f func(closing <-chan struct{})) {
-	s.life.background.Go(func() { f(s.life.closing) })
+	s.lifecycle.background.Go(func() { f(s.lifecycle.closing) })
 }
 
 // progress is called by the watchdog outside of the bubble.
 func (s *Sim) progress() bubble.Progress {
 	if s.config.Progress != nil {
-		s.config.Progress(time.Duration(s.life.clock.Load()))
+		s.config.Progress(time.Duration(s.lifecycle.clock.Load()))
 	}
 	return bubble.Progress{
-		Now: time.Duration(s.life.clock.Load()), Judged: s.IsStopping(),
-		Events: s.observer.Len(), Printed: int(s.life.printed.Load()),
+		Now: time.Duration(s.lifecycle.clock.Load()), Judged: s.IsStopping(),
+		Events: s.observer.Len(), Printed: int(s.lifecycle.printed.Load()),
 	}
 }
 
-// play runs a scenario in the bubble. Then it stops all nodes. After a
-// failure, they are killed at another instant. Otherwise Go would choose which of them still act.
-func (s *Sim) play(scenario func()) {
+// runInBubble is the main goroutine of the bubble. It runs the scenario on another goroutine, because that one may hang
+// in the implementation, and shuts down all nodes when the scenario has ended or failed.
+func (s *Sim) runInBubble(scenario func()) {
 	s.open()
 	defer s.net.Close()
-	defer bubble.Receive(func(line string) { s.logf(hooks.CurrentReplica(), "%s", line) })()
-	defer bubble.ReceiveAssignments(func(a bubble.Assignment) { s.observer.Assign(hooks.CurrentReplica(), a) })()
+
+	stopOutput := bubble.Receive(func(line string) { s.logf(hooks.CurrentReplica(), "%s", line) })
+	defer stopOutput()
+	stopAssignments := bubble.ReceiveAssignments(func(a bubble.Assignment) {
+		s.observer.Assign(hooks.CurrentReplica(), a)
+	})
+	defer stopAssignments()
 	bubble.CatchEnds(s.reportUncaught, s.reportExit)
+
 	s.scheduleChanges()
 	s.scheduleEnd()
-	s.life.background.Go(s.watchCalls)
+	s.lifecycle.background.Go(s.watchCalls)
 	if s.system.Monitor != nil {
-		s.life.background.Go(s.system.Monitor)
+		s.lifecycle.background.Go(s.system.Monitor)
 	}
+
 	timeout := max(time.Hour, 720*s.timing.Election) // some scenarios have hundreds of elections
 	ended := s.waitUnless(func() {
 		s.begin()
-		s.life.begun = s.Now()
+		s.lifecycle.begun = s.Now()
 		s.stalls.begin()
 		runSteps(scenario)
 		s.system.Settle()
-	}, timeout, s.life.stopped)
+	}, timeout, s.lifecycle.stopped)
 	if !ended {
 		s.Report(s.Failure(rules.Harness, fmt.Sprintf("the scenario has not ended after %v", timeout)))
 	}
 	if s.IsStopping() {
+		// Leave the instant of the failure. Otherwise the Go scheduler would decide which nodes act before they die.
 		s.net.Sleep(0)
 	}
+
 	s.shutdown()
 }
 
@@ -116,7 +132,7 @@ const SettleTimeout = 45 * time.Second
 func (s *Sim) BeginSettling(noun string) {
 	s.Step()
 	s.Note("settle: faults stop, all %s are up", noun)
-	s.stopFaults(Deliver)
+	s.healAllFaults(Deliver)
 }
 
 // killGrace is how long goroutines of a killed replica may run: longer than any call takes, and
@@ -126,7 +142,7 @@ func (s *Sim) killGrace() time.Duration { return max(10*time.Second, s.ElectionT
 // shutdown kills all replicas and waits. Then no goroutine of this package is left, except for those
 // that wait for the implementation.
 func (s *Sim) shutdown() {
-	s.life.ended.Store(int64(s.Now()))
+	s.lifecycle.ended.Store(int64(s.Now()))
 	s.StopStalls()
 	s.stalls.thaw(s.Others())
 	for _, n := range s.nodes {
@@ -134,12 +150,14 @@ func (s *Sim) shutdown() {
 			in.Crash()
 		}
 	}
+
 	for _, p := range s.remotes.list() { // those of clients
 		p.Kill()
 	}
+
 	s.net.Sleep(s.killGrace())
-	close(s.life.closing)
-	s.waitUnless(s.life.background.Wait, s.killGrace(), nil)
+	close(s.lifecycle.closing)
+	s.waitUnless(s.lifecycle.background.Wait, s.killGrace(), nil)
 }
 
 // CheckMessages checks at the end of a scenario that the nodes have communicated. A run without

@@ -19,6 +19,9 @@ import (
 	"github.com/raftcheck/raftcheck/raftiface"
 )
 
+// noNode takes the place of a node number in an event or a role that has no node.
+const noNode = -1
+
 // A Config describes a run.
 type Config struct {
 	// Implementation describes the Raft on the nodes.
@@ -58,7 +61,7 @@ type Config struct {
 }
 
 // A System is what runs on the nodes. Boot, Settle and History are required. It has functions and not methods, because
-// scenarios see all methods of a subject.
+// scenarios see all methods of a harness.
 type System struct {
 	// Rules says what the checks can see: Groups, Clients, Compacts and Bytes. [New] sets the other fields.
 	Rules rules.Config
@@ -117,39 +120,43 @@ type Sim struct {
 	places   sync.Map // method name → where its code is
 	calls    sync.Map // *pendingCall → nil
 
-	life      life
-	stalls    stalls
-	slowCalls slowCalls
-	changes   changes
-	injected  injected
-	evidence  evidence
-	failures  failures
-	remotes   remotes
-	cues      cues
-	sizes     sizes
-	pace      pace
-	victims   []int        // of the last Block since the last probe
-	outageEnd atomic.Int64 // the time of the latest fault or repair, or the end of an allowed outage
+	lifecycle   lifecycle
+	stalls      stalls
+	slowCalls   slowCalls
+	changes     changes
+	injected    injected
+	evidence    evidence
+	failures    failures
+	remotes     remotes
+	triggers    triggerTracker
+	sizes       sizes
+	performance performance
+	victims     []int        // of the last Block since the last probe
+	outageEnd   atomic.Int64 // the time of the latest fault or repair, or the end of an allowed outage
 }
 
 // New returns a simulation that has not begun. Call [Sim.Run] once.
 func New(config Config, system System) *Sim {
 	checks := system.Rules
-	checks.Replicas, checks.Members = config.Replicas, raftiface.AllVoters(cmp.Or(config.Members, config.Replicas))
-	checks.Efficient, checks.Features = config.Implementation.Efficient, config.Implementation.Features
-	checks.Ignored, checks.Watch = config.Ignored, config.Watch
+	checks.Replicas = config.Replicas
+	checks.Members = raftiface.AllVoters(cmp.Or(config.Members, config.Replicas))
+	checks.Efficient = config.Implementation.Efficient
+	checks.Features = config.Implementation.Features
+	checks.Ignored = config.Ignored
+	checks.Watch = config.Watch
 	s := &Sim{
 		Rand:     rand.New(rand.NewPCG(config.Seed, 0x5c)),
 		config:   config,
 		system:   system,
 		timing:   config.Implementation.Timing.WithDefaults(),
 		observer: rules.Observe(checks),
-		evidence: evidence{promises: map[string]int{}},
+		evidence: evidence{guarantees: map[string]int{}},
 		changes:  changes{made: make([]atomic.Bool, len(config.Changes))},
 	}
+
 	for i := range config.Replicas {
 		n := &node{number: i}
-		n.storage.saved = func() { s.Record(trace.Saved, i, trace.Event{}) }
+		n.storage.onSaved = func() { s.Record(trace.Saved, i, trace.Event{}) }
 		s.nodes = append(s.nodes, n)
 	}
 	return s
@@ -159,7 +166,7 @@ func New(config Config, system System) *Sim {
 func (s *Sim) open() {
 	s.stalls.sim = s
 	bubble.DelayLocks(s.stalls.delay)
-	s.life.closing = make(chan struct{})
+	s.lifecycle.closing = make(chan struct{})
 	s.net = labrpc.New(labrpc.Config{
 		Replicas:   s.config.Replicas + s.system.Rules.Clients,
 		Seed:       s.config.Seed,
@@ -175,7 +182,8 @@ func (s *Sim) open() {
 	if !s.config.Demands(LimitedBandwidth) {
 		s.net.SetBandwidth(math.MaxInt)
 	}
-	s.life.stopped = s.observer.Begin(s.net.Now)
+
+	s.lifecycle.stopped = s.observer.Begin(s.net.Now)
 }
 
 // reader returns the function that reads messages. If the trace has contents, it also finds the
@@ -239,8 +247,11 @@ func (s *Sim) Record(kind trace.Kind, node int, e trace.Event) {
 }
 
 func (s *Sim) record(kind trace.Kind, node int, e trace.Event) {
-	e.At, e.Kind, e.From, e.To = s.Now(), kind, node, -1
-	s.cues.watch(e)
+	e.At = s.Now()
+	e.Kind = kind
+	e.From = node
+	e.To = noNode
+	s.triggers.observe(e)
 	s.observer.Add(e)
 }
 

@@ -23,15 +23,16 @@ import (
 
 // sizes has the state of [Sim.SetMachines] and [Sim.Grow].
 type sizes struct {
-	isLimited atomic.Bool
+	isLimited atomic.Bool  // SetMachines is in effect
 	disk      atomic.Int64 // bytes per second; 0 means that saves take no time
-	ballast   atomic.Int64 // bytes
+	ballast   atomic.Int64 // the simulated extra size of each snapshot, in bytes
 	whole     atomic.Int64 // the real size of the largest snapshot; a smaller message is a part of one
 	largest   atomic.Int64 // the most real bytes that a node has saved
 	drained   atomic.Int64 // see relieveCongestion
 
-	mu            sync.Mutex
-	slow, refused series // slow messages, and messages above MaxMessage
+	mu      sync.Mutex
+	slow    series // messages that occupy their link for long; guarded by mu
+	refused series // messages above MaxMessage; guarded by mu
 }
 
 // A series counts messages of a sort since the last fault or repair.
@@ -40,14 +41,14 @@ type series struct {
 	count int
 }
 
-// largeSnapshots counts, among the promises of a run, how often a replica has saved a snapshot with ballast.
+// largeSnapshots counts, among the guarantees of a run, how often a replica has saved a snapshot with ballast.
 const largeSnapshots Promise = "large-snapshots"
 
 // slowTransfer is the time on a link from which on a message can disturb an election timer.
 const slowTransfer = 20 * time.Millisecond
 
-// SetMachines sets how many bytes the links and the disks of all nodes take in a second. 0 stands for the default: a
-// gigabit for links, and no limit for disks.
+// SetMachines sets the bandwidth of all links and disks, in bytes per second. 0 selects the default, which is a gigabit
+// per second for links and unlimited for disks.
 func (s *Sim) SetMachines(link, disk int) {
 	s.Require(s.config.Demands(LimitedBandwidth), "the run needs slow links or disks, which this test leaves out")
 	s.Step()
@@ -60,18 +61,19 @@ func (s *Sim) SetMachines(link, disk int) {
 		s.Note("each disk writes %s in a second", megabytes(disk))
 		s.sizes.disk.Store(int64(disk))
 	}
+
 	for _, n := range s.nodes {
 		if disk > 0 {
-			s.net.DeferSends(n.number) // it may send in the instant in which it saves
+			s.net.DeferSends(n.number) // the node may send in the instant in which it saves
 		}
-		n.storage.afterWrites(func(w write) { s.delayWrite(n, w) })
+		n.storage.setOnWrite(func(w write) { s.delayWrite(n, w) })
 	}
 }
 
 // MaxMessage returns [raftiface.Options.MaxMessage].
 func (s *Sim) MaxMessage() int { return s.config.Implementation.MaxMessage }
 
-// messageLimit returns the size above which the network refuses a message, or 0. The contract promises snapshots that
+// messageLimit returns the size above which the network refuses a message, or 0. The contract guarantees snapshots that
 // fit into a message, so a run that pads them has no limit.
 func (s *Sim) messageLimit() int {
 	if s.config.PadsSnapshots {
@@ -84,7 +86,7 @@ func (s *Sim) messageLimit() int {
 func (s *Sim) Grow(bytes int) {
 	s.Inject("grow", nil, fmt.Sprintf("the state grows: each snapshot counts as %s more", megabytes(bytes)), func() {
 		for i := range s.nodes {
-			raise(&s.sizes.whole, int64(s.SnapshotSize(i)))
+			storeMax(&s.sizes.whole, int64(s.SnapshotSize(i)))
 		}
 		s.sizes.ballast.Store(int64(bytes))
 	})
@@ -100,7 +102,7 @@ func (s *Sim) SnapshotPadding() int {
 
 func megabytes(bytes int) string { return fmt.Sprintf("%.3g MB", float64(bytes)/1e6) }
 
-// addBallast increases the size of a message with a snapshot, or with a part of one.
+// addBallast adds the ballast to the size of a snapshot message. A chunk gets a share in proportion to its size.
 func (s *Sim) addBallast(m *trace.Message) {
 	if ballast := s.sizes.ballast.Load(); ballast > 0 && isSnapshot(m) && !s.config.PadsSnapshots {
 		whole := max(1, s.sizes.whole.Load())
@@ -118,19 +120,25 @@ func isSnapshot(m *trace.Message) bool {
 	return m.Raft != nil && m.Raft.Kind == raftiface.MessageInstallSnapshot
 }
 
-// delayWrite lets a large save take its time.
+// delayWrite delays a save by the time that the disk needs for it. Saves of up to one page are free, and ballast counts
+// only when the node installs a snapshot that it has received.
 func (s *Sim) delayWrite(n *node, w write) {
 	const page = 4 << 10
-	if padding := s.SnapshotPadding(); padding > 0 { // It takes the same time as ballast does below.
+	if padding := s.SnapshotPadding(); padding > 0 { // Padding is charged as ballast below, not twice.
 		w.total = max(0, w.total-padding)
 		w.bytes -= min(w.snapshot, padding)
 	}
-	raise(&s.sizes.largest, int64(w.total))
+
+	storeMax(&s.sizes.largest, int64(w.total))
 	if whole := int64(w.snapshot); whole > s.sizes.whole.Load() {
-		// Go chooses the order of the saves and sends of one instant.
-		s.net.AfterAs(uint64(n.number), 0, func() { raise(&s.sizes.whole, whole) })
+		// Publish the size in a later instant, or the ballast of a message sent now would depend on goroutine order.
+		s.net.AfterAs(uint64(n.number), 0, func() { storeMax(&s.sizes.whole, whole) })
 	}
-	isInstall := w.snapshot > 0 && n.isInstalling.Swap(false)
+
+	isInstall := false
+	if w.snapshot > 0 {
+		isInstall = n.isInstalling.Swap(false)
+	}
 	if ballast := s.sizes.ballast.Load(); isInstall && ballast > 0 && w.snapshot >= s.SnapshotPadding() {
 		s.CountPromise(largeSnapshots)
 		s.recordInstall(n)
@@ -163,25 +171,40 @@ func (s *Sim) dataTime() time.Duration {
 	return tries * (labrpc.MaxQueueDelay + once)
 }
 
-// followSizes receives each event of the network.
-func (s *Sim) followSizes(e trace.Event) {
-	if e.Kind == trace.Delivered && mayBeChunk(e.Message) && e.To < s.Size() {
-		s.nodes[e.To].countChunk(e.Message)
+// observeSizes updates the statistics on snapshots and large messages for a network event.
+func (s *Sim) observeSizes(e trace.Event) {
+	m := e.Message
+	switch e.Kind {
+	case trace.Delivered:
+		if e.To >= s.Size() { // The receiver is a client.
+			return
+		}
+		if mayBeChunk(m) {
+			s.nodes[e.To].countChunk(m)
+		}
+		if isSnapshot(m) {
+			s.nodes[e.To].receive(m.Raft.Last.Index)
+			s.recordTransfer(e)
+		}
+
+	case trace.Sent:
+		if s.sizes.isLimited.Load() {
+			s.recordTerm(e)
+		}
+		if m.IsTooLarge {
+			s.addToSeries(&s.sizes.refused, e)
+		} else if s.isSlowMessage(m) {
+			s.addToSeries(&s.sizes.slow, e)
+		}
 	}
-	if e.Kind == trace.Sent && s.sizes.isLimited.Load() {
-		s.recordTerm(e)
+}
+
+// isSlowMessage reports whether a message may contribute to congestion.
+func (s *Sim) isSlowMessage(m *trace.Message) bool {
+	if s.sizes.isLimited.Load() && s.net.TransferTime(m.Size) >= slowTransfer {
+		return true
 	}
-	switch m := e.Message; {
-	case e.Kind == trace.Delivered && isSnapshot(m) && e.To < s.Size():
-		s.nodes[e.To].receive(m.Raft.Last.Index)
-		s.recordTransfer(e)
-	case e.Kind != trace.Sent:
-	case m.IsTooLarge:
-		s.addTo(&s.sizes.refused, e)
-	case s.sizes.isLimited.Load() && s.net.TransferTime(m.Size) >= slowTransfer,
-		s.SnapshotPadding() > 0 && isSnapshot(m): // Thousands of small chunks are slow, too.
-		s.addTo(&s.sizes.slow, e)
-	}
+	return s.SnapshotPadding() > 0 && isSnapshot(m) // Thousands of small chunks are slow, too.
 }
 
 // mayBeChunk reports whether a request has a part of a snapshot, or has a content that raftcheck does not know.
@@ -213,7 +236,8 @@ func (s *Sim) SnapshotArrivals(node int) int { return int(s.nodes[node].arrivals
 
 // receive records that a snapshot has arrived. A node ignores one that it has got before.
 func (n *node) receive(index int) {
-	if before := n.received.Swap(int64(index)); before != int64(index) || index == 0 {
+	before := n.received.Swap(int64(index))
+	if before != int64(index) || index == 0 {
 		n.isInstalling.Store(true)
 	}
 }
@@ -221,15 +245,19 @@ func (n *node) receive(index int) {
 // ReceivedSnapshot returns the index of the snapshot that has last arrived at a node, or 0.
 func (s *Sim) ReceivedSnapshot(node int) int { return int(s.nodes[node].received.Load()) }
 
-func (s *Sim) addTo(to *series, e trace.Event) {
+// addToSeries counts a sent message. The count starts over whenever a fault is injected or healed.
+func (s *Sim) addToSeries(to *series, e trace.Event) {
 	s.sizes.mu.Lock()
 	defer s.sizes.mu.Unlock()
+
 	if to.last.At <= time.Duration(s.outageEnd.Load()) {
 		to.count = 0
 	}
-	// Go chooses the order of the messages of one instant.
+	to.count++
+
+	// Messages of the same instant get here in any order, so break the tie by their links and sizes.
 	last := to.last
-	if to.count++; e.At > last.At || cmp.Or(e.From-last.From, e.To-last.To, e.Message.Size-last.Message.Size) > 0 {
+	if e.At > last.At || cmp.Or(e.From-last.From, e.To-last.To, e.Message.Size-last.Message.Size) > 0 {
 		to.last = e
 	}
 }

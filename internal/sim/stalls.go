@@ -17,33 +17,37 @@ import (
 	"github.com/raftcheck/raftcheck/raftiface"
 )
 
-// stalls delays goroutines before they lock a mutex, as on a busy machine or during a garbage collection. State that a
-// goroutine has checked may change if it unlocks before it acts. This needs the runtime of raftcheck exact.
+// stalls delays goroutines just before they lock a mutex, as a busy machine or a garbage collection would. That exposes
+// code that checks its state, unlocks, and then acts on the outdated result. It needs the runtime of raftcheck exact.
+//
+// Whether and how long a goroutine waits depends only on the seed, the line of code and the virtual time. A shared
+// random source would make it depend on the order in which goroutines run.
 type stalls struct {
-	sim  *Sim
-	mode atomic.Pointer[stallMode] // nil if no lock is delayed
-	all  sync.Map                  // of the delays that have not ended: stall → chan struct{}, closed at the end
+	sim    *Sim
+	mode   atomic.Pointer[stallMode] // nil if no lock is delayed
+	active sync.Map                  // stall → chan struct{}, which is closed when the stall ends
 
-	hasFrozen atomic.Bool
-	mu        sync.Mutex
-	frozen    []*frozen // the stalls of Freeze that have not ended
+	hasFrozen atomic.Bool   // len(frozen) > 0, for readers that do not hold mu
+	mu        sync.Mutex    // guards frozen
+	frozen    []*stallTimer // the active stalls that [Sim.Freeze] has caused
 }
 
-// A frozen is a stall that the scenario can end early.
-type frozen struct {
-	since   time.Duration
-	id      uint64
-	replica int
-	end     func()
-	cancel  func() bool
+// A stallTimer is the timer that ends a stall. [Sim.Thaw] reschedules it.
+type stallTimer struct {
+	since   time.Duration // when the stall began
+	id      uint64        // orders timers that are set at the same instant
+	replica int           // the owner of the stalled goroutines; negative if unknown
+	end     func()        // releases the goroutines
+	cancel  func() bool   // stops the timer, and reports whether it was still pending
 }
 
-// A stallMode delays one lock in oneIn by at most longest, until end.
+// A stallMode says how often and how long locks are delayed. It is immutable.
 type stallMode struct {
-	oneIn        int
-	longest, end time.Duration
-	count        func() // counts the fault; nil for the short stalls of every scenario
-	freezes      bool   // Thaw ends the stalls
+	oneIn      int           // one lock in this many is delayed
+	maxDelay   time.Duration // at least a millisecond
+	end        time.Duration // the time from which no new stall begins
+	countFault func()        // called for each stall; nil for the short stalls that every scenario has
+	freezes    bool          // Thaw can end the stalls early
 }
 
 // longStall is the longest delay after [Sim.StallLocks], except if elections are slow. Most elections are faster.
@@ -63,7 +67,12 @@ func (s *Sim) StallLocks(n int, d time.Duration) {
 	if bubble.IsExact() {
 		longest := s.Scaled(longStall)
 		s.Note("one lock in %d stalls for up to %v, for %v", n, longest, d)
-		s.stalls.mode.Store(&stallMode{n, longest, s.Now() + d, s.countFaultOnce(), false})
+		s.stalls.mode.Store(&stallMode{
+			oneIn:      n,
+			maxDelay:   longest,
+			end:        s.Now() + d,
+			countFault: s.countFaultOnce(),
+		})
 	}
 }
 
@@ -76,7 +85,13 @@ func (s *Sim) Freeze(n int, d time.Duration) {
 	s.Step()
 	if bubble.IsExact() {
 		s.Note("one lock in %d freezes for up to %v, for %v", n, longFreeze, d)
-		s.stalls.mode.Store(&stallMode{n, longFreeze, s.Now() + d, s.countFaultOnce(), true})
+		s.stalls.mode.Store(&stallMode{
+			oneIn:      n,
+			maxDelay:   longFreeze,
+			end:        s.Now() + d,
+			countFault: s.countFaultOnce(),
+			freezes:    true,
+		})
 	}
 }
 
@@ -86,14 +101,20 @@ func (s *Sim) Thaw(replica int) {
 	s.stalls.thaw([]int{replica})
 }
 
+// thaw ends the frozen stalls of the given replicas and those without a known owner. Each ends at an instant of its
+// own, in a deterministic order.
 func (s *stalls) thaw(replicas []int) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	slices.SortFunc(s.frozen, func(a, b *frozen) int {
+	slices.SortFunc(s.frozen, func(a, b *stallTimer) int {
 		return cmp.Or(cmp.Compare(a.since, b.since), cmp.Compare(a.id, b.id))
 	})
 	for _, f := range s.frozen {
-		if (f.replica < 0 || slices.Contains(replicas, f.replica)) && f.cancel() {
+		if f.replica >= 0 && !slices.Contains(replicas, f.replica) {
+			continue
+		}
+		wasPending := f.cancel()
+		if wasPending {
 			f.cancel = s.sim.net.AfterAs(f.id, 0, f.end)
 		}
 	}
@@ -105,14 +126,15 @@ func (s *Sim) StopStalls() { s.stalls.mode.Store(nil) }
 // areLong reports whether calls and elections may take much longer than without stalls.
 func (s *stalls) areLong() bool {
 	mode := s.mode.Load()
-	return mode != nil && mode.longest > raftiface.DefaultHeartbeat || s.hasFrozen.Load()
+	exceedsHeartbeat := mode != nil && mode.maxDelay > raftiface.DefaultHeartbeat
+	return exceedsHeartbeat || s.hasFrozen.Load()
 }
 
 // begin starts the short stalls of every scenario. They are much shorter than the time between two heartbeats, so they
 // cause no election.
 func (s *stalls) begin() {
 	if s.sim.config.Demands(DelayedLocks) {
-		s.mode.Store(&stallMode{oneIn: 50, longest: s.short(), end: math.MaxInt64})
+		s.mode.Store(&stallMode{oneIn: 50, maxDelay: s.short(), end: math.MaxInt64})
 	}
 }
 
@@ -121,63 +143,97 @@ func (s *stalls) short() time.Duration {
 	return max(time.Millisecond, min(s.sim.timing.Heartbeat, raftiface.DefaultHeartbeat)*3/10)
 }
 
-// delay may let a goroutine wait. The seed, the line of code and the instant decide this. A goroutine that locks again
-// is delayed more often, because most bugs of this kind need it.
+// delay is called by a goroutine of the implementation that is about to lock a mutex, and may put it to sleep. again
+// means that the goroutine has just held a mutex. Such locks are delayed more often, because most of these bugs need a
+// delay between two critical sections.
 func (s *stalls) delay(place bubble.LockPlace, again bool) (slept bool) {
-	mode, at := s.mode.Load(), stall{place, s.sim.Now()}
-	if mode == nil || at.since >= mode.end {
+	mode := s.mode.Load()
+	now := s.sim.Now()
+	if mode == nil || now >= mode.end {
 		return false
 	}
-	oneIn, without := mode.oneIn, &s.sim.config.Without
-	if without.Often {
+
+	omissions := &s.sim.config.Without
+	oneIn := mode.oneIn
+	if omissions.Often {
 		oneIn = 2
 	}
-	drawn := rand.NewPCG(s.sim.config.Seed^place.ID, uint64(at.since))
-	if !IsStalled(drawn.Uint64(), oneIn, again) || without.Delays != nil && without.Delays(place.ID, at.since) {
+
+	source := rand.NewPCG(s.sim.config.Seed^place.ID, uint64(now))
+	decision := source.Uint64()
+	if !IsStalled(decision, oneIn, again) {
 		return false
 	}
-	s.wait(at, drawn.Uint64(), mode)
+	if omissions.Delays != nil && omissions.Delays(place.ID, now) {
+		return false
+	}
+
+	s.wait(stall{place: place, since: now}, source.Uint64(), mode)
 	return true
 }
 
 // IsStalled reports whether a lock with a random number is delayed, if the mode delays one lock in oneIn.
-func IsStalled(drawn uint64, oneIn int, again bool) bool {
+func IsStalled(random uint64, oneIn int, again bool) bool {
 	if again {
 		oneIn = max(2, oneIn/5)
 	}
-	return drawn%uint64(oneIn) == 0
+	return random%uint64(oneIn) == 0
 }
 
-// wait returns at the end of a stall. The network gives the end an instant of its own.
-func (s *stalls) wait(at stall, drawn uint64, mode *stallMode) {
-	if mode.count != nil {
-		mode.count()
+// wait blocks until a stall ends. The first goroutine to join the stall starts its timer.
+func (s *stalls) wait(at stall, random uint64, mode *stallMode) {
+	if mode.countFault != nil {
+		mode.countFault()
 	}
-	ended, others := s.all.LoadOrStore(at, make(chan struct{}))
-	if !others {
-		lasts := time.Duration(1+drawn%uint64(mode.longest/time.Millisecond)) * time.Millisecond
-		f := &frozen{since: at.since, id: drawn, replica: hooks.CurrentReplica()}
-		f.end = func() {
-			waited := min(lasts, (s.sim.Now() - at.since).Round(time.Millisecond))
-			text := fmt.Sprintf("waited %v at %s", waited, at.place.Line)
-			s.sim.Record(trace.Stalled, f.replica, trace.Event{Text: text})
-			s.sim.injected.addDelay(rules.Delay{
-				Replica: f.replica, Since: at.since, Until: s.sim.Now(), Place: at.place.Function, Lock: at.place.ID,
-			})
-			s.mu.Lock()
-			s.frozen = slices.DeleteFunc(s.frozen, func(other *frozen) bool { return other == f })
-			s.hasFrozen.Store(len(s.frozen) > 0)
-			s.mu.Unlock()
-			close(ended.(chan struct{}))
-			s.all.Delete(at)
-		}
-		f.cancel = s.sim.net.AfterAs(drawn, lasts, f.end)
-		if mode.freezes {
-			s.mu.Lock()
-			s.frozen = append(s.frozen, f)
-			s.hasFrozen.Store(true)
-			s.mu.Unlock()
-		}
+
+	value, isStarted := s.active.LoadOrStore(at, make(chan struct{}))
+	ended := value.(chan struct{})
+	if !isStarted {
+		s.startTimer(at, random, mode, ended)
 	}
-	<-ended.(chan struct{})
+	<-ended
+}
+
+// startTimer closes ended after a random number of milliseconds, from 1 up to the maximum of the mode.
+func (s *stalls) startTimer(at stall, random uint64, mode *stallMode, ended chan struct{}) {
+	maxMillis := uint64(mode.maxDelay / time.Millisecond)
+	duration := time.Duration(1+random%maxMillis) * time.Millisecond
+
+	timer := &stallTimer{since: at.since, id: random, replica: hooks.CurrentReplica()}
+	timer.end = func() {
+		s.recordEnd(at, timer.replica, duration)
+		s.removeFrozen(timer)
+		close(ended)
+		s.active.Delete(at)
+	}
+
+	timer.cancel = s.sim.net.AfterAs(random, duration, timer.end)
+
+	if mode.freezes {
+		s.addFrozen(timer)
+	}
+}
+
+// recordEnd adds a stall that ends now to the trace and the result. After Thaw, it is shorter than planned.
+func (s *stalls) recordEnd(at stall, replica int, planned time.Duration) {
+	waited := min(planned, (s.sim.Now() - at.since).Round(time.Millisecond))
+	text := fmt.Sprintf("waited %v at %s", waited, at.place.Line)
+	s.sim.Record(trace.Stalled, replica, trace.Event{Text: text})
+	s.sim.injected.addDelay(rules.Delay{
+		Replica: replica, Since: at.since, Until: s.sim.Now(), Place: at.place.Function, Lock: at.place.ID,
+	})
+}
+
+func (s *stalls) addFrozen(timer *stallTimer) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.frozen = append(s.frozen, timer)
+	s.hasFrozen.Store(true)
+}
+
+func (s *stalls) removeFrozen(timer *stallTimer) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.frozen = slices.DeleteFunc(s.frozen, func(other *stallTimer) bool { return other == timer })
+	s.hasFrozen.Store(len(s.frozen) > 0)
 }

@@ -3,11 +3,27 @@ package sim
 import (
 	"fmt"
 	"hash/fnv"
+	"math"
 	"sync"
 	"time"
 
 	"github.com/raftcheck/raftcheck/internal/rules"
 )
+
+// An instant is one nanosecond of virtual time. Goroutines that are runnable in the same instant run in an order that
+// the Go scheduler chooses, so the simulator avoids sharing instants: every wait goes through the network's timer
+// queue, which fires each timer at a different nanosecond. A goroutine that such a timer has woken has "an instant of
+// its own", in which nothing happens except what that goroutine causes.
+
+// Caller numbers order the timers that different goroutines set in the same instant. See [Sim.SleepAs].
+const (
+	scenarioCaller = 0
+	throttleCaller = math.MaxUint32 - 1
+	awaitCaller    = math.MaxUint32
+)
+
+// maxJitter bounds the random waits of [Sim.SleepBriefly] and [Sim.Go].
+const maxJitter = 2 * time.Millisecond
 
 // PollEvery is how often conditions are checked and replicas are asked for their state.
 const PollEvery = 10 * time.Millisecond
@@ -31,7 +47,7 @@ func (s *Sim) Heartbeat() time.Duration {
 }
 
 // Sleep lets virtual time pass.
-func (s *Sim) Sleep(d time.Duration) { s.SleepAs(0, d) }
+func (s *Sim) Sleep(d time.Duration) { s.SleepAs(scenarioCaller, d) }
 
 // SleepAs is Sleep for callers that may call it at the same instant. The one with the smaller number wakes first.
 func (s *Sim) SleepAs(caller uint64, d time.Duration) {
@@ -39,7 +55,7 @@ func (s *Sim) SleepAs(caller uint64, d time.Duration) {
 	over, _ := s.timer(caller, d)
 	select {
 	case <-over:
-	case <-s.life.stopped:
+	case <-s.lifecycle.stopped:
 	}
 	s.StopIfFailed()
 }
@@ -52,18 +68,19 @@ func (s *Sim) timer(caller uint64, d time.Duration) (fired chan struct{}, cancel
 }
 
 // Step moves the caller to an instant of its own. The scenario may have woken up in an instant
-// in which a replica acts, and Go chooses their order.
+// in which a replica acts, and the Go scheduler chooses their order.
 func (s *Sim) Step() { s.Sleep(0) }
 
 // SleepBriefly is Step with a random wait of up to two milliseconds. The wait follows from the
 // present instant, which no other goroutine of the scenario shares.
-func (s *Sim) SleepBriefly() { s.Sleep(s.Drawn(2*time.Millisecond, int(s.Now()))) }
+func (s *Sim) SleepBriefly() { s.Sleep(s.Drawn(maxJitter, int(s.Now()))) }
 
-// Drawn returns a duration in [0, most) that follows from the seed and the numbers.
-func (s *Sim) Drawn(most time.Duration, numbers ...int) time.Duration {
+// Drawn returns a pseudo-random duration in [0, limit) by hashing the seed and the numbers. Unlike [Sim.Rand], it has
+// no state, so any goroutine may call it without affecting determinism.
+func (s *Sim) Drawn(limit time.Duration, numbers ...int) time.Duration {
 	h := fnv.New64a()
 	fmt.Fprint(h, s.config.Seed, numbers)
-	return time.Duration(h.Sum64() % uint64(most))
+	return time.Duration(h.Sum64() % uint64(limit))
 }
 
 // Scaled returns d, or a multiple of it if the replicas wait longer than usual before they start
@@ -71,7 +88,7 @@ func (s *Sim) Drawn(most time.Duration, numbers ...int) time.Duration {
 // for election timeouts of 300 to 600 ms. Before the first election, Scaled returns d: wait for a
 // leader first.
 func (s *Sim) Scaled(d time.Duration) time.Duration {
-	for wait := s.FirstWait(); wait >= usualWait; wait /= 2 {
+	for wait := s.FirstWait(); wait >= baseElectionTimeout; wait /= 2 {
 		d *= 2
 	}
 	return d
@@ -79,14 +96,15 @@ func (s *Sim) Scaled(d time.Duration) time.Duration {
 
 // FirstWait returns how long the new cluster waited before its first message. It is not positive before that message.
 func (s *Sim) FirstWait() time.Duration {
-	return rules.Ask(s.observer, (*rules.Checker).FirstMessage) - s.life.begun
+	return rules.Ask(s.observer, (*rules.Checker).FirstMessage) - s.lifecycle.begun
 }
 
 // Until waits until a condition holds, and reports whether it did within the time. The
-// condition is checked every ten milliseconds, or less often: see [Sim.pollAfter].
+// condition is checked every ten milliseconds, or less often: see [Sim.pollInterval].
 func (s *Sim) Until(within time.Duration, condition func() bool) bool {
 	begin := s.Now()
-	for deadline := begin + within; ; s.Sleep(s.pollAfter(s.Now() - begin)) {
+	deadline := begin + within
+	for {
 		s.StopIfFailed()
 		if condition() {
 			return true
@@ -94,13 +112,14 @@ func (s *Sim) Until(within time.Duration, condition func() bool) bool {
 		if s.Now() >= deadline {
 			return false
 		}
+		s.Sleep(s.pollInterval(s.Now() - begin))
 	}
 }
 
-// pollAfter returns the time until the next look at a condition. Runs that follow cues are long and wait often, so
-// they look less often the longer they have waited.
-func (s *Sim) pollAfter(waited time.Duration) time.Duration {
-	if s.cues.isOn.Load() {
+// pollInterval returns how long Until sleeps before it checks its condition again. Runs that track triggers are long
+// and wait often, so they back off.
+func (s *Sim) pollInterval(waited time.Duration) time.Duration {
+	if s.triggers.enabled.Load() {
 		return max(PollEvery, min(waited/4, 20*PollEvery))
 	}
 	return PollEvery
@@ -108,10 +127,11 @@ func (s *Sim) pollAfter(waited time.Duration) time.Duration {
 
 // Go runs f on another goroutine, from an instant of its own on. The scenario ends after f.
 func (s *Sim) Go(f func()) {
-	begin := s.Drawn(2*time.Millisecond, int(s.life.goroutines.Add(1)))
-	s.life.scenario.Go(func() {
+	number := s.lifecycle.goroutines.Add(1)
+	delay := s.Drawn(maxJitter, int(number))
+	s.lifecycle.scenario.Go(func() {
 		s.Guard(func() {
-			s.Sleep(begin)
+			s.Sleep(delay)
 			runSteps(f)
 		})
 	})
@@ -140,25 +160,29 @@ func isClosed(ch chan struct{}) bool {
 }
 
 // WaitForScenario waits until the functions of [Sim.Go] have returned.
-func (s *Sim) WaitForScenario() { s.life.scenario.Wait() }
+func (s *Sim) WaitForScenario() { s.lifecycle.scenario.Wait() }
 
 // WaitFor calls f and waits until it ends or the run fails. After a failure, f may hang in the implementation. WaitFor
 // returns false if the timeout ends first.
 func (s *Sim) WaitFor(f func(), timeout time.Duration) bool {
-	return s.waitUnless(f, timeout, s.life.stopped)
+	return s.waitUnless(f, timeout, s.lifecycle.stopped)
 }
 
+// waitUnless runs f on a new goroutine, and waits until f ends or stopped is closed. It returns false if the timeout
+// expires first. stopped may be nil.
 func (s *Sim) waitUnless(f func(), timeout time.Duration, stopped <-chan struct{}) bool {
 	done := make(chan struct{})
 	go func() {
 		defer close(done)
 		s.Guard(f)
 	}()
-	for deadline := s.NewDeadline(timeout); !deadline.Missed(); {
-		late, cancel := s.timer(0, deadline.Left())
+
+	deadline := s.NewDeadline(timeout)
+	for !deadline.Missed() {
+		timedOut, cancel := s.timer(scenarioCaller, deadline.Left())
 		select {
-		case <-late:
-			continue
+		case <-timedOut:
+			continue // The deadline may be extended because of congestion.
 		case <-done:
 		case <-stopped:
 		}
@@ -171,13 +195,13 @@ func (s *Sim) waitUnless(f func(), timeout time.Duration, stopped <-chan struct{
 // Receive waits for a value from a channel. ok is false if the timeout ends or the run fails first. Callers at the same
 // instant need different numbers.
 func Receive[T any](s *Sim, caller uint64, from <-chan T, timeout time.Duration) (value T, ok bool) {
-	late, cancel := s.timer(caller, timeout)
+	timedOut, cancel := s.timer(caller, timeout)
 	defer cancel()
 	select {
 	case value = <-from:
 		return value, true
-	case <-late:
-	case <-s.life.stopped:
+	case <-timedOut:
+	case <-s.lifecycle.stopped:
 	}
 	return value, false
 }

@@ -9,18 +9,18 @@ import (
 // A performance warning is a finding of class [rules.Cost]. It never ends a run, because it would hide the violations
 // after it. The first warning becomes the result of a run that has no other failure.
 
-// CheckCost records a warning of [rules.Efficiency] if got is more than most.
-func (s *Sim) CheckCost(what string, got, most int) { s.checkCost(what, got, most, 0) }
+// CheckCost records a warning of [rules.Efficiency] if got is more than limit.
+func (s *Sim) CheckCost(what string, got, limit int) { s.checkCost(what, got, limit, 0) }
 
 // CheckIdleMessages is [Sim.CheckCost] for the messages that the leader has sent in the last second without commands.
-func (s *Sim) CheckIdleMessages(got, most int) {
-	s.checkCost("messages from the leader in an idle second", got, most, got-most)
+func (s *Sim) CheckIdleMessages(got, limit int) {
+	s.checkCost("messages from the leader in an idle second", got, limit, got-limit)
 }
 
-func (s *Sim) checkCost(what string, got, most, excess int) {
+func (s *Sim) checkCost(what string, got, limit, excess int) {
 	s.StopIfFailed()
-	if got > most {
-		f := s.Failure(rules.Efficiency, fmt.Sprintf("%s: %d, want at most %d", what, got, most))
+	if got > limit {
+		f := s.Failure(rules.Efficiency, fmt.Sprintf("%s: %d, want at most %d", what, got, limit))
 		f.Excess = excess
 		s.warn(f)
 	}
@@ -33,7 +33,7 @@ func (s *Sim) WarnSlow(facts []string) {
 
 func (s *Sim) warn(f rules.Failure) {
 	f.UnderBallast = f.Property != rules.Efficiency && s.system.CanPad && s.sizes.ballast.Load() > 0
-	s.observer.Warn(s.excuse(f))
+	s.observer.Warn(s.downgradeIfChanged(f))
 }
 
 // addWarnings makes the first warning the result of a run without a failure. Where warnings count, an excused warning
