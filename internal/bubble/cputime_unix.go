@@ -8,7 +8,7 @@ import (
 	"time"
 )
 
-// cpuTime returns the processor time of this process.
+// cpuTime returns the CPU time of this process.
 func cpuTime() time.Duration {
 	var usage syscall.Rusage
 	if err := syscall.Getrusage(syscall.RUSAGE_SELF, &usage); err != nil {

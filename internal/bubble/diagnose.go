@@ -16,9 +16,9 @@ const (
 	dumpEvery = 20 * time.Millisecond
 )
 
-// lookInto returns the goroutines of a bubble in which virtual time has stopped, and a
+// diagnoseBubble returns the goroutines of a bubble in which virtual time has stopped, and a
 // diagnosis in one sentence.
-func lookInto(bubble int) (goroutines []goroutine, diagnosis Finding) {
+func diagnoseBubble(bubble int) (goroutines []goroutine, diagnosis Finding) {
 	dumps := sample(bubble, dumpCount)
 	return dumps[0], diagnose(dumps)
 }
@@ -34,14 +34,20 @@ func sample(bubble, n int) (dumps [][]goroutine) {
 
 // busiest returns the function of the implementation that runs most often, with its callers.
 func busiest(dumps [][]goroutine) (path Finding) {
-	runs, most := map[string]int{}, 0
+	samples := map[string]int{} // by function
+	maxSamples := 0
 	for _, g := range slices.Concat(dumps...) {
 		hasJustWoken := len(g.stack) > 0 && strings.HasPrefix(g.stack[0].function, "sync.runtime_")
-		if g = g.foreignPart(); len(g.stack) > 0 && g.canRun() && !hasJustWoken {
-			function := g.stack[0].function
-			if runs[function]++; runs[function] > most {
-				most, path = runs[function], g.loopPath()
-			}
+		g = g.foreignPart()
+		if len(g.stack) == 0 || !g.canRun() || hasJustWoken {
+			continue
+		}
+
+		function := g.stack[0].function
+		samples[function]++
+		if samples[function] > maxSamples {
+			maxSamples = samples[function]
+			path = g.loopPath()
 		}
 	}
 	return path
@@ -52,9 +58,10 @@ func busiest(dumps [][]goroutine) (path Finding) {
 func diagnose(dumps [][]goroutine) Finding {
 	if spinning := spinners(dumps); len(spinning) > 0 {
 		loop := preferImplementation(spinning)[0].loopPath()
-		return Finding{"a goroutine runs in an endless loop without blocking, in " + loop.Text +
-			"\n  in each round, it must sleep or wait on a channel or a sync.Cond", loop.Places}
+		return Finding{Text: "a goroutine runs in an endless loop without blocking, in " + loop.Text +
+			"\n  in each round, it must sleep or wait on a channel or a sync.Cond", Places: loop.Places}
 	}
+
 	last := dumps[len(dumps)-1]
 	var locked, outside, real []goroutine
 	for _, g := range last {
@@ -67,16 +74,17 @@ func diagnose(dumps [][]goroutine) Finding {
 			outside = append(outside, g)
 		}
 	}
+
 	switch {
 	case len(real) > 0:
 		at := preferImplementation(real)[0].where()
 		text := fmt.Sprintf("a goroutine waits for I/O, which does not work in virtual time, in %v", at)
-		return Finding{text, placesOf(at)}
+		return Finding{Text: text, Places: placesOf(at)}
 	case len(outside) > 0:
 		g := preferImplementation(outside)[0]
 		text := fmt.Sprintf("a goroutine waits for something that was created outside the test bubble, "+
 			"such as a channel in a package variable: in %q at %v", g.state, g.where())
-		return Finding{text, placesOf(g.where())}
+		return Finding{Text: text, Places: placesOf(g.where())}
 	case len(locked) > 0:
 		return diagnoseMutex(locked)
 	}
@@ -111,11 +119,13 @@ func spinners(dumps [][]goroutine) []goroutine {
 			}
 		}
 	}
+
 	most := 0
 	var spinning []goroutine
 	for _, seen := range runs {
 		if len(seen) > most {
-			most, spinning = len(seen), nil
+			most = len(seen)
+			spinning = nil
 		}
 		if len(seen) == most {
 			g := seen[0]
@@ -125,6 +135,7 @@ func spinners(dumps [][]goroutine) []goroutine {
 			spinning = append(spinning, g)
 		}
 	}
+
 	slices.SortFunc(spinning, func(a, b goroutine) int { return cmp.Compare(a.id, b.id) })
 	return spinning
 }
@@ -147,14 +158,14 @@ func (g goroutine) callers() (frames []frame) {
 
 // path returns the place of a goroutine and its callers.
 func (g goroutine) path() Finding {
-	return Finding{join(g.callers(), "\n  called by "), placesOf(g.callers()...)}
+	return Finding{Text: join(g.callers(), "\n  called by "), Places: placesOf(g.callers()...)}
 }
 
 // loopPath is path for a goroutine in a loop. The line in the loop is a matter of chance, so the place lacks it.
 func (g goroutine) loopPath() Finding {
 	frames := g.callers()
 	frames[0].position = frames[0].file()
-	return Finding{g.path().Text, placesOf(frames...)}
+	return Finding{Text: g.path().Text, Places: placesOf(frames...)}
 }
 
 // foreignPart returns the goroutine with only the frames of the implementation.
@@ -165,7 +176,8 @@ func (g goroutine) foreignPart() goroutine {
 
 // foreignPath is path with only the frames of the implementation. Without such frames, it finds nothing.
 func (g goroutine) foreignPath() Finding {
-	if g = g.foreignPart(); len(g.stack) > 0 {
+	g = g.foreignPart()
+	if len(g.stack) > 0 {
 		return g.path()
 	}
 	return Finding{}
@@ -178,7 +190,8 @@ func common(a, b []frame) []frame {
 	for n < len(a) && n < len(b) && a[len(a)-1-n].function == b[len(b)-1-n].function {
 		n++
 	}
-	a, b = a[len(a)-n:], b[len(b)-n:]
+	a = a[len(a)-n:]
+	b = b[len(b)-n:]
 	if n > 0 && 0 < b[0].line() && (b[0].line() < a[0].line() || a[0].line() == 0) {
 		return b
 	}
@@ -190,10 +203,11 @@ func (g goroutine) waitsForMutex() bool {
 		strings.HasPrefix(g.state, "sync.Mutex") || strings.HasPrefix(g.state, "sync.RWMutex")
 }
 
-func preferImplementation(gs []goroutine) []goroutine {
-	own := slices.DeleteFunc(slices.Clone(gs), goroutine.isOwn)
-	if len(own) > 0 {
-		return own
+// preferImplementation returns the goroutines that are in the implementation's code, or all of them if none is.
+func preferImplementation(all []goroutine) []goroutine {
+	foreign := slices.DeleteFunc(slices.Clone(all), goroutine.isOwn)
+	if len(foreign) > 0 {
+		return foreign
 	}
-	return gs
+	return all
 }

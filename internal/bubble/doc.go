@@ -13,4 +13,16 @@
 //	 └──◀── watchdog ◀──┘
 //	           │
 //	    goroutine dumps ──▶ diagnosis
+//
+// A diagnosis divides stack frames into three kinds: the standard library, raftcheck's own code, and "foreign" code,
+// which is the implementation under test and its libraries. A "place" is a function with its file and line.
+//
+//	run.go                     Run and its Outcome
+//	watchdog.go                the limits on real time and memory
+//	goroutines.go, frame.go    parsing goroutine dumps and classifying their frames
+//	diagnose.go                why virtual time has stopped
+//	locks.go                   who holds a mutex, and who waits for it
+//	lockdelay.go               the hook that delays goroutines before they lock
+//	exact.go                   seeds, garbage collection, panics and exits under the patched runtime
+//	output.go, assignments.go  capturing what the implementation prints and assigns
 package bubble

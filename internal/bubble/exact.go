@@ -13,8 +13,7 @@ import (
 
 var isExact = hooks.Seed != 0
 
-// IsExact reports whether a run always repeats with the same seed, because this binary has the
-// runtime of raftcheck exact.
+// IsExact reports whether this binary has the patched runtime of raftcheck exact, which makes every run deterministic.
 func IsExact() bool { return isExact }
 
 // CatchEnds calls panicked if a goroutine of a node does not recover from a panic, and exited if a goroutine calls
@@ -22,32 +21,43 @@ func IsExact() bool { return isExact }
 // exact, and holds until [Run] returns.
 func CatchEnds(panicked func(value any), exited func(code int)) {
 	if isExact && !hasAbandoned.Load() {
-		hooks.Panicked, hooks.Exited = panicked, exited
+		hooks.Panicked = panicked
+		hooks.Exited = exited
 	}
 }
 
 // hasAbandoned means that goroutines of an earlier run may still act. The present run must not get their reports.
 var hasAbandoned atomic.Bool
 
-// EndGoroutine ends the caller's goroutine like the end of its process. The deferred calls of the implementation do not
-// run, because they may unlock a mutex that it has released for a moment. That needs the runtime of raftcheck exact,
-// and a goroutine that the implementation has started.
+// EndGoroutine ends the calling goroutine as if its process had died. It skips the implementation's deferred calls,
+// because they might unlock a mutex that the goroutine has temporarily released. Skipping them needs the runtime of
+// raftcheck exact and a goroutine that the implementation started. Otherwise EndGoroutine is [runtime.Goexit].
 func EndGoroutine() {
 	if isExact {
 		var callers [64]uintptr
-		all := callers[:runtime.Callers(0, callers[:])]
-		var first frame
-		for frames, more := runtime.CallersFrames(all[max(0, len(all)-3):]), true; more; {
-			var f runtime.Frame
-			if f, more = frames.Next(); !frameOf(f).isStandard() {
-				first = frameOf(f)
-			}
-		}
-		if len(all) < len(callers) && first.function != "" && first.isForeign() {
+		depth := runtime.Callers(0, callers[:])
+		isWholeStack := depth < len(callers)
+		entry := entryFrame(callers[:depth])
+		if isWholeStack && entry.function != "" && entry.isForeign() {
 			hooks.Vanish()
 		}
 	}
 	runtime.Goexit()
+}
+
+// entryFrame returns the function with which a goroutine began: the outermost frame outside the standard library. It
+// considers only the three outermost callers, and returns the zero frame if they all are in the standard library.
+func entryFrame(callers []uintptr) (entry frame) {
+	frames := runtime.CallersFrames(callers[max(0, len(callers)-3):])
+	for {
+		next, more := frames.Next()
+		if f := frameOf(next); !f.isStandard() {
+			entry = f
+		}
+		if !more {
+			return entry
+		}
+	}
 }
 
 // seedAll sets the seed of all random numbers and choices of a run that can be set. It returns a
@@ -60,10 +70,14 @@ func seedAll(t *testing.T, seed uint64) (end func()) {
 	if !isExact {
 		return func() {}
 	}
+
 	hooks.Seed = seed
-	processors, percent, limit := runtime.GOMAXPROCS(1), debug.SetGCPercent(-1), debug.SetMemoryLimit(most)
+	processors := runtime.GOMAXPROCS(1)
+	percent := debug.SetGCPercent(-1)
+	limit := debug.SetMemoryLimit(gcMemoryLimit)
 	return func() {
-		hooks.Panicked, hooks.Exited = nil, nil
+		hooks.Panicked = nil
+		hooks.Exited = nil
 		debug.SetMemoryLimit(limit)
 		debug.SetGCPercent(percent)
 		runtime.GOMAXPROCS(processors)
@@ -71,23 +85,23 @@ func seedAll(t *testing.T, seed uint64) (end func()) {
 }
 
 const (
-	// most is the memory at which the garbage collector no longer waits for [CollectGarbage].
-	most = 1 << 30
-	// worthwhile is the size of the heap from which a collection is worth its time.
-	worthwhile = 24 << 20
+	// gcMemoryLimit is the memory at which the garbage collector no longer waits for [CollectGarbage].
+	gcMemoryLimit = 1 << 30
+	// minCollectedHeap is the size of the heap from which a collection is worth its time.
+	minCollectedHeap = 24 << 20
 )
 
-// collectFrom is the size of the heap at which CollectGarbage collects next.
-var collectFrom uint64 = worthwhile
+// nextCollection is the size of the heap at which CollectGarbage collects next.
+var nextCollection uint64 = minCollectedHeap
 
 // CollectGarbage must be called repeatedly in the bubble, while all other goroutines there wait. It has
 // an effect only with the runtime of raftcheck exact.
 func CollectGarbage() {
-	if !isExact || heapSize() < collectFrom {
+	if !isExact || heapSize() < nextCollection {
 		return
 	}
 	runtime.GC()
-	collectFrom = max(worthwhile, 4*heapSize())
+	nextCollection = max(minCollectedHeap, 4*heapSize())
 }
 
 // heapSize returns the size of all objects in bytes, including garbage.
@@ -100,7 +114,7 @@ func heapSize() uint64 {
 // seedCryptoRand seeds package crypto/rand until the test ends. Some libraries draw their election
 // timeouts from it.
 func seedCryptoRand(t *testing.T, seed uint64) {
-	// In parallel tests, SetGlobalRandom panics. Then only the runs of such libraries do not repeat.
+	// In parallel tests, SetGlobalRandom panics. Then only the runs of such libraries are nondeterministic.
 	defer func() { _ = recover() }()
 	cryptotest.SetGlobalRandom(t, seed)
 }

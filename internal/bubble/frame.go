@@ -85,7 +85,7 @@ var testedFolders = []string{"raft", "examples", "adapters", "cmd", "docs", "int
 const glue = "adapters/lab/glue"
 
 // isOwn reports whether the frame belongs to raftcheck. Its locks are never delayed: a delay while the observer is
-// locked would stop the run for ever.
+// locked would stop the run forever.
 //
 // The folder in the module follows from the import path. So it is the same in a clone, in the module cache, in a
 // directory vendor, and with -trimpath.
@@ -148,6 +148,7 @@ func isInGoSource(dir string) bool {
 	if strings.HasPrefix(dir, goSource()+"/") {
 		return true
 	}
+
 	for ; path.Dir(dir) != dir; dir = path.Dir(dir) {
 		if path.Base(dir) == "src" {
 			if strings.HasPrefix(path.Base(path.Dir(dir)), downloadedGo) {

@@ -11,12 +11,12 @@ import (
 
 // A goroutine is an entry in a dump of all goroutines.
 type goroutine struct {
-	id      int
-	state   string // "chan send", "sync.Mutex.Lock", "running", …
-	durable bool   // durably blocked: waits for time, or for a goroutine of its bubble
-	bubble  int    // number of its bubble, 0 outside bubbles
-	stack   []frame
-	maker   frame // the go statement
+	id        int
+	state     string // "chan send", "sync.Mutex.Lock", "running", …
+	durable   bool   // durably blocked: waits for time, or for a goroutine of its bubble
+	bubble    int    // number of its bubble, 0 outside bubbles
+	stack     []frame
+	createdBy frame // the go statement
 }
 
 // header matches the first line of a goroutine. It has its number, and in brackets its state. How
@@ -27,16 +27,16 @@ var header = regexp.MustCompile(`^goroutine (\d+)(?: gp=\S+ m=\S+(?: mp=\S+)?)? 
 // A complete dump would take minutes and gigabytes, and the first ten thousand are enough for a
 // diagnosis.
 const (
-	usualDump   = 1 << 20
-	largestDump = 16 << 20
+	initialDumpSize = 1 << 20
+	maxDumpSize     = 16 << 20
 )
 
 // allGoroutines returns the goroutines of the process, as many as a dump holds. The caller's is the
 // first, then the oldest ones follow.
 func allGoroutines() []goroutine {
-	dump := dumpGoroutines(usualDump)
-	if len(dump) == usualDump {
-		dump = dumpGoroutines(largestDump)
+	dump := dumpGoroutines(initialDumpSize)
+	if len(dump) == initialDumpSize {
+		dump = dumpGoroutines(maxDumpSize)
 	}
 	return parseGoroutines(dump)
 }
@@ -74,12 +74,10 @@ func parseGoroutines(dump string) []goroutine {
 func (g *goroutine) parseState(text string) {
 	text, _, _ = strings.Cut(text, " labels:{")
 	state, rest, _ := strings.Cut(text, ", ")
-	for _, remark := range []string{" (durable)", " (scan)", " (leaked)"} {
-		short, found := strings.CutSuffix(state, remark)
-		state = short
-		g.durable = g.durable || found && remark == " (durable)"
-	}
-	g.state = state
+	state, g.durable = strings.CutSuffix(state, " (durable)")
+	state = strings.TrimSuffix(state, " (scan)")
+	g.state = strings.TrimSuffix(state, " (leaked)")
+
 	for part := range strings.SplitSeq(rest, ", ") {
 		if n, ok := strings.CutPrefix(part, "synctest bubble "); ok {
 			g.bubble, _ = strconv.Atoi(n)
@@ -93,14 +91,14 @@ func (g *goroutine) parseStack(lines []string) {
 		position, _, _ := strings.Cut(strings.TrimSpace(lines[i+1]), " +0x")
 		if made, ok := strings.CutPrefix(lines[i], "created by "); ok {
 			made, _, _ = strings.Cut(made, " in goroutine ")
-			g.maker = frame{function: made, position: position}
+			g.createdBy = frame{function: made, position: position}
 			return
 		}
 		function := lines[i] // such as "raft.(*Raft).tick(0xc000012345, 0x1)"
 		if arguments := strings.LastIndex(function, "("); arguments > 0 {
 			function = function[:arguments]
 		}
-		g.stack = append(g.stack, frame{function, position})
+		g.stack = append(g.stack, frame{function: function, position: position})
 	}
 }
 
@@ -135,7 +133,7 @@ func (g goroutine) where() frame {
 	if len(g.stack) > 0 {
 		return g.stack[0]
 	}
-	return g.maker
+	return g.createdBy
 }
 
 // isOwn reports whether the goroutine is in raftcheck's code, not in the implementation's.
@@ -144,7 +142,7 @@ func (g goroutine) isOwn() bool { return g.where().isOwn() }
 // foreign returns the innermost frame that belongs to the implementation. It returns false if the
 // implementation has neither called nor started anything in this goroutine.
 func (g goroutine) foreign() (f frame, ok bool) {
-	for _, f := range append(slices.Clone(g.stack), g.maker) {
+	for _, f := range append(slices.Clone(g.stack), g.createdBy) {
 		if f.function != "" && f.isForeign() {
 			return f, true
 		}
@@ -189,23 +187,25 @@ func describe(goroutines []goroutine) string {
 		goroutine
 		n int
 	}
+
 	var groups []*group
 	byPlace := map[string]*group{}
 	for _, g := range goroutines {
-		key := fmt.Sprint(g.state, g.stack, g.maker)
+		key := fmt.Sprint(g.state, g.stack, g.createdBy)
 		if byPlace[key] == nil {
 			byPlace[key] = &group{goroutine: g}
 			groups = append(groups, byPlace[key])
 		}
 		byPlace[key].n++
 	}
+
 	var b strings.Builder
 	for _, g := range groups {
 		fmt.Fprintf(&b, "%d goroutine(s) [%s]\n", g.n, g.state)
 		for _, f := range g.stack {
 			fmt.Fprintf(&b, "    %s\n        %s\n", f.function, f.position)
 		}
-		fmt.Fprintf(&b, "    created by %s\n        %s\n", g.maker.function, g.maker.position)
+		fmt.Fprintf(&b, "    created by %s\n        %s\n", g.createdBy.function, g.createdBy.position)
 	}
 	return b.String()
 }

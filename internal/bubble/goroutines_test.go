@@ -63,7 +63,7 @@ func TestParseGoroutines(t *testing.T) {
 		{"example.com/raft.(*Raft).spin", "/home/me/raft/raft.go:10"},
 		{"example.com/raft.(*Raft).loop", "/home/me/raft/raft.go:20"},
 	}, spin.stack)
-	require.Equal(t, frame{function: "example.com/raft.Make", position: "/home/me/raft/raft.go:5"}, spin.maker)
+	require.Equal(t, frame{function: "example.com/raft.Make", position: "/home/me/raft/raft.go:5"}, spin.createdBy)
 
 	require.Equal(t, "select (no cases)", all[1].state)
 	require.Zero(t, all[1].bubble)

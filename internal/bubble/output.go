@@ -47,7 +47,8 @@ func pass(text []byte) {
 		return
 	}
 	for line := range strings.Lines(string(text)) {
-		if line = strings.TrimSpace(date.ReplaceAllString(line, "")); line != "" {
+		line = strings.TrimSpace(date.ReplaceAllString(line, ""))
+		if line != "" {
 			(*f)(line)
 		}
 	}

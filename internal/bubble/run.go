@@ -19,8 +19,11 @@ import (
 // are known to remain. If the run exceeds its limits, Run abandons it. Run calls progress
 // repeatedly, outside the bubble, and progress must not block.
 func Run(t *testing.T, seed uint64, limits Limits, progress func() Progress, f func()) Outcome {
-	defer seedAll(t, seed)()
-	var number atomic.Int64
+	restore := seedAll(t, seed)
+	defer restore()
+
+	// The bubble gets its own goroutine, so that this one can act as the watchdog and return without it.
+	var number atomic.Int64 // the bubble's number in goroutine dumps, or 0 before it starts
 	outcome := Outcome{End: Returned}
 	ended := make(chan struct{})
 	go func() {
@@ -35,28 +38,36 @@ func Run(t *testing.T, seed uint64, limits Limits, progress func() Progress, f f
 			f()
 		})
 	}()
+
 	w := newWatchdog(limits, progress, func() int { return int(number.Load()) })
 	if abandoned := w.watch(ended); abandoned != nil {
 		hasAbandoned.Store(true)
 		go abandoned.dieIfTooLarge(limits.Memory, ended)
 		return *abandoned
 	}
+
 	outcome.At = progress().Now
 	return outcome
 }
 
 // recordLeft records the goroutines that remain in a bubble. The value v is synctest's panic.
 func (o *Outcome) recordLeft(v any, bubble int) {
-	isOwn := func(g goroutine) bool { _, ok := g.foreign(); return !ok }
+	isOwn := func(g goroutine) bool {
+		_, ok := g.foreign()
+		return !ok
+	}
+
 	left := slices.DeleteFunc(inBubble(allGoroutines(), bubble), isOwn)
 	if len(left) == 0 {
 		what := fmt.Sprintf("synctest panicked although all goroutines had ended: %v", v)
 		*o = Outcome{End: Panicked, Facts: []string{what}, Goroutines: string(debug.Stack())}
 		return
 	}
+
 	g := preferImplementation(left)[0]
 	f, _ := g.foreign()
-	o.Left, o.Goroutines = len(left), describe(left)
+	o.Left = len(left)
+	o.Goroutines = describe(left)
 	o.Facts = []string{fmt.Sprintf("for example in %q at %s (%s)", g.state, f.function, f.position)}
 	o.Places = placesOf(f)
 
@@ -64,6 +75,7 @@ func (o *Outcome) recordLeft(v any, bubble int) {
 		f, _ := g.foreign()
 		o.LeftIn = append(o.LeftIn, f.function)
 	}
+
 	slices.Sort(o.LeftIn)
 	o.LeftIn = slices.Compact(o.LeftIn)
 }
@@ -120,7 +132,7 @@ func Inside(method string) Finding {
 	for _, g := range bubbleGoroutines() {
 		if g.isCalledIn(method) {
 			path := g.foreignPath()
-			return Finding{fmt.Sprintf("%q in %s", g.state, path.Text), path.Places}
+			return Finding{Text: fmt.Sprintf("%q in %s", g.state, path.Text), Places: path.Places}
 		}
 	}
 	return Finding{}
@@ -169,15 +181,16 @@ const outcomeMark = "RAFTCHECK_OUTCOME="
 // The run cannot be stopped, and it could use all memory of the machine. That is worse than to lose
 // the results of other runs in this process.
 func (o Outcome) dieIfTooLarge(limit int, ended chan struct{}) {
-	for ; !isClosed(ended); time.Sleep(lookEvery) {
+	for !isClosed(ended) {
 		if tooMuchMemory(2*limit) != "" {
-			panic(o.lastWords())
+			panic(o.panicMessage())
 		}
+		time.Sleep(checkInterval)
 	}
 }
 
-// lastWords returns the value of the panic: a line for people, and one for [OutcomeOfPanic].
-func (o Outcome) lastWords() string {
+// panicMessage returns the value of the panic: a line for people, and one for [OutcomeOfPanic].
+func (o Outcome) panicMessage() string {
 	o.Facts = append(slices.Clone(o.Facts), fmt.Sprintf(
 		"raftcheck abandoned the run, but it does not stop and now uses %d MiB of memory and %d goroutines",
 		memoryHeld(), runtime.NumGoroutine()))

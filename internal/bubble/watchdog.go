@@ -12,13 +12,12 @@ import (
 )
 
 const (
-	// starvedTimeout is the factor for the timeout with a run that gets hardly any processor
-	// time.
-	starvedTimeout = 8
-	// crawlTimeout limits the processor time of a run, as a multiple of the timeout. The
+	// starvedFactor multiplies the timeout for a run that gets hardly any CPU time.
+	starvedFactor = 8
+	// cpuLimitFactor limits the CPU time of a run, as a multiple of the timeout. The
 	// longest runs of the reference need a hundredth of it.
-	crawlTimeout = 20
-	// loopTimeout is the processor time without progress after which a goroutine must pause. It
+	cpuLimitFactor = 20
+	// loopTimeout is the CPU time without progress after which a goroutine must pause. It
 	// needs the runtime of raftcheck exact.
 	loopTimeout = 2 * time.Second
 	// judgedTimeout is the timeout with a run that already has its result.
@@ -53,21 +52,23 @@ type watchdog struct {
 	progress func() Progress
 	bubble   func() int // number of the bubble, or 0 if it has not started
 
-	began    time.Duration // processor time at the start
-	last     Progress
-	still    Stopwatch     // time since the latest progress
-	stillCPU time.Duration // processor time at the latest progress
+	began         time.Duration // CPU time at the start
+	last          Progress
+	still         Stopwatch     // time since the latest progress
+	cpuAtProgress time.Duration // CPU time at the latest progress
 }
 
 func newWatchdog(l Limits, progress func() Progress, bubble func() int) *watchdog {
 	cpu := cpuTime()
-	return &watchdog{limits: l, progress: progress, bubble: bubble, last: Progress{Now: -1}, began: cpu, stillCPU: cpu}
+	return &watchdog{
+		limits: l, progress: progress, bubble: bubble, last: Progress{Now: -1}, began: cpu, cpuAtProgress: cpu,
+	}
 }
 
 // watch waits for the end of the run and returns nil. If the run exceeds its limits, watch
 // returns the outcome.
 func (w *watchdog) watch(ended chan struct{}) *Outcome {
-	ticker := time.NewTicker(lookEvery)
+	ticker := time.NewTicker(checkInterval)
 	defer ticker.Stop()
 	defer func() { hooks.Pause = false }() // Otherwise a goroutine of the next run would sleep.
 	for {
@@ -88,20 +89,25 @@ func (w *watchdog) look(now time.Time) *Outcome {
 	if text := tooMuchMemory(w.limits.Memory); text != "" {
 		return &Outcome{End: TooLarge, Facts: append([]string{text}, w.printed()...)}
 	}
-	seen, cpu := w.progress(), cpuTime()
+
+	seen := w.progress()
+	cpu := cpuTime()
 	// More events do not extend a run with a result.
-	happened := seen.Now != w.last.Now || seen.Events != w.last.Events && !seen.Judged
+	progressed := seen.Now != w.last.Now || seen.Events != w.last.Events && !seen.Judged
 	w.last = seen
-	if happened {
+	if progressed {
 		w.still.Restart(now)
-		w.stillCPU = cpu
+		w.cpuAtProgress = cpu
 	}
-	hooks.Pause = hooks.Pause || cpu-w.stillCPU > loopTimeout
+	if cpu-w.cpuAtProgress > loopTimeout {
+		hooks.Pause = true
+	}
+
 	switch timeout := w.timeout(); {
 	case w.stuck(now, cpu, timeout):
 		return w.stuckOutcome(timeout)
-	case cpu-w.began > crawlTimeout*w.limits.Timeout:
-		return w.crawlingOutcome(cpu - w.began)
+	case cpu-w.began > cpuLimitFactor*w.limits.Timeout:
+		return w.slowOutcome(cpu - w.began)
 	}
 	return nil
 }
@@ -114,26 +120,26 @@ func (w *watchdog) timeout() time.Duration {
 	return w.limits.Timeout
 }
 
-// stuck reports whether the run makes no progress, although it gets processor time or cannot run.
+// stuck reports whether the run makes no progress, although it gets CPU time or cannot run.
 // On a busy machine a run may wait long for a processor.
 func (w *watchdog) stuck(now time.Time, cpu, timeout time.Duration) bool {
 	lasted := w.still.Look(now)
 	if lasted <= timeout {
 		return false
 	}
-	starved := cpu-w.stillCPU < timeout/2 &&
+	starved := cpu-w.cpuAtProgress < timeout/2 &&
 		slices.ContainsFunc(inBubble(allGoroutines(), w.bubble()), goroutine.canRun)
-	return !starved || lasted > starvedTimeout*timeout
+	return !starved || lasted > starvedFactor*timeout
 }
 
 func (w *watchdog) stuckOutcome(timeout time.Duration) *Outcome {
-	goroutines, diagnosis := lookInto(w.bubble())
+	goroutines, diagnosis := diagnoseBubble(w.bubble())
 	return &Outcome{End: Stuck, Goroutines: describe(goroutines), Places: diagnosis.Places,
 		Facts: []string{fmt.Sprintf("virtual time has not advanced for %v of real time", timeout), diagnosis.Text}}
 }
 
-// crawlingOutcome says where the run spends its time.
-func (w *watchdog) crawlingOutcome(spent time.Duration) *Outcome {
+// slowOutcome says where the run spends its time.
+func (w *watchdog) slowOutcome(spent time.Duration) *Outcome {
 	dumps := sample(w.bubble(), 5*dumpCount)
 	facts := []string{fmt.Sprintf("the run used %v of processor time for %.6fs of virtual time with %d events",
 		spent.Round(time.Second), w.last.Now.Seconds(), w.last.Events)}
@@ -185,11 +191,11 @@ func tooMuchMemory(limit int) string {
 		held, runtime.NumGoroutine(), limit)
 }
 
-// lookEvery is the interval of the watchdog's checks, in real time.
-const lookEvery = 100 * time.Millisecond
+// checkInterval is the interval of the watchdog's checks, in real time.
+const checkInterval = 100 * time.Millisecond
 
-// longestLook is the longest time between two checks that counts.
-const longestLook = 10 * lookEvery
+// maxCheckGap is the longest time between two checks that counts.
+const maxCheckGap = 10 * checkInterval
 
 // A Stopwatch measures real time while this process runs. If the process is stopped (Ctrl-Z) or
 // the machine sleeps, the time between two checks counts for at most a second. The zero Stopwatch
@@ -202,7 +208,7 @@ type Stopwatch struct {
 // Look returns the measured time. It must be called about ten times per second.
 func (s *Stopwatch) Look(now time.Time) (lasted time.Duration) {
 	if !s.looked.IsZero() {
-		s.lasted += min(now.Sub(s.looked), longestLook)
+		s.lasted += min(now.Sub(s.looked), maxCheckGap)
 	}
 	s.looked = now
 	return s.lasted

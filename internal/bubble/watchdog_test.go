@@ -21,7 +21,7 @@ func quiet(bubble int, lasted, processor time.Duration) *watchdog {
 		func() int { return bubble })
 	w.last = Progress{}
 	w.still.lasted = lasted
-	w.stillCPU -= processor
+	w.cpuAtProgress -= processor
 	return w
 }
 
@@ -32,7 +32,7 @@ func TestStuckIsNotStarved(t *testing.T) {
 	require.Nil(t, quiet(own, 0, 0).look(time.Now()), "shorter than the timeout")
 	require.Equal(t, Stuck, quiet(own, 2*timeout, timeout).look(time.Now()).End, "the run had processor time")
 	require.Equal(t, Stuck, quiet(own, 2*timeout, 0).look(time.Now()).End, "no goroutine of the bubble can run")
-	require.Equal(t, Stuck, quiet(own, 2*starvedTimeout*timeout, 0).look(time.Now()).End,
+	require.Equal(t, Stuck, quiet(own, 2*starvedFactor*timeout, 0).look(time.Now()).End,
 		"longer than the extended timeout")
 }
 
@@ -49,7 +49,7 @@ func TestStarvedRunGetsMoreTime(t *testing.T) {
 	}()
 	bubble := <-number
 	w := quiet(bubble, 2*timeout, 0)
-	w.stillCPU = cpuTime() // the goroutine may have run before
+	w.cpuAtProgress = cpuTime() // the goroutine may have run before
 	require.False(t, w.stuck(time.Now(), cpuTime(), timeout))
 	stop.Store(true)
 	<-ended
@@ -64,7 +64,7 @@ func TestEventsAreProgress(t *testing.T) {
 	for range 100 {
 		require.Nil(t, w.look(time.Now()))
 		w.still.lasted += 2 * timeout
-		w.stillCPU -= timeout
+		w.cpuAtProgress -= timeout
 	}
 }
 
@@ -72,9 +72,9 @@ func TestEventsAreProgress(t *testing.T) {
 func TestCrawlingRunIsAbandoned(t *testing.T) {
 	w := quiet(0, 0, 0)
 	w.progress = func() Progress { return Progress{Now: w.last.Now + time.Second, Events: 9, Printed: 7 << 20} }
-	w.began = cpuTime() - crawlTimeout*timeout/2
+	w.began = cpuTime() - cpuLimitFactor*timeout/2
 	require.Nil(t, w.look(time.Now()))
-	w.began -= crawlTimeout * timeout / 2
+	w.began -= cpuLimitFactor * timeout / 2
 	o := w.look(time.Now())
 	require.Equal(t, Slow, o.End)
 	require.Equal(t, []string{"the run used 20s of processor time for 2.000000s of virtual time with 9 events",
@@ -96,8 +96,8 @@ func TestStopwatchIgnoresLongGaps(t *testing.T) {
 	var s Stopwatch
 	now := time.Now()
 	require.Zero(t, s.Look(now))
-	require.Equal(t, lookEvery, s.Look(now.Add(lookEvery)))
-	require.Equal(t, lookEvery+longestLook, s.Look(now.Add(10*time.Hour)), "after ten hours without a check")
+	require.Equal(t, checkInterval, s.Look(now.Add(checkInterval)))
+	require.Equal(t, checkInterval+maxCheckGap, s.Look(now.Add(10*time.Hour)), "after ten hours without a check")
 	s.Restart(now)
 	require.Zero(t, s.Look(now))
 }
@@ -112,12 +112,12 @@ func TestOutcomeOfPanic(t *testing.T) {
 	_, ok := OutcomeOfPanic("panic: something else: it broke")
 	require.False(t, ok)
 	stuck := Outcome{End: Stuck, At: 7, Facts: []string{"it loops\n\nfor ever"}, Places: []string{"a.b (c.go)"}}
-	o, ok := OutcomeOfPanic("panic: " + strings.ReplaceAll(stuck.lastWords(), "\n", "\n\t") + " [recovered]")
+	o, ok := OutcomeOfPanic("panic: " + strings.ReplaceAll(stuck.panicMessage(), "\n", "\n\t") + " [recovered]")
 	require.True(t, ok)
 	require.Contains(t, o.Facts[1], "it does not stop")
 	o.Facts = o.Facts[:1]
 	require.Equal(t, stuck, o)
-	_, ok = OutcomeOfPanic("panic: " + Outcome{End: Returned}.lastWords())
+	_, ok = OutcomeOfPanic("panic: " + Outcome{End: Returned}.panicMessage())
 	require.False(t, ok, "the tested code has printed this")
 }
 
