@@ -22,40 +22,50 @@ type Cluster struct {
 	replicas []atomic.Pointer[replica] // the latest one of each node
 	delays   []serviceDelay            // by replica
 	pool     *clients.Pool
-	proposer *clients.Client // has the commands that the scenario starts itself
-	reader   *clients.Client // of the promise Busy, or nil
+	proposer *clients.Client // records the commands that the scenario starts itself
+	reader   *clients.Client // reads for the Busy guarantee; nil until first used
 
 	commands         atomic.Int64                  // number of commands so far
 	texts            sync.Map                      // Command → its name in the trace
 	started          sync.Map                      // name of a command → the number of its operation in the history
-	snapshots        sync.Map                      // the names of those that the services have taken
+	snapshots        sync.Map                      // the name of each snapshot that a service has taken → true
 	awaited          atomic.Int64                  // the index of the last command that replicas should apply
-	lastProposal     atomic.Pointer[Proposal]      // the last one of the latest term, or nil
+	lastProposal     atomic.Pointer[Proposal]      // the last proposal of the highest term, or nil
 	noOp             atomic.Pointer[rules.Failure] // for the first [Foreign] command that was skipped, or nil
 	hasLargeCommands atomic.Bool
 
-	usualSnapshots int            // see [Run]
-	snapshotEvery  []atomic.Int64 // by replica
-	upToDate       int            // an index that all members had applied at the last probe, or 0
-	firstElection  string         // describes the first unexpected election, or ""; see [Cluster.CheckStays]
+	defaultSnapshotEvery int            // the snapshot interval that was passed to [Run]
+	snapshotEvery        []atomic.Int64 // by replica
+	upToDate             int            // an index that all members had applied at the last probe, or 0
+	firstElection        string         // describes the first unexpected election, or ""; see [Cluster.CheckStays]
 }
 
 // Run runs a scenario on replicas of a Raft, and returns the checked result. The service of each replica takes a
 // snapshot every few indexes, or never if snapshotEvery is 0.
 func Run(t *testing.T, config sim.Config, snapshotEvery int, scenario func(c *Cluster)) *rules.Result {
 	c := &Cluster{
-		config: config, timing: config.Implementation.Timing.WithDefaults(), usualSnapshots: snapshotEvery,
-		replicas: make([]atomic.Pointer[replica], config.Replicas),
-		delays:   make([]serviceDelay, config.Replicas), snapshotEvery: make([]atomic.Int64, config.Replicas),
+		config:               config,
+		timing:               config.Implementation.Timing.WithDefaults(),
+		defaultSnapshotEvery: snapshotEvery,
+		replicas:             make([]atomic.Pointer[replica], config.Replicas),
+		delays:               make([]serviceDelay, config.Replicas),
+		snapshotEvery:        make([]atomic.Int64, config.Replicas),
 	}
+
 	c.Sim = sim.New(config, sim.System{
-		Boot: c.boot, Monitor: c.monitor, Settle: c.settle, End: c.completeHistory,
-		History: func() checker.History { return c.pool.Recorder.History() }, AddConditions: c.addConditions,
-		CanPad: true,
+		Boot:          c.boot,
+		Monitor:       c.monitor,
+		Settle:        c.settle,
+		End:           c.completeHistory,
+		History:       func() checker.History { return c.pool.Recorder.History() },
+		AddConditions: c.addConditions,
+		CanPad:        true,
 	})
+
 	c.pool = clients.NewPool(c.Sim, clients.UsualHabits, c.NewClient)
 	c.proposer = c.pool.Add()
 	c.resetSnapshots()
+
 	r := c.Sim.Run(t, func() { scenario(c) })
 	if c.noOp.Load() != nil {
 		r.Hints = append(r.Hints, noOpNote)
@@ -96,11 +106,12 @@ func (c *Cluster) settle() {
 	c.BeginSettling("replicas")
 	c.speedUpServices()
 	c.RestartAll()
+
 	timeout := sim.SettleTimeout + c.Timeout()
-	c.commitWithin(timeout, "", c.everyMember)
+	c.commitWithin(timeout, newValue, c.memberCount)
 	if c.Members().Joint() {
 		c.checkLeavesJoint()
-		c.commitWithin(sim.SettleTimeout+c.Timeout(), "", c.everyMember)
+		c.commitWithin(sim.SettleTimeout+c.Timeout(), newValue, c.memberCount)
 	}
 	if !c.mayVoteAlone() {
 		c.CheckMessages()
@@ -108,11 +119,13 @@ func (c *Cluster) settle() {
 	if c.IsElectionsOnly() {
 		return
 	}
+
 	timeout = sim.SettleTimeout + c.Timeout()
 	reader := c.NewClient()
 	for k := range scenarioKeys { // These reads make the leader commit several entries, also after a quiet scenario.
 		reader.Get(fmt.Sprintf("k%d", k))
 	}
+
 	key, ok := reader.ReadAll(clients.AnyServer, timeout)
 	c.CheckProgress(ok, "no replica answered a read of key %s within %v, after the faults stopped", key, timeout)
 }

@@ -36,33 +36,41 @@ func (cmd Command) String() string { return "#" + strconv.Itoa(cmd.ID) + " " + c
 // MarshalBinary implements [encoding.BinaryMarshaler]. It is faster than the reflection of
 // encoding/gob, and implementations encode commands often.
 func (cmd Command) MarshalBinary() ([]byte, error) {
-	const others = 32 // bytes for the ID, the kind and the lengths
-	b := appendNumbers(make([]byte, 0, others+len(cmd.Input.Key)+len(cmd.Input.Value)+len(cmd.Input.Expect)), cmd.ID)
-	return appendTexts(b, string(cmd.Input.Kind), cmd.Input.Key, cmd.Input.Value, cmd.Input.Expect), nil
+	const overhead = 32 // bytes for the ID, the kind and the lengths
+	b := make([]byte, 0, overhead+len(cmd.Input.Key)+len(cmd.Input.Value)+len(cmd.Input.Expect))
+	b = appendInts(b, cmd.ID)
+	return appendStrings(b, string(cmd.Input.Kind), cmd.Input.Key, cmd.Input.Value, cmd.Input.Expect), nil
 }
 
 // UnmarshalBinary implements [encoding.BinaryUnmarshaler].
 func (cmd *Command) UnmarshalBinary(data []byte) error {
 	r := reader{rest: data}
-	id := r.number()
-	*cmd = Command{id, checker.Input{Kind: checker.Kind(r.text()), Key: r.text(), Value: r.text(), Expect: r.text()}}
+	*cmd = Command{}
+	cmd.ID = r.readInt()
+	cmd.Input.Kind = checker.Kind(r.readString())
+	cmd.Input.Key = r.readString()
+	cmd.Input.Value = r.readString()
+	cmd.Input.Expect = r.readString()
 	return r.end()
 }
 
-// A pending command was given to Start, and its result is not known.
+// A pending is a command that was passed to Start and whose outcome is not known yet. It is guarded by replica.mu.
 type pending struct {
 	index  int                  // 0 until Start has returned
 	decide func(clients.Answer) // called once
 }
 
-// startCommand calls Start for an operation of the history. decide is called once with the result of the
-// command, and not at all if Start returns false.
+// startCommand calls Start for an operation of the client history. If it returns true, decide is called at most once
+// with the outcome of the command, while r.mu is held.
+//
+// The command is registered first, because the Raft may apply it, or the replica may crash, before Start returns.
 func (r *replica) startCommand(operation int, cmd Command, decide func(clients.Answer)) (index, term int, leads bool) {
 	r.mu.Lock()
 	if r.IsDown() {
 		r.mu.Unlock()
 		return 0, 0, false
 	}
+
 	p := &pending{decide: decide}
 	r.pending[cmd.ID] = p
 	r.mu.Unlock()
@@ -75,24 +83,24 @@ func (r *replica) startCommand(operation int, cmd Command, decide func(clients.A
 
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	_, open := r.pending[cmd.ID]
+	_, isPending := r.pending[cmd.ID]
 	switch {
-	case r.IsDown():
+	case r.IsDown(): // The crash makes the outcome unknown, whatever Start has returned.
 		return index, term, true
 	case !leads:
 		delete(r.pending, cmd.ID)
-	case open && index <= r.installed: // a snapshot came before Start returned
+	case isPending && index <= r.installed: // a snapshot came before Start returned
 		r.decideOneLocked(cmd.ID, clients.Answer{Outcome: checker.Unknown})
-	case open && index <= r.service.applied:
+	case isPending && index <= r.service.applied: // another entry was applied at this index
 		r.decideOneLocked(cmd.ID, clients.Answer{Outcome: checker.NeverHappened})
-	case open:
+	case isPending:
 		p.index = index
 	}
 	return index, term, leads
 }
 
-// decideLocked ends the pending commands at an index where a command was applied. The others at
-// this index never happen. The command may also have got another index than Start returned.
+// decideLocked resolves pending commands after the command with the given ID was applied at an index. That command gets
+// the answer, even if Start returned another index for it. Any other command at this index has been overwritten.
 func (r *replica) decideLocked(index, command int, answer clients.Answer) {
 	for id, p := range r.pending {
 		switch {
@@ -112,7 +120,7 @@ func (r *replica) decideOneLocked(id int, answer clients.Answer) {
 	}
 }
 
-// loseCommands is called when the replica crashes.
+// loseCommands gives all pending commands an unknown outcome. It is called when the replica crashes.
 func (r *replica) loseCommands() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -132,8 +140,11 @@ func (c *Cluster) textOf(cmd Command) string {
 
 // recordStart records what Start returned for a command.
 func (r *replica) recordStart(text string, index, term int, isLeader bool) {
+	if r.IsDown() {
+		return
+	}
+
 	switch {
-	case r.IsDown():
 	case !isLeader:
 		r.c.started.Delete(text)
 		r.c.Record(trace.Declined, r.Node, trace.Event{Text: text})
@@ -162,6 +173,7 @@ func (c *Cluster) completeHistory() {
 		}
 		effects[operation] = index
 	}
+
 	for operation, index := range effects {
 		switch {
 		case index > 0:

@@ -12,6 +12,9 @@ import (
 	"github.com/raftcheck/raftcheck/internal/sim"
 )
 
+// newValue, as the value of a command, asks for a generated value that is unique in the run.
+const newValue = ""
+
 // scenarioKeys is the number of keys that the commands of a scenario write. With several keys, the history of
 // each stays short.
 const scenarioKeys = 8
@@ -26,7 +29,7 @@ type Proposal struct {
 }
 
 // Start gives a replica a command with a new value. ok is false if the replica is not leader.
-func (c *Cluster) Start(replica int) (p Proposal, ok bool) { return c.StartValue(replica, "") }
+func (c *Cluster) Start(replica int) (p Proposal, ok bool) { return c.StartValue(replica, newValue) }
 
 // StartValue is Start with a given value. "" stands for a new one.
 func (c *Cluster) StartValue(replica int, value string) (p Proposal, ok bool) {
@@ -35,7 +38,7 @@ func (c *Cluster) StartValue(replica int, value string) (p Proposal, ok bool) {
 }
 
 // StartMany gives a replica n commands with new values, before any message arrives, and returns
-// those that it accepted. Each command has its own instant, because Go chooses the order of the
+// those that it accepted. Each command has its own instant, because the Go scheduler chooses the order of the
 // replica's goroutines.
 func (c *Cluster) StartMany(replica, n int) (accepted []Proposal) {
 	return c.StartLarge(replica, n, 0)
@@ -46,7 +49,7 @@ func (c *Cluster) StartLarge(replica, n, bytes int) (accepted []Proposal) {
 	c.SleepBriefly()
 	for range n {
 		c.Sleep(time.Nanosecond)
-		if p, ok := c.startNow(replica, "", bytes); ok {
+		if p, ok := c.startNow(replica, newValue, bytes); ok {
 			accepted = append(accepted, p)
 		}
 	}
@@ -58,30 +61,39 @@ func (c *Cluster) startNow(replica int, value string, bytes int) (p Proposal, ok
 	if bytes > 0 {
 		c.hasLargeCommands.Store(true)
 	}
+
 	id := int(c.commands.Add(1))
-	if value == "" {
+	if value == newValue {
 		value = fmt.Sprintf("v%d", id)
 		value = strings.Repeat(value, 1+bytes/len(value))
 	}
-	cmd := Command{id, checker.Input{Kind: checker.Put, Key: fmt.Sprintf("k%d", id%scenarioKeys), Value: value}}
+
+	cmd := Command{
+		ID:    id,
+		Input: checker.Input{Kind: checker.Put, Key: fmt.Sprintf("k%d", id%scenarioKeys), Value: value},
+	}
+
 	r := c.running(replica)
 	if r == nil {
 		return Proposal{}, false
 	}
+
 	op := c.proposer.Begin(replica, cmd.Input)
 	end := func(answer clients.Answer) {
 		answer.Server = replica
 		c.proposer.End(op, answer)
 	}
+
 	index, term, ok := r.startCommand(op.ID, cmd, end)
 	if !ok {
 		end(clients.Answer{Outcome: checker.NeverHappened})
 		c.StopIfFailed()
 		return Proposal{}, false
 	}
+
 	c.stepIfAlone()
 	c.StopIfFailed()
-	p = Proposal{replica, index, term, value, c.textOf(cmd)}
+	p = Proposal{Replica: replica, Index: index, Term: term, Value: value, text: c.textOf(cmd)}
 	if last := c.lastProposal.Load(); last == nil || last.Term <= term {
 		c.lastProposal.Store(&p)
 	}
@@ -98,15 +110,15 @@ func (c *Cluster) Timeout() time.Duration {
 	return max(commitTimeout, c.ElectionTimeout()+commitTimeout/2) + c.lag()
 }
 
-// lag returns how long a leader needs that goes back by one entry for each heartbeat to find the
-// end of the log of the slowest replica.
+// lag returns how long a leader needs to find the end of the slowest replica's log, if it backtracks by only one entry
+// per heartbeat.
 func (c *Cluster) lag() time.Duration {
 	highest := rules.Ask(c.Observer(), (*rules.Checker).HighestIndex)
-	return time.Duration(highest-c.leastApplied(highest)) * c.Heartbeat()
+	return time.Duration(highest-c.minApplied(highest)) * c.Heartbeat()
 }
 
-// leastApplied returns the index that the slowest connected replica has applied, but at most limit.
-func (c *Cluster) leastApplied(limit int) int {
+// minApplied returns the index that the slowest connected replica has applied, but at most limit.
+func (c *Cluster) minApplied(limit int) int {
 	for _, i := range c.AllConnected() {
 		limit = min(limit, c.Applied(i))
 	}
@@ -118,7 +130,7 @@ func (c *Cluster) leastApplied(limit int) int {
 // than [Cluster.Timeout], the scenario fails, unless the slowest replica is catching up. With an
 // implementation that only elects leaders, Commit waits until n replicas follow one leader, and
 // returns 0.
-func (c *Cluster) Commit(n int) (index int) { return c.CommitValue("", n) }
+func (c *Cluster) Commit(n int) (index int) { return c.CommitValue(newValue, n) }
 
 // CommitValue is Commit with a given value. "" stands for a new one.
 func (c *Cluster) CommitValue(value string, n int) (index int) {
@@ -128,20 +140,22 @@ func (c *Cluster) CommitValue(value string, n int) (index int) {
 // CommitWithin is Commit with another timeout, for networks on which a correct Raft may need more
 // than ten seconds. Longer elections are added.
 func (c *Cluster) CommitWithin(timeout time.Duration, n int) (index int) {
-	return c.commitWithin(timeout+c.Timeout()-commitTimeout, "", exactly(n))
+	return c.commitWithin(timeout+c.Timeout()-commitTimeout, newValue, exactly(n))
 }
 
 func exactly(n int) func() int { return func() int { return n } }
 
-// commitWithin is Commit for a number of members that may change.
+// commitWithin implements Commit. atLeast returns how many members must apply the command, which can change during the
+// wait if a membership change is in progress.
 func (c *Cluster) commitWithin(timeout time.Duration, value string, atLeast func() int) (index int) {
 	timeout = c.AfterOutage(timeout)
 	if c.IsElectionsOnly() {
-		c.followWithin(timeout, atLeast())
+		c.awaitFollowers(timeout, atLeast())
 		return 0
 	}
+
 	deadline := c.NewDeadline(timeout)
-	last := "no connected replica accepted it"
+	lastAttempt := "no connected replica accepted it"
 	var attempts []Proposal
 	for !deadline.Missed() {
 		p, ok := c.startOnLeader(value)
@@ -151,36 +165,63 @@ func (c *Cluster) commitWithin(timeout time.Duration, value string, atLeast func
 		}
 		attempts = append(attempts, p)
 		c.awaited.Store(int64(p.Index))
-		isDecided := func() bool {
-			index = c.appliedAny(attempts, atLeast())
-			return index > 0 || c.mayBeLost(p)
-		}
-		// If requests overtake each other, a leader may search for the end of a log more than once.
-		for least := c.leastApplied(p.Index); !deadline.Await(isDecided); least = c.leastApplied(p.Index) {
-			if c.missing(p) != rules.CatchUpLiveness || c.leastApplied(p.Index) <= least {
-				break
-			}
-			deadline.Renew(c.Timeout())
-		}
+
+		index = c.awaitAttempts(deadline, attempts, atLeast)
 		if index > 0 {
 			return index
 		}
-		last = fmt.Sprintf("replica %d accepted it at index %d in term %d, and %d replicas have applied up to there",
+		lastAttempt = fmt.Sprintf(
+			"replica %d accepted it at index %d in term %d, and %d replicas have applied up to there",
 			p.Replica, p.Index, p.Term, c.appliedOn(p.Index))
 	}
+
 	what := fmt.Sprintf("no command was applied by %d of %d replicas within %v; last attempt: %s",
-		atLeast(), c.everyMember(), deadline.Total().Round(time.Millisecond), last)
-	obstacles, at := c.Obstacles(), c.Now() // before the next command changes them
+		atLeast(), c.memberCount(), deadline.Total().Round(time.Millisecond), lastAttempt)
+	c.failCommit(what, attempts)
+	return 0
+}
+
+// awaitAttempts waits until enough members have applied one of the attempts, and returns its index. It returns 0 if
+// the latest attempt may be lost or the deadline is missed.
+func (c *Cluster) awaitAttempts(deadline *sim.Deadline, attempts []Proposal, atLeast func() int) (index int) {
+	latest := attempts[len(attempts)-1]
+	isDecided := func() bool {
+		index = c.appliedAny(attempts, atLeast())
+		return index > 0 || c.mayBeLost(latest)
+	}
+
+	for {
+		appliedBefore := c.minApplied(latest.Index)
+		decided := deadline.Await(isDecided)
+		if decided {
+			return index
+		}
+
+		// If requests overtake each other, a leader may search for the end of a log more than once. So allow more time
+		// as long as the command is committed and the slowest replica advances.
+		committed, _ := c.isCommitted(latest)
+		if !committed || c.minApplied(latest.Index) <= appliedBefore {
+			return 0
+		}
+		deadline.Renew(c.Timeout())
+	}
+}
+
+// failCommit ends the scenario because none of the attempts was applied in time.
+func (c *Cluster) failCommit(what string, attempts []Proposal) {
+	// Capture the state for the report before the next command changes it.
+	obstacles := c.Obstacles()
+	at := c.Now()
 	states := c.describeStates(c.AllConnected())
 	applied := fmt.Sprintf("connected: %v; applied up to: %s", c.AllConnected(), c.describeApplied())
-	// If an entry is missing or at a wrong index, the next one shows it, and a safety property
-	// fails instead.
-	c.startOnLeader("")
+
+	// If an entry is missing or at a wrong index, the next command reveals it, and a safety property fails instead.
+	c.startOnLeader(newValue)
 	c.Sleep(2 * time.Second)
-	f := c.Failure(c.missing(attempts...), what, states, applied)
-	f.At = at // A report shows the replicas at this time.
+
+	f := c.Failure(c.livenessProperty(attempts...), what, states, applied)
+	f.At = at
 	c.FailBecause(f, obstacles)
-	return 0
 }
 
 // startOnLeader gives a command to the connected leader with the highest term.
@@ -192,8 +233,8 @@ func (c *Cluster) startOnLeader(value string) (p Proposal, ok bool) {
 	return c.StartValue(leader, value)
 }
 
-// followWithin waits until n connected replicas are in the term of a connected leader.
-func (c *Cluster) followWithin(timeout time.Duration, n int) {
+// awaitFollowers waits until n connected replicas are in the term of a connected leader.
+func (c *Cluster) awaitFollowers(timeout time.Duration, n int) {
 	followed := c.Until(timeout, func() bool {
 		leader, term := c.newestLeader(c.AllConnected())
 		if leader < 0 {
@@ -245,13 +286,18 @@ func (c *Cluster) mayBeLost(p Proposal) bool {
 	if _, other := c.isCommitted(p); other {
 		return true
 	}
-	later := func(i int) bool { s := c.LastShown(i); return s.Leader && s.Term > p.Term }
-	return c.running(p.Replica) == nil || c.LastShown(p.Replica) != (rules.State{Term: p.Term, Leader: true}) ||
-		slices.ContainsFunc(c.AllConnected(), later)
+	stillLeads := c.running(p.Replica) != nil && c.LastShown(p.Replica) == rules.State{Term: p.Term, Leader: true}
+	if !stillLeads {
+		return true
+	}
+	return slices.ContainsFunc(c.AllConnected(), func(i int) bool {
+		state := c.LastShown(i)
+		return state.Leader && state.Term > p.Term
+	})
 }
 
-// missing returns the property that is violated if a proposal was not applied in time.
-func (c *Cluster) missing(proposals ...Proposal) rules.Property {
+// livenessProperty returns the property that is violated if a proposal was not applied in time.
+func (c *Cluster) livenessProperty(proposals ...Proposal) rules.Property {
 	for _, p := range proposals {
 		if same, _ := c.isCommitted(p); same {
 			return rules.CatchUpLiveness
@@ -295,8 +341,10 @@ func (c *Cluster) WaitApplied(p Proposal, n int, within time.Duration) (applied 
 
 // CheckApplied waits until n replicas have applied a proposal.
 func (c *Cluster) CheckApplied(p Proposal, n int) {
-	if timeout := c.Timeout(); !c.WaitApplied(p, n, timeout) {
-		c.Fail(c.missing(p), fmt.Sprintf("the command at index %d, which replica %d accepted in term %d, "+
+	timeout := c.Timeout()
+	applied := c.WaitApplied(p, n, timeout)
+	if !applied {
+		c.Fail(c.livenessProperty(p), fmt.Sprintf("the command at index %d, which replica %d accepted in term %d, "+
 			"was not applied by %d replicas within %v",
 			p.Index, p.Replica, p.Term, n, timeout), "applied up to: "+c.describeApplied())
 	}
@@ -304,17 +352,20 @@ func (c *Cluster) CheckApplied(p Proposal, n int) {
 
 // CheckNotApplied checks that no replica applies a proposal within the time.
 func (c *Cluster) CheckNotApplied(p Proposal, within time.Duration) {
-	c.Until(within, func() bool {
-		if same, _ := c.isCommitted(p); same {
-			now := c.Now()
-			c.FailBecause(c.Failure(rules.CommitQuorum, fmt.Sprintf("the command that replica %d accepted at index "+
-				"%d in term %d was applied, but that replica could not reach a quorum", p.Replica, p.Index, p.Term)),
-				rules.Ask(c.Observer(), func(r *rules.Checker) rules.Explanation {
-					return r.ExplainCommit(p.Replica, p.Term, p.Index, now)
-				}))
-		}
-		return false
+	applied := c.Until(within, func() bool {
+		same, _ := c.isCommitted(p)
+		return same
 	})
+	if !applied {
+		return
+	}
+
+	f := c.Failure(rules.CommitQuorum, fmt.Sprintf("the command that replica %d accepted at index "+
+		"%d in term %d was applied, but that replica could not reach a quorum", p.Replica, p.Index, p.Term))
+	explanation := rules.Ask(c.Observer(), func(r *rules.Checker) rules.Explanation {
+		return r.ExplainCommit(p.Replica, p.Term, p.Index, f.At)
+	})
+	c.FailBecause(f, explanation)
 }
 
 // CheckNoCommit gives a command to a replica that cannot reach a quorum. If the replica accepts it, no replica

@@ -50,7 +50,7 @@ func TestStartIsOvertaken(t *testing.T) {
 			result := Run(t, configFor(impl), 0, func(c *Cluster) {
 				r := c.running(0)
 				c.Record(trace.Starting, 0, trace.Event{Text: c.textOf(other)})
-				c.Record(trace.Compacted, 1, trace.Event{Index: 1, Text: nameOf(snapshotOf(write).Snapshot)})
+				c.Record(trace.Compacted, 1, trace.Event{Index: 1, Text: snapshotName(snapshotOf(write).Snapshot)})
 				r.raft.(*overtakenRaft).meanwhile = func() { test.meanwhile(r) }
 				op := c.proposer.Begin(0, write.Input)
 				r.startCommand(op.ID, write, func(answer clients.Answer) { got = append(got, answer.Outcome) })

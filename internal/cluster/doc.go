@@ -1,4 +1,4 @@
-// Package cluster is the subject for a Raft. Each node runs a replica of it, with raftcheck's key-value store on top.
+// Package cluster is the harness for a Raft. Each node runs a replica of it, with raftcheck's key-value store on top.
 //
 // A scenario is a function that calls methods of the [Cluster], and those of package sim:
 //
@@ -17,10 +17,12 @@
 //	commit.go               waits for commands
 //	command.go              starts a command, and learns its result
 //	replica.go              a Raft from a start to the next crash, and its apply channel
+//	snapshot.go             taking and installing snapshots
 //	store.go, slow.go       the key-value store, and its delays
 //	port.go, requests.go    the operations of clients
-//	members.go              changes of the members
-//	probe.go, promises.go   check that an old cluster is as good as a new one
+//	members.go              membership changes
+//	probe.go                checks that a cluster works as well after faults as a new one
+//	guarantees.go, speed.go the individual checks of a probe
 //
 // To follow one command, read commit.go, command.go, replica.go, and then rules/safety.go, which checks it.
 package cluster

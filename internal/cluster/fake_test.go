@@ -44,7 +44,10 @@ func (c *fakeCluster) newRaft(env raftiface.Env) *fakeRaft {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if !slices.Contains(c.up, true) && env.Persister.RaftStateSize() == 0 { // another run
-		c.up, c.ends, c.term, c.log = make([]bool, len(env.Peers)), make([]int, len(env.Peers)), 0, nil
+		c.up = make([]bool, len(env.Peers))
+		c.ends = make([]int, len(env.Peers))
+		c.term = 0
+		c.log = nil
 	}
 	c.up[env.Me] = true
 	c.term++

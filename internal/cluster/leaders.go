@@ -10,7 +10,8 @@ import (
 	"github.com/raftcheck/raftcheck/raftiface"
 )
 
-// state asks a replica for its term and whether it is leader.
+// state calls GetState and records the answer in the trace. So every question about a term or a leader is an event,
+// and adding or reordering such questions changes the trace.
 func (c *Cluster) state(r *replica) (term int, leader bool) {
 	at := c.Now()
 	r.Call("GetState", func() { term, leader = r.raft.GetState() })
@@ -31,7 +32,8 @@ func (c *Cluster) newestLeader(among []int) (leader, term int) {
 			continue
 		}
 		if t, leads := c.state(r); leads && (leader < 0 || t > term) {
-			leader, term = i, t
+			leader = i
+			term = t
 		}
 	}
 	c.StopIfFailed()
@@ -72,6 +74,7 @@ func (c *Cluster) CheckLeaderAfter(term int, among ...int) (leader int) {
 	if len(among) == 0 {
 		among = c.AllConnected()
 	}
+
 	found := c.Eventually(c.AfterOutage(c.ElectionTimeout()), func() bool {
 		newest, newestTerm := c.newestLeader(among)
 		leader = newest
@@ -90,16 +93,16 @@ func (c *Cluster) CheckLeaderAfter(term int, among ...int) (leader int) {
 }
 
 // CheckNoLeader checks for the time of an election that none of the connected replicas, or of the
-// given ones, becomes leader. A replica that is leader already may stay it, because it may not
+// given ones, becomes leader. A replica that is leader already may remain leader, because it may not
 // know that its term is over.
 func (c *Cluster) CheckNoLeader(among ...int) {
 	if len(among) == 0 {
 		among = c.AllConnected()
 	}
-	_, won := c.newestLeader(among)
+	_, initialTerm := c.newestLeader(among)
 	c.Until(c.timing.Election, func() bool {
 		leader, term := c.newestLeader(among)
-		if leader >= 0 && term > won {
+		if leader >= 0 && term > initialTerm {
 			c.Fail(rules.ElectionQuorum, fmt.Sprintf("replica %d says it is leader of term %d, "+
 				"but only %v of %d replicas can reach each other", leader, term, among, c.Size()))
 		}
@@ -174,6 +177,7 @@ func (c *Cluster) Elect(replica int, voters ...int) bool {
 			c.Reboot(voters...)
 		}
 	}
+
 	c.Note("the votes of %v did not make %d the leader", voters, replica)
 	return false
 }
@@ -184,9 +188,10 @@ func (c *Cluster) Transfer(replica, to int) (accepted bool) {
 	c.MustBeUp(replica, "Transfer")
 	c.Step()
 	r := c.running(replica)
-	if r == nil { // it has reached a crash point meanwhile
+	if r == nil { // the replica has reached a crash point meanwhile
 		return false
 	}
+
 	c.NoteRequest("replica %d is asked to transfer leadership to %d", replica, to)
 	r.Call("TransferLeadership", func() {
 		accepted = r.raft.(raftiface.LeaderTransferrer).TransferLeadership(to)
@@ -198,6 +203,7 @@ func (c *Cluster) Transfer(replica, to int) (accepted bool) {
 	} else {
 		c.NoteRequest("it refuses")
 	}
+
 	c.StopIfFailed()
 	return accepted
 }
@@ -205,9 +211,11 @@ func (c *Cluster) Transfer(replica, to int) (accepted bool) {
 // CheckTransfer asks a leader until it accepts to transfer its leadership to a replica that it can reach. A leader may
 // refuse while that replica lacks entries. CheckTransfer returns false if the leader is replaced first.
 func (c *Cluster) CheckTransfer(leader, to int) (accepted bool) {
-	term, begin := c.Term(leader), c.Now()
+	term := c.Term(leader)
+	begin := c.Now()
 	for c.Leads(leader, term) {
-		if c.Transfer(leader, to) {
+		accepted = c.Transfer(leader, to)
+		if accepted {
 			return true
 		}
 		c.CheckProgress(c.Now()-begin < c.ElectionTimeout(),
@@ -223,12 +231,13 @@ func (c *Cluster) CheckTransfer(leader, to int) (accepted bool) {
 // [Cluster.CheckStays].
 func (c *Cluster) CheckSucceeds(leader, next int) (succeeded bool) {
 	term := c.Term(leader)
-	if c.Until(c.ElectionTimeout(), func() bool { return c.IsLeader(next) && !c.IsLeader(leader) }) {
+	succeeded = c.Until(c.ElectionTimeout(), func() bool { return c.IsLeader(next) && !c.IsLeader(leader) })
+	if succeeded {
 		return true
 	}
 	fact := fmt.Sprintf("replica %d is not leader, %v after replica %d was asked to transfer leadership to it",
 		next, c.ElectionTimeout(), leader)
 	c.CheckProgress(!c.Leads(leader, term), "%s", fact)
-	c.unexpectedElection(fact)
+	c.recordUnexpectedElection(fact)
 	return false
 }

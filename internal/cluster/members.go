@@ -12,8 +12,8 @@ import (
 	"github.com/raftcheck/raftcheck/raftiface"
 )
 
-// everyMember returns the number of members.
-func (c *Cluster) everyMember() int { return len(c.Members().Members()) }
+// memberCount returns the number of members.
+func (c *Cluster) memberCount() int { return len(c.Members().Members()) }
 
 // mayVoteAlone reports whether a configuration with one voter may be in use somewhere.
 func (c *Cluster) mayVoteAlone() bool { return rules.Ask(c.Observer(), (*rules.Checker).MayVoteAlone) }
@@ -28,20 +28,24 @@ func (c *Cluster) stepIfAlone() {
 
 // configure receives a configuration from the apply channel.
 func (r *replica) configure(msg raftiface.ApplyMsg) {
-	index, members := msg.MembershipIndex, msg.Membership
+	index := msg.MembershipIndex
+	members := msg.Membership
 	if err := members.Validate(r.c.Size()); err != nil {
 		r.report(rules.ContractApplyMsg,
 			fmt.Sprintf("replica %d delivered an invalid configuration at index %d: %v", r.Node, index, err))
 		return
 	}
+
 	r.c.Record(trace.Configured, r.Node, trace.Event{Index: index, Members: &members})
 	if r.c.IsStopping() {
 		return
 	}
+
 	r.mu.Lock()
 	before := r.service.applied
 	r.service.applied = index
-	r.decideLocked(index, 0, clients.Answer{Outcome: checker.NeverHappened})
+	const noCommand = 0 // Command IDs start at 1.
+	r.decideLocked(index, noCommand, clients.Answer{Outcome: checker.NeverHappened})
 	r.mu.Unlock()
 	r.snapshotIfDue(before, index)
 }
@@ -54,9 +58,10 @@ func (c *Cluster) AskChange(replica int, to raftiface.Membership) (accepted bool
 	c.NoteRequest("replica %d is asked to change the members to %v", replica, to)
 	c.Record(trace.Asked, replica, trace.Event{Members: &to})
 	r := c.running(replica)
-	if r == nil { // it has reached a crash point meanwhile
+	if r == nil { // the replica has reached a crash point meanwhile
 		return false
 	}
+
 	r.Call("ChangeMembership", func() {
 		accepted = r.raft.(raftiface.MembershipChanger).ChangeMembership(to)
 	})
@@ -70,6 +75,7 @@ func (c *Cluster) AskChange(replica int, to raftiface.Membership) (accepted bool
 	if len(to.Voters) == 1 || c.mayVoteAlone() {
 		c.Step()
 	}
+
 	c.StopIfFailed()
 	return accepted
 }
@@ -85,12 +91,13 @@ func (c *Cluster) Change(to raftiface.Membership) {
 			c.failChange(to, c.Timeout())
 		}
 		leader, _ := c.newestLeader(c.AllConnected())
-		switch {
-		case leader < 0:
-		case c.AskChange(leader, to):
-			c.Until(c.ElectionTimeout(), func() bool { return c.Members().Equal(to) || !c.isLeader(leader) })
-		default:
-			c.Start(leader)
+		if leader >= 0 {
+			accepted := c.AskChange(leader, to)
+			if accepted {
+				c.Until(c.ElectionTimeout(), func() bool { return c.Members().Equal(to) || !c.isLeader(leader) })
+			} else {
+				c.Start(leader)
+			}
 		}
 		c.Sleep(5 * sim.PollEvery)
 	}
@@ -105,7 +112,7 @@ func (c *Cluster) failChange(to raftiface.Membership, timeout time.Duration) {
 // Join makes a replica a voter. See [Cluster.Change].
 func (c *Cluster) Join(replica int) { c.Change(c.Members().WithVoter(replica)) }
 
-// Learn makes a replica a learner, also if it is a voter. See [Cluster.Change].
+// Learn makes a replica a learner, even if it is a voter. See [Cluster.Change].
 func (c *Cluster) Learn(replica int) { c.Change(c.Members().WithLearner(replica)) }
 
 // Remove removes a replica from the members. See [Cluster.Change].
@@ -113,5 +120,5 @@ func (c *Cluster) Remove(replica int) { c.Change(c.Members().Without(replica)) }
 
 // CommitOnMembers is [Cluster.Commit] for all members, including learners.
 func (c *Cluster) CommitOnMembers() (index int) {
-	return c.commitWithin(c.Timeout(), "", c.everyMember)
+	return c.commitWithin(c.Timeout(), newValue, c.memberCount)
 }

@@ -45,7 +45,8 @@ func (c *Cluster) StartClients(n, keys int) {
 // StopClients stops the clients of StartClients, and waits for their last operations.
 func (c *Cluster) StopClients() {
 	c.StopIfFailed()
-	c.pool.Stop()()
+	wait := c.pool.Stop()
+	wait()
 	c.StopIfFailed()
 }
 
@@ -59,29 +60,38 @@ func (cl *port) Try(op clients.Operation) (answer clients.Answer) {
 	} else {
 		answer, _ = cl.tryAt(op.Server, op, timeout)
 	}
-	if op.Server != clients.AnyServer && op.Kind == checker.Get && answer.Outcome == checker.Done &&
-		!cl.c.config.Implementation.Features.ReadIndex {
+
+	isLoggedRead := op.Kind == checker.Get && !cl.c.config.Implementation.Features.ReadIndex
+	if isLoggedRead && op.Server != clients.AnyServer && answer.Outcome == checker.Done {
 		answer.Pause = cl.pauseAfterRead()
 	}
 	answer.Server = op.Server
 	return answer
 }
 
-// pauseAfterRead returns the pause after a read that went through the log. It grows after each 50 of them. Scenarios
-// read all the time to find short periods with old values. But these periods need ReadIndex, and many Rafts save their
-// whole log for each entry.
+// A client's pause after a read through the log grows by readPauseStep after every readsPerPauseStep such reads.
+const (
+	readsPerPauseStep = 50
+	readPauseStep     = 100 * time.Millisecond
+)
+
+// pauseAfterRead counts a read that went through the log, and returns how long the client should pause. Scenarios read
+// constantly to catch short windows of stale reads, but those only exist with ReadIndex. Without it, the reads just
+// lengthen the log, and many Rafts save their whole log for each entry.
 func (cl *port) pauseAfterRead() time.Duration {
 	cl.logged++
-	return time.Duration(cl.logged/50) * 100 * time.Millisecond
+	return time.Duration(cl.logged/readsPerPauseStep) * readPauseStep
 }
 
 // tryAll tries one replica after the other until one accepts the command, and tries again if the command is
 // certainly lost. It gives up if the result of a command stays unknown.
 func (cl *port) tryAll(op clients.Operation, timeout time.Duration) clients.Answer {
-	c, answer := cl.c, clients.Answer{Outcome: checker.NeverHappened}
+	c := cl.c
+	answer := clients.Answer{Outcome: checker.NeverHappened}
 	for deadline := c.Now() + timeout; answer.Outcome == checker.NeverHappened && c.Now() < deadline; {
 		var accepted bool
-		if answer, accepted = cl.tryAt(cl.target, op, timeout); !accepted {
+		answer, accepted = cl.tryAt(cl.target, op, timeout)
+		if !accepted {
 			cl.Sleep(retryAfter) // after a crash, several clients may be here at one instant
 		} else if answer.Outcome == checker.NeverHappened {
 			cl.Step()
@@ -96,7 +106,8 @@ func (cl *port) tryAll(op clients.Operation, timeout time.Duration) clients.Answ
 // tryAt sends an operation to a replica once and waits for the answer. accepted is false if the
 // replica refused the command, which then certainly never happens.
 func (cl *port) tryAt(replica int, op clients.Operation, timeout time.Duration) (answer clients.Answer, accepted bool) {
-	c, input := cl.c, op.Input
+	c := cl.c
+	input := op.Input
 	never := clients.Answer{Outcome: checker.NeverHappened}
 	r := c.running(replica)
 	if r == nil {
@@ -106,9 +117,12 @@ func (cl *port) tryAt(replica int, op clients.Operation, timeout time.Duration) 
 		answer = r.readIndex(input, timeout)
 		return answer, answer.Outcome == checker.Done
 	}
+
 	decided := make(chan clients.Answer, 1)
-	command := Command{int(c.commands.Add(1)), input}
-	if _, _, accepted := r.startCommand(op.ID, command, func(answer clients.Answer) { decided <- answer }); !accepted {
+	id := int(c.commands.Add(1))
+	command := Command{ID: id, Input: input}
+	_, _, accepted = r.startCommand(op.ID, command, func(answer clients.Answer) { decided <- answer })
+	if !accepted {
 		return never, false
 	}
 	if answer, ok := sim.Receive(c.Sim, 0, decided, timeout); ok {
@@ -123,6 +137,7 @@ func (r *replica) readIndex(input checker.Input, timeout time.Duration) clients.
 		index int
 		ok    bool
 	}
+
 	c := r.c
 	answered := make(chan read, 1)
 	go r.CallWithin(readTimeout, "ReadIndex", func() {
@@ -131,7 +146,7 @@ func (r *replica) readIndex(input checker.Input, timeout time.Duration) clients.
 		if ok && !r.IsDown() {
 			c.Record(trace.Read, r.Node, trace.Event{Index: index, Since: began})
 		}
-		answered <- read{index, ok}
+		answered <- read{index: index, ok: ok}
 	})
 	deadline := c.Now() + timeout
 	a, _ := sim.Receive(c.Sim, 0, answered, timeout)

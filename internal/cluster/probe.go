@@ -13,9 +13,9 @@ import (
 )
 
 // Almost all checks of a probe wait until something happens. So their timeouts can be generous, and cost a correct Raft
-// nothing. A probe skips the promises that the implementation does not make.
+// nothing. A probe skips the guarantees that the implementation does not make.
 
-// These promises are about the recovery with which each probe begins. It commits a command on all members.
+// These guarantees are about the recovery with which each probe begins. It commits a command on all members.
 const (
 	// Bridge means that a former leader among the spared victims steps down when it reaches a follower of the new one.
 	Bridge sim.Promise = "bridge"
@@ -25,8 +25,8 @@ const (
 	Busy sim.Promise = "busy"
 )
 
-// A probe then checks these promises in the given order. They are mostly about the victim of the last block: if it has
-// missed something, that shows when the others need it, or when it is alone.
+// A probe then checks these guarantees in the given order. They are mostly about the victim of the last block: if it
+// has missed something, that shows when the others need it, or when it is alone.
 const (
 	// Refusals means that replicas refuse impossible transfers and changes of the members.
 	Refusals sim.Promise = "refusals"
@@ -54,18 +54,19 @@ var Promises = []sim.Promise{
 	sim.Speed, Handover,
 }
 
-// Probe ends all faults, and checks that the cluster commits a command and keeps some promises.
-func (c *Cluster) Probe(promises []sim.Promise) {
+// Probe ends all faults, and checks that the cluster commits a command and keeps some guarantees.
+func (c *Cluster) Probe(guarantees []sim.Promise) {
+	// The suspect is the replica on which the checks concentrate.
 	suspect := c.Roles().Victim
 	if suspect < 0 || c.Rand.IntN(6) == 0 {
 		suspect = c.Rand.IntN(c.Size())
 	}
-	promises = slices.DeleteFunc(slices.Clone(promises), func(p sim.Promise) bool { return !c.makes(p) })
-	c.RunProbe(promises, c.canSpare, func(absent []int) { c.checkPromises(promises, absent, suspect) })
+	guarantees = slices.DeleteFunc(slices.Clone(guarantees), func(p sim.Promise) bool { return !c.offersGuarantee(p) })
+	c.RunProbe(guarantees, c.canSpare, func(absent []int) { c.checkGuarantees(guarantees, absent, suspect) })
 }
 
-// makes reports whether the implementation makes a promise.
-func (c *Cluster) makes(p sim.Promise) bool {
+// offersGuarantee reports whether the implementation declares the features that a guarantee needs.
+func (c *Cluster) offersGuarantee(p sim.Promise) bool {
 	features := c.config.Implementation.Features
 	switch p {
 	case Busy:
@@ -84,13 +85,15 @@ func (c *Cluster) makes(p sim.Promise) bool {
 	return true
 }
 
-// checkPromises is a probe after the faults have ended.
-func (c *Cluster) checkPromises(promises []sim.Promise, absent []int, suspect int) {
+// checkGuarantees is a probe after the faults have ended.
+func (c *Cluster) checkGuarantees(guarantees []sim.Promise, absent []int, suspect int) {
 	c.speedUpServices()
-	defer c.Throttle(func(d time.Duration) { c.Network().SetConditions(labrpc.Conditions{Delay: d}) })()
-	c.recoverFromFaults(absent, promises)
-	for _, promise := range promises {
-		switch promise {
+	stopThrottle := c.Throttle(func(d time.Duration) { c.Network().SetConditions(labrpc.Conditions{Delay: d}) })
+	defer stopThrottle()
+
+	c.recoverFromFaults(absent, guarantees)
+	for _, guarantee := range guarantees {
+		switch guarantee {
 		case Refusals:
 			c.probeRefusals()
 		case Changes:
@@ -104,45 +107,68 @@ func (c *Cluster) checkPromises(promises []sim.Promise, absent []int, suspect in
 		case Restarts:
 			c.probeRestarts(suspect)
 		case Costs:
-			c.probeCosts(suspect)
+			c.probeEfficiency(suspect)
 		case sim.Speed:
 			c.probeSpeed(suspect)
 		case Handover:
 			c.probeHandover()
 		}
 	}
-	if slices.Contains(promises, Grows) {
+	if slices.Contains(guarantees, Grows) {
 		c.probeGrowth()
 	}
+
 	c.Step()
 }
 
-// recoverFromFaults is the first part of a probe.
-func (c *Cluster) recoverFromFaults(absent []int, promises []sim.Promise) {
-	if slices.Contains(promises, Busy) {
+// A recoveryMode says whether a recovery also checks the [Idle] guarantee.
+type recoveryMode int
+
+const (
+	commitOnly     recoveryMode = iota // submit a new command right away
+	checkIdleFirst                     // first check what the cluster must do without a new command
+)
+
+// recoverFromFaults is the first part of a probe. The cluster must recover without the absent replicas, if there are
+// any, and then with all replicas.
+func (c *Cluster) recoverFromFaults(absent []int, guarantees []sim.Promise) {
+	if slices.Contains(guarantees, Busy) {
 		c.CountPromise(Busy)
-		defer c.keepReading()()
+		stopReading := c.keepReading()
+		defer stopReading()
 	}
-	isIdle := slices.Contains(promises, Idle)
+
+	mode := commitOnly
+	if slices.Contains(guarantees, Idle) {
+		mode = checkIdleFirst
+	}
+
 	if absent != nil {
-		if c.recoverWithout(absent, isIdle); slices.Contains(promises, Bridge) {
+		c.recoverWithout(absent, mode)
+		if slices.Contains(guarantees, Bridge) {
 			c.probeBridge(absent)
 		}
 	}
-	c.recoverWithout(nil, isIdle)
+
+	c.recoverAll(mode)
 }
+
+// recoverAll reconnects and restarts all replicas, and waits until all members have applied a new command.
+func (c *Cluster) recoverAll(mode recoveryMode) { c.recoverWithout(nil, mode) }
 
 // keepReading reads at the leader several times in each heartbeat interval, until stop is called.
 func (c *Cluster) keepReading() (stop func()) {
 	if c.reader == nil {
 		c.reader = c.NewClient()
 	}
+
 	var isStopped atomic.Bool
 	wait := c.InBackground(func() {
-		for ; !isStopped.Load(); c.reader.Sleep(c.Heartbeat() / 3) {
+		for !isStopped.Load() {
 			if leader := c.Roles().Leader; leader >= 0 {
 				c.reader.GetFrom(leader, "k1")
 			}
+			c.reader.Sleep(c.Heartbeat() / 3)
 		}
 	})
 	return func() {
@@ -154,10 +180,11 @@ func (c *Cluster) keepReading() (stop func()) {
 	}
 }
 
-// patience is how long a probe waits for anything.
-func (c *Cluster) patience() time.Duration { return sim.SettleTimeout + c.Timeout() }
+// probeTimeout is how long a probe waits for anything.
+func (c *Cluster) probeTimeout() time.Duration { return sim.SettleTimeout + c.Timeout() }
 
-// possibleMembers returns the configurations that replicas may use: all since each member was up to date.
+// possibleMembers returns every configuration that some replica may still be using, which is all of them since the last
+// time that every member was up to date.
 func (c *Cluster) possibleMembers() []raftiface.Membership {
 	return rules.Ask(c.Observer(), func(r *rules.Checker) []raftiface.Membership { return r.MembersFrom(c.upToDate) })
 }
@@ -166,31 +193,44 @@ func (c *Cluster) possibleMembers() []raftiface.Membership {
 // enough: the replica with the newest log may refuse its vote, and not be a voter. So only those replicas count
 // that vote in all these configurations.
 func (c *Cluster) canSpare(absent []int) bool {
-	all := c.possibleMembers()
-	counts := func(i int) bool {
-		isLeftOut := func(m raftiface.Membership) bool { return !slices.Contains(m.Voters, i) }
-		return !slices.Contains(absent, i) && !slices.ContainsFunc(all, isLeftOut)
+	configurations := c.possibleMembers()
+	isAvailableVoter := func(i int) bool {
+		for _, m := range configurations {
+			if !slices.Contains(m.Voters, i) {
+				return false
+			}
+		}
+		return !slices.Contains(absent, i)
 	}
-	return !slices.ContainsFunc(all, func(m raftiface.Membership) bool { return !m.Quorum(counts) })
+
+	for _, m := range configurations {
+		if !m.Quorum(isAvailableVoter) {
+			return false
+		}
+	}
+	return true
 }
 
-// recoverWithout cuts off some replicas, which still reach each other, and waits until all other members have applied a
-// new command. If isIdle is set, it first checks what the cluster must do without a command.
-func (c *Cluster) recoverWithout(absent []int, isIdle bool) {
+// recoverWithout partitions the absent replicas from the rest, restarts the rest where necessary, and waits until all
+// members among the rest have applied a new command.
+func (c *Cluster) recoverWithout(absent []int, mode recoveryMode) {
 	c.Separate(absent)
 	for _, i := range c.Others(absent...) {
 		if !c.IsUp(i) {
 			c.Restart(i)
 		}
 	}
+
 	goal := "all members had applied a new command"
 	if absent != nil {
 		goal = fmt.Sprintf("all members except %v had applied a new command", absent)
 	}
-	c.TimeRecovery(goal, absent, 0, func() { c.awaitRecovery(absent, isIdle) })
+
+	c.TimeRecovery(goal, absent, 0, func() { c.awaitRecovery(absent, mode) })
 	if absent == nil {
 		c.checkVoterLeads()
 	}
+
 	for _, i := range absent {
 		if c.config.Implementation.Features.CheckQuorum && c.isLeader(i) {
 			c.CheckStepsDown(i, c.Term(i), "it could reach only the replicas %v", absent)
@@ -198,30 +238,34 @@ func (c *Cluster) recoverWithout(absent []int, isIdle bool) {
 	}
 }
 
-// awaitRecovery is the wait of recoverWithout.
-func (c *Cluster) awaitRecovery(absent []int, isIdle bool) {
-	if rules.Ask(c.Observer(), func(r *rules.Checker) bool { return len(r.MembersFrom(0)) == 1 }) {
+// awaitRecovery is the timed part of recoverWithout. It waits for a leader, a commit and the end of joint consensus.
+func (c *Cluster) awaitRecovery(absent []int, mode recoveryMode) {
+	hasFixedMembers := rules.Ask(c.Observer(), func(r *rules.Checker) bool { return len(r.MembersFrom(0)) == 1 })
+	if hasFixedMembers {
 		c.CheckOneLeader() // Otherwise removed replicas may delay the election.
 	}
-	var undone *rules.Failure
+
+	var idleFailure *rules.Failure
 	var obstacles rules.Explanation
-	if isIdle {
+	if mode == checkIdleFirst {
 		c.CountPromise(Idle)
-		if what := c.undoneWhileIdle(); what != "" { // All facts are of the time before the next command.
-			undone = new(c.Failure(rules.Progress, what+". The cluster went on only after the next command"))
+		if what := c.awaitIdleWork(); what != "" { // All facts are of the time before the next command.
+			idleFailure = new(c.Failure(rules.Progress, what+". The cluster went on only after the next command"))
 			obstacles = c.Obstacles()
 		}
 	}
+
 	present := func() int {
 		return len(slices.DeleteFunc(c.Members().Members(), func(i int) bool { return slices.Contains(absent, i) }))
 	}
-	index := c.commitWithin(c.patience(), "", present)
-	if undone != nil {
-		c.FailBecause(*undone, obstacles)
+
+	index := c.commitWithin(c.probeTimeout(), newValue, present)
+	if idleFailure != nil {
+		c.FailBecause(*idleFailure, obstacles)
 	}
 	if c.Members().Joint() {
 		c.checkLeavesJoint()
-		index = c.commitWithin(c.patience(), "", present)
+		index = c.commitWithin(c.probeTimeout(), newValue, present)
 	}
 	if absent == nil {
 		c.upToDate = index
@@ -230,39 +274,42 @@ func (c *Cluster) awaitRecovery(absent []int, isIdle bool) {
 
 // checkLeavesJoint waits until the configuration is not joint. A command must have been committed since the faults.
 func (c *Cluster) checkLeavesJoint() {
-	timeout := c.patience()
+	timeout := c.probeTimeout()
 	left := c.Eventually(timeout, func() bool { return !c.Members().Joint() })
 	c.CheckProgress(left, "the cluster is still in the joint configuration %v, %v after the faults stopped",
 		c.Members(), timeout)
 }
 
-// checkVoterLeads waits until the leader is a voter. A leader that has removed itself must make way (thesis, section
+// checkVoterLeads waits until the leader is a voter. A leader that has removed itself must step down (thesis, section
 // 4.2.2).
 func (c *Cluster) checkVoterLeads() {
 	leader, term := c.newestLeader(c.Others())
 	if leader < 0 {
 		return
 	}
-	timeout := c.patience()
-	hasMadeWay := func() bool {
+	timeout := c.probeTimeout()
+	isResolved := func() bool {
 		_, newest := c.newestLeader(c.Others()) // A removed replica may never hear from its successor.
 		return c.Members().Votes(leader) || !c.Leads(leader, term) || newest > term
 	}
-	c.CheckProgress(c.Eventually(timeout, hasMadeWay),
+	steppedDown := c.Eventually(timeout, isResolved)
+	c.CheckProgress(steppedDown,
 		"replica %d is still leader after %v without faults, although the members are %v", leader, timeout, c.Members())
 }
 
-// undoneWhileIdle describes what the connected replicas fail to do without a further command, or returns "". The caller
-// then tries a command, because a cluster that commits nothing has a simpler failure.
-func (c *Cluster) undoneWhileIdle() string {
-	timeout := c.patience()
+// awaitIdleWork waits for what the connected replicas must do without a new command: apply the last proposal and
+// answer a read. It describes what they failed to do, or returns "". The caller tries a command before it reports
+// that, because a cluster that commits nothing at all has a simpler failure.
+func (c *Cluster) awaitIdleWork() string {
+	timeout := c.probeTimeout()
 	if p := c.lastProposal.Load(); p != nil && c.Connected(p.Replica) {
 		isBehind := func(i int) bool {
 			isLeftOut := func(m raftiface.Membership) bool { return !m.Has(i) }
 			return c.Applied(i) < p.Index && !slices.ContainsFunc(c.possibleMembers(), isLeftOut)
 		}
 		isOver := func() bool { return !slices.ContainsFunc(c.AllConnected(), isBehind) || c.mayBeLost(*p) }
-		if !c.Eventually(timeout, isOver) {
+		ended := c.Eventually(timeout, isOver)
+		if !ended {
 			return fmt.Sprintf("replica %d accepted a command at index %d in term %d and is still leader, "+
 				"but %v after the faults stopped, not all members had applied it: %s",
 				p.Replica, p.Index, p.Term, timeout, c.describeApplied())
@@ -271,6 +318,7 @@ func (c *Cluster) undoneWhileIdle() string {
 	if !c.config.Implementation.Features.ReadIndex {
 		return ""
 	}
+
 	prober := c.pool.Prober()
 	answered := c.Eventually(timeout, func() (ok bool) {
 		if leader, _ := c.newestLeader(c.AllConnected()); leader >= 0 {

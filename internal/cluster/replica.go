@@ -8,7 +8,6 @@ import (
 
 	"github.com/raftcheck/raftcheck/checker"
 	"github.com/raftcheck/raftcheck/internal/clients"
-	"github.com/raftcheck/raftcheck/internal/digest"
 	"github.com/raftcheck/raftcheck/internal/rules"
 	"github.com/raftcheck/raftcheck/internal/sim"
 	"github.com/raftcheck/raftcheck/labrpc/trace"
@@ -22,9 +21,10 @@ type replica struct {
 	c       *Cluster
 	raft    raftiface.Raft
 	applyCh chan raftiface.ApplyMsg
-	repeat  func() // the latest call of Snapshot; only the service uses it
+	// callSnapshot passes the latest snapshot to the Raft, or is nil. It belongs to the goroutine of applyLoop.
+	callSnapshot func()
 
-	mu        sync.Mutex
+	mu        sync.Mutex // guards the fields below; never held during a call to the Raft
 	service   *service
 	installed int              // the index of the latest snapshot that the service installed, or 0
 	pending   map[int]*pending // commands without a known result, by ID
@@ -37,16 +37,19 @@ func (c *Cluster) boot(in *sim.Instance) (crashed, kill func()) {
 	if err != nil {
 		c.Fail(rules.SnapshotContent, fmt.Sprintf("replica %d restarts with a snapshot of %v", in.Node, err))
 	}
-	if _, isTaken := c.snapshots.Load(nameOf(saved)); !isTaken && len(saved) > 0 {
+	if _, isTaken := c.snapshots.Load(snapshotName(saved)); !isTaken && len(saved) > 0 {
 		c.Fail(rules.SnapshotContent,
-			fmt.Sprintf("replica %d restarts with a snapshot %s that no service has taken", in.Node, nameOf(saved)))
+			fmt.Sprintf("replica %d restarts with a snapshot %s that no service has taken",
+				in.Node, snapshotName(saved)))
 	}
+
 	r := &replica{
 		Instance: in, c: c, applyCh: make(chan raftiface.ApplyMsg), service: service, pending: map[int]*pending{},
 	}
 	if service.applied > 0 {
 		c.Record(trace.Restored, in.Node, trace.Event{Index: service.applied})
 	}
+
 	made := make(chan struct{})
 	c.Daemon(func(closing <-chan struct{}) { r.applyLoop(made, closing) })
 	r.raft = c.makeRaft(in, r.applyCh)
@@ -56,6 +59,7 @@ func (c *Cluster) boot(in *sim.Instance) (crashed, kill func()) {
 	if c.config.Implementation.Features.Shutdown {
 		in.Shutdown = r.raft.(raftiface.Shutdowner).Shutdown
 	}
+
 	in.Serve(receiversOf(r.raft)...)
 	return r.loseCommands, r.raft.Kill
 }
@@ -80,6 +84,7 @@ func (c *Cluster) makeRaft(in *sim.Instance, applyCh chan raftiface.ApplyMsg) (r
 	if in.IsWiped {
 		members = members.Without(in.Node)
 	}
+
 	env := raftiface.Env{
 		Peers:     in.Net.Peers(),
 		Me:        in.Node,
@@ -89,6 +94,7 @@ func (c *Cluster) makeRaft(in *sim.Instance, applyCh chan raftiface.ApplyMsg) (r
 		Rand:      in.Rand(),
 		Logf:      in.Logf,
 	}
+
 	var err error
 	in.Call("Make", func() {
 		raft, err = c.config.Implementation.Make(env)
@@ -154,6 +160,7 @@ func (r *replica) applyLoop(made, closing <-chan struct{}) {
 	case <-closing:
 		return
 	}
+
 	waiter, waits := r.raft.(ApplyWaiter)
 	for {
 		select {
@@ -171,17 +178,19 @@ func (r *replica) applyLoop(made, closing <-chan struct{}) {
 	}
 }
 
+// deliver handles one message from the apply channel. Exactly one of its Valid flags must be set.
 func (r *replica) deliver(msg raftiface.ApplyMsg) {
 	r.c.delays[r.Node].wait(r.c.Sim, r.Node)
 	if r.IsDown() {
 		return
 	}
-	switch [3]bool{msg.CommandValid, msg.SnapshotValid, msg.MembershipValid} {
-	case [3]bool{true, false, false}:
+
+	switch {
+	case msg.CommandValid && !msg.SnapshotValid && !msg.MembershipValid:
 		r.apply(msg)
-	case [3]bool{false, true, false}:
+	case msg.SnapshotValid && !msg.CommandValid && !msg.MembershipValid:
 		r.install(msg)
-	case [3]bool{false, false, true}:
+	case msg.MembershipValid && !msg.CommandValid && !msg.SnapshotValid:
 		r.configure(msg)
 	default:
 		r.report(rules.ContractApplyMsg, fmt.Sprintf("replica %d delivered a message with CommandValid %t, "+
@@ -191,16 +200,19 @@ func (r *replica) deliver(msg raftiface.ApplyMsg) {
 	}
 }
 
+// apply executes a committed command and answers the client that is waiting for it.
 func (r *replica) apply(msg raftiface.ApplyMsg) {
 	cmd, ok := msg.Command.(Command)
 	if !ok {
 		r.applyForeign(msg.CommandIndex, msg.Command)
 		return
 	}
+
 	r.c.Record(trace.Applied, r.Node, trace.Event{Index: msg.CommandIndex, Text: r.c.textOf(cmd)})
 	if r.c.IsStopping() {
 		return
 	}
+
 	r.mu.Lock()
 	before := r.service.applied
 	output := r.service.apply(msg.CommandIndex, cmd)
@@ -208,80 +220,6 @@ func (r *replica) apply(msg raftiface.ApplyMsg) {
 	r.decideLocked(msg.CommandIndex, cmd.ID, answer)
 	r.mu.Unlock()
 	r.snapshotIfDue(before, msg.CommandIndex)
-}
-
-// snapshotIfDue takes a snapshot if the service has reached an index at which it is due. Each
-// replica has its own indexes.
-func (r *replica) snapshotIfDue(before, index int) {
-	every := int(r.c.snapshotEvery[r.Node].Load())
-	if every == 0 {
-		return
-	}
-	offset := r.Node * every / r.c.Size()
-	if (index+offset)/every == (before+offset)/every {
-		repeats := r.c.config.Demands(sim.RepeatedSnapshots) && r.c.FollowsCues() && r.c.Seed()%2 == 0
-		if repeats && r.repeat != nil && r.c.Drawn(3, r.Node, index) == 0 {
-			r.repeat() // A service with a timer passes an index again, and the Raft must ignore it.
-		}
-		return
-	}
-	r.mu.Lock()
-	content := pad(r.service.snapshot(), r.c.SnapshotPadding())
-	r.mu.Unlock()
-	name := nameOf(content)
-	r.c.snapshots.Store(name, true)
-	r.c.Record(trace.Compacted, r.Node, trace.Event{Index: index, Text: name})
-	r.repeat = func() { r.Call("Snapshot", func() { r.raft.(raftiface.Snapshotter).Snapshot(index, content) }) }
-	r.repeat()
-}
-
-// SnapshotEvery makes the service of a replica take a snapshot after every n indexes from now on. The
-// implementation must declare Snapshots.
-func (c *Cluster) SnapshotEvery(replica, n int) {
-	c.Step()
-	c.Note("the service of replica %d takes a snapshot every %d indexes", replica, n)
-	c.snapshotEvery[replica].Store(int64(n))
-}
-
-// resetSnapshots undoes [Cluster.SnapshotEvery].
-func (c *Cluster) resetSnapshots() {
-	for i := range c.snapshotEvery {
-		c.snapshotEvery[i].Store(int64(c.usualSnapshots))
-	}
-}
-
-func (r *replica) install(msg raftiface.ApplyMsg) {
-	r.c.NoteInstall()
-	r.c.Record(trace.Installed, r.Node, trace.Event{Index: msg.SnapshotIndex, Text: nameOf(msg.Snapshot)})
-	if r.c.IsStopping() {
-		return
-	}
-	membersThen := func(c *rules.Checker) raftiface.Membership { return c.MembersAt(msg.SnapshotIndex) }
-	holds := rules.Ask(r.c.Observer(), membersThen)
-	if r.c.config.Implementation.Features.Membership && !msg.Membership.Equal(holds) {
-		r.report(rules.SnapshotContent, fmt.Sprintf("replica %d delivered a snapshot up to index %d with the "+
-			"configuration %v; the configuration at that index is %v",
-			r.Node, msg.SnapshotIndex, msg.Membership, holds))
-	}
-	service, err := restore(msg.Snapshot)
-	if err != nil || service.applied != msg.SnapshotIndex {
-		index := 0
-		if err == nil {
-			index = service.applied
-		}
-		r.report(rules.SnapshotContent, fmt.Sprintf("replica %d delivered a snapshot with SnapshotIndex %d, "+
-			"but its %d bytes are the state at index %d (%v)",
-			r.Node, msg.SnapshotIndex, len(msg.Snapshot), index, err))
-		return
-	}
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	r.service, r.installed = service, service.applied
-	for id, p := range r.pending {
-		if p.index > 0 && p.index <= r.installed {
-			r.decideOneLocked(id, clients.Answer{Outcome: checker.Unknown}) // the snapshot does not show the commands
-		}
-	}
 }
 
 // Applied returns the index up to which a replica has applied entries since its start. It is 0 if
@@ -294,11 +232,6 @@ func (c *Cluster) Applied(replica int) int {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return r.service.applied
-}
-
-// nameOf identifies a snapshot by its size and hash.
-func nameOf(snapshot []byte) string {
-	return fmt.Sprintf("(%d bytes, %016x)", len(snapshot), uint64(digest.Hash(0).Bytes(snapshot)))
 }
 
 // report reports a failure of the replica. It may be called on any goroutine.

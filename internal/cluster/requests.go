@@ -9,7 +9,7 @@ func (c *Cluster) Write(n int) {
 	for _, i := range c.Others() {
 		for k := 0; k < n && (i == latest || c.LastShown(i).Leader); k++ {
 			c.Step()
-			c.startNow(i, "", 0)
+			c.startNow(i, newValue, 0)
 		}
 	}
 }

@@ -35,7 +35,9 @@ func (c *Cluster) speedUpServices() {
 }
 
 func (d *serviceDelay) set(s *sim.Sim, takes time.Duration) {
-	if before := d.latest.Swap(&delaySetting{takes, make(chan struct{}), sync.OnceFunc(s.CountFault)}); before != nil {
+	setting := &delaySetting{takes: takes, changed: make(chan struct{}), count: sync.OnceFunc(s.CountFault)}
+	before := d.latest.Swap(setting)
+	if before != nil {
 		close(before.changed)
 	}
 }

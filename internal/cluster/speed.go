@@ -7,17 +7,20 @@ import (
 	"github.com/raftcheck/raftcheck/checker"
 )
 
-// These parts of a probe measure time. See also promises.go.
+// These parts of a probe measure time. See also guarantees.go.
 
 // probeSpeed checks [sim.Speed].
 func (c *Cluster) probeSpeed(suspect int) {
-	prober, isApart := c.pool.Prober(), false
+	prober := c.pool.Prober()
+	isPartitioned := false
 	remove := func(absent []int) bool {
-		if isApart = c.canSpare(absent) && len(c.possibleMembers()) == 1; isApart {
+		isPartitioned = c.canSpare(absent) && len(c.possibleMembers()) == 1
+		if isPartitioned {
 			c.Separate(absent)
 		}
-		return isApart
+		return isPartitioned
 	}
+
 	c.ProbeSpeed(suspect, c.Members().Voters, remove, func(leader int) (time.Duration, bool) {
 		begin := c.Now()
 		_, ok := prober.DoAt(leader, prober.Make(checker.Put, "speed"))
@@ -25,12 +28,13 @@ func (c *Cluster) probeSpeed(suspect int) {
 		c.Step()
 		return took, ok
 	})
-	if isApart {
-		c.recoverWithout(nil, false)
+	if isPartitioned {
+		c.recoverAll(commitOnly)
 	}
 }
 
-// probeHandover shuts down the leader. A handover may fail by chance, so only the third slow one in a row is a cost.
+// probeHandover shuts down the leader. A handover may fail by chance, so only the third slow one in a row causes a
+// warning.
 func (c *Cluster) probeHandover() {
 	const tries = 3
 	limit := max(min(c.FirstWait(), c.Scaled(300*time.Millisecond))/2, c.Heartbeat()*3/2)
@@ -44,12 +48,14 @@ func (c *Cluster) probeHandover() {
 		c.Shutdown(leader)
 		c.CheckLeaderAfter(term)
 		d := c.Vacancy()
-		c.recoverWithout(nil, false)
-		if c.CountPromise(Handover); d <= limit {
+		c.recoverAll(commitOnly)
+		c.CountPromise(Handover)
+		if d <= limit {
 			return
 		}
 		took = append(took, d.Round(time.Millisecond))
 	}
+
 	c.WarnSlow([]string{
 		fmt.Sprintf("%d leaders in a row were shut down without a fault. The next one was elected %v after the last "+
 			"heartbeat; want at most %v", tries, took, limit.Round(time.Millisecond)),

@@ -21,7 +21,7 @@ const controlFactor = 3
 func (c *Cluster) CheckStays(leader, term int, meanwhile string, args ...any) (stays bool) {
 	stays = c.Leads(leader, term)
 	if !stays {
-		c.unexpectedElection(fmt.Sprintf("replica %d is no longer leader of term %d ", leader, term) +
+		c.recordUnexpectedElection(fmt.Sprintf("replica %d is no longer leader of term %d ", leader, term) +
 			fmt.Sprintf(meanwhile, args...))
 	}
 	return stays
@@ -32,8 +32,8 @@ func (c *Cluster) Leads(replica, term int) bool {
 	return c.isLeader(replica) && c.Term(replica) == term
 }
 
-// unexpectedElection records the first such election of a run. At the second one it ends the scenario.
-func (c *Cluster) unexpectedElection(fact string) {
+// recordUnexpectedElection records the first such election of a run. At the second one it ends the scenario.
+func (c *Cluster) recordUnexpectedElection(fact string) {
 	at := c.Now()
 	if c.firstElection == "" {
 		c.firstElection = fmt.Sprintf("this also happened at %.6fs: %s", at.Seconds(), fact)

@@ -2,7 +2,6 @@ package cluster
 
 import (
 	"bytes"
-	"cmp"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -39,10 +38,10 @@ const snapshotMark = "kv"
 
 // snapshot encodes the service. Equal services have equal snapshots.
 func (s *service) snapshot() []byte {
-	b := appendNumbers([]byte(snapshotMark), s.applied, len(s.state))
+	b := appendInts([]byte(snapshotMark), s.applied, len(s.state))
 	for _, key := range slices.Sorted(maps.Keys(s.state)) {
 		state := s.state[key]
-		b = appendTruths(appendTexts(b, key, state.Value), state.Exists)
+		b = appendBools(appendStrings(b, key, state.Value), state.Exists)
 	}
 	return b
 }
@@ -55,7 +54,7 @@ func pad(snapshot []byte, n int) []byte {
 	if n == 0 {
 		return snapshot
 	}
-	header := appendNumbers([]byte(paddingMark), n)
+	header := appendInts([]byte(paddingMark), n)
 	padded := make([]byte, len(header)+n+len(snapshot))
 	copy(padded, header)
 	rand.NewChaCha8([32]byte{}).Read(padded[len(header):][:n])
@@ -69,16 +68,19 @@ func restore(snapshot []byte) (*service, error) {
 	if len(snapshot) == 0 {
 		return s, nil
 	}
+
 	r := reader{rest: snapshot}
 	if bytes.HasPrefix(snapshot, []byte(paddingMark)) {
 		r.take(len(paddingMark))
-		r.take(r.number())
+		r.take(r.readInt())
 	}
+
 	r.bad = string(r.take(len(snapshotMark))) != snapshotMark
-	s.applied = r.number()
-	for n := r.number(); n > 0 && !r.bad; n-- {
-		key, value := r.text(), r.text()
-		s.state[key] = checker.State{Value: value, Exists: r.truth()}
+	s.applied = r.readInt()
+	for n := r.readInt(); n > 0 && !r.bad; n-- {
+		key := r.readString()
+		value := r.readString()
+		s.state[key] = checker.State{Value: value, Exists: r.readBool()}
 	}
 	if err := r.end(); err != nil {
 		return nil, fmt.Errorf("the %d bytes are not a snapshot of the service: %w", len(snapshot), err)
@@ -86,22 +88,22 @@ func restore(snapshot []byte) (*service, error) {
 	return s, nil
 }
 
-func appendNumbers(b []byte, numbers ...int) []byte {
+func appendInts(b []byte, numbers ...int) []byte {
 	for _, n := range numbers {
 		b = binary.AppendVarint(b, int64(n))
 	}
 	return b
 }
 
-func appendTexts(b []byte, texts ...string) []byte {
+func appendStrings(b []byte, texts ...string) []byte {
 	for _, s := range texts {
 		b = append(binary.AppendUvarint(b, uint64(len(s))), s...)
 	}
 	return b
 }
 
-func appendTruths(b []byte, truths ...bool) []byte {
-	for _, t := range truths {
+func appendBools(b []byte, values ...bool) []byte {
+	for _, t := range values {
 		if t {
 			b = append(b, 1)
 		} else {
@@ -136,26 +138,42 @@ func (r *reader) end() error {
 // take returns the next n bytes.
 func (r *reader) take(n int) (taken []byte) {
 	if n < 0 || n > len(r.rest) {
-		r.bad, r.rest = true, nil
+		r.fail()
 		return nil
 	}
-	taken, r.rest = r.rest[:n], r.rest[n:]
+	taken = r.rest[:n]
+	r.rest = r.rest[n:]
 	return taken
 }
 
-func (r *reader) number() int {
+// skipVarint consumes a varint, given the size that package binary returned, which is not positive after an error.
+func (r *reader) skipVarint(size int) {
+	if size <= 0 {
+		r.fail()
+		return
+	}
+	r.take(size)
+}
+
+// fail marks the input as invalid and discards the rest of it.
+func (r *reader) fail() {
+	r.bad = true
+	r.rest = nil
+}
+
+func (r *reader) readInt() int {
 	n, size := binary.Varint(r.rest)
-	r.take(cmp.Or(size, -1))
+	r.skipVarint(size)
 	return int(n)
 }
 
-func (r *reader) text() string {
+func (r *reader) readString() string {
 	n, size := binary.Uvarint(r.rest)
-	r.take(cmp.Or(size, -1))
+	r.skipVarint(size)
 	return string(r.take(int(n)))
 }
 
-func (r *reader) truth() bool {
+func (r *reader) readBool() bool {
 	switch string(r.take(1)) {
 	case "\x00":
 		return false

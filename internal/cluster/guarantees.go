@@ -15,7 +15,8 @@ import (
 
 // checkFeature is [sim.Sim.Check] for the contract of a feature.
 func (c *Cluster) checkFeature(ok bool, format string, args ...any) {
-	if c.StopIfFailed(); !ok {
+	c.StopIfFailed()
+	if !ok {
 		c.Fail(rules.Feature, fmt.Sprintf(format, args...))
 	}
 }
@@ -27,24 +28,34 @@ func (c *Cluster) probeRefusals() {
 	if leader < 0 {
 		return
 	}
+
 	c.CountPromise(Refusals)
 	for _, i := range c.Others() {
 		mayVote := slices.ContainsFunc(c.possibleMembers(), func(m raftiface.Membership) bool { return m.Votes(i) })
 		if features.LeaderTransfer && (i == leader || !mayVote) {
-			c.checkFeature(!c.Transfer(leader, i), "replica %d agrees to transfer leadership to replica %d, "+
+			accepted := c.Transfer(leader, i)
+			c.checkFeature(!accepted, "replica %d agrees to transfer leadership to replica %d, "+
 				"which is not one of the other voters; the members are %v", leader, i, c.Members())
 		}
-		if i == leader || c.Term(i) != term {
-			continue
+		if i != leader && c.Term(i) == term {
+			c.checkFollowerRefuses(i, leader, term)
 		}
-		if features.LeaderTransfer {
-			c.checkFeature(!c.Transfer(i, c.NextAfter(i, 1)) || c.Term(i) > term,
-				"replica %d follows replica %d, but agrees to transfer leadership", i, leader)
-		}
-		if to := c.Members().Without(leader); features.Membership && len(to.Voters) > 0 {
-			c.checkFeature(!c.AskChange(i, to) || c.Term(i) > term,
-				"replica %d follows replica %d, but agrees to change the members", i, leader)
-		}
+	}
+}
+
+// checkFollowerRefuses sends a follower the requests that only a leader may accept. A follower that has reached a later
+// term may accept them, because it may have won an election meanwhile.
+func (c *Cluster) checkFollowerRefuses(follower, leader, term int) {
+	features := c.config.Implementation.Features
+	if features.LeaderTransfer {
+		accepted := c.Transfer(follower, c.NextAfter(follower, 1))
+		c.checkFeature(!accepted || c.Term(follower) > term,
+			"replica %d follows replica %d, but agrees to transfer leadership", follower, leader)
+	}
+	if to := c.Members().Without(leader); features.Membership && len(to.Voters) > 0 {
+		accepted := c.AskChange(follower, to)
+		c.checkFeature(!accepted || c.Term(follower) > term,
+			"replica %d follows replica %d, but agrees to change the members", follower, leader)
 	}
 }
 
@@ -52,23 +63,28 @@ func (c *Cluster) probeRefusals() {
 func (c *Cluster) probeChanges() {
 	features := c.config.Implementation.Features
 	leader, _ := c.newestLeader(c.Others())
-	switch i := c.Rand.IntN(c.Size()); {
+	i := c.Rand.IntN(c.Size())
+
+	switch {
 	case leader >= 0 && c.config.Implementation.Supports(1) && c.Rand.IntN(3) == 0:
 		for _, other := range c.Others(leader) {
 			c.changeTo(func(m raftiface.Membership) raftiface.Membership { return m.Without(other) })
 		}
 	case features.JointConsensus && leader >= 0 && c.Rand.IntN(2) == 0:
-		to := raftiface.Membership{Voters: slices.Sorted(slices.Values(c.Rand.Perm(c.Size())[:c.Size()/2+1]))}
+		majority := c.Rand.Perm(c.Size())[:c.Size()/2+1]
+		to := raftiface.Membership{Voters: slices.Sorted(slices.Values(majority))}
 		c.changeTo(func(raftiface.Membership) raftiface.Membership { return to.WithVoter(leader) })
 	case !c.Members().Votes(i):
 		c.changeTo(func(m raftiface.Membership) raftiface.Membership { return m.WithVoter(i) })
 	case i == leader:
+		// This probe does not remove or demote the leader.
 	case features.Learners && c.Rand.IntN(2) == 0:
 		c.changeTo(func(m raftiface.Membership) raftiface.Membership { return m.WithLearner(i) })
 	default:
 		c.changeTo(func(m raftiface.Membership) raftiface.Membership { return m.Without(i) })
 	}
-	c.recoverWithout(nil, true)
+
+	c.recoverAll(checkIdleFirst)
 }
 
 // probeGrowth adds voters until there are three. Otherwise most faults would just stop the cluster.
@@ -82,14 +98,15 @@ func (c *Cluster) probeGrowth() {
 			c.changeTo(func(m raftiface.Membership) raftiface.Membership { return m.WithVoter(i) })
 		}
 	}
-	c.recoverWithout(nil, false)
+	c.recoverAll(commitOnly)
 }
 
 // changeTo is [Cluster.Change] for a goal that depends on the present members. A leader that has accepted a change must
 // complete it without a further command. But it may give up while it waits for a new voter (thesis, section 4.2.1).
 func (c *Cluster) changeTo(goal func(present raftiface.Membership) raftiface.Membership) {
-	timeout := c.patience()
-	for deadline := c.NewDeadline(timeout); ; c.Sleep(sim.PollEvery) {
+	timeout := c.probeTimeout()
+	deadline := c.NewDeadline(timeout)
+	for {
 		to := goal(c.Members())
 		if c.Members().Equal(to) || len(to.Voters) == 0 {
 			return
@@ -97,30 +114,43 @@ func (c *Cluster) changeTo(goal func(present raftiface.Membership) raftiface.Mem
 		if deadline.Missed() {
 			c.failChange(to, timeout)
 		}
-		leader, term := c.newestLeader(c.Others())
-		if leader < 0 {
-			continue
-		}
-		if !c.AskChange(leader, to) {
-			c.Start(leader)
-			c.Sleep(c.Heartbeat())
-			continue
-		}
-		c.CountPromise(Changes)
-		isOver := func() bool { return c.Members().Equal(to) || !c.Leads(leader, term) }
-		isNew := func(i int) bool { return !c.Members().Votes(i) }
-		if !c.Until(c.ElectionTimeout(), isOver) && slices.ContainsFunc(to.Voters, isNew) {
-			continue
-		}
-		c.CheckProgress(c.Eventually(timeout, isOver), "replica %d accepted a change of the members to %v and is "+
-			"still leader, but after %v without faults the members are %v", leader, to, timeout, c.Members())
+		c.attemptChange(to, timeout)
+		c.Sleep(sim.PollEvery)
 	}
+}
+
+// attemptChange asks the leader, if there is one, for a membership change, and waits for the result if it accepts.
+func (c *Cluster) attemptChange(to raftiface.Membership, timeout time.Duration) {
+	leader, term := c.newestLeader(c.Others())
+	if leader < 0 {
+		return
+	}
+
+	accepted := c.AskChange(leader, to)
+	if !accepted {
+		c.Start(leader) // The leader may need a committed entry of its own term.
+		c.Sleep(c.Heartbeat())
+		return
+	}
+
+	c.CountPromise(Changes)
+	isOver := func() bool { return c.Members().Equal(to) || !c.Leads(leader, term) }
+	isNewVoter := func(i int) bool { return !c.Members().Votes(i) }
+	ended := c.Until(c.ElectionTimeout(), isOver)
+	if !ended && slices.ContainsFunc(to.Voters, isNewVoter) {
+		return // The leader may have given up on the new voter.
+	}
+
+	ended = c.Eventually(timeout, isOver)
+	c.CheckProgress(ended, "replica %d accepted a change of the members to %v and is "+
+		"still leader, but after %v without faults the members are %v", leader, to, timeout, c.Members())
 }
 
 // probeTransfers asks the leaders to transfer their leadership to a replica until it is leader, if it is a voter.
 func (c *Cluster) probeTransfers(next int) {
-	timeout := c.patience()
-	for deadline := c.NewDeadline(timeout); c.Members().Votes(next); c.Sleep(c.Heartbeat() / 2) {
+	timeout := c.probeTimeout()
+	deadline := c.NewDeadline(timeout)
+	for c.Members().Votes(next) {
 		leader, term := c.newestLeader(c.Others())
 		if leader == next {
 			return
@@ -130,21 +160,26 @@ func (c *Cluster) probeTransfers(next int) {
 		if leader >= 0 {
 			c.transferOnce(leader, term, next)
 		}
+		c.Sleep(c.Heartbeat() / 2)
 	}
 }
 
 // transferOnce requests a transfer while the leader receives commands. A successful transfer must not lose them.
 func (c *Cluster) transferOnce(leader, term, next int) {
 	accepted := c.StartMany(leader, 1)
-	if !c.Transfer(leader, next) {
+	started := c.Transfer(leader, next)
+	if !started {
 		return
 	}
+
 	c.CountPromise(Transfers)
-	c.checkFeature(!c.Transfer(leader, next) || c.Term(leader) > term,
+	startedAgain := c.Transfer(leader, next)
+	c.checkFeature(!startedAgain || c.Term(leader) > term,
 		"replica %d agrees to transfer leadership to replica %d while this transfer is in progress", leader, next)
 	for range 3 {
 		accepted = append(accepted, c.StartMany(leader, 1)...)
 	}
+
 	c.Until(c.ElectionTimeout(), func() bool {
 		newest, newestTerm := c.newestLeader(c.Others())
 		return newest >= 0 && newestTerm > term
@@ -152,7 +187,15 @@ func (c *Cluster) transferOnce(leader, term, next int) {
 	if !c.Leads(next, term+1) {
 		return
 	}
-	if p, ok := c.Start(next); ok && c.WaitApplied(p, 1, c.ElectionTimeout()) && p.Term == term+1 {
+
+	// Once the successor has committed a command of its own, the fate of all earlier commands is known.
+	p, ok := c.Start(next)
+	if !ok {
+		return
+	}
+
+	applied := c.WaitApplied(p, 1, c.ElectionTimeout())
+	if applied && p.Term == term+1 {
 		for _, old := range accepted {
 			same, _ := c.isCommitted(old)
 			c.checkFeature(same || old.Term != term, "replica %d accepted a command at index %d in term %d, but its "+
@@ -161,29 +204,32 @@ func (c *Cluster) transferOnce(leader, term, next int) {
 	}
 }
 
-// probeQuorums commits commands without some followers. Then they return, and as many others leave with the leader. So
-// the election needs the replica that remains of the first quorum. That is the suspect, if it is a follower.
+// probeQuorums tests two quorums with a minimal overlap. It commits commands while a minority of followers is
+// unavailable. Those followers then return, and the leader leaves with a minority of the same size. The next election
+// thus depends on what remains of the first quorum, which includes the suspect if it is a follower.
 func (c *Cluster) probeQuorums(suspect, commands int) {
 	leader, _ := c.newestLeader(c.Others())
-	order := slices.DeleteFunc(slices.Clone(c.Members().Voters), func(i int) bool { return i == leader })
-	c.Rand.Shuffle(len(order), func(i, j int) { order[i], order[j] = order[j], order[i] })
-	if i := slices.Index(order, suspect); i >= 0 {
-		order = append(slices.Delete(order, i, i+1), suspect)
+	followers := slices.DeleteFunc(slices.Clone(c.Members().Voters), func(i int) bool { return i == leader })
+	c.Rand.Shuffle(len(followers), func(i, j int) { followers[i], followers[j] = followers[j], followers[i] })
+	if i := slices.Index(followers, suspect); i >= 0 {
+		followers = append(slices.Delete(followers, i, i+1), suspect)
 	}
-	n := len(order) / 2
+
+	n := len(followers) / 2
 	if leader < 0 || n == 0 {
 		return
 	}
-	if absent := order[:n]; c.canSpare(absent) {
+	if absent := followers[:n]; c.canSpare(absent) {
 		c.Separate(absent)
 		c.StartMany(leader, commands-1)
-		c.recoverWithout(absent, false)
+		c.recoverWithout(absent, commitOnly)
 	}
-	if absent := append([]int{leader}, order[n:2*n-1]...); c.canSpare(absent) {
+	if absent := append([]int{leader}, followers[n:2*n-1]...); c.canSpare(absent) {
 		c.CountPromise(Quorums)
-		c.recoverWithout(absent, false)
+		c.recoverWithout(absent, commitOnly)
 	}
-	c.recoverWithout(nil, false)
+
+	c.recoverAll(commitOnly)
 }
 
 // probeBridge lets a former leader among the absent replicas reach one follower of the new leader.
@@ -194,67 +240,94 @@ func (c *Cluster) probeBridge(absent []int) {
 	if old < 0 || newTerm <= term || len(followers) == 0 {
 		return
 	}
+
 	c.CountPromise(Bridge)
 	bridge := followers[c.Rand.IntN(len(followers))]
-	told := func(r *rules.Checker) int { return r.RejectionsForTerm(bridge, old) }
+	rejections := func(r *rules.Checker) int { return r.RejectionsForTerm(bridge, old) }
 	c.MendLink(old, bridge)
 	c.MendLink(bridge, old)
-	before := rules.Ask(c.Observer(), told)
+	before := rules.Ask(c.Observer(), rejections)
 	c.Until(3*c.Heartbeat(), func() bool { return !c.Leads(old, term) })
-	if rules.Ask(c.Observer(), told) > before { // A follower need not answer a former leader.
+	if rules.Ask(c.Observer(), rejections) > before { // A follower need not answer a former leader.
 		c.CheckStepsDown(old, term, "it received replies of replica %d, which is in a later term", bridge)
 	}
 }
 
-// probeMinority cuts off as many replicas as possible for some election timeouts, with the suspect if it is a follower.
-// The rules see it if they elect a leader. A leader that is replaced by chance gets a second try.
+// probeMinority partitions off the largest possible minority for a few election timeouts. Package rules notices if
+// that minority elects a leader. If the majority's leader is replaced, which can happen by chance, it tries again.
 func (c *Cluster) probeMinority(suspect int) {
 	c.firstElection = ""
-	for stays := false; !stays; c.recoverWithout(nil, true) {
+	for {
 		leader, term := c.newestLeader(c.Others())
-		var absent []int
-		for _, i := range append([]int{suspect}, c.Rand.Perm(c.Size())...) {
-			if i != leader && !slices.Contains(absent, i) && c.canSpare(append(absent, i)) {
-				absent = append(absent, i)
-			}
-		}
+		absent := c.chooseMinority(leader, suspect)
 		if leader < 0 || absent == nil {
 			return
 		}
+
 		c.CountPromise(Minority)
-		stays = c.leadWithout(leader, term, absent)
+		stayed := c.leadWithout(leader, term, absent)
+		c.recoverAll(checkIdleFirst)
+		if stayed {
+			return
+		}
 	}
+}
+
+// chooseMinority returns as many followers as the cluster can spare. It prefers the suspect, and picks the rest at
+// random.
+func (c *Cluster) chooseMinority(leader, suspect int) (absent []int) {
+	candidates := append([]int{suspect}, c.Rand.Perm(c.Size())...)
+	for _, i := range candidates {
+		if i != leader && !slices.Contains(absent, i) && c.canSpare(append(absent, i)) {
+			absent = append(absent, i)
+		}
+	}
+	return absent
 }
 
 // leadWithout cuts off a minority for a time. It returns false if the leader had to stay, but did not.
 func (c *Cluster) leadWithout(leader, term int, absent []int) (stays bool) {
-	features, possible := c.config.Implementation.Features, c.possibleMembers()
+	features := c.config.Implementation.Features
+	possible := c.possibleMembers()
 	// A change may remove the leader, and without pre-votes, a replica that is not a member may depose it.
 	isSettled := len(possible) == 1 && possible[0].Votes(leader) &&
 		(features.PreVote || len(possible[0].Voters) == c.Size())
+
 	c.Separate(absent)
-	if isSettled && features.LeaderTransfer && c.Rand.IntN(2) == 0 && c.Transfer(leader, absent[0]) {
-		timeout := c.patience()
-		acceptsCommands := func() bool {
-			_, ok := c.Start(leader)
-			return ok || !c.Leads(leader, term)
+	if isSettled && features.LeaderTransfer && c.Rand.IntN(2) == 0 {
+		accepted := c.Transfer(leader, absent[0])
+		if accepted {
+			return c.checkAbortsTransfer(leader, term, absent)
 		}
-		c.CheckProgress(c.Eventually(timeout, acceptsCommands),
-			"replica %d accepts no command, %v after it was asked to transfer leadership to replica %d, "+
-				"which is unreachable", leader, timeout, absent[0])
-		if !c.CheckStays(leader, term, "after it was asked to transfer leadership to an unreachable replica") {
-			return false
-		}
-		c.recoverWithout(absent, true)
-		return true
 	}
-	c.Sleep(c.Scaled(1300 * time.Millisecond))
+
+	c.Sleep(c.Scaled(1300 * time.Millisecond)) // more than two election timeouts
 	if !isSettled || !features.PreVote || !features.CheckQuorum {
-		return true
+		return true // The returning replicas are allowed to depose the leader.
 	}
+
 	c.Separate(nil)
-	c.Sleep(c.Scaled(600 * time.Millisecond))
+	c.Sleep(c.Scaled(600 * time.Millisecond)) // one election timeout
 	return c.CheckStays(leader, term, "after the replicas %v were away, although it always had a quorum", absent)
+}
+
+// checkAbortsTransfer checks that a leader gives up its leadership transfer to the unreachable replica absent[0], and
+// accepts commands again. It reports whether the leader has kept its leadership.
+func (c *Cluster) checkAbortsTransfer(leader, term int, absent []int) (stays bool) {
+	timeout := c.probeTimeout()
+	aborted := c.Eventually(timeout, func() bool {
+		_, ok := c.Start(leader)
+		return ok || !c.Leads(leader, term)
+	})
+	c.CheckProgress(aborted,
+		"replica %d accepts no command, %v after it was asked to transfer leadership to replica %d, "+
+			"which is unreachable", leader, timeout, absent[0])
+
+	stays = c.CheckStays(leader, term, "after it was asked to transfer leadership to an unreachable replica")
+	if stays {
+		c.recoverWithout(absent, checkIdleFirst)
+	}
+	return stays
 }
 
 // probeRestarts restarts the suspect or all replicas.
@@ -265,11 +338,11 @@ func (c *Cluster) probeRestarts(suspect int) {
 	} else {
 		c.Reboot(suspect)
 	}
-	c.recoverWithout(nil, true)
+	c.recoverAll(checkIdleFirst)
 }
 
-// stateForEntry is the saved Raft state that an entry of a small command may need, in bytes.
-const stateForEntry = 200
+// maxBytesPerEntry is the saved Raft state that an entry of a small command may need, in bytes.
+const maxBytesPerEntry = 200
 
 // probeCompaction checks the size of the saved state after a burst of commands. They are saved before the first
 // snapshot, so no later save hides that a snapshot is not saved.
@@ -279,12 +352,19 @@ func (c *Cluster) probeCompaction() {
 	if leader < 0 {
 		return
 	}
-	every := c.usualSnapshots
+
+	every := c.defaultSnapshotEvery
 	burst := c.StartMany(leader, 60+5*every)
-	if len(burst) <= every || !c.WaitApplied(burst[len(burst)-1], c.everyMember(), c.Timeout()) {
+	if len(burst) <= every {
 		return
 	}
-	limit := stateForEntry * (10 + every + c.TrailingEntries())
+
+	applied := c.WaitApplied(burst[len(burst)-1], c.memberCount(), c.Timeout())
+	if !applied {
+		return
+	}
+
+	limit := maxBytesPerEntry * (10 + every + c.TrailingEntries())
 	isLarge := func(i int) bool { return c.RaftStateSize(i) > limit }
 	c.Until(c.Timeout(), func() bool { return !slices.ContainsFunc(c.Members().Members(), isLarge) })
 	for _, i := range c.Members().Members() {
@@ -292,29 +372,36 @@ func (c *Cluster) probeCompaction() {
 	}
 }
 
-// longGap is a number of entries that a leader must not go back one by one.
+// longGap is a number of missing entries that is too large for a leader to backtrack one entry at a time.
 const longGap = 110
 
-// probeCosts checks the bounds of agreement/Count and snapshot/Basic. The rules check that of a long gap.
-func (c *Cluster) probeCosts(suspect int) {
-	if c.usualSnapshots == 0 {
+// probeEfficiency applies the limits of the scenarios agreement/Count and snapshot/Basic. Without snapshots, it also
+// lets followers fall far behind, so that package rules can check how efficiently the leader backtracks.
+func (c *Cluster) probeEfficiency(suspect int) {
+	if c.defaultSnapshotEvery == 0 {
 		c.probeQuorums(suspect, longGap)
 	}
-	if c.usualSnapshots > 0 && !c.hasLargeCommands.Load() {
+	if c.defaultSnapshotEvery > 0 && !c.hasLargeCommands.Load() {
 		c.probeCompaction()
 	}
+
 	leader, term := c.newestLeader(c.Others())
 	if leader < 0 {
 		return
 	}
+
 	c.CountPromise(Costs)
-	most, sent := (c.Size()-1)*(2*int(time.Second/c.Heartbeat())+10), 0
+	heartbeatsPerSecond := int(time.Second / c.Heartbeat())
+	limit := (c.Size() - 1) * (2*heartbeatsPerSecond + 10)
+	sent := 0
 	for range 10 { // Late messages may still cause work.
 		before := c.Sent(leader)
 		c.Sleep(time.Second)
-		if sent = c.Sent(leader) - before; sent <= most || !c.Leads(leader, term) {
+		sent = c.Sent(leader) - before
+		if sent <= limit || !c.Leads(leader, term) {
 			return
 		}
 	}
-	c.CheckIdleMessages(sent, most)
+
+	c.CheckIdleMessages(sent, limit)
 }
