@@ -102,7 +102,7 @@ func (c *Cluster) probeGrowth() {
 }
 
 // changeTo is [Cluster.Change] for a goal that depends on the present members. A leader that has accepted a change must
-// complete it without a further command. But it may give up while it waits for a new voter (thesis, section 4.2.1).
+// complete it without a new command. But it may give up while it waits for a new voter (thesis, section 4.2.1).
 func (c *Cluster) changeTo(goal func(present raftiface.Membership) raftiface.Membership) {
 	timeout := c.probeTimeout()
 	deadline := c.NewDeadline(timeout)

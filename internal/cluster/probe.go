@@ -19,7 +19,7 @@ import (
 const (
 	// Bridge means that a former leader among the spared victims steps down when it reaches a follower of the new one.
 	Bridge sim.Promise = "bridge"
-	// Idle means that a leader completes its commands and answers reads without a further command.
+	// Idle means that a leader completes its commands and answers reads without a new command.
 	Idle sim.Promise = "idle"
 	// Busy means that the cluster recovers while a client reads all the time.
 	Busy sim.Promise = "busy"
@@ -36,7 +36,7 @@ const (
 	Grows sim.Promise = "grows"
 	// Transfers means that a voter becomes leader on request.
 	Transfers sim.Promise = "transfers"
-	// Quorums means that a quorum commits without its leader, also if only one of them has the latest entry.
+	// Quorums means that a quorum commits without its leader, even if only one of them has the latest entry.
 	Quorums sim.Promise = "quorums"
 	// Minority means that the largest minority elects no leader, and that the others go on without it.
 	Minority sim.Promise = "minority"

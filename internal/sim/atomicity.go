@@ -39,8 +39,8 @@ func (s *Sim) noteReturn(c *pendingCall) {
 	})
 }
 
-// explainSlowCall says if a violation rests on the result of a call that was delayed at a lock. The first lock of a
-// call is never delayed, so that call has locked at least twice or has waited for a goroutine that did.
+// explainSlowCall explains a violation that rests on the result of a call that was delayed at a lock. The first lock of
+// a call is never delayed, so such a call has locked at least twice or has waited for a goroutine that did.
 func (s *Sim) explainSlowCall(r *rules.Result) rules.Explanation {
 	violation := r.Rules.Violation
 	if violation == nil || violation.Property != r.Failure.Property {

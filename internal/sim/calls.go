@@ -42,8 +42,8 @@ func (c *pendingCall) overdue() string {
 		c.name, c.instance.Node, c.since.Seconds(), c.timeout, obligation)
 }
 
-// Call calls a function of the implementation that must return immediately. A panic in it is a
-// failure.
+// Call runs f, which calls the named method of the implementation. The run fails if f panics or does not return
+// promptly. f runs on the calling goroutine, and watchCalls enforces the timeout.
 func (in *Instance) Call(name string, f func()) {
 	timeout := callTimeout
 	if in.sim.stalls.areLong() {
@@ -91,6 +91,7 @@ func (s *Sim) overdueCall() (oldest *pendingCall) {
 	return oldest
 }
 
+// compare orders calls by age. It breaks ties so that the reported call does not depend on map order.
 func (c *pendingCall) compare(other *pendingCall) int {
 	return cmp.Or(
 		cmp.Compare(c.since, other.since), c.instance.Node-other.instance.Node, cmp.Compare(c.name, other.name))
@@ -100,8 +101,8 @@ func (c *pendingCall) compare(other *pendingCall) int {
 // that the two loops do not meet.
 const callCheckInterval = 95 * time.Millisecond
 
-// watchCalls fails the run if a call does not return while virtual time goes on. It also shows
-// the watchdog that time goes on.
+// watchCalls runs on its own goroutine until the end of the run, and reports calls that do not return although virtual
+// time advances. It also publishes the virtual time to the watchdog, which handles the case that time stops.
 func (s *Sim) watchCalls() {
 	for !isClosed(s.lifecycle.closing) {
 		s.net.Sleep(callCheckInterval)

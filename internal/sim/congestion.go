@@ -22,13 +22,13 @@ import (
 // leaves room for a slow transfer that sends each chunk twice.
 const livelockCopies = 6
 
-// unusedCopies is the same for snapshots that arrive in one message, each of which should have been enough.
+// unusedCopies replaces livelockCopies for snapshots that arrive in one message, where one copy should be enough.
 const unusedCopies = 3
 
 // fastLink is a gigabit per second, in bytes.
 const fastLink = 125_000_000
 
-// A transfer describes the deliveries of one snapshot by one leader since the last fault or repair.
+// A transfer describes the deliveries of one snapshot by one leader since a fault was last injected or healed.
 type transfer struct {
 	leader   int
 	term     int
@@ -39,12 +39,12 @@ type transfer struct {
 	bytes    int // including ballast
 }
 
-// An inbound has what a node has received of large snapshots. It is guarded by sizes.mu.
+// An inbound records the large snapshots that a node has received. It is guarded by sizes.mu.
 type inbound struct {
 	term     int // the highest one in a message that the node has sent
 	transfer transfer
 	// unused has the arrival times of whole snapshots from any current leader, since the node last installed one and
-	// since the last fault or repair.
+	// since a fault was last injected or healed.
 	unused []time.Duration
 }
 
@@ -168,7 +168,8 @@ func (s *Sim) describeSlow(slow series) string {
 		slow.describe(0), s.net.TransferTime(slow.last.Message.Size).Round(time.Millisecond))
 }
 
-// explainSizes adds to a lack of progress what large messages have to do with it.
+// explainSizes returns a liveness failure or a slow recovery with added facts about refused messages, slow messages and
+// snapshot livelocks. It returns other failures unchanged.
 func (s *Sim) explainSizes(f rules.Failure) rules.Failure {
 	if f.Property.Class() != rules.Liveness && f.Property != rules.RecoveryTime {
 		return f
@@ -198,7 +199,8 @@ func (s *Sim) explainSizes(f rules.Failure) rules.Failure {
 	return f
 }
 
-// explainBallast says that ballast may have caused a livelock, which has no verdict if no run can check that.
+// explainBallast notes that a livelock may be an artifact of ballast. If the system cannot pad its snapshots, no second
+// run can confirm the livelock, so the failure gets no verdict.
 func (s *Sim) explainBallast(f rules.Failure) rules.Failure {
 	f.Context = append(f.Context, fmt.Sprintf("the snapshot is actually small, but the network and the disks delay "+
 		"it as if it had %s. A link drops a large message that would wait more than %v behind others",

@@ -12,7 +12,7 @@
 // must work. The nodes are killed, and ten seconds later none of their goroutines may be left.
 //
 // Package rules checks the events. The first [rules.Failure] ends the scenario. Porcupine checks the history at the
-// end. If it is not linearizable, that replaces a failure that is less severe. Package driver describes the way of a
+// end. If it is not linearizable, that replaces a failure that is less severe. Package driver describes the path from a
 // failure to its report.
 //
 // A run can differ from its scenario: by the changes of a user (changes.go), or because it leaves out faults and delays
@@ -51,7 +51,7 @@
 //	links.go     AllConnected, Separate
 //	triggers.go  NoteLeader, NoteAcknowledgement
 //	probe.go     RunProbe, CountPromise
-//	speed.go     TimeRecovery and ProbeSpeed, which compare a cluster with itself
+//	speed.go     TimeRecovery and ProbeSpeed, which compare a cluster with itself; see also stopwatch.go
 //	monitor.go   PollStates, FollowMessages, Throttle
 //	evidence.go  CountFault, CountIfBlocked, FaultsInEffect, NoteInstall, NoteNotReached
 //	failure.go   Failure and FailureFrom make one. Report and ReportPanic return; Fail, FailWith and FailBecause end
@@ -66,7 +66,7 @@
 // For this, no two events are at the same instant, and what happens to a message follows from
 // its content. A scenario must
 //
-//   - draw from [Sim.Rand], and only on one goroutine;
+//   - take random numbers from [Sim.Rand], and only on one goroutine;
 //   - start goroutines with [Sim.Go], which gives each one its own instant;
 //   - synchronize them with methods of the Sim and not with channels, because the Go scheduler chooses
 //     the order of goroutines that wake up at one instant;

@@ -25,10 +25,9 @@ type evidence struct {
 // skipSteps is the value of panics that end the steps of a scenario without a failure.
 type skipSteps struct{}
 
-// Require states a condition of the scenario's target state that a correct Raft need not meet, such as the winner of an
-// election. If ok is false, the calling goroutine skips its remaining steps, and the result says that the target state
-// was not reached. This is not a failure: the cluster still settles, and the run is checked. The text says what
-// happened instead.
+// Require states a precondition of the scenario that a correct Raft need not meet, such as who wins an election. If ok
+// is false, the calling goroutine skips its remaining steps, and the result says that the target state was not reached.
+// That is not a failure: the cluster still settles, and the run is checked. The text says what happened instead.
 func (s *Sim) Require(ok bool, format string, args ...any) {
 	s.StopIfFailed()
 	if ok {
@@ -70,7 +69,7 @@ func (s *Sim) CountFault() { s.evidence.faults.Add(1) }
 // or never.
 func (s *Sim) countFaultOnce() func() { return sync.OnceFunc(s.CountFault) }
 
-// CountIfBlocked changes links, and counts a fault if this cuts or holds a further link.
+// CountIfBlocked calls change, and counts a fault if change has cut or held any link that was not in that state before.
 func (s *Sim) CountIfBlocked(change func()) {
 	before := s.evidence.blocked.Load()
 	change()

@@ -18,7 +18,7 @@ import (
 	"github.com/raftcheck/raftcheck/labrpc/trace"
 )
 
-// A failure takes this way: submit gives it to the observer, which keeps the first one. Then StopIfFailed ends each
+// Every failure goes through submit to the observer, which keeps the first one. Then StopIfFailed ends each
 // goroutine of the scenario when it calls a method of the Sim. After the run, explain.go adds causes and context.
 
 // failures holds what the explainers need to know about the failures of a run.
@@ -90,7 +90,7 @@ func (s *Sim) reportExit(code int) {
 	runtime.Goexit()
 }
 
-// addVariables adds to a panic or an exit what the variables of the caller's replica show.
+// addVariables explains a panic or an exit with the recorded variables of the replica on which it happened.
 func (s *Sim) addVariables(f *rules.Failure) {
 	node := hooks.CurrentReplica()
 	e := rules.Ask(s.observer, func(c *rules.Checker) rules.Explanation { return c.ExplainPanic(node, f.At) })
@@ -113,7 +113,8 @@ func (s *Sim) describeCaller() string {
 	}
 }
 
-// FailureFrom returns a failure that comes with an error or a panic of the implementation, or with nil.
+// FailureFrom is [Sim.Failure] for a failure that an error or a panic of the implementation has caused. value is that
+// error or the panic's value, and may be nil.
 func (s *Sim) FailureFrom(property rules.Property, value any, what string) rules.Failure {
 	f := s.Failure(property, what)
 	if value != nil {
@@ -179,7 +180,7 @@ func (s *Sim) FailBecause(f rules.Failure, obstacles rules.Explanation) {
 	panic(stopScenario{})
 }
 
-// Check fails the scenario with its claim unless ok. The text says what was expected and what came.
+// Check fails the scenario with [rules.Claim] unless ok. The text should give the expected and the actual result.
 func (s *Sim) Check(ok bool, format string, args ...any) {
 	s.StopIfFailed()
 	if !ok {
@@ -223,7 +224,8 @@ func (s *Sim) Guard(f func()) {
 	returned = true
 }
 
-// Obstacles returns the facts about the connected replicas, or the given ones, if they make no progress.
+// Obstacles explains what keeps the connected replicas from making progress. If among is not empty, it considers only
+// those replicas.
 func (s *Sim) Obstacles(among ...int) rules.Explanation {
 	now := rules.Conditions{
 		Now: s.Now(), Heartbeat: s.Heartbeat(), ElectionTimeout: s.ElectionTimeout(),

@@ -27,7 +27,8 @@ func TestExcuse(t *testing.T) {
 	} {
 		s := &Sim{}
 		s.changes.healedAt.Store(int64(c.settling))
-		require.Equal(t, c.property, s.downgradeIfChanged(rules.Failure{Property: c.property}).Property, "before the change")
+		require.Equal(t, c.property, s.downgradeIfChanged(rules.Failure{Property: c.property}).Property,
+			"before the change")
 		s.changes.latest.Store(int64(time.Second))
 		require.Equal(t, c.counts, s.downgradeIfChanged(rules.Failure{Property: c.property}).Property == c.property, c)
 	}

@@ -27,8 +27,9 @@ func (f fault) name() string {
 	return fmt.Sprint(f.kind, " ", f.nodes)
 }
 
-// Inject moves to an instant of its own, records a fault with a text, and calls inject. A [Change] can skip the fault
-// by its kind and its nodes, and [Omissions] can leave it out. The kind is in lower case, without spaces.
+// Inject moves the caller to an instant of its own, adds text to the trace, and calls inject. The fault does not happen
+// if a [Change] skips the fault or [Omissions] leave it out. A change identifies the fault by nodes and by kind,
+// which is a lower-case word without spaces.
 func (s *Sim) Inject(kind string, nodes []int, text string, inject func()) {
 	s.Step()
 	s.injectNow(fault{kind: kind, nodes: nodes, text: text}, inject)
@@ -64,13 +65,13 @@ func (s *Sim) perform(f fault, apply func()) {
 	apply()
 }
 
-// Note records an action of the scenario that no change can skip, such as a repair.
+// Note records an action of the scenario that no change can skip, such as healing a fault.
 func (s *Sim) Note(format string, args ...any) {
 	s.Record(trace.Fault, noNode, trace.Event{Text: fmt.Sprintf(format, args...)})
 }
 
-// NoteRequest is Note for a request that a node may refuse, and for the refusal. Neither counts as a fault or a repair,
-// because a refused request changes nothing. If the node accepts, the caller calls [Sim.AllowOutage].
+// NoteRequest is Note for a request that a node may refuse, and for the refusal. Neither counts as injecting or healing
+// a fault, because a refused request changes nothing. If the node accepts, the caller calls [Sim.AllowOutage].
 func (s *Sim) NoteRequest(format string, args ...any) {
 	s.record(trace.Fault, noNode, trace.Event{Text: fmt.Sprintf(format, args...)})
 }
@@ -90,8 +91,8 @@ func (s *Sim) MustBeUp(node int, method string) {
 // or started them.
 func (s *Sim) isUnpredictable() bool { return s.isChanged() || s.system.IsSupervised }
 
-// mustPersist fails the run if a volatile scenario crashes a node. Otherwise a Raft without persistence would
-// be blamed.
+// mustPersist reports a bug in the scenario if it crashes a node despite [Config.Volatile]. Without this check, a Raft
+// that has no persistence yet would be blamed for the lost state.
 func (s *Sim) mustPersist(method string) {
 	if s.config.Volatile {
 		s.Fail(rules.Harness, fmt.Sprintf("the scenario calls %s, but declares that no replica crashes", method))

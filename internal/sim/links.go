@@ -141,7 +141,8 @@ func (s *Sim) Partition(groups ...[]int) {
 	})
 }
 
-// Separate disconnects some nodes from the rest, but not from each other. It connects all other nodes.
+// Separate partitions the absent nodes from the rest and marks them as disconnected, although they still reach each
+// other. Separate(nil) heals the network if any node is disconnected.
 func (s *Sim) Separate(absent []int) {
 	if absent == nil {
 		if slices.ContainsFunc(s.nodes, func(n *node) bool { return n.disconnected.Load() }) {

@@ -9,7 +9,8 @@ import (
 	"github.com/raftcheck/raftcheck/raftiface"
 )
 
-// manyMessages is more than a whole scenario needs with a usual Raft.
+// manyMessages is the total after which PollStates watches for message storms. A typical Raft sends fewer messages in a
+// whole scenario.
 const manyMessages = 30_000
 
 // PollStates is a [System.Monitor] for nodes that can be asked for their state. It calls ask for each running node
@@ -40,7 +41,8 @@ func (s *Sim) PollStates(ask func(node int)) {
 	}
 }
 
-// FollowMessages is a [System.Monitor] for other nodes. It records which of them send messages as leader.
+// FollowMessages is a [System.Monitor] for nodes that cannot be asked for their state. It periodically records the term
+// and the role that their messages have revealed.
 func (s *Sim) FollowMessages() {
 	for !isClosed(s.lifecycle.closing) {
 		s.net.Sleep(callCheckInterval + time.Microsecond)

@@ -8,8 +8,9 @@ import (
 	"github.com/raftcheck/raftcheck/internal/rules"
 )
 
-// Omissions are the changes with which package worker finds what a failure needs. Unlike a [Change], they do not name
-// faults by their times, because each omission moves all later events. The zero value changes nothing.
+// Omissions remove parts of a run. Package worker uses them to minimize a failure, that is, to find the faults and
+// delays that it needs. Unlike a [Change], they identify faults by number and not by time, because each omission shifts
+// all later events. The zero value removes nothing.
 type Omissions struct {
 	// Faults, if not nil, reports whether to skip a fault. The number is its position in [rules.Result.Injected].
 	Faults func(number int) bool
@@ -25,7 +26,7 @@ type Omissions struct {
 	Messages int
 }
 
-// injected has the faults and delays of a run so far.
+// injected lists the faults that were due so far, including omitted ones, and the lock delays that have ended.
 type injected struct {
 	mu     sync.Mutex
 	faults []rules.Fault

@@ -24,10 +24,10 @@ func storeMax(v *atomic.Int64, value int64) {
 	}
 }
 
-// AfterOutage returns the time from now until a timeout ends that starts after the outage.
+// AfterOutage extends a timeout by what remains of the allowed outage.
 func (s *Sim) AfterOutage(timeout time.Duration) time.Duration {
 	return timeout + max(0, time.Duration(s.outageEnd.Load())-s.Now())
 }
 
-// SinceOutage returns the time since the last fault or repair. It is negative during an outage.
+// SinceOutage returns the time since a fault was last injected or healed. It is negative during an outage.
 func (s *Sim) SinceOutage() time.Duration { return s.Now() - time.Duration(s.outageEnd.Load()) }

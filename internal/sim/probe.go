@@ -5,8 +5,8 @@ import (
 	"time"
 )
 
-// A probe ends all faults and checks that an old cluster is as good as a new one. A scenario checks one guarantee on a
-// new cluster, but a bug may leave its traces in a timer, a flag or a counter.
+// A probe heals all faults and checks that the cluster then works as well as a new one. An ordinary scenario checks one
+// guarantee on a fresh cluster, so it misses bugs in which an earlier fault leaves a timer, a flag or a counter wrong.
 
 // A Promise is a part of a probe. Each harness lists the guarantees that its probe can check.
 type Promise string

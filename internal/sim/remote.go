@@ -77,7 +77,8 @@ func (h Host) Print(line string) {
 	}
 }
 
-// Fail fails the run. what follows the name of the node. dump has the stacks of the process, or is "".
+// Fail fails the run with a message that consists of the node's name followed by what. dump is a goroutine dump of the
+// process, or "".
 func (h Host) Fail(property rules.Property, what, dump string) {
 	name := fmt.Sprint("replica ", h.node)
 	if h.node >= h.sim.Size() {
@@ -107,7 +108,7 @@ func (h Host) AddWait(d time.Duration) {
 	}
 }
 
-// StallsOneIn returns the number of locks of which one should be delayed now, or 0. See [IsStalled].
+// StallsOneIn returns n if one lock in n should currently be delayed, and 0 if none should. See [IsStalled].
 func (h Host) StallsOneIn() int {
 	if mode := h.sim.stalls.mode.Load(); mode != nil && h.sim.Now() < mode.end {
 		return mode.oneIn
@@ -115,7 +116,7 @@ func (h Host) StallsOneIn() int {
 	return 0
 }
 
-// Stall returns when a goroutine of the process may lock a mutex.
+// Stall blocks for the duration of a lock delay. The process has already decided that this lock is delayed.
 func (h Host) Stall(place bubble.LockPlace) {
 	s := h.sim
 	mode := s.stalls.mode.Load()

@@ -12,7 +12,8 @@ import (
 	"github.com/raftcheck/raftcheck/internal/rules"
 )
 
-// result ends the run. It may be called outside of the bubble.
+// result stops the observer and collects everything that the run has recorded. It runs outside the bubble, and the
+// goroutines of an abandoned run may still be active.
 func (s *Sim) result(outcome bubble.Outcome) *rules.Result {
 	f := FailureOf(outcome)
 	if f != nil {
@@ -29,7 +30,7 @@ func (s *Sim) result(outcome bubble.Outcome) *rules.Result {
 	r := s.observer.End(f)
 	r.Replicas = s.Size()
 	r.Virtual = time.Duration(s.lifecycle.ended.Load())
-	r.Hints = slices.Concat(hints.Take(), loops())
+	r.Hints = slices.Concat(hints.Take(), busyLoopHints())
 	r.Abandoned = outcome.Abandoned()
 	r.Leaked = outcome.Left
 	if groups := s.system.Rules.Groups; len(groups) > 1 {
@@ -53,8 +54,8 @@ func (s *Sim) result(outcome bubble.Outcome) *rules.Result {
 	return r
 }
 
-// loops returns a hint for each loop without a pause since the last run.
-func loops() (all []string) {
+// busyLoopHints returns a hint for each busy loop that the runtime has noticed since the previous call.
+func busyLoopHints() (all []string) {
 	for _, place := range bubble.Loops() {
 		all = append(all, place+" loops without a pause and uses a whole processor. "+
 			"Sleep there, or wait on a sync.Cond")

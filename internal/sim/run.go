@@ -128,7 +128,8 @@ func (s *Sim) begin() {
 // stop. It is enough for every correct Raft.
 const SettleTimeout = 45 * time.Second
 
-// BeginSettling ends all faults for the rest of the run, except that nodes are down. The trace calls them by the noun.
+// BeginSettling heals all faults for the rest of the run. The caller must restart the nodes that are down. noun is the
+// trace's word for the nodes, such as "replicas".
 func (s *Sim) BeginSettling(noun string) {
 	s.Step()
 	s.Note("settle: faults stop, all %s are up", noun)

@@ -60,8 +60,9 @@ type Config struct {
 	Date time.Time
 }
 
-// A System is what runs on the nodes. Boot, Settle and History are required. It has functions and not methods, because
-// scenarios see all methods of a harness.
+// A System connects the system under test to the simulator. Boot, Settle and History are required, and the other
+// functions may be nil. It is a struct and not an interface, because scenarios would see the harness's exported
+// methods.
 type System struct {
 	// Rules says what the checks can see: Groups, Clients, Compacts and Bytes. [New] sets the other fields.
 	Rules rules.Config
@@ -132,7 +133,7 @@ type Sim struct {
 	sizes       sizes
 	performance performance
 	victims     []int        // of the last Block since the last probe
-	outageEnd   atomic.Int64 // the time of the latest fault or repair, or the end of an allowed outage
+	outageEnd   atomic.Int64 // when a fault was last injected or healed, or the end of an allowed outage
 }
 
 // New returns a simulation that has not begun. Call [Sim.Run] once.
@@ -246,6 +247,7 @@ func (s *Sim) Record(kind trace.Kind, node int, e trace.Event) {
 	s.record(kind, node, e)
 }
 
+// record is Record without restarting the liveness timeouts.
 func (s *Sim) record(kind trace.Kind, node int, e trace.Event) {
 	e.At = s.Now()
 	e.Kind = kind

@@ -14,9 +14,10 @@ import (
 
 // Large messages and saves take time. That is not a fault, so it stays when the faults stop, and timeouts grow with it.
 //
-// Real snapshots of megabytes would be copied at each save. So a run only counts further bytes for each snapshot, the
-// ballast. It slows down the link and the disk of a replica that receives the snapshot. A replica writes its own
-// snapshots in the background (thesis, section 5.1.1).
+// Real snapshots of several megabytes would have to be copied at each save. Instead, snapshots stay small, and the
+// simulator charges for extra bytes that do not exist, called ballast. Ballast slows down the link and the disk of a
+// replica that receives a snapshot. It does not slow down a replica that takes one, because real systems write their
+// own snapshots in the background (thesis, section 5.1.1).
 //
 // Ballast misleads a Raft whose timeouts or chunks follow the size of the snapshot. So a livelock under ballast needs
 // to be confirmed by a second run with [Config.PadsSnapshots], in which the service adds these bytes for real.
@@ -35,7 +36,7 @@ type sizes struct {
 	refused series // messages above MaxMessage; guarded by mu
 }
 
-// A series counts messages of a sort since the last fault or repair.
+// A series counts messages of a sort since a fault was last injected or healed.
 type series struct {
 	last  trace.Event
 	count int
@@ -44,7 +45,7 @@ type series struct {
 // largeSnapshots counts, among the guarantees of a run, how often a replica has saved a snapshot with ballast.
 const largeSnapshots Promise = "large-snapshots"
 
-// slowTransfer is the time on a link from which on a message can disturb an election timer.
+// slowTransfer is the minimum transfer time at which a message can interfere with an election timer.
 const slowTransfer = 20 * time.Millisecond
 
 // SetMachines sets the bandwidth of all links and disks, in bytes per second. 0 selects the default, which is a gigabit
@@ -156,8 +157,8 @@ func (z *sizes) saveTime(bytes int) time.Duration {
 	return 0
 }
 
-// dataTime returns how long a replica may need to get and save all data of the run. The queue of its link may be full,
-// and the transfer may begin again some times. It is 0 without SetMachines, and while all data is small.
+// dataTime returns how long a replica may need to receive and save all data of the run, allowing for a full queue on
+// its link and for restarted transfers. It is 0 without SetMachines, and as long as the data is small.
 func (s *Sim) dataTime() time.Duration {
 	const tries = 3
 	if !s.sizes.isLimited.Load() {

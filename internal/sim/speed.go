@@ -5,15 +5,13 @@ import (
 	"slices"
 	"sync/atomic"
 	"time"
-
-	"github.com/raftcheck/raftcheck/labrpc/trace"
 )
 
 // A cluster that does not recover violates liveness. A cluster that recovers late, or stays slow, is correct: Raft does
 // not say how soon a replica must try again. So the checks in this file only warn. They compare a cluster with
 // itself, and they do not count the time of elections, because split votes are a matter of chance.
 
-// Speed is the guarantee that writes are as fast as before, also if each of them needs a former victim.
+// Speed is the guarantee that writes are as fast as before, even if each of them needs a former victim.
 const Speed Promise = "speed"
 
 // performance is the state of the performance checks. The non-atomic fields belong to the scenario's goroutine.
@@ -23,51 +21,6 @@ type performance struct {
 	baseline    time.Duration // the lowest median write latency that ProbeSpeed has measured, or 0
 	baselineAt  time.Duration // when baseline was measured
 }
-
-// A stopwatch finds the longest gap between two signs of progress during a recovery.
-type stopwatch struct {
-	absent   []int         // replicas whose steps do not count as progress
-	last     time.Duration // the time of the latest progress, or the end of the faults if that is later
-	gapStart time.Duration // the start of the longest gap so far
-	gapEnd   time.Duration // the end of that gap
-	goal     int           // the last index in the first series of commits since the start or the last election, or 0
-	goalAt   time.Duration // when goal was committed
-}
-
-// longestGap returns the longest time without progress so far.
-func (w *stopwatch) longestGap() time.Duration { return w.gapEnd - w.gapStart }
-
-// progress ends the current gap at the given time.
-func (w *stopwatch) progress(at time.Duration) {
-	if at-w.last > w.longestGap() {
-		w.gapStart = w.last
-		w.gapEnd = at
-	}
-	w.last = max(w.last, at)
-}
-
-// observe counts a trigger as progress, unless it concerns entries beyond the goal. The test keeps submitting
-// commands, and the up-to-date replicas that commit them would otherwise hide a stuck follower.
-func (w *stopwatch) observe(trigger Cue, e trace.Event) {
-	switch {
-	case trigger == Elected:
-		w.goal = 0
-	case trigger == Commits && (w.goal == 0 || e.At-w.goalAt < time.Second): // A backlog is committed in parts.
-		w.goal = e.Index
-		w.goalAt = e.At
-	case trigger == Commits:
-		return
-	case trigger == Accepts && w.goal > 0:
-		if request := e.Message.Request; request != nil && request.Raft != nil && request.Raft.Prev.Index >= w.goal {
-			return
-		}
-	}
-
-	w.progress(e.At)
-}
-
-// progressTriggers show that a recovery goes on. A rejection counts if it is for another index than the last one.
-var progressTriggers = []Cue{Campaigns, Elected, Accepts, Commits, Installs}
 
 // baseElectionTimeout is the longest election timeout for which the times of [Sim.Scaled] are chosen.
 const baseElectionTimeout = 600 * time.Millisecond

@@ -67,8 +67,8 @@ func (s *Sim) timer(caller uint64, d time.Duration) (fired chan struct{}, cancel
 	return fired, s.net.AfterAs(caller, d, func() { close(fired) })
 }
 
-// Step moves the caller to an instant of its own. The scenario may have woken up in an instant
-// in which a replica acts, and the Go scheduler chooses their order.
+// Step moves the caller to an instant of its own. Actions begin with it, because the scenario may have woken up in an
+// instant in which a replica is also active.
 func (s *Sim) Step() { s.Sleep(0) }
 
 // SleepBriefly is Step with a random wait of up to two milliseconds. The wait follows from the
@@ -83,10 +83,9 @@ func (s *Sim) Drawn(limit time.Duration, numbers ...int) time.Duration {
 	return time.Duration(h.Sum64() % uint64(limit))
 }
 
-// Scaled returns d, or a multiple of it if the replicas wait longer than usual before they start
-// an election. Scenarios use it for times that must be about as long as an election. They choose d
-// for election timeouts of 300 to 600 ms. Before the first election, Scaled returns d: wait for a
-// leader first.
+// Scaled adapts a duration to the implementation's election timeout. Scenarios choose d for timeouts of 300 to 600 ms,
+// and Scaled doubles it for each doubling of [Sim.FirstWait] beyond that. Wait for a leader first, because Scaled
+// returns d unchanged before the first election.
 func (s *Sim) Scaled(d time.Duration) time.Duration {
 	for wait := s.FirstWait(); wait >= baseElectionTimeout; wait /= 2 {
 		d *= 2
