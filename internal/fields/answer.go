@@ -18,29 +18,23 @@ var (
 
 // answer reads whether a reply grants a vote or accepts entries.
 func (b *body) answer(kind raftiface.MessageKind) (yes bool, reason string) {
-	isVote, paper := kind == raftiface.MessageRequestVoteReply, success
+	isVote := kind == raftiface.MessageRequestVoteReply
+	paper := success
 	if isVote {
 		paper = voteGranted
 	}
-	// A general name counts only if no other field can be the answer: Success may just mean that the call worked.
-	name := paper
-	switch {
-	case b.has(paper):
-	case b.has(rejected):
-		name = rejected
-	case b.has(success) && b.isOnlyAnswer(success):
-		name = success
-	case b.has(status) && b.isOnlyAnswer(status):
-		name = status
-	default:
+	name, ok := b.answerField(paper)
+	if !ok {
 		return false, " without " + paperNames[paper]
 	}
 	v, _ := b.value(name)
 	yes, how, ok := truthOf(v, name, isVote)
-	switch spelt := b.fields[name].Name; {
+	acceptsEntries := yes && name != rejected && !isVote
+	spelt := b.fields[name].Name
+	switch {
 	case !ok:
 		return false, fmt.Sprintf(", whose %s has a value that is not clearly yes or no", spelt)
-	case yes && name != rejected && !isVote && !b.shared && b.bools > 1 && b.setBools() > 1:
+	case acceptsEntries && !b.shared && b.bools > 1 && b.setBools() > 1:
 		return false, ", whose " + spelt + " is true together with another bool, which may change its meaning"
 	case b.IsZero():
 		return false, "" // the handler did not fill in the reply
@@ -80,7 +74,8 @@ func truthOf(v reflect.Value, name field, isVote bool) (yes bool, how string, ok
 		return v.Bool(), "", true
 	}
 	if text, isText := textOf(v); isText && name != rejected {
-		switch word := normalize(text); {
+		word := normalize(text)
+		switch {
 		case grants.MatchString(word), affirms.MatchString(word) && (name != status || !isVote):
 			return true, fmt.Sprintf(" with %q for true", text), true
 		case denies.MatchString(word), text == "" && name != status:
@@ -93,4 +88,20 @@ func truthOf(v reflect.Value, name field, isVote bool) (yes bool, how string, ok
 		return n == 1, " with 1 for true and 0 for false", n == 0 || n == 1
 	}
 	return false, "", false
+}
+
+// answerField returns the field that holds the answer of a reply, given the field that Figure 2 uses. A generic name
+// counts only if no other field can be the answer, because Success may just mean that the call worked.
+func (l *layout) answerField(paper field) (name field, ok bool) {
+	switch {
+	case l.has(paper):
+		return paper, true
+	case l.has(rejected):
+		return rejected, true
+	case l.has(success) && l.isOnlyAnswer(success):
+		return success, true
+	case l.has(status) && l.isOnlyAnswer(status):
+		return status, true
+	}
+	return 0, false
 }

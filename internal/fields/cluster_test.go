@@ -67,7 +67,8 @@ func (r receiver[T]) Step(m, reply *Message[T]) {
 		var a raft.RequestVoteReply
 		r.raft.RequestVote(&raft.RequestVoteArgs{
 			Term: m.Term, CandidateID: m.From, LastLogIndex: m.LastLogIndex, LastLogTerm: m.LastLogTerm}, &a)
-		if reply.Term = a.Term; a.VoteGranted {
+		reply.Term = a.Term
+		if a.VoteGranted {
 			reply.VoteGranted = 1
 		}
 		return

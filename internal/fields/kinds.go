@@ -15,9 +15,12 @@ import (
 type hint struct {
 	// kind is the kind of the request. It is MessageOther for pre-votes and for TimeoutNow (thesis, section 3.10).
 	kind raftiface.MessageKind
-	// known means that the name contains a kind, and exact that it contains nothing else.
-	known, exact bool
-	reply        bool
+	// known means that the name contains a kind, as in HandleVoteFromPeer.
+	known bool
+	// exact means that the name adds only generic words to the kind, as in MsgVote.
+	exact bool
+	// reply means that the name ends like that of a reply, as in MsgVoteResp.
+	reply bool
 	// election means that the name has another word for a vote. It counts only if the fields agree.
 	election bool
 	// mayBePreVote means that such a word comes with others, as in PreElection or CanCampaign.
@@ -48,6 +51,7 @@ func hintOf(text string) hint {
 	_, afterPre, _ := strings.Cut(name, "pre")
 	switch {
 	case strings.Contains(afterPre, "vote") || has("timeoutnow"):
+		h.kind = raftiface.MessageOther
 	case has("snap") || has("install"):
 		h.kind = raftiface.MessageInstallSnapshot
 	case has("vote"):
@@ -72,7 +76,8 @@ func hintOfMethod(method string) hint {
 	h.election = electionMethod.MatchString(normalize(name))
 	h.mayBePreVote = !h.election && electionName.MatchString(normalize(name))
 	if name != "" {
-		h.exact, h.reply = false, false
+		h.exact = false
+		h.reply = false
 	}
 	return h
 }
@@ -106,23 +111,29 @@ func (b *body) findKind(method hint) (kind raftiface.MessageKind, reason string)
 	if b.tag.IsValid() {
 		advice := " (rename " + b.tagName + " if it means something else)"
 		text, isText := textOf(b.tag)
-		switch tag := hintOf(text); {
-		case tag.exact && (!method.known || method.kind == tag.kind || tag.kind == raftiface.MessageOther):
+		tag := hintOf(text)
+		fitsMethod := !method.known || method.kind == tag.kind || tag.kind == raftiface.MessageOther
+		if tag.exact && fitsMethod {
 			b.guess(b.tagName + " as the kind of the message")
 			return tag.messageKind(), ""
-		case h.known && h.kind != raftiface.MessageRequestVote && !b.shared && !tag.exact:
-			// The field distinguishes variants of one RPC. For votes, a variant may be a pre-vote.
-		case isText:
-			return 0, fmt.Sprintf(", whose %s %.30q does not show its kind", b.tagName, text) + advice
-		default:
+		}
+
+		// A tag that only selects a variant of one RPC is harmless, except that a variant of a vote may be a pre-vote.
+		isVariant := h.known && h.kind != raftiface.MessageRequestVote && !b.shared && !tag.exact
+		if !isVariant {
+			if isText {
+				return 0, fmt.Sprintf(", whose %s %.30q does not show its kind", b.tagName, text) + advice
+			}
 			return 0, fmt.Sprintf(", whose %s has no String method that shows its kind", b.tagName) + advice
 		}
 	}
+
+	// A long name may mention snapshots although the struct has entries, and no room for a snapshot's data.
+	onlyMentionsSnapshot := !h.exact && h.kind == raftiface.MessageInstallSnapshot && b.has(entries) && !b.opaque
 	switch {
 	case b.shared && !h.exact:
 		return 0, ", which has fields of several kinds of messages and no field Type"
-	case b.has(prevLogIndex, prevLogTerm) &&
-		(!h.known || !h.exact && h.kind == raftiface.MessageInstallSnapshot && b.has(entries) && !b.opaque):
+	case b.has(prevLogIndex, prevLogTerm) && (!h.known || onlyMentionsSnapshot):
 		return raftiface.MessageAppendEntries, ""
 	case !h.known && b.has(lastLogIndex, lastLogTerm) && !b.opaque:
 		return 0, unknownVote
@@ -167,7 +178,7 @@ func (b *body) hasSnapshotPart() bool {
 // messageKind returns the kind of the request or of its reply.
 func (h hint) messageKind() raftiface.MessageKind {
 	if h.reply && h.kind != raftiface.MessageOther {
-		return h.kind + 1
+		return replyKind(h.kind)
 	}
 	return h.kind
 }
@@ -196,8 +207,12 @@ func textOf(v reflect.Value) (text string, ok bool) {
 	}
 	defer func() {
 		if recover() != nil { // the implementation may never call String with this value
-			text, ok = "", false
+			text = ""
+			ok = false
 		}
 	}()
 	return constant.String(), true
 }
+
+// replyKind returns the kind of the reply to a request, which package raftiface declares right after the request's.
+func replyKind(request raftiface.MessageKind) raftiface.MessageKind { return request + 1 }

@@ -12,15 +12,16 @@ import (
 type body struct {
 	reflect.Value
 	*layout
-	// tag is the field that says the kind of the message, such as Type. It is invalid if there is no such field.
-	tag     reflect.Value
-	tagName string
-	preVote bool // a field marks the message as a pre-vote
-	// hidden means that a struct around the body has fields that may contain entries.
-	hidden  bool
-	depth   int // the number of structs around the body
-	guessed []string
-	first   int // see [trace.Message.FirstIndex]
+
+	tag     reflect.Value // the field that names the kind of the message, such as Type; invalid if there is none
+	tagName string        // the name of that field
+	preVote bool          // a field marks the message as a pre-vote
+	depth   int           // the number of structs around the body
+	hidden  bool          // one of those structs has fields that may contain entries
+
+	// Reading the body fills in these fields.
+	guessed []string // see [trace.Message.Guesses]
+	first   int      // see [trace.Message.FirstIndex]
 }
 
 // maxDepth is the number of structs that may be around a body. A oneof of protobuf needs two.
@@ -30,10 +31,13 @@ const maxDepth = 2
 func findBody(content any) (b body) {
 	v := indirect(reflect.ValueOf(content))
 	for depth := 0; depth <= maxDepth && v.Kind() == reflect.Struct; depth++ {
-		b.Value, b.layout, b.depth = v, layoutOf(v.Type()), depth
+		b.Value = v
+		b.layout = layoutOf(v.Type())
+		b.depth = depth
 		// A field with a name such as RPC may hold the body instead of its kind.
 		if tag, ok := b.value(messageType); ok && !hasTerm(tag, maxDepth) {
-			b.tag, b.tagName = tag, b.fields[messageType].Name
+			b.tag = tag
+			b.tagName = b.fields[messageType].Name
 		}
 		if pre, ok := b.value(preVote); ok && !pre.IsZero() {
 			b.preVote = true
@@ -62,7 +66,8 @@ func onlyPart(v reflect.Value, depth int) (part reflect.Value, others bool) {
 			others = others || field.Kind() == reflect.Slice
 			continue
 		}
-		if all = append(all, field); !field.IsZero() {
+		all = append(all, field)
+		if !field.IsZero() {
 			filled = append(filled, field)
 		}
 	}
@@ -89,7 +94,8 @@ func hasTerm(v reflect.Value, depth int) bool {
 
 // readRequest reads a request or a datagram.
 func readRequest(method string, content any) reading {
-	h, b := hintOfMethod(method), findBody(content)
+	h := hintOfMethod(method)
+	b := findBody(content)
 	switch {
 	case h.known && h.kind == raftiface.MessageOther:
 		return b.read(raftiface.MessageOther)
@@ -131,30 +137,47 @@ func (b *body) read(kind raftiface.MessageKind) reading {
 	if !b.IsValid() {
 		return reading{ok: kind == raftiface.MessageOther, reason: b.without(kind)}
 	}
-	m := raftiface.Message{Kind: kind, Commit: -1}
-	var ok bool
+
+	senderTerm, isNumber := b.number(term)
+	m := raftiface.Message{Kind: kind, Term: senderTerm, Commit: unknownCommit}
 	var reason string
-	m.Term, ok = b.number(term)
 	switch {
 	case kind == raftiface.MessageOther || b.preVote:
-		m.Kind, ok = raftiface.MessageOther, true
-	case !ok:
+		m.Kind = raftiface.MessageOther
+	case !isNumber:
+		reason = b.without(kind)
 	case b.shared && b.terms > 1:
 		reason = ", which has several fields for the term of the sender"
-	case b.hasNoLog() && (kind == raftiface.MessageRequestVote || kind == raftiface.MessageAppendEntries):
-	case kind == raftiface.MessageRequestVote:
-		m.Last, ok = b.entry(lastLogIndex, lastLogTerm)
-	case kind == raftiface.MessageAppendEntries:
-		reason = b.appendEntries(&m)
-	case kind == raftiface.MessageInstallSnapshot:
-		m.Last, ok = b.lastIncluded()
-	case kind != raftiface.MessageInstallSnapshotReply:
-		m.Yes, reason = b.answer(kind)
-	}
-	if !ok {
-		reason = b.without(kind)
+	default:
+		reason = b.readArguments(&m)
 	}
 	return reading{Message: m, ok: reason == "", reason: reason, guesses: b.guessed, first: b.first}
+}
+
+// unknownCommit is the value of [raftiface.Message.Commit] in a message without a commit index.
+const unknownCommit = -1
+
+// readArguments fills in the fields that are specific to m.Kind. It returns the reason if they cannot be read.
+func (b *body) readArguments(m *raftiface.Message) (reason string) {
+	ok := true
+	switch m.Kind {
+	case raftiface.MessageRequestVote:
+		if !b.hasNoLog() {
+			m.Last, ok = b.entry(lastLogIndex, lastLogTerm)
+		}
+	case raftiface.MessageAppendEntries:
+		if !b.hasNoLog() {
+			reason = b.appendEntries(m)
+		}
+	case raftiface.MessageInstallSnapshot:
+		m.Last, ok = b.lastIncluded()
+	case raftiface.MessageRequestVoteReply, raftiface.MessageAppendEntriesReply:
+		m.Yes, reason = b.answer(m.Kind)
+	}
+	if !ok {
+		return b.without(m.Kind)
+	}
+	return reason
 }
 
 // hasNoLog reports whether a request has nothing but its term and its sender, as in the first part of a lab.
@@ -164,7 +187,8 @@ func (b *body) hasNoLog() bool {
 }
 
 func isSender(f reflect.StructField) bool {
-	name, kind := normalize(f.Name), f.Type.Kind()
+	name := normalize(f.Name)
+	kind := f.Type.Kind()
 	return (shortText.MatchString(name) || name == "candidate") && (isInteger(kind) || kind == reflect.String)
 }
 
@@ -196,7 +220,8 @@ func (b *body) without(kind raftiface.MessageKind) string {
 func (b *body) lastIncluded() (last raftiface.EntryID, ok bool) {
 	// In a struct for several kinds, LastLogIndex belongs to RequestVote.
 	if !b.shared || b.hasSnapshot() {
-		if last, ok = b.entry(lastIncludedIndex, lastIncludedTerm); ok {
+		last, ok = b.entry(lastIncludedIndex, lastIncludedTerm)
+		if ok {
 			return last, true
 		}
 	}
@@ -207,19 +232,22 @@ func (b *body) lastIncluded() (last raftiface.EntryID, ok bool) {
 // term of its sender, so a part may call the term of the entry just Term.
 func (b *body) lastIncludedBelow(v reflect.Value, depth int) (last raftiface.EntryID, ok bool) {
 	for i := 0; i < v.NumField() && depth > 0; i++ {
-		name, value := v.Type().Field(i).Name, indirect(v.Field(i))
+		name := v.Type().Field(i).Name
+		value := indirect(v.Field(i))
 		mayBeOther := depth == maxDepth && b.shared && hintOf(name).kind != raftiface.MessageInstallSnapshot
 		if value.Kind() != reflect.Struct || mayBeOther {
 			continue
 		}
 		part := body{Value: value, layout: layoutOf(value.Type())}
 		for _, entryTerm := range []field{lastIncludedTerm, term} {
-			if last, ok = part.entry(lastIncludedIndex, entryTerm); ok {
+			last, ok = part.entry(lastIncludedIndex, entryTerm)
+			if ok {
 				b.guess(name + " as the last entry of the snapshot")
 				return last, true
 			}
 		}
-		if last, ok = b.lastIncludedBelow(value, depth-1); ok {
+		last, ok = b.lastIncludedBelow(value, depth-1)
+		if ok {
 			return last, true
 		}
 	}
@@ -229,42 +257,64 @@ func (b *body) lastIncludedBelow(v reflect.Value, depth int) (last raftiface.Ent
 // appendEntries completes an AppendEntries request. It returns the reason if the request cannot be read.
 func (b *body) appendEntries(m *raftiface.Message) (reason string) {
 	var ok bool
-	if m.Prev, ok = b.entry(prevLogIndex, prevLogTerm); !ok {
+	m.Prev, ok = b.entry(prevLogIndex, prevLogTerm)
+	if !ok {
 		return b.without(m.Kind)
 	}
-	if base, _ := b.number(lastIncludedIndex); base > 0 && !b.shared && b.fields[lastIncludedIndex].Name != "Index" &&
-		b.fields[lastIncludedIndex].Name != b.fields[lastLogIndex].Name {
-		return ", whose PrevLogIndex may count from " + b.fields[lastIncludedIndex].Name
+
+	// If the request also carries the index of the leader's snapshot, its other indexes may be relative to that one.
+	base, _ := b.number(lastIncludedIndex)
+	baseName := b.fields[lastIncludedIndex].Name
+	isSnapshotIndex := !b.shared && baseName != "Index" && baseName != b.fields[lastLogIndex].Name
+	if base > 0 && isSnapshotIndex {
+		return ", whose PrevLogIndex may count from " + baseName
 	}
+
 	if commit, ok := b.number(leaderCommit); ok {
 		m.Commit = commit
 	}
-	list, ok := b.value(entries)
+
+	list, hasEntries := b.value(entries)
 	terms := b.parallelTerms(list)
 	switch {
 	case terms.IsValid():
-		for n := range terms.Len() {
-			e := raftiface.EntryID{Index: m.Prev.Index + 1 + n}
-			if e.Term, _ = integer(terms.Index(n)); e.Term <= 0 {
-				return ", whose entries may be placeholders"
-			}
-			m.Entries = append(m.Entries, e)
-		}
-		return ""
-	case !ok && !b.opaque && !b.hidden:
-		return "" // heartbeats may have a type of their own
-	case !ok || list.Kind() != reflect.Slice:
+		return readEntryTerms(m, terms)
+	case !hasEntries && !b.opaque && !b.hidden:
+		return "" // Heartbeats may have a type of their own.
+	case !hasEntries || list.Kind() != reflect.Slice:
 		return " without a slice Entries"
 	}
+	return b.readEntries(m, list)
+}
+
+// readEntryTerms fills in m.Entries from a slice of terms. It returns the reason if they cannot be read.
+func readEntryTerms(m *raftiface.Message, terms reflect.Value) (reason string) {
+	for n := range terms.Len() {
+		e := raftiface.EntryID{Index: m.Prev.Index + 1 + n}
+		e.Term, _ = integer(terms.Index(n))
+		if e.Term <= 0 {
+			return ", whose entries may be placeholders"
+		}
+		m.Entries = append(m.Entries, e)
+	}
+	return ""
+}
+
+// readEntries fills in m.Entries from a slice of structs, skipping the dummy entries that some implementations put in
+// heartbeats or at the start of the log. It returns the reason if the entries cannot be read.
+func (b *body) readEntries(m *raftiface.Message, list reflect.Value) (reason string) {
 	b.guess(b.guesses[entries])
 	first := m.Prev.Index + 1
 	for n := range list.Len() {
-		// The position decides the index, because some implementations number only their commands in the entries.
-		// Package rules notices if the two contradict each other.
-		e, value := raftiface.EntryID{Index: first + n}, indirect(list.Index(n))
-		if e.Term, ok = b.termOfEntry(value); !ok {
+		value := indirect(list.Index(n))
+		ownTerm, ok := b.termOfEntry(value)
+		if !ok {
 			return ", whose entries have no Term"
 		}
+		// The position decides the index, because some implementations number only their commands in the entries.
+		// Package rules notices if the two contradict each other.
+		e := raftiface.EntryID{Index: first + n, Term: ownTerm}
+
 		isPlaceholder := e.Term < 0 || e.Term == 0 && m.Term > 0 && isBlank(value)
 		ownIndex, hasIndex := indexOfEntry(value)
 		mayBeDummy := n == 0 && m.Prev.Index == 0 && e.Term <= 0 && m.Term > 0
@@ -272,7 +322,7 @@ func (b *body) appendEntries(m *raftiface.Message) (reason string) {
 		case isPlaceholder && list.Len() == 1:
 			b.guess("a single entry without a valid term as a placeholder in a heartbeat")
 		case isPlaceholder && n == 0 && e.Index == 0:
-			m.Prev = e // the log begins with a placeholder
+			m.Prev = e // The log begins with a placeholder.
 		case mayBeDummy && hasIndex && ownIndex == 0:
 			b.guess("an entry with index 0 as the dummy entry at the start of the log")
 			first--
@@ -290,10 +340,11 @@ func (b *body) appendEntries(m *raftiface.Message) (reason string) {
 	return ""
 }
 
-// parallelTerms returns the slice with the term of each entry, or an invalid value. It is beside the slice of the
-// entries, or these are a struct of slices. All slices must have the same length.
+// parallelTerms returns the slice of terms of a request that stores its entries in parallel slices of equal length, or
+// else an invalid value. The slices are either fields of the request, next to list, or fields of list itself.
 func (b *body) parallelTerms(list reflect.Value) (terms reflect.Value) {
-	parent, name := b.Value, ""
+	parent := b.Value
+	name := ""
 	if list.Kind() == reflect.Struct {
 		parent = list
 	} else if list.Kind() != reflect.Slice || isLog(list.Type()) {
@@ -305,8 +356,10 @@ func (b *body) parallelTerms(list reflect.Value) (terms reflect.Value) {
 		if v.Kind() != reflect.Slice && list.Kind() == reflect.Struct { // it may be an offset
 			return reflect.Value{}
 		} else if v.Kind() == reflect.Slice {
-			if lengths[v.Len()] = true; isInteger(f.Type.Elem().Kind()) && termsName.MatchString(normalize(f.Name)) {
-				terms, name = v, f.Name
+			lengths[v.Len()] = true
+			if isInteger(f.Type.Elem().Kind()) && termsName.MatchString(normalize(f.Name)) {
+				terms = v
+				name = f.Name
 			}
 		}
 	}

@@ -77,7 +77,8 @@ var spellings = [fieldCount][]string{
 		"votetype", "rpc", "method"},
 }
 
-// onlyBools are spellings whose number may be a replica, an index or a count.
+// onlyBools are spellings that count only for a boolean field. As integers they could be a replica, an index or a
+// count.
 var onlyBools = []string{"voted", "accepted", "rejected", "pre"}
 
 // These patterns match names in the form that normalize returns.
@@ -121,23 +122,28 @@ type layout struct {
 	opaque bool
 	// shared means that the struct has the fields of several kinds of messages.
 	shared bool
-	// terms counts the fields that may be the term of the sender, and bools those that may be an answer.
-	terms, bools int
+	// terms counts the fields that may be the term of the sender.
+	terms int
+	// bools counts the boolean fields that may be the answer in a reply.
+	bools int
 
-	// entryTerm is the index of the term if the struct is an entry of a log, or nil.
-	entryTerm  []int
+	// entryTerm is the reflect index path of the term if the struct is a log entry, or nil.
+	entryTerm []int
+	// entryGuess says how that field was chosen, or is "" if its name is Term.
 	entryGuess string
-	// entryIndex is the same for the index of the entry.
+	// entryIndex is the reflect index path of the entry's own log index, or nil.
 	entryIndex []int
 }
 
 var layouts sync.Map // by type
 
+// layoutOf returns the layout of a struct type. The result is cached and shared, so the caller must not change it.
 func layoutOf(t reflect.Type) *layout {
 	if l, ok := layouts.Load(t); ok {
 		return l.(*layout)
 	}
-	l, spelt := &layout{}, spell(t)
+	l := &layout{}
+	spelt := spell(t)
 	l.match(spelt)
 	for name, f := range spelt {
 		if slices.Contains(spellings[term], name) {
@@ -147,31 +153,59 @@ func layoutOf(t reflect.Type) *layout {
 			l.bools++
 		}
 	}
-	kinds := []bool{l.has(prevLogIndex, prevLogTerm), l.has(lastLogIndex, lastLogTerm), l.hasSnapshot(),
-		l.has(voteGranted) || l.has(success) || l.has(rejected)}
-	l.shared = len(slices.DeleteFunc(kinds, func(has bool) bool { return !has })) > 1
+	l.shared = l.countKinds() > 1
 	l.findEntryTerm(t)
 	layouts.Store(t, l)
 	return l
 }
 
+// countKinds returns the number of message kinds whose typical fields the struct has. All replies count as one kind.
+func (l *layout) countKinds() (n int) {
+	if l.has(prevLogIndex, prevLogTerm) {
+		n++
+	}
+	if l.has(lastLogIndex, lastLogTerm) {
+		n++
+	}
+	if l.hasSnapshot() {
+		n++
+	}
+	if l.has(voteGranted) || l.has(success) || l.has(rejected) {
+		n++
+	}
+	return n
+}
+
+// isLogPosition reports whether a normalized name denotes the index or the term of the last or the previous entry.
+func isLogPosition(spelling string) bool {
+	for _, name := range []field{lastLogIndex, lastLogTerm, prevLogIndex, prevLogTerm} {
+		if slices.Contains(spellings[name], spelling) {
+			return true
+		}
+	}
+	return false
+}
+
 // spell returns the fields of a struct by their normalized names. The fields of a header replace the header. A
 // struct such as PrevLog{Index, Term} counts as PrevLogIndex and PrevLogTerm.
 func spell(t reflect.Type) map[string]reflect.StructField {
-	spelt, below := map[string]reflect.StructField{}, map[string]reflect.StructField{}
+	spelt := map[string]reflect.StructField{}
+	below := map[string]reflect.StructField{}
 	for _, outer := range exported(t) {
-		name, isReplaced := normalize(outer.Name), false
+		name := normalize(outer.Name)
+		isReplaced := false
 		if part := pointee(outer.Type); part.Kind() == reflect.Struct {
 			for _, f := range exported(part) {
 				inner := normalize(f.Name)
-				f.Name, f.Index = outer.Name+"."+f.Name, slices.Concat(outer.Index, f.Index)
+				f.Name = outer.Name + "." + f.Name
+				f.Index = slices.Concat(outer.Index, f.Index)
 				switch {
 				case headerName.MatchString(name), holdsArguments(t, part):
-					below[inner], isReplaced = f, true
-				case slices.ContainsFunc(spellings[lastLogIndex:entries], func(all []string) bool {
-					return slices.Contains(all, name+inner)
-				}):
-					below[name+inner], isReplaced = f, true
+					below[inner] = f
+					isReplaced = true
+				case isLogPosition(name + inner):
+					below[name+inner] = f
+					isReplaced = true
 				}
 			}
 		}
@@ -215,7 +249,7 @@ func isSnapshotEnd(name, suffix string) bool {
 	return ok && snapshotEnd.MatchString(prefix)
 }
 
-// match finds the fields by their spellings, and then by similar names and by their types.
+// match assigns meanings to a struct's fields, given by normalized name, in three passes of decreasing confidence.
 func (l *layout) match(spelt map[string]reflect.StructField) {
 	unmatched := maps.Clone(spelt)
 	match := func(name field, spelling string) {
@@ -225,6 +259,8 @@ func (l *layout) match(spelt map[string]reflect.StructField) {
 		}
 		delete(unmatched, spelling)
 	}
+
+	// Pass 1: known spellings.
 	for name := range fieldCount {
 		for _, spelling := range spellings[name] { // one field may have several of the names
 			f, ok := spelt[spelling]
@@ -234,15 +270,20 @@ func (l *layout) match(spelt map[string]reflect.StructField) {
 			}
 		}
 	}
+
+	// Pass 2: typing errors, which only the fields before matchIndex tolerate.
 	for name := range matchIndex {
 		if spelling, ok := misspelt(name, unmatched); ok && !l.has(name) {
 			match(name, spelling)
 		}
 	}
+
+	// Pass 3: name patterns and types. A remaining field that could hold entries or a snapshot makes the struct opaque.
 	isOther := func(name string) bool { return !sendersTerm.MatchString(name) }
 	terms := slices.DeleteFunc(slices.Collect(maps.Keys(unmatched)), isOther)
 	for _, name := range slices.Sorted(maps.Keys(unmatched)) {
-		switch t := pointee(unmatched[name].Type); {
+		t := pointee(unmatched[name].Type)
+		switch {
 		case !l.has(term) && isInteger(t.Kind()) && slices.Equal(terms, []string{name}):
 			match(term, name)
 		case !l.has(lastIncludedIndex) && (isSnapshotEnd(name, "index") || isSnapshotEnd(name, "idx")):
@@ -267,12 +308,15 @@ func (l *layout) findEntryTerm(t reflect.Type) {
 		if len(f.Index) == 1 && ownIndex.MatchString(normalize(f.Name)) {
 			l.entryIndex = f.Index
 		}
-		switch part, name := pointee(f.Type), normalize(f.Name); {
+		part := pointee(f.Type)
+		name := normalize(f.Name)
+		switch {
 		case isInteger(part.Kind()) && !notATerm.MatchString(name):
 			numbers = append(numbers, f)
 		case part.Kind() == reflect.Struct && (name == "id" || !notATerm.MatchString(name)):
 			if inner, ok := spell(part)["term"]; ok {
-				f.Name, f.Index = f.Name+"."+inner.Name, slices.Concat(f.Index, inner.Index)
+				f.Name = f.Name + "." + inner.Name
+				f.Index = slices.Concat(f.Index, inner.Index)
 				below = append(below, f)
 			}
 		}
@@ -324,16 +368,16 @@ var senders = []string{"candidate", "leader", "follower", "voter", "sender"}
 // typing error or two, such as PreLogIndex or Entires, or from another spelling by one. The name
 // may begin with the sender. Short names are not compared.
 func misspelt(name field, unmatched map[string]reflect.StructField) (spelling string, ok bool) {
-	const shortest = 7
+	const minLength = 7
 	for i, correct := range spellings[name] {
-		most := 2
+		maxDistance := 2
 		if i > 0 {
-			most = 1
+			maxDistance = 1
 		}
 		for _, candidate := range slices.Sorted(maps.Keys(unmatched)) {
 			sender, hasSender := strings.CutSuffix(candidate, correct)
-			isSimilar := distance(candidate, correct) <= most || hasSender && slices.Contains(senders, sender)
-			isLong := len(correct) >= shortest && len(candidate) >= shortest-1
+			isSimilar := distance(candidate, correct) <= maxDistance || hasSender && slices.Contains(senders, sender)
+			isLong := len(correct) >= minLength && len(candidate) >= minLength-1
 			if isLong && isSimilar && !negated.MatchString(candidate) && canBe(name, unmatched[candidate].Type) {
 				return candidate, true
 			}

@@ -47,13 +47,15 @@ func Reader(translate Translator) func(m *trace.Message, content any) {
 		case translate != nil:
 			r = translated(translate, m, content)
 		case m.Request != nil:
-			r = readReply(content, m.Request.Raft.Kind+1)
+			r = readReply(content, replyKind(m.Request.Raft.Kind))
 		default:
 			r = readRequest(m.Method, content)
 		}
 		if r.ok {
 			raft := r.Message
-			m.Raft, m.Guesses, m.FirstIndex = &raft, r.guesses, r.first
+			m.Raft = &raft
+			m.Guesses = r.guesses
+			m.FirstIndex = r.first
 			m.IsEmptySnapshot = raft.Kind == raftiface.MessageInstallSnapshot && hasNoData(content)
 			return
 		}
@@ -68,7 +70,8 @@ func Reader(translate Translator) func(m *trace.Message, content any) {
 type reading struct {
 	raftiface.Message
 	ok bool
-	// reason follows the description of an unread message. Few texts are possible for each type.
+	// reason says why the message is unreadable. It is appended to the description of the message's type, so it begins
+	// with a space or a comma. All results named reason in this package have that form, and are "" on success.
 	reason  string
 	guesses []string
 	first   int // see [trace.Message.FirstIndex]
@@ -83,7 +86,7 @@ func translated(translate Translator, m *trace.Message, content any) reading {
 	switch {
 	case !ok:
 		return unread(", for which Translate returns false")
-	case m.Request != nil && raft.Kind != raftiface.MessageOther && raft.Kind != m.Request.Raft.Kind+1:
+	case m.Request != nil && raft.Kind != raftiface.MessageOther && raft.Kind != replyKind(m.Request.Raft.Kind):
 		return unread(", for which Translate returns a Kind that does not answer the request")
 	}
 	return reading{Message: raft, ok: true}

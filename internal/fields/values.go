@@ -20,7 +20,8 @@ func (b *body) value(name field) (at reflect.Value, ok bool) {
 // number returns the value of a field. ok is false if the struct does not have it, or if it is not a number.
 func (b *body) number(name field) (n int, ok bool) {
 	at, _ := b.value(name)
-	if n, ok = integer(at); ok {
+	n, ok = integer(at)
+	if ok {
 		b.guess(b.guesses[name])
 	}
 	return n, ok
@@ -66,7 +67,8 @@ func indirect(v reflect.Value) reflect.Value {
 
 // orZero is indirect, but returns the zero value for a nil pointer, as the getters of protobuf do.
 func orZero(v reflect.Value) reflect.Value {
-	if v = indirect(v); v.Kind() == reflect.Pointer {
+	v = indirect(v)
+	if v.Kind() == reflect.Pointer {
 		return reflect.Zero(pointee(v.Type()))
 	}
 	return v

@@ -7,10 +7,12 @@ import (
 	"github.com/raftcheck/raftcheck/raftiface"
 )
 
-// activity is what a replica does to make progress: its elections, heartbeats and commits.
+// activity records a replica's elections, replication and commits, mainly to explain a lack of progress.
 type activity struct {
-	elections [2]election // the last one that it started, and the one before
-	preVotes  bool        // it has sent a request that is not in Figure 2
+	lastElection     election
+	previousElection election // the one before lastElection
+
+	preVotes bool // the replica has sent a request that is not in Figure 2, presumably a pre-vote
 	// requestedAt is when it last sent a message that is not the reply to a call.
 	requestedAt time.Duration
 	// longestLog is the highest index at which it may ever have stored an entry. Snapshots do not count.
@@ -37,37 +39,38 @@ type activity struct {
 
 // An election is an election that a replica started.
 type election struct {
-	at      time.Duration
-	term    int
-	applied int   // the index of the configuration that the replica had applied
-	last    int   // the index of its last entry
-	refused []int // the replicas that did not vote for it
-	// lateVote and lateAck are the terms of the last vote and acknowledgement for an earlier term that the replica
-	// has received since then.
-	lateVote, lateAck int
+	at       time.Duration // when the first vote request was sent
+	term     int           // 0 if there has been no election
+	applied  int           // the index of the configuration that the candidate had applied
+	last     int           // the index of the candidate's last entry
+	refused  []int         // the replicas that refused their vote
+	lateVote int           // the term of the last vote for an earlier election that has arrived since, or 0
+	lateAck  int           // the term of the last acknowledgement from an earlier term that has arrived since, or 0
 }
 
-// A pair is what one replica does to another.
+// A pair records how a replica has treated one of its peers.
 type pair struct {
-	ignored  int       // messages in a row with an older term, without any message in return
-	rejected rejection // by a follower, of a leader
-	acked    Entry     // the highest index and the latest term of the acknowledgements that have reached the leader
-	skipped  silence   // by a leader, of a follower
+	ignored  int       // consecutive requests from the peer with a stale term that got no message in return
+	rejected rejection // the peer's requests that the replica has rejected as follower
+	acked    Entry     // the latest term and highest index of the acknowledgements that have reached the peer
+	skipped  silence   // how long the replica, as leader, has sent nothing to the peer
 }
 
-// A rejection counts what happened since a follower last accepted entries of a leader, in its present
-// term. The last rejected entries were after the entry prev, up to the index last, and the last snapshot
-// ended at the index snapshot. The same number of requests in a row had the same prev, with no snapshot
-// between them. Heartbeats only matter for this until the follower rejects a request that is filled with entries.
+// A rejection summarizes replication to a follower since it last accepted entries in the leader's current term.
 type rejection struct {
-	entries, snapshots, last, same, snapshot int
-	prev                                     raftiface.EntryID
-	filled                                   bool
-	// installed is the index of the last snapshot that the follower has accepted meanwhile, or 0.
-	installed int
-	// laterTerm is the term of the last rejection if the request had an earlier one, otherwise 0.
-	laterTerm int
-	reply     string // see [trace.Message.Content]
+	entries   int // the number of rejected AppendEntries requests
+	laterTerm int // the term of the last rejection if it was higher than the request's, or 0
+
+	// These fields describe the last rejected request. A heartbeat never replaces a request with entries here.
+	prev   Entry  // PrevLogIndex and PrevLogTerm
+	last   int    // the index at which the request ends
+	filled bool   // the request had entries
+	same   int    // the number of consecutive requests with this prev, without a snapshot between them
+	reply  string // see [trace.Message.Content]
+
+	snapshots int // the number of InstallSnapshot requests sent
+	snapshot  int // the index of the last snapshot sent, or 0
+	installed int // the index of the last snapshot accepted, or 0
 }
 
 // A silence counts the messages that a leader sent to others since its last one to a follower.
@@ -76,40 +79,62 @@ type silence struct {
 	messages int
 }
 
-// count counts the messages of a replica that show why a cluster makes no progress.
+// count updates the statistics from which obstacles.go explains a lack of progress.
 func (m *model) count(s sent) {
-	sender := m.replicas[s.from]
 	switch s.Kind {
-	case raftiface.MessageAppendEntries, raftiface.MessageInstallSnapshot:
-		sender.replicated = max(sender.replicated, s.Term)
-		if s.Kind == raftiface.MessageAppendEntries && s.Term > sender.led {
-			sender.led = s.Term
-			for _, r := range m.replicas {
-				r.pairs[s.from].rejected = rejection{}
-			}
-		}
-		for i := range sender.pairs {
-			sender.pairs[i].skipped.messages++
-		}
-		sender.pairs[s.to].skipped = silence{since: s.event.At}
-		sender.showCommit(s.event.At, s.Commit)
-		m.commitsShown = m.commitsShown || s.Kind == raftiface.MessageAppendEntries && s.Commit >= 0
-		if s.Kind == raftiface.MessageInstallSnapshot {
-			r := &m.replicas[s.to].pairs[s.from].rejected
-			r.snapshots, r.snapshot, r.same = r.snapshots+1, s.Last.Index, 0
-			isEmpty := s.event.Message.IsEmptySnapshot
-			if isEmpty && !sender.hasSentData && s.Last.Index > 0 && m.emptySnapshot == nil {
-				m.emptySnapshot = s.event
-			}
-			sender.hasSentData = sender.hasSentData || !isEmpty
-		}
+	case raftiface.MessageAppendEntries:
+		m.countAppendEntries(s)
+	case raftiface.MessageInstallSnapshot:
+		m.countSnapshot(s)
 	case raftiface.MessageAppendEntriesReply:
 		m.countReply(s)
 	case raftiface.MessageInstallSnapshotReply:
 		if s.request != nil && s.Term <= s.request.Term {
-			sender.pairs[s.to].rejected.installed = s.request.Last.Index
+			m.replicas[s.from].pairs[s.to].rejected.installed = s.request.Last.Index
 		}
 	}
+}
+
+func (m *model) countAppendEntries(s sent) {
+	sender := m.replicas[s.from]
+	sender.countReplication(s)
+
+	if s.Term > sender.led {
+		sender.led = s.Term
+		for _, r := range m.replicas {
+			r.pairs[s.from].rejected = rejection{}
+		}
+	}
+	if s.Commit >= 0 {
+		m.commitsShown = true
+	}
+}
+
+func (m *model) countSnapshot(s sent) {
+	sender := m.replicas[s.from]
+	sender.countReplication(s)
+
+	r := &m.replicas[s.to].pairs[s.from].rejected
+	r.snapshots++
+	r.snapshot = s.Last.Index
+	r.same = 0
+
+	if !s.event.Message.IsEmptySnapshot {
+		sender.hasSentData = true
+	}
+	if !sender.hasSentData && s.Last.Index > 0 && m.emptySnapshot == nil {
+		m.emptySnapshot = s.event
+	}
+}
+
+// countReplication updates the sender's statistics that AppendEntries and InstallSnapshot have in common.
+func (r *replica) countReplication(s sent) {
+	r.replicated = max(r.replicated, s.Term)
+	r.showCommit(s.event.At, s.Commit)
+	for i := range r.pairs {
+		r.pairs[i].skipped.messages++
+	}
+	r.pairs[s.to].skipped = silence{since: s.event.At}
 }
 
 // followLog updates longestLog. A follower may store entries and crash before it acknowledges them, so the entries of
@@ -131,6 +156,7 @@ func (m *model) followLog(e trace.Event) {
 	case e.Kind == trace.Halted:
 		r.longestLog = max(r.longestLog, r.unanswered)
 	case e.Message == nil || e.Message.Raft == nil:
+		return
 	case e.Kind == trace.Delivered && len(e.Message.Raft.Entries) > 0:
 		follower := m.replicas[e.To]
 		follower.unanswered = lastOf(e.Message.Raft).Index
@@ -166,7 +192,8 @@ func (m *model) countReply(s sent) {
 	switch {
 	case !s.Yes:
 		r.entries++
-		if r.laterTerm = 0; s.Term > request.Term {
+		r.laterTerm = 0
+		if s.Term > request.Term {
 			r.laterTerm = s.Term
 		}
 		if request.Prev.Index == last && r.filled {
@@ -175,7 +202,10 @@ func (m *model) countReply(s sent) {
 		if r.prev != request.Prev {
 			r.same = 0
 		}
-		r.prev, r.last, r.same, r.filled = request.Prev, last, r.same+1, request.Prev.Index < last
+		r.prev = request.Prev
+		r.last = last
+		r.same++
+		r.filled = request.Prev.Index < last
 		r.reply = s.event.Message.Content
 	case s.request == nil || last > 0: // not the answer to a request without any entry
 		*r = rejection{}
@@ -185,20 +215,25 @@ func (m *model) countReply(s sent) {
 // showCommit records that a replica shows that it has committed entries up to an index.
 func (r *replica) showCommit(at time.Duration, index int) {
 	if index > r.committed {
-		r.committed, r.commitTime = index, at
+		r.committed = index
+		r.commitTime = at
 	}
 }
 
-// measure measures the time since the last message to a follower, if both are the same heartbeat.
+// measure estimates the heartbeat interval. A heartbeat that repeats the previous message to a follower carries no
+// news, so presumably a timer has triggered it.
 func (m *model) measure(s sent) {
-	beats := m.replicas[s.from].beats
-	last := beats[s.to]
-	beats[s.to] = s
-	if last.event != nil && last.event.At < s.event.At && len(last.Entries)+len(s.Entries) == 0 &&
-		last.Kind == s.Kind && last.Term == s.Term && last.Prev == s.Prev && last.Commit == s.Commit {
-		if d := s.event.At - last.event.At; m.heartbeat == 0 || d < m.heartbeat {
-			m.heartbeat = d
-		}
+	sender := m.replicas[s.from]
+	last := sender.beats[s.to]
+	sender.beats[s.to] = s
+	if last.event == nil || len(last.Entries) > 0 || len(s.Entries) > 0 {
+		return
+	}
+
+	isRepeated := last.Kind == s.Kind && last.Term == s.Term && last.Prev == s.Prev && last.Commit == s.Commit
+	interval := s.event.At - last.event.At
+	if isRepeated && interval > 0 && (m.heartbeat == 0 || interval < m.heartbeat) {
+		m.heartbeat = interval
 	}
 }
 

@@ -17,7 +17,8 @@ func (r *Result) ExplainWrongEntry() (e Explanation) {
 	stale, staleTerm := appliedAt(events, v.Facts[0])
 	other, otherTerm := appliedAt(events, v.Facts[1])
 	if staleTerm > otherTerm {
-		stale, other, staleTerm, otherTerm = other, stale, otherTerm, staleTerm
+		stale, other = other, stale
+		staleTerm, otherTerm = otherTerm, staleTerm
 	}
 	if staleTerm == 0 || staleTerm == otherTerm || stale.Index != other.Index {
 		return e
@@ -51,21 +52,24 @@ func appliedAt(events []trace.Event, f Fact) (applied trace.Event, term int) {
 // "" without such a request, or if the reply to one is not known.
 func describeCommit(events []trace.Event, applied trace.Event, term int) string {
 	pending := map[*trace.Message]bool{}
-	var best *raftiface.Message // of the accepted ones that reach the index, the one that begins first
+	var best *raftiface.Message // the accepted request with the lowest PrevLogIndex that reaches the index
 	commit := 0
 	for _, e := range events {
 		switch {
 		case e.Kind == trace.Booted && e.From == applied.From && e.At <= applied.At:
 			clear(pending)
-			best, commit = nil, 0
+			best = nil
+			commit = 0
 		case e.Kind == trace.Delivered && e.To == applied.From && e.At <= applied.At:
 			m := e.Message.Raft
 			if m != nil && m.Kind == raftiface.MessageAppendEntries && m.Term > term && m.Commit >= applied.Index {
-				pending[e.Message], commit = true, m.Commit
+				pending[e.Message] = true
+				commit = m.Commit
 			}
 		case e.Kind == trace.Sent && pending[e.Message.Request] && e.Message.Raft != nil:
 			delete(pending, e.Message.Request)
-			m, yes := e.Message.Request.Raft, e.Message.Raft.Yes
+			m := e.Message.Request.Raft
+			yes := e.Message.Raft.Yes
 			if yes && lastOf(m).Index >= applied.Index && (best == nil || m.Prev.Index < best.Prev.Index) {
 				best = m
 			}

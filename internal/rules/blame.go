@@ -10,6 +10,10 @@ import (
 	"github.com/raftcheck/raftcheck/raftiface"
 )
 
+// This file traces a safety failure back to a line of a lab's code, using the assignments that variables.go records.
+// Each function looks for one typical mistake, and returns the zero blame unless the assignments show it. The result
+// only explains a failure that a check has already found.
+
 // A blame relates a failure to an assignment of the implementation. The zero blame means that none was found.
 type blame struct {
 	fact string
@@ -22,7 +26,7 @@ type blame struct {
 	bug     string // see [Failure.Bug]
 }
 
-// whole returns the blame as the only cause.
+// whole returns a copy of the blame that replaces all other causes of a failure.
 func (b blame) whole() blame {
 	b.isWhole = true
 	return b
@@ -40,7 +44,8 @@ func blameForNoSave(a *assignment, v Variable, event string) blame {
 	return b
 }
 
-// pointTo returns a fact that begins with an assignment.
+// pointTo returns a fact that begins with an assignment. Unlike blameFor, it does not claim that the assignment is
+// wrong.
 func pointTo(a *assignment, format string, args ...any) blame {
 	return blame{fact: fmt.Sprintf("at %.6fs, %v ", a.at.Seconds(), a) + fmt.Sprintf(format, args...)}
 }
@@ -61,7 +66,8 @@ func (b blame) addTo(f *Failure) {
 		f.Causes = nil
 	}
 	if b.fact != "" {
-		f.Causes, f.Line = append([]string{b.fact}, f.Causes...), b.line
+		f.Causes = append([]string{b.fact}, f.Causes...)
+		f.Line = b.line
 	}
 	if b.bug != "" || b.line != "" && !b.isUnsaved { // the statement says more than the messages
 		f.Bug = b.bug
@@ -73,7 +79,9 @@ func (b blame) addTo(f *Failure) {
 
 // blameMessage finds the assignment that has led to an invalid message.
 func (c *Checker) blameMessage(invalid *InvalidMessage, s sent) blame {
-	m, at, since := c.variables.memories[s.from], s.event.At, time.Duration(0)
+	m := c.variables.memories[s.from]
+	at := s.event.At
+	since := time.Duration(0)
 	if len(invalid.Against) > 0 {
 		since = invalid.Against[0].At
 	}
@@ -101,13 +109,16 @@ func (c *Checker) blameMessage(invalid *InvalidMessage, s sent) blame {
 
 // blameViolation finds the assignment that has led to a violation.
 func (c *Checker) blameViolation(v *Violation) blame {
-	first, last := v.Facts[0], v.Facts[len(v.Facts)-1]
-	m, other := c.variables.memories[last.Replica], c.variables.memories[first.Replica]
+	first := v.Facts[0]
+	last := v.Facts[len(v.Facts)-1]
+	m := c.variables.memories[last.Replica]
+	other := c.variables.memories[first.Replica]
 	switch v.Property {
 	case TermMonotonicity:
 		return m.blameTerm(first.At, last.At)
 	case ElectionSafety:
-		b, before := c.blameLeader(last.Replica, last.Term, last.At), c.blameLeader(first.Replica, first.Term, first.At)
+		b := c.blameLeader(last.Replica, last.Term, last.At)
+		before := c.blameLeader(first.Replica, first.Term, first.At)
 		if before.isWhole {
 			return before
 		}
@@ -160,8 +171,11 @@ func (m *memory) blameOverwrite(since time.Duration) blame {
 // committed that index before its crash.
 func (m *memory) blameFirstCommit(index int) blame {
 	a := m.of(CommitIndex).lastChange(m.bootedAt, nil)
-	if a == nil || a.value < index || m.earlier.of(CommitIndex) == nil ||
-		max(m.earlier.of(CommitIndex).latest.value, m.restored) >= index {
+	if a == nil || a.value < index {
+		return blame{}
+	}
+	beforeCrash := m.earlier.of(CommitIndex)
+	if beforeCrash == nil || max(beforeCrash.latest.value, m.restored) >= index {
 		return blame{}
 	}
 	return blameFor(a, "set the commit index to %d at the start of the replica. "+
@@ -202,12 +216,13 @@ func (m *memory) blameCrash(v Variable, since time.Duration) blame {
 	if before == nil || before.crash.At < since {
 		return blame{}
 	}
-	switch a := before.of(v).lastChange(since, nil); {
+	a := before.of(v).lastChange(since, nil)
+	switch {
 	case a == nil || a.at == before.bootedAt || before.crash.Saves == 0: // then no single statement lacks a save
 		return blame{}
 	case a.saves == before.crash.Saves:
 		return blameForNoSave(a, v, "its crash")
-	case v != CurrentTerm: // The replica may have changed the others again.
+	case v != CurrentTerm: // Unlike the term, the vote and the log may legitimately have changed back.
 		return blame{}
 	}
 	return blame{fact: fmt.Sprintf("the replica persisted after its %s had changed, but did not have this %[1]s after "+
@@ -226,12 +241,14 @@ func (m *memory) termAt(at time.Duration) (term int, ok bool) {
 func (m *memory) blameVote(second sent, voted time.Duration) blame {
 	b, _ := second.ballot()
 	if voted < m.bootedAt {
+		// An earlier instance cast the first vote. Either that instance changed it, or this one did after restoring it.
 		if voted >= m.earlier.bootedAt {
 			if b := m.earlier.blameVote(second, voted); b.fact != "" {
 				return b
 			}
 		}
-		given, restored := m.earlier.of(VotedFor).lastChange(voted, nil), m.of(VotedFor).lastChange(m.bootedAt, nil)
+		given := m.earlier.of(VotedFor).lastChange(voted, nil)
+		restored := m.of(VotedFor).lastChange(m.bootedAt, nil)
 		if given == nil || restored == nil || given.value != restored.value {
 			return blame{}
 		}
@@ -242,7 +259,8 @@ func (m *memory) blameVote(second sent, voted time.Duration) blame {
 		return blame{}
 	}
 	before, isKnown := m.termAt(voted)
-	switch after, _ := m.termAt(a.at); {
+	after, _ := m.termAt(a.at)
+	switch {
 	case !isKnown || after != before:
 		return blame{}
 	case a.at == second.event.At && second.votes():
@@ -263,27 +281,33 @@ const afterSteppingDown = "Request After Stepping Down"
 // blameLeader explains why a replica is leader of a term that it has not won.
 func (c *Checker) blameLeader(replica, term int, at time.Duration) blame {
 	m := c.variables.memories[replica]
-	role := m.of(Role).lastChange(at, nil)
-	if l := c.models[replica].leaders[term]; role == nil || c.unelected(replica, term) == nil &&
-		(c.models[replica].replicas[replica].elections[0].term == term || l != nil && l.replica == replica) {
+	becameLeader := m.of(Role).lastChange(at, func(a *assignment) bool { return makesLeader.MatchString(a.statement) })
+	if becameLeader == nil {
 		return blame{}
 	}
-	won := m.of(Role).lastChange(at, func(a *assignment) bool { return makesLeader.MatchString(a.statement) })
-	switch changed := m.of(CurrentTerm).lastChange(at, nil); {
-	case won == nil:
-		return blame{}
-	case won != role:
-		b := pointTo(role, "had ended its leadership. The code that sends the request must check the role "+
+
+	cluster := c.models[replica]
+	lacksVotes := c.unelected(replica, term) != nil
+	wasCandidate := cluster.replicas[replica].lastElection.term == term
+	isFirstLeader := cluster.leaders[term] != nil && cluster.leaders[term].replica == replica
+	if !lacksVotes && (wasCandidate || isFirstLeader) {
+		return blame{} // The replica may be the rightful leader.
+	}
+
+	if roleChange := m.of(Role).lastChange(at, nil); roleChange != becameLeader {
+		b := pointTo(roleChange, "had ended its leadership. The code that sends the request must check the role "+
 			"when it reads the term").whole()
 		b.bug = afterSteppingDown
 		return b
-	case changed != nil && (changed.order > won.order || changed.at == won.at):
-		return blameFor(changed, "changed the term, but the replica is leader after that, without an election").whole()
 	}
-	if c.unelected(replica, term) == nil {
-		return blame{}
+	newTerm := m.of(CurrentTerm).lastChange(at, nil)
+	if newTerm != nil && (newTerm.order > becameLeader.order || newTerm.at == becameLeader.at) {
+		return blameFor(newTerm, "changed the term, but the replica is leader after that, without an election").whole()
 	}
-	return pointTo(won, "made it leader")
+	if lacksVotes {
+		return pointTo(becameLeader, "made it leader")
+	}
+	return blame{}
 }
 
 // blameTruncation names the assignment that removed acknowledged entries.
@@ -330,7 +354,8 @@ func (m *memory) blameUnsaved(s sent) blame {
 
 // blameCommit names the assignment of a matchIndex that is too high, or else that of the commit index.
 func (c *Checker) blameCommit(s sent) blame {
-	m, model := c.variables.memories[s.from], c.models[s.from]
+	m := c.variables.memories[s.from]
+	model := c.models[s.from]
 	commit := m.of(CommitIndex).lastChange(s.event.At, nil)
 	if commit == nil || commit.value < model.committed(s.Message) { // then the message has its index from elsewhere
 		return blame{}
@@ -338,17 +363,17 @@ func (c *Checker) blameCommit(s sent) blame {
 	if commit.at == m.bootedAt {
 		return m.blameFirstCommit(commit.value)
 	}
-	if commit.at < model.replicas[s.from].elections[0].at {
+	if commit.at < model.replicas[s.from].lastElection.at {
 		return blameFor(commit, "set the commit index to %d, before the replica became leader", commit.value)
 	}
-	acks := model.acks[ackKind{s.Term, false}]
+	acks := model.acks[ackKind{term: s.Term}]
 	for follower := range c.models {
 		acknowledged := 0
 		if acks != nil {
 			acknowledged = acks[follower]
 		}
-		match := m.histories[slot{MatchIndex, follower}].lastChange(commit.at, nil)
-		isRecent := match != nil && match.at >= model.replicas[s.from].elections[0].at // a new slice is not reported
+		match := m.histories[slot{Variable: MatchIndex, follower: follower}].lastChange(commit.at, nil)
+		isRecent := match != nil && match.at >= model.replicas[s.from].lastElection.at // a new slice is not reported
 		if follower != s.from && isRecent && match.value >= commit.value && acknowledged < commit.value {
 			return blameFor(match, "set matchIndex of replica %d to %d. In term %d, that replica has acknowledged "+
 				"entries only up to index %d", follower, match.value, s.Term, acknowledged)
@@ -369,7 +394,8 @@ func (m *memory) blameCommitOf(index int) blame {
 // ExplainCommit explains why a leader has committed an index that no quorum has stored.
 func (c *Checker) ExplainCommit(leader, term, index int, now time.Duration) Explanation {
 	message := &raftiface.Message{Kind: raftiface.MessageAppendEntries, Term: term, Commit: index}
-	s, f := sent{Message: message, event: &trace.Event{At: now}, from: leader}, Failure{}
+	s := sent{Message: message, event: &trace.Event{At: now}, from: leader}
+	f := Failure{}
 	if m := c.models[leader]; m.acksRead && c.reading.unread&appending == 0 {
 		if cause := m.wrongCommit(s, index); cause != "" {
 			f.Causes = []string{cause}

@@ -52,25 +52,34 @@ func (c *causality) update(e trace.Event) {
 	case trace.Sent:
 		e.Message.Clock = c.clocks[e.From]
 	case trace.Delivered:
-		clock := c.clocks[e.To]
-		for i, number := range e.Message.Clock {
-			if number <= clock[i] {
-				continue
-			}
-			if &clock[0] == &c.clocks[e.To][0] {
-				clock = slices.Clone(clock)
-			}
-			clock[i] = number
-		}
-		c.clocks[e.To] = clock
+		c.clocks[e.To] = mergeClocks(c.clocks[e.To], e.Message.Clock)
 	}
+}
+
+// mergeClocks returns the elementwise maximum of two vector clocks. It modifies neither, and allocates only if the
+// result differs from local.
+func mergeClocks(local, received []int) []int {
+	merged := local
+	isCopy := false
+	for i, number := range received {
+		if number <= local[i] {
+			continue
+		}
+		if !isCopy {
+			merged = slices.Clone(local)
+			isCopy = true
+		}
+		merged[i] = number
+	}
+	return merged
 }
 
 // isKnown reports whether a node can know a write. If not, it returns a node that got it.
 func (c *causality) isKnown(node int, w write) (from int, ok bool) {
 	origins := c.writes[w]
 	for _, o := range origins {
-		if from = o.node; c.clocks[node][o.node] >= o.number {
+		from = o.node
+		if c.clocks[node][o.node] >= o.number {
 			return from, true
 		}
 	}
@@ -106,7 +115,8 @@ func (o *Observer) Write(client int, key, value string) {
 func (o *Observer) CheckRead(client int, key, value string) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	c, unknown := &o.causality, ""
+	c := &o.causality
+	unknown := ""
 	for w := range c.writes {
 		if w.key != key || w.value == "" || !strings.HasSuffix(value, w.value) {
 			continue
@@ -115,6 +125,7 @@ func (o *Observer) CheckRead(client int, key, value string) {
 		if ok {
 			return
 		}
+		// Taking the maximum makes the report independent of map order.
 		unknown = max(unknown, fmt.Sprintf("client %d read %q, which client %d wrote. "+
 			"No message from client %[3]d has reached client %[1]d since, directly or through servers",
 			client, w.value, writer-c.replicas))

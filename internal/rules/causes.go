@@ -46,14 +46,18 @@ func (m *model) crashSince(number int, since time.Duration) string {
 // known.
 func (m *model) addLoss(invalid *InvalidMessage, number int, had statement, last *Entry) *InvalidMessage {
 	r := m.replicas[number]
-	switch {
-	case last == nil:
-	case last.Index > 0 && last.Index >= had.entry.Index &&
-		(last.Term <= 0 || last.Index == max(r.installed.Index, r.compacted)):
-		return invalid.because("LastLogTerm must be the term of the last entry, also if that is in the snapshot (§7)")
-	case last.Index <= 0 && r.installed.Index > 0 && r.haltedAt == 0:
-		return invalid.because(fmt.Sprintf("it has received a snapshot up to index %d", r.installed.Index))
+	if last != nil {
+		isLongEnough := last.Index > 0 && last.Index >= had.entry.Index
+		endsInSnapshot := last.Index == max(r.installed.Index, r.compacted)
+		if isLongEnough && (last.Term <= 0 || endsInSnapshot) {
+			return invalid.because(
+				"LastLogTerm must be the term of the last entry, also if that is in the snapshot (§7)")
+		}
+		if last.Index <= 0 && r.installed.Index > 0 && r.haltedAt == 0 {
+			return invalid.because(fmt.Sprintf("it has received a snapshot up to index %d", r.installed.Index))
+		}
 	}
+
 	if last == nil || last.Index == r.shorter.entry.Index {
 		invalid.because(m.truncation(number))
 	}
@@ -72,9 +76,11 @@ const OneVoteAcrossCrash = "One Vote across a crash"
 // addSecondVote adds what happened to a replica between two votes of a term.
 func (m *model) addSecondVote(invalid *InvalidMessage, s sent, b ballot, given vote) *InvalidMessage {
 	term, isKnown := m.memories[s.from].termAt(given.event.At)
-	switch crash := m.crashSince(s.from, given.event.At); {
+	crash := m.crashSince(s.from, given.event.At)
+	switch {
 	case crash != "":
-		invalid.because(crash).bug = OneVoteAcrossCrash
+		invalid.because(crash)
+		invalid.bug = OneVoteAcrossCrash
 	case given.event.Message.Request != nil && isKnown && term < b.term:
 		invalid.because(fmt.Sprintf("it stayed in term %d when it gave the first vote. "+
 			"It must adopt the term of a request before it votes", term))
@@ -93,13 +99,12 @@ func (m *model) missingVotes(replica, term int) string {
 		voters = append(voters, replica)
 	}
 	applied := 0
-	if r.elections[0].term == term {
-		applied = r.elections[0].applied
+	if r.lastElection.term == term {
+		applied = r.lastElection.applied
 	}
 	configurations := m.members.electing(term, applied)
-	if slices.ContainsFunc(configurations, func(members raftiface.Membership) bool {
-		return members.Quorum(func(voter int) bool { return slices.Contains(voters, voter) })
-	}) {
+	hasVoted := func(voter int) bool { return slices.Contains(voters, voter) }
+	if isQuorumOfAny(configurations, hasVoted) {
 		return ""
 	}
 	slices.Sort(voters)
@@ -118,20 +123,28 @@ func (c *Checker) unelected(replica, term int) []string {
 	if fact == "" {
 		return nil
 	}
-	return (&InvalidMessage{Facts: []string{fact}}).because(m.lateMessage(replica, term)).Facts
+	if cause := m.lateMessage(replica, term); cause != "" {
+		return []string{fact, cause}
+	}
+	return []string{fact}
 }
 
 // lateMessage says what a replica has done or received in place of the votes of a term. It returns "" if the replica
 // won that term.
 func (m *model) lateMessage(replica, term int) string {
-	switch e := m.replicas[replica].elections[0]; {
-	case !m.votesRead || m.missingVotes(replica, term) == "":
+	if !m.votesRead || m.missingVotes(replica, term) == "" {
+		return ""
+	}
+
+	e := m.replicas[replica].lastElection
+	isEarlierElection := 0 < e.term && e.term < term
+	switch {
 	case e.term == term && e.lateVote > 0:
 		return fmt.Sprintf("replica %d also received a vote for term %d after it had started the election of term %d",
 			replica, e.lateVote, term)
-	case e.term > 0 && e.term < term && m.missingVotes(replica, e.term) == "":
+	case isEarlierElection && m.missingVotes(replica, e.term) == "":
 		return fmt.Sprintf("replica %d won term %d, and requested no votes in term %d", replica, e.term, term)
-	case e.term > 0 && e.term < term:
+	case isEarlierElection:
 		return fmt.Sprintf("replica %d requested votes in term %d, but not in term %d", replica, e.term, term)
 	}
 	return ""
@@ -149,11 +162,14 @@ func (m *model) ledBefore(replica, term int) (led int) {
 
 // wrongCommit names the acknowledgements that a leader has received for an index, but must not count.
 func (m *model) wrongCommit(s sent, commit int) string {
-	r, acks := m.replicas[s.from], m.acks[ackKind{s.Term, false}]
+	r := m.replicas[s.from]
+	acks := m.acks[ackKind{term: s.Term}]
 	stored := func(voter int) bool { return voter == s.from || acks != nil && acks[voter] >= commit }
 	isQuorum := m.members.from(r.applied)[0].Quorum
 	led := m.ledBefore(s.from, s.Term)
-	switch old, e := m.acks[ackKind{led, false}], r.elections[0]; {
+	old := m.acks[ackKind{term: led}]
+	e := r.lastElection
+	switch {
 	case acks != nil && isQuorum(stored):
 		return fmt.Sprintf("a quorum has stored entry %d, but the entry has an earlier term. "+
 			"It is committed together with the first entry of term %d (§5.4.2)", commit, s.Term)

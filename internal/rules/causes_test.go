@@ -32,13 +32,17 @@ func (s *script) result(ignored ...Property) *Result {
 // command adds an event about a command.
 func (s *script) command(kind trace.Kind, replica int, text string, at Entry) {
 	e := s.add(kind, replica, -1, nil)
-	e.Text, e.Index, e.Term = text, at.Index, at.Term
+	e.Text = text
+	e.Index = at.Index
+	e.Term = at.Term
 }
 
 // show adds the result of GetState.
 func (s *script) show(replica, term int, leader bool) {
 	e := s.add(trace.Shown, replica, -1, nil)
-	e.Term, e.Leader, e.Since = term, leader, e.At
+	e.Term = term
+	e.Leader = leader
+	e.Since = e.At
 }
 
 // Each script ends with an invalid message. Its cause must follow from the events, and is "" without evidence.

@@ -14,7 +14,7 @@ type Config struct {
 	Replicas int
 	Members  raftiface.Membership // at the start
 	Features raftiface.Features
-	// Efficient turns on the bounds on costs.
+	// Efficient turns on the performance warnings of efficiency.go.
 	Efficient bool
 	// Ignored are the rules whose violation does not make a message invalid.
 	Ignored []Property
@@ -32,12 +32,15 @@ type Config struct {
 	Bytes bool
 }
 
-// A Checker checks the events of a run, and knows what they show about the replicas.
+// A Checker checks the events of a run and maintains the model of each cluster. It is not safe for concurrent use:
+// during a run, reach it through [Ask].
 type Checker struct {
 	// First is the first invalid message, or nil.
 	First *InvalidMessage
-	// Read is how many of the Sent messages could be read.
-	Read, Sent int
+	// Read is the number of messages that could be read in the terms of Figure 2.
+	Read int
+	// Sent is the number of messages between replicas, readable or not.
+	Sent int
 	// Unread describes the kinds of messages and the fields that could not be read. See also [Checker.Off].
 	Unread []string
 
@@ -49,12 +52,12 @@ type Checker struct {
 	Violation *Violation
 
 	config Config
-	shown  []State       // by replica, the last one
+	shown  []State       // by replica, the latest result of GetState
 	spoke  time.Duration // when the first message was sent
 	safety *safety       // nil for a service
 	models []*model      // by replica, that of its cluster
 
-	newestTerm int   // of any replica
+	newestTerm int   // the highest term of any replica; tracked only with PreVote
 	lonely     []int // by replica, the terms that it has begun since it last received a message
 	spread     spread
 	costs      costs
@@ -66,7 +69,8 @@ type Checker struct {
 func newChecker(config Config) *Checker {
 	c := &Checker{config: config, shown: make([]State, config.Replicas)}
 	c.lonely = make([]int, config.Replicas)
-	c.spread, c.costs = newSpread(config.Replicas), costs{}
+	c.spread = newSpread(config.Replicas)
+	c.costs = costs{}
 	c.variables = newVariables(config.Replicas)
 	c.reading.guesses = map[raftiface.MessageKind][]string{}
 	c.reading.empty = map[raftiface.MessageKind]int{}
@@ -98,7 +102,7 @@ func (c *Checker) areTogether(a, b int) bool { return c.models[a] == c.models[b]
 // they happen. If the event is the first violation of the run, checkNow returns it, and otherwise nil.
 func (c *Checker) checkNow(e trace.Event) *Violation {
 	if e.Kind == trace.Shown {
-		c.shown[e.From] = State{e.Term, e.Leader}
+		c.shown[e.From] = State{Term: e.Term, Leader: e.Leader}
 	}
 	if c.safety == nil || c.Violation != nil {
 		return nil
@@ -158,7 +162,9 @@ func (c *Checker) Check(e trace.Event) *InvalidMessage {
 	if c.First != nil {
 		return nil
 	}
-	if c.followChanges(e); e.From < 0 {
+
+	c.followChanges(e)
+	if e.From < 0 { // The event belongs to no replica.
 		return nil
 	}
 	m := c.models[e.From]
@@ -167,22 +173,28 @@ func (c *Checker) Check(e trace.Event) *InvalidMessage {
 		m.update(e)
 		return nil
 	}
+
 	sender := m.replicas[e.From]
-	sender.pairs[e.To].ignored = 0 // any message is an answer
+	sender.pairs[e.To].ignored = 0 // Any message counts as an answer.
 	if e.Message.Request == nil {
 		sender.requestedAt = e.At
+		if raft := e.Message.Raft; raft != nil && raft.Kind == raftiface.MessageOther {
+			sender.preVotes = true
+		}
 	}
-	if m.knows(e) && !c.reading.doubts(e.Message) {
-		s := m.read(e)
-		m.readConfigurations(s)
-		c.First = c.check(m, s)
-		m.send(s)
-	} else if raft := e.Message.Raft; raft != nil && raft.Kind == raftiface.MessageOther && e.Message.Request == nil {
-		sender.preVotes = true
+	if !m.knows(e) || c.reading.doubts(e.Message) {
+		return nil
 	}
+
+	s := m.read(e)
+	m.readConfigurations(s)
+	c.First = c.check(m, s)
+	m.send(s)
 	return c.First
 }
 
+// check returns a message's first violation of a rule that is not ignored, or nil. It records violations of ignored
+// rules in c.Tolerated, at most once per term.
 func (c *Checker) check(m *model, s sent) *InvalidMessage {
 	for _, r := range rules {
 		earlier := c.tolerated(r.property)

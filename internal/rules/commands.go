@@ -8,22 +8,25 @@ import (
 	"github.com/raftcheck/raftcheck/labrpc/trace"
 )
 
-// A command is what is known about a command.
+// A command tracks one client command through the calls of Start that submit it.
 type command struct {
-	calls    []startCall   // of Start that have not returned
-	accepted []trace.Event // by leaders, usually by one
+	calls    []startCall   // the calls of Start that have not returned
+	accepted []trace.Event // the calls that a leader has accepted, usually one
 	declined trace.Event   // the last refusal
 	// early is the first event that a replica applied the command before Start returned.
 	early trace.Event
 }
 
-// A startCall is a call of Start, with what was known about the replica before.
+// A startCall is a call of Start, with copies of the [instance] fields from just before the call. Those events are
+// known to precede the call's result, even within one instant.
 type startCall struct {
 	trace.Event
-	term, highest, position trace.Event
+	term     trace.Event
+	highest  trace.Event
+	position trace.Event
 }
 
-// command returns what is known about a command.
+// command returns the record of a command, which it creates on first use.
 func (s *safety) command(text string) *command {
 	c := s.commands[text]
 	if c == nil {
@@ -45,9 +48,10 @@ func (s *safety) callOf(e trace.Event) (call startCall) {
 
 // start records a call of Start, or checks its result.
 func (s *safety) start(e trace.Event) {
-	r, c := &s.replicas[e.From], s.command(e.Text)
+	r := &s.replicas[e.From]
+	c := s.command(e.Text)
 	if e.Kind == trace.Starting {
-		c.calls = append(c.calls, startCall{e, r.term, r.highest, r.position})
+		c.calls = append(c.calls, startCall{Event: e, term: r.term, highest: r.highest, position: r.position})
 		return
 	}
 	call := s.callOf(e)
@@ -58,7 +62,7 @@ func (s *safety) start(e trace.Event) {
 		e.Leader = true
 		c.accepted = append(c.accepted, e)
 		s.highest = max(s.highest, e.Index)
-		if !r.down && call.At >= r.start { // it did not crash, perhaps before it accepted the command
+		if !r.down && call.At >= r.start { // After a crash during the call, the entry may never have existed.
 			s.accept(r, call, e)
 		}
 	}
@@ -99,9 +103,12 @@ func (s *safety) accept(r *instance, call startCall, e trace.Event) {
 // checkStartIndex checks that Start accepted a command at the index at which a replica applied it.
 func (s *safety) checkStartIndex(applied trace.Event) {
 	c := s.command(applied.Text)
+	if slices.ContainsFunc(c.accepted, func(e trace.Event) bool { return e.Index == applied.Index }) {
+		return
+	}
+
 	switch {
-	case slices.ContainsFunc(c.accepted, func(e trace.Event) bool { return e.Index == applied.Index }):
-	case len(c.calls) > 0:
+	case len(c.calls) > 0: // The check is repeated when the last call has returned.
 		if c.early.Kind == 0 {
 			c.early = applied
 		}
@@ -130,7 +137,8 @@ func (s *safety) commit(r *instance, applied, seen trace.Event) {
 	}
 	c := commitment{applied, seen}
 	s.committed[seen.Term] = c
-	missing := -1
+
+	missing := -1 // the lowest term that shows a violation, so that the report does not depend on map order
 	for term, e := range s.lowest {
 		if term > seen.Term && e.Index <= applied.Index && (missing < 0 || term < missing) {
 			missing = term
@@ -146,7 +154,8 @@ func (s *safety) checkComplete(e trace.Event) {
 	if lowest, ok := s.lowest[e.Term]; !ok || e.Index < lowest.Index {
 		s.lowest[e.Term] = e
 	}
-	missing := -1
+
+	missing := -1 // the lowest term that shows a violation, so that the report does not depend on map order
 	for term, c := range s.committed {
 		if term < e.Term && c.applied.Index >= e.Index && (missing < 0 || term < missing) {
 			missing = term
@@ -175,7 +184,8 @@ func (c *Checker) Effect(text string) (index int) {
 	cmd := c.safety.command(text)
 	index = cmd.early.Index
 	for _, e := range cmd.accepted {
-		switch there, known := c.safety.applied[e.Index]; {
+		there, known := c.safety.applied[e.Index]
+		switch {
 		case !known:
 			return 0
 		case there.Text == text:

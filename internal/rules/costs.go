@@ -1,9 +1,7 @@
 package rules
 
 import (
-	"cmp"
 	"fmt"
-	"math"
 	"time"
 
 	"github.com/raftcheck/raftcheck/labrpc/trace"
@@ -19,34 +17,45 @@ const (
 	mostCopies = 8
 )
 
-// costs has the repeated work for each leader and follower.
-type costs map[[2]int]*repetition
+// costs tracks the work that each leader has repeated for each follower.
+type costs map[leaderFollower]*repetition
+
+type leaderFollower struct {
+	leader   int
+	follower int
+}
 
 // A repetition counts what a leader has repeated for a follower in one term.
 type repetition struct {
-	term            int
-	steps, rejected int // rejected is the index before the entries of the last rejected request
-	copies          int // of the snapshot, from since on
-	snapshot        Entry
-	since, sent     time.Duration // of the first and the last copy
+	term int
+
+	steps    int // consecutive rejections after which the leader went back by exactly one entry
+	rejected int // PrevLogIndex of the last rejected request
+
+	snapshot Entry         // the last entry of the latest snapshot sent
+	copies   int           // how often that snapshot was sent without any message in return
+	since    time.Duration // when the first of these copies was sent
+	sent     time.Duration // when the last one was sent
 }
 
+// of returns the counters of a leader for a follower, which start afresh whenever the term changes.
 func (c costs) of(leader, follower, term int) *repetition {
-	r := c[[2]int{leader, follower}]
+	key := leaderFollower{leader: leader, follower: follower}
+	r := c[key]
 	if r == nil || r.term != term {
 		r = &repetition{term: term}
-		c[[2]int{leader, follower}] = r
+		c[key] = r
 	}
 	return r
 }
 
-// exceededCost returns how an event exceeds a bound, or "".
+// exceededCost counts an event, and returns the text of a performance warning if it exceeds a bound, or else "".
 func (c *Checker) exceededCost(e trace.Event) string {
 	if !c.config.Efficient || c.safety == nil || e.Message == nil || e.Message.Raft == nil {
 		return ""
 	}
 	if e.Kind == trace.Delivered {
-		if r := c.costs[[2]int{e.To, e.From}]; r != nil {
+		if r := c.costs[leaderFollower{leader: e.To, follower: e.From}]; r != nil {
 			r.copies = 0
 		}
 	}
@@ -56,13 +65,18 @@ func (c *Checker) exceededCost(e trace.Event) string {
 	}
 	switch e.Message.Raft.Kind {
 	case raftiface.MessageInstallSnapshot:
-		return c.costs.countCopy(m.read(e), min(cmp.Or(m.heartbeat, math.MaxInt64), raftiface.DefaultHeartbeat))
+		interval := raftiface.DefaultHeartbeat
+		if m.heartbeat > 0 {
+			interval = min(interval, m.heartbeat)
+		}
+		return c.costs.countCopy(m.read(e), interval)
 	case raftiface.MessageAppendEntriesReply:
 		return c.costs.countStep(m.read(e))
 	}
 	return ""
 }
 
+// countCopy counts an InstallSnapshot request. It returns a warning if there are more than mostCopies, or else "".
 func (c costs) countCopy(s sent, heartbeat time.Duration) string {
 	r := c.of(s.from, s.to, s.Term)
 	if r.sent == s.event.At { // These may be the chunks of one copy.
@@ -70,25 +84,32 @@ func (c costs) countCopy(s sent, heartbeat time.Duration) string {
 	}
 	r.sent = s.event.At
 	if r.snapshot != s.Last || s.event.At-r.since > heartbeat || r.copies == 0 {
-		r.snapshot, r.since, r.copies = s.Last, s.event.At, 0
+		r.snapshot = s.Last
+		r.since = s.event.At
+		r.copies = 0
 	}
-	if r.copies++; r.copies <= mostCopies {
+	r.copies++
+	if r.copies <= mostCopies {
 		return ""
 	}
 	return fmt.Sprintf("replica %d has sent its snapshot up to index %d to replica %d %d times since %.6fs, "+
 		"and has not waited for a reply", s.from, s.Last.Index, s.to, r.copies, r.since.Seconds())
 }
 
+// countStep counts a reply to AppendEntries. It returns a warning after more than mostSteps, or else "".
 func (c costs) countStep(s sent) string {
 	if s.Yes || s.request == nil || s.request.Term != s.Term {
 		return ""
 	}
 	r := c.of(s.to, s.from, s.Term)
-	switch prev := s.request.Prev.Index; {
+	prev := s.request.Prev.Index
+	switch {
 	case prev == r.rejected-1:
-		r.steps, r.rejected = r.steps+1, prev
+		r.steps++
+		r.rejected = prev
 	case prev < r.rejected || prev > r.rejected+mostSteps || r.rejected == 0: // Others are late or repeated.
-		r.steps, r.rejected = 0, prev
+		r.steps = 0
+		r.rejected = prev
 	}
 	if r.steps <= mostSteps {
 		return ""

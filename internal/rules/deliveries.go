@@ -16,7 +16,9 @@ func (r *Result) ExplainDelivery() (e Explanation) {
 		return e
 	}
 	cause := ""
-	switch first, second := v.Facts[0], v.Facts[1]; {
+	first := v.Facts[0]
+	second := v.Facts[1]
+	switch {
 	case v.Property == SnapshotMonotonicity:
 		cause, e.AnyOrder = r.serviceOf(second).describeOldSnapshot(min(first.Index, second.Index))
 	case v.Property == StateMachineSafety && first.Index < second.Index:
@@ -43,11 +45,13 @@ func (r *Result) serviceOf(f Fact) service {
 	for _, e := range r.Trace.Events() {
 		switch {
 		case e.At > f.At:
+			continue
 		case e.Kind == trace.Delivered && e.To == f.Replica:
 			if m := e.Message.Raft; m != nil && m.Kind == raftiface.MessageInstallSnapshot {
 				s.arrivals = append(s.arrivals, e)
 			}
 		case e.From != f.Replica:
+			continue
 		case e.Kind == trace.Halted:
 			s = service{replica: f.Replica}
 		case e.Kind == trace.Applied, e.Kind == trace.Configured, e.Kind == trace.Installed:
@@ -70,10 +74,13 @@ func (s service) describeOldSnapshot(index int) (cause string, arrivedOld bool) 
 	if !slices.ContainsFunc(s.arrivals, func(e trace.Event) bool { return e.Message.Raft.Last.Index == index }) {
 		sent-- // the messages of some Rafts count entries from 0
 	}
+
+	// The last arrivals of the snapshot before and after the service had passed its index, or 0.
 	var early, late time.Duration
 	for _, e := range s.arrivals {
 		switch {
 		case e.Message.Raft.Last.Index != sent:
+			continue
 		case e.At > later.At:
 			late = e.At
 		default:
@@ -85,8 +92,11 @@ func (s service) describeOldSnapshot(index int) (cause string, arrivedOld bool) 
 			early = 0 // that copy was delivered in time
 		}
 	}
+
+	isAmbiguous := early > 0 && late > 0
+	neverArrived := early == 0 && late == 0
 	switch {
-	case later.Kind == 0 || (early == 0) == (late == 0):
+	case later.Kind == 0 || isAmbiguous || neverArrived:
 		return "", false
 	case late > 0:
 		return fmt.Sprintf("the snapshot arrived at %.6fs, when replica %d had already applied later entries. "+

@@ -127,7 +127,7 @@ func (v *review) isQuorum(replica int, requests []*exchange) bool {
 		return voter == replica || slices.ContainsFunc(requests, func(x *exchange) bool { return x.to == voter })
 	}
 	possible := v.Rules.models[replica].members.from(v.status[replica].Applied)
-	return slices.ContainsFunc(possible, func(members raftiface.Membership) bool { return members.Quorum(has) })
+	return isQuorumOfAny(possible, has)
 }
 
 // candidateGotSnapshot detects [raftiface.FactCandidateGotSnapshot].

@@ -6,55 +6,91 @@ import (
 	"github.com/raftcheck/raftcheck/raftiface"
 )
 
-// checkTerm checks that a replica does not act in a term that is over for it.
+// checkTerm checks Term Monotonicity: a replica never acts in a term that it has left. That holds because currentTerm
+// only increases, and is persisted before the replica responds to an RPC (Figure 2).
+//
+// A goroutine may send a message long after building it, so a lower term in a later message proves nothing by itself.
+// The check needs an event that orders the two messages: a crash for requests, and the request's arrival for replies.
 func checkTerm(m *model, s sent) *InvalidMessage {
-	r := m.replicas[s.from]
 	if s.Kind == raftiface.MessageRequestVote || replicates(s.Message) {
-		if before := r.beforeCrash; before.event != nil && before.term > s.Term {
-			if r.led >= before.term { // so it has not lost its term
-				return s.invalid(before.event, "replica %d, the leader of term %d, sends a request with term %d",
-					s.from, r.led, s.Term).because("it must set the field Term of each request to its current term")
-			}
-			return s.invalid(before.event,
-				"replica %d is in term %d after its restart, but at %.6fs, before the restart, it was in term %d",
-				s.from, s.Term, before.event.At.Seconds(), before.term)
-		}
-		return nil
+		return checkRequestTerm(m, s)
 	}
-	does := "accepts entries"
-	if s.votes() {
-		does = "votes"
-	} else if sent := s.event.Message; !s.acceptsEntries() || sent.Decoded != nil && sent.Request == nil {
-		return nil // An acknowledgement from a queue may answer an earlier request than the one that ends at its index.
-	}
-	arrived, known := m.arrived[s.request]
-	later := r.highest
-	wasLater := known && later.event != nil && later.term > s.request.Term && later.event.At < arrived.at
-	if !wasLater {
-		return nil
-	}
-	return s.invalid(later.event,
-		"replica %d %s in term %d, but at %.6fs, before it received this request, it was in term %d",
-		s.from, does, s.request.Term, later.event.At.Seconds(), later.term)
+	return checkReplyTerm(m, s)
 }
 
-// checkTimeout checks that a follower does not request votes soon after two messages of the leader that it
-// answered at once. Every election timeout is longer than the time between two heartbeats.
+// checkRequestTerm checks that a request has at least the term that its sender had persisted before its last crash.
+func checkRequestTerm(m *model, s sent) *InvalidMessage {
+	r := m.replicas[s.from]
+	before := r.beforeCrash
+	if before.event == nil || before.term <= s.Term {
+		return nil
+	}
+
+	if r.led >= before.term { // The term has survived the crash, so only this request is wrong.
+		return s.invalid(before.event, "replica %d, the leader of term %d, sends a request with term %d",
+			s.from, r.led, s.Term).because("it must set the field Term of each request to its current term")
+	}
+	return s.invalid(before.event,
+		"replica %d is in term %d after its restart, but at %.6fs, before the restart, it was in term %d",
+		s.from, s.Term, before.event.At.Seconds(), before.term)
+}
+
+// checkReplyTerm checks that a replica does not accept a request whose term was already stale on arrival (§5.1).
+func checkReplyTerm(m *model, s sent) *InvalidMessage {
+	// A program queues its acknowledgements, so one may answer an earlier request than the one that ends at its index.
+	isRequestUncertain := s.event.Message.Decoded != nil && s.event.Message.Request == nil
+	var action string
+	switch {
+	case s.votes():
+		action = "votes"
+	case s.acceptsEntries() && !isRequestUncertain:
+		action = "accepts entries"
+	default:
+		return nil
+	}
+
+	arrived, known := m.arrived[s.request]
+	highest := m.replicas[s.from].highest
+	wasStale := known && highest.event != nil && highest.term > s.request.Term && highest.event.At < arrived.at
+	if !wasStale {
+		return nil
+	}
+	return s.invalid(highest.event,
+		"replica %d %s in term %d, but at %.6fs, before it received this request, it was in term %d",
+		s.from, action, s.request.Term, highest.event.At.Seconds(), highest.term)
+}
+
+// checkTimeout checks Election Timeout: a follower does not start an election right after hearing from its leader. That
+// holds because each AppendEntries from the current leader restarts the election timer (Figure 2, Followers), and the
+// election timeout is longer than the heartbeat interval (§5.6).
+//
+// One request could race with a timer that has just expired, so the check requires two. A leadership transfer is
+// exempt, because TimeoutNow bypasses the timer.
 func checkTimeout(m *model, s sent) *InvalidMessage {
 	r := m.replicas[s.from]
-	beat := min(m.heartbeat, raftiface.DefaultHeartbeat)
-	since := s.event.At - r.contacts[1]
-	leavesLeader := s.Kind == raftiface.MessageRequestVote && s.Term == r.leaderTerm+1 && r.summoned != r.leaderTerm
-	answeredTwice := r.contacts[0] > 0 && s.event.At-r.contacts[0] < 2*beat
-	if !leavesLeader || !answeredTwice || since == 0 || since >= beat {
+	leavesLeader := s.Kind == raftiface.MessageRequestVote && s.Term == r.leaderTerm+1
+	mayBeTransfer := r.summoned == r.leaderTerm
+	if !leavesLeader || mayBeTransfer {
+		return nil
+	}
+
+	interval := min(m.heartbeat, raftiface.DefaultHeartbeat)
+	sinceContact := s.event.At - r.contacts.last
+	answeredTwice := r.contacts.previous > 0 && s.event.At-r.contacts.previous < 2*interval
+	if !answeredTwice || sinceContact == 0 || sinceContact >= interval {
 		return nil
 	}
 	return s.invalid(nil,
 		"replica %d requests votes in term %d, but answered messages of the leader of term %d at %.6fs and %.6fs. "+
 			"Each of them must restart the election timer, also if the replica rejects its entries",
-		s.from, s.Term, r.leaderTerm, r.contacts[0].Seconds(), r.contacts[1].Seconds())
+		s.from, s.Term, r.leaderTerm, r.contacts.previous.Seconds(), r.contacts.last.Seconds())
 }
 
+// checkRestriction checks Election Restriction: a replica votes only for a candidate whose log is at least as
+// up-to-date as its own. Every Raft needs that to keep committed entries in the logs of future leaders (§5.4.1).
+//
+// The voter's log is not visible, so the check uses a lower bound: an entry that the voter had in an earlier term and
+// that no leader can have overwritten since. A candidate that is behind this entry is behind the voter.
 func checkRestriction(m *model, s sent) *InvalidMessage {
 	r := m.replicas[s.from]
 	if !s.votes() || !r.lacks(s.request.Term, s.request.Last) {
@@ -65,6 +101,10 @@ func checkRestriction(m *model, s sent) *InvalidMessage {
 		s.from, s.to, s.request.Term, logUpTo(s.request.Last), nameOf(r.has.entry), r.has.event.At.Seconds())
 }
 
+// checkOneVote checks One Vote: a replica votes for at most one candidate per term, where requesting votes counts as
+// voting for itself. That holds because votedFor is persistent and is reset only by a later term (§5.2).
+//
+// A vote that can no longer elect anyone may safely be forgotten; see [model.lost] and [model.halt].
 func checkOneVote(m *model, s sent) *InvalidMessage {
 	b, votes := s.ballot()
 	given, voted := m.replicas[s.from].votes[b.term]
@@ -72,8 +112,9 @@ func checkOneVote(m *model, s sent) *InvalidMessage {
 		return nil
 	}
 	// Events of one instant have no order, so the vote for the winner may have come after the lost one.
-	if l := m.leaders[b.term]; given.event.At == s.event.At && l != nil && l.replica == given.candidate &&
-		m.replicas[s.from].leaderTerm == b.term {
+	l := m.leaders[b.term]
+	votedForWinner := l != nil && l.replica == given.candidate && m.replicas[s.from].leaderTerm == b.term
+	if votedForWinner && given.event.At == s.event.At {
 		return nil
 	}
 	if d := s.event.Message.Decoded; d != nil && d.HasDiskError && given.candidate == s.from {
@@ -92,6 +133,9 @@ func checkOneVote(m *model, s sent) *InvalidMessage {
 	return m.addSecondVote(invalid, s, b, given)
 }
 
+// checkOneLeader checks Election Safety: only one replica sends AppendEntries in a term. That holds because a leader
+// needs the votes of a quorum, any two quorums share a voter, and that voter has only one vote (§5.2). InstallSnapshot
+// does not count, because a follower may send a snapshot on the leader's behalf.
 func checkOneLeader(m *model, s sent) *InvalidMessage {
 	l := m.leaders[s.Term]
 	if s.Kind != raftiface.MessageAppendEntries || l == nil || l.replica == s.from {
@@ -102,6 +146,9 @@ func checkOneLeader(m *model, s sent) *InvalidMessage {
 		s.from, s.Term, l.replica, l.event.At.Seconds()).because(m.lateMessage(s.from, s.Term))
 }
 
+// checkElectionQuorum checks Election Quorum: the sender of a term's first AppendEntries has received the votes of a
+// quorum in that term. That holds because winning an election is the only way to become leader (§5.2), and a candidate
+// can count only its own vote and those delivered to it. A quorum of any configuration that it may have used suffices.
 func checkElectionQuorum(m *model, s sent) *InvalidMessage {
 	if s.Kind != raftiface.MessageAppendEntries || m.leaders[s.Term] != nil || !m.votesRead {
 		return nil
@@ -113,22 +160,28 @@ func checkElectionQuorum(m *model, s sent) *InvalidMessage {
 	return s.invalid(nil, "%s", fact).because(m.lateMessage(s.from, s.Term))
 }
 
-// checkVotePersisted checks a new vote. A replica may have persisted the vote without a
-// request from the candidate:
-//   - Before a crash it persisted the vote, but did not send it.
-//   - It recorded a vote for the leader whose entries it accepted. A delayed request for
-//     votes of that leader arrived later.
+// checkVotePersisted checks that a replica saves between receiving a vote request and granting a new vote. Otherwise
+// it could crash, forget the vote, and vote for a second candidate.
 func checkVotePersisted(m *model, s sent) *InvalidMessage {
-	r, term := m.replicas[s.from], s.request.Term
-	asked := r.asked[ballot{term, s.to}]
-	given, voted := r.votes[term]
-	found := r.haltedAt > 0 && (r.firstTerm == 0 || r.firstTerm == term)
-	l := m.leaders[term]
-	followed := l != nil && l.replica == s.to && r.leaderTerm == term
-	if asked == nil || s.event.Saves > m.arrived[asked].saves || voted && given.candidate == s.to || found || followed {
+	r := m.replicas[s.from]
+	term := s.request.Term
+	request := r.asked[ballot{term: term, candidate: s.to}]
+	if request == nil || s.event.Saves > m.arrived[request].saves {
 		return nil
 	}
+
+	given, voted := r.votes[term]
+	isRepeated := voted && given.candidate == s.to
+	// The replica may have persisted the vote and crashed before sending it.
+	mayBeRestored := r.haltedAt > 0 && (r.firstTerm == 0 || r.firstTerm == term)
+	// Some Rafts record a vote for the leader whose entries they accept, and its vote request may arrive after those.
+	l := m.leaders[term]
+	followsCandidate := l != nil && l.replica == s.to && r.leaderTerm == term
+	if isRepeated || mayBeRestored || followsCandidate {
+		return nil
+	}
+
+	received := fmt.Sprintf("it received the vote request at %.6fs", m.arrived[request].at.Seconds())
 	return s.invalid(nil, "replica %d votes for replica %d in term %d, but has persisted nothing %s",
-		s.from, s.to, term, s.since(fmt.Sprintf("it received the vote request at %.6fs",
-			m.arrived[asked].at.Seconds())))
+		s.from, s.to, term, s.since(received))
 }

@@ -15,7 +15,9 @@ import (
 // ExplainDoubleVote names a vote for two candidates as the cause of two leaders, if the run ignored that rule.
 func (r *Result) ExplainDoubleVote() (e Explanation) {
 	if m := r.Rules.tolerated(OneVote); m != nil && r.Failure.Property == ElectionSafety {
-		e.Bug, e.Line, e.Causes = m.name(), m.blame.line, m.explained()
+		e.Bug = m.name()
+		e.Line = m.blame.line
+		e.Causes = m.explained()
 	}
 	return e
 }
@@ -28,10 +30,14 @@ var consequences = func() map[Property][]Property {
 	}
 	twoLeaders := append([]Property{ElectionSafety}, wrongLogs...)
 	return map[Property][]Property{
-		TermMonotonicity: append([]Property{OneVote}, twoLeaders...), OneVote: twoLeaders, ElectionQuorum: twoLeaders,
-		ElectionSafety: append([]Property{ElectionQuorum}, wrongLogs...), ElectionRestriction: wrongLogs,
+		TermMonotonicity:    append([]Property{OneVote}, twoLeaders...),
+		OneVote:             twoLeaders,
+		ElectionQuorum:      twoLeaders,
+		ElectionSafety:      append([]Property{ElectionQuorum}, wrongLogs...),
+		ElectionRestriction: wrongLogs,
 		AcknowledgedEntries: wrongLogs,
-		ConsistencyCheck:    wrongLogs, CommitQuorum: wrongLogs,
+		ConsistencyCheck:    wrongLogs,
+		CommitQuorum:        wrongLogs,
 	}
 }()
 
@@ -40,7 +46,9 @@ var consequences = func() map[Property][]Property {
 func (r *Result) ExplainBrokenRule() (e Explanation) {
 	if i := slices.IndexFunc(r.Rules.Tolerated, r.mayFollowFrom); i >= 0 {
 		m := r.Rules.Tolerated[i]
-		if e.Line, e.Bug = m.blame.line, m.blame.bug; e.Line == "" {
+		e.Line = m.blame.line
+		e.Bug = m.blame.bug
+		if e.Line == "" {
 			e.Lead = m.name()
 		}
 		if r.ExplainDoubleVote().Bug == "" {
@@ -56,15 +64,18 @@ func (r *Result) ExplainBrokenRule() (e Explanation) {
 // mayFollowFrom reports whether the failure can follow from a broken rule, and has no cause of its own in the code.
 // A wrong election damages logs only if a term has two leaders, or if a leader lacks entries.
 func (r *Result) mayFollowFrom(m *InvalidMessage) bool {
-	p, rule := r.Failure.Property, m.Rule
+	p := r.Failure.Property
+	rule := m.Rule
 	if m.Event.At > r.Moment() || r.Failure.Line != "" || !slices.Contains(consequences[rule], p) {
 		return false
 	}
 	if !slices.Contains(electionRules, rule) || slices.Contains(electionRules, p) {
 		return true
 	}
-	return rule == TermMonotonicity || rule == ElectionQuorum && (p == LeaderCompleteness || p == StateMachineSafety) ||
-		slices.ContainsFunc(r.Rules.models, func(m *model) bool { return m.hadTwoLeaders })
+
+	leaderMayLackEntries := rule == ElectionQuorum && (p == LeaderCompleteness || p == StateMachineSafety)
+	hadTwoLeaders := slices.ContainsFunc(r.Rules.models, func(m *model) bool { return m.hadTwoLeaders })
+	return rule == TermMonotonicity || leaderMayLackEntries || hadTwoLeaders
 }
 
 // electionRules are the rules that keep a term from having two leaders.
@@ -88,8 +99,10 @@ func (r *Result) ExplainLostState() Explanation {
 	}
 	var crash trace.Event
 	for _, e := range r.Trace.Events() {
+		if e.From != m.Event.From || e.At <= m.Event.At || e.At > r.Moment() {
+			continue
+		}
 		switch {
-		case e.From != m.Event.From || e.At <= m.Event.At || e.At > r.Moment():
 		case e.Kind == trace.Sent && crash.Kind == 0 && e.Saves > m.Event.Saves:
 			return Explanation{}
 		case e.Kind == trace.Halted:

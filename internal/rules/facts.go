@@ -68,8 +68,8 @@ func (r *Result) ExplainMechanisms() (e Explanation) {
 	return e
 }
 
-// A review has the events of a run up to its failure, with the requests matched to their replies. Unlike these,
-// the models of the result include what happened after the failure.
+// A review is the input of the detectors: the events of a run up to its failure, with requests matched to their
+// replies. Beware that the models in the embedded Result also include events after the failure.
 type review struct {
 	*Result
 	now    time.Duration // of the failure
@@ -90,8 +90,9 @@ const never = time.Duration(math.MaxInt64)
 type exchange struct {
 	raftiface.Message // of kind MessageOther if it cannot be read
 
-	message  *trace.Message
-	from, to int
+	message *trace.Message
+	from    int
+	to      int
 	// For the sender, an exchange lasts from sending the request to receiving the reply. For the receiver, it lasts
 	// from receiving the request to sending the reply, or to a crash. Without either, end is never.
 	begin, end time.Duration
@@ -117,9 +118,11 @@ func newReview(r *Result) *review {
 		case e.Kind == trace.Wiped:
 			terms[e.From] = 0
 		case e.Kind == trace.Sent && e.Message.Request == nil:
-			v.sent = append(v.sent, calling[e.From].open(e, terms[e.From]))
+			x := calling[e.From].open(e, terms[e.From])
+			v.sent = append(v.sent, x)
 		case e.Kind == trace.Delivered && e.Message.Request == nil:
-			v.received = append(v.received, handling[e.To].open(e, terms[e.To]))
+			x := handling[e.To].open(e, terms[e.To])
+			v.received = append(v.received, x)
 		case e.Kind == trace.Sent:
 			handling[e.From].answer(e)
 		case e.Kind == trace.Delivered:

@@ -67,26 +67,36 @@ type Failure struct {
 
 // An Explanation is what one explainer knows about a failure. Its fields are those of [Failure], and all are optional.
 type Explanation struct {
-	Causes, Context []string
-	Bug, Lead, Line string
-	Places          []string
-	Kinds           []raftiface.FactKind
-	AnyOrder        bool
+	Causes   []string
+	Context  []string
+	Bug      string
+	Lead     string
+	Line     string
+	Places   []string
+	Kinds    []raftiface.FactKind
+	AnyOrder bool
 }
 
 // Explained returns the failure with these explanations in place of its own. The facts stay in the order of the
 // explanations. The first Bug, Lead, Line and Places count, and no cause follows a Bug.
 func (f Failure) Explained(all ...Explanation) *Failure {
-	f.Causes, f.Context, f.Bug, f.Lead, f.Line, f.Places, f.Kinds = nil, nil, "", "", "", nil, nil
+	f.Causes = nil
+	f.Context = nil
+	f.Bug = ""
+	f.Lead = ""
+	f.Line = ""
+	f.Places = nil
+	f.Kinds = nil
 	f.AnyOrder = slices.ContainsFunc(all, func(e Explanation) bool { return e.AnyOrder })
 	for _, e := range all {
-		if f.Bug == "" { // otherwise they are guesses about its consequences
+		if f.Bug == "" { // Once the bug is known, further causes would only describe its consequences.
 			f.Causes = append(f.Causes, e.Causes...)
 			f.Line = cmp.Or(f.Line, e.Line)
 		}
 		f.Context = append(f.Context, e.Context...)
 		f.Kinds = append(f.Kinds, e.Kinds...)
-		f.Bug, f.Lead = cmp.Or(f.Bug, e.Bug), cmp.Or(f.Lead, e.Lead)
+		f.Bug = cmp.Or(f.Bug, e.Bug)
+		f.Lead = cmp.Or(f.Lead, e.Lead)
 		if len(f.Places) == 0 {
 			f.Places = e.Places
 		}
@@ -107,11 +117,12 @@ func (f Failure) Facts() []string { return slices.Concat(f.What, f.Reasons(), f.
 
 // Reasons returns the likely causes and what the failure needs. Facts that name the guilty line of code come first.
 func (f Failure) Reasons() []string {
-	// A delay long before a guilty statement has only changed the timing.
-	if f.AnyOrder || f.Line != "" && f.Needs != nil && f.Needs.Delay != nil && f.At-f.Needs.Delay.Until > time.Second {
+	// A delay long before the faulty statement has only changed the timing.
+	isDelayLongAgo := f.Needs != nil && f.Needs.Delay != nil && f.At-f.Needs.Delay.Until > time.Second
+	switch {
+	case f.AnyOrder, f.Line != "" && isDelayLongAgo:
 		return slices.Concat(f.Causes, f.Needs.DescribeFaults())
-	}
-	if len(f.Places) > 0 || f.Line != "" {
+	case len(f.Places) > 0, f.Line != "":
 		return slices.Concat(f.Causes, f.Needs.DescribeDelay(), f.Needs.DescribeFaults())
 	}
 	return slices.Concat(f.Needs.DescribeDelay(), f.Causes, f.Needs.DescribeFaults())

@@ -48,7 +48,8 @@ func (c *Checker) checkPreVote(replica, term int) string {
 		return ""
 	}
 	c.newestTerm = term
-	if c.lonely[replica]++; c.lonely[replica] < lonelyElections || c.MayVoteAlone() {
+	c.lonely[replica]++
+	if c.lonely[replica] < lonelyElections || c.MayVoteAlone() {
 		return ""
 	}
 	return fmt.Sprintf("replica %d has begun %d new terms up to term %d, and received no message meanwhile. "+
@@ -58,7 +59,7 @@ func (c *Checker) checkPreVote(replica, term int) string {
 // checkLeaderVotes checks that a new leader may have been a voter when it started its election.
 func (c *Checker) checkLeaderVotes(replica, term int) string {
 	m := c.models[replica]
-	e := m.replicas[replica].elections[0]
+	e := m.replicas[replica].lastElection
 	if !c.config.Features.Membership || m.leaders[term] != nil || e.term != term {
 		return ""
 	}
@@ -70,8 +71,8 @@ func (c *Checker) checkLeaderVotes(replica, term int) string {
 		"election at %.6fs. The members are %v", replica, term, e.at.Seconds(), m.members.at(e.applied))
 }
 
-// A spread has how far the logs had come when each entry was first sent. Messages do not show which entries are
-// configurations, so only the later apply event can ask for that.
+// A spread records how far each log had been replicated when each entry was first sent. It covers all entries, because
+// messages do not reveal which ones are configurations; that becomes known only when they are applied.
 type spread struct {
 	reached []int // by replica, the highest index that it has ever acknowledged or sent
 	first   map[int]firstSent
@@ -79,13 +80,15 @@ type spread struct {
 
 // A firstSent describes the latest entry at an index when its leader sent it for the first time.
 type firstSent struct {
-	terms   []int // of all entries at this index
+	terms   []int // the terms of all entries sent for this index
 	leader  int
 	at      time.Duration
-	reached []int
+	reached []int // a copy of [spread.reached] at that time
 }
 
-func newSpread(replicas int) spread { return spread{make([]int, replicas), map[int]firstSent{}} }
+func newSpread(replicas int) spread {
+	return spread{reached: make([]int, replicas), first: map[int]firstSent{}}
+}
 
 func (p *spread) add(s sent) {
 	switch {
@@ -96,7 +99,12 @@ func (p *spread) add(s sent) {
 	}
 	for _, entry := range s.Entries {
 		if terms := p.first[entry.Index].terms; !slices.Contains(terms, entry.Term) {
-			p.first[entry.Index] = firstSent{append(terms, entry.Term), s.from, s.event.At, slices.Clone(p.reached)}
+			p.first[entry.Index] = firstSent{
+				terms:   append(terms, entry.Term),
+				leader:  s.from,
+				at:      s.event.At,
+				reached: slices.Clone(p.reached),
+			}
 		}
 	}
 }
@@ -108,7 +116,8 @@ func (c *Checker) checkOneChange(e trace.Event) string {
 	if len(applied) < 2 || c.Read < c.Sent || c.reading.unread != 0 || !c.models[e.From].acksRead {
 		return ""
 	}
-	older, previous := applied[len(applied)-2], applied[len(applied)-1]
+	older := applied[len(applied)-2]
+	previous := applied[len(applied)-1]
 	_, wasSent := c.spread.first[previous.index]
 	next, isKnown := c.spread.first[e.Index]
 	isNew := e.Index > previous.index && !e.Members.Equal(previous.members) && !previous.members.Equal(older.members)

@@ -5,16 +5,16 @@ import (
 	"time"
 )
 
-// silentBeats is how many times as long as other new leaders, and as a heartbeat interval, a
-// leader must have been silent.
+// silentBeats is the margin for a silent leader: its silence must last this many times as long as both the heartbeat
+// interval and the slowest first message of any other leader.
 const silentBeats = 3
 
 // A leadership is the time in which a replica is leader of a term.
 type leadership struct {
-	term    int // 0 if the replica is not leader
-	since   time.Duration
-	sent    bool
-	excused bool // it may have had no need or no chance to send
+	term    int           // 0 if the replica is not leader
+	since   time.Duration // when the leadership was first observed
+	sent    bool          // the leader has, or may have, sent a message in this term
+	excused bool          // the leader may have been delayed, or may have had no followers
 }
 
 // CheckHeartbeats checks that a replica sent a message while it was leader. Otherwise it loses its leadership, because
@@ -26,33 +26,55 @@ type leadership struct {
 func (o *Observer) CheckHeartbeats(replica int, heartbeat time.Duration, isDelayed bool) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	now, c := o.now(), o.checker
-	o.check(o.log.CloseBefore(now))
-	m, shown := c.models[replica], c.shown[replica]
-	l, led := &m.replicas[replica].leadership, m.replicas[replica].led
-	switch lasted := now - l.since; {
-	case l.term == 0 || l.sent:
-	case c.reading.unread&(appendRequests|snapshotRequests) != 0 || m.replicas[replica].replicated >= l.term:
-		l.sent, m.slowestLeader = true, max(m.slowestLeader, lasted)
-	case shown == State{l.term, true}:
-	case m.slowestLeader > 0 && !l.excused && lasted > silentBeats*max(m.slowestLeader, heartbeat):
-		facts := []string{fmt.Sprintf(
-			"replica %d was leader of term %d from %.6fs to %.6fs, but sent no message in this time",
-			replica, l.term, l.since.Seconds(), now.Seconds())}
-		if led > 0 {
-			facts = append(facts, fmt.Sprintf("it had sent heartbeats as leader of term %d", led))
-		}
-		f := Failure{Property: Heartbeats, At: now, What: facts[:1], Causes: facts[1:]}
-		if votes := c.unelected(replica, l.term); votes != nil { // it was right to be silent, but not to lead
-			f = Failure{Property: ElectionQuorum, At: now, What: []string{votes[0], facts[0]}, Causes: votes[1:]}
-		}
-		o.fail(f)
+	o.checkPastInstants()
+
+	now := o.now()
+	shown := o.checker.shown[replica]
+	l := &o.checker.models[replica].replicas[replica].leadership
+	if l.term != 0 && !l.sent {
+		o.checkFirstHeartbeat(replica, heartbeat, now)
 	}
+
 	switch {
 	case !shown.Leader:
 		*l = leadership{}
 	case shown.Term != l.term:
 		*l = leadership{term: shown.Term, since: now}
 	}
-	l.excused = l.excused || isDelayed || c.MayVoteAlone()
+	l.excused = l.excused || isDelayed || o.checker.MayVoteAlone()
+}
+
+// checkFirstHeartbeat records that a leader has sent its first message, or fails the run if a long leadership has ended
+// without one. o.mu must be held.
+func (o *Observer) checkFirstHeartbeat(replica int, heartbeat, now time.Duration) {
+	c := o.checker
+	m := c.models[replica]
+	r := m.replicas[replica]
+	l := &r.leadership
+	lasted := now - l.since
+
+	mayBeUnread := c.reading.unread&(appendRequests|snapshotRequests) != 0
+	if mayBeUnread || r.replicated >= l.term {
+		l.sent = true
+		m.slowestLeader = max(m.slowestLeader, lasted)
+		return
+	}
+
+	isStillLeader := c.shown[replica] == State{Term: l.term, Leader: true}
+	isOverdue := m.slowestLeader > 0 && lasted > silentBeats*max(m.slowestLeader, heartbeat)
+	if isStillLeader || l.excused || !isOverdue {
+		return
+	}
+
+	fact := fmt.Sprintf("replica %d was leader of term %d from %.6fs to %.6fs, but sent no message in this time",
+		replica, l.term, l.since.Seconds(), now.Seconds())
+	if votes := c.unelected(replica, l.term); votes != nil { // The bug is the claim to be leader, not the silence.
+		o.fail(Failure{Property: ElectionQuorum, At: now, What: []string{votes[0], fact}, Causes: votes[1:]})
+		return
+	}
+	f := Failure{Property: Heartbeats, At: now, What: []string{fact}}
+	if r.led > 0 {
+		f.Causes = []string{fmt.Sprintf("it had sent heartbeats as leader of term %d", r.led)}
+	}
+	o.fail(f)
 }

@@ -101,8 +101,10 @@ func (v *review) repeatedBy(write checker.Operation) time.Duration {
 
 // An outage is a time in which a link delivered nothing.
 type outage struct {
-	from, to   int
-	begin, end time.Duration
+	from  int
+	to    int
+	begin time.Duration
+	end   time.Duration
 }
 
 func (o outage) touches(server int) bool { return o.from == server || o.to == server }

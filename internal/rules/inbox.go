@@ -8,94 +8,123 @@ import (
 	"github.com/raftcheck/raftcheck/raftiface"
 )
 
-// An inbox has what a replica has received. Its messages must be based on that.
+// An inbox records the messages delivered to a replica. It is an upper bound on what the replica can know, because the
+// replica may have rejected a message or crashed before handling it.
 type inbox struct {
-	leaderTerm int                           // the latest term of a leader from which it received a message
-	sent       map[int]*raftiface.Message    // requests of that leader, by the index of their last entry
+	leaderTerm int                           // the latest term whose leader has reached the replica
+	sent       map[int]*raftiface.Message    // the requests of that leader, by the index of their last entry
+	contacts   leaderContacts                // with that leader
 	asked      map[ballot]*raftiface.Message // the first request for each vote
-	votesFor   map[int][]int                 // by term, the voters whose votes it received
-	installed  Entry                         // the last entry of the snapshots that it received
-	received   int                           // the index of the last snapshot that it received since its start
-	// got says how often it had saved when it received an entry or a command. It is own for its other entries.
+	votesFor   map[int][]int                 // by term, the voters whose votes have arrived
+	installed  Entry                         // the last entry of the longest snapshot ever received
+
+	// received is the index of the last snapshot that reached the current instance without a stale term.
+	received int
+
+	// got has the replica's save count when it first received each entry, from a leader or through Start. The value is
+	// createdLocally for other entries that it has sent, such as no-op entries.
 	got map[Entry]int
-	// contacts are the times of the last two messages that it received from that leader and answered at once.
-	contacts [2]time.Duration
-	// oldRequest and validRequest are the times of the last requests of a leader with an older term, and with another.
-	oldRequest, validRequest time.Duration
-	// requestTerm is the highest term of the requests that it has received since its start.
-	requestTerm int
-	// summoned is the latest term whose leader may have asked the replica to start an election. The replica may ask for
-	// pre-votes first, and answer that leader meanwhile.
+
+	oldRequest   time.Duration // when the last request from a leader with a stale term arrived
+	validRequest time.Duration // when the last request from any other leader arrived
+	requestTerm  int           // the highest term of a request to the current instance
+
+	// summoned is the latest term whose leader may have sent TimeoutNow. The replica may ask for pre-votes before it
+	// starts the election, and keep answering that leader meanwhile.
 	summoned int
-	// later is the first reply with a later term than its own, since it last had the term of such a reply.
+	// later is the first reply with a higher term than the replica's. It is replaced only after the replica has
+	// adopted that term.
 	later struct {
 		term int
 		at   time.Duration
 	}
 }
 
-// own stands for a number of saves for entries that a replica created as leader.
+// leaderContacts has the times of the last two requests from its leader that a follower answered in the instant of
+// their arrival. A time is 0 if there is no such request.
+type leaderContacts struct {
+	previous time.Duration
+	last     time.Duration
+}
+
+// own is lower than every save count, so an entry with this value always counts as persisted.
 const own = -1
 
 // deliver records what a replica learns from a message.
 func (m *model) deliver(e trace.Event, raft *raftiface.Message) {
 	r := m.replicas[e.To]
-	_, again := m.arrived[raft]
-	if replicates(raft) || raft.Kind == raftiface.MessageRequestVote {
-		r.requestTerm = max(r.requestTerm, raft.Term)
-		if raft.Term < m.shown[e.To].Term {
-			r.pairs[e.From].ignored++
-		} else {
-			r.pairs[e.From].ignored = 0
-		}
+	currentTerm := m.shown[e.To].Term
+	isReply := e.Message.Request != nil
+	if isReply && raft.Kind != raftiface.MessageOther && raft.Term > currentTerm && r.later.term <= currentTerm {
+		r.later.term = raft.Term
+		r.later.at = e.At
 	}
-	isReply := e.Message.Request != nil && raft.Kind != raftiface.MessageOther
-	if own := m.shown[e.To].Term; isReply && raft.Term > own && r.later.term <= own {
-		r.later.term, r.later.at = raft.Term, e.At
-	}
-	if s := m.read(e); s.acceptsEntries() || raft.Kind == raftiface.MessageInstallSnapshotReply && s.request != nil {
-		acked, got := &m.replicas[e.From].pairs[e.To].acked, Entry{Index: lastOf(s.request).Index, Term: s.request.Term}
-		if isAfter(got, *acked) {
-			*acked = got
-		}
-	}
-	switch {
-	case replicates(raft):
-		if raft.Term < m.shown[e.To].Term {
-			r.oldRequest = e.At
-		} else {
-			r.validRequest = e.At
-		}
-		r.receive(raft, e.Saves, m.shown[e.To].Term)
-	case raft.Kind == raftiface.MessageRequestVote:
-		if b := (ballot{raft.Term, e.From}); r.asked[b] == nil {
-			r.asked[b] = raft
-		}
-	case raft.Kind == raftiface.MessageRequestVoteReply:
+	m.recordDeliveredAck(m.read(e))
+
+	switch raft.Kind {
+	case raftiface.MessageRequestVote, raftiface.MessageAppendEntries, raftiface.MessageInstallSnapshot:
+		m.recordDeliveredRequest(e, raft)
+	case raftiface.MessageRequestVoteReply:
 		term := raft.Term
-		if request := e.Message.Request; request != nil && request.Raft != nil {
-			term = request.Raft.Term
+		if isReply && e.Message.Request.Raft != nil {
+			term = e.Message.Request.Raft.Term
 		}
 		r.countVote(e.From, term, raft.Yes)
-		return
-	case raft.Kind == raftiface.MessageAppendEntriesReply && raft.Yes && raft.Term < r.elections[0].term:
-		r.elections[0].lateAck = raft.Term
-		return
-	case raft.Kind == raftiface.MessageOther && e.Message.Request == nil && m.leaders[r.leaderTerm] != nil &&
-		m.leaders[r.leaderTerm].replica == e.From:
-		r.summoned = r.leaderTerm
-		return
-	default:
+	case raftiface.MessageAppendEntriesReply:
+		if raft.Yes && raft.Term < r.lastElection.term {
+			r.lastElection.lateAck = raft.Term
+		}
+	case raftiface.MessageOther:
+		// Any request from the leader that is not in Figure 2 may be a TimeoutNow.
+		if l := m.leaders[r.leaderTerm]; !isReply && l != nil && l.replica == e.From {
+			r.summoned = r.leaderTerm
+		}
+	}
+}
+
+// recordDeliveredAck records that an acknowledgement has reached the leader. It ignores other messages.
+func (m *model) recordDeliveredAck(s sent) {
+	answersSnapshot := s.Kind == raftiface.MessageInstallSnapshotReply && s.request != nil
+	if s.acceptsEntries() || answersSnapshot {
+		peer := &m.replicas[s.from].pairs[s.to]
+		peer.acked = newerOf(peer.acked, Entry{Index: lastOf(s.request).Index, Term: s.request.Term})
+	}
+}
+
+// recordDeliveredRequest records the arrival of RequestVote, AppendEntries or InstallSnapshot.
+func (m *model) recordDeliveredRequest(e trace.Event, request *raftiface.Message) {
+	if _, isDuplicate := m.arrived[request]; !isDuplicate {
+		m.arrived[request] = arrival{at: e.At, saves: e.Saves}
+	}
+
+	r := m.replicas[e.To]
+	r.requestTerm = max(r.requestTerm, request.Term)
+	isStale := request.Term < m.shown[e.To].Term
+	if isStale {
+		r.pairs[e.From].ignored++
+	} else {
+		r.pairs[e.From].ignored = 0
+	}
+
+	if request.Kind == raftiface.MessageRequestVote {
+		b := ballot{term: request.Term, candidate: e.From}
+		if r.asked[b] == nil {
+			r.asked[b] = request
+		}
 		return
 	}
-	if !again {
-		m.arrived[raft] = arrival{e.At, e.Saves}
+
+	if isStale {
+		r.oldRequest = e.At
+	} else {
+		r.validRequest = e.At
 	}
+	r.receive(request, e.Saves, m.shown[e.To].Term)
 }
 
 // countVote records the reply of a voter.
 func (r *replica) countVote(voter, term int, granted bool) {
-	e := &r.elections[0]
+	e := &r.lastElection
 	switch {
 	case granted:
 		if term < e.term {
@@ -109,10 +138,11 @@ func (r *replica) countVote(voter, term int, granted bool) {
 	}
 }
 
-// receive records a message of a leader. saves is how often the replica had saved before, and term its present one.
+// receive records AppendEntries or InstallSnapshot. saves and term are the receiver's save count and current term.
 func (r *replica) receive(raft *raftiface.Message, saves, term int) {
 	if raft.Term > r.leaderTerm {
-		r.leaderTerm, r.contacts = raft.Term, [2]time.Duration{}
+		r.leaderTerm = raft.Term
+		r.contacts = leaderContacts{}
 		clear(r.sent)
 	}
 	if raft.Term == r.leaderTerm {
@@ -134,8 +164,8 @@ func (r *replica) receive(raft *raftiface.Message, saves, term int) {
 	}
 }
 
-// requestUpTo returns the request that a datagram answers which acknowledges entries up to an
-// index: the last request that ended there, or a request that says the same.
+// requestUpTo infers the request behind an acknowledgement that was sent as a datagram and has only a match index. It
+// returns the last request that ended at that index, or else builds an equivalent one without entries.
 func (m *model) requestUpTo(r *replica, reply *raftiface.Message) *raftiface.Message {
 	if request := r.sent[reply.Match]; request != nil && reply.Term == r.leaderTerm {
 		return request

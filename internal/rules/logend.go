@@ -122,7 +122,7 @@ func (l *logEnd) answer(x *exchange) {
 
 // newerOf returns the more up-to-date of two entries.
 func newerOf(a, b Entry) Entry {
-	if a.Term > b.Term || a.Term == b.Term && a.Index > b.Index {
+	if isAfter(a, b) {
 		return a
 	}
 	return b

@@ -25,7 +25,7 @@ func commitsEarlierTerm(v *review) bool {
 	request := invalid.Event.Message.Raft
 	m := v.Rules.models[leader]
 
-	acks := m.acks[ackKind{request.Term, false}]
+	acks := m.acks[ackKind{term: request.Term}]
 	stored := func(voter int) bool { return voter == leader || acks[voter] >= m.committed(request) }
 	return acks != nil && m.members.from(m.replicas[leader].applied)[0].Quorum(stored)
 }

@@ -2,43 +2,66 @@ package rules
 
 import (
 	"fmt"
-	"slices"
 
 	"github.com/raftcheck/raftcheck/raftiface"
 )
 
-// checkAcknowledged checks that a replica still has the entries that it acknowledged. A
-// request that arrived before the acknowledgement was sent may have been rejected earlier. A
-// follower may need another snapshot if its own snapshot contains the entry.
+// checkAcknowledged checks Acknowledged Entries: a replica keeps the entries that it has acknowledged, until a leader
+// of a later term overwrites them. That holds because the log is persistent, a follower deletes only entries that
+// conflict with new ones (Figure 2, AppendEntries, step 3), and the requests of one leader never conflict.
+//
+// Two messages can reveal a loss: a vote request names the end of the log, and a rejection denies having an entry.
 func checkAcknowledged(m *model, s sent) *InvalidMessage {
-	r := m.replicas[s.from]
-	if s.Kind == raftiface.MessageRequestVote && r.lacks(s.Term, s.Last) {
-		invalid := s.invalid(r.has.event, "replica %d requests votes in term %d with %s. "+
-			"But it had %s at %.6fs, and no later leader has overwritten that entry",
-			s.from, s.Term, logUpTo(s.Last), nameOf(r.has.entry), r.has.event.At.Seconds())
-		return m.addLoss(invalid, s.from, r.has, &s.Last)
+	switch {
+	case s.Kind == raftiface.MessageRequestVote:
+		return checkCandidateLog(m, s)
+	case s.Kind == raftiface.MessageAppendEntriesReply && s.request != nil && !s.accepts():
+		return checkRejection(m, s)
 	}
-	last := r.acknowledged
-	if s.Kind != raftiface.MessageAppendEntriesReply || s.accepts() || s.request == nil || last.event == nil ||
-		last.entry != s.request.Prev || r.mayHaveCompacted(last.entry) {
-		return nil
-	}
-	term := s.request.Term
-	arrived, known := m.arrived[s.request]
-	sameLeader := last.term == term && s.Term == term && r.leaderTerm == term
-	isLater := known && arrived.at > last.event.At
-	if !sameLeader || !isLater || len(s.request.Entries) == 0 {
-		return nil
-	}
-	invalid := s.invalid(last.event,
-		"replica %d rejects entries after %s, but acknowledged that entry to the same leader at %.6fs",
-		s.from, nameOf(last.entry), last.event.At.Seconds())
-	return m.addLoss(invalid, s.from, last, nil)
+	return nil
 }
 
-// checkAppendOnly checks that a leader does not replace entries of its log. If an entry has a
-// later term, the replica is not leader anymore, and a goroutine that does not know it reads
-// the new log. That is harmless.
+// checkCandidateLog checks that the log in a vote request reaches the last entry that the candidate must still have.
+func checkCandidateLog(m *model, s sent) *InvalidMessage {
+	r := m.replicas[s.from]
+	if !r.lacks(s.Term, s.Last) {
+		return nil
+	}
+	invalid := s.invalid(r.has.event, "replica %d requests votes in term %d with %s. "+
+		"But it had %s at %.6fs, and no later leader has overwritten that entry",
+		s.from, s.Term, logUpTo(s.Last), nameOf(r.has.entry), r.has.event.At.Seconds())
+	return m.addLoss(invalid, s.from, r.has, &s.Last)
+}
+
+// checkRejection checks that a follower does not reject the entries that directly follow the last one that it has
+// acknowledged to the same leader. A follower that has compacted that entry may be unable to compare it.
+func checkRejection(m *model, s sent) *InvalidMessage {
+	r := m.replicas[s.from]
+	ack := r.acknowledged
+	if ack.event == nil || ack.entry != s.request.Prev || r.mayHaveCompacted(ack.entry) {
+		return nil
+	}
+
+	term := s.request.Term
+	sameLeader := ack.term == term && s.Term == term && r.leaderTerm == term
+	// A request that arrived before the acknowledgement may have been rejected before the follower had the entry.
+	arrived, known := m.arrived[s.request]
+	arrivedAfterAck := known && arrived.at > ack.event.At
+	if !sameLeader || !arrivedAfterAck || len(s.request.Entries) == 0 {
+		return nil
+	}
+
+	invalid := s.invalid(ack.event,
+		"replica %d rejects entries after %s, but acknowledged that entry to the same leader at %.6fs",
+		s.from, nameOf(ack.entry), ack.event.At.Seconds())
+	return m.addLoss(invalid, s.from, ack, nil)
+}
+
+// checkAppendOnly checks Leader Append-Only: all requests of one leader agree on the term of the entry at an index.
+// That holds because only a follower overwrites entries, and a leader follows nobody in its own term (§5.3).
+//
+// An entry of a later term than the request is exempt. The sender has then been deposed, and a goroutine that has not
+// noticed yet is reading the new log.
 func checkAppendOnly(m *model, s sent) *InvalidMessage {
 	l := m.leaders[s.Term]
 	if l == nil || l.replica != s.from {
@@ -47,7 +70,8 @@ func checkAppendOnly(m *model, s sent) *InvalidMessage {
 	for _, entry := range placed(s.Message) {
 		there, known := l.log[entry.Index]
 		if known && entry.Term > 0 && entry.Term <= s.Term && there.term != entry.Term {
-			does, cause := "has", ""
+			does := "has"
+			cause := ""
 			if s.Kind == raftiface.MessageInstallSnapshot {
 				does = "sends a snapshot up to"
 				cause = "the term of a snapshot must be that of its last entry"
@@ -60,6 +84,9 @@ func checkAppendOnly(m *model, s sent) *InvalidMessage {
 	return nil
 }
 
+// checkLogMatching checks Log Matching: an entry has the same predecessor in every request that carries it. That holds
+// because an index and a term identify one entry, which its leader created after one particular entry, and followers
+// append it only after that same entry (§5.3). By induction, logs that share an entry are identical up to it.
 func checkLogMatching(m *model, s sent) *InvalidMessage {
 	prev := s.Prev
 	for _, entry := range s.Entries {
@@ -84,6 +111,9 @@ func describeAlias(s sent) string {
 	return ""
 }
 
+// checkConsistency checks Consistency Check: a follower accepts entries only if it has the entry before them (Figure 2,
+// AppendEntries, step 2). Every Raft needs that, because it is the induction step of Log Matching. The model
+// overestimates the follower's log, so the check fails only for an entry that the follower never received or created.
 func checkConsistency(m *model, s sent) *InvalidMessage {
 	if !s.acceptsEntries() || len(s.request.Entries) == 0 || m.mayHave(s.from, s.request.Prev) {
 		return nil
@@ -92,26 +122,40 @@ func checkConsistency(m *model, s sent) *InvalidMessage {
 		s.from, nameOf(s.request.Prev))
 }
 
+// checkPersisted checks Persist Before Reply: votes and entries are on stable storage before other replicas rely on
+// them (Figure 2, State). Every Raft needs that, because a crash could otherwise revoke a part of a quorum.
+//
+// The saved bytes are opaque, so the checks only count saves. A replica that has not saved at all since it received an
+// entry or a vote request cannot have persisted the entry or the vote.
 func checkPersisted(m *model, s sent) *InvalidMessage {
 	switch {
 	case s.votes():
 		return checkVotePersisted(m, s)
 	case s.Kind == raftiface.MessageAppendEntries:
 		return checkLeaderPersisted(m, s)
-	case !s.acceptsEntries():
-		return nil
+	case s.acceptsEntries():
+		return checkFollowerPersisted(m, s)
 	}
+	return nil
+}
+
+// checkFollowerPersisted checks that a follower saves between first receiving an entry and acknowledging it.
+func checkFollowerPersisted(m *model, s sent) *InvalidMessage {
 	r := m.replicas[s.from]
 	for _, entry := range s.request.Entries {
-		saves, got := r.got[entry]
-		if !got || saves < s.event.Saves || entry.Index <= r.installed.Index || m.mayHaveLed(entry.Term, s.from) {
+		savesAtReceipt, received := r.got[entry]
+		if !received || savesAtReceipt < s.event.Saves {
 			continue
 		}
+		if entry.Index <= r.installed.Index || m.mayHaveLed(entry.Term, s.from) {
+			continue // The follower may have stored the entry before a request carried it.
+		}
+
 		cause := r.replaced(s.from, entry)
-		first, snapshot := s.request.Prev.Index+1, r.snapshot()
-		if cause == "" && first <= snapshot {
+		first := s.request.Prev.Index + 1
+		if cause == "" && first <= r.snapshot() {
 			cause = fmt.Sprintf("the request starts at index %d, and replica %d has a snapshot up to index %d",
-				first, s.from, snapshot)
+				first, s.from, r.snapshot())
 		}
 		return s.invalid(nil, "replica %d acknowledges %s, but has not stored it: the replica has persisted nothing %s",
 			s.from, nameOf(entry), s.since("it received this entry")).because(cause)
@@ -122,16 +166,16 @@ func checkPersisted(m *model, s sent) *InvalidMessage {
 // checkLeaderPersisted checks that a leader has persisted a committed command if the quorum needs the leader.
 // Otherwise the leader may persist it later than its followers (thesis, §10.2.1).
 func checkLeaderPersisted(m *model, s sent) *InvalidMessage {
-	r, entry := m.replicas[s.from], Entry{Index: m.committed(s.Message), Term: s.Term}
-	acks := m.acks[ackKind{s.Term, true}]
+	r := m.replicas[s.from]
+	entry := Entry{Index: m.committed(s.Message), Term: s.Term}
+	acks := m.acks[ackKind{term: s.Term, own: true}]
 	saves, got := r.got[entry]
 	if !got || saves < s.event.Saves || acks == nil || m.committable(s.from, entry.Index) < entry.Index {
 		return nil
 	}
 	configurations := m.members.from(r.applied)
-	if slices.ContainsFunc(configurations, func(members raftiface.Membership) bool {
-		return members.Quorum(func(voter int) bool { return voter != s.from && acks[voter] >= entry.Index })
-	}) {
+	isFollowerWithEntry := func(voter int) bool { return voter != s.from && acks[voter] >= entry.Index }
+	if isQuorumOfAny(configurations, isFollowerWithEntry) {
 		return nil
 	}
 	return s.invalid(nil, "replica %d, the leader of term %d, says that %s is committed, but has not stored it: "+
@@ -139,6 +183,10 @@ func checkLeaderPersisted(m *model, s sent) *InvalidMessage {
 		s.from, s.Term, nameOf(entry), s.since("the call of Start"), describe(configurations))
 }
 
+// checkCommitQuorum checks Commit Quorum: a commit index or a snapshot covers only committed entries. An entry is
+// committed once a quorum has stored it, or a later entry, in the term in which the stored entry was created (§5.4.2).
+// A leader learns that only from acknowledgements, and the model counts each of them as soon as it is sent, so a
+// correct leader is never ahead of the model. An entry that all voters have stored is safe as well, whatever its term.
 func checkCommitQuorum(m *model, s sent) *InvalidMessage {
 	if !replicates(s.Message) {
 		return nil

@@ -186,6 +186,7 @@ func acknowledgedBeforeWipe(v *review) bool {
 		for _, x := range v.sent {
 			switch {
 			case x.from != wipe.From || x.Kind != raftiface.MessageAppendEntriesReply:
+				continue
 			case x.begin <= wipe.At:
 				acknowledged[x.Term] = max(acknowledged[x.Term], x.Match)
 			default:

@@ -11,8 +11,8 @@ import (
 	"github.com/raftcheck/raftcheck/raftiface"
 )
 
-// configurations are the configurations that replicas may use. Some implementations use a
-// configuration as soon as it is in the log, and others when it is applied.
+// configurations tracks the cluster configurations that replicas may be using. Some implementations use a configuration
+// as soon as it is in the log, and others once it is applied, so the rules accept a quorum of any possible one.
 type configurations struct {
 	applied []configuration // by any replica, by rising index; the first is that of the start
 	changes []change        // that were requested and may still be applied
@@ -51,9 +51,8 @@ func newConfigurations(first raftiface.Membership) configurations {
 	return configurations{applied: []configuration{{members: first}}}
 }
 
-// ask records a request for a change. From now on the configuration may be in a log. The
-// joint configuration on the way there needs no entry: its quorums contain a quorum of the
-// configuration before.
+// ask records a requested membership change, whose configuration may be in a log from now on. The joint configuration
+// on the way need not be recorded, because each of its quorums contains a quorum of the old configuration.
 func (c *configurations) ask(e trace.Event) {
 	c.changes = append(c.changes, change{to: *e.Members, replica: e.From, at: e.At})
 }
@@ -118,12 +117,14 @@ func (c *configurations) apply(index int, members raftiface.Membership) {
 	}
 	c.changes = c.changes[max(0, first):]
 	for i := range c.changes {
-		c.changes[i].isUnderWay, c.changes[i].lostBy = true, Entry{}
+		c.changes[i].isUnderWay = true
+		c.changes[i].lostBy = Entry{}
 	}
 }
 
-// lose records that a command was applied which a leader has accepted. Earlier changes are then applied or lost, unless
-// that leader has accepted them, too: it may wait until a new member has caught up.
+// lose marks the changes that an applied command proves to be lost. A change requested before the command was accepted
+// would precede it in the log, so it would have been applied by now. The exceptions are a change with several steps,
+// and one at the same leader, which may be waiting for a new member to catch up.
 func (c *configurations) lose(accepted trace.Event, latestTerm int) {
 	for i, change := range c.changes {
 		isEarlier := max(change.at, change.waitedUntil) < accepted.At
@@ -134,10 +135,11 @@ func (c *configurations) lose(accepted trace.Event, latestTerm int) {
 	}
 }
 
-// revive records the end of a delay. The goroutine may have carried any request so far.
+// revive makes all lost changes possible again when a delayed goroutine resumes, because it may carry any of them.
 func (c *configurations) revive(at time.Duration) {
 	for i := range c.changes {
-		c.changes[i].waitedUntil, c.changes[i].lostBy = at, Entry{}
+		c.changes[i].waitedUntil = at
+		c.changes[i].lostBy = Entry{}
 	}
 }
 
@@ -153,8 +155,8 @@ func (c *configurations) electing(term, applied int) []raftiface.Membership {
 	return c.without(func(c change) bool { return c.isLost() && c.lostBy.Term < term }).from(applied)
 }
 
-// from returns the configurations that a replica may use which has applied the one at an
-// index.
+// from returns the configurations that a replica may use once it has applied the given index. The latest applied
+// configuration comes first, so the result is never empty.
 func (c *configurations) from(index int) (all []raftiface.Membership) {
 	for _, applied := range slices.Backward(c.applied) {
 		all = append(all, applied.members)
@@ -241,7 +243,8 @@ func describe(all []raftiface.Membership) string {
 // needed no acknowledgements, so the messages do not show what it committed.
 func (m *model) configure(e trace.Event) {
 	r := m.replicas[e.From]
-	l, reached := m.leaders[r.highest.term], m.reached(e.From, r.applied)
+	l := m.leaders[r.highest.term]
+	reached := m.reached(e.From, r.applied)
 	switch {
 	case reached == math.MaxInt:
 		r.alone = true
@@ -252,9 +255,8 @@ func (m *model) configure(e trace.Event) {
 	m.members.apply(e.Index, *e.Members)
 }
 
-// reached returns the highest index that a quorum has acknowledged, in the configurations
-// that a replica may use: of entries of the leader's own term, or of any entries if all
-// voters have them (§5.4.2).
+// reached returns the highest index that the acknowledgements allow a replica to consider committed, in any
+// configuration that it may use. It returns math.MaxInt if the replica may be a quorum by itself.
 func (m *model) reached(replica, applied int) (highest int) {
 	for _, members := range m.members.from(applied) {
 		if members.Quorum(func(voter int) bool { return voter == replica }) {
@@ -272,7 +274,8 @@ func (m *model) reached(replica, applied int) (highest int) {
 // acknowledgedTo returns the highest index of an entry of a term that a quorum has acknowledged to the leader
 // of that term. That leader must commit the entry (§5.3).
 func (m *model) acknowledgedTo(term, leader int) int {
-	kind, lowest := ackKind{term, true}, math.MaxInt
+	kind := ackKind{term: term, own: true}
+	lowest := math.MaxInt
 	acks := m.acks[kind]
 	if acks == nil {
 		return 0
@@ -302,4 +305,9 @@ func (k ackKind) reached(m raftiface.Membership, acks []int) int {
 		return min(by(m.Voters), by(m.Outgoing))
 	}
 	return by(m.Voters)
+}
+
+// isQuorumOfAny reports whether the voters that satisfy has are a quorum of at least one of the configurations.
+func isQuorumOfAny(configurations []raftiface.Membership, has func(voter int) bool) bool {
+	return slices.ContainsFunc(configurations, func(members raftiface.Membership) bool { return members.Quorum(has) })
 }

@@ -61,7 +61,10 @@ func TestOrderOfSendsInAService(t *testing.T) {
 func TestPanicDoesNotBlameNextIndex(t *testing.T) {
 	l := newMessageLog(3)
 	r := l.replicas[1]
-	r.compacted, r.installed, r.led, r.elections[0] = math.MaxInt, entry(14, 5), 5, election{term: 5}
+	r.compacted = math.MaxInt
+	r.installed = entry(14, 5)
+	r.led = 5
+	r.lastElection = election{term: 5}
 	next := assignment{at: time.Second, value: 11}
 	l.memories[1].histories = map[slot]*history{
 		{Variable: Log}: {latest: assignment{value: 1}}, {NextIndex, 0}: {changes: []assignment{next}, latest: next},

@@ -12,21 +12,25 @@ import (
 // An Entry identifies a log entry.
 type Entry = raftiface.EntryID
 
-// A model has the facts that the messages of a run show about the replicas. Only update and send
-// change it.
+// A model is the state of one cluster, as far as the events so far prove it. The [Checker] updates it, and the rules
+// only read it. Observer.mu guards it during a run.
 type model struct {
 	replicas []*replica
-	shown    []State   // by replica, the last one
-	memories []*memory // by replica, of its present instance
+	shown    []State   // by replica, the latest result of GetState; shared with the Checker
+	memories []*memory // by replica, the variables of its current instance; shared with the Checker
 	members  configurations
-	leaders  map[int]*leader  // by term
-	before   map[Entry]termOf // the term of the entry before an entry
-	acks     map[ackKind][]int
-	commit   int // the highest index that a quorum is known to have acknowledged
-	// commitNext is 1 if the commit index of leaders is that of the first entry that is not
-	// committed, and otherwise 0.
+	leaders  map[int]*leader                // by term
+	before   map[Entry]termOf               // by entry, the term of its predecessor in the log
+	arrived  map[*raftiface.Message]arrival // by request, the delivery of its first copy
+
+	// acks has the highest index that each replica has acknowledged. The leader's own element is math.MaxInt.
+	acks map[ackKind][]int
+	// commit is the highest index that a quorum is known to have acknowledged.
+	commit int
+	// commitNext is 1 if the implementation's commit index names the first uncommitted entry, and otherwise 0.
 	commitNext int
-	// bootstrapped is the last entry that a candidate had in a term before that term had a leader.
+	// bootstrapped is the last entry that a candidate had in a term before that term had a leader. No leader can have
+	// created such an entry, so it belongs to the initial log.
 	bootstrapped Entry
 
 	// heartbeat is the shortest time between two equal heartbeats to a follower, or 0.
@@ -34,18 +38,18 @@ type model struct {
 	// slowestLeader is the longest time from an election to the first message of its leader, or 0.
 	slowestLeader time.Duration
 
-	votesRead, acksRead bool // some votes or acknowledgements could be read
-	commitsShown        bool // leaders send their commit index
-	hadTwoLeaders       bool // in one term
+	votesRead     bool // at least one reply to a vote request was readable
+	acksRead      bool // at least one acknowledgement was readable
+	commitsShown  bool // leaders send their commit index
+	hadTwoLeaders bool // two replicas have sent AppendEntries in one term
 
-	elected []time.Duration // when replicas became leader
+	elected []time.Duration // when replicas became leader, in ascending order
 	// emptySnapshot is the first snapshot without data, or nil.
 	emptySnapshot *trace.Event
-	// misplaced is the last request whose entries have other indexes than their place shows, or nil.
-	misplaced  *trace.Event
-	wellPlaced map[int]int // by term, the last entry that was sent in its place
-	// arrived has the first arrival of each request.
-	arrived map[*raftiface.Message]arrival
+	// misplaced is the last request whose entries carry other indexes than PrevLogIndex implies, or nil.
+	misplaced *trace.Event
+	// wellPlaced has, by term, the highest index of an entry whose own index agreed with PrevLogIndex.
+	wellPlaced map[int]int
 }
 
 // An arrival is the time at which a request arrived, and how often its receiver had saved before.
@@ -60,13 +64,13 @@ type State struct {
 	Leader bool
 }
 
-// A replica has the facts that the events show about one replica.
+// A replica is the model of one replica. It outlives crashes, but not a wiped disk.
 type replica struct {
-	halted    bool
+	halted    bool          // the replica has crashed and not restarted yet
 	haltedAt  time.Duration // the time of its last crash, or 0
-	applied   int           // the index of the configuration that it applied last since its restart, or 0
-	compacted int           // the index of its own last snapshot
-	alone     bool          // it may have been the only voter, and then committed without acknowledgements
+	applied   int           // the index of the last configuration that the current instance has applied, or 0
+	compacted int           // the index of its own last snapshot, or math.MaxInt if snapshots are invisible
+	alone     bool          // it may have been the only voter, which commits without acknowledgements
 
 	statements
 	inbox
@@ -107,11 +111,10 @@ type termOf struct {
 	event *trace.Event
 }
 
-// An ackKind says which acknowledgements to the leader of a term are counted: all, or only
-// those of entries of that term.
+// An ackKind selects the acknowledgements to the leader of a term.
 type ackKind struct {
 	term int
-	own  bool
+	own  bool // count only entries created in that term, which a quorum suffices to commit (§5.4.2)
 }
 
 func newModel(shown []State, memories []*memory, members raftiface.Membership) *model {
@@ -131,7 +134,7 @@ func newModel(shown []State, memories []*memory, members raftiface.Membership) *
 	return m
 }
 
-// knows reports whether a message that is sent matters to the model.
+// knows reports whether a Sent event carries a message of Figure 2 or 13 from a running replica.
 func (m *model) knows(e trace.Event) bool {
 	raft := e.Message.Raft
 	return raft != nil && raft.Kind != raftiface.MessageOther && !m.replicas[e.From].halted
@@ -145,7 +148,7 @@ func (m *model) read(e trace.Event) sent {
 	case e.Message.Request != nil:
 		s.request = e.Message.Request.Raft
 	case s.Kind == raftiface.MessageRequestVoteReply:
-		s.request = r.asked[ballot{s.Term, e.To}]
+		s.request = r.asked[ballot{term: s.Term, candidate: e.To}]
 	case s.Kind == raftiface.MessageAppendEntriesReply && s.Match > 0:
 		s.request = m.requestUpTo(r, s.Message)
 	}
@@ -171,7 +174,7 @@ func (m *model) update(e trace.Event) {
 			acks[e.From] = 0
 		}
 	case trace.Stalled:
-		m.replicas[e.From].contacts = [2]time.Duration{} // a goroutine may act on an election timeout that is over
+		m.replicas[e.From].contacts = leaderContacts{} // a goroutine may act on an election timeout that is over
 	case trace.Compacted:
 		m.replicas[e.From].compacted = e.Index
 	case trace.Asked:
@@ -189,17 +192,28 @@ func (m *model) update(e trace.Event) {
 	}
 }
 
-// halt forgets what a replica had only in memory. That includes votes for itself in lost
-// elections: only the candidate counts them, so it may persist them and their terms after its requests.
+// halt records a crash, in which a replica may lose all volatile state. That includes votes for itself in elections
+// that it has not won: only the candidate counts them, so it may persist them and their terms after sending its
+// requests.
 func (m *model) halt(number int, at time.Duration) {
 	r := m.replicas[number]
-	r.halted, r.haltedAt = true, at
+	r.halted = true
+	r.haltedAt = at
 	r.highest = r.durable
 	r.beforeCrash = r.durable
 	r.has = r.acknowledged
-	r.firstTerm, r.applied, r.led, r.committed, r.received, r.contacts = 0, 0, 0, 0, 0, [2]time.Duration{}
-	r.leadership, r.later.term, r.hasSentData = leadership{}, 0, false
+
+	r.firstTerm = 0
+	r.applied = 0
+	r.led = 0
+	r.committed = 0
+	r.received = 0
+	r.contacts = leaderContacts{}
+	r.leadership = leadership{}
+	r.later.term = 0
+	r.hasSentData = false
 	r.requestTerm = 0
+
 	maps.DeleteFunc(r.votes, func(term int, given vote) bool {
 		l := m.leaders[term]
 		return given.candidate == number && (l == nil || l.replica != number)
@@ -221,7 +235,7 @@ func lastOf(request *raftiface.Message) Entry {
 	return request.Prev
 }
 
-// placed returns the entries whose place in the leader's log a message shows.
+// placed returns the entries that a message proves to be in its sender's log.
 func placed(m *raftiface.Message) []Entry {
 	switch {
 	case m.Kind == raftiface.MessageInstallSnapshot:

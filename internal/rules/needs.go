@@ -10,7 +10,7 @@ import (
 	"github.com/raftcheck/raftcheck/labrpc/trace"
 )
 
-// A Fault is an action of a scenario that another run can leave out. Repairs are not among them.
+// A Fault is an injected fault that another run can omit. Actions that heal a fault cannot be omitted.
 type Fault struct {
 	At time.Duration
 	// Kind is the first word of the name by which a change skips it, such as "crash".
@@ -31,7 +31,8 @@ type Delay struct {
 	Lock  uint64 `json:"-"`
 }
 
-// Needs says what a failure needs. Each statement is the result of further runs that left something out.
+// Needs is the result of minimizing a failure: the faults and the delay that are needed to reproduce it. Each field
+// comes from further runs that omitted some of them.
 type Needs struct {
 	// Faults suffice for the failure. They are among the Total faults of the run.
 	Faults []Fault `json:",omitempty"`
@@ -51,7 +52,8 @@ func (n *Needs) DescribeDelay() []string {
 	if n == nil || n.Delay == nil {
 		return nil
 	}
-	d, who := n.Delay, "a goroutine"
+	d := n.Delay
+	who := "a goroutine"
 	if d.Replica >= 0 {
 		who += fmt.Sprint(" of replica ", d.Replica)
 	}

@@ -14,16 +14,19 @@ import (
 // Goroutines of one instant report in any order. So what replicas return and apply is checked at once, and facts of one
 // instant are not compared. The messages of an instant are checked in order when the instant is over.
 type Observer struct {
-	now     func() time.Duration
-	stopped chan struct{} // closed at the first failure
-	failed  atomic.Bool
-	over    atomic.Bool // the run has ended or was given up
-	watch   func(trace.Event)
+	// These fields are constant after Begin.
+	now     func() time.Duration // virtual time since the start of the run
+	stopped chan struct{}        // closed at the first failure
+	watch   func(trace.Event)    // may be nil; called with mu held
 
-	mu        sync.Mutex
+	// These flags are written with mu held, and may be read without it.
+	failed atomic.Bool
+	over   atomic.Bool // the run has ended or was abandoned
+
+	mu        sync.Mutex // guards the fields below
 	log       trace.Log
 	checker   *Checker
-	failure   *Failure
+	failure   *Failure // the first failure, or nil
 	warnings  []*Failure
 	saves     []int // by replica, how many saves have returned
 	causality causality
@@ -42,7 +45,8 @@ func Observe(config Config) *Observer {
 // Begin sets the clock of the run. It must be called before all other methods, in the bubble of the run. The channel is
 // closed at the first failure.
 func (o *Observer) Begin(now func() time.Duration) (stopped <-chan struct{}) {
-	o.now, o.stopped = now, make(chan struct{})
+	o.now = now
+	o.stopped = make(chan struct{})
 	return o.stopped
 }
 
@@ -73,7 +77,8 @@ func (o *Observer) Add(e trace.Event) {
 		if o.watch != nil {
 			o.watch(e)
 		}
-		o.check(o.log.Add(e))
+		pastInstant := o.log.Add(e)
+		o.check(pastInstant)
 	}
 	if v := o.checker.checkNow(e); v != nil {
 		o.fail(o.explain(v))
@@ -83,13 +88,19 @@ func (o *Observer) Add(e trace.Event) {
 	}
 }
 
-// isNews reports whether the trace gets an event. It has no calls of Start without an effect, and of the results of
-// GetState only the changes.
+// isNews reports whether an event belongs in the trace, which omits calls of Start that had no effect and results of
+// GetState that have not changed.
 func (o *Observer) isNews(e trace.Event) bool {
 	if e.Kind == trace.Shown {
-		return o.checker.shown[e.From] != State{e.Term, e.Leader}
+		return o.checker.shown[e.From] != State{Term: e.Term, Leader: e.Leader}
 	}
 	return e.Kind != trace.Starting && e.Kind != trace.Declined
+}
+
+// checkPastInstants brings the checker up to date with all events before the current instant. o.mu must be held.
+func (o *Observer) checkPastInstants() {
+	events := o.log.CloseBefore(o.now())
+	o.check(events)
 }
 
 // check checks the events of an instant that is over.
@@ -121,7 +132,7 @@ func (o *Observer) explain(v *Violation) Failure {
 		f.What = append(f.What, fact.String())
 	}
 	if v.Property == ElectionSafety {
-		o.check(o.log.CloseBefore(o.now()))
+		o.checkPastInstants()
 		for _, fact := range v.Facts {
 			f.Causes = append(f.Causes, o.checker.unelected(fact.Replica, fact.Term)...)
 		}
@@ -140,7 +151,7 @@ func (o *Observer) Fail(f Failure) (first *Failure) {
 
 // fail records the first failure. Invalid messages of earlier instants come first.
 func (o *Observer) fail(f Failure) (first *Failure) {
-	o.check(o.log.CloseBefore(o.now()))
+	o.checkPastInstants()
 	if o.failure != nil || o.over.Load() {
 		return nil
 	}
@@ -154,7 +165,7 @@ func (o *Observer) fail(f Failure) (first *Failure) {
 func (o *Observer) Warn(f Failure) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	o.check(o.log.CloseBefore(o.now()))
+	o.checkPastInstants()
 	o.warn(f)
 }
 
@@ -207,10 +218,11 @@ func (o *Observer) End(f *Failure) *Result {
 	return r
 }
 
-// Ask returns what the events before this instant show.
+// Ask calls question with the checker, after checking all events before the current instant. The observer is locked
+// meanwhile, so question must not call its methods.
 func Ask[T any](o *Observer, question func(*Checker) T) T {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	o.check(o.log.CloseBefore(o.now()))
+	o.checkPastInstants()
 	return question(o.checker)
 }

@@ -10,24 +10,23 @@ import (
 	"github.com/raftcheck/raftcheck/raftiface"
 )
 
+// These thresholds separate a persistent pattern from the noise that faults cause.
 const (
-	// manyIgnored is how many messages in a row a replica ignores on purpose, and not because
-	// a few replies were lost.
+	// manyIgnored is the number of consecutive unanswered messages that suggests a replica is ignoring them on purpose.
 	manyIgnored = 5
-	// manyRejected is how often in a row a follower rejects entries that it may never accept.
-	// Most leaders find the end of the common log much sooner.
+	// manyRejected is the number of consecutive rejections that suggests a follower will never accept. Most leaders
+	// find the end of the common log much sooner.
 	manyRejected = 20
-	// manySkipped is how many messages a leader does not send to others before it sends one to
-	// a follower.
+	// manySkipped is the number of messages to other followers after which a leader counts as neglecting one.
 	manySkipped = 20
-	// manyLeaders and shortLeadership are for clusters in which no leader stays.
+	// Leadership is unstable if there have been manyLeaders leaders, which lasted less than shortLeadership on average.
 	manyLeaders     = 10
 	shortLeadership = 2 * time.Second
-	// sameTime is how long two elections in a row may be apart if their timeouts are not random.
+	// sameTime is the tolerance within which the elections of two replicas count as simultaneous.
 	sameTime = time.Millisecond
 )
 
-// Conditions are what the events of a run do not show.
+// Conditions describes the state of a stalled run that only the harness knows.
 type Conditions struct {
 	Now       time.Duration
 	Connected []bool // by replica, whether it runs and is connected
@@ -39,41 +38,66 @@ type Conditions struct {
 	Heartbeat, ElectionTimeout time.Duration
 }
 
-// Obstacles returns what the events show about a cluster that makes no progress.
+// Obstacles explains why a cluster makes no progress. The caller has already found the liveness failure, so unlike the
+// protocol invariants, the explanations may use heuristics.
 func (c *Checker) Obstacles(now Conditions) (e Explanation) {
 	for i, m := range c.models {
-		voters := m.members.at(0).Voters
-		if i > 0 && m == c.models[i-1] || c.safety == nil && len(voters) == 1 { // a single server needs no Raft
+		isSameCluster := i > 0 && m == c.models[i-1]
+		isSingleServer := c.safety == nil && len(m.members.at(0).Voters) == 1 // which needs no Raft
+		if isSameCluster || isSingleServer {
 			continue
 		}
-		o := obstacles{Conditions: now, model: m, safety: c.safety, current: m.members.latest().members}
-		o.votesUnread = c.reading.unclear&voteReplies != 0
-		o.Connected = slices.Clone(now.Connected)
-		for other := range o.Connected {
-			o.Connected[other] = o.Connected[other] && c.models[other] == m
-		}
-		o.unelected = c.unelected
+
+		o := c.newObstacles(m, now)
 		o.find()
-		if e.Line = cmp.Or(e.Line, o.line); e.Line == "" {
+
+		e.Causes = append(e.Causes, o.facts...)
+		e.Kinds = append(e.Kinds, o.kinds...)
+		e.Line = cmp.Or(e.Line, o.line)
+		if e.Line == "" {
 			e.Lead = cmp.Or(e.Lead, o.lead)
 		}
-		e.Causes, e.Kinds = append(e.Causes, o.facts...), append(e.Kinds, o.kinds...)
 	}
 	return e
 }
 
-// find collects the reasons for one cluster.
+// newObstacles prepares the analysis of one cluster, in which the replicas of other clusters count as disconnected.
+func (c *Checker) newObstacles(m *model, now Conditions) *obstacles {
+	now.Connected = slices.Clone(now.Connected)
+	for replica := range now.Connected {
+		if c.models[replica] != m {
+			now.Connected[replica] = false
+		}
+	}
+	return &obstacles{
+		Conditions:  now,
+		model:       m,
+		safety:      c.safety,
+		current:     m.members.latest().members,
+		unelected:   c.unelected,
+		votesUnread: c.reading.unclear&voteReplies != 0,
+	}
+}
+
+// find runs all analyses. The first one that adds a fact supplies [Failure.Lead].
 func (o *obstacles) find() {
-	for _, finder := range []struct {
+	analyses := []struct {
 		lead string
-		find func()
+		run  func()
 	}{
-		{"later term", o.findLaterTerms}, {string(ElectionQuorum), o.findUnelected}, {"ignored", o.findIgnored},
-		{"rejected", o.findRejected}, {"not committed", o.findNotCommitted}, {"not applied", o.findNotApplied},
-		{"no stable leader", o.findShortLeaderships}, {"no leader", o.findElections},
-	} {
-		if finder.find(); len(o.facts) > 0 {
-			o.lead = cmp.Or(o.lead, finder.lead)
+		{"later term", o.findLaterTerms},
+		{string(ElectionQuorum), o.findUnelected},
+		{"ignored", o.findIgnored},
+		{"rejected", o.findRejected},
+		{"not committed", o.findNotCommitted},
+		{"not applied", o.findNotApplied},
+		{"no stable leader", o.findShortLeaderships},
+		{"no leader", o.findElections},
+	}
+	for _, analysis := range analyses {
+		analysis.run()
+		if o.lead == "" && len(o.facts) > 0 {
+			o.lead = analysis.lead
 		}
 	}
 }
@@ -102,17 +126,18 @@ func (o *obstacles) findUnelected() {
 // findShortLeaderships finds out whether no leader stays.
 func (o *obstacles) findShortLeaderships() {
 	before, _ := slices.BinarySearch(o.elected, o.Quiet)
-	n, lasted := len(o.elected)-before, o.Now-o.Quiet
+	n := len(o.elected) - before
+	lasted := o.Now - o.Quiet
 	if len(o.facts) == 0 && n >= manyLeaders && lasted/time.Duration(n) < shortLeadership {
 		o.add("replicas became leader %d times in %.1fs without a new fault", n, lasted.Seconds())
 	}
 }
 
-// obstacles collects the reasons.
+// obstacles collects the reasons why one cluster makes no progress. Its find methods append to facts and kinds.
 type obstacles struct {
 	Conditions
 	*model
-	safety  *safety              // or nil
+	safety  *safety              // nil for a service
 	current raftiface.Membership // the latest configuration that any replica has applied
 	facts   []string
 	kinds   []raftiface.FactKind // of the facts that have one
@@ -131,7 +156,9 @@ func (o *obstacles) add(format string, args ...any) {
 // addBlame adds the first blame. The other replicas usually have the same one.
 func (o *obstacles) addBlame(b blame) {
 	if b.fact != "" && !o.hasBlamed {
-		o.facts, o.line, o.hasBlamed = append(o.facts, b.fact), b.line, true
+		o.facts = append(o.facts, b.fact)
+		o.line = b.line
+		o.hasBlamed = true
 	}
 }
 
@@ -146,7 +173,8 @@ func (o *obstacles) leads(replica int) bool {
 // applied returns the last index that a replica has applied since its start. Servers do not show it, but they apply
 // what is committed.
 func (o *obstacles) applied(replica int) int {
-	switch r := o.replicas[replica]; {
+	r := o.replicas[replica]
+	switch {
 	case o.safety == nil:
 		return max(r.committed, r.received)
 	case r.halted:
@@ -171,7 +199,9 @@ func (o *obstacles) termOf(index int) int {
 func (o *obstacles) findIgnored() {
 	for from := range o.Connected {
 		for by := range o.Connected {
-			n, older, later := o.replicas[by].pairs[from].ignored, o.shown[from].Term, o.shown[by].Term
+			n := o.replicas[by].pairs[from].ignored
+			older := o.shown[from].Term
+			later := o.shown[by].Term
 			if o.current.Votes(from) && o.Connected[from] && o.Connected[by] && n >= manyIgnored && older < later {
 				o.add("replica %d, in term %d, did not reply to the last %d messages of replica %d, "+
 					"which have an older term", by, later, n, from)
@@ -184,30 +214,42 @@ func (o *obstacles) findIgnored() {
 // findRejected finds followers to which a leader sends nothing, and followers that reject what it sends.
 func (o *obstacles) findRejected() {
 	for leader := range o.Connected {
-		for by := range o.Connected {
-			if !o.leads(leader) || !o.Connected[by] {
-				continue
+		for follower := range o.Connected {
+			if o.leads(leader) && o.Connected[follower] {
+				o.findNeglectedFollower(leader, follower)
+				o.findStalledReplication(leader, follower)
 			}
-			silent := o.replicas[leader].pairs[by].skipped
-			if leader != by && o.current.Votes(by) && silent.messages >= manySkipped &&
-				o.Now-silent.since > o.ElectionTimeout {
-				o.add("replica %d, the leader, sends nothing to replica %d anymore", leader, by)
-				o.addBlame(o.memories[leader].blameNextIndex(by))
-			}
-			r := o.replicas[by].pairs[leader].rejected
-			o.markRejections(by, r)
-			heartbeats := !r.filled && 0 < r.last && r.last <= o.applied(by) // some Rafts reject every heartbeat
-			if heartbeats || r.entries < manyRejected && r.snapshots < manyIgnored {
-				continue
-			}
-			if r.entries == 0 {
-				o.facts = append(o.facts, r.describeSnapshots(leader, by, o.applied(by)))
-				o.addBlame(o.memories[leader].blameNextIndex(by))
-				continue
-			}
-			o.addRejections(leader, by, r)
 		}
 	}
+}
+
+// findNeglectedFollower adds a fact if a leader keeps sending to other followers, but not to this one.
+func (o *obstacles) findNeglectedFollower(leader, follower int) {
+	skipped := o.replicas[leader].pairs[follower].skipped
+	isNeglected := skipped.messages >= manySkipped && o.Now-skipped.since > o.ElectionTimeout
+	if leader != follower && o.current.Votes(follower) && isNeglected {
+		o.add("replica %d, the leader, sends nothing to replica %d anymore", leader, follower)
+		o.addBlame(o.memories[leader].blameNextIndex(follower))
+	}
+}
+
+// findStalledReplication adds facts if a follower keeps rejecting entries, or its leader keeps sending snapshots.
+func (o *obstacles) findStalledReplication(leader, follower int) {
+	r := o.replicas[follower].pairs[leader].rejected
+	o.markRejections(follower, r)
+
+	onlyHeartbeats := !r.filled && 0 < r.last && r.last <= o.applied(follower) // Some Rafts reject every heartbeat.
+	isPersistent := r.entries >= manyRejected || r.snapshots >= manyIgnored
+	if onlyHeartbeats || !isPersistent {
+		return
+	}
+
+	if r.entries > 0 {
+		o.addRejections(leader, follower, r)
+		return
+	}
+	o.facts = append(o.facts, r.describeSnapshots(leader, follower, o.applied(follower)))
+	o.addBlame(o.memories[leader].blameNextIndex(follower))
 }
 
 // addRejections describes a follower that rejects requests again and again. Either side can end this: the follower
@@ -224,7 +266,8 @@ func (o *obstacles) addRejections(leader, follower int, r rejection) {
 	if r.same >= manyRejected {
 		request = fmt.Sprintf("the leader has repeated the request that follows %s %d times", nameOf(r.prev), r.same)
 	}
-	switch term := o.termOf(r.prev.Index); {
+	term := o.termOf(r.prev.Index)
+	switch {
 	case r.laterTerm > 0:
 		request = fmt.Sprintf("the last rejection has term %d, which is later than that of the request. "+
 			"So the leader must step down (§5.1)", r.laterTerm)
@@ -236,7 +279,8 @@ func (o *obstacles) addRejections(leader, follower int, r rejection) {
 	if r.reply != "" {
 		request += ". The last reply was " + r.reply
 	}
-	if o.facts = append(o.facts, fact, request); r.laterTerm == 0 && r.prev.Index > applied {
+	o.facts = append(o.facts, fact, request)
+	if r.laterTerm == 0 && r.prev.Index > applied {
 		o.addBlame(o.memories[leader].blameNextIndex(follower))
 	}
 }
@@ -261,8 +305,10 @@ func (o *obstacles) findNotCommitted() {
 		if !o.leads(i) || !o.commitsShown || isRecent || n <= r.committed || n == math.MaxInt {
 			continue
 		}
-		arrived, lost := make([]int, len(o.replicas)), []int(nil)
-		for follower, sent := range o.acks[ackKind{term, false}] {
+
+		arrived := make([]int, len(o.replicas)) // by follower, the highest acknowledgement delivered to the leader
+		var lost []int                          // the followers whose acknowledgement of n was not delivered
+		for follower, sent := range o.acks[ackKind{term: term}] {
 			if acked := o.replicas[follower].pairs[i].acked; acked.Term == term {
 				arrived[follower] = acked.Index
 			}
@@ -288,8 +334,11 @@ func (o *obstacles) findNotApplied() {
 		highest = max(highest, o.applied(i))
 	}
 	for i, r := range o.replicas {
+		isSlow := o.IsSlow != nil && o.IsSlow[i]
+		if !o.Connected[i] || isSlow {
+			continue
+		}
 		switch {
-		case !o.Connected[i] || o.IsSlow != nil && o.IsSlow[i]:
 		case o.applied(i) < r.received:
 			o.add("replica %d has received a snapshot up to index %d, but has not sent it to its service",
 				i, r.received)
@@ -303,16 +352,14 @@ func (o *obstacles) findNotApplied() {
 
 // findElections describes the last elections of a cluster without a leader.
 func (o *obstacles) findElections() {
-	readable := slices.ContainsFunc(o.replicas, func(r *replica) bool { return r.elections[0].term > 0 })
+	readable := slices.ContainsFunc(o.replicas, func(r *replica) bool { return r.lastElection.term > 0 })
 	if !readable || o.votesUnread || slices.ContainsFunc(o.current.Members(), o.leads) {
 		return
 	}
 	o.markMembers()
 	for i := range o.Connected {
 		for j := range i {
-			a, b := o.replicas[i].elections, o.replicas[j].elections
-			if o.Connected[i] && o.Connected[j] && a[1].term > 0 && b[1].term > 0 &&
-				(a[0].at-b[0].at).Abs() < sameTime && (a[1].at-b[1].at).Abs() < sameTime {
+			if o.Connected[i] && o.Connected[j] && electsInLockstep(o.replicas[i], o.replicas[j]) {
 				o.add("replicas %d and %d start their elections at the same time, so each votes for itself. "+
 					"Choose each election timeout at random, also that of a candidate (§5.2)", j, i)
 			}
@@ -320,7 +367,7 @@ func (o *obstacles) findElections() {
 	}
 	voters := slices.DeleteFunc(o.current.Members(), func(i int) bool { return !o.Connected[i] || !o.current.Votes(i) })
 	slices.SortStableFunc(voters, func(a, b int) int { // a voter that waits comes first
-		return cmp.Compare(o.replicas[a].elections[0].at, o.replicas[b].elections[0].at)
+		return cmp.Compare(o.replicas[a].lastElection.at, o.replicas[b].lastElection.at)
 	})
 	for _, i := range voters {
 		o.findElection(i)
@@ -331,42 +378,34 @@ func (o *obstacles) findElections() {
 // more replies may arrive.
 func (o *obstacles) findElection(voter int) {
 	r := o.replicas[voter]
-	e := r.elections[0]
+	e := r.lastElection
 	if e.at > o.Now-o.Heartbeat {
-		e = r.elections[1]
+		e = r.previousElection
 	}
 	applied := o.members.at(o.applied(voter))
 	isOutdated := !applied.Equal(o.current)
+
 	var fact string
 	var timer blame
 	if e.term == 0 || o.Now-e.at > o.ElectionTimeout {
-		fact = fmt.Sprintf("replica %d has not requested votes since %.6fs", voter, e.at.Seconds())
-		if e.term == 0 {
-			fact = fmt.Sprintf("replica %d has never requested votes", voter)
-		}
-		switch recent := o.Now - o.ElectionTimeout/2; {
-		case r.validRequest > recent || r.hasVotedSince(recent):
-		case r.oldRequest > recent:
-			fact += ". It only receives requests of an older term"
-			timer = o.memories[voter].blameTimer(recent)
-		default:
-			if timer = o.memories[voter].blameTimer(recent); timer.fact == "" && e.term > 0 && r.led == e.term {
-				fact += ". It won that election, and has stepped down since"
-			}
-		}
+		fact, timer = o.describeIdleVoter(voter, e)
 	} else {
-		granted, refused := slices.Sorted(slices.Values(r.votesFor[e.term])), slices.Sorted(slices.Values(e.refused))
+		granted := slices.Sorted(slices.Values(r.votesFor[e.term]))
+		refused := slices.Sorted(slices.Values(e.refused))
 		fact = fmt.Sprintf("replica %d last started an election at %.6fs, in term %d: votes from %v, rejected by %v",
 			voter, e.at.Seconds(), e.term, granted, refused)
 		fact += o.describeResult(voter, e)
-		if former := slices.DeleteFunc(refused, o.current.Votes); len(former) > 0 {
-			fact += fmt.Sprintf("; %v are not voters anymore", former)
+
+		formerVoters := slices.DeleteFunc(refused, o.current.Votes)
+		if len(formerVoters) > 0 {
+			fact += fmt.Sprintf("; %v are not voters anymore", formerVoters)
 			if isOutdated && !o.withheldVote(voter) {
 				o.mark(raftiface.FactAsksFormerVoters)
 			}
 		}
 	}
-	if r.elections[0].term == 0 && r.preVotes {
+
+	if r.lastElection.term == 0 && r.preVotes {
 		fact += ", but has sent pre-votes"
 	}
 	if isOutdated {
@@ -377,21 +416,53 @@ func (o *obstacles) findElection(voter int) {
 	o.addBlame(timer)
 }
 
+// describeIdleVoter describes a voter whose next election is overdue, and looks for an assignment that has wrongly
+// restarted its election timer.
+func (o *obstacles) describeIdleVoter(voter int, last election) (fact string, timer blame) {
+	fact = fmt.Sprintf("replica %d has not requested votes since %.6fs", voter, last.at.Seconds())
+	if last.term == 0 {
+		fact = fmt.Sprintf("replica %d has never requested votes", voter)
+	}
+
+	r := o.replicas[voter]
+	recent := o.Now - o.ElectionTimeout/2
+	if r.validRequest > recent || r.hasVotedSince(recent) {
+		return fact, blame{} // The voter was right to restart its timer.
+	}
+
+	timer = o.memories[voter].blameTimer(recent)
+	switch {
+	case r.oldRequest > recent:
+		fact += ". It only receives requests of an older term"
+	case timer.fact == "" && last.term > 0 && r.led == last.term:
+		fact += ". It won that election, and has stepped down since"
+	}
+	return fact, timer
+}
+
 // describeResult returns a sentence if a candidate had to win an election, or a voter had to vote for it.
 func (o *obstacles) describeResult(candidate int, e election) string {
-	if o.safety != nil && o.shown[candidate] == (State{Term: e.term}) && o.leaders[e.term] == nil &&
-		len(o.replicas[candidate].votesFor[e.term]) > 0 && o.missingVotes(candidate, e.term) == "" {
+	isStillCandidate := o.safety != nil && o.shown[candidate] == State{Term: e.term} && o.leaders[e.term] == nil
+	hasVotes := len(o.replicas[candidate].votesFor[e.term]) > 0
+	if isStillCandidate && hasVotes && o.missingVotes(candidate, e.term) == "" {
 		return ". That is a quorum, but it did not become leader"
 	}
 	for _, i := range slices.Sorted(slices.Values(e.refused)) {
 		r := o.replicas[i]
-		request := r.asked[ballot{e.term, candidate}]
+		request := r.asked[ballot{term: e.term, candidate: candidate}]
 		_, hasVoted := r.votes[e.term]
-		showsLog := r.elections[0].term > max(r.led, r.leaderTerm) // its log has not changed since its own requests
+		showsLog := r.lastElection.term > max(r.led, r.leaderTerm) // its log has not changed since its own requests
 		if request != nil && !hasVoted && showsLog && r.highest.term == e.term && !isAfter(r.has.entry, request.Last) {
 			return fmt.Sprintf(". But replica %d has not voted in this term, and its log is not more up-to-date. "+
 				"So it must grant its vote (Figure 2, RequestVote)", i)
 		}
 	}
 	return ""
+}
+
+// electsInLockstep reports whether two replicas started both of their last two elections at the same time.
+func electsInLockstep(a, b *replica) bool {
+	return a.previousElection.term > 0 && b.previousElection.term > 0 &&
+		(a.lastElection.at-b.lastElection.at).Abs() < sameTime &&
+		(a.previousElection.at-b.previousElection.at).Abs() < sameTime
 }

@@ -132,10 +132,12 @@ func TestElections(t *testing.T) {
 	p.message(trace.Delivered, 1, 0, vote(true, 6))
 	p.message(trace.Delivered, 3, 0, vote(false, 9))
 	sixth := election{at: time.Second, term: 6, refused: []int{3}, lateVote: 5}
-	require.Equal(t, [2]election{sixth, {}}, p.replicas[0].elections)
+	require.Equal(t, sixth, p.replicas[0].lastElection)
+	require.Zero(t, p.replicas[0].previousElection)
 	require.Equal(t, []int{2, 1}, p.replicas[0].votesFor[6])
 	p.message(trace.Sent, 0, 1, raftiface.Message{Kind: raftiface.MessageRequestVote, Term: 7})
-	require.Equal(t, [2]election{{at: time.Second, term: 7}, sixth}, p.replicas[0].elections)
+	require.Equal(t, election{at: time.Second, term: 7}, p.replicas[0].lastElection)
+	require.Equal(t, sixth, p.replicas[0].previousElection)
 }
 
 // TestObstaclesOfFollower has a follower that has applied entry 3 of term 1, and a leader that does not
@@ -204,7 +206,7 @@ func TestKindsOfObstacles(t *testing.T) {
 	}
 	elect := func(l messageLog, at time.Duration, refused ...int) {
 		for _, r := range l.replicas {
-			r.elections[0] = election{at: at, term: 5, refused: refused}
+			r.lastElection = election{at: at, term: 5, refused: refused}
 		}
 	}
 	removeThird := func(l messageLog) {

@@ -13,7 +13,8 @@ func (c *Checker) ExplainPanic(replica int, now time.Duration) Explanation {
 	if replica < 0 || replica >= len(c.variables.memories) {
 		return Explanation{}
 	}
-	m, r := c.variables.memories[replica], c.models[replica].replicas[replica]
+	m := c.variables.memories[replica]
+	r := c.models[replica].replicas[replica]
 	mayBeEarlier := m.earlier != nil && m.earlier.crash.Kind != 0 && now-m.earlier.crash.At < time.Second
 	if m.crash.Kind != 0 || mayBeEarlier { // the caller may belong to a killed instance
 		return Explanation{}

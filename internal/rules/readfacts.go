@@ -158,5 +158,5 @@ func (v *review) isWithinLease(read trace.Event) bool {
 		})
 	}
 	possible := m.members.from(v.status[leader].Applied)
-	return slices.ContainsFunc(possible, func(members raftiface.Membership) bool { return members.Quorum(wasHeard) })
+	return isQuorumOfAny(possible, wasHeard)
 }

@@ -21,12 +21,12 @@ type Result struct {
 	Failure *Failure
 	// Abandoned means that the run was given up. Its goroutines may still be running.
 	Abandoned bool
-	// NotReached says why the scenario did not reach the situation that it tests. It is "" if the scenario did.
+	// NotReached says why the scenario did not reach its target state. It is "" if the scenario did.
 	NotReached string
 	// FaultsInEffect is the number of faults that took effect: a node crashed, a link was cut, a save was delayed.
 	// Repairs, skipped faults and crash points that no save reached do not count.
 	FaultsInEffect int
-	// Promises says how often probes have checked each promise.
+	// Promises says how often probes have checked each guarantee.
 	Promises map[string]int
 	// Program is nil unless the run has tested a whole program.
 	Program *ProgramEvidence
@@ -117,11 +117,13 @@ func (r *Result) addCheck() {
 	case checker.Ok, checker.Empty: // A Raft that only elects has no clients.
 		return
 	case checker.Illegal:
-		f.Property, f.Anomaly = Linearizability, string(r.Check.Contradiction.Anomaly)
+		f.Property = Linearizability
+		f.Anomaly = string(r.Check.Contradiction.Anomaly)
 	case checker.Undecided:
 		f.Property = Undecided
 	}
-	switch before := r.Failure; {
+	before := r.Failure
+	switch {
 	case before == nil:
 		r.Failure = &f
 	case r.Check.Verdict == checker.Disputed, // The other failure may be a known issue, which passes.
@@ -146,7 +148,8 @@ type Status struct {
 // StatusAt returns the status of each replica at a time.
 func (r *Result) StatusAt(at time.Duration) []Status {
 	events := r.Trace.Events()
-	all := slices.Repeat([]Status{{Up: r.Trace.Len() > len(events)}}, r.Replicas)
+	isTruncated := r.Trace.Len() > len(events) // The trace may then lack the Booted events.
+	all := slices.Repeat([]Status{{Up: isTruncated}}, r.Replicas)
 	for _, e := range events {
 		if e.At > at || e.At == at && e.Kind == trace.Halted { // All replicas halt at the end of a run.
 			break
@@ -158,9 +161,12 @@ func (r *Result) StatusAt(at time.Duration) []Status {
 		case trace.Booted:
 			*s = Status{Up: true, Term: s.Term}
 		case trace.Halted:
-			s.Up, s.Leader = false, false
+			s.Up = false
+			s.Leader = false
 		case trace.Shown:
-			s.Term, s.Leader, s.Since = e.Term, e.Leader, e.At
+			s.Term = e.Term
+			s.Leader = e.Leader
+			s.Since = e.At
 		case trace.Applied, trace.Configured, trace.Installed, trace.Restored:
 			s.Applied = e.Index
 		}
@@ -174,7 +180,7 @@ type ProgramEvidence struct {
 	// the writes of probes.
 	WritesInFaults int `json:"writes_in_faults"`
 	WritesBetween  int `json:"writes_between"`
-	// Absences counts the servers that were away while the others had to accept writes.
+	// Absences counts the servers that were unavailable while the others had to accept writes.
 	Absences int `json:"absences"`
 	// Compared counts the values in the own copies of servers that were compared with a read.
 	Compared int `json:"compared"`
@@ -185,10 +191,11 @@ type ProgramEvidence struct {
 	LargestValue int `json:"largest_value"`
 	// Watched counts the changes that watches have delivered.
 	Watched int `json:"watched,omitempty"`
-	// Joined and Left count the changes of members.
+	// Joined and Left count the membership changes.
 	Joined int `json:"joined,omitempty"`
 	Left   int `json:"left,omitempty"`
-	// IsCommand means that the servers were not built for the simulation. Only a second run shows that they repeat.
+	// IsCommand means that the servers were not built for the simulation. Only a second run shows that they are
+	// deterministic.
 	IsCommand bool `json:"is_command,omitempty"`
 	// Repeated counts the system calls of a command that were the same in a second run, and Unrepeated the runs that
 	// have differed from their second one.
@@ -209,12 +216,22 @@ func (e ProgramEvidence) Plus(other ProgramEvidence) ProgramEvidence {
 		}
 		admin[name] += n
 	}
+
 	return ProgramEvidence{
-		e.WritesInFaults + other.WritesInFaults, e.WritesBetween + other.WritesBetween,
-		e.Absences + other.Absences, e.Compared + other.Compared, e.Snapshots + other.Snapshots,
-		max(e.MostKeys, other.MostKeys), max(e.LargestValue, other.LargestValue),
-		e.Watched + other.Watched, e.Joined + other.Joined, e.Left + other.Left,
-		e.IsCommand || other.IsCommand, e.Repeated + other.Repeated, e.Unrepeated + other.Unrepeated, admin,
-		e.Interrupted + other.Interrupted,
+		WritesInFaults: e.WritesInFaults + other.WritesInFaults,
+		WritesBetween:  e.WritesBetween + other.WritesBetween,
+		Absences:       e.Absences + other.Absences,
+		Compared:       e.Compared + other.Compared,
+		Snapshots:      e.Snapshots + other.Snapshots,
+		MostKeys:       max(e.MostKeys, other.MostKeys),
+		LargestValue:   max(e.LargestValue, other.LargestValue),
+		Watched:        e.Watched + other.Watched,
+		Joined:         e.Joined + other.Joined,
+		Left:           e.Left + other.Left,
+		IsCommand:      e.IsCommand || other.IsCommand,
+		Repeated:       e.Repeated + other.Repeated,
+		Unrepeated:     e.Unrepeated + other.Unrepeated,
+		Admin:          admin,
+		Interrupted:    e.Interrupted + other.Interrupted,
 	}
 }

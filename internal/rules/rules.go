@@ -9,33 +9,37 @@ import (
 	"github.com/raftcheck/raftcheck/raftiface"
 )
 
-// A rule is a property of messages. check reads the model and returns a message that breaks
-// the rule, or nil.
+// A rule is a protocol invariant: a property of the messages that every correct Raft sends.
 type rule struct {
 	property Property
-	// needsAll means that a message may seem to break the rule because another message
-	// could not be read.
-	needsAll bool
-	check    func(m *model, s sent) *InvalidMessage
-	// reads has the parts of messages without which check misses bugs.
+	// check returns the violation that s commits, or nil. The model does not include s yet, and check must not change
+	// it.
+	check func(m *model, s sent) *InvalidMessage
+	// reads is the set of message parts without which check misses bugs.
 	reads parts
+	// needsAll means that the rule argues from the absence of a message, so an unreadable one could cause a false
+	// alarm.
+	needsAll bool
 }
 
 // rules are in the order in which a message is checked. The first rule that it breaks names the bug, so a
 // rule comes before the rules that break as a consequence.
 var rules = []rule{
-	{TermMonotonicity, false, checkTerm, allMessages},
-	{AcknowledgedEntries, true, checkAcknowledged, voteRequests | appending | snapshotRequests},
-	{ElectionTimeout, true, checkTimeout, voteRequests | appending},
-	{ElectionRestriction, true, checkRestriction, voting | appending},
-	{OneVote, false, checkOneVote, voting},
-	{ElectionSafety, false, checkOneLeader, appendRequests},
-	{ElectionQuorum, true, checkElectionQuorum, voting | appendRequests},
-	{LeaderAppendOnly, false, checkAppendOnly, appendRequests | snapshotRequests | entryIndexes},
-	{LogMatching, false, checkLogMatching, appendRequests | entryIndexes},
-	{ConsistencyCheck, true, checkConsistency, appending},
-	{PersistBeforeReply, true, checkPersisted, voting | appending | commitIndexes},
-	{CommitQuorum, true, checkCommitQuorum, appending | installing | commitIndexes},
+	{property: TermMonotonicity, check: checkTerm, reads: allMessages},
+	{
+		property: AcknowledgedEntries, check: checkAcknowledged,
+		reads: voteRequests | appending | snapshotRequests, needsAll: true,
+	},
+	{property: ElectionTimeout, check: checkTimeout, reads: voteRequests | appending, needsAll: true},
+	{property: ElectionRestriction, check: checkRestriction, reads: voting | appending, needsAll: true},
+	{property: OneVote, check: checkOneVote, reads: voting},
+	{property: ElectionSafety, check: checkOneLeader, reads: appendRequests},
+	{property: ElectionQuorum, check: checkElectionQuorum, reads: voting | appendRequests, needsAll: true},
+	{property: LeaderAppendOnly, check: checkAppendOnly, reads: appendRequests | snapshotRequests | entryIndexes},
+	{property: LogMatching, check: checkLogMatching, reads: appendRequests | entryIndexes},
+	{property: ConsistencyCheck, check: checkConsistency, reads: appending, needsAll: true},
+	{property: PersistBeforeReply, check: checkPersisted, reads: voting | appending | commitIndexes, needsAll: true},
+	{property: CommitQuorum, check: checkCommitQuorum, reads: appending | installing | commitIndexes, needsAll: true},
 }
 
 // Rules returns the properties for which messages are checked.
@@ -72,7 +76,8 @@ func (m *InvalidMessage) failure() Failure {
 		f.Context = []string{"the message was sent by " + place}
 	}
 	if m.guess != "" {
-		f.Causes, f.Context = f.Causes[:len(f.Causes)-1], append(f.Context, m.guess)
+		f.Causes = f.Causes[:len(f.Causes)-1]
+		f.Context = append(f.Context, m.guess)
 	}
 	m.blame.addTo(&f)
 	return f
@@ -91,11 +96,12 @@ func (m *InvalidMessage) explained() []string {
 // Breaks returns the rule and its explanation.
 func (m *InvalidMessage) Breaks() string { return fmt.Sprintf("%s: %s", m.Rule, m.Rule.Claim()) }
 
-// A sent message is checked when it leaves its sender.
+// A sent is a readable message at the moment at which it leaves its sender.
 type sent struct {
 	*raftiface.Message
-	event    *trace.Event
-	from, to int
+	event *trace.Event
+	from  int
+	to    int
 	// request is the request that a reply answers. It is nil if that is not known.
 	request *raftiface.Message
 }
@@ -121,7 +127,7 @@ func (s sent) invalid(against *trace.Event, fact string, args ...any) *InvalidMe
 	return m
 }
 
-// since returns the time in which a replica has persisted nothing.
+// since completes the sentence "the replica has persisted nothing ...", given the event that required a save.
 func (s sent) since(event string) string {
 	if s.event.Saves == 0 {
 		return "since it started for the first time"

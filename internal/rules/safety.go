@@ -59,7 +59,7 @@ func factOf(e trace.Event, more ...string) Fact {
 	case trace.Installed:
 		text = fmt.Sprintf("delivered a snapshot at index %d", e.Index)
 	}
-	return Fact{e.At, e.From, text + strings.Join(more, ""), e.Index, e.Term}
+	return Fact{At: e.At, Replica: e.From, Text: text + strings.Join(more, ""), Index: e.Index, Term: e.Term}
 }
 
 // contentOf returns the name of an applied command or configuration.
@@ -70,44 +70,47 @@ func contentOf(e trace.Event) string {
 	return e.Text
 }
 
-// A safety checks the safety properties of a running cluster. It reads what the replicas return and apply, and
-// not their messages. It never reports a correct Raft, no matter how the replicas crash.
+// A safety checks the safety properties of Figure 3 against what replicas return and apply. It does not read messages.
 //
-// Two events of the same instant have no known order, so they are compared only if a call of Start orders
-// them. A command has a text that no other command has. The methods are not safe for concurrent use.
+// Two events of the same instant have no known order, so they are compared only if a call of Start orders them. A
+// command is identified by its text, which is unique in a run. An event whose Kind is 0 stands for "none yet".
+// Observer.mu guards all fields.
 type safety struct {
 	replicas []instance
 	first    *Violation
 	alone    bool // a replica may be the only voter, or was. It may lose a term in a crash, and lead it again
 
-	leaders  map[int]trace.Event   // by term, what first showed its leader
+	leaders  map[int]trace.Event   // by term, the event that first showed its leader
 	commands map[string]*command   // by text
-	accepted map[Entry]trace.Event // what Start first returned
+	accepted map[Entry]trace.Event // the first command for which Start returned this index and term
 	lowest   map[int]trace.Event   // by term, the command with the lowest index that Start returned
-	highest  int                   // index that Start returned
+	highest  int                   // the highest index that Start has returned
 
 	applied   map[int]trace.Event // by index, the first command or configuration that a replica applied there
 	commits   int                 // number of indexes at which a command was applied
-	newest    []trace.Event       // of commands, each with a higher index than all before
+	newest    []trace.Event       // the commands that raised the highest applied index, in order of time
 	gaps      []gap
-	committed map[int]commitment    // by term, with the highest index
+	committed map[int]commitment    // by term, the highest index known to be committed by then
 	snapshots map[int][]trace.Event // by index, what services gave to their replicas
 }
 
 // An instance is a replica from a start to the next crash.
 type instance struct {
-	down      bool
-	restarted bool
-	start     time.Duration
-	// term is the event that showed the latest term, and earlierTerm that of an earlier instant.
-	term, earlierTerm trace.Event
+	down      bool          // the instance has crashed
+	restarted bool          // an earlier instance of the replica has crashed
+	start     time.Duration // when the instance started
+	restored  int           // the index of the snapshot with which it started, or 0
+
+	// term is the event that showed the replica's latest term. It carries over to the next instance.
+	term trace.Event
+	// earlierTerm is the value of term before the instant term.At, for comparisons with events of that instant.
+	earlierTerm trace.Event
+	// position is the event that showed the last applied index.
+	position trace.Event
+	// earlierPosition is the value of position before the instant position.At.
+	earlierPosition trace.Event
 	// highest is the command with the highest index that Start accepted in the latest term.
 	highest trace.Event
-	// restored is the index of the snapshot with which the replica was started.
-	restored int
-	// position is the event that showed the latest index up to which the replica has applied entries, and
-	// earlierPosition that of an earlier instant.
-	position, earlierPosition trace.Event
 }
 
 // none is the term of a replica that has shown nothing. The first term may be -1.
@@ -130,6 +133,7 @@ func newSafety(replicas int) *safety {
 	return s
 }
 
+// violated records a violation, unless the run already has one.
 func (s *safety) violated(p Property, at time.Duration, facts ...Fact) {
 	if s.first == nil {
 		slices.SortStableFunc(facts, func(a, b Fact) int { return cmp.Compare(a.At, b.At) })
@@ -146,7 +150,8 @@ func (s *safety) add(e trace.Event) {
 			restarted: before.down, start: e.At, term: before.term, earlierTerm: before.earlierTerm, position: e,
 		}
 	case trace.Wiped: // it starts again in the first term
-		s.replicas[e.From].term, s.replicas[e.From].earlierTerm = none, none
+		s.replicas[e.From].term = none
+		s.replicas[e.From].earlierTerm = none
 	case trace.Compacted:
 		s.snapshots[e.Index] = append(s.snapshots[e.Index], e)
 	case trace.Asked:
@@ -161,7 +166,8 @@ func (s *safety) add(e trace.Event) {
 	case trace.Halted:
 		s.halt(r, e)
 	case trace.Restored:
-		r.restored, r.position = e.Index, e
+		r.restored = e.Index
+		r.position = e
 	case trace.Shown:
 		s.observe(r, e)
 	case trace.Applied:
@@ -192,10 +198,12 @@ func (s *safety) halt(r *instance, e trace.Event) {
 	}
 }
 
-// observe checks what GetState returned. The state was true at some time since the call.
+// observe checks a result of GetState. The state was read at an unknown time during the call, so it is compared only
+// with events from before the call.
 func (s *safety) observe(r *instance, e trace.Event) {
 	e.At = e.Since
-	before, position := r.term, r.position
+	before := r.term
+	position := r.position
 	if before.At >= e.At {
 		before = r.earlierTerm
 	}
@@ -211,8 +219,8 @@ func (s *safety) observe(r *instance, e trace.Event) {
 	}
 }
 
-// show checks that no other replica and no earlier instance was leader of the same term, and records
-// the term.
+// show records a replica's term. If the replica claims to be leader, it checks that no other replica has led that term
+// (§5.2), and no earlier instance either, because a replica restarts as follower and each election has a new term.
 func (s *safety) show(r *instance, e trace.Event) {
 	if e.Leader {
 		first, ok := s.leaders[e.Term]
@@ -236,15 +244,16 @@ func (s *safety) show(r *instance, e trace.Event) {
 	}
 }
 
-// checkTerm compares the terms of a replica at two times.
+// checkTerm checks that a replica's term has not decreased between two events.
 func (s *safety) checkTerm(r *instance, before, now trace.Event) {
-	switch {
-	case before.Term <= now.Term:
-	case before.At < r.start:
-		s.violated(TermMonotonicity, now.At, factOf(before), factOf(now, ", after a restart"))
-	default:
-		s.violated(TermMonotonicity, now.At, factOf(before), factOf(now))
+	if before.Term <= now.Term {
+		return
 	}
+	suffix := ""
+	if before.At < r.start {
+		suffix = ", after a restart"
+	}
+	s.violated(TermMonotonicity, now.At, factOf(before), factOf(now, suffix))
 }
 
 // checkRead checks what ReadIndex returned. Commands that were applied before the call may be known to clients.
@@ -256,7 +265,8 @@ func (s *safety) checkRead(e trace.Event) {
 	}
 }
 
-// apply checks an applied command or configuration.
+// apply checks an applied command or configuration: an instance applies indexes in ascending order, and all replicas
+// apply the same entry at an index, or all skip it (§5.4.3).
 func (s *safety) apply(r *instance, e trace.Event) {
 	if e.Index <= r.position.Index {
 		cause := ""
@@ -277,7 +287,7 @@ func (s *safety) apply(r *instance, e trace.Event) {
 	}
 	if e.Index > r.position.Index+1 {
 		isFirst := r.position.Kind == trace.Booted || r.position.Kind == trace.Restored
-		s.addGap(gap{r.position.Index, e, isFirst && r.restarted})
+		s.addGap(gap{from: r.position.Index, to: e, restarted: isFirst && r.restarted})
 	}
 	r.move(e)
 }

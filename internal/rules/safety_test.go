@@ -26,7 +26,10 @@ func newRun(replicas int) run {
 }
 
 func (r run) event(at int, kind trace.Kind, replica int, e trace.Event) {
-	e.At, e.Kind, e.From, e.To = ms(at), kind, replica, -1
+	e.At = ms(at)
+	e.Kind = kind
+	e.From = replica
+	e.To = -1
 	r.add(e)
 }
 

@@ -6,7 +6,8 @@ import "time"
 
 // blameNotApplied says whether the commit index or the applier has stopped.
 func (m *memory) blameNotApplied(now time.Duration, applied, committed int) blame {
-	commit, last := m.of(CommitIndex).lastChange(now, nil), m.of(LastApplied).lastChange(now, nil)
+	commit := m.of(CommitIndex).lastChange(now, nil)
+	last := m.of(LastApplied).lastChange(now, nil)
 	switch {
 	case m.isShifted:
 		return blame{}
@@ -34,9 +35,10 @@ func (m *memory) blameNotApplied(now time.Duration, applied, committed int) blam
 func (m *memory) blameNotCommitted(now time.Duration, leader int, acks []int, index int) blame {
 	var recorded *assignment
 	for follower, acknowledged := range acks {
-		match := m.histories[slot{MatchIndex, follower}].lastChange(now, nil)
+		match := m.histories[slot{Variable: MatchIndex, follower: follower}].lastChange(now, nil)
 		switch {
 		case follower == leader || match == nil || acknowledged < index:
+			continue
 		case match.value < index:
 			return pointTo(match, "was the last change of matchIndex of replica %d, to %d. "+
 				"But that replica has acknowledged index %d to it", follower, match.value, acknowledged)
@@ -52,7 +54,7 @@ func (m *memory) blameNotCommitted(now time.Duration, leader int, acks []int, in
 
 // blameNextIndex names the last assignment of a follower's nextIndex.
 func (m *memory) blameNextIndex(follower int) blame {
-	h := m.histories[slot{NextIndex, follower}]
+	h := m.histories[slot{Variable: NextIndex, follower: follower}]
 	if h == nil {
 		return blame{}
 	}

@@ -8,26 +8,30 @@ import (
 	"github.com/raftcheck/raftcheck/raftiface"
 )
 
-// statements are what a replica has said in its messages. Its later messages must not contradict them.
+// statements records the claims that a replica has made about its state by sending messages. They are lower bounds on
+// its term and its log, which its later messages must not contradict.
 type statements struct {
-	firstTerm    int          // the term of its first message since its restart, or 0
-	highest      statement    // the message with the highest term
-	durable      statement    // the same without vote requests, which a candidate may send before it saves
-	beforeCrash  statement    // durable at its last crash
+	firstTerm    int          // the term of the current instance's first message, or 0
+	highest      statement    // the highest term in any message; a crash resets it to the durable term
+	durable      statement    // the highest term except in vote requests, which a candidate may send before it saves
+	beforeCrash  statement    // the durable term at the last crash
 	votes        map[int]vote // by term
-	has          statement    // the last entry that it said it has
-	acknowledged statement    // the last entry that it acknowledged, which a crash does not erase
-	// shorter is a request that it accepted since then, which is from the same leader and ends before that entry.
+	has          statement    // the last entry known to be in the log; a crash resets it to acknowledged
+	acknowledged statement    // the last entry that the replica has acknowledged, which must survive a crash
+
+	// The remaining fields only help to explain a lost entry.
+
+	// shorter is a later acknowledgement to the same leader that ends before the acknowledged entry.
 	shorter statement
-	obeyed  statement // the last reply that accepted a request of an earlier term, with that term
+	// obeyed is the last reply that accepted a request from a deposed leader, with the term of that request.
+	obeyed statement
 }
 
-// A statement is that a replica reached a term, or has an entry that only leaders of later terms
-// may overwrite.
+// A statement is a replica's claim that it has reached a term, or that it has an entry.
 type statement struct {
-	term  int
-	entry Entry
-	event *trace.Event // nil if the replica has not made the statement
+	term  int          // with an entry: only a leader of a later term than this one may overwrite the entry
+	entry Entry        // zero in a claim about the term
+	event *trace.Event // the message with the claim, or nil if there has been none
 }
 
 // A ballot is the vote for a candidate in a term.
@@ -49,56 +53,42 @@ func (s *statements) hasVotedSince(since time.Duration) bool {
 	return false
 }
 
-// send records what a replica says about itself.
+// send records what a message reveals about its sender. It runs after the rules have checked the message.
 func (m *model) send(s sent) {
 	m.count(s)
+
 	r := m.replicas[s.from]
 	if b, votes := s.ballot(); votes {
 		if _, voted := r.votes[b.term]; !voted || m.lost(s.from, b.term) {
-			r.votes[b.term] = vote{b.candidate, s.event}
+			r.votes[b.term] = vote{candidate: b.candidate, event: s.event}
 		}
 	}
+
 	switch s.Kind {
 	case raftiface.MessageRequestVote:
-		// The leader of this term may overwrite the entry.
-		r.has.update(r, statement{term: s.Term - 1, entry: s.Last, event: s.event})
-		if s.Last.Term == s.Term && m.leaders[s.Term] == nil {
-			m.bootstrapped = s.Last
-		}
-		if latest := r.elections[0]; s.Term > latest.term {
-			applied := m.appliedBy(s.from, s.Last)
-			r.elections = [2]election{{at: s.event.At, term: s.Term, applied: applied, last: s.Last.Index}, latest}
-		}
+		m.recordVoteRequest(s)
 	case raftiface.MessageRequestVoteReply:
 		m.votesRead = true
 	case raftiface.MessageAppendEntries, raftiface.MessageInstallSnapshot:
+		m.recordLeader(s)
 		m.lead(s)
 		m.measure(s)
 		m.commit = m.committable(s.from, m.committed(s.Message))
 		m.commitConfigurations(s)
 	case raftiface.MessageAppendEntriesReply:
-		if s.request != nil && s.request.Term == s.Term && s.Term == r.leaderTerm &&
-			m.arrived[s.request].at == s.event.At {
-			r.contacts = [2]time.Duration{r.contacts[1], s.event.At}
-		}
-		if s.Yes && s.request != nil && s.request.Term < r.leaderTerm {
-			r.obeyed = statement{term: s.request.Term, event: s.event}
-		}
-		if s.accepts() {
-			c := statement{s.request.Term, lastOf(s.request), s.event}
-			r.shorten(c)
-			if len(s.request.Entries) > 0 {
-				r.has.update(r, c)
-				r.acknowledged.update(r, c)
-			}
-			m.acknowledge(s.from, s.request)
-		}
+		m.recordAppendReply(s)
 	case raftiface.MessageInstallSnapshotReply:
 		if s.request != nil && s.Term <= s.request.Term {
 			r.shorten(statement{term: s.request.Term, entry: s.request.Last, event: s.event})
 			m.acknowledge(s.from, s.request)
 		}
 	}
+
+	r.recordTerm(s)
+}
+
+// recordTerm raises the lower bounds on the sender's term.
+func (r *replica) recordTerm(s sent) {
 	if r.firstTerm == 0 {
 		r.firstTerm = s.Term
 	}
@@ -110,16 +100,88 @@ func (m *model) send(s sent) {
 	}
 }
 
-// shorten records a request that a replica accepted, if it ends before the last acknowledged entry. The log
-// may end there since then. The requests that follow have the same end, so the first of them counts. Events of one
-// instant have no order. Then a snapshot counts, not a heartbeat.
-func (r *replica) shorten(c statement) {
-	switch same := r.shorter.event != nil && r.shorter.entry == c.entry; {
-	case c.term != r.acknowledged.term || c.entry.Index >= r.acknowledged.entry.Index:
+// recordVoteRequest records a candidate's election and the end of its log.
+func (m *model) recordVoteRequest(s sent) {
+	r := m.replicas[s.from]
+	// The claim belongs to the previous term, because the winner of this election may overwrite the entry.
+	r.has.update(r, statement{term: s.Term - 1, entry: s.Last, event: s.event})
+
+	if s.Last.Term == s.Term && m.leaders[s.Term] == nil {
+		m.bootstrapped = s.Last
+	}
+	if s.Term > r.lastElection.term {
+		r.previousElection = r.lastElection
+		r.lastElection = election{
+			at:      s.event.At,
+			term:    s.Term,
+			applied: m.appliedBy(s.from, s.Last),
+			last:    s.Last.Index,
+		}
+	}
+}
+
+// recordAppendReply records a follower's reply to AppendEntries, if the request is known.
+func (m *model) recordAppendReply(s sent) {
+	if s.request == nil {
+		return
+	}
+
+	r := m.replicas[s.from]
+	isToCurrentLeader := s.request.Term == s.Term && s.Term == r.leaderTerm
+	if isToCurrentLeader && m.arrived[s.request].at == s.event.At {
+		r.contacts = leaderContacts{previous: r.contacts.last, last: s.event.At}
+	}
+	if s.Yes && s.request.Term < r.leaderTerm {
+		r.obeyed = statement{term: s.request.Term, event: s.event}
+	}
+	if !s.accepts() {
+		return
+	}
+
+	ack := statement{term: s.request.Term, entry: lastOf(s.request), event: s.event}
+	r.shorten(ack)
+	if len(s.request.Entries) > 0 {
+		r.has.update(r, ack)
+		r.acknowledged.update(r, ack)
+	}
+	m.acknowledge(s.from, s.request)
+}
+
+// recordLeader records the sender of a term's first AppendEntries as the leader of that term.
+func (m *model) recordLeader(s sent) {
+	if s.Kind != raftiface.MessageAppendEntries {
+		return
+	}
+	if l := m.leaders[s.Term]; l != nil {
+		if l.replica != s.from {
+			m.hadTwoLeaders = true
+		}
+		return
+	}
+	m.leaders[s.Term] = &leader{replica: s.from, event: s.event, log: map[int]termOf{}}
+
+	// A new leader cannot have committed an entry of its own term yet. If its commit index is just past the log with
+	// which it was elected, the implementation's commit index is exclusive.
+	r := m.replicas[s.from]
+	if r.lastElection.term == s.Term && len(s.Entries) == 0 && s.Commit == r.lastElection.last+1 && !r.alone {
+		m.commitNext = 1
+	}
+}
+
+// shorten remembers an acknowledgement that ends before an entry already acknowledged to the same leader, because a
+// buggy follower truncates its log at that point.
+func (r *replica) shorten(ack statement) {
+	if ack.term != r.acknowledged.term || ack.entry.Index >= r.acknowledged.entry.Index {
 		r.shorter = statement{}
-	case !same ||
-		r.shorter.event.At == c.event.At && c.event.Message.Raft.Kind == raftiface.MessageInstallSnapshotReply:
-		r.shorter = c
+		return
+	}
+
+	// Of several requests with the same end, the first is the suspect. Events of one instant have no order, so there a
+	// snapshot takes precedence over a heartbeat.
+	isFirst := r.shorter.event == nil || r.shorter.entry != ack.entry
+	isSnapshot := ack.event.Message.Raft.Kind == raftiface.MessageInstallSnapshotReply
+	if isFirst || isSnapshot && r.shorter.event.At == ack.event.At {
+		r.shorter = ack
 	}
 }
 
@@ -127,9 +189,9 @@ func (r *replica) shorten(c statement) {
 func (s sent) ballot() (b ballot, votes bool) {
 	switch {
 	case s.Kind == raftiface.MessageRequestVote:
-		return ballot{s.Term, s.from}, true
+		return ballot{term: s.Term, candidate: s.from}, true
 	case s.votes():
-		return ballot{s.request.Term, s.to}, true
+		return ballot{term: s.request.Term, candidate: s.to}, true
 	}
 	return b, false
 }
@@ -137,7 +199,8 @@ func (s sent) ballot() (b ballot, votes bool) {
 // lost reports whether a replica voted in a term for a candidate that it knows has lost. Then
 // it may forget the vote, because the term has its leader.
 func (m *model) lost(replica, term int) bool {
-	r, l := m.replicas[replica], m.leaders[term]
+	r := m.replicas[replica]
+	l := m.leaders[term]
 	return l != nil && r.leaderTerm == term && r.votes[term].candidate != l.replica
 }
 
@@ -145,51 +208,47 @@ func (m *model) lost(replica, term int) bool {
 // their previous entry has no meaning. A leader may persist its entries while it sends them
 // (thesis, §10.2.1), so a crash can erase them.
 func (m *model) lead(s sent) {
-	l := m.leaders[s.Term]
-	m.hadTwoLeaders = m.hadTwoLeaders || l != nil && l.replica != s.from && s.Kind == raftiface.MessageAppendEntries
-	if l == nil && s.Kind == raftiface.MessageAppendEntries {
-		l = &leader{s.from, s.event, map[int]termOf{}}
-		m.leaders[s.Term] = l
-		c := m.replicas[s.from].elections[0]
-		if c.term == s.Term && len(s.Entries) == 0 && s.Commit == c.last+1 && !m.replicas[s.from].alone {
-			m.commitNext = 1 // a new leader has not committed entries of its term
-		}
-	}
 	if s.Kind == raftiface.MessageAppendEntries && len(s.Entries) == 0 {
 		return
 	}
 	m.checkPlaces(s)
-	r, prev := m.replicas[s.from], s.Prev
+	r := m.replicas[s.from]
+	prev := s.Prev
 	for _, entry := range s.Entries {
 		if _, known := r.got[entry]; !known {
 			r.got[entry] = own
 		}
 		if _, known := m.before[entry]; !known && prev.Term > 0 {
-			m.before[entry] = termOf{prev.Term, s.event}
+			m.before[entry] = termOf{term: prev.Term, event: s.event}
 		}
 		prev = entry
 	}
 	r.has.update(r, statement{term: s.Term, entry: lastOf(s.Message), event: s.event})
+
+	l := m.leaders[s.Term]
 	if l == nil || l.replica != s.from {
 		return
 	}
 	for _, entry := range placed(s.Message) {
 		if _, known := l.log[entry.Index]; !known && entry.Term > 0 && entry.Term <= s.Term {
-			l.log[entry.Index] = termOf{entry.Term, s.event}
+			l.log[entry.Index] = termOf{term: entry.Term, event: s.event}
 		}
 	}
 }
 
-// checkPlaces compares the place of the first entry in a request with the index that the entry has itself. Some Rafts
-// count in another way there. So a request is only misplaced if an earlier one had this entry in its place.
+// checkPlaces compares the index that the first entry of a request carries with the one that PrevLogIndex implies. Some
+// Rafts number entries differently, so a mismatch counts only if the two have agreed for that entry before.
 func (m *model) checkPlaces(s sent) {
-	switch own := s.event.Message.FirstIndex; {
-	case own <= 0 || len(s.Entries) == 0:
-	case own == s.Entries[0].Index:
+	carriedIndex := s.event.Message.FirstIndex
+	if carriedIndex <= 0 || len(s.Entries) == 0 {
+		return
+	}
+
+	if carriedIndex == s.Entries[0].Index {
 		for _, e := range s.Entries {
 			m.wellPlaced[e.Term] = max(m.wellPlaced[e.Term], e.Index)
 		}
-	case own <= m.wellPlaced[s.Entries[0].Term]:
+	} else if carriedIndex <= m.wellPlaced[s.Entries[0].Term] {
 		m.misplaced = s.event
 	}
 }
@@ -206,25 +265,27 @@ func (c *statement) update(r *replica, latest statement) {
 func (m *model) acknowledge(from int, request *raftiface.Message) {
 	m.acksRead = true
 	last := lastOf(request)
-	kinds := []ackKind{{request.Term, false}, {request.Term, true}}
-	if last.Term != request.Term {
-		kinds = kinds[:1]
-	}
-	for _, kind := range kinds {
-		acks := m.acks[kind]
-		if acks == nil {
-			acks = make([]int, len(m.replicas))
-			m.acks[kind] = acks
-		}
-		acks[from] = max(acks[from], last.Index)
-		if l := m.leaders[kind.term]; l != nil {
-			acks[l.replica] = math.MaxInt // a leader has its own entries
-		}
+	m.raiseAckIndex(ackKind{term: request.Term}, from, last.Index)
+	if last.Term == request.Term {
+		m.raiseAckIndex(ackKind{term: request.Term, own: true}, from, last.Index)
 	}
 }
 
-// committable returns the highest index that may be committed, if a leader says that commit
-// is. What is said before the first acknowledgement was committed before the run.
+func (m *model) raiseAckIndex(kind ackKind, follower, index int) {
+	acks := m.acks[kind]
+	if acks == nil {
+		acks = make([]int, len(m.replicas))
+		m.acks[kind] = acks
+	}
+
+	acks[follower] = max(acks[follower], index)
+	if l := m.leaders[kind.term]; l != nil {
+		acks[l.replica] = math.MaxInt // A leader has all of its own entries.
+	}
+}
+
+// committable returns the highest index that may be committed, given that a leader claims the index commit. A claim
+// before the first acknowledgement is trusted, because it covers entries that were committed before the run.
 func (m *model) committable(from, commit int) int {
 	r := m.replicas[from]
 	if commit > m.commit && m.acksRead && !r.alone {
@@ -233,8 +294,10 @@ func (m *model) committable(from, commit int) int {
 	return max(m.commit, commit)
 }
 
-// lacks reports whether a log that ends with last does not contain an entry that the replica
-// had in a term before another one, and must still have.
+// lacks reports whether a log that ends with last is less up-to-date than the replica's log must be in the given term.
+// An entry that the replica had in an earlier term is still there unless a newer leader has reached the replica since.
 func (r *replica) lacks(term int, last Entry) bool {
-	return r.has.event != nil && r.has.term < term && r.leaderTerm <= r.has.term && isAfter(r.has.entry, last)
+	hadEntry := r.has.event != nil && r.has.term < term
+	mayBeOverwritten := r.leaderTerm > r.has.term
+	return hadEntry && !mayBeOverwritten && isAfter(r.has.entry, last)
 }

@@ -16,5 +16,5 @@ type LineUse struct {
 
 // Plus returns the sum of two uses.
 func (u LineUse) Plus(other LineUse) LineUse {
-	return LineUse{u.Reached + other.Reached, u.Before + other.Before, u.After + other.After}
+	return LineUse{Reached: u.Reached + other.Reached, Before: u.Before + other.Before, After: u.After + other.After}
 }

@@ -11,8 +11,9 @@ import (
 
 // A Transfer is a request to transfer leadership that a replica has accepted.
 type Transfer struct {
-	At       time.Duration
-	From, To int
+	At   time.Duration
+	From int
+	To   int
 }
 
 // isTimeoutNow reports whether the request asks its receiver to start an election (thesis, section 3.10). The message
@@ -25,23 +26,23 @@ func (x *exchange) isTimeoutNow() bool {
 // obeysLateTimeoutNow detects [raftiface.FactObeysLateTimeoutNow].
 func obeysLateTimeoutNow(v *review) bool {
 	involved := v.Involved()
-	summons := latest(v.received, func(x *exchange) bool {
+	timeoutNow := latest(v.received, func(x *exchange) bool {
 		return x.isTimeoutNow() && (involved == nil || x.to == involved[0])
 	})
-	if summons == nil {
+	if timeoutNow == nil {
 		return false
 	}
-	sending := latest(v.sent, func(x *exchange) bool { return x.message == summons.message })
+	sending := latest(v.sent, func(x *exchange) bool { return x.message == timeoutNow.message })
 	if sending == nil {
 		return false
 	}
 	led := latest(v.sent, func(x *exchange) bool {
-		return x.from == summons.from && replicates(&x.Message) && x.begin <= sending.begin
+		return x.from == timeoutNow.from && replicates(&x.Message) && x.begin <= sending.begin
 	})
 
 	// The receiver's next election must skip the term that the transfer was meant for, without asking for pre-votes.
-	requests := filter(v.sentBy(summons.to), func(x *exchange) bool {
-		return x.begin >= summons.begin && !replicates(&x.Message)
+	requests := filter(v.sentBy(timeoutNow.to), func(x *exchange) bool {
+		return x.begin >= timeoutNow.begin && !replicates(&x.Message)
 	})
 	if led == nil || len(requests) == 0 {
 		return false
@@ -55,23 +56,23 @@ func obeysLateTimeoutNow(v *review) bool {
 		return m.Event.Message.Raft.Term == election.Term
 	}
 	// Otherwise that election must be the last thing that disturbed a cluster which has a leader again.
-	isLaterFault := func(e trace.Event) bool { return e.Kind == trace.Fault && e.At > summons.begin }
+	isLaterFault := func(e trace.Event) bool { return e.Kind == trace.Fault && e.At > timeoutNow.begin }
 	return v.leader() >= 0 && !slices.ContainsFunc(v.past, isLaterFault)
 }
 
 // heartbeatCancelsTimeoutNow detects [raftiface.FactHeartbeatCancelsTimeoutNow] for the last transfer.
 func heartbeatCancelsTimeoutNow(v *review) bool {
-	summons := latest(v.received, (*exchange).isTimeoutNow)
-	if summons == nil || summons.end == never || summons.from != v.leader() {
+	timeoutNow := latest(v.received, (*exchange).isTimeoutNow)
+	if timeoutNow == nil || timeoutNow.end == never || timeoutNow.from != v.leader() {
 		return false
 	}
-	isLater := func(t Transfer) bool { return t.At > summons.begin }
-	campaigns := func(x *exchange) bool { return x.Kind == raftiface.MessageRequestVote && x.begin >= summons.begin }
-	if slices.ContainsFunc(v.Transfers, isLater) || slices.ContainsFunc(v.sentBy(summons.to), campaigns) {
+	isLater := func(t Transfer) bool { return t.At > timeoutNow.begin }
+	campaigns := func(x *exchange) bool { return x.Kind == raftiface.MessageRequestVote && x.begin >= timeoutNow.begin }
+	if slices.ContainsFunc(v.Transfers, isLater) || slices.ContainsFunc(v.sentBy(timeoutNow.to), campaigns) {
 		return false
 	}
-	return slices.ContainsFunc(v.receivedBy(summons.to), func(x *exchange) bool {
-		return x.isHeartbeat() && x.overlaps(summons.begin, summons.end)
+	return slices.ContainsFunc(v.receivedBy(timeoutNow.to), func(x *exchange) bool {
+		return x.isHeartbeat() && x.overlaps(timeoutNow.begin, timeoutNow.end)
 	})
 }
 
@@ -83,16 +84,16 @@ func transferOvertakesEntries(v *review) bool {
 	}
 	t := v.Transfers[len(v.Transfers)-1]
 	requests := filter(v.receivedBy(t.To), func(x *exchange) bool { return x.from == t.From && x.begin >= t.At })
-	summons := slices.IndexFunc(requests, func(x *exchange) bool { return x.Kind == raftiface.MessageOther })
-	if summons < 0 || t.From != v.leader() {
+	timeoutNow := slices.IndexFunc(requests, func(x *exchange) bool { return x.Kind == raftiface.MessageOther })
+	if timeoutNow < 0 || t.From != v.leader() {
 		return false
 	}
 
 	isEarlierEntry := func(entry Entry) bool {
 		accepted, ok := v.Rules.safety.accepted[entry]
-		return ok && accepted.At <= requests[summons].begin
+		return ok && accepted.At <= requests[timeoutNow].begin
 	}
-	return slices.ContainsFunc(requests[summons:], func(x *exchange) bool {
+	return slices.ContainsFunc(requests[timeoutNow:], func(x *exchange) bool {
 		return slices.ContainsFunc(x.Entries, isEarlierEntry)
 	})
 }
@@ -105,8 +106,8 @@ func transferNeverEnded(v *review) bool {
 	}
 	sent := v.sentBy(leader)
 	since := v.booted[leader]
-	if summons := latest(sent, (*exchange).isTimeoutNow); summons != nil {
-		since = summons.begin
+	if timeoutNow := latest(sent, (*exchange).isTimeoutNow); timeoutNow != nil {
+		since = timeoutNow.begin
 	}
 
 	// Of the transfers to a follower in one term, the last one is the most likely to have been left waiting.

@@ -11,6 +11,9 @@ import (
 	"github.com/raftcheck/raftcheck/raftiface"
 )
 
+// This file tracks which messages package fields could not read. That has two purposes: to stop the rules that could
+// raise a false alarm without those messages, and to tell the user which rules a passing run has not fully checked.
+
 // A parts value is a set of kinds of messages, and of fields that a readable message may lack.
 type parts uint
 
@@ -106,7 +109,7 @@ func (r *reading) describeGuesses(of parts) string {
 // Advice says what to do about messages that raftcheck cannot read.
 const Advice = "change what is named above to match Figure 2 of the paper (or, in a Go test, Options.Translate)"
 
-// count counts a message that is sent.
+// count counts a sent message, and records which of its parts were readable.
 func (c *Checker) count(m *trace.Message) {
 	r := &c.reading
 	if c.config.Bytes && m.Decoded == nil {
@@ -117,11 +120,20 @@ func (c *Checker) count(m *trace.Message) {
 	if m.Raft != nil && r.raft == "" {
 		r.raft = receiver
 	}
-	if m.Raft == nil && c.config.Groups != nil && !c.config.Bytes && r.raft != "" && r.raft != receiver {
+	isService := c.config.Groups != nil && !c.config.Bytes
+	bypassesRaft := m.Raft == nil && r.raft != "" && r.raft != receiver
+	if isService && bypassesRaft {
 		return
 	}
+
 	c.Sent++
-	if m.Raft != nil && r.countsDifferently(m) {
+	if m.Raft == nil {
+		c.recordUnread(m)
+		return
+	}
+
+	isInconsistent := r.countsDifferently(m)
+	if isInconsistent {
 		r.unread |= voteRequests
 		c.Unread = addText(c.Unread, "the logs of candidates, because votes and entries count from different indexes")
 		return
@@ -133,13 +145,17 @@ func (c *Checker) count(m *trace.Message) {
 			", whose own indexes contradict PrevLogIndex (in Figure 2, they begin at PrevLogIndex+1)")
 		return
 	}
-	if m.Raft != nil {
-		if c.Read++; c.Read == c.Sent {
-			r.complete++
-		}
-		r.add(m)
-		return
+
+	c.Read++
+	if c.Read == c.Sent {
+		r.complete++
 	}
+	r.add(m)
+}
+
+// recordUnread records a message that could not be read at all.
+func (c *Checker) recordUnread(m *trace.Message) {
+	r := &c.reading
 	r.unread |= mayBe(m)
 	if m.Request != nil && m.Request.Raft != nil {
 		r.unclear |= mayBe(m)
@@ -173,24 +189,33 @@ func (r *reading) contradicts(m *trace.Message) bool {
 
 // hasStopped reports whether a rule could blame a correct Raft because of a message that was not understood.
 func (c *Checker) hasStopped(r rule) bool {
-	return r.needsAll && c.Read < c.Sent || r.reads&c.reading.unread&entryIndexes != 0
+	missesMessages := r.needsAll && c.Read < c.Sent
+	missesIndexes := r.reads&entryIndexes != 0 && c.reading.unread&entryIndexes != 0
+	return missesMessages || missesIndexes
 }
 
-// countsDifferently reports whether a message is the first one to show that a guessed field may be a length where its
-// counterpart is an index. No rule compares the two after a message that was not read.
+// countsDifferently records the index by which a request denotes an empty log. It returns true, at most once, if
+// RequestVote and AppendEntries disagree on that index and a field's meaning was guessed. One of the two fields may
+// then be a length instead of an index, so the rules must not compare them.
 func (r *reading) countsDifferently(m *trace.Message) bool {
-	const votes, entries = raftiface.MessageRequestVote, raftiface.MessageAppendEntries
-	kind, last := m.Raft.Kind, cmp.Or(m.Raft.Last, m.Raft.Prev)
-	if _, isKnown := r.empty[kind]; isKnown || last.Term > 0 || kind != votes && len(m.Raft.Entries) == 0 {
+	kind := m.Raft.Kind
+	position := cmp.Or(m.Raft.Last, m.Raft.Prev)
+	hasPosition := kind == raftiface.MessageRequestVote || len(m.Raft.Entries) > 0
+	if _, isKnown := r.empty[kind]; isKnown || !hasPosition || position.Term > 0 {
 		return false
 	}
-	r.empty[kind] = last.Index
-	return len(r.empty) == 2 && r.empty[votes] != r.empty[entries] && len(m.Guesses)+len(r.guesses[votes]) > 0
+	r.empty[kind] = position.Index
+
+	knowsBoth := len(r.empty) == 2
+	disagree := r.empty[raftiface.MessageRequestVote] != r.empty[raftiface.MessageAppendEntries]
+	wasGuessed := len(m.Guesses) > 0 || len(r.guesses[raftiface.MessageRequestVote]) > 0
+	return knowsBoth && disagree && wasGuessed
 }
 
 // add records a message that was read.
 func (r *reading) add(m *trace.Message) {
-	raft, isReply := m.Raft, m.Request != nil
+	raft := m.Raft
+	isReply := m.Request != nil
 	r.hidesSyncs = r.hidesSyncs || m.Decoded != nil && m.Decoded.HidesSyncs
 	for _, text := range m.Guesses {
 		r.guesses[raft.Kind] = addText(r.guesses[raft.Kind], text)
@@ -215,7 +240,8 @@ func (r *reading) add(m *trace.Message) {
 // mayBe returns the kinds that an unread message may have. If its method does not show the kind, it may have any.
 func mayBe(m *trace.Message) parts {
 	if m.Request != nil && m.Request.Raft != nil {
-		return cmp.Or(partsByKind[m.Request.Raft.Kind+1], allMessages)
+		replyKind := m.Request.Raft.Kind + 1 // Each kind of reply follows the kind of its request.
+		return cmp.Or(partsByKind[replyKind], allMessages)
 	}
 	switch fields.KindOf(m.Method) {
 	case raftiface.MessageRequestVote:
@@ -234,34 +260,48 @@ type omission struct {
 	text  string // for Checker.Unread
 }
 
-// omissions returns what the readable messages lack. They may lack a field, or they were read as MessageOther by
-// mistake.
+// omissions returns the message parts that the run's progress implies, but that were never seen: a leader needs votes,
+// and a commit needs entries and acknowledgements. Such a part is a missing field, or was misread as MessageOther.
 func (c *Checker) omissions() (all []omission) {
-	r := c.reading
+	r := &c.reading
 	if r.packets && c.Sent == 0 {
-		return []omission{{allMessages, "any message between the servers"}}
+		return []omission{{parts: allMessages, text: "any message between the servers"}}
 	}
-	if c.Read == 0 || c.safety != nil && c.MayVoteAlone() { // a single voter needs no messages
+	isService := c.safety == nil
+	if c.Read == 0 || !isService && c.MayVoteAlone() { // A single voter needs no messages.
 		return nil
 	}
-	// A service does not show what its Raft applies.
-	committed := c.safety != nil && c.safety.commits > 0 || c.safety == nil && r.entries
-	elected := committed || r.seen&appendRequests != 0 || len(c.models[0].elected) > 0 || c.safety == nil && r.seen == 0
-	if m := c.models[0]; c.config.Bytes {
-		// A decoder skips what it does not know. The first leader of a cluster that grows has needed no votes.
-		r.others, elected = true, elected && (len(m.leaders) != 1 || len(m.members.applied) == 1)
+
+	committed := r.entries // A service does not show what its Raft applies.
+	if !isService {
+		committed = c.safety.commits > 0
 	}
-	add := func(lacks bool, p parts, text string) {
-		if lacks && r.unread&p == 0 {
-			all = append(all, omission{p, text})
+	m := c.models[0]
+	elected := committed || r.seen&appendRequests != 0 || len(m.elected) > 0 || isService && r.seen == 0
+	if c.config.Bytes && len(m.leaders) == 1 && len(m.members.applied) > 1 {
+		elected = false // The first leader of a cluster that grows has needed no votes.
+	}
+	mayBeMisread := r.others || c.config.Bytes // A decoder skips unknown messages.
+
+	add := func(p parts, text string) {
+		if r.unread&p == 0 {
+			all = append(all, omission{parts: p, text: text})
 		}
 	}
-	add(elected && r.others && r.seen&voting != voting, voting, "the votes that elected the leader")
-	add(r.others && (committed && !r.entries || elected && r.seen == 0), appending, "the messages of the leader")
-	add(committed && r.entries && r.seen&appendReplies == 0 && (r.unmatched || r.others), appendReplies,
-		"the index that a reply to AppendEntries acknowledges (MatchIndex)")
-	add(committed && r.entries && r.seen&commitIndexes == 0, commitIndexes,
-		"the commit index in AppendEntries (LeaderCommit)")
+	if mayBeMisread && elected && r.seen&voting != voting {
+		add(voting, "the votes that elected the leader")
+	}
+	if mayBeMisread && (committed && !r.entries || elected && r.seen == 0) {
+		add(appending, "the messages of the leader")
+	}
+	if committed && r.entries {
+		if r.seen&appendReplies == 0 && (r.unmatched || mayBeMisread) {
+			add(appendReplies, "the index that a reply to AppendEntries acknowledges (MatchIndex)")
+		}
+		if r.seen&commitIndexes == 0 {
+			add(commitIndexes, "the commit index in AppendEntries (LeaderCommit)")
+		}
+	}
 	return all
 }
 
@@ -290,14 +330,21 @@ func (c *Checker) Off() (off []Property) {
 // Saw returns how many messages each rule of [Checker.Off] has checked. It omits the rules that lack a field or all
 // their messages.
 func (c *Checker) Saw() map[Property]int {
-	saw, off := map[Property]int{}, c.Off()
+	saw := map[Property]int{}
+	off := c.Off()
 	for _, r := range rules {
-		switch {
-		case !slices.Contains(off, r.property), slices.Contains(c.unobserved(), r.property):
-		case c.Read == c.Sent, r.reads&c.reading.seen == 0:
-		case c.hasStopped(r):
+		if !slices.Contains(off, r.property) || slices.Contains(c.unobserved(), r.property) {
+			continue
+		}
+		lacksField := c.Read == c.Sent
+		lacksAllMessages := r.reads&c.reading.seen == 0
+		if lacksField || lacksAllMessages {
+			continue
+		}
+
+		if c.hasStopped(r) {
 			saw[r.property] = c.reading.complete
-		default:
+		} else {
 			saw[r.property] = c.Read
 		}
 	}

@@ -31,7 +31,9 @@ func unreadable(kind raftiface.MessageKind, method string) func(m *trace.Message
 	return func(m *trace.Message) {
 		switch {
 		case m.Raft.Kind == kind:
-			m.Method, m.Raft, m.Unread = method, nil, method+"{}"
+			m.Method = method
+			m.Raft = nil
+			m.Unread = method + "{}"
 		case m.Request != nil && m.Request.Raft == nil:
 			m.Method, m.Raft = method, nil
 		}

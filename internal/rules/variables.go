@@ -68,14 +68,14 @@ func VariableOf(field string) Variable {
 
 // An assignment is a statement that has set a variable.
 type assignment struct {
-	statement string
+	statement string // the source text
 	site      bubble.Site
 	at        time.Duration
-	order     int // among all assignments of the replica
-	// value is a number, the length of a log, or the hash of a string. before is the previous value, if isKnown.
-	value, before int
-	isKnown       bool
-	saves         int // how often the replica had saved before
+	order     int  // the sequence number among the assignments of the instance
+	value     int  // a number, the length of a log, or the hash of a string
+	before    int  // the previous value
+	isKnown   bool // before is valid, because the variable has been assigned earlier
+	saves     int  // how often the replica had saved before
 }
 
 // String returns the statement with its place. a must not be nil.
@@ -90,11 +90,12 @@ type history struct {
 	latest  assignment
 }
 
-// maxChanges is the least number of changes that a history keeps.
+// maxChanges is the number of changes that a history keeps when it is trimmed, which happens at twice that length.
 const maxChanges = 200
 
 func (h *history) add(a assignment, isChange bool) {
-	if h.latest = a; !isChange {
+	h.latest = a
+	if !isChange {
 		return
 	}
 	if len(h.changes) == 2*maxChanges {
@@ -172,7 +173,7 @@ func (m *memory) of(v Variable) *history { return m.histories[slot{Variable: v}]
 // variables has the memories of all replicas.
 type variables struct {
 	memories []*memory
-	owners   map[any]*memory // The goroutines of a crashed instance may go on.
+	owners   map[any]*memory // by Raft object, to ignore goroutines that outlive the crash of their instance
 	sends    sends
 }
 
@@ -182,19 +183,28 @@ type sends struct {
 	disorder *assignment // the first send that did not increase this index, or nil
 }
 
+// add records a message that a replica is about to send on its apply channel.
 func (s *sends) add(reported bubble.Assignment, at time.Duration) {
-	v := reflect.Indirect(reflect.ValueOf(reported.Value))
-	if v.Kind() == reflect.Struct {
-		valid := v.FieldByName("CommandValid")
-		if v = v.FieldByName("CommandIndex"); valid.Kind() != reflect.Bool || !valid.Bool() {
-			v = reflect.Value{}
-		}
-	}
-	index, _ := numberOf(v) // 0 for a snapshot, after which any index may follow
-	if last := s.last[reported.Owner]; 0 < index && index <= last && s.disorder == nil {
+	index := commandIndexOf(reported.Value) // 0 for a snapshot, after which any index may follow
+	last := s.last[reported.Owner]
+	if 0 < index && index <= last && s.disorder == nil {
 		s.disorder = &assignment{statement: reported.Statement, site: reported.Site, at: at, value: index, before: last}
 	}
 	s.last[reported.Owner] = index
+}
+
+// commandIndexOf returns the index in a value of [ApplyCh], or 0 if the value is not a command.
+func commandIndexOf(message any) int {
+	v := reflect.Indirect(reflect.ValueOf(message))
+	if v.Kind() == reflect.Struct {
+		valid := v.FieldByName("CommandValid")
+		if valid.Kind() != reflect.Bool || !valid.Bool() {
+			return 0
+		}
+		v = v.FieldByName("CommandIndex")
+	}
+	index, _ := numberOf(v)
+	return index
 }
 
 func newVariables(replicas int) variables {
@@ -205,7 +215,7 @@ func newVariables(replicas int) variables {
 	return v
 }
 
-// follow follows the instances. saves is how often the replica of the event has saved.
+// follow records the events that give assignments their context. saves has the save count of each replica.
 func (v variables) follow(e trace.Event, saves []int) {
 	switch e.Kind {
 	case trace.Booted:
@@ -257,7 +267,7 @@ func (o *Observer) Assign(replica int, reported bubble.Assignment) {
 		statement: reported.Statement, site: reported.Site,
 		at: o.now(), order: m.count, value: value, saves: o.saves[replica],
 	}
-	if where.Variable == Log && reported.Index != nil {
+	if where.Variable == Log && reported.Index != nil { // log[i] = ..., which leaves the length unchanged
 		if m.request.At != a.at {
 			m.overwrite = &a
 		}
@@ -268,9 +278,13 @@ func (o *Observer) Assign(replica int, reported bubble.Assignment) {
 		h = &history{}
 		m.histories[where] = h
 	} else {
-		a.before, a.isKnown = h.latest.value, true
+		a.before = h.latest.value
+		a.isKnown = true
 	}
-	if h.add(a, !a.isKnown || a.value != a.before); m.request.Kind != 0 && m.request.At == a.at {
+	isChange := !a.isKnown || a.value != a.before
+	h.add(a, isChange)
+
+	if m.request.Kind != 0 && m.request.At == a.at {
 		m.relate(where.Variable, a, o.checker.models[replica].replicas[replica])
 	}
 }
@@ -278,21 +292,22 @@ func (o *Observer) Assign(replica int, reported bubble.Assignment) {
 // compacting matches functions that may remove the beginning of the log.
 var compacting = regexp.MustCompile(`(?i)snap|compact`)
 
-// relate relates an assignment to the request that has just arrived.
+// relate records an assignment as a suspect if it is a questionable reaction to the request that has just arrived.
 func (m *memory) relate(v Variable, a assignment, r *replica) {
-	acknowledged := r.acknowledged
-	switch request := m.request.Message.Raft; {
+	request := m.request.Message.Raft
+	switch {
 	case v == Timer && request.Kind == raftiface.MessageRequestVote:
 		m.byVote = &a
 	case v == Timer && replicates(request) && request.Term < r.highest.term:
 		m.byOldLeader = &a
-	case v != Log:
-	case request.Kind == raftiface.MessageInstallSnapshot && a.decreases():
+	case v == Log && request.Kind == raftiface.MessageInstallSnapshot && a.decreases():
 		m.shortened = &a
-	case request.Kind != raftiface.MessageAppendEntries:
-	case a.isKnown && acknowledged.event != nil && request.Term == acknowledged.term &&
-		acknowledged.event.At > m.bootedAt:
-		m.compareGrowth(a, lastOf(request).Index-acknowledged.entry.Index)
+	case v == Log && request.Kind == raftiface.MessageAppendEntries && a.isKnown:
+		ack := r.acknowledged
+		hasAckedThisLeader := ack.event != nil && ack.term == request.Term && ack.event.At > m.bootedAt
+		if hasAckedThisLeader {
+			m.compareGrowth(a, lastOf(request).Index-ack.entry.Index)
+		}
 	}
 }
 
@@ -302,16 +317,22 @@ func (m *memory) compareGrowth(a assignment, newEntries int) {
 	if m.change.at != a.at {
 		m.change = a
 	}
-	for _, earlier := range []**assignment{&m.truncation, &m.duplication} {
-		if *earlier != nil && (*earlier).at == a.at {
-			*earlier = nil
-		}
+
+	// Only the net effect of the handler counts, so withdraw any suspicion of its earlier steps.
+	if m.truncation != nil && m.truncation.at == a.at {
+		m.truncation = nil
 	}
-	switch growth := a.value - m.change.before; {
+	if m.duplication != nil && m.duplication.at == a.at {
+		m.duplication = nil
+	}
+
+	growth := a.value - m.change.before
+	switch {
 	case growth > max(0, newEntries):
 		m.duplication = &a
 	case growth < 0 && newEntries < 0 && !slices.ContainsFunc(m.change.site.Functions(), compacting.MatchString):
-		if m.truncation = &a; m.change.decreases() {
+		m.truncation = &a
+		if m.change.decreases() {
 			m.truncation = new(m.change)
 		}
 	}
@@ -330,7 +351,8 @@ func readAssignment(a bubble.Assignment) (where slot, value int, ok bool) {
 		}
 		return where, v.Len(), true
 	case NextIndex, MatchIndex:
-		if where.follower, ok = numberOf(reflect.ValueOf(a.Index)); !ok {
+		where.follower, ok = numberOf(reflect.ValueOf(a.Index))
+		if !ok {
 			return where, 0, false
 		}
 	}

@@ -20,10 +20,13 @@ import (
 // untimed are the rules that need to know when the Raft has handled a message.
 var untimed = []Property{ElectionTimeout}
 
-// canCheck reports whether a rule is true of a message, as far as it was observed.
+// canCheck reports whether a message was observed in enough detail to check a rule.
 func canCheck(rule Property, m *trace.Message) bool {
-	d := m.Decoded
-	return d == nil || !slices.Contains(untimed, rule) && !(rule == PersistBeforeReply && d.HidesSyncs)
+	if m.Decoded == nil {
+		return true
+	}
+	missesSaves := rule == PersistBeforeReply && m.Decoded.HidesSyncs
+	return !missesSaves && !slices.Contains(untimed, rule)
 }
 
 // DescribeDecoding returns notes about the rules that were off in a run of a program, with the reasons. They take the
@@ -75,12 +78,13 @@ func (m *model) readConfigurations(s sent) {
 }
 
 func (m *model) hasHadElection() bool {
-	return slices.ContainsFunc(m.replicas, func(r *replica) bool { return r.elections[0].term > 0 })
+	return slices.ContainsFunc(m.replicas, func(r *replica) bool { return r.lastElection.term > 0 })
 }
 
 // commitConfigurations records the configurations that a valid message of a leader shows to be committed.
 func (m *model) commitConfigurations(s sent) {
-	c, l := &m.members, m.leaders[s.Term]
+	c := &m.members
+	l := m.leaders[s.Term]
 	if !c.areDecoded || len(c.changes) == 0 {
 		return
 	}
@@ -92,7 +96,8 @@ func (m *model) commitConfigurations(s sent) {
 	for _, next := range c.changes {
 		latest := c.latest()
 		if isCommitted(next.entry) && next.entry.Index > latest.index && !next.to.Equal(latest.members) {
-			c.applied = append(c.applied, configuration{next.entry.Index, next.entry.Term, next.to})
+			committed := configuration{index: next.entry.Index, term: next.entry.Term, members: next.to}
+			c.applied = append(c.applied, committed)
 		}
 	}
 	outdated := m.appliedAt(s.from, c.latest().index)

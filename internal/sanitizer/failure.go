@@ -51,6 +51,7 @@ var particulars = regexp.MustCompile(`( on( unknown)?( address)?)?:? (0x|\(pid=)
 // access matches the kind of an access in the report of a race, and its stack up to the next empty line.
 var access = regexp.MustCompile(`(?m)^ *([A-Z].*) at 0x\w+ by .*:\n((?:.+\n)*)`)
 
+// addAccesses adds the two conflicting accesses of a data race to f.What and f.Places.
 func addAccesses(f *rules.Failure, report string) {
 	for _, match := range access.FindAllStringSubmatch(report, 2) {
 		at, ok := culprit(match[2])
@@ -72,9 +73,9 @@ func (f frame) String() string { return fmt.Sprintf("%s (%s)", f.function, f.pos
 func (f frame) place() string { return frame{f.function, path.Base(f.position)}.String() }
 
 var (
-	// goFrame has a function and its position.
+	// goFrame captures a function and its position.
 	goFrame = regexp.MustCompile(`(?m)^ +(\S.*)\(\)\n +(\S.*) \+0x\w+$`)
-	// nativeFrame has a function, its position and its module. Each of them may be missing.
+	// nativeFrame captures a function, its position and its module. Each of them may be missing.
 	nativeFrame = regexp.MustCompile(`(?m)^ +#\d+(?: 0x\w+)?(?: in)? (.*?)` +
 		`(?: (\S+:\d+)| <null>)?(?: \((\S+\+0x\w+)\))?(?: \(BuildId: \w+\))?$`)
 	// runtimeCode matches the frames that only access memory on behalf of their callers.

@@ -10,9 +10,10 @@ import (
 // These expressions match the first line of a report, which may follow an unfinished line of the program's log.
 var (
 	goRace = regexp.MustCompile(`WARNING: DATA RACE$`)
-	// named has the sanitizer and its message.
+	// named captures the sanitizer and its message.
 	named = regexp.MustCompile(`(?:WARNING|ERROR): ((?:Thread|Address|Memory|UndefinedBehavior)Sanitizer): (.*)`)
-	// undefined has the position and the message. The column tells it from a Go program that logs a recovered panic.
+	// undefined captures the position and the message. The column tells it from a Go program that logs a recovered
+	// panic.
 	undefined = regexp.MustCompile(`(\S+\.[A-Za-z][\w+]*:\d+:\d+|<unknown>): runtime error: (.*)`)
 	// unusable is printed by a sanitizer that cannot work on this host.
 	unusable = regexp.MustCompile(`FATAL: \w+Sanitizer.*|ERROR: \w+Sanitizer(?: failed to|: out of memory).*`)
@@ -67,7 +68,8 @@ func (s *Scanner) addLine(line []byte) {
 	s.report = append(s.report, '\n')
 }
 
-// mayBegin spares the ordinary lines of a log the regular expressions.
+// mayBegin is a cheap filter for the first line of a report, which keeps the regular expressions off ordinary log
+// lines.
 func mayBegin(line []byte) bool {
 	return bytes.Contains(line, []byte("Sanitizer")) || bytes.Contains(line, []byte("DATA RACE")) ||
 		bytes.Contains(line, []byte("runtime error: "))
