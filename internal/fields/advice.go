@@ -15,6 +15,7 @@ func (b *body) adviseRenaming(missing []field) string {
 	if !b.IsValid() {
 		return ""
 	}
+
 	unknown, isCached := unknownNumbers.Load(b.Type())
 	if !isCached {
 		unknown = findUnknownNumbers(b.Type(), maxDepth)

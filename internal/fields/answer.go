@@ -16,17 +16,19 @@ var (
 		`not(ok|grant|accept|match)|reject|refuse|denied|deny|fail|mismatch|conflict|inconsistent|stale|outdated`)
 )
 
-// answer reads whether a reply grants a vote or accepts entries.
-func (b *body) answer(kind raftiface.MessageKind) (yes bool, reason string) {
+// readAnswer reads whether a reply grants a vote or accepts entries.
+func (b *body) readAnswer(kind raftiface.MessageKind) (yes bool, reason string) {
 	isVote := kind == raftiface.MessageRequestVoteReply
 	paper := success
 	if isVote {
 		paper = voteGranted
 	}
+
 	name, ok := b.answerField(paper)
 	if !ok {
 		return false, " without " + paperNames[paper]
 	}
+
 	v, _ := b.value(name)
 	yes, how, ok := truthOf(v, name, isVote)
 	acceptsEntries := yes && name != rejected && !isVote
@@ -34,23 +36,23 @@ func (b *body) answer(kind raftiface.MessageKind) (yes bool, reason string) {
 	switch {
 	case !ok:
 		return false, fmt.Sprintf(", whose %s has a value that is not clearly yes or no", spelt)
-	case acceptsEntries && !b.shared && b.bools > 1 && b.setBools() > 1:
+	case acceptsEntries && !b.isUnion && b.bools > 1 && b.countTrueFields() > 1:
 		return false, ", whose " + spelt + " is true together with another bool, which may change its meaning"
 	case b.IsZero():
 		return false, "" // the handler did not fill in the reply
 	case name == rejected:
-		b.guess(spelt + " as the opposite of " + paperNames[paper] + how)
+		b.recordGuess(spelt + " as the opposite of " + paperNames[paper] + how)
 		return !yes, ""
 	case name != paper || b.guesses[name] != "":
-		b.guess(spelt + " as " + paperNames[paper] + how)
+		b.recordGuess(spelt + " as " + paperNames[paper] + how)
 	case how != "":
-		b.guess(spelt + how)
+		b.recordGuess(spelt + how)
 	}
 	return yes, ""
 }
 
-// setBools returns how many fields of a reply are true.
-func (b *body) setBools() (n int) {
+// countTrueFields returns how many fields of a reply are true.
+func (b *body) countTrueFields() (n int) {
 	for _, f := range exported(b.Type()) {
 		if v, err := b.FieldByIndexErr(f.Index); err == nil && v.Kind() == reflect.Bool && v.Bool() {
 			n++
@@ -83,6 +85,7 @@ func truthOf(v reflect.Value, name field, isVote bool) (yes bool, how string, ok
 		}
 		return false, "", false
 	}
+
 	// The constants of a named type can have any order, and a status of 0 often means success.
 	if n, isNumber := integer(v); isNumber && v.Type().PkgPath() == "" && name != status {
 		return n == 1, " with 1 for true and 0 for false", n == 0 || n == 1

@@ -45,6 +45,7 @@ func hintOf(text string) hint {
 	if h, ok := hints.Load(text); ok {
 		return h.(hint)
 	}
+
 	name := normalize(text)
 	h := hint{known: true, exact: exactName.MatchString(name), reply: replyName.MatchString(name)}
 	has := func(word string) bool { return strings.Contains(name, word) }
@@ -61,6 +62,7 @@ func hintOf(text string) hint {
 	default:
 		return hint{} // not stored, because a field may have any number of texts
 	}
+
 	hints.Store(text, h)
 	return h
 }
@@ -114,12 +116,12 @@ func (b *body) findKind(method hint) (kind raftiface.MessageKind, reason string)
 		tag := hintOf(text)
 		fitsMethod := !method.known || method.kind == tag.kind || tag.kind == raftiface.MessageOther
 		if tag.exact && fitsMethod {
-			b.guess(b.tagName + " as the kind of the message")
+			b.recordGuess(b.tagName + " as the kind of the message")
 			return tag.messageKind(), ""
 		}
 
 		// A tag that only selects a variant of one RPC is harmless, except that a variant of a vote may be a pre-vote.
-		isVariant := h.known && h.kind != raftiface.MessageRequestVote && !b.shared && !tag.exact
+		isVariant := h.known && h.kind != raftiface.MessageRequestVote && !b.isUnion && !tag.exact
 		if !isVariant {
 			if isText {
 				return 0, fmt.Sprintf(", whose %s %.30q does not show its kind", b.tagName, text) + advice
@@ -129,17 +131,17 @@ func (b *body) findKind(method hint) (kind raftiface.MessageKind, reason string)
 	}
 
 	// A long name may mention snapshots although the struct has entries, and no room for a snapshot's data.
-	onlyMentionsSnapshot := !h.exact && h.kind == raftiface.MessageInstallSnapshot && b.has(entries) && !b.opaque
+	onlyMentionsSnapshot := !h.exact && h.kind == raftiface.MessageInstallSnapshot && b.has(entries) && !b.hasPayload
 	switch {
-	case b.shared && !h.exact:
+	case b.isUnion && !h.exact:
 		return 0, ", which has fields of several kinds of messages and no field Type"
 	case b.has(prevLogIndex, prevLogTerm) && (!h.known || onlyMentionsSnapshot):
 		return raftiface.MessageAppendEntries, ""
-	case !h.known && b.has(lastLogIndex, lastLogTerm) && !b.opaque:
+	case !h.known && b.has(lastLogIndex, lastLogTerm) && !b.hasPayload:
 		return 0, unknownVote
 	case !h.known:
 		return 0, ", whose kind is unknown (add Vote, Append or Snapshot to the name of the method)"
-	case !b.shared || h.reply:
+	case !b.isUnion || h.reply:
 		// A handler of requests may have a name such as VoteResponse, so the fields must agree.
 		h.reply = (h.reply || hintOf(b.Type().Name()).reply) && b.mayReplyTo(h.kind)
 	}
@@ -149,14 +151,14 @@ func (b *body) findKind(method hint) (kind raftiface.MessageKind, reason string)
 // kindByFields returns the kind of request whose fields a struct has. ok is false if they leave a doubt.
 func (b *body) kindByFields(method hint) (kind raftiface.MessageKind, ok bool) {
 	switch {
-	case b.shared || b.tag.IsValid() && !method.known: // One struct may serve several kinds.
+	case b.isUnion || b.tag.IsValid() && !method.known: // One struct may serve several kinds.
 		return 0, false
 	case b.has(prevLogIndex, prevLogTerm, entries):
-		mayHaveSnapshot := b.opaque && method.kind == raftiface.MessageInstallSnapshot
+		mayHaveSnapshot := b.hasPayload && method.kind == raftiface.MessageInstallSnapshot
 		return raftiface.MessageAppendEntries, !mayHaveSnapshot
 	case b.has(entries) || b.has(prevLogIndex):
 		return 0, false
-	case b.opaque: // It has room for the data of a snapshot.
+	case b.hasPayload: // It has room for the data of a snapshot.
 		return raftiface.MessageInstallSnapshot, b.hasSnapshot() || b.hasSnapshotPart()
 	case b.has(lastLogIndex, lastLogTerm) && !b.has(leaderCommit):
 		// A pre-vote has the same fields, so a name must tell the two apart.
@@ -186,7 +188,7 @@ func (h hint) messageKind() raftiface.MessageKind {
 // mayReplyTo reports whether a struct has the fields of a reply to a kind of request.
 func (l *layout) mayReplyTo(request raftiface.MessageKind) bool {
 	if request == raftiface.MessageInstallSnapshot {
-		return l.shared || !l.opaque
+		return l.isUnion || !l.hasPayload
 	}
 	return l.has(voteGranted) || l.has(success) || l.has(rejected) || l.has(status)
 }
@@ -199,12 +201,14 @@ func textOf(v reflect.Value) (text string, ok bool) {
 	case !isInteger(v.Kind()) || !v.CanInterface() || v.Type().PkgPath() == "":
 		return "", false
 	}
+
 	pointer := reflect.New(v.Type()) // it has the methods of both kinds of receivers
 	pointer.Elem().Set(v)
 	constant, ok := pointer.Interface().(fmt.Stringer)
 	if !ok {
 		return "", false
 	}
+
 	defer func() {
 		if recover() != nil { // the implementation may never call String with this value
 			text = ""

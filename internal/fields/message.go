@@ -13,15 +13,15 @@ type body struct {
 	reflect.Value
 	*layout
 
-	tag     reflect.Value // the field that names the kind of the message, such as Type; invalid if there is none
-	tagName string        // the name of that field
-	preVote bool          // a field marks the message as a pre-vote
-	depth   int           // the number of structs around the body
-	hidden  bool          // one of those structs has fields that may contain entries
+	tag             reflect.Value // the field with the message kind, such as Type; invalid if there is none
+	tagName         string        // the name of that field
+	preVote         bool          // a field marks the message as a pre-vote
+	depth           int           // the number of structs around the body
+	hasOuterPayload bool          // one of those structs has fields that may contain entries
 
 	// Reading the body fills in these fields.
-	guessed []string // see [trace.Message.Guesses]
-	first   int      // see [trace.Message.FirstIndex]
+	guessed    []string // see [trace.Message.Guesses]
+	firstIndex int      // see [trace.Message.FirstIndex]
 }
 
 // maxDepth is the number of structs that may be around a body. A oneof of protobuf needs two.
@@ -47,8 +47,9 @@ func findBody(content any) (b body) {
 		}
 		var others bool
 		v, others = onlyPart(v, maxDepth-depth)
-		b.hidden = b.hidden || others
+		b.hasOuterPayload = b.hasOuterPayload || others
 	}
+
 	b.Value = reflect.Value{}
 	return b
 }
@@ -71,6 +72,7 @@ func onlyPart(v reflect.Value, depth int) (part reflect.Value, others bool) {
 			filled = append(filled, field)
 		}
 	}
+
 	switch {
 	case len(all) == 1:
 		return all[0], others
@@ -100,12 +102,13 @@ func readRequest(method string, content any) reading {
 	case h.known && h.kind == raftiface.MessageOther:
 		return b.read(raftiface.MessageOther)
 	case !b.IsValid() && h.known:
-		return unread(b.without(h.kind))
+		return unread(b.describeMissing(h.kind))
 	case !b.IsValid():
 		return unread(" without Term")
 	case b.preVote:
 		return b.read(raftiface.MessageOther)
 	}
+
 	kind, reason := b.findKind(h)
 	if reason != "" {
 		return unread(reason)
@@ -117,7 +120,7 @@ func readRequest(method string, content any) reading {
 func (b *body) readDatagram(kind raftiface.MessageKind) reading {
 	r := b.read(kind)
 	if r.ok && (r.Yes && kind == raftiface.MessageAppendEntriesReply || kind == raftiface.MessageInstallSnapshotReply) {
-		r.Match, _ = b.number(matchIndex)
+		r.Match, _ = b.readNumber(matchIndex)
 		r.guesses = b.guessed
 	}
 	return r
@@ -135,23 +138,23 @@ func readReply(content any, kind raftiface.MessageKind) reading {
 // read reads the fields that a kind of message has.
 func (b *body) read(kind raftiface.MessageKind) reading {
 	if !b.IsValid() {
-		return reading{ok: kind == raftiface.MessageOther, reason: b.without(kind)}
+		return reading{ok: kind == raftiface.MessageOther, reason: b.describeMissing(kind)}
 	}
 
-	senderTerm, isNumber := b.number(term)
+	senderTerm, isNumber := b.readNumber(term)
 	m := raftiface.Message{Kind: kind, Term: senderTerm, Commit: unknownCommit}
 	var reason string
 	switch {
 	case kind == raftiface.MessageOther || b.preVote:
 		m.Kind = raftiface.MessageOther
 	case !isNumber:
-		reason = b.without(kind)
-	case b.shared && b.terms > 1:
+		reason = b.describeMissing(kind)
+	case b.isUnion && b.terms > 1:
 		reason = ", which has several fields for the term of the sender"
 	default:
 		reason = b.readArguments(&m)
 	}
-	return reading{Message: m, ok: reason == "", reason: reason, guesses: b.guessed, first: b.first}
+	return reading{Message: m, ok: reason == "", reason: reason, guesses: b.guessed, firstIndex: b.firstIndex}
 }
 
 // unknownCommit is the value of [raftiface.Message.Commit] in a message without a commit index.
@@ -163,19 +166,19 @@ func (b *body) readArguments(m *raftiface.Message) (reason string) {
 	switch m.Kind {
 	case raftiface.MessageRequestVote:
 		if !b.hasNoLog() {
-			m.Last, ok = b.entry(lastLogIndex, lastLogTerm)
+			m.Last, ok = b.readEntryID(lastLogIndex, lastLogTerm)
 		}
 	case raftiface.MessageAppendEntries:
 		if !b.hasNoLog() {
-			reason = b.appendEntries(m)
+			reason = b.readAppendEntries(m)
 		}
 	case raftiface.MessageInstallSnapshot:
-		m.Last, ok = b.lastIncluded()
+		m.Last, ok = b.readLastIncluded()
 	case raftiface.MessageRequestVoteReply, raftiface.MessageAppendEntriesReply:
-		m.Yes, reason = b.answer(m.Kind)
+		m.Yes, reason = b.readAnswer(m.Kind)
 	}
 	if !ok {
-		return b.without(m.Kind)
+		return b.describeMissing(m.Kind)
 	}
 	return reason
 }
@@ -183,7 +186,7 @@ func (b *body) readArguments(m *raftiface.Message) (reason string) {
 // hasNoLog reports whether a request has nothing but its term and its sender, as in the first part of a lab.
 func (b *body) hasNoLog() bool {
 	all := exported(b.Type())
-	return !b.hidden && b.depth == 0 && (len(all) == 1 || len(all) == 2 && slices.ContainsFunc(all, isSender))
+	return !b.hasOuterPayload && b.depth == 0 && (len(all) == 1 || len(all) == 2 && slices.ContainsFunc(all, isSender))
 }
 
 func isSender(f reflect.StructField) bool {
@@ -192,18 +195,18 @@ func isSender(f reflect.StructField) bool {
 	return (shortText.MatchString(name) || name == "candidate") && (isInteger(kind) || kind == reflect.String)
 }
 
-// needed are the numbers without which a request cannot be read, beside its term.
-var needed = map[raftiface.MessageKind][]field{
+// requiredFields are the numbers without which a request cannot be read, beside its term.
+var requiredFields = map[raftiface.MessageKind][]field{
 	raftiface.MessageRequestVote:     {lastLogIndex, lastLogTerm},
 	raftiface.MessageAppendEntries:   {prevLogIndex, prevLogTerm},
 	raftiface.MessageInstallSnapshot: {lastIncludedIndex, lastIncludedTerm},
 }
 
-// without names the fields that a message lacks for a kind, or that are not numbers.
-func (b *body) without(kind raftiface.MessageKind) string {
+// describeMissing names the fields that a message lacks for a kind, or that are not numbers.
+func (b *body) describeMissing(kind raftiface.MessageKind) string {
 	var missing, all []string
 	var toRename []field
-	for _, name := range append([]field{term}, needed[kind]...) {
+	for _, name := range append([]field{term}, requiredFields[kind]...) {
 		all = append(all, paperNames[name])
 		if b.layout == nil || !b.has(name) {
 			missing = append(missing, paperNames[name])
@@ -216,37 +219,37 @@ func (b *body) without(kind raftiface.MessageKind) string {
 	return " without " + strings.Join(missing, ", ") + b.adviseRenaming(toRename)
 }
 
-// lastIncluded returns the last entry of a snapshot.
-func (b *body) lastIncluded() (last raftiface.EntryID, ok bool) {
+// readLastIncluded returns the last entry of a snapshot.
+func (b *body) readLastIncluded() (last raftiface.EntryID, ok bool) {
 	// In a struct for several kinds, LastLogIndex belongs to RequestVote.
-	if !b.shared || b.hasSnapshot() {
-		last, ok = b.entry(lastIncludedIndex, lastIncludedTerm)
+	if !b.isUnion || b.hasSnapshot() {
+		last, ok = b.readEntryID(lastIncludedIndex, lastIncludedTerm)
 		if ok {
 			return last, true
 		}
 	}
-	return b.lastIncludedBelow(b.Value, maxDepth)
+	return b.readNestedLastIncluded(b.Value, maxDepth)
 }
 
-// lastIncludedBelow looks for the last entry of a snapshot in the parts of a struct. The message itself has the
+// readNestedLastIncluded looks for the last entry of a snapshot in the parts of a struct. The message itself has the
 // term of its sender, so a part may call the term of the entry just Term.
-func (b *body) lastIncludedBelow(v reflect.Value, depth int) (last raftiface.EntryID, ok bool) {
+func (b *body) readNestedLastIncluded(v reflect.Value, depth int) (last raftiface.EntryID, ok bool) {
 	for i := 0; i < v.NumField() && depth > 0; i++ {
 		name := v.Type().Field(i).Name
 		value := indirect(v.Field(i))
-		mayBeOther := depth == maxDepth && b.shared && hintOf(name).kind != raftiface.MessageInstallSnapshot
+		mayBeOther := depth == maxDepth && b.isUnion && hintOf(name).kind != raftiface.MessageInstallSnapshot
 		if value.Kind() != reflect.Struct || mayBeOther {
 			continue
 		}
 		part := body{Value: value, layout: layoutOf(value.Type())}
 		for _, entryTerm := range []field{lastIncludedTerm, term} {
-			last, ok = part.entry(lastIncludedIndex, entryTerm)
+			last, ok = part.readEntryID(lastIncludedIndex, entryTerm)
 			if ok {
-				b.guess(name + " as the last entry of the snapshot")
+				b.recordGuess(name + " as the last entry of the snapshot")
 				return last, true
 			}
 		}
-		last, ok = b.lastIncludedBelow(value, depth-1)
+		last, ok = b.readNestedLastIncluded(value, depth-1)
 		if ok {
 			return last, true
 		}
@@ -254,32 +257,32 @@ func (b *body) lastIncludedBelow(v reflect.Value, depth int) (last raftiface.Ent
 	return last, false
 }
 
-// appendEntries completes an AppendEntries request. It returns the reason if the request cannot be read.
-func (b *body) appendEntries(m *raftiface.Message) (reason string) {
+// readAppendEntries completes an AppendEntries request. It returns the reason if the request cannot be read.
+func (b *body) readAppendEntries(m *raftiface.Message) (reason string) {
 	var ok bool
-	m.Prev, ok = b.entry(prevLogIndex, prevLogTerm)
+	m.Prev, ok = b.readEntryID(prevLogIndex, prevLogTerm)
 	if !ok {
-		return b.without(m.Kind)
+		return b.describeMissing(m.Kind)
 	}
 
 	// If the request also carries the index of the leader's snapshot, its other indexes may be relative to that one.
-	base, _ := b.number(lastIncludedIndex)
+	base, _ := b.readNumber(lastIncludedIndex)
 	baseName := b.fields[lastIncludedIndex].Name
-	isSnapshotIndex := !b.shared && baseName != "Index" && baseName != b.fields[lastLogIndex].Name
+	isSnapshotIndex := !b.isUnion && baseName != "Index" && baseName != b.fields[lastLogIndex].Name
 	if base > 0 && isSnapshotIndex {
 		return ", whose PrevLogIndex may count from " + baseName
 	}
 
-	if commit, ok := b.number(leaderCommit); ok {
+	if commit, ok := b.readNumber(leaderCommit); ok {
 		m.Commit = commit
 	}
 
 	list, hasEntries := b.value(entries)
-	terms := b.parallelTerms(list)
+	terms := b.readParallelTerms(list)
 	switch {
 	case terms.IsValid():
 		return readEntryTerms(m, terms)
-	case !hasEntries && !b.opaque && !b.hidden:
+	case !hasEntries && !b.hasPayload && !b.hasOuterPayload:
 		return "" // Heartbeats may have a type of their own.
 	case !hasEntries || list.Kind() != reflect.Slice:
 		return " without a slice Entries"
@@ -303,11 +306,11 @@ func readEntryTerms(m *raftiface.Message, terms reflect.Value) (reason string) {
 // readEntries fills in m.Entries from a slice of structs, skipping the dummy entries that some implementations put in
 // heartbeats or at the start of the log. It returns the reason if the entries cannot be read.
 func (b *body) readEntries(m *raftiface.Message, list reflect.Value) (reason string) {
-	b.guess(b.guesses[entries])
+	b.recordGuess(b.guesses[entries])
 	first := m.Prev.Index + 1
 	for n := range list.Len() {
 		value := indirect(list.Index(n))
-		ownTerm, ok := b.termOfEntry(value)
+		ownTerm, ok := b.readEntryTerm(value)
 		if !ok {
 			return ", whose entries have no Term"
 		}
@@ -320,11 +323,11 @@ func (b *body) readEntries(m *raftiface.Message, list reflect.Value) (reason str
 		mayBeDummy := n == 0 && m.Prev.Index == 0 && e.Term <= 0 && m.Term > 0
 		switch {
 		case isPlaceholder && list.Len() == 1:
-			b.guess("a single entry without a valid term as a placeholder in a heartbeat")
+			b.recordGuess("a single entry without a valid term as a placeholder in a heartbeat")
 		case isPlaceholder && n == 0 && e.Index == 0:
 			m.Prev = e // The log begins with a placeholder.
 		case mayBeDummy && hasIndex && ownIndex == 0:
-			b.guess("an entry with index 0 as the dummy entry at the start of the log")
+			b.recordGuess("an entry with index 0 as the dummy entry at the start of the log")
 			first--
 		case mayBeDummy && isPlaceholder && !hasIndex: // PrevLogIndex may be a length, which counts the dummy entry.
 			return ", which has a dummy entry after PrevLogIndex 0 (leave it out, or give entries a field Index)"
@@ -332,7 +335,7 @@ func (b *body) readEntries(m *raftiface.Message, list reflect.Value) (reason str
 			return ", which mixes entries with placeholders of a negative term"
 		default:
 			if len(m.Entries) == 0 {
-				b.first = ownIndex
+				b.firstIndex = ownIndex
 			}
 			m.Entries = append(m.Entries, e)
 		}
@@ -340,9 +343,9 @@ func (b *body) readEntries(m *raftiface.Message, list reflect.Value) (reason str
 	return ""
 }
 
-// parallelTerms returns the slice of terms of a request that stores its entries in parallel slices of equal length, or
-// else an invalid value. The slices are either fields of the request, next to list, or fields of list itself.
-func (b *body) parallelTerms(list reflect.Value) (terms reflect.Value) {
+// readParallelTerms returns the slice of terms of a request that stores its entries in parallel slices of equal length,
+// or else an invalid value. The slices are either fields of the request, next to list, or fields of list itself.
+func (b *body) readParallelTerms(list reflect.Value) (terms reflect.Value) {
 	parent := b.Value
 	name := ""
 	if list.Kind() == reflect.Struct {
@@ -350,6 +353,7 @@ func (b *body) parallelTerms(list reflect.Value) (terms reflect.Value) {
 	} else if list.Kind() != reflect.Slice || isLog(list.Type()) {
 		return terms
 	}
+
 	lengths := map[int]bool{}
 	for _, f := range exported(parent.Type()) {
 		v, _ := parent.FieldByIndexErr(f.Index)
@@ -366,7 +370,8 @@ func (b *body) parallelTerms(list reflect.Value) (terms reflect.Value) {
 	if len(lengths) != 1 || name == "" {
 		return reflect.Value{}
 	}
-	b.guess(name + " as the terms of the entries")
+
+	b.recordGuess(name + " as the terms of the entries")
 	return terms
 }
 
@@ -378,13 +383,13 @@ func indexOfEntry(entry reflect.Value) (index int, ok bool) {
 	return 0, false
 }
 
-// termOfEntry returns the term of an entry of a log.
-func (b *body) termOfEntry(v reflect.Value) (n int, ok bool) {
+// readEntryTerm returns the term of an entry of a log.
+func (b *body) readEntryTerm(v reflect.Value) (n int, ok bool) {
 	if v.Kind() != reflect.Struct {
 		return 0, false
 	}
 	l := layoutOf(v.Type())
-	b.guess(l.entryGuess)
+	b.recordGuess(l.entryGuess)
 	if l.entryTerm == nil {
 		return 0, false
 	}

@@ -118,10 +118,10 @@ type layout struct {
 	fields [fieldCount]reflect.StructField
 	// guesses is empty for each field that has its usual name.
 	guesses [fieldCount]string
-	// opaque means that a field with another name may contain entries.
-	opaque bool
-	// shared means that the struct has the fields of several kinds of messages.
-	shared bool
+	// hasPayload means that a field with another name may contain entries.
+	hasPayload bool
+	// isUnion means that the struct has the fields of several kinds of messages.
+	isUnion bool
 	// terms counts the fields that may be the term of the sender.
 	terms int
 	// bools counts the boolean fields that may be the answer in a reply.
@@ -142,8 +142,9 @@ func layoutOf(t reflect.Type) *layout {
 	if l, ok := layouts.Load(t); ok {
 		return l.(*layout)
 	}
+
 	l := &layout{}
-	spelt := spell(t)
+	spelt := flattenFields(t)
 	l.match(spelt)
 	for name, f := range spelt {
 		if slices.Contains(spellings[term], name) {
@@ -153,7 +154,8 @@ func layoutOf(t reflect.Type) *layout {
 			l.bools++
 		}
 	}
-	l.shared = l.countKinds() > 1
+
+	l.isUnion = l.countKinds() > 1
 	l.findEntryTerm(t)
 	layouts.Store(t, l)
 	return l
@@ -186,9 +188,9 @@ func isLogPosition(spelling string) bool {
 	return false
 }
 
-// spell returns the fields of a struct by their normalized names. The fields of a header replace the header. A
+// flattenFields returns the fields of a struct by their normalized names. The fields of a header replace the header. A
 // struct such as PrevLog{Index, Term} counts as PrevLogIndex and PrevLogTerm.
-func spell(t reflect.Type) map[string]reflect.StructField {
+func flattenFields(t reflect.Type) map[string]reflect.StructField {
 	spelt := map[string]reflect.StructField{}
 	below := map[string]reflect.StructField{}
 	for _, outer := range exported(t) {
@@ -213,6 +215,7 @@ func spell(t reflect.Type) map[string]reflect.StructField {
 			spelt[name] = outer
 		}
 	}
+
 	maps.Copy(below, spelt)
 	return below
 }
@@ -225,6 +228,7 @@ func holdsArguments(request, part reflect.Type) bool {
 			return slices.Contains(spellings[name], normalize(f.Name))
 		})
 	}
+
 	ownContent := []field{lastLogIndex, prevLogIndex, lastIncludedIndex, voteGranted, success, rejected, status}
 	for _, name := range ownContent {
 		if has(request, name) {
@@ -238,6 +242,7 @@ func holdsArguments(request, part reflect.Type) bool {
 			structs++
 		}
 	}
+
 	hasPosition := has(part, prevLogIndex) && has(part, prevLogTerm) ||
 		has(part, lastLogIndex) && has(part, lastLogTerm)
 	return structs == 1 && has(request, term) && hasPosition
@@ -273,7 +278,7 @@ func (l *layout) match(spelt map[string]reflect.StructField) {
 
 	// Pass 2: typing errors, which only the fields before matchIndex tolerate.
 	for name := range matchIndex {
-		if spelling, ok := misspelt(name, unmatched); ok && !l.has(name) {
+		if spelling, ok := findMisspelled(name, unmatched); ok && !l.has(name) {
 			match(name, spelling)
 		}
 	}
@@ -293,9 +298,9 @@ func (l *layout) match(spelt map[string]reflect.StructField) {
 		case !l.has(entries) && isLog(t):
 			match(entries, name)
 		case t.Kind() == reflect.String:
-			l.opaque = l.opaque || !shortText.MatchString(name)
+			l.hasPayload = l.hasPayload || !shortText.MatchString(name)
 		case t.Kind() != reflect.Bool && !isInteger(t.Kind()):
-			l.opaque = true
+			l.hasPayload = true
 		}
 	}
 }
@@ -314,13 +319,14 @@ func (l *layout) findEntryTerm(t reflect.Type) {
 		case isInteger(part.Kind()) && !notATerm.MatchString(name):
 			numbers = append(numbers, f)
 		case part.Kind() == reflect.Struct && (name == "id" || !notATerm.MatchString(name)):
-			if inner, ok := spell(part)["term"]; ok {
+			if inner, ok := flattenFields(part)["term"]; ok {
 				f.Name = f.Name + "." + inner.Name
 				f.Index = slices.Concat(f.Index, inner.Index)
 				below = append(below, f)
 			}
 		}
 	}
+
 	var f reflect.StructField
 	switch {
 	case l.has(term):
@@ -334,6 +340,7 @@ func (l *layout) findEntryTerm(t reflect.Type) {
 	default:
 		return
 	}
+
 	l.entryTerm = f.Index
 	if normalize(f.Name) != "term" {
 		l.entryGuess = f.Name + " as the term of an entry"
@@ -364,10 +371,10 @@ func isLog(t reflect.Type) bool {
 // senders begin the names of some fields, as in CandidateLastLogIndex.
 var senders = []string{"candidate", "leader", "follower", "voter", "sender"}
 
-// misspelt returns the unmatched field whose name differs from that of the paper by a
+// findMisspelled returns the unmatched field whose name differs from that of the paper by a
 // typing error or two, such as PreLogIndex or Entires, or from another spelling by one. The name
 // may begin with the sender. Short names are not compared.
-func misspelt(name field, unmatched map[string]reflect.StructField) (spelling string, ok bool) {
+func findMisspelled(name field, unmatched map[string]reflect.StructField) (spelling string, ok bool) {
 	const minLength = 7
 	for i, correct := range spellings[name] {
 		maxDistance := 2
@@ -376,9 +383,10 @@ func misspelt(name field, unmatched map[string]reflect.StructField) (spelling st
 		}
 		for _, candidate := range slices.Sorted(maps.Keys(unmatched)) {
 			sender, hasSender := strings.CutSuffix(candidate, correct)
-			isSimilar := distance(candidate, correct) <= maxDistance || hasSender && slices.Contains(senders, sender)
+			isSimilar := editDistance(candidate, correct) <= maxDistance ||
+				hasSender && slices.Contains(senders, sender)
 			isLong := len(correct) >= minLength && len(candidate) >= minLength-1
-			if isLong && isSimilar && !negated.MatchString(candidate) && canBe(name, unmatched[candidate].Type) {
+			if isLong && isSimilar && !negated.MatchString(candidate) && fitsType(name, unmatched[candidate].Type) {
 				return candidate, true
 			}
 		}
@@ -386,8 +394,8 @@ func misspelt(name field, unmatched map[string]reflect.StructField) (spelling st
 	return "", false
 }
 
-// canBe reports whether a misspelt field can have a type.
-func canBe(name field, t reflect.Type) bool {
+// fitsType reports whether a misspelt field can have a type.
+func fitsType(name field, t reflect.Type) bool {
 	kind := pointee(t).Kind()
 	switch name {
 	case entries:
@@ -398,13 +406,14 @@ func canBe(name field, t reflect.Type) bool {
 	return isInteger(kind)
 }
 
-// distance returns how many letters must be inserted, deleted or replaced to turn one
+// editDistance returns how many letters must be inserted, deleted or replaced to turn one
 // word into the other (Levenshtein).
-func distance(a, b string) int {
+func editDistance(a, b string) int {
 	row := make([]int, len(b)+1) // distances between a[:i] and the prefixes of b
 	for j := range row {
 		row[j] = j
 	}
+
 	for i := range len(a) {
 		diagonal := row[0]
 		row[0] = i + 1

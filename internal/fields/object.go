@@ -22,7 +22,7 @@ func ReadObject(body map[string]any) (m raftiface.Message, ok bool) {
 		return m, false
 	}
 	b := findBody(structOf(named))
-	b.hidden, b.depth = mayHideEntries(named), 1 // the struct lacks the fields with unknown names
+	b.hasOuterPayload, b.depth = mayHideEntries(named), 1 // the struct lacks the fields with unknown names
 	r := b.readDatagram(h.messageKind())
 	return r.Message, r.ok
 }
@@ -86,6 +86,7 @@ func structOf(named map[string]any) any {
 			break
 		}
 	}
+
 	s := reflect.New(reflect.StructOf(fields)).Elem()
 	for i, v := range values {
 		s.Field(i).Set(v)

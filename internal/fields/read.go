@@ -43,7 +43,7 @@ func Reader(translate Translator) func(m *trace.Message, content any) {
 		case isEncoded:
 			r = translated(func(string, any, bool) (raftiface.Message, bool) { return *encoded.Raft, true }, m, content)
 			r.guesses = encoded.Guesses
-			r.first = encoded.FirstIndex
+			r.firstIndex = encoded.FirstIndex
 		case translate != nil:
 			r = translated(translate, m, content)
 		case m.Request != nil:
@@ -55,7 +55,7 @@ func Reader(translate Translator) func(m *trace.Message, content any) {
 			raft := r.Message
 			m.Raft = &raft
 			m.Guesses = r.guesses
-			m.FirstIndex = r.first
+			m.FirstIndex = r.firstIndex
 			m.IsEmptySnapshot = raft.Kind == raftiface.MessageInstallSnapshot && hasNoData(content)
 			return
 		}
@@ -72,9 +72,9 @@ type reading struct {
 	ok bool
 	// reason says why the message is unreadable. It is appended to the description of the message's type, so it begins
 	// with a space or a comma. All results named reason in this package have that form, and are "" on success.
-	reason  string
-	guesses []string
-	first   int // see [trace.Message.FirstIndex]
+	reason     string
+	guesses    []string
+	firstIndex int // see [trace.Message.FirstIndex]
 }
 
 // unread returns the result for a message that cannot be read.

@@ -17,28 +17,28 @@ func (b *body) value(name field) (at reflect.Value, ok bool) {
 	return orZero(at), err == nil
 }
 
-// number returns the value of a field. ok is false if the struct does not have it, or if it is not a number.
-func (b *body) number(name field) (n int, ok bool) {
+// readNumber returns the value of a field. ok is false if the struct does not have it, or if it is not a number.
+func (b *body) readNumber(name field) (n int, ok bool) {
 	at, _ := b.value(name)
 	n, ok = integer(at)
 	if ok {
-		b.guess(b.guesses[name])
+		b.recordGuess(b.guesses[name])
 	}
 	return n, ok
 }
 
-// entry returns an entry whose index and term are in two fields.
-func (b *body) entry(index, term field) (e raftiface.EntryID, ok bool) {
+// readEntryID returns an entry whose index and term are in two fields.
+func (b *body) readEntryID(index, term field) (e raftiface.EntryID, ok bool) {
 	if !b.has(index, term) {
 		return e, false
 	}
-	i, hasIndex := b.number(index)
-	t, hasTerm := b.number(term)
+	i, hasIndex := b.readNumber(index)
+	t, hasTerm := b.readNumber(term)
 	return raftiface.EntryID{Index: i, Term: t}, hasIndex && hasTerm
 }
 
-// guess records how a field was read, unless the text is empty.
-func (b *body) guess(text string) {
+// recordGuess records how a field was read, unless the text is empty.
+func (b *body) recordGuess(text string) {
 	if text != "" && !slices.Contains(b.guessed, text) {
 		b.guessed = append(b.guessed, text)
 	}

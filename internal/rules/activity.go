@@ -12,7 +12,7 @@ type activity struct {
 	lastElection     election
 	previousElection election // the one before lastElection
 
-	preVotes bool // the replica has sent a request that is not in Figure 2, presumably a pre-vote
+	hasSentPreVote bool // the replica has sent a request that is not in Figure 2, presumably a pre-vote
 	// requestedAt is when it last sent a message that is not the reply to a call.
 	requestedAt time.Duration
 	// longestLog is the highest index at which it may ever have stored an entry. Snapshots do not count.
@@ -25,16 +25,16 @@ type activity struct {
 	end        logEnd
 	compaction compaction
 
-	leadership leadership
-	led        int          // the latest term in which it sent a message as leader since its start
-	replicated int          // the latest term in which it sent entries, a heartbeat or a snapshot
-	beats      map[int]sent // by follower, the last message that it sent as leader
+	leadership     leadership
+	ledTerm        int                 // the latest term in which it sent a message as leader since its start
+	replicatedTerm int                 // the latest term in which it sent entries, a heartbeat or a snapshot
+	lastRequests   map[int]sentMessage // by follower, the last message that it sent as leader
 	// hasSentData means that it has sent a snapshot with data since its start. The last chunk of one may be empty.
 	hasSentData bool
 
-	committed  int           // a lower bound of its commit index since its start
-	commitTime time.Duration // when it showed this index for the first time
-	pairs      []pair        // by the other replica
+	committed  int            // a lower bound of its commit index since its start
+	commitTime time.Duration  // when it showed this index for the first time
+	peers      []peerActivity // by the other replica
 }
 
 // An election is an election that a replica started.
@@ -48,29 +48,29 @@ type election struct {
 	lateAck  int           // the term of the last acknowledgement from an earlier term that has arrived since, or 0
 }
 
-// A pair records how a replica has treated one of its peers.
-type pair struct {
-	ignored  int       // consecutive requests from the peer with a stale term that got no message in return
-	rejected rejection // the peer's requests that the replica has rejected as follower
-	acked    Entry     // the latest term and highest index of the acknowledgements that have reached the peer
-	skipped  silence   // how long the replica, as leader, has sent nothing to the peer
+// A peerActivity records how a replica has treated one of its peers.
+type peerActivity struct {
+	ignored  int             // consecutive requests from the peer with a stale term that got no message in return
+	rejected rejectionStreak // the peer's requests that the replica has rejected as follower
+	acked    Entry           // the latest term and highest index of the acknowledgements that have reached the peer
+	skipped  silence         // how long the replica, as leader, has sent nothing to the peer
 }
 
-// A rejection summarizes replication to a follower since it last accepted entries in the leader's current term.
-type rejection struct {
-	entries   int // the number of rejected AppendEntries requests
+// A rejectionStreak summarizes replication to a follower since it last accepted entries in the leader's current term.
+type rejectionStreak struct {
+	requests  int // the number of rejected AppendEntries requests
 	laterTerm int // the term of the last rejection if it was higher than the request's, or 0
 
 	// These fields describe the last rejected request. A heartbeat never replaces a request with entries here.
-	prev   Entry  // PrevLogIndex and PrevLogTerm
-	last   int    // the index at which the request ends
-	filled bool   // the request had entries
-	same   int    // the number of consecutive requests with this prev, without a snapshot between them
-	reply  string // see [trace.Message.Content]
+	prev       Entry  // PrevLogIndex and PrevLogTerm
+	last       int    // the index at which the request ends
+	hasEntries bool   // the request had entries
+	repeats    int    // the number of consecutive requests with this prev, without a snapshot between them
+	reply      string // see [trace.Message.Content]
 
-	snapshots int // the number of InstallSnapshot requests sent
-	snapshot  int // the index of the last snapshot sent, or 0
-	installed int // the index of the last snapshot accepted, or 0
+	snapshots     int // the number of InstallSnapshot requests sent
+	snapshotIndex int // the index of the last snapshot sent, or 0
+	installed     int // the index of the last snapshot accepted, or 0
 }
 
 // A silence counts the messages that a leader sent to others since its last one to a follower.
@@ -79,8 +79,8 @@ type silence struct {
 	messages int
 }
 
-// count updates the statistics from which obstacles.go explains a lack of progress.
-func (m *model) count(s sent) {
+// countSent updates the statistics from which obstacles.go explains a lack of progress.
+func (m *model) countSent(s sentMessage) {
 	switch s.Kind {
 	case raftiface.MessageAppendEntries:
 		m.countAppendEntries(s)
@@ -90,19 +90,19 @@ func (m *model) count(s sent) {
 		m.countReply(s)
 	case raftiface.MessageInstallSnapshotReply:
 		if s.request != nil && s.Term <= s.request.Term {
-			m.replicas[s.from].pairs[s.to].rejected.installed = s.request.Last.Index
+			m.replicas[s.from].peers[s.to].rejected.installed = s.request.Last.Index
 		}
 	}
 }
 
-func (m *model) countAppendEntries(s sent) {
+func (m *model) countAppendEntries(s sentMessage) {
 	sender := m.replicas[s.from]
 	sender.countReplication(s)
 
-	if s.Term > sender.led {
-		sender.led = s.Term
+	if s.Term > sender.ledTerm {
+		sender.ledTerm = s.Term
 		for _, r := range m.replicas {
-			r.pairs[s.from].rejected = rejection{}
+			r.peers[s.from].rejected = rejectionStreak{}
 		}
 	}
 	if s.Commit >= 0 {
@@ -110,14 +110,14 @@ func (m *model) countAppendEntries(s sent) {
 	}
 }
 
-func (m *model) countSnapshot(s sent) {
+func (m *model) countSnapshot(s sentMessage) {
 	sender := m.replicas[s.from]
 	sender.countReplication(s)
 
-	r := &m.replicas[s.to].pairs[s.from].rejected
+	r := &m.replicas[s.to].peers[s.from].rejected
 	r.snapshots++
-	r.snapshot = s.Last.Index
-	r.same = 0
+	r.snapshotIndex = s.Last.Index
+	r.repeats = 0
 
 	if !s.event.Message.IsEmptySnapshot {
 		sender.hasSentData = true
@@ -128,20 +128,20 @@ func (m *model) countSnapshot(s sent) {
 }
 
 // countReplication updates the sender's statistics that AppendEntries and InstallSnapshot have in common.
-func (r *replica) countReplication(s sent) {
-	r.replicated = max(r.replicated, s.Term)
-	r.showCommit(s.event.At, s.Commit)
-	for i := range r.pairs {
-		r.pairs[i].skipped.messages++
+func (r *replica) countReplication(s sentMessage) {
+	r.replicatedTerm = max(r.replicatedTerm, s.Term)
+	r.raiseCommit(s.event.At, s.Commit)
+	for i := range r.peers {
+		r.peers[i].skipped.messages++
 	}
-	r.pairs[s.to].skipped = silence{since: s.event.At}
+	r.peers[s.to].skipped = silence{since: s.event.At}
 }
 
-// followLog updates longestLog. A follower may store entries and crash before it acknowledges them, so the entries of
+// trackLog updates longestLog. A follower may store entries and crash before it acknowledges them, so the entries of
 // a request count unless the follower rejects them.
-func (m *model) followLog(e trace.Event) {
-	m.followLogEnd(e)
-	m.followCompaction(e)
+func (m *model) trackLog(e trace.Event) {
+	m.trackLogEnd(e)
+	m.trackCompaction(e)
 
 	r := m.replicas[e.From]
 	switch {
@@ -169,11 +169,12 @@ func (m *model) followLog(e trace.Event) {
 }
 
 // countReply counts the reply of a follower to a leader.
-func (m *model) countReply(s sent) {
+func (m *model) countReply(s sentMessage) {
 	request := s.request
 	if request == nil {
 		request = &raftiface.Message{Term: s.Term}
 	}
+
 	last := request.Prev.Index + len(request.Entries)
 	follower := m.replicas[s.from]
 	if last == follower.unanswered {
@@ -183,49 +184,50 @@ func (m *model) countReply(s sent) {
 		follower.longestLog = max(follower.longestLog, last)
 	}
 	if s.Yes {
-		follower.showCommit(s.event.At, min(last, request.Commit))
+		follower.raiseCommit(s.event.At, min(last, request.Commit))
 	}
-	if request.Term < m.replicas[s.to].led {
+	if request.Term < m.replicas[s.to].ledTerm {
 		return
 	}
-	r := &m.replicas[s.from].pairs[s.to].rejected
+
+	r := &m.replicas[s.from].peers[s.to].rejected
 	switch {
 	case !s.Yes:
-		r.entries++
+		r.requests++
 		r.laterTerm = 0
 		if s.Term > request.Term {
 			r.laterTerm = s.Term
 		}
-		if request.Prev.Index == last && r.filled {
+		if request.Prev.Index == last && r.hasEntries {
 			return
 		}
 		if r.prev != request.Prev {
-			r.same = 0
+			r.repeats = 0
 		}
 		r.prev = request.Prev
 		r.last = last
-		r.same++
-		r.filled = request.Prev.Index < last
+		r.repeats++
+		r.hasEntries = request.Prev.Index < last
 		r.reply = s.event.Message.Content
 	case s.request == nil || last > 0: // not the answer to a request without any entry
-		*r = rejection{}
+		*r = rejectionStreak{}
 	}
 }
 
-// showCommit records that a replica shows that it has committed entries up to an index.
-func (r *replica) showCommit(at time.Duration, index int) {
+// raiseCommit records that a replica shows that it has committed entries up to an index.
+func (r *replica) raiseCommit(at time.Duration, index int) {
 	if index > r.committed {
 		r.committed = index
 		r.commitTime = at
 	}
 }
 
-// measure estimates the heartbeat interval. A heartbeat that repeats the previous message to a follower carries no
-// news, so presumably a timer has triggered it.
-func (m *model) measure(s sent) {
+// measureHeartbeat estimates the heartbeat interval. A heartbeat that repeats the previous message to a follower
+// carries no news, so presumably a timer has triggered it.
+func (m *model) measureHeartbeat(s sentMessage) {
 	sender := m.replicas[s.from]
-	last := sender.beats[s.to]
-	sender.beats[s.to] = s
+	last := sender.lastRequests[s.to]
+	sender.lastRequests[s.to] = s
 	if last.event == nil || len(last.Entries) > 0 || len(s.Entries) > 0 {
 		return
 	}

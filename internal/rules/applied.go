@@ -13,6 +13,7 @@ func (r *Result) ExplainWrongEntry() (e Explanation) {
 	if v == nil || v.Property != StateMachineSafety || r.Failure.Property != v.Property || len(v.Facts) != 2 {
 		return e
 	}
+
 	events := r.Trace.Events()
 	stale, staleTerm := appliedAt(events, v.Facts[0])
 	other, otherTerm := appliedAt(events, v.Facts[1])
@@ -25,7 +26,7 @@ func (r *Result) ExplainWrongEntry() (e Explanation) {
 	}
 	if cause := describeCommit(events, stale, staleTerm); cause != "" {
 		e.Causes = []string{cause}
-		if b := r.Rules.variables.memories[stale.From].blameCommitOf(stale.Index); b.fact != "" {
+		if b := r.Rules.variables.instances[stale.From].blameCommitOf(stale.Index); b.fact != "" {
 			e.Causes = append(e.Causes, b.fact)
 		}
 	}
@@ -75,6 +76,7 @@ func describeCommit(events []trace.Event, applied trace.Event, term int) string 
 			}
 		}
 	}
+
 	did := fmt.Sprintf("the entry of replica %d has term %d. It received the commit index %d from a later leader",
 		applied.From, term, commit)
 	switch {
@@ -87,5 +89,5 @@ func describeCommit(events []trace.Event, applied trace.Event, term int) string 
 		return did + ", and accepted another entry for this index, but applied its old one"
 	}
 	return did + fmt.Sprintf(", and accepted a request that follows %s. But its log differs from the leader's at "+
-		"index %d", nameOf(best.Prev), applied.Index)
+		"index %d", describeEntry(best.Prev), applied.Index)
 }

@@ -21,14 +21,14 @@ type blame struct {
 	line string
 	// isUnsaved means that a save is missing after the statement. That is usually so in several places.
 	isUnsaved bool
-	// isWhole means that the fact replaces those that the messages show.
-	isWhole bool
-	bug     string // see [Failure.Bug]
+	// isSoleCause means that the fact replaces those that the messages show.
+	isSoleCause bool
+	bug         string // see [Failure.Bug]
 }
 
-// whole returns a copy of the blame that replaces all other causes of a failure.
-func (b blame) whole() blame {
-	b.isWhole = true
+// asSoleCause returns a copy of the blame that replaces all other causes of a failure.
+func (b blame) asSoleCause() blame {
+	b.isSoleCause = true
 	return b
 }
 
@@ -39,7 +39,7 @@ func blameFor(a *assignment, format string, args ...any) blame {
 
 // blameForNoSave returns a fact about an assignment that no save has followed before an event.
 func blameForNoSave(a *assignment, v Variable, event string) blame {
-	b := blameFor(a, "changed the %s, and the replica did not persist before %s", nouns[v], event)
+	b := blameFor(a, "changed the %s, and the replica did not persist before %s", variableNouns[v], event)
 	b.isUnsaved = true
 	return b
 }
@@ -62,7 +62,7 @@ func firstOf(all ...blame) blame {
 
 // addTo makes the blame the first cause of a failure.
 func (b blame) addTo(f *Failure) {
-	if b.isWhole {
+	if b.isSoleCause {
 		f.Causes = nil
 	}
 	if b.fact != "" {
@@ -78,13 +78,14 @@ func (b blame) addTo(f *Failure) {
 }
 
 // blameMessage finds the assignment that has led to an invalid message.
-func (c *Checker) blameMessage(invalid *InvalidMessage, s sent) blame {
-	m := c.variables.memories[s.from]
+func (c *Checker) blameMessage(invalid *InvalidMessage, s sentMessage) blame {
+	m := c.variables.instances[s.from]
 	at := s.event.At
 	since := time.Duration(0)
 	if len(invalid.Against) > 0 {
 		since = invalid.Against[0].At
 	}
+
 	switch invalid.Rule {
 	case TermMonotonicity:
 		return m.blameTerm(since, at)
@@ -97,7 +98,7 @@ func (c *Checker) blameMessage(invalid *InvalidMessage, s sent) blame {
 	case ElectionQuorum, ElectionSafety:
 		return c.blameLeader(s.from, s.Term, at)
 	case AcknowledgedEntries, ElectionRestriction:
-		shorter := c.models[s.from].replicas[s.from].shorter.event
+		shorter := c.models[s.from].replicas[s.from].shorterAck.event
 		return firstOf(m.blameTruncation(since), m.blameSnapshot(shorter), m.blameCrash(Log, since))
 	case PersistBeforeReply:
 		return m.blameUnsaved(s)
@@ -111,15 +112,15 @@ func (c *Checker) blameMessage(invalid *InvalidMessage, s sent) blame {
 func (c *Checker) blameViolation(v *Violation) blame {
 	first := v.Facts[0]
 	last := v.Facts[len(v.Facts)-1]
-	m := c.variables.memories[last.Replica]
-	other := c.variables.memories[first.Replica]
+	m := c.variables.instances[last.Replica]
+	other := c.variables.instances[first.Replica]
 	switch v.Property {
 	case TermMonotonicity:
 		return m.blameTerm(first.At, last.At)
 	case ElectionSafety:
 		b := c.blameLeader(last.Replica, last.Term, last.At)
 		before := c.blameLeader(first.Replica, first.Term, first.At)
-		if before.isWhole {
+		if before.isSoleCause {
 			return before
 		}
 		return firstOf(b, before)
@@ -142,16 +143,16 @@ func (c *Checker) blameWrongEntries(v *Violation) (b blame) {
 		return b
 	}
 	for _, f := range v.Facts {
-		b = firstOf(b, c.variables.memories[f.Replica].blameFirstCommit(f.Index))
+		b = firstOf(b, c.variables.instances[f.Replica].blameFirstCommit(f.Index))
 	}
-	for _, m := range c.variables.memories {
+	for _, m := range c.variables.instances {
 		b = firstOf(b, m.blameDuplication(), m.blameTruncation(0))
 	}
 	return b
 }
 
 // blameDuplication names the assignment that appended entries which the log had already.
-func (m *memory) blameDuplication() blame {
+func (m *instanceVars) blameDuplication() blame {
 	if a := m.duplication; a != nil {
 		return blameFor(a, "appended entries that the log had already, because they came a second time. "+
 			"A follower must append only new entries (Figure 2, AppendEntries, step 4)")
@@ -160,7 +161,7 @@ func (m *memory) blameDuplication() blame {
 }
 
 // blameOverwrite names the assignment that replaced an entry of the log since a time.
-func (m *memory) blameOverwrite(since time.Duration) blame {
+func (m *instanceVars) blameOverwrite(since time.Duration) blame {
 	if a := m.overwrite; a != nil && a.at >= since {
 		return blameFor(a, "changed an entry of the log. A leader may only append")
 	}
@@ -169,7 +170,7 @@ func (m *memory) blameOverwrite(since time.Duration) blame {
 
 // blameFirstCommit names the assignment with which a replica has committed an index at its start, if it had not
 // committed that index before its crash.
-func (m *memory) blameFirstCommit(index int) blame {
+func (m *instanceVars) blameFirstCommit(index int) blame {
 	a := m.of(CommitIndex).lastChange(m.bootedAt, nil)
 	if a == nil || a.value < index {
 		return blame{}
@@ -182,27 +183,27 @@ func (m *memory) blameFirstCommit(index int) blame {
 		"It must begin at 0 or at the snapshot, because the log may have entries that are not committed", a.value)
 }
 
-// nouns name the variables in facts.
-var nouns = map[Variable]string{
+// variableNouns name the variables in facts.
+var variableNouns = map[Variable]string{
 	CurrentTerm: "term", VotedFor: "vote", Log: "log", CommitIndex: "commit index", LastApplied: "last applied index",
 }
 
 // blameTerm explains why a replica has a lower term than at an earlier time.
-func (m *memory) blameTerm(since, until time.Duration) blame {
+func (m *instanceVars) blameTerm(since, until time.Duration) blame {
 	return firstOf(m.blameDecrease(CurrentTerm, since, until), m.blameCrash(CurrentTerm, since))
 }
 
 // blameDecrease finds the assignment that decreased a variable which may only increase.
-func (m *memory) blameDecrease(v Variable, since, until time.Duration) blame {
+func (m *instanceVars) blameDecrease(v Variable, since, until time.Duration) blame {
 	a := m.of(v).lastChange(until, (*assignment).decreases)
 	if a == nil || a.at < since {
 		return blame{}
 	}
-	return blameFor(a, "decreased the %s from %d to %d", nouns[v], a.before, a.value)
+	return blameFor(a, "decreased the %s from %d to %d", variableNouns[v], a.before, a.value)
 }
 
 // blameRepetition finds the assignment that has decreased a variable to below an index which was then applied again.
-func (m *memory) blameRepetition(v Variable, again Fact) blame {
+func (m *instanceVars) blameRepetition(v Variable, again Fact) blame {
 	if a := m.of(v).lastChange(again.At, (*assignment).decreases); a == nil || a.value >= again.Index ||
 		a.before < again.Index-1 {
 		return blame{}
@@ -211,11 +212,12 @@ func (m *memory) blameRepetition(v Variable, again Fact) blame {
 }
 
 // blameCrash explains why a crash has erased the value that a variable had at a time.
-func (m *memory) blameCrash(v Variable, since time.Duration) blame {
+func (m *instanceVars) blameCrash(v Variable, since time.Duration) blame {
 	before := m.earlier
 	if before == nil || before.crash.At < since {
 		return blame{}
 	}
+
 	a := before.of(v).lastChange(since, nil)
 	switch {
 	case a == nil || a.at == before.bootedAt || before.crash.Saves == 0: // then no single statement lacks a save
@@ -226,11 +228,11 @@ func (m *memory) blameCrash(v Variable, since time.Duration) blame {
 		return blame{}
 	}
 	return blame{fact: fmt.Sprintf("the replica persisted after its %s had changed, but did not have this %[1]s after "+
-		"its restart", nouns[v])}
+		"its restart", variableNouns[v])}
 }
 
 // termAt returns the term of the replica at the end of an instant.
-func (m *memory) termAt(at time.Duration) (term int, ok bool) {
+func (m *instanceVars) termAt(at time.Duration) (term int, ok bool) {
 	if a := m.of(CurrentTerm).lastChange(at, nil); a != nil {
 		return a.value, true
 	}
@@ -238,7 +240,7 @@ func (m *memory) termAt(at time.Duration) (term int, ok bool) {
 }
 
 // blameVote finds the assignment that changed a vote after the replica had sent it.
-func (m *memory) blameVote(second sent, voted time.Duration) blame {
+func (m *instanceVars) blameVote(second sentMessage, voted time.Duration) blame {
 	b, _ := second.ballot()
 	if voted < m.bootedAt {
 		// An earlier instance cast the first vote. Either that instance changed it, or this one did after restoring it.
@@ -254,18 +256,20 @@ func (m *memory) blameVote(second sent, voted time.Duration) blame {
 		}
 		voted = m.bootedAt
 	}
+
 	a := m.of(VotedFor).firstChange(func(a *assignment) bool { return voted < a.at && a.at <= second.event.At })
 	if a == nil {
 		return blame{}
 	}
+
 	before, isKnown := m.termAt(voted)
 	after, _ := m.termAt(a.at)
 	switch {
 	case !isKnown || after != before:
 		return blame{}
-	case a.at == second.event.At && second.votes():
+	case a.at == second.event.At && second.grantsVote():
 		return blameFor(a, "replaced its vote in the call that granted the second one. RequestVote must refuse if the "+
-			"replica has voted for another candidate, and may forget that vote only for a later term").whole()
+			"replica has voted for another candidate, and may forget that vote only for a later term").asSoleCause()
 	case before < b.term: // the cause is that it did not adopt the term
 		return blame{}
 	}
@@ -280,7 +284,7 @@ const afterSteppingDown = "Request After Stepping Down"
 
 // blameLeader explains why a replica is leader of a term that it has not won.
 func (c *Checker) blameLeader(replica, term int, at time.Duration) blame {
-	m := c.variables.memories[replica]
+	m := c.variables.instances[replica]
 	becameLeader := m.of(Role).lastChange(at, func(a *assignment) bool { return makesLeader.MatchString(a.statement) })
 	if becameLeader == nil {
 		return blame{}
@@ -296,13 +300,14 @@ func (c *Checker) blameLeader(replica, term int, at time.Duration) blame {
 
 	if roleChange := m.of(Role).lastChange(at, nil); roleChange != becameLeader {
 		b := pointTo(roleChange, "had ended its leadership. The code that sends the request must check the role "+
-			"when it reads the term").whole()
+			"when it reads the term").asSoleCause()
 		b.bug = afterSteppingDown
 		return b
 	}
 	newTerm := m.of(CurrentTerm).lastChange(at, nil)
 	if newTerm != nil && (newTerm.order > becameLeader.order || newTerm.at == becameLeader.at) {
-		return blameFor(newTerm, "changed the term, but the replica is leader after that, without an election").whole()
+		b := blameFor(newTerm, "changed the term, but the replica is leader after that, without an election")
+		return b.asSoleCause()
 	}
 	if lacksVotes {
 		return pointTo(becameLeader, "made it leader")
@@ -311,25 +316,25 @@ func (c *Checker) blameLeader(replica, term int, at time.Duration) blame {
 }
 
 // blameTruncation names the assignment that removed acknowledged entries.
-func (m *memory) blameTruncation(since time.Duration) blame {
+func (m *instanceVars) blameTruncation(since time.Duration) blame {
 	for ; m != nil; m = m.earlier {
 		if a := m.truncation; a != nil && a.at >= since {
 			return blameFor(a, "removed entries that the replica had acknowledged to this leader. The request was "+
 				"an old or a short one. A follower may remove only entries that conflict with new ones "+
-				"(Figure 2, AppendEntries, step 3)").whole()
+				"(Figure 2, AppendEntries, step 3)").asSoleCause()
 		}
 	}
 	return blame{}
 }
 
 // hasKeptLog reports whether the instance reports its log, and has not shortened it since a time.
-func (m *memory) hasKeptLog(since time.Duration) bool {
+func (m *instanceVars) hasKeptLog(since time.Duration) bool {
 	shortens := func(a *assignment) bool { return a.at >= since && a.decreases() }
 	return m.of(Log) != nil && m.bootedAt < min(since, m.of(Log).latest.at) && m.of(Log).firstChange(shortens) == nil
 }
 
 // blameSnapshot names the assignment that shortened the log when a snapshot arrived. reply may be nil.
-func (m *memory) blameSnapshot(reply *trace.Event) blame {
+func (m *instanceVars) blameSnapshot(reply *trace.Event) blame {
 	if a := m.shortened; a != nil && reply != nil && a.at == reply.At {
 		return blameFor(a, "shortened the log when a snapshot arrived")
 	}
@@ -337,7 +342,7 @@ func (m *memory) blameSnapshot(reply *trace.Event) blame {
 }
 
 // blameUnsaved names the assignment that a message relies on, and that no save has followed.
-func (m *memory) blameUnsaved(s sent) blame {
+func (m *instanceVars) blameUnsaved(s sentMessage) blame {
 	v := Log
 	if s.Kind == raftiface.MessageRequestVoteReply {
 		v = VotedFor
@@ -353,11 +358,11 @@ func (m *memory) blameUnsaved(s sent) blame {
 }
 
 // blameCommit names the assignment of a matchIndex that is too high, or else that of the commit index.
-func (c *Checker) blameCommit(s sent) blame {
-	m := c.variables.memories[s.from]
+func (c *Checker) blameCommit(s sentMessage) blame {
+	m := c.variables.instances[s.from]
 	model := c.models[s.from]
 	commit := m.of(CommitIndex).lastChange(s.event.At, nil)
-	if commit == nil || commit.value < model.committed(s.Message) { // then the message has its index from elsewhere
+	if commit == nil || commit.value < model.claimedCommit(s.Message) { // then the message has its index from elsewhere
 		return blame{}
 	}
 	if commit.at == m.bootedAt {
@@ -366,13 +371,14 @@ func (c *Checker) blameCommit(s sent) blame {
 	if commit.at < model.replicas[s.from].lastElection.at {
 		return blameFor(commit, "set the commit index to %d, before the replica became leader", commit.value)
 	}
+
 	acks := model.acks[ackKind{term: s.Term}]
 	for follower := range c.models {
 		acknowledged := 0
 		if acks != nil {
 			acknowledged = acks[follower]
 		}
-		match := m.histories[slot{Variable: MatchIndex, follower: follower}].lastChange(commit.at, nil)
+		match := m.histories[varKey{Variable: MatchIndex, follower: follower}].lastChange(commit.at, nil)
 		isRecent := match != nil && match.at >= model.replicas[s.from].lastElection.at // a new slice is not reported
 		if follower != s.from && isRecent && match.value >= commit.value && acknowledged < commit.value {
 			return blameFor(match, "set matchIndex of replica %d to %d. In term %d, that replica has acknowledged "+
@@ -383,9 +389,9 @@ func (c *Checker) blameCommit(s sent) blame {
 }
 
 // blameCommitOf names the assignment with which a replica has committed an index.
-func (m *memory) blameCommitOf(index int) blame {
+func (m *instanceVars) blameCommitOf(index int) blame {
 	a := m.of(CommitIndex).firstChange(func(a *assignment) bool { return a.value >= index })
-	if a == nil || m.isShifted || a.isKnown && a.before >= index {
+	if a == nil || m.isShifted || a.hasBefore && a.before >= index {
 		return blame{}
 	}
 	return pointTo(a, "set its commit index to %d", a.value)
@@ -394,10 +400,10 @@ func (m *memory) blameCommitOf(index int) blame {
 // ExplainCommit explains why a leader has committed an index that no quorum has stored.
 func (c *Checker) ExplainCommit(leader, term, index int, now time.Duration) Explanation {
 	message := &raftiface.Message{Kind: raftiface.MessageAppendEntries, Term: term, Commit: index}
-	s := sent{Message: message, event: &trace.Event{At: now}, from: leader}
+	s := sentMessage{Message: message, event: &trace.Event{At: now}, from: leader}
 	f := Failure{}
-	if m := c.models[leader]; m.acksRead && c.reading.unread&appending == 0 {
-		if cause := m.wrongCommit(s, index); cause != "" {
+	if m := c.models[leader]; m.acksRead && c.readability.unread&appending == 0 {
+		if cause := m.describeWrongCommit(s, index); cause != "" {
 			f.Causes = []string{cause}
 		}
 		c.blameCommit(s).addTo(&f)
@@ -406,10 +412,10 @@ func (c *Checker) ExplainCommit(leader, term, index int, now time.Duration) Expl
 }
 
 // blameGap names the assignment with which a replica has passed an index that it did not apply.
-func (m *memory) blameGap(skipped int) blame {
+func (m *instanceVars) blameGap(skipped int) blame {
 	a := m.of(LastApplied).firstChange(func(a *assignment) bool { return a.value >= skipped })
 	switch {
-	case a == nil || m.isShifted || a.isKnown && a.before >= skipped:
+	case a == nil || m.isShifted || a.hasBefore && a.before >= skipped:
 		return blame{}
 	case a.at == m.bootedAt:
 		return blameFor(a, "set the last applied index to %d at the start of the replica", a.value)

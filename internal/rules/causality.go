@@ -36,8 +36,8 @@ func newCausality(replicas, clients int) causality {
 	return c
 }
 
-// begin records that a client gives a write to a node.
-func (c *causality) begin(node int, w write) {
+// recordWrite records that a client gives a write to a node.
+func (c *causality) recordWrite(node int, w write) {
 	clock := slices.Clone(c.clocks[node])
 	clock[node]++
 	c.clocks[node] = clock
@@ -48,7 +48,7 @@ func (c *causality) begin(node int, w write) {
 func (c *causality) update(e trace.Event) {
 	switch e.Kind {
 	case trace.Starting:
-		c.begin(e.From, write{value: e.Text})
+		c.recordWrite(e.From, write{value: e.Text})
 	case trace.Sent:
 		e.Message.Clock = c.clocks[e.From]
 	case trace.Delivered:
@@ -74,7 +74,7 @@ func mergeClocks(local, received []int) []int {
 	return merged
 }
 
-// isKnown reports whether a node can know a write. If not, it returns a node that got it.
+// hasBefore reports whether a node can know a write. If not, it returns a node that got it.
 func (c *causality) isKnown(node int, w write) (from int, ok bool) {
 	origins := c.writes[w]
 	for _, o := range origins {
@@ -107,7 +107,7 @@ func (c *causality) explain(e trace.Event) string {
 func (o *Observer) Write(client int, key, value string) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	o.causality.begin(o.causality.replicas+client, write{key, value})
+	o.causality.recordWrite(o.causality.replicas+client, write{key, value})
 }
 
 // CheckRead checks that messages can have brought a value to the client that read it. An append is the end of a value,

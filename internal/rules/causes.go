@@ -11,31 +11,31 @@ import (
 // These functions return facts that bear on an invalid message, or "". A fact says what the events show. Different bugs
 // can lead to the same events, so a fact has advice only if that is right for all of them.
 
-// because adds a fact, unless it is "".
-func (m *InvalidMessage) because(cause string) *InvalidMessage {
+// addCause adds a fact, unless it is "".
+func (m *InvalidMessage) addCause(cause string) *InvalidMessage {
 	if cause != "" {
 		m.Facts = append(m.Facts, cause)
 	}
 	return m
 }
 
-// truncation names the request that a replica accepted after its last acknowledgement, and that ends before that entry.
-// It returns "" if the assignments of the replica show that its log did not become shorter.
-func (m *model) truncation(number int) string {
+// describeTruncation names the request that a replica accepted after its last acknowledgement, and that ends before
+// that entry. It returns "" if the assignments of the replica show that its log did not become shorter.
+func (m *model) describeTruncation(number int) string {
 	r := m.replicas[number]
-	if r.shorter.event == nil || m.memories[number].hasKeptLog(r.acknowledged.event.At) {
+	if r.shorterAck.event == nil || m.vars[number].hasKeptLog(r.acknowledged.event.At) {
 		return ""
 	}
 	what := "a request"
-	if r.shorter.event.Message.Raft.Kind == raftiface.MessageInstallSnapshotReply {
+	if r.shorterAck.event.Message.Raft.Kind == raftiface.MessageInstallSnapshotReply {
 		what = "a snapshot"
 	}
 	return fmt.Sprintf("in between, at %.6fs, replica %d accepted %s that ends at index %d",
-		r.shorter.event.At.Seconds(), number, what, r.shorter.entry.Index)
+		r.shorterAck.event.At.Seconds(), number, what, r.shorterAck.entry.Index)
 }
 
-// crashSince names the last crash of a replica, if it came after a time.
-func (m *model) crashSince(number int, since time.Duration) string {
+// describeCrashSince names the last crash of a replica, if it came after a time.
+func (m *model) describeCrashSince(number int, since time.Duration) string {
 	if at := m.replicas[number].haltedAt; at > since {
 		return fmt.Sprintf("in between, at %.6fs, replica %d crashed", at.Seconds(), number)
 	}
@@ -44,29 +44,29 @@ func (m *model) crashSince(number int, since time.Duration) string {
 
 // addLoss adds what happened to a replica that has lost an entry. last is the end of its log, or nil if that is not
 // known.
-func (m *model) addLoss(invalid *InvalidMessage, number int, had statement, last *Entry) *InvalidMessage {
+func (m *model) addLoss(invalid *InvalidMessage, number int, had claim, last *Entry) *InvalidMessage {
 	r := m.replicas[number]
 	if last != nil {
 		isLongEnough := last.Index > 0 && last.Index >= had.entry.Index
 		endsInSnapshot := last.Index == max(r.installed.Index, r.compacted)
 		if isLongEnough && (last.Term <= 0 || endsInSnapshot) {
-			return invalid.because(
+			return invalid.addCause(
 				"LastLogTerm must be the term of the last entry, also if that is in the snapshot (§7)")
 		}
 		if last.Index <= 0 && r.installed.Index > 0 && r.haltedAt == 0 {
-			return invalid.because(fmt.Sprintf("it has received a snapshot up to index %d", r.installed.Index))
+			return invalid.addCause(fmt.Sprintf("it has received a snapshot up to index %d", r.installed.Index))
 		}
 	}
 
-	if last == nil || last.Index == r.shorter.entry.Index {
-		invalid.because(m.truncation(number))
+	if last == nil || last.Index == r.shorterAck.entry.Index {
+		invalid.addCause(m.describeTruncation(number))
 	}
-	if r.obeyed.event != nil && r.obeyed.event.At > had.event.At {
-		invalid.because(fmt.Sprintf("in between, at %.6fs, replica %d accepted a request of term %d, although it was "+
+	if r.staleAck.event != nil && r.staleAck.event.At > had.event.At {
+		invalid.addCause(fmt.Sprintf("in between, at %.6fs, replica %d accepted a request of term %d, although it was "+
 			"in a later term. It must reject such a request (Figure 2, AppendEntries, step 1)",
-			r.obeyed.event.At.Seconds(), number, r.obeyed.term))
+			r.staleAck.event.At.Seconds(), number, r.staleAck.term))
 	}
-	return invalid.because(m.crashSince(number, had.event.At))
+	return invalid.addCause(m.describeCrashSince(number, had.event.At))
 }
 
 // OneVoteAcrossCrash is the bug of a replica whose vote does not survive a crash. A Raft can have it beside a bug in
@@ -74,18 +74,18 @@ func (m *model) addLoss(invalid *InvalidMessage, number int, had statement, last
 const OneVoteAcrossCrash = "One Vote across a crash"
 
 // addSecondVote adds what happened to a replica between two votes of a term.
-func (m *model) addSecondVote(invalid *InvalidMessage, s sent, b ballot, given vote) *InvalidMessage {
-	term, isKnown := m.memories[s.from].termAt(given.event.At)
-	crash := m.crashSince(s.from, given.event.At)
+func (m *model) addSecondVote(invalid *InvalidMessage, s sentMessage, b ballot, given vote) *InvalidMessage {
+	term, isKnown := m.vars[s.from].termAt(given.event.At)
+	crash := m.describeCrashSince(s.from, given.event.At)
 	switch {
 	case crash != "":
-		invalid.because(crash)
+		invalid.addCause(crash)
 		invalid.bug = OneVoteAcrossCrash
 	case given.event.Message.Request != nil && isKnown && term < b.term:
-		invalid.because(fmt.Sprintf("it stayed in term %d when it gave the first vote. "+
+		invalid.addCause(fmt.Sprintf("it stayed in term %d when it gave the first vote. "+
 			"It must adopt the term of a request before it votes", term))
 	case b.candidate != s.from && m.replicas[s.from].leaderTerm == b.term:
-		invalid.because(fmt.Sprintf("before the second vote, replica %d received a message of the leader of term %d",
+		invalid.addCause(fmt.Sprintf("before the second vote, replica %d received a message of the leader of term %d",
 			s.from, b.term))
 	}
 	return invalid
@@ -98,40 +98,43 @@ func (m *model) missingVotes(replica, term int) string {
 	if !slices.Contains(voters, replica) {
 		voters = append(voters, replica)
 	}
+
 	applied := 0
 	if r.lastElection.term == term {
 		applied = r.lastElection.applied
 	}
-	configurations := m.members.electing(term, applied)
+
+	configurations := m.members.possibleInElection(term, applied)
 	hasVoted := func(voter int) bool { return slices.Contains(voters, voter) }
 	if isQuorumOfAny(configurations, hasVoted) {
 		return ""
 	}
+
 	slices.Sort(voters)
 	return fmt.Sprintf("replica %d is leader of term %d with votes from %v, which is not a quorum of %s",
-		replica, term, voters, describe(configurations))
+		replica, term, voters, describeConfigurations(configurations))
 }
 
 // unelected returns facts if a replica is leader of a term without the votes of a quorum. It returns none if some
 // votes may not have been read.
 func (c *Checker) unelected(replica, term int) []string {
 	m := c.models[replica]
-	if !m.votesRead || c.Read < c.Sent || c.reading.unclear&voteReplies != 0 || c.MayVoteAlone() {
+	if !m.votesRead || c.Read < c.Sent || c.readability.unclear&voteReplies != 0 || c.MayVoteAlone() {
 		return nil
 	}
 	fact := m.missingVotes(replica, term)
 	if fact == "" {
 		return nil
 	}
-	if cause := m.lateMessage(replica, term); cause != "" {
+	if cause := m.describeLateVotes(replica, term); cause != "" {
 		return []string{fact, cause}
 	}
 	return []string{fact}
 }
 
-// lateMessage says what a replica has done or received in place of the votes of a term. It returns "" if the replica
-// won that term.
-func (m *model) lateMessage(replica, term int) string {
+// describeLateVotes says what a replica has done or received in place of the votes of a term. It returns "" if the
+// replica won that term.
+func (m *model) describeLateVotes(replica, term int) string {
 	if !m.votesRead || m.missingVotes(replica, term) == "" {
 		return ""
 	}
@@ -160,12 +163,12 @@ func (m *model) ledBefore(replica, term int) (led int) {
 	return led
 }
 
-// wrongCommit names the acknowledgements that a leader has received for an index, but must not count.
-func (m *model) wrongCommit(s sent, commit int) string {
+// describeWrongCommit names the acknowledgements that a leader has received for an index, but must not count.
+func (m *model) describeWrongCommit(s sentMessage, commit int) string {
 	r := m.replicas[s.from]
 	acks := m.acks[ackKind{term: s.Term}]
 	stored := func(voter int) bool { return voter == s.from || acks != nil && acks[voter] >= commit }
-	isQuorum := m.members.from(r.applied)[0].Quorum
+	isQuorum := m.members.possibleFrom(r.configIndex)[0].Quorum
 	led := m.ledBefore(s.from, s.Term)
 	old := m.acks[ackKind{term: led}]
 	e := r.lastElection
@@ -184,9 +187,9 @@ func (m *model) wrongCommit(s sent, commit int) string {
 	return ""
 }
 
-// replaced says if a replica has received an entry of an earlier term for the index of an entry.
-func (r *replica) replaced(number int, entry Entry) string {
-	for other := range r.got {
+// describeReplacedEntry says if a replica has received an entry of an earlier term for the index of an entry.
+func (r *replica) describeReplacedEntry(number int, entry Entry) string {
+	for other := range r.savesAtReceipt {
 		if other.Index == entry.Index && other.Term < entry.Term {
 			return fmt.Sprintf("replica %d had received an entry of an earlier term for this index", number)
 		}

@@ -223,7 +223,7 @@ func TestRequestWithoutTerm(t *testing.T) {
 func TestLossesNearASnapshot(t *testing.T) {
 	l := newMessageLog(3)
 	loss := func(last Entry) string {
-		had := statement{term: 5, entry: entry(9, 5), event: &trace.Event{At: time.Second}}
+		had := claim{term: 5, entry: entry(9, 5), event: &trace.Event{At: time.Second}}
 		return strings.Join(l.addLoss(&InvalidMessage{}, 1, had, &last).Facts, "\n")
 	}
 	require.Contains(t, loss(entry(9, 0)), "LastLogTerm must be the term of the last entry")

@@ -51,36 +51,37 @@ type Checker struct {
 	// Violation is the first violation of a property of what replicas return and apply, or nil.
 	Violation *Violation
 
-	config Config
-	shown  []State       // by replica, the latest result of GetState
-	spoke  time.Duration // when the first message was sent
-	safety *safety       // nil for a service
-	models []*model      // by replica, that of its cluster
+	config         Config
+	shown          []State        // by replica, the latest result of GetState
+	firstMessageAt time.Duration  // when the first message was sent
+	safety         *safetyChecker // nil for a service
+	models         []*model       // by replica, that of its cluster
 
-	newestTerm int   // the highest term of any replica; tracked only with PreVote
-	lonely     []int // by replica, the terms that it has begun since it last received a message
-	spread     spread
-	costs      costs
+	newestTerm    int   // the highest term of any replica; tracked only with PreVote
+	isolatedTerms []int // by replica, the terms that it has begun since it last received a message
+	progress      replicationProgress
+	costs         costs
 
-	reading   reading
-	variables variables
+	readability readability
+	variables   variables
 }
 
 func newChecker(config Config) *Checker {
 	c := &Checker{config: config, shown: make([]State, config.Replicas)}
-	c.lonely = make([]int, config.Replicas)
-	c.spread = newSpread(config.Replicas)
+	c.isolatedTerms = make([]int, config.Replicas)
+	c.progress = newReplicationProgress(config.Replicas)
 	c.costs = costs{}
 	c.variables = newVariables(config.Replicas)
-	c.reading.guesses = map[raftiface.MessageKind][]string{}
-	c.reading.empty = map[raftiface.MessageKind]int{}
+	c.readability.guesses = map[raftiface.MessageKind][]string{}
+	c.readability.emptyLogIndex = map[raftiface.MessageKind]int{}
 	if config.Groups == nil {
 		c.safety = newSafety(config.Replicas)
-		c.models = slices.Repeat([]*model{newModel(c.shown, c.variables.memories, config.Members)}, config.Replicas)
+		c.models = slices.Repeat([]*model{newModel(c.shown, c.variables.instances, config.Members)}, config.Replicas)
 		return c
 	}
+
 	for _, group := range config.Groups {
-		m := newModel(c.shown, c.variables.memories, raftiface.Membership{Voters: group})
+		m := newModel(c.shown, c.variables.instances, raftiface.Membership{Voters: group})
 		if config.Bytes {
 			m.members = newConfigurations(config.Members)
 			m.members.areDecoded = true
@@ -95,8 +96,8 @@ func newChecker(config Config) *Checker {
 	return c
 }
 
-// areTogether reports whether two replicas belong to the same cluster.
-func (c *Checker) areTogether(a, b int) bool { return c.models[a] == c.models[b] }
+// inSameCluster reports whether two replicas belong to the same cluster.
+func (c *Checker) inSameCluster(a, b int) bool { return c.models[a] == c.models[b] }
 
 // checkNow checks what a replica returns or applies. It must be called at once, with all events in the order in which
 // they happen. If the event is the first violation of the run, checkNow returns it, and otherwise nil.
@@ -113,7 +114,7 @@ func (c *Checker) checkNow(e trace.Event) *Violation {
 }
 
 // FirstMessage returns the time of the first message, which is a request for votes, or 0.
-func (c *Checker) FirstMessage() time.Duration { return c.spoke }
+func (c *Checker) FirstMessage() time.Duration { return c.firstMessageAt }
 
 // StateOf returns the last state that a replica has shown. Servers show it only in their messages.
 func (c *Checker) StateOf(replica int) State {
@@ -121,16 +122,16 @@ func (c *Checker) StateOf(replica int) State {
 		return c.shown[replica]
 	}
 	r := c.models[replica].replicas[replica]
-	return State{r.highest.term, r.led > 0 && r.led == r.highest.term}
+	return State{r.highest.term, r.ledTerm > 0 && r.ledTerm == r.highest.term}
 }
 
 // Led returns the latest term in which a replica sent a message as leader since its start, or 0.
-func (c *Checker) Led(replica int) (term int) { return c.models[replica].replicas[replica].led }
+func (c *Checker) Led(replica int) (term int) { return c.models[replica].replicas[replica].ledTerm }
 
 // HasCommittedAll reports whether the commit index of a leader has reached the last entry that it sent.
 func (c *Checker) HasCommittedAll(leader int) bool {
 	r := c.models[leader].replicas[leader]
-	return r.committed > 0 && r.committed >= r.has.entry.Index
+	return r.committed > 0 && r.committed >= r.lastEntry.entry.Index
 }
 
 // HighestTerm returns the highest term that a replica has shown, or had in a message.
@@ -144,8 +145,8 @@ func (c *Checker) HighestTerm() (term int) {
 // RejectionsForTerm returns how many requests of a leader a follower has rejected in a row, if the last reply had a
 // later term than its request. Otherwise it returns 0.
 func (c *Checker) RejectionsForTerm(follower, leader int) int {
-	if r := c.models[follower].replicas[follower].pairs[leader].rejected; r.laterTerm > 0 {
-		return r.entries
+	if r := c.models[follower].replicas[follower].peers[leader].rejected; r.laterTerm > 0 {
+		return r.requests
 	}
 	return 0
 }
@@ -154,50 +155,50 @@ func (c *Checker) RejectionsForTerm(follower, leader int) int {
 // Check returns it, and otherwise nil.
 func (c *Checker) Check(e trace.Event) *InvalidMessage {
 	if e.Kind == trace.Sent {
-		c.count(e.Message)
+		c.countSent(e.Message)
 		if c.Sent == 1 {
-			c.spoke = e.At
+			c.firstMessageAt = e.At
 		}
 	}
 	if c.First != nil {
 		return nil
 	}
 
-	c.followChanges(e)
+	c.trackChanges(e)
 	if e.From < 0 { // The event belongs to no replica.
 		return nil
 	}
 	m := c.models[e.From]
-	m.followLog(e)
+	m.trackLog(e)
 	if e.Kind != trace.Sent {
 		m.update(e)
 		return nil
 	}
 
 	sender := m.replicas[e.From]
-	sender.pairs[e.To].ignored = 0 // Any message counts as an answer.
+	sender.peers[e.To].ignored = 0 // Any message counts as an answer.
 	if e.Message.Request == nil {
 		sender.requestedAt = e.At
 		if raft := e.Message.Raft; raft != nil && raft.Kind == raftiface.MessageOther {
-			sender.preVotes = true
+			sender.hasSentPreVote = true
 		}
 	}
-	if !m.knows(e) || c.reading.doubts(e.Message) {
+	if !m.isCheckable(e) || c.readability.doubts(e.Message) {
 		return nil
 	}
 
-	s := m.read(e)
+	s := m.withRequest(e)
 	m.readConfigurations(s)
 	c.First = c.check(m, s)
-	m.send(s)
+	m.recordSent(s)
 	return c.First
 }
 
 // check returns a message's first violation of a rule that is not ignored, or nil. It records violations of ignored
 // rules in c.Tolerated, at most once per term.
-func (c *Checker) check(m *model, s sent) *InvalidMessage {
+func (c *Checker) check(m *model, s sentMessage) *InvalidMessage {
 	for _, r := range rules {
-		earlier := c.tolerated(r.property)
+		earlier := c.lastTolerated(r.property)
 		isKnown := earlier != nil && earlier.Event.Message.Raft.Term >= s.Term
 		if c.hasStopped(r) || isKnown || !canCheck(r.property, s.event.Message) {
 			continue
@@ -208,8 +209,8 @@ func (c *Checker) check(m *model, s sent) *InvalidMessage {
 		}
 		invalid.Rule = r.property
 		invalid.blame = c.blameMessage(invalid, s)
-		invalid.guess = c.reading.describeGuesses(r.reads)
-		invalid.because(invalid.guess)
+		invalid.guess = c.readability.describeGuesses(r.reads)
+		invalid.addCause(invalid.guess)
 		if !slices.Contains(c.config.Ignored, r.property) {
 			return invalid
 		}
@@ -221,8 +222,8 @@ func (c *Checker) check(m *model, s sent) *InvalidMessage {
 	return nil
 }
 
-// tolerated returns the last message of [Checker.Tolerated] that broke a rule, or nil.
-func (c *Checker) tolerated(rule Property) (last *InvalidMessage) {
+// lastTolerated returns the last message of [Checker.Tolerated] that broke a rule, or nil.
+func (c *Checker) lastTolerated(rule Property) (last *InvalidMessage) {
 	for _, m := range c.Tolerated {
 		if m.Rule == rule {
 			last = m

@@ -27,7 +27,7 @@ type startCall struct {
 }
 
 // command returns the record of a command, which it creates on first use.
-func (s *safety) command(text string) *command {
+func (s *safetyChecker) command(text string) *command {
 	c := s.commands[text]
 	if c == nil {
 		c = &command{}
@@ -37,7 +37,7 @@ func (s *safety) command(text string) *command {
 }
 
 // callOf returns the call of Start that has the result e. It is empty if the call came after the first violation.
-func (s *safety) callOf(e trace.Event) (call startCall) {
+func (s *safetyChecker) callOf(e trace.Event) (call startCall) {
 	for _, call := range s.command(e.Text).calls {
 		if call.From == e.From {
 			return call
@@ -46,14 +46,15 @@ func (s *safety) callOf(e trace.Event) (call startCall) {
 	return call
 }
 
-// start records a call of Start, or checks its result.
-func (s *safety) start(e trace.Event) {
+// recordStart records a call of Start, or checks its result.
+func (s *safetyChecker) recordStart(e trace.Event) {
 	r := &s.replicas[e.From]
 	c := s.command(e.Text)
 	if e.Kind == trace.Starting {
 		c.calls = append(c.calls, startCall{Event: e, term: r.term, highest: r.highest, position: r.position})
 		return
 	}
+
 	call := s.callOf(e)
 	c.calls = slices.DeleteFunc(c.calls, func(call startCall) bool { return call.From == e.From })
 	if e.Kind == trace.Declined {
@@ -63,7 +64,7 @@ func (s *safety) start(e trace.Event) {
 		c.accepted = append(c.accepted, e)
 		s.highest = max(s.highest, e.Index)
 		if !r.down && call.At >= r.start { // After a crash during the call, the entry may never have existed.
-			s.accept(r, call, e)
+			s.checkAccepted(r, call, e)
 		}
 	}
 	if early := c.early; early.Kind != 0 && len(c.calls) == 0 {
@@ -72,36 +73,38 @@ func (s *safety) start(e trace.Event) {
 	}
 }
 
-// accept checks a command that a leader accepted.
-func (s *safety) accept(r *instance, call startCall, e trace.Event) {
+// checkAccepted checks a command that a leader accepted.
+func (s *safetyChecker) checkAccepted(r *instance, call startCall, e trace.Event) {
 	s.checkTerm(r, call.term, e)
-	s.show(r, e)
+	s.recordState(r, e)
 
 	id := Entry{Index: e.Index, Term: e.Term}
 	first, ok := s.accepted[id]
 	if !ok {
 		s.accepted[id] = e
 	}
+
 	switch {
 	case call.highest.Kind != 0 && call.highest.Term == e.Term && call.highest.Index >= e.Index:
 		when := "twice"
 		if call.highest.Index > e.Index {
 			when = fmt.Sprint("after index ", call.highest.Index)
 		}
-		s.violated(StartIndex, e.At, factOf(call.highest),
+		s.report(StartIndex, e.At, factOf(call.highest),
 			factOf(e, fmt.Sprintf(". So Start returned index %d %s in term %d", e.Index, when, e.Term)))
 	case ok && first.Text != e.Text && first.At >= r.start:
-		s.violated(LogMatching, e.At, factOf(first), factOf(e))
+		s.report(LogMatching, e.At, factOf(first), factOf(e))
 	}
 	if e.Term > r.highest.Term || e.Term == r.highest.Term && e.Index > r.highest.Index {
 		r.highest = e
 	}
-	s.commit(r, call.position, e)
+
+	s.recordCommitment(r, call.position, e)
 	s.checkComplete(e)
 }
 
 // checkStartIndex checks that Start accepted a command at the index at which a replica applied it.
-func (s *safety) checkStartIndex(applied trace.Event) {
+func (s *safetyChecker) checkStartIndex(applied trace.Event) {
 	c := s.command(applied.Text)
 	if slices.ContainsFunc(c.accepted, func(e trace.Event) bool { return e.Index == applied.Index }) {
 		return
@@ -113,11 +116,11 @@ func (s *safety) checkStartIndex(applied trace.Event) {
 			c.early = applied
 		}
 	case len(c.accepted) > 0:
-		s.violated(StartIndex, applied.At, factOf(c.accepted[len(c.accepted)-1]), factOf(applied))
+		s.report(StartIndex, applied.At, factOf(c.accepted[len(c.accepted)-1]), factOf(applied))
 	case c.declined.Kind != 0:
-		s.violated(StartIndex, applied.At, factOf(c.declined), factOf(applied))
+		s.report(StartIndex, applied.At, factOf(c.declined), factOf(applied))
 	default:
-		s.violated(StartIndex, applied.At, factOf(applied, ", which was never passed to Start"))
+		s.report(StartIndex, applied.At, factOf(applied, ", which was never passed to Start"))
 	}
 }
 
@@ -126,15 +129,16 @@ func (s *safety) checkStartIndex(applied trace.Event) {
 // entry was committed in the shown term or an earlier one.
 type commitment struct{ applied, seen trace.Event }
 
-// commit records a commitment, and checks the leaders of later terms. They have all entries up to
+// recordCommitment records a commitment, and checks the leaders of later terms. They have all entries up to
 // its index from their election on, so Start returns only higher indexes.
 //
 // The snapshot with which a replica was started does not count. A crash may have kept the snapshot,
 // but not the term in which it came.
-func (s *safety) commit(r *instance, applied, seen trace.Event) {
+func (s *safetyChecker) recordCommitment(r *instance, applied, seen trace.Event) {
 	if applied.Index <= r.restored || applied.Index <= s.committed[seen.Term].applied.Index {
 		return
 	}
+
 	c := commitment{applied, seen}
 	s.committed[seen.Term] = c
 
@@ -145,12 +149,12 @@ func (s *safety) commit(r *instance, applied, seen trace.Event) {
 		}
 	}
 	if missing >= 0 {
-		s.incomplete(c, s.lowest[missing], seen.At)
+		s.reportIncomplete(c, s.lowest[missing], seen.At)
 	}
 }
 
 // checkComplete checks that a leader has the entries that were committed in earlier terms.
-func (s *safety) checkComplete(e trace.Event) {
+func (s *safetyChecker) checkComplete(e trace.Event) {
 	if lowest, ok := s.lowest[e.Term]; !ok || e.Index < lowest.Index {
 		s.lowest[e.Term] = e
 	}
@@ -162,19 +166,19 @@ func (s *safety) checkComplete(e trace.Event) {
 		}
 	}
 	if missing >= 0 {
-		s.incomplete(s.committed[missing], e, e.At)
+		s.reportIncomplete(s.committed[missing], e, e.At)
 	}
 }
 
-// incomplete reports a leader that accepted a command where an entry was committed in an earlier
+// reportIncomplete reports a leader that accepted a command where an entry was committed in an earlier
 // term. If the command is that entry, the leader misses nothing. Then the replica that applied it
 // did not adopt the leader's term.
-func (s *safety) incomplete(c commitment, e trace.Event, at time.Duration) {
+func (s *safetyChecker) reportIncomplete(c commitment, e trace.Event, at time.Duration) {
 	property := LeaderCompleteness
 	if there, ok := s.applied[e.Index]; ok && there.Text == e.Text {
 		property = TermUpdate
 	}
-	s.violated(property, at,
+	s.report(property, at,
 		factOf(c.applied, fmt.Sprintf(", and was in term %d at %.6fs", c.seen.Term, c.seen.At.Seconds())), factOf(e))
 }
 

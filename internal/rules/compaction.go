@@ -14,8 +14,8 @@ type compaction struct {
 	upTo         int           // leaderCommit when that snapshot was taken
 }
 
-// followCompaction updates the compaction of the replica at which an event happens.
-func (m *model) followCompaction(e trace.Event) {
+// trackCompaction updates the compaction of the replica at which an event happens.
+func (m *model) trackCompaction(e trace.Event) {
 	c := &m.replicas[e.From].compaction
 	switch {
 	case e.Kind == trace.Booted:
@@ -47,4 +47,4 @@ func (r *replica) mayHaveCompacted(entry Entry) bool {
 }
 
 // mayStoreUpTo returns the highest index that a replica may have, including entries that it has not answered yet.
-func (r *replica) mayStoreUpTo() int { return max(r.longestLog, r.unanswered, r.snapshot()) }
+func (r *replica) mayStoreUpTo() int { return max(r.longestLog, r.unanswered, r.snapshotIndex()) }

@@ -15,6 +15,7 @@ func (r *Result) ExplainDelivery() (e Explanation) {
 	if v == nil || r.Failure.Property != v.Property || len(v.Facts) != 2 {
 		return e
 	}
+
 	cause := ""
 	first := v.Facts[0]
 	second := v.Facts[1]
@@ -32,16 +33,16 @@ func (r *Result) ExplainDelivery() (e Explanation) {
 	return e
 }
 
-// A service has what a replica has received and delivered since its last start.
-type service struct {
+// A deliveryLog has what a replica has received and delivered since its last start.
+type deliveryLog struct {
 	replica   int
 	arrivals  []trace.Event // of InstallSnapshot
 	delivered []trace.Event // commands, configurations and snapshots
 }
 
 // serviceOf returns the events of the replica of a fact, up to the time of that fact.
-func (r *Result) serviceOf(f Fact) service {
-	s := service{replica: f.Replica}
+func (r *Result) serviceOf(f Fact) deliveryLog {
+	s := deliveryLog{replica: f.Replica}
 	for _, e := range r.Trace.Events() {
 		switch {
 		case e.At > f.At:
@@ -53,7 +54,7 @@ func (r *Result) serviceOf(f Fact) service {
 		case e.From != f.Replica:
 			continue
 		case e.Kind == trace.Halted:
-			s = service{replica: f.Replica}
+			s = deliveryLog{replica: f.Replica}
 		case e.Kind == trace.Applied, e.Kind == trace.Configured, e.Kind == trace.Installed:
 			s.delivered = append(s.delivered, e)
 		}
@@ -63,7 +64,7 @@ func (r *Result) serviceOf(f Fact) service {
 
 // describeOldSnapshot says whether a snapshot up to an index was old when it arrived, or became old while it waited.
 // It returns "" if copies arrived at both times.
-func (s service) describeOldSnapshot(index int) (cause string, arrivedOld bool) {
+func (s deliveryLog) describeOldSnapshot(index int) (cause string, arrivedOld bool) {
 	var later trace.Event // the first delivery beyond the snapshot
 	for _, e := range s.delivered {
 		if e.Index > index && later.Kind == 0 {
@@ -121,7 +122,7 @@ func (r *Result) describeGap(applied Fact, skipped int) string {
 // no event shows what a Raft applies.
 func (r *Result) ExplainSendOrder() Explanation {
 	follows := []Property{ApplyOrder, StateMachineSafety, Linearizability, ServiceLiveness}
-	a := r.Rules.variables.sends.disorder
+	a := r.Rules.variables.applyOrder.disorder
 	if a == nil || a.at > r.Moment() || r.Failure.Line != "" || !slices.Contains(follows, r.Failure.Property) {
 		return Explanation{}
 	}

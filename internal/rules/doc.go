@@ -1,43 +1,51 @@
-// Package rules checks a run from its events. It has all properties that raftcheck checks (properties.go), and finds
-// the facts that explain a failure. A fact says what the events show, and never what the code may have done.
+// Package rules checks the events of a run, and explains its failure. properties.go lists every property that raftcheck
+// checks. An explanation consists of facts: sentences about what the events show, never about what the code may have
+// done.
 //
-// An [Observer] receives the events while the run goes on, and keeps the first [Failure]. Two parts find it:
+// # Checks
+//
+// An [Observer] receives the events during the run, and keeps the first [Failure] for the [Result].
 //   - safety.go and commands.go check what replicas return and apply.
-//   - checker.go finds the first message that no correct Raft sends. If a run ends with two leaders or a lost entry,
-//     the message that caused it was often sent seconds before. Package internal/fields reads messages in the terms of
-//     the paper's Figure 2. rules.go lists the rules, and electionrules.go and logrules.go have their checks.
+//   - checker.go finds the first message that violates a protocol invariant, called a rule in the code. That message
+//     often precedes the visible damage, such as a lost entry, by seconds. rules.go lists the rules, and
+//     electionrules.go and logrules.go implement them and say why each holds for every correct Raft.
+//   - features.go checks declared features, heartbeats.go finds silent leaders, causality.go finds data that bypassed
+//     the network, and efficiency.go issues performance warnings.
 //
-// Each message is compared with a model of the replicas (model.go, members.go), which follows from the earlier
-// messages. The model of a replica has three parts:
-//   - statements.go has what the replica said: its terms, its votes, and the entries that it acknowledged.
-//   - inbox.go has what it received.
-//   - activity.go has what it does to make progress. From that, heartbeats.go finds silent leaders, and obstacles.go
-//     explains why a cluster makes no progress.
+// # The model
 //
-// The copy of a lab also reports its assignments (variables.go). blame.go, standstills.go and panics.go find the one
-// that has led to a failure of safety, to a lack of progress, or to a panic.
+// Package internal/fields translates messages into the terms of the paper's Figure 2. Each one is checked against a
+// model of the cluster (model.go, members.go), and then added to it. The state of a replica is not visible, so the
+// model keeps bounds on it:
+//   - claims.go has lower bounds, from the terms, votes and acknowledgements that the replica has sent.
+//   - inbox.go has upper bounds, from the messages that it has received.
+//   - logend.go and compaction.go bound the two ends of its log.
+//   - activity.go has statistics about its elections and replication.
 //
-// features.go holds a Raft to the features that it declares, and costs.go an efficient Raft to some bounds.
+// # Explanations
 //
-// known.go matches a failure with known issues. facts.go lists the mechanisms that such an issue can name as its
-// evidence, and electionfacts.go, logfacts.go and their siblings detect them.
+// causes.go adds facts to an invalid message. explain.go, applied.go and deliveries.go search the trace of a failed
+// run, obstacles.go and electionobstacles.go explain a lack of progress, and needs.go describes a minimized failure.
 //
-// # What the rules for messages assume
+// An instrumented lab also reports its assignments (variables.go). blame.go, blameliveness.go and panics.go find the
+// assignment behind a safety failure, a liveness failure or a panic.
 //
-// A replica sends a message when it leaves the replica. The messages of the instant of a
-// crash are lost, and do not count. The content was true at some time before: a goroutine
-// may send it late. So the order of messages of one replica follows from their terms. Times
-// are only compared between an earlier message and the request that a reply answers, and with the time
-// between two heartbeats.
+// known.go matches a failure against known issues. facts.go lists the mechanisms that an issue can name as its
+// evidence, and the other files named *facts.go detect them.
 //
-// A later leader may have overwritten what a replica acknowledged. Then the replica is not
-// bound to it. A pre-vote has no such effect.
+// # What the protocol invariants assume
 //
-// The model does not know what the saved bytes mean. But if a replica has not saved anything
-// since it received an entry or a request for its vote, it cannot have persisted them.
+// A message counts as sent when it leaves its replica, except in the instant of a crash, when it is lost. Its content
+// was true at some earlier time, because a goroutine may send it late. The rules therefore order the messages of a
+// replica by their terms. They use times only to compare an earlier message with the arrival of the request that a
+// reply answers, and to compare an interval with the heartbeat interval.
 //
-// The bytes of a whole program show less than calls do. wire.go says what follows from that.
+// An acknowledgement binds a replica only until a leader of a later term reaches it, because that leader may overwrite
+// the entry. A pre-vote has no such effect.
 //
-// If some messages cannot be read, only those rules are checked that compare two messages.
-// The others could fail because of a message that was not read. [Checker.Off] lists the rules that missed something.
+// Saved bytes are opaque, so the model only counts saves. The sockets of a whole program reveal less than RPCs do; see
+// wire.go.
+//
+// Once a message is unreadable, only the rules that find a contradiction between two messages continue (unread.go). The
+// rest argue from the absence of a message, and could raise a false alarm. [Checker.Off] lists the affected rules.
 package rules

@@ -8,7 +8,7 @@ import (
 )
 
 // changedTermsConcurrently detects [raftiface.FactConcurrentTermChanges].
-func changedTermsConcurrently(v *review) bool {
+func changedTermsConcurrently(v *failureTrace) bool {
 	if violation := v.violation(); violation != nil {
 		last := violation.Facts[len(violation.Facts)-1]
 		return v.racedWithLaterTerm(last.Replica, last.Term)
@@ -18,6 +18,7 @@ func changedTermsConcurrently(v *review) bool {
 	if m == nil {
 		return false
 	}
+
 	replica := m.Event.From
 	fellBackTo := func(term int) bool {
 		// Unlike Term Monotonicity, other rules do not imply that the replica has been in a later term.
@@ -28,6 +29,7 @@ func changedTermsConcurrently(v *review) bool {
 	if request := m.Event.Message.Request; request != nil && request.Raft != nil {
 		return fellBackTo(request.Raft.Term)
 	}
+
 	// A candidate has already incremented the term to which it fell back.
 	term := m.Event.Message.Raft.Term
 	return fellBackTo(term) || fellBackTo(term-1) || v.racedWithOwnElection(replica, m.Event.Message.Raft)
@@ -35,7 +37,7 @@ func changedTermsConcurrently(v *review) bool {
 
 // racedWithOwnElection reports whether a replica sends a vote request while it is accepting both a heartbeat and
 // entries of an earlier term. The heartbeat's handler has then overwritten the term of the election.
-func (v *review) racedWithOwnElection(replica int, request *raftiface.Message) bool {
+func (v *failureTrace) racedWithOwnElection(replica int, request *raftiface.Message) bool {
 	// The race does not explain the loss of an entry that the replica had acknowledged before.
 	earlier := latest(v.receivedBy(replica), func(x *exchange) bool {
 		return x.carriesLog() && x.isAppended() && x.end < v.now
@@ -57,7 +59,7 @@ func (v *review) racedWithOwnElection(replica int, request *raftiface.Message) b
 }
 
 // racedWithLaterTerm reports whether a replica adopted a term and a later one concurrently, one from a heartbeat.
-func (v *review) racedWithLaterTerm(replica, term int) bool {
+func (v *failureTrace) racedWithLaterTerm(replica, term int) bool {
 	// Requests that arrive when the replica is already in a later term are simply stale. So are datagrams as far as the
 	// trace can tell, because it does not show how long their handlers take.
 	timely := filter(v.receivedBy(replica), func(x *exchange) bool {
@@ -87,7 +89,7 @@ func (v *review) racedWithLaterTerm(replica, term int) bool {
 }
 
 // leadsTermOfHeartbeat detects [raftiface.FactLeadsTermOfHeartbeat].
-func leadsTermOfHeartbeat(v *review) bool {
+func leadsTermOfHeartbeat(v *failureTrace) bool {
 	if m := v.invalidMessage(); m != nil {
 		return v.tookOverTerm(m.Event.From, m.Event.Message.Raft.Term)
 	}
@@ -98,12 +100,13 @@ func leadsTermOfHeartbeat(v *review) bool {
 
 // tookOverTerm reports whether a replica won its last election, which was for an earlier term than the given one, and
 // received a heartbeat of the given term before it first acted as leader.
-func (v *review) tookOverTerm(replica, term int) bool {
+func (v *failureTrace) tookOverTerm(replica, term int) bool {
 	sent := v.sentBy(replica)
 	election := latest(sent, func(x *exchange) bool { return x.Kind == raftiface.MessageRequestVote })
 	if election == nil || election.Term >= term {
 		return false
 	}
+
 	votes := filter(sent, func(x *exchange) bool {
 		return x.Kind == raftiface.MessageRequestVote && x.Term == election.Term && x.isAccepted()
 	})
@@ -112,7 +115,7 @@ func (v *review) tookOverTerm(replica, term int) bool {
 	}
 
 	ledAt := never
-	leads := func(x *exchange) bool { return replicates(&x.Message) && x.Term >= election.Term }
+	leads := func(x *exchange) bool { return isReplication(&x.Message) && x.Term >= election.Term }
 	if i := slices.IndexFunc(sent, leads); i >= 0 {
 		ledAt = sent[i].begin
 	}
@@ -122,22 +125,23 @@ func (v *review) tookOverTerm(replica, term int) bool {
 }
 
 // isQuorum reports whether a replica and the receivers of its requests are a quorum of a configuration that it may use.
-func (v *review) isQuorum(replica int, requests []*exchange) bool {
+func (v *failureTrace) isQuorum(replica int, requests []*exchange) bool {
 	has := func(voter int) bool {
 		return voter == replica || slices.ContainsFunc(requests, func(x *exchange) bool { return x.to == voter })
 	}
-	possible := v.Rules.models[replica].members.from(v.status[replica].Applied)
+	possible := v.Rules.models[replica].members.possibleFrom(v.status[replica].Applied)
 	return isQuorumOfAny(possible, has)
 }
 
 // candidateGotSnapshot detects [raftiface.FactCandidateGotSnapshot].
-func candidateGotSnapshot(v *review) bool {
+func candidateGotSnapshot(v *failureTrace) bool {
 	if v.leader() >= 0 {
 		return false
 	}
+
 	for replica, status := range v.status {
 		fromLeaders := filter(v.receivedBy(replica), func(x *exchange) bool {
-			return replicates(&x.Message) && x.Term >= x.ownTerm
+			return isReplication(&x.Message) && x.Term >= x.ownTerm
 		})
 		if !status.Up || len(fromLeaders) == 0 {
 			continue
@@ -149,7 +153,7 @@ func candidateGotSnapshot(v *review) bool {
 
 		// The only requests of a replica that is not leader are those for votes and pre-votes.
 		campaign := latest(v.sentBy(replica), func(x *exchange) bool {
-			return x.begin <= snapshot.end && !replicates(&x.Message)
+			return x.begin <= snapshot.end && !isReplication(&x.Message)
 		})
 		followed := latest(fromLeaders, func(x *exchange) bool { return x.Kind == raftiface.MessageAppendEntries })
 		if campaign != nil && (followed == nil || followed.begin < campaign.begin) {
@@ -160,16 +164,16 @@ func candidateGotSnapshot(v *review) bool {
 }
 
 // retriesWithoutPreVote detects [raftiface.FactRetriesWithoutPreVote].
-func retriesWithoutPreVote(v *review) bool {
+func retriesWithoutPreVote(v *failureTrace) bool {
 	for replica := range v.Replicas {
 		sent := v.sentBy(replica)
 		preVote := latest(sent, func(x *exchange) bool { return x.Kind == raftiface.MessageOther })
-		if preVote == nil || v.Rules.lonely[replica] < lonelyElections {
+		if preVote == nil || v.Rules.isolatedTerms[replica] < isolatedElectionLimit {
 			continue
 		}
 		// It must have been a candidate ever since.
 		follows := func(x *exchange) bool {
-			return replicates(&x.Message) && x.begin > preVote.begin && x.Term >= x.ownTerm
+			return isReplication(&x.Message) && x.begin > preVote.begin && x.Term >= x.ownTerm
 		}
 		if !slices.ContainsFunc(v.receivedBy(replica), follows) {
 			return true
@@ -188,7 +192,7 @@ func (o *obstacles) markIgnored(replica int) {
 }
 
 // appendsInSuccessorsTerm detects [raftiface.FactAppendsInSuccessorsTerm].
-func appendsInSuccessorsTerm(v *review) bool {
+func appendsInSuccessorsTerm(v *failureTrace) bool {
 	violation := v.violation()
 	return violation != nil && slices.ContainsFunc(violation.Facts, func(applied Fact) bool {
 		return v.wasDeposedWhileAppending(applied.Replica, applied.Index)
@@ -197,7 +201,7 @@ func appendsInSuccessorsTerm(v *review) bool {
 
 // wasDeposedWhileAppending reports whether a delayed leader answered its successor's heartbeat, while the successor's
 // entry for an index that the leader had not replicated yet was still waiting.
-func (v *review) wasDeposedWhileAppending(leader, index int) bool {
+func (v *failureTrace) wasDeposedWhileAppending(leader, index int) bool {
 	received := filter(v.received, func(x *exchange) bool { return x.to == leader }) // It may have restarted since.
 	for _, heartbeat := range filter(received, (*exchange).isHeartbeat) {
 		if heartbeat.Term <= heartbeat.ownTerm || !v.wasDelayed(leader, heartbeat.begin, heartbeat.end) {
@@ -205,7 +209,7 @@ func (v *review) wasDeposedWhileAppending(leader, index int) bool {
 		}
 
 		asLeader := filter(v.sent, func(x *exchange) bool {
-			return x.from == leader && replicates(&x.Message) && x.Term == heartbeat.ownTerm &&
+			return x.from == leader && isReplication(&x.Message) && x.Term == heartbeat.ownTerm &&
 				x.begin <= heartbeat.begin
 		})
 		hasIndex := func(x *exchange) bool { return lastOf(&x.Message).Index >= index }
@@ -220,10 +224,11 @@ func (v *review) wasDeposedWhileAppending(leader, index int) bool {
 }
 
 // heartbeatOutlastsTimeout detects [raftiface.FactHeartbeatOutlastsTimeout].
-func heartbeatOutlastsTimeout(v *review) bool {
+func heartbeatOutlastsTimeout(v *failureTrace) bool {
 	if v.leader() >= 0 || !v.hasReplies {
 		return false
 	}
+
 	for replica, status := range v.status {
 		heartbeat := latest(v.receivedBy(replica), func(x *exchange) bool {
 			return x.isHeartbeat() && x.Term == status.Term
@@ -235,7 +240,7 @@ func heartbeatOutlastsTimeout(v *review) bool {
 		// The delay that held up the handler may also hold up the candidate's first request.
 		handling := heartbeat.end - heartbeat.begin
 		timedOut := slices.ContainsFunc(v.sentBy(replica), func(x *exchange) bool {
-			return !replicates(&x.Message) && heartbeat.begin < x.begin && x.begin-heartbeat.end < handling
+			return !isReplication(&x.Message) && heartbeat.begin < x.begin && x.begin-heartbeat.end < handling
 		})
 		if timedOut && v.competesForVotes(replica, heartbeat.end) {
 			return true

@@ -11,24 +11,24 @@ import (
 //
 // A goroutine may send a message long after building it, so a lower term in a later message proves nothing by itself.
 // The check needs an event that orders the two messages: a crash for requests, and the request's arrival for replies.
-func checkTerm(m *model, s sent) *InvalidMessage {
-	if s.Kind == raftiface.MessageRequestVote || replicates(s.Message) {
+func checkTerm(m *model, s sentMessage) *InvalidMessage {
+	if s.Kind == raftiface.MessageRequestVote || isReplication(s.Message) {
 		return checkRequestTerm(m, s)
 	}
 	return checkReplyTerm(m, s)
 }
 
 // checkRequestTerm checks that a request has at least the term that its sender had persisted before its last crash.
-func checkRequestTerm(m *model, s sent) *InvalidMessage {
+func checkRequestTerm(m *model, s sentMessage) *InvalidMessage {
 	r := m.replicas[s.from]
 	before := r.beforeCrash
 	if before.event == nil || before.term <= s.Term {
 		return nil
 	}
 
-	if r.led >= before.term { // The term has survived the crash, so only this request is wrong.
+	if r.ledTerm >= before.term { // The term has survived the crash, so only this request is wrong.
 		return s.invalid(before.event, "replica %d, the leader of term %d, sends a request with term %d",
-			s.from, r.led, s.Term).because("it must set the field Term of each request to its current term")
+			s.from, r.ledTerm, s.Term).addCause("it must set the field Term of each request to its current term")
 	}
 	return s.invalid(before.event,
 		"replica %d is in term %d after its restart, but at %.6fs, before the restart, it was in term %d",
@@ -36,12 +36,12 @@ func checkRequestTerm(m *model, s sent) *InvalidMessage {
 }
 
 // checkReplyTerm checks that a replica does not accept a request whose term was already stale on arrival (§5.1).
-func checkReplyTerm(m *model, s sent) *InvalidMessage {
+func checkReplyTerm(m *model, s sentMessage) *InvalidMessage {
 	// A program queues its acknowledgements, so one may answer an earlier request than the one that ends at its index.
 	isRequestUncertain := s.event.Message.Decoded != nil && s.event.Message.Request == nil
 	var action string
 	switch {
-	case s.votes():
+	case s.grantsVote():
 		action = "votes"
 	case s.acceptsEntries() && !isRequestUncertain:
 		action = "accepts entries"
@@ -49,7 +49,7 @@ func checkReplyTerm(m *model, s sent) *InvalidMessage {
 		return nil
 	}
 
-	arrived, known := m.arrived[s.request]
+	arrived, known := m.arrivals[s.request]
 	highest := m.replicas[s.from].highest
 	wasStale := known && highest.event != nil && highest.term > s.request.Term && highest.event.At < arrived.at
 	if !wasStale {
@@ -66,10 +66,10 @@ func checkReplyTerm(m *model, s sent) *InvalidMessage {
 //
 // One request could race with a timer that has just expired, so the check requires two. A leadership transfer is
 // exempt, because TimeoutNow bypasses the timer.
-func checkTimeout(m *model, s sent) *InvalidMessage {
+func checkTimeout(m *model, s sentMessage) *InvalidMessage {
 	r := m.replicas[s.from]
 	leavesLeader := s.Kind == raftiface.MessageRequestVote && s.Term == r.leaderTerm+1
-	mayBeTransfer := r.summoned == r.leaderTerm
+	mayBeTransfer := r.transferTerm == r.leaderTerm
 	if !leavesLeader || mayBeTransfer {
 		return nil
 	}
@@ -91,26 +91,28 @@ func checkTimeout(m *model, s sent) *InvalidMessage {
 //
 // The voter's log is not visible, so the check uses a lower bound: an entry that the voter had in an earlier term and
 // that no leader can have overwritten since. A candidate that is behind this entry is behind the voter.
-func checkRestriction(m *model, s sent) *InvalidMessage {
+func checkRestriction(m *model, s sentMessage) *InvalidMessage {
 	r := m.replicas[s.from]
-	if !s.votes() || !r.lacks(s.request.Term, s.request.Last) {
+	if !s.grantsVote() || !r.isAheadOf(s.request.Term, s.request.Last) {
 		return nil
 	}
-	return s.invalid(r.has.event, "replica %d votes for replica %d in term %d. But replica %[2]d has %[4]s, "+
+	return s.invalid(r.lastEntry.event, "replica %d votes for replica %d in term %d. But replica %[2]d has %[4]s, "+
 		"and replica %[1]d had %[5]s at %.6[6]fs. No later leader has overwritten that entry",
-		s.from, s.to, s.request.Term, logUpTo(s.request.Last), nameOf(r.has.entry), r.has.event.At.Seconds())
+		s.from, s.to, s.request.Term, describeLog(s.request.Last),
+		describeEntry(r.lastEntry.entry), r.lastEntry.event.At.Seconds())
 }
 
 // checkOneVote checks One Vote: a replica votes for at most one candidate per term, where requesting votes counts as
 // voting for itself. That holds because votedFor is persistent and is reset only by a later term (§5.2).
 //
-// A vote that can no longer elect anyone may safely be forgotten; see [model.lost] and [model.halt].
-func checkOneVote(m *model, s sent) *InvalidMessage {
+// A vote that can no longer elect anyone may safely be forgotten; see [model.votedForLoser] and [model.recordCrash].
+func checkOneVote(m *model, s sentMessage) *InvalidMessage {
 	b, votes := s.ballot()
 	given, voted := m.replicas[s.from].votes[b.term]
-	if !votes || !voted || given.candidate == b.candidate || m.lost(s.from, b.term) {
+	if !votes || !voted || given.candidate == b.candidate || m.votedForLoser(s.from, b.term) {
 		return nil
 	}
+
 	// Events of one instant have no order, so the vote for the winner may have come after the lost one.
 	l := m.leaders[b.term]
 	votedForWinner := l != nil && l.replica == given.candidate && m.replicas[s.from].leaderTerm == b.term
@@ -120,14 +122,17 @@ func checkOneVote(m *model, s sent) *InvalidMessage {
 	if d := s.event.Message.Decoded; d != nil && d.HasDiskError && given.candidate == s.from {
 		return nil // A candidate that cannot persist its vote gives up the election.
 	}
+
 	does := fmt.Sprintf("votes for replica %d", b.candidate)
 	if b.candidate == s.from {
 		does = "requests votes for itself"
 	}
+
 	first := fmt.Sprint("replica ", given.candidate)
 	if given.candidate == s.from {
 		first = "itself"
 	}
+
 	invalid := s.invalid(given.event, "replica %d %s in term %d, but voted for %s in the same term at %.6fs",
 		s.from, does, b.term, first, given.event.At.Seconds())
 	return m.addSecondVote(invalid, s, b, given)
@@ -136,20 +141,20 @@ func checkOneVote(m *model, s sent) *InvalidMessage {
 // checkOneLeader checks Election Safety: only one replica sends AppendEntries in a term. That holds because a leader
 // needs the votes of a quorum, any two quorums share a voter, and that voter has only one vote (§5.2). InstallSnapshot
 // does not count, because a follower may send a snapshot on the leader's behalf.
-func checkOneLeader(m *model, s sent) *InvalidMessage {
+func checkOneLeader(m *model, s sentMessage) *InvalidMessage {
 	l := m.leaders[s.Term]
 	if s.Kind != raftiface.MessageAppendEntries || l == nil || l.replica == s.from {
 		return nil
 	}
 	return s.invalid(l.event,
 		"replica %d is leader of term %d, but replica %d has been leader of the same term since %.6fs",
-		s.from, s.Term, l.replica, l.event.At.Seconds()).because(m.lateMessage(s.from, s.Term))
+		s.from, s.Term, l.replica, l.event.At.Seconds()).addCause(m.describeLateVotes(s.from, s.Term))
 }
 
 // checkElectionQuorum checks Election Quorum: the sender of a term's first AppendEntries has received the votes of a
 // quorum in that term. That holds because winning an election is the only way to become leader (§5.2), and a candidate
 // can count only its own vote and those delivered to it. A quorum of any configuration that it may have used suffices.
-func checkElectionQuorum(m *model, s sent) *InvalidMessage {
+func checkElectionQuorum(m *model, s sentMessage) *InvalidMessage {
 	if s.Kind != raftiface.MessageAppendEntries || m.leaders[s.Term] != nil || !m.votesRead {
 		return nil
 	}
@@ -157,16 +162,16 @@ func checkElectionQuorum(m *model, s sent) *InvalidMessage {
 	if fact == "" {
 		return nil
 	}
-	return s.invalid(nil, "%s", fact).because(m.lateMessage(s.from, s.Term))
+	return s.invalid(nil, "%s", fact).addCause(m.describeLateVotes(s.from, s.Term))
 }
 
 // checkVotePersisted checks that a replica saves between receiving a vote request and granting a new vote. Otherwise
 // it could crash, forget the vote, and vote for a second candidate.
-func checkVotePersisted(m *model, s sent) *InvalidMessage {
+func checkVotePersisted(m *model, s sentMessage) *InvalidMessage {
 	r := m.replicas[s.from]
 	term := s.request.Term
-	request := r.asked[ballot{term: term, candidate: s.to}]
-	if request == nil || s.event.Saves > m.arrived[request].saves {
+	request := r.voteRequests[ballot{term: term, candidate: s.to}]
+	if request == nil || s.event.Saves > m.arrivals[request].saves {
 		return nil
 	}
 
@@ -181,7 +186,7 @@ func checkVotePersisted(m *model, s sent) *InvalidMessage {
 		return nil
 	}
 
-	received := fmt.Sprintf("it received the vote request at %.6fs", m.arrived[request].at.Seconds())
+	received := fmt.Sprintf("it received the vote request at %.6fs", m.arrivals[request].at.Seconds())
 	return s.invalid(nil, "replica %d votes for replica %d in term %d, but has persisted nothing %s",
 		s.from, s.to, term, s.since(received))
 }

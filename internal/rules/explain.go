@@ -14,7 +14,7 @@ import (
 
 // ExplainDoubleVote names a vote for two candidates as the cause of two leaders, if the run ignored that rule.
 func (r *Result) ExplainDoubleVote() (e Explanation) {
-	if m := r.Rules.tolerated(OneVote); m != nil && r.Failure.Property == ElectionSafety {
+	if m := r.Rules.lastTolerated(OneVote); m != nil && r.Failure.Property == ElectionSafety {
 		e.Bug = m.name()
 		e.Line = m.blame.line
 		e.Causes = m.explained()
@@ -97,6 +97,7 @@ func (r *Result) ExplainLostState() Explanation {
 	if m == nil || r.Failure.Line != "" {
 		return Explanation{}
 	}
+
 	var crash trace.Event
 	for _, e := range r.Trace.Events() {
 		if e.From != m.Event.From || e.At <= m.Event.At || e.At > r.Moment() {
@@ -160,13 +161,14 @@ func (r *Result) ExplainOldTerm() (e Explanation) {
 	if v := r.Rules.Violation; v == nil || v.Property != TermUpdate || r.Failure.Property != TermUpdate {
 		return e
 	}
+
 	behind := slices.MinFunc(r.Rules.Violation.Facts, func(a, b Fact) int {
 		return cmp.Compare(r.Rules.shown[a.Replica].Term, r.Rules.shown[b.Replica].Term)
 	})
 	term := r.Rules.shown[behind.Replica].Term
 	for _, d := range r.events(trace.Delivered) {
 		m := d.Message.Raft
-		if d.To == behind.Replica && d.At <= behind.At && m != nil && replicates(m) && m.Term > term {
+		if d.To == behind.Replica && d.At <= behind.At && m != nil && isReplication(m) && m.Term > term {
 			e.Causes = []string{fmt.Sprintf("at %.6fs replica %d received %s of term %d, and stayed in term %d. "+
 				"This handler must adopt a later term, too", d.At.Seconds(), d.To, d.Message.Method, m.Term, term)}
 		}

@@ -14,7 +14,7 @@ import (
 // connected come from [Checker.Obstacles] instead.
 var detectors = []struct {
 	kind       raftiface.FactKind
-	holds      func(*review) bool
+	holds      func(*failureTrace) bool
 	properties []Property // that the mechanism can violate
 }{
 	{raftiface.FactConcurrentTermChanges, changedTermsConcurrently, []Property{TermMonotonicity, AcknowledgedEntries}},
@@ -53,13 +53,13 @@ func (r *Result) ExplainMechanisms() (e Explanation) {
 		return e
 	}
 
-	var v *review
+	var v *failureTrace
 	for _, d := range detectors {
 		if !slices.Contains(d.properties, r.Failure.Property) {
 			continue
 		}
 		if v == nil {
-			v = newReview(r)
+			v = newFailureTrace(r)
 		}
 		if d.holds(v) {
 			e.Kinds = append(e.Kinds, d.kind)
@@ -68,9 +68,9 @@ func (r *Result) ExplainMechanisms() (e Explanation) {
 	return e
 }
 
-// A review is the input of the detectors: the events of a run up to its failure, with requests matched to their
+// A failureTrace is the input of the detectors: the events of a run up to its failure, with requests matched to their
 // replies. Beware that the models in the embedded Result also include events after the failure.
-type review struct {
+type failureTrace struct {
 	*Result
 	now    time.Duration // of the failure
 	past   []trace.Event
@@ -101,8 +101,8 @@ type exchange struct {
 	ownTerm int
 }
 
-func newReview(r *Result) *review {
-	v := &review{Result: r, now: r.Failure.At, past: r.Trace.Events(), booted: make([]time.Duration, r.Replicas)}
+func newFailureTrace(r *Result) *failureTrace {
+	v := &failureTrace{Result: r, now: r.Failure.At, past: r.Trace.Events(), booted: make([]time.Duration, r.Replicas)}
 	v.past = slices.DeleteFunc(v.past, func(e trace.Event) bool { return e.At > v.now })
 	v.status = r.StatusAt(v.now)
 
@@ -132,6 +132,7 @@ func newReview(r *Result) *review {
 			terms[e.From] = max(terms[e.From], term)
 		}
 	}
+
 	v.hasReplies = slices.ContainsFunc(v.received, (*exchange).isAppended)
 	return v
 }
@@ -189,7 +190,7 @@ func (x *exchange) isHeartbeat() bool {
 }
 
 // carriesLog reports whether the request has entries, a snapshot, or a position in the log to compare.
-func (x *exchange) carriesLog() bool { return replicates(&x.Message) && !x.isHeartbeat() }
+func (x *exchange) carriesLog() bool { return isReplication(&x.Message) && !x.isHeartbeat() }
 
 // isAccepted reports whether the reply is positive. The reply to a snapshot has only a term (Figure 13).
 func (x *exchange) isAccepted() bool {
@@ -226,17 +227,17 @@ func latest(all []*exchange, matches func(*exchange) bool) *exchange {
 }
 
 // sentBy returns the requests of a replica since it last started.
-func (v *review) sentBy(replica int) []*exchange {
+func (v *failureTrace) sentBy(replica int) []*exchange {
 	return filter(v.sent, func(x *exchange) bool { return x.from == replica && x.begin >= v.booted[replica] })
 }
 
 // receivedBy returns the requests that have reached a replica, including those before a restart.
-func (v *review) receivedBy(replica int) []*exchange {
+func (v *failureTrace) receivedBy(replica int) []*exchange {
 	return filter(v.received, func(x *exchange) bool { return x.to == replica })
 }
 
 // leader returns the replica that leads the highest term at the failure, or -1.
-func (v *review) leader() int {
+func (v *failureTrace) leader() int {
 	leader := -1
 	for i, s := range v.status {
 		if s.Leader && (leader < 0 || s.Term > v.status[leader].Term) {
@@ -247,7 +248,7 @@ func (v *review) leader() int {
 }
 
 // wasDelayed reports whether a goroutine of a replica was held before a lock at some time in an interval.
-func (v *review) wasDelayed(replica int, begin, end time.Duration) bool {
+func (v *failureTrace) wasDelayed(replica int, begin, end time.Duration) bool {
 	return slices.ContainsFunc(v.Delays, func(d Delay) bool {
 		return (d.Replica == replica || d.Replica < 0) && d.Since <= end && begin <= d.Until
 	})

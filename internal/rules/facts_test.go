@@ -144,8 +144,8 @@ func TestFactsNeedTheirMechanism(t *testing.T) {
 			s.acceptCommand(1, entry(2, 2))
 			s.request(1, 0, appendEntries(2, entry(1, 1), 0, 2), yes(2))
 			s.request(1, 2, appendEntries(2, entry(1, 1), 0, 2), yes(2))
-			s.command(trace.Applied, 1, nameOf(entry(2, 2)), entry(2, 2))
-			s.command(trace.Applied, 0, nameOf(entry(2, 1)), entry(2, 2))
+			s.command(trace.Applied, 1, describeEntry(entry(2, 2)), entry(2, 2))
+			s.command(trace.Applied, 0, describeEntry(entry(2, 1)), entry(2, 2))
 
 			r := s.failing(StateMachineSafety)
 			if isDelayed {
@@ -256,7 +256,7 @@ func TestLeaseIsBounded(t *testing.T) {
 	isWithinLease := func(pause time.Duration) bool {
 		s.at += pause
 		s.request(0, 1, bareHeartbeat(1), yes(1)) // A minority does not renew the lease.
-		return newReview(s.failing(ReadIndex)).isWithinLease(trace.Event{Kind: trace.Read, At: s.at, Since: s.at})
+		return newFailureTrace(s.failing(ReadIndex)).isWithinLease(trace.Event{Kind: trace.Read, At: s.at, Since: s.at})
 	}
 	require.True(t, isWithinLease(timeout*3/2))
 	require.False(t, isWithinLease(timeout))

@@ -101,6 +101,7 @@ func (f Failure) Explained(all ...Explanation) *Failure {
 			f.Places = e.Places
 		}
 	}
+
 	f.Kinds = slices.Compact(slices.Sorted(slices.Values(f.Kinds)))
 	return &f
 }

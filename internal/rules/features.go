@@ -11,25 +11,25 @@ import (
 
 // These checks hold a Raft to its declared features in every run, whatever the scenario is about.
 
-// lonelyElections is how many elections in a row show that a replica asks for no pre-votes. The first one may follow
-// from the last message that it received.
-const lonelyElections = 3
+// isolatedElectionLimit is how many elections in a row show that a replica asks for no pre-votes. The first one may
+// follow from the last message that it received.
+const isolatedElectionLimit = 3
 
-// brokenFeature returns how an event contradicts a declared feature, or "". It must be called before [Checker.Check].
-func (c *Checker) brokenFeature(e trace.Event) string {
+// checkFeatures returns how an event contradicts a declared feature, or "". It must be called before [Checker.Check].
+func (c *Checker) checkFeatures(e trace.Event) string {
 	switch e.Kind {
 	case trace.Delivered:
-		c.lonely[e.To] = 0
+		c.isolatedTerms[e.To] = 0
 	case trace.Stalled: // A delayed goroutine may send the request of an earlier election.
-		clear(c.lonely)
+		clear(c.isolatedTerms)
 	case trace.Shown:
 		return c.checkPreVote(e.From, e.Term)
 	case trace.Configured:
 		return c.checkOneChange(e)
 	case trace.Sent:
-		if m := c.models[e.From]; m.knows(e) && !c.reading.doubts(e.Message) {
+		if m := c.models[e.From]; m.isCheckable(e) && !c.readability.doubts(e.Message) {
 			if c.config.Features.Membership {
-				c.spread.add(m.read(e))
+				c.progress.add(m.withRequest(e))
 			}
 			switch e.Message.Raft.Kind {
 			case raftiface.MessageRequestVote:
@@ -48,12 +48,12 @@ func (c *Checker) checkPreVote(replica, term int) string {
 		return ""
 	}
 	c.newestTerm = term
-	c.lonely[replica]++
-	if c.lonely[replica] < lonelyElections || c.MayVoteAlone() {
+	c.isolatedTerms[replica]++
+	if c.isolatedTerms[replica] < isolatedElectionLimit || c.MayVoteAlone() {
 		return ""
 	}
 	return fmt.Sprintf("replica %d has begun %d new terms up to term %d, and received no message meanwhile. "+
-		"With PreVote, it may raise its term only after a quorum has agreed", replica, c.lonely[replica], term)
+		"With PreVote, it may raise its term only after a quorum has agreed", replica, c.isolatedTerms[replica], term)
 }
 
 // checkLeaderVotes checks that a new leader may have been a voter when it started its election.
@@ -63,7 +63,7 @@ func (c *Checker) checkLeaderVotes(replica, term int) string {
 	if !c.config.Features.Membership || m.leaders[term] != nil || e.term != term {
 		return ""
 	}
-	possible := m.members.electing(term, e.applied)
+	possible := m.members.possibleInElection(term, e.applied)
 	if slices.ContainsFunc(possible, func(members raftiface.Membership) bool { return members.Votes(replica) }) {
 		return ""
 	}
@@ -71,9 +71,9 @@ func (c *Checker) checkLeaderVotes(replica, term int) string {
 		"election at %.6fs. The members are %v", replica, term, e.at.Seconds(), m.members.at(e.applied))
 }
 
-// A spread records how far each log had been replicated when each entry was first sent. It covers all entries, because
-// messages do not reveal which ones are configurations; that becomes known only when they are applied.
-type spread struct {
+// A progress records how far each log had been replicated when each entry was first sent. It covers all entries,
+// because messages do not reveal which ones are configurations; that becomes known only when they are applied.
+type replicationProgress struct {
 	reached []int // by replica, the highest index that it has ever acknowledged or sent
 	first   map[int]firstSent
 }
@@ -83,20 +83,21 @@ type firstSent struct {
 	terms   []int // the terms of all entries sent for this index
 	leader  int
 	at      time.Duration
-	reached []int // a copy of [spread.reached] at that time
+	reached []int // a copy of [replicationProgress.reached] at that time
 }
 
-func newSpread(replicas int) spread {
-	return spread{reached: make([]int, replicas), first: map[int]firstSent{}}
+func newReplicationProgress(replicas int) replicationProgress {
+	return replicationProgress{reached: make([]int, replicas), first: map[int]firstSent{}}
 }
 
-func (p *spread) add(s sent) {
+func (p *replicationProgress) add(s sentMessage) {
 	switch {
-	case replicates(s.Message):
+	case isReplication(s.Message):
 		p.reached[s.from] = max(p.reached[s.from], lastOf(s.Message).Index)
 	case s.acceptsEntries(), s.Kind == raftiface.MessageInstallSnapshotReply && s.request != nil:
 		p.reached[s.from] = max(p.reached[s.from], lastOf(s.request).Index)
 	}
+
 	for _, entry := range s.Entries {
 		if terms := p.first[entry.Index].terms; !slices.Contains(terms, entry.Term) {
 			p.first[entry.Index] = firstSent{
@@ -113,13 +114,14 @@ func (p *spread) add(s sent) {
 // 4.1). Rafts differ in whether that is a quorum of the previous configuration or of the one before.
 func (c *Checker) checkOneChange(e trace.Event) string {
 	applied := c.models[e.From].members.applied
-	if len(applied) < 2 || c.Read < c.Sent || c.reading.unread != 0 || !c.models[e.From].acksRead {
+	if len(applied) < 2 || c.Read < c.Sent || c.readability.unread != 0 || !c.models[e.From].acksRead {
 		return ""
 	}
+
 	older := applied[len(applied)-2]
 	previous := applied[len(applied)-1]
-	_, wasSent := c.spread.first[previous.index]
-	next, isKnown := c.spread.first[e.Index]
+	_, wasSent := c.progress.first[previous.index]
+	next, isKnown := c.progress.first[e.Index]
 	isNew := e.Index > previous.index && !e.Members.Equal(previous.members) && !previous.members.Equal(older.members)
 	// A single voter commits an entry without a message, so the sent entry may be another one.
 	isKnown = isKnown && len(e.Members.Voters) > 1 && len(previous.members.Voters) > 1
@@ -127,6 +129,7 @@ func (c *Checker) checkOneChange(e trace.Event) string {
 	if !wasSent || !isKnown || !isNew || previous.members.Quorum(has) || older.members.Quorum(has) {
 		return ""
 	}
+
 	holders := slices.DeleteFunc(raftiface.AllVoters(c.config.Replicas).Voters, func(i int) bool { return !has(i) })
 	return fmt.Sprintf("at %.6fs, replica %d sent the configuration at index %d (%v) before the one at index %d (%v) "+
 		"was committed: only the replicas %v had that one. The next step of a change must wait for the commit",

@@ -75,7 +75,7 @@ func TestBrokenFeature(t *testing.T) {
 		c.scenario(s)
 		checker := newChecker(Config{Replicas: 5, Members: raftiface.AllVoters(5), Features: c.features})
 		for _, e := range s.events {
-			broken += checker.brokenFeature(e)
+			broken += checker.checkFeatures(e)
 			checker.Check(e)
 		}
 		require.Equal(t, c.says == "", broken == "", "%s: %s", c.name, broken)

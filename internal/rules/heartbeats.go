@@ -5,9 +5,9 @@ import (
 	"time"
 )
 
-// silentBeats is the margin for a silent leader: its silence must last this many times as long as both the heartbeat
+// silenceFactor is the margin for a silent leader: its silence must last this many times as long as both the heartbeat
 // interval and the slowest first message of any other leader.
-const silentBeats = 3
+const silenceFactor = 3
 
 // A leadership is the time in which a replica is leader of a term.
 type leadership struct {
@@ -53,15 +53,15 @@ func (o *Observer) checkFirstHeartbeat(replica int, heartbeat, now time.Duration
 	l := &r.leadership
 	lasted := now - l.since
 
-	mayBeUnread := c.reading.unread&(appendRequests|snapshotRequests) != 0
-	if mayBeUnread || r.replicated >= l.term {
+	mayBeUnread := c.readability.unread&(appendRequests|snapshotRequests) != 0
+	if mayBeUnread || r.replicatedTerm >= l.term {
 		l.sent = true
 		m.slowestLeader = max(m.slowestLeader, lasted)
 		return
 	}
 
 	isStillLeader := c.shown[replica] == State{Term: l.term, Leader: true}
-	isOverdue := m.slowestLeader > 0 && lasted > silentBeats*max(m.slowestLeader, heartbeat)
+	isOverdue := m.slowestLeader > 0 && lasted > silenceFactor*max(m.slowestLeader, heartbeat)
 	if isStillLeader || l.excused || !isOverdue {
 		return
 	}
@@ -73,8 +73,8 @@ func (o *Observer) checkFirstHeartbeat(replica int, heartbeat, now time.Duration
 		return
 	}
 	f := Failure{Property: Heartbeats, At: now, What: []string{fact}}
-	if r.led > 0 {
-		f.Causes = []string{fmt.Sprintf("it had sent heartbeats as leader of term %d", r.led)}
+	if r.ledTerm > 0 {
+		f.Causes = []string{fmt.Sprintf("it had sent heartbeats as leader of term %d", r.ledTerm)}
 	}
 	o.fail(f)
 }

@@ -9,7 +9,7 @@ import (
 )
 
 // staleReadInPartition detects [raftiface.FactStaleReadInPartition].
-func staleReadInPartition(v *review) bool {
+func staleReadInPartition(v *failureTrace) bool {
 	wrong := v.Check.Contradiction
 	if wrong == nil || wrong.Anomaly != checker.StaleRead || len(wrong.Operations) == 0 {
 		return false
@@ -51,7 +51,7 @@ func isCutThroughout(outages []outage, a, b int, begin, end time.Duration) bool 
 }
 
 // duplicateInPartition detects [raftiface.FactDuplicateInPartition].
-func duplicateInPartition(v *review) bool {
+func duplicateInPartition(v *failureTrace) bool {
 	write, ok := RepeatedWrite(v.Check.Contradiction)
 	if !ok {
 		return false
@@ -78,7 +78,7 @@ func RepeatedWrite(wrong *checker.Contradiction) (checker.Operation, bool) {
 
 // repeatedBy returns a time by which the log had the second copy of a write, because a watch had delivered it or a
 // write at a later position had been acknowledged.
-func (v *review) repeatedBy(write checker.Operation) time.Duration {
+func (v *failureTrace) repeatedBy(write checker.Operation) time.Duration {
 	type change struct{ key, value string }
 	positions := map[change][]int64{}
 	for _, op := range v.History {
@@ -109,7 +109,7 @@ type outage struct {
 
 func (o outage) touches(server int) bool { return o.from == server || o.to == server }
 
-func (v *review) outages() (all []outage) {
+func (v *failureTrace) outages() (all []outage) {
 	for _, e := range v.events(trace.LinkChanged) {
 		ongoing := slices.IndexFunc(all, func(o outage) bool {
 			return o.from == e.From && o.to == e.To && o.end == never

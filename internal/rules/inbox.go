@@ -11,30 +11,30 @@ import (
 // An inbox records the messages delivered to a replica. It is an upper bound on what the replica can know, because the
 // replica may have rejected a message or crashed before handling it.
 type inbox struct {
-	leaderTerm int                           // the latest term whose leader has reached the replica
-	sent       map[int]*raftiface.Message    // the requests of that leader, by the index of their last entry
-	contacts   leaderContacts                // with that leader
-	asked      map[ballot]*raftiface.Message // the first request for each vote
-	votesFor   map[int][]int                 // by term, the voters whose votes have arrived
-	installed  Entry                         // the last entry of the longest snapshot ever received
+	leaderTerm     int                           // the latest term whose leader has reached the replica
+	leaderRequests map[int]*raftiface.Message    // the requests of that leader, by the index of their last entry
+	contacts       leaderContacts                // with that leader
+	voteRequests   map[ballot]*raftiface.Message // the first request for each vote
+	votesFor       map[int][]int                 // by term, the voters whose votes have arrived
+	installed      Entry                         // the last entry of the longest snapshot ever received
 
-	// received is the index of the last snapshot that reached the current instance without a stale term.
-	received int
+	// receivedSnapshot is the index of the last snapshot that reached the current instance without a stale term.
+	receivedSnapshot int
 
-	// got has the replica's save count when it first received each entry, from a leader or through Start. The value is
-	// createdLocally for other entries that it has sent, such as no-op entries.
-	got map[Entry]int
+	// savesAtReceipt has the replica's save count when it first received each entry, from a leader or through Start.
+	// The value is createdLocally for other entries that it has sent, such as no-op entries.
+	savesAtReceipt map[Entry]int
 
-	oldRequest   time.Duration // when the last request from a leader with a stale term arrived
-	validRequest time.Duration // when the last request from any other leader arrived
-	requestTerm  int           // the highest term of a request to the current instance
+	staleRequestAt time.Duration // when the last request from a leader with a stale term arrived
+	validRequestAt time.Duration // when the last request from any other leader arrived
+	requestTerm    int           // the highest term of a request to the current instance
 
-	// summoned is the latest term whose leader may have sent TimeoutNow. The replica may ask for pre-votes before it
-	// starts the election, and keep answering that leader meanwhile.
-	summoned int
-	// later is the first reply with a higher term than the replica's. It is replaced only after the replica has
-	// adopted that term.
-	later struct {
+	// transferTerm is the latest term whose leader may have sent TimeoutNow. The replica may ask for pre-votes before
+	// it starts the election, and keep answering that leader meanwhile.
+	transferTerm int
+	// higherTermReply is the first reply with a higher term than the replica's. It is replaced only after the replica
+	// has adopted that term.
+	higherTermReply struct {
 		term int
 		at   time.Duration
 	}
@@ -47,19 +47,21 @@ type leaderContacts struct {
 	last     time.Duration
 }
 
-// own is lower than every save count, so an entry with this value always counts as persisted.
-const own = -1
+// createdLocally is lower than every save count, so an entry with this value always counts as persisted.
+const createdLocally = -1
 
-// deliver records what a replica learns from a message.
-func (m *model) deliver(e trace.Event, raft *raftiface.Message) {
+// recordDelivered records what a replica learns from a message.
+func (m *model) recordDelivered(e trace.Event, raft *raftiface.Message) {
 	r := m.replicas[e.To]
 	currentTerm := m.shown[e.To].Term
 	isReply := e.Message.Request != nil
-	if isReply && raft.Kind != raftiface.MessageOther && raft.Term > currentTerm && r.later.term <= currentTerm {
-		r.later.term = raft.Term
-		r.later.at = e.At
+	hasHigherTerm := raft.Kind != raftiface.MessageOther && raft.Term > currentTerm
+	if isReply && hasHigherTerm && r.higherTermReply.term <= currentTerm {
+		r.higherTermReply.term = raft.Term
+		r.higherTermReply.at = e.At
 	}
-	m.recordDeliveredAck(m.read(e))
+
+	m.recordDeliveredAck(m.withRequest(e))
 
 	switch raft.Kind {
 	case raftiface.MessageRequestVote, raftiface.MessageAppendEntries, raftiface.MessageInstallSnapshot:
@@ -77,47 +79,47 @@ func (m *model) deliver(e trace.Event, raft *raftiface.Message) {
 	case raftiface.MessageOther:
 		// Any request from the leader that is not in Figure 2 may be a TimeoutNow.
 		if l := m.leaders[r.leaderTerm]; !isReply && l != nil && l.replica == e.From {
-			r.summoned = r.leaderTerm
+			r.transferTerm = r.leaderTerm
 		}
 	}
 }
 
 // recordDeliveredAck records that an acknowledgement has reached the leader. It ignores other messages.
-func (m *model) recordDeliveredAck(s sent) {
+func (m *model) recordDeliveredAck(s sentMessage) {
 	answersSnapshot := s.Kind == raftiface.MessageInstallSnapshotReply && s.request != nil
 	if s.acceptsEntries() || answersSnapshot {
-		peer := &m.replicas[s.from].pairs[s.to]
+		peer := &m.replicas[s.from].peers[s.to]
 		peer.acked = newerOf(peer.acked, Entry{Index: lastOf(s.request).Index, Term: s.request.Term})
 	}
 }
 
 // recordDeliveredRequest records the arrival of RequestVote, AppendEntries or InstallSnapshot.
 func (m *model) recordDeliveredRequest(e trace.Event, request *raftiface.Message) {
-	if _, isDuplicate := m.arrived[request]; !isDuplicate {
-		m.arrived[request] = arrival{at: e.At, saves: e.Saves}
+	if _, isDuplicate := m.arrivals[request]; !isDuplicate {
+		m.arrivals[request] = arrival{at: e.At, saves: e.Saves}
 	}
 
 	r := m.replicas[e.To]
 	r.requestTerm = max(r.requestTerm, request.Term)
 	isStale := request.Term < m.shown[e.To].Term
 	if isStale {
-		r.pairs[e.From].ignored++
+		r.peers[e.From].ignored++
 	} else {
-		r.pairs[e.From].ignored = 0
+		r.peers[e.From].ignored = 0
 	}
 
 	if request.Kind == raftiface.MessageRequestVote {
 		b := ballot{term: request.Term, candidate: e.From}
-		if r.asked[b] == nil {
-			r.asked[b] = request
+		if r.voteRequests[b] == nil {
+			r.voteRequests[b] = request
 		}
 		return
 	}
 
 	if isStale {
-		r.oldRequest = e.At
+		r.staleRequestAt = e.At
 	} else {
-		r.validRequest = e.At
+		r.validRequestAt = e.At
 	}
 	r.receive(request, e.Saves, m.shown[e.To].Term)
 }
@@ -143,14 +145,15 @@ func (r *replica) receive(raft *raftiface.Message, saves, term int) {
 	if raft.Term > r.leaderTerm {
 		r.leaderTerm = raft.Term
 		r.contacts = leaderContacts{}
-		clear(r.sent)
+		clear(r.leaderRequests)
 	}
 	if raft.Term == r.leaderTerm {
-		r.sent[lastOf(raft).Index] = raft
+		r.leaderRequests[lastOf(raft).Index] = raft
 	}
+
 	for _, entry := range raft.Entries {
-		if _, again := r.got[entry]; !again {
-			r.got[entry] = saves
+		if _, again := r.savesAtReceipt[entry]; !again {
+			r.savesAtReceipt[entry] = saves
 		}
 	}
 	if raft.Kind != raftiface.MessageInstallSnapshot {
@@ -160,14 +163,14 @@ func (r *replica) receive(raft *raftiface.Message, saves, term int) {
 		r.installed = raft.Last
 	}
 	if raft.Term >= term {
-		r.received = raft.Last.Index
+		r.receivedSnapshot = raft.Last.Index
 	}
 }
 
 // requestUpTo infers the request behind an acknowledgement that was sent as a datagram and has only a match index. It
 // returns the last request that ended at that index, or else builds an equivalent one without entries.
 func (m *model) requestUpTo(r *replica, reply *raftiface.Message) *raftiface.Message {
-	if request := r.sent[reply.Match]; request != nil && reply.Term == r.leaderTerm {
+	if request := r.leaderRequests[reply.Match]; request != nil && reply.Term == r.leaderTerm {
 		return request
 	}
 	term := reply.Term
@@ -183,7 +186,7 @@ func (m *model) requestUpTo(r *replica, reply *raftiface.Message) *raftiface.Mes
 // leader were there when the run began, such as the first configuration.
 func (m *model) mayHave(replica int, entry Entry) bool {
 	r := m.replicas[replica]
-	_, got := r.got[entry]
+	_, got := r.savesAtReceipt[entry]
 	initial := m.leaders[entry.Term] == nil || entry.Term == m.bootstrapped.Term && entry.Index <= m.bootstrapped.Index
 	return entry.Index <= 0 || initial || got || entry.Index <= r.installed.Index || m.mayHaveLed(entry.Term, replica)
 }

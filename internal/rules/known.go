@@ -87,11 +87,11 @@ func (f Failure) KnownIssue(scenario string, seed uint64) (raftiface.KnownIssue,
 	return k, f.canBeKnown()
 }
 
-// longestQuote is how many bytes of a message a suggested pattern covers.
-const longestQuote = 200
+// maxPatternBytes is how many bytes of a message a suggested pattern covers.
+const maxPatternBytes = 200
 
-// variable matches the parts of a message that differ between runs, such as indexes, addresses and checksums.
-var variable = regexp.MustCompile(`\w*\d\w*`)
+// runSpecificWord matches the parts of a message that differ between runs, such as indexes, addresses and checksums.
+var runSpecificWord = regexp.MustCompile(`\w*\d\w*`)
 
 // patterns returns regular expressions for the implementation's words in the failure, the most specific first.
 func (f Failure) patterns() []string {
@@ -104,11 +104,11 @@ func (f Failure) patterns() []string {
 	}
 
 	message, _, _ := strings.Cut(strings.TrimSpace(f.Quote), "\n")
-	message = strings.ToValidUTF8(message[:min(len(message), longestQuote)], "")
+	message = strings.ToValidUTF8(message[:min(len(message), maxPatternBytes)], "")
 
 	var patterns []string
 	if message != "" {
-		patterns = append(patterns, variable.ReplaceAllLiteralString(regexp.QuoteMeta(message), `\w+`))
+		patterns = append(patterns, runSpecificWord.ReplaceAllLiteralString(regexp.QuoteMeta(message), `\w+`))
 	}
 	if len(f.Places) > 0 {
 		function, _, _ := strings.Cut(f.Places[0], " (") // The line number changes with every edit.
@@ -130,6 +130,7 @@ func (f Failure) Quoted(known []raftiface.KnownIssue, lines []string) (quoted []
 	if f.Quote != "" { // An earlier line must not excuse a crash with another message.
 		return nil
 	}
+
 	for _, k := range known {
 		if k.Pattern == "" || k.Property != string(f.Property) {
 			continue

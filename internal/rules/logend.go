@@ -26,13 +26,13 @@ type logEnd struct {
 	pending int
 	offered Entry
 
-	// isDenied means that the replica has rejected a request that follows its last entry, and has accepted no
-	// AppendEntries since, apart from heartbeats.
-	isDenied bool
+	// hasRejectedLastEntry means that the replica has rejected a request that follows its last entry, and has accepted
+	// no AppendEntries since, apart from heartbeats.
+	hasRejectedLastEntry bool
 }
 
-// followLogEnd updates the logEnd of the replica at which an event happens.
-func (m *model) followLogEnd(e trace.Event) {
+// trackLogEnd updates the logEnd of the replica at which an event happens.
+func (m *model) trackLogEnd(e trace.Event) {
 	switch {
 	case e.Kind == trace.Halted:
 		m.replicas[e.From].end.halt()
@@ -60,7 +60,7 @@ func isAboutLog(m *raftiface.Message) bool { return m != nil && (&exchange{Messa
 func (l *logEnd) halt() {
 	l.newest = newerOf(l.newest, l.offered)
 	l.doubtWritten(l.written.Term)
-	*l = logEnd{newest: l.newest, uncertainTerm: l.uncertainTerm, isDenied: l.isDenied}
+	*l = logEnd{newest: l.newest, uncertainTerm: l.uncertainTerm, hasRejectedLastEntry: l.hasRejectedLastEntry}
 }
 
 // doubtWritten records that the log may have changed in a term, or in the latest one that messages have shown.
@@ -83,14 +83,15 @@ func (l *logEnd) receive(request *raftiface.Message) {
 
 // send accounts for the entries that a leader appends and never sends. It may even crash before its first heartbeat.
 func (l *logEnd) send(request *raftiface.Message) {
-	if request.Kind == raftiface.MessageRequestVote || replicates(request) { // A new leader may append a no-op entry.
+	if request.Kind == raftiface.MessageRequestVote || isReplication(request) {
+		// A new leader may append a no-op entry.
 		l.uncertainTerm = max(l.uncertainTerm, request.Term-1)
 	}
 
 	switch {
 	case request.Kind == raftiface.MessageRequestVote:
 		l.newest = newerOf(l.newest, Entry{Term: request.Term})
-	case replicates(request):
+	case isReplication(request):
 		l.newest = newerOf(l.newest, Entry{Term: request.Term, Index: math.MaxInt})
 		if lastOf(request).Term == l.written.Term {
 			l.written = newerOf(l.written, lastOf(request))
@@ -105,7 +106,7 @@ func (l *logEnd) answer(x *exchange) {
 	}
 
 	if x.isRejected() {
-		l.isDenied = l.isDenied || l.isLast(x.Prev) && x.reply.Term == x.Term
+		l.hasRejectedLastEntry = l.hasRejectedLastEntry || l.isLast(x.Prev) && x.reply.Term == x.Term
 		return
 	}
 
@@ -113,7 +114,7 @@ func (l *logEnd) answer(x *exchange) {
 	l.doubtWritten(x.Term)
 	l.confirmed = Entry{}
 	if x.isAppended() {
-		l.isDenied = false
+		l.hasRejectedLastEntry = false
 		if l.pending == 0 {
 			l.confirmed = lastOf(&x.Message)
 		}
@@ -122,7 +123,7 @@ func (l *logEnd) answer(x *exchange) {
 
 // newerOf returns the more up-to-date of two entries.
 func newerOf(a, b Entry) Entry {
-	if isAfter(a, b) {
+	if isMoreUpToDate(a, b) {
 		return a
 	}
 	return b

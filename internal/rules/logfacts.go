@@ -16,7 +16,7 @@ const (
 )
 
 // commitsEarlierTerm detects [raftiface.FactCommitsEarlierTerm].
-func commitsEarlierTerm(v *review) bool {
+func commitsEarlierTerm(v *failureTrace) bool {
 	invalid := v.invalidMessage()
 	if invalid == nil {
 		return false
@@ -26,19 +26,19 @@ func commitsEarlierTerm(v *review) bool {
 	m := v.Rules.models[leader]
 
 	acks := m.acks[ackKind{term: request.Term}]
-	stored := func(voter int) bool { return voter == leader || acks[voter] >= m.committed(request) }
-	return acks != nil && m.members.from(m.replicas[leader].applied)[0].Quorum(stored)
+	stored := func(voter int) bool { return voter == leader || acks[voter] >= m.claimedCommit(request) }
+	return acks != nil && m.members.possibleFrom(m.replicas[leader].configIndex)[0].Quorum(stored)
 }
 
 // sentSuccessorsLog detects [raftiface.FactSendsSuccessorsLog] in an invalid message.
-func sentSuccessorsLog(v *review) bool {
+func sentSuccessorsLog(v *failureTrace) bool {
 	m := v.invalidMessage()
 	return m != nil && v.isFromSuccessor(m.Event.Message)
 }
 
 // receivedSuccessorsLog detects [raftiface.FactSendsSuccessorsLog] at a follower that has applied an entry of a later
 // term than its own.
-func receivedSuccessorsLog(v *review) bool {
+func receivedSuccessorsLog(v *failureTrace) bool {
 	return slices.ContainsFunc(v.Involved(), func(replica int) bool {
 		return slices.ContainsFunc(v.receivedBy(replica), func(x *exchange) bool {
 			return x.carriesLog() && x.Term == v.status[replica].Term && lastOf(&x.Message).Term > x.Term &&
@@ -49,13 +49,13 @@ func receivedSuccessorsLog(v *review) bool {
 
 // isFromSuccessor reports whether the sender of a request already had entries of a later leader. It may have been
 // elected again itself.
-func (v *review) isFromSuccessor(m *trace.Message) bool {
+func (v *failureTrace) isFromSuccessor(m *trace.Message) bool {
 	request := latest(v.sent, func(x *exchange) bool { return x.message == m })
 	if request == nil {
 		return false
 	}
 	leadsAgain := slices.ContainsFunc(v.sentBy(request.from), func(x *exchange) bool {
-		return replicates(&x.Message) && x.Term > request.Term && x.begin <= request.begin
+		return isReplication(&x.Message) && x.Term > request.Term && x.begin <= request.begin
 	})
 	return leadsAgain || slices.ContainsFunc(v.receivedBy(request.from), func(x *exchange) bool {
 		return x.carriesLog() && x.Term > request.Term && x.begin <= request.begin && !x.isRejected()
@@ -63,7 +63,7 @@ func (v *review) isFromSuccessor(m *trace.Message) bool {
 }
 
 // backtracksByOne detects [raftiface.FactBacktracksByOne].
-func backtracksByOne(v *review) bool {
+func backtracksByOne(v *failureTrace) bool {
 	last := latest(v.received, func(x *exchange) bool { return x.end == v.now && x.isRejected() })
 	if last == nil {
 		return false
@@ -77,15 +77,16 @@ func backtracksByOne(v *review) bool {
 			rejected[x.Prev.Index] = true
 		}
 	}
+
 	steps := 0
 	for rejected[last.Prev.Index+steps] {
 		steps++
 	}
-	return steps > mostSteps/2
+	return steps > maxBacktrackSteps/2
 }
 
 // logEndBefore returns the highest index that a replica is known to have stored in the terms before the given one.
-func (v *review) logEndBefore(replica, term int) (index int) {
+func (v *failureTrace) logEndBefore(replica, term int) (index int) {
 	for _, e := range v.past {
 		if e.Kind == trace.Accepted && e.From == replica && e.Term < term {
 			index = max(index, e.Index)
@@ -100,7 +101,7 @@ func (v *review) logEndBefore(replica, term int) (index int) {
 }
 
 // replication returns the requests with which a leader has replicated its log to a follower, by term.
-func (v *review) replication(leader, follower int) map[int][]*exchange {
+func (v *failureTrace) replication(leader, follower int) map[int][]*exchange {
 	byTerm := map[int][]*exchange{}
 	for _, x := range v.sentBy(leader) {
 		if x.to == follower && x.carriesLog() {
@@ -113,7 +114,7 @@ func (v *review) replication(leader, follower int) map[int][]*exchange {
 // endsAfterRejection reports whether the requests to a follower stopped long ago, with one that was pipelined behind a
 // rejected one. Such a request continues where the rejected one ends, whereas a retry repeats it or goes back. A leader
 // opens a pipeline only after the follower has accepted a request.
-func (v *review) endsAfterRejection(requests []*exchange) bool {
+func (v *failureTrace) endsAfterRejection(requests []*exchange) bool {
 	if len(requests) < 2 {
 		return false
 	}
@@ -125,7 +126,7 @@ func (v *review) endsAfterRejection(requests []*exchange) bool {
 }
 
 // stopsAfterRejection detects [raftiface.FactStopsAfterRejection] at the current leader.
-func stopsAfterRejection(v *review) bool {
+func stopsAfterRejection(v *failureTrace) bool {
 	leader := v.leader()
 	if leader < 0 || v.Rules.models[leader].hasUnjustifiedRejection() {
 		return false
@@ -144,25 +145,25 @@ func stopsAfterRejection(v *review) bool {
 }
 
 // replicatesToQuorum reports whether a leader could commit without the followers that it has stopped replicating to.
-func (v *review) replicatesToQuorum(leader int) bool {
+func (v *failureTrace) replicatesToQuorum(leader int) bool {
 	keepsUp := func(voter int) bool {
 		requests := v.replication(leader, voter)[v.status[leader].Term]
 		last := latest(requests, func(x *exchange) bool { return x.reply != nil })
 		return voter == leader || last != nil && last.isAppended() && v.now-last.begin < longPause
 	}
-	possible := v.Rules.models[leader].members.from(v.status[leader].Applied)
+	possible := v.Rules.models[leader].members.possibleFrom(v.status[leader].Applied)
 	return !slices.ContainsFunc(possible, func(members raftiface.Membership) bool { return !members.Quorum(keepsUp) })
 }
 
 // hasUnjustifiedRejection reports whether a follower is stuck since it rejected a request that follows its last entry.
 // That is a bug of its own, whichever known mechanism it sets off.
 func (m *model) hasUnjustifiedRejection() bool {
-	return slices.ContainsFunc(m.replicas, func(r *replica) bool { return r.end.isDenied })
+	return slices.ContainsFunc(m.replicas, func(r *replica) bool { return r.end.hasRejectedLastEntry })
 }
 
 // hangsAfterRejection detects [raftiface.FactStopsAfterRejection] at a replica that was deposed, but still
 // sends the heartbeats of its old term to that follower.
-func hangsAfterRejection(v *review) bool {
+func hangsAfterRejection(v *failureTrace) bool {
 	blocked := v.blockedPipelines()
 	return slices.ContainsFunc(blocked, func(p pipeline) bool {
 		switch v.Failure.Property {
@@ -179,7 +180,7 @@ func hangsAfterRejection(v *review) bool {
 type pipeline struct{ from, to, term int }
 
 // blockedPipelines returns the pipelines that have stopped after a rejection, and whose heartbeats go on.
-func (v *review) blockedPipelines() (blocked []pipeline) {
+func (v *failureTrace) blockedPipelines() (blocked []pipeline) {
 	for replica, status := range v.status {
 		if !status.Up || v.Rules.models[replica].hasUnjustifiedRejection() {
 			continue
@@ -200,7 +201,7 @@ func (v *review) blockedPipelines() (blocked []pipeline) {
 
 // coversExcess reports whether the heartbeats that a leader sent in the last second for the blocked pipelines of its
 // earlier terms account for [Failure.Excess].
-func (v *review) coversExcess(leader int, blocked []pipeline) bool {
+func (v *failureTrace) coversExcess(leader int, blocked []pipeline) bool {
 	stale := filter(v.sentBy(leader), func(x *exchange) bool {
 		return x.Term < v.status[leader].Term && x.begin >= v.now-time.Second &&
 			slices.Contains(blocked, pipeline{leader, x.to, x.Term})
@@ -209,13 +210,13 @@ func (v *review) coversExcess(leader int, blocked []pipeline) bool {
 }
 
 // keepsFromVoting reports whether the heartbeats of a blocked pipeline make its follower believe that it has a leader.
-func (v *review) keepsFromVoting(p pipeline) bool {
+func (v *failureTrace) keepsFromVoting(p pipeline) bool {
 	return v.status[p.to].Term == p.term && v.answeredHeartbeat(p.from, p.to, v.now-longPause, v.now)
 }
 
 // canElectDespite reports whether the running and connected replicas that no blocked pipeline keeps from voting are a
 // quorum of every configuration that may be in use.
-func (v *review) canElectDespite(blocked []pipeline, m *model) bool {
+func (v *failureTrace) canElectDespite(blocked []pipeline, m *model) bool {
 	var free []int
 	applied := m.members.latest().index
 	for replica, status := range v.status {
@@ -235,12 +236,12 @@ func (v *review) canElectDespite(blocked []pipeline, m *model) bool {
 			return slices.Contains(free, voter) && !isCutOff
 		}
 		lacksQuorum := func(members raftiface.Membership) bool { return !members.Quorum(canVote) }
-		return !slices.ContainsFunc(m.members.from(applied), lacksQuorum)
+		return !slices.ContainsFunc(m.members.possibleFrom(applied), lacksQuorum)
 	})
 }
 
 // answeredHeartbeat reports whether a follower's reply to a heartbeat reached the leader in an interval.
-func (v *review) answeredHeartbeat(leader, follower int, begin, end time.Duration) bool {
+func (v *failureTrace) answeredHeartbeat(leader, follower int, begin, end time.Duration) bool {
 	return slices.ContainsFunc(v.sent, func(x *exchange) bool {
 		return x.from == leader && x.to == follower && x.isHeartbeat() && begin <= x.end && x.end <= end
 	})
@@ -248,11 +249,12 @@ func (v *review) answeredHeartbeat(leader, follower int, begin, end time.Duratio
 
 // backsOff detects [raftiface.FactBacksOff]. The pause must have ended after the last fault or repair, which is when
 // the slow recovery began.
-func backsOff(v *review) bool {
+func backsOff(v *failureTrace) bool {
 	leader := v.leader()
 	if leader < 0 {
 		return false
 	}
+
 	var repaired time.Duration
 	for _, e := range v.past {
 		if (e.Kind == trace.LinkChanged || e.Kind == trace.Booted) && e.At < v.now-longPause {
@@ -280,7 +282,7 @@ func backsOff(v *review) bool {
 }
 
 // installsOlderSnapshot detects [raftiface.FactInstallsOlderSnapshot].
-func installsOlderSnapshot(v *review) bool {
+func installsOlderSnapshot(v *failureTrace) bool {
 	violation := v.violation()
 	if violation == nil {
 		return false
@@ -297,21 +299,22 @@ func installsOlderSnapshot(v *review) bool {
 }
 
 // markRejections adds the facts about a follower that keeps rejecting a leader's entries.
-func (o *obstacles) markRejections(follower int, r rejection) {
-	if r.entries < manyIgnored && r.snapshots < manyIgnored || o.hasUnjustifiedRejection() {
+func (o *obstacles) markRejections(follower int, r rejectionStreak) {
+	if r.requests < manyIgnored && r.snapshots < manyIgnored || o.hasUnjustifiedRejection() {
 		return
 	}
+
 	// Compaction explains only a rejection from before what the follower has applied.
-	if r.snapshots >= manyIgnored && max(r.snapshot, r.prev.Index) < o.applied(follower) {
+	if r.snapshots >= manyIgnored && max(r.snapshotIndex, r.prev.Index) < o.applied(follower) {
 		o.mark(raftiface.FactResendsOlderSnapshot)
 	}
 
 	f := o.replicas[follower]
-	wasInLog := f.longestLog+min(f.pendingChanges, 1) >= r.prev.Index || f.snapshot() > r.prev.Index
-	if r.snapshots > 0 && r.filled && r.prev.Index <= r.installed && wasInLog {
+	wasInLog := f.longestLog+min(f.pendingChanges, 1) >= r.prev.Index || f.snapshotIndex() > r.prev.Index
+	if r.snapshots > 0 && r.hasEntries && r.prev.Index <= r.installed && wasInLog {
 		o.mark(raftiface.FactRejectsAfterSnapshot)
 	}
-	if r.filled && r.prev.Index == 0 && f.snapshot() > 0 {
+	if r.hasEntries && r.prev.Index == 0 && f.snapshotIndex() > 0 {
 		o.mark(raftiface.FactRejectsFirstEntry)
 	}
 }

@@ -22,7 +22,7 @@ func (s *script) acceptCommand(leader int, as Entry) {
 	e := s.add(trace.Accepted, leader, -1, nil)
 	e.Index = as.Index
 	e.Term = as.Term
-	e.Text = nameOf(as)
+	e.Text = describeEntry(as)
 }
 
 // blockPipeline lets a follower accept a request of replica 0 in term 1, and reject two pipelined ones.
@@ -40,7 +40,7 @@ func TestNonVotersMustBeKnownToTheReader(t *testing.T) {
 		s.acceptCommand(1, entry(1, 2))
 		missed := s.add(trace.Applied, 1, -1, nil)
 		missed.Index = 1
-		missed.Text = nameOf(entry(1, 2))
+		missed.Text = describeEntry(entry(1, 2))
 
 		s.add(trace.Asked, asked, -1, nil).Members = new(raftiface.AllVoters(3).WithLearner(4))
 		if isRefused {
@@ -199,7 +199,7 @@ func TestRaceWithOwnElection(t *testing.T) {
 
 		r := s.failing(AcknowledgedEntries)
 		if shownTerm > 1 { // The replies are already invalid, so the vote request is not the reported message.
-			return newReview(r).racedWithOwnElection(1, vote.Raft)
+			return newFailureTrace(r).racedWithOwnElection(1, vote.Raft)
 		}
 		assert.NotNil(t, r.invalidMessage())
 		return hasFact(r, raftiface.FactConcurrentTermChanges)
@@ -217,7 +217,7 @@ func TestSlowServiceReceivesOlderSnapshot(t *testing.T) {
 		s.acceptCommand(0, entry(2, 1))
 		s.request(0, 1, appendEntries(1, Entry{}, 0, 1, 1), yes(1))
 		s.request(0, 2, appendEntries(1, Entry{}, 0, 1, 1), yes(1))
-		s.command(trace.Applied, 1, nameOf(entry(1, 1)), entry(1, 1))
+		s.command(trace.Applied, 1, describeEntry(entry(1, 1)), entry(1, 1))
 		s.command(trace.Compacted, 1, "state", entry(1, 1))
 		for _, step := range steps {
 			step(s)
@@ -229,7 +229,7 @@ func TestSlowServiceReceivesOlderSnapshot(t *testing.T) {
 		assert.NotNil(t, r.violation())
 		return hasFact(r, raftiface.FactInstallsOlderSnapshot)
 	}
-	apply := func(s *script) { s.command(trace.Applied, 1, nameOf(entry(2, 1)), entry(2, 1)) }
+	apply := func(s *script) { s.command(trace.Applied, 1, describeEntry(entry(2, 1)), entry(2, 1)) }
 	snapshot := func(s *script) { s.request(0, 1, installSnapshot(1, entry(1, 1)), yes(1)) }
 
 	assert.True(t, holds(apply, snapshot))

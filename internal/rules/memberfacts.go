@@ -33,7 +33,7 @@ func (o *obstacles) isUnknownCandidate(candidate int) bool {
 	isConnected := func(voter int) bool { return o.Connected[voter] }
 	knows := func(voter int) bool {
 		r := o.replicas[voter]
-		stored := max(r.acknowledged.entry.Index, r.has.entry.Index, o.applied(voter))
+		stored := max(r.acknowledged.entry.Index, r.lastEntry.entry.Index, o.applied(voter))
 		return voter == candidate || o.Connected[voter] && o.members.at(stored).Votes(candidate)
 	}
 	return o.campaigns(candidate) && o.current.Votes(candidate) &&
@@ -43,9 +43,9 @@ func (o *obstacles) isUnknownCandidate(candidate int) bool {
 // withheldVote reports whether a replica was recently asked by a voter in a term in which it has voted for nobody.
 func (o *obstacles) withheldVote(replica int) bool {
 	r := o.replicas[replica]
-	for b, request := range r.asked {
+	for b, request := range r.voteRequests {
 		_, hasVoted := r.votes[b.term]
-		if !hasVoted && o.current.Votes(b.candidate) && o.Now-o.arrived[request].at < o.ElectionTimeout/2 {
+		if !hasVoted && o.current.Votes(b.candidate) && o.Now-o.arrivals[request].at < o.ElectionTimeout/2 {
 			return true
 		}
 	}
@@ -68,12 +68,12 @@ func (o *obstacles) waitsForRemovedLeader(candidate int) bool {
 	}
 	last := o.leaders[slices.Max(slices.Collect(maps.Keys(o.leaders)))].replica
 	r := o.replicas[candidate]
-	isShorter := max(r.acknowledged.entry.Index, r.has.entry.Index) < o.replicas[last].longestLog
+	isShorter := max(r.acknowledged.entry.Index, r.lastEntry.entry.Index) < o.replicas[last].longestLog
 	return isShorter && !o.current.Votes(last) && o.members.at(o.applied(candidate)).Votes(last)
 }
 
 // formerVoterDisrupts detects [raftiface.FactFormerVoterDisrupts].
-func formerVoterDisrupts(v *review) bool {
+func formerVoterDisrupts(v *failureTrace) bool {
 	const window = manyLeaders * shortLeadership
 
 	led := map[int]bool{} // the terms that had a leader in the window
@@ -102,7 +102,7 @@ func formerVoterDisrupts(v *review) bool {
 }
 
 // snapshotRevertsMembers detects [raftiface.FactSnapshotRevertsMembers].
-func snapshotRevertsMembers(v *review) bool {
+func snapshotRevertsMembers(v *failureTrace) bool {
 	invalid := v.invalidMessage()
 	if invalid == nil {
 		return false
@@ -136,7 +136,7 @@ type reversion struct {
 }
 
 // hasReverted reports whether a snapshot keeps a replica from using the configuration at an index.
-func (v *review) hasReverted(replica, index int) bool {
+func (v *failureTrace) hasReverted(replica, index int) bool {
 	all := make([]reversion, v.Replicas)
 	for _, e := range v.past {
 		switch {
@@ -179,7 +179,7 @@ func (r *reversion) accept(request *raftiface.Message, sender reversion, index i
 }
 
 // acknowledgedBeforeWipe detects [raftiface.FactAcknowledgedBeforeWipe].
-func acknowledgedBeforeWipe(v *review) bool {
+func acknowledgedBeforeWipe(v *failureTrace) bool {
 	for _, wipe := range v.events(trace.Wiped) {
 		acknowledged := map[int]int{} // the highest index before the wipe, by term
 		stored := 0                   // the highest index since the wipe

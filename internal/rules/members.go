@@ -51,14 +51,15 @@ func newConfigurations(first raftiface.Membership) configurations {
 	return configurations{applied: []configuration{{members: first}}}
 }
 
-// ask records a requested membership change, whose configuration may be in a log from now on. The joint configuration
-// on the way need not be recorded, because each of its quorums contains a quorum of the old configuration.
-func (c *configurations) ask(e trace.Event) {
+// recordRequest records a requested membership change, whose configuration may be in a log from now on. The joint
+// configuration on the way need not be recorded, because each of its quorums contains a quorum of the old
+// configuration.
+func (c *configurations) recordRequest(e trace.Event) {
 	c.changes = append(c.changes, change{to: *e.Members, replica: e.From, at: e.At})
 }
 
-// refuse records that the last request was refused.
-func (c *configurations) refuse() {
+// recordRefusal records that the last request was refused.
+func (c *configurations) recordRefusal() {
 	if n := len(c.changes); n > 0 {
 		c.changes[n-1].refused = true
 	}
@@ -73,6 +74,7 @@ func (c *configurations) explain(index int, to raftiface.Membership) string {
 	if index <= latest.index || to.Equal(latest.members) {
 		return ""
 	}
+
 	text := fmt.Sprintf("no requested change leads to it from %v", latest.members)
 	for _, change := range c.changes {
 		leads := to.Equal(change.to) || to.Equal(withLearners(latest.members, change.to))
@@ -107,6 +109,7 @@ func (c *configurations) apply(index int, members raftiface.Membership) {
 	if index <= c.latest().index {
 		return
 	}
+
 	c.applied = append(c.applied, configuration{index: index, members: members})
 	first := slices.IndexFunc(c.changes, func(change change) bool {
 		return !change.refused &&
@@ -115,6 +118,7 @@ func (c *configurations) apply(index int, members raftiface.Membership) {
 	if !members.Joint() {
 		first++
 	}
+
 	c.changes = c.changes[max(0, first):]
 	for i := range c.changes {
 		c.changes[i].isUnderWay = true
@@ -122,10 +126,10 @@ func (c *configurations) apply(index int, members raftiface.Membership) {
 	}
 }
 
-// lose marks the changes that an applied command proves to be lost. A change requested before the command was accepted
-// would precede it in the log, so it would have been applied by now. The exceptions are a change with several steps,
-// and one at the same leader, which may be waiting for a new member to catch up.
-func (c *configurations) lose(accepted trace.Event, latestTerm int) {
+// markLost marks the changes that an applied command proves to be lost. A change requested before the command was
+// accepted would precede it in the log, so it would have been applied by now. The exceptions are a change with several
+// steps, and one at the same leader, which may be waiting for a new member to catch up.
+func (c *configurations) markLost(accepted trace.Event, latestTerm int) {
 	for i, change := range c.changes {
 		isEarlier := max(change.at, change.waitedUntil) < accepted.At
 		mayGoOn := !change.refused && (change.isUnderWay || change.replica == accepted.From)
@@ -135,8 +139,8 @@ func (c *configurations) lose(accepted trace.Event, latestTerm int) {
 	}
 }
 
-// revive makes all lost changes possible again when a delayed goroutine resumes, because it may carry any of them.
-func (c *configurations) revive(at time.Duration) {
+// unmarkLost makes all lost changes possible again when a delayed goroutine resumes, because it may carry any of them.
+func (c *configurations) unmarkLost(at time.Duration) {
 	for i := range c.changes {
 		c.changes[i].waitedUntil = at
 		c.changes[i].lostBy = Entry{}
@@ -150,14 +154,14 @@ func (c *configurations) without(isLeftOut func(change) bool) *configurations {
 	return &rest
 }
 
-// electing returns the configurations with which a replica may have won the election of a term.
-func (c *configurations) electing(term, applied int) []raftiface.Membership {
-	return c.without(func(c change) bool { return c.isLost() && c.lostBy.Term < term }).from(applied)
+// possibleInElection returns the configurations with which a replica may have won the election of a term.
+func (c *configurations) possibleInElection(term, applied int) []raftiface.Membership {
+	return c.without(func(c change) bool { return c.isLost() && c.lostBy.Term < term }).possibleFrom(applied)
 }
 
-// from returns the configurations that a replica may use once it has applied the given index. The latest applied
-// configuration comes first, so the result is never empty.
-func (c *configurations) from(index int) (all []raftiface.Membership) {
+// possibleFrom returns the configurations that a replica may use once it has applied the given index. The latest
+// applied configuration comes first, so the result is never empty.
+func (c *configurations) possibleFrom(index int) (all []raftiface.Membership) {
 	for _, applied := range slices.Backward(c.applied) {
 		all = append(all, applied.members)
 		if applied.index <= index {
@@ -182,21 +186,21 @@ func (c *Checker) MembersAt(index int) raftiface.Membership {
 // later ones, and those that a leader has accepted since.
 func (c *Checker) MembersFrom(index int) []raftiface.Membership {
 	isGone := func(c change) bool { return c.refused || c.isLost() && c.lostBy.Index <= index }
-	return c.models[0].members.without(isGone).from(index)
+	return c.models[0].members.without(isGone).possibleFrom(index)
 }
 
-// followChanges records which requested changes an event shows to be lost.
-func (c *Checker) followChanges(e trace.Event) {
+// trackChanges records which requested changes an event shows to be lost.
+func (c *Checker) trackChanges(e trace.Event) {
 	members := &c.models[0].members
 	if c.safety == nil || len(members.changes) == 0 {
 		return
 	}
 	switch e.Kind {
 	case trace.Stalled:
-		members.revive(e.At)
+		members.unmarkLost(e.At)
 	case trace.Applied:
 		if accepted := c.safety.command(e.Text).accepted; len(accepted) == 1 && accepted[0].Index == e.Index {
-			members.lose(accepted[0], max(accepted[0].Term, c.HighestTerm()))
+			members.markLost(accepted[0], max(accepted[0].Term, c.HighestTerm()))
 		}
 	}
 }
@@ -217,9 +221,9 @@ func (c *Checker) MayVoteAlone() bool {
 		slices.ContainsFunc(members.changes, func(c change) bool { return len(c.to.Voters) == 1 })
 }
 
-// wrongMembers returns what is wrong with a configuration that a replica applies, or "". It must be called
+// checkConfiguration returns what is wrong with a configuration that a replica applies, or "". It must be called
 // before [Checker.Check].
-func (c *Checker) wrongMembers(e trace.Event) string {
+func (c *Checker) checkConfiguration(e trace.Event) string {
 	if e.Kind != trace.Configured {
 		return ""
 	}
@@ -229,8 +233,8 @@ func (c *Checker) wrongMembers(e trace.Event) string {
 	return ""
 }
 
-// describe names configurations in a fact.
-func describe(all []raftiface.Membership) string {
+// describeConfigurations names configurations in a fact.
+func describeConfigurations(all []raftiface.Membership) string {
 	var texts []string
 	for _, m := range all {
 		texts = append(texts, fmt.Sprint(m))
@@ -238,32 +242,32 @@ func describe(all []raftiface.Membership) string {
 	return strings.Join(texts, "; or ")
 }
 
-// configure records that a replica applied a configuration. The acknowledgements so far may
+// recordConfiguration records that a replica applied a configuration. The acknowledgements so far may
 // have counted in the configuration before. If the replica may have been the only voter, it
 // needed no acknowledgements, so the messages do not show what it committed.
-func (m *model) configure(e trace.Event) {
+func (m *model) recordConfiguration(e trace.Event) {
 	r := m.replicas[e.From]
 	l := m.leaders[r.highest.term]
-	reached := m.reached(e.From, r.applied)
+	reached := m.quorumIndex(e.From, r.configIndex)
 	switch {
 	case reached == math.MaxInt:
-		r.alone = true
+		r.mayBeSoleVoter = true
 	case l != nil && l.replica == e.From:
 		m.commit = max(m.commit, reached)
 	}
-	r.applied = e.Index
+	r.configIndex = e.Index
 	m.members.apply(e.Index, *e.Members)
 }
 
-// reached returns the highest index that the acknowledgements allow a replica to consider committed, in any
+// quorumIndex returns the highest index that the acknowledgements allow a replica to consider committed, in any
 // configuration that it may use. It returns math.MaxInt if the replica may be a quorum by itself.
-func (m *model) reached(replica, applied int) (highest int) {
-	for _, members := range m.members.from(applied) {
+func (m *model) quorumIndex(replica, applied int) (highest int) {
+	for _, members := range m.members.possibleFrom(applied) {
 		if members.Quorum(func(voter int) bool { return voter == replica }) {
 			return math.MaxInt // it commits alone
 		}
 		for kind, acks := range m.acks {
-			if n := kind.reached(members, acks); n < math.MaxInt {
+			if n := kind.quorumIndex(members, acks); n < math.MaxInt {
 				highest = max(highest, n)
 			}
 		}
@@ -274,24 +278,24 @@ func (m *model) reached(replica, applied int) (highest int) {
 // acknowledgedTo returns the highest index of an entry of a term that a quorum has acknowledged to the leader
 // of that term. That leader must commit the entry (§5.3).
 func (m *model) acknowledgedTo(term, leader int) int {
-	kind := ackKind{term: term, own: true}
+	kind := ackKind{term: term, ownTermOnly: true}
 	lowest := math.MaxInt
 	acks := m.acks[kind]
 	if acks == nil {
 		return 0
 	}
-	for _, members := range m.members.from(m.replicas[leader].applied) {
-		lowest = min(lowest, kind.reached(members, acks))
+	for _, members := range m.members.possibleFrom(m.replicas[leader].configIndex) {
+		lowest = min(lowest, kind.quorumIndex(members, acks))
 	}
 	return lowest
 }
 
-// reached returns the highest index that a quorum has acknowledged, or all voters if entries
+// quorumIndex returns the highest index that a quorum has acknowledged, or all voters if entries
 // of any term count.
-func (k ackKind) reached(m raftiface.Membership, acks []int) int {
+func (k ackKind) quorumIndex(m raftiface.Membership, acks []int) int {
 	by := func(voters []int) int {
 		need := len(voters)
-		if k.own {
+		if k.ownTermOnly {
 			need = len(voters)/2 + 1
 		}
 		var each []int

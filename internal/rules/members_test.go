@@ -217,7 +217,7 @@ func TestWrongMembers(t *testing.T) {
 			s.configure(2, voters(0, 1), 0, 1)
 			checker, wrong := newChecker(Config{Replicas: 3, Members: voters(0, 1, 2)}), []string{}
 			for _, e := range s.events {
-				if text := checker.wrongMembers(e); text != "" {
+				if text := checker.checkConfiguration(e); text != "" {
 					wrong = append(wrong, text)
 				}
 				checker.Check(e)
@@ -246,7 +246,7 @@ func TestVoterIsLearnerFirst(t *testing.T) {
 	s.configure(2, voters(0, 1, 2), 0)
 	checker := newChecker(Config{Replicas: 3, Members: before})
 	for _, e := range s.events {
-		require.Empty(t, checker.wrongMembers(e))
+		require.Empty(t, checker.checkConfiguration(e))
 		checker.Check(e)
 	}
 }

@@ -63,10 +63,10 @@ func TestPanicDoesNotBlameNextIndex(t *testing.T) {
 	r := l.replicas[1]
 	r.compacted = math.MaxInt
 	r.installed = entry(14, 5)
-	r.led = 5
+	r.ledTerm = 5
 	r.lastElection = election{term: 5}
 	next := assignment{at: time.Second, value: 11}
-	l.memories[1].histories = map[slot]*history{
+	l.vars[1].histories = map[varKey]*varHistory{
 		{Variable: Log}: {latest: assignment{value: 1}}, {NextIndex, 0}: {changes: []assignment{next}, latest: next},
 	}
 	e := l.checker.ExplainPanic(1, 5*time.Second)

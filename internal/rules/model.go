@@ -15,20 +15,20 @@ type Entry = raftiface.EntryID
 // A model is the state of one cluster, as far as the events so far prove it. The [Checker] updates it, and the rules
 // only read it. Observer.mu guards it during a run.
 type model struct {
-	replicas []*replica
-	shown    []State   // by replica, the latest result of GetState; shared with the Checker
-	memories []*memory // by replica, the variables of its current instance; shared with the Checker
-	members  configurations
-	leaders  map[int]*leader                // by term
-	before   map[Entry]termOf               // by entry, the term of its predecessor in the log
-	arrived  map[*raftiface.Message]arrival // by request, the delivery of its first copy
+	replicas     []*replica
+	shown        []State         // by replica, the latest result of GetState; shared with the Checker
+	vars         []*instanceVars // by replica, the variables of its current instance; shared with the Checker
+	members      configurations
+	leaders      map[int]*leader                // by term
+	predecessors map[Entry]observedTerm         // by entry, the term of its predecessor in the log
+	arrivals     map[*raftiface.Message]arrival // by request, the delivery of its first copy
 
 	// acks has the highest index that each replica has acknowledged. The leader's own element is math.MaxInt.
 	acks map[ackKind][]int
 	// commit is the highest index that a quorum is known to have acknowledged.
 	commit int
-	// commitNext is 1 if the implementation's commit index names the first uncommitted entry, and otherwise 0.
-	commitNext int
+	// commitOffset is 1 if the implementation's commit index names the first uncommitted entry, and otherwise 0.
+	commitOffset int
 	// bootstrapped is the last entry that a candidate had in a term before that term had a leader. No leader can have
 	// created such an entry, so it belongs to the initial log.
 	bootstrapped Entry
@@ -66,32 +66,32 @@ type State struct {
 
 // A replica is the model of one replica. It outlives crashes, but not a wiped disk.
 type replica struct {
-	halted    bool          // the replica has crashed and not restarted yet
-	haltedAt  time.Duration // the time of its last crash, or 0
-	applied   int           // the index of the last configuration that the current instance has applied, or 0
-	compacted int           // the index of its own last snapshot, or math.MaxInt if snapshots are invisible
-	alone     bool          // it may have been the only voter, which commits without acknowledgements
+	halted         bool          // the replica has crashed and not restarted yet
+	haltedAt       time.Duration // the time of its last crash, or 0
+	configIndex    int           // the index of the last configuration that the current instance has applied, or 0
+	compacted      int           // the index of its own last snapshot, or math.MaxInt if snapshots are invisible
+	mayBeSoleVoter bool          // it may have been the only voter, which commits without acknowledgements
 
-	statements
+	claims
 	inbox
 	activity
 }
 
 func newReplica(replicas int) *replica {
 	return &replica{
-		statements: statements{votes: map[int]vote{}},
+		claims: claims{votes: map[int]vote{}},
 		inbox: inbox{
-			sent:     map[int]*raftiface.Message{},
-			asked:    map[ballot]*raftiface.Message{},
-			votesFor: map[int][]int{},
-			got:      map[Entry]int{},
+			leaderRequests: map[int]*raftiface.Message{},
+			voteRequests:   map[ballot]*raftiface.Message{},
+			votesFor:       map[int][]int{},
+			savesAtReceipt: map[Entry]int{},
 		},
-		activity: activity{beats: map[int]sent{}, pairs: make([]pair, replicas)},
+		activity: activity{lastRequests: map[int]sentMessage{}, peers: make([]peerActivity, replicas)},
 	}
 }
 
-// snapshot returns the highest index of a snapshot that a replica is known to have taken or received.
-func (r *replica) snapshot() int {
+// snapshotIndex returns the highest index of a snapshot that a replica is known to have taken or received.
+func (r *replica) snapshotIndex() int {
 	if r.compacted == math.MaxInt { // see [Config.Compacts]
 		return r.installed.Index
 	}
@@ -101,32 +101,32 @@ func (r *replica) snapshot() int {
 // A leader is the leader of a term.
 type leader struct {
 	replica int
-	event   *trace.Event   // its first message
-	log     map[int]termOf // by index, the entries that its messages contained
+	event   *trace.Event         // its first message
+	log     map[int]observedTerm // by index, the entries that its messages contained
 }
 
-// A termOf is the term of an entry, and the message that contained it.
-type termOf struct {
+// An observedTerm is the term of an entry, and the message that contained it.
+type observedTerm struct {
 	term  int
 	event *trace.Event
 }
 
 // An ackKind selects the acknowledgements to the leader of a term.
 type ackKind struct {
-	term int
-	own  bool // count only entries created in that term, which a quorum suffices to commit (§5.4.2)
+	term        int
+	ownTermOnly bool // count only entries created in that term, which a quorum suffices to commit (§5.4.2)
 }
 
-func newModel(shown []State, memories []*memory, members raftiface.Membership) *model {
+func newModel(shown []State, memories []*instanceVars, members raftiface.Membership) *model {
 	m := &model{
-		shown:      shown,
-		memories:   memories,
-		members:    newConfigurations(members),
-		wellPlaced: map[int]int{},
-		leaders:    map[int]*leader{},
-		before:     map[Entry]termOf{},
-		acks:       map[ackKind][]int{},
-		arrived:    map[*raftiface.Message]arrival{},
+		shown:        shown,
+		vars:         memories,
+		members:      newConfigurations(members),
+		wellPlaced:   map[int]int{},
+		leaders:      map[int]*leader{},
+		predecessors: map[Entry]observedTerm{},
+		acks:         map[ackKind][]int{},
+		arrivals:     map[*raftiface.Message]arrival{},
 	}
 	for range shown {
 		m.replicas = append(m.replicas, newReplica(len(shown)))
@@ -134,21 +134,21 @@ func newModel(shown []State, memories []*memory, members raftiface.Membership) *
 	return m
 }
 
-// knows reports whether a Sent event carries a message of Figure 2 or 13 from a running replica.
-func (m *model) knows(e trace.Event) bool {
+// isCheckable reports whether a Sent event carries a message of Figure 2 or 13 from a running replica.
+func (m *model) isCheckable(e trace.Event) bool {
 	raft := e.Message.Raft
 	return raft != nil && raft.Kind != raftiface.MessageOther && !m.replicas[e.From].halted
 }
 
-// read returns a message that is sent, with the request that it answers.
-func (m *model) read(e trace.Event) sent {
-	s := sent{Message: e.Message.Raft, event: &e, from: e.From, to: e.To}
+// withRequest returns a message that is sent, with the request that it answers.
+func (m *model) withRequest(e trace.Event) sentMessage {
+	s := sentMessage{Message: e.Message.Raft, event: &e, from: e.From, to: e.To}
 	r := m.replicas[e.From]
 	switch {
 	case e.Message.Request != nil:
 		s.request = e.Message.Request.Raft
 	case s.Kind == raftiface.MessageRequestVoteReply:
-		s.request = r.asked[ballot{term: s.Term, candidate: e.To}]
+		s.request = r.voteRequests[ballot{term: s.Term, candidate: e.To}]
 	case s.Kind == raftiface.MessageAppendEntriesReply && s.Match > 0:
 		s.request = m.requestUpTo(r, s.Message)
 	}
@@ -163,10 +163,10 @@ func (m *model) update(e trace.Event) {
 			m.elected = append(m.elected, e.At)
 		}
 	case trace.Halted:
-		m.halt(e.From, e.At)
+		m.recordCrash(e.From, e.At)
 	case trace.Booted:
 		m.replicas[e.From].halted = false
-		m.replicas[e.From].applied = 0 // What it applied in the instant of its crash comes after Halted.
+		m.replicas[e.From].configIndex = 0 // What it applied in the instant of its crash comes after Halted.
 	case trace.Wiped:
 		m.replicas[e.From] = newReplica(len(m.replicas))
 		m.replicas[e.From].halted = true
@@ -178,39 +178,39 @@ func (m *model) update(e trace.Event) {
 	case trace.Compacted:
 		m.replicas[e.From].compacted = e.Index
 	case trace.Asked:
-		m.members.ask(e)
+		m.members.recordRequest(e)
 	case trace.Refused:
-		m.members.refuse()
+		m.members.recordRefusal()
 	case trace.Configured:
-		m.configure(e)
+		m.recordConfiguration(e)
 	case trace.Accepted:
-		m.replicas[e.From].got[Entry{Index: e.Index, Term: e.Term}] = e.Saves
+		m.replicas[e.From].savesAtReceipt[Entry{Index: e.Index, Term: e.Term}] = e.Saves
 	case trace.Delivered:
 		if e.Message.Raft != nil {
-			m.deliver(e, e.Message.Raft)
+			m.recordDelivered(e, e.Message.Raft)
 		}
 	}
 }
 
-// halt records a crash, in which a replica may lose all volatile state. That includes votes for itself in elections
-// that it has not won: only the candidate counts them, so it may persist them and their terms after sending its
-// requests.
-func (m *model) halt(number int, at time.Duration) {
+// recordCrash records a crash, in which a replica may lose all volatile state. That includes votes for itself in
+// elections that it has not won: only the candidate counts them, so it may persist them and their terms after sending
+// its requests.
+func (m *model) recordCrash(number int, at time.Duration) {
 	r := m.replicas[number]
 	r.halted = true
 	r.haltedAt = at
 	r.highest = r.durable
 	r.beforeCrash = r.durable
-	r.has = r.acknowledged
+	r.lastEntry = r.acknowledged
 
 	r.firstTerm = 0
-	r.applied = 0
-	r.led = 0
+	r.configIndex = 0
+	r.ledTerm = 0
 	r.committed = 0
-	r.received = 0
+	r.receivedSnapshot = 0
 	r.contacts = leaderContacts{}
 	r.leadership = leadership{}
-	r.later.term = 0
+	r.higherTermReply.term = 0
 	r.hasSentData = false
 	r.requestTerm = 0
 
@@ -220,9 +220,9 @@ func (m *model) halt(number int, at time.Duration) {
 	})
 }
 
-// isAfter reports whether a log that ends with a is more up-to-date than one that ends with b
+// isMoreUpToDate reports whether a log that ends with a is more up-to-date than one that ends with b
 // (§5.4.1).
-func isAfter(a, b Entry) bool { return a.Term > b.Term || a.Term == b.Term && a.Index > b.Index }
+func isMoreUpToDate(a, b Entry) bool { return a.Term > b.Term || a.Term == b.Term && a.Index > b.Index }
 
 // lastOf returns the last entry that a follower has if it accepts a request.
 func lastOf(request *raftiface.Message) Entry {
@@ -235,8 +235,8 @@ func lastOf(request *raftiface.Message) Entry {
 	return request.Prev
 }
 
-// placed returns the entries that a message proves to be in its sender's log.
-func placed(m *raftiface.Message) []Entry {
+// entriesShownBy returns the entries that a message proves to be in its sender's log.
+func entriesShownBy(m *raftiface.Message) []Entry {
 	switch {
 	case m.Kind == raftiface.MessageInstallSnapshot:
 		return []Entry{m.Last}
@@ -246,13 +246,13 @@ func placed(m *raftiface.Message) []Entry {
 	return append([]Entry{m.Prev}, m.Entries...)
 }
 
-// committed returns the index up to which a leader says that entries are committed.
-func (m *model) committed(of *raftiface.Message) int {
-	return max(of.Commit-m.commitNext, of.Last.Index)
+// claimedCommit returns the index up to which a leader says that entries are committed.
+func (m *model) claimedCommit(of *raftiface.Message) int {
+	return max(of.Commit-m.commitOffset, of.Last.Index)
 }
 
-// replicates reports whether a message contains entries or a snapshot. Only leaders send AppendEntries, but a
+// isReplication reports whether a message contains entries or a snapshot. Only leaders send AppendEntries, but a
 // follower may send its snapshot on behalf of the leader.
-func replicates(m *raftiface.Message) bool {
+func isReplication(m *raftiface.Message) bool {
 	return m.Kind == raftiface.MessageAppendEntries || m.Kind == raftiface.MessageInstallSnapshot
 }

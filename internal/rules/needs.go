@@ -62,8 +62,8 @@ func (n *Needs) DescribeDelay() []string {
 		d.Place, who, (d.Until - d.Since).Round(time.Millisecond), d.Until.Seconds())}
 }
 
-// namedFaults is how many faults a fact names. If there are more, it counts their kinds.
-const namedFaults = 3
+// maxNamedFaults is how many faults a fact names. If there are more, it counts their kinds.
+const maxNamedFaults = 3
 
 // DescribeFaults returns the fact about the faults, if the run has any. n may be nil.
 func (n *Needs) DescribeFaults() []string {
@@ -75,10 +75,12 @@ func (n *Needs) DescribeFaults() []string {
 	case len(n.Faults) == 0: // The search ended early, or no run can leave out the faults that matter.
 		return nil
 	}
+
 	text := fmt.Sprintf("the run also fails with only %d of its %d faults: ", len(n.Faults), n.Total)
 	if len(n.Faults) == n.Total {
 		text = "no fault could be left out: "
 	}
+
 	text += strings.Join(nameFaults(n.Faults), "; ")
 	if n.Duplicates {
 		text += ". It needs duplicated messages"
@@ -92,7 +94,7 @@ func nameFaults(faults []Fault) (names []string) {
 		names = append(names, fmt.Sprintf("%s at %.6fs", f.Text, f.At.Seconds()))
 		kinds[f.Kind]++
 	}
-	if len(faults) <= namedFaults {
+	if len(faults) <= maxNamedFaults {
 		return names
 	}
 	last := "the last one is " + names[len(names)-1]

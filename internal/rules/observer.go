@@ -57,11 +57,13 @@ func (o *Observer) Add(e trace.Event) {
 	if o.over.Load() {
 		return
 	}
+
 	o.causality.update(e)
 	if max(e.From, e.To) >= len(o.saves) { // the trace has no messages of clients
 		return
 	}
-	o.checker.variables.follow(e, o.saves)
+
+	o.checker.variables.recordEvent(e, o.saves)
 	switch e.Kind {
 	case trace.Saved:
 		o.saves[e.From]++
@@ -73,7 +75,7 @@ func (o *Observer) Add(e trace.Event) {
 	case trace.Accepted:
 		e.Saves = o.checker.safety.callOf(e).Saves
 	}
-	if o.isNews(e) {
+	if o.belongsInTrace(e) {
 		if o.watch != nil {
 			o.watch(e)
 		}
@@ -88,9 +90,9 @@ func (o *Observer) Add(e trace.Event) {
 	}
 }
 
-// isNews reports whether an event belongs in the trace, which omits calls of Start that had no effect and results of
-// GetState that have not changed.
-func (o *Observer) isNews(e trace.Event) bool {
+// belongsInTrace reports whether an event belongs in the trace, which omits calls of Start that had no effect and
+// results of GetState that have not changed.
+func (o *Observer) belongsInTrace(e trace.Event) bool {
 	if e.Kind == trace.Shown {
 		return o.checker.shown[e.From] != State{Term: e.Term, Leader: e.Leader}
 	}
@@ -106,20 +108,20 @@ func (o *Observer) checkPastInstants() {
 // check checks the events of an instant that is over.
 func (o *Observer) check(events []trace.Event) {
 	for _, e := range events {
-		if e.Message != nil && !o.checker.areTogether(e.From, e.To) {
+		if e.Message != nil && !o.checker.inSameCluster(e.From, e.To) {
 			continue // not a message of a Raft
 		}
-		if wrong := o.checker.wrongMembers(e); wrong != "" {
+		if wrong := o.checker.checkConfiguration(e); wrong != "" {
 			o.fail(Failure{Property: ContractApplyMsg, At: e.At, What: []string{wrong}})
 		}
-		broken := o.checker.brokenFeature(e)
+		broken := o.checker.checkFeatures(e)
 		if invalid := o.checker.Check(e); invalid != nil {
 			o.fail(invalid.failure())
 		}
 		if broken != "" {
 			o.fail(Failure{Property: Feature, At: e.At, What: []string{broken}})
 		}
-		if cost := o.checker.exceededCost(e); cost != "" {
+		if cost := o.checker.checkEfficiency(e); cost != "" {
 			o.warn(Failure{Property: Efficiency, At: e.At, What: []string{cost}})
 		}
 	}
@@ -169,8 +171,8 @@ func (o *Observer) Warn(f Failure) {
 	o.warn(f)
 }
 
-// mostWarnings limits the warnings of one property in a run, because every further message may repeat one.
-const mostWarnings = 4
+// maxWarnings limits the warnings of one property in a run, because every further message may repeat one.
+const maxWarnings = 4
 
 func (o *Observer) warn(f Failure) {
 	same := 0
@@ -179,7 +181,7 @@ func (o *Observer) warn(f Failure) {
 			same++
 		}
 	}
-	if same < mostWarnings && !o.IsOver() {
+	if same < maxWarnings && !o.IsOver() {
 		o.warnings = append(o.warnings, &f)
 	}
 }

@@ -75,7 +75,7 @@ func (c *Checker) newObstacles(m *model, now Conditions) *obstacles {
 		safety:      c.safety,
 		current:     m.members.latest().members,
 		unelected:   c.unelected,
-		votesUnread: c.reading.unclear&voteReplies != 0,
+		votesUnread: c.readability.unclear&voteReplies != 0,
 	}
 }
 
@@ -94,6 +94,7 @@ func (o *obstacles) find() {
 		{"no stable leader", o.findShortLeaderships},
 		{"no leader", o.findElections},
 	}
+
 	for _, analysis := range analyses {
 		analysis.run()
 		if o.lead == "" && len(o.facts) > 0 {
@@ -102,42 +103,11 @@ func (o *obstacles) find() {
 	}
 }
 
-// findLaterTerms finds replicas that have not adopted the term of a reply.
-func (o *obstacles) findLaterTerms() {
-	for i, r := range o.replicas {
-		isOverdue := r.later.term > o.shown[i].Term && o.Now-r.later.at > o.ElectionTimeout/2
-		if o.safety != nil && o.Connected[i] && isOverdue {
-			o.add("replica %d received a reply of term %d at %.6fs, but is still in term %d. "+
-				"It must adopt the later term of each reply, and become a follower (§5.1)",
-				i, r.later.term, r.later.at.Seconds(), o.shown[i].Term)
-		}
-	}
-}
-
-// findUnelected finds replicas that say that they are leader, but have not won their election.
-func (o *obstacles) findUnelected() {
-	for i := range o.replicas {
-		if o.leads(i) && o.safety != nil {
-			o.facts = append(o.facts, o.unelected(i, o.shown[i].Term)...)
-		}
-	}
-}
-
-// findShortLeaderships finds out whether no leader stays.
-func (o *obstacles) findShortLeaderships() {
-	before, _ := slices.BinarySearch(o.elected, o.Quiet)
-	n := len(o.elected) - before
-	lasted := o.Now - o.Quiet
-	if len(o.facts) == 0 && n >= manyLeaders && lasted/time.Duration(n) < shortLeadership {
-		o.add("replicas became leader %d times in %.1fs without a new fault", n, lasted.Seconds())
-	}
-}
-
 // obstacles collects the reasons why one cluster makes no progress. Its find methods append to facts and kinds.
 type obstacles struct {
 	Conditions
 	*model
-	safety  *safety              // nil for a service
+	safety  *safetyChecker       // nil for a service
 	current raftiface.Membership // the latest configuration that any replica has applied
 	facts   []string
 	kinds   []raftiface.FactKind // of the facts that have one
@@ -176,14 +146,14 @@ func (o *obstacles) applied(replica int) int {
 	r := o.replicas[replica]
 	switch {
 	case o.safety == nil:
-		return max(r.committed, r.received)
+		return max(r.committed, r.receivedSnapshot)
 	case r.halted:
 		return 0
 	}
 	return o.safety.replicas[replica].position.Index
 }
 
-// termOf returns the term of the command that was first applied at an index, or 0 if it is not known.
+// observedTerm returns the term of the command that was first applied at an index, or 0 if it is not known.
 func (o *obstacles) termOf(index int) int {
 	if o.safety != nil {
 		for _, e := range o.safety.command(o.safety.applied[index].Text).accepted {
@@ -199,7 +169,7 @@ func (o *obstacles) termOf(index int) int {
 func (o *obstacles) findIgnored() {
 	for from := range o.Connected {
 		for by := range o.Connected {
-			n := o.replicas[by].pairs[from].ignored
+			n := o.replicas[by].peers[from].ignored
 			older := o.shown[from].Term
 			later := o.shown[by].Term
 			if o.current.Votes(from) && o.Connected[from] && o.Connected[by] && n >= manyIgnored && older < later {
@@ -225,47 +195,50 @@ func (o *obstacles) findRejected() {
 
 // findNeglectedFollower adds a fact if a leader keeps sending to other followers, but not to this one.
 func (o *obstacles) findNeglectedFollower(leader, follower int) {
-	skipped := o.replicas[leader].pairs[follower].skipped
+	skipped := o.replicas[leader].peers[follower].skipped
 	isNeglected := skipped.messages >= manySkipped && o.Now-skipped.since > o.ElectionTimeout
 	if leader != follower && o.current.Votes(follower) && isNeglected {
 		o.add("replica %d, the leader, sends nothing to replica %d anymore", leader, follower)
-		o.addBlame(o.memories[leader].blameNextIndex(follower))
+		o.addBlame(o.vars[leader].blameNextIndex(follower))
 	}
 }
 
 // findStalledReplication adds facts if a follower keeps rejecting entries, or its leader keeps sending snapshots.
 func (o *obstacles) findStalledReplication(leader, follower int) {
-	r := o.replicas[follower].pairs[leader].rejected
+	r := o.replicas[follower].peers[leader].rejected
 	o.markRejections(follower, r)
 
-	onlyHeartbeats := !r.filled && 0 < r.last && r.last <= o.applied(follower) // Some Rafts reject every heartbeat.
-	isPersistent := r.entries >= manyRejected || r.snapshots >= manyIgnored
+	onlyHeartbeats := !r.hasEntries && 0 < r.last && r.last <= o.applied(follower) // Some Rafts reject every heartbeat.
+	isPersistent := r.requests >= manyRejected || r.snapshots >= manyIgnored
 	if onlyHeartbeats || !isPersistent {
 		return
 	}
 
-	if r.entries > 0 {
+	if r.requests > 0 {
 		o.addRejections(leader, follower, r)
 		return
 	}
 	o.facts = append(o.facts, r.describeSnapshots(leader, follower, o.applied(follower)))
-	o.addBlame(o.memories[leader].blameNextIndex(follower))
+	o.addBlame(o.vars[leader].blameNextIndex(follower))
 }
 
 // addRejections describes a follower that rejects requests again and again. Either side can end this: the follower
 // with another answer, or the leader with another request. So the facts describe both.
-func (o *obstacles) addRejections(leader, follower int, r rejection) {
+func (o *obstacles) addRejections(leader, follower int, r rejectionStreak) {
 	applied := o.applied(follower)
 	fact := fmt.Sprintf("replica %d, the leader, makes no progress with replica %d, which has rejected entries "+
-		"%d times in a row, and has applied entries up to index %d", leader, follower, r.entries, applied)
+		"%d times in a row, and has applied entries up to index %d", leader, follower, r.requests, applied)
 	if r.snapshots > 0 {
 		fact += fmt.Sprintf(". The leader has sent %d snapshots meanwhile, the last one up to index %d",
-			r.snapshots, r.snapshot)
+			r.snapshots, r.snapshotIndex)
 	}
-	request := "the last request follows " + nameOf(r.prev)
-	if r.same >= manyRejected {
-		request = fmt.Sprintf("the leader has repeated the request that follows %s %d times", nameOf(r.prev), r.same)
+
+	request := "the last request follows " + describeEntry(r.prev)
+	if r.repeats >= manyRejected {
+		request = fmt.Sprintf("the leader has repeated the request that follows %s %d times",
+			describeEntry(r.prev), r.repeats)
 	}
+
 	term := o.termOf(r.prev.Index)
 	switch {
 	case r.laterTerm > 0:
@@ -273,23 +246,25 @@ func (o *obstacles) addRejections(leader, follower int, r rejection) {
 			"So the leader must step down (§5.1)", r.laterTerm)
 	case r.prev.Index <= applied && term > 0 && r.prev.Term > 0 && term != r.prev.Term:
 		request += fmt.Sprintf(". The committed entry at this index has term %d", term)
-	case r.prev.Index <= applied && r.prev.Index < o.replicas[follower].snapshot():
-		request += fmt.Sprintf(". Replica %d has a snapshot up to index %d", follower, o.replicas[follower].snapshot())
+	case r.prev.Index <= applied && r.prev.Index < o.replicas[follower].snapshotIndex():
+		request += fmt.Sprintf(". Replica %d has a snapshot up to index %d",
+			follower, o.replicas[follower].snapshotIndex())
 	}
 	if r.reply != "" {
 		request += ". The last reply was " + r.reply
 	}
+
 	o.facts = append(o.facts, fact, request)
 	if r.laterTerm == 0 && r.prev.Index > applied {
-		o.addBlame(o.memories[leader].blameNextIndex(follower))
+		o.addBlame(o.vars[leader].blameNextIndex(follower))
 	}
 }
 
 // describeSnapshots describes a leader that sends snapshots again and again.
-func (r rejection) describeSnapshots(leader, follower, applied int) string {
+func (r rejectionStreak) describeSnapshots(leader, follower, applied int) string {
 	fact := fmt.Sprintf("replica %d, the leader, has sent %d snapshots in a row to replica %d, "+
-		"the last one up to index %d", leader, r.snapshots, follower, r.snapshot)
-	if applied >= r.snapshot {
+		"the last one up to index %d", leader, r.snapshots, follower, r.snapshotIndex)
+	if applied >= r.snapshotIndex {
 		fact += fmt.Sprintf(". Replica %d has applied that snapshot, so the leader must send the entries after it (§7)",
 			follower)
 	}
@@ -309,7 +284,7 @@ func (o *obstacles) findNotCommitted() {
 		arrived := make([]int, len(o.replicas)) // by follower, the highest acknowledgement delivered to the leader
 		var lost []int                          // the followers whose acknowledgement of n was not delivered
 		for follower, sent := range o.acks[ackKind{term: term}] {
-			if acked := o.replicas[follower].pairs[i].acked; acked.Term == term {
+			if acked := o.replicas[follower].peers[i].acked; acked.Term == term {
 				arrived[follower] = acked.Index
 			}
 			if follower != i && sent >= n && arrived[follower] < n {
@@ -323,7 +298,7 @@ func (o *obstacles) findNotCommitted() {
 		}
 		o.add("replica %d, the leader of term %d, has received acknowledgements of a quorum up to index %d, "+
 			"but its commit index is %d", i, term, n, r.committed)
-		o.addBlame(o.memories[i].blameNotCommitted(o.Now, i, arrived, n))
+		o.addBlame(o.vars[i].blameNotCommitted(o.Now, i, arrived, n))
 	}
 }
 
@@ -333,136 +308,20 @@ func (o *obstacles) findNotApplied() {
 	for i := range o.replicas {
 		highest = max(highest, o.applied(i))
 	}
+
 	for i, r := range o.replicas {
 		isSlow := o.IsSlow != nil && o.IsSlow[i]
 		if !o.Connected[i] || isSlow {
 			continue
 		}
 		switch {
-		case o.applied(i) < r.received:
+		case o.applied(i) < r.receivedSnapshot:
 			o.add("replica %d has received a snapshot up to index %d, but has not sent it to its service",
-				i, r.received)
+				i, r.receivedSnapshot)
 		case o.applied(i) < highest && highest <= r.committed:
 			o.add("replica %d has sent or accepted the commit index %d, but applied entries only up to index %d",
 				i, r.committed, o.applied(i))
-			o.addBlame(o.memories[i].blameNotApplied(o.Now, o.applied(i), r.committed))
+			o.addBlame(o.vars[i].blameNotApplied(o.Now, o.applied(i), r.committed))
 		}
 	}
-}
-
-// findElections describes the last elections of a cluster without a leader.
-func (o *obstacles) findElections() {
-	readable := slices.ContainsFunc(o.replicas, func(r *replica) bool { return r.lastElection.term > 0 })
-	if !readable || o.votesUnread || slices.ContainsFunc(o.current.Members(), o.leads) {
-		return
-	}
-	o.markMembers()
-	for i := range o.Connected {
-		for j := range i {
-			if o.Connected[i] && o.Connected[j] && electsInLockstep(o.replicas[i], o.replicas[j]) {
-				o.add("replicas %d and %d start their elections at the same time, so each votes for itself. "+
-					"Choose each election timeout at random, also that of a candidate (§5.2)", j, i)
-			}
-		}
-	}
-	voters := slices.DeleteFunc(o.current.Members(), func(i int) bool { return !o.Connected[i] || !o.current.Votes(i) })
-	slices.SortStableFunc(voters, func(a, b int) int { // a voter that waits comes first
-		return cmp.Compare(o.replicas[a].lastElection.at, o.replicas[b].lastElection.at)
-	})
-	for _, i := range voters {
-		o.findElection(i)
-	}
-}
-
-// findElection describes the last election that a voter started. It ignores an election that has just begun, because
-// more replies may arrive.
-func (o *obstacles) findElection(voter int) {
-	r := o.replicas[voter]
-	e := r.lastElection
-	if e.at > o.Now-o.Heartbeat {
-		e = r.previousElection
-	}
-	applied := o.members.at(o.applied(voter))
-	isOutdated := !applied.Equal(o.current)
-
-	var fact string
-	var timer blame
-	if e.term == 0 || o.Now-e.at > o.ElectionTimeout {
-		fact, timer = o.describeIdleVoter(voter, e)
-	} else {
-		granted := slices.Sorted(slices.Values(r.votesFor[e.term]))
-		refused := slices.Sorted(slices.Values(e.refused))
-		fact = fmt.Sprintf("replica %d last started an election at %.6fs, in term %d: votes from %v, rejected by %v",
-			voter, e.at.Seconds(), e.term, granted, refused)
-		fact += o.describeResult(voter, e)
-
-		formerVoters := slices.DeleteFunc(refused, o.current.Votes)
-		if len(formerVoters) > 0 {
-			fact += fmt.Sprintf("; %v are not voters anymore", formerVoters)
-			if isOutdated && !o.withheldVote(voter) {
-				o.mark(raftiface.FactAsksFormerVoters)
-			}
-		}
-	}
-
-	if r.lastElection.term == 0 && r.preVotes {
-		fact += ", but has sent pre-votes"
-	}
-	if isOutdated {
-		fact += fmt.Sprintf("; the members are %v, but the last configuration that it applied is %v",
-			o.current, applied)
-	}
-	o.facts = append(o.facts, fact)
-	o.addBlame(timer)
-}
-
-// describeIdleVoter describes a voter whose next election is overdue, and looks for an assignment that has wrongly
-// restarted its election timer.
-func (o *obstacles) describeIdleVoter(voter int, last election) (fact string, timer blame) {
-	fact = fmt.Sprintf("replica %d has not requested votes since %.6fs", voter, last.at.Seconds())
-	if last.term == 0 {
-		fact = fmt.Sprintf("replica %d has never requested votes", voter)
-	}
-
-	r := o.replicas[voter]
-	recent := o.Now - o.ElectionTimeout/2
-	if r.validRequest > recent || r.hasVotedSince(recent) {
-		return fact, blame{} // The voter was right to restart its timer.
-	}
-
-	timer = o.memories[voter].blameTimer(recent)
-	switch {
-	case r.oldRequest > recent:
-		fact += ". It only receives requests of an older term"
-	case timer.fact == "" && last.term > 0 && r.led == last.term:
-		fact += ". It won that election, and has stepped down since"
-	}
-	return fact, timer
-}
-
-// describeResult returns a sentence if a candidate had to win an election, or a voter had to vote for it.
-func (o *obstacles) describeResult(candidate int, e election) string {
-	isStillCandidate := o.safety != nil && o.shown[candidate] == State{Term: e.term} && o.leaders[e.term] == nil
-	hasVotes := len(o.replicas[candidate].votesFor[e.term]) > 0
-	if isStillCandidate && hasVotes && o.missingVotes(candidate, e.term) == "" {
-		return ". That is a quorum, but it did not become leader"
-	}
-	for _, i := range slices.Sorted(slices.Values(e.refused)) {
-		r := o.replicas[i]
-		request := r.asked[ballot{term: e.term, candidate: candidate}]
-		_, hasVoted := r.votes[e.term]
-		showsLog := r.lastElection.term > max(r.led, r.leaderTerm) // its log has not changed since its own requests
-		if request != nil && !hasVoted && showsLog && r.highest.term == e.term && !isAfter(r.has.entry, request.Last) {
-			return fmt.Sprintf(". But replica %d has not voted in this term, and its log is not more up-to-date. "+
-				"So it must grant its vote (Figure 2, RequestVote)", i)
-		}
-	}
-	return ""
-}
-
-// electsInLockstep reports whether two replicas started both of their last two elections at the same time.
-func electsInLockstep(a, b *replica) bool {
-	return a.previousElection.term > 0 && b.previousElection.term > 0 &&
-		(a.lastElection.at-b.lastElection.at).Abs() < sameTime &&
-		(a.previousElection.at-b.previousElection.at).Abs() < sameTime
 }

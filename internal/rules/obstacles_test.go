@@ -42,21 +42,21 @@ func TestIgnoredMessages(t *testing.T) {
 	p.message(trace.Lost, 0, 1, old)
 	p.message(trace.Delivered, 0, 1, raftiface.Message{Kind: raftiface.MessageRequestVoteReply, Term: 4})
 	p.message(trace.Delivered, 0, 1, raftiface.Message{})
-	require.Equal(t, 3, p.replicas[1].pairs[0].ignored, "requests that have arrived")
-	require.Zero(t, p.replicas[0].pairs[1].ignored)
-	require.Zero(t, p.replicas[2].pairs[0].ignored)
+	require.Equal(t, 3, p.replicas[1].peers[0].ignored, "requests that have arrived")
+	require.Zero(t, p.replicas[0].peers[1].ignored)
+	require.Zero(t, p.replicas[2].peers[0].ignored)
 
 	p.message(trace.Delivered, 0, 1, raftiface.Message{Kind: raftiface.MessageRequestVote, Term: 5})
-	require.Zero(t, p.replicas[1].pairs[0].ignored, "a request of the same term")
+	require.Zero(t, p.replicas[1].peers[0].ignored, "a request of the same term")
 	p.message(trace.Delivered, 0, 1, old)
 	p.message(trace.Sent, 1, 2, raftiface.Message{Kind: raftiface.MessageRequestVote, Term: 6})
-	require.Equal(t, 1, p.replicas[1].pairs[0].ignored)
+	require.Equal(t, 1, p.replicas[1].peers[0].ignored)
 	p.message(trace.Sent, 1, 0, raftiface.Message{})
-	require.Zero(t, p.replicas[1].pairs[0].ignored, "any message counts as a reply")
+	require.Zero(t, p.replicas[1].peers[0].ignored, "any message counts as a reply")
 
 	p.message(trace.Delivered, 0, 1, old)
 	p.event(trace.Sent, 1, 0, &trace.Message{})
-	require.Zero(t, p.replicas[1].pairs[0].ignored, "a message that cannot be read counts as a reply, too")
+	require.Zero(t, p.replicas[1].peers[0].ignored, "a message that cannot be read counts as a reply, too")
 }
 
 func TestRejectedEntries(t *testing.T) {
@@ -72,24 +72,25 @@ func TestRejectedEntries(t *testing.T) {
 	reply(true, heartbeat)
 	reply(false, entries)
 	p.message(trace.Sent, 0, 1, raftiface.Message{Kind: raftiface.MessageInstallSnapshot})
-	require.Equal(t, rejection{entries: 2, snapshots: 1, prev: entries.Prev, last: 3},
-		p.replicas[1].pairs[0].rejected)
-	require.Zero(t, p.replicas[0].pairs[1].rejected)
+	require.Equal(t, rejectionStreak{requests: 2, snapshots: 1, prev: entries.Prev, last: 3},
+		p.replicas[1].peers[0].rejected)
+	require.Zero(t, p.replicas[0].peers[1].rejected)
 	filled := entries
 	filled.Entries = []raftiface.EntryID{{Index: 4, Term: 1}}
 	reply(false, filled)
 	reply(false, raftiface.Message{Prev: raftiface.EntryID{Index: 9, Term: 1}})
-	require.Equal(t, rejection{entries: 4, snapshots: 1, prev: entries.Prev, last: 4, same: 1, filled: true},
-		p.replicas[1].pairs[0].rejected)
+	require.Equal(t,
+		rejectionStreak{requests: 4, snapshots: 1, prev: entries.Prev, last: 4, repeats: 1, hasEntries: true},
+		p.replicas[1].peers[0].rejected)
 	reply(true, entries)
-	require.Zero(t, p.replicas[1].pairs[0].rejected)
+	require.Zero(t, p.replicas[1].peers[0].rejected)
 	reply(false, entries)
 	p.message(trace.Sent, 0, 1, raftiface.Message{Kind: raftiface.MessageAppendEntries, Term: 6})
-	require.Zero(t, p.replicas[1].pairs[0].rejected, "the leader has a new term")
+	require.Zero(t, p.replicas[1].peers[0].rejected, "the leader has a new term")
 	reply(false, entries)
-	require.Zero(t, p.replicas[1].pairs[0].rejected, "the request is of an earlier term")
+	require.Zero(t, p.replicas[1].peers[0].rejected, "the request is of an earlier term")
 	p.message(trace.Sent, 1, 0, raftiface.Message{Kind: raftiface.MessageInstallSnapshot, Term: 7})
-	require.Zero(t, p.replicas[1].led, "a follower may send its snapshot on behalf of the leader")
+	require.Zero(t, p.replicas[1].ledTerm, "a follower may send its snapshot on behalf of the leader")
 }
 
 func TestRejectionsOfALaterTerm(t *testing.T) {
@@ -103,7 +104,7 @@ func TestRejectionsOfALaterTerm(t *testing.T) {
 			})
 		}
 		o := obstacles{model: p.model, safety: p.checker.safety}
-		o.addRejections(0, 1, p.replicas[1].pairs[0].rejected)
+		o.addRejections(0, 1, p.replicas[1].peers[0].rejected)
 		return o.facts[1]
 	}
 	require.Contains(t, describe(2), "has term 2, which is later than that of the request. So the leader must step")
@@ -112,7 +113,7 @@ func TestRejectionsOfALaterTerm(t *testing.T) {
 }
 
 func TestDescribeSnapshots(t *testing.T) {
-	r := rejection{snapshots: 94850, snapshot: 7}
+	r := rejectionStreak{snapshots: 94850, snapshotIndex: 7}
 	require.Equal(t,
 		"replica 0, the leader, has sent 94850 snapshots in a row to replica 1, the last one up to index 7",
 		r.describeSnapshots(0, 1, 6))
@@ -199,10 +200,10 @@ func TestObstaclesOfFollower(t *testing.T) {
 // TestKindsOfObstacles has replicas 0 and 1, and a disconnected third replica.
 func TestKindsOfObstacles(t *testing.T) {
 	const now = time.Minute
-	reject := func(l messageLog, r rejection) {
+	reject := func(l messageLog, r rejectionStreak) {
 		l.checker.checkNow(trace.Event{Kind: trace.Shown, From: 0, Term: 5, Leader: true})
-		r.entries = manyRejected
-		l.replicas[1].pairs[0].rejected = r
+		r.requests = manyRejected
+		l.replicas[1].peers[0].rejected = r
 	}
 	elect := func(l messageLog, at time.Duration, refused ...int) {
 		for _, r := range l.replicas {
@@ -213,7 +214,7 @@ func TestKindsOfObstacles(t *testing.T) {
 		two := raftiface.AllVoters(2)
 		l.checker.Check(trace.Event{Kind: trace.Configured, From: 2, Index: 1, Members: &two})
 	}
-	afterSnapshot := rejection{prev: Entry{Index: 3}, filled: true, snapshots: 1, installed: 3}
+	afterSnapshot := rejectionStreak{prev: Entry{Index: 3}, hasEntries: true, snapshots: 1, installed: 3}
 	type kinds = []raftiface.FactKind
 	for name, c := range map[string]struct {
 		arrange func(messageLog)
@@ -221,25 +222,25 @@ func TestKindsOfObstacles(t *testing.T) {
 	}{
 		"ignored messages": {func(l messageLog) {
 			l.checker.checkNow(trace.Event{Kind: trace.Shown, From: 1, Term: 6})
-			l.replicas[1].pairs[0].ignored = manyIgnored
+			l.replicas[1].peers[0].ignored = manyIgnored
 		}, kinds{raftiface.FactIgnoresOlderTerm}},
-		"rejections":               {func(l messageLog) { reject(l, rejection{prev: Entry{Index: 3}}) }, nil},
+		"rejections":               {func(l messageLog) { reject(l, rejectionStreak{prev: Entry{Index: 3}}) }, nil},
 		"rejections and snapshots": {func(l messageLog) { reject(l, afterSnapshot) }, nil},
 		"rejections and snapshots with a longer log": {func(l messageLog) {
 			reject(l, afterSnapshot)
 			l.replicas[1].longestLog = 4
 		}, kinds{raftiface.FactRejectsAfterSnapshot}},
 		"older snapshots after a rejection of compacted entries": {func(l messageLog) {
-			reject(l, rejection{prev: Entry{Index: 10}, snapshots: manyIgnored, snapshot: 10})
+			reject(l, rejectionStreak{prev: Entry{Index: 10}, snapshots: manyIgnored, snapshotIndex: 10})
 			l.checker.safety.replicas[1].position.Index = 17
 		}, kinds{raftiface.FactResendsOlderSnapshot}},
 		"older snapshots after a rejection of the next entry": {func(l messageLog) {
-			reject(l, rejection{prev: Entry{Index: 17}, snapshots: manyIgnored, snapshot: 10})
+			reject(l, rejectionStreak{prev: Entry{Index: 17}, snapshots: manyIgnored, snapshotIndex: 10})
 			l.checker.safety.replicas[1].position.Index = 17
 		}, nil},
-		"rejections of the first entry": {func(l messageLog) { reject(l, rejection{filled: true}) }, nil},
+		"rejections of the first entry": {func(l messageLog) { reject(l, rejectionStreak{hasEntries: true}) }, nil},
 		"rejections of the first entry after a compaction": {func(l messageLog) {
-			reject(l, rejection{filled: true})
+			reject(l, rejectionStreak{hasEntries: true})
 			l.replicas[1].compacted = 4
 		}, kinds{raftiface.FactRejectsFirstEntry}},
 		"recent elections":                       {func(l messageLog) { elect(l, now, 2) }, nil},

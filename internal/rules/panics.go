@@ -10,22 +10,22 @@ import (
 
 // ExplainPanic returns what the variables of a replica show when it panics or exits.
 func (c *Checker) ExplainPanic(replica int, now time.Duration) Explanation {
-	if replica < 0 || replica >= len(c.variables.memories) {
+	if replica < 0 || replica >= len(c.variables.instances) {
 		return Explanation{}
 	}
-	m := c.variables.memories[replica]
+	m := c.variables.instances[replica]
 	r := c.models[replica].replicas[replica]
 	mayBeEarlier := m.earlier != nil && m.earlier.crash.Kind != 0 && now-m.earlier.crash.At < time.Second
 	if m.crash.Kind != 0 || mayBeEarlier { // the caller may belong to a killed instance
 		return Explanation{}
 	}
-	f := Failure{Context: m.describe(r.snapshot(), now)}
-	firstOf(m.describeOldCall(r.snapshot(), now), m.blameTruncation(now-time.Second)).addTo(&f)
+	f := Failure{Context: m.describe(r.snapshotIndex(), now)}
+	firstOf(m.describeOldCall(r.snapshotIndex(), now), m.blameTruncation(now-time.Second)).addTo(&f)
 	return f.Explanation()
 }
 
-// appending returns the AppendEntries request that has arrived at an instant, or nil.
-func (m *memory) appending(at time.Duration) *raftiface.Message {
+// appendRequestAt returns the AppendEntries request that has arrived at an instant, or nil.
+func (m *instanceVars) appendRequestAt(at time.Duration) *raftiface.Message {
 	if m.request.Kind == 0 || m.request.At != at || m.request.Message.Raft.Kind != raftiface.MessageAppendEntries {
 		return nil
 	}
@@ -33,11 +33,11 @@ func (m *memory) appending(at time.Duration) *raftiface.Message {
 }
 
 // describe returns a fact about the log and the indexes, or nothing if the replica does not report them.
-func (m *memory) describe(snapshot int, now time.Duration) []string {
+func (m *instanceVars) describe(snapshot int, now time.Duration) []string {
 	var values []string
 	for _, v := range []Variable{Log, CommitIndex, LastApplied} {
 		if h := m.of(v); h != nil {
-			name := "the " + nouns[v]
+			name := "the " + variableNouns[v]
 			if v == Log {
 				name = "a log of length"
 			}
@@ -50,8 +50,9 @@ func (m *memory) describe(snapshot int, now time.Duration) []string {
 	if snapshot > 0 {
 		values = append(values, fmt.Sprintf("a snapshot up to index %d", snapshot))
 	}
+
 	fact := "the replica had " + strings.Join(values, ", ")
-	if request := m.appending(now); request != nil {
+	if request := m.appendRequestAt(now); request != nil {
 		fact += fmt.Sprintf(". It had just received %d entries with PrevLogIndex %d and LeaderCommit %d",
 			len(request.Entries), request.Prev.Index, request.Commit)
 	}
@@ -59,8 +60,8 @@ func (m *memory) describe(snapshot int, now time.Duration) []string {
 }
 
 // describeOldCall says if the replica has just received an index that its snapshot contains.
-func (m *memory) describeOldCall(snapshot int, now time.Duration) (b blame) {
-	if request := m.appending(now); request != nil && request.Prev.Index < snapshot && snapshot > 0 {
+func (m *instanceVars) describeOldCall(snapshot int, now time.Duration) (b blame) {
+	if request := m.appendRequestAt(now); request != nil && request.Prev.Index < snapshot && snapshot > 0 {
 		b.fact = fmt.Sprintf("it had just received PrevLogIndex %d, but has a snapshot up to index %d",
 			request.Prev.Index, snapshot)
 	}

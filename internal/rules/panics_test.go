@@ -12,9 +12,9 @@ import (
 func TestPanicsNearASnapshot(t *testing.T) {
 	l := newMessageLog(3)
 	l.replicas[1].installed = entry(14, 5)
-	l.memories[1].histories = map[slot]*history{{Variable: CommitIndex}: {latest: assignment{value: 12}}}
+	l.vars[1].histories = map[varKey]*varHistory{{Variable: CommitIndex}: {latest: assignment{value: 12}}}
 	causes := func(e trace.Event) []string {
-		l.checker.variables.follow(e, nil)
+		l.checker.variables.recordEvent(e, nil)
 		return l.checker.ExplainPanic(1, e.At).Causes
 	}
 

@@ -9,27 +9,27 @@ import (
 
 // deposedRead returns the read that failed the run, and the term that its replica led. It returns false unless the read
 // was right for that term, and missed only what a later leader has committed.
-func (v *review) deposedRead() (read trace.Event, term int, ok bool) {
+func (v *failureTrace) deposedRead() (read trace.Event, term int, ok bool) {
 	violation := v.violation()
 	if violation == nil {
 		return read, 0, false
 	}
 	answer := violation.Facts[len(violation.Facts)-1]
 	for _, e := range v.past {
-		isIt := e.Kind == trace.Read && e.At == answer.At && e.From == answer.Replica && e.Index == answer.Index
-		if isIt && e.Since >= read.Since {
+		isAnswer := e.Kind == trace.Read && e.At == answer.At && e.From == answer.Replica && e.Index == answer.Index
+		if isAnswer && e.Since >= read.Since {
 			read = e
 		}
 	}
 
-	led := latest(v.sentBy(read.From), func(x *exchange) bool { return replicates(&x.Message) })
+	led := latest(v.sentBy(read.From), func(x *exchange) bool { return isReplication(&x.Message) })
 	if led == nil {
 		return read, 0, false
 	}
 	term = led.Term
 
 	wasDeposed := slices.ContainsFunc(v.sent, func(x *exchange) bool {
-		return replicates(&x.Message) && x.Term > term && x.begin <= read.Since
+		return isReplication(&x.Message) && x.Term > term && x.begin <= read.Since
 	})
 	missesOwnEntry := slices.ContainsFunc(v.past, func(e trace.Event) bool {
 		return e.Kind == trace.Applied && e.From == read.From && e.At < read.Since && e.Index > read.Index
@@ -38,7 +38,7 @@ func (v *review) deposedRead() (read trace.Event, term int, ok bool) {
 }
 
 // countsEarlierReplies detects [raftiface.FactCountsEarlierReplies].
-func countsEarlierReplies(v *review) bool {
+func countsEarlierReplies(v *failureTrace) bool {
 	read, term, ok := v.deposedRead()
 	if !ok {
 		return false
@@ -50,7 +50,7 @@ func countsEarlierReplies(v *review) bool {
 }
 
 // countsNonVoters detects [raftiface.FactCountsNonVoters].
-func countsNonVoters(v *review) bool {
+func countsNonVoters(v *failureTrace) bool {
 	read, term, ok := v.deposedRead()
 	if !ok {
 		return false
@@ -60,7 +60,7 @@ func countsNonVoters(v *review) bool {
 	for _, x := range v.confirmationsOf(read, term) {
 		confirmed[x.to] = true
 	}
-	possible := v.Rules.models[read.From].members.from(v.status[read.From].Applied)
+	possible := v.Rules.models[read.From].members.possibleFrom(v.status[read.From].Applied)
 	return slices.ContainsFunc(possible, func(members raftiface.Membership) bool {
 		if !v.mayKnow(read.From, term, members) {
 			return false
@@ -79,11 +79,12 @@ func countsNonVoters(v *review) bool {
 
 // mayKnow reports whether the leader of a term may have a configuration in its log. It learns of none that another
 // replica accepts after its election.
-func (v *review) mayKnow(leader, term int, members raftiface.Membership) bool {
+func (v *failureTrace) mayKnow(leader, term int, members raftiface.Membership) bool {
 	m := v.Rules.models[leader]
 	if m.leaders[term] == nil || members.Equal(m.members.at(v.status[leader].Applied)) {
 		return true
 	}
+
 	elected := m.leaders[term].event.At
 
 	requests := slices.DeleteFunc(v.events(trace.Asked), func(e trace.Event) bool { return !e.Members.Equal(members) })
@@ -99,7 +100,7 @@ func (v *review) mayKnow(leader, term int, members raftiface.Membership) bool {
 }
 
 // confirmationsOf returns the requests of a term whose positive replies a leader may have counted for a read.
-func (v *review) confirmationsOf(read trace.Event, term int) []*exchange {
+func (v *failureTrace) confirmationsOf(read trace.Event, term int) []*exchange {
 	// A goroutine that is delayed when the read begins may hold a reply that arrived before.
 	since := read.Since
 	for _, d := range slices.Backward(v.Delays) {
@@ -108,18 +109,19 @@ func (v *review) confirmationsOf(read trace.Event, term int) []*exchange {
 		}
 	}
 	return filter(v.sentBy(read.From), func(x *exchange) bool {
-		return replicates(&x.Message) && x.Term == term && x.isAccepted() && x.end >= since
+		return isReplication(&x.Message) && x.Term == term && x.isAccepted() && x.end >= since
 	})
 }
 
 // readsUnconfirmed detects [raftiface.FactUnconfirmedRead].
-func readsUnconfirmed(v *review) bool {
+func readsUnconfirmed(v *failureTrace) bool {
 	read, term, ok := v.deposedRead()
 	if !ok {
 		return false
 	}
 	knowsSuccessor := slices.ContainsFunc(v.receivedBy(read.From), func(x *exchange) bool {
-		return replicates(&x.Message) && x.Term > term && x.begin < read.Since && !v.wasDelayed(x.to, x.begin, read.At)
+		return isReplication(&x.Message) && x.Term > term && x.begin < read.Since &&
+			!v.wasDelayed(x.to, x.begin, read.At)
 	})
 	hasWaited := read.At > read.Since && !v.wasDelayed(read.From, read.Since, read.At)
 	return !knowsSuccessor && !hasWaited && v.isWithinLease(read)
@@ -131,7 +133,7 @@ const leaseTimeouts = 2
 
 // isWithinLease reports whether a leader had heard from a quorum within leaseTimeouts before a read. Implementations do
 // not declare their election timeout, but the first election of the run took at least that long.
-func (v *review) isWithinLease(read trace.Event) bool {
+func (v *failureTrace) isWithinLease(read trace.Event) bool {
 	leader := read.From
 	m := v.Rules.models[leader]
 	if len(m.elected) == 0 {
@@ -157,6 +159,6 @@ func (v *review) isWithinLease(read trace.Event) bool {
 			return e.Kind == trace.Delivered && e.From == voter && e.To == leader && e.At >= since
 		})
 	}
-	possible := m.members.from(v.status[leader].Applied)
+	possible := m.members.possibleFrom(v.status[leader].Applied)
 	return isQuorumOfAny(possible, wasHeard)
 }

@@ -14,12 +14,12 @@ type rule struct {
 	property Property
 	// check returns the violation that s commits, or nil. The model does not include s yet, and check must not change
 	// it.
-	check func(m *model, s sent) *InvalidMessage
+	check func(m *model, s sentMessage) *InvalidMessage
 	// reads is the set of message parts without which check misses bugs.
-	reads parts
-	// needsAll means that the rule argues from the absence of a message, so an unreadable one could cause a false
-	// alarm.
-	needsAll bool
+	reads messageParts
+	// needsAllMessages means that the rule argues from the absence of a message, so an unreadable one could cause a
+	// false alarm.
+	needsAllMessages bool
 }
 
 // rules are in the order in which a message is checked. The first rule that it breaks names the bug, so a
@@ -28,18 +28,24 @@ var rules = []rule{
 	{property: TermMonotonicity, check: checkTerm, reads: allMessages},
 	{
 		property: AcknowledgedEntries, check: checkAcknowledged,
-		reads: voteRequests | appending | snapshotRequests, needsAll: true,
+		reads: voteRequests | appending | snapshotRequests, needsAllMessages: true,
 	},
-	{property: ElectionTimeout, check: checkTimeout, reads: voteRequests | appending, needsAll: true},
-	{property: ElectionRestriction, check: checkRestriction, reads: voting | appending, needsAll: true},
+	{property: ElectionTimeout, check: checkTimeout, reads: voteRequests | appending, needsAllMessages: true},
+	{property: ElectionRestriction, check: checkRestriction, reads: voting | appending, needsAllMessages: true},
 	{property: OneVote, check: checkOneVote, reads: voting},
 	{property: ElectionSafety, check: checkOneLeader, reads: appendRequests},
-	{property: ElectionQuorum, check: checkElectionQuorum, reads: voting | appendRequests, needsAll: true},
+	{property: ElectionQuorum, check: checkElectionQuorum, reads: voting | appendRequests, needsAllMessages: true},
 	{property: LeaderAppendOnly, check: checkAppendOnly, reads: appendRequests | snapshotRequests | entryIndexes},
 	{property: LogMatching, check: checkLogMatching, reads: appendRequests | entryIndexes},
-	{property: ConsistencyCheck, check: checkConsistency, reads: appending, needsAll: true},
-	{property: PersistBeforeReply, check: checkPersisted, reads: voting | appending | commitIndexes, needsAll: true},
-	{property: CommitQuorum, check: checkCommitQuorum, reads: appending | installing | commitIndexes, needsAll: true},
+	{property: ConsistencyCheck, check: checkConsistency, reads: appending, needsAllMessages: true},
+	{
+		property: PersistBeforeReply, check: checkPersisted,
+		reads: voting | appending | commitIndexes, needsAllMessages: true,
+	},
+	{
+		property: CommitQuorum, check: checkCommitQuorum,
+		reads: appending | installing | commitIndexes, needsAllMessages: true,
+	},
 }
 
 // Rules returns the properties for which messages are checked.
@@ -96,8 +102,8 @@ func (m *InvalidMessage) explained() []string {
 // Breaks returns the rule and its explanation.
 func (m *InvalidMessage) Breaks() string { return fmt.Sprintf("%s: %s", m.Rule, m.Rule.Claim()) }
 
-// A sent is a readable message at the moment at which it leaves its sender.
-type sent struct {
+// A sentMessage is a readable message at the moment at which it leaves its sender.
+type sentMessage struct {
 	*raftiface.Message
 	event *trace.Event
 	from  int
@@ -108,18 +114,20 @@ type sent struct {
 
 // accepts reports whether the message is a reply that grants a vote or accepts entries, in
 // the term of the request.
-func (s sent) accepts() bool { return s.Yes && s.request != nil && s.Term <= s.request.Term }
+func (s sentMessage) accepts() bool { return s.Yes && s.request != nil && s.Term <= s.request.Term }
 
-// votes reports whether the message gives a vote.
-func (s sent) votes() bool { return s.Kind == raftiface.MessageRequestVoteReply && s.accepts() }
+// grantsVote reports whether the message gives a vote.
+func (s sentMessage) grantsVote() bool {
+	return s.Kind == raftiface.MessageRequestVoteReply && s.accepts()
+}
 
 // acceptsEntries reports whether a follower accepts entries or a heartbeat.
-func (s sent) acceptsEntries() bool {
+func (s sentMessage) acceptsEntries() bool {
 	return s.Kind == raftiface.MessageAppendEntriesReply && s.accepts()
 }
 
 // invalid returns the message with the reason why it is invalid. against may be nil.
-func (s sent) invalid(against *trace.Event, fact string, args ...any) *InvalidMessage {
+func (s sentMessage) invalid(against *trace.Event, fact string, args ...any) *InvalidMessage {
 	m := &InvalidMessage{Event: *s.event, Facts: []string{fmt.Sprintf(fact, args...)}}
 	if against != nil {
 		m.Against = append(m.Against, *against)
@@ -128,20 +136,20 @@ func (s sent) invalid(against *trace.Event, fact string, args ...any) *InvalidMe
 }
 
 // since completes the sentence "the replica has persisted nothing ...", given the event that required a save.
-func (s sent) since(event string) string {
+func (s sentMessage) since(event string) string {
 	if s.event.Saves == 0 {
 		return "since it started for the first time"
 	}
 	return "since " + event
 }
 
-// nameOf names an entry in a fact.
-func nameOf(e Entry) string { return fmt.Sprintf("entry %d (term %d)", e.Index, e.Term) }
+// describeEntry names an entry in a fact.
+func describeEntry(e Entry) string { return fmt.Sprintf("entry %d (term %d)", e.Index, e.Term) }
 
-// logUpTo describes a log by its last entry.
-func logUpTo(last Entry) string {
+// describeLog describes a log by its last entry.
+func describeLog(last Entry) string {
 	if last.Index == 0 {
 		return "an empty log"
 	}
-	return "a log that ends with " + nameOf(last)
+	return "a log that ends with " + describeEntry(last)
 }

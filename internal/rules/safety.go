@@ -70,15 +70,16 @@ func contentOf(e trace.Event) string {
 	return e.Text
 }
 
-// A safety checks the safety properties of Figure 3 against what replicas return and apply. It does not read messages.
+// A safetyChecker checks the safety properties of Figure 3 against what replicas return and apply. It does not read
+// messages.
 //
 // Two events of the same instant have no known order, so they are compared only if a call of Start orders them. A
 // command is identified by its text, which is unique in a run. An event whose Kind is 0 stands for "none yet".
 // Observer.mu guards all fields.
-type safety struct {
-	replicas []instance
-	first    *Violation
-	alone    bool // a replica may be the only voter, or was. It may lose a term in a crash, and lead it again
+type safetyChecker struct {
+	replicas       []instance
+	first          *Violation
+	mayBeSoleVoter bool // a replica may be the only voter, or was. It may lose a term in a crash, and lead it again
 
 	leaders  map[int]trace.Event   // by term, the event that first showed its leader
 	commands map[string]*command   // by text
@@ -113,28 +114,28 @@ type instance struct {
 	highest trace.Event
 }
 
-// none is the term of a replica that has shown nothing. The first term may be -1.
-var none = trace.Event{Term: math.MinInt}
+// noTerm is the term of a replica that has shown nothing. The first term may be -1.
+var noTerm = trace.Event{Term: math.MinInt}
 
-func newSafety(replicas int) *safety {
-	s := &safety{
-		alone:     replicas == 1,
-		leaders:   map[int]trace.Event{},
-		commands:  map[string]*command{},
-		accepted:  map[Entry]trace.Event{},
-		lowest:    map[int]trace.Event{},
-		applied:   map[int]trace.Event{},
-		committed: map[int]commitment{},
-		snapshots: map[int][]trace.Event{},
+func newSafety(replicas int) *safetyChecker {
+	s := &safetyChecker{
+		mayBeSoleVoter: replicas == 1,
+		leaders:        map[int]trace.Event{},
+		commands:       map[string]*command{},
+		accepted:       map[Entry]trace.Event{},
+		lowest:         map[int]trace.Event{},
+		applied:        map[int]trace.Event{},
+		committed:      map[int]commitment{},
+		snapshots:      map[int][]trace.Event{},
 	}
 	for range replicas {
-		s.replicas = append(s.replicas, instance{term: none, earlierTerm: none})
+		s.replicas = append(s.replicas, instance{term: noTerm, earlierTerm: noTerm})
 	}
 	return s
 }
 
-// violated records a violation, unless the run already has one.
-func (s *safety) violated(p Property, at time.Duration, facts ...Fact) {
+// report records a violation, unless the run already has one.
+func (s *safetyChecker) report(p Property, at time.Duration, facts ...Fact) {
 	if s.first == nil {
 		slices.SortStableFunc(facts, func(a, b Fact) int { return cmp.Compare(a.At, b.At) })
 		s.first = &Violation{Property: p, At: at, Facts: facts}
@@ -142,7 +143,7 @@ func (s *safety) violated(p Property, at time.Duration, facts ...Fact) {
 }
 
 // add checks an event. It ignores what a replica does after its crash.
-func (s *safety) add(e trace.Event) {
+func (s *safetyChecker) add(e trace.Event) {
 	switch e.Kind {
 	case trace.Booted:
 		before := s.replicas[e.From]
@@ -150,18 +151,19 @@ func (s *safety) add(e trace.Event) {
 			restarted: before.down, start: e.At, term: before.term, earlierTerm: before.earlierTerm, position: e,
 		}
 	case trace.Wiped: // it starts again in the first term
-		s.replicas[e.From].term = none
-		s.replicas[e.From].earlierTerm = none
+		s.replicas[e.From].term = noTerm
+		s.replicas[e.From].earlierTerm = noTerm
 	case trace.Compacted:
 		s.snapshots[e.Index] = append(s.snapshots[e.Index], e)
 	case trace.Asked:
-		s.alone = s.alone || len(e.Members.Voters) == 1
+		s.mayBeSoleVoter = s.mayBeSoleVoter || len(e.Members.Voters) == 1
 	case trace.Starting, trace.Declined, trace.Accepted:
-		s.start(e)
+		s.recordStart(e)
 	}
 	if e.From < 0 || s.replicas[e.From].down {
 		return
 	}
+
 	switch r := &s.replicas[e.From]; e.Kind {
 	case trace.Halted:
 		s.halt(r, e)
@@ -169,7 +171,7 @@ func (s *safety) add(e trace.Event) {
 		r.restored = e.Index
 		r.position = e
 	case trace.Shown:
-		s.observe(r, e)
+		s.checkState(r, e)
 	case trace.Applied:
 		s.checkStartIndex(e)
 		if _, known := s.applied[e.Index]; !known {
@@ -191,16 +193,16 @@ func (s *safety) add(e trace.Event) {
 // halt forgets what a replica may have lost in a crash. A replica may show a term in the instant in which it
 // saves the term, so the crash may have come between. But a leader has saved its term, because it requested
 // votes, unless it was the only voter.
-func (s *safety) halt(r *instance, e trace.Event) {
+func (s *safetyChecker) halt(r *instance, e trace.Event) {
 	r.down = true
-	if r.term.At == e.At && (!r.term.Leader || s.alone) {
+	if r.term.At == e.At && (!r.term.Leader || s.mayBeSoleVoter) {
 		r.term = r.earlierTerm
 	}
 }
 
-// observe checks a result of GetState. The state was read at an unknown time during the call, so it is compared only
+// checkState checks a result of GetState. The state was read at an unknown time during the call, so it is compared only
 // with events from before the call.
-func (s *safety) observe(r *instance, e trace.Event) {
+func (s *safetyChecker) checkState(r *instance, e trace.Event) {
 	e.At = e.Since
 	before := r.term
 	position := r.position
@@ -213,26 +215,29 @@ func (s *safety) observe(r *instance, e trace.Event) {
 	if before.At < e.At {
 		s.checkTerm(r, before, e)
 	}
-	s.show(r, e)
+
+	s.recordState(r, e)
 	if position.At < e.At {
-		s.commit(r, position, e)
+		s.recordCommitment(r, position, e)
 	}
 }
 
-// show records a replica's term. If the replica claims to be leader, it checks that no other replica has led that term
-// (§5.2), and no earlier instance either, because a replica restarts as follower and each election has a new term.
-func (s *safety) show(r *instance, e trace.Event) {
+// recordState records a replica's term. If the replica claims to be leader, it checks that no other replica has led
+// that term (§5.2), and no earlier instance either, because a replica restarts as follower and each election has a new
+// term.
+func (s *safetyChecker) recordState(r *instance, e trace.Event) {
 	if e.Leader {
 		first, ok := s.leaders[e.Term]
 		switch {
 		case !ok:
 			s.leaders[e.Term] = e
 		case first.From != e.From:
-			s.violated(ElectionSafety, e.At, factOf(first), factOf(e))
-		case first.At < r.start && !s.alone:
-			s.violated(FollowerAtStart, e.At, factOf(first), factOf(e, ", after a restart"))
+			s.report(ElectionSafety, e.At, factOf(first), factOf(e))
+		case first.At < r.start && !s.mayBeSoleVoter:
+			s.report(FollowerAtStart, e.At, factOf(first), factOf(e, ", after a restart"))
 		}
 	}
+
 	switch {
 	case e.Term == r.term.Term:
 		r.term.Leader = r.term.Leader || e.Leader
@@ -245,7 +250,7 @@ func (s *safety) show(r *instance, e trace.Event) {
 }
 
 // checkTerm checks that a replica's term has not decreased between two events.
-func (s *safety) checkTerm(r *instance, before, now trace.Event) {
+func (s *safetyChecker) checkTerm(r *instance, before, now trace.Event) {
 	if before.Term <= now.Term {
 		return
 	}
@@ -253,47 +258,48 @@ func (s *safety) checkTerm(r *instance, before, now trace.Event) {
 	if before.At < r.start {
 		suffix = ", after a restart"
 	}
-	s.violated(TermMonotonicity, now.At, factOf(before), factOf(now, suffix))
+	s.report(TermMonotonicity, now.At, factOf(before), factOf(now, suffix))
 }
 
 // checkRead checks what ReadIndex returned. Commands that were applied before the call may be known to clients.
 // Configurations are not, so the index may be below theirs.
-func (s *safety) checkRead(e trace.Event) {
+func (s *safetyChecker) checkRead(e trace.Event) {
 	before := sort.Search(len(s.newest), func(i int) bool { return s.newest[i].At >= e.Since })
 	if before > 0 && s.newest[before-1].Index > e.Index {
-		s.violated(ReadIndex, e.At, factOf(s.newest[before-1]), factOf(e))
+		s.report(ReadIndex, e.At, factOf(s.newest[before-1]), factOf(e))
 	}
 }
 
 // apply checks an applied command or configuration: an instance applies indexes in ascending order, and all replicas
 // apply the same entry at an index, or all skip it (§5.4.3).
-func (s *safety) apply(r *instance, e trace.Event) {
+func (s *safetyChecker) apply(r *instance, e trace.Event) {
 	if e.Index <= r.position.Index {
 		cause := ""
 		if r.position.Kind == trace.Installed {
 			cause = ", which the snapshot contains"
 		}
-		s.violated(ApplyOrder, e.At, factOf(r.position), factOf(e, cause))
+		s.report(ApplyOrder, e.At, factOf(r.position), factOf(e, cause))
 	}
 	if first, ok := s.applied[e.Index]; !ok {
 		s.applied[e.Index] = e
 		for _, g := range s.gaps {
 			if g.from < e.Index && e.Index < g.to.Index {
-				s.violated(StateMachineSafety, e.At, g.fact(), factOf(e))
+				s.report(StateMachineSafety, e.At, g.fact(), factOf(e))
 			}
 		}
 	} else if contentOf(first) != contentOf(e) {
-		s.violated(StateMachineSafety, e.At, factOf(first), factOf(e))
+		s.report(StateMachineSafety, e.At, factOf(first), factOf(e))
 	}
 	if e.Index > r.position.Index+1 {
 		isFirst := r.position.Kind == trace.Booted || r.position.Kind == trace.Restored
 		s.addGap(gap{from: r.position.Index, to: e, restarted: isFirst && r.restarted})
 	}
-	r.move(e)
+
+	r.setPosition(e)
 }
 
-// move records a new position.
-func (r *instance) move(e trace.Event) {
+// setPosition records a new position.
+func (r *instance) setPosition(e trace.Event) {
 	if r.position.At < e.At {
 		r.earlierPosition = r.position
 	}
@@ -322,7 +328,7 @@ func (g gap) fact() Fact {
 
 // addGap checks that no replica applied a command in the gap. All replicas have the same gaps, where
 // the log has entries that are not commands.
-func (s *safety) addGap(g gap) {
+func (s *safetyChecker) addGap(g gap) {
 	isSame := func(known gap) bool { return known.from == g.from && known.to.Index == g.to.Index }
 	if slices.ContainsFunc(s.gaps, isSame) {
 		return
@@ -330,7 +336,7 @@ func (s *safety) addGap(g gap) {
 	s.gaps = append(s.gaps, g)
 	for i := g.from + 1; i < min(g.to.Index, g.from+maxGap); i++ {
 		if e, ok := s.applied[i]; ok {
-			s.violated(StateMachineSafety, g.to.At, factOf(e), g.fact())
+			s.report(StateMachineSafety, g.to.At, factOf(e), g.fact())
 			return
 		}
 	}
@@ -340,17 +346,17 @@ func (s *safety) addGap(g gap) {
 const maxGap = 1000
 
 // install checks a snapshot that a replica delivered. Services may take different snapshots for an index.
-func (s *safety) install(r *instance, e trace.Event) {
+func (s *safetyChecker) install(r *instance, e trace.Event) {
 	taken := s.snapshots[e.Index]
 	if !slices.ContainsFunc(taken, func(t trace.Event) bool { return t.Text == e.Text }) {
 		facts := []Fact{factOf(e, " "+e.Text+", which no service took at that index")}
 		if len(taken) > 0 {
 			facts = append(facts, factOf(taken[0]))
 		}
-		s.violated(SnapshotContent, e.At, facts...)
+		s.report(SnapshotContent, e.At, facts...)
 	}
 	if e.Index < r.position.Index {
-		s.violated(SnapshotMonotonicity, e.At, factOf(r.position), factOf(e))
+		s.report(SnapshotMonotonicity, e.At, factOf(r.position), factOf(e))
 	}
-	r.move(e)
+	r.setPosition(e)
 }

@@ -14,7 +14,7 @@ import (
 func ms(n int) time.Duration { return time.Duration(n) * time.Millisecond }
 
 // run has short names for events. Times are in milliseconds.
-type run struct{ *safety }
+type run struct{ *safetyChecker }
 
 // newRun returns a run in which all replicas have started.
 func newRun(replicas int) run {

@@ -24,7 +24,7 @@ func (x *exchange) isTimeoutNow() bool {
 }
 
 // obeysLateTimeoutNow detects [raftiface.FactObeysLateTimeoutNow].
-func obeysLateTimeoutNow(v *review) bool {
+func obeysLateTimeoutNow(v *failureTrace) bool {
 	involved := v.Involved()
 	timeoutNow := latest(v.received, func(x *exchange) bool {
 		return x.isTimeoutNow() && (involved == nil || x.to == involved[0])
@@ -37,12 +37,12 @@ func obeysLateTimeoutNow(v *review) bool {
 		return false
 	}
 	led := latest(v.sent, func(x *exchange) bool {
-		return x.from == timeoutNow.from && replicates(&x.Message) && x.begin <= sending.begin
+		return x.from == timeoutNow.from && isReplication(&x.Message) && x.begin <= sending.begin
 	})
 
 	// The receiver's next election must skip the term that the transfer was meant for, without asking for pre-votes.
 	requests := filter(v.sentBy(timeoutNow.to), func(x *exchange) bool {
-		return x.begin >= timeoutNow.begin && !replicates(&x.Message)
+		return x.begin >= timeoutNow.begin && !isReplication(&x.Message)
 	})
 	if led == nil || len(requests) == 0 {
 		return false
@@ -61,7 +61,7 @@ func obeysLateTimeoutNow(v *review) bool {
 }
 
 // heartbeatCancelsTimeoutNow detects [raftiface.FactHeartbeatCancelsTimeoutNow] for the last transfer.
-func heartbeatCancelsTimeoutNow(v *review) bool {
+func heartbeatCancelsTimeoutNow(v *failureTrace) bool {
 	timeoutNow := latest(v.received, (*exchange).isTimeoutNow)
 	if timeoutNow == nil || timeoutNow.end == never || timeoutNow.from != v.leader() {
 		return false
@@ -78,10 +78,11 @@ func heartbeatCancelsTimeoutNow(v *review) bool {
 
 // transferOvertakesEntries detects [raftiface.FactTransferOvertakesEntries] for the last transfer. The leader's first
 // request after it that is not in Figure 2 counts as its TimeoutNow.
-func transferOvertakesEntries(v *review) bool {
+func transferOvertakesEntries(v *failureTrace) bool {
 	if len(v.Transfers) == 0 {
 		return false
 	}
+
 	t := v.Transfers[len(v.Transfers)-1]
 	requests := filter(v.receivedBy(t.To), func(x *exchange) bool { return x.from == t.From && x.begin >= t.At })
 	timeoutNow := slices.IndexFunc(requests, func(x *exchange) bool { return x.Kind == raftiface.MessageOther })
@@ -99,11 +100,12 @@ func transferOvertakesEntries(v *review) bool {
 }
 
 // transferNeverEnded detects [raftiface.FactTransferNeverEnded].
-func transferNeverEnded(v *review) bool {
+func transferNeverEnded(v *failureTrace) bool {
 	leader := v.leader()
 	if leader < 0 || !v.hasReplies {
 		return false
 	}
+
 	sent := v.sentBy(leader)
 	since := v.booted[leader]
 	if timeoutNow := latest(sent, (*exchange).isTimeoutNow); timeoutNow != nil {
@@ -131,7 +133,7 @@ func transferNeverEnded(v *review) bool {
 
 // leftWaiting reports whether a transfer still waited for its target to catch up when its term ended, or still waits
 // because replication to the target is stalled.
-func (v *review) leftWaiting(t Transfer, term int) bool {
+func (v *failureTrace) leftWaiting(t Transfer, term int) bool {
 	requests := v.replication(t.From, t.To)[term]
 	if term < v.status[t.From].Term {
 		logEnd := v.logEndBefore(t.From, term+1)
@@ -146,10 +148,11 @@ func (v *review) leftWaiting(t Transfer, term int) bool {
 }
 
 // transferTargetLost detects [raftiface.FactTransferTargetLost].
-func transferTargetLost(v *review) bool {
+func transferTargetLost(v *failureTrace) bool {
 	if v.leader() >= 0 {
 		return false
 	}
+
 	for replica, status := range v.status {
 		timeoutNow := latest(v.receivedBy(replica), (*exchange).isTimeoutNow)
 		election := latest(v.sentBy(replica), func(x *exchange) bool { return x.Kind == raftiface.MessageRequestVote })
@@ -157,7 +160,7 @@ func transferTargetLost(v *review) bool {
 			continue
 		}
 		fromWinner := latest(v.receivedBy(replica), func(x *exchange) bool {
-			return replicates(&x.Message) && x.Term == election.Term
+			return isReplication(&x.Message) && x.Term == election.Term
 		})
 		if fromWinner == nil || fromWinner.begin < timeoutNow.begin || timeoutNow.begin < v.booted[replica] {
 			continue
@@ -165,7 +168,7 @@ func transferTargetLost(v *review) bool {
 
 		// Any other attempt after TimeoutNow is an ordinary election, in which the winner's request ends the candidacy.
 		hasTriedAgain := slices.ContainsFunc(v.sentBy(replica), func(x *exchange) bool {
-			isOtherAttempt := !replicates(&x.Message) && x.Term != election.Term
+			isOtherAttempt := !isReplication(&x.Message) && x.Term != election.Term
 			return isOtherAttempt && timeoutNow.end < x.begin && x.begin < fromWinner.begin
 		})
 		if !hasTriedAgain && v.competesForVotes(replica, fromWinner.begin) {
@@ -177,10 +180,10 @@ func transferTargetLost(v *review) bool {
 
 // competesForVotes reports whether a replica has campaigned since a given time, and has lately answered another
 // candidate. Without a leader, the only requests that do not replicate the log are those for votes and pre-votes.
-func (v *review) competesForVotes(replica int, since time.Duration) bool {
+func (v *failureTrace) competesForVotes(replica int, since time.Duration) bool {
 	const lately = 2 * longPause // several election timeouts, because requests may be lost
 
-	asksForVote := func(x *exchange) bool { return !replicates(&x.Message) && x.begin >= since }
+	asksForVote := func(x *exchange) bool { return !isReplication(&x.Message) && x.begin >= since }
 	answered := filter(v.receivedBy(replica), func(x *exchange) bool { return v.now-lately <= x.end && x.end <= v.now })
 	return slices.ContainsFunc(v.sentBy(replica), asksForVote) && slices.ContainsFunc(answered, asksForVote)
 }

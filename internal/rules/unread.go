@@ -14,18 +14,18 @@ import (
 // This file tracks which messages package fields could not read. That has two purposes: to stop the rules that could
 // raise a false alarm without those messages, and to tell the user which rules a passing run has not fully checked.
 
-// A parts value is a set of kinds of messages, and of fields that a readable message may lack.
-type parts uint
+// A messageParts value is a set of kinds of messages, and of fields that a readable message may lack.
+type messageParts uint
 
 const (
-	voteRequests parts = 1 << iota
+	voteRequests messageParts = 1 << iota
 	voteReplies
 	appendRequests
 	appendReplies
 	snapshotRequests
 	snapshotReplies
 	commitIndexes // of AppendEntries
-	entryIndexes  // of AppendEntries, see [reading.contradicts]
+	entryIndexes  // of AppendEntries, see [readability.contradicts]
 
 	voting      = voteRequests | voteReplies
 	appending   = appendRequests | appendReplies
@@ -34,7 +34,7 @@ const (
 )
 
 // partsByKind has no entry for MessageOther.
-var partsByKind = map[raftiface.MessageKind]parts{
+var partsByKind = map[raftiface.MessageKind]messageParts{
 	raftiface.MessageRequestVote:          voteRequests,
 	raftiface.MessageRequestVoteReply:     voteReplies,
 	raftiface.MessageAppendEntries:        appendRequests,
@@ -43,33 +43,33 @@ var partsByKind = map[raftiface.MessageKind]parts{
 	raftiface.MessageInstallSnapshotReply: snapshotReplies,
 }
 
-// A reading says which parts of the messages of a run could be read.
-type reading struct {
-	// raft is the type that receives the messages of the Raft. The first readable message shows it.
-	raft string
+// A readability says which parts of the messages of a run could be read.
+type readability struct {
+	// raftReceiver is the type that receives the messages of the Raft. The first readable message shows it.
+	raftReceiver string
 	// seen has the parts that were read at least once. An acknowledgement counts only if it shows its request.
-	seen parts
+	seen messageParts
 	// unread has the parts that the unread messages may be.
-	unread parts
-	// others means that a request or datagram was read as MessageOther.
-	others bool
-	// entries means that an AppendEntries had entries.
-	entries bool
-	// unmatched means that a datagram acknowledged entries without an index.
-	unmatched bool
-	// packets means that the servers of a program have sent bytes in which no message ended.
-	packets bool
+	unread messageParts
+	// sawOther means that a request or datagram was read as MessageOther.
+	sawOther bool
+	// requests means that an AppendEntries had entries.
+	sawEntries bool
+	// sawAckWithoutIndex means that a datagram acknowledged entries without an index.
+	sawAckWithoutIndex bool
+	// sawUndecodedBytes means that the servers of a program have sent bytes in which no message ended.
+	sawUndecodedBytes bool
 	// hidesSyncs means that a message came from a process whose syncs may not be visible.
 	hidesSyncs bool
 	// unclear has the kinds of replies of which one could not be read. That casts doubt on the guesses about the
 	// others: if VoteGranted can be 2, then 1 may mean no.
-	unclear parts
-	// empty has the index with which the first request of each kind describes an empty log.
-	empty map[raftiface.MessageKind]int
+	unclear messageParts
+	// emptyLogIndex has the index with which the first request of each kind describes an empty log.
+	emptyLogIndex map[raftiface.MessageKind]int
 	// ownNumbering means that the indexes which entries carry are not those that PrevLogIndex uses.
 	ownNumbering bool
-	// complete counts the messages before the first one that could not be read.
-	complete int
+	// readablePrefix counts the messages before the first one that could not be read.
+	readablePrefix int
 	// guesses has the first [trace.Message.Guesses] of each kind of message.
 	guesses map[raftiface.MessageKind][]string
 }
@@ -86,12 +86,12 @@ func addText(list []string, text string) []string {
 }
 
 // doubts reports whether a message was read by a guess that another message has put in doubt.
-func (r *reading) doubts(m *trace.Message) bool {
+func (r *readability) doubts(m *trace.Message) bool {
 	return len(m.Guesses) > 0 && r.unclear&partsByKind[m.Raft.Kind] != 0
 }
 
 // describeGuesses returns a fact about the guesses by which some kinds of messages were read, or "".
-func (r *reading) describeGuesses(of parts) string {
+func (r *readability) describeGuesses(of messageParts) string {
 	var all []string
 	for _, kind := range slices.Sorted(maps.Keys(r.guesses)) {
 		for _, text := range r.guesses[kind] {
@@ -109,19 +109,19 @@ func (r *reading) describeGuesses(of parts) string {
 // Advice says what to do about messages that raftcheck cannot read.
 const Advice = "change what is named above to match Figure 2 of the paper (or, in a Go test, Options.Translate)"
 
-// count counts a sent message, and records which of its parts were readable.
-func (c *Checker) count(m *trace.Message) {
-	r := &c.reading
+// countSent counts a sent message, and records which of its parts were readable.
+func (c *Checker) countSent(m *trace.Message) {
+	r := &c.readability
 	if c.config.Bytes && m.Decoded == nil {
-		r.packets = r.packets || m.Size > 0
+		r.sawUndecodedBytes = r.sawUndecodedBytes || m.Size > 0
 		return
 	}
 	receiver, _, _ := strings.Cut(m.Method, ".")
-	if m.Raft != nil && r.raft == "" {
-		r.raft = receiver
+	if m.Raft != nil && r.raftReceiver == "" {
+		r.raftReceiver = receiver
 	}
 	isService := c.config.Groups != nil && !c.config.Bytes
-	bypassesRaft := m.Raft == nil && r.raft != "" && r.raft != receiver
+	bypassesRaft := m.Raft == nil && r.raftReceiver != "" && r.raftReceiver != receiver
 	if isService && bypassesRaft {
 		return
 	}
@@ -132,7 +132,7 @@ func (c *Checker) count(m *trace.Message) {
 		return
 	}
 
-	isInconsistent := r.countsDifferently(m)
+	isInconsistent := r.recordEmptyLogIndex(m)
 	if isInconsistent {
 		r.unread |= voteRequests
 		c.Unread = addText(c.Unread, "the logs of candidates, because votes and entries count from different indexes")
@@ -148,24 +148,24 @@ func (c *Checker) count(m *trace.Message) {
 
 	c.Read++
 	if c.Read == c.Sent {
-		r.complete++
+		r.readablePrefix++
 	}
 	r.add(m)
 }
 
 // recordUnread records a message that could not be read at all.
 func (c *Checker) recordUnread(m *trace.Message) {
-	r := &c.reading
-	r.unread |= mayBe(m)
+	r := &c.readability
+	r.unread |= possibleParts(m)
 	if m.Request != nil && m.Request.Raft != nil {
-		r.unclear |= mayBe(m)
+		r.unclear |= possibleParts(m)
 	}
 	c.Unread = addText(c.Unread, m.Unread)
 }
 
 // learnNumbering looks at the first entry of a log. If the index that it carries is below its position, the
 // implementation counts in another way there, for example from 0 or only its commands.
-func (r *reading) learnNumbering(m *trace.Message) {
+func (r *readability) learnNumbering(m *trace.Message) {
 	if m.Raft == nil || len(m.Raft.Entries) == 0 {
 		return
 	}
@@ -180,7 +180,7 @@ func (r *reading) learnNumbering(m *trace.Message) {
 // contradicts reports whether the first entry of a request carries another index than the one after PrevLogIndex. That
 // is harmless if the receiver uses the entry's index, and a bug if it uses the position. Messages do not show which, so
 // the rules about entries stop. The bug still shows in what the replicas apply.
-func (r *reading) contradicts(m *trace.Message) bool {
+func (r *readability) contradicts(m *trace.Message) bool {
 	if r.ownNumbering || m.FirstIndex <= 0 || m.Raft == nil || len(m.Raft.Entries) == 0 {
 		return false
 	}
@@ -189,56 +189,59 @@ func (r *reading) contradicts(m *trace.Message) bool {
 
 // hasStopped reports whether a rule could blame a correct Raft because of a message that was not understood.
 func (c *Checker) hasStopped(r rule) bool {
-	missesMessages := r.needsAll && c.Read < c.Sent
-	missesIndexes := r.reads&entryIndexes != 0 && c.reading.unread&entryIndexes != 0
+	missesMessages := r.needsAllMessages && c.Read < c.Sent
+	missesIndexes := r.reads&entryIndexes != 0 && c.readability.unread&entryIndexes != 0
 	return missesMessages || missesIndexes
 }
 
-// countsDifferently records the index by which a request denotes an empty log. It returns true, at most once, if
+// recordEmptyLogIndex records the index by which a request denotes an empty log. It returns true, at most once, if
 // RequestVote and AppendEntries disagree on that index and a field's meaning was guessed. One of the two fields may
 // then be a length instead of an index, so the rules must not compare them.
-func (r *reading) countsDifferently(m *trace.Message) bool {
+func (r *readability) recordEmptyLogIndex(m *trace.Message) bool {
 	kind := m.Raft.Kind
 	position := cmp.Or(m.Raft.Last, m.Raft.Prev)
 	hasPosition := kind == raftiface.MessageRequestVote || len(m.Raft.Entries) > 0
-	if _, isKnown := r.empty[kind]; isKnown || !hasPosition || position.Term > 0 {
+	if _, isKnown := r.emptyLogIndex[kind]; isKnown || !hasPosition || position.Term > 0 {
 		return false
 	}
-	r.empty[kind] = position.Index
+	r.emptyLogIndex[kind] = position.Index
 
-	knowsBoth := len(r.empty) == 2
-	disagree := r.empty[raftiface.MessageRequestVote] != r.empty[raftiface.MessageAppendEntries]
+	knowsBoth := len(r.emptyLogIndex) == 2
+	disagree := r.emptyLogIndex[raftiface.MessageRequestVote] != r.emptyLogIndex[raftiface.MessageAppendEntries]
 	wasGuessed := len(m.Guesses) > 0 || len(r.guesses[raftiface.MessageRequestVote]) > 0
 	return knowsBoth && disagree && wasGuessed
 }
 
 // add records a message that was read.
-func (r *reading) add(m *trace.Message) {
+func (r *readability) add(m *trace.Message) {
 	raft := m.Raft
 	isReply := m.Request != nil
 	r.hidesSyncs = r.hidesSyncs || m.Decoded != nil && m.Decoded.HidesSyncs
 	for _, text := range m.Guesses {
 		r.guesses[raft.Kind] = addText(r.guesses[raft.Kind], text)
 	}
+
 	switch raft.Kind {
 	case raftiface.MessageOther:
-		r.others = r.others || !isReply
+		r.sawOther = r.sawOther || !isReply
 	case raftiface.MessageAppendEntries:
-		r.entries = r.entries || len(raft.Entries) > 0
+		r.sawEntries = r.sawEntries || len(raft.Entries) > 0
 		if raft.Commit >= 0 {
 			r.seen |= commitIndexes
 		}
 	case raftiface.MessageAppendEntriesReply:
 		if !isReply && raft.Match <= 0 {
-			r.unmatched = r.unmatched || raft.Yes
+			r.sawAckWithoutIndex = r.sawAckWithoutIndex || raft.Yes
 			return
 		}
 	}
+
 	r.seen |= partsByKind[raft.Kind]
 }
 
-// mayBe returns the kinds that an unread message may have. If its method does not show the kind, it may have any.
-func mayBe(m *trace.Message) parts {
+// possibleParts returns the kinds that an unread message may have. If its method does not show the kind, it may have
+// any.
+func possibleParts(m *trace.Message) messageParts {
 	if m.Request != nil && m.Request.Raft != nil {
 		replyKind := m.Request.Raft.Kind + 1 // Each kind of reply follows the kind of its request.
 		return cmp.Or(partsByKind[replyKind], allMessages)
@@ -256,15 +259,15 @@ func mayBe(m *trace.Message) parts {
 
 // An omission is a part that the run must have had, although no message showed it.
 type omission struct {
-	parts parts
+	parts messageParts
 	text  string // for Checker.Unread
 }
 
 // omissions returns the message parts that the run's progress implies, but that were never seen: a leader needs votes,
 // and a commit needs entries and acknowledgements. Such a part is a missing field, or was misread as MessageOther.
 func (c *Checker) omissions() (all []omission) {
-	r := &c.reading
-	if r.packets && c.Sent == 0 {
+	r := &c.readability
+	if r.sawUndecodedBytes && c.Sent == 0 {
 		return []omission{{parts: allMessages, text: "any message between the servers"}}
 	}
 	isService := c.safety == nil
@@ -272,7 +275,7 @@ func (c *Checker) omissions() (all []omission) {
 		return nil
 	}
 
-	committed := r.entries // A service does not show what its Raft applies.
+	committed := r.sawEntries // A service does not show what its Raft applies.
 	if !isService {
 		committed = c.safety.commits > 0
 	}
@@ -281,9 +284,9 @@ func (c *Checker) omissions() (all []omission) {
 	if c.config.Bytes && len(m.leaders) == 1 && len(m.members.applied) > 1 {
 		elected = false // The first leader of a cluster that grows has needed no votes.
 	}
-	mayBeMisread := r.others || c.config.Bytes // A decoder skips unknown messages.
+	mayBeMisread := r.sawOther || c.config.Bytes // A decoder skips unknown messages.
 
-	add := func(p parts, text string) {
+	add := func(p messageParts, text string) {
 		if r.unread&p == 0 {
 			all = append(all, omission{parts: p, text: text})
 		}
@@ -291,11 +294,11 @@ func (c *Checker) omissions() (all []omission) {
 	if mayBeMisread && elected && r.seen&voting != voting {
 		add(voting, "the votes that elected the leader")
 	}
-	if mayBeMisread && (committed && !r.entries || elected && r.seen == 0) {
+	if mayBeMisread && (committed && !r.sawEntries || elected && r.seen == 0) {
 		add(appending, "the messages of the leader")
 	}
-	if committed && r.entries {
-		if r.seen&appendReplies == 0 && (r.unmatched || mayBeMisread) {
+	if committed && r.sawEntries {
+		if r.seen&appendReplies == 0 && (r.sawAckWithoutIndex || mayBeMisread) {
 			add(appendReplies, "the index that a reply to AppendEntries acknowledges (MatchIndex)")
 		}
 		if r.seen&commitIndexes == 0 {
@@ -310,7 +313,7 @@ func (c *Checker) noteOmissions() {
 	c.Unread = slices.Clip(c.Unread)
 	for _, g := range c.omissions() {
 		c.Unread = append(c.Unread, g.text)
-		c.reading.unread |= g.parts
+		c.readability.unread |= g.parts
 	}
 }
 
@@ -318,7 +321,7 @@ func (c *Checker) noteOmissions() {
 // [Checker.Unread] names these. Off is for the Checker of a [Result]. It omits the rules that the run ignored.
 func (c *Checker) Off() (off []Property) {
 	for _, r := range rules {
-		isOff := c.hasStopped(r) || r.reads&c.reading.unread != 0 ||
+		isOff := c.hasStopped(r) || r.reads&c.readability.unread != 0 ||
 			slices.Contains(c.unobserved(), r.property)
 		if isOff && !slices.Contains(c.config.Ignored, r.property) {
 			off = append(off, r.property)
@@ -337,13 +340,13 @@ func (c *Checker) Saw() map[Property]int {
 			continue
 		}
 		lacksField := c.Read == c.Sent
-		lacksAllMessages := r.reads&c.reading.seen == 0
+		lacksAllMessages := r.reads&c.readability.seen == 0
 		if lacksField || lacksAllMessages {
 			continue
 		}
 
 		if c.hasStopped(r) {
-			saw[r.property] = c.reading.complete
+			saw[r.property] = c.readability.readablePrefix
 		} else {
 			saw[r.property] = c.Read
 		}

@@ -74,17 +74,17 @@ type assignment struct {
 	order     int  // the sequence number among the assignments of the instance
 	value     int  // a number, the length of a log, or the hash of a string
 	before    int  // the previous value
-	isKnown   bool // before is valid, because the variable has been assigned earlier
+	hasBefore bool // before is valid, because the variable has been assigned earlier
 	saves     int  // how often the replica had saved before
 }
 
 // String returns the statement with its place. a must not be nil.
 func (a *assignment) String() string { return fmt.Sprintf("`%s` (%v)", a.statement, a.site) }
 
-func (a *assignment) decreases() bool { return a.isKnown && a.value < a.before }
+func (a *assignment) decreases() bool { return a.hasBefore && a.value < a.before }
 
-// A history has the assignments to one variable of an instance. Its methods accept nil.
-type history struct {
+// A varHistory has the assignments to one variable of an instance. Its methods accept nil.
+type varHistory struct {
 	// changes has the last assignments that may have changed the value, the oldest first.
 	changes []assignment
 	latest  assignment
@@ -93,7 +93,7 @@ type history struct {
 // maxChanges is the number of changes that a history keeps when it is trimmed, which happens at twice that length.
 const maxChanges = 200
 
-func (h *history) add(a assignment, isChange bool) {
+func (h *varHistory) add(a assignment, isChange bool) {
 	h.latest = a
 	if !isChange {
 		return
@@ -105,7 +105,7 @@ func (h *history) add(a assignment, isChange bool) {
 }
 
 // lastChange returns the last change until a time for which ok is true, or nil. ok may be nil.
-func (h *history) lastChange(until time.Duration, ok func(*assignment) bool) *assignment {
+func (h *varHistory) lastChange(until time.Duration, ok func(*assignment) bool) *assignment {
 	if h == nil {
 		return nil
 	}
@@ -118,7 +118,7 @@ func (h *history) lastChange(until time.Duration, ok func(*assignment) bool) *as
 }
 
 // firstChange returns the first change for which ok is true, or nil.
-func (h *history) firstChange(ok func(*assignment) bool) *assignment {
+func (h *varHistory) firstChange(ok func(*assignment) bool) *assignment {
 	if h == nil {
 		return nil
 	}
@@ -130,19 +130,19 @@ func (h *history) firstChange(ok func(*assignment) bool) *assignment {
 	return nil
 }
 
-// A slot is a variable, or its element for a follower.
-type slot struct {
+// A varKey is a variable, or its element for a follower.
+type varKey struct {
 	Variable
 	follower int // otherwise 0
 }
 
-// A memory has the variables of one instance of a replica.
-type memory struct {
-	histories map[slot]*history
+// An instanceVars has the variables of one instance of a replica.
+type instanceVars struct {
+	histories map[varKey]*varHistory
 	count     int           // of assignments
 	bootedAt  time.Duration // when the instance started
 	crash     trace.Event   // with the number of saves; empty while the instance runs
-	earlier   *memory       // of the instance before this one, or nil
+	earlier   *instanceVars // of the instance before this one, or nil
 
 	restored int // the index of the snapshot with which it started
 	// isShifted means that its variables count entries in another way than the service does.
@@ -156,35 +156,35 @@ type memory struct {
 	duplication *assignment
 	// overwrite is the last assignment to an entry of the log, except when a request arrived.
 	overwrite *assignment
-	// change is the first assignment to the log for the last request that changed it.
-	change assignment
+	// firstLogChange is the first assignment to the log for the last request that changed it.
+	firstLogChange assignment
 	// shortened is the last assignment that made the log shorter when a snapshot arrived.
 	shortened *assignment
-	// byVote is the last restart of the timer when a request for a vote arrived.
-	byVote *assignment
-	// byOldLeader is the same for a request of a leader with an older term.
-	byOldLeader *assignment
+	// timerResetByVote is the last restart of the timer when a request for a vote arrived.
+	timerResetByVote *assignment
+	// timerResetByStaleLeader is the same for a request of a leader with an older term.
+	timerResetByStaleLeader *assignment
 	// compaction is the last call of Snapshot.
 	compaction trace.Event
 }
 
-func (m *memory) of(v Variable) *history { return m.histories[slot{Variable: v}] }
+func (m *instanceVars) of(v Variable) *varHistory { return m.histories[varKey{Variable: v}] }
 
-// variables has the memories of all replicas.
+// variables has the variables of the current instance of each replica.
 type variables struct {
-	memories []*memory
-	owners   map[any]*memory // by Raft object, to ignore goroutines that outlive the crash of their instance
-	sends    sends
+	instances  []*instanceVars
+	owners     map[any]*instanceVars // by Raft object, to ignore goroutines that outlive the crash of their instance
+	applyOrder applyOrder
 }
 
-// sends follows the commands that replicas send to their services.
-type sends struct {
+// applyOrder follows the commands that replicas send to their services.
+type applyOrder struct {
 	last     map[any]int // by channel, the index of the last command. Each instance has its own channel.
 	disorder *assignment // the first send that did not increase this index, or nil
 }
 
 // add records a message that a replica is about to send on its apply channel.
-func (s *sends) add(reported bubble.Assignment, at time.Duration) {
+func (s *applyOrder) add(reported bubble.Assignment, at time.Duration) {
 	index := commandIndexOf(reported.Value) // 0 for a snapshot, after which any index may follow
 	last := s.last[reported.Owner]
 	if 0 < index && index <= last && s.disorder == nil {
@@ -208,33 +208,33 @@ func commandIndexOf(message any) int {
 }
 
 func newVariables(replicas int) variables {
-	v := variables{owners: map[any]*memory{}, sends: sends{last: map[any]int{}}}
+	v := variables{owners: map[any]*instanceVars{}, applyOrder: applyOrder{last: map[any]int{}}}
 	for range replicas {
-		v.memories = append(v.memories, &memory{})
+		v.instances = append(v.instances, &instanceVars{})
 	}
 	return v
 }
 
-// follow records the events that give assignments their context. saves has the save count of each replica.
-func (v variables) follow(e trace.Event, saves []int) {
+// recordEvent records the events that give assignments their context. saves has the save count of each replica.
+func (v variables) recordEvent(e trace.Event, saves []int) {
 	switch e.Kind {
 	case trace.Booted:
-		earlier := v.memories[e.From]
+		earlier := v.instances[e.From]
 		earlier.earlier = nil
-		v.memories[e.From] = &memory{bootedAt: e.At, earlier: earlier, isShifted: earlier.isShifted}
+		v.instances[e.From] = &instanceVars{bootedAt: e.At, earlier: earlier, isShifted: earlier.isShifted}
 	case trace.Halted:
 		e.Saves = saves[e.From]
-		v.memories[e.From].crash = e
+		v.instances[e.From].crash = e
 	case trace.Compacted:
-		v.memories[e.From].compaction = e
+		v.instances[e.From].compaction = e
 	case trace.Restored:
-		v.memories[e.From].restored = e.Index
+		v.instances[e.From].restored = e.Index
 	case trace.Applied:
-		m := v.memories[e.From]
+		m := v.instances[e.From]
 		m.isShifted = m.isShifted || m.of(CommitIndex) != nil && m.of(CommitIndex).latest.value < e.Index
 	case trace.Delivered:
 		if e.Message.Raft != nil && e.Message.Request == nil {
-			v.memories[e.To].request = e
+			v.instances[e.To].request = e
 		}
 	}
 }
@@ -245,23 +245,26 @@ func (o *Observer) Assign(replica int, reported bubble.Assignment) {
 	defer o.mu.Unlock()
 	v := o.checker.variables
 	if VariableOf(reported.Field) == ApplyCh && !o.over.Load() { // also in the instant of a failure
-		o.checker.variables.sends.add(reported, o.now())
+		o.checker.variables.applyOrder.add(reported, o.now())
 		return
 	}
-	if replica < 0 || replica >= len(v.memories) || o.IsOver() {
+	if replica < 0 || replica >= len(v.instances) || o.IsOver() {
 		return
 	}
-	m := v.memories[replica]
+
+	m := v.instances[replica]
 	if v.owners[reported.Owner] == nil {
 		v.owners[reported.Owner] = m
 	}
+
 	where, value, ok := readAssignment(reported)
 	if !ok || v.owners[reported.Owner] != m || m.crash.Kind != 0 {
 		return
 	}
 	if m.histories == nil {
-		m.histories = map[slot]*history{}
+		m.histories = map[varKey]*varHistory{}
 	}
+
 	m.count++
 	a := assignment{
 		statement: reported.Statement, site: reported.Site,
@@ -273,36 +276,44 @@ func (o *Observer) Assign(replica int, reported bubble.Assignment) {
 		}
 		return
 	}
+
 	h := m.histories[where]
 	if h == nil {
-		h = &history{}
+		h = &varHistory{}
 		m.histories[where] = h
 	} else {
 		a.before = h.latest.value
-		a.isKnown = true
+		a.hasBefore = true
 	}
-	isChange := !a.isKnown || a.value != a.before
+
+	isChange := !a.hasBefore || a.value != a.before
 	h.add(a, isChange)
 
 	if m.request.Kind != 0 && m.request.At == a.at {
-		m.relate(where.Variable, a, o.checker.models[replica].replicas[replica])
+		m.recordSuspect(where.Variable, a, o.checker.models[replica].replicas[replica])
 	}
 }
 
 // compacting matches functions that may remove the beginning of the log.
 var compacting = regexp.MustCompile(`(?i)snap|compact`)
 
-// relate records an assignment as a suspect if it is a questionable reaction to the request that has just arrived.
-func (m *memory) relate(v Variable, a assignment, r *replica) {
+// mayCompact reports whether the assignment was made in a function whose name suggests log compaction.
+func (a *assignment) mayCompact() bool {
+	return slices.ContainsFunc(a.site.Functions(), compacting.MatchString)
+}
+
+// recordSuspect records an assignment as a suspect if it is a questionable reaction to the request that has just
+// arrived.
+func (m *instanceVars) recordSuspect(v Variable, a assignment, r *replica) {
 	request := m.request.Message.Raft
 	switch {
 	case v == Timer && request.Kind == raftiface.MessageRequestVote:
-		m.byVote = &a
-	case v == Timer && replicates(request) && request.Term < r.highest.term:
-		m.byOldLeader = &a
+		m.timerResetByVote = &a
+	case v == Timer && isReplication(request) && request.Term < r.highest.term:
+		m.timerResetByStaleLeader = &a
 	case v == Log && request.Kind == raftiface.MessageInstallSnapshot && a.decreases():
 		m.shortened = &a
-	case v == Log && request.Kind == raftiface.MessageAppendEntries && a.isKnown:
+	case v == Log && request.Kind == raftiface.MessageAppendEntries && a.hasBefore:
 		ack := r.acknowledged
 		hasAckedThisLeader := ack.event != nil && ack.term == request.Term && ack.event.At > m.bootedAt
 		if hasAckedThisLeader {
@@ -313,9 +324,9 @@ func (m *memory) relate(v Variable, a assignment, r *replica) {
 
 // compareGrowth compares how the log has grown in this instant with the number of new entries in a request. That number
 // is negative if the request ends before the last acknowledged entry. A handler may rebuild its log in several steps.
-func (m *memory) compareGrowth(a assignment, newEntries int) {
-	if m.change.at != a.at {
-		m.change = a
+func (m *instanceVars) compareGrowth(a assignment, newEntries int) {
+	if m.firstLogChange.at != a.at {
+		m.firstLogChange = a
 	}
 
 	// Only the net effect of the handler counts, so withdraw any suspicion of its earlier steps.
@@ -326,20 +337,20 @@ func (m *memory) compareGrowth(a assignment, newEntries int) {
 		m.duplication = nil
 	}
 
-	growth := a.value - m.change.before
+	growth := a.value - m.firstLogChange.before
 	switch {
 	case growth > max(0, newEntries):
 		m.duplication = &a
-	case growth < 0 && newEntries < 0 && !slices.ContainsFunc(m.change.site.Functions(), compacting.MatchString):
+	case growth < 0 && newEntries < 0 && !m.firstLogChange.mayCompact():
 		m.truncation = &a
-		if m.change.decreases() {
-			m.truncation = new(m.change)
+		if m.firstLogChange.decreases() {
+			m.truncation = new(m.firstLogChange)
 		}
 	}
 }
 
 // readAssignment returns the variable and the value of an assignment. ok is false if their types do not fit the name.
-func readAssignment(a bubble.Assignment) (where slot, value int, ok bool) {
+func readAssignment(a bubble.Assignment) (where varKey, value int, ok bool) {
 	where.Variable = VariableOf(a.Field)
 	v := reflect.ValueOf(a.Value)
 	switch where.Variable {
@@ -356,6 +367,7 @@ func readAssignment(a bubble.Assignment) (where slot, value int, ok bool) {
 			return where, 0, false
 		}
 	}
+
 	value, ok = numberOf(v)
 	return where, value, ok
 }

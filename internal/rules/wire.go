@@ -17,8 +17,8 @@ import (
 //   - Each sync counts as a save, whatever the file has. Syncs of C code are not visible.
 //   - No event shows a snapshot, or which configuration a server has applied. The configurations come from the entries.
 
-// untimed are the rules that need to know when the Raft has handled a message.
-var untimed = []Property{ElectionTimeout}
+// timedRules are the rules that need to know when the Raft has handled a message.
+var timedRules = []Property{ElectionTimeout}
 
 // canCheck reports whether a message was observed in enough detail to check a rule.
 func canCheck(rule Property, m *trace.Message) bool {
@@ -26,7 +26,7 @@ func canCheck(rule Property, m *trace.Message) bool {
 		return true
 	}
 	missesSaves := rule == PersistBeforeReply && m.Decoded.HidesSyncs
-	return !missesSaves && !slices.Contains(untimed, rule)
+	return !missesSaves && !slices.Contains(timedRules, rule)
 }
 
 // DescribeDecoding returns notes about the rules that were off in a run of a program, with the reasons. They take the
@@ -39,10 +39,12 @@ func (c *Checker) DescribeDecoding() (notes []string) {
 		}
 		notes = append(notes, fmt.Sprintf("messages were not checked for %s, because %s", rule, why))
 	}
+
 	var off []string
 	for _, rule := range c.Off() {
 		off = append(off, string(rule))
 	}
+
 	for _, unread := range c.Unread {
 		notes = append(notes, fmt.Sprintf("Program.Decode has not read %s. So these rules miss bugs: %s",
 			unread, strings.Join(off, ", ")))
@@ -53,17 +55,17 @@ func (c *Checker) DescribeDecoding() (notes []string) {
 // unobserved returns the rules that the bytes of a program could not show, although they were read.
 func (c *Checker) unobserved() (off []Property) {
 	if c.config.Bytes && c.Read > 0 {
-		off = slices.Clone(untimed)
+		off = slices.Clone(timedRules)
 	}
-	if c.reading.hidesSyncs {
+	if c.readability.hidesSyncs {
 		off = append(off, PersistBeforeReply)
 	}
 	return off
 }
 
 // readConfigurations records the configurations that a decoded message shows.
-func (m *model) readConfigurations(s sent) {
-	if s.event.Message.Decoded == nil || !replicates(s.Message) {
+func (m *model) readConfigurations(s sentMessage) {
+	if s.event.Message.Decoded == nil || !isReplication(s.Message) {
 		return
 	}
 	c := &m.members
@@ -82,16 +84,18 @@ func (m *model) hasHadElection() bool {
 }
 
 // commitConfigurations records the configurations that a valid message of a leader shows to be committed.
-func (m *model) commitConfigurations(s sent) {
+func (m *model) commitConfigurations(s sentMessage) {
 	c := &m.members
 	l := m.leaders[s.Term]
 	if !c.areDecoded || len(c.changes) == 0 {
 		return
 	}
+
 	isCommitted := func(e Entry) bool {
 		isInLog := e == s.Last || e.Term == s.Term || l != nil && l.log[e.Index].term == e.Term
-		return isInLog && 0 < e.Index && e.Index <= m.committed(s.Message)
+		return isInLog && 0 < e.Index && e.Index <= m.claimedCommit(s.Message)
 	}
+
 	slices.SortStableFunc(c.changes, func(a, b change) int { return a.entry.Index - b.entry.Index })
 	for _, next := range c.changes {
 		latest := c.latest()
@@ -100,6 +104,7 @@ func (m *model) commitConfigurations(s sent) {
 			c.applied = append(c.applied, committed)
 		}
 	}
+
 	outdated := m.appliedAt(s.from, c.latest().index)
 	c.changes = slices.DeleteFunc(c.changes, func(old change) bool {
 		return isCommitted(old.entry) || old.entry.Index < outdated
@@ -112,7 +117,7 @@ func (m *model) commitConfigurations(s sent) {
 // entry. But no Raft begins a change before the previous one is in use (thesis, section 4.1).
 func (m *model) appliedBy(replica int, last Entry) (index int) {
 	if !m.members.areDecoded {
-		return m.replicas[replica].applied
+		return m.replicas[replica].configIndex
 	}
 	for i, c := range m.members.applied[1:] {
 		if c.index <= last.Index && c.term <= last.Term {

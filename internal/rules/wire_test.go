@@ -123,18 +123,19 @@ func TestRulesThatBytesCannotShow(t *testing.T) {
 		off    []Property
 		script func(s *script)
 	}{
-		{"a request for votes has waited in a queue", ElectionTimeout, trace.Decoded{}, untimed, func(s *script) {
+		{"a request for votes has waited in a queue", ElectionTimeout, trace.Decoded{}, timedRules, func(s *script) {
 			s.rejectHeartbeats(10 * time.Millisecond)
 		}},
 		{"C code has synced", PersistBeforeReply, trace.Decoded{HidesSyncs: true},
 			[]Property{ElectionTimeout, PersistBeforeReply}, func(s *script) {
 				s.requestUnsaved(0, 1, appendEntries(1, entry(1, 1), 1, 1), yes(1))
 			}},
-		{"a candidate could not save its vote", OneVote, trace.Decoded{HasDiskError: true}, untimed, func(s *script) {
-			s.request(1, 2, requestVote(2, entry(1, 1)), nil)
-			s.elect(3, 2, entry(1, 1), 1)
-		}},
-		{"an acknowledgement has waited in a queue", TermMonotonicity, trace.Decoded{}, untimed, func(s *script) {
+		{"a candidate could not save its vote", OneVote, trace.Decoded{HasDiskError: true},
+			timedRules, func(s *script) {
+				s.request(1, 2, requestVote(2, entry(1, 1)), nil)
+				s.elect(3, 2, entry(1, 1), 1)
+			}},
+		{"an acknowledgement has waited in a queue", TermMonotonicity, trace.Decoded{}, timedRules, func(s *script) {
 			s.request(0, 1, appendEntries(1, entry(1, 1), 1, 1), nil)
 			s.request(1, 2, requestVote(2, entry(2, 1)), nil)
 			s.request(0, 1, appendEntries(1, entry(1, 1), 1, 1), nil)

@@ -17,23 +17,23 @@ func Failure(report string) *rules.Failure {
 	f := &rules.Failure{Property: rules.NoSanitizerReport, Detail: report}
 
 	switch {
-	case unusable.MatchString(title):
+	case fatalTitle.MatchString(title):
 		f.Property = rules.ResourceLimit
 		f.External = true
-		f.What = []string{"the sanitizer cannot run: " + unusable.FindString(title)}
-	case undefined.MatchString(title):
-		match := undefined.FindStringSubmatch(title)
+		f.What = []string{"the sanitizer cannot run: " + fatalTitle.FindString(title)}
+	case ubsanTitle.MatchString(title):
+		match := ubsanTitle.FindStringSubmatch(title)
 		f.Quote = match[2]
 		f.What = []string{"UndefinedBehaviorSanitizer: " + match[0]}
 		f.Places = []string{path.Base(match[1])}
-	case goRace.MatchString(title), strings.Contains(title, "ThreadSanitizer: data race"):
+	case goRaceTitle.MatchString(title), strings.Contains(title, "ThreadSanitizer: data race"):
 		f.Property = rules.NoRace
 		addAccesses(f, report)
-	case named.MatchString(title):
-		match := named.FindStringSubmatch(title)
-		f.Quote = match[1] + ": " + particulars.ReplaceAllString(match[2], "")
+	case sanitizerTitle.MatchString(title):
+		match := sanitizerTitle.FindStringSubmatch(title)
+		f.Quote = match[1] + ": " + addressSuffix.ReplaceAllString(match[2], "")
 		f.What = []string{f.Quote}
-		if at, ok := culprit(report); ok {
+		if at, ok := programFrame(report); ok {
 			f.What[0] += " in " + at.String()
 			f.Places = []string{at.place()}
 		}
@@ -45,8 +45,8 @@ func Failure(report string) *rules.Failure {
 	return f
 }
 
-// particulars matches the end of a sanitizer's message, from its first address or PID on.
-var particulars = regexp.MustCompile(`( on( unknown)?( address)?)?:? (0x|\(pid=).*`)
+// addressSuffix matches the end of a sanitizer's message, from its first address or PID on.
+var addressSuffix = regexp.MustCompile(`( on( unknown)?( address)?)?:? (0x|\(pid=).*`)
 
 // access matches the kind of an access in the report of a race, and its stack up to the next empty line.
 var access = regexp.MustCompile(`(?m)^ *([A-Z].*) at 0x\w+ by .*:\n((?:.+\n)*)`)
@@ -54,7 +54,7 @@ var access = regexp.MustCompile(`(?m)^ *([A-Z].*) at 0x\w+ by .*:\n((?:.+\n)*)`)
 // addAccesses adds the two conflicting accesses of a data race to f.What and f.Places.
 func addAccesses(f *rules.Failure, report string) {
 	for _, match := range access.FindAllStringSubmatch(report, 2) {
-		at, ok := culprit(match[2])
+		at, ok := programFrame(match[2])
 		if !ok {
 			f.What = append(f.What, match[1]+", whose stack is not in the report")
 			continue
@@ -83,8 +83,8 @@ var (
 		`libsanitizer/|compiler-rt/|lib([atm]san|c)\.so`)
 )
 
-// culprit returns the innermost frame of the program in a stack, or else the innermost frame of all.
-func culprit(stack string) (at frame, ok bool) {
+// programFrame returns the innermost frame of the program in a stack, or else the innermost frame of all.
+func programFrame(stack string) (at frame, ok bool) {
 	var frames []frame
 	for _, match := range goFrame.FindAllStringSubmatch(stack, -1) {
 		frames = append(frames, frame{match[1], match[2]})

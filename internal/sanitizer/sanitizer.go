@@ -9,21 +9,22 @@ import (
 
 // These expressions match the first line of a report, which may follow an unfinished line of the program's log.
 var (
-	goRace = regexp.MustCompile(`WARNING: DATA RACE$`)
-	// named captures the sanitizer and its message.
-	named = regexp.MustCompile(`(?:WARNING|ERROR): ((?:Thread|Address|Memory|UndefinedBehavior)Sanitizer): (.*)`)
-	// undefined captures the position and the message. The column tells it from a Go program that logs a recovered
+	goRaceTitle = regexp.MustCompile(`WARNING: DATA RACE$`)
+	// sanitizerTitle captures the sanitizer and its message.
+	sanitizerTitle = regexp.MustCompile(
+		`(?:WARNING|ERROR): ((?:Thread|Address|Memory|UndefinedBehavior)Sanitizer): (.*)`)
+	// ubsanTitle captures the position and the message. The column tells it from a Go program that logs a recovered
 	// panic.
-	undefined = regexp.MustCompile(`(\S+\.[A-Za-z][\w+]*:\d+:\d+|<unknown>): runtime error: (.*)`)
-	// unusable is printed by a sanitizer that cannot work on this host.
-	unusable = regexp.MustCompile(`FATAL: \w+Sanitizer.*|ERROR: \w+Sanitizer(?: failed to|: out of memory).*`)
+	ubsanTitle = regexp.MustCompile(`(\S+\.[A-Za-z][\w+]*:\d+:\d+|<unknown>): runtime error: (.*)`)
+	// fatalTitle is printed by a sanitizer that cannot work on this host.
+	fatalTitle = regexp.MustCompile(`FATAL: \w+Sanitizer.*|ERROR: \w+Sanitizer(?: failed to|: out of memory).*`)
 )
 
 // lastLine matches the end of a report that has several lines.
 var lastLine = regexp.MustCompile(`^(SUMMARY: \w+Sanitizer|={18}$)`)
 
-// longest is the number of bytes after which a line or a report counts as complete.
-const longest = 256 << 10
+// maxBytes is the number of bytes after which a line or a report counts as complete.
+const maxBytes = 256 << 10
 
 // A Scanner collects the first report in a stream. The zero value is ready to use.
 type Scanner struct {
@@ -40,7 +41,7 @@ func (s *Scanner) Add(data []byte) {
 		}
 
 		s.line = append(s.line, part...)
-		if bytes.HasSuffix(part, []byte("\n")) || len(s.line) > longest {
+		if bytes.HasSuffix(part, []byte("\n")) || len(s.line) > maxBytes {
 			s.addLine(bytes.TrimRight(s.line, "\r\n"))
 			s.line = s.line[:0]
 		}
@@ -58,10 +59,10 @@ func (s *Scanner) addLine(line []byte) {
 	line = color.ReplaceAll(line, nil)
 	switch {
 	case s.report != nil:
-		s.isComplete = lastLine.Match(line) || len(s.report) > longest
-	case undefined.Match(line), unusable.Match(line):
+		s.isComplete = lastLine.Match(line) || len(s.report) > maxBytes
+	case ubsanTitle.Match(line), fatalTitle.Match(line):
 		s.isComplete = true
-	case !goRace.Match(line) && !named.Match(line):
+	case !goRaceTitle.Match(line) && !sanitizerTitle.Match(line):
 		return
 	}
 	s.report = append(s.report, line...)

@@ -8,27 +8,27 @@ import (
 	"github.com/raftcheck/raftcheck/raftiface"
 )
 
-// statements records the claims that a replica has made about its state by sending messages. They are lower bounds on
+// claims records what the messages of a replica have asserted about its state. Claims are lower bounds on
 // its term and its log, which its later messages must not contradict.
-type statements struct {
+type claims struct {
 	firstTerm    int          // the term of the current instance's first message, or 0
-	highest      statement    // the highest term in any message; a crash resets it to the durable term
-	durable      statement    // the highest term except in vote requests, which a candidate may send before it saves
-	beforeCrash  statement    // the durable term at the last crash
+	highest      claim        // the highest term in any message; a crash resets it to the durable term
+	durable      claim        // the highest term except in vote requests, which a candidate may send before it saves
+	beforeCrash  claim        // the durable term at the last crash
 	votes        map[int]vote // by term
-	has          statement    // the last entry known to be in the log; a crash resets it to acknowledged
-	acknowledged statement    // the last entry that the replica has acknowledged, which must survive a crash
+	lastEntry    claim        // the last entry known to be in the log; a crash resets it to acknowledged
+	acknowledged claim        // the last entry that the replica has acknowledged, which must survive a crash
 
 	// The remaining fields only help to explain a lost entry.
 
-	// shorter is a later acknowledgement to the same leader that ends before the acknowledged entry.
-	shorter statement
-	// obeyed is the last reply that accepted a request from a deposed leader, with the term of that request.
-	obeyed statement
+	// shorterAck is a later acknowledgement to the same leader that ends before the acknowledged entry.
+	shorterAck claim
+	// staleAck is the last reply that accepted a request from a deposed leader, with the term of that request.
+	staleAck claim
 }
 
-// A statement is a replica's claim that it has reached a term, or that it has an entry.
-type statement struct {
+// A claim is a replica's assertion that it has reached a term, or that it has an entry.
+type claim struct {
 	term  int          // with an entry: only a leader of a later term than this one may overwrite the entry
 	entry Entry        // zero in a claim about the term
 	event *trace.Event // the message with the claim, or nil if there has been none
@@ -44,7 +44,7 @@ type vote struct {
 }
 
 // hasVotedSince reports whether a replica has sent a vote at a time or later.
-func (s *statements) hasVotedSince(since time.Duration) bool {
+func (s *claims) hasVotedSince(since time.Duration) bool {
 	for _, given := range s.votes {
 		if given.event.At >= since {
 			return true
@@ -53,13 +53,13 @@ func (s *statements) hasVotedSince(since time.Duration) bool {
 	return false
 }
 
-// send records what a message reveals about its sender. It runs after the rules have checked the message.
-func (m *model) send(s sent) {
-	m.count(s)
+// recordSent records what a message reveals about its sender. It runs after the rules have checked the message.
+func (m *model) recordSent(s sentMessage) {
+	m.countSent(s)
 
 	r := m.replicas[s.from]
 	if b, votes := s.ballot(); votes {
-		if _, voted := r.votes[b.term]; !voted || m.lost(s.from, b.term) {
+		if _, voted := r.votes[b.term]; !voted || m.votedForLoser(s.from, b.term) {
 			r.votes[b.term] = vote{candidate: b.candidate, event: s.event}
 		}
 	}
@@ -71,16 +71,16 @@ func (m *model) send(s sent) {
 		m.votesRead = true
 	case raftiface.MessageAppendEntries, raftiface.MessageInstallSnapshot:
 		m.recordLeader(s)
-		m.lead(s)
-		m.measure(s)
-		m.commit = m.committable(s.from, m.committed(s.Message))
+		m.recordLeaderLog(s)
+		m.measureHeartbeat(s)
+		m.commit = m.committable(s.from, m.claimedCommit(s.Message))
 		m.commitConfigurations(s)
 	case raftiface.MessageAppendEntriesReply:
 		m.recordAppendReply(s)
 	case raftiface.MessageInstallSnapshotReply:
 		if s.request != nil && s.Term <= s.request.Term {
-			r.shorten(statement{term: s.request.Term, entry: s.request.Last, event: s.event})
-			m.acknowledge(s.from, s.request)
+			r.recordShorterAck(claim{term: s.request.Term, entry: s.request.Last, event: s.event})
+			m.recordAck(s.from, s.request)
 		}
 	}
 
@@ -88,23 +88,23 @@ func (m *model) send(s sent) {
 }
 
 // recordTerm raises the lower bounds on the sender's term.
-func (r *replica) recordTerm(s sent) {
+func (r *replica) recordTerm(s sentMessage) {
 	if r.firstTerm == 0 {
 		r.firstTerm = s.Term
 	}
 	if s.Term > r.highest.term {
-		r.highest = statement{term: s.Term, event: s.event}
+		r.highest = claim{term: s.Term, event: s.event}
 	}
 	if s.Term > r.durable.term && s.Kind != raftiface.MessageRequestVote {
-		r.durable = statement{term: s.Term, event: s.event}
+		r.durable = claim{term: s.Term, event: s.event}
 	}
 }
 
 // recordVoteRequest records a candidate's election and the end of its log.
-func (m *model) recordVoteRequest(s sent) {
+func (m *model) recordVoteRequest(s sentMessage) {
 	r := m.replicas[s.from]
 	// The claim belongs to the previous term, because the winner of this election may overwrite the entry.
-	r.has.update(r, statement{term: s.Term - 1, entry: s.Last, event: s.event})
+	r.lastEntry.update(r, claim{term: s.Term - 1, entry: s.Last, event: s.event})
 
 	if s.Last.Term == s.Term && m.leaders[s.Term] == nil {
 		m.bootstrapped = s.Last
@@ -121,34 +121,34 @@ func (m *model) recordVoteRequest(s sent) {
 }
 
 // recordAppendReply records a follower's reply to AppendEntries, if the request is known.
-func (m *model) recordAppendReply(s sent) {
+func (m *model) recordAppendReply(s sentMessage) {
 	if s.request == nil {
 		return
 	}
 
 	r := m.replicas[s.from]
 	isToCurrentLeader := s.request.Term == s.Term && s.Term == r.leaderTerm
-	if isToCurrentLeader && m.arrived[s.request].at == s.event.At {
+	if isToCurrentLeader && m.arrivals[s.request].at == s.event.At {
 		r.contacts = leaderContacts{previous: r.contacts.last, last: s.event.At}
 	}
 	if s.Yes && s.request.Term < r.leaderTerm {
-		r.obeyed = statement{term: s.request.Term, event: s.event}
+		r.staleAck = claim{term: s.request.Term, event: s.event}
 	}
 	if !s.accepts() {
 		return
 	}
 
-	ack := statement{term: s.request.Term, entry: lastOf(s.request), event: s.event}
-	r.shorten(ack)
+	ack := claim{term: s.request.Term, entry: lastOf(s.request), event: s.event}
+	r.recordShorterAck(ack)
 	if len(s.request.Entries) > 0 {
-		r.has.update(r, ack)
+		r.lastEntry.update(r, ack)
 		r.acknowledged.update(r, ack)
 	}
-	m.acknowledge(s.from, s.request)
+	m.recordAck(s.from, s.request)
 }
 
 // recordLeader records the sender of a term's first AppendEntries as the leader of that term.
-func (m *model) recordLeader(s sent) {
+func (m *model) recordLeader(s sentMessage) {
 	if s.Kind != raftiface.MessageAppendEntries {
 		return
 	}
@@ -158,87 +158,92 @@ func (m *model) recordLeader(s sent) {
 		}
 		return
 	}
-	m.leaders[s.Term] = &leader{replica: s.from, event: s.event, log: map[int]termOf{}}
+
+	m.leaders[s.Term] = &leader{replica: s.from, event: s.event, log: map[int]observedTerm{}}
 
 	// A new leader cannot have committed an entry of its own term yet. If its commit index is just past the log with
 	// which it was elected, the implementation's commit index is exclusive.
 	r := m.replicas[s.from]
-	if r.lastElection.term == s.Term && len(s.Entries) == 0 && s.Commit == r.lastElection.last+1 && !r.alone {
-		m.commitNext = 1
+	if r.lastElection.term == s.Term && len(s.Entries) == 0 && s.Commit == r.lastElection.last+1 && !r.mayBeSoleVoter {
+		m.commitOffset = 1
 	}
 }
 
-// shorten remembers an acknowledgement that ends before an entry already acknowledged to the same leader, because a
-// buggy follower truncates its log at that point.
-func (r *replica) shorten(ack statement) {
+// recordShorterAck remembers an acknowledgement that ends before an entry already acknowledged to the same leader,
+// because a buggy follower truncates its log at that point.
+func (r *replica) recordShorterAck(ack claim) {
 	if ack.term != r.acknowledged.term || ack.entry.Index >= r.acknowledged.entry.Index {
-		r.shorter = statement{}
+		r.shorterAck = claim{}
 		return
 	}
 
 	// Of several requests with the same end, the first is the suspect. Events of one instant have no order, so there a
 	// snapshot takes precedence over a heartbeat.
-	isFirst := r.shorter.event == nil || r.shorter.entry != ack.entry
+	isFirst := r.shorterAck.event == nil || r.shorterAck.entry != ack.entry
 	isSnapshot := ack.event.Message.Raft.Kind == raftiface.MessageInstallSnapshotReply
-	if isFirst || isSnapshot && r.shorter.event.At == ack.event.At {
-		r.shorter = ack
+	if isFirst || isSnapshot && r.shorterAck.event.At == ack.event.At {
+		r.shorterAck = ack
 	}
 }
 
 // ballot returns the vote that a message contains: of a candidate for itself, or of a voter.
-func (s sent) ballot() (b ballot, votes bool) {
+func (s sentMessage) ballot() (b ballot, votes bool) {
 	switch {
 	case s.Kind == raftiface.MessageRequestVote:
 		return ballot{term: s.Term, candidate: s.from}, true
-	case s.votes():
+	case s.grantsVote():
 		return ballot{term: s.request.Term, candidate: s.to}, true
 	}
 	return b, false
 }
 
-// lost reports whether a replica voted in a term for a candidate that it knows has lost. Then
+// votedForLoser reports whether a replica voted in a term for a candidate that it knows has lost. Then
 // it may forget the vote, because the term has its leader.
-func (m *model) lost(replica, term int) bool {
+func (m *model) votedForLoser(replica, term int) bool {
 	r := m.replicas[replica]
 	l := m.leaders[term]
 	return l != nil && r.leaderTerm == term && r.votes[term].candidate != l.replica
 }
 
-// lead records the log of a leader. Heartbeats do not count, because in some implementations
+// recordLeaderLog records the log of a leader. Heartbeats do not count, because in some implementations
 // their previous entry has no meaning. A leader may persist its entries while it sends them
 // (thesis, §10.2.1), so a crash can erase them.
-func (m *model) lead(s sent) {
+func (m *model) recordLeaderLog(s sentMessage) {
 	if s.Kind == raftiface.MessageAppendEntries && len(s.Entries) == 0 {
 		return
 	}
-	m.checkPlaces(s)
+
+	m.recordEntryIndexes(s)
 	r := m.replicas[s.from]
 	prev := s.Prev
 	for _, entry := range s.Entries {
-		if _, known := r.got[entry]; !known {
-			r.got[entry] = own
+		if _, known := r.savesAtReceipt[entry]; !known {
+			r.savesAtReceipt[entry] = createdLocally
 		}
-		if _, known := m.before[entry]; !known && prev.Term > 0 {
-			m.before[entry] = termOf{term: prev.Term, event: s.event}
+		if _, known := m.predecessors[entry]; !known && prev.Term > 0 {
+			m.predecessors[entry] = observedTerm{term: prev.Term, event: s.event}
 		}
 		prev = entry
 	}
-	r.has.update(r, statement{term: s.Term, entry: lastOf(s.Message), event: s.event})
+
+	r.lastEntry.update(r, claim{term: s.Term, entry: lastOf(s.Message), event: s.event})
 
 	l := m.leaders[s.Term]
 	if l == nil || l.replica != s.from {
 		return
 	}
-	for _, entry := range placed(s.Message) {
+
+	for _, entry := range entriesShownBy(s.Message) {
 		if _, known := l.log[entry.Index]; !known && entry.Term > 0 && entry.Term <= s.Term {
-			l.log[entry.Index] = termOf{term: entry.Term, event: s.event}
+			l.log[entry.Index] = observedTerm{term: entry.Term, event: s.event}
 		}
 	}
 }
 
-// checkPlaces compares the index that the first entry of a request carries with the one that PrevLogIndex implies. Some
-// Rafts number entries differently, so a mismatch counts only if the two have agreed for that entry before.
-func (m *model) checkPlaces(s sent) {
+// recordEntryIndexes compares the index that the first entry of a request carries with the one that PrevLogIndex
+// implies. Some Rafts number entries differently, so a mismatch counts only if the two have agreed for that entry
+// before.
+func (m *model) recordEntryIndexes(s sentMessage) {
 	carriedIndex := s.event.Message.FirstIndex
 	if carriedIndex <= 0 || len(s.Entries) == 0 {
 		return
@@ -255,19 +260,19 @@ func (m *model) checkPlaces(s sent) {
 
 // update replaces the last entry that a replica has. An earlier entry of the same leader does
 // not replace a later one, because messages may be sent late.
-func (c *statement) update(r *replica, latest statement) {
-	if r.leaderTerm > c.term || !isAfter(c.entry, latest.entry) {
+func (c *claim) update(r *replica, latest claim) {
+	if r.leaderTerm > c.term || !isMoreUpToDate(c.entry, latest.entry) {
 		*c = latest
 	}
 }
 
-// acknowledge records that a replica accepted a request of a leader.
-func (m *model) acknowledge(from int, request *raftiface.Message) {
+// recordAck records that a replica accepted a request of a leader.
+func (m *model) recordAck(from int, request *raftiface.Message) {
 	m.acksRead = true
 	last := lastOf(request)
 	m.raiseAckIndex(ackKind{term: request.Term}, from, last.Index)
 	if last.Term == request.Term {
-		m.raiseAckIndex(ackKind{term: request.Term, own: true}, from, last.Index)
+		m.raiseAckIndex(ackKind{term: request.Term, ownTermOnly: true}, from, last.Index)
 	}
 }
 
@@ -288,16 +293,17 @@ func (m *model) raiseAckIndex(kind ackKind, follower, index int) {
 // before the first acknowledgement is trusted, because it covers entries that were committed before the run.
 func (m *model) committable(from, commit int) int {
 	r := m.replicas[from]
-	if commit > m.commit && m.acksRead && !r.alone {
-		commit = min(m.reached(from, m.appliedAt(from, commit)), commit)
+	if commit > m.commit && m.acksRead && !r.mayBeSoleVoter {
+		commit = min(m.quorumIndex(from, m.appliedAt(from, commit)), commit)
 	}
 	return max(m.commit, commit)
 }
 
-// lacks reports whether a log that ends with last is less up-to-date than the replica's log must be in the given term.
-// An entry that the replica had in an earlier term is still there unless a newer leader has reached the replica since.
-func (r *replica) lacks(term int, last Entry) bool {
-	hadEntry := r.has.event != nil && r.has.term < term
-	mayBeOverwritten := r.leaderTerm > r.has.term
-	return hadEntry && !mayBeOverwritten && isAfter(r.has.entry, last)
+// isAheadOf reports whether a log that ends with last is less up-to-date than the replica's log must be in the given
+// term. An entry that the replica had in an earlier term is still there unless a newer leader has reached the replica
+// since.
+func (r *replica) isAheadOf(term int, last Entry) bool {
+	hadEntry := r.lastEntry.event != nil && r.lastEntry.term < term
+	mayBeOverwritten := r.leaderTerm > r.lastEntry.term
+	return hadEntry && !mayBeOverwritten && isMoreUpToDate(r.lastEntry.entry, last)
 }

@@ -11,10 +11,10 @@ import (
 // These bounds hold in every run of a Raft that declares itself efficient. They leave room for the retries that faults
 // cause.
 const (
-	// mostSteps is how many times in a row a leader may go back by one entry. A hint can avoid that (§5.3).
-	mostSteps = 100
-	// mostCopies is how often a leader may send one snapshot within a heartbeat interval, without any reply.
-	mostCopies = 8
+	// maxBacktrackSteps is how many times in a row a leader may go back by one entry. A hint can avoid that (§5.3).
+	maxBacktrackSteps = 100
+	// maxSnapshotCopies is how often a leader may send one snapshot within a heartbeat interval, without any reply.
+	maxSnapshotCopies = 8
 )
 
 // costs tracks the work that each leader has repeated for each follower.
@@ -49,8 +49,8 @@ func (c costs) of(leader, follower, term int) *repetition {
 	return r
 }
 
-// exceededCost counts an event, and returns the text of a performance warning if it exceeds a bound, or else "".
-func (c *Checker) exceededCost(e trace.Event) string {
+// checkEfficiency counts an event, and returns the text of a performance warning if it exceeds a bound, or else "".
+func (c *Checker) checkEfficiency(e trace.Event) string {
 	if !c.config.Efficient || c.safety == nil || e.Message == nil || e.Message.Raft == nil {
 		return ""
 	}
@@ -59,59 +59,65 @@ func (c *Checker) exceededCost(e trace.Event) string {
 			r.copies = 0
 		}
 	}
+
 	m := c.models[e.From]
-	if e.Kind != trace.Sent || !m.knows(e) || c.reading.doubts(e.Message) {
+	if e.Kind != trace.Sent || !m.isCheckable(e) || c.readability.doubts(e.Message) {
 		return ""
 	}
+
 	switch e.Message.Raft.Kind {
 	case raftiface.MessageInstallSnapshot:
 		interval := raftiface.DefaultHeartbeat
 		if m.heartbeat > 0 {
 			interval = min(interval, m.heartbeat)
 		}
-		return c.costs.countCopy(m.read(e), interval)
+		return c.costs.countCopy(m.withRequest(e), interval)
 	case raftiface.MessageAppendEntriesReply:
-		return c.costs.countStep(m.read(e))
+		return c.costs.countStep(m.withRequest(e))
 	}
 	return ""
 }
 
-// countCopy counts an InstallSnapshot request. It returns a warning if there are more than mostCopies, or else "".
-func (c costs) countCopy(s sent, heartbeat time.Duration) string {
+// countCopy counts an InstallSnapshot request. It returns a warning if there are more than maxSnapshotCopies, or else
+// "".
+func (c costs) countCopy(s sentMessage, heartbeat time.Duration) string {
 	r := c.of(s.from, s.to, s.Term)
 	if r.sent == s.event.At { // These may be the chunks of one copy.
 		return ""
 	}
+
 	r.sent = s.event.At
 	if r.snapshot != s.Last || s.event.At-r.since > heartbeat || r.copies == 0 {
 		r.snapshot = s.Last
 		r.since = s.event.At
 		r.copies = 0
 	}
+
 	r.copies++
-	if r.copies <= mostCopies {
+	if r.copies <= maxSnapshotCopies {
 		return ""
 	}
 	return fmt.Sprintf("replica %d has sent its snapshot up to index %d to replica %d %d times since %.6fs, "+
 		"and has not waited for a reply", s.from, s.Last.Index, s.to, r.copies, r.since.Seconds())
 }
 
-// countStep counts a reply to AppendEntries. It returns a warning after more than mostSteps, or else "".
-func (c costs) countStep(s sent) string {
+// countStep counts a reply to AppendEntries. It returns a warning after more than maxBacktrackSteps, or else "".
+func (c costs) countStep(s sentMessage) string {
 	if s.Yes || s.request == nil || s.request.Term != s.Term {
 		return ""
 	}
+
 	r := c.of(s.to, s.from, s.Term)
 	prev := s.request.Prev.Index
 	switch {
 	case prev == r.rejected-1:
 		r.steps++
 		r.rejected = prev
-	case prev < r.rejected || prev > r.rejected+mostSteps || r.rejected == 0: // Others are late or repeated.
+	case prev < r.rejected || prev > r.rejected+maxBacktrackSteps || r.rejected == 0: // Others are late or repeated.
 		r.steps = 0
 		r.rejected = prev
 	}
-	if r.steps <= mostSteps {
+	if r.steps <= maxBacktrackSteps {
 		return ""
 	}
 	return fmt.Sprintf("replica %d has rejected %d requests of replica %d in a row, and the leader went back by only "+

@@ -30,25 +30,25 @@ func TestExceededCost(t *testing.T) {
 		name, says string
 		scenario   func(s *script)
 	}{
-		{"many steps by one", "has rejected 101 requests", goBack(mostSteps+2, 1)},
-		{"some steps by one", "", goBack(mostSteps, 1)},
-		{"many steps by two", "", goBack(2*mostSteps, 2)},
-		{"many copies", "to replica 2 9 times", func(s *script) { sendSnapshots(s, mostCopies+1) }},
+		{"many steps by one", "has rejected 101 requests", goBack(maxBacktrackSteps+2, 1)},
+		{"some steps by one", "", goBack(maxBacktrackSteps, 1)},
+		{"many steps by two", "", goBack(2*maxBacktrackSteps, 2)},
+		{"many copies", "to replica 2 9 times", func(s *script) { sendSnapshots(s, maxSnapshotCopies+1) }},
 		{"copies after a reply", "", func(s *script) {
-			sendSnapshots(s, mostCopies)
+			sendSnapshots(s, maxSnapshotCopies)
 			s.request(0, 2, appendEntries(1, entry(1, 1), 0), no(1))
-			sendSnapshots(s, mostCopies)
+			sendSnapshots(s, maxSnapshotCopies)
 		}},
 		{"chunks", "", func(s *script) {
-			for range 2 * mostCopies {
+			for range 2 * maxSnapshotCopies {
 				sendSnapshots(s, 1)
 				s.at -= time.Millisecond
 			}
 		}},
 		{"copies after a timeout", "", func(s *script) {
-			sendSnapshots(s, mostCopies)
+			sendSnapshots(s, maxSnapshotCopies)
 			s.at += raftiface.DefaultHeartbeat
-			sendSnapshots(s, mostCopies)
+			sendSnapshots(s, maxSnapshotCopies)
 		}},
 	} {
 		for _, isEfficient := range []bool{true, false} {
@@ -56,7 +56,7 @@ func TestExceededCost(t *testing.T) {
 			c.scenario(s)
 			checker := newChecker(Config{Replicas: 5, Members: raftiface.AllVoters(5), Efficient: isEfficient})
 			for _, e := range s.events {
-				exceeded += checker.exceededCost(e)
+				exceeded += checker.checkEfficiency(e)
 			}
 			require.Equal(t, c.says != "" && isEfficient, exceeded != "", "%s: %s", c.name, exceeded)
 			require.True(t, !isEfficient || strings.Contains(exceeded, c.says), "%s: %s", c.name, exceeded)

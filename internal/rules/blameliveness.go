@@ -5,7 +5,7 @@ import "time"
 // These functions relate a lack of progress to assignments. obstacles.go calls them with the present time.
 
 // blameNotApplied says whether the commit index or the applier has stopped.
-func (m *memory) blameNotApplied(now time.Duration, applied, committed int) blame {
+func (m *instanceVars) blameNotApplied(now time.Duration, applied, committed int) blame {
 	commit := m.of(CommitIndex).lastChange(now, nil)
 	last := m.of(LastApplied).lastChange(now, nil)
 	switch {
@@ -32,10 +32,10 @@ func (m *memory) blameNotApplied(now time.Duration, applied, committed int) blam
 }
 
 // blameNotCommitted says whether a leader has recorded the acknowledgements of an index.
-func (m *memory) blameNotCommitted(now time.Duration, leader int, acks []int, index int) blame {
+func (m *instanceVars) blameNotCommitted(now time.Duration, leader int, acks []int, index int) blame {
 	var recorded *assignment
 	for follower, acknowledged := range acks {
-		match := m.histories[slot{Variable: MatchIndex, follower: follower}].lastChange(now, nil)
+		match := m.histories[varKey{Variable: MatchIndex, follower: follower}].lastChange(now, nil)
 		switch {
 		case follower == leader || match == nil || acknowledged < index:
 			continue
@@ -53,8 +53,8 @@ func (m *memory) blameNotCommitted(now time.Duration, leader int, acks []int, in
 }
 
 // blameNextIndex names the last assignment of a follower's nextIndex.
-func (m *memory) blameNextIndex(follower int) blame {
-	h := m.histories[slot{Variable: NextIndex, follower: follower}]
+func (m *instanceVars) blameNextIndex(follower int) blame {
+	h := m.histories[varKey{Variable: NextIndex, follower: follower}]
 	if h == nil {
 		return blame{}
 	}
@@ -63,11 +63,11 @@ func (m *memory) blameNextIndex(follower int) blame {
 }
 
 // blameTimer names the assignment with which a voter restarted its timer for a request that it rejected.
-func (m *memory) blameTimer(since time.Duration) blame {
-	if a := m.byOldLeader; a != nil && a.at >= since {
+func (m *instanceVars) blameTimer(since time.Duration) blame {
+	if a := m.timerResetByStaleLeader; a != nil && a.at >= since {
 		return blameFor(a, "restarted its election timer for a request of an older term")
 	}
-	a := m.byVote
+	a := m.timerResetByVote
 	if a == nil || a.at < since {
 		return blame{}
 	}
