@@ -96,7 +96,7 @@ func run(ctx context.Context, args []string, stdout, stderr io.Writer) (exit int
 	}
 	page := ""
 	if o.keepsDir || r.Verdict() != results.Passed {
-		page = filepath.Join(o.dir, results.PageName)
+		page = filepath.Join(o.dir, results.HTMLName)
 	}
 	exit, err = summarize(stdout, r, page, o.verbose)
 	if exit == cli.Passed && err == nil && !o.keepsDir {

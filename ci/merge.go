@@ -26,7 +26,7 @@ func Report(ctx context.Context, args []string, stdout, stderr io.Writer) int {
 
 func merge(ctx context.Context, args []string, stdout io.Writer) (exit int, err error) {
 	flags := flag.NewFlagSet("report", flag.ContinueOnError)
-	page := flags.String("page", results.PageName, "write a page for a browser to `FILE`")
+	page := flags.String("page", results.HTMLName, "write a page for a browser to `FILE`")
 	verbose := flags.Bool("v", false, "print a line for each scenario")
 	serves := flags.Bool("serve", false,
 		"serve the page on this machine, so that you can change runs in their timelines")

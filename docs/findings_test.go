@@ -107,7 +107,7 @@ func TestFindings(t *testing.T) {
 			output, _ := shell(strings.Replace(c.command, c.scenario, c.scenario+" "+flag+"="+dir, 1))
 			found, err := results.Read(dir)
 			require.NoError(t, err, "%s\n%s", c.command, output)
-			require.Empty(t, found.Missing, "%s", output)
+			require.Empty(t, found.Unfinished, "%s", output)
 			result, failures := c.classify(found)
 			t.Logf("%s\n%s", c.command, strings.Join(failures, "\n"))
 			require.Equal(t, strings.Replace(c.result, "untested", "–", 1), result, "%s", output)

@@ -264,16 +264,16 @@ func Skipped(impl raftiface.Implementation, suite string, sc scenario.Scenario) 
 	skipped := &results.Skipped{Implementation: s.Tested(), Suite: s.Suite, Scenario: sc.Name}
 	switch lacking := impl.Features.Missing(sc.Needs); {
 	case len(lacking) > 0:
-		skipped.Lacking = lacking
+		skipped.MissingFeatures = lacking
 		skipped.Reason = fmt.Sprintf("%s needs the feature %s, which %s does not declare",
 			s.Name(), strings.Join(lacking, ", "), impl.Name)
 	case sc.Lacks != "":
-		skipped.Lacking = []string{sc.Lacks}
+		skipped.MissingFeatures = []string{sc.Lacks}
 		skipped.Reason = fmt.Sprintf("%s needs %s, which %s does not declare", s.Name(), sc.Lacks, impl.Name)
 	case impl.ElectionsOnly && !sc.ElectionsOnly:
 		skipped.Reason = fmt.Sprintf("%s needs a log, but %s only elects leaders", s.Name(), impl.Name)
 	case sc.Vary == nil && !impl.Supports(sc.Size()):
-		skipped.Lacking = []string{fmt.Sprint("clusters of ", sc.Size())}
+		skipped.MissingFeatures = []string{fmt.Sprint("clusters of ", sc.Size())}
 		skipped.Reason = fmt.Sprintf("%s needs %d replicas, but %s supports only clusters of %v",
 			s.Name(), sc.Size(), impl.Name, impl.Sizes)
 	default:

@@ -24,7 +24,7 @@ func (s *task) reportProblem(text string) {
 
 // report reports a run. isNew means that it has failed for a new cause.
 func (s *task) report(ctx context.Context, r run, quota worker.Quota, isNew bool) {
-	r.Report, r.Unrepeated = "", ""
+	r.Report, r.Divergence = "", ""
 	r.Replay = s.command([]string{s.id}, r.Seed, r.Seed)
 	r.Declaration = s.declaration(r.Run)
 	r.WithoutRules = nil
@@ -53,8 +53,8 @@ func (s *task) fullReport(ctx context.Context, r *run, shrinks bool) string {
 	shown, replayed := r.Answer, ""
 	if s.shouldRepeat(*r) {
 		s.reportEarly(*r)
-		shown, r.Unrepeated = s.replay(ctx, *r, shrinks)
-		replayed = "  replayed:  " + cmp.Or(r.Unrepeated, fmt.Sprintf("same trace (%d events)", r.Events)) + "\n"
+		shown, r.Divergence = s.replay(ctx, *r, shrinks)
+		replayed = "  replayed:  " + cmp.Or(r.Divergence, fmt.Sprintf("same trace (%d events)", r.Events)) + "\n"
 	}
 	text := shown.Details.Text + fmt.Sprintf("  replay:    %s\n", shown.Replay) + replayed
 	if err := s.keep(r, shown); err != nil {

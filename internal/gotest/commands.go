@@ -78,7 +78,7 @@ func replayCommand(r driver.Replay) string {
 
 // pageCommand returns the user's command that makes the page for a directory of results.
 func pageCommand(dir string) string {
-	return process.Shell("go", "run", project.Command, "report", "-page", filepath.Join(dir, results.PageName), dir)
+	return process.Shell("go", "run", project.Command, "report", "-page", filepath.Join(dir, results.HTMLName), dir)
 }
 
 // exactly returns the pattern for -test.run that matches only these tests.

@@ -62,7 +62,7 @@ func beginDriving(t *testing.T, test Test, suites []scenario.Suite) *driving {
 		s.reportProblem(t, results.Problem{Where: nameOf(t), Text: err.Error()})
 		t.FailNow()
 	}
-	s.progress.News = os.Stdout
+	s.progress.Announcements = os.Stdout
 	s.stopProgress = terminal.ShowProgress(os.Stdout, s.progress.String)
 	return s
 }

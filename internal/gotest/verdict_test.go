@@ -89,7 +89,7 @@ func TestPatternMaySelectNothing(t *testing.T) {
 
 func TestFailureSurvivesAKillWhileItIsRepeated(t *testing.T) {
 	r, output, _ := runVerdictChild(t, "killed", "")
-	require.NotEmpty(t, r.Missing, "the process was not killed: %s", output)
+	require.NotEmpty(t, r.Unfinished, "the process was not killed: %s", output)
 	require.Equal(t, results.Failed, r.Verdict())
 	require.FileExists(t, r.Runs[0].Report)
 	require.Contains(t, output, "failed: child/Commits, seed 1: Claim")

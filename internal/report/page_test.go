@@ -40,7 +40,7 @@ func pageOf(t *testing.T, r results.Results, files ...runfile.File) string {
 				Report:  filepath.Join(at, "report.md"),
 				Failure: &rules.Failure{Property: rules.OneVote, What: []string{f.Scenario}}})
 	}
-	page := filepath.Join(dir, "new", results.PageName)
+	page := filepath.Join(dir, "new", results.HTMLName)
 	require.NoError(t, Write(page, &r))
 	html, err := os.ReadFile(page)
 	require.NoError(t, err)
@@ -186,5 +186,5 @@ func TestWrite(t *testing.T) {
 	require.Equal(t, []string{r.Runs[0].Report, r.Runs[0].Report}, p.Timelines)
 
 	require.NoError(t, os.WriteFile(filepath.Join(dir, runfile.Name), []byte(`{"schema":`), 0o666))
-	require.ErrorContains(t, Write(filepath.Join(dir, results.PageName), r), "run.json is not a run file")
+	require.ErrorContains(t, Write(filepath.Join(dir, results.HTMLName), r), "run.json is not a run file")
 }

@@ -17,7 +17,7 @@ import (
 
 // The files beside [FileName] that summarize the results of a command.
 const (
-	PageName  = "report.html"
+	HTMLName  = "report.html"
 	TableName = "scenarios.txt"
 )
 
@@ -31,31 +31,43 @@ type Dir struct {
 
 // OpenDir creates a directory for results if needed, locks it, and removes the results of an earlier command. It
 // leaves all other files alone. If path is "", the directory is a new temporary one.
-func OpenDir(path string) (d *Dir, err error) {
+func OpenDir(path string) (*Dir, error) {
+	path, err := makeDir(path)
+	if err != nil {
+		return nil, err
+	}
+
+	lock, err := process.Lock(path)
+	if errors.Is(err, process.ErrLocked) {
+		return nil, fmt.Errorf("another raftcheck is writing its results to %s; choose another directory", path)
+	}
+	if err != nil {
+		return nil, err
+	}
+
+	d := &Dir{Path: path, lock: lock}
+	if err := d.clear(); err != nil {
+		return nil, errors.Join(err, d.Close())
+	}
+	// Appending nothing writes the Origin, by which the next command recognizes the directory as raftcheck's.
+	if err := Append(d.Path); err != nil {
+		return nil, errors.Join(err, d.Close())
+	}
+	return d, nil
+}
+
+// makeDir creates a directory, or a temporary one if path is "", and returns its absolute path.
+func makeDir(path string) (string, error) {
+	var err error
 	if path == "" {
 		path, err = os.MkdirTemp("", "raftcheck-")
 	} else {
 		err = os.MkdirAll(path, 0o777)
 	}
 	if err != nil {
-		return nil, err
+		return "", err
 	}
-	d = &Dir{}
-	if d.Path, err = filepath.Abs(path); err != nil {
-		return nil, err
-	}
-	if d.lock, err = process.Lock(d.Path); errors.Is(err, process.ErrLocked) {
-		return nil, fmt.Errorf("another raftcheck is writing its results to %s; choose another directory", d.Path)
-	} else if err != nil {
-		return nil, err
-	}
-	if err := d.clear(); err != nil {
-		return nil, errors.Join(err, d.Close())
-	}
-	if err := Append(d.Path); err != nil {
-		return nil, errors.Join(err, d.Close())
-	}
-	return d, nil
+	return filepath.Abs(path)
 }
 
 // Close unlocks the directory.
@@ -69,30 +81,34 @@ func (d *Dir) clear() error {
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return fmt.Errorf("%w; remove this file, or choose another directory", err)
 	}
+
 	isOurs := len(earlier.lines) > 0 && earlier.lines[0].Origin != nil
 	for _, line := range earlier.lines {
 		if run := cmp.Or(line.Run, line.Found); isOurs && run != nil && run.Report != "" {
 			runfile.Remove(filepath.Dir(run.Report))
 		}
 	}
-	for _, name := range []string{PageName, TableName, FileName} {
+
+	for _, name := range []string{HTMLName, TableName, FileName} {
 		path := filepath.Join(d.Path, name)
-		switch info, err := os.Lstat(path); {
-		case errors.Is(err, fs.ErrNotExist):
-		case err != nil:
+		info, err := os.Lstat(path)
+		if errors.Is(err, fs.ErrNotExist) {
+			continue
+		}
+		if err != nil {
 			return err
-		case !isOurs && info.Size() > 0:
+		}
+		if !isOurs && info.Size() > 0 {
 			return fmt.Errorf("%s is not from an earlier run in this directory; move it, or choose another one", path)
-		default:
-			if err := os.Remove(path); err != nil {
-				return err
-			}
+		}
+		if err := os.Remove(path); err != nil {
+			return err
 		}
 	}
 	return nil
 }
 
-// forFile returns the run for the file in dir. The path of the report is relative, so that the
+// forFile returns the run as it is stored in dir. The path of the report is relative, so that the
 // directory can be moved. The detail of a failure is only in the report.
 func (r Run) forFile(dir string) *Run {
 	if full, err := filepath.Abs(dir); err == nil {
@@ -118,6 +134,7 @@ func Append(dir string, lines ...Line) error {
 		return err
 	}
 	defer f.Close()
+
 	var text strings.Builder
 	encoder := json.NewEncoder(&text)
 	encoder.SetEscapeHTML(false)

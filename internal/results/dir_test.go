@@ -26,7 +26,7 @@ func TestOpenDirRemovesOnlyItsOwnFiles(t *testing.T) {
 		write(t, line.Run.Report, "a report")
 		write(t, filepath.Join(dir, name, runfile.SmallerDir, runfile.Name), "{}")
 	}
-	write(t, filepath.Join(dir, PageName), "a page")
+	write(t, filepath.Join(dir, HTMLName), "a page")
 	others := []string{"notes/run.json", "notes/thesis.txt", "B/thoughts.txt"}
 	for _, name := range others {
 		write(t, filepath.Join(dir, name), "mine")
@@ -40,14 +40,14 @@ func TestOpenDirRemovesOnlyItsOwnFiles(t *testing.T) {
 	}
 	require.NoDirExists(t, filepath.Join(dir, "A"))
 	require.NoFileExists(t, filepath.Join(dir, "B", runfile.ReportName))
-	require.NoFileExists(t, filepath.Join(dir, PageName))
+	require.NoFileExists(t, filepath.Join(dir, HTMLName))
 	r, err := Read(dir)
 	require.NoError(t, err)
 	require.Empty(t, r.Runs)
 }
 
 func TestOpenDirOverwritesNoOtherFiles(t *testing.T) {
-	for name, text := range map[string]string{FileName: `{"km": 10}` + "\n", PageName: "<p>", TableName: "mine"} {
+	for name, text := range map[string]string{FileName: `{"km": 10}` + "\n", HTMLName: "<p>", TableName: "mine"} {
 		path := filepath.Join(t.TempDir(), name)
 		write(t, path, text)
 		_, err := OpenDir(filepath.Dir(path))

@@ -60,7 +60,7 @@ func TestGroupsByLine(t *testing.T) {
 	}
 	var got []string
 	for _, g := range r.Groups() {
-		got = append(got, g.Signature+": "+names(g.Runs))
+		got = append(got, g.Signature+": "+listScenarios(g.Runs))
 	}
 	require.Equal(t, []string{
 		"Commit Quorum at raft.go:10: /A, /B, /C", "One Vote at raft.go:30: /E, /F", "Commit Quorum at raft.go:20: /D",

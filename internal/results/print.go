@@ -19,8 +19,8 @@ const (
 	// fullCauses is how many causes have facts and commands. Each of the others has briefLines of facts.
 	fullCauses = 4
 	briefLines = 2
-	// mostNotes is how many notes follow the causes.
-	mostNotes = 5
+	// maxNotes is how many notes follow the causes.
+	maxNotes = 5
 	// factLines is how many lines of facts these causes share.
 	factLines = 16
 	// beforeCauses is how many lines of an observation come before its likely causes.
@@ -28,7 +28,7 @@ const (
 )
 
 // Print writes the last lines of every command: the causes of failures, the notes, and the verdict. Without a failure,
-// it writes the evidence. page, if not "", is a line that leads to the page.
+// it writes the evidence. page, if not "", is a line that points to the HTML report.
 func (r *Results) Print(w io.Writer, page string) error {
 	var text strings.Builder
 	groups := r.Groups()
@@ -37,7 +37,7 @@ func (r *Results) Print(w io.Writer, page string) error {
 		fmt.Fprintln(&text, page)
 	}
 	if r.Verdict() == Failed {
-		r.writeNotes(&text, mostNotes)
+		r.writeNotes(&text, maxNotes)
 		fmt.Fprintln(&text, r.failedLine(len(groups)))
 	} else {
 		r.WriteSummary(&text)
@@ -52,11 +52,11 @@ func (r *Results) WriteSummary(w io.Writer) {
 	fmt.Fprintln(w, strings.Join(r.Summary(), "\n"))
 }
 
-// writeNotes writes at most a number of lines for the notes, and then all gaps.
-func (r *Results) writeNotes(w io.Writer, most int) {
+// writeNotes writes up to maxLines lines for the notes, and then all gaps.
+func (r *Results) writeNotes(w io.Writer, maxLines int) {
 	notes := r.AllNotes()
-	if len(notes) > most {
-		notes = append(notes[:most-1], fmt.Sprintf("the page has %d more notes", len(notes)-most+1))
+	if len(notes) > maxLines {
+		notes = append(notes[:maxLines-1], fmt.Sprintf("the page has %d more notes", len(notes)-maxLines+1))
 	}
 	for _, note := range notes {
 		fmt.Fprintf(w, "Note: %s\n", note)
@@ -69,96 +69,128 @@ func (r *Results) writeNotes(w io.Writer, most int) {
 // failedLine returns the verdict of results with failures.
 func (r *Results) failedLine(causes int) string {
 	e := r.Evidence()
-	return fmt.Sprintf("FAILED: %s in %s. %d passed%s.", count(causes, "cause"),
-		count(e.Scenarios[ScenarioFailed], "scenario"), e.Scenarios[ScenarioPassed], r.reservations())
+	return fmt.Sprintf("FAILED: %s in %s. %d passed%s.", plural(causes, "cause"),
+		plural(e.Scenarios[ScenarioFailed], "scenario"), e.Scenarios[ScenarioPassed], r.describeCaveats())
 }
 
 // writeCauses writes a few lines for each group of failures.
 func writeCauses(w io.Writer, groups []Group) {
 	for i, g := range groups {
-		run := g.Runs[0]
-		title := fmt.Sprintf("%d. %s, in %s", i+1, g.Signature, count(len(g.Runs), "scenario"))
-		if i >= fullCauses {
-			fmt.Fprintf(w, "%s, such as %s with seed %d\n", title, run.Name(), run.Seed)
-			facts := linesOf(slices.Concat(run.Failure.Causes, run.Failure.What))
-			for _, line := range facts[:min(len(facts), briefLines)] {
-				fmt.Fprintf(w, "     %s\n", line)
-			}
-			if run.Declaration != "" {
-				fmt.Fprintf(w, "   excuse: %s\n", run.Declaration)
-			}
-			continue
+		title := fmt.Sprintf("%d. %s, in %s", i+1, g.Signature, plural(len(g.Runs), "scenario"))
+		if i < fullCauses {
+			writeFullCause(w, title, g, factLines/min(len(groups), fullCauses))
+		} else {
+			writeBriefCause(w, title, g.Runs[0])
 		}
-		fmt.Fprintf(w, "%s: %s\n", title, g.Claim)
-		for _, line := range factsOf(run, factLines/min(len(groups), fullCauses)) {
-			fmt.Fprintf(w, "     %s\n", line)
-		}
-		report := run.Report
-		if report != "" {
-			report += smallerOf(report)
-		}
-		for _, line := range [][2]string{
-			{"size:", g.Size}, {"risk:", riskOf(run)}, {"report:", report}, {"replay:", run.Replay},
-			{"again:", run.Unrepeated}, {"excuse:", run.Declaration},
-		} {
-			if line[1] != "" {
-				fmt.Fprintf(w, "   %-7s %s\n", line[0], strings.ReplaceAll(line[1], "\n", "\n       "))
-			}
-		}
-		fmt.Fprintln(w)
 	}
 }
 
-// factsOf returns at most a number of lines about a failed run. The likely causes have the lines of code, so a long
-// observation leaves them room.
-func factsOf(run Run, most int) []string {
-	f := run.Failure
-	faults, reasons := f.Needs.DescribeFaults(), f.Reasons()
-	causes := linesOf(reasons[:len(reasons)-len(faults)])
-	context := linesOf(f.Context[:min(len(f.Context), 1)])
-	if rules.IsRule(f.Property) { // the code that sent the message, and whether raftcheck has guessed its fields
-		context = linesOf(f.Context[:min(len(f.Context), 2)])
+// writeFullCause writes up to maxFacts lines of facts about a group, and then what the user can do next.
+func writeFullCause(w io.Writer, title string, g Group, maxFacts int) {
+	run := g.Runs[0]
+	fmt.Fprintf(w, "%s: %s\n", title, g.Claim)
+	for _, line := range factsOf(run, maxFacts) {
+		fmt.Fprintf(w, "     %s\n", line)
 	}
-	what := linesOf(f.What)
-	room := min(most, max(len(f.What), most-len(causes)))
-	if len(causes) > 0 {
+
+	writeField(w, "size:", g.Size)
+	writeField(w, "risk:", riskOf(run))
+	if run.Report != "" {
+		writeField(w, "report:", run.Report+describeShrunkReport(run.Report))
+	}
+	writeField(w, "replay:", run.Replay)
+	writeField(w, "again:", run.Divergence)
+	writeField(w, "excuse:", run.Declaration)
+	fmt.Fprintln(w)
+}
+
+// writeField writes a labeled value, unless it is empty.
+func writeField(w io.Writer, label, value string) {
+	if value != "" {
+		fmt.Fprintf(w, "   %-7s %s\n", label, strings.ReplaceAll(value, "\n", "\n       "))
+	}
+}
+
+// writeBriefCause writes the first facts of one run of a group.
+func writeBriefCause(w io.Writer, title string, run Run) {
+	fmt.Fprintf(w, "%s, such as %s with seed %d\n", title, run.Name(), run.Seed)
+	facts := linesOf(slices.Concat(run.Failure.Causes, run.Failure.What))
+	for _, line := range firstN(facts, briefLines) {
+		fmt.Fprintf(w, "     %s\n", line)
+	}
+	if run.Declaration != "" {
+		fmt.Fprintf(w, "   excuse: %s\n", run.Declaration)
+	}
+}
+
+// factsOf returns up to maxLines lines about a failed run: the observation, its likely causes, some context, and the
+// faults that it needs. If they do not all fit, the later ones are cut.
+func factsOf(run Run, maxLines int) []string {
+	f := run.Failure
+	faults := f.Needs.DescribeFaults()
+	reasons := f.Reasons() // ends with the faults
+	causes := linesOf(reasons[:len(reasons)-len(faults)])
+	observation := observationLines(f, maxLines, len(causes))
+	context := contextLines(f, maxLines-len(observation)-len(causes))
+
+	rest := slices.Concat(causes, context, faults)
+	return slices.Concat(observation, firstN(rest, maxLines-len(observation)))
+}
+
+// observationLines returns up to maxLines lines of what was observed. It leaves room for the likely causes, because
+// they name the lines of code.
+func observationLines(f *rules.Failure, maxLines, causeLines int) []string {
+	room := min(maxLines, max(len(f.What), maxLines-causeLines))
+	if causeLines > 0 {
 		room = min(room, beforeCauses)
-		if f.Property == rules.Linearizability { // the lines after the first one only make sense together
+		if f.Property == rules.Linearizability { // The lines after the first one only make sense together.
 			room = 1
 		}
 	}
-	if f.Quote != "" && len(f.What) == 2 && room >= 2 { // The second fact is a log.
-		what = keepEnd(what, 2, max(room, min(most, 3)))
-	} else {
-		what = what[:min(len(what), room)]
-		if last := len(what) - 1; last > 0 && strings.HasPrefix(f.What[len(f.What)-1], what[last]+"\n") {
-			what = what[:last] // It is a heading without its lines.
-		}
+	lines := linesOf(f.What)
+
+	// A failure that quotes the implementation may consist of a sentence and a log. Keep the sentence, the log's
+	// heading, and if possible its last line.
+	const linesBeforeLog = 2
+	endsWithLog := f.Quote != "" && len(f.What) == 2
+	if endsWithLog && room >= linesBeforeLog {
+		return keepEnd(lines, linesBeforeLog, max(room, min(maxLines, linesBeforeLog+1)))
 	}
-	if left := most - len(what) - len(causes); 1 < left && left < len(context) && !rules.IsRule(f.Property) {
-		context = keepEnd(context, 1, left)
+
+	lines = firstN(lines, room)
+	last := len(lines) - 1
+	endsWithBareHeading := last > 0 && strings.HasPrefix(f.What[len(f.What)-1], lines[last]+"\n")
+	if endsWithBareHeading {
+		return lines[:last]
 	}
-	rest := slices.Concat(causes, context, faults)
-	return slices.Concat(what, rest[:min(len(rest), most-len(what))])
+	return lines
 }
 
-// keepEnd shortens the lines of a log, whose end says most. It keeps some headings.
-func keepEnd(lines []string, headings, most int) []string {
-	if len(lines) <= most {
+// contextLines returns the most useful context of a failure. It shortens a log to the given number of lines.
+func contextLines(f *rules.Failure, room int) []string {
+	if rules.IsRule(f.Property) {
+		// The first two facts name the code that sent the message, and the fields whose meaning was guessed.
+		return linesOf(firstN(f.Context, 2))
+	}
+
+	const headings = 1
+	lines := linesOf(firstN(f.Context, 1))
+	if room > headings {
+		return keepEnd(lines, headings, room)
+	}
+	return lines
+}
+
+// keepEnd shortens a log to maxLines lines. It keeps the given number of headings and the end, which matters more.
+func keepEnd(lines []string, headings, maxLines int) []string {
+	if len(lines) <= maxLines {
 		return lines
 	}
-	return slices.Delete(lines, headings, headings+len(lines)-most)
+	return slices.Delete(lines, headings, headings+len(lines)-maxLines)
 }
 
-func linesOf(facts []string) []string {
-	if len(facts) == 0 {
-		return nil
-	}
-	return strings.Split(strings.Join(facts, "\n"), "\n")
-}
-
-// smallerOf names the report of a smaller schedule that fails, if there is one beside a report.
-func smallerOf(report string) string {
+// describeShrunkReport names the report of a smaller schedule that fails, if there is one beside a report.
+func describeShrunkReport(report string) string {
 	smaller := filepath.Join(runfile.SmallerDir, filepath.Base(report))
 	if _, err := os.Stat(filepath.Join(filepath.Dir(report), smaller)); err != nil {
 		return ""

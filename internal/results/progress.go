@@ -14,19 +14,21 @@ import (
 	"github.com/raftcheck/raftcheck/internal/terminal"
 )
 
-// Progress counts the results of a command while it runs. Its methods may be called at the same time.
+// Progress counts the results of a command while it runs. It is safe for concurrent use.
 type Progress struct {
 	// Total is the number of scenarios, or 0 if it is not known.
 	Total int
-	// News, if not nil, gets a line for the first failure with each signature, so that users need not wait for the end.
-	News io.Writer
+	// Announcements, if not nil, gets a line for the first failure with each signature, so that users need not wait
+	// for the end.
+	Announcements io.Writer
 
-	mu           sync.Mutex
-	running      []Batch // of single scenarios, the oldest first
-	ended        map[string]bool
-	signatures   []string
-	runs, failed int
-	activities   map[string]Activity // the latest one of each scenario
+	mu         sync.Mutex          // guards the fields below
+	running    []Batch             // the scenarios in progress, oldest first
+	ended      map[string]bool     // the scenarios that have finished or were omitted
+	signatures []string            // the failures that have been announced
+	runs       int                 // the number of finished runs
+	failed     int                 // the number of finished runs whose failure counts
+	activities map[string]Activity // the latest activity of each scenario
 }
 
 // An Activity says how far an unfinished run has come.
@@ -85,11 +87,11 @@ func (p *Progress) Add(line Line) {
 
 // announce prints a failed run if it is the first one with its signature. The caller holds the lock.
 func (p *Progress) announce(run Run) {
-	if p.News == nil || slices.Contains(p.signatures, run.Signature) {
+	if p.Announcements == nil || slices.Contains(p.signatures, run.Signature) {
 		return
 	}
 	p.signatures = append(p.signatures, run.Signature)
-	terminal.Println(p.News, fmt.Sprintf("failed: %s, seed %d: %s", run.Name(), run.Seed, run.Signature))
+	terminal.Println(p.Announcements, fmt.Sprintf("failed: %s, seed %d: %s", run.Name(), run.Seed, run.Signature))
 }
 
 // String describes the lines so far.
@@ -99,9 +101,9 @@ func (p *Progress) String() string {
 	if p.runs == 0 && len(p.running) == 0 {
 		return "no scenario has begun; builds and other tests come first. A first build compiles the standard library"
 	}
-	text := fmt.Sprintf("%s, %d failed", count(p.runs, "run"), p.failed)
+	text := fmt.Sprintf("%s, %d failed", plural(p.runs, "run"), p.failed)
 	if p.Total > 0 {
-		text = fmt.Sprintf("%d of %s; %s", len(p.ended), count(p.Total, "scenario"), text)
+		text = fmt.Sprintf("%d of %s; %s", len(p.ended), plural(p.Total, "scenario"), text)
 	}
 	if len(p.running) > 0 {
 		text += "; running " + p.running[0].Scenario
@@ -118,7 +120,7 @@ func ShowProgress(dir string, stderr io.Writer) (stop func(), err error) {
 	if err != nil {
 		return nil, err
 	}
-	stopShowing := terminal.ShowProgress(stderr, follow(f, &Progress{News: stderr}))
+	stopShowing := terminal.ShowProgress(stderr, follow(f, &Progress{Announcements: stderr}))
 	return func() {
 		stopShowing()
 		f.Close()
@@ -127,11 +129,13 @@ func ShowProgress(dir string, stderr io.Writer) (stop func(), err error) {
 
 // follow returns a function that adds the new lines of a growing file to p, and describes p.
 func follow(file io.Reader, p *Progress) func() string {
-	lines, partial := bufio.NewReader(file), []byte(nil)
+	lines := bufio.NewReader(file)
+	var partial []byte // the beginning of a line whose end has not been written yet
 	return func() string {
 		for {
 			text, err := lines.ReadBytes('\n')
-			if partial = append(partial, text...); err != nil {
+			partial = append(partial, text...)
+			if err != nil {
 				return p.String()
 			}
 			var line Line

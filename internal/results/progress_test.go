@@ -11,7 +11,7 @@ import (
 func TestProgress(t *testing.T) {
 	var file bytes.Buffer
 	var news strings.Builder
-	p := &Progress{News: &news}
+	p := &Progress{Announcements: &news}
 	describe := follow(&file, p)
 	require.Contains(t, describe(), "no scenario has begun")
 	file.WriteString(`{"started":{"scenario":"election/A"}}` + "\n" + `{"run":{}}` + "\n")

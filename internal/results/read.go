@@ -29,8 +29,8 @@ type Results struct {
 	// Origins are the commands that created the files. They ran from Began to Ended.
 	Origins      []Origin
 	Began, Ended time.Time
-	// Missing are the batches that started and did not finish.
-	Missing []Batch
+	// Unfinished are the batches that started and did not finish.
+	Unfinished []Batch
 }
 
 // Read reads the results in directories and their subdirectories. It returns an error if a
@@ -53,7 +53,7 @@ func Merge(dirs ...string) (*Results, error) {
 	all := r.results()
 	all.Problems = append(all.Problems, shardProblems(r.lines)...)
 	for _, path := range r.empty {
-		problem := Problem{path, "the command that created this file ended before its first run"}
+		problem := Problem{Where: path, Text: "the command that created this file ended before its first run"}
 		all.Problems = append(all.Problems, problem)
 	}
 	return all, nil
@@ -62,10 +62,11 @@ func Merge(dirs ...string) (*Results, error) {
 // Of returns the results that consist of these lines.
 func Of(lines ...Line) *Results { return (&reader{lines: lines}).results() }
 
+// readAll reads every result file below the directories.
 func readAll(dirs []string) (*reader, error) {
 	r := &reader{}
 	for _, dir := range dirs {
-		before := r.files
+		filesBefore := r.files
 		err := filepath.WalkDir(dir, func(path string, entry fs.DirEntry, err error) error {
 			if err != nil || entry.Name() != FileName {
 				return err
@@ -82,7 +83,7 @@ func readAll(dirs []string) (*reader, error) {
 		if err != nil {
 			return nil, err
 		}
-		if r.files == before {
+		if r.files == filesBefore {
 			return nil, fmt.Errorf("%s has no %s", dir, FileName)
 		}
 	}
@@ -96,12 +97,13 @@ type reader struct {
 	empty []string // the files without results
 }
 
-// Results may come from anybody. These limits keep the work of reading them small.
+// Result files are untrusted input, for example from a pull request. These limits bound the work of reading them.
 const (
 	maxLine   = 64 << 20 // bytes
 	maxShards = 10_000
 )
 
+// read adds the lines of one file. An error names the file and the line.
 func (r *reader) read(path string) error {
 	if info, err := os.Lstat(path); err != nil {
 		return err
@@ -114,6 +116,7 @@ func (r *reader) read(path string) error {
 		return err
 	}
 	defer f.Close()
+
 	lines := bufio.NewScanner(f)
 	lines.Buffer(nil, maxLine)
 	lines.Split(wholeLines)
@@ -145,7 +148,7 @@ func parseLine(text []byte, dir string) (line Line, err error) {
 	if err := json.Unmarshal(text, &line); err != nil {
 		return line, fmt.Errorf("want a result as one line of JSON: %w", err)
 	}
-	if b := cmp.Or(line.Started, line.Finished); b != nil && b.Shards|b.Shard != 0 {
+	if b := cmp.Or(line.Started, line.Finished); b != nil && (b.Shards != 0 || b.Shard != 0) {
 		if b.Shard < 1 || b.Shard > b.Shards || b.Shards > maxShards {
 			return line, fmt.Errorf("want one of at most %d shards, got shard %d of %d", maxShards, b.Shard, b.Shards)
 		}
@@ -154,6 +157,7 @@ func parseLine(text []byte, dir string) (line Line, err error) {
 	if run == nil {
 		return line, nil
 	}
+	// Users paste the replay command into a shell, so anything but a plain command is quoted.
 	if !process.IsCommand(run.Replay) {
 		run.Replay = process.Shell(run.Replay)
 	}
@@ -180,6 +184,7 @@ func isBelow(dir, report string) bool {
 	return true
 }
 
+// results sorts the lines by their kind, and removes duplicates.
 func (r *reader) results() *Results {
 	all := &Results{}
 	var started []Batch
@@ -213,12 +218,14 @@ func (r *reader) results() *Results {
 			all.Notes = append(all.Notes, line.Note)
 		}
 	}
+
 	all.Runs = append(all.Runs, found...) // last, so that the final result of the same run is the one that stays
-	slices.SortStableFunc(all.Runs, compare)
+	slices.SortStableFunc(all.Runs, compareRuns)
 	all.Runs = slices.CompactFunc(all.Runs, Run.same)
 	for _, b := range started {
 		if !done[b] {
-			all.Missing, done[b] = append(all.Missing, b), true
+			all.Unfinished = append(all.Unfinished, b)
+			done[b] = true // A batch may have started twice, but is listed once.
 		}
 	}
 	return all
@@ -233,18 +240,15 @@ func (r Run) same(other Run) bool {
 		r.Test == other.Test
 }
 
-// compare orders runs. If the same run has several results, a failure comes first.
-func compare(a, b Run) int {
-	badness := func(r Run) int {
-		switch {
-		case r.Failed():
-			return 0
-		case r.Failure != nil:
-			return 1
-		}
-		return 2
-	}
-	return cmp.Or(cmp.Compare(a.Implementation, b.Implementation), cmp.Compare(a.Suite, b.Suite),
-		cmp.Compare(a.Scenario, b.Scenario), cmp.Compare(a.Seed, b.Seed), cmp.Compare(a.Test, b.Test),
-		cmp.Compare(badness(a), badness(b)))
+// compareRuns orders runs by their identity. If the same run has several results, the worst one comes first.
+func compareRuns(a, b Run) int {
+	return cmp.Or(
+		cmp.Compare(a.Implementation, b.Implementation),
+		cmp.Compare(a.Suite, b.Suite),
+		cmp.Compare(a.Scenario, b.Scenario),
+		cmp.Compare(a.Seed, b.Seed),
+		cmp.Compare(a.Test, b.Test),
+		trueFirst(a.Failed(), b.Failed()),
+		trueFirst(a.Failure != nil, b.Failure != nil),
+	)
 }

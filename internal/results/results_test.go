@@ -166,9 +166,15 @@ func TestHostileResults(t *testing.T) {
 }
 
 func TestEvidence(t *testing.T) {
-	a, b, c := run("A", 1, ""), run("A", 2, ""), run("B", 1, "")
-	a.Run.Faults, a.Run.MessagesSeen, a.Run.MessagesRead = 3, 10, 10
-	a.Run.Operations, a.Run.Histories, a.Run.ByPorcupine = 7, 2, 1
+	a := run("A", 1, "")
+	b := run("A", 2, "")
+	c := run("B", 1, "")
+	a.Run.Faults = 3
+	a.Run.MessagesSeen = 10
+	a.Run.MessagesRead = 10
+	a.Run.Operations = 7
+	a.Run.Histories = 2
+	a.Run.ByPorcupine = 1
 	a.Run.Kinds = []string{"put", "get"}
 	require.Equal(t, []string{
 		"2 runs with seeds 1 to 2; 3 faults took effect; 10 of 10 messages read; all message rules were on",
@@ -176,10 +182,15 @@ func TestEvidence(t *testing.T) {
 		"passed: 1 of 1 scenario passed",
 	}, written(t, a, b).Summary())
 
-	c.Run.NotReached, c.Run.MessagesSeen, c.Run.Unread = "no second leader", 5, []string{"Raft.Vote"}
+	c.Run.NotReached = "no second leader"
+	c.Run.MessagesSeen = 5
+	c.Run.Unread = []string{"Raft.Vote"}
 	c.Run.RulesOff, c.Run.Ignored = []rules.Property{rules.OneVote}, []rules.Property{rules.CommitQuorum}
-	c.Run.MessagesRead, c.Run.RulesSaw, c.Run.Hints = 4, map[rules.Property]int{rules.OneVote: 4}, []string{"a hint"}
-	r := written(t, b, c, Line{Skipped: &Skipped{Suite: "reads", Scenario: "Idle", Lacking: []string{"ReadIndex"}}})
+	c.Run.MessagesRead = 4
+	c.Run.RulesSaw = map[rules.Property]int{rules.OneVote: 4}
+	c.Run.Hints = []string{"a hint"}
+	r := written(t, b, c,
+		Line{Skipped: &Skipped{Suite: "reads", Scenario: "Idle", MissingFeatures: []string{"ReadIndex"}}})
 	require.Regexp(t, `4 of 5 messages read; of 12 message rules, 10 saw 100%, 1 saw 80%, 1 saw 0%$`, r.Summary()[0])
 	require.Equal(t, []string{
 		"no client operation was checked for linearizability",
@@ -243,7 +254,7 @@ func TestSimplestRunFirst(t *testing.T) {
 		run("Simple", 3, rules.ServiceLiveness), run("Exits", 0, rules.ServiceLiveness)}
 	lines[0].Run.Faults, lines[1].Run.Replicas = 30, 12
 	require.Equal(t, "election/Simple, election/ManyReplicas, election/ManyFaults, election/Exits",
-		names(written(t, lines...).Groups()[0].Runs))
+		listScenarios(written(t, lines...).Groups()[0].Runs))
 	lines[0].Run.Failure.Causes = []string{"a mutex is held"}
 	require.Equal(t, "ManyFaults", written(t, lines...).Groups()[0].Runs[0].Scenario, "this run names a cause")
 }
@@ -255,7 +266,7 @@ func TestSummary(t *testing.T) {
 		Line{Run: &Run{Suite: "s", Scenario: "E", Unread: []string{"Raft.Vote{Epoch int}"},
 			Ignored: []rules.Property{rules.OneVote}, Hints: []string{"Decode returned an error"}}},
 		Line{Skipped: &Skipped{Suite: "reads", Scenario: "Idle",
-			Reason: "it needs ReadIndex", Lacking: []string{"ReadIndex"}}})
+			Reason: "it needs ReadIndex", MissingFeatures: []string{"ReadIndex"}}})
 	groups := r.Groups()
 	require.Len(t, groups, 2)
 	require.Equal(t, "One Vote", groups[0].Signature, "causes come first")

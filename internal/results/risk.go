@@ -6,11 +6,12 @@ import (
 	"github.com/raftcheck/raftcheck/internal/rules"
 )
 
+// These risks are shared by several properties.
 const (
-	twoLeaders = "two leaders in one term, which can commit different commands at the same index"
-	lost       = "committed commands can be lost or replaced"
-	diverge    = "replicas can execute different commands, so clients get wrong answers"
-	crashes    = "the server crashes"
+	twoLeaders  = "two leaders in one term, which can commit different commands at the same index"
+	lostCommits = "committed commands can be lost or replaced"
+	divergence  = "replicas can execute different commands, so clients get wrong answers"
+	crashes     = "the server crashes"
 )
 
 // risks says what users of a Raft can suffer if it violates a property. classRisks is for the other properties.
@@ -22,16 +23,16 @@ var (
 		rules.TermMonotonicity:     twoLeaders,
 		rules.FollowerAtStart:      twoLeaders,
 		rules.TermUpdate:           "a leader of an old term stays in power, and can replace newer entries",
-		rules.ElectionRestriction:  lost,
-		rules.LeaderCompleteness:   lost,
-		rules.LeaderAppendOnly:     lost,
-		rules.AcknowledgedEntries:  lost,
-		rules.CommitQuorum:         lost,
+		rules.ElectionRestriction:  lostCommits,
+		rules.LeaderCompleteness:   lostCommits,
+		rules.LeaderAppendOnly:     lostCommits,
+		rules.AcknowledgedEntries:  lostCommits,
+		rules.CommitQuorum:         lostCommits,
 		rules.PersistBeforeReply:   "a crash at this moment loses a vote or an entry on which others rely",
-		rules.ConsistencyCheck:     diverge,
-		rules.LogMatching:          diverge,
-		rules.StateMachineSafety:   diverge,
-		rules.SnapshotContent:      diverge,
+		rules.ConsistencyCheck:     divergence,
+		rules.LogMatching:          divergence,
+		rules.StateMachineSafety:   divergence,
+		rules.SnapshotContent:      divergence,
 		rules.WatchStart:           "a client that resumes a watch gets changes again",
 		rules.WatchOrder:           "a cache that follows a watch goes back to old data",
 		rules.WatchCompleteness:    "a cache that follows a watch stays wrong",
@@ -63,10 +64,14 @@ var (
 
 // riskOf says what a failure can lead to, and whether it needs no fault. It returns "" if that is not known.
 func riskOf(run Run) string {
-	p, needs := run.Failure.Property, run.Failure.Needs
+	p := run.Failure.Property
+	needs := run.Failure.Needs
 	risk := cmp.Or(risks[p], classRisks[p.Class()])
+	if risk == "" {
+		return ""
+	}
+
 	switch {
-	case risk == "":
 	case run.Faults == 0 && run.Events > 0: // a run that ends its process has no figures
 		risk += ". This run failed without any fault"
 	case needs != nil && needs.Faultless:

@@ -24,14 +24,14 @@ func SignatureOf(f *rules.Failure, scenario string) string {
 	case f.Line != "" && len(f.Places) == 0:
 		return fmt.Sprintf("%s at %s", cmp.Or(f.Bug, string(f.Property)), f.Line)
 	case f.Bug != "":
-		return numbers.ReplaceAllString(f.Bug, "…")
+		return variableNumbers.ReplaceAllString(f.Bug, "…")
 	case f.Property == rules.StoreError:
-		return fmt.Sprintf("%s %q", f.Property, numbers.ReplaceAllString(f.Quote, "…"))
+		return fmt.Sprintf("%s %q", f.Property, variableNumbers.ReplaceAllString(f.Quote, "…"))
 	case f.Property == rules.Recovery && f.Quote != "":
 		return fmt.Sprintf("%s: a server does not start, and prints %q",
-			f.Property, numbers.ReplaceAllString(f.Quote, "…"))
+			f.Property, variableNumbers.ReplaceAllString(f.Quote, "…"))
 	case (f.Property == rules.NoExit || f.Property == rules.ServerError) && f.Quote != "" && len(f.Places) == 0:
-		return fmt.Sprintf("%s after %q", f.Property, numbers.ReplaceAllString(f.Quote, "…"))
+		return fmt.Sprintf("%s after %q", f.Property, variableNumbers.ReplaceAllString(f.Quote, "…"))
 	case len(f.Places) > 0:
 		property := f.Property
 		if property.Class() == rules.Liveness {
@@ -48,5 +48,5 @@ func SignatureOf(f *rules.Failure, scenario string) string {
 	return string(f.Property)
 }
 
-// numbers matches what differs in lines with the same meaning, such as times and checksums.
-var numbers = regexp.MustCompile(`\b(0x[[:xdigit:]]+|[[:xdigit:]]{6,})\b|\d[\d:/.]*\d|\d`)
+// variableNumbers matches what differs in lines with the same meaning, such as times and checksums.
+var variableNumbers = regexp.MustCompile(`\b(0x[[:xdigit:]]+|[[:xdigit:]]{6,})\b|\d[\d:/.]*\d|\d`)

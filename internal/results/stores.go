@@ -11,12 +11,14 @@ import (
 
 // storeSummary returns what the runs of stores have checked, and whether there are other runs.
 func (r *Results) storeSummary() (lines []string, hasOthers bool) {
-	runs, powerLosses, uses := 0, 0, map[string]rules.LineUse{}
+	var runs, powerLosses int
+	uses := map[string]rules.LineUse{} // by the source line that changed a file
 	for _, run := range r.Runs {
 		if run.Store == nil {
 			continue
 		}
-		runs, powerLosses = runs+1, powerLosses+run.Store.PowerLosses
+		runs++
+		powerLosses += run.Store.PowerLosses
 		for line, use := range run.Store.Lines {
 			uses[line] = uses[line].Plus(use)
 		}
@@ -24,7 +26,9 @@ func (r *Results) storeSummary() (lines []string, hasOthers bool) {
 	if runs == 0 {
 		return nil, len(r.Runs) > 0
 	}
-	both, once := 0, []string(nil)
+
+	var both int      // the number of lines with a fault before them, and one after them
+	var once []string // the lines that ran only once
 	for _, line := range slices.Sorted(maps.Keys(uses)) {
 		if uses[line].Before > 0 && uses[line].After > 0 {
 			both++
@@ -33,12 +37,13 @@ func (r *Results) storeSummary() (lines []string, hasOthers bool) {
 			once = append(once, line)
 		}
 	}
+
 	losses := fmt.Sprintf("%d power losses", powerLosses)
 	if powerLosses == 1 {
 		losses = "1 power loss"
 	}
 	const text = "%s in %s of stores; %s changed files; faults came both before and after %d of them"
-	lines = []string{fmt.Sprintf(text, losses, count(runs, "run"), count(len(uses), "line"), both)}
+	lines = []string{fmt.Sprintf(text, losses, plural(runs, "run"), plural(len(uses), "line"), both)}
 	if len(once) > 0 && !slices.ContainsFunc(r.Runs, Run.Failed) { // A failure ends its run before most lines repeat.
 		lines = append(lines, "reached only once, so try more seeds: "+strings.Join(once, "; "))
 	}

@@ -19,7 +19,7 @@ type Row struct {
 	Passed     int `json:"passed"`
 	Failed     int `json:"failed"`      // runs whose failure counts
 	Known      int `json:"known"`       // runs whose failure does not count
-	NotReached int `json:"not_reached"` // runs without a failure that did not reach the situation
+	NotReached int `json:"not_reached"` // runs without a failure that did not reach the target state
 	// First is the first failure that counts, or else the first other failure, or else the first run.
 	First      *Run          `json:"first"`
 	Virtual    time.Duration `json:"virtual_ns"`
@@ -54,6 +54,7 @@ func (r *Results) Rows() (rows []*Row) {
 	return rows
 }
 
+// add counts a run, and updates the status.
 func (w *Row) add(r Run) {
 	w.Seeds++
 	w.Replicas = max(w.Replicas, r.Replicas)
@@ -63,13 +64,16 @@ func (w *Row) add(r Run) {
 	w.Bytes += r.Bytes
 	w.Commits += r.Commits
 	w.Operations += r.Operations
+
 	switch {
 	case r.Failed():
-		if w.Failed++; w.Failed == 1 {
+		w.Failed++
+		if w.Failed == 1 {
 			w.First = &r
 		}
 	case r.Failure != nil:
-		if w.Known++; w.Known == 1 && w.Failed == 0 {
+		w.Known++
+		if w.Known == 1 && w.Failed == 0 {
 			w.First = &r
 		}
 	case r.NotReached != "":
@@ -77,6 +81,7 @@ func (w *Row) add(r Run) {
 	default:
 		w.Passed++
 	}
+
 	switch {
 	case w.Failed > 0:
 		w.Status = ScenarioFailed

@@ -36,7 +36,7 @@ func (r *Results) Verdict() Verdict {
 // Gaps returns what was asked for but not checked.
 func (r *Results) Gaps() []Problem {
 	gaps := slices.Concat(r.Problems, r.omissions())
-	for _, b := range r.Missing {
+	for _, b := range r.Unfinished {
 		gaps = append(gaps, Problem{"not finished", b.String()})
 	}
 	for _, s := range r.Skipped {
@@ -44,6 +44,7 @@ func (r *Results) Gaps() []Problem {
 			gaps = append(gaps, gap)
 		}
 	}
+
 	var inconclusive []Run
 	for _, run := range r.Runs {
 		if run.IsInconclusive() {
@@ -52,9 +53,10 @@ func (r *Results) Gaps() []Problem {
 	}
 	if n := len(inconclusive); n > 0 {
 		text := fmt.Sprintf("the implementation may not be the cause of %s, in %s",
-			count(n, "failed run"), names(slices.CompactFunc(inconclusive, hasSameName)))
+			plural(n, "failed run"), listScenarios(slices.CompactFunc(inconclusive, hasSameName)))
 		gaps = append(gaps, Problem{"no verdict", text})
 	}
+
 	if len(gaps) > 0 {
 		return gaps
 	}
@@ -69,7 +71,7 @@ func (r *Results) Gaps() []Problem {
 func (r *Results) missingEvidence() (gaps []Problem) {
 	tested := map[string][]Run{}
 	for _, run := range r.Runs {
-		tested[run.tested()] = append(tested[run.tested()], run)
+		tested[run.systemName()] = append(tested[run.systemName()], run)
 	}
 	for _, name := range slices.Sorted(maps.Keys(tested)) {
 		if gap, ok := missingEvidenceIn(tested[name]); ok {
@@ -82,6 +84,7 @@ func (r *Results) missingEvidence() (gaps []Problem) {
 	return gaps
 }
 
+// missingEvidenceIn judges the runs of one implementation in one test.
 func missingEvidenceIn(runs []Run) (gap Problem, isMissing bool) {
 	excused := countRuns(runs, Run.IsExcused)
 	switch {
@@ -89,15 +92,15 @@ func missingEvidenceIn(runs []Run) (gap Problem, isMissing bool) {
 		return Problem{}, false
 	case 2*excused > len(runs):
 		return Problem{"too little was checked", fmt.Sprintf("known issues ended %d of %s early, and could hide "+
-			"other bugs. A pass needs at least half of the runs without one", excused, count(len(runs), "run"))}, true
+			"other bugs. A pass needs at least half of the runs without one", excused, plural(len(runs), "run"))}, true
 	case !slices.ContainsFunc(runs, Run.IsEvidence):
 		return Problem{"nothing was checked", "no run both reached the state that its scenario tests and passed"}, true
 	}
 	return Problem{}, false
 }
 
-// tested names the implementation of a run, and its test function if go test ran it.
-func (r Run) tested() string {
+// systemName names the implementation of a run, and its test function if go test ran it.
+func (r Run) systemName() string {
 	pkg, test, isGoTest := strings.Cut(r.Test, " ")
 	if !isGoTest {
 		return r.Implementation
@@ -120,19 +123,19 @@ func (r *Results) omissions() (gaps []Problem) {
 	names := map[string][]string{} // by reason
 	for _, o := range r.Omitted {
 		if !o.Whole {
-			o.Scenario += " (" + count(int(o.Seeds), "seed") + ")"
+			o.Scenario += " (" + plural(int(o.Seeds), "seed") + ")"
 		}
 		names[o.Reason] = append(names[o.Reason], o.Scenario)
 	}
 	for _, reason := range slices.Sorted(maps.Keys(names)) {
-		gaps = append(gaps, Problem{"Left out, because " + reason, some(names[reason])})
+		gaps = append(gaps, Problem{"Left out, because " + reason, listFirst(names[reason])})
 	}
 	return gaps
 }
 
 func hasSameName(a, b Run) bool { return a.Name() == b.Name() }
 
-// IsEvidence reports whether the run speaks for the implementation: it reached the situation of its scenario, and
+// IsEvidence reports whether the run speaks for the implementation: it reached the target state of its scenario, and
 // found at most a performance warning.
 func (r Run) IsEvidence() bool {
 	return r.NotReached == "" && (r.Failure == nil || r.HasWarning())

@@ -224,7 +224,7 @@ func (w Worker) Execute(o Options, seed uint64, contents bool) Execution {
 	r.Virtual, r.Wall = a.Virtual, time.Since(began)
 	r.Messages, r.Bytes, r.Commits, r.Operations = a.Messages, a.Bytes, a.Commits, a.Check.Operations
 	r.Leaked, r.Hints, r.Unread = a.Leaked, a.Hints, a.Rules.Unread
-	r.NotReached, r.Faults, r.Promises, r.Store = a.NotReached, a.FaultsInEffect, a.Promises, a.Store
+	r.NotReached, r.Faults, r.Guarantees, r.Store = a.NotReached, a.FaultsInEffect, a.Promises, a.Store
 	r.Program, r.Histories, r.ByPorcupine = a.Program, a.Check.Histories, a.Check.ByPorcupine
 	for _, kind := range a.Check.Kinds {
 		r.Kinds = append(r.Kinds, string(kind))

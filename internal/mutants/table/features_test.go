@@ -100,7 +100,7 @@ func eventsBefore(file *runfile.File, end time.Duration) (all []runfile.Event) {
 // page checks that the page has the failure, with a timeline for each of its runs. The tests in
 // internal/report/browsertest check what a browser makes of them.
 func page(t *testing.T, f *failure) {
-	path := filepath.Join(t.TempDir(), results.PageName)
+	path := filepath.Join(t.TempDir(), results.HTMLName)
 	o := execute(t, ".", f.raftcheck, "report", "-page="+path, f.out)
 	require.Equal(t, 1, o.exit, o.output)
 
@@ -122,7 +122,7 @@ func ci(t *testing.T, f *failure) {
 		onlyRun(t, out, 1, results.Failed)
 	require.Equal(t, f.gate.property, run.Failure.Property)
 
-	timelines := readPage(t, filepath.Join(out, results.PageName)).timelines
+	timelines := readPage(t, filepath.Join(out, results.HTMLName)).timelines
 	require.NotEmpty(t, timelines)
 	require.Equal(t, run.Trace, timelines[0].Numbers.Trace)
 }

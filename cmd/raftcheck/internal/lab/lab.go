@@ -130,7 +130,7 @@ func (o *options) laterScenarios() (skipped []results.Skipped, err error) {
 		if suite, short, _ := strings.Cut(name, "/"); !slices.Contains(chosen, name) {
 			skipped = append(skipped, results.Skipped{
 				Suite: suite, Scenario: short, Reason: name + " needs more than part " + o.part,
-				Lacking: []string{"parts after " + o.part},
+				MissingFeatures: []string{"parts after " + o.part},
 			})
 		}
 	}
@@ -246,8 +246,8 @@ func (o *options) prepare(ctx context.Context, temp process.Temp) (target launch
 			for _, name := range dropped {
 				skipped = append(skipped, results.Skipped{
 					Suite: suite, Scenario: name, Reason: c.missing(suite),
-					Lacking: []string{"service for suite " + suite},
-					Broken:  found != nil && found.problem != unwritten,
+					MissingFeatures: []string{"service for suite " + suite},
+					Broken:          found != nil && found.problem != unwritten,
 				})
 			}
 		}

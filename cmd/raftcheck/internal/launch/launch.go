@@ -123,7 +123,7 @@ func summarize(dir string, r *results.Results, stdout io.Writer) error {
 	if err := os.WriteFile(filepath.Join(dir, results.TableName), []byte(table.String()), 0o666); err != nil {
 		return err
 	}
-	page := filepath.Join(dir, results.PageName)
+	page := filepath.Join(dir, results.HTMLName)
 	if err := report.Write(page, r); err != nil {
 		return err
 	}

@@ -30,7 +30,7 @@ type reporter struct {
 
 func newReporter(target Target, stdout io.Writer) *reporter {
 	r := &reporter{target: target, stdout: stdout}
-	r.progress.News = r
+	r.progress.Announcements = r
 	return r
 }
 

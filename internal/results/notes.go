@@ -1,0 +1,107 @@
+package results
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/raftcheck/raftcheck/internal/rules"
+)
+
+// AllNotes returns everything that a reader should know beside the verdict and the failures that count.
+func (r *Results) AllNotes() []string {
+	return slices.Concat(r.unreadNote(), r.Notes, r.runNotes(), r.ignoredNote(), r.notReachedNote(), r.fewSeedsNote())
+}
+
+// runNotes returns the excused failures, performance warnings and hints, each once and with its number of runs.
+func (r *Results) runNotes() (notes []string) {
+	runsByNote := map[string]int{}
+	examples := map[string]string{} // the first instance of each performance warning
+	for _, run := range r.Runs {
+		for _, hint := range run.Hints {
+			runsByNote[hint]++
+		}
+		if run.Failure == nil || run.Known == "" {
+			continue
+		}
+
+		note := fmt.Sprintf("%s failed, but does not count: %s", run.Failure.Property, run.Known)
+		if run.Failure.Property.Class() == rules.Cost {
+			note = run.Known
+			if examples[note] == "" {
+				examples[note] = fmt.Sprintf(". In %s: %s", run.Name(), strings.Join(run.Failure.What, "; "))
+			}
+		}
+		runsByNote[note]++
+	}
+
+	for _, note := range slices.Sorted(maps.Keys(runsByNote)) {
+		notes = append(notes, fmt.Sprintf("%s (%s)%s", note, plural(runsByNote[note], "run"), examples[note]))
+	}
+	return notes
+}
+
+// ignoredNote names the rules that runs ignored, if there are any.
+func (r *Results) ignoredNote() []string {
+	runs := r.countIgnored()
+	var ignored []string
+	for _, rule := range slices.Sorted(maps.Keys(runs)) {
+		ignored = append(ignored, fmt.Sprintf("%s (%s)", rule, plural(runs[rule], "run")))
+	}
+	if ignored == nil {
+		return nil
+	}
+	return []string{fmt.Sprintf("messages were not checked for %s. "+
+		"A rule is ignored on request, for an unfinished part, or after three scenarios have broken it",
+		strings.Join(ignored, ", "))}
+}
+
+// unreadNote names the messages that could not be read, if there are any, and the rules that have missed them.
+func (r *Results) unreadNote() []string {
+	var unread, off []string
+	e := r.Evidence()
+	for _, run := range r.Runs {
+		if len(run.Unread) == 0 { // A whole program has its reasons in the hints.
+			continue
+		}
+		for _, rule := range run.RulesOff {
+			off = append(off, fmt.Sprintf("%s %d%%", rule, e.percentChecked(rule)))
+		}
+		off = distinct(off)
+		unread = distinct(append(unread, run.Unread...))
+	}
+	if unread == nil {
+		return nil
+	}
+	return []string{fmt.Sprintf("raftcheck cannot read %s. So it misses bugs. These rules saw only a share of the "+
+		"messages: %s. To turn them on, %s", strings.Join(unread, "; "), strings.Join(off, ", "), rules.Advice)}
+}
+
+// notReachedNote names the scenarios that no seed brought into their target state, if there are any.
+func (r *Results) notReachedNote() []string {
+	var runs []Run
+	for _, row := range r.Rows() {
+		if row.Status == ScenarioNotReached {
+			runs = append(runs, *row.First)
+		}
+	}
+	if runs == nil {
+		return nil
+	}
+	return []string{"no seed reached the situation that these scenarios test; try more seeds: " + listScenarios(runs)}
+}
+
+// fewSeedsNote names the scenarios that passed with fewer seeds than they have by default, if nothing failed.
+func (r *Results) fewSeedsNote() []string {
+	var few []string
+	for _, row := range r.Rows() {
+		if usual := row.First.DefaultSeeds; row.Seeds < usual {
+			few = append(few, fmt.Sprintf("%s (%d of %d)", row.First.Name(), row.Seeds, usual))
+		}
+	}
+	if few == nil || r.Verdict() == Failed {
+		return nil
+	}
+	return []string{"these scenarios ran fewer seeds than by default: " + listFirst(few)}
+}

@@ -1,0 +1,175 @@
+package results
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/raftcheck/raftcheck/internal/rules"
+)
+
+// Summary returns the evidence in a few lines, and then a line with the verdict.
+func (r *Results) Summary() (lines []string) {
+	e := r.Evidence()
+	lines, hasOthers := r.storeSummary()
+	if len(e.Guarantees) > 0 {
+		lines = append(lines, e.describeGuarantees())
+	}
+	if e.Program != nil {
+		lines = append(lines, describeProgram(*e.Program)...)
+	}
+	if hasOthers {
+		lines = append(lines,
+			fmt.Sprintf("%s with %s; %s took effect; %s",
+				plural(e.Runs, "run"), e.describeSeeds(), plural(e.Faults, "fault"), e.describeMessages()),
+			e.describeHistories())
+	}
+	return append(lines, fmt.Sprintf("%s: %s%s", r.Verdict(), e.describeScenarios(), r.describeCaveats()))
+}
+
+// describeCaveats returns the end of the last line, which counts the runs that neither failed nor passed cleanly. It is
+// "" if there are none.
+func (r *Results) describeCaveats() (text string) {
+	if n := countRuns(r.Runs, Run.IsExcused); n > 0 {
+		text += fmt.Sprintf("; %d of %s excused by known issues", n, plural(len(r.Runs), "run"))
+	}
+	if n := countRuns(r.Runs, Run.HasWarning); n > 0 {
+		text += fmt.Sprintf("; %s with a performance warning", plural(n, "run"))
+	}
+	if n := countRuns(r.Runs, Run.IsInconclusive); n > 0 {
+		text += fmt.Sprintf("; %s without a verdict", plural(n, "run"))
+	}
+	return text
+}
+
+func (e Evidence) describeGuarantees() string {
+	var counts []string
+	for _, guarantee := range slices.Sorted(maps.Keys(e.Guarantees)) {
+		counts = append(counts, fmt.Sprint(guarantee, " ", e.Guarantees[guarantee]))
+	}
+	return "promises that probes checked: " + strings.Join(counts, ", ")
+}
+
+// describeProgram returns the lines of the summary that are specific to whole programs.
+func describeProgram(e rules.ProgramEvidence) []string {
+	copies := "no server's own copy was compared"
+	if e.Compared > 0 {
+		copies = plural(e.Compared, "value") + " of the servers' own copies compared"
+	}
+	snapshots := "no snapshot was seen"
+	if e.Snapshots > 0 {
+		snapshots = plural(e.Snapshots, "message") + " with a snapshot"
+	}
+
+	lines := []string{
+		fmt.Sprintf("%s acknowledged during faults, and %d between them; up to %s, and values of up to %s",
+			plural(e.WritesInFaults, "write"), e.WritesBetween,
+			plural(e.MostKeys, "key"), plural(e.LargestValue, "byte")),
+		fmt.Sprintf("a server was away %s while the others had to serve; %s; %s",
+			plural(e.Absences, "time"), snapshots, copies),
+	}
+	if parts := describeOptionalChecks(e); parts != nil {
+		lines = append(lines, strings.Join(parts, "; "))
+	}
+	return lines
+}
+
+// describeOptionalChecks describes the checks that only some programs get: watches, membership changes, determinism
+// and administrative operations.
+func describeOptionalChecks(e rules.ProgramEvidence) (parts []string) {
+	if e.Watched > 0 {
+		parts = append(parts, "watches delivered "+plural(e.Watched, "change"))
+	}
+	if e.Joined+e.Left > 0 {
+		parts = append(parts, fmt.Sprintf("%s left, and %d joined", plural(e.Left, "member"), e.Joined))
+	}
+
+	if e.Unrepeated > 0 {
+		parts = append(parts, plural(e.Unrepeated, "seed")+" did NOT repeat")
+	} else if e.Repeated > 0 {
+		parts = append(parts, fmt.Sprintf("a second run made the same %d system calls", e.Repeated))
+	} else if e.IsCommand {
+		parts = append(parts, "the repetition of system calls was NOT checked (it needs a pass of NoFaults)")
+	}
+
+	for _, name := range slices.Sorted(maps.Keys(e.Admin)) {
+		if n := e.Admin[name]; n == 0 {
+			parts = append(parts, name+" NEVER succeeded")
+		} else {
+			parts = append(parts, name+" succeeded "+plural(n, "time"))
+		}
+	}
+	if e.Interrupted > 0 {
+		parts = append(parts, "a crash interrupted the administrator "+plural(e.Interrupted, "time"))
+	}
+	return parts
+}
+
+func (e Evidence) describeSeeds() string {
+	switch {
+	case e.Seeds == 1:
+		return fmt.Sprint("seed ", e.FirstSeed)
+	case e.LastSeed-e.FirstSeed == uint64(e.Seeds-1):
+		return fmt.Sprintf("seeds %d to %d", e.FirstSeed, e.LastSeed)
+	}
+	return fmt.Sprintf("%d seeds between %d and %d", e.Seeds, e.FirstSeed, e.LastSeed)
+}
+
+func (e Evidence) describeMessages() string {
+	if e.MessagesSeen == 0 {
+		return "no message between replicas was checked"
+	}
+	text := fmt.Sprintf("%d of %s read; ", e.MessagesRead, plural(e.MessagesSeen, "message"))
+	if len(e.Missed) == 0 {
+		return text + "all message rules were on"
+	}
+
+	rulesByPercent := map[int]int{}
+	for _, rule := range rules.Rules() {
+		rulesByPercent[e.percentChecked(rule)]++
+	}
+	var parts []string
+	for _, share := range slices.Backward(slices.Sorted(maps.Keys(rulesByPercent))) {
+		parts = append(parts, fmt.Sprintf("%d saw %d%%", rulesByPercent[share], share))
+	}
+	return text + fmt.Sprintf("of %d message rules, %s", len(rules.Rules()), strings.Join(parts, ", "))
+}
+
+// percentChecked returns the percentage of the messages that a rule has checked, rounded down.
+func (e Evidence) percentChecked(rule rules.Property) int {
+	return 100 * (e.MessagesSeen - e.Missed[rule]) / max(1, e.MessagesSeen)
+}
+
+func (e Evidence) describeHistories() string {
+	if e.Histories == 0 {
+		return "no client operation was checked for linearizability"
+	}
+	noun := "histories"
+	if e.Histories == 1 {
+		noun = "history"
+	}
+	operations := plural(e.Operations, "client operation")
+	if len(e.Kinds) > 0 {
+		operations += " (" + strings.Join(e.Kinds, ", ") + ")"
+	}
+	return fmt.Sprintf("%s checked for linearizability; Porcupine decided %d of %d %s",
+		operations, e.ByPorcupine, e.Histories, noun)
+}
+
+func (e Evidence) describeScenarios() string {
+	text := fmt.Sprintf("%d of %s passed", e.Scenarios[ScenarioPassed], plural(e.Ran, "scenario"))
+	if n := e.Scenarios[ScenarioKnown]; n > 0 {
+		text += fmt.Sprintf(", %d with failures that do not count", n)
+	}
+	if n := e.Scenarios[ScenarioNotReached]; n > 0 {
+		text += fmt.Sprintf(", %d not reached", n)
+	}
+	if e.Skipped > 0 {
+		text += fmt.Sprintf(", %d skipped", e.Skipped)
+	}
+	if len(e.MissingFeatures) > 0 {
+		text += fmt.Sprintf(" (no %s)", strings.Join(e.MissingFeatures, ", "))
+	}
+	return text
+}
