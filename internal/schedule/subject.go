@@ -28,7 +28,7 @@ const (
 
 // promisesOf has what the probe of each subject can check.
 var promisesOf = map[Subject][]sim.Promise{
-	Raft: cluster.Promises, Service: services.Promises, Program: scenario.ProgramGuarantees,
+	Raft: cluster.Promises, Service: services.Guarantees, Program: scenario.ProgramGuarantees,
 }
 
 // A target is a running subject.

@@ -41,30 +41,45 @@ func explainWrongAnswer(r *rules.Result) (e rules.Explanation) {
 	return e
 }
 
-// describeFirstAppend returns a cause if a key stays empty after an append, and no append has created any key.
+// describeFirstAppend recognizes a service whose Append does nothing if the key does not exist. It returns "" unless
+// the key of the contradiction stays empty after an append, and no append has created any other key either.
 func describeFirstAppend(r *rules.Result) string {
+	const minEmptyReads = 2 // A single empty read can have many causes.
+
 	key := r.Check.Contradiction.Operations[0].Input.Key
-	isPut, isAppended, lost := map[string]bool{}, false, 0
+	hasOtherWrites := map[string]bool{} // by key
+	isAppended := false
+	emptyReads := 0
 	for _, op := range r.History { // in the order of their calls
-		switch k := op.Input.Key; {
-		case op.Input.Kind == checker.Append:
-			isAppended = isAppended || k == key && op.Outcome == checker.Done
-		case op.Input.Kind != checker.Get:
-			isPut[k] = true
-		case op.Outcome != checker.Done || isPut[k]:
-		case op.Output.Value != "":
-			return ""
-		case k == key && isAppended:
-			lost++
+		isDone := op.Outcome == checker.Done
+		switch op.Input.Kind {
+		case checker.Append:
+			if op.Input.Key == key && isDone {
+				isAppended = true
+			}
+		case checker.Get:
+			if !isDone || hasOtherWrites[op.Input.Key] {
+				continue
+			}
+			if op.Output.Value != "" { // Only an append can have created this key.
+				return ""
+			}
+			if op.Input.Key == key && isAppended {
+				emptyReads++
+			}
+		default:
+			hasOtherWrites[op.Input.Key] = true
 		}
 	}
-	if lost < 2 { // one such read can have many causes
+
+	if emptyReads < minEmptyReads {
 		return ""
 	}
 	return "the key did not exist before the append, and no append has created a key in this run"
 }
 
-// describeReader says if a server has answered the wrong read without the other servers.
+// describeReader recognizes a server that answered the last read of the contradiction from its local state. It returns
+// "" otherwise.
 func describeReader(r *rules.Result) string {
 	var read checker.Operation
 	for _, op := range r.Check.Contradiction.Operations {
@@ -72,11 +87,16 @@ func describeReader(r *rules.Result) string {
 			read = op
 		}
 	}
-	isHeard := func(e trace.Event) bool {
+	if read.Return == 0 || read.Replica < 0 { // There is no read, or its server is unknown.
+		return ""
+	}
+
+	arrivesDuringRead := func(e trace.Event) bool {
 		return e.Kind == trace.Delivered && e.To == read.Replica && read.Call <= e.At && e.At <= read.Return
 	}
 	events := r.Trace.Events()
-	if read.Return == 0 || read.Replica < 0 || len(events) < r.Trace.Len() || slices.ContainsFunc(events, isHeard) {
+	isTruncated := len(events) < r.Trace.Len()
+	if isTruncated || slices.ContainsFunc(events, arrivesDuringRead) {
 		return ""
 	}
 	return fmt.Sprintf("server %d answered %v from its own state: it received no message from another server during "+

@@ -11,7 +11,7 @@ import (
 // Acquire waits until a client has acquired a lock. The run fails if another client holds it.
 func (c *Services) Acquire(client *clients.Client, name string) {
 	c.callLocker(client, "Acquire", name, serviceiface.Locker.Acquire)
-	if other, isHeld := c.holders.LoadOrStore(name, client.ID); isHeld {
+	if other, isHeld := c.lockHolders.LoadOrStore(name, client.ID); isHeld {
 		c.Fail(rules.MutualExclusion, fmt.Sprintf("Acquire of lock %q has returned for client %d, "+
 			"but client %d has acquired this lock before, and has not called Release", name, client.ID, other))
 	}
@@ -19,17 +19,22 @@ func (c *Services) Acquire(client *clients.Client, name string) {
 
 // Release releases a lock that a client holds.
 func (c *Services) Release(client *clients.Client, name string) {
-	c.holders.Delete(name)
+	c.lockHolders.Delete(name)
 	c.callLocker(client, "Release", name, serviceiface.Locker.Release)
 }
 
+// callLocker calls a method of the client under test, and waits until it returns.
 func (c *Services) callLocker(client *clients.Client, method, name string, call func(serviceiface.Locker, string)) {
-	cl, what := c.byID[client.ID].Load(), fmt.Sprintf("%s of lock %q", method, name)
+	cl := c.ports[client.ID].Load()
+	what := fmt.Sprintf("%s of lock %q", method, name)
 	if cl.locker == nil {
 		c.Fail(rules.ContractMake, "the service declares Locks, but its client is not a serviceiface.Locker")
 	}
 	client.Step()
-	cl.call(what, func() error { call(cl.locker, name); return nil })
+	cl.call(what, func() error {
+		call(cl.locker, name)
+		return nil
+	})
 	client.Step()
 	c.Note("client %d: %s has returned", cl.ID, what)
 }

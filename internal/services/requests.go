@@ -9,16 +9,19 @@ import (
 	"github.com/raftcheck/raftcheck/internal/sim"
 )
 
-// serviceSpares is the number of spare clients of a service.
-const serviceSpares = 5
+// spareClients is the number of clients that wait for the actions of a random schedule.
+const spareClients = 5
 
-// spareWrites are their operations. Some are deletes, because a snapshot may soon undo one.
+// spareKeyNames are the keys that the spare clients use.
+var spareKeyNames = []string{"s0", "s1"}
+
+// spareWrites are the operations of the spare clients. Some are deletes, because a snapshot may soon undo one.
 var spareWrites = append(slices.Clone(clients.Writes), checker.Delete, checker.Delete)
 
 // Write lets up to n idle clients change a key and read it. It does not wait for them.
 func (c *Services) Write(n int) {
-	for range min(n, serviceSpares-2) {
-		c.pool.OnSpare(serviceSpares, func(cl *clients.Client) {
+	for range min(n, spareClients-len(spareKeyNames)) { // Leave a client for each key that Read reads.
+		c.pool.OnSpare(spareClients, func(cl *clients.Client) {
 			cl.Perform(clients.AnyServer, cl.Draw(spareWrites, c.spareKeys))
 		})
 	}
@@ -26,7 +29,7 @@ func (c *Services) Write(n int) {
 
 // WriteLarge lets an idle client write n values of some bytes each. It does not wait for them.
 func (c *Services) WriteLarge(n, bytes int) {
-	c.pool.OnSpare(serviceSpares, func(cl *clients.Client) {
+	c.pool.OnSpare(spareClients, func(cl *clients.Client) {
 		for range n {
 			write := cl.Make(checker.Put, "large")
 			write.Value += strings.Repeat("x", bytes)
@@ -37,19 +40,19 @@ func (c *Services) WriteLarge(n, bytes int) {
 
 // Read lets idle clients read each key of Write. It does not wait for them.
 func (c *Services) Read() {
-	for _, key := range []string{"s0", "s1"} {
-		c.pool.OnSpare(serviceSpares, func(cl *clients.Client) { cl.Get(key) })
+	for _, key := range spareKeyNames {
+		c.pool.OnSpare(spareClients, func(cl *clients.Client) { cl.Get(key) })
 	}
 }
 
-// Promises are those that [Services.Probe] can check.
-var Promises = []sim.Promise{sim.Spare, sim.Late, sim.Speed}
+// Guarantees are those that [Services.Probe] can check.
+var Guarantees = []sim.Promise{sim.Spare, sim.Late, sim.Speed}
 
 // Probe ends all faults, and checks that the service answers.
-func (c *Services) Probe(promises []sim.Promise) {
+func (c *Services) Probe(guarantees []sim.Promise) {
 	suspect := c.Roles().Victim
 	isMinority := func(servers []int) bool { return 2*len(servers) < c.Size() }
-	c.RunProbe(promises, isMinority, func(absent []int) {
+	c.RunProbe(guarantees, isMinority, func(absent []int) {
 		prober := c.pool.Prober()
 		for _, i := range c.Others() {
 			if isAbsent := slices.Contains(absent, i); isAbsent && c.IsUp(i) {
@@ -59,7 +62,8 @@ func (c *Services) Probe(promises []sim.Promise) {
 			}
 		}
 		c.timeRead(prober)
-		if c.RestartAll(); slices.Contains(promises, sim.Speed) {
+		c.RestartAll()
+		if slices.Contains(guarantees, sim.Speed) {
 			c.probeSpeed(prober, suspect)
 		}
 		c.Step()

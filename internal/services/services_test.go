@@ -78,7 +78,7 @@ func TestAsked(t *testing.T) {
 		c.Crash(0)
 		client := c.NewClient()
 		client.Put("a", "1")
-		asked = client.Port.(*port).asked()
+		asked = client.Port.(*port).describeRequests()
 	})
 	require.Equal(t, `it has sent these requests: `+
 		`5 to server 0, 5 to server 1, 5 to server 2, 5 to server 3, 4 to server 4
@@ -262,7 +262,9 @@ func TestRunWithoutASuccessfulWriteIsNoEvidence(t *testing.T) {
 
 // TestClientsStartAtDifferentTimes tests that the clock gives each client and each server another ID.
 func TestClientsStartAtDifferentTimes(t *testing.T) {
-	service, clients, servers := kv.Service(), map[int64]bool{}, map[int64]bool{}
+	service := kv.Service()
+	clients := map[int64]bool{}
+	servers := map[int64]bool{}
 	newClient, start := service.NewClient, service.Start
 	service.NewClient = func(env serviceiface.ClientEnv) serviceiface.Client {
 		clients[time.Now().UnixMicro()] = true
@@ -303,7 +305,9 @@ func TestRandomClientsUseTheOperationsThatTheyHave(t *testing.T) {
 	} {
 		service := kv.Service()
 		newClient := service.NewClient
-		service.NewClient = func(env serviceiface.ClientEnv) serviceiface.Client { return limit(newClient(env).(*kv.Client)) }
+		service.NewClient = func(env serviceiface.ClientEnv) serviceiface.Client {
+			return limit(newClient(env).(*kv.Client))
+		}
 		r := runKV(t, 1, service, func(c *Services) {
 			c.StartClients(3, 1)
 			c.Sleep(2 * time.Second)

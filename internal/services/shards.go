@@ -11,8 +11,8 @@ import (
 	"github.com/raftcheck/raftcheck/raftiface/serviceiface"
 )
 
-// arrange gives nodes to the groups, and returns the number of all. Without shards there is only group 0.
-func (s Setup) arrange(replicas int) (groups [][]int, nodes int) {
+// assignNodes gives nodes to the groups, and returns the total number of nodes. Without shards there is only group 0.
+func (s Setup) assignNodes(replicas int) (groups [][]int, nodes int) {
 	sizes := []int{replicas}
 	if s.Groups > 0 {
 		sizes = append([]int{s.Shards.Controllers}, slices.Repeat(sizes, s.Groups)...)
@@ -28,15 +28,15 @@ func (s Setup) arrange(replicas int) (groups [][]int, nodes int) {
 	return groups, nodes
 }
 
-// place returns the group of a node, and its number there.
-func (c *Services) place(node int) (group, number int) {
+// groupOf returns the group of a node, and its number there.
+func (c *Services) groupOf(node int) (group, number int) {
 	group = slices.IndexFunc(c.groups, func(g []int) bool { return slices.Contains(g, node) })
 	return group, node - c.groups[group][0]
 }
 
 // areInOneGroup reports whether two nodes belong to the same group.
 func (c *Services) areInOneGroup(a, b int) bool {
-	group, _ := c.place(a)
+	group, _ := c.groupOf(a)
 	return slices.Contains(c.Group(group), b)
 }
 
@@ -72,11 +72,12 @@ type Controller struct {
 
 // NewController returns a controller.
 func (c *Services) NewController() *Controller {
-	cl, env := c.newClient(true)
+	cl, env := c.newPort()
+	cl.isController = true
 	ct := &Controller{client: cl}
 	ct.do("NewController", func() {
 		ct.controller = c.service.Shards.NewController(env)
-		c.BootIfRemote(c.Size()+cl.ID, ct.controller)
+		c.BootIfRemote(cl.node(), ct.controller)
 	})
 	return ct
 }
@@ -96,9 +97,9 @@ func (ct *Controller) Move(shard, group int) {
 	ct.do(fmt.Sprintf("move shard %d to group %d", shard, group), func() { ct.controller.Move(shard, group) })
 }
 
-// Draw returns a random duration in [0, most).
-func (ct *Controller) Draw(most time.Duration) time.Duration {
-	return time.Duration(ct.client.Rand.IntN(int(most)))
+// RandomDuration returns a random duration in [0, limit).
+func (ct *Controller) RandomDuration(limit time.Duration) time.Duration {
+	return time.Duration(ct.client.Rand.IntN(int(limit)))
 }
 
 // Disconnect cuts the controller off from all servers.
@@ -108,7 +109,8 @@ func (ct *Controller) Disconnect() { ct.setLinks("disconnected", (*labrpc.Link).
 func (ct *Controller) Connect() { ct.setLinks("connected", (*labrpc.Link).Heal) }
 
 func (ct *Controller) setLinks(state string, change func(*labrpc.Link)) {
-	c, node := ct.client.c, ct.client.c.Size()+ct.client.ID
+	c := ct.client.c
+	node := ct.client.node()
 	c.Step()
 	c.Note("controller %d: %s", ct.client.ID, state)
 	c.CountIfBlocked(func() {
@@ -119,11 +121,16 @@ func (ct *Controller) setLinks(state string, change func(*labrpc.Link)) {
 	})
 }
 
+// do calls the controller under test, waits until it returns, and records both moments in the trace.
 func (ct *Controller) do(what string, change func()) {
 	c := ct.client.c
 	c.Step()
 	c.Note("controller %d: %s", ct.client.ID, what)
-	if _, changed := ct.client.call(what, func() error { change(); return nil }); changed {
+	_, answered := ct.client.call(what, func() error {
+		change()
+		return nil
+	})
+	if answered {
 		c.Step()
 		c.Note("controller %d: done", ct.client.ID)
 	}

@@ -18,27 +18,29 @@ import (
 func (c *Services) CheckSpeed(writes int) {
 	c.StopStalls()
 	client := c.NewClient()
-	cl := c.byID[client.ID].Load()
+	cl := c.ports[client.ID].Load()
 	c.mustRead(client, "x") // it knows the leader now
 	var took []time.Duration
 	for i := range writes {
 		begin := c.Now()
 		client.Get("x")
 		read := c.Now() - begin
-		if client.Put("x", fmt.Sprint(i)) && cl.answerer.Load() >= 0 {
-			took = append(took, max(cl.lastCall(), c.Now()-begin-2*read))
+		ok := client.Put("x", fmt.Sprint(i))
+		write := c.Now() - begin - read
+		if ok && cl.lastReplier.Load() >= 0 {
+			took = append(took, max(cl.lastCallDuration(), write-read))
 		}
 	}
 	c.Require(len(took) > 0, "no server has answered a write")
 
 	mean := trimmedMean(took)
-	switch most := c.service.Latency; {
-	case most == 0:
+	switch limit := c.service.Latency; {
+	case limit == 0:
 		c.CheckCost("milliseconds for a write", int(mean.Milliseconds()), int(c.Heartbeat().Milliseconds()/2))
-	case mean > most:
+	case mean > limit:
 		c.FailWith(c.Failure(rules.Speed, fmt.Sprintf("one client wrote %d times without a fault. Even without the "+
 			"slowest tenth, a write took %v on average; want at most %v",
-			len(took), mean.Round(time.Millisecond), most)))
+			len(took), mean.Round(time.Millisecond), limit)))
 	}
 }
 
@@ -58,43 +60,46 @@ func (c *Services) timeRead(client *clients.Client) {
 	c.TimeRecovery(goal, nil, 0, func() { c.mustRead(client, "s0") })
 }
 
-// mostNewClients limits the new clients of the probes, because the network has room for few.
-const mostNewClients = 4
+// maxProbeClients limits the new clients of the probes, because the network has room for few.
+const maxProbeClients = 4
 
 // probeSpeed checks [sim.Speed]. The operations that began during the faults must end first, and a new client must get
 // its first answer. A client may try other servers before the leader, so only its last call counts for a write.
 func (c *Services) probeSpeed(prober *clients.Client, suspect int) {
-	for id := range c.byID {
-		if cl := c.byID[id].Load(); cl != nil && cl.doing.Load() != "" && !cl.isAbsent.Load() {
+	for id := range c.ports {
+		if cl := c.ports[id].Load(); cl != nil && cl.operation.Load() != "" && !cl.isCutOff.Load() {
 			operation := cl.operations.Load()
-			hasEnded := func() bool { return cl.doing.Load() == "" || cl.operations.Load() > operation }
-			c.TimeRecovery(fmt.Sprintf("client %d had an answer to %v", id, cl.doing.Load()), nil, 0, func() {
+			hasEnded := func() bool { return cl.operation.Load() == "" || cl.operations.Load() > operation }
+			c.TimeRecovery(fmt.Sprintf("client %d had an answer to %v", id, cl.operation.Load()), nil, 0, func() {
 				c.Until(answerTimeout, hasEnded) // The client itself reports it if no answer comes.
 			})
 		}
 	}
-	if c.newClients < mostNewClients && c.FaultsInEffect() > 0 {
-		c.newClients++
+
+	if c.probeClients < maxProbeClients && c.FaultsInEffect() > 0 {
+		c.probeClients++
 		c.timeRead(c.NewClient())
 	}
 	c.Step()
-	cl := c.byID[prober.ID].Load()
+
+	cl := c.ports[prober.ID].Load()
 	remove := func(absent []int) bool {
 		c.Crash(absent...)
 		return true
 	}
 	c.ProbeSpeed(suspect, c.Others(), remove, func(int) (took time.Duration, ok bool) {
-		if _, ok = prober.Do(prober.Make(checker.Put, "speed")); !ok || cl.answerer.Load() < 0 {
+		_, ok = prober.Do(prober.Make(checker.Put, "speed"))
+		if !ok || cl.lastReplier.Load() < 0 {
 			return 0, false
 		}
-		took = cl.lastCall()
+		took = cl.lastCallDuration()
 		c.Step()
 		return took, true
 	})
 	c.RestartAll()
 }
 
-// lastCall returns the time since the latest request to the server that has answered.
-func (cl *port) lastCall() time.Duration {
-	return cl.c.Now() - time.Duration(cl.contacts[cl.answerer.Load()].sent.Load())
+// lastCallDuration returns the time since the latest request to the server that has answered.
+func (cl *port) lastCallDuration() time.Duration {
+	return cl.c.Now() - time.Duration(cl.servers[cl.lastReplier.Load()].lastSent.Load())
 }

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"cmp"
 	"fmt"
-	"strings"
 	"sync"
 	"sync/atomic"
 
@@ -16,20 +15,25 @@ import (
 // Clients only see the state of the leader, and only a part of it. So servers may differ long before an answer is
 // wrong. Their snapshots show that at once, if the service has [serviceiface.Service.State].
 
-// equalStates counts the comparisons among the promises of a run.
+// equalStates counts the comparisons among the guarantees of a run.
 const equalStates sim.Promise = "equal-states"
 
 // states has the first state that was saved for each group and index.
 type states struct {
 	mu       sync.Mutex
-	first    map[[2]int]*savedState
-	isUnread atomic.Bool // A message cannot be read, so each snapshot may be a copy of the leader's.
+	first    map[snapshotID]*savedState // guarded by mu
+	isUnread atomic.Bool                // A message cannot be read, so each snapshot may be a copy of the leader's.
 }
 
+// A snapshotID is a position in the log of one group.
+type snapshotID struct{ group, index int }
+
+// A savedState is the content of a snapshot, and the instance that saved it.
 type savedState struct {
-	text          string
-	server, start int
-	isShared      bool // another instance has reached the same state by itself
+	text     string
+	server   int
+	start    int  // see [sim.Instance]
+	isShared bool // another instance has reached the same state by itself
 }
 
 // A comparingDisk compares each new snapshot of an instance with those of the others.
@@ -39,7 +43,7 @@ type comparingDisk struct {
 	in *sim.Instance
 
 	mu   sync.Mutex
-	last []byte
+	last []byte // the latest snapshot, guarded by mu
 }
 
 // diskOf returns the disk for the code of an instance.
@@ -74,44 +78,56 @@ func (c *Services) compareState(in *sim.Instance, snapshot []byte) {
 			"Service.State cannot read a snapshot of server %d, of %d bytes: %v", in.Node, len(snapshot), err)))
 		return
 	}
-	group, _ := c.place(in.Node)
+
+	group, _ := c.groupOf(in.Node)
 	own := &savedState{text: text, server: in.Node, start: in.Start}
 	isCopy := c.ReceivedSnapshot(in.Node) == index || c.states.isUnread.Load()
-	switch other, equalAt := c.states.add(group, index, own, isCopy); {
-	case other == own, other.text == text && isCopy: // A copy of the leader's snapshot proves nothing.
-	case other.text == text:
+	first, equalAt := c.states.add(snapshotID{group: group, index: index}, own, isCopy)
+	if first.text != own.text {
+		c.Report(c.unequalStates(first, own, index, equalAt))
+	} else if first != own && !isCopy { // A copy of the leader's snapshot proves nothing.
 		c.CountPromise(equalStates)
-	default:
-		differ, before := "differ", "no lower index was compared"
-		if equalAt > 0 {
-			before = fmt.Sprintf("the states at index %d were equal, and no index between these was compared", equalAt)
-		}
-		if equalAt == index-1 && equalAt > 0 {
-			differ, before = "first differ", fmt.Sprintf("the states at index %d were equal", equalAt)
-		}
-		f := c.Failure(rules.EqualStates, fmt.Sprintf("the states of %v and %v %s at index %d\n  %s\n  %s",
-			other, own, differ, index, other.excerpt(text), own.excerpt(other.text)))
-		f.What = append(f.What, before)
-		c.Report(f)
 	}
 }
 
-// add returns the first state at an index. If that differs, it also returns the highest lower index with equal states.
-func (s *states) add(group, index int, own *savedState, isCopy bool) (first *savedState, equalAt int) {
+// unequalStates describes two states that differ at an index. equalAt is the highest lower index at which states were
+// compared and equal, or 0.
+func (c *Services) unequalStates(a, b *savedState, index, equalAt int) rules.Failure {
+	differ := "differ"
+	var before string
+	switch equalAt {
+	case 0:
+		before = "no lower index was compared"
+	case index - 1:
+		differ = "first differ"
+		before = fmt.Sprintf("the states at index %d were equal", equalAt)
+	default:
+		before = fmt.Sprintf("the states at index %d were equal, and no index between these was compared", equalAt)
+	}
+
+	f := c.Failure(rules.EqualStates, fmt.Sprintf("the states of %v and %v %s at index %d\n  %s\n  %s",
+		a, b, differ, index, a.excerpt(b.text), b.excerpt(a.text)))
+	f.What = append(f.What, before)
+	return f
+}
+
+// add records a state, and returns the first one that was saved at its position. If they differ, it also returns the
+// highest lower index with equal states.
+func (s *states) add(id snapshotID, own *savedState, isCopy bool) (first *savedState, equalAt int) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	first = s.first[[2]int{group, index}]
+	first = s.first[id]
 	switch {
 	case first == nil:
-		s.first[[2]int{group, index}] = own
+		s.first[id] = own
 		return own, 0
 	case first.text == own.text:
 		first.isShared = first.isShared || !isCopy
 		return first, 0
 	}
 	for at, state := range s.first {
-		if at[0] == group && at[1] < index && state.isShared {
-			equalAt = max(equalAt, at[1])
+		if at.group == id.group && at.index < id.index && state.isShared {
+			equalAt = max(equalAt, at.index)
 		}
 	}
 	return first, equalAt
@@ -127,6 +143,12 @@ func (s *savedState) excerpt(other string) string {
 		at++
 	}
 	from, to := max(0, at-around), min(len(s.text), at+around)
-	part := strings.Repeat("…", min(1, from)) + s.text[from:to] + strings.Repeat("…", min(1, len(s.text)-to))
+	part := s.text[from:to]
+	if from > 0 {
+		part = "…" + part
+	}
+	if to < len(s.text) {
+		part += "…"
+	}
 	return fmt.Sprintf("server %d: %#q", s.server, part)
 }

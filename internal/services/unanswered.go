@@ -14,7 +14,7 @@ import (
 )
 
 // The network ends a call after some seconds, and the client asks again. This hides a server that loses an answer. On a
-// network without this limit, such as that of the labs, the client would wait for ever.
+// network without this limit, such as that of the labs, the client would wait forever.
 //
 // A correct server may be slow, and it may keep a request while it is not leader or while a shard moves. So a run only
 // fails if no fault took effect, the server was leader during the whole call, the operation waited for the call, and
@@ -30,7 +30,8 @@ type unanswered struct {
 // A failedCall is a call of a client to a leader that ended without a reply.
 type failedCall struct {
 	client, server int
-	method, what   string
+	method         string // the RPC
+	what           string // the operation that waited for it
 	begin, end     time.Duration
 }
 
@@ -69,16 +70,22 @@ func (cl *port) watchCall(server int, method string) (noReply func()) {
 	if c.FaultsInEffect() > 0 || c.Groups() > 0 {
 		return func() {}
 	}
-	begin, operation, term := c.Now(), cl.operations.Load(), c.leadingTerm(server)
+	begin := c.Now()
+	operation := cl.operations.Load()
+	term := c.leadingTerm(server)
 	return func() {
-		what := cl.doing.Load().(string)
-		if term == 0 || term != c.leadingTerm(server) || what == "" || operation != cl.operations.Load() {
+		what := cl.operation.Load().(string)
+		wasLeaderThroughout := term != 0 && term == c.leadingTerm(server)
+		isStillWaiting := what != "" && operation == cl.operations.Load()
+		if !wasLeaderThroughout || !isStillWaiting {
 			return
 		}
 		u := &c.unanswered
 		u.mu.Lock()
 		defer u.mu.Unlock()
-		u.failed = append(u.failed, failedCall{cl.ID, server, method, what, begin, c.Now()})
+		u.failed = append(u.failed, failedCall{
+			client: cl.ID, server: server, method: method, what: what, begin: begin, end: c.Now(),
+		})
 	}
 }
 
@@ -87,7 +94,7 @@ func (c *Services) leadingTerm(server int) (term int) {
 	if c.Size() == 1 {
 		return 1
 	}
-	term = c.lastLed(server)
+	term = c.lastTermAsLeader(server)
 	if slices.ContainsFunc(c.Others(), func(i int) bool { return c.LastShown(i).Term > term }) {
 		return 0
 	}
@@ -124,6 +131,7 @@ func (c *Services) checkAnswered() {
 	}
 }
 
+// failureOfCall describes a call that was never answered, and where its handler is blocked.
 func (c *Services) failureOfCall(call failedCall) rules.Failure {
 	f := rules.Failure{Property: rules.ServiceLiveness, At: call.end}
 	f.What = []string{fmt.Sprintf(

@@ -220,9 +220,9 @@ func unreliable(c *services.Services) {
 // change lets a group join and leave.
 func change(c *services.Services, controller *services.Controller, group int) {
 	controller.Join(group)
-	c.Sleep(controller.Draw(2 * pause))
+	c.Sleep(controller.RandomDuration(2 * pause))
 	controller.Leave(group)
-	c.Sleep(controller.Draw(pause))
+	c.Sleep(controller.RandomDuration(pause))
 }
 
 // missedChanges crashes one server of each group while shards move.

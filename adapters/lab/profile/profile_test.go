@@ -68,7 +68,7 @@ func TestEverythingIsDecided(t *testing.T) {
 	assertDecided(t, "scenario", runnable, allowed, excludedScenarios)
 
 	assertDecided(t, "action", append(schedule.Raft.Kinds(), schedule.Service.Kinds()...), actions, excludedActions)
-	assertDecided(t, "promise", slices.Concat(cluster.Promises, services.Promises), promises, excludedPromises)
+	assertDecided(t, "promise", slices.Concat(cluster.Promises, services.Guarantees), promises, excludedPromises)
 	assertDecided(t, "demand", sim.Demands, demands, excludedDemands)
 
 	var fields []string
