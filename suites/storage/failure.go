@@ -84,7 +84,7 @@ func ending(p rules.Property, what, quote string, at recorder.Stack) *failure {
 	f := &failure{Failure: rules.Failure{Property: p, What: []string{what}, Quote: quote}}
 	f.Detail = string(debug.Stack())
 	for frame := range at.Frames() {
-		if !strings.Contains(frame.Function, "/raftcheck/storage.(*run)") {
+		if !strings.Contains(frame.Function, "/suites/storage.(*run)") {
 			f.Places = append(f.Places, place(frame))
 		}
 	}
