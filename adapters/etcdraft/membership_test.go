@@ -175,7 +175,7 @@ func TestLeaderOfTwoRemovesItself(t *testing.T) {
 		w.net.Sleep(time.Second)
 		require.Equal(t, voters(1-me), w.holds(me))
 		require.Equal(t, raftiface.AllVoters(2), w.holds(1-me))
-		w.net.Link(me, 1-me).Mend()
+		w.net.Link(me, 1-me).Heal()
 		w.net.Sleep(time.Minute)
 		for _, r := range w.rafts {
 			_, isLeader := r.GetState()
@@ -251,8 +251,8 @@ func TestMembershipFromSnapshot(t *testing.T) {
 			if i != behind {
 				r.Snapshot(at, []byte("up to x"))
 			}
-			w.net.Link(i, behind).Mend()
-			w.net.Link(behind, i).Mend()
+			w.net.Link(i, behind).Heal()
+			w.net.Link(behind, i).Heal()
 		}
 		w.net.Sleep(5 * time.Second) // the replica may need an election first
 		msgs := w.messages(behind)
