@@ -2,7 +2,6 @@
 package cli
 
 import (
-	"cmp"
 	"errors"
 	"flag"
 	"fmt"
@@ -38,7 +37,10 @@ func Finish(name string, exit int, err error, stderr io.Writer) int {
 		return exit
 	}
 	fmt.Fprintf(stderr, "raftcheck %s: %s\n", name, terminal.Printable(err.Error()))
-	return cmp.Or(exit, NotChecked)
+	if exit == Passed {
+		return NotChecked
+	}
+	return exit
 }
 
 // Parse parses arguments. Flags may also follow other arguments, which it returns.
@@ -58,7 +60,9 @@ func Parse(flags *flag.FlagSet, args []string, usage string, stdout io.Writer) (
 		if flags.NArg() == 0 {
 			return rest, nil
 		}
-		rest, args = append(rest, flags.Arg(0)), flags.Args()[1:]
+		// Package flag stops at the first other argument, so continue after it.
+		rest = append(rest, flags.Arg(0))
+		args = flags.Args()[1:]
 	}
 }
 

@@ -29,7 +29,7 @@ func ParsePattern(text string) (p Pattern, err error) {
 		if err != nil {
 			return nil, fmt.Errorf("-run %s: %w", part, err)
 		}
-		p = append(p, alternative{part, re})
+		p = append(p, alternative{text: part, regexp: re})
 	}
 	return p, nil
 }
@@ -99,6 +99,7 @@ func uncheckedLine(pattern string) results.Line {
 	return results.Line{Problem: &results.Problem{Where: "-run " + pattern, Text: "no scenario of these was checked"}}
 }
 
+// selects reports whether the alternative selects a scenario, given the full names of all scenarios.
 func (a alternative) selects(name string, all []string) bool {
 	if slices.Contains(all, a.text) {
 		return name == a.text
@@ -109,7 +110,8 @@ func (a alternative) selects(name string, all []string) bool {
 
 // splitAt splits a regular expression at each separator outside of brackets.
 func splitAt(separator byte, pattern string) (all []string) {
-	depth, start := 0, 0
+	depth := 0 // of nested brackets
+	start := 0 // of the current part
 	for i := 0; i < len(pattern); i++ {
 		switch pattern[i] {
 		case '\\':

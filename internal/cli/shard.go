@@ -32,19 +32,24 @@ func (s *Shard) Set(text string) error {
 // shardSeeds is the distance between the first seeds of two machines, if the time determines the number of seeds.
 const shardSeeds = 1_000_000
 
-// Batch returns this machine's part of some seeds. A count of 0 means that a time determines their number.
+// Batch returns this machine's part of a range of seeds. A count of 0 means that a time determines their number.
 func (s Shard) Batch(name string, first, count uint64) results.Batch {
 	b := results.Batch{Name: name, First: first, Count: count, Shard: int(s.Number), Shards: int(s.Of)}
-	switch {
-	case s.Of == 0:
-	case count == 0:
-		b.First += shardSeeds * (s.Number - 1)
-	default: // If the division has a remainder, the first machines get one more seed.
-		each, more := count/s.Of, count%s.Of
-		b.First += each*(s.Number-1) + min(more, s.Number-1)
-		if b.Count = each; s.Number <= more {
-			b.Count++
-		}
+	if s.Of == 0 {
+		return b
+	}
+	shardsBefore := s.Number - 1
+	if count == 0 {
+		b.First += shardSeeds * shardsBefore
+		return b
+	}
+
+	// The first machines each take one seed of the remainder.
+	perShard, remainder := count/s.Of, count%s.Of
+	b.First += perShard*shardsBefore + min(remainder, shardsBefore)
+	b.Count = perShard
+	if shardsBefore < remainder {
+		b.Count++
 	}
 	return b
 }

@@ -110,7 +110,7 @@ func (s *task) reportSmaller(smaller *worker.Smaller, wholeDir string) string {
 	if a == nil || a.Details == nil {
 		return smaller.Summary + ", but this run does not replay"
 	}
-	dir := filepath.Join(wholeDir, runfile.SmallerDir)
+	dir := filepath.Join(wholeDir, runfile.ShrunkDir)
 	id := path.Dir(s.id) + "/" + smaller.Scenario
 	replay := Replay{IDs: []string{id}, First: a.Seed, Seeds: 1, Options: s.options}
 	replay.Schedule = filepath.Join(dir, runfile.ScheduleName)

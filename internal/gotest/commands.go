@@ -22,7 +22,7 @@ import (
 
 // WorkerArgs returns the arguments for a test binary whose subtests with these names are to do a worker's job.
 func WorkerArgs(tests ...string) []string {
-	return []string{"-test.run=" + exactly(tests), "-test.count=1", "-test.paniconexit0", "-test.timeout=0"}
+	return []string{"-test.run=" + runPattern(tests), "-test.count=1", "-test.paniconexit0", "-test.timeout=0"}
 }
 
 // workerCommand returns the command that runs this binary again. It keeps the user's own flags and arguments, because
@@ -38,21 +38,20 @@ func workerCommand(ctx context.Context, tests []string) (*exec.Cmd, error) {
 			args = append(args, fmt.Sprintf("-%s=%v", f.Name, f.Value))
 		}
 	})
-	heedSignals()
+	handleSignals()
 	command := exec.CommandContext(ctx, self, append(args, flag.Args()...)...)
 	command.Env = append(os.Environ(), fmt.Sprint("GOMAXPROCS=", runtime.GOMAXPROCS(0))) // as -cpu has set it
 	return command, nil
 }
 
-// untilSignal ends when a signal asks this process to end, after the first call of heedSignals. Before it has workers
-// to end, a test binary leaves signals alone.
-var untilSignal, heedSignals = func() (context.Context, func()) {
-	ctx, cancel := context.WithCancelCause(context.Background())
-	return ctx, sync.OnceFunc(func() {
-		asked := process.UntilAsked(os.Stderr)
-		context.AfterFunc(asked, func() { cancel(context.Cause(asked)) })
-	})
-}()
+// interruptContext is canceled when a signal asks this process to end, once handleSignals has been called.
+var interruptContext, interrupt = context.WithCancelCause(context.Background())
+
+// handleSignals installs the signal handler. A test binary leaves signals alone until it has worker processes to end.
+var handleSignals = sync.OnceFunc(func() {
+	signaled := process.UntilAsked(os.Stderr)
+	context.AfterFunc(signaled, func() { interrupt(context.Cause(signaled)) })
+})
 
 // exactPrefix begins a command that needs the runtime of raftcheck exact.
 const exactPrefix = "go run " + project.Command + " exact -- "
@@ -60,7 +59,7 @@ const exactPrefix = "go run " + project.Command + " exact -- "
 // replayCommand returns the user's command for a replay. It works anywhere in the module.
 func replayCommand(r driver.Replay) string {
 	command := fmt.Sprintf("go test %s%s%s -run '%s' -count=1 -v -raft.seed=%d",
-		raceFlag(), tagsFlag(), testedPackage(), exactly(r.IDs), r.First)
+		raceFlag(), tagsFlag(), testedPackage(), runPattern(r.IDs), r.First)
 	if bubble.IsExact() {
 		command = exactPrefix + command
 	}
@@ -76,13 +75,13 @@ func replayCommand(r driver.Replay) string {
 	return strings.TrimSpace(command + " " + process.Shell(args...))
 }
 
-// pageCommand returns the user's command that makes the page for a directory of results.
-func pageCommand(dir string) string {
+// reportCommand returns the user's command that makes the page for a directory of results.
+func reportCommand(dir string) string {
 	return process.Shell("go", "run", project.Command, "report", "-page", filepath.Join(dir, results.HTMLName), dir)
 }
 
-// exactly returns the pattern for -test.run that matches only these tests.
-func exactly(tests []string) string {
+// runPattern returns the pattern for -test.run that matches only these tests.
+func runPattern(tests []string) string {
 	patterns := make([]string, len(tests))
 	for i, test := range tests {
 		patterns[i] = "^" + strings.ReplaceAll(regexp.QuoteMeta(test), "/", "$/^") + "$"

@@ -1,7 +1,7 @@
 // Package gotest runs suites in go test. Each scenario is a subtest.
 //
 // The test binary has one of two roles, and Test.begin chooses it. The process that go test starts gives the
-// scenarios to package driver, and reports the results to package testing (driving.go). If the driver needs another
+// scenarios to package driver, and reports the results to package testing (session.go). If the driver needs another
 // process, that is the same binary with -test.run for the same subtest. There the subtest calls package worker.
 //
 // With few seeds, with -raft.procs=1, and when go test writes a profile or measures coverage, all seeds run in the

@@ -63,7 +63,7 @@ func (e ExpectedFailure) trySeeds(t *testing.T, w worker.Worker) {
 		}
 	}
 
-	for i := 0; i < e.Seeds && untilSignal.Err() == nil; i++ {
+	for i := 0; i < e.Seeds && interruptContext.Err() == nil; i++ {
 		run := w.Execute(options, flags.seed+uint64(i), false).Run
 		if run.Failure == nil {
 			t.Log(run)

@@ -22,6 +22,7 @@ const FlagPrefix = "raft."
 // flags are those of every test binary that runs scenarios. Only package flag sets them.
 var flags = defineFlags(flag.CommandLine)
 
+// flagValues has one field for each flag. defineFlags describes them.
 type flagValues struct {
 	worker.Options
 	run       string
@@ -52,7 +53,9 @@ func defineFlags(set *flag.FlagSet) *flagValues {
 
 // plan returns what the flags ask for, without a directory.
 func (f *flagValues) plan() (driver.Plan, error) {
-	if f.seeds < 0 || f.seed > math.MaxUint64-uint64(cmp.Or(f.seeds, math.MaxInt16)) {
+	// The last seed must not overflow. With -raft.seeds=0, leave room for any scenario's default number.
+	const maxDefaultSeeds = math.MaxInt16
+	if f.seeds < 0 || f.seed > math.MaxUint64-uint64(cmp.Or(f.seeds, maxDefaultSeeds)) {
 		return driver.Plan{}, fmt.Errorf("-raft.seeds: want at least 0, and seeds below 2^64; got %d from %d on",
 			f.seeds, f.seed)
 	}
@@ -62,15 +65,21 @@ func (f *flagValues) plan() (driver.Plan, error) {
 	if f.each > 0 && f.Schedule != "" {
 		return driver.Plan{}, errors.New("-raft.each and -raft.schedule exclude each other: a schedule has one seed")
 	}
+
 	plan := driver.Plan{
-		First: f.seed, Each: f.each, Options: f.Options, Socket: os.Getenv(driver.ServeVar), Processes: f.procs,
-		FailFast: isOn("test.failfast"), // package testing only stops between tests, and not between seeds
+		First:     f.seed,
+		Each:      f.each,
+		Options:   f.Options,
+		Socket:    os.Getenv(driver.ServeVar),
+		Processes: f.procs,
+		FailFast:  isOn("test.failfast"), // package testing only stops between tests, and not between seeds
 	}
 	if isSet(func(name string) bool { return name == FlagPrefix+"seed" || name == FlagPrefix+"seeds" }) {
-		plan.Seeds, plan.Alone = uint64(f.seeds), f.seeds > 0 // as in a replay command
+		plan.Seeds = uint64(f.seeds)
+		plan.Alone = f.seeds > 0 // as in a replay command
 	}
 	plan.IsSeedGiven = isSet(func(name string) bool { return name == FlagPrefix+"seed" })
-	if f.procs <= 0 && isMeasured() {
+	if f.procs <= 0 && isProfiled() {
 		plan.Processes = 1
 	}
 	if !bubble.IsExact() {
@@ -95,8 +104,8 @@ func isSet(matches func(name string) bool) (is bool) {
 	return is
 }
 
-// isMeasured reports whether go test measures this process, or its coverage.
-func isMeasured() bool {
+// isProfiled reports whether go test profiles this process or measures its coverage, which would miss worker processes.
+func isProfiled() bool {
 	return testing.CoverMode() != "" || isSet(func(name string) bool {
 		return strings.HasPrefix(name, "test.") && strings.HasSuffix(name, "profile") || name == "test.trace"
 	})

@@ -58,7 +58,7 @@ func TestReport(t *testing.T) {
 	require.Equal(t, uint64(3), f.Seed)
 	require.Equal(t, 3, f.Replicas)
 	impl := raft.Implementation()
-	require.Equal(t, runfile.Subject{Name: impl.Name, Version: impl.Version}, f.Implementation)
+	require.Equal(t, runfile.Implementation{Name: impl.Name, Version: impl.Version}, f.Implementation)
 	require.Contains(t, f.Replay, "-raft.seed=3")
 	require.Equal(t, "Claim", f.Failure.Property)
 	require.Equal(t, []string{"two is 3"}, f.Failure.What)

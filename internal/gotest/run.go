@@ -42,12 +42,12 @@ func (test Test) begin(t *testing.T, suites ...scenario.Suite) session {
 		t.Fatal(err)
 	}
 	if IsClientProcess() {
-		return idle{}
+		return idleSession{}
 	}
 	if assignment := worker.Assigned(); assignment != nil {
-		return working{test.Subject, assignment}
+		return workerSession{test.Subject, assignment}
 	}
-	return beginDriving(t, test, suites)
+	return newDriverSession(t, test, suites)
 }
 
 // RunSuites runs a whole session. Each suite is a subtest.
@@ -89,13 +89,13 @@ func RunSeed(
 	return e.Run, e.Result
 }
 
-// working is the session of a worker process. The driver has selected its subtests with -test.run.
-type working struct {
+// workerSession is the session of a worker process. The driver has selected its subtests with -test.run.
+type workerSession struct {
 	subject    scenario.Subject
 	assignment *worker.Assignment
 }
 
-func (w working) Run(t *testing.T, suite scenario.Suite) {
+func (w workerSession) Run(t *testing.T, suite scenario.Suite) {
 	scenarios, err := suite.All(w.assignment.Schedule)
 	if err != nil {
 		t.Fatal(err)
@@ -105,13 +105,13 @@ func (w working) Run(t *testing.T, suite scenario.Suite) {
 	}
 }
 
-func (working) End(*testing.T) {}
+func (workerSession) End(*testing.T) {}
 
 // IsClientProcess reports whether this test binary runs on a simulated machine, as the clients of a whole program.
 func IsClientProcess() bool { return os.Getenv(protocol.Variable) != "" }
 
-// idle is the session of the client process, which skips every suite on its way to the program that it serves.
-type idle struct{}
+// idleSession is the session of the client process, which skips every suite on its way to the program that it serves.
+type idleSession struct{}
 
-func (idle) Run(*testing.T, scenario.Suite) {}
-func (idle) End(*testing.T)                 {}
+func (idleSession) Run(*testing.T, scenario.Suite) {}
+func (idleSession) End(*testing.T)                 {}

@@ -171,7 +171,9 @@ func failsAfter(commits int) func(c *cluster.Cluster) {
 // fewerCommits reduces failsAfter: it tries ever smaller numbers of commits.
 func fewerCommits(sc scenario.Scenario) func(scenario.Reduction) scenario.Reduced {
 	return func(r scenario.Reduction) scenario.Reduced {
-		seed, smallest, runs := uint64(11), sc, 0
+		seed := uint64(11)
+		smallest := sc
+		runs := 0
 		for commits := 11; !r.Spent(); commits-- {
 			candidate := sc
 			candidate.Run, candidate.Seed = failsAfter(commits), &seed

@@ -27,8 +27,8 @@ const ProblemAttr = "raftcheck.problem"
 // GateVar is set in the environment of the tests that raftcheck ci runs for further seeds.
 const GateVar = "RAFTCHECK_GATE"
 
-// driving is the session of the process that go test has started.
-type driving struct {
+// driverSession is the session of the process that go test has started.
+type driverSession struct {
 	test         Test
 	driver       *driver.Driver
 	artifacts    string         // the directory for runs.jsonl, "" for none
@@ -36,40 +36,51 @@ type driving struct {
 	written      int            // how many of them are in runs.jsonl
 	progress     results.Progress
 	stopProgress func()
-	// hasRunFile means that the scenario for -raft.schedule has started, or was refused.
-	hasRunFile bool
+	// hasRunSchedule means that the scenario for -raft.schedule has started, or was refused.
+	hasRunSchedule bool
 }
 
-func beginDriving(t *testing.T, test Test, suites []scenario.Suite) *driving {
+// newDriverSession starts the session of a test. It ends t if the flags or the test are invalid.
+func newDriverSession(t *testing.T, test Test, suites []scenario.Suite) *driverSession {
 	t.Helper()
-	s := &driving{test: test, artifacts: flags.artifacts}
+	s := &driverSession{test: test, artifacts: flags.artifacts}
 	if s.artifacts == "" && isOn("test.artifacts") {
 		s.artifacts = t.ArtifactDir()
 	}
-	plan, err := flags.plan()
-	err = errors.Join(err, checkVendor())
-	if err == nil {
-		plan.ResultsOnly, plan.Dir = test.ResultsOnly, sync.OnceValue(s.dirForReports)
-		plan.KeepPassed = s.artifacts != "" && testing.Verbose() && !flags.isolate
-		plan.Suites = slices.Concat(suites, test.Catalog)
-		plan.Declare = driver.DeclareInGo
-		if test.Adjust != nil {
-			test.Adjust(&plan)
-		}
-		s.driver, err = driver.New(plan, test.Subject.Describe())
-	}
+
+	var err error
+	s.driver, err = s.newDriver(suites)
 	if err != nil {
 		s.reportProblem(t, results.Problem{Where: nameOf(t), Text: err.Error()})
 		t.FailNow()
 	}
+
 	s.progress.Announcements = os.Stdout
 	s.stopProgress = terminal.ShowProgress(os.Stdout, s.progress.String)
 	return s
 }
 
+// newDriver returns a driver for what the flags and the test ask for.
+func (s *driverSession) newDriver(suites []scenario.Suite) (*driver.Driver, error) {
+	plan, err := flags.plan()
+	if err := errors.Join(err, checkVendor()); err != nil {
+		return nil, err
+	}
+
+	plan.ResultsOnly = s.test.ResultsOnly
+	plan.Dir = sync.OnceValue(s.dirForReports)
+	plan.KeepPassed = s.artifacts != "" && testing.Verbose() && !flags.isolate
+	plan.Suites = slices.Concat(suites, s.test.Catalog)
+	plan.Declare = driver.DeclareInGo
+	if s.test.Adjust != nil {
+		s.test.Adjust(&plan)
+	}
+	return driver.New(plan, s.test.Subject.Describe())
+}
+
 // dirForReports returns the directory for artifacts as an absolute path. Without one, it creates a temporary directory,
 // which also gets runs.jsonl.
-func (s *driving) dirForReports() string {
+func (s *driverSession) dirForReports() string {
 	if dir, err := filepath.Abs(s.artifacts); s.artifacts != "" && err == nil {
 		return dir
 	}
@@ -84,14 +95,16 @@ func (s *driving) dirForReports() string {
 // nameOf returns the name of a test in the results.
 func nameOf(t *testing.T) string { return testedPackage() + " " + t.Name() }
 
-func (s *driving) Run(t *testing.T, suite scenario.Suite) {
+// Run implements [session]. The cheapest scenarios run first.
+func (s *driverSession) Run(t *testing.T, suite scenario.Suite) {
 	t.Helper()
 	// A process that ends between two scenarios leaves this batch unfinished.
 	batch := &results.Batch{Name: nameOf(t), First: flags.seed}
 	s.record(t, results.Line{Started: batch})
+
 	scenarios, err := suite.All(flags.Schedule)
 	if err := errors.Join(err, suite.Validate()); err != nil {
-		s.hasRunFile = true // The error says why it cannot run.
+		s.hasRunSchedule = true // The error says why it cannot run.
 		t.Fatal(err)
 	}
 	if flags.Schedule != "" {
@@ -99,15 +112,18 @@ func (s *driving) Run(t *testing.T, suite scenario.Suite) {
 		scenarios = slices.DeleteFunc(slices.Clone(scenarios), isOther)
 	}
 	scenarios = selectScenarios(t, suite.Name, scenarios)
+
 	impl := s.test.Subject.Describe()
-	if lacking := suite.MissingFeatures(impl.Features); s.test.Required && lacking != nil {
+	if missing := suite.MissingFeatures(impl.Features); s.test.Required && missing != nil {
 		t.Errorf("suites: the test names suite %s, but %s would skip all its scenarios: it does not declare %s",
-			suite.Name, impl.Name, strings.Join(lacking, ", "))
+			suite.Name, impl.Name, strings.Join(missing, ", "))
 	}
+
 	for _, sc := range slices.SortedStableFunc(slices.Values(scenarios), driver.CompareCost) {
-		if untilSignal.Err() != nil {
+		if interruptContext.Err() != nil {
 			s.reportProblem(t, results.Problem{Where: suite.Name, Text: fmt.Sprintf(
-				"interrupted (%v): %s and the scenarios after it did not run", context.Cause(untilSignal), sc.Name)})
+				"interrupted (%v): %s and the scenarios after it did not run",
+				context.Cause(interruptContext), sc.Name)})
 			break
 		}
 		t.Run(sc.Name, func(t *testing.T) { s.runScenario(t, suite.Name, sc) })
@@ -132,8 +148,11 @@ func selectScenarios(t *testing.T, suite string, all []scenario.Scenario) []scen
 }
 
 // runScenario is the subtest of a scenario.
-func (s *driving) runScenario(t *testing.T, suite string, sc scenario.Scenario) {
-	s.hasRunFile = s.hasRunFile || sc.Name == schedule.FileScenario
+func (s *driverSession) runScenario(t *testing.T, suite string, sc scenario.Scenario) {
+	if sc.Name == schedule.FileScenario {
+		s.hasRunSchedule = true
+	}
+
 	r := &reporter{t: t, session: s}
 	task := driver.Task{Suite: suite, Scenario: sc, ID: t.Name(), Test: nameOf(t), Reporter: r}
 	task.Workers.Command = workerCommand
@@ -143,7 +162,8 @@ func (s *driving) runScenario(t *testing.T, suite string, sc scenario.Scenario) 
 		here.Observe = s.progress.Observe
 		task.Workers.Here = here.Run
 	}
-	err := s.driver.Run(untilSignal, task)
+
+	err := s.driver.Run(interruptContext, task)
 	switch {
 	case errors.Is(err, driver.ErrSeeds):
 		t.Fatal("-raft.change: want one seed, such as -raft.seed=1: ", err)
@@ -158,9 +178,10 @@ func (s *driving) runScenario(t *testing.T, suite string, sc scenario.Scenario) 
 	}
 }
 
-func (s *driving) End(t *testing.T) {
+// End implements [session].
+func (s *driverSession) End(t *testing.T) {
 	s.stopProgress()
-	if flags.Schedule != "" && !s.hasRunFile {
+	if flags.Schedule != "" && !s.hasRunSchedule {
 		s.reportProblem(t, results.Problem{Where: nameOf(t), Text: fmt.Sprintf("-raft.schedule: want a test that "+
 			"runs the scenario %s of suite chaos, kv or programs, but %s did not; select it with -run",
 			schedule.FileScenario, t.Name())})
@@ -185,7 +206,7 @@ func (s *driving) End(t *testing.T) {
 
 // failFor fails a test for the gaps that its summary lists. It also records them, because raftcheck ci would overlook
 // them among the runs of other sessions in the same test function.
-func (s *driving) failFor(t *testing.T, gaps []results.Problem) {
+func (s *driverSession) failFor(t *testing.T, gaps []results.Problem) {
 	t.Attr(ProblemAttr, nameOf(t))
 	t.Fail()
 	for _, gap := range gaps {
@@ -195,22 +216,23 @@ func (s *driving) failFor(t *testing.T, gaps []results.Problem) {
 }
 
 // print prints the summary.
-func (s *driving) print(t *testing.T, all *results.Results) {
-	// go test shows standard output also without -v, if it tests the current directory. But it lists the failed
+func (s *driverSession) print(t *testing.T, all *results.Results) {
+	// go test shows standard output even without -v, if it tests the current directory. But it lists the failed
 	// subtests after that, and the causes belong at the end.
-	w, page := io.Writer(os.Stdout), ""
+	var w io.Writer = os.Stdout
+	page := ""
 	if len(all.Groups()) > 0 {
 		w = t.Output()
 		fmt.Fprintln(w)
 		if s.artifacts != "" {
-			page = "Page with timelines: " + pageCommand(s.artifacts)
+			page = "Page with timelines: " + reportCommand(s.artifacts)
 		}
 	}
 	_ = all.Print(w, page) // The test has only this output.
 }
 
 // record keeps a line for the summary, and adds it to runs.jsonl if there is one.
-func (s *driving) record(t *testing.T, line results.Line) {
+func (s *driverSession) record(t *testing.T, line results.Line) {
 	s.lines = append(s.lines, line)
 	s.progress.Add(line)
 	if s.artifacts == "" {
@@ -223,56 +245,9 @@ func (s *driving) record(t *testing.T, line results.Line) {
 }
 
 // reportProblem fails a test for a reason that is not the result of a run, and records it.
-func (s *driving) reportProblem(t *testing.T, p results.Problem) {
+func (s *driverSession) reportProblem(t *testing.T, p results.Problem) {
 	t.Helper()
 	t.Attr(ProblemAttr, p.Where)
 	t.Error(terminal.Printable(p.Text))
 	s.record(t, results.Line{Problem: &p})
-}
-
-// A reporter is the [driver.Reporter] for the subtest of a scenario.
-type reporter struct {
-	t       *testing.T
-	session *driving
-
-	skipped     string // why no seed runs
-	ran, failed int
-}
-
-func (*reporter) Command(r driver.Replay) string { return replayCommand(r) }
-
-func (r *reporter) Report(line results.Line, text string) {
-	switch {
-	case line.Problem != nil:
-		r.session.reportProblem(r.t, *line.Problem)
-		return
-	case line.Skipped != nil:
-		r.skipped = line.Skipped.Reason
-	case line.Omitted != nil && line.Omitted.Whole:
-		r.skipped = "left out, because " + line.Omitted.Reason
-	case line.Run != nil:
-		r.reportRun(*line.Run, terminal.Printable(text))
-	}
-	r.session.record(r.t, line)
-}
-
-// reportRun describes a run only with -v. Otherwise the causes at the end are the whole output.
-func (r *reporter) reportRun(run results.Run, text string) {
-	if r.ran++; run.Failure != nil {
-		r.failed++
-	}
-	if run.Failed() {
-		r.t.Attr("raftcheck.property", string(run.Failure.Property))
-		r.t.Attr("raftcheck.seed", fmt.Sprint(run.Seed))
-		r.t.Attr("raftcheck.replay", run.Replay)
-		r.t.Fail()
-	} else if run.Failure != nil {
-		text = fmt.Sprintf("does not count: %s\n%s", run.Known, text)
-	}
-	if testing.Verbose() {
-		r.t.Log(run)
-		if text != "" {
-			r.t.Log(text)
-		}
-	}
 }

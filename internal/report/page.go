@@ -26,17 +26,16 @@ import (
 //go:embed assets
 var assets embed.FS
 
-// scripts are the page's, in the order in which they need each other.
+// scripts lists the page's JavaScript files. Each may use the ones before it.
 var scripts = []string{
 	"format.js", "model.js", "state.js", "focus.js", "axis.js", "layout.js", "view.js", "paint.js", "arrows.js",
 	"rails.js", "overview.js", "pick.js", "panel.js", "timeline.js", "run.js", "whatif.js", "store.js", "results.js",
 }
 
 const (
-	// maxSize is the size of all timelines in a page, in bytes.
+	// maxSize is the maximum size of all timelines in a page, in bytes.
 	maxSize = 2_800_000
-	// maxMessages is how many events of messages a timeline has: of more, those around the moment
-	// at which it broke.
+	// maxMessages is the maximum number of message events in a timeline. See trimEvents.
 	maxMessages = 60_000
 )
 
@@ -57,7 +56,9 @@ type page struct {
 	Timelines []string `json:"timelines"`
 	Served    bool     `json:"served"` // by a [Server]
 
-	runs, replays []string // compressed run files and replay commands, for Timelines
+	// These slices are parallel to Timelines. runs may be shorter, because a [Server] produces the rest on demand.
+	runs    []string // compressed run files
+	replays []string // replay commands
 }
 
 func newPage(r *results.Results) (*page, error) {
@@ -84,10 +85,8 @@ func Write(path string, r *results.Results) error {
 	return errors.Join(p.write(f), f.Close())
 }
 
-// addTimelines adds the runs that have a report, as long as the page stays small. The first run of
-// each group comes first.
-func (p *page) addTimelines(r *results.Results) error {
-	var reports []string
+// reportsByPriority returns the paths of all reports. The first run of each group comes first.
+func (p *page) reportsByPriority(r *results.Results) (reports []string) {
 	add := func(runs ...results.Run) {
 		for _, run := range runs {
 			if run.Report != "" && !slices.Contains(reports, run.Report) {
@@ -102,9 +101,15 @@ func (p *page) addTimelines(r *results.Results) error {
 		add(g.Runs...)
 	}
 	add(r.Runs...)
+	return reports
+}
+
+// addTimelines adds the runs that have a report, up to maxSize. The first run is added whatever its size.
+func (p *page) addTimelines(r *results.Results) error {
+	reports := p.reportsByPriority(r)
 	size := 0
 	for i, report := range reports {
-		for _, dir := range []string{"", runfile.SmallerDir} {
+		for _, dir := range []string{"", runfile.ShrunkDir} {
 			f, err := runfile.Read(filepath.Join(filepath.Dir(report), dir, runfile.Name))
 			if errors.Is(err, os.ErrNotExist) { // the process may have ended before it wrote the file
 				continue
@@ -112,11 +117,12 @@ func (p *page) addTimelines(r *results.Results) error {
 			if err != nil {
 				return err
 			}
-			run, err := compressed(trimmed(f, maxMessages))
+			run, err := compress(trimEvents(f, maxMessages))
 			if err != nil {
 				return err
 			}
-			if size += len(run); size > maxSize && i > 0 {
+			size += len(run)
+			if size > maxSize && i > 0 {
 				p.Notes = append(p.Notes, fmt.Sprintf(
 					"%d of %d runs have no timeline here, so that this page stays small. "+
 						"Make a page of fewer scenarios to see them. "+
@@ -125,18 +131,19 @@ func (p *page) addTimelines(r *results.Results) error {
 				return nil
 			}
 			p.Timelines = append(p.Timelines, report)
-			p.runs, p.replays = append(p.runs, run), append(p.replays, f.Replay)
+			p.runs = append(p.runs, run)
+			p.replays = append(p.replays, f.Replay)
 		}
 	}
 	return nil
 }
 
-// trimmed returns a run with at most n messages and printed lines: most of them from
+// trimEvents returns a run with at most n messages and printed lines: most of them from
 // before its focus, or its end. All other events stay, because the state of a replica
 // follows from the events before.
-func trimmed(f *runfile.File, n int) *runfile.File {
+func trimEvents(f *runfile.File, n int) *runfile.File {
 	limited := func(e runfile.Event) bool { return e.Datagram != "" || e.Kind == trace.Printed }
-	total, before := 0, 0
+	var total, before int // the limited events in the whole run, and up to the focus
 	focus, known := f.Focus()
 	for _, e := range f.Events {
 		if limited(e) {
@@ -149,6 +156,8 @@ func trimmed(f *runfile.File, n int) *runfile.File {
 	if total <= n {
 		return f
 	}
+
+	// Keep a window of n events, with four fifths of it before the focus.
 	first := min(max(0, before-n*4/5), total-n)
 	out := *f
 	out.Events = nil
@@ -166,8 +175,8 @@ func trimmed(f *runfile.File, n int) *runfile.File {
 	return &out
 }
 
-// compressed returns v as JSON, compressed and in Base64.
-func compressed(v any) (string, error) {
+// compress returns v as JSON, compressed and in Base64.
+func compress(v any) (string, error) {
 	var b strings.Builder
 	text := base64.NewEncoder(base64.StdEncoding, &b)
 	zip, err := gzip.NewWriterLevel(text, gzip.BestCompression)
@@ -190,21 +199,23 @@ func (p *page) write(w io.Writer) error {
 		Policy, Style, Page string
 		Runs, Scripts       []string
 	}{Style: asset("style.css"), Page: string(data), Runs: p.runs}
+
+	// Results are untrusted input, so the Content Security Policy allows only our own scripts.
 	var allowed []string
 	for _, name := range scripts {
 		parts.Scripts = append(parts.Scripts, asset(name))
-		allowed = append(allowed, hash(asset(name)))
+		allowed = append(allowed, policyHash(asset(name)))
 	}
 	parts.Policy = fmt.Sprintf("default-src 'none'; script-src %s; style-src %s; base-uri 'none'; form-action 'none'",
-		strings.Join(allowed, " "), hash(parts.Style))
+		strings.Join(allowed, " "), policyHash(parts.Style))
 	if p.Served {
 		parts.Policy += "; connect-src 'self'"
 	}
 	return pageTemplate.Execute(w, parts)
 }
 
-// hash returns how a Content Security Policy names an inline script or style.
-func hash(content string) string {
+// policyHash returns how a Content Security Policy names an inline script or style.
+func policyHash(content string) string {
 	sum := sha256.Sum256([]byte(content))
 	return "'sha256-" + base64.StdEncoding.EncodeToString(sum[:]) + "'"
 }

@@ -90,10 +90,10 @@ func TestPagePolicy(t *testing.T) {
 	require.NotContains(t, policy, "http")
 	for _, m := range element.FindAllStringSubmatch(page, -1) {
 		if m[1] == "" {
-			require.Contains(t, policy, hash(m[3]))
+			require.Contains(t, policy, policyHash(m[3]))
 		}
 	}
-	require.Contains(t, policy, "style-src "+hash(asset("style.css")))
+	require.Contains(t, policy, "style-src "+policyHash(asset("style.css")))
 	require.NotRegexp(t, `(?i)<[a-z]+ [^>]*\b(src|on\w+|style)=`,
 		regexp.MustCompile(`(?s)<script.*</script>`).ReplaceAllString(page, ""))
 }
@@ -122,10 +122,10 @@ func TestTrimmed(t *testing.T) {
 			f.Events = append(f.Events, own(time.Duration(i), trace.Shown, 0, ""))
 		}
 	}
-	require.Same(t, f, trimmed(f, 1000))
+	require.Same(t, f, trimEvents(f, 1000))
 	for moment, want := range map[time.Duration][2]time.Duration{700: {621, 720}, 10: {0, 99}, 5000: {900, 999}} {
 		f.Moment.At = moment
-		got := trimmed(f, 100)
+		got := trimEvents(f, 100)
 		var messages []time.Duration
 		states := 0
 		for _, e := range got.Events {
@@ -143,8 +143,8 @@ func TestTrimmed(t *testing.T) {
 		}
 	}
 	f.Messages = &runfile.Messages{Invalid: &runfile.InvalidMessage{Event: runfile.Event{At: 10}}}
-	require.Zero(t, trimmed(f, 100).Events[0].At, "the first invalid message comes before the moment")
-	require.Equal(t, time.Duration(99), lastMessage(trimmed(f, 100)).At)
+	require.Zero(t, trimEvents(f, 100).Events[0].At, "the first invalid message comes before the moment")
+	require.Equal(t, time.Duration(99), lastMessage(trimEvents(f, 100)).At)
 	require.Len(t, f.Events, 1100, "the run itself stays as it is")
 }
 
@@ -177,7 +177,7 @@ func TestWrite(t *testing.T) {
 	dir := t.TempDir()
 	r := &results.Results{Runs: []results.Run{{Scenario: "A", Report: filepath.Join(dir, "report.md")},
 		{Scenario: "B", Report: filepath.Join(dir, "none", "report.md")}}}
-	for _, at := range []string{dir, filepath.Join(dir, runfile.SmallerDir)} {
+	for _, at := range []string{dir, filepath.Join(dir, runfile.ShrunkDir)} {
 		require.NoError(t, os.MkdirAll(at, 0o777))
 		require.NoError(t, os.WriteFile(filepath.Join(at, runfile.Name), []byte(`{"schema":"raftcheck/run/2"}`), 0o666))
 	}

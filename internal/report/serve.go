@@ -36,10 +36,13 @@ func NewServer(r *results.Results) (*Server, error) {
 	if err != nil {
 		return nil, err
 	}
+
+	// A scenario without a saved timeline gets one on demand. Its replay command stands in for the path of a report.
 	for _, row := range p.Rows {
-		if run := row.First; !slices.Contains(p.Timelines, run.Report) { // the page asks for this timeline
+		if run := row.First; !slices.Contains(p.Timelines, run.Report) {
 			run.Report = run.Replay
-			p.Timelines, p.replays = append(p.Timelines, run.Report), append(p.replays, run.Replay)
+			p.Timelines = append(p.Timelines, run.Report)
+			p.replays = append(p.replays, run.Replay)
 		}
 	}
 	for i, command := range p.replays {
@@ -68,7 +71,8 @@ func (s *Server) Commands() (all []string) {
 // Serve listens on the loopback interface until ctx ends. It calls ready with the address of the page, which is a
 // secret.
 func (s *Server) Serve(ctx context.Context, ready func(url string)) (err error) {
-	if s.temp, err = process.NewTemp("raftcheck-serve-"); err != nil {
+	s.temp, err = process.NewTemp("raftcheck-serve-")
+	if err != nil {
 		return err
 	}
 	defer s.temp.Remove()
@@ -76,33 +80,50 @@ func (s *Server) Serve(ctx context.Context, ready func(url string)) (err error) 
 	if err != nil {
 		return err
 	}
-	host, path := listener.Addr().String(), "/"+rand.Text()
-	server := &http.Server{Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		w.Header().Set("X-Frame-Options", "DENY")
-		isForeign := r.Method != http.MethodGet && r.Header.Get("Origin") != "http://"+host
-		switch {
-		case r.Host != host || r.URL.Path != path || isForeign:
-			http.Error(w, "Open the address that raftcheck printed.", http.StatusForbidden)
-		case r.Method == http.MethodGet:
-			_ = s.page.write(w) // the browser has gone
-		default:
-			if err := s.answer(ctx, w, r); errors.As(err, new(badChanges)) {
-				http.Error(w, err.Error(), http.StatusUnprocessableEntity)
-			} else if err != nil {
-				http.Error(w, err.Error(), http.StatusBadRequest)
-			}
-		}
-	})}
-	defer context.AfterFunc(ctx, func() { server.Close() })()
+
+	host := listener.Addr().String()
+	path := "/" + rand.Text()
+	server := &http.Server{Handler: s.handler(ctx, host, path)}
+	stop := context.AfterFunc(ctx, func() { server.Close() })
+	defer stop()
+
 	ready("http://" + host + path)
 	if err := server.Serve(listener); ctx.Err() == nil {
 		return err
 	}
+
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.replay.stop()
 	return nil
 }
+
+// handler serves the page for a GET request, and a changed run for any other. Because requests start commands, it
+// rejects those without the secret path, those for another host name (DNS rebinding), and those from other sites.
+func (s *Server) handler(ctx context.Context, host, path string) http.HandlerFunc {
+	return func(w http.ResponseWriter, r *http.Request) {
+		w.Header().Set("X-Frame-Options", "DENY")
+		isCrossSite := r.Method != http.MethodGet && r.Header.Get("Origin") != "http://"+host
+		if r.Host != host || r.URL.Path != path || isCrossSite {
+			http.Error(w, "Open the address that raftcheck printed.", http.StatusForbidden)
+			return
+		}
+		if r.Method == http.MethodGet {
+			_ = s.page.write(w) // An error means that the browser has gone.
+			return
+		}
+
+		err := s.answer(ctx, w, r)
+		if errors.As(err, new(badChanges)) {
+			http.Error(w, err.Error(), http.StatusUnprocessableEntity)
+		} else if err != nil {
+			http.Error(w, err.Error(), http.StatusBadRequest)
+		}
+	}
+}
+
+// maxRequestBytes limits the body of a request.
+const maxRequestBytes = 64 << 10
 
 // badChanges is an error in the changes that the user has typed. It has a status of its own, which the page knows.
 type badChanges struct{ error }
@@ -113,7 +134,7 @@ func (s *Server) answer(ctx context.Context, w http.ResponseWriter, r *http.Requ
 		Run     int
 		Changes string
 	}
-	if err := json.NewDecoder(http.MaxBytesReader(w, r.Body, 64<<10)).Decode(&request); err != nil {
+	if err := json.NewDecoder(http.MaxBytesReader(w, r.Body, maxRequestBytes)).Decode(&request); err != nil {
 		return fmt.Errorf("want a run and changes as JSON: %w", err)
 	}
 	if request.Run < 0 || request.Run >= len(s.page.replays) {
@@ -122,12 +143,14 @@ func (s *Server) answer(ctx context.Context, w http.ResponseWriter, r *http.Requ
 	if _, err := sim.ParseChanges(request.Changes); err != nil {
 		return badChanges{err}
 	}
+
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	command := s.page.replays[request.Run]
 	if s.replay == nil || s.replay.command != command || s.replay.running.Err() != nil {
 		s.replay.stop()
-		if s.replay, err = startReplay(ctx, s.temp, command); err != nil {
+		s.replay, err = startReplay(ctx, s.temp, command)
+		if err != nil {
 			return err
 		}
 	}
@@ -137,7 +160,7 @@ func (s *Server) answer(ctx context.Context, w http.ResponseWriter, r *http.Requ
 		return s.replay.failure()
 	}
 	w.Header().Set("Content-Type", "application/json")
-	_, _ = w.Write(run) // the browser has gone
+	_, _ = w.Write(run) // An error means that the browser has gone.
 	return nil
 }
 
@@ -150,23 +173,30 @@ type replay struct {
 	kill    func()
 }
 
+// startReplay starts a replay command, and waits until it has connected to a Unix socket in temp.
 func startReplay(ctx context.Context, temp process.Temp, command string) (*replay, error) {
 	listener, err := net.Listen("unix", filepath.Join(temp.Dir, "socket"))
 	if err != nil {
 		return nil, err
 	}
 	defer listener.Close()
+
 	r := &replay{command: command}
 	ctx, r.kill = context.WithCancel(ctx)
 	c := temp.Command(ctx, nil, "sh", "-c", command)
-	c.Env, c.Stdout, c.Stderr = append(c.Env, driver.ServeVar+"="+listener.Addr().String()), &r.output, &r.output
+	c.Env = append(c.Env, driver.ServeVar+"="+listener.Addr().String())
+	c.Stdout = &r.output
+	c.Stderr = &r.output
+
+	// If the command exits without connecting, closing the listener ends the wait in Accept.
 	running, ended := context.WithCancelCause(context.Background())
 	r.running = running
 	go func() {
 		ended(c.Run())
 		listener.Close()
 	}()
-	if r.conn, err = listener.Accept(); err != nil {
+	r.conn, err = listener.Accept()
+	if err != nil {
 		return nil, r.failure()
 	}
 	context.AfterFunc(ctx, func() { r.conn.Close() }) // this also ends processes in other groups
@@ -181,6 +211,7 @@ func (r *replay) failure() error {
 		"It must work in the directory of raftcheck report:\n%s\n%s", r.command, r.output.LastLines())
 }
 
+// stop kills the command and waits for it. r may be nil.
 func (r *replay) stop() {
 	if r != nil {
 		r.kill()

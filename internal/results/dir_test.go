@@ -24,7 +24,7 @@ func TestOpenDirRemovesOnlyItsOwnFiles(t *testing.T) {
 		line.Run.Report = filepath.Join(dir, name, runfile.ReportName)
 		require.NoError(t, Append(dir, line))
 		write(t, line.Run.Report, "a report")
-		write(t, filepath.Join(dir, name, runfile.SmallerDir, runfile.Name), "{}")
+		write(t, filepath.Join(dir, name, runfile.ShrunkDir, runfile.Name), "{}")
 	}
 	write(t, filepath.Join(dir, HTMLName), "a page")
 	others := []string{"notes/run.json", "notes/thesis.txt", "B/thoughts.txt"}

@@ -191,7 +191,7 @@ func keepEnd(lines []string, headings, maxLines int) []string {
 
 // describeShrunkReport names the report of a smaller schedule that fails, if there is one beside a report.
 func describeShrunkReport(report string) string {
-	smaller := filepath.Join(runfile.SmallerDir, filepath.Base(report))
+	smaller := filepath.Join(runfile.ShrunkDir, filepath.Base(report))
 	if _, err := os.Stat(filepath.Join(filepath.Dir(report), smaller)); err != nil {
 		return ""
 	}

@@ -29,7 +29,7 @@ func summaryOf(t *testing.T, causes int) string {
 			},
 		}})
 	}
-	smaller := filepath.Join(dir, "Bad0", runfile.SmallerDir)
+	smaller := filepath.Join(dir, "Bad0", runfile.ShrunkDir)
 	require.NoError(t, runfile.WriteDir(smaller, map[string][]byte{runfile.ReportName: []byte("short")}))
 	require.NoError(t, Append(dir, lines...))
 	r, err := Read(dir)

@@ -176,7 +176,7 @@ func isBelow(dir, report string) bool {
 	if !filepath.IsLocal(report) || filepath.Dir(report) == "." || filepath.Base(report) != runfile.ReportName {
 		return false
 	}
-	for path := filepath.Join(filepath.Dir(report), runfile.SmallerDir); path != "."; path = filepath.Dir(path) {
+	for path := filepath.Join(filepath.Dir(report), runfile.ShrunkDir); path != "."; path = filepath.Dir(path) {
 		if info, err := os.Lstat(filepath.Join(dir, path)); err == nil && !info.IsDir() {
 			return false
 		}

@@ -21,6 +21,7 @@ func Of(r *rules.Result) *File {
 	if r.Trace == nil {
 		return f
 	}
+
 	events := r.Trace.Events()
 	f.Dropped = r.Trace.Len() - len(events)
 	for _, e := range events {
@@ -30,6 +31,7 @@ func Of(r *rules.Result) *File {
 		}
 		f.Events = append(f.Events, event)
 	}
+
 	at, known := f.Focus()
 	if !known {
 		at = r.Virtual
@@ -38,12 +40,13 @@ func Of(r *rules.Result) *File {
 	return f
 }
 
-// mark adds what further runs have shown about the event.
+// mark adds whether reruns have shown that the failure needs the event.
 func (event *Event) mark(e trace.Event, needs *rules.Needs) {
 	event.Needless = needs.IsNeedless(e)
 	switch delay := needs.Delay; {
 	case e.Kind == trace.Stalled && delay != nil && delay.Until == e.At && delay.Replica == e.From:
-		event.Needed, event.Since = true, delay.Since
+		event.Needed = true
+		event.Since = delay.Since
 	case e.Kind == trace.Fault && !needs.Faultless:
 		isEvent := func(f rules.Fault) bool { return f.At == e.At && f.Text == e.Text }
 		event.Needed = slices.ContainsFunc(needs.Faults, isEvent)
@@ -54,7 +57,8 @@ func failureOf(f *rules.Failure) *Failure {
 	if f == nil {
 		return nil
 	}
-	list := func(facts []string) []string { return append([]string{}, facts...) } // the page expects no null
+	// The HTML report's scripts expect [] instead of null.
+	list := func(facts []string) []string { return append([]string{}, facts...) }
 	return &Failure{
 		Property: string(f.Property), Class: f.Property.Class(), Claim: f.Property.Claim(), At: f.At,
 		Anomaly: f.Anomaly,
@@ -78,10 +82,11 @@ func momentOf(r *rules.Result) *Moment {
 	}
 	switch v := r.Rules.Violation; {
 	case f.Property == rules.Linearizability && contradiction != nil:
-		m.At, m.Why = contradiction.At, contradiction.Claim
+		m.At = contradiction.At
+		m.Why = contradiction.Claim
 	case v != nil && v.Property == f.Property:
 		for _, fact := range v.Facts {
-			m.Facts = append(m.Facts, Fact{fact.At, fact.Replica, fact.Text})
+			m.Facts = append(m.Facts, Fact{At: fact.At, Replica: fact.Replica, Text: fact.Text})
 		}
 	}
 	if m.At == 0 {

@@ -20,8 +20,8 @@ const (
 	ScheduleName   = "schedule.json" // a reduced scenario
 	DiskName       = "disk.tar.gz"   // the files with which a store has failed
 	ClientLogName  = "client.log"    // of a whole program
-	// SmallerDir is the directory for the run of a reduced scenario, below that of the whole one.
-	SmallerDir = "shrunk"
+	// ShrunkDir is the directory for the run of a reduced scenario, below that of the whole one.
+	ShrunkDir = "shrunk"
 )
 
 // ServerFilesName returns the name of the archive with the files of a server of a whole program.
@@ -54,7 +54,7 @@ func WriteDir(dir string, files map[string][]byte) error {
 // Remove removes the files of a run, and then their directory if it is empty. It ignores errors: a file that stays
 // is in no results.
 func Remove(dir string) {
-	for _, dir := range []string{filepath.Join(dir, SmallerDir), dir} {
+	for _, dir := range []string{filepath.Join(dir, ShrunkDir), dir} {
 		if info, err := os.Lstat(dir); err != nil || !info.IsDir() {
 			continue
 		}
@@ -71,7 +71,7 @@ func Remove(dir string) {
 // maxFile is the size in bytes of the largest file that ReadFile reads.
 const maxFile = 512 << 20
 
-// ReadFile reads a file of a run. The file may come from anybody, so it must not be a link, a pipe or huge.
+// ReadFile reads a file of a run. The file is untrusted input, so it must not be a link, a pipe or huge.
 func ReadFile(path string) ([]byte, error) {
 	info, err := os.Lstat(path)
 	if err != nil {

@@ -11,7 +11,7 @@ import (
 // TestWriteDir has the process of an implementation name a file outside of the directory.
 func TestWriteDir(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "a", "b")
-	require.NoError(t, WriteDir(filepath.Join(dir, SmallerDir), map[string][]byte{Name: []byte("of an earlier run")}))
+	require.NoError(t, WriteDir(filepath.Join(dir, ShrunkDir), map[string][]byte{Name: []byte("of an earlier run")}))
 	require.NoError(t, WriteDir(dir, map[string][]byte{"../x": nil, "x": nil, TraceName: []byte("trace")}))
 	files, err := filepath.Glob(filepath.Join(dir, "..", "*"))
 	require.NoError(t, err)

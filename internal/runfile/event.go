@@ -8,7 +8,7 @@ import (
 	"github.com/raftcheck/raftcheck/raftiface"
 )
 
-// Event is a [trace.Event].
+// Event is the JSON form of a [trace.Event].
 type Event struct {
 	At   time.Duration `json:"at"`
 	Kind trace.Kind    `json:"kind"`
@@ -38,7 +38,7 @@ type Event struct {
 	Short string       `json:"short,omitempty"`
 }
 
-// A RaftMessage is a [raftiface.Message].
+// A RaftMessage is the JSON form of a [raftiface.Message].
 type RaftMessage struct {
 	Kind RaftKind `json:"kind"`
 	Term int      `json:"term"`
@@ -55,7 +55,7 @@ type RaftMessage struct {
 	Acknowledged int `json:"acknowledged,omitzero"`
 }
 
-// Entry is a [raftiface.EntryID].
+// Entry is the JSON form of a [raftiface.EntryID].
 type Entry struct {
 	Index int `json:"index"`
 	Term  int `json:"term"`
@@ -99,10 +99,14 @@ func EventOf(e trace.Event) Event {
 		r.Text = e.Description()
 		return r
 	}
-	r.Datagram, r.Text, r.Reply = fmt.Sprintf("%016x", m.ID), m.Method, m.Request != nil
-	r.Size, r.Content = m.Size, m.Content
+	r.Datagram = fmt.Sprintf("%016x", m.ID)
+	r.Text = m.Method
+	r.Reply = m.Request != nil
+	r.Size = m.Size
+	r.Content = m.Content
 	if m.Raft != nil && m.Raft.Kind != raftiface.MessageOther {
-		r.Raft, r.Short = raftMessageOf(e), short(m.Raft)
+		r.Raft = raftMessageOf(e)
+		r.Short = summarize(m.Raft)
 	}
 	return r
 }
@@ -115,7 +119,9 @@ func raftMessageOf(e trace.Event) *RaftMessage {
 	case RequestVote, InstallSnapshot:
 		r.Entry = Entry(m.Last)
 	case AppendEntries:
-		r.Entry, r.Entries, r.Commit = Entry(m.Prev), len(m.Entries), max(0, m.Commit)
+		r.Entry = Entry(m.Prev)
+		r.Entries = len(m.Entries)
+		r.Commit = max(0, m.Commit)
 	}
 	if e.Kind == trace.Sent {
 		for _, entry := range m.Entries {
@@ -139,8 +145,8 @@ func acknowledged(m *trace.Message) int {
 	return 0
 }
 
-// short describes a message in the terms of the paper. An entry is written as index/term.
-func short(m *raftiface.Message) string {
+// summarize describes a message in the terms of the paper. An entry is written as index/term.
+func summarize(m *raftiface.Message) string {
 	switch m.Kind {
 	case raftiface.MessageRequestVote:
 		return fmt.Sprintf("vote? T%d last %s", m.Term, shortEntry(m.Last))

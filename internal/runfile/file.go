@@ -20,19 +20,19 @@ const Schema = "raftcheck/run/2"
 // A File has the result of a run, and its events in order. Times are nanoseconds since the
 // start of the run.
 type File struct {
-	Schema         string   `json:"schema"`
-	Implementation Subject  `json:"implementation"`
-	Test           string   `json:"test,omitempty"` // the package and the Go test, if there is one
-	Suite          string   `json:"suite"`
-	Scenario       string   `json:"scenario"`
-	Claim          string   `json:"claim"` // the scenario's
-	Paper          string   `json:"paper"`
-	Seed           uint64   `json:"seed"`
-	Replicas       int      `json:"replicas"`
-	Groups         [][]int  `json:"groups,omitempty"` // the replicas of each Raft group, if there are several
-	Replay         string   `json:"replay"`           // a command
-	Failure        *Failure `json:"failure,omitempty"`
-	Moment         *Moment  `json:"moment,omitempty"`
+	Schema         string         `json:"schema"`
+	Implementation Implementation `json:"implementation"`
+	Test           string         `json:"test,omitempty"` // the package and the Go test, if there is one
+	Suite          string         `json:"suite"`
+	Scenario       string         `json:"scenario"`
+	Claim          string         `json:"claim"` // the scenario's
+	Paper          string         `json:"paper"`
+	Seed           uint64         `json:"seed"`
+	Replicas       int            `json:"replicas"`
+	Groups         [][]int        `json:"groups,omitempty"` // the replicas of each Raft group, if there are several
+	Replay         string         `json:"replay"`           // a command
+	Failure        *Failure       `json:"failure,omitempty"`
+	Moment         *Moment        `json:"moment,omitempty"`
 	// Messages is nil if no message was sent.
 	Messages *Messages `json:"messages,omitempty"`
 	Numbers  Numbers   `json:"numbers"`
@@ -45,8 +45,8 @@ type File struct {
 	Operations []Operation    `json:"operations"`
 }
 
-// Subject is the implementation under test.
-type Subject struct {
+// Implementation is the implementation under test.
+type Implementation struct {
 	Name    string `json:"name"`
 	Version string `json:"version"`
 }
@@ -108,15 +108,15 @@ type Fact struct {
 
 // Numbers are the figures of a run.
 type Numbers struct {
-	Virtual  time.Duration `json:"virtual_ns"`
-	Wall     time.Duration `json:"wall_ns"`
-	Messages int           `json:"messages"`
-	Bytes    int           `json:"bytes"`
-	Commits  int           `json:"commits"`
-	Judged   int           `json:"judged"`
-	Leaked   int           `json:"leaked_goroutines"`
-	Events   int           `json:"events"`
-	Trace    string        `json:"trace"` // its hash
+	Virtual    time.Duration `json:"virtual_ns"`
+	Wall       time.Duration `json:"wall_ns"`
+	Messages   int           `json:"messages"`
+	Bytes      int           `json:"bytes"`
+	Commits    int           `json:"commits"`
+	Operations int           `json:"judged"`
+	Leaked     int           `json:"leaked_goroutines"`
+	Events     int           `json:"events"`
+	Trace      string        `json:"trace"` // its hash
 }
 
 // Operation is a client's operation.

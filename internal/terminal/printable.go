@@ -7,9 +7,9 @@ import (
 	"unicode"
 )
 
-// commandOfCI matches the start of a command of GitHub Actions or Azure Pipelines. Their runners execute such
+// workflowCommand matches the start of a command of GitHub Actions or Azure Pipelines. Their runners execute such
 // commands in the output of a step.
-var commandOfCI = regexp.MustCompile(`(?m)^[\pZ\t]*::|##(vso)?\[`)
+var workflowCommand = regexp.MustCompile(`(?m)^[\pZ\t]*::|##(vso)?\[`)
 
 // Printable returns text that a terminal or a CI system only shows. Text from an implementation or from results could
 // otherwise change colors, hide lines or forge annotations.
@@ -20,7 +20,7 @@ func Printable(text string) string {
 		}
 		return r
 	}, text)
-	return commandOfCI.ReplaceAllStringFunc(text, func(start string) string {
+	return workflowCommand.ReplaceAllStringFunc(text, func(start string) string {
 		return start[:len(start)-1] + "·" + start[len(start)-1:]
 	})
 }

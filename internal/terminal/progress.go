@@ -13,8 +13,8 @@ const clearLine = "\r\x1b[K"
 
 // These are the times between two lines of progress.
 const (
-	onTerminal = time.Second
-	inLog      = 10 * time.Second
+	terminalInterval = time.Second
+	logInterval      = 10 * time.Second
 )
 
 // RelayVar is an environment variable with the path of a file. A command that runs go test sets it, because go test
@@ -48,13 +48,13 @@ func ShowProgress(log io.Writer, describe func() string) (stop func()) {
 	}
 	if relay != "" {
 		write := func(text string) { _ = os.WriteFile(relay, []byte(text), 0o666) } // progress is not worth an error
-		return repeat(onTerminal, func() { write(describe()) }, func() { write("") })
+		return repeat(terminalInterval, func() { write(describe()) }, func() { write("") })
 	}
 	tty, err := os.OpenFile("/dev/tty", os.O_WRONLY, 0)
 	if err != nil {
-		return repeat(inLog, func() { fmt.Fprintln(log, line()) }, func() {})
+		return repeat(logInterval, func() { fmt.Fprintln(log, line()) }, func() {})
 	}
-	return repeat(onTerminal, func() {
+	return repeat(terminalInterval, func() {
 		fmt.Fprint(tty, clearLine, line(), "\r") // The cursor goes back, so other output overwrites the line.
 		isShown.Store(true)
 	}, func() {

@@ -33,7 +33,9 @@ func TestWords(t *testing.T) {
 		{"1", "failed", "failed", "failed"},
 	} {
 		t.Setenv(variable, c.words)
-		slow, long, missing := &recorder{t, "ran"}, &recorder{t, "ran"}, &recorder{t, "ran"}
+		slow := &recorder{t, "ran"}
+		long := &recorder{t, "ran"}
+		missing := &recorder{t, "ran"}
 		var wg sync.WaitGroup
 		wg.Go(func() { Slow(slow, "takes a minute") })
 		wg.Go(func() { Long(long, "takes an hour") })

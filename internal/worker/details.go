@@ -68,12 +68,12 @@ func (e Execution) files() map[string][]byte {
 // runFile returns the run as data for programs.
 func (e Execution) runFile() *runfile.File {
 	f, r := runfile.Of(e.Result), e.Run
-	f.Implementation = runfile.Subject{Name: e.Implementation.Name, Version: e.Implementation.Version}
+	f.Implementation = runfile.Implementation{Name: e.Implementation.Name, Version: e.Implementation.Version}
 	f.Suite, f.Scenario, f.Claim, f.Paper = r.Suite, r.Scenario, e.Scenario.Claim, e.Scenario.Paper
 	f.Seed, f.Replicas = r.Seed, r.Replicas
 	f.Numbers = runfile.Numbers{
 		Virtual: r.Virtual, Wall: r.Wall, Messages: r.Messages, Bytes: r.Bytes, Commits: r.Commits,
-		Judged: r.Operations, Leaked: r.Leaked, Events: r.Events, Trace: r.Trace,
+		Operations: r.Operations, Leaked: r.Leaked, Events: r.Events, Trace: r.Trace,
 	}
 	return f
 }

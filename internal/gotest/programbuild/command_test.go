@@ -19,7 +19,9 @@ func asCommand(t *testing.T, p programs.Setup) programs.Setup {
 	built := filepath.Join(t.TempDir(), "server")
 	output, err := exec.Command("go", "build", "-o", built, p.Main).CombinedOutput()
 	require.NoError(t, err, "%s", output)
-	p.Main, p.Command, p.Binaries.Main = "", built, built
+	p.Main = ""
+	p.Command = built
+	p.Binaries.Main = built
 	return p
 }
 

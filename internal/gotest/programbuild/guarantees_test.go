@@ -34,7 +34,8 @@ func connectToLog(ctx context.Context, n programiface.Node) (programiface.Connec
 		for ; ; time.Sleep(50 * time.Millisecond) {
 			text, err := send(ctx, http.MethodGet, fmt.Sprint(n.Host, "/changes/", from), "")
 			var changes []programiface.WatchEvent
-			if err = errors.Join(err, json.Unmarshal([]byte(text), &changes)); err != nil {
+			err = errors.Join(err, json.Unmarshal([]byte(text), &changes))
+			if err != nil {
 				return err
 			}
 			for _, c := range changes {
@@ -198,7 +199,8 @@ func TestOwnModel(t *testing.T) {
 	calls := 0
 	connect := func(_ context.Context, n programiface.Node) (programiface.Connection, error) {
 		return programiface.Connection{Do: func(ctx context.Context, input any) (any, error) {
-			switch calls++; calls % 40 {
+			calls++
+			switch calls % 40 {
 			case 10:
 				return nil, fmt.Errorf("busy: %w", programiface.ErrRefused)
 			case 20:

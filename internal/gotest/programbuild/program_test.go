@@ -102,7 +102,8 @@ type storeRun struct {
 }
 
 func (r storeRun) on(t *testing.T, p programs.Setup) *rules.Result {
-	if p.RestartOnExit = r.restartOnExit; p.Args == nil {
+	p.RestartOnExit = r.restartOnExit
+	if p.Args == nil {
 		p.Args = func(programiface.Node) []string { return []string{r.bug} }
 	}
 	sc := scenario.Scenario{Name: "Test", Replicas: max(1, r.servers), Program: asScenario(r.steps)}
@@ -273,7 +274,8 @@ func TestResultDoesNotKeepItsRun(t *testing.T) {
 	for _, fails := range []bool{false, true} {
 		var run weak.Pointer[programs.Programs]
 		r := storeRun{steps: func(c *programs.Programs) {
-			if run = weak.Make(c); fails {
+			run = weak.Make(c)
+			if fails {
 				c.Fail(rules.ServiceLiveness, "on purpose")
 			}
 		}}.on(t, built)

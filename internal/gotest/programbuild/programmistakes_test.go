@@ -118,7 +118,9 @@ func withHang(get getFunc, host string) getFunc {
 func TestMistakesInTheTestOfAProgram(t *testing.T) {
 	// The process of the clients passes this call on its way to the next one.
 	other := programiface.Program{Name: "store", Main: "./testdata/store"}
-	other.Connect = func(context.Context, programiface.Node) (programiface.Connection, error) { panic("the other program") }
+	other.Connect = func(context.Context, programiface.Node) (programiface.Connection, error) {
+		panic("the other program")
+	}
 	prepare(t, other)
 	built := prepare(t, programiface.Program{Name: "store", Main: other.Main, Connect: connectWrongly(t)})
 

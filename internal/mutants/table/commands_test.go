@@ -105,7 +105,7 @@ func (f *failure) whole(t *testing.T) *runfile.File { return readRun(t, filepath
 func (f *failure) shrunk(t *testing.T) *runfile.File { return readRun(t, f.shrunkDir()) }
 
 func (f *failure) shrunkDir() string {
-	return filepath.Join(filepath.Dir(f.run.Report), runfile.SmallerDir)
+	return filepath.Join(filepath.Dir(f.run.Report), runfile.ShrunkDir)
 }
 
 func readRun(t *testing.T, dir string) *runfile.File {

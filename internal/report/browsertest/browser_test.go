@@ -103,7 +103,7 @@ func openLines(t *testing.T, dir string, lines []results.Line) *browser {
 	require.NoError(t, results.Append(dir, lines...))
 	r, err := results.Read(dir)
 	require.NoError(t, err)
-	path := filepath.Join(dir, results.PageName)
+	path := filepath.Join(dir, results.HTMLName)
 	require.NoError(t, report.Write(path, r))
 	return openURL(t, "file://"+path)
 }

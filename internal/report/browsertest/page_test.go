@@ -343,7 +343,9 @@ func TestSmooth(t *testing.T) {
 			return lines;
 		})()`, from, to))
 	}
-	messages, whole, part := get[int](b, `raftcheck.current.model.flights.length`), lines(0, 1), lines(0.4, 0.41)
+	messages := get[int](b, `raftcheck.current.model.flights.length`)
+	whole := lines(0, 1)
+	part := lines(0.4, 0.41)
 	t.Logf("%d messages: %d lines for the whole run, %d for a hundredth", messages, whole, part)
 	require.Less(t, whole, messages, "the whole run shows the clients in place of the arrows")
 	require.Positive(t, part)

@@ -51,7 +51,8 @@ func implementation(forgetsVotes, readsStale bool) raftiface.Implementation {
 		service := env.ApplyCh
 		env.ApplyCh = make(chan raftiface.ApplyMsg)
 		var err error
-		if r.Raft, err = raft.New(env); err != nil {
+		r.Raft, err = raft.New(env)
+		if err != nil {
 			return nil, err
 		}
 		go r.forward(env.ApplyCh, service)
@@ -82,9 +83,14 @@ func runFileWithSeed(t *testing.T, seed uint64, impl raftiface.Implementation, n
 	a := cluster.Run(t, sim.Config{Implementation: impl, Replicas: replicas, Seed: seed, Contents: true,
 		Limits: bubble.Limits{Timeout: time.Minute, Memory: 4096}}, 0, scenario)
 	f := runfile.Of(a)
-	f.Implementation = runfile.Subject{Name: impl.Name, Version: impl.Version}
-	f.Suite, f.Scenario, f.Claim, f.Paper = "demo", name, "Each term has one leader.", "§5"
-	f.Seed, f.Replicas, f.Replay = seed, replicas, "go test . -run "+t.Name()
+	f.Implementation = runfile.Implementation{Name: impl.Name, Version: impl.Version}
+	f.Suite = "demo"
+	f.Scenario = name
+	f.Claim = "Each term has one leader."
+	f.Paper = "§5"
+	f.Seed = seed
+	f.Replicas = replicas
+	f.Replay = "go test . -run " + t.Name()
 	f.Numbers = runfile.Numbers{Virtual: a.Virtual, Messages: a.Messages, Bytes: a.Bytes, Commits: a.Commits,
 		Events: a.Trace.Len()}
 	return f

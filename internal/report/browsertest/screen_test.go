@@ -211,7 +211,8 @@ func TestLabelsShowKinds(t *testing.T) {
 func TestSkipped(t *testing.T) {
 	lines := []results.Line{{Run: &results.Run{Suite: "demo", Scenario: "Ran"}}}
 	for i := range 96 {
-		skipped := &results.Skipped{Suite: "demo", Scenario: fmt.Sprint("Other", i), Lacking: []string{"Snapshots"}}
+		skipped := &results.Skipped{Suite: "demo", Scenario: fmt.Sprint("Other", i),
+			MissingFeatures: []string{"Snapshots"}}
 		lines = append(lines, results.Line{Skipped: skipped})
 	}
 	b := openLines(t, t.TempDir(), lines)
@@ -225,7 +226,10 @@ func TestSkipped(t *testing.T) {
 // A failure without a time or events, such as that of a process that did not start, has a page, too.
 func TestFailureWithoutEvents(t *testing.T) {
 	f := stalled(t, rules.CommitLiveness)
-	f.Events, f.Operations, f.Moment, f.Numbers = []runfile.Event{}, []runfile.Operation{}, nil, runfile.Numbers{}
+	f.Events = []runfile.Event{}
+	f.Operations = []runfile.Operation{}
+	f.Moment = nil
+	f.Numbers = runfile.Numbers{}
 	other := *f
 	other.Scenario, other.Replicas = "Store", 0
 	other.Failure = &runfile.Failure{Property: "Panic", What: f.Failure.What, Causes: []string{}, Context: []string{}}
@@ -254,7 +258,11 @@ func TestNeededFaultAndDelay(t *testing.T) {
 	r.Failure = &rules.Failure{Property: rules.NoPanic, At: r.Virtual, What: []string{"boom"},
 		Needs: &rules.Needs{Faults: r.Injected[:1], Total: len(r.Injected), Delay: delay}}
 	f := runfile.Of(r)
-	f.Suite, f.Scenario, f.Replay, f.Replicas, f.Numbers.Virtual = "demo", "Needs", "go test", 3, r.Virtual
+	f.Suite = "demo"
+	f.Scenario = "Needs"
+	f.Replay = "go test"
+	f.Replicas = 3
+	f.Numbers.Virtual = r.Virtual
 	b := open(t, f)
 	b.openRun(0)
 	require.Len(t, b.find(`^crash \[0\]`), 1)

@@ -12,18 +12,24 @@ import (
 	"github.com/raftcheck/raftcheck/labrpc/trace"
 )
 
+// These constants choose the events around the focus, which is the event to look at first.
 const (
-	before, after = 20, 6 // the number of events around the one to look at first
-	maxPrinted    = 20    // the number of lines there that replicas printed
-	// A line has lineWidth characters. The first column starts at firstColumn. The last one
-	// has lastColumn characters more than the others.
-	lineWidth, firstColumn, lastColumn = 128, 17, 32
+	eventsBefore = 20
+	eventsAfter  = 6
+	maxPrinted   = 20 // the lines that replicas printed, on each side; they do not count as events
+)
+
+// These constants lay out a line, in characters.
+const (
+	lineWidth       = 128
+	firstColumn     = 17 // where the column of replica 0 starts, after the mark and the time
+	lastColumnExtra = 32 // room for the last replica's text, which cannot cover further columns
 )
 
 // The marks of rows.
 const (
-	invalid = '▶' // the first invalid message
-	against = '◆' // the messages that it contradicts
+	invalidMark      = '▶' // the first invalid message
+	contradictedMark = '◆' // the messages that it contradicts
 )
 
 const legend = `→n: sent to replica n; ←n: received from replica n; cut, lost, held, down: not delivered.
@@ -38,10 +44,13 @@ func columns(f *runfile.File) string {
 	if len(f.Events) == 0 {
 		return "The trace is empty.\n"
 	}
-	marks, hidden, overtaken := marksOf(f), hiddenEvents(f), overtakenMessages(f)
+	marks := marksOf(f)
+	hidden := hiddenEvents(f)
+	overtaken := overtakenMessages(f)
 	shown := shownEvents(f, marks, hidden)
-	width := max(1, (lineWidth-firstColumn-lastColumn)/max(1, f.Replicas))
-	up := slices.Repeat([]bool{f.Dropped > 0}, f.Replicas)
+	width := max(1, (lineWidth-firstColumn-lastColumnExtra)/max(1, f.Replicas))
+	up := slices.Repeat([]bool{f.Dropped > 0}, f.Replicas) // A truncated trace lacks the first starts.
+
 	var b strings.Builder
 	fmt.Fprintf(&b, "%s\n", header(f, width))
 	omitted := 0
@@ -72,35 +81,42 @@ func marksOf(f *runfile.File) map[int]rune {
 	marks := map[int]rune{}
 	if s := f.FirstInvalid(); s != nil {
 		for _, e := range s.Against {
-			marks[slices.IndexFunc(f.Events, e.IsSameAs)] = against
+			marks[slices.IndexFunc(f.Events, e.IsSameAs)] = contradictedMark
 		}
-		marks[slices.IndexFunc(f.Events, s.Event.IsSameAs)] = invalid
+		marks[slices.IndexFunc(f.Events, s.Event.IsSameAs)] = invalidMark
 	}
-	delete(marks, -1)
+	delete(marks, -1) // an event that a truncated trace lacks
 	return marks
 }
 
-// overtakenMessages finds the deliveries that follow a later message on their link. It returns when each was sent.
+// overtakenMessages finds the messages that were delivered after a later one on the same link. It returns when each
+// was sent, by the position of its delivery.
 func overtakenMessages(f *runfile.File) map[int]time.Duration {
-	sent, latest, overtaken := map[string]time.Duration{}, map[[2]int]time.Duration{}, map[int]time.Duration{}
+	type link struct{ from, to int }
+	sentAt := map[string]time.Duration{}        // by datagram
+	newestDelivered := map[link]time.Duration{} // the latest send time among the messages delivered so far
+	overtaken := map[int]time.Duration{}
 	for i, e := range f.Events {
-		at, isKnown := sent[e.Datagram]
-		switch link := [2]int{e.From, e.To}; {
-		case e.Kind == trace.Sent:
-			sent[e.Datagram] = e.At
-		case e.Kind != trace.Delivered || !isKnown:
-		case at < latest[link]:
+		if e.Kind == trace.Sent {
+			sentAt[e.Datagram] = e.At
+		}
+		at, isKnown := sentAt[e.Datagram]
+		if e.Kind != trace.Delivered || !isKnown {
+			continue
+		}
+
+		if l := (link{from: e.From, to: e.To}); at < newestDelivered[l] {
 			overtaken[i] = at
-		default:
-			latest[link] = at
+		} else {
+			newestDelivered[l] = at
 		}
 	}
 	return overtaken
 }
 
-// middle returns the position of the event to look at first: the first invalid message, the
+// focusIndex returns the position of the event to look at first: the first invalid message, the
 // first event at the time of the contradiction, or the last event.
-func middle(f *runfile.File) int {
+func focusIndex(f *runfile.File) int {
 	if s := f.FirstInvalid(); s != nil {
 		if i := slices.IndexFunc(f.Events, s.Event.IsSameAs); i >= 0 {
 			return i
@@ -119,7 +135,8 @@ func middle(f *runfile.File) int {
 // of the replicas after a failure. If clients found the failure and all messages are valid,
 // heartbeats and replies to them are hidden, too.
 func hiddenEvents(f *runfile.File) map[int]bool {
-	sent, hidden := map[string]int{}, map[int]bool{}
+	sent := map[string]int{} // the position at which each datagram was sent
+	hidden := map[int]bool{}
 	byClients := f.FirstInvalid() == nil && f.Failure != nil &&
 		(f.Failure.Property == string(rules.ServiceLiveness) || f.Failure.Property == string(rules.Linearizability))
 	for i, e := range f.Events {
@@ -151,16 +168,19 @@ func isRoutine(m *runfile.RaftMessage) bool {
 	return m.Kind == runfile.AppendEntries && m.Entries == 0 || m.Kind == runfile.AppendEntriesReply && m.Yes
 }
 
-// shownEvents returns the positions of the events with a mark, and of some around the middle.
+// shownEvents returns the positions of the events with a mark, and of some around the focus.
 func shownEvents(f *runfile.File, marks map[int]rune, hidden map[int]bool) map[int]bool {
 	shown := map[int]bool{}
 	for i := range marks {
 		shown[i] = true
 	}
+
+	// add shows n events from position i on, going backward (step -1) or forward (step 1).
 	add := func(i, step, n int) {
 		for printed := 0; n > 0 && i >= 0 && i < len(f.Events); i += step {
 			switch {
 			case hidden[i]:
+				continue
 			case f.Events[i].Kind == trace.Printed:
 				printed++
 				shown[i] = printed <= maxPrinted
@@ -170,8 +190,8 @@ func shownEvents(f *runfile.File, marks map[int]rune, hidden map[int]bool) map[i
 			}
 		}
 	}
-	add(middle(f)-1, -1, before)
-	add(middle(f), 1, 1+after)
+	add(focusIndex(f)-1, -1, eventsBefore)
+	add(focusIndex(f), 1, 1+eventsAfter)
 	return shown
 }
 
@@ -200,13 +220,16 @@ func row(e runfile.Event, description string, mark rune, up []bool, width int) s
 	if mark != 0 {
 		line[0] = mark
 	}
+
 	replica := e.From
 	if e.Kind == trace.Delivered {
 		replica = e.To
 	}
 	text := []rune(printable(description) + " ")
 	room := line[min(firstColumn+max(0, replica)*width, lineWidth):]
-	if copy(room, text) < len(text)-1 && len(room) > 0 {
+	copied := copy(room, text)
+	isCut := copied < len(text)-1 // The trailing space need not fit.
+	if isCut && len(room) > 0 {
 		room[len(room)-1] = '…'
 	}
 	return strings.TrimRight(string(line), " ")

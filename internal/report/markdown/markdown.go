@@ -19,6 +19,9 @@ import (
 // GitHub, which takes 65,536 characters.
 const maxBlock = 8 << 10
 
+// maxFaults is the number of faults that a report lists.
+const maxFaults = 12
+
 // A Section is a part of a report with a title.
 type Section struct{ Title, Text string }
 
@@ -34,6 +37,7 @@ func Report(f *runfile.File, more ...Section) string {
 		fmt.Fprintf(&b, "%s\n\n%s: %s.\n\n%s", headline,
 			f.Failure.Property, f.Failure.Claim, block(strings.Join(f.Failure.Facts(), "\n")))
 	}
+
 	if s := f.FirstInvalid(); s != nil {
 		fmt.Fprintf(&b, "## First invalid message\n\n%s", invalidMessage(s, f.Failure))
 	}
@@ -42,6 +46,7 @@ func Report(f *runfile.File, more ...Section) string {
 	} else {
 		fmt.Fprintf(&b, "## Replicas\n\n%s\n## Messages before and after\n\n%s", replicaTable(f), block(columns(f)))
 	}
+
 	if faults := lastFaults(f); len(faults) > 0 {
 		var text strings.Builder
 		for _, fault := range faults {
@@ -52,6 +57,7 @@ func Report(f *runfile.File, more ...Section) string {
 	for _, s := range more {
 		fmt.Fprintf(&b, "## %s\n\n%s", s.Title, block(s.Text))
 	}
+
 	name := strings.TrimSpace(f.Implementation.Name + " " + f.Implementation.Version)
 	fmt.Fprintf(&b, "## Scenario\n\n%s (%s)\n\nThis command repeats the run of `%s`:\n\n%s", f.Claim, f.Paper,
 		strings.ReplaceAll(printable(name), "`", "'"), block(f.Replay))
@@ -76,7 +82,7 @@ func lastFaults(f *runfile.File) []runfile.Event {
 	if f.Moment != nil && f.Failure != nil { // The run may have gone on.
 		faults = slices.DeleteFunc(faults, func(e runfile.Event) bool { return e.At > f.Moment.At })
 	}
-	return faults[max(0, len(faults)-12):]
+	return faults[max(0, len(faults)-maxFaults):]
 }
 
 // invalidMessage lists a message after the messages that it contradicts. It also explains the
@@ -106,7 +112,9 @@ func block(text string) string {
 	}
 	fence := "```"
 	for _, run := range backticks.FindAllString(text, -1) {
-		fence = max(fence, run+"`")
+		if len(run) >= len(fence) {
+			fence = run + "`"
+		}
 	}
 	return fmt.Sprintf("%s\n%s\n%s\n\n", fence, text, fence)
 }
@@ -132,14 +140,15 @@ func replicaTable(f *runfile.File) string {
 		} else if !slices.ContainsFunc(f.Status, func(r rules.Status) bool { return r.Leader || r.Term > 0 }) {
 			state = "up" // The trace may not show leaders.
 		}
-		fmt.Fprintf(&b, "| %s | %s | %s | %s | %s |\n", f.ReplicaName(i), state, positive(r.Term), positive(r.Applied),
+		fmt.Fprintf(&b, "| %s | %s | %s | %s | %s |\n", f.ReplicaName(i), state,
+			numberOrDash(r.Term), numberOrDash(r.Applied),
 			strings.Trim(fmt.Sprint(unreachable(f, i, at)), "[]"))
 	}
 	return b.String()
 }
 
-// positive returns a number, or a dash for 0: the replica has none, or the trace does not show it.
-func positive(n int) string {
+// numberOrDash returns a number, or a dash for 0: the replica has none, or the trace does not show it.
+func numberOrDash(n int) string {
 	if n == 0 {
 		return "–"
 	}

@@ -30,7 +30,7 @@ func twoVotes() *runfile.File {
 	return &runfile.File{
 		Suite: "s", Scenario: "Votes", Seed: 7, Replicas: 3, Claim: "Votes last.", Paper: "§5.2",
 		Replay:         "go test -raft.seed=7",
-		Implementation: runfile.Subject{Name: "my`raft", Version: "1"},
+		Implementation: runfile.Implementation{Name: "my`raft", Version: "1"},
 		Failure: &runfile.Failure{Property: "Election Safety", Claim: "one leader a term",
 			At: 12 * time.Millisecond, What: []string{"0 leads", "2 leads"}},
 		Messages: &runfile.Messages{Read: 4, Sent: 4, Invalid: &runfile.InvalidMessage{Rule: "one vote a term",
@@ -91,7 +91,7 @@ func TestDistantMessages(t *testing.T) {
 	around := columns(f)
 	require.Contains(t, around, "  … 4 more\n◆      0.002000")
 	require.Contains(t, around, "  … 85 more\n       0.008000  apply entry 80 ")
-	require.Equal(t, before+after+1, strings.Count(around, "\n       0.0"),
+	require.Equal(t, eventsBefore+eventsAfter+1, strings.Count(around, "\n       0.0"),
 		"beside those with a mark; one line was printed")
 }
 
@@ -174,7 +174,9 @@ func TestMarkdown(t *testing.T) {
 func TestMarkdownIsBounded(t *testing.T) {
 	f := twoVotes()
 	long := strings.Repeat("é```\n", 100_000)
-	f.Failure.What, f.Messages.Invalid.Facts, f.Replay = []string{long}, []string{long}, long
+	f.Failure.What = []string{long}
+	f.Messages.Invalid.Facts = []string{long}
+	f.Replay = long
 	for i := range f.Events {
 		f.Events[i].Short += long
 	}

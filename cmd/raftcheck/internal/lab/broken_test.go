@@ -178,7 +178,7 @@ func TestShrunkLineOfAService(t *testing.T) {
 		"	if reply.OK, reply.Value = isLeader && args.Kind == \"Get\", kv.State.(*Store).Data[args.Key]; "+
 			"!isLeader || reply.OK {\n")
 	_, r, _ := catch(t, built(t, dir), "kv/Swarm", "(?s)Linearizability.*has fewer faults")
-	shrunk, err := runfile.Read(filepath.Join(filepath.Dir(r.Runs[0].Report), runfile.SmallerDir, runfile.Name))
+	shrunk, err := runfile.Read(filepath.Join(filepath.Dir(r.Runs[0].Report), runfile.ShrunkDir, runfile.Name))
 	require.NoError(t, err)
 
 	temp := t.TempDir()

@@ -1,0 +1,59 @@
+package gotest
+
+import (
+	"fmt"
+	"testing"
+
+	"github.com/raftcheck/raftcheck/internal/driver"
+	"github.com/raftcheck/raftcheck/internal/results"
+	"github.com/raftcheck/raftcheck/internal/terminal"
+)
+
+// A reporter is the [driver.Reporter] for the subtest of a scenario.
+type reporter struct {
+	t       *testing.T
+	session *driverSession
+
+	skipped string // why no seed runs
+	ran     int    // the number of seeds that have run
+	failed  int    // the number of those with a failure, even if it is excused
+}
+
+func (*reporter) Command(r driver.Replay) string { return replayCommand(r) }
+
+func (r *reporter) Report(line results.Line, text string) {
+	switch {
+	case line.Problem != nil:
+		r.session.reportProblem(r.t, *line.Problem)
+		return
+	case line.Skipped != nil:
+		r.skipped = line.Skipped.Reason
+	case line.Omitted != nil && line.Omitted.Whole:
+		r.skipped = "left out, because " + line.Omitted.Reason
+	case line.Run != nil:
+		r.reportRun(*line.Run, terminal.Printable(text))
+	}
+	r.session.record(r.t, line)
+}
+
+// reportRun describes a run only with -v. Otherwise the causes at the end are the whole output.
+func (r *reporter) reportRun(run results.Run, text string) {
+	r.ran++
+	if run.Failure != nil {
+		r.failed++
+	}
+	if run.Failed() {
+		r.t.Attr("raftcheck.property", string(run.Failure.Property))
+		r.t.Attr("raftcheck.seed", fmt.Sprint(run.Seed))
+		r.t.Attr("raftcheck.replay", run.Replay)
+		r.t.Fail()
+	} else if run.Failure != nil {
+		text = fmt.Sprintf("does not count: %s\n%s", run.Known, text)
+	}
+	if testing.Verbose() {
+		r.t.Log(run)
+		if text != "" {
+			r.t.Log(text)
+		}
+	}
+}
