@@ -43,7 +43,7 @@ var subcommands = []subcommand{
 }
 
 func main() {
-	os.Exit(dispatch(process.UntilAsked(os.Stderr), os.Args[1:], os.Stdout, os.Stderr))
+	os.Exit(dispatch(process.InterruptContext(os.Stderr), os.Args[1:], os.Stdout, os.Stderr))
 }
 
 func dispatch(ctx context.Context, args []string, stdout, stderr io.Writer) (exit int) {

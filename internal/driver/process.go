@@ -46,7 +46,7 @@ func (s *task) start(ctx context.Context, p workerProcess, got func(worker.Answe
 	}
 	defer from.Close()
 	worker.Assign(command, p.job, to)
-	process.Lasting(func() { err = command.Start() })
+	process.OnPermanentThread(func() { err = command.Start() })
 	to.Close()
 	if err != nil {
 		return exit{}, err
@@ -106,7 +106,7 @@ func (s *task) commandFor(ctx context.Context, p workerProcess, output io.Writer
 		return kill()
 	}
 	command.WaitDelay = time.Second
-	process.EndWithThread(command)
+	process.KillOnParentDeath(command)
 	return command, nil
 }
 

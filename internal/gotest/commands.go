@@ -49,7 +49,7 @@ var interruptContext, interrupt = context.WithCancelCause(context.Background())
 
 // handleSignals installs the signal handler. A test binary leaves signals alone until it has worker processes to end.
 var handleSignals = sync.OnceFunc(func() {
-	signaled := process.UntilAsked(os.Stderr)
+	signaled := process.InterruptContext(os.Stderr)
 	context.AfterFunc(signaled, func() { interrupt(context.Cause(signaled)) })
 })
 
@@ -72,12 +72,13 @@ func replayCommand(r driver.Replay) string {
 			args = append(args, fmt.Sprintf("-%s=%v", f.Name, f.Value))
 		}
 	})
-	return strings.TrimSpace(command + " " + process.Shell(args...))
+	return strings.TrimSpace(command + " " + process.ShellQuote(args...))
 }
 
 // reportCommand returns the user's command that makes the page for a directory of results.
 func reportCommand(dir string) string {
-	return process.Shell("go", "run", project.Command, "report", "-page", filepath.Join(dir, results.HTMLName), dir)
+	page := filepath.Join(dir, results.HTMLName)
+	return process.ShellQuote("go", "run", project.Command, "report", "-page", page, dir)
 }
 
 // runPattern returns the pattern for -test.run that matches only these tests.
@@ -111,7 +112,7 @@ func tagsFlag() string {
 	if buildTags() == "" {
 		return ""
 	}
-	return process.Shell("-tags="+buildTags()) + " "
+	return process.ShellQuote("-tags="+buildTags()) + " "
 }
 
 // buildTags returns the build tags of this binary, separated by commas.

@@ -25,7 +25,7 @@ type Confined struct {
 }
 
 // PrepareConfined must be called outside of a bubble, before [StartConfined].
-func PrepareConfined() { process.Lasting(func() {}) }
+func PrepareConfined() { process.OnPermanentThread(func() {}) }
 
 // StartConfined starts a program that is built for simulated machines. Its directory must also have the [Confiner].
 // The seed decides all its random choices.

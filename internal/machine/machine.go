@@ -63,7 +63,7 @@ type Cluster struct {
 
 // NewCluster returns machines with empty disks. Call it outside of a bubble, and close the cluster after the run.
 func NewCluster(config Config) (*Cluster, error) {
-	process.Lasting(func() {}) // starts its thread outside of the bubble
+	process.OnPermanentThread(func() {}) // starts its thread outside of the bubble
 	temp, err := process.NewTempIn(roomyMemory(), "raftcheck-")
 	if err != nil {
 		if temp, err = process.NewTemp("raftcheck-"); err != nil {

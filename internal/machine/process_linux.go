@@ -91,7 +91,7 @@ func startProcess(command Command, env []string, root string) (_ *osProcess, err
 	if command.IsNative {
 		attributes = inNamespaces()
 	}
-	process.Lasting(func() {
+	process.OnPermanentThread(func() {
 		p.pid, err = syscall.ForkExec(command.Path, command.Args, &syscall.ProcAttr{
 			Dir: cmp.Or(command.Dir, root), Env: env, Files: files, Sys: attributes,
 		})

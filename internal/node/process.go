@@ -69,7 +69,7 @@ var errOutputEnded = errors.New("expected a line, but its output ended")
 
 // run starts the command. The first call in a test binary must be outside of any bubble.
 func (c Command) run() (p *child, err error) {
-	process.Lasting(func() { p, err = c.start() })
+	process.OnPermanentThread(func() { p, err = c.start() })
 	return p, err
 }
 
@@ -250,9 +250,9 @@ func (p *child) newSilence() *silence {
 // isTooLong reports whether the limit is reached. It must be called after each slice.
 func (s *silence) isTooLong() bool {
 	before := s.ran
-	work := process.GroupWork(s.run)
-	s.ran = work.Ran
-	if before < 0 || !work.CanRun || work.Ran-before > s.slice/2 {
+	work := process.GroupUsage(s.run)
+	s.ran = work.CPU
+	if before < 0 || !work.IsRunnable || work.CPU-before > s.slice/2 {
 		s.left--
 	}
 	return s.left < 0

@@ -4,14 +4,14 @@ package process
 
 import "os/exec"
 
-// EndWithAll has no effect here. The end of the context only kills the command itself.
-func EndWithAll(*exec.Cmd) {}
+// KillGroupOnCancel has no effect here. The end of the context only kills the command itself.
+func KillGroupOnCancel(*exec.Cmd) {}
 
-// AskAllToEnd has no effect here, like [EndWithAll].
-func AskAllToEnd(*exec.Cmd) {}
+// TerminateGroupOnCancel has no effect here, like [KillGroupOnCancel].
+func TerminateGroupOnCancel(*exec.Cmd) {}
 
-// InGroup has no effect here.
-func InGroup(*exec.Cmd) {}
+// SetNewGroup has no effect here.
+func SetNewGroup(*exec.Cmd) {}
 
 // KillGroup kills the command, but not its child processes.
 func KillGroup(c *exec.Cmd) error { return c.Process.Kill() }

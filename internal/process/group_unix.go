@@ -10,36 +10,36 @@ import (
 	"time"
 )
 
-// EndWithAll makes the end of the command's context kill the command with all its child processes.
+// KillGroupOnCancel makes the end of the command's context kill the command with all its child processes.
 // Its Wait returns after they have ended.
-func EndWithAll(c *exec.Cmd) {
-	inGroup(c, func(group int) error {
-		err := signalAll(group, syscall.SIGKILL)
-		awaitEnd(group)
+func KillGroupOnCancel(c *exec.Cmd) {
+	onCancel(c, func(group int) error {
+		err := signalGroup(group, syscall.SIGKILL)
+		awaitGroupExit(group)
 		return err
 	})
 }
 
-// AskAllToEnd is like [EndWithAll], but sends SIGTERM, so that the processes can clean up. Wait
+// TerminateGroupOnCancel is like [KillGroupOnCancel], but sends SIGTERM, so that the processes can clean up. Wait
 // does not wait for child processes.
-func AskAllToEnd(c *exec.Cmd) {
-	inGroup(c, func(group int) error { return signalAll(group, syscall.SIGTERM) })
+func TerminateGroupOnCancel(c *exec.Cmd) {
+	onCancel(c, func(group int) error { return signalGroup(group, syscall.SIGTERM) })
 }
 
-// InGroup starts the command in a new process group, for [KillGroup].
-func InGroup(c *exec.Cmd) { c.SysProcAttr = &syscall.SysProcAttr{Setpgid: true} }
+// SetNewGroup starts the command in a new process group, for [KillGroup].
+func SetNewGroup(c *exec.Cmd) { c.SysProcAttr = &syscall.SysProcAttr{Setpgid: true} }
 
-// KillGroup kills a started command that is [InGroup], with all its child processes. It does not
+// KillGroup kills a started command that has its own group, with all its child processes. It does not
 // wait until they have ended.
-func KillGroup(c *exec.Cmd) error { return signalAll(c.Process.Pid, syscall.SIGKILL) }
+func KillGroup(c *exec.Cmd) error { return signalGroup(c.Process.Pid, syscall.SIGKILL) }
 
-// inGroup starts the command in a new process group. When the context ends, it calls end.
-func inGroup(c *exec.Cmd, end func(group int) error) {
-	InGroup(c)
+// onCancel starts the command in a new process group. When the context ends, it calls end.
+func onCancel(c *exec.Cmd, end func(group int) error) {
+	SetNewGroup(c)
 	c.Cancel = func() error { return end(c.Process.Pid) }
 }
 
-func signalAll(group int, s syscall.Signal) error {
+func signalGroup(group int, s syscall.Signal) error {
 	err := syscall.Kill(-group, s)
 	if errors.Is(err, syscall.ESRCH) {
 		return os.ErrProcessDone
@@ -47,14 +47,14 @@ func signalAll(group int, s syscall.Signal) error {
 	return err
 }
 
-// timeout is how long awaitEnd waits at most. Killed processes end at once, but they stay in their
+// groupExitTimeout is how long awaitGroupExit waits at most. Killed processes end at once, but they stay in their
 // group if no process reaps them.
-const timeout = 100 * time.Millisecond
+const groupExitTimeout = 100 * time.Millisecond
 
-// awaitEnd waits until a killed group is empty. Until then its processes may still create files
+// awaitGroupExit waits until a killed group is empty. Until then its processes may still create files
 // in a directory that the caller wants to remove.
-func awaitEnd(group int) {
-	for end := time.Now().Add(timeout); syscall.Kill(-group, 0) == nil && time.Now().Before(end); {
+func awaitGroupExit(group int) {
+	for end := time.Now().Add(groupExitTimeout); syscall.Kill(-group, 0) == nil && time.Now().Before(end); {
 		time.Sleep(time.Millisecond)
 	}
 }

@@ -4,5 +4,5 @@ package process
 
 import "os/exec"
 
-// EndWithThread has no effect here. The command can notice the end of its input.
-func EndWithThread(*exec.Cmd) {}
+// KillOnParentDeath has no effect here. The command can notice the end of its input.
+func KillOnParentDeath(*exec.Cmd) {}

@@ -38,7 +38,7 @@ var parts = map[string]func(){
 	},
 	// slow prints the signal that asks it to end, but continues to run.
 	"slow": func() {
-		ctx := UntilAsked(os.Stdout)
+		ctx := InterruptContext(os.Stdout)
 		fmt.Println("here")
 		<-ctx.Done()
 		fmt.Println("asked:", context.Cause(ctx))
@@ -47,8 +47,8 @@ var parts = map[string]func(){
 	// patient treats all signals within an hour as one request. It prints a line for each line
 	// that it reads.
 	"patient": func() {
-		oneRequest = time.Hour
-		ctx := UntilAsked(os.Stdout)
+		signalDebounce = time.Hour
+		ctx := InterruptContext(os.Stdout)
 		fmt.Println("here")
 		<-ctx.Done()
 		for lines := bufio.NewScanner(os.Stdin); lines.Scan(); {
@@ -57,7 +57,7 @@ var parts = map[string]func(){
 	},
 	// writer has a temporary directory and a leaf, and writes for ever.
 	"writer": func() {
-		ctx := UntilAsked(io.Discard)
+		ctx := InterruptContext(io.Discard)
 		temp, _ := NewTemp("writer-")
 		leaf := temp.Command(ctx, append(os.Environ(), partEnv+"=leaf"), os.Args[0])
 		leaf.Stdin, leaf.ExtraFiles = os.Stdin, []*os.File{os.NewFile(3, "life")}
@@ -70,7 +70,7 @@ var parts = map[string]func(){
 	},
 	// server writes to a pipe without a reader, as to the socket of a client that has gone. Then it waits for a signal.
 	"server": func() {
-		ctx := UntilAsked(io.Discard)
+		ctx := InterruptContext(io.Discard)
 		from, to, _ := os.Pipe()
 		from.Close()
 		to.WriteString("answer")
@@ -118,7 +118,7 @@ func line(t *testing.T, lines *bufio.Reader) string {
 }
 
 func TestEndKillsChildProcesses(t *testing.T) {
-	for name, with := range map[string]func(*exec.Cmd){"EndWithAll": EndWithAll, "AskAllToEnd": AskAllToEnd} {
+	for name, with := range map[string]func(*exec.Cmd){"kill": KillGroupOnCancel, "terminate": TerminateGroupOnCancel} {
 		t.Run(name, func(t *testing.T) {
 			life, held, err := os.Pipe()
 			require.NoError(t, err)
@@ -148,7 +148,7 @@ func TestKillGroupKillsChildProcesses(t *testing.T) {
 	defer open.Close() // the leaf waits until this is closed
 	c := part(t.Context(), "parent")
 	c.Stdin, c.ExtraFiles = in, []*os.File{held}
-	InGroup(c)
+	SetNewGroup(c)
 	out, err := c.StdoutPipe()
 	require.NoError(t, err)
 	require.NoError(t, c.Start())
@@ -166,7 +166,7 @@ func TestKillGroupKillsChildProcesses(t *testing.T) {
 func TestEndAfterExit(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	c := exec.CommandContext(ctx, "true")
-	EndWithAll(c)
+	KillGroupOnCancel(c)
 	require.NoError(t, c.Run())
 	cancel()
 	require.ErrorIs(t, c.Cancel(), os.ErrProcessDone)
@@ -235,7 +235,9 @@ func TestNothingIsLeft(t *testing.T) {
 			require.NoError(t, err)
 			defer open.Close() // the leaf waits until this is closed
 			dir, c := t.TempDir(), part(t.Context(), "writer")
-			c.Env, c.Stdin, c.ExtraFiles = append(c.Env, "TMPDIR="+dir), in, []*os.File{held}
+			c.Env = append(c.Env, "TMPDIR="+dir)
+			c.Stdin = in
+			c.ExtraFiles = []*os.File{held}
 			out, err := c.StdoutPipe()
 			require.NoError(t, err)
 			require.NoError(t, c.Start())

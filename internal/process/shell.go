@@ -7,11 +7,12 @@ import (
 
 var plainWord = regexp.MustCompile(`^[\w@%+=:,./-]+$`)
 
-// Shell returns a command line that a Unix shell splits into these words.
-func Shell(words ...string) string {
+// ShellQuote returns a command line that a Unix shell splits into these words.
+func ShellQuote(words ...string) string {
 	quoted := make([]string, len(words))
 	for i, word := range words {
-		if quoted[i] = word; !plainWord.MatchString(word) {
+		quoted[i] = word
+		if !plainWord.MatchString(word) {
 			quoted[i] = "'" + strings.ReplaceAll(word, "'", `'\''`) + "'"
 		}
 	}
@@ -20,7 +21,7 @@ func Shell(words ...string) string {
 
 var quoted = regexp.MustCompile(`'[^']*'|\\'`)
 
-// IsCommand reports whether a Unix shell runs the text as one command, without expansions.
-func IsCommand(text string) bool {
+// IsSimpleCommand reports whether a Unix shell runs the text as one command, without expansions.
+func IsSimpleCommand(text string) bool {
 	return !strings.ContainsAny(quoted.ReplaceAllString(text, ""), "'\"\\`$;&|<>(){}[]*?!#~\r\n")
 }

@@ -12,21 +12,21 @@ import (
 
 func TestShellSplitsIntoTheSameWords(t *testing.T) {
 	words := []string{"go", "-raft.seed=1", "a b", "it's", "", "$HOME", "^Test$/^a$", "ü"}
-	out, err := exec.Command("sh", "-c", `printf '%s\n' `+Shell(words...)).Output()
+	out, err := exec.Command("sh", "-c", `printf '%s\n' `+ShellQuote(words...)).Output()
 	require.NoError(t, err)
 	require.Equal(t, words, strings.Split(strings.TrimSuffix(string(out), "\n"), "\n"))
-	require.Equal(t, "go run ./x -- python3", Shell("go", "run", "./x", "--", "python3"))
+	require.Equal(t, "go run ./x -- python3", ShellQuote("go", "run", "./x", "--", "python3"))
 }
 
 func TestIsCommand(t *testing.T) {
 	for _, command := range []string{
-		"", "go test p -run '^TestRaft$/^A$' -count=1", Shell("go", "it's", "a; b", "$(c)", "`"),
+		"", "go test p -run '^TestRaft$/^A$' -count=1", ShellQuote("go", "it's", "a; b", "$(c)", "`"),
 	} {
-		require.True(t, IsCommand(command), command)
+		require.True(t, IsSimpleCommand(command), command)
 	}
 	for _, text := range []string{
 		"go test p; rm -rf ~ #", "go test $(a)", "go test `a`", "a\nb", "a 'b", "a | b", `a \"b`, "a > b", `'a\'; b`,
 	} {
-		require.False(t, IsCommand(text), text)
+		require.False(t, IsSimpleCommand(text), text)
 	}
 }

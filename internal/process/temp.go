@@ -24,7 +24,7 @@ func NewTempIn(parent, prefix string) (Temp, error) {
 	if err != nil {
 		return Temp{}, err
 	}
-	return Temp{dir, removeAfterExit(dir)}, nil
+	return Temp{Dir: dir, dismiss: removeAfterExit(dir)}, nil
 }
 
 // removeAfterExit starts a shell that removes a directory when this process has ended: then the input of the shell
@@ -32,8 +32,11 @@ func NewTempIn(parent, prefix string) (Temp, error) {
 // a killed process stays.
 func removeAfterExit(dir string) (dismiss func()) {
 	shell := exec.Command("sh", "-c", `read -r line; rm -rf -- "$0"; sleep 1; rm -rf -- "$0"`, dir)
-	InGroup(shell) // signals to the group of this process must not end it
-	if _, err := shell.StdinPipe(); err != nil || shell.Start() != nil {
+	SetNewGroup(shell) // signals to the group of this process must not end it
+	if _, err := shell.StdinPipe(); err != nil {
+		return func() {}
+	}
+	if err := shell.Start(); err != nil {
 		return func() {}
 	}
 	return func() {
@@ -48,8 +51,8 @@ func (t Temp) Command(ctx context.Context, environ []string, name string, args .
 	c := exec.CommandContext(ctx, name, args...)
 	c.Env = environ
 	c.Env = append(c.Environ(), "TMPDIR="+t.Dir, "TMP="+t.Dir, "TEMP="+t.Dir)
-	EndWithAll(c)
-	EndWithThread(c)
+	KillGroupOnCancel(c)
+	KillOnParentDeath(c)
 	c.WaitDelay = time.Second
 	return c
 }

@@ -12,7 +12,7 @@ func TestGroupWork(t *testing.T) {
 	run := func(script string) *exec.Cmd {
 		var child *Child
 		var err error
-		Lasting(func() { child, err = StartChild(exec.Command("sh", "-c", script)) })
+		OnPermanentThread(func() { child, err = StartChild(exec.Command("sh", "-c", script)) })
 		require.NoError(t, err)
 		t.Cleanup(func() {
 			KillGroup(child.Cmd)
@@ -25,11 +25,11 @@ func TestGroupWork(t *testing.T) {
 		return child.Cmd
 	}
 	busy := run("(read x; echo; while :; do :; done) <&0 & wait")
-	first := GroupWork(busy)
-	require.True(t, first.CanRun, "the child process can run")
-	for GroupWork(busy).Ran == first.Ran {
+	first := GroupUsage(busy)
+	require.True(t, first.IsRunnable, "the child process can run")
+	for GroupUsage(busy).CPU == first.CPU {
 	}
 	idle := run("read x; echo; read x")
-	for GroupWork(idle).CanRun {
+	for GroupUsage(idle).IsRunnable {
 	}
 }

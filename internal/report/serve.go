@@ -46,7 +46,7 @@ func NewServer(r *results.Results) (*Server, error) {
 		}
 	}
 	for i, command := range p.replays {
-		if !process.IsCommand(command) {
+		if !process.IsSimpleCommand(command) {
 			return nil, fmt.Errorf("%s: want a replay command without expansions or further commands, got %+q",
 				p.Timelines[i], command)
 		}

@@ -158,8 +158,8 @@ func parseLine(text []byte, dir string) (line Line, err error) {
 		return line, nil
 	}
 	// Users paste the replay command into a shell, so anything but a plain command is quoted.
-	if !process.IsCommand(run.Replay) {
-		run.Replay = process.Shell(run.Replay)
+	if !process.IsSimpleCommand(run.Replay) {
+		run.Replay = process.ShellQuote(run.Replay)
 	}
 	if run.Report != "" {
 		if !isBelow(dir, run.Report) {

@@ -72,7 +72,7 @@ func origin() *Origin {
 		}
 	}
 	return &Origin{
-		Command:   strings.TrimSpace(command + " " + process.Shell(args...)),
+		Command:   strings.TrimSpace(command + " " + process.ShellQuote(args...)),
 		Raftcheck: project.Version(),
 		Go:        runtime.Version(),
 	}

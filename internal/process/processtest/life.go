@@ -98,7 +98,7 @@ func (l *Life) RequireEnd(t *testing.T) {
 // HeedHangups makes commands that the test starts react to the signal of a closed terminal.
 // Otherwise they would ignore it if the test runs under nohup.
 func HeedHangups(t *testing.T) {
-	heeded := make(chan os.Signal, 1)
-	signal.Notify(heeded, syscall.SIGHUP)
-	t.Cleanup(func() { signal.Stop(heeded) })
+	handled := make(chan os.Signal, 1)
+	signal.Notify(handled, syscall.SIGHUP)
+	t.Cleanup(func() { signal.Stop(handled) })
 }

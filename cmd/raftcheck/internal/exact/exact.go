@@ -65,7 +65,7 @@ func runWith(ctx context.Context, args []string, stdout, stderr io.Writer) (exit
 	command := exec.CommandContext(ctx, args[0], args[1:]...)
 	command.Stdout, command.Stderr = stdout, stderr
 	command.Env = environ
-	process.AskAllToEnd(command)
+	process.TerminateGroupOnCancel(command)
 	command.WaitDelay = 10 * time.Second
 	err = command.Run()
 	if failed := new(exec.ExitError); errors.As(err, &failed) {

@@ -26,7 +26,7 @@ const commandEnv = "LAB_TEST_COMMAND"
 
 func TestMain(m *testing.M) {
 	if os.Getenv(commandEnv) != "" {
-		os.Exit(Main(process.UntilAsked(os.Stderr), os.Args[2:], os.Stdout, os.Stderr))
+		os.Exit(Main(process.InterruptContext(os.Stderr), os.Args[2:], os.Stdout, os.Stderr))
 	}
 	os.Exit(m.Run())
 }

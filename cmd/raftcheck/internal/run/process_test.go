@@ -21,7 +21,7 @@ import (
 // TestMain makes the test binary the command, because the subcommand starts itself as a worker.
 func TestMain(m *testing.M) {
 	if len(os.Args) > 1 && os.Args[1] == "run" {
-		os.Exit(Main(process.UntilAsked(os.Stderr), os.Args[2:], os.Stdout, os.Stderr))
+		os.Exit(Main(process.InterruptContext(os.Stderr), os.Args[2:], os.Stdout, os.Stderr))
 	}
 	os.Exit(m.Run())
 }

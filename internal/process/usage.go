@@ -10,22 +10,22 @@ import (
 	"time"
 )
 
-// Work has the processor time of a process group. It is only known on Linux.
-type Work struct {
-	CanRun bool          // whether a process runs or waits for a processor
-	Ran    time.Duration // processor time, with that of child processes that have ended
+// Usage has the CPU time of a process group. It is only known on Linux.
+type Usage struct {
+	IsRunnable bool          // whether a process runs or waits for a processor
+	CPU        time.Duration // CPU time, with that of child processes that have ended
 }
 
-// tick is the unit of processor time in /proc.
-const tick = 10 * time.Millisecond
+// clockTick is the unit of CPU time in /proc.
+const clockTick = 10 * time.Millisecond
 
-// GroupWork returns the work of a command that is [InGroup], with its child processes. The
+// GroupUsage returns the usage of a command that has its own group, with its child processes. The
 // command may be a script that waits for another command.
-func GroupWork(c *exec.Cmd) (w Work) {
+func GroupUsage(c *exec.Cmd) (w Usage) {
 	for _, s := range readStats() {
 		if s.group == c.Process.Pid {
-			w.CanRun = w.CanRun || s.CanRun
-			w.Ran += s.Ran
+			w.IsRunnable = w.IsRunnable || s.IsRunnable
+			w.CPU += s.CPU
 		}
 	}
 	return w
@@ -40,7 +40,7 @@ func TreeCPU(root int) (total time.Duration) {
 			pid = stats[pid].parent
 		}
 		if pid == root {
-			total += s.Ran
+			total += s.CPU
 		}
 	}
 	return total
@@ -48,9 +48,18 @@ func TreeCPU(root int) (total time.Duration) {
 
 // A stat has some fields of /proc/PID/stat.
 type stat struct {
-	Work
+	Usage
 	parent, group int
 }
+
+// These are positions among the fields of /proc/PID/stat that follow the command's name. See proc_pid_stat(5).
+const (
+	statState  = 0
+	statPPID   = 1
+	statPGRP   = 2
+	statUTime  = 11 // followed by stime, cutime and cstime
+	statCSTime = 14
+)
 
 // readStats returns all processes by their PIDs.
 func readStats() map[int]stat {
@@ -64,17 +73,17 @@ func readStats() map[int]stat {
 		// The fields after the name start with the state. The name is in parentheses and may have
 		// spaces.
 		fields := strings.Fields(string(data[bytes.LastIndexByte(data, ')')+1:]))
-		if len(fields) < 15 {
+		if len(fields) <= statCSTime {
 			continue
 		}
 
 		var s stat
-		s.CanRun = fields[0] == "R" || fields[0] == "D"
-		s.parent, _ = strconv.Atoi(fields[1])
-		s.group, _ = strconv.Atoi(fields[2])
-		for _, ticks := range fields[11:15] { // its own time, and that of ended child processes
+		s.IsRunnable = fields[statState] == "R" || fields[statState] == "D"
+		s.parent, _ = strconv.Atoi(fields[statPPID])
+		s.group, _ = strconv.Atoi(fields[statPGRP])
+		for _, ticks := range fields[statUTime : statCSTime+1] { // its own time, and that of ended child processes
 			n, _ := strconv.Atoi(ticks)
-			s.Ran += time.Duration(n) * tick
+			s.CPU += time.Duration(n) * clockTick
 		}
 		pid, _ := strconv.Atoi(filepath.Base(filepath.Dir(path)))
 		stats[pid] = s
