@@ -11,7 +11,8 @@ import (
 
 // fill gives each part of a value another content that is not zero.
 func fill(v reflect.Value, n *int64) {
-	switch *n++; v.Kind() {
+	*n++
+	switch v.Kind() {
 	case reflect.Bool:
 		v.SetBool(true)
 	case reflect.Int:
@@ -42,7 +43,9 @@ func fullFrames() []frame {
 	apply.Op, stall.Op = opApply, opStall
 	apply.Place, stall.Applied = frame{}.Place, raftiface.ApplyMsg{}
 	m := &apply.Applied
-	m.MembershipValid, m.MembershipIndex, m.Membership = false, 0, raftiface.Membership{}
+	m.MembershipValid = false
+	m.MembershipIndex = 0
+	m.Membership = raftiface.Membership{}
 	return []frame{apply, stall, {}}
 }
 
@@ -52,10 +55,10 @@ func TestFramesKeepAllFields(t *testing.T) {
 		data = appendFrame(data, &f)
 	}
 	for _, want := range fullFrames() {
-		got, rest, err := cutFrame(data, new(mostElements))
+		got, rest, err := cutFrame(data, new(maxElements))
 		require.NoError(t, err)
 		require.Equal(t, want, got)
-		_, _, err = cutFrame(data[:len(data)-len(rest)-1], new(mostElements))
+		_, _, err = cutFrame(data[:len(data)-len(rest)-1], new(maxElements))
 		require.ErrorIs(t, err, errIncomplete)
 		data = rest
 	}
@@ -81,8 +84,8 @@ func FuzzFrames(f *testing.F) {
 		}
 	}
 	f.Fuzz(func(t *testing.T, data []byte) {
-		if first, _, err := cutFrame(data, new(mostElements)); err == nil {
-			again, _, err := cutFrame(appendFrame(nil, &first), new(mostElements))
+		if first, _, err := cutFrame(data, new(maxElements)); err == nil {
+			again, _, err := cutFrame(appendFrame(nil, &first), new(maxElements))
 			require.NoError(t, err)
 			require.Equal(t, first, again)
 		}

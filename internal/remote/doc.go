@@ -17,7 +17,8 @@
 // effect than a message that raftcheck cannot read: only the message rules and some faults depend on the meaning.
 //
 //	frame.go    what both sides send; codec.go has its format
-//	proxy.go    the steps of a process, and what it asks for
+//	proxy.go    the steps of a process
+//	perform.go  validates and performs what a process asks for
 //	printer.go  the output of a process
 //	proxies.go  Rafts, servers and clients that are proxies
 //	guest.go    the connection of a confined process, with its peers, its disk and its locks

@@ -51,6 +51,7 @@ type frame struct {
 	Op op
 	ID int // 0 if it gets no answer
 
+	// The meaning of these fields depends on Op. The comments on the ops list those that each one uses.
 	OK, Refused, Wrong       bool
 	Group, Index, Term       int
 	MaxState                 int
@@ -63,6 +64,6 @@ type frame struct {
 	// Calls and Datagrams are the names of the methods that handle such messages.
 	Calls, Datagrams []string
 
-	// Hints are the new ones of [labrpc.Hint]. Each frame of a guest may have them.
+	// Hints are the texts passed to [labrpc.Hint] since the last frame. Each frame of a guest may have them.
 	Hints []string
 }

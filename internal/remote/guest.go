@@ -22,18 +22,18 @@ type guest struct {
 	control *os.File
 	read    func(m *trace.Message, content any) // finds the meaning of a message
 
-	mu      sync.Mutex
-	out     []byte // room for a frame
-	asked   int
-	waiting map[int]chan frame
+	mu      sync.Mutex         // guards the next three fields
+	out     []byte             // a reused buffer for encoding
+	lastID  int                // of the latest request
+	waiting map[int]chan frame // receives the answer to each pending request, by ID
 
-	oneIn int // of the last opSetStalls
+	stallsOneIn int // one in this many locks is delayed, or none if 0; see opSetStalls
 	// step belongs to the running goroutine, or to the goroutine that ran just before it.
 	step hooks.Step
 }
 
-// tell sends a frame to the proxy.
-func (g *guest) tell(f frame) {
+// send sends a frame to the proxy.
+func (g *guest) send(f frame) {
 	f.Hints = hints.Take()
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -43,21 +43,23 @@ func (g *guest) tell(f frame) {
 	}
 }
 
-// ask sends a request to the proxy, and waits for the answer.
-func (g *guest) ask(request frame) frame {
+// roundTrip sends a request to the proxy, and waits for the answer.
+func (g *guest) roundTrip(request frame) frame {
 	answered := make(chan frame, 1)
 	g.mu.Lock()
-	g.asked++
-	request.ID, g.waiting[g.asked] = g.asked, answered
+	g.lastID++
+	request.ID = g.lastID
+	g.waiting[request.ID] = answered
 	g.mu.Unlock()
-	g.tell(request)
+
+	g.send(request)
 	answer := <-answered
 	g.step = hooks.Woke
 	return answer
 }
 
-// answer passes an answer to the goroutine that waits for it.
-func (g *guest) answer(f frame) {
+// deliverAnswer passes an answer to the goroutine that waits for it.
+func (g *guest) deliverAnswer(f frame) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	g.waiting[f.ID] <- f
@@ -75,7 +77,7 @@ func (g *guest) peers(sizes []int) [][]raftiface.Peer {
 	all := make([][]raftiface.Peer, len(sizes))
 	for group, size := range sizes {
 		for i := range size {
-			all[group] = append(all[group], peer{g, group, i})
+			all[group] = append(all[group], peer{guest: g, group: group, index: i})
 		}
 	}
 	return all
@@ -87,7 +89,7 @@ func (p peer) request(kind op, method string, args any) frame {
 
 // Call implements [raftiface.Peer].
 func (p peer) Call(method string, args, reply any) bool {
-	answer := p.ask(p.request(opCall, method, args))
+	answer := p.roundTrip(p.request(opCall, method, args))
 	if answer.OK {
 		decode(method, answer.Message, reply)
 	}
@@ -95,7 +97,7 @@ func (p peer) Call(method string, args, reply any) bool {
 }
 
 // Send implements [raftiface.Peer].
-func (p peer) Send(method string, args any) { p.tell(p.request(opSend, method, args)) }
+func (p peer) Send(method string, args any) { p.send(p.request(opSend, method, args)) }
 
 // A disk is a [raftiface.Persister]. It has a copy of what the cluster has saved.
 type disk struct {
@@ -108,8 +110,9 @@ type disk struct {
 func (d *disk) Save(state, snapshot []byte) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	d.state, d.snapshot = append(d.state[:0], state...), append(d.snapshot[:0], snapshot...)
-	d.guest.tell(frame{Op: opSave, Data: d.state, Snapshot: d.snapshot})
+	d.state = append(d.state[:0], state...)
+	d.snapshot = append(d.snapshot[:0], snapshot...)
+	d.guest.send(frame{Op: opSave, Data: d.state, Snapshot: d.snapshot})
 }
 
 // ReadRaftState implements [raftiface.Persister].
@@ -146,25 +149,28 @@ func logf(format string, args ...any) { fmt.Fprintln(os.Stderr, fmt.Sprintf(form
 // beforeLock returns the function that the runtime calls before a goroutine locks a mutex. It delays the same kinds of
 // locks as [bubble.DelayLocks]. All goroutines that come to a line in one millisecond wait together, or none does.
 func (g *guest) beforeLock() func(uintptr) {
-	seed, isDeciding := rand.Uint64(), false
+	seed := rand.Uint64()
+	isDeciding := false // prevents recursion; it needs no lock, because the process has one thread
 	decide := bubble.LockHook(func(at bubble.LockPlace, again bool) bool {
 		drawn := rand.NewPCG(seed^at.ID, uint64(time.Now().UnixMilli())).Uint64()
-		if g.oneIn == 0 || !sim.IsStalled(drawn, g.oneIn, again) {
+		if g.stallsOneIn == 0 || !sim.IsStalled(drawn, g.stallsOneIn, again) {
 			return false
 		}
-		isDeciding = false
-		g.ask(frame{Op: opStall, Place: at})
+		isDeciding = false // Other goroutines run while this one waits.
+		g.roundTrip(frame{Op: opStall, Place: at})
 		return true
 	})
-	callers := map[uintptr]hooks.Callers{}
+
+	callers := map[uintptr]hooks.Callers{} // caches the stack of each call site
 	return func(place uintptr) {
-		if g.oneIn == 0 || isDeciding { // The decision locks mutexes, too.
+		if g.stallsOneIn == 0 || isDeciding { // The decision locks mutexes, too.
 			return
 		}
 		isDeciding = true
 		if _, isKnown := callers[place]; !isKnown {
 			var at hooks.Callers
-			runtime.Callers(4, at[:]) // from the method of package sync on
+			const framesBeforeLock = 4 // The stack begins with the method of package sync.
+			runtime.Callers(framesBeforeLock, at[:])
 			callers[place] = at
 		}
 		g.step = decide(callers[place], g.step)

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/gob"
 	"fmt"
+	"math"
 	"sync"
 
 	"github.com/raftcheck/raftcheck/internal/payload"
@@ -22,7 +23,9 @@ func (g *guest) encode(method string, content any, request *payload.Encoded) pay
 		m.Request = &trace.Message{Method: method, Raft: request.Raft}
 	}
 	g.read(&m, content)
-	e.Raft, e.Unread, e.Guesses = m.Raft, m.Unread, m.Guesses
+	e.Raft = m.Raft
+	e.Unread = m.Unread
+	e.Guesses = m.Guesses
 	e.FirstIndex = m.FirstIndex
 	return e
 }
@@ -33,7 +36,8 @@ type decoder struct {
 	gob *gob.Decoder
 }
 
-// decoders has an idle *decoder by the types that it has read. Types take much longer to read than most values.
+// decoders caches an idle *decoder for each sequence of type definitions, which that decoder has already read. Types
+// take much longer to read than most values.
 var decoders sync.Map
 
 // decode decodes a message into what a pointer points to. It panics if the types do not fit.
@@ -41,11 +45,13 @@ func decode(method string, e payload.Encoded, to any) {
 	types, value := splitTypes(e.Data)
 	if idle, ok := decoders.LoadAndDelete(string(types)); ok {
 		d := idle.(*decoder)
-		if d.in.Reset(value); d.gob.Decode(to) == nil { // It fails if an interface defines a type again.
+		d.in.Reset(value)
+		if err := d.gob.Decode(to); err == nil { // It fails if an interface defines a type again.
 			decoders.Store(string(types), d)
 			return
 		}
 	}
+
 	d := new(decoder)
 	d.in.Reset(e.Data)
 	d.gob = gob.NewDecoder(&d.in)
@@ -61,11 +67,11 @@ func decode(method string, e payload.Encoded, to any) {
 // length and then a negative number. It returns no types if the value has further definitions, for its interfaces.
 func splitTypes(data []byte) (types, value []byte) {
 	for value = data; len(value) > 0; {
-		length, content := cutNumber(value)
+		length, content := cutGobUint(value)
 		if length > uint64(len(content)) {
 			break
 		}
-		if id, _ := cutNumber(content); id&1 == 1 { // the sign
+		if id, _ := cutGobUint(content); id&1 == 1 { // The lowest bit of a signed number is its sign.
 			value = content[length:]
 		} else if length == uint64(len(content)) {
 			return data[:len(data)-len(value)], value
@@ -76,12 +82,12 @@ func splitTypes(data []byte) (types, value []byte) {
 	return nil, data
 }
 
-// cutNumber returns the unsigned number with which data in the format of encoding/gob begin, and the rest.
-func cutNumber(data []byte) (n uint64, rest []byte) {
+// cutGobUint returns the unsigned number with which data in the format of encoding/gob begin, and the rest.
+func cutGobUint(data []byte) (n uint64, rest []byte) {
 	if len(data) == 0 {
 		return 0, nil
 	}
-	if data[0] < 0x80 {
+	if data[0] <= math.MaxInt8 { // A small number is a single byte.
 		return uint64(data[0]), data[1:]
 	}
 	end := min(1+int(-data[0]), len(data)) // The first byte is the negated number of bytes.

@@ -13,7 +13,7 @@ type printer struct {
 // add calls record for each line that the output completes.
 func (p *printer) add(output []byte, record func(line string)) {
 	for part := range bytes.Lines(output) {
-		p.line = append(p.line, part[:min(len(part), longestText+1-len(p.line))]...)
+		p.line = append(p.line, part[:min(len(part), maxTextBytes+1-len(p.line))]...)
 		if part[len(part)-1] != '\n' {
 			continue
 		}

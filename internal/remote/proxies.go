@@ -24,17 +24,22 @@ func Describe(path string) ([]byte, error) {
 	}
 	defer process.Kill()
 	step, got := exchange(process, 0, appendFrame(nil, &frame{Op: opDescribe, ID: 1}))
-	const mostSteps, longestDescription = 1000, 32 << 10
-	for i := 0; i < mostSteps && step.Exit == nil && len(got) == 0 && step.Timer != 0; i++ {
+
+	// Package initializers may sleep, so let timers fire until the answer comes.
+	const (
+		maxSteps            = 1000
+		maxDescriptionBytes = 32 << 10
+	)
+	for i := 0; i < maxSteps && step.Exit == nil && len(got) == 0 && step.Timer != 0; i++ {
 		step, got = exchange(process, step.Timer+lateness, nil)
 	}
 	switch {
 	case len(got) > 0:
-		return got[0].Data[:min(len(got[0].Data), longestDescription)], nil
+		return got[0].Data[:min(len(got[0].Data), maxDescriptionBytes)], nil
 	case step.Exit == nil:
 		return nil, errors.New("it waits before main starts")
 	}
-	_, what, dump := describe(*step.Exit, step.Printed)
+	_, what, dump := describeExit(*step.Exit, step.Printed)
 	return nil, fmt.Errorf("it %s\n%s", what, clip(dump))
 }
 
@@ -74,6 +79,7 @@ func Service(path string, s serviceiface.Service) serviceiface.Service {
 	return s
 }
 
+// newProxy returns a proxy whose process has not started. It adds the peers and the saved state to the first request.
 func newProxy(path string, first frame, r *rand.Rand, peers [][]raftiface.Peer, disk raftiface.Persister) *proxy {
 	for _, group := range peers {
 		first.Groups = append(first.Groups, len(group))
@@ -81,7 +87,7 @@ func newProxy(path string, first frame, r *rand.Rand, peers [][]raftiface.Peer, 
 	if disk != nil {
 		first.Data, first.Snapshot = disk.ReadRaftState(), disk.ReadSnapshot()
 	}
-	return &proxy{path: path, seed: seedOf(r), first: first, peers: peers, disk: disk}
+	return &proxy{path: path, seed: seedOf(r), startRequest: first, peers: peers, disk: disk}
 }
 
 // seedOf returns the seed of a process, which can read it. A number of r would reveal the seed of the run, and so its
@@ -99,10 +105,10 @@ var errEnded = errors.New("the process has ended")
 // Receivers returns handlers with the names of those in the process.
 func (s server) Receivers() []any {
 	handlers := labrpc.Handlers{}
-	for _, name := range s.started.Datagrams {
+	for _, name := range s.startAnswer.Datagrams {
 		handlers[clip(name)] = func(request *payload.Encoded) { s.handle(name, request, new(payload.Encoded)) }
 	}
-	for _, name := range s.started.Calls {
+	for _, name := range s.startAnswer.Calls {
 		handlers[clip(name)] = func(request, reply *payload.Encoded) error { return s.handle(name, request, reply) }
 	}
 	return []any{handlers}
@@ -113,7 +119,7 @@ func (s server) handle(method string, request, reply *payload.Encoded) error {
 	if request.Raft != nil { // The meaning of the reply depends on it.
 		m.Raft = &raftiface.Message{Kind: request.Raft.Kind}
 	}
-	answer, ok := s.ask(frame{Op: opHandle, Method: method, Message: m})
+	answer, ok := s.roundTrip(frame{Op: opHandle, Method: method, Message: m})
 	if !ok {
 		return errEnded
 	}
@@ -169,7 +175,7 @@ func (r *replica) ApplyMsgDone() {
 // Start implements [raftiface.Raft].
 func (r *replica) Start(command any) (index, term int, isLeader bool) {
 	data, _ := command.(cluster.Command).MarshalBinary() // never fails
-	answer, _ := r.ask(frame{Op: opStart, Data: data})
+	answer, _ := r.roundTrip(frame{Op: opStart, Data: data})
 	return answer.Index, answer.Term, answer.OK
 }
 
@@ -180,10 +186,13 @@ func (r *replica) GetState() (term int, isLeader bool) {
 		defer r.mu.Unlock()
 		return r.state.Term, r.state.OK
 	}
-	answered, isQuiet := r.askLocked(frame{Op: opGetState})
+
+	// The answer can be cached only if nothing else ran in this step, which could have changed the state again.
+	answered, isQuiet := r.requestLocked(frame{Op: opGetState})
 	if isQuiet {
 		defer r.mu.Unlock()
-		r.state, r.stateStep = <-answered, r.steps
+		r.state = <-answered
+		r.stateStep = r.steps
 		return r.state.Term, r.state.OK
 	}
 	r.mu.Unlock()
@@ -193,18 +202,18 @@ func (r *replica) GetState() (term int, isLeader bool) {
 
 // Snapshot implements [raftiface.Snapshotter].
 func (r *replica) Snapshot(index int, snapshot []byte) {
-	r.ask(frame{Op: opSnapshot, Index: index, Snapshot: snapshot})
+	r.roundTrip(frame{Op: opSnapshot, Index: index, Snapshot: snapshot})
 }
 
 // A client is a [serviceiface.Client], a [serviceiface.Appender] and a [serviceiface.Locker].
 type client struct{ *proxy }
 
 func (c client) do(request frame) (value string, err error) {
-	answer, ok := c.ask(request)
+	answer, ok := c.roundTrip(request)
 	if !ok {
 		return "", errEnded
 	}
-	return clipTo(longestValue, answer.Value), errorOf(answer)
+	return clipTo(maxValueBytes, answer.Value), errorOf(answer)
 }
 
 // Get implements [serviceiface.Client].
@@ -223,19 +232,21 @@ func (c client) Append(key, value string) error {
 }
 
 // Acquire implements [serviceiface.Locker].
-func (c client) Acquire(name string) { c.ask(frame{Op: opAcquire, Key: name}) }
+func (c client) Acquire(name string) { c.roundTrip(frame{Op: opAcquire, Key: name}) }
 
 // Release implements [serviceiface.Locker].
-func (c client) Release(name string) { c.ask(frame{Op: opRelease, Key: name}) }
+func (c client) Release(name string) { c.roundTrip(frame{Op: opRelease, Key: name}) }
 
 // A controller is a [serviceiface.Controller].
 type controller struct{ *proxy }
 
 // Join implements [serviceiface.Controller].
-func (c controller) Join(groups ...int) { c.ask(frame{Op: opJoin, Groups: groups}) }
+func (c controller) Join(groups ...int) { c.roundTrip(frame{Op: opJoin, Groups: groups}) }
 
 // Leave implements [serviceiface.Controller].
-func (c controller) Leave(groups ...int) { c.ask(frame{Op: opLeave, Groups: groups}) }
+func (c controller) Leave(groups ...int) { c.roundTrip(frame{Op: opLeave, Groups: groups}) }
 
 // Move implements [serviceiface.Controller].
-func (c controller) Move(shard, group int) { c.ask(frame{Op: opMove, Index: shard, Group: group}) }
+func (c controller) Move(shard, group int) {
+	c.roundTrip(frame{Op: opMove, Index: shard, Group: group})
+}

@@ -19,15 +19,15 @@ func TestOutputIsLimited(t *testing.T) {
 	p.add([]byte("one\n\n t"), record)
 	p.add([]byte("wo\n"), record)
 	for range 3 {
-		p.add(bytes.Repeat([]byte("x"), longestText), record)
+		p.add(bytes.Repeat([]byte("x"), maxTextBytes), record)
 	}
-	require.Less(t, len(p.line), 2*longestText)
+	require.Less(t, len(p.line), 2*maxTextBytes)
 	p.add([]byte("\n"), record)
-	require.Equal(t, []string{"one", "two", strings.Repeat("x", longestText) + "…"}, lines)
+	require.Equal(t, []string{"one", "two", strings.Repeat("x", maxTextBytes) + "…"}, lines)
 }
 
 func TestAppliedCommandsAreLimited(t *testing.T) {
-	for size, want := range map[int]any{longestValue / 2: cluster.Command{}, longestValue: cluster.Foreign("")} {
+	for size, want := range map[int]any{maxValueBytes / 2: cluster.Command{}, maxValueBytes: cluster.Foreign("")} {
 		data, err := cluster.Command{Input: checker.Input{Value: strings.Repeat("x", size)}}.MarshalBinary()
 		require.NoError(t, err)
 		require.IsType(t, want, applyMsgOf(&frame{Data: data}).Command)

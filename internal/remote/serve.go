@@ -35,27 +35,38 @@ type Code struct {
 func Serve(code Code, beforeLock *func(uintptr)) {
 	g := &guest{control: os.NewFile(protocol.Control, "control"), waiting: map[int]chan frame{}}
 	*beforeLock = g.beforeLock()
-	r := &role{guest: g, code: code, started: make(chan struct{}), idle: make(chan frame)}
-	for in := bufio.NewReaderSize(g.control, 64<<10); ; {
-		length, err := in.Peek(lengthSize)
-		must(err)
-		data := make([]byte, lengthSize+binary.LittleEndian.Uint32(length))
-		_, err = io.ReadFull(in, data)
-		f, _, invalid := cutFrame(data, new(mostElements))
-		must(errors.Join(err, invalid))
+	d := &dispatcher{guest: g, code: code, started: make(chan struct{}), idle: make(chan frame)}
+
+	const bufferSize = 64 << 10
+	in := bufio.NewReaderSize(g.control, bufferSize)
+	for {
+		f := readFrame(in)
 		switch f.Op {
 		case opAnswer:
-			g.answer(f)
+			g.deliverAnswer(f)
 		case opSetStalls:
-			g.oneIn = f.Index
+			g.stallsOneIn = f.Index
 		default:
-			r.begin(f)
+			d.dispatch(f)
 		}
 	}
 }
 
-// A role is the code under test that a process runs.
-type role struct {
+// readFrame waits for the proxy's next frame. It panics on an error, because the process cannot go on without it.
+func readFrame(in *bufio.Reader) frame {
+	length, err := in.Peek(lengthSize)
+	must(err)
+	data := make([]byte, lengthSize+binary.LittleEndian.Uint32(length))
+	_, err = io.ReadFull(in, data)
+	must(err)
+
+	f, _, err := cutFrame(data, new(maxElements))
+	must(err)
+	return f
+}
+
+// A dispatcher passes the proxy's requests to the Raft, server, client or controller that this process runs.
+type dispatcher struct {
 	*guest
 	code    Code
 	idle    chan frame    // to goroutines that wait for a request
@@ -67,56 +78,63 @@ type role struct {
 	controller serviceiface.Controller
 }
 
-// begin lets another goroutine serve a request. The goroutine then waits for more, because its stack has grown.
-func (r *role) begin(request frame) {
+// dispatch lets another goroutine serve a request. Goroutines are reused, which saves growing a new stack for each
+// request.
+func (d *dispatcher) dispatch(request frame) {
 	select {
-	case r.idle <- request:
+	case d.idle <- request:
 	default:
 		go func() {
-			for ; ; request = <-r.idle {
-				r.serve(request)
+			for {
+				d.serve(request)
+				request = <-d.idle
 			}
 		}()
 	}
 }
 
 // serve performs a request, and answers it if it has an ID.
-func (r *role) serve(request frame) {
+func (d *dispatcher) serve(request frame) {
 	var answer frame
 	switch request.Op {
 	case opDescribe:
-		answer.Data = r.code.Describe()
+		answer.Data = d.code.Describe()
 	case opRaft, opServer, opClient, opController:
-		answer = r.start(request)
-		close(r.started)
+		answer = d.start(request)
+		close(d.started)
 	default:
-		<-r.started
-		r.step = hooks.Called
-		answer = r.perform(request)
+		<-d.started
+		d.step = hooks.Called
+		answer = d.perform(request)
 	}
-	if r.step = hooks.Woke; request.ID != 0 {
-		answer.Op, answer.ID = opAnswer, request.ID
-		r.tell(answer)
+	d.step = hooks.Woke
+	if request.ID != 0 {
+		answer.Op = opAnswer
+		answer.ID = request.ID
+		d.send(answer)
 	}
 }
 
 // start starts the code under test. It panics if that fails.
-func (r *role) start(f frame) (answer frame) {
-	service := serviceiface.Service{Options: r.code.Raft.Options}
+func (d *dispatcher) start(f frame) (answer frame) {
+	service := serviceiface.Service{Options: d.code.Raft.Options}
 	if f.Op != opRaft {
 		hasName := func(other serviceiface.Service) bool { return other.Name == f.Text }
-		service = r.code.Services[slices.IndexFunc(r.code.Services, hasName)]
+		service = d.code.Services[slices.IndexFunc(d.code.Services, hasName)]
 	}
-	r.read = fields.Reader(service.Translate)
-	peers, random := r.peers(f.Groups), rand.New(rand.NewPCG(rand.Uint64(), 0))
-	saved := &disk{guest: r.guest, state: f.Data, snapshot: f.Snapshot}
-	r.step = hooks.Called
+	d.read = fields.Reader(service.Translate)
+	peers := d.peers(f.Groups)
+	random := rand.New(rand.NewPCG(rand.Uint64(), 0))
+	clientEnv := serviceiface.ClientEnv{Servers: peers[0], Groups: peers, Rand: random}
+	saved := &disk{guest: d.guest, state: f.Data, snapshot: f.Snapshot}
+
+	d.step = hooks.Called
 	switch f.Op {
 	case opClient:
-		r.client = service.NewClient(serviceiface.ClientEnv{Servers: peers[0], Groups: peers, Rand: random})
+		d.client = service.NewClient(clientEnv)
 		return answer
 	case opController:
-		r.controller = service.Shards.NewController(serviceiface.ClientEnv{Servers: peers[0], Groups: peers, Rand: random})
+		d.controller = service.Shards.NewController(clientEnv)
 		return answer
 	case opServer:
 		server, err := service.Start(serviceiface.ServerEnv{
@@ -124,22 +142,28 @@ func (r *role) start(f frame) (answer frame) {
 			MaxRaftState: f.MaxState, Rand: random, Logf: logf,
 		})
 		must(err)
-		return r.listen(server.Receivers())
+		return d.listen(server.Receivers())
 	}
-	env := raftiface.Env{
+
+	return d.startRaft(raftiface.Env{
 		Peers: peers[0], Me: f.Index, Members: raftiface.AllVoters(len(peers[0])), Persister: saved,
 		ApplyCh: make(chan raftiface.ApplyMsg), Rand: random, Logf: logf,
-	}
+	})
+}
+
+// startRaft starts a replica, and returns the answer with the names of its handlers.
+func (d *dispatcher) startRaft(env raftiface.Env) frame {
 	var err error
-	if r.raft, err = r.code.Raft.Make(env); err == nil && r.raft == nil {
+	d.raft, err = d.code.Raft.Make(env)
+	if err == nil && d.raft == nil {
 		err = errors.New("the function Make returned nil")
 	}
 	must(err)
-	go r.forward(env.ApplyCh)
-	if wrapper, ok := r.raft.(raftiface.Wrapper); ok {
-		return r.listen(wrapper.Receivers())
+	go d.forward(env.ApplyCh)
+	if wrapper, ok := d.raft.(raftiface.Wrapper); ok {
+		return d.listen(wrapper.Receivers())
 	}
-	return r.listen([]any{r.raft})
+	return d.listen([]any{d.raft})
 }
 
 func must(err error) {
@@ -149,12 +173,12 @@ func must(err error) {
 }
 
 // listen sets the handlers, and returns the answer with their names.
-func (r *role) listen(receivers []any) (answer frame) {
+func (d *dispatcher) listen(receivers []any) (answer frame) {
 	var err error
-	r.handlers, err = labrpc.HandlersOf(receivers...)
+	d.handlers, err = labrpc.HandlersOf(receivers...)
 	must(err)
-	for name, handler := range r.handlers {
-		if reflect.TypeOf(handler).NumIn() == 2 {
+	for name, handler := range d.handlers {
+		if hasReply(reflect.TypeOf(handler)) {
 			answer.Calls = append(answer.Calls, name)
 		} else {
 			answer.Datagrams = append(answer.Datagrams, name)
@@ -164,8 +188,8 @@ func (r *role) listen(receivers []any) (answer frame) {
 }
 
 // forward passes on what the Raft delivers.
-func (r *role) forward(applyCh chan raftiface.ApplyMsg) {
-	<-r.started
+func (d *dispatcher) forward(applyCh chan raftiface.ApplyMsg) {
+	<-d.started
 	for m := range applyCh {
 		request := frame{Op: opApply, Applied: m}
 		if command, ok := m.Command.(cluster.Command); ok {
@@ -173,69 +197,74 @@ func (r *role) forward(applyCh chan raftiface.ApplyMsg) {
 		} else {
 			request.Text = fmt.Sprint(m.Command)
 		}
-		r.ask(request)
-		if waiter, ok := r.raft.(cluster.ApplyWaiter); ok {
+		d.roundTrip(request)
+		if waiter, ok := d.raft.(cluster.ApplyWaiter); ok {
 			waiter.ApplyMsgDone()
 		}
 	}
 }
 
 // perform calls the code under test.
-func (r *role) perform(f frame) (answer frame) {
+func (d *dispatcher) perform(f frame) (answer frame) {
 	var err error
 	switch f.Op {
 	case opHandle:
-		answer.Message, err = r.handle(f.Method, f.Message)
+		answer.Message, err = d.handle(f.Method, f.Message)
 	case opStart:
 		var command cluster.Command
 		must(command.UnmarshalBinary(f.Data))
-		answer.Index, answer.Term, answer.OK = r.raft.Start(command)
+		answer.Index, answer.Term, answer.OK = d.raft.Start(command)
 		return answer
 	case opGetState:
-		answer.Term, answer.OK = r.raft.GetState()
+		answer.Term, answer.OK = d.raft.GetState()
 		return answer
 	case opSnapshot:
-		r.raft.(raftiface.Snapshotter).Snapshot(f.Index, f.Snapshot)
+		d.raft.(raftiface.Snapshotter).Snapshot(f.Index, f.Snapshot)
 	case opGet:
-		answer.Value, err = r.client.Get(f.Key)
+		answer.Value, err = d.client.Get(f.Key)
 	case opPut:
-		err = r.client.Put(f.Key, f.Value)
+		err = d.client.Put(f.Key, f.Value)
 	case opAppend:
-		err = r.client.(serviceiface.Appender).Append(f.Key, f.Value)
+		err = d.client.(serviceiface.Appender).Append(f.Key, f.Value)
 	case opAcquire:
-		r.client.(serviceiface.Locker).Acquire(f.Key)
+		d.client.(serviceiface.Locker).Acquire(f.Key)
 	case opRelease:
-		r.client.(serviceiface.Locker).Release(f.Key)
+		d.client.(serviceiface.Locker).Release(f.Key)
 	case opJoin:
-		r.controller.Join(f.Groups...)
+		d.controller.Join(f.Groups...)
 	case opLeave:
-		r.controller.Leave(f.Groups...)
+		d.controller.Leave(f.Groups...)
 	case opMove:
-		r.controller.Move(f.Index, f.Group)
+		d.controller.Move(f.Index, f.Group)
 	}
-	if answer.OK = err == nil; err != nil {
-		answer.Refused, answer.Text = errors.Is(err, serviceiface.ErrRefused), err.Error()
+	answer.OK = err == nil
+	if err != nil {
+		answer.Refused = errors.Is(err, serviceiface.ErrRefused)
+		answer.Text = err.Error()
 		_, answer.Wrong = errors.AsType[services.WrongResult](err)
 	}
 	return answer
 }
 
 // handle calls the handler of a message. See [labrpc.Node.Serve] for its forms.
-func (r *role) handle(method string, request payload.Encoded) (reply payload.Encoded, err error) {
-	handler := reflect.ValueOf(r.handlers[method])
+func (d *dispatcher) handle(method string, request payload.Encoded) (reply payload.Encoded, err error) {
+	handler := reflect.ValueOf(d.handlers[method])
 	t := handler.Type()
 	first := reflect.New(t.In(0))
 	decode(method, request, first.Interface())
 	args := []reflect.Value{first.Elem()}
-	if t.NumIn() == 2 {
+	if hasReply(t) {
 		args = append(args, reflect.New(t.In(1).Elem()))
 	}
-	r.step = hooks.Called
+	d.step = hooks.Called
 	if results := handler.Call(args); len(results) == 1 && !results[0].IsNil() {
 		return reply, results[0].Interface().(error)
 	}
-	if len(args) == 2 {
-		reply = r.encode(method, args[1].Interface(), &request)
+	if hasReply(t) {
+		reply = d.encode(method, args[1].Interface(), &request)
 	}
 	return reply, nil
 }
+
+// hasReply reports whether a handler takes a reply after its arguments. Otherwise it handles datagrams.
+func hasReply(handler reflect.Type) bool { return handler.NumIn() == 2 }
