@@ -55,9 +55,9 @@ type Cluster interface {
 	Connect(replicas ...int)
 	// Partition cuts all links between replicas that are not in the same group.
 	Partition(groups ...[]int)
-	// CutLink cuts the link from one replica to another, in this direction. MendLink restores it.
+	// CutLink cuts the link from one replica to another, in this direction. HealLink restores it.
 	CutLink(from, to int)
-	MendLink(from, to int)
+	HealLink(from, to int)
 	// HoldLink makes the messages from one replica to another wait. They arrive at ReleaseLink.
 	HoldLink(from, to int)
 	ReleaseLink(from, to int)
@@ -101,5 +101,5 @@ func RunScenarios(t *testing.T, impl raftiface.Implementation, scenarios ...Scen
 			Run:   func(c *cluster.Cluster) { sc.Run(c) },
 		})
 	}
-	gotest.Test{Subject: scenario.Raft(impl), Catalog: catalog.Rafts()}.Run(t, suite)
+	gotest.Test{System: scenario.Raft(impl), Catalog: catalog.Rafts()}.Run(t, suite)
 }

@@ -22,14 +22,14 @@ func Run(t *testing.T, impl raftiface.Implementation, names ...string) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	test := gotest.Test{Subject: scenario.Raft(impl), Required: len(names) > 0, Catalog: catalog.Rafts()}
+	test := gotest.Test{System: scenario.Raft(impl), Required: len(names) > 0, Catalog: catalog.Rafts()}
 	test.RunSuites(t, chosen...)
 }
 
 // RunService tests a key-value service with all scenarios for services of its kind.
 func RunService(t *testing.T, service serviceiface.Service) {
 	t.Helper()
-	gotest.Test{Subject: scenario.Service(service)}.RunSuites(t, catalog.Service(service))
+	gotest.Test{System: scenario.Service(service)}.RunSuites(t, catalog.Service(service))
 }
 
 func choose(names []string) (chosen []scenario.Suite, err error) {

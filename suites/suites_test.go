@@ -64,7 +64,7 @@ func TestEveryMessageIsRead(t *testing.T) {
 			_, r := gotest.RunSeed(t, reference(sc), suite.Name, sc, 3)
 			require.NotZero(t, r.Rules.Sent)
 			require.Equal(t, r.Rules.Sent, r.Rules.Read, "some messages cannot be read")
-			require.Empty(t, r.Rules.Off())
+			require.Empty(t, r.Rules.IncompleteRules())
 		})
 	}
 }

@@ -51,7 +51,7 @@ func (r Impatient) InstallSnapshot(args *TimedSnapshotArgs, reply *raft.InstallS
 	return nil
 }
 
-func withSnapshotTimeout(timeout func(bytes int) time.Duration) scenario.Subject {
+func withSnapshotTimeout(timeout func(bytes int) time.Duration) scenario.System {
 	impl := raftiface.Implementation{Name: "impatient", Features: raftiface.Features{Snapshots: true}}
 	impl.MaxMessage = 1 << 20
 	impl.Make = func(env raftiface.Env) (raftiface.Raft, error) {
@@ -67,14 +67,14 @@ func withSnapshotTimeout(timeout func(bytes int) time.Duration) scenario.Subject
 func TestLivelockIsConfirmedWithALargeSnapshot(t *testing.T) {
 	const megabyte = 1_000_000
 	sc := scenario.Scenario{Name: "SlowTransfer", Replicas: 3, SnapshotEvery: 5, Run: func(c *cluster.Cluster) {
-		c.SetMachines(megabyte, 0)
+		c.SetBandwidths(megabyte, 0)
 		c.Grow(2 * megabyte)
 		c.Crash(0)
 		for range 10 {
 			c.Commit(2)
 		}
 	}}
-	failureOf := func(subject scenario.Subject) *rules.Failure {
+	failureOf := func(subject scenario.System) *rules.Failure {
 		return worker.New(t, subject, scenario.OwnSuite, sc).Execute(worker.Options{}, 1, false).Run.Failure
 	}
 
@@ -91,7 +91,7 @@ func TestLivelockIsConfirmedWithALargeSnapshot(t *testing.T) {
 	require.Nil(t, failureOf(scaled))
 
 	sc.Run = func(c *cluster.Cluster) {
-		c.SetMachines(megabyte, 0)
+		c.SetBandwidths(megabyte, 0)
 		c.Crash(0)
 		for range 10 {
 			c.Commit(2)

@@ -54,7 +54,7 @@ func TestRaftWithLeaseReads(t *testing.T) {
 	suite.Scenarios = slices.DeleteFunc(slices.Clone(suite.Scenarios), func(sc scenario.Scenario) bool {
 		return readsAtOldLeader(sc) && sc.Name != "OneWay"
 	})
-	gotest.Test{Subject: scenario.Raft(etcdraft.WithLeaseReads()), Required: true}.RunSuites(t, suite)
+	gotest.Test{System: scenario.Raft(etcdraft.WithLeaseReads()), Required: true}.RunSuites(t, suite)
 }
 
 // TestLeadershipWithLeaseReads runs the suites for the two ways in which a lease ends.

@@ -13,9 +13,9 @@ import (
 
 var receiver atomic.Pointer[func(line string)]
 
-// Receive calls f for each line that the implementation prints from now on, until stop is called. f is called by the
-// goroutine that prints. Without the runtime of raftcheck exact, it only gets the lines of package log.
-func Receive(f func(line string)) (stop func()) {
+// CaptureOutput calls f for each line that the implementation prints from now on, until stop is called. f is called by
+// the goroutine that prints. Without the runtime of raftcheck exact, it only gets the lines of package log.
+func CaptureOutput(f func(line string)) (stop func()) {
 	capture()
 	receiver.Store(&f)
 	return func() { receiver.CompareAndSwap(&f, nil) }

@@ -14,7 +14,7 @@ import (
 func TestExactReceive(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var lines []string
-		stop := Receive(func(line string) { lines = append(lines, line) })
+		stop := CaptureOutput(func(line string) { lines = append(lines, line) })
 		log.Printf("term %d\n  leader", 1)
 		want := []string{"term 1", "leader"}
 		if IsExact() {

@@ -89,8 +89,8 @@ type Finding struct {
 	Places []string
 }
 
-// Others describes the other goroutines of the caller's bubble.
-func Others() string { return describe(bubbleGoroutines()) }
+// DescribeOtherGoroutines describes the other goroutines of the caller's bubble.
+func DescribeOtherGoroutines() string { return describe(bubbleGoroutines()) }
 
 // Place returns the place of the first goroutine in a dump, with its callers. In the message with
 // which the runtime ends a process, this is the goroutine that crashed. It finds nothing in an
@@ -126,9 +126,9 @@ func Culprit(dump string) (places []string) {
 	return nil
 }
 
-// Inside returns the place of a goroutine in the caller's bubble that is in a call to this method
+// FindCall returns the place of a goroutine in the caller's bubble that is in a call to this method
 // of the implementation. It finds nothing if there is no such call.
-func Inside(method string) Finding {
+func FindCall(method string) Finding {
 	for _, g := range bubbleGoroutines() {
 		if g.isCalledIn(method) {
 			path := g.foreignPath()

@@ -41,9 +41,9 @@ type Progress struct {
 	Events int
 	// Printed is how many bytes the implementation has printed.
 	Printed int
-	// Judged is whether the run already has its result. Then the watchdog does not wait long
+	// HasResult is whether the run already has its result. Then the watchdog does not wait long
 	// for its end.
-	Judged bool
+	HasResult bool
 }
 
 // A watchdog checks a run.
@@ -93,7 +93,7 @@ func (w *watchdog) look(now time.Time) *Outcome {
 	seen := w.progress()
 	cpu := cpuTime()
 	// More events do not extend a run with a result.
-	progressed := seen.Now != w.last.Now || seen.Events != w.last.Events && !seen.Judged
+	progressed := seen.Now != w.last.Now || seen.Events != w.last.Events && !seen.HasResult
 	w.last = seen
 	if progressed {
 		w.still.Restart(now)
@@ -114,7 +114,7 @@ func (w *watchdog) look(now time.Time) *Outcome {
 
 // timeout returns how long the run may make no progress.
 func (w *watchdog) timeout() time.Duration {
-	if w.last.Judged {
+	if w.last.HasResult {
 		return min(w.limits.Timeout, judgedTimeout)
 	}
 	return w.limits.Timeout
@@ -123,7 +123,7 @@ func (w *watchdog) timeout() time.Duration {
 // stuck reports whether the run makes no progress, although it gets CPU time or cannot run.
 // On a busy machine a run may wait long for a processor.
 func (w *watchdog) stuck(now time.Time, cpu, timeout time.Duration) bool {
-	lasted := w.still.Look(now)
+	lasted := w.still.Tick(now)
 	if lasted <= timeout {
 		return false
 	}
@@ -205,8 +205,8 @@ type Stopwatch struct {
 	looked time.Time
 }
 
-// Look returns the measured time. It must be called about ten times per second.
-func (s *Stopwatch) Look(now time.Time) (lasted time.Duration) {
+// Tick returns the measured time. It must be called about ten times per second.
+func (s *Stopwatch) Tick(now time.Time) (lasted time.Duration) {
 	if !s.looked.IsZero() {
 		s.lasted += min(now.Sub(s.looked), maxCheckGap)
 	}

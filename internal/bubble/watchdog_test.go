@@ -87,7 +87,7 @@ func TestRunWithResultEndsSoon(t *testing.T) {
 	w.limits.Timeout = time.Hour
 	require.Nil(t, w.look(time.Now()))
 	events := 0
-	w.progress = func() Progress { events++; return Progress{Judged: true, Events: events} }
+	w.progress = func() Progress { events++; return Progress{HasResult: true, Events: events} }
 	require.Equal(t, Stuck, w.look(time.Now()).End)
 }
 
@@ -95,11 +95,11 @@ func TestRunWithResultEndsSoon(t *testing.T) {
 func TestStopwatchIgnoresLongGaps(t *testing.T) {
 	var s Stopwatch
 	now := time.Now()
-	require.Zero(t, s.Look(now))
-	require.Equal(t, checkInterval, s.Look(now.Add(checkInterval)))
-	require.Equal(t, checkInterval+maxCheckGap, s.Look(now.Add(10*time.Hour)), "after ten hours without a check")
+	require.Zero(t, s.Tick(now))
+	require.Equal(t, checkInterval, s.Tick(now.Add(checkInterval)))
+	require.Equal(t, checkInterval+maxCheckGap, s.Tick(now.Add(10*time.Hour)), "after ten hours without a check")
 	s.Restart(now)
-	require.Zero(t, s.Look(now))
+	require.Zero(t, s.Tick(now))
 }
 
 func TestRunReturnsAfterItsGoroutines(t *testing.T) {

@@ -39,7 +39,7 @@ func (s *store) Try(op Operation) (answer Answer) {
 var allWrites = []checker.Kind{checker.Put, checker.Append, checker.CompareAndSet, checker.Delete}
 
 // run lets three clients use a store during the steps. One more makes the last reads.
-func run(t *testing.T, port *store, habits Habits, keys *Keys, steps func(s *sim.Sim)) *rules.Result {
+func run(t *testing.T, port *store, habits Behavior, keys *Keys, steps func(s *sim.Sim)) *rules.Result {
 	var pool *Pool
 	port.state = map[string]checker.State{}
 	newClient := func() *Client {
@@ -48,7 +48,7 @@ func run(t *testing.T, port *store, habits Habits, keys *Keys, steps func(s *sim
 		return cl
 	}
 	config := sim.Config{Replicas: 1, Seed: 1, Limits: bubble.Limits{Timeout: time.Minute, Memory: 2048}}
-	s := sim.New(config, sim.System{
+	s := sim.New(config, sim.Hooks{
 		Boot:    func(*sim.Instance) (crashed, kill func()) { return nil, nil },
 		Settle:  func() { pool.Stop()(); newClient().ReadAll(AnyServer, time.Second) },
 		History: func() checker.History { return pool.Recorder.History() },
@@ -61,7 +61,7 @@ func run(t *testing.T, port *store, habits Habits, keys *Keys, steps func(s *sim
 func seconds(s *sim.Sim) { s.Sleep(3 * time.Second) }
 
 func TestValuesAreUniqueAndEachKeyIsReadLast(t *testing.T) {
-	r := run(t, &store{kinds: allWrites}, UsualHabits, NewKeys("k", 2, 5), seconds)
+	r := run(t, &store{kinds: allWrites}, DefaultBehavior, NewKeys("k", 2, 5), seconds)
 	require.Nil(t, r.Failure)
 	require.Len(t, r.Check.Kinds, len(kinds))
 	isWritten, last := map[string]bool{}, map[string]checker.Operation{}
@@ -77,19 +77,19 @@ func TestValuesAreUniqueAndEachKeyIsReadLast(t *testing.T) {
 }
 
 func TestOnlyTheKindsOfThePortAreUsed(t *testing.T) {
-	r := run(t, &store{kinds: []checker.Kind{checker.Put}}, UsualHabits, NewKeys("k", 2, 0), seconds)
+	r := run(t, &store{kinds: []checker.Kind{checker.Put}}, DefaultBehavior, NewKeys("k", 2, 0), seconds)
 	require.Equal(t, []checker.Kind{checker.Get, checker.Put}, r.Check.Kinds)
 }
 
 func TestValuesLetTheCheckerNameARepeatedAppend(t *testing.T) {
 	port := &store{kinds: []checker.Kind{checker.Put, checker.Append}, repeats: true}
-	r := run(t, port, UsualHabits, NewKeys("k", 2, 0), seconds)
+	r := run(t, port, DefaultBehavior, NewKeys("k", 2, 0), seconds)
 	require.Contains(t, r.Failure.String(), "took effect twice")
 }
 
 func TestRetiredKeysStayAsTheyAre(t *testing.T) {
 	keys, retired := NewKeys("k", 3, 1000), time.Duration(0)
-	r := run(t, &store{kinds: allWrites}, UsualHabits, keys, func(s *sim.Sim) {
+	r := run(t, &store{kinds: allWrites}, DefaultBehavior, keys, func(s *sim.Sim) {
 		seconds(s)
 		keys.RetireAll()
 		retired = s.Now() + 10*time.Millisecond // A client may have drawn its operation.
@@ -106,7 +106,7 @@ func TestRetiredKeysStayAsTheyAre(t *testing.T) {
 }
 
 func TestClientOnlyReadsAfterAnError(t *testing.T) {
-	habits, tries := UsualHabits, 0
+	habits, tries := DefaultBehavior, 0
 	habits.ErrorPause = time.Millisecond
 	port := &store{kinds: allWrites, isDown: func() bool { tries++; return tries%7 < 2 }}
 	hasFailed := map[int]bool{}

@@ -12,8 +12,8 @@ import (
 	"github.com/raftcheck/raftcheck/internal/sim"
 )
 
-// Habits say how the clients of a subject behave.
-type Habits struct {
+// Behavior say how the clients of a subject behave.
+type Behavior struct {
 	// Values is the format of values, see [NewWorkload].
 	Values string
 	// A busy client waits between these times before each operation.
@@ -27,9 +27,9 @@ type Habits struct {
 	Deletes int
 }
 
-// UsualHabits are those for a subject that runs in raftcheck's process. The checker needs the brackets to find the
+// DefaultBehavior are those for a subject that runs in raftcheck's process. The checker needs the brackets to find the
 // appends in a value.
-var UsualHabits = Habits{Values: "<%d.%d>", ShortestPause: 15 * time.Millisecond, LongestPause: 50 * time.Millisecond}
+var DefaultBehavior = Behavior{Values: "<%d.%d>", ShortestPause: 15 * time.Millisecond, LongestPause: 50 * time.Millisecond}
 
 // A Pool has the clients of a run, and their history.
 type Pool struct {
@@ -37,19 +37,19 @@ type Pool struct {
 	Recorder *checker.Recorder
 
 	sim       *sim.Sim
-	habits    Habits
+	habits    Behavior
 	newClient func() *Client
 	count     atomic.Int64
 	stopped   atomic.Bool // by Stop
 	isResting atomic.Bool
 	running   sync.WaitGroup // the functions of Go
-	spares    [MostSpares]spare
+	spares    [MaxSpares]spare
 	spared    int     // counts the operations of spare clients
 	prober    *Client // or nil
 }
 
 // NewPool returns a pool without clients. newClient is the subject's way to make one; it calls [Pool.Add].
-func NewPool(s *sim.Sim, habits Habits, newClient func() *Client) *Pool {
+func NewPool(s *sim.Sim, habits Behavior, newClient func() *Client) *Pool {
 	return &Pool{Recorder: checker.NewRecorder(s.Now), sim: s, habits: habits, newClient: newClient}
 }
 
@@ -97,7 +97,7 @@ func (p *Pool) KeepBusy(cl *Client, keys *Keys) {
 				pause, mix = pause+p.habits.ErrorPause, Reads
 			}
 			cl.Pause(pause)
-			input := cl.Draw(mix, keys)
+			input := cl.Generate(mix, keys)
 			mayDelete := p.habits.Deletes > 0 && input.Kind != checker.Get && cl.Port.Has(checker.Delete)
 			if mayDelete && cl.Rand.IntN(100) < p.habits.Deletes {
 				input = cl.Make(checker.Delete, input.Key)
@@ -117,7 +117,7 @@ func (cl *Client) Pause(d time.Duration) {
 }
 
 // SetWorkload changes the habits, before the busy clients start.
-func (p *Pool) SetWorkload(change func(*Habits)) { change(&p.habits) }
+func (p *Pool) SetWorkload(change func(*Behavior)) { change(&p.habits) }
 
 // SetResting says whether the busy clients pause after their present operations. The caller has an instant of its own.
 func (p *Pool) SetResting(is bool) { p.isResting.Store(is) }
@@ -159,8 +159,8 @@ type spare struct {
 	isBusy atomic.Bool
 }
 
-// MostSpares limits the spare clients of a run. More concurrent operations make histories hard to check.
-const MostSpares = 12
+// MaxSpares limits the spare clients of a run. More concurrent operations make histories hard to check.
+const MaxSpares = 12
 
 // OnSpare gives an operation to an idle spare client. It does nothing if the first few of them are busy.
 func (p *Pool) OnSpare(few int, operation func(cl *Client)) {

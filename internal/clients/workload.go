@@ -55,8 +55,8 @@ func NewWorkload(client int, format string, r *rand.Rand) *Workload {
 	return &Workload{client: client, format: format, rand: r, seen: map[string]string{}}
 }
 
-// Draw returns a random operation.
-func (w *Workload) Draw(mix Mix, keys *Keys) checker.Input {
+// Generate returns a random operation.
+func (w *Workload) Generate(mix Mix, keys *Keys) checker.Input {
 	k := mix[w.rand.IntN(len(mix))]
 	if k == checker.Get {
 		return w.Make(k, keys.toRead(w.rand))

@@ -234,7 +234,7 @@ func TestNetworkFaults(t *testing.T) {
 		}
 		c.CutLink(leader, other)
 		quiet("cut")
-		c.MendLink(leader, other)
+		c.HealLink(leader, other)
 		before := delivered()
 		c.Sleep(200 * time.Millisecond)
 		require.Greater(t, delivered(), before, "mended")

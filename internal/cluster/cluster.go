@@ -52,7 +52,7 @@ func Run(t *testing.T, config sim.Config, snapshotEvery int, scenario func(c *Cl
 		snapshotEvery:        make([]atomic.Int64, config.Replicas),
 	}
 
-	c.Sim = sim.New(config, sim.System{
+	c.Sim = sim.New(config, sim.Hooks{
 		Boot:          c.boot,
 		Monitor:       c.monitor,
 		Settle:        c.settle,
@@ -62,7 +62,7 @@ func Run(t *testing.T, config sim.Config, snapshotEvery int, scenario func(c *Cl
 		CanPad:        true,
 	})
 
-	c.pool = clients.NewPool(c.Sim, clients.UsualHabits, c.NewClient)
+	c.pool = clients.NewPool(c.Sim, clients.DefaultBehavior, c.NewClient)
 	c.proposer = c.pool.Add()
 	c.resetSnapshots()
 

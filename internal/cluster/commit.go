@@ -160,7 +160,7 @@ func (c *Cluster) commitWithin(timeout time.Duration, value string, atLeast func
 	for !deadline.Missed() {
 		p, ok := c.startOnLeader(value)
 		if !ok {
-			c.Sleep(5 * sim.PollEvery)
+			c.Sleep(5 * sim.PollInterval)
 			continue
 		}
 		attempts = append(attempts, p)

@@ -29,7 +29,7 @@ func (c *Cluster) probeRefusals() {
 		return
 	}
 
-	c.CountPromise(Refusals)
+	c.CountGuarantee(Refusals)
 	for _, i := range c.Others() {
 		mayVote := slices.ContainsFunc(c.possibleMembers(), func(m raftiface.Membership) bool { return m.Votes(i) })
 		if features.LeaderTransfer && (i == leader || !mayVote) {
@@ -92,7 +92,7 @@ func (c *Cluster) probeGrowth() {
 	if len(c.Members().Voters) >= min(3, c.Size()) {
 		return
 	}
-	c.CountPromise(Grows)
+	c.CountGuarantee(Grows)
 	for _, i := range c.Rand.Perm(c.Size()) {
 		if len(c.Members().Voters) < 3 {
 			c.changeTo(func(m raftiface.Membership) raftiface.Membership { return m.WithVoter(i) })
@@ -115,7 +115,7 @@ func (c *Cluster) changeTo(goal func(present raftiface.Membership) raftiface.Mem
 			c.failChange(to, timeout)
 		}
 		c.attemptChange(to, timeout)
-		c.Sleep(sim.PollEvery)
+		c.Sleep(sim.PollInterval)
 	}
 }
 
@@ -133,7 +133,7 @@ func (c *Cluster) attemptChange(to raftiface.Membership, timeout time.Duration) 
 		return
 	}
 
-	c.CountPromise(Changes)
+	c.CountGuarantee(Changes)
 	isOver := func() bool { return c.Members().Equal(to) || !c.Leads(leader, term) }
 	isNewVoter := func(i int) bool { return !c.Members().Votes(i) }
 	ended := c.Until(c.ElectionTimeout(), isOver)
@@ -172,7 +172,7 @@ func (c *Cluster) transferOnce(leader, term, next int) {
 		return
 	}
 
-	c.CountPromise(Transfers)
+	c.CountGuarantee(Transfers)
 	startedAgain := c.Transfer(leader, next)
 	c.checkFeature(!startedAgain || c.Term(leader) > term,
 		"replica %d agrees to transfer leadership to replica %d while this transfer is in progress", leader, next)
@@ -225,7 +225,7 @@ func (c *Cluster) probeQuorums(suspect, commands int) {
 		c.recoverWithout(absent, commitOnly)
 	}
 	if absent := append([]int{leader}, followers[n:2*n-1]...); c.canSpare(absent) {
-		c.CountPromise(Quorums)
+		c.CountGuarantee(Quorums)
 		c.recoverWithout(absent, commitOnly)
 	}
 
@@ -241,11 +241,11 @@ func (c *Cluster) probeBridge(absent []int) {
 		return
 	}
 
-	c.CountPromise(Bridge)
+	c.CountGuarantee(Bridge)
 	bridge := followers[c.Rand.IntN(len(followers))]
 	rejections := func(r *rules.Checker) int { return r.RejectionsForTerm(bridge, old) }
-	c.MendLink(old, bridge)
-	c.MendLink(bridge, old)
+	c.HealLink(old, bridge)
+	c.HealLink(bridge, old)
 	before := rules.Ask(c.Observer(), rejections)
 	c.Until(3*c.Heartbeat(), func() bool { return !c.Leads(old, term) })
 	if rules.Ask(c.Observer(), rejections) > before { // A follower need not answer a former leader.
@@ -264,7 +264,7 @@ func (c *Cluster) probeMinority(suspect int) {
 			return
 		}
 
-		c.CountPromise(Minority)
+		c.CountGuarantee(Minority)
 		stayed := c.leadWithout(leader, term, absent)
 		c.recoverAll(checkIdleFirst)
 		if stayed {
@@ -332,7 +332,7 @@ func (c *Cluster) checkAbortsTransfer(leader, term int, absent []int) (stays boo
 
 // probeRestarts restarts the suspect or all replicas.
 func (c *Cluster) probeRestarts(suspect int) {
-	c.CountPromise(Restarts)
+	c.CountGuarantee(Restarts)
 	if c.Rand.IntN(3) == 0 {
 		c.Reboot(c.Others()...)
 	} else {
@@ -368,7 +368,7 @@ func (c *Cluster) probeCompaction() {
 	isLarge := func(i int) bool { return c.RaftStateSize(i) > limit }
 	c.Until(c.Timeout(), func() bool { return !slices.ContainsFunc(c.Members().Members(), isLarge) })
 	for _, i := range c.Members().Members() {
-		c.CheckCost(fmt.Sprintf("bytes of saved Raft state on replica %d", i), c.RaftStateSize(i), limit)
+		c.WarnIfAbove(fmt.Sprintf("bytes of saved Raft state on replica %d", i), c.RaftStateSize(i), limit)
 	}
 }
 
@@ -390,7 +390,7 @@ func (c *Cluster) probeEfficiency(suspect int) {
 		return
 	}
 
-	c.CountPromise(Costs)
+	c.CountGuarantee(Efficiency)
 	heartbeatsPerSecond := int(time.Second / c.Heartbeat())
 	limit := (c.Size() - 1) * (2*heartbeatsPerSecond + 10)
 	sent := 0

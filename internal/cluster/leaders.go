@@ -221,7 +221,7 @@ func (c *Cluster) CheckTransfer(leader, to int) (accepted bool) {
 		c.CheckProgress(c.Now()-begin < c.ElectionTimeout(),
 			"replica %d, the leader, has refused for %v to transfer leadership to replica %d",
 			leader, c.ElectionTimeout(), to)
-		c.Sleep(sim.PollEvery + c.Drawn(c.Heartbeat(), int(c.Now())))
+		c.Sleep(sim.PollInterval + c.HashedDuration(c.Heartbeat(), int(c.Now())))
 	}
 	return false
 }

@@ -99,7 +99,7 @@ func (c *Cluster) Change(to raftiface.Membership) {
 				c.Start(leader)
 			}
 		}
-		c.Sleep(5 * sim.PollEvery)
+		c.Sleep(5 * sim.PollInterval)
 	}
 }
 

@@ -18,55 +18,58 @@ import (
 // These guarantees are about the recovery with which each probe begins. It commits a command on all members.
 const (
 	// Bridge means that a former leader among the spared victims steps down when it reaches a follower of the new one.
-	Bridge sim.Promise = "bridge"
+	Bridge sim.Guarantee = "bridge"
 	// Idle means that a leader completes its commands and answers reads without a new command.
-	Idle sim.Promise = "idle"
+	Idle sim.Guarantee = "idle"
 	// Busy means that the cluster recovers while a client reads all the time.
-	Busy sim.Promise = "busy"
+	Busy sim.Guarantee = "busy"
 )
 
 // A probe then checks these guarantees in the given order. They are mostly about the victim of the last block: if it
 // has missed something, that shows when the others need it, or when it is alone.
 const (
 	// Refusals means that replicas refuse impossible transfers and changes of the members.
-	Refusals sim.Promise = "refusals"
+	Refusals sim.Guarantee = "refusals"
 	// Changes means that the members can change.
-	Changes sim.Promise = "changes"
+	Changes sim.Guarantee = "changes"
 	// Grows means that a cluster with fewer than three voters can get more. It comes last.
-	Grows sim.Promise = "grows"
+	Grows sim.Guarantee = "grows"
 	// Transfers means that a voter becomes leader on request.
-	Transfers sim.Promise = "transfers"
+	Transfers sim.Guarantee = "transfers"
 	// Quorums means that a quorum commits without its leader, even if only one of them has the latest entry.
-	Quorums sim.Promise = "quorums"
+	Quorums sim.Guarantee = "quorums"
 	// Minority means that the largest minority elects no leader, and that the others go on without it.
-	Minority sim.Promise = "minority"
+	Minority sim.Guarantee = "minority"
 	// Restarts means that restarted replicas apply their entries again.
-	Restarts sim.Promise = "restarts"
+	Restarts sim.Guarantee = "restarts"
 	// Handover means that a leader that is shut down has a successor before an election timeout ends.
-	Handover sim.Promise = "handover"
-	// Costs means that an idle leader sends few messages, and that snapshots keep the saved state small.
-	Costs sim.Promise = "costs"
+	Handover sim.Guarantee = "handover"
+	// Efficiency means that an idle leader sends few messages, and that snapshots keep the saved state small.
+	Efficiency sim.Guarantee = "costs"
 )
 
-// Promises are those that [Cluster.Probe] can check.
-var Promises = []sim.Promise{
-	sim.Spare, Bridge, Idle, Busy, sim.Late, Refusals, Changes, Grows, Transfers, Quorums, Minority, Restarts, Costs,
+// Guarantees are those that [Cluster.Probe] can check.
+var Guarantees = []sim.Guarantee{
+	sim.Spare, Bridge, Idle, Busy, sim.Late, Refusals, Changes, Grows, Transfers, Quorums, Minority, Restarts,
+	Efficiency,
 	sim.Speed, Handover,
 }
 
 // Probe ends all faults, and checks that the cluster commits a command and keeps some guarantees.
-func (c *Cluster) Probe(guarantees []sim.Promise) {
+func (c *Cluster) Probe(guarantees []sim.Guarantee) {
 	// The suspect is the replica on which the checks concentrate.
 	suspect := c.Roles().Victim
 	if suspect < 0 || c.Rand.IntN(6) == 0 {
 		suspect = c.Rand.IntN(c.Size())
 	}
-	guarantees = slices.DeleteFunc(slices.Clone(guarantees), func(p sim.Promise) bool { return !c.offersGuarantee(p) })
+	guarantees = slices.DeleteFunc(slices.Clone(guarantees), func(p sim.Guarantee) bool {
+		return !c.offersGuarantee(p)
+	})
 	c.RunProbe(guarantees, c.canSpare, func(absent []int) { c.checkGuarantees(guarantees, absent, suspect) })
 }
 
 // offersGuarantee reports whether the implementation declares the features that a guarantee needs.
-func (c *Cluster) offersGuarantee(p sim.Promise) bool {
+func (c *Cluster) offersGuarantee(p sim.Guarantee) bool {
 	features := c.config.Implementation.Features
 	switch p {
 	case Busy:
@@ -79,14 +82,14 @@ func (c *Cluster) offersGuarantee(p sim.Promise) bool {
 		return features.LeaderTransfer
 	case Handover:
 		return features.LeaderTransfer && features.Shutdown
-	case Costs:
+	case Efficiency:
 		return c.IsEfficient()
 	}
 	return true
 }
 
 // checkGuarantees is a probe after the faults have ended.
-func (c *Cluster) checkGuarantees(guarantees []sim.Promise, absent []int, suspect int) {
+func (c *Cluster) checkGuarantees(guarantees []sim.Guarantee, absent []int, suspect int) {
 	c.speedUpServices()
 	stopThrottle := c.Throttle(func(d time.Duration) { c.Network().SetConditions(labrpc.Conditions{Delay: d}) })
 	defer stopThrottle()
@@ -106,7 +109,7 @@ func (c *Cluster) checkGuarantees(guarantees []sim.Promise, absent []int, suspec
 			c.probeMinority(suspect)
 		case Restarts:
 			c.probeRestarts(suspect)
-		case Costs:
+		case Efficiency:
 			c.probeEfficiency(suspect)
 		case sim.Speed:
 			c.probeSpeed(suspect)
@@ -131,9 +134,9 @@ const (
 
 // recoverFromFaults is the first part of a probe. The cluster must recover without the absent replicas, if there are
 // any, and then with all replicas.
-func (c *Cluster) recoverFromFaults(absent []int, guarantees []sim.Promise) {
+func (c *Cluster) recoverFromFaults(absent []int, guarantees []sim.Guarantee) {
 	if slices.Contains(guarantees, Busy) {
-		c.CountPromise(Busy)
+		c.CountGuarantee(Busy)
 		stopReading := c.keepReading()
 		defer stopReading()
 	}
@@ -248,7 +251,7 @@ func (c *Cluster) awaitRecovery(absent []int, mode recoveryMode) {
 	var idleFailure *rules.Failure
 	var obstacles rules.Explanation
 	if mode == checkIdleFirst {
-		c.CountPromise(Idle)
+		c.CountGuarantee(Idle)
 		if what := c.awaitIdleWork(); what != "" { // All facts are of the time before the next command.
 			idleFailure = new(c.Failure(rules.Progress, what+". The cluster went on only after the next command"))
 			obstacles = c.Obstacles()

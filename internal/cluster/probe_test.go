@@ -81,7 +81,7 @@ func withFlaw(flaw string) raftiface.Implementation {
 // TestEachPromiseFindsItsFlaw also checks that a probe without the promise misses the flaw.
 func TestEachPromiseFindsItsFlaw(t *testing.T) {
 	for _, test := range []struct {
-		promise  sim.Promise
+		promise  sim.Guarantee
 		flaw     string
 		property rules.Property
 		says     string
@@ -94,17 +94,17 @@ func TestEachPromiseFindsItsFlaw(t *testing.T) {
 		{Quorums, "only replica 0 campaigns", rules.ElectionLiveness, "replicas [1 2]"},
 		{Minority, "never ends a transfer", rules.Progress, "accepts no command"},
 		{Restarts, "cannot restart", rules.ContractMake, "returned the error"},
-		{Costs, "keeps its log", rules.Efficiency, "bytes of saved Raft state"},
+		{Efficiency, "keeps its log", rules.Efficiency, "bytes of saved Raft state"},
 	} {
 		t.Run(string(test.promise), func(t *testing.T) {
-			run := func(flaw string, promises ...sim.Promise) (r *rules.Result, isProbed bool) {
+			run := func(flaw string, promises ...sim.Guarantee) (r *rules.Result, isProbed bool) {
 				config := configFor(withFlaw(flaw))
 				r = Run(t, config, 2, func(c *Cluster) {
-					c.FollowCues()
+					c.TrackTriggers()
 					c.Probe(nil)
 					c.Write(100)
 					for range 12 {
-						c.Block([]int{0}, sim.Apart, sim.Deliver)
+						c.Block([]int{0}, sim.BlockAll, sim.Deliver)
 						c.Probe(promises)
 					}
 					isProbed = true
@@ -113,15 +113,15 @@ func TestEachPromiseFindsItsFlaw(t *testing.T) {
 			}
 			r, _ := run("", test.promise)
 			require.Nil(t, r.Failure, "the reference fails")
-			require.Positive(t, r.Promises[string(test.promise)])
+			require.Positive(t, r.Guarantees[string(test.promise)])
 
 			r, isProbed := run(test.flaw)
 			require.True(t, isProbed, "a probe without promises fails")
-			require.Empty(t, r.Promises)
+			require.Empty(t, r.Guarantees)
 
 			r, isProbed = run(test.flaw, test.promise)
 			failure := r.Failure
-			require.Equal(t, test.property.Class() == rules.Cost, isProbed, "only a violation ends the run")
+			require.Equal(t, test.property.Class() == rules.Performance, isProbed, "only a violation ends the run")
 			require.Equal(t, test.property, failure.Property, "%v", failure)
 			require.Contains(t, failure.What[0], test.says)
 		})
@@ -154,10 +154,10 @@ func TestProbeSparesOnlyWhatItCan(t *testing.T) {
 func TestProbeForgetsALostChange(t *testing.T) {
 	var before, after int
 	r := Run(t, configFor(raft.Full()), 0, func(c *Cluster) {
-		c.FollowCues()
+		c.TrackTriggers()
 		c.Probe(nil)
 		leader := c.CheckOneLeader()
-		c.Block([]int{leader}, sim.Apart, sim.Lose)
+		c.Block([]int{leader}, sim.BlockAll, sim.Lose)
 		c.AskChange(leader, c.Members().Without(c.NextAfter(leader, 1)))
 		c.CheckOneLeader(c.Others(leader)...)
 		before = len(c.possibleMembers())
@@ -171,9 +171,9 @@ func TestProbeForgetsALostChange(t *testing.T) {
 func TestProbeLetsASmallClusterGrow(t *testing.T) {
 	var voters []int
 	r := Run(t, configFor(raft.Full()), 0, func(c *Cluster) {
-		c.FollowCues()
+		c.TrackTriggers()
 		c.Change(raftiface.Membership{Voters: []int{0}})
-		for _, promises := range [][]sim.Promise{nil, {Grows}} {
+		for _, promises := range [][]sim.Guarantee{nil, {Grows}} {
 			c.Probe(promises)
 			voters = append(voters, len(c.Members().Voters))
 		}
@@ -187,10 +187,10 @@ func TestProbeCountsOnlyWhatItChecks(t *testing.T) {
 	config := configFor(raft.Implementation())
 	config.Replicas = 1
 	r := Run(t, config, 0, func(c *Cluster) {
-		c.FollowCues()
-		c.Probe([]sim.Promise{Transfers, Quorums, Restarts})
+		c.TrackTriggers()
+		c.Probe([]sim.Guarantee{Transfers, Quorums, Restarts})
 	})
 	require.Nil(t, r.Failure)
 	require.Equal(t, "probe [quorums restarts]: faults stop", r.Faults()[0].Text)
-	require.Equal(t, map[string]int{"restarts": 1, "idle": 1}, r.Promises)
+	require.Equal(t, map[string]int{"restarts": 1, "idle": 1}, r.Guarantees)
 }

@@ -23,7 +23,7 @@ func (c *Cluster) Read() {
 	latest := c.Roles().Leader
 	for _, i := range c.Others() {
 		if i == latest || c.LastShown(i).Leader || c.Rand.IntN(c.Size()) == 0 {
-			c.pool.OnSpare(clients.MostSpares, func(cl *clients.Client) { cl.GetFrom(i, "k0") })
+			c.pool.OnSpare(clients.MaxSpares, func(cl *clients.Client) { cl.GetFrom(i, "k0") })
 		}
 	}
 }

@@ -24,7 +24,7 @@ type delaySetting struct {
 // undoes it.
 func (c *Cluster) SlowService(replica int, d time.Duration) {
 	text := fmt.Sprintf("the service of replica %d takes %v a message", replica, d)
-	c.InjectUnless(d == 0, "slow-service", []int{replica}, text, func() { c.delays[replica].set(c.Sim, d) })
+	c.InjectOrHeal(d == 0, "slow-service", []int{replica}, text, func() { c.delays[replica].set(c.Sim, d) })
 }
 
 // speedUpServices undoes SlowService for all replicas.

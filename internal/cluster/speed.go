@@ -47,9 +47,9 @@ func (c *Cluster) probeHandover() {
 		c.Step()
 		c.Shutdown(leader)
 		c.CheckLeaderAfter(term)
-		d := c.Vacancy()
+		d := c.LeaderlessTime()
 		c.recoverAll(commitOnly)
-		c.CountPromise(Handover)
+		c.CountGuarantee(Handover)
 		if d <= limit {
 			return
 		}

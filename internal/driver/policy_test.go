@@ -170,7 +170,7 @@ func TestFurtherTimeGoesToRandomScenarios(t *testing.T) {
 
 func TestConsequencesAreNotRepeated(t *testing.T) {
 	cause := results.Run{Scenario: "A", Signature: "One Vote", Failure: &rules.Failure{Property: rules.OneVote}}
-	effect := results.Run{Scenario: "B", Signature: "Election Safety", Failure: &rules.Failure{Lead: "One Vote"}}
+	effect := results.Run{Scenario: "B", Signature: "Election Safety", Failure: &rules.Failure{SharedCause: "One Vote"}}
 	p := newPolicy(false)
 	require.Equal(t, []bool{true, true}, []bool{p.add(cause), p.shouldRepeat(cause)})
 	require.Equal(t, []bool{false, false}, []bool{p.add(effect), p.shouldRepeat(effect)})

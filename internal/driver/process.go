@@ -151,7 +151,7 @@ func readAnswers(
 			ended, timeout, kill = nil, time.Second, func(error) { from.Close() }
 			silence.Restart(time.Now())
 		case now := <-look.C:
-			if silence.Look(now) > timeout {
+			if silence.Tick(now) > timeout {
 				kill(fmt.Errorf("%w for %v", errSilent, timeout))
 			}
 		}

@@ -137,13 +137,13 @@ func TestCorrectRaftWithOneStruct(t *testing.T) {
 	require.Nil(t, r.Failure)
 	require.Positive(t, r.Rules.Sent)
 	require.Equal(t, r.Rules.Sent, r.Rules.Read)
-	require.Empty(t, r.Rules.Off())
+	require.Empty(t, r.Rules.IncompleteRules())
 }
 
 func TestCorrectRaftWithUnknownTypes(t *testing.T) {
 	r := runWith(t, dialect[int]{1, 2}, true)
 	require.Nil(t, r.Failure)
-	require.Equal(t, rules.Rules(), r.Rules.Off())
+	require.Equal(t, rules.Rules(), r.Rules.IncompleteRules())
 	require.Len(t, r.Rules.Unread, 1)
 	require.Contains(t, r.Rules.Unread[0], "whose Type has no String method")
 }
@@ -231,10 +231,10 @@ func TestIndexesThatContradictPrevLogIndex(t *testing.T) {
 	require.Nil(t, r.Failure)
 	require.Len(t, r.Rules.Unread, 1)
 	require.Contains(t, r.Rules.Unread[0], "PrevLogIndex")
-	require.Contains(t, r.Rules.Off(), rules.LogMatching)
-	require.NotContains(t, r.Rules.Off(), rules.OneVote)
+	require.Contains(t, r.Rules.IncompleteRules(), rules.LogMatching)
+	require.NotContains(t, r.Rules.IncompleteRules(), rules.OneVote)
 
 	r = run(true)
 	require.Nil(t, r.Failure)
-	require.Empty(t, r.Rules.Off(), "entries that count from 0 contradict nothing")
+	require.Empty(t, r.Rules.IncompleteRules(), "entries that count from 0 contradict nothing")
 }

@@ -92,11 +92,11 @@ func TestLengthsInPlaceOfIndexes(t *testing.T) {
 			r := runLecture(t, o, seed, true)
 			require.Nil(t, r.Failure, "%v, seed %d", o, seed)
 			if o.vote == o.prefix {
-				require.Empty(t, r.Rules.Off(), o)
+				require.Empty(t, r.Rules.IncompleteRules(), o)
 				continue
 			}
-			require.Contains(t, r.Rules.Off(), rules.ElectionRestriction, o)
-			saw := r.Rules.Saw()
+			require.Contains(t, r.Rules.IncompleteRules(), rules.ElectionRestriction, o)
+			saw := r.Rules.CheckedCounts()
 			require.Equal(t, r.Rules.Sent-1, saw[rules.OneVote])
 			require.Less(t, saw[rules.ElectionRestriction], r.Rules.Sent/2)
 		}

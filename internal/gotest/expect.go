@@ -26,7 +26,7 @@ type ExpectedFailure struct {
 
 // Find runs the scenario until a seed violates the property, and fails t if none does. Other failures are only logged.
 // It calls build, which may be slow, once the expectation and the flags have been validated.
-func (e ExpectedFailure) Find(t *testing.T, build func() scenario.Subject) {
+func (e ExpectedFailure) Find(t *testing.T, build func() scenario.System) {
 	t.Helper()
 	sc, notFound := e.Suite.Find(strings.TrimPrefix(e.Scenario, e.Suite.Name+"/"), "")
 	if err := errors.Join(notFound, flags.Validate(FlagPrefix), checkVendor()); err != nil {

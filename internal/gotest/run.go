@@ -16,7 +16,7 @@ import (
 
 // A Test says what is tested.
 type Test struct {
-	Subject scenario.Subject
+	System scenario.System
 	// Required fails a suite if the implementation lacks features for each of its scenarios.
 	Required bool
 	// ResultsOnly is [driver.Plan.ResultsOnly].
@@ -38,14 +38,14 @@ type session interface {
 // begin returns the session for the role of this process. It ends t if the test or the flags are invalid.
 func (test Test) begin(t *testing.T, suites ...scenario.Suite) session {
 	t.Helper()
-	if err := test.Subject.Validate(); err != nil {
+	if err := test.System.Validate(); err != nil {
 		t.Fatal(err)
 	}
 	if IsClientProcess() {
 		return idleSession{}
 	}
 	if assignment := worker.Assigned(); assignment != nil {
-		return workerSession{test.Subject, assignment}
+		return workerSession{test.System, assignment}
 	}
 	return newDriverSession(t, test, suites)
 }
@@ -71,13 +71,13 @@ func (test Test) Run(t *testing.T, suite scenario.Suite) {
 // Run tests an implementation with one suite.
 func Run(t *testing.T, impl raftiface.Implementation, suite scenario.Suite) {
 	t.Helper()
-	Test{Subject: scenario.Raft(impl)}.Run(t, suite)
+	Test{System: scenario.Raft(impl)}.Run(t, suite)
 }
 
 // RunService tests a service with one suite for whole services.
 func RunService(t *testing.T, service serviceiface.Service, suite scenario.Suite) {
 	t.Helper()
-	Test{Subject: scenario.Service(service)}.Run(t, suite)
+	Test{System: scenario.Service(service)}.Run(t, suite)
 }
 
 // RunSeed runs a scenario once. Unlike [Run], it ignores the flags, and it neither reports a failure nor fails the
@@ -91,7 +91,7 @@ func RunSeed(
 
 // workerSession is the session of a worker process. The driver has selected its subtests with -test.run.
 type workerSession struct {
-	subject    scenario.Subject
+	system     scenario.System
 	assignment *worker.Assignment
 }
 
@@ -101,7 +101,7 @@ func (w workerSession) Run(t *testing.T, suite scenario.Suite) {
 		t.Fatal(err)
 	}
 	for _, sc := range scenarios {
-		t.Run(sc.Name, func(t *testing.T) { w.assignment.Do(worker.New(t, w.subject, suite.Name, sc)) })
+		t.Run(sc.Name, func(t *testing.T) { w.assignment.Do(worker.New(t, w.system, suite.Name, sc)) })
 	}
 }
 

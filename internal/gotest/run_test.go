@@ -78,9 +78,9 @@ func TestChild(t *testing.T) {
 	if *requiredFlag {
 		lacking := scenario.Suite{Name: "lacking", Scenarios: []scenario.Scenario{needs}}
 		impl.Known = nil
-		Test{Subject: scenario.Raft(impl), Required: true}.Run(t, lacking)
+		Test{System: scenario.Raft(impl), Required: true}.Run(t, lacking)
 	}
-	test := Test{Subject: scenario.Raft(impl), ResultsOnly: *resultsOnlyFlag}
+	test := Test{System: scenario.Raft(impl), ResultsOnly: *resultsOnlyFlag}
 	test.Run(t, scenario.Suite{Name: "child", Scenarios: []scenario.Scenario{
 		named("Passes", passes),
 		named("Fails", fails),
@@ -121,7 +121,7 @@ func TestChild(t *testing.T) {
 			}
 		}),
 		named("Waits", func(c *cluster.Cluster) { waits(t, true) }),
-		named("Costs", func(c *cluster.Cluster) { c.CheckCost("pounds", 3, 2) }),
+		named("Costs", func(c *cluster.Cluster) { c.WarnIfAbove("pounds", 3, 2) }),
 		named("FailsOften", func(c *cluster.Cluster) { c.Check(c.Seed()%2 == 0, "seed %d is odd", c.Seed()) }),
 	}})
 }

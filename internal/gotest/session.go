@@ -75,7 +75,7 @@ func (s *driverSession) newDriver(suites []scenario.Suite) (*driver.Driver, erro
 	if s.test.Adjust != nil {
 		s.test.Adjust(&plan)
 	}
-	return driver.New(plan, s.test.Subject.Describe())
+	return driver.New(plan, s.test.System.Describe())
 }
 
 // dirForReports returns the directory for artifacts as an absolute path. Without one, it creates a temporary directory,
@@ -113,7 +113,7 @@ func (s *driverSession) Run(t *testing.T, suite scenario.Suite) {
 	}
 	scenarios = selectScenarios(t, suite.Name, scenarios)
 
-	impl := s.test.Subject.Describe()
+	impl := s.test.System.Describe()
 	if missing := suite.MissingFeatures(impl.Features); s.test.Required && missing != nil {
 		t.Errorf("suites: the test names suite %s, but %s would skip all its scenarios: it does not declare %s",
 			suite.Name, impl.Name, strings.Join(missing, ", "))
@@ -158,7 +158,7 @@ func (s *driverSession) runScenario(t *testing.T, suite string, sc scenario.Scen
 	task.Workers.Command = workerCommand
 	task.Workers.Observe = s.progress.Observe
 	if !flags.isolate {
-		here := worker.New(t, s.test.Subject, suite, sc)
+		here := worker.New(t, s.test.System, suite, sc)
 		here.Observe = s.progress.Observe
 		task.Workers.Here = here.Run
 	}

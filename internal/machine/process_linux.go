@@ -22,8 +22,8 @@ import (
 	"github.com/raftcheck/raftcheck/internal/process"
 )
 
-// Unsupported is nil if this machine can run whole programs. Otherwise it says what they need.
-var Unsupported error
+// ErrUnsupported is nil if this machine can run whole programs. Otherwise it says what they need.
+var ErrUnsupported error
 
 // An osProcess is a real process. It ends when this process ends.
 type osProcess struct {

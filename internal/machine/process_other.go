@@ -9,8 +9,8 @@ import (
 	"github.com/raftcheck/raftcheck/internal/goruntime/machine/raftcheck/protocol"
 )
 
-// Unsupported is nil if this machine can run whole programs. Otherwise it says what they need.
-var Unsupported = errors.New("raftcheck runs whole programs only on Linux with amd64 or arm64")
+// ErrUnsupported is nil if this machine can run whole programs. Otherwise it says what they need.
+var ErrUnsupported = errors.New("raftcheck runs whole programs only on Linux with amd64 or arm64")
 
 type osProcess struct {
 	pid           int
@@ -24,9 +24,9 @@ type osProcess struct {
 
 func roomyMemory() string { return "" }
 
-func startProcess(Command, []string, string) (*osProcess, error) { return nil, Unsupported }
+func startProcess(Command, []string, string) (*osProcess, error) { return nil, ErrUnsupported }
 
-func (*osProcess) run(time.Duration) *Exit { return &Exit{Err: Unsupported} }
+func (*osProcess) run(time.Duration) *Exit { return &Exit{Err: ErrUnsupported} }
 
 func (*osProcess) close() {}
 

@@ -312,7 +312,7 @@ func TestPatched(t *testing.T) {
 		if service.Shards != nil {
 			suite = shards.Suite
 		}
-		gotest.Test{Subject: scenario.Service(service), ResultsOnly: true}.RunSuites(t, suite)
+		gotest.Test{System: scenario.Service(service), ResultsOnly: true}.RunSuites(t, suite)
 		return
 	}
 	impl, ok := patched[os.Getenv(patchVar)]
@@ -321,5 +321,5 @@ func TestPatched(t *testing.T) {
 	}
 	impl.WallTimeout = 3 * time.Second
 	impl.Efficient = *efficientFlag
-	gotest.Test{Subject: scenario.Raft(impl), ResultsOnly: true}.RunSuites(t, catalog.Rafts()...)
+	gotest.Test{System: scenario.Raft(impl), ResultsOnly: true}.RunSuites(t, catalog.Rafts()...)
 }

@@ -51,7 +51,7 @@ func (p *patch) isService() bool { return p.needs == "service" || p.needs == "sh
 
 // isPerformanceBug reports whether the bug only wastes time or space. A default run merely warns about such a bug, so
 // it is tested with Options.Efficient.
-func (p *patch) isPerformanceBug() bool { return p.property.Class() == rules.Cost }
+func (p *patch) isPerformanceBug() bool { return p.property.Class() == rules.Performance }
 
 // packagePath matches names that can be part of an import path.
 var packagePath = regexp.MustCompile(`^[\w./-]+$`)

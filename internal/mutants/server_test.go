@@ -18,8 +18,8 @@ import (
 // TestPatchesInServer adds bugs to examples/server, and runs its test as a whole program.
 func TestPatchesInServer(t *testing.T) {
 	testenv.Long(t, "it builds a program for each patch")
-	if machine.Unsupported != nil {
-		t.Skip(machine.Unsupported)
+	if machine.ErrUnsupported != nil {
+		t.Skip(machine.ErrUnsupported)
 	}
 	// With the tag, the patched programs get another place in the cache than those of the example's own test.
 	binary := filepath.Join(t.TempDir(), "server.test")

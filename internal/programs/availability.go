@@ -18,7 +18,7 @@ const streak = 5
 
 // Probe ends all faults, and waits until all servers are back and the program accepts writes. So the next fault hits a
 // cluster that works, also if the program is slow to start or to elect.
-func (c *Programs) Probe(promises []sim.Promise) {
+func (c *Programs) Probe(promises []sim.Guarantee) {
 	away := slices.DeleteFunc(c.members(), c.Connected)
 	c.RunProbe(promises, c.canSpare, func(absent []int) {
 		client := c.pool.Prober().Port.(*port)
@@ -28,7 +28,7 @@ func (c *Programs) Probe(promises []sim.Promise) {
 			absent = away
 		}
 		if c.repairMachines(absent); absent != nil && c.serveWithout(client, absent) && !isCounted {
-			c.CountPromise(sim.Spare)
+			c.CountGuarantee(sim.Spare)
 		}
 		c.RestartAll()
 		c.awaitOperator()
@@ -68,7 +68,7 @@ func (c *Programs) probeMinorities(client *port) {
 		isComplete = c.serveWithout(client, absent, c.writeAtEach(client, absent)...) && isComplete
 	}
 	if isComplete {
-		c.CountPromise(scenario.Minorities)
+		c.CountGuarantee(scenario.Minorities)
 	}
 	c.awaitAll(client)
 }
@@ -111,7 +111,7 @@ func (c *Programs) serveWithout(client *port, absent []int, keys ...string) (wer
 		c.failLiveness(fmt.Sprintf("none of the servers %v has %s within %v while the servers %v were away. "+
 			"They are a majority, and there was no other fault", present, lack, c.patience(), absent))
 	}
-	c.evidence.add(rules.ProgramEvidence{Absences: len(absent)})
+	c.evidence.add(rules.ProgramEvidence{Outages: len(absent)})
 	for _, server := range absent {
 		c.Network().Link(c.Size(), server).Heal()
 	}
@@ -188,7 +188,7 @@ func (c *Programs) awaitWrites(client *port, among []int) (last clients.Operatio
 		}
 		lack = fmt.Sprintf("accepted %d writes in a row", streak)
 		for range streak {
-			last = clients.Operation{Server: server, Input: client.Draw(clients.Mix{checker.Put}, c.keys)}
+			last = clients.Operation{Server: server, Input: client.Generate(clients.Mix{checker.Put}, c.keys)}
 			if _, ok := client.DoAt(server, last.Input); !ok {
 				return false
 			}

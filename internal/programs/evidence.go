@@ -41,7 +41,7 @@ func (e *evidence) acknowledge(write checker.Input, faults int, by *port) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	e.written[write.Key] = true
-	e.sum.MostKeys, e.sum.LargestValue = len(e.written), max(e.sum.LargestValue, clients.ValueSize(write.Value))
+	e.sum.MaxKeys, e.sum.MaxValueBytes = len(e.written), max(e.sum.MaxValueBytes, clients.ValueSize(write.Value))
 	switch {
 	case by.isProber:
 	case faults > e.repaired:

@@ -49,7 +49,7 @@ func (c *Programs) Upgrade(server int) {
 	})
 }
 
-// standStill implements [sim.System.StandStill].
+// standStill implements [sim.Hooks.Pause].
 func (c *Programs) standStill(server int, d time.Duration) {
 	c.pauseEnd = max(c.pauseEnd, c.Now()+d)
 	c.servers[server].machine.Pause(d)

@@ -8,7 +8,7 @@ import (
 	"github.com/raftcheck/raftcheck/internal/rules"
 )
 
-// loggedNear implements [sim.System.LoggedNear]. The servers of an abandoned run may still change.
+// loggedNear implements [sim.Hooks.LoggedNear]. The servers of an abandoned run may still change.
 func (c *Programs) loggedNear(r *rules.Result) []string {
 	if r.Abandoned {
 		return nil

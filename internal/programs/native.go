@@ -28,9 +28,9 @@ func RunTwice(t *testing.T, config sim.Config, p Setup, scenario func(c *Program
 		n++
 	}
 	if n == max(len(first), len(second)) {
-		r.Program.Repeated = n
+		r.Program.ReproducedSyscalls = n
 	} else {
-		r.Program.Unrepeated = 1
+		r.Program.DivergedSeeds = 1
 		r.Hints = append(r.Hints, "the program does NOT repeat with the same seed, so a failure may not replay. "+
 			describeDifference(first[n:], second[n:]))
 	}

@@ -256,9 +256,9 @@ func (cl *port) putFirstKey(server int) (ok bool) {
 	return ok
 }
 
-// SetWorkload sets the pauses of the busy clients in percent of the usual ones, and [clients.Habits.Deletes].
+// SetWorkload sets the pauses of the busy clients in percent of the usual ones, and [clients.Behavior.Deletes].
 func (c *Programs) SetWorkload(pauses, deletes int) {
-	c.pool.SetWorkload(func(h *clients.Habits) {
+	c.pool.SetWorkload(func(h *clients.Behavior) {
 		h.ShortestPause = h.ShortestPause * time.Duration(pauses) / 100
 		h.LongestPause, h.Deletes = h.LongestPause*time.Duration(pauses)/100, deletes
 	})

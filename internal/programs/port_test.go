@@ -9,7 +9,7 @@ import (
 )
 
 func TestErrorsThatDifferInAPortAreListedOnce(t *testing.T) {
-	c := &Programs{Sim: sim.New(sim.Config{Replicas: 3}, sim.System{})}
+	c := &Programs{Sim: sim.New(sim.Config{Replicas: 3}, sim.Hooks{})}
 	for _, text := range []string{"read 127.0.1.4:34318: timeout", "status 500", "read 127.0.1.4:34321: timeout"} {
 		c.requests.addError(0, text, 0)
 	}

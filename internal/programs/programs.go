@@ -147,14 +147,14 @@ func run(
 	c.model.values = map[int]porcupine.Operation{}
 	c.keys = clients.NewKeys("k", keysInUse, writesPerKey)
 	all := raftiface.AllVoters(config.Replicas).Voters
-	c.Sim = sim.New(config, sim.System{
+	c.Sim = sim.New(config, sim.Hooks{
 		Rules: rules.Config{Groups: [][]int{all}, Clients: 1, Compacts: true, Bytes: true}, IsSupervised: true,
 		Begin: c.begin, Boot: c.boot, Monitor: c.monitor, Observe: c.observe, FindLeaders: c.findLeaders,
-		StandStill: c.standStill, Check: c.check,
+		Pause: c.standStill, Check: c.check,
 		Settle: c.settle, History: func() checker.History { return c.pool.Recorder.History() },
 		LoggedNear: c.loggedNear, Explain: c.explain,
 	})
-	c.pool = clients.NewPool(c.Sim, clients.Habits{
+	c.pool = clients.NewPool(c.Sim, clients.Behavior{
 		ShortestPause: 2 * time.Millisecond, LongestPause: c.timing.Election / 8, ErrorPause: errorPause,
 		Values: "%d-%d", TestsState: true,
 	}, c.NewClient)
@@ -366,7 +366,7 @@ func (c *Programs) settle() {
 	c.proveLeader()
 }
 
-// check implements [sim.System.Check]. A violation that a known issue excuses never hides one that counts.
+// check implements [sim.Hooks.Check]. A violation that a known issue excuses never hides one that counts.
 func (c *Programs) check(r *rules.Result) {
 	defer func() {
 		if v := recover(); v != nil {

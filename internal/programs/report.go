@@ -229,11 +229,11 @@ func (c *Programs) describeLastError(since time.Duration) string {
 	return "The last error was: " + last.text
 }
 
-// explain implements [sim.System.Explain]. The servers of an abandoned run may still change.
+// explain implements [sim.Hooks.Explain]. The servers of an abandoned run may still change.
 func (c *Programs) explain(r *rules.Result) (bug, cause, context rules.Explanation) {
 	if !r.Abandoned {
 		cause, context = c.explainLosses(r), c.explainLogs(r)
-		cause.Causes = append(c.describeChanges(r.Moment()), cause.Causes...)
+		cause.Causes = append(c.describeChanges(r.FailureTime()), cause.Causes...)
 	}
 	return bug, cause, context
 }

@@ -29,8 +29,8 @@ func (cl *port) putFreshKey(server int) (key string, ok bool) {
 func (c *Programs) Write(n int) {
 	for i := range min(n, c.Size()) {
 		server := c.NextAfter(max(0, c.Roles().Leader), i)
-		c.pool.OnSpare(clients.MostSpares, func(cl *clients.Client) {
-			cl.DoAt(server, cl.Draw(clients.Writes, c.keys))
+		c.pool.OnSpare(clients.MaxSpares, func(cl *clients.Client) {
+			cl.DoAt(server, cl.Generate(clients.Writes, c.keys))
 		})
 		c.Step()
 		patient := c.patientClient(server)
@@ -55,7 +55,7 @@ func (c *Programs) patientClient(server int) *port {
 // Read lets idle clients read at each server. It does not wait for them.
 func (c *Programs) Read() {
 	for server := range c.Size() {
-		c.pool.OnSpare(clients.MostSpares, func(cl *clients.Client) { cl.DoAt(server, cl.Draw(clients.Reads, c.keys)) })
+		c.pool.OnSpare(clients.MaxSpares, func(cl *clients.Client) { cl.DoAt(server, cl.Generate(clients.Reads, c.keys)) })
 	}
 }
 

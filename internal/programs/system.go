@@ -10,7 +10,7 @@ import (
 )
 
 // System returns the system under test for [scenario.Scenario.Program].
-func System(setup Setup) scenario.Subject { return system{setup} }
+func System(setup Setup) scenario.System { return system{setup} }
 
 type system struct{ Setup }
 

@@ -12,7 +12,7 @@ import (
 // asked for, or a failure after the program has reached a limit. The rules are the same for Main and for Command.
 func (c *Programs) withholdVerdict(r *rules.Result) {
 	f := r.Failure
-	if f == nil || f.Property.Class() == rules.Cost {
+	if f == nil || f.Property.Class() == rules.Performance {
 		if missed := c.machines.MissedPowerLoss(); missed != "" {
 			what := "raftcheck could not inject a power loss, and only killed the server: " + missed
 			r.Failure = &rules.Failure{Property: rules.Unsimulated, At: r.Virtual, What: []string{what}}
@@ -38,7 +38,7 @@ func (c *Programs) withholdVerdict(r *rules.Result) {
 	}
 
 	// An unsupported syscall can stop a correct server, but only lost data can make it give a wrong answer.
-	limits := c.machines.LostScratch(r.Moment())
+	limits := c.machines.LostScratch(r.FailureTime())
 	if !isWrongAnswer(f) {
 		limits = append(limits, c.machines.Lacks(c.hasFormed.Load() || f.Property == rules.ContractProgram)...)
 		if len(limits) == 0 && unsupportedSyscall.MatchString(f.Quote) {

@@ -54,7 +54,7 @@ type proxy struct {
 	out         []byte            // a reused buffer for the frames of a step
 	steps       int               // the number of steps so far
 	printer     printer
-	pending     []frame            // received but not yet performed; the first is a save that waits for the next instant
+	pending     []frame            // not yet performed; the first is a save that waits for the next instant
 	timer       time.Duration      // the age at which the process next needs to run, or 0 for never
 	cancelTimer func() bool        // cancels the step for timer; nil if there is none
 	stallsOneIn int                // the value last sent with opSetStalls

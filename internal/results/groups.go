@@ -152,16 +152,16 @@ func causesOf(failed []Run) map[string]string {
 	// no line, whose signature is just the name of the property.
 	for _, run := range failed {
 		if f := run.Failure; f.Line != "" {
-			cause := cmp.Or(f.Lead, f.Line)
+			cause := cmp.Or(f.SharedCause, f.Line)
 			causes[run.Signature] = cause
 			setDefault(cmp.Or(f.Bug, string(f.Property)), cause)
 		}
 	}
 
-	// Next comes the [rules.Failure.Lead], unless the failure has stack frames, which identify it better.
+	// Next comes the [rules.Failure.SharedCause], unless the failure has stack frames, which identify it better.
 	for _, run := range failed {
 		if len(run.Failure.Places) == 0 {
-			setDefault(run.Signature, run.Failure.Lead)
+			setDefault(run.Signature, run.Failure.SharedCause)
 		}
 	}
 

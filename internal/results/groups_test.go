@@ -35,7 +35,7 @@ func TestOneCauseIsOneGroup(t *testing.T) {
 		var lines []Line
 		for i, f := range c.failures {
 			line := run(string(f.property), uint64(1+i), f.property)
-			line.Run.Failure.Lead = f.lead
+			line.Run.Failure.SharedCause = f.lead
 			lines = append(lines, line)
 		}
 		var got []string
@@ -53,8 +53,8 @@ func TestGroupsByLine(t *testing.T) {
 		{Property: rules.CatchUpLiveness, Line: "raft.go:10"},
 		{Property: rules.CommitQuorum}, // joins the first line of its property
 		{Property: rules.CommitQuorum, Line: "raft.go:20"},
-		{Property: rules.OneVote, Line: "raft.go:30", Lead: string(rules.PersistBeforeReply)},
-		{Property: rules.TermMonotonicity, Line: "raft.go:40", Lead: string(rules.PersistBeforeReply)},
+		{Property: rules.OneVote, Line: "raft.go:30", SharedCause: string(rules.PersistBeforeReply)},
+		{Property: rules.TermMonotonicity, Line: "raft.go:40", SharedCause: string(rules.PersistBeforeReply)},
 	} {
 		r.Runs = append(r.Runs, Run{Scenario: string(rune('A' + i)), Failure: &f, Signature: SignatureOf(&f, "")})
 	}

@@ -27,7 +27,7 @@ func (r *Results) runNotes() (notes []string) {
 		}
 
 		note := fmt.Sprintf("%s failed, but does not count: %s", run.Failure.Property, run.Known)
-		if run.Failure.Property.Class() == rules.Cost {
+		if run.Failure.Property.Class() == rules.Performance {
 			note = run.Known
 			if examples[note] == "" {
 				examples[note] = fmt.Sprintf(". In %s: %s", run.Name(), strings.Join(run.Failure.What, "; "))

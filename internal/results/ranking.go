@@ -55,7 +55,7 @@ func (r Run) rerunOutcome() rerunOutcome {
 	switch needs := r.Failure.Needs; {
 	case needs == nil:
 		return notRerun
-	case needs.Prompt:
+	case needs.WithoutDelays:
 		return needsNoDelay
 	case needs.Delay != nil:
 		return needsOneDelay

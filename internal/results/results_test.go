@@ -303,7 +303,7 @@ func TestSummarySaysIfTheRepetitionWasNotChecked(t *testing.T) {
 	const unchecked = "the repetition of system calls was NOT checked"
 	once := rules.ProgramEvidence{IsCommand: true}
 	require.Contains(t, summary(once, once), unchecked)
-	require.NotContains(t, summary(once, rules.ProgramEvidence{IsCommand: true, Repeated: 9}), unchecked)
-	require.NotContains(t, summary(once, rules.ProgramEvidence{IsCommand: true, Unrepeated: 1}), unchecked)
+	require.NotContains(t, summary(once, rules.ProgramEvidence{IsCommand: true, ReproducedSyscalls: 9}), unchecked)
+	require.NotContains(t, summary(once, rules.ProgramEvidence{IsCommand: true, DivergedSeeds: 1}), unchecked)
 	require.NotContains(t, summary(rules.ProgramEvidence{}), unchecked)
 }

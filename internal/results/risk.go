@@ -57,8 +57,8 @@ var (
 		rules.ContractMemory:       crashes,
 	}
 	classRisks = map[rules.Class]string{
-		rules.Liveness: "clients wait without an answer",
-		rules.Cost:     "only cost",
+		rules.Liveness:    "clients wait without an answer",
+		rules.Performance: "only cost",
 	}
 )
 

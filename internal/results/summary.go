@@ -65,9 +65,9 @@ func describeProgram(e rules.ProgramEvidence) []string {
 	lines := []string{
 		fmt.Sprintf("%s acknowledged during faults, and %d between them; up to %s, and values of up to %s",
 			plural(e.WritesInFaults, "write"), e.WritesBetween,
-			plural(e.MostKeys, "key"), plural(e.LargestValue, "byte")),
+			plural(e.MaxKeys, "key"), plural(e.MaxValueBytes, "byte")),
 		fmt.Sprintf("a server was away %s while the others had to serve; %s; %s",
-			plural(e.Absences, "time"), snapshots, copies),
+			plural(e.Outages, "time"), snapshots, copies),
 	}
 	if parts := describeOptionalChecks(e); parts != nil {
 		lines = append(lines, strings.Join(parts, "; "))
@@ -85,10 +85,10 @@ func describeOptionalChecks(e rules.ProgramEvidence) (parts []string) {
 		parts = append(parts, fmt.Sprintf("%s left, and %d joined", plural(e.Left, "member"), e.Joined))
 	}
 
-	if e.Unrepeated > 0 {
-		parts = append(parts, plural(e.Unrepeated, "seed")+" did NOT repeat")
-	} else if e.Repeated > 0 {
-		parts = append(parts, fmt.Sprintf("a second run made the same %d system calls", e.Repeated))
+	if e.DivergedSeeds > 0 {
+		parts = append(parts, plural(e.DivergedSeeds, "seed")+" did NOT repeat")
+	} else if e.ReproducedSyscalls > 0 {
+		parts = append(parts, fmt.Sprintf("a second run made the same %d system calls", e.ReproducedSyscalls))
 	} else if e.IsCommand {
 		parts = append(parts, "the repetition of system calls was NOT checked (it needs a pass of NoFaults)")
 	}

@@ -143,7 +143,7 @@ func (r Run) IsEvidence() bool {
 
 // HasWarning reports whether the run went on to its end with a performance warning that does not count.
 func (r Run) HasWarning() bool {
-	return r.Failure != nil && !r.Failed() && r.Failure.Property.Class() == rules.Cost && !r.Failure.EndedRun
+	return r.Failure != nil && !r.Failed() && r.Failure.Property.Class() == rules.Performance && !r.Failure.EndedRun
 }
 
 // IsExcused reports whether the run ended in a violation that a known issue excuses.

@@ -73,7 +73,7 @@ func (b blame) addTo(f *Failure) {
 		f.Bug = b.bug
 	}
 	if b.isUnsaved {
-		f.Lead = string(PersistBeforeReply)
+		f.SharedCause = string(PersistBeforeReply)
 	}
 }
 

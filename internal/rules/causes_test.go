@@ -129,7 +129,7 @@ func TestTwoLeadersLeadToTheQuorum(t *testing.T) {
 	require.Equal(t, ElectionSafety, r.Failure.Property)
 	require.Len(t, r.Failure.Causes, 1)
 	require.Contains(t, r.Failure.Causes[0], "replica 2 is leader of term 1 with votes from [2]")
-	require.Equal(t, string(ElectionQuorum), r.ExplainBrokenRule().Lead)
+	require.Equal(t, string(ElectionQuorum), r.ExplainBrokenRule().SharedCause)
 }
 
 func TestExplainBrokenRule(t *testing.T) {
@@ -137,7 +137,7 @@ func TestExplainBrokenRule(t *testing.T) {
 	s.request(2, 1, requestVote(2, Entry{}), yes(2))
 	r := s.result(ElectionRestriction)
 	r.Failure = &Failure{Property: StateMachineSafety, At: time.Second}
-	require.Equal(t, string(ElectionRestriction), r.ExplainBrokenRule().Lead)
+	require.Equal(t, string(ElectionRestriction), r.ExplainBrokenRule().SharedCause)
 	r.Failure.At = time.Millisecond
 	require.Zero(t, r.ExplainBrokenRule(), "the rule was broken later")
 	r.Failure = &Failure{Property: ApplyOrder, At: time.Second}
@@ -193,7 +193,7 @@ func TestObstaclesNeedEvidence(t *testing.T) {
 			Now: 10 * time.Second, Connected: []bool{true, true, true, true, true}, ElectionTimeout: 11 * time.Second,
 		})
 		require.Contains(t, strings.Join(e.Causes, "\n"), want)
-		require.NotEmpty(t, e.Lead)
+		require.NotEmpty(t, e.SharedCause)
 	}
 }
 

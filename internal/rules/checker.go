@@ -41,7 +41,7 @@ type Checker struct {
 	Read int
 	// Sent is the number of messages between replicas, readable or not.
 	Sent int
-	// Unread describes the kinds of messages and the fields that could not be read. See also [Checker.Off].
+	// Unread describes the kinds of messages and the fields that could not be read. See also [Checker.IncompleteRules].
 	Unread []string
 
 	// Tolerated has up to two messages for each ignored rule that was broken: the first one, and the first one of the
@@ -125,8 +125,10 @@ func (c *Checker) StateOf(replica int) State {
 	return State{r.highest.term, r.ledTerm > 0 && r.ledTerm == r.highest.term}
 }
 
-// Led returns the latest term in which a replica sent a message as leader since its start, or 0.
-func (c *Checker) Led(replica int) (term int) { return c.models[replica].replicas[replica].ledTerm }
+// LastLedTerm returns the latest term in which a replica sent a message as leader since its start, or 0.
+func (c *Checker) LastLedTerm(replica int) (term int) {
+	return c.models[replica].replicas[replica].ledTerm
+}
 
 // HasCommittedAll reports whether the commit index of a leader has reached the last entry that it sent.
 func (c *Checker) HasCommittedAll(leader int) bool {

@@ -123,7 +123,7 @@ func (r *Result) describeGap(applied Fact, skipped int) string {
 func (r *Result) ExplainSendOrder() Explanation {
 	follows := []Property{ApplyOrder, StateMachineSafety, Linearizability, ServiceLiveness}
 	a := r.Rules.variables.applyOrder.disorder
-	if a == nil || a.at > r.Moment() || r.Failure.Line != "" || !slices.Contains(follows, r.Failure.Property) {
+	if a == nil || a.at > r.FailureTime() || r.Failure.Line != "" || !slices.Contains(follows, r.Failure.Property) {
 		return Explanation{}
 	}
 	cause := pointTo(a, "sent the command at index %d to its service after the one at index %d", a.value, a.before)

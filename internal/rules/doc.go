@@ -47,5 +47,6 @@
 // wire.go.
 //
 // Once a message is unreadable, only the rules that find a contradiction between two messages continue (unread.go). The
-// rest argue from the absence of a message, and could raise a false alarm. [Checker.Off] lists the affected rules.
+// rest argue from the absence of a message, and could raise a false alarm. [Checker.IncompleteRules] lists the affected
+// rules.
 package rules

@@ -27,15 +27,15 @@ type ProgramEvidence struct {
 	// the writes of probes.
 	WritesInFaults int `json:"writes_in_faults"`
 	WritesBetween  int `json:"writes_between"`
-	// Absences counts the servers that were unavailable while the others had to accept writes.
-	Absences int `json:"absences"`
+	// Outages counts the servers that were unavailable while the others had to accept writes.
+	Outages int `json:"absences"`
 	// Compared counts the values in the own copies of servers that were compared with a read.
 	Compared int `json:"compared"`
 	// Snapshots counts the messages with a snapshot or a part of one that began to arrive. Only a decoder shows them.
 	Snapshots int `json:"snapshots"`
-	// MostKeys is the highest number of keys that a run has written, and LargestValue the most bytes of one write.
-	MostKeys     int `json:"most_keys"`
-	LargestValue int `json:"largest_value"`
+	// MaxKeys is the highest number of keys that a run has written, and MaxValueBytes the most bytes of one write.
+	MaxKeys       int `json:"most_keys"`
+	MaxValueBytes int `json:"largest_value"`
 	// Watched counts the changes that watches have delivered.
 	Watched int `json:"watched,omitempty"`
 	// Joined and Left count the membership changes.
@@ -44,10 +44,10 @@ type ProgramEvidence struct {
 	// IsCommand means that the servers were not built for the simulation. Only a second run shows that they are
 	// deterministic.
 	IsCommand bool `json:"is_command,omitempty"`
-	// Repeated counts the system calls of a command that were the same in a second run, and Unrepeated the runs that
-	// have differed from their second one.
-	Repeated   int `json:"repeated,omitempty"`
-	Unrepeated int `json:"unrepeated,omitempty"`
+	// ReproducedSyscalls counts the system calls of a command that were the same in a second run, and DivergedSeeds the
+	// runs that have differed from their second one.
+	ReproducedSyscalls int `json:"repeated,omitempty"`
+	DivergedSeeds      int `json:"unrepeated,omitempty"`
 	// Admin says how often each operation of the administrator has succeeded.
 	Admin map[string]int `json:"admin,omitempty"`
 	// Interrupted counts the operations of the administrator during which their server crashed.
@@ -65,20 +65,20 @@ func (e ProgramEvidence) Plus(other ProgramEvidence) ProgramEvidence {
 	}
 
 	return ProgramEvidence{
-		WritesInFaults: e.WritesInFaults + other.WritesInFaults,
-		WritesBetween:  e.WritesBetween + other.WritesBetween,
-		Absences:       e.Absences + other.Absences,
-		Compared:       e.Compared + other.Compared,
-		Snapshots:      e.Snapshots + other.Snapshots,
-		MostKeys:       max(e.MostKeys, other.MostKeys),
-		LargestValue:   max(e.LargestValue, other.LargestValue),
-		Watched:        e.Watched + other.Watched,
-		Joined:         e.Joined + other.Joined,
-		Left:           e.Left + other.Left,
-		IsCommand:      e.IsCommand || other.IsCommand,
-		Repeated:       e.Repeated + other.Repeated,
-		Unrepeated:     e.Unrepeated + other.Unrepeated,
-		Admin:          admin,
-		Interrupted:    e.Interrupted + other.Interrupted,
+		WritesInFaults:     e.WritesInFaults + other.WritesInFaults,
+		WritesBetween:      e.WritesBetween + other.WritesBetween,
+		Outages:            e.Outages + other.Outages,
+		Compared:           e.Compared + other.Compared,
+		Snapshots:          e.Snapshots + other.Snapshots,
+		MaxKeys:            max(e.MaxKeys, other.MaxKeys),
+		MaxValueBytes:      max(e.MaxValueBytes, other.MaxValueBytes),
+		Watched:            e.Watched + other.Watched,
+		Joined:             e.Joined + other.Joined,
+		Left:               e.Left + other.Left,
+		IsCommand:          e.IsCommand || other.IsCommand,
+		ReproducedSyscalls: e.ReproducedSyscalls + other.ReproducedSyscalls,
+		DivergedSeeds:      e.DivergedSeeds + other.DivergedSeeds,
+		Admin:              admin,
+		Interrupted:        e.Interrupted + other.Interrupted,
 	}
 }

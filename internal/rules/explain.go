@@ -49,14 +49,14 @@ func (r *Result) ExplainBrokenRule() (e Explanation) {
 		e.Line = m.blame.line
 		e.Bug = m.blame.bug
 		if e.Line == "" {
-			e.Lead = m.name()
+			e.SharedCause = m.name()
 		}
 		if r.ExplainDoubleVote().Bug == "" {
 			e.Causes = []string{fmt.Sprintf("before that, at %.6fs, a message broke the rule %s: %s",
 				m.Event.At.Seconds(), m.Rule, strings.Join(m.explained(), "\n"))}
 		}
 	} else if r.Failure.Property == ElectionSafety && r.Failure.Line == "" && r.hasUnelectedLeader() {
-		e.Lead = string(ElectionQuorum)
+		e.SharedCause = string(ElectionQuorum)
 	}
 	return e
 }
@@ -66,7 +66,7 @@ func (r *Result) ExplainBrokenRule() (e Explanation) {
 func (r *Result) mayFollowFrom(m *InvalidMessage) bool {
 	p := r.Failure.Property
 	rule := m.Rule
-	if m.Event.At > r.Moment() || r.Failure.Line != "" || !slices.Contains(consequences[rule], p) {
+	if m.Event.At > r.FailureTime() || r.Failure.Line != "" || !slices.Contains(consequences[rule], p) {
 		return false
 	}
 	if !slices.Contains(electionRules, rule) || slices.Contains(electionRules, p) {
@@ -100,7 +100,7 @@ func (r *Result) ExplainLostState() Explanation {
 
 	var crash trace.Event
 	for _, e := range r.Trace.Events() {
-		if e.From != m.Event.From || e.At <= m.Event.At || e.At > r.Moment() {
+		if e.From != m.Event.From || e.At <= m.Event.At || e.At > r.FailureTime() {
 			continue
 		}
 		switch {
@@ -123,7 +123,7 @@ func (r *Result) ExplainMisplacedEntries() (e Explanation) {
 		return e
 	}
 	for _, m := range r.Rules.models {
-		if sent := m.misplaced; sent != nil && sent.At <= r.Moment() {
+		if sent := m.misplaced; sent != nil && sent.At <= r.FailureTime() {
 			return Explanation{Bug: misplacedEntries, Causes: []string{fmt.Sprintf(
 				"at %.6fs replica %d sent PrevLogIndex %d with entries that begin at index %d",
 				sent.At.Seconds(), sent.From, sent.Message.Raft.Prev.Index, sent.Message.FirstIndex)}}
@@ -142,7 +142,7 @@ const ErasedSnapshot = "Erased Snapshot"
 func (r *Result) ExplainEmptySnapshot() (e Explanation) {
 	for _, m := range r.Rules.models {
 		sent := m.emptySnapshot
-		if sent == nil || sent.At > r.Moment() || slices.Contains(electionRules, r.Failure.Property) {
+		if sent == nil || sent.At > r.FailureTime() || slices.Contains(electionRules, r.Failure.Property) {
 			continue
 		}
 		cause := fmt.Sprintf("at %.6fs replica %d sent a snapshot of 0 bytes up to index %d",

@@ -34,11 +34,11 @@ type Failure struct {
 	// Bug names the bug that probably led to the failure, or is "". It is a message rule if a
 	// message broke that rule before, and the run ignored it.
 	Bug string `json:",omitempty"`
-	// Lead names a finding that failures of other properties can share: an obstacle to progress, or a message rule
-	// that was broken, too. Summaries put such failures into one group.
-	Lead string `json:",omitempty"`
+	// SharedCause names a finding that failures of other properties can share: an obstacle to progress, or a message
+	// rule that was broken, too. Summaries put such failures into one group.
+	SharedCause string `json:",omitempty"`
 	// Line is the statement that has caused the failure, such as "raft.go:12". The first cause says how. Summaries put
-	// failures with the same line into one group, unless they have a Lead.
+	// failures with the same line into one group, unless they have a SharedCause.
 	Line string `json:",omitempty"`
 	// Places has the function in which the implementation panicked or hangs, and perhaps its caller. An example is
 	// "example.com/raft.(*Raft).tick (raft.go:12)". For a data race, it has the two accesses.
@@ -53,7 +53,7 @@ type Failure struct {
 	Kinds []raftiface.FactKind `json:",omitempty"`
 	// AnyOrder means that the Causes hold in any order of goroutines. A delay has only changed the timing then.
 	AnyOrder bool `json:",omitempty"`
-	// EndedRun marks a finding of class [Cost] that is more than a warning, because the run could not go on.
+	// EndedRun marks a finding of class [Performance] that is more than a warning, because the run could not go on.
 	EndedRun bool `json:",omitempty"`
 	// Excess is how many messages an idle leader has sent too many in the last second. It is 0 for other failures.
 	Excess int `json:"-"`
@@ -67,23 +67,23 @@ type Failure struct {
 
 // An Explanation is what one explainer knows about a failure. Its fields are those of [Failure], and all are optional.
 type Explanation struct {
-	Causes   []string
-	Context  []string
-	Bug      string
-	Lead     string
-	Line     string
-	Places   []string
-	Kinds    []raftiface.FactKind
-	AnyOrder bool
+	Causes      []string
+	Context     []string
+	Bug         string
+	SharedCause string
+	Line        string
+	Places      []string
+	Kinds       []raftiface.FactKind
+	AnyOrder    bool
 }
 
 // Explained returns the failure with these explanations in place of its own. The facts stay in the order of the
-// explanations. The first Bug, Lead, Line and Places count, and no cause follows a Bug.
+// explanations. The first Bug, SharedCause, Line and Places count, and no cause follows a Bug.
 func (f Failure) Explained(all ...Explanation) *Failure {
 	f.Causes = nil
 	f.Context = nil
 	f.Bug = ""
-	f.Lead = ""
+	f.SharedCause = ""
 	f.Line = ""
 	f.Places = nil
 	f.Kinds = nil
@@ -96,7 +96,7 @@ func (f Failure) Explained(all ...Explanation) *Failure {
 		f.Context = append(f.Context, e.Context...)
 		f.Kinds = append(f.Kinds, e.Kinds...)
 		f.Bug = cmp.Or(f.Bug, e.Bug)
-		f.Lead = cmp.Or(f.Lead, e.Lead)
+		f.SharedCause = cmp.Or(f.SharedCause, e.SharedCause)
 		if len(f.Places) == 0 {
 			f.Places = e.Places
 		}
@@ -109,7 +109,8 @@ func (f Failure) Explained(all ...Explanation) *Failure {
 // Explanation returns the explanation that the failure has.
 func (f Failure) Explanation() Explanation {
 	return Explanation{
-		Causes: f.Causes, Context: f.Context, Bug: f.Bug, Lead: f.Lead, Line: f.Line, Places: f.Places, Kinds: f.Kinds,
+		Causes: f.Causes, Context: f.Context, Bug: f.Bug, SharedCause: f.SharedCause, Line: f.Line, Places: f.Places,
+		Kinds: f.Kinds,
 	}
 }
 

@@ -148,7 +148,7 @@ func (f Failure) Quoted(known []raftiface.KnownIssue, lines []string) (quoted []
 
 // LoggedBefore returns the lines that some replicas logged within a time before the failure. nil means all replicas.
 func (r *Result) LoggedBefore(within time.Duration, replicas []int) (lines []string) {
-	moment := r.Moment()
+	moment := r.FailureTime()
 	for _, e := range r.Lines() {
 		if moment-within <= e.At && e.At <= moment && (replicas == nil || slices.Contains(replicas, e.From)) {
 			lines = append(lines, e.Text)

@@ -43,8 +43,8 @@ type Needs struct {
 	Duplicates bool `json:",omitempty"`
 	// Delay is the last delay without which the run does not fail. It is nil unless further runs rule out chance.
 	Delay *Delay `json:",omitempty"`
-	// Prompt means that the scenario also fails if no goroutine is delayed.
-	Prompt bool `json:",omitempty"`
+	// WithoutDelays means that the scenario also fails if no goroutine is delayed.
+	WithoutDelays bool `json:",omitempty"`
 }
 
 // DescribeDelay returns the fact about the delay, if the failure needs one. n may be nil.
@@ -107,5 +107,5 @@ func nameFaults(faults []Fault) (names []string) {
 
 // IsNeedless reports whether an event is a delay that is known not to explain the failure. n may be nil.
 func (n *Needs) IsNeedless(e trace.Event) bool {
-	return n != nil && e.Kind == trace.Stalled && (n.Prompt || n.Delay != nil && n.Delay.Until != e.At)
+	return n != nil && e.Kind == trace.Stalled && (n.WithoutDelays || n.Delay != nil && n.Delay.Until != e.At)
 }

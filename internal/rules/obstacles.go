@@ -55,7 +55,7 @@ func (c *Checker) Obstacles(now Conditions) (e Explanation) {
 		e.Kinds = append(e.Kinds, o.kinds...)
 		e.Line = cmp.Or(e.Line, o.line)
 		if e.Line == "" {
-			e.Lead = cmp.Or(e.Lead, o.lead)
+			e.SharedCause = cmp.Or(e.SharedCause, o.lead)
 		}
 	}
 	return e
@@ -79,7 +79,7 @@ func (c *Checker) newObstacles(m *model, now Conditions) *obstacles {
 	}
 }
 
-// find runs all analyses. The first one that adds a fact supplies [Failure.Lead].
+// find runs all analyses. The first one that adds a fact supplies [Failure.SharedCause].
 func (o *obstacles) find() {
 	analyses := []struct {
 		lead string

@@ -288,7 +288,7 @@ func TestOnlyLeadersAfterTheFaultsAreMany(t *testing.T) {
 		l.checker.Check(trace.Event{At: time.Duration(i) * time.Second, Kind: trace.Shown, Term: i, Leader: true})
 	}
 	now := Conditions{Now: 2 * manyLeaders * time.Second, Connected: make([]bool, 3)}
-	require.Equal(t, "no stable leader", l.checker.Obstacles(now).Lead)
+	require.Equal(t, "no stable leader", l.checker.Obstacles(now).SharedCause)
 	now.Quiet = now.Now - 3*time.Second
-	require.Empty(t, l.checker.Obstacles(now).Lead)
+	require.Empty(t, l.checker.Obstacles(now).SharedCause)
 }

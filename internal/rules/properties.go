@@ -14,9 +14,9 @@ const (
 	// Contract: the implementation broke the contract of package raftiface, or it ended or hung
 	// the process.
 	Contract Class = "contract"
-	// Cost: the replicas needed more messages, bytes, storage or time than the bound. A correct Raft
+	// Performance: the replicas needed more messages, bytes, storage or time than the bound. A correct Raft
 	// may do that.
-	Cost Class = "cost"
+	Performance Class = "cost"
 	// NoVerdict: the run says nothing about the implementation.
 	NoVerdict Class = "no verdict"
 )
@@ -206,9 +206,9 @@ var properties = map[Property]struct {
 	MutualExclusion:  {Safety, "two clients must never hold the same lock at the same time (6.5840 lab 2)"},
 	Speed:            {Liveness, "without faults, most writes must be as fast as the lab requires (6.5840 lab 4)"},
 	Claim:            {Safety, "the cluster must do what the scenario requires"},
-	Efficiency:       {Cost, "the replicas must not need more messages, bytes or storage than the bound"},
-	RecoveryTime:     {Cost, "when the faults have stopped, a cluster must soon be as fast as it was before"},
-	Congestion:       {Cost, "a large snapshot or backlog must not keep a cluster from its work (§5.6, §7)"},
+	Efficiency:       {Performance, "the replicas must not need more messages, bytes or storage than the bound"},
+	RecoveryTime:     {Performance, "when the faults have stopped, a cluster must soon be as fast as it was before"},
+	Congestion:       {Performance, "a large snapshot or backlog must not keep a cluster from its work (§5.6, §7)"},
 	ContractMake:     {Contract, "Make failed, or raftcheck cannot use its result (raftiface.Implementation)"},
 	ContractApplyMsg: {Contract, "a replica delivered an invalid ApplyMsg (raftiface, messages)"},
 	ContractRPC: {Contract,

@@ -25,8 +25,8 @@ type Result struct {
 	// FaultsInEffect is the number of faults that took effect: a node crashed, a link was cut, a save was delayed.
 	// Repairs, skipped faults and crash points that no save reached do not count.
 	FaultsInEffect int
-	// Promises says how often probes have checked each guarantee.
-	Promises map[string]int
+	// Guarantees says how often probes have checked each guarantee.
+	Guarantees map[string]int
 	// Program is nil unless the run has tested a whole program.
 	Program *ProgramEvidence
 	// Injected has the faults that another run can leave out, also those that this run has left out.
@@ -65,8 +65,8 @@ type Result struct {
 // Faults returns the events of what the scenario did to the cluster.
 func (r *Result) Faults() []trace.Event { return r.events(trace.Fault) }
 
-// Moment returns the time at which a failed run went wrong. A history is only checked after the run.
-func (r *Result) Moment() time.Duration {
+// FailureTime returns the time at which a failed run went wrong. A history is only checked after the run.
+func (r *Result) FailureTime() time.Duration {
 	if wrong := r.Check.Contradiction; wrong != nil && r.Failure.Property == Linearizability {
 		return wrong.At
 	}

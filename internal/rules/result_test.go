@@ -20,7 +20,7 @@ func TestClass(t *testing.T) {
 		CommitLiveness:  Liveness,
 		Progress:        Liveness,
 		NoPanic:         Contract,
-		Efficiency:      Cost,
+		Efficiency:      Performance,
 		Undecided:       NoVerdict,
 		"Beauty":        "",
 	} {

@@ -317,9 +317,9 @@ func (c *Checker) noteOmissions() {
 	}
 }
 
-// Off returns the rules that were not checked, wholly or in part, because messages or fields could not be read.
-// [Checker.Unread] names these. Off is for the Checker of a [Result]. It omits the rules that the run ignored.
-func (c *Checker) Off() (off []Property) {
+// IncompleteRules returns the rules that were not checked, wholly or in part, because messages or fields could not be
+// read. [Checker.Unread] names these. Off is for the Checker of a [Result]. It omits the rules that the run ignored.
+func (c *Checker) IncompleteRules() (off []Property) {
 	for _, r := range rules {
 		isOff := c.hasStopped(r) || r.reads&c.readability.unread != 0 ||
 			slices.Contains(c.unobserved(), r.property)
@@ -330,11 +330,11 @@ func (c *Checker) Off() (off []Property) {
 	return off
 }
 
-// Saw returns how many messages each rule of [Checker.Off] has checked. It omits the rules that lack a field or all
-// their messages.
-func (c *Checker) Saw() map[Property]int {
+// CheckedCounts returns how many messages each rule of [Checker.IncompleteRules] has checked. It omits the rules that
+// lack a field or all their messages.
+func (c *Checker) CheckedCounts() map[Property]int {
 	saw := map[Property]int{}
-	off := c.Off()
+	off := c.IncompleteRules()
 	for _, r := range rules {
 		if !slices.Contains(off, r.property) || slices.Contains(c.unobserved(), r.property) {
 			continue

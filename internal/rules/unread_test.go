@@ -75,14 +75,14 @@ func TestRulesThatAreOff(t *testing.T) {
 			r := resultOf(c.change)
 			require.Nil(t, r.Rules.First)
 			require.Equal(t, c.unread, r.Rules.Unread)
-			require.Equal(t, c.off, r.Rules.Off())
+			require.Equal(t, c.off, r.Rules.IncompleteRules())
 		})
 	}
 }
 
 func TestIgnoredRulesAreNotOff(t *testing.T) {
 	r := resultOf(func(m *trace.Message) { m.Raft.Commit = -1 }, CommitQuorum)
-	require.Equal(t, []Property{PersistBeforeReply}, r.Rules.Off())
+	require.Equal(t, []Property{PersistBeforeReply}, r.Rules.IncompleteRules())
 }
 
 // voteTwice lets replica 1 vote a second time in term 1. Each vote is read by a guess.
@@ -113,7 +113,7 @@ func TestUnclearAnswerEndsTheGuess(t *testing.T) {
 	s.add(trace.Sent, 4, 0, &trace.Message{Request: request, Unread: "the reply of Vote{Ok int}"})
 	c := voteTwice(s)
 	require.Nil(t, c.First)
-	require.Contains(t, c.Off(), OneVote)
+	require.Contains(t, c.IncompleteRules(), OneVote)
 }
 
 func TestElectionsWithUnreadVotesAreNotDescribed(t *testing.T) {

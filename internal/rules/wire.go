@@ -41,7 +41,7 @@ func (c *Checker) DescribeDecoding() (notes []string) {
 	}
 
 	var off []string
-	for _, rule := range c.Off() {
+	for _, rule := range c.IncompleteRules() {
 		off = append(off, string(rule))
 	}
 

@@ -148,7 +148,7 @@ func TestRulesThatBytesCannotShow(t *testing.T) {
 			s.requireInvalid(t, c.rule, raftiface.AllVoters(5))
 			checker := s.checkDecoded(raftiface.AllVoters(5), c.sender)
 			requireRule(t, "", checker)
-			require.Equal(t, c.off, checker.Off())
+			require.Equal(t, c.off, checker.IncompleteRules())
 		})
 	}
 }
@@ -157,7 +157,7 @@ func TestSilentDecoderTurnsOffAllRules(t *testing.T) {
 	s := &script{saves: map[int]int{}}
 	s.add(trace.Sent, 0, 1, &trace.Message{Method: "TCP 7000", Size: 10})
 	c := s.checkDecoded(raftiface.AllVoters(5), trace.Decoded{})
-	require.Equal(t, Rules(), c.Off())
+	require.Equal(t, Rules(), c.IncompleteRules())
 	require.Len(t, c.DescribeDecoding(), 1)
 	require.Contains(t, c.DescribeDecoding()[0], "Program.Decode has not read any message between the servers")
 }

@@ -16,7 +16,7 @@ type Programs interface {
 	ProgramFaults
 
 	// Probe heals all faults, and checks that the cluster recovers and keeps the given guarantees.
-	Probe(guarantees []sim.Promise)
+	Probe(guarantees []sim.Guarantee)
 }
 
 // ProgramServers observes the servers of a program, and changes their versions and the membership.
@@ -67,8 +67,8 @@ type ProgramFaults interface {
 // Minorities is the guarantee that a program stays available without any minority of its servers. The probe
 // disconnects one maximal minority after another, so that every server is needed for a quorum at least once. This
 // finds a server that has not rejoined the cluster.
-const Minorities sim.Promise = "minorities"
+const Minorities sim.Guarantee = "minorities"
 
 // ProgramGuarantees are those that the probe of a program can check. For [sim.Spare], servers that are down or
 // disconnected count as victims too.
-var ProgramGuarantees = []sim.Promise{sim.Spare, Minorities}
+var ProgramGuarantees = []sim.Guarantee{sim.Spare, Minorities}

@@ -12,9 +12,9 @@ import (
 	"github.com/raftcheck/raftcheck/raftiface/serviceiface"
 )
 
-// A Subject is the code under test: a Raft, a service, a whole program or a store. Drivers and workers know it only
+// A System is the code under test: a Raft, a service, a whole program or a store. Drivers and workers know it only
 // through this interface.
-type Subject interface {
+type System interface {
 	// Describe returns its name and what it declares.
 	Describe() raftiface.Implementation
 	// Validate returns an error if the user's description is incomplete or contradicts itself.
@@ -41,7 +41,7 @@ func (sc Scenario) Configure(config sim.Config) sim.Config {
 }
 
 // Raft returns the subject for [Scenario.Run].
-func Raft(impl raftiface.Implementation) Subject { return raftSubject{impl} }
+func Raft(impl raftiface.Implementation) System { return raftSubject{impl} }
 
 type raftSubject struct{ raftiface.Implementation }
 
@@ -55,7 +55,7 @@ func (s raftSubject) Play(t *testing.T, sc Scenario, config sim.Config) *rules.R
 }
 
 // Service returns the subject for [Scenario.Service].
-func Service(service serviceiface.Service) Subject { return serviceSubject{service} }
+func Service(service serviceiface.Service) System { return serviceSubject{service} }
 
 type serviceSubject struct{ serviceiface.Service }
 
@@ -69,7 +69,7 @@ func (s serviceSubject) Play(t *testing.T, sc Scenario, config sim.Config) *rule
 }
 
 // Store returns the subject for [Scenario.Store]. It runs without the simulator.
-func Store(name string, options raftiface.Options) Subject { return storeSubject{name, options} }
+func Store(name string, options raftiface.Options) System { return storeSubject{name, options} }
 
 type storeSubject struct {
 	name string

@@ -14,7 +14,7 @@ import (
 // file of a failed run shows exactly what happened.
 type AllowList struct {
 	Actions  []Kind
-	Promises []sim.Promise
+	Promises []sim.Guarantee
 	// Machines allows slow links and disks. See [Schedule.Machines].
 	Machines bool
 }
@@ -37,7 +37,7 @@ func (list AllowList) Scenarios(subject Subject) []scenario.Scenario {
 }
 
 func (list AllowList) filter(s Schedule) Schedule {
-	isForbidden := func(p sim.Promise) bool { return !slices.Contains(list.Promises, p) }
+	isForbidden := func(p sim.Guarantee) bool { return !slices.Contains(list.Promises, p) }
 	var allowed []Action
 	for _, a := range s.Actions {
 		if slices.Contains(list.Actions, a.Do) {

@@ -53,14 +53,14 @@ type ambusher struct {
 
 	fewestVoters int // of a change: 1 if the implementation supports that, otherwise 2
 
-	cues     []sim.Cue
-	early    []sim.Cue // come soon after a request
+	cues     []sim.Trigger
+	early    []sim.Trigger // come soon after a request
 	faults   []func(m move)
 	requests []func(to Target)
 	freezes  int // One lock in this number freezes, unless it is 0.
 	stalls   int // is the same for shorter delays.
 	kinds    deck[func()]
-	promises deck[sim.Promise]
+	promises deck[sim.Guarantee]
 
 	conditions   *Conditions // of the network in this round
 	greeting     int         // the number of commands for each new leader in this round
@@ -83,7 +83,7 @@ func (d *deck[T]) deal(r *rand.Rand) (card T) {
 
 // A move is a step of a round.
 type move struct {
-	on     []sim.Cue
+	on     []sim.Trigger
 	within Moment
 
 	request func(to Target) // or nil
@@ -99,9 +99,9 @@ type move struct {
 // generateAmbush returns a random schedule whose faults wait for steps of the protocol. It depends on the seed and on
 // the implementation's features and cluster sizes.
 func generateAmbush(subject Subject, seed uint64, impl raftiface.Implementation) Schedule {
-	g := newAmbusher(subject, seed, sim.Cues)
+	g := newAmbusher(subject, seed, sim.Triggers)
 	g.features = impl.Features
-	g.early = []sim.Cue{sim.SendsEntries, sim.Accepts, sim.Answers, sim.Asks, sim.Commits}
+	g.early = []sim.Trigger{sim.SendsEntries, sim.Accepts, sim.Answers, sim.Asks, sim.Commits}
 	setup := setups[(seed-1)%uint64(len(setups))]
 	g.Replicas = sizeFor(impl, setup.replicas)
 	if g.features.Membership && g.Replicas == setup.replicas && impl.Supports(setup.members) {
@@ -130,7 +130,7 @@ func generateAmbush(subject Subject, seed uint64, impl raftiface.Implementation)
 	return g.rounds(setup.rounds, setup.rest)
 }
 
-func newAmbusher(subject Subject, seed uint64, cues []sim.Cue) *ambusher {
+func newAmbusher(subject Subject, seed uint64, cues []sim.Trigger) *ambusher {
 	g := &ambusher{generator: *newGenerator(subject, seed, 0xa3b5, raftiface.Implementation{}), cues: cues, early: cues}
 	g.kinds.cards = []func(){
 		g.strike, g.strike, g.overtake, g.overtake, g.overtake, g.overtake, g.overtake, g.lag, g.lag, g.lag,
@@ -159,7 +159,7 @@ func (g *ambusher) do(a Action) { g.add(g.now, a) }
 
 func (g *ambusher) doOn(kind Kind, replica Target) { g.do(Action{Do: kind, Replica: &replica}) }
 
-func (g *ambusher) await(within Moment, on ...sim.Cue) {
+func (g *ambusher) await(within Moment, on ...sim.Trigger) {
 	g.do(Action{Do: Await, On: on, For: within, Count: g.greeting})
 }
 
@@ -211,8 +211,8 @@ func (g *ambusher) round() {
 }
 
 func (g *ambusher) choosePromises() {
-	cards := []sim.Promise{cluster.Quorums, cluster.Quorums, cluster.Quorums, cluster.Restarts, cluster.Restarts}
-	cards = append(cards, cluster.Costs, cluster.Minority, sim.Speed, sim.Speed)
+	cards := []sim.Guarantee{cluster.Quorums, cluster.Quorums, cluster.Quorums, cluster.Restarts, cluster.Restarts}
+	cards = append(cards, cluster.Efficiency, cluster.Minority, sim.Speed, sim.Speed)
 	if g.features.LeaderTransfer && g.features.Shutdown {
 		cards = append(cards, cluster.Handover)
 	}
@@ -229,7 +229,7 @@ func (g *ambusher) choosePromises() {
 }
 
 // probe adds a probe with the given promises and some others, as far as the subject has them.
-func (g *ambusher) probe(promises ...sim.Promise) {
+func (g *ambusher) probe(promises ...sim.Guarantee) {
 	if slices.Contains(promises, sim.Spare) && g.oneIn(2) {
 		promises = append(promises, cluster.Bridge)
 	}
@@ -248,8 +248,8 @@ func (g *ambusher) probe(promises ...sim.Promise) {
 	if g.Members > 0 && !g.oneIn(6) {
 		promises = append(promises, cluster.Grows)
 	}
-	isLacking := func(p sim.Promise) bool { return !slices.Contains(promisesOf[g.Subject], p) }
-	g.do(Action{Do: Probe, Promises: append([]sim.Promise(nil), slices.DeleteFunc(promises, isLacking)...)})
+	isLacking := func(p sim.Guarantee) bool { return !slices.Contains(promisesOf[g.Subject], p) }
+	g.do(Action{Do: Probe, Promises: append([]sim.Guarantee(nil), slices.DeleteFunc(promises, isLacking)...)})
 	g.isDown = false
 }
 

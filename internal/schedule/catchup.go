@@ -25,7 +25,7 @@ func (g *generator) catchUp() Schedule {
 		if isLong && round == longRound {
 			victim = Leader
 		}
-		g.add(at, Action{Do: Block, Replica: &victim, Messages: sim.Apart, Earlier: sim.Lose})
+		g.add(at, Action{Do: Block, Replica: &victim, Messages: sim.BlockAll, Earlier: sim.Lose})
 		if g.rand.IntN(2) == 0 && victim != Leader {
 			g.addOn(at, Kill, Victim)
 		}
@@ -55,7 +55,7 @@ func (g *generator) catchUp() Schedule {
 // server has given up on its peer.
 func (g *generator) returnUnharmed(at Moment) Moment {
 	g.add(at, Action{Do: Rest})
-	g.add(at, Action{Do: Block, Replica: new(Leader), Messages: sim.Apart, Earlier: sim.Lose})
+	g.add(at, Action{Do: Block, Replica: new(Leader), Messages: sim.BlockAll, Earlier: sim.Lose})
 	at = g.add(at+g.minutes(35*time.Second, 90*time.Second), Action{Do: Write, Count: g.Replicas})
 	at += g.span(time.Second, 2*time.Second)
 	g.add(at, Action{Do: Unblock, Earlier: sim.Lose})

@@ -49,7 +49,7 @@ func block(c target, a Action, replica int) {
 }
 
 func await(c target, a Action, _ int) {
-	c.Await(a.On, c.Scaled(time.Duration(a.For)), func(cue sim.Cue, actor int) {
+	c.Await(a.On, c.Scaled(time.Duration(a.For)), func(cue sim.Trigger, actor int) {
 		if cue == sim.FirstCommit {
 			c.Read()
 			return
@@ -68,7 +68,7 @@ func (s Schedule) followsCues() bool {
 
 // following returns the target with the leader that the cues show. A frozen replica would not answer GetState.
 func (c target) following() target {
-	c.FollowCues()
+	c.TrackTriggers()
 	c.leader = func() (int, bool) { return c.Roles().Leader, c.Roles().Leader >= 0 }
 	return c
 }
@@ -110,8 +110,8 @@ func (a Action) validateNames(subject Subject) error {
 		}
 	}
 	return cmp.Or(
-		among("on", sim.Cues, a.On...),
-		among("messages", sim.Forms, unlessEmpty(a.Messages)...),
+		among("on", sim.Triggers, a.On...),
+		among("messages", sim.BlockKinds, unlessEmpty(a.Messages)...),
 		among("earlier", sim.Fates, unlessEmpty(a.Earlier)...),
 	)
 }

@@ -164,7 +164,7 @@ func (g *generator) drawOperations() {
 		gap := time.Duration(g.between(8*time.Millisecond, 150*time.Millisecond)).Round(10 * time.Microsecond)
 		workload, most := clients.NewWorkload(client, "<s%d.%d>", g.rand), mostOperations*client/writers
 		for at := g.span(gap, 10*gap); at < g.Length && len(g.Operations) < most; at += g.span(gap/4, 2*gap) {
-			input := workload.Draw(mix, keys)
+			input := workload.Generate(mix, keys)
 			if input.Kind != checker.Get { // The results are not known yet, so each write counts as a put.
 				workload.Saw(input, checker.Output{Swapped: true})
 			}

@@ -26,7 +26,7 @@ func (g *ambusher) begin() {
 		g.await(2*g.election(), pick(g, sim.Saves, sim.Campaigns, sim.Votes, sim.Elected, sim.Elected))
 		g.round()
 	}
-	g.do(Action{Do: Probe, Promises: []sim.Promise{sim.Speed}})
+	g.do(Action{Do: Probe, Promises: []sim.Guarantee{sim.Speed}})
 	g.isDown = false
 }
 
@@ -37,7 +37,7 @@ func (g *ambusher) holdFirstMessages() {
 		g.await(2*g.election(), sim.Elected)
 		m.victim = Leader
 	}
-	g.block(sim.First)(m)
+	g.block(sim.BlockFirst)(m)
 	g.await(2*g.election(), sim.FirstCommit)
 	for range 1 + g.rand.IntN(3) {
 		g.write(Leader)
@@ -54,7 +54,7 @@ func (g *ambusher) holdFirstMessages() {
 
 // joinLate keeps a replica away from the start. It has no term and no entry when it meets the others.
 func (g *ambusher) joinLate() {
-	pick(g, g.block(sim.Apart), g.crash(Crash))(move{victim: Target(g.replica()), earlier: sim.Lose})
+	pick(g, g.block(sim.BlockAll), g.crash(Crash))(move{victim: Target(g.replica()), earlier: sim.Lose})
 	g.await(2*g.election(), sim.Elected)
 	g.miss()
 	g.comeBack()
@@ -76,7 +76,7 @@ func (g *ambusher) relapse() {
 	if g.Members > 0 && g.oneIn(2) {
 		m.victim = Outsider
 	}
-	if g.block(sim.Apart)(m); m.victim == Outsider {
+	if g.block(sim.BlockAll)(m); m.victim == Outsider {
 		g.doOn(Join, Victim)
 	}
 	g.miss()
@@ -85,7 +85,7 @@ func (g *ambusher) relapse() {
 	g.now += pick(g, 0, 0, g.span(100*time.Microsecond, 200*time.Millisecond), g.transferTime/2)
 	m.victim = pick(g, Victim, Victim, Leader)
 	if how := pick(g, Isolate, Isolate, Crash, Block); how == Block {
-		g.block(pick(g, sim.Apart, sim.Mute, sim.Entries))(m)
+		g.block(pick(g, sim.BlockAll, sim.BlockOutbound, sim.BlockEntries))(m)
 	} else {
 		g.doOn(how, m.victim)
 	}
@@ -118,7 +118,7 @@ func (g *ambusher) takesSnapshots() bool {
 func (g *ambusher) grow(maxMessage int) {
 	link := pick(g, 1000, 2000)
 	g.Machines = Machines{Link: link, Disk: link * pick(g, 2, 30, 30)}
-	g.promises = deck[sim.Promise]{cards: []sim.Promise{cluster.Quorums, cluster.Restarts}}
+	g.promises = deck[sim.Guarantee]{cards: []sim.Guarantee{cluster.Quorums, cluster.Restarts}}
 	g.burst = 0
 	if !g.takesSnapshots() {
 		g.leaveBacklog(maxMessage)
@@ -132,7 +132,7 @@ func (g *ambusher) grow(maxMessage int) {
 		g.do(Action{Do: Compact, Replica: new(Target(i)), Count: min(g.SnapshotEvery, 5)})
 	}
 	g.do(Action{Do: Grow, Kilobytes: int(float64(link) * time.Duration(g.transferTime).Seconds())})
-	pick(g, g.block(sim.Apart), g.crash(Crash))(move{victim: Voter, earlier: sim.Lose})
+	pick(g, g.block(sim.BlockAll), g.crash(Crash))(move{victim: Voter, earlier: sim.Lose})
 	g.miss()
 	g.miss()
 	g.lift(move{earlier: sim.Lose})

@@ -39,7 +39,7 @@ func playFile(t *testing.T, impl raftiface.Implementation, content string) *rule
 func TestLargeSnapshotTakesTimeOnLinkAndDisk(t *testing.T) {
 	r := playFile(t, raft.Implementation(), largeSnapshot)
 	require.Nil(t, r.Failure, "%v", r.Failure)
-	require.Positive(t, r.Promises["large-snapshots"])
+	require.Positive(t, r.Guarantees["large-snapshots"])
 	events := r.Trace.Events()
 	delivered := func(kind raftiface.MessageKind) trace.Event {
 		return events[slices.IndexFunc(events, func(e trace.Event) bool {
@@ -215,7 +215,7 @@ func TestStatesAreCompared(t *testing.T) {
 	}
 	r := run(func(_ int, state string) (string, error) { return state, nil })
 	require.Nil(t, r.Failure, "%v", r.Failure)
-	require.GreaterOrEqual(t, r.Promises["equal-states"], 12)
+	require.GreaterOrEqual(t, r.Guarantees["equal-states"], 12)
 
 	var calls atomic.Int64
 	r = run(func(index int, state string) (string, error) {

@@ -73,13 +73,13 @@ func (g *ambusher) act(m move) {
 
 func (g *ambusher) chooseFaults() {
 	g.faults = slices.Concat(
-		slices.Repeat([]func(move){g.block(sim.Apart)}, 8),
+		slices.Repeat([]func(move){g.block(sim.BlockAll)}, 8),
 		slices.Repeat([]func(move){g.lift}, 3),
-		sometimes(g, 1, g.block(sim.Mute)),
-		sometimes(g, 1, g.block(sim.Deaf)),
-		sometimes(g, 2, g.block(sim.Entries)),
-		sometimes(g, 1, g.block(sim.Others)),
-		sometimes(g, 1, g.block(sim.First)),
+		sometimes(g, 1, g.block(sim.BlockOutbound)),
+		sometimes(g, 1, g.block(sim.BlockInbound)),
+		sometimes(g, 2, g.block(sim.BlockEntries)),
+		sometimes(g, 1, g.block(sim.BlockOthers)),
+		sometimes(g, 1, g.block(sim.BlockFirst)),
 		sometimes(g, 2, g.crash(Crash)),
 		sometimes(g, 2, g.reboot(Crash)),
 		sometimes(g, 1, g.crashAtSave),
@@ -98,7 +98,7 @@ func (g *ambusher) restart() {
 }
 
 // block returns the fault that blocks some messages of the victims.
-func (g *ambusher) block(form sim.Form) func(move) {
+func (g *ambusher) block(form sim.BlockKind) func(move) {
 	return func(m move) {
 		g.do(Action{Do: Block, Replica: &m.victim, With: unlessNone(m.with), Messages: form, Earlier: m.earlier})
 		g.restart()
@@ -116,7 +116,7 @@ func (g *ambusher) lift(m move) {
 // crash returns the fault that ends the victim until the next fault. The block comes first, because it takes no time.
 func (g *ambusher) crash(how Kind) func(move) {
 	return func(m move) {
-		g.block(sim.Apart)(m)
+		g.block(sim.BlockAll)(m)
 		g.doOn(how, m.victim)
 		g.isDown = true
 	}

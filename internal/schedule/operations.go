@@ -99,7 +99,7 @@ func (g *generator) members(families []family) Schedule {
 		at = g.changeMembers(at, (int(g.Seed%waysToReplace)+round)%waysToReplace)
 		at = max(at, f.faults[g.rand.IntN(len(f.faults))](g, begin))
 		if round < rounds-1 {
-			at = g.add(at, Action{Do: Probe, Promises: []sim.Promise{scenario.Minorities}})
+			at = g.add(at, Action{Do: Probe, Promises: []sim.Guarantee{scenario.Minorities}})
 			at += g.span(time.Second, 2*time.Second)
 		}
 	}
@@ -123,7 +123,7 @@ func (g *generator) changeMembers(at Moment, way int) Moment {
 	case 2:
 		g.addOn(at, Remove, old)
 	case 3: // A member misses the change, and may learn of it from a snapshot.
-		g.add(at, Action{Do: Block, Replica: new(Voter), Messages: sim.Apart, Earlier: sim.Lose})
+		g.add(at, Action{Do: Block, Replica: new(Voter), Messages: sim.BlockAll, Earlier: sim.Lose})
 		g.addOn(at, Join, Outsider)
 		g.addOn(at, Remove, Leader)
 		return g.add(at+g.span(12*time.Second, 16*time.Second), Action{Do: Unblock, Earlier: sim.Lose})

@@ -35,7 +35,7 @@ func (g *generator) pauseWithLatePackets(at Moment) Moment {
 	leader, victim, delay := Leader, Victim, g.span(5*time.Millisecond, 50*time.Millisecond)
 	g.add(at, Action{Do: Network, Conditions: &Conditions{Delay: delay, Jitter: delay / 2}})
 	at = g.add(at+8*delay, Action{Do: Read}) + Moment(g.rand.Int64N(int64(6*delay))).rounded()
-	g.add(at, Action{Do: Block, Replica: &leader, Messages: sim.Deaf, Earlier: sim.Deliver})
+	g.add(at, Action{Do: Block, Replica: &leader, Messages: sim.BlockInbound, Earlier: sim.Deliver})
 	pause := Action{Do: Pause, Replica: &victim, For: g.span(2500*time.Millisecond, 3500*time.Millisecond)}
 	at = g.add(at+g.span(600*time.Millisecond, time.Second), pause) // It is still leader.
 	g.add(at, Action{Do: Network, Conditions: conditionsOf(labrpc.Reliable)})
@@ -73,7 +73,7 @@ func (g *generator) flap(at Moment) Moment {
 		at = g.restartAll(at)
 		at = g.add(at, Action{Do: AwaitStartup}) + g.span(200*time.Millisecond, 1500*time.Millisecond)
 	}
-	return g.add(at, Action{Do: Probe, Promises: []sim.Promise{scenario.Minorities}})
+	return g.add(at, Action{Do: Probe, Promises: []sim.Guarantee{scenario.Minorities}})
 }
 
 func (g *generator) losePowerAtWrite(at Moment) Moment { return g.setCrashPoints(at, 30, BeforeWrite) }
@@ -86,7 +86,7 @@ func (g *generator) losePowerAtAck(at Moment) Moment {
 		g.add(at, Action{Do: SlowStorage, Replica: &server, For: slow})
 	}
 	g.add(at, Action{Do: Await, For: g.span(10*time.Millisecond, 200*time.Millisecond)}) // drops the earlier cues
-	g.add(at, Action{Do: Await, On: []sim.Cue{sim.Acknowledges}, For: g.span(time.Second, 2*time.Second)})
+	g.add(at, Action{Do: Await, On: []sim.Trigger{sim.Acknowledges}, For: g.span(time.Second, 2*time.Second)})
 	g.add(at, Action{Do: CrashAll})
 	for server := range Target(g.Replicas) {
 		g.addOn(at, SlowStorage, server)

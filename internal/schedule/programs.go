@@ -189,7 +189,7 @@ func (g *generator) inTurn(faults []fault) Schedule {
 func (g *generator) probeAt(end Moment) Moment {
 	if last := len(g.Actions) - 1; last >= 0 && g.rand.IntN(2) == 0 {
 		if repair := &g.Actions[last]; repair.At == end && (repair.Do == Heal || repair.Do == RestartAll) {
-			*repair = Action{At: end, Do: Probe, Promises: []sim.Promise{sim.Spare}}
+			*repair = Action{At: end, Do: Probe, Promises: []sim.Guarantee{sim.Spare}}
 			return end
 		}
 	}
@@ -224,23 +224,23 @@ func (g *generator) swarm(families []family) Schedule {
 
 // ambush returns a schedule whose faults wait for what clients and disks show, and messages if they are decoded.
 func (g *generator) ambush(p programiface.Program) Schedule {
-	cues := sim.OuterCues
+	cues := sim.ExternalTriggers
 	if p.Decode != nil {
-		cues = sim.Cues
+		cues = sim.Triggers
 	}
 	a := newAmbusher(Program, g.Seed, cues)
 	a.Schedule, a.scale, a.isProgram = g.Schedule, 4*g.scale, true
 	a.faults = slices.Concat(
-		slices.Repeat([]func(move){a.block(sim.Apart)}, 6),
+		slices.Repeat([]func(move){a.block(sim.BlockAll)}, 6),
 		[]func(move){a.lift, a.lift, a.crash(Crash), a.reboot(Crash), a.reboot(Kill)},
-		sometimes(a, 1, a.block(sim.Mute)),
-		sometimes(a, 1, a.block(sim.Deaf)),
+		sometimes(a, 1, a.block(sim.BlockOutbound)),
+		sometimes(a, 1, a.block(sim.BlockInbound)),
 		sometimes(a, 2, a.pause),
 		sometimes(a, 1, a.crashAtSave),
 	)
 	a.requests = []func(Target){a.write, a.read}
 	a.do(Action{Do: Probe})
-	return a.rounds(4, func(a *ambusher) { a.do(Action{Do: Probe, Promises: []sim.Promise{scenario.Minorities}}) })
+	return a.rounds(4, func(a *ambusher) { a.do(Action{Do: Probe, Promises: []sim.Guarantee{scenario.Minorities}}) })
 }
 
 // upgrade returns a schedule that gives one server after the other the main version, and then restarts them all.
@@ -269,6 +269,6 @@ func (g *generator) upgrade(canChange bool) Schedule {
 
 // endAt returns the schedule with a last probe, which needs each server.
 func (g *generator) endAt(end Moment) Schedule {
-	g.Length = g.add(end, Action{Do: Probe, Promises: []sim.Promise{scenario.Minorities}}) + Moment(time.Millisecond)
+	g.Length = g.add(end, Action{Do: Probe, Promises: []sim.Guarantee{scenario.Minorities}}) + Moment(time.Millisecond)
 	return g.finish()
 }

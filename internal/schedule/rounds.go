@@ -26,7 +26,7 @@ func (g *ambusher) overtake() {
 	m.victim, m.earlier, m.fault = Leader, sim.Keep, g.cutOff
 	if g.features.LeaderTransfer && g.oneIn(3) { // The successor needs a message, and the leader must not learn of it.
 		request = func() { g.doOn(Transfer, Voter) }
-		m.with, m.fault = nil, g.block(sim.Deaf)
+		m.with, m.fault = nil, g.block(sim.BlockInbound)
 	}
 	switch g.rand.IntN(4) {
 	case 0:
@@ -68,7 +68,7 @@ func (g *ambusher) replaceLeader(m move) {
 	g.await(g.election() / 200) // The reads after the first commit begin.
 	if g.features.ReadIndex || g.oneIn(4) {
 		m.victim, m.earlier = Victim, pick(g, sim.Deliver, sim.Trickle)
-		g.block(sim.Requests)(m)
+		g.block(sim.BlockRequests)(m)
 		g.await(g.election() / 50)
 	}
 	for range g.rand.IntN(3) {
@@ -85,26 +85,26 @@ func (g *ambusher) replaceLeader(m move) {
 // cutOff is a fault after which the others can elect a leader.
 func (g *ambusher) cutOff(m move) {
 	if m.with = nil; g.oneIn(4) {
-		g.block(sim.Apart)(m)
+		g.block(sim.BlockAll)(m)
 		return
 	}
 	m.with = g.rand.Perm(g.Replicas)[:pick(g, 0, g.Replicas, g.Replicas, g.Replicas)]
-	g.block(sim.Voters)(m)
+	g.block(sim.BlockVoters)(m)
 }
 
 // partialForm draws a form that lets some messages pass.
-func (g *ambusher) partialForm() sim.Form {
+func (g *ambusher) partialForm() sim.BlockKind {
 	if g.isProgram { // Its streams keep their order.
-		return pick(g, sim.Deaf, sim.Deaf, sim.Mute)
+		return pick(g, sim.BlockInbound, sim.BlockInbound, sim.BlockOutbound)
 	}
-	return pick(g, sim.Deaf, sim.Deaf, sim.Entries, sim.First, sim.First)
+	return pick(g, sim.BlockInbound, sim.BlockInbound, sim.BlockEntries, sim.BlockFirst, sim.BlockFirst)
 }
 
 // lag lets a follower miss some requests, or lets its leader miss the replies. Then a fault hits its return.
 func (g *ambusher) lag() {
 	m := g.move()
 	m.victim, m.with = Voter, nil
-	pick(g, g.block(sim.Apart), g.block(sim.Apart), g.block(sim.Mute), g.block(sim.Mute),
+	pick(g, g.block(sim.BlockAll), g.block(sim.BlockAll), g.block(sim.BlockOutbound), g.block(sim.BlockOutbound),
 		g.block(g.partialForm()), g.crash(Crash))(m)
 	for range 1 + g.rand.IntN(4) {
 		g.request()
@@ -132,7 +132,7 @@ func (g *ambusher) comeBack() {
 	m.victim, m.with, m.earlier = Victim, nil, pick(g, sim.Lose, sim.Lose, sim.Shuffle)
 	if g.oneIn(3) && !g.isProgram {
 		g.unblock()
-		g.block(sim.First)(m)
+		g.block(sim.BlockFirst)(m)
 		g.write(Leader)
 		g.await(g.election() / 2)
 		g.write(Leader)
@@ -154,14 +154,14 @@ func (g *ambusher) comeBack() {
 }
 
 // returning draws cues of a replica that catches up.
-func (g *ambusher) returning() []sim.Cue {
+func (g *ambusher) returning() []sim.Trigger {
 	switch {
-	case len(g.cues) == len(sim.OuterCues):
-		return []sim.Cue{sim.Saves}
+	case len(g.cues) == len(sim.ExternalTriggers):
+		return []sim.Trigger{sim.Saves}
 	case g.SnapshotEvery == 0 || g.oneIn(4):
-		return []sim.Cue{pick(g, sim.Rejects, sim.Accepts)}
+		return []sim.Trigger{pick(g, sim.Rejects, sim.Accepts)}
 	}
-	return []sim.Cue{pick(g, sim.SendsSnapshot, sim.Installs, sim.Installs)}
+	return []sim.Trigger{pick(g, sim.SendsSnapshot, sim.Installs, sim.Installs)}
 }
 
 // duel keeps back the requests of a candidate, and delivers them at a step of the next election.
@@ -171,7 +171,7 @@ func (g *ambusher) duel() {
 	g.await(2*g.election(), sim.Campaigns)
 	m := g.move()
 	m.victim, m.with, m.earlier = Actor, nil, sim.Keep
-	g.block(pick(g, sim.Apart, sim.Apart, sim.Deaf))(m)
+	g.block(pick(g, sim.BlockAll, sim.BlockAll, sim.BlockInbound))(m)
 	for range 1 + g.rand.IntN(2) {
 		step := pick(g, sim.Campaigns, sim.Votes, sim.Votes, sim.Elected, sim.Answers)
 		g.await(g.election(), step)
@@ -182,7 +182,7 @@ func (g *ambusher) duel() {
 	}
 	if g.oneIn(3) {
 		m.victim, m.earlier = Victim, sim.Deliver
-		g.block(sim.Requests)(m)
+		g.block(sim.BlockRequests)(m)
 		g.await(g.election() / 30)
 	}
 	g.do(Action{Do: Unblock, Earlier: sim.Deliver})
@@ -280,16 +280,16 @@ func (g *ambusher) bringBack() {
 		g.doOn(Transfer, Victim)
 		g.await(g.election()/4, sim.Elected)
 	} else {
-		g.block(sim.Others)(move{victim: Victim, earlier: sim.Keep})
+		g.block(sim.BlockOthers)(move{victim: Victim, earlier: sim.Keep})
 		g.await(g.election(), sim.Elected)
 	}
 	if !g.oneIn(4) { // Only old messages or old state can complete a quorum for these commands.
 		m := move{victim: Leader, with: g.rand.Perm(g.Replicas), earlier: sim.Keep}
-		g.block(sim.Voters)(m)
+		g.block(sim.BlockVoters)(m)
 		g.do(Action{Do: Write, Count: 6 + g.burst})
 		g.await(g.election() / 30)
 		m.victim, m.earlier = Victim, sim.Deliver
-		g.block(sim.Requests)(m)
+		g.block(sim.BlockRequests)(m)
 		g.await(g.election() / 30)
 	}
 	g.do(Action{Do: Unblock, Earlier: pick(g, sim.Deliver, sim.Shuffle)})
@@ -306,7 +306,7 @@ func (g *ambusher) minute() Moment { return g.span(62*time.Second, 70*time.Secon
 
 func (g *ambusher) restAndLoseLeader() {
 	g.await(g.minute())
-	g.block(sim.Apart)(move{victim: Leader, earlier: sim.Lose})
+	g.block(sim.BlockAll)(move{victim: Leader, earlier: sim.Lose})
 	g.probe(sim.Spare)
 }
 
@@ -325,6 +325,6 @@ func (g *ambusher) restWithoutQuorum() {
 	g.do(Action{Do: Partition, Groups: alone})
 	g.write(Leader) // Its client may back off.
 	g.await(2 * g.minute())
-	g.block(sim.Apart)(move{victim: Leader, earlier: sim.Lose})
+	g.block(sim.BlockAll)(move{victim: Leader, earlier: sim.Lose})
 	g.probe(sim.Spare, sim.Speed)
 }

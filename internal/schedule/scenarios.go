@@ -165,7 +165,7 @@ func (s Schedule) run(simulation *sim.Sim, w runner) {
 		c = c.following()
 	}
 	if s.Machines != (Machines{}) {
-		c.SetMachines(s.Machines.Link<<10, s.Machines.Disk<<10)
+		c.SetBandwidths(s.Machines.Link<<10, s.Machines.Disk<<10)
 	}
 	c.AllowOutage(time.Duration(s.Length) - c.Now())
 	for _, own := range s.byClient() {

@@ -91,11 +91,11 @@ type Action struct {
 	Kilobytes  int         `json:"kilobytes,omitempty"`
 	Conditions *Conditions `json:"conditions,omitempty"`
 
-	On       []sim.Cue     `json:"on,omitempty"`
-	With     []int         `json:"with,omitempty"`
-	Messages sim.Form      `json:"messages,omitempty"`
-	Earlier  sim.Fate      `json:"earlier,omitempty"`
-	Promises []sim.Promise `json:"promises,omitempty"`
+	On       []sim.Trigger   `json:"on,omitempty"`
+	With     []int           `json:"with,omitempty"`
+	Messages sim.BlockKind   `json:"messages,omitempty"`
+	Earlier  sim.Fate        `json:"earlier,omitempty"`
+	Promises []sim.Guarantee `json:"promises,omitempty"`
 }
 
 // Conditions are [labrpc.Conditions] in the format of files.

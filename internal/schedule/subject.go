@@ -27,8 +27,8 @@ const (
 )
 
 // promisesOf has what the probe of each subject can check.
-var promisesOf = map[Subject][]sim.Promise{
-	Raft: cluster.Promises, Service: services.Guarantees, Program: scenario.ProgramGuarantees,
+var promisesOf = map[Subject][]sim.Guarantee{
+	Raft: cluster.Guarantees, Service: services.Guarantees, Program: scenario.ProgramGuarantees,
 }
 
 // A target is a running subject.
@@ -48,7 +48,7 @@ type runner interface {
 	Write(n int)
 	Read()
 	// Probe ends all faults, and checks that the subject works and keeps some promises.
-	Probe(promises []sim.Promise)
+	Probe(promises []sim.Guarantee)
 }
 
 // setRun gives a scenario the function for the subject of the schedule.

@@ -43,7 +43,7 @@ func (v verb) subjects() string {
 var verbs = map[Kind]verb{
 	Network:   {conditions: true, do: onAll(func(c target, a Action, _ int) { c.SetNetwork(a.Conditions.network()) })},
 	Cut:       onLink((*sim.Sim).CutLink),
-	Mend:      onLink((*sim.Sim).MendLink),
+	Mend:      onLink((*sim.Sim).HealLink),
 	Hold:      onLink((*sim.Sim).HoldLink),
 	Release:   onLink((*sim.Sim).ReleaseLink),
 	Partition: {groups: true, do: onAll(func(c target, a Action, _ int) { c.Partition(a.Groups...) })},

@@ -120,7 +120,7 @@ func (c *Services) setLoss(lose bool, kind string, server int, text string, link
 		conditions.Loss = 1
 		text = "do not " + text
 	}
-	c.InjectUnless(!lose, kind, []int{server}, "clients "+text, func() {
+	c.InjectOrHeal(!lose, kind, []int{server}, "clients "+text, func() {
 		if lose {
 			c.CountFault()
 		}

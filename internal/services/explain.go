@@ -10,7 +10,7 @@ import (
 	"github.com/raftcheck/raftcheck/labrpc/trace"
 )
 
-// explain implements [sim.System.Explain].
+// explain implements [sim.Hooks.Explain].
 func (c *Services) explain(r *rules.Result) (bug, cause, context rules.Explanation) {
 	cause = explainWrongAnswer(r)
 	if c.Size() == 1 && !c.service.Single && r.Failure.Property.Class() == rules.Liveness {

@@ -43,5 +43,5 @@ func (c *Services) WaitForLeader(except ...int) (leader int) {
 
 // lastTermAsLeader returns the latest term in which a server sent a message as leader, or 0.
 func (c *Services) lastTermAsLeader(server int) (term int) {
-	return rules.Ask(c.Observer(), func(c *rules.Checker) int { return c.Led(server) })
+	return rules.Ask(c.Observer(), func(c *rules.Checker) int { return c.LastLedTerm(server) })
 }

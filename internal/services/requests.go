@@ -22,7 +22,7 @@ var spareWrites = append(slices.Clone(clients.Writes), checker.Delete, checker.D
 func (c *Services) Write(n int) {
 	for range min(n, spareClients-len(spareKeyNames)) { // Leave a client for each key that Read reads.
 		c.pool.OnSpare(spareClients, func(cl *clients.Client) {
-			cl.Perform(clients.AnyServer, cl.Draw(spareWrites, c.spareKeys))
+			cl.Perform(clients.AnyServer, cl.Generate(spareWrites, c.spareKeys))
 		})
 	}
 }
@@ -46,10 +46,10 @@ func (c *Services) Read() {
 }
 
 // Guarantees are those that [Services.Probe] can check.
-var Guarantees = []sim.Promise{sim.Spare, sim.Late, sim.Speed}
+var Guarantees = []sim.Guarantee{sim.Spare, sim.Late, sim.Speed}
 
 // Probe ends all faults, and checks that the service answers.
-func (c *Services) Probe(guarantees []sim.Promise) {
+func (c *Services) Probe(guarantees []sim.Guarantee) {
 	suspect := c.Roles().Victim
 	isMinority := func(servers []int) bool { return 2*len(servers) < c.Size() }
 	c.RunProbe(guarantees, isMinority, func(absent []int) {

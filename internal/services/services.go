@@ -62,7 +62,7 @@ func Run(t *testing.T, config sim.Config, service Setup, scenario func(c *Servic
 	c.states.first = map[snapshotID]*savedState{}
 	c.groups, config.Replicas = service.assignNodes(config.Replicas)
 	config.Implementation = service.Implementation()
-	c.Sim = sim.New(config, sim.System{
+	c.Sim = sim.New(config, sim.Hooks{
 		Rules:   rules.Config{Groups: c.groups, Clients: maxClients, Compacts: service.MaxRaftState > 0},
 		Boot:    c.boot,
 		Monitor: func() { c.FollowMessages() },
@@ -71,7 +71,7 @@ func Run(t *testing.T, config sim.Config, service Setup, scenario func(c *Servic
 		History: func() checker.History { return c.pool.Recorder.History() },
 		Explain: c.explain,
 	})
-	workload := clients.UsualHabits
+	workload := clients.DefaultBehavior
 	workload.TestsState = true
 	c.pool = clients.NewPool(c.Sim, workload, c.NewClient)
 	return c.Sim.Run(t, func() { scenario(c) })

@@ -36,7 +36,7 @@ func (c *Services) CheckSpeed(writes int) {
 	mean := trimmedMean(took)
 	switch limit := c.service.Latency; {
 	case limit == 0:
-		c.CheckCost("milliseconds for a write", int(mean.Milliseconds()), int(c.Heartbeat().Milliseconds()/2))
+		c.WarnIfAbove("milliseconds for a write", int(mean.Milliseconds()), int(c.Heartbeat().Milliseconds()/2))
 	case mean > limit:
 		c.FailWith(c.Failure(rules.Speed, fmt.Sprintf("one client wrote %d times without a fault. Even without the "+
 			"slowest tenth, a write took %v on average; want at most %v",

@@ -16,7 +16,7 @@ import (
 // wrong. Their snapshots show that at once, if the service has [serviceiface.Service.State].
 
 // equalStates counts the comparisons among the guarantees of a run.
-const equalStates sim.Promise = "equal-states"
+const equalStates sim.Guarantee = "equal-states"
 
 // states has the first state that was saved for each group and index.
 type states struct {
@@ -51,7 +51,7 @@ func (c *Services) diskOf(in *sim.Instance) raftiface.Persister {
 	if c.service.State == nil {
 		return in.Disk
 	}
-	c.ExpectPromise(equalStates)
+	c.ExpectGuarantee(equalStates)
 	return &comparingDisk{Persister: in.Disk, c: c, in: in, last: in.Disk.ReadSnapshot()}
 }
 
@@ -86,7 +86,7 @@ func (c *Services) compareState(in *sim.Instance, snapshot []byte) {
 	if first.text != own.text {
 		c.Report(c.unequalStates(first, own, index, equalAt))
 	} else if first != own && !isCopy { // A copy of the leader's snapshot proves nothing.
-		c.CountPromise(equalStates)
+		c.CountGuarantee(equalStates)
 	}
 }
 

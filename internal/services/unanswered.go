@@ -138,7 +138,7 @@ func (c *Services) failureOfCall(call failedCall) rules.Failure {
 		"server %d never answered %s of client %d, which called %s at %.6fs. "+
 			"The server was leader, and there was no fault",
 		call.server, call.what, call.client, call.method, call.begin.Seconds())}
-	if where := bubble.Inside(call.method[strings.LastIndex(call.method, ".")+1:]); where.Text != "" {
+	if where := bubble.FindCall(call.method[strings.LastIndex(call.method, ".")+1:]); where.Text != "" {
 		waited := (c.Now() - call.begin).Round(time.Second)
 		f.What = append(f.What, fmt.Sprintf("%v later, a handler is still in state %s", waited, where.Text))
 		f.Places = where.Places

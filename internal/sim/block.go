@@ -11,29 +11,31 @@ import (
 	"github.com/raftcheck/raftcheck/raftiface"
 )
 
-// A Form selects the messages that [Sim.Block] holds back.
-type Form string
+// A BlockKind selects the messages that [Sim.Block] holds back.
+type BlockKind string
 
 // These are the forms. A message that raftcheck cannot read has no entries.
 const (
-	Apart   Form = "all"     // all messages
-	Mute    Form = "from"    // messages from the victims
-	Deaf    Form = "to"      // messages to the victims
-	Entries Form = "entries" // entries and snapshots
-	// Others blocks the messages among the other replicas, and those of the leader if it is not a victim. So a victim
-	// is likely to win the next election.
-	Others Form = "others"
-	// Requests blocks all messages except replies to the victims. So they get old answers, and learn nothing new. If
-	// the first victim was also that of the last block, the same replicas stay with it.
-	Requests Form = "requests"
-	// First blocks the first message of each kind on each link. The protocol goes on, and these messages get old.
-	First Form = "first"
-	// Voters is Apart, but the other side keeps a quorum of the voters, and only voters.
-	Voters Form = "voters"
+	BlockAll      BlockKind = "all"     // all messages
+	BlockOutbound BlockKind = "from"    // messages from the victims
+	BlockInbound  BlockKind = "to"      // messages to the victims
+	BlockEntries  BlockKind = "entries" // entries and snapshots
+	// BlockOthers blocks the messages among the other replicas, and those of the leader if it is not a victim. So a
+	// victim is likely to win the next election.
+	BlockOthers BlockKind = "others"
+	// BlockRequests blocks all messages except replies to the victims. So they get old answers, and learn nothing new.
+	// If the first victim was also that of the last block, the same replicas stay with it.
+	BlockRequests BlockKind = "requests"
+	// BlockFirst blocks the first message of each kind on each link. The protocol goes on, and these messages get old.
+	BlockFirst BlockKind = "first"
+	// BlockVoters is BlockAll, but the other side keeps a quorum of the voters, and only voters.
+	BlockVoters BlockKind = "voters"
 )
 
-// Forms lists all forms.
-var Forms = []Form{Apart, Mute, Deaf, Entries, Others, Requests, First, Voters}
+// BlockKinds lists all forms.
+var BlockKinds = []BlockKind{
+	BlockAll, BlockOutbound, BlockInbound, BlockEntries, BlockOthers, BlockRequests, BlockFirst, BlockVoters,
+}
 
 // A Fate says what happens to waiting messages when their block ends.
 type Fate string
@@ -53,12 +55,12 @@ var Fates = []Fate{Deliver, Trickle, Lose, Shuffle, Keep}
 // Block holds back messages between the victims and the other replicas, including messages in flight. Only one block
 // is active at a time, so Block ends the previous one, and earlier decides what happens to the messages that it held.
 // The first victim becomes [Roles.Victim].
-func (s *Sim) Block(victims []int, form Form, earlier Fate) {
+func (s *Sim) Block(victims []int, form BlockKind, earlier Fate) {
 	s.Step()
 	switch {
-	case form == Voters:
+	case form == BlockVoters:
 		victims = s.minoritySide(victims)
-	case form == Requests && len(s.victims) > 0 && s.victims[0] == victims[0]:
+	case form == BlockRequests && len(s.victims) > 0 && s.victims[0] == victims[0]:
 		victims = s.victims
 	}
 
@@ -82,7 +84,7 @@ func (s *Sim) Block(victims []int, form Form, earlier Fate) {
 	})
 }
 
-// minoritySide returns the victims' side of a [Voters] block: the first victim, as many of the other victims as a
+// minoritySide returns the victims' side of a [BlockVoters] block: the first victim, as many of the other victims as a
 // quorum can do without, and all non-voters.
 func (s *Sim) minoritySide(victims []int) []int {
 	members := s.Members()
@@ -132,13 +134,13 @@ func (s *Sim) setGate(gate labrpc.Gate, earlier Fate) {
 }
 
 // formTexts say which messages wait. Each is a format for the victims.
-var formTexts = map[Form]string{
-	Apart: "all messages between %[1]v and the others", Voters: "all messages between %[1]v and the others",
-	Mute: "messages from %[1]v to the others", Deaf: "messages from the others to %[1]v",
-	Entries:  "entries and snapshots between %[1]v and the others",
-	Others:   "messages among the others, and those of the leader unless it is in %[1]v",
-	Requests: "messages between %[1]v and the others, except replies to %[1]v",
-	First:    "the first message of each kind between %[1]v and the others",
+var formTexts = map[BlockKind]string{
+	BlockAll: "all messages between %[1]v and the others", BlockVoters: "all messages between %[1]v and the others",
+	BlockOutbound: "messages from %[1]v to the others", BlockInbound: "messages from the others to %[1]v",
+	BlockEntries:  "entries and snapshots between %[1]v and the others",
+	BlockOthers:   "messages among the others, and those of the leader unless it is in %[1]v",
+	BlockRequests: "messages between %[1]v and the others, except replies to %[1]v",
+	BlockFirst:    "the first message of each kind between %[1]v and the others",
 }
 
 func (f Fate) describe() string {
@@ -149,25 +151,25 @@ func (f Fate) describe() string {
 }
 
 // gate returns a function that reports whether a block of this form holds back a message.
-func (f Form) gate(victims []int, leader int) labrpc.Gate {
+func (f BlockKind) gate(victims []int, leader int) labrpc.Gate {
 	firsts := map[messageKind]*trace.Message{} // The network calls a gate under its lock.
 	return func(from, to int, m *trace.Message) bool {
 		fromVictim := slices.Contains(victims, from)
 		toVictim := slices.Contains(victims, to)
 		switch {
-		case f == Others:
+		case f == BlockOthers:
 			return !fromVictim && (!toVictim || from == leader)
 		case fromVictim == toVictim: // Both ends are on the same side.
 			return false
-		case f == Mute:
+		case f == BlockOutbound:
 			return fromVictim
-		case f == Deaf:
+		case f == BlockInbound:
 			return toVictim
-		case f == Entries:
+		case f == BlockEntries:
 			return m.Raft != nil && (len(m.Raft.Entries) > 0 || m.Raft.Kind == raftiface.MessageInstallSnapshot)
-		case f == Requests:
+		case f == BlockRequests:
 			return fromVictim || !isReply(m)
-		case f == First:
+		case f == BlockFirst:
 			kind := kindOf(from, to, m)
 			if firsts[kind] == nil {
 				firsts[kind] = m
@@ -178,7 +180,7 @@ func (f Form) gate(victims []int, leader int) labrpc.Gate {
 	}
 }
 
-// A messageKind is what the form [First] tells apart.
+// A messageKind is what the form [BlockFirst] tells apart.
 type messageKind struct {
 	from, to   int
 	method     string

@@ -14,7 +14,7 @@ func heartbeatMessage() *trace.Message {
 }
 
 func TestFirstBlocksOneMessageOfEachKind(t *testing.T) {
-	waits := First.gate([]int{0}, 0)
+	waits := BlockFirst.gate([]int{0}, 0)
 	first := heartbeatMessage()
 	entries := heartbeatMessage()
 	entries.Raft.Entries = []raftiface.EntryID{{Index: 1, Term: 1}}
@@ -27,7 +27,7 @@ func TestFirstBlocksOneMessageOfEachKind(t *testing.T) {
 }
 
 func TestRequestsLetsOnlyRepliesToTheVictimsPass(t *testing.T) {
-	waits := Requests.gate([]int{0}, 0)
+	waits := BlockRequests.gate([]int{0}, 0)
 	reply := &trace.Message{Request: heartbeatMessage()}
 	require.False(t, waits(1, 0, reply))
 	require.True(t, waits(0, 1, reply))
@@ -35,8 +35,8 @@ func TestRequestsLetsOnlyRepliesToTheVictimsPass(t *testing.T) {
 }
 
 func TestVotersLeavesAQuorum(t *testing.T) {
-	s := newIdle(func(config *Config, _ *System) { config.Replicas, config.Members = 7, 5 })
-	require.Nil(t, s.Run(t, func() { s.Block([]int{3, 0, 1, 2, 4}, Voters, Deliver) }).Failure)
+	s := newIdle(func(config *Config, _ *Hooks) { config.Replicas, config.Members = 7, 5 })
+	require.Nil(t, s.Run(t, func() { s.Block([]int{3, 0, 1, 2, 4}, BlockVoters, Deliver) }).Failure)
 	require.Equal(t, []int{3, 0, 5, 6}, s.victims)
 }
 
@@ -49,8 +49,9 @@ func TestForms(t *testing.T) {
 		from, to int
 		*trace.Message
 	}{{0, 1, vote}, {0, 2, vote}, {2, 0, beat}, {2, 0, entry}, {3, 0, &trace.Message{}}, {3, 2, vote}}
-	for form, want := range map[Form]string{
-		Apart: ".WWWW.", Mute: ".W....", Deaf: "..WWW.", Entries: "...W..", Others: "..WW.W",
+	for form, want := range map[BlockKind]string{
+		BlockAll: ".WWWW.", BlockOutbound: ".W....", BlockInbound: "..WWW.", BlockEntries: "...W..",
+		BlockOthers: "..WW.W",
 	} {
 		got := ""
 		for _, m := range messages {

@@ -97,7 +97,7 @@ func (c *pendingCall) compare(other *pendingCall) int {
 		cmp.Compare(c.since, other.since), c.instance.Node-other.instance.Node, cmp.Compare(c.name, other.name))
 }
 
-// callCheckInterval is how often pending calls are checked. It is not a multiple of PollEvery, so
+// callCheckInterval is how often pending calls are checked. It is not a multiple of PollInterval, so
 // that the two loops do not meet.
 const callCheckInterval = 95 * time.Millisecond
 
@@ -113,11 +113,11 @@ func (s *Sim) watchCalls() {
 			continue
 		}
 		f := s.Failure(rules.ContractStuck, c.overdue())
-		if where := bubble.Inside(c.name); where.Text != "" {
+		if where := bubble.FindCall(c.name); where.Text != "" {
 			f.What = append(f.What, "its goroutine is in state "+where.Text)
 			f.Places = where.Places
 		}
-		f.Detail = bubble.Others()
+		f.Detail = bubble.DescribeOtherGoroutines()
 		s.Report(f)
 	}
 }

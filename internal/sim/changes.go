@@ -228,7 +228,7 @@ func dependsOnScenario(p rules.Property) bool {
 	case rules.EqualCopies, rules.Claim, rules.Harness, rules.ElectionQuorum, rules.CommitQuorum:
 		return true
 	}
-	return p.Class() == rules.Liveness || p.Class() == rules.Cost
+	return p.Class() == rules.Liveness || p.Class() == rules.Performance
 }
 
 // holdsAfterHealing reports whether a property must hold once all faults are healed, whatever they were.

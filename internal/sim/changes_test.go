@@ -124,7 +124,7 @@ func TestSkipByName(t *testing.T) {
 	scenario := func(c *Cluster) {
 		c.CutLink(0, 1)
 		c.CutLink(1, 0)
-		c.MendLink(0, 1)
+		c.HealLink(0, 1)
 		c.HoldLink(0, 1)
 		c.ReleaseLink(0, 1)
 		c.SetLink(0, 2, labrpc.Reliable)

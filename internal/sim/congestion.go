@@ -153,7 +153,7 @@ func (s *Sim) relieveCongestion(begin time.Duration) (drained time.Duration) {
 	return drained
 }
 
-// removeLimits undoes [Sim.SetMachines] and [Sim.Grow].
+// removeLimits undoes [Sim.SetBandwidths] and [Sim.Grow].
 func (s *Sim) removeLimits() {
 	s.Note("links and disks are fast from now on, because the cluster is congested")
 	s.sizes.isLimited.Store(false)
@@ -217,8 +217,8 @@ func (s *Sim) explainBallast(f rules.Failure) rules.Failure {
 func ConfirmWithPadding(first, padded *rules.Result, isExcused bool) *rules.Result {
 	const rerun = "a second run, with snapshots that really had this size, "
 	f := padded.Failure
-	hasRecovered := f == nil || f.Property.Class() == rules.Cost && !f.EndedRun
-	hasTransferred := padded.Promises[string(largeSnapshots)] > 0
+	hasRecovered := f == nil || f.Property.Class() == rules.Performance && !f.EndedRun
+	hasTransferred := padded.Guarantees[string(largeSnapshots)] > 0
 	isViolation := f != nil &&
 		(f.Property.Class() == rules.Safety || f.Property == rules.NoPanic || f.Property == rules.ContractLeak)
 

@@ -17,7 +17,7 @@ func TestTinyChunksOfAPaddedSnapshotAreCongestion(t *testing.T) {
 		isRelieved := false
 		runIdle(t, func(s *Sim) {
 			s.config.PadsSnapshots = isPadded
-			s.SetMachines(1_000_000, 0)
+			s.SetBandwidths(1_000_000, 0)
 			s.Grow(2_000_000)
 			s.Sleep(time.Second)
 

@@ -8,7 +8,7 @@ type Demand string
 
 // These are the demands.
 const (
-	// LimitedBandwidth means that large messages take time and wait for each other. See [Sim.SetMachines].
+	// LimitedBandwidth means that large messages take time and wait for each other. See [Sim.SetBandwidths].
 	LimitedBandwidth Demand = "limited bandwidth"
 	// RepeatedSnapshots means that the service sometimes calls Snapshot with the same index again.
 	RepeatedSnapshots Demand = "repeated calls of Snapshot"

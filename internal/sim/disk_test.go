@@ -89,7 +89,7 @@ func TestSlowStorage(t *testing.T) {
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				c := newIdle(func(config *Config, _ *System) { config.Implementation.Options = test.options })
+				c := newIdle(func(config *Config, _ *Hooks) { config.Implementation.Options = test.options })
 				c.open()
 				defer c.Network().Close()
 				c.SlowStorage(0, time.Second)

@@ -1,6 +1,6 @@
 // Package sim runs nodes in virtual time, with a network, disks and faults, and keeps the first failure. It does not
 // know what runs on a node. The harness for one kind of system under test, such as package cluster, gives it a
-// [System], and embeds the [Sim]:
+// [Hooks], and embeds the [Sim]:
 //
 //	scenario ──▶ harness ──▶ Sim ──▶ network, disks, instances ──events──▶ observer ──▶ Result
 //	                │                         ▲      │
@@ -24,22 +24,22 @@
 //	time.go      Now, Sleep, Until, Go, InBackground; Scaled, Heartbeat and ElectionTimeout follow the Raft
 //	faults.go    IsUp, Crash, Shutdown, Restart, Reboot, CrashAll, RestartAll, Wipe, CrashBeforeSave,
 //	             CrashAfterSave, SlowStorage, Pause, Nemesis
-//	links.go     SetNetwork, SetLink, CutLink, MendLink, HoldLink, ReleaseLink, Disconnect, Connect, Connected,
+//	links.go     SetNetwork, SetLink, CutLink, HealLink, HoldLink, ReleaseLink, Disconnect, Connect, Connected,
 //	             Partition, Star, Heal
 //	stalls.go    StallLocks, Freeze, Thaw, StopStalls
-//	triggers.go  FollowCues, Await and Roles, to wait for a step of the protocol
+//	triggers.go  TrackTriggers, Await and Roles, to wait for a step of the protocol
 //	block.go     Block and Unblock, to keep back some messages just then
 //	disk.go      RaftStateSize, SnapshotSize
-//	sizes.go     SetMachines and Grow, so that large data takes time
+//	sizes.go     SetBandwidths and Grow, so that large data takes time
 //	outage.go    AllowOutage
 //	failure.go   Check
-//	warnings.go  CheckCost and WarnSlow, which do not end the run
+//	warnings.go  WarnIfAbove and WarnSlow, which do not end the run
 //	deadline.go  NewDeadline and Eventually, to wait for what liveness requires; see also congestion.go
 //	evidence.go  Require and RequireInstall, for a target state that a correct Raft may prevent
 //
 // # For harnesses
 //
-//	sim.go       New, Config, System; Network, Observer, Record, LastShown
+//	sim.go       New, Config, Hooks; Network, Observer, Record, LastShown
 //	demands.go   Demand, for what a run may leave out
 //	run.go       Run, BeginSettling, CheckMessages, HasEnded, Daemon
 //	node.go      Boot, and the Instance: its disk, its links, its log, and its crash
@@ -47,10 +47,10 @@
 //	remote.go    BootIfRemote, Remote and Host, for code in a confined process
 //	time.go      Step, SleepBriefly, SleepAs, Drawn, Receive, WaitFor, WaitForScenario
 //	outage.go    AfterOutage, SinceOutage
-//	faults.go    Inject and InjectUnless for a new fault, Note and NoteRequest for other actions, MustBeUp
+//	faults.go    Inject and InjectOrHeal for a new fault, Note and NoteRequest for other actions, MustBeUp
 //	links.go     AllConnected, Separate
 //	triggers.go  NoteLeader, NoteAcknowledgement
-//	probe.go     RunProbe, CountPromise
+//	probe.go     RunProbe, CountGuarantee
 //	speed.go     TimeRecovery and ProbeSpeed, which compare a cluster with itself; see also stopwatch.go
 //	monitor.go   PollStates, FollowMessages, Throttle
 //	evidence.go  CountFault, CountIfBlocked, FaultsInEffect, NoteInstall, NoteNotReached

@@ -32,7 +32,7 @@ func TestFaultsInEffect(t *testing.T) {
 		scenario func(c *Cluster)
 	}{
 		"no fault":           {0, func(c *Cluster) { c.Commit(3) }},
-		"repairs":            {0, func(c *Cluster) { c.Heal(); c.Connect(0); c.MendLink(0, 1); c.ReleaseLink(0, 1) }},
+		"repairs":            {0, func(c *Cluster) { c.Heal(); c.Connect(0); c.HealLink(0, 1); c.ReleaseLink(0, 1) }},
 		"reliable network":   {0, func(c *Cluster) { c.SetNetwork(labrpc.Reliable); c.SetLink(0, 1, labrpc.Reliable) }},
 		"unreliable network": {1, func(c *Cluster) { c.SetNetwork(labrpc.Unreliable) }},
 		"crash and restart":  {2, func(c *Cluster) { c.Crash(0); c.Reboot(0, 1) }},

@@ -43,9 +43,9 @@ func (s *Sim) injectNow(f fault, inject func()) {
 	}
 }
 
-// InjectUnless is Inject for an action that either injects or heals a fault. It calls apply in both cases. The
+// InjectOrHeal is Inject for an action that either injects or heals a fault. It calls apply in both cases. The
 // difference is that [Omissions] never leave out an action that heals, although a [Change] can still skip it.
-func (s *Sim) InjectUnless(heals bool, kind string, nodes []int, text string, apply func()) {
+func (s *Sim) InjectOrHeal(heals bool, kind string, nodes []int, text string, apply func()) {
 	s.Step()
 	f := fault{kind: kind, nodes: nodes, text: text}
 	if heals {
@@ -266,7 +266,7 @@ func (s *Sim) setCrashPoint(method string, node, k int, before bool) {
 // network for this time.
 func (s *Sim) SlowStorage(node int, d time.Duration) {
 	text := fmt.Sprintf("saves of replica %d take up to %v", node, d)
-	s.InjectUnless(d == 0, "slow-storage", []int{node}, text, func() { s.delaySaves(node, d) })
+	s.InjectOrHeal(d == 0, "slow-storage", []int{node}, text, func() { s.delaySaves(node, d) })
 }
 
 // delaySaves makes each later save of a node take a random time below d, or no time if d is 0.
@@ -279,7 +279,7 @@ func (s *Sim) delaySaves(node int, d time.Duration) {
 	count := s.countFaultOnce()
 	s.nodes[node].storage.setOnSave(func(saves int) {
 		count()
-		s.delaySave(node, s.Drawn(d, node, saves))
+		s.delaySave(node, s.HashedDuration(d, node, saves))
 	})
 }
 
@@ -295,7 +295,7 @@ func (s *Sim) delaySave(node int, took time.Duration) {
 }
 
 // Pause cuts a node off from the network for d, like a process that is not scheduled. The node
-// does not notice it. See also [System.StandStill].
+// does not notice it. See also [Hooks.Pause].
 func (s *Sim) Pause(node int, d time.Duration) {
 	s.Inject("pause", []int{node}, fmt.Sprintf("pause %d for %v", node, d), func() {
 		if d > 0 && s.IsUp(node) {
@@ -303,8 +303,8 @@ func (s *Sim) Pause(node int, d time.Duration) {
 		}
 		s.AllowOutage(d)
 		s.net.Stall(node, d)
-		if s.system.StandStill != nil {
-			s.system.StandStill(node, d)
+		if s.system.Pause != nil {
+			s.system.Pause(node, d)
 		}
 	})
 }

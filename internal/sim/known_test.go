@@ -17,7 +17,7 @@ func TestExcusedHistoryHidesNoCrash(t *testing.T) {
 		Input: checker.Input{Kind: checker.Get, Key: "k"}, Output: checker.Output{Value: "never written"},
 	}
 	failureWith := func(known ...raftiface.KnownIssue) rules.Property {
-		s := newIdle(func(config *Config, system *System) {
+		s := newIdle(func(config *Config, system *Hooks) {
 			config.Scenario = "a/B"
 			config.Implementation.Known = known
 			system.History = func() checker.History { return checker.History{wrongRead} }
@@ -40,7 +40,7 @@ func TestExcusedViolationHidesNoEarlierContradiction(t *testing.T) {
 			ID: 1, Call: wrongAt - 1, Return: wrongAt, Outcome: checker.Done,
 			Input: checker.Input{Kind: checker.Get, Key: "k"}, Output: checker.Output{Value: "never written"},
 		}
-		s := newIdle(func(config *Config, system *System) {
+		s := newIdle(func(config *Config, system *Hooks) {
 			config.Scenario = "a/B"
 			config.Implementation.Known = []raftiface.KnownIssue{
 				{Property: string(excused), Scenario: "a/B", Seeds: []uint64{1}, Reason: "why"},
@@ -60,7 +60,7 @@ func TestExcusedViolationHidesNoEarlierContradiction(t *testing.T) {
 
 func TestExcusedFindingHidesNoOther(t *testing.T) {
 	failureOf := func(scenario func(*Sim), known ...raftiface.KnownIssue) rules.Property {
-		s := newIdle(func(config *Config, _ *System) {
+		s := newIdle(func(config *Config, _ *Hooks) {
 			config.Scenario = "a/B"
 			config.Implementation.Known = known
 			config.Implementation.Efficient = true
@@ -72,7 +72,7 @@ func TestExcusedFindingHidesNoOther(t *testing.T) {
 	}
 
 	twoWarnings := func(s *Sim) {
-		s.CheckCost("bytes", 11, 10)
+		s.WarnIfAbove("bytes", 11, 10)
 		s.WarnSlow([]string{"slow"})
 	}
 	require.Equal(t, rules.RecoveryTime, failureOf(twoWarnings, issue(rules.Efficiency, 1)))
@@ -109,7 +109,7 @@ func TestExcusedStaleReadHidesNoOtherContradiction(t *testing.T) {
 		history = nil
 		missWrite(isolated, "k", "a")
 		missWrite(secondServer, secondKey, "b")
-		s := newIdle(func(config *Config, system *System) {
+		s := newIdle(func(config *Config, system *Hooks) {
 			config.Implementation.Known = []raftiface.KnownIssue{
 				{Property: "Linearizability", Fact: raftiface.FactStaleReadInPartition, Reason: "why"},
 			}

@@ -54,8 +54,8 @@ func (s *Sim) CutLink(from, to int) {
 	s.CountIfBlocked(func() { s.changeLink("cut", from, to, (*labrpc.Link).Cut) })
 }
 
-// MendLink undoes CutLink.
-func (s *Sim) MendLink(from, to int) { s.changeLink("mend", from, to, (*labrpc.Link).Heal) }
+// HealLink undoes CutLink.
+func (s *Sim) HealLink(from, to int) { s.changeLink("mend", from, to, (*labrpc.Link).Heal) }
 
 // HoldLink makes messages wait at the end of the link from one node to another.
 func (s *Sim) HoldLink(from, to int) {
@@ -68,7 +68,7 @@ func (s *Sim) ReleaseLink(from, to int) { s.changeLink("release", from, to, (*la
 func (s *Sim) changeLink(kind string, from, to int, change func(*labrpc.Link)) {
 	heals := kind == "mend" || kind == "release"
 	text := fmt.Sprintf("%s %d→%d", kind, from, to)
-	s.InjectUnless(heals, kind, []int{from, to}, text, func() { change(s.net.Link(from, to)) })
+	s.InjectOrHeal(heals, kind, []int{from, to}, text, func() { change(s.net.Link(from, to)) })
 }
 
 // Disconnect cuts all links of nodes. It restores links that Partition, Star and CutLink have cut

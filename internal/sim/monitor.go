@@ -13,12 +13,12 @@ import (
 // whole scenario.
 const manyMessages = 30_000
 
-// PollStates is a [System.Monitor] for nodes that can be asked for their state. It calls ask for each running node
+// PollStates is a [Hooks.Monitor] for nodes that can be asked for their state. It calls ask for each running node
 // again and again, and checks that leaders send heartbeats.
 func (s *Sim) PollStates(ask func(node int)) {
 	throttle := sync.OnceFunc(func() { s.Throttle(s.net.SetMinDelay) }) // the faults of the scenario stay
 	for !s.HasEnded() && !s.IsStopping() {
-		pause := PollEvery
+		pause := PollInterval
 		if s.triggers.enabled.Load() { // Such runs are long, and this loop would take a third of their time.
 			pause *= 5
 		}
@@ -41,7 +41,7 @@ func (s *Sim) PollStates(ask func(node int)) {
 	}
 }
 
-// FollowMessages is a [System.Monitor] for nodes that cannot be asked for their state. It periodically records the term
+// FollowMessages is a [Hooks.Monitor] for nodes that cannot be asked for their state. It periodically records the term
 // and the role that their messages have revealed.
 func (s *Sim) FollowMessages() {
 	for !isClosed(s.lifecycle.closing) {

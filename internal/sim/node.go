@@ -50,13 +50,13 @@ type Instance struct {
 	IsWiped bool                // The node has lost its disk, see [Sim.Wipe].
 	Disk    raftiface.Persister // It ignores saves after the crash.
 	Net     *labrpc.Node
-	// Shutdown prepares a clean stop, or is nil. [System.Boot] may set it.
+	// Shutdown prepares a clean stop, or is nil. [Hooks.Boot] may set it.
 	Shutdown func()
 
 	sim     *Sim
 	disk    *disk
 	state   atomic.Int32 // starting, up or down; never moves backwards
-	crashed func()       // from [System.Boot]; may be read once state has been up
+	crashed func()       // from [Hooks.Boot]; may be read once state has been up
 	kill    func()       // likewise
 }
 

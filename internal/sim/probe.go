@@ -8,15 +8,15 @@ import (
 // A probe heals all faults and checks that the cluster then works as well as a new one. An ordinary scenario checks one
 // guarantee on a fresh cluster, so it misses bugs in which an earlier fault leaves a timer, a flag or a counter wrong.
 
-// A Promise is a part of a probe. Each harness lists the guarantees that its probe can check.
-type Promise string
+// A Guarantee is a part of a probe. Each harness lists the guarantees that its probe can check.
+type Guarantee string
 
 // These guarantees are about the faults that a probe leaves.
 const (
 	// Spare means that the cluster works without the victims of the last block, if the others are a quorum.
-	Spare Promise = "spare"
+	Spare Guarantee = "spare"
 	// Late means that the probe does not need the messages that wait. They arrive when the next block ends.
-	Late Promise = "late"
+	Late Guarantee = "late"
 )
 
 // heldCallTimeout is how long a call may wait for a message that a probe keeps back.
@@ -24,7 +24,7 @@ const heldCallTimeout = 7 * time.Second
 
 // RunProbe heals all faults and calls check. If [Spare] is requested and canSpare agrees, check receives the victims of
 // the last block, which it must keep unavailable. Triggers that fire during the probe do not end a later [Sim.Await].
-func (s *Sim) RunProbe(guarantees []Promise, canSpare func(absent []int) bool, check func(absent []int)) {
+func (s *Sim) RunProbe(guarantees []Guarantee, canSpare func(absent []int) bool, check func(absent []int)) {
 	s.Step()
 	s.Note("probe %v: faults stop", guarantees)
 	var absent []int
@@ -46,17 +46,17 @@ func (s *Sim) RunProbe(guarantees []Promise, canSpare func(absent []int) bool, c
 	check(absent)
 
 	if absent != nil && s.changes.latest.Load() == latestChange { // A change may have kept the victims in the cluster.
-		s.CountPromise(Spare)
+		s.CountGuarantee(Spare)
 	}
 	if blocked == Keep {
-		s.CountPromise(Late)
+		s.CountGuarantee(Late)
 	}
 
 	s.triggers.clearQueue()
 }
 
-// ExpectPromise lets the summary show a guarantee, even if it is never checked.
-func (s *Sim) ExpectPromise(p Promise) {
+// ExpectGuarantee lets the summary show a guarantee, even if it is never checked.
+func (s *Sim) ExpectGuarantee(p Guarantee) {
 	s.evidence.mu.Lock()
 	defer s.evidence.mu.Unlock()
 	if _, ok := s.evidence.guarantees[string(p)]; !ok {
@@ -64,8 +64,8 @@ func (s *Sim) ExpectPromise(p Promise) {
 	}
 }
 
-// CountPromise records that a probe has checked a guarantee. A probe does not count what it had to skip.
-func (s *Sim) CountPromise(p Promise) {
+// CountGuarantee records that a probe has checked a guarantee. A probe does not count what it had to skip.
+func (s *Sim) CountGuarantee(p Guarantee) {
 	s.evidence.mu.Lock()
 	defer s.evidence.mu.Unlock()
 	s.evidence.guarantees[string(p)]++

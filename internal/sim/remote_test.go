@@ -23,7 +23,7 @@ func (*fakeRemote) Kill() {}
 func runRemotes(t *testing.T, scenario func(c *Sim, remotes []*fakeRemote)) *rules.Failure {
 	var s *Sim
 	var remotes []*fakeRemote
-	s = newIdle(func(_ *Config, system *System) {
+	s = newIdle(func(_ *Config, system *Hooks) {
 		system.Boot = func(in *Instance) (crashed, kill func()) {
 			remotes = append(remotes, &fakeRemote{in: in})
 			s.BootIfRemote(in.Node, remotes[in.Node])

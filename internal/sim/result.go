@@ -40,7 +40,7 @@ func (s *Sim) result(outcome bubble.Outcome) *rules.Result {
 	s.injected.addTo(r)
 	r.FaultsInEffect = s.FaultsInEffect()
 	s.evidence.mu.Lock()
-	r.Promises = maps.Clone(s.evidence.guarantees)
+	r.Guarantees = maps.Clone(s.evidence.guarantees)
 	r.Transfers = slices.Clone(s.evidence.transfers)
 	s.evidence.mu.Unlock()
 	if why := s.evidence.notReached.Load(); why != nil {

@@ -67,7 +67,7 @@ func (s *Sim) progress() bubble.Progress {
 		s.config.Progress(time.Duration(s.lifecycle.clock.Load()))
 	}
 	return bubble.Progress{
-		Now: time.Duration(s.lifecycle.clock.Load()), Judged: s.IsStopping(),
+		Now: time.Duration(s.lifecycle.clock.Load()), HasResult: s.IsStopping(),
 		Events: s.observer.Len(), Printed: int(s.lifecycle.printed.Load()),
 	}
 }
@@ -78,7 +78,7 @@ func (s *Sim) runInBubble(scenario func()) {
 	s.open()
 	defer s.net.Close()
 
-	stopOutput := bubble.Receive(func(line string) { s.logf(hooks.CurrentReplica(), "%s", line) })
+	stopOutput := bubble.CaptureOutput(func(line string) { s.logf(hooks.CurrentReplica(), "%s", line) })
 	defer stopOutput()
 	stopAssignments := bubble.ReceiveAssignments(func(a bubble.Assignment) {
 		s.observer.Assign(hooks.CurrentReplica(), a)

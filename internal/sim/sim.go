@@ -60,10 +60,10 @@ type Config struct {
 	Date time.Time
 }
 
-// A System connects the system under test to the simulator. Boot, Settle and History are required, and the other
+// Hooks connect the system under test to the simulator. Boot, Settle and History are required, and the other
 // functions may be nil. It is a struct and not an interface, because scenarios would see the harness's exported
 // methods.
-type System struct {
+type Hooks struct {
 	// Rules says what the checks can see: Groups, Clients, Compacts and Bytes. [New] sets the other fields.
 	Rules rules.Config
 	// IsSupervised means that nodes may end and start by themselves.
@@ -80,9 +80,10 @@ type System struct {
 	Monitor func()
 	// Observe receives each event of the network, also of clients. It must not block.
 	Observe func(trace.Event)
-	// StandStill stops the code of a node during [Sim.Pause].
-	StandStill func(node int, d time.Duration)
-	// FindLeaders is called by [Sim.FollowCues], for a system whose events do not show leaders. See [Sim.NoteLeader].
+	// Pause stops the code of a node during [Sim.Pause].
+	Pause func(node int, d time.Duration)
+	// FindLeaders is called by [Sim.TrackTriggers], for a system whose events do not show leaders. See
+	// [Sim.NoteLeader].
 	FindLeaders func()
 	// Settle ends a scenario that has not failed. It ends the faults, and checks that the system works.
 	Settle func()
@@ -113,7 +114,7 @@ type Sim struct {
 	Rand *rand.Rand
 
 	config   Config
-	system   System
+	system   Hooks
 	timing   raftiface.Timing
 	observer *rules.Observer
 	net      *labrpc.Network
@@ -137,7 +138,7 @@ type Sim struct {
 }
 
 // New returns a simulation that has not begun. Call [Sim.Run] once.
-func New(config Config, system System) *Sim {
+func New(config Config, system Hooks) *Sim {
 	checks := system.Rules
 	checks.Replicas = config.Replicas
 	checks.Members = raftiface.AllVoters(cmp.Or(config.Members, config.Replicas))

@@ -17,9 +17,9 @@ import (
 )
 
 // newIdle returns a simulation of three nodes on which nothing runs.
-func newIdle(change func(*Config, *System)) *Sim {
+func newIdle(change func(*Config, *Hooks)) *Sim {
 	config := Config{Replicas: 3, Seed: 1, Limits: bubble.Limits{Timeout: time.Minute, Memory: 2048}}
-	system := System{
+	system := Hooks{
 		Boot:   func(*Instance) (crashed, kill func()) { return nil, nil },
 		Settle: func() {}, History: func() checker.History { return nil },
 	}
@@ -52,11 +52,11 @@ func TestSleepAndUntil(t *testing.T) {
 
 		begin, asked := c.Now(), 0
 		require.True(t, c.Until(time.Second, func() bool { asked++; return asked == 4 }))
-		require.InDelta(t, 3*PollEvery, c.Now()-begin, float64(PollEvery))
+		require.InDelta(t, 3*PollInterval, c.Now()-begin, float64(PollInterval))
 
 		begin = c.Now()
 		require.False(t, c.Until(time.Second, func() bool { return false }))
-		require.InDelta(t, time.Second, c.Now()-begin, float64(2*PollEvery))
+		require.InDelta(t, time.Second, c.Now()-begin, float64(2*PollInterval))
 
 		asked = 0
 		require.False(t, c.Until(0, func() bool { asked++; return false }))
@@ -69,8 +69,8 @@ func TestChecksFailTheScenario(t *testing.T) {
 	require.Equal(t, "7 is not 8",
 		idleFails(t, rules.Claim, func(c *Sim) { c.Check(7 == 8, "%d is not %d", 7, 8) }))
 	require.Equal(t, "bytes: 11, want at most 10", idleFails(t, rules.Efficiency, func(c *Sim) {
-		c.CheckCost("bytes", 10, 10)
-		c.CheckCost("bytes", 11, 10)
+		c.WarnIfAbove("bytes", 10, 10)
+		c.WarnIfAbove("bytes", 11, 10)
 	}))
 }
 
@@ -158,7 +158,7 @@ func TestMemoryLimit(t *testing.T) {
 	limit := int((held.Sys-held.HeapReleased)>>20) * 3 / 4 // the process itself may use twice as much
 	// A channel from outside the bubble stops virtual time, so the run cannot end before the watchdog has looked.
 	release, ended := make(chan struct{}), make(chan struct{})
-	c := newIdle(func(config *Config, system *System) {
+	c := newIdle(func(config *Config, system *Hooks) {
 		config.Limits.Memory = limit
 		system.End = func() { close(ended) }
 	})
@@ -176,7 +176,7 @@ func TestMemoryLimit(t *testing.T) {
 // TestKillAfterACrashInBoot crashes an instance before its code has started.
 func TestKillAfterACrashInBoot(t *testing.T) {
 	var kills atomic.Int64
-	s := newIdle(func(_ *Config, system *System) {
+	s := newIdle(func(_ *Config, system *Hooks) {
 		system.Boot = func(in *Instance) (crashed, kill func()) {
 			if in.Node == 1 {
 				in.Crash()

@@ -22,9 +22,9 @@ import (
 // Ballast misleads a Raft whose timeouts or chunks follow the size of the snapshot. So a livelock under ballast needs
 // to be confirmed by a second run with [Config.PadsSnapshots], in which the service adds these bytes for real.
 
-// sizes has the state of [Sim.SetMachines] and [Sim.Grow].
+// sizes has the state of [Sim.SetBandwidths] and [Sim.Grow].
 type sizes struct {
-	isLimited atomic.Bool  // SetMachines is in effect
+	isLimited atomic.Bool  // SetBandwidths is in effect
 	disk      atomic.Int64 // bytes per second; 0 means that saves take no time
 	ballast   atomic.Int64 // the simulated extra size of each snapshot, in bytes
 	whole     atomic.Int64 // the real size of the largest snapshot; a smaller message is a part of one
@@ -43,14 +43,14 @@ type series struct {
 }
 
 // largeSnapshots counts, among the guarantees of a run, how often a replica has saved a snapshot with ballast.
-const largeSnapshots Promise = "large-snapshots"
+const largeSnapshots Guarantee = "large-snapshots"
 
 // slowTransfer is the minimum transfer time at which a message can interfere with an election timer.
 const slowTransfer = 20 * time.Millisecond
 
-// SetMachines sets the bandwidth of all links and disks, in bytes per second. 0 selects the default, which is a gigabit
-// per second for links and unlimited for disks.
-func (s *Sim) SetMachines(link, disk int) {
+// SetBandwidths sets the bandwidth of all links and disks, in bytes per second. 0 selects the default, which is a
+// gigabit per second for links and unlimited for disks.
+func (s *Sim) SetBandwidths(link, disk int) {
 	s.Require(s.config.Demands(LimitedBandwidth), "the run needs slow links or disks, which this test leaves out")
 	s.Step()
 	s.sizes.isLimited.Store(true)
@@ -141,7 +141,7 @@ func (s *Sim) delayWrite(n *node, w write) {
 		isInstall = n.isInstalling.Swap(false)
 	}
 	if ballast := s.sizes.ballast.Load(); isInstall && ballast > 0 && w.snapshot >= s.SnapshotPadding() {
-		s.CountPromise(largeSnapshots)
+		s.CountGuarantee(largeSnapshots)
 		s.recordInstall(n)
 		w.bytes += int(ballast)
 	}
@@ -158,7 +158,7 @@ func (z *sizes) saveTime(bytes int) time.Duration {
 }
 
 // dataTime returns how long a replica may need to receive and save all data of the run, allowing for a full queue on
-// its link and for restarted transfers. It is 0 without SetMachines, and as long as the data is small.
+// its link and for restarted transfers. It is 0 without SetBandwidths, and as long as the data is small.
 func (s *Sim) dataTime() time.Duration {
 	const tries = 3
 	if !s.sizes.isLimited.Load() {

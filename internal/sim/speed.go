@@ -12,7 +12,7 @@ import (
 // itself, and they do not count the time of elections, because split votes are a matter of chance.
 
 // Speed is the guarantee that writes are as fast as before, even if each of them needs a former victim.
-const Speed Promise = "speed"
+const Speed Guarantee = "speed"
 
 // performance is the state of the performance checks. The non-atomic fields belong to the scenario's goroutine.
 type performance struct {
@@ -29,7 +29,7 @@ const baseElectionTimeout = 600 * time.Millisecond
 // replicas meanwhile make no progress for much longer than they waited before their first election.
 //
 // goal completes the phrase "until …" in the warning, and allowed is added to the limit. All faults must be healed,
-// except that the absent replicas may be unavailable. TimeRecovery requires [Sim.FollowCues].
+// except that the absent replicas may be unavailable. TimeRecovery requires [Sim.TrackTriggers].
 func (s *Sim) TimeRecovery(goal string, absent []int, allowed time.Duration, wait func()) {
 	begin := s.Now()
 	faultsEnd := max(begin, s.net.BusyUntil(), time.Duration(s.performance.heldUntil.Load()))
@@ -107,7 +107,7 @@ func (s *Sim) ProbeSpeed(
 	slices.Sort(latencies)
 
 	if hasBaseline {
-		s.CountPromise(Speed)
+		s.CountGuarantee(Speed)
 	}
 	if allSlow {
 		s.WarnSlow([]string{

@@ -30,7 +30,7 @@ func (w *stopwatch) progress(at time.Duration) {
 
 // observe counts a trigger as progress, unless it concerns entries beyond the goal. The test keeps submitting
 // commands, and the up-to-date replicas that commit them would otherwise hide a stuck follower.
-func (w *stopwatch) observe(trigger Cue, e trace.Event) {
+func (w *stopwatch) observe(trigger Trigger, e trace.Event) {
 	switch {
 	case trigger == Elected:
 		w.goal = 0
@@ -49,4 +49,4 @@ func (w *stopwatch) observe(trigger Cue, e trace.Event) {
 }
 
 // progressTriggers show that a recovery goes on. A rejection counts if it is for another index than the last one.
-var progressTriggers = []Cue{Campaigns, Elected, Accepts, Commits, Installs}
+var progressTriggers = []Trigger{Campaigns, Elected, Accepts, Commits, Installs}

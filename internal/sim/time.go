@@ -25,8 +25,8 @@ const (
 // maxJitter bounds the random waits of [Sim.SleepBriefly] and [Sim.Go].
 const maxJitter = 2 * time.Millisecond
 
-// PollEvery is how often conditions are checked and replicas are asked for their state.
-const PollEvery = 10 * time.Millisecond
+// PollInterval is how often conditions are checked and replicas are asked for their state.
+const PollInterval = 10 * time.Millisecond
 
 // Now returns the virtual time since the run began.
 func (s *Sim) Now() time.Duration { return s.net.Now() }
@@ -73,11 +73,11 @@ func (s *Sim) Step() { s.Sleep(0) }
 
 // SleepBriefly is Step with a random wait of up to two milliseconds. The wait follows from the
 // present instant, which no other goroutine of the scenario shares.
-func (s *Sim) SleepBriefly() { s.Sleep(s.Drawn(maxJitter, int(s.Now()))) }
+func (s *Sim) SleepBriefly() { s.Sleep(s.HashedDuration(maxJitter, int(s.Now()))) }
 
-// Drawn returns a pseudo-random duration in [0, limit) by hashing the seed and the numbers. Unlike [Sim.Rand], it has
-// no state, so any goroutine may call it without affecting determinism.
-func (s *Sim) Drawn(limit time.Duration, numbers ...int) time.Duration {
+// HashedDuration returns a pseudo-random duration in [0, limit) by hashing the seed and the numbers. Unlike [Sim.Rand],
+// it has no state, so any goroutine may call it without affecting determinism.
+func (s *Sim) HashedDuration(limit time.Duration, numbers ...int) time.Duration {
 	h := fnv.New64a()
 	fmt.Fprint(h, s.config.Seed, numbers)
 	return time.Duration(h.Sum64() % uint64(limit))
@@ -119,15 +119,15 @@ func (s *Sim) Until(within time.Duration, condition func() bool) bool {
 // and wait often, so they back off.
 func (s *Sim) pollInterval(waited time.Duration) time.Duration {
 	if s.triggers.enabled.Load() {
-		return max(PollEvery, min(waited/4, 20*PollEvery))
+		return max(PollInterval, min(waited/4, 20*PollInterval))
 	}
-	return PollEvery
+	return PollInterval
 }
 
 // Go runs f on another goroutine, from an instant of its own on. The scenario ends after f.
 func (s *Sim) Go(f func()) {
 	number := s.lifecycle.goroutines.Add(1)
-	delay := s.Drawn(maxJitter, int(number))
+	delay := s.HashedDuration(maxJitter, int(number))
 	s.lifecycle.scenario.Go(func() {
 		s.Guard(func() {
 			s.Sleep(delay)

@@ -11,41 +11,41 @@ import (
 	"github.com/raftcheck/raftcheck/raftiface"
 )
 
-// A Cue is a protocol step that a scenario can wait for, in order to inject a fault right after it. Most bugs need a
-// fault between two steps that are only a millisecond apart, which a fault at a random time rarely achieves.
-type Cue string
+// A Trigger is a protocol step that a scenario can wait for, in order to inject a fault right after it. Most bugs need
+// a fault between two steps that are only a millisecond apart, which a fault at a random time rarely achieves.
+type Trigger string
 
 // These triggers need messages that raftcheck can read, or the apply channel.
 const (
-	Asks          Cue = "asks"           // The replica sends a request that is not in Figure 2, such as a pre-vote.
-	Campaigns     Cue = "campaigns"      // The replica sends its first vote request of a term.
-	Votes         Cue = "votes"          // The replica grants a vote.
-	SendsEntries  Cue = "sends-entries"  // The replica sends entries as leader.
-	Accepts       Cue = "accepts"        // The replica accepts entries.
-	Answers       Cue = "answers"        // The replica accepts a heartbeat.
-	Rejects       Cue = "rejects"        // The replica rejects entries or a heartbeat.
-	Commits       Cue = "commits"        // The replica is the first to commit an index.
-	SendsSnapshot Cue = "sends-snapshot" // The replica sends a snapshot.
-	Installs      Cue = "installs"       // The replica delivers a snapshot to its service.
-	Configures    Cue = "configures"     // The replica is the first to apply a configuration.
+	Asks          Trigger = "asks"           // The replica sends a request that is not in Figure 2, such as a pre-vote.
+	Campaigns     Trigger = "campaigns"      // The replica sends its first vote request of a term.
+	Votes         Trigger = "votes"          // The replica grants a vote.
+	SendsEntries  Trigger = "sends-entries"  // The replica sends entries as leader.
+	Accepts       Trigger = "accepts"        // The replica accepts entries.
+	Answers       Trigger = "answers"        // The replica accepts a heartbeat.
+	Rejects       Trigger = "rejects"        // The replica rejects entries or a heartbeat.
+	Commits       Trigger = "commits"        // The replica is the first to commit an index.
+	SendsSnapshot Trigger = "sends-snapshot" // The replica sends a snapshot.
+	Installs      Trigger = "installs"       // The replica delivers a snapshot to its service.
+	Configures    Trigger = "configures"     // The replica is the first to apply a configuration.
 )
 
 // Clients and disks show these triggers for every system.
 const (
-	Elected      Cue = "elected"      // The replica has become leader.
-	FirstCommit  Cue = "first-commit" // The replica commits for the first time since its election.
-	Acknowledges Cue = "acknowledges" // The replica has acknowledged a write to a client.
-	Saves        Cue = "saves"        // The replica has saved its state, or synced a file.
-	Starts       Cue = "starts"       // The replica starts after a crash.
+	Elected      Trigger = "elected"      // The replica has become leader.
+	FirstCommit  Trigger = "first-commit" // The replica commits for the first time since its election.
+	Acknowledges Trigger = "acknowledges" // The replica has acknowledged a write to a client.
+	Saves        Trigger = "saves"        // The replica has saved its state, or synced a file.
+	Starts       Trigger = "starts"       // The replica starts after a crash.
 )
 
-// OuterCues has the triggers that need no readable messages.
-var OuterCues = []Cue{Elected, FirstCommit, Acknowledges, Saves, Starts}
+// ExternalTriggers has the triggers that need no readable messages.
+var ExternalTriggers = []Trigger{Elected, FirstCommit, Acknowledges, Saves, Starts}
 
-// Cues lists all triggers.
-var Cues = append([]Cue{
+// Triggers lists all triggers.
+var Triggers = append([]Trigger{
 	Asks, Campaigns, Votes, SendsEntries, Accepts, Answers, Rejects, Commits, SendsSnapshot, Installs, Configures,
-}, OuterCues...)
+}, ExternalTriggers...)
 
 // Roles identifies replicas by what they did recently, so that a schedule can aim a fault without knowing their
 // numbers in advance. A field is -1 if no replica has that role.
@@ -60,7 +60,7 @@ type Roles struct {
 // A firing is one occurrence of a trigger.
 type firing struct {
 	at      time.Duration
-	trigger Cue
+	trigger Trigger
 	actor   int // the replica that took the step, or noNode if unknown
 	peer    int // the receiver of the message, the former leader for Elected and FirstCommit, or noNode
 }
@@ -78,7 +78,7 @@ type triggerTracker struct {
 
 	mu               sync.Mutex // guards the fields below
 	roles            Roles
-	wanted           []Cue         // the triggers that signal wake
+	wanted           []Trigger     // the triggers that signal wake
 	queue            []firing      // firings that Await has not taken yet
 	term             int           // the term of roles.Leader, or -1 before the first election
 	electedAt        time.Duration // when roles.Leader was elected; 0 after its first commit
@@ -91,8 +91,8 @@ type triggerTracker struct {
 	stopwatch        stopwatch     // times the recovery in progress; see [Sim.TimeRecovery]
 }
 
-// FollowCues starts tracking triggers. It must be called before [Sim.Await] and [Sim.Roles].
-func (s *Sim) FollowCues() {
+// TrackTriggers starts tracking triggers. It must be called before [Sim.Await] and [Sim.Roles].
+func (s *Sim) TrackTriggers() {
 	s.Step()
 
 	t := &s.triggers
@@ -109,8 +109,8 @@ func (s *Sim) FollowCues() {
 	}
 }
 
-// FollowsCues reports whether [Sim.FollowCues] was called.
-func (s *Sim) FollowsCues() bool { return s.triggers.enabled.Load() }
+// TracksTriggers reports whether [Sim.TrackTriggers] was called.
+func (s *Sim) TracksTriggers() bool { return s.triggers.enabled.Load() }
 
 // NoteLeader fires [Elected] for a node. It is for systems whose events do not reveal the leader.
 func (s *Sim) NoteLeader(node int) {
@@ -232,9 +232,9 @@ func (t *triggerTracker) lastElection() time.Duration {
 	return t.lastElectionAt
 }
 
-// Vacancy returns the time from the previous leader's last AppendEntries to the latest election. It requires
-// [Sim.FollowCues].
-func (s *Sim) Vacancy() time.Duration {
+// LeaderlessTime returns the time from the previous leader's last AppendEntries to the latest election. It requires
+// [Sim.TrackTriggers].
+func (s *Sim) LeaderlessTime() time.Duration {
 	s.triggers.mu.Lock()
 	defer s.triggers.mu.Unlock()
 	return s.triggers.leaderlessTime
@@ -274,7 +274,7 @@ func (t *triggerTracker) recordCommitLocked(e trace.Event, index int) {
 }
 
 // fireLocked queues a firing whose actor is e.From and whose peer is e.To, and wakes Await if it wants the trigger.
-func (t *triggerTracker) fireLocked(trigger Cue, e trace.Event) {
+func (t *triggerTracker) fireLocked(trigger Trigger, e trace.Event) {
 	t.queue = append(t.queue, firing{at: e.At, trigger: trigger, actor: e.From, peer: e.To})
 
 	if slices.Contains(progressTriggers, trigger) && !slices.Contains(t.stopwatch.absent, e.From) {
@@ -311,7 +311,7 @@ func (s *Sim) NoteAcknowledgement(replica int) {
 // take empties the queue and returns the firings of the wanted triggers in a deterministic order. From now on, only
 // those triggers signal wake. The caller must have an instant of its own, or it could see just a part of the firings
 // of the current instant.
-func (t *triggerTracker) take(wanted []Cue) (firings []firing) {
+func (t *triggerTracker) take(wanted []Trigger) (firings []firing) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	firings = t.queue
@@ -346,8 +346,8 @@ func (t *triggerTracker) setVictim(victim int) {
 // Await waits until one of the given triggers has fired since the last Await, or until the timeout, and then updates
 // [Roles.Actor] and [Roles.Peer]. It calls onElection for each [Elected] and [FirstCommit] on the way, because those
 // are the moments at which a faulty election becomes visible.
-func (s *Sim) Await(on []Cue, timeout time.Duration, onElection func(trigger Cue, actor int)) {
-	wanted := append([]Cue{Elected, FirstCommit}, on...)
+func (s *Sim) Await(on []Trigger, timeout time.Duration, onElection func(trigger Trigger, actor int)) {
+	wanted := append([]Trigger{Elected, FirstCommit}, on...)
 	s.AllowOutage(timeout)
 	timedOut, cancel := s.timer(scenarioCaller, timeout)
 	defer cancel()

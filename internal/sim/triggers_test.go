@@ -13,44 +13,46 @@ import (
 	"github.com/raftcheck/raftcheck/raft"
 )
 
-func ignoreCue(sim.Cue, int) {}
+func ignoreCue(sim.Trigger, int) {}
 
 // TestFaultComesBetweenTwoSteps blocks a leader after it has sent an entry, and before a follower has it.
 func TestFaultComesBetweenTwoSteps(t *testing.T) {
 	referencePasses(t, func(c *Cluster) {
 		c.StopStalls()
-		c.FollowCues()
+		c.TrackTriggers()
 		c.Probe(nil)
 		leader, before := c.Roles().Leader, c.Now()
 		applied := c.Applied(leader)
 
 		c.Write(1)
-		c.Await([]sim.Cue{sim.SendsEntries}, time.Second, ignoreCue)
+		c.Await([]sim.Trigger{sim.SendsEntries}, time.Second, ignoreCue)
 		assert.Equal(t, leader, c.Roles().Actor)
 		assert.Less(t, c.Now()-before, 100*time.Microsecond)
-		c.Block([]int{leader}, sim.Apart, sim.Deliver)
+		c.Block([]int{leader}, sim.BlockAll, sim.Deliver)
 
-		var meanwhile []sim.Cue
-		c.Await([]sim.Cue{sim.Elected}, time.Minute, func(cue sim.Cue, _ int) { meanwhile = append(meanwhile, cue) })
+		var meanwhile []sim.Trigger
+		c.Await([]sim.Trigger{sim.Elected}, time.Minute, func(cue sim.Trigger, _ int) {
+			meanwhile = append(meanwhile, cue)
+		})
 		next := c.Roles().Leader
-		assert.Equal(t, []sim.Cue{sim.Elected}, meanwhile)
+		assert.Equal(t, []sim.Trigger{sim.Elected}, meanwhile)
 		assert.Equal(t, sim.Roles{Actor: next, Peer: leader, Leader: next, Former: leader, Victim: leader}, c.Roles())
 		assert.Equal(t, applied, c.Applied(leader))
 
 		before = c.Now()
-		c.Await([]sim.Cue{sim.Installs}, time.Second, ignoreCue)
+		c.Await([]sim.Trigger{sim.Installs}, time.Second, ignoreCue)
 		assert.InDelta(t, time.Second, c.Now()-before, float64(2*time.Millisecond), "without its cue, Await times out")
 	})
 }
 
 func TestCuesOfClientsAndDisks(t *testing.T) {
 	referencePasses(t, func(c *Cluster) {
-		c.FollowCues()
+		c.TrackTriggers()
 		c.Probe(nil)
-		awaits := func(cue sim.Cue, cause func()) {
+		awaits := func(cue sim.Trigger, cause func()) {
 			before := c.Now()
 			cause()
-			c.Await([]sim.Cue{cue}, time.Minute, ignoreCue)
+			c.Await([]sim.Trigger{cue}, time.Minute, ignoreCue)
 			assert.Less(t, c.Now()-before, time.Second, cue)
 		}
 		awaits(sim.Saves, func() { c.Write(1) })
@@ -64,9 +66,9 @@ func TestTrickleSpreadsOldMessages(t *testing.T) {
 	var unblocked time.Duration
 	var follower int
 	r := cluster.Run(t, configFor(raft.Implementation()), 0, func(c *Cluster) {
-		c.FollowCues()
+		c.TrackTriggers()
 		follower = c.NextAfter(c.CheckOneLeader(), 1)
-		c.Block([]int{follower}, sim.Deaf, sim.Deliver)
+		c.Block([]int{follower}, sim.BlockInbound, sim.Deliver)
 		c.Sleep(250 * time.Millisecond)
 		c.Unblock(sim.Trickle)
 		unblocked = c.Now()

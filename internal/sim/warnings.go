@@ -6,13 +6,13 @@ import (
 	"github.com/raftcheck/raftcheck/internal/rules"
 )
 
-// A performance warning is a finding of class [rules.Cost]. It never ends a run, because it would hide the violations
-// after it. The first warning becomes the result of a run that has no other failure.
+// A performance warning is a finding of class [rules.Performance]. It never ends a run, because it would hide the
+// violations after it. The first warning becomes the result of a run that has no other failure.
 
-// CheckCost records a warning of [rules.Efficiency] if got is more than limit.
-func (s *Sim) CheckCost(what string, got, limit int) { s.checkCost(what, got, limit, 0) }
+// WarnIfAbove records a warning of [rules.Efficiency] if got is more than limit.
+func (s *Sim) WarnIfAbove(what string, got, limit int) { s.checkCost(what, got, limit, 0) }
 
-// CheckIdleMessages is [Sim.CheckCost] for the messages that the leader has sent in the last second without commands.
+// CheckIdleMessages is [Sim.WarnIfAbove] for the messages that the leader has sent in the last second without commands.
 func (s *Sim) CheckIdleMessages(got, limit int) {
 	s.checkCost("messages from the leader in an idle second", got, limit, got-limit)
 }

@@ -10,7 +10,7 @@ import (
 
 func TestWarningHidesNoViolation(t *testing.T) {
 	require.Equal(t, "a bug", idleFails(t, rules.Claim, func(c *Sim) {
-		c.CheckCost("bytes", 11, 10)
+		c.WarnIfAbove("bytes", 11, 10)
 		c.WarnSlow([]string{"slow"})
 		c.Check(false, "a bug")
 	}))
@@ -18,7 +18,7 @@ func TestWarningHidesNoViolation(t *testing.T) {
 
 func TestFirstWarningIsTheResult(t *testing.T) {
 	require.Equal(t, "bytes: 11, want at most 10", idleFails(t, rules.Efficiency, func(c *Sim) {
-		c.CheckCost("bytes", 11, 10)
-		c.CheckCost("messages", 11, 10)
+		c.WarnIfAbove("bytes", 11, 10)
+		c.WarnIfAbove("messages", 11, 10)
 	}))
 }

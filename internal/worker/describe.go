@@ -17,7 +17,7 @@ func (e Execution) describe() string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "%s, seed %d: %v\n", e.Run.Name(), e.Run.Seed, e.Run.Failure)
 	faults := e.Result.Faults()
-	if at := e.Result.Moment(); at > 0 { // The run may have gone on.
+	if at := e.Result.FailureTime(); at > 0 { // The run may have gone on.
 		faults = slices.DeleteFunc(faults, func(f trace.Event) bool { return f.At > at })
 	}
 	if len(faults) > 0 && e.Run.Store == nil { // The failure of a store has them.
@@ -69,7 +69,7 @@ func describeUnread(c rules.Checker) (text string) {
 		text += fmt.Sprintf("    cannot read %s\n", unread)
 	}
 	var off []string
-	for _, rule := range c.Off() {
+	for _, rule := range c.IncompleteRules() {
 		off = append(off, string(rule))
 	}
 	if len(c.Unread) == 0 || len(off) == 0 {

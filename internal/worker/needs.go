@@ -60,7 +60,7 @@ func (w Worker) needsOf(o Options, e Execution) *rules.Needs {
 	if !fails || again.Run.Trace != e.Run.Trace {
 		return nil
 	}
-	needs.Delay, needs.Prompt = s.findDelay()
+	needs.Delay, needs.WithoutDelays = s.findDelay()
 	s.runs, s.events, s.isOver = maxRuns, faultEvents, s.hasHung
 	s.findFaults(needs)
 	return needs
@@ -92,7 +92,7 @@ func (s *search) fails(later uint64, without sim.Omissions) bool {
 func (s *search) nearFailure(without sim.Omissions) sim.Omissions {
 	end := s.failed.Result.Virtual
 	if s.failed.Run.Failure.Property == rules.Linearizability {
-		end = s.failed.Result.Moment()
+		end = s.failed.Result.FailureTime()
 	}
 	without.After = end + end/4 + 2*time.Second
 	return without
@@ -105,7 +105,7 @@ func delaysFrom(from time.Duration) sim.Omissions {
 
 // findDelay returns the delay that the failure needs, or nil. prompt means that it needs no delay.
 func (s *search) findDelay() (needed *rules.Delay, prompt bool) {
-	moment := s.failed.Result.Moment()
+	moment := s.failed.Result.FailureTime()
 	isLater := func(d rules.Delay) bool { return d.Since > moment }
 	delays := slices.DeleteFunc(slices.Clone(s.failed.Result.Delays), isLater)
 	if len(delays) == 0 {

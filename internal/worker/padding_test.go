@@ -20,7 +20,7 @@ func violateSafety(c *cluster.Cluster) { c.Fail(rules.ElectionSafety, "two leade
 // A run with ballast ends with a warning, and a run with padding ends with the given step.
 func slowUnderBallast(t *testing.T, padded func(*cluster.Cluster), known ...raftiface.KnownIssue) Worker {
 	sc := scenario.Scenario{Name: "Transfer", Replicas: 3, SnapshotEvery: 5, Run: func(c *cluster.Cluster) {
-		c.SetMachines(10_000_000, 0)
+		c.SetBandwidths(10_000_000, 0)
 		c.Grow(100_000)
 		c.Crash(0)
 		for range 10 {
@@ -45,7 +45,7 @@ func TestWarningIsConfirmedWithPadding(t *testing.T) {
 			{Property: string(p), Scenario: "own/Transfer", Seeds: []uint64{1}, Reason: "it is reported"},
 		}
 	}
-	exceedCost := func(c *cluster.Cluster) { c.CheckCost("bytes", 11, 10) }
+	exceedCost := func(c *cluster.Cluster) { c.WarnIfAbove("bytes", 11, 10) }
 
 	for name, test := range map[string]struct {
 		padded func(*cluster.Cluster)

@@ -65,7 +65,7 @@ func (c Case) ReasonToIgnore(f *rules.Failure, seed uint64) string {
 	if k, ok := f.Excuse(c.Implementation.Known, c.Name(), seed); ok {
 		return strings.TrimSpace("known issue: " + k.Reason + " " + k.URL)
 	}
-	if !c.Implementation.Efficient && f.Property.Class() == rules.Cost {
+	if !c.Implementation.Efficient && f.Property.Class() == rules.Performance {
 		return "high costs fail only a Raft that sets Options.Efficient"
 	}
 	return ""
@@ -87,7 +87,7 @@ type Worker struct {
 	Observe func(results.Activity)
 
 	name    string // of the case; it stays while a search runs smaller scenarios
-	subject scenario.Subject
+	subject scenario.System
 	t       *testing.T // for package testing/synctest; a run never fails it
 
 	watch     func(trace.Event) // see [Job.Watch]
@@ -100,7 +100,7 @@ type Worker struct {
 }
 
 // New returns the worker for a scenario of a suite.
-func New(t *testing.T, subject scenario.Subject, suite string, sc scenario.Scenario) Worker {
+func New(t *testing.T, subject scenario.System, suite string, sc scenario.Scenario) Worker {
 	c := Case{subject.Describe(), suite, sc}
 	return Worker{Case: c, name: c.Name(), subject: subject, t: t}
 }
@@ -224,13 +224,13 @@ func (w Worker) Execute(o Options, seed uint64, contents bool) Execution {
 	r.Virtual, r.Wall = a.Virtual, time.Since(began)
 	r.Messages, r.Bytes, r.Commits, r.Operations = a.Messages, a.Bytes, a.Commits, a.Check.Operations
 	r.Leaked, r.Hints, r.Unread = a.Leaked, a.Hints, a.Rules.Unread
-	r.NotReached, r.Faults, r.Guarantees, r.Store = a.NotReached, a.FaultsInEffect, a.Promises, a.Store
+	r.NotReached, r.Faults, r.Guarantees, r.Store = a.NotReached, a.FaultsInEffect, a.Guarantees, a.Store
 	r.Program, r.Histories, r.ByPorcupine = a.Program, a.Check.Histories, a.Check.ByPorcupine
 	for _, kind := range a.Check.Kinds {
 		r.Kinds = append(r.Kinds, string(kind))
 	}
-	r.MessagesSeen, r.MessagesRead, r.RulesOff, r.Ignored = a.Rules.Sent, a.Rules.Read, a.Rules.Off(), o.Ignored()
-	r.RulesSaw = a.Rules.Saw()
+	r.MessagesSeen, r.MessagesRead, r.RulesOff, r.Ignored = a.Rules.Sent, a.Rules.Read, a.Rules.IncompleteRules(), o.Ignored()
+	r.RulesSaw = a.Rules.CheckedCounts()
 	if a.Trace != nil {
 		r.Events, r.Trace = a.Trace.Len(), fmt.Sprintf("%016x", a.Trace.Hash())
 	}

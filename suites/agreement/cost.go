@@ -19,7 +19,7 @@ func rpcBytes(c *cluster.Cluster) {
 		sent += len(value)
 	}
 	_, after := c.Traffic()
-	c.CheckCost(fmt.Sprintf("bytes sent for %d commands of %d bytes", commands, size), after-before, 3*sent+50_000)
+	c.WarnIfAbove(fmt.Sprintf("bytes sent for %d commands of %d bytes", commands, size), after-before, 3*sent+50_000)
 }
 
 // randomText returns text that hardly compresses.
@@ -36,7 +36,7 @@ func count(c *cluster.Cluster) {
 	messages, _ := c.Traffic()
 	c.Check(messages > 0, "replica %d is leader without having sent a message", leader)
 	elections := max(1, c.Term(leader)) // some may have been split votes
-	c.CheckCost("messages for an election, per term", messages/elections, 30)
+	c.WarnIfAbove("messages for an election, per term", messages/elections, 30)
 
 	const commands = 10
 	followers := c.Size() - 1
@@ -47,7 +47,7 @@ func count(c *cluster.Cluster) {
 		if len(taken) < commands || !applied(c, taken[commands-1]) {
 			return false
 		}
-		c.CheckCost(fmt.Sprintf("messages from the leader for %d commands", commands), c.Sent(leader)-before,
+		c.WarnIfAbove(fmt.Sprintf("messages from the leader for %d commands", commands), c.Sent(leader)-before,
 			(4*commands+4)*followers+heartbeats(c.Now()-begin))
 		return true
 	})

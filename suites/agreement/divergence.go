@@ -24,7 +24,7 @@ func longDivergence(c *cluster.Cluster) {
 			c.Sleep(c.Heartbeat()) // once they are persisted, voter cannot win
 			return true
 		}
-		c.MendLink(lone, voter)
+		c.HealLink(lone, voter)
 		c.Restart(away)
 		return false
 	})
@@ -56,7 +56,7 @@ func longDivergence(c *cluster.Cluster) {
 	c.Until(2*terms*entries*2*delay, func() bool { return c.WaitApplied(last, 3, 0) || !stillLeads(c, last) })
 	c.Require(ok && stillLeads(c, last), "the leader changed while the round trips were counted")
 	took := c.Now() - begin - 2*c.Heartbeat()
-	c.CheckCost(fmt.Sprintf("round trips until %d entries of %d terms were replaced", terms*entries, terms),
+	c.WarnIfAbove(fmt.Sprintf("round trips until %d entries of %d terms were replaced", terms*entries, terms),
 		int(took/(2*delay)), 2*usual+2*terms+entries+20)
 }
 
@@ -70,7 +70,7 @@ func leadAlone(c *cluster.Cluster, lone, voter, commands int) (ok bool) {
 	c.Reboot(lone)
 	c.Sleep(c.Heartbeat()) // messages in flight are lost
 	c.HoldLink(lone, voter)
-	c.MendLink(lone, voter)
+	c.HealLink(lone, voter)
 	elected := c.Until(10*c.ElectionTimeout(), func() bool {
 		if c.IsLeader(lone) || c.IsLeader(voter) {
 			return true

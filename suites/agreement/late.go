@@ -79,7 +79,7 @@ func oldReplies(c *cluster.Cluster) {
 		c.Partition([]int{leader, partner})
 		taken := c.StartMany(leader, 40) // stored on two of five, and more than were acknowledged
 		reached = reached || len(taken) > 0
-		c.MendLink(follower, leader)
+		c.HealLink(follower, leader)
 		c.ReleaseLink(follower, leader)
 		c.Sleep(2 * c.Heartbeat())
 

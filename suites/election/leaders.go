@@ -90,7 +90,7 @@ func staleHeartbeats(c *cluster.Cluster) {
 		c.Disconnect(newer)
 		rest := c.Others(stale, newer)
 		for _, i := range rest {
-			c.MendLink(stale, i)
+			c.HealLink(stale, i)
 		}
 		elected := c.Until(6*c.ElectionTimeout(), func() bool { return leadsAfter(c, term, rest...) })
 		c.CheckProgress(elected, "none of replicas %[4]v became leader within %[1]v after replica %[3]d, "+
@@ -99,7 +99,7 @@ func staleHeartbeats(c *cluster.Cluster) {
 			6*c.ElectionTimeout(), term, newer, rest, stale)
 		if c.IsElectionsOnly() { // Other scenarios test this with commands.
 			follower := c.Others(stale, newer, c.CheckLeaderAfter(term, rest...))[0]
-			c.MendLink(follower, stale)
+			c.HealLink(follower, stale)
 			c.CheckStepsDown(stale, first, "it began to receive the replies of replica %d", follower)
 		}
 		c.Heal()

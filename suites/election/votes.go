@@ -56,7 +56,7 @@ func unseat(c *cluster.Cluster, leader, follower int) bool {
 	}
 	c.CutLink(leader, follower)
 	isDeposed := c.Until(c.ElectionTimeout(), func() bool { return !c.IsLeader(leader) })
-	c.MendLink(leader, follower)
+	c.HealLink(leader, follower)
 	return isDeposed
 }
 
@@ -79,7 +79,7 @@ func lateVoteRequests(c *cluster.Cluster) {
 		}
 		c.Partition(voters)
 		for _, i := range voters {
-			c.MendLink(late, i)
+			c.HealLink(late, i)
 			c.HoldLink(late, i)
 		}
 
@@ -88,7 +88,7 @@ func lateVoteRequests(c *cluster.Cluster) {
 			reached = true
 		}
 		for _, i := range voters {
-			c.MendLink(i, late)
+			c.HealLink(i, late)
 			c.ReleaseLink(late, i)
 		}
 		c.Sleep(100 * time.Millisecond)
@@ -144,7 +144,7 @@ func votesMeetLaterTerm(c *cluster.Cluster) {
 		c.Partition([]int{early, voter})
 		c.HoldLink(voter, early)
 		c.HoldLink(late, early)
-		c.MendLink(late, early)
+		c.HealLink(late, early)
 
 		ahead := c.Term(late)
 		inFlight := c.Until(c.ElectionTimeout(), func() bool {
@@ -152,7 +152,7 @@ func votesMeetLaterTerm(c *cluster.Cluster) {
 			return asked > term && c.Term(voter) == asked && c.Term(late) > max(asked, ahead)
 		})
 		reached = reached || inFlight
-		c.MendLink(early, late)
+		c.HealLink(early, late)
 		c.ReleaseLink(voter, early)
 		c.Sleep(2 * time.Millisecond)
 		c.ReleaseLink(late, early)
@@ -226,7 +226,7 @@ func firstVoteReplyLost(c *cluster.Cluster) {
 		c.Until(c.ElectionTimeout(), func() bool { return c.Term(candidate) > before })
 		reached = reached || c.Sent(candidate) > sent // with PreVote, its term stays
 		c.Sleep(10 * time.Millisecond)
-		c.MendLink(voter, candidate)
+		c.HealLink(voter, candidate)
 
 		c.CheckOneLeader()
 		c.Commit(2)

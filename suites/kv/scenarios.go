@@ -126,7 +126,7 @@ func snapshots(c *services.Services) {
 		}
 		for _, server := range c.Others(away) {
 			c.Until(c.ElectionTimeout(), func() bool { return c.RaftStateSize(server) <= 8*maxState }) // it may lag
-			c.CheckCost(fmt.Sprintf("bytes of saved Raft state on server %d", server),
+			c.WarnIfAbove(fmt.Sprintf("bytes of saved Raft state on server %d", server),
 				c.RaftStateSize(server), 8*maxState)
 		}
 		c.Connect(away)

@@ -137,7 +137,7 @@ func twoLeaders(c *cluster.Cluster) {
 			reached = true
 		}
 		// The partition must come before the second leader's first entry, or others[0] would not vote for the first.
-		c.SetNetwork(labrpc.Conditions{Delay: 2 * sim.PollEvery})
+		c.SetNetwork(labrpc.Conditions{Delay: 2 * sim.PollInterval})
 		second := c.CheckOneLeader(others...)
 		others = without(others, second)
 		c.Partition([]int{first, 4, others[0]}, []int{second, others[1]})

@@ -33,7 +33,7 @@ func Run(t *testing.T, p programiface.Program) {
 	}
 
 	test := gotest.Test{
-		Subject: build(t, p),
+		System: build(t, p),
 		// A program has its own deterministic runtime, so the advice to use raftcheck exact does not apply.
 		Adjust: func(plan *driver.Plan) { plan.Remedy = "" },
 	}
@@ -59,11 +59,11 @@ func ExpectFailure(t *testing.T, p programiface.Program, scenarioName, property 
 		Seeds:    seeds,
 	}
 	p.Known = nil // Known issues would decide which of several violations a run reports.
-	expected.Find(t, func() scenario.Subject { return build(t, p) })
+	expected.Find(t, func() scenario.System { return build(t, p) })
 }
 
 // build compiles the program, with the race detector if the test has it.
-func build(t *testing.T, p programiface.Program) scenario.Subject {
+func build(t *testing.T, p programiface.Program) scenario.System {
 	t.Helper()
 	return programs.System(programbuild.Build(t, p, project.HasRaceDetector()))
 }

@@ -377,7 +377,7 @@ func deletion(c *services.Services) {
 		return stored <= most
 	})
 	what := fmt.Sprintf("bytes that three groups store for %d values of %d bytes, each on three servers", n, size)
-	c.CheckCost(what, stored, most)
+	c.WarnIfAbove(what, stored, most)
 }
 
 // crashPoints crashes one server of a group after another at one of its next saves, while shards move.
@@ -432,7 +432,7 @@ func fault(c *services.Services) {
 	server := group[c.Rand.IntN(len(group))]
 	switch kind := c.Rand.IntN(5); {
 	case kind == 4: // Some messages between groups arrive some configurations later.
-		c.Block(group, sim.First, []sim.Fate{sim.Deliver, sim.Keep}[c.Rand.IntN(2)])
+		c.Block(group, sim.BlockFirst, []sim.Fate{sim.Deliver, sim.Keep}[c.Rand.IntN(2)])
 	case kind == 0:
 		c.Heal()
 	case kind == 1 || len(group) == 1:

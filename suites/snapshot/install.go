@@ -221,14 +221,14 @@ func voteBeforeInstall(c *cluster.Cluster) {
 		c.Reboot(leader) // now it follows no leader
 		c.Partition([]int{leader, voter})
 		c.Restart(voter)
-		c.MendLink(late, voter)
+		c.HealLink(late, voter)
 		c.HoldLink(late, voter)
 
 		winner := c.CheckLeaderAfter(term, leader, voter)
 		installed := c.Until(c.Scaled(time.Second), func() bool { return c.Applied(voter) > index-interval })
 		level := c.Until(c.ElectionTimeout(), func() bool { return c.Term(late) >= c.Term(winner) })
 		reached = reached || installed && level
-		c.MendLink(voter, late)
+		c.HealLink(voter, late)
 		c.ReleaseLink(late, voter)
 		c.Sleep(100 * time.Millisecond)
 		c.Heal()
@@ -273,7 +273,7 @@ func oldInstallReply(c *cluster.Cluster) {
 		if c.Elect(leader, rest...) && later {
 			reached = true
 		}
-		c.MendLink(behind, leader)
+		c.HealLink(behind, leader)
 		c.ReleaseLink(behind, leader)
 		c.Sleep(c.Heartbeat() / 10)
 		c.Heal()
@@ -370,7 +370,7 @@ func largeState(c *cluster.Cluster) {
 		if c.Leads(leader, term) {             // another leader would send the snapshot again
 			if c.IsEfficient() { // Nearly all other Rafts exceed this bound.
 				most := (sends + 1) * largeSnapshot
-				c.CheckCost("bytes sent while a replica received a snapshot of 200 KB", after-before, most)
+				c.WarnIfAbove("bytes sent while a replica received a snapshot of 200 KB", after-before, most)
 			}
 			reached = true
 		} else {

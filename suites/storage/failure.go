@@ -60,7 +60,7 @@ func unseenFile(file string) *failure {
 
 func stuck(name string) *failure {
 	return &failure{Failure: rules.Failure{
-		Property: rules.ContractStuck, Detail: bubble.Others(),
+		Property: rules.ContractStuck, Detail: bubble.DescribeOtherGoroutines(),
 		What: []string{fmt.Sprintf("%s does not return within %v", name, callTimeout)},
 	}}
 }

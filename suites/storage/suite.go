@@ -36,5 +36,5 @@ func test(t *testing.T, subject subject, options []Option) {
 	for _, name := range s.skipped {
 		skipped.Scenarios = append(skipped.Scenarios, scenario.Scenario{Name: name})
 	}
-	gotest.Test{Subject: store, Catalog: []scenario.Suite{skipped}}.Run(t, suite)
+	gotest.Test{System: store, Catalog: []scenario.Suite{skipped}}.Run(t, suite)
 }

@@ -101,12 +101,12 @@ var excludedActions = map[schedule.Kind]string{
 }
 
 // promises are what the probes of these schedules may check. Speed and Costs give only performance warnings.
-var promises = []sim.Promise{
+var promises = []sim.Guarantee{
 	sim.Spare, sim.Late, sim.Speed, cluster.Bridge, cluster.Idle, cluster.Quorums, cluster.Minority, cluster.Restarts,
-	cluster.Costs,
+	cluster.Efficiency,
 }
 
-var excludedPromises = map[sim.Promise]string{
+var excludedPromises = map[sim.Guarantee]string{
 	cluster.Busy:      noFeature,
 	cluster.Refusals:  noFeature,
 	cluster.Changes:   noFeature,

@@ -68,7 +68,7 @@ func TestEverythingIsDecided(t *testing.T) {
 	assertDecided(t, "scenario", runnable, allowed, excludedScenarios)
 
 	assertDecided(t, "action", append(schedule.Raft.Kinds(), schedule.Service.Kinds()...), actions, excludedActions)
-	assertDecided(t, "promise", slices.Concat(cluster.Promises, services.Guarantees), promises, excludedPromises)
+	assertDecided(t, "promise", slices.Concat(cluster.Guarantees, services.Guarantees), promises, excludedPromises)
 	assertDecided(t, "demand", sim.Demands, demands, excludedDemands)
 
 	var fields []string
@@ -83,14 +83,14 @@ func TestUndecidedScenarioIsExcluded(t *testing.T) {
 	require.True(t, isExcluded)
 }
 
-func play(t *testing.T, code scenario.Subject, sc scenario.Scenario, seed uint64) *rules.Result {
+func play(t *testing.T, code scenario.System, sc scenario.Scenario, seed uint64) *rules.Result {
 	return worker.New(t, code, "suite", sc).Execute(worker.Options{}, seed, false).Result
 }
 
 // TestRunsStayWithinProfile looks at what runs really inject, so it notices a new fault in an old scenario.
 func TestRunsStayWithinProfile(t *testing.T) {
 	testenv.Slow(t, "runs the scenarios of the labs")
-	check := func(code scenario.Subject, suite scenario.Suite) {
+	check := func(code scenario.System, suite scenario.Suite) {
 		for _, sc := range suite.Scenarios {
 			if _, isExcluded := Excludes(suite.Name, sc.Name); isExcluded {
 				continue

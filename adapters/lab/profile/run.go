@@ -21,11 +21,11 @@ func Run(t *testing.T, raft raftiface.Implementation, services []serviceiface.Se
 	for _, suite := range catalog.Rafts() {
 		suites = append(suites, restrict(suite, schedule.Raft))
 	}
-	gotest.Test{Subject: subject{scenario.Raft(Raft(raft))}}.RunSuites(t, suites...)
+	gotest.Test{System: subject{scenario.Raft(Raft(raft))}}.RunSuites(t, suites...)
 
 	for _, s := range services {
 		suite := restrict(catalog.Service(s), schedule.Service)
-		gotest.Test{Subject: subject{scenario.Service(Service(s))}}.RunSuites(t, suite)
+		gotest.Test{System: subject{scenario.Service(Service(s))}}.RunSuites(t, suite)
 	}
 }
 
@@ -74,7 +74,7 @@ func restrict(suite scenario.Suite, kind schedule.Subject) scenario.Suite {
 }
 
 // A subject is the code of a lab. Its runs make only the demands of the profile.
-type subject struct{ scenario.Subject }
+type subject struct{ scenario.System }
 
 func (s subject) Play(t *testing.T, sc scenario.Scenario, config sim.Config) *rules.Result {
 	for _, d := range sim.Demands {
@@ -82,5 +82,5 @@ func (s subject) Play(t *testing.T, sc scenario.Scenario, config sim.Config) *ru
 			config.Waived = append(config.Waived, d)
 		}
 	}
-	return s.Subject.Play(t, sc, config)
+	return s.System.Play(t, sc, config)
 }

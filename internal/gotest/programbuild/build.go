@@ -55,7 +55,7 @@ func Build(t *testing.T, p programiface.Program, race bool) programs.Setup {
 		return programs.Setup{Program: p}
 	}
 
-	if machine.Unsupported != nil {
+	if machine.ErrUnsupported != nil {
 		gotest.SkipWithoutLinux(t)
 	}
 	if err := gotest.DisableTestCache(); err != nil {

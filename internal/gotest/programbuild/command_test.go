@@ -100,11 +100,11 @@ func TestCommand(t *testing.T) {
 	t.Run("one seed runs twice", func(t *testing.T) {
 		r := runScenario(t, afterScript(p, "", ""), "NoFaults", 1)
 		require.Nil(t, r.Failure, "%v", r.Failure)
-		require.Greater(t, r.Program.Repeated, 1000)
+		require.Greater(t, r.Program.ReproducedSyscalls, 1000)
 
 		// The name of a pipe has its real inode.
 		r = runScenario(t, afterScript(p, ": | readlink /proc/self/fd/0", ""), "NoFaults", 1)
-		require.Equal(t, 1, r.Program.Unrepeated)
+		require.Equal(t, 1, r.Program.DivergedSeeds)
 		require.Regexp(t, `does NOT repeat.* first call that differs is write of thread "readlink"`, r.Hints)
 	})
 }

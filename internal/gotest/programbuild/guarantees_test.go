@@ -137,7 +137,7 @@ func TestExpectFailureChild(t *testing.T) {
 	expected := gotest.ExpectedFailure{
 		Suite: suite, Scenario: "programs/Watched", Property: rules.Property(property), Seeds: 2,
 	}
-	expected.Find(t, func() scenario.Subject { return programs.System(prepare(t, p)) })
+	expected.Find(t, func() scenario.System { return programs.System(prepare(t, p)) })
 }
 
 func TestExpectFailure(t *testing.T) {

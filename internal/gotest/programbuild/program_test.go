@@ -211,11 +211,11 @@ func TestWholeProgram(t *testing.T) {
 	})
 	t.Run("a power loss waits for a cue", func(t *testing.T) {
 		afterCue := func(c *programs.Programs) {
-			c.FollowCues()
+			c.TrackTriggers()
 			for range 10 {
 				began := c.Now()
 				c.Write(1)
-				c.Await([]sim.Cue{sim.Acknowledges}, time.Minute, func(sim.Cue, int) {})
+				c.Await([]sim.Trigger{sim.Acknowledges}, time.Minute, func(sim.Trigger, int) {})
 				c.Check(c.Now()-began < time.Second, "no write gave the cue")
 				c.Crash(c.Roles().Actor)
 				c.Probe(nil)
@@ -279,7 +279,7 @@ func TestResultDoesNotKeepItsRun(t *testing.T) {
 				c.Fail(rules.ServiceLiveness, "on purpose")
 			}
 		}}.on(t, built)
-		kept := []any{r.Program, r.Failure, r.Promises, r.Hints}
+		kept := []any{r.Program, r.Failure, r.Guarantees, r.Hints}
 		runtime.GC()
 		require.True(t, run.Value() == nil, "the run is still in memory")
 		runtime.KeepAlive(kept)

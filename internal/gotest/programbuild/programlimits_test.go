@@ -189,8 +189,8 @@ func TestSkippedFaultsAreNoEvidence(t *testing.T) {
 
 	t.Run("a probe whose partition is skipped", func(t *testing.T) {
 		sc := scenario.Scenario{Name: "Test", Replicas: 3, Program: func(s *sim.Sim, c scenario.Programs) {
-			s.Block([]int{0}, sim.Apart, sim.Lose)
-			c.Probe([]sim.Promise{sim.Spare})
+			s.Block([]int{0}, sim.BlockAll, sim.Lose)
+			c.Probe([]sim.Guarantee{sim.Spare})
 		}}
 		run := func(change string) *rules.Result {
 			w := worker.New(t, programs.System(built), "programs", sc)
@@ -200,10 +200,10 @@ func TestSkippedFaultsAreNoEvidence(t *testing.T) {
 		}
 
 		r := run("")
-		require.Equal(t, 1, r.Promises[string(sim.Spare)])
+		require.Equal(t, 1, r.Guarantees[string(sim.Spare)])
 		events := r.Trace.Events()
 		i := slices.IndexFunc(events, func(e trace.Event) bool { return strings.HasPrefix(e.Text, "partition") })
-		require.Zero(t, run(fmt.Sprint(events[i].At, ": skip partition")).Promises[string(sim.Spare)])
+		require.Zero(t, run(fmt.Sprint(events[i].At, ": skip partition")).Guarantees[string(sim.Spare)])
 	})
 	t.Run("a membership change that is left out", func(t *testing.T) {
 		p := built

@@ -69,7 +69,7 @@ func checkWhatAPassProves(t *testing.T, built programs.Setup) {
 		for _, r := range []*rules.Result{prompt, slow} {
 			require.Nil(t, r.Failure, "%v", r.Failure)
 			require.Empty(t, r.NotReached)
-			require.GreaterOrEqual(t, r.Program.Absences, 3)
+			require.GreaterOrEqual(t, r.Program.Outages, 3)
 			require.Positive(t, min(r.Program.WritesInFaults, r.Program.WritesBetween, r.Program.Compared))
 		}
 		require.Greater(t, slow.Check.Operations, prompt.Check.Operations*9/10)
@@ -81,7 +81,7 @@ func checkWhatAPassProves(t *testing.T, built programs.Setup) {
 	t.Run("a program that declares one copy passes with a note", func(t *testing.T) {
 		r := run(t, "one-copy", 1, "Network")
 		require.Nil(t, r.Failure, "%v", r.Failure)
-		require.Zero(t, r.Program.Absences)
+		require.Zero(t, r.Program.Outages)
 		require.Contains(t, r.Hints,
 			"Program.ReplicationFactor is 1, so at most 0 of 3 servers were away while the others had to serve")
 	})
@@ -132,7 +132,7 @@ func checkWhatAPassProves(t *testing.T, built programs.Setup) {
 		r = runWith(t, p, "limits-values", "NoFaults", seedWithLargeValues)
 		require.Nil(t, r.Failure, "%v", r.Failure)
 		require.Empty(t, r.NotReached)
-		require.Equal(t, 1000, r.Program.LargestValue)
+		require.Equal(t, 1000, r.Program.MaxValueBytes)
 	})
 	t.Run("the number of keys is limited", func(t *testing.T) {
 		r := runWith(t, built, "has-1000-keys", "NoFaults", seedWithManyKeys)

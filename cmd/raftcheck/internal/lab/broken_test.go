@@ -261,7 +261,7 @@ func TestUnfinishedParts(t *testing.T) {
 		require.Contains(t, o.Chosen(), "single/OneClient")
 		require.Equal(t, part == "", slices.Contains(o.Chosen(), "persistence/Persist1"))
 		require.NotContains(t, o.subcommand(), "-part")
-		if machine.Unsupported == nil {
+		if machine.ErrUnsupported == nil {
 			require.Empty(t, foundPart("-grade", "-container").part)
 		}
 	}

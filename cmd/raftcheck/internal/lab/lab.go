@@ -99,7 +99,7 @@ func parse(args []string, stdout io.Writer) (o options, err error) {
 		return o, errors.New("-grade gives all scenarios the same number of seeds, so -seeds must be at least 1")
 	case o.grade && o.race:
 		return o, errors.New("-grade cannot use the race detector. Run -race separately, with code that you trust")
-	case o.grade && machine.Unsupported != nil:
+	case o.grade && machine.ErrUnsupported != nil:
 		return o, errors.New("-grade needs Linux with amd64 or arm64. Run raftcheck in a container, and add -container")
 	case o.grade && !o.container && !hasSandbox():
 		return o, errors.New("-grade needs a sandbox, but the command bwrap is missing or does not work here. " +

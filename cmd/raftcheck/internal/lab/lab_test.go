@@ -42,7 +42,7 @@ func lab(t *testing.T, args ...string) (exit int, stdout, stderr string) {
 
 // needsGrading skips the rest of a test on systems without -grade.
 func needsGrading(t *testing.T) {
-	if machine.Unsupported != nil {
+	if machine.ErrUnsupported != nil {
 		t.Skip("-grade needs Linux with amd64 or arm64")
 	}
 }

@@ -36,7 +36,7 @@ func newReporter(target Target, stdout io.Writer) *reporter {
 
 // Report ignores the text, because the summary has the main facts.
 func (r *reporter) Report(line results.Line, _ string) {
-	if run := line.Run; run != nil && run.Known != "" && run.Failure.Property.Class() == rules.Cost {
+	if run := line.Run; run != nil && run.Known != "" && run.Failure.Property.Class() == rules.Performance {
 		withoutOption := *run // the subcommands do not have the option that the driver names
 		withoutOption.Known = "a correct Raft may have high costs"
 		line.Run = &withoutOption
