@@ -168,11 +168,7 @@ func (m *model) update(e trace.Event) {
 		m.replicas[e.From].halted = false
 		m.replicas[e.From].configIndex = 0 // What it applied in the instant of its crash comes after Halted.
 	case trace.Wiped:
-		m.replicas[e.From] = newReplica(len(m.replicas))
-		m.replicas[e.From].halted = true
-		for _, acks := range m.acks {
-			acks[e.From] = 0
-		}
+		m.wipe(e.From)
 	case trace.Stalled:
 		m.replicas[e.From].contacts = leaderContacts{} // a goroutine may act on an election timeout that is over
 	case trace.Compacted:
@@ -255,4 +251,18 @@ func (m *model) claimedCommit(of *raftiface.Message) int {
 // follower may send its snapshot on behalf of the leader.
 func isReplication(m *raftiface.Message) bool {
 	return m.Kind == raftiface.MessageAppendEntries || m.Kind == raftiface.MessageInstallSnapshot
+}
+
+// wipe forgets everything about a replica whose disk was lost, except that its snapshots are invisible.
+func (m *model) wipe(node int) {
+	blank := newReplica(len(m.replicas))
+	blank.halted = true
+	if m.replicas[node].compacted == math.MaxInt {
+		blank.compacted = math.MaxInt
+	}
+	m.replicas[node] = blank
+
+	for _, acks := range m.acks {
+		acks[node] = 0
+	}
 }

@@ -161,3 +161,17 @@ func TestSilentDecoderTurnsOffAllRules(t *testing.T) {
 	require.Len(t, c.DescribeDecoding(), 1)
 	require.Contains(t, c.DescribeDecoding()[0], "Program.Decode has not read any message between the servers")
 }
+
+// A follower may reject entries whose predecessor it has compacted, and no event shows the snapshots of a program.
+func TestWipedServerMayCompactUnseen(t *testing.T) {
+	s := elected()
+	s.add(trace.Halted, 2, -1, nil)
+	s.add(trace.Wiped, 2, -1, nil)
+	s.add(trace.Booted, 2, -1, nil)
+	s.request(0, 1, appendEntries(1, Entry{}, 0, 1, 1), yes(1))
+	s.request(0, 2, appendEntries(1, Entry{}, 0, 1, 1), yes(1))
+	s.request(0, 2, appendEntries(1, entry(2, 1), 2, 1), nil)
+	s.restart(2)
+	s.request(0, 2, appendEntries(1, entry(2, 1), 2, 1), no(1))
+	requireRule(t, "", s.checkDecoded(voters(0, 1, 2), trace.Decoded{}))
+}
