@@ -7,13 +7,15 @@ import (
 	"strings"
 	"syscall"
 
+	"golang.org/x/sys/unix"
+
 	"github.com/raftcheck/raftcheck/internal/goruntime/machine/raftcheck/devices"
 	"github.com/raftcheck/raftcheck/internal/goruntime/machine/raftcheck/protocol"
 )
 
 // Package syscall lacks these numbers.
 const (
-	sysGetcpu, sysReadMemory, sysWriteMemory, sysSeccomp = 309, 310, 311, 317
+	sysGetcpu, sysReadMemory, sysWriteMemory, sysSeccomp = unix.SYS_GETCPU, 310, 311, unix.SYS_SECCOMP
 	sysPidfdOpen, sysPidfdGetfd, sysMountSetattr         = 434, 438, 442
 )
 
