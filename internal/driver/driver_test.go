@@ -35,7 +35,7 @@ func drive(t *testing.T, d *Driver, sc scenario.Scenario, f *rules.Failure) (job
 			}
 		}
 	}
-	task := Task{Suite: "s", Scenario: sc, ID: sc.Name, Workers: Workers{Here: here}, Reporter: &all}
+	task := Task{Suite: "s", Scenario: sc, ID: sc.Name, Workers: Workers{InProcess: here}, Reporter: &all}
 	require.NoError(t, d.Run(t.Context(), task))
 	return jobs, results.Of(all...)
 }

@@ -16,8 +16,8 @@ import (
 
 // An exit is how a process ended.
 type exit struct {
-	err    error
-	output string
+	err    error  // nil if it exited with status 0
+	output string // the end of its standard output and standard error
 }
 
 var errSilent = errors.New("the process of the run sent no sign of activity")
@@ -28,48 +28,83 @@ var crashLine = regexp.MustCompile(`(?m)^(panic: |fatal error: )`)
 // outOfMemory matches the message of the Go runtime if the system refuses to give it memory.
 var outOfMemory = regexp.MustCompile(`^fatal error: (runtime: )?(out of memory|cannot allocate memory)`)
 
-// failure returns what the implementation did to its process.
+// failure returns what the implementation did to its process. The cases go from the most specific to the least.
 func (e exit) failure() *rules.Failure {
-	crash, stack := "", ""
-	if all := crashLine.FindAllStringIndex(e.output, -1); len(all) > 0 {
-		crash, stack, _ = strings.Cut(e.output[all[len(all)-1][0]:], "\n\n")
-	}
-	in, place := "", bubble.Place(stack)
+	crash, stack := e.lastCrash()
+	place := bubble.Place(stack)
+	location := ""
 	if place.Text != "" {
-		in = "\n  in " + place.Text
+		location = "\n  in " + place.Text
 	}
-	output, last := process.LastLines(e.output), "it printed nothing"
-	if output != "" {
-		last = "its last output:\n  " + strings.ReplaceAll(output, "\n", "\n  ")
-	}
+	exitErr, hasExited := errors.AsType[*exec.ExitError](e.err)
+	outcome, watchdogGaveUp := bubble.OutcomeOfPanic(crash)
+	sanitizerReport := sanitizer.Find(e.output)
+
 	f := &rules.Failure{Property: rules.NoExit}
-	var ended *exec.ExitError
-	outcome, gaveUp := bubble.OutcomeOfPanic(crash)
-	report := sanitizer.Find(e.output)
 	switch {
 	case errors.Is(e.err, errSilent):
 		f.Property = rules.ContractStuck
-		f.What, f.Context = []string{e.err.Error() + "; raftcheck killed it"}, []string{last}
-	case errors.As(e.err, &ended) && process.WasKilled(ended.ProcessState):
-		f.External, f.What, f.Context = true, []string{process.ErrKilled.Error()}, []string{last}
+		f.What = []string{e.err.Error() + "; raftcheck killed it"}
+		f.Context = []string{e.describeOutput()}
+	case hasExited && process.WasKilled(exitErr.ProcessState):
+		f.External = true
+		f.What = []string{process.ErrKilled.Error()}
+		f.Context = []string{e.describeOutput()}
 	case outOfMemory.MatchString(crash):
-		f.External, f.What, f.Places = true, []string{"the machine ran out of memory: " + crash + in}, place.Places
+		f.External = true
+		f.What = []string{"the machine ran out of memory: " + crash + location}
+		f.Places = place.Places
 	case strings.Contains(crash, "unexpected call to os.Exit(0) during test"): // the words of package os
-		f.What, f.Places = []string{"the implementation ended the process with os.Exit(0)" + in}, place.Places
-	case gaveUp:
+		f.What = []string{"the implementation ended the process with os.Exit(0)" + location}
+		f.Places = place.Places
+	case watchdogGaveUp:
 		f = sim.FailureOf(outcome)
-	case report != "":
-		f = sanitizer.Failure(report)
+	case sanitizerReport != "":
+		f = sanitizer.Failure(sanitizerReport)
 	case crash != "":
-		f.Property, f.Quote, f.Places = rules.NoPanic, crash, bubble.Culprit(stack)
-		f.What = []string{"the process crashed with a " + crash + in}
+		f.Property = rules.NoPanic
+		f.Quote = crash
+		f.Places = bubble.Culprit(stack)
+		f.What = []string{"the process crashed with a " + crash + location}
 	default:
-		what := fmt.Sprintf("the implementation ended the process (%v), for example with os.Exit or log.Fatal", e.err)
-		if f.Quote = output[strings.LastIndex(output, "\n")+1:]; f.Quote != "" {
-			what += fmt.Sprintf(", after it printed %q", f.Quote)
-		}
-		f.What, f.Context = []string{what}, []string{last}
+		f = e.plainExit()
 	}
 	f.Detail = e.output
 	return f
+}
+
+// plainExit returns the failure of a process that exited without a message from the Go runtime.
+func (e exit) plainExit() *rules.Failure {
+	output := process.LastLines(e.output)
+	lastLine := output[strings.LastIndex(output, "\n")+1:]
+	what := fmt.Sprintf("the implementation ended the process (%v), for example with os.Exit or log.Fatal", e.err)
+	if lastLine != "" {
+		what += fmt.Sprintf(", after it printed %q", lastLine)
+	}
+	return &rules.Failure{
+		Property: rules.NoExit,
+		Quote:    lastLine,
+		What:     []string{what},
+		Context:  []string{e.describeOutput()},
+	}
+}
+
+// lastCrash returns the last panic or fatal error in the output, and the goroutine dump that follows it. Both are ""
+// if there is none.
+func (e exit) lastCrash() (message, stack string) {
+	matches := crashLine.FindAllStringIndex(e.output, -1)
+	if len(matches) == 0 {
+		return "", ""
+	}
+	start := matches[len(matches)-1][0]
+	message, stack, _ = strings.Cut(e.output[start:], "\n\n")
+	return message, stack
+}
+
+func (e exit) describeOutput() string {
+	output := process.LastLines(e.output)
+	if output == "" {
+		return "it printed nothing"
+	}
+	return "its last output:\n  " + strings.ReplaceAll(output, "\n", "\n  ")
 }

@@ -34,35 +34,44 @@ func (d *Driver) ProcessesFor(t Task) int {
 	return d.plan.processesFor(cmp.Or(seeds, math.MaxUint64))
 }
 
-// maxPart is the largest number of seeds for a process. It is large enough to pay for the
+// maxSeedsPerProcess is the largest number of seeds for a process. It is large enough to pay for the
 // start of the process, and small enough to repeat all of them if a failure depends on
 // earlier runs.
-const maxPart = 100
+const maxSeedsPerProcess = 100
 
 // A part is a range of seeds for one process. If the process ends early, another one runs
 // the rest.
 type part struct {
-	first, end uint64
+	first, end uint64   // end is exclusive
 	runs       chan run // has room for all runs
 	err        error    // set before runs is closed
 }
 
-// partSize returns the number of seeds for a process if n processes run at the same time.
+// partSize returns the number of seeds for a process if n processes run at the same time. The parts are equal, so that
+// the processes finish together.
 func partSize(seeds, n uint64) uint64 {
-	rounds := (seeds-1)/(n*maxPart) + 1
-	return (seeds-1)/(n*rounds) + 1
+	rounds := ceilDiv(seeds, n*maxSeedsPerProcess)
+	return ceilDiv(seeds, n*rounds)
 }
 
-// inProcesses runs the seeds from first on that are before end in n processes at a time. It yields the runs in the
+// ceilDiv returns a/b rounded up, for a > 0. It does not overflow for the largest a.
+func ceilDiv(a, b uint64) uint64 { return (a-1)/b + 1 }
+
+// inProcesses runs the seeds in [first, end) in n processes at a time. It yields the runs in the
 // order of their seeds. An error is the last value. It returns after all processes have ended.
 func (s *task) inProcesses(ctx context.Context, first, end uint64, n int) iter.Seq2[run, error] {
 	return func(yield func(run, error) bool) {
 		ctx, cancel := context.WithCancel(ctx)
 		defer cancel()
+
+		// After a stop, the loop still drains every part, which waits for its process.
 		stopped := false
-		for p := range s.parts(ctx, first, end, n) {
+		for p := range s.startParts(ctx, first, end, n) {
 			for r := range p.runs {
-				if !stopped && !yield(r, nil) {
+				if stopped {
+					continue
+				}
+				if !yield(r, nil) {
 					stopped = true
 					cancel()
 				}
@@ -76,22 +85,24 @@ func (s *task) inProcesses(ctx context.Context, first, end uint64, n int) iter.S
 	}
 }
 
-// parts starts the processes and returns the parts in order. If there are several at a time, each has one processor.
-func (s *task) parts(ctx context.Context, first, end uint64, n int) <-chan *part {
+// startParts starts the processes and returns the parts in order. If there are several at a time, each has one
+// processor.
+func (s *task) startParts(ctx context.Context, first, end uint64, n int) <-chan *part {
 	size := partSize(end-first, uint64(n))
-	parts, free := make(chan *part, n), make(chan struct{}, n)
+	parts := make(chan *part, n)
+	running := make(chan struct{}, n) // a semaphore with one element for each process
 	go func() {
 		defer close(parts)
 		for next := first; next < end; {
-			free <- struct{}{}
-			if ctx.Err() != nil || next > first && s.isSpent() {
+			running <- struct{}{}
+			if ctx.Err() != nil || next > first && s.isOutOfTime() {
 				return
 			}
 			p := &part{first: next, end: next + min(size, end-next), runs: make(chan run, size)}
 			next = p.end
 			parts <- p
 			go func() {
-				defer func() { <-free }()
+				defer func() { <-running }()
 				defer close(p.runs)
 				p.err = s.runPart(ctx, p, n > 1)
 			}()
@@ -103,19 +114,22 @@ func (s *task) parts(ctx context.Context, first, end uint64, n int) <-chan *part
 // runPart runs a part in a process. If the process ends early, the next seed has failed, and
 // another process runs the seeds after it.
 func (s *task) runPart(ctx context.Context, p *part, oneProcessor bool) error {
-	for seed := p.first; seed < p.end; seed++ {
-		began, last := time.Now(), false
-		w := workerProcess{[]string{s.id}, s.job(seed, p.end-seed), oneProcessor}
-		exit, err := s.start(ctx, w, func(a worker.Answer) error {
+	for seed := p.first; seed < p.end; {
+		began := time.Now() // of the current run
+		last := false       // the worker has said that no further answer follows
+		w := workerProcess{ids: []string{s.id}, job: s.job(seed, p.end-seed), oneProcessor: oneProcessor}
+		exit, err := s.runWorker(ctx, w, func(a worker.Answer) error {
 			if last || seed == p.end || !s.isRun(a, seed) {
 				return fmt.Errorf("it answered for %s of %s, seed %d, instead of %s, seed %d",
 					a.Name(), a.Implementation, a.Seed, s.Name(), seed)
 			}
-			p.runs <- run{a, w.ids, w.job.First}
-			began, last = time.Now(), a.Last
+			p.runs <- run{Answer: a, ids: w.ids, first: w.job.First}
+			began = time.Now()
+			last = a.Last
 			seed++
 			return nil
 		})
+
 		switch {
 		case ctx.Err() != nil:
 			return nil
@@ -128,7 +142,10 @@ func (s *task) runPart(ctx context.Context, p *part, oneProcessor bool) error {
 		case exit.err == nil:
 			return fmt.Errorf("the worker process ended without an error, but did not run seed %d", seed)
 		}
-		p.runs <- run{s.exited(ctx, seed, exit, time.Since(began)), w.ids, w.job.First}
+
+		answer := s.answerForExit(ctx, seed, exit, time.Since(began))
+		p.runs <- run{Answer: answer, ids: w.ids, first: w.job.First}
+		seed++
 	}
 	return nil
 }
@@ -138,15 +155,19 @@ func (s *task) isRun(a worker.Answer, seed uint64) bool {
 	return a.Name() == s.Name() && a.Seed == seed && a.Implementation == s.Tested()
 }
 
-// exited returns the answer for a seed that ended its process.
-func (s *task) exited(ctx context.Context, seed uint64, exit exit, wall time.Duration) worker.Answer {
+// answerForExit returns the answer for a seed that ended its process.
+func (s *task) answerForExit(ctx context.Context, seed uint64, exit exit, wall time.Duration) worker.Answer {
 	r := s.Result(seed, s.Scenario.Replicas, exit.failure())
 	r.Wall = wall
 	result := &rules.Result{Failure: r.Failure, Replicas: r.Replicas, Abandoned: true}
-	hung := r.Failure.Property == rules.ContractStuck // and would take as long again
-	if !hung && !s.plan.ResultsOnly && s.exits.Add(1) == 1 {
-		s.traceExit(ctx, seed, result)
-		r.Replicas = result.Replicas
+
+	// The trace died with the process. Recover it for the first exit, unless the run hung and would take as long again.
+	hung := r.Failure.Property == rules.ContractStuck
+	if !hung && !s.plan.ResultsOnly {
+		if exits := s.exits.Add(1); exits == 1 {
+			s.traceExit(ctx, seed, result)
+			r.Replicas = result.Replicas
+		}
 	}
 	return worker.Execution{Run: r, Implementation: s.impl, Scenario: s.Scenario, Result: result}.Answer()
 }
@@ -155,8 +176,9 @@ func (s *task) exited(ctx context.Context, seed uint64, exit exit, wall time.Dur
 func (s *task) traceExit(ctx context.Context, seed uint64, result *rules.Result) {
 	w := workerProcess{ids: []string{s.id}, job: s.job(seed, 1), oneProcessor: true}
 	w.job.Watch = true
-	log, last := new(trace.Log), trace.Event{}
-	exit, err := s.start(ctx, w, func(a worker.Answer) error {
+	log := new(trace.Log)
+	var last trace.Event
+	exit, err := s.runWorker(ctx, w, func(a worker.Answer) error {
 		if a.Event != nil {
 			last = *a.Event
 			log.Add(last)
@@ -165,6 +187,7 @@ func (s *task) traceExit(ctx context.Context, seed uint64, result *rules.Result)
 		return nil
 	})
 	if err == nil && exit.err != nil && log.Len() > 0 {
-		result.Trace, result.Failure.At = log, last.At
+		result.Trace = log
+		result.Failure.At = last.At
 	}
 }

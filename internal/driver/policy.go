@@ -19,21 +19,25 @@ import (
 func CompareCost(a, b scenario.Scenario) int { return cmp.Compare(max(1, a.Seeds), max(1, b.Seeds)) }
 
 // share returns how many times [Plan.Each] a scenario gets, given its default number of seeds. Only random scenarios
-// have several seeds, and those that find most have most. They get about four fifths of the time for a Raft.
+// have several seeds, and those that find the most bugs have the most. They get about four fifths of the time for a
+// Raft.
 func share(defaultSeeds int) time.Duration {
 	if defaultSeeds <= 1 {
 		return 1
 	}
-	return 4 * time.Duration(defaultSeeds)
+	const sharesPerSeed = 4
+	return sharesPerSeed * time.Duration(defaultSeeds)
 }
 
 // Each returns the [Plan.Each] with which the scenarios of earlier results run for a time altogether. It returns 0
 // if something has failed.
 func Each(r *results.Results, total time.Duration) time.Duration {
-	shares, seen := time.Duration(0), map[string]bool{}
+	var shares time.Duration
+	seen := map[string]bool{}
 	for _, run := range r.Runs {
 		if !seen[run.Test] {
-			shares, seen[run.Test] = shares+share(run.DefaultSeeds), true
+			seen[run.Test] = true
+			shares += share(run.DefaultSeeds)
 		}
 	}
 	if total <= 0 || shares == 0 || len(r.Groups()) > 0 || len(r.Problems) > 0 {
@@ -54,39 +58,42 @@ const (
 	repeatingScenarios = 10
 )
 
-// endless are the properties whose violation in the first runs ends a test.
-var endless = []rules.Property{
+// fatalProperties are the properties whose violation in the first runs ends a test.
+var fatalProperties = []rules.Property{
 	rules.ContractStuck, rules.NoPanic, rules.NoExit, rules.ContractMake, rules.ContractApplyMsg, rules.ContractRPC,
 	rules.ResourceLimit, rules.ClientError,
 }
 
-// A policy has what the runs of an implementation so far say about the next ones.
+// A policy decides from the runs so far which further runs are worth their time. It is safe for concurrent use.
 type policy struct {
 	// runsAll means that the user has given the number of seeds. Then only runs that all hang or panic end a test.
 	runsAll bool
-
-	mu     sync.Mutex
-	runs   int
-	first  string                             // the signature of the first run
-	mixed  bool                               // not all runs failed like the first one
-	broken map[rules.Property]map[string]bool // the scenarios that broke each message rule
-	failed map[string]bool                    // for each scenario that ran, whether it failed
-	// repeating counts the scenarios that have failed since the last new cause.
-	repeating int
-	// stopped ends when no further run would show anything new. Its cause is the reason.
+	// stopped is canceled when no further run would show anything new. Its cause is the reason.
 	stopped context.Context
 	stop    context.CancelCauseFunc
 
-	kinds    []results.Line         // a failed run for each signature
-	hidden   map[string]bool        // the signatures that the summary counts for the cause of another one
-	repeated map[string]results.Run // by signature, the last run that was repeated
-	saved    time.Duration          // what earlier scenarios left of their time; negative if they took more
+	mu   sync.Mutex // guards the fields below
+	runs int
+	// hasOtherOutcome is false as long as every run has violated one of fatalProperties, with firstSignature.
+	hasOtherOutcome bool
+	firstSignature  string
+	// failed says for each scenario that has run whether it failed.
+	failed map[string]bool
+	// repeating counts the scenarios that have failed since the last new cause.
+	repeating int
+	// broken has, for each protocol invariant, the set of scenarios that violated it.
+	broken map[rules.Property]map[string]bool
+
+	examples []results.Line         // one failed run for each signature
+	hidden   map[string]bool        // the signatures that the summary merges into the group of another one
+	replayed map[string]results.Run // the last run that was replayed, by its excuse and signature
+	budget   time.Duration          // the time that earlier scenarios left over; negative if they took more
 }
 
 func newPolicy(runsAll bool) *policy {
 	p := &policy{
 		runsAll: runsAll, broken: map[rules.Property]map[string]bool{}, failed: map[string]bool{},
-		hidden: map[string]bool{}, repeated: map[string]results.Run{},
+		hidden: map[string]bool{}, replayed: map[string]results.Run{},
 	}
 	p.stopped, p.stop = context.WithCancelCause(context.Background())
 	return p
@@ -94,57 +101,68 @@ func newPolicy(runsAll bool) *policy {
 
 // These are the reasons to leave out runs. They follow the word "because".
 var (
-	errAllAlike = fmt.Errorf("the first %d runs all failed in the same way", sameFailures)
-	errRepeats  = errors.New("the last failures only repeated these causes")
-	errBase     = errors.New("they need the Raft, which fails in more than a quarter of its scenarios")
+	errAllAlike   = fmt.Errorf("the first %d runs all failed in the same way", sameFailures)
+	errRepeats    = errors.New("the last failures only repeated these causes")
+	errBrokenRaft = errors.New("they need the Raft, which fails in more than a quarter of its scenarios")
 )
 
-// add records a run, and reports whether it has failed for a new cause.
+// add records a run, and reports whether it has failed for a new cause. It may cancel p.stopped.
 func (p *policy) add(r results.Run) (isNew bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.runs++; p.runs == 1 {
-		p.first = r.Signature
+	p.runs++
+	if p.runs == 1 {
+		p.firstSignature = r.Signature
 	}
-	p.mixed = p.mixed || !r.Failed() || !slices.Contains(endless, r.Failure.Property) || r.Signature != p.first
+	isFatal := r.Failed() && slices.Contains(fatalProperties, r.Failure.Property)
+	if !isFatal || r.Signature != p.firstSignature {
+		p.hasOtherOutcome = true
+	}
+
 	hadFailed := p.failed[r.Name()]
-	if p.failed[r.Name()] = hadFailed || r.Failed(); !r.Failed() {
+	p.failed[r.Name()] = hadFailed || r.Failed()
+	if !r.Failed() {
 		return false
 	}
-	if rules.IsRule(r.Failure.Property) {
-		if p.broken[r.Failure.Property] == nil {
-			p.broken[r.Failure.Property] = map[string]bool{}
+
+	if property := r.Failure.Property; rules.IsRule(property) {
+		if p.broken[property] == nil {
+			p.broken[property] = map[string]bool{}
 		}
-		p.broken[r.Failure.Property][r.Name()] = true
+		p.broken[property][r.Name()] = true
 	}
-	if isNew = p.addKind(r); isNew {
+	isNew = p.addSignature(r)
+	if isNew {
 		p.repeating = 0
 	} else if !hadFailed {
 		p.repeating++
 	}
+
 	switch {
-	case !p.mixed && p.runs >= sameFailures:
+	case !p.hasOtherOutcome && p.runs >= sameFailures:
 		p.stop(errAllAlike)
-	case !p.runsAll && p.repeating >= repeatingScenarios && p.failsOften():
+	case !p.runsAll && p.repeating >= repeatingScenarios && p.failsOftenLocked():
 		p.stop(errRepeats)
 	}
 	return isNew
 }
 
-// addKind records the signature of a failed run, and reports whether the summary has one more cause for it.
-func (p *policy) addKind(r results.Run) bool {
-	if slices.ContainsFunc(p.kinds, func(l results.Line) bool { return l.Run.Signature == r.Signature }) {
+// addSignature records the signature of a failed run, and reports whether the summary has one more cause for it.
+func (p *policy) addSignature(r results.Run) bool {
+	if slices.ContainsFunc(p.examples, func(l results.Line) bool { return l.Run.Signature == r.Signature }) {
 		return false
 	}
-	causes := len(results.Of(p.kinds...).Groups())
-	p.kinds = append(p.kinds, results.Line{Run: &r})
-	groups, isShown := results.Of(p.kinds...).Groups(), func(g results.Group) bool { return g.Signature == r.Signature }
+
+	causes := len(results.Of(p.examples...).Groups())
+	p.examples = append(p.examples, results.Line{Run: &r})
+	groups := results.Of(p.examples...).Groups()
+	isShown := func(g results.Group) bool { return g.Signature == r.Signature }
 	p.hidden[r.Signature] = !slices.ContainsFunc(groups, isShown)
 	return len(groups) > causes
 }
 
-// failsOften reports whether several scenarios have failed, and more than a quarter. The caller holds the lock.
-func (p *policy) failsOften() bool {
+// failsOftenLocked reports whether several scenarios have failed, and more than a quarter.
+func (p *policy) failsOftenLocked() bool {
 	failed := 0
 	for _, hasFailed := range p.failed {
 		if hasFailed {
@@ -154,41 +172,46 @@ func (p *policy) failsOften() bool {
 	return failed >= sameFailures && 4*failed > len(p.failed)
 }
 
-// isBadBase reports whether the implementation fails too often to test a service on top of it.
-func (p *policy) isBadBase() bool {
+// isTooBrokenForServices reports whether the implementation fails too often to test a service on top of it.
+func (p *policy) isTooBrokenForServices() bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return !p.runsAll && p.failsOften()
+	return !p.runsAll && p.failsOftenLocked()
 }
 
-// shouldRepeat reports whether a failed run is the first one with its signature, or is simpler than the last one that
-// was repeated and has less than half of its events. So all repetitions take at most twice the time of the first.
-// A run that the summary cannot show is not repeated.
-func (p *policy) shouldRepeat(r results.Run) bool {
+// claimReplay reports whether a failed run should be replayed, and records it if so. It should if it is the first one
+// with its signature, or is simpler than the last one that was replayed and has less than half of its events. So all
+// replays take at most twice the time of the first. A run that the summary cannot show is not replayed.
+func (p *policy) claimReplay(r results.Run) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	kind := r.Known + r.Signature
 	if p.hidden[kind] {
 		return false
 	}
-	if last, ok := p.repeated[kind]; ok && (2*r.Events >= last.Events || results.CompareSimplicity(last, r) < 0) {
+	if last, ok := p.replayed[kind]; ok && (2*r.Events >= last.Events || results.CompareSimplicity(last, r) < 0) {
 		return false
 	}
-	p.repeated[kind] = r
+	p.replayed[kind] = r
 	return true
 }
 
-// searchFor returns the time for each search that explains a failure, while the user waits for other scenarios.
-func searchFor(failed results.Run) time.Duration {
-	return min(max(20*failed.Wall, 4*time.Second), 20*time.Second)
+// searchTime returns the time for each search that explains a failure, while the user waits for other scenarios.
+func searchTime(failed results.Run) time.Duration {
+	const (
+		reruns  = 20
+		minTime = 4 * time.Second
+		maxTime = 20 * time.Second
+	)
+	return min(max(reruns*failed.Wall, minTime), maxTime)
 }
 
-// save adds to the time that scenarios may spend, and returns all of it.
-func (p *policy) save(d time.Duration) time.Duration {
+// addToBudget adds to the time that scenarios may spend, and returns all of it.
+func (p *policy) addToBudget(d time.Duration) time.Duration {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.saved += d
-	return p.saved
+	p.budget += d
+	return p.budget
 }
 
 // brokenRules returns the message rules that enough scenarios have broken.

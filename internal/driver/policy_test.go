@@ -78,7 +78,7 @@ func TestOnlyMuchSimplerFailuresAreRepeated(t *testing.T) {
 		{"a", 5, 99, false}, {"a", 4, 500, false}, {"a", 5, 49, true}, {"a", 6, 10, false},
 	} {
 		r := results.Run{Signature: c.signature, Failure: &rules.Failure{}, Faults: c.faults, Events: c.events}
-		require.Equal(t, c.want, all.shouldRepeat(r), "run %d", i)
+		require.Equal(t, c.want, all.claimReplay(r), "run %d", i)
 	}
 }
 
@@ -131,7 +131,7 @@ func TestSeedsEndWhenTheyRepeatKnownCauses(t *testing.T) {
 func TestServiceNeedsARaftThatMostlyWorks(t *testing.T) {
 	for passed, want := range map[int]int{8: 0, 9: 1} {
 		raft := newDriver(t, Plan{}, raftiface.Implementation{})
-		service, err := raft.Above(raftiface.Implementation{})
+		service, err := raft.ForService(raftiface.Implementation{})
 		require.NoError(t, err)
 		driveEach(t, raft, append(make([]*rules.Failure, passed), lostEntry, lostEntry, lostEntry)...)
 		require.Equal(t, want, driveEach(t, service, nil), "%d of the Raft's scenarios passed", passed)
@@ -156,7 +156,7 @@ func TestFurtherTimeGoesToRandomScenarios(t *testing.T) {
 		}
 		for _, seeds := range []int{0, 0, 10} {
 			sc := scenario.Scenario{Replicas: 3, Seeds: seeds}
-			task := Task{Scenario: sc, Workers: Workers{Here: here}, Reporter: new(lines)}
+			task := Task{Scenario: sc, Workers: Workers{InProcess: here}, Reporter: new(lines)}
 			require.NoError(t, d.Run(t.Context(), task))
 		}
 		require.Len(t, jobs, 2, "the first scenario has used the time of the second one")
@@ -172,6 +172,6 @@ func TestConsequencesAreNotRepeated(t *testing.T) {
 	cause := results.Run{Scenario: "A", Signature: "One Vote", Failure: &rules.Failure{Property: rules.OneVote}}
 	effect := results.Run{Scenario: "B", Signature: "Election Safety", Failure: &rules.Failure{SharedCause: "One Vote"}}
 	p := newPolicy(false)
-	require.Equal(t, []bool{true, true}, []bool{p.add(cause), p.shouldRepeat(cause)})
-	require.Equal(t, []bool{false, false}, []bool{p.add(effect), p.shouldRepeat(effect)})
+	require.Equal(t, []bool{true, true}, []bool{p.add(cause), p.claimReplay(cause)})
+	require.Equal(t, []bool{false, false}, []bool{p.add(effect), p.claimReplay(effect)})
 }

@@ -17,6 +17,15 @@ import (
 	"github.com/raftcheck/raftcheck/internal/worker"
 )
 
+const (
+	// maxOutputBytes is how much of the end of a worker's output is kept.
+	maxOutputBytes = 4 << 20
+	// silenceFactor is the number of wall timeouts for which a worker may be silent. It is large so that the worker's
+	// own watchdog, which gives a better diagnosis, fires first if it still works.
+	silenceFactor        = 15
+	silenceCheckInterval = 100 * time.Millisecond
+)
+
 // A workerProcess says what a process runs.
 type workerProcess struct {
 	ids          []string // of tasks
@@ -24,50 +33,67 @@ type workerProcess struct {
 	oneProcessor bool // otherwise it has as many as [Workers.Command] gives it
 }
 
-// start runs a worker process and calls got for each answer. It kills the process if ctx ends, if got returns an
+// runWorker runs a worker process and calls got for each answer. It kills the process if ctx ends, if got returns an
 // error, or if the process is silent for too long.
-func (s *task) start(ctx context.Context, p workerProcess, got func(worker.Answer) error) (exit, error) {
+func (s *task) runWorker(ctx context.Context, p workerProcess, got func(worker.Answer) error) (exit, error) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
-	output := &process.Tail{Size: 4 << 20}
+	output := &process.Tail{Size: maxOutputBytes}
 	command, err := s.commandFor(ctx, p, output)
 	if err != nil {
 		return exit{}, err
 	}
 	if s.workers.Scratch != "" {
-		if command.Dir, err = os.MkdirTemp(s.workers.Scratch, "run-"); err != nil {
+		command.Dir, err = os.MkdirTemp(s.workers.Scratch, "run-")
+		if err != nil {
 			return exit{}, err
 		}
 		defer os.RemoveAll(command.Dir)
 	}
-	from, to, err := os.Pipe()
+
+	answers, err := startWithJob(command, p.job)
 	if err != nil {
 		return exit{}, err
 	}
-	defer from.Close()
-	worker.Assign(command, p.job, to)
-	process.OnPermanentThread(func() { err = command.Start() })
-	to.Close()
-	if err != nil {
-		return exit{}, err
-	}
+	defer answers.Close()
+
+	var waitErr error // may be read once ended is closed
 	ended := make(chan struct{})
 	go func() {
-		err = command.Wait()
+		waitErr = command.Wait()
 		close(ended)
 	}()
-	silence := 15 * s.WallTimeout() // the worker's own watchdog is faster if it still works
-	if err := readAnswers(from, ended, silence, s.observing(got), cancel); err != nil {
+
+	err = readAnswers(answers, ended, silenceFactor*s.WallTimeout(), s.observing(got), cancel)
+	if err != nil {
 		cancel(err)
 		<-ended
 		return exit{}, err
 	}
 	<-ended
-	e := exit{err, output.String()}
+
+	e := exit{err: waitErr, output: output.String()}
 	if cause := context.Cause(ctx); cause != nil && e.err != nil {
 		e.err = cause
 	}
 	return e, nil
+}
+
+// startWithJob starts a worker process, and returns the pipe from which its answers can be read.
+func startWithJob(command *exec.Cmd, job worker.Job) (*os.File, error) {
+	r, w, err := os.Pipe()
+	if err != nil {
+		return nil, err
+	}
+	defer w.Close() // The child has its own copy.
+
+	worker.Assign(command, job, w)
+	process.OnPermanentThread(func() { err = command.Start() })
+	if err != nil {
+		r.Close()
+		return nil, err
+	}
+	return r, nil
 }
 
 // observing returns a function that passes activities to [Workers.Observe], and all other answers to got.
@@ -98,6 +124,7 @@ func (s *task) commandFor(ctx context.Context, p workerProcess, output io.Writer
 		output = io.MultiWriter(output, s.workers.Output)
 	}
 	command.Stdout, command.Stderr = output, output
+
 	kill := command.Cancel
 	command.Cancel = func() error {
 		if errors.Is(context.Cause(ctx), errSilent) {
@@ -110,24 +137,16 @@ func (s *task) commandFor(ctx context.Context, p workerProcess, output io.Writer
 	return command, nil
 }
 
-// readAnswers reads the lines of a worker process until it has ended, and calls got for each answer.
-// It returns the first error of got. If the process is silent for too long, it calls kill.
+// readAnswers calls got for each answer of a worker process, until the pipe ends. It returns the first error of got,
+// after which it calls kill and discards the rest. It also calls kill if the process is silent for longer than timeout.
+// The channel ended is closed when the process has exited.
 func readAnswers(
-	from io.ReadCloser, ended <-chan struct{}, timeout time.Duration, got func(worker.Answer) error, kill func(error),
+	pipe io.ReadCloser, ended <-chan struct{}, timeout time.Duration, got func(worker.Answer) error, kill func(error),
 ) error {
-	lines := make(chan []byte)
-	go func() {
-		defer close(lines)
-		for reader := bufio.NewReader(from); ; {
-			line, err := reader.ReadBytes('\n')
-			if err != nil {
-				return
-			}
-			lines <- line
-		}
-	}()
-	look := time.NewTicker(100 * time.Millisecond)
-	defer look.Stop()
+	lines := readLines(pipe)
+	ticker := time.NewTicker(silenceCheckInterval)
+	defer ticker.Stop()
+
 	var silence bubble.Stopwatch
 	var err error
 	for {
@@ -136,24 +155,53 @@ func readAnswers(
 			if !ok {
 				return err
 			}
-			if len(line) > 1 && err == nil { // an empty line is a sign of activity
-				var a worker.Answer
-				if err = json.Unmarshal(line, &a); err == nil {
-					err = got(a)
-				}
+			isKeepAlive := string(line) == "\n"
+			if err == nil && !isKeepAlive {
+				err = decodeAnswer(line, got)
 				if err != nil {
 					kill(err)
 				}
 			}
 			silence.Restart(time.Now()) // after got, which may take long while more lines wait in the pipe
+
 		case <-ended:
-			// Normally the pipe ends here, too. But a process that the worker started may hold it.
-			ended, timeout, kill = nil, time.Second, func(error) { from.Close() }
+			// Normally the pipe ends here too. But a process that the worker started may hold it open, so from now on
+			// a short silence closes it.
+			ended = nil
+			timeout = time.Second
+			kill = func(error) { pipe.Close() }
 			silence.Restart(time.Now())
-		case now := <-look.C:
-			if silence.Tick(now) > timeout {
+
+		case now := <-ticker.C:
+			if silentFor := silence.Tick(now); silentFor > timeout {
 				kill(fmt.Errorf("%w for %v", errSilent, timeout))
 			}
 		}
 	}
+}
+
+// readLines returns a channel with the complete lines of r. The caller must receive until it is closed.
+func readLines(r io.Reader) <-chan []byte {
+	lines := make(chan []byte)
+	go func() {
+		defer close(lines)
+		reader := bufio.NewReader(r)
+		for {
+			line, err := reader.ReadBytes('\n')
+			if err != nil {
+				return
+			}
+			lines <- line
+		}
+	}()
+	return lines
+}
+
+// decodeAnswer passes the answer in a line to got.
+func decodeAnswer(line []byte, got func(worker.Answer) error) error {
+	var a worker.Answer
+	if err := json.Unmarshal(line, &a); err != nil {
+		return err
+	}
+	return got(a)
 }

@@ -16,8 +16,8 @@ import (
 // replay repeats a failed run in a new process. It returns the answer to show, and how the second run differs, or "".
 // If the run does not fail alone, replay repeats it after the runs that came before it in its process.
 func (s *task) replay(ctx context.Context, failed run, shrinks bool) (worker.Answer, string) {
-	alone := run{failed.Answer, []string{s.id}, failed.Seed}
-	second, err := s.repeat(ctx, alone, shrinks)
+	alone := run{Answer: failed.Answer, ids: []string{s.id}, first: failed.Seed}
+	second, err := s.rerun(ctx, alone, shrinks)
 	switch {
 	case ctx.Err() != nil:
 		return failed.Answer, "not tried: interrupted"
@@ -26,20 +26,23 @@ func (s *task) replay(ctx context.Context, failed run, shrinks bool) (worker.Ans
 	case isSame(second, failed.Answer):
 		return second, ""
 	}
+
 	if !failed.isAlone() {
-		// If each run has another trace, the earlier runs are not the cause.
-		third, err := s.repeat(ctx, alone, false)
+		// The earlier runs can be blamed only if the seed is deterministic without them.
+		const noShrinking = false
+		third, err := s.rerun(ctx, alone, noShrinking)
 		if err == nil && third.Trace == second.Trace {
-			third, err = s.repeat(ctx, failed, false)
+			third, err = s.rerun(ctx, failed, noShrinking)
 			if err == nil && isSame(third, failed.Answer) {
 				return third, "only after the earlier runs of its process, which keeps data between runs. " +
 					"The replay command includes the earlier runs"
 			}
 		}
 	}
+
 	differs := "not replayed: " + firstDifference(failed.Answer, second)
-	if s.plan.Remedy != "" {
-		differs += "\n    " + s.plan.Remedy
+	if s.plan.DeterminismAdvice != "" {
+		differs += "\n    " + s.plan.DeterminismAdvice
 	}
 	return failed.Answer, differs
 }
@@ -54,19 +57,20 @@ func isSame(a, failed worker.Answer) bool {
 
 var errNoDetails = errors.New("the worker did not send the details of its run")
 
-// repeat repeats a failed run in a new process, after the runs that came before it.
-func (s *task) repeat(ctx context.Context, failed run, shrinks bool) (found worker.Answer, err error) {
+// rerun repeats a failed run in a new process, after the runs that came before it.
+func (s *task) rerun(ctx context.Context, failed run, shrinks bool) (found worker.Answer, err error) {
 	w := workerProcess{ids: failed.ids, job: worker.Job{
 		Scenario: s.Name(), First: failed.first, Seeds: failed.Seed - failed.first + 1,
 		Options: s.options, Repeat: true,
 	}}
 	if failed.isAlone() {
-		w.job.Explain, w.job.Shrink = failed.Trace, shrinks
+		w.job.Explain = failed.Trace
+		w.job.Shrink = shrinks
 	}
-	if !s.plan.Alone {
-		w.job.SearchFor = searchFor(failed.Run)
+	if !s.plan.IsSingleScenario {
+		w.job.SearchFor = searchTime(failed.Run)
 	}
-	exit, err := s.start(ctx, w, func(a worker.Answer) error {
+	exit, err := s.runWorker(ctx, w, func(a worker.Answer) error {
 		if s.isRun(a, failed.Seed) {
 			found = a
 		}
@@ -83,9 +87,10 @@ func (s *task) repeat(ctx context.Context, failed run, shrinks bool) (found work
 func (s *task) withoutRules(ctx context.Context, seed uint64) (second *results.Run) {
 	w := workerProcess{ids: []string{s.id}, job: s.job(seed, 1), oneProcessor: true}
 	w.job.Options = s.options.Ignoring(rules.Rules()...)
-	exit, err := s.start(ctx, w, func(a worker.Answer) error {
+	exit, err := s.runWorker(ctx, w, func(a worker.Answer) error {
 		if s.isRun(a, seed) {
-			a.Known, a.WithoutRules = s.ReasonToIgnore(a.Failure, seed), nil
+			a.Known = s.ReasonToIgnore(a.Failure, seed)
+			a.WithoutRules = nil
 			second = &a.Run
 		}
 		return nil
@@ -111,11 +116,13 @@ func firstDifference(first, second worker.Answer) string {
 		return fmt.Sprintf("the second run has the same trace (%d events) but %s, "+
 			"so the cause is not visible in the events", first.Events, result)
 	}
+
 	lines := func(a worker.Answer) [][]byte { return bytes.Split(a.Details.Files[runfile.TraceName], []byte("\n")) }
 	a, b := lines(first), lines(second)
-	if len(a) <= first.Events || len(b) <= second.Events {
+	if len(a) <= first.Events || len(b) <= second.Events { // The file of a long trace lacks its beginning.
 		return "the traces differ, but they are too long to compare"
 	}
+
 	n := 0
 	for n < min(len(a), len(b))-1 && bytes.Equal(a[n], b[n]) {
 		n++

@@ -24,21 +24,28 @@ func (s *task) reportProblem(text string) {
 
 // report reports a run. isNew means that it has failed for a new cause.
 func (s *task) report(ctx context.Context, r run, quota worker.Quota, isNew bool) {
-	r.Report, r.Divergence = "", ""
+	// The answer comes from the implementation's process, so overwrite every field that is the driver's to set.
+	r.Report = ""
+	r.Divergence = ""
 	r.Replay = s.command([]string{s.id}, r.Seed, r.Seed)
 	r.Declaration = s.declaration(r.Run)
 	r.WithoutRules = nil
 	if s.plan.WithoutRules && r.Failed() && rules.IsRule(r.Failure.Property) {
 		r.WithoutRules = s.withoutRules(ctx, r.Seed)
 	}
+
+	isWithinQuota := false
+	if r.Failure != nil {
+		isWithinQuota = quota.Take(r.Known, r.Signature)
+	}
 	text := ""
 	switch {
-	case r.Failure != nil && quota.Take(r.Known, r.Signature) && r.Details != nil:
+	case isWithinQuota && r.Details != nil:
 		text = s.fullReport(ctx, &r, isNew)
 	case r.Failure != nil:
 		text = fmt.Sprintf("seed %d: %s", r.Seed, r.Failure.Property)
 	case r.Details != nil:
-		if err := s.keep(&r, r.Answer); err != nil {
+		if err := s.saveFiles(&r, r.Answer); err != nil {
 			s.reportProblem(fmt.Sprintf("the files of seed %d could not be written: %v", r.Seed, err))
 		} else {
 			text = "report: " + r.Report
@@ -50,19 +57,20 @@ func (s *task) report(ctx context.Context, r run, quota worker.Quota, isNew bool
 // fullReport writes the files of a failed run. It returns a text that describes the failure, and says whether it
 // replays, where its files are, and which smaller scenario fails in the same way.
 func (s *task) fullReport(ctx context.Context, r *run, shrinks bool) string {
-	shown, replayed := r.Answer, ""
-	if s.shouldRepeat(*r) {
+	shown := r.Answer
+	replayed := ""
+	if s.claimReplay(*r) {
 		s.reportEarly(*r)
 		shown, r.Divergence = s.replay(ctx, *r, shrinks)
 		replayed = "  replayed:  " + cmp.Or(r.Divergence, fmt.Sprintf("same trace (%d events)", r.Events)) + "\n"
 	}
 	text := shown.Details.Text + fmt.Sprintf("  replay:    %s\n", shown.Replay) + replayed
-	if err := s.keep(r, shown); err != nil {
+	if err := s.saveFiles(r, shown); err != nil {
 		return text + fmt.Sprintf("  report:    could not be written: %v\n%s", err, r.Failure.Detail)
 	}
 	text += "  report:    " + r.Report
 	if shown.Smaller != nil {
-		text += "\n  shrunk:    " + s.reportSmaller(shown.Smaller, filepath.Dir(r.Report))
+		text += "\n  shrunk:    " + s.reportShrunk(shown.Smaller, filepath.Dir(r.Report))
 	}
 	return text
 }
@@ -70,42 +78,50 @@ func (s *task) fullReport(ctx context.Context, r *run, shrinks bool) string {
 // reportEarly saves and reports a failure before it is repeated and shrunk, so that it survives a kill of raftcheck.
 func (s *task) reportEarly(r run) {
 	if r.Failed() {
-		_ = s.keep(&r, r.Answer) // The final report writes the same files, and reports an error.
+		_ = s.saveFiles(&r, r.Answer) // The final report writes the same files, and reports an error.
 		s.reporter.Report(results.Line{Found: &r.Run}, "")
 	}
 }
 
-// shouldRepeat reports whether a failed run should run again. Otherwise its replay command adds the details.
-func (s *task) shouldRepeat(r run) bool {
+// claimReplay reports whether a failed run should run again. Otherwise its replay command adds the details.
+func (s *task) claimReplay(r run) bool {
 	if r.Failure.Property == rules.ResourceLimit { // It depends on the host, and would take as long again.
 		return false
 	}
-	return !r.Abandoned && !s.plan.ResultsOnly && !s.plan.isWhatIf() && s.policy.shouldRepeat(r.Run)
+	if r.Abandoned || s.plan.ResultsOnly || s.plan.isWhatIf() {
+		return false
+	}
+	return s.policy.claimReplay(r.Run)
 }
 
-// keep writes the files of a run and adds them to its result. The answer to show is that of the run, or of a replay.
-func (s *task) keep(r *run, shown worker.Answer) error {
+// saveFiles writes the files of a run and adds them to its result. The answer to show is that of the run, or of a
+// replay.
+func (s *task) saveFiles(r *run, shown worker.Answer) error {
 	dir := s.dirOf(r.Run)
 	shown.Test = s.test
 	if err := runfile.WriteDir(dir, filesOf(shown)); err != nil {
 		return err
 	}
-	r.Failure, r.Replay, r.Report = shown.Failure, shown.Replay, filepath.Join(dir, runfile.ReportName)
+	r.Failure = shown.Failure
+	r.Replay = shown.Replay
+	r.Report = filepath.Join(dir, runfile.ReportName)
 	return nil
 }
 
 // dirOf returns the directory for the files of a run. Several tests may run the same scenario with the same seed.
 func (s *task) dirOf(r results.Run) string {
 	first := filepath.Join(s.plan.Dir(), fmt.Sprintf("%s-%s-seed%d", r.Suite, r.Scenario, r.Seed))
-	for dir, n := first, 2; ; dir, n = fmt.Sprintf("%s-%d", first, n), n+1 {
+	dir := first
+	for n := 2; ; n++ {
 		if other, err := runfile.Read(filepath.Join(dir, runfile.Name)); err != nil || other.Test == s.test {
 			return dir
 		}
+		dir = fmt.Sprintf("%s-%d", first, n)
 	}
 }
 
-// reportSmaller writes the files of a smaller scenario below those of the whole run, and describes it.
-func (s *task) reportSmaller(smaller *worker.Smaller, wholeDir string) string {
+// reportShrunk writes the files of a smaller scenario below those of the whole run, and describes it.
+func (s *task) reportShrunk(smaller *worker.Smaller, wholeDir string) string {
 	a := smaller.Run
 	if a == nil || a.Details == nil {
 		return smaller.Summary + ", but this run does not replay"
@@ -135,14 +151,16 @@ func filesOf(a worker.Answer, more ...markdown.Section) map[string][]byte {
 	maps.Copy(files, a.Details.Files)
 	f := runFileOf(a)
 	var data bytes.Buffer
-	_ = f.Write(&data) // a buffer takes everything
-	files[runfile.Name], files[runfile.ReportName] = data.Bytes(), []byte(markdown.Report(f, more...))
+	_ = f.Write(&data) // Writing to a buffer cannot fail.
+	files[runfile.Name] = data.Bytes()
+	files[runfile.ReportName] = []byte(markdown.Report(f, more...))
 	return files
 }
 
 // runFileOf returns run.json of an answer with details.
 func runFileOf(a worker.Answer) *runfile.File {
 	f := a.Details.File
-	f.Replay, f.Test = a.Replay, a.Test
+	f.Replay = a.Replay
+	f.Test = a.Test
 	return &f
 }

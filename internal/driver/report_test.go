@@ -29,7 +29,7 @@ func TestEachTestKeepsItsReport(t *testing.T) {
 	for _, test := range []string{"TestA", "TestB", "TestC", "TestB", "TestA"} {
 		d := newDriver(t, plan, raftiface.Implementation{})
 		var all lines
-		task := Task{Suite: "s", Scenario: sc, ID: test, Test: test, Workers: Workers{Here: fails}, Reporter: &all}
+		task := Task{Suite: "s", Scenario: sc, ID: test, Test: test, Workers: Workers{InProcess: fails}, Reporter: &all}
 		require.NoError(t, d.Run(t.Context(), task))
 		names = append(names, filepath.Base(filepath.Dir(results.Of(all...).Runs[0].Report)))
 	}

@@ -19,14 +19,21 @@ func (s *task) serve(ctx context.Context, seed uint64) error {
 		return err
 	}
 	defer conn.Close()
-	defer context.AfterFunc(ctx, func() { conn.Close() })()
-	more := ""
-	for requests := json.NewDecoder(conn); requests.Decode(&more) == nil; {
-		s.options.Change = strings.Trim(s.plan.Change+"; "+more, "; ")
+	unregister := context.AfterFunc(ctx, func() { conn.Close() })
+	defer unregister()
+
+	requests := json.NewDecoder(conn)
+	for {
+		var changes string
+		if err := requests.Decode(&changes); err != nil {
+			return nil // The server has closed the socket.
+		}
+		s.options.Change = strings.Trim(s.plan.Change+"; "+changes, "; ")
 		if err := s.options.Validate(""); err != nil {
 			return err
 		}
-		s.exits.Store(0)
+
+		s.exits.Store(0) // Every run that exits gets a trace, not only the first.
 		for r, err := range s.inProcesses(ctx, seed, seed+1, 1) {
 			if err != nil {
 				return err
@@ -38,5 +45,4 @@ func (s *task) serve(ctx context.Context, seed uint64) error {
 			_ = runFileOf(r.Answer).Write(conn) // after an error, the next read fails
 		}
 	}
-	return nil
 }

@@ -76,14 +76,14 @@ func (f *flagValues) plan() (driver.Plan, error) {
 	}
 	if isSet(func(name string) bool { return name == FlagPrefix+"seed" || name == FlagPrefix+"seeds" }) {
 		plan.Seeds = uint64(f.seeds)
-		plan.Alone = f.seeds > 0 // as in a replay command
+		plan.IsSingleScenario = f.seeds > 0 // as in a replay command
 	}
 	plan.IsSeedGiven = isSet(func(name string) bool { return name == FlagPrefix+"seed" })
 	if f.procs <= 0 && isProfiled() {
 		plan.Processes = 1
 	}
 	if !bubble.IsExact() {
-		plan.Remedy = "to let each seed repeat: " + exactPrefix + "go test " + testedPackage()
+		plan.DeterminismAdvice = "to let each seed repeat: " + exactPrefix + "go test " + testedPackage()
 	}
 	return plan, f.Validate(FlagPrefix)
 }

@@ -160,7 +160,7 @@ func (s *driverSession) runScenario(t *testing.T, suite string, sc scenario.Scen
 	if !flags.isolate {
 		here := worker.New(t, s.test.System, suite, sc)
 		here.Observe = s.progress.Observe
-		task.Workers.Here = here.Run
+		task.Workers.InProcess = here.Run
 	}
 
 	err := s.driver.Run(interruptContext, task)

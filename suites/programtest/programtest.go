@@ -35,7 +35,7 @@ func Run(t *testing.T, p programiface.Program) {
 	test := gotest.Test{
 		System: build(t, p),
 		// A program has its own deterministic runtime, so the advice to use raftcheck exact does not apply.
-		Adjust: func(plan *driver.Plan) { plan.Remedy = "" },
+		Adjust: func(plan *driver.Plan) { plan.DeterminismAdvice = "" },
 	}
 	test.RunSuites(t, catalog.Program(p))
 }

@@ -151,7 +151,7 @@ func (e *execution) tasks(each time.Duration) (all []task, err error) {
 	f := e.flags
 	plan := driver.Plan{
 		First: e.batch.First, Seeds: e.batch.Count, IsSeedGiven: f.IsSet("seed"), Each: each, Options: f.Options,
-		Socket: os.Getenv(driver.ServeVar), Alone: len(f.Chosen()) == 1, Dir: func() string { return f.Out },
+		Socket: os.Getenv(driver.ServeVar), IsSingleScenario: len(f.Chosen()) == 1, Dir: func() string { return f.Out },
 
 		ResultsOnly: e.target.Graded, WithoutRules: e.target.Graded,
 	}
@@ -170,7 +170,7 @@ func (e *execution) tasks(each time.Duration) (all []task, err error) {
 	for _, s := range f.chosen {
 		d := raft
 		if service, ok := e.target.Services[s.name]; ok {
-			if d, err = raft.Above(service); err != nil {
+			if d, err = raft.ForService(service); err != nil {
 				return nil, err
 			}
 		}
