@@ -137,15 +137,15 @@ func (d *Driver) Run(ctx context.Context, t Task) error {
 // Skipped returns why an implementation cannot run a scenario, or nil if it can.
 func Skipped(impl raftiface.Implementation, suite string, sc scenario.Scenario) *results.Skipped {
 	s := worker.Case{Implementation: impl, Suite: suite, Scenario: sc}
-	skipped := &results.Skipped{Implementation: s.Tested(), Suite: s.Suite, Scenario: sc.Name}
+	skipped := &results.Skipped{Implementation: s.SystemName(), Suite: s.Suite, Scenario: sc.Name}
 	switch missing := impl.Features.Missing(sc.Needs); {
 	case len(missing) > 0:
 		skipped.MissingFeatures = missing
 		skipped.Reason = fmt.Sprintf("%s needs the feature %s, which %s does not declare",
 			s.Name(), strings.Join(missing, ", "), impl.Name)
-	case sc.Lacks != "":
-		skipped.MissingFeatures = []string{sc.Lacks}
-		skipped.Reason = fmt.Sprintf("%s needs %s, which %s does not declare", s.Name(), sc.Lacks, impl.Name)
+	case sc.Missing != "":
+		skipped.MissingFeatures = []string{sc.Missing}
+		skipped.Reason = fmt.Sprintf("%s needs %s, which %s does not declare", s.Name(), sc.Missing, impl.Name)
 	case impl.ElectionsOnly && !sc.ElectionsOnly:
 		skipped.Reason = fmt.Sprintf("%s needs a log, but %s only elects leaders", s.Name(), impl.Name)
 	case sc.Vary == nil && !impl.Supports(sc.Size()):

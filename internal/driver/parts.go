@@ -152,7 +152,7 @@ func (s *task) runPart(ctx context.Context, p *part, oneProcessor bool) error {
 
 // isRun reports whether an answer is for this scenario with a seed.
 func (s *task) isRun(a worker.Answer, seed uint64) bool {
-	return a.Name() == s.Name() && a.Seed == seed && a.Implementation == s.Tested()
+	return a.Name() == s.Name() && a.Seed == seed && a.Implementation == s.SystemName()
 }
 
 // answerForExit returns the answer for a seed that ended its process.
@@ -175,7 +175,7 @@ func (s *task) answerForExit(ctx context.Context, seed uint64, exit exit, wall t
 // traceExit repeats a run that ended its process, and adds its events to the result if the process ends again.
 func (s *task) traceExit(ctx context.Context, seed uint64, result *rules.Result) {
 	w := workerProcess{ids: []string{s.id}, job: s.job(seed, 1), oneProcessor: true}
-	w.job.Watch = true
+	w.job.StreamEvents = true
 	log := new(trace.Log)
 	var last trace.Event
 	exit, err := s.runWorker(ctx, w, func(a worker.Answer) error {

@@ -160,8 +160,8 @@ func TestFurtherTimeGoesToRandomScenarios(t *testing.T) {
 			require.NoError(t, d.Run(t.Context(), task))
 		}
 		require.Len(t, jobs, 2, "the first scenario has used the time of the second one")
-		require.Equal(t, []any{uint64(2), time.Hour}, []any{jobs[0].First, jobs[0].Within})
-		require.Equal(t, []any{uint64(11), 39 * time.Hour}, []any{jobs[1].First, jobs[1].Within})
+		require.Equal(t, []any{uint64(2), time.Hour}, []any{jobs[0].First, jobs[0].TimeLimit})
+		require.Equal(t, []any{uint64(11), 39 * time.Hour}, []any{jobs[1].First, jobs[1].TimeLimit})
 	})
 
 	random.Failure = lostEntry

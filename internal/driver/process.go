@@ -120,7 +120,7 @@ func (s *task) commandFor(ctx context.Context, p workerProcess, output io.Writer
 	if p.oneProcessor {
 		command.Env = append(command.Env, "GOMAXPROCS=1")
 	}
-	if s.workers.Output != nil && !p.job.Repeat && !p.job.Watch {
+	if s.workers.Output != nil && !p.job.IsReplay && !p.job.StreamEvents {
 		output = io.MultiWriter(output, s.workers.Output)
 	}
 	command.Stdout, command.Stderr = output, output

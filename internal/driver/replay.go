@@ -61,14 +61,14 @@ var errNoDetails = errors.New("the worker did not send the details of its run")
 func (s *task) rerun(ctx context.Context, failed run, shrinks bool) (found worker.Answer, err error) {
 	w := workerProcess{ids: failed.ids, job: worker.Job{
 		Scenario: s.Name(), First: failed.first, Seeds: failed.Seed - failed.first + 1,
-		Options: s.options, Repeat: true,
+		Options: s.options, IsReplay: true,
 	}}
 	if failed.isAlone() {
-		w.job.Explain = failed.Trace
+		w.job.ExpectedTrace = failed.Trace
 		w.job.Shrink = shrinks
 	}
 	if !s.plan.IsSingleScenario {
-		w.job.SearchFor = searchTime(failed.Run)
+		w.job.SearchTime = searchTime(failed.Run)
 	}
 	exit, err := s.runWorker(ctx, w, func(a worker.Answer) error {
 		if s.isRun(a, failed.Seed) {

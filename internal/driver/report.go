@@ -69,8 +69,8 @@ func (s *task) fullReport(ctx context.Context, r *run, shrinks bool) string {
 		return text + fmt.Sprintf("  report:    could not be written: %v\n%s", err, r.Failure.Detail)
 	}
 	text += "  report:    " + r.Report
-	if shown.Smaller != nil {
-		text += "\n  shrunk:    " + s.reportShrunk(shown.Smaller, filepath.Dir(r.Report))
+	if shown.Shrunk != nil {
+		text += "\n  shrunk:    " + s.reportShrunk(shown.Shrunk, filepath.Dir(r.Report))
 	}
 	return text
 }
@@ -121,7 +121,7 @@ func (s *task) dirOf(r results.Run) string {
 }
 
 // reportShrunk writes the files of a smaller scenario below those of the whole run, and describes it.
-func (s *task) reportShrunk(smaller *worker.Smaller, wholeDir string) string {
+func (s *task) reportShrunk(smaller *worker.Shrunk, wholeDir string) string {
 	a := smaller.Run
 	if a == nil || a.Details == nil {
 		return smaller.Summary + ", but this run does not replay"

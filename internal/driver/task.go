@@ -157,11 +157,11 @@ func (s *task) isOutOfTime() bool { return s.budget > 0 && time.Since(s.began) >
 func (s *task) job(first, seeds uint64) worker.Job {
 	job := worker.Job{Scenario: s.Name(), First: first, Seeds: seeds, Options: s.options}
 	if s.budget > 0 {
-		job.Within = max(time.Nanosecond, s.budget-time.Since(s.began)) // 0 would mean no limit.
+		job.TimeLimit = max(time.Nanosecond, s.budget-time.Since(s.began)) // 0 would mean no limit.
 	}
 	_, all := s.plan.seeds(s.Scenario)
 	job.Contents = s.plan.isWhatIf()
-	job.Passed = s.plan.isWhatIf() || s.plan.KeepPassed && all == 1
+	job.KeepPassed = s.plan.isWhatIf() || s.plan.KeepPassed && all == 1
 	return job
 }
 

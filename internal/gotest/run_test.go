@@ -105,7 +105,7 @@ func TestChild(t *testing.T) {
 			}
 		}),
 		named("ExitsInReplay", func(c *cluster.Cluster) {
-			if a := worker.Assigned(); a != nil && a.Repeat {
+			if a := worker.Assigned(); a != nil && a.IsReplay {
 				os.Exit(3)
 			}
 			c.Check(false, "seed %d is wrong", c.Seed())
@@ -174,7 +174,7 @@ func fewerCommits(sc scenario.Scenario) func(scenario.Reduction) scenario.Reduce
 		seed := uint64(11)
 		smallest := sc
 		runs := 0
-		for commits := 11; !r.Spent(); commits-- {
+		for commits := 11; !r.IsOutOfTime(); commits-- {
 			candidate := sc
 			candidate.Run, candidate.Seed = failsAfter(commits), &seed
 			runs++

@@ -46,7 +46,7 @@ func TestVerdictChild(t *testing.T) {
 		impl.Sizes = []int{9}
 	case "killed":
 		sc.Run = func(c *cluster.Cluster) {
-			if a := worker.Assigned(); a != nil && a.Repeat {
+			if a := worker.Assigned(); a != nil && a.IsReplay {
 				driver, _ := os.FindProcess(os.Getppid())
 				driver.Kill()
 				os.Exit(1)

@@ -60,12 +60,12 @@ func (s Suite) MissingFeatures(has raftiface.Features) []string {
 
 // Find returns the scenario with a name, which may be a pinned one.
 func (s Suite) Find(name, schedule string) (Scenario, error) {
-	isIt := func(sc Scenario) bool { return sc.Name == name }
-	if i := slices.IndexFunc(s.Scenarios, isIt); i >= 0 {
+	hasName := func(sc Scenario) bool { return sc.Name == name }
+	if i := slices.IndexFunc(s.Scenarios, hasName); i >= 0 {
 		return s.Scenarios[i], nil
 	}
 	all, err := s.All(schedule)
-	if i := slices.IndexFunc(all, isIt); i >= 0 {
+	if i := slices.IndexFunc(all, hasName); i >= 0 {
 		return all[i], nil
 	}
 	return Scenario{}, cmp.Or(err, fmt.Errorf("suite %s has no scenario %s", s.Name, name))
@@ -106,10 +106,10 @@ type Scenario struct {
 	// [programiface.Program.UpgradeFrom].
 	Program   func(s *sim.Sim, c Programs)
 	StartsOld bool
-	// RunsTwice checks that a command repeats with the same seed.
+	// RunsTwice checks that a Command is deterministic, by running the seed twice.
 	RunsTwice bool
-	// Lacks, if not "", names what the description of the program lacks. The scenario is then skipped.
-	Lacks string
+	// Missing, if not "", names what the description of the program lacks. The scenario is then skipped.
+	Missing string
 	// Store replaces Run in a scenario for a store, which has no cluster. It returns the result for a seed.
 	Store func(t *testing.T, seed uint64) *rules.Result
 	// MaxRaftState is [serviceiface.ServerEnv.MaxRaftState] for such a scenario. 0 means never.
@@ -126,42 +126,6 @@ type Scenario struct {
 	Seed *uint64
 	// Reduce, if not nil, searches for a smaller scenario that fails in the same way.
 	Reduce func(r Reduction) Reduced
-}
-
-// A Reduction is the input of [Scenario.Reduce].
-type Reduction struct {
-	// Failure is the failure of the whole scenario.
-	Failure rules.Failure
-	// Fails runs a scenario that has a Seed. It returns nil if the scenario does not
-	// fail in the same way.
-	Fails func(Scenario) *rules.Result
-	// Spent reports whether the time for the search is over.
-	Spent func() bool
-}
-
-// Fewer tries to remove parts of a list, first all, then halves, then ever smaller ones. If remove succeeds, the
-// length changes. Fewer ends early if remove returns false.
-func Fewer(length func() int, remove func(from, to int) (more bool)) {
-	for part := length(); part >= 1; part /= 2 {
-		for from := max(0, length()-part); ; from = max(0, from-part) {
-			if to := min(from+part, length()); from < to && !remove(from, to) {
-				return
-			}
-			if from == 0 {
-				break
-			}
-		}
-	}
-}
-
-// Reduced is the result of [Scenario.Reduce].
-type Reduced struct {
-	// Scenario is the smallest one, with a Seed.
-	Scenario Scenario
-	// Content describes the scenario in a file. With this file, [Suite.Pinned] returns it under its name.
-	Content []byte
-	// Summary says what became smaller.
-	Summary string
 }
 
 // Validate returns an error if a scenario lacks something or contradicts itself.

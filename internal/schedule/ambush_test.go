@@ -84,8 +84,8 @@ func TestAmbushShrinks(t *testing.T) {
 	}
 	runs := 0
 	reduced := s.reduce(scenario.Reduction{
-		Failure: *failure,
-		Spent:   func() bool { return runs >= 150 },
+		Failure:     *failure,
+		IsOutOfTime: func() bool { return runs >= 150 },
 		Fails: func(sc scenario.Scenario) *rules.Result {
 			runs++
 			if r := play(t, forgetful(), sc); r.Failure != nil && r.Failure.Property == failure.Property {

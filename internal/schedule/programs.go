@@ -81,7 +81,7 @@ func programGenerators(p programiface.Program) (all []random) {
 	sizes := p.Implementation().Sizes
 	add := func(name, claim string, seeds int, lacks string, generate func(seed uint64) Schedule) {
 		all = append(all, random{scenario.Scenario{
-			Name: name, Claim: claim, Paper: "§8, Jepsen", Replicas: slices.Max(sizes), Seeds: seeds, Lacks: lacks,
+			Name: name, Claim: claim, Paper: "§8, Jepsen", Replicas: slices.Max(sizes), Seeds: seeds, Missing: lacks,
 			RunsTwice: name == families[0].name,
 		}, Program, func(_ Subject, seed uint64, _ raftiface.Implementation) Schedule {
 			return generate(seed).withHabits(p, name)

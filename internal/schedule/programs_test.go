@@ -26,7 +26,7 @@ func TestDefaultRunOfAProgramHasEachSize(t *testing.T) {
 func TestDefaultRunOfAProgramHasMuchData(t *testing.T) {
 	var large, many []string
 	for _, sc := range programGenerators(programiface.Program{}) {
-		for seed := 1; seed <= sc.Seeds && sc.Lacks == ""; seed++ {
+		for seed := 1; seed <= sc.Seeds && sc.Missing == ""; seed++ {
 			s := sc.generate(Program, uint64(seed), raftiface.Implementation{})
 			if s.ValueBytes == 1_000_000 && s.Replicas > 1 {
 				large = append(large, sc.Name)
@@ -43,7 +43,7 @@ func TestDefaultRunOfAProgramHasMuchData(t *testing.T) {
 func TestClocksNeedPermission(t *testing.T) {
 	var lacking []string
 	for _, sc := range programGenerators(programiface.Program{}) {
-		if sc.Lacks != "" {
+		if sc.Missing != "" {
 			lacking = append(lacking, sc.Name)
 			continue
 		}

@@ -36,7 +36,7 @@ type reducer struct {
 
 // round repeats all reductions until none of them has an effect.
 func (d *reducer) round() {
-	for before := -1; before != d.size() && !d.Spent(); {
+	for before := -1; before != d.size() && !d.IsOutOfTime(); {
 		before = d.size()
 		d.calmer()
 		d.faster()
@@ -83,7 +83,7 @@ func (d *reducer) size() int {
 
 // try keeps a schedule if it fails in the same way, and reports whether it does.
 func (d *reducer) try(candidate Schedule) bool {
-	if d.Spent() {
+	if d.IsOutOfTime() {
 		return false
 	}
 	d.runs++
@@ -100,7 +100,7 @@ func (d *reducer) try(candidate Schedule) bool {
 // then end earlier. In that case cutOff changes nothing.
 func (d *reducer) cutOff(at time.Duration) {
 	end := Moment(at)
-	if end >= d.best.Length || d.Spent() {
+	if end >= d.best.Length || d.IsOutOfTime() {
 		return
 	}
 	candidate := d.best.without(end, d.best.Length)
@@ -121,7 +121,7 @@ func (s Schedule) without(from, to Moment) Schedule {
 // fewerMoments removes periods of time, first halves, then ever smaller ones.
 func (d *reducer) fewerMoments() {
 	for cut := d.best.Length / 2; cut >= Moment(50*time.Millisecond); cut /= 2 {
-		for from := Moment(0); from+cut <= d.best.Length && !d.Spent(); {
+		for from := Moment(0); from+cut <= d.best.Length && !d.IsOutOfTime(); {
 			if !d.try(d.best.without(from, from+cut)) {
 				from += cut
 			}
@@ -164,9 +164,9 @@ func (d *reducer) fewerClients() {
 
 // fewer removes parts of a list, first halves, then ever smaller ones.
 func (d *reducer) fewer(length func() int, without func(from, to int) Schedule) {
-	scenario.Fewer(length, func(from, to int) bool {
+	scenario.ShrinkList(length, func(from, to int) bool {
 		d.try(without(from, to))
-		return !d.Spent()
+		return !d.IsOutOfTime()
 	})
 }
 
@@ -209,7 +209,7 @@ func (d *reducer) shorter() {
 	for d.best.Length > Moment(50*time.Millisecond) && d.try(d.best.halfTime()) {
 	}
 	for cut := d.best.Length / 2; cut >= Moment(100*time.Millisecond); cut /= 2 {
-		for from := Moment(0); from+cut <= d.best.Length && !d.Spent(); {
+		for from := Moment(0); from+cut <= d.best.Length && !d.IsOutOfTime(); {
 			if !d.try(d.best.moved(from, cut)) {
 				from += cut
 			}
@@ -272,7 +272,7 @@ const maxMisses = 200
 // smaller schedule needs another seed.
 func (d *reducer) reduceRandomly() {
 	rng := rand.New(rand.NewPCG(d.best.Seed, uint64(d.best.parts())))
-	for misses := 0; misses < maxMisses*(d.best.parts()-1) && !d.Spent(); misses++ {
+	for misses := 0; misses < maxMisses*(d.best.parts()-1) && !d.IsOutOfTime(); misses++ {
 		if before := d.size(); d.try(d.best.randomlyReduced(rng)) && d.size() < before {
 			d.round()
 			misses = 0

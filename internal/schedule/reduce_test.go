@@ -21,8 +21,8 @@ func (fails symptom) reduction(t *testing.T, s Schedule, tries int) scenario.Red
 	at, ok := fails(s)
 	require.True(t, ok, "the original schedule fails")
 	return scenario.Reduction{
-		Failure: rules.Failure{Property: rules.StateMachineSafety, At: time.Duration(at)},
-		Spent:   func() bool { return tries <= 0 },
+		Failure:     rules.Failure{Property: rules.StateMachineSafety, At: time.Duration(at)},
+		IsOutOfTime: func() bool { return tries <= 0 },
 		Fails: func(sc scenario.Scenario) *rules.Result {
 			tries--
 			at, ok := fails(scheduleOf(t, sc))
@@ -39,7 +39,7 @@ func scheduleOf(t *testing.T, sc scenario.Scenario) Schedule {
 	if sc.Reduce == nil { // It has no actions and no operations.
 		return Schedule{}
 	}
-	r := sc.Reduce(scenario.Reduction{Spent: func() bool { return true }})
+	r := sc.Reduce(scenario.Reduction{IsOutOfTime: func() bool { return true }})
 	s, err := decode(r.Content)
 	require.NoError(t, err)
 	return s

@@ -21,7 +21,7 @@ func TestEveryGenerator(t *testing.T) {
 			Raft: {Features: everything, Sizes: sizes}, Service: {Sizes: sizes},
 		}
 		for _, g := range generators(program) {
-			for seed := uint64(0); seed < 20 && g.Lacks == ""; seed++ {
+			for seed := uint64(0); seed < 20 && g.Missing == ""; seed++ {
 				s, name := g.generate(g.subject, seed, impls[g.subject]), fmt.Sprint(g.subject, g.Name, sizes, seed)
 				require.True(t, sizes == nil || s.Scenario().Size() == sizes[0], "%s has %d replicas", name, s.Replicas)
 				again, err := Decode(s.Encode(), g.subject)

@@ -12,6 +12,9 @@ import (
 	"github.com/raftcheck/raftcheck/labrpc/trace"
 )
 
+// maxFaults is the number of faults in the description of a failure.
+const maxFaults = 6
+
 // describe describes a failed run in a few lines.
 func (e Execution) describe() string {
 	var b strings.Builder
@@ -20,9 +23,9 @@ func (e Execution) describe() string {
 	if at := e.Result.FailureTime(); at > 0 { // The run may have gone on.
 		faults = slices.DeleteFunc(faults, func(f trace.Event) bool { return f.At > at })
 	}
-	if len(faults) > 0 && e.Run.Store == nil { // The failure of a store has them.
+	if len(faults) > 0 && e.Run.Store == nil { // A store's failure already lists its faults.
 		fmt.Fprintf(&b, "  last faults:\n")
-		for _, f := range faults[max(0, len(faults)-6):] {
+		for _, f := range faults[max(0, len(faults)-maxFaults):] {
 			fmt.Fprintf(&b, "    %12.6fs  %s\n", f.At.Seconds(), f.Text)
 		}
 	}
@@ -101,15 +104,10 @@ func (e Execution) mainEvents() []string {
 			all = append(all, line{event.At, fmt.Sprintf("replica %d leads term %d", event.From, event.Term)})
 		}
 	}
-	illegal, history := e.Result.Check.Verdict == checker.Illegal && e.Result.Check.Key != "", e.Result.History
-	if wrong := e.Result.Check.Contradiction; wrong != nil && !illegal { // of watches, or of the user's model
-		history = wrong.Operations
+	for _, op := range e.relevantOperations() {
+		all = append(all, line{op.Call, op.String()})
 	}
-	for _, op := range history {
-		if op.Outcome != checker.NeverHappened && (!illegal || op.Input.Key == e.Result.Check.Key) {
-			all = append(all, line{op.Call, op.String()})
-		}
-	}
+
 	slices.SortStableFunc(all, func(a, b line) int { return cmp.Compare(a.at, b.at) })
 	var lines []string
 	for _, l := range all {
@@ -119,13 +117,32 @@ func (e Execution) mainEvents() []string {
 	return append(withoutMiddle(lines, max(1, maxEvents-len(end))), end...)
 }
 
+// relevantOperations returns the client operations that may have taken effect. If the history is not linearizable, it
+// returns only those on the offending key. Watches and the user's model have no key, so there it returns the
+// operations that contradict each other.
+func (e Execution) relevantOperations() (relevant []checker.Operation) {
+	check := e.Result.Check
+	hasIllegalKey := check.Verdict == checker.Illegal && check.Key != ""
+	history := e.Result.History
+	if check.Contradiction != nil && !hasIllegalKey {
+		history = check.Contradiction.Operations
+	}
+
+	for _, op := range history {
+		if op.Outcome != checker.NeverHappened && (!hasIllegalKey || op.Input.Key == check.Key) {
+			relevant = append(relevant, op)
+		}
+	}
+	return relevant
+}
+
 // withoutMiddle returns at most n lines: the first and the last ones, and between them the
 // number of those that it left out.
 func withoutMiddle(lines []string, n int) []string {
 	if len(lines) <= n {
 		return lines
 	}
-	head := (n - 1) / 3
+	head := (n - 1) / 3 // The end is closer to the failure, so it gets more room.
 	tail := n - 1 - head
 	gap := fmt.Sprintf("(%d lines omitted)", len(lines)-head-tail)
 	return slices.Concat(lines[:head], []string{gap}, lines[len(lines)-tail:])

@@ -65,12 +65,17 @@ func (e Execution) files() map[string][]byte {
 	return files
 }
 
-// runFile returns the run as data for programs.
+// runFile returns the content of run.json.
 func (e Execution) runFile() *runfile.File {
-	f, r := runfile.Of(e.Result), e.Run
+	r := e.Run
+	f := runfile.Of(e.Result)
 	f.Implementation = runfile.Implementation{Name: e.Implementation.Name, Version: e.Implementation.Version}
-	f.Suite, f.Scenario, f.Claim, f.Paper = r.Suite, r.Scenario, e.Scenario.Claim, e.Scenario.Paper
-	f.Seed, f.Replicas = r.Seed, r.Replicas
+	f.Suite = r.Suite
+	f.Scenario = r.Scenario
+	f.Claim = e.Scenario.Claim
+	f.Paper = e.Scenario.Paper
+	f.Seed = r.Seed
+	f.Replicas = r.Replicas
 	f.Numbers = runfile.Numbers{
 		Virtual: r.Virtual, Wall: r.Wall, Messages: r.Messages, Bytes: r.Bytes, Commits: r.Commits,
 		Operations: r.Operations, Leaked: r.Leaked, Events: r.Events, Trace: r.Trace,

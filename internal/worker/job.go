@@ -20,25 +20,25 @@ type Job struct {
 	Scenario string
 	// First is the first seed, and Seeds their number.
 	First, Seeds uint64
-	// Within, if not 0, is the time after which no further seed begins.
-	Within time.Duration `json:",omitempty"`
+	// TimeLimit, if not 0, is the time after which no further seed begins.
+	TimeLimit time.Duration `json:",omitempty"`
 	Options
 
 	// Contents puts the contents of messages into the trace.
 	Contents bool `json:",omitempty"`
-	// Passed asks for the details of runs that pass, too.
-	Passed bool `json:",omitempty"`
-	// Repeat says that the last seed has failed before. Its answer has all details, with the contents of messages.
-	Repeat bool `json:",omitempty"`
-	// Explain is the trace that the repeated run had before. If the run has it again, the worker searches for what the
-	// failure needs, and then answers again. "" means no search.
-	Explain string `json:",omitempty"`
+	// KeepPassed asks for the details of runs that pass, too.
+	KeepPassed bool `json:",omitempty"`
+	// IsReplay says that the last seed has failed before. Its answer has all details, with the contents of messages.
+	IsReplay bool `json:",omitempty"`
+	// ExpectedTrace is the trace that the repeated run had before. If the run has it again, the worker searches for
+	// what the failure needs, and then answers again. "" means no search.
+	ExpectedTrace string `json:",omitempty"`
 	// Shrink adds the search for a smaller scenario that fails in the same way.
 	Shrink bool `json:",omitempty"`
-	// SearchFor, if not 0, is the time after which each of these searches begins no further run.
-	SearchFor time.Duration `json:",omitempty"`
-	// Watch asks for each event when it happens, because the run may end its process.
-	Watch bool `json:",omitempty"`
+	// SearchTime, if not 0, is the time after which each of these searches begins no further run.
+	SearchTime time.Duration `json:",omitempty"`
+	// StreamEvents asks for each event when it happens, because the run may end its process.
+	StreamEvents bool `json:",omitempty"`
 }
 
 // An Answer is the result of a run. The driver adds what depends on the user's command: Test, Replay and Report.
@@ -46,13 +46,13 @@ type Answer struct {
 	results.Run
 	// Details are nil for a run that passed, and for failures beyond the [Quota], unless the job asks for them.
 	Details *Details `json:",omitempty"`
-	// Smaller is the result of the search for a smaller scenario.
-	Smaller *Smaller `json:",omitempty"`
+	// Shrunk is the result of the search for a smaller scenario.
+	Shrunk *Shrunk `json:",omitempty"`
 	// Abandoned says that the run did not end by itself. So it would take long again.
 	Abandoned bool `json:",omitempty"`
 	// Last says that the worker runs no further seeds.
 	Last bool `json:",omitempty"`
-	// Event, without any other field, is an event of the present run. See [Job.Watch].
+	// Event, without any other field, is an event of the present run. See [Job.StreamEvents].
 	Event *trace.Event `json:",omitempty"`
 	// Activity, without any other field, is the progress of the present run. See [Worker.Observe].
 	Activity *results.Activity `json:",omitempty"`
@@ -68,8 +68,8 @@ type Details struct {
 	Text string `json:",omitempty"`
 }
 
-// Smaller is the smallest scenario that the search for a failure has found.
-type Smaller struct {
+// Shrunk is the smallest scenario that the search for a failure has found.
+type Shrunk struct {
 	// Summary says what became smaller, and Took how long the search took.
 	Summary string
 	Took    time.Duration

@@ -22,68 +22,90 @@ type search struct {
 	options Options
 	failed  Execution
 
-	began        time.Time
-	runs, events int  // what the search may still use
-	isOver       bool // a run was refused, abandoned or cut short, so its result is not known
-	hasHung      bool // a run was abandoned, and may still be running
+	began      time.Time
+	runsLeft   int // the budget of the current phase
+	eventsLeft int
+	isOver     bool // the budget is spent, or a run was cut short; from then on, "does not fail" means nothing
+	hasHung    bool // a run was abandoned and may still be running, so no further phase may begin
 }
 
-// The limits of a search count work and not time. So a search has the same result on each machine, unless the job
-// has [Job.SearchFor].
-// A delay names a line of code, so it is worth more.
+// The budget of each phase counts work instead of time, so that a search has the same result on every machine, unless
+// the job has [Job.SearchTime]. A delay names a line of code, so finding one is worth more than finding faults.
 const (
-	maxRuns                  = 30
-	delayEvents, faultEvents = 400_000, 60_000
+	maxRuns     = 30
+	delayEvents = 400_000
+	faultEvents = 60_000
 )
+
+// sameSeed is the offset of the failed seed. See [search.rerun].
+const sameSeed = 0
 
 const (
 	// otherSeeds is how many further seeds test whether a delay matters only by chance.
 	otherSeeds = 4
-	// soon is the time in which a failure counts as the direct result of a delay.
-	soon = raftiface.DefaultHeartbeat / 2
+	// directEffectWindow is the time in which a failure counts as the direct result of a delay.
+	directEffectWindow = raftiface.DefaultHeartbeat / 2
 )
 
-// needsOf returns what the failure of a run needs, or nil if the run does not repeat in this process.
+// needsOf returns what the failure of a run needs, or nil if the run does not reproduce in this process.
 func (w Worker) needsOf(o Options, e Execution) *rules.Needs {
-	if !w.subject.CanOmit() || e.Run.Failure.Property.Class() == rules.NoVerdict {
+	if !w.system.CanOmit() || e.Run.Failure.Property.Class() == rules.NoVerdict {
 		return nil
 	}
-	if e.Run.Events > delayEvents/2 {
+	if e.Run.Events > delayEvents/2 { // The budget would not even cover two reruns.
 		return nil
 	}
 	s := &search{worker: w, options: o, failed: e, began: time.Now()}
 	needs := &rules.Needs{Total: len(e.Result.Injected)}
-	s.runs, s.events = maxRuns, delayEvents
+	s.beginPhase(maxRuns, delayEvents)
 
 	// A search makes no padded runs, so even the same trace can end with another verdict.
-	again, fails := s.rerun(0, sim.Omissions{})
+	again, fails := s.rerun(sameSeed, sim.Omissions{})
 	if !fails || again.Run.Trace != e.Run.Trace {
 		return nil
 	}
 	needs.Delay, needs.WithoutDelays = s.findDelay()
-	s.runs, s.events, s.isOver = maxRuns, faultEvents, s.hasHung
+
+	s.beginPhase(maxRuns, faultEvents)
 	s.findFaults(needs)
 	return needs
 }
 
-// rerun runs the failed seed, or a later one, and reports whether the run fails in the same way.
-func (s *search) rerun(later uint64, without sim.Omissions) (e Execution, fails bool) {
-	isLate := s.worker.searchFor > 0 && time.Since(s.began) > s.worker.searchFor
-	if s.isOver = s.isOver || isLate || s.runs <= 0 || s.events <= 0; s.isOver {
-		return e, false
+// beginPhase gives the search a new budget.
+func (s *search) beginPhase(runs, events int) {
+	s.runsLeft = runs
+	s.eventsLeft = events
+	s.isOver = s.hasHung
+}
+
+// rerun runs the seed that is offset after the failed one, and reports whether it fails in the same way. It runs
+// nothing if the search is over.
+func (s *search) rerun(offset uint64, without sim.Omissions) (e Execution, fails bool) {
+	isLate := s.worker.searchTime > 0 && time.Since(s.began) > s.worker.searchTime
+	if isLate || s.runsLeft <= 0 || s.eventsLeft <= 0 {
+		s.isOver = true
 	}
-	// Without its faults, a run can do a hundred times more work. A message has about two events.
-	without.Messages = s.events/2 + 2*s.failed.Run.Messages + 1
+	if s.isOver {
+		return Execution{}, false
+	}
+
+	// Without its faults, a run can do a hundred times more work. Allow twice the messages of the failed run, plus the
+	// remaining budget.
+	const eventsPerMessage = 2
+	without.Messages = s.eventsLeft/eventsPerMessage + 2*s.failed.Run.Messages + 1
 	w := s.worker
 	w.without = without
-	e = w.Execute(s.options, s.failed.Run.Seed+later, false)
-	s.runs, s.events = s.runs-1, s.events-e.Run.Events
-	s.hasHung, s.isOver = e.Result.Abandoned, e.Result.Abandoned || e.Run.Messages > without.Messages
+	e = w.Execute(s.options, s.failed.Run.Seed+offset, withoutContents)
+
+	s.runsLeft--
+	s.eventsLeft -= e.Run.Events
+	s.hasHung = e.Result.Abandoned
+	s.isOver = s.hasHung || e.Run.Messages > without.Messages
 	return e, w.isSameFailure(s.failed.Run, e.Run.Failure)
 }
 
-func (s *search) fails(later uint64, without sim.Omissions) bool {
-	_, fails := s.rerun(later, without)
+func (s *search) fails(offset uint64, without sim.Omissions) bool {
+	_, fails := s.rerun(offset, without)
 	return fails
 }
 
@@ -98,34 +120,44 @@ func (s *search) nearFailure(without sim.Omissions) sim.Omissions {
 	return without
 }
 
-// delaysFrom leaves out the delays that begin at a time or later. Until then, the run stays the same.
-func delaysFrom(from time.Duration) sim.Omissions {
+// withoutDelaysFrom leaves out the delays that begin at a time or later. Until then, the run stays the same.
+func withoutDelaysFrom(from time.Duration) sim.Omissions {
 	return sim.Omissions{Delays: func(_ uint64, at time.Duration) bool { return at >= from }}
 }
 
-// findDelay returns the delay that the failure needs, or nil. prompt means that it needs no delay.
-func (s *search) findDelay() (needed *rules.Delay, prompt bool) {
+// findDelay returns the delay that the failure needs, or nil. needsNone means that it needs no delay.
+func (s *search) findDelay() (needed *rules.Delay, needsNone bool) {
 	moment := s.failed.Result.FailureTime()
 	isLater := func(d rules.Delay) bool { return d.Since > moment }
 	delays := slices.DeleteFunc(slices.Clone(s.failed.Result.Delays), isLater)
 	if len(delays) == 0 {
 		return nil, true
 	}
-	if s.fails(0, delaysFrom(0)) {
+	if s.fails(sameSeed, withoutDelaysFrom(0)) {
 		return nil, true
 	}
+
+	// The suspect is the last delay of the shortest prefix that still fails.
 	slices.SortStableFunc(delays, func(a, b rules.Delay) int { return cmp.Compare(a.Since, b.Since) })
-	isEnough := func(i int) bool { return s.fails(0, s.nearFailure(delaysFrom(delays[i+1].Since))) }
+	isEnough := func(i int) bool { return s.fails(sameSeed, s.nearFailure(withoutDelaysFrom(delays[i+1].Since))) }
 	last := delays[sort.Search(len(delays)-1, isEnough)]
-	if s.isOver || last.Until > moment { // then it has only changed the timing of others
+	if s.isOver || last.Until > moment { // A delay that outlasts the failure has only changed the timing of others.
 		return nil, false
 	}
-	for later := range uint64(otherSeeds) {
-		if s.fails(1+later, delaysFrom(0)) {
+
+	// If other seeds fail in the same way without any delay, the suspect matters only by chance.
+	for offset := range uint64(otherSeeds) {
+		if s.fails(1+offset, withoutDelaysFrom(0)) {
 			return nil, true
 		}
 	}
-	if s.isOver || moment-last.Until > soon && !s.failsOften(last.Lock) {
+	if s.isOver {
+		return nil, false
+	}
+
+	// Blame the suspect if the failure follows it at once, or if delays at its lock make other seeds fail too.
+	isDirect := moment-last.Until <= directEffectWindow
+	if !isDirect && !s.failsOften(last.Lock) {
 		return nil, false
 	}
 	return &last, false
@@ -135,58 +167,84 @@ func (s *search) findDelay() (needed *rules.Delay, prompt bool) {
 // pass without delays.
 func (s *search) failsOften(lock uint64) bool {
 	only := sim.Omissions{Delays: func(other uint64, _ time.Duration) bool { return other != lock }, Often: true}
+	const enough = 2
 	failures := 0
-	for later := uint64(0); later <= otherSeeds && failures < 2; later++ {
-		if s.fails(later, only) {
+	for offset := uint64(0); offset <= otherSeeds && failures < enough; offset++ {
+		if s.fails(offset, only) {
 			failures++
 		}
 	}
-	return failures == 2
+	return failures == enough
 }
 
-// findFaults finds few faults that suffice for the failure.
+// A faultSearch is the phase of a search that finds a few faults that suffice for the failure.
+type faultSearch struct {
+	*search
+	all        []rules.Fault // the faults of the failed run
+	kept       []int         // positions in all; the run is known to fail with only these
+	inEffect   int           // how many faults took effect in that run
+	isUntested bool          // without some fault the scenario did not go as it expects, so that run showed nothing
+}
+
+// findFaults sets the faults of needs, unless the search could show nothing about them.
 func (s *search) findFaults(needs *rules.Needs) {
-	all := s.failed.Result.Injected
-	var kept []int // positions in all
-	for i := range all {
-		kept = append(kept, i)
+	f := &faultSearch{search: s, all: s.failed.Result.Injected, inEffect: s.failed.Run.Faults}
+	for i := range f.all {
+		f.kept = append(f.kept, i)
 	}
-	inEffect := s.failed.Run.Faults
-	isUntested := false // The scenario did not go as it expects without some fault, so that run shows nothing.
-	try := func(fewer []int) bool {
-		without := s.nearFailure(onlyFaults(fewer))
-		e, fails := s.rerun(0, without)
-		if f := e.Run.Failure; f != nil && f.Property == rules.Expectation && f.At < without.After {
-			isUntested = true
-		}
-		// The scenario may choose other replicas now. Then the run says nothing about the faults of the failed one.
-		differs := func(i int) bool { return i >= len(e.Result.Injected) || e.Result.Injected[i].Text != all[i].Text }
-		if !fails || slices.ContainsFunc(fewer, differs) {
-			return false
-		}
-		kept, inEffect = fewer, e.Run.Faults
-		return true
-	}
-	// Without its last faults, the run stays the same until they are due. So the last one that remains belongs to this
-	// failure, and not to another one of its kind.
-	if every := kept; len(all) > 0 && !try(nil) {
-		sort.Search(len(all)-1, func(i int) bool { return try(every[:i+1]) })
-	}
-	scenario.Fewer(func() int { return len(kept) - 1 }, func(from, to int) bool {
-		try(slices.Delete(slices.Clone(kept), from, to))
-		return !s.isOver
-	})
-	if (s.isOver || isUntested) && len(kept) == len(all) {
+	f.removeSuffix()
+	f.removeEarlier()
+	if (s.isOver || f.isUntested) && len(f.kept) == len(f.all) {
 		return
 	}
-	needs.Faultless = inEffect == 0
-	for _, i := range kept {
-		needs.Faults = append(needs.Faults, all[i])
+
+	needs.Faultless = f.inEffect == 0
+	for _, i := range f.kept {
+		needs.Faults = append(needs.Faults, f.all[i])
 	}
 	if slices.ContainsFunc(needs.Faults, func(f rules.Fault) bool { return f.Duplicates }) {
-		s.runs, s.events, s.isOver = 1+otherSeeds, faultEvents, s.hasHung
-		needs.Duplicates = s.needsDuplicates(kept)
+		s.beginPhase(1+otherSeeds, faultEvents)
+		needs.Duplicates = s.needsDuplicates(f.kept)
 	}
+}
+
+// removeSuffix keeps the shortest prefix of the faults that still fails. The run stays the same until the first omitted
+// fault is due, so the last one that remains belongs to this very failure, and not to another one of its kind.
+func (f *faultSearch) removeSuffix() {
+	every := f.kept
+	if len(every) == 0 {
+		return
+	}
+	if failsWithoutAny := f.tryKeeping(nil); !failsWithoutAny {
+		sort.Search(len(every)-1, func(i int) bool { return f.tryKeeping(every[:i+1]) })
+	}
+}
+
+// removeEarlier removes as many faults as it can, except for the last one.
+func (f *faultSearch) removeEarlier() {
+	removable := func() int { return len(f.kept) - 1 }
+	scenario.ShrinkList(removable, func(from, to int) bool {
+		f.tryKeeping(slices.Delete(slices.Clone(f.kept), from, to))
+		return !f.isOver
+	})
+}
+
+// tryKeeping reruns the seed with only the faults at some positions. If it still fails, they replace f.kept.
+func (f *faultSearch) tryKeeping(positions []int) (fails bool) {
+	without := f.nearFailure(onlyFaults(positions))
+	e, fails := f.rerun(sameSeed, without)
+	if failure := e.Run.Failure; failure != nil && failure.Property == rules.Expectation && failure.At < without.After {
+		f.isUntested = true
+	}
+
+	// The scenario may choose other replicas now. Then the run says nothing about the faults of the failed one.
+	differs := func(i int) bool { return i >= len(e.Result.Injected) || e.Result.Injected[i].Text != f.all[i].Text }
+	if !fails || slices.ContainsFunc(positions, differs) {
+		return false
+	}
+	f.kept = positions
+	f.inEffect = e.Run.Faults
+	return true
 }
 
 // onlyFaults leaves out all faults except those at some positions.
@@ -197,11 +255,12 @@ func onlyFaults(positions []int) sim.Omissions {
 // needsDuplicates reports whether the run with some faults, and further seeds with all theirs, pass without duplicates.
 func (s *search) needsDuplicates(faults []int) bool {
 	without := onlyFaults(faults)
-	for later := range uint64(1 + otherSeeds) {
-		if without.Duplicates = true; s.fails(later, without) {
+	without.Duplicates = true
+	for offset := range uint64(1 + otherSeeds) {
+		if s.fails(offset, without) {
 			return false
 		}
-		without.Faults = nil
+		without.Faults = nil // The positions apply only to the failed seed.
 	}
 	return !s.isOver
 }

@@ -49,7 +49,7 @@ func manyFaults(c *cluster.Cluster) {
 
 // answersOf returns the answers for a seed that has failed with a trace.
 func answersOf(w Worker, seed uint64, trace string) []Answer {
-	job := Job{Scenario: w.Name(), First: seed, Seeds: 1, Repeat: true, Explain: trace}
+	job := Job{Scenario: w.Name(), First: seed, Seeds: 1, IsReplay: true, ExpectedTrace: trace}
 	return slices.Collect(w.Run(w.t.Context(), job))
 }
 
@@ -104,7 +104,7 @@ func TestLongRunEndsTheSearch(t *testing.T) {
 	})
 	failed := w.Execute(Options{}, 1, false)
 	for events, isCut := range map[int]bool{200: true, faultEvents: false} {
-		s := &search{worker: w, failed: failed, runs: maxRuns, events: events}
+		s := &search{worker: w, failed: failed, runsLeft: maxRuns, eventsLeft: events}
 		e, fails := s.rerun(0, onlyFaults(nil))
 		require.False(t, fails)
 		require.Equal(t, isCut, e.Run.Virtual < time.Minute, "with %d events, it ran for %v", events, e.Run.Virtual)

@@ -36,7 +36,7 @@ func (o *Options) Define(flags *flag.FlagSet, prefix string) {
 		"`CHANGES` to the run of one seed, such as \"0.9s: crash 1; 1.002775s: lose 1->2\"")
 	flags.StringVar(&o.Schedule, prefix+"schedule", o.Schedule,
 		"run the schedule in `FILE`, which a failure of suite chaos left, as scenario Schedule")
-	if prefix != "" {
+	if prefix != "" { // Only go test has a prefix.
 		o.DefineDate(flags, prefix)
 	}
 }
@@ -49,18 +49,23 @@ func (o *Options) DefineDate(flags *flag.FlagSet, prefix string) {
 
 // Args returns the flags that set these options, in the order of their names.
 func (o Options) Args(prefix string) (args []string) {
-	unset, set := flag.NewFlagSet("", flag.PanicOnError), flag.NewFlagSet("", flag.PanicOnError)
-	new(Options).Define(unset, prefix)
-	if o.Define(set, prefix); prefix == "" {
-		new(Options).DefineDate(unset, prefix)
-		o.DefineDate(set, prefix)
-	}
-	set.VisitAll(func(f *flag.Flag) {
+	unset := Options{}.flagSet(prefix)
+	o.flagSet(prefix).VisitAll(func(f *flag.Flag) {
 		if f.DefValue != unset.Lookup(f.Name).DefValue {
 			args = append(args, "-"+f.Name+"="+f.DefValue)
 		}
 	})
 	return args
+}
+
+// flagSet returns the flags of all options, with the values of o as their defaults.
+func (o Options) flagSet(prefix string) *flag.FlagSet {
+	flags := flag.NewFlagSet("", flag.PanicOnError)
+	o.Define(flags, prefix)
+	if prefix == "" {
+		o.DefineDate(flags, prefix)
+	}
+	return flags
 }
 
 // Validate returns an error that names the flag if an option is invalid.

@@ -39,9 +39,9 @@ type Assignment struct {
 func Assigned() *Assignment { return assigned }
 
 // assigned is set before any test runs. So no program that a test starts gets the job or the pipe.
-var assigned = accept()
+var assigned = readAssignment()
 
-func accept() *Assignment {
+func readAssignment() *Assignment {
 	text := os.Getenv(jobVar)
 	if text == "" {
 		return nil
@@ -61,9 +61,9 @@ func accept() *Assignment {
 func (a *Assignment) Do(w Worker) {
 	done := make(chan struct{})
 	defer close(done)
-	go a.showActivity(done)
+	go a.sendKeepAlives(done)
 	w.Observe = func(activity results.Activity) { a.send(Answer{Activity: &activity}) }
-	if a.Watch {
+	if a.StreamEvents {
 		w.watch = func(e trace.Event) { a.send(Answer{Event: &e}) }
 	}
 	for answer := range w.Run(context.Background(), a.Job) {
@@ -77,8 +77,8 @@ func (a *Assignment) send(answer Answer) {
 	}
 }
 
-// showActivity writes an empty line every second until done is closed.
-func (a *Assignment) showActivity(done <-chan struct{}) {
+// sendKeepAlives writes an empty line every second until done is closed.
+func (a *Assignment) sendKeepAlives(done <-chan struct{}) {
 	ticker := time.NewTicker(time.Second)
 	defer ticker.Stop()
 	for {

@@ -30,7 +30,9 @@ func (r panicky) Start(any) (index, term int, isLeader bool) {
 
 // TestShrinkingKeepsTheSameFailure offers three smaller scenarios that all violate the same property.
 func TestShrinkingKeepsTheSameFailure(t *testing.T) {
-	impl, with, seed := raft.Implementation(), "", uint64(1)
+	impl := raft.Implementation()
+	with := ""
+	seed := uint64(1)
 	start := impl.Make
 	impl.Make = func(env raftiface.Env) (raftiface.Raft, error) {
 		r, err := start(env)
@@ -52,6 +54,6 @@ func TestShrinkingKeepsTheSameFailure(t *testing.T) {
 		return scenario.Reduced{Scenario: panics("the bug")}
 	}
 	w := New(t, scenario.Raft(impl), "chaos", whole)
-	require.NotNil(t, w.reduce(Options{}, w.Execute(Options{}, seed, false)).Run)
+	require.NotNil(t, w.shrink(Options{}, w.Execute(Options{}, seed, false)).Run)
 	require.Equal(t, map[string]bool{"the bug": true, "another bug": false, "a known issue": false}, isKept)
 }

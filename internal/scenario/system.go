@@ -19,13 +19,13 @@ type System interface {
 	Describe() raftiface.Implementation
 	// Validate returns an error if the user's description is incomplete or contradicts itself.
 	Validate() error
-	// Play runs a scenario that does not vary. The subject and the scenario replace their fields of the config.
+	// Play runs a scenario that does not vary. The system and the scenario replace their fields of the config.
 	Play(t *testing.T, sc Scenario, config sim.Config) *rules.Result
 	// CanOmit reports whether a search can afford further runs that leave out faults. See [sim.Omissions].
 	CanOmit() bool
 }
 
-// Size returns the size that the subject must support. For a whole program, a spare machine does not count.
+// Size returns the size that the system must support. For a whole program, a spare machine does not count.
 func (sc Scenario) Size() int {
 	if sc.Program != nil && sc.Members > 0 {
 		return sc.Members
@@ -35,54 +35,55 @@ func (sc Scenario) Size() int {
 
 // Configure returns a config with the cluster of a scenario.
 func (sc Scenario) Configure(config sim.Config) sim.Config {
-	config.Replicas, config.Members = sc.Replicas, sc.Members
+	config.Replicas = sc.Replicas
+	config.Members = sc.Members
 	config.Volatile = sc.Volatile || sc.ElectionsOnly && config.Implementation.ElectionsOnly
 	return config
 }
 
-// Raft returns the subject for [Scenario.Run].
-func Raft(impl raftiface.Implementation) System { return raftSubject{impl} }
+// Raft returns the system for [Scenario.Run].
+func Raft(impl raftiface.Implementation) System { return raftSystem{impl} }
 
-type raftSubject struct{ raftiface.Implementation }
+type raftSystem struct{ raftiface.Implementation }
 
-func (s raftSubject) Describe() raftiface.Implementation { return s.Implementation }
+func (s raftSystem) Describe() raftiface.Implementation { return s.Implementation }
 
-func (raftSubject) CanOmit() bool { return true }
+func (raftSystem) CanOmit() bool { return true }
 
-func (s raftSubject) Play(t *testing.T, sc Scenario, config sim.Config) *rules.Result {
+func (s raftSystem) Play(t *testing.T, sc Scenario, config sim.Config) *rules.Result {
 	config.Implementation = s.Implementation
 	return cluster.Run(t, sc.Configure(config), sc.SnapshotEvery, sc.Run)
 }
 
-// Service returns the subject for [Scenario.Service].
-func Service(service serviceiface.Service) System { return serviceSubject{service} }
+// Service returns the system for [Scenario.Service].
+func Service(service serviceiface.Service) System { return serviceSystem{service} }
 
-type serviceSubject struct{ serviceiface.Service }
+type serviceSystem struct{ serviceiface.Service }
 
-func (s serviceSubject) Describe() raftiface.Implementation { return s.Implementation() }
+func (s serviceSystem) Describe() raftiface.Implementation { return s.Implementation() }
 
-func (serviceSubject) CanOmit() bool { return true }
+func (serviceSystem) CanOmit() bool { return true }
 
-func (s serviceSubject) Play(t *testing.T, sc Scenario, config sim.Config) *rules.Result {
+func (s serviceSystem) Play(t *testing.T, sc Scenario, config sim.Config) *rules.Result {
 	setup := services.Setup{Service: s.Service, MaxRaftState: sc.MaxRaftState, Groups: sc.Groups}
 	return services.Run(t, sc.Configure(config), setup, sc.Service)
 }
 
-// Store returns the subject for [Scenario.Store]. It runs without the simulator.
-func Store(name string, options raftiface.Options) System { return storeSubject{name, options} }
+// Store returns the system for [Scenario.Store]. It runs without the simulator.
+func Store(name string, options raftiface.Options) System { return storeSystem{name, options} }
 
-type storeSubject struct {
+type storeSystem struct {
 	name string
 	raftiface.Options
 }
 
-func (s storeSubject) Describe() raftiface.Implementation {
+func (s storeSystem) Describe() raftiface.Implementation {
 	return raftiface.Implementation{Name: s.name, Options: s.Options}
 }
 
-func (storeSubject) CanOmit() bool { return false }
+func (storeSystem) CanOmit() bool { return false }
 
-func (storeSubject) Play(t *testing.T, sc Scenario, config sim.Config) *rules.Result {
+func (storeSystem) Play(t *testing.T, sc Scenario, config sim.Config) *rules.Result {
 	if len(config.Changes) > 0 {
 		f := &rules.Failure{Property: rules.UnmatchedChange, What: []string{"the runs of a store cannot be changed"}}
 		return &rules.Result{Replicas: sc.Replicas, Failure: f, Trace: &trace.Log{}}

@@ -1,0 +1,43 @@
+package scenario
+
+import "github.com/raftcheck/raftcheck/internal/rules"
+
+// A Reduction is the input of [Scenario.Reduce].
+type Reduction struct {
+	// Failure is the failure of the whole scenario.
+	Failure rules.Failure
+	// Fails runs a scenario that has a Seed. It returns nil if the scenario does not
+	// fail in the same way.
+	Fails func(Scenario) *rules.Result
+	// IsOutOfTime reports whether the time for the search is over.
+	IsOutOfTime func() bool
+}
+
+// Reduced is the result of [Scenario.Reduce].
+type Reduced struct {
+	// Scenario is the smallest one, with a Seed.
+	Scenario Scenario
+	// Content describes the scenario in a file. With this file, [Suite.Pinned] returns it under its name.
+	Content []byte
+	// Summary says what became smaller.
+	Summary string
+}
+
+// ShrinkList tries to remove ranges of a list, as in delta debugging: first all of it, then halves, and so on down to
+// single elements. length returns the current length, which shrinks when remove succeeds. ShrinkList stops early if
+// remove returns false.
+func ShrinkList(length func() int, remove func(from, to int) (more bool)) {
+	for size := length(); size >= 1; size /= 2 {
+		// Go from the end to the beginning, so that a removal does not move the ranges that are still to be tried.
+		for from := length(); from > 0; {
+			from = max(0, from-size)
+			to := min(from+size, length())
+			if from >= to {
+				continue
+			}
+			if more := remove(from, to); !more {
+				return
+			}
+		}
+	}
+}

@@ -1,0 +1,63 @@
+package worker
+
+import (
+	"cmp"
+	"strings"
+	"time"
+
+	"github.com/raftcheck/raftcheck/internal/results"
+	"github.com/raftcheck/raftcheck/internal/rules"
+	"github.com/raftcheck/raftcheck/internal/scenario"
+	"github.com/raftcheck/raftcheck/raftiface"
+)
+
+// A Case is a scenario for an implementation. Its methods use the implementation only as a description.
+type Case struct {
+	Implementation raftiface.Implementation
+	Suite          string
+	Scenario       scenario.Scenario
+}
+
+// Name returns the name of the scenario with its suite.
+func (c Case) Name() string { return c.Suite + "/" + c.Scenario.Name }
+
+// SystemName returns the name of the implementation with its version.
+func (c Case) SystemName() string {
+	return strings.TrimSpace(c.Implementation.Name + " " + c.Implementation.Version)
+}
+
+// WallTimeout returns the real time for which a run may be without progress.
+func (c Case) WallTimeout() time.Duration {
+	return cmp.Or(c.Implementation.WallTimeout, defaultWallTimeout)
+}
+
+// Result returns the result of a run without its figures.
+func (c Case) Result(seed uint64, replicas int, f *rules.Failure) results.Run {
+	return results.Run{
+		Implementation: c.SystemName(), Suite: c.Suite, Scenario: c.Scenario.Name, Seed: seed, Replicas: replicas,
+		DefaultSeeds: c.Scenario.Seeds, Failure: f, Signature: results.SignatureOf(f, c.Scenario.Name),
+	}
+}
+
+// ReasonToIgnore returns why the failure of a seed does not count, "" if it does.
+func (c Case) ReasonToIgnore(f *rules.Failure, seed uint64) string {
+	if f == nil {
+		return ""
+	}
+	if k, ok := f.Excuse(c.Implementation.Known, c.Name(), seed); ok {
+		return strings.TrimSpace("known issue: " + k.Reason + " " + k.URL)
+	}
+	if !c.Implementation.Efficient && f.Property.Class() == rules.Performance {
+		return "high costs fail only a Raft that sets Options.Efficient"
+	}
+	return ""
+}
+
+// isSameFailure reports whether another run, which may have passed, fails in the same way as a failed one. A known
+// issue is not the same as a failure that counts.
+func (c Case) isSameFailure(run results.Run, other *rules.Failure) bool {
+	failed := run.Failure
+	return other != nil && other.Property == failed.Property && other.External == failed.External &&
+		results.SignatureOf(other, c.Scenario.Name) == results.SignatureOf(failed, c.Scenario.Name) &&
+		c.ReasonToIgnore(other, run.Seed) == c.ReasonToIgnore(failed, run.Seed)
+}
