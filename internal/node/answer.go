@@ -71,7 +71,7 @@ type actionJSON struct {
 }
 
 // Decode parses the answer to an event. The cluster has the given number of replicas.
-// Decode returns a [Mistake] if the answer does not follow the protocol.
+// Decode returns a [ProtocolError] if the answer does not follow the protocol.
 func Decode(line []byte, to Event, replicas int) (Answer, error) {
 	var j answerJSON
 	if err := decode(line, &j); err != nil {
@@ -81,12 +81,12 @@ func Decode(line []byte, to Event, replicas int) (Answer, error) {
 	misplaced := "no such field in the answer to " + to.Event + "; it is for "
 	switch {
 	case j.Index != nil && to.Event != Start:
-		return a, &Mistake{At: "index", Expected: misplaced + Start, Got: fmt.Sprint(a.Index)}
+		return a, &ProtocolError{At: "index", Expected: misplaced + Start, Got: fmt.Sprint(a.Index)}
 	case j.OK != nil && to.Event != Transfer && to.Event != Change:
-		return a, &Mistake{At: "ok", Expected: misplaced + Transfer + " and " + Change, Got: fmt.Sprint(a.OK)}
+		return a, &ProtocolError{At: "ok", Expected: misplaced + Transfer + " and " + Change, Got: fmt.Sprint(a.OK)}
 	case a.Index > 0 && !a.Leader:
 		const expected = "0 or no index, because only a leader accepts a command and leader is false"
-		return a, &Mistake{At: "index", Expected: expected, Got: fmt.Sprint(a.Index)}
+		return a, &ProtocolError{At: "index", Expected: expected, Got: fmt.Sprint(a.Index)}
 	}
 	for i, described := range j.Actions {
 		do, mistake := described.action(replicas)
@@ -100,10 +100,10 @@ func Decode(line []byte, to Event, replicas int) (Answer, error) {
 }
 
 // action checks what the types of the fields cannot check, and returns the action. It does not perform it.
-func (j actionJSON) action(replicas int) (action, *Mistake) {
+func (j actionJSON) action(replicas int) (action, *ProtocolError) {
 	switch n := j.count(); {
 	case n != 1:
-		return nil, &Mistake{Expected: "an object with one action", Got: fmt.Sprintf("%d actions", n)}
+		return nil, &ProtocolError{Expected: "an object with one action", Got: fmt.Sprintf("%d actions", n)}
 	case j.Save != nil && j.Save.Snapshot != nil:
 		return func(r *Raft) { r.env.Persister.Save(j.Save.State, j.Save.Snapshot) }, nil
 	case j.Save != nil:
@@ -120,7 +120,7 @@ func (j actionJSON) action(replicas int) (action, *Mistake) {
 		msg := raftiface.ApplyMsg{
 			SnapshotValid: true, SnapshotIndex: int(*j.Install.Index), Snapshot: j.Install.Snapshot,
 		}
-		var mistake *Mistake
+		var mistake *ProtocolError
 		if j.Install.Members != nil {
 			msg.Membership, mistake = j.Install.Members.membership(replicas, ".install.members")
 		}
@@ -145,35 +145,37 @@ func (j actionJSON) count() (n int) {
 	return n
 }
 
-func send(to int, body []byte, replicas int) (action, *Mistake) {
+func send(to int, body []byte, replicas int) (action, *ProtocolError) {
 	if to >= replicas {
 		expected := fmt.Sprintf("a replica's number, from 0 to %d", replicas-1)
-		return nil, &Mistake{At: ".send.to", Expected: expected, Got: fmt.Sprint(to)}
+		return nil, &ProtocolError{At: ".send.to", Expected: expected, Got: fmt.Sprint(to)}
 	}
 	content, err := canonical(body)
 	if err != nil {
-		return nil, &Mistake{At: ".send.body", Expected: fmt.Sprintf("JSON (%v)", err), Got: excerpt(body)}
+		return nil, &ProtocolError{At: ".send.body", Expected: fmt.Sprintf("JSON (%v)", err), Got: excerpt(body)}
 	}
 	return func(r *Raft) { r.env.Peers[to].Send("Raft.Receive", &Message{From: r.env.Me, Body: content}) }, nil
 }
 
-func apply(index int, encoded []byte) (action, *Mistake) {
+func apply(index int, encoded []byte) (action, *ProtocolError) {
 	command, err := decodeCommand(encoded)
 	if err != nil {
 		expected := fmt.Sprintf("a command from an event start (%v)", err)
 		got := fmt.Appendf(nil, "%q", base64.StdEncoding.EncodeToString(encoded))
-		return nil, &Mistake{At: ".apply.command", Expected: expected, Got: excerpt(got)}
+		return nil, &ProtocolError{At: ".apply.command", Expected: expected, Got: excerpt(got)}
 	}
 	return deliver(raftiface.ApplyMsg{CommandValid: true, CommandIndex: index, Command: command}), nil
 }
 
-func answerRead(id int, ok bool, index []byte) (action, *Mistake) {
+func answerRead(id int, ok bool, index []byte) (action, *ProtocolError) {
 	result := readResult{ok: ok}
-	switch {
-	case ok && index == nil:
-		return nil, &Mistake{At: ".read", Expected: "a field index, because ok is true", Got: "no index"}
-	case ok && parseInteger(index, 0, &result.index) != nil:
-		return nil, &Mistake{At: ".read.index", Expected: "an integer of at least 0", Got: excerpt(index)}
+	if ok {
+		if index == nil {
+			return nil, &ProtocolError{At: ".read", Expected: "a field index, because ok is true", Got: "no index"}
+		}
+		if err := parseInteger(index, 0, &result.index); err != nil {
+			return nil, &ProtocolError{At: ".read.index", Expected: "an integer of at least 0", Got: excerpt(index)}
+		}
 	}
 	return func(r *Raft) { r.reads.answer(id, result) }, nil
 }

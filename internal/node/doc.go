@@ -3,7 +3,7 @@
 //
 // Its process stands for a node, and has no clock and no network. It reads an event from its
 // standard input, as a line of JSON. It answers with a line that has its term, whether it
-// leads, and its actions. The adapter performs the actions. Virtual time stands still until
+// leads, and its actions. The adapter performs the actions. Virtual time does not advance until
 // the node answers, so one seed gives one run. docs/protocol.md describes the protocol.
 //
 // # Goroutines
@@ -11,7 +11,7 @@
 // The goroutines of a replica are in a synctest bubble. The goroutine that waits for the
 // process is outside, because it needs the real clock. They communicate through channels that
 // are made outside. While a goroutine in a bubble waits for such a channel, or for a pipe,
-// the bubble's time stands still.
+// the bubble's time does not advance.
 //
 //	Raft ──event──▶  child  ──line──▶ node
 //	  ▲               │

@@ -6,5 +6,5 @@ func Spawn(c Command) (ask func(event []byte) ([]byte, error), end func(), err e
 	if err != nil {
 		return nil, nil, err
 	}
-	return p.ask, p.end, nil
+	return p.roundTrip, p.kill, nil
 }

@@ -43,7 +43,7 @@ func FuzzDecode(f *testing.F) {
 }
 
 func requireMistake(t *testing.T, err error) {
-	var mistake *node.Mistake
+	var mistake *node.ProtocolError
 	require.ErrorAs(t, err, &mistake)
 	require.Less(t, len(err.Error()), 2000)
 }

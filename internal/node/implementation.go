@@ -46,8 +46,8 @@ func (c Command) hello() (impl raftiface.Implementation, resets bool, err error)
 	if err != nil {
 		return impl, false, err
 	}
-	defer p.end()
-	line, err := p.ask(Event{Event: Hello, Protocol: Version}.Line())
+	defer p.kill()
+	line, err := p.roundTrip(Event{Event: Hello, Protocol: Version}.Line())
 	if err == nil {
 		impl, resets, err = DecodeHello(line)
 	}
@@ -83,7 +83,7 @@ type helloJSON struct {
 }
 
 // DecodeHello parses the answer to Hello. If resets is true, an Init resets a running process.
-// DecodeHello returns a [Mistake] if the answer does not follow the protocol.
+// DecodeHello returns a [ProtocolError] if the answer does not follow the protocol.
 func DecodeHello(line []byte) (impl raftiface.Implementation, resets bool, err error) {
 	var j helloJSON
 	if err := decode(line, &j); err != nil {
@@ -91,9 +91,12 @@ func DecodeHello(line []byte) (impl raftiface.Implementation, resets bool, err e
 	}
 	if *j.Protocol != Version {
 		expected := fmt.Sprintf("%d, the version of the protocol", Version)
-		return impl, false, &Mistake{At: "protocol", Expected: expected, Got: fmt.Sprint(*j.Protocol)}
+		return impl, false, &ProtocolError{At: "protocol", Expected: expected, Got: fmt.Sprint(*j.Protocol)}
 	}
-	impl.Name, impl.Version, impl.ElectionsOnly = *j.Name, *j.Version, j.ElectionsOnly
+
+	impl.Name = *j.Name
+	impl.Version = *j.Version
+	impl.ElectionsOnly = j.ElectionsOnly
 	impl.Timing.Election = time.Duration(orZero(j.Timing.Election))
 	impl.Timing.Heartbeat = time.Duration(orZero(j.Timing.Heartbeat))
 	impl.TrailingEntries = orZero(j.TrailingEntries)
@@ -124,8 +127,9 @@ func featuresNamed(names []string) (features raftiface.Features, err error) {
 	}
 	for i, name := range names {
 		if !slices.Contains(known, name) {
-			at, expected := fmt.Sprintf("features[%d]", i), "one of the features "+strings.Join(known, ", ")
-			return features, &Mistake{At: at, Expected: expected, Got: excerpt(fmt.Appendf(nil, "%q", name))}
+			at := fmt.Sprintf("features[%d]", i)
+			expected := "one of the features " + strings.Join(known, ", ")
+			return features, &ProtocolError{At: at, Expected: expected, Got: excerpt(fmt.Appendf(nil, "%q", name))}
 		}
 		reflect.ValueOf(&features).Elem().FieldByName(name).SetBool(true)
 	}

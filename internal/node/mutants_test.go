@@ -43,7 +43,8 @@ func TestMutants(t *testing.T) {
 				if r.Failure == nil {
 					continue
 				}
-				if last = r.Failure; last.Property == rules.Property(header[2]) {
+				last = r.Failure
+				if last.Property == rules.Property(header[2]) {
 					return
 				}
 			}

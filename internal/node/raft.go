@@ -20,18 +20,18 @@ type Raft struct {
 	started  time.Time
 	killed   chan struct{} // closed by Kill
 	kill     sync.Once
-	queue    *queue // to the apply channel
-	alarm    *time.Timer
+	queue    *queue      // to the apply channel
+	alarm    *time.Timer // fires when the first of timers is due
 
-	// Virtual time stands still while the mutex is held, because the node handles an event.
+	// Virtual time does not advance while the mutex is held, because the node handles an event.
 	mu       sync.Mutex
 	events   int // sent to the node
-	term     int
+	term     int // as of the latest answer, like leader
 	leader   bool
 	timers   timers
 	firings  firings
 	reads    reads
-	lastRead int
+	lastRead int   // the ID of the latest read
 	broken   error // the first error of the node, which ends the process
 }
 
@@ -54,7 +54,7 @@ func (m Message) String() string { return string(m.Body) }
 
 // newRaft starts a process with the saved state.
 func newRaft(env raftiface.Env, launcher *launcher) (*Raft, error) {
-	process, err := launcher.process()
+	process, err := launcher.acquire()
 	if err != nil {
 		return nil, err
 	}
@@ -64,14 +64,16 @@ func newRaft(env raftiface.Env, launcher *launcher) (*Raft, error) {
 		reads: reads{},
 	}
 	r.alarm = time.AfterFunc(time.Hour, r.fireTimers)
-	r.alarm.Stop()
+	r.alarm.Stop() // resetAlarm starts it.
+
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if _, err := r.send(Event{
+	init := Event{
 		Event: Init, Protocol: Version, Replica: &env.Me, Replicas: len(env.Peers), Members: membersOf(env.Members),
-		Seed: 1 + env.Rand.Int64N(largest-1), State: env.Persister.ReadRaftState(),
+		Seed: 1 + env.Rand.Int64N(maxSafeInteger-1), State: env.Persister.ReadRaftState(),
 		Snapshot: env.Persister.ReadSnapshot(),
-	}); err != nil {
+	}
+	if _, err := r.send(init); err != nil {
 		return nil, err
 	}
 	go r.queue.deliver(r.killed)
@@ -96,28 +98,32 @@ func (r *Raft) send(e Event) (a Answer, err error) {
 	if r.broken != nil || r.isKilled() {
 		return Answer{}, r.broken
 	}
+
 	r.events++
 	if e.Event == Init { // The lock before it may have been delayed.
 		r.started = time.Now()
 	}
 	e.Now = time.Since(r.started)
 	event := e.Line()
-	answer, err := r.process.ask(event)
+	answer, err := r.process.roundTrip(event)
 	if err != nil && r.isKilled() {
-		return Answer{}, nil // a killed process may close its output before ask notices
+		return Answer{}, nil // a killed process may close its output before roundTrip notices
 	}
 	r.launcher.record(r.env.Me, event, answer)
 	if err == nil {
-		if a, err = Decode(answer, e, len(r.env.Peers)); err != nil {
+		a, err = Decode(answer, e, len(r.env.Peers))
+		if err != nil {
 			err = fmt.Errorf("%w\n  event:  %s\n  answer: %s", err, excerpt(bytes.TrimSpace(event)), excerpt(answer))
 		}
 	}
 	if err != nil {
 		return Answer{}, r.fail(fmt.Errorf("(%v): %w", e, err))
 	}
+
 	for _, perform := range a.actions {
 		perform(r)
 	}
+	// A node whose first timers all expire within microseconds has mistaken the unit.
 	if n := len(r.timers); e.Event == Init && n > 0 && time.Until(r.timers[n-1].due) < firingWindow/maxFirings {
 		err := fmt.Errorf("(%v): the longest timer expires after only %v; all times are in nanoseconds",
 			e, time.Until(r.timers[n-1].due))
@@ -137,7 +143,7 @@ func (r *Raft) fail(err error) error {
 	}
 	reason, _, _ := strings.Cut(err.Error(), "\n")
 	failure := &process.Error{Reason: "event " + reason, Err: r.broken}
-	if words := r.process.lastWords(); len(words) > 0 {
+	if words := r.process.finalStderrLines(); len(words) > 0 {
 		failure.Reason, failure.Before = words[len(words)-1], words[:len(words)-1]
 	}
 	r.broken = failure
@@ -163,7 +169,8 @@ func (r *Raft) fireTimers() {
 		if !due {
 			return
 		}
-		if now := time.Now(); r.firings.add(id, now) {
+		now := time.Now()
+		if tooMany := r.firings.add(id, now); tooMany {
 			r.fail(fmt.Errorf("(timer %q): it expired %d times in %v of the cluster's time; "+
 				"all times are in nanoseconds", id, maxFirings, now.Sub(r.firings.began)))
 			return
@@ -213,12 +220,12 @@ func (r *Raft) Kill() {
 		close(r.killed)
 		r.alarm.Stop()
 		if !r.mu.TryLock() { // the node is handling an event
-			r.process.end()
+			r.process.kill()
 			return
 		}
 		defer r.mu.Unlock()
 		if r.broken == nil {
-			r.launcher.done(r.process)
+			r.launcher.release(r.process)
 		}
 	})
 }

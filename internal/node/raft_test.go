@@ -150,7 +150,9 @@ func TestKilledDuringAnEvent(t *testing.T) {
 			ApplyCh: make(chan raftiface.ApplyMsg),
 			Members: raftiface.AllVoters(1), Rand: rand.New(rand.NewPCG(1, 2)), Logf: t.Logf})
 		require.NoError(t, err)
-		next, killed, panicked := make(chan struct{}), make(chan struct{}), make(chan any)
+		next := make(chan struct{})
+		killed := make(chan struct{})
+		panicked := make(chan any)
 		go func() {
 			defer func() { panicked <- recover() }()
 			for {

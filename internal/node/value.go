@@ -15,8 +15,8 @@ type expectation string
 
 func (e expectation) Error() string { return "expected " + string(e) }
 
-// largest is the largest integer that all languages read exactly from JSON.
-const largest = 1 << 53
+// maxSafeInteger is the largest integer that all languages read exactly from JSON.
+const maxSafeInteger = 1 << 53
 
 // A natural is an integer of at least 0.
 type natural int
@@ -30,7 +30,7 @@ func (p *positive) UnmarshalJSON(raw []byte) error { return parseInteger(raw, 1,
 
 func parseInteger(raw []byte, least int64, target *int) error {
 	n, err := strconv.ParseInt(string(raw), 10, 64)
-	if err != nil || n < least || n > largest {
+	if err != nil || n < least || n > maxSafeInteger {
 		return expectation(fmt.Sprintf("an integer of at least %d", least))
 	}
 	*target = int(n)
@@ -60,7 +60,8 @@ func (n *name) UnmarshalText(text []byte) error {
 type base64Bytes []byte
 
 func (b *base64Bytes) UnmarshalText(text []byte) (err error) {
-	if *b, err = base64.StdEncoding.AppendDecode([]byte{}, text); err != nil {
+	*b, err = base64.StdEncoding.AppendDecode([]byte{}, text)
+	if err != nil {
 		return expectation(fmt.Sprintf("bytes in base64, with padding (%v)", err))
 	}
 	return nil
@@ -74,7 +75,7 @@ type membersJSON struct {
 }
 
 // membership returns the configuration if it is valid in a cluster of the given size. at is its path.
-func (j *membersJSON) membership(replicas int, at string) (raftiface.Membership, *Mistake) {
+func (j *membersJSON) membership(replicas int, at string) (raftiface.Membership, *ProtocolError) {
 	list := func(numbers []natural) (all []int) {
 		for _, n := range numbers {
 			all = append(all, int(n))
@@ -83,7 +84,7 @@ func (j *membersJSON) membership(replicas int, at string) (raftiface.Membership,
 	}
 	m := raftiface.Membership{Voters: list(j.Voters), Learners: list(j.Learners), Outgoing: list(j.Outgoing)}
 	if err := m.Validate(replicas); err != nil {
-		return m, &Mistake{At: at, Expected: "a configuration", Got: excerpt([]byte(err.Error()))}
+		return m, &ProtocolError{At: at, Expected: "a configuration", Got: excerpt([]byte(err.Error()))}
 	}
 	return m, nil
 }

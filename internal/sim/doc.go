@@ -45,7 +45,7 @@
 //	node.go      Boot, and the Instance: its disk, its links, its log, and its crash
 //	calls.go     Instance.Call and CallWithin, which notice panics and calls that hang
 //	remote.go    BootIfRemote, Remote and Host, for code in a confined process
-//	time.go      Step, SleepBriefly, SleepAs, Drawn, Receive, WaitFor, WaitForScenario
+//	time.go      Step, SleepBriefly, SleepAs, HashedDuration, Receive, WaitFor, WaitForScenario
 //	outage.go    AfterOutage, SinceOutage
 //	faults.go    Inject and InjectOrHeal for a new fault, Note and NoteRequest for other actions, MustBeUp
 //	links.go     AllConnected, Separate
