@@ -4,133 +4,175 @@ package supervisor
 
 import (
 	"bytes"
-	"cmp"
 	"fmt"
-	"syscall"
+
+	"golang.org/x/sys/unix"
 
 	"github.com/raftcheck/raftcheck/internal/goruntime/machine/raftcheck/devices"
 	"github.com/raftcheck/raftcheck/internal/goruntime/machine/raftcheck/protocol"
 )
 
-// A request of io_submit takes the time of a sync, and has its effect at the end.
+// Linux's native asynchronous I/O is emulated with timers. Each request takes the random duration of an fsync, so
+// requests complete in any order. The program's buffers are accessed at submission, but a write only reaches the file
+// when it completes.
 
-// An aioRequest is a struct iocb.
-type aioRequest struct {
-	data              uint64
-	_, writeFlags     uint32
-	operation, _      uint16
-	fd                int32
-	buffer            buffer
-	offset            int64
-	_                 uint64
-	flags, notifiedFD int32
+// aioState holds the asynchronous I/O of all processes.
+type aioState struct {
+	contexts map[uint64]*aioContext // by aio_context_t
+
+	// completingCaller is the caller ID of the request that is completing right now, or 0. A write is attributed to the
+	// code that has submitted it, not to the thread that ran last.
+	completingCaller int64
 }
 
-// An aioEvent is a struct io_event.
-type aioEvent struct {
-	data, request uint64
-	result, _     result
+// An aioContext holds the completions that the program has not collected, oldest first.
+type aioContext struct {
+	events []ioEvent
 }
 
-// aioContexts have the events that the program has not taken. A context is an address with zeros, so libaio finds no
-// ring there.
-var aioContexts = map[uint64]*[]aioEvent{}
-
-// submitter is the caller of the request that is ending, or 0.
-var submitter int64
-
-func aioCalls() map[string]handler {
-	inContext := func(h func(t *thread, events *[]aioEvent) result) handler {
-		return func(t *thread) result {
-			if events := aioContexts[t.arg(0)]; events != nil {
-				return h(t, events)
-			}
-			return failure(syscall.EINVAL)
+// sysIoSetup handles io_setup(nr_events, ctx_idp). In Linux, a context's ID is the address of a ring buffer, which
+// libaio reads directly if it finds a magic number there. An address in a page of zeros makes libaio use syscalls.
+func sysIoSetup(t *thread) result {
+	const ringHeaderSize = 32 // struct aio_ring
+	contexts := t.sup.aio.contexts
+	zeros := t.image.sharedAddr + sharedZerosOffset
+	for id := zeros; id < zeros+pageSize-ringHeaderSize; id += wordSize {
+		if contexts[id] == nil {
+			contexts[id] = &aioContext{}
+			copyOut(t, t.arg(1), id)
+			return 0
 		}
 	}
-	return map[string]handler{
-		"io_setup": func(t *thread) result {
-			for at := t.sharedAt + zerosOffset; at < t.sharedAt+sharedSize-32; at += 8 {
-				if aioContexts[at] == nil {
-					aioContexts[at] = &[]aioEvent{}
-					return reply(t, 1, at)
-				}
-			}
-			return failure(syscall.EAGAIN)
-		},
-		"io_destroy":   inContext(func(t *thread, _ *[]aioEvent) result { delete(aioContexts, t.arg(0)); return 0 }),
-		"io_cancel":    always(failure(syscall.EINVAL)),
-		"io_submit":    inContext((*thread).submit),
-		"io_getevents": inContext((*thread).takeEvents),
-	}
+	return fromErrno(unix.EAGAIN)
 }
 
-func (t *thread) submit(events *[]aioEvent) result {
-	const notifies = 1
-	for i, at := range getAll[uint64](t, t.arg(2), t.arg(1)) {
-		r := get[aioRequest](t, at)
-		finish, err := t.prepare(r)
-		if err != 0 {
-			return cmp.Or(result(i), err)
-		}
-		var notified *description
-		if r.flags&notifies != 0 {
-			notified = t.adopt(r.notifiedFD)
-		}
-		by := caller()
-		x := &timer{fire: func(uint64) {
-			submitter = by
-			*events, hasChanged = append(*events, aioEvent{data: r.data, request: at, result: finish()}), true
-			if submitter = 0; notified != nil {
-				notified.writeReal(bytesOf(new(uint64(1))))
+// sysIoDestroy handles io_destroy(ctx_id).
+func sysIoDestroy(t *thread) result {
+	if t.sup.aio.contexts[t.arg(0)] == nil {
+		return fromErrno(unix.EINVAL)
+	}
+	delete(t.sup.aio.contexts, t.arg(0))
+	return 0
+}
+
+// sysIoSubmit handles io_submit(ctx_id, nr, iocbpp). It stops at the first bad request, and only fails if no request
+// was submitted.
+func sysIoSubmit(t *thread) result {
+	ctx := t.sup.aio.contexts[t.arg(0)]
+	if ctx == nil {
+		return fromErrno(unix.EINVAL)
+	}
+
+	for submitted, addr := range copyInSlice[uint64](t, t.arg(2), t.arg(1)) {
+		if r := t.submitAIO(ctx, addr); r < 0 {
+			if submitted > 0 {
+				return result(submitted)
 			}
-		}}
-		x.set(int64(devices.SyncDuration()), 0)
+			return r
+		}
 	}
 	return result(t.arg(1))
 }
 
-// prepare returns the function that ends a request.
-func (t *thread) prepare(r aioRequest) (_ func() result, err result) {
-	var finish func() result
-	const read, write, sync, syncData, readSeveral, writeSeveral = 0, 1, 2, 3, 7, 8
-	x := transfer{description: t.adopt(r.fd), buffers: []buffer{r.buffer}, offset: r.offset}
-	if x.ownFlags = openFlagsOf(r.writeFlags); r.operation == readSeveral || r.operation == writeSeveral {
-		x.buffers = getAll[buffer](t, r.buffer.at, r.buffer.length)
+// submitAIO starts the request at addr, and schedules its completion. It returns 0 or an error.
+func (t *thread) submitAIO(ctx *aioContext, addr uint64) result {
+	s := t.sup
+	cb := copyIn[iocb](t, addr)
+	d := t.descriptionOf(cb.fd)
+	if d == nil {
+		return fromErrno(unix.EBADF)
 	}
-	switch {
-	case x.description == nil:
-		return nil, failure(syscall.EBADF)
-	case x.file == nil:
-		return nil, t.lack(protocol.Harmful, "for a file that is not on its disk", syscall.EINVAL)
-	case r.operation == read || r.operation == readSeveral:
-		data := roomFor(x.size())
-		n, _ := syscall.Pread(int(x.fd), data, x.offset)
-		done := t.scatter(x, data[:max(n, 0)])
-		return func() result { return done }, 0
-	case r.operation == write || r.operation == writeSeveral:
-		data := bytes.Clone(t.gather(x, largestCopy))
-		finish = func() result { return x.writeFile(data) }
-	case r.operation == sync || r.operation == syncData:
-		start := x.file.BeginSync()
-		finish = func() result { return failure(x.file.EndSync(start, r.operation == syncData)) }
-	default:
-		return nil, t.lack(protocol.Harmful, fmt.Sprint("with the operation ", r.operation), syscall.EINVAL)
+	if d.file == nil {
+		return t.failUnsupported(protocol.Harmful, "for a file that is not on its disk", unix.EINVAL)
 	}
-	x.users++ // The program may close the file meanwhile.
-	return func() result { defer x.release(); return finish() }, 0
+	complete := t.startAIO(d, cb)
+	if complete == nil {
+		return t.failUnsupported(protocol.Harmful, fmt.Sprint("with the operation ", cb.opcode), unix.EINVAL)
+	}
+
+	var eventFD *description
+	if cb.flags&IOCB_FLAG_RESFD != 0 {
+		eventFD = t.descriptionOf(cb.resfd)
+	}
+	caller := s.reportCaller()
+
+	completion := &timer{fire: func(uint64) {
+		s.aio.completingCaller = caller
+		r := complete()
+		s.aio.completingCaller = 0
+
+		ctx.events = append(ctx.events, ioEvent{data: cb.data, obj: addr, res: r})
+		s.sched.recheck = true
+		if eventFD != nil {
+			increment := uint64(1)
+			eventFD.writeToHost(valueBytes(&increment))
+		}
+	}}
+	duration := devices.SyncDuration()
+	s.timers.set(completion, timerSetting{value: int64(duration)})
+	return 0
 }
 
-func (t *thread) takeEvents(events *[]aioEvent) result {
-	least := int(t.arg(1))
-	if len(*events) < least {
-		t.limit(t.durationAt(t.arg(4)))
-		if r := t.hold(0, func() bool { return len(*events) >= least }); r != 0 {
+// startAIO does the part of a request that happens at submission. It returns the function that does the rest, or nil
+// for an unsupported operation. Writes and syncs hold a reference, because the program may close the file meanwhile.
+func (t *thread) startAIO(d *description, cb iocb) (complete func() result) {
+	req := ioRequest{
+		description:    d,
+		buffers:        []iovec{{base: cb.buf, len: cb.nbytes}},
+		offset:         cb.offset,
+		extraOpenFlags: openFlagsForRWF(cb.rwFlags),
+	}
+	if cb.opcode == IOCB_CMD_PREADV || cb.opcode == IOCB_CMD_PWRITEV {
+		req.buffers = copyInSlice[iovec](t, cb.buf, cb.nbytes)
+	}
+
+	switch cb.opcode {
+	case IOCB_CMD_PREAD, IOCB_CMD_PREADV:
+		data := t.sup.tempBuffer(req.size())
+		n, _ := unix.Pread(int(d.hostFD), data, req.offset)
+		r := t.scatter(req, data[:max(n, 0)])
+		return func() result { return r }
+
+	case IOCB_CMD_PWRITE, IOCB_CMD_PWRITEV:
+		data := bytes.Clone(t.gather(req, maxCopySize))
+		d.refs++
+		return func() result {
+			defer d.release()
+			return req.writeToDisk(data)
+		}
+
+	case IOCB_CMD_FSYNC, IOCB_CMD_FDSYNC:
+		start := d.file.BeginSync()
+		onlyData := cb.opcode == IOCB_CMD_FDSYNC
+		d.refs++
+		return func() result {
+			defer d.release()
+			return fromErrno(d.file.EndSync(start, onlyData))
+		}
+	}
+	return nil
+}
+
+// sysIoGetevents handles io_getevents(ctx_id, min_nr, nr, events, timeout). After a timeout, it returns the events that
+// there are.
+func sysIoGetevents(t *thread) result {
+	ctx := t.sup.aio.contexts[t.arg(0)]
+	if ctx == nil {
+		return fromErrno(unix.EINVAL)
+	}
+
+	minEvents, maxEvents := int(t.arg(1)), int(t.arg(2))
+	hasEnough := func() bool { return len(ctx.events) >= minEvents }
+	if !hasEnough() {
+		const timedOut = 0
+		t.ensureDeadline(t.readTimeout(t.arg(4)))
+		if r := t.blockUntil(hasEnough, timedOut); r != timedOut {
 			return r
 		}
 	}
-	n := min(len(*events), int(t.arg(2)))
-	t.write(t.arg(3), bytesOfAll((*events)[:n]))
-	*events = (*events)[n:]
+
+	n := min(len(ctx.events), maxEvents)
+	t.writeBytes(t.arg(3), sliceBytes(ctx.events[:n]))
+	ctx.events = ctx.events[n:]
 	return result(n)
 }

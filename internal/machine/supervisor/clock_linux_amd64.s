@@ -1,29 +1,46 @@
 #include "textflag.h"
 
-// These functions replace those of the vDSO, and follow the calling convention of C. A program has a copy of them in
-// one page, and the struct clock at the start of the next one.
+// These functions replace those of the vDSO (see vdso.go). They never run in the supervisor, which only copies them
+// into the first page of the shared memory. So they must be position-independent, fit into clockFunctionSize bytes,
+// and follow the C calling convention: the arguments are in DI and SI, and the result is in AX.
 
-// TICK lets a microsecond pass, and puts the monotonic time into AX. After the last free read, it makes the real call.
+#define SYS_gettimeofday 96
+#define SYS_time 201
+#define SYS_clock_gettime 228
+
+// WALL_CLOCKS has the bits CLOCK_REALTIME (0), CLOCK_REALTIME_COARSE (5) and CLOCK_TAI, the highest clock ID.
+#define WALL_CLOCKS 0x821
+#define CLOCK_TAI 11
+
+// The offsets of the fields of vdsoClock.
+#define NOW 0
+#define WALL_OFFSET 8
+#define READS_LEFT 16
+
+// TICK points CX to the vdsoClock, by rounding the function's own address up to the next page. If no reads are left,
+// it makes the real syscall and returns from the function. Otherwise it advances the clock by syscallDuration, and
+// leaves the monotonic time in AX.
 #define TICK(self, call) \
-	LEAQ self(SB), CX \
-	ORQ  $4095, CX    \
-	INCQ CX           \
-	DECQ 16(CX)       \
-	JGE  4(PC)        \
-	MOVL $call, AX    \
-	SYSCALL           \
-	RET               \
-	ADDQ $1000, (CX)  \
-	MOVQ (CX), AX
+	LEAQ self(SB), CX   \
+	ORQ  $4095, CX      \
+	INCQ CX             \
+	DECQ READS_LEFT(CX) \
+	JGE  4(PC)          \
+	MOVL $call, AX      \
+	SYSCALL             \
+	RET                 \
+	ADDQ $1000, NOW(CX) \
+	MOVQ NOW(CX), AX
 
+// int clock_gettime(clockid_t clockid, struct timespec *tp)
 TEXT clockGettime<>(SB), NOSPLIT|NOFRAME, $0
-	TICK(clockGettime<>, 228)
-	CMPL DI, $11
+	TICK(clockGettime<>, SYS_clock_gettime)
+	CMPL DI, $CLOCK_TAI
 	JHI  split
-	MOVL $0x821, DX // has the bits of the wall clocks
+	MOVL $WALL_CLOCKS, DX
 	BTL  DI, DX
 	JCC  split
-	ADDQ 8(CX), AX
+	ADDQ WALL_OFFSET(CX), AX
 
 split:
 	XORL DX, DX
@@ -34,11 +51,12 @@ split:
 	XORL AX, AX
 	RET
 
+// int gettimeofday(struct timeval *tv, struct timezone *tz)
 TEXT gettimeofday<>(SB), NOSPLIT|NOFRAME, $0
-	TICK(gettimeofday<>, 96)
+	TICK(gettimeofday<>, SYS_gettimeofday)
 	TESTQ DI, DI
 	JEQ   done
-	ADDQ  8(CX), AX
+	ADDQ  WALL_OFFSET(CX), AX
 	XORL  DX, DX
 	MOVL  $1000, CX
 	DIVQ  CX
@@ -52,9 +70,10 @@ done:
 	XORL AX, AX
 	RET
 
+// time_t time(time_t *tloc)
 TEXT seconds<>(SB), NOSPLIT|NOFRAME, $0
-	TICK(seconds<>, 201)
-	ADDQ  8(CX), AX
+	TICK(seconds<>, SYS_time)
+	ADDQ  WALL_OFFSET(CX), AX
 	XORL  DX, DX
 	MOVL  $1000000000, CX
 	DIVQ  CX

@@ -1,31 +1,41 @@
 package supervisor
 
-// Variable makes a process the supervisor, if its binary has this package. Its value is a [Config] as JSON.
+// Variable is the environment variable that turns a process into a supervisor, if its binary links this package.
+// Its value is a [Config] as JSON.
 const Variable = "RAFTCHECK_SUPERVISOR"
 
-// Root is the path of the machine's directory, as the program sees it.
+// Root is the path at which the program sees its simulated disk.
 const Root = "/simulated"
 
-// ScratchDirs belong to the program, and are empty at each start. It sees the other real files, but cannot change them.
+// ScratchDirs are the directories besides [Root] to which the program can write. They are empty at each start.
+// The slice must not be modified.
 var ScratchDirs = []string{"/tmp", "/var/tmp", "/run", "/dev/shm"}
 
-// User is the number of the program's user and group. The test maps it to its own.
+// User is the program's user ID and group ID. The test maps it to its own IDs in the user namespace.
 const User = 1000
 
-// Control is the descriptor of the socket that is connected to the test.
+// Control is the program's descriptor for the socket that is connected to the test. See [Config.HasControl].
 const Control = 3
 
-// A Config describes the program of a supervisor.
+// Forbidden is the exit status of a supervisor that the host does not allow to mount file systems.
+const Forbidden = 77
+
+// A Config describes the program that a supervisor runs.
 type Config struct {
+	// Seed determines the order of threads and all random numbers.
 	Seed uint64
-	// Path is an executable, and Args include its name.
-	Path      string
-	Args, Env []string
-	// Disk is the real path of the machine's directory, and Home that of the test. Dir is where the program starts.
-	Disk, Home, Dir string
-	// HasControl means that the program gets the descriptor [Control].
+	// Path is the executable. It is not looked up in PATH.
+	Path string
+	// Args are the arguments, starting with the program's name.
+	Args []string
+	// Env is the whole environment, in the form "name=value".
+	Env []string
+	// Disk is the host directory that is mounted at [Root].
+	Disk string
+	// Home is the test's working directory. It stays visible even if it is below one of [ScratchDirs].
+	Home string
+	// Dir is the program's initial working directory, as the program sees it.
+	Dir string
+	// HasControl gives the program the descriptor [Control].
 	HasControl bool
 }
-
-// Forbidden is the exit status of a supervisor that may not mount file systems.
-const Forbidden = 77

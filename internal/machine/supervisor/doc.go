@@ -1,34 +1,72 @@
-// Package supervisor runs any Linux program for amd64 on a simulated machine. A supervisor is a process between the
-// test and the program. It exchanges the same records with the test as a program that was built for the simulation.
+// Package supervisor runs an unmodified Linux program for amd64 deterministically on a simulated machine.
 //
-// One thread of the program runs at a time, and stops at its system calls (seccomp and ptrace). A call that would wait
-// is held until it would not. So the kernel still implements processes, memory, signals, pipes and files. Package
-// devices has the sockets and the faults of the disk.
+// The supervisor is a process between the test and the program. The test starts one for each instance, in new
+// namespaces, and exchanges the same records with it as with a Go program that was built for the simulation (see
+// package protocol). The supervisor traces the program with ptrace, and a seccomp filter stops each thread at the
+// syscalls that matter. It is not a security boundary.
 //
-//	config.go       what the test gives to a supervisor
-//	start.go        the start of the supervisor, and of the program
-//	root.go         the files that the program sees
-//	steps.go        the steps, and the choice of a thread
-//	threads.go      threads and processes under ptrace
-//	memory.go       the registers and the memory of a thread
-//	exec.go         the clocks and the random numbers of a new program, with clock_linux_amd64.s
-//	loops.go        threads that make no system call
-//	calls.go        what happens to each call, with names.go
-//	system.go       the calls about the machine
-//	signals.go      signals, and the ends of child processes
-//	endings.go      why a program has ended: its standard error, and signals from the host
-//	work.go         which process keeps the machine busy
-//	waits.go        how a call waits; sleeps and futexes
-//	timers.go       alarm and timerfd
-//	descriptors.go  what a descriptor stands for
-//	polls.go        poll, select and epoll
-//	transfers.go    reads and writes
-//	sockets.go      the other calls about sockets
-//	rights.go       descriptors that a process sends to another one
-//	files.go        syncs, locks and mapped memory
-//	paths.go        the calls that take paths
-//	aio.go          io_submit
-//	stacks.go       the functions that have made a call
+// The host's kernel still implements processes, memory, signals, pipes and files. Three rules make a run deterministic
+// nevertheless:
 //
-// A supervisor has one machine, so its state is in variables of the package. It is not a security boundary.
+//   - Only one thread runs at a time, and the seed decides at which syscalls threads switch.
+//   - No thread blocks in the kernel. It stays stopped at syscall entry until the syscall can complete.
+//   - Clocks, random numbers, IDs and other values that differ between runs are replaced.
+//
+// TCP, UDP and the disk's faults are in package devices, which Go programs use as well.
+//
+// # Files
+//
+// To follow a syscall, start at [thread.run]. The core is in these files:
+//
+//	config.go      what the test passes to a supervisor
+//	supervisor.go  the state of a machine, and the main loop
+//	launch.go      starting the program
+//	root.go        the directory tree that the program sees, with synthetic.go for /etc and /proc
+//	table.go       the syscall table; syscall.go defines its rows, and seccomp.go compiles it to a filter
+//	scheduler.go   steps, the choice of a thread, and the dispatch to handlers
+//	block.go       how a syscall blocks
+//	ptrace.go      running a tracee; skipping, rewriting and injecting syscalls
+//	memory.go      access to a tracee's memory
+//	watchdog.go    threads that make no syscalls, and the memory limit
+//	stack.go       stack traces, with ehframe.go for the unwinding rules
+//	host.go        the supervisor's own syscalls
+//	linux.go       the constants and structs that package unix lacks
+//
+// The handlers are grouped by topic:
+//
+//	processes      task.go, exec.go, exit.go, signal.go, futex.go
+//	time           time.go, timer.go, vdso.go, clock_linux_amd64.s
+//	descriptors    fd.go, poll.go, epoll.go, socket.go, rights.go
+//	I/O            io.go, read.go, write.go, sendfile.go, aio.go
+//	files          path.go, open.go, directory.go, metadata.go, fsync.go, lock.go, mmap.go
+//	the machine    system.go, random.go
+//
+// # Adding a syscall
+//
+// First write a probe. The C programs in ../testdata/native print the results of their syscalls with the macros of
+// probe.h. TestSupervisorBehavesAsLinux runs each on the real kernel and under the supervisor, and requires the same
+// output, and the same syscalls for the same seed. Extend the probe for the topic, or add a file and list it in that
+// test. Include the error cases, and watch the test fail:
+//
+//	RAFTCHECK_TESTS=slow go test ./internal/machine -run TestSupervisorBehavesAsLinux
+//
+// Then change the syscall's row in table.go. If the syscall cannot block, does not change the disk and has a
+// deterministic result, [passedThrough] is enough. Otherwise write a [handler], and use [emulated], or [partial] with a
+// sentence about what is missing. These handlers show the common patterns:
+//
+//	sysClockGettime   answers by itself, with copyOut
+//	sysStatfs         runs the syscall in the kernel, and corrects the result
+//	sysNanosleep      blocks until a deadline
+//	sysIoGetevents    blocks until a condition holds
+//	sysSetitimer      arms a virtual timer, which sends a signal
+//	sysTimerfdCreate  attaches simulated state to a real descriptor
+//	sysPrctl          refuses some forms with failUnsupported, so that the run's result names them
+//
+// Keep new state in [supervisor], [process], [thread] or [description]. For the state of a process, decide what happens
+// at a fork ([process.addChild]), an exec ([thread.handleExec]) and an exit ([process.reap]). A handler must not depend
+// on real time or on the iteration order of a map.
+//
+// Finally, regenerate docs/syscalls.md:
+//
+//	go test ./internal/machine/supervisor -run TestManual -update
 package supervisor

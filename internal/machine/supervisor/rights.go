@@ -5,59 +5,66 @@ package supervisor
 import (
 	"encoding/binary"
 	"slices"
-	"syscall"
+
+	"golang.org/x/sys/unix"
 )
 
-// inFlight are the descriptions that a process has sent through a Unix socket, and that no process has received yet.
-// Each counts as a user, because the sender may close its descriptor.
-var inFlight []*description
+// A process can pass descriptors through a Unix socket with SCM_RIGHTS. The kernel passes the real files, and the
+// supervisor makes the simulated socket or disk file follow them.
 
-// rightsAt returns the descriptors in a struct msghdr.
-func (t *thread) rightsAt(at uint64) (descriptors []int32) {
-	control := get[messageHeader](t, at).control
-	messages, _ := syscall.ParseSocketControlMessage(t.read(control.at, control.length))
+// executeWithRights leaves a sendmsg or recvmsg to the kernel, and calls onFD for each descriptor that was passed.
+func (t *thread) executeWithRights(onFD func(fd int32)) result {
+	if copyIn[msghdr](t, t.arg(1)).controllen == 0 {
+		return passThrough
+	}
+	if r := t.execute(); r < 0 {
+		return executed
+	}
+
+	msg := copyIn[msghdr](t, t.arg(1)) // recvmsg has updated the length.
+	for _, fd := range parseRights(t.readBytes(msg.control, msg.controllen)) {
+		onFD(fd)
+	}
+	return executed
+}
+
+// parseRights returns the descriptors in a buffer of control messages. Unlike [unix.ParseUnixRights], it tolerates
+// trailing bytes, as the kernel does.
+func parseRights(control []byte) (fds []int32) {
+	messages, _ := unix.ParseSocketControlMessage(control)
 	for _, m := range messages {
-		if m.Header.Level == syscall.SOL_SOCKET && m.Header.Type == syscall.SCM_RIGHTS {
-			for data := m.Data; len(data) >= 4; data = data[4:] {
-				descriptors = append(descriptors, int32(binary.NativeEndian.Uint32(data)))
-			}
+		if m.Header.Level != unix.SOL_SOCKET || m.Header.Type != unix.SCM_RIGHTS {
+			continue
+		}
+		for data := m.Data; len(data) >= unix.SizeofInt; data = data[unix.SizeofInt:] {
+			fds = append(fds, int32(binary.NativeEndian.Uint32(data)))
 		}
 	}
-	return descriptors
+	return fds
 }
 
-// passRights makes a call with a control message that a handler has left to the kernel. It then calls a function for
-// each descriptor in the message.
-func (t *thread) passRights(r result, passed func(n int32)) result {
-	if r != toKernel || get[messageHeader](t, t.arg(1)).control.length == 0 {
-		return r
-	}
-	if t.execute() >= 0 {
-		for _, n := range t.rightsAt(t.arg(1)) {
-			passed(n)
-		}
-	}
-	return made
-}
-
-// sendRight keeps the description of a descriptor, if it knows more than the kernel.
-func (p *process) sendRight(n int32) {
-	if d := p.descriptors[n]; d != nil && (d.socket != nil || d.file != nil) {
-		d.users, inFlight = d.users+1, append(inFlight, d)
+// sendFD keeps a simulated socket or disk file open while it is in flight.
+func (p *process) sendFD(fd int32) {
+	if d := p.fds[fd]; d != nil && (d.socket != nil || d.file != nil) {
+		d.refs++
+		p.sup.inFlight = append(p.sup.inFlight, d)
 	}
 }
 
-// receiveRight gives a new descriptor the description that it had in its sender.
-func (p *process) receiveRight(n int32) {
-	fresh := p.describe(n)
-	if fresh == nil {
+// receiveFD gives a received descriptor the description that it had in its sender. That is taken to be the oldest one
+// in flight with the same inode, flags and path.
+func (p *process) receiveFD(fd int32) {
+	received := p.importFD(fd) // only for the comparison
+	if received == nil {
 		return
 	}
-	i := slices.IndexFunc(inFlight, func(d *description) bool {
-		return d.inode == fresh.inode && d.flags() == fresh.flags() && d.path() == fresh.path()
+	i := slices.IndexFunc(p.sup.inFlight, func(d *description) bool {
+		return d.inode == received.inode && d.statusFlags() == received.statusFlags() && d.path() == received.path()
 	})
-	if p.forget(n); i >= 0 {
-		p.descriptors[n] = inFlight[i]
-		inFlight = slices.Delete(inFlight, i, i+1)
+	p.dropFD(fd)
+
+	if i >= 0 {
+		p.fds[fd] = p.sup.inFlight[i] // The reference moves to the descriptor.
+		p.sup.inFlight = slices.Delete(p.sup.inFlight, i, i+1)
 	}
 }

@@ -3,201 +3,258 @@
 package supervisor
 
 import (
-	"cmp"
-	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
-	"syscall"
-	"unsafe"
+	"time"
 
-	"github.com/raftcheck/raftcheck/internal/goruntime/machine/raftcheck/devices"
+	"golang.org/x/sys/unix"
+
 	"github.com/raftcheck/raftcheck/internal/goruntime/machine/raftcheck/protocol"
 )
 
-// ownDir has the files of the supervisor.
+// The program sees the host's files read-only, so that it finds its libraries and interpreters. It can only write to
+// its disk at [Root] and to [ScratchDirs]. /proc belongs to the machine's PID namespace, and /dev and /sys are minimal.
+
+// While the tree is being built, the root directory is a tmpfs with these directories.
 const (
-	ownDir     = "/run/raftcheck"
-	outputPath = ownDir + "/output"
+	oldRoot     = "/old"     // the host's root
+	newRoot     = "/new"     // the program's future root
+	scratchRoot = "/scratch" // the storage behind [ScratchDirs]
 )
 
-var (
-	outputFile    syscall.Stat_t
-	ownDevices    []uint64 // of the file systems whose inodes and times differ from run to run
-	lastIDFile    = -1
-	scratchDevice uint64
+const (
+	// supervisorDir holds the files that the supervisor provides to the program.
+	supervisorDir = "/run/raftcheck"
+	// outputPath is the placeholder for standard output and standard error. Writes to it go to the test.
+	outputPath = supervisorDir + "/output"
 )
 
-// fixedFiles returns the files that describe the simulated machine in place of the real one.
-func fixedFiles() map[string]string {
-	const memory = "MemTotal: 2097152 kB\nMemFree: 1048576 kB\nMemAvailable: 1048576 kB\nBuffers: 0 kB\n" +
-		"Cached: 0 kB\nSwapTotal: 0 kB\nSwapFree: 0 kB\n"
-	const mounts = "/dev/vda / ext4 rw 0 0\n"
-	return map[string]string{
-		"/etc/hosts":         string(devices.Machine.Hosts),
-		"/etc/hostname":      fmt.Sprint("server", devices.Machine.Number, "\n"),
-		"/etc/nsswitch.conf": "passwd: files\ngroup: files\nhosts: files\n", "/etc/resolv.conf": "",
-		"/etc/passwd": fmt.Sprintf("root:x:0:0::/root:/bin/sh\nraftcheck:x:%d:%[1]d::%s:/bin/sh\n", User, Root),
-		"/etc/group":  fmt.Sprintf("root:x:0:\nraftcheck:x:%d:\n", User),
+// A fileID identifies a real file.
+type fileID struct {
+	dev uint64
+	ino uint64
+}
 
-		"/proc/meminfo": memory, "/proc/loadavg": "0.00 0.00 0.00 1/1 1\n", "/proc/uptime": "1.00 1.00\n",
-		"/proc/stat":    "cpu  0 0 0 0 0 0 0 0 0 0\ncpu0 0 0 0 0 0 0 0 0 0 0\nbtime 1\n",
-		"/proc/cpuinfo": "processor\t: 0\nphysical id\t: 0\ncore id\t\t: 0\ncpu cores\t: 1\n\n",
-		"/proc/version": "Linux\n", "/proc/mounts": mounts, "/proc/self/mounts": mounts,
-		"/proc/self/stat":   "1 (program) R" + strings.Repeat(" 0", 49) + "\n",
-		"/proc/self/statm":  "1 1 0 0 0 0 0\n",
-		"/proc/self/status": "Name:\tprogram\nVmSize:\t4 kB\nVmRSS:\t4 kB\nThreads:\t1\n",
+// A fileSystem is what the supervisor knows about the files outside of the simulated disk.
+type fileSystem struct {
+	// These fields do not change after [supervisor.setUpRoot].
+	output       fileID            // of [outputPath]
+	scratchDev   uint64            // the device of [ScratchDirs]
+	anonInodeDev uint64            // the device of eventfds, epoll instances and the like
+	volatileDevs []uint64          // the devices whose files are created anew for each run
+	realStart    time.Time         // when the supervisor started, on the host's clock
+	synthetic    map[string]string // from each path in [syntheticFiles] to the file with its content
+
+	// inodeNumbers are the numbers that stat has shown so far, starting at 1.
+	inodeNumbers map[fileID]uint64
+	// syncedScratch has the paths in [ScratchDirs] that the program has synced and not removed since.
+	syncedScratch map[string]bool
+}
+
+func newFileSystem() fileSystem {
+	return fileSystem{
+		realStart:     time.Now(),
+		synthetic:     map[string]string{},
+		inodeNumbers:  map[fileID]uint64{},
+		syncedScratch: map[string]bool{},
 	}
 }
 
-// shownPath returns the path that the program gets for one that it names, or "" if that does not exist.
-var shownPath func(path string) string
+// setUpRoot builds the program's directory tree in the mount namespace, and makes it the root directory.
+func (s *supervisor) setUpRoot(config Config) {
+	pivotToTmpfs()
 
-func makeShownPath() func(string) string {
-	fixed := map[string]string{}
-	for name, content := range fixedFiles() {
-		fixed[name] = ownDir + "/" + strings.ReplaceAll(name, "/", "-")
-		check(os.WriteFile(fixed[name], []byte(content), 0o444))
-	}
-	ofProcess := regexp.MustCompile(`^/proc/(self|thread-self|\d+)(/task/\d+)?`)
-	shown := []string{"", "exe", "fd", "cwd", "maps", "task", "cmdline", "comm", "environ", "auxv"}
-	return func(path string) string {
-		if !strings.HasPrefix(path, "/proc/") {
-			return cmp.Or(fixed[path], path)
-		}
-		common := ofProcess.ReplaceAllString(path, "/proc/self")
-		if parts := strings.Split(common+"/", "/"); parts[2] == "self" && slices.Contains(shown, parts[3]) {
-			return path
-		}
-		return fixed[common]
-	}
-}
+	// The program's /proc becomes read-only, so the supervisor opens ns_last_pid through a mount of its own.
+	mountProc(newRoot + "/proc")
+	mountProc("/proc")
+	s.tasks.pids.nsLastPID, _ = unix.Open("/proc/sys/kernel/ns_last_pid", unix.O_WRONLY|unix.O_CLOEXEC, 0)
 
-// makeRoot builds the files of the machine in /new from the real ones in /old, and enters them.
-func makeRoot(config Config) {
-	mount("", "/", "", syscall.MS_REC|syscall.MS_PRIVATE, "")
-	mount("tmpfs", "/tmp", "tmpfs", 0, "size=1g")
-	check(os.Mkdir("/tmp/old", 0o755))
-	check(syscall.PivotRoot("/tmp", "/tmp/old"))
-	for _, dir := range []string{"/new/proc", "/proc"} {
-		check(os.MkdirAll(dir, 0o755))
-	}
-	bind("/new", "/new")
-	mount("proc", "/new/proc", "proc", syscall.MS_NOSUID|syscall.MS_NODEV|syscall.MS_NOEXEC, "")
-	mount("proc", "/proc", "proc", syscall.MS_NOSUID|syscall.MS_NODEV|syscall.MS_NOEXEC, "")
-	lastIDFile, _ = syscall.Open("/proc/sys/kernel/ns_last_pid", syscall.O_WRONLY|syscall.O_CLOEXEC, 0)
-	for _, entry := range must(os.ReadDir("/old")) {
-		name := "/" + entry.Name()
-		if !slices.Contains([]string{"/proc", "/sys", "/dev", "/tmp", "/run", Root}, name) {
-			show(name)
-		}
-	}
-	makeDevices()
-	writable := []string{Root}
-	bind("/old"+config.Disk, "/new"+Root)
-	for _, dir := range ScratchDirs {
-		if os.MkdirAll("/new"+dir, 0o755) == nil && isDir("/new"+dir) {
-			check(os.MkdirAll("/scratch"+dir, 0o755))
-			bind("/scratch"+dir, "/new"+dir)
-			writable = append(writable, dir)
-		}
-	}
-	for _, path := range namedScratchPaths(config) {
-		if slices.Contains(writable, filepath.Dir(path)) { // Otherwise it is a symbolic link.
-			show(path)
-		}
-	}
-	check(syscall.Chroot("/new"))
+	exposeHostRoot()
+	createDevAndSys()
+	bindMount(oldRoot+config.Disk, newRoot+Root)
+	scratchDirs := mountScratchDirs(config)
+
+	check(unix.Chroot(newRoot))
 	check(os.Chdir("/"))
-	setReadOnly("/", true)
-	for _, dir := range writable {
-		setReadOnly(dir, false)
+	makeTreeReadOnly("/")
+	makeMountWritable(Root)
+	for _, dir := range scratchDirs {
+		makeMountWritable(dir)
 	}
-	check(os.Mkdir(ownDir, 0o755))
+
+	check(os.Mkdir(supervisorDir, 0o755))
 	check(os.WriteFile(outputPath, nil, 0o644))
-	check(syscall.Stat(outputPath, &outputFile))
-	shownPath, scratchDevice = makeShownPath(), outputFile.Dev
-	var proc, memory syscall.Stat_t
-	check(errors.Join(syscall.Stat("/proc", &proc), syscall.Fstat(protocol.Shared, &memory)))
-	ownDevices = []uint64{scratchDevice, proc.Dev, memory.Dev}
+	s.fs.writeSyntheticFiles()
+	s.fs.identifyDevices()
 }
 
+// pivotToTmpfs makes a new tmpfs the root directory, with [oldRoot] and an empty [newRoot].
+func pivotToTmpfs() {
+	mount("", "/", "", unix.MS_REC|unix.MS_PRIVATE, "")
+
+	// Any existing directory would do as the mount point. After pivot_root, the host's /tmp is visible again.
+	mount("tmpfs", "/tmp", "tmpfs", 0, "size=1g")
+	check(os.Mkdir("/tmp"+oldRoot, 0o755))
+	check(unix.PivotRoot("/tmp", "/tmp"+oldRoot))
+
+	// Only a mount point can be made read-only.
+	check(os.Mkdir(newRoot, 0o755))
+	bindMount(newRoot, newRoot)
+}
+
+func mountProc(dir string) {
+	check(os.Mkdir(dir, 0o755))
+	mount("proc", dir, "proc", unix.MS_NOSUID|unix.MS_NODEV|unix.MS_NOEXEC, "")
+}
+
+// exposeHostRoot exposes the entries of the host's root directory, except those that the machine replaces.
+func exposeHostRoot() {
+	replaced := []string{"/proc", "/sys", "/dev", "/tmp", "/run", Root}
+	for _, entry := range must(os.ReadDir(oldRoot)) {
+		if path := "/" + entry.Name(); !slices.Contains(replaced, path) {
+			expose(path)
+		}
+	}
+}
+
+// expose makes a directory, file or symbolic link of the host visible at the same path, if it exists.
+func expose(path string) {
+	info, err := os.Lstat(oldRoot + path)
+	if err != nil {
+		return
+	}
+
+	switch mode := info.Mode(); {
+	case mode&os.ModeSymlink != 0:
+		target := must(os.Readlink(oldRoot + path))
+		check(os.Symlink(target, newRoot+path))
+	case mode.IsDir() || mode.IsRegular() || mode&os.ModeCharDevice != 0:
+		bindMount(oldRoot+path, newRoot+path)
+		makeTreeReadOnly(newRoot + path) // Later steps create mount points, which must not end up on the host.
+	}
+}
+
+// createDevAndSys creates the usual character devices, and the files from which runtimes count the CPUs.
+func createDevAndSys() {
+	check(os.Mkdir(newRoot+"/dev", 0o755))
+
+	const cpuDir = newRoot + "/sys/devices/system/cpu/"
+	check(os.MkdirAll(cpuDir+"cpu0", 0o755))
+	for _, name := range []string{"possible", "present", "online"} {
+		check(os.WriteFile(cpuDir+name, []byte("0\n"), 0o444))
+	}
+
+	for _, name := range []string{"null", "zero", "full", "random", "urandom"} {
+		expose("/dev/" + name)
+	}
+	check(os.Symlink("/proc/self/fd", newRoot+"/dev/fd"))
+	for fd, name := range []string{"stdin", "stdout", "stderr"} {
+		check(os.Symlink(fmt.Sprint("/proc/self/fd/", fd), newRoot+"/dev/"+name))
+	}
+}
+
+// mountScratchDirs mounts an empty directory on each of [ScratchDirs], and returns those that it has mounted. It skips
+// one that is a symbolic link on the host, or that is missing from a read-only directory.
+func mountScratchDirs(config Config) (mounted []string) {
+	for _, dir := range ScratchDirs {
+		if err := os.MkdirAll(newRoot+dir, 0o755); err != nil || !isDir(newRoot+dir) {
+			continue
+		}
+		check(os.MkdirAll(scratchRoot+dir, 0o755))
+		bindMount(scratchRoot+dir, newRoot+dir)
+		mounted = append(mounted, dir)
+	}
+
+	for _, path := range mentionedScratchEntries(config) {
+		if slices.Contains(mounted, filepath.Dir(path)) {
+			expose(path)
+		}
+	}
+	return mounted
+}
+
+// mentionedScratchEntries returns the entries of the host's scratch directories that the configuration mentions,
+// sorted. They stay visible, because the program itself may have been built in /tmp.
+func mentionedScratchEntries(config Config) []string {
+	// A path begins after a character that is not part of a path, or directly after an option as in -I/tmp/include.
+	const start, name = `(?:^|[^\w./-]|-\w)`, `[\w.+@-]+`
+	pattern := regexp.MustCompile(start + `((?:` + strings.Join(ScratchDirs, "|") + `)/` + name + `)`)
+
+	var paths []string
+	texts := slices.Concat([]string{config.Home, config.Dir, config.Path}, config.Args, config.Env)
+	for _, match := range pattern.FindAllStringSubmatch(strings.Join(texts, "\n"), -1) {
+		paths = append(paths, match[1])
+	}
+
+	// Home is known to be a single path, so it may contain characters at which the pattern stops, such as spaces.
+	for _, dir := range ScratchDirs {
+		if rest, ok := strings.CutPrefix(config.Home, dir+"/"); ok {
+			entry, _, _ := strings.Cut(rest, "/")
+			paths = append(paths, dir+"/"+entry)
+		}
+	}
+
+	slices.Sort(paths)
+	return slices.Compact(paths)
+}
+
+// identifyDevices finds the device numbers by which files are classified later, from one sample file each.
+func (fs *fileSystem) identifyDevices() {
+	eventFD := must(unix.Eventfd(0, 0))
+	defer unix.Close(eventFD)
+
+	var output, proc, memory, anonymous unix.Stat_t
+	check(unix.Stat(outputPath, &output))
+	check(unix.Stat("/proc", &proc))
+	check(unix.Fstat(protocol.Shared, &memory))
+	check(unix.Fstat(eventFD, &anonymous))
+
+	fs.output = fileID{dev: output.Dev, ino: output.Ino}
+	fs.scratchDev = output.Dev
+	fs.anonInodeDev = anonymous.Dev
+	fs.volatileDevs = []uint64{output.Dev, proc.Dev, memory.Dev}
+}
+
+// isDir reports whether path is a directory, and not a symbolic link to one.
 func isDir(path string) bool {
 	info, err := os.Lstat(path)
 	return err == nil && info.IsDir()
 }
 
-// namedScratchPaths returns the entries of the real scratch directories that the description of the program names.
-func namedScratchPaths(config Config) []string {
-	texts := slices.Concat([]string{config.Home, config.Dir, config.Path}, config.Args, config.Env)
-	entry := regexp.MustCompile(`(?:^|[^\w./-]|-\w)((?:` + strings.Join(ScratchDirs, "|") + `)/[\w.+@-]+)`)
-	var paths []string
-	for _, match := range entry.FindAllStringSubmatch(strings.Join(texts, "\n"), -1) {
-		paths = append(paths, match[1])
-	}
-	for _, dir := range ScratchDirs { // The expression knows no spaces.
-		if rest, isBelow := strings.CutPrefix(config.Home, dir+"/"); isBelow {
-			paths = append(paths, dir+"/"+strings.Split(rest, "/")[0])
-		}
-	}
-	return slices.Compact(slices.Sorted(slices.Values(paths)))
-}
-
-// show makes a real directory, file or symbolic link visible, if it exists.
-func show(path string) {
-	switch info, err := os.Lstat("/old" + path); {
-	case err != nil:
-	case info.Mode()&os.ModeSymlink != 0:
-		check(os.Symlink(must(os.Readlink("/old"+path)), "/new"+path))
-	case info.IsDir() || info.Mode().IsRegular() || info.Mode()&os.ModeCharDevice != 0:
-		bind("/old"+path, "/new"+path)
-		setReadOnly("/new"+path, true) // The later steps make files below it.
-	}
-}
-
-func makeDevices() {
-	const processors = "/new/sys/devices/system/cpu/"
-	check(errors.Join(os.Mkdir("/new/dev", 0o755), os.MkdirAll(processors+"cpu0", 0o755)))
-	for _, name := range []string{"possible", "present", "online"} {
-		check(os.WriteFile(processors+name, []byte("0\n"), 0o444))
-	}
-	for _, name := range []string{"null", "zero", "full", "random", "urandom"} {
-		show("/dev/" + name)
-	}
-	for name, target := range map[string]string{"fd": "", "stdin": "/0", "stdout": "/1", "stderr": "/2"} {
-		check(os.Symlink("/proc/self/fd"+target, "/new/dev/"+name))
-	}
-}
-
-func mount(source, target, kind string, flags uintptr, options string) {
-	if err := syscall.Mount(source, target, kind, flags, options); err != nil {
-		fmt.Fprintf(os.Stderr, "mount %s: %v\n", strings.TrimPrefix(target, "/new"), err)
+// mount exits with the status [Forbidden] on failure. Some hosts allow a user namespace, but no mounts in it.
+func mount(source, target, fsType string, flags uintptr, options string) {
+	if err := unix.Mount(source, target, fsType, flags, options); err != nil {
+		fmt.Fprintf(os.Stderr, "mount %s: %v\n", strings.TrimPrefix(target, newRoot), err)
 		os.Exit(Forbidden)
 	}
 }
 
-func bind(source, target string) {
+// bindMount creates the mount point target, and mounts source there with all mounts below it.
+func bindMount(source, target string) {
 	if isDir(source) {
 		check(os.MkdirAll(target, 0o755))
 	} else {
 		check(os.WriteFile(target, nil, 0o644))
 	}
-	mount(source, target, "", syscall.MS_BIND|syscall.MS_REC, "")
+	mount(source, target, "", unix.MS_BIND|unix.MS_REC, "")
 }
 
-// setReadOnly protects a mount with all mounts below it, or opens only this mount again.
-func setReadOnly(path string, isReadOnly bool) {
-	const recursive, readOnly = 0x8000, 1
-	flags, attributes := uintptr(0), [4]uint64{1: readOnly}
-	if isReadOnly {
-		flags, attributes = recursive, [4]uint64{0: readOnly}
-	}
-	name := must(syscall.BytePtrFromString(path))
-	r := kernel(sysMountSetattr, 0, uintptr(unsafe.Pointer(name)), flags, uintptr(unsafe.Pointer(&attributes)), 32)
-	if r < 0 {
-		panic(fmt.Sprintf("raftcheck needs Linux 5.12 or later: mount_setattr %s: %v", path, syscall.Errno(-r)))
+// makeTreeReadOnly protects a mount and all mounts below it.
+func makeTreeReadOnly(path string) {
+	setMountAttr(path, unix.AT_RECURSIVE, unix.MountAttr{Attr_set: unix.MOUNT_ATTR_RDONLY})
+}
+
+// makeMountWritable unprotects one mount. The mounts below it stay read-only.
+func makeMountWritable(path string) {
+	setMountAttr(path, 0, unix.MountAttr{Attr_clr: unix.MOUNT_ATTR_RDONLY})
+}
+
+func setMountAttr(path string, flags uint, attr unix.MountAttr) {
+	if err := unix.MountSetattr(unix.AT_FDCWD, path, flags, &attr); err != nil {
+		panic(fmt.Sprintf("raftcheck needs Linux 5.12 or later: mount_setattr %s: %v", path, err))
 	}
 }

@@ -1,0 +1,171 @@
+//go:build linux && amd64
+
+package supervisor
+
+import (
+	"fmt"
+	"slices"
+	"unsafe"
+
+	"golang.org/x/sys/unix"
+
+	"github.com/raftcheck/raftcheck/internal/goruntime/machine/raftcheck/devices"
+	"github.com/raftcheck/raftcheck/internal/goruntime/machine/raftcheck/protocol"
+)
+
+// Exit statuses follow the conventions of the shell.
+const (
+	statusNotFound   = 127 // the command could not be started
+	statusSignalBase = 128 // plus the number of the signal that has killed the process
+)
+
+func signalStatus(signal unix.Signal) int { return statusSignalBase + int(signal) }
+
+// An exitReport tells the test how the instance has ended.
+type exitReport struct {
+	status int
+	cause  protocol.Ending // the zero value means that the program has exited or crashed by itself
+	crash  []byte          // see [process.crash]
+}
+
+// exit reports the end of the instance, and terminates the supervisor with all tracees. It does not return.
+func (s *supervisor) exit(r exitReport) {
+	s.log.flush()
+	devices.Report(protocol.Record{Kind: protocol.Exited, A: int64(r.status), B: int64(r.cause), Data: r.crash})
+	rawSyscall(unix.SYS_EXIT_GROUP, 0)
+}
+
+// exitOnHostSignal ends the instance after a signal that neither the test nor the program has sent, for example one
+// from the OOM killer. The program is not to blame.
+func (s *supervisor) exitOnHostSignal(signal unix.Signal) {
+	s.exit(exitReport{status: signalStatus(signal), cause: protocol.ByHost})
+}
+
+// exitUnsupported ends a program that raftcheck cannot run.
+func (s *supervisor) exitUnsupported(reason string) {
+	devices.ReportLack(protocol.Harmful, reason)
+	s.exit(exitReport{status: signalStatus(unix.SIGKILL)})
+}
+
+// exitWithMain ends the instance with the status of its main process, which has exited.
+func (s *supervisor) exitWithMain() {
+	report := s.tasks.mainExitReport()
+	if hasDaemonized := report.status == 0 && len(s.tasks.processes) > 0; hasDaemonized {
+		devices.ReportLack(protocol.Probed, "the command has exited while its other processes ran, so raftcheck "+
+			"ended them. A server must stay in the foreground")
+	}
+	s.exit(report)
+}
+
+// mainExitReport describes how the main process has ended.
+func (ts *taskSet) mainExitReport() exitReport {
+	report := exitReport{status: ts.main.status.ExitStatus(), crash: ts.main.crash}
+	if ts.main.status.Signaled() {
+		report.status = signalStatus(ts.main.status.Signal())
+	}
+
+	// A start script that does not exec its server passes on the server's crash as its own exit status.
+	child := ts.lastCrashed
+	if report.crash == nil && child != nil && report.status == signalStatus(child.status.Signal()) {
+		report.crash = child.crash
+	}
+	return report
+}
+
+// reap waits until a dying process has exited, and releases its resources. No other thread runs meanwhile, so the exit
+// is atomic for the rest of the program. Reaping a process again has no effect.
+func (p *process) reap() {
+	s := p.sup
+	for !p.hasExited {
+		s.waitForEvent(nil)
+	}
+	if !slices.Contains(s.tasks.processes, p) {
+		return
+	}
+
+	s.tasks.processes = without(s.tasks.processes, p)
+	if p == s.tasks.main {
+		s.exitWithMain()
+	}
+	if p.crash != nil {
+		s.tasks.lastCrashed = p
+		devices.Report(protocol.Record{Kind: protocol.Print, Data: fmt.Appendf(nil, "%s\n", firstLine(p.crash))})
+	}
+
+	p.dropFDs(func(int32) bool { return true })
+	p.releaseImage()
+	s.timers.stop(p.realTimer)
+	unix.Close(p.pidfd)
+
+	// The parent gets SIGCHLD, and children may get their parent-death signal.
+	s.notifyAllOfSignals()
+}
+
+// sysExitGroup handles exit_group(status).
+func sysExitGroup(t *thread) result {
+	t.resume(unix.PTRACE_CONT)
+	return executed
+}
+
+// sysExit handles exit(status), which ends one thread.
+func sysExit(t *thread) result {
+	if len(t.threads) == 1 {
+		return sysExitGroup(t)
+	}
+
+	// The supervisor reaches a process's descriptors through its leader. So the leader only appears to exit, and stays
+	// blocked until it is the last thread.
+	if t.isLeader() {
+		copyOut(t, t.clearChildTID, uint32(0))
+		t.wakeJoiner()
+		t.clearChildTID = 0
+		t.block(wait{deadline: never})
+		return blocked
+	}
+
+	t.ptraceResume(unix.PTRACE_CONT, noSignal)
+	t.waitForStop()
+	t.wakeJoiner() // The kernel has cleared the futex word, but does not know the waiters.
+
+	if len(t.threads) == 1 {
+		if leader := t.threads[0]; leader.inSyscall && leader.sysno() == unix.SYS_EXIT {
+			leader.unblock()
+		}
+	}
+	return executed
+}
+
+// wakeJoiner wakes a thread that waits for t to exit.
+func (t *thread) wakeJoiner() {
+	t.futexWake(futex{addr: t.clearChildTID, bitset: FUTEX_BITSET_MATCH_ANY, isShared: true}, 1)
+}
+
+// sysWait4 handles wait4(pid, wstatus, options, rusage).
+func sysWait4(t *thread) result {
+	const optionsArg = 2
+	return t.waitForChild(optionsArg, t.arg(3), func(r result) bool { return r == 0 })
+}
+
+// sysWaitid handles waitid(idtype, id, infop, options, rusage).
+func sysWaitid(t *thread) result {
+	const optionsArg = 3
+	pidAddr := t.arg(2) + uint64(unsafe.Offsetof(siginfo{}.pid))
+	return t.waitForChild(optionsArg, t.arg(4), func(r result) bool {
+		return r == 0 && copyIn[int32](t, pidAddr) == 0
+	})
+}
+
+// waitForChild polls for a child with WNOHANG. foundNone recognizes the result that no child has changed state.
+func (t *thread) waitForChild(optionsArg int, rusageAddr uint64, foundNone func(result) bool) result {
+	options := t.arg(optionsArg)
+	r := t.executeOrBlock(nonblockingForm{
+		arg:        optionsArg,
+		value:      options | unix.WNOHANG,
+		wouldBlock: func(r result) bool { return options&unix.WNOHANG == 0 && foundNone(r) },
+		events:     &t.sup.childEvents,
+	})
+	if r == executed {
+		copyOut(t, rusageAddr, unix.Rusage{}) // The real usage differs between runs.
+	}
+	return r
+}

@@ -1,0 +1,70 @@
+//go:build linux && amd64
+
+package supervisor
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+	"golang.org/x/sys/unix"
+)
+
+func TestDiskPaths(t *testing.T) {
+	require.True(t, isOnDisk(Root))
+	require.False(t, isOnDisk(Root+"2/log"))
+	require.Equal(t, ".", diskPath(Root))
+	require.Equal(t, "./dir/log", diskPath(Root+"/dir/log"))
+}
+
+func TestSupervisorPath(t *testing.T) {
+	tracee := &thread{tid: 7}
+	for p, want := range map[pathAt]string{
+		{dirfd: unix.AT_FDCWD, path: "log"}: "/proc/7/cwd/log",
+		{dirfd: 3, path: "log"}:             "/proc/7/fd/3/log",
+		{dirfd: 3}:                          "/proc/7/fd/3",
+		{dirfd: 3, path: "/log"}:            "/log",
+		{path: "/dev/stderr"}:               "/proc/7/fd/2",
+	} {
+		require.Equal(t, want, tracee.supervisorPath(p))
+	}
+}
+
+func TestRedirect(t *testing.T) {
+	fs := fileSystem{synthetic: map[string]string{"/etc/hosts": "hosts", "/proc/self/stat": "stat"}}
+	for path, want := range map[string]string{
+		"/etc/hosts":              "hosts",
+		"/etc/other":              "/etc/other",
+		"/proc/301/task/302/stat": "stat",
+		"/proc/301":               "/proc/301",
+		"/proc/self/fd/3":         "/proc/self/fd/3",
+		"/proc/self/io":           "",
+		"/proc/net/tcp":           "",
+	} {
+		got, isVisible := fs.redirect(path)
+		require.Equal(t, want, got)
+		require.Equal(t, want != "", isVisible, path)
+	}
+}
+
+func TestMentionedScratchEntries(t *testing.T) {
+	config := Config{
+		Home: "/tmp/my test/dir",
+		Args: []string{"-I/tmp/include/x", "/home/tmp/other"},
+		Env:  []string{"PATH=/bin:/var/tmp/tools/bin"},
+	}
+	want := []string{"/tmp/include", "/tmp/my", "/tmp/my test", "/var/tmp/tools"}
+	require.Equal(t, want, mentionedScratchEntries(config))
+}
+
+func TestDirentsDoNotDependOnTheHost(t *testing.T) {
+	list := func(names string) []byte {
+		var data []byte
+		for i, name := range names {
+			entry := unix.Dirent{Ino: uint64(i), Reclen: 24, Name: [256]int8{int8(name)}}
+			data = append(data, valueBytes(&entry)[:entry.Reclen]...)
+		}
+		return normalizeDirents(data)
+	}
+	require.Len(t, list("abc"), 3*24)
+	require.Equal(t, list("abc"), list("cab"))
+}
