@@ -17,6 +17,8 @@ import (
 	"time"
 	"unsafe"
 
+	"golang.org/x/sys/unix"
+
 	"github.com/raftcheck/raftcheck/internal/goruntime/machine/raftcheck/protocol"
 	"github.com/raftcheck/raftcheck/internal/machine/supervisor"
 	"github.com/raftcheck/raftcheck/internal/process"
@@ -101,9 +103,9 @@ func startProcess(command Command, env []string, root string) (_ *osProcess, err
 
 // inNamespaces returns the attributes of a supervisor. It ends by itself when its pipe from the test is closed.
 func inNamespaces() *syscall.SysProcAttr {
-	const network, changeRoot, trace, administer = 12, 18, 19, 21 // capabilities in these namespaces
 	return &syscall.SysProcAttr{
-		Setpgid: true, AmbientCaps: []uintptr{network, changeRoot, trace, administer},
+		Setpgid:     true,
+		AmbientCaps: []uintptr{unix.CAP_NET_ADMIN, unix.CAP_SYS_CHROOT, unix.CAP_SYS_PTRACE, unix.CAP_SYS_ADMIN},
 		Cloneflags: syscall.CLONE_NEWUSER | syscall.CLONE_NEWPID | syscall.CLONE_NEWNS | syscall.CLONE_NEWNET |
 			syscall.CLONE_NEWUTS | syscall.CLONE_NEWIPC,
 		UidMappings: []syscall.SysProcIDMap{{ContainerID: supervisor.User, HostID: os.Geteuid(), Size: 1}},
