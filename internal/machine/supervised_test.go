@@ -109,6 +109,16 @@ func TestReportsOfNativePrograms(t *testing.T) {
 		require.Regexp(b, `^thread "worker" got signal 11 \(segmentation fault\)\n\tfollow_null `, b.exit(0).Crash)
 		require.Regexp(b, `^follow_null, from `, b.exit(0).Place)
 	})
+	run("a panic is seen in writev", func(b *bench) {
+		b.start(0, "report", "thread 'main' ", "panicked at main.rs:1:1\n")
+		b.net.Sleep(time.Second)
+		require.Equal(b, "thread 'main' panicked at main.rs:1:1", strings.TrimSpace(b.exit(0).Crash))
+	})
+	run("a sanitizer report is seen in writev", func(b *bench) {
+		b.start(0, "report", "store.c:1:2: ", "runtime error: division by zero\n")
+		b.net.Sleep(time.Second)
+		require.Contains(b, b.exit(0).Sanitizer, "store.c:1:2: runtime error: division by zero")
+	})
 	run("an archive has no sockets", func(b *bench) {
 		b.run("times")
 		packed, err := b.Machine(0).Archive()

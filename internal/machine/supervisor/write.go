@@ -189,7 +189,19 @@ func (t *thread) writeChunk(req ioRequest) result {
 // descriptor to a file.
 func (t *thread) reportStderr(number uint64) {
 	const maxBytes = 64 << 10
-	if number == unix.SYS_WRITE && int(t.intArg(0)) == unix.Stderr {
-		devices.Report(protocol.Record{Kind: protocol.Stderr, Data: t.readBytes(t.arg(1), min(t.arg(2), maxBytes))})
+	if int(t.intArg(0)) != unix.Stderr {
+		return
 	}
+
+	var req ioRequest
+	switch number {
+	case unix.SYS_WRITE:
+		req = t.bufferRequest(devices.Here)
+	case unix.SYS_WRITEV, unix.SYS_PWRITEV2: // With the offset -1, pwritev2 is writev.
+		req = t.vectorRequest(devices.Here)
+	default:
+		return
+	}
+	data := t.readIovecs(t.sup.tempBuffer(min(req.size(), maxBytes)), req.buffers...)
+	devices.Report(protocol.Record{Kind: protocol.Stderr, Data: data})
 }

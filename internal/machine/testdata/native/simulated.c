@@ -97,6 +97,14 @@ static void escape(const char *file, const char *socket_file, int tcp_port, int 
 	SHOW(sendto(socket(AF_UNIX, SOCK_DGRAM, 0), "out", 3, 0, &local, sizeof local));
 }
 
+// report writes two texts to a redirected standard error with one writev, and exits as Rust does after a panic.
+static void report(char *first, char *second) {
+	struct iovec parts[] = {{first, strlen(first)}, {second, strlen(second)}};
+	dup2(open("/dev/null", O_WRONLY), 2);
+	writev(2, parts, 2);
+	exit(101);
+}
+
 #define ON(word) if (!strcmp(args[1], word))
 
 int main(int count, char **given) {
@@ -107,6 +115,7 @@ int main(int count, char **given) {
 	ON("spin") spin(args[2]), SHOW(nanoseconds(CLOCK_MONOTONIC));
 	ON("compute") compute(), SHOW(nanoseconds(CLOCK_MONOTONIC));
 	ON("times") show_times();
+	ON("report") report(args[2], args[3]);
 	ON("reuse") reuse();
 	ON("segments") SHOW(setsockopt(socket(AF_INET, SOCK_DGRAM, 0), IPPROTO_UDP, UDP_SEGMENT, &(int){1200}, 4));
 	ON("scratch") open("/tmp/log", O_CREAT | O_WRONLY | O_DSYNC, 0600);
