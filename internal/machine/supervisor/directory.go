@@ -177,6 +177,7 @@ func (t *thread) executeOffDisk(c dirChange, exists bool) result {
 	return executed
 }
 
+// touchParents updates the modification times of the old and the new directory.
 func (c dirChange) touchParents() {
 	touchParent(c.from)
 	touchParent(c.to)
@@ -223,6 +224,7 @@ const (
 	direntNameOffset   = int(unsafe.Offsetof(unix.Dirent{}.Name))
 )
 
+// ino returns the bytes of d_ino, which the caller may overwrite.
 func (d dirent) ino() []byte { return d[:wordSize] }
 
 func (d dirent) name() []byte {

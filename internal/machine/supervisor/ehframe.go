@@ -251,6 +251,7 @@ func (r *cfiReader) readOpcode() (opcode, operand byte) {
 	return b &^ cfiOperandMask, b & cfiOperandMask
 }
 
+// skipAugmentationData consumes a length and that many bytes, which are only needed for exceptions.
 func (r *cfiReader) skipAugmentationData() {
 	size := r.readLEB128()
 	r.read(size)

@@ -109,6 +109,7 @@ func (in *epollInterest) pendingEvents(t *thread) uint32 {
 	return t.readiness(in.target, in.event.Events)
 }
 
+// hasSimulatedEvents reports whether the simulated half has events, without consuming them.
 func (e *epoll) hasSimulatedEvents(t *thread) bool {
 	return slices.ContainsFunc(e.interests, func(in *epollInterest) bool { return in.pendingEvents(t) != 0 })
 }

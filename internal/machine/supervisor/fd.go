@@ -177,6 +177,7 @@ func (d *description) release() {
 
 func (d *description) isClosed() bool { return d.refs == 0 }
 
+// path returns the current canonical path. The kernel appends " (deleted)" if the file was unlinked.
 func (d *description) path() string { return pathOfFD(d.hostFD) }
 
 // statusFlags returns F_GETFL of the real file.
@@ -188,6 +189,7 @@ func (d *description) setStatusFlags(flags uintptr) result {
 	return rawSyscall(unix.SYS_FCNTL, d.hostFD, unix.F_SETFL, flags)
 }
 
+// isBlocking asks the kernel each time, because the program can change O_NONBLOCK with fcntl or ioctl.
 func (d *description) isBlocking() bool { return d.statusFlags()&unix.O_NONBLOCK == 0 }
 
 // seek calls lseek on the real file, which also moves the program's offset.

@@ -77,6 +77,7 @@ func (d *description) recordScratchSync() {
 	}
 }
 
+// addSyncedScratch records a synced path, and reports it to the test unless it is already known.
 func (fs *fileSystem) addSyncedScratch(path string) {
 	if !fs.syncedScratch[path] {
 		fs.syncedScratch[path] = true

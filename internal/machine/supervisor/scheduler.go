@@ -56,6 +56,7 @@ type syscallLog struct {
 	pending []protocol.Call // not yet sent to the test
 }
 
+// flush sends the pending entries to the test.
 func (l *syscallLog) flush() {
 	if len(l.pending) > 0 {
 		devices.Report(protocol.Record{Kind: protocol.Calls, Data: sliceBytes(l.pending)})
@@ -118,6 +119,7 @@ func (s *supervisor) nextWakeup() (wakeup int64, hasRunnable bool) {
 	return max(wakeup, s.clock.now), false
 }
 
+// isStepOver reports whether the step has used up its virtual time.
 func (s *supervisor) isStepOver() bool { return s.clock.now >= s.sched.stepEnd }
 
 // schedule fires the expired timers, unblocks the threads whose wait is over, and returns the thread to run next. It

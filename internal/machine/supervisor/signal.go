@@ -68,6 +68,7 @@ func (s signalState) interrupts() bool {
 	return s.pending&^s.masked&^withoutEffect != 0
 }
 
+// readSignalState asks the kernel through /proc. That is slow: see [thread.mayHaveSignal].
 func (t *thread) readSignalState() signalState { return parseSignalState(readProc(t.tid, "status")) }
 
 // hasInterruptingSignal reports whether a signal would interrupt the thread's syscall.

@@ -162,6 +162,7 @@ func (t *thread) moduleAt(pc uint64, isInnermost bool) *module {
 	return m
 }
 
+// findModule searches the cached modules only. It returns nil if none contains pc.
 func (u *unwinder) findModule(pc uint64) *module {
 	for i := range u.modules {
 		if m := &u.modules[i]; m.start <= pc && pc < m.end {

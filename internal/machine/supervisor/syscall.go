@@ -114,6 +114,7 @@ func (row syscallRow) onlyWithFlags(arg, flags uint32) syscallRow {
 // A syscallIndex holds the rows of the table by number. Unassigned numbers have the zero row.
 type syscallIndex []syscallRow
 
+// indexSyscalls builds the index. It relies on the table being sorted.
 func indexSyscalls() syscallIndex {
 	table := syscallTable()
 	index := make(syscallIndex, table[len(table)-1].number+1)
@@ -156,6 +157,7 @@ func (t *thread) failUnsupported(impact protocol.Harm, form string, errno unix.E
 	return fromErrno(errno)
 }
 
+// sysUnsupported is the handler of every syscall that has no other.
 func sysUnsupported(t *thread) result { return t.failUnsupported(protocol.Optional, "", unix.ENOSYS) }
 
 // sysNoOp succeeds without doing anything. A row with this handler is partial.

@@ -127,6 +127,7 @@ func (a *pidAllocator) reserveNext() {
 // endReservation makes the kernel allocate low IDs again, in case Go's runtime starts a thread.
 func (a *pidAllocator) endReservation() { a.setKernelCounter(supervisorPID) }
 
+// setKernelCounter writes ns_last_pid. If that fails, the program gets the kernel's ordinary IDs.
 func (a *pidAllocator) setKernelCounter(pid int) {
 	unix.Pwrite(a.nsLastPID, []byte(strconv.Itoa(pid)), 0)
 }
