@@ -29,8 +29,8 @@ import (
 )
 
 var (
-	address     = flag.String("address", "127.0.0.1:7000", "the `url` for other servers")
-	httpAddress = flag.String("http", "127.0.0.1:8000", "the `url` for clients")
+	address     = flag.String("address", "127.0.0.1:7000", "the `address` for other servers")
+	httpAddress = flag.String("http", "127.0.0.1:8000", "the `address` for clients")
 	dir         = flag.String("dir", ".", "an existing `directory` for the log and the snapshots")
 	bootstrap   = flag.Bool("bootstrap", false, "start a cluster of one if the directory is empty")
 	maxLog      = flag.Uint64("max-log", 8192, "the number of `entries` after which the server takes a snapshot")

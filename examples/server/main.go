@@ -39,7 +39,7 @@ import (
 var (
 	peerList    = flag.String("peers", "127.0.0.1:7000", "the `addresses` of all servers, separated by commas")
 	me          = flag.Int("me", 0, "the `position` of this server in -peers, from 0")
-	httpAddress = flag.String("http", "127.0.0.1:8000", "the `url` for clients")
+	httpAddress = flag.String("http", "127.0.0.1:8000", "the `address` for clients")
 	stateFile   = flag.String("file", "state", "the `file` with the log and the snapshot")
 	maxLog      = flag.Int("max-log", 64<<10, "the size of the log in `bytes` at which the server takes a snapshot")
 )
