@@ -55,7 +55,8 @@ func testedPackages(ctx context.Context, temp process.Temp, patterns []string, s
 		case !isTest && p.ForTest == "": // go list prints these before the tests
 			matches[name] = p.Match
 		case isTest && slices.Contains(p.Deps, flagsPackage) && !slices.Contains(entryPoints, name):
-			tested, satisfied = append(tested, name), append(satisfied, matches[name]...)
+			tested = append(tested, name)
+			satisfied = append(satisfied, matches[name]...)
 		case isTest:
 			fmt.Fprintf(stderr, "ci: %s has no scenarios; run its tests with go test\n", name)
 		}

@@ -70,7 +70,8 @@ func (node *Node) Halt() {
 	node.net.mu.Lock()
 	defer node.net.mu.Unlock()
 	if !node.halted {
-		node.halted, node.haltedAt = true, node.net.Now()
+		node.halted = true
+		node.haltedAt = node.net.Now()
 		close(node.gone)
 		node.net.resetOutagesLocked(node.replica)
 		node.net.record(trace.Event{At: node.haltedAt, Kind: trace.Halted, From: node.replica, To: -1})
@@ -252,7 +253,8 @@ func (f *flood) count(now time.Duration, method string) *FloodError {
 		f.begin, f.sent = now, 0
 	}
 	if now != f.instant {
-		f.instant, f.earlier = now, f.sent
+		f.instant = now
+		f.earlier = f.sent
 	}
 	f.sent++
 	switch {

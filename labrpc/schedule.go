@@ -128,7 +128,8 @@ func (s *schedule) take() *task {
 		s.endNext()
 		return nil
 	}
-	now, at := s.now(), s.wakeAt
+	now := s.now()
+	at := s.wakeAt
 	if now < at {
 		return nil
 	}

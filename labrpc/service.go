@@ -65,7 +65,8 @@ func asMethod(fn reflect.Value) (method, bool) {
 	}
 	m := method{fn: fn, args: t.In(0)}
 	if m.args.Kind() == reflect.Pointer {
-		m.args, m.byPtr = m.args.Elem(), true
+		m.args = m.args.Elem()
+		m.byPtr = true
 	}
 	if t.NumIn() == 1 {
 		return m, m.byPtr

@@ -105,7 +105,8 @@ func (s *Stream) retry() {
 	lost := s.lost
 	s.lost = nil
 	for _, d := range lost {
-		d.tries, d.changed = d.tries+1, false
+		d.tries = d.tries + 1
+		d.changed = false
 		n.departLocked(d, n.Now())
 	}
 }
@@ -121,7 +122,8 @@ func (s *Stream) isNextLocked(d *datagram, target *Node) bool {
 	s.target = target
 	s.retryIn = firstRetry
 	if len(s.queue) > 0 && s.queue[0].isEarly {
-		n, next := s.node.net, s.queue[0]
+		n := s.node.net
+		next := s.queue[0]
 		n.schedule.after(0, next.info.ID, func() { n.deliver(next, n.admit(target, next)) })
 	}
 	return true

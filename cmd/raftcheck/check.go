@@ -88,7 +88,8 @@ func validateWatched(h checker.History) error {
 	isWritten := map[[2]string]bool{}
 	for _, op := range h {
 		in := op.Input
-		write, isPut := [2]string{in.Key, in.Value}, in.Kind == checker.Put || in.Kind == checker.CompareAndSet
+		write := [2]string{in.Key, in.Value}
+		isPut := in.Kind == checker.Put || in.Kind == checker.CompareAndSet
 		if in.Kind == checker.Append || isPut && (in.Value == "" || isWritten[write]) {
 			return fmt.Errorf("a history with watches must write each value once, and has no appends; got #%d %v",
 				op.ID, in)
@@ -124,12 +125,14 @@ func isSameFile(a, b string) bool {
 func readHistory(name string) (h checker.History, err error) {
 	f := os.Stdin
 	if name != "-" {
-		if f, err = os.Open(name); err != nil {
+		f, err = os.Open(name)
+		if err != nil {
 			return nil, err
 		}
 		defer f.Close()
 	}
-	if h, err = checker.ReadHistory(f); err != nil {
+	h, err = checker.ReadHistory(f)
+	if err != nil {
 		return nil, fmt.Errorf("%s: %w", name, err)
 	}
 	return h, nil

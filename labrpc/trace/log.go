@@ -71,7 +71,8 @@ func (l *Log) CloseBefore(at time.Duration) (closed []Event) {
 		}
 		l.keep(e)
 	}
-	l.instant, l.spare = l.spare[:0], closed
+	l.instant = l.spare[:0]
+	l.spare = closed
 	return closed
 }
 

@@ -45,7 +45,7 @@ type Connection struct {
 	// [Program.Leaves]. It is called after the first start of the server until it returns no error: at server 0
 	// while the cluster forms, and later at one member after the other. So it must succeed for a member, too.
 	Join func(ctx context.Context, server Node) error
-	// Leave removes a server, which may be down for ever. It is called like Join, and must succeed if the server has
+	// Leave removes a server, which may be down forever. It is called like Join, and must succeed if the server has
 	// left already. It needs [Program.Leaves].
 	Leave func(ctx context.Context, server Node) error
 }

@@ -30,7 +30,7 @@ type Program struct {
 	Command string
 	// UpgradeFrom is another version of the program, in the form of Main or Command.
 	// One scenario starts the servers with it, and
-	// then changes one after the other to Main. With a newer version, this is a downgrade.
+	// then does a rolling upgrade to Main. With a newer version, this is a downgrade.
 	UpgradeFrom string
 
 	// Args returns the arguments of a server. It runs in its own directory, and may change only the files there.
@@ -62,18 +62,18 @@ type Program struct {
 	Generate func(r *rand.Rand, last porcupine.Operation) (input any)
 
 	// Decode reads the Raft messages in a TCP connection between two servers, and may be nil. With it, the suite checks
-	// the rules for messages, and knows the leader. The adapters for hashicorp/raft and etcd each have one. It returns
+	// the protocol invariants, and knows the leader. The adapters for hashicorp/raft and etcd each have one. It returns
 	// nil if the connection has no more such messages. An error or a panic turns off rules, and the result says so.
 	Decode func(*Wire) error
 
 	// Sizes are the numbers of servers that the program supports. The default is 1, 3 and 5.
 	Sizes []int
 	// ReplicationFactor is the number of servers that have each key and vote on it, if that is not all of them. The
-	// program must accept writes while fewer than half of these are away. With 1 or 2, it promises nothing while a
-	// server is away.
+	// program must accept writes while fewer than half of these are unavailable. With 1 or 2, it guarantees nothing
+	// while a server is unavailable.
 	ReplicationFactor int
-	// MaxValueSize is the most bytes of a value, from 16 to 1,000,000. The default is the highest of these. Only some
-	// seeds have values of more than 16 bytes.
+	// MaxValueSize is the size in bytes of the largest value, from 16 to 1,000,000. The default is the highest of
+	// these. Only some seeds have values of more than 16 bytes.
 	MaxValueSize int
 	// Joins means that server 0 starts a cluster of one, and the others join it. Each starts when the cluster
 	// answers. Otherwise all servers start at once.

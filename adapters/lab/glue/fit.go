@@ -37,7 +37,8 @@ func (f Fit) encode() []byte {
 // FitOf examines the types of a checkout.
 func FitOf(c Checkout) (f Fit) {
 	constructor := reflect.TypeOf(c.Make)
-	raft, form := constructor.Out(0), formOf(applied(constructor))
+	raft := constructor.Out(0)
+	form := formOf(applied(constructor))
 	if err := errors.Join(lacks(raft), form.fits()); err != nil {
 		return Fit{Lacks: err.Error()}
 	}

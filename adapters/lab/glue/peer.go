@@ -79,7 +79,8 @@ func withoutEmptySlices(v reflect.Value) (sent reflect.Value, isChanged bool) {
 			field, isEmpty = withoutEmptySlices(field)
 		}
 		if isEmpty && !isChanged {
-			sent, isChanged = reflect.New(v.Type()).Elem(), true
+			sent = reflect.New(v.Type()).Elem()
+			isChanged = true
 			sent.Set(v)
 		}
 		if isEmpty {
@@ -92,7 +93,8 @@ func withoutEmptySlices(v reflect.Value) (sent reflect.Value, isChanged bool) {
 // decode copies a reply as encoding/gob does in the labs: it leaves a field as it is if the
 // received value is zero or an empty slice. Some Rafts set fields before the call.
 func decode(to, received reflect.Value) {
-	t, exported := received.Type(), 0
+	t := received.Type()
+	exported := 0
 	if t.Kind() == reflect.Struct {
 		for i := range t.NumField() {
 			if t.Field(i).IsExported() {

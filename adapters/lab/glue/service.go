@@ -80,7 +80,8 @@ type killer interface{ Kill() }
 // element. Since 2026, it ends the server's process, so the type of the elements has no Kill.
 func (s *server) add(started any) {
 	if old, ok := started.(ServerWithRaft); ok {
-		s.receivers, s.killed = []any{old.Server, old.Raft}, []any{old.Server}
+		s.receivers = []any{old.Server, old.Raft}
+		s.killed = []any{old.Server}
 		return
 	}
 	list := reflect.ValueOf(started)
@@ -99,7 +100,8 @@ func Call(function any, args ...any) any {
 	for t := range reflect.TypeOf(function).Ins() {
 		value := reflect.Zero(t)
 		if i := slices.IndexFunc(args, func(arg any) bool { return reflect.TypeOf(arg).AssignableTo(t) }); i >= 0 {
-			value, args = reflect.ValueOf(args[i]), slices.Delete(args, i, i+1)
+			value = reflect.ValueOf(args[i])
+			args = slices.Delete(args, i, i+1)
 		}
 		values = append(values, value)
 	}

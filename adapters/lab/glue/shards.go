@@ -100,7 +100,8 @@ func ShardedService[End, Disk any](s ShardedServers[End, Disk]) serviceiface.Ser
 
 func (s ShardedServers[End, Disk]) start(env serviceiface.ServerEnv) (serviceiface.Server, error) {
 	started := &server{}
-	links, disk := s.links(env.Groups, &started.life), s.NewPersister(env.Persister)
+	links := s.links(env.Groups, &started.life)
+	disk := s.NewPersister(env.Persister)
 	var servers []*End
 	for _, name := range links.names[env.Group] {
 		servers = append(servers, links.End(name))

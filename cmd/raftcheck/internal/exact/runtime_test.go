@@ -53,7 +53,8 @@ func TestExactManyMutexes(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		others, a := make([]sync.RWMutex, 20_000), new(account)
 		for i := range others {
-			if others[i].Lock(); i == len(others)/2 {
+			others[i].Lock()
+			if i == len(others)/2 {
 				a.lock()
 			}
 		}

@@ -77,7 +77,8 @@ func assemble(c *checkout, dir string) error {
 		steps = []func() error{func() error { return m.copyFiles(c.raft, c.sources) }, m.writeTinyKVTest}
 	}
 	for before := -1; before < m.names(); {
-		before, m.done = m.names(), map[string]bool{testPackage: true}
+		before = m.names()
+		m.done = map[string]bool{testPackage: true}
 		for _, step := range steps {
 			if err := step(); err != nil {
 				return err

@@ -169,10 +169,12 @@ func (s source) reportsOf(statement ast.Stmt, owners map[string]string) (all []r
 		targets = []ast.Expr{statement.X}
 	case *ast.SendStmt:
 		all = s.reportsOfSend(statement)
-		targets, isTimer = []ast.Expr{statement.Chan}, true
+		targets = []ast.Expr{statement.Chan}
+		isTimer = true
 	case *ast.ExprStmt:
 		if call, ok := statement.X.(*ast.CallExpr); ok && selects(call.Fun, "Reset") {
-			targets, isTimer = []ast.Expr{call.Fun.(*ast.SelectorExpr).X}, true
+			targets = []ast.Expr{call.Fun.(*ast.SelectorExpr).X}
+			isTimer = true
 		}
 	}
 	end := s.offset(statement.End())
@@ -191,7 +193,8 @@ func (s source) reportsOf(statement ast.Stmt, owners map[string]string) (all []r
 		if !ok || v == 0 || isTimer && v != rules.Timer || p.index != nil && len(targets) > 1 && !isName(p.index) {
 			continue
 		}
-		index, value := "nil", types.ExprString(target)
+		index := "nil"
+		value := types.ExprString(target)
 		if p.index != nil {
 			index = types.ExprString(p.index)
 		}
@@ -211,7 +214,8 @@ func (s source) reportsOfSend(send *ast.SendStmt) []report {
 	if !ok || rules.VariableOf(field) != rules.ApplyCh {
 		return nil
 	}
-	message, value := send.Value, "nil"
+	message := send.Value
+	value := "nil"
 	if literal, ok := message.(*ast.CompositeLit); ok {
 		given := map[string]ast.Expr{}
 		for _, element := range literal.Elts {
@@ -272,7 +276,8 @@ func pathOf(e ast.Expr) (p fieldPath, ok bool) {
 	case *ast.IndexExpr:
 		p, ok = pathOf(e.X)
 		index, isPath := pathOf(e.Index)
-		ok, p.index = ok && p.index == nil && isPath && index.index == nil, e.Index
+		ok = ok && p.index == nil && isPath && index.index == nil
+		p.index = e.Index
 	}
 	return p, ok
 }

@@ -47,10 +47,12 @@ func newBuilder(temp process.Temp, race, graded bool, schedule string) (*builder
 		writable: filepath.Join(temp.Dir, "files"),
 	}
 	var err error
-	if b.toolchain, err = goruntime.Exact(temp.Dir); err != nil {
+	b.toolchain, err = goruntime.Exact(temp.Dir)
+	if err != nil {
 		return nil, err
 	}
-	if b.overlay, err = b.toolchain.WriteOverlay(temp.Dir); err != nil {
+	b.overlay, err = b.toolchain.WriteOverlay(temp.Dir)
+	if err != nil {
 		return nil, err
 	}
 	if graded {
@@ -91,7 +93,8 @@ func (b *builder) buildAndExamine(ctx context.Context, c *checkout) (d glue.Desc
 	notes = fit.Notes
 	if b.graded {
 		s := b.submission(c, fit.Description.Snapshots)
-		fit.Description, b.environ = s.Raft, append(b.environ, s.Variable())
+		fit.Description = s.Raft
+		b.environ = append(b.environ, s.Variable())
 	}
 	if further := c.furtherParams(); len(further) > 0 && !strings.HasPrefix(further[0], "...") {
 		notes = append(notes,
@@ -115,7 +118,8 @@ func (b *builder) build(ctx context.Context) (output []byte, err error) {
 		output, err = outputOf(b.goCommand(ctx, "test", args...))
 	}
 	if err != nil && !b.cgo && b.needsCgo(ctx) {
-		if b.cgo = !b.graded; b.cgo {
+		b.cgo = !b.graded
+		if b.cgo {
 			return b.build(ctx)
 		}
 		output = append(output, "(A package imports \"C\", but -grade builds without cgo. Do not use that package.)"...)
@@ -147,7 +151,8 @@ func (b *builder) goCommand(ctx context.Context, name string, args ...string) *e
 }
 
 func (b *builder) goCommandOf(ctx context.Context, t *goruntime.Toolchain, name string, args ...string) *exec.Cmd {
-	mod, cgo := "-mod=mod", "CGO_ENABLED=0"
+	mod := "-mod=mod"
+	cgo := "CGO_ENABLED=0"
 	if b.graded {
 		mod = "-mod=readonly"
 	}
@@ -192,7 +197,8 @@ func (b *builder) examine(ctx context.Context, c *checkout) (fit glue.Fit, err e
 	file := filepath.Join(b.writable, "fit.json")
 	words := append(b.testCommand(), "-test.run=^TestFits$", file)
 	command := b.temp.Command(ctx, b.environ, words[0], words[1:]...)
-	if command.Dir = b.dir; b.graded {
+	command.Dir = b.dir
+	if b.graded {
 		command.Env = append(command.Env, b.submission(c, false).Variable())
 	}
 	output, err := outputOf(command)

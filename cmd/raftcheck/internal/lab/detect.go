@@ -66,7 +66,8 @@ func detect(dir string, graded bool) (*checkout, error) {
 	if err != nil {
 		return nil, err
 	}
-	c.sources, c.labs = separate(students, labs, needs{}), labs
+	c.sources = separate(students, labs, needs{})
+	c.labs = labs
 	c.raft = path.Join(c.src, filepath.Base(raft))
 	for _, s := range []*service{c.findSingle(), c.findLock(), c.findServer(), c.findShards()} {
 		if s != nil {
@@ -205,7 +206,8 @@ func (c *checkout) readMake() error {
 			"found func Make(%s) (%s)",
 			c.raftDir(), strings.Join(params, ", "), strings.Join(results, ", "))
 	}
-	c.rpc, c.storedIn = c.packageOf(params[0], s), c.raft
+	c.rpc = c.packageOf(params[0], s)
+	c.storedIn = c.raft
 	if !c.volatile {
 		c.storedIn = c.packageOf(params[persisterParam], s)
 	}

@@ -116,7 +116,8 @@ func (e exam) parts(r *results.Results) (all []*part, err error) {
 		}
 		i := slices.IndexFunc(all, func(p *part) bool { return p.name == e.partOf(suite, sc) })
 		if i < 0 {
-			i, all = len(all), append(all, &part{name: e.partOf(suite, sc)})
+			i = len(all)
+			all = append(all, &part{name: e.partOf(suite, sc)})
 		}
 		runs := slices.DeleteFunc(slices.Clone(r.Runs), func(run results.Run) bool { return run.Name() != name })
 		all[i].add(runs, e.seeds, slices.Contains(mustShrink, name))
@@ -137,7 +138,9 @@ func isGraded(suite string, sc scenario.Scenario) bool {
 
 // add adds the runs of a scenario. A scenario that only breaks message rules passes, but its properties count.
 func (p *part) add(runs []results.Run, seeds int, checksSize bool) {
-	fails, isReached, isSmall := len(runs) < seeds, false, false
+	fails := len(runs) < seeds
+	isReached := false
+	isSmall := false
 	isUndecided := false
 	for _, run := range runs {
 		p.addViolation(run)
@@ -150,8 +153,10 @@ func (p *part) add(runs []results.Run, seeds int, checksSize bool) {
 			continue
 		}
 		isLarge := checksSize && run.Failure != nil && run.Failure.Property == rules.Efficiency
-		p.keepsLog, isSmall = p.keepsLog || isLarge, isSmall || run.Failure == nil && run.NotReached == ""
-		fails, isReached = fails || run.Failed() || isLarge, isReached || run.IsEvidence()
+		p.keepsLog = p.keepsLog || isLarge
+		isSmall = isSmall || run.Failure == nil && run.NotReached == ""
+		fails = fails || run.Failed() || isLarge
+		isReached = isReached || run.IsEvidence()
 	}
 	p.keepsLog = p.keepsLog || checksSize && !isSmall
 	switch {

@@ -24,7 +24,9 @@ import (
 func TestInterrupted(t *testing.T) {
 	testenv.Slow(t, "needs the runtime of raftcheck exact")
 	t.Parallel()
-	life, temp, out := processtest.NewLife(t), t.TempDir(), t.TempDir()
+	life := processtest.NewLife(t)
+	temp := t.TempDir()
+	out := t.TempDir()
 	dir := checkoutOf(t, "2024", "	go r.applyLoop()\n", "	stopSecond()\n	go r.applyLoop()\n")
 	writeFile(t, filepath.Join(dir, "src", "raft", "life.go"), life.Source("raft"))
 	command := exec.Command(os.Args[0], "lab", dir, "-o", out, "-run",

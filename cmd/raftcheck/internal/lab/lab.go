@@ -105,7 +105,8 @@ func parse(args []string, stdout io.Writer) (o options, err error) {
 		return o, errors.New("-grade needs a sandbox, but the command bwrap is missing or does not work here. " +
 			"Install bubblewrap. Or run raftcheck in a container without secrets, and add -container")
 	}
-	if o.dir, err = filepath.Abs(dirs[0]); err != nil {
+	o.dir, err = filepath.Abs(dirs[0])
+	if err != nil {
 		return o, err
 	}
 	if o.part != "" {
@@ -124,7 +125,8 @@ func (o *options) isInPart(sc scenario.Scenario) bool {
 
 // laterScenarios returns the scenarios that -run matches, but that need a later part of the lab.
 func (o *options) laterScenarios() (skipped []results.Skipped, err error) {
-	all, chosen := o.Flags, o.Chosen()
+	all := o.Flags
+	chosen := o.Chosen()
 	err = all.Choose(func(scenario.Scenario) bool { return true })
 	for _, name := range all.Chosen() {
 		if suite, short, _ := strings.Cut(name, "/"); !slices.Contains(chosen, name) {
@@ -150,7 +152,9 @@ func (o *options) adaptTo(c *checkout) (notes []string, err error) {
 	part, reason := c.lastPart()
 	if part != "" && o.part == "" {
 		note := fmt.Sprintf("%s, so the Raft is tested as with -part %s", reason, part)
-		o.part, o.isPartFound, o.Options = part, true, o.Ignoring(rules.PersistBeforeReply)
+		o.part = part
+		o.isPartFound = true
+		o.Options = o.Ignoring(rules.PersistBeforeReply)
 		notes = []string{fmt.Sprintf("%s, without the rule %s.", note, rules.PersistBeforeReply)}
 		if part == partB {
 			notes[0] += " Also run -part A, which has other elections."
@@ -175,7 +179,8 @@ func (o *options) test(ctx context.Context, stdout io.Writer) (exit int, err err
 		return "compiling your code; the first build also compiles Go's standard library"
 	})
 	target, err := o.prepare(ctx, temp)
-	if stop(); err == nil {
+	stop()
+	if err == nil {
 		exit, err = o.Execute(ctx, target, stdout)
 	} else if o.Out != "" {
 		problem := results.Problem{Where: o.dir, Text: err.Error()}

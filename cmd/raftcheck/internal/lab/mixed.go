@@ -199,7 +199,8 @@ func (s source) only(keep func(ast.Decl) bool) source {
 		return s
 	}
 	file := *s.file
-	file.Decls, file.Imports = kept, nil
+	file.Decls = kept
+	file.Imports = nil
 	for _, spec := range s.file.Imports {
 		name := path.Base(majorVersion.ReplaceAllString(importPath(spec), ""))
 		if spec.Name != nil {

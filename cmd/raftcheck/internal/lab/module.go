@@ -29,7 +29,9 @@ type moduleVersion struct{ Path, Version string }
 // above, or those up to asked. Without a go.mod file the version of Go is not known. Then
 // loops have their current meaning, since few old programs depend on the other one.
 func (c *checkout) readModule(src, asked string) error {
-	c.root, c.src, c.module = src, ".", "6.824"
+	c.root = src
+	c.src = "."
+	c.module = "6.824"
 	for _, dir := range upwards(src, asked) {
 		name := filepath.Join(dir, "go.mod")
 		info, err := os.Lstat(name)
@@ -48,7 +50,9 @@ func (c *checkout) readModule(src, asked string) error {
 			return fmt.Errorf("%s has no module line", name)
 		}
 		below, err := filepath.Rel(dir, src)
-		c.root, c.src, c.module = dir, filepath.ToSlash(below), c.goMod.Module.Path
+		c.root = dir
+		c.src = filepath.ToSlash(below)
+		c.module = c.goMod.Module.Path
 		c.old = sharesLoopVariables(c.goMod.Go)
 		return err
 	}

@@ -75,7 +75,8 @@ var startShape = regexp.MustCompile(`^\[\]\*\w+\.ClientEnd (\w+\.Tgid )?int \*\w
 func (c *checkout) findServer() *service {
 	s := &service{suite: kv.Suite.Name, what: "key-value server"}
 	p, found, err := c.findPackage(serviceDirs...)
-	switch s.pkg = p.name; {
+	s.pkg = p.name
+	switch {
 	case !found:
 		return nil
 	case err != nil:
@@ -87,7 +88,8 @@ func (c *checkout) findServer() *service {
 		s.problem = "it does not declare StartKVServer and MakeClerk"
 		return s
 	}
-	parameters, results := strings.Join(typesOf(start.Type.Params), " "), typesOf(start.Type.Results)
+	parameters := strings.Join(typesOf(start.Type.Params), " ")
+	results := typesOf(start.Type.Results)
 	s.packages = []studentPackage{p}
 	s.test = testFile{shim: "kv2025.go", packages: map[string]string{"server": s.pkg}}
 	switch {
@@ -99,7 +101,8 @@ func (c *checkout) findServer() *service {
 	case p.isUnwritten():
 		s.problem = unwritten
 	case !strings.HasPrefix(results[0], "[]"):
-		s.test.shim, s.withRaft = "kv2024.go", results[0]
+		s.test.shim = "kv2024.go"
+		s.withRaft = results[0]
 	}
 	return s
 }
@@ -126,14 +129,18 @@ func (c *checkout) missing(suite string) string {
 	if s := c.serviceFor(suite); s != nil {
 		return fmt.Sprintf("The %s in %s is not tested: %s", s.what, s.pkg, s.problem)
 	}
-	what, dirs := "key-value server", serviceDirs
+	what := "key-value server"
+	dirs := serviceDirs
 	switch suite {
 	case kv.Single.Name:
-		what, dirs = "single key-value server", singleDirs
+		what = "single key-value server"
+		dirs = singleDirs
 	case kv.Lock.Name:
-		what, dirs = "lock", lockDirs
+		what = "lock"
+		dirs = lockDirs
 	case shards.Suite.Name:
-		what, dirs = "key-value server with shards", shardDirs
+		what = "key-value server with shards"
+		dirs = shardDirs
 	}
 	return fmt.Sprintf("The checkout has no %s: there is no package %s beside %s",
 		what, strings.Join(dirs, " or "), c.raftDir())

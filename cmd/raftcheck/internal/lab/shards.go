@@ -19,11 +19,13 @@ var (
 func (c *checkout) findShards() *service {
 	s := &service{suite: shards.Suite.Name, what: "key-value server with shards"}
 	clients, found, err := c.findPackage(shardDirs...)
-	if s.pkg = clients.name; !found {
+	s.pkg = clients.name
+	if !found {
 		return nil
 	}
 	controllers, _, unread := c.findPackage(controllerDirs...)
-	servers, newest := clients, strings.HasSuffix(s.pkg, "1")
+	servers := clients
+	newest := strings.HasSuffix(s.pkg, "1")
 	start := "StartServer"
 	if newest {
 		servers, _, _ = c.findPackage("shardkv1/shardgrp")
@@ -42,7 +44,8 @@ func (c *checkout) findShards() *service {
 	case newest && single.function("StartKVServer") == nil:
 		s.problem = "package kvsrv1, which must store the configuration, does not declare StartKVServer"
 	case newest:
-		s.packages, s.controllers = []studentPackage{single, servers, controllers, clients}, 1
+		s.packages = []studentPackage{single, servers, controllers, clients}
+		s.controllers = 1
 		s.test = testFile{shim: "shards2025.go", packages: map[string]string{
 			"configs":     path.Join(c.src, "shardkv1/shardcfg"),
 			"controllers": path.Join(c.src, "shardkv1/shardctrler"),
@@ -51,7 +54,8 @@ func (c *checkout) findShards() *service {
 			"single":      single.name,
 		}}
 	default:
-		s.packages, s.controllers = []studentPackage{controllers, clients}, 3
+		s.packages = []studentPackage{controllers, clients}
+		s.controllers = 3
 		s.test = testFile{shim: "shards2024.go", packages: map[string]string{
 			"controllers": controllers.name,
 			"server":      s.pkg,

@@ -13,7 +13,8 @@ var singleDirs = []string{"kvsrv1", "kvsrv"}
 func (c *checkout) findSingle() *service {
 	s := &service{suite: kv.Single.Name, what: "single key-value server"}
 	p, found, err := c.findPackage(singleDirs...)
-	if s.pkg = p.name; !found {
+	s.pkg = p.name
+	if !found {
 		return nil
 	}
 	shim := "single2024.go"
@@ -42,10 +43,12 @@ func (c *checkout) findLock() *service {
 	s := &service{suite: kv.Lock.Name, what: "lock"}
 	p, found, err := c.findPackage(lockDirs...)
 	single := c.findSingle()
-	if s.pkg = p.name; !found || single == nil {
+	s.pkg = p.name
+	if !found || single == nil {
 		return nil
 	}
-	if s.problem = single.problem; err != nil {
+	s.problem = single.problem
+	if err != nil {
 		s.problem = err.Error()
 	} else if p.hasEmptyMethod("Acquire", 0) {
 		s.problem = unwritten

@@ -202,8 +202,9 @@ var (
 
 // hint explains an error of the compiler that comes from a stand-in, or from a file that was not copied.
 func (c *checkout) hint(output []byte) string {
-	member, name, call := missingMember.FindSubmatch(output), missingName.FindSubmatch(output),
-		otherCall.FindSubmatch(output)
+	member := missingMember.FindSubmatch(output)
+	name := missingName.FindSubmatch(output)
+	call := otherCall.FindSubmatch(output)
 	switch {
 	case strings.Contains(string(output), "missing function body"):
 		return "\n(raftcheck copies only Go files, no assembly.)"

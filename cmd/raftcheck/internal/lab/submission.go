@@ -31,7 +31,8 @@ func (b *builder) buildSubmission(ctx context.Context) (output []byte, err error
 	flags := []string{"-buildvcs=false", "-ldflags=-s -w", "-o"}
 	// With -trimpath, the binary does not depend on the name of the temporary directory.
 	args := append(flags, b.binaryDir()+"/", "-trimpath", "-overlay="+overlay, "./"+testPackage, machine.Confiner)
-	if output, err = outputOf(b.goCommandOf(ctx, toolchain, "build", args...)); err != nil {
+	output, err = outputOf(b.goCommandOf(ctx, toolchain, "build", args...))
+	if err != nil {
 		return output, err
 	}
 	return outputOf(b.goCommand(ctx, "build", append(flags, b.binary(), "-overlay="+b.overlay, judge.Package)...))
@@ -45,7 +46,8 @@ func (b *builder) submission(c *checkout, hasSnapshots bool) judge.Submission {
 		Raft:   glue.Description{Name: c.raftDir(), ElectionsOnly: c.electionsOnly, Snapshots: hasSnapshots},
 	}
 	if c.tinyKV {
-		s.Raft.Name, s.Raft.TrailingEntries = "TinyKV", tinyKVTrailingEntries
+		s.Raft.Name = "TinyKV"
+		s.Raft.TrailingEntries = tinyKVTrailingEntries
 	}
 	for _, found := range c.services {
 		if found.problem == "" {

@@ -25,7 +25,8 @@ func (c *checkout) untested(module string) (notes []string) {
 	for _, pattern := range []string{"[^._]*", "*1/[^._]*"} { // Since 2025, a lab has packages below its own.
 		dirs, _ := fs.Glob(os.DirFS(c.dirOf(c.src)), pattern)
 		for _, dir := range dirs {
-			pkg, isSupport := path.Join(c.src, dir), func(s string) bool { return slices.Contains(supportDirs, s) }
+			pkg := path.Join(c.src, dir)
+			isSupport := func(s string) bool { return slices.Contains(supportDirs, s) }
 			switch {
 			case !hasCode(c.root, pkg) || slices.ContainsFunc(strings.Split(dir, "/"), isSupport):
 			case !hasCode(module, pkg):

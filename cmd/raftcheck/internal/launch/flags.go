@@ -75,7 +75,8 @@ func (f *Flags) Check(may func(scenario.Scenario) bool) (err error) {
 		if *path == "" {
 			continue
 		}
-		if *path, err = filepath.Abs(*path); err != nil {
+		*path, err = filepath.Abs(*path)
+		if err != nil {
 			return err
 		}
 	}
@@ -108,7 +109,8 @@ func (f *Flags) Choose(may func(scenario.Scenario) bool) (err error) {
 
 // openDir opens the directory for results.
 func (f *Flags) openDir() (err error) {
-	if f.dir, err = results.OpenDir(f.Out); err != nil {
+	f.dir, err = results.OpenDir(f.Out)
+	if err != nil {
 		return fmt.Errorf("-o: %w", err)
 	}
 	f.Out = f.dir.Path

@@ -170,7 +170,8 @@ func (e *execution) tasks(each time.Duration) (all []task, err error) {
 	for _, s := range f.chosen {
 		d := raft
 		if service, ok := e.target.Services[s.name]; ok {
-			if d, err = raft.ForService(service); err != nil {
+			d, err = raft.ForService(service)
+			if err != nil {
 				return nil, err
 			}
 		}

@@ -68,7 +68,8 @@ func (r *reporter) Command(replay driver.Replay) string {
 	if start == nil {
 		start = self()
 	}
-	return before + process.ShellQuote(slices.Concat(start, r.target.Subcommand, flags, replay.Args(""), r.target.Last)...)
+	words := slices.Concat(start, r.target.Subcommand, flags, replay.Args(""), r.target.Last)
+	return before + process.ShellQuote(words...)
 }
 
 // self returns the words that start this version of raftcheck.

@@ -11,14 +11,14 @@ import (
 	"github.com/raftcheck/raftcheck/raftiface/programiface"
 )
 
-// A client has a request of HTTP for each operation, or a command with the names of its operations.
+// A client has an HTTP request for each operation, or a command with the names of its operations.
 type client struct {
 	HTTP       map[string]request `yaml:"http"`
 	Command    string
 	Operations []string
 }
 
-// names returns those of the operations.
+// names returns the names of the operations.
 func (c client) names() []string {
 	if c.HTTP != nil {
 		return slices.Sorted(maps.Keys(c.HTTP))
@@ -33,25 +33,25 @@ type answer struct {
 	No bool `json:"no"`
 }
 
-// A try tries an operation once. deliver is only for a watch.
-type try func(ctx context.Context, operation string, v values, deliver func(programiface.WatchEvent)) (answer, error)
+// A deliverFunc receives the events of a watch.
+type deliverFunc = func(programiface.WatchEvent)
 
-// ofConnection are the names of the operations in a [programiface.Connection]. The others are those of an
+// An operationFunc tries an operation once. deliver is only for a watch.
+type operationFunc func(ctx context.Context, operation string, v templateData, deliver deliverFunc) (answer, error)
+
+// connectionOperations are the names of the operations in a [programiface.Connection]. The others are those of an
 // administrator, and begin with adminPrefix.
-var ofConnection = []string{
+var connectionOperations = []string{
 	"get", "put", "delete", "compare-and-set", "get-local", "watch", "set-up", "is-leader", "join", "leave",
 }
 
 const adminPrefix = "admin "
 
-// describeClient sets the fields Connect and Admin.
-func (f *file) describeClient(p *programiface.Program) error {
-	c := f.Client
-	names, open := c.names(), (&command{file: f}).open
-	if c.HTTP != nil {
-		open = c.openHTTP
-	}
-	switch has := func(name string) bool { return slices.Contains(names, name) }; {
+// validate returns an error if the client's fields or operations do not fit together.
+func (c client) validate() error {
+	names := c.names()
+	has := func(name string) bool { return slices.Contains(names, name) }
+	switch {
 	case (c.Command != "") == (c.HTTP != nil):
 		return errors.New("want a client with either the field http or the field command")
 	case c.HTTP != nil && c.Operations != nil:
@@ -63,45 +63,80 @@ func (f *file) describeClient(p *programiface.Program) error {
 	case has("watch") && c.HTTP != nil:
 		return errors.New("a watch needs a client with a command")
 	}
-	// alone tries an operation on a connection of its own.
-	alone := func(ctx context.Context, name string, n programiface.Node, at int64, deliver func(programiface.WatchEvent)) error {
-		v := f.valuesOf(n)
-		try, end, err := open(ctx, v)
-		if v.Position = at; err == nil {
-			defer end()
-			err = needYes(try(ctx, name, v, deliver))
-		}
-		return err
-	}
-	p.Admin = map[string]func(context.Context, programiface.Node, int64) error{}
+
 	for _, name := range names {
-		if short, isAdmin := strings.CutPrefix(name, adminPrefix); isAdmin {
-			p.Admin[short] = func(ctx context.Context, n programiface.Node, position int64) error {
-				return alone(ctx, name, n, position, nil)
-			}
-		} else if !slices.Contains(ofConnection, name) {
+		if !strings.HasPrefix(name, adminPrefix) && !slices.Contains(connectionOperations, name) {
 			return fmt.Errorf("want one of the operations %q, or %q and a name; got %q",
-				ofConnection, adminPrefix, name)
+				connectionOperations, adminPrefix, name)
 		}
-	}
-	p.Connect = func(ctx context.Context, n programiface.Node) (programiface.Connection, error) {
-		try, end, err := open(ctx, f.valuesOf(n))
-		conn := programiface.Connection{Close: end}
-		for _, name := range names {
-			addOperation(&conn, name, f.valuesOf(n), try)
-		}
-		if slices.Contains(names, "watch") { // A watch usually ends with its timeout, while changes are in flight.
-			conn.Watch = func(ctx context.Context, from int64, deliver func(programiface.WatchEvent)) error {
-				return alone(ctx, "watch", n, from, deliver)
-			}
-		}
-		return conn, err
 	}
 	return nil
 }
 
-// needYes returns the error of an operation that must not have the answer "no".
-func needYes(got answer, err error) error {
+// describeClient sets the fields Connect and Admin.
+func (f *file) describeClient(p *programiface.Program) error {
+	if err := f.Client.validate(); err != nil {
+		return err
+	}
+	d := dialer{file: f, open: (&command{file: f}).open}
+	if f.Client.HTTP != nil {
+		d.open = f.Client.openHTTP
+	}
+
+	p.Connect = d.connect
+	p.Admin = map[string]func(context.Context, programiface.Node, int64) error{}
+	for _, name := range f.Client.names() {
+		if short, isAdmin := strings.CutPrefix(name, adminPrefix); isAdmin {
+			p.Admin[short] = func(ctx context.Context, n programiface.Node, position int64) error {
+				return d.tryOnce(ctx, name, n, position, nil)
+			}
+		}
+	}
+	return nil
+}
+
+// A dialer opens connections to servers, over HTTP or through the user's command.
+type dialer struct {
+	file *file
+	open func(context.Context, templateData) (try operationFunc, end func(), err error)
+}
+
+// connect implements [programiface.Program.Connect].
+func (d dialer) connect(ctx context.Context, n programiface.Node) (programiface.Connection, error) {
+	data := d.file.dataFor(n)
+	try, end, err := d.open(ctx, data)
+	conn := programiface.Connection{Close: end}
+	names := d.file.Client.names()
+	for _, name := range names {
+		addOperation(&conn, name, data, try)
+	}
+
+	// A watch usually ends with its timeout, while events are in flight, so its connection cannot be reused.
+	if slices.Contains(names, "watch") {
+		conn.Watch = func(ctx context.Context, from int64, deliver deliverFunc) error {
+			return d.tryOnce(ctx, "watch", n, from, deliver)
+		}
+	}
+	return conn, err
+}
+
+// tryOnce tries an operation that takes a log position, on a connection of its own.
+func (d dialer) tryOnce(
+	ctx context.Context, operation string, n programiface.Node, position int64, deliver deliverFunc,
+) error {
+	data := d.file.dataFor(n)
+	try, end, err := d.open(ctx, data)
+	if err != nil {
+		return err
+	}
+	defer end()
+
+	data.Position = position
+	return requireYes(try(ctx, operation, data, deliver))
+}
+
+// requireYes returns the error of an operation that must not have the answer "no".
+func requireYes(got answer, err error) error {
 	if err == nil && got.No {
 		return errors.New(`the answer is "no"`)
 	}
@@ -109,24 +144,28 @@ func needYes(got answer, err error) error {
 }
 
 // addOperation sets the function of a connection that has a name, except for Watch.
-func addOperation(conn *programiface.Connection, name string, v values, try try) {
+func addOperation(conn *programiface.Connection, name string, v templateData, try operationFunc) {
 	call := func(ctx context.Context, a arguments, other programiface.Node) (answer, error) {
 		v := v
-		v.arguments, v.Other = a, serverOf(other)
+		v.arguments = a
+		v.Other = serverOf(other)
 		return try(ctx, name, v, nil)
 	}
 	do := func(ctx context.Context, a arguments) error {
 		got, err := call(ctx, a, v.Node)
-		got.No = got.No && name != "delete"
-		return needYes(got, err)
+		if name == "delete" { // Deleting a missing key is a success.
+			return err
+		}
+		return requireYes(got, err)
 	}
 	get := func(ctx context.Context, key string) (string, error) {
 		got, err := call(ctx, arguments{Key: key}, v.Node)
 		return got.Value, err
 	}
 	change := func(ctx context.Context, other programiface.Node) error {
-		return needYes(call(ctx, arguments{}, other))
+		return requireYes(call(ctx, arguments{}, other))
 	}
+
 	switch name {
 	case "get":
 		conn.Get = get

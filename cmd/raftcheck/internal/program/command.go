@@ -32,8 +32,8 @@ type command struct {
 	overdueSince time.Time       // the first timeout after the latest reply, or zero
 }
 
-// longestSilence is how long a command that still works may be late with all its replies.
-const longestSilence = 20 * time.Second
+// maxSilence is how long a command that still works may be late with all its replies.
+const maxSilence = 20 * time.Second
 
 // A question is a line to the command.
 type question struct {
@@ -57,16 +57,24 @@ type reply struct {
 }
 
 // open returns the functions of a new connection.
-func (c *command) open(ctx context.Context, v values) (_ try, end func(), _ error) {
+func (c *command) open(ctx context.Context, v templateData) (_ operationFunc, end func(), _ error) {
 	c.mu.Lock()
-	if c.connections++; c.input == nil {
+	c.connections++
+	if c.input == nil {
 		c.start()
 	}
 	connection := c.connections
 	c.mu.Unlock()
-	try := func(ctx context.Context, operation string, v values, deliver func(programiface.WatchEvent)) (answer, error) {
+
+	try := func(ctx context.Context, operation string, v templateData, deliver deliverFunc) (answer, error) {
 		deadline, _ := ctx.Deadline()
-		q := question{0, connection, operation, v.Host, v.arguments, "", max(time.Until(deadline).Seconds(), 0.001)}
+		q := question{
+			Connection: connection,
+			Operation:  operation,
+			Host:       v.Host,
+			arguments:  v.arguments,
+			Timeout:    max(time.Until(deadline), time.Millisecond).Seconds(), // A zero would be omitted.
+		}
 		if operation == "join" || operation == "leave" {
 			q.Other = v.Other.Host
 		}
@@ -80,49 +88,60 @@ func (c *command) open(ctx context.Context, v values) (_ try, end func(), _ erro
 	return try, end, err
 }
 
+// start starts the command. The caller holds c.mu.
 func (c *command) start() {
 	process := exec.Command(shell, "-c", c.file.Client.Command)
-	process.Dir, process.Stderr = c.file.dir, os.Stderr
+	process.Dir = c.file.dir
+	process.Stderr = os.Stderr
 	input, errIn := process.StdinPipe()
 	output, errOut := process.StdoutPipe()
 	if err := errors.Join(errIn, errOut, process.Start()); err != nil {
-		giveUp("the client command does not start: %v", err)
+		fatalf("the client command does not start: %v", err)
 	}
-	c.input, c.waiting = input, map[int]func(reply){}
+
+	c.input = input
+	c.waiting = map[int]func(reply){}
 	c.hasReplied = map[string]bool{}
-	go func() {
-		for lines := bufio.NewReader(output); ; {
-			line, err := lines.ReadBytes('\n')
-			if err != nil {
-				if process.Wait(); len(line) > 0 {
-					fmt.Fprintf(os.Stderr, "%s\n", line)
-				}
-				giveUp("the client command has ended (%v). It must read its input until the end", process.ProcessState)
-			}
-			c.receive(line)
-		}
-	}()
+	go c.readReplies(process, output)
 }
 
-// giveUp ends the process of the clients. The result quotes its last lines.
-func giveUp(format string, args ...any) {
+// readReplies handles each line of the command's output. It ends this process if the output ends.
+func (c *command) readReplies(process *exec.Cmd, output io.Reader) {
+	lines := bufio.NewReader(output)
+	for {
+		line, err := lines.ReadBytes('\n')
+		if err != nil {
+			process.Wait()
+			if len(line) > 0 {
+				fmt.Fprintf(os.Stderr, "%s\n", line)
+			}
+			fatalf("the client command has ended (%v). It must read its input until the end", process.ProcessState)
+		}
+		c.receive(line)
+	}
+}
+
+// fatalf ends the process of the clients. The result quotes its last lines.
+func fatalf(format string, args ...any) {
 	fmt.Fprintf(os.Stderr, format+"\n", args...)
 	os.Exit(programs.ClientErrorStatus)
 }
 
+// receive passes a line of the command to the operation that waits for it.
 func (c *command) receive(line []byte) {
 	var r reply
 	if err := json.Unmarshal(line, &r); err != nil || r.ID == 0 {
-		giveUp(`want a line such as {"id":1,"value":"a"} from the client, got %.200q. `+
+		fatalf(`want a line such as {"id":1,"value":"a"} from the client, got %.200q. `+
 			"Print logs to standard error, and write each line under a lock", line)
 	}
 	strict := json.NewDecoder(bytes.NewReader(line))
-	if strict.DisallowUnknownFields(); strict.Decode(&r) != nil { // An error with another name must not be a success.
-		giveUp("want only the fields id, value, no, error, refused, position and key from the client, got %.200q", line)
+	strict.DisallowUnknownFields()
+	if err := strict.Decode(&r); err != nil { // An error with another name must not be a success.
+		fatalf("want only the fields id, value, no, error, refused, position and key from the client, got %.200q", line)
 	}
 	c.mu.Lock()
 	if r.ID < 0 || r.ID > len(c.asked) {
-		giveUp("want the id of a question (1 to %d so far) from the client, got %.200q", len(c.asked), line)
+		fatalf("want the id of a question (1 to %d so far) from the client, got %.200q", len(c.asked), line)
 	}
 	c.hasReplied[c.asked[r.ID-1]] = true
 	c.overdueSince = time.Time{}
@@ -147,11 +166,14 @@ func (c *command) send(q question, waiter func(reply)) int {
 	return q.ID
 }
 
-func (c *command) ask(ctx context.Context, q question, deliver func(programiface.WatchEvent)) (answer, error) {
-	last, hasEnded := make(chan reply, 1), false
+// ask sends a question, and waits for its final reply. The events of a watch go to deliver meanwhile.
+func (c *command) ask(ctx context.Context, q question, deliver deliverFunc) (answer, error) {
+	last := make(chan reply, 1)
+	hasEnded := false // used only by the goroutine that reads replies
 	id := c.send(q, func(r reply) {
 		switch {
 		case hasEnded:
+			return
 		case r.Position != nil && deliver != nil && r.err() == nil:
 			deliver(programiface.WatchEvent{Position: *r.Position, Key: r.Key, Value: r.Value})
 		default:
@@ -184,7 +206,7 @@ func (c *command) timedOut(operation string, err error) error {
 	if c.overdueSince.IsZero() {
 		c.overdueSince = time.Now()
 	}
-	if c.hasReplied[operation] && time.Since(c.overdueSince) < longestSilence {
+	if c.hasReplied[operation] && time.Since(c.overdueSince) < maxSilence {
 		return err
 	}
 	return fmt.Errorf("%w to %s. It must write and flush a line with the id of each question, "+

@@ -3,7 +3,6 @@ package program
 import (
 	"bytes"
 	"cmp"
-	"encoding/base64"
 	"errors"
 	"fmt"
 	"io"
@@ -12,9 +11,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"slices"
-	"strconv"
 	"strings"
-	"text/template"
 	"time"
 
 	"go.yaml.in/yaml/v3"
@@ -27,11 +24,11 @@ import (
 type file struct {
 	Name        string
 	Version     string
-	Command     text
-	UpgradeFrom text `yaml:"upgrade-from"`
-	Init        text
-	Env         map[string]text
-	Files       map[string]text
+	Command     templateField
+	UpgradeFrom templateField `yaml:"upgrade-from"`
+	Init        templateField
+	Env         map[string]templateField
+	Files       map[string]templateField
 	Client      client
 
 	Sizes             []int
@@ -46,86 +43,6 @@ type file struct {
 	Known             []raftiface.KnownIssue
 
 	dir string // the directory that contains the file
-}
-
-// A server is what a text knows about one.
-type server struct {
-	programiface.Node
-	ID int // is Number + 1
-}
-
-// Servers returns the members and this server.
-func (s server) Servers() (all []server) {
-	for _, host := range s.Hosts {
-		id, _ := strconv.Atoi(host[strings.LastIndexByte(host, '.')+1:])
-		all = append(all, server{programiface.Node{Number: id - 1, Host: host, Hosts: s.Hosts}, id})
-	}
-	return all
-}
-
-func serverOf(n programiface.Node) server { return server{n, n.Number + 1} }
-
-// values are those of a text.
-type values struct {
-	server
-	Dir string // of the file
-	arguments
-	Other server // joins or leaves
-}
-
-// arguments are those of an operation.
-type arguments struct {
-	Key      string `json:"key,omitempty"`
-	Value    string `json:"value,omitempty"`
-	Expected string `json:"expected,omitempty"`
-	Position int64  `json:"position,omitempty"`
-}
-
-// A text is a template of package text/template. The zero text is missing.
-type text struct{ *template.Template }
-
-var functions = template.FuncMap{
-	"base64": func(s string) string { return base64.StdEncoding.EncodeToString([]byte(s)) },
-}
-
-// templateError matches the beginning of an error of package text/template, with its line.
-var templateError = regexp.MustCompile(`^template: :(\d+)(:\d+)?: (executing "" )?| in type \S+$`)
-
-// UnmarshalYAML also tries the text, so that a wrong name is found with its line.
-func (t *text) UnmarshalYAML(node *yaml.Node) (err error) {
-	if node.Kind != yaml.ScalarNode {
-		return fmt.Errorf("line %d: want a text. Put it in quotes if it begins with {{ or [", node.Line)
-	}
-	if t.Template, err = template.New("").Funcs(functions).Parse(node.Value); err == nil {
-		hosts := []string{"127.0.1.1", "127.0.1.2", "127.0.1.3"}
-		try := func(n programiface.Node) error {
-			return t.Execute(io.Discard, values{server: serverOf(n), Other: serverOf(n)})
-		}
-		err = cmp.Or(try(programiface.Node{Host: hosts[0], Hosts: hosts}),
-			try(programiface.Node{Number: 1, Host: hosts[1], Hosts: hosts, Restarted: true, Joining: true}))
-	}
-	if err == nil {
-		return nil
-	}
-	line := node.Line
-	if match := templateError.FindStringSubmatch(err.Error()); match != nil && node.Style == yaml.LiteralStyle {
-		within, _ := strconv.Atoi(match[1])
-		line += within
-	}
-	return fmt.Errorf("line %d: %s", line, templateError.ReplaceAllString(err.Error(), ""))
-}
-
-func (t text) isSet() bool { return t.Template != nil }
-
-// with panics after an error, which the result then reports as one of the description.
-func (t text) with(v values) string {
-	var b strings.Builder
-	if t.isSet() {
-		if err := t.Execute(&b, v); err != nil {
-			panic(err)
-		}
-	}
-	return b.String()
 }
 
 // unknownField matches the error of package yaml about a field.
@@ -143,7 +60,8 @@ func read(name string) (p programiface.Program, err error) {
 	f := &file{dir: filepath.Dir(name)}
 	decoder := yaml.NewDecoder(bytes.NewReader(content))
 	decoder.KnownFields(true)
-	if err = decoder.Decode(f); errors.Is(err, io.EOF) || err == nil && !f.Command.isSet() {
+	err = decoder.Decode(f)
+	if errors.Is(err, io.EOF) || err == nil && !f.Command.isSet() {
 		err = errors.New("want the field command, with the shell command of a server")
 	}
 	if err == nil {
@@ -221,18 +139,31 @@ func (f *file) program(content []byte) (programiface.Program, error) {
 	}
 
 	err := p.Validate()
-	for _, name := range slices.Sorted(maps.Keys(fields)) { // A field is wrong if a file with only this one is.
-		only, key := &file{}, &yaml.Node{Kind: yaml.ScalarNode, Value: name}
-		(&yaml.Node{Kind: yaml.MappingNode, Content: []*yaml.Node{key, new(fields[name])}}).Decode(only)
-		if name == "replication-factor" && len(f.Sizes) > 0 { // Its upper bound is the largest size.
-			only.Sizes = []int{slices.Max(f.Sizes)}
-		}
-		alone := only.servers()
-		if alone.Connect = p.Connect; err != nil && alone.Validate() != nil {
-			return p, atLine(fields[name].Line, alone.Validate())
+	if err == nil {
+		return p, nil
+	}
+
+	// Validate does not know about lines. To find the line, look for a field that is invalid all by itself.
+	for _, name := range slices.Sorted(maps.Keys(fields)) {
+		alone := f.withOnly(name, fields[name]).servers()
+		alone.Connect = p.Connect
+		if err := alone.Validate(); err != nil {
+			return p, atLine(fields[name].Line, err)
 		}
 	}
 	return p, err
+}
+
+// withOnly returns a file that has only one of the fields of f.
+func (f *file) withOnly(name string, value yaml.Node) *file {
+	key := yaml.Node{Kind: yaml.ScalarNode, Value: name}
+	mapping := yaml.Node{Kind: yaml.MappingNode, Content: []*yaml.Node{&key, &value}}
+	only := &file{}
+	_ = mapping.Decode(only)                              // The field has been decoded before.
+	if name == "replication-factor" && len(f.Sizes) > 0 { // Its upper bound is the largest size.
+		only.Sizes = []int{slices.Max(f.Sizes)}
+	}
+	return only
 }
 
 // atLine adds a line to an error. It is 0 for a field that is missing.
@@ -245,7 +176,9 @@ func atLine(line int, err error) error {
 
 const shell = "/bin/sh"
 
-func (f *file) valuesOf(n programiface.Node) values { return values{server: serverOf(n), Dir: f.dir} }
+func (f *file) dataFor(n programiface.Node) templateData {
+	return templateData{server: serverOf(n), Dir: f.dir}
+}
 
 // servers returns the program without its client.
 func (f *file) servers() programiface.Program {
@@ -259,21 +192,21 @@ func (f *file) servers() programiface.Program {
 	}
 	p.Args = func(n programiface.Node) []string {
 		if n.Old {
-			return []string{"-c", f.UpgradeFrom.with(f.valuesOf(n))}
+			return []string{"-c", f.UpgradeFrom.expand(f.dataFor(n))}
 		}
-		return []string{"-c", f.Command.with(f.valuesOf(n))}
+		return []string{"-c", f.Command.expand(f.dataFor(n))}
 	}
 	if f.UpgradeFrom.isSet() {
 		p.UpgradeFrom = shell
 	}
 	if f.Init.isSet() {
-		p.Init = func(n programiface.Node) []string { return []string{"-c", f.Init.with(f.valuesOf(n))} }
+		p.Init = func(n programiface.Node) []string { return []string{"-c", f.Init.expand(f.dataFor(n))} }
 	}
 	p.Env = f.environment
 	p.Files = func(n programiface.Node) map[string]string {
 		contents := map[string]string{}
 		for name, content := range f.Files {
-			contents[name] = content.with(f.valuesOf(n))
+			contents[name] = content.expand(f.dataFor(n))
 		}
 		return contents
 	}
@@ -282,7 +215,7 @@ func (f *file) servers() programiface.Program {
 
 func (f *file) environment(n programiface.Node) (env []string) {
 	for _, name := range slices.Sorted(maps.Keys(f.Env)) {
-		env = append(env, name+"="+f.Env[name].with(f.valuesOf(n)))
+		env = append(env, name+"="+f.Env[name].expand(f.dataFor(n)))
 	}
 	return env
 }

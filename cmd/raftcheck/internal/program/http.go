@@ -17,10 +17,11 @@ import (
 	"github.com/raftcheck/raftcheck/raftiface/programiface"
 )
 
-// A request is a pattern of HTTP for an operation. Its expressions match the status, a space and the body of the reply.
+// A request is the template of the HTTP request for an operation. Its expressions match the status, a space and the
+// body of the reply.
 type request struct {
-	Request, Body   text
-	Headers         map[string]text
+	Request, Body   templateField
+	Headers         map[string]templateField
 	OK, No, Refused *regexp.Regexp
 	Base64          bool
 
@@ -29,12 +30,17 @@ type request struct {
 
 // UnmarshalYAML also accepts only the text of the field request.
 func (r *request) UnmarshalYAML(node *yaml.Node) (err error) {
-	type fields request
-	if r.line = node.Line; node.Kind == yaml.ScalarNode {
+	type fields request // without this method, so that decoding does not recurse
+	r.line = node.Line
+	if node.Kind == yaml.ScalarNode {
 		err = node.Decode(&r.Request)
-	} else if err = node.Decode((*fields)(r)); err != nil && !strings.Contains(err.Error(), "line ") {
-		err = fmt.Errorf("line %d: %w", node.Line, err)
+	} else {
+		err = node.Decode((*fields)(r))
+		if err != nil && !strings.Contains(err.Error(), "line ") {
+			err = fmt.Errorf("line %d: %w", node.Line, err)
+		}
 	}
+
 	known := []string{"request", "body", "headers", "ok", "no", "refused", "base64"}
 	for i := 0; i < len(node.Content) && err == nil; i += 2 {
 		if key := node.Content[i]; !slices.Contains(known, key.Value) {
@@ -57,9 +63,9 @@ var (
 )
 
 // openHTTP returns the functions of a new connection.
-func (c client) openHTTP(context.Context, values) (_ try, end func(), _ error) {
+func (c client) openHTTP(context.Context, templateData) (_ operationFunc, end func(), _ error) {
 	web := &http.Client{Transport: sendOnce{&http.Transport{}}}
-	return func(ctx context.Context, operation string, v values, _ func(programiface.WatchEvent)) (answer, error) {
+	return func(ctx context.Context, operation string, v templateData, _ deliverFunc) (answer, error) {
 		r := c.HTTP[operation]
 		reply, err := r.send(ctx, web, v)
 		if err != nil {
@@ -80,9 +86,13 @@ func (t sendOnce) RoundTrip(r *http.Request) (*http.Response, error) {
 	var isConnected atomic.Bool
 	trace := &httptrace.ClientTrace{GotConn: func(httptrace.GotConnInfo) { isConnected.Store(true) }}
 	r = r.WithContext(httptrace.WithClientTrace(r.Context(), trace))
-	if r.GetBody = nil; r.ContentLength == 0 && r.Method == http.MethodGet {
+
+	// The transport retries a request only if it can send the body again.
+	r.GetBody = nil
+	if r.ContentLength == 0 && r.Method == http.MethodGet {
 		r.Body = io.NopCloser(strings.NewReader(""))
 	}
+
 	reply, err := t.Transport.RoundTrip(r)
 	if isRedirect := r.Response != nil; err != nil && !isConnected.Load() && !isRedirect {
 		err = fmt.Errorf("%w: %w", programiface.ErrRefused, err)
@@ -95,14 +105,14 @@ func (t sendOnce) RoundTrip(r *http.Request) (*http.Response, error) {
 	return reply, err
 }
 
-func (r request) send(ctx context.Context, web *http.Client, v values) (string, error) {
-	method, address, _ := strings.Cut(strings.TrimSpace(r.Request.with(v)), " ")
-	sent, err := http.NewRequestWithContext(ctx, method, address, strings.NewReader(r.Body.with(v)))
+func (r request) send(ctx context.Context, web *http.Client, v templateData) (string, error) {
+	method, address, _ := strings.Cut(strings.TrimSpace(r.Request.expand(v)), " ")
+	sent, err := http.NewRequestWithContext(ctx, method, address, strings.NewReader(r.Body.expand(v)))
 	if err != nil {
 		return "", fmt.Errorf("line %d: %w", r.line, err)
 	}
 	for name, value := range r.Headers {
-		sent.Header.Set(name, value.with(v))
+		sent.Header.Set(name, value.expand(v))
 	}
 	if host := sent.Header.Get("Host"); host != "" { // Package http does not send this one from the map.
 		sent.Host = host

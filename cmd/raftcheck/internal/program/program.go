@@ -6,7 +6,6 @@
 package program
 
 import (
-	"cmp"
 	"context"
 	"flag"
 	"fmt"
@@ -50,6 +49,7 @@ func test(ctx context.Context, args []string, stdout io.Writer) (exit int, err e
 		}
 		return cli.NotChecked, err
 	}
+
 	var f launch.Flags
 	flags := flag.NewFlagSet("program", flag.ContinueOnError)
 	f.Define(flags)
@@ -60,6 +60,7 @@ func test(ctx context.Context, args []string, stdout io.Writer) (exit int, err e
 	} else if len(files) != 1 {
 		return cli.NotChecked, fmt.Errorf("want one file, got %d\nusage: %s", len(files), usage)
 	}
+
 	name, err := filepath.Abs(files[0])
 	if err != nil {
 		return cli.NotChecked, err
@@ -71,12 +72,17 @@ func test(ctx context.Context, args []string, stdout io.Writer) (exit int, err e
 	suite := catalog.Program(setup.Program)
 	if assignment := worker.Assigned(); assignment != nil {
 		sc, err := suite.Find(path.Base(assignment.Scenario), assignment.Schedule)
-		if err = cmp.Or(err, os.Chdir(filepath.Dir(name))); err == nil { // The machines see this directory.
-			// testing/synctest only needs a parent for its own T.
-			assignment.Do(worker.New(new(testing.T), programs.System(setup), suite.Name, sc))
+		if err != nil {
+			return 0, err
 		}
-		return 0, err
+		if err := os.Chdir(filepath.Dir(name)); err != nil { // The machines see this directory.
+			return 0, err
+		}
+		// testing/synctest only needs a parent for its own T.
+		assignment.Do(worker.New(new(testing.T), programs.System(setup), suite.Name, sc))
+		return 0, nil
 	}
+
 	f.Program = &suite
 	defer f.Close()
 	if err := f.Check(func(scenario.Scenario) bool { return true }); err != nil {
@@ -104,17 +110,22 @@ func self(executable string) []string {
 
 // prepare returns the program that a file describes.
 func prepare(name string) (s programs.Setup, err error) {
-	if s.Program, err = read(name); err != nil {
+	s.Program, err = read(name)
+	if err != nil {
 		return s, err
 	}
 	if dir := filepath.Dir(name); slices.Contains(supervisor.ScratchDirs, dir) {
 		return s, fmt.Errorf("%s: put the file into a directory of its own. Each machine has its own %s", name, dir)
 	}
-	if s.Binaries.Main, err = machine.FindCommand(s.Command); err != nil {
+	s.Binaries.Main, err = machine.FindCommand(s.Command)
+	if err != nil {
 		return s, err
 	}
-	s.Binaries.From, s.HasNativeClient, s.ClientArgs = s.UpgradeFrom, true, []string{"program"}
-	if s.Binaries.Client, err = os.Executable(); err != nil {
+	s.Binaries.From = s.UpgradeFrom
+	s.HasNativeClient = true
+	s.ClientArgs = []string{"program"}
+	s.Binaries.Client, err = os.Executable()
+	if err != nil {
 		return s, err
 	}
 	s.Environ = []string{clientsVar + "=" + name}

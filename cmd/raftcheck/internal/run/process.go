@@ -58,7 +58,8 @@ func test(ctx context.Context, args []string, stdout io.Writer) (exit int, err e
 	if *short && f.Run != "" {
 		return cli.NotChecked, errors.New("-short and -run exclude each other: both choose the scenarios")
 	} else if *short {
-		f.Run, f.Lenient = shortScenarios, true
+		f.Run = shortScenarios
+		f.Lenient = true
 	}
 	defer f.Close()
 	if err := f.Check(func(scenario.Scenario) bool { return true }); err != nil {
@@ -72,11 +73,13 @@ func test(ctx context.Context, args []string, stdout io.Writer) (exit int, err e
 	if err != nil {
 		return cli.NotChecked, err
 	}
-	subcommand, notes := []string{"run"}, []string(nil)
+	subcommand := []string{"run"}
+	notes := []string(nil)
 	if *known {
 		subcommand = append(subcommand, "-known")
 	} else if len(impl.Known) > 0 {
-		impl.Known, notes = nil, []string{"The node declares failures as known. They count, unless you add -known."}
+		impl.Known = nil
+		notes = []string{"The node declares failures as known. They count, unless you add -known."}
 	}
 	return f.Execute(ctx, launch.Target{
 		Tested:     strings.TrimSpace(impl.Name + " " + impl.Version),

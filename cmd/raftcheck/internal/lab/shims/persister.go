@@ -31,7 +31,8 @@ func (ps *Persister) raftcheckStore(raftstate []byte, snapshot []byte) {
 	ps.storage.Save(raftstate, snapshot)
 	ps.mu.Lock()
 	defer ps.mu.Unlock()
-	ps.raftstate, ps.snapshot = ps.storage.ReadRaftState(), ps.storage.ReadSnapshot()
+	ps.raftstate = ps.storage.ReadRaftState()
+	ps.snapshot = ps.storage.ReadSnapshot()
 }
 
 // raftcheckSave saves the fields. It ends each method that a student has added, and that assigns them. The caller of

@@ -57,7 +57,8 @@ func (d *LabDecoder) Decode(v interface{}) error {
 	err := d.gob.Decode(v)
 	d.decoded++
 	var place [1]uintptr
-	if runtime.Callers(2, place[:]); err == nil {
+	runtime.Callers(2, place[:])
+	if err == nil {
 		d.succeeded = place[0]
 	}
 	switch {
@@ -83,7 +84,10 @@ func (d *LabDecoder) keptOld(v reflect.Value) bool {
 	if d.again == nil {
 		return false
 	}
-	for d.repeated++; d.repeated < d.decoded; d.repeated++ {
+
+	// Let the second decoder skip the values before the last one.
+	d.repeated++
+	for ; d.repeated < d.decoded; d.repeated++ {
 		if d.again.DecodeValue(reflect.Value{}) != nil {
 			d.again = nil
 			return false

@@ -22,7 +22,8 @@ func (e *ClientEnd) Call(svcMeth string, args interface{}, reply interface{}) bo
 func innermost(reply interface{}) interface{} {
 	v := reflect.ValueOf(reply)
 	for v.Kind() == reflect.Pointer && v.Elem().Kind() == reflect.Pointer {
-		if v = v.Elem(); v.IsNil() {
+		v = v.Elem()
+		if v.IsNil() {
 			v.Set(reflect.New(v.Type().Elem()))
 		}
 	}

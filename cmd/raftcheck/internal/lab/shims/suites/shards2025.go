@@ -67,7 +67,8 @@ func (c *controller) Join(servers map[int][]string) {
 		group := tester.Tgid(number)
 		joining := map[tester.Tgid][]string{group: servers[number]}
 		isFirst := !c.hasJoined && group == configs.Gid1
-		if c.hasJoined = true; isFirst {
+		c.hasJoined = true
+		if isFirst {
 			first := configs.MakeShardConfig()
 			first.JoinBalance(joining)
 			controllers.MakeShardCtrler(c.client).InitConfig(first)

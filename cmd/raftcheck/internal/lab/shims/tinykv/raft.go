@@ -92,8 +92,10 @@ func start(env raftiface.Env) (raftiface.Raft, error) {
 
 // tick advances the clock of the RawNode. The clocks of the replicas have different phases.
 func (r *Replica) tick(phase time.Duration) {
-	for time.Sleep(phase); !r.isKilled(); time.Sleep(tickEvery) {
+	time.Sleep(phase)
+	for !r.isKilled() {
 		r.do(r.node.Tick)
+		time.Sleep(tickEvery)
 	}
 }
 
@@ -127,7 +129,9 @@ func (r *Replica) Start(command any) (index, term int, isLeader bool) {
 		state := r.node.Raft
 		next := state.RaftLog.LastIndex() + 1
 		if state.State == raft.StateLeader && r.node.Propose(data.Bytes()) == nil && state.RaftLog.LastIndex() == next {
-			index, term, isLeader = outside(next), outside(state.Term), true
+			index = outside(next)
+			term = outside(state.Term)
+			isLeader = true
 		}
 	})
 	return index, term, isLeader
@@ -156,7 +160,8 @@ func (r *Replica) do(f func()) {
 		return
 	}
 	r.request = pb.Message{}
-	if f(); !r.node.HasReady() {
+	f()
+	if !r.node.HasReady() {
 		return
 	}
 	ready := r.node.Ready()
@@ -183,16 +188,19 @@ func (r *Replica) encode(m pb.Message) *Message {
 		sent.Asked = request.Term
 	case m.MsgType != pb.MessageType_MsgAppendResponse:
 	case request.MsgType == pb.MessageType_MsgAppend:
-		sent.Asked, sent.End = request.Term, request.Index+uint64(len(request.Entries))
+		sent.Asked = request.Term
+		sent.End = request.Index + uint64(len(request.Entries))
 	case request.MsgType == pb.MessageType_MsgSnapshot:
-		sent.Asked, sent.End = request.Term, request.Snapshot.Metadata.Index
+		sent.Asked = request.Term
+		sent.End = request.Snapshot.Metadata.Index
 	}
 	return sent
 }
 
 // deliver sends messages to the service after the earlier ones. It does not wait for that.
 func (r *Replica) deliver(messages []raftiface.ApplyMsg) {
-	before, delivered := r.delivered, make(chan struct{})
+	before := r.delivered
+	delivered := make(chan struct{})
 	r.delivered = delivered
 	go func() {
 		defer close(delivered)
@@ -249,11 +257,13 @@ func translate(_ string, content any, _ bool) (meaning raftiface.Message, ok boo
 	case pb.MessageType_MsgRequestVoteResponse:
 		meaning.Term = outside(max(m.Term, sent.Asked)) // some Rafts fill in the reply before they adopt the term
 	case pb.MessageType_MsgAppendResponse:
-		if meaning.Term = outside(max(m.Term, sent.Asked)); !m.Reject && m.Term <= sent.Asked {
+		meaning.Term = outside(max(m.Term, sent.Asked))
+		if !m.Reject && m.Term <= sent.Asked {
 			meaning.Match = outside(min(m.Index, sent.End))
 		}
 	case pb.MessageType_MsgAppend:
-		meaning.Prev, meaning.Commit = place, outside(m.Commit)
+		meaning.Prev = place
+		meaning.Commit = outside(m.Commit)
 		for _, e := range m.Entries {
 			meaning.Entries = append(meaning.Entries, raftiface.EntryID{Index: outside(e.Index), Term: outside(e.Term)})
 		}
@@ -315,7 +325,8 @@ func (d *disk) save() {
 
 // update stores the changes of a Ready.
 func (d *disk) update(ready raft.Ready) {
-	installs, changes := !raft.IsEmptySnap(&ready.Snapshot), !raft.IsEmptyHardState(ready.HardState)
+	installs := !raft.IsEmptySnap(&ready.Snapshot)
+	changes := !raft.IsEmptyHardState(ready.HardState)
 	if installs {
 		d.snapshot = ready.Snapshot
 		d.log = []pb.Entry{{Index: d.snapshot.Metadata.Index, Term: d.snapshot.Metadata.Term}}
