@@ -247,7 +247,8 @@ func (o origin) sequel(read, write *Operation, later, all History) (again *Opera
 			return again, false
 		}
 		if op.Call > read.Return {
-			if again = &later[i]; op.hasWritten() {
+			again = &later[i]
+			if op.hasWritten() {
 				break
 			}
 		}

@@ -17,13 +17,16 @@ func script(text string) (h History) {
 	for i, step := range steps {
 		words := append(strings.Fields(strings.TrimRight(step, "?!.")), "", "")
 		op := Operation{ID: i + 1, Outcome: Done, Call: ms(10*i + 1), Return: ms(10*i + 2)}
-		switch op.Input = (Input{Kind: Kind(words[0]), Key: "x", Value: words[1]}); op.Input.Kind {
+		op.Input = Input{Kind: Kind(words[0]), Key: "x", Value: words[1]}
+		switch op.Input.Kind {
 		case Get:
 			op.Input.Value, op.Output = "", Output{Value: words[1], Found: words[1] != ""}
 		case Append:
 			op.Output.Hidden = true
 		case CompareAndSet:
-			op.Input.Expect, op.Input.Value, op.Output = words[1], words[2], Output{words[1], true, true, false}
+			op.Input.Expect = words[1]
+			op.Input.Value = words[2]
+			op.Output = Output{words[1], true, true, false}
 		case "refused":
 			op.Input, op.Output.Hidden = Input{Kind: CompareAndSet, Key: "x", Value: words[2], Expect: words[1]}, true
 		}
@@ -110,7 +113,8 @@ func (g generator) inject(h History, anomaly Anomaly) {
 				again.Return = max(again.Return, op.Return)
 			}
 		}
-		if states = append(states, after); op.Outcome == Done && (!op.Output.Hidden || out.Swapped) {
+		states = append(states, after)
+		if op.Outcome == Done && (!op.Output.Hidden || out.Swapped) {
 			op.Output = out
 		}
 	}
@@ -199,11 +203,13 @@ func TestAnomaliesAgainstTheirDefinitions(t *testing.T) {
 		r := rand.New(rand.NewPCG(seed, 5))
 		g := generator{Rand: r, keys: 1, concurrent: 1 + r.IntN(2), unknown: 0.15, never: 0.05}
 		g.kinds = [][]Kind{allKinds, registerKinds, {Get, Append}, {Get, Put}, deletingKinds, kinds}[r.IntN(6)]
-		if g.hidden = float64(r.IntN(2)); r.IntN(3) == 0 {
+		g.hidden = float64(r.IntN(2))
+		if r.IntN(3) == 0 {
 			g.alphabet = alphabets[r.IntN(len(alphabets))]
 		}
 		h, injected := g.history(5+r.IntN(5)), mayLookLike[""][seed%4]
-		if g.inject(h, injected); seed%5 == 0 {
+		g.inject(h, injected)
+		if seed%5 == 0 {
 			g.change(h)
 			injected = ""
 		}
@@ -211,7 +217,8 @@ func TestAnomaliesAgainstTheirDefinitions(t *testing.T) {
 		if c == nil {
 			continue
 		}
-		if counts[[2]Anomaly{injected, c.Anomaly}]++; c.Anomaly == "" {
+		counts[[2]Anomaly{injected, c.Anomaly}]++
+		if c.Anomaly == "" {
 			continue
 		}
 		require.Contains(t, mayLookLike[injected], c.Anomaly, "seed %d, %s: %v\n%v", seed, injected, c, h)

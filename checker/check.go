@@ -112,7 +112,10 @@ func check(h History, limit time.Duration, fast fastChecker) Result {
 		if verdict == Ok || verdict == r.Verdict {
 			continue
 		}
-		r.Verdict, r.Key, r.history, r.opinions = verdict, ops[0].Input.Key, ops, o
+		r.Verdict = verdict
+		r.Key = ops[0].Input.Key
+		r.history = ops
+		r.opinions = o
 		switch verdict {
 		case Illegal:
 			r.Contradiction = explain(ops, h.ofKey(ops), o.contradiction, limit/2)

@@ -18,14 +18,16 @@ type existence []struct {
 
 func existenceIn(ops History) existence {
 	showing := slices.DeleteFunc(slices.Clone(ops), func(op Operation) bool {
-		return op.Outcome != Done || !op.Output.Found && op.Input.Kind != Put && op.Input.Kind != Append
+		impliesKey := op.Output.Found || op.Input.Kind == Put || op.Input.Kind == Append
+		return op.Outcome != Done || !impliesKey
 	})
 	slices.SortFunc(showing, func(a, b Operation) int { return cmp.Compare(a.Return, b.Return) })
 	e := make(existence, len(showing))
 	var called time.Duration
 	for i, op := range showing {
 		called = max(called, op.Call)
-		e[i].returned, e[i].called = op.Return, called
+		e[i].returned = op.Return
+		e[i].called = called
 	}
 	return e
 }
@@ -50,7 +52,8 @@ func (vs *versions) missingFor(op *Operation) (found []*version) {
 		isTooEarly := v.write.Outcome == Done && v.write.Return < existed
 		isTooLate := op.Outcome == Done && op.Return < v.write.Call
 		if !isTooEarly && !isTooLate {
-			if found = append(found, v); len(found) == 2 {
+			found = append(found, v)
+			if len(found) == 2 {
 				break
 			}
 		}

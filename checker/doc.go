@@ -11,6 +11,8 @@
 // verdict and names the operations that contradict each other. Check finds more if the test records that
 // an operation without a result certainly never happened.
 //
+// [CheckModel] checks a history against any other Porcupine model, with the same handling of unknown outcomes.
+//
 // [CheckWatches] checks the watches of a history against each other, and against its writes.
 //
 // [History.Write] writes a history as JSON lines, and [ReadHistory] reads it:

@@ -128,7 +128,8 @@ func (p *ednParser) until(end string) string {
 func (p *ednParser) elements(depth int, read func() error) error {
 	begin := p.at
 	end := "])}"[strings.IndexByte("[({", p.text[begin])]
-	for p.at++; ; {
+	p.at++
+	for {
 		if err := p.skip(depth); err != nil {
 			return err
 		}
@@ -172,7 +173,9 @@ func (p *ednParser) string() (text string, err error) {
 	raw := breaks.Replace(string(p.text[p.at : end+1]))
 	if json.Unmarshal([]byte(raw), &text) == nil {
 		err = checkSurrogates([]byte(raw), text)
-	} else if text, err = strconv.Unquote(raw); err != nil {
+	} else if unquoted, unquoteErr := strconv.Unquote(raw); unquoteErr == nil {
+		text = unquoted
+	} else {
 		err = fmt.Errorf("the string %s has an invalid escape", quote(raw[1:len(raw)-1]))
 	}
 	if err == nil {

@@ -5,6 +5,8 @@ import (
 	"sync"
 	"time"
 
+	"github.com/anishathalye/porcupine"
+
 	"github.com/raftcheck/raftcheck/checker"
 )
 
@@ -71,4 +73,27 @@ func ExampleRecorder() {
 	clients.Wait()
 	fmt.Println(checker.Check(recorder.History(), checker.DefaultTime).Explain())
 	// Output: linearizable (operations: 60), decided by Porcupine
+}
+
+// A counter returns its value after each addition. One addition has timed out, which can explain the result 12, but
+// not also the result 23.
+func ExampleCheckModel() {
+	counter := porcupine.Model{
+		Init: func() any { return 0 },
+		Step: func(state, input, output any) (bool, any) {
+			sum := state.(int) + input.(int)
+			return output == nil || output == sum, sum
+		},
+	}
+	history := []porcupine.Operation{
+		{Input: 10, Call: 0}, // unknown outcome
+		{Input: 1, Output: 1, Call: 10, Return: 20},
+		{Input: 1, Output: 12, Call: 30, Return: 40},
+		{Input: 1, Output: 23, Call: 50, Return: 60},
+		{Input: 1, Output: 24, Call: 70, Return: 80},
+	}
+
+	result := checker.CheckModel(counter, history)
+	fmt.Println(result.Verdict, "from the result", result.Prefix[len(result.Prefix)-1].Output)
+	// Output: illegal from the result 23
 }

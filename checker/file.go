@@ -46,7 +46,8 @@ func ReadHistory(r io.Reader) (History, error) {
 	text = bytes.TrimPrefix(text, []byte("\ufeff"))
 	n := 0
 	for line := range bytes.Lines(text) {
-		if n++; !utf8.Valid(line) { // A decoder would make equal values of different ones.
+		n++
+		if !utf8.Valid(line) { // A decoder would make equal values of different ones.
 			return nil, fmt.Errorf("line %d: want UTF-8, got %s", n, quote(string(line)))
 		}
 	}
@@ -67,7 +68,8 @@ var (
 // isOurs reports whether a text begins like one of [History.Write], or with a comment that EDN does not allow.
 func isOurs(text []byte) bool {
 	for line := range bytes.Lines(text) {
-		if line = bytes.TrimSpace(line); len(line) > 0 && line[0] != '#' {
+		line = bytes.TrimSpace(line)
+		if len(line) > 0 && line[0] != '#' {
 			var first struct{ Process, Input json.RawMessage }
 			if len(line) <= maxEvent && json.Unmarshal(line, &first) == nil {
 				return first.Process == nil && (first.Input != nil || beginsWithComment.Match(text))
@@ -140,7 +142,8 @@ func readLines(text []byte) (h History, err error) {
 	n := 0
 	for line := range bytes.Lines(text) {
 		n++
-		if line = bytes.TrimSpace(line); len(line) == 0 || line[0] == '#' {
+		line = bytes.TrimSpace(line)
+		if len(line) == 0 || line[0] == '#' {
 			continue
 		}
 		op, err := parseLine(line)

@@ -210,7 +210,10 @@ func (r *Recorder) AnsweredBy(id, replica int) {
 func (r *Recorder) Return(id int, out Output, index int) {
 	defer r.mu.Unlock()
 	op := r.lock(id)
-	op.Outcome, op.Output, op.Return, op.Index = Done, out, r.now(), index
+	op.Outcome = Done
+	op.Output = out
+	op.Return = r.now()
+	op.Index = index
 }
 
 // Deliver records that a [Watch] has delivered a change, and sets the time of the change.

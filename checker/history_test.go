@@ -68,7 +68,9 @@ func TestRecorderIsSafeForConcurrentUse(t *testing.T) {
 func TestWriteAndReadHistory(t *testing.T) {
 	h := generator{Rand: rand.New(rand.NewPCG(1, 5)), keys: 3, kinds: allKinds, concurrent: 3, unknown: 0.2,
 		never: 0.2}.history(200)
-	h[0].Call, h[0].Return, h[0].Outcome = 1, 1_000_000_001, Done
+	h[0].Call = 1
+	h[0].Return = 1_000_000_001
+	h[0].Outcome = Done
 	h[1].Input = Input{Kind: CompareAndSet, Key: "<&>\n", Value: "\"", Expect: "#"}
 	var text bytes.Buffer
 	require.NoError(t, h.Write(&text))

@@ -166,7 +166,8 @@ func (r *eventReader) input(e object, key, value any) (in Input, err error) {
 	f := e.field("f")
 	in = Input{Kind: functions[word(f)], Key: register}
 	if key != nil {
-		if in.Key, err = r.text(spelling{isKey: true}, key); err != nil {
+		in.Key, err = r.text(spelling{isKey: true}, key)
+		if err != nil {
 			return in, err
 		}
 	}
@@ -179,7 +180,8 @@ func (r *eventReader) input(e object, key, value any) (in Input, err error) {
 	case in.Kind == CompareAndSet && (len(pair) != 2 || pair[0] == nil || pair[1] == nil):
 		err = fmt.Errorf("want the :value of a :cas as [old new], got %s", brief(value))
 	case in.Kind == CompareAndSet:
-		if in.Expect, err = r.text(spelling{key: in.Key}, pair[0]); err == nil {
+		in.Expect, err = r.text(spelling{key: in.Key}, pair[0])
+		if err == nil {
 			in.Value, err = r.text(spelling{key: in.Key}, pair[1])
 		}
 	case value == nil:
@@ -204,7 +206,9 @@ func (r *eventReader) complete(process int, e object, outcome Outcome) error {
 	if err != nil || outcome == Unknown {
 		return err
 	}
-	op.Outcome, op.Return, op.source.returnLine = outcome, r.now(), r.line
+	op.Outcome = outcome
+	op.Return = r.now()
+	op.source.returnLine = r.line
 	switch in := op.Input; {
 	case outcome != Done:
 	case in.Kind == CompareAndSet:

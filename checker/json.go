@@ -35,7 +35,8 @@ func (p *jsonParser) each(f func(value any, begin int) error) error {
 			inList = !inList
 		} else {
 			var value any
-			if value, err = p.value(0); err == nil {
+			value, err = p.value(0)
+			if err == nil {
 				err = f(value, p.event)
 			}
 		}

@@ -46,7 +46,10 @@ func steps(bytes int) int { return 1 + bytes/1024 }
 func search(ops History, b budget) Verdict {
 	seen := visibleIn(ops)
 	ops = slices.DeleteFunc(slices.Clone(ops), seen.isNeedless)
-	m, history := seen.guessSparingly(seen.mergeStates(model()), ops)
+	history := operations(ops)
+	normalizeTimes(history)
+
+	m, history := seen.pruner().wrap(seen.mergeStates(model()), history)
 	m, isExhausted := b.limit(m, len(ops))
 	switch result := porcupine.CheckOperationsTimeout(m, history, b.time); {
 	case result == porcupine.Ok:
@@ -104,6 +107,28 @@ func (v visible) isNeedless(op Operation) bool {
 	return !v.has(op.Input.Value)
 }
 
+// pruner returns the pruner for the key-value model. All deletes have the same effect, and after mergeStates, so do all
+// puts of values that are not visible.
+func (v visible) pruner() pruner {
+	const (
+		deletes = iota
+		invisiblePuts
+	)
+	return pruner{
+		classOf: func(input any) int {
+			switch in := input.(Input); {
+			case in.Kind == Delete:
+				return deletes
+			case in.Kind == Put && !v.has(in.Value):
+				return invisiblePuts
+			default:
+				return noClass
+			}
+		},
+		overwrites: func(input any) bool { return input.(Input).Kind.overwrites() },
+	}
+}
+
 // invisible is the state of a key whose value is not visible.
 type invisible struct{}
 
@@ -135,7 +160,7 @@ func (v visible) mergeStates(m porcupine.Model) porcupine.Model {
 func (b budget) limit(m porcupine.Model, operations int) (limited porcupine.Model, isExhausted func() bool) {
 	const overhead = 200 // the bytes of a kept state besides the bits and the value
 	size := func(state any) int {
-		if p, isPosition := state.(position); isPosition {
+		if p, ok := state.(*prunedState); ok {
 			state = p.state
 		}
 		s, _ := state.(State)
@@ -172,9 +197,10 @@ func (b budget) limit(m porcupine.Model, operations int) (limited porcupine.Mode
 func operations(h History) []porcupine.Operation {
 	ops := make([]porcupine.Operation, len(h))
 	for i, op := range h {
-		ops[i] = porcupine.Operation{ClientId: op.Client, Input: op.Input, Call: int64(op.Call), Return: math.MaxInt64}
+		ops[i] = porcupine.Operation{ClientId: op.Client, Input: op.Input, Call: int64(op.Call), Return: never}
 		if op.Outcome == Done {
-			ops[i].Return, ops[i].Output = int64(op.Return), op.Output
+			ops[i].Return = int64(op.Return)
+			ops[i].Output = op.Output
 		}
 	}
 	return ops

@@ -85,7 +85,9 @@ func (g generator) change(h History) {
 	op := &h[g.IntN(len(h))]
 	other := &h[g.IntN(len(h))]
 	if op.Input.Kind == Delete {
-		op.Call, op.Return, op.Outcome = other.Call, max(other.Call, other.Return), other.Outcome
+		op.Call = other.Call
+		op.Return = max(other.Call, other.Return)
+		op.Outcome = other.Outcome
 		return
 	}
 	if op.Input.Kind == CompareAndSet && op.Outcome == Done && g.IntN(2) == 0 {
@@ -206,7 +208,7 @@ var alphabets = [][]string{
 
 // Both procedures agree with the definition.
 func TestAgainstTheDefinition(t *testing.T) {
-	illegal, unique, keys := 0, 0, 0
+	var illegal, unique, keys int
 	const histories = 20_000
 	verdictOf := func(h History) Verdict {
 		if linearizable(h) {

@@ -305,12 +305,16 @@ func (p *period) add(v *version, ops ...*Operation) *Contradiction {
 				v.state, op.returned(), p.lastOf.state, p.last.called()), p.lastOf.write, v.write, op, p.last)
 		}
 		if op.Return < p.begun {
-			p.first, p.firstOf, p.begun = op, v, op.Return
+			p.first = op
+			p.firstOf = v
+			p.begun = op.Return
 		}
 	}
 	for _, op := range ops {
 		if op.Call > p.over {
-			p.last, p.lastOf, p.over = op, v, op.Call
+			p.last = op
+			p.lastOf = v
+			p.over = op.Call
 		}
 	}
 	return nil

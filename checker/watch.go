@@ -127,7 +127,8 @@ type watchCheck struct {
 // report keeps the earliest contradiction of a rule.
 func (c *watchCheck) report(rule WatchRule, at time.Duration, claim string, ops ...*Operation) *Contradiction {
 	wrong := newContradiction(claim, ops...)
-	if wrong.At = at; c.found[rule] == nil || at < c.found[rule].At {
+	wrong.At = at
+	if c.found[rule] == nil || at < c.found[rule].At {
 		c.found[rule] = wrong
 	}
 	return wrong

@@ -21,7 +21,10 @@ func watchedHistory(lines ...string) (h History) {
 		op.Input = Input{Kind: Kind(words[0]), Key: words[1]}
 		switch words[0] {
 		case "unknown":
-			op.Input.Kind, op.Input.Value, op.Outcome, op.Return = Put, words[2], Unknown, 0
+			op.Input.Kind = Put
+			op.Input.Value = words[2]
+			op.Outcome = Unknown
+			op.Return = 0
 		case "put":
 			op.Input.Value = words[2]
 		case "get":

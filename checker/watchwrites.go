@@ -26,26 +26,22 @@ func (e entry) knownAt() time.Duration {
 func (c *watchCheck) checkWrites(h History) {
 	log := c.entries(h)
 	slices.SortFunc(c.covered, func(a, b span) int { return cmp.Compare(a.from, b.from) })
-	// From an entry on, none was known before known[i]. Up to an entry, no write was called after called[i].
-	known, called := make([]time.Duration, len(log)), make([]time.Duration, len(log))
+	known, called := timeBounds(log)
 	places := map[*Operation]int{}
 	for i, e := range log {
-		if called[i] = called[max(0, i-1)]; e.write != nil {
-			called[i], places[e.write] = max(called[i], e.write.Call), i
+		if e.write != nil {
+			places[e.write] = i
 		}
 	}
-	for i, e := range slices.Backward(log) {
-		if known[i] = e.knownAt(); i+1 < len(log) {
-			known[i] = min(known[i], known[i+1])
-		}
-	}
+
 	if c.found[WriteOnce] == nil { // Otherwise a value may have returned.
 		c.checkReads(h, log)
 	}
+
 	effects := effectsIn(h)
 	for i := range h {
 		op := &h[i]
-		// The write belongs between these two entries.
+		// The write belongs between log[before] and log[after].
 		before := sort.Search(len(log), func(i int) bool { return known[i] >= op.Call }) - 1
 		place, isLogged := places[op]
 		if isLogged && place < before {
@@ -53,6 +49,7 @@ func (c *watchCheck) checkWrites(h History) {
 				"  %v\n  %v", op.cited(), log[place], log[before])
 			c.report(LoggedWrites, max(log[place].At, log[before].At), claim, op, log[before].write)
 		}
+
 		by, hasEffect := effects[op]
 		if isLogged || !hasEffect {
 			continue
@@ -64,6 +61,29 @@ func (c *watchCheck) checkWrites(h History) {
 			c.report(LoggedWrites, log[after].At, claim, op, by, log[after].by).Anomaly = LostWrite
 		}
 	}
+}
+
+// timeBounds returns two ascending sequences, in which a binary search finds where a write belongs in the log. known[i]
+// is the earliest time at which a client knew any entry of log[i:]. called[i] is the latest call of a write in
+// log[:i+1].
+func timeBounds(log []entry) (known, called []time.Duration) {
+	known = make([]time.Duration, len(log))
+	for i, e := range slices.Backward(log) {
+		known[i] = e.knownAt()
+		if i+1 < len(log) {
+			known[i] = min(known[i], known[i+1])
+		}
+	}
+
+	called = make([]time.Duration, len(log))
+	var latestCall time.Duration
+	for i, e := range log {
+		if e.write != nil {
+			latestCall = max(latestCall, e.write.Call)
+		}
+		called[i] = latestCall
+	}
+	return known, called
 }
 
 // checkReads finds a get whose value the log had replaced by an acknowledged write. Porcupine accepts that if both
@@ -115,19 +135,19 @@ func (c *watchCheck) entries(h History) (log []entry) {
 			switch earlier, isRepeated := first[write]; {
 			case s.Value == "" && deleted[s.Key] < calls:
 				deleted[s.Key]++
-				log = append(log, entry{s, nil})
+				log = append(log, entry{sighting: s})
 			case s.Value == "" && calls > 0:
 				claim := fmt.Sprintf("clients have called %v %d time(s), but the log has it once more:\n  %v",
 					s.Change, calls, s)
 				c.report(WriteOnce, s.At, claim, s.by)
-				log = append(log, entry{s, nil})
+				log = append(log, entry{sighting: s})
 			case !isPossible(s, write):
 				c.reportImpossible(s, write)
 			case isRepeated:
 				c.reportRepeated(write, earlier, s)
 			default:
 				first[write] = s
-				log = append(log, entry{s, write})
+				log = append(log, entry{sighting: s, write: write})
 			}
 		}
 	}
@@ -187,8 +207,11 @@ func effectsIn(h History) map[*Operation]*Operation {
 	}
 	effects := map[*Operation]*Operation{}
 	for i, op := range h {
+		isWrite := op.Input.Kind.overwrites() || op.Input.Kind == CompareAndSet
+		if !isWrite || op.isRefused() {
+			continue
+		}
 		switch by := read[Change{Key: op.Input.Key, Value: op.Input.Value}]; {
-		case !op.Input.Kind.overwrites() && op.Input.Kind != CompareAndSet || op.isRefused():
 		case op.Outcome == Done:
 			effects[&h[i]] = &h[i]
 		case op.Outcome == Unknown && op.Input.Kind != Delete && by != nil:

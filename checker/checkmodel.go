@@ -1,0 +1,215 @@
+package checker
+
+import (
+	"cmp"
+	"reflect"
+	"runtime/debug"
+	"slices"
+
+	"github.com/anishathalye/porcupine"
+)
+
+// MaxModelSteps limits the calls of a model's functions in one search of [CheckModel]. Unlike a timeout, it gives the
+// same verdict on every machine.
+const MaxModelSteps = 2_000_000
+
+// ModelResult is the result of [CheckModel].
+type ModelResult struct {
+	// Verdict is Ok, Illegal, Undecided or Empty.
+	Verdict Verdict
+	// Prefix explains the verdict Illegal. It has the completed operations of one partition in the order of their
+	// returns, and ends with the earliest result that was found to have no linearization.
+	Prefix []porcupine.Operation
+	// Panic is not nil if the verdict is Undecided because the model has panicked.
+	Panic *ModelPanic
+}
+
+// A ModelPanic is a panic in the Init, Step, Equal or Hash function of a model. Porcupine calls them on a goroutine of
+// its own, where the caller of [CheckModel] could not recover.
+type ModelPanic struct {
+	Value any    // the argument of panic
+	Stack string // the stack trace
+	// UnknownInput is the input of Step if it was called with a nil output, a common cause, or else nil.
+	UnknownInput any
+}
+
+// CheckModel decides with Porcupine whether a history is linearizable for the given model.
+//
+// An operation with a nil Output has an unknown outcome: it may take effect at any time after its call, or never, and
+// its Return is ignored. The model's Step must accept a nil output. A completed operation without a result therefore
+// needs a placeholder such as struct{}{}. CheckModel can decide histories with many more unknown outcomes than
+// Porcupine alone, because it skips orders of them that cannot make a difference.
+//
+// If the model has a Partition function, the result is that of the first illegal partition, or else of the first
+// undecided one.
+func CheckModel(m porcupine.Model, history []porcupine.Operation) ModelResult {
+	history = slices.Clone(history)
+	normalizeTimes(history)
+	parts := [][]porcupine.Operation{history}
+	if m.Partition != nil {
+		parts = m.Partition(history)
+	}
+
+	result := ModelResult{Verdict: Ok}
+	for _, part := range parts {
+		partResult := checkPartition(m, part)
+		if partResult.Verdict == Illegal {
+			return partResult
+		}
+		if result.Verdict == Ok {
+			result = partResult
+		}
+	}
+
+	if result.Verdict == Ok && len(completed(history)) == 0 {
+		result.Verdict = Empty
+	}
+	return result
+}
+
+func checkPartition(m porcupine.Model, history []porcupine.Operation) ModelResult {
+	result := searchModel(m, history)
+	if result.Verdict == Ok || result.Panic != nil {
+		return result
+	}
+
+	done := completed(history)
+	if result.Verdict == Illegal {
+		result.Prefix = done
+	}
+
+	// Every prefix of a linearizable history is linearizable, so bisection finds the first wrong result. It can also
+	// find an illegal prefix of a history that is too long to decide as a whole.
+	low, high := 0, len(done)
+	for low < high {
+		middle := (low + high) / 2
+		verdict := searchModel(m, historyUntil(history, done[middle].Return)).Verdict
+		if verdict == Illegal {
+			result = ModelResult{Verdict: Illegal, Prefix: done[:middle+1]}
+		}
+		if verdict == Ok {
+			low = middle + 1
+		} else {
+			high = middle
+		}
+	}
+	return result
+}
+
+// completed returns the operations that have an output, in the order of their returns.
+func completed(history []porcupine.Operation) []porcupine.Operation {
+	done := slices.DeleteFunc(slices.Clone(history), func(op porcupine.Operation) bool { return op.Output == nil })
+	slices.SortStableFunc(done, func(a, b porcupine.Operation) int { return cmp.Compare(a.Return, b.Return) })
+	return done
+}
+
+// historyUntil returns the operations that were called until the given time. One that is still in progress need not
+// have taken effect, but keeps its output in case it has.
+func historyUntil(history []porcupine.Operation, until int64) (prefix []porcupine.Operation) {
+	for _, op := range history {
+		if op.Call > until {
+			continue
+		}
+		if op.Return > until {
+			op.Return = never
+		}
+		prefix = append(prefix, op)
+	}
+	return prefix
+}
+
+// searchModel runs Porcupine once. The result has no Prefix.
+func searchModel(m porcupine.Model, history []porcupine.Operation) ModelResult {
+	guard := &modelGuard{model: m}
+	wrapped, history := pruner{classOf: classifyEqualInputs()}.wrap(guard.guardedModel(), history)
+	isLinearizable := porcupine.CheckOperations(wrapped, history)
+
+	switch {
+	case guard.panicked != nil:
+		return ModelResult{Verdict: Undecided, Panic: guard.panicked}
+	case isLinearizable:
+		return ModelResult{Verdict: Ok}
+	case guard.calls > MaxModelSteps:
+		return ModelResult{Verdict: Undecided}
+	default:
+		return ModelResult{Verdict: Illegal}
+	}
+}
+
+// classifyEqualInputs returns a [pruner.classOf] that is valid for every model: equal inputs have the same effect.
+func classifyEqualInputs() func(input any) int {
+	var inputs []any // indexed by class
+	return func(input any) int {
+		for class, other := range inputs {
+			if reflect.DeepEqual(input, other) {
+				return class
+			}
+		}
+		inputs = append(inputs, input)
+		return len(inputs) - 1
+	}
+}
+
+// A modelGuard ends a search after a panic or after MaxModelSteps, by rejecting all further steps. It needs no lock,
+// because Porcupine searches an unpartitioned history on one goroutine.
+type modelGuard struct {
+	model    porcupine.Model
+	calls    int
+	panicked *ModelPanic // the first panic, or nil
+}
+
+func (g *modelGuard) guardedModel() porcupine.Model {
+	guarded := porcupine.Model{Init: g.init, Step: g.step, Equal: g.equal}
+	if g.model.Hash != nil {
+		guarded.Hash = g.hash
+	}
+	return guarded
+}
+
+// call counts and runs f, and records a panic. After a panic, it does nothing.
+func (g *modelGuard) call(f func()) {
+	if g.panicked != nil {
+		return
+	}
+	defer func() {
+		if value := recover(); value != nil {
+			g.panicked = &ModelPanic{Value: value, Stack: string(debug.Stack())}
+		}
+	}()
+
+	g.calls++
+	f()
+}
+
+func (g *modelGuard) init() (state any) {
+	g.call(func() { state = g.model.Init() })
+	return state
+}
+
+func (g *modelGuard) step(state, input, output any) (ok bool, next any) {
+	if g.calls > MaxModelSteps || g.panicked != nil {
+		return false, state
+	}
+
+	g.call(func() { ok, next = g.model.Step(state, input, output) })
+	if g.panicked != nil && output == nil {
+		g.panicked.UnknownInput = input
+	}
+	return ok, next
+}
+
+func (g *modelGuard) equal(a, b any) (isEqual bool) {
+	g.call(func() {
+		if g.model.Equal != nil {
+			isEqual = g.model.Equal(a, b)
+		} else {
+			isEqual = a == b // This panics for a state that is not comparable.
+		}
+	})
+	return isEqual
+}
+
+func (g *modelGuard) hash(state any) (hash uint64) {
+	g.call(func() { hash = g.model.Hash(state) })
+	return hash
+}

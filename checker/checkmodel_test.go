@@ -1,0 +1,74 @@
+package checker
+
+import (
+	"math/rand/v2"
+	"slices"
+	"testing"
+
+	"github.com/anishathalye/porcupine"
+	"github.com/stretchr/testify/require"
+)
+
+// counterModel adds its input to a sum, and returns the sum.
+func counterModel() porcupine.Model {
+	return porcupine.Model{
+		Init: func() any { return 0 },
+		Step: func(state, input, output any) (bool, any) {
+			sum := state.(int) + input.(int)
+			return output == nil || output == sum, sum
+		},
+	}
+}
+
+func TestCheckModelAgreesWithPlainPorcupine(t *testing.T) {
+	verdicts := map[Verdict]int{}
+	for seed := range uint64(3000) {
+		g := generator{Rand: rand.New(rand.NewPCG(seed, 0)), keys: 1, values: 3, concurrent: 2, unknown: 0.3}
+		g.kinds = deletingKinds
+		h := g.history(10)
+		g.change(h)
+		history := operations(h)
+
+		r := CheckModel(model(), history)
+		verdicts[r.Verdict]++
+		require.Equal(t, porcupine.CheckOperations(model(), history), r.Verdict != Illegal, "seed %d", seed)
+	}
+	require.Greater(t, verdicts[Ok], 100)
+	require.Greater(t, verdicts[Illegal], 100)
+	require.Zero(t, verdicts[Undecided])
+}
+
+func TestCheckModelWithManyUnknownOutcomes(t *testing.T) {
+	impossible := porcupine.Operation{Input: 0, Output: -1, Call: 1, Return: 2}
+	equal := []porcupine.Operation{impossible}
+	distinct := []porcupine.Operation{impossible}
+	for i := range 40 {
+		equal = append(equal, porcupine.Operation{Input: 1})
+		distinct = append(distinct, porcupine.Operation{Input: 1 + i})
+	}
+
+	require.Equal(t, Illegal, CheckModel(counterModel(), equal).Verdict)
+	require.Equal(t, Undecided, CheckModel(counterModel(), distinct).Verdict)
+	require.Equal(t, Empty, CheckModel(counterModel(), equal[1:]).Verdict)
+}
+
+func TestCheckModelChecksEachPartition(t *testing.T) {
+	m := counterModel()
+	m.Partition = func(history []porcupine.Operation) [][]porcupine.Operation {
+		return slices.Collect(slices.Chunk(history, 1))
+	}
+	history := []porcupine.Operation{{Input: 1, Output: 1}, {Input: 2, Output: 2}, {Input: 3, Output: 4}}
+
+	require.Equal(t, ModelResult{Verdict: Ok}, CheckModel(m, history[:2]))
+	require.Equal(t, ModelResult{Verdict: Illegal, Prefix: history[2:]}, CheckModel(m, history))
+}
+
+func TestCheckModelReportsAPanic(t *testing.T) {
+	m := counterModel()
+	m.Step = func(state, _, output any) (bool, any) { return output.(int) > 0, state }
+
+	r := CheckModel(m, []porcupine.Operation{{Input: 7}, {Input: 1, Output: 1, Call: 1, Return: 2}})
+	require.Equal(t, Undecided, r.Verdict)
+	require.Equal(t, 7, r.Panic.UnknownInput)
+	require.Contains(t, r.Panic.Stack, t.Name())
+}
