@@ -8,11 +8,11 @@ import (
 	"github.com/raftcheck/raftcheck/checker"
 )
 
-// A Port carries the operations of one client to the subject.
+// A Port carries the operations of one client to the system under test.
 type Port interface {
-	// Has reports whether the subject has a kind of operation.
+	// Has reports whether the system has a kind of operation.
 	Has(checker.Kind) bool
-	// Try executes an operation of such a kind once. The caller has an instant of its own.
+	// Try executes an operation of a supported kind once. The caller has a virtual instant of its own.
 	Try(Operation) Answer
 }
 
@@ -34,10 +34,10 @@ func (op Operation) IsWritten(out checker.Output) bool {
 // An Answer is what a port has learned about an operation.
 type Answer struct {
 	Outcome checker.Outcome
-	Output  checker.Output // of an operation that is done
-	Index   int            // at which it is in the log, or 0
-	Server  int            // that was asked, or [AnyServer]
-	Pause   time.Duration  // of the client after this operation
+	Output  checker.Output // valid if Outcome is Done
+	Index   int            // the operation's log index, or 0 if unknown
+	Server  int            // the server that got the request, or [AnyServer]
+	Pause   time.Duration  // how long the client must wait before its next operation
 }
 
 // A Client executes operations through its port, and records them in the history. It is used by one goroutine at a
@@ -52,10 +52,10 @@ type Client struct {
 	Replace func(checker.Input) (other checker.Input, isReplaced bool)
 	*Workload
 
-	pool      *Pool
-	own       ownKeys
-	hasFailed bool // Its latest operation got no answer.
-	answerer  int  // the server that has answered last
+	pool       *Pool
+	private    privateKeys
+	lastFailed bool // The latest operation got no answer.
+	lastServer int  // the server that has answered last
 }
 
 // Get reads a key.
@@ -86,20 +86,24 @@ func (cl *Client) PutTo(server int, key, value string) (ok bool) {
 }
 
 // DoAt tries an operation once, at one server, which need not be leader. The client of a service chooses its servers
-// itself, so it ignores the server. If the subject lacks the operation, another one replaces it.
+// itself, so it ignores the server. If the system lacks the operation, another one replaces it.
 func (cl *Client) DoAt(server int, input checker.Input) (output checker.Output, ok bool) {
-	cl.Step() // an operation that begins in the instant in which another one ends would count as concurrent
-	op := cl.Begin(server, cl.adapt(input))
+	cl.Step() // An operation that began at the instant at which another one ends would count as concurrent with it.
+	input = cl.adapt(input)
+	op := cl.Begin(server, input)
 	answer := cl.Port.Try(op)
 	cl.End(op, answer)
+
 	ok = answer.Outcome == checker.Done
-	if cl.hasFailed = !ok; ok {
-		cl.answerer = answer.Server
+	cl.lastFailed = !ok
+	if ok {
+		cl.lastServer = answer.Server
 		cl.Saw(op.Input, answer.Output)
 		if op.IsWritten(answer.Output) {
 			cl.pool.sim.NoteAcknowledgement(server)
 		}
 	}
+
 	if answer.Pause > 0 {
 		cl.Sleep(answer.Pause)
 	}
@@ -112,24 +116,32 @@ const retryPause = 200 * time.Millisecond
 
 // Retry calls a function until it succeeds, and reports whether it did within the time.
 func (cl *Client) Retry(within time.Duration, try func() (ok bool)) (ok bool) {
-	for deadline := cl.pool.sim.NewDeadline(within); !try(); cl.Sleep(retryPause) {
+	deadline := cl.pool.sim.NewDeadline(within)
+	for {
+		if ok := try(); ok {
+			return true
+		}
 		if deadline.Missed() {
 			return false
 		}
+		cl.Sleep(retryPause)
 	}
-	return true
 }
 
 // ReadAll makes the last reads of a run at a server, so that the history shows lost writes. It reads each key of the
-// history until it gets an answer. If that takes longer than patience, it returns false and the key.
-func (cl *Client) ReadAll(server int, patience time.Duration) (unread string, ok bool) {
-	return cl.ReadEach(cl.pool.Keys(), server, patience)
+// history until it gets an answer. If that takes longer than the timeout, it returns false and the key.
+func (cl *Client) ReadAll(server int, timeout time.Duration) (unread string, ok bool) {
+	return cl.ReadEach(cl.pool.Keys(), server, timeout)
 }
 
 // ReadEach is [Client.ReadAll] for some keys.
-func (cl *Client) ReadEach(keys []string, server int, patience time.Duration) (unread string, ok bool) {
+func (cl *Client) ReadEach(keys []string, server int, timeout time.Duration) (unread string, ok bool) {
 	for _, key := range keys {
-		if !cl.Retry(patience, func() bool { _, ok := cl.GetFrom(server, key); return ok }) {
+		answered := cl.Retry(timeout, func() bool {
+			_, ok := cl.GetFrom(server, key)
+			return ok
+		})
+		if !answered {
 			return key, false
 		}
 	}
@@ -137,18 +149,19 @@ func (cl *Client) ReadEach(keys []string, server int, patience time.Duration) (u
 }
 
 // Repeat tries a write like an earlier one until it gets an answer, each time with a new value. It returns false if
-// that takes longer than patience.
-func (cl *Client) Repeat(write checker.Input, patience time.Duration) (ok bool) {
-	return cl.Retry(patience, func() bool {
+// that takes longer than the timeout.
+func (cl *Client) Repeat(write checker.Input, timeout time.Duration) (ok bool) {
+	return cl.Retry(timeout, func() bool {
 		write.Value = cl.Make(write.Kind, write.Key).Value
 		_, ok := cl.Do(write)
 		return ok
 	})
 }
 
-// Begin records that the client begins an operation. Only a subject that bypasses the port calls it.
+// Begin records that the client begins an operation. Only a system that bypasses the port calls it.
 func (cl *Client) Begin(server int, input checker.Input) Operation {
-	return Operation{cl.pool.Recorder.Call(cl.ID, server, input), server, input}
+	id := cl.pool.Recorder.Call(cl.ID, server, input)
+	return Operation{ID: id, Server: server, Input: input}
 }
 
 // End records the answer to an operation of Begin.
@@ -165,16 +178,20 @@ func (cl *Client) End(op Operation, answer Answer) {
 	}
 }
 
-// Between draws a duration whose logarithm is uniformly distributed.
-func (cl *Client) Between(least, most time.Duration) time.Duration {
-	return time.Duration(float64(least) * math.Pow(float64(most)/float64(least), cl.Rand.Float64()))
+// Between returns a random duration with a log-uniform distribution. Both bounds must be positive.
+func (cl *Client) Between(low, high time.Duration) time.Duration {
+	return time.Duration(float64(low) * math.Pow(float64(high)/float64(low), cl.Rand.Float64()))
 }
 
-// Step gives the client an instant of its own.
+// Step moves the client to a virtual instant of its own, after a random delay of less than a millisecond.
 func (cl *Client) Step() { cl.pool.sim.Sleep(time.Duration(cl.Rand.IntN(int(time.Millisecond)))) }
 
-// Sleep waits. Several clients may call it at the same instant.
+// Sleep lets virtual time pass. Clients that would wake at the same instant wake in the order of their IDs.
 func (cl *Client) Sleep(d time.Duration) { cl.pool.sim.SleepAs(cl.Caller(), d) }
 
-// Caller returns the number that orders the timers of the client among those of other clients.
+// Caller returns the number that orders the timers of the client among those of other clients. The scenario has 0.
 func (cl *Client) Caller() uint64 { return uint64(cl.ID) + 1 }
+
+// Yield moves the client to a virtual instant of its own, without a random delay. Clients that were woken at the same
+// instant call it before they touch shared state, so that their order does not depend on Go's scheduler.
+func (cl *Client) Yield() { cl.Sleep(0) }

@@ -28,8 +28,10 @@ func (s *store) Try(op Operation) (answer Answer) {
 		return Answer{Outcome: checker.Unknown}
 	}
 	s.state[op.Key], answer.Output = checker.Apply(s.state[op.Key], op.Input)
-	if answer.Outcome = checker.Done; op.Kind == checker.Append {
-		if answer.Output = (checker.Output{Hidden: true}); s.repeats {
+	answer.Outcome = checker.Done
+	if op.Kind == checker.Append {
+		answer.Output = checker.Output{Hidden: true}
+		if s.repeats {
 			s.state[op.Key], _ = checker.Apply(s.state[op.Key], op.Input)
 		}
 	}

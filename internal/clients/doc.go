@@ -1,10 +1,17 @@
-// Package clients has the clients of all subjects. A [Client] draws operations, sends them through the [Port] of its
-// subject, and records them in the history of its [Pool].
+// Package clients has the clients that all systems under test share. A [Client] generates operations, sends them
+// through the system's [Port], and records them in the client history of its [Pool].
 //
-//	kinds.go     the kinds of operations, and the functions of users that execute them
-//	client.go    executes and records one operation, and makes the last reads of a run
-//	workload.go  draws operations
-//	keys.go      draws keys
-//	followup.go  what comes after a random operation: swaps, deletes, and reads of deleted keys
-//	pool.go      the clients of a run: those that are busy all the time, and spare ones
+// Clients run on their own goroutines. A run is still deterministic because a client touches shared state only at a
+// virtual instant of its own, at which no other goroutine runs. [Client.Step], [Client.Sleep] and [Client.Yield] return
+// at such an instant.
+//
+//	client.go    executes and records one operation, and retries
+//	pool.go      the clients of a run, and their history
+//	busy.go      clients that execute random operations until they are stopped
+//	spare.go     clients for single operations in the background
+//	followup.go  what follows a random operation: compare-and-sets, deletes, and reads of deleted keys
+//	workload.go  generates operations
+//	keys.go      generates keys
+//	values.go    large values
+//	kinds.go     the kinds of operations, and the user's functions that execute them
 package clients

@@ -7,28 +7,34 @@ import (
 	"github.com/raftcheck/raftcheck/checker"
 )
 
-// ownKeys are the keys that only one client uses.
+// privateKeys are the keys that only one client uses, to test deletes.
 //
-// A write to a busy key soon hides that a server has missed its delete. So a client writes each of its own keys once,
-// deletes it a little later, and then only reads it.
-type ownKeys struct {
-	kept    []string      // those that exist, the oldest first
-	deleted []string      // in the order of their deletes
-	nextAt  time.Duration // the earliest time for another one
-	readAt  int           // the server that had answered when the client last read its deleted keys
+// On a shared key, the next write soon hides that a server has missed a delete. A client therefore writes each private
+// key once, deletes it a little later, and from then on only reads it.
+type privateKeys struct {
+	live          []string      // the keys that the client has not deleted yet, oldest first
+	deleted       []string      // in the order of their deletes
+	nextCreateAt  time.Duration // the earliest virtual time for another key
+	checkedServer int           // the client's lastServer when it last reread its deleted keys
 }
 
 const (
-	// keptKeys is how many of its own keys a client keeps.
-	keptKeys = 2
-	// rereadKeys is how many of its deleted keys a client reads when another server answers.
+	// livePrivateKeys is how many private keys a client keeps before it deletes the oldest.
+	livePrivateKeys = 2
+	// rereadKeys is how many of its deleted keys a client reads when a different server starts to answer.
 	rereadKeys = 4
+
+	// The chances of the optional operations in a follow-up.
+	swapOneIn   = 4
+	deleteOneIn = 20
+	rereadOneIn = 10
 )
 
 // Perform is [Client.DoAt] for an operation of a random schedule. If the state machine is under test, the client reads
 // the key after a write, and follows up. Without this read, Porcupine must try too many orders of concurrent writes.
 func (cl *Client) Perform(server int, input checker.Input) {
-	if cl.DoAt(server, input); cl.pool.habits.TestsState && input.Kind != checker.Get {
+	cl.DoAt(server, input)
+	if cl.pool.behavior.TestsState && input.Kind != checker.Get {
 		cl.Get(input.Key)
 	}
 	if server == AnyServer {
@@ -36,68 +42,97 @@ func (cl *Client) Perform(server int, input checker.Input) {
 	}
 }
 
-// followUp executes the optional operations that the subject has, after a random one on a key. It ends at an error.
+// followUp exercises CompareAndSet and Delete, if the system has them, after a random operation on a key. It stops at
+// the first error.
 func (cl *Client) followUp(key string) {
-	if cl.hasFailed || !cl.pool.habits.TestsState {
+	if cl.lastFailed || !cl.pool.behavior.TestsState {
 		return
 	}
-	if cl.changeSharedKey(key); cl.hasFailed || !cl.Port.Has(checker.Delete) {
+
+	cl.maybeChangeSharedKey(key)
+	if cl.lastFailed || !cl.Port.Has(checker.Delete) {
 		return
 	}
-	if cl.replaceOwnKey(key); !cl.hasFailed {
-		cl.readDeletedKeys()
+
+	cl.maybeRotatePrivateKeys(key)
+	if !cl.lastFailed {
+		cl.maybeReadDeletedKeys()
 	}
 }
 
-// changeSharedKey sometimes swaps or deletes a key. The swap expects the value that the client has just seen, so it
-// competes with the writes of other clients.
-func (cl *Client) changeSharedKey(key string) {
-	switch {
-	case cl.Port.Has(checker.CompareAndSet) && cl.seen[key] != "" && cl.Rand.IntN(4) == 0:
-		cl.Do(cl.Make(checker.CompareAndSet, key))
-	case cl.Port.Has(checker.Delete) && cl.Rand.IntN(20) == 0:
-		cl.Do(cl.Make(checker.Delete, key))
-	default:
+// maybeChangeSharedKey sometimes swaps or deletes a key, and reads the result. The swap expects the value that the
+// client has just seen, so it competes with the writes of other clients.
+func (cl *Client) maybeChangeSharedKey(key string) {
+	change, ok := cl.randomChange(key)
+	if !ok {
 		return
 	}
-	if !cl.hasFailed {
+
+	cl.Do(cl.Make(change, key))
+	if !cl.lastFailed {
 		cl.Get(key)
 	}
 }
 
-// replaceOwnKey writes a new key and deletes the oldest one, if it is time for that. The pauses grow, so a long run
-// does not have many keys.
-func (cl *Client) replaceOwnKey(prefix string) {
-	s, own := cl.pool.sim, &cl.own
-	if s.Now() < own.nextAt {
+func (cl *Client) randomChange(key string) (change checker.Kind, ok bool) {
+	if cl.Port.Has(checker.CompareAndSet) && cl.Seen(key) != "" {
+		if chosen := cl.Rand.IntN(swapOneIn) == 0; chosen {
+			return checker.CompareAndSet, true
+		}
+	}
+	if cl.Port.Has(checker.Delete) {
+		if chosen := cl.Rand.IntN(deleteOneIn) == 0; chosen {
+			return checker.Delete, true
+		}
+	}
+	return "", false
+}
+
+// maybeRotatePrivateKeys writes a new private key and deletes the oldest one, if that is due. The name begins with a
+// shared key, because some services choose the shard by the first letter.
+func (cl *Client) maybeRotatePrivateKeys(sharedKey string) {
+	s := cl.pool.sim
+	keys := &cl.private
+	if s.Now() < keys.nextCreateAt {
 		return
 	}
-	// Some services choose the shard by the first letter.
-	key := fmt.Sprintf("%s-%d-%d", prefix, cl.ID, len(own.kept)+len(own.deleted))
+
+	key := fmt.Sprintf("%s-%d-%d", sharedKey, cl.ID, len(keys.live)+len(keys.deleted))
 	cl.Do(cl.Make(checker.Put, key))
-	if own.kept = append(own.kept, key); len(own.kept) > keptKeys && !cl.hasFailed {
-		cl.Do(cl.Make(checker.Delete, own.kept[0]))
-		own.kept, own.deleted = own.kept[1:], append(own.deleted, own.kept[0])
+	keys.live = append(keys.live, key)
+
+	if len(keys.live) > livePrivateKeys && !cl.lastFailed {
+		oldest := keys.live[0]
+		cl.Do(cl.Make(checker.Delete, oldest))
+		keys.live = keys.live[1:]
+		keys.deleted = append(keys.deleted, oldest)
 	}
-	if len(own.kept) >= keptKeys {
-		most := s.Scaled(4*cl.pool.habits.LongestPause) * time.Duration(1+len(own.deleted))
-		own.nextAt = s.Now() + time.Duration(cl.Rand.Int64N(int64(most)))
+
+	// The interval grows with each deleted key, so that a long run does not have too many keys.
+	if len(keys.live) >= livePrivateKeys {
+		maxInterval := s.Scaled(4*cl.pool.behavior.LongestPause) * time.Duration(1+len(keys.deleted))
+		keys.nextCreateAt = s.Now() + time.Duration(cl.Rand.Int64N(int64(maxInterval)))
 	}
 }
 
-// readDeletedKeys reads the latest deleted keys when another server answers, because it may have installed a snapshot
-// or restarted. Otherwise it sometimes reads any deleted key.
-func (cl *Client) readDeletedKeys() {
-	own := &cl.own
-	if len(own.deleted) == 0 {
+// maybeReadDeletedKeys reads the latest deleted keys when a different server answers, because that server may have
+// installed a snapshot or restarted. Otherwise it sometimes reads a random deleted key.
+func (cl *Client) maybeReadDeletedKeys() {
+	keys := &cl.private
+	if len(keys.deleted) == 0 {
 		return
 	}
-	if cl.answerer != own.readAt {
-		own.readAt = cl.answerer
-		for _, key := range own.deleted[max(0, len(own.deleted)-rereadKeys):] {
+
+	if cl.lastServer != keys.checkedServer {
+		keys.checkedServer = cl.lastServer
+		for _, key := range keys.deleted[max(0, len(keys.deleted)-rereadKeys):] {
 			cl.Get(key)
 		}
-	} else if cl.Rand.IntN(10) == 0 {
-		cl.Get(own.deleted[cl.Rand.IntN(len(own.deleted))])
+		return
+	}
+
+	if chosen := cl.Rand.IntN(rereadOneIn) == 0; chosen {
+		key := keys.deleted[cl.Rand.IntN(len(keys.deleted))]
+		cl.Get(key)
 	}
 }

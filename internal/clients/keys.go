@@ -9,20 +9,26 @@ import (
 	"sync"
 )
 
-// Keys are the keys of some clients. A key is a prefix and a number. Clients need an instant of their own to draw one.
+// Keys generates the keys that a group of clients shares. A key consists of a prefix and a number. For a deterministic
+// run, a client must have a virtual instant of its own when it asks for a key.
 //
-// A key may retire, and the next number replaces it. So later writes do not hide the loss of its last value, and its
-// history stays short.
+// After some writes a key retires, and a key with the next number replaces it. This keeps the history of each key
+// short, and prevents later writes from hiding the loss of its last value.
 type Keys struct {
 	prefix       string
-	writesPerKey int
+	writesPerKey int // math.MaxInt if keys never retire
 
-	mu    sync.Mutex
-	inUse []key
-	next  int // the number of the next key
+	mu    sync.Mutex // guards the fields below
+	inUse []key      // has a constant length; a retired key stays until a write selects it
+	next  int        // the number of the next key
 }
 
-type key struct{ number, writes int }
+type key struct {
+	number int
+	writes int // The key is retired when this reaches writesPerKey.
+}
+
+func (k *Keys) name(number int) string { return k.prefix + strconv.Itoa(number) }
 
 // NewKeys returns n keys. Each retires after some writes, or never if writesPerKey is 0.
 func NewKeys(prefix string, n, writesPerKey int) *Keys {
@@ -33,7 +39,7 @@ func NewKeys(prefix string, n, writesPerKey int) *Keys {
 	return k
 }
 
-// RetireAll lets all keys retire before their next write.
+// RetireAll retires all keys, so that none of them is written again.
 func (k *Keys) RetireAll() {
 	k.mu.Lock()
 	defer k.mu.Unlock()
@@ -47,11 +53,12 @@ func (k *Keys) isInUse(name string) bool {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	return slices.ContainsFunc(k.inUse, func(key key) bool {
-		return key.writes < k.writesPerKey && k.prefix+strconv.Itoa(key.number) == name
+		return key.writes < k.writesPerKey && k.name(key.number) == name
 	})
 }
 
-func (k *Keys) toWrite(r *rand.Rand) string {
+// nextWriteKey selects a random key, replaces it if it has retired, and counts a write.
+func (k *Keys) nextWriteKey(r *rand.Rand) string {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	chosen := &k.inUse[r.IntN(len(k.inUse))]
@@ -60,16 +67,26 @@ func (k *Keys) toWrite(r *rand.Rand) string {
 		k.next++
 	}
 	chosen.writes++
-	return k.prefix + strconv.Itoa(chosen.number)
+	return k.name(chosen.number)
 }
 
-// toRead returns a key that is in use, or sometimes a recent one.
-func (k *Keys) toRead(r *rand.Rand) string {
+// nextReadKey selects a random key that is in use, or sometimes a recent one that may have retired.
+func (k *Keys) nextReadKey(r *rand.Rand) string {
+	const (
+		recentOneIn       = 5
+		recentGenerations = 3 // A generation has len(inUse) keys.
+	)
 	k.mu.Lock()
 	defer k.mu.Unlock()
+
 	number := k.inUse[r.IntN(len(k.inUse))].number
-	if k.next > len(k.inUse) && r.IntN(5) == 0 {
-		number = k.next - 1 - r.IntN(min(k.next, 3*len(k.inUse)))
+	if anyReplaced := k.next > len(k.inUse); !anyReplaced {
+		return k.name(number)
 	}
-	return k.prefix + strconv.Itoa(number)
+
+	if readRecent := r.IntN(recentOneIn) == 0; readRecent {
+		age := r.IntN(min(k.next, recentGenerations*len(k.inUse)))
+		number = k.next - 1 - age
+	}
+	return k.name(number)
 }

@@ -12,21 +12,22 @@ import (
 // A kind describes a kind of operation. [checker.Apply] specifies its effect.
 type kind struct {
 	checker.Kind
-	// function is its name in the client of a user.
+	// function is the name of the operation in the user's client.
 	function string
-	// weight is its share of the random operations. With 0, only followup.go uses it.
-	weight   int
+	// weight is the relative frequency of the kind in the default mix.
+	weight int
+	// hasValue means that the operation writes a value.
 	hasValue bool
-	// instead replaces the operation if the subject lacks it.
-	instead checker.Kind
+	// fallback replaces the operation if the system lacks it. It is "" for the required operations.
+	fallback checker.Kind
 }
 
 var kinds = []kind{
 	{Kind: checker.Get, function: "Get", weight: 4},
 	{Kind: checker.Put, function: "Put", weight: 3, hasValue: true},
-	{Kind: checker.Append, function: "Append", weight: 3, hasValue: true, instead: checker.Put},
-	{Kind: checker.CompareAndSet, function: "CompareAndSet", weight: 1, hasValue: true, instead: checker.Put},
-	{Kind: checker.Delete, function: "Delete", instead: checker.Get},
+	{Kind: checker.Append, function: "Append", weight: 3, hasValue: true, fallback: checker.Put},
+	{Kind: checker.CompareAndSet, function: "CompareAndSet", weight: 1, hasValue: true, fallback: checker.Put},
+	{Kind: checker.Delete, function: "Delete", fallback: checker.Get},
 }
 
 func kindOf(k checker.Kind) kind {
@@ -41,23 +42,28 @@ func FunctionOf(k checker.Kind) string {
 	return kindOf(k).function
 }
 
-// adapt returns an operation that the subject has. The client of a user never gets a compare-and-set that expects "",
-// as package raftiface promises.
+// adapt returns an operation that the system has. The client of a user never gets a compare-and-set that expects "",
+// as the contracts for services and programs guarantee.
 func (cl *Client) adapt(in checker.Input) checker.Input {
 	if cl.Replace != nil {
 		if other, isReplaced := cl.Replace(in); isReplaced {
 			return other
 		}
 	}
+
 	k := kindOf(in.Kind)
-	isEmptySwap := in.Kind == checker.CompareAndSet && in.Expect == "" && cl.pool.habits.TestsState
-	if k.instead == "" || cl.Port.Has(in.Kind) && !isEmptySwap {
+	isEmptySwap := in.Kind == checker.CompareAndSet && in.Expect == "" && cl.pool.behavior.TestsState
+	if k.fallback == "" {
 		return in
 	}
-	if !kindOf(k.instead).hasValue {
+	if cl.Port.Has(in.Kind) && !isEmptySwap {
+		return in
+	}
+
+	if !kindOf(k.fallback).hasValue {
 		in.Value = ""
 	}
-	return checker.Input{Kind: k.instead, Key: in.Key, Value: in.Value}
+	return checker.Input{Kind: k.fallback, Key: in.Key, Value: in.Value}
 }
 
 // Calls has a function for each kind of operation that the client of a user has.

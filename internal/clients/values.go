@@ -8,13 +8,15 @@ import (
 	"strconv"
 )
 
-// The history has a name for each large value, such as "4-6-65536B". Only the process of the clients has its bytes.
+// The client history stores a large value as a short name such as "4-6-65536B": the sixth value of client 4, with 65536
+// bytes. The content is a function of the name, so the client process can generate it for a write and verify it after a
+// read.
 
 const (
 	// MaxValueSize is the size of the largest value that a client may write.
 	MaxValueSize = 1_000_000
-	// longestName is the most bytes of a value in the history.
-	longestName = 64
+	// maxNameBytes is the maximum length, in bytes, of a value in the client history.
+	maxNameBytes = 64
 )
 
 // largeName matches the name at the beginning of a large value.
@@ -33,7 +35,7 @@ func ValueSize(value string) int {
 func ValidateValue(value string) error {
 	if ValueSize(value) > MaxValueSize || AbridgeValue(ExpandValue(value)) != value {
 		return fmt.Errorf(`want a value of at most %d bytes, or a name such as "1-1-5000B" for one of up to %d bytes; `+
-			"got %.70q", longestName, MaxValueSize, value)
+			"got %.70q", maxNameBytes, MaxValueSize, value)
 	}
 	return nil
 }
@@ -41,23 +43,30 @@ func ValidateValue(value string) error {
 // ExpandValue returns the bytes of a value of the history. Random letters follow a name, so compression gains little.
 func ExpandValue(value string) string {
 	bytes := make([]byte, ValueSize(value))
-	rest := bytes[copy(bytes, value):]
-	rand.NewChaCha8(sha256.Sum256([]byte(value))).Read(rest)
+	copy(bytes, value)
+
+	rest := bytes[len(value):]
+	seed := sha256.Sum256([]byte(value))
+	rand.NewChaCha8(seed).Read(rest)
 	for i, b := range rest {
 		rest[i] = 'a' + b%26
 	}
 	return string(bytes)
 }
 
-// AbridgeValue returns the value for the history. For damaged bytes, it is a description that no client has written.
+// AbridgeValue is the inverse of [ExpandValue]. For a corrupt value it returns a description of the damage, which no
+// client has written, so the checker rejects the read.
 func AbridgeValue(bytes string) string {
 	name := largeName.FindString(bytes)
-	if name == "" && len(bytes) > longestName {
-		return fmt.Sprintf("%s… (%d bytes)", bytes[:longestName/4], len(bytes))
-	} else if name == "" {
+	if name == "" && len(bytes) > maxNameBytes {
+		return fmt.Sprintf("%s… (%d bytes)", bytes[:maxNameBytes/4], len(bytes))
+	}
+	if name == "" {
 		return bytes
 	}
-	whole, equal := ExpandValue(name), 0
+
+	whole := ExpandValue(name)
+	equal := 0 // the length of the common prefix
 	for equal < min(len(bytes), len(whole)) && bytes[equal] == whole[equal] {
 		equal++
 	}

@@ -8,14 +8,14 @@ import (
 	"github.com/raftcheck/raftcheck/checker"
 )
 
-// A Mix has the kinds of random operations, each as often as it is likely.
+// A Mix is a distribution of operation kinds: each kind occurs in proportion to its probability.
 type Mix []checker.Kind
 
-// usualMix is the mix of clients that draw during a run.
-var usualMix = mixOf(func(k kind) int { return k.weight })
+// defaultMix is the mix of the busy clients.
+var defaultMix = mixOf(func(k kind) int { return k.weight })
 
-// Writes is the usual mix without reads.
-var Writes = slices.DeleteFunc(slices.Clone(usualMix), func(k checker.Kind) bool { return k == checker.Get })
+// Writes is the default mix without reads.
+var Writes = slices.DeleteFunc(slices.Clone(defaultMix), func(k checker.Kind) bool { return k == checker.Get })
 
 // Reads has only reads.
 var Reads = Mix{checker.Get}
@@ -37,15 +37,16 @@ func mixOf(share func(kind) int) (mix Mix) {
 	return mix
 }
 
-// A Workload draws the operations of one client. Each write has a unique value. It is used by one goroutine at a time.
+// A Workload generates the operations of one client. Each write has a unique value. It is used by one goroutine at a
+// time.
 type Workload struct {
-	// Suffix, if not nil, draws the end of each value.
+	// Suffix, if not nil, generates the end of each value.
 	Suffix func() string
 
-	client int
-	format string
+	client int    // the ID
+	format string // see NewWorkload
 	rand   *rand.Rand
-	values int               // how many it has drawn
+	values int               // the number of values generated so far
 	seen   map[string]string // by key, the latest value that the client has read or written
 }
 
@@ -59,9 +60,9 @@ func NewWorkload(client int, format string, r *rand.Rand) *Workload {
 func (w *Workload) Generate(mix Mix, keys *Keys) checker.Input {
 	k := mix[w.rand.IntN(len(mix))]
 	if k == checker.Get {
-		return w.Make(k, keys.toRead(w.rand))
+		return w.Make(k, keys.nextReadKey(w.rand))
 	}
-	return w.Make(k, keys.toWrite(w.rand))
+	return w.Make(k, keys.nextWriteKey(w.rand))
 }
 
 // Make returns an operation of a kind on a key. A compare-and-set expects the value that the client has seen last.
@@ -80,9 +81,10 @@ func (w *Workload) Make(k checker.Kind, key string) checker.Input {
 	return in
 }
 
-// Saw records the result of an operation.
+// Saw records the value that a key had after a completed operation.
 func (w *Workload) Saw(in checker.Input, out checker.Output) {
-	if in.Kind == checker.Get || in.Kind == checker.Append || in.Kind == checker.CompareAndSet && !out.Swapped {
+	isFailedSwap := in.Kind == checker.CompareAndSet && !out.Swapped
+	if in.Kind == checker.Get || in.Kind == checker.Append || isFailedSwap {
 		w.seen[in.Key] = out.Value
 	} else {
 		w.seen[in.Key] = in.Value

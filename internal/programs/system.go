@@ -1,13 +1,21 @@
 package programs
 
 import (
+	"cmp"
+	"runtime"
 	"testing"
 
+	"github.com/raftcheck/raftcheck/internal/machine"
+	"github.com/raftcheck/raftcheck/internal/programs/servers"
 	"github.com/raftcheck/raftcheck/internal/rules"
 	"github.com/raftcheck/raftcheck/internal/scenario"
 	"github.com/raftcheck/raftcheck/internal/sim"
+	"github.com/raftcheck/raftcheck/labrpc/trace"
 	"github.com/raftcheck/raftcheck/raftiface"
 )
+
+// Setup is a description of a program, together with its compiled binaries.
+type Setup = servers.Setup
 
 // System returns the system under test for [scenario.Scenario.Program].
 func System(setup Setup) scenario.System { return system{setup} }
@@ -20,10 +28,76 @@ func (s system) Describe() raftiface.Implementation { return s.Implementation() 
 func (system) CanOmit() bool { return false }
 
 func (s system) Play(t *testing.T, sc scenario.Scenario, config sim.Config) *rules.Result {
-	s.StartsOld = sc.StartsOld
-	steps := func(c *Programs) { sc.Program(c.Sim, c) }
-	if sc.RunsTwice {
-		return RunTwice(t, sc.Configure(config), s.Setup, steps)
+	r := runner{setup: s.Setup, config: sc.Configure(config), steps: sc.Program}
+	r.setup.StartsOld = sc.StartsOld
+	if sc.RunsTwice && s.IsNative() {
+		return r.runTwice(t)
 	}
-	return Run(t, sc.Configure(config), s.Setup, steps)
+	result, _ := r.run(t)
+	return result
+}
+
+// A runner runs one scenario with one seed.
+type runner struct {
+	setup        Setup
+	config       sim.Config
+	steps        func(*sim.Sim, scenario.Programs)
+	logsSyscalls bool
+}
+
+// run runs the scenario on new machines. It returns the checked result and, with logsSyscalls, the syscalls of the
+// supervised processes.
+func (r runner) run(t *testing.T) (*rules.Result, []machine.Call) {
+	config := r.simConfig()
+	idleTimeout := config.Limits.Timeout / 2
+	machines, err := machine.NewCluster(machine.Config{
+		Servers:   config.Replicas,
+		Members:   raftiface.AllVoters(cmp.Or(config.Members, config.Replicas)),
+		Seed:      config.Seed,
+		Date:      config.Date,
+		Contents:  config.Contents,
+		Timeout:   idleTimeout,
+		Decode:    r.setup.Decode,
+		LogsCalls: r.logsSyscalls,
+	})
+	if err != nil {
+		f := &rules.Failure{Property: rules.Harness, What: []string{err.Error()}, External: true}
+		return &rules.Result{Replicas: config.Replicas, Failure: f, Trace: &trace.Log{}}, nil
+	}
+	defer machines.Close()
+
+	// Only one goroutine or process runs at a time, so further CPUs would be woken in vain.
+	previousProcs := runtime.GOMAXPROCS(1)
+	defer runtime.GOMAXPROCS(previousProcs)
+	if r.setup.IsNative() {
+		unpin := machine.Pin()
+		defer unpin()
+	}
+
+	p := connect(config, servers.Config{
+		Program:     r.setup,
+		Machines:    machines,
+		InitialSize: cmp.Or(r.config.Members, r.config.Replicas),
+		IdleTimeout: idleTimeout,
+	})
+	result := p.Sim.Run(t, func() { r.steps(p.Sim, p) })
+	p.Validator.CompleteResult(result)
+	return result, machines.Calls()
+}
+
+// simConfig adapts the scenario's configuration to the program.
+func (r runner) simConfig() sim.Config {
+	config := r.config
+	config.Implementation = r.setup.Implementation()
+	config.Implementation.MayLeak = true
+	if r.setup.Joins { // The protocol invariants see a cluster that grows from one member.
+		config.Members = 1
+	}
+
+	// The simulated disks are in this process. They count twice, because half of the limit is for garbage.
+	if config.Limits.Memory > 0 {
+		const mebibyte = 1 << 20
+		config.Limits.Memory += 2 * config.Replicas * machine.DiskMemory / mebibyte
+	}
+	return config
 }

@@ -18,6 +18,7 @@ import (
 	"github.com/raftcheck/raftcheck/internal/gotest"
 	"github.com/raftcheck/raftcheck/internal/machine"
 	"github.com/raftcheck/raftcheck/internal/programs"
+	"github.com/raftcheck/raftcheck/internal/programs/workload"
 	"github.com/raftcheck/raftcheck/internal/terminal"
 	"github.com/raftcheck/raftcheck/internal/worker"
 	"github.com/raftcheck/raftcheck/raftiface/programiface"
@@ -50,7 +51,7 @@ func Build(t *testing.T, p programiface.Program, race bool) programs.Setup {
 	call := nextCall(t)
 	if gotest.IsClientProcess() {
 		if os.Getenv(callVar) == call {
-			programs.ServeClients(p, protocol.Control)
+			workload.ServeClients(p, protocol.Control)
 		}
 		return programs.Setup{Program: p}
 	}

@@ -14,6 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/raftcheck/raftcheck/internal/programs"
+	"github.com/raftcheck/raftcheck/internal/programs/workload"
 	"github.com/raftcheck/raftcheck/internal/rules"
 	"github.com/raftcheck/raftcheck/raftiface/programiface"
 )
@@ -111,7 +112,7 @@ func withHang(get getFunc, host string) getFunc {
 			open = append(open, conn)
 			_, err = io.WriteString(conn, "GE")
 		}
-		return "", errors.Join(programs.ErrSilentClient, err)
+		return "", errors.Join(workload.ErrSilentClient, err)
 	}
 }
 

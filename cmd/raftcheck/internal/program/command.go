@@ -14,7 +14,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/raftcheck/raftcheck/internal/programs"
+	"github.com/raftcheck/raftcheck/internal/programs/workload"
 	"github.com/raftcheck/raftcheck/raftiface/programiface"
 )
 
@@ -124,7 +124,7 @@ func (c *command) readReplies(process *exec.Cmd, output io.Reader) {
 // fatalf ends the process of the clients. The result quotes its last lines.
 func fatalf(format string, args ...any) {
 	fmt.Fprintf(os.Stderr, format+"\n", args...)
-	os.Exit(programs.ClientErrorStatus)
+	os.Exit(workload.ClientErrorStatus)
 }
 
 // receive passes a line of the command to the operation that waits for it.
@@ -210,7 +210,7 @@ func (c *command) timedOut(operation string, err error) error {
 		return err
 	}
 	return fmt.Errorf("%w to %s. It must write and flush a line with the id of each question, "+
-		"with an error if the timeout has passed", programs.ErrSilentClient, operation)
+		"with an error if the timeout has passed", workload.ErrSilentClient, operation)
 }
 
 // err returns nil for a success.

@@ -25,6 +25,7 @@ import (
 	"github.com/raftcheck/raftcheck/internal/machine"
 	"github.com/raftcheck/raftcheck/internal/machine/supervisor"
 	"github.com/raftcheck/raftcheck/internal/programs"
+	"github.com/raftcheck/raftcheck/internal/programs/workload"
 	"github.com/raftcheck/raftcheck/internal/results"
 	"github.com/raftcheck/raftcheck/internal/scenario"
 	"github.com/raftcheck/raftcheck/internal/worker"
@@ -45,7 +46,7 @@ func test(ctx context.Context, args []string, stdout io.Writer) (exit int, err e
 	if name := os.Getenv(clientsVar); name != "" {
 		p, err := read(name)
 		if err == nil {
-			programs.ServeClients(p, supervisor.Control)
+			workload.ServeClients(p, supervisor.Control)
 		}
 		return cli.NotChecked, err
 	}

@@ -1,0 +1,56 @@
+package programs
+
+import (
+	"fmt"
+	"testing"
+
+	"github.com/raftcheck/raftcheck/internal/machine"
+	"github.com/raftcheck/raftcheck/internal/rules"
+)
+
+// runTwice runs the scenario, and if it passes, runs it again to see whether the program is deterministic. It returns
+// the first result unless the second run fails, and adds a hint if the syscalls differ.
+func (r runner) runTwice(t *testing.T) *rules.Result {
+	r.logsSyscalls = true
+	result, first := r.run(t)
+	if result.Failure != nil || result.Program == nil {
+		return result
+	}
+
+	r.config.Watch = nil
+	secondResult, second := r.run(t)
+	if secondResult.Failure != nil {
+		result = secondResult
+	}
+	if result.Program == nil { // The second run was abandoned, or could not start.
+		return result
+	}
+
+	common := 0
+	for common < min(len(first), len(second)) && first[common] == second[common] {
+		common++
+	}
+	if common == len(first) && common == len(second) {
+		result.Program.ReproducedSyscalls = common
+		return result
+	}
+
+	result.Program.DivergedSeeds = 1
+	result.Hints = append(result.Hints, "the program does NOT repeat with the same seed, so a failure may not replay. "+
+		describeDifference(first[common:], second[common:]))
+	return result
+}
+
+// describeDifference describes two lists of syscalls that differ in their first element.
+func describeDifference(first, second []machine.Call) string {
+	describe := func(calls []machine.Call) string {
+		if len(calls) == 0 {
+			return "missing"
+		}
+		return calls[0].String()
+	}
+	if a, b := describe(first), describe(second); a != b {
+		return fmt.Sprintf("The first call that differs is %s in one run, and %s in the other", a, b)
+	}
+	return fmt.Sprintf("The first call that differs is %v. It has other data, another place or another time", first[0])
+}

@@ -1,0 +1,90 @@
+package faults
+
+import (
+	"cmp"
+	"fmt"
+	"time"
+
+	"github.com/raftcheck/raftcheck/internal/sim"
+)
+
+// Kill ends a server like kill -9. The kernel keeps what the process has written, until the power fails.
+func (f *Injector) Kill(server int) {
+	f.injectIfUp(server, "kill", fmt.Sprintf("kill -9 server %d", server), f.cluster.KillOrReboot)
+}
+
+// stopTimeout is how long a server may take to exit after SIGTERM. It is Docker's default.
+const stopTimeout = 10 * time.Second
+
+// Shutdown sends SIGTERM to a server, and waits until it has exited. A server that takes too long is killed.
+func (f *Injector) Shutdown(server int) {
+	f.injectIfUp(server, "shutdown", fmt.Sprintf("SIGTERM to server %d", server), func(in *sim.Instance) {
+		f.cluster.Servers[server].Terminate()
+		exited := f.sim.Until(stopTimeout, in.IsDown)
+		if !exited {
+			f.sim.Note("kill -9 server %d, which has not exited after %v", server, stopTimeout)
+			f.cluster.KillOrReboot(in)
+		}
+	})
+}
+
+// Upgrade makes a server run the current version of the program from its next start on.
+func (f *Injector) Upgrade(server int) {
+	f.sim.Require(f.cluster.Program.UpgradeFrom != "",
+		"the schedule upgrades a server, but Program.UpgradeFrom is not set")
+	version := cmp.Or(f.cluster.Program.Main, "the present version")
+	f.sim.Inject("upgrade", []int{server}, fmt.Sprintf("server %d gets %s", server, version), func() {
+		f.cluster.Servers[server].Upgrade()
+	})
+}
+
+// ResetConnections resets all TCP connections of a server.
+func (f *Injector) ResetConnections(server int) {
+	f.injectIfUp(server, "reset", fmt.Sprintf("reset the connections of server %d", server), func(*sim.Instance) {
+		connections := f.cluster.Servers[server].Machine.ResetConnections()
+		if connections > 0 {
+			f.sim.CountFault()
+		}
+	})
+}
+
+// PauseProcess pauses a server for the given time, like SIGSTOP and SIGCONT. It implements [sim.Hooks.Pause].
+func (f *Injector) PauseProcess(server int, d time.Duration) {
+	f.pausedUntil = max(f.pausedUntil, f.sim.Now()+d)
+	f.cluster.Servers[server].Machine.Pause(d)
+}
+
+// normalSpeedPercent is the speed of a clock without drift.
+const normalSpeedPercent = 100
+
+// SetClock moves the wall clock of a server forward or back, and sets the speed of its clocks in percent. The program
+// must declare AnyClocks.
+func (f *Injector) SetClock(server int, jump time.Duration, percent int) {
+	f.sim.Require(f.cluster.Program.AnyClocks, "the schedule changes a clock, but Program.AnyClocks is not set")
+	text := fmt.Sprintf("the clock of server %d jumps by %v, and runs at %d%%", server, jump, percent)
+	f.sim.Inject("clock", []int{server}, text, func() {
+		if jump != 0 || percent != normalSpeedPercent {
+			f.sim.CountFault()
+		}
+		f.cluster.Servers[server].Machine.SetClock(jump, percent)
+	})
+}
+
+// DelayLocks delays one lock in n by up to maxDelay, at some places in the code of all running servers.
+// A maxDelay of 0 heals the fault.
+func (f *Injector) DelayLocks(n int, maxDelay time.Duration) {
+	text := fmt.Sprintf("one lock in %d stalls for up to %v", n, maxDelay)
+	if maxDelay == 0 {
+		n = 0
+		text = "no lock stalls"
+	}
+
+	// The seed selects the locks, and differs between runs and between faults with different parameters.
+	seed := (f.sim.Seed() << 32) ^ (uint64(n) * uint64(maxDelay))
+	f.sim.Inject("stall", nil, text, func() {
+		for i, s := range f.cluster.Servers {
+			f.countOnEffect(i)
+			s.Machine.StallLocks(n, maxDelay, seed)
+		}
+	})
+}

@@ -1,0 +1,86 @@
+package servers
+
+import (
+	"fmt"
+	"strings"
+
+	"github.com/raftcheck/raftcheck/internal/bubble"
+	"github.com/raftcheck/raftcheck/internal/machine"
+	"github.com/raftcheck/raftcheck/internal/programs/logs"
+	"github.com/raftcheck/raftcheck/internal/rules"
+	"github.com/raftcheck/raftcheck/internal/sanitizer"
+)
+
+// RaiseTimeoutAdvice is the advice for a run that has reached a limit on real time or CPU time.
+const RaiseTimeoutAdvice = "virtual time hardly advances while a process works, so it must sleep when it waits for " +
+	"something. If it really needs this long, raise Options.WallTimeout (wall-timeout in a YAML file)"
+
+// ExitFailure describes the unexpected exit of the named process. The lines are the end of its log, with their times.
+func (c *Cluster) ExitFailure(process string, lines []string, exit machine.Exit) rules.Failure {
+	var f rules.Failure
+	firstLine, _, _ := strings.Cut(strings.TrimSpace(exit.Crash), "\n")
+	switch {
+	case exit.Err != nil:
+		return c.sim.Failure(rules.Harness, exit.Err.Error())
+	case exit.Sanitizer != "":
+		return c.sanitizerFailure(process, exit.Sanitizer)
+	case exit.TooLarge:
+		f = c.LimitFailure(fmt.Sprintf("%s has taken more than %d GiB of memory, which is the most "+
+			"that a simulated machine has", process, machine.MostMemory>>30))
+	case exit.Overloaded != "":
+		return c.LimitFailure(exit.Overloaded, RaiseTimeoutAdvice)
+	case exit.Endless:
+		f = c.LimitFailure(process+" has run in a loop for seconds without waiting",
+			"raftcheck cannot tell an endless loop from a long computation. If this code does end, make it cheaper "+
+				"in the test")
+	case exit.Killed:
+		f = c.LimitFailure(fmt.Sprintf("a signal from outside of the test has ended %s with status %d, "+
+			"perhaps because the host ran out of memory", process, exit.Status))
+	case exit.Hung:
+		f = c.LimitFailure(fmt.Sprintf("%s has not become idle within %v of real time",
+			process, c.IdleTimeout), RaiseTimeoutAdvice)
+	case exit.Crash != "":
+		f = c.sim.Failure(rules.NoPanic, process+" crashed: "+logs.Truncate(firstLine))
+		f.Quote = firstLine
+	default:
+		f = c.sim.Failure(rules.ServerError, fmt.Sprintf("%s exited with status %d", process, exit.Status))
+		if len(lines) > 0 {
+			lastLine := strings.TrimSpace(lines[len(lines)-1])
+			_, f.Quote, _ = strings.Cut(lastLine, "  ") // Drop the time.
+		}
+	}
+
+	f.Detail = exit.Crash
+	f.Places = bubble.Culprit(exit.Crash)
+	if exit.Place != "" {
+		f.Places = []string{exit.Place}
+	}
+	if len(f.Places) > 0 {
+		f.What[0] += ", in " + f.Places[0]
+	}
+	f.What = append(f.What, logs.Quote(process, lines))
+	return f
+}
+
+// sanitizerFailure describes the report of a sanitizer, and quotes its beginning.
+func (c *Cluster) sanitizerFailure(process, report string) rules.Failure {
+	const maxLines = 40
+	lines := strings.Split(strings.TrimSpace(report), "\n")
+	quoted := strings.Join(lines[:min(len(lines), maxLines)], "\n  ")
+
+	f := *sanitizer.Failure(report)
+	f.At = c.sim.Now()
+	f.Causes = []string{process + " printed:\n  " + quoted}
+	return f
+}
+
+// LimitFailure returns the failure of a run that has needed too much time or memory.
+func (c *Cluster) LimitFailure(what string, causes ...string) rules.Failure {
+	f := c.sim.Failure(rules.ResourceLimit, what)
+	f.Causes = causes
+	f.External = true
+	return f
+}
+
+// isErrorExit reports whether a result of [Cluster.ExitFailure] is an orderly exit, as opposed to a crash or a limit.
+func isErrorExit(f rules.Failure) bool { return f.Property == rules.ServerError && !f.External }

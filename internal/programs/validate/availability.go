@@ -1,0 +1,253 @@
+package validate
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/raftcheck/raftcheck/checker"
+	"github.com/raftcheck/raftcheck/internal/clients"
+	"github.com/raftcheck/raftcheck/internal/programs/workload"
+	"github.com/raftcheck/raftcheck/internal/scenario"
+	"github.com/raftcheck/raftcheck/internal/sim"
+)
+
+// consecutiveWrites is how many writes in a row a server must accept to count as available.
+const consecutiveWrites = 5
+
+// Probe heals all faults, waits until all servers are back and the program accepts writes, and checks the given
+// guarantees. The next fault therefore hits a working cluster, even if the program is slow to start or to elect.
+func (v *Validator) Probe(guarantees []sim.Guarantee) {
+	unreachable := slices.DeleteFunc(v.cluster.MemberIDs(), v.sim.Connected) // before RunProbe heals the network
+	v.sim.RunProbe(guarantees, v.canTolerate, func(victims []int) {
+		client := v.workload.Prober()
+		switch {
+		case victims != nil: // The simulator has chosen the servers for sim.Spare, and counts the guarantee itself.
+			v.faults.HealMachines(victims...)
+			v.checkAvailableWithout(client, victims)
+		case slices.Contains(guarantees, sim.Spare) && v.canTolerate(unreachable):
+			v.faults.HealMachines(unreachable...)
+			checked := v.checkAvailableWithout(client, unreachable)
+			if checked {
+				v.sim.CountGuarantee(sim.Spare)
+			}
+		default:
+			v.faults.HealMachines()
+		}
+
+		v.sim.RestartAll()
+		v.AwaitMembershipChanges()
+		v.sim.TimeRecovery("each server was back", nil, v.cluster.RecoveryTime(), func() { v.awaitRecovery(client) })
+		v.operator.FinishChanges()
+		v.checkLoadedKeys(client)
+		v.workload.ResumeClients()
+
+		if slices.Contains(guarantees, scenario.Minorities) {
+			v.checkMinorities(client)
+		}
+	})
+}
+
+// canTolerate reports whether absent is a non-empty set of servers without which the cluster must stay available.
+func (v *Validator) canTolerate(absent []int) bool {
+	return 0 < len(absent) && len(absent) <= v.cluster.FaultTolerance() && v.operator.IsIdle()
+}
+
+// AwaitMembershipChanges waits for the operator's pending changes, with the full timeout for each. All faults must be
+// healed.
+func (v *Validator) AwaitMembershipChanges() {
+	for {
+		pending := v.operator.PendingChanges()
+		if pending == 0 {
+			return
+		}
+		advanced := v.sim.Until(v.timeout(), func() bool { return v.operator.PendingChanges() < pending })
+		if !advanced {
+			v.failLiveness("%s has failed for %v after the faults stopped", v.operator.Activity(), v.timeout())
+		}
+	}
+}
+
+// awaitRecovery restarts the servers that are down, and waits until they are back and the program accepts writes.
+func (v *Validator) awaitRecovery(client *workload.Client) {
+	v.sim.RestartAll()
+	v.workload.RecordHealing()
+	if _, unmet := v.awaitWrites(client, v.cluster.MemberIDs()); unmet != "" {
+		v.failLiveness("no server has %s within %v after the faults stopped", unmet, v.timeout())
+	}
+
+	for _, i := range v.cluster.MemberIDs() {
+		if !v.allServersAnswer { // Nothing shows when a follower is back, so it gets as long as at the first start.
+			readyAt := v.cluster.Servers[i].Status().StartedAt + v.cluster.FormationTime()
+			v.sim.Sleep(readyAt - v.sim.Now())
+			continue
+		}
+
+		answered := client.Retry(v.timeout(), func() bool { return client.GetProbeKey(i) })
+		if !answered {
+			v.failLiveness("server %d has not answered %s within %v after the faults stopped",
+				i, client.DescribeRead(workload.ProbeKey), v.timeout())
+		}
+	}
+}
+
+// checkMinorities checks [scenario.Minorities]: it disconnects random maximal minorities until each member has been in
+// one of them.
+func (v *Validator) checkMinorities(client *workload.Client) {
+	members := v.cluster.MemberIDs()
+	minoritySize := v.cluster.FaultTolerance()
+	if minoritySize <= 0 {
+		if len(members) < v.cluster.InitialSize {
+			v.sim.NoteNotReached(fmt.Sprintf("only the members %v were left, which cannot spare a server", members))
+		}
+		return
+	}
+	v.awaitPromotion()
+
+	order := v.sim.Rand.Perm(len(members))
+	checkedAll := true
+	for first := 0; first < len(members); first += minoritySize {
+		var minority []int
+		for i := first; i < first+minoritySize; i++ {
+			minority = append(minority, members[order[i%len(members)]])
+		}
+		slices.Sort(minority)
+
+		keys := v.writeAtEach(client, minority)
+		checked := v.checkAvailableWithout(client, minority, keys...)
+		if !checked {
+			checkedAll = false
+		}
+	}
+
+	if checkedAll {
+		v.sim.CountGuarantee(scenario.Minorities)
+	}
+	v.awaitRecovery(client)
+}
+
+// awaitPromotion waits, with the busy clients paused, until the latest new server must be a voter.
+func (v *Validator) awaitPromotion() {
+	if remaining := v.operator.TimeUntilPromotion(); remaining > 0 {
+		v.workload.PauseClients()
+		v.sim.Sleep(remaining)
+		v.workload.ResumeClients()
+	}
+}
+
+// writeAtEach writes a fresh key with a value of the maximum size at each target, and returns the acknowledged keys.
+// No client has read them, so only replication can have brought them to other servers.
+func (v *Validator) writeAtEach(client *workload.Client, targets []int) (keys []string) {
+	restore := client.UseMaxValueSize()
+	defer restore()
+
+	for _, server := range targets {
+		client.Retry(v.cluster.Election/5, func() bool { // Give up soon, because a follower may always refuse.
+			key, ok := client.PutFreshKey(server)
+			if ok {
+				keys = append(keys, key)
+			}
+			return ok
+		})
+	}
+	return keys
+}
+
+// checkAvailableWithout disconnects a minority, and requires that the majority accepts writes and answers reads,
+// including reads of the given keys. It returns false if the simulator has omitted the partition.
+func (v *Validator) checkAvailableWithout(client *workload.Client, minority []int, keys ...string) (checked bool) {
+	v.sim.Separate(minority)
+	if slices.ContainsFunc(minority, v.sim.Connected) {
+		return false
+	}
+	for _, server := range minority { // Otherwise a client could follow a redirect to the minority.
+		v.sim.Network().Link(v.cluster.ClientNode(), server).Cut()
+	}
+
+	majority := slices.DeleteFunc(v.cluster.MemberIDs(), func(i int) bool { return slices.Contains(minority, i) })
+	lastWrite, unmet := v.awaitWrites(client, majority)
+	if unmet == "" && client.Has(checker.Get) {
+		unmet = v.awaitReads(client, majority, lastWrite.Server, keys)
+	}
+	if unmet != "" {
+		v.failLiveness("none of the servers %v has %s within %v while the servers %v were away. "+
+			"They are a majority, and there was no other fault", majority, unmet, v.timeout(), minority)
+	}
+	v.evidence.Outages += len(minority)
+
+	// The minority has missed the last write, so an answer from its own state is a stale read.
+	for _, server := range minority {
+		v.sim.Network().Link(v.cluster.ClientNode(), server).Heal()
+	}
+	for _, server := range minority {
+		if v.sim.IsUp(server) {
+			v.workload.ShortTimeoutClient().GetFrom(server, lastWrite.Key)
+		}
+	}
+
+	v.sim.Separate(nil)
+	return true
+}
+
+// awaitWrites tries the given servers in turn until one accepts consecutiveWrites writes, and returns the last write.
+// After a timeout, unmet completes the sentence "no server has ...". Otherwise it is "".
+func (v *Validator) awaitWrites(client *workload.Client, among []int) (last clients.Operation, unmet string) {
+	unmet = "answered " + client.DescribeRead("")
+	targets := rotation{servers: among}
+	accepted := client.Retry(v.timeout(), func() bool {
+		server := targets.current()
+		targets.advance()
+		// Read first, because each failed write makes the history harder to check.
+		if ok := client.GetProbeKey(server); !ok {
+			return false
+		}
+
+		unmet = fmt.Sprintf("accepted %d writes in a row", consecutiveWrites)
+		for range consecutiveWrites {
+			write := client.Generate(clients.Mix{checker.Put}, v.workload.Keys)
+			last = clients.Operation{Server: server, Input: write}
+			if _, ok := client.DoAt(server, write); !ok {
+				return false
+			}
+		}
+		return true
+	})
+	if accepted {
+		return last, ""
+	}
+	return last, unmet
+}
+
+// awaitReads reads the given keys and some random old ones, because a corrupt copy may show only while its server is
+// the leader. It begins with the server first, and moves on after an error. The result is as for awaitWrites.
+func (v *Validator) awaitReads(client *workload.Client, among []int, first int, keys []string) (unmet string) {
+	const oldKeys = 10
+	allKeys := v.workload.Pool.Keys()
+	for range oldKeys {
+		keys = append(keys, allKeys[client.Rand.IntN(len(allKeys))])
+	}
+
+	targets := rotation{servers: among, index: slices.Index(among, first)}
+	for _, key := range keys {
+		answered := client.Retry(v.timeout(), func() bool {
+			_, ok := client.GetFrom(targets.current(), key)
+			if !ok {
+				targets.advance()
+			}
+			return ok
+		})
+		if !answered {
+			return "answered a read of key " + key
+		}
+	}
+	return ""
+}
+
+// A rotation selects servers round-robin.
+type rotation struct {
+	servers []int // not empty
+	index   int   // of the current server
+}
+
+func (r *rotation) current() int { return r.servers[r.index] }
+
+func (r *rotation) advance() { r.index = (r.index + 1) % len(r.servers) }

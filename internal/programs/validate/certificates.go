@@ -1,0 +1,76 @@
+package validate
+
+import (
+	"crypto/x509"
+	"encoding/pem"
+	"fmt"
+	"maps"
+	"os"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/raftcheck/raftcheck/internal/programs/servers"
+)
+
+var (
+	// untimelyCertificate matches how the TLS libraries of Go, C, Java, Erlang and Rust reject a certificate's dates.
+	untimelyCertificate = regexp.MustCompile(
+		`(?i)cert(ificate)?[ _:(]*(has |is )?(expired|not ?yet ?valid|not ?valid ?yet)|validity check failed`)
+	// mentionOfTLS also matches the errors that do not say why a certificate was rejected.
+	mentionOfTLS = regexp.MustCompile(`(?i)certificate|handshake|x509`)
+	// certificatePath matches the absolute path of a PEM file in a script or a configuration file.
+	certificatePath = regexp.MustCompile(`/[\w./@+-]+\.(pem|crt|cert?)\b`)
+)
+
+// explainCertificate returns advice if the cluster has never worked, and a certificate is not valid on the simulated
+// date. Otherwise it returns "".
+func (v *Validator) explainCertificate() string {
+	if v.cluster.HasFormed() {
+		return ""
+	}
+	if line := v.findAtStart(untimelyCertificate); line != "" {
+		return v.adviseDate(fmt.Sprintf("a certificate was rejected: %q", line))
+	}
+
+	for _, s := range v.cluster.Servers {
+		files := configurationFiles(s.Status())
+		for _, name := range slices.Sorted(maps.Keys(files)) {
+			if from := validFrom(files[name]); from.After(v.config.Date) {
+				return v.adviseDate(fmt.Sprintf("%s is not valid before %s", name, from.Format(time.DateTime)))
+			}
+		}
+	}
+	return ""
+}
+
+func (v *Validator) adviseDate(problem string) string {
+	return fmt.Sprintf("the simulated clocks start on %s, and %s. Choose a day on which it is valid with -date "+
+		"(-raft.date for go test)", v.config.Date.Format(time.DateOnly), problem)
+}
+
+// configurationFiles returns the contents of a server's initial files, and of the certificates on the host that those
+// files or its arguments name.
+func configurationFiles(status servers.Status) map[string]string {
+	files := map[string]string{}
+	maps.Copy(files, status.Files)
+
+	texts := slices.AppendSeq(slices.Clone(status.Args), maps.Values(status.Files))
+	for _, path := range certificatePath.FindAllString(strings.Join(texts, " "), -1) {
+		if content, err := os.ReadFile(path); err == nil {
+			files[path] = string(content)
+		}
+	}
+	return files
+}
+
+// validFrom returns the NotBefore time of the first certificate in PEM data, or the zero time if there is none.
+func validFrom(text string) time.Time {
+	for block, rest := pem.Decode([]byte(text)); block != nil; block, rest = pem.Decode(rest) {
+		if certificate, err := x509.ParseCertificate(block.Bytes); err == nil {
+			return certificate.NotBefore
+		}
+	}
+	return time.Time{}
+}

@@ -1,0 +1,177 @@
+package validate
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/raftcheck/raftcheck/checker"
+	"github.com/raftcheck/raftcheck/internal/programs/servers"
+	"github.com/raftcheck/raftcheck/internal/rules"
+	"github.com/raftcheck/raftcheck/raftiface"
+)
+
+// ExplainFailure returns the membership changes, power losses and logs that may explain the failure of a run. It
+// implements [sim.Hooks.Explain].
+func (v *Validator) ExplainFailure(r *rules.Result) (bug, cause, context rules.Explanation) {
+	if r.Abandoned { // The servers may still be running.
+		return bug, cause, context
+	}
+
+	cause.Causes = append(v.operator.DescribeChanges(r.FailureTime()), v.describeLosses(r)...)
+	if len(lostRenames(r, v.scopeOf(r), v.losses())) > 0 {
+		cause.Kinds = []raftiface.FactKind{raftiface.FactLostRename}
+	}
+	context.Context = v.quoteLogs(r)
+	return bug, cause, context
+}
+
+// A scope says when and where to look for the cause of a failure.
+type scope struct {
+	from    time.Duration // 0 if the cause may lie arbitrarily far back
+	to      time.Duration // inclusive
+	servers []int         // the servers that have shown the failure, or all servers if that is unknown
+}
+
+func (s scope) includes(at time.Duration) bool { return s.from <= at && at <= s.to }
+
+func (v *Validator) scopeOf(r *rules.Result) scope {
+	f := r.Failure
+	recovery := v.cluster.FailedRecovery()
+	switch {
+	case f.Property == rules.Recovery && recovery != nil:
+		return scope{from: recovery.Since, to: f.At, servers: []int{recovery.Server}}
+	case f.Property == rules.EqualCopies && v.divergedServer != nil:
+		return scope{to: f.At, servers: []int{v.divergedServer.ID}}
+	case isHistoryFailure(r):
+		return contradictionScope(r, v.sim.Others())
+	default:
+		return scope{to: f.At, servers: v.sim.Others()}
+	}
+}
+
+// isHistoryFailure reports whether the failure of a result is its contradiction in the client history.
+func isHistoryFailure(r *rules.Result) bool {
+	c := r.Check.Contradiction
+	return c != nil && (r.Failure.Property == rules.Linearizability || r.Failure.At == c.At)
+}
+
+// contradictionScope returns the scope of a history failure. It begins with the latest write in the contradiction,
+// which is the one that may have been lost.
+func contradictionScope(r *rules.Result, allServers []int) scope {
+	ops := r.Check.Contradiction.Operations
+	isLinearizability := r.Failure.Property == rules.Linearizability
+
+	var lastWrite time.Duration
+	var watched []int
+	for i, op := range ops {
+		kind := op.Input.Kind
+		// A final compare-and-set with a wrong result is the symptom, like a get, and not the write that was lost.
+		isSymptom := isLinearizability && kind == checker.CompareAndSet && i > 0 && i == len(ops)-1
+		if kind == checker.Watch {
+			watched = append(watched, op.Replica)
+		} else if kind != checker.Get && kind != checker.Do && !isSymptom {
+			lastWrite = max(lastWrite, op.Call)
+		}
+	}
+
+	if isLinearizability && r.Check.Verdict == checker.Illegal { // The last key-value operation has the wrong result.
+		last := ops[len(ops)-1]
+		return scope{from: lastWrite, to: max(last.Call, last.Return), servers: []int{last.Replica}}
+	}
+	if watched == nil {
+		return scope{from: lastWrite, to: r.Check.Contradiction.At, servers: allServers}
+	}
+	slices.Sort(watched)
+	return scope{from: lastWrite, to: r.Check.Contradiction.At, servers: slices.Compact(watched)}
+}
+
+// losses returns a copy of the power losses of each server.
+func (v *Validator) losses() (byServer [][]servers.Loss) {
+	for _, s := range v.cluster.Servers {
+		byServer = append(byServer, slices.Clone(s.Status().Losses))
+	}
+	return byServer
+}
+
+// relevantLosses returns the power losses of each server within the time of a scope. It omits the minor losses if any
+// server has had a major one.
+func (v *Validator) relevantLosses(within scope) [][]servers.Loss {
+	byServer := v.losses()
+	hasMajor := slices.ContainsFunc(slices.Concat(byServer...), func(l servers.Loss) bool {
+		return within.includes(l.At) && !l.AreMinor
+	})
+	for i, losses := range byServer {
+		byServer[i] = slices.DeleteFunc(losses, func(l servers.Loss) bool {
+			return !within.includes(l.At) || (hasMajor && l.AreMinor)
+		})
+	}
+	return byServer
+}
+
+// describeLosses says what the power losses before a failure have destroyed. Lost file contents come first.
+func (v *Validator) describeLosses(r *rules.Result) []string {
+	property := r.Failure.Property
+	if property == rules.Harness {
+		return nil
+	}
+
+	within := v.scopeOf(r)
+	var lostContents, others []string
+	for i, losses := range v.relevantLosses(within) {
+		isUnrelated := property == rules.Recovery && i != within.servers[0]
+		if len(losses) == 0 || isUnrelated {
+			continue
+		}
+		for _, loss := range lossesToQuote(losses, property, within.from) {
+			text := describeLoss(v.cluster.Servers[i], loss, within)
+			if loss.HasWrite {
+				lostContents = append(lostContents, text)
+			} else {
+				others = append(others, text)
+			}
+		}
+	}
+	return append(lostContents, others...)
+}
+
+// lossesToQuote chooses among the power losses of a server between a time and a failure. A server that does not start
+// can have been damaged by each of them. After a wrong answer, the first one follows the write that is missing.
+func lossesToQuote(losses []servers.Loss, failed rules.Property, from time.Duration) []servers.Loss {
+	switch {
+	case failed == rules.Recovery:
+		return losses
+	case from > 0:
+		return losses[:1]
+	}
+	return losses[len(losses)-1:]
+}
+
+func describeLoss(s *servers.Server, loss servers.Loss, within scope) string {
+	text := fmt.Sprintf("the power of server %d failed at %.6fs, and it lost\n  %s",
+		s.ID, loss.At.Seconds(), strings.Join(loss.Lines, "\n  "))
+
+	status := s.Status()
+	lastWasHarmless := status.Losses[len(status.Losses)-1].At < status.LostPowerAt
+	if within.from == 0 && lastWasHarmless && within.includes(status.LostPowerAt) {
+		return fmt.Sprintf("the power of server %d last failed at %.6fs, and it lost nothing then. Earlier, %s",
+			s.ID, status.LostPowerAt.Seconds(), text)
+	}
+	return text
+}
+
+// quoteLogs quotes what the servers printed just before a wrong answer, or before the run gave up.
+func (v *Validator) quoteLogs(r *rules.Result) (quotes []string) {
+	if !isHistoryFailure(r) && r.Failure.Property != rules.ServiceLiveness {
+		return nil
+	}
+
+	within := v.scopeOf(r)
+	for _, i := range within.servers {
+		if s := v.cluster.Servers[i]; s.HasStarted() {
+			quotes = append(quotes, s.QuoteLog(within.to))
+		}
+	}
+	return quotes
+}

@@ -1,0 +1,116 @@
+package validate
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/raftcheck/raftcheck/internal/rules"
+	"github.com/raftcheck/raftcheck/internal/runfile"
+)
+
+// CompleteResult adds what is specific to programs to the result of a run that has ended, and settles its verdict.
+func (v *Validator) CompleteResult(r *rules.Result) {
+	if r.Abandoned {
+		v.blameLimit(r)
+		return
+	}
+
+	r.Hints = slices.Concat(r.Hints, v.hints(r))
+	r.Rules.Unread = nil // The hints have described the undecoded messages.
+	r.Program = new(v.totalEvidence())
+	if r.NotReached == "" && r.Failure == nil {
+		r.NotReached = v.missedTargetState()
+	}
+	r.Files = v.files()
+	v.withholdVerdict(r)
+}
+
+// totalEvidence adds up the statistics of all parts of the run.
+func (v *Validator) totalEvidence() rules.ProgramEvidence {
+	total := v.workload.Stats().Evidence.Plus(v.evidence)
+	total.Snapshots = v.cluster.Stats().Snapshots
+	total.Interrupted = v.cluster.Stats().Interrupted
+	total.Joined = v.operator.Stats().Joined
+	total.Left = v.operator.Stats().Left
+	total.IsCommand = v.cluster.Program.IsNative()
+	return total
+}
+
+// missedTargetState returns why the run has not tested what its scenario is for, or "" if it has.
+func (v *Validator) missedTargetState() string {
+	cluster := v.cluster.Stats()
+	changes := v.operator.Stats()
+	traffic := v.workload.Stats()
+	switch {
+	case traffic.AimsAtAdmin && cluster.Interrupted == 0:
+		return "no crash hit a server during an operation of the administrator"
+	case changes.Requested > 0 && changes.Joined+changes.Left == 0:
+		return "each membership change was left out, because it would have been unsafe at its time"
+	case traffic.HasBusyClients && traffic.BusyWrites == 0:
+		return "no write of the busy clients was acknowledged"
+	case cluster.AwaitedProgress && !cluster.SyncedInCatchUp:
+		return "no server synced a file while it caught up"
+	case cluster.AwaitedProgress && v.cluster.Program.Decode != nil && cluster.Snapshots == 0:
+		return "no server received a snapshot. Let the program take one after about 50 writes, " +
+			"and keep few older entries"
+	}
+	return ""
+}
+
+// hints returns notes about what the run has tolerated, or could not check.
+func (v *Validator) hints(r *rules.Result) []string {
+	hints := slices.Concat(v.cluster.Machines.Limits(), v.notes)
+	if v.cluster.Stats().RestartedOnExit {
+		hints = append(hints, "a server exited by itself and was restarted, which Program.RestartOnExit allows")
+	}
+	hints = append(hints, v.describeDecoding(r)...)
+	if v.operator.Stats().Skipped > 0 {
+		hints = append(hints, "a membership change was left out, because it would have been unsafe at its time")
+	}
+
+	copies := v.cluster.Program.ReplicationFactor
+	members := len(v.cluster.MemberIDs())
+	maxMinority := (members - 1) / 2
+	if tolerance := v.cluster.FaultTolerance(); copies > 0 && tolerance < maxMinority {
+		hints = append(hints, fmt.Sprintf("Program.ReplicationFactor is %d, so at most %d of %d servers were away "+
+			"while the others had to serve", copies, tolerance, members))
+	} else if v.sim.Size() == 2 {
+		hints = append(hints, "two servers cannot spare one, so replication was not checked with this size")
+	}
+	return hints
+}
+
+// describeDecoding returns notes about the protocol invariants that could not be checked.
+func (v *Validator) describeDecoding(r *rules.Result) []string {
+	switch {
+	case v.cluster.Program.Decode != nil:
+		return r.Rules.DescribeDecoding()
+	case v.sim.Size() == 1 || !v.cluster.HasFormed():
+		return nil
+	case v.cluster.Program.HasNativeClient:
+		return []string{"the messages between the servers were not checked, because that needs a decoder in Go"}
+	}
+	return []string{"the messages between the servers were not checked, because Program.Decode is not set"}
+}
+
+// files returns the log of the client process. It adds the servers' disks only if the configuration asks for contents,
+// because archiving them can take a second.
+func (v *Validator) files() map[string][]byte {
+	lines := v.workload.Process.Log.All()
+	for _, e := range v.clientErrors().All() {
+		lines = append(lines, fmt.Sprintf("error for server %d, %d time(s) until %.6fs: %s",
+			e.Server, e.Count, e.LastAt.Seconds(), e.Text))
+	}
+	files := map[string][]byte{runfile.ClientLogName: []byte(strings.Join(lines, "\n") + "\n")}
+	if !v.config.Contents {
+		return files
+	}
+
+	for _, s := range v.cluster.Servers {
+		if archive, err := s.Machine.Archive(); err == nil {
+			files[runfile.ServerFilesName(s.ID)] = archive
+		}
+	}
+	return files
+}

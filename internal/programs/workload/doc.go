@@ -1,0 +1,19 @@
+// Package workload generates the client operations for a whole program, and records them in the client history.
+//
+// The user's client code runs in the client process, on a simulated machine of its own. That process is the test once
+// more, built like a server, so a client library uses ordinary sockets and keeps no state from earlier runs. A [Client]
+// in the test decides what to do and when, and asks the client process to call one function at a time.
+//
+//	workload.go  the clients of a run, and their statistics
+//	client.go    executes one operation
+//	traffic.go   busy clients, single requests and bulk loads
+//	values.go    large values
+//	watches.go   clients that watch
+//	admin.go     admin operations
+//	model.go     operations of the user's own model
+//	leader.go    finds the leader
+//	protocol.go  the messages between the test and the client process
+//	process.go   the test's end of that protocol
+//	serve.go     the client process's end
+//	errors.go    collects the errors of the user's client
+package workload

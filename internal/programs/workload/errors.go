@@ -1,0 +1,84 @@
+package workload
+
+import (
+	"cmp"
+	"errors"
+	"regexp"
+	"slices"
+	"sync"
+	"time"
+)
+
+// ErrSilentClient is wrapped by the error of an operation if the user's client command has long stopped replying, even
+// with errors. A cluster that then seems unavailable may well be working.
+var ErrSilentClient = errors.New("the client command does not reply")
+
+// An ErrorLog collects the errors of the user's client. It is safe for concurrent use.
+type ErrorLog struct {
+	mu      sync.Mutex
+	entries []ErrorEntry // in the order of their first occurrence
+	silence string       // see Silence
+}
+
+// An ErrorEntry groups the errors for one server that differ only in long numbers.
+type ErrorEntry struct {
+	Server int
+	Text   string        // of the latest occurrence
+	LastAt time.Duration // the virtual time of the latest occurrence
+	Count  int
+
+	pattern string // Text without its long numbers
+}
+
+// longNumber matches ports and IDs, which differ each time that an error occurs. A status such as 503 is shorter.
+var longNumber = regexp.MustCompile(`\d{4,}`)
+
+// record adds the error of a failed request.
+func (l *ErrorLog) record(r request, reply Reply, now time.Duration) {
+	function := cmp.Or(r.Name, r.Function)
+	l.Add(r.Server, function+": "+reply.Error, now)
+
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.silence = ""
+	if reply.Silent {
+		l.silence = reply.Error
+	}
+}
+
+// Add records an error for a server.
+func (l *ErrorLog) Add(server int, text string, now time.Duration) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+
+	pattern := longNumber.ReplaceAllString(text, "")
+	i := slices.IndexFunc(l.entries, func(e ErrorEntry) bool { return e.Server == server && e.pattern == pattern })
+	if i < 0 {
+		i = len(l.entries)
+		l.entries = append(l.entries, ErrorEntry{Server: server, pattern: pattern})
+	}
+
+	entry := &l.entries[i]
+	entry.Text = text
+	entry.LastAt = now
+	entry.Count++
+}
+
+// All returns a copy of the entries, in the order of their first occurrence.
+func (l *ErrorLog) All() []ErrorEntry {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return slices.Clone(l.entries)
+}
+
+// Since is like All for the entries that have occurred at or after the given time.
+func (l *ErrorLog) Since(since time.Duration) []ErrorEntry {
+	return slices.DeleteFunc(l.All(), func(e ErrorEntry) bool { return e.LastAt < since })
+}
+
+// Silence returns the text of the latest error if that error is [ErrSilentClient], and otherwise "".
+func (l *ErrorLog) Silence() string {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.silence
+}

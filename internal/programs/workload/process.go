@@ -1,0 +1,210 @@
+package workload
+
+import (
+	"bytes"
+	"encoding/json"
+	"fmt"
+	"os"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/raftcheck/raftcheck/checker"
+	"github.com/raftcheck/raftcheck/internal/clients"
+	"github.com/raftcheck/raftcheck/internal/machine"
+	"github.com/raftcheck/raftcheck/internal/programs/logs"
+	"github.com/raftcheck/raftcheck/internal/programs/servers"
+	"github.com/raftcheck/raftcheck/internal/rules"
+	"github.com/raftcheck/raftcheck/internal/sim"
+	"github.com/raftcheck/raftcheck/raftiface/programiface"
+)
+
+const (
+	// ClientErrorStatus is the exit status of a native client process after an error of the user's client command.
+	ClientErrorStatus = 3
+	// timeoutGrace is how long after its timeout the test still waits for a function that ignores its context.
+	timeoutGrace = 100 * time.Millisecond
+	// processName is the name of the client process in reports.
+	processName = "the process of the clients"
+)
+
+// A Process is the test's handle on the client process. It is safe for concurrent use.
+type Process struct {
+	Log    logs.Log
+	Errors ErrorLog
+
+	sim     *sim.Sim
+	cluster *servers.Cluster
+
+	mu      sync.Mutex             // guards the fields below
+	lastID  int                    // of the latest request
+	pending map[int]pendingRequest // by ID
+	unread  []byte                 // the beginning of an incomplete reply
+	kinds   []checker.Kind         // the operations of the connection that answered last
+}
+
+// A pendingRequest is a request whose client is waiting for the final reply.
+type pendingRequest struct {
+	replied chan Reply                    // has capacity 1
+	onEvent func(programiface.WatchEvent) // nil except for a watch
+}
+
+func (p *Process) host() *machine.Machine { return p.cluster.Machines.Machine(p.cluster.ClientNode()) }
+
+// Start starts the client process. No fault is ever injected into its machine.
+func (p *Process) Start() {
+	ignore := func() {}
+	network := p.sim.Network()
+	endpoint := network.Boot(p.cluster.ClientNode())
+	err := p.host().Start(network, endpoint, p.command(), machine.Events{
+		Changing: ignore,
+		Syncing:  ignore,
+		Synced:   ignore,
+		Affected: ignore,
+		Received: p.receive,
+		Printed:  func(line string) { p.Log.Add(p.sim.Now(), line) },
+		Exited: func(exit machine.Exit) {
+			p.host().Kill()
+			p.sim.Report(p.exitFailure(exit))
+		},
+	})
+	if err != nil {
+		p.sim.Fail(rules.Harness, err.Error())
+	}
+}
+
+func (p *Process) command() machine.Command {
+	program := &p.cluster.Program
+	dir, _ := os.Getwd()
+	command := machine.Command{
+		Path: program.Binaries.Client,
+		Args: append([]string{"client"}, program.ClientArgs...),
+		Dir:  dir,
+	}
+	if program.HasNativeClient {
+		command.Env = program.Environ
+		command.IsNative = true
+		command.HasControl = true
+	} else {
+		command.Environ = program.Environ
+	}
+	return command
+}
+
+// call sends a request and waits for its final reply. The caller must have a virtual instant of its own. Several
+// replies can arrive at the same instant, so the caller must yield before it changes shared state.
+func (p *Process) call(cl *clients.Client, r request) Reply {
+	replied := make(chan Reply, 1)
+	r.ID = p.register(pendingRequest{replied: replied, onEvent: r.onEvent})
+	r.Client = cl.ID
+	r.Members = p.cluster.MemberIDs()
+	line, _ := json.Marshal(r)
+	p.host().Send(append(line, '\n'))
+
+	reply, inTime := sim.Receive(p.sim, cl.Caller(), replied, r.Timeout+timeoutGrace)
+	if !inTime {
+		reply.Failed = true
+		if !p.sim.IsStopping() {
+			reply.Error = "the function has not returned when its context ended"
+		}
+	}
+	if reply.Goexit {
+		cl.Yield()
+		what := fmt.Sprintf("Connect or %s has ended its goroutine, as t.Fatal and require do. "+
+			"Return an error instead", r.Function)
+		p.sim.Fail(rules.ContractProgram, what, logs.Quote(processName, p.lastLines()))
+	}
+
+	p.complete(r.ID, reply)
+	if reply.Error != "" && r.Function != funcIsLeader {
+		p.Errors.record(r, reply, p.sim.Now())
+	}
+	return reply
+}
+
+func (p *Process) register(pending pendingRequest) (id int) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.lastID++
+	p.pending[p.lastID] = pending
+	return p.lastID
+}
+
+// complete ends a request, so that late replies to it are ignored.
+func (p *Process) complete(id int, reply Reply) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	delete(p.pending, id)
+	if reply.Kinds != nil {
+		p.kinds = reply.Kinds
+	}
+}
+
+func (p *Process) supports(kind checker.Kind) bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return slices.Contains(p.kinds, kind)
+}
+
+// receive handles data from the control socket, which may end in the middle of a line.
+func (p *Process) receive(data []byte) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+
+	p.unread = append(p.unread, data...)
+	for {
+		line, rest, isComplete := bytes.Cut(p.unread, []byte("\n"))
+		if !isComplete {
+			return
+		}
+		p.unread = rest
+
+		var reply Reply
+		if err := json.Unmarshal(line, &reply); err == nil {
+			p.dispatch(reply)
+		}
+	}
+}
+
+// dispatch passes a reply to the client that is waiting for it, if any. The caller holds p.mu.
+func (p *Process) dispatch(reply Reply) {
+	pending, ok := p.pending[reply.ID]
+	if !ok {
+		return
+	}
+	if reply.Change != nil {
+		pending.onEvent(*reply.Change)
+		return
+	}
+	pending.replied <- reply
+	delete(p.pending, reply.ID)
+}
+
+func (p *Process) lastLines() []string {
+	lines := p.Log.All()
+	return lines[max(0, len(lines)-2*logs.QuotedLines):]
+}
+
+// exitFailure describes the exit of the client process, which is never the fault of the servers.
+func (p *Process) exitFailure(exit machine.Exit) rules.Failure {
+	isNative := p.cluster.Program.HasNativeClient
+	if isNative && exit.Status == ClientErrorStatus {
+		return p.sim.Failure(rules.ClientError, logs.Quote("the client command", p.lastLines()))
+	}
+
+	f := p.cluster.ExitFailure(processName, p.lastLines(), exit)
+	if f.Property.Class() == rules.NoVerdict {
+		return f
+	}
+	switch {
+	case f.Property != rules.ServerError: // The process has crashed.
+		f.Property = rules.ClientError
+	case isNative: // The process is raftcheck's own command.
+		f.Property = rules.Harness
+	default:
+		f.Property = rules.ClientError
+		f.Causes = append(f.Causes, "this process is the test once more, on a simulated machine. The test must reach "+
+			"the same call of programtest.Run there, and cannot start programs or write files before it")
+	}
+	return f
+}

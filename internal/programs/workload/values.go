@@ -1,0 +1,38 @@
+package workload
+
+import (
+	"fmt"
+	"math"
+)
+
+// SizeSuffix returns the suffix that turns a value into the name of a large one. See [clients.ExpandValue].
+func SizeSuffix(bytes int) string { return fmt.Sprintf("-%dB", bytes) }
+
+// EnableLargeValues makes the clients that are created from now on write some values of up to the given size.
+func (w *Workload) EnableLargeValues(maxBytes int) { w.maxValueBytes = maxBytes }
+
+// UseMaxValueSize makes all of the client's values as large as the workload allows, until restore is called.
+func (cl *Client) UseMaxValueSize() (restore func()) {
+	previous := cl.Suffix
+	if cl.w.maxValueBytes > 0 {
+		cl.Suffix = func() string { return SizeSuffix(cl.w.maxValueBytes) }
+	}
+	return func() { cl.Suffix = previous }
+}
+
+// randomSizeSuffix makes some values large, with a log-uniform distribution of sizes.
+func (cl *Client) randomSizeSuffix() string {
+	const (
+		minBytes   = 16
+		largeOneIn = 10
+	)
+	if cl.w.maxValueBytes < minBytes {
+		return ""
+	}
+	if isLarge := cl.Rand.IntN(largeOneIn) == 0; !isLarge {
+		return ""
+	}
+
+	size := minBytes * math.Pow(float64(cl.w.maxValueBytes)/minBytes, cl.Rand.Float64())
+	return SizeSuffix(int(math.RoundToEven(size)))
+}
