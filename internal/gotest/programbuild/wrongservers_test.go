@@ -78,7 +78,7 @@ func plantBugs(t *testing.T) string {
 	sources := map[string]string{}
 	for _, server := range wrongServers {
 		for _, e := range server.edits {
-			path, err := filepath.Abs(filepath.Join("../..", e.file))
+			path, err := filepath.Abs(filepath.Join("../../..", e.file))
 			require.NoError(t, err)
 			if sources[path] == "" {
 				source, err := os.ReadFile(path)
