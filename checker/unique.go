@@ -28,6 +28,8 @@ func checkFast(ops History) (Verdict, *Contradiction) { return checkUnique(revea
 func checkUnique(ops History) (Verdict, *Contradiction) {
 	vs := versions{first: &version{exists: true}, writers: map[State][]*version{}, existence: existenceIn(ops)}
 	vs.all = []*version{vs.first}
+
+	// Create a version for each write.
 	written := make([]*version, len(ops)) // by operation
 	for i := range ops {
 		op := &ops[i]
@@ -43,13 +45,15 @@ func checkUnique(ops History) (Verdict, *Contradiction) {
 		}
 		written[i] = vs.add(op)
 	}
+
+	// Link each result to the version that it found.
 	verdict := Ok
 	for i := range ops {
 		op := &ops[i]
 		if op.Outcome != Done || op.Input.Kind.overwrites() {
 			continue
 		}
-		if op.Output.Hidden || !op.Output.Found && len(vs.missingFor(op)) > 1 {
+		if op.Output.Hidden || (!op.Output.Found && len(vs.missingFor(op)) > 1) {
 			verdict = Undecided
 			continue
 		}
@@ -67,6 +71,7 @@ func checkUnique(ops History) (Verdict, *Contradiction) {
 			}
 		}
 	}
+
 	if c := vs.order(); c != nil {
 		return Illegal, c
 	}
@@ -124,9 +129,9 @@ type version struct {
 	reads []*Operation // that returned this version
 	next  *version     // by an append or compare-and-set that found this version
 
-	isNext  bool // of another version
+	isNext  bool // The version is the next of another one, so it does not begin a sequence.
 	exists  bool // the write certainly took effect
-	visited bool // by order
+	visited bool // The version is part of a period.
 }
 
 // versions are the versions of a key.
@@ -157,7 +162,7 @@ func (vs *versions) add(op *Operation) *version {
 // it is the state that lets it write.
 func (op *Operation) before() State {
 	if op.Outcome == Unknown && op.Input.Kind == CompareAndSet {
-		return State{true, op.Input.Expect}
+		return State{Exists: true, Value: op.Input.Expect}
 	}
 	return op.Output.before(op.Input)
 }
@@ -174,18 +179,19 @@ func (vs *versions) find(state State, finder, reader *Operation) (*version, *Con
 			found = append(slices.Clip(found), v)
 		}
 	}
-	switch len(found) {
-	case 0:
+
+	if len(found) == 0 {
 		claim := fmt.Sprintf("%s %s, but %v had not been written", reader.Input, reader.Answer(), state)
 		return nil, newContradiction(claim, reader)
-	case 1:
-	default:
+	}
+	if len(found) > 1 {
 		return nil, nil
 	}
 	v := found[0]
 	if v.exists {
 		return v, nil
 	}
+
 	// The client did not know whether this write took effect, but it did.
 	v.exists = true
 	vs.all = append(vs.all, v)
@@ -194,7 +200,8 @@ func (vs *versions) find(state State, finder, reader *Operation) (*version, *Con
 	case v.write.Input.resets():
 		return v, nil
 	case v.write.Input.Kind == Append:
-		v.state, vs.writers[state] = state, found
+		v.state = state
+		vs.writers[state] = found
 		vs.appends = slices.DeleteFunc(vs.appends, func(other *version) bool { return other == v })
 		before.Value = strings.TrimSuffix(state.Value, v.write.Input.Value)
 		before.Exists = before.Value != ""
@@ -215,7 +222,8 @@ func (v *version) replace(next *version) *Contradiction {
 		claim := fmt.Sprintf("two writes found %v, but the first of them replaced it", v.state)
 		return newContradiction(claim, v.write, v.next.write, next.write)
 	}
-	v.next, next.isNext = next, true
+	v.next = next
+	next.isNext = true
 	return nil
 }
 
@@ -233,7 +241,7 @@ func (vs *versions) order() *Contradiction {
 		periods = append(periods, p)
 	}
 	for _, v := range vs.all {
-		if !v.visited { // it is in a circle
+		if !v.visited { // No sequence leads to v, so it is part of a cycle.
 			writes := []*Operation{v.write}
 			for next := v.next; next != v; next = next.next {
 				writes = append(writes, next.write)
@@ -294,15 +302,8 @@ func (p *period) add(v *version, ops ...*Operation) *Contradiction {
 		if op.Outcome != Done {
 			continue
 		}
-		switch {
-		case op.Return >= p.over:
-		case p.lastOf == v:
-			return newContradiction(v.state.String()+" was read before it was written", op, p.last)
-		case p.lastOf.write == nil:
-			return newContradiction(disappeared, op, p.last)
-		default:
-			return newContradiction(fmt.Sprintf("the key had %v by %s, but the older value %v after %s",
-				v.state, op.returned(), p.lastOf.state, p.last.called()), p.lastOf.write, v.write, op, p.last)
+		if op.Return < p.over {
+			return p.returnedTooEarly(v, op)
 		}
 		if op.Return < p.begun {
 			p.first = op
@@ -318,6 +319,19 @@ func (p *period) add(v *version, ops ...*Operation) *Contradiction {
 		}
 	}
 	return nil
+}
+
+// returnedTooEarly describes an operation on version v that must follow p.last, but returned before p.last was called.
+func (p *period) returnedTooEarly(v *version, op *Operation) *Contradiction {
+	switch {
+	case p.lastOf == v:
+		return newContradiction(v.state.String()+" was read before it was written", op, p.last)
+	case p.lastOf.write == nil:
+		return newContradiction(disappeared, op, p.last)
+	default:
+		return newContradiction(fmt.Sprintf("the key had %v by %s, but the older value %v after %s",
+			v.state, op.returned(), p.lastOf.state, p.last.called()), p.lastOf.write, v.write, op, p.last)
+	}
 }
 
 const disappeared = "the key disappeared, but no delete explains this"
