@@ -12,12 +12,12 @@ import (
 // Kind is the kind of an [Action].
 type Kind string
 
-// These kinds of actions are for all subjects. An action without effect, such as the crash of a replica that is down,
+// These kinds of actions are for all systems. An action without effect, such as the crash of a replica that is down,
 // does nothing.
 const (
 	Network     Kind = "network"      // sets the Conditions of all links
 	Cut         Kind = "cut"          // cuts the link From one replica To another, in that direction
-	Mend        Kind = "mend"         // reverts Cut
+	HealLink    Kind = "mend"         // reverts Cut
 	Hold        Kind = "hold"         // delays messages at the end of the link From one replica To another
 	Release     Kind = "release"      // reverts Hold
 	Partition   Kind = "partition"    // only replicas in the same group of Groups can communicate; groups may overlap
@@ -66,7 +66,7 @@ const CutOffClient Kind = "cut-off-client"
 // Stall delays locks by up to For, until the next Stall.
 const (
 	Kill        Kind = "kill"         // ends the process of a Replica like kill -9
-	Destroy     Kind = "destroy"      // ends a Replica for ever, and removes it from the members
+	Destroy     Kind = "destroy"      // ends a Replica forever, and removes it from the members
 	Admin       Kind = "admin"        // starts the operation of the administrator with this Name on a Replica
 	Upgrade     Kind = "upgrade"      // gives a Replica the main version, from its next start on
 	BeforeWrite Kind = "before-write" // crashes a Replica just before its Count-th change of a file from now
@@ -79,7 +79,7 @@ const (
 	Speed       Kind = "speed"        // lets the clocks of a Replica run at Count percent of the true speed
 )
 
-// These kinds are for whole programs, too. The time of the schedule stands still during all of them except Rest. A run
+// These kinds are for whole programs, too. The time of the schedule is paused during all of them except Rest. A run
 // that awaits a Replica is not reached if it sees no sync, or if a decoder sees no snapshot.
 const (
 	Load       Kind = "load"        // writes Count new keys, for at most the time For
@@ -95,15 +95,17 @@ func (a Action) membership() raftiface.Membership {
 	return raftiface.Membership{Voters: a.Groups[0], Learners: a.Groups[1]}
 }
 
-// validate returns an error if the subject lacks the action, or if a field is missing, not allowed or invalid.
-func (a Action) validate(subject Subject, replicas int) error {
-	v, known := verbs[a.Do]
+// validate returns an error if the system lacks the action, or if a field is missing, not allowed or invalid.
+func (a Action) validate(system System, replicas int) error {
+	v, known := actionSpecs[a.Do]
 	if !known {
-		return fmt.Errorf("unknown action, want one of %v", slices.Sorted(maps.Keys(verbs)))
+		return fmt.Errorf("unknown action, want one of %v", slices.Sorted(maps.Keys(actionSpecs)))
 	}
-	if !v.appliesTo(subject) {
-		return fmt.Errorf("the test has %s, but this action is for %s", subject, v.subjects())
+
+	if !v.appliesTo(system) {
+		return fmt.Errorf("the test has %s, but this action is for %s", system, v.systems())
 	}
+
 	for _, field := range []struct {
 		name          string
 		has, required bool
@@ -113,12 +115,12 @@ func (a Action) validate(subject Subject, replicas int) error {
 		{"from", a.From != nil, v.link},
 		{"to", a.To != nil, v.link},
 		{"groups", a.Groups != nil, v.groups},
-		{"count", a.Count != 0 && !v.cues, v.count},
-		{"messages", a.Messages != "", v.form},
-		{"earlier", a.Earlier != "", v.fate},
-		{"with", a.With != nil && !v.form, false},
-		{"on", a.On != nil && !v.cues, false},
-		{"promises", a.Promises != nil && !v.promises, false},
+		{"count", a.Count != 0 && !v.triggers, v.count},
+		{"messages", a.Messages != "", v.messages},
+		{"earlier", a.Earlier != "", v.earlier},
+		{"with", a.With != nil && !v.messages, false},
+		{"on", a.On != nil && !v.triggers, false},
+		{"promises", a.Guarantees != nil && !v.guarantees, false},
 		{"conditions", a.Conditions != nil, v.conditions},
 	} {
 		switch {
@@ -128,35 +130,45 @@ func (a Action) validate(subject Subject, replicas int) error {
 			return fmt.Errorf("the field %q is not allowed here", field.name)
 		}
 	}
-	if a.For != 0 && !v.span {
+
+	if a.For != 0 && !v.duration {
 		return errors.New("the field \"for\" is not allowed here")
 	}
+
 	if a.For == 0 && v.waits && v.count {
 		return errors.New("the field \"for\" is missing")
 	}
+
 	if a.Kilobytes != 0 && !v.size {
 		return errors.New("the field \"kilobytes\" is not allowed here")
 	}
+
 	if a.Kilobytes == 0 && (a.Do == Grow || a.Do == WriteLarge) {
 		return errors.New("the field \"kilobytes\" is missing")
 	}
+
 	if a.Kilobytes < 0 {
 		return fmt.Errorf("kilobytes is %d, want at least 0", a.Kilobytes)
 	}
-	if err := a.validateNames(subject); err != nil {
+
+	if err := a.validateNames(system); err != nil {
 		return err
 	}
+
 	if a.Count < 0 {
 		return fmt.Errorf("count is %d, want at least 1", a.Count)
 	}
+
 	if v.conditions {
 		if err := a.Conditions.network().Validate(); err != nil {
 			return err
 		}
 	}
+
 	if i := slices.IndexFunc(a.replicas(), func(i int) bool { return i < 0 || i >= replicas }); i >= 0 {
 		return fmt.Errorf("unknown replica %d, want 0 to %d", a.replicas()[i], replicas-1)
 	}
+
 	if a.Do == Change {
 		if len(a.Groups) != 2 {
 			return fmt.Errorf("got %d groups, want two: voters and learners", len(a.Groups))
@@ -165,6 +177,7 @@ func (a Action) validate(subject Subject, replicas int) error {
 			return err
 		}
 	}
+
 	if v.link && *a.From == *a.To {
 		return errors.New("a replica cannot have a link to itself")
 	}
@@ -176,6 +189,7 @@ func (a Action) replicas() (all []int) {
 	if a.Replica != nil && *a.Replica >= 0 {
 		all = append(all, int(*a.Replica))
 	}
+
 	for _, end := range []*int{a.From, a.To} {
 		if end != nil {
 			all = append(all, *end)

@@ -1,16 +1,17 @@
-// Package schedule has runs as data. A [Schedule] lists the faults and the operations of clients. A generator draws it
-// from a seed, a file can hold it, and a failing one is reduced. Package suites/chaos explains its scenarios.
+// Package schedule represents random scenarios as data. A [Schedule] lists faults and client operations. It is
+// generated from a seed or read from a file, and is reduced if it fails. Package suites/chaos explains the scenarios.
 //
 //	schedule.go, action.go, file.go    the format, and the kinds of actions
-//	subject.go, verbs.go               to which subjects an action applies, and what it does there
-//	scenarios.go                       lists all generators, and runs a schedule
-//	faults.go                          the faults of all subjects
-//	generate.go, extend.go             scenario Swarm
-//	ambush.go, rounds.go, moves.go     scenario Ambush
-//	life.go                            its start, second outages, and large data
-//	cues.go                            its actions
-//	absence.go                         clients of a service that are cut off for long
-//	programs.go, programfaults.go      the scenarios for whole programs
-//	catchup.go                         their scenario CatchUp
-//	reduce.go                          the search for a smaller schedule
+//	system.go, perform.go              the kinds of systems under test, and how each performs an action
+//	triggers.go                        actions and targets that depend on protocol events
+//	scenarios.go, allowlist.go         the list of generators, and a filter for their output
+//	run.go                             running a schedule
+//	generator.go, faults.go            random choices and faults that all generators share
+//	swarm.go, extend.go                Swarm: faults at random times
+//	ambush.go, rounds.go, moves.go     Ambush: faults at specific protocol steps
+//	phases.go                          Ambush during startup, during recovery, and with large data
+//	absence.go                         AbsentClients: clients that retry after a long partition
+//	programs.go, programfaults.go      scenarios and faults for whole programs
+//	operations.go, catchup.go          their workloads, maintenance, membership changes and snapshot transfers
+//	reduce.go                          the search for a smaller failing schedule
 package schedule

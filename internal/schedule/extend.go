@@ -12,38 +12,40 @@ import (
 
 // The functions in this file add to a schedule what only some seeds or implementations need.
 
-// with returns the schedule with what add adds. add has its own random source, so the rest of the
+// extend returns a copy of the schedule that add has extended. add has its own random source, so the rest of the
 // schedule stays the same.
-func (s Schedule) with(source uint64, scale float64, add func(g *generator)) Schedule {
-	g := &generator{Schedule: s, rand: rand.New(rand.NewPCG(s.Seed, source)), scale: scale, pace: quick}
-	g.Actions, g.Operations = slices.Clone(s.Actions), slices.Clone(s.Operations)
+func (s Schedule) extend(stream uint64, scale float64, add func(g *generator)) Schedule {
+	g := &generator{Schedule: s, rand: rand.New(rand.NewPCG(s.Seed, stream)), scale: scale, pace: inProcessPace}
+	g.Actions = slices.Clone(s.Actions)
+	g.Operations = slices.Clone(s.Operations)
 	add(g)
 	return g.finish()
 }
 
-// stalling adds periods in which locks stall, for half of the seeds.
-func (s Schedule) stalling() Schedule {
-	return s.with(0x57a11, 1, func(g *generator) {
-		if g.rand.IntN(2) == 0 {
+// withStalls adds periods in which locks stall, for half of the seeds.
+func (s Schedule) withStalls() Schedule {
+	return s.extend(stallStream, 1, func(g *generator) {
+		if g.oneIn(2) {
 			return
 		}
 		for at := g.span(time.Millisecond, 3*time.Second); at < g.Length; {
-			lasts := g.span(200*time.Millisecond, 8*time.Second)
-			g.add(at, Action{Do: Stall, Count: []int{5, 10, 20, 50}[g.rand.IntN(4)], For: lasts})
-			at += lasts + g.span(10*time.Millisecond, 2*time.Second)
+			duration := g.span(200*time.Millisecond, 8*time.Second)
+			g.add(at, Action{Do: Stall, Count: []int{5, 10, 20, 50}[g.rand.IntN(4)], For: duration})
+			at += duration + g.span(10*time.Millisecond, 2*time.Second)
 		}
 	})
 }
 
-// transferring adds transfers of leadership. In some periods, two replicas take turns as leader
+// withTransfers adds transfers of leadership. In some periods, two replicas take turns as leader
 // about ten times in a second.
-func (s Schedule) transferring(scale float64) Schedule {
-	return s.with(0x7a45fe4, scale, func(g *generator) {
+func (s Schedule) withTransfers(scale float64) Schedule {
+	return s.extend(transferStream, scale, func(g *generator) {
 		first := g.span(10*time.Millisecond, 3*time.Second)
 		for at := first; at < g.Length; at += g.span(5*time.Millisecond, 3*time.Second) {
-			first, times := g.replica(), 1
+			first := g.replica()
+			times := 1
 			pair := []Target{Target(first), Target((first + 1) % g.Replicas)}
-			if g.rand.IntN(8) == 0 {
+			if g.oneIn(8) {
 				times = 10
 			}
 			for n := range times {
@@ -54,9 +56,9 @@ func (s Schedule) transferring(scale float64) Schedule {
 	})
 }
 
-// changing adds changes of members that the implementation supports, some in quick succession.
-func (s Schedule) changing(scale float64, features raftiface.Features) Schedule {
-	return s.with(0xc4a9e, scale, func(g *generator) {
+// withMembershipChanges adds membership changes that the implementation supports, some in quick succession.
+func (s Schedule) withMembershipChanges(scale float64, features raftiface.Features) Schedule {
+	return s.extend(membershipStream, scale, func(g *generator) {
 		first := g.span(10*time.Millisecond, 2*time.Second)
 		for at := first; at < g.Length; at += g.span(5*time.Millisecond, 700*time.Millisecond) {
 			replica := Target(g.replica())
@@ -88,10 +90,10 @@ func sorted(list []int) []int {
 	return list
 }
 
-// reading adds a client for each replica. It reads only from this replica, after a fault that may
+// withPinnedReaders adds a client for each replica. It reads only from this replica, after a fault that may
 // replace a leader. So a former leader is asked while others accept writes.
-func (s Schedule) reading(scale float64) Schedule {
-	return s.with(0x4ead, scale, func(g *generator) {
+func (s Schedule) withPinnedReaders(scale float64) Schedule {
+	return s.extend(readStream, scale, func(g *generator) {
 		begins := slices.DeleteFunc(slices.Clone(s.Actions), func(a Action) bool {
 			return !slices.Contains([]Kind{Isolate, Partition, Cut, Pause, Transfer}, a.Do)
 		})
@@ -106,7 +108,7 @@ func (s Schedule) reading(scale float64) Schedule {
 				key := s.Operations[g.rand.IntN(len(s.Operations))].Key
 				g.Operations = append(g.Operations, Operation{
 					At:      at,
-					Client:  mostWriters + 1 + replica,
+					Client:  maxWriters + 1 + replica,
 					Replica: &replica,
 					Input:   checker.Input{Kind: checker.Get, Key: key},
 				})
@@ -115,42 +117,44 @@ func (s Schedule) reading(scale float64) Schedule {
 	})
 }
 
-// shuttingDown replaces half of the crashes by clean stops, for one seed in three.
-func (s Schedule) shuttingDown() Schedule {
-	return s.with(0x5709, 1, func(g *generator) {
+// withShutdowns replaces half of the crashes by clean stops, for one seed in three.
+func (s Schedule) withShutdowns() Schedule {
+	return s.extend(shutdownStream, 1, func(g *generator) {
 		for i, a := range g.Actions {
-			if a.Do == Crash && s.Seed%3 == 0 && g.rand.IntN(2) == 0 {
+			if a.Do == Crash && s.Seed%3 == 0 && g.oneIn(2) {
 				g.Actions[i].Do = Shutdown
 			}
 		}
 	})
 }
 
-// filling adds large commands, for one seed in four: single ones of up to 100 KB, or several of about 10 KB
+// withLargeCommands adds large commands, for one seed in four: single ones of up to 100 KB, or several of about 10 KB
 // at once, which do not all fit into one request.
-func (s Schedule) filling() Schedule {
+func (s Schedule) withLargeCommands() Schedule {
 	if s.Seed%4 != 1 {
 		return s
 	}
-	return s.with(0xf111, 1, func(g *generator) {
-		for range 1 + g.rand.IntN(4) {
+	return s.extend(largeCommandStream, 1, func(g *generator) {
+		for range g.intIn(1, 4) {
 			a := Action{Do: Propose, Replica: g.target(), Count: 1, Kilobytes: int(math.Pow(100, g.rand.Float64()))}
-			if g.rand.IntN(2) == 0 {
-				a.Count, a.Kilobytes = 4+g.rand.IntN(12), 4+g.rand.IntN(12)
+			if g.oneIn(2) {
+				a.Count = g.intIn(4, 15)
+				a.Kilobytes = g.intIn(4, 15)
 			}
 			g.add(Moment(g.rand.Int64N(int64(g.Length))), a)
 		}
 	})
 }
 
-// hanging lets the disk of a leader hang, for one seed in eight. The last save ends soon after a replica is
+// withHungDisk lets the disk of a leader hang, for one seed in eight. The last save ends soon after a replica is
 // killed, and before the cluster must commit again.
-func (s Schedule) hanging() Schedule {
+func (s Schedule) withHungDisk() Schedule {
 	if s.Seed%8 != 2 {
 		return s
 	}
-	return s.with(0x4a46, 1, func(g *generator) {
-		leader, at := Leader, Moment(g.rand.Int64N(int64(g.Length)))
+	return s.extend(hungDiskStream, 1, func(g *generator) {
+		leader := Leader
+		at := Moment(g.rand.Int64N(int64(g.Length)))
 		g.add(at, Action{Do: SlowStorage, Replica: &leader, For: g.span(time.Second, 10*time.Second)})
 		at += g.outage()
 		for i := range g.Replicas {
@@ -160,27 +164,24 @@ func (s Schedule) hanging() Schedule {
 	})
 }
 
-// idling adds up to two minutes in which nothing new happens, for one seed in 32. Faults that have begun
+// withIdlePeriod adds up to two minutes in which nothing new happens, for one seed in 32. Faults that have begun
 // go on. Half of the time, no replica reaches another one.
-func (s Schedule) idling() Schedule {
+func (s Schedule) withIdlePeriod() Schedule {
 	if s.Seed%32 != 7 {
 		return s
 	}
-	return s.with(0x1d1e, 1, func(g *generator) {
-		begin, lasts := Moment(g.rand.Int64N(int64(g.Length))), g.span(20*time.Second, 2*time.Minute)
-		g.Schedule = g.timed(func(at Moment) Moment {
+	return s.extend(idleStream, 1, func(g *generator) {
+		begin := Moment(g.rand.Int64N(int64(g.Length)))
+		duration := g.span(20*time.Second, 2*time.Minute)
+		g.Schedule = g.mapTimes(func(at Moment) Moment {
 			if at > begin {
-				at += lasts
+				at += duration
 			}
 			return at
 		})
-		if g.rand.IntN(2) == 0 {
-			var alone [][]int
-			for i := range g.Replicas {
-				alone = append(alone, []int{i})
-			}
-			g.add(begin, Action{Do: Partition, Groups: alone})
-			g.add(begin+lasts, Action{Do: Heal})
+		if g.oneIn(2) {
+			g.add(begin, Action{Do: Partition, Groups: g.singletons()})
+			g.add(begin+duration, Action{Do: Heal})
 		}
 	})
 }

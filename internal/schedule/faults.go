@@ -2,48 +2,50 @@ package schedule
 
 import "time"
 
-// A fault adds the actions of a fault that begins at a time, and those of its repair. It returns when it is over.
+// A fault adds the actions that inject a fault at the given time and later heal it. It returns the time of healing.
 type fault func(g *generator, at Moment) (end Moment)
 
-// bounds are those of [generator.span].
-type bounds struct{ least, most time.Duration }
+// bounds are those of [generator.duration].
+type bounds struct{ low, high time.Duration }
 
-// A pace has the durations that fit a subject.
+// A pace holds the fault parameters that depend on how fast the system under test is.
 type pace struct {
-	outages []bounds // of most faults; each is as likely
-	jitter  bounds   // of a faulty network
-	save    bounds   // on a slow disk
-	saves   int      // the most saves before a crash point
+	outages []bounds // equally likely ranges for the duration of a fault
+	jitter  bounds   // jitter of a faulty network
+	save    bounds   // latency of a slow disk
+	saves   int      // maximum number of saves before a crash point
 }
 
-// quick is the pace of a Raft or a service: from a few messages to a few elections.
-var quick = pace{
+// inProcessPace is the pace of a Raft or a service: from a few messages to a few elections.
+var inProcessPace = pace{
 	outages: []bounds{{5 * time.Millisecond, 3 * time.Second}},
 	jitter:  bounds{time.Millisecond, 40 * time.Millisecond},
 	save:    bounds{5 * time.Millisecond, 600 * time.Millisecond},
 	saves:   4,
 }
 
-func (g *generator) draw(b bounds) Moment { return g.span(b.least, b.most) }
+func (g *generator) spanIn(b bounds) Moment { return g.span(b.low, b.high) }
 
-// outage draws the duration of a fault.
-func (g *generator) outage() Moment { return g.draw(g.pace.outages[g.rand.IntN(len(g.pace.outages))]) }
+// outage chooses the duration of a fault.
+func (g *generator) outage() Moment {
+	return g.spanIn(g.pace.outages[g.rand.IntN(len(g.pace.outages))])
+}
 
-// downtime draws how long a replica is down.
+// downtime chooses how long a replica is down.
 func (g *generator) downtime() Moment { return g.span(5*time.Millisecond, 3*time.Second) }
 
 func (g *generator) replica() int { return g.rand.IntN(g.Replicas) }
 
-// target draws a target. Half of the time it is the leader.
+// target chooses a target. Half of the time it is the leader.
 func (g *generator) target() *Target {
 	t := Leader
-	if g.rand.IntN(2) == 0 {
+	if g.oneIn(2) {
 		t = Target(g.replica())
 	}
 	return &t
 }
 
-// victims draws the leader, one replica, a majority or all.
+// victims chooses the leader, one replica, a majority or all.
 func (g *generator) victims() (victims []Target) {
 	order := g.rand.Perm(g.Replicas)
 	switch g.rand.IntN(4) {
@@ -54,6 +56,7 @@ func (g *generator) victims() (victims []Target) {
 	case 2:
 		order = order[:g.Replicas/2+1]
 	}
+
 	for _, replica := range order {
 		victims = append(victims, Target(replica))
 	}
@@ -64,24 +67,30 @@ func (g *generator) restartAll(at Moment) Moment { return g.add(at, Action{Do: R
 
 func (g *generator) heal(at Moment) Moment { return g.add(at, Action{Do: Heal}) }
 
+// changeNetwork temporarily loses, duplicates and reorders messages, which tests retries and stale replies.
 func (g *generator) changeNetwork(at Moment) Moment {
 	g.add(at, Action{Do: Network, Conditions: g.network()})
 	return g.add(at+g.outage(), Action{Do: Network, Conditions: conditionsOf(g.usual)})
 }
 
-// cutOneWay makes a replica deaf or mute, for one other replica or for all.
+// cutOneWay drops either the inbound or the outbound messages of a replica, for one peer or for all. This tests code
+// that assumes that links are symmetric.
 func (g *generator) cutOneWay(at Moment) Moment {
-	order, isMute, end := g.rand.Perm(g.Replicas), g.rand.IntN(2) == 0, at+g.outage()
-	if g.rand.IntN(2) == 0 {
+	order := g.rand.Perm(g.Replicas)
+	isOutbound := g.oneIn(2)
+	end := at + g.outage()
+	if g.oneIn(2) {
 		order = order[:min(2, g.Replicas)]
 	}
+
 	for _, other := range order[1:] {
-		from, to := other, order[0]
-		if isMute {
+		from := other
+		to := order[0]
+		if isOutbound {
 			from, to = to, from
 		}
 		g.add(at, Action{Do: Cut, From: &from, To: &to})
-		g.add(end, Action{Do: Mend, From: &from, To: &to})
+		g.add(end, Action{Do: HealLink, From: &from, To: &to})
 	}
 	return end
 }
@@ -91,15 +100,20 @@ func (g *generator) split(at Moment) Moment {
 	if g.Replicas == 1 {
 		return at
 	}
-	order, n := g.rand.Perm(g.Replicas), 1+g.rand.IntN(g.Replicas-1)
+
+	order := g.rand.Perm(g.Replicas)
+	n := 1 + g.rand.IntN(g.Replicas-1)
 	groups := [][]int{order[:n], order[n:]}
-	if n = g.Replicas / 2; g.Replicas > 2 && g.rand.IntN(2) == 0 {
+	n = g.Replicas / 2
+	if g.Replicas > 2 && g.oneIn(2) {
 		groups = [][]int{order[:n+1], order[n:]}
 	}
+
 	g.add(at, Action{Do: Partition, Groups: groups})
 	return g.heal(at + g.outage())
 }
 
+// isolate disconnects one replica. An isolated leader must not commit or serve stale reads.
 func (g *generator) isolate(at Moment) Moment {
 	g.addOn(at, Isolate, *g.target())
 	return g.heal(at + g.outage())
@@ -107,10 +121,11 @@ func (g *generator) isolate(at Moment) Moment {
 
 // swizzle holds links of several replicas, one after another, and releases them in another order.
 func (g *generator) swizzle(at Moment) (end Moment) {
-	release, held := at+g.outage(), 0
+	release := at + g.outage()
+	held := 0
 	for _, from := range g.rand.Perm(g.Replicas)[:1+g.rand.IntN(g.Replicas)] {
 		for _, to := range g.rand.Perm(g.Replicas) {
-			if from == to || held > 0 && g.rand.IntN(3) == 0 {
+			if from == to || held > 0 && g.oneIn(3) {
 				continue
 			}
 			held++
@@ -122,35 +137,39 @@ func (g *generator) swizzle(at Moment) (end Moment) {
 	return max(end, release)
 }
 
-// endSome ends some replicas in the same way, and restarts them.
-func (g *generator) endSome(at Moment, how Kind) Moment {
+// stopAndRestart ends some replicas in the same way, and restarts them.
+func (g *generator) stopAndRestart(at Moment, how Kind) Moment {
 	for _, victim := range g.victims() {
 		g.addOn(at, how, victim)
 	}
 	return g.restartAll(at + g.downtime())
 }
 
-func (g *generator) crashSome(at Moment) Moment { return g.endSome(at, Crash) }
+// crashSome crashes and restarts replicas, which tests that they recover from their persistent state.
+func (g *generator) crashSome(at Moment) Moment { return g.stopAndRestart(at, Crash) }
 
 // setCrashPoints sets a crash point on some replicas. So several may lose an entry that one of them has acknowledged.
 // Sometimes they have just started, so the point is in their recovery.
-func (g *generator) setCrashPoints(at Moment, most int, kinds ...Kind) Moment {
+func (g *generator) setCrashPoints(at Moment, maxCount int, kinds ...Kind) Moment {
 	victims := g.victims()
-	recovers := victims[0] != Leader && g.rand.IntN(4) == 0
+	duringRecovery := victims[0] != Leader && g.oneIn(4)
 	for _, victim := range victims {
-		if recovers {
+		if duringRecovery {
 			g.addOn(at, Crash, victim)
 			g.addOn(at, Restart, victim)
 		}
-		g.add(at, Action{Do: kinds[g.rand.IntN(len(kinds))], Replica: &victim, Count: 1 + g.rand.IntN(most)})
+		g.add(at, Action{Do: kinds[g.rand.IntN(len(kinds))], Replica: &victim, Count: 1 + g.rand.IntN(maxCount)})
 	}
 	return g.restartAll(at + g.span(100*time.Millisecond, 300*time.Millisecond) + g.outage())
 }
 
+// crashAroundSave crashes replicas just before or after a save, to find state that is acknowledged before it is
+// durable.
 func (g *generator) crashAroundSave(at Moment) Moment {
 	return g.setCrashPoints(at, g.pace.saves, BeforeSave, AfterSave)
 }
 
+// pauseOne suspends a replica, which then resumes with expired timers and an outdated view of the cluster.
 func (g *generator) pauseOne(at Moment) Moment {
 	a := Action{Do: Pause, Replica: g.target(), For: g.outage()}
 	return g.add(at, a) + a.For
@@ -159,12 +178,14 @@ func (g *generator) pauseOne(at Moment) Moment {
 // slowDown makes a part of a replica slow for a time.
 func (g *generator) slowDown(at Moment, part Kind, by bounds) Moment {
 	replica := Target(g.replica())
-	g.add(at, Action{Do: part, Replica: &replica, For: g.draw(by)})
+	g.add(at, Action{Do: part, Replica: &replica, For: g.spanIn(by)})
 	return g.addOn(at+g.outage(), part, replica)
 }
 
+// slowDisk delays saves, which widens the window between a change in memory and its persistence.
 func (g *generator) slowDisk(at Moment) Moment { return g.slowDown(at, SlowStorage, g.pace.save) }
 
+// slowApplier slows down a state machine, so that applying falls behind committing.
 func (g *generator) slowApplier(at Moment) Moment {
 	return g.slowDown(at, SlowService, bounds{time.Millisecond, 100 * time.Millisecond})
 }
@@ -172,32 +193,39 @@ func (g *generator) slowApplier(at Moment) Moment {
 // loseCommands starts commands on a replica, and crashes or isolates it before most others have them.
 func (g *generator) loseCommands(at Moment) Moment {
 	target := g.target()
-	g.add(at, Action{Do: Propose, Replica: target, Count: 1 + g.rand.IntN(8)})
+	g.add(at, Action{Do: Propose, Replica: target, Count: g.intIn(1, 8)})
 	at += g.span(20*time.Microsecond, 40*time.Millisecond)
-	if g.rand.IntN(2) == 0 {
-		return g.restartAll(g.addOn(at, Crash, *target) + g.downtime())
+	if g.oneIn(2) {
+		g.addOn(at, Crash, *target)
+		return g.restartAll(at + g.downtime())
 	}
-	return g.heal(g.addOn(at, Isolate, *target) + g.outage())
+
+	g.addOn(at, Isolate, *target)
+	return g.heal(at + g.outage())
 }
 
 // replaceLeaders repeatedly starts a command on the leader, and crashes or isolates the leader
 // before most others have the command. Earlier leaders return at random times. This is the
 // situation in the paper's Figure 8.
 func (g *generator) replaceLeaders(at Moment) Moment {
-	for range 2 + g.rand.IntN(6) {
+	for range g.intIn(2, 7) {
 		g.add(at, Action{Do: Propose, Replica: new(Leader), Count: 1})
 		at += g.span(50*time.Microsecond, 30*time.Millisecond)
-		if g.rand.IntN(2) == 0 {
-			at = g.heal(g.restartAll(at)) + g.span(50*time.Microsecond, 5*time.Millisecond)
+		if g.oneIn(2) {
+			g.restartAll(at)
+			g.heal(at)
+			at += g.span(50*time.Microsecond, 5*time.Millisecond)
 		}
 		g.addOn(at, []Kind{Crash, Isolate}[g.rand.IntN(2)], Leader)
 		at += g.span(100*time.Millisecond, 1200*time.Millisecond)
-		if g.rand.IntN(3) == 0 {
+		if g.oneIn(3) {
 			back := Target(g.replica())
 			g.addOn(at, Restart, back)
 			g.addOn(at, Connect, back)
 			at += g.span(time.Millisecond, 300*time.Millisecond)
 		}
 	}
-	return g.heal(g.restartAll(at))
+
+	g.restartAll(at)
+	return g.heal(at)
 }

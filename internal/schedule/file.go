@@ -25,8 +25,10 @@ type file struct {
 
 // Encode returns the content of a file for [Decode]: JSON with one line for each field, action or operation.
 func (s Schedule) Encode() []byte {
-	actions, operations := s.Actions, s.Operations
-	s.Actions, s.Operations = nil, nil
+	actions := s.Actions
+	operations := s.Operations
+	s.Actions = nil
+	s.Operations = nil
 	var b bytes.Buffer
 	json.Indent(&b, marshal(file{Schema, s}), "", "\t")
 	b.Truncate(b.Len() - len("\n}"))
@@ -43,9 +45,11 @@ func encodeList[T any](b *bytes.Buffer, name string, list []T) {
 		fmt.Fprintf(b, "%s\t\t%s", separator, marshal(v))
 		separator = ",\n"
 	}
+
 	if len(list) > 0 {
 		b.WriteString("\n\t")
 	}
+
 	b.WriteString("]")
 }
 
@@ -58,31 +62,35 @@ func marshal(v any) []byte {
 }
 
 // Decode decodes the result of [Schedule.Encode]. It returns an error for unknown fields, and for a schedule that is
-// invalid or does not fit the subject.
-func Decode(data []byte, subject Subject) (Schedule, error) {
-	if err := atMost("the number of bytes", len(data), mostBytes); err != nil {
+// invalid or does not fit the system.
+func Decode(data []byte, system System) (Schedule, error) {
+	if err := atMost("the number of bytes", len(data), maxBytes); err != nil {
 		return Schedule{}, fmt.Errorf("schedule: %w", err)
 	}
+
 	dec := json.NewDecoder(bytes.NewReader(data))
 	dec.DisallowUnknownFields()
-	f := file{Schedule: Schedule{Subject: subject}}
+	f := file{Schedule: Schedule{System: system}}
 	if err := dec.Decode(&f); err != nil {
-		return Schedule{}, fmt.Errorf("schedule: want a schedule as a JSON object: %w", located(err, data))
+		return Schedule{}, fmt.Errorf("schedule: want a schedule as a JSON object: %w", withLineNumber(err, data))
 	}
+
 	if _, err := dec.Token(); !errors.Is(err, io.EOF) {
 		return Schedule{}, errors.New("schedule: want one schedule, found more after it")
 	}
+
 	if f.Schema != Schema {
 		return Schedule{}, fmt.Errorf("schedule: schema is %q, want %q", f.Schema, Schema)
 	}
+
 	if err := f.Validate(); err != nil {
 		return Schedule{}, fmt.Errorf("schedule: %w", err)
 	}
 	return f.Schedule, nil
 }
 
-// located adds the line number to an error of package json.
-func located(err error, data []byte) error {
+// withLineNumber adds the line number to an error of package json.
+func withLineNumber(err error, data []byte) error {
 	offset := int64(-1)
 	var syntax *json.SyntaxError
 	var wrong *json.UnmarshalTypeError
@@ -92,6 +100,7 @@ func located(err error, data []byte) error {
 	case errors.As(err, &wrong):
 		offset = wrong.Offset
 	}
+
 	if offset < 0 || offset > int64(len(data)) {
 		return err
 	}
@@ -99,17 +108,19 @@ func located(err error, data []byte) error {
 }
 
 // ReadFile reads a schedule from a file.
-func ReadFile(path string, subject Subject) (Schedule, error) {
+func ReadFile(path string, system System) (Schedule, error) {
 	f, err := os.Open(path)
 	if err != nil {
 		return Schedule{}, err
 	}
+
 	defer f.Close()
-	data, err := io.ReadAll(io.LimitReader(f, mostBytes+1))
+	data, err := io.ReadAll(io.LimitReader(f, maxBytes+1))
 	if err != nil {
 		return Schedule{}, err
 	}
-	s, err := Decode(data, subject)
+
+	s, err := Decode(data, system)
 	if err != nil {
 		return Schedule{}, fmt.Errorf("%s: %w", path, err)
 	}
@@ -125,6 +136,7 @@ func (m *Moment) UnmarshalText(text []byte) error {
 	if err != nil {
 		return fmt.Errorf(`want a time such as "1.25s", got %q`, text)
 	}
+
 	if d < 0 {
 		return fmt.Errorf("want a time of at least 0, got %q", text)
 	}
@@ -148,6 +160,7 @@ func (t *Target) UnmarshalJSON(data []byte) error {
 			return nil
 		}
 	}
+
 	n, err := strconv.Atoi(string(data))
 	if err != nil || n < 0 {
 		return fmt.Errorf("want a replica's number or one of %q, got %s", slices.Sorted(maps.Values(roleNames)), data)

@@ -7,63 +7,71 @@ import (
 	"github.com/raftcheck/raftcheck/internal/sim"
 )
 
-// move draws a move.
-func (g *ambusher) move() move {
-	m := move{within: g.election(), to: g.role(), victim: g.victim()}
-	oneIn := 2 + g.rand.IntN(5)
-	for _, cue := range g.cues {
-		isFrequent := cue == sim.Saves || cue == sim.Answers // They would hide the other cues.
-		if g.oneIn(oneIn) && (!isFrequent || g.oneIn(3)) {
-			m.on = append(m.on, cue)
+// randomMove chooses a move.
+func (g *ambusher) randomMove() move {
+	m := move{timeout: g.electionTime(), to: g.role(), victim: g.victim()}
+	rarity := g.intIn(2, 6)
+	for _, trigger := range g.triggers {
+		isFrequent := trigger == sim.Saves || trigger == sim.Answers // They would hide the other triggers.
+		if g.oneIn(rarity) && (!isFrequent || g.oneIn(3)) {
+			m.on = append(m.on, trigger)
 		}
 	}
+
 	if g.oneIn(4) {
-		m.within = g.span(time.Millisecond, time.Second)
+		m.timeout = g.span(time.Millisecond, time.Second)
 	}
+
 	if !g.oneIn(3) {
 		m.request = pick(g, g.requests...)
 	}
+
 	if m.request == nil || g.oneIn(2) {
 		m.fault = pick(g, g.faults...)
 	}
+
 	if g.oneIn(3) {
 		m.delay = Moment(g.rand.Int64N(int64(2 * (g.conditions.Delay + g.conditions.Jitter)))).rounded()
 	}
+
 	if g.Replicas > 3 {
 		m.with = sorted(g.rand.Perm(g.Replicas)[:g.rand.IntN(g.Replicas/2+1)])
 	}
+
 	m.earlier = pick(g, sim.Deliver, sim.Deliver, sim.Deliver, sim.Lose, sim.Shuffle,
 		sim.Shuffle, sim.Keep)
 	return m
 }
 
-// role draws the replica that a request is about.
+// role chooses the replica that a request is about.
 func (g *ambusher) role() Target {
 	return pick(g, Actor, Leader, Former, Victim, Voter, Voter, Voter, Target(g.replica()))
 }
 
-// victim draws the replica that a fault hits.
+// victim chooses the replica that a fault hits.
 func (g *ambusher) victim() Target {
 	return pick(g, Actor, Actor, Actor, Actor, Actor, Actor, Leader, Leader, Leader, Former, Peer, Target(g.replica()))
 }
 
-// make adds a move.
-func (g *ambusher) make(m move) {
-	g.await(m.within, m.on...)
-	g.act(m)
+// addMove adds a move.
+func (g *ambusher) addMove(m move) {
+	g.await(m.timeout, m.on...)
+	g.addMoveNow(m)
 }
 
 // request adds any request.
 func (g *ambusher) request() { pick(g, g.requests...)(g.role()) }
 
-// act adds a move without its cue.
-func (g *ambusher) act(m move) {
+// addMoveNow adds a move without its trigger.
+func (g *ambusher) addMoveNow(m move) {
 	if m.request != nil {
 		m.request(m.to)
 	}
+
 	if m.fault == nil {
 		return
 	}
+
 	g.now += m.delay
 	m.fault(m)
 	if g.freezes > 0 && g.oneIn(4) {
@@ -74,7 +82,7 @@ func (g *ambusher) act(m move) {
 func (g *ambusher) chooseFaults() {
 	g.faults = slices.Concat(
 		slices.Repeat([]func(move){g.block(sim.BlockAll)}, 8),
-		slices.Repeat([]func(move){g.lift}, 3),
+		slices.Repeat([]func(move){g.healFault}, 3),
 		sometimes(g, 1, g.block(sim.BlockOutbound)),
 		sometimes(g, 1, g.block(sim.BlockInbound)),
 		sometimes(g, 2, g.block(sim.BlockEntries)),
@@ -84,7 +92,7 @@ func (g *ambusher) chooseFaults() {
 		sometimes(g, 2, g.reboot(Crash)),
 		sometimes(g, 1, g.crashAtSave),
 	)
-	if g.features.Shutdown || g.Subject == Service {
+	if g.features.Shutdown || g.System == Service {
 		g.faults = slices.Concat(g.faults, sometimes(g, 1, g.shutDown), sometimes(g, 1, g.reboot(Shutdown)))
 	}
 }
@@ -94,21 +102,22 @@ func (g *ambusher) restart() {
 	if g.isDown {
 		g.do(Action{Do: RestartAll})
 	}
+
 	g.isDown = false
 }
 
 // block returns the fault that blocks some messages of the victims.
-func (g *ambusher) block(form sim.BlockKind) func(move) {
+func (g *ambusher) block(kind sim.BlockKind) func(move) {
 	return func(m move) {
-		g.do(Action{Do: Block, Replica: &m.victim, With: unlessNone(m.with), Messages: form, Earlier: m.earlier})
+		g.do(Action{Do: Block, Replica: &m.victim, With: unlessNone(m.with), Messages: kind, Earlier: m.earlier})
 		g.restart()
 	}
 }
 
 func unlessNone(list []int) []int { return append([]int(nil), list...) }
 
-// lift ends the fault.
-func (g *ambusher) lift(m move) {
+// healFault ends the fault.
+func (g *ambusher) healFault(m move) {
 	g.do(Action{Do: Unblock, Earlier: m.earlier})
 	g.restart()
 }
@@ -122,7 +131,7 @@ func (g *ambusher) crash(how Kind) func(move) {
 	}
 }
 
-// reboot returns the fault that restarts the victim at once, or all replicas. The fault before goes on.
+// reboot returns the fault that restarts the victim at once, or all replicas. The previous fault stays active.
 func (g *ambusher) reboot(how Kind) func(move) {
 	return func(m move) {
 		if g.oneIn(3) {
@@ -135,19 +144,19 @@ func (g *ambusher) reboot(how Kind) func(move) {
 	}
 }
 
-// shutDown stops the victim cleanly until the next fault. The fault before goes on.
+// shutDown stops the victim cleanly until the next fault. The previous fault stays active.
 func (g *ambusher) shutDown(m move) {
 	g.restart()
 	g.doOn(Shutdown, m.victim)
 	g.isDown = true
 }
 
-// pause stops the victim for a time. The fault before goes on.
+// pause stops the victim for a time. The previous fault stays active.
 func (g *ambusher) pause(m move) {
 	g.do(Action{Do: Pause, Replica: &m.victim, For: g.span(100*time.Millisecond, time.Second)})
 }
 
-// crashAtSave sets a crash point. The fault before goes on.
+// crashAtSave sets a crash point. The previous fault stays active.
 func (g *ambusher) crashAtSave(m move) {
 	g.restart()
 	g.do(Action{Do: pick(g, BeforeSave, AfterSave), Replica: &m.victim, Count: pick(g, 1, 1, 1, 2, 2, 3)})
@@ -160,6 +169,7 @@ func (g *ambusher) chooseRequests() {
 	if g.features.ReadIndex {
 		g.requests = append(g.requests, sometimes(g, 1, g.read)...)
 	}
+
 	if g.features.LeaderTransfer {
 		weight := 6
 		if g.Members > 0 {
@@ -167,16 +177,18 @@ func (g *ambusher) chooseRequests() {
 		}
 		g.requests = append(g.requests, slices.Repeat([]func(Target){g.transfer}, weight)...)
 	}
+
 	if g.Members > 0 {
 		g.requests = append(g.requests, slices.Repeat([]func(Target){g.changeMembers}, 14)...)
 	}
 }
 
 func (g *ambusher) write(Target) {
-	n := 1 + g.rand.IntN(5)
+	n := g.intIn(1, 5)
 	if g.burst > 0 {
 		n = g.burst
 	}
+
 	g.do(Action{Do: Write, Count: n})
 }
 
@@ -192,10 +204,12 @@ func (g *ambusher) changeMembers(to Target) {
 	if g.oneIn(3) { // An earlier entry commits first.
 		g.do(Action{Do: Write, Count: 1})
 	}
+
 	switch n := g.rand.IntN(10); {
 	case n < 3 && g.features.JointConsensus:
-		order, learners := g.rand.Perm(g.Replicas), 0
-		voters := min(g.Replicas, pick(g, g.fewestVoters, 2, 3, 3, 3, 4, 4, 5))
+		order := g.rand.Perm(g.Replicas)
+		learners := 0
+		voters := min(g.Replicas, pick(g, g.minVoters, 2, 3, 3, 3, 4, 4, 5))
 		if g.features.Learners {
 			learners = g.rand.IntN(g.Replicas - voters + 1)
 		}

@@ -14,25 +14,29 @@ import (
 
 // These parts of a schedule are what the users and the operators of a whole program do.
 
-// withHabits chooses how the clients behave, and when the administrator acts. A busy client can hide a bug: a watch may
-// repair a state, and a write may flush a buffer. So some seeds are quiet.
-func (s Schedule) withHabits(p programiface.Program, scenario string) Schedule {
+// withWorkload chooses how the clients behave, and when the administrator acts. A busy client can hide a bug: a watch
+// may repair a state, and a write may flush a buffer. So some seeds are quiet.
+func (s Schedule) withWorkload(p programiface.Program, scenario string) Schedule {
 	r := rand.New(rand.NewPCG(s.Seed, streamOf(scenario+" habits")))
-	s.Pauses, s.Deletes = []int{50, 0, 0, 400}[r.IntN(4)], []int{0, 40}[r.IntN(2)]
+	s.Pauses = []int{50, 0, 0, 400}[r.IntN(4)]
+	s.Deletes = []int{0, 40}[r.IntN(2)]
 	s.Watchers = []int{0, 1, 1, 2}[r.IntN(4)] * s.Replicas
 	if scenario == maintenance { // Only a watch shows the positions.
 		s.Watchers = max(1, s.Watchers)
 	}
+
 	names := slices.Sorted(maps.Keys(p.Admin))
 	if len(names) == 0 || r.IntN(4) == 0 {
 		return s
 	}
+
 	g := generator{Schedule: s, rand: r}
 	g.Actions = slices.Clone(s.Actions)
 	for range 4 << r.IntN(4) {
-		at := Moment(time.Duration(r.Int64N(int64(s.Length) + 1)).Truncate(10 * time.Microsecond))
+		at := Moment(time.Duration(r.Int64N(int64(s.Length) + 1)).Truncate(resolution))
 		g.add(at, Action{Do: Admin, Replica: g.target(), Name: names[r.IntN(len(names))]})
 	}
+
 	slices.SortStableFunc(g.Actions, func(a, b Action) int { return cmp.Compare(a.At, b.At) })
 	return g.Schedule
 }
@@ -43,6 +47,7 @@ func (g *generator) sometimesStalled(f family) []fault {
 	if !f.endsProcesses || g.rand.IntN(3) > 0 {
 		return f.faults
 	}
+
 	var all []fault
 	for _, one := range f.faults {
 		all = append(all, func(g *generator, at Moment) Moment {
@@ -77,7 +82,7 @@ func (g *generator) maintenance(p programiface.Program) Schedule {
 			case 1:
 				g.add(at, Action{Do: AfterSave, Replica: server, Count: 1 + g.rand.IntN(g.pace.saves)})
 			default:
-				g.add(at, Action{Do: BeforeWrite, Replica: server, Count: int(g.between(2, 100))})
+				g.add(at, Action{Do: BeforeWrite, Replica: server, Count: int(g.logUniform(2, 100))})
 			}
 			return g.restartAll(at + g.span(300*time.Millisecond, time.Second))
 		})
@@ -88,46 +93,61 @@ func (g *generator) maintenance(p programiface.Program) Schedule {
 // members returns a schedule with a spare machine. In each round, a server replaces a member during a fault.
 func (g *generator) members(families []family) Schedule {
 	const rounds = 2
-	g.Members, g.Replicas, g.Clients = g.Replicas, g.Replicas+1, 2*(g.Replicas+1)
+	g.Members = g.Replicas
+	g.Replicas++
+	g.Clients = 2 * g.Replicas
+
 	at := g.span(time.Second, 2*time.Second)
 	for round := range rounds {
 		f := families[g.rand.IntN(len(families))]
 		begin := at + g.span(time.Millisecond, time.Second)
-		if g.rand.IntN(2) == 0 {
+		if g.oneIn(2) {
 			at, begin = begin, at
 		}
 		at = g.changeMembers(at, (int(g.Seed%waysToReplace)+round)%waysToReplace)
-		at = max(at, f.faults[g.rand.IntN(len(f.faults))](g, begin))
+		inject := f.faults[g.rand.IntN(len(f.faults))]
+		healed := inject(g, begin)
+		at = max(at, healed)
 		if round < rounds-1 {
-			at = g.add(at, Action{Do: Probe, Promises: []sim.Guarantee{scenario.Minorities}})
+			at = g.add(at, Action{Do: Probe, Guarantees: []sim.Guarantee{scenario.Minorities}})
 			at += g.span(time.Second, 2*time.Second)
 		}
 	}
 	return g.endAt(at)
 }
 
-// waysToReplace counts the ways to replace a member.
-const waysToReplace = 5
+// These are the ways to replace a member.
+const (
+	joinThenRemove      = iota // with an even split of the enlarged cluster in between
+	destroyThenJoin            // The old member is lost permanently.
+	removeThenJoin             // The old member is still running when it is removed.
+	replaceWhileBlocked        // Another member misses both changes.
+	removeProbeJoin            // The removed machine may rejoin.
 
-// changeMembers replaces a member in one of these ways.
+	waysToReplace
+)
+
+// changeMembers replaces a member in the given way, such as joinThenRemove.
 func (g *generator) changeMembers(at Moment, way int) Moment {
 	old := []Target{Leader, Voter}[g.rand.IntN(2)]
 	switch way {
-	case 0: // An even number of members splits into halves.
-		at = g.addOn(at, Join, Outsider) + g.span(6*time.Second, 8*time.Second)
+	case joinThenRemove: // An even number of members splits into halves.
+		g.addOn(at, Join, Outsider)
+		at += g.span(6*time.Second, 8*time.Second)
 		order := g.rand.Perm(g.Replicas)
 		g.add(at, Action{Do: Partition, Groups: [][]int{order[:g.Replicas/2], order[g.Replicas/2:]}})
-		return g.addOn(g.heal(at+g.span(4*time.Second, 6*time.Second)), Remove, old)
-	case 1:
+		at = g.heal(at + g.span(4*time.Second, 6*time.Second))
+		return g.addOn(at, Remove, old)
+	case destroyThenJoin:
 		g.addOn(at, Destroy, old)
-	case 2:
+	case removeThenJoin:
 		g.addOn(at, Remove, old)
-	case 3: // A member misses the change, and may learn of it from a snapshot.
+	case replaceWhileBlocked: // A member misses the change, and may learn of it from a snapshot.
 		g.add(at, Action{Do: Block, Replica: new(Voter), Messages: sim.BlockAll, Earlier: sim.Lose})
 		g.addOn(at, Join, Outsider)
 		g.addOn(at, Remove, Leader)
 		return g.add(at+g.span(12*time.Second, 16*time.Second), Action{Do: Unblock, Earlier: sim.Lose})
-	default: // After a probe, the same machine may come back.
+	case removeProbeJoin:
 		g.addOn(at, Remove, old)
 		at = g.add(at+g.span(time.Second, 3*time.Second), Action{Do: Probe})
 	}

@@ -11,6 +11,9 @@ import (
 
 // These faults need the machines of a whole program.
 
+// normalSpeed is the speed of a correct clock, in percent.
+const normalSpeed = 100
+
 // withWrites lets each server get writes just after a fault has begun, while a leader still believes that it leads.
 func withWrites(f fault) fault {
 	return func(g *generator, at Moment) Moment {
@@ -22,8 +25,9 @@ func withWrites(f fault) fault {
 	}
 }
 
+// reset resets connections several times, which tests reconnection and requests with unknown outcomes.
 func (g *generator) reset(at Moment) Moment {
-	for range 1 + g.rand.IntN(8) {
+	for range g.intIn(1, 8) {
 		at = g.addOn(at+g.span(time.Millisecond, 500*time.Millisecond), Reset, *g.target())
 	}
 	return at
@@ -32,7 +36,9 @@ func (g *generator) reset(at Moment) Moment {
 // pauseWithLatePackets pauses a leader while the packets to it wait. They are old when they arrive, and meet new
 // requests. The network is slow before, so that they are in the middle of several exchanges.
 func (g *generator) pauseWithLatePackets(at Moment) Moment {
-	leader, victim, delay := Leader, Victim, g.span(5*time.Millisecond, 50*time.Millisecond)
+	leader := Leader
+	victim := Victim
+	delay := g.span(5*time.Millisecond, 50*time.Millisecond)
 	g.add(at, Action{Do: Network, Conditions: &Conditions{Delay: delay, Jitter: delay / 2}})
 	at = g.add(at+8*delay, Action{Do: Read}) + Moment(g.rand.Int64N(int64(6*delay))).rounded()
 	g.add(at, Action{Do: Block, Replica: &leader, Messages: sim.BlockInbound, Earlier: sim.Deliver})
@@ -44,39 +50,50 @@ func (g *generator) pauseWithLatePackets(at Moment) Moment {
 	for range 2 {
 		g.add(at, Action{Do: Read})
 	}
+
 	at = g.add(at+g.span(10*time.Millisecond, 100*time.Millisecond), Action{Do: Unblock, Earlier: sim.Trickle})
 	return at + g.span(time.Second, 2*time.Second) // The old packets arrive one by one, before a probe.
 }
 
+// stall delays lock acquisitions to expose races between goroutines.
 func (g *generator) stall(at Moment) Moment {
 	g.add(at, Action{Do: Stall, Count: 4 << g.rand.IntN(6), For: g.span(time.Millisecond, 100*time.Millisecond)})
 	return g.add(at+g.outage(), Action{Do: Stall, Count: 1})
 }
 
+// kill sends SIGKILL to some servers, which lose their memory but keep unsynced writes.
 func (g *generator) kill(at Moment) Moment {
-	if at = g.endSome(at, Kill); g.rand.IntN(3) == 0 { // again, during the recovery
-		at = g.endSome(at+g.span(time.Millisecond, 300*time.Millisecond), Kill)
+	at = g.stopAndRestart(at, Kill)
+	if g.oneIn(3) { // again, during the recovery
+		at = g.stopAndRestart(at+g.span(time.Millisecond, 300*time.Millisecond), Kill)
 	}
 	return at
 }
 
-func (g *generator) shutdown(at Moment) Moment { return g.endSome(at, Shutdown) }
+// shutdown sends SIGTERM to some servers, which tests their graceful shutdown.
+func (g *generator) shutdown(at Moment) Moment { return g.stopAndRestart(at, Shutdown) }
 
 // flap lets the same servers lose power many times, and then needs each server. Their peers keep running, so what each
 // loss leaves behind there adds up.
 func (g *generator) flap(at Moment) Moment {
 	servers := g.rand.Perm(g.Replicas)[:1+g.rand.IntN(max(1, g.Replicas-1))]
-	for range 10 {
+	const powerLosses = 10
+	for range powerLosses {
 		for _, server := range servers {
 			g.addOn(at, Crash, Target(server))
 		}
 		at = g.restartAll(at)
-		at = g.add(at, Action{Do: AwaitStartup}) + g.span(200*time.Millisecond, 1500*time.Millisecond)
+		g.add(at, Action{Do: AwaitStartup})
+		at += g.span(200*time.Millisecond, 1500*time.Millisecond)
 	}
-	return g.add(at, Action{Do: Probe, Promises: []sim.Guarantee{scenario.Minorities}})
+	return g.add(at, Action{Do: Probe, Guarantees: []sim.Guarantee{scenario.Minorities}})
 }
 
-func (g *generator) losePowerAtWrite(at Moment) Moment { return g.setCrashPoints(at, 30, BeforeWrite) }
+// losePowerAtWrite injects a power failure between two file changes, to find updates that are not atomic.
+func (g *generator) losePowerAtWrite(at Moment) Moment {
+	const maxWrites = 30
+	return g.setCrashPoints(at, maxWrites, BeforeWrite)
+}
 
 // losePowerAtAck lets all servers lose power when a client has just got its answer. Their disks are a little slow, so a
 // server that answers before its sync has ended has not caught up.
@@ -85,7 +102,8 @@ func (g *generator) losePowerAtAck(at Moment) Moment {
 	for server := range Target(g.Replicas) {
 		g.add(at, Action{Do: SlowStorage, Replica: &server, For: slow})
 	}
-	g.add(at, Action{Do: Await, For: g.span(10*time.Millisecond, 200*time.Millisecond)}) // drops the earlier cues
+
+	g.add(at, Action{Do: Await, For: g.span(10*time.Millisecond, 200*time.Millisecond)}) // drops the earlier triggers
 	g.add(at, Action{Do: Await, On: []sim.Trigger{sim.Acknowledges}, For: g.span(time.Second, 2*time.Second)})
 	g.add(at, Action{Do: CrashAll})
 	for server := range Target(g.Replicas) {
@@ -94,6 +112,7 @@ func (g *generator) losePowerAtAck(at Moment) Moment {
 	return g.restartAll(at + g.downtime())
 }
 
+// fillDisk temporarily fills a disk, which tests the handling of ENOSPC and partial writes.
 func (g *generator) fillDisk(at Moment) Moment {
 	server := Target(g.replica())
 	g.addOn(at, FillDisk, server)
@@ -105,8 +124,9 @@ func (g *generator) fillDisk(at Moment) Moment {
 func (g *generator) failDisk(at Moment) Moment {
 	servers := g.victims()
 	for _, server := range servers {
-		g.add(at, Action{Do: FailDisk, Replica: &server, Count: 1 + g.rand.IntN(12)})
+		g.add(at, Action{Do: FailDisk, Replica: &server, Count: g.intIn(1, 12)})
 	}
+
 	at += g.span(time.Second, 3*time.Second)
 	for _, server := range servers {
 		g.addOn(at, Crash, server)
@@ -116,10 +136,11 @@ func (g *generator) failDisk(at Moment) Moment {
 
 // moveClock lets a clock jump, and run at a quarter up to four times the true speed.
 func (g *generator) moveClock(at Moment) Moment {
-	server, jump := Target(g.replica()), Moment(g.between(100*time.Millisecond, time.Hour))
+	server := Target(g.replica())
+	jump := Moment(g.logUniform(100*time.Millisecond, time.Hour))
 	g.add(at, Action{Do: []Kind{Forward, Back}[g.rand.IntN(2)], Replica: &server, For: jump})
 	g.add(at, Action{Do: Speed, Replica: &server, Count: 25 << g.rand.IntN(5)})
-	return g.add(at+g.outage(), Action{Do: Speed, Replica: &server, Count: 100})
+	return g.add(at+g.outage(), Action{Do: Speed, Replica: &server, Count: normalSpeed})
 }
 
 // isolateSlowClock cuts off a leader whose clock is slow. So it does not notice that its lease has ended.
@@ -129,7 +150,7 @@ func (g *generator) isolateSlowClock(at Moment) Moment {
 	g.addOn(at, Isolate, Leader)
 	end := g.heal(at + g.outage())
 	for server := range Target(g.Replicas) {
-		g.add(end, Action{Do: Speed, Replica: &server, Count: 100})
+		g.add(end, Action{Do: Speed, Replica: &server, Count: normalSpeed})
 	}
 	return end
 }

@@ -12,41 +12,48 @@ import (
 	"github.com/raftcheck/raftcheck/raftiface/programiface"
 )
 
-// slow is the pace of a whole program. Its elections take a second or two, and most faults are long enough for one.
-var slow = pace{
-	outages: append(slices.Repeat([]bounds{{2 * time.Second, 5 * time.Second}}, 3), quick.outages...),
+// programPace is the pace of a whole program. Its elections take a second or two, and most faults are long enough for
+// one.
+var programPace = pace{
+	outages: append(slices.Repeat([]bounds{{2 * time.Second, 5 * time.Second}}, 3), inProcessPace.outages...),
 	jitter:  bounds{5 * time.Millisecond, 200 * time.Millisecond},
 	save:    bounds{20 * time.Millisecond, 3 * time.Second},
 	saves:   8,
 }
 
-// A family is a scenario with some kinds of faults. So the name of a failing scenario points to the cause.
+// A family is a scenario with related faults, so that the name of a failing scenario points to the cause.
 type family struct {
-	name, claim   string
-	faults        []fault
-	isOfNetwork   bool // The faults mean nothing to a single server.
-	isOfClocks    bool
-	endsProcesses bool
-	seeds         int // if more than usual
+	name          string
+	claim         string  // what a passing run shows
+	faults        []fault // repeated according to their weights
+	needsPeers    bool    // The faults have no effect on a single server.
+	skewsClocks   bool    // The program must declare AnyClocks.
+	endsProcesses bool    // The faults terminate servers, and are sometimes combined with lock delays.
+	seeds         int     // number of seeds to run, if more than defaultSeeds
 }
+
+const (
+	defaultSeeds   = 3      // seeds per scenario, unless it asks for more
+	link100Megabit = 12_500 // in KB per second
+)
 
 var families = []family{
 	{name: "NoFaults", claim: "Concurrent operations take effect one after the other."},
 	{
-		name: "Partitions", claim: "A server that is cut off does not answer with old data.", isOfNetwork: true,
+		name: "Partitions", claim: "A server that is cut off does not answer with old data.", needsPeers: true,
 		faults: []fault{
 			withWrites((*generator).isolate), withWrites((*generator).isolate), withWrites((*generator).split),
 			withWrites((*generator).cutOneWay),
 		},
 	},
 	{
-		name: "Network", claim: "Late packets and reset connections do no harm.", isOfNetwork: true,
+		name: "Network", claim: "Late packets and reset connections do no harm.", needsPeers: true,
 		faults: []fault{
 			(*generator).changeNetwork, (*generator).swizzle, (*generator).reset,
 		},
 	},
 	{
-		name: "Pauses", claim: "A server that stood still does not answer with old data.", isOfNetwork: true,
+		name: "Pauses", claim: "A server that stood still does not answer with old data.", needsPeers: true,
 		faults: []fault{
 			(*generator).pauseOne, (*generator).pauseWithLatePackets, (*generator).stall,
 		},
@@ -71,65 +78,77 @@ var families = []family{
 	},
 	{
 		name: "Clocks", claim: "Clocks that jump or run at other speeds do no harm.",
-		isOfNetwork: true, isOfClocks: true,
+		needsPeers: true, skewsClocks: true,
 		faults: []fault{(*generator).moveClock, (*generator).isolateSlowClock},
 	},
 }
 
 // programGenerators returns the scenarios for a whole program.
-func programGenerators(p programiface.Program) (all []random) {
+func programGenerators(p programiface.Program) (all []randomScenario) {
 	sizes := p.Implementation().Sizes
-	add := func(name, claim string, seeds int, lacks string, generate func(seed uint64) Schedule) {
-		all = append(all, random{scenario.Scenario{
-			Name: name, Claim: claim, Paper: "§8, Jepsen", Replicas: slices.Max(sizes), Seeds: seeds, Missing: lacks,
+	add := func(name, claim string, seeds int, missing string, generate func(seed uint64) Schedule) {
+		all = append(all, randomScenario{scenario.Scenario{
+			Name: name, Claim: claim, Paper: "§8, Jepsen", Replicas: slices.Max(sizes), Seeds: seeds, Missing: missing,
 			RunsTwice: name == families[0].name,
-		}, Program, func(_ Subject, seed uint64, _ raftiface.Implementation) Schedule {
-			return generate(seed).withHabits(p, name)
+		}, Program, func(_ System, seed uint64, _ raftiface.Implementation) Schedule {
+			return generate(seed).withWorkload(p, name)
 		}})
 	}
+
 	var allowed []family
 	for _, f := range families {
-		lacks, seeds := "", 3
+		missing := ""
+		seeds := defaultSeeds
 		switch {
-		case f.isOfClocks && !p.AnyClocks:
-			lacks = "Program.AnyClocks"
-		case f.isOfNetwork && slices.Max(sizes) == 1:
-			lacks = "second server"
+		case f.skewsClocks && !p.AnyClocks:
+			missing = "Program.AnyClocks"
+		case f.needsPeers && slices.Max(sizes) == 1:
+			missing = "second server"
 		case f.faults == nil:
 			seeds = 1
 		default:
 			seeds = max(seeds, f.seeds)
 			allowed = append(allowed, f)
 		}
-		add(f.name, f.claim, seeds, lacks, func(seed uint64) Schedule {
-			g := newProgramGenerator(p, seed, f.name, f.isOfNetwork)
+		add(f.name, f.claim, seeds, missing, func(seed uint64) Schedule {
+			g := newProgramGenerator(p, seed, f.name, f.needsPeers)
 			return g.inTurn(g.sometimesStalled(f))
 		})
 	}
-	lacks := ""
+
+	missing := ""
 	if slices.Max(sizes) < 3 {
-		lacks = "third server"
+		missing = "third server"
 	}
-	add("CatchUp", "A server that has missed many writes gets them all, also if it is hit meanwhile.", 3, lacks,
+
+	add("CatchUp", "A server that has missed many writes gets them all, also if it is hit meanwhile.",
+		defaultSeeds, missing,
 		func(seed uint64) Schedule { return newProgramGenerator(p, seed, "CatchUp", true).catchUp() })
 	if !p.Leaves {
-		lacks = "Program.Leaves"
+		missing = "Program.Leaves"
 	}
+
 	add("Members", "Servers leave and join during faults. The new members then tolerate the loss of any minority.", 4,
-		lacks, func(seed uint64) Schedule { return newProgramGenerator(p, seed, "Members", true).members(allowed) })
-	if lacks = ""; len(p.Admin) == 0 {
-		lacks = "Program.Admin"
+		missing, func(seed uint64) Schedule { return newProgramGenerator(p, seed, "Members", true).members(allowed) })
+	missing = ""
+	if len(p.Admin) == 0 {
+		missing = "Program.Admin"
 	}
-	add(maintenance, "The operations of an administrator do no harm, even if a fault interrupts them.", 6, lacks,
+
+	add(maintenance, "The operations of an administrator do no harm, even if a fault interrupts them.", 6, missing,
 		func(seed uint64) Schedule { return newProgramGenerator(p, seed, maintenance, false).maintenance(p) })
-	if lacks = ""; p.UpgradeFrom == "" {
-		lacks = "Program.UpgradeFrom"
+	missing = ""
+	if p.UpgradeFrom == "" {
+		missing = "Program.UpgradeFrom"
 	}
-	add("Upgrade", "The cluster keeps its data while one server after the other gets another version.", 3, lacks,
+
+	add("Upgrade", "The cluster keeps its data while one server after the other gets another version.",
+		defaultSeeds, missing,
 		func(seed uint64) Schedule { return newProgramGenerator(p, seed, "Upgrade", false).upgrade(p.Leaves) })
 	add("Swarm", programClaim, 10, "",
 		func(seed uint64) Schedule { return newProgramGenerator(p, seed, "Swarm", false).swarm(allowed) })
-	add("Ambush", "Faults just after a write, a sync, a start or an election do no harm.", 3, "",
+	add("Ambush", "Faults just after a write, a sync, a start or an election do no harm.",
+		defaultSeeds, "",
 		func(seed uint64) Schedule { return newProgramGenerator(p, seed, "Ambush", true).ambush(p) })
 	return all
 }
@@ -139,30 +158,35 @@ func programGenerators(p programiface.Program) (all []random) {
 func newProgramGenerator(p programiface.Program, seed uint64, name string, needsNetwork bool) *generator {
 	impl := p.Implementation()
 	g := newGenerator(Program, seed, streamOf(name), impl)
-	g.pace = slow
+	g.pace = programPace
 	sizes := slices.DeleteFunc(slices.Sorted(slices.Values(impl.Sizes)), func(n int) bool { return n == 1 })
 	if len(sizes) == 0 || impl.Supports(1) && !needsNetwork {
 		sizes = slices.Insert(sizes, min(1, len(sizes)), 1)
 	}
+
 	switch name {
 	case "Swarm":
 		sizes = append(sizes, sizes[0], sizes[0])
 	case "CatchUp", "Members": // Their runs are long, and need only one server that the others can spare.
-		sizes = sizes[max(0, slices.IndexFunc(sizes, func(n int) bool { return n >= 3 })):][:1]
+		smallest := max(0, slices.IndexFunc(sizes, func(n int) bool { return n >= 3 }))
+		sizes = []int{sizes[smallest]}
 	}
+
 	g.Replicas = sizes[(seed-1)%uint64(len(sizes))]
-	g.Clients, g.Length = max(4, 2*g.Replicas), g.span(20*time.Second, 20*time.Second)
+	g.Clients = max(4, 2*g.Replicas)
+	g.Length = g.scaled(20 * time.Second)
 	switch { // Much data costs time, so few seeds have it. No other choice has these divisors.
 	case p.Generate != nil: // The model decides about the data.
 	case seed%7 == 3:
 		g.ValueBytes = cmp.Or(p.MaxValueSize, clients.MaxValueSize)
-		g.Machines.Link = 12_500 // 100 megabits
+		g.Machines.Link = link100Megabit
 	case seed%11 == 4:
-		g.add(0, Action{Do: Load, Count: 1100 + g.rand.IntN(2000), For: g.span(20*time.Second, 20*time.Second)})
+		g.add(0, Action{Do: Load, Count: g.intIn(1100, 3099), For: g.scaled(20 * time.Second)})
 	}
 	return g
 }
 
+// streamOf hashes a name to a PCG stream, so that scenarios make different choices for the same seed.
 func streamOf(name string) (stream uint64) {
 	for _, letter := range name {
 		stream = 31*stream + uint64(letter)
@@ -177,19 +201,24 @@ func (g *generator) inTurn(faults []fault) Schedule {
 		g.Length /= 4
 		return g.Schedule
 	}
+
 	at := g.span(300*time.Millisecond, time.Second)
-	for i, order := 0, g.rand.Perm(len(faults)); at < g.Length || i < len(faults); i++ {
-		at = g.probeAt(faults[order[i%len(order)]](g, at)) + g.span(500*time.Millisecond, 2*time.Second)
+	order := g.rand.Perm(len(faults))
+	for i := 0; at < g.Length || i < len(faults); i++ {
+		inject := faults[order[i%len(order)]]
+		end := inject(g, at)
+		g.probeAt(end)
+		at = end + g.span(500*time.Millisecond, 2*time.Second)
 	}
 	return g.endAt(at)
 }
 
-// probeAt adds a probe at the end of a fault. Half of the time it replaces a repair that would bring back servers, so
+// probeAt adds a probe at the end of a fault. Half of the time it replaces an action that would bring back servers, so
 // the others must first work without them.
 func (g *generator) probeAt(end Moment) Moment {
-	if last := len(g.Actions) - 1; last >= 0 && g.rand.IntN(2) == 0 {
-		if repair := &g.Actions[last]; repair.At == end && (repair.Do == Heal || repair.Do == RestartAll) {
-			*repair = Action{At: end, Do: Probe, Promises: []sim.Guarantee{sim.Spare}}
+	if last := len(g.Actions) - 1; last >= 0 && g.oneIn(2) {
+		if healing := &g.Actions[last]; healing.At == end && (healing.Do == Heal || healing.Do == RestartAll) {
+			*healing = Action{At: end, Do: Probe, Guarantees: []sim.Guarantee{sim.Spare}}
 			return end
 		}
 	}
@@ -202,19 +231,22 @@ func (g *generator) swarm(families []family) Schedule {
 	for len(chosen) < 2 {
 		for _, f := range families {
 			for _, one := range f.faults {
-				if g.rand.IntN(4) == 0 && (g.Replicas > 1 || !f.isOfNetwork) {
+				if g.oneIn(4) && (g.Replicas > 1 || !f.needsPeers) {
 					chosen = append(chosen, one)
 				}
 			}
 		}
 	}
+
 	if g.Replicas == 1 { // Its family is for several servers, but the goroutines of one server race, too.
 		chosen = append(chosen, (*generator).stall)
 	}
+
 	last := Moment(0)
 	for at := g.span(300*time.Millisecond, time.Second); at < g.Length; {
 		end := chosen[g.rand.IntN(len(chosen))](g, at)
-		if last = max(last, end); g.rand.IntN(2) == 0 {
+		last = max(last, end)
+		if g.oneIn(2) {
 			at = g.probeAt(last)
 		}
 		at += g.span(100*time.Millisecond, 4*time.Second)
@@ -224,15 +256,18 @@ func (g *generator) swarm(families []family) Schedule {
 
 // ambush returns a schedule whose faults wait for what clients and disks show, and messages if they are decoded.
 func (g *generator) ambush(p programiface.Program) Schedule {
-	cues := sim.ExternalTriggers
+	triggers := sim.ExternalTriggers
 	if p.Decode != nil {
-		cues = sim.Triggers
+		triggers = sim.Triggers
 	}
-	a := newAmbusher(Program, g.Seed, cues)
-	a.Schedule, a.scale, a.isProgram = g.Schedule, 4*g.scale, true
+
+	a := newAmbusher(Program, g.Seed, triggers)
+	a.Schedule = g.Schedule
+	a.scale = 4 * g.scale
+	a.isProgram = true
 	a.faults = slices.Concat(
 		slices.Repeat([]func(move){a.block(sim.BlockAll)}, 6),
-		[]func(move){a.lift, a.lift, a.crash(Crash), a.reboot(Crash), a.reboot(Kill)},
+		[]func(move){a.healFault, a.healFault, a.crash(Crash), a.reboot(Crash), a.reboot(Kill)},
 		sometimes(a, 1, a.block(sim.BlockOutbound)),
 		sometimes(a, 1, a.block(sim.BlockInbound)),
 		sometimes(a, 2, a.pause),
@@ -240,18 +275,27 @@ func (g *generator) ambush(p programiface.Program) Schedule {
 	)
 	a.requests = []func(Target){a.write, a.read}
 	a.do(Action{Do: Probe})
-	return a.rounds(4, func(a *ambusher) { a.do(Action{Do: Probe, Promises: []sim.Guarantee{scenario.Minorities}}) })
+
+	const rounds = 4
+	return a.rounds(rounds, func(a *ambusher) {
+		a.do(Action{Do: Probe, Guarantees: []sim.Guarantee{scenario.Minorities}})
+	})
 }
 
 // upgrade returns a schedule that gives one server after the other the main version, and then restarts them all.
 // If the members can change, half of the larger clusters replace one on the way.
 func (g *generator) upgrade(canChange bool) Schedule {
 	g.Upgrades = true
-	at, order, changeAt := g.span(2*time.Second, 4*time.Second), g.rand.Perm(g.Replicas), -1
+	at := g.span(2*time.Second, 4*time.Second)
+	order := g.rand.Perm(g.Replicas)
+	changeAt := -1
 	if canChange && g.Replicas >= 3 && g.Seed%2 == 1 {
-		g.Members, g.Replicas, changeAt = g.Replicas, g.Replicas+1, 1+g.rand.IntN(g.Replicas-1)
+		changeAt = 1 + g.rand.IntN(g.Replicas-1)
+		g.Members = g.Replicas
+		g.Replicas++
 		g.Clients = 2 * g.Replicas
 	}
+
 	for i, server := range order {
 		if i == changeAt {
 			at = g.changeMembers(at, g.rand.IntN(waysToReplace))
@@ -261,14 +305,16 @@ func (g *generator) upgrade(canChange bool) Schedule {
 		at = g.probeAt(g.restartAll(at + g.span(100*time.Millisecond, 2*time.Second)))
 		at += g.span(2*time.Second, 4*time.Second)
 	}
+
 	for server := range g.Replicas {
 		g.addOn(at, Kill, Target(server))
 	}
-	return g.endAt(g.restartAll(at) + g.span(3*time.Second, 3*time.Second))
+	return g.endAt(g.restartAll(at) + g.scaled(3*time.Second))
 }
 
 // endAt returns the schedule with a last probe, which needs each server.
 func (g *generator) endAt(end Moment) Schedule {
-	g.Length = g.add(end, Action{Do: Probe, Promises: []sim.Guarantee{scenario.Minorities}}) + Moment(time.Millisecond)
+	g.add(end, Action{Do: Probe, Guarantees: []sim.Guarantee{scenario.Minorities}})
+	g.Length = end + Moment(time.Millisecond)
 	return g.finish()
 }

@@ -14,7 +14,7 @@ import (
 // run still fails. It ends when no part can be removed, or when the time is over.
 func (s Schedule) reduce(r scenario.Reduction) scenario.Reduced {
 	d := &reducer{Reduction: r, best: s}
-	d.cutOff(r.Failure.At)
+	d.truncate(r.Failure.At)
 	d.round()
 	d.reduceRandomly()
 	d.shortenActions()
@@ -27,6 +27,13 @@ func (s Schedule) reduce(r scenario.Reduction) scenario.Reduced {
 	}
 }
 
+// These durations limit how finely the reducer divides time.
+const (
+	minPeriod   = Moment(50 * time.Millisecond)  // shortest period to remove along with its events
+	timeUnit    = Moment(100 * time.Millisecond) // shortest period to collapse; counts as one action in size
+	minDuration = Moment(20 * time.Millisecond)  // shortest duration of an action to halve
+)
+
 // A reducer has the smallest failing schedule so far.
 type reducer struct {
 	scenario.Reduction
@@ -38,24 +45,25 @@ type reducer struct {
 func (d *reducer) round() {
 	for before := -1; before != d.size() && !d.IsOutOfTime(); {
 		before = d.size()
-		d.calmer()
-		d.faster()
+		d.removeNoise()
+		d.removeBandwidthLimits()
 		d.fewerReplicas()
-		d.fewerMoments()
+		d.removePeriods()
 		d.fewerActions()
 		d.fewerOperations()
 		d.fewerClients()
-		d.shorter()
+		d.compressTime()
 	}
 }
 
-// calmer removes all changes of the network's conditions, all operations, or both. This removes
+// removeNoise removes all changes of the network's conditions, all operations, or both. This removes
 // much at once, and a run with a constant network depends less on chance.
-func (d *reducer) calmer() {
+func (d *reducer) removeNoise() {
 	isNetwork := func(a Action) bool { return a.Do == Network }
 	quiet := d.best
 	quiet.Operations = nil
-	calm, both := d.best, quiet
+	calm := d.best
+	both := quiet
 	calm.Actions = slices.DeleteFunc(slices.Clone(d.best.Actions), isNetwork)
 	both.Actions = calm.Actions
 	for _, candidate := range []Schedule{both, quiet, calm} {
@@ -65,8 +73,8 @@ func (d *reducer) calmer() {
 	}
 }
 
-// faster removes the limits of the machines.
-func (d *reducer) faster() {
+// removeBandwidthLimits removes the limits of the machines.
+func (d *reducer) removeBandwidthLimits() {
 	if candidate := d.best; candidate.Machines != (Machines{}) {
 		candidate.Machines = Machines{}
 		d.try(candidate)
@@ -78,7 +86,7 @@ func (s Schedule) parts() int { return len(s.Actions) + len(s.Operations) }
 
 // size returns the size that the reducer minimizes.
 func (d *reducer) size() int {
-	return d.best.parts() + d.best.Replicas + int(d.best.Length/Moment(100*time.Millisecond))
+	return d.best.parts() + d.best.Replicas + int(d.best.Length/timeUnit)
 }
 
 // try keeps a schedule if it fails in the same way, and reports whether it does.
@@ -86,43 +94,46 @@ func (d *reducer) try(candidate Schedule) bool {
 	if d.IsOutOfTime() {
 		return false
 	}
+
 	d.runs++
 	a := d.Fails(candidate.Scenario())
 	if a == nil {
 		return false
 	}
+
 	d.best = candidate
-	d.cutOff(a.Failure.At)
+	d.truncate(a.Failure.At)
 	return true
 }
 
-// cutOff removes everything after the failure. This may prevent the failure, because the faults
-// then end earlier. In that case cutOff changes nothing.
-func (d *reducer) cutOff(at time.Duration) {
+// truncate removes everything after the failure. This may prevent the failure, because the faults
+// then end earlier. In that case truncate changes nothing.
+func (d *reducer) truncate(at time.Duration) {
 	end := Moment(at)
 	if end >= d.best.Length || d.IsOutOfTime() {
 		return
 	}
-	candidate := d.best.without(end, d.best.Length)
+
+	candidate := d.best.withoutPeriod(end, d.best.Length)
 	d.runs++
 	if d.Fails(candidate.Scenario()) != nil {
 		d.best = candidate
 	}
 }
 
-// without returns the schedule without a period of time. Later events move to an earlier time.
-func (s Schedule) without(from, to Moment) Schedule {
+// withoutPeriod returns the schedule without a period of time. Later events move to an earlier time.
+func (s Schedule) withoutPeriod(from, to Moment) Schedule {
 	inside := func(at Moment) bool { return from < at && at <= to }
 	s.Actions = slices.DeleteFunc(slices.Clone(s.Actions), func(a Action) bool { return inside(a.At) })
 	s.Operations = slices.DeleteFunc(slices.Clone(s.Operations), func(op Operation) bool { return inside(op.At) })
-	return s.moved(from, to-from)
+	return s.collapsePeriod(from, to-from)
 }
 
-// fewerMoments removes periods of time, first halves, then ever smaller ones.
-func (d *reducer) fewerMoments() {
-	for cut := d.best.Length / 2; cut >= Moment(50*time.Millisecond); cut /= 2 {
+// removePeriods removes periods of time, first halves, then ever smaller ones.
+func (d *reducer) removePeriods() {
+	for cut := d.best.Length / 2; cut >= minPeriod; cut /= 2 {
 		for from := Moment(0); from+cut <= d.best.Length && !d.IsOutOfTime(); {
-			if !d.try(d.best.without(from, from+cut)) {
+			if !d.try(d.best.withoutPeriod(from, from+cut)) {
 				from += cut
 			}
 		}
@@ -130,7 +141,7 @@ func (d *reducer) fewerMoments() {
 }
 
 func (d *reducer) fewerActions() {
-	d.fewer(func() int { return len(d.best.Actions) }, func(from, to int) Schedule {
+	d.shrinkList(func() int { return len(d.best.Actions) }, func(from, to int) Schedule {
 		candidate := d.best
 		candidate.Actions = slices.Delete(slices.Clone(d.best.Actions), from, to)
 		return candidate
@@ -138,7 +149,7 @@ func (d *reducer) fewerActions() {
 }
 
 func (d *reducer) fewerOperations() {
-	d.fewer(func() int { return len(d.best.Operations) }, func(from, to int) Schedule {
+	d.shrinkList(func() int { return len(d.best.Operations) }, func(from, to int) Schedule {
 		candidate := d.best
 		candidate.Operations = slices.Delete(slices.Clone(d.best.Operations), from, to)
 		return candidate
@@ -151,19 +162,22 @@ func (d *reducer) fewerClients() {
 		candidate.ValueBytes = 0
 		d.try(candidate)
 	}
+
 	if candidate := d.best; candidate.Watchers > 0 {
 		candidate.Watchers = 0
 		d.try(candidate)
 	}
+
 	for candidate := d.best; candidate.Clients > 1; candidate = d.best {
-		if candidate.Clients /= 2; !d.try(candidate) {
+		candidate.Clients /= 2
+		if !d.try(candidate) {
 			return
 		}
 	}
 }
 
-// fewer removes parts of a list, first halves, then ever smaller ones.
-func (d *reducer) fewer(length func() int, without func(from, to int) Schedule) {
+// removeRandom removes parts of a list, first halves, then ever smaller ones.
+func (d *reducer) shrinkList(length func() int, without func(from, to int) Schedule) {
 	scenario.ShrinkList(length, func(from, to int) bool {
 		d.try(without(from, to))
 		return !d.IsOutOfTime()
@@ -173,15 +187,15 @@ func (d *reducer) fewer(length func() int, without func(from, to int) Schedule) 
 // fewerReplicas tries smaller clusters.
 func (d *reducer) fewerReplicas() {
 	for _, n := range []int{3, 4, 5} {
-		if n < d.best.Replicas && d.try(d.best.within(n)) {
+		if n < d.best.Replicas && d.try(d.best.withReplicas(n)) {
 			return
 		}
 	}
 }
 
-// within returns the schedule for a cluster of the first n replicas. It removes the other
+// withReplicas returns the schedule for a cluster of the first n replicas. It removes the other
 // replicas from partitions, and removes actions and operations for them.
-func (s Schedule) within(n int) Schedule {
+func (s Schedule) withReplicas(n int) Schedule {
 	outside := func(i int) bool { return i >= n }
 	var kept []Action
 	for _, a := range s.Actions {
@@ -197,20 +211,27 @@ func (s Schedule) within(n int) Schedule {
 			kept = append(kept, a)
 		}
 	}
+
 	s.Operations = slices.DeleteFunc(slices.Clone(s.Operations), func(op Operation) bool {
 		return op.Replica != nil && outside(*op.Replica)
 	})
-	s.Replicas, s.Members, s.Actions = n, min(s.Members, n), kept
+	s.Replicas = n
+	s.Members = min(s.Members, n)
+	s.Actions = kept
 	return s
 }
 
-// shorter halves all times, and then removes periods in which nothing happens.
-func (d *reducer) shorter() {
-	for d.best.Length > Moment(50*time.Millisecond) && d.try(d.best.halfTime()) {
+// compressTime halves all times, and then removes periods in which nothing happens.
+func (d *reducer) compressTime() {
+	for d.best.Length > minPeriod {
+		if !d.try(d.best.halfTime()) {
+			break
+		}
 	}
-	for cut := d.best.Length / 2; cut >= Moment(100*time.Millisecond); cut /= 2 {
+
+	for cut := d.best.Length / 2; cut >= timeUnit; cut /= 2 {
 		for from := Moment(0); from+cut <= d.best.Length && !d.IsOutOfTime(); {
-			if !d.try(d.best.moved(from, cut)) {
+			if !d.try(d.best.collapsePeriod(from, cut)) {
 				from += cut
 			}
 		}
@@ -220,8 +241,10 @@ func (d *reducer) shorter() {
 // shortenActions halves the durations of actions.
 func (d *reducer) shortenActions() {
 	for i := 0; i < len(d.best.Actions); i++ {
-		for i < len(d.best.Actions) && d.best.Actions[i].For >= Moment(20*time.Millisecond) &&
-			d.try(d.best.withHalfDuration(i)) {
+		for i < len(d.best.Actions) && d.best.Actions[i].For >= minDuration {
+			if !d.try(d.best.withHalfDuration(i)) {
+				break
+			}
 		}
 	}
 }
@@ -233,10 +256,10 @@ func (s Schedule) withHalfDuration(action int) Schedule {
 	return s
 }
 
-// moved returns the schedule without a period of time. Events in the period move to its start,
+// collapsePeriod returns the schedule without a period of time. Events in the period move to its start,
 // and later events move to an earlier time.
-func (s Schedule) moved(from, cut Moment) Schedule {
-	return s.timed(func(at Moment) Moment {
+func (s Schedule) collapsePeriod(from, cut Moment) Schedule {
+	return s.mapTimes(func(at Moment) Moment {
 		if at <= from {
 			return at
 		}
@@ -246,18 +269,21 @@ func (s Schedule) moved(from, cut Moment) Schedule {
 
 // halfTime returns the schedule with all times divided by two.
 func (s Schedule) halfTime() Schedule {
-	return s.timed(func(at Moment) Moment { return at / 2 })
+	return s.mapTimes(func(at Moment) Moment { return at / 2 })
 }
 
-// timed returns the schedule with other times. They must keep the order.
-func (s Schedule) timed(other func(Moment) Moment) Schedule {
-	s.Actions, s.Operations = slices.Clone(s.Actions), slices.Clone(s.Operations)
+// mapTimes returns the schedule with other times. They must keep the order.
+func (s Schedule) mapTimes(other func(Moment) Moment) Schedule {
+	s.Actions = slices.Clone(s.Actions)
+	s.Operations = slices.Clone(s.Operations)
 	for i := range s.Actions {
 		s.Actions[i].At = other(s.Actions[i].At)
 	}
+
 	for i := range s.Operations {
 		s.Operations[i].At = other(s.Operations[i].At)
 	}
+
 	s.Length = other(s.Length)
 	return s
 }
@@ -283,27 +309,30 @@ func (d *reducer) reduceRandomly() {
 // randomlyReduced returns the schedule with another seed, and without some of its parts or a
 // period of time.
 func (s Schedule) randomlyReduced(rng *rand.Rand) Schedule {
-	from, stretch := Moment(rng.Int64N(int64(s.Length)+1)), s.Length>>(1+rng.IntN(4))
+	from := Moment(rng.Int64N(int64(s.Length) + 1))
+	stretch := s.Length >> (1 + rng.IntN(4))
 	switch part := rng.IntN(3*s.parts()) / 2; {
 	case part < len(s.Actions):
-		s.Actions = fewer(rng, s.Actions)
+		s.Actions = removeRandom(rng, s.Actions)
 	case part < s.parts():
-		s.Operations = fewer(rng, s.Operations)
+		s.Operations = removeRandom(rng, s.Operations)
 	case rng.IntN(2) == 0:
-		s = s.moved(from, stretch)
+		s = s.collapsePeriod(from, stretch)
 	default:
-		s = s.without(from, from+stretch)
+		s = s.withoutPeriod(from, from+stretch)
 	}
+
 	s.Seed = rng.Uint64N(1 << 32)
 	return s
 }
 
-// fewer removes up to half of a list: consecutive elements or random ones.
-func fewer[T any](rng *rand.Rand, list []T) []T {
+// removeRandom removes up to half of a list: consecutive elements or random ones.
+func removeRandom[T any](rng *rand.Rand, list []T) []T {
 	n := max(1, len(list)>>(1+rng.IntN(4)))
 	if from := rng.IntN(len(list) - n + 1); rng.IntN(2) == 0 {
 		return slices.Delete(slices.Clone(list), from, from+n)
 	}
+
 	kept := rng.Perm(len(list))[n:]
 	slices.Sort(kept)
 	rest := make([]T, len(kept))

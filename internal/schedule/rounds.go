@@ -8,55 +8,65 @@ import (
 
 // These are the kinds of rounds of an ambush.
 
-// strike is the shortest round: a request, a fault at one of its steps, and a probe without the victim.
-func (g *ambusher) strike() {
-	m := g.move()
+// singleFaultRound is the shortest round: a request, a fault at one of its steps, and a probe without the victim.
+func (g *ambusher) singleFaultRound() {
+	m := g.randomMove()
 	g.request()
-	m.request, m.fault, m.victim = nil, pick(g, g.faults...), pick(g, Actor, Leader, m.to)
-	m.within = min(m.within, g.election()/7)
-	g.make(m)
-	g.await(Moment(g.rand.Int64N(int64(g.election()))))
+	m.request = nil
+	m.fault = pick(g, g.faults...)
+	m.victim = pick(g, Actor, Leader, m.to)
+	m.timeout = min(m.timeout, g.electionTime()/7)
+	g.addMove(m)
+	g.await(Moment(g.rand.Int64N(int64(g.electionTime()))))
 	g.probe(sim.Spare)
 }
 
-// overtake cuts off a leader in the middle of a request. The others go on with requests of their own. Then the two
-// histories meet.
-func (g *ambusher) overtake() {
-	m, request := g.move(), g.request
-	m.victim, m.earlier, m.fault = Leader, sim.Keep, g.cutOff
+// divergeRound partitions a leader in the middle of a request while the other replicas accept new requests. The
+// diverged logs must be reconciled when the partition heals.
+func (g *ambusher) divergeRound() {
+	m := g.randomMove()
+	request := g.request
+	m.victim = Leader
+	m.earlier = sim.Keep
+	m.fault = g.cutOff
 	if g.features.LeaderTransfer && g.oneIn(3) { // The successor needs a message, and the leader must not learn of it.
 		request = func() { g.doOn(Transfer, Voter) }
-		m.with, m.fault = nil, g.block(sim.BlockInbound)
+		m.with = nil
+		m.fault = g.block(sim.BlockInbound)
 	}
+
 	switch g.rand.IntN(4) {
 	case 0:
 		m.fault(m)
 		request()
 	case 1:
 		request()
-		g.await(g.election()/7, pick(g, g.early...))
+		g.await(g.electionTime()/7, pick(g, g.early...))
 		m.fault(m)
 	default: // Some messages of the request get old first.
-		g.block(g.partialForm())(move{victim: Leader, earlier: sim.Deliver})
+		g.block(g.partialBlock())(move{victim: Leader, earlier: sim.Deliver})
 		request()
 		g.read(Leader)
-		g.await(pick(g, g.election()/50, g.election()/50, g.election()/4, g.election()))
-		m.victim, m.earlier = Victim, pick(g, sim.Keep, sim.Keep, sim.Deliver)
+		g.await(pick(g, g.electionTime()/50, g.electionTime()/50, g.electionTime()/4, g.electionTime()))
+		m.victim = Victim
+		m.earlier = pick(g, sim.Keep, sim.Keep, sim.Deliver)
 		m.fault(m)
 	}
+
 	switch g.rand.IntN(4) {
 	case 0:
 		g.request()
 	case 1, 2: // The old history gets longer than the new one.
 		g.do(Action{Do: Write, Count: max(6, g.burst)})
 	}
+
 	g.replaceLeader(m)
 }
 
 // replaceLeader goes on after a move that has cut off the leader.
 func (g *ambusher) replaceLeader(m move) {
 	if g.oneIn(4) { // The next leader falls before it has done anything.
-		g.await(2*g.election(), pick(g, sim.Elected, sim.Elected, sim.SendsEntries))
+		g.await(2*g.electionTime(), pick(g, sim.Elected, sim.Elected, sim.SendsEntries))
 		g.request()
 		g.cutOff(move{victim: Leader, earlier: m.earlier})
 		if g.oneIn(2) {
@@ -64,99 +74,118 @@ func (g *ambusher) replaceLeader(m move) {
 			return
 		}
 	}
-	g.await(2*g.election(), sim.FirstCommit)
-	g.await(g.election() / 200) // The reads after the first commit begin.
+
+	g.await(2*g.electionTime(), sim.FirstCommit)
+	g.await(g.electionTime() / 200) // The reads after the first commit begin.
 	if g.features.ReadIndex || g.oneIn(4) {
-		m.victim, m.earlier = Victim, pick(g, sim.Deliver, sim.Trickle)
+		m.victim = Victim
+		m.earlier = pick(g, sim.Deliver, sim.Trickle)
 		g.block(sim.BlockRequests)(m)
-		g.await(g.election() / 50)
+		g.await(g.electionTime() / 50)
 	}
+
 	for range g.rand.IntN(3) {
 		g.request()
 		g.await(g.span(time.Millisecond, 30*time.Millisecond))
 	}
+
 	if g.Replicas > 3 && g.oneIn(4) {
-		g.bringBack()
+		g.electVictim()
 	} else {
-		g.meet()
+		g.reconnect()
 	}
 }
 
-// cutOff is a fault after which the others can elect a leader.
+// truncate is a fault after which the others can elect a leader.
 func (g *ambusher) cutOff(m move) {
-	if m.with = nil; g.oneIn(4) {
+	m.with = nil
+	if g.oneIn(4) {
 		g.block(sim.BlockAll)(m)
 		return
 	}
+
 	m.with = g.rand.Perm(g.Replicas)[:pick(g, 0, g.Replicas, g.Replicas, g.Replicas)]
 	g.block(sim.BlockVoters)(m)
 }
 
-// partialForm draws a form that lets some messages pass.
-func (g *ambusher) partialForm() sim.BlockKind {
+// partialBlock chooses a kind of block that lets some messages pass.
+func (g *ambusher) partialBlock() sim.BlockKind {
 	if g.isProgram { // Its streams keep their order.
 		return pick(g, sim.BlockInbound, sim.BlockInbound, sim.BlockOutbound)
 	}
 	return pick(g, sim.BlockInbound, sim.BlockInbound, sim.BlockEntries, sim.BlockFirst, sim.BlockFirst)
 }
 
-// lag lets a follower miss some requests, or lets its leader miss the replies. Then a fault hits its return.
-func (g *ambusher) lag() {
-	m := g.move()
-	m.victim, m.with = Voter, nil
+// lagRound lets a follower miss some requests, or lets its leader miss the replies. Then a fault hits its return.
+func (g *ambusher) lagRound() {
+	m := g.randomMove()
+	m.victim = Voter
+	m.with = nil
 	pick(g, g.block(sim.BlockAll), g.block(sim.BlockAll), g.block(sim.BlockOutbound), g.block(sim.BlockOutbound),
-		g.block(g.partialForm()), g.crash(Crash))(m)
-	for range 1 + g.rand.IntN(4) {
+		g.block(g.partialBlock()), g.crash(Crash))(m)
+	for range g.intIn(1, 4) {
 		g.request()
-		g.await(pick(g, g.election()/100, g.election()/100, g.election()/6))
+		g.await(pick(g, g.electionTime()/100, g.electionTime()/100, g.electionTime()/6))
 	}
+
 	if g.oneIn(3) {
-		g.await(g.election())
+		g.await(g.electionTime())
 	}
-	m = g.move()
-	m.victim, m.earlier = Leader, pick(g, sim.Deliver, sim.Lose)
+
+	m = g.randomMove()
+	m.victim = Leader
+	m.earlier = pick(g, sim.Deliver, sim.Lose)
 	if !g.oneIn(3) {
-		g.comeBack()
+		g.interruptCatchUp()
 		return
 	}
+
 	g.cutOff(m)
 	if g.oneIn(2) {
 		g.reboot(Crash)(move{victim: pick(g, Voter, Target(g.replica()))})
 	}
+
 	g.replaceLeader(m)
 }
 
-// comeBack lets the victim catch up, and hits one of the steps of that.
-func (g *ambusher) comeBack() {
-	m := g.move()
-	m.victim, m.with, m.earlier = Victim, nil, pick(g, sim.Lose, sim.Lose, sim.Shuffle)
+// interruptCatchUp lets the victim catch up, and injects another fault while it does.
+func (g *ambusher) interruptCatchUp() {
+	m := g.randomMove()
+	m.victim = Victim
+	m.with = nil
+	m.earlier = pick(g, sim.Lose, sim.Lose, sim.Shuffle)
 	if g.oneIn(3) && !g.isProgram {
 		g.unblock()
 		g.block(sim.BlockFirst)(m)
 		g.write(Leader)
-		g.await(g.election() / 2)
+		g.await(g.electionTime() / 2)
 		g.write(Leader)
 		g.deliverLate()
 		return
 	}
-	g.lift(m)
+
+	g.healFault(m)
 	if g.oneIn(2) {
 		pick(g, g.requests...)(Victim)
 	}
-	g.await(g.election()/3, g.returning()...)
+
+	g.await(g.electionTime()/3, g.catchUpTriggers()...)
 	if g.oneIn(2) {
 		g.write(Leader)
 	}
-	m.request, m.victim, m.earlier = nil, pick(g, Victim, Victim, Leader), sim.Keep
+
+	m.request = nil
+	m.victim = pick(g, Victim, Victim, Leader)
+	m.earlier = sim.Keep
 	m.fault = pick(g, pick(g, g.faults...), pick(g, g.faults...), g.reboot(Crash))
-	g.act(m)
-	g.end()
+	g.addMoveNow(m)
+	g.endRound()
 }
 
-// returning draws cues of a replica that catches up.
-func (g *ambusher) returning() []sim.Trigger {
+// catchUpTriggers chooses triggers of a replica that catches up.
+func (g *ambusher) catchUpTriggers() []sim.Trigger {
 	switch {
-	case len(g.cues) == len(sim.ExternalTriggers):
+	case len(g.triggers) == len(sim.ExternalTriggers):
 		return []sim.Trigger{sim.Saves}
 	case g.SnapshotEvery == 0 || g.oneIn(4):
 		return []sim.Trigger{pick(g, sim.Rejects, sim.Accepts)}
@@ -164,85 +193,100 @@ func (g *ambusher) returning() []sim.Trigger {
 	return []sim.Trigger{pick(g, sim.SendsSnapshot, sim.Installs, sim.Installs)}
 }
 
-// duel keeps back the requests of a candidate, and delivers them at a step of the next election.
-func (g *ambusher) duel() {
+// electionRound keeps back the requests of a candidate, and delivers them at a step of the next election.
+func (g *ambusher) electionRound() {
 	g.unblock()
 	g.reboot(Crash)(move{victim: Leader})
-	g.await(2*g.election(), sim.Campaigns)
-	m := g.move()
-	m.victim, m.with, m.earlier = Actor, nil, sim.Keep
+	g.await(2*g.electionTime(), sim.Campaigns)
+	m := g.randomMove()
+	m.victim = Actor
+	m.with = nil
+	m.earlier = sim.Keep
 	g.block(pick(g, sim.BlockAll, sim.BlockAll, sim.BlockInbound))(m)
-	for range 1 + g.rand.IntN(2) {
+	for range g.intIn(1, 2) {
 		step := pick(g, sim.Campaigns, sim.Votes, sim.Votes, sim.Elected, sim.Answers)
-		g.await(g.election(), step)
+		g.await(g.electionTime(), step)
 		if g.oneIn(2) {
 			g.doOn(Crash, pick(g, Actor, Actor, Peer))
 			g.do(Action{Do: RestartAll})
 		}
 	}
+
 	if g.oneIn(3) {
-		m.victim, m.earlier = Victim, sim.Deliver
+		m.victim = Victim
+		m.earlier = sim.Deliver
 		g.block(sim.BlockRequests)(m)
-		g.await(g.election() / 30)
+		g.await(g.electionTime() / 30)
 	}
+
 	g.do(Action{Do: Unblock, Earlier: sim.Deliver})
-	g.await(g.election() / 30)
+	g.await(g.electionTime() / 30)
 	if g.oneIn(2) {
 		g.probe()
 	}
 }
 
-// chase makes one request. Then the same fault hits each replica that takes the next step.
-func (g *ambusher) chase() {
-	first := g.move()
-	first.fault, first.victim = pick(g, g.faults...), Actor
-	g.act(first)
-	for range 1 + g.rand.IntN(4) {
-		m := g.move()
-		m.request, m.fault, m.delay, m.victim, m.earlier = nil, first.fault, 0, Actor, first.earlier
-		g.make(m)
+// movingFaultRound makes one request. Then the same fault hits each replica that takes the next step.
+func (g *ambusher) movingFaultRound() {
+	first := g.randomMove()
+	first.fault = pick(g, g.faults...)
+	first.victim = Actor
+	g.addMoveNow(first)
+	for range g.intIn(1, 4) {
+		m := g.randomMove()
+		m.request = nil
+		m.fault = first.fault
+		m.delay = 0
+		m.victim = Actor
+		m.earlier = first.earlier
+		g.addMove(m)
 	}
-	g.end()
+
+	g.endRound()
 }
 
-// roam makes a few unrelated moves.
-func (g *ambusher) roam() {
-	g.act(g.move())
-	for range 1 + g.rand.IntN(4) {
-		g.make(g.move())
+// randomRound makes a few unrelated moves.
+func (g *ambusher) randomRound() {
+	g.addMoveNow(g.randomMove())
+	for range g.intIn(1, 4) {
+		g.addMove(g.randomMove())
 	}
-	g.end()
+
+	g.endRound()
 }
 
-// repeat makes one or two moves many times, so that leaks add up.
-func (g *ambusher) repeat() {
-	moves := []move{g.move(), g.move()}[:1+g.rand.IntN(2)]
-	times := 5 + g.rand.IntN(30)
-	if g.burst = 0; g.isProgram {
+// repeatRound makes one or two moves many times, so that leaks add up.
+func (g *ambusher) repeatRound() {
+	moves := []move{g.randomMove(), g.randomMove()}[:g.intIn(1, 2)]
+	times := g.intIn(5, 34)
+	g.burst = 0
+	if g.isProgram {
 		times = 3
 	}
+
 	for i := range times * len(moves) {
 		m := moves[i%len(moves)]
-		m.within = min(m.within, 8*g.election()/Moment(times*len(moves)))
-		g.make(m)
+		m.timeout = min(m.timeout, 8*g.electionTime()/Moment(times*len(moves)))
+		g.addMove(m)
 	}
+
 	g.unblock()
 	g.probe()
 }
 
-// end waits until the harm of a round would show, and ends it.
-func (g *ambusher) end() {
+// endRound waits long enough for any damage to become visible, and then ends the round.
+func (g *ambusher) endRound() {
 	g.await(g.span(20*time.Millisecond, time.Second), sim.FirstCommit)
 	g.await(g.span(time.Millisecond, 100*time.Millisecond))
 	if g.oneIn(4) {
 		g.probe(sim.Spare)
 	} else {
-		g.meet()
+		g.reconnect()
 	}
 }
 
-// meet lets the replicas meet again.
-func (g *ambusher) meet() {
+// reconnect heals the current fault in a random way, or leaves it in place for the next round.
+func (g *ambusher) reconnect() {
 	switch g.rand.IntN(9) {
 	case 0, 1:
 		g.unblock()
@@ -252,9 +296,9 @@ func (g *ambusher) meet() {
 	case 3:
 		g.deliverLate()
 	case 4, 5:
-		g.bringBack()
+		g.electVictim()
 	case 6:
-		g.comeBack()
+		g.interruptCatchUp()
 	default: // The next round begins with this fault.
 	}
 }
@@ -265,33 +309,37 @@ func (g *ambusher) deliverLate() {
 		g.probe()
 		return
 	}
+
 	g.probe(sim.Late)
-	g.await(g.election() / 3)
+	g.await(g.electionTime() / 3)
 	g.do(Action{Do: Unblock, Earlier: sim.Deliver})
-	g.await(g.election() / 50)
+	g.await(g.electionTime() / 50)
 }
 
-// bringBack tries to elect the victim, while its old messages and goroutines still wait.
-func (g *ambusher) bringBack() {
+// reconnectVictim tries to elect the victim, while its old messages and goroutines still wait.
+func (g *ambusher) electVictim() {
 	g.restart()
 	g.do(Action{Do: Unblock, Earlier: sim.Keep})
-	g.await(g.election() / 4) // It catches up.
+	g.await(g.electionTime() / 4) // It catches up.
 	if g.features.LeaderTransfer {
 		g.doOn(Transfer, Victim)
-		g.await(g.election()/4, sim.Elected)
+		g.await(g.electionTime()/4, sim.Elected)
 	} else {
 		g.block(sim.BlockOthers)(move{victim: Victim, earlier: sim.Keep})
-		g.await(g.election(), sim.Elected)
+		g.await(g.electionTime(), sim.Elected)
 	}
+
 	if !g.oneIn(4) { // Only old messages or old state can complete a quorum for these commands.
 		m := move{victim: Leader, with: g.rand.Perm(g.Replicas), earlier: sim.Keep}
 		g.block(sim.BlockVoters)(m)
 		g.do(Action{Do: Write, Count: 6 + g.burst})
-		g.await(g.election() / 30)
-		m.victim, m.earlier = Victim, sim.Deliver
+		g.await(g.electionTime() / 30)
+		m.victim = Victim
+		m.earlier = sim.Deliver
 		g.block(sim.BlockRequests)(m)
-		g.await(g.election() / 30)
+		g.await(g.electionTime() / 30)
 	}
+
 	g.do(Action{Do: Unblock, Earlier: pick(g, sim.Deliver, sim.Shuffle)})
 	g.probe()
 }
@@ -300,31 +348,29 @@ func (g *ambusher) unblock() {
 	g.do(Action{Do: Unblock, Earlier: pick(g, sim.Deliver, sim.Trickle, sim.Lose, sim.Shuffle)})
 }
 
-// A rest is more than a minute without a request. Timeouts end, and timers that back off get long.
+// idlePeriod returns an idle period of over a minute, in which timeouts expire and backoff intervals grow.
+func (g *ambusher) idlePeriod() Moment { return g.span(62*time.Second, 70*time.Second) }
 
-func (g *ambusher) minute() Moment { return g.span(62*time.Second, 70*time.Second) }
-
-func (g *ambusher) restAndLoseLeader() {
-	g.await(g.minute())
+// idleAndLoseLeader tests failover after a long idle period.
+func (g *ambusher) idleAndLoseLeader() {
+	g.await(g.idlePeriod())
 	g.block(sim.BlockAll)(move{victim: Leader, earlier: sim.Lose})
 	g.probe(sim.Spare)
 }
 
-func (g *ambusher) restWithoutFollower() {
+// idleWithoutFollower tests that the leader still contacts a follower after a long outage.
+func (g *ambusher) idleWithoutFollower() {
 	g.doOn(pick(g, Isolate, Crash), Voter)
 	g.write(Leader)
-	g.await(g.minute())
+	g.await(g.idlePeriod())
 	g.do(Action{Do: Probe}) // A read would contact the follower.
 }
 
-func (g *ambusher) restWithoutQuorum() {
-	var alone [][]int
-	for i := range g.Replicas {
-		alone = append(alone, []int{i})
-	}
-	g.do(Action{Do: Partition, Groups: alone})
+// idleWithoutQuorum tests that the cluster recovers promptly after minutes of failed elections.
+func (g *ambusher) idleWithoutQuorum() {
+	g.do(Action{Do: Partition, Groups: g.singletons()})
 	g.write(Leader) // Its client may back off.
-	g.await(2 * g.minute())
+	g.await(2 * g.idlePeriod())
 	g.block(sim.BlockAll)(move{victim: Leader, earlier: sim.Lose})
 	g.probe(sim.Spare, sim.Speed)
 }

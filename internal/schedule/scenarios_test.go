@@ -11,20 +11,20 @@ import (
 	"github.com/raftcheck/raftcheck/raftiface/programiface"
 )
 
-// TestEveryGenerator checks that each schedule is valid for its subject, and that its file has all of it.
+// TestEveryGenerator checks that each schedule is valid for its system, and that its file has all of it.
 func TestEveryGenerator(t *testing.T) {
 	drawn := map[Kind]bool{}
 	for _, sizes := range [][]int{nil, {1}, {2}, {3}} {
 		program := programiface.Program{Sizes: sizes, UpgradeFrom: "old", AnyClocks: true, Leaves: true}
 		program.Admin = map[string]func(context.Context, programiface.Node, int64) error{"compact": nil}
-		impls := map[Subject]raftiface.Implementation{
+		impls := map[System]raftiface.Implementation{
 			Raft: {Features: everything, Sizes: sizes}, Service: {Sizes: sizes},
 		}
 		for _, g := range generators(program) {
 			for seed := uint64(0); seed < 20 && g.Missing == ""; seed++ {
-				s, name := g.generate(g.subject, seed, impls[g.subject]), fmt.Sprint(g.subject, g.Name, sizes, seed)
+				s, name := g.generate(g.system, seed, impls[g.system]), fmt.Sprint(g.system, g.Name, sizes, seed)
 				require.True(t, sizes == nil || s.Scenario().Size() == sizes[0], "%s has %d replicas", name, s.Replicas)
-				again, err := Decode(s.Encode(), g.subject)
+				again, err := Decode(s.Encode(), g.system)
 				require.NoError(t, err, name)
 				if len(s.Actions) == 0 { // A file does not tell nil from empty.
 					s.Actions = []Action{}
@@ -39,16 +39,16 @@ func TestEveryGenerator(t *testing.T) {
 			}
 		}
 	}
-	for kind := range verbs {
+	for kind := range actionSpecs {
 		require.True(t, drawn[kind], "no seed draws %q", kind)
 	}
 }
 
-func TestFileMustFitItsSubject(t *testing.T) {
+func TestFileMustFitItsSystem(t *testing.T) {
 	action := func(fields string) string { return `"actions": [{"at": "0s", ` + fields + `}]` }
 	for _, c := range []struct {
 		content       string
-		fits, refuses Subject
+		fits, refuses System
 		says          string
 	}{
 		{action(`"do": "kill", "replica": 0`), Program, Raft,

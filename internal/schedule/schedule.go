@@ -15,8 +15,8 @@ import (
 // A Schedule describes a cluster, its clients and its faults. Together with the code under test
 // it determines a run.
 type Schedule struct {
-	// Subject is not in the file. It is that of the suite.
-	Subject Subject `json:"-"`
+	// System is not in the file. It is that of the suite.
+	System System `json:"-"`
 	// Seed determines what happens to messages, and the random numbers of replicas.
 	Seed uint64 `json:"seed"`
 	// Replicas is the size of the cluster.
@@ -91,11 +91,11 @@ type Action struct {
 	Kilobytes  int         `json:"kilobytes,omitempty"`
 	Conditions *Conditions `json:"conditions,omitempty"`
 
-	On       []sim.Trigger   `json:"on,omitempty"`
-	With     []int           `json:"with,omitempty"`
-	Messages sim.BlockKind   `json:"messages,omitempty"`
-	Earlier  sim.Fate        `json:"earlier,omitempty"`
-	Promises []sim.Guarantee `json:"promises,omitempty"`
+	On         []sim.Trigger   `json:"on,omitempty"`
+	With       []int           `json:"with,omitempty"`
+	Messages   sim.BlockKind   `json:"messages,omitempty"`
+	Earlier    sim.Fate        `json:"earlier,omitempty"`
+	Guarantees []sim.Guarantee `json:"promises,omitempty"`
 }
 
 // Conditions are [labrpc.Conditions] in the format of files.
@@ -154,20 +154,23 @@ func (s Schedule) Validate() error {
 	case s.Length < 0:
 		return fmt.Errorf("length is %v, want at least 0", time.Duration(s.Length))
 	}
-	if err := cmp.Or(s.bounded(), s.validateSubject()); err != nil {
+
+	if err := cmp.Or(s.checkLimits(), s.validateSystem()); err != nil {
 		return err
 	}
+
 	last := Moment(0)
 	for i, a := range s.Actions {
 		if a.At < last {
 			return fmt.Errorf("action %d of %d: %s at %v comes after an action at %v; want actions in order of time",
 				i+1, len(s.Actions), a.Do, a.At, last)
 		}
-		if err := cmp.Or(a.validate(s.Subject, s.Replicas), a.bounded(s.Replicas)); err != nil {
+		if err := cmp.Or(a.validate(s.System, s.Replicas), a.checkLimits(s.Replicas)); err != nil {
 			return fmt.Errorf("action %d of %d: %s: %w", i+1, len(s.Actions), a.Do, err)
 		}
 		last = a.At
 	}
+
 	last = 0
 	for i, op := range s.Operations {
 		if op.At < last {
@@ -179,7 +182,7 @@ func (s Schedule) Validate() error {
 				i+1, len(s.Operations), *op.Replica, s.Replicas-1)
 		}
 		probe := checker.Operation{ID: 1, Client: op.Client, Input: op.Input, Outcome: checker.Unknown}
-		if err := cmp.Or(probe.Validate(), op.bounded(), op.validateFor(s.Subject)); err != nil {
+		if err := cmp.Or(probe.Validate(), op.checkLimits(), op.validateFor(s.System)); err != nil {
 			return fmt.Errorf("operation %d of %d: %w", i+1, len(s.Operations), err)
 		}
 		last = op.At
@@ -193,69 +196,70 @@ func (m Moment) String() string { return time.Duration(m).String() }
 // These are the limits of a schedule. Larger ones would take days or too much memory. The generators
 // stay far below them.
 const (
-	mostReplicas  = 64
-	mostClients   = 1000
-	mostParts     = 100_000  // actions; the same limit holds for operations
-	mostCount     = 10_000   // commands, saves before a crash, or calls of Lock for one that stalls
-	mostKilobytes = 10_000   // of the commands of an action
-	mostSpeed     = 10 << 20 // KB per second
-	mostText      = 64 << 10
-	mostBytes     = 64 << 20 // of a file
-	longest       = Moment(24 * time.Hour)
+	maxReplicas  = 64
+	maxClients   = 1000
+	maxParts     = 100_000  // actions; the same limit holds for operations
+	maxCount     = 10_000   // commands, saves before a crash, or calls of Lock for one that stalls
+	maxKilobytes = 10_000   // of the commands of an action
+	maxSpeed     = 10 << 20 // KB per second
+	maxText      = 64 << 10
+	maxBytes     = 64 << 20 // of a file
+	maxDuration  = Moment(24 * time.Hour)
 
-	mostServiceClients = 12 // The network of a service has room for few clients, and probes need some of them.
+	maxServiceClients = 12 // The network of a service has room for few clients, and probes need some of them.
 )
 
-// bounded returns an error if the schedule as a whole exceeds a limit.
-func (s Schedule) bounded() error {
+// checkLimits returns an error if the schedule as a whole exceeds a limit.
+func (s Schedule) checkLimits() error {
 	return cmp.Or(
-		atMost("replicas", s.Replicas, mostReplicas),
-		atMost("clients", s.Clients, mostClients),
-		atMost("watchers", s.Watchers, mostClients),
-		atMost("pauses", s.Pauses, mostCount),
+		atMost("replicas", s.Replicas, maxReplicas),
+		atMost("clients", s.Clients, maxClients),
+		atMost("watchers", s.Watchers, maxClients),
+		atMost("pauses", s.Pauses, maxCount),
 		atMost("deletes", s.Deletes, 100),
 		atMost("value_bytes", s.ValueBytes, clients.MaxValueSize),
-		atMost("the speed of machines", max(s.Machines.Link, s.Machines.Disk), mostSpeed),
-		atMost("length", s.Length, longest),
-		atMost("the number of actions", len(s.Actions), mostParts),
-		atMost("the number of operations", len(s.Operations), mostParts),
+		atMost("the speed of machines", max(s.Machines.Link, s.Machines.Disk), maxSpeed),
+		atMost("length", s.Length, maxDuration),
+		atMost("the number of actions", len(s.Actions), maxParts),
+		atMost("the number of operations", len(s.Operations), maxParts),
 	)
 }
 
-// bounded returns an error if the action exceeds a limit.
-func (a Action) bounded(replicas int) error {
+// checkLimits returns an error if the action exceeds a limit.
+func (a Action) checkLimits(replicas int) error {
 	err := cmp.Or(
-		atMost("at", a.At, longest),
-		atMost("for", a.For, longest),
-		atMost("count", a.Count, mostCount),
-		atMost("kilobytes", a.Kilobytes, mostKilobytes/max(1, a.Count)),
+		atMost("at", a.At, maxDuration),
+		atMost("for", a.For, maxDuration),
+		atMost("count", a.Count, maxCount),
+		atMost("kilobytes", a.Kilobytes, maxKilobytes/max(1, a.Count)),
 		atMost("the size of with", len(a.With), replicas),
-		atMost("the number of groups", len(a.Groups), mostReplicas),
+		atMost("the number of groups", len(a.Groups), maxReplicas),
 	)
 	for _, group := range a.Groups {
 		err = cmp.Or(err, atMost("the size of a group", len(group), replicas))
 	}
+
 	if c := a.Conditions; c != nil {
-		err = cmp.Or(err, atMost("delay", c.Delay, longest), atMost("jitter", c.Jitter, longest),
-			atMost("late_by", c.LateBy, longest))
+		err = cmp.Or(err, atMost("delay", c.Delay, maxDuration), atMost("jitter", c.Jitter, maxDuration),
+			atMost("late_by", c.LateBy, maxDuration))
 	}
 	return err
 }
 
-// bounded returns an error if the operation exceeds a limit.
-func (op Operation) bounded() error {
+// checkLimits returns an error if the operation exceeds a limit.
+func (op Operation) checkLimits() error {
 	return cmp.Or(
-		atMost("at", op.At, longest),
-		atMost("client", op.Client, mostClients),
-		atMost("the length of key", len(op.Key), mostText),
-		atMost("the length of value", len(op.Value), mostText),
-		atMost("the length of expect", len(op.Expect), mostText),
+		atMost("at", op.At, maxDuration),
+		atMost("client", op.Client, maxClients),
+		atMost("the length of key", len(op.Key), maxText),
+		atMost("the length of value", len(op.Value), maxText),
+		atMost("the length of expect", len(op.Expect), maxText),
 	)
 }
 
-func atMost[T int | Moment](name string, is, most T) error {
-	if is > most {
-		return fmt.Errorf("%s is %v, want at most %v", name, is, most)
+func atMost[T int | Moment](name string, value, limit T) error {
+	if value > limit {
+		return fmt.Errorf("%s is %v, want at most %v", name, value, limit)
 	}
 	return nil
 }

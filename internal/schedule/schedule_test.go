@@ -48,7 +48,7 @@ func TestSeedsDiffer(t *testing.T) {
 			}
 		}
 		require.Positive(t, anywhere)
-		require.LessOrEqual(t, anywhere, mostOperations)
+		require.LessOrEqual(t, anywhere, maxOperations)
 		atOneReplica += len(s.Operations) - anywhere
 	}
 	require.Positive(t, atOneReplica)
@@ -87,7 +87,7 @@ func TestTransfersKeepTheRest(t *testing.T) {
 	}
 }
 
-// TestChangesMatchFeatures checks that schedules only have changes of members that the Raft
+// TestChangesMatchFeatures checks that schedules only have membership changes that the Raft
 // supports.
 func TestChangesMatchFeatures(t *testing.T) {
 	for _, features := range []raftiface.Features{
@@ -240,10 +240,10 @@ func TestDecodeChecksLimits(t *testing.T) {
 	}{
 		"replicas": {func(s *Schedule) { s.Replicas = 1_000_000 },
 			"schedule: replicas is 1000000, want at most 64"},
-		"most replicas": {func(s *Schedule) { s.Replicas = mostReplicas }, ""},
+		"most replicas": {func(s *Schedule) { s.Replicas = maxReplicas }, ""},
 		"length": {func(s *Schedule) { s.Length = 99_999 * hour },
 			"schedule: length is 99999h0m0s, want at most 24h0m0s"},
-		"longest": {func(s *Schedule) { s.Length = longest }, ""},
+		"longest": {func(s *Schedule) { s.Length = maxDuration }, ""},
 		"actions": {func(s *Schedule) { s.Actions = slices.Repeat([]Action{crash(0)}, 100_001) },
 			"schedule: the number of actions is 100001, want at most 100000"},
 		"most actions": {func(s *Schedule) { s.Actions = slices.Repeat([]Action{crash(0)}, 100_000) }, ""},
@@ -257,7 +257,7 @@ func TestDecodeChecksLimits(t *testing.T) {
 			"schedule: action 1 of 1: stall: for is 25h0m0s, want at most 24h0m0s"},
 		"count": {action(Action{Do: Propose, Replica: &zero, Count: 1 << 40}),
 			"schedule: action 1 of 1: propose: count is 1099511627776, want at most 10000"},
-		"most commands": {action(Action{Do: Propose, Replica: &zero, Count: mostCount}), ""},
+		"most commands": {action(Action{Do: Propose, Replica: &zero, Count: maxCount}), ""},
 		"kilobytes": {action(Action{Do: Propose, Replica: &zero, Count: 100, Kilobytes: 101}),
 			"schedule: action 1 of 1: propose: kilobytes is 101, want at most 100"},
 		"groups": {action(Action{Do: Partition, Groups: make([][]int, 65)}),
@@ -288,7 +288,7 @@ func TestDecodeChecksLimits(t *testing.T) {
 			"schedule: operation 1 of 1: at is 25h0m0s, want at most 24h0m0s"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			s := Schedule{Subject: Raft, Replicas: 3, Length: Moment(time.Second)}
+			s := Schedule{System: Raft, Replicas: 3, Length: Moment(time.Second)}
 			c.change(&s)
 			path := filepath.Join(t.TempDir(), "schedule.json")
 			require.NoError(t, os.WriteFile(path, s.Encode(), 0o666))
@@ -307,7 +307,7 @@ func TestDecodeChecksLimits(t *testing.T) {
 func TestReadFileStopsAtTheLimit(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "schedule.json")
 	require.NoError(t, os.WriteFile(path, nil, 0o666))
-	require.NoError(t, os.Truncate(path, 2*mostBytes))
+	require.NoError(t, os.Truncate(path, 2*maxBytes))
 	_, err := ReadFile(path, Raft)
 	require.EqualError(t, err, path+": schedule: the number of bytes is 67108865, want at most 67108864",
 		"it reads one more byte than allowed")
@@ -331,8 +331,8 @@ func FuzzDecode(f *testing.F) {
 		if err != nil {
 			return
 		}
-		require.LessOrEqual(t, s.Replicas, mostReplicas)
-		require.LessOrEqual(t, s.Length, longest)
+		require.LessOrEqual(t, s.Replicas, maxReplicas)
+		require.LessOrEqual(t, s.Length, maxDuration)
 		again, err := decode(s.Encode())
 		require.NoError(t, err)
 		require.Equal(t, s.Encode(), again.Encode())
@@ -340,7 +340,8 @@ func FuzzDecode(f *testing.F) {
 }
 
 func TestWithinASmallerCluster(t *testing.T) {
-	leader, two, four := Leader, Target(2), Target(4)
+	leader := Leader
+	two, four := Target(2), Target(4)
 	first, last := 0, 4
 	operations := []Operation{{Client: 1}, {Client: 2, Replica: &first}, {Client: 3, Replica: &last}}
 	s := Schedule{Replicas: 5, Operations: operations, Actions: []Action{
@@ -354,5 +355,5 @@ func TestWithinASmallerCluster(t *testing.T) {
 		{Do: Crash, Replica: &leader},
 		{Do: Crash, Replica: &two},
 		{Do: Partition, Groups: [][]int{{0}, {1, 2}}},
-	}}, s.within(3))
+	}}, s.withReplicas(3))
 }

@@ -17,7 +17,7 @@ import (
 func TestClientWaitsForALongPartition(t *testing.T) {
 	const length = 2 * time.Minute
 	s := Schedule{
-		Subject: Service, Seed: 1, Replicas: 3, Length: Moment(length),
+		System: Service, Seed: 1, Replicas: 3, Length: Moment(length),
 		Actions:    []Action{{Do: Partition, Groups: [][]int{{0}, {1}, {2}}}},
 		Operations: []Operation{{At: Moment(time.Second), Input: checker.Input{Kind: checker.Get, Key: "x"}}},
 	}

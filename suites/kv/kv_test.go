@@ -127,7 +127,7 @@ func TestWritesMustSucceedWithoutFaults(t *testing.T) {
 // TestScheduleWithoutOperations runs what shrinking leaves of a failure at the start. The repaired service must pass.
 func TestScheduleWithoutOperations(t *testing.T) {
 	service := example.Service()
-	sc := schedule.Schedule{Subject: schedule.Service, Seed: 1, Replicas: 3}.Scenario()
+	sc := schedule.Schedule{System: schedule.Service, Seed: 1, Replicas: 3}.Scenario()
 	r := worker.New(t, scenario.Service(service), "", sc).Execute(worker.Options{}, 1, false).Run
 	require.Nil(t, r.Failure, "%v", r.Failure)
 	require.Positive(t, r.Operations)

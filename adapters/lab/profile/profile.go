@@ -76,7 +76,7 @@ var excludedScenarios = map[string]string{
 // actions may occur in the generated schedules of a lab.
 var actions = []schedule.Kind{
 	// The network.
-	schedule.Network, schedule.Cut, schedule.Mend, schedule.Hold, schedule.Release, schedule.Partition,
+	schedule.Network, schedule.Cut, schedule.HealLink, schedule.Hold, schedule.Release, schedule.Partition,
 	schedule.Isolate, schedule.Connect, schedule.Heal, schedule.Block, schedule.Unblock, schedule.CutOffClient,
 	// Crashes. The labs' tester can take the persister away between any two saves. A lab has no clean stop, so Shutdown
 	// is a crash, too.

@@ -55,11 +55,11 @@ func Excludes(suite, name string) (reason string, isExcluded bool) {
 }
 
 // restrict replaces the scenarios of a suite that generate schedules by ones that stay within the profile.
-func restrict(suite scenario.Suite, kind schedule.Subject) scenario.Suite {
+func restrict(suite scenario.Suite, kind schedule.System) scenario.Suite {
 	allowed := schedule.AllowList{
-		Actions:  actions,
-		Promises: promises,
-		Machines: slices.Contains(demands, sim.LimitedBandwidth),
+		Actions:    actions,
+		Guarantees: promises,
+		Machines:   slices.Contains(demands, sim.LimitedBandwidth),
 	}
 
 	suite.Scenarios = slices.Clone(suite.Scenarios)

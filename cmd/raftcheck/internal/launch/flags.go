@@ -192,7 +192,7 @@ func (f *Flags) Drop(name string) (dropped []string, areLeft bool) {
 }
 
 // scheduled returns the suite that runs the file of -schedule, and its subject.
-func (f *Flags) scheduled() (suite string, subject schedule.Subject) {
+func (f *Flags) scheduled() (suite string, subject schedule.System) {
 	if f.Program != nil {
 		return f.Program.Name, schedule.Program
 	}

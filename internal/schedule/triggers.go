@@ -10,11 +10,11 @@ import (
 	"github.com/raftcheck/raftcheck/internal/sim"
 )
 
-// These kinds of actions let faults follow the steps of the protocol. The time of a schedule stands still during Await
+// These kinds of actions let faults follow the steps of the protocol. The time of a schedule is paused during Await
 // and Probe, so all later actions are that much later.
 const (
-	// Await waits for one of the cues in On, at most For a time. That time grows if elections are slow. Meanwhile each
-	// new leader gets Count commands, and clients read after its first commit.
+	// Await waits for one of the triggers in On, at most For a time. That time grows if elections are slow. Meanwhile
+	// each new leader gets Count commands, and clients read after its first commit.
 	Await Kind = "await"
 	// Block makes the Messages of a Replica and those With it wait. It ends the block before, and Earlier says what
 	// happens to the messages that waited.
@@ -24,13 +24,13 @@ const (
 	Thaw    Kind = "thaw"    // lets the frozen goroutines of a Replica go on
 	Write   Kind = "write"   // gives Count commands to each replica that believes that it is leader, or to clients
 	Read    Kind = "read"    // starts reads at such replicas, or lets clients read
-	Probe   Kind = "probe"   // ends all faults, and checks that the cluster commits and keeps the Promises
+	Probe   Kind = "probe"   // ends all faults, and checks that the cluster commits and keeps the Guarantees
 )
 
-// These targets are known from the cues. If no replica has the role, the action does nothing.
+// These targets are known from the triggers. If no replica has the role, the action does nothing.
 const (
-	Actor    Target = -2 - iota // gave the cue of the last Await; after a timeout it is the leader
-	Peer                        // is at the other end of the message of that cue, or else the next replica
+	Actor    Target = -2 - iota // gave the trigger of the last Await; after a timeout it is the leader
+	Peer                        // is at the other end of the message of that trigger, or else the next replica
 	Former                      // was leader before the latest one
 	Victim                      // was the Replica of the last Block
 	Voter                       // is the first voter from Peer on that is not the latest leader
@@ -43,14 +43,14 @@ var roleNames = map[Target]string{
 	Voter: "voter", Outsider: "outsider",
 }
 
-func block(c target, a Action, replica int) {
+func block(c runningSystem, a Action, replica int) {
 	with := slices.DeleteFunc(slices.Clone(a.With), func(i int) bool { return i == replica })
 	c.Block(append([]int{replica}, with...), a.Messages, a.Earlier)
 }
 
-func await(c target, a Action, _ int) {
-	c.Await(a.On, c.Scaled(time.Duration(a.For)), func(cue sim.Trigger, actor int) {
-		if cue == sim.FirstCommit {
+func await(c runningSystem, a Action, _ int) {
+	c.Await(a.On, c.Scaled(time.Duration(a.For)), func(trigger sim.Trigger, actor int) {
+		if trigger == sim.FirstCommit {
 			c.Read()
 			return
 		}
@@ -59,22 +59,22 @@ func await(c target, a Action, _ int) {
 	})
 }
 
-// followsCues reports whether an action of the schedule needs the cues.
-func (s Schedule) followsCues() bool {
+// followsTriggers reports whether an action of the schedule needs the triggers.
+func (s Schedule) followsTriggers() bool {
 	hasRole := func(a Action) bool { return a.Replica != nil && *a.Replica < Leader }
-	return s.does(Await, Block, Write, WriteLarge, Read, Probe) || s.Machines != Machines{} ||
+	return s.hasAction(Await, Block, Write, WriteLarge, Read, Probe) || s.Machines != Machines{} ||
 		slices.ContainsFunc(s.Actions, hasRole)
 }
 
-// following returns the target with the leader that the cues show. A frozen replica would not answer GetState.
-func (c target) following() target {
+// trackRoles returns the target with the leader that the triggers show. A frozen replica would not answer GetState.
+func (c runningSystem) trackRoles() runningSystem {
 	c.TrackTriggers()
 	c.leader = func() (int, bool) { return c.Roles().Leader, c.Roles().Leader >= 0 }
 	return c
 }
 
 // replicaOf returns the replica that a target stands for. ok is false if no replica has the role.
-func (c target) replicaOf(t Target) (replica int, ok bool) {
+func (c runningSystem) replicaOf(t Target) (replica int, ok bool) {
 	switch {
 	case t >= 0:
 		return int(t), true
@@ -85,6 +85,7 @@ func (c target) replicaOf(t Target) (replica int, ok bool) {
 		}
 		return replica, ok
 	}
+
 	roles := c.Roles()
 	if t == Voter || t == Outsider {
 		members := c.runner.Members()
@@ -95,30 +96,38 @@ func (c target) replicaOf(t Target) (replica int, ok bool) {
 		}
 		return -1, false
 	}
+
 	replica = map[Target]int{
 		Actor: roles.Actor, Peer: roles.Peer, Former: roles.Former, Victim: roles.Victim,
 	}[t]
 	return replica, replica >= 0
 }
 
-// validateNames returns an error if the action has an unknown cue, form or fate, or a promise that the subject lacks.
-func (a Action) validateNames(subject Subject) error {
-	for _, promise := range a.Promises {
-		if known := promisesOf[subject]; !slices.Contains(known, promise) {
+// validateNames returns an error if the action has an unknown trigger, block kind or fate, or a guarantee that the
+// system lacks.
+func (a Action) validateNames(system System) error {
+	for _, guarantee := range a.Guarantees {
+		if known := guaranteesOf[system]; !slices.Contains(known, guarantee) {
 			return fmt.Errorf(`the field "promises" has %q, but the probe of %s checks only %q`,
-				promise, subject, known)
+				guarantee, system, known)
 		}
 	}
 	return cmp.Or(
-		among("on", sim.Triggers, a.On...),
-		among("messages", sim.BlockKinds, unlessEmpty(a.Messages)...),
-		among("earlier", sim.Fates, unlessEmpty(a.Earlier)...),
+		checkKnown("on", sim.Triggers, a.On...),
+		checkKnown("messages", sim.BlockKinds, unlessEmpty(a.Messages)...),
+		checkKnown("earlier", sim.Fates, unlessEmpty(a.Earlier)...),
 	)
 }
 
-func unlessEmpty[T ~string](name T) []T { return []T{name}[:min(1, len(name))] }
+// unlessEmpty returns a list that holds the name, or nil if the name is empty.
+func unlessEmpty[T ~string](name T) []T {
+	if name == "" {
+		return nil
+	}
+	return []T{name}
+}
 
-func among[T ~string](field string, known []T, names ...T) error {
+func checkKnown[T ~string](field string, known []T, names ...T) error {
 	for _, name := range names {
 		if !slices.Contains(known, name) {
 			return fmt.Errorf("the field %q has %q, want one of %q", field, name, known)

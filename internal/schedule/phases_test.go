@@ -208,7 +208,7 @@ func TestStatesAreCompared(t *testing.T) {
 			return index, state, err
 		}
 		// With this seed, each server takes a snapshot at each index.
-		s := Schedule{Subject: Service, Seed: 1, Replicas: 3, Actions: slices.Repeat([]Action{{Do: Probe}}, 6)}
+		s := Schedule{System: Service, Seed: 1, Replicas: 3, Actions: slices.Repeat([]Action{{Do: Probe}}, 6)}
 		s.Length = Moment(time.Second)
 		limits := bubble.Limits{Timeout: time.Minute, Memory: 2048}
 		return scenario.Service(service).Play(t, s.Scenario(), sim.Config{Seed: 1, Limits: limits})
@@ -237,15 +237,15 @@ func TestStatesAreCompared(t *testing.T) {
 // TestDefaultSeedsHaveLargeData guards the choice of the seeds that grow.
 func TestDefaultSeedsHaveLargeData(t *testing.T) {
 	for _, r := range generators(programiface.Program{}) {
-		if r.Name != "Ambush" || r.subject == Program {
+		if r.Name != "Ambush" || r.system == Program {
 			continue
 		}
 		has := map[Kind]bool{}
 		for seed := range uint64(r.Seeds) {
-			for _, a := range r.generate(r.subject, seed+1, raft.Implementation()).Actions {
+			for _, a := range r.generate(r.system, seed+1, raft.Implementation()).Actions {
 				has[a.Do] = true
 			}
 		}
-		require.True(t, has[Grow] && has[WriteLarge], r.subject)
+		require.True(t, has[Grow] && has[WriteLarge], r.system)
 	}
 }
