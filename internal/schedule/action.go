@@ -97,60 +97,18 @@ func (a Action) membership() raftiface.Membership {
 
 // validate returns an error if the system lacks the action, or if a field is missing, not allowed or invalid.
 func (a Action) validate(system System, replicas int) error {
-	v, known := actionSpecs[a.Do]
+	spec, known := actionSpecs[a.Do]
 	if !known {
 		return fmt.Errorf("unknown action, want one of %v", slices.Sorted(maps.Keys(actionSpecs)))
 	}
 
-	if !v.appliesTo(system) {
-		return fmt.Errorf("the test has %s, but this action is for %s", system, v.systems())
+	if !spec.appliesTo(system) {
+		return fmt.Errorf("the test has %s, but this action is for %s", system, spec.systems())
 	}
 
-	for _, field := range []struct {
-		name          string
-		has, required bool
-	}{
-		{"replica", a.Replica != nil, v.replica},
-		{"name", a.Name != "", a.Do == Admin},
-		{"from", a.From != nil, v.link},
-		{"to", a.To != nil, v.link},
-		{"groups", a.Groups != nil, v.groups},
-		{"count", a.Count != 0 && !v.triggers, v.count},
-		{"messages", a.Messages != "", v.messages},
-		{"earlier", a.Earlier != "", v.earlier},
-		{"with", a.With != nil && !v.messages, false},
-		{"on", a.On != nil && !v.triggers, false},
-		{"promises", a.Guarantees != nil && !v.guarantees, false},
-		{"conditions", a.Conditions != nil, v.conditions},
-	} {
-		switch {
-		case field.required && !field.has:
-			return fmt.Errorf("the field %q is missing", field.name)
-		case field.has && !field.required:
-			return fmt.Errorf("the field %q is not allowed here", field.name)
-		}
+	if err := a.validateFields(spec); err != nil {
+		return err
 	}
-
-	if a.For != 0 && !v.duration {
-		return errors.New("the field \"for\" is not allowed here")
-	}
-
-	if a.For == 0 && v.waits && v.count {
-		return errors.New("the field \"for\" is missing")
-	}
-
-	if a.Kilobytes != 0 && !v.size {
-		return errors.New("the field \"kilobytes\" is not allowed here")
-	}
-
-	if a.Kilobytes == 0 && (a.Do == Grow || a.Do == WriteLarge) {
-		return errors.New("the field \"kilobytes\" is missing")
-	}
-
-	if a.Kilobytes < 0 {
-		return fmt.Errorf("kilobytes is %d, want at least 0", a.Kilobytes)
-	}
-
 	if err := a.validateNames(system); err != nil {
 		return err
 	}
@@ -159,7 +117,7 @@ func (a Action) validate(system System, replicas int) error {
 		return fmt.Errorf("count is %d, want at least 1", a.Count)
 	}
 
-	if v.conditions {
+	if spec.conditions {
 		if err := a.Conditions.network().Validate(); err != nil {
 			return err
 		}
@@ -178,8 +136,57 @@ func (a Action) validate(system System, replicas int) error {
 		}
 	}
 
-	if v.link && *a.From == *a.To {
+	if spec.link && *a.From == *a.To {
 		return errors.New("a replica cannot have a link to itself")
+	}
+	return nil
+}
+
+// validateFields checks that the action has the fields that its kind requires, and none that it forbids.
+func (a Action) validateFields(spec actionSpec) error {
+	for _, field := range []struct {
+		name          string
+		has, required bool
+	}{
+		{"replica", a.Replica != nil, spec.replica},
+		{"name", a.Name != "", a.Do == Admin},
+		{"from", a.From != nil, spec.link},
+		{"to", a.To != nil, spec.link},
+		{"groups", a.Groups != nil, spec.groups},
+		{"count", a.Count != 0 && !spec.triggers, spec.count},
+		{"messages", a.Messages != "", spec.messages},
+		{"earlier", a.Earlier != "", spec.earlier},
+		{"with", a.With != nil && !spec.messages, false},
+		{"on", a.On != nil && !spec.triggers, false},
+		{"promises", a.Guarantees != nil && !spec.guarantees, false},
+		{"conditions", a.Conditions != nil, spec.conditions},
+	} {
+		switch {
+		case field.required && !field.has:
+			return fmt.Errorf("the field %q is missing", field.name)
+		case field.has && !field.required:
+			return fmt.Errorf("the field %q is not allowed here", field.name)
+		}
+	}
+
+	if a.For != 0 && !spec.duration {
+		return errors.New("the field \"for\" is not allowed here")
+	}
+
+	if a.For == 0 && spec.waits && spec.count {
+		return errors.New("the field \"for\" is missing")
+	}
+
+	if a.Kilobytes != 0 && !spec.size {
+		return errors.New("the field \"kilobytes\" is not allowed here")
+	}
+
+	if a.Kilobytes == 0 && (a.Do == Grow || a.Do == WriteLarge) {
+		return errors.New("the field \"kilobytes\" is missing")
+	}
+
+	if a.Kilobytes < 0 {
+		return fmt.Errorf("kilobytes is %d, want at least 0", a.Kilobytes)
 	}
 	return nil
 }

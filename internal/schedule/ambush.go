@@ -206,17 +206,7 @@ func (g *ambusher) rounds(n int, epilogue func(g *ambusher)) Schedule {
 
 // round chooses the network conditions, lock delays and write sizes for a round, and then adds the round.
 func (g *ambusher) round() {
-	g.conditions = conditionsOf(labrpc.Reliable)
-	if g.Seed%2 == 0 && !g.isProgram {
-		d := g.span(300*time.Microsecond, pick(g, 10*time.Millisecond, 10*time.Millisecond, 80*time.Millisecond))
-		g.conditions = &Conditions{Delay: d / 4, Jitter: d, Duplicate: pick(g, 0, 0.1)}
-		if g.oneIn(3) {
-			g.conditions.Duplicate = 0.3
-			g.conditions.Late = 0.2
-			g.conditions.LateBy = 20 * d
-		}
-		g.do(Action{Do: Network, Conditions: g.conditions})
-	}
+	g.chooseNetwork()
 
 	if g.freezes > 0 {
 		g.do(Action{Do: Freeze, Count: g.freezes, For: g.span(500*time.Millisecond, 3*time.Second)})
@@ -231,6 +221,14 @@ func (g *ambusher) round() {
 		g.do(Action{Do: Compact, Replica: &role, Count: pick(g, 1, 2, 1000, 1000)})
 	}
 
+	g.chooseWriteSizes()
+
+	addRound := g.kinds.deal(g.rand)
+	addRound()
+}
+
+// chooseWriteSizes sets the number of commands per write. Most rounds write only a few.
+func (g *ambusher) chooseWriteSizes() {
 	g.newLeaderWrites = pick(g, 0, 1, 1, 1)
 	g.burst = 0
 	switch n := g.rand.IntN(40); {
@@ -239,9 +237,21 @@ func (g *ambusher) round() {
 	case n < 6:
 		g.burst = g.intIn(8, 23)
 	}
+}
 
-	addRound := g.kinds.deal(g.rand)
-	addRound()
+// chooseNetwork sets the network conditions of a round. Even seeds delay, reorder and duplicate messages.
+func (g *ambusher) chooseNetwork() {
+	g.conditions = conditionsOf(labrpc.Reliable)
+	if g.Seed%2 == 0 && !g.isProgram {
+		d := g.span(300*time.Microsecond, pick(g, 10*time.Millisecond, 10*time.Millisecond, 80*time.Millisecond))
+		g.conditions = &Conditions{Delay: d / 4, Jitter: d, Duplicate: pick(g, 0, 0.1)}
+		if g.oneIn(3) {
+			g.conditions.Duplicate = 0.3
+			g.conditions.Late = 0.2
+			g.conditions.LateBy = 20 * d
+		}
+		g.do(Action{Do: Network, Conditions: g.conditions})
+	}
 }
 
 // chooseGuarantees selects the guarantees that the features of the implementation allow probes to check.

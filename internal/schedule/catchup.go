@@ -12,7 +12,14 @@ import (
 // A second snapshot would repair what the first one has destroyed. So with odd seeds the clients pause, and the leader
 // dies with the victim. The next leader then believes what the victim says about its log.
 func (g *generator) catchUp() Schedule {
-	const rounds = 8
+	const (
+		rounds = 8
+
+		// The victim misses this many writes in each round, so that it needs a snapshot.
+		minMissedKeys = 120
+		maxMissedKeys = 179
+	)
+
 	hits := []catchUpFault{stopAfterSyncs(Crash), stopAfterSyncs(Kill), (*generator).crashBetweenSyncs}
 	hit := hits[g.Seed%uint64(len(hits))]
 	isQuiet := g.Seed%2 == 1
@@ -31,13 +38,14 @@ func (g *generator) catchUp() Schedule {
 		if g.oneIn(2) && victim != Leader {
 			g.addOn(at, Kill, Victim)
 		}
-		g.add(at, Action{Do: Load, Count: g.intIn(120, 179), For: g.scaled(20 * time.Second)})
+		g.add(at, Action{Do: Load, Count: g.intIn(minMissedKeys, maxMissedKeys), For: g.scaled(20 * time.Second)})
 		if isQuiet || isLong {
 			g.add(at, Action{Do: Rest})
 		}
 		at += g.span(time.Second, 2*time.Second)
 		if isLong { // Some programs take snapshots by a timer.
-			at = g.add(at+g.unscaledSpan(35*time.Second, 90*time.Second), Action{Do: Write, Count: g.Replicas})
+			at += g.longOutage()
+			g.add(at, Action{Do: Write, Count: g.Replicas})
 			at += g.span(time.Second, 2*time.Second)
 		}
 		at = g.reconnectVictim(at)
@@ -63,7 +71,8 @@ func (g *generator) catchUp() Schedule {
 func (g *generator) healWithoutRestart(at Moment) Moment {
 	g.add(at, Action{Do: Rest})
 	g.add(at, Action{Do: Block, Replica: new(Leader), Messages: sim.BlockAll, Earlier: sim.Lose})
-	at = g.add(at+g.unscaledSpan(35*time.Second, 90*time.Second), Action{Do: Write, Count: g.Replicas})
+	at += g.longOutage()
+	g.add(at, Action{Do: Write, Count: g.Replicas})
 	at += g.span(time.Second, 2*time.Second)
 	g.add(at, Action{Do: Unblock, Earlier: sim.Lose})
 	return g.add(at, Action{Do: Probe})
@@ -116,3 +125,6 @@ func (g *generator) interruptTransfer(at Moment, round int) {
 		g.addOn(at, Kill, Leader)
 	}
 }
+
+// longOutage returns a duration after which some programs give up on a peer.
+func (g *generator) longOutage() Moment { return g.unscaledSpan(35*time.Second, 90*time.Second) }

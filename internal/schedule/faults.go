@@ -129,7 +129,8 @@ func (g *generator) swizzle(at Moment) (end Moment) {
 				continue
 			}
 			held++
-			at = g.add(at+g.span(100*time.Microsecond, 20*time.Millisecond), Action{Do: Hold, From: &from, To: &to})
+			at += g.span(100*time.Microsecond, 20*time.Millisecond)
+			g.add(at, Action{Do: Hold, From: &from, To: &to})
 			when := max(at, release) + g.span(time.Millisecond, 300*time.Millisecond)
 			end = max(end, g.add(when, Action{Do: Release, From: &from, To: &to}))
 		}

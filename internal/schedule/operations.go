@@ -17,6 +17,7 @@ import (
 // withWorkload chooses how the clients behave, and when the administrator acts. A busy client can hide a bug: a watch
 // may repair a state, and a write may flush a buffer. So some seeds are quiet.
 func (s Schedule) withWorkload(p programiface.Program, scenario string) Schedule {
+	// The suffix selects the random stream, so changing it would change the schedule of every seed.
 	r := rand.New(rand.NewPCG(s.Seed, streamOf(scenario+" habits")))
 	s.Pauses = []int{50, 0, 0, 400}[r.IntN(4)]
 	s.Deletes = []int{0, 40}[r.IntN(2)]
@@ -149,7 +150,8 @@ func (g *generator) changeMembers(at Moment, way int) Moment {
 		return g.add(at+g.span(12*time.Second, 16*time.Second), Action{Do: Unblock, Earlier: sim.Lose})
 	case removeProbeJoin:
 		g.addOn(at, Remove, old)
-		at = g.add(at+g.span(time.Second, 3*time.Second), Action{Do: Probe})
+		at += g.span(time.Second, 3*time.Second)
+		g.add(at, Action{Do: Probe})
 	}
 	return g.addOn(at, Join, Outsider)
 }

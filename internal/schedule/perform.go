@@ -38,12 +38,12 @@ type performers map[System]performer
 
 type performer func(c runningSystem, a Action, replica int)
 
-func (v actionSpec) appliesTo(s System) bool { return v.do[s] != nil }
+func (spec actionSpec) appliesTo(s System) bool { return spec.do[s] != nil }
 
 // systems names those to which the spec applies.
-func (v actionSpec) systems() string {
+func (spec actionSpec) systems() string {
 	var names []string
-	for _, system := range slices.Sorted(maps.Keys(v.do)) {
+	for _, system := range slices.Sorted(maps.Keys(spec.do)) {
 		names = append(names, string(system))
 	}
 	return strings.Join(names, " or ")
@@ -193,9 +193,9 @@ func (p performers) and(others performers) performers {
 }
 
 // and returns the spec for the systems of both. They must have the same fields.
-func (v actionSpec) and(other actionSpec) actionSpec {
-	v.do.and(other.do)
-	return v
+func (spec actionSpec) and(other actionSpec) actionSpec {
+	spec.do.and(other.do)
+	return spec
 }
 
 func onLink(change func(s *sim.Sim, from, to int)) actionSpec {

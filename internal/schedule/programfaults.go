@@ -43,7 +43,8 @@ func (g *generator) pauseWithLatePackets(at Moment) Moment {
 	at = g.add(at+8*delay, Action{Do: Read}) + Moment(g.rand.Int64N(int64(6*delay))).rounded()
 	g.add(at, Action{Do: Block, Replica: &leader, Messages: sim.BlockInbound, Earlier: sim.Deliver})
 	pause := Action{Do: Pause, Replica: &victim, For: g.span(2500*time.Millisecond, 3500*time.Millisecond)}
-	at = g.add(at+g.span(600*time.Millisecond, time.Second), pause) // It is still leader.
+	at += g.span(600*time.Millisecond, time.Second)
+	g.add(at, pause) // It is still leader.
 	g.add(at, Action{Do: Network, Conditions: conditionsOf(labrpc.Reliable)})
 	g.add(at+pause.For*9/10, Action{Do: Write, Count: g.Replicas})
 	at += pause.For
@@ -51,7 +52,8 @@ func (g *generator) pauseWithLatePackets(at Moment) Moment {
 		g.add(at, Action{Do: Read})
 	}
 
-	at = g.add(at+g.span(10*time.Millisecond, 100*time.Millisecond), Action{Do: Unblock, Earlier: sim.Trickle})
+	at += g.span(10*time.Millisecond, 100*time.Millisecond)
+	g.add(at, Action{Do: Unblock, Earlier: sim.Trickle})
 	return at + g.span(time.Second, 2*time.Second) // The old packets arrive one by one, before a probe.
 }
 

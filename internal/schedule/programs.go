@@ -35,6 +35,10 @@ type family struct {
 const (
 	defaultSeeds   = 3      // seeds per scenario, unless it asks for more
 	link100Megabit = 12_500 // in KB per second
+
+	// Seeds that test a large store begin by writing this many keys.
+	minPreloadKeys = 1100
+	maxPreloadKeys = 3099
 )
 
 var families = []family{
@@ -123,20 +127,26 @@ func programGenerators(p programiface.Program) (all []randomScenario) {
 
 	add("CatchUp", "A server that has missed many writes gets them all, also if it is hit meanwhile.",
 		defaultSeeds, missing,
-		func(seed uint64) Schedule { return newProgramGenerator(p, seed, "CatchUp", true).catchUp() })
+		func(seed uint64) Schedule {
+			return newProgramGenerator(p, seed, "CatchUp", multiServer).catchUp()
+		})
 	if !p.Leaves {
 		missing = "Program.Leaves"
 	}
 
 	add("Members", "Servers leave and join during faults. The new members then tolerate the loss of any minority.", 4,
-		missing, func(seed uint64) Schedule { return newProgramGenerator(p, seed, "Members", true).members(allowed) })
+		missing, func(seed uint64) Schedule {
+			return newProgramGenerator(p, seed, "Members", multiServer).members(allowed)
+		})
 	missing = ""
 	if len(p.Admin) == 0 {
 		missing = "Program.Admin"
 	}
 
 	add(maintenance, "The operations of an administrator do no harm, even if a fault interrupts them.", 6, missing,
-		func(seed uint64) Schedule { return newProgramGenerator(p, seed, maintenance, false).maintenance(p) })
+		func(seed uint64) Schedule {
+			return newProgramGenerator(p, seed, maintenance, anySize).maintenance(p)
+		})
 	missing = ""
 	if p.UpgradeFrom == "" {
 		missing = "Program.UpgradeFrom"
@@ -144,14 +154,26 @@ func programGenerators(p programiface.Program) (all []randomScenario) {
 
 	add("Upgrade", "The cluster keeps its data while one server after the other gets another version.",
 		defaultSeeds, missing,
-		func(seed uint64) Schedule { return newProgramGenerator(p, seed, "Upgrade", false).upgrade(p.Leaves) })
+		func(seed uint64) Schedule {
+			return newProgramGenerator(p, seed, "Upgrade", anySize).upgrade(p.Leaves)
+		})
 	add("Swarm", programClaim, 10, "",
-		func(seed uint64) Schedule { return newProgramGenerator(p, seed, "Swarm", false).swarm(allowed) })
+		func(seed uint64) Schedule {
+			return newProgramGenerator(p, seed, "Swarm", anySize).swarm(allowed)
+		})
 	add("Ambush", "Faults just after a write, a sync, a start or an election do no harm.",
 		defaultSeeds, "",
-		func(seed uint64) Schedule { return newProgramGenerator(p, seed, "Ambush", true).ambush(p) })
+		func(seed uint64) Schedule {
+			return newProgramGenerator(p, seed, "Ambush", multiServer).ambush(p)
+		})
 	return all
 }
+
+// These are the values of the needsNetwork argument of newProgramGenerator.
+const (
+	multiServer = true
+	anySize     = false
+)
 
 // newProgramGenerator chooses the size of the cluster. Consecutive seeds have each size in turn, the smallest cluster
 // with a majority first.
@@ -175,15 +197,22 @@ func newProgramGenerator(p programiface.Program, seed uint64, name string, needs
 	g.Replicas = sizes[(seed-1)%uint64(len(sizes))]
 	g.Clients = max(4, 2*g.Replicas)
 	g.Length = g.scaled(20 * time.Second)
-	switch { // Much data costs time, so few seeds have it. No other choice has these divisors.
-	case p.Generate != nil: // The model decides about the data.
-	case seed%7 == 3:
-		g.ValueBytes = cmp.Or(p.MaxValueSize, clients.MaxValueSize)
-		g.Machines.Link = link100Megabit
-	case seed%11 == 4:
-		g.add(0, Action{Do: Load, Count: g.intIn(1100, 3099), For: g.scaled(20 * time.Second)})
+	if p.Generate == nil { // A custom model generates its own data.
+		g.chooseDataSize(p)
 	}
 	return g
+}
+
+// chooseDataSize gives a few seeds large values or many keys, both of which are slow to simulate. No other choice
+// uses these divisors, so large data is combined with every other choice.
+func (g *generator) chooseDataSize(p programiface.Program) {
+	switch {
+	case g.Seed%7 == 3:
+		g.ValueBytes = cmp.Or(p.MaxValueSize, clients.MaxValueSize)
+		g.Machines.Link = link100Megabit
+	case g.Seed%11 == 4:
+		g.add(0, Action{Do: Load, Count: g.intIn(minPreloadKeys, maxPreloadKeys), For: g.scaled(20 * time.Second)})
+	}
 }
 
 // streamOf hashes a name to a PCG stream, so that scenarios make different choices for the same seed.

@@ -6,7 +6,8 @@ import (
 	"github.com/raftcheck/raftcheck/internal/sim"
 )
 
-// These are the kinds of rounds of an ambush.
+// This file has the kinds of rounds of an ambush. Waits are expressed in terms of electionTime: a multiple leaves room
+// for a new leader to be elected, while a small fraction only lets messages be exchanged.
 
 // singleFaultRound is the shortest round: a request, a fault at one of its steps, and a probe without the victim.
 func (g *ambusher) singleFaultRound() {
@@ -36,10 +37,10 @@ func (g *ambusher) divergeRound() {
 	}
 
 	switch g.rand.IntN(4) {
-	case 0:
+	case 0: // No message of the request precedes the fault.
 		m.fault(m)
 		request()
-	case 1:
+	case 1: // The fault follows an early step of the request.
 		request()
 		g.await(g.electionTime()/7, pick(g, g.early...))
 		m.fault(m)

@@ -13,7 +13,7 @@ import (
 
 // TestEveryGenerator checks that each schedule is valid for its system, and that its file has all of it.
 func TestEveryGenerator(t *testing.T) {
-	drawn := map[Kind]bool{}
+	generated := map[Kind]bool{}
 	for _, sizes := range [][]int{nil, {1}, {2}, {3}} {
 		program := programiface.Program{Sizes: sizes, UpgradeFrom: "old", AnyClocks: true, Leaves: true}
 		program.Admin = map[string]func(context.Context, programiface.Node, int64) error{"compact": nil}
@@ -34,13 +34,13 @@ func TestEveryGenerator(t *testing.T) {
 				}
 				require.Equal(t, s, again, name)
 				for _, a := range s.Actions {
-					drawn[a.Do] = true
+					generated[a.Do] = true
 				}
 			}
 		}
 	}
 	for kind := range actionSpecs {
-		require.True(t, drawn[kind], "no seed draws %q", kind)
+		require.True(t, generated[kind], "no seed generates %q", kind)
 	}
 }
 

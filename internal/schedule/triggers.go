@@ -97,9 +97,16 @@ func (c runningSystem) replicaOf(t Target) (replica int, ok bool) {
 		return -1, false
 	}
 
-	replica = map[Target]int{
-		Actor: roles.Actor, Peer: roles.Peer, Former: roles.Former, Victim: roles.Victim,
-	}[t]
+	switch t {
+	case Actor:
+		replica = roles.Actor
+	case Peer:
+		replica = roles.Peer
+	case Former:
+		replica = roles.Former
+	case Victim:
+		replica = roles.Victim
+	}
 	return replica, replica >= 0
 }
 
