@@ -40,6 +40,7 @@ func (d *Disk) Compare(dir string, ignored ...*File) (differs string, err error)
 				}
 			}
 		case f.target != "":
+			continue // The targets of symbolic links are not compared.
 		case info.Size() != f.length:
 			return at, nil
 		case f.length > 0 && !slices.Contains(ignored, f):
@@ -58,6 +59,7 @@ func (f *File) hasContentOf(path string) (same bool, err error) {
 	if err != nil {
 		return false, err
 	}
+
 	defer real.Close()
 	same = true
 	err = f.differences(real, func(int64, []byte) { same = false })
@@ -77,6 +79,7 @@ func (f *File) Adopt(real Real, by Caller) error {
 	if err != nil {
 		return err
 	}
+
 	err = f.differences(real, func(at int64, data []byte) { f.Write(at, data, by) })
 	if err == nil && size > f.length { // The new end has only zeros.
 		f.Write(size-1, []byte{0}, by)
@@ -84,7 +87,10 @@ func (f *File) Adopt(real Real, by Caller) error {
 	return err
 }
 
-var buffers = sync.Pool{New: func() any { return new([16 * PageSize]byte) }}
+// ioSize is the number of bytes per read or write of a real file.
+const ioSize = 16 * PageSize
+
+var buffers = sync.Pool{New: func() any { return new([ioSize]byte) }}
 
 // differences calls found with the bytes of a real file that differ. It does not read holes.
 func (f *File) differences(real Real, found func(at int64, data []byte)) error {
@@ -98,7 +104,8 @@ func (f *File) differences(real Real, found func(at int64, data []byte)) error {
 			return
 		}
 		for start := 0; start < len(got); start += sectorSize {
-			from, to := start, min(start+sectorSize, len(got))
+			from := start
+			to := min(start+sectorSize, len(got))
 			for from < to && got[from] == want[from] {
 				from++
 			}
@@ -110,7 +117,8 @@ func (f *File) differences(real Real, found func(at int64, data []byte)) error {
 			}
 		}
 	}
-	buffer := buffers.Get().(*[16 * PageSize]byte)
+
+	buffer := buffers.Get().(*[ioSize]byte)
 	defer buffers.Put(buffer)
 	unread := slices.Sorted(maps.Keys(f.cached))
 	for at := int64(0); ; {
@@ -118,6 +126,8 @@ func (f *File) differences(real Real, found func(at int64, data []byte)) error {
 		if err != nil && err != io.EOF {
 			return err
 		}
+
+		// Pages of the model that fall into the skipped hole must be all zeros.
 		for ; len(unread) > 0 && (err != nil || unread[0]*PageSize < next); unread = unread[1:] {
 			if hole := unread[0] * PageSize; hole >= at && hole < f.length {
 				compare(hole, zeros[:min(PageSize, f.length-hole)])
@@ -130,7 +140,8 @@ func (f *File) differences(real Real, found func(at int64, data []byte)) error {
 		for i := 0; i < n; i += PageSize {
 			compare(next+int64(i), buffer[i:min(i+PageSize, n)])
 		}
-		if at = next + int64(n); err == io.EOF {
+		at = next + int64(n)
+		if err == io.EOF {
 			return nil
 		} else if err != nil {
 			return err
@@ -143,7 +154,8 @@ func nextData(real Real, at int64) (int64, error) {
 	if runtime.GOOS != "linux" {
 		return at, nil
 	}
-	const seekData = 3
+
+	const seekData = 3 // SEEK_DATA
 	next, err := real.Seek(at, seekData)
 	if errors.Is(err, syscall.ENXIO) {
 		err = io.EOF

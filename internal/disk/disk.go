@@ -37,17 +37,19 @@ type Caller interface{ String() string }
 // A Disk has the files of one computer.
 type Disk struct {
 	root    *File
-	journal []change // the changes that no sync has forced
-	forced  int      // the number of earlier changes
-	kills   int
+	journal []change // metadata changes that are not yet durable, oldest first
+	forced  int      // number of changes that precede journal[0]
+	kills   int      // number of calls to Kill
 }
 
 // A change of names, or of the length of a file, is atomic. A file system writes these changes to its journal.
 type change struct {
 	Op
 	origin
-	file, replaced *File
-	from, to       name // A name without a directory does not exist.
+	file     *File
+	replaced *File // file that had the new name before, or nil
+	from     name  // old name; zero if the change removes none
+	to       name  // new name; zero if the change adds none
 }
 
 // An origin says who made a change.
@@ -73,10 +75,12 @@ func (n name) file() *File {
 func (n name) set(f *File) {
 	switch {
 	case n.dir == nil:
+		return
 	case f == nil:
 		delete(n.dir.entries, n.base)
 	default:
-		n.dir.entries[n.base], f.name = f, n
+		n.dir.entries[n.base] = f
+		f.name = n
 	}
 }
 
@@ -90,11 +94,14 @@ func New() *Disk {
 // Lookup returns the file or directory that a process sees at a path, or nil. The root has the path ".".
 func (d *Disk) Lookup(at string) *File {
 	f := d.root
-	if at = path.Clean(at); at == "." {
+	at = path.Clean(at)
+	if at == "." {
 		return f
 	}
+
 	for base := range strings.SplitSeq(at, "/") {
-		if f = f.entries[base]; f == nil {
+		f = f.entries[base]
+		if f == nil {
 			return nil
 		}
 	}
@@ -160,7 +167,8 @@ func (d *Disk) create(at string, f *File, by Caller) (*File, error) {
 	if err := d.add(Op{Kind: Create, Path: path.Clean(at)}, f, at, by); err != nil {
 		return nil, err
 	}
-	f.touch(true)
+
+	f.touch(anySync)
 	return f, nil
 }
 
@@ -175,9 +183,11 @@ func (d *Disk) add(op Op, f *File, at string, by Caller) error {
 	if err != nil {
 		return err
 	}
+
 	if to.file() != nil {
 		return &fs.PathError{Op: "create", Path: at, Err: fs.ErrExist}
 	}
+
 	d.change(op, f, name{}, to, by)
 	return nil
 }
@@ -188,6 +198,7 @@ func (d *Disk) Remove(at string, by Caller) error {
 	if err != nil {
 		return err
 	}
+
 	d.change(Op{Kind: Remove, Path: path.Clean(at)}, from.file(), from, name{}, by)
 	return nil
 }
@@ -198,10 +209,12 @@ func (d *Disk) Rename(oldPath, newPath string, by Caller) error {
 	if err != nil {
 		return err
 	}
+
 	to, err := d.locate(newPath)
 	if err != nil {
 		return err
 	}
+
 	if f := from.file(); f != to.file() { // The kernel does nothing if both are names of one file.
 		d.change(Op{Kind: Rename, Path: path.Clean(oldPath), To: path.Clean(newPath)}, f, from, to, by)
 		f.renamed = len(f.writes) > 0
@@ -211,15 +224,23 @@ func (d *Disk) Rename(oldPath, newPath string, by Caller) error {
 
 // change makes a change, and adds it to the journal.
 func (d *Disk) change(op Op, f *File, from, to name, by Caller) {
-	d.journal = append(d.journal, change{op, origin{by, d.kills}, f, to.file(), from, to})
+	d.journal = append(d.journal, change{
+		Op:       op,
+		origin:   origin{caller: by, kills: d.kills},
+		file:     f,
+		replaced: to.file(),
+		from:     from,
+		to:       to,
+	})
 	from.set(nil)
 	to.set(f)
 	for _, dir := range []*File{from.dir, to.dir} {
 		if dir != nil {
-			dir.touch(true)
+			dir.touch(anySync)
 		}
 	}
-	f.touch(false)
+
+	f.touch(fsyncOnly)
 }
 
 // position returns the number of all changes.
@@ -228,7 +249,8 @@ func (d *Disk) position() int { return d.forced + len(d.journal) }
 // force makes the changes up to a position durable.
 func (d *Disk) force(position int) {
 	if position > d.forced {
-		d.journal, d.forced = d.journal[position-d.forced:], position
+		d.journal = d.journal[position-d.forced:]
+		d.forced = position
 	}
 }
 
@@ -248,24 +270,33 @@ func (d *Disk) Kill() { d.kills++ }
 // numbers decide which. It spares the changes in the list, which has values of [Loss.Op] from an equal power loss.
 // Without random numbers, it spares all.
 func (d *Disk) PowerLoss(r *rand.Rand, spared ...Op) (losses []Loss) {
-	kept, seed := some(r, len(d.journal)), uint64(0)
+	// A prefix of the journal survives. The remaining changes are undone, newest first.
+	kept := randomCutoff(r, len(d.journal))
+	seed := uint64(0)
 	if r != nil {
 		seed = r.Uint64()
 	}
+
 	for i, c := range d.journal {
 		if slices.Contains(spared, c.Op) {
 			kept = max(kept, i+1)
 		}
 	}
+
 	for _, c := range d.journal[kept:] {
 		losses = append(losses, Loss{Op: c.Op, Rule: c.rule(), Caller: c.caller, Killed: c.kills < d.kills})
 	}
+
 	for _, c := range slices.Backward(d.journal[kept:]) {
 		c.to.set(c.replaced)
 		c.from.set(c.file)
 	}
+
 	survived := d.forced + kept
-	d.journal, d.forced = nil, d.position()
+	d.forced = d.position()
+	d.journal = nil
+
+	// Each file that still has a name keeps some of its unsynced writes.
 	for at, f := range d.All() {
 		if f != d.root {
 			f.name, _ = d.locate(at) // The name from a link may be lost.
@@ -279,7 +310,7 @@ func (d *Disk) PowerLoss(r *rand.Rand, spared ...Op) (losses []Loss) {
 		if r == nil || slices.Contains(spared, op) {
 			random = nil
 		}
-		if loss := f.survive(random, survived); loss.Lost > 0 {
+		if loss := f.losePower(random, survived); loss.Lost > 0 {
 			loss.Op = op
 			losses = append(losses, loss)
 		}
@@ -297,8 +328,8 @@ func (c change) rule() Rule {
 	return NeedsDirectorySync
 }
 
-// some returns a number up to n, often one of both ends. Without random numbers, it returns n.
-func some(r *rand.Rand, n int) int {
+// randomCutoff returns a number up to n, often one of both ends. Without random numbers, it returns n.
+func randomCutoff(r *rand.Rand, n int) int {
 	if r == nil {
 		return n
 	}

@@ -26,7 +26,7 @@ type File struct {
 	target  string           // not empty for a symbolic link
 
 	cached  content // what a process reads
-	length  int64
+	length  int64   // length that a process sees, in bytes
 	durable content // what the file has without its writes
 	synced  int64   // the length of durable
 	writes  []write // since the last sync
@@ -36,7 +36,8 @@ type File struct {
 	renamed  bool   // since the first write
 
 	// fsync forces the journal up to one position, fdatasync up to another.
-	fsync, fdatasync int
+	fsync     int
+	fdatasync int
 }
 
 // content has the pages of a file by their numbers. A page without an entry has zeros.
@@ -49,6 +50,7 @@ func (c content) put(at int64, data []byte) {
 		page = make([]byte, PageSize)
 		c[at/PageSize] = page
 	}
+
 	copy(page[at%PageSize:], data)
 }
 
@@ -66,13 +68,13 @@ func (c content) cut(at int64) {
 // A write changes the content of a sector, or the length of the file.
 type write struct {
 	origin
-	at     int64
+	at     int64  // offset in bytes
 	data   []byte // nil if the length becomes at
 	tail   bool   // The data are zeros after a truncation, to the end of the page.
 	failed bool   // A sync reported an error, and later ones do not write this again.
 
 	// A truncation or an allocation is in the journal.
-	position int
+	position int   // journal position of the resize; 0 for an ordinary write
 	shared   int64 // the smaller one of the old and the new length
 }
 
@@ -104,6 +106,12 @@ func (f *File) Unsynced() (bytes int64) {
 	return bytes
 }
 
+// These arguments of touch say which syncs of a file make a change durable.
+const (
+	anySync   = true
+	fsyncOnly = false
+)
+
 // touch records that the latest change in the journal is about this file. fdatasync writes only the changes that
 // a reader of the file needs.
 func (f *File) touch(needed bool) {
@@ -117,7 +125,8 @@ func (f *File) touch(needed bool) {
 // [File.SyncRange].
 func (f *File) Write(at int64, data []byte, by Caller) {
 	data = bytes.Clone(data)
-	from, allocates := origin{by, f.disk.kills}, false
+	from := origin{by, f.disk.kills}
+	allocates := false
 	for len(data) > 0 {
 		page := at / PageSize
 		allocates = allocates || f.cached[page] == nil
@@ -129,12 +138,15 @@ func (f *File) Write(at int64, data []byte, by Caller) {
 		n := min(len(data), int(sectorSize-at%sectorSize))
 		f.cached.put(at, data[:n])
 		f.writes = append(f.writes, write{origin: from, at: at, data: data[:n]})
-		at, data = at+int64(n), data[n:]
+		at = at + int64(n)
+		data = data[n:]
 		if at > f.length && (len(data) == 0 || at%PageSize == 0) {
-			f.length, allocates = at, true
+			f.length = at
+			allocates = true
 			f.writes = append(f.writes, write{origin: from, at: at})
 		}
 	}
+
 	f.touch(allocates)
 }
 
@@ -143,8 +155,9 @@ func (f *File) Resize(length int64, by Caller) {
 	if length == f.length {
 		return
 	}
+
 	f.disk.change(Op{Kind: Resize, Path: f.Path(), Bytes: length, Before: f.length}, f, name{}, name{}, by)
-	f.touch(true)
+	f.touch(anySync)
 	from := origin{by, f.disk.kills}
 	if f.cached[length/PageSize] != nil {
 		for at := length; at < min(f.length, pageEnd(length)); at = (at/sectorSize + 1) * sectorSize {
@@ -152,11 +165,13 @@ func (f *File) Resize(length int64, by Caller) {
 			f.writes = append(f.writes, write{origin: from, at: at, data: zeros, tail: true})
 		}
 	}
+
 	shared := min(length, f.length)
 	f.writes = append(f.writes, write{origin: from, at: length, position: f.disk.position(), shared: shared})
 	if length < f.length {
 		f.cached.cut(length)
 	}
+
 	f.length = length
 }
 
@@ -179,6 +194,7 @@ func (f *File) SyncRange(at, length int64, onlyData bool) {
 	if onlyData {
 		position = f.fdatasync
 	}
+
 	f.sync(position, at-at%PageSize, pageEnd(at+length))
 }
 
@@ -187,7 +203,8 @@ func (f *File) sync(position int, from, to int64) {
 	f.disk.force(position)
 	left := f.writes[:0]
 	for _, w := range f.writes {
-		if w.failed || w.data != nil && !w.tail && (w.at < from || w.at >= to) {
+		isOutsideRange := w.data != nil && !w.tail && (w.at < from || w.at >= to)
+		if w.failed || isOutsideRange {
 			left = append(left, w)
 			continue
 		}
@@ -196,10 +213,12 @@ func (f *File) sync(position int, from, to int64) {
 		}
 		f.apply(w)
 	}
+
 	clear(f.writes[len(left):])
 	f.writes = left
 	if len(f.writes) == 0 {
-		f.failure, f.renamed = 0, false
+		f.failure = 0
+		f.renamed = false
 	}
 }
 
@@ -212,7 +231,8 @@ func (f *File) FailClose(by Caller) { f.fail(CloseFailed, by) }
 
 func (f *File) fail(rule Rule, by Caller) {
 	for i, w := range f.writes {
-		f.failure, f.failedBy = rule, by
+		f.failure = rule
+		f.failedBy = by
 		f.writes[i].failed = w.data != nil
 	}
 }
@@ -223,39 +243,48 @@ func (f *File) apply(w write) {
 		f.durable.put(w.at, w.data)
 		return
 	}
+
 	if w.at < f.synced {
 		f.durable.cut(w.at)
 	}
+
 	f.synced = w.at
 }
 
-// survive applies the writes that a power loss keeps, if the journal has survived up to a position. It returns the
-// loss of the others. Without random numbers, it keeps all.
-func (f *File) survive(r *rand.Rand, position int) (loss Loss) {
-	most, torn := some(r, len(f.writes)), r != nil && r.IntN(2) == 0
+// losePower applies the unsynced writes that outlast a power loss, given that the journal survived up to position, and
+// returns what was lost. A nil r loses nothing by chance.
+//
+// Each sector keeps a prefix of its writes. All sectors share one cutoff, unless the loss is torn: then each has its
+// own, as if the disk had reordered the writes.
+func (f *File) losePower(r *rand.Rand, position int) (loss Loss) {
+	cutoff := randomCutoff(r, len(f.writes))
+	torn := r != nil && r.IntN(2) == 0
 	kept := map[int64]int{} // the number of writes that have reached a sector
 	// After a lost change of the length, later ones are lost too. So are writes from this offset, in new blocks.
-	old := int64(math.MaxInt64)
+	lostFrom := int64(math.MaxInt64)
 	var first *write // that is lost
 	for i, w := range f.writes {
 		sector := w.at / sectorSize
 		if w.data == nil {
 			sector = -1 // The length can survive without the content.
 		}
-		if _, drawn := kept[sector]; !drawn {
-			if kept[sector] = most; torn {
-				kept[sector] = some(r, len(f.writes))
+		if _, isChosen := kept[sector]; !isChosen {
+			kept[sector] = cutoff
+			if torn {
+				kept[sector] = randomCutoff(r, len(f.writes))
 			}
 		}
 		if w.position > position {
-			old = min(old, pageEnd(w.shared))
+			lostFrom = min(lostFrom, pageEnd(w.shared))
 		}
-		possible := w.at < old && (w.data != nil || old == math.MaxInt64)
-		survives := possible && (r == nil || w.position > 0 || i < kept[sector] && !w.failed)
+		possible := w.at < lostFrom && (w.data != nil || lostFrom == math.MaxInt64)
+		isResize := w.position > 0
+		reachedDisk := i < kept[sector] && !w.failed
+		survives := possible && (r == nil || isResize || reachedDisk)
 		if survives {
 			f.apply(w)
 		}
-		if w.tail || w.position > 0 {
+		if w.tail || isResize {
 			continue
 		}
 		loss.Unsynced += int64(len(w.data))
@@ -266,19 +295,33 @@ func (f *File) survive(r *rand.Rand, position int) (loss Loss) {
 			}
 		}
 	}
+
 	if first != nil {
 		loss.Lost = max(loss.Lost, min(loss.Unsynced, f.length-f.synced))
-		loss.Caller, loss.Killed, loss.Rule = first.caller, first.kills < f.disk.kills, NeedsFileSync
+		loss.Caller = first.caller
+		loss.Killed = first.kills < f.disk.kills
+		loss.Rule = NeedsFileSync
 		if f.failure != 0 {
-			loss.Rule, loss.FailedSync = f.failure, f.failedBy
+			loss.Rule = f.failure
+			loss.FailedSync = f.failedBy
 		} else if f.renamed {
 			loss.Rule = RenamedBeforeSync
 		}
 	}
+
+	f.dropCache()
+	return loss
+}
+
+// dropCache discards everything that is not durable, as a reboot does.
+func (f *File) dropCache() {
 	f.durable.cut(f.synced)
-	f.cached, f.length, f.writes, f.failure, f.renamed = content{}, f.synced, nil, 0, false
+	f.cached = content{}
+	f.length = f.synced
+	f.writes = nil
+	f.failure = 0
+	f.renamed = false
 	for page, data := range f.durable {
 		f.cached[page] = bytes.Clone(data)
 	}
-	return loss
 }

@@ -80,11 +80,13 @@ type Loss struct {
 // String returns a text such as "the rename of a to b (by main.save, save.go:12); only a sync of its directory keeps
 // it".
 func (l Loss) String() string {
-	what, why := l.Op.String(), "only a sync of "+l.Op.Path+" keeps it"
+	what := l.Op.String()
+	why := "only a sync of " + l.Op.Path + " keeps it"
 	if l.Op.Kind == Write {
 		what = fmt.Sprintf("%d of %d unsynced bytes of %s", l.Lost, l.Unsynced, l.Op.Path)
 		why = "only a sync of the file keeps them"
 	}
+
 	switch l.Rule {
 	case NeedsDirectorySync:
 		why = "only a sync of its directory keeps it"
@@ -97,6 +99,7 @@ func (l Loss) String() string {
 	case CloseFailed:
 		why = fmt.Sprintf("a close%s failed, and later syncs do not write them again", by(l.FailedSync))
 	}
+
 	if l.Killed && l.Rule != SyncFailed && l.Rule != CloseFailed {
 		why = "the process ended before a sync, and the next process did not sync what it found"
 	}

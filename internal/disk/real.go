@@ -13,7 +13,8 @@ import (
 // WriteTo writes what a process sees into a real directory, which must be empty or new. It returns the file of each
 // real path, among them dir. Parts of a file that were never written become holes.
 func (d *Disk) WriteTo(dir string) (map[string]*File, error) {
-	files, paths := map[string]*File{}, map[*File]string{}
+	files := map[string]*File{}
+	paths := map[*File]string{}
 	for at, f := range d.All() {
 		to := filepath.Join(dir, filepath.FromSlash(at))
 		var err error
@@ -30,7 +31,8 @@ func (d *Disk) WriteTo(dir string) (map[string]*File, error) {
 		if err != nil {
 			return nil, err
 		}
-		files[to], paths[f] = f, to
+		files[to] = f
+		paths[f] = to
 	}
 	return files, nil
 }
@@ -41,29 +43,38 @@ func (f *File) writeTo(path string) error {
 	if err != nil {
 		return err
 	}
+
 	var run []byte
 	for _, page := range slices.Sorted(maps.Keys(f.cached)) {
 		run = append(run, f.cached[page]...)
-		if err == nil && (f.cached[page+1] == nil || len(run) >= 16*PageSize) {
+		if err == nil && (f.cached[page+1] == nil || len(run) >= ioSize) {
 			_, err = out.WriteAt(run, (page+1)*PageSize-int64(len(run)))
 			run = run[:0]
 		}
 	}
-	return errors.Join(err, out.Truncate(f.length), out.Close())
+	truncateErr := out.Truncate(f.length)
+	closeErr := out.Close()
+	return errors.Join(err, truncateErr, closeErr)
 }
 
 // Archive writes what a process sees as a tar file.
 func (d *Disk) Archive(w io.Writer) error {
-	archive, paths, zeros := tar.NewWriter(w), map[*File]string{}, make([]byte, PageSize)
+	archive := tar.NewWriter(w)
+	paths := map[*File]string{}
+	zeros := make([]byte, PageSize)
 	for at, f := range d.All() {
 		h := &tar.Header{Name: at, Mode: 0o644, Size: f.length}
 		switch {
 		case f.IsDir():
-			h.Typeflag, h.Mode = tar.TypeDir, 0o755
+			h.Typeflag = tar.TypeDir
+			h.Mode = 0o755
 		case f.target != "":
-			h.Typeflag, h.Linkname = tar.TypeSymlink, f.target
+			h.Typeflag = tar.TypeSymlink
+			h.Linkname = f.target
 		case paths[f] != "":
-			h.Typeflag, h.Linkname, h.Size = tar.TypeLink, paths[f], 0
+			h.Typeflag = tar.TypeLink
+			h.Linkname = paths[f]
+			h.Size = 0
 		}
 		paths[f] = at
 		err := archive.WriteHeader(h)

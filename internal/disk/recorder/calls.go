@@ -10,19 +10,19 @@ import (
 	"github.com/raftcheck/raftcheck/internal/goruntime/hooks"
 )
 
-// A form says how to read a system call. It has a letter for each argument:
+// A syscallSpec says how to read a system call. It has a letter for each argument:
 //
 //	h  a descriptor                      b  a buffer            f  flags
 //	d  the directory of the next path    v  a list of buffers   n  a length
 //	p  a path                            *  another pointer     o  an offset
 //	t  the target of a symbolic link     -  another number
-type form struct {
+type syscallSpec struct {
 	args string
 	plan func(*call) effect
 }
 
-// forms has the system calls that all processors have. See also olderForms.
-var forms = [len(hooks.DiskCalls)]form{
+// syscalls has the system calls that all architectures have. See also legacySyscalls.
+var syscalls = [len(hooks.DiskCalls)]syscallSpec{
 	syscall.SYS_OPENAT:    {"dpf", planOpen},
 	syscall.SYS_MKDIRAT:   {"dp", planMkdir},
 	syscall.SYS_UNLINKAT:  {"dp", planRemove},
@@ -61,21 +61,32 @@ var forms = [len(hooks.DiskCalls)]form{
 	syscall.SYS_MSYNC:    {"-nf", planSyncMap},
 }
 
+// These are the bits of an element of hooks.DiskCalls.
+const (
+	interceptBit    = 1 // The syscall is passed to handle.
+	firstPointerBit = 2 // Argument 0 is a pointer. The following bits are for the other arguments.
+)
+
+// errorResult is the -1 that a failed syscall returns.
+const errorResult = ^uintptr(0)
+
 func init() {
-	for trap, f := range olderForms {
-		forms[trap] = f
+	for trap, f := range legacySyscalls {
+		syscalls[trap] = f
 	}
-	for trap, f := range forms {
+
+	for trap, f := range syscalls {
 		if f.plan != nil {
-			hooks.DiskCalls[trap] = 1
+			hooks.DiskCalls[trap] = interceptBit
 		}
 		for i, letter := range f.args {
 			switch letter {
 			case 'p', 't', 'b', 'v', '*':
-				hooks.DiskCalls[trap] |= 2 << i
+				hooks.DiskCalls[trap] |= firstPointerBit << i
 			}
 		}
 	}
+
 	hooks.DiskCall = handle
 }
 
@@ -84,9 +95,9 @@ type call struct {
 	trap uintptr
 	args [6]uintptr
 
-	fd     int
-	places []place
-	target string
+	fd     int     // -1 if the syscall has no descriptor
+	places []place // path arguments, in order
+	target string  // target of a symbolic link
 	flags  uintptr
 	length int64
 	offset int64 // -1 if the call has none
@@ -97,13 +108,13 @@ type call struct {
 
 // An effect is what a call does to a disk. The zero value leaves the call to package syscall.
 type effect struct {
-	disk    *Disk
-	op      disk.Op          // The zero value means that the call cannot get a fault.
-	grows   bool             // It fails on a full disk.
-	refusal syscall.Errno    // is returned without a call
-	isMute  bool             // The call succeeds without the kernel.
-	failed  func()           // is called after a fault
-	record  func(r1 uintptr) // is called after success
+	disk        *Disk
+	op          disk.Op          // The zero value means that the call cannot get a fault.
+	grows       bool             // It fails on a full disk.
+	refusal     syscall.Errno    // is returned without a call
+	skipsKernel bool             // The call succeeds without the kernel.
+	failed      func()           // is called after a fault
+	record      func(r1 uintptr) // is called after success
 }
 
 // handle makes a call on a file of a disk, and records its effect.
@@ -111,11 +122,14 @@ func handle(trap uintptr, args [6]uintptr, pointers [6]unsafe.Pointer) (r1 uintp
 	if !hasDisks.Load() {
 		return 0, 0, false
 	}
+
 	c := decode(trap, args, &pointers)
 	if c.mayCompare() {
 		return 0, 0, false
 	}
-	if r1, err, done = c.run(&pointers); !done {
+
+	r1, err, done = c.run(&pointers)
+	if !done {
 		awaitComparison()
 	}
 	return r1, err, done
@@ -123,38 +137,53 @@ func handle(trap uintptr, args [6]uintptr, pointers [6]unsafe.Pointer) (r1 uintp
 
 // run reports whether it has made the call. It does not make calls of a process that has ended.
 func (c *call) run(pointers *[6]unsafe.Pointer) (r1 uintptr, err syscall.Errno, done bool) {
-	trap, args := c.trap, c.args
+	trap := c.trap
+	args := c.args
 	mu.Lock()
 	defer mu.Unlock()
-	e := forms[trap].plan(c)
+	e := syscalls[trap].plan(c)
 	if e.disk == nil || e.refusal != 0 {
-		return ^uintptr(0), e.refusal, e.disk != nil
+		return errorResult, e.refusal, e.disk != nil
 	}
+
 	c.stack = callers()
 	if e.op.Kind != 0 && e.disk.Fault != nil {
 		unlocked(func() { err = e.disk.Fault(Call{e.op, e.grows, c.stack}) })
-		if c = decode(trap, args, pointers).from(c.stack); err == syscall.ENOSPC && !e.grows {
+
+		// The lock was released, so the files may have changed. Plan the syscall again.
+		stack := c.stack
+		c = decode(trap, args, pointers)
+		c.stack = stack
+		if err == syscall.ENOSPC && !e.grows {
 			err = 0
 		}
-		if e = forms[trap].plan(c); e.disk == nil { // The process has ended meanwhile.
+		e = syscalls[trap].plan(c)
+		if e.disk == nil { // The process has ended meanwhile.
 			return 0, 0, false
 		}
 	}
+
 	if err == syscall.ENOSPC && c.shorten() {
 		err = 0
 	}
+
 	if err != 0 {
 		if e.failed != nil {
 			e.failed()
 		}
-		return ^uintptr(0), err, true
+		return errorResult, err, true
 	}
-	if e.isMute {
+
+	if e.skipsKernel {
 		r1 = uintptr(c.length)
-	} else if r1, err = kernel(c.trap, c.args, pointers); err != 0 || e.record == nil {
-		return r1, err, true
+	} else {
+		r1, err = kernel(c.trap, c.args, pointers)
+		if err != 0 || e.record == nil {
+			return r1, err, true
+		}
 	}
-	c.data = written(forms[trap].args, args, pointers, int(r1))
+
+	c.data = written(syscalls[trap].args, args, pointers, int(r1))
 	e.record(r1)
 	return r1, 0, true
 }
@@ -166,24 +195,20 @@ func unlocked(f func()) {
 	f()
 }
 
-func (c *call) from(stack Stack) *call {
-	c.stack = stack
-	return c
-}
-
 // decode reads the arguments of a call.
 func decode(trap uintptr, args [6]uintptr, pointers *[6]unsafe.Pointer) *call {
-	c, dir := &call{trap: trap, args: args, fd: -1, offset: -1}, workingDir
-	for i, letter := range forms[trap].args {
+	c := &call{trap: trap, args: args, fd: -1, offset: -1}
+	dir := workingDir
+	for i, letter := range syscalls[trap].args {
 		switch letter {
 		case 'h':
 			c.fd = int(int32(args[i]))
 		case 'd':
 			dir = int(int32(args[i]))
 		case 'p':
-			c.places = append(c.places, place{dir, text(pointers[i])})
+			c.places = append(c.places, place{dir, cString(pointers[i])})
 		case 't':
-			c.target = text(pointers[i])
+			c.target = cString(pointers[i])
 		case 'f':
 			c.flags = args[i]
 		case 'n':
@@ -221,8 +246,8 @@ func vectors(p unsafe.Pointer, count uintptr) []syscall.Iovec {
 	return unsafe.Slice((*syscall.Iovec)(p), count)
 }
 
-// text copies a path.
-func text(p unsafe.Pointer) string {
+// cString copies a path.
+func cString(p unsafe.Pointer) string {
 	n := 0
 	for p != nil && *(*byte)(unsafe.Add(p, n)) != 0 {
 		n++
@@ -241,6 +266,7 @@ func kernel(trap uintptr, args [6]uintptr, pointers *[6]unsafe.Pointer) (r1 uint
 			args[i] = uintptr(pointers[i])
 		}
 	}
+
 	r1, _, err = syscall.RawSyscall6(trap|hooks.Direct, args[0], args[1], args[2], args[3], args[4], args[5])
 	return r1, err
 }

@@ -11,9 +11,9 @@ const (
 	sysFstatat       = syscall.SYS_NEWFSTATAT
 )
 
-// olderForms has the calls that only this processor has. Go does not make them, but code that was translated from C
+// legacySyscalls has the calls that only this processor has. Go does not make them, but code that was translated from C
 // does.
-var olderForms = map[uintptr]form{
+var legacySyscalls = map[uintptr]syscallSpec{
 	syscall.SYS_OPEN:    {"pf", planOpen},
 	syscall.SYS_CREAT:   {"p", planCreat},
 	syscall.SYS_MKDIR:   {"p", planMkdir},

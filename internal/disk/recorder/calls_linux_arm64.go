@@ -11,4 +11,4 @@ const (
 	sysFstatat       = syscall.SYS_FSTATAT
 )
 
-var olderForms map[uintptr]form
+var legacySyscalls map[uintptr]syscallSpec

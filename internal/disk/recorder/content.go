@@ -11,9 +11,9 @@ import (
 
 // Flags of pwritev2.
 const (
-	rwfDsync  = 0x2
-	rwfSync   = 0x4
-	rwfAppend = 0x10
+	rwfDsync  = 0x2  // RWF_DSYNC
+	rwfSync   = 0x4  // RWF_SYNC
+	rwfAppend = 0x10 // RWF_APPEND
 )
 
 func planWrite(c *call) effect {
@@ -21,6 +21,7 @@ func planWrite(c *call) effect {
 	if f.disk == nil {
 		return planOtherWrite(c)
 	}
+
 	flags := c.openFlags()
 	at := c.start(f, flags)
 	op := disk.Op{Kind: disk.Write, Path: f.Path(), Bytes: c.length}
@@ -45,6 +46,7 @@ func (c *call) start(f file, openFlags uintptr) int64 {
 	case c.offset >= 0:
 		return c.offset
 	}
+
 	at, _ := descriptor(c.fd).Seek(0, io.SeekCurrent)
 	return at
 }
@@ -60,6 +62,7 @@ func (c *call) shorten() bool {
 	if c.trap != syscall.SYS_WRITE && c.trap != syscall.SYS_PWRITE64 {
 		return false
 	}
+
 	f := c.file()
 	c.args[2] = uintptr(min(c.length, f.Room(c.start(f, c.openFlags()))))
 	return c.args[2] > 0
@@ -83,6 +86,7 @@ func planTruncate(c *call) effect {
 	if f.disk == nil {
 		return effect{}
 	}
+
 	op := disk.Op{Kind: disk.Resize, Path: f.Path(), Bytes: c.length, Before: f.Size()}
 	return effect{disk: f.disk, op: op, record: func(uintptr) { f.Resize(c.length, c.stack) }}
 }
@@ -101,7 +105,9 @@ func planAllocate(c *call) effect {
 	default: // It makes a hole.
 		return planCopy(c)
 	}
-	c.trap, c.args[1] = syscall.SYS_FTRUNCATE, uintptr(c.length)
+
+	c.trap = syscall.SYS_FTRUNCATE
+	c.args[1] = uintptr(c.length)
 	e := planTruncate(c)
 	e.grows = true
 	return e
@@ -112,6 +118,7 @@ func planSync(c *call) effect {
 	if f.disk == nil {
 		return effect{}
 	}
+
 	if c.trap == syscall.SYS_FDATASYNC {
 		return syncing(c, f, f.SyncData)
 	}
@@ -122,8 +129,14 @@ func planSync(c *call) effect {
 func syncing(c *call, f file, sync func()) effect {
 	return effect{
 		disk: f.disk, op: disk.Op{Kind: disk.Sync, Path: f.Path()},
-		failed: func() { f.disk.adoptMaps(f.File); f.FailSync(c.stack) },
-		record: func(uintptr) { f.disk.adoptMaps(f.File); sync() },
+		failed: func() {
+			f.disk.adoptMaps(f.File)
+			f.FailSync(c.stack)
+		},
+		record: func(uintptr) {
+			f.disk.adoptMaps(f.File)
+			sync()
+		},
 	}
 }
 
@@ -132,10 +145,15 @@ func planSyncAll(c *call) effect {
 	if c.trap == syscall.SYS_SYNC {
 		d = mountedByCaller()
 	}
+
 	if d == nil {
 		return effect{}
 	}
-	e := effect{disk: d, isMute: true, record: func(uintptr) { d.adoptMaps(nil); d.model.SyncAll() }}
+
+	e := effect{disk: d, skipsKernel: true, record: func(uintptr) {
+		d.adoptMaps(nil)
+		d.model.SyncAll()
+	}}
 	if c.trap != syscall.SYS_SYNC { // which cannot fail
 		e.op = disk.Op{Kind: disk.Sync, Path: "all files"}
 	}

@@ -17,14 +17,16 @@ import (
 // with the model before each sync, and when the mapping or the process ends.
 type mapping struct {
 	file
-	address        uintptr
-	length, offset int64
-	isWritable     bool
-	mayHaveMoved   bool
-	real           descriptor
-	stack          Stack // of mmap; it counts as the writer
+	address      uintptr
+	length       int64 // in bytes
+	offset       int64 // file offset of the first mapped byte
+	isWritable   bool
+	mayHaveMoved bool       // mremap was called, so address must be looked up again.
+	real         descriptor // private descriptor for reading the real file
+	stack        Stack      // of mmap; it counts as the writer
 }
 
+// mappings lists the shared mappings of all disks, oldest first. It is guarded by mu.
 var mappings []*mapping
 
 // mappingAt returns the latest mapping that has an address, or nil.
@@ -44,18 +46,30 @@ func planMap(c *call) effect {
 	if c.flags&syscall.MAP_ANONYMOUS != 0 {
 		return effect{}
 	}
-	isShared, isWritable := c.flags&syscall.MAP_SHARED != 0, c.args[2]&syscall.PROT_WRITE != 0
+
+	isShared := c.flags&syscall.MAP_SHARED != 0
+	isWritable := c.args[2]&syscall.PROT_WRITE != 0
 	f := c.file()
 	if f.disk == nil {
-		if checkOtherRead(c.fd); isShared && isWritable {
+		checkOtherRead(c.fd)
+		if isShared && isWritable {
 			recordOtherWrite(c.fd)
 		}
 	}
+
 	if f.disk == nil || !isShared {
 		return effect{}
 	}
 	return effect{disk: f.disk, record: func(address uintptr) {
-		mappings = append(mappings, &mapping{f, address, c.length, c.offset, isWritable, false, reopen(c.fd), c.stack})
+		mappings = append(mappings, &mapping{
+			file:       f,
+			address:    address,
+			length:     c.length,
+			offset:     c.offset,
+			isWritable: isWritable,
+			real:       reopen(c.fd),
+			stack:      c.stack,
+		})
 	}}
 }
 
@@ -75,20 +89,24 @@ func planProtect(c *call) effect {
 // planRemap leaves the call to package syscall, because some callers also use its second result.
 func planRemap(c *call) effect {
 	if m := mappingAt(c.args[0]); m != nil {
-		m.length, m.offset, m.mayHaveMoved = c.length, m.offset+int64(c.args[0]-m.address), true
+		m.length = c.length
+		m.offset = m.offset + int64(c.args[0]-m.address)
+		m.mayHaveMoved = true
 	}
 	return effect{}
 }
 
 // locate finds the address of a mapping in the list of the kernel.
 func (m *mapping) locate() {
-	list, buffer := open("/proc/self/maps"), make([]byte, 1<<16)
+	list := open("/proc/self/maps")
+	buffer := make([]byte, 1<<16)
 	defer list.close()
 	var text []byte
 	for n := -1; n != 0; {
 		n, _ = list.ReadAt(buffer, int64(len(text)))
 		text = append(text, buffer[:n]...)
 	}
+
 	number := strconv.FormatUint(fstat(int(m.real)).Ino, 10)
 	for line := range strings.Lines(string(text)) {
 		fields := strings.Fields(line) // addresses, permissions, offset, device, inode
@@ -103,6 +121,7 @@ func (m *mapping) locate() {
 			m.address = uintptr(address)
 		}
 	}
+
 	m.mayHaveMoved = false
 }
 
@@ -158,7 +177,8 @@ func pathOfDescriptor(fd int) string { return "/proc/self/fd/" + strconv.Itoa(fd
 func reopen(fd int) descriptor { return open(pathOfDescriptor(fd)) }
 
 func open(name string) descriptor {
-	dir, path := workingDir, append([]byte(name), 0)
+	dir := workingDir
+	path := append([]byte(name), 0)
 	args := [6]uintptr{0: uintptr(dir), 2: syscall.O_RDONLY | syscall.O_CLOEXEC}
 	opened, err := kernel(syscall.SYS_OPENAT, args, &[6]unsafe.Pointer{1: unsafe.Pointer(&path[0])})
 	must(errorOf(err))

@@ -60,12 +60,14 @@ func planOpen(c *call) effect {
 	if c.flags&(syscall.O_CREAT|syscall.O_TRUNC) == 0 {
 		return effect{}
 	}
+
 	if f := c.file(); f.disk != nil {
 		if c.flags&syscall.O_TRUNC == 0 || f.IsDir() {
 			return effect{}
 		}
 		return planTruncate(c)
 	}
+
 	d, at := c.places[0].name()
 	if d == nil || c.flags&syscall.O_CREAT == 0 || c.places[0].stat(0).Ino != 0 {
 		return effect{}
@@ -103,6 +105,7 @@ func planRemove(c *call) effect {
 	if d == nil || d.model.Lookup(at) == nil {
 		return effect{}
 	}
+
 	record := func(uintptr) { _ = d.model.Remove(at, c.stack) }
 	return effect{disk: d, op: disk.Op{Kind: disk.Remove, Path: at}, record: record}
 }
@@ -119,6 +122,7 @@ func planRename(c *call) effect {
 	case c.flags&^noReplace != 0: // as on a file system that cannot exchange files
 		return effect{disk: d, refusal: syscall.EINVAL}
 	}
+
 	record := func(uintptr) { _ = d.model.Rename(from, to, c.stack) }
 	return effect{disk: d, op: disk.Op{Kind: disk.Rename, Path: from, To: to}, record: record}
 }
@@ -132,6 +136,7 @@ func planLink(c *call) effect {
 	case f.disk != d:
 		return effect{disk: f.disk, refusal: syscall.EXDEV}
 	}
+
 	record := func(uintptr) { _ = d.model.Link(f.File, to, c.stack) }
 	return effect{disk: d, op: disk.Op{Kind: disk.Link, Path: f.Path(), To: to}, grows: true, record: record}
 }

@@ -33,6 +33,7 @@ func otherPath(fd int) (*Disk, string) {
 	if d == nil || fstat(fd).Mode&syscall.S_IFMT != syscall.S_IFREG {
 		return nil, ""
 	}
+
 	path, err := os.Readlink(pathOfDescriptor(fd))
 	if err != nil || strings.HasPrefix(path, d.root+"/") {
 		return nil, ""
@@ -45,9 +46,10 @@ func planOtherWrite(c *call) effect {
 		recordOtherWrite(c.fd)
 		return effect{}
 	}
+
 	for _, d := range disks {
 		if d.Print != nil && hooks.Node(0) != 0 {
-			return effect{disk: d, isMute: true, record: func(uintptr) { d.Print(c.data) }}
+			return effect{disk: d, skipsKernel: true, record: func(uintptr) { d.Print(c.data) }}
 		}
 	}
 	return effect{}

@@ -75,6 +75,7 @@ func NewDisk(model *disk.Disk) *Disk {
 	if _, err := os.Stat(memory); err != nil {
 		memory = os.TempDir()
 	}
+
 	name := fmt.Sprintf("raftcheck-disk-%07d-%07d", os.Getpid(), serial.Add(1)) // always of the same length
 	d := &Disk{model: model, base: filepath.Join(memory, name)}
 	must(os.RemoveAll(d.base)) // of an earlier process with this number
@@ -97,7 +98,9 @@ func (d *Disk) Mount() string {
 		const noFollow = 0x100 // AT_SYMLINK_NOFOLLOW
 		files[inodeOf(place{workingDir, at}.stat(noFollow))] = file{f, d}
 	}
-	d.root, d.isMounted = root, true
+
+	d.root = root
+	d.isMounted = true
 	return root
 }
 
@@ -168,6 +171,7 @@ func (d *Disk) unmount() (mapped []*disk.File) {
 			mapped = append(mapped, m.File)
 		}
 	}
+
 	endMaps(func(m *mapping) bool { return m.disk == d })
 	maps.DeleteFunc(files, func(_ inode, f file) bool { return f.disk == d })
 	d.isMounted = false
