@@ -144,7 +144,7 @@ func testCalls(t *testing.T) {
 		correct["old calls"] = oneFile{open: openByOldCalls}
 	}
 	for name, log := range correct {
-		t.Run(name, func(t *testing.T) { passing(t, log.subject(), "PowerLoss") })
+		t.Run(name, func(t *testing.T) { passing(t, log.system(), "PowerLoss") })
 	}
 	for name, log := range map[string]oneFile{
 		"pwritev only":     {write: writeVectors(syscall.SYS_PWRITEV, 0)},
@@ -156,7 +156,7 @@ func testCalls(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			log.sync = noSync
-			f := failing(t, log.subject(), "PowerLoss").Failure
+			f := failing(t, log.system(), "PowerLoss").Failure
 			assert.Equal(t, rules.Durability, f.Property)
 			assert.Regexp(t, `^lost: .*log.* \(by .*_test.go:\d+\)`, f.Causes[0])
 		})

@@ -11,6 +11,9 @@ import (
 	"github.com/raftcheck/raftcheck/internal/rules"
 )
 
+// The cause of a failure is found by experiment: the shrinker replays the run with one loss or fault removed, or with
+// a crash moved by one file change. If the failure disappears, that loss, fault or change is reported.
+
 // A cause is a system call without whose fault the failure does not happen.
 type cause struct {
 	disk.Loss // has only Op and Caller, unless the change is lost
@@ -33,7 +36,8 @@ func causeAt(call recorder.Call, kind causeKind) *cause {
 }
 
 func (c cause) explain(f *failure, writeName string) []string {
-	switch call := fmt.Sprintf("%v (by %v)", c.Op, c.Caller); c.kind {
+	call := fmt.Sprintf("%v (by %v)", c.Op, c.Caller)
+	switch c.kind {
 	case faultyCall:
 		return []string{fmt.Sprintf("the store does not handle this: %s at %s", c.fault, call)}
 	case lateChange:
@@ -41,6 +45,7 @@ func (c cause) explain(f *failure, writeName string) []string {
 	case harmfulChange:
 		return []string{"harmful: " + call + "; the store survives a crash before this change, but not after it"}
 	}
+
 	lines := []string{"lost: " + c.String()}
 	isPartial := c.isTorn && c.Op.Kind == disk.Write && c.Rule == disk.NeedsFileSync
 	switch {
@@ -60,9 +65,11 @@ func (s *shrinker) findCauses() []cause {
 	if last == nil {
 		last = s.backwards(s.findLateChange, s.findHarmfulChange)
 	}
+
 	if last == nil {
 		return nil
 	}
+
 	if last.kind == lostChange && last.FailedSync == nil {
 		if c := s.backwards(s.neededFault); c != nil && c.fault != hang {
 			return []cause{*c, *last}
@@ -86,17 +93,21 @@ func (s *shrinker) backwards(finders ...func(step int) *cause) *cause {
 	return nil
 }
 
-// neededLoss spares one loss of a step after the other.
+// neededLoss spares the losses of step i one at a time, and returns the first that the failure depends on, or nil.
 func (s *shrinker) neededLoss(i int) *cause {
 	if len(s.best.losses[i]) == 0 {
 		return nil
 	}
+
 	harmless := s.best.steps[i]
-	if harmless.sparesAll = true; s.replace(i, harmless) {
+	harmless.sparesAll = true
+	if s.replace(i, harmless) {
 		return nil
 	}
+
 	for len(s.best.losses[i]) > 0 && s.work > 0 {
-		loss, other := s.best.losses[i][0], s.best.steps[i]
+		loss := s.best.losses[i][0]
+		other := s.best.steps[i]
 		if slices.Contains(other.spared, loss.Op) {
 			break
 		}
@@ -108,25 +119,28 @@ func (s *shrinker) neededLoss(i int) *cause {
 	return nil
 }
 
-// neededFault removes the error or the delay of a system call from a step.
+// neededFault returns the injected error or hang of step i if the failure depends on it, or nil.
 func (s *shrinker) neededFault(i int) *cause {
 	call, ok := s.best.errors[i]
-	calm := s.best.steps[i]
-	if calm.point = (point{}); !ok || s.replace(i, calm) {
+	faultless := s.best.steps[i]
+	faultless.point = point{}
+	if !ok || s.replace(i, faultless) {
 		return nil
 	}
+
 	c := causeAt(call, faultyCall)
-	c.fault = calm.fault
+	c.fault = faultless.fault
 	return c
 }
 
-// findLateChange is for a crash that has taken data from the memory of the store, and none from its files. The store
-// begins to close before this crash, and makes one more change in each run.
+// findLateChange looks for acknowledged data that was only in memory at the crash of step i. It calls Close before the
+// crash and allows one more file change per replay. The change that makes the failure disappear came too late.
 func (s *shrinker) findLateChange(i int) *cause {
 	closing := s.best.steps[i]
 	if !closing.ends || closing.point.count > 0 || closing.action == closeStore || len(s.best.losses[i]) > 0 {
 		return nil
 	}
+
 	closing.closes = true
 	for allowed := len(s.best.changes[i]) + 1; s.work > 0; allowed++ {
 		changes, failsAlike := s.crashAfter(allowed, i, closing)
@@ -140,8 +154,8 @@ func (s *shrinker) findLateChange(i int) *cause {
 	return nil
 }
 
-// findHarmfulChange is for a crash in a call or after Close that has destroyed nothing. It comes one change earlier in
-// each run.
+// findHarmfulChange explains a crash that caused a failure without losing any writes. It moves the crash of step i one
+// file change earlier per replay, until the failure disappears.
 func (s *shrinker) findHarmfulChange(i int) *cause {
 	early := s.best.steps[i]
 	hasPoint := early.point.count > 0 && early.fault.isCrash()
@@ -150,9 +164,11 @@ func (s *shrinker) findHarmfulChange(i int) *cause {
 		return nil
 	}
 	// If the call can also return, an earlier crash only hides the failure, because nothing is acknowledged then.
-	if early.point = (point{}); early.action != closeStore && s.replace(i, early) {
+	early.point = point{}
+	if early.action != closeStore && s.replace(i, early) {
 		return nil
 	}
+
 	for allowed := len(s.best.changes[i]) - 1; allowed >= 0 && s.work > 0; allowed-- {
 		if _, failsAlike := s.crashAfter(allowed, i, early); !failsAlike {
 			return causeAt(s.best.changes[i][allowed], harmfulChange)
@@ -164,7 +180,8 @@ func (s *shrinker) findHarmfulChange(i int) *cause {
 // crashAfter plays the best run with another step, whose crash comes after some changes and destroys none of them. It
 // returns the changes of this step.
 func (s *shrinker) crashAfter(allowed, i int, other step) (changes []recorder.Call, failsAlike bool) {
-	other.crashesAt, other.sparesAll = allowed+1, true
+	other.crashesAt = allowed + 1
+	other.sparesAll = true
 	r, failsAlike := s.play(s.best.steps[:i], []step{other}, s.best.steps[i+1:])
 	return r.changes[i], failsAlike
 }

@@ -19,25 +19,25 @@ func testCause(t *testing.T) {
 		must(os.WriteFile(f.Name()[:len(f.Name())-len("log")]+"debug", []byte("a write"), 0o600))
 		return writeAt(f, b, at)
 	}
-	f := failing(t, oneFile{write: withLog, sync: noSync}.subject(), "PowerLoss").Failure
+	f := failing(t, oneFile{write: withLog, sync: noSync}.system(), "PowerLoss").Failure
 	assert.Contains(t, f.Causes[0], "data/log")
 
 	forgets := func(dir string) (*os.File, error) { return openWith(os.O_TRUNC)(dir) }
-	f = failing(t, oneFile{open: forgets, write: withLog}.subject(), "PowerLoss").Failure
+	f = failing(t, oneFile{open: forgets, write: withLog}.system(), "PowerLoss").Failure
 	assert.Empty(t, f.Causes, "the store fails whatever the power loss destroys")
 
 	closed := []step{{seed: 1, size: 9, ends: true}, {action: closeStore}}
-	_, causes := shrink(setup{t, oneFile{open: forgets}.subject(), lifeNamed("Close"), 1}.play(closed))
+	_, causes := shrink(setup{t, oneFile{open: forgets}.system(), lifeNamed("Close"), 1}.play(closed))
 	assert.Empty(t, causes, "a crash before the check only hides the failure")
 
 	buffers := func(*os.File, []byte, int64) error { return nil }
-	f = failing(t, oneFile{write: buffers, sync: noSync}.subject(), "PowerLoss").Failure
+	f = failing(t, oneFile{write: buffers, sync: noSync}.system(), "PowerLoss").Failure
 	assert.Equal(t, []string{"the store has acknowledged its last change without writing to a file"}, f.Causes)
 }
 
 // testLateChange has a store that writes its records only in Close, between two writes to a log for people.
 func testLateChange(t *testing.T) {
-	s := logSubject(func(dir string) (Log, error) {
+	s := logSystem(func(dir string) (Log, error) {
 		var buffered []func() error
 		buffer := func(f *os.File, b []byte, at int64) error {
 			buffered = append(buffered, func() error { return writeAt(f, b, at) })
@@ -64,10 +64,11 @@ func testLateChange(t *testing.T) {
 
 // testErrorAsCause has two stores that lose a write after an error of the disk. Only the first one needs the error.
 func testErrorAsCause(t *testing.T) {
-	s := logSubject(func(dir string) (Log, error) {
+	s := logSystem(func(dir string) (Log, error) {
 		hasFailed := false
 		write := func(f *os.File, b []byte, at int64) error {
-			if hasFailed = writeAt(f, b, at) != nil; hasFailed {
+			hasFailed = writeAt(f, b, at) != nil
+			if hasFailed {
 				_, err := f.WriteAt(b, at)
 				return err
 			}
@@ -87,7 +88,7 @@ func testErrorAsCause(t *testing.T) {
 	assert.Contains(t, f.Places[0], "writeAt")
 
 	// Only an interrupted change shows this bug, but a power loss can interrupt it too.
-	s = logSubject(func(dir string) (Log, error) {
+	s = logSystem(func(dir string) (Log, error) {
 		return oneFile{write: func(f *os.File, b []byte, at int64) error {
 			old, err := os.ReadFile(f.Name())
 			must(errors.Join(err, f.Truncate(0)))
@@ -114,7 +115,7 @@ func testKillThenPowerLoss(t *testing.T) {
 			must(errors.Join(os.WriteFile(dir+"/mark", []byte("v1"), 0o600), syncPath(dir+"/mark")))
 		}
 		return openWith(0)(dir)
-	}}.subject()
+	}}.system()
 	for seed := range uint64(1000) {
 		killed := step{seed: seed, action: read, fault: kill, crashesAt: 3} // before the sync of the mark
 		steps := []step{killed, {seed: seed, action: read, ends: true}, {action: read}}
@@ -132,7 +133,7 @@ func testKillThenPowerLoss(t *testing.T) {
 
 // testTwoBugs has a store with a bug in Close, and one in its reads. Neither hides the other, or fails other scenarios.
 func testTwoBugs(t *testing.T) {
-	s := logSubject(func(dir string) (Log, error) {
+	s := logSystem(func(dir string) (Log, error) {
 		l, err := openSegments(dir, "unreadable file skipped")
 		closeFile := l.Close
 		l.Close = func() error { return errors.Join(closeFile(), os.RemoveAll(dir+"/000001")) }
@@ -145,7 +146,7 @@ func testTwoBugs(t *testing.T) {
 
 // testShrinkingKeepsTheFailure has a run that fails in another way without its first step.
 func testShrinkingKeepsTheFailure(t *testing.T) {
-	s := logSubject(func(dir string) (Log, error) {
+	s := logSystem(func(dir string) (Log, error) {
 		l, err := oneFile{}.log(dir)
 		hasRecord := false
 		add := l.Append
@@ -153,7 +154,8 @@ func testShrinkingKeepsTheFailure(t *testing.T) {
 			if hasRecord {
 				panic("the second record")
 			}
-			if hasRecord = true; len(record) < 20 {
+			hasRecord = true
+			if len(record) < 20 {
 				return errors.New("the first record is short")
 			}
 			return add(record)

@@ -36,8 +36,10 @@ func wrongContent(m mismatch, isAfterOpen bool) *failure {
 	if m.damage == lost || m.damage == removedEarly {
 		f.Property = rules.Durability
 	}
+
 	if !isAfterOpen {
-		f.Property, f.What[0] = rules.StoreIntegrity, "while the store is open, "+m.text
+		f.Property = rules.StoreIntegrity
+		f.What[0] = "while the store is open, " + m.text
 	}
 	return f
 }
@@ -53,6 +55,7 @@ func unseenFile(file string) *failure {
 	if path.IsAbs(file) {
 		return unseen("the store reads " + file + ", which an earlier process has written outside of its directory")
 	}
+
 	f := unseen("raftcheck cannot see how " + file + " was written")
 	f.Causes = []string{"raftcheck does not see code in C, other processes, io_uring, and files without a name"}
 	return f
@@ -67,20 +70,21 @@ func stuck(name string) *failure {
 
 func panicFailure(value any, at recorder.Stack) *failure {
 	text := withoutMounts(fmt.Sprint(value))
-	f := ending(rules.NoPanic, "the store panics: "+text, text, at)
+	f := fatalFailure(rules.NoPanic, "the store panics: "+text, text, at)
 	if _, ok := value.(recorder.Error); ok {
-		f.Property, f.What = rules.Harness, []string{text}
+		f.Property = rules.Harness
+		f.What = []string{text}
 	}
 	return f
 }
 
 func exitFailure(code int, printed string, at recorder.Stack) *failure {
 	what := fmt.Sprintf("the store calls os.Exit(%d) after it printed %q", code, printed)
-	return ending(rules.NoExit, what, printed, at)
+	return fatalFailure(rules.NoExit, what, printed, at)
 }
 
-// ending returns the failure of a goroutine that ends its process.
-func ending(p rules.Property, what, quote string, at recorder.Stack) *failure {
+// fatalFailure returns the failure of a goroutine that ends its process.
+func fatalFailure(p rules.Property, what, quote string, at recorder.Stack) *failure {
 	f := &failure{Failure: rules.Failure{Property: p, What: []string{what}, Quote: quote}}
 	f.Detail = string(debug.Stack())
 	for frame := range at.Frames() {
@@ -88,9 +92,14 @@ func ending(p rules.Property, what, quote string, at recorder.Stack) *failure {
 			f.Places = append(f.Places, place(frame))
 		}
 	}
+
 	f.Places = f.Places[:min(2, len(f.Places))]
 	for i, place := range f.Places {
-		f.What[0] += []string{"\nin ", ", called by "}[i] + path.Base(place)
+		prefix := ", called by "
+		if i == 0 {
+			prefix = "\nin "
+		}
+		f.What[0] += prefix + path.Base(place)
 	}
 	return f
 }
@@ -105,15 +114,16 @@ func (r *run) abandoned() *run {
 		Property: rules.ResourceLimit, External: true,
 		What: r.outcome.Facts, Places: r.outcome.Places, Detail: r.outcome.Goroutines,
 	}
-	return &run{setup: r.setup, aimer: newAimer(), outcome: r.outcome, failure: &failure{Failure: f}}
+	return &run{setup: r.setup, placer: newFaultPlacer(), outcome: r.outcome, failure: &failure{Failure: f}}
 }
 
 // explained returns the failure of the run with its causes. The first cause gives the place in the code.
 func (r *run) explained(causes []cause) *rules.Failure {
 	f := r.failure.Failure
 	for _, c := range slices.Backward(causes) {
-		f.Causes = append(c.explain(r.failure, r.subject.writeName), f.Causes...)
+		f.Causes = append(c.explain(r.failure, r.system.writeName), f.Causes...)
 	}
+
 	if len(causes) > 0 {
 		c := causes[0]
 		stack, _ := c.Caller.(recorder.Stack)
@@ -130,12 +140,13 @@ func (r *run) explained(causes []cause) *rules.Failure {
 			f.Detail += fmt.Sprintf("%s\n\t%s:%d\n", frame.Function, frame.File, frame.Line)
 		}
 	}
-	if story := r.journal.story; len(story) > 0 {
+
+	if summary := r.journal.summary; len(summary) > 0 {
 		const shown = 12
-		if left := len(story) - shown; left > 1 {
-			story = slices.Concat([]string{fmt.Sprintf("(%d earlier ones are in trace.txt)", left)}, story[left:])
+		if left := len(summary) - shown; left > 1 {
+			summary = slices.Concat([]string{fmt.Sprintf("(%d earlier ones are in trace.txt)", left)}, summary[left:])
 		}
-		f.Context = append(f.Context, "calls and faults:\n    "+strings.Join(story, "\n    "))
+		f.Context = append(f.Context, "calls and faults:\n    "+strings.Join(summary, "\n    "))
 	}
 	return &f
 }

@@ -16,7 +16,7 @@ type journal struct {
 	latest time.Duration // the time of the latest event
 	trace  trace.Log
 
-	story       []string // calls and faults, without system calls
+	summary     []string // calls and faults, without system calls
 	lastPrinted string   // by the current process
 	isQuiet     bool     // Only a process that has ended runs.
 	isClosed    bool     // The run has its result.
@@ -27,34 +27,37 @@ func (j *journal) add(kind trace.Kind, text string) {
 	if j.isQuiet || j.isClosed {
 		return
 	}
+
 	j.latest = max(time.Since(j.began), j.latest+1)
 	j.trace.Add(trace.Event{At: j.latest, Kind: kind, From: 0, To: -1, Text: text})
 }
 
-func (j *journal) tell(kind trace.Kind, text string) {
+func (j *journal) addToSummary(kind trace.Kind, text string) {
 	if !j.isClosed {
 		j.add(kind, text)
-		j.story = append(j.story, text)
+		j.summary = append(j.summary, text)
 	}
 }
 
 func (j *journal) start() {
 	j.lastPrinted = ""
-	j.tell(trace.Booted, "open")
+	j.addToSummary(trace.Booted, "open")
 }
 
-func (j *journal) call(text string)  { j.tell(trace.Called, text) }
-func (j *journal) fault(text string) { j.tell(trace.Fault, text) }
+func (j *journal) call(text string)  { j.addToSummary(trace.Called, text) }
+func (j *journal) fault(text string) { j.addToSummary(trace.Fault, text) }
 func (j *journal) loss(l disk.Loss)  { j.add(trace.Called, "    lost: "+l.String()) }
 
 func (j *journal) systemCall(op disk.Op, line string, err syscall.Errno) {
 	if op.Kind == disk.Read && err == 0 {
 		return
 	}
+
 	text := "    " + op.String() + " (by " + line + ")"
 	if err != 0 {
 		text += ": " + err.Error()
 	}
+
 	j.add(trace.Called, text)
 }
 
@@ -63,8 +66,10 @@ func (j *journal) print(text []byte) {
 	if j.isQuiet || j.isClosed {
 		return
 	}
+
 	for line := range strings.Lines(withoutMounts(string(text))) {
-		if line = strings.TrimSpace(line); line != "" {
+		line = strings.TrimSpace(line)
+		if line != "" {
 			j.lastPrinted = line
 			j.trace.Add(trace.Event{At: j.latest, Kind: trace.Printed, From: 0, To: -1, Text: line})
 		}

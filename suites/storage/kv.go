@@ -26,7 +26,7 @@ type KV struct {
 // TestKV is like [Test], for a key-value store.
 func TestKV(t *testing.T, open func(dir string) (KV, error), options ...Option) {
 	t.Helper()
-	test(t, kvSubject(open), options)
+	test(t, kvSystem(open), options)
 }
 
 // keyCount is small, because the test reads each key after each restart.
@@ -40,14 +40,19 @@ type kvChange struct {
 	value []byte
 }
 
-func kvSubject(open func(dir string) (KV, error)) subject {
-	return subject{"Set or Delete", "Get", func(dir string) (*handle, error) {
-		kv, err := open(dir)
-		if err == nil && (kv.Set == nil || kv.Delete == nil || kv.Get == nil || kv.Close == nil) {
-			err = errors.New("storage.KV needs the functions Set, Delete, Get and Close")
-		}
-		return &handle{write: kv.write, read: kv.read, close: kv.Close}, err
-	}, func() oracle { return &kvOracle{} }}
+func kvSystem(open func(dir string) (KV, error)) system {
+	return system{
+		writeName: "Set or Delete",
+		readName:  "Get",
+		open: func(dir string) (*handle, error) {
+			kv, err := open(dir)
+			if err == nil && (kv.Set == nil || kv.Delete == nil || kv.Get == nil || kv.Close == nil) {
+				err = errors.New("storage.KV needs the functions Set, Delete, Get and Close")
+			}
+			return &handle{write: kv.write, read: kv.read, close: kv.Close}, err
+		},
+		newOracle: func() oracle { return &kvOracle{} },
+	}
 }
 
 func (kv KV) write(change any) error {
@@ -96,9 +101,10 @@ func (o *kvOracle) next(r *rand.Rand, size int) change {
 	c := kvChange{key: r.IntN(1 + r.IntN(keyCount))} // Some keys change often, and others rarely.
 	text := fmt.Sprintf("Delete %s", keyName(c.key))
 	if len(o.current(c.key)) == 0 || r.IntN(4) > 0 {
-		c.value = data(r, size)
+		c.value = randomData(r, size)
 		text = fmt.Sprintf("Set %s, %d bytes", keyName(c.key), len(c.value))
 	}
+
 	o.pending = &c
 	return change{value: c, text: text, hasData: true}
 }
@@ -115,11 +121,14 @@ func (o *kvOracle) check(content any) mismatch {
 	if c := o.pending; c != nil && bytes.Equal(found[c.key], c.value) {
 		o.acknowledge()
 	}
+
 	o.pending = nil
 	for key, got := range found {
-		want, isGot := o.current(key), func(old []byte) bool { return bytes.Equal(old, got) }
+		want := o.current(key)
+		isGot := func(old []byte) bool { return bytes.Equal(old, got) }
 		switch {
 		case isGot(want):
+			continue
 		case len(got) > 0 && !slices.ContainsFunc(o.values[key], isGot):
 			return wrong(invented, "%s has a value of %d bytes that was never set", keyName(key), len(got))
 		case len(want) == 0:

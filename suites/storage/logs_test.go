@@ -69,7 +69,8 @@ func openSegments(dir, bug string) (Log, error) {
 	if err != nil {
 		return Log{}, err
 	}
-	if s.roll(); files > 4 {
+	s.roll()
+	if files > 4 {
 		s.compact(true)
 	}
 	if every, err := time.ParseDuration(bug); err == nil {
@@ -137,7 +138,8 @@ func (s *segments) compact(syncs bool) {
 	for _, name := range old {
 		must(os.Remove(name))
 	}
-	if s.roll(); !syncs {
+	s.roll()
+	if !syncs {
 		must(syncPath(all)) // too late
 	}
 }
@@ -164,7 +166,8 @@ func (s *segments) append(record []byte) error {
 	if s.bug != "memory not updated" {
 		s.records = append(s.records, record)
 	}
-	if s.appends++; s.bug == "each 50th compacts" && s.appends%50 == 0 {
+	s.appends++
+	if s.bug == "each 50th compacts" && s.appends%50 == 0 {
 		s.compact(false)
 	}
 	return nil

@@ -8,7 +8,7 @@ import (
 	"github.com/raftcheck/raftcheck/internal/gotest"
 )
 
-func test(t *testing.T, _ subject, _ []Option) {
+func test(t *testing.T, _ system, _ []Option) {
 	t.Helper()
 	gotest.SkipWithoutLinux(t)
 }

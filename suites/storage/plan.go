@@ -53,7 +53,7 @@ type step struct {
 	seed   uint64
 	action action
 	size   int           // the usual limit for the bytes of an entry
-	pause  time.Duration // for this action
+	pause  time.Duration // duration, if the action is pause
 	fault  fault
 	// ends says that the process does not outlive the step. If the fault is not a kill, the power fails.
 	ends bool
@@ -61,18 +61,25 @@ type step struct {
 	wipes bool
 
 	// The first run of a step chooses the point of its fault by these fields, and then clears them.
-	anywhere bool    // any call of the action, or of open
-	inOpen   bool    // for anywhere
-	aim      float64 // the chance of a hit at a rare line
+	anywhere   bool    // Inject the fault at a uniformly chosen syscall.
+	inOpen     bool    // With anywhere, the syscalls of open are also eligible.
+	rareChance float64 // probability of injecting the fault at a rare site
 
 	point     point
-	spared    []disk.Op // by a power loss
-	sparesAll bool
+	spared    []disk.Op // unsynced changes that survive the power loss
+	sparesAll bool      // All unsynced changes survive.
 
 	// The search for a cause moves a crash with these fields.
-	crashesAt int  // the number of a change in the step, or 0
+	crashesAt int  // Crash before this file change of the step, counting from 1; 0 means never.
 	closes    bool // Close follows the action.
 }
+
+// These PCG streams keep the random choices that derive from a step's seed independent.
+const (
+	workloadStream = iota
+	placementStream
+	powerLossStream
+)
 
 // A point is a moment in a step. It stays the same if earlier steps are removed. The zero point never comes.
 type point struct {
@@ -81,19 +88,20 @@ type point struct {
 	after bool // A crash comes as late as possible: before the next change, or at the end of the step.
 }
 
-// A life describes the steps of a scenario.
-type life struct {
-	name, claim string
-	faults      []fault // A fault is more likely if it is in the list several times.
-	steps       int
-	closes      bool // Processes also end by Close.
-	isLong      bool // Processes make hundreds of calls.
-	isShort     bool // The store begins again and again in an empty directory.
+// A profile describes the steps of a scenario.
+type profile struct {
+	name    string
+	claim   string  // what a passing run shows
+	faults  []fault // A fault is more likely if it is in the list several times.
+	steps   int     // approximate number of steps per run
+	closes  bool    // Processes also end by Close.
+	isLong  bool    // Processes make hundreds of calls.
+	isShort bool    // The store begins again and again in an empty directory.
 	// isEarly lets the power fail between a kill and the next write.
 	isEarly bool
 }
 
-var lives = []life{
+var profiles = []profile{
 	{name: "PowerLoss", steps: 200, faults: []fault{powerLoss},
 		claim: "a store keeps what it has acknowledged, if the power fails at any system call"},
 	{name: "FirstStart", steps: 40, faults: []fault{powerLoss}, isShort: true,
@@ -112,29 +120,38 @@ var lives = []life{
 		claim: "a store keeps its data if the disk is full, and continues or restarts when it has room"},
 }
 
-// early is the scenario of [SyncsAtOpen].
-var early = life{name: "SyncAtOpen", steps: 80, faults: []fault{kill, powerLoss}, isEarly: true,
+// syncAtOpen is the scenario of [SyncsAtOpen].
+var syncAtOpen = profile{name: "SyncAtOpen", steps: 80, faults: []fault{kill, powerLoss}, isEarly: true,
 	claim: "after a kill, a store returns only data that a power loss can no longer take"}
 
-// plan returns the steps for a seed. They come in phases: some calm steps, and then one that ends the process.
-func (l life) plan(seed uint64) (steps []step) {
+// plan returns the steps for a seed. They come in phases: some ordinary steps, and then one that ends the process.
+func (l profile) plan(seed uint64) (steps []step) {
 	r := rand.New(rand.NewPCG(seed, uint64(l.steps)))
+	const firstStartSize = 600 // usual limit for the bytes of an entry
 	for l.isShort && len(steps) < l.steps {
-		first := step{seed: r.Uint64(), size: 600, fault: powerLoss, ends: true, anywhere: true, inOpen: r.IntN(4) > 0}
-		steps = append(steps, first, step{seed: r.Uint64(), size: 600, ends: true, wipes: true})
-	}
-	for len(steps) < l.steps {
-		calm, size, aim := pick(r, 0, 0, 0, 0, 0, 1, 1, 2, 3, 8), pick(r, 50, 600, 3000, 3000), pick(r, 0.03, 0.1, 0.3)
-		if l.isLong {
-			calm, size, aim = pick(r, 30, 120, 250, 550), pick(r, 50, 600, 600, 3000), pick(r, 0, 0.03, 0.1, 0.3)
+		first := step{
+			seed: r.Uint64(), size: firstStartSize, fault: powerLoss, ends: true, anywhere: true, inOpen: r.IntN(4) > 0,
 		}
-		for range min(calm, l.steps-len(steps)) {
+		steps = append(steps, first, step{seed: r.Uint64(), size: firstStartSize, ends: true, wipes: true})
+	}
+
+	for len(steps) < l.steps {
+		ordinary := pick(r, 0, 0, 0, 0, 0, 1, 1, 2, 3, 8)
+		size := pick(r, 50, 600, 3000, 3000)
+		aim := pick(r, 0.03, 0.1, 0.3)
+		if l.isLong {
+			ordinary = pick(r, 30, 120, 250, 550)
+			size = pick(r, 50, 600, 600, 3000)
+			aim = pick(r, 0, 0.03, 0.1, 0.3)
+		}
+		for range min(ordinary, l.steps-len(steps)) {
 			s := l.step(r, size, aim)
 			s.anywhere = !s.fault.isCrash() && r.IntN(3) == 0 // A process may continue after an error.
 			steps = append(steps, s)
 		}
 		s := l.step(r, size, aim)
-		s.ends, s.anywhere = true, r.IntN(4) > 0
+		s.ends = true
+		s.anywhere = r.IntN(4) > 0
 		if l.closes && r.IntN(2) > 0 {
 			s.action = closeStore
 		}
@@ -143,16 +160,19 @@ func (l life) plan(seed uint64) (steps []step) {
 	return append(steps, step{action: read})
 }
 
-func (l life) step(r *rand.Rand, size int, aim float64) step {
-	s := step{seed: r.Uint64(), size: size, aim: aim, fault: pick(r, l.faults...)}
+func (l profile) step(r *rand.Rand, size int, aim float64) step {
+	s := step{seed: r.Uint64(), size: size, rareChance: aim, fault: pick(r, l.faults...)}
 	switch n := r.IntN(25); {
 	case n == 0:
 		s.action = read
 	case n == 1 && l.isLong:
-		s.action, s.pause = pause, 4*time.Hour>>r.IntN(16)
+		s.action = pause
+		s.pause = 4 * time.Hour >> r.IntN(16)
 	case n == 1:
-		s.action, s.pause = pause, time.Minute>>r.IntN(12)
+		s.action = pause
+		s.pause = time.Minute >> r.IntN(12)
 	}
+
 	s.inOpen = r.IntN(4) == 0 || s.fault == readError && s.action != read
 	return s
 }

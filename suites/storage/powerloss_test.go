@@ -134,7 +134,8 @@ func (d dir) store(path, text string, syncs bool) {
 	defer f.Close()
 	memory, err := syscall.Mmap(int(f.Fd()), 0, len(text), syscall.PROT_WRITE, syscall.MAP_SHARED)
 	must(err)
-	if copy(memory, text); syncs {
+	copy(memory, text)
+	if syncs {
 		must(msync(len(text), syscall.MS_SYNC)(memory))
 	}
 	must(syscall.Munmap(memory))

@@ -38,24 +38,30 @@ func prepare(t *testing.T) bool {
 	if bubble.IsExact() {
 		return true
 	}
+
 	if _, isDone := prepared.LoadOrStore(t, true); isDone {
 		return false // The other binary has run the whole test.
 	}
+
 	info, ok := debug.ReadBuildInfo()
 	if !ok {
 		t.Fatal("raftcheck cannot find the flags of this build. Run: raftcheck exact -- go test")
 	}
+
 	build, overlay := buildFlags(info.Settings, goCommand())
 	toolchain, err := goruntime.GoWithOverlay(t.TempDir(), overlay)
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	if toolchain.Note != "" {
 		fmt.Println(toolchain.Note)
 	}
+
 	args := secondArgs(t.Name(), build, os.Args[1:], testing.Verbose())
 	command := exec.Command(toolchain.Go, args...)
-	command.Dir, command.Env = packageDir, append(os.Environ(), toolchain.Env...)
+	command.Dir = packageDir
+	command.Env = append(os.Environ(), toolchain.Env...)
 	stop := terminal.ShowProgress(os.Stdout, func() string { return "compiling and running " + t.Name() })
 	command.Env = append(command.Env, terminal.RelayVar+"="+os.DevNull)
 	output, err := command.CombinedOutput()
@@ -85,7 +91,8 @@ func secondArgs(test string, build, flags []string, isVerbose bool) []string {
 
 // selection returns a pattern for a test, and for those of its subtests that the pattern of the user selects.
 func selection(test, pattern string) string {
-	own, names := "^"+strings.ReplaceAll(regexp.QuoteMeta(test), "/", "$/^")+"$", strings.Split(test, "/")
+	own := "^" + strings.ReplaceAll(regexp.QuoteMeta(test), "/", "$/^") + "$"
+	names := strings.Split(test, "/")
 	var selected []string
 	for _, alternative := range splitPattern(pattern, '|') {
 		parts := splitPattern(alternative, '/')
@@ -104,7 +111,9 @@ func matches(pattern, name string) bool {
 
 // splitPattern splits a regular expression at a character that is not in brackets, as package testing does.
 func splitPattern(pattern string, separator byte) (parts []string) {
-	start, depth, inClass := 0, 0, false
+	start := 0
+	depth := 0
+	inClass := false
 	for i := 0; i < len(pattern); i++ {
 		switch c := pattern[i]; {
 		case c == '\\':
@@ -116,7 +125,8 @@ func splitPattern(pattern string, separator byte) (parts []string) {
 		case c == ')':
 			depth--
 		case c == separator && depth == 0:
-			parts, start = append(parts, pattern[start:i]), i+1
+			parts = append(parts, pattern[start:i])
+			start = i + 1
 		}
 	}
 	return append(parts, pattern[start:])
@@ -170,11 +180,13 @@ func buildFlags(settings []debug.BuildSetting, c command) (flags []string, overl
 			flags = append(flags, s.Key+"="+s.Value)
 		}
 	}
+
 	for _, name := range []string{"-ldflags", "-mod"} { // With -trimpath, the binary does not know its -ldflags.
 		if value := c.value(name); value != "" {
 			flags = append(flags, name+"="+value)
 		}
 	}
+
 	if file := c.path("-modfile"); file != "" {
 		flags = append(flags, "-modfile="+file)
 	}

@@ -26,20 +26,20 @@ const (
 
 // A process is a store from open to a crash. Its goroutines are a node of the runtime.
 type process struct {
-	node      int
-	firstStep int
+	node      int           // value of hooks.Node in its goroutines
+	firstStep int           // index of the step that started it
 	store     *handle       // nil until open has succeeded
 	returned  chan struct{} // is closed when the latest call has returned
 	gone      chan struct{} // is closed when the process has ended
 
 	followsUnwritten bool // The run's isUnwritten was true at its start.
 
-	isWriting bool
-	isClosed  bool // Close was called.
-	isDue     bool // It crashes before its next change.
-	hasFault  bool // A system call has failed or hung, so the store may return errors or end the process.
-	hasErrors bool // A system call has failed.
-	refusals  int  // the number of calls that still find the disk full
+	isWriting    bool // A write has begun and is not yet acknowledged.
+	isClosed     bool // Close was called.
+	crashPending bool // It crashes before its next change.
+	hasFault     bool // A system call has failed or hung, so the store may return errors or end the process.
+	hasErrors    bool // A system call has failed.
+	refusals     int  // the number of calls that still find the disk full
 
 	hasEnded   bool // Its code still runs, but no longer reaches the disk.
 	isReleased bool // Its code no longer runs.
@@ -108,6 +108,7 @@ func (r *run) exited(code int) {
 func (r *run) die(f *failure) {
 	switch p := r.process; {
 	case hooks.Node(0) != p.node || p.hasEnded:
+		return // The caller belongs to a process that has already ended.
 	case p.hasFault:
 		r.journal.call(fmt.Sprintf("%s: %q", f.Property, f.Quote))
 		r.crash(p, "")
@@ -118,35 +119,42 @@ func (r *run) die(f *failure) {
 
 // intercept is called before each system call on the disk. It makes the fault of the current step.
 func (r *run) intercept(call recorder.Call) syscall.Errno {
-	p, s := r.process, &r.steps[r.index]
+	p := r.process
+	s := &r.steps[r.index]
 	if p.hasEnded { // Another goroutine is ending the process, and waits for the recorder.
 		return 0
 	}
+
 	r.progress.Add(1)
 	r.work++
-	if isChange(call.Kind) && (p.isDue || s.crashesAt == len(r.changes[r.index])+1) {
+	if isChange(call.Kind) && (p.crashPending || s.crashesAt == len(r.changes[r.index])+1) {
 		r.crash(p, " before "+call.String())
 		return 0
 	}
-	isHit := r.aimer.reach(s, call)
+
+	isHit := r.placer.reach(s, call)
 	if isHit && s.fault.isCrash() && !s.point.after {
 		r.crash(p, " before "+call.String())
 		return 0
 	}
+
 	if isChange(call.Kind) {
 		r.changes[r.index] = append(r.changes[r.index], call)
 		r.isUnwritten = false
 	}
+
 	var err syscall.Errno
 	if isHit {
 		err = r.inject(p, s.fault, call)
 	}
+
 	if p.refusals > 0 && call.Grows {
 		p.refusals--
 		err = syscall.ENOSPC
 	}
+
 	if !p.hasEnded {
-		r.journal.systemCall(call.Op, r.aimer.sites[siteOf(call)].line, err)
+		r.journal.systemCall(call.Op, r.placer.sites[siteOf(call)].line, err)
 	}
 	return err
 }
@@ -154,13 +162,15 @@ func (r *run) intercept(call recorder.Call) syscall.Errno {
 // inject makes a fault that lets the call happen, or fail.
 func (r *run) inject(p *process, f fault, call recorder.Call) syscall.Errno {
 	if f.isCrash() {
-		p.isDue = true
+		p.crashPending = true
 		return 0
 	}
+
 	r.faults++
 	r.errors[r.index] = call
 	r.journal.fault(fmt.Sprintf("%s at %v", f, call))
-	p.hasFault, p.hasErrors = true, p.hasErrors || f != hang
+	p.hasFault = true
+	p.hasErrors = p.hasErrors || f != hang
 	switch f {
 	case hang:
 		p.sleep(hangTime)
@@ -175,10 +185,12 @@ func (r *run) inject(p *process, f fault, call recorder.Call) syscall.Errno {
 // crash ends a process as the current step says. After an error of the disk, the whole computer restarts. Otherwise
 // the next process would read data from memory that the disk has refused.
 func (r *run) crash(p *process, when string) {
-	s, how := &r.steps[r.index], powerLoss
-	if s.fault == kill && !p.hasErrors || r.isRecovering && !r.life.isEarly {
+	s := &r.steps[r.index]
+	how := powerLoss
+	if s.fault == kill && !p.hasErrors || r.isRecovering && !r.profile.isEarly {
 		how = kill
 	}
+
 	s.ends = true
 	r.faults++
 	r.end(p, how, when)
@@ -192,16 +204,19 @@ func (r *run) end(p *process, how fault, when string) {
 	if path := r.disk.Unmount(); path != "" {
 		r.failure = unseenFile(path)
 	}
+
 	if how == kill {
 		r.model.Kill()
 		r.isRecovering = r.isRecovering || p.isWriting
 		return
 	}
+
 	s := r.steps[r.index]
-	random := rand.New(rand.NewPCG(s.seed, 2))
+	random := rand.New(rand.NewPCG(s.seed, powerLossStream))
 	if s.sparesAll {
 		random = nil
 	}
+
 	r.powerLosses++
 	r.losses[r.index] = r.model.PowerLoss(random, s.spared...)
 	r.torn[r.index] = p.isWriting
@@ -218,8 +233,10 @@ func (r *run) release(p *process) {
 		r.spawn(p, func() { _ = p.store.close() })
 		waitFor(p.returned, nil, releaseTime)
 	}
+
 	time.Sleep(2 * time.Second) // Some goroutines end a little after Close, such as those of goleveldb.
-	hooks.Stopped[p.node], p.isReleased = true, true
+	hooks.Stopped[p.node] = true
+	p.isReleased = true
 	r.disk.Release()
 	r.journal.isQuiet = false
 }

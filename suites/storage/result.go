@@ -17,22 +17,25 @@ const maxArchive = 1 << 30
 
 // result runs a seed. The figures are those of the whole run. The failure and the trace are those of the shrunk one.
 func (s setup) result() *rules.Result {
-	r := s.play(s.life.plan(s.seed))
+	r := s.play(s.profile.plan(s.seed))
 	result := &rules.Result{
 		Replicas: 1, Abandoned: r.outcome.Abandoned(), Virtual: r.journal.latest, FaultsInEffect: r.faults,
 		Leaked: r.outcome.Left, Trace: &r.journal.trace,
-		Store: &rules.StoreEvidence{PowerLosses: r.powerLosses, Lines: r.aimer.lines()},
+		Store: &rules.StoreEvidence{PowerLosses: r.powerLosses, Lines: r.placer.lines()},
 	}
+
 	switch {
 	case r.failure == nil:
-		if len(r.errors) == 0 && !slices.ContainsFunc(s.life.faults, fault.isCrash) {
-			result.NotReached = fmt.Sprintf("the store made no system call that a %s can hit", s.life.faults[0])
+		if len(r.errors) == 0 && !slices.ContainsFunc(s.profile.faults, fault.isCrash) {
+			result.NotReached = fmt.Sprintf("the store made no system call that a %s can hit", s.profile.faults[0])
 		}
 	case result.Abandoned || r.failure.Property.Class() == rules.NoVerdict:
 		result.Failure = r.explained(nil)
 	default:
 		shrunk, causes := shrink(r)
-		result.Failure, result.Trace, result.Archive = shrunk.explained(causes), &shrunk.journal.trace, shrunk.archive
+		result.Failure = shrunk.explained(causes)
+		result.Trace = &shrunk.journal.trace
+		result.Archive = shrunk.archive
 	}
 	return result
 }
@@ -43,15 +46,19 @@ func (r *run) archive() ([]byte, error) {
 	if before.outcome.Abandoned() {
 		return nil, errors.New("the run does not repeat")
 	}
+
 	size := int64(0)
 	for _, f := range before.model.All() {
 		size += f.Size()
 	}
+
 	if size > maxArchive {
 		return nil, fmt.Errorf("the files have %d MiB, and the limit is %d MiB", size>>20, maxArchive>>20)
 	}
+
 	var b bytes.Buffer
 	w, _ := gzip.NewWriterLevel(&b, gzip.BestSpeed) // The level is valid.
-	err := errors.Join(before.model.Archive(w), w.Close())
-	return b.Bytes(), err
+	writeErr := before.model.Archive(w)
+	closeErr := w.Close()
+	return b.Bytes(), errors.Join(writeErr, closeErr)
 }

@@ -32,8 +32,8 @@ const (
 // A setup is what all runs of one seed share.
 type setup struct {
 	t       *testing.T
-	subject subject
-	life    life
+	system  system
+	profile profile
 	seed    uint64
 }
 
@@ -44,7 +44,7 @@ type run struct {
 	model   *disk.Disk
 	disk    *recorder.Disk
 	oracle  oracle
-	aimer   *aimer
+	placer  *faultPlacer
 	journal journal
 
 	index   int      // of the current step
@@ -63,7 +63,7 @@ type run struct {
 	torn        map[int]bool            // the steps whose power loss interrupted a write
 	powerLosses int
 	faults      int
-	work        int // grows with the processor time of the run, but repeats exactly
+	work        int // grows with the CPU time of the run, but is deterministic
 	outcome     bubble.Outcome
 	progress    atomic.Int64 // for the watchdog
 }
@@ -77,26 +77,35 @@ func (s setup) play(steps []step) *run {
 	oneRun.Lock()
 	defer oneRun.Unlock()
 	r := &run{
-		setup: s, steps: slices.Clone(steps), model: disk.New(), aimer: newAimer(),
+		setup: s, steps: slices.Clone(steps), model: disk.New(), placer: newFaultPlacer(),
 		losses: map[int][]disk.Loss{}, torn: map[int]bool{}, errors: map[int]recorder.Call{},
 		changes: map[int][]recorder.Call{},
 	}
+
 	r.format()
 	r.disk = recorder.NewDisk(r.model)
-	r.disk.Fault, r.disk.Print = r.intercept, r.journal.print
+	r.disk.Fault = r.intercept
+	r.disk.Print = r.journal.print
 	defer r.disk.Close()
 
 	// A sync.Pool may have channels of an earlier bubble. The second collection empties it.
 	runtime.GC()
 	runtime.GC()
-	hooks.Panicked, hooks.Exited, hooks.Stopped, hooks.Timers = r.panicked, r.exited, []bool{false}, 0
+	hooks.Panicked = r.panicked
+	hooks.Exited = r.exited
+	hooks.Stopped = []bool{false}
+	hooks.Timers = 0
 	progress := func() bubble.Progress { return bubble.Progress{Events: int(r.progress.Load())} }
-	r.outcome = bubble.Run(s.t, s.seed, bubble.Limits{Timeout: wallTimeout, Memory: 4000}, progress, r.live)
-	hooks.Panicked, hooks.Exited, hooks.Stopped = nil, nil, nil
+	limits := bubble.Limits{Timeout: wallTimeout, Memory: 4000}
+	r.outcome = bubble.Run(s.t, s.seed, limits, progress, r.runSteps)
+	hooks.Panicked = nil
+	hooks.Exited = nil
+	hooks.Stopped = nil
 	r.work = r.workSoFar()
 	if r.outcome.End == bubble.Panicked { // Stopped goroutines remain, and none has a frame of the store.
 		r.outcome = bubble.Outcome{End: bubble.Returned}
 	}
+
 	if r.outcome.Abandoned() {
 		return r.abandoned()
 	}
@@ -105,19 +114,21 @@ func (s setup) play(steps []step) *run {
 
 func (r *run) workSoFar() int { return r.work + hooks.Timers/timersPerWork }
 
-// live runs the steps.
-func (r *run) live() {
+// runSteps runs the steps.
+func (r *run) runSteps() {
 	r.journal.began = time.Now()
 	for r.index = range r.steps {
 		s := &r.steps[r.index]
-		r.do(s)
-		s.anywhere, s.aim = false, 0
+		r.runStep(s)
+		s.anywhere = false
+		s.rareChance = 0
 		bubble.CollectGarbage()
 		if r.failure != nil {
 			r.steps = r.steps[:r.index+1]
 			break
 		}
 	}
+
 	if p := r.process; p != nil && !p.isReleased {
 		r.journal.isClosed = true
 		if !p.hasEnded {
@@ -127,36 +138,44 @@ func (r *run) live() {
 	}
 }
 
-// do does a step.
-func (r *run) do(s *step) {
+// runStep opens the store if no process is running, performs the action, and crashes the process if the step requires
+// it.
+func (r *run) runStep(s *step) {
 	r.progress.Add(1)
-	if r.isRecovering && !r.life.isEarly && s.fault != hang {
+	if r.isRecovering && !r.profile.isEarly && s.fault != hang {
 		s.fault = kill // Many stores make what they have recovered durable only with their next write.
 	}
-	r.aimer.beginStep(s)
+
+	r.placer.beginStep(s)
 	if r.process == nil || r.process.isReleased {
-		r.aimer.beginPhase(s, phase{isOpen: true, isNew: r.isNew})
+		r.placer.beginPhase(s, phase{isOpen: true, isNew: r.isNew})
 		r.start()
 		r.isNew = false
 	}
-	p, random := r.process, rand.New(rand.NewPCG(s.seed, 0))
+
+	p := r.process
+	random := rand.New(rand.NewPCG(s.seed, workloadStream))
 	if r.isAlive(p) {
-		r.aimer.beginPhase(s, phase{action: s.action})
+		r.placer.beginPhase(s, phase{action: s.action})
 		r.act(p, s, random)
 	}
+
 	if r.isAlive(p) {
-		r.aimer.endPhase()
+		r.placer.endPhase()
 	}
+
 	if r.isAlive(p) && s.closes {
 		r.close(p)
 	}
-	switch {
-	case !r.isAlive(p):
-	case s.ends || p.isDue || s.action == closeStore:
-		r.crash(p, "")
-	case random.IntN(2) == 0: // Goroutines of the store get time in some steps.
-		p.sleep(time.Duration(random.IntN(int(10 * time.Millisecond))))
+
+	if r.isAlive(p) {
+		if s.ends || p.crashPending || s.action == closeStore {
+			r.crash(p, "")
+		} else if random.IntN(2) == 0 { // Goroutines of the store get time in some steps.
+			p.sleep(time.Duration(random.IntN(int(10 * time.Millisecond))))
+		}
 	}
+
 	p.refusals = 0
 	if p.hasEnded && r.failure == nil {
 		r.release(p)
@@ -173,9 +192,11 @@ func (r *run) wipe() {
 	for path := range r.model.All() {
 		paths = append(paths, path)
 	}
+
 	for _, path := range slices.Backward(paths[1:]) {
 		_ = r.model.Remove(path, nil) // It exists.
 	}
+
 	r.format()
 }
 
@@ -183,7 +204,9 @@ func (r *run) wipe() {
 func (r *run) format() {
 	_, _ = r.model.Mkdir(dataDir, nil)
 	r.model.SyncAll()
-	r.oracle, r.isNew, r.isUnwritten = r.subject.newOracle(), true, false
+	r.oracle = r.system.newOracle()
+	r.isNew = true
+	r.isUnwritten = false
 }
 
 func (r *run) isAlive(p *process) bool { return !p.hasEnded && r.failure == nil }
@@ -193,19 +216,20 @@ func (r *run) start() {
 	p := &process{node: len(hooks.Stopped), firstStep: r.index, gone: make(chan struct{})}
 	p.followsUnwritten = r.isUnwritten
 	hooks.Stopped = append(hooks.Stopped, false)
-	r.process, r.disk.Node = p, p.node
+	r.process = p
+	r.disk.Node = p.node
 	r.work += startWork
 	dir := r.disk.Mount() + "/" + dataDir
 	r.journal.start()
 	err := r.call(p, "open", func() error {
-		store, err := r.subject.open(dir)
+		store, err := r.system.open(dir)
 		if err == nil {
 			p.store = store
 		}
 		return err
 	})
-	if r.succeeded(p, "open", err) && r.read(p, true) {
-		r.aimer.endPhase()
+	if r.checkResult(p, "open", err) && r.read(p, afterOpen) {
+		r.placer.endPhase()
 		if p.followsUnwritten {
 			r.fail(unseen("the store has acknowledged data without changing a file in its directory, " +
 				"but it has this data after a restart"))
@@ -219,7 +243,7 @@ func (r *run) act(p *process, s *step, random *rand.Rand) {
 	case write:
 		r.write(p, r.oracle.next(random, s.size))
 	case read:
-		r.read(p, false)
+		r.read(p, betweenWrites)
 	case pause:
 		r.pause(p, s.pause)
 	case closeStore:
@@ -230,12 +254,14 @@ func (r *run) act(p *process, s *step, random *rand.Rand) {
 func (r *run) close(p *process) {
 	r.journal.call("Close")
 	p.isClosed = true
-	r.succeeded(p, "Close", r.call(p, "Close", p.store.close))
+	err := r.call(p, "Close", p.store.close)
+	r.checkResult(p, "Close", err)
 }
 
 // write gives the store a change. After an error that a fault explains, it tries once more.
 func (r *run) write(p *process, c change) {
-	name, changes := r.subject.writeName, len(r.changes[r.index])
+	name := r.system.writeName
+	changes := len(r.changes[r.index])
 	write := func() error { return p.store.write(c.value) }
 	r.journal.call(c.text)
 	p.isWriting = true
@@ -249,30 +275,44 @@ func (r *run) write(p *process, c change) {
 		p.isWriting = false
 		return
 	}
-	if !r.succeeded(p, name, err) {
+
+	if !r.checkResult(p, name, err) {
 		return
 	}
+
 	r.oracle.acknowledge()
 	p.isWriting = false
 	if c.hasData {
-		r.isRecovering, r.isUnwritten = false, len(r.changes[r.index]) == changes && !r.disk.IsMapped()
+		r.isRecovering = false
+		r.isUnwritten = len(r.changes[r.index]) == changes && !r.disk.IsMapped()
 	}
 }
+
+// These are the values of the isFirst argument of read.
+const (
+	afterOpen     = true
+	betweenWrites = false
+)
 
 // read compares the content of the store, and reports whether it is right.
 func (r *run) read(p *process, isFirst bool) bool {
 	var content any
-	name := r.subject.readName
+	name := r.system.readName
 	if !isFirst {
 		r.journal.call(name)
 	}
+
 	err := r.call(p, name, func() (err error) {
 		content, err = p.store.read()
 		return err
 	})
-	if !isFirst && errors.Is(err, errors.ErrUnsupported) || !r.succeeded(p, name, err) {
+	if !isFirst && errors.Is(err, errors.ErrUnsupported) {
 		return false
 	}
+	if !r.checkResult(p, name, err) {
+		return false
+	}
+
 	m := r.oracle.check(content)
 	switch {
 	case m.damage == 0:
@@ -296,18 +336,20 @@ func (r *run) pause(p *process, d time.Duration) {
 		work := r.workSoFar()
 		p.sleep(min(slice, left))
 		r.progress.Add(1)
-		if r.paused += r.workSoFar() - work; r.paused > pauseWork {
+		r.paused += r.workSoFar() - work
+		if r.paused > pauseWork {
 			return
 		}
 		left -= slice
 	}
 }
 
-// succeeded reports whether a call of the store has succeeded. An error is a failure unless the process had a fault.
+// checkResult reports whether a call of the store has succeeded. An error is a failure unless the process had a fault.
 // Then its caller gives up, and the process ends.
-func (r *run) succeeded(p *process, name string, err error) bool {
+func (r *run) checkResult(p *process, name string, err error) bool {
 	switch {
 	case !r.isAlive(p):
+		return false
 	case err == nil:
 		return true
 	case p.hasFault:
@@ -327,7 +369,9 @@ func (r *run) fail(f *failure) {
 	if r.failure != nil {
 		return
 	}
-	r.failure, f.At = f, time.Since(r.journal.began)
+
+	r.failure = f
+	f.At = time.Since(r.journal.began)
 	r.journal.isClosed = true
 	if p := r.process; !p.hasEnded {
 		r.end(p, kill, "")

@@ -24,27 +24,27 @@ import (
 	"github.com/raftcheck/raftcheck/internal/testenv"
 )
 
-func storeWith(open func(dir, bug string) (Store, error), bug string) subject {
-	return storeSubject(func(dir string) (Store, error) { return open(dir, bug) })
+func storeWith(open func(dir, bug string) (Store, error), bug string) system {
+	return storeSystem(func(dir string) (Store, error) { return open(dir, bug) })
 }
 
-func segmentsWith(bug string) subject {
-	return logSubject(func(dir string) (Log, error) { return openSegments(dir, bug) })
+func segmentsWith(bug string) system {
+	return logSystem(func(dir string) (Log, error) { return openSegments(dir, bug) })
 }
 
-func filesWith(bug string) subject {
-	return kvSubject(func(dir string) (KV, error) { return openFiles(dir, bug) })
+func filesWith(bug string) system {
+	return kvSystem(func(dir string) (KV, error) { return openFiles(dir, bug) })
 }
 
-func (o oneFile) subject() subject { return logSubject(o.log) }
+func (o oneFile) system() system { return logSystem(o.log) }
 
-func lifeNamed(name string) life {
-	all := append(slices.Clone(lives), early)
-	return all[slices.IndexFunc(all, func(l life) bool { return l.name == name })]
+func lifeNamed(name string) profile {
+	all := append(slices.Clone(profiles), syncAtOpen)
+	return all[slices.IndexFunc(all, func(l profile) bool { return l.name == name })]
 }
 
 // failing returns the first run of a scenario that fails, with the seeds of a default test.
-func failing(t *testing.T, s subject, name string) *rules.Result {
+func failing(t *testing.T, s system, name string) *rules.Result {
 	t.Helper()
 	for seed := range uint64(seeds) {
 		if r := (setup{t, s, lifeNamed(name), 1 + seed}).result(); r.Failure != nil {
@@ -57,7 +57,7 @@ func failing(t *testing.T, s subject, name string) *rules.Result {
 }
 
 // passing returns the run of a scenario with one seed, which must pass.
-func passing(t *testing.T, s subject, name string) *rules.Result {
+func passing(t *testing.T, s system, name string) *rules.Result {
 	t.Helper()
 	r := setup{t, s, lifeNamed(name), 1}.result()
 	require.Nil(t, r.Failure, "%s: %v", name, r.Failure)
@@ -90,17 +90,17 @@ func TestStores(t *testing.T) {
 }
 
 func testCorrect(t *testing.T) {
-	for name, s := range map[string]subject{
+	for name, s := range map[string]system{
 		"replacing": storeWith(openReplacing, ""), "appending": storeWith(openAppending, ""),
 		"undoing": storeWith(openUndoing, ""), "segments": segmentsWith(""), "files": filesWith(""),
 	} {
 		t.Run(name, func(t *testing.T) {
-			for _, l := range lives {
+			for _, l := range profiles {
 				passing(t, s, l.name)
 			}
 		})
 	}
-	passing(t, segmentsWith(""), early.name)
+	passing(t, segmentsWith(""), syncAtOpen.name)
 }
 
 // TestManySeeds is also the test of the entry points.
@@ -158,7 +158,7 @@ func testWrong(t *testing.T) {
 			`(?s)key\d+ was deleted, but is back.*lost: the removal of data/key`},
 	} {
 		t.Run(c.bug, func(t *testing.T) {
-			var s subject
+			var s system
 			switch open := c.open.(type) {
 			case func(dir, bug string) (Store, error):
 				s = storeWith(open, c.bug)
@@ -179,18 +179,18 @@ func testWrong(t *testing.T) {
 func testUnseen(t *testing.T) {
 	elsewhere := t.TempDir()
 	var kept [][]byte
-	for want, s := range map[string]subject{
+	for want, s := range map[string]system{
 		"raftcheck cannot see how data/log was written": oneFile{write: func(f *os.File, b []byte, at int64) error {
 			return writeUnseen(f, b, at)
-		}}.subject(),
+		}}.system(),
 		"raftcheck cannot see how data/lock was written": oneFile{open: func(dir string) (*os.File, error) {
 			return errorOr(exec.Command("touch", dir+"/lock").Run(), dir)
-		}}.subject(),
+		}}.system(),
 		"/log, which an earlier process has written outside of its directory": oneFile{
 			open: func(string) (*os.File, error) { return openWith(0)(elsewhere) },
 			sync: noSync,
-		}.subject(),
-		"has acknowledged data without changing a file in its directory": logSubject(func(string) (Log, error) {
+		}.system(),
+		"has acknowledged data without changing a file in its directory": logSystem(func(string) (Log, error) {
 			add := func(record []byte) error { kept = append(kept, record); return nil }
 			return Log{Append: add, Read: reading(&kept), Close: func() error { return nil }}, nil
 		}),
@@ -230,16 +230,16 @@ func testEnds(t *testing.T) {
 				c.end(err)
 			}
 			return nil
-		}}.subject(), "WriteErrors")
+		}}.system(), "WriteErrors")
 		assert.Empty(t, r.NotReached)
 
 		always := func(*os.File) error { c.end(errors.New("no reason")); return nil }
-		f := failing(t, oneFile{sync: always}.subject(), "PowerLoss").Failure
+		f := failing(t, oneFile{sync: always}.system(), "PowerLoss").Failure
 		assert.Equal(t, c.property, f.Property)
 		assert.Contains(t, f.Quote, "no reason")
 		assert.Contains(t, f.Places[0], "run_test.go")
 	}
-	f := failing(t, oneFile{sync: func(*os.File) error { select {} }}.subject(), "PowerLoss").Failure
+	f := failing(t, oneFile{sync: func(*os.File) error { select {} }}.system(), "PowerLoss").Failure
 	assert.Equal(t, rules.ContractStuck, f.Property)
 }
 
@@ -251,17 +251,18 @@ func testPool(t *testing.T) {
 		defer pool.Put(done)
 		done <- f.Sync()
 		return <-done
-	}}.subject()
+	}}.system()
 	passing(t, s, "PowerLoss")
 	passing(t, s, "PowerLoss")
 }
 
 // testAim has a line that is reached once in 40 appends, and one that only the first process reaches.
 func testAim(t *testing.T) {
-	s := logSubject(func(dir string) (Log, error) {
+	s := logSystem(func(dir string) (Log, error) {
 		count := 0
 		return oneFile{write: func(f *os.File, b []byte, at int64) error {
-			if count++; count%40 == 0 {
+			count++
+			if count%40 == 0 {
 				must(syncPath(dir))
 			}
 			return writeAt(f, b, at)
@@ -278,7 +279,7 @@ func testAim(t *testing.T) {
 	assert.Positive(t, rare.Before, "%+v", rare)
 	assert.Positive(t, rare.After, "%+v", rare)
 
-	f := failing(t, oneFile{open: openWithHeader}.subject(), "FirstStart").Failure
+	f := failing(t, oneFile{open: openWithHeader}.system(), "FirstStart").Failure
 	assert.Equal(t, "bad header", f.Quote)
 }
 

@@ -16,8 +16,8 @@ const (
 
 // A shrinker searches for a simpler run that fails in the same way.
 type shrinker struct {
-	best *run
-	work int // that is left
+	best *run // simplest failing run so far
+	work int  // remaining budget, in syscalls
 }
 
 // shrink returns a run without the steps, faults and losses that the failure does not need. It also returns the causes
@@ -25,8 +25,9 @@ type shrinker struct {
 func shrink(r *run) (*run, []cause) {
 	s := &shrinker{best: r, work: shrinkWork}
 	if !s.try(r.steps) {
-		return r, nil // The store does not repeat itself.
+		return r, nil // The store is not deterministic.
 	}
+
 	s.removeSteps()
 	s.removeFaults()
 	s.removeSteps()
@@ -38,7 +39,8 @@ func shrink(r *run) (*run, []cause) {
 // play runs steps, and reports whether they fail in the same way.
 func (s *shrinker) play(steps ...[]step) (r *run, failsAlike bool) {
 	r = s.best.play(slices.Concat(steps...))
-	if s.work -= runWork + r.work; r.outcome.Abandoned() {
+	s.work -= runWork + r.work
+	if r.outcome.Abandoned() {
 		s.work = 0
 	}
 	return r, !r.outcome.Abandoned() && s.best.failure.isLike(r.failure)
@@ -62,6 +64,7 @@ func (s *shrinker) removeSteps() {
 	for n := 2; n < len(s.best.steps) && s.work > 0; n += 1 + n/2 { // Most failures need only the last steps.
 		s.try(s.best.steps[len(s.best.steps)-n:])
 	}
+
 	for size := len(s.best.steps) / 2; size > 0; size /= 2 {
 		for i := len(s.best.steps) - 1 - size; i >= 0 && s.work > 0; i -= size {
 			if steps := s.best.steps; i+size < len(steps) {
@@ -71,23 +74,41 @@ func (s *shrinker) removeSteps() {
 	}
 }
 
-// removeFaults lets processes continue, or at least crash after their calls. If an error of the disk only interrupts
-// the store, a power loss takes its place.
+// removeFaults removes or simplifies the fault of each step, as far as the failure allows.
 func (s *shrinker) removeFaults() {
 	for i := 0; i < len(s.best.steps) && s.work > 0; i++ {
-		original := s.best.steps[i]
-		late, crash := original, original
-		late.point = point{}
-		calm := late
-		calm.ends = false
-		crash.fault, crash.ends = powerLoss, true
-		hasPoint := original.point.count > 0
-		switch {
-		case !hasPoint && !original.ends:
-		case s.replace(i, calm):
-		case hasPoint && original.ends && s.replace(i, late):
-		case hasPoint && !original.fault.isCrash():
-			s.replace(i, crash)
+		s.simplifyFault(i)
+	}
+}
+
+// simplifyFault keeps the simplest variant of step i that still fails.
+func (s *shrinker) simplifyFault(i int) {
+	original := s.best.steps[i]
+	hasPoint := original.point.count > 0
+	if !hasPoint && !original.ends {
+		return
+	}
+
+	faultless := original
+	faultless.point = point{}
+	faultless.ends = false
+	if s.replace(i, faultless) {
+		return
+	}
+
+	if hasPoint && original.ends {
+		crashAtEnd := original
+		crashAtEnd.point = point{}
+		if s.replace(i, crashAtEnd) {
+			return
 		}
+	}
+
+	// A disk error may matter only because it interrupts the store, which a power loss also does.
+	if hasPoint && !original.fault.isCrash() {
+		crash := original
+		crash.fault = powerLoss
+		crash.ends = true
+		s.replace(i, crash)
 	}
 }

@@ -88,7 +88,7 @@ func TestRecordsAfterARetry(t *testing.T) {
 func TestSkip(t *testing.T) {
 	s, err := choose([]Option{Skip("Kill", "SyncAtOpen"), SyncsAtOpen()})
 	assert.NoError(t, err)
-	assert.Len(t, s.lives, len(lives)-1)
+	assert.Len(t, s.profiles, len(profiles)-1)
 	_, err = choose([]Option{Skip("kill")})
 	assert.ErrorContains(t, err, `got "kill"`)
 }

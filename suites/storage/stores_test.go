@@ -24,7 +24,9 @@ func (b *base) Close() error         { return nil }
 // apply changes the state in memory.
 func (b *base) apply(change State) {
 	s := &b.state
-	s.Term, s.Vote, s.Commit = change.Term, change.Vote, change.Commit
+	s.Term = change.Term
+	s.Vote = change.Vote
+	s.Commit = change.Commit
 	if len(change.Entries) > 0 {
 		i := slices.IndexFunc(s.Entries, func(e Entry) bool { return e.Index == change.Entries[0].Index })
 		if i < 0 {

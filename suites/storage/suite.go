@@ -15,26 +15,30 @@ import (
 const seeds = 4
 
 // test runs the scenarios.
-func test(t *testing.T, subject subject, options []Option) {
+func test(t *testing.T, system system, options []Option) {
 	t.Helper()
 	s, err := choose(options)
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	if !prepare(t) {
 		return
 	}
+
 	suite := scenario.Suite{Name: "storage", About: "a store on a disk that loses power"}
-	for _, l := range s.lives {
+	for _, l := range s.profiles {
 		suite.Scenarios = append(suite.Scenarios, scenario.Scenario{
 			Name: l.name, Claim: l.claim, Paper: "docs/storage.md", Replicas: 1, Seeds: seeds,
-			Store: func(t *testing.T, seed uint64) *rules.Result { return setup{t, subject, l, seed}.result() },
+			Store: func(t *testing.T, seed uint64) *rules.Result { return setup{t, system, l, seed}.result() },
 		})
 	}
+
 	store := scenario.Store(t.Name(), raftiface.Options{Known: s.known, WallTimeout: wallTimeout})
 	skipped := scenario.Suite{Name: suite.Name}
 	for _, name := range s.skipped {
 		skipped.Scenarios = append(skipped.Scenarios, scenario.Scenario{Name: name})
 	}
+
 	gotest.Test{System: store, Catalog: []scenario.Suite{skipped}}.Run(t, suite)
 }

@@ -14,30 +14,35 @@ import (
 // Each scenario is a subtest. The flags are those of the other suites, such as -raft.seeds.
 func Test(t *testing.T, open func(dir string) (Store, error), options ...Option) {
 	t.Helper()
-	test(t, storeSubject(open), options)
+	test(t, storeSystem(open), options)
 }
 
-func storeSubject(open func(dir string) (Store, error)) subject {
-	return subject{"Save", "Load", func(dir string) (*handle, error) {
-		s, err := open(dir)
-		if err != nil {
-			return nil, err
-		}
-		return &handle{
-			write: func(change any) error { return s.Save(change.(State).clone()) },
-			read:  func() (any, error) { return s.Load() },
-			close: s.Close,
-		}, nil
-	}, func() oracle { return &stateOracle{given: map[uint64][]Entry{}} }}
+func storeSystem(open func(dir string) (Store, error)) system {
+	return system{
+		writeName: "Save",
+		readName:  "Load",
+		open: func(dir string) (*handle, error) {
+			s, err := open(dir)
+			if err != nil {
+				return nil, err
+			}
+			return &handle{
+				write: func(change any) error { return s.Save(change.(State).clone()) },
+				read:  func() (any, error) { return s.Load() },
+				close: s.Close,
+			}, nil
+		},
+		newOracle: func() oracle { return &stateOracle{given: map[uint64][]Entry{}} },
+	}
 }
 
 // An Option changes what a test demands of a store.
 type Option func(*settings)
 
 type settings struct {
-	lives   []life
-	skipped []string
-	known   []raftiface.KnownIssue
+	profiles []profile
+	skipped  []string
+	known    []raftiface.KnownIssue
 }
 
 // Skip leaves out scenarios whose faults the store does not promise to survive, such as "ReadErrors".
@@ -54,26 +59,29 @@ func Known(issues ...raftiface.KnownIssue) Option {
 // SyncsAtOpen adds the scenario SyncAtOpen: the power fails after a kill, before the store has written again. A Raft
 // needs this, because it acknowledges the entries that it finds. Few stores promise it.
 func SyncsAtOpen() Option {
-	return func(s *settings) { s.lives = append(s.lives, early) }
+	return func(s *settings) { s.profiles = append(s.profiles, syncAtOpen) }
 }
 
 // choose applies the options.
 func choose(options []Option) (settings, error) {
-	s := settings{lives: slices.Clone(lives)}
+	s := settings{profiles: slices.Clone(profiles)}
 	for _, option := range options {
 		option(&s)
 	}
+
 	var names []string
-	for _, l := range s.lives {
+	for _, l := range s.profiles {
 		names = append(names, l.name)
 	}
+
 	for _, name := range s.skipped {
 		if !slices.Contains(names, name) {
 			return s, fmt.Errorf("storage.Skip: want one of the scenarios %v, got %q", names, name)
 		}
 	}
-	s.lives = slices.DeleteFunc(s.lives, func(l life) bool { return slices.Contains(s.skipped, l.name) })
-	if len(s.lives) == 0 {
+
+	s.profiles = slices.DeleteFunc(s.profiles, func(l profile) bool { return slices.Contains(s.skipped, l.name) })
+	if len(s.profiles) == 0 {
 		return s, fmt.Errorf("storage.Skip: want at least one scenario that runs, but all of %v are skipped", names)
 	}
 	return s, nil

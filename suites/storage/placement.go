@@ -21,28 +21,29 @@ func siteOf(call recorder.Call) site {
 
 // A siteUse says what has happened at a site in a run.
 type siteUse struct {
-	line          string
-	isChange      bool
-	reached       int
-	before, after int // numbers of faults
+	line     string // source location in the store
+	isChange bool   // The syscall modifies or syncs a file.
+	reached  int    // number of syscalls from this site
+	before   int    // number of faults injected before the syscall
+	after    int    // number of crashes injected after the syscall
 }
 
 // rareBelow defines a rare site: it is reached less than once in this number of steps.
 const rareBelow = 6
 
-// An aimer chooses the points of faults. Random points nearly always hit the usual write and its sync. So the aimer
-// also hits rare sites when it sees them, and prefers those that it has not hit yet.
-type aimer struct {
+// A faultPlacer chooses the syscalls at which faults are injected. A uniform choice would nearly always hit the common
+// write and its fsync, so the placer also targets rare sites, preferring those with few faults so far.
+type faultPlacer struct {
 	sites map[site]*siteUse
-	steps int
+	steps int           // number of steps begun in this run
 	usual map[phase]int // the number of calls that a fault could hit, when the phase last ran to its end
 
 	// These fields are about the current step.
 	random *rand.Rand
-	counts map[site]int
+	counts map[site]int // number of syscalls from each site
 	phase  phase
-	calls  int // in the phase, that the fault could hit
-	target int // the number of the call that it hits, or 0
+	calls  int // number of syscalls in this phase that were eligible for the fault
+	target int // value of calls at which to inject the fault; 0 means none
 }
 
 // A phase is open or the action of a step. Each fault can hit other calls in it.
@@ -53,44 +54,53 @@ type phase struct {
 	fault  fault
 }
 
-func newAimer() *aimer { return &aimer{sites: map[site]*siteUse{}, usual: map[phase]int{}} }
-
-func (a *aimer) beginStep(s *step) {
-	a.steps++
-	a.random, a.counts = rand.New(rand.NewPCG(s.seed, 1)), map[site]int{}
+func newFaultPlacer() *faultPlacer {
+	return &faultPlacer{sites: map[site]*siteUse{}, usual: map[phase]int{}}
 }
 
-func (a *aimer) beginPhase(s *step, p phase) {
+func (a *faultPlacer) beginStep(s *step) {
+	a.steps++
+	a.random = rand.New(rand.NewPCG(s.seed, placementStream))
+	a.counts = map[site]int{}
+}
+
+func (a *faultPlacer) beginPhase(s *step, p phase) {
 	p.fault = s.fault
-	a.phase, a.calls, a.target = p, 0, 0
+	a.phase = p
+	a.calls = 0
+	a.target = 0
 	if s.anywhere && (s.inOpen || !p.isOpen) {
 		a.target = 1 + a.random.IntN(max(a.usual[a.phase], 2))
 	}
 }
 
 // endPhase records that the process has outlived a phase.
-func (a *aimer) endPhase() { a.usual[a.phase] = a.calls }
+func (a *faultPlacer) endPhase() { a.usual[a.phase] = a.calls }
 
 // reach counts a call, and reports whether it is the point of the step's fault.
-func (a *aimer) reach(s *step, call recorder.Call) bool {
+func (a *faultPlacer) reach(s *step, call recorder.Call) bool {
 	at := siteOf(call)
 	use := a.sites[at]
 	if use == nil {
 		use = &siteUse{line: call.Stack.String(), isChange: isChange(call.Kind)}
 		a.sites[at] = use
 	}
+
 	use.reached++
 	a.counts[at]++
 	if !s.fault.canHit(call.Kind, call.Grows) {
 		return false
 	}
+
 	a.calls++
 	if s.point.count == 0 {
 		a.choose(s, at, use)
 	}
+
 	if s.point.site != at || s.point.count != a.counts[at] {
 		return false
 	}
+
 	if s.point.after {
 		use.after++
 	} else {
@@ -99,18 +109,23 @@ func (a *aimer) reach(s *step, call recorder.Call) bool {
 	return true
 }
 
-// choose may make the current call the point of a step.
-func (a *aimer) choose(s *step, at site, use *siteUse) {
+// choose decides whether the current syscall becomes the fault point of the step. Crashes at a site are balanced
+// between before and after the syscall.
+func (a *faultPlacer) choose(s *step, at site, use *siteUse) {
 	hits := float64(1 + (use.before+use.after)/2)
-	isAimed := use.reached*rareBelow <= a.steps && a.random.Float64() < s.aim/hits/hits
+	isRare := use.reached*rareBelow <= a.steps
+	isAimed := isRare && a.random.Float64() < s.rareChance/hits/hits
 	if isAimed || a.calls == a.target {
-		after := use.after < use.before || use.after == use.before && a.random.IntN(2) == 0
-		s.point = point{at, a.counts[at], after && s.fault.isCrash()}
+		after := use.after < use.before
+		if use.after == use.before {
+			after = a.random.IntN(2) == 0
+		}
+		s.point = point{site: at, count: a.counts[at], after: after && s.fault.isCrash()}
 	}
 }
 
 // lines returns what has happened at each line that changes files.
-func (a *aimer) lines() map[string]rules.LineUse {
+func (a *faultPlacer) lines() map[string]rules.LineUse {
 	lines := map[string]rules.LineUse{}
 	for _, use := range a.sites {
 		if use.isChange && use.line != "" {

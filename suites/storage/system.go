@@ -7,11 +7,12 @@ import (
 	"math/rand/v2"
 )
 
-// A subject is a kind of store, with the code of the user that opens one.
-type subject struct {
-	writeName, readName string // of the methods
-	open                func(dir string) (*handle, error)
-	newOracle           func() oracle
+// A system is a kind of store, with the code of the user that opens one.
+type system struct {
+	writeName string // name of the write method, for messages
+	readName  string // name of the read method, for messages
+	open      func(dir string) (*handle, error)
+	newOracle func() oracle
 }
 
 // A handle is an open store. Its functions take and return the types of the oracle.
@@ -63,13 +64,14 @@ const (
 	invented                       // The store never got it.
 )
 
-// data returns bytes that no other entry has. They have no zeros, which a file system can leave, too. A few are much
-// longer than the size.
-func data(r *rand.Rand, size int) []byte {
+// randomData returns bytes that no other entry has. They have no zeros, which a file system can leave, too. A few are
+// much longer than the size.
+func randomData(r *rand.Rand, size int) []byte {
 	n := 8 + r.IntN(1+r.IntN(size))
 	if r.IntN(30) == 0 {
 		n += r.IntN(10 * size)
 	}
+
 	b := bytes.Repeat([]byte{byte(1 + r.IntN(255))}, n)
 	binary.LittleEndian.PutUint64(b, r.Uint64()|0x0101010101010101)
 	return b
