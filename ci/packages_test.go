@@ -1,0 +1,22 @@
+package ci
+
+import (
+	"io"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/raftcheck/raftcheck/internal/process"
+	"github.com/raftcheck/raftcheck/internal/project"
+)
+
+// A package that is tested but runs no scenario is a gap, so these would make raftcheck ci ./suites/... exit with 2.
+func TestEntryPointsAreNotTested(t *testing.T) {
+	temp := process.Temp{Dir: t.TempDir()}
+	tested, err := testedPackages(t.Context(), temp, []string{"../suites/..."}, io.Discard)
+	require.NoError(t, err)
+	require.Contains(t, tested, project.Module+"/suites/election")
+	for _, name := range []string{"programtest", "statemachine", "storage"} {
+		require.NotContains(t, tested, project.Module+"/suites/"+name)
+	}
+}
