@@ -73,7 +73,8 @@ func repeatedOutput(t *testing.T, path string, seed uint64, args ...string) stri
 }
 
 func TestSupervisorBehavesAsLinux(t *testing.T) {
-	for _, probe := range strings.Fields("threads processes signals clocks polls tcp udp files mappings locks aio") {
+	const probes = "threads processes signals clocks timers polls tcp udp files mappings locks aio"
+	for _, probe := range strings.Fields(probes) {
 		t.Run(probe, func(t *testing.T) {
 			path := compileNative(t, probe+".c")
 			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)

@@ -94,6 +94,10 @@ func TestReportsOfNativePrograms(t *testing.T) {
 		require.Contains(b, b.run("call", fmt.Sprint(syscall.SYS_MSGGET)), "Function not implemented")
 		require.Regexp(b, `^\[the program made the system call msgget, `, b.Lacks(true))
 	})
+	run("a CPU-time timer is reported", func(b *bench) {
+		require.Contains(b, b.run("cpu-timer"), "Operation not supported")
+		require.Regexp(b, `timer_create for a CPU-time clock`, b.Lacks(true))
+	})
 	run("stacks have threads and calls", func(b *bench) {
 		b.start(0, "stuck")
 		b.net.Sleep(time.Second)

@@ -35,7 +35,7 @@
 // The handlers are grouped by topic:
 //
 //	processes      task.go, exec.go, exit.go, signal.go, futex.go
-//	time           time.go, timer.go, vdso.go, clock_linux_amd64.s
+//	time           time.go, timer.go, posixtimer.go, vdso.go, clock_linux_amd64.s
 //	descriptors    fd.go, poll.go, epoll.go, socket.go, rights.go
 //	I/O            io.go, read.go, write.go, sendfile.go, aio.go
 //	files          path.go, open.go, directory.go, metadata.go, fsync.go, lock.go, mmap.go
@@ -48,7 +48,11 @@
 // output, and the same syscalls for the same seed. Extend the probe for the topic, or add a file and list it in that
 // test. Include the error cases, and watch the test fail:
 //
-//	RAFTCHECK_TESTS=slow go test ./internal/machine -run TestSupervisorBehavesAsLinux
+//	go test ./internal/machine -run TestSupervisorBehavesAsLinux/signals
+//
+// A probe must print the same on every kernel version, and cannot cover a deliberate difference from Linux. Test such a
+// difference in ../supervised_test.go. For exact virtual times, call the handler with the fixture of
+// supervisor_test.go.
 //
 // Then change the syscall's row in table.go. If the syscall cannot block, does not change the disk and has a
 // deterministic result, [passedThrough] is enough. Otherwise write a [handler], and use [emulated], or [partial] with a
@@ -63,8 +67,11 @@
 //	sysPrctl          refuses some forms with failUnsupported, so that the run's result names them
 //
 // Keep new state in [supervisor], [process], [thread] or [description]. For the state of a process, decide what happens
-// at a fork ([process.addChild]), an exec ([thread.handleExec]) and an exit ([process.reap]). A handler must not depend
-// on real time or on the iteration order of a map.
+// at a fork ([process.addChild]), an exec ([thread.handleExec]) and an exit ([process.reap]). The last two share
+// [process.releaseImage]. A handler must not depend on real time or on the iteration order of a map.
+//
+// Some tests need a syscall that is unsupported, and use msgget. They are in other packages, so search the
+// repository for the name of your syscall with git grep -i, and give any such test another one.
 //
 // Finally, regenerate docs/syscalls.md:
 //

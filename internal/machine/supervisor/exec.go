@@ -53,6 +53,9 @@ func (p *process) releaseImage() {
 		p.vforkParent = nil
 	}
 	p.allMemory().Unmap()
+	for _, pt := range p.posixTimers.byID { // The order has no effect.
+		p.deletePosixTimer(pt)
+	}
 
 	// The kernel may have closed pipes and released locks, and a parent may be waiting.
 	p.sup.sched.recheck = true

@@ -54,6 +54,21 @@ const (
 	SA_NOCLDSTOP = 0x1
 	SA_RESTART   = 0x10000000
 	SI_USER      = 0
+	SI_TIMER     = -2
+)
+
+// The range of real-time signals, from asm/signal.h. The C library reserves the first few.
+const (
+	SIGRTMIN = 32
+	SIGRTMAX = 64
+)
+
+// The notification methods of a [sigevent], from asm/siginfo.h.
+const (
+	SIGEV_SIGNAL    = 0
+	SIGEV_NONE      = 1
+	SIGEV_THREAD    = 2
+	SIGEV_THREAD_ID = 4
 )
 
 // Poll events, from asm/poll.h.
@@ -132,4 +147,25 @@ type siginfo struct {
 	_    int32
 	pid  int32
 	_    [108]byte
+}
+
+// A timerSiginfo is a siginfo_t. The fields after code only have this meaning if the code is SI_TIMER.
+type timerSiginfo struct {
+	signo   int32
+	_       int32 // si_errno
+	code    int32
+	_       int32
+	timerID int32
+	overrun int32
+	value   uint64
+	_       [96]byte
+}
+
+// A sigevent is a struct sigevent: how a POSIX timer notifies its process.
+type sigevent struct {
+	value  uint64 // returned in the siginfo
+	signo  int32
+	notify int32
+	tid    int32 // the receiver for SIGEV_THREAD_ID
+	_      [44]byte
 }

@@ -83,6 +83,8 @@ func (t *thread) doRead(req ioRequest, onReceive func(devices.Received)) result 
 		expirations := req.timerFD.expirations
 		req.timerFD.expirations = 0
 		return t.scatter(req, valueBytes(&expirations))
+	case req.signalFD != nil && t.hasPendingTimerSignal():
+		return t.observeSignalFDRead(req)
 	}
 
 	// The file is readable, and no other thread can drain it before the kernel runs the syscall.

@@ -112,6 +112,9 @@ func (t *thread) handleSignalStop(signal unix.Signal) unix.Signal {
 	if !ignoredByDefault.has(signal) && t.isSignalFromHost() {
 		t.sup.exitOnHostSignal(signal)
 	}
+	if t.hasPendingTimerSignal() {
+		t.observeSignalDelivery()
+	}
 
 	// With these registers, the kernel chooses between a restart and EINTR according to SA_RESTART.
 	if t.mustRestart {
@@ -244,6 +247,9 @@ func sysRtSigtimedwait(t *thread) result {
 		return fromErrno(unix.EINVAL)
 	}
 	if wanted := copyIn[sigset](t, t.arg(0)); t.readSignalState().pending&wanted != 0 {
+		if t.hasPendingTimerSignal() {
+			return t.observeSigtimedwait()
+		}
 		return passThrough // The kernel dequeues the signal without blocking.
 	}
 

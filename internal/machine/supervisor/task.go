@@ -50,6 +50,8 @@ type process struct {
 	image image
 	// realTimer is ITIMER_REAL, which alarm and setitimer share. It survives an exec, and a child gets its own.
 	realTimer *timer
+	// posixTimers are the timers from timer_create. An exec deletes them, and a child does not inherit them.
+	posixTimers posixTimerSet
 	// vforkParent is the thread that is blocked until this process execs or exits, or nil.
 	vforkParent *thread
 	// work estimates the real CPU time that the process has cost, in syscalls. See [syscallsPerTick].

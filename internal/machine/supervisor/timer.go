@@ -21,7 +21,7 @@ type timer struct {
 
 // A timerSetting is a struct itimerspec in nanoseconds.
 type timerSetting struct {
-	value    int64 // the time until the next expiration; 0 if the timer is disarmed
+	value    int64 // the time until the next expiration, negative if that is in the past; 0 if the timer is disarmed
 	interval int64 // 0 for a one-shot timer
 }
 
@@ -104,8 +104,11 @@ func (t *thread) readTimerSetting(addr, flags uint64, clockID int32) (timerSetti
 
 	setting := timerSetting{interval: t.readTimeout(addr), value: t.readTimeout(valueAddr)}
 	if setting.value != 0 && flags&unix.TIMER_ABSTIME != 0 {
-		// A time in the past expires at once, whereas 0 would disarm the timer.
-		setting.value = max(1, setting.value-t.sup.clock.read(clockID))
+		// A time in the past becomes negative, so a periodic timer keeps its phase and counts the missed expirations.
+		setting.value -= t.sup.clock.read(clockID)
+		if setting.value == 0 {
+			setting.value = 1 // 0 would disarm the timer.
+		}
 	}
 	return setting, 0
 }

@@ -43,3 +43,30 @@ func TestAbsoluteTimerFD(t *testing.T) {
 	invalid := store(f, unix.ItimerSpec{Value: unix.Timespec{Nsec: second}})
 	require.Equal(t, fromErrno(unix.EINVAL), sysTimerfdSettime(f.enter(3, 0, invalid)))
 }
+
+func TestPeriodicTimerInThePastKeepsItsPhase(t *testing.T) {
+	f := newFixture(t)
+	d := f.addTimerFD(3, 0)
+	d.timerFD.clockID = unix.CLOCK_REALTIME
+	d.timerFD.timer.fire = func(n uint64) { d.timerFD.expirations += n }
+	spec := store(f, timerSetting{value: f.clock.wall() - 23, interval: 10}.itimerspec())
+	require.Equal(t, result(0), sysTimerfdSettime(f.enter(3, unix.TFD_TIMER_ABSTIME, spec)))
+
+	f.timers.fireExpired()
+	require.Equal(t, uint64(3), d.timerFD.expirations)
+	require.Equal(t, f.clock.now+7, f.timers.nextExpiry())
+}
+
+func TestDeletingAPosixTimerDisarmsIt(t *testing.T) {
+	f := newFixture(t)
+	event := store(f, sigevent{notify: SIGEV_NONE})
+	require.Equal(t, result(0), sysTimerCreate(f.enter(unix.CLOCK_MONOTONIC, event, store(f, int32(0)))))
+
+	const firstID = 0
+	spec := store(f, timerSetting{value: second}.itimerspec())
+	require.Equal(t, result(0), sysTimerSettime(f.enter(firstID, 0, spec)))
+	require.Equal(t, f.clock.now+second, f.timers.nextExpiry())
+
+	require.Equal(t, result(0), sysTimerDelete(f.enter(firstID)))
+	require.Empty(t, f.timers.armed)
+}

@@ -1,5 +1,6 @@
 // A probe prints the results of its calls. They must not depend on the real time, or on the order of threads.
 // Without optimization, GCC makes the calls of a sum from left to right.
+// To run itself again, a probe execs /proc/self/exe, because argv[0] is not its path under the supervisor.
 #define _GNU_SOURCE
 #include <arpa/inet.h>
 #include <dirent.h>

@@ -120,6 +120,7 @@ int main(int count, char **given) {
 	ON("segments") SHOW(setsockopt(socket(AF_INET, SOCK_DGRAM, 0), IPPROTO_UDP, UDP_SEGMENT, &(int){1200}, 4));
 	ON("scratch") open("/tmp/log", O_CREAT | O_WRONLY | O_DSYNC, 0600);
 	ON("call") SHOW(syscall(atoi(args[2]), 0, 0, 0));
+	ON("cpu-timer") SHOW(timer_create(CLOCK_PROCESS_CPUTIME_ID, 0, &(timer_t){0}));
 	ON("escape") escape(args[2], args[3], atoi(args[4]), atoi(args[5]));
 	ON("stuck") pthread_setname_np(THREAD(await_nothing()), "reader"), CHILD(setsid(); pause()), wait(0);
 	ON("crash") THREAD(name("worker"); follow_null()), pause();

@@ -16,7 +16,6 @@ import (
 	"sync"
 	"syscall"
 	"time"
-	"unsafe"
 )
 
 // A file begins with the length of its value. The value is on another page.
@@ -43,7 +42,7 @@ func Open(dir, bug string) (*Store, error) {
 	case "no-fsync-and-C-writes-a-file", "deadlock-and-C-writes-a-file":
 		C.log_start(C.CString(filepath.Join(dir, "starts.log")))
 	case "dropped-puts-after-unsupported-syscall", "deadlock-after-unsupported-syscall":
-		createTimer()
+		findMessageQueue()
 	case "needs-IPv6":
 		if _, err := syscall.Socket(syscall.AF_INET6, syscall.SOCK_STREAM, 0); err != nil {
 			return nil, err
@@ -54,10 +53,10 @@ func Open(dir, bug string) (*Store, error) {
 	return s, s.syncDir()
 }
 
-// createTimer makes a syscall that simulated machines do not support.
-func createTimer() syscall.Errno {
-	var timer int32
-	_, _, errno := syscall.Syscall(syscall.SYS_TIMER_CREATE, 0, 0, uintptr(unsafe.Pointer(&timer)))
+// findMessageQueue makes a syscall that simulated machines do not support.
+func findMessageQueue() syscall.Errno {
+	const key = 1 // The key 0 is IPC_PRIVATE, which would leave a new queue behind on a real kernel.
+	_, _, errno := syscall.Syscall(syscall.SYS_MSGGET, key, 0, 0)
 	return errno
 }
 
@@ -153,7 +152,7 @@ func (s *Store) countRequest() {
 	case "deadlock", "deadlock-after-unsupported-syscall", "deadlock-and-C-writes-a-file":
 		s.mu.Lock()
 	case "needs-unsupported-syscall":
-		if errno := createTimer(); errno != 0 {
+		if errno := findMessageQueue(); errno != 0 {
 			go func() { panic(errno) }() // Package http would recover it.
 		}
 	case "polls-with-sleep":
