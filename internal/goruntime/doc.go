@@ -1,7 +1,7 @@
-// Package goruntime changes the standard library of Go, so that a run in virtual time always repeats, and code in it
+// Package goruntime changes the standard library of Go, so that a run in virtual time is deterministic, and code in it
 // behaves more as on a real clock. The installed files stay as they are: the go command gets an overlay.
 //
-// All code that depends on the inside of Go's runtime is below this folder:
+// All code that depends on the inside of Go's runtime is below this directory:
 //
 //	SET/*.diff     edits of existing files, one diff for each topic
 //	SET/PKG/       files that are added to the package PKG of the standard library

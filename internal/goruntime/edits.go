@@ -12,7 +12,7 @@ import (
 	"strings"
 )
 
-// sets has a folder for each set of edits, and one with the edits of all sets.
+// sets has a directory for each set of edits, and one with the edits of all sets.
 //
 //go:embed common exact machine
 var sets embed.FS
@@ -25,9 +25,10 @@ var errUnknownRuntime = errors.New("raftcheck does not know the runtime of this 
 
 // A hunk replaces whole lines in a file of the standard library.
 type hunk struct {
-	place    string // in its diff, such as "exact/locks.diff:12"
-	file     string // such as "runtime/proc.go"
-	old, new string // each line ends with a newline
+	place string // in its diff, such as "exact/locks.diff:12"
+	file  string // such as "runtime/proc.go"
+	old   string // the lines to find, each with its newline
+	new   string // the lines that replace them
 }
 
 // changedFiles returns the text of each file that a set adds to the standard library in src, or changes there. The
@@ -37,12 +38,13 @@ func changedFiles(set, src string) (texts map[string]string, err error) {
 	if err := addEdits("common", src, texts); err != nil {
 		return nil, err
 	}
-	return texts, addEdits(set, src, texts)
+	err = addEdits(set, src, texts)
+	return texts, err
 }
 
-// addEdits adds the files and the diffs of one folder to texts.
-func addEdits(folder, src string, texts map[string]string) error {
-	return fs.WalkDir(sets, folder, func(name string, entry fs.DirEntry, err error) error {
+// addEdits adds the files and the diffs of one directory to texts.
+func addEdits(dir, src string, texts map[string]string) error {
+	return fs.WalkDir(sets, dir, func(name string, entry fs.DirEntry, err error) error {
 		if err != nil || entry.IsDir() {
 			return err
 		}
@@ -53,7 +55,7 @@ func addEdits(folder, src string, texts map[string]string) error {
 		if path.Ext(name) != ".diff" {
 			added := strings.TrimPrefix(string(text), "//go:build ignore\n")
 			// A package that this module also compiles has another import path in the standard library.
-			texts[strings.TrimPrefix(name, folder+"/")] = strings.ReplaceAll(added, `"`+ownPath+"/"+folder+"/", `"`)
+			texts[strings.TrimPrefix(name, dir+"/")] = strings.ReplaceAll(added, `"`+ownPath+"/"+dir+"/", `"`)
 			return nil
 		}
 		hunks, err := parseDiff(name, string(text))
@@ -75,10 +77,14 @@ func parseDiff(name, text string) (hunks []*hunk, err error) {
 	file := ""
 	for i, line := range strings.Split(strings.ReplaceAll(text, "\r\n", "\n"), "\n") {
 		place := fmt.Sprintf("%s:%d", name, i+1)
+		if line == "" || line[0] == '#' {
+			continue
+		}
+
 		switch {
-		case line == "" || line[0] == '#':
 		case strings.HasPrefix(line, "--- "):
-			file, h = strings.TrimPrefix(line, "--- "), nil
+			file = strings.TrimPrefix(line, "--- ")
+			h = nil
 		case strings.HasPrefix(line, "@@") && file != "":
 			h = &hunk{place: place, file: file}
 			hunks = append(hunks, h)

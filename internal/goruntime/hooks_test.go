@@ -99,7 +99,8 @@ func TestHooksMatchTheRuntime(t *testing.T) {
 	links := regexp.MustCompile(`//go:linkname (\w+) (\S+)\.(\w+)\nvar `).FindAllStringSubmatch(string(text), -1)
 	require.Len(t, links, strings.Count(string(text), "\nvar "), "each variable has a go:linkname")
 	for _, link := range links {
-		own, pkg, name := link[1], link[2], link[3]
+		own := link[1]
+		pkg, name := link[2], link[3]
 		require.NotNil(t, packages[pkg][name], "the changed package %s has no variable %s with a type", pkg, name)
 		require.Equal(t, packages[pkg].layout(packages[pkg][name]), hooks.layout(hooks[own]), "hooks.%s", own)
 	}

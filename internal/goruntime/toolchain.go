@@ -22,15 +22,15 @@ var tested = []string{"go1.26", "go1.27"}
 // A Toolchain is a version of Go whose standard library is partly replaced.
 type Toolchain struct {
 	Go    string            // the go command
-	Env   []string          // variables that it needs
+	Env   []string          // the environment variables that the command needs
 	Files map[string]string // replacements by the path of the originals
-	Note  string            // says that it is not the installed version, or not a tested one; or is ""
+	Note  string            // a warning if the version is not the installed one or is untested
 
 	flags string // GOFLAGS of the user
 }
 
-// Exact returns the current version of Go with a runtime in which a run in virtual time always repeats if
-// it has the same seed. It writes files to dir. If the current version has another runtime, the go command
+// Exact returns the current version of Go with a runtime in which a run in virtual time is determined by
+// its seed. It writes files to dir. If the current version has another runtime, the go command
 // downloads one that fits.
 func Exact(dir string) (*Toolchain, error) { return withEdits("exact", dir) }
 
@@ -56,19 +56,28 @@ func edit(set, dir string, env ...string) (*Toolchain, error) {
 	if err != nil {
 		return nil, fmt.Errorf("go env: %w", err)
 	}
-	t := &Toolchain{Go: "go", Files: map[string]string{}, Note: noteOn(settings.GOVERSION), flags: settings.GOFLAGS}
+	t := &Toolchain{
+		Go:    "go",
+		Files: map[string]string{},
+		Note:  versionNote(settings.GOVERSION),
+		flags: settings.GOFLAGS,
+	}
+
 	goroot := settings.GOROOT
-	// The go command does not replace files in a version that it has downloaded, except through a link.
-	// The link keeps the name of the directory, because package bubble recognizes the standard library by it.
+	// The go command does not replace files in the module cache, where downloaded toolchains are, except through a
+	// symbolic link. The link keeps the name of the directory, because package bubble recognizes the standard library
+	// by it.
 	if rel, err := filepath.Rel(settings.GOMODCACHE, goroot); err == nil && filepath.IsLocal(rel) {
 		link := filepath.Join(dir, filepath.Base(goroot))
 		if err := os.Symlink(goroot, link); err != nil {
 			return nil, err
 		}
-		goroot, t.Go = link, filepath.Join(link, "bin", "go")
+		goroot = link
+		t.Go = filepath.Join(link, "bin", "go")
 		path := filepath.Dir(t.Go) + string(filepath.ListSeparator) + os.Getenv("PATH")
 		t.Env = []string{"GOROOT=" + link, "GOTOOLCHAIN=local", "PATH=" + path}
 	}
+
 	src := filepath.Join(goroot, "src")
 	texts, err := changedFiles(set, src)
 	if err != nil {
@@ -84,9 +93,9 @@ func edit(set, dir string, env ...string) (*Toolchain, error) {
 	return t, nil
 }
 
-// noteOn returns a note if a version of Go is not tested, and otherwise "". The edits can fit a runtime that has new
-// sources of chance.
-func noteOn(goVersion string) string {
+// versionNote returns a note if a version of Go is not tested, and otherwise "". The edits can fit a runtime that has
+// new sources of nondeterminism.
+func versionNote(goVersion string) string {
 	name, _, _ := strings.Cut(goVersion, " ") // Experiments follow the name.
 	if slices.Contains(tested, version.Lang(name)) {
 		return ""

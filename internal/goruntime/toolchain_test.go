@@ -59,9 +59,9 @@ func TestErrorOfTheDiskIsNoOtherVersion(t *testing.T) {
 
 func TestUntestedVersionGetsNote(t *testing.T) {
 	for _, known := range []string{fitting, "go1.26.0", "go1.27rc1", "go1.26.8 X:nodwarf5", "go1.26.8-X:nodwarf5"} {
-		require.Empty(t, noteOn(known), known)
+		require.Empty(t, versionNote(known), known)
 	}
 	for _, unknown := range []string{"go1.28rc1", "go1.28.3", "devel go1.28-abcdef"} {
-		require.Contains(t, noteOn(unknown), "With "+unknown+", a seed may not repeat")
+		require.Contains(t, versionNote(unknown), "With "+unknown+", a seed may not repeat")
 	}
 }

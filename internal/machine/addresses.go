@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/raftcheck/raftcheck/internal/goruntime/machine/raftcheck/protocol"
 )
 
 // A refusal is an attempt of a machine to connect to an address where nothing listens.
@@ -89,7 +91,7 @@ func (in *instance) noteDial(to *Machine, address netip.AddrPort) {
 	}
 
 	in.probes = nil
-	if in.number == in.cluster.config.Servers {
+	if in.isClient() {
 		in.cluster.clientPorts[address.Port()] = true
 		in.cluster.clientDialedAt = in.cluster.net.Now()
 	}
@@ -119,4 +121,20 @@ func (m *Machine) IsClosedToClients() bool {
 	}
 	isOpen := m.instance != nil && slices.ContainsFunc(m.instance.sockets.listeners, isForClients)
 	return len(m.cluster.clientPorts) > 0 && !isOpen
+}
+
+// Host returns the IPv4 address of the machine with a number.
+func Host(number int) string { return addressOf(protocol.FirstAddress + int64(number)).String() }
+
+func addressOf(ip int64) netip.Addr {
+	return netip.AddrFrom4([4]byte{byte(ip >> 24), byte(ip >> 16), byte(ip >> 8), byte(ip)})
+}
+
+// hostsFile returns the content of /etc/hosts.
+func (c *Cluster) hostsFile() []byte {
+	text := []byte("127.0.0.1 localhost\n")
+	for i := range c.machines {
+		text = fmt.Appendf(text, "%s server%d\n", Host(i), i)
+	}
+	return text
 }

@@ -23,10 +23,15 @@ func Locate(p programiface.Program, race bool) (Binaries, error) {
 	if b.Race && runtime.GOARCH != "amd64" {
 		return b, errors.New("raftcheck can run Program.Main with -race only on amd64; run this test without -race")
 	}
-	if b = b.kept(); p.Command != "" && err == nil {
-		if b.Main, err = FindCommand(p.Command); err == nil && p.UpgradeFrom != "" {
-			b.From, err = FindCommand(p.UpgradeFrom)
-		}
+
+	b = b.links()
+	if err != nil || p.Command == "" {
+		return b, err
+	}
+
+	b.Main, err = FindCommand(p.Command)
+	if err == nil && p.UpgradeFrom != "" {
+		b.From, err = FindCommand(p.UpgradeFrom)
 	}
 	return b, err
 }
@@ -43,23 +48,24 @@ func FindCommand(name string) (string, error) {
 	return filepath.Abs(path)
 }
 
-// kept returns the links to binaries in the cache.
-func (b Binaries) kept() Binaries {
+// links returns the links to binaries in the cache.
+func (b Binaries) links() Binaries {
 	b.Main = os.Getenv(variableOf(b.Main))
 	b.From = os.Getenv(variableOf(b.From))
 	b.Client = os.Getenv(variableOf(b.Client))
 	return b
 }
 
+// variableOf returns the environment variable that holds the path of the link to a cached binary.
 func variableOf(cached string) string {
 	return "RAFTCHECK_BINARY_" + filepath.Base(filepath.Dir(cached))
 }
 
-// keptDirs has the directories with the links as keys. Without a reference, such a directory would be removed early.
-var keptDirs sync.Map
+// linkDirs has the directories with the links as keys. Without a reference, such a directory would be removed early.
+var linkDirs sync.Map
 
-// keep makes the link to a binary that was just built, and records its checksum.
-func keep(cached string) error {
+// linkBinary makes the link to a binary that was just built, and records its checksum.
+func linkBinary(cached string) error {
 	content, err := os.ReadFile(cached)
 	if err != nil {
 		return err
@@ -68,9 +74,9 @@ func keep(cached string) error {
 	if err != nil {
 		return err
 	}
-	keptDirs.Store(&temp, nil)
+	linkDirs.Store(&temp, nil)
 	link := filepath.Join(temp.Dir, filepath.Base(cached))
-	if os.Link(cached, link) != nil { // Some file systems have no links.
+	if err := os.Link(cached, link); err != nil { // Some file systems have no links.
 		if err := os.WriteFile(link, content, 0o777); err != nil {
 			return err
 		}

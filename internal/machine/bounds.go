@@ -2,7 +2,6 @@ package machine
 
 import (
 	"fmt"
-	"strings"
 
 	"github.com/raftcheck/raftcheck/internal/disk"
 	"github.com/raftcheck/raftcheck/internal/goruntime/machine/raftcheck/protocol"
@@ -16,59 +15,69 @@ const (
 	diskSize = 256 << 20
 	// DiskMemory is the most bytes that a disk takes in the test. It has the cached and the durable content.
 	DiskMemory = 3 * diskSize
-	// mostUnsynced is the number of bytes after which the kernel writes them to the disk without a sync.
-	mostUnsynced = 32 << 20
-	// longestLine is the number of bytes after which a line of the output is broken.
-	longestLine = 64 << 10
-	// mostOutput is how many bytes are kept of what println and C code print.
-	mostOutput = 4 << 20
+	// maxUnsynced is the number of bytes after which the kernel writes them to the disk without a sync.
+	maxUnsynced = 32 << 20
+	// maxLineLength is the number of bytes after which a line of the output is broken.
+	maxLineLength = 64 << 10
+	// maxOutput is how many bytes are kept of what println and C code print.
+	maxOutput = 4 << 20
 )
 
-// hasRoom reports whether more bytes fit on the disk.
-func (in *instance) hasRoom(bytes int64) bool {
-	var waiting int64
-	for _, w := range in.waiting {
-		waiting += int64(len(w.data))
+// checkRoom reports whether more bytes fit on the disk. Like a kernel, it also writes dirty data back if there is too
+// much of it.
+func (in *instance) checkRoom(bytes int64) bool {
+	var queued int64
+	for _, w := range in.writeQueue {
+		queued += int64(len(w.data))
 	}
-	if waiting > mostUnsynced { // Otherwise they wait, because a sync that has begun must not cover them.
-		in.passOnWrites(nil, in.writes)
-		waiting = 0
+	if queued > maxUnsynced { // Otherwise the writes stay queued, because an fsync in progress must not cover them.
+		in.flushAllWrites()
+		queued = 0
 	}
-	bytes += waiting
+
+	used, unsynced := in.diskUsage()
+	if unsynced > maxUnsynced {
+		in.writeBack()
+	}
+
+	if used+queued+bytes > diskSize {
+		sentence := fmt.Sprintf("the program has filled its disk, so calls failed with ENOSPC. "+
+			"A simulated disk has %d MiB", diskSize>>20)
+		in.cluster.limits[in.describeLimit(sentence)] = protocol.Harmful
+		return false
+	}
+	return true
+}
+
+// diskUsage returns the bytes in all files, including unlinked files that are still open.
+func (in *instance) diskUsage() (used, unsynced int64) {
 	files := map[*disk.File]bool{}
 	for _, file := range in.files.disk.All() {
 		files[file] = true
 	}
 	for _, file := range in.openFiles {
-		files[file] = file != nil
-	}
-	var unsynced int64
-	for file, exists := range files {
-		if exists {
-			bytes, unsynced = bytes+file.Space(), unsynced+file.Unsynced()
+		if file != nil {
+			files[file] = true
 		}
 	}
-	if unsynced > mostUnsynced {
-		in.files.disk.SyncAll()
-		for _, file := range in.openFiles { // It may have no name.
-			if file != nil {
-				file.SyncData()
-			}
-		}
-		in.cluster.limits[fmt.Sprintf("a server had more than %d MiB without a sync, so its kernel wrote them to "+
-			"the disk", mostUnsynced>>20)] = protocol.Harmless
+
+	for file := range files {
+		used += file.Space()
+		unsynced += file.Unsynced()
 	}
-	if bytes > diskSize {
-		in.cluster.limits[in.describeLimit(fmt.Sprintf("the program has filled its disk, so calls failed with ENOSPC. "+
-			"A simulated disk has %d MiB", diskSize>>20))] = protocol.Harmful
-	}
-	return bytes <= diskSize
+	return used, unsynced
 }
 
-// withFirst returns the stacks of goroutines in an order that begins with one of them.
-func withFirst(stacks string, goroutine int64) string {
-	if at := strings.Index(stacks, fmt.Sprintf("\ngoroutine %d [", goroutine)); at >= 0 {
-		return stacks[at+1:] + "\n" + stacks[:at]
+// writeBack makes all files durable although the program has not asked for it.
+func (in *instance) writeBack() {
+	in.files.disk.SyncAll()
+	for _, file := range in.openFiles { // SyncAll does not reach unlinked files.
+		if file != nil {
+			file.SyncData()
+		}
 	}
-	return stacks
+
+	sentence := fmt.Sprintf("a server had more than %d MiB without a sync, so its kernel wrote them to the disk",
+		maxUnsynced>>20)
+	in.cluster.limits[sentence] = protocol.Harmless
 }

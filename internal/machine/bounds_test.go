@@ -47,7 +47,7 @@ func TestKernelWritesManyUnsyncedBytes(t *testing.T) {
 		b.start(0, "overwrite")
 		b.net.Sleep(time.Second)
 		b.kill(0)
-		require.Less(b, b.Machine(0).files.disk.Lookup("log").Unsynced(), int64(3*mostUnsynced))
+		require.Less(b, b.Machine(0).files.disk.Lookup("log").Unsynced(), int64(3*maxUnsynced))
 		require.Regexp(b, `^\[a server had more than 32 MiB without a sync[^\]]*disk\]$`, b.Limits())
 	})
 }
@@ -72,9 +72,9 @@ func TestOutputIsBounded(t *testing.T) {
 	onBench(t, 1, func(b *bench) {
 		output := b.run("flood")
 		require.True(b, strings.HasSuffix(output, "the end"))
-		require.InDelta(b, 40<<20+mostOutput, strings.Count(output, "x"), 10)
+		require.InDelta(b, 40<<20+maxOutput, strings.Count(output, "x"), 10)
 		for line := range strings.SplitSeq(output, "\n") {
-			require.LessOrEqual(b, len(line), longestLine)
+			require.LessOrEqual(b, len(line), maxLineLength)
 		}
 	})
 }

@@ -22,8 +22,9 @@ import (
 
 // Binaries are the paths of a program's parts after [Build].
 type Binaries struct {
-	Main, From string // From is "" if the program has no other version.
-	Client     string // the tests of the current directory
+	Main   string // the server
+	From   string // the version to upgrade from, or ""
+	Client string // the tests of the current directory
 	// Race means that Main and From are Go packages that were built with the race detector. The detector needs Go's
 	// ordinary runtime, so they run under a supervisor.
 	Race bool
@@ -41,7 +42,7 @@ func inCache(p programiface.Program, race bool) (b Binaries, err error) {
 		cache = os.TempDir()
 	}
 	path := func(target string) string {
-		key := sha256.Sum256([]byte(here + "\x00" + target + "\x00" + strings.Join(tags(), "")))
+		key := sha256.Sum256([]byte(here + "\x00" + target + "\x00" + strings.Join(tagFlags(), "")))
 		return filepath.Join(cache, "raftcheck", "programs", fmt.Sprintf("%x", key[:8]), "program")
 	}
 	variant := ""
@@ -55,8 +56,8 @@ func inCache(p programiface.Program, race bool) (b Binaries, err error) {
 	return b, nil
 }
 
-// tags returns the flag for the build tags of this test, if it has any.
-func tags() []string {
+// tagFlags returns the flag for the build tags of this test, if it has any.
+func tagFlags() []string {
 	if value := project.BuildSetting("-tags"); value != "" {
 		return []string{"-tags=" + value}
 	}
@@ -108,10 +109,23 @@ func Build(p programiface.Program, race bool, progress io.Writer) (Binaries, err
 	return Locate(p, race)
 }
 
+// A compiler runs the go command of a toolchain.
 type compiler struct {
 	*goruntime.Toolchain
 	progress io.Writer
 	race     bool
+}
+
+// waitForLock locks a directory, and waits while another process holds the lock.
+func waitForLock(dir string) (io.Closer, error) {
+	const retryDelay = 100 * time.Millisecond
+	for {
+		lock, err := process.Lock(dir)
+		if !errors.Is(err, process.ErrLocked) {
+			return lock, err
+		}
+		time.Sleep(retryDelay)
+	}
 }
 
 // build calls compile while no other test builds the same output.
@@ -120,10 +134,7 @@ func (c compiler) build(what, output string, compile func() error) error {
 	if err := os.MkdirAll(dir, 0o777); err != nil {
 		return err
 	}
-	lock, err := process.Lock(dir)
-	for ; errors.Is(err, process.ErrLocked); lock, err = process.Lock(dir) {
-		time.Sleep(100 * time.Millisecond)
-	}
+	lock, err := waitForLock(dir)
 	if err != nil {
 		return err
 	}
@@ -137,7 +148,7 @@ func (c compiler) build(what, output string, compile func() error) error {
 	if err := compile(); err != nil {
 		return fmt.Errorf("build %s: %w", what, err)
 	}
-	if err := keep(output); err != nil {
+	if err := linkBinary(output); err != nil {
 		return err
 	}
 	now := time.Now()
@@ -157,23 +168,34 @@ func removeUnused(cache string) {
 	}
 }
 
-// buildFlags make a program the same in each folder. They also undo flags in GOFLAGS that a simulation cannot have.
+// buildFlags make a program independent of its directory. They also undo flags in GOFLAGS that a simulation cannot
+// have.
 var buildFlags = []string{"-trimpath", "-buildvcs=false", "-race=false", "-cover=false", "-ldflags=-w"}
 
 // server compiles a main package in a form that [programiface.Program.Main] describes.
 func (c compiler) server(main, output string) error {
-	dir, target, flags := ".", main, tags()
-	if info, err := os.Stat(main); err == nil && info.IsDir() {
-		dir, target = main, "."
-	} else if filepath.IsAbs(main) || strings.HasPrefix(main, ".") {
+	dir := "."
+	target := main
+	flags := tagFlags()
+
+	info, err := os.Stat(main)
+	importPath, _, hasVersion := strings.Cut(main, "@")
+	switch {
+	case err == nil && info.IsDir():
+		dir = main
+		target = "."
+	case filepath.IsAbs(main) || strings.HasPrefix(main, "."):
 		here, _ := os.Getwd()
 		return fmt.Errorf("want the directory of a main package, relative to %s: %w", here, cmp.Or(err, os.ErrInvalid))
-	} else if path, _, hasVersion := strings.Cut(main, "@"); hasVersion {
-		dir, target, flags = filepath.Dir(output), path, append(flags, "-mod=mod")
+	case hasVersion:
+		dir = filepath.Dir(output)
+		target = importPath
+		flags = append(flags, "-mod=mod")
 		if err := c.require(dir, main); err != nil {
 			return err
 		}
 	}
+
 	if err := c.watchSources(dir, target, flags); err != nil {
 		if target == main && target != "." { // go mod tidy removes what only the main package of a dependency needs.
 			return fmt.Errorf("%w\nIf Main is a package of another module, first run: go get -tool %s", err, main)
@@ -184,7 +206,7 @@ func (c compiler) server(main, output string) error {
 	if c.race {
 		flags = append(flags, "-race")
 	}
-	_, err := c.run(dir, slices.Concat([]string{"build", "-o", output}, flags, []string{target})...)
+	_, err = c.run(dir, slices.Concat([]string{"build", "-o", output}, flags, []string{target})...)
 	return err
 }
 
@@ -205,14 +227,15 @@ func (c compiler) require(dir, main string) error {
 func (c compiler) watchSources(dir, target string, flags []string) error {
 	const format = `{{if not .DepOnly}}{{.Name}}{{"\n"}}{{end}}` +
 		`{{with .Module}}{{if or .Main (and .Replace (not .Replace.Version))}}{{$.Dir}}{{end}}{{end}}`
-	out, err := c.run(dir, append(append([]string{"list", "-deps", "-f", format}, flags...), target)...)
+	out, err := c.run(dir, slices.Concat([]string{"list", "-deps", "-f", format}, flags, []string{target})...)
 	if err != nil {
 		return err
 	}
 	for line := range strings.Lines(out) {
-		switch line = strings.TrimSpace(line); {
+		line = strings.TrimSpace(line)
+		switch {
 		case filepath.IsAbs(line):
-			os.ReadDir(line)
+			os.ReadDir(line) // makes the directory an input of the cached test result
 		case line != "" && line != "main":
 			return fmt.Errorf("want a main package, got package %s", line)
 		}
@@ -220,8 +243,9 @@ func (c compiler) watchSources(dir, target string, flags []string) error {
 	return nil
 }
 
+// client compiles the tests of the current directory, which contain the client.
 func (c compiler) client(output string) error {
-	args := append([]string{"test", "-c", "-vet=off", "-o", output}, append(tags(), buildFlags...)...)
+	args := append([]string{"test", "-c", "-vet=off", "-o", output}, append(tagFlags(), buildFlags...)...)
 	_, err := c.run(".", append(args, ".")...)
 	return err
 }
@@ -230,9 +254,11 @@ func (c compiler) client(output string) error {
 func (c compiler) run(dir string, args ...string) (string, error) {
 	var failure bytes.Buffer
 	command := exec.Command(c.Go, args...)
-	command.Dir, command.Stderr = dir, &failure
+	command.Dir = dir
+	command.Stderr = &failure
 	command.Env = append(command.Environ(), c.Env...)
-	if args[0] == "mod" || args[0] == "get" || strings.Contains(strings.Join(args, " "), "-mod=mod") {
+	editsModule := args[0] == "mod" || args[0] == "get" || strings.Contains(strings.Join(args, " "), "-mod=mod")
+	if editsModule {
 		command.Env = append(command.Env, "GOWORK=off")
 	}
 	out, err := command.Output()

@@ -20,8 +20,9 @@ const Confiner = project.Module + "/internal/machine/confine"
 // The program may ignore the protocol, and write anything into the shared memory at any time. Then a step returns
 // other data or an error. The methods are not safe for concurrent use.
 type Confined struct {
-	process       *osProcess
-	sent, printed []byte
+	process *osProcess
+	sent    []byte // the buffer for Step.Sent
+	printed []byte // the buffer for Step.Printed
 }
 
 // PrepareConfined must be called outside of a bubble, before [StartConfined].
@@ -31,7 +32,7 @@ func PrepareConfined() { process.OnPermanentThread(func() {}) }
 // The seed decides all its random choices.
 func StartConfined(path string, seed uint64) (*Confined, error) {
 	dir := filepath.Dir(path)
-	// Other texts would move the objects in the heap, and with them the garbage collections.
+	// The paths are relative, because their lengths affect the heap layout and thus when garbage is collected.
 	command := Command{Path: "./" + filepath.Base(Confiner), Args: []string{"confine"}, Dir: dir}
 	env := []string{
 		fmt.Sprintf("%s=%016x", protocol.Variable, seed), "GOMAXPROCS=1", "GOGC=400", "TZ=UTC",
@@ -46,8 +47,10 @@ func StartConfined(path string, seed uint64) (*Confined, error) {
 
 // A Step is what a confined program has done until all its goroutines waited. The slices are valid until the next step.
 type Step struct {
-	// Sent is what it has written to the socket, and Printed its output.
-	Sent, Printed []byte
+	// Sent is what it has written to the socket.
+	Sent []byte
+	// Printed is its output.
+	Printed []byte
 	// Timer is the age of the process at which its next timer fires, or 0.
 	Timer time.Duration
 	// Took is the real time of the step.
@@ -56,8 +59,8 @@ type Step struct {
 	Exit *Exit
 }
 
-// largestStep is how many bytes a confined program may write in one step.
-const largestStep = 256 << 20
+// maxStepOutput is how many bytes a confined program may write in one step.
+const maxStepOutput = 256 << 20
 
 // Step sets the clocks, writes data to the socket, and lets the program run for at most the timeout in real time. age
 // is the virtual time since its start. After an exit, only [Confined.Kill] may be called.
@@ -69,33 +72,49 @@ func (c *Confined) Step(age time.Duration, wall time.Time, data []byte, timeout 
 	}()
 	p := c.process
 	p.inbox.Clear()
-	if len(data) > 0 && !p.inbox.Append(protocol.Record{Kind: protocol.Data, Data: data}) {
-		return Step{Exit: &Exit{Err: fmt.Errorf("it cannot receive %d bytes at once", len(data))}}
+	if len(data) > 0 {
+		fits := p.inbox.Append(protocol.SocketRecord(protocol.Data, protocol.ControlSocket, data))
+		if !fits {
+			return Step{Exit: &Exit{Err: fmt.Errorf("it cannot receive %d bytes at once", len(data))}}
+		}
 	}
-	p.inbox.Append(protocol.Record{Kind: protocol.Step, A: int64(time.Second + age), B: wall.UnixNano()})
+	p.inbox.Append(protocol.StepArgs{Monotonic: int64(initialUptime + age), Wall: wall.UnixNano()}.Record())
 	p.waited = 0
-	s.Exit = p.run(timeout)
-	s.Took, c.sent, c.printed = p.waited, c.sent[:0], c.printed[:0]
-	size, isIdle := 0, false
+	exit := p.run(timeout)
+	return c.readStep(exit)
+}
+
+// readStep collects the results of a step from the outbox. It panics if the program has corrupted the outbox.
+func (c *Confined) readStep(exit *Exit) Step {
+	const headerSize = 32 // counted so that empty records also reach the limit
+	p := c.process
+	s := Step{Exit: exit, Took: p.waited}
+	c.sent = c.sent[:0]
+	c.printed = c.printed[:0]
+	size := 0
+	isIdle := false
 	for r := range p.outbox.All() {
-		if size += 32 + len(r.Data); size > largestStep {
-			return Step{Exit: &Exit{Err: fmt.Errorf("it has written more than %d MiB at once", largestStep>>20)}}
+		size += headerSize + len(r.Data)
+		if size > maxStepOutput {
+			return Step{Exit: &Exit{Err: fmt.Errorf("it has written more than %d MiB at once", maxStepOutput>>20)}}
 		}
 		switch {
-		case r.Kind == protocol.Data && r.A == 0:
+		case r.Kind == protocol.Data && r.Socket() == protocol.ControlSocket:
 			c.sent = append(c.sent, r.Data...)
 		case r.Kind == protocol.Print:
 			c.printed = append(c.printed, r.Data...)
 		case r.Kind == protocol.Idle:
-			if isIdle = true; r.A != 0 {
-				s.Timer = max(1, min(time.Duration(r.A), never)-time.Second)
+			isIdle = true
+			if wakeup := r.Idle().Wakeup; wakeup != 0 {
+				s.Timer = max(1, min(time.Duration(wakeup), never)-initialUptime)
 			}
 		}
 	}
 	if s.Exit == nil && !isIdle {
 		s.Exit = &Exit{Err: errors.New("it has ended a step while it was still running")}
 	}
-	s.Sent, s.Printed = c.sent, append(c.printed, p.output...)
+	s.Sent = c.sent
+	s.Printed = append(c.printed, p.output...)
 	return s
 }
 

@@ -10,15 +10,20 @@ import (
 
 	"github.com/raftcheck/raftcheck/internal/goruntime/machine/raftcheck/protocol"
 	"github.com/raftcheck/raftcheck/labrpc"
-	"github.com/raftcheck/raftcheck/labrpc/trace"
 )
+
+// This file is the part of TCP that a kernel runs even while its process is paused or dead: the handshake, FIN and RST.
+// The socket API and the buffers are in the process, in package devices. Each direction of a connection is a
+// labrpc.Stream, which orders and retransmits packets, so there are no sequence numbers here.
+//
+// The network runs arrival callbacks without Cluster.mu, so they lock it. All other unexported code requires it.
 
 // sockets are the stream sockets of a process.
 type sockets struct {
-	ends      map[int64]*end // that are open, by their numbers in records
-	listeners []listener
-	accepted  int64  // number of connections so far
-	emptied   []*end // in this step; they may have to announce their windows
+	endpoints     map[int64]*endpoint // the open endpoints, by their numbers in records
+	listeners     []listener
+	accepted      int64       // the number of incoming connections so far
+	windowUpdates []*endpoint // the endpoints whose receive windows have opened in this step
 }
 
 type listener struct {
@@ -26,59 +31,67 @@ type listener struct {
 	address string
 }
 
-// An end is one end of a connection. Packets are addressed to ends and not to ports, so a late packet never reaches a
-// later connection.
-type end struct {
+// An endpoint is one side of a connection. Packets are addressed to endpoints rather than ports, so a late packet never
+// reaches a later connection.
+type endpoint struct {
 	*instance
 	socket  int64          // its number in records
-	peer    *end           // nil until the other machine has seen the connection
+	peer    *endpoint      // nil until the other machine has seen the connection
 	stream  *labrpc.Stream // to the peer; nil if both ends are on one machine
 	name    string         // for the trace, such as "TCP 2380"
-	decoder *decoder       // or nil
+	decoder *decoder       // nil unless the connection is decoded
 	options protocol.Options
 	flow
 	timers
 
-	isFinished bool // it sends no more data
-	isClosed   bool
-	isReset    bool // it has sent RST
-	isGone     bool // it sends no packet again
+	sentFIN     bool // it has sent FIN
+	isClosed    bool // the process no longer has the socket
+	sentRST     bool // it has sent RST
+	isForgotten bool // the kernel has forgotten the connection, and retransmits nothing
 }
 
-// packetNames are the names of packets without data in the trace.
-var packetNames = map[protocol.Kind]string{
-	protocol.Dial: " SYN", protocol.Connected: " SYN-ACK", protocol.Finish: " FIN", protocol.Reset: " RST",
-	protocol.Window: " window", probe: " keep-alive", probeAnswer: " ACK",
-}
+// applyToNetwork applies a record about a socket.
+func (in *instance) applyToNetwork(r protocol.Record) {
+	if r.Kind == protocol.Datagram {
+		in.sendDatagram(r.Datagram())
+		return
+	}
 
-// repeatOnNetwork repeats a record about a socket.
-func (in *instance) repeatOnNetwork(r protocol.Record) {
-	e := in.sockets.ends[r.A]
+	socket := r.Socket()
+	e := in.sockets.endpoints[socket] // nil for a connection that has been reset, whose records are dropped
 	switch {
-	case r.Kind == protocol.Datagram:
-		in.sendDatagram(r)
-	case r.Kind == protocol.Data && r.A == 0:
+	case r.Kind == protocol.Data && socket == protocol.ControlSocket:
 		data := bytes.Clone(r.Data)
-		in.outside(func() { in.events.Received(data) })
+		in.runUnlocked(func() { in.events.Received(data) })
 	case r.Kind == protocol.Listen:
-		in.sockets.listeners = append(in.sockets.listeners, listener{r.A, string(r.Data)})
-		in.noteListen(string(r.Data))
+		address := string(r.Data)
+		in.sockets.listeners = append(in.sockets.listeners, listener{number: socket, address: address})
+		in.noteListen(address)
 	case r.Kind == protocol.Dial:
-		in.dial(r.A, string(r.Data[:r.B]), string(r.Data[r.B:]))
-	case r.Kind == protocol.Close && e == nil:
-		in.sockets.listeners = slices.DeleteFunc(in.sockets.listeners, func(l listener) bool { return l.number == r.A })
-	case e == nil: // The connection was reset meanwhile.
-	case r.Kind == protocol.Data:
+		dial := r.Dial()
+		in.dial(socket, dial.From, dial.To)
+	case e != nil:
+		e.apply(r)
+	case r.Kind == protocol.Close:
+		isClosed := func(l listener) bool { return l.number == socket }
+		in.sockets.listeners = slices.DeleteFunc(in.sockets.listeners, isClosed)
+	}
+}
+
+// apply applies a record about an open connection.
+func (e *endpoint) apply(r protocol.Record) {
+	switch r.Kind {
+	case protocol.Data:
 		e.sendData(bytes.Clone(r.Data))
-	case r.Kind == protocol.Finish:
-		e.finish()
-	case r.Kind == protocol.Consumed:
-		e.consume(r.B)
-	case r.Kind == protocol.SetOptions:
+	case protocol.Finish:
+		e.sendFIN()
+	case protocol.Consumed:
+		e.consume(r.Consumed().Bytes)
+	case protocol.SetOptions:
 		copy(e.options.Bytes(), r.Data)
 		e.announceWindow()
-		e.watch()
-	default:
+		e.armTimer()
+	case protocol.Close:
 		e.release()
 	}
 }
@@ -93,37 +106,20 @@ func (in *instance) machineAt(address netip.Addr) *Machine {
 	return in.Machine
 }
 
-// message describes a packet for the trace.
-func (in *instance) message(name string, data []byte) *trace.Message {
-	m := &trace.Message{Method: name, Size: len(data)}
-	if in.cluster.config.Contents && len(data) > 0 {
-		m.Content = preview(data)
+// sendDatagram sends a UDP datagram to whichever process runs on the other machine when it arrives.
+func (in *instance) sendDatagram(sent protocol.DatagramArgs) {
+	to := in.machineAt(addressOf(sent.RemoteIP))
+	received := protocol.DatagramArgs{
+		LocalPort:  sent.RemotePort,
+		RemoteIP:   protocol.FirstAddress + int64(in.number),
+		RemotePort: sent.LocalPort,
+		Data:       bytes.Clone(sent.Data),
 	}
-	return m
-}
 
-// preview returns the beginning of data as text. A dot stands for bytes that cannot be printed.
-func preview(data []byte) string {
-	const longest = 120
-	var text []byte
-	for _, b := range data[:min(len(data), longest)] {
-		if b >= ' ' && b <= '~' {
-			text = append(text, b)
-		} else if !bytes.HasSuffix(text, []byte(".")) {
-			text = append(text, '.')
-		}
-	}
-	return string(text)
-}
-
-func (in *instance) sendDatagram(r protocol.Record) {
-	to := in.machineAt(addressOf(r.B))
-	arrived := protocol.Record{
-		Kind: protocol.Datagram, A: r.C, B: protocol.FirstAddress + int64(in.number), C: r.A, Data: bytes.Clone(r.Data),
-	}
-	in.node.Transmit(to.number, in.message(fmt.Sprint("UDP ", r.C), r.Data), func() {
+	message := in.message(fmt.Sprint("UDP ", sent.RemotePort), sent.Data)
+	in.node.Transmit(to.number, message, func() {
 		defer to.lock()()
-		to.tell(arrived)
+		to.post(received.Record())
 	})
 }
 
@@ -132,7 +128,7 @@ func (in *instance) dial(socket int64, from, address string) {
 	parsed, _ := netip.ParseAddrPort(address)
 	to := in.machineAt(parsed.Addr())
 	in.noteDial(to, parsed)
-	e := in.newEnd(socket, to, fmt.Sprint("TCP ", parsed.Port()))
+	e := in.newEndpoint(socket, to, fmt.Sprint("TCP ", parsed.Port()))
 	e.transmit(protocol.Dial, nil, func() {
 		if !e.isClosed && to.instance != nil {
 			to.instance.accept(e, address, from)
@@ -140,55 +136,76 @@ func (in *instance) dial(socket int64, from, address string) {
 	})
 }
 
-func (in *instance) newEnd(socket int64, to *Machine, name string) *end {
+func (in *instance) newEndpoint(socket int64, to *Machine, name string) *endpoint {
 	now := in.cluster.net.Now()
-	e := &end{
-		instance: in, socket: socket, name: name,
-		options: protocol.Options{ReceiveBuffer: protocol.ReceiveBuffer, ResetsOnClose: true}, // until it is accepted
-		flow:    flow{window: protocol.ReceiveBuffer}, timers: timers{heardAt: now, waitsSince: now},
+	e := &endpoint{
+		instance: in,
+		socket:   socket,
+		name:     name,
+		options:  protocol.Options{ReceiveBuffer: protocol.ReceiveBuffer, ResetsOnClose: true}, // until it is accepted
+		flow:     flow{window: protocol.ReceiveBuffer},
+		timers:   timers{heardAt: now, waitsSince: now},
 	}
 	if to != in.Machine {
-		e.stream, e.windows = in.node.Stream(to.number, e.refused), in.node.Stream(to.number, func() {})
+		e.stream = in.node.Stream(to.number, e.onRefused)
+		e.windows = in.node.Stream(to.number, func() {})
 	}
-	in.sockets.ends[socket] = e
+	in.sockets.endpoints[socket] = e
 	return e
 }
 
-// refused is called when a packet has found that the process of the other end has ended.
-func (e *end) refused() {
+// onRefused is the network's callback for a packet that finds the peer's process gone. The result is a reset, unless
+// both sides have shut down in order and only the FIN was outstanding.
+func (e *endpoint) onRefused() {
 	defer e.lock()()
-	if onlyFinish := e.isFinished && e.peer != nil && e.sent == e.peer.received; !onlyFinish || !e.peer.isClosed {
-		e.receive(protocol.Reset, nil)
-	}
-}
-
-// accept answers the first packet of a connection.
-func (in *instance) accept(dialer *end, address, from string) {
-	in.sockets.accepted++
-	e := in.newEnd(-in.sockets.accepted, dialer.Machine, dialer.name)
-	e.peer, dialer.peer = dialer, e
-	parsed, _ := netip.ParseAddrPort(address)
-	dialer.decoder, e.decoder = in.cluster.decoding.connect(dialer.number, in.number, int(parsed.Port()))
-	everywhere := fmt.Sprint("0.0.0.0:", parsed.Port())
-	var listeners []listener // several with SO_REUSEPORT
-	for _, l := range in.sockets.listeners {
-		if l.address == address || l.address == everywhere && parsed.IsValid() {
-			listeners = append(listeners, l)
-		}
-	}
-	if len(listeners) > 0 {
-		l := listeners[in.sockets.accepted%int64(len(listeners))]
-		in.tell(protocol.Record{Kind: protocol.Incoming, A: e.socket, B: l.number, Data: []byte(from)})
-		e.send(protocol.Connected)
-		in.hasAcceptedClient = in.hasAcceptedClient || dialer.number == in.cluster.config.Servers
+	onlyFINOutstanding := e.sentFIN && e.peer != nil && e.sent == e.peer.received
+	if onlyFINOutstanding && e.peer.isClosed {
 		return
 	}
-	in.cluster.refusals[refusal{dialer.number, address}] = in.cluster.net.Now()
-	e.reset()
+	e.receive(protocol.Reset, nil)
 }
 
-// transmit sends a packet, and calls arrive at the other end.
-func (e *end) transmit(kind protocol.Kind, data []byte, arrive func()) {
+// accept answers a SYN with SYN-ACK, or with RST if nothing listens at the address.
+func (in *instance) accept(dialer *endpoint, address, from string) {
+	in.sockets.accepted++
+	e := in.newEndpoint(-in.sockets.accepted, dialer.Machine, dialer.name) // Positive numbers belong to the process.
+	e.peer = dialer
+	dialer.peer = e
+	parsed, _ := netip.ParseAddrPort(address)
+	dialer.decoder, e.decoder = in.cluster.decoding.connect(dialer.number, in.number, int(parsed.Port()))
+
+	listeners := in.sockets.listenersAt(address)
+	if len(listeners) == 0 {
+		in.cluster.refusals[refusal{from: dialer.number, address: address}] = in.cluster.net.Now()
+		e.reset()
+		return
+	}
+
+	l := listeners[in.sockets.accepted%int64(len(listeners))]
+	in.post(protocol.IncomingArgs{Socket: e.socket, Listener: l.number, From: []byte(from)}.Record())
+	e.send(protocol.Connected)
+	if dialer.isClient() {
+		in.hasAcceptedClient = true
+	}
+}
+
+// listenersAt returns the listeners that match an address. With SO_REUSEPORT, there can be several.
+func (s *sockets) listenersAt(address string) []listener {
+	parsed, _ := netip.ParseAddrPort(address) // invalid for a Unix socket
+	wildcard := fmt.Sprint("0.0.0.0:", parsed.Port())
+
+	var matches []listener
+	for _, l := range s.listeners {
+		if l.address == address || (parsed.IsValid() && l.address == wildcard) {
+			matches = append(matches, l)
+		}
+	}
+	return matches
+}
+
+// transmit sends a packet, and calls arrive with Cluster.mu held when the packet reaches the peer. Within one machine,
+// that happens immediately.
+func (e *endpoint) transmit(kind protocol.Kind, data []byte, arrive func()) {
 	if e.stream == nil {
 		arrive()
 		return
@@ -200,83 +217,89 @@ func (e *end) transmit(kind protocol.Kind, data []byte, arrive func()) {
 }
 
 // send sends a packet without data.
-func (e *end) send(kind protocol.Kind) {
+func (e *endpoint) send(kind protocol.Kind) {
 	e.transmit(kind, nil, func() { e.peer.receive(kind, nil) })
 }
 
-func (e *end) receive(kind protocol.Kind, data []byte) {
-	e.hear()
+// receive handles a packet from the peer. An endpoint that is no longer open answers data and SYN-ACK with RST.
+func (e *endpoint) receive(kind protocol.Kind, data []byte) {
+	e.notePeerAlive()
 	switch needsAnswer := kind == protocol.Data || kind == protocol.Connected; {
-	case e.hasEnded || e.isGone:
+	case e.hasEnded || e.isForgotten:
 		if needsAnswer {
-			e.sendOnce(protocol.Reset)
+			e.sendUnreliable(protocol.Reset)
 		}
 	case e.isClosed:
 		if needsAnswer {
 			e.send(protocol.Reset)
 		}
 	case kind == protocol.Reset:
-		e.fail(0)
+		e.fail(0) // The state of the socket decides the error.
 	default:
 		e.received += int64(len(data))
 		e.decoder.receive(data)
-		e.tell(protocol.Record{Kind: kind, A: e.socket, Data: data})
+		e.post(protocol.SocketRecord(kind, e.socket, data))
 	}
 }
 
 // fail ends the connection with an error for the program. See [protocol.Reset].
-func (e *end) fail(err syscall.Errno) {
-	e.tell(protocol.Record{Kind: protocol.Reset, A: e.socket, B: int64(err)})
+func (e *endpoint) fail(err syscall.Errno) {
+	e.post(protocol.ResetArgs{Socket: e.socket, Errno: int64(err)}.Record())
 	e.close()
 	e.stopRetries()
 }
 
-// release closes the end as Linux does after a call of close, or at the end of a process.
-func (e *end) release() {
+// release closes the endpoint as Linux does in close(2) or at process exit. It aborts the connection if SO_LINGER asks
+// for that, if data is unread, or if the handshake is incomplete. Otherwise it sends FIN.
+func (e *endpoint) release() {
 	if e.options.ResetsOnClose || e.consumed < e.received || e.peer == nil {
 		e.reset()
 		return
 	}
-	e.finish()
+	e.sendFIN()
 	e.close()
 }
 
-func (e *end) finish() {
-	if !e.isFinished {
-		e.isFinished = true
+// sendFIN shuts down the sending direction, once.
+func (e *endpoint) sendFIN() {
+	if !e.sentFIN {
+		e.sentFIN = true
 		e.send(protocol.Finish)
 	}
 }
 
-// reset closes this end, and makes the other one fail.
-func (e *end) reset() {
-	if e.close(); e.peer != nil {
-		e.isReset = true
+// reset closes this endpoint, and makes the other one fail.
+func (e *endpoint) reset() {
+	e.close()
+	if e.peer != nil {
+		e.sentRST = true
 		e.send(protocol.Reset)
 	} else {
 		e.stopRetries()
 	}
 }
 
-func (e *end) close() {
+// close detaches the endpoint from its process. Packets that it has sent are still retransmitted.
+func (e *endpoint) close() {
 	e.isClosed = true
 	e.stopTimer()
 	e.decoder.close()
-	delete(e.sockets.ends, e.socket)
+	delete(e.sockets.endpoints, e.socket)
 }
 
-func (e *end) stopRetries() {
+// stopRetries makes the kernel forget the connection, so that lost packets stay lost.
+func (e *endpoint) stopRetries() {
 	if e.stream != nil {
-		e.isGone = true
+		e.isForgotten = true
 		e.stream.Close()
 		e.windows.Close()
 	}
 }
 
-// remoteEnds returns the open ends of connections to other machines, in a fixed order.
-func (in *instance) remoteEnds() (ends []*end) {
-	for _, socket := range slices.Sorted(maps.Keys(in.sockets.ends)) {
-		if e := in.sockets.ends[socket]; e.stream != nil {
+// remoteEndpoints returns the open ends of connections to other machines, in a fixed order.
+func (in *instance) remoteEndpoints() (ends []*endpoint) {
+	for _, socket := range slices.Sorted(maps.Keys(in.sockets.endpoints)) {
+		if e := in.sockets.endpoints[socket]; e.stream != nil {
 			ends = append(ends, e)
 		}
 	}
@@ -289,7 +312,7 @@ func (in *instance) releaseConnections() {
 	in.killed = append(in.killed, in.node)
 	in.cluster.net.AfterAs(uint64(in.number), 0, func() { // Several processes may end at one instant, in any order.
 		defer in.lock()()
-		for _, e := range in.remoteEnds() {
+		for _, e := range in.remoteEndpoints() {
 			e.release()
 		}
 	})
@@ -309,9 +332,9 @@ func (m *Machine) ResetConnections() int {
 	if m.instance == nil {
 		return 0
 	}
-	ends := slices.DeleteFunc(m.instance.remoteEnds(), func(e *end) bool { return e.peer == nil })
+	ends := slices.DeleteFunc(m.instance.remoteEndpoints(), func(e *endpoint) bool { return e.peer == nil })
 	for _, e := range ends {
-		e.tell(protocol.Record{Kind: protocol.Reset, A: e.socket})
+		e.post(protocol.ResetArgs{Socket: e.socket}.Record())
 		e.reset()
 	}
 	return len(ends)

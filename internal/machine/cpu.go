@@ -12,9 +12,9 @@ import (
 // Virtual time hardly advances while a program works, so one that never waits could keep a run going for hours. Two
 // limits prevent that. Both count CPU time, so that a crowded host does not reach them earlier than an idle one.
 const (
-	// A burst may use [Config.Timeout]. It ends when its machine is idle, but lasts at least shortestBurst of virtual
+	// A burst may use [Config.Timeout]. It ends when its machine is idle, but lasts at least minBurst of virtual
 	// time, so that tiny sleeps do not hide a loop.
-	shortestBurst = time.Second
+	minBurst = time.Second
 	// timeoutsPerRun is the CPU time for all machines of a run, as a multiple of [Config.Timeout].
 	timeoutsPerRun = 20
 	// sampleEvery is the real time that the steps of a process take between two readings of its CPU time.
@@ -32,7 +32,7 @@ type cpuUsage struct {
 // noteIdle records that all threads of the instance wait.
 func (in *instance) noteIdle() {
 	now := in.cluster.net.Now()
-	if now-in.cpu.burstBegan >= shortestBurst {
+	if now-in.cpu.burstBegan >= minBurst {
 		in.cpu.burst = 0
 		in.cpu.burstBegan = now
 	}
@@ -80,7 +80,7 @@ func (c *Cluster) describeBusiest(lasted time.Duration) string {
 
 func (m *Machine) describeCPU(used, lasted time.Duration) string {
 	who := fmt.Sprint("server ", m.number)
-	if m.number == m.cluster.config.Servers {
+	if m.isClient() {
 		who = "the client"
 	}
 

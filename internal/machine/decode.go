@@ -18,7 +18,7 @@ import (
 type decoding struct {
 	decode  func(*programiface.Wire) error // or nil
 	servers int
-	names   map[string]int
+	names   map[string]int // the servers by their addresses and host names
 	// configurations are all that messages have shown. The first one has the members at the start.
 	configurations []trace.Configuration
 }
@@ -47,31 +47,33 @@ func (d *decoding) membersBefore(entry raftiface.EntryID) raftiface.Membership {
 }
 
 // A decoder runs [programiface.Program.Decode] for one end of a connection. The function is a coroutine, which runs
-// only in [decoder.write]. So a run repeats, and each message gets the time of the write that completes it.
+// only in [decoder.queuedWrite]. So a run is deterministic, and each message gets the time of the write that completes
+// it.
 type decoder struct {
 	*decoding
-	wire           programiface.Wire
-	sent, received input
-	peer           *decoder // of the other end
+	wire     programiface.Wire
+	sent     input    // feeds wire.Sent
+	received input    // feeds wire.Received
+	peer     *decoder // of the other end
 
-	resume   func() (waitsFor *input, ok bool)
+	resume   func() (waitsFor *input, ok bool) // runs Decode until it needs more bytes; nil before the first write
 	stop     func()
 	hasEnded bool
 	err      error // why it has ended early
 
-	hasReported bool
+	hasReported bool                   // Decode has reported at least one message
 	reported    []*trace.Message       // in the current write
 	pending     []trace.Configuration  // for the next message
 	requests    map[int]*trace.Message // that this end has sent and that have no reply yet, by their calls
 }
 
-// An input has the bytes of one direction that the function has not read yet.
+// An input has the bytes of one direction that Decode has not read yet.
 type input struct {
 	data  bytes.Buffer
 	yield func(waitsFor *input) bool
 }
 
-// closed is the value of the panic that ends the function. Unlike io.EOF, it also ends a loop that ignores errors.
+// closed is the value of the panic that ends Decode. Unlike io.EOF, it also ends a loop that ignores errors.
 type closed struct{}
 
 func (in *input) Read(p []byte) (int, error) {
@@ -90,26 +92,33 @@ func (d *decoding) connect(from, to, port int) (dialer, acceptor *decoder) {
 	}
 	dialer = d.newDecoder(programiface.Wire{From: from, To: to, Port: port, Dialed: true})
 	acceptor = d.newDecoder(programiface.Wire{From: to, To: from, Port: port})
-	dialer.peer, acceptor.peer = acceptor, dialer
+	dialer.peer = acceptor
+	acceptor.peer = dialer
 	return dialer, acceptor
 }
 
 func (d *decoding) newDecoder(wire programiface.Wire) *decoder {
 	r := &decoder{decoding: d, wire: wire, requests: map[int]*trace.Message{}}
-	r.wire.Sent, r.wire.Received = bufio.NewReader(&r.sent), bufio.NewReader(&r.received)
-	r.wire.Servers, r.wire.Report, r.wire.Configure = d.names, r.report, r.configure
+	r.wire.Sent = bufio.NewReader(&r.sent)
+	r.wire.Received = bufio.NewReader(&r.received)
+	r.wire.Servers = d.names
+	r.wire.Report = r.report
+	r.wire.Configure = r.configure
 	return r
 }
 
 // run is the coroutine.
 func (d *decoder) run(yield func(waitsFor *input) bool) {
-	d.sent.yield, d.received.yield = yield, yield
+	d.sent.yield = yield
+	d.received.yield = yield
 	defer func() {
 		if v := recover(); v != nil {
 			d.fail(fmt.Errorf("panic: %v", v))
 		}
 	}()
-	d.fail(d.decode(&d.wire))
+	if err := d.decode(&d.wire); err != nil {
+		d.fail(err)
+	}
 }
 
 // fail keeps the first error. Later messages are not trusted.
@@ -126,7 +135,7 @@ func (d *decoder) receive(data []byte) {
 	}
 }
 
-// write returns the messages that end in the bytes that this end writes. If the function fails, the last message is an
+// write returns the messages that end in the bytes that this end writes. If Decode fails, the last message is an
 // unread one. Then the rules know that they may miss messages. The decoder may be nil.
 func (d *decoder) write(data []byte) []*trace.Message {
 	if d == nil || d.hasEnded {
@@ -138,7 +147,9 @@ func (d *decoder) write(data []byte) []*trace.Message {
 	d.sent.data.Write(data)
 	d.reported = nil
 	waitsFor, isRunning := d.resume()
-	if waitsFor == &d.received && d.hasReported && d.sent.data.Len()+d.wire.Sent.Buffered() > 0 {
+
+	hasUnreadSent := d.sent.data.Len()+d.wire.Sent.Buffered() > 0
+	if waitsFor == &d.received && d.hasReported && hasUnreadSent {
 		d.fail(errors.New("it has waited for Wire.Received, although Wire.Sent has unread bytes"))
 	}
 	if d.err != nil {
@@ -151,15 +162,17 @@ func (d *decoder) write(data []byte) []*trace.Message {
 	return d.reported
 }
 
-// close ends the function. The decoder may be nil.
+// close ends Decode. The decoder may be nil.
 func (d *decoder) close() {
 	if d == nil || d.hasEnded {
 		return
 	}
-	if d.hasEnded = true; d.stop != nil {
+	d.hasEnded = true
+	if d.stop != nil {
 		d.stop()
 	}
-	d.sent.data, d.received.data = bytes.Buffer{}, bytes.Buffer{}
+	d.sent.data = bytes.Buffer{}
+	d.received.data = bytes.Buffer{}
 }
 
 // methods are the names of requests in the trace.
@@ -173,25 +186,40 @@ var methods = map[raftiface.MessageKind]string{
 func (d *decoder) report(raft raftiface.Message, call int) {
 	raft.Entries = slices.Clone(raft.Entries)
 	m := &trace.Message{Method: methods[raft.Kind], Raft: &raft, Decoded: &trace.Decoded{Configurations: d.pending}}
-	d.pending, d.hasReported = nil, true
-	switch request := methods[raft.Kind-1]; {
-	case raft.Kind == raftiface.MessageOther:
-	case m.Method == "" && request == "":
-		d.fail(fmt.Errorf("want a raftiface.MessageKind, got %d", raft.Kind))
-	case m.Method != "" && call != 0:
-		d.requests[call] = m
-	case m.Method != "":
-	case call == 0:
-		m.Method = request + "Reply"
-	default:
-		m.Method, m.Request = request, d.peer.requests[call]
-		delete(d.peer.requests, call)
-		if m.Request == nil || m.Request.Method != request {
-			d.fail(fmt.Errorf("it reports a reply to %s, but the other end has not reported this request", request))
+	d.pending = nil
+	d.hasReported = true
+
+	if m.Method != "" { // a request
+		if call != 0 {
+			d.requests[call] = m
 		}
+	} else if raft.Kind != raftiface.MessageOther {
+		d.matchReply(m, call)
 	}
+
 	if d.err == nil && !d.hasEnded {
 		d.reported = append(d.reported, m)
+	}
+}
+
+// matchReply names a reply, and links it to the peer's request with the same call ID. The ID 0 means that the protocol
+// does not pair replies with requests.
+func (d *decoder) matchReply(reply *trace.Message, call int) {
+	method := methods[reply.Raft.Kind-1] // The kind of each reply follows that of its request.
+	if method == "" {
+		d.fail(fmt.Errorf("want a raftiface.MessageKind, got %d", reply.Raft.Kind))
+		return
+	}
+	if call == 0 {
+		reply.Method = method + "Reply"
+		return
+	}
+
+	reply.Method = method
+	reply.Request = d.peer.requests[call]
+	delete(d.peer.requests, call)
+	if reply.Request == nil || reply.Request.Method != method {
+		d.fail(fmt.Errorf("it reports a reply to %s, but the other end has not reported this request", method))
 	}
 }
 
@@ -208,13 +236,14 @@ func (d *decoder) configure(entry raftiface.EntryID, change func(raftiface.Membe
 	}
 }
 
-// sendDecoded sends the messages that end in data. Each is a packet of its own, so that the trace and the page show it.
-// The last one has the size, and calls arrive. sendDecoded reports whether there was a message.
-func (e *end) sendDecoded(data []byte, size int, arrive func()) bool {
+// sendDecoded sends the messages that end in data. Each is a packet of its own, so that the trace and the HTML report
+// show it. The last one has the size, and calls arrive. sendDecoded reports whether there was a message.
+func (e *endpoint) sendDecoded(data []byte, size int, arrive func()) bool {
 	messages := e.decoder.write(data)
 	for i, m := range messages {
 		m.Method = cmp.Or(m.Method, e.name)
-		m.Decoded.HidesSyncs, m.Decoded.HasDiskError = e.files.mayMiss, e.exit.DiskFailed
+		m.Decoded.HidesSyncs = e.files.mayMiss
+		m.Decoded.HasDiskError = e.exit.DiskFailed
 		if i < len(messages)-1 {
 			e.stream.Send(m, func() {})
 			continue

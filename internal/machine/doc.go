@@ -1,7 +1,7 @@
 // Package machine runs unmodified programs on simulated machines, in the virtual time of a labrpc network.
 //
 // [Build] compiles a Go program with the set of edits "machine" of package goruntime. Such a process has one thread,
-// and makes no progress by itself. A [Machine] lets it run for one step at a time, and repeats its actions:
+// and makes no progress by itself. A [Machine] lets it run for one step at a time, and applies its actions:
 //
 //	                 packets, clocks, faults
 //	labrpc ◀──▶ Machine ───────────────────▶ process ──▶ real files in its directory
@@ -14,18 +14,24 @@
 //
 //	build.go        compiles servers and clients, and keeps the results
 //	binaries.go     keeps the results of a build whole, and the same during a run
-//	machine.go      the life of a process, and the faults
-//	step.go         one step, and the end of a process
-//	process_*.go    the real process
+//	cluster.go      the machines of a run
+//	machine.go      one machine, and how it starts a process
+//	faults.go       crashes, pauses, and faults of disks and clocks
+//	instance.go     the state of a process; exit.go describes its end
+//	limits.go       the limits of the simulation that programs have reached
+//	step.go         runs a process for one step, and applies its records
+//	process_*.go    the real process; spawn_linux.go starts it
 //	native.go       a program in any language, under package supervisor; symbols.go names its functions
-//	processor_*.go  keeps such a program on one processor
-//	connections.go  TCP and UDP on top of labrpc
+//	affinity_*.go   keeps such a program on one CPU
+//	connections.go  TCP and UDP on top of labrpc; packets.go describes packets for the trace
 //	flow.go         the segments and the windows of a connection
 //	keepalive.go    when a connection to a silent peer ends
 //	decode.go       the Raft messages in the bytes of a connection
 //	addresses.go    where processes listen, and which connections were refused
-//	files.go        the simulated disk, and the directory
-//	unseen.go       changes of files through mapped memory and by C code
+//	files.go        the real directory; archive.go packs it
+//	disk.go         applies records to the simulated disk
+//	losses.go       describes a power loss; caller.go names the code whose changes were lost
+//	untracked.go    changes of files through mapped memory and by C code
 //	bounds.go       how much memory, disk and output a process may have
 //	cpu.go          how much CPU time it may use
 //	scratch.go      synced files outside of the disk, which a restart loses

@@ -15,35 +15,36 @@ const (
 	sendTimeout = 924 * time.Second
 )
 
-// retryInterval is the time between the probes of an end whose data wait. They stand for the retransmissions and the
-// window probes of Linux, which find out that the peer has forgotten the connection.
+// retryInterval is the time between the probes of an endpoint whose data wait. They stand for the retransmissions and
+// the window probes of Linux, which find out that the peer has forgotten the connection.
 const retryInterval = 5 * time.Second
 
-// These kinds of packets find out whether the other end exists. No process sees them.
+// These kinds of packets find out whether the other endpoint exists. No process sees them.
 const (
 	probe protocol.Kind = iota + 1000
 	probeAnswer
 )
 
-// timers end a connection to another machine when the peer does not answer.
+// timers abort a connection to another machine when the peer does not answer. All times are virtual.
 type timers struct {
-	heardAt    time.Duration // the last sign of the peer
-	probes     int           // since then
-	waitsSince time.Duration // for the next acknowledgement, if data are in flight
-	retriedAt  time.Duration
+	heardAt    time.Duration // when the last packet or acknowledgement arrived
+	probes     int           // the number of keep-alive probes since heardAt
+	waitsSince time.Duration // when the wait for the next acknowledgement began, if data is in flight
+	retriedAt  time.Duration // when the last probe for undelivered data was sent
 
-	checkAt     time.Duration // is not after the deadline, if cancelCheck is set
-	cancelCheck func() bool   // or nil
+	checkAt     time.Duration // when the armed timer fires; never after the deadline
+	cancelCheck func() bool   // nil if no timer is armed
 }
 
-// hear records a sign of the peer.
-func (e *end) hear() {
-	e.heardAt, e.probes = e.cluster.net.Now(), 0
-	e.watch()
+// notePeerAlive records that the peer is alive, which restarts keep-alive.
+func (e *endpoint) notePeerAlive() {
+	e.heardAt = e.cluster.net.Now()
+	e.probes = 0
+	e.armTimer()
 }
 
-// deadline returns when the end gives up, or when keep-alive has its next turn.
-func (e *end) deadline() (at time.Duration, isKeepAlive bool) {
+// deadline returns when the endpoint gives up, or when keep-alive has its next turn.
+func (e *endpoint) deadline() (at time.Duration, isKeepAlive bool) {
 	switch o := e.options; {
 	case e.peer == nil:
 		return e.waitsSince + cmp.Or(o.UserTimeout, dialTimeout), false
@@ -55,71 +56,93 @@ func (e *end) deadline() (at time.Duration, isKeepAlive bool) {
 	return never, false
 }
 
-// nextRetry returns when the end sends a probe because its data wait.
-func (e *end) nextRetry() time.Duration {
+// nextRetry returns when the endpoint sends a probe because its data wait.
+func (e *endpoint) nextRetry() time.Duration {
 	if e.peer == nil || e.sent <= min(e.peer.received, e.peer.window) {
 		return never
 	}
 	return max(e.heardAt, e.waitsSince, e.retriedAt) + retryInterval
 }
 
-// watch makes sure that check is called by the deadline. Most packets only move the deadline back, and need no timer.
-func (e *end) watch() {
-	at, _ := e.deadline()
-	at = min(at, e.nextRetry())
-	if e.stream == nil || e.isClosed || e.hasEnded || at == never || e.cancelCheck != nil && e.checkAt <= at {
+// armTimer ensures that the timer fires by the next deadline. Most packets only postpone the deadline. The timer is
+// then left to fire early and rearm itself.
+func (e *endpoint) armTimer() {
+	if e.stream == nil || e.isClosed || e.hasEnded {
 		return
 	}
+	at, _ := e.deadline()
+	at = min(at, e.nextRetry())
+	firesInTime := e.cancelCheck != nil && e.checkAt <= at
+	if at == never || firesInTime {
+		return
+	}
+
 	e.stopTimer()
-	e.checkAt, e.cancelCheck = at, e.cluster.net.AfterAs(uint64(e.number), at-e.cluster.net.Now(), e.check)
+	e.checkAt = at
+	e.cancelCheck = e.cluster.net.AfterAs(uint64(e.number), at-e.cluster.net.Now(), e.onTimer)
 }
 
-func (e *end) stopTimer() {
+func (e *endpoint) stopTimer() {
 	if e.cancelCheck != nil {
 		e.cancelCheck()
 		e.cancelCheck = nil
 	}
 }
 
-func (e *end) check() {
+// onTimer sends a probe or aborts the connection, if either is due. The network calls it without Cluster.mu.
+func (e *endpoint) onTimer() {
 	defer e.lock()()
 	e.cancelCheck = nil
-	now, hasGivenUp := e.cluster.net.Now(), e.probes >= e.options.Probes
-	if timeout := e.options.UserTimeout; timeout > 0 {
-		hasGivenUp = e.probes > 0 && now-e.heardAt >= timeout
+	if e.isClosed || e.hasEnded {
+		return
 	}
-	switch at, isKeepAlive := e.deadline(); {
-	case e.isClosed || e.hasEnded || now < min(at, e.nextRetry()):
-	case now < at:
-		e.retriedAt = now
-		e.sendOnce(probe)
-	case isKeepAlive && !hasGivenUp:
+
+	now := e.cluster.net.Now()
+	deadline, isKeepAlive := e.deadline()
+	switch {
+	case now < deadline:
+		if now >= e.nextRetry() {
+			e.retriedAt = now
+			e.sendUnreliable(probe)
+		}
+	case isKeepAlive && !e.hasKeepAliveExpired(now):
 		e.probes++
-		e.sendOnce(probe)
+		e.sendUnreliable(probe)
 	default:
 		e.fail(syscall.ETIMEDOUT)
 	}
-	e.watch()
+	e.armTimer()
 }
 
-// sendOnce sends a packet that is not sent again if it is lost. The machine sends it, also for an earlier process.
-func (e *end) sendOnce(kind protocol.Kind) {
-	in, p := e.Machine.instance, e.peer
+// hasKeepAliveExpired reports whether keep-alive gives up. As on Linux, TCP_USER_TIMEOUT overrides TCP_KEEPCNT.
+func (e *endpoint) hasKeepAliveExpired(now time.Duration) bool {
+	if timeout := e.options.UserTimeout; timeout > 0 {
+		return e.probes > 0 && now-e.heardAt >= timeout
+	}
+	return e.probes >= e.options.Probes
+}
+
+// sendUnreliable sends a packet without retransmission. It uses the node of the machine's current instance, because the
+// endpoint may belong to an earlier one.
+func (e *endpoint) sendUnreliable(kind protocol.Kind) {
+	in := e.Machine.instance
+	p := e.peer
 	if in == nil {
 		return
 	}
 	in.node.Transmit(p.number, e.message(e.name+packetNames[kind], nil), func() {
 		defer e.lock()()
-		switch isForgotten := p.isGone || p.hasEnded && !slices.Contains(p.killed, p.node); {
+		hasRebooted := p.hasEnded && !slices.Contains(p.killed, p.node)
+		switch {
 		case kind == protocol.Reset:
 			p.receive(kind, nil)
 		case kind == probeAnswer:
-			p.hear()
-		case isForgotten:
-			p.sendOnce(protocol.Reset)
+			p.notePeerAlive()
+		case p.isForgotten || hasRebooted:
+			p.sendUnreliable(protocol.Reset)
 		default:
-			p.hear()
-			p.sendOnce(probeAnswer)
+			p.notePeerAlive()
+			p.sendUnreliable(probeAnswer)
 		}
 	})
 }

@@ -40,7 +40,7 @@ func compile(main string) (path string, err error) {
 	}
 	c := compiler{Toolchain: toolchain, progress: io.Discard}
 	err = c.build(main, b.Main, func() error { return c.server(main, b.Main) })
-	return b.kept().Main, err
+	return b.links().Main, err
 }
 
 var probePath = sync.OnceValues(func() (string, error) { return compile("./testdata/probe") })
@@ -356,7 +356,8 @@ func TestPowerLossBetweenTwoCallsOfAStep(t *testing.T) {
 	onBench(t, 1, func(b *bench) {
 		changes := 0
 		b.changes = func() {
-			if changes++; changes == 3 { // after the creation and the first write
+			changes++
+			if changes == 3 { // after the creation and the first write
 				b.losePower(0)
 			}
 		}

@@ -25,11 +25,13 @@ var errForbidden = errors.New("this system does not let raftcheck make user name
 
 // nativeEnv returns the environment of a native program, in which the first value of each variable counts.
 func nativeEnv(own []string) (env []string) {
-	for _, variable := range append(slices.Clone(own),
-		"PATH="+os.Getenv("PATH"), "HOME="+supervisor.Root, "TMPDIR=/tmp", "TZ=UTC", "LANG=C.UTF-8", "USER=raftcheck",
+	defaults := []string{
+		"PATH=" + os.Getenv("PATH"), "HOME=" + supervisor.Root, "TMPDIR=/tmp",
+		"TZ=UTC", "LANG=C.UTF-8", "USER=raftcheck",
 		"PYTHONDONTWRITEBYTECODE=1", "PYTHONUNBUFFERED=1",
 		"OPENSSL_ia32cap=~0x4000000000000000:~0x40000", // without RDRAND and RDSEED
-	) {
+	}
+	for _, variable := range slices.Concat(own, defaults) {
 		if name, _, _ := strings.Cut(variable, "="); valuesOf(name, env) == nil {
 			env = append(env, variable)
 		}
@@ -37,6 +39,7 @@ func nativeEnv(own []string) (env []string) {
 	return withSanitizerOptions(env)
 }
 
+// startSupervisor runs this binary again, as the supervisor of a native program.
 func startSupervisor(command Command, seed uint64, root string) (*osProcess, error) {
 	home, _ := os.Getwd()
 	config, _ := json.Marshal(supervisor.Config{
@@ -52,42 +55,12 @@ func startSupervisor(command Command, seed uint64, root string) (*osProcess, err
 	return p, err
 }
 
-// Lacks returns the limits that can have made a correct program fail. Before it has worked, they include what a
-// runtime has probed, such as IPv6, unless it has fallen back and used the network since.
-func (c *Cluster) Lacks(hasWorked bool) (sentences []string) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	for sentence, harm := range c.limits {
-		if harm >= protocol.Optional {
-			sentences = append(sentences, sentence)
-		}
-	}
-	if !hasWorked {
-		for _, m := range c.machines {
-			sentences = append(sentences, m.probes...)
-		}
-	}
-	slices.Sort(sentences)
-	return slices.Compact(sentences)
-}
-
-// ExcuseLacks says that the program works without the optional features that it has tried so far.
-func (c *Cluster) ExcuseLacks() {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	for sentence, harm := range c.limits {
-		if harm == protocol.Optional {
-			c.limits[sentence] = protocol.Harmless
-		}
-	}
-}
-
 // A Call is a system call of a native program.
 type Call struct {
 	protocol.Call
 	Machine int
-	Name    string // of the thread
-	Step    time.Duration
+	Name    string        // of the thread
+	Step    time.Duration // the virtual time of the step
 }
 
 // String describes the call for people.
@@ -103,18 +76,19 @@ func (c *Cluster) Calls() []Call {
 	return c.calls
 }
 
-// repeatOfSupervisor repeats a record that only a supervisor sends.
-func (in *instance) repeatOfSupervisor(r protocol.Record) {
+// applySupervisorRecord applies a record that only a supervisor sends.
+func (in *instance) applySupervisorRecord(r protocol.Record) {
 	switch r.Kind {
 	case protocol.Exited:
-		crash := string(r.Data)
+		exited := r.Exited()
+		crash := string(exited.Crash)
 		in.supervised = &Exit{
-			Status:    int(r.A),
-			Crash:     cmp.Or(withNames(crash), in.stderr.panicBefore(int(r.A))),
+			Status:    int(exited.Status),
+			Crash:     cmp.Or(symbolize(crash), in.stderr.panicBefore(int(exited.Status))),
 			Place:     strings.Join(placesOf(crash), ""),
 			Sanitizer: in.stderr.reports.Report(),
-			TooLarge:  protocol.Ending(r.B) == protocol.ByMemoryLimit,
-			Killed:    protocol.Ending(r.B) == protocol.ByHost,
+			TooLarge:  exited.Cause == protocol.ByMemoryLimit,
+			Killed:    exited.Cause == protocol.ByHost,
 		}
 	case protocol.Stderr:
 		in.stderr.add(r.Data)
@@ -125,13 +99,19 @@ func (in *instance) repeatOfSupervisor(r protocol.Record) {
 	case protocol.ScratchRemoved:
 		delete(in.scratch.synced, string(r.Data))
 	case protocol.Thread:
-		in.threads[int32(r.A)] = string(r.Data)
-	default:
+		thread := r.Thread()
+		in.threads[thread.TID] = string(thread.Name)
+	case protocol.Calls:
 		calls := make([]protocol.Call, len(r.Data)/binary.Size(protocol.Call{}))
 		binary.Decode(r.Data, binary.NativeEndian, calls)
 		now := in.cluster.net.Now()
 		for _, call := range calls {
-			in.cluster.calls = append(in.cluster.calls, Call{call, in.number, in.threads[call.Thread], now})
+			in.cluster.calls = append(in.cluster.calls, Call{
+				Call:    call,
+				Machine: in.number,
+				Name:    in.threads[call.Thread],
+				Step:    now,
+			})
 		}
 	}
 }

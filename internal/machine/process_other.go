@@ -22,7 +22,7 @@ type osProcess struct {
 	isSupervisor  bool
 }
 
-func roomyMemory() string { return "" }
+func tmpfsDir() string { return "" }
 
 func startProcess(Command, []string, string) (*osProcess, error) { return nil, ErrUnsupported }
 

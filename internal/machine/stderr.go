@@ -15,17 +15,23 @@ type stderr struct {
 	reports sanitizer.Scanner
 }
 
-func newStderr() *stderr { return &stderr{tail: process.Tail{Size: mostOutput}} }
+func newStderr() *stderr { return &stderr{tail: process.Tail{Size: maxOutput}} }
 
 func (s *stderr) add(data []byte) {
 	s.tail.Write(data)
 	s.reports.Add(data)
 }
 
+// The exit statuses after a panic.
+const (
+	goPanicStatus   = 2
+	rustPanicStatus = 101
+)
+
 // panicHeaders match the beginning of a panic, by the exit status with which Go and Rust then end the process.
 var panicHeaders = map[int]*regexp.Regexp{
-	2:   regexp.MustCompile(`(?m)^(panic: |fatal error: |SIG[A-Z]+: )(?s:.*?)^goroutine \d+ .*\]:$`),
-	101: regexp.MustCompile(`(?m)^thread '.*'.* panicked at `),
+	goPanicStatus:   regexp.MustCompile(`(?m)^(panic: |fatal error: |SIG[A-Z]+: )(?s:.*?)^goroutine \d+ .*\]:$`),
+	rustPanicStatus: regexp.MustCompile(`(?m)^thread '.*'.* panicked at `),
 }
 
 // panicBefore returns the report of the panic that has led to an exit status, or "".

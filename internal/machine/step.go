@@ -1,302 +1,192 @@
 package machine
 
 import (
-	"bytes"
-	"fmt"
-	"regexp"
 	"slices"
-	"strings"
 	"time"
 
-	"github.com/raftcheck/raftcheck/internal/disk"
 	"github.com/raftcheck/raftcheck/internal/goruntime/machine/raftcheck/protocol"
-	"github.com/raftcheck/raftcheck/labrpc"
 )
+
+// A process runs in steps, each at one instant of virtual time. During a step it works on real files, and logs
+// everything that it does as records. The machine then applies the records, in order, to the simulated disk and
+// network. A callback of [Events] may cut the power between two records. The remaining records are then dropped, which
+// has the same effect as a power failure between the two syscalls.
+//
+// Steps run in timer callbacks of the network, with Cluster.mu held. Every callback of [Events] releases that mutex and
+// may end the instance, so the code checks hasEnded afterwards.
 
 // latency is how long a process takes to wake up for a packet or a timer. It handles all that arrives meanwhile in the
 // same step.
 const latency = 50 * time.Microsecond
 
-// An Exit describes a process that has ended by itself.
-type Exit struct {
-	// Status is the exit status, or 128 and the number of a signal.
-	Status int
-	// Crash has the report of a panic, a fatal error or a fatal signal, with the stacks. Otherwise it is "".
-	Crash string
-	// Place is the function that has crashed, in a program that has a supervisor.
-	Place string
-	// Sanitizer is the report of a sanitizer, or "". Such a report ends a process even if the sanitizer would go on.
-	Sanitizer string
-	// Overloaded is "" unless the run has reached a limit on CPU time. It then says which process has used that time.
-	Overloaded string
-	// Hung means that a step did not end in time. Crash then has the stacks.
-	Hung bool
-	// Endless means that it hung in a loop, or in a long computation. The first of the stacks has this code.
-	Endless bool
-	// Killed means that something outside of the test has killed the process, unless TooLarge is true.
-	Killed bool
-	// TooLarge means that it was killed because it took more than [MostMemory].
-	TooLarge bool
-	// DiskFailed means that a fault has made a call of this process fail, and SyncFailed that this was a sync.
-	DiskFailed, SyncFailed bool
-	// Err is an error of the simulation. The other fields are then empty.
-	Err error
-}
+func (in *instance) wake() { in.scheduleStep(in.cluster.net.Now() + latency) }
 
-// IsForced reports whether the simulation or the host has ended the process, so that the run cannot go on.
-func (e Exit) IsForced() bool {
-	return e.Err != nil || e.Hung || e.Killed || e.TooLarge || e.Overloaded != "" || e.Sanitizer != ""
-}
-
-// An instance is a process on a machine. Its methods expect the mutex of the cluster to be held.
-type instance struct {
-	*Machine
-	process *osProcess
-	node    *labrpc.Node
-	events  Events
-
-	due         time.Duration // of the next step, or 0
-	cancel      func() bool   // of the next step, or nil
-	pausedUntil time.Duration
-	pending     []protocol.Record // of the current step; the machine has not repeated them yet
-	hasEnded    bool
-
-	line       []byte // the output after the last newline
-	stacks     string
-	supervised *Exit            // of the program of a supervisor, or nil
-	threads    map[int32]string // their names
-	exit       Exit
-	sockets    sockets
-	openFiles  map[int64]*disk.File
-	callers    map[int64]caller
-	writes     int64   // number of records of this kind so far
-	waiting    []write // the simulated disk has not got them yet
-
-	stderr       *stderr
-	cpu          cpuUsage
-	wasPreempted bool // see [protocol.Preempted]
-
-	mapped      map[int64]caller // the open files that memory can change
-	hasCalledC  bool
-	isAnnounced bool // Changing was called for the next change
-}
-
-func newInstance(m *Machine, p *osProcess, node *labrpc.Node, events Events) *instance {
-	return &instance{
-		Machine: m, process: p, node: node, events: events, sockets: sockets{ends: map[int64]*end{}},
-		openFiles: map[int64]*disk.File{}, callers: map[int64]caller{}, mapped: map[int64]caller{},
-		threads: map[int32]string{}, stderr: newStderr(), cpu: cpuUsage{burstBegan: m.cluster.net.Now()},
-	}
-}
-
-// tell gives a record to the process, and wakes it.
-func (in *instance) tell(r protocol.Record) {
-	if !in.process.inbox.Append(r) {
-		in.exit.Err = fmt.Errorf("machine %d has received more data than a process can take in one step", in.number)
-	}
-	in.wake()
-}
-
-func (in *instance) wake() { in.stepBy(in.cluster.net.Now() + latency) }
-
-// stepBy makes sure that the next step is not later than a time, unless the process is paused.
-func (in *instance) stepBy(at time.Duration) {
-	if at = max(at, in.pausedUntil); in.due != 0 && in.due <= at {
+// scheduleStep ensures that the next step happens no later than at, or at the end of a pause.
+func (in *instance) scheduleStep(at time.Duration) {
+	at = max(at, in.pausedUntil)
+	if in.nextStepAt != 0 && in.nextStepAt <= at {
 		return
 	}
+
 	in.cancelStep()
 	net := in.cluster.net
-	in.due, in.cancel = at, net.AfterAs(uint64(in.number), at-net.Now(), func() {
-		defer in.lock()()
-		switch in.due, in.cancel = 0, nil; {
-		case in.hasEnded:
-		case net.Now() < in.pausedUntil:
-			in.stepBy(in.pausedUntil)
-		default:
-			in.step()
-		}
-	})
+	in.nextStepAt = at
+	in.cancel = net.AfterAs(uint64(in.number), at-net.Now(), in.onStepTimer)
+}
+
+// onStepTimer runs a scheduled step. The network calls it without Cluster.mu.
+func (in *instance) onStepTimer() {
+	defer in.lock()()
+	in.nextStepAt = 0
+	in.cancel = nil
+
+	if in.hasEnded {
+		return
+	}
+	if in.cluster.net.Now() < in.pausedUntil { // The pause began after the step was scheduled.
+		in.scheduleStep(in.pausedUntil)
+		return
+	}
+	in.step()
 }
 
 func (in *instance) cancelStep() {
 	if in.cancel != nil {
 		in.cancel()
 	}
-	in.due, in.cancel = 0, nil
+	in.nextStepAt = 0
+	in.cancel = nil
 }
 
-// step lets the process run until all its goroutines wait. Then it repeats what the process has done, in the same
-// order. So a power loss between two records has the same effect as between the two system calls.
+// step lets the process run until all its threads block, applies its records, and reports an exit.
 func (in *instance) step() {
 	in.cancelStep()
 	monotonic, wall := in.clock.read(in.cluster.net.Now())
-	in.process.inbox.Append(protocol.Record{Kind: protocol.Step, A: monotonic, B: wall})
-	var exit *Exit
-	for goesOn := true; goesOn && exit == nil && !in.hasEnded && in.exit.Err == nil; {
-		exit = in.process.run(in.cluster.config.Timeout)
-		records := in.collect()
-		goesOn = len(records) > 0 && records[len(records)-1].Kind.Interrupts()
-		for in.pending = records; len(in.pending) > 0 && !in.hasEnded && in.exit.Err == nil; {
-			in.repeat(in.pending[0])
-		}
-		in.process.records = records[:0]
-	}
-	if exit != nil && in.process.isSupervisor {
-		exit = in.exitOfSupervised(*exit)
-	}
-	if in.exit.Endless {
-		exit = &Exit{Hung: true, Endless: true, Crash: in.stacks}
-	}
-	if exit == nil && in.stderr.reports.IsComplete() {
-		exit = &Exit{Sanitizer: in.stderr.reports.Report()}
-	}
-	if exit == nil && !in.hasEnded {
-		exit = in.checkCPU()
-	}
-	if in.hasEnded || exit == nil && in.exit.Err == nil {
+	in.process.inbox.Append(protocol.StepArgs{Monotonic: monotonic, Wall: wall}.Record())
+
+	exit := in.runUntilIdle()
+	exit = in.resolveExit(exit)
+	if in.hasEnded {
 		return
 	}
-	if in.print(append([]byte("\n"), in.process.output...)); in.exit.Err == nil {
-		exit.DiskFailed, exit.SyncFailed = in.exit.DiskFailed, in.exit.SyncFailed
-		in.exit = *exit
-	}
-	if exit := in.exit; !in.hasEnded {
-		in.outside(func() { in.events.Exited(exit) })
+	if exit != nil || in.exit.Err != nil {
+		in.reportExit(exit)
 	}
 }
 
-// collect returns the records of a step. Data that follow each other on a connection become one packet.
+// runUntilIdle runs the process and applies its records, and resumes the process each time that it has interrupted the
+// step. The result is nil unless the real process has exited.
+func (in *instance) runUntilIdle() *Exit {
+	for in.canContinue() {
+		exit := in.process.run(in.cluster.config.Timeout)
+		records := in.collect()
+		isInterrupted := len(records) > 0 && records[len(records)-1].Kind.Interrupts()
+
+		in.pending = records
+		for len(in.pending) > 0 && in.canContinue() {
+			in.applyNext()
+		}
+		in.process.records = records[:0]
+
+		if exit != nil || !isInterrupted {
+			return exit
+		}
+	}
+	return nil
+}
+
+// collect returns the records in the outbox. Consecutive writes to one connection are merged into one packet.
 func (in *instance) collect() []protocol.Record {
 	records := in.process.records
 	for r := range in.process.outbox.All() {
 		last := len(records) - 1
-		if r.Kind == protocol.Data && last >= 0 && records[last].Kind == r.Kind && records[last].A == r.A {
+		followsData := last >= 0 && records[last].Kind == protocol.Data
+		switch {
+		case followsData && r.Kind == protocol.Data && r.Socket() == records[last].Socket():
 			records[last].Data = append(records[last].Data, r.Data...)
-			continue
-		}
-		if r.Kind == protocol.Consumed && last >= 0 && records[last].Kind == protocol.Data {
+		case followsData && r.Kind == protocol.Consumed:
 			records = slices.Insert(records, last, r) // A read does not end the packet.
-			continue
+		default:
+			records = append(records, r)
 		}
-		records = append(records, r)
 	}
 	return records
 }
 
-// outside calls a function of [Events].
-func (in *instance) outside(f func()) {
-	in.cluster.mu.Unlock()
-	defer in.cluster.mu.Lock()
-	f()
-}
-
-// repeat repeats the first of the pending records. If the process ends before, the record stays pending.
-func (in *instance) repeat(r protocol.Record) {
-	isSync := r.Kind == protocol.Sync || r.Kind == protocol.SyncAll
-	if isSync {
-		in.outside(in.events.Syncing)
-	} else if isChange(r) || r.Kind == protocol.Changing {
-		if !in.isAnnounced || r.Kind == protocol.Changing { // The announced call may have failed.
-			in.outside(in.events.Changing)
-		}
-		in.isAnnounced = r.Kind == protocol.Changing
-	}
+// applyNext applies the first pending record. The record stays pending during the callback that precedes it, so that
+// [Machine.Kill] still finds it.
+func (in *instance) applyNext() {
+	r := in.pending[0]
+	in.notifyBefore(r)
 	if in.hasEnded {
 		return
 	}
 	in.pending = in.pending[1:]
+
 	switch r.Kind {
 	case protocol.Idle:
-		in.announceWindows()
-		if r.B == 0 {
-			in.noteIdle()
-		}
-		if r.A != 0 {
-			in.stepBy(max(in.clock.when(r.A), in.cluster.net.Now()) + latency)
-		}
+		in.applyIdle(r.Idle())
 	case protocol.Print:
 		in.print(r.Data)
 	case protocol.Stacks:
 		in.stacks = string(r.Data)
 	case protocol.Endless:
-		in.stacks, in.exit.Endless = withFirst(in.stacks, r.A), true
+		in.stacks = moveGoroutineFirst(in.stacks, r.Endless().Goroutine)
+		in.exit.Endless = true
 	case protocol.AskRoom:
-		in.process.answer = in.hasRoom(r.A)
+		in.process.answer = in.checkRoom(r.AskRoom().Bytes)
 	case protocol.Limit:
-		in.wasPreempted = in.wasPreempted || protocol.Harm(r.A) == protocol.Preempted
-		sentence := in.describeLimit(string(r.Data))
-		if protocol.Harm(r.A) == protocol.Probed {
-			in.probes = append(in.probes, sentence)
-		} else if _, isOld := in.cluster.limits[sentence]; !isOld {
-			in.cluster.limits[sentence] = protocol.Harm(r.A)
-		}
+		in.recordLimit(r.Limit())
 	case protocol.Exited, protocol.Thread, protocol.Calls, protocol.Stderr, protocol.Busiest,
 		protocol.ScratchSynced, protocol.ScratchRemoved:
-		in.repeatOfSupervisor(r)
+		in.applySupervisorRecord(r)
 	case protocol.Stalled:
-		in.outside(in.events.Affected)
+		in.runUnlocked(in.events.Affected)
 	case protocol.Data, protocol.Finish, protocol.Datagram, protocol.Listen, protocol.Dial, protocol.Close,
 		protocol.Consumed, protocol.SetOptions:
-		in.repeatOnNetwork(r)
+		in.applyToNetwork(r)
 	default:
-		in.repeatOnDisk(r)
-		if isSync {
-			in.outside(in.events.Synced)
-		} else if r.Kind == protocol.Failed || r.Kind == protocol.Write && in.syncTime > defaultSyncTime {
-			in.outside(in.events.Affected)
-		}
+		in.applyToDisk(r)
+		in.notifyAfter(r)
 	}
 }
 
-// describeLimit also names the function, if a stack from a supervisor follows the sentence.
-func (in *instance) describeLimit(sentence string) string {
-	if text, frames, _ := strings.Cut(sentence, "\n\t"); frames != "" {
-		sentence = strings.Join(append([]string{text}, placesOf("\t"+frames)...), ". It was in ")
-	}
-	if in.number == in.cluster.config.Servers {
-		return "in the client: " + sentence
-	}
-	return sentence
-}
-
-// color matches a code for a terminal.
-var color = regexp.MustCompile(`\x1b\[[\d;]*m`)
-
-// print reports the complete lines of the output.
-func (in *instance) print(data []byte) {
-	in.line = append(in.line, data...)
-	for {
-		line, _, isComplete := bytes.Cut(in.line[:min(len(in.line), longestLine)], []byte("\n"))
-		if isComplete {
-			in.line = in.line[1:]
-		} else if len(line) < longestLine {
-			return
+// notifyBefore runs the callback that precedes an fsync or a change of the disk.
+func (in *instance) notifyBefore(r protocol.Record) {
+	switch {
+	case isSync(r):
+		in.runUnlocked(in.events.Syncing)
+	case r.Kind == protocol.Changing:
+		// An earlier announcement does not count, because its syscall may have failed.
+		in.runUnlocked(in.events.Changing)
+		in.isAnnounced = true
+	case isChange(r):
+		if !in.isAnnounced {
+			in.runUnlocked(in.events.Changing)
 		}
-		if in.line, line = in.line[len(line):], color.ReplaceAll(line, nil); len(line) > 0 {
-			in.outside(func() { in.events.Printed(string(line)) })
-		}
+		in.isAnnounced = false
 	}
 }
 
-// finishWrites repeats the pending changes of files, so that the simulated disk agrees with the directory. The process
-// then has run to the end of its step, and all its packets of this step are lost.
-func (in *instance) finishWrites() {
-	for _, r := range in.pending {
-		if in.exit.Err == nil { // The records after an error may name a file that the disk lacks.
-			in.repeatOnDisk(r)
-		}
+// notifyAfter runs the callback that follows an fsync, or a syscall that a disk fault has affected.
+func (in *instance) notifyAfter(r protocol.Record) {
+	isSlowWrite := r.Kind == protocol.Write && in.syncTime > defaultSyncTime
+	switch {
+	case isSync(r):
+		in.runUnlocked(in.events.Synced)
+	case r.Kind == protocol.Failed || isSlowWrite:
+		in.runUnlocked(in.events.Affected)
 	}
-	in.pending = nil
 }
 
-// end ends the process.
-func (in *instance) end() {
-	in.passOnWrites(nil, in.writes)
-	in.hasEnded, in.pending, in.Machine.instance = true, nil, nil
-	in.cancelStep()
-	in.process.close()
-	in.findUnseenChanges()
-	for _, e := range in.remoteEnds() {
-		e.decoder.close()
+// applyIdle finishes a step, and schedules another one for the next timer of the process.
+func (in *instance) applyIdle(idle protocol.IdleArgs) {
+	in.announceWindows()
+	if !idle.HasRunnable {
+		in.noteIdle()
+	}
+	if idle.Wakeup != 0 {
+		wakeup := max(in.clock.when(idle.Wakeup), in.cluster.net.Now())
+		in.scheduleStep(wakeup + latency)
 	}
 }

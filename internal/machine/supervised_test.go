@@ -166,7 +166,7 @@ func TestNativeProgramsStayInside(t *testing.T) {
 		raw, err := socket.SyscallConn()
 		require.NoError(t, err)
 		require.NoError(t, raw.Control(func(fd uintptr) {
-			require.False(t, (&osProcess{done: int(fd)}).isReadable(0), "%T has received something", socket)
+			require.False(t, (&osProcess{done: int(fd)}).pollDone(0), "%T has received something", socket)
 		}))
 	}
 }

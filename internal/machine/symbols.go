@@ -48,32 +48,41 @@ func nameOf(frame []string) string {
 	return demangle(all[i].Name)
 }
 
-// mangledName matches the beginning of a name of C++ or Rust, and rustHash the last part of the latter.
-var mangledName, rustHash = regexp.MustCompile(`^_Z(N[KVr]*|L)?(St)?`), regexp.MustCompile(`^h[0-9a-f]{16}$`)
+// mangledName matches the beginning of a name of C++ or Rust.
+var mangledName = regexp.MustCompile(`^_Z(N[KVr]*|L)?(St)?`)
+
+// rustHash matches the last component of a Rust symbol.
+var rustHash = regexp.MustCompile(`^h[0-9a-f]{16}$`)
 
 var rustEscapes = strings.NewReplacer("_$LT$", "<", "$LT$", "<", "$GT$", ">", "$u20$", " ", "$u7b$", "{", "$u7d$", "}",
 	"$RF$", "&", "$C$", ",", "..", "::")
 
-// demangle returns the plain parts at the beginning of a name.
+// demangle returns the qualified name of a C++ or Rust symbol, without its parameters. Other names are unchanged.
 func demangle(name string) string {
 	prefix := mangledName.FindString(name)
+	if prefix == "" {
+		return name
+	}
+
 	var parts []string
 	if strings.HasSuffix(prefix, "St") {
 		parts = []string{"std"}
 	}
-	for rest := name[len(prefix):]; prefix != ""; {
+	rest := name[len(prefix):]
+	for { // Each component is a decimal length, followed by that many characters.
 		digits := len(rest) - len(strings.TrimLeft(rest, "0123456789"))
 		n, err := strconv.Atoi(rest[:digits])
 		if err != nil || digits+n > len(rest) || rustHash.MatchString(rest[digits:digits+n]) {
 			break
 		}
-		parts, rest = append(parts, rustEscapes.Replace(rest[digits:digits+n])), rest[digits+n:]
+		parts = append(parts, rustEscapes.Replace(rest[digits:digits+n]))
+		rest = rest[digits+n:]
 	}
 	return cmp.Or(strings.Join(parts, "::"), name)
 }
 
-// withNames adds the names of the functions to the frames in a text.
-func withNames(text string) string {
+// symbolize adds the names of the functions to the frames in a text.
+func symbolize(text string) string {
 	return frameLine.ReplaceAllStringFunc(text, func(line string) string {
 		frame := frameLine.FindStringSubmatch(line)
 		return fmt.Sprintf("\t%s (%s+0x%s)", cmp.Or(nameOf(frame), "?"), path.Base(frame[1]), frame[2])
@@ -90,12 +99,17 @@ var (
 func placesOf(frames string) []string {
 	var names []string
 	for _, frame := range frameLine.FindAllStringSubmatch(frames, -1) {
-		if file, name := path.Base(frame[1]), nameOf(frame); !runtimeLibrary.MatchString(file) &&
-			!runtimeFunction.MatchString(name) && len(names) < 2 {
-			if name == "" && names != nil { // One address is enough for addr2line.
-				break
-			}
-			names = append(names, cmp.Or(name, file+"+0x"+frame[2]))
+		file := path.Base(frame[1])
+		name := nameOf(frame)
+		if runtimeLibrary.MatchString(file) || runtimeFunction.MatchString(name) {
+			continue
+		}
+		if name == "" && names != nil { // One address is enough for addr2line.
+			break
+		}
+		names = append(names, cmp.Or(name, file+"+0x"+frame[2]))
+		if len(names) == 2 { // the function and its caller
+			break
 		}
 	}
 	if names == nil {

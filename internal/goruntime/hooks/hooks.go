@@ -1,6 +1,6 @@
 // Package hooks has the variables that the changed runtime shares with raftcheck. The linker gives each of them the
-// same address as the variable that its go:linkname names. In a program with Go's usual runtime, they stay zero and
-// have no effect.
+// same address as the variable that its go:linkname names. In a program with Go's unmodified runtime, they stay zero
+// and have no effect.
 //
 // The types here are copies of those in the changed runtime. TestHooksMatchTheRuntime compares them. This package
 // imports only the standard library.
@@ -40,9 +40,9 @@ var Printed func(text []byte)
 type LockWait struct {
 	Mutex     unsafe.Pointer // identifies the mutex
 	Goroutine uint64
-	Lasts     time.Duration
-	Holder    uint64  // the goroutine that has locked the mutex
-	Taken     Callers // where it has; zero if the mutex is a copy of a locked one
+	Lasts     time.Duration // how long the goroutine has waited, in virtual time
+	Holder    uint64        // the goroutine that has locked the mutex
+	Taken     Callers       // where the holder locked it; zero if the mutex is a copy of a locked one
 }
 
 // LockWaits returns the goroutines of the caller's bubble that wait for a mutex.
@@ -67,7 +67,7 @@ const (
 //go:linkname Locking runtime.bubbleLocking
 var Locking func(f func(at Callers, before Step) Step)
 
-// Aside calls f so that the run does not notice it. The locks of f are not delayed, its calls do not count as a loop,
+// Aside calls f without affecting the run. The locks of f are not delayed, its calls do not count as a loop,
 // and later code gets the same random numbers as without f. If f locks a mutex that is in use, it panics.
 //
 //go:linkname Aside runtime.bubbleAside
@@ -77,7 +77,7 @@ var Aside func(f func())
 type Loop struct {
 	Start  uintptr // the function of the go statement
 	At     Callers
-	Chance bool // the place in the loop is a matter of chance
+	Chance bool // the loop was preempted by a signal, so At is not deterministic
 }
 
 // Loops has the first loops that the runtime has found.
@@ -102,7 +102,7 @@ var DiskCalls [512]uint8
 //go:linkname DiskCall syscall.diskCall
 var DiskCall func(trap uintptr, args [6]uintptr, pointers [6]unsafe.Pointer) (r1 uintptr, err syscall.Errno, done bool)
 
-// Direct is a bit for the number of a call of syscall.RawSyscall6. Such a call does not reach [DiskCall]. Go's usual
+// Direct is a flag in the syscall number of syscall.RawSyscall6. Such a call does not reach [DiskCall]. Go's unmodified
 // runtime does not know the bit.
 const Direct = 1 << 30
 
@@ -122,7 +122,7 @@ var Exited func(code int)
 //go:linkname Vanish runtime.bubbleVanish
 var Vanish func()
 
-// Stopped is true for the numbers of nodes whose timers no longer fire. Their goroutines sleep for ever.
+// Stopped is true for the numbers of nodes whose timers no longer fire. Their goroutines sleep forever.
 //
 //go:linkname Stopped runtime.bubbleStopped
 var Stopped []bool
@@ -151,14 +151,15 @@ func FramesOf(at []uintptr) iter.Seq[runtime.Frame] {
 		frames := runtime.CallersFrames(all[:n])
 		for more := true; more; {
 			var f runtime.Frame
-			if f, more = frames.Next(); f.Function != "" && !yield(f) {
+			f, more = frames.Next()
+			if f.Function != "" && !yield(f) {
 				return
 			}
 		}
 	}
 }
 
-// expand is also in Go's usual runtime.
+// expand is also in Go's unmodified runtime.
 //
 //go:linkname expand runtime.pprof_fpunwindExpand
 func expand(dst, src []uintptr) int

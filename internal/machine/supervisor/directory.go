@@ -145,16 +145,16 @@ func (t *thread) reportDirChange(c dirChange) {
 	name := diskPath(c.to)
 	switch c.kind {
 	case protocol.Remove:
-		devices.ReportNames(c.kind, "", name)
+		devices.ReportDirChange(c.kind, "", name)
 	case protocol.Rename, protocol.Link:
-		devices.ReportNames(c.kind, diskPath(c.from), name)
+		devices.ReportDirChange(c.kind, diskPath(c.from), name)
 	case protocol.Mkdir:
-		devices.ReportNames(c.kind, "", name)
+		devices.ReportDirChange(c.kind, "", name)
 		mode := recordCreation(c.to)
 		devices.ReportMode(name, mode)
 	case protocol.Symlink:
 		target := t.readString(t.arg(0)) // the same for symlink and symlinkat
-		devices.ReportNames(c.kind, target, name)
+		devices.ReportDirChange(c.kind, target, name)
 		recordCreation(c.to)
 	}
 }

@@ -24,14 +24,14 @@ func signalStatus(signal unix.Signal) int { return statusSignalBase + int(signal
 // An exitReport tells the test how the instance has ended.
 type exitReport struct {
 	status int
-	cause  protocol.Ending // the zero value means that the program has exited or crashed by itself
-	crash  []byte          // see [process.crash]
+	cause  protocol.ExitCause // the zero value means that the program has exited or crashed by itself
+	crash  []byte             // see [process.crash]
 }
 
 // exit reports the end of the instance, and terminates the supervisor with all tracees. It does not return.
 func (s *supervisor) exit(r exitReport) {
 	s.log.flush()
-	devices.Report(protocol.Record{Kind: protocol.Exited, A: int64(r.status), B: int64(r.cause), Data: r.crash})
+	devices.Report(protocol.ExitedArgs{Status: int64(r.status), Cause: r.cause, Crash: r.crash}.Record())
 	rawSyscall(unix.SYS_EXIT_GROUP, 0)
 }
 
@@ -43,7 +43,7 @@ func (s *supervisor) exitOnHostSignal(signal unix.Signal) {
 
 // exitUnsupported ends a program that raftcheck cannot run.
 func (s *supervisor) exitUnsupported(reason string) {
-	devices.ReportLack(protocol.Harmful, reason)
+	devices.ReportLimit(protocol.Harmful, reason)
 	s.exit(exitReport{status: signalStatus(unix.SIGKILL)})
 }
 
@@ -51,7 +51,7 @@ func (s *supervisor) exitUnsupported(reason string) {
 func (s *supervisor) exitWithMain() {
 	report := s.tasks.mainExitReport()
 	if hasDaemonized := report.status == 0 && len(s.tasks.processes) > 0; hasDaemonized {
-		devices.ReportLack(protocol.Probed, "the command has exited while its other processes ran, so raftcheck "+
+		devices.ReportLimit(protocol.Probed, "the command has exited while its other processes ran, so raftcheck "+
 			"ended them. A server must stay in the foreground")
 	}
 	s.exit(report)

@@ -18,7 +18,7 @@ type ioRequest struct {
 	*description // nil if the descriptor is not open
 
 	buffers  []iovec
-	offset   int64  // in the file, or [devices.Here] for the description's own offset
+	offset   int64  // in the file, or [devices.CurrentOffset] for the description's own offset
 	msgFlags uint64 // such as MSG_DONTWAIT
 	peer     iovec  // the struct sockaddr of sendto or of a msghdr
 
@@ -46,7 +46,7 @@ func (t *thread) messageRequest(flags uint64) ioRequest {
 	return ioRequest{
 		description: t.fdArg(0),
 		buffers:     copyInSlice[iovec](t, msg.iov, msg.iovlen),
-		offset:      devices.Here,
+		offset:      devices.CurrentOffset,
 		msgFlags:    flags,
 		peer:        iovec{base: msg.name, len: uint64(msg.namelen)},
 		hasMetadata: msg.name != null || msg.controllen != 0,

@@ -65,7 +65,7 @@ func setInheritedState() {
 	unix.Umask(0o022)
 
 	if r := rawSyscall(unix.SYS_PERSONALITY, ADDR_NO_RANDOMIZE); r < 0 {
-		devices.ReportLimit("this system keeps the addresses of a program random, so a seed may not repeat")
+		devices.ReportHarmlessLimit("this system keeps the addresses of a program random, so a seed may not repeat")
 	}
 
 	// The program must not inherit the capabilities with which the supervisor has set up the namespaces.
@@ -98,7 +98,7 @@ func (s *supervisor) launch(config Config, control *devices.Socket) {
 		files = append(files, uintptr(placeholder))
 	}
 
-	s.tasks.pids.startInstance(devices.Machine.Process)
+	s.tasks.pids.startInstance(devices.Machine.PID)
 	s.tasks.pids.reserveNext()
 	pid, err := syscall.ForkExec(config.Path, config.Args, &syscall.ProcAttr{
 		Dir:   config.Dir,

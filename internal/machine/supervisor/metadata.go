@@ -32,7 +32,7 @@ func (t *thread) doStat(addr uint64) result {
 	}
 
 	st := copyIn[syscall.Stat_t](t, addr)
-	if onDisk := devices.Adjust(&st); !onDisk {
+	if onDisk := devices.NormalizeStat(&st); !onDisk {
 		bootTime := t.sup.clock.wallOffset + second // The monotonic clock starts at one second.
 		t.sup.fs.normalizeStat(&st, bootTime)
 	}

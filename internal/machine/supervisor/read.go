@@ -12,12 +12,12 @@ import (
 
 // sysRead handles read(fd, buf, count).
 func sysRead(t *thread) result {
-	return t.doRead(t.bufferRequest(devices.Here), nil)
+	return t.doRead(t.bufferRequest(devices.CurrentOffset), nil)
 }
 
 // sysReadv handles readv(fd, iov, iovcnt).
 func sysReadv(t *thread) result {
-	return t.doRead(t.vectorRequest(devices.Here), nil)
+	return t.doRead(t.vectorRequest(devices.CurrentOffset), nil)
 }
 
 // sysPreadv2 handles preadv2(fd, iov, iovcnt, pos_l, pos_h, flags). Unlike preadv, it works on sockets and pipes if the
@@ -28,7 +28,7 @@ func sysPreadv2(t *thread) result {
 
 // sysRecvfrom handles recvfrom(fd, buf, size, flags, addr, addrlen).
 func sysRecvfrom(t *thread) result {
-	req := t.bufferRequest(devices.Here)
+	req := t.bufferRequest(devices.CurrentOffset)
 	req.msgFlags = t.arg(3)
 	return t.doRead(req, func(r devices.Received) { t.writeWithLength(t.arg(4), t.arg(5), r.Sender) })
 }

@@ -70,14 +70,16 @@ func (s *supervisor) beginStep() {
 	devices.BeginStep(func(r protocol.Record) {
 		switch r.Kind {
 		case protocol.Step:
-			s.clock.set(r.A, r.B)
+			step := r.Step()
+			s.clock.set(step.Monotonic, step.Wall)
 			s.sched.stepEnd = s.clock.now + maxStepDuration
 		case protocol.Signal:
 			if s.tasks.main != nil {
-				s.tasks.main.sendSignal(unix.Signal(r.A))
+				s.tasks.main.sendSignal(unix.Signal(r.Signal().Signal))
 			}
 		case protocol.Stall:
-			s.sched.stalls = stallConfig{oneIn: r.A, maxDelay: time.Duration(r.B), seed: uint64(r.C)}
+			stall := r.Stall()
+			s.sched.stalls = stallConfig{oneIn: stall.OneIn, maxDelay: stall.MaxDelay, seed: stall.Seed}
 		case protocol.AskStacks:
 			wantsStacks = true
 		case protocol.LogCalls:
@@ -92,18 +94,15 @@ func (s *supervisor) beginStep() {
 
 // endStep returns control to the test, and says when the machine needs its next step.
 func (s *supervisor) endStep() {
-	idle := protocol.Record{Kind: protocol.Idle}
 	wakeup, hasRunnable := s.nextWakeup()
+	idle := protocol.IdleArgs{HasRunnable: hasRunnable}
 	if wakeup != never {
-		idle.A = wakeup
-	}
-	if hasRunnable {
-		idle.B = 1
+		idle.Wakeup = wakeup
 	}
 
 	s.log.flush()
 	s.reportBusiest()
-	devices.HandOver(idle)
+	devices.HandOver(idle.Record())
 }
 
 // nextWakeup returns the earliest time at which the machine has work without input from outside, or [never]. That time
@@ -241,7 +240,7 @@ func (t *thread) maybeStall() {
 	}
 
 	devices.Report(protocol.Record{Kind: protocol.Stalled})
-	delay := devices.UpTo(stalls.maxDelay)
+	delay := devices.RandomDuration(stalls.maxDelay)
 	t.block(wait{deadline: t.now() + int64(delay)})
 }
 

@@ -46,7 +46,7 @@ func (t *thread) copyChunk(dst, src copyEnd, length uint64) result {
 		return fromErrno(unix.EINVAL)
 	}
 
-	write := ioRequest{description: dst.description, offset: devices.Here}
+	write := ioRequest{description: dst.description, offset: devices.CurrentOffset}
 	if dst.offsetAddr != null {
 		write.offset = copyIn[int64](t, dst.offsetAddr)
 	}

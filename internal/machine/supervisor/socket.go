@@ -245,7 +245,7 @@ func (t *thread) checkUnixPeer(sockaddr []byte) unix.Errno {
 		return 0
 	}
 
-	devices.ReportLimit("the program tried to reach " + path + ", which failed: the socket is outside of the " +
+	devices.ReportHarmlessLimit("the program tried to reach " + path + ", which failed: the socket is outside of the " +
 		"simulation")
 	return unix.ECONNREFUSED
 }

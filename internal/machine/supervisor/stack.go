@@ -56,7 +56,7 @@ func (s *supervisor) reportCaller() int64 {
 	if !isKnown {
 		id = int64(len(s.callerIDs) + 1)
 		s.callerIDs[text] = id
-		devices.Report(protocol.Record{Kind: protocol.Caller, A: id, Data: []byte(text)})
+		devices.Report(protocol.CallerArgs{Caller: id, Frames: []byte(text)}.Record())
 	}
 	return id
 }

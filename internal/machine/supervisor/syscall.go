@@ -150,9 +150,9 @@ func (t *thread) syscallName() string { return t.sup.syscalls.name(int(t.sysno()
 
 // failUnsupported fails the current syscall and tells the test, so that the program is not blamed for the consequences.
 // If only one form of the syscall is unsupported, form describes it, as in "for IPv6".
-func (t *thread) failUnsupported(impact protocol.Harm, form string, errno unix.Errno) result {
+func (t *thread) failUnsupported(impact protocol.Impact, form string, errno unix.Errno) result {
 	call := strings.TrimSpace(t.syscallName() + " " + form)
-	devices.ReportLack(impact,
+	devices.ReportLimit(impact,
 		"the program made the system call "+call+", which failed: raftcheck does not simulate it")
 	return fromErrno(errno)
 }

@@ -205,7 +205,7 @@ func (t *thread) isLeader() bool { return t.tid == t.pid }
 func (t *thread) setName(name string) {
 	t.name = name
 	if t.sup.log.enabled {
-		devices.Report(protocol.Record{Kind: protocol.Thread, A: int64(t.tid), Data: []byte(name)})
+		devices.Report(protocol.ThreadArgs{TID: int32(t.tid), Name: []byte(name)}.Record())
 	}
 }
 

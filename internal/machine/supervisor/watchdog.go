@@ -177,7 +177,7 @@ func (t *thread) handleWatchdogStop(request uintptr) (paused bool) {
 		w.pausePoint = nil
 		return false
 	}
-	devices.ReportLack(protocol.Preempted, fmt.Sprintf("thread %q ran for seconds without a system call, "+
+	devices.ReportLimit(protocol.Preempted, fmt.Sprintf("thread %q ran for seconds without a system call, "+
 		"so raftcheck paused it. Such a run is slow, and may not repeat\n%s", t.name, t.stackTrace()))
 	t.pause()
 	return true

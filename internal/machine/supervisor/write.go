@@ -16,12 +16,12 @@ const maxChunkSize = 1 << 20
 
 // sysWrite handles write(fd, buf, count).
 func sysWrite(t *thread) result {
-	return t.doWrite(t.bufferRequest(devices.Here))
+	return t.doWrite(t.bufferRequest(devices.CurrentOffset))
 }
 
 // sysWritev handles writev(fd, iov, iovcnt).
 func sysWritev(t *thread) result {
-	return t.doWrite(t.vectorRequest(devices.Here))
+	return t.doWrite(t.vectorRequest(devices.CurrentOffset))
 }
 
 // sysPwrite64 handles pwrite64(fd, buf, count, offset).
@@ -57,7 +57,7 @@ func openFlagsForRWF(rwf uint32) (flags uintptr) {
 
 // sysSendto handles sendto(fd, buf, size, flags, addr, addrlen).
 func sysSendto(t *thread) result {
-	req := t.bufferRequest(devices.Here)
+	req := t.bufferRequest(devices.CurrentOffset)
 	req.msgFlags = t.arg(3)
 	req.peer = iovec{base: t.arg(4), len: uint64(t.intArg(5))}
 	req.hasMetadata = req.peer.base != null
@@ -125,10 +125,10 @@ func (t *thread) blockIfSynchronous(req ioRequest) result {
 
 // writeToDisk writes to the real file and to the simulated disk.
 func (req ioRequest) writeToDisk(data []byte) result {
-	if req.offset < 0 && req.offset != devices.Here {
+	if req.offset < 0 && req.offset != devices.CurrentOffset {
 		return fromErrno(unix.EINVAL)
 	}
-	if req.extraOpenFlags&unix.O_APPEND != 0 && req.offset == devices.Here {
+	if req.extraOpenFlags&unix.O_APPEND != 0 && req.offset == devices.CurrentOffset {
 		req.seek(0, unix.SEEK_END) // The real file lacks the flag.
 	}
 
@@ -179,7 +179,7 @@ func (t *thread) writeChunk(req ioRequest) result {
 		return req.writeToHost(data)
 	}
 
-	data := t.gather(req, int(req.socket.MostBytes()))
+	data := t.gather(req, int(req.socket.MaxWriteSize()))
 	peer := t.readBytes(req.peer.base, req.peer.len)
 	return resultOf(req.socket.Write(data, peer))
 }
@@ -196,9 +196,9 @@ func (t *thread) reportStderr(number uint64) {
 	var req ioRequest
 	switch number {
 	case unix.SYS_WRITE:
-		req = t.bufferRequest(devices.Here)
+		req = t.bufferRequest(devices.CurrentOffset)
 	case unix.SYS_WRITEV, unix.SYS_PWRITEV2: // With the offset -1, pwritev2 is writev.
-		req = t.vectorRequest(devices.Here)
+		req = t.vectorRequest(devices.CurrentOffset)
 	default:
 		return
 	}

@@ -12,6 +12,7 @@ import (
 //go:linkname bubblePrinted
 var bubblePrinted func(text []byte)
 
+// print passes the output of goroutines in a bubble to the hook.
 func (f *File) print(text []byte) {
 	if bubblePrinted != nil && (f == Stdout || f == Stderr) && synctest.IsInBubble() {
 		bubblePrinted(text)
@@ -23,6 +24,7 @@ func (f *File) print(text []byte) {
 //go:linkname bubbleExited
 var bubbleExited func(code int)
 
+// exitInBubble lets the hook intercept a call of Exit in a bubble.
 func exitInBubble(code int) {
 	if bubbleExited != nil && synctest.IsInBubble() {
 		bubbleExited(code)

@@ -40,13 +40,14 @@ func endByPanic(p *_panic) {
 	goexit1()
 }
 
+// setOwner assigns a timer in a bubble to the node of the calling goroutine.
 func (t *timer) setOwner() {
 	if gp := getg(); t.isFake && gp == gp.m.curg {
 		t.owner = gp.calls.node
 	}
 }
 
-// function returns the function of a timer that fires. The timer of a stopped node does not fire again.
+// function counts a timer that fires, and returns its callback. The timer of a stopped node does not fire again.
 func (t *timer) function() func(any, uintptr, int64) {
 	if !t.isFake {
 		return t.f

@@ -41,12 +41,14 @@ func useHolder(mutex unsafe.Pointer) *lockHolder {
 	b, link := findHolder(mutex)
 	h := *link
 	if h == nil {
-		if h = b.free; h != nil {
+		h = b.free
+		if h != nil {
 			b.free = h.next
 		} else {
 			h = (*lockHolder)(persistentalloc(unsafe.Sizeof(*h), 0, &memstats.other_sys))
 		}
-		*h, *link = lockHolder{mutex: uintptr(mutex)}, h
+		*h = lockHolder{mutex: uintptr(mutex)}
+		*link = h
 		if gp := getg(); gp.bubble != nil {
 			h.goroutine = gp.goid
 		}
@@ -70,8 +72,11 @@ func isUsedInBubble(mutex unsafe.Pointer) bool {
 func syncUnlocked(mutex unsafe.Pointer) {
 	b, link := findHolder(mutex)
 	if h := *link; h != nil {
-		if h.users--; h.users == 0 {
-			*link, h.next, b.free = h.next, b.free, h
+		h.users--
+		if h.users == 0 {
+			*link = h.next
+			h.next = b.free
+			b.free = h
 		}
 	}
 	unlock(&b.lock)

@@ -41,16 +41,31 @@ type lockHook = func(at [4]uintptr, before int) int
 //go:linkname bubbleAside
 var bubbleAside func(f func()) = runAside
 
+// runAside calls f, and then restores the random state and the call counts, so that f does not affect the run.
 func runAside(f func()) {
 	if gp := getg(); gp.bubble != nil {
 		c := callsOf(gp)
-		seed, instant, count, hooked, aside := bubbleSeed, c.instant, c.count, c.hooked, c.aside
-		defer func() { bubbleSeed, c.instant, c.count, c.hooked, c.aside = seed, instant, count, hooked, aside }()
-		c.hooked, c.aside = true, true
+		seed := bubbleSeed
+		instant := c.instant
+		count := c.count
+		hooked := c.hooked
+		aside := c.aside
+		defer func() {
+			bubbleSeed = seed
+			c.instant = instant
+			c.count = count
+			c.hooked = hooked
+			c.aside = aside
+		}()
+
+		c.hooked = true
+		c.aside = true
 	}
 	f()
 }
 
+// syncLocking is called before a goroutine locks a mutex. It runs the lock hook, and records the wait.
+//
 //go:linkname syncLocking internal/sync.Locking
 func syncLocking(mutex unsafe.Pointer) *lockHolder {
 	gp := getg()
@@ -76,10 +91,13 @@ func syncLocking(mutex unsafe.Pointer) *lockHolder {
 		c.step.instant = gp.bubble.now
 		c.hooked = false
 	}
-	c.wants, c.since = useHolder(mutex), gp.bubble.now
+	c.wants = useHolder(mutex)
+	c.since = gp.bubble.now
 	return c.wants
 }
 
+// syncLocked records that the goroutine has acquired a mutex. It ignores the Mutex inside an RWMutex.
+//
 //go:linkname syncLocked internal/sync.Locked
 func syncLocked(h *lockHolder) {
 	gp := getg()
@@ -109,7 +127,13 @@ func lockWaits() (all []lockWait) {
 	b := getg().bubble
 	forEachGRace(func(gp *g) {
 		if h := gp.calls.wants; h != nil && gp.bubble == b {
-			all = append(all, lockWait{unsafe.Pointer(h), gp.goid, b.now - gp.calls.since, h.goroutine, h.at})
+			all = append(all, lockWait{
+				mutex:     unsafe.Pointer(h),
+				goroutine: gp.goid,
+				lasts:     b.now - gp.calls.since,
+				holder:    h.goroutine,
+				taken:     h.at,
+			})
 		}
 	})
 	return all

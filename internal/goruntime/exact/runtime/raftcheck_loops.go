@@ -4,28 +4,28 @@ package runtime
 
 import "unsafe"
 
-// Virtual time stands still while a goroutine runs. So a goroutine that checks a condition again and again
+// Virtual time does not advance while a goroutine runs. So a goroutine that checks a condition again and again
 // without waiting would stop it forever. On a real clock, such code works. So a goroutine sleeps for a moment
 //   - if it makes very many calls at one instant that such a loop may have, such as Lock and time.Now
 //   - if it runs for seconds, for example because it only loads an atomic variable.
 const (
-	callsBeforePause = 1 << 16 // more than correct code needs at one instant
-	callsOfALoop     = 1 << 10 // the same for a goroutine that has looped before
-	callsOfAnIdler   = 1 << 7  // the same if it has done nothing else for idleAfter pauses
-	idleAfter        = 10
-	runOfALoop       = 1000 * 1000
-	runBeforeOthers  = 1000 * 1000 * 1000 // how long a goroutine may run if others are ready
-	loopPause        = 10 * 1000 * 1000
+	callsBeforePause   = 1 << 16 // more than correct code needs at one instant
+	callsInKnownLoop   = 1 << 10 // the same for a goroutine that has looped before
+	callsInIdleLoop    = 1 << 7  // the same if it has done nothing else for idleAfter pauses
+	idleAfter          = 10
+	knownLoopTimeSlice = 1000 * 1000        // real nanoseconds that a known loop may run between pauses
+	runBeforeOthers    = 1000 * 1000 * 1000 // how long a goroutine may run if others are ready
+	loopPause          = 10 * 1000 * 1000   // in nanoseconds of virtual time
 )
 
-// goroutineCalls is in each goroutine.
+// goroutineCalls is the state that raftcheck adds to each g, as the field calls.
 type goroutineCalls struct {
-	goroutine uint64 // the number of the goroutine, because the runtime uses its memory again
+	goroutine uint64 // the goid that the state belongs to, because the runtime reuses a g
 	instant   int64  // of the latest calls
-	count     int
-	loops     bool
-	pauses    int   // in a row, without another wait
-	woke      int64 // the end of the last one
+	count     int    // the calls of countCall since then, or since the last pause
+	loops     bool   // countCall has paused the goroutine before
+	pauses    int    // in a row, without another wait
+	woke      int64  // the end of the last one
 
 	ranLong bool // since it last waited
 	pause   timer
@@ -45,8 +45,11 @@ type goroutineCalls struct {
 var bubbleNode func(number int) int = func(number int) int {
 	gp := getg()
 	if number != 0 && gp.bubble != nil {
-		gp.calls.node, gp.calls.step = number, lockStep{gp.bubble.now, stepCalled}
-		gp.calls.count, gp.calls.loops = 0, false // A new call into a replica is not a part of an earlier loop.
+		gp.calls.node = number
+		gp.calls.step = lockStep{instant: gp.bubble.now, kind: stepCalled}
+		// A new call into a replica is not a part of an earlier loop.
+		gp.calls.count = 0
+		gp.calls.loops = false
 	}
 	return gp.calls.node
 }
@@ -63,7 +66,7 @@ var bubbleStack func() [8]uintptr = func() (callers [8]uintptr) {
 type goroutineLoop struct {
 	start  uintptr // the function of the go statement
 	at     [4]uintptr
-	chance bool // the place in the loop is a matter of chance
+	chance bool // the loop was preempted by a signal, so at is not deterministic
 }
 
 // bubbleLoops has the first loops that were found. It is hooks.Loops.
@@ -75,8 +78,14 @@ var bubbleLoops [16]goroutineLoop
 func callsOf(gp *g) *goroutineCalls {
 	c := &gp.calls
 	if c.goroutine != gp.goid {
-		c.goroutine, c.count, c.pauses, c.wants = gp.goid, 0, 0, nil
-		c.loops, c.ranLong, c.hooked, c.aside = false, false, false, false
+		c.goroutine = gp.goid
+		c.count = 0
+		c.pauses = 0
+		c.wants = nil
+		c.loops = false
+		c.ranLong = false
+		c.hooked = false
+		c.aside = false
 	}
 	return c
 }
@@ -91,28 +100,38 @@ func countCall() {
 	}
 	c := callsOf(gp)
 	if c.instant != gp.bubble.now {
-		c.instant, c.count = gp.bubble.now, 0
+		c.instant = gp.bubble.now
+		c.count = 0
 	}
 	c.count++
-	if c.count < callsOfAnIdler || c.hooked {
+	if c.count < callsInIdleLoop || c.hooked {
 		return
 	}
 	if c.woke != c.instant {
 		c.pauses = 0
 	}
-	if c.count < callsBeforePause && !c.loops || c.count < callsOfALoop && c.pauses < idleAfter {
+
+	limit := callsInIdleLoop
+	if !c.loops {
+		limit = callsBeforePause
+	} else if c.pauses < idleAfter {
+		limit = callsInKnownLoop
+	}
+	if c.count < limit {
 		return
 	}
-	c.count, c.loops = 0, true
+	c.count = 0
+	c.loops = true
 	loop := goroutineLoop{start: gp.startpc}
 	fpTracebackPCs(unsafe.Pointer(getcallerfp()), loop.at[:])
 	addLoop(loop)
 	timeSleep(loopPause)
-	c.pauses, c.woke = c.pauses+1, gp.bubble.now
+	c.pauses++
+	c.woke = gp.bubble.now
 }
 
-// addLoop keeps the first of the places that are a matter of chance. Later pauses follow a short run, which need not be
-// in the loop.
+// addLoop records a loop in bubbleLoops. Of several preemptions, it keeps the first. Later pauses follow a short run,
+// which need not be in the loop.
 func addLoop(loop goroutineLoop) {
 	for i := range bubbleLoops {
 		if b := &bubbleLoops[i]; b.start == loop.start || b.start == 0 {
@@ -125,7 +144,7 @@ func addLoop(loop goroutineLoop) {
 }
 
 // bubblePause lets the running goroutine of a bubble pause. It is hooks.Pause. The watchdog sets it if time stands
-// still, because the runtime does not know how much processor time a goroutine got.
+// still, because the runtime does not know how much CPU time a goroutine got.
 //
 //go:linkname bubblePause
 var bubblePause bool
@@ -145,12 +164,14 @@ func mustPreempt(pp *p, tick *sysmontick, now int64, again *int) bool {
 	for i := range bubbleLoops {
 		if bubbleLoops[i].chance && bubbleLoops[i].start == gp.startpc {
 			*again++ // looks again soon
-			pause = pause || tick.schedwhen+runOfALoop <= now
+			pause = pause || tick.schedwhen+knownLoopTimeSlice <= now
 		}
 	}
 	if pause {
 		// like preemptone, but not within the runtime
-		bubblePause, gp.calls.ranLong, pp.preempt = false, true, true
+		bubblePause = false
+		gp.calls.ranLong = true
+		pp.preempt = true
 		preemptM(mp)
 		return false
 	}
@@ -179,7 +200,9 @@ func pauseLoop(gp *g) {
 	t.reset(gp.bubble.now+loopPause, 0)
 	system.bubble = nil
 	gp.waitreason = waitReasonSleep
-	system.m.waitTraceBlockReason, system.m.waitlock, system.m.waitunlockf = traceBlockSleep, nil, nil
+	system.m.waitTraceBlockReason = traceBlockSleep
+	system.m.waitlock = nil
+	system.m.waitunlockf = nil
 	park_m(gp)
 }
 

@@ -26,8 +26,12 @@ func continueSlice(gp *g) {
 	if s.schedtick != pp.schedtick {
 		*s = timeSlice{schedtick: pp.schedtick}
 	}
-	if s.requests++; s.requests <= requestsToYield {
-		gp.preempt, gp.syncSafePoint, gp.stackguard0 = false, false, gp.stack.lo+stackGuard // as in execute
+	s.requests++
+	if s.requests <= requestsToYield {
+		// as in execute
+		gp.preempt = false
+		gp.syncSafePoint = false
+		gp.stackguard0 = gp.stack.lo + stackGuard
 		gogo(&gp.sched)
 	}
 }

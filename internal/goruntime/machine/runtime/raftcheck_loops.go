@@ -4,69 +4,84 @@ package runtime
 
 import "unsafe"
 
-// Virtual time stands still during a step. So a goroutine that checks a condition again and again without waiting
+// Virtual time does not advance during a step. So a goroutine that checks a condition again and again without waiting
 // would stop it forever. On a real machine, such code works. So a goroutine sleeps for a moment
 //   - if it makes very many calls in one step that such a loop may have, such as Lock and time.Now
-//   - if a step takes seconds of processor time, for example because a loop only loads an atomic variable.
+//   - if a step takes seconds of CPU time, for example because a loop only loads an atomic variable.
 //
 // The second case does not depend on the seed alone, unless all rounds of the loop are equal.
 //
-// The pauses of a loop get longer, and so do its turns. An endless loop thus costs only seconds of processor time.
+// The pauses of a loop get longer, and so do its turns. An endless loop thus costs only seconds of CPU time.
 const (
-	callsBeforePause = 1 << 16
-	callsOfALoop     = 1 << 10 // the same for a goroutine that has looped before
-	tick             = 4e6     // of processor time
-	ticksBeforePause = 500
-	ticksOfALoop     = 2 // the same in a function that has looped before
-	loopPause        = 10e6
-	pausesOfALength  = 32
+	callsBeforePause = 1 << 16 // the counted calls in one step after which a goroutine is paused
+	callsInKnownLoop = 1 << 10 // replaces callsBeforePause for a goroutine that has looped before
+	callsPerOutput   = 8       // how many calls a write to the log counts as
 
-	// A loop is endless after this virtual time and these pauses, or after these ticks.
-	endlessTime, endlessPauses, endlessTicks = 30e9, 250, 1250
+	tick             = 4e6 // the period of the CPU timer, in nanoseconds of CPU time
+	ticksBeforePause = 500 // the ticks in one step after which the running goroutine is paused
+	ticksInKnownLoop = 2   // replaces ticksBeforePause in a function that has looped before
+
+	loopPause      = 10e6 // the shortest pause, in nanoseconds of virtual time
+	pausesPerLevel = 32   // the number of pauses after which pauses and turns get longer
+
+	// A loop counts as infinite when it has reached both endlessTime and endlessPauses, or endlessTicks.
+	endlessTime   = 30e9 // in nanoseconds of virtual time
+	endlessPauses = 250
+	endlessTicks  = 1250
 )
 
-// goroutineCalls is in each goroutine.
+// goroutineCalls is the state that raftcheck adds to each g, as the field calls.
 type goroutineCalls struct {
-	goroutine uint64 // the number of the goroutine, because the runtime uses its memory again
+	goroutine uint64 // the goid that the state belongs to, because the runtime reuses a g
 	step      int64  // of the latest calls
-	count     int
-	loops     bool
-	hasWorked bool // since its latest pause
+	count     int    // the calls of countCall since then, or since the last pause
+	loops     bool   // countCall has paused the goroutine before
+	hasWorked bool   // since its latest pause
 	pause     timer
 }
 
 // loop describes the pauses since the latest step in which a goroutine has left its loop. All goroutines share it,
 // because a loop may consist of several that wake each other.
 var loop struct {
-	since, pauses, ticks int64
-	isResumed            bool // a pause has ended in this step, and no other has begun since
-	wasInterrupted       bool // the latest pause came from a tick
+	since          int64 // the monotonic time of the first pause
+	pauses         int64 // 0 if no loop is in progress
+	ticks          int64 // the CPU time that the loop has used after its pauses
+	isResumed      bool  // a pause has ended in this step, and no other has begun since
+	wasInterrupted bool  // the latest pause came from a tick
 }
 
-var endsLoops bool
+// detectsEndlessLoops enables growing pauses and the detection of infinite loops. It is false in a confined process.
+var detectsEndlessLoops bool
 
 // MachineEndless is the number of a goroutine that is in an endless loop, or 0.
 var MachineEndless uint64
 
-// nextPause returns the length of the pause that a goroutine begins.
+// nextPause counts a pause that a goroutine begins, and returns its length. isInterrupted means that a tick has
+// caused the pause.
 func nextPause(gp *g, isInterrupted bool) int64 {
-	if !endsLoops {
+	if !detectsEndlessLoops {
 		return loopPause
 	}
-	if loop.pauses++; loop.pauses == 1 {
-		loop.since, loop.ticks = faketime, 0
+	loop.pauses++
+	if loop.pauses == 1 {
+		loop.since = faketime
+		loop.ticks = 0
 	}
-	loop.isResumed, loop.wasInterrupted = false, isInterrupted
-	if faketime-loop.since >= endlessTime && loop.pauses >= endlessPauses || loop.ticks >= endlessTicks {
+	loop.isResumed = false
+	loop.wasInterrupted = isInterrupted
+
+	hasLastedLong := faketime-loop.since >= endlessTime && loop.pauses >= endlessPauses
+	if hasLastedLong || loop.ticks >= endlessTicks {
 		MachineEndless = gp.goid
 	}
-	return loopPause * (1 + loop.pauses/pausesOfALength)
+	return loopPause * (1 + loop.pauses/pausesPerLevel)
 }
 
-// forgetEndedLoop is called between two steps.
+// forgetEndedLoop resets the count of pauses if a resumed goroutine has finished the step without another pause.
 func forgetEndedLoop() {
 	if loop.isResumed {
-		loop.pauses, loop.isResumed = 0, false
+		loop.pauses = 0
+		loop.isResumed = false
 	}
 }
 
@@ -74,7 +89,7 @@ func forgetEndedLoop() {
 func MachineProgress() { getg().calls.hasWorked = true }
 
 // MachineSent records that the process has sent a packet. A loop that polls may have made that possible, so it is not
-// endless. That does not excuse a loop without calls, because its turns cost too much processor time.
+// endless. That does not excuse a loop without calls, because its turns cost too much CPU time.
 func MachineSent() {
 	if !loop.wasInterrupted {
 		loop.pauses = 0
@@ -83,8 +98,8 @@ func MachineSent() {
 
 // MachineCountOutput is countCall for a write to the log, which costs the test more than other calls.
 func MachineCountOutput() {
-	if endsLoops {
-		getg().calls.count += 7
+	if detectsEndlessLoops {
+		getg().calls.count += callsPerOutput - 1
 		countCall()
 	}
 }
@@ -102,26 +117,36 @@ func countCall() {
 	gp := getg()
 	c := &gp.calls
 	if c.goroutine != gp.goid {
-		c.goroutine, c.count, c.loops = gp.goid, 0, false
+		c.goroutine = gp.goid
+		c.count = 0
+		c.loops = false
 	}
 	if c.step != steps {
-		c.step, c.count = steps, 0
+		c.step = steps
+		c.count = 0
 	}
 	c.count++
+
 	turn := callsBeforePause
 	if c.loops {
-		n := int(loop.pauses / pausesOfALength)
-		turn = callsOfALoop * (1 + n*n*n) // A finite loop ends before it counts as endless.
+		n := int(loop.pauses / pausesPerLevel)
+		turn = callsInKnownLoop * (1 + n*n*n) // A finite loop ends before it counts as endless.
 	}
 	if c.count < turn || !canSleep(gp) {
 		return
 	}
+
 	hasWorked := c.hasWorked
-	if c.count, c.loops, c.hasWorked = 0, true, false; hasWorked {
+	c.count = 0
+	c.loops = true
+	c.hasWorked = false
+	if hasWorked {
 		timeSleep(loopPause)
 		return
 	}
-	timeSleep(nextPause(gp, false))
+	const isInterrupted = false
+	pause := nextPause(gp, isInterrupted)
+	timeSleep(pause)
 	loop.isResumed = true
 }
 
@@ -145,15 +170,17 @@ var (
 	interrupted uintptr // the instruction at the latest tick
 )
 
-// MachineLoops has the first functions in which a goroutine was paused by its processor time.
+// MachineLoops has the first functions in which a goroutine was paused by its CPU time.
 var MachineLoops [16]uintptr
 
 // MachineWatchLoops starts a timer that interrupts this thread after each tick. If the kernel refuses, a loop without
 // calls hangs, and the test reports its stack. Unless it ends loops, all pauses are equal.
 func MachineWatchLoops(ends bool) {
-	endsLoops = ends
+	detectsEndlessLoops = ends
 	var event sigevent
-	event.notify, event.signo, event.sigev_notify_thread_id = _SIGEV_THREAD_ID, sigPreempt, int32(getg().m.procid)
+	event.notify = _SIGEV_THREAD_ID
+	event.signo = sigPreempt
+	event.sigev_notify_thread_id = int32(getg().m.procid)
 	var every itimerspec
 	every.it_value.setNsec(tick)
 	every.it_interval.setNsec(tick)
@@ -168,16 +195,19 @@ func isLooping(gp *g, pc uintptr) bool {
 	if loop.isResumed {
 		loop.ticks++
 	}
-	if ticksInStep++; ticksInStep < ticksOfALoop || stepper == 0 || readgstatus(gp) != _Grunning {
+	ticksInStep++
+	if ticksInStep < ticksInKnownLoop || stepper == 0 || readgstatus(gp) != _Grunning {
 		return false
 	}
 	interrupted = pc
-	return ticksInStep >= ticksBeforePause || loop.isResumed && loop.wasInterrupted || *loopIn(pc) != 0
+	continuesLoop := loop.isResumed && loop.wasInterrupted
+	return ticksInStep >= ticksBeforePause || continuesLoop || *loopIn(pc) != 0
 }
 
+// otherLoop is the scratch slot that loopIn returns if MachineLoops is full or the function is unknown.
 var otherLoop uintptr
 
-// loopIn returns the element of MachineLoops for the function with an instruction.
+// loopIn returns the element of MachineLoops for the function that contains pc, or the first free element.
 func loopIn(pc uintptr) *uintptr {
 	f := findfunc(pc)
 	for i := 0; i < len(MachineLoops) && f.valid(); i++ {
@@ -205,14 +235,19 @@ func pauseLoop(gp *g) {
 	if t.f == nil {
 		t.init(resumeLoop, gp)
 	}
-	t.reset(faketime+nextPause(gp, true), 0)
+	const isInterrupted = true
+	pause := nextPause(gp, isInterrupted)
+	t.reset(faketime+pause, 0)
+
 	gp.waitreason = waitReasonSleep
 	m := getg().m
-	m.waitTraceBlockReason, m.waitlock, m.waitunlockf = traceBlockSleep, nil, nil
+	m.waitTraceBlockReason = traceBlockSleep
+	m.waitlock = nil
+	m.waitunlockf = nil
 	park_m(gp)
 }
 
 func resumeLoop(gp any, seq uintptr, delay int64) {
-	loop.isResumed = endsLoops
+	loop.isResumed = detectsEndlessLoops
 	goroutineReady(gp, seq, delay)
 }

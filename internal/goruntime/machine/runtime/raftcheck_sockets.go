@@ -5,18 +5,18 @@ package runtime
 // The descriptors of simulated sockets are in this range, which real descriptors do not reach.
 const (
 	MachineFirstSocket = 10000
-	MachineMostSockets = 1 << 14
+	MachineMaxSockets  = 1 << 14
 )
 
 // MachinePolls is true if the program has real descriptors that can wait, such as pipes. Otherwise the scheduler need
 // not ask the kernel.
 var MachinePolls bool
 
-var socketPolls [MachineMostSockets]*pollDesc
+var socketPolls [MachineMaxSockets]*pollDesc
 
 // pollSocket begins or ends the polling of a descriptor, if it is a simulated socket.
 func pollSocket(fd uintptr, pd *pollDesc) (isSocket bool) {
-	if fd < MachineFirstSocket || fd >= MachineFirstSocket+MachineMostSockets {
+	if fd < MachineFirstSocket || fd >= MachineFirstSocket+MachineMaxSockets {
 		return false
 	}
 	socketPolls[fd-MachineFirstSocket] = pd

@@ -29,7 +29,8 @@ func readSeed(seed *[32]byte) {
 // readClock returns the monotonic time. Reading it takes a moment, so two results are never equal.
 func readClock() int64 {
 	countCall()
-	faketime += 50
+	const readDuration = 50 // nanoseconds
+	faketime += readDuration
 	return faketime
 }
 
@@ -41,7 +42,8 @@ func wallClock() (sec int64, nsec int32, monotonic int64) {
 
 // MachineBeginStep sets the clocks. The monotonic clock never goes back.
 func MachineBeginStep(monotonic, wall int64) {
-	faketime, wallOffset = max(faketime, monotonic), wall-monotonic
+	faketime = max(faketime, monotonic)
+	wallOffset = wall - monotonic
 	steps++
 	ticksInStep = 0
 	forgetEndedLoop()
@@ -57,7 +59,8 @@ func MachineAwaitIdle() int64 {
 // endOfStep returns the goroutine that runs when the scheduler has nothing to do.
 func endOfStep(next int64) *g {
 	gp := stepper.ptr()
-	stepper, nextTimer = 0, next
+	stepper = 0
+	nextTimer = next
 	return gp
 }
 

@@ -23,7 +23,7 @@ var (
 	MachineGetenv func(key string) (value string, found bool)
 )
 
-// The kernel maps memory between these addresses. A number in this range does no harm as a pointer, because it is not
+// The kernel maps memory between these addresses. A number in this range does no impact as a pointer, because it is not
 // in the heap.
 const firstAddress, lastAddress = 1 << 16, 1 << 48
 
@@ -35,7 +35,8 @@ func callMachine(trap uintptr, numbers [6]uintptr) (r1 uintptr, err Errno) {
 			args.Pointers[i] = unsafe.Pointer(n)
 		}
 	}
-	if r1, err = MachineCall(trap, args); err != 0 {
+	r1, err = MachineCall(trap, args)
+	if err != 0 {
 		r1 = ^uintptr(0)
 	}
 	return r1, err

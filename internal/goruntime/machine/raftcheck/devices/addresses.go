@@ -43,7 +43,7 @@ func (a address) String() string {
 // resolved is like String, but all paths of one Unix socket have the same result.
 func (a address) resolved() string {
 	if a.hasFile() {
-		if path, err := process.ResolveSocket(a.path, false); err == 0 {
+		if path, err := process.ResolveSocket(a.path); err == 0 {
 			return path
 		}
 	}
@@ -54,7 +54,8 @@ func (a address) resolved() string {
 func parseAddress(text []byte) (a address) {
 	for _, b := range text {
 		if b == '.' || b == ':' {
-			a.ip, a.port = a.ip<<8|uint32(a.port), 0
+			a.ip = a.ip<<8 | uint32(a.port)
+			a.port = 0
 		} else {
 			a.port = 10*a.port + int(b-'0')
 		}
@@ -62,7 +63,8 @@ func parseAddress(text []byte) (a address) {
 	return a
 }
 
-// readAddress reads a struct sockaddr.
+// readAddress decodes a struct sockaddr. Two bytes for the family are followed by a big-endian port and IP address,
+// or by a path.
 func readAddress(family int, raw []byte) address {
 	switch {
 	case family == syscall.AF_INET && len(raw) >= 8:
@@ -72,7 +74,7 @@ func readAddress(family int, raw []byte) address {
 		}
 	case family != syscall.AF_UNIX || len(raw) < 3:
 		return address{}
-	case raw[2] == 0: // has no file
+	case raw[2] == 0: // an abstract name
 		return address{path: "@" + string(raw[3:])}
 	}
 	end := 2
@@ -82,16 +84,17 @@ func readAddress(family int, raw []byte) address {
 	return address{path: string(raw[2:end])}
 }
 
-// appendNumber appends a number with some bytes, the lowest first. Package encoding/binary would need package reflect.
-func appendNumber(to []byte, n, bytes int) []byte {
+// appendLittleEndian appends a little-endian integer of the given size. Package encoding/binary would need package
+// reflect.
+func appendLittleEndian(to []byte, n, bytes int) []byte {
 	for i := range bytes {
 		to = append(to, byte(n>>(8*i)))
 	}
 	return to
 }
 
-// numberOf undoes appendNumber.
-func numberOf(bytes []byte) (n int) {
+// littleEndian undoes appendLittleEndian.
+func littleEndian(bytes []byte) (n int) {
 	for i, b := range bytes {
 		n |= int(b) << (8 * i)
 	}
@@ -104,13 +107,14 @@ func appendIP(to []byte, ip uint32) []byte {
 
 // encode returns a struct sockaddr.
 func (a address) encode(family int) []byte {
-	raw := appendNumber(make([]byte, 0, syscall.SizeofSockaddrInet4), family, 2)
+	raw := appendLittleEndian(make([]byte, 0, syscall.SizeofSockaddrInet4), family, 2)
 	switch family {
 	case syscall.AF_INET:
 		raw = appendIP(append(raw, byte(a.port>>8), byte(a.port)), a.ip)
-		raw = append(raw, make([]byte, 8)...)
+		raw = append(raw, make([]byte, 8)...) // sin_zero
 	case syscall.AF_UNIX:
-		if raw = append(raw, a.path...); a.hasFile() {
+		raw = append(raw, a.path...)
+		if a.hasFile() {
 			raw = append(raw, 0)
 		} else if a.path != "" {
 			raw[2] = 0
@@ -119,35 +123,4 @@ func (a address) encode(family int) []byte {
 		raw = append(raw, make([]byte, syscall.SizeofSockaddrNetlink-2)...)
 	}
 	return raw
-}
-
-// describeInterfaces answers a request of net.Interfaces or net.InterfaceAddrs in the format of netlink(7). The
-// machine has the interfaces lo and eth0.
-func describeInterfaces(request []byte) (reply []byte) {
-	kind, sequence := numberOf(request[4:6]), numberOf(request[8:12])
-	add := func(kind int, content []byte, attribute int, value []byte) {
-		content = appendNumber(appendNumber(content, 4+len(value), 2), attribute, 2)
-		content = append(append(content, value...), make([]byte, -len(value)&3)...)
-		reply = appendNumber(reply, syscall.NLMSG_HDRLEN+len(content), 4)
-		reply = appendNumber(appendNumber(reply, kind, 2), syscall.NLM_F_MULTI, 2)
-		reply = append(appendNumber(appendNumber(reply, sequence, 4), 0, 4), content...)
-	}
-	for i, link := range []struct {
-		name   string
-		flags  int
-		ip     uint32
-		prefix byte
-	}{{"lo", syscall.IFF_LOOPBACK, loopback, 8}, {"eth0", syscall.IFF_BROADCAST, ownIP(), 24}} {
-		switch index := i + 1; kind {
-		case syscall.RTM_GETLINK:
-			info := appendNumber(make([]byte, 4), index, 4)
-			info = appendNumber(info, link.flags|syscall.IFF_UP|syscall.IFF_RUNNING, 4)
-			add(syscall.RTM_NEWLINK, append(info, 0, 0, 0, 0), syscall.IFLA_IFNAME, []byte(link.name+"\x00"))
-		case syscall.RTM_GETADDR:
-			info := appendNumber([]byte{syscall.AF_INET, link.prefix, 0, 0}, index, 4)
-			add(syscall.RTM_NEWADDR, info, syscall.IFA_ADDRESS, appendIP(nil, link.ip))
-		}
-	}
-	add(syscall.NLMSG_DONE, nil, 0, nil)
-	return reply
 }

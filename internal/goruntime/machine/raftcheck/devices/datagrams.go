@@ -13,7 +13,10 @@ type datagram struct {
 	data []byte
 }
 
-const mostDatagrams = 1000 // that wait in a socket
+const (
+	maxDatagrams  = 1000  // the capacity of a socket's receive queue
+	maxUDPPayload = 65507 // the largest IPv4 packet, less the IP and UDP headers
+)
 
 func (s *Socket) sendDatagram(data []byte, to address) (uintptr, syscall.Errno) {
 	if err := s.route(&to); err != 0 {
@@ -24,23 +27,29 @@ func (s *Socket) sendDatagram(data []byte, to address) (uintptr, syscall.Errno) 
 		return 0, s.TakeError()
 	case s.family == syscall.AF_UNIX:
 		receiver := byPath[to.resolved()]
-		if len(receiver.datagrams) == mostDatagrams {
+		if len(receiver.datagrams) == maxDatagrams {
 			receiver.senders = append(without(receiver.senders, s), s)
 			return 0, syscall.EAGAIN
 		}
-		receiver.keep(s.local, data)
-	case len(data) > 65507:
+		receiver.enqueue(s.local, data)
+	case len(data) > maxUDPPayload:
 		return 0, syscall.EMSGSIZE
 	case isOther(to.ip):
-		Report(protocol.Record{
-			Kind: protocol.Datagram, A: int64(s.local.port), B: int64(to.ip), C: int64(to.port), Data: data,
-		})
+		Report(protocol.DatagramArgs{
+			LocalPort:  int64(s.local.port),
+			RemoteIP:   int64(to.ip),
+			RemotePort: int64(to.port),
+			Data:       data,
+		}.Record())
 	case !isOwn(to.ip):
-		ReportLimit("the program sent a datagram to " + to.String() + ", which was lost: the address is outside of " +
-			"the simulation")
-	case !receiveDatagram(address{ip: s.sourceFor(to.ip), port: s.local.port}, to, data) && s.isConnected:
-		s.err = syscall.ECONNREFUSED
-		s.Wake()
+		ReportHarmlessLimit("the program sent a datagram to " + to.String() + ", which was lost: " +
+			"the address is outside of the simulation")
+	default:
+		delivered := receiveDatagram(address{ip: s.sourceFor(to.ip), port: s.local.port}, to, data)
+		if !delivered && s.isConnected {
+			s.err = syscall.ECONNREFUSED
+			s.Wake()
+		}
 	}
 	return uintptr(len(data)), 0
 }
@@ -54,15 +63,15 @@ func receiveDatagram(from, to address, data []byte) bool {
 		}
 	}
 	if len(receivers) > 0 {
-		receivers[from.port%len(receivers)].keep(from, data)
+		receivers[from.port%len(receivers)].enqueue(from, data)
 	}
 	return len(receivers) > 0
 }
 
-// keep adds a datagram to the socket, unless the socket is full.
-func (s *Socket) keep(from address, data []byte) {
-	if len(s.datagrams) < mostDatagrams {
-		s.datagrams = append(s.datagrams, datagram{from, append([]byte(nil), data...)})
+// enqueue adds a datagram to the socket, unless the socket is full.
+func (s *Socket) enqueue(from address, data []byte) {
+	if len(s.datagrams) < maxDatagrams {
+		s.datagrams = append(s.datagrams, datagram{from: from, data: append([]byte(nil), data...)})
 		s.Wake()
 	}
 }
@@ -75,7 +84,8 @@ func (s *Socket) nextDatagram(peeks bool) (d datagram, err syscall.Errno) {
 	case len(s.datagrams) == 0:
 		return d, syscall.EAGAIN
 	}
-	if d = s.datagrams[0]; !peeks {
+	d = s.datagrams[0]
+	if !peeks {
 		s.datagrams = s.datagrams[1:]
 		s.wakeSenders()
 	}

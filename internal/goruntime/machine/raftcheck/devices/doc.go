@@ -3,8 +3,13 @@
 // Both translate system calls into its functions.
 //
 //	link.go      the records from and to the test
-//	sockets.go   TCP, UDP and Unix sockets, with streams.go, datagrams.go, options.go and addresses.go
-//	disk.go      the faults of the disk, and what stat shows
+//	sockets.go   TCP, UDP and Unix sockets, with options.go and addresses.go
+//	bind.go      local addresses; connect.go opens and accepts connections
+//	streams.go   reads and writes on connections; datagrams.go has those without a connection
+//	netlink.go   the list of network interfaces
+//	linux.go     constants of the kernel
+//	disk.go      the faults of the disk
+//	stat.go      deterministic inode numbers and times
 //	files.go     real files in the machine's directory; the test repeats each change on a simulated disk
 //	mappings.go  changes of files through mapped memory
 //

@@ -15,9 +15,9 @@ type File struct {
 	// Flags are those that the program has asked for. The real file lacks O_DIRECT and O_SYNC.
 	Flags uintptr
 
-	number int64 // in records
-	inode  uint64
-	users  int
+	number int64  // in records
+	inode  uint64 // the real inode number
+	users  int    // a reference count: the open file description and each mapping
 }
 
 var (
@@ -30,22 +30,28 @@ func Opened(fd uintptr, path string, flags uintptr, isNew bool) *File {
 	opened++
 	st := stat(fd)
 	f := &File{Flags: flags, number: opened, inode: st.Ino, users: 1}
-	Report(protocol.Record{Kind: protocol.Open, A: f.number, B: bit(isNew), C: process.Caller(), Data: []byte(path)})
+	Report(protocol.OpenArgs{
+		File:   f.number,
+		IsNew:  isNew,
+		Caller: process.Caller(),
+		Path:   []byte(path),
+	}.Record())
 	if isNew {
 		Created(f.inode)
 		ReportMode(path, st.Mode)
 	} else if flags&syscall.O_TRUNC != 0 {
-		f.change(protocol.Record{Kind: protocol.Resize})
+		f.reportResize(0)
 	} else if flags&syscall.O_ACCMODE != syscall.O_RDONLY && inodeOf(f.inode).modified == 0 {
-		SetTime(f.inode, st.Mtim.Nano()) // Mapped memory gives the real file the real time.
+		SetTime(f.inode, st.Mtim.Nano()) // A write through a mapping would expose the real time.
 	}
 	return f
 }
 
 // Release ends one use of the file.
 func (f *File) Release() {
-	if f.users--; f.users == 0 {
-		Report(protocol.Record{Kind: protocol.Released, A: f.number})
+	f.users--
+	if f.users == 0 {
+		Report(protocol.ReleasedArgs{File: f.number}.Record())
 	}
 }
 
@@ -55,16 +61,16 @@ func (f *File) SetFlags(flags uintptr) {
 	f.Flags = f.Flags&^changeable | flags&changeable
 }
 
-// Here is the offset that stands for the position of a descriptor.
-const Here = -1
+// CurrentOffset is the offset that stands for the position of a descriptor.
+const CurrentOffset = -1
 
-// Write writes data at an offset. With O_DSYNC, the caller has let [SyncDuration] pass.
+// Write writes data at an offset, or at [CurrentOffset]. With O_DSYNC, the caller must have waited for [SyncDuration].
 func (f *File) Write(fd uintptr, data []byte, at int64) (uintptr, syscall.Errno) {
-	trap, offset := uintptr(syscall.SYS_PWRITE64), uintptr(at)
-	if at == Here {
-		const current = 1
+	trap := uintptr(syscall.SYS_PWRITE64)
+	offset := uintptr(at)
+	if at == CurrentOffset {
 		trap = syscall.SYS_WRITE
-		offset, _ = process.Kernel(syscall.SYS_LSEEK, fd, nil, 0, current, 0)
+		offset, _ = process.Kernel(syscall.SYS_LSEEK, fd, nil, 0, _SEEK_CUR, 0)
 	}
 	if len(data) == 0 || f.Flags&syscall.O_ACCMODE == syscall.O_RDONLY {
 		return process.Kernel(trap, fd, nil, 0, 0, offset)
@@ -72,33 +78,32 @@ func (f *File) Write(fd uintptr, data []byte, at int64) (uintptr, syscall.Errno)
 	if f.Flags&syscall.O_APPEND != 0 {
 		offset = uintptr(stat(fd).Size)
 	}
-	if isFailing() {
-		return 0, f.fail(syscall.EIO, false)
+
+	if countTowardFault() {
+		f.reportFault()
+		return 0, syscall.EIO
 	}
-	if disk.isFull { // Only the last page of the file has room.
-		room := (stat(fd).Size+pageSize-1)&^(pageSize-1) - int64(offset)
-		if room <= 0 {
-			return 0, f.fail(syscall.ENOSPC, false)
-		}
-		if room < int64(len(data)) {
-			f.fail(syscall.ENOSPC, false) // A program may give up after a short write.
-			data = data[:room]
+	if disk.isFull {
+		data = f.fitOnFullDisk(fd, data, int64(offset))
+		if len(data) == 0 {
+			return 0, syscall.ENOSPC
 		}
 	}
-	if !hasRoom(len(data)) {
+	if !askForRoom(len(data)) {
 		return 0, syscall.ENOSPC
 	}
+
 	BeforeChange()
 	n, err := process.Kernel(trap, fd, unsafe.Pointer(&data[0]), 0, uintptr(len(data)), offset)
 	if err == syscall.ENOSPC {
-		ReportLack(protocol.Harmful,
+		ReportLimit(protocol.Harmful,
 			"the real file system that has the files of the servers is full. This is no fault of the program")
 	}
 	if err != 0 {
 		return 0, err
 	}
-	writes++
-	f.change(protocol.Record{Kind: protocol.Write, B: int64(offset), Data: data[:n]})
+
+	f.reportWrite(int64(offset), data[:n])
 	if f.Flags&syscall.O_DSYNC != 0 {
 		onlyData := f.Flags&syscall.O_SYNC != syscall.O_SYNC
 		f.syncPages(offset, n, SyncStart(writes), onlyData)
@@ -106,10 +111,26 @@ func (f *File) Write(fd uintptr, data []byte, at int64) (uintptr, syscall.Errno)
 	return n, 0
 }
 
+// fitOnFullDisk returns the prefix of data that a full disk accepts: only the file's last page has room left.
+func (f *File) fitOnFullDisk(fd uintptr, data []byte, offset int64) []byte {
+	allocated := (stat(fd).Size + pageSize - 1) &^ (pageSize - 1)
+	room := max(allocated-offset, 0)
+	if room >= int64(len(data)) {
+		return data
+	}
+	f.reportFault() // A program may give up even after a short write.
+	return data[:room]
+}
+
 // syncPages reports a sync that leaves the other pages of the file unsynced.
 func (f *File) syncPages(offset, length uintptr, start SyncStart, onlyData bool) {
 	part := (*[16]byte)(unsafe.Pointer(&[2]uint64{uint64(offset), uint64(length)}))
-	reportSync(protocol.Record{Kind: protocol.Sync, A: f.number, B: bit(onlyData), C: int64(start), Data: part[:]})
+	reportSync(protocol.SyncArgs{
+		File:     f.number,
+		OnlyData: onlyData,
+		Writes:   int64(start),
+		Range:    part[:],
+	}.Record())
 }
 
 // A SyncStart says when a sync has begun. The sync does not cover later writes.
@@ -130,10 +151,11 @@ func (f *File) EndSync(start SyncStart, onlyData bool) syscall.Errno {
 	switch {
 	case f == nil:
 		reportSync(protocol.Record{Kind: protocol.SyncAll})
-	case isFailing():
-		return f.fail(syscall.EIO, true)
+	case countTowardFault():
+		f.reportSyncFault()
+		return syscall.EIO
 	default:
-		reportSync(protocol.Record{Kind: protocol.Sync, A: f.number, B: bit(onlyData), C: int64(start)})
+		reportSync(protocol.SyncArgs{File: f.number, OnlyData: onlyData, Writes: int64(start)}.Record())
 	}
 	return 0
 }
@@ -143,49 +165,58 @@ func (f *File) Resize(fd uintptr, length int64) syscall.Errno {
 	BeforeChange()
 	_, err := process.Kernel(syscall.SYS_FTRUNCATE, fd, nil, uintptr(length), 0, 0)
 	if err == 0 {
-		f.change(protocol.Record{Kind: protocol.Resize, B: length})
+		f.reportResize(length)
 	}
 	return err
 }
 
-// Allocate makes a file longer, or clears a part of it. A new part is a hole, which needs no memory.
+// Allocate implements fallocate. New space is a hole, which needs no memory.
 func (f *File) Allocate(fd, mode uintptr, at, bytes int64) syscall.Errno {
-	const keepsLength, punches, clears = 1, 2, 0x10
-	if mode == punches|keepsLength || mode&^keepsLength == clears {
-		_, err := process.Kernel(syscall.SYS_FALLOCATE, fd, nil, punches|keepsLength, uintptr(at), uintptr(bytes))
+	const punchHole = _FALLOC_FL_PUNCH_HOLE | _FALLOC_FL_KEEP_SIZE
+	if mode == punchHole || mode&^_FALLOC_FL_KEEP_SIZE == _FALLOC_FL_ZERO_RANGE {
+		_, err := process.Kernel(syscall.SYS_FALLOCATE, fd, nil, punchHole, uintptr(at), uintptr(bytes))
 		if err != 0 {
 			return Unsupported("a hole in a file", err)
 		}
-		await(protocol.Record{Kind: protocol.Adopt, A: f.number, C: process.Caller()})
-		mode &= keepsLength
+		askTest(protocol.AdoptArgs{File: f.number, Caller: process.Caller()}.Record())
+		mode &= _FALLOC_FL_KEEP_SIZE
 	}
 	length := at + bytes
 	switch {
-	case mode > keepsLength:
+	case mode > _FALLOC_FL_KEEP_SIZE:
 		return Unsupported("fallocate with the mode "+strconv.Itoa(int(mode)), syscall.EOPNOTSUPP)
 	case length <= stat(fd).Size:
 		return 0
 	case disk.isFull:
-		return f.fail(syscall.ENOSPC, false)
-	case mode == keepsLength:
+		f.reportFault()
+		return syscall.ENOSPC
+	case mode == _FALLOC_FL_KEEP_SIZE:
 		return 0
 	}
 	return f.Resize(fd, length)
 }
 
-// change reports a change of the file's content.
-func (f *File) change(r protocol.Record) {
-	r.A, r.C = f.number, process.Caller()
+// reportResize reports the new length of the file, and updates its modification time.
+func (f *File) reportResize(length int64) {
+	caller := process.Caller()
 	Touch(f.inode)
-	Report(r)
+	Report(protocol.ResizeArgs{File: f.number, Length: length, Caller: caller}.Record())
 }
 
-// fail reports that a fault makes a call fail, and returns the error. The file may be nil.
-func (f *File) fail(err syscall.Errno, isSync bool) syscall.Errno {
-	r := protocol.Record{Kind: protocol.Failed, B: bit(isSync), C: process.Caller()}
-	if f != nil {
-		r.A = f.number
-	}
-	Report(r)
-	return err
+// reportWrite reports a write, and updates the modification time of the file.
+func (f *File) reportWrite(offset int64, data []byte) {
+	writes++
+	caller := process.Caller()
+	Touch(f.inode)
+	Report(protocol.WriteArgs{File: f.number, Offset: offset, Caller: caller, Data: data}.Record())
+}
+
+// reportFault reports that an injected fault makes a syscall on the file fail, other than an fsync.
+func (f *File) reportFault() {
+	Report(protocol.FailedArgs{File: f.number, Caller: process.Caller()}.Record())
+}
+
+// reportSyncFault reports that an injected fault makes an fsync of the file fail.
+func (f *File) reportSyncFault() {
+	Report(protocol.FailedArgs{File: f.number, IsSync: true, Caller: process.Caller()}.Record())
 }

@@ -14,16 +14,18 @@ import (
 type Process struct {
 	// Kernel makes a real system call on a descriptor. If p is not nil, it is the second argument in place of a.
 	Kernel func(trap, fd uintptr, p unsafe.Pointer, a, b, c uintptr) (uintptr, syscall.Errno)
-	// Random returns the next number of the seed, and Wall what the wall clock shows.
+	// Random returns the next seeded random number.
 	Random func() uint64
-	Wall   func() int64
+	// Wall returns the wall clock, in nanoseconds since the Unix epoch.
+	Wall func() int64
 	// Caller returns the number of the [protocol.Caller] that makes the present call.
 	Caller func() int64
 	// Sent is called for each record that becomes a packet.
 	Sent func(protocol.Kind)
-	// ResolveSocket returns the one name of a Unix socket's path. With creates, it makes its file instead. It is nil
-	// if the kernel has the Unix sockets.
-	ResolveSocket func(path string, creates bool) (string, syscall.Errno)
+	// ResolveSocket returns the canonical path of a Unix socket. It is nil if the real kernel handles Unix sockets.
+	ResolveSocket func(path string) (string, syscall.Errno)
+	// CreateSocketFile creates the file of a Unix socket. It is nil if ResolveSocket is.
+	CreateSocketFile func(path string) syscall.Errno
 }
 
 var (
@@ -31,11 +33,16 @@ var (
 	inbox, outbox protocol.Box
 )
 
-// Machine is what the test has said about this machine. Count is 0 for a confined process, which has no machine.
+// Machine holds the content of the [protocol.Setup] record.
 var Machine struct {
-	Number, Count, Process int64
-	Hosts                  []byte
+	Number int64
+	Count  int64 // the number of machines; 0 in a confined process, which has no machine
+	PID    int64
+	Hosts  []byte // the content of /etc/hosts
 }
+
+// maxOutboxSize is the number of bytes of records after which a process lets the test catch up.
+const maxOutboxSize = 32 << 20
 
 // Start connects the process to its test. It returns the further variables of the environment.
 func Start(p Process) (environ protocol.Box, err error) {
@@ -47,7 +54,8 @@ func Start(p Process) (environ protocol.Box, err error) {
 	if err != nil {
 		return nil, err
 	}
-	process, lastPort = p, int(p.Random()%ports)
+	process = p
+	lastPort = int(p.Random() % ephemeralPorts)
 	inbox, outbox, environ = protocol.Boxes(shared)
 	disk.device = stat(protocol.Root).Dev
 	return environ, nil
@@ -76,26 +84,32 @@ func awaitTest() byte {
 	}
 }
 
-// await interrupts the step with a record, and returns the answer of the test.
-func await(r protocol.Record) byte {
+// askTest interrupts the step with a record, and returns the answer of the test.
+func askTest(r protocol.Record) byte {
 	HandOver(r)
 	return awaitTest()
 }
 
-// BeginStep waits for the test, and reads its records. Those about the process itself go to a function.
-func BeginStep(own func(protocol.Record)) {
+// BeginStep waits for the test and applies its records. It passes those that concern neither sockets nor the disk to
+// handle.
+func BeginStep(handle func(protocol.Record)) {
 	awaitTest()
 	for r := range inbox.All() {
 		switch r.Kind {
 		case protocol.Setup:
-			Machine.Number, Machine.Count, Machine.Process = r.A, r.B, r.C
-			Machine.Hosts = append([]byte(nil), r.Data...)
+			setup := r.Setup()
+			Machine.Number = setup.Machine
+			Machine.Count = setup.Machines
+			Machine.PID = setup.PID
+			Machine.Hosts = append([]byte(nil), setup.Hosts...)
 		case protocol.SetDisk:
-			disk.syncTime, disk.isFull = time.Duration(r.A), r.B == 1
+			state := r.SetDisk()
+			disk.syncTime = state.SyncTime
+			disk.isFull = state.IsFull
 		case protocol.FailDisk:
-			disk.failIn = r.A
+			disk.failIn = r.FailDisk().Countdown
 		case protocol.Step, protocol.Signal, protocol.Stall, protocol.AskStacks, protocol.LogCalls:
-			own(r)
+			handle(r)
 		default:
 			receive(r)
 		}
@@ -103,7 +117,7 @@ func BeginStep(own func(protocol.Record)) {
 	inbox.Clear()
 }
 
-// Report adds a record for the test.
+// Report appends a record to the outbox. If the outbox has grown large, it blocks until the test has emptied it.
 func Report(r protocol.Record) {
 	if !outbox.Append(r) {
 		panic("raftcheck: the program has written more than a gigabyte at one instant")
@@ -111,26 +125,26 @@ func Report(r protocol.Record) {
 	if r.Kind == protocol.Data || r.Kind == protocol.Datagram || r.Kind == protocol.Dial {
 		process.Sent(r.Kind)
 	}
-	if outbox.Size() > 32<<20 && Machine.Count > 0 { // The test of a confined process knows no interruptions.
-		await(protocol.Record{Kind: protocol.Waiting})
+	if outbox.Size() > maxOutboxSize && Machine.Count > 0 { // The test of a confined process knows no interruptions.
+		askTest(protocol.Record{Kind: protocol.Waiting})
 	}
 }
 
 var reportedLimits = map[string]bool{}
 
-// ReportLimit says once that the program has reached a limit of the simulation.
-func ReportLimit(sentence string) { ReportLack(protocol.Harmless, sentence) }
+// ReportHarmlessLimit reports a limit of the simulation that cannot make a correct program fail.
+func ReportHarmlessLimit(sentence string) { ReportLimit(protocol.Harmless, sentence) }
 
-// ReportLack is like [ReportLimit] for a limit that can make a correct program fail.
-func ReportLack(harm protocol.Harm, sentence string) {
+// ReportLimit reports that the program has reached a limit of the simulation. Each sentence is reported only once.
+func ReportLimit(impact protocol.Impact, sentence string) {
 	if !reportedLimits[sentence] {
 		reportedLimits[sentence] = true
-		Report(protocol.Record{Kind: protocol.Limit, A: int64(harm), Data: []byte(sentence)})
+		Report(protocol.LimitArgs{Impact: impact, Text: []byte(sentence)}.Record())
 	}
 }
 
-// UpTo returns a random time from 1 ns to d.
-func UpTo(d time.Duration) time.Duration {
+// RandomDuration returns a random time from 1 ns to d.
+func RandomDuration(d time.Duration) time.Duration {
 	return 1 + time.Duration(process.Random()%uint64(max(d, 1)))
 }
 
@@ -139,11 +153,4 @@ func FillRandom(p []byte) {
 	for i := range p {
 		p[i] = byte(process.Random())
 	}
-}
-
-func bit(b bool) int64 {
-	if b {
-		return 1
-	}
-	return 0
 }

@@ -11,23 +11,24 @@ import (
 // No system call shows how mapped memory changes a file. The test finds these changes by comparing the real files with
 // its simulated disk. So the process must not run ahead of the test where the power can fail.
 
-// hasUnseenWrites is true after the first writable mapping of a file, and after [ExpectUnseenWrites].
-var hasUnseenWrites bool
+// hasUntrackedWrites is true after the first writable mapping of a file, and after [ExpectUntrackedWrites].
+var hasUntrackedWrites bool
 
-// ExpectUnseenWrites is called before code runs whose calls do not reach this package.
-func ExpectUnseenWrites() { hasUnseenWrites = true }
+// ExpectUntrackedWrites is called before code runs whose calls do not reach this package.
+func ExpectUntrackedWrites() { hasUntrackedWrites = true }
 
 // BeforeChange lets the power fail before a change of a file or a directory.
 func BeforeChange() {
-	if hasUnseenWrites {
-		await(protocol.Record{Kind: protocol.Changing})
+	if hasUntrackedWrites {
+		askTest(protocol.Record{Kind: protocol.Changing})
 	}
 }
 
 // reportSync reports a sync. The power can fail just before it and just after it.
 func reportSync(r protocol.Record) {
-	if Report(r); hasUnseenWrites {
-		await(protocol.Record{Kind: protocol.Waiting})
+	Report(r)
+	if hasUntrackedWrites {
+		askTest(protocol.Record{Kind: protocol.Waiting})
 	}
 }
 
@@ -42,8 +43,8 @@ type Range struct {
 type mapping struct {
 	*File
 	Range
-	offset uintptr
-	writer int64 // the caller that has made the memory writable, or 0
+	offset uintptr // where the mapping begins in the file
+	writer int64   // the caller that has made the memory writable, or 0
 }
 
 var mappings []*mapping
@@ -52,7 +53,8 @@ func wholePages(length uintptr) uintptr { return (length + pageSize - 1) &^ (pag
 
 // overlap returns the part of the file that a range has. The length is 0 if they have nothing in common.
 func (m *mapping) overlap(r Range) (offset, common uintptr) {
-	from, to := max(r.Address, m.Address), min(r.Address+wholePages(r.Length), m.Address+m.Length)
+	from := max(r.Address, m.Address)
+	to := min(r.Address+wholePages(r.Length), m.Address+m.Length)
 	if r.Space != m.Space {
 		return 0, 0
 	}
@@ -86,8 +88,9 @@ func (f *File) Map(r Range, offset, access uintptr) {
 func (r Range) Protect(access uintptr) {
 	r.each(func(m *mapping) {
 		if m.writer == 0 && access&syscall.PROT_WRITE != 0 {
-			m.writer, hasUnseenWrites = process.Caller(), true
-			Report(protocol.Record{Kind: protocol.Mapped, A: m.number, C: m.writer})
+			m.writer = process.Caller()
+			hasUntrackedWrites = true
+			Report(protocol.MappedArgs{File: m.number, Caller: m.writer}.Record())
 		}
 	})
 }
@@ -95,7 +98,9 @@ func (r Range) Protect(access uintptr) {
 // Move is called after mremap.
 func (r Range) Move(address, length uintptr) {
 	r.each(func(m *mapping) {
-		m.Address, m.Length, m.offset = address, wholePages(length), m.offset+r.Address-m.Address
+		m.offset += r.Address - m.Address
+		m.Address = address
+		m.Length = wholePages(length)
 	})
 }
 
@@ -103,7 +108,9 @@ func (r Range) Move(address, length uintptr) {
 func (r Range) CopyTo(space int) {
 	r.each(func(m *mapping) {
 		copied := *m
-		copied.Space, m.users, mappings = space, m.users+1, append(mappings, &copied)
+		copied.Space = space
+		m.users++
+		mappings = append(mappings, &copied)
 	})
 }
 
@@ -124,7 +131,7 @@ func (r Range) Unmap() {
 // adopt lets the simulated disk take the changes of the memory as writes.
 func (m *mapping) adopt() {
 	if m.writer != 0 {
-		await(protocol.Record{Kind: protocol.Adopt, A: m.number, C: m.writer})
+		askTest(protocol.AdoptArgs{File: m.number, Caller: m.writer}.Record())
 	}
 }
 
@@ -137,13 +144,19 @@ func (r Range) BeginSync() SyncStart {
 // EndSync ends an msync.
 func (r Range) EndSync(start SyncStart) (err syscall.Errno) {
 	r.each(func(m *mapping) {
-		switch offset, length := m.overlap(r); {
-		case err != 0, m.Flags&syscall.O_ACCMODE == syscall.O_RDONLY: // Linux skips the memory of such a file.
-		case isFailing():
-			err = m.fail(syscall.EIO, true)
-		default:
-			m.syncPages(offset, length, start, true)
+		isReadOnly := m.Flags&syscall.O_ACCMODE == syscall.O_RDONLY // Linux skips such a mapping.
+		if err != 0 || isReadOnly {
+			return
 		}
+		if countTowardFault() {
+			m.reportSyncFault()
+			err = syscall.EIO
+			return
+		}
+
+		const onlyData = true
+		offset, length := m.overlap(r)
+		m.syncPages(offset, length, start, onlyData)
 	})
 	return err
 }

@@ -14,7 +14,7 @@ type option struct{ level, name uintptr }
 
 var (
 	reuseAddress  = option{syscall.SOL_SOCKET, syscall.SO_REUSEADDR}
-	reusePort     = option{syscall.SOL_SOCKET, 15}
+	reusePort     = option{syscall.SOL_SOCKET, _SO_REUSEPORT}
 	sendBuffer    = option{syscall.SOL_SOCKET, syscall.SO_SNDBUF}
 	receiveBuffer = option{syscall.SOL_SOCKET, syscall.SO_RCVBUF}
 	linger        = option{syscall.SOL_SOCKET, syscall.SO_LINGER}
@@ -22,17 +22,27 @@ var (
 	keepIdle      = option{syscall.SOL_TCP, syscall.TCP_KEEPIDLE}
 	keepInterval  = option{syscall.SOL_TCP, syscall.TCP_KEEPINTVL}
 	keepCount     = option{syscall.SOL_TCP, syscall.TCP_KEEPCNT}
-	userTimeout   = option{syscall.SOL_TCP, 18}
+	userTimeout   = option{syscall.SOL_TCP, _TCP_USER_TIMEOUT}
 )
 
 // defaults has the options that a machine knows, with their values on Linux. Those without a variable change nothing
 // that the simulated network has.
 var defaults = map[option]int32{
-	reuseAddress: 0, reusePort: 0, sendBuffer: 16 << 10, receiveBuffer: protocol.ReceiveBuffer, linger: 0,
-	keepAlive: 0, keepIdle: 7200, keepInterval: 75, keepCount: 9, userTimeout: 0,
-	{syscall.SOL_SOCKET, syscall.SO_BROADCAST}: 0, {syscall.SOL_TCP, syscall.TCP_NODELAY}: 0,
-	{syscall.SOL_TCP, syscall.TCP_QUICKACK}: 1, {syscall.SOL_IP, syscall.IP_TOS}: 0,
-	{syscall.SOL_IP, syscall.IP_TTL}: 64,
+	reuseAddress:  0,
+	reusePort:     0,
+	sendBuffer:    16 << 10,
+	receiveBuffer: protocol.ReceiveBuffer,
+	linger:        0,
+	keepAlive:     0,
+	keepIdle:      7200,
+	keepInterval:  75,
+	keepCount:     9,
+	userTimeout:   0,
+	{syscall.SOL_SOCKET, syscall.SO_BROADCAST}: 0,
+	{syscall.SOL_TCP, syscall.TCP_NODELAY}:     0,
+	{syscall.SOL_TCP, syscall.TCP_QUICKACK}:    1,
+	{syscall.SOL_IP, syscall.IP_TOS}:           0,
+	{syscall.SOL_IP, syscall.IP_TTL}:           64,
 }
 
 func (s *Socket) option(o option) int32 {
@@ -51,17 +61,20 @@ func (s *Socket) SetOption(level, name uintptr, raw []byte) syscall.Errno {
 	if len(raw) < 4 || o == linger && len(raw) < 8 {
 		return syscall.EINVAL
 	}
-	value := int32(numberOf(raw[:4]))
+	value := int32(littleEndian(raw[:4]))
 	switch o {
 	case sendBuffer, receiveBuffer:
-		const least, most = 2304, 212992
-		value = 2 * min(max(value, least), most) // as Linux does
+		const (
+			minSize = 2304
+			maxSize = 212992 // the default of net.core.rmem_max and wmem_max
+		)
+		value = 2 * min(max(value, minSize), maxSize) // Linux doubles the value.
 	case keepIdle, keepInterval, keepCount:
 		if value < 1 {
 			return syscall.EINVAL
 		}
 	case linger:
-		s.linger = syscall.Linger{Onoff: value, Linger: int32(numberOf(raw[4:8]))}
+		s.linger = syscall.Linger{Onoff: value, Linger: int32(littleEndian(raw[4:8]))}
 	}
 	s.options[o] = value
 	s.reportOptions()
@@ -77,16 +90,18 @@ func (s *Socket) Option(level, name uintptr) []byte {
 	case option{syscall.SOL_SOCKET, syscall.SO_TYPE}:
 		value = s.kind
 	case option{syscall.SOL_SOCKET, syscall.SO_ACCEPTCONN}:
-		value = int(bit(s.isListening))
+		if s.isListening {
+			value = 1
+		}
 	case linger:
-		return appendNumber(appendNumber(nil, int(s.linger.Onoff), 4), int(s.linger.Linger), 4)
+		return appendLittleEndian(appendLittleEndian(nil, int(s.linger.Onoff), 4), int(s.linger.Linger), 4)
 	default:
 		if _, isKnown := defaults[o]; !isKnown {
 			return nil
 		}
 		value = int(s.option(o))
 	}
-	return appendNumber(nil, value, 4)
+	return appendLittleEndian(nil, value, 4)
 }
 
 // reportOptions gives the test the options of a connection. The kernel applies them, also while the process is paused.
@@ -95,14 +110,16 @@ func (s *Socket) reportOptions() {
 		return
 	}
 	o := protocol.Options{
-		ReceiveBuffer: int64(s.option(receiveBuffer)), ResetsOnClose: s.linger == syscall.Linger{Onoff: 1},
-		Interval: time.Duration(s.option(keepInterval)) * time.Second, Probes: int(s.option(keepCount)),
-		UserTimeout: time.Duration(s.option(userTimeout)) * time.Millisecond,
+		ReceiveBuffer: int64(s.option(receiveBuffer)),
+		ResetsOnClose: s.linger == syscall.Linger{Onoff: 1},
+		Interval:      time.Duration(s.option(keepInterval)) * time.Second,
+		Probes:        int(s.option(keepCount)),
+		UserTimeout:   time.Duration(s.option(userTimeout)) * time.Millisecond,
 	}
 	if s.option(keepAlive) != 0 {
 		o.Idle = time.Duration(s.option(keepIdle)) * time.Second
 	}
-	Report(protocol.Record{Kind: protocol.SetOptions, A: s.number, Data: o.Bytes()})
+	Report(protocol.SocketRecord(protocol.SetOptions, s.number, o.Bytes()))
 }
 
 // canShare reports whether the socket may have the address that another one has.

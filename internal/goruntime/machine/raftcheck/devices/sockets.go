@@ -9,38 +9,45 @@ import (
 	"github.com/raftcheck/raftcheck/internal/goruntime/machine/raftcheck/protocol"
 )
 
-// A Socket never waits: its methods return EAGAIN. Their addresses have the form of a struct sockaddr.
+// A Socket is a TCP, UDP, Unix or netlink socket. Its methods never block: they return EAGAIN instead. Addresses are
+// passed as the bytes of a struct sockaddr.
 type Socket struct {
 	// Wake is called when a method may no longer return EAGAIN.
 	Wake func()
 
-	number        int64 // in records
-	family, kind  int
-	local, remote address
-	key           string // in byPath, or ""
-	err           syscall.Errno
-	options       map[option]int32 // that the program has set
-	linger        syscall.Linger
+	number  int64 // identifies the socket in records
+	family  int   // AF_INET, AF_UNIX or AF_NETLINK
+	kind    int   // SOCK_STREAM, SOCK_DGRAM or SOCK_SEQPACKET
+	local   address
+	remote  address
+	key     string           // the socket's key in byPath, or ""
+	err     syscall.Errno    // the pending error, as in SO_ERROR
+	options map[option]int32 // only the options that the program has set
+	linger  syscall.Linger
 
-	isBound, isListening, isDialed, isConnected, isReset bool
-	isFinished, isAtEnd                                  bool // no more data can be written, or read
+	isBound     bool
+	isListening bool
+	isDialed    bool // connect has begun a handshake
+	isConnected bool // the handshake has completed, or a datagram socket has a peer; stays set after a reset
+	isReset     bool // the connection was refused or reset, or has timed out
+	isWriteShut bool // no more data can be written, as with SEND_SHUTDOWN
+	isReadShut  bool // end of file follows the unread data, as with RCV_SHUTDOWN
 
-	unread          []byte
-	written, window int64 // offsets; see protocol.Window
-	firstBuffer     int64 // the size from which the send buffer grows
-	datagrams       []datagram
-	senders         []*Socket // these wait for room among the datagrams
-	incoming        []*Socket
+	unread      []byte     // the receive buffer of a connection
+	written     int64      // the number of bytes written so far
+	window      int64      // the offset up to which the peer has room; see [protocol.Window]
+	firstBuffer int64      // the size from which the send buffer grows
+	datagrams   []datagram // the receive queue, oldest first
+	senders     []*Socket  // the Unix sockets that wait for room in datagrams
+	incoming    []*Socket  // the accept queue of a listener
 }
 
-const firstPort, ports = 32768, 28000 // that the kernel chooses
-
 var (
-	byNumber = map[int64]*Socket{}
-	byPort   = map[int][]*Socket{}  // that are bound
-	byPath   = map[string]*Socket{} // that are bound, by their resolved addresses
-	made     int64                  // number of sockets so far
-	lastPort int
+	byNumber    = map[int64]*Socket{}
+	byPort      = map[int][]*Socket{}  // that are bound
+	byPath      = map[string]*Socket{} // that are bound, by their resolved addresses
+	socketCount int64                  // number of sockets so far
+	lastPort    int                    // the latest ephemeral port, as an offset from the first
 )
 
 func addSocket(number int64, family, kind int) *Socket {
@@ -53,62 +60,62 @@ func addSocket(number int64, family, kind int) *Socket {
 
 // NewControl returns the socket that is connected to the test.
 func NewControl() *Socket {
-	s := addSocket(0, syscall.AF_UNIX, syscall.SOCK_STREAM)
+	s := addSocket(protocol.ControlSocket, syscall.AF_UNIX, syscall.SOCK_STREAM)
 	s.isConnected = true
 	return s
 }
 
-// NewSocket takes the arguments of the call socket.
+// NewSocket implements socket(2).
 func NewSocket(family, flags, transport int) (*Socket, syscall.Errno) {
-	const multipathTCP = 262
-	kind := flags & 0xf
+	kind := flags & _SOCK_TYPE_MASK
 	isTCP := kind == syscall.SOCK_STREAM && (transport == 0 || transport == syscall.IPPROTO_TCP)
 	isUDP := kind == syscall.SOCK_DGRAM && (transport == 0 || transport == syscall.IPPROTO_UDP)
+	isInet := family == syscall.AF_INET && (isTCP || isUDP)
+	isUnix := family == syscall.AF_UNIX && (isTCP || isUDP || kind == syscall.SOCK_SEQPACKET)
+
 	switch {
-	case family == syscall.AF_INET6: // Package net tries this and the next one, and then uses TCP over IPv4.
+	case family == syscall.AF_INET6: // Package net tries IPv6 and MPTCP, and then uses TCP over IPv4.
 		return nil, syscall.EAFNOSUPPORT
-	case transport == multipathTCP:
+	case transport == _IPPROTO_MPTCP:
 		return nil, syscall.EPROTONOSUPPORT
 	case family == syscall.AF_NETLINK && transport == syscall.NETLINK_ROUTE:
 		kind = syscall.SOCK_DGRAM
-	case family == syscall.AF_INET && (isTCP || isUDP):
-	case family == syscall.AF_UNIX && (isTCP || isUDP || kind == syscall.SOCK_SEQPACKET):
-	default:
-		ReportLack(protocol.Optional, "the program tried to open a socket of family "+strconv.Itoa(family)+", type "+
+	case !isInet && !isUnix:
+		ReportLimit(protocol.Optional, "the program tried to open a socket of family "+strconv.Itoa(family)+", type "+
 			strconv.Itoa(kind)+" and protocol "+strconv.Itoa(transport)+", which failed: raftcheck has TCP, "+
 			"UDP and Unix sockets")
 		return nil, syscall.EPERM
 	}
-	made++
-	return addSocket(made, family, kind), 0
+	socketCount++
+	return addSocket(socketCount, family, kind), 0
 }
 
-// IsStream reports whether the socket has bytes without borders.
+// IsStream reports whether the socket is a byte stream, without message boundaries.
 func (s *Socket) IsStream() bool { return s.kind == syscall.SOCK_STREAM }
-
-// These are the results of poll.
-const (
-	Readable = 0x1
-	Writable = 0x4
-	Broken   = 0x8
-	HungUp   = 0x10
-	AtEnd    = 0x2000
-)
 
 // Events returns the result of poll.
 func (s *Socket) Events() (events uint32) {
-	add := func(these uint32, condition bool) { events |= these * uint32(bit(condition)) }
-	add(Broken, s.err != 0)
-	add(Readable, len(s.incoming)+len(s.datagrams)+len(s.unread) > 0)
-	add(Readable|AtEnd, s.isAtEnd || s.isReset)
+	if s.err != 0 {
+		events |= POLLERR
+	}
+	if len(s.incoming) > 0 || len(s.datagrams) > 0 || len(s.unread) > 0 {
+		events |= POLLIN
+	}
+	if s.isReadShut || s.isReset {
+		events |= POLLIN | POLLRDHUP
+	}
+	if s.isListening {
+		return events
+	}
+
+	isShutDown := s.isReadShut && s.isWriteShut
 	switch {
-	case s.isListening:
 	case s.kind == syscall.SOCK_DGRAM:
-		events |= Writable
-	case !s.hasConnection() || s.isReset || s.isAtEnd && s.isFinished:
-		events |= Writable | HungUp
-	default:
-		add(Writable, s.isFinished || s.isConnected && s.room() > 0)
+		events |= POLLOUT
+	case !s.hasConnection() || s.isReset || isShutDown:
+		events |= POLLOUT | POLLHUP
+	case s.isWriteShut || (s.isConnected && s.room() > 0):
+		events |= POLLOUT
 	}
 	return events
 }
@@ -132,183 +139,24 @@ func (s *Socket) PeerName() ([]byte, syscall.Errno) {
 	return s.remote.encode(s.family), 0
 }
 
-// Accept returns the next connection of a listener.
-func (s *Socket) Accept() (*Socket, syscall.Errno) {
-	if !s.isListening || s.isAtEnd {
-		return nil, syscall.EINVAL
-	} else if len(s.incoming) == 0 {
-		return nil, syscall.EAGAIN
-	}
-	accepted := s.incoming[0]
-	s.incoming = s.incoming[1:]
-	accepted.beginConnection()
-	return accepted, 0
-}
-
-// Bind gives the socket an address.
-func (s *Socket) Bind(name []byte) syscall.Errno { return s.bind(readAddress(s.family, name)) }
-
 // TakeError returns the pending error. As on Linux, only one call gets it.
 func (s *Socket) TakeError() (err syscall.Errno) {
-	err, s.err = s.err, 0
+	err = s.err
+	s.err = 0
 	return err
-}
-
-func (s *Socket) bind(a address) syscall.Errno {
-	if s.isBound {
-		return syscall.EINVAL
-	}
-	switch s.family {
-	case syscall.AF_UNIX:
-		if a.path == "" {
-			a.path = "@" + strconv.FormatInt(0x10000+s.number, 16)
-		}
-		if a.hasFile() {
-			if _, err := process.ResolveSocket(a.path, true); err != 0 {
-				return err
-			}
-		} else if byPath[a.path] != nil {
-			return syscall.EADDRINUSE
-		}
-		s.key = a.resolved()
-		byPath[s.key] = s
-	case syscall.AF_INET:
-		if !isOwn(a.ip) {
-			return syscall.EADDRNOTAVAIL
-		}
-		for a.port == 0 {
-			if lastPort = (lastPort + 1) % ports; byPort[firstPort+lastPort] == nil {
-				a.port = firstPort + lastPort
-			}
-		}
-		for _, other := range byPort[a.port] {
-			if other.overlaps(s.kind, a) && !s.canShare(other) {
-				return syscall.EADDRINUSE
-			}
-		}
-		byPort[a.port] = append(byPort[a.port], s)
-	}
-	s.local, s.isBound = a, true
-	return 0
-}
-
-// overlaps reports whether a socket with the port of an address has a kind, and shares an IP address with it.
-func (s *Socket) overlaps(kind int, a address) bool {
-	return s.kind == kind && (s.local.ip == a.ip || s.local.ip == 0 || a.ip == 0)
-}
-
-// Listen lets the socket accept connections.
-func (s *Socket) Listen() syscall.Errno {
-	if !s.isBound {
-		s.bind(address{})
-	}
-	for _, other := range byPort[s.local.port] {
-		if other != s && other.overlaps(s.kind, s.local) && !s.canShare(other) {
-			return syscall.EADDRINUSE
-		}
-	}
-	if !s.isListening {
-		s.isListening = true
-		Report(protocol.Record{Kind: protocol.Listen, A: s.number, Data: []byte(s.local.resolved())})
-	}
-	return 0
-}
-
-// route returns an error if nothing can be sent to an address. It binds the socket if necessary.
-func (s *Socket) route(to *address) syscall.Errno {
-	switch {
-	case s.family == syscall.AF_UNIX:
-		if to.hasFile() {
-			if _, err := process.ResolveSocket(to.path, false); err != 0 {
-				return err
-			}
-		}
-		if peer := byPath[to.resolved()]; peer == nil {
-			return syscall.ECONNREFUSED
-		} else if peer.kind != s.kind {
-			return syscall.EPROTOTYPE
-		}
-		return 0
-	case s.kind == syscall.SOCK_STREAM && !isOwn(to.ip) && !isOther(to.ip):
-		ReportLack(protocol.Optional, "the program tried to reach "+to.String()+", which failed: "+
-			"the address is outside of the simulation")
-		return syscall.ENETUNREACH
-	case to.ip == 0:
-		to.ip = loopback
-	}
-	if s.isBound {
-		return 0
-	}
-	return s.bind(address{})
-}
-
-// Connect begins a connection, and returns EINPROGRESS. For datagrams it only sets the peer.
-func (s *Socket) Connect(name []byte) syscall.Errno {
-	to := readAddress(s.family, name)
-	if s.isDialed && s.isReset && !s.isConnected && s.err == 0 {
-		s.forgetDial()
-	}
-	switch {
-	case s.kind == syscall.SOCK_DGRAM && len(name) > 0 && name[0] == syscall.AF_UNSPEC:
-		s.remote, s.isConnected = address{}, false
-		return 0
-	case s.isDialed && s.err != 0:
-		return s.TakeError()
-	case s.isDialed && s.isConnected:
-		return syscall.EISCONN
-	case s.isDialed:
-		return syscall.EALREADY
-	}
-	if err := s.route(&to); err != 0 {
-		return err
-	}
-	s.remote = to
-	from := s.local.path
-	if s.family == syscall.AF_INET {
-		s.local.ip = s.sourceFor(to.ip)
-		from = s.local.String()
-	}
-	if s.kind == syscall.SOCK_DGRAM {
-		s.isConnected = true
-		return 0
-	}
-	if isOther(to.ip) { // The peer must be able to answer.
-		from = address{ip: ownIP(), port: s.local.port}.String()
-	}
-	s.isDialed = true
-	Report(protocol.Record{Kind: protocol.Dial, A: s.number, B: int64(len(from)), Data: []byte(from + to.resolved())})
-	s.beginConnection()
-	return syscall.EINPROGRESS
-}
-
-// forgetDial lets the socket try again after a dial has failed, as Linux does. The test sees a new socket.
-func (s *Socket) forgetDial() {
-	s.close()
-	made++
-	s.number, byNumber[made] = made, s
-	s.isDialed, s.isReset, s.isFinished, s.isAtEnd = false, false, false, false
-}
-
-// sourceFor returns the IP address that the socket has for a peer.
-func (s *Socket) sourceFor(peer uint32) uint32 {
-	switch {
-	case s.local.ip != 0:
-		return s.local.ip
-	case !isOwn(peer) || peer == ownIP():
-		return ownIP()
-	}
-	return loopback
 }
 
 // Received describes the result of [Socket.Read].
 type Received struct {
-	// Bytes is the number of bytes in the buffer, and Size that of the whole datagram.
-	Bytes, Size int
+	// Bytes is the number of bytes in the buffer.
+	Bytes int
+	// Size exceeds Bytes if a datagram was truncated.
+	Size int
 	// Sender is nil for a stream.
 	Sender []byte
 }
 
-// Read takes the flags of recv.
+// Read implements recvfrom(2). Of the flags, it only knows MSG_PEEK.
 func (s *Socket) Read(buffer []byte, flags uintptr) (r Received, err syscall.Errno) {
 	peeks := flags&syscall.MSG_PEEK != 0
 	if s.kind != syscall.SOCK_DGRAM {
@@ -319,7 +167,8 @@ func (s *Socket) Read(buffer []byte, flags uintptr) (r Received, err syscall.Err
 	if err == 0 && (s.family != syscall.AF_UNIX || d.from.path != "") {
 		r.Sender = d.from.encode(s.family)
 	}
-	r.Bytes, r.Size = copy(buffer, d.data), len(d.data)
+	r.Bytes = copy(buffer, d.data)
+	r.Size = len(d.data)
 	return r, err
 }
 
@@ -327,7 +176,7 @@ func (s *Socket) Read(buffer []byte, flags uintptr) (r Received, err syscall.Err
 func (s *Socket) Write(data, to []byte) (uintptr, syscall.Errno) {
 	switch {
 	case s.family == syscall.AF_NETLINK:
-		s.keep(address{}, describeInterfaces(data))
+		s.enqueue(address{}, describeInterfaces(data))
 		return uintptr(len(data)), 0
 	case s.kind != syscall.SOCK_DGRAM:
 		return s.writeStream(data)
@@ -342,11 +191,11 @@ func (s *Socket) Write(data, to []byte) (uintptr, syscall.Errno) {
 // Shutdown ends one direction of a connection, or both.
 func (s *Socket) Shutdown(how uintptr) {
 	if how != syscall.SHUT_WR {
-		s.isAtEnd = true
+		s.isReadShut = true
 	}
-	if how != syscall.SHUT_RD && s.isConnected && s.hasConnection() && !s.isFinished {
-		s.isFinished = true
-		Report(protocol.Record{Kind: protocol.Finish, A: s.number})
+	if how != syscall.SHUT_RD && s.isConnected && s.hasConnection() && !s.isWriteShut {
+		s.isWriteShut = true
+		Report(protocol.SocketRecord(protocol.Finish, s.number, nil))
 	}
 	s.Wake()
 }
@@ -354,7 +203,8 @@ func (s *Socket) Shutdown(how uintptr) {
 // Close is called when the last descriptor of the socket is closed.
 func (s *Socket) Close() {
 	if port := s.local.port; s.isBound {
-		if byPort[port] = without(byPort[port], s); len(byPort[port]) == 0 {
+		byPort[port] = without(byPort[port], s)
+		if len(byPort[port]) == 0 {
 			delete(byPort, port)
 		}
 	}
@@ -371,7 +221,7 @@ func (s *Socket) Close() {
 func (s *Socket) close() {
 	delete(byNumber, s.number)
 	if s.isListening || s.hasConnection() {
-		Report(protocol.Record{Kind: protocol.Close, A: s.number})
+		Report(protocol.SocketRecord(protocol.Close, s.number, nil))
 	}
 }
 
@@ -384,48 +234,36 @@ func without[T comparable](list []T, element T) []T {
 	return list
 }
 
-// receive handles a record of the network.
+// receive applies a network record from the test.
 func receive(r protocol.Record) {
-	s := byNumber[r.A]
 	switch r.Kind {
 	case protocol.Datagram:
-		receiveDatagram(address{ip: uint32(r.B), port: int(r.C)}, address{ip: ownIP(), port: int(r.A)}, r.Data)
-		return
+		d := r.Datagram()
+		from := address{ip: uint32(d.RemoteIP), port: int(d.RemotePort)}
+		to := address{ip: ownIP(), port: int(d.LocalPort)}
+		receiveDatagram(from, to, d.Data)
 	case protocol.Incoming:
-		if s = byNumber[r.B]; s == nil {
-			Report(protocol.Record{Kind: protocol.Close, A: r.A})
+		receiveConnection(r.Incoming())
+	default:
+		if s := byNumber[r.Socket()]; s != nil { // The program may have closed the socket meanwhile.
+			s.apply(r)
 		}
 	}
-	if s == nil { // The program has closed it meanwhile.
-		return
-	}
+}
+
+// apply applies a record about the socket's connection.
+func (s *Socket) apply(r protocol.Record) {
 	switch r.Kind {
-	case protocol.Incoming:
-		s.incoming = append(s.incoming, s.newIncoming(r.A, r.Data))
 	case protocol.Connected:
 		s.isConnected = true
 	case protocol.Data:
 		s.unread = append(s.unread, r.Data...)
 	case protocol.Finish:
-		s.isAtEnd = true
+		s.isReadShut = true
 	case protocol.Reset:
-		s.reset(syscall.Errno(r.B))
+		s.reset(syscall.Errno(r.Reset().Errno))
 	case protocol.Window:
-		s.window = r.B
+		s.window = r.Window().Offset
 	}
 	s.Wake()
-}
-
-// newIncoming returns the socket of a connection to this listener. It inherits the options.
-func (s *Socket) newIncoming(number int64, from []byte) *Socket {
-	n := addSocket(number, s.family, s.kind)
-	n.local, n.remote, n.linger, n.isConnected = s.local, address{path: string(from)}, s.linger, true
-	if s.family == syscall.AF_INET {
-		n.remote = parseAddress(from)
-		n.local.ip = s.sourceFor(n.remote.ip)
-	}
-	for o, value := range s.options {
-		n.options[o] = value
-	}
-	return n
 }

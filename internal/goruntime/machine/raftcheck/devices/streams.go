@@ -8,6 +8,11 @@ import (
 	"github.com/raftcheck/raftcheck/internal/goruntime/machine/raftcheck/protocol"
 )
 
+const (
+	unlimited        = 1 << 62 // more bytes than any write has
+	lengthPrefixSize = 4       // precedes each message of SOCK_SEQPACKET in the byte stream
+)
+
 // Linux lets a send buffer grow with the data that have gone through it. These are its sizes.
 const (
 	firstSendBuffer    = 46080 // at least, and up to twice this size
@@ -29,18 +34,18 @@ func (s *Socket) beginConnection() {
 	s.reportOptions()
 }
 
-// MostBytes returns how many bytes a write can take now. A caller need not copy more.
-func (s *Socket) MostBytes() int64 {
+// MaxWriteSize returns how many bytes a write can take now. A caller need not copy more.
+func (s *Socket) MaxWriteSize() int64 {
 	if !s.IsStream() {
-		return 1 << 62
+		return unlimited
 	}
 	return max(s.room(), 1)
 }
 
 // room returns how many bytes the program can write now.
 func (s *Socket) room() int64 {
-	if s.number == 0 { // The test reads protocol.Control at once.
-		return 1 << 62
+	if s.number == protocol.ControlSocket { // The test reads protocol.Control at once.
+		return unlimited
 	}
 	size := min(s.firstBuffer+s.window, lastSendBuffer)
 	if chosen, isSet := s.options[sendBuffer]; isSet {
@@ -55,14 +60,14 @@ func (s *Socket) writeStream(data []byte) (uintptr, syscall.Errno) {
 	switch {
 	case s.err != 0:
 		return 0, s.TakeError()
-	case s.isFinished || !s.hasConnection():
+	case s.isWriteShut || !s.hasConnection():
 		return 0, syscall.EPIPE
 	case len(data) == 0:
 		return 0, 0
 	case !s.isConnected || s.room() <= 0:
 		return 0, syscall.EAGAIN
 	case s.kind == syscall.SOCK_SEQPACKET:
-		s.send(appendNumber(nil, len(data), 4))
+		s.send(appendLittleEndian(nil, len(data), lengthPrefixSize))
 	default:
 		data = data[:min(int64(len(data)), s.room())]
 	}
@@ -72,48 +77,61 @@ func (s *Socket) writeStream(data []byte) (uintptr, syscall.Errno) {
 
 func (s *Socket) send(data []byte) {
 	s.written += int64(len(data))
-	Report(protocol.Record{Kind: protocol.Data, A: s.number, Data: data})
+	Report(protocol.SocketRecord(protocol.Data, s.number, data))
 }
 
-// readStream returns the data first, then the error of a reset once, and then the end.
+// readStream returns the buffered data first, then the error of a reset once, and then end of file.
 func (s *Socket) readStream(buffer []byte, peeks bool) (uintptr, syscall.Errno) {
-	switch {
-	case len(s.unread) > 0:
-	case s.isAtEnd:
-		return 0, 0
-	case s.err != 0:
-		return 0, s.TakeError()
-	case s.isReset:
-		return 0, 0
-	case !s.hasConnection():
-		return 0, syscall.ENOTCONN
-	default:
-		return 0, syscall.EAGAIN
+	if len(s.unread) == 0 {
+		return 0, s.takeReadError()
 	}
-	data, used := s.unread, min(len(buffer), len(s.unread))
+
+	const shortReadOneIn = 4
+	data := s.unread
+	consumed := min(len(buffer), len(data))
 	if s.kind == syscall.SOCK_SEQPACKET {
-		used = 4 + numberOf(data[:4])
-		data = data[4:used]
-	} else if used > protocol.SegmentSize && process.Random()%4 == 0 {
-		data, used = data[:protocol.SegmentSize], protocol.SegmentSize // as if the next segment had not arrived yet
+		consumed = lengthPrefixSize + littleEndian(data[:lengthPrefixSize])
+		data = data[lengthPrefixSize:consumed]
+	} else if consumed > protocol.SegmentSize && process.Random()%shortReadOneIn == 0 {
+		// Return a short read, as if the next segment had not arrived yet.
+		consumed = protocol.SegmentSize
+		data = data[:consumed]
 	}
+
 	if !peeks {
-		s.unread = s.unread[used:]
-		Report(protocol.Record{Kind: protocol.Consumed, A: s.number, B: int64(used)})
+		s.unread = s.unread[consumed:]
+		Report(protocol.ConsumedArgs{Socket: s.number, Bytes: int64(consumed)}.Record())
 	}
 	return uintptr(copy(buffer, data)), 0
 }
 
-// reset ends the connection with an error, or with the error of a packet RST if it is 0.
+// takeReadError returns the result of a read from an empty buffer, which is 0 at end of file.
+func (s *Socket) takeReadError() syscall.Errno {
+	switch {
+	case s.isReadShut:
+		return 0
+	case s.err != 0:
+		return s.TakeError()
+	case s.isReset:
+		return 0
+	case !s.hasConnection():
+		return syscall.ENOTCONN
+	}
+	return syscall.EAGAIN
+}
+
+// reset aborts the connection. If err is 0, an RST has arrived, and the error depends on the state as on Linux.
 func (s *Socket) reset(err syscall.Errno) {
 	switch {
 	case err != 0:
+		s.err = err
 	case !s.isConnected:
-		err = syscall.ECONNREFUSED
-	case s.isAtEnd:
-		err = syscall.EPIPE
+		s.err = syscall.ECONNREFUSED
+	case s.isReadShut:
+		s.err = syscall.EPIPE
 	default:
-		err = syscall.ECONNRESET
+		s.err = syscall.ECONNRESET
 	}
-	s.err, s.isReset, s.isFinished = err, true, true
+	s.isReset = true
+	s.isWriteShut = true
 }

@@ -52,7 +52,11 @@ func (c *call) kernel() (uintptr, syscall.Errno) {
 // onDescriptor implements [devices.Process.Kernel].
 func onDescriptor(trap, fd uintptr, p unsafe.Pointer, a, b, c uintptr) (uintptr, syscall.Errno) {
 	var args syscall.MachineArgs
-	args.Numbers[0], args.Numbers[1], args.Numbers[2], args.Numbers[3], args.Pointers[1] = fd, a, b, c, p
+	args.Numbers[0] = fd
+	args.Numbers[1] = a
+	args.Numbers[2] = b
+	args.Numbers[3] = c
+	args.Pointers[1] = p
 	return syscall.MachineKernel(trap, &args)
 }
 
@@ -77,7 +81,8 @@ func (c *call) vector(i int) []syscall.Iovec {
 
 // text returns an argument that is a path.
 func (c *call) text(i int) string {
-	p, n := c.Pointers[i], 0
+	p := c.Pointers[i]
+	n := 0
 	for p != nil && *(*byte)(unsafe.Add(p, n)) != 0 {
 		n++
 	}
@@ -92,26 +97,30 @@ func gather(vector []syscall.Iovec) (data []byte) {
 	return data
 }
 
-// handle makes a system call of the program.
+// handle emulates a syscall of the program, on the goroutine that makes it. It first lets the virtual duration of the
+// syscall pass, while other goroutines run. It then pins the goroutine, so that the effect is atomic.
 func handle(trap uintptr, args syscall.MachineArgs) (uintptr, syscall.Errno) {
 	c := call{trap: trap, MachineArgs: args}
 	c.modernize()
 	if f := descriptors[c.number(0)]; f != nil && f.use == output {
 		runtime.MachineCountOutput()
 	}
+
 	if wait := c.duration(); wait > 0 {
 		c.beginSync()
 		time.Sleep(wait) // Other goroutines run meanwhile.
 	}
+	const pipePollInterval = 10 * time.Millisecond
 	for c.wouldBlock() {
-		time.Sleep(10 * time.Millisecond)
+		time.Sleep(pipePollInterval)
 	}
+
 	runtime.MachinePin()
 	defer runtime.MachineUnpin()
 	if s := socketOf(c.number(0)); s != nil && c.hasDescriptor() {
 		r, err := s.handle(&c)
 		if s.blocks && (err == syscall.EAGAIN || err == syscall.EINPROGRESS) {
-			reportLack("waited for a socket in blocking mode")
+			reportUnsupported("waited for a socket in blocking mode")
 		}
 		return r, err
 	}
@@ -132,7 +141,7 @@ func (c *call) duration() time.Duration {
 	switch c.trap {
 	case syscall.SYS_NANOSLEEP:
 		return time.Duration((*syscall.Timespec)(c.Pointers[0]).Nano())
-	case syscall.SYS_FSYNC, syscall.SYS_FDATASYNC, syscall.SYS_SYNC, sysSyncfs:
+	case syscall.SYS_FSYNC, syscall.SYS_FDATASYNC, syscall.SYS_SYNC, _SYS_SYNCFS:
 		return devices.SyncDuration()
 	case syscall.SYS_MSYNC:
 		if c.number(2)&syscall.MS_SYNC != 0 {
@@ -146,40 +155,36 @@ func (c *call) duration() time.Duration {
 	return 0
 }
 
-// onMachine makes the calls about the process and its machine.
+// onMachine handles the syscalls about the process and its machine. done is false for any other syscall.
 func onMachine(c *call) (r uintptr, err syscall.Errno, done bool) {
 	switch c.trap {
 	case syscall.SYS_SOCKET:
 		r, err = newSocket(int(c.number(0)), int(c.number(1)), int(c.number(2)))
 	case syscall.SYS_GETPID:
-		r = uintptr(devices.Machine.Process)
-	case sysGetrandom:
+		r = uintptr(devices.Machine.PID)
+	case _SYS_GETRANDOM:
 		r = fillRandom(c.bytes(0))
 	case syscall.SYS_CLOCK_GETTIME:
-		const wall, coarseWall = 0, 5
-		now := int64(time.Second + time.Since(booted))
-		if clock := c.number(0); clock == wall || clock == coarseWall {
-			now = time.Now().UnixNano()
-		}
+		now := readClock(c.number(0))
 		*(*syscall.Timespec)(c.Pointers[1]) = syscall.NsecToTimespec(now)
 	case syscall.SYS_GETTIMEOFDAY:
 		*(*syscall.Timeval)(c.Pointers[0]) = syscall.NsecToTimeval(time.Now().UnixNano())
 	case syscall.SYS_UNAME:
 		r, err = c.kernel()
-		name := unsafe.Slice((*byte)(unsafe.Pointer(&(*syscall.Utsname)(c.Pointers[0]).Nodename)), 65)
-		clear(name[copy(name, "server"+strconv.Itoa(int(devices.Machine.Number))):])
+		setNodename((*syscall.Utsname)(c.Pointers[0]))
 	case syscall.SYS_SYSINFO:
 		*(*syscall.Sysinfo_t)(c.Pointers[0]) = syscall.Sysinfo_t{Totalram: 8 << 30, Freeram: 4 << 30, Unit: 1}
 	case syscall.SYS_GETRUSAGE:
 		*(*syscall.Rusage)(c.Pointers[1]) = syscall.Rusage{}
 	case syscall.SYS_NANOSLEEP, syscall.SYS_SCHED_YIELD, syscall.SYS_SETPRIORITY, syscall.SYS_MLOCK,
 		syscall.SYS_MLOCKALL, syscall.SYS_MUNLOCK, syscall.SYS_MUNLOCKALL:
+		// These succeed without an effect. The time of a nanosleep has already passed.
 	case syscall.SYS_KILL:
 		err = kill(int64(c.number(0)), syscall.Signal(c.number(1)))
 	case syscall.SYS_WAIT4, syscall.SYS_WAITID:
 		err = syscall.ECHILD
 	case syscall.SYS_EXECVE:
-		devices.ReportLack(protocol.Optional, "the program tried to start "+c.text(0)+", which failed: "+
+		devices.ReportLimit(protocol.Optional, "the program tried to start "+c.text(0)+", which failed: "+
 			"another process would be outside of the simulation")
 		err = syscall.EPERM
 	case syscall.SYS_PIPE2, syscall.SYS_SOCKETPAIR, syscall.SYS_EVENTFD2, syscall.SYS_INOTIFY_INIT1:
@@ -190,19 +195,37 @@ func onMachine(c *call) (r uintptr, err syscall.Errno, done bool) {
 		syscall.SYS_GETGROUPS, syscall.SYS_GETPRIORITY, syscall.SYS_PRCTL, syscall.SYS_RT_SIGACTION,
 		syscall.SYS_RT_SIGPROCMASK, syscall.SYS_INOTIFY_ADD_WATCH, syscall.SYS_INOTIFY_RM_WATCH:
 		r, err = c.kernel()
-	case syscall.SYS_SENDFILE, syscall.SYS_SPLICE, sysCopyFileRange, sysPidfdOpen:
-		err = c.refuseShortcut()
+	case syscall.SYS_SENDFILE, syscall.SYS_SPLICE, _SYS_COPY_FILE_RANGE, _SYS_PIDFD_OPEN:
+		err = c.refuseFastPath()
 	default:
 		return 0, 0, false
 	}
 	return r, err, true
 }
 
+// readClock returns the time of a clock in nanoseconds. Every clock other than the wall clock shows the uptime.
+func readClock(id uintptr) int64 {
+	uptime := time.Second + time.Since(booted)
+	if id == _CLOCK_REALTIME || id == _CLOCK_REALTIME_COARSE {
+		return time.Now().UnixNano()
+	}
+	return int64(uptime)
+}
+
+// setNodename replaces the real host name in a result of uname.
+func setNodename(uts *syscall.Utsname) {
+	field := unsafe.Slice((*byte)(unsafe.Pointer(&uts.Nodename)), len(uts.Nodename))
+	clear(field)
+	copy(field, "server"+strconv.Itoa(int(devices.Machine.Number)))
+}
+
 // kill sends a signal. The machine has no other process.
 func kill(pid int64, signal syscall.Signal) syscall.Errno {
 	const ownGroup = 0
 	real, _ := kernel(syscall.SYS_GETPID)
-	if pid != ownGroup && max(pid, -pid) != devices.Machine.Process && pid != int64(real) {
+	isSelf := pid == devices.Machine.PID || pid == int64(real)
+	isOwnGroup := pid == ownGroup || pid == -devices.Machine.PID
+	if !isSelf && !isOwnGroup {
 		return syscall.ESRCH
 	}
 	if signal != 0 {
@@ -219,21 +242,21 @@ func fillRandom(p []byte) uintptr {
 // confine makes the kernel refuse real sockets and other programs. C code and assembly do not call handle.
 func confine() {
 	const (
-		noNewPrivileges, modeFilter = 38, 2
-		load, ifEqual, result       = 0x20, 0x15, 0x06
-		allow, refuse               = 0x7fff0000, 0x50000 | uint32(syscall.EPERM)
+		load    = syscall.BPF_LD | syscall.BPF_W | syscall.BPF_ABS
+		ifEqual = syscall.BPF_JMP | syscall.BPF_JEQ | syscall.BPF_K
 	)
 	filter := []syscall.SockFilter{
 		{Code: load}, // the number of the call
 		{Code: ifEqual, K: syscall.SYS_SOCKET, Jt: 3},
 		{Code: ifEqual, K: syscall.SYS_EXECVE, Jt: 2},
-		{Code: ifEqual, K: sysExecveat, Jt: 1},
-		{Code: result, K: allow},
-		{Code: result, K: refuse},
+		{Code: ifEqual, K: _SYS_EXECVEAT, Jt: 1},
+		{Code: syscall.BPF_RET, K: _SECCOMP_RET_ALLOW},
+		{Code: syscall.BPF_RET, K: _SECCOMP_RET_ERRNO | uint32(syscall.EPERM)},
 	}
 	program := &syscall.SockFprog{Len: uint16(len(filter)), Filter: &filter[0]}
-	kernel(syscall.SYS_PRCTL, noNewPrivileges, 1)
-	if _, err := kernel(syscall.SYS_PRCTL, syscall.PR_SET_SECCOMP, modeFilter, unsafe.Pointer(program)); err != 0 {
-		devices.ReportLimit("this kernel has no seccomp filters, so C code could use the real network")
+	kernel(syscall.SYS_PRCTL, _PR_SET_NO_NEW_PRIVS, 1)
+	_, err := kernel(syscall.SYS_PRCTL, syscall.PR_SET_SECCOMP, _SECCOMP_MODE_FILTER, unsafe.Pointer(program))
+	if err != 0 {
+		devices.ReportHarmlessLimit("this kernel has no seccomp filters, so C code could use the real network")
 	}
 }

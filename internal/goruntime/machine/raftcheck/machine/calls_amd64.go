@@ -6,46 +6,48 @@ import "syscall"
 
 // Package syscall lacks these numbers, or has other names for them.
 const (
-	sysFstatat       = syscall.SYS_NEWFSTATAT
-	sysSyncfs        = 306
-	sysRenameat2     = 316
-	sysGetrandom     = 318
-	sysMemfdCreate   = 319
-	sysExecveat      = 322
-	sysCopyFileRange = 326
-	sysStatx         = 332
+	_SYS_FSTATAT         = syscall.SYS_NEWFSTATAT
+	_SYS_SYNCFS          = 306
+	_SYS_RENAMEAT2       = 316
+	_SYS_GETRANDOM       = 318
+	_SYS_MEMFD_CREATE    = 319
+	_SYS_EXECVEAT        = 322
+	_SYS_COPY_FILE_RANGE = 326
+	_SYS_STATX           = 332
 )
 
-// modernize replaces a call that only amd64 has by the one that all processors have.
+// modernize replaces a call that only amd64 has by the one that all architectures have.
 func (c *call) modernize() {
-	first, second, a := c.Pointers[0], c.Pointers[1], c.Numbers
+	first := c.Pointers[0]
+	second := c.Pointers[1]
+	a := c.Numbers
 	switch c.trap {
 	case syscall.SYS_OPEN:
-		*c = newCall(syscall.SYS_OPENAT, atCurrentDir, first, a[1], a[2])
+		*c = newCall(syscall.SYS_OPENAT, _AT_FDCWD, first, a[1], a[2])
 	case syscall.SYS_CREAT:
-		*c = newCall(syscall.SYS_OPENAT, atCurrentDir, first, syscall.O_CREAT|syscall.O_WRONLY|syscall.O_TRUNC, a[1])
+		*c = newCall(syscall.SYS_OPENAT, _AT_FDCWD, first, syscall.O_CREAT|syscall.O_WRONLY|syscall.O_TRUNC, a[1])
 	case syscall.SYS_STAT:
-		*c = newCall(sysFstatat, atCurrentDir, first, second)
+		*c = newCall(_SYS_FSTATAT, _AT_FDCWD, first, second)
 	case syscall.SYS_LSTAT:
-		*c = newCall(sysFstatat, atCurrentDir, first, second, atNoFollow)
+		*c = newCall(_SYS_FSTATAT, _AT_FDCWD, first, second, _AT_SYMLINK_NOFOLLOW)
 	case syscall.SYS_ACCESS:
-		*c = newCall(syscall.SYS_FACCESSAT, atCurrentDir, first, a[1])
+		*c = newCall(syscall.SYS_FACCESSAT, _AT_FDCWD, first, a[1])
 	case syscall.SYS_READLINK:
-		*c = newCall(syscall.SYS_READLINKAT, atCurrentDir, first, second, a[2])
+		*c = newCall(syscall.SYS_READLINKAT, _AT_FDCWD, first, second, a[2])
 	case syscall.SYS_MKDIR:
-		*c = newCall(syscall.SYS_MKDIRAT, atCurrentDir, first, a[1])
+		*c = newCall(syscall.SYS_MKDIRAT, _AT_FDCWD, first, a[1])
 	case syscall.SYS_RMDIR:
-		*c = newCall(syscall.SYS_UNLINKAT, atCurrentDir, first, atRemoveDir)
+		*c = newCall(syscall.SYS_UNLINKAT, _AT_FDCWD, first, _AT_REMOVEDIR)
 	case syscall.SYS_UNLINK:
-		*c = newCall(syscall.SYS_UNLINKAT, atCurrentDir, first)
+		*c = newCall(syscall.SYS_UNLINKAT, _AT_FDCWD, first)
 	case syscall.SYS_RENAME:
-		*c = newCall(syscall.SYS_RENAMEAT, atCurrentDir, first, atCurrentDir, second)
+		*c = newCall(syscall.SYS_RENAMEAT, _AT_FDCWD, first, _AT_FDCWD, second)
 	case syscall.SYS_LINK:
-		*c = newCall(syscall.SYS_LINKAT, atCurrentDir, first, atCurrentDir, second)
+		*c = newCall(syscall.SYS_LINKAT, _AT_FDCWD, first, _AT_FDCWD, second)
 	case syscall.SYS_SYMLINK:
-		*c = newCall(syscall.SYS_SYMLINKAT, first, atCurrentDir, second)
+		*c = newCall(syscall.SYS_SYMLINKAT, first, _AT_FDCWD, second)
 	case syscall.SYS_CHMOD:
-		*c = newCall(syscall.SYS_FCHMODAT, atCurrentDir, first, a[1])
+		*c = newCall(syscall.SYS_FCHMODAT, _AT_FDCWD, first, a[1])
 	case syscall.SYS_DUP2:
 		*c = newCall(syscall.SYS_DUP3, a[0], a[1])
 	}

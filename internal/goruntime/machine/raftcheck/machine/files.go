@@ -16,7 +16,7 @@ import (
 type file struct {
 	*devices.File // on the disk, or nil
 	use           use
-	copies        int
+	copies        int // the number of descriptors
 }
 
 type use int
@@ -27,19 +27,20 @@ const (
 	random            // /dev/urandom
 )
 
+// descriptors holds the open files that need emulation. The real kernel handles all other files.
 var descriptors = map[uintptr]*file{1: {use: output, copies: 1}, 2: {use: output, copies: 1}}
 
 // hasDescriptor reports whether the first argument of a call can be a socket.
 func (c *call) hasDescriptor() bool {
 	switch c.trap {
-	case syscall.SYS_KILL, syscall.SYS_EXIT_GROUP, syscall.SYS_SENDFILE, syscall.SYS_SPLICE, sysCopyFileRange,
-		sysPidfdOpen, syscall.SYS_PRLIMIT64, syscall.SYS_SCHED_GETAFFINITY:
+	case syscall.SYS_KILL, syscall.SYS_EXIT_GROUP, syscall.SYS_SENDFILE, syscall.SYS_SPLICE, _SYS_COPY_FILE_RANGE,
+		_SYS_PIDFD_OPEN, syscall.SYS_PRLIMIT64, syscall.SYS_SCHED_GETAFFINITY:
 		return false
 	}
 	return true
 }
 
-// onFile makes the calls about open files.
+// onFile handles the syscalls about open files. done is false for any other syscall.
 func onFile(c *call) (r uintptr, err syscall.Errno, done bool) {
 	fd := c.number(0)
 	f := descriptors[fd]
@@ -57,9 +58,10 @@ func onFile(c *call) (r uintptr, err syscall.Errno, done bool) {
 		if f.isOnDisk() {
 			err = f.EndSync(c.syncStart, c.trap == syscall.SYS_FDATASYNC)
 		}
-	case syscall.SYS_SYNC, sysSyncfs:
+	case syscall.SYS_SYNC, _SYS_SYNCFS:
 		if c.trap == syscall.SYS_SYNC || f.isOnDisk() {
-			allFiles.EndSync(c.syncStart, false)
+			const onlyData = false
+			allFiles.EndSync(c.syncStart, onlyData)
 		}
 	case syscall.SYS_FTRUNCATE, syscall.SYS_FALLOCATE:
 		if !f.isOnDisk() {
@@ -72,7 +74,8 @@ func onFile(c *call) (r uintptr, err syscall.Errno, done bool) {
 	case syscall.SYS_MMAP, syscall.SYS_MUNMAP, syscall.SYS_MPROTECT, syscall.SYS_MREMAP, syscall.SYS_MSYNC:
 		r, err = onMemory(c)
 	case syscall.SYS_FSTAT:
-		if r, err = c.kernel(); err == 0 {
+		r, err = c.kernel()
+		if err == 0 {
 			adjust((*syscall.Stat_t)(c.Pointers[1]))
 		}
 	case syscall.SYS_CLOSE:
@@ -85,15 +88,16 @@ func onFile(c *call) (r uintptr, err syscall.Errno, done bool) {
 		} else if err == 0 && c.number(1) == syscall.F_SETFL && f.isOnDisk() {
 			f.SetFlags(c.number(2))
 		}
-	case syscall.SYS_SYNC_FILE_RANGE, syscall.SYS_FADVISE64, syscall.SYS_READAHEAD: // They promise nothing.
+	case syscall.SYS_SYNC_FILE_RANGE, syscall.SYS_FADVISE64, syscall.SYS_READAHEAD:
+		// These are hints, which guarantee no durability.
 	case syscall.SYS_IOCTL:
-		if request := c.number(1); request>>8&0xff == 'T' { // is about terminals and pipes
+		if request := c.number(1); request>>8&0xff == 'T' { // the _IOC_TYPE of terminals and pipes
 			r, err = c.kernel()
 		} else {
 			err = devices.Unsupported("the ioctl 0x"+strconv.FormatUint(uint64(request), 16), syscall.ENOTTY)
 		}
 	case syscall.SYS_PREAD64, syscall.SYS_READV, syscall.SYS_PREADV, syscall.SYS_LSEEK, syscall.SYS_GETDENTS64,
-		syscall.SYS_FLOCK, syscall.SYS_FCHDIR, sysMemfdCreate, syscall.SYS_GETSOCKOPT, syscall.SYS_SETSOCKOPT,
+		syscall.SYS_FLOCK, syscall.SYS_FCHDIR, _SYS_MEMFD_CREATE, syscall.SYS_GETSOCKOPT, syscall.SYS_SETSOCKOPT,
 		syscall.SYS_GETSOCKNAME, syscall.SYS_GETPEERNAME, syscall.SYS_SHUTDOWN:
 		r, err = c.kernel()
 	case syscall.SYS_FCHMOD, syscall.SYS_FCHOWN:
@@ -117,8 +121,9 @@ func (c *call) wouldBlock() bool {
 	if err != 0 || flags&(syscall.O_NONBLOCK|syscall.O_WRONLY) != 0 {
 		return false
 	}
-	const readable = 1
-	poll, noTime := [2]int32{int32(fd), readable}, syscall.Timespec{}
+
+	poll := pollfd{fd: int32(fd), events: devices.POLLIN}
+	var noTime syscall.Timespec
 	ready, err := kernel(syscall.SYS_PPOLL, unsafe.Pointer(&poll), 1, unsafe.Pointer(&noTime))
 	return ready == 0 || err == syscall.EINTR
 }
@@ -130,17 +135,21 @@ func isDuplication(command uintptr) bool {
 // isOnDisk, like the other methods, accepts a file that is nil. Such a descriptor needs only the kernel.
 func (f *file) isOnDisk() bool { return f != nil && f.use == onDisk }
 
+// copyTo makes fd refer to the file, and releases the file that fd referred to before.
 func (f *file) copyTo(fd uintptr) {
-	if release(fd); f != nil {
+	release(fd)
+	if f != nil {
 		descriptors[fd] = f
 		f.copies++
 	}
 }
 
+// release forgets a descriptor that has been closed.
 func release(fd uintptr) {
 	if f := descriptors[fd]; f != nil {
 		delete(descriptors, fd)
-		if f.copies--; f.copies == 0 && f.use == onDisk {
+		f.copies--
+		if f.copies == 0 && f.use == onDisk {
 			f.Release()
 		}
 	}
@@ -161,21 +170,21 @@ func (f *file) write(c *call, data []byte) (uintptr, syscall.Errno) {
 		devices.Report(protocol.Record{Kind: protocol.Print, Data: data})
 		return uintptr(len(data)), 0
 	case c.trap == syscall.SYS_WRITE || c.trap == syscall.SYS_WRITEV:
-		return f.Write(c.number(0), data, devices.Here)
+		return f.Write(c.number(0), data, devices.CurrentOffset)
 	case int64(c.number(3)) < 0:
 		return 0, syscall.EINVAL
 	}
 	return f.Write(c.number(0), data, int64(c.number(3)))
 }
 
-// beginSync is called before the time of a call passes.
+// beginSync notes which writes an fsync covers, before its duration passes. It ignores other syscalls.
 func (c *call) beginSync() {
 	runtime.MachinePin()
 	defer runtime.MachineUnpin()
 	switch f := descriptors[c.number(0)]; c.trap {
 	case syscall.SYS_MSYNC:
 		c.syncStart = c.memory().BeginSync()
-	case syscall.SYS_SYNC, sysSyncfs:
+	case syscall.SYS_SYNC, _SYS_SYNCFS:
 		c.syncStart = allFiles.BeginSync()
 	case syscall.SYS_FSYNC, syscall.SYS_FDATASYNC:
 		if f.isOnDisk() {
@@ -184,6 +193,7 @@ func (c *call) beginSync() {
 	}
 }
 
+// allFiles is the nil file, which stands for the whole disk in BeginSync and EndSync.
 var allFiles *devices.File
 
 // memory returns the first two arguments of a call.
@@ -191,42 +201,61 @@ func (c *call) memory() devices.Range {
 	return devices.Range{Address: c.number(0), Length: c.number(1)}
 }
 
-// onMemory makes the calls about mappings.
+// onMemory handles the syscalls about memory mappings.
 func onMemory(c *call) (uintptr, syscall.Errno) {
 	memory := c.memory()
 	if c.trap == syscall.SYS_MSYNC {
-		const async = syscall.MS_ASYNC // only checks the addresses
-		if c.number(2)&(async|syscall.MS_SYNC) == async|syscall.MS_SYNC {
-			return 0, syscall.EINVAL
-		}
-		_, err := kernel(syscall.SYS_MSYNC, memory.Address, memory.Length, async)
-		if err == 0 && c.number(2)&syscall.MS_SYNC != 0 {
-			err = memory.EndSync(c.syncStart)
-		}
-		return 0, err
+		return 0, msync(memory, c.number(2), c.syncStart)
 	}
+
 	r, err := c.kernel()
-	switch {
-	case err != 0:
-	case c.trap == syscall.SYS_MPROTECT:
+	if err != 0 {
+		return r, err
+	}
+
+	switch c.trap {
+	case syscall.SYS_MPROTECT:
 		memory.Protect(c.number(2))
-	case c.trap == syscall.SYS_MREMAP:
+	case syscall.SYS_MREMAP:
 		memory.Move(r, c.number(2))
-	case c.trap == syscall.SYS_MUNMAP:
+	case syscall.SYS_MUNMAP:
 		memory.Unmap()
-	default:
+	case syscall.SYS_MMAP:
+		prot := c.number(2)
+		flags := c.number(3)
+		fd := c.number(4)
+		offset := c.number(5)
+
 		memory.Address = r
-		memory.Unmap() // It replaces what was there.
-		isShared := c.number(3)&(syscall.MAP_SHARED|syscall.MAP_ANONYMOUS) == syscall.MAP_SHARED
-		if f := descriptors[c.number(4)]; isShared && f.isOnDisk() {
-			f.Map(memory, c.number(5), c.number(2))
+		memory.Unmap() // The new mapping replaces any old ones.
+		isShared := flags&(syscall.MAP_SHARED|syscall.MAP_ANONYMOUS) == syscall.MAP_SHARED
+		if f := descriptors[fd]; isShared && f.isOnDisk() {
+			f.Map(memory, offset, prot)
 		}
 	}
 	return r, err
 }
 
+// msync completes an msync that began at start.
+func msync(memory devices.Range, flags uintptr, start devices.SyncStart) syscall.Errno {
+	isSync := flags&syscall.MS_SYNC != 0
+	if isSync && flags&syscall.MS_ASYNC != 0 {
+		return syscall.EINVAL
+	}
+
+	// With MS_ASYNC, the real kernel only validates the addresses.
+	_, err := kernel(syscall.SYS_MSYNC, memory.Address, memory.Length, syscall.MS_ASYNC)
+	if err != 0 || !isSync {
+		return err
+	}
+	return memory.EndSync(start)
+}
+
 // A stack has the innermost calls of a goroutine.
-type stack [24]uintptr
+type stack [maxFrames]uintptr
+
+// maxFrames limits the depth of the stacks that this package inspects.
+const maxFrames = 24
 
 var callers = map[stack]int64{}
 
@@ -240,12 +269,13 @@ func caller() int64 {
 	number := int64(len(callers) + 1)
 	callers[s] = number
 	var lines []byte
-	for frames, more := runtime.CallersFrames(append([]uintptr(nil), s[:n]...)), true; more; {
+	frames := runtime.CallersFrames(append([]uintptr(nil), s[:n]...)) // The copy keeps s off the heap.
+	for more := true; more; {
 		var f runtime.Frame
 		f, more = frames.Next()
 		lines = append(lines, f.Function+"\t"+f.File+":"+strconv.Itoa(f.Line)+"\n"...)
 	}
-	devices.Report(protocol.Record{Kind: protocol.Caller, A: number, Data: lines})
+	devices.Report(protocol.CallerArgs{Caller: number, Frames: lines}.Record())
 	return number
 }
 
@@ -254,10 +284,13 @@ func stat(fd uintptr) (st syscall.Stat_t) {
 	return st
 }
 
-// adjust hides what differs from run to run.
+// adjust makes a result of stat deterministic, and shows the placeholder file of a Unix socket as a socket.
 func adjust(st *syscall.Stat_t) {
 	isSocket := st.Size == socketFileSize && st.Blocks == 0
-	if devices.Adjust(st) && isSocket {
-		st.Mode, st.Size, st.Blocks = st.Mode&^syscall.S_IFMT|syscall.S_IFSOCK, 0, 0
+	isOnDisk := devices.NormalizeStat(st)
+	if isOnDisk && isSocket {
+		st.Mode = st.Mode&^syscall.S_IFMT | syscall.S_IFSOCK
+		st.Size = 0
+		st.Blocks = 0
 	}
 }

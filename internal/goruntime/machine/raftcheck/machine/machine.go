@@ -4,7 +4,8 @@
 // all its system calls:
 //
 //	calls.go    chooses what happens to a call, and has the calls about the machine
-//	lacks.go    names the calls that fail because this package lacks them
+//	limits.go   reports unsupported syscalls
+//	linux.go    constants of the kernel
 //	sockets.go  the calls about sockets
 //	files.go    the calls about open files and mapped memory
 //	paths.go    the calls that take paths, and what a program sees outside of the machine's directory
@@ -26,6 +27,7 @@ import (
 	"raftcheck/protocol"
 )
 
+// environ holds the environment variables that are kept outside of the heap; see [protocol.Boxes].
 var environ protocol.Box
 
 // setCrashFD is behind debug.SetCrashOutput.
@@ -39,26 +41,37 @@ var booted = time.Now()
 func init() {
 	var err error
 	environ, err = devices.Start(devices.Process{
-		Kernel: onDescriptor, Random: runtime.MachineRand, Wall: func() int64 { return time.Now().UnixNano() },
-		Caller: caller, Sent: sent, ResolveSocket: resolveSocket,
+		Kernel:           onDescriptor,
+		Random:           runtime.MachineRand,
+		Wall:             func() int64 { return time.Now().UnixNano() },
+		Caller:           caller,
+		Sent:             sent,
+		ResolveSocket:    resolveSocket,
+		CreateSocketFile: createSocketFile,
 	})
 	if err != nil {
 		panic("raftcheck: map the memory that the process shares with the test: " + err.Error())
 	}
 	setCrashFD(protocol.Crash)
 	root = realPath(protocol.Root)
-	openSocket(devices.NewControl(), false)
+	const blocks = false
+	openSocket(devices.NewControl(), blocks) // The first socket gets the descriptor protocol.Control.
+
 	beginStep()
 	confine()
-	syscall.MachineCall, syscall.MachineGetenv = handle, getenv
-	runtime.MachineWatchLoops(devices.Machine.Count > 0)
+	syscall.MachineCall = handle
+	syscall.MachineGetenv = getenv
+	isConfined := devices.Machine.Count == 0
+	runtime.MachineWatchLoops(!isConfined)
 	runtime.MachineBeforeC = beforeC
 	go steps()
 	runtime.Gosched() // lets steps wait
 }
 
+// sent tells the runtime's loop detection about a packet. A dial does not count as progress of the goroutine.
 func sent(kind protocol.Kind) {
-	if runtime.MachineSent(); kind != protocol.Dial {
+	runtime.MachineSent()
+	if kind != protocol.Dial {
 		runtime.MachineProgress()
 	}
 }
@@ -69,11 +82,11 @@ func steps() {
 		next := runtime.MachineAwaitIdle()
 		if runtime.MachineEndless != 0 {
 			reportStacks()
-			devices.Report(protocol.Record{Kind: protocol.Endless, A: int64(runtime.MachineEndless)})
+			devices.Report(protocol.EndlessArgs{Goroutine: int64(runtime.MachineEndless)}.Record())
 		}
 		runtime.MachinePin()
 		reportLoops()
-		devices.HandOver(protocol.Record{Kind: protocol.Idle, A: next})
+		devices.HandOver(protocol.IdleArgs{Wakeup: next}.Record())
 		wantsStacks := beginStep()
 		runtime.MachineUnpin()
 		if wantsStacks {
@@ -87,11 +100,13 @@ func beginStep() (wantsStacks bool) {
 	devices.BeginStep(func(r protocol.Record) {
 		switch r.Kind {
 		case protocol.Step:
-			runtime.MachineBeginStep(r.A, r.B)
+			step := r.Step()
+			runtime.MachineBeginStep(step.Monotonic, step.Wall)
 		case protocol.Signal:
-			deliver(syscall.Signal(r.A))
+			deliver(syscall.Signal(r.Signal().Signal))
 		case protocol.Stall:
-			setStalls(uint64(r.A), time.Duration(r.B), uint64(r.C))
+			stall := r.Stall()
+			setStalls(uint64(stall.OneIn), stall.MaxDelay, stall.Seed)
 		case protocol.AskStacks:
 			wantsStacks = true
 		}
@@ -99,18 +114,21 @@ func beginStep() (wantsStacks bool) {
 	return wantsStacks
 }
 
+// reportedLoops is the number of elements of runtime.MachineLoops that the test knows about.
 var reportedLoops int
 
+// reportLoops reports the functions that the runtime has newly preempted for using too much CPU time.
 func reportLoops() {
 	for ; reportedLoops < len(runtime.MachineLoops) && runtime.MachineLoops[reportedLoops] != 0; reportedLoops++ {
 		function := runtime.FuncForPC(runtime.MachineLoops[reportedLoops]).Name()
-		devices.ReportLack(protocol.Preempted, function+" ran for seconds without waiting, "+
+		devices.ReportLimit(protocol.Preempted, function+" ran for seconds without waiting, "+
 			"so raftcheck paused it. Such a run is slow, and may not repeat")
 	}
 }
 
 func reportStacks() {
-	stacks := make([]byte, 4<<20)
+	const maxSize = 4 << 20
+	stacks := make([]byte, maxSize)
 	stacks = stacks[:runtime.Stack(stacks, true)]
 	runtime.MachinePin()
 	devices.Report(protocol.Record{Kind: protocol.Stacks, Data: stacks})
@@ -126,7 +144,8 @@ func deliver(signal syscall.Signal) {
 	case syscall.SIGHUP, syscall.SIGINT, syscall.SIGTERM, syscall.SIGKILL:
 		exit(128 + uintptr(signal))
 	case syscall.SIGSTOP, syscall.SIGTSTP, syscall.SIGTTIN, syscall.SIGTTOU:
-		devices.ReportLimit("the program sent itself a signal to stop, which had no effect: nothing could continue it")
+		devices.ReportHarmlessLimit("the program sent itself a signal to stop, which had no effect: " +
+			"nothing could continue it")
 	default: // The runtime ignores it, or crashes.
 		pid, _ := kernel(syscall.SYS_GETPID)
 		thread, _ := kernel(syscall.SYS_GETTID)
@@ -138,19 +157,23 @@ func exit(status uintptr) { kernel(syscall.SYS_EXIT_GROUP, status) }
 
 // setStalls delays goroutines before they lock a mutex. The seed chooses a quarter of the places in the code, so that
 // the others overtake them.
-func setStalls(oneIn uint64, longest time.Duration, seed uint64) {
+func setStalls(oneIn uint64, maxDelay time.Duration, seed uint64) {
 	runtime.MachineBeforeLock = nil
 	if oneIn == 0 {
 		return
 	}
 	runtime.MachineBeforeLock = func(place uintptr) {
-		if (uint64(place)^seed)*0x9e3779b97f4a7c15>>62 == 0 && runtime.MachineRand()%oneIn == 0 {
+		const goldenRatio = 0x9e3779b97f4a7c15 // the multiplier of Fibonacci hashing
+		hash := (uint64(place) ^ seed) * goldenRatio
+		isChosen := hash>>62 == 0 // two bits, so one call site in four
+		if isChosen && runtime.MachineRand()%oneIn == 0 {
 			devices.Report(protocol.Record{Kind: protocol.Stalled})
-			time.Sleep(devices.UpTo(longest))
+			time.Sleep(devices.RandomDuration(maxDelay))
 		}
 	}
 }
 
+// getenv looks up a variable in environ.
 func getenv(key string) (value string, found bool) {
 	for r := range environ.All() {
 		if v := r.Data; len(v) > len(key) && v[len(key)] == '=' && string(v[:len(key)]) == key {
@@ -160,23 +183,24 @@ func getenv(key string) (value string, found bool) {
 	return "", false
 }
 
-var placesOfC = map[uintptr]bool{}
+// seenCgoCalls holds the addresses of the cgo wrappers that have been called.
+var seenCgoCalls = map[uintptr]bool{}
 
 // beforeC reports the first call of each C function, except for those that only manage memory.
 func beforeC(place uintptr) {
 	runtime.MachinePin()
 	defer runtime.MachineUnpin()
-	if placesOfC[place] {
+	if seenCgoCalls[place] {
 		return
 	}
-	placesOfC[place] = true
+	seenCgoCalls[place] = true
 	name := runtime.FuncForPC(place).Name()
 	if _, function, ok := stringslite.Cut(name, "._Cfunc_"); ok {
 		name = function
 	}
 	isAllocation := name == "calloc" || name == "realloc" || stringslite.HasSuffix(name, "._cgo_cmalloc")
 	if !isAllocation && name != "free" {
-		devices.ExpectUnseenWrites()
+		devices.ExpectUntrackedWrites()
 		devices.Report(protocol.Record{Kind: protocol.CallsC})
 	}
 }

@@ -12,25 +12,11 @@ import (
 	"raftcheck/protocol"
 )
 
-// These numbers are the same on all processors.
-const (
-	sysPidfdOpen  = 434
-	sysOpenat2    = 437
-	sysFaccessat2 = 439
-	sysFchmodat2  = 452
-
-	atCurrentDir = -100
-	atNoFollow   = 0x100
-	atRemoveDir  = 0x200
-	openPath     = 0x200000
-	openUnnamed  = 0x400000
-)
-
 // root is the real path of the machine's directory.
 var root string
 
-// onPath makes the calls that take paths. A program may read the files of the real machine, but may change only those
-// in its directory.
+// onPath handles the syscalls that take paths. A program may read the files of the real machine, but may change only
+// those in its directory.
 func onPath(c *call) (r uintptr, err syscall.Errno, done bool) {
 	switch c.trap {
 	case syscall.SYS_OPENAT:
@@ -38,32 +24,32 @@ func onPath(c *call) (r uintptr, err syscall.Errno, done bool) {
 	case syscall.SYS_MKDIRAT:
 		err = mkdir(c)
 	case syscall.SYS_UNLINKAT:
-		err = changeNames(c, protocol.Remove, 0)
-	case syscall.SYS_RENAMEAT, sysRenameat2:
-		const noReplace = 1
-		if c.trap == sysRenameat2 && c.number(4) > noReplace {
+		err = changeEntries(c, protocol.Remove, 0)
+	case syscall.SYS_RENAMEAT, _SYS_RENAMEAT2:
+		if c.trap == _SYS_RENAMEAT2 && c.number(4) > _RENAME_NOREPLACE {
 			return 0, devices.Unsupported("RENAME_EXCHANGE or RENAME_WHITEOUT", syscall.EINVAL), true
 		}
-		err = changeNames(c, protocol.Rename, 0, 2)
+		err = changeEntries(c, protocol.Rename, 0, 2)
 	case syscall.SYS_LINKAT:
-		err = changeNames(c, protocol.Link, 0, 2)
+		err = changeEntries(c, protocol.Link, 0, 2)
 	case syscall.SYS_SYMLINKAT:
-		err = changeNames(c, protocol.Symlink, 1)
+		err = changeEntries(c, protocol.Symlink, 1)
 	case syscall.SYS_TRUNCATE:
 		err = truncate(c.text(0), int64(c.number(1)))
-	case syscall.SYS_FCHMODAT, sysFchmodat2, syscall.SYS_FCHOWNAT, syscall.SYS_UTIMENSAT:
+	case syscall.SYS_FCHMODAT, _SYS_FCHMODAT2, syscall.SYS_FCHOWNAT, syscall.SYS_UTIMENSAT:
 		err = changeAttributes(c)
-	case sysFstatat:
+	case _SYS_FSTATAT:
 		err = statPath(c)
 	case syscall.SYS_READLINKAT:
 		r, err = readlink(c)
 	case syscall.SYS_GETCWD:
 		r, err = getcwd(c.bytes(0))
 	case syscall.SYS_STATFS, syscall.SYS_FSTATFS:
-		if _, err = c.kernel(); err == 0 {
+		_, err = c.kernel()
+		if err == 0 {
 			*(*syscall.Statfs_t)(c.Pointers[1]) = devices.Usage()
 		}
-	case syscall.SYS_FACCESSAT, sysFaccessat2, syscall.SYS_CHDIR:
+	case syscall.SYS_FACCESSAT, _SYS_FACCESSAT2, syscall.SYS_CHDIR:
 		r, err = c.kernel()
 	default:
 		return 0, 0, false
@@ -86,12 +72,12 @@ func isHidden(path string) bool {
 		isBelow(path, "/sys") || path == "/etc/resolv.conf" || path == "/etc/nsswitch.conf"
 }
 
-var pathBuffer [4096]byte
+var pathBuffer [syscall.PathMax]byte
 
 // realPath returns the path of an open file.
 func realPath(fd uintptr) string {
 	link := "/proc/self/fd/" + strconv.Itoa(int(fd))
-	n, err := kernel(syscall.SYS_READLINKAT, atCurrentDir, link, unsafe.Pointer(&pathBuffer), len(pathBuffer))
+	n, err := kernel(syscall.SYS_READLINKAT, _AT_FDCWD, link, unsafe.Pointer(&pathBuffer), len(pathBuffer))
 	if err != 0 {
 		return ""
 	}
@@ -125,7 +111,8 @@ func (c *call) name(i int) (name, syscall.Errno) {
 	for begin > 0 && path[begin-1] != '/' {
 		begin--
 	}
-	fd, err := kernel(syscall.SYS_OPENAT, c.number(i), path[:begin]+".", openPath|syscall.O_CLOEXEC)
+
+	fd, err := kernel(syscall.SYS_OPENAT, c.number(i), path[:begin]+".", _O_PATH|syscall.O_CLOEXEC)
 	if err != 0 {
 		return name{}, err
 	}
@@ -135,7 +122,7 @@ func (c *call) name(i int) (name, syscall.Errno) {
 		return name{}, devices.Unsupported("a path of more than 4,000 bytes", syscall.ENAMETOOLONG)
 	}
 	if dir, isOnDisk := relative(real); isOnDisk {
-		return name{dir + "/" + path[begin:end], true, stat(fd).Ino}, 0
+		return name{path: dir + "/" + path[begin:end], isOnDisk: true, dir: stat(fd).Ino}, 0
 	}
 	return name{path: path}, 0
 }
@@ -145,14 +132,14 @@ func (n name) refuse() syscall.Errno { return devices.RefuseChange(n.path) }
 
 // exists reports whether the first two arguments of a call name a file.
 func (c *call) exists() (st syscall.Stat_t, exists bool) {
-	_, err := kernel(sysFstatat, c.number(0), c.Pointers[1], unsafe.Pointer(&st))
+	_, err := kernel(_SYS_FSTATAT, c.number(0), c.Pointers[1], unsafe.Pointer(&st))
 	return st, err == 0
 }
 
 // leadsOutside reports whether the first two arguments of a call name a file outside of the machine's directory,
 // perhaps through a symbolic link.
 func (c *call) leadsOutside() bool {
-	target, err := kernel(syscall.SYS_OPENAT, c.number(0), c.Pointers[1], openPath)
+	target, err := kernel(syscall.SYS_OPENAT, c.number(0), c.Pointers[1], _O_PATH)
 	if err != 0 {
 		return false
 	}
@@ -161,8 +148,10 @@ func (c *call) leadsOutside() bool {
 	return !isOnDisk
 }
 
+// open handles openat. It emulates a few special files, and reports files on the disk to the test.
 func open(c *call) (uintptr, syscall.Errno) {
-	path, flags := c.text(1), c.number(2)
+	path := c.text(1)
+	flags := c.number(2)
 	switch {
 	case path == "/dev/null":
 		return c.kernel()
@@ -172,14 +161,15 @@ func open(c *call) (uintptr, syscall.Errno) {
 		return openDevice(random)
 	case path == "/etc/hosts":
 		hosts := devices.Machine.Hosts
-		fd, err := kernel(sysMemfdCreate, "hosts")
+		fd, err := kernel(_SYS_MEMFD_CREATE, "hosts")
 		kernel(syscall.SYS_PWRITE64, fd, unsafe.Pointer(unsafe.SliceData(hosts)), len(hosts))
 		return fd, err
 	case isHidden(path) || path == "/proc/self/fd":
 		return 0, syscall.ENOENT
-	case flags&openUnnamed != 0:
+	case flags&__O_TMPFILE != 0:
 		return 0, devices.Unsupported("O_TMPFILE", syscall.EOPNOTSUPP)
 	}
+
 	isNew, err := prepareOpen(c)
 	if err != 0 {
 		return 0, err
@@ -187,13 +177,16 @@ func open(c *call) (uintptr, syscall.Errno) {
 	if isNew || flags&syscall.O_TRUNC != 0 {
 		devices.BeforeChange()
 	}
+
+	// Durability is simulated, so the real file needs neither O_DIRECT nor O_SYNC.
 	c.setNumber(2, flags&^(syscall.O_DIRECT|syscall.O_SYNC))
 	fd, err := c.kernel()
 	if err != 0 {
 		return 0, err
 	}
 	if path, isOnDisk := relative(realPath(fd)); isOnDisk {
-		(&file{File: devices.Opened(fd, path, flags, isNew)}).copyTo(fd)
+		f := &file{File: devices.Opened(fd, path, flags, isNew), use: onDisk}
+		f.copyTo(fd)
 	}
 	return fd, 0
 }
@@ -213,12 +206,12 @@ func prepareOpen(c *call) (isNew bool, err syscall.Errno) {
 	} else if exists {
 		return false, 0
 	}
-	length, notLink := kernel(syscall.SYS_READLINKAT, c.number(0), c.Pointers[1], unsafe.Pointer(&pathBuffer),
+	length, readlinkErr := kernel(syscall.SYS_READLINKAT, c.number(0), c.Pointers[1], unsafe.Pointer(&pathBuffer),
 		len(pathBuffer))
 	switch {
 	case flags&syscall.O_CREAT == 0:
 		return false, 0
-	case notLink == 0:
+	case readlinkErr == 0: // a dangling symbolic link
 		return prepareOpenOfLink(c, string(pathBuffer[:length]))
 	case !n.isOnDisk:
 		return false, n.refuse()
@@ -233,22 +226,27 @@ func prepareOpen(c *call) (isNew bool, err syscall.Errno) {
 // prepareOpenOfLink is prepareOpen for a symbolic link whose target does not exist.
 func prepareOpenOfLink(c *call, target string) (isNew bool, err syscall.Errno) {
 	var st syscall.Stat_t
-	_, err = kernel(sysFstatat, c.number(0), c.Pointers[1], unsafe.Pointer(&st))
+	_, err = kernel(_SYS_FSTATAT, c.number(0), c.Pointers[1], unsafe.Pointer(&st))
 	if err != syscall.ENOENT || c.number(2)&(syscall.O_EXCL|syscall.O_NOFOLLOW) != 0 {
 		return false, 0 // The kernel refuses it.
 	}
 	dir := c.text(1)
-	for dir != "" && (dir[len(dir)-1] != '/' || target[0] == '/') {
+	if target[0] == '/' { // Only a relative target starts from the directory of the link.
+		dir = ""
+	}
+	for dir != "" && dir[len(dir)-1] != '/' {
 		dir = dir[:len(dir)-1]
 	}
 	opening := newCall(syscall.SYS_OPENAT, c.number(0), dir+target, c.number(2))
 	return prepareOpen(&opening)
 }
 
+// openDevice opens an emulated device. A descriptor of /dev/null reserves its number.
 func openDevice(u use) (uintptr, syscall.Errno) {
-	fd, err := kernel(syscall.SYS_OPENAT, atCurrentDir, "/dev/null", syscall.O_RDWR|syscall.O_CLOEXEC)
+	fd, err := kernel(syscall.SYS_OPENAT, _AT_FDCWD, "/dev/null", syscall.O_RDWR|syscall.O_CLOEXEC)
 	if err == 0 {
-		(&file{use: u}).copyTo(fd)
+		f := &file{use: u}
+		f.copyTo(fd)
 	}
 	return fd, err
 }
@@ -260,7 +258,7 @@ func mkdir(c *call) syscall.Errno {
 	if err := devices.CheckRoom(); err != 0 {
 		return err
 	}
-	err := changeNames(c, protocol.Mkdir, 0)
+	err := changeEntries(c, protocol.Mkdir, 0)
 	if st, exists := c.exists(); exists {
 		devices.Created(st.Ino)
 		c.reportMode()
@@ -270,14 +268,15 @@ func mkdir(c *call) syscall.Errno {
 
 // reportMode reports the mode of the file that the first two arguments of a call name.
 func (c *call) reportMode() {
-	if fd, err := kernel(syscall.SYS_OPENAT, c.number(0), c.Pointers[1], openPath); err == 0 {
+	if fd, err := kernel(syscall.SYS_OPENAT, c.number(0), c.Pointers[1], _O_PATH); err == 0 {
 		reportMode(fd)
 		kernel(syscall.SYS_CLOSE, fd)
 	}
 }
 
-// changeNames makes and reports a call that changes directories. Its names begin at the given arguments.
-func changeNames(c *call, kind protocol.Kind, arguments ...int) syscall.Errno {
+// changeEntries makes and reports a call that changes directories. Each of arguments is the index of a
+// directory descriptor that is followed by a path. The last pair names the entry that is created or removed.
+func changeEntries(c *call, kind protocol.Kind, arguments ...int) syscall.Errno {
 	var names []name
 	var old, path string
 	if kind == protocol.Symlink {
@@ -294,7 +293,9 @@ func changeNames(c *call, kind protocol.Kind, arguments ...int) syscall.Errno {
 			}
 			return n.refuse()
 		}
-		names, old, path = append(names, n), path, n.path
+		names = append(names, n)
+		old = path
+		path = n.path
 	}
 	devices.BeforeChange()
 	if _, err := c.kernel(); err != 0 {
@@ -303,12 +304,12 @@ func changeNames(c *call, kind protocol.Kind, arguments ...int) syscall.Errno {
 	for _, n := range names {
 		devices.Touch(n.dir)
 	}
-	devices.ReportNames(kind, old, path)
+	devices.ReportDirChange(kind, old, path)
 	return 0
 }
 
 func truncate(path string, length int64) syscall.Errno {
-	opening := newCall(syscall.SYS_OPENAT, atCurrentDir, path, syscall.O_WRONLY|syscall.O_CLOEXEC)
+	opening := newCall(syscall.SYS_OPENAT, _AT_FDCWD, path, syscall.O_WRONLY|syscall.O_CLOEXEC)
 	fd, err := open(&opening)
 	if err != 0 {
 		return err
@@ -350,7 +351,7 @@ func statPath(c *call) syscall.Errno {
 		return syscall.ENOENT
 	}
 	if path != "" && isBelow(protocol.RootPath, path) || path == executable {
-		c.setNumber(3, 0)
+		c.setNumber(3, 0) // clears AT_SYMLINK_NOFOLLOW
 	}
 	_, err := c.kernel()
 	if err == 0 {

@@ -29,16 +29,16 @@ func socketOf(fd uintptr) *socket {
 }
 
 func newSocket(family, flags, transport int) (uintptr, syscall.Errno) {
-	made, err := devices.NewSocket(family, flags, transport)
+	device, err := devices.NewSocket(family, flags, transport)
 	if err != 0 {
 		return 0, err
 	}
-	return openSocket(made, flags&syscall.SOCK_NONBLOCK == 0)
+	return openSocket(device, flags&syscall.SOCK_NONBLOCK == 0)
 }
 
 // openSocket gives a socket its first descriptor.
-func openSocket(made *devices.Socket, blocks bool) (uintptr, syscall.Errno) {
-	s := &socket{Socket: made, blocks: blocks}
+func openSocket(device *devices.Socket, blocks bool) (uintptr, syscall.Errno) {
+	s := &socket{Socket: device, blocks: blocks}
 	s.Wake = func() {
 		for _, fd := range s.descriptors {
 			runtime.MachineWake(fd)
@@ -53,14 +53,15 @@ func (s *socket) open() (uintptr, syscall.Errno) {
 	for i < len(byDescriptor) && byDescriptor[i] != nil {
 		i++
 	}
-	if i == runtime.MachineMostSockets {
+	if i == runtime.MachineMaxSockets {
 		return 0, syscall.EMFILE
 	}
 	if i == len(byDescriptor) {
 		byDescriptor = append(byDescriptor, nil)
 	}
 	fd := uintptr(runtime.MachineFirstSocket + i)
-	byDescriptor[i], s.descriptors = s, append(s.descriptors, fd)
+	byDescriptor[i] = s
+	s.descriptors = append(s.descriptors, fd)
 	return fd, 0
 }
 
@@ -78,8 +79,8 @@ func (s *socket) release(fd uintptr) {
 	}
 }
 
-// put writes an address or an option with its size, unless the pointer is nil.
-func put(value []byte, to, size unsafe.Pointer) {
+// copyOut writes an address or an option with its size, unless the pointer is nil.
+func copyOut(value []byte, to, size unsafe.Pointer) {
 	if to != nil {
 		copy(unsafe.Slice((*byte)(to), *(*uint32)(size)), value)
 		*(*uint32)(size) = uint32(len(value))
@@ -101,13 +102,14 @@ func (s *socket) handle(c *call) (uintptr, syscall.Errno) {
 			return 0, err
 		}
 		name, _ := accepted.PeerName()
-		put(name, c.Pointers[1], c.Pointers[2])
-		return openSocket(accepted, c.trap == syscall.SYS_ACCEPT || c.number(3)&syscall.SOCK_NONBLOCK == 0)
+		copyOut(name, c.Pointers[1], c.Pointers[2])
+		blocks := c.trap == syscall.SYS_ACCEPT || c.number(3)&syscall.SOCK_NONBLOCK == 0
+		return openSocket(accepted, blocks)
 	case syscall.SYS_GETSOCKNAME:
-		put(s.Name(), c.Pointers[1], c.Pointers[2])
+		copyOut(s.Name(), c.Pointers[1], c.Pointers[2])
 	case syscall.SYS_GETPEERNAME:
 		name, err := s.PeerName()
-		put(name, c.Pointers[1], c.Pointers[2])
+		copyOut(name, c.Pointers[1], c.Pointers[2])
 		return 0, err
 	case syscall.SYS_READ:
 		r, err := s.Read(c.bytes(1), 0)
@@ -115,7 +117,7 @@ func (s *socket) handle(c *call) (uintptr, syscall.Errno) {
 	case syscall.SYS_RECVFROM:
 		r, err := s.Read(c.bytes(1), c.number(3))
 		if err == 0 {
-			put(r.Sender, c.Pointers[4], c.Pointers[5])
+			copyOut(r.Sender, c.Pointers[4], c.Pointers[5])
 		}
 		return uintptr(r.Bytes), err
 	case syscall.SYS_RECVMSG:
@@ -127,7 +129,7 @@ func (s *socket) handle(c *call) (uintptr, syscall.Errno) {
 	case syscall.SYS_SENDMSG:
 		m := (*syscall.Msghdr)(c.Pointers[1])
 		if m.Controllen > 0 {
-			reportLack("sent a control message")
+			reportUnsupported("sent a control message")
 			return 0, syscall.EINVAL
 		}
 		return s.Write(s.gather(unsafe.Slice(m.Iov, m.Iovlen)), unsafe.Slice(m.Name, m.Namelen))
@@ -147,11 +149,13 @@ func (s *socket) receiveMessage(c *call) (uintptr, syscall.Errno) {
 		return 0, c.refuse()
 	}
 	r, err := s.Read(unsafe.Slice(m.Iov.Base, m.Iov.Len), c.number(2))
-	if m.Controllen, m.Flags = 0, 0; r.Size > r.Bytes {
+	m.Controllen = 0
+	m.Flags = 0
+	if r.Size > r.Bytes {
 		m.Flags = syscall.MSG_TRUNC
 	}
 	if err == 0 {
-		put(r.Sender, unsafe.Pointer(m.Name), unsafe.Pointer(&m.Namelen))
+		copyOut(r.Sender, unsafe.Pointer(m.Name), unsafe.Pointer(&m.Namelen))
 	}
 	return uintptr(r.Bytes), err
 }
@@ -160,14 +164,15 @@ func (s *socket) receiveMessage(c *call) (uintptr, syscall.Errno) {
 func (s *socket) gather(vector []syscall.Iovec) []byte {
 	size := int64(0)
 	for i, v := range vector {
-		if size += int64(v.Len); size > s.MostBytes() {
+		size += int64(v.Len)
+		if size > s.MaxWriteSize() {
 			return gather(vector[:i+1])
 		}
 	}
 	return gather(vector)
 }
 
-// handleOption makes the calls that set or get a property of the socket.
+// handleOption handles the syscalls that set or get a property of the socket.
 func (s *socket) handleOption(c *call) (uintptr, syscall.Errno) {
 	switch c.trap {
 	case syscall.SYS_SETSOCKOPT:
@@ -175,8 +180,8 @@ func (s *socket) handleOption(c *call) (uintptr, syscall.Errno) {
 			return 0, err
 		}
 		_, caller := callingFunction()
-		devices.ReportLimit("the program set " + c.describeOption() + " in " + caller + ", which has no effect: " +
-			"raftcheck does not simulate it")
+		devices.ReportHarmlessLimit("the program set " + c.describeOption() + " in " + caller +
+			", which has no effect: raftcheck does not simulate it")
 	case syscall.SYS_GETSOCKOPT:
 		return 0, s.getOption(c)
 	case syscall.SYS_FCNTL:
@@ -205,15 +210,16 @@ func (c *call) describeOption() string {
 }
 
 func (s *socket) getOption(c *call) syscall.Errno {
-	level, name := c.number(1), c.number(2)
+	level := c.number(1)
+	name := c.number(2)
 	switch value := s.Option(level, name); {
 	case value != nil:
-		put(value, c.Pointers[3], c.Pointers[4])
+		copyOut(value, c.Pointers[3], c.Pointers[4])
 	case level == syscall.SOL_SOCKET && (name == syscall.SO_RCVTIMEO || name == syscall.SO_SNDTIMEO),
 		level == syscall.SOL_TCP && name == syscall.TCP_INFO: // gRPC reads these for its statistics.
 		clear(unsafe.Slice((*byte)(c.Pointers[3]), *(*uint32)(c.Pointers[4])))
 	default:
-		reportLack("asked for " + c.describeOption())
+		reportUnsupported("asked for " + c.describeOption())
 		return syscall.ENOPROTOOPT
 	}
 	return 0
@@ -224,20 +230,18 @@ func (s *socket) getOption(c *call) syscall.Errno {
 const socketFileSize = 3*4096 + 1237
 
 // resolveSocket implements [devices.Process.ResolveSocket].
-func resolveSocket(path string, creates bool) (string, syscall.Errno) {
-	if creates {
-		return "", createSocketFile(path)
-	}
-	if _, err := kernel(syscall.SYS_FACCESSAT, atCurrentDir, path, 0); err != 0 {
+func resolveSocket(path string) (string, syscall.Errno) {
+	if _, err := kernel(syscall.SYS_FACCESSAT, _AT_FDCWD, path, 0); err != 0 {
 		return "", err
 	}
-	lookup := newCall(0, atCurrentDir, path)
+	lookup := newCall(0, _AT_FDCWD, path)
 	n, err := lookup.name(0)
 	return n.path, err
 }
 
+// createSocketFile implements [devices.Process.CreateSocketFile].
 func createSocketFile(path string) syscall.Errno {
-	creation := newCall(syscall.SYS_OPENAT, atCurrentDir, path, syscall.O_CREAT|syscall.O_EXCL|syscall.O_WRONLY, 0o700)
+	creation := newCall(syscall.SYS_OPENAT, _AT_FDCWD, path, syscall.O_CREAT|syscall.O_EXCL|syscall.O_WRONLY, 0o700)
 	fd, err := open(&creation)
 	if err == syscall.EEXIST {
 		return syscall.EADDRINUSE

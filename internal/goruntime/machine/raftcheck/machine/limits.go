@@ -12,15 +12,15 @@ import (
 	"raftcheck/protocol"
 )
 
-// refuse returns the error for a call that this package lacks.
+// refuse reports an unsupported syscall, and returns its error.
 func (c *call) refuse() syscall.Errno {
-	reportLack("made system call number " + strconv.Itoa(int(c.trap)))
+	reportUnsupported("made system call number " + strconv.Itoa(int(c.trap)))
 	return syscall.ENOSYS
 }
 
-// refuseShortcut is like refuse for a call that Go's standard library tries first. With this error, the library uses
+// refuseFastPath is like refuse for a call that Go's standard library tries first. With this error, the library uses
 // other calls. So the result names the call only if other code has made it.
-func (c *call) refuseShortcut() syscall.Errno {
+func (c *call) refuseFastPath() syscall.Errno {
 	if _, caller := callingFunction(); !stringslite.HasPrefix(caller, "internal/") {
 		return c.refuse()
 	}
@@ -30,23 +30,30 @@ func (c *call) refuseShortcut() syscall.Errno {
 	return syscall.ENOSYS
 }
 
-// reportLack says that something has failed because this package lacks it.
-func reportLack(action string) {
+// reportUnsupported reports that an action of the program has failed because it is not simulated.
+func reportUnsupported(action string) {
 	function, _ := callingFunction()
-	devices.ReportLack(protocol.Optional,
+	devices.ReportLimit(protocol.Optional,
 		"the program "+action+" in "+function+", which failed: raftcheck does not simulate it")
 }
 
 // callingFunction returns the function that stands for the current system call, such as syscall.Chroot. It also returns
 // the first caller outside of package syscall, which may be the same function.
 func callingFunction() (function, caller string) {
-	stack := make([]uintptr, 24)
-	for frames, more := runtime.CallersFrames(stack[:runtime.Callers(1, stack)]), true; more; {
+	stack := make([]uintptr, maxFrames)
+	depth := runtime.Callers(1, stack)
+	frames := runtime.CallersFrames(stack[:depth])
+	for more := true; more; {
 		var f runtime.Frame
 		f, more = frames.Next()
-		switch name, inSyscall := stringslite.CutPrefix(f.Function, "syscall."); {
-		case stringslite.HasPrefix(name, "raftcheck/machine."), name == "callMachine",
-			stringslite.HasPrefix(name, "Syscall"), stringslite.HasPrefix(name, "RawSyscall"):
+		name, inSyscall := stringslite.CutPrefix(f.Function, "syscall.")
+		isEmulator := stringslite.HasPrefix(name, "raftcheck/machine.") || name == "callMachine"
+		isGenericWrapper := stringslite.HasPrefix(name, "Syscall") || stringslite.HasPrefix(name, "RawSyscall")
+		if isEmulator || isGenericWrapper {
+			continue
+		}
+
+		switch {
 		case inSyscall:
 			function = f.Function
 		case function == "":

@@ -16,7 +16,7 @@ import (
 
 // adopt gives the disk the changes of a real file that no record has shown.
 func (in *instance) adopt(file *disk.File, by caller) error {
-	in.passOnWrites(file, in.writes)
+	in.flushWrites(file, in.writes)
 	for name, other := range in.files.disk.All() {
 		if other != file {
 			continue
@@ -30,9 +30,9 @@ func (in *instance) adopt(file *disk.File, by caller) error {
 	return nil // The file has no name, so no other process can read it.
 }
 
-// findUnseenChanges is called after the end of the process. The disk takes the changes of mapped memory. It cannot take
-// those of C code, because it does not know which of them were synced.
-func (in *instance) findUnseenChanges() {
+// findUntrackedChanges is called after the end of the process. The disk takes the changes of mapped memory. It cannot
+// take those of C code, because it does not know which of them were synced.
+func (in *instance) findUntrackedChanges() {
 	f := in.files
 	for _, number := range slices.Sorted(maps.Keys(in.mapped)) {
 		if f.missed == "" {

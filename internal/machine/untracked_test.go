@@ -17,7 +17,8 @@ import (
 // losePowerAt makes the power of machine 0 fail before its k-th change of a file.
 func (b *bench) losePowerAt(k int) {
 	b.changes = func() {
-		if k--; k == 0 {
+		k--
+		if k == 0 {
 			b.losePower(0)
 		}
 	}

@@ -4,21 +4,17 @@ package machine
 
 import (
 	"crypto/rand"
-	"math/bits"
-	"syscall"
 	"testing"
 
 	"github.com/stretchr/testify/require"
+	"golang.org/x/sys/unix"
 )
 
 func TestPinEndsWithItsLastUser(t *testing.T) {
-	count := func() (n int) {
-		var set processorSet
-		require.Zero(t, affinity(syscall.SYS_SCHED_GETAFFINITY, 0, &set))
-		for _, b := range set {
-			n += bits.OnesCount8(b)
-		}
-		return n
+	count := func() int {
+		var set unix.CPUSet
+		require.NoError(t, unix.SchedGetaffinity(0, &set))
+		return set.Count()
 	}
 	all := count()
 	first, second := Pin(), Pin()
@@ -29,9 +25,9 @@ func TestPinEndsWithItsLastUser(t *testing.T) {
 }
 
 func TestClaimsSpreadOverTheProcessors(t *testing.T) {
-	group, set := rand.Text(), &processorSet{0b1010}
+	group, set := rand.Text(), &unix.CPUSet{0b1010}
 	next := func(want int) (release func()) {
-		got, release := claim(group, set, 3)
+		got, release := claimCPU(group, set, 3)
 		require.Equal(t, want, got)
 		return release
 	}

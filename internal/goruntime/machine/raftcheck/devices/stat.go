@@ -1,0 +1,83 @@
+//go:build linux
+
+package devices
+
+import (
+	"syscall"
+	"unsafe"
+)
+
+var statBuffer syscall.Stat_t
+
+func stat(fd uintptr) syscall.Stat_t {
+	statBuffer = syscall.Stat_t{}
+	process.Kernel(syscall.SYS_FSTAT, fd, unsafe.Pointer(&statBuffer), 0, 0, 0)
+	return statBuffer
+}
+
+// An inode holds the values that stat shows instead of the real ones, which differ from run to run.
+type inode struct {
+	number   uint64
+	modified int64 // or 0 if this process has not changed the file; the test then has set the real time
+}
+
+var (
+	// inodes is a list, because the layout of a map would depend on the real numbers.
+	inodes     []*inode
+	realInodes []uint64 // the real number of each element of inodes
+)
+
+// inodeOf returns the inode of a file on the disk by its real number.
+func inodeOf(real uint64) *inode {
+	for i := len(realInodes) - 1; i >= 0; i-- {
+		if realInodes[i] == real {
+			return inodes[i]
+		}
+	}
+	return newInode(real)
+}
+
+// newInode is like inodeOf for a new file, to which the kernel may have given the number of a removed one.
+func newInode(real uint64) *inode {
+	inodes = append(inodes, &inode{number: uint64(len(inodes) + 1)})
+	realInodes = append(realInodes, real)
+	return inodes[len(inodes)-1]
+}
+
+// Created says that the file with a real inode was made now.
+func Created(real uint64) { newInode(real).modified = process.Wall() }
+
+// Touch says that the file with a real inode has changed now.
+func Touch(real uint64) { SetTime(real, process.Wall()) }
+
+// SetTime sets the time of the last change of a file.
+func SetTime(real uint64, modified int64) { inodeOf(real).modified = modified }
+
+// SetTimes is like [SetTime] for the argument of utimensat, which may be nil.
+func SetTimes(real uint64, times *[2]syscall.Timespec) {
+	if times == nil || times[1].Nsec == _UTIME_NOW {
+		Touch(real)
+	} else if times[1].Nsec != _UTIME_OMIT {
+		SetTime(real, times[1].Nano())
+	}
+}
+
+// NormalizeStat replaces the real numbers and times in a result of stat. It reports whether the file has the real
+// device of the disk. Otherwise it changes nothing.
+func NormalizeStat(st *syscall.Stat_t) bool {
+	if st.Dev != disk.device {
+		return false
+	}
+	in := inodeOf(st.Ino)
+	// The test only sets the real times of regular files and directories.
+	if kind := st.Mode & syscall.S_IFMT; in.modified != 0 || kind != syscall.S_IFREG && kind != syscall.S_IFDIR {
+		st.Mtim = syscall.NsecToTimespec(in.modified)
+	}
+	st.Dev = 1
+	st.Ino = in.number
+	st.Atim = st.Mtim
+	st.Ctim = st.Mtim
+	st.Blksize = pageSize
+	st.Blocks = (st.Size + pageSize - 1) / pageSize * (pageSize / statBlockSize)
+	return true
+}

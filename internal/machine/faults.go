@@ -1,0 +1,122 @@
+package machine
+
+import (
+	"syscall"
+	"time"
+
+	"github.com/raftcheck/raftcheck/internal/disk"
+	"github.com/raftcheck/raftcheck/internal/goruntime/machine/raftcheck/protocol"
+)
+
+// Kill ends the process like kill -9. The kernel keeps what the process has written, and closes its connections.
+func (m *Machine) Kill() {
+	defer m.lock()()
+	if in := m.instance; in != nil {
+		in.finishWrites()
+		in.terminate()
+		in.releaseConnections()
+		m.files.disk.Kill()
+	}
+}
+
+// LosePower ends the process, and destroys some of the changes that it has not synced. If the simulated disk has not
+// seen all changes, the files stay as they are, and [Cluster.MissedPowerLoss] says so.
+func (m *Machine) LosePower() []disk.Loss {
+	defer m.lock()()
+	if in := m.instance; in != nil {
+		in.terminate()
+	}
+	m.forgetConnections()
+	if missed := m.files.missed; missed != "" {
+		m.cluster.missed = missed
+		return nil
+	}
+	m.files.isStale = true
+	return m.files.disk.PowerLoss(m.rand)
+}
+
+// Wipe gives the machine a new disk, and reboots it. No process may run.
+func (m *Machine) Wipe() {
+	defer m.lock()()
+	m.forgetConnections()
+	m.files = newFiles(m.files.dir)
+	m.isFull = false
+	m.scratch.synced = nil
+}
+
+// SyncDisk syncs all files, as the command sync does. No process may run.
+func (m *Machine) SyncDisk() {
+	defer m.lock()()
+	m.files.disk.SyncAll()
+}
+
+// Terminate sends SIGTERM.
+func (m *Machine) Terminate() {
+	defer m.lock()()
+	m.post(protocol.SignalArgs{Signal: int64(syscall.SIGTERM)}.Record())
+}
+
+// Pause stops the process for d, like SIGSTOP. Its clocks go on. When it continues, it finds its timers and its
+// packets at once.
+func (m *Machine) Pause(d time.Duration) {
+	defer m.lock()()
+	if in := m.instance; in != nil {
+		in.pausedUntil = max(in.pausedUntil, m.cluster.net.Now()+d+latency)
+	}
+}
+
+// SetSyncTime makes each sync take up to d. 0 means the usual time.
+func (m *Machine) SetSyncTime(d time.Duration) {
+	defer m.lock()()
+	m.syncTime = max(d, defaultSyncTime)
+	m.postDiskState()
+}
+
+// SetFull says whether the disk is full. Then calls that need space fail with ENOSPC.
+func (m *Machine) SetFull(isFull bool) {
+	defer m.lock()()
+	m.isFull = isFull
+	m.postDiskState()
+}
+
+// postDiskState informs the process of the current disk faults.
+func (m *Machine) postDiskState() {
+	m.post(protocol.SetDiskArgs{SyncTime: m.syncTime, IsFull: m.isFull}.Record())
+}
+
+// FailDisk makes the k-th write or sync of the process from now fail with EIO. 0 means none.
+func (m *Machine) FailDisk(k int) {
+	defer m.lock()()
+	m.post(protocol.FailDiskArgs{Countdown: int64(k)}.Record())
+}
+
+// DiskErrors reports whether a fault has made a call of the running process fail, and whether one was a sync.
+func (m *Machine) DiskErrors() (failed, inSync bool) {
+	defer m.lock()()
+	if in := m.instance; in != nil {
+		return in.exit.DiskFailed, in.exit.SyncFailed
+	}
+	return false, false
+}
+
+// StallLocks delays one lock in n by up to longest, at some places in the code. With n = 0, no lock is delayed.
+func (m *Machine) StallLocks(n int, longest time.Duration, seed uint64) {
+	defer m.lock()()
+	m.post(protocol.StallArgs{OneIn: int64(n), MaxDelay: longest, Seed: seed}.Record())
+}
+
+// SetClock moves the wall clock, and sets the speed of both clocks in percent.
+func (m *Machine) SetClock(jump time.Duration, percent int) {
+	defer m.lock()()
+	m.clock.change(m.cluster.net.Now(), jump, int64(percent))
+	if m.instance != nil {
+		m.instance.wake()
+	}
+}
+
+// MissedPowerLoss returns why a power loss has left the files as they were, or "" if none has.
+func (c *Cluster) MissedPowerLoss() string {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.missed
+}
