@@ -176,7 +176,9 @@ func (s *Socket) Read(buffer []byte, flags uintptr) (r Received, err syscall.Err
 func (s *Socket) Write(data, to []byte) (uintptr, syscall.Errno) {
 	switch {
 	case s.family == syscall.AF_NETLINK:
-		s.enqueue(address{}, describeInterfaces(data))
+		if len(data) >= syscall.NLMSG_HDRLEN { // Linux ignores a message without a complete header.
+			s.enqueue(address{}, describeInterfaces(data))
+		}
 		return uintptr(len(data)), 0
 	case s.kind != syscall.SOCK_DGRAM:
 		return s.writeStream(data)
