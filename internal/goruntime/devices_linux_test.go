@@ -27,3 +27,23 @@ func TestShortNetlinkRequestIsIgnored(t *testing.T) {
 		require.Zero(t, s.Unread())
 	}
 }
+
+func TestEphemeralPortsRunOut(t *testing.T) {
+	anyPort := []byte{syscall.AF_INET, 0, 0, 0, 127, 0, 0, 1}
+	port80 := []byte{syscall.AF_INET, 0, 0, 80, 127, 0, 0, 1}
+	first := newSocket(t, syscall.AF_INET, syscall.SOCK_STREAM)
+	errno := first.Bind(anyPort)
+	for errno == 0 {
+		errno = newSocket(t, syscall.AF_INET, syscall.SOCK_STREAM).Bind(anyPort)
+	}
+	require.Equal(t, syscall.EADDRINUSE, errno)
+
+	tcp := newSocket(t, syscall.AF_INET, syscall.SOCK_STREAM)
+	require.Equal(t, syscall.EADDRINUSE, tcp.Listen())
+	require.Equal(t, syscall.EADDRNOTAVAIL, tcp.Connect(port80))
+	udp := newSocket(t, syscall.AF_INET, syscall.SOCK_DGRAM)
+	require.Equal(t, syscall.EAGAIN, udp.Connect(port80))
+
+	first.Close()
+	require.Zero(t, tcp.Bind(anyPort))
+}

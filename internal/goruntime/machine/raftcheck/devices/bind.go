@@ -63,7 +63,7 @@ func (s *Socket) reservePort(a address) (address, syscall.Errno) {
 	if a.port == 0 {
 		a.port = nextEphemeralPort()
 	}
-	if s.hasBindConflict(a) {
+	if a.port == 0 || s.hasBindConflict(a) {
 		return a, syscall.EADDRINUSE
 	}
 
@@ -71,14 +71,28 @@ func (s *Socket) reservePort(a address) (address, syscall.Errno) {
 	return a, 0
 }
 
-// nextEphemeralPort advances to the next unused ephemeral port, and returns it.
+// nextEphemeralPort advances to the next unused ephemeral port, and returns it. It returns 0 if all are in use.
 func nextEphemeralPort() int {
-	for {
+	for range ephemeralPorts {
 		lastPort = (lastPort + 1) % ephemeralPorts
 		if port := firstEphemeralPort + lastPort; byPort[port] == nil {
 			return port
 		}
 	}
+	return 0
+}
+
+// autobind gives an IPv4 socket an ephemeral port before it connects or sends. If none is free, the error depends on
+// the protocol, as on Linux.
+func (s *Socket) autobind() syscall.Errno {
+	err := s.bind(address{})
+	if err != syscall.EADDRINUSE {
+		return err
+	}
+	if s.kind == syscall.SOCK_DGRAM {
+		return syscall.EAGAIN
+	}
+	return syscall.EADDRNOTAVAIL
 }
 
 // hasBindConflict reports whether another socket keeps this one from using an address.

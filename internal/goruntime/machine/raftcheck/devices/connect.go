@@ -11,7 +11,9 @@ import (
 // Listen lets the socket accept connections.
 func (s *Socket) Listen() syscall.Errno {
 	if !s.isBound {
-		s.bind(address{})
+		if err := s.bind(address{}); err != 0 {
+			return err
+		}
 	}
 	if s.hasBindConflict(s.local) {
 		return syscall.EADDRINUSE
@@ -133,7 +135,7 @@ func (s *Socket) route(to *address) syscall.Errno {
 	if s.isBound {
 		return 0
 	}
-	return s.bind(address{})
+	return s.autobind()
 }
 
 // forgetDial lets the socket try again after a dial has failed, as Linux does. The test sees a new socket.
