@@ -1,13 +1,12 @@
 package machine
 
 import (
-	"cmp"
 	"path"
 	"slices"
 	"strings"
 )
 
-// A caller has the frames of a [protocol.Caller].
+// A caller is the call stack of a change to the disk, in the text form of a [protocol.Caller] record.
 type caller string
 
 // ioWrapperDirs has the directories of code that only passes on a write.
@@ -16,23 +15,36 @@ var ioWrapperDirs = []string{
 	"fmt/", "encoding/", "compress/", "archive/", "log/", "sync/", "runtime/", "golang.org/x/sys",
 }
 
-// String names the innermost function of the program, and the innermost one in another package or the next one. An
+// String names the innermost function of the program and one of its callers, preferably in another package. An
 // example is "bolt.(*Tx).write, tx.go:12, from main.save, save.go:7".
 func (c caller) String() string {
-	if thread, frames, _ := strings.Cut(string(c), "\n"); strings.HasPrefix(thread, "thread \"") {
-		return strings.Join(append(placesOf(frames), thread), ", in ")
+	firstLine, frames, _ := strings.Cut(string(c), "\n")
+	if strings.HasPrefix(firstLine, `thread "`) { // The stack comes from a supervisor.
+		return strings.Join(append(placesOf(frames), firstLine), ", in ")
 	}
+
 	var names, dirs []string
 	for line := range strings.Lines(string(c)) {
-		function, place, _ := strings.Cut(strings.TrimSpace(line), "\t")
-		if !slices.ContainsFunc(ioWrapperDirs, func(dir string) bool { return strings.HasPrefix(place, dir) }) {
-			names = append(names, path.Base(function)+", "+path.Base(place))
-			dirs = append(dirs, path.Dir(place))
+		function, location, _ := strings.Cut(strings.TrimSpace(line), "\t")
+		if !isIOWrapper(location) {
+			names = append(names, path.Base(function)+", "+path.Base(location))
+			dirs = append(dirs, path.Dir(location))
 		}
 	}
-	if len(names) < 2 {
-		return cmp.Or(strings.Join(names, ""), "the standard library")
+
+	switch len(names) {
+	case 0:
+		return "the standard library"
+	case 1:
+		return names[0]
 	}
-	other := slices.IndexFunc(dirs, func(dir string) bool { return dir != dirs[0] })
-	return names[0] + ", from " + names[max(1, other)]
+	outer := slices.IndexFunc(dirs, func(dir string) bool { return dir != dirs[0] })
+	if outer < 0 {
+		outer = 1 // All frames are in one package, so name the direct caller.
+	}
+	return names[0] + ", from " + names[outer]
+}
+
+func isIOWrapper(location string) bool {
+	return slices.ContainsFunc(ioWrapperDirs, func(dir string) bool { return strings.HasPrefix(location, dir) })
 }

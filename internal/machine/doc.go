@@ -16,7 +16,7 @@
 //	binaries.go     keeps the results of a build whole, and the same during a run
 //	cluster.go      the machines of a run
 //	machine.go      one machine, and how it starts a process
-//	faults.go       crashes, pauses, and faults of disks and clocks
+//	faults.go       crashes, pauses, and disk and clock faults
 //	instance.go     the state of a process; exit.go describes its end
 //	limits.go       the limits of the simulation that programs have reached
 //	step.go         runs a process for one step, and applies its records

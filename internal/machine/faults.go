@@ -13,7 +13,7 @@ func (m *Machine) Kill() {
 	defer m.lock()()
 	if in := m.instance; in != nil {
 		in.finishWrites()
-		in.terminate()
+		in.destroy()
 		in.releaseConnections()
 		m.files.disk.Kill()
 	}
@@ -24,7 +24,7 @@ func (m *Machine) Kill() {
 func (m *Machine) LosePower() []disk.Loss {
 	defer m.lock()()
 	if in := m.instance; in != nil {
-		in.terminate()
+		in.destroy()
 	}
 	m.forgetConnections()
 	if missed := m.files.missed; missed != "" {
@@ -99,10 +99,10 @@ func (m *Machine) DiskErrors() (failed, inSync bool) {
 	return false, false
 }
 
-// StallLocks delays one lock in n by up to longest, at some places in the code. With n = 0, no lock is delayed.
-func (m *Machine) StallLocks(n int, longest time.Duration, seed uint64) {
+// StallLocks delays one lock in n by up to maxDelay, at call sites chosen by the seed. With n = 0, no lock is delayed.
+func (m *Machine) StallLocks(n int, maxDelay time.Duration, seed uint64) {
 	defer m.lock()()
-	m.post(protocol.StallArgs{OneIn: int64(n), MaxDelay: longest, Seed: seed}.Record())
+	m.post(protocol.StallArgs{OneIn: int64(n), MaxDelay: maxDelay, Seed: seed}.Record())
 }
 
 // SetClock moves the wall clock, and sets the speed of both clocks in percent.

@@ -114,8 +114,8 @@ func (in *instance) finishWrites() {
 	in.pending = nil
 }
 
-// terminate kills the process, and brings the simulated disk up to date with the records that have been applied.
-func (in *instance) terminate() {
+// destroy kills the process, and brings the simulated disk up to date with the records that have been applied.
+func (in *instance) destroy() {
 	in.flushAllWrites()
 	in.hasEnded = true
 	in.pending = nil

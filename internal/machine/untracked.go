@@ -11,10 +11,11 @@ import (
 	"github.com/raftcheck/raftcheck/internal/goruntime/machine/raftcheck/protocol"
 )
 
-// No record shows how mapped memory or C code changes a file. A process with such code waits wherever its power can
-// fail. Its directory then differs from the simulated disk only by these changes.
+// Writes through mapped memory or by C code produce no records, so they are found by comparing the real directory with
+// the simulated disk. For that to work, such a process must not run ahead of the test: it interrupts its step wherever
+// the power can fail. At those points, the untracked changes are the only differences.
 
-// adopt gives the disk the changes of a real file that no record has shown.
+// adopt copies the untracked changes of a real file to the simulated disk, as unsynced writes.
 func (in *instance) adopt(file *disk.File, by caller) error {
 	in.flushWrites(file, in.writes)
 	for name, other := range in.files.disk.All() {
@@ -25,7 +26,9 @@ func (in *instance) adopt(file *disk.File, by caller) error {
 		if err != nil {
 			return err
 		}
-		return errors.Join(file.Adopt(real, by), real.Close())
+		adoptErr := file.Adopt(real, by)
+		closeErr := real.Close()
+		return errors.Join(adoptErr, closeErr)
 	}
 	return nil // The file has no name, so no other process can read it.
 }
