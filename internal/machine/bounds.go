@@ -9,8 +9,8 @@ import (
 
 // These bounds keep a program from taking all memory of the real machine.
 const (
-	// MostMemory is the number of bytes that a process may keep in memory. Its garbage collector aims at less.
-	MostMemory = 2 << 30
+	// MaxMemory is the number of bytes that a process may keep in memory. Its garbage collector aims at less.
+	MaxMemory = 2 << 30
 	// diskSize is the number of bytes of all files. Holes do not count, and so neither does fallocate.
 	diskSize = 256 << 20
 	// DiskMemory is the most bytes that a disk takes in the test. It has the cached and the durable content.

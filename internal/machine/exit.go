@@ -23,7 +23,7 @@ type Exit struct {
 	Endless bool
 	// Killed means that something outside of the test has killed the process, unless TooLarge is true.
 	Killed bool
-	// TooLarge means that it was killed because it took more than [MostMemory].
+	// TooLarge means that it was killed because it took more than [MaxMemory].
 	TooLarge bool
 	// DiskFailed means that a fault has made a call of this process fail.
 	DiskFailed bool

@@ -19,9 +19,9 @@ func (c *Cluster) Limits() []string {
 	return slices.Sorted(maps.Keys(c.limits))
 }
 
-// Lacks returns the limits that can have made a correct program fail. Before it has worked, they include what a
+// SuspectLimits returns the limits that can have made a correct program fail. Before it has worked, they include what a
 // runtime has probed, such as IPv6, unless it has fallen back and used the network since.
-func (c *Cluster) Lacks(hasWorked bool) (sentences []string) {
+func (c *Cluster) SuspectLimits(hasWorked bool) (sentences []string) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for sentence, impact := range c.limits {
@@ -38,8 +38,8 @@ func (c *Cluster) Lacks(hasWorked bool) (sentences []string) {
 	return slices.Compact(sentences)
 }
 
-// ExcuseLacks says that the program works without the optional features that it has tried so far.
-func (c *Cluster) ExcuseLacks() {
+// DismissOptionalLimits says that the program works without the optional features that it has tried so far.
+func (c *Cluster) DismissOptionalLimits() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for sentence, impact := range c.limits {

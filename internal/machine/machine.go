@@ -151,7 +151,7 @@ func startBuilt(command Command, seed uint64, root string) (*osProcess, error) {
 		"GODEBUG=" + strings.Join(append(valuesOf("GODEBUG", command.Env), "netdns=go"), ","),
 	}
 	defaults := []string{"GOGC=400", "TZ=UTC", "HOME=" + protocol.RootPath, "TMPDIR=" + protocol.RootPath}
-	defaults = append(defaults, fmt.Sprint("GOMEMLIMIT=", MostMemory*3/4))
+	defaults = append(defaults, fmt.Sprint("GOMEMLIMIT=", MaxMemory*3/4))
 	env = slices.Concat(env, command.Env, defaults) // The first value of a variable counts.
 	return startProcess(command, env, root)
 }

@@ -41,7 +41,7 @@ type osProcess struct {
 
 	waited     time.Duration // the real time that the steps have taken
 	measured   time.Duration // the value of waited at the last memory check
-	isTooLarge bool          // the process was killed for exceeding [MostMemory]
+	isTooLarge bool          // the process was killed for exceeding [MaxMemory]
 }
 
 // noFD stands for a descriptor that has not been opened.
@@ -141,7 +141,7 @@ func (p *osProcess) enforceMemoryLimit() {
 	var all, resident int
 	pages, _ := os.ReadFile(fmt.Sprintf("/proc/%d/statm", p.pid))
 	fmt.Sscan(string(pages), &all, &resident)
-	if resident*os.Getpagesize() > MostMemory {
+	if resident*os.Getpagesize() > MaxMemory {
 		p.isTooLarge = true
 		unix.Kill(p.pid, unix.SIGKILL)
 	}

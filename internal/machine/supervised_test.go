@@ -73,9 +73,9 @@ func TestReportsOfNativePrograms(t *testing.T) {
 	}
 	run("a program can do without io_uring", func(b *bench) {
 		require.Contains(b, b.run("call", "425"), "Function not implemented")
-		require.Regexp(b, `^\[the program made the system call io_uring_setup, `, b.Lacks(true))
-		b.ExcuseLacks()
-		require.Empty(b, b.Lacks(true))
+		require.Regexp(b, `^\[the program made the system call io_uring_setup, `, b.SuspectLimits(true))
+		b.DismissOptionalLimits()
+		require.Empty(b, b.SuspectLimits(true))
 	})
 	run("splice fails as for files that lack it", func(b *bench) {
 		require.Contains(b, b.run("call", fmt.Sprint(syscall.SYS_SPLICE)), "Invalid argument")
@@ -92,11 +92,11 @@ func TestReportsOfNativePrograms(t *testing.T) {
 	})
 	run("an unknown call is named", func(b *bench) {
 		require.Contains(b, b.run("call", fmt.Sprint(syscall.SYS_MSGGET)), "Function not implemented")
-		require.Regexp(b, `^\[the program made the system call msgget, `, b.Lacks(true))
+		require.Regexp(b, `^\[the program made the system call msgget, `, b.SuspectLimits(true))
 	})
 	run("a CPU-time timer is reported", func(b *bench) {
 		require.Contains(b, b.run("cpu-timer"), "Operation not supported")
-		require.Regexp(b, `timer_create for a CPU-time clock`, b.Lacks(true))
+		require.Regexp(b, `timer_create for a CPU-time clock`, b.SuspectLimits(true))
 	})
 	run("stacks have threads and calls", func(b *bench) {
 		b.start(0, "stuck")

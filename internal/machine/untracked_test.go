@@ -98,7 +98,7 @@ func TestPowerLossWithC(t *testing.T) {
 				b.losePower(0)
 				require.Equal(b, `"by C"`, b.run("read"))
 				require.Regexp(b, `the file log, .*Program.Command.*CGO_ENABLED=0`, b.MissedPowerLoss())
-				require.Regexp(b, `^\[C code has changed files.*Program.Command`, b.Lacks(true))
+				require.Regexp(b, `^\[C code has changed files.*Program.Command`, b.SuspectLimits(true))
 			})
 		})
 	}

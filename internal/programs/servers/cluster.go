@@ -125,7 +125,7 @@ func (c *Cluster) FaultTolerance() int {
 func (c *Cluster) MarkFormed(after time.Duration) {
 	c.formed.Store(true)
 	c.formationTime = after
-	c.Machines.ExcuseLacks()
+	c.Machines.DismissOptionalLimits()
 }
 
 // HasFormed reports whether [Cluster.MarkFormed] was called.

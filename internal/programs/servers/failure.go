@@ -26,7 +26,7 @@ func (c *Cluster) ExitFailure(process string, lines []string, exit machine.Exit)
 		return c.sanitizerFailure(process, exit.Sanitizer)
 	case exit.TooLarge:
 		f = c.LimitFailure(fmt.Sprintf("%s has taken more than %d GiB of memory, which is the most "+
-			"that a simulated machine has", process, machine.MostMemory>>30))
+			"that a simulated machine has", process, machine.MaxMemory>>30))
 	case exit.Overloaded != "":
 		return c.LimitFailure(exit.Overloaded, RaiseTimeoutAdvice)
 	case exit.Endless:

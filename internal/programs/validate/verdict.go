@@ -56,7 +56,7 @@ func (v *Validator) simulationLimits(r *rules.Result) []string {
 		return limits
 	}
 
-	limits = append(limits, machines.Lacks(v.cluster.HasFormed() || f.Property == rules.ContractProgram)...)
+	limits = append(limits, machines.SuspectLimits(v.cluster.HasFormed() || f.Property == rules.ContractProgram)...)
 	if len(limits) == 0 && unsupportedSyscall.MatchString(f.Quote) {
 		limits = machines.Limits() // A recovery may need a syscall that the first start could do without.
 	}
