@@ -26,27 +26,32 @@ const (
 	UnwrittenValue Anomaly = "value that nobody wrote"
 )
 
-// wrongResult explains why an operation of a key cannot have its result, or returns nil if the reason is not simple.
-// known is the history until that operation returned. all has each operation on the key, in the order of the calls.
+// wrongResult tries to explain the wrong result of read as one of the named anomalies. It returns nil if there is no
+// simple explanation. known is the history of the key until read returned, and all is its whole history in call order,
+// including refused operations.
+//
+// It first decomposes the returned value into the writes that produced it, which exposes unwritten values and duplicate
+// appends. Then it looks for a completed write that the value does not reflect. Later results decide whether that write
+// was lost, or the read was merely stale.
 func wrongResult(read *Operation, known, all History) *Contradiction {
-	wrote := slices.DeleteFunc(slices.Clone(known), Operation.isRefused)
+	wrote := slices.DeleteFunc(slices.Clone(known), Operation.isFailedSwap)
 	o, isClear := originOf(read.seen(), wrote)
 	anyTime, isClearAnyTime := originOf(read.seen(), all)
-	answer := read.cited() + " " + read.Answer()
+	answer := read.label() + " " + read.Answer()
 	switch {
 	case isClearAnyTime && anyTime.bases == nil:
 		return UnwrittenValue.of(answer, read)
 	case isClear && o.bases == nil && len(anyTime.bases) == 1 && anyTime.bases[0] != nil &&
-		anyTime.bases[0].isRefused():
-		return newContradiction(anyTime.bases[0].cited()+" did not swap, but took effect", anyTime.bases[0], read)
+		anyTime.bases[0].isFailedSwap():
+		return newContradiction(anyTime.bases[0].label()+" did not swap, but took effect", anyTime.bases[0], read)
 	case !isClear || o.bases == nil:
 		return nil
 	case o.repeated() != nil:
-		return DuplicateWrite.of(o.repeated().cited()+" took effect twice, as "+answer, o.repeated(), read)
+		return DuplicateWrite.of(o.repeated().label()+" took effect twice, as "+answer, o.repeated(), read)
 	}
 	twice := func(write, between, earlier *Operation) *Contradiction {
 		claim := fmt.Sprintf("%s took effect twice: #%d saw it before %s, and #%d after it",
-			write.cited(), earlier.ID, between.cited(), read.ID)
+			write.label(), earlier.ID, between.label(), read.ID)
 		return DuplicateWrite.of(claim, write, earlier, between, read)
 	}
 	base := o.bases[len(o.bases)-1]
@@ -59,17 +64,17 @@ func wrongResult(read *Operation, known, all History) *Contradiction {
 		return nil
 	}
 	first, last := missed[0], missed[len(missed)-1]
-	claim := fmt.Sprintf("%s, but %s had taken effect", answer, first.cited())
+	claim := fmt.Sprintf("%s, but %s had taken effect", answer, first.label())
 	if !first.hasWritten() {
-		claim = fmt.Sprintf("%s, but %s had already %s", answer, first.cited(), first.Answer())
+		claim = fmt.Sprintf("%s, but %s had already %s", answer, first.label(), first.Answer())
 	} else if o.state.Exists && first.Input.Kind != Append {
-		claim = fmt.Sprintf("%s, which %s had overwritten", answer, first.cited())
+		claim = fmt.Sprintf("%s, which %s had overwritten", answer, first.label())
 	}
 	later := slices.DeleteFunc(slices.Clone(all), func(op Operation) bool {
 		return !op.showsValue() || op.Return < read.Call || op.ID == read.ID
 	})
 	isGone := !slices.ContainsFunc(later, first.isSeenBy) && !slices.ContainsFunc(later, last.isSeenBy)
-	again, lasts := anyTime.sequel(read, first, later, all)
+	again, lasts := anyTime.followState(read, first, later, all)
 	if !isClearAnyTime || len(anyTime.bases) != len(o.bases) { // Another write may have brought the state back.
 		again, lasts = nil, false
 	}
@@ -81,15 +86,15 @@ func wrongResult(read *Operation, known, all History) *Contradiction {
 			return twice(base, first, shownBy)
 		}
 	case isGone && lasts && first.hasWritten():
-		claim = fmt.Sprintf("%s had taken effect, but %s, and no later operation saw the write", first.cited(), answer)
+		claim = fmt.Sprintf("%s had taken effect, but %s, and no later operation saw the write", first.label(), answer)
 		return LostWrite.of(claim, base, first, read, again)
-	case !read.hasWritten() && isLegal(known.withEarly(read)):
+	case !read.hasWritten() && isLegal(known.withCallAtStart(read)):
 		return StaleRead.of(claim, base, first, read)
 	}
 	return newContradiction(claim, base, shownBy, first, read)
 }
 
-// of returns a contradiction with this name.
+// of returns a contradiction that is classified as this anomaly.
 func (a Anomaly) of(claim string, ops ...*Operation) *Contradiction {
 	c := newContradiction(string(a)+": "+claim, ops...)
 	c.Anomaly = a
@@ -99,22 +104,23 @@ func (a Anomaly) of(claim string, ops ...*Operation) *Contradiction {
 // isLegal reports whether the history of a key is certainly linearizable. The answer does not depend on real time.
 func isLegal(ops History) bool {
 	verdict, _ := checkFast(ops)
-	return verdict == Ok || verdict == Undecided && search(reveal(ops), stepBudget(ops)) == Ok
+	return verdict == Ok || verdict == Undecided && search(inferAppendResults(ops), stepBudget(ops)) == Ok
 }
 
-// withEarly returns a copy in which an operation may take effect at any time before its return.
-func (h History) withEarly(op *Operation) History {
+// withCallAtStart returns a copy of h in which op is called at time 0. If that makes the history linearizable, op has
+// returned a state that the key once had.
+func (h History) withCallAtStart(op *Operation) History {
 	h = slices.Clone(h)
 	h[slices.IndexFunc(h, func(other Operation) bool { return other.ID == op.ID })].Call = 0
 	return h
 }
 
-// cited returns the number and the request of the operation.
-func (op *Operation) cited() string { return fmt.Sprintf("#%d %s", op.ID, op.Input) }
+// label identifies the operation in a message, such as: #3 put(x, "a").
+func (op *Operation) label() string { return fmt.Sprintf("#%d %s", op.ID, op.Input) }
 
 // hasWritten reports whether the operation is an acknowledged write.
 func (op *Operation) hasWritten() bool {
-	return op.Outcome == Done && op.Input.Kind != Get && !op.isRefused()
+	return op.Outcome == Done && op.Input.Kind != Get && !op.isFailedSwap()
 }
 
 // seen returns the state that the result of the operation shows.
@@ -131,7 +137,7 @@ func (op *Operation) isSeenBy(read Operation) bool {
 	return read.seen().Exists == after.Exists && strings.HasPrefix(read.Output.Value, after.Value)
 }
 
-// An origin has the writes that can lead to a state: one of the bases, and then all appends.
+// An origin lists the writes that can have produced a state: any one of the bases, followed by all of the appends.
 type origin struct {
 	state State
 	// bases are puts, swaps and deletes in the order of the history. A nil stands for the start, and comes first.
@@ -139,7 +145,8 @@ type origin struct {
 	appends []*Operation // the last one first
 }
 
-// originOf takes a state apart, from its end. isClear is false if the appends may also be others.
+// originOf decomposes a state by stripping appended values from its end until a base write matches the rest. isClear is
+// false if the decomposition is ambiguous. If it is clear but has no bases, no writes in ops produce the state.
 func originOf(state State, ops History) (o origin, isClear bool) {
 	o.state = state
 	for rest := state.Value; ; {
@@ -176,6 +183,7 @@ func (o origin) repeated() *Operation {
 	return nil
 }
 
+// hasAppendAfter reports whether the state includes an append that was called after write had returned.
 func (o origin) hasAppendAfter(write *Operation) bool {
 	return slices.ContainsFunc(o.appends, func(op *Operation) bool { return op.Call > write.Return })
 }
@@ -194,7 +202,9 @@ func (o origin) appendBeforeBase(ops History) (write, read *Operation) {
 	return nil, nil
 }
 
-// settled returns the time after which no base takes effect. shownBy is nil unless its result proves that time.
+// settled returns the time by which the base write must have taken effect: -1 for the initial state, and math.MaxInt64
+// if there is no bound. If the bound comes from a read of the state rather than from a base's return, shownBy is that
+// read.
 func (o origin) settled(ops History) (at time.Duration, shownBy *Operation) {
 	at = -1
 	for _, base := range o.bases {
@@ -212,8 +222,8 @@ func (o origin) settled(ops History) (at time.Duration, shownBy *Operation) {
 	return at, shownBy
 }
 
-// missed returns the writes between two times that the state lacks. If it lacks none, it returns the reads between
-// them whose results cannot lead to the state.
+// missed returns the acknowledged writes that ran entirely between from and to, but are not reflected in the state. If
+// there are none, it returns the reads in that interval that saw a value from which the state cannot follow.
 func (o origin) missed(ops History, from, to time.Duration) []*Operation {
 	var writes, reads []*Operation
 	for i, op := range ops {
@@ -235,9 +245,9 @@ func (o origin) missed(ops History, from, to time.Duration) []*Operation {
 	return writes
 }
 
-// sequel follows the state after a read has missed a write. again is the last operation that began after the read and
-// confirms the state, or nil. lasts means that the state stays until the last result, or that a write builds on it.
-func (o origin) sequel(read, write *Operation, later, all History) (again *Operation, lasts bool) {
+// followState follows the state after a read has missed a write. again is the last operation that began after the read
+// and confirms the state, or nil. lasts means that the state stays until the last result, or that a write builds on it.
+func (o origin) followState(read, write *Operation, later, all History) (again *Operation, lasts bool) {
 	for i, op := range later {
 		if op.seen() != o.state {
 			next, isClear := originOf(op.seen(), all)

@@ -149,7 +149,7 @@ func checkKey(ops History, limit time.Duration, fast fastChecker) (o opinions) {
 	o.fast, o.contradiction = fast(ops)
 	o.porcupine = search(ops, stepBudget(ops))
 	if o.verdict() == Undecided {
-		o.porcupine = search(reveal(ops), timeBudget(limit))
+		o.porcupine = search(inferAppendResults(ops), timeBudget(limit))
 	}
 	return o
 }

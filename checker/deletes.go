@@ -10,7 +10,7 @@ import (
 // All deletes lead to the same state, which is also the first one. So only the times can show the fast checker which
 // version an operation found if the key was missing.
 
-// existence has the operations that show that the key existed, in the order of their returns.
+// existence is an index of the operations that prove that the key existed, sorted by return time.
 type existence []struct {
 	returned time.Duration
 	called   time.Duration // the latest call of this operation and those before it
@@ -41,8 +41,9 @@ func (e existence) since(until time.Duration) time.Duration {
 	return -1
 }
 
-// missingFor returns up to two versions without the key that an operation may have found. If the times exclude all of
-// them, it returns the first version, which then leads to a contradiction.
+// missingFor returns the versions in which the key is absent and which op may have observed. It stops at two, because
+// that is already ambiguous. If real time excludes all of them, it returns the initial version, for which the ordering
+// check then reports a contradiction.
 func (vs *versions) missingFor(op *Operation) (found []*version) {
 	existed := vs.existence.since(op.Call)
 	if existed < 0 {

@@ -22,7 +22,7 @@ type Contradiction struct {
 	Operations []Operation
 }
 
-// newContradiction returns a contradiction between operations, which may be nil or equal.
+// newContradiction returns a contradiction between the given operations. It skips nil operations and duplicates.
 func newContradiction(claim string, ops ...*Operation) *Contradiction {
 	c := &Contradiction{Claim: claim}
 	for _, op := range ops {
@@ -70,7 +70,7 @@ func (r Result) Explain() string {
 	return r.reason
 }
 
-// notes returns a line for each limit of the verdict Ok.
+// notes returns the caveats of the verdict Ok, each on a new line.
 func (r Result) notes() (text string) {
 	if len(r.initial) > 0 {
 		in := r.initial[0].Input
@@ -110,15 +110,16 @@ func (o opinions) describeDispute(key string) string {
 	return text
 }
 
-// explain returns the earliest contradiction in an illegal history of one key. c is one in the whole
-// history, or nil if only Porcupine has decided. all also has the operations without effect.
+// explain returns the earliest contradiction in the illegal history ops of one key. c is the fast checker's
+// contradiction for the whole history, or nil if only Porcupine has decided. all is ops plus the operations without
+// effect.
 //
-// A history stays illegal when operations are added. So a binary search finds the first return after
-// which it is illegal. Without the later operations there is less to understand.
+// Every extension of an illegal history is illegal, so a binary search finds the shortest illegal prefix, which is the
+// easiest to understand.
 func explain(ops, all History, c *Contradiction, limit time.Duration) *Contradiction {
 	deadline := time.Now().Add(limit)
 	if c == nil {
-		c = unexplained(ops)
+		c = porcupineContradiction(ops)
 	}
 	var returns []time.Duration
 	byID := map[int]Operation{}
@@ -134,7 +135,8 @@ func explain(ops, all History, c *Contradiction, limit time.Duration) *Contradic
 		known := ops.until(returns[i])
 		verdict, earlier := checkFast(known)
 		if verdict == Undecided {
-			verdict, earlier = search(reveal(known), timeBudget(time.Until(deadline)/2)), unexplained(known)
+			verdict = search(inferAppendResults(known), timeBudget(time.Until(deadline)/2))
+			earlier = porcupineContradiction(known)
 		}
 		if verdict == Illegal {
 			c = earlier
@@ -142,6 +144,7 @@ func explain(ops, all History, c *Contradiction, limit time.Duration) *Contradic
 		}
 		return verdict == Illegal
 	})
+	// Prefer a named anomaly, if the result that made the history illegal shows one.
 	known := slices.DeleteFunc(all.until(c.At), func(op Operation) bool { return op.Outcome == NeverHappened })
 	for _, op := range known {
 		if op.Return != c.At || !op.showsValue() || !op.Output.isPossible(op.Input) {
@@ -152,7 +155,7 @@ func explain(ops, all History, c *Contradiction, limit time.Duration) *Contradic
 			break
 		}
 	}
-	for i, op := range c.Operations { // as they ended later
+	for i, op := range c.Operations { // Restore the outcomes that until has hidden.
 		c.Operations[i] = byID[op.ID]
 	}
 	return c
@@ -175,12 +178,12 @@ func (h History) until(at time.Duration) History {
 	return known
 }
 
-// maxWrites is how many writes a contradiction shows that Porcupine found.
+// maxWrites is how many of the latest writes are listed for a contradiction that only Porcupine has found.
 const maxWrites = 8
 
-// unexplained returns the contradiction in a history for which Porcupine found no order. Porcupine
+// porcupineContradiction returns the contradiction in a history for which Porcupine found no order. Porcupine
 // does not say which operations contradict each other.
-func unexplained(ops History) *Contradiction {
+func porcupineContradiction(ops History) *Contradiction {
 	var last *Operation
 	var shown []*Operation
 	for i := range slices.Backward(ops) {
@@ -188,7 +191,7 @@ func unexplained(ops History) *Contradiction {
 		if op.Outcome == Done && (last == nil || op.Return > last.Return) {
 			last = op
 		}
-		if op.Input.Kind != Get && !op.isRefused() && len(shown) < maxWrites {
+		if op.Input.Kind != Get && !op.isFailedSwap() && len(shown) < maxWrites {
 			shown = append(shown, op)
 		}
 	}

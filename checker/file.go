@@ -52,7 +52,7 @@ func ReadHistory(r io.Reader) (History, error) {
 		}
 	}
 	switch {
-	case isOurs(text):
+	case isJSONLines(text):
 		return readLines(text)
 	case beginsAsJSON.Match(text):
 		return readEvents(text, newJSONParser(text))
@@ -65,8 +65,8 @@ var (
 	beginsWithComment = regexp.MustCompile(`^\s*#(\s|$)`)
 )
 
-// isOurs reports whether a text begins like one of [History.Write], or with a comment that EDN does not allow.
-func isOurs(text []byte) bool {
+// isJSONLines reports whether a text begins like one of [History.Write], or with a comment that EDN does not allow.
+func isJSONLines(text []byte) bool {
 	for line := range bytes.Lines(text) {
 		line = bytes.TrimSpace(line)
 		if len(line) > 0 && line[0] != '#' {

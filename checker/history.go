@@ -15,7 +15,7 @@ type Outcome string
 const (
 	// Done means that the client received the result.
 	Done Outcome = "done"
-	// NeverHappened means that the operation certainly has no effect, also not later. For example,
+	// NeverHappened means that the operation certainly has no effect, now or later. For example,
 	// another command was committed at its index.
 	NeverHappened Outcome = "never"
 	// Unknown means that the client gave up. The operation may take effect at any later time, or
@@ -109,8 +109,8 @@ func (op Operation) showsValue() bool {
 	return op.Outcome == Done && op.Input.Kind.HasKey() && !op.Input.Kind.overwrites() && !op.Output.Hidden
 }
 
-// isRefused reports whether the operation is a compare-and-set that returned without a swap.
-func (op Operation) isRefused() bool {
+// isFailedSwap reports whether the operation is a compare-and-set that returned without a swap.
+func (op Operation) isFailedSwap() bool {
 	return op.Input.Kind == CompareAndSet && op.Outcome == Done && !op.Output.Swapped
 }
 
@@ -203,13 +203,13 @@ func (r *Recorder) Call(client, replica int, in Input) (id int) {
 // AnsweredBy records which replica will answer an operation that could ask any. Call it before Return.
 func (r *Recorder) AnsweredBy(id, replica int) {
 	defer r.mu.Unlock()
-	r.lock(id).Replica = replica
+	r.lockPending(id).Replica = replica
 }
 
 // Return records the result of an operation, and the log index at which it took effect, or 0.
 func (r *Recorder) Return(id int, out Output, index int) {
 	defer r.mu.Unlock()
-	op := r.lock(id)
+	op := r.lockPending(id)
 	op.Outcome = Done
 	op.Output = out
 	op.Return = r.now()
@@ -219,16 +219,16 @@ func (r *Recorder) Return(id int, out Output, index int) {
 // Deliver records that a [Watch] has delivered a change, and sets the time of the change.
 func (r *Recorder) Deliver(id int, change Change) {
 	defer r.mu.Unlock()
-	op := r.lock(id)
+	op := r.lockPending(id)
 	change.At = r.now()
 	op.Changes = append(op.Changes, change)
 }
 
-// NeverHappened records that the operation certainly has no effect, also not later. It may follow
+// NeverHappened records that the operation certainly has no effect, now or later. It may follow
 // Unknown.
 func (r *Recorder) NeverHappened(id int) {
 	defer r.mu.Unlock()
-	op := r.lock(id)
+	op := r.lockPending(id)
 	op.Outcome, op.Return = NeverHappened, r.now()
 }
 
@@ -236,7 +236,7 @@ func (r *Recorder) NeverHappened(id int) {
 // never. Unknown does nothing after NeverHappened.
 func (r *Recorder) Unknown(id int) {
 	defer r.mu.Unlock()
-	if op := r.lock(id); op.Outcome == "" {
+	if op := r.lockPending(id); op.Outcome == "" {
 		op.Outcome = Unknown
 	}
 }
@@ -249,8 +249,9 @@ func (r *Recorder) TookEffect(id, index int) {
 	r.ops[id-1].Index = index
 }
 
-// lock locks the recorder and returns an operation without a result.
-func (r *Recorder) lock(id int) *Operation {
+// lockPending locks r.mu and returns the operation with the given ID. It panics if there is none, or if the operation
+// has a result. The mutex stays locked even then, so callers defer the unlock before the call.
+func (r *Recorder) lockPending(id int) *Operation {
 	r.mu.Lock()
 	if id < 1 || id > len(r.ops) {
 		panic(fmt.Sprintf("checker: no operation has ID %d; Call has returned 1 to %d", id, len(r.ops)))

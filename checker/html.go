@@ -13,7 +13,7 @@ import (
 	"github.com/anishathalye/porcupine"
 )
 
-// maxDrawn is how many operations a drawing shows. The size of the file grows with their square.
+// maxDrawn is how many operations the visualization shows. The file size is quadratic in that number.
 const maxDrawn = 250
 
 // WriteHTML writes Porcupine's drawing of the history as one HTML file. If the history is illegal or
@@ -57,7 +57,7 @@ func (r Result) WriteHTML(w io.Writer) error {
 			ops := operations(part)
 			for i, op := range part {
 				ops[i].Return = min(ops[i].Return, int64(end+time.Millisecond))
-				if clients[len(clients)-1] > maxDrawn { // The page has a row for each number up to the highest.
+				if clients[len(clients)-1] > maxDrawn { // Porcupine draws a row for every ID up to the highest.
 					ops[i].ClientId = slices.Index(clients, op.Client)
 				}
 				ops[i].Metadata = html.EscapeString(fmt.Sprintf("#%d %s", op.ID, op))
@@ -72,7 +72,7 @@ func (r Result) WriteHTML(w io.Writer) error {
 		}
 		return in.(Input).String() + " " + out.(Output).describe(in.(Input))
 	}
-	// The page inserts states and metadata as HTML. Keys and values may come from others.
+	// Porcupine inserts states and metadata as raw HTML, and the history may be untrusted, so they are escaped.
 	m.DescribeState = func(state any) string {
 		if state == nil {
 			return "not known"
@@ -88,8 +88,8 @@ func (r Result) WriteHTML(w io.Writer) error {
 	return nil
 }
 
-// allowUnknownState lets the history of a key begin with an unknown state, which is nil. The first
-// operation that shows the state is then possible.
+// allowUnknownState changes a model for a history whose beginning was cut off. The initial state is nil, for unknown,
+// until an operation returns or overwrites the value.
 func allowUnknownState(m *porcupine.Model) {
 	step := m.Step
 	m.Init = func() any { return nil }

@@ -62,9 +62,10 @@ func initialValues(ops History, writes map[string]History) (values []string) {
 	return values
 }
 
-// inferInitial tries initial values for the illegal history of a key. It returns the history with the
-// value that explains it, as a put in the first place. If no value does, it prefers the history whose
-// contradiction comes later.
+// inferInitial retries the illegal history of a key with each candidate initial value, which it prepends as a put. It
+// returns the first such history that is not illegal, with its verdicts. If all are illegal, it still assumes the first
+// value if that explains the first read of it, so that the report shows the real contradiction. Otherwise it returns
+// ops and o unchanged.
 func inferInitial(ops History, o opinions, values []string, decide func(History) opinions) (History, opinions) {
 	best, ofBest := ops, o
 	for i, value := range values {
@@ -81,7 +82,8 @@ func inferInitial(ops History, o opinions, values []string, decide func(History)
 	return best, ofBest
 }
 
-// explainsRead reports whether the first operation that returned the initial value needs it, and is then right.
+// explainsRead reports whether the history up to the first read of the initial value, which with[0] writes, is
+// linearizable with that value and illegal without it.
 func explainsRead(with History, decide func(History) opinions) bool {
 	i := slices.IndexFunc(with, func(op Operation) bool {
 		return op.showsValue() && op.Output.Found && op.Output.Value == with[0].Input.Value

@@ -9,7 +9,7 @@ import (
 	"time"
 )
 
-// readEvents reads a history of Jepsen. It refuses what it cannot read in exactly one way.
+// readEvents reads a Jepsen history. It rejects ambiguous input rather than guess its meaning.
 func readEvents(text []byte, p parser) (History, error) {
 	r := eventReader{
 		line: 1, pending: map[int]int{}, spellings: map[spelling]place{},
@@ -34,7 +34,7 @@ func readEvents(text []byte, p parser) (History, error) {
 // lineAt returns the number of the line at a position.
 func lineAt(text []byte, at int) int { return 1 + bytes.Count(text[:at], []byte("\n")) }
 
-// An eventReader makes operations of events.
+// An eventReader pairs Jepsen's invocation and completion events into operations.
 type eventReader struct {
 	line    int         // of the current event
 	history History     // until finish, Call and Return are indexes of times
@@ -115,7 +115,7 @@ func (r *eventReader) addTime(value any) error {
 	return nil
 }
 
-// now returns the index of the current event.
+// now returns the index of the current event in r.times. It stands in for the event's time until finish replaces it.
 func (r *eventReader) now() time.Duration { return time.Duration(len(r.times) - 1) }
 
 // keyAndValue returns the key of an event, which may be nil, and its value.
@@ -274,13 +274,14 @@ type spelling struct {
 	key, text string
 }
 
-// A place is the first line with a spelling.
+// A place records where a spelling first occurred, and whether it was a string there.
 type place struct {
 	line     int
 	isString bool
 }
 
-// text returns [textOf] a value. It refuses "1" beside 1, which would have the same text.
+// text converts a key or value with [textOf]. It returns an error if the history uses both "1" and 1 in the same role,
+// because the checker could not tell them apart.
 func (r *eventReader) text(s spelling, value any) (string, error) {
 	s.text = textOf(value)
 	_, isString := value.(string)

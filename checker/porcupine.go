@@ -17,8 +17,8 @@ type budget struct {
 	time   time.Duration // real time; 0 means no limit
 }
 
-// maxMemory is the memory of a search that nothing else can replace. The process may take twice
-// that, because Go collects garbage only when the heap has grown.
+// maxMemory limits, in bytes, the search for a history that only Porcupine can decide. The process may use twice as
+// much, because of the garbage collector's headroom.
 const maxMemory = 1 << 30
 
 // timeBudget returns the budget for a history that only Porcupine can decide.
@@ -36,7 +36,7 @@ func stepBudget(ops History) budget {
 	return b
 }
 
-// steps returns what a step of the model counts if it handles a number of bytes.
+// steps returns how much of a budget one model step uses if it handles the given number of bytes.
 func steps(bytes int) int { return 1 + bytes/1024 }
 
 // search checks the history of one key with Porcupine. It shares only [Apply] with the fast checker.
@@ -76,7 +76,7 @@ func visibleIn(ops History) visible {
 		if op.Input.Kind == CompareAndSet {
 			v.values = append(v.values, op.Input.Expect)
 		}
-		if op.isRefused() && op.Output.Hidden {
+		if op.isFailedSwap() && op.Output.Hidden {
 			v.refusedUntil = max(v.refusedUntil, op.Return)
 		}
 		if op.showsValue() {
@@ -94,8 +94,8 @@ func (v visible) has(value string) bool {
 	return found || v.appends && i < len(v.values) && strings.HasPrefix(v.values[i], value)
 }
 
-// isNeedless reports whether an operation has an unknown outcome, and cannot lead to a visible value. If
-// it took effect, no operation showed the value before the next put. So an order is also right without it.
+// isNeedless reports whether an operation can be dropped without changing the verdict, because its outcome is unknown
+// and it cannot produce a visible value. If it took effect, its value was overwritten unobserved.
 func (v visible) isNeedless(op Operation) bool {
 	switch {
 	case op.Outcome == Done || op.Input.Kind == Delete || op.Call <= v.refusedUntil:

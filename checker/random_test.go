@@ -70,7 +70,7 @@ func (g generator) history(n int) History {
 			}
 		default:
 			op.Output, states[op.Input.Key] = out, after
-			if (op.Input.Kind == Append || op.isRefused()) && g.hidden > 0 && g.Float64() < g.hidden {
+			if (op.Input.Kind == Append || op.isFailedSwap()) && g.hidden > 0 && g.Float64() < g.hidden {
 				op.Output = Output{Hidden: true}
 			}
 		}
@@ -256,7 +256,7 @@ func TestAgainstTheDefinition(t *testing.T) {
 				require.Equal(t, want, verdict, "seed %d: %v\n%v", seed, c, ops)
 			}
 			require.Equal(t, want, search(ops, timeBudget(DefaultTime)), "seed %d: %v", seed, ops)
-			require.Equal(t, want, search(reveal(ops), timeBudget(DefaultTime)), "seed %d: %v", seed, ops)
+			require.Equal(t, want, search(inferAppendResults(ops), timeBudget(DefaultTime)), "seed %d: %v", seed, ops)
 		}
 	}
 	t.Logf("%d of %d histories are illegal; the fast checker decided %d of %d keys", illegal, histories, unique, keys)

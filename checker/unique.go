@@ -9,8 +9,8 @@ import (
 	"time"
 )
 
-// checkFast is the fast checker.
-func checkFast(ops History) (Verdict, *Contradiction) { return checkUnique(reveal(ops)) }
+// checkFast decides the history of one key without a search, or returns Undecided. See checkUnique.
+func checkFast(ops History) (Verdict, *Contradiction) { return checkUnique(inferAppendResults(ops)) }
 
 // checkUnique decides whether the history of one key is linearizable. It returns Undecided if more
 // than one write may have led to a state that an operation found, or if an append returned no value.
@@ -40,7 +40,7 @@ func checkUnique(ops History) (Verdict, *Contradiction) {
 		if op.Outcome == Done && !op.Output.Hidden && !op.Output.isPossible(in) {
 			return Illegal, newContradiction("this result is impossible for every value of the key", op)
 		}
-		if in.Kind == Get || op.isRefused() {
+		if in.Kind == Get || op.isFailedSwap() {
 			continue
 		}
 		written[i] = vs.add(op)
@@ -78,10 +78,10 @@ func checkUnique(ops History) (Verdict, *Contradiction) {
 	return verdict, nil
 }
 
-// reveal returns a history with the results of appends that returned no value, as far as reads show
+// inferAppendResults returns a history with the results of appends that returned no value, as far as reads show
 // them. It needs values such as "<3>", which cannot overlap, and each must be written once. Then a value
 // that was read shows which appends led to it, and in which order.
-func reveal(ops History) History {
+func inferAppendResults(ops History) History {
 	if !slices.ContainsFunc(ops, func(op Operation) bool { return op.Output.Hidden }) {
 		return ops
 	}
@@ -137,7 +137,7 @@ type version struct {
 // versions are the versions of a key.
 type versions struct {
 	first   *version             // before all writes
-	all     []*version           // that exist
+	all     []*version           // the versions whose write certainly took effect
 	writers map[State][]*version // by the state that the write leads to
 	appends []*version           // by appends with unknown outcome, whose state is not known yet
 
@@ -216,7 +216,8 @@ func (vs *versions) find(state State, finder, reader *Operation) (*version, *Con
 	return v, previous.replace(v)
 }
 
-// replace records that a write found this version.
+// replace records that the write of next directly followed version v. It returns a contradiction if another write
+// already does.
 func (v *version) replace(next *version) *Contradiction {
 	if v.next != nil {
 		claim := fmt.Sprintf("two writes found %v, but the first of them replaced it", v.state)
@@ -227,7 +228,7 @@ func (v *version) replace(next *version) *Contradiction {
 	return nil
 }
 
-// order looks for an order of all versions.
+// order returns nil if the sequences of versions can be ordered consistently with real time, or else a contradiction.
 func (vs *versions) order() *Contradiction {
 	var periods []*period
 	for _, v := range vs.all {
@@ -250,38 +251,39 @@ func (vs *versions) order() *Contradiction {
 		}
 	}
 	slices.SortStableFunc(periods, func(a, b *period) int {
-		return cmp.Compare(min(a.begun, a.over), min(b.begun, b.over))
+		return cmp.Compare(min(a.minReturn, a.maxCall), min(b.minReturn, b.maxCall))
 	})
-	// Periods that last must not overlap. Any other period needs one moment outside of them.
-	var latest *period // that lasts
+	// Forward zones must not overlap, and a backward zone must not lie within a forward zone.
+	var latest *period // the latest forward zone
 	for _, p := range periods {
-		if latest != nil && p.begun < latest.over && latest.begun < p.over {
+		if latest != nil && p.minReturn < latest.maxCall && latest.minReturn < p.maxCall {
 			return latest.overlaps(p)
 		}
-		if p.lasts() {
+		if p.isForward() {
 			latest = p
 		}
 	}
 	return nil
 }
 
-// A period is the time in which a key had a sequence of versions. It had begun when the operation
-// first returned, and was not over when the operation last was called.
+// A period is the time during which a key held one sequence of versions. Gibbons and Korach call it a zone. It must
+// have begun by minReturn, the earliest return of its operations, and cannot have ended before maxCall, their latest
+// call. The operations with these times are first and last.
 type period struct {
-	first, last     *Operation // first is nil if the period begins with the run
-	firstOf, lastOf *version   // that the operations found or wrote
-	begun, over     time.Duration
+	first, last        *Operation // first is nil if the period begins with the run
+	firstOf, lastOf    *version   // that the operations found or wrote
+	minReturn, maxCall time.Duration
 }
 
-// lasts reports whether the key certainly had these versions from begun to over. Otherwise all
-// operations overlap, and it had them at least for one moment between over and begun.
-func (p *period) lasts() bool { return p.begun < p.over }
+// isForward reports whether the period is a forward zone: the key held its versions during all of [minReturn, maxCall].
+// In a backward zone all operations overlap, so one moment in [maxCall, minReturn] suffices.
+func (p *period) isForward() bool { return p.minReturn < p.maxCall }
 
 // period returns the period of a sequence that begins with this version.
 func (v *version) period() (p *period, c *Contradiction) {
-	p = &period{firstOf: v, lastOf: v, begun: math.MaxInt64, over: -1}
+	p = &period{firstOf: v, lastOf: v, minReturn: math.MaxInt64, maxCall: -1}
 	if v.write == nil {
-		p.begun = -1
+		p.minReturn = -1
 	}
 	for ; v != nil && c == nil; v = v.next {
 		v.visited = true
@@ -302,20 +304,20 @@ func (p *period) add(v *version, ops ...*Operation) *Contradiction {
 		if op.Outcome != Done {
 			continue
 		}
-		if op.Return < p.over {
+		if op.Return < p.maxCall {
 			return p.returnedTooEarly(v, op)
 		}
-		if op.Return < p.begun {
+		if op.Return < p.minReturn {
 			p.first = op
 			p.firstOf = v
-			p.begun = op.Return
+			p.minReturn = op.Return
 		}
 	}
 	for _, op := range ops {
-		if op.Call > p.over {
+		if op.Call > p.maxCall {
 			p.last = op
 			p.lastOf = v
-			p.over = op.Call
+			p.maxCall = op.Call
 		}
 	}
 	return nil
@@ -336,8 +338,7 @@ func (p *period) returnedTooEarly(v *version, op *Operation) *Contradiction {
 
 const disappeared = "the key disappeared, but no delete explains this"
 
-// overlaps returns the contradiction between a period that lasts and another one that must overlap
-// with it.
+// overlaps returns the contradiction between the forward zone p and another period that must overlap it.
 func (p *period) overlaps(other *period) *Contradiction {
 	claim := disappeared
 	if p.lastOf.write != nil {
@@ -356,7 +357,7 @@ func (p *period) String() string {
 	if p.first != nil {
 		begun = p.first.returned()
 	}
-	if p.lasts() {
+	if p.isForward() {
 		return fmt.Sprintf("%s from %s to %s", values, begun, p.last.called())
 	}
 	return fmt.Sprintf("%s at a moment from %s to %s", values, p.last.called(), begun)

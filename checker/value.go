@@ -33,10 +33,10 @@ func newAtom(text string) atom {
 	return atom(text)
 }
 
-// A set has no order.
+// A set is an EDN set. The order of its elements is irrelevant.
 type set []any
 
-// An object is a map. Its keys are literals.
+// An object is an EDN map or a JSON object. Each key is stored as its [literal].
 type object map[string]any
 
 // newObject returns the map with keys and values that alternate.
@@ -116,7 +116,8 @@ func checkLimits(depth, bytes int) error {
 
 var escapes = regexp.MustCompile(`(?i)\\(ufffd|.)`)
 
-// checkSurrogates returns an error if encoding/json has put U+FFFD in the place of an invalid escape.
+// checkSurrogates returns an error if encoding/json has replaced an unpaired surrogate in raw by U+FFFD. Different
+// values could then compare equal, which could hide a violation.
 func checkSurrogates(raw []byte, decoded string) error {
 	replaced := strings.Count(decoded, "\ufffd")
 	if replaced == 0 {

@@ -43,7 +43,7 @@ func describeChanges(all []Change) string {
 	return fmt.Sprintf("delivered the positions %d to %d", all[0].Position, all[len(all)-1].Position)
 }
 
-// A WatchRule is a promise about watches.
+// A WatchRule is a property that watches must satisfy.
 type WatchRule string
 
 // These are the rules of [CheckWatches].
@@ -89,8 +89,8 @@ func CheckWatches(h History) map[WatchRule]*Contradiction {
 // A sighting is a change with the watch that has delivered it.
 type sighting struct {
 	Change
-	by    *Operation
-	place int // among the changes of this watch at this position
+	by   *Operation
+	rank int // index among the changes of this watch at this position
 }
 
 func (s sighting) String() string {
@@ -110,21 +110,22 @@ func (s sighting) repeats(earlier []sighting) bool {
 	return false
 }
 
-// A span has the positions from one on, and before another one.
+// A span is the half-open range of log positions [from, to).
 type span struct{ from, to int64 }
 
 // A watchCheck is the state of [CheckWatches].
 type watchCheck struct {
 	found     map[WatchRule]*Contradiction
 	keys      map[string]bool      // of the history
-	watches   [][]sighting         // of each watch, those that go forward
+	watches   [][]sighting         // for each watch, the events that satisfy WatchStart and WatchOrder
 	log       map[int64][]sighting // by position, the first sighting of each change
 	positions []int64              // of the log, in order
 	disputed  map[int64]bool       // the positions at which watches differ; log has only one of their versions
-	covered   []span               // each has all changes of the log, says a watch
+	covered   []span               // for each watch, the range that it claims to have delivered in full
 }
 
-// report keeps the earliest contradiction of a rule.
+// report records a violation of a rule, unless an earlier one is known. It returns the new contradiction in either
+// case, so that the caller can set its Anomaly.
 func (c *watchCheck) report(rule WatchRule, at time.Duration, claim string, ops ...*Operation) *Contradiction {
 	wrong := newContradiction(claim, ops...)
 	wrong.At = at
@@ -134,7 +135,8 @@ func (c *watchCheck) report(rule WatchRule, at time.Duration, claim string, ops 
 	return wrong
 }
 
-// add checks a watch by itself. What breaks a rule here is left out of the other checks.
+// add checks WatchStart and WatchOrder for one watch, and stores its events. Events that violate either rule are
+// dropped, so that they do not also violate the other rules.
 func (c *watchCheck) add(w *Operation) {
 	var kept []sighting
 	from := w.from()
@@ -151,8 +153,8 @@ func (c *watchCheck) add(w *Operation) {
 			last := kept[len(kept)-1]
 			isRepeated := false
 			if s.Position == last.Position && !isMark {
-				s.place = last.place + 1
-				isRepeated = last.Key == "" || s.repeats(kept[len(kept)-s.place:])
+				s.rank = last.rank + 1
+				isRepeated = last.Key == "" || s.repeats(kept[len(kept)-s.rank:])
 			}
 			if s.Position < last.Position || isRepeated {
 				c.report(WatchOrder, s.At, fmt.Sprintf("a watch has gone back: %v\n  follows %v", s, last), w)
@@ -164,14 +166,14 @@ func (c *watchCheck) add(w *Operation) {
 	c.watches = append(c.watches, kept)
 }
 
-// merge builds the log from all watches.
+// merge reconstructs the log from all watches, and checks WatchAgreement.
 func (c *watchCheck) merge() {
 	all := slices.DeleteFunc(slices.Concat(c.watches...), func(s sighting) bool { return s.Key == "" })
 	slices.SortStableFunc(all, func(a, b sighting) int { return cmp.Compare(a.At, b.At) })
 	for _, s := range all {
-		if known := c.log[s.Position]; s.place >= len(known) {
+		if known := c.log[s.Position]; s.rank >= len(known) {
 			c.log[s.Position] = append(known, s)
-		} else if first := known[s.place]; !first.is(s) {
+		} else if first := known[s.rank]; !first.is(s) {
 			claim := fmt.Sprintf("two watches differ: one has %v,\n  and the other %v", first, s)
 			c.report(WatchAgreement, s.At, claim, first.by, s.by)
 			c.disputed[s.Position] = true
@@ -214,7 +216,7 @@ func (c *watchCheck) findSkipped(w []sighting) {
 	c.covered = append(c.covered, span{watch.from(), next})
 }
 
-// isCovered reports whether watches have shown all changes in a span. The spans must be in order.
+// isCovered reports whether the watches together have delivered every change in a span. c.covered must be sorted.
 func (c *watchCheck) isCovered(s span) bool {
 	if c.isDisputed(s) { // The parts of different logs do not add up to one.
 		return slices.ContainsFunc(c.covered, func(by span) bool { return by.from <= s.from && s.to <= by.to })

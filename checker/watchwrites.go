@@ -46,7 +46,7 @@ func (c *watchCheck) checkWrites(h History) {
 		place, isLogged := places[op]
 		if isLogged && place < before {
 			claim := fmt.Sprintf("%s was called after another change had happened, but is before it in the log:\n"+
-				"  %v\n  %v", op.cited(), log[place], log[before])
+				"  %v\n  %v", op.label(), log[place], log[before])
 			c.report(LoggedWrites, max(log[place].At, log[before].At), claim, op, log[before].write)
 		}
 
@@ -55,9 +55,9 @@ func (c *watchCheck) checkWrites(h History) {
 			continue
 		}
 		after := sort.Search(len(log), func(i int) bool { return called[i] > by.Return })
-		if before < after && after < len(log) && c.lacks(log[:after+1], before, op) {
+		if before < after && after < len(log) && c.isMissingFromLog(log[:after+1], before, op) {
 			claim := fmt.Sprintf("%s: %s had taken effect, but the log lacks it\n  and has the later write %v",
-				LostWrite, op.cited(), log[after])
+				LostWrite, op.label(), log[after])
 			c.report(LoggedWrites, log[after].At, claim, op, by, log[after].by).Anomaly = LostWrite
 		}
 	}
@@ -104,7 +104,7 @@ func (c *watchCheck) checkReads(h History, log []entry) {
 		next, isReplaced := successors[Change{Key: op.Input.Key, Value: op.Output.Value}]
 		if op.Input.Kind == Get && op.Outcome == Done && isReplaced && next.write.Return < op.Call {
 			claim := fmt.Sprintf("%s has returned %q, but the log had replaced this value by\n  %v",
-				op.cited(), op.Output.Value, next)
+				op.label(), op.Output.Value, next)
 			c.report(LoggedWrites, max(op.Return, next.At), claim, next.write, next.by, &h[i]).Anomaly = StaleRead
 		}
 	}
@@ -178,7 +178,7 @@ func (c *watchCheck) checkDisputed(writes map[Change]*Operation) {
 
 // isPossible reports whether a write, which may be nil, can have made a change.
 func isPossible(s sighting, write *Operation) bool {
-	return write != nil && write.Call <= s.At && write.Outcome != NeverHappened && !write.isRefused()
+	return write != nil && write.Call <= s.At && write.Outcome != NeverHappened && !write.isFailedSwap()
 }
 
 func (c *watchCheck) reportImpossible(s sighting, write *Operation) {
@@ -186,12 +186,12 @@ func (c *watchCheck) reportImpossible(s sighting, write *Operation) {
 		c.report(LoggedWrites, s.At, fmt.Sprint("no client has made the write ", s), s.by)
 		return
 	}
-	claim := fmt.Sprintf("%s was refused, but the log has %v", write.cited(), s)
+	claim := fmt.Sprintf("%s was refused, but the log has %v", write.label(), s)
 	c.report(LoggedWrites, s.At, claim, write, s.by)
 }
 
 func (c *watchCheck) reportRepeated(write *Operation, earlier, later sighting) {
-	claim := fmt.Sprintf("%s has two positions:\n  %v\n  %v", write.cited(), earlier, later)
+	claim := fmt.Sprintf("%s has two positions:\n  %v\n  %v", write.label(), earlier, later)
 	c.report(WriteOnce, max(earlier.At, later.At), claim, write, earlier.by, later.by)
 }
 
@@ -208,7 +208,7 @@ func effectsIn(h History) map[*Operation]*Operation {
 	effects := map[*Operation]*Operation{}
 	for i, op := range h {
 		isWrite := op.Input.Kind.overwrites() || op.Input.Kind == CompareAndSet
-		if !isWrite || op.isRefused() {
+		if !isWrite || op.isFailedSwap() {
 			continue
 		}
 		switch by := read[Change{Key: op.Input.Key, Value: op.Input.Value}]; {
@@ -221,9 +221,10 @@ func effectsIn(h History) map[*Operation]*Operation {
 	return effects
 }
 
-// lacks reports whether a write is certainly missing between an entry, or -1, and the last one. A delete needs no entry
-// unless its key existed during all that time.
-func (c *watchCheck) lacks(log []entry, before int, write *Operation) bool {
+// isMissingFromLog reports whether a write is certainly absent between log[before] and the last entry. A before of -1
+// stands for the start of the log. Deleting an absent key need not be logged, so a delete counts as missing only if its
+// key existed throughout.
+func (c *watchCheck) isMissingFromLog(log []entry, before int, write *Operation) bool {
 	if write.Input.Kind == Delete {
 		hasKey := func(e entry) bool { return e.Key == write.Input.Key }
 		if slices.ContainsFunc(log[before+1:], func(e entry) bool { return hasKey(e) && e.write == nil }) {

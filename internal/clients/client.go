@@ -85,8 +85,8 @@ func (cl *Client) PutTo(server int, key, value string) (ok bool) {
 	return ok
 }
 
-// DoAt tries an operation once, at one server, which need not be leader. The client of a service chooses its servers
-// itself, so it ignores the server. If the system lacks the operation, another one replaces it.
+// DoAt tries an operation once, at one server, which need not be the leader. The client of a service chooses its
+// servers itself, so it ignores the server. An operation that the system does not support is replaced by a similar one.
 func (cl *Client) DoAt(server int, input checker.Input) (output checker.Output, ok bool) {
 	cl.Step() // An operation that began at the instant at which another one ends would count as concurrent with it.
 	input = cl.adapt(input)
@@ -183,7 +183,7 @@ func (cl *Client) Between(low, high time.Duration) time.Duration {
 	return time.Duration(float64(low) * math.Pow(float64(high)/float64(low), cl.Rand.Float64()))
 }
 
-// Step moves the client to a virtual instant of its own, after a random delay of less than a millisecond.
+// Step sleeps for a random time below a millisecond, and returns at a virtual instant at which no other goroutine runs.
 func (cl *Client) Step() { cl.pool.sim.Sleep(time.Duration(cl.Rand.IntN(int(time.Millisecond)))) }
 
 // Sleep lets virtual time pass. Clients that would wake at the same instant wake in the order of their IDs.

@@ -92,7 +92,7 @@ func CallsOfClient(client serviceiface.Client) Calls {
 	return calls
 }
 
-// CallsOfConnection returns the operations of a connection to a whole program.
+// CallsOfConnection returns the operations of a connection to a program.
 func CallsOfConnection(conn programiface.Connection) Calls {
 	calls := Calls{}
 	if conn.Get != nil {

@@ -72,7 +72,7 @@ type Real interface {
 	io.Seeker
 }
 
-// Adopt records the differences to a real file as writes. It is for changes whose data no system call shows, such as
+// Adopt records the differences to a real file as writes. It is for changes whose data no syscall shows, such as
 // those of mapped memory. It changes the offset of the real file.
 func (f *File) Adopt(real Real, by Caller) error {
 	size, err := real.Seek(0, io.SeekEnd)

@@ -36,10 +36,10 @@ type Caller interface{ String() string }
 
 // A Disk has the files of one computer.
 type Disk struct {
-	root    *File
-	journal []change // metadata changes that are not yet durable, oldest first
-	forced  int      // number of changes that precede journal[0]
-	kills   int      // number of calls to Kill
+	root      *File
+	journal   []change // metadata changes that are not yet durable, oldest first
+	committed int      // number of changes that precede journal[0]
+	kills     int      // number of calls to Kill
 }
 
 // A change of names, or of the length of a file, is atomic. A file system writes these changes to its journal.
@@ -55,7 +55,7 @@ type change struct {
 // An origin says who made a change.
 type origin struct {
 	caller Caller
-	kills  int // of the disk at that time
+	kills  int // Disk.kills when the change was made; a smaller value means an earlier process
 }
 
 // A name is an entry in a directory.
@@ -243,20 +243,20 @@ func (d *Disk) change(op Op, f *File, from, to name, by Caller) {
 	f.touch(fsyncOnly)
 }
 
-// position returns the number of all changes.
-func (d *Disk) position() int { return d.forced + len(d.journal) }
+// position returns the current journal position, which is the number of metadata changes ever made.
+func (d *Disk) position() int { return d.committed + len(d.journal) }
 
-// force makes the changes up to a position durable.
-func (d *Disk) force(position int) {
-	if position > d.forced {
-		d.journal = d.journal[position-d.forced:]
-		d.forced = position
+// commitJournal makes the metadata changes up to a journal position durable.
+func (d *Disk) commitJournal(position int) {
+	if position > d.committed {
+		d.journal = d.journal[position-d.committed:]
+		d.committed = position
 	}
 }
 
 // SyncAll records a sync of the whole file system, as by syncfs.
 func (d *Disk) SyncAll() {
-	d.force(d.position())
+	d.commitJournal(d.position())
 	for _, f := range d.All() {
 		f.Sync()
 	}
@@ -266,9 +266,9 @@ func (d *Disk) SyncAll() {
 // written. What was not synced stays so, and a later power loss can destroy it.
 func (d *Disk) Kill() { d.kills++ }
 
-// PowerLoss ends the process that uses the disk, and destroys some of the changes that were not synced. The random
-// numbers decide which. It spares the changes in the list, which has values of [Loss.Op] from an equal power loss.
-// Without random numbers, it spares all.
+// PowerLoss ends the process that uses the disk, destroys a random part of the unsynced changes, and returns what was
+// lost. The changes in spared survive; they are values of [Loss.Op] from an earlier replay of the same power loss. If r
+// is nil, all changes survive.
 func (d *Disk) PowerLoss(r *rand.Rand, spared ...Op) (losses []Loss) {
 	// A prefix of the journal survives. The remaining changes are undone, newest first.
 	kept := randomCutoff(r, len(d.journal))
@@ -292,8 +292,8 @@ func (d *Disk) PowerLoss(r *rand.Rand, spared ...Op) (losses []Loss) {
 		c.from.set(c.file)
 	}
 
-	survived := d.forced + kept
-	d.forced = d.position()
+	survived := d.committed + kept
+	d.committed = d.position()
 	d.journal = nil
 
 	// Each file that still has a name keeps some of its unsynced writes.
@@ -328,7 +328,8 @@ func (c change) rule() Rule {
 	return NeedsDirectorySync
 }
 
-// randomCutoff returns a number up to n, often one of both ends. Without random numbers, it returns n.
+// randomCutoff returns how many of n changes survive: none, all or a uniform choice, with equal probability. If r is
+// nil, it returns n.
 func randomCutoff(r *rand.Rand, n int) int {
 	if r == nil {
 		return n

@@ -11,7 +11,7 @@ import (
 const (
 	// PageSize is the number of bytes that the kernel writes as a whole.
 	PageSize   = 4096
-	sectorSize = 512 // is written by the disk as a whole
+	sectorSize = 512 // the number of bytes that the disk writes atomically
 )
 
 // A File is a file, a directory or a symbolic link. It stays the same when its names change.
@@ -25,19 +25,19 @@ type File struct {
 	entries map[string]*File // not nil for a directory
 	target  string           // not empty for a symbolic link
 
-	cached  content // what a process reads
-	length  int64   // length that a process sees, in bytes
-	durable content // what the file has without its writes
-	synced  int64   // the length of durable
-	writes  []write // since the last sync
+	cached        content // the page cache, which is what a process reads
+	length        int64   // length that a process sees, in bytes
+	durable       content // the content on the disk, without the unsynced writes
+	durableLength int64   // the length of durable
+	writes        []write // the unsynced writes, oldest first
 
 	failure  Rule   // why some writes have failed, or 0
 	failedBy Caller // the latest call that failed
-	renamed  bool   // since the first write
+	renamed  bool   // The file was renamed while it had unsynced writes.
 
-	// fsync forces the journal up to one position, fdatasync up to another.
-	fsync     int
-	fdatasync int
+	// These are the journal positions up to which an fsync and an fdatasync of the file commit the journal.
+	fsyncPosition     int
+	fdatasyncPosition int
 }
 
 // content has the pages of a file by their numbers. A page without an entry has zeros.
@@ -74,8 +74,8 @@ type write struct {
 	failed bool   // A sync reported an error, and later ones do not write this again.
 
 	// A truncation or an allocation is in the journal.
-	position int   // journal position of the resize; 0 for an ordinary write
-	shared   int64 // the smaller one of the old and the new length
+	position  int   // journal position of the resize; 0 for an ordinary write
+	minLength int64 // the smaller one of the old and the new length
 }
 
 // Path returns the latest path of the file, also after its removal.
@@ -112,12 +112,12 @@ const (
 	fsyncOnly = false
 )
 
-// touch records that the latest change in the journal is about this file. fdatasync writes only the changes that
-// a reader of the file needs.
+// touch makes the next fsync of the file commit the journal up to its current position. If needed is true, the change
+// is needed to read the file's data, so fdatasync commits it too.
 func (f *File) touch(needed bool) {
-	f.fsync = f.disk.position()
+	f.fsyncPosition = f.disk.position()
 	if needed {
-		f.fdatasync = f.fsync
+		f.fdatasyncPosition = f.fsyncPosition
 	}
 }
 
@@ -167,7 +167,7 @@ func (f *File) Resize(length int64, by Caller) {
 	}
 
 	shared := min(length, f.length)
-	f.writes = append(f.writes, write{origin: from, at: length, position: f.disk.position(), shared: shared})
+	f.writes = append(f.writes, write{origin: from, at: length, position: f.disk.position(), minLength: shared})
 	if length < f.length {
 		f.cached.cut(length)
 	}
@@ -175,24 +175,24 @@ func (f *File) Resize(length int64, by Caller) {
 	f.length = length
 }
 
-// pageEnd returns the length of the pages that a number of bytes needs.
+// pageEnd rounds a length up to a multiple of PageSize.
 func pageEnd(length int64) int64 { return (length + PageSize - 1) / PageSize * PageSize }
 
 // Room returns how many bytes fit at an offset if the disk is full. Only the pages of the file have room.
 func (f *File) Room(at int64) int64 { return max(pageEnd(f.length)-at, 0) }
 
 // Sync records an fsync of a file or directory.
-func (f *File) Sync() { f.sync(f.fsync, 0, math.MaxInt64) }
+func (f *File) Sync() { f.sync(f.fsyncPosition, 0, math.MaxInt64) }
 
 // SyncData records an fdatasync. It keeps only those changes of names that a reader of the content needs.
-func (f *File) SyncData() { f.sync(f.fdatasync, 0, math.MaxInt64) }
+func (f *File) SyncData() { f.sync(f.fdatasyncPosition, 0, math.MaxInt64) }
 
-// SyncRange records an msync, or the sync of a write with O_SYNC or O_DSYNC. It is an fsync or an fdatasync that writes
-// only the pages with some bytes.
+// SyncRange records an msync, or the implicit sync of a write with O_SYNC or O_DSYNC. It acts like fsync, or like
+// fdatasync if onlyData is set, but writes only the pages that overlap the given range.
 func (f *File) SyncRange(at, length int64, onlyData bool) {
-	position := f.fsync
+	position := f.fsyncPosition
 	if onlyData {
-		position = f.fdatasync
+		position = f.fdatasyncPosition
 	}
 
 	f.sync(position, at-at%PageSize, pageEnd(at+length))
@@ -200,7 +200,7 @@ func (f *File) SyncRange(at, length int64, onlyData bool) {
 
 // sync makes the length durable, the content between two offsets, and the journal up to a position.
 func (f *File) sync(position int, from, to int64) {
-	f.disk.force(position)
+	f.disk.commitJournal(position)
 	left := f.writes[:0]
 	for _, w := range f.writes {
 		isOutsideRange := w.data != nil && !w.tail && (w.at < from || w.at >= to)
@@ -208,7 +208,7 @@ func (f *File) sync(position int, from, to int64) {
 			left = append(left, w)
 			continue
 		}
-		for i := 0; w.data == nil && w.at < f.synced && i < len(left); i++ { // The truncation also cuts these.
+		for i := 0; w.data == nil && w.at < f.durableLength && i < len(left); i++ { // The truncation also cuts these.
 			left[i].data = left[i].data[:min(max(w.at-left[i].at, 0), int64(len(left[i].data)))]
 		}
 		f.apply(w)
@@ -244,11 +244,11 @@ func (f *File) apply(w write) {
 		return
 	}
 
-	if w.at < f.synced {
+	if w.at < f.durableLength {
 		f.durable.cut(w.at)
 	}
 
-	f.synced = w.at
+	f.durableLength = w.at
 }
 
 // losePower applies the unsynced writes that outlast a power loss, given that the journal survived up to position, and
@@ -275,7 +275,7 @@ func (f *File) losePower(r *rand.Rand, position int) (loss Loss) {
 			}
 		}
 		if w.position > position {
-			lostFrom = min(lostFrom, pageEnd(w.shared))
+			lostFrom = min(lostFrom, pageEnd(w.minLength))
 		}
 		possible := w.at < lostFrom && (w.data != nil || lostFrom == math.MaxInt64)
 		isResize := w.position > 0
@@ -297,7 +297,7 @@ func (f *File) losePower(r *rand.Rand, position int) (loss Loss) {
 	}
 
 	if first != nil {
-		loss.Lost = max(loss.Lost, min(loss.Unsynced, f.length-f.synced))
+		loss.Lost = max(loss.Lost, min(loss.Unsynced, f.length-f.durableLength))
 		loss.Caller = first.caller
 		loss.Killed = first.kills < f.disk.kills
 		loss.Rule = NeedsFileSync
@@ -315,9 +315,9 @@ func (f *File) losePower(r *rand.Rand, position int) (loss Loss) {
 
 // dropCache discards everything that is not durable, as a reboot does.
 func (f *File) dropCache() {
-	f.durable.cut(f.synced)
+	f.durable.cut(f.durableLength)
 	f.cached = content{}
-	f.length = f.synced
+	f.length = f.durableLength
 	f.writes = nil
 	f.failure = 0
 	f.renamed = false

@@ -24,13 +24,16 @@ type system struct{ Setup }
 
 func (s system) Describe() raftiface.Implementation { return s.Implementation() }
 
-// CanOmit returns false, because a run takes seconds.
+// CanOmit returns false: a run of a program takes seconds, which is too slow to search for the cause of a failure by
+// rerunning the scenario with some faults omitted.
 func (system) CanOmit() bool { return false }
 
+// Play runs a scenario with one seed. The determinism check compares the syscalls that the supervisor logs, so a
+// scenario runs twice only if the servers run under the supervisor.
 func (s system) Play(t *testing.T, sc scenario.Scenario, config sim.Config) *rules.Result {
 	r := runner{setup: s.Setup, config: sc.Configure(config), steps: sc.Program}
-	r.setup.StartsOld = sc.StartsOld
-	if sc.RunsTwice && s.IsNative() {
+	r.setup.StartsWithOldVersion = sc.StartsOld
+	if sc.RunsTwice && s.RunsUnderSupervisor() {
 		return r.runTwice(t)
 	}
 	result, _ := r.run(t)
@@ -49,6 +52,8 @@ type runner struct {
 // supervised processes.
 func (r runner) run(t *testing.T) (*rules.Result, []machine.Call) {
 	config := r.simConfig()
+	// A process that computes without blocking stops virtual time. It gets half of the watchdog's real-time limit, so
+	// that the failure can name the process before the watchdog abandons the run.
 	idleTimeout := config.Limits.Timeout / 2
 	machines, err := machine.NewCluster(machine.Config{
 		Servers:   config.Replicas,
@@ -69,11 +74,13 @@ func (r runner) run(t *testing.T) (*rules.Result, []machine.Call) {
 	// Only one goroutine or process runs at a time, so further CPUs would be woken in vain.
 	previousProcs := runtime.GOMAXPROCS(1)
 	defer runtime.GOMAXPROCS(previousProcs)
-	if r.setup.IsNative() {
+	if r.setup.RunsUnderSupervisor() {
 		unpin := machine.Pin()
 		defer unpin()
 	}
 
+	// InitialSize comes from the scenario's own configuration, r.config, because simConfig sets Members to 1 for a
+	// program whose servers join one by one.
 	p := connect(config, servers.Config{
 		Program:     r.setup,
 		Machines:    machines,
@@ -89,12 +96,12 @@ func (r runner) run(t *testing.T) (*rules.Result, []machine.Call) {
 func (r runner) simConfig() sim.Config {
 	config := r.config
 	config.Implementation = r.setup.Implementation()
-	config.Implementation.MayLeak = true
-	if r.setup.Joins { // The protocol invariants see a cluster that grows from one member.
+	config.Implementation.MayLeak = true // The servers are other processes, so they cannot leak goroutines here.
+	if r.setup.Joins {                   // The protocol invariants see a cluster that grows from one member.
 		config.Members = 1
 	}
 
-	// The simulated disks are in this process. They count twice, because half of the limit is for garbage.
+	// The simulated disks are in this process's heap. They count twice, to leave headroom for the garbage collector.
 	if config.Limits.Memory > 0 {
 		const mebibyte = 1 << 20
 		config.Limits.Memory += 2 * config.Replicas * machine.DiskMemory / mebibyte

@@ -17,16 +17,17 @@ var absentees = [...]struct {
 
 const absentClients = len(absentees)
 
-// generateAbsences returns a schedule in which each absent client writes a key of its own. A further client reads and
-// overwrites these keys meanwhile, so a second execution shows.
+// generateAbsences returns a schedule in which clients are partitioned for minutes after sending a write, and then
+// retry it. Each uses a separate key, which an observer keeps reading and overwriting, so that the history shows if a
+// write is executed twice.
 //
-// Heartbeats make the minutes expensive. So the cluster is small, and only even seeds wait longer than five minutes.
+// Minutes of heartbeats are slow to simulate, so the cluster is small, and only even seeds wait over five minutes.
 func generateAbsences(system System, seed uint64, impl raftiface.Implementation) Schedule {
 	g := newGenerator(system, seed, absenceStream, impl)
 	g.Replicas = sizeFor(impl, 3)
-	outage := g.unscaledSpan(70*time.Second, 2*time.Minute)
+	outage := g.unscaledDuration(70*time.Second, 2*time.Minute)
 	if seed%2 == 0 {
-		outage = g.unscaledSpan(310*time.Second, 6*time.Minute)
+		outage = g.unscaledDuration(310*time.Second, 6*time.Minute)
 	}
 	// Clients have time to find the leader, and each write has its own second.
 	begin := g.scaled(5 * time.Second)
@@ -49,7 +50,7 @@ func generateAbsences(system System, seed uint64, impl raftiface.Implementation)
 		if absentee.kind == checker.Delete { // Only the delete of a key that exists shows.
 			first = checker.Put
 		}
-		operate(g.span(time.Millisecond, time.Second), client, first, client)
+		operate(g.randomDuration(time.Millisecond, time.Second), client, first, client)
 		operate(at-gap/2, client, checker.Get, client)
 		g.add(at, Action{Do: CutOffClient, Count: absentee.request, For: outage})
 		for i := range Moment(2) {
@@ -68,7 +69,7 @@ func generateAbsences(system System, seed uint64, impl raftiface.Implementation)
 	return g.finish()
 }
 
-// unscaledSpan chooses a duration that does not depend on the timing of the implementation.
-func (g *generator) unscaledSpan(low, high time.Duration) Moment {
+// unscaledDuration chooses a duration that does not depend on the timing of the implementation.
+func (g *generator) unscaledDuration(low, high time.Duration) Moment {
 	return Moment(time.Duration(g.logUniform(low, high)).Round(time.Second))
 }

@@ -46,7 +46,7 @@ const (
 	Propose     Kind = "propose"      // starts Count commands of at least Kilobytes KB on a Replica, leader or not
 )
 
-// These kinds are for Rafts and whole programs. A Raft's leader is asked once. A program is asked until it succeeds.
+// These kinds are for Rafts and programs. A Raft's leader is asked once. A program is asked until it succeeds.
 const (
 	Join   Kind = "join"   // makes a Replica a voter; a server of a program begins with an empty disk
 	Remove Kind = "remove" // removes a Replica from the members
@@ -62,7 +62,7 @@ const (
 // time. That request still arrives.
 const CutOffClient Kind = "cut-off-client"
 
-// These kinds are for whole programs. For a program, Crash is a power loss, Shutdown is SIGTERM, and a save is a sync.
+// These kinds are for programs. For a program, Crash is a power loss, Shutdown is SIGTERM, and a save is a sync.
 // Stall delays locks by up to For, until the next Stall.
 const (
 	Kill        Kind = "kill"         // ends the process of a Replica like kill -9
@@ -79,7 +79,7 @@ const (
 	Speed       Kind = "speed"        // lets the clocks of a Replica run at Count percent of the true speed
 )
 
-// These kinds are for whole programs, too. The time of the schedule is paused during all of them except Rest. A run
+// These kinds are for programs, too. The time of the schedule is paused during all of them except Rest. A run
 // that awaits a Replica is not reached if it sees no sync, or if a decoder sees no snapshot.
 const (
 	Load       Kind = "load"        // writes Count new keys, for at most the time For

@@ -209,11 +209,11 @@ func (g *ambusher) round() {
 	g.chooseNetwork()
 
 	if g.freezes > 0 {
-		g.do(Action{Do: Freeze, Count: g.freezes, For: g.span(500*time.Millisecond, 3*time.Second)})
+		g.do(Action{Do: Freeze, Count: g.freezes, For: g.randomDuration(500*time.Millisecond, 3*time.Second)})
 	}
 
 	if g.stalls > 0 {
-		g.do(Action{Do: Stall, Count: g.stalls, For: g.span(500*time.Millisecond, 3*time.Second)})
+		g.do(Action{Do: Stall, Count: g.stalls, For: g.randomDuration(500*time.Millisecond, 3*time.Second)})
 	}
 
 	if g.SnapshotEvery > 0 && g.oneIn(2) { // Then a follower may be ahead of its leader's snapshot, or far behind.
@@ -243,7 +243,8 @@ func (g *ambusher) chooseWriteSizes() {
 func (g *ambusher) chooseNetwork() {
 	g.conditions = conditionsOf(labrpc.Reliable)
 	if g.Seed%2 == 0 && !g.isProgram {
-		d := g.span(300*time.Microsecond, pick(g, 10*time.Millisecond, 10*time.Millisecond, 80*time.Millisecond))
+		maxJitter := pick(g, 10*time.Millisecond, 10*time.Millisecond, 80*time.Millisecond)
+		d := g.randomDuration(300*time.Microsecond, maxJitter)
 		g.conditions = &Conditions{Delay: d / 4, Jitter: d, Duplicate: pick(g, 0, 0.1)}
 		if g.oneIn(3) {
 			g.conditions.Duplicate = 0.3

@@ -6,7 +6,7 @@ import (
 	"github.com/raftcheck/raftcheck/internal/sim"
 )
 
-// catchUp returns a schedule for a whole program. In each round a server is unavailable until it needs a snapshot, and
+// catchUp returns a schedule for a program. In each round a server is unavailable until it needs a snapshot, and
 // is hit while it catches up. Syncs divide the installation into steps, and each round hits one sync later.
 //
 // A second snapshot would repair what the first one has destroyed. So with odd seeds the clients pause, and the leader
@@ -24,7 +24,7 @@ func (g *generator) catchUp() Schedule {
 	hit := hits[g.Seed%uint64(len(hits))]
 	isQuiet := g.Seed%2 == 1
 	longRound := 1 + g.rand.IntN(rounds-1)
-	at := g.span(time.Second, 2*time.Second)
+	at := g.randomDuration(time.Second, 2*time.Second)
 	hasLongOutages := g.Seed%5 == 3
 	g.Clients = 3
 	for round := 1; round <= rounds; round++ {
@@ -42,11 +42,11 @@ func (g *generator) catchUp() Schedule {
 		if isQuiet || isLong {
 			g.add(at, Action{Do: Rest})
 		}
-		at += g.span(time.Second, 2*time.Second)
+		at += g.randomDuration(time.Second, 2*time.Second)
 		if isLong { // Some programs take snapshots by a timer.
 			at += g.longOutage()
 			g.add(at, Action{Do: Write, Count: g.Replicas})
-			at += g.span(time.Second, 2*time.Second)
+			at += g.randomDuration(time.Second, 2*time.Second)
 		}
 		at = g.reconnectVictim(at)
 		if g.ValueBytes > 0 || g.Seed%5 == 0 {
@@ -57,7 +57,7 @@ func (g *generator) catchUp() Schedule {
 			g.addOn(at, Kill, Leader)
 		}
 		g.add(at, Action{Do: Probe})
-		at += g.span(100*time.Millisecond, 500*time.Millisecond)
+		at += g.randomDuration(100*time.Millisecond, 500*time.Millisecond)
 	}
 
 	if hasLongOutages {
@@ -73,7 +73,7 @@ func (g *generator) healWithoutRestart(at Moment) Moment {
 	g.add(at, Action{Do: Block, Replica: new(Leader), Messages: sim.BlockAll, Earlier: sim.Lose})
 	at += g.longOutage()
 	g.add(at, Action{Do: Write, Count: g.Replicas})
-	at += g.span(time.Second, 2*time.Second)
+	at += g.randomDuration(time.Second, 2*time.Second)
 	g.add(at, Action{Do: Unblock, Earlier: sim.Lose})
 	return g.add(at, Action{Do: Probe})
 }
@@ -82,7 +82,7 @@ func (g *generator) healWithoutRestart(at Moment) Moment {
 // disk is slow, and its connections are new. Old ones might still deliver the entries that it lacks.
 func (g *generator) reconnectVictim(at Moment) Moment {
 	g.restartAll(at)
-	at += g.span(200*time.Millisecond, 500*time.Millisecond)
+	at += g.randomDuration(200*time.Millisecond, 500*time.Millisecond)
 	g.addOn(at, Reset, Victim)
 	g.add(at, Action{Do: SlowStorage, Replica: new(Victim), For: Moment(20 * time.Millisecond)})
 	return g.add(at, Action{Do: Unblock, Earlier: sim.Lose})
@@ -91,7 +91,8 @@ func (g *generator) reconnectVictim(at Moment) Moment {
 // A catchUpFault is a fault while the victim catches up. It comes later in each round.
 type catchUpFault func(g *generator, at Moment, round int)
 
-// awaitVictim waits long, because a leader backs off from a server that has been unavailable.
+// awaitVictim adds an AwaitSyncs or AwaitData action with the count n, unless n is 0. The timeout is long, because a
+// leader backs off from a server that has been unavailable.
 func (g *generator) awaitVictim(at Moment, kind Kind, n int) {
 	if n > 0 {
 		g.add(at, Action{Do: kind, Replica: new(Victim), Count: n, For: g.scaled(12 * time.Second)})
@@ -127,4 +128,4 @@ func (g *generator) interruptTransfer(at Moment, round int) {
 }
 
 // longOutage returns a duration after which some programs give up on a peer.
-func (g *generator) longOutage() Moment { return g.unscaledSpan(35*time.Second, 90*time.Second) }
+func (g *generator) longOutage() Moment { return g.unscaledDuration(35*time.Second, 90*time.Second) }

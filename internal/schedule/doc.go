@@ -11,7 +11,7 @@
 //	ambush.go, rounds.go, moves.go     Ambush: faults at specific protocol steps
 //	phases.go                          Ambush during startup, during recovery, and with large data
 //	absence.go                         AbsentClients: clients that retry after a long partition
-//	programs.go, programfaults.go      scenarios and faults for whole programs
+//	programs.go, programfaults.go      scenarios and faults for programs
 //	operations.go, catchup.go          their workloads, maintenance, membership changes and snapshot transfers
 //	reduce.go                          the search for a smaller failing schedule
 package schedule

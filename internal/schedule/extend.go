@@ -10,10 +10,16 @@ import (
 	"github.com/raftcheck/raftcheck/raftiface"
 )
 
-// The functions in this file add to a schedule what only some seeds or implementations need.
+// The functions in this file add the optional parts of a Swarm schedule. Most of the rare parts are selected by a
+// residue of the seed rather than at random, so that a short range of consecutive seeds is sure to include them. Large
+// commands, hung disks and idle periods have disjoint residues.
 
-// extend returns a copy of the schedule that add has extended. add has its own random source, so the rest of the
-// schedule stays the same.
+// unscaled is the scale for durations that do not depend on the implementation's election timeout.
+const unscaled = 1
+
+// extend returns a copy of the schedule that add has extended. The generator that add receives uses the given PCG
+// stream, so it does not affect the random choices for the rest of the schedule. It multiplies its random durations by
+// scale, which is either [generator.scale] of the original generator or unscaled.
 func (s Schedule) extend(stream uint64, scale float64, add func(g *generator)) Schedule {
 	g := &generator{Schedule: s, rand: rand.New(rand.NewPCG(s.Seed, stream)), scale: scale, pace: inProcessPace}
 	g.Actions = slices.Clone(s.Actions)
@@ -22,16 +28,17 @@ func (s Schedule) extend(stream uint64, scale float64, add func(g *generator)) S
 	return g.finish()
 }
 
-// withStalls adds periods in which locks stall, for half of the seeds.
+// withStalls adds periods in which one in 5 to 50 calls of Lock is delayed, for half of the seeds. The delays expose
+// races between the goroutines of a replica.
 func (s Schedule) withStalls() Schedule {
-	return s.extend(stallStream, 1, func(g *generator) {
+	return s.extend(stallStream, unscaled, func(g *generator) {
 		if g.oneIn(2) {
 			return
 		}
-		for at := g.span(time.Millisecond, 3*time.Second); at < g.Length; {
-			duration := g.span(200*time.Millisecond, 8*time.Second)
+		for at := g.randomDuration(time.Millisecond, 3*time.Second); at < g.Length; {
+			duration := g.randomDuration(200*time.Millisecond, 8*time.Second)
 			g.add(at, Action{Do: Stall, Count: []int{5, 10, 20, 50}[g.rand.IntN(4)], For: duration})
-			at += duration + g.span(10*time.Millisecond, 2*time.Second)
+			at += duration + g.randomDuration(10*time.Millisecond, 2*time.Second)
 		}
 	})
 }
@@ -40,8 +47,8 @@ func (s Schedule) withStalls() Schedule {
 // about ten times in a second.
 func (s Schedule) withTransfers(scale float64) Schedule {
 	return s.extend(transferStream, scale, func(g *generator) {
-		first := g.span(10*time.Millisecond, 3*time.Second)
-		for at := first; at < g.Length; at += g.span(5*time.Millisecond, 3*time.Second) {
+		first := g.randomDuration(10*time.Millisecond, 3*time.Second)
+		for at := first; at < g.Length; at += g.randomDuration(5*time.Millisecond, 3*time.Second) {
 			first := g.replica()
 			times := 1
 			pair := []Target{Target(first), Target((first + 1) % g.Replicas)}
@@ -50,17 +57,19 @@ func (s Schedule) withTransfers(scale float64) Schedule {
 			}
 			for n := range times {
 				g.add(at, Action{Do: Transfer, Replica: &pair[n%2]})
-				at += g.span(20*time.Millisecond, 200*time.Millisecond)
+				at += g.randomDuration(20*time.Millisecond, 200*time.Millisecond)
 			}
 		}
 	})
 }
 
-// withMembershipChanges adds membership changes that the implementation supports, some in quick succession.
+// withMembershipChanges adds the kinds of membership changes that the implementation supports, some in quick
+// succession: a whole new configuration (Change, whose two groups are the voters and the learners), a new learner
+// (Learn), a removal, or a new voter (Join).
 func (s Schedule) withMembershipChanges(scale float64, features raftiface.Features) Schedule {
 	return s.extend(membershipStream, scale, func(g *generator) {
-		first := g.span(10*time.Millisecond, 2*time.Second)
-		for at := first; at < g.Length; at += g.span(5*time.Millisecond, 700*time.Millisecond) {
+		first := g.randomDuration(10*time.Millisecond, 2*time.Second)
+		for at := first; at < g.Length; at += g.randomDuration(5*time.Millisecond, 700*time.Millisecond) {
 			replica := Target(g.replica())
 			switch n := g.rand.IntN(10); {
 			case n < 2 && features.JointConsensus:
@@ -90,8 +99,9 @@ func sorted(list []int) []int {
 	return list
 }
 
-// withPinnedReaders adds a client for each replica. It reads only from this replica, after a fault that may
-// replace a leader. So a former leader is asked while others accept writes.
+// withPinnedReaders looks for stale reads. It chooses an action after which a deposed leader may still be running,
+// which rules out crashes, and adds one client per replica that then reads only from that replica. A schedule without
+// such an action stays unchanged.
 func (s Schedule) withPinnedReaders(scale float64) Schedule {
 	return s.extend(readStream, scale, func(g *generator) {
 		begins := slices.DeleteFunc(slices.Clone(s.Actions), func(a Action) bool {
@@ -101,14 +111,14 @@ func (s Schedule) withPinnedReaders(scale float64) Schedule {
 			return
 		}
 		begin := begins[g.rand.IntN(len(begins))].At
-		end := min(g.Length, begin+g.span(500*time.Millisecond, 2*time.Second))
+		end := min(g.Length, begin+g.randomDuration(500*time.Millisecond, 2*time.Second))
 		for replica := range g.Replicas {
-			first := begin + g.span(10*time.Millisecond, 300*time.Millisecond)
-			for at := first; at < end; at += g.span(20*time.Millisecond, 200*time.Millisecond) {
+			first := begin + g.randomDuration(10*time.Millisecond, 300*time.Millisecond)
+			for at := first; at < end; at += g.randomDuration(20*time.Millisecond, 200*time.Millisecond) {
 				key := s.Operations[g.rand.IntN(len(s.Operations))].Key
 				g.Operations = append(g.Operations, Operation{
 					At:      at,
-					Client:  maxWriters + 1 + replica,
+					Client:  maxWriters + 1 + replica, // The writers have the numbers 1 to maxWriters.
 					Replica: &replica,
 					Input:   checker.Input{Kind: checker.Get, Key: key},
 				})
@@ -119,7 +129,7 @@ func (s Schedule) withPinnedReaders(scale float64) Schedule {
 
 // withShutdowns replaces half of the crashes by clean stops, for one seed in three.
 func (s Schedule) withShutdowns() Schedule {
-	return s.extend(shutdownStream, 1, func(g *generator) {
+	return s.extend(shutdownStream, unscaled, func(g *generator) {
 		for i, a := range g.Actions {
 			if a.Do == Crash && s.Seed%3 == 0 && g.oneIn(2) {
 				g.Actions[i].Do = Shutdown
@@ -134,7 +144,7 @@ func (s Schedule) withLargeCommands() Schedule {
 	if s.Seed%4 != 1 {
 		return s
 	}
-	return s.extend(largeCommandStream, 1, func(g *generator) {
+	return s.extend(largeCommandStream, unscaled, func(g *generator) {
 		for range g.intIn(1, 4) {
 			a := Action{Do: Propose, Replica: g.target(), Count: 1, Kilobytes: int(math.Pow(100, g.rand.Float64()))}
 			if g.oneIn(2) {
@@ -146,17 +156,20 @@ func (s Schedule) withLargeCommands() Schedule {
 	})
 }
 
-// withHungDisk lets the disk of a leader hang, for one seed in eight. The last save ends soon after a replica is
-// killed, and before the cluster must commit again.
+// withHungDisk makes the leader's saves take seconds, for one seed in eight. Healing does not shorten a save that has
+// begun, so the delay is bounded: the save must end before the final checks expect progress and look for leaked
+// goroutines.
 func (s Schedule) withHungDisk() Schedule {
 	if s.Seed%8 != 2 {
 		return s
 	}
-	return s.extend(hungDiskStream, 1, func(g *generator) {
+	return s.extend(hungDiskStream, unscaled, func(g *generator) {
 		leader := Leader
 		at := Moment(g.rand.Int64N(int64(g.Length)))
-		g.add(at, Action{Do: SlowStorage, Replica: &leader, For: g.span(time.Second, 10*time.Second)})
+		g.add(at, Action{Do: SlowStorage, Replica: &leader, For: g.randomDuration(time.Second, 10*time.Second)})
 		at += g.outage()
+		// SlowStorage without a duration heals the disk. It goes to every replica, because the leader is only known at
+		// run time, and may have changed by then.
 		for i := range g.Replicas {
 			replica := Target(i)
 			g.add(at, Action{Do: SlowStorage, Replica: &replica})
@@ -164,15 +177,15 @@ func (s Schedule) withHungDisk() Schedule {
 	})
 }
 
-// withIdlePeriod adds up to two minutes in which nothing new happens, for one seed in 32. Faults that have begun
-// go on. Half of the time, no replica reaches another one.
+// withIdlePeriod inserts up to two minutes without actions or operations, for one seed in 32. Active faults stay
+// active. Half of the time, all replicas are also partitioned from each other during that period.
 func (s Schedule) withIdlePeriod() Schedule {
 	if s.Seed%32 != 7 {
 		return s
 	}
-	return s.extend(idleStream, 1, func(g *generator) {
+	return s.extend(idleStream, unscaled, func(g *generator) {
 		begin := Moment(g.rand.Int64N(int64(g.Length)))
-		duration := g.span(20*time.Second, 2*time.Minute)
+		duration := g.randomDuration(20*time.Second, 2*time.Minute)
 		g.Schedule = g.mapTimes(func(at Moment) Moment {
 			if at > begin {
 				at += duration

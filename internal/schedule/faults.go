@@ -5,7 +5,7 @@ import "time"
 // A fault adds the actions that inject a fault at the given time and later heal it. It returns the time of healing.
 type fault func(g *generator, at Moment) (end Moment)
 
-// bounds are those of [generator.duration].
+// bounds is a range for [generator.randomDuration].
 type bounds struct{ low, high time.Duration }
 
 // A pace holds the fault parameters that depend on how fast the system under test is.
@@ -24,15 +24,15 @@ var inProcessPace = pace{
 	saves:   4,
 }
 
-func (g *generator) spanIn(b bounds) Moment { return g.span(b.low, b.high) }
+func (g *generator) randomDurationIn(b bounds) Moment { return g.randomDuration(b.low, b.high) }
 
 // outage chooses the duration of a fault.
 func (g *generator) outage() Moment {
-	return g.spanIn(g.pace.outages[g.rand.IntN(len(g.pace.outages))])
+	return g.randomDurationIn(g.pace.outages[g.rand.IntN(len(g.pace.outages))])
 }
 
 // downtime chooses how long a replica is down.
-func (g *generator) downtime() Moment { return g.span(5*time.Millisecond, 3*time.Second) }
+func (g *generator) downtime() Moment { return g.randomDuration(5*time.Millisecond, 3*time.Second) }
 
 func (g *generator) replica() int { return g.rand.IntN(g.Replicas) }
 
@@ -70,7 +70,7 @@ func (g *generator) heal(at Moment) Moment { return g.add(at, Action{Do: Heal}) 
 // changeNetwork temporarily loses, duplicates and reorders messages, which tests retries and stale replies.
 func (g *generator) changeNetwork(at Moment) Moment {
 	g.add(at, Action{Do: Network, Conditions: g.network()})
-	return g.add(at+g.outage(), Action{Do: Network, Conditions: conditionsOf(g.usual)})
+	return g.add(at+g.outage(), Action{Do: Network, Conditions: conditionsOf(g.baseNetwork)})
 }
 
 // cutOneWay drops either the inbound or the outbound messages of a replica, for one peer or for all. This tests code
@@ -129,16 +129,16 @@ func (g *generator) swizzle(at Moment) (end Moment) {
 				continue
 			}
 			held++
-			at += g.span(100*time.Microsecond, 20*time.Millisecond)
+			at += g.randomDuration(100*time.Microsecond, 20*time.Millisecond)
 			g.add(at, Action{Do: Hold, From: &from, To: &to})
-			when := max(at, release) + g.span(time.Millisecond, 300*time.Millisecond)
+			when := max(at, release) + g.randomDuration(time.Millisecond, 300*time.Millisecond)
 			end = max(end, g.add(when, Action{Do: Release, From: &from, To: &to}))
 		}
 	}
 	return max(end, release)
 }
 
-// stopAndRestart ends some replicas in the same way, and restarts them.
+// stopAndRestart stops some replicas with the action how, such as Crash or Kill, and restarts them later.
 func (g *generator) stopAndRestart(at Moment, how Kind) Moment {
 	for _, victim := range g.victims() {
 		g.addOn(at, how, victim)
@@ -149,8 +149,9 @@ func (g *generator) stopAndRestart(at Moment, how Kind) Moment {
 // crashSome crashes and restarts replicas, which tests that they recover from their persistent state.
 func (g *generator) crashSome(at Moment) Moment { return g.stopAndRestart(at, Crash) }
 
-// setCrashPoints sets a crash point on some replicas. So several may lose an entry that one of them has acknowledged.
-// Sometimes they have just started, so the point is in their recovery.
+// setCrashPoints makes some replicas crash at one of their next maxCount saves or writes, and restarts them later. With
+// several victims, all copies of an entry that was acknowledged too early can be lost. Sometimes the victims are
+// restarted first, so that the crash interrupts their recovery.
 func (g *generator) setCrashPoints(at Moment, maxCount int, kinds ...Kind) Moment {
 	victims := g.victims()
 	duringRecovery := victims[0] != Leader && g.oneIn(4)
@@ -161,7 +162,7 @@ func (g *generator) setCrashPoints(at Moment, maxCount int, kinds ...Kind) Momen
 		}
 		g.add(at, Action{Do: kinds[g.rand.IntN(len(kinds))], Replica: &victim, Count: 1 + g.rand.IntN(maxCount)})
 	}
-	return g.restartAll(at + g.span(100*time.Millisecond, 300*time.Millisecond) + g.outage())
+	return g.restartAll(at + g.randomDuration(100*time.Millisecond, 300*time.Millisecond) + g.outage())
 }
 
 // crashAroundSave crashes replicas just before or after a save, to find state that is acknowledged before it is
@@ -176,10 +177,11 @@ func (g *generator) pauseOne(at Moment) Moment {
 	return g.add(at, a) + a.For
 }
 
-// slowDown makes a part of a replica slow for a time.
+// slowDown delays the disk or the state machine of a random replica, depending on part. The same action without a
+// duration then heals the fault.
 func (g *generator) slowDown(at Moment, part Kind, by bounds) Moment {
 	replica := Target(g.replica())
-	g.add(at, Action{Do: part, Replica: &replica, For: g.spanIn(by)})
+	g.add(at, Action{Do: part, Replica: &replica, For: g.randomDurationIn(by)})
 	return g.addOn(at+g.outage(), part, replica)
 }
 
@@ -195,7 +197,7 @@ func (g *generator) slowApplier(at Moment) Moment {
 func (g *generator) loseCommands(at Moment) Moment {
 	target := g.target()
 	g.add(at, Action{Do: Propose, Replica: target, Count: g.intIn(1, 8)})
-	at += g.span(20*time.Microsecond, 40*time.Millisecond)
+	at += g.randomDuration(20*time.Microsecond, 40*time.Millisecond)
 	if g.oneIn(2) {
 		g.addOn(at, Crash, *target)
 		return g.restartAll(at + g.downtime())
@@ -207,23 +209,23 @@ func (g *generator) loseCommands(at Moment) Moment {
 
 // replaceLeaders repeatedly starts a command on the leader, and crashes or isolates the leader
 // before most others have the command. Earlier leaders return at random times. This is the
-// situation in the paper's Figure 8.
+// scenario in the paper's Figure 8.
 func (g *generator) replaceLeaders(at Moment) Moment {
 	for range g.intIn(2, 7) {
 		g.add(at, Action{Do: Propose, Replica: new(Leader), Count: 1})
-		at += g.span(50*time.Microsecond, 30*time.Millisecond)
+		at += g.randomDuration(50*time.Microsecond, 30*time.Millisecond)
 		if g.oneIn(2) {
 			g.restartAll(at)
 			g.heal(at)
-			at += g.span(50*time.Microsecond, 5*time.Millisecond)
+			at += g.randomDuration(50*time.Microsecond, 5*time.Millisecond)
 		}
 		g.addOn(at, []Kind{Crash, Isolate}[g.rand.IntN(2)], Leader)
-		at += g.span(100*time.Millisecond, 1200*time.Millisecond)
+		at += g.randomDuration(100*time.Millisecond, 1200*time.Millisecond)
 		if g.oneIn(3) {
 			back := Target(g.replica())
 			g.addOn(at, Restart, back)
 			g.addOn(at, Connect, back)
-			at += g.span(time.Millisecond, 300*time.Millisecond)
+			at += g.randomDuration(time.Millisecond, 300*time.Millisecond)
 		}
 	}
 

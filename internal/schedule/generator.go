@@ -12,7 +12,7 @@ import (
 )
 
 // A seed must keep producing the same schedule, so the order of random calls in this package matters. Every call of
-// span consumes a random number, even if its bounds are equal, and all arguments of pick are evaluated.
+// randomDuration consumes a random number, even if its bounds are equal, and all arguments of pick are evaluated.
 
 // These are the PCG streams of the generators. The values are arbitrary. Each optional part of a schedule has its own
 // stream, so that enabling one part does not change the others.
@@ -37,35 +37,36 @@ const resolution = 10 * time.Microsecond
 // A generator builds a random schedule.
 type generator struct {
 	Schedule
-	rand  *rand.Rand
-	scale float64 // the implementation's election time, as a multiple of the default
-	pace  pace
-	usual labrpc.Conditions // of the network between its faults
+	rand        *rand.Rand
+	scale       float64 // the implementation's election time, as a multiple of the default
+	pace        pace
+	baseNetwork labrpc.Conditions // the conditions to restore after a network fault
 }
 
 // newGenerator returns a generator with an empty schedule. Generators with different streams are independent.
 func newGenerator(system System, seed, stream uint64, impl raftiface.Implementation) *generator {
 	return &generator{
-		Schedule: Schedule{System: system, Seed: seed},
-		rand:     rand.New(rand.NewPCG(seed, stream)),
-		scale:    float64(impl.Timing.WithDefaults().Election) / float64(raftiface.DefaultElection),
-		pace:     inProcessPace,
-		usual:    labrpc.Reliable,
+		Schedule:    Schedule{System: system, Seed: seed},
+		rand:        rand.New(rand.NewPCG(seed, stream)),
+		scale:       float64(impl.Timing.WithDefaults().Election) / float64(raftiface.DefaultElection),
+		pace:        inProcessPace,
+		baseNetwork: labrpc.Reliable,
 	}
 }
 
-// span chooses a duration, scaled to the implementation. The logarithm is uniformly distributed, so short
+// randomDuration chooses a duration, scaled to the implementation. The logarithm is uniformly distributed, so short
 // durations are as common as long ones.
-func (g *generator) span(low, high time.Duration) Moment {
+func (g *generator) randomDuration(low, high time.Duration) Moment {
 	return Moment(time.Duration(g.scale * g.logUniform(low, high)).Round(resolution))
 }
 
-// logUniform is like span, but not scaled.
+// logUniform is like randomDuration, but not scaled.
 func (g *generator) logUniform(low, high time.Duration) (nanoseconds float64) {
 	return float64(low) * math.Pow(float64(high)/float64(low), g.rand.Float64())
 }
 
-// add adds an action if the system has it, and returns its time.
+// add appends an action at the given time, and returns that time. It silently drops an action that does not apply to
+// the system under test, which lets all systems share the same generators.
 func (g *generator) add(at Moment, a Action) Moment {
 	a.At = at
 	if actionSpecs[a.Do].appliesTo(g.System) {
@@ -100,8 +101,8 @@ func sizeFor(impl raftiface.Implementation, replicas int) int {
 	})
 }
 
-// scaled returns a fixed duration, scaled to the implementation. Like span, it consumes one random number.
-func (g *generator) scaled(d time.Duration) Moment { return g.span(d, d) }
+// scaled returns a fixed duration, scaled to the implementation. Like randomDuration, it consumes one random number.
+func (g *generator) scaled(d time.Duration) Moment { return g.randomDuration(d, d) }
 
 // oneIn returns true with probability 1/n.
 func (g *generator) oneIn(n int) bool { return g.rand.IntN(n) == 0 }

@@ -7,7 +7,7 @@ import (
 	"github.com/raftcheck/raftcheck/internal/sim"
 )
 
-// randomMove chooses a move.
+// randomMove returns a move with a random subset of the triggers, and with a request, a fault or both.
 func (g *ambusher) randomMove() move {
 	m := move{timeout: g.electionTime(), to: g.role(), victim: g.victim()}
 	rarity := g.intIn(2, 6)
@@ -19,7 +19,7 @@ func (g *ambusher) randomMove() move {
 	}
 
 	if g.oneIn(4) {
-		m.timeout = g.span(time.Millisecond, time.Second)
+		m.timeout = g.randomDuration(time.Millisecond, time.Second)
 	}
 
 	if !g.oneIn(3) {
@@ -53,7 +53,7 @@ func (g *ambusher) victim() Target {
 	return pick(g, Actor, Actor, Actor, Actor, Actor, Actor, Leader, Leader, Leader, Former, Peer, Target(g.replica()))
 }
 
-// addMove adds a move.
+// addMove adds a wait for the move's triggers, followed by its request and its fault.
 func (g *ambusher) addMove(m move) {
 	g.await(m.timeout, m.on...)
 	g.addMoveNow(m)
@@ -62,7 +62,7 @@ func (g *ambusher) addMove(m move) {
 // request adds any request.
 func (g *ambusher) request() { pick(g, g.requests...)(g.role()) }
 
-// addMoveNow adds a move without its trigger.
+// addMoveNow adds the request and the fault of a move without waiting for its triggers.
 func (g *ambusher) addMoveNow(m move) {
 	if m.request != nil {
 		m.request(m.to)
@@ -79,6 +79,7 @@ func (g *ambusher) addMoveNow(m move) {
 	}
 }
 
+// chooseFaults chooses the faults of this seed, and their weights.
 func (g *ambusher) chooseFaults() {
 	g.faults = slices.Concat(
 		slices.Repeat([]func(move){g.block(sim.BlockAll)}, 8),
@@ -109,14 +110,16 @@ func (g *ambusher) restart() {
 // block returns the fault that blocks some messages of the victims.
 func (g *ambusher) block(kind sim.BlockKind) func(move) {
 	return func(m move) {
-		g.do(Action{Do: Block, Replica: &m.victim, With: unlessNone(m.with), Messages: kind, Earlier: m.earlier})
+		g.do(Action{Do: Block, Replica: &m.victim, With: cloneOrNil(m.with), Messages: kind, Earlier: m.earlier})
 		g.restart()
 	}
 }
 
-func unlessNone(list []int) []int { return append([]int(nil), list...) }
+// cloneOrNil copies a list. An empty list becomes nil, as it does when a schedule is encoded and decoded.
+func cloneOrNil(list []int) []int { return append([]int(nil), list...) }
 
-// healFault ends the fault.
+// healFault ends the current block and restarts the crashed replicas. It is listed among the faults, so that some moves
+// heal the cluster.
 func (g *ambusher) healFault(m move) {
 	g.do(Action{Do: Unblock, Earlier: m.earlier})
 	g.restart()
@@ -153,7 +156,7 @@ func (g *ambusher) shutDown(m move) {
 
 // pause stops the victim for a time. The previous fault stays active.
 func (g *ambusher) pause(m move) {
-	g.do(Action{Do: Pause, Replica: &m.victim, For: g.span(100*time.Millisecond, time.Second)})
+	g.do(Action{Do: Pause, Replica: &m.victim, For: g.randomDuration(100*time.Millisecond, time.Second)})
 }
 
 // crashAtSave sets a crash point. The previous fault stays active.
@@ -163,6 +166,7 @@ func (g *ambusher) crashAtSave(m move) {
 	g.isDown = true
 }
 
+// chooseRequests chooses the requests of this seed, and their weights, among those that the implementation supports.
 func (g *ambusher) chooseRequests() {
 	g.requests = slices.Repeat([]func(Target){g.write}, 6)
 	g.requests = append(g.requests, sometimes(g, 1, g.slowService)...)
@@ -197,7 +201,7 @@ func (g *ambusher) read(Target) { g.do(Action{Do: Read}) }
 func (g *ambusher) transfer(to Target) { g.doOn(Transfer, pick(g, to, Voter)) }
 
 func (g *ambusher) slowService(to Target) {
-	g.do(Action{Do: SlowService, Replica: &to, For: g.span(time.Millisecond, 300*time.Millisecond)})
+	g.do(Action{Do: SlowService, Replica: &to, For: g.randomDuration(time.Millisecond, 300*time.Millisecond)})
 }
 
 func (g *ambusher) changeMembers(to Target) {

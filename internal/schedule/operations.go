@@ -12,7 +12,7 @@ import (
 	"github.com/raftcheck/raftcheck/raftiface/programiface"
 )
 
-// These parts of a schedule are what the users and the operators of a whole program do.
+// These parts of a schedule are what the users and the operators of a program do.
 
 // withWorkload chooses how the clients behave, and when the administrator acts. A busy client can hide a bug: a watch
 // may repair a state, and a write may flush a buffer. So some seeds are quiet.
@@ -42,8 +42,8 @@ func (s Schedule) withWorkload(p programiface.Program, scenario string) Schedule
 	return g.Schedule
 }
 
-// sometimesStalled returns the faults of a family. In a third of the seeds, goroutines wait before their locks when a
-// process ends. So it ends between two steps that usually follow each other at once.
+// sometimesStalled returns the faults of a family. If they end processes, a third of the seeds delay lock acquisitions
+// first, so that a process can die between two steps that normally follow each other immediately.
 func (g *generator) sometimesStalled(f family) []fault {
 	if !f.endsProcesses || g.rand.IntN(3) > 0 {
 		return f.faults
@@ -52,9 +52,9 @@ func (g *generator) sometimesStalled(f family) []fault {
 	var all []fault
 	for _, one := range f.faults {
 		all = append(all, func(g *generator, at Moment) Moment {
-			longest := g.span(10*time.Millisecond, 100*time.Millisecond)
+			longest := g.randomDuration(10*time.Millisecond, 100*time.Millisecond)
 			g.add(at, Action{Do: Stall, Count: 4 << g.rand.IntN(3), For: longest})
-			return one(g, at+g.span(300*time.Millisecond, 1500*time.Millisecond))
+			return one(g, at+g.randomDuration(300*time.Millisecond, 1500*time.Millisecond))
 		})
 	}
 	return all
@@ -79,16 +79,16 @@ func (g *generator) maintenance(p programiface.Program) Schedule {
 			g.add(at, Action{Do: Admin, Replica: server, Name: name})
 			switch g.rand.IntN(6) {
 			case 0:
-				g.addOn(at+g.span(time.Millisecond, 100*time.Millisecond), Kill, *server)
+				g.addOn(at+g.randomDuration(time.Millisecond, 100*time.Millisecond), Kill, *server)
 			case 1:
 				g.add(at, Action{Do: AfterSave, Replica: server, Count: 1 + g.rand.IntN(g.pace.saves)})
 			default:
 				g.add(at, Action{Do: BeforeWrite, Replica: server, Count: int(g.logUniform(2, 100))})
 			}
-			return g.restartAll(at + g.span(300*time.Millisecond, time.Second))
+			return g.restartAll(at + g.randomDuration(300*time.Millisecond, time.Second))
 		})
 	}
-	return g.inTurn(g.sometimesStalled(family{faults: faults, endsProcesses: true}))
+	return g.sequentialFaults(g.sometimesStalled(family{faults: faults, endsProcesses: true}))
 }
 
 // members returns a schedule with a spare machine. In each round, a server replaces a member during a fault.
@@ -98,10 +98,10 @@ func (g *generator) members(families []family) Schedule {
 	g.Replicas++
 	g.Clients = 2 * g.Replicas
 
-	at := g.span(time.Second, 2*time.Second)
+	at := g.randomDuration(time.Second, 2*time.Second)
 	for round := range rounds {
 		f := families[g.rand.IntN(len(families))]
-		begin := at + g.span(time.Millisecond, time.Second)
+		begin := at + g.randomDuration(time.Millisecond, time.Second)
 		if g.oneIn(2) {
 			at, begin = begin, at
 		}
@@ -111,7 +111,7 @@ func (g *generator) members(families []family) Schedule {
 		at = max(at, healed)
 		if round < rounds-1 {
 			at = g.add(at, Action{Do: Probe, Guarantees: []sim.Guarantee{scenario.Minorities}})
-			at += g.span(time.Second, 2*time.Second)
+			at += g.randomDuration(time.Second, 2*time.Second)
 		}
 	}
 	return g.endAt(at)
@@ -134,10 +134,10 @@ func (g *generator) changeMembers(at Moment, way int) Moment {
 	switch way {
 	case joinThenRemove: // An even number of members splits into halves.
 		g.addOn(at, Join, Outsider)
-		at += g.span(6*time.Second, 8*time.Second)
+		at += g.randomDuration(6*time.Second, 8*time.Second)
 		order := g.rand.Perm(g.Replicas)
 		g.add(at, Action{Do: Partition, Groups: [][]int{order[:g.Replicas/2], order[g.Replicas/2:]}})
-		at = g.heal(at + g.span(4*time.Second, 6*time.Second))
+		at = g.heal(at + g.randomDuration(4*time.Second, 6*time.Second))
 		return g.addOn(at, Remove, old)
 	case destroyThenJoin:
 		g.addOn(at, Destroy, old)
@@ -147,10 +147,10 @@ func (g *generator) changeMembers(at Moment, way int) Moment {
 		g.add(at, Action{Do: Block, Replica: new(Voter), Messages: sim.BlockAll, Earlier: sim.Lose})
 		g.addOn(at, Join, Outsider)
 		g.addOn(at, Remove, Leader)
-		return g.add(at+g.span(12*time.Second, 16*time.Second), Action{Do: Unblock, Earlier: sim.Lose})
+		return g.add(at+g.randomDuration(12*time.Second, 16*time.Second), Action{Do: Unblock, Earlier: sim.Lose})
 	case removeProbeJoin:
 		g.addOn(at, Remove, old)
-		at += g.span(time.Second, 3*time.Second)
+		at += g.randomDuration(time.Second, 3*time.Second)
 		g.add(at, Action{Do: Probe})
 	}
 	return g.addOn(at, Join, Outsider)

@@ -202,7 +202,7 @@ func onLink(change func(s *sim.Sim, from, to int)) actionSpec {
 	return actionSpec{link: true, do: onAll(func(c runningSystem, a Action, _ int) { change(c.Sim, *a.From, *a.To) })}
 }
 
-// onServer returns the spec for a fault that needs only a server of a whole program.
+// onServer returns the spec for a fault that needs only a server of a program.
 func onServer(do func(scenario.Programs, int)) actionSpec {
 	return actionSpec{replica: true, do: onProgram(func(c scenario.Programs, _ Action, server int) { do(c, server) })}
 }

@@ -57,7 +57,7 @@ func (g *ambusher) holdFirstMessages() {
 	g.deliverLate()
 }
 
-// joinLate keeps a replica away from the start. It has no term and no entry when it meets the others.
+// joinLate makes a replica unavailable from the start, so that its log is empty when it first reaches its peers.
 func (g *ambusher) joinLate() {
 	disable := pick(g, g.block(sim.BlockAll), g.crash(Crash))
 	disable(move{victim: Target(g.replica()), earlier: sim.Lose})
@@ -91,7 +91,7 @@ func (g *ambusher) secondOutageRound() {
 	g.advanceLog()
 	g.healFault(m)
 	g.await(g.electionTime()/3+g.transferTime, g.catchUpTriggers()...)
-	g.now += pick(g, 0, 0, g.span(100*time.Microsecond, 200*time.Millisecond), g.transferTime/2)
+	g.now += pick(g, 0, 0, g.randomDuration(100*time.Microsecond, 200*time.Millisecond), g.transferTime/2)
 	m.victim = pick(g, Victim, Victim, Leader)
 	if how := pick(g, Isolate, Isolate, Crash, Block); how == Block {
 		g.block(pick(g, sim.BlockAll, sim.BlockOutbound, sim.BlockEntries))(m)
@@ -100,7 +100,7 @@ func (g *ambusher) secondOutageRound() {
 	}
 
 	g.write(Leader)
-	g.await(g.span(time.Second, 12*time.Second))
+	g.await(g.randomDuration(time.Second, 12*time.Second))
 	if g.oneIn(2) {
 		g.write(Leader)
 	}
@@ -111,8 +111,9 @@ func (g *ambusher) secondOutageRound() {
 // frequentSnapshots is a snapshot interval, in log entries, that a few writes exceed.
 const frequentSnapshots = 5
 
-// planGrowth reports whether the data of this seed grows. A third of these seeds has no snapshots, so that entries pile
-// up. Chance would leave them out of a short run.
+// planGrowth reports whether this seed ends with large data, and if so, sets the snapshot interval. A third of these
+// seeds take no snapshots, so that log entries pile up. The choice uses residues of the seed, because a random choice
+// could miss a case in a short run.
 func (g *ambusher) planGrowth() (grows bool) {
 	isGrowthSeed := g.Seed%7 == 2 || g.Seed%7 == 3
 	if !isGrowthSeed || g.Replicas < 3 {
@@ -144,7 +145,7 @@ func (g *ambusher) grow(maxMessage int) {
 		return
 	}
 
-	g.transferTime = g.span(time.Second, 3*time.Second)
+	g.transferTime = g.randomDuration(time.Second, 3*time.Second)
 	if g.oneIn(4) {
 		g.transferTime /= 4
 	}
@@ -165,8 +166,9 @@ func (g *ambusher) grow(maxMessage int) {
 	g.probe()
 }
 
-// leaveBacklog lets a follower miss a megabyte of entries, or more than one message can have. No snapshot has these
-// values. A link carries the backlog in two seconds, because a call may have all of it.
+// leaveBacklog makes a follower miss over a megabyte of entries or, if maxMessage is not 0, more than fit into one
+// message. The bandwidth is raised until a link carries the backlog in two seconds, because an implementation may send
+// all of it in one RPC.
 func (g *ambusher) leaveBacklog(maxMessage int) {
 	commands := 20
 	commandsPerMessage := 16

@@ -9,7 +9,7 @@ import (
 	"github.com/raftcheck/raftcheck/labrpc"
 )
 
-// These faults need the machines of a whole program.
+// These faults need the machines of a program.
 
 // normalSpeed is the speed of a correct clock, in percent.
 const normalSpeed = 100
@@ -28,7 +28,7 @@ func withWrites(f fault) fault {
 // reset resets connections several times, which tests reconnection and requests with unknown outcomes.
 func (g *generator) reset(at Moment) Moment {
 	for range g.intIn(1, 8) {
-		at = g.addOn(at+g.span(time.Millisecond, 500*time.Millisecond), Reset, *g.target())
+		at = g.addOn(at+g.randomDuration(time.Millisecond, 500*time.Millisecond), Reset, *g.target())
 	}
 	return at
 }
@@ -38,13 +38,13 @@ func (g *generator) reset(at Moment) Moment {
 func (g *generator) pauseWithLatePackets(at Moment) Moment {
 	leader := Leader
 	victim := Victim
-	delay := g.span(5*time.Millisecond, 50*time.Millisecond)
+	delay := g.randomDuration(5*time.Millisecond, 50*time.Millisecond)
 	g.add(at, Action{Do: Network, Conditions: &Conditions{Delay: delay, Jitter: delay / 2}})
 	at = g.add(at+8*delay, Action{Do: Read}) + Moment(g.rand.Int64N(int64(6*delay))).rounded()
 	g.add(at, Action{Do: Block, Replica: &leader, Messages: sim.BlockInbound, Earlier: sim.Deliver})
-	pause := Action{Do: Pause, Replica: &victim, For: g.span(2500*time.Millisecond, 3500*time.Millisecond)}
-	at += g.span(600*time.Millisecond, time.Second)
-	g.add(at, pause) // It is still leader.
+	pause := Action{Do: Pause, Replica: &victim, For: g.randomDuration(2500*time.Millisecond, 3500*time.Millisecond)}
+	at += g.randomDuration(600*time.Millisecond, time.Second)
+	g.add(at, pause) // The victim still believes that it is the leader.
 	g.add(at, Action{Do: Network, Conditions: conditionsOf(labrpc.Reliable)})
 	g.add(at+pause.For*9/10, Action{Do: Write, Count: g.Replicas})
 	at += pause.For
@@ -52,14 +52,16 @@ func (g *generator) pauseWithLatePackets(at Moment) Moment {
 		g.add(at, Action{Do: Read})
 	}
 
-	at += g.span(10*time.Millisecond, 100*time.Millisecond)
+	at += g.randomDuration(10*time.Millisecond, 100*time.Millisecond)
 	g.add(at, Action{Do: Unblock, Earlier: sim.Trickle})
-	return at + g.span(time.Second, 2*time.Second) // The old packets arrive one by one, before a probe.
+	return at + g.randomDuration(time.Second, 2*time.Second) // The old packets arrive one by one, before a probe.
 }
 
-// stall delays lock acquisitions to expose races between goroutines.
+// stall delays lock acquisitions to expose races between goroutines. The second Stall has no duration, which heals the
+// fault.
 func (g *generator) stall(at Moment) Moment {
-	g.add(at, Action{Do: Stall, Count: 4 << g.rand.IntN(6), For: g.span(time.Millisecond, 100*time.Millisecond)})
+	oneIn := 4 << g.rand.IntN(6)
+	g.add(at, Action{Do: Stall, Count: oneIn, For: g.randomDuration(time.Millisecond, 100*time.Millisecond)})
 	return g.add(at+g.outage(), Action{Do: Stall, Count: 1})
 }
 
@@ -67,7 +69,7 @@ func (g *generator) stall(at Moment) Moment {
 func (g *generator) kill(at Moment) Moment {
 	at = g.stopAndRestart(at, Kill)
 	if g.oneIn(3) { // again, during the recovery
-		at = g.stopAndRestart(at+g.span(time.Millisecond, 300*time.Millisecond), Kill)
+		at = g.stopAndRestart(at+g.randomDuration(time.Millisecond, 300*time.Millisecond), Kill)
 	}
 	return at
 }
@@ -75,8 +77,8 @@ func (g *generator) kill(at Moment) Moment {
 // shutdown sends SIGTERM to some servers, which tests their graceful shutdown.
 func (g *generator) shutdown(at Moment) Moment { return g.stopAndRestart(at, Shutdown) }
 
-// flap lets the same servers lose power many times, and then needs each server. Their peers keep running, so what each
-// loss leaves behind there adds up.
+// flap injects many power losses into the same servers, and then checks that any majority is available. Their peers
+// keep running, so resources that a peer leaks for each lost connection add up.
 func (g *generator) flap(at Moment) Moment {
 	servers := g.rand.Perm(g.Replicas)[:1+g.rand.IntN(max(1, g.Replicas-1))]
 	const powerLosses = 10
@@ -86,7 +88,7 @@ func (g *generator) flap(at Moment) Moment {
 		}
 		at = g.restartAll(at)
 		g.add(at, Action{Do: AwaitStartup})
-		at += g.span(200*time.Millisecond, 1500*time.Millisecond)
+		at += g.randomDuration(200*time.Millisecond, 1500*time.Millisecond)
 	}
 	return g.add(at, Action{Do: Probe, Guarantees: []sim.Guarantee{scenario.Minorities}})
 }
@@ -97,19 +99,20 @@ func (g *generator) losePowerAtWrite(at Moment) Moment {
 	return g.setCrashPoints(at, maxWrites, BeforeWrite)
 }
 
-// losePowerAtAck lets all servers lose power when a client has just got its answer. Their disks are a little slow, so a
-// server that answers before its sync has ended has not caught up.
+// losePowerAtAck injects a power loss into all servers just after a write is acknowledged. The disks are slowed down
+// first, so that a server that answers before its fsync has completed loses the write.
 func (g *generator) losePowerAtAck(at Moment) Moment {
-	slow := g.span(10*time.Millisecond, 100*time.Millisecond)
+	slow := g.randomDuration(10*time.Millisecond, 100*time.Millisecond)
 	for server := range Target(g.Replicas) {
 		g.add(at, Action{Do: SlowStorage, Replica: &server, For: slow})
 	}
 
-	g.add(at, Action{Do: Await, For: g.span(10*time.Millisecond, 200*time.Millisecond)}) // drops the earlier triggers
-	g.add(at, Action{Do: Await, On: []sim.Trigger{sim.Acknowledges}, For: g.span(time.Second, 2*time.Second)})
+	// The first wait discards the triggers from before the disks were slow.
+	g.add(at, Action{Do: Await, For: g.randomDuration(10*time.Millisecond, 200*time.Millisecond)})
+	g.add(at, Action{Do: Await, On: []sim.Trigger{sim.Acknowledges}, For: g.randomDuration(time.Second, 2*time.Second)})
 	g.add(at, Action{Do: CrashAll})
 	for server := range Target(g.Replicas) {
-		g.addOn(at, SlowStorage, server)
+		g.addOn(at, SlowStorage, server) // Without a duration, this heals the disk.
 	}
 	return g.restartAll(at + g.downtime())
 }
@@ -119,17 +122,18 @@ func (g *generator) fillDisk(at Moment) Moment {
 	server := Target(g.replica())
 	g.addOn(at, FillDisk, server)
 	// The server may write behind a partial record, before a probe restarts it.
-	return g.addOn(at+g.outage(), FreeDisk, server) + g.span(time.Second, 3*time.Second)
+	return g.addOn(at+g.outage(), FreeDisk, server) + g.randomDuration(time.Second, 3*time.Second)
 }
 
-// failDisk makes a call fail on some servers. A server that goes on as if nothing had happened then loses power.
+// failDisk makes a write or an fsync fail on some servers. A power loss follows, which exposes a server that has
+// ignored the error.
 func (g *generator) failDisk(at Moment) Moment {
 	servers := g.victims()
 	for _, server := range servers {
 		g.add(at, Action{Do: FailDisk, Replica: &server, Count: g.intIn(1, 12)})
 	}
 
-	at += g.span(time.Second, 3*time.Second)
+	at += g.randomDuration(time.Second, 3*time.Second)
 	for _, server := range servers {
 		g.addOn(at, Crash, server)
 	}

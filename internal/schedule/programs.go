@@ -12,7 +12,7 @@ import (
 	"github.com/raftcheck/raftcheck/raftiface/programiface"
 )
 
-// programPace is the pace of a whole program. Its elections take a second or two, and most faults are long enough for
+// programPace is the pace of a program. Its elections take a second or two, and most faults are long enough for
 // one.
 var programPace = pace{
 	outages: append(slices.Repeat([]bounds{{2 * time.Second, 5 * time.Second}}, 3), inProcessPace.outages...),
@@ -87,7 +87,7 @@ var families = []family{
 	},
 }
 
-// programGenerators returns the scenarios for a whole program.
+// programGenerators returns the scenarios for a program.
 func programGenerators(p programiface.Program) (all []randomScenario) {
 	sizes := p.Implementation().Sizes
 	add := func(name, claim string, seeds int, missing string, generate func(seed uint64) Schedule) {
@@ -116,7 +116,7 @@ func programGenerators(p programiface.Program) (all []randomScenario) {
 		}
 		add(f.name, f.claim, seeds, missing, func(seed uint64) Schedule {
 			g := newProgramGenerator(p, seed, f.name, f.needsPeers)
-			return g.inTurn(g.sometimesStalled(f))
+			return g.sequentialFaults(g.sometimesStalled(f))
 		})
 	}
 
@@ -223,21 +223,21 @@ func streamOf(name string) (stream uint64) {
 	return stream
 }
 
-// inTurn returns a schedule in which one fault follows the other. Each kind comes once before any comes again. A probe
-// ends each fault.
-func (g *generator) inTurn(faults []fault) Schedule {
+// sequentialFaults returns a schedule in which one fault follows the other. Each kind comes once before any comes
+// again. A probe ends each fault.
+func (g *generator) sequentialFaults(faults []fault) Schedule {
 	if len(faults) == 0 {
 		g.Length /= 4
 		return g.Schedule
 	}
 
-	at := g.span(300*time.Millisecond, time.Second)
+	at := g.randomDuration(300*time.Millisecond, time.Second)
 	order := g.rand.Perm(len(faults))
 	for i := 0; at < g.Length || i < len(faults); i++ {
 		inject := faults[order[i%len(order)]]
 		end := inject(g, at)
 		g.probeAt(end)
-		at = end + g.span(500*time.Millisecond, 2*time.Second)
+		at = end + g.randomDuration(500*time.Millisecond, 2*time.Second)
 	}
 	return g.endAt(at)
 }
@@ -272,15 +272,15 @@ func (g *generator) swarm(families []family) Schedule {
 	}
 
 	last := Moment(0)
-	for at := g.span(300*time.Millisecond, time.Second); at < g.Length; {
+	for at := g.randomDuration(300*time.Millisecond, time.Second); at < g.Length; {
 		end := chosen[g.rand.IntN(len(chosen))](g, at)
 		last = max(last, end)
 		if g.oneIn(2) {
 			at = g.probeAt(last)
 		}
-		at += g.span(100*time.Millisecond, 4*time.Second)
+		at += g.randomDuration(100*time.Millisecond, 4*time.Second)
 	}
-	return g.endAt(last + g.span(time.Second, 3*time.Second))
+	return g.endAt(last + g.randomDuration(time.Second, 3*time.Second))
 }
 
 // ambush returns a schedule whose faults wait for what clients and disks show, and messages if they are decoded.
@@ -315,7 +315,7 @@ func (g *generator) ambush(p programiface.Program) Schedule {
 // If the members can change, half of the larger clusters replace one on the way.
 func (g *generator) upgrade(canChange bool) Schedule {
 	g.Upgrades = true
-	at := g.span(2*time.Second, 4*time.Second)
+	at := g.randomDuration(2*time.Second, 4*time.Second)
 	order := g.rand.Perm(g.Replicas)
 	changeAt := -1
 	if canChange && g.Replicas >= 3 && g.Seed%2 == 1 {
@@ -331,8 +331,8 @@ func (g *generator) upgrade(canChange bool) Schedule {
 		}
 		g.addOn(at, Upgrade, Target(server))
 		g.addOn(at, Shutdown, Target(server))
-		at = g.probeAt(g.restartAll(at + g.span(100*time.Millisecond, 2*time.Second)))
-		at += g.span(2*time.Second, 4*time.Second)
+		at = g.probeAt(g.restartAll(at + g.randomDuration(100*time.Millisecond, 2*time.Second)))
+		at += g.randomDuration(2*time.Second, 4*time.Second)
 	}
 
 	for server := range g.Replicas {
@@ -341,7 +341,7 @@ func (g *generator) upgrade(canChange bool) Schedule {
 	return g.endAt(g.restartAll(at) + g.scaled(3*time.Second))
 }
 
-// endAt returns the schedule with a last probe, which needs each server.
+// endAt finishes the schedule with a probe that disconnects each server in turn, which shows that all have recovered.
 func (g *generator) endAt(end Moment) Schedule {
 	g.add(end, Action{Do: Probe, Guarantees: []sim.Guarantee{scenario.Minorities}})
 	g.Length = end + Moment(time.Millisecond)

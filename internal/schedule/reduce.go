@@ -156,7 +156,7 @@ func (d *reducer) fewerOperations() {
 	})
 }
 
-// fewerClients makes the values of a whole program short, removes its watchers, and halves its busy clients.
+// fewerClients makes the values of a program short, removes its watchers, and halves its busy clients.
 func (d *reducer) fewerClients() {
 	if candidate := d.best; candidate.ValueBytes > 0 {
 		candidate.ValueBytes = 0
@@ -176,7 +176,8 @@ func (d *reducer) fewerClients() {
 	}
 }
 
-// removeRandom removes parts of a list, first halves, then ever smaller ones.
+// shrinkList tries to remove ranges from a list, first halves, then ever smaller ones. without returns the best
+// schedule so far without the elements in [from, to).
 func (d *reducer) shrinkList(length func() int, without func(from, to int) Schedule) {
 	scenario.ShrinkList(length, func(from, to int) bool {
 		d.try(without(from, to))
@@ -272,7 +273,7 @@ func (s Schedule) halfTime() Schedule {
 	return s.mapTimes(func(at Moment) Moment { return at / 2 })
 }
 
-// mapTimes returns the schedule with other times. They must keep the order.
+// mapTimes returns a copy of the schedule in which each time t is replaced by other(t). The function must be monotonic.
 func (s Schedule) mapTimes(other func(Moment) Moment) Schedule {
 	s.Actions = slices.Clone(s.Actions)
 	s.Operations = slices.Clone(s.Operations)
@@ -288,8 +289,8 @@ func (s Schedule) mapTimes(other func(Moment) Moment) Schedule {
 	return s
 }
 
-// maxMisses is the number of random candidates without improvement, for each part after the first, after which
-// reduceRandomly ends. So the last part stays, even if another seed would fail without it.
+// maxMisses bounds reduceRandomly: it gives up after this many unsuccessful candidates in a row for each action or
+// operation except one. A schedule with a single part is therefore not reduced further.
 const maxMisses = 200
 
 // reduceRandomly removes random parts and also changes the seed. A removed part changes the

@@ -44,7 +44,7 @@ func (g *ambusher) divergeRound() {
 		request()
 		g.await(g.electionTime()/7, pick(g, g.early...))
 		m.fault(m)
-	default: // Some messages of the request get old first.
+	default: // Some messages of the request are held back before the fault, and so arrive stale.
 		g.block(g.partialBlock())(move{victim: Leader, earlier: sim.Deliver})
 		request()
 		g.read(Leader)
@@ -57,16 +57,17 @@ func (g *ambusher) divergeRound() {
 	switch g.rand.IntN(4) {
 	case 0:
 		g.request()
-	case 1, 2: // The old history gets longer than the new one.
+	case 1, 2: // The deposed leader's log grows longer than its successor's.
 		g.do(Action{Do: Write, Count: max(6, g.burst)})
 	}
 
 	g.replaceLeader(m)
 }
 
-// replaceLeader goes on after a move that has cut off the leader.
+// replaceLeader continues a round after the move m has partitioned the leader. It waits for a new leader to commit,
+// makes further requests, and ends the round.
 func (g *ambusher) replaceLeader(m move) {
-	if g.oneIn(4) { // The next leader falls before it has done anything.
+	if g.oneIn(4) { // The next leader is partitioned before it has done anything.
 		g.await(2*g.electionTime(), pick(g, sim.Elected, sim.Elected, sim.SendsEntries))
 		g.request()
 		g.cutOff(move{victim: Leader, earlier: m.earlier})
@@ -87,7 +88,7 @@ func (g *ambusher) replaceLeader(m move) {
 
 	for range g.rand.IntN(3) {
 		g.request()
-		g.await(g.span(time.Millisecond, 30*time.Millisecond))
+		g.await(g.randomDuration(time.Millisecond, 30*time.Millisecond))
 	}
 
 	if g.Replicas > 3 && g.oneIn(4) {
@@ -97,7 +98,7 @@ func (g *ambusher) replaceLeader(m move) {
 	}
 }
 
-// truncate is a fault after which the others can elect a leader.
+// cutOff is the fault that separates the victim from a quorum, so that the other replicas can elect a leader.
 func (g *ambusher) cutOff(m move) {
 	m.with = nil
 	if g.oneIn(4) {
@@ -111,13 +112,14 @@ func (g *ambusher) cutOff(m move) {
 
 // partialBlock chooses a kind of block that lets some messages pass.
 func (g *ambusher) partialBlock() sim.BlockKind {
-	if g.isProgram { // Its streams keep their order.
+	if g.isProgram { // A TCP stream cannot hold back some messages and deliver later ones.
 		return pick(g, sim.BlockInbound, sim.BlockInbound, sim.BlockOutbound)
 	}
 	return pick(g, sim.BlockInbound, sim.BlockInbound, sim.BlockEntries, sim.BlockFirst, sim.BlockFirst)
 }
 
-// lagRound lets a follower miss some requests, or lets its leader miss the replies. Then a fault hits its return.
+// lagRound makes a follower miss some requests, or makes the leader miss its replies. Then either a fault interrupts
+// the follower's catch-up, or the leader is replaced while the follower still lags.
 func (g *ambusher) lagRound() {
 	m := g.randomMove()
 	m.victim = Voter
@@ -183,10 +185,10 @@ func (g *ambusher) interruptCatchUp() {
 	g.endRound()
 }
 
-// catchUpTriggers chooses triggers of a replica that catches up.
+// catchUpTriggers chooses a protocol step that occurs while a replica catches up.
 func (g *ambusher) catchUpTriggers() []sim.Trigger {
 	switch {
-	case len(g.triggers) == len(sim.ExternalTriggers):
+	case len(g.triggers) == len(sim.ExternalTriggers): // Messages are not decoded, so only saves show progress.
 		return []sim.Trigger{sim.Saves}
 	case g.SnapshotEvery == 0 || g.oneIn(4):
 		return []sim.Trigger{pick(g, sim.Rejects, sim.Accepts)}
@@ -277,8 +279,8 @@ func (g *ambusher) repeatRound() {
 
 // endRound waits long enough for any damage to become visible, and then ends the round.
 func (g *ambusher) endRound() {
-	g.await(g.span(20*time.Millisecond, time.Second), sim.FirstCommit)
-	g.await(g.span(time.Millisecond, 100*time.Millisecond))
+	g.await(g.randomDuration(20*time.Millisecond, time.Second), sim.FirstCommit)
+	g.await(g.randomDuration(time.Millisecond, 100*time.Millisecond))
 	if g.oneIn(4) {
 		g.probe(sim.Spare)
 	} else {
@@ -317,11 +319,12 @@ func (g *ambusher) deliverLate() {
 	g.await(g.electionTime() / 50)
 }
 
-// reconnectVictim tries to elect the victim, while its old messages and goroutines still wait.
+// electVictim tries to make the victim the leader while its old messages and goroutines are still held back, and then
+// releases them.
 func (g *ambusher) electVictim() {
 	g.restart()
 	g.do(Action{Do: Unblock, Earlier: sim.Keep})
-	g.await(g.electionTime() / 4) // It catches up.
+	g.await(g.electionTime() / 4) // The victim catches up.
 	if g.features.LeaderTransfer {
 		g.doOn(Transfer, Victim)
 		g.await(g.electionTime()/4, sim.Elected)
@@ -350,7 +353,7 @@ func (g *ambusher) unblock() {
 }
 
 // idlePeriod returns an idle period of over a minute, in which timeouts expire and backoff intervals grow.
-func (g *ambusher) idlePeriod() Moment { return g.span(62*time.Second, 70*time.Second) }
+func (g *ambusher) idlePeriod() Moment { return g.randomDuration(62*time.Second, 70*time.Second) }
 
 // idleAndLoseLeader tests failover after a long idle period.
 func (g *ambusher) idleAndLoseLeader() {
@@ -370,7 +373,7 @@ func (g *ambusher) idleWithoutFollower() {
 // idleWithoutQuorum tests that the cluster recovers promptly after minutes of failed elections.
 func (g *ambusher) idleWithoutQuorum() {
 	g.do(Action{Do: Partition, Groups: g.singletons()})
-	g.write(Leader) // Its client may back off.
+	g.write(Leader) // The client of this write may back off during the outage.
 	g.await(2 * g.idlePeriod())
 	g.block(sim.BlockAll)(move{victim: Leader, earlier: sim.Lose})
 	g.probe(sim.Spare, sim.Speed)

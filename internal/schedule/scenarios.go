@@ -11,7 +11,7 @@ import (
 	"github.com/raftcheck/raftcheck/raftiface/programiface"
 )
 
-// A randomScenario scenario has a schedule for each seed.
+// A randomScenario is a scenario that generates a schedule from each seed.
 type randomScenario struct {
 	scenario.Scenario
 	system   System
@@ -28,7 +28,7 @@ const (
 
 const figure3 = "§3, Figure 3"
 
-// generators returns all random scenarios. Those for whole programs depend on the description of one.
+// generators returns all random scenarios. Those for programs depend on the description of one.
 func generators(p programiface.Program) []randomScenario {
 	of := func(name, claim, paper string, replicas, seeds int) scenario.Scenario {
 		return scenario.Scenario{Name: name, Claim: claim, Paper: paper, Replicas: replicas, Seeds: seeds}
@@ -58,7 +58,7 @@ func ForServices() []scenario.Scenario {
 	return scenariosFor(Service, generators(programiface.Program{}))
 }
 
-// ForProgram returns the scenarios for a whole program.
+// ForProgram returns the scenarios for a program.
 func ForProgram(p programiface.Program) []scenario.Scenario {
 	return scenariosFor(Program, generators(p))
 }

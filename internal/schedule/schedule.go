@@ -15,7 +15,7 @@ import (
 // A Schedule describes a cluster, its clients and its faults. Together with the code under test
 // it determines a run.
 type Schedule struct {
-	// System is not in the file. It is that of the suite.
+	// System is not stored in the file. The suite that reads the file supplies it.
 	System System `json:"-"`
 	// Seed determines what happens to messages, and the random numbers of replicas.
 	Seed uint64 `json:"seed"`
@@ -26,19 +26,19 @@ type Schedule struct {
 	// SnapshotEvery is the number of indexes between two snapshots of a service. 0 means no
 	// snapshots.
 	SnapshotEvery int `json:"snapshot_every,omitempty"`
-	// Clients is the number of further clients of a whole program, which read and write all the time.
+	// Clients is the number of further clients of a program, which read and write all the time.
 	Clients int `json:"clients,omitempty"`
 	// ValueBytes is the size of the largest value of these clients. 0 means that all values are short.
 	ValueBytes int `json:"value_bytes,omitempty"`
-	// Pauses are those of these clients, in percent of the usual ones. 0 means 100.
+	// Pauses scales the pauses between the operations of these clients, in percent. 0 means 100.
 	Pauses int `json:"pauses,omitempty"`
-	// Deletes is the percentage of their writes that are further deletes.
+	// Deletes is the percentage of their writes that are replaced by deletes.
 	Deletes int `json:"deletes,omitempty"`
 	// Watchers is the number of clients that watch all the time.
 	Watchers int `json:"watchers,omitempty"`
-	// Upgrades means that the servers of a whole program start with its other version.
+	// Upgrades means that the servers of a program start with the version Program.UpgradeFrom.
 	Upgrades bool `json:"upgrades,omitempty"`
-	// Machines say how much time large data takes, also after the faults.
+	// Machines limits the bandwidth of links and disks. The limits stay after the faults are healed.
 	Machines Machines `json:"machines,omitzero"`
 	// Length is the duration of faults and operations.
 	Length Moment `json:"length"`
@@ -56,15 +56,16 @@ type Machines struct {
 	Disk int `json:"disk,omitempty"`
 }
 
-// A Moment is a time since the start of the run. For a whole program, it counts from when the cluster has formed. In
-// files it has the format of package time, such as "1.25s".
+// A Moment is a time since the start of the run or, in fields such as [Action.For], a duration. For a program, times
+// count from when the cluster has formed. In files it has the format of package time, such as "1.25s".
 type Moment time.Duration
 
-// Target is the replica of an action.
+// A Target selects the replica of an action. It is either a replica's number or, if negative, a role such as [Leader]
+// that is resolved when the action runs.
 type Target int
 
-// Leader is the leader of the latest term at the time of the action. If no replica leads, the
-// action does nothing.
+// Leader is the leader of the latest term at the time of the action. If no replica leads, the action does nothing,
+// except for a program, whose leader is then guessed.
 const Leader Target = -1
 
 // String returns the replica's number, or the name of its role, such as "leader".

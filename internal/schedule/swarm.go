@@ -36,7 +36,7 @@ func generateSwarm(system System, seed uint64, impl raftiface.Implementation) Sc
 		g.Replicas = more
 	}
 
-	g.Length = g.span(3*time.Second, 12*time.Second)
+	g.Length = g.randomDuration(3*time.Second, 12*time.Second)
 	if impl.Features.Snapshots && g.rand.IntN(10) < 7 {
 		g.SnapshotEvery = g.intIn(1, 20)
 	}
@@ -73,7 +73,7 @@ func (g *generator) tail() Moment {
 	}
 
 	own := &generator{rand: rand.New(rand.NewPCG(g.Seed, tailStream)), scale: g.scale}
-	return own.span(500*time.Millisecond, 4*time.Second)
+	return own.randomDuration(500*time.Millisecond, 4*time.Second)
 }
 
 // swarmFaults are the faults of a Raft or a service.
@@ -88,8 +88,8 @@ var swarmFaults = []fault{
 // start before end.
 func (g *generator) addFaults(end Moment) {
 	if g.oneIn(2) {
-		g.usual = g.network().network()
-		g.add(0, Action{Do: Network, Conditions: conditionsOf(g.usual)})
+		g.baseNetwork = g.network().network()
+		g.add(0, Action{Do: Network, Conditions: conditionsOf(g.baseNetwork)})
 	}
 
 	var chosen []fault
@@ -105,7 +105,7 @@ func (g *generator) addFaults(end Moment) {
 	}
 
 	interval := time.Duration(g.logUniform(40*time.Millisecond, 1200*time.Millisecond)).Round(resolution)
-	for at := g.span(interval, 2*interval); at < end; at += g.span(interval/10, 2*interval) {
+	for at := g.randomDuration(interval, 2*interval); at < end; at += g.randomDuration(interval/10, 2*interval) {
 		chosen[g.rand.IntN(len(chosen))](g, at)
 	}
 }
@@ -119,7 +119,8 @@ func (g *generator) addOperations() {
 		gap := time.Duration(g.logUniform(8*time.Millisecond, 150*time.Millisecond)).Round(resolution)
 		workload := clients.NewWorkload(client, "<s%d.%d>", g.rand)
 		quota := maxOperations * client / writers
-		for at := g.span(gap, 10*gap); at < g.Length && len(g.Operations) < quota; at += g.span(gap/4, 2*gap) {
+		first := g.randomDuration(gap, 10*gap)
+		for at := first; at < g.Length && len(g.Operations) < quota; at += g.randomDuration(gap/4, 2*gap) {
 			input := workload.Generate(mix, keys)
 			if input.Kind != checker.Get { // The results are not known yet, so each write counts as a put.
 				workload.Saw(input, checker.Output{Swapped: true})
@@ -138,7 +139,7 @@ func (g *generator) network() *Conditions {
 		return conditionsOf(labrpc.Hostile)
 	}
 
-	c := Conditions{Delay: Moment(100 * time.Microsecond), Jitter: g.spanIn(g.pace.jitter)}
+	c := Conditions{Delay: Moment(100 * time.Microsecond), Jitter: g.randomDurationIn(g.pace.jitter)}
 	if g.oneIn(2) {
 		c.Loss = float64(g.intIn(1, 20)) / 100
 	}
@@ -149,7 +150,7 @@ func (g *generator) network() *Conditions {
 
 	if g.oneIn(2) {
 		c.Late = float64(g.intIn(1, 30)) / 100
-		c.LateBy = g.span(100*time.Millisecond, 2*time.Second)
+		c.LateBy = g.randomDuration(100*time.Millisecond, 2*time.Second)
 	}
 	return &c
 }

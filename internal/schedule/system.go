@@ -31,7 +31,7 @@ var guaranteesOf = map[System][]sim.Guarantee{
 	Raft: cluster.Guarantees, Service: services.Guarantees, Program: scenario.ProgramGuarantees,
 }
 
-// A runningSystem is a running system.
+// A runningSystem is the system under test during a run. Actions are performed on it.
 type runningSystem struct {
 	*sim.Sim
 	runner
@@ -75,7 +75,8 @@ func (s Schedule) setRun(sc *scenario.Scenario) {
 	}
 }
 
-// maxRaftState returns the [scenario.Scenario.MaxRaftState] of a service for a seed.
+// maxRaftState returns the [scenario.Scenario.MaxRaftState] of a service for a seed. Consecutive seeds take snapshots
+// never, as often as possible, and occasionally.
 func maxRaftState(seed uint64) int { return []int{0, 1, 1000}[seed%3] }
 
 // validateSystem returns an error if the schedule has a field that its system would ignore.
@@ -106,7 +107,7 @@ func (s Schedule) validateSystem() error {
 // plainWord matches the keys and values that [programiface.Connection] guarantees.
 var plainWord = regexp.MustCompile(`^[A-Za-z0-9-]*$`)
 
-// validateFor returns an error if the operation breaks a guarantee of package raftiface to the client of a system.
+// validateFor returns an error if the operation is one that the user's client is documented never to receive.
 func (op Operation) validateFor(system System) error {
 	switch {
 	case !op.Kind.HasKey():

@@ -48,6 +48,7 @@ func block(c runningSystem, a Action, replica int) {
 	c.Block(append([]int{replica}, with...), a.Messages, a.Earlier)
 }
 
+// await performs [Await]. While it waits, each new leader gets writes and is thawed, and its first commit starts reads.
 func await(c runningSystem, a Action, _ int) {
 	c.Await(a.On, c.Scaled(time.Duration(a.For)), func(trigger sim.Trigger, actor int) {
 		if trigger == sim.FirstCommit {
@@ -66,7 +67,8 @@ func (s Schedule) followsTriggers() bool {
 		slices.ContainsFunc(s.Actions, hasRole)
 }
 
-// trackRoles returns the target with the leader that the triggers show. A frozen replica would not answer GetState.
+// trackRoles starts tracking triggers, and returns a copy of c that infers the leader from them. Asking the replicas
+// could block, because a frozen replica does not answer GetState.
 func (c runningSystem) trackRoles() runningSystem {
 	c.TrackTriggers()
 	c.leader = func() (int, bool) { return c.Roles().Leader, c.Roles().Leader >= 0 }

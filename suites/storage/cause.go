@@ -14,7 +14,8 @@ import (
 // The cause of a failure is found by experiment: the shrinker replays the run with one loss or fault removed, or with
 // a crash moved by one file change. If the failure disappears, that loss, fault or change is reported.
 
-// A cause is a system call without whose fault the failure does not happen.
+// A cause is a syscall that a failure depends on: its change was lost, it got a fault, or a crash came just before or
+// after it.
 type cause struct {
 	disk.Loss // has only Op and Caller, unless the change is lost
 	kind      causeKind
@@ -25,10 +26,10 @@ type cause struct {
 type causeKind int
 
 const (
-	lostChange    causeKind = iota // by a power loss
-	faultyCall                     // It has failed or hung.
-	lateChange                     // A crash before it does harm.
-	harmfulChange                  // A crash after it does harm.
+	lostChange    causeKind = iota // A power loss has undone the change.
+	faultyCall                     // The syscall has failed or hung.
+	lateChange                     // The store makes this change only after it has acknowledged the data.
+	harmfulChange                  // The store survives a crash before this change, but not after it.
 )
 
 func causeAt(call recorder.Call, kind causeKind) *cause {
@@ -58,12 +59,13 @@ func (c cause) explain(f *failure, writeName string) []string {
 	return lines
 }
 
-// findCauses returns the last loss or fault of the disk without which the run passes, or fails in another way. Earlier
-// ones may only prepare the situation. But an error that the failure needs says more than a later loss.
+// findCauses returns the last loss or disk fault without which the run passes or fails differently, because earlier
+// ones may only set up its preconditions. If that is a loss and the failure also needs an injected error, the error is
+// the more likely cause, and is returned first.
 func (s *shrinker) findCauses() []cause {
-	last := s.backwards(s.neededLoss, s.neededFault)
+	last := s.searchBackward(s.neededLoss, s.neededFault)
 	if last == nil {
-		last = s.backwards(s.findLateChange, s.findHarmfulChange)
+		last = s.searchBackward(s.findLateChange, s.findHarmfulChange)
 	}
 
 	if last == nil {
@@ -71,15 +73,16 @@ func (s *shrinker) findCauses() []cause {
 	}
 
 	if last.kind == lostChange && last.FailedSync == nil {
-		if c := s.backwards(s.neededFault); c != nil && c.fault != hang {
+		if c := s.searchBackward(s.neededFault); c != nil && c.fault != hang {
 			return []cause{*c, *last}
 		}
 	}
 	return []cause{*last}
 }
 
-// backwards returns the first cause that the functions find in a step, from the last step to the first.
-func (s *shrinker) backwards(finders ...func(step int) *cause) *cause {
+// searchBackward applies the finders to each step, from the last to the first, and returns the first cause found. A
+// finder may replace s.best by a shorter run, so the index is checked again after each.
+func (s *shrinker) searchBackward(finders ...func(step int) *cause) *cause {
 	for i := len(s.best.steps) - 1; i >= 0; i = min(i, len(s.best.steps)) - 1 {
 		for _, find := range finders {
 			if i >= len(s.best.steps) || s.work <= 0 {
@@ -137,7 +140,7 @@ func (s *shrinker) neededFault(i int) *cause {
 // crash and allows one more file change per replay. The change that makes the failure disappear came too late.
 func (s *shrinker) findLateChange(i int) *cause {
 	closing := s.best.steps[i]
-	if !closing.ends || closing.point.count > 0 || closing.action == closeStore || len(s.best.losses[i]) > 0 {
+	if !closing.endsProcess || closing.point.count > 0 || closing.action == closeStore || len(s.best.losses[i]) > 0 {
 		return nil
 	}
 
@@ -177,8 +180,8 @@ func (s *shrinker) findHarmfulChange(i int) *cause {
 	return nil
 }
 
-// crashAfter plays the best run with another step, whose crash comes after some changes and destroys none of them. It
-// returns the changes of this step.
+// crashAfter replays the best run with step i replaced by other, which crashes after the allowed number of file changes
+// and loses none of them. It returns the changes that the step has made.
 func (s *shrinker) crashAfter(allowed, i int, other step) (changes []recorder.Call, failsAlike bool) {
 	other.crashesAt = allowed + 1
 	other.sparesAll = true

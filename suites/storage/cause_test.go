@@ -26,7 +26,7 @@ func testCause(t *testing.T) {
 	f = failing(t, oneFile{open: forgets, write: withLog}.system(), "PowerLoss").Failure
 	assert.Empty(t, f.Causes, "the store fails whatever the power loss destroys")
 
-	closed := []step{{seed: 1, size: 9, ends: true}, {action: closeStore}}
+	closed := []step{{seed: 1, size: 9, endsProcess: true}, {action: closeStore}}
 	_, causes := shrink(setup{t, oneFile{open: forgets}.system(), lifeNamed("Close"), 1}.play(closed))
 	assert.Empty(t, causes, "a crash before the check only hides the failure")
 
@@ -118,7 +118,7 @@ func testKillThenPowerLoss(t *testing.T) {
 	}}.system()
 	for seed := range uint64(1000) {
 		killed := step{seed: seed, action: read, fault: kill, crashesAt: 3} // before the sync of the mark
-		steps := []step{killed, {seed: seed, action: read, ends: true}, {action: read}}
+		steps := []step{killed, {seed: seed, action: read, endsProcess: true}, {action: read}}
 		if r := (setup{t, s, lifeNamed("Kill"), 1}).play(steps); r.failure != nil {
 			shrunk, causes := shrink(r)
 			f := shrunk.explained(causes)

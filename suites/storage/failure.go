@@ -22,7 +22,7 @@ type failure struct {
 	damage damage // for wrong content
 }
 
-// details matches what differs between errors with the same meaning.
+// details matches the numbers and quoted strings in an error message, which vary between occurrences of the same error.
 var details = regexp.MustCompile(`\w*\d\w*|'.*?'|".*?"`)
 
 // isLike reports whether two failures probably have the same cause.
@@ -44,6 +44,7 @@ func wrongContent(m mismatch, isAfterOpen bool) *failure {
 	return f
 }
 
+// unseen returns the failure for a store that keeps data where the recorder cannot observe it.
 func unseen(text string) *failure {
 	return &failure{Failure: rules.Failure{
 		Property: rules.UnseenWrite, What: []string{text},
@@ -108,7 +109,8 @@ func place(f runtime.Frame) string {
 	return fmt.Sprintf("%s (%s:%d)", f.Function, path.Base(f.File), f.Line)
 }
 
-// abandoned returns a run with only a failure. The goroutines of the abandoned one may still change it.
+// abandoned returns a stand-in for a run that the watchdog has abandoned, with only the failure. The original is not
+// safe to read, because its goroutines may still be running.
 func (r *run) abandoned() *run {
 	f := rules.Failure{
 		Property: rules.ResourceLimit, External: true,

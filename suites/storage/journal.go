@@ -10,7 +10,7 @@ import (
 	"github.com/raftcheck/raftcheck/labrpc/trace"
 )
 
-// A journal has what happened in a run.
+// A journal records the trace of a run, and a short summary for the failure report.
 type journal struct {
 	began  time.Time
 	latest time.Duration // the time of the latest event
@@ -18,11 +18,12 @@ type journal struct {
 
 	summary     []string // calls and faults, without system calls
 	lastPrinted string   // by the current process
-	isQuiet     bool     // Only a process that has ended runs.
-	isClosed    bool     // The run has its result.
+	isQuiet     bool     // Events are dropped, because only the cleanup of a crashed process is running.
+	isClosed    bool     // Events are dropped, because the run already has its result.
 }
 
-// add gives each event an instant of its own, because the trace sorts the events of an instant.
+// add appends an event to the trace. It makes the timestamps strictly increasing, because the trace would reorder
+// events with equal times.
 func (j *journal) add(kind trace.Kind, text string) {
 	if j.isQuiet || j.isClosed {
 		return
@@ -78,5 +79,6 @@ func (j *journal) print(text []byte) {
 
 var mounts = regexp.MustCompile(`/[^ "]*/raftcheck-disk-[0-9-]+/[0-9]+/?`)
 
-// withoutMounts makes the paths in a text relative to the disk, so that runs repeat.
+// withoutMounts removes the mount directory from the paths in a text. Its name has the process ID, so it would make
+// traces differ between runs.
 func withoutMounts(text string) string { return mounts.ReplaceAllString(text, "") }

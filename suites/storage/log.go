@@ -115,7 +115,7 @@ func (o *logOracle) check(content any) mismatch {
 	return mismatch{}
 }
 
-// indexOf returns the index of a record that is not before another one, or -1.
+// indexOf returns the index of the first record at or after from that has the given data, or -1.
 func (o *logOracle) indexOf(data []byte, from int) int {
 	for i := from; i < len(o.records); i++ {
 		if bytes.Equal(o.records[i].data, data) {
@@ -125,7 +125,7 @@ func (o *logOracle) indexOf(data []byte, from int) int {
 	return -1
 }
 
-// unexpected describes a record that must not follow some others.
+// unexpected describes a record that was found after the given number of records, where it does not belong.
 func (o *logOracle) unexpected(data []byte, after int) mismatch {
 	if i := o.indexOf(data, 0); i >= 0 && len(data) > 0 {
 		return wrong(resurrected, "record %d comes again after record %d", i+1, after)

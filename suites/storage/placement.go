@@ -8,7 +8,8 @@ import (
 	"github.com/raftcheck/raftcheck/internal/rules"
 )
 
-// A site identifies the stack of a system call. So a function that writes for several callers has a site for each.
+// A site is a call site of a syscall, identified by a hash of the whole stack. A helper that writes for several callers
+// therefore has one site for each.
 type site uint64
 
 func siteOf(call recorder.Call) site {
@@ -34,9 +35,9 @@ const rareBelow = 6
 // A faultPlacer chooses the syscalls at which faults are injected. A uniform choice would nearly always hit the common
 // write and its fsync, so the placer also targets rare sites, preferring those with few faults so far.
 type faultPlacer struct {
-	sites map[site]*siteUse
-	steps int           // number of steps begun in this run
-	usual map[phase]int // the number of calls that a fault could hit, when the phase last ran to its end
+	sites        map[site]*siteUse
+	steps        int           // number of steps begun in this run
+	lastEligible map[phase]int // number of eligible syscalls when the phase last ran to its end
 
 	// These fields are about the current step.
 	random *rand.Rand
@@ -46,7 +47,8 @@ type faultPlacer struct {
 	target int // value of calls at which to inject the fault; 0 means none
 }
 
-// A phase is open or the action of a step. Each fault can hit other calls in it.
+// A phase is the part of a step in which a fault is placed: either opening the store or the action. The fault is part
+// of the phase's identity, because it decides which syscalls are eligible.
 type phase struct {
 	isOpen bool
 	isNew  bool // The directory is empty.
@@ -55,7 +57,7 @@ type phase struct {
 }
 
 func newFaultPlacer() *faultPlacer {
-	return &faultPlacer{sites: map[site]*siteUse{}, usual: map[phase]int{}}
+	return &faultPlacer{sites: map[site]*siteUse{}, lastEligible: map[phase]int{}}
 }
 
 func (a *faultPlacer) beginStep(s *step) {
@@ -64,21 +66,23 @@ func (a *faultPlacer) beginStep(s *step) {
 	a.counts = map[site]int{}
 }
 
+// beginPhase chooses a uniformly distributed syscall for the step's fault, if the step asks for one. The number of
+// syscalls is not known in advance, so it is estimated from the last time that the phase completed.
 func (a *faultPlacer) beginPhase(s *step, p phase) {
 	p.fault = s.fault
 	a.phase = p
 	a.calls = 0
 	a.target = 0
 	if s.anywhere && (s.inOpen || !p.isOpen) {
-		a.target = 1 + a.random.IntN(max(a.usual[a.phase], 2))
+		a.target = 1 + a.random.IntN(max(a.lastEligible[a.phase], 2))
 	}
 }
 
 // endPhase records that the process has outlived a phase.
-func (a *faultPlacer) endPhase() { a.usual[a.phase] = a.calls }
+func (a *faultPlacer) endPhase() { a.lastEligible[a.phase] = a.calls }
 
-// reach counts a call, and reports whether it is the point of the step's fault.
-func (a *faultPlacer) reach(s *step, call recorder.Call) bool {
+// countSyscall counts a syscall, and reports whether the step's fault is to be injected at it. It may set s.point.
+func (a *faultPlacer) countSyscall(s *step, call recorder.Call) bool {
 	at := siteOf(call)
 	use := a.sites[at]
 	if use == nil {

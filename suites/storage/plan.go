@@ -7,7 +7,7 @@ import (
 	"github.com/raftcheck/raftcheck/internal/disk"
 )
 
-// A fault is what can happen to a process at a system call.
+// A fault is what can happen to a process at a syscall.
 type fault string
 
 const (
@@ -48,15 +48,15 @@ const (
 	closeStore
 )
 
-// A step opens the store if no process runs, and then does an action. A fault may hit one of its system calls.
+// A step opens the store if no process runs, and then does an action. A fault may hit one of its syscalls.
 type step struct {
 	seed   uint64
 	action action
 	size   int           // the usual limit for the bytes of an entry
 	pause  time.Duration // duration, if the action is pause
 	fault  fault
-	// ends says that the process does not outlive the step. If the fault is not a kill, the power fails.
-	ends bool
+	// endsProcess says that the process does not outlive the step. If the fault is not a kill, the power fails.
+	endsProcess bool
 	// wipes says that the next process gets an empty directory.
 	wipes bool
 
@@ -81,30 +81,31 @@ const (
 	powerLossStream
 )
 
-// A point is a moment in a step. It stays the same if earlier steps are removed. The zero point never comes.
+// A point says at which syscall of a step the fault is injected. It is relative to the step, so it stays valid when the
+// shrinker removes earlier steps. The zero value matches no syscall.
 type point struct {
 	site  site
-	count int  // The site is reached this often in the step.
+	count int  // selects the count-th syscall from the site in this step, counting from 1
 	after bool // A crash comes as late as possible: before the next change, or at the end of the step.
 }
 
 // A profile describes the steps of a scenario.
 type profile struct {
-	name    string
-	claim   string  // what a passing run shows
-	faults  []fault // A fault is more likely if it is in the list several times.
-	steps   int     // approximate number of steps per run
-	closes  bool    // Processes also end by Close.
-	isLong  bool    // Processes make hundreds of calls.
-	isShort bool    // The store begins again and again in an empty directory.
-	// isEarly lets the power fail between a kill and the next write.
-	isEarly bool
+	name        string
+	claim       string  // what a passing run shows
+	faults      []fault // A fault is more likely if it is in the list several times.
+	steps       int     // approximate number of steps per run
+	closes      bool    // Processes also end by Close.
+	isLong      bool    // Processes make hundreds of calls.
+	startsEmpty bool    // The store begins again and again in an empty directory.
+	// losesPowerAfterKill lets the power fail between a kill and the next write.
+	losesPowerAfterKill bool
 }
 
 var profiles = []profile{
 	{name: "PowerLoss", steps: 200, faults: []fault{powerLoss},
 		claim: "a store keeps what it has acknowledged, if the power fails at any system call"},
-	{name: "FirstStart", steps: 40, faults: []fault{powerLoss}, isShort: true,
+	{name: "FirstStart", steps: 40, faults: []fault{powerLoss}, startsEmpty: true,
 		claim: "a store works if the power has failed while it created its files"},
 	{name: "LongLife", steps: 1000, faults: []fault{powerLoss}, isLong: true, closes: true,
 		claim: "a store also keeps its data in what it does rarely, such as after hundreds of calls or hours"},
@@ -121,18 +122,19 @@ var profiles = []profile{
 }
 
 // syncAtOpen is the scenario of [SyncsAtOpen].
-var syncAtOpen = profile{name: "SyncAtOpen", steps: 80, faults: []fault{kill, powerLoss}, isEarly: true,
+var syncAtOpen = profile{name: "SyncAtOpen", steps: 80, faults: []fault{kill, powerLoss}, losesPowerAfterKill: true,
 	claim: "after a kill, a store returns only data that a power loss can no longer take"}
 
 // plan returns the steps for a seed. They come in phases: some ordinary steps, and then one that ends the process.
 func (l profile) plan(seed uint64) (steps []step) {
 	r := rand.New(rand.NewPCG(seed, uint64(l.steps)))
 	const firstStartSize = 600 // usual limit for the bytes of an entry
-	for l.isShort && len(steps) < l.steps {
+	for l.startsEmpty && len(steps) < l.steps {
 		first := step{
-			seed: r.Uint64(), size: firstStartSize, fault: powerLoss, ends: true, anywhere: true, inOpen: r.IntN(4) > 0,
+			seed: r.Uint64(), size: firstStartSize, fault: powerLoss, endsProcess: true,
+			anywhere: true, inOpen: r.IntN(4) > 0,
 		}
-		steps = append(steps, first, step{seed: r.Uint64(), size: firstStartSize, ends: true, wipes: true})
+		steps = append(steps, first, step{seed: r.Uint64(), size: firstStartSize, endsProcess: true, wipes: true})
 	}
 
 	for len(steps) < l.steps {
@@ -150,7 +152,7 @@ func (l profile) plan(seed uint64) (steps []step) {
 			steps = append(steps, s)
 		}
 		s := l.step(r, size, aim)
-		s.ends = true
+		s.endsProcess = true
 		s.anywhere = r.IntN(4) > 0
 		if l.closes && r.IntN(2) > 0 {
 			s.action = closeStore

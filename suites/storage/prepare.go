@@ -22,7 +22,7 @@ import (
 )
 
 var (
-	// ownFlags belong to the first binary.
+	// ownFlags matches the test flags that are not passed on to the second binary.
 	ownFlags = regexp.MustCompile(`^-test\.(run|v|count|testlogfile|gocoverdir|\w*profile)=`)
 	// frame matches what package testing prints around a test. Its subtests are indented.
 	frame = regexp.MustCompile(`(?m)^(=== |--- |(PASS|FAIL|ok|exit status)\b).*\n`)
@@ -31,7 +31,7 @@ var (
 	prepared      sync.Map     // has the tests that run in a second binary
 )
 
-// prepare reports whether this binary can see system calls. If it lacks the runtime of raftcheck exact, prepare runs
+// prepare reports whether this binary can see syscalls. If it lacks the runtime of raftcheck exact, prepare runs
 // the test again in a binary that has it, and reports the result. The test must then return.
 func prepare(t *testing.T) bool {
 	t.Helper()
@@ -172,8 +172,8 @@ func (c command) path(name string) string {
 	return filepath.Join(c.dir, value)
 }
 
-// buildFlags returns the flags that decide which code a build has. The binary knows most of them itself. The go
-// command has the others.
+// buildFlags returns the flags that rebuild the test with the same code, and the path of its overlay file. Most come
+// from the binary's build information, and the rest from the command line c of the parent go command.
 func buildFlags(settings []debug.BuildSetting, c command) (flags []string, overlay string) {
 	for _, s := range settings {
 		if slices.Contains([]string{"-tags", "-race", "-msan", "-asan", "-trimpath", "-gcflags", "-ldflags"}, s.Key) {

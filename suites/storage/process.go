@@ -20,11 +20,12 @@ const (
 	hangTime    = time.Minute
 	// releaseTime is how long a store may take to free its memory after its process has ended.
 	releaseTime = 10 * time.Second
-	// maxRefusals is the number of calls that fail on a full disk. Some stores try again until there is room.
-	maxRefusals = 50
+	// maxENOSPC is the number of calls that fail on a full disk. Some stores try again until there is room.
+	maxENOSPC = 50
 )
 
-// A process is a store from open to a crash. Its goroutines are a node of the runtime.
+// A process simulates the store's process, from open to a crash. It is a group of goroutines in the test binary, which
+// the modified runtime tags with a node number so that it can stop them together.
 type process struct {
 	node      int           // value of hooks.Node in its goroutines
 	firstStep int           // index of the step that started it
@@ -32,14 +33,14 @@ type process struct {
 	returned  chan struct{} // is closed when the latest call has returned
 	gone      chan struct{} // is closed when the process has ended
 
-	followsUnwritten bool // The run's isUnwritten was true at its start.
+	followsAckWithoutIO bool // The run's ackedWithoutIO was true at its start.
 
 	isWriting    bool // A write has begun and is not yet acknowledged.
 	isClosed     bool // Close was called.
 	crashPending bool // It crashes before its next change.
 	hasFault     bool // A system call has failed or hung, so the store may return errors or end the process.
 	hasErrors    bool // A system call has failed.
-	refusals     int  // the number of calls that still find the disk full
+	enospcLeft   int  // the number of calls that still find the disk full
 
 	hasEnded   bool // Its code still runs, but no longer reaches the disk.
 	isReleased bool // Its code no longer runs.
@@ -48,7 +49,7 @@ type process struct {
 // sleep returns early if the process ends.
 func (p *process) sleep(d time.Duration) { waitFor(p.gone, nil, d) }
 
-// waitFor reports whether a channel is closed in time.
+// waitFor reports whether a or b is closed within d. Either may be nil.
 func waitFor(a, b chan struct{}, d time.Duration) bool {
 	timer := time.NewTimer(d)
 	defer timer.Stop()
@@ -104,7 +105,8 @@ func (r *run) exited(code int) {
 	}
 }
 
-// die ends the caller's process. That is the right reaction to a fault, and otherwise a failure.
+// die handles a panic or an exit on a goroutine of the store. After a disk fault, that is a valid reaction and counts
+// as a crash. Otherwise the run fails with f.
 func (r *run) die(f *failure) {
 	switch p := r.process; {
 	case hooks.Node(0) != p.node || p.hasEnded:
@@ -117,7 +119,9 @@ func (r *run) die(f *failure) {
 	}
 }
 
-// intercept is called before each system call on the disk. It makes the fault of the current step.
+// intercept implements [recorder.Disk.Fault]. It runs on the store's goroutine before each syscall on the disk, and
+// injects the fault of the current step. It returns the syscall's error, or 0 to let it proceed. After a crash, the
+// syscall proceeds too, but on files that are no longer part of the disk.
 func (r *run) intercept(call recorder.Call) syscall.Errno {
 	p := r.process
 	s := &r.steps[r.index]
@@ -132,7 +136,7 @@ func (r *run) intercept(call recorder.Call) syscall.Errno {
 		return 0
 	}
 
-	isHit := r.placer.reach(s, call)
+	isHit := r.placer.countSyscall(s, call)
 	if isHit && s.fault.isCrash() && !s.point.after {
 		r.crash(p, " before "+call.String())
 		return 0
@@ -140,7 +144,7 @@ func (r *run) intercept(call recorder.Call) syscall.Errno {
 
 	if isChange(call.Kind) {
 		r.changes[r.index] = append(r.changes[r.index], call)
-		r.isUnwritten = false
+		r.ackedWithoutIO = false
 	}
 
 	var err syscall.Errno
@@ -148,8 +152,8 @@ func (r *run) intercept(call recorder.Call) syscall.Errno {
 		err = r.inject(p, s.fault, call)
 	}
 
-	if p.refusals > 0 && call.Grows {
-		p.refusals--
+	if p.enospcLeft > 0 && call.Grows {
+		p.enospcLeft--
 		err = syscall.ENOSPC
 	}
 
@@ -159,7 +163,8 @@ func (r *run) intercept(call recorder.Call) syscall.Errno {
 	return err
 }
 
-// inject makes a fault that lets the call happen, or fail.
+// inject injects a fault at a syscall, and returns the syscall's error or 0. A crash is deferred until the next file
+// change or the end of the step. For a full disk, the caller returns ENOSPC.
 func (r *run) inject(p *process, f fault, call recorder.Call) syscall.Errno {
 	if f.isCrash() {
 		p.crashPending = true
@@ -175,23 +180,24 @@ func (r *run) inject(p *process, f fault, call recorder.Call) syscall.Errno {
 	case hang:
 		p.sleep(hangTime)
 	case fullDisk:
-		p.refusals = maxRefusals
+		p.enospcLeft = maxENOSPC
 	default:
 		return syscall.EIO
 	}
 	return 0
 }
 
-// crash ends a process as the current step says. After an error of the disk, the whole computer restarts. Otherwise
-// the next process would read data from memory that the disk has refused.
+// crash ends a process with a kill or a power loss, as the current step says, with two exceptions. After a disk error,
+// a kill becomes a power loss, or the next process would read data from the page cache that never reached the disk.
+// While the store recovers from a kill, the power stays on unless the profile tests exactly that.
 func (r *run) crash(p *process, when string) {
 	s := &r.steps[r.index]
 	how := powerLoss
-	if s.fault == kill && !p.hasErrors || r.isRecovering && !r.profile.isEarly {
+	if s.fault == kill && !p.hasErrors || r.isRecovering && !r.profile.losesPowerAfterKill {
 		how = kill
 	}
 
-	s.ends = true
+	s.endsProcess = true
 	r.faults++
 	r.end(p, how, when)
 }

@@ -59,7 +59,7 @@ func testBusyUnmount(t *testing.T) {
 
 // testCallDuringCrash has a call that reaches the run while another goroutine ends the process.
 func testCallDuringCrash(t *testing.T) {
-	r := setup{t, oneFile{}.system(), lifeNamed("PowerLoss"), 1}.play([]step{{size: 9, ends: true}})
+	r := setup{t, oneFile{}.system(), lifeNamed("PowerLoss"), 1}.play([]step{{size: 9, endsProcess: true}})
 	r.process.crashPending = true
 	assert.NotPanics(t, func() { r.intercept(recorder.Call{Op: disk.Op{Kind: disk.Write}}) })
 	assert.Equal(t, 1, r.powerLosses)

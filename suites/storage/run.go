@@ -52,9 +52,9 @@ type run struct {
 	isNew   bool     // No process has had the directory.
 	// isRecovering says that a kill has interrupted a write, and the store has not acknowledged another one since.
 	isRecovering bool
-	// isUnwritten says that the store has changed no file since it got data that it has acknowledged.
-	isUnwritten bool
-	paused      int // the used part of pauseWork
+	// ackedWithoutIO says that the store has changed no file since it got data that it has acknowledged.
+	ackedWithoutIO bool
+	paused         int // the used part of pauseWork
 
 	failure     *failure
 	losses      map[int][]disk.Loss     // by the index of the step
@@ -71,8 +71,8 @@ type run struct {
 // oneRun is held during a run, because the hooks of the runtime are global.
 var oneRun sync.Mutex
 
-// play runs steps on a new disk. The steps of the result end with the one that failed, and have the points of their
-// faults.
+// play runs steps on a new disk. The steps of the returned run end with the one that failed, if any, and record where
+// their faults were injected, so playing them again reproduces the run.
 func (s setup) play(steps []step) *run {
 	oneRun.Lock()
 	defer oneRun.Unlock()
@@ -112,9 +112,10 @@ func (s setup) play(steps []step) *run {
 	return r
 }
 
+// workSoFar returns a deterministic estimate of the run's CPU time, in units of one syscall.
 func (r *run) workSoFar() int { return r.work + hooks.Timers/timersPerWork }
 
-// runSteps runs the steps.
+// runSteps is the main goroutine of a run. It stops at the first failure, and releases the last process.
 func (r *run) runSteps() {
 	r.journal.began = time.Now()
 	for r.index = range r.steps {
@@ -142,7 +143,7 @@ func (r *run) runSteps() {
 // it.
 func (r *run) runStep(s *step) {
 	r.progress.Add(1)
-	if r.isRecovering && !r.profile.isEarly && s.fault != hang {
+	if r.isRecovering && !r.profile.losesPowerAfterKill && s.fault != hang {
 		s.fault = kill // Many stores make what they have recovered durable only with their next write.
 	}
 
@@ -169,14 +170,14 @@ func (r *run) runStep(s *step) {
 	}
 
 	if r.isAlive(p) {
-		if s.ends || p.crashPending || s.action == closeStore {
+		if s.endsProcess || p.crashPending || s.action == closeStore {
 			r.crash(p, "")
 		} else if random.IntN(2) == 0 { // Goroutines of the store get time in some steps.
 			p.sleep(time.Duration(random.IntN(int(10 * time.Millisecond))))
 		}
 	}
 
-	p.refusals = 0
+	p.enospcLeft = 0
 	if p.hasEnded && r.failure == nil {
 		r.release(p)
 		if s.wipes {
@@ -206,7 +207,7 @@ func (r *run) format() {
 	r.model.SyncAll()
 	r.oracle = r.system.newOracle()
 	r.isNew = true
-	r.isUnwritten = false
+	r.ackedWithoutIO = false
 }
 
 func (r *run) isAlive(p *process) bool { return !p.hasEnded && r.failure == nil }
@@ -214,7 +215,7 @@ func (r *run) isAlive(p *process) bool { return !p.hasEnded && r.failure == nil 
 // start opens the store in a new process, and checks its content.
 func (r *run) start() {
 	p := &process{node: len(hooks.Stopped), firstStep: r.index, gone: make(chan struct{})}
-	p.followsUnwritten = r.isUnwritten
+	p.followsAckWithoutIO = r.ackedWithoutIO
 	hooks.Stopped = append(hooks.Stopped, false)
 	r.process = p
 	r.disk.Node = p.node
@@ -230,7 +231,7 @@ func (r *run) start() {
 	})
 	if r.checkResult(p, "open", err) && r.read(p, afterOpen) {
 		r.placer.endPhase()
-		if p.followsUnwritten {
+		if p.followsAckWithoutIO {
 			r.fail(unseen("the store has acknowledged data without changing a file in its directory, " +
 				"but it has this data after a restart"))
 		}
@@ -267,7 +268,7 @@ func (r *run) write(p *process, c change) {
 	p.isWriting = true
 	err := r.call(p, name, write)
 	if err != nil && r.isAlive(p) && p.hasFault {
-		p.refusals = 0
+		p.enospcLeft = 0
 		r.oracle.retry()
 		r.journal.call(fmt.Sprintf("%s again, after the error %q", name, withoutMounts(err.Error())))
 		err = r.call(p, name, write)
@@ -284,7 +285,7 @@ func (r *run) write(p *process, c change) {
 	p.isWriting = false
 	if c.hasData {
 		r.isRecovering = false
-		r.isUnwritten = len(r.changes[r.index]) == changes && !r.disk.IsMapped()
+		r.ackedWithoutIO = len(r.changes[r.index]) == changes && !r.disk.IsMapped()
 	}
 }
 
@@ -321,7 +322,7 @@ func (r *run) read(p *process, isFirst bool) bool {
 		r.fail(unseen("the directory of the store is empty, but " + m.text))
 	default:
 		f := wrongContent(m, isFirst)
-		if p.followsUnwritten && f.Property == rules.Durability {
+		if p.followsAckWithoutIO && f.Property == rules.Durability {
 			f.Causes = []string{"the store has acknowledged its last change without writing to a file"}
 		}
 		r.fail(f)

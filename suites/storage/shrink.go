@@ -4,7 +4,7 @@ package storage
 
 import "slices"
 
-// The work of a run is counted in system calls.
+// The work of a run is counted in syscalls.
 const (
 	startWork     = 30 // of a process
 	timersPerWork = 10
@@ -85,18 +85,18 @@ func (s *shrinker) removeFaults() {
 func (s *shrinker) simplifyFault(i int) {
 	original := s.best.steps[i]
 	hasPoint := original.point.count > 0
-	if !hasPoint && !original.ends {
+	if !hasPoint && !original.endsProcess {
 		return
 	}
 
 	faultless := original
 	faultless.point = point{}
-	faultless.ends = false
+	faultless.endsProcess = false
 	if s.replace(i, faultless) {
 		return
 	}
 
-	if hasPoint && original.ends {
+	if hasPoint && original.endsProcess {
 		crashAtEnd := original
 		crashAtEnd.point = point{}
 		if s.replace(i, crashAtEnd) {
@@ -108,7 +108,7 @@ func (s *shrinker) simplifyFault(i int) {
 	if hasPoint && !original.fault.isCrash() {
 		crash := original
 		crash.fault = powerLoss
-		crash.ends = true
+		crash.endsProcess = true
 		s.replace(i, crash)
 	}
 }

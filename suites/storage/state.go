@@ -7,9 +7,10 @@ import (
 	"slices"
 )
 
-// A stateOracle has the state of a Raft before and after a change. A store has one of them, or a part of the change.
+// A stateOracle is the oracle for a [Store]. It keeps Raft's persistent state before and after the pending change.
+// After a crash, a store may have either state, or a part of the change.
 //
-// These states have all entries since the first one. An entry that only a snapshot from a leader covers is zero.
+// Both states keep the whole log from index 1. An entry that was only received as part of a snapshot is the zero Entry.
 type stateOracle struct {
 	before    State              // last state that was acknowledged or recovered
 	after     State              // before, with change applied
@@ -108,7 +109,7 @@ func (s State) next(r *rand.Rand, size int) (change State) {
 
 	for i := range 1 + r.Uint64N(4) {
 		e := Entry{Index: from + i, Term: change.Term}
-		if r.IntN(10) > 0 { // The first entry of a leader is empty.
+		if r.IntN(10) > 0 { // One entry in ten has no data, like a leader's no-op entry.
 			e.Data = randomData(r, size)
 		}
 		change.Entries = append(change.Entries, e)
@@ -182,7 +183,8 @@ func (o *stateOracle) check(content any) mismatch {
 	return m
 }
 
-// checkEntries returns all entries up to the last one that a store has.
+// checkEntries checks that the recovered entries belong to the log before or after the pending change, and that none is
+// missing. It returns that log from index 1 up to the last recovered index.
 func (o *stateOracle) checkEntries(found State) ([]Entry, mismatch) {
 	before := o.before
 	after := o.after

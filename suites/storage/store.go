@@ -1,7 +1,7 @@
 // Package storage tests the code that stores the state of a Raft: write-ahead logs, log stores and snapshots.
 //
 // [Test] calls a [Store] at random, on a disk that loses power. The store is ordinary code that uses the files of the
-// operating system. The test sees its system calls. So it knows which changes were synced, and what can be left of the
+// operating system. The test sees its syscalls. So it knows which changes were synced, and what can be left of the
 // others on ext4 and XFS. docs/storage.md lists the rules.
 package storage
 

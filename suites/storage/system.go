@@ -22,7 +22,8 @@ type handle struct {
 	close func() error
 }
 
-// An oracle knows what a store may have. It is used only by the goroutine of the run.
+// An oracle generates changes, and models the contents that a correct store may have after them. Only the run's main
+// goroutine uses it.
 type oracle interface {
 	// next returns a random change. Until it is acknowledged or checked, the store may have it wholly, partly, or not.
 	next(r *rand.Rand, size int) change
@@ -64,8 +65,8 @@ const (
 	invented                       // The store never got it.
 )
 
-// randomData returns bytes that no other entry has. They have no zeros, which a file system can leave, too. A few are
-// much longer than the size.
+// randomData returns at least eight bytes with a random prefix that makes them unique. They contain no zeros, so they
+// cannot be confused with a hole that a power loss has left. About one result in 30 may far exceed size.
 func randomData(r *rand.Rand, size int) []byte {
 	n := 8 + r.IntN(1+r.IntN(size))
 	if r.IntN(30) == 0 {

@@ -45,7 +45,7 @@ type settings struct {
 	known    []raftiface.KnownIssue
 }
 
-// Skip leaves out scenarios whose faults the store does not promise to survive, such as "ReadErrors".
+// Skip leaves out scenarios whose faults the store does not claim to survive, such as "ReadErrors".
 func Skip(scenarios ...string) Option {
 	return func(s *settings) { s.skipped = append(s.skipped, scenarios...) }
 }
@@ -57,7 +57,7 @@ func Known(issues ...raftiface.KnownIssue) Option {
 }
 
 // SyncsAtOpen adds the scenario SyncAtOpen: the power fails after a kill, before the store has written again. A Raft
-// needs this, because it acknowledges the entries that it finds. Few stores promise it.
+// needs this, because it acknowledges the entries that it finds. Few stores guarantee it.
 func SyncsAtOpen() Option {
 	return func(s *settings) { s.profiles = append(s.profiles, syncAtOpen) }
 }

@@ -10,7 +10,7 @@ import (
 	"github.com/raftcheck/raftcheck/internal/goruntime/hooks"
 )
 
-// A syscallSpec says how to read a system call. It has a letter for each argument:
+// A syscallSpec says how to read a syscall. It has a letter for each argument:
 //
 //	h  a descriptor                      b  a buffer            f  flags
 //	d  the directory of the next path    v  a list of buffers   n  a length
@@ -21,7 +21,7 @@ type syscallSpec struct {
 	plan func(*call) effect
 }
 
-// syscalls has the system calls that all architectures have. See also legacySyscalls.
+// syscalls has the syscalls that all architectures have. See also legacySyscalls.
 var syscalls = [len(hooks.DiskCalls)]syscallSpec{
 	syscall.SYS_OPENAT:    {"dpf", planOpen},
 	syscall.SYS_MKDIRAT:   {"dp", planMkdir},
@@ -90,14 +90,14 @@ func init() {
 	hooks.DiskCall = handle
 }
 
-// A call is a system call. It has none of the pointers, because they may point to a stack.
+// A call is a decoded syscall. It keeps no pointer arguments, because they may point into a goroutine stack that moves.
 type call struct {
 	trap uintptr
 	args [6]uintptr
 
-	fd     int     // -1 if the syscall has no descriptor
-	places []place // path arguments, in order
-	target string  // target of a symbolic link
+	fd     int       // -1 if the syscall has no descriptor
+	paths  []pathArg // path arguments, in order
+	target string    // target of a symbolic link
 	flags  uintptr
 	length int64
 	offset int64 // -1 if the call has none
@@ -111,13 +111,14 @@ type effect struct {
 	disk        *Disk
 	op          disk.Op          // The zero value means that the call cannot get a fault.
 	grows       bool             // It fails on a full disk.
-	refusal     syscall.Errno    // is returned without a call
+	refusal     syscall.Errno    // if not 0, is returned without executing the syscall
 	skipsKernel bool             // The call succeeds without the kernel.
 	failed      func()           // is called after a fault
 	record      func(r1 uintptr) // is called after success
 }
 
-// handle makes a call on a file of a disk, and records its effect.
+// handle is the runtime's hook for intercepted syscalls. If the syscall concerns a simulated disk, handle executes it
+// and records its effect. Otherwise done is false, and package syscall executes it as usual.
 func handle(trap uintptr, args [6]uintptr, pointers [6]unsafe.Pointer) (r1 uintptr, err syscall.Errno, done bool) {
 	if !hasDisks.Load() {
 		return 0, 0, false
@@ -135,7 +136,8 @@ func handle(trap uintptr, args [6]uintptr, pointers [6]unsafe.Pointer) (r1 uintp
 	return r1, err, done
 }
 
-// run reports whether it has made the call. It does not make calls of a process that has ended.
+// run plans the syscall, offers it to [Disk.Fault], executes it and records it. done is false if the syscall concerns
+// no mounted disk, for example because its process has ended.
 func (c *call) run(pointers *[6]unsafe.Pointer) (r1 uintptr, err syscall.Errno, done bool) {
 	trap := c.trap
 	args := c.args
@@ -163,7 +165,7 @@ func (c *call) run(pointers *[6]unsafe.Pointer) (r1 uintptr, err syscall.Errno, 
 		}
 	}
 
-	if err == syscall.ENOSPC && c.shorten() {
+	if err == syscall.ENOSPC && c.limitToFreeSpace() {
 		err = 0
 	}
 
@@ -188,7 +190,7 @@ func (c *call) run(pointers *[6]unsafe.Pointer) (r1 uintptr, err syscall.Errno, 
 	return r1, 0, true
 }
 
-// unlocked calls a function of the user, which may sleep or end its goroutine.
+// unlocked calls f with mu released. It locks mu again even if f panics or calls runtime.Goexit.
 func unlocked(f func()) {
 	mu.Unlock()
 	defer mu.Lock()
@@ -206,7 +208,7 @@ func decode(trap uintptr, args [6]uintptr, pointers *[6]unsafe.Pointer) *call {
 		case 'd':
 			dir = int(int32(args[i]))
 		case 'p':
-			c.places = append(c.places, place{dir, cString(pointers[i])})
+			c.paths = append(c.paths, pathArg{dir, cString(pointers[i])})
 		case 't':
 			c.target = cString(pointers[i])
 		case 'f':
@@ -224,7 +226,7 @@ func decode(trap uintptr, args [6]uintptr, pointers *[6]unsafe.Pointer) *call {
 	return c
 }
 
-// written copies the first bytes of the buffers of a call.
+// written returns a copy of the first n bytes in a syscall's buffers. form is [syscallSpec.args].
 func written(form string, args [6]uintptr, pointers *[6]unsafe.Pointer, n int) (data []byte) {
 	for i, letter := range form {
 		switch letter {
@@ -246,7 +248,7 @@ func vectors(p unsafe.Pointer, count uintptr) []syscall.Iovec {
 	return unsafe.Slice((*syscall.Iovec)(p), count)
 }
 
-// cString copies a path.
+// cString copies a NUL-terminated string. It returns "" for nil.
 func cString(p unsafe.Pointer) string {
 	n := 0
 	for p != nil && *(*byte)(unsafe.Add(p, n)) != 0 {

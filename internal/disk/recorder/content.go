@@ -23,7 +23,7 @@ func planWrite(c *call) effect {
 	}
 
 	flags := c.openFlags()
-	at := c.start(f, flags)
+	at := c.writeOffset(f, flags)
 	op := disk.Op{Kind: disk.Write, Path: f.Path(), Bytes: c.length}
 	return effect{disk: f.disk, op: op, grows: c.length > 0, record: func(uintptr) {
 		f.Write(at, c.data, c.stack)
@@ -38,8 +38,8 @@ func planWrite(c *call) effect {
 	}}
 }
 
-// start returns the offset at which a write begins.
-func (c *call) start(f file, openFlags uintptr) int64 {
+// writeOffset returns the offset at which a write begins.
+func (c *call) writeOffset(f file, openFlags uintptr) int64 {
 	switch {
 	case openFlags&syscall.O_APPEND != 0, c.flags&rwfAppend != 0:
 		return f.Size()
@@ -57,18 +57,20 @@ func (c *call) openFlags() uintptr {
 	return flags
 }
 
-// shorten limits a write to what fits on a full disk. It reports whether anything fits.
-func (c *call) shorten() bool {
+// limitToFreeSpace turns a write on a full disk into a short write that fills the file's last page. It reports whether
+// any bytes fit. Only write and pwrite64 are shortened.
+func (c *call) limitToFreeSpace() bool {
 	if c.trap != syscall.SYS_WRITE && c.trap != syscall.SYS_PWRITE64 {
 		return false
 	}
 
 	f := c.file()
-	c.args[2] = uintptr(min(c.length, f.Room(c.start(f, c.openFlags()))))
+	c.args[2] = uintptr(min(c.length, f.Room(c.writeOffset(f, c.openFlags()))))
 	return c.args[2] > 0
 }
 
-// planCopy is for calls that do not show what they write.
+// planCopy handles syscalls whose data is not in their arguments, such as sendfile. It finds the written data
+// afterwards, by comparing the real file with the model.
 func planCopy(c *call) effect {
 	f := c.file()
 	if f.disk == nil {
@@ -102,7 +104,7 @@ func planAllocate(c *call) effect {
 		c.length = max(f.Size(), c.offset+c.length)
 	case c.flags == keepSize:
 		c.length = f.Size()
-	default: // It makes a hole.
+	default: // Modes such as FALLOC_FL_PUNCH_HOLE change the content.
 		return planCopy(c)
 	}
 
@@ -120,13 +122,14 @@ func planSync(c *call) effect {
 	}
 
 	if c.trap == syscall.SYS_FDATASYNC {
-		return syncing(c, f, f.SyncData)
+		return syncEffect(c, f, f.SyncData)
 	}
-	return syncing(c, f, f.Sync)
+	return syncEffect(c, f, f.Sync)
 }
 
-// syncing returns the effect of a sync.
-func syncing(c *call, f file, sync func()) effect {
+// syncEffect returns the effect of a syscall that syncs f. Writes through shared mappings are recorded first, so that
+// the sync or its failure covers them.
+func syncEffect(c *call, f file, sync func()) effect {
 	return effect{
 		disk: f.disk, op: disk.Op{Kind: disk.Sync, Path: f.Path()},
 		failed: func() {
@@ -169,7 +172,8 @@ func planRead(c *call) effect {
 	return effect{disk: f.disk, op: disk.Op{Kind: disk.Read, Path: f.Path()}}
 }
 
-// planClose lets a close fail if it may have to write. The descriptor is then closed, too.
+// planClose makes a close eligible for a fault if the descriptor is writable and the file has unsynced writes. As in
+// Linux, the descriptor is released even if close fails.
 func planClose(c *call) effect {
 	f := c.file()
 	if f.disk == nil || f.IsSynced() || c.openFlags()&syscall.O_ACCMODE == syscall.O_RDONLY {

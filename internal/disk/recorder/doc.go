@@ -1,4 +1,4 @@
-// Package recorder applies the system calls of this process to the model of package disk. The runtime of raftcheck
+// Package recorder applies the syscalls of this process to the model of package disk. The runtime of raftcheck
 // exact passes it the calls that change files. It works only on Linux.
 //
 // A syscall is handled on the goroutine that makes it. Its arguments are decoded, and a plan function describes its
@@ -16,7 +16,7 @@ package recorder
 
 import "github.com/raftcheck/raftcheck/internal/disk"
 
-// A Call is a system call on a file of a disk.
+// A Call is a syscall on a file of a disk.
 type Call struct {
 	disk.Op
 	Grows bool // It fails on a full disk.

@@ -13,8 +13,8 @@ import (
 	"github.com/raftcheck/raftcheck/internal/disk"
 )
 
-// A mapping is shared memory with the content of a file. No system call shows writes to it. So the file is compared
-// with the model before each sync, and when the mapping or the process ends.
+// A mapping is a MAP_SHARED mapping of a file. Writes to it need no syscall, so the real file is compared with the
+// model before each sync, and when the mapping or the process ends.
 type mapping struct {
 	file
 	address      uintptr
@@ -73,8 +73,8 @@ func planMap(c *call) effect {
 	}}
 }
 
-// changing returns an effect for the mapping at the first argument of a call, if there is one.
-func changing(c *call, change func(*mapping)) effect {
+// mappingEffect returns an effect for the mapping at the first argument of a call, if there is one.
+func mappingEffect(c *call, change func(*mapping)) effect {
 	m := mappingAt(c.args[0])
 	if m == nil {
 		return effect{}
@@ -83,7 +83,7 @@ func changing(c *call, change func(*mapping)) effect {
 }
 
 func planProtect(c *call) effect {
-	return changing(c, func(m *mapping) { m.isWritable = m.isWritable || c.flags&syscall.PROT_WRITE != 0 })
+	return mappingEffect(c, func(m *mapping) { m.isWritable = m.isWritable || c.flags&syscall.PROT_WRITE != 0 })
 }
 
 // planRemap leaves the call to package syscall, because some callers also use its second result.
@@ -96,7 +96,7 @@ func planRemap(c *call) effect {
 	return effect{}
 }
 
-// locate finds the address of a mapping in the list of the kernel.
+// locate updates the address of a mapping from /proc/self/maps, after mremap may have moved it.
 func (m *mapping) locate() {
 	list := open("/proc/self/maps")
 	buffer := make([]byte, 1<<16)
@@ -126,7 +126,7 @@ func (m *mapping) locate() {
 }
 
 func planUnmap(c *call) effect {
-	return changing(c, func(m *mapping) {
+	return mappingEffect(c, func(m *mapping) {
 		if c.args[0] == m.address && c.length >= m.length {
 			endMaps(func(other *mapping) bool { return other == m })
 		}
@@ -138,7 +138,7 @@ func planSyncMap(c *call) effect {
 	if m == nil || c.flags&syscall.MS_SYNC == 0 {
 		return effect{}
 	}
-	return syncing(c, m.file, func() { m.SyncRange(m.offset+int64(c.args[0]-m.address), c.length, true) })
+	return syncEffect(c, m.file, func() { m.SyncRange(m.offset+int64(c.args[0]-m.address), c.length, true) })
 }
 
 // adoptMaps records the writes to the mappings of a file, or of all files if it is nil.
@@ -156,7 +156,7 @@ func (m *mapping) adopt() {
 	}
 }
 
-// endMaps records the writes to some mappings, and forgets these.
+// endMaps records the pending writes of the mappings that ends selects, and stops tracking those mappings.
 func endMaps(ends func(*mapping) bool) {
 	mappings = slices.DeleteFunc(mappings, func(m *mapping) bool {
 		if !ends(m) {

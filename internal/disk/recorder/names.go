@@ -14,8 +14,8 @@ import (
 // The functions of this file ignore errors of the model. The model refuses a change only if it has missed an earlier
 // one, and then the comparison at the end of the process fails.
 
-// A place is a path, which may be relative to an open directory.
-type place struct {
+// A pathArg is a path argument of a syscall. As in openat, a relative path starts at the directory descriptor dir.
+type pathArg struct {
 	dir  int
 	path string
 }
@@ -23,20 +23,21 @@ type place struct {
 const workingDir = -100 // AT_FDCWD
 
 // stat returns an empty result if there is no such file.
-func (p place) stat(flags uintptr) (st syscall.Stat_t) {
+func (p pathArg) stat(flags uintptr) (st syscall.Stat_t) {
 	text := append([]byte(p.path), 0)
 	pointers := [6]unsafe.Pointer{1: unsafe.Pointer(&text[0]), 2: unsafe.Pointer(&st)}
 	_, _ = kernel(sysFstatat, [6]uintptr{0: uintptr(p.dir), 3: flags}, &pointers)
 	return st
 }
 
-// file returns the file at the place. It follows symbolic links.
-func (p place) file() file { return files[inodeOf(p.stat(0))] }
+// file returns the file at the path. It follows symbolic links.
+func (p pathArg) file() file { return files[inodeOf(p.stat(0))] }
 
-// name returns the disk of the place, or nil, and the path on it.
-func (p place) name() (*Disk, string) {
+// name returns the disk that contains the path, or nil, and the path relative to that disk's root. Only the parent
+// directory needs to exist.
+func (p pathArg) name() (*Disk, string) {
 	dir, base := path.Split(strings.TrimRight(p.path, "/"))
-	parent := place{p.dir, dir + "."}.file()
+	parent := pathArg{p.dir, dir + "."}.file()
 	if parent.disk == nil {
 		return nil, ""
 	}
@@ -50,8 +51,8 @@ func fstat(fd int) (st syscall.Stat_t) {
 
 // file returns the file of the call's descriptor or path.
 func (c *call) file() file {
-	if len(c.places) > 0 {
-		return c.places[0].file()
+	if len(c.paths) > 0 {
+		return c.paths[0].file()
 	}
 	return files[inodeOf(fstat(c.fd))]
 }
@@ -68,40 +69,40 @@ func planOpen(c *call) effect {
 		return planTruncate(c)
 	}
 
-	d, at := c.places[0].name()
-	if d == nil || c.flags&syscall.O_CREAT == 0 || c.places[0].stat(0).Ino != 0 {
+	d, at := c.paths[0].name()
+	if d == nil || c.flags&syscall.O_CREAT == 0 || c.paths[0].stat(0).Ino != 0 {
 		return effect{}
 	}
-	return creation(d, at, func(fd uintptr) {
+	return createEffect(d, at, func(fd uintptr) {
 		if f, err := d.model.Create(at, c.stack); err == nil {
 			files[inodeOf(fstat(int(fd)))] = file{f, d}
 		}
 	})
 }
 
-func creation(d *Disk, at string, record func(uintptr)) effect {
+func createEffect(d *Disk, at string, record func(uintptr)) effect {
 	return effect{disk: d, op: disk.Op{Kind: disk.Create, Path: at}, grows: true, record: record}
 }
 
 func planMkdir(c *call) effect {
-	d, at := c.places[0].name()
+	d, at := c.paths[0].name()
 	if d == nil || d.model.Lookup(at) != nil {
 		return effect{}
 	}
-	return creation(d, at, func(uintptr) {
+	return createEffect(d, at, func(uintptr) {
 		if f, err := d.model.Mkdir(at, c.stack); err == nil {
-			files[inodeOf(c.places[0].stat(0))] = file{f, d}
+			files[inodeOf(c.paths[0].stat(0))] = file{f, d}
 		}
 	})
 }
 
 func planSymlink(c *call) effect {
-	d, at := c.places[0].name()
-	return creation(d, at, func(uintptr) { _, _ = d.model.Symlink(c.target, at, c.stack) })
+	d, at := c.paths[0].name()
+	return createEffect(d, at, func(uintptr) { _, _ = d.model.Symlink(c.target, at, c.stack) })
 }
 
 func planRemove(c *call) effect {
-	d, at := c.places[0].name()
+	d, at := c.paths[0].name()
 	if d == nil || d.model.Lookup(at) == nil {
 		return effect{}
 	}
@@ -112,8 +113,8 @@ func planRemove(c *call) effect {
 
 func planRename(c *call) effect {
 	const noReplace = 1 // RENAME_NOREPLACE
-	d, from := c.places[0].name()
-	other, to := c.places[1].name()
+	d, from := c.paths[0].name()
+	other, to := c.paths[1].name()
 	switch {
 	case d == nil:
 		return effect{}
@@ -129,7 +130,7 @@ func planRename(c *call) effect {
 
 func planLink(c *call) effect {
 	f := c.file()
-	d, to := c.places[1].name()
+	d, to := c.paths[1].name()
 	switch {
 	case f.disk == nil:
 		return effect{}

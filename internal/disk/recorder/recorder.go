@@ -30,7 +30,7 @@ import (
 // Each mount is a directory of its own. Code of the process that has ended may still run. It works in the old
 // directory, and changes nothing on the disk.
 type Disk struct {
-	// Fault is called before each system call that changes, syncs or reads a file, and before the close of a file with
+	// Fault is called before each syscall that changes, syncs or reads a file, and before the close of a file with
 	// unsynced writes. If it returns an error, the call fails with it. With ENOSPC, only calls that need space fail.
 	// Fault may also sleep, like a disk that hangs.
 	Fault func(call Call) syscall.Errno
@@ -64,7 +64,7 @@ type inode struct{ device, number uint64 }
 func inodeOf(st syscall.Stat_t) inode { return inode{uint64(st.Dev), st.Ino} }
 
 var (
-	disks    []*Disk // that are not closed
+	disks    []*Disk // the disks that are not closed
 	hasDisks atomic.Bool
 	serial   atomic.Int64
 )
@@ -96,7 +96,7 @@ func (d *Disk) Mount() string {
 	defer mu.Unlock()
 	for at, f := range written {
 		const noFollow = 0x100 // AT_SYMLINK_NOFOLLOW
-		files[inodeOf(place{workingDir, at}.stat(noFollow))] = file{f, d}
+		files[inodeOf(pathArg{workingDir, at}.stat(noFollow))] = file{f, d}
 	}
 
 	d.root = root
@@ -132,7 +132,8 @@ func (d *Disk) Unmount() (unseen string) {
 	defer isComparing.Store(false)
 	// This may wait for mu, which code in Aside must not.
 	mapped := d.unmount()
-	hooks.Aside(func() { // so that the runtime does not take the many calls for a loop, and lets it sleep
+	// Without Aside, the runtime would mistake the many syscalls for a busy loop, and put the goroutine to sleep.
+	hooks.Aside(func() {
 		var err error
 		unseen, err = d.model.Compare(d.root, mapped...)
 		must(err)
@@ -147,14 +148,15 @@ var (
 	isComparing atomic.Bool
 )
 
-// mayCompare reports whether the call may be one of the comparison, which only reads. Such a call must not wait for a
-// mutex.
+// mayCompare reports whether the syscall may come from the comparison in Unmount, which only opens, reads and closes
+// files. Such a syscall must bypass the recorder, or it would deadlock on the mutex comparing.
 func (c *call) mayCompare() bool {
 	isOpen := c.trap == syscall.SYS_OPENAT && c.flags&(syscall.O_CREAT|syscall.O_TRUNC) == 0
 	return isComparing.Load() && (isOpen || c.trap == syscall.SYS_PREAD64 || c.trap == syscall.SYS_CLOSE)
 }
 
-// awaitComparison is for a call that was not recorded. It may have begun before Unmount.
+// awaitComparison blocks while Unmount compares the real files with the model, so that an unrecorded syscall cannot
+// change them in the meantime.
 func awaitComparison() {
 	if isComparing.Load() {
 		comparing.Lock()
@@ -162,7 +164,8 @@ func awaitComparison() {
 	}
 }
 
-// unmount returns the files that the process can still change without a system call.
+// unmount stops tracking the disk's files. It returns those with a writable mapping, which the process can still change
+// without a syscall, so that their content cannot be compared.
 func (d *Disk) unmount() (mapped []*disk.File) {
 	mu.Lock()
 	defer mu.Unlock()
@@ -188,7 +191,8 @@ func (d *Disk) Close() {
 	must(os.RemoveAll(d.base))
 }
 
-// An Error is the value of a panic of this package. The code that made the system call is not the cause.
+// An Error is the value with which this package panics if its own file operations fail. It indicates a problem of the
+// host or of raftcheck, not of the store.
 type Error struct{ error }
 
 func must(err error) {

@@ -71,7 +71,7 @@ func Build(t *testing.T, p programiface.Program, race bool) programs.Setup {
 		Program:    p,
 		Binaries:   binaries,
 		ClientArgs: clientArgs(t),
-		Environ:    append([]string{callVar + "=" + call}, os.Environ()...),
+		ClientEnv:  append([]string{callVar + "=" + call}, os.Environ()...),
 	}
 }
 

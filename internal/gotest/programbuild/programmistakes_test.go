@@ -167,14 +167,14 @@ func TestMistakesInTheTestOfAProgram(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			p := built
-			p.Environ, c.server.steps = append([]string{"MISTAKE=" + c.client}, p.Environ...), noSteps
+			p.ClientEnv, c.server.steps = append([]string{"MISTAKE=" + c.client}, p.ClientEnv...), noSteps
 			requireFailure(t, c.server.on(t, p), c.property, c.facts)
 		})
 	}
 	t.Run("a client that backs off is blamed only if the servers may work", func(t *testing.T) {
 		run := func(client, bug string) *rules.Result {
 			p := built
-			p.Environ = append([]string{"MISTAKE=" + client}, p.Environ...)
+			p.ClientEnv = append([]string{"MISTAKE=" + client}, p.ClientEnv...)
 			return storeRun{bug: bug, steps: func(c *programs.Programs) { c.Kill(0) }}.on(t, p)
 		}
 		requireFailure(t, run("backs off", "deadlocks"), rules.ServiceLiveness, "backing off")
@@ -184,7 +184,7 @@ func TestMistakesInTheTestOfAProgram(t *testing.T) {
 	})
 	t.Run("a hung client is blamed unless the servers are down", func(t *testing.T) {
 		p := built
-		p.Environ = append([]string{"MISTAKE=hangs"}, p.Environ...)
+		p.ClientEnv = append([]string{"MISTAKE=hangs"}, p.ClientEnv...)
 		run := storeRun{steps: func(c *programs.Programs) {
 			c.Sleep(hangsAfter)
 			c.Kill(0)
@@ -203,7 +203,7 @@ func TestMistakesInTheTestOfAProgram(t *testing.T) {
 	})
 	t.Run("the set-up comes before the first operation", func(t *testing.T) {
 		p := built
-		p.Environ = append([]string{"MISTAKE=none, with a table"}, p.Environ...)
+		p.ClientEnv = append([]string{"MISTAKE=none, with a table"}, p.ClientEnv...)
 		r := storeRun{steps: noSteps}.on(t, p)
 		require.Nil(t, r.Failure, "%v", r.Failure)
 		require.NotContains(t, string(r.Files["client.log"]), "no such table")

@@ -18,16 +18,18 @@ type Setup struct {
 	Binaries machine.Binaries
 	// ClientArgs are the arguments that make the client binary run the test that describes the program.
 	ClientArgs []string
-	// Environ is the environment of the client process.
-	Environ []string
-	// StartsOld means that the servers start with the version [programiface.Program.UpgradeFrom].
-	StartsOld bool
-	// HasNativeClient means that the client binary is not built for the simulation, and runs under the supervisor.
-	HasNativeClient bool
+	// ClientEnv is the environment of the client process.
+	ClientEnv []string
+	// StartsWithOldVersion means that the servers start with the version [programiface.Program.UpgradeFrom].
+	StartsWithOldVersion bool
+	// IsYAMLTest means that the test is described in YAML. The client process is then the raftcheck command,
+	// which runs under the supervisor. Otherwise it is the user's Go test, rebuilt for the simulation.
+	IsYAMLTest bool
 }
 
-// IsNative reports whether the servers run under the supervisor.
-func (s Setup) IsNative() bool { return s.Command != "" || s.Binaries.Race }
+// RunsUnderSupervisor reports whether the servers are ordinary executables that the supervisor traces: a Command, or a
+// Main with the race detector. Any other Main is built with a Go runtime that simulates its syscalls.
+func (s Setup) RunsUnderSupervisor() bool { return s.Command != "" || s.Binaries.Race }
 
 // Config describes a cluster. It does not change during a run.
 type Config struct {
@@ -79,7 +81,7 @@ func NewCluster(s *sim.Sim, config Config) *Cluster {
 		members:  raftiface.AllVoters(config.InitialSize).Voters,
 	}
 
-	startsOld := c.Program.StartsOld && c.Program.Binaries.From != ""
+	startsOld := c.Program.StartsWithOldVersion && c.Program.Binaries.From != ""
 	for i := range s.Size() {
 		c.Servers = append(c.Servers, &Server{ID: i, Machine: c.Machines.Machine(i), status: Status{isOld: startsOld}})
 	}
@@ -120,8 +122,9 @@ func (c *Cluster) FaultTolerance() int {
 	return (copies - 1) / 2
 }
 
-// MarkFormed records that the cluster has replicated its first write, the given time after its last server started.
-// The unsupported syscalls so far were evidently harmless.
+// MarkFormed records that the cluster has replicated its first write, the given time after its last server started. The
+// program evidently works without the unsupported syscalls that it has tried so far, so they no longer excuse a later
+// failure.
 func (c *Cluster) MarkFormed(after time.Duration) {
 	c.formed.Store(true)
 	c.formationTime = after

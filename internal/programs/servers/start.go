@@ -122,7 +122,7 @@ func (c *Cluster) commandOf(in *sim.Instance) machine.Command {
 	program := &c.Program
 	node := c.nodeOf(in)
 
-	command := machine.Command{Path: program.Binaries.Main, IsNative: program.IsNative()}
+	command := machine.Command{Path: program.Binaries.Main, IsNative: program.RunsUnderSupervisor()}
 	if node.Old {
 		command.Path = program.Binaries.From
 	}

@@ -30,7 +30,7 @@ func (v *Validator) explainCertificate() string {
 	if v.cluster.HasFormed() {
 		return ""
 	}
-	if line := v.findAtStart(untimelyCertificate); line != "" {
+	if line := v.findInUnformedCluster(untimelyCertificate); line != "" {
 		return v.adviseDate(fmt.Sprintf("a certificate was rejected: %q", line))
 	}
 

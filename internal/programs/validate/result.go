@@ -12,7 +12,7 @@ import (
 // CompleteResult adds what is specific to programs to the result of a run that has ended, and settles its verdict.
 func (v *Validator) CompleteResult(r *rules.Result) {
 	if r.Abandoned {
-		v.blameLimit(r)
+		v.reclassifyAbandoned(r)
 		return
 	}
 
@@ -23,7 +23,7 @@ func (v *Validator) CompleteResult(r *rules.Result) {
 		r.NotReached = v.missedTargetState()
 	}
 	r.Files = v.files()
-	v.withholdVerdict(r)
+	v.reclassifyResult(r)
 }
 
 // totalEvidence adds up the statistics of all parts of the run.
@@ -33,7 +33,7 @@ func (v *Validator) totalEvidence() rules.ProgramEvidence {
 	total.Interrupted = v.cluster.Stats().Interrupted
 	total.Joined = v.operator.Stats().Joined
 	total.Left = v.operator.Stats().Left
-	total.IsCommand = v.cluster.Program.IsNative()
+	total.IsCommand = v.cluster.Program.RunsUnderSupervisor()
 	return total
 }
 
@@ -88,7 +88,7 @@ func (v *Validator) describeDecoding(r *rules.Result) []string {
 		return r.Rules.DescribeDecoding()
 	case v.sim.Size() == 1 || !v.cluster.HasFormed():
 		return nil
-	case v.cluster.Program.HasNativeClient:
+	case v.cluster.Program.IsYAMLTest:
 		return []string{"the messages between the servers were not checked, because that needs a decoder in Go"}
 	}
 	return []string{"the messages between the servers were not checked, because Program.Decode is not set"}

@@ -10,9 +10,12 @@ import (
 	"github.com/raftcheck/raftcheck/internal/rules"
 )
 
-// withholdVerdict changes a result that the simulation may have caused: a pass without the faults that the scenario
-// asked for, or a failure after the program has reached a limit. The rules are the same for Main and for Command.
-func (v *Validator) withholdVerdict(r *rules.Result) {
+// reclassifyResult corrects the verdict of a run whose outcome may be due to the simulation rather than the program.
+//
+// A pass becomes [rules.Unsimulated], which is neither a pass nor a bug, if a power loss could not be injected. A
+// failure becomes [rules.ContractProgram], a mistake in the test's description of the program, if a certificate is not
+// valid on the simulated date. It becomes Unsimulated if a limitation of the simulator can explain it.
+func (v *Validator) reclassifyResult(r *rules.Result) {
 	f := r.Failure
 	if f == nil || f.Property.Class() == rules.Performance {
 		if missed := v.cluster.Machines.MissedPowerLoss(); missed != "" {
@@ -22,6 +25,8 @@ func (v *Validator) withholdVerdict(r *rules.Result) {
 		return
 	}
 
+	// A sanitizer report points at a bug in the code, whatever led there. A failure that already blames raftcheck or
+	// the host needs no correction. One that blames the test may have a better explanation below.
 	isSanitizerReport := f.Property == rules.NoRace || f.Property == rules.NoSanitizerReport
 	blamesTest := f.Property == rules.ContractProgram || f.Property == rules.ClientError
 	blamesNobody := f.Property.Class() == rules.NoVerdict && !blamesTest
@@ -33,34 +38,41 @@ func (v *Validator) withholdVerdict(r *rules.Result) {
 		r.Failure = reclassified(f, rules.ContractProgram, []string{advice})
 		return
 	}
-	if v.findAtStart(mentionOfTLS) != "" {
+	if v.findInUnformedCluster(mentionOfTLS) != "" {
 		f.Context = append(f.Context, v.adviseDate("a certificate must be valid then"))
 	}
+	// A rejected certificate can explain an error of the client, but the limitations below only excuse servers.
 	if f.Property == rules.ClientError {
 		return
 	}
 
-	if limits := v.simulationLimits(r); len(limits) > 0 {
+	if limits := v.simulatorLimitations(r); len(limits) > 0 {
 		r.Failure = reclassified(f, rules.Unsimulated, limits)
 	}
 }
 
-// simulationLimits returns the differences from a real machine that may have caused the failure of a result.
-func (v *Validator) simulationLimits(r *rules.Result) []string {
+// simulatorLimitations returns the differences from a real machine that may have caused the failure of a result.
+func (v *Validator) simulatorLimitations(r *rules.Result) []string {
 	f := r.Failure
 	machines := v.cluster.Machines
 
-	// An unsupported syscall can stop a correct server, but only lost data can make it give a wrong answer.
+	// A server loses the files outside its data directory at each restart, even if it has synced them. Only that can
+	// make a correct server give a wrong answer. An unsupported syscall can merely stop it.
 	limits := machines.LostScratch(r.FailureTime())
 	if isWrongAnswer(f) {
 		return limits
 	}
 
-	limits = append(limits, machines.SuspectLimits(v.cluster.HasFormed() || f.Property == rules.ContractProgram)...)
+	// Add the unsupported features that the program may depend on. Those that a language runtime has only probed for
+	// can explain a cluster that never formed, but not a mistake that was found in the test's description.
+	ignoreProbes := v.cluster.HasFormed() || f.Property == rules.ContractProgram
+	limits = append(limits, machines.SuspectLimits(ignoreProbes)...)
+
+	// If the failure itself quotes ENOSYS, list even the unsupported syscalls that seemed harmless.
 	if len(limits) == 0 && unsupportedSyscall.MatchString(f.Quote) {
 		limits = machines.Limits() // A recovery may need a syscall that the first start could do without.
 	}
-	if line := v.findAtStart(unsupportedFamily); line != "" {
+	if line := v.findInUnformedCluster(unsupportedFamily); line != "" {
 		limits = append(limits, fmt.Sprintf("simulated machines have no IPv6, and the program reported: %q", line))
 	}
 	return limits
@@ -72,7 +84,8 @@ func isWrongAnswer(f *rules.Failure) bool {
 	return f.Property.Class() == rules.Safety && f.Property != rules.Recovery && f.Property != rules.EqualCopies
 }
 
-// reclassified returns a failure as one of another property, with the reasons for that as its first causes.
+// reclassified returns a copy of f with another property. The message still names the original property, and the
+// reasons for the change come first among the causes.
 func reclassified(f *rules.Failure, as rules.Property, reasons []string) *rules.Failure {
 	what := slices.Clone(f.What)
 	if len(what) > 0 {
@@ -84,9 +97,10 @@ func reclassified(f *rules.Failure, as rules.Property, reasons []string) *rules.
 	}
 }
 
-// blameLimit changes the failure of a run that the watchdog has abandoned. The watchdog sees only raftcheck's own
-// process, in which no code of the servers runs.
-func (v *Validator) blameLimit(r *rules.Result) {
+// reclassifyAbandoned turns the watchdog's report of a hang or of excessive memory use into [rules.ResourceLimit]. The
+// watchdog sees only raftcheck's own process, in which no server code runs, so its report is no evidence of a bug in
+// the servers. An abandoned run always has a failure.
+func (v *Validator) reclassifyAbandoned(r *rules.Result) {
 	f := r.Failure
 	if f.Property != rules.ContractStuck && f.Property != rules.ContractMemory {
 		return
@@ -104,9 +118,9 @@ var unsupportedSyscall = regexp.MustCompile(`(?i)function not implemented|ENOSYS
 // unsupportedFamily matches the text of EAFNOSUPPORT, and Java's words for it.
 var unsupportedFamily = regexp.MustCompile(`(?i)address family not supported|EAFNOSUPPORT|protocol family unavailable`)
 
-// findAtStart returns the first error of the client or line of a log that matches a pattern. It returns "" if there is
-// none, or if the cluster has formed anyway.
-func (v *Validator) findAtStart(pattern *regexp.Regexp) string {
+// findInUnformedCluster returns the first client error or log line that matches a pattern, or "". It finds nothing once
+// the cluster has formed, because the problems that its callers look for would have prevented that.
+func (v *Validator) findInUnformedCluster(pattern *regexp.Regexp) string {
 	if v.cluster.HasFormed() {
 		return ""
 	}

@@ -1,8 +1,8 @@
 // Package workload generates the client operations for a whole program, and records them in the client history.
 //
-// The user's client code runs in the client process, on a simulated machine of its own. That process is the test once
-// more, built like a server, so a client library uses ordinary sockets and keeps no state from earlier runs. A [Client]
-// in the test decides what to do and when, and asks the client process to call one function at a time.
+// The user's client code runs in the client process, on a simulated machine of its own. For a Go test, it is the test
+// binary, built like a server, so a client library uses ordinary sockets and keeps no state from earlier runs. A
+// [Client] in the test decides what to do and when, and asks the client process to call one function at a time.
 //
 //	workload.go  the clients of a run, and their statistics
 //	client.go    executes one operation

@@ -20,7 +20,7 @@ import (
 )
 
 const (
-	// ClientErrorStatus is the exit status of a native client process after an error of the user's client command.
+	// ClientErrorStatus is the exit status of a YAML test's client process after an error of the user's client command.
 	ClientErrorStatus = 3
 	// timeoutGrace is how long after its timeout the test still waits for a function that ignores its context.
 	timeoutGrace = 100 * time.Millisecond
@@ -28,7 +28,9 @@ const (
 	processName = "the process of the clients"
 )
 
-// A Process is the test's handle on the client process. It is safe for concurrent use.
+// A Process is the test's handle on the client process, which calls the user's client on a simulated machine. For a Go
+// test, that process is a second build of the test binary. For a YAML test, it is the raftcheck command, which in turn
+// runs the user's client command, if there is one. A Process is safe for concurrent use.
 type Process struct {
 	Log    logs.Log
 	Errors ErrorLog
@@ -40,7 +42,7 @@ type Process struct {
 	lastID  int                    // of the latest request
 	pending map[int]pendingRequest // by ID
 	unread  []byte                 // the beginning of an incomplete reply
-	kinds   []checker.Kind         // the operations of the connection that answered last
+	kinds   []checker.Kind         // the operations that the last connection to answer supports
 }
 
 // A pendingRequest is a request whose client is waiting for the final reply.
@@ -53,7 +55,7 @@ func (p *Process) host() *machine.Machine { return p.cluster.Machines.Machine(p.
 
 // Start starts the client process. No fault is ever injected into its machine.
 func (p *Process) Start() {
-	ignore := func() {}
+	ignore := func() {} // File changes, fsyncs and fault effects matter only on servers.
 	network := p.sim.Network()
 	endpoint := network.Boot(p.cluster.ClientNode())
 	err := p.host().Start(network, endpoint, p.command(), machine.Events{
@@ -81,18 +83,23 @@ func (p *Process) command() machine.Command {
 		Args: append([]string{"client"}, program.ClientArgs...),
 		Dir:  dir,
 	}
-	if program.HasNativeClient {
-		command.Env = program.Environ
+	if program.IsYAMLTest {
+		command.Env = program.ClientEnv
 		command.IsNative = true
-		command.HasControl = true
+		command.HasControl = true // Pass the control socket, which carries the requests and replies.
 	} else {
-		command.Environ = program.Environ
+		// Unlike Env, these variables are visible only to os.Getenv, so the host's environment cannot change the order
+		// of goroutines.
+		command.Environ = program.ClientEnv
 	}
 	return command
 }
 
-// call sends a request and waits for its final reply. The caller must have a virtual instant of its own. Several
-// replies can arrive at the same instant, so the caller must yield before it changes shared state.
+// call sends a request and waits for its final reply.
+//
+// The caller must be the only goroutine that runs at this virtual instant, as it is after [clients.Client.Step].
+// Otherwise Go's scheduler would decide the order of requests, and the run would not be deterministic. Several replies
+// can arrive at the same instant, so the caller must call [clients.Client.Yield] before it changes shared state.
 func (p *Process) call(cl *clients.Client, r request) Reply {
 	replied := make(chan Reply, 1)
 	r.ID = p.register(pendingRequest{replied: replied, onEvent: r.onEvent})
@@ -116,6 +123,7 @@ func (p *Process) call(cl *clients.Client, r request) Reply {
 	}
 
 	p.complete(r.ID, reply)
+	// IsLeader is polled with a short timeout, so its errors would crowd out the relevant ones in a report.
 	if reply.Error != "" && r.Function != funcIsLeader {
 		p.Errors.record(r, reply, p.sim.Now())
 	}
@@ -146,7 +154,8 @@ func (p *Process) supports(kind checker.Kind) bool {
 	return slices.Contains(p.kinds, kind)
 }
 
-// receive handles data from the control socket, which may end in the middle of a line.
+// receive handles data from the control socket, which may end in the middle of a line. A malformed line cannot be
+// matched to a request, so it is dropped, and the request times out.
 func (p *Process) receive(data []byte) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -180,6 +189,7 @@ func (p *Process) dispatch(reply Reply) {
 	delete(p.pending, reply.ID)
 }
 
+// lastLines returns the end of the client process's log for a report.
 func (p *Process) lastLines() []string {
 	lines := p.Log.All()
 	return lines[max(0, len(lines)-2*logs.QuotedLines):]
@@ -187,11 +197,13 @@ func (p *Process) lastLines() []string {
 
 // exitFailure describes the exit of the client process, which is never the fault of the servers.
 func (p *Process) exitFailure(exit machine.Exit) rules.Failure {
-	isNative := p.cluster.Program.HasNativeClient
-	if isNative && exit.Status == ClientErrorStatus {
+	isYAMLTest := p.cluster.Program.IsYAMLTest
+	if isYAMLTest && exit.Status == ClientErrorStatus {
 		return p.sim.Failure(rules.ClientError, logs.Quote("the client command", p.lastLines()))
 	}
 
+	// ExitFailure classifies the exit as if it were a server's: ServerError stands for an exit without a crash. A
+	// failure without a verdict, such as a resource limit, applies to the client process as it is.
 	f := p.cluster.ExitFailure(processName, p.lastLines(), exit)
 	if f.Property.Class() == rules.NoVerdict {
 		return f
@@ -199,7 +211,7 @@ func (p *Process) exitFailure(exit machine.Exit) rules.Failure {
 	switch {
 	case f.Property != rules.ServerError: // The process has crashed.
 		f.Property = rules.ClientError
-	case isNative: // The process is raftcheck's own command.
+	case isYAMLTest: // The raftcheck command has no reason to exit, so this is a bug in raftcheck.
 		f.Property = rules.Harness
 	default:
 		f.Property = rules.ClientError

@@ -123,12 +123,12 @@ func prepare(name string) (s programs.Setup, err error) {
 		return s, err
 	}
 	s.Binaries.From = s.UpgradeFrom
-	s.HasNativeClient = true
+	s.IsYAMLTest = true
 	s.ClientArgs = []string{"program"}
 	s.Binaries.Client, err = os.Executable()
 	if err != nil {
 		return s, err
 	}
-	s.Environ = []string{clientsVar + "=" + name}
+	s.ClientEnv = []string{clientsVar + "=" + name}
 	return s, nil
 }
