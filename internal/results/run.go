@@ -55,7 +55,7 @@ type Run struct {
 	// Faults is the number of faults that took effect.
 	Faults int `json:"faults"`
 	// Guarantees says how often the probes of a random schedule have checked each guarantee, such as "restarts".
-	Guarantees map[string]int `json:"guarantees,omitempty"`
+	Guarantees map[string]int `json:"promises,omitempty"`
 	// MessagesSeen is the number of requests and replies between replicas. The message rules checked
 	// MessagesRead of them. Unread describes the kinds of the others.
 	MessagesSeen int      `json:"messages_seen"`
