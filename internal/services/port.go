@@ -44,7 +44,7 @@ const clientStream = 0xc11e47
 // NewClient returns a client. Each client starts at another time, because it may take its ID from the clock.
 func (c *Services) NewClient() *clients.Client {
 	c.Sleep(time.Microsecond)
-	cl, env := c.newPort()
+	cl, env := c.newPort(forClient)
 	tested := c.service.NewClient(env)
 	c.BootIfRemote(cl.node(), tested)
 	cl.calls = clients.CallsOfClient(tested)
@@ -52,15 +52,21 @@ func (c *Services) NewClient() *clients.Client {
 	return cl.Client
 }
 
+// These name the argument of newPort.
+const (
+	forClient     = false
+	forController = true
+)
+
 // newPort adds a node for a client, and returns its port and the environment for the client under test.
-func (c *Services) newPort() (cl *port, env serviceiface.ClientEnv) {
+func (c *Services) newPort(isController bool) (cl *port, env serviceiface.ClientEnv) {
 	client := c.pool.Add()
 	id := client.ID
 	if id >= maxClients {
 		c.Fail(rules.Harness, fmt.Sprintf("the scenario has more than %d clients", maxClients))
 	}
 
-	cl = &port{Client: client, c: c, servers: make([]serverStats, c.Size())}
+	cl = &port{Client: client, c: c, isController: isController, servers: make([]serverStats, c.Size())}
 	client.Port = cl
 	cl.operation.Store("")
 	hooks.EnterReplica(cl.node())

@@ -72,8 +72,7 @@ type Controller struct {
 
 // NewController returns a controller.
 func (c *Services) NewController() *Controller {
-	cl, env := c.newPort()
-	cl.isController = true
+	cl, env := c.newPort(forController)
 	ct := &Controller{client: cl}
 	ct.do("NewController", func() {
 		ct.controller = c.service.Shards.NewController(env)
