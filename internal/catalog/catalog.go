@@ -1,4 +1,4 @@
-// Package catalog lists the suites for each kind of subject.
+// Package catalog lists the suites for each kind of system under test.
 package catalog
 
 import (
@@ -52,7 +52,7 @@ func Service(s serviceiface.Service) scenario.Suite {
 	return kv.Suite
 }
 
-// Program returns the suite for a whole program.
+// Program returns the suite for a program.
 func Program(p programiface.Program) scenario.Suite {
 	return scenario.Suite{
 		Name:      "programs",

@@ -9,9 +9,9 @@ import (
 	"github.com/raftcheck/raftcheck/internal/results"
 )
 
-// A Pattern selects scenarios, as the value of -run does. It has the alternatives of a regular expression, each of
-// which is matched against the name of a scenario with and without its suite. An alternative that is the full name of a
-// scenario selects only that one.
+// A Pattern is a parsed -run flag: a regular expression, split at its top-level "|" so that an alternative that matches
+// nothing can be reported. Each alternative is matched against a scenario's name with and without its suite. One that
+// equals a full name selects only that scenario.
 type Pattern []alternative
 
 type alternative struct {
@@ -80,7 +80,8 @@ func UncheckedTests(pattern string, r *results.Results) (lines []results.Line) {
 	return lines
 }
 
-// selectsTest reports whether go test runs a [results.Run.Test] for a pattern without alternatives.
+// selectsTest reports whether go test -run selects a test, given as "package Test/subtest". Like package testing, it
+// matches level by level, and treats spaces as underscores. The pattern must have no top-level "|".
 func selectsTest(pattern, test string) bool {
 	_, name, _ := strings.Cut(test, " ")
 	levels := strings.Split(name, "/")

@@ -54,6 +54,8 @@ func (s *Selection) Resolve() error {
 		s.Extra = 0
 	}
 
+	// reserved is the size of the range of seeds, which must not overflow. If time decides, assume shardSeeds per
+	// shard.
 	reserved := s.Seeds
 	if reserved == 0 {
 		reserved = shardSeeds * max(1, s.Shard.Of)
@@ -80,8 +82,8 @@ func (s *Selection) Batch(name string) results.Batch {
 	return s.Shard.Batch(name, s.Seed, s.Seeds)
 }
 
-// RunMore spends the remaining time on further seeds, unless something has failed. The default seeds took the time
-// spent, and their results are in dir. run runs all scenarios again with a [driver.Plan.Each].
+// RunMore spends the remaining time on further seeds, unless something has failed. dir has the results of the default
+// seeds, and spent is how long they took. The callback must run all scenarios with its argument as [driver.Plan.Each].
 func (s *Selection) RunMore(dir string, spent time.Duration, w io.Writer, run func(each time.Duration) error) error {
 	left := s.Extra
 	if s.For > 0 {

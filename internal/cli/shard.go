@@ -29,7 +29,7 @@ func (s *Shard) Set(text string) error {
 	return nil
 }
 
-// shardSeeds is the distance between the first seeds of two machines, if the time determines the number of seeds.
+// shardSeeds is the size of each shard's range of seeds when -for sets a time instead of a number of seeds.
 const shardSeeds = 1_000_000
 
 // Batch returns this machine's part of a range of seeds. A count of 0 means that a time determines their number.

@@ -12,17 +12,17 @@
 //
 // A run is one scenario with one seed, in virtual time. Each run has a result, a line of runs.jsonl. A failed run also
 // has a report and other files: the worker turns the result into a runfile.File, and report.go writes it as run.json
-// and report.md. Package report makes the page from run.json.
+// and report.md. Package report makes the HTML report from run.json.
 //
-// The driver repeats a failed run in a new process (replay.go). There the trace also has the contents of messages. That
+// The driver reruns a failed run in a new process (replay.go). There the trace also has the contents of messages. That
 // process then finds the faults and the delay that the failure needs. For the first run with a cause, it also searches
-// for a smaller scenario that fails in the same way. If the run does not fail there, the driver repeats the runs before
+// for a smaller scenario that fails in the same way. If the run does not fail there, the driver reruns the runs before
 // it as well: package variables and pools may keep data between runs.
 //
 // # Processes
 //
-// The goroutines of a run take turns, and they are faster on one processor than on several. So the driver distributes
-// four or more seeds of a scenario over one worker process per processor (parts.go). Each process gets a range of
+// The goroutines of a run take turns, and they are faster on one CPU than on several. So the driver distributes
+// four or more seeds of a scenario over one worker process per CPU (parts.go). Each process gets a range of
 // seeds, and writes a line of JSON for each run to a pipe (process.go). The driver reports the runs in the order of
 // their seeds, and writes all files.
 //

@@ -34,20 +34,21 @@ type Workers struct {
 	InProcess func(context.Context, worker.Job) iter.Seq[worker.Answer]
 	// Command returns the command for a worker process that runs tasks, in their order.
 	Command func(ctx context.Context, ids []string) (*exec.Cmd, error)
-	// Scratch, if not "", is a directory. Each process runs in a new directory below it, and sees no files of others.
-	Scratch string
+	// TempDir, if not "", is the parent of a temporary working directory for each worker process, so that files written
+	// by the implementation cannot affect other workers.
+	TempDir string
 	// Output, if not nil, gets what the processes print while they run a seed for the first time.
 	Output io.Writer
 	// Observe, if not nil, gets the progress of the runs in these processes. It may be called on any goroutine.
 	Observe func(results.Activity)
 }
 
-// A Reporter is the user's side of a task.
+// A Reporter connects a task to its front end, which is go test or a subcommand.
 type Reporter interface {
 	// Report gets each line of the results, on the goroutine that called [Driver.Run]. For a run, text describes its
 	// failure, and says where its files are.
 	Report(line results.Line, text string)
-	// Command returns a shell command for the user. It may be called on any goroutine.
+	// Command returns the shell command with which the user can reproduce runs. It may be called on any goroutine.
 	Command(Replay) string
 }
 
@@ -96,7 +97,7 @@ func (d *Driver) reasonToOmit(t Task) error {
 // Skipped returns why the implementation cannot run a task, or nil if it can.
 func (d *Driver) Skipped(t Task) *results.Skipped { return Skipped(d.impl, t.Suite, t.Scenario) }
 
-// ErrSeeds is the error of [Driver.Run] for changes to more than one run.
+// ErrSeeds is returned by [Driver.Run] if the user edits a run ([worker.Options.Change]) but selects several seeds.
 var ErrSeeds = errors.New("changes name events of one run")
 
 // Run runs a scenario with all its seeds, and reports the results. It returns an error if seeds are missing, for
@@ -123,7 +124,7 @@ func (d *Driver) Run(ctx context.Context, t Task) error {
 	}
 
 	if d.plan.Each > 0 {
-		// A run can take longer than the share of its scenario. The next scenarios pay for that.
+		// The budget is shared: if a scenario overruns its share, the following ones get less.
 		s.budget = d.policy.addToBudget(d.plan.Each * share(t.Scenario.Seeds))
 		hasOnlyOneSeed := t.Scenario.Seed != nil
 		if s.budget <= 0 || hasOnlyOneSeed {

@@ -20,6 +20,7 @@ type exit struct {
 	output string // the end of its standard output and standard error
 }
 
+// errSilent is the reason for killing a worker that has stopped sending answers and keep-alives.
 var errSilent = errors.New("the process of the run sent no sign of activity")
 
 // crashLine matches the start of the message with which the Go runtime ends a process.
@@ -28,7 +29,8 @@ var crashLine = regexp.MustCompile(`(?m)^(panic: |fatal error: )`)
 // outOfMemory matches the message of the Go runtime if the system refuses to give it memory.
 var outOfMemory = regexp.MustCompile(`^fatal error: (runtime: )?(out of memory|cannot allocate memory)`)
 
-// failure returns what the implementation did to its process. The cases go from the most specific to the least.
+// failure classifies the unexpected exit of a worker process as the failure of its current run. The cases go from the
+// most specific to the least.
 func (e exit) failure() *rules.Failure {
 	crash, stack := e.lastCrash()
 	place := bubble.Place(stack)
@@ -54,7 +56,7 @@ func (e exit) failure() *rules.Failure {
 		f.External = true
 		f.What = []string{"the machine ran out of memory: " + crash + location}
 		f.Places = place.Places
-	case strings.Contains(crash, "unexpected call to os.Exit(0) during test"): // the words of package os
+	case strings.Contains(crash, "unexpected call to os.Exit(0) during test"): // a panic due to -test.paniconexit0
 		f.What = []string{"the implementation ended the process with os.Exit(0)" + location}
 		f.Places = place.Places
 	case watchdogGaveUp:

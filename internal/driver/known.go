@@ -61,6 +61,7 @@ func checkScenario(name string, suites []scenario.Suite) error {
 		return nil
 	}
 
+	// Suggest a scenario with the same short name, or else the first one.
 	example := "suite/Scenario"
 	for i, other := range names {
 		if i == 0 || strings.EqualFold(path.Base(other), path.Base(name)) {
@@ -70,7 +71,8 @@ func checkScenario(name string, suites []scenario.Suite) error {
 	return fmt.Errorf("names the unknown scenario %q; want a full name such as %q", name, example)
 }
 
-// expectedIssues returns the known issues that name the scenario, unless they are pinned to other seeds than these.
+// expectedIssues returns the known issues that the given range of seeds should show: those that name this scenario, and
+// either no seed or one in the range. Nothing is expected of edited runs, or of the extra seeds of [Plan.Each].
 func (s *task) expectedIssues(first, seeds uint64) []raftiface.KnownIssue {
 	if s.plan.isWhatIf() || s.plan.Each > 0 {
 		return nil
@@ -89,7 +91,7 @@ func (s *task) noteUnseen(k raftiface.KnownIssue) {
 	s.reporter.Report(results.Line{Note: note}, "")
 }
 
-// declaration returns the value of [results.Run.Declaration].
+// declaration returns a known issue that would excuse a failed run, ready to paste, or "" if there is none.
 func (s *task) declaration(r results.Run) string {
 	if !r.Failed() || s.plan.Declare == nil {
 		return ""
@@ -129,7 +131,8 @@ func DeclareInJSON(k raftiface.KnownIssue) string {
 	})
 }
 
-// formatIssue lists the property, the evidence and the reason between braces.
+// formatIssue formats the fields that identify a known issue, between braces. field formats one name and value in the
+// target syntax.
 func formatIssue(k raftiface.KnownIssue, field func(name string, value any) string) string {
 	fields := []string{field("Property", k.Property)}
 	if k.Fact != "" {

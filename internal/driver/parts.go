@@ -14,8 +14,8 @@ import (
 	"github.com/raftcheck/raftcheck/labrpc/trace"
 )
 
-// Processes returns the number of processes for the seeds of a scenario: at most one for
-// each processor, and one for every two seeds.
+// Processes returns the default number of worker processes for a scenario: one for every two seeds, but at least one
+// and at most one per CPU.
 func Processes(seeds uint64, processors int) int {
 	return int(max(1, min(uint64(processors), seeds/2)))
 }
@@ -34,8 +34,8 @@ func (d *Driver) ProcessesFor(t Task) int {
 	return d.plan.processesFor(cmp.Or(seeds, math.MaxUint64))
 }
 
-// maxSeedsPerProcess is the largest number of seeds for a process. It is large enough to pay for the
-// start of the process, and small enough to repeat all of them if a failure depends on
+// maxSeedsPerProcess is the maximum number of seeds for a process. It is large enough to pay for the
+// start of the process, and small enough to rerun all of them if a failure depends on
 // earlier runs.
 const maxSeedsPerProcess = 100
 
@@ -85,8 +85,8 @@ func (s *task) inProcesses(ctx context.Context, first, end uint64, n int) iter.S
 	}
 }
 
-// startParts starts the processes and returns the parts in order. If there are several at a time, each has one
-// processor.
+// startParts runs the parts in up to n processes at a time, and sends each part on the returned channel as it starts.
+// The caller must drain the channel. Concurrent processes each get GOMAXPROCS=1.
 func (s *task) startParts(ctx context.Context, first, end uint64, n int) <-chan *part {
 	size := partSize(end-first, uint64(n))
 	parts := make(chan *part, n)
@@ -111,8 +111,8 @@ func (s *task) startParts(ctx context.Context, first, end uint64, n int) <-chan 
 	return parts
 }
 
-// runPart runs a part in a process. If the process ends early, the next seed has failed, and
-// another process runs the seeds after it.
+// runPart runs the seeds of a part in a worker process. If the process dies, the first seed without an answer is
+// reported as failed, and a new process continues after it.
 func (s *task) runPart(ctx context.Context, p *part, oneProcessor bool) error {
 	for seed := p.first; seed < p.end; {
 		began := time.Now() // of the current run
@@ -172,7 +172,7 @@ func (s *task) answerForExit(ctx context.Context, seed uint64, exit exit, wall t
 	return worker.Execution{Run: r, Implementation: s.impl, Scenario: s.Scenario, Result: result}.Answer()
 }
 
-// traceExit repeats a run that ended its process, and adds its events to the result if the process ends again.
+// traceExit reruns a run that ended its process, and adds its events to the result if the process ends again.
 func (s *task) traceExit(ctx context.Context, seed uint64, result *rules.Result) {
 	w := workerProcess{ids: []string{s.id}, job: s.job(seed, 1), oneProcessor: true}
 	w.job.StreamEvents = true

@@ -16,8 +16,8 @@ type Plan struct {
 	First, Seeds uint64
 	// IsSeedGiven means that the user has chosen First.
 	IsSeedGiven bool
-	// Each, if not 0, replaces the default seeds by those after them. It is the time for a scenario with one default
-	// seed, and the others get more. See [Each].
+	// Each, if not 0, makes each scenario run for a time instead of a number of seeds, starting after its default
+	// seeds. It is the real time for a scripted scenario, and random ones get a multiple. See the function [Each].
 	Each time.Duration
 	// Options must be valid.
 	worker.Options
@@ -32,10 +32,11 @@ type Plan struct {
 	// IsSingleScenario means that the user waits for only one scenario. The searches that explain its failures then
 	// take longer.
 	IsSingleScenario bool
-	// ResultsOnly turns off what only helps people who debug their Raft: the second run of a failure, the search for a
-	// smaller scenario, and all conclusions from earlier failures.
+	// ResultsOnly turns off the aids for debugging: failures are neither replayed nor shrunk, and they never make the
+	// driver omit seeds or ignore a protocol invariant.
 	ResultsOnly bool
-	// WithoutRules repeats each run that breaks a message rule without these rules. See [results.Run.WithoutRules].
+	// WithoutRules reruns each seed that violates a protocol invariant, with all invariants ignored. See
+	// [results.Run.WithoutRules].
 	WithoutRules bool
 	// KeepPassed also writes the files of a run that passes, if its scenario has only one seed.
 	KeepPassed bool
@@ -49,7 +50,8 @@ type Plan struct {
 	Declare func(raftiface.KnownIssue) string
 }
 
-// isWhatIf reports whether the user changes runs. Then each run has all details and files, and runs only once.
+// isWhatIf reports whether the user edits a run, with -raft.change or from the HTML report, to see what would happen.
+// Such a run saves all its files even if it passes, and is never replayed.
 func (p *Plan) isWhatIf() bool { return p.Change != "" || p.Socket != "" }
 
 // untilOutOfTime is the number of seeds of a scenario that runs for as long as [Plan.Each] allows.

@@ -29,8 +29,8 @@ func share(defaultSeeds int) time.Duration {
 	return sharesPerSeed * time.Duration(defaultSeeds)
 }
 
-// Each returns the [Plan.Each] with which the scenarios of earlier results run for a time altogether. It returns 0
-// if something has failed.
+// Each divides a total time among the scenarios that ran in r, and returns the resulting [Plan.Each]. It returns 0,
+// which means no further seeds, if no time is left, nothing ran, or something failed.
 func Each(r *results.Results, total time.Duration) time.Duration {
 	var shares time.Duration
 	seen := map[string]bool{}
@@ -43,18 +43,18 @@ func Each(r *results.Results, total time.Duration) time.Duration {
 	if total <= 0 || shares == 0 || len(r.Groups()) > 0 || len(r.Problems) > 0 {
 		return 0
 	}
-	return max(1, total/shares)
+	return max(time.Nanosecond, total/shares)
 }
 
 const (
 	// sameFailures is the number of equal failures after which more of them show nothing new:
 	//   - If the first runs all hang or panic in the same way, nothing else runs.
-	//   - If this number of seeds in a row repeat known causes, the other seeds of the scenario do not run.
-	//   - If this number of scenarios break the same message rule, the others ignore the rule, so that they can find
-	//     other bugs.
+	//   - If this number of seeds in a row fail for causes seen before, the other seeds of the scenario do not run.
+	//   - If this number of scenarios break the same protocol invariant, the others ignore the rule, so that they can
+	//     find other bugs.
 	sameFailures = 3
-	// repeatingScenarios is the number of scenarios that fail for known causes, since the last new cause, before a test
-	// of an implementation that fails often ends. Each run ends at its first failure, so these causes hide others.
+	// repeatingScenarios is how many scenarios may fail without a new cause before the driver gives up on an
+	// implementation that fails often. A run ends at its first failure, so further runs would hardly find other bugs.
 	repeatingScenarios = 10
 )
 
@@ -185,7 +185,7 @@ func (p *policy) isTooBrokenForServices() bool {
 func (p *policy) claimReplay(r results.Run) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	kind := r.Known + r.Signature
+	kind := r.Excuse + r.Signature
 	if p.hidden[kind] {
 		return false
 	}
@@ -214,7 +214,7 @@ func (p *policy) addToBudget(d time.Duration) time.Duration {
 	return p.budget
 }
 
-// brokenRules returns the message rules that enough scenarios have broken.
+// brokenRules returns the protocol invariants that enough scenarios have broken.
 func (p *policy) brokenRules() []rules.Property {
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -28,7 +28,7 @@ func TestStopsIfAllRunsFailAlike(t *testing.T) {
 	other := failed(rules.ContractStuck, "a/raft.tick (raft.go)")
 	claim := failed(rules.Claim)
 	known := spins
-	known.Known = "why"
+	known.Excuse = "why"
 	for name, c := range map[string]struct {
 		runs []results.Run
 		want bool
@@ -60,7 +60,7 @@ func TestRulesThatManyScenariosBreakAreIgnored(t *testing.T) {
 	}
 	require.Empty(t, all.brokenRules(), "two scenarios")
 	known := breaks("C", 1)
-	known.Known = "why"
+	known.Excuse = "why"
 	all.add(known)
 	require.Empty(t, all.brokenRules(), "a known issue does not count")
 	all.add(breaks("C", 1))

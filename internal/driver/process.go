@@ -43,8 +43,8 @@ func (s *task) runWorker(ctx context.Context, p workerProcess, got func(worker.A
 	if err != nil {
 		return exit{}, err
 	}
-	if s.workers.Scratch != "" {
-		command.Dir, err = os.MkdirTemp(s.workers.Scratch, "run-")
+	if s.workers.TempDir != "" {
+		command.Dir, err = os.MkdirTemp(s.workers.TempDir, "run-")
 		if err != nil {
 			return exit{}, err
 		}

@@ -13,8 +13,9 @@ import (
 	"github.com/raftcheck/raftcheck/internal/worker"
 )
 
-// replay repeats a failed run in a new process. It returns the answer to show, and how the second run differs, or "".
-// If the run does not fail alone, replay repeats it after the runs that came before it in its process.
+// replay checks that a failure reproduces in a new process, which also explains it and, if shrinks is set, shrinks it.
+// It returns the answer to report and a [results.Run.Divergence], which is "" if the run reproduced. If the seed
+// behaves differently alone, replay tries it after the runs that preceded it, to detect state in package variables.
 func (s *task) replay(ctx context.Context, failed run, shrinks bool) (worker.Answer, string) {
 	alone := run{Answer: failed.Answer, ids: []string{s.id}, first: failed.Seed}
 	second, err := s.rerun(ctx, alone, shrinks)
@@ -57,7 +58,8 @@ func isSame(a, failed worker.Answer) bool {
 
 var errNoDetails = errors.New("the worker did not send the details of its run")
 
-// rerun repeats a failed run in a new process, after the runs that came before it.
+// rerun runs the tasks failed.ids in a new process, with the seeds from failed.first up to the failed one. The worker
+// answers again for that seed once it has explained the failure, and rerun returns the last answer.
 func (s *task) rerun(ctx context.Context, failed run, shrinks bool) (found worker.Answer, err error) {
 	w := workerProcess{ids: failed.ids, job: worker.Job{
 		Scenario: s.Name(), First: failed.first, Seeds: failed.Seed - failed.first + 1,
@@ -83,13 +85,14 @@ func (s *task) rerun(ctx context.Context, failed run, shrinks bool) (found worke
 	return found, err
 }
 
-// withoutRules runs a seed in a new process with all message rules off. It returns nil if that process does not answer.
+// withoutRules runs a seed in a new process with all protocol invariants off. It returns nil if that process does not
+// answer.
 func (s *task) withoutRules(ctx context.Context, seed uint64) (second *results.Run) {
 	w := workerProcess{ids: []string{s.id}, job: s.job(seed, 1), oneProcessor: true}
 	w.job.Options = s.options.Ignoring(rules.Rules()...)
 	exit, err := s.runWorker(ctx, w, func(a worker.Answer) error {
 		if s.isRun(a, seed) {
-			a.Known = s.ReasonToIgnore(a.Failure, seed)
+			a.Excuse = s.ReasonToIgnore(a.Failure, seed)
 			a.WithoutRules = nil
 			second = &a.Run
 		}

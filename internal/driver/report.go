@@ -36,7 +36,7 @@ func (s *task) report(ctx context.Context, r run, quota worker.Quota, isNew bool
 
 	isWithinQuota := false
 	if r.Failure != nil {
-		isWithinQuota = quota.Take(r.Known, r.Signature)
+		isWithinQuota = quota.Take(r.Excuse, r.Signature)
 	}
 	text := ""
 	switch {
@@ -75,7 +75,7 @@ func (s *task) fullReport(ctx context.Context, r *run, shrinks bool) string {
 	return text
 }
 
-// reportEarly saves and reports a failure before it is repeated and shrunk, so that it survives a kill of raftcheck.
+// reportEarly saves and reports a failure before it is replayed and shrunk, so that it survives a kill of raftcheck.
 func (s *task) reportEarly(r run) {
 	if r.Failed() {
 		_ = s.saveFiles(&r, r.Answer) // The final report writes the same files, and reports an error.
@@ -83,7 +83,8 @@ func (s *task) reportEarly(r run) {
 	}
 }
 
-// claimReplay reports whether a failed run should run again. Otherwise its replay command adds the details.
+// claimReplay reports whether the driver should replay a failed run, and records that in the policy. Without a replay,
+// the report lacks the contents of messages until the user runs the replay command.
 func (s *task) claimReplay(r run) bool {
 	if r.Failure.Property == rules.ResourceLimit { // It depends on the host, and would take as long again.
 		return false
@@ -94,8 +95,8 @@ func (s *task) claimReplay(r run) bool {
 	return s.policy.claimReplay(r.Run)
 }
 
-// saveFiles writes the files of a run and adds them to its result. The answer to show is that of the run, or of a
-// replay.
+// saveFiles writes the files of shown, which is the answer of r or of its replay. It updates r with that answer's
+// failure and replay command, and with the path of the report.
 func (s *task) saveFiles(r *run, shown worker.Answer) error {
 	dir := s.dirOf(r.Run)
 	shown.Test = s.test
@@ -108,7 +109,8 @@ func (s *task) saveFiles(r *run, shown worker.Answer) error {
 	return nil
 }
 
-// dirOf returns the directory for the files of a run. Several tests may run the same scenario with the same seed.
+// dirOf returns the directory for the files of a run. If another test has already used that name for the same scenario
+// and seed, it appends -2, -3 and so on.
 func (s *task) dirOf(r results.Run) string {
 	first := filepath.Join(s.plan.Dir(), fmt.Sprintf("%s-%s-seed%d", r.Suite, r.Scenario, r.Seed))
 	dir := first

@@ -93,7 +93,7 @@ func (s *task) runSeeds(ctx context.Context, first, seeds uint64) *tally {
 			break
 		}
 		r.Test = s.test
-		r.Known = s.ReasonToIgnore(r.Failure, r.Seed)
+		r.Excuse = s.ReasonToIgnore(r.Failure, r.Seed)
 		isNewCause := s.count(t, r.Run)
 		s.report(ctx, r, t.quota, isNewCause)
 		if t.hasFailedFast || t.repeats == sameFailures || s.policy.stopped.Err() != nil {
@@ -184,5 +184,5 @@ func (s *task) runs(ctx context.Context, first, seeds uint64) iter.Seq2[run, err
 	}
 }
 
-// maxEarlierTasks is the number of tasks to repeat if a failure depends on earlier runs.
+// maxEarlierTasks is the number of tasks to rerun if a failure depends on earlier runs.
 const maxEarlierTasks = 10

@@ -19,6 +19,7 @@ func DisableTestCache() error {
 	return nil
 }
 
+// statTestLog stats go test's log file by a path that begins with packageDir, which makes it an input of the test.
 func statTestLog() error {
 	log := flag.Lookup("test.testlogfile").Value.String()
 	if log == "" { // The result is not cached anyway.

@@ -75,7 +75,7 @@ func replayCommand(r driver.Replay) string {
 	return strings.TrimSpace(command + " " + process.ShellQuote(args...))
 }
 
-// reportCommand returns the user's command that makes the page for a directory of results.
+// reportCommand returns the user's command that makes the HTML report for a directory of results.
 func reportCommand(dir string) string {
 	page := filepath.Join(dir, results.HTMLName)
 	return process.ShellQuote("go", "run", project.Command, "report", "-page", page, dir)
@@ -99,7 +99,7 @@ var testedPackage = sync.OnceValue(func() string {
 })
 
 // raceFlag returns "-race " if this binary has the race detector, or "". Without it, a replay would miss a race, and
-// the seed of a whole program would give another run.
+// the seed of a program would give another run.
 func raceFlag() string {
 	if project.HasRaceDetector() {
 		return "-race "

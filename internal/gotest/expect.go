@@ -37,7 +37,8 @@ func (e ExpectedFailure) Find(t *testing.T, build func() scenario.System) {
 	}
 
 	system := build()
-	if IsClientProcess() || worker.Assigned() != nil { // This process is on its way to another call in the test.
+	// A child process runs the test function again to reach a later call. It must not repeat this search.
+	if IsClientProcess() || worker.Assigned() != nil {
 		return
 	}
 	isSelected := len(selectScenarios(t, e.Suite.Name, []scenario.Scenario{sc})) > 0

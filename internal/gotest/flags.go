@@ -51,7 +51,8 @@ func defineFlags(set *flag.FlagSet) *flagValues {
 	return f
 }
 
-// plan returns what the flags ask for, without a directory.
+// plan validates the flags and converts them to a plan. The caller sets the fields that depend on the test, such as
+// Dir.
 func (f *flagValues) plan() (driver.Plan, error) {
 	// The last seed must not overflow. With -raft.seeds=0, leave room for any scenario's default number.
 	const maxDefaultSeeds = math.MaxInt16

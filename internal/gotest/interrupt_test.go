@@ -20,7 +20,7 @@ import (
 func interrupted(t *testing.T, s syscall.Signal, scenarios string, flags ...string) string {
 	exe, err := os.Executable()
 	require.NoError(t, err)
-	life := processtest.NewLife(t)
+	life := processtest.NewLeakDetector(t)
 	temp := t.TempDir()
 	flags = append(flags, "-test.run=^TestChild$/^("+scenarios+")$", "-test.v", "-child.timeout=1h")
 	cmd := exec.Command(exe, flags...)

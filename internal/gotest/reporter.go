@@ -48,7 +48,7 @@ func (r *reporter) reportRun(run results.Run, text string) {
 		r.t.Attr("raftcheck.replay", run.Replay)
 		r.t.Fail()
 	} else if run.Failure != nil {
-		text = fmt.Sprintf("does not count: %s\n%s", run.Known, text)
+		text = fmt.Sprintf("does not count: %s\n%s", run.Excuse, text)
 	}
 	if testing.Verbose() {
 		r.t.Log(run)

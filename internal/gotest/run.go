@@ -14,14 +14,14 @@ import (
 	"github.com/raftcheck/raftcheck/raftiface/serviceiface"
 )
 
-// A Test says what is tested.
+// A Test runs suites against one system under test.
 type Test struct {
 	System scenario.System
 	// Required fails a suite if the implementation lacks features for each of its scenarios.
 	Required bool
 	// ResultsOnly is [driver.Plan.ResultsOnly].
 	ResultsOnly bool
-	// Catalog has further suites for the subject, which need not run. Known issues may name their scenarios.
+	// Catalog has further suites for the system under test, which need not run. Known issues may name their scenarios.
 	Catalog []scenario.Suite
 	// Adjust, if not nil, changes the plan that the flags ask for.
 	Adjust func(*driver.Plan)
@@ -107,7 +107,7 @@ func (w workerSession) Run(t *testing.T, suite scenario.Suite) {
 
 func (workerSession) End(*testing.T) {}
 
-// IsClientProcess reports whether this test binary runs on a simulated machine, as the clients of a whole program.
+// IsClientProcess reports whether this test binary runs on a simulated machine, as the clients of a program.
 func IsClientProcess() bool { return os.Getenv(protocol.Variable) != "" }
 
 // idleSession is the session of the client process, which skips every suite on its way to the program that it serves.

@@ -21,10 +21,12 @@ import (
 	"github.com/raftcheck/raftcheck/internal/worker"
 )
 
-// ProblemAttr is the attribute of a test that failed for a problem which is in the results. See [testing.T.Attr].
+// ProblemAttr is the key of a [testing.T.Attr]. It tells raftcheck ci that the results already have a [results.Problem]
+// for the failure of this test.
 const ProblemAttr = "raftcheck.problem"
 
-// GateVar is set in the environment of the tests that raftcheck ci runs for further seeds.
+// GateVar is an environment variable that raftcheck ci sets when it runs extra seeds. It tells a test that its runs are
+// only part of the results, so that too little evidence does not fail it.
 const GateVar = "RAFTCHECK_GATE"
 
 // driverSession is the session of the process that go test has started.

@@ -194,7 +194,7 @@ func TestBadNodes(t *testing.T) {
 		}
 		t.Run(mode, func(t *testing.T) {
 			t.Parallel() // most nodes make the test wait
-			life := processtest.NewLife(t)
+			life := processtest.NewLeakDetector(t)
 			impl, err := node.Implementation(testNode(t, mode, lifeEnv+"="+life.Path()))
 			if m.property == "" {
 				require.ErrorContains(t, err, m.says)
@@ -220,7 +220,7 @@ func TestNothingIsLeft(t *testing.T) {
 		{`(while :; do sleep 1; done) <&- >&- 2>&- & exec "$NODE"`, false},
 		{`(while :; do sleep 1; done) <&- >&- 2>&- & exit 0`, true},
 	} {
-		life := processtest.NewLife(t)
+		life := processtest.NewLeakDetector(t)
 		command := testNode(t, "nothing")
 		command.Env = append(command.Env, "LIFE="+life.Path(), "NODE="+command.Path)
 		command.Path, command.Args = "/bin/sh", []string{"-c", `exec 3>"$LIFE"; ` + c.script}
@@ -239,7 +239,7 @@ func TestKilledTestKillsNodes(t *testing.T) {
 	if runtime.GOOS != "linux" {
 		t.Skip("only Linux kills the node")
 	}
-	life := processtest.NewLife(t)
+	life := processtest.NewLeakDetector(t)
 	c := exec.Command(os.Args[0], "/bin/sh", "-c", `exec 3>"$LIFE"; echo $$ >&3; while :; do sleep 1; done`)
 	c.Env = append(os.Environ(), modeEnv+"="+parent, "LIFE="+life.Path())
 	life.Start(t, c)

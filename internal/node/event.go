@@ -50,7 +50,7 @@ type Event struct {
 	To       *int            `json:"to,omitempty"`       // Transfer
 }
 
-// Members is a [raftiface.Membership].
+// Members is the JSON form of a [raftiface.Membership].
 type Members struct {
 	Voters   []int `json:"voters"`
 	Learners []int `json:"learners,omitempty"`

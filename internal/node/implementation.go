@@ -14,7 +14,7 @@ import (
 )
 
 // runTimeout is how long a run may make no progress in real time. It is longer than
-// [Command.Timeout], because a node may wait for a processor.
+// [Command.Timeout], because a node may wait for a CPU.
 const runTimeout = time.Minute
 
 // Implementation asks a node for its name and features, and returns an implementation

@@ -5,13 +5,13 @@ import (
 	"sync"
 )
 
-// A launcher runs the processes of a node. If the node supports resets, a process is used again
-// after its replica was killed.
+// A launcher provides the processes for all replicas of an implementation. If the node declares that an Init event
+// resets all its state, the launcher pools the processes of killed replicas, which saves their startup time.
 type launcher struct {
 	command Command
-	resets  bool
+	resets  bool // processes may be reused
 
-	mu   sync.Mutex
+	mu   sync.Mutex // guards idle, and serializes writes to the transcript
 	idle []*child
 }
 

@@ -57,8 +57,8 @@ type child struct {
 
 	cmd   *process.Child
 	lines *bufio.Reader
-	// exited is whether the process ended its output before kill, and overdue whether it was then killed after the
-	// grace. They are valid after ended is closed.
+	// exited means that the process closed its output before kill was called. overdue means that it was still running
+	// gracePeriod later, and had to be killed. Both may be read once ended is closed.
 	exited, overdue bool
 }
 
@@ -147,7 +147,7 @@ func (p *child) exitReport() string {
 
 // finalStderrLines returns the last lines of a process that has ended by itself. It must follow exitReport.
 func (p *child) finalStderrLines() []string {
-	const maxLines = 4 // a frame of Python has up to three lines
+	const maxLines = 4 // the error and the last frame of a Python traceback
 	if !p.exited || p.overdue || p.wasKilledFromOutside() {
 		return nil
 	}
@@ -172,7 +172,7 @@ func (p *child) wait() {
 	}
 	p.cmd.In.Close()
 	timer := time.AfterFunc(gracePeriod, func() { process.KillGroup(p.cmd.Cmd) })
-	p.cmd.Wait() // its state has the result
+	p.cmd.Wait() // The exit status is read from ProcessState later.
 	p.overdue = !timer.Stop()
 	p.cmd.Out.Close()
 }

@@ -6,18 +6,18 @@ import (
 	"github.com/raftcheck/raftcheck/raftiface"
 )
 
-// A queue holds messages for the apply channel, so that no lock is held during a send. It has
-// no limit: a node does not wait for a slow service.
+// A queue is an unbounded buffer in front of the apply channel. It lets a replica apply entries while it holds its
+// mutex, without waiting for the service.
 type queue struct {
 	out  chan<- raftiface.ApplyMsg
-	more chan struct{} // has an element while messages wait
+	wake chan struct{} // wakes deliver; its buffer of one prevents a lost wakeup
 
 	mu      sync.Mutex
 	waiting []raftiface.ApplyMsg
 }
 
 func newQueue(out chan<- raftiface.ApplyMsg) *queue {
-	return &queue{out: out, more: make(chan struct{}, 1)}
+	return &queue{out: out, wake: make(chan struct{}, 1)}
 }
 
 func (q *queue) add(msg raftiface.ApplyMsg) {
@@ -25,7 +25,7 @@ func (q *queue) add(msg raftiface.ApplyMsg) {
 	defer q.mu.Unlock()
 	q.waiting = append(q.waiting, msg)
 	select {
-	case q.more <- struct{}{}:
+	case q.wake <- struct{}{}:
 	default:
 	}
 }
@@ -42,7 +42,7 @@ func (q *queue) take() []raftiface.ApplyMsg {
 func (q *queue) deliver(stop <-chan struct{}) {
 	for {
 		select {
-		case <-q.more:
+		case <-q.wake:
 		case <-stop:
 			return
 		}

@@ -100,7 +100,7 @@ func (r *Raft) send(e Event) (a Answer, err error) {
 	}
 
 	r.events++
-	if e.Event == Init { // The lock before it may have been delayed.
+	if e.Event == Init { // Init must have the time 0, even if the simulator delayed the caller at r.mu.
 		r.started = time.Now()
 	}
 	e.Now = time.Since(r.started)
@@ -213,8 +213,8 @@ func (r *Raft) ChangeMembership(to raftiface.Membership) bool {
 	return r.mustSend(Event{Event: Change, Members: membersOf(to)}).OK
 }
 
-// Kill implements [raftiface.Raft]. It does not wait for the node's answer, so it does not wait
-// for the mutex either.
+// Kill implements [raftiface.Raft]. It never waits for r.mu, which a hung node would hold up. An idle process goes back
+// to the launcher, and a busy one is killed.
 func (r *Raft) Kill() {
 	r.kill.Do(func() {
 		close(r.killed)

@@ -5,8 +5,8 @@ import (
 	"time"
 )
 
-// Timers are the timers of a node, in the order in which they expire. Timers that expire at the
-// same instant are in the order in which they were set, so that a seed always gives the same run.
+// timers holds the pending timers of a node, sorted by expiry. Ties keep the order in which the timers were set, so
+// that runs are deterministic.
 type timers []timer
 
 type timer struct {
@@ -38,15 +38,15 @@ func (ts *timers) take(now time.Time) (id string, ok bool) {
 	return id, true
 }
 
-// A timer may expire at most maxFirings within firingWindow of the cluster's time, which is once in
-// ten microseconds. If it expires more often, the node probably uses another unit. Without
-// this limit, a second of real time would advance such a run by only a millisecond.
+// A timer may fire at most maxFirings times within firingWindow of virtual time, or once in ten microseconds. A node
+// that exceeds this probably gives its durations in milliseconds instead of nanoseconds, and its run would take about a
+// second of real time per virtual millisecond.
 const (
 	firingWindow = 100 * time.Millisecond
 	maxFirings   = 10_000
 )
 
-// firings counts how often each timer has expired recently.
+// firings counts how often each timer, by ID, has fired in the window that started at began.
 type firings struct {
 	began time.Time
 	times map[string]int

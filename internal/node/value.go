@@ -28,10 +28,10 @@ type positive int
 
 func (p *positive) UnmarshalJSON(raw []byte) error { return parseInteger(raw, 1, (*int)(p)) }
 
-func parseInteger(raw []byte, least int64, target *int) error {
+func parseInteger(raw []byte, minimum int64, target *int) error {
 	n, err := strconv.ParseInt(string(raw), 10, 64)
-	if err != nil || n < least || n > maxSafeInteger {
-		return expectation(fmt.Sprintf("an integer of at least %d", least))
+	if err != nil || n < minimum || n > maxSafeInteger {
+		return expectation(fmt.Sprintf("an integer of at least %d", minimum))
 	}
 	*target = int(n)
 	return nil
@@ -67,7 +67,7 @@ func (b *base64Bytes) UnmarshalText(text []byte) (err error) {
 	return nil
 }
 
-// membersJSON is a configuration.
+// membersJSON is a cluster configuration as the node writes it.
 type membersJSON struct {
 	Voters   []natural `json:"voters,omitempty"`
 	Learners []natural `json:"learners,omitempty"`
@@ -89,8 +89,8 @@ func (j *membersJSON) membership(replicas int, at string) (raftiface.Membership,
 	return m, nil
 }
 
-// canonical returns valid JSON without spaces and with sorted fields. The network decides the delivery of a message
-// by its content, so the form must not depend on the node.
+// canonical re-encodes JSON without spaces and with sorted keys. The network derives a message's delay and loss from
+// its bytes, so a node with randomly ordered maps would otherwise be nondeterministic.
 func canonical(raw []byte) ([]byte, error) {
 	decoder := json.NewDecoder(bytes.NewReader(raw))
 	decoder.UseNumber()

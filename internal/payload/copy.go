@@ -8,15 +8,17 @@ import (
 	"sync"
 )
 
-// A shape says how to copy values of a type.
+// A shape holds the facts about a type that copying and measuring need. It is computed once per type, because
+// reflection on every message would be slow.
 type shape struct {
-	// flat values contain no pointers except those of strings, and no hidden fields. So
-	// an assignment copies them.
+	// flat means that an assignment is a deep copy: the type has no pointers other than those of immutable strings, and
+	// no fields that must be left out.
 	flat      bool
-	marshaler bool    // has the methods of encoding/gob or of package encoding
+	marshaler bool    // the type is a gobMarshaler or a binaryMarshaler, and is not flat
 	fields    []field // the fields of a struct that are sent
 }
 
+// A field is a struct field that is sent. index is its position among all fields of the struct.
 type field struct {
 	index int
 	shape *shape
@@ -31,6 +33,8 @@ func shapeOf(t reflect.Type) *shape {
 	return newShape(t)
 }
 
+// newShape computes and caches a shape. It does not look behind pointers, slices or maps, so it terminates for
+// recursive types.
 func newShape(t reflect.Type) *shape {
 	s := &shape{}
 	switch t.Kind() {
@@ -48,6 +52,7 @@ func newShape(t reflect.Type) *shape {
 	case reflect.Array:
 		s.flat = shapeOf(t.Elem()).flat
 	default:
+		// The kinds up to Complex128 are bool and the numbers.
 		s.flat = t.Kind() <= reflect.Complex128 || t.Kind() == reflect.String
 	}
 	p := reflect.PointerTo(t)
@@ -93,6 +98,7 @@ func marshal(v reflect.Value) (b []byte, err error) {
 	return b, nil
 }
 
+// unmarshal is the inverse of marshal. to must be addressable.
 func unmarshal(to reflect.Value, b []byte) (err error) {
 	switch m := to.Addr().Interface().(type) {
 	case gobMarshaler:
@@ -106,7 +112,8 @@ func unmarshal(to reflect.Value, b []byte) (err error) {
 	return nil
 }
 
-// copyValue copies a value that was measured. Fields that are not sent stay as they are.
+// copyValue makes to a deep copy of from, whose shape is s. Fields that are not sent keep their values. from must have
+// passed [measure.add], which rejects cycles and types that cannot be sent.
 func copyValue(to, from reflect.Value, s *shape) error {
 	switch {
 	case s.flat:
@@ -141,8 +148,9 @@ func copyValue(to, from reflect.Value, s *shape) error {
 	case reflect.Map:
 		return copyMap(to, from)
 	}
+	// from is a pointer or an interface.
 	s = shapeOf(from.Elem().Type())
-	if from.Kind() == reflect.Interface && s.flat { // nothing can change what an interface holds
+	if from.Kind() == reflect.Interface && s.flat { // A value inside an interface is immutable, so it can be shared.
 		to.Set(from)
 		return nil
 	}
@@ -157,7 +165,7 @@ func copyValue(to, from reflect.Value, s *shape) error {
 	return nil
 }
 
-// inField returns an error with the place of a field.
+// inField prefixes an error with the name of the struct field that caused it.
 func inField(t reflect.Type, field int, err error) error {
 	return fmt.Errorf("%v.%s: %w", t, t.Field(field).Name, err)
 }

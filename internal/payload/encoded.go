@@ -10,8 +10,9 @@ import (
 	"github.com/raftcheck/raftcheck/raftiface"
 )
 
-// Encoded is a message of a replica in another process, whose types the network's process does not have. The network
-// does not copy the slices of an *Encoded, so they must not change.
+// Encoded is a serialized message from a replica that runs in another process (see package remote). The network's
+// process does not have the message's Go type, so the sender also supplies everything that the trace needs. The network
+// shares the slices of an *Encoded instead of copying them, so they must not be modified.
 type Encoded struct {
 	// Data is the content in the format of encoding/gob, and Text the result of [Render].
 	Data []byte
@@ -24,7 +25,7 @@ type Encoded struct {
 	FirstIndex int
 }
 
-// Encode returns a message with its data, its text and its size.
+// Encode serializes a message, and sets Data, Text and Size. It returns an error if the message cannot be sent.
 func Encode(content any) (Encoded, error) {
 	own, err := New(content)
 	if err != nil {
@@ -40,6 +41,8 @@ func Encode(content any) (Encoded, error) {
 // String returns the text.
 func (e Encoded) String() string { return e.Text }
 
+// payload wraps e in a flat shape, so that it is copied by assignment. Size comes from an untrusted process, and may be
+// negative.
 func (e Encoded) payload() Payload {
 	return Payload{reflect.ValueOf(e), &shape{flat: true}, digest.Hash(0).Bytes(e.Data), max(0, e.Size)}
 }

@@ -20,22 +20,24 @@ func (e tooDeepError) Error() string {
 	return fmt.Sprintf("a %v is nested more than %d deep; does it contain itself?", e.t, maxDepth)
 }
 
-// A measure is the hash and the size of a value. They do not cover the names of types,
-// so a type can move without another trace.
+// A measure accumulates the hash and the encoded size of a value. The hash decides the delay and loss of a message. It
+// does not cover the names of types or fields, so that renaming them does not change the run of a seed.
 type measure struct {
 	hash  digest.Hash
-	size  int
-	depth int
+	size  int // in bytes
+	depth int // the number of pointers, interfaces, slices and maps around the current value
 }
 
 // varintSize returns how many bytes encoding/binary needs for x.
 func varintSize(x uint64) int { return (bits.Len64(x|1) + 6) / 7 }
 
+// number adds an unsigned integer, which is encoded as a varint.
 func (m *measure) number(x uint64) {
 	m.hash = m.hash.Number(x)
 	m.size += varintSize(x)
 }
 
+// bytes adds a byte string with a length prefix.
 func (m *measure) bytes(b []byte) {
 	m.hash = m.hash.Bytes(b)
 	m.size += varintSize(uint64(len(b))) + len(b)
@@ -46,7 +48,7 @@ func (m *measure) bytes(b []byte) {
 func (m *measure) unordered(b []byte) {
 	sum := uint64(0)
 	for _, x := range b {
-		sum += digest.Mix(uint64(x) + 1)
+		sum += digest.Mix(uint64(x) + 1) // Mix(0) is 0, so a zero byte would add nothing.
 	}
 	m.number(uint64(len(b)))
 	m.hash = m.hash.Number(sum)
@@ -61,7 +63,7 @@ func (m *measure) add(v reflect.Value, s *shape) error {
 		m.size++
 	case reflect.Int, reflect.Int8, reflect.Int16, reflect.Int32, reflect.Int64:
 		x := v.Int()
-		m.number(uint64(x<<1 ^ x>>63)) // small if x is near 0
+		m.number(uint64(x<<1 ^ x>>63)) // Zigzag encoding keeps small negative numbers short.
 	case reflect.Uint, reflect.Uint8, reflect.Uint16, reflect.Uint32, reflect.Uint64, reflect.Uintptr:
 		m.number(v.Uint())
 	case reflect.Float32, reflect.Float64:
@@ -77,6 +79,7 @@ func (m *measure) add(v reflect.Value, s *shape) error {
 	return nil
 }
 
+// addComposite adds any value other than a bool, number or string.
 func (m *measure) addComposite(v reflect.Value, s *shape) error {
 	if s.marshaler {
 		b, err := marshal(v)
@@ -105,7 +108,7 @@ func (m *measure) addFields(v reflect.Value, fields []field) error {
 	}
 	for _, f := range fields {
 		err := m.add(v.Field(f.index), f.shape)
-		if _, ok := err.(tooDeepError); ok {
+		if _, ok := err.(tooDeepError); ok { // The path to the field would have thousands of elements.
 			return err
 		}
 		if err != nil {
@@ -125,7 +128,8 @@ func (m *measure) addElements(v reflect.Value) error {
 	return nil
 }
 
-// addContent adds the content of a slice, map, pointer or interface.
+// addContent adds a slice, map, pointer or interface that is not nil. A nil one is encoded as 0, so lengths are encoded
+// plus one. Byte slices need no such offset, because their hash also includes a sum.
 func (m *measure) addContent(v reflect.Value) error {
 	m.depth++
 	if m.depth > maxDepth {
@@ -142,7 +146,7 @@ func (m *measure) addContent(v reflect.Value) error {
 		return m.addElements(v)
 	case reflect.Map:
 		m.number(uint64(v.Len()) + 1)
-		sum := uint64(0) // does not depend on the order
+		sum := uint64(0) // A sum does not depend on the map's iteration order.
 		keys, values := shapeOf(v.Type().Key()), shapeOf(v.Type().Elem())
 		for key, value := range v.Seq2() {
 			entry := measure{depth: m.depth}
@@ -155,6 +159,7 @@ func (m *measure) addContent(v reflect.Value) error {
 		m.hash = m.hash.Number(sum)
 		return nil
 	}
+	// v is a pointer or an interface. The kind of its target stands in for a type tag, and is never 0.
 	m.number(uint64(v.Elem().Kind()))
 	return m.add(v.Elem(), shapeOf(v.Elem().Type()))
 }

@@ -1,7 +1,9 @@
 // Package payload copies, measures and renders the values that replicas send over the simulated network.
 //
-// The network does not serialize messages, which would dominate the time of a run. It makes deep copies that follow
-// the rules of encoding/gob (copy.go), and computes the hash and the size that an encoding would have (measure.go).
+// Serializing every message would dominate the time of a run. So the network makes deep copies that follow the rules of
+// encoding/gob (copy.go), and computes a hash and the size that an encoding would have (measure.go). A value is really
+// serialized only if its type has marshaling methods, if the receiver declares a different type, or if it goes to
+// another process (encoded.go). render.go formats values for traces.
 package payload
 
 import (
@@ -14,16 +16,16 @@ import (
 	"github.com/raftcheck/raftcheck/internal/digest"
 )
 
-// A Payload is a copy of a value that a replica sent. Nothing changes it, and every
-// receiver gets a copy of its own.
+// A Payload is an immutable deep copy of a value that a replica sent. Every receiver gets a fresh copy of it.
 type Payload struct {
 	value reflect.Value // not a pointer
-	shape *shape
-	Hash  digest.Hash // equal values have equal hashes, in every process
-	Size  int         // bytes that a compact encoding would take
+	shape *shape        // how to copy values of this type
+	Hash  digest.Hash   // equal values have equal hashes, in every process
+	Size  int           // bytes that a compact encoding would take
 }
 
-// New returns a copy of v, which may be a pointer. It returns an error if v is nil or cannot be sent.
+// New returns a deep copy of v, or of the value that v points to. It returns an error if v is nil or cannot be sent. An
+// *[Encoded] is already serialized and measured, so it is only wrapped.
 func New(v any) (Payload, error) {
 	if e, ok := v.(*Encoded); ok && e != nil {
 		return e.payload(), nil
@@ -48,7 +50,9 @@ func New(v any) (Payload, error) {
 // Type returns the type of the value, which is never a pointer.
 func (m Payload) Type() reflect.Type { return m.value.Type() }
 
-// CopyTo copies the value to one of a type that [CheckConvertible] allows.
+// CopyTo copies the value into to, which must be addressable. If the types are equal, every field that is sent is
+// overwritten. Otherwise they must pass [CheckConvertible], and the copy goes through encoding/gob, which omits zero
+// fields: to keeps its old values there.
 func (m Payload) CopyTo(to reflect.Value) error {
 	if to.Type() != m.value.Type() {
 		return convert(to, m.value)
@@ -66,10 +70,12 @@ func convert(to, from reflect.Value) error {
 	return gob.NewDecoder(&b).DecodeValue(to.Addr())
 }
 
-// conversions has the results of convertible by both types.
+// conversions caches the results of [CheckConvertible]. The key is the pair of types (to, from), and the value is an
+// error or nil.
 var conversions sync.Map
 
-// CheckConvertible returns an error if no value of a type can be copied to another type.
+// CheckConvertible returns an error if encoding/gob cannot decode the zero value of type from into type to. Other
+// values can still fail, for example a number that overflows.
 func CheckConvertible(to, from reflect.Type) error {
 	types := [2]reflect.Type{to, from}
 	result, known := conversions.Load(types)
@@ -81,6 +87,7 @@ func CheckConvertible(to, from reflect.Type) error {
 	return err
 }
 
+// indirect follows any number of pointers. The result is invalid if one of them is nil.
 func indirect(v reflect.Value) reflect.Value {
 	for v.Kind() == reflect.Pointer {
 		v = v.Elem()

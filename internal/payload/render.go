@@ -22,18 +22,18 @@ const (
 	renderEntries = 32
 )
 
-// Render returns the content of a message for people. It follows pointers, calls String methods,
-// and shows bytes as text if they are text. It stops when the text is long enough, so a large
-// snapshot costs no more than a vote.
+// Render formats a message for a trace. It follows pointers, calls String methods, and shows printable bytes as text.
+// It stops at renderLimit, so a large snapshot takes no longer than a vote.
 func Render(v any) string {
 	r := &renderer{}
 	r.value(indirect(reflect.ValueOf(v)))
 	return r.text()
 }
 
-// RenderUnobserved renders a message, or the error of a handler, without an effect on the run. Only some runs of a seed
-// have contents, and methods such as String belong to the implementation. So they get a copy of the message, as a
-// receiver does, and the changed runtime hides their locks and random numbers from the run.
+// RenderUnobserved renders a message, or the error of a handler, without affecting the run. A replay renders messages
+// while the first run of a seed does not, yet both must have the same trace. String methods are the user's code and may
+// have side effects, so they get a copy of the message, and the runtime of raftcheck exact hides their locks and random
+// numbers from the run.
 func RenderUnobserved(content any) (text string) {
 	render := func() {
 		defer func() {
@@ -55,11 +55,13 @@ func RenderUnobserved(content any) (text string) {
 	return text
 }
 
+// A renderer accumulates the text of one message.
 type renderer struct{ strings.Builder }
 
 // full reports whether only renderRoom is left.
 func (r *renderer) full() bool { return r.Len() >= renderLimit-renderRoom }
 
+// text returns the result, truncated to renderLimit.
 func (r *renderer) text() string {
 	s := r.String()
 	if len(s) <= renderLimit {
@@ -108,6 +110,7 @@ func isNil(v reflect.Value) bool {
 	return false
 }
 
+// list writes a slice or an array.
 func (r *renderer) list(v reflect.Value) {
 	if v.Type().Elem().Kind() == reflect.Uint8 {
 		b := make([]byte, min(v.Len(), renderBytes+1))
@@ -131,6 +134,7 @@ func (r *renderer) list(v reflect.Value) {
 	r.WriteByte(']')
 }
 
+// entries writes a map. It sorts the entries to make the text deterministic.
 func (r *renderer) entries(v reflect.Value) {
 	if v.Len() > renderEntries {
 		fmt.Fprintf(r, "map of %d entries", v.Len())
@@ -148,6 +152,7 @@ func (r *renderer) entries(v reflect.Value) {
 	r.WriteString("map[" + strings.Join(entries, " ") + "]")
 }
 
+// fields writes the exported fields of a struct.
 func (r *renderer) fields(v reflect.Value) {
 	r.WriteByte('{')
 	first := true
@@ -173,16 +178,18 @@ func renderString(s string) string {
 	return fmt.Sprintf("%q…(%d bytes)", strings.ToValidUTF8(s[:renderBytes], ""), len(s))
 }
 
-// renderBinary writes the beginning of n bytes.
+// renderBinary formats b, the prefix of a value of n bytes. It quotes printable text, and otherwise uses two
+// hexadecimal digits per byte.
 func renderBinary(b []byte, n int) string {
 	if utf8.Valid(b) && !slices.ContainsFunc(b, func(c byte) bool { return c < ' ' && c != '\n' && c != '\t' }) {
-		return renderString(string(b)) + more(n, len(b))
+		return renderString(string(b)) + truncationSuffix(n, len(b))
 	}
 	shown := b[:min(len(b), renderBytes/2)]
-	return fmt.Sprintf("0x%x", shown) + more(n, len(shown))
+	return fmt.Sprintf("0x%x", shown) + truncationSuffix(n, len(shown))
 }
 
-func more(n, shown int) string {
+// truncationSuffix returns the suffix for a value of n bytes, or "" if all of them are shown.
+func truncationSuffix(n, shown int) string {
 	if n == shown {
 		return ""
 	}

@@ -5,9 +5,9 @@ import (
 	"syscall"
 )
 
-// KillOnParentDeath kills a command when the thread that started it ends (PR_SET_PDEATHSIG). So the command also ends
-// if this process is killed. Go ends a thread only with a goroutine that is locked to it. If this process runs code
-// that may do so, start the command inside [OnPermanentThread].
+// KillOnParentDeath makes the kernel kill a command when this process dies (PR_SET_PDEATHSIG). Linux sends the signal
+// as soon as the thread that started the command exits, and Go ends a thread when a goroutine exits while locked to it.
+// So a process that runs the user's code must start the command inside [OnPermanentThread].
 func KillOnParentDeath(c *exec.Cmd) {
 	if c.SysProcAttr == nil {
 		c.SysProcAttr = &syscall.SysProcAttr{}

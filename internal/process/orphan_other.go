@@ -4,5 +4,6 @@ package process
 
 import "os/exec"
 
-// KillOnParentDeath has no effect here. The command can notice the end of its input.
+// KillOnParentDeath does nothing, because it needs Linux's PR_SET_PDEATHSIG. An orphaned command only sees its pipes
+// close.
 func KillOnParentDeath(*exec.Cmd) {}

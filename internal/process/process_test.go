@@ -176,7 +176,7 @@ func TestSecondSignalEndsAtOnce(t *testing.T) {
 	for _, s := range []syscall.Signal{syscall.SIGINT, syscall.SIGTERM, syscall.SIGHUP} {
 		t.Run(s.String(), func(t *testing.T) {
 			t.Parallel()
-			processtest.HeedHangups(t)
+			processtest.ResetSIGHUP(t)
 			c := part(t.Context(), "slow")
 			_, lines := start(t, c)
 			require.NoError(t, c.Process.Signal(s))

@@ -5,6 +5,7 @@ import (
 	"strings"
 )
 
+// plainWord matches a word that needs no quoting.
 var plainWord = regexp.MustCompile(`^[\w@%+=:,./-]+$`)
 
 // ShellQuote returns a command line that a Unix shell splits into these words.
@@ -19,6 +20,7 @@ func ShellQuote(words ...string) string {
 	return strings.Join(quoted, " ")
 }
 
+// quoted matches the two forms of quoting that [ShellQuote] produces.
 var quoted = regexp.MustCompile(`'[^']*'|\\'`)
 
 // IsSimpleCommand reports whether a Unix shell runs the text as one command, without expansions.

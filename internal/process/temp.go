@@ -18,7 +18,7 @@ type Temp struct {
 // NewTemp creates a directory whose name starts with prefix.
 func NewTemp(prefix string) (Temp, error) { return NewTempIn("", prefix) }
 
-// NewTempIn is [NewTemp] below another directory than the usual one.
+// NewTempIn is like [NewTemp], but creates the directory in parent. "" means [os.TempDir].
 func NewTempIn(parent, prefix string) (Temp, error) {
 	dir, err := os.MkdirTemp(parent, prefix)
 	if err != nil {
@@ -27,9 +27,9 @@ func NewTempIn(parent, prefix string) (Temp, error) {
 	return Temp{Dir: dir, dismiss: removeAfterExit(dir)}, nil
 }
 
-// removeAfterExit starts a shell that removes a directory when this process has ended: then the input of the shell
-// ends. The second try is for files that child processes created while they ended. Without a shell, the directory of
-// a killed process stays.
+// removeAfterExit starts a shell that removes dir once this process has exited, even by SIGKILL. The shell notices the
+// exit as EOF on its standard input. It removes dir a second time, in case dying child processes have created more
+// files. dismiss kills the shell. If the shell cannot start, there is no such cleanup.
 func removeAfterExit(dir string) (dismiss func()) {
 	shell := exec.Command("sh", "-c", `read -r line; rm -rf -- "$0"; sleep 1; rm -rf -- "$0"`, dir)
 	SetNewGroup(shell) // signals to the group of this process must not end it

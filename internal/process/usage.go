@@ -78,6 +78,7 @@ func readStats() map[int]stat {
 		}
 
 		var s stat
+		// R is running or runnable, and D is an uninterruptible wait, usually for the disk.
 		s.IsRunnable = fields[statState] == "R" || fields[statState] == "D"
 		s.parent, _ = strconv.Atoi(fields[statPPID])
 		s.group, _ = strconv.Atoi(fields[statPGRP])

@@ -24,9 +24,9 @@ type system struct{ Setup }
 
 func (s system) Describe() raftiface.Implementation { return s.Implementation() }
 
-// CanOmit returns false: a run of a program takes seconds, which is too slow to search for the cause of a failure by
-// rerunning the scenario with some faults omitted.
-func (system) CanOmit() bool { return false }
+// CanOmitFaults returns false: a run of a program takes seconds, which is too slow to search for the cause of a failure
+// by rerunning the scenario with some faults omitted.
+func (system) CanOmitFaults() bool { return false }
 
 // Play runs a scenario with one seed. The determinism check compares the syscalls that the supervisor logs, so a
 // scenario runs twice only if the servers run under the supervisor.

@@ -9,7 +9,8 @@ const Module = "github.com/raftcheck/raftcheck"
 // Command is the import path of the command raftcheck.
 const Command = Module + "/cmd/raftcheck"
 
-// Stacks count the code that raftcheck adds to the module of a lab as raftcheck's, and not as the student's.
+// These names mark the code that raftcheck adds to a lab's module, so that a stack trace does not blame the student for
+// it.
 const (
 	// Generated begins the name of each file that raftcheck adds to a package of the lab.
 	Generated = "raftcheck_"

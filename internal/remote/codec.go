@@ -20,8 +20,8 @@ func appendFrame(data []byte, f *frame) []byte {
 // lengthSize is the size in bytes of the length that precedes each frame.
 const lengthSize = 4
 
-// maxElements is how many elements the lists of one step may have together. An element of one byte in a frame can take
-// 16 bytes in memory.
+// maxElements limits the total length of all lists that a process sends in one step. A limit on bytes would not do,
+// because an element of one byte in a frame can take 16 bytes in memory.
 const maxElements = 1 << 22
 
 var (
@@ -29,8 +29,8 @@ var (
 	errInvalid    = errors.New("a frame has an invalid number or length")
 )
 
-// cutFrame returns the first frame of some data, and the rest. The frame does not refer to the data. elementsLeft is
-// how many elements its lists may have. cutFrame subtracts their number.
+// cutFrame decodes the first frame in data, without aliasing data, and returns the remaining bytes. It subtracts the
+// lengths of the frame's lists from the budget *elementsLeft, and fails if they exceed it.
 func cutFrame(data []byte, elementsLeft *int) (f frame, rest []byte, err error) {
 	if len(data) < lengthSize || uint64(len(data)-lengthSize) < uint64(binary.LittleEndian.Uint32(data)) {
 		return f, data, errIncomplete

@@ -14,7 +14,7 @@
 //
 // The code under test can replace the guest, so a proxy accepts only what this code could also do through package
 // raftiface. It fails the run for any other frame. The guest also says what a message means. A lie there has no more
-// effect than a message that raftcheck cannot read: only the message rules and some faults depend on the meaning.
+// effect than a message that raftcheck cannot read: only the protocol invariants and some faults depend on the meaning.
 //
 //	frame.go    what both sides send; codec.go has its format
 //	proxy.go    the steps of a process

@@ -6,11 +6,13 @@ import (
 	"github.com/raftcheck/raftcheck/raftiface"
 )
 
-// An op says what a frame means. The comments name the fields of the request, and then those of its answer.
+// An op is the type of a frame. The comment on each op lists the fields that its request uses and, after an arrow,
+// those of its answer.
 type op int
 
-// A proxy sends these requests. The first one says what the process is. It has the name of the service as Text, the
-// sizes of all groups as Groups, and the process's own Group and Index. Data and Snapshot are what it has saved.
+// A proxy sends these requests. The first request to a process (opRaft to opController) selects its role. It has the
+// name of the service as Text, the sizes of all groups as Groups, and the process's own Group and Index. Data and
+// Snapshot are its persisted Raft state and snapshot.
 const (
 	opDescribe   op = iota + 1 // → Data
 	opRaft                     // → Calls, Datagrams

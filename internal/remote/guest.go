@@ -17,7 +17,8 @@ import (
 	"github.com/raftcheck/raftcheck/raftiface"
 )
 
-// A guest is raftcheck's part of a confined process. Such a process has one thread.
+// A guest is the counterpart of a [proxy] inside the confined process. It implements the network and the disk for the
+// code under test by sending frames. The process has many goroutines, but only one thread.
 type guest struct {
 	control *os.File
 	read    func(m *trace.Message, content any) // finds the meaning of a message
@@ -28,7 +29,8 @@ type guest struct {
 	waiting map[int]chan frame // receives the answer to each pending request, by ID
 
 	stallsOneIn int // one in this many locks is delayed, or none if 0; see opSetStalls
-	// step belongs to the running goroutine, or to the goroutine that ran just before it.
+	// step is what the running goroutine last did, which decides whether its next lock may be delayed. It is shared by
+	// all goroutines, so right after a switch it still describes the previous one.
 	step hooks.Step
 }
 
@@ -66,7 +68,8 @@ func (g *guest) deliverAnswer(f frame) {
 	delete(g.waiting, f.ID)
 }
 
-// A peer is a [raftiface.Peer]. A reply keeps fields that are zero in the message, as in the labs.
+// A peer is a [raftiface.Peer]. As in the labs, replies are decoded with encoding/gob, so a zero field does not
+// overwrite the caller's value.
 type peer struct {
 	*guest
 	group, index int
@@ -99,7 +102,7 @@ func (p peer) Call(method string, args, reply any) bool {
 // Send implements [raftiface.Peer].
 func (p peer) Send(method string, args any) { p.send(p.request(opSend, method, args)) }
 
-// A disk is a [raftiface.Persister]. It has a copy of what the cluster has saved.
+// A disk is a [raftiface.Persister] that forwards saves to the proxy, and serves reads from a local copy.
 type disk struct {
 	guest           *guest
 	mu              sync.Mutex
@@ -152,8 +155,8 @@ func (g *guest) beforeLock() func(uintptr) {
 	seed := rand.Uint64()
 	isDeciding := false // prevents recursion; it needs no lock, because the process has one thread
 	decide := bubble.LockHook(func(at bubble.LockPlace, again bool) bool {
-		drawn := rand.NewPCG(seed^at.ID, uint64(time.Now().UnixMilli())).Uint64()
-		if g.stallsOneIn == 0 || !sim.IsStalled(drawn, g.stallsOneIn, again) {
+		random := rand.NewPCG(seed^at.ID, uint64(time.Now().UnixMilli())).Uint64()
+		if g.stallsOneIn == 0 || !sim.IsStalled(random, g.stallsOneIn, again) {
 			return false
 		}
 		isDeciding = false // Other goroutines run while this one waits.

@@ -11,8 +11,8 @@ import (
 	"github.com/raftcheck/raftcheck/labrpc/trace"
 )
 
-// encode returns a message with its meaning. request is nil unless the message is a reply. Like the network of the
-// labs, it panics if the message cannot be sent.
+// encode serializes a message, and adds its translation into the terms of the paper. request is nil unless the message
+// is a reply. Like the labs' network, encode panics if the message cannot be sent.
 func (g *guest) encode(method string, content any, request *payload.Encoded) payload.Encoded {
 	e, err := payload.Encode(content)
 	if err != nil {
@@ -63,8 +63,9 @@ func decode(method string, e payload.Encoded, to any) {
 	}
 }
 
-// splitTypes splits the output of a new gob.Encoder into the definitions of types and the value. Each definition is a
-// length and then a negative number. It returns no types if the value has further definitions, for its interfaces.
+// splitTypes splits a gob stream with one value into its leading type definitions and that value. Each gob message
+// begins with its length and a type ID, which is negative for a definition. types is nil if the stream has another
+// form, as when interface values define further types.
 func splitTypes(data []byte) (types, value []byte) {
 	for value = data; len(value) > 0; {
 		length, content := cutGobUint(value)

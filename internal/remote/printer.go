@@ -5,12 +5,12 @@ import (
 	"strings"
 )
 
-// A printer splits the output of a process into lines. It limits their length.
+// A printer splits the output of a process into lines, and truncates them to maxTextBytes.
 type printer struct {
-	line []byte // the beginning of the output after the last newline
+	line []byte // the unfinished line; it keeps one byte too many, so that clip marks it as truncated
 }
 
-// add calls record for each line that the output completes.
+// add consumes a chunk of output, and calls record for each nonblank line that it completes.
 func (p *printer) add(output []byte, record func(line string)) {
 	for part := range bytes.Lines(output) {
 		p.line = append(p.line, part[:min(len(part), maxTextBytes+1-len(p.line))]...)

@@ -16,7 +16,8 @@ import (
 	"github.com/raftcheck/raftcheck/raftiface/serviceiface"
 )
 
-// Describe returns what the function [Code.Describe] of a binary returns. The binary can return anything.
+// Describe starts a binary in a confined process, and returns the result of its [Code.Describe]. The result is
+// untrusted.
 func Describe(path string) ([]byte, error) {
 	process, err := machine.StartConfined(path, 1)
 	if err != nil {
@@ -90,8 +91,8 @@ func newProxy(path string, first frame, r *rand.Rand, peers [][]raftiface.Peer, 
 	return &proxy{path: path, seed: seedOf(r), startRequest: first, peers: peers, disk: disk}
 }
 
-// seedOf returns the seed of a process, which can read it. A number of r would reveal the seed of the run, and so its
-// faults.
+// seedOf derives the seed of a process from r. It uses a cryptographic hash, because the code under test can read its
+// seed, and could otherwise work out the seed of the run and predict the faults.
 func seedOf(r *rand.Rand) uint64 {
 	sum := sha256.Sum256(fmt.Append(nil, r.Uint64(), r.Uint64()))
 	return binary.LittleEndian.Uint64(sum[:])
@@ -145,14 +146,14 @@ type replica struct {
 	server
 	applied chan struct{} // receives a value when the service has finished a message
 
-	// The cluster asks for the state all the time. It stays the same until the process makes a step.
+	// The cluster polls GetState, so the latest answer is cached. It is valid while stateStep equals steps.
 	state     frame
 	stateStep int // guarded by mu, like state; 0 if no state is known
 }
 
 var _ cluster.ApplyWaiter = (*replica)(nil)
 
-// deliver returns when the service has finished a message.
+// deliver sends m on the apply channel, and waits until the service has processed it or the process has ended.
 func (r *replica) deliver(applyCh chan raftiface.ApplyMsg, m raftiface.ApplyMsg) {
 	select {
 	case applyCh <- m:

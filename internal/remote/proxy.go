@@ -32,7 +32,8 @@ const (
 	maxValueBytes = 16 << 20 // in bytes, of a command or a read; scenarios and schedules write less
 )
 
-// A proxy stands for a confined process. It is a [sim.Remote].
+// A proxy represents a confined process to the simulator, as a [sim.Remote]. The process runs only in steps: the proxy
+// sends it some frames and its age, which is the virtual time since its start, and waits until it is idle again.
 type proxy struct {
 	path         string // of the binary
 	seed         uint64
@@ -64,8 +65,8 @@ type proxy struct {
 	hints       int                // the number of hints received; only the first maxHints are kept
 }
 
-// exchange lets a process make a step with some frames. It returns the frames of the process up to the first invalid
-// one.
+// exchange runs one step of a process with the encoded frames as input, and decodes the frames that it sent. An invalid
+// frame ends the list, and sets step.Exit.
 func exchange(p *machine.Confined, age time.Duration, frames []byte) (step machine.Step, got []frame) {
 	step = p.Step(age, time.Now(), frames, stepTimeout)
 	elementsLeft := maxElements
@@ -100,7 +101,9 @@ func (p *proxy) Boot(host sim.Host) {
 	p.process = process
 	p.mu.Unlock()
 
-	if p.disk == nil { // The guest delays the operations of a client until its constructor has returned.
+	// Only clients have no disk. There is no need to wait for a client's constructor, because the guest holds back
+	// operations until it has returned.
+	if p.disk == nil {
 		p.send(p.startRequest)
 		return
 	}
@@ -142,7 +145,8 @@ func (p *proxy) roundTrip(request frame) (answer frame, ok bool) {
 	return p.await(answered)
 }
 
-// requestLocked returns the channel for the answer. It also reports whether the process has done nothing but answer.
+// requestLocked sends a request, runs one step, and returns the channel for the answer. isQuiet means that the process
+// has answered in this step, sent nothing else, and left its timer unchanged.
 func (p *proxy) requestLocked(request frame) (answered chan frame, isQuiet bool) {
 	p.lastID++
 	request.ID = p.lastID
@@ -198,9 +202,9 @@ func (p *proxy) stepLocked(frames ...frame) int {
 	return len(got)
 }
 
-// failLocked fails the run for a process that has ended or must end, after some output.
+// failLocked fails the run and kills the process. output is what the process printed in its last step.
 func (p *proxy) failLocked(exit machine.Exit, output []byte) {
-	p.printer.add([]byte("\n"), p.host.Print)
+	p.printer.add([]byte("\n"), p.host.Print) // Flush an unfinished line.
 	p.host.Fail(describeExit(exit, output))
 	p.endLocked()
 }
@@ -244,7 +248,7 @@ func describeExit(exit machine.Exit, output []byte) (property rules.Property, wh
 	return rules.NoPanic, what, ""
 }
 
-// clip returns the beginning of a text of a process, without control characters.
+// clip makes untrusted text safe for a report: it truncates the text and replaces control characters.
 func clip(text string) string { return terminal.Printable(clipTo(maxTextBytes, text)) }
 
 func clipTo(size int, text string) string {

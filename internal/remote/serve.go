@@ -115,7 +115,7 @@ func (d *dispatcher) serve(request frame) {
 	}
 }
 
-// start starts the code under test. It panics if that fails.
+// start creates the replica, server, client or controller that f asks for. It panics if that fails.
 func (d *dispatcher) start(f frame) (answer frame) {
 	service := serviceiface.Service{Options: d.code.Raft.Options}
 	if f.Op != opRaft {
@@ -187,7 +187,7 @@ func (d *dispatcher) listen(receivers []any) (answer frame) {
 	return answer
 }
 
-// forward passes on what the Raft delivers.
+// forward sends each ApplyMsg to the proxy, and waits until it is processed before it receives the next.
 func (d *dispatcher) forward(applyCh chan raftiface.ApplyMsg) {
 	<-d.started
 	for m := range applyCh {

@@ -20,8 +20,9 @@ import (
 	"github.com/raftcheck/raftcheck/internal/sim"
 )
 
-// A Server serves the page, and repeats its runs with changes. A request has the number of a timeline and the changes.
-// The replay command of that run gets them through a socket, so they never become part of a command.
+// A Server serves the HTML report, and reruns its seeds with the user's edits, such as an extra crash. A request has
+// the index of a timeline and the edits. The replay command of that run receives them through a socket, so they never
+// reach a shell.
 type Server struct {
 	page *page
 	temp process.Temp
@@ -39,7 +40,7 @@ func NewServer(r *results.Results) (*Server, error) {
 
 	// A scenario without a saved timeline gets one on demand. Its replay command stands in for the path of a report.
 	for _, row := range p.Rows {
-		if run := row.First; !slices.Contains(p.Timelines, run.Report) {
+		if run := row.Example; !slices.Contains(p.Timelines, run.Report) {
 			run.Report = run.Replay
 			p.Timelines = append(p.Timelines, run.Report)
 			p.replays = append(p.replays, run.Replay)
@@ -68,8 +69,8 @@ func (s *Server) Commands() (all []string) {
 	return slices.Compact(all)
 }
 
-// Serve listens on the loopback interface until ctx ends. It calls ready with the address of the page, which is a
-// secret.
+// Serve listens on the loopback interface until ctx ends. It calls ready with the address of the HTML report, which is
+// a secret.
 func (s *Server) Serve(ctx context.Context, ready func(url string)) (err error) {
 	s.temp, err = process.NewTemp("raftcheck-serve-")
 	if err != nil {
@@ -98,8 +99,8 @@ func (s *Server) Serve(ctx context.Context, ready func(url string)) (err error) 
 	return nil
 }
 
-// handler serves the page for a GET request, and a changed run for any other. Because requests start commands, it
-// rejects those without the secret path, those for another host name (DNS rebinding), and those from other sites.
+// handler serves the HTML report for a GET request, and a changed run for any other. Because requests start commands,
+// it rejects those without the secret path, those for another host name (DNS rebinding), and those from other sites.
 func (s *Server) handler(ctx context.Context, host, path string) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("X-Frame-Options", "DENY")
@@ -125,7 +126,8 @@ func (s *Server) handler(ctx context.Context, host, path string) http.HandlerFun
 // maxRequestBytes limits the body of a request.
 const maxRequestBytes = 64 << 10
 
-// badChanges is an error in the changes that the user has typed. It has a status of its own, which the page knows.
+// badChanges is a syntax error in the user's edits. It is sent with HTTP status 422, by which the report's script tells
+// it from other errors.
 type badChanges struct{ error }
 
 // answer writes the run.json of a run with changes.

@@ -35,7 +35,7 @@ type Evidence struct {
 	// Missed counts the messages that each protocol invariant did not check. It has only the invariants that were off
 	// in at least one run.
 	Missed map[rules.Property]int
-	// Program is nil unless a run has tested a whole program.
+	// Program is nil unless a run has tested a program.
 	Program *rules.ProgramEvidence
 }
 
@@ -86,8 +86,8 @@ func (e *Evidence) add(run Run) {
 
 	e.MessagesSeen += run.MessagesSeen
 	e.MessagesRead += run.MessagesRead
-	for _, rule := range distinct(slices.Concat(run.RulesOff, run.Ignored)) {
-		e.Missed[rule] += run.MessagesSeen - run.RulesSaw[rule]
+	for _, rule := range distinct(slices.Concat(run.IncompleteRules, run.Ignored)) {
+		e.Missed[rule] += run.MessagesSeen - run.CheckedCounts[rule]
 	}
 
 	e.Operations += run.Operations

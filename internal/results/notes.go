@@ -11,7 +11,7 @@ import (
 
 // AllNotes returns everything that a reader should know beside the verdict and the failures that count.
 func (r *Results) AllNotes() []string {
-	return slices.Concat(r.unreadNote(), r.Notes, r.runNotes(), r.ignoredNote(), r.notReachedNote(), r.fewSeedsNote())
+	return slices.Concat(r.unreadableNote(), r.Notes, r.runNotes(), r.ignoredNote(), r.notReachedNote(), r.fewSeedsNote())
 }
 
 // runNotes returns the excused failures, performance warnings and hints, each once and with its number of runs.
@@ -22,13 +22,14 @@ func (r *Results) runNotes() (notes []string) {
 		for _, hint := range run.Hints {
 			runsByNote[hint]++
 		}
-		if run.Failure == nil || run.Known == "" {
+		if run.Failure == nil || run.Excuse == "" {
 			continue
 		}
 
-		note := fmt.Sprintf("%s failed, but does not count: %s", run.Failure.Property, run.Known)
+		// A performance warning is not presented as a failure. Its note is only the excuse, followed by an example.
+		note := fmt.Sprintf("%s failed, but does not count: %s", run.Failure.Property, run.Excuse)
 		if run.Failure.Property.Class() == rules.Performance {
-			note = run.Known
+			note = run.Excuse
 			if examples[note] == "" {
 				examples[note] = fmt.Sprintf(". In %s: %s", run.Name(), strings.Join(run.Failure.What, "; "))
 			}
@@ -42,7 +43,8 @@ func (r *Results) runNotes() (notes []string) {
 	return notes
 }
 
-// ignoredNote names the rules that runs ignored, if there are any.
+// ignoredNote lists the protocol invariants that were turned off on purpose ([Run.Ignored]), if there are any. The
+// "unfinished part" in its text is a lab that does not persist its state yet.
 func (r *Results) ignoredNote() []string {
 	runs := r.countIgnored()
 	var ignored []string
@@ -57,25 +59,28 @@ func (r *Results) ignoredNote() []string {
 		strings.Join(ignored, ", "))}
 }
 
-// unreadNote names the messages that could not be read, if there are any, and the rules that have missed them.
-func (r *Results) unreadNote() []string {
-	var unread, off []string
+// unreadableNote lists the kinds of messages that raftcheck could not decode, if there are any. For each protocol
+// invariant that is incomplete as a result, it gives the percentage of messages that were still checked.
+func (r *Results) unreadableNote() []string {
+	var unread, incomplete []string
 	e := r.Evidence()
 	for _, run := range r.Runs {
-		if len(run.Unread) == 0 { // A whole program has its reasons in the hints.
+		// A program can have incomplete invariants without unreadable messages. Its hints already explain why.
+		if len(run.Unreadable) == 0 {
 			continue
 		}
-		for _, rule := range run.RulesOff {
-			off = append(off, fmt.Sprintf("%s %d%%", rule, e.percentChecked(rule)))
+		for _, rule := range run.IncompleteRules {
+			incomplete = append(incomplete, fmt.Sprintf("%s %d%%", rule, e.percentChecked(rule)))
 		}
-		off = distinct(off)
-		unread = distinct(append(unread, run.Unread...))
+		incomplete = distinct(incomplete)
+		unread = distinct(append(unread, run.Unreadable...))
 	}
 	if unread == nil {
 		return nil
 	}
 	return []string{fmt.Sprintf("raftcheck cannot read %s. So it misses bugs. These rules saw only a share of the "+
-		"messages: %s. To turn them on, %s", strings.Join(unread, "; "), strings.Join(off, ", "), rules.Advice)}
+		"messages: %s. To turn them on, %s",
+		strings.Join(unread, "; "), strings.Join(incomplete, ", "), rules.Advice)}
 }
 
 // notReachedNote names the scenarios that no seed brought into their target state, if there are any.
@@ -83,7 +88,7 @@ func (r *Results) notReachedNote() []string {
 	var runs []Run
 	for _, row := range r.Rows() {
 		if row.Status == ScenarioNotReached {
-			runs = append(runs, *row.First)
+			runs = append(runs, *row.Example)
 		}
 	}
 	if runs == nil {
@@ -96,8 +101,8 @@ func (r *Results) notReachedNote() []string {
 func (r *Results) fewSeedsNote() []string {
 	var few []string
 	for _, row := range r.Rows() {
-		if usual := row.First.DefaultSeeds; row.Seeds < usual {
-			few = append(few, fmt.Sprintf("%s (%d of %d)", row.First.Name(), row.Seeds, usual))
+		if usual := row.Example.DefaultSeeds; row.Seeds < usual {
+			few = append(few, fmt.Sprintf("%s (%d of %d)", row.Example.Name(), row.Seeds, usual))
 		}
 	}
 	if few == nil || r.Verdict() == Failed {

@@ -21,7 +21,7 @@ const (
 	briefLines = 2
 	// maxNotes is how many notes follow the causes.
 	maxNotes = 5
-	// factLines is how many lines of facts these causes share.
+	// factLines is the total number of lines of facts, which is divided among the first fullCauses causes.
 	factLines = 16
 	// beforeCauses is how many lines of an observation come before its likely causes.
 	beforeCauses = 2

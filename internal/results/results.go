@@ -137,12 +137,12 @@ type Problem struct {
 	Text  string `json:"text"`
 }
 
-// Omitted are the last seeds of a scenario, or all of them.
+// Omitted records that the driver left out the remaining seeds of a scenario because of earlier failures.
 type Omitted struct {
 	Scenario string `json:"scenario"` // the full name
 	Seeds    uint64 `json:"seeds"`
 	// Whole means that no seed of the scenario ran.
 	Whole bool `json:"whole,omitempty"`
-	// Reason is equal for the seeds that one decision has left out.
+	// Reason completes the sentence "Left out, because". The summary groups omissions by it.
 	Reason string `json:"reason"`
 }

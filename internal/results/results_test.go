@@ -42,9 +42,9 @@ func written(t *testing.T, lines ...Line) *Results {
 func TestVerdict(t *testing.T) {
 	passed, failed := run("A", 1, ""), run("A", 2, rules.OneVote)
 	known := run("A", 3, rules.OneVote)
-	known.Run.Known = "reported"
+	known.Run.Excuse = "reported"
 	knownAgain := run("A", 4, rules.OneVote)
-	knownAgain.Run.Known = "reported"
+	knownAgain.Run.Excuse = "reported"
 	otherTest := run("A", 1, "")
 	otherTest.Run.Test = "example.com/other TestOther/election/A"
 	killed := run("A", 2, rules.NoExit)
@@ -54,9 +54,9 @@ func TestVerdict(t *testing.T) {
 	notReached := run("B", 1, "")
 	notReached.Run.NotReached = "no second leader"
 	costly := run("A", 3, rules.Efficiency)
-	costly.Run.Known = "it may be slow"
+	costly.Run.Excuse = "it may be slow"
 	flooded := run("A", 5, rules.Efficiency)
-	flooded.Run.Known = "reported"
+	flooded.Run.Excuse = "reported"
 	flooded.Run.Failure.EndedRun = true
 	skipped := Line{Skipped: &Skipped{Suite: "shards", Scenario: "A"}}
 	broken := Line{Skipped: &Skipped{Suite: "shards", Scenario: "A", Broken: true}}
@@ -184,10 +184,10 @@ func TestEvidence(t *testing.T) {
 
 	c.Run.NotReached = "no second leader"
 	c.Run.MessagesSeen = 5
-	c.Run.Unread = []string{"Raft.Vote"}
-	c.Run.RulesOff, c.Run.Ignored = []rules.Property{rules.OneVote}, []rules.Property{rules.CommitQuorum}
+	c.Run.Unreadable = []string{"Raft.Vote"}
+	c.Run.IncompleteRules, c.Run.Ignored = []rules.Property{rules.OneVote}, []rules.Property{rules.CommitQuorum}
 	c.Run.MessagesRead = 4
-	c.Run.RulesSaw = map[rules.Property]int{rules.OneVote: 4}
+	c.Run.CheckedCounts = map[rules.Property]int{rules.OneVote: 4}
 	c.Run.Hints = []string{"a hint"}
 	r := written(t, b, c,
 		Line{Skipped: &Skipped{Suite: "reads", Scenario: "Idle", MissingFeatures: []string{"ReadIndex"}}})
@@ -263,7 +263,7 @@ func TestSummary(t *testing.T) {
 	r := written(t, started("A"), run("A", 1, ""), run("A", 2, ""), finished("A"), started("B"),
 		run("B", 1, rules.CommitLiveness),
 		run("C", 2, rules.OneVote), run("D", 1, rules.OneVote), run("D", 3, rules.OneVote),
-		Line{Run: &Run{Suite: "s", Scenario: "E", Unread: []string{"Raft.Vote{Epoch int}"},
+		Line{Run: &Run{Suite: "s", Scenario: "E", Unreadable: []string{"Raft.Vote{Epoch int}"},
 			Ignored: []rules.Property{rules.OneVote}, Hints: []string{"Decode returned an error"}}},
 		Line{Skipped: &Skipped{Suite: "reads", Scenario: "Idle",
 			Reason: "it needs ReadIndex", MissingFeatures: []string{"ReadIndex"}}})

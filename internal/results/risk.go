@@ -14,7 +14,7 @@ const (
 	crashes     = "the server crashes"
 )
 
-// risks says what users of a Raft can suffer if it violates a property. classRisks is for the other properties.
+// risks describes the consequence in production of violating each property. classRisks is the fallback.
 var (
 	risks = map[rules.Property]string{
 		rules.ElectionSafety:       twoLeaders,
@@ -72,7 +72,7 @@ func riskOf(run Run) string {
 	}
 
 	switch {
-	case run.Faults == 0 && run.Events > 0: // a run that ends its process has no figures
+	case run.Faults == 0 && run.Events > 0: // Without events the process crashed, so the count of faults is unknown.
 		risk += ". This run failed without any fault"
 	case needs != nil && needs.Faultless:
 		risk += ". It needs no fault"

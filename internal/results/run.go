@@ -21,12 +21,13 @@ type Run struct {
 	DefaultSeeds int `json:"default_seeds,omitempty"`
 	// Failure is nil if the run passed.
 	Failure *rules.Failure `json:"failure,omitempty"`
-	// Known is the reason why the failure does not count. It is empty if the failure counts.
-	Known string `json:"known,omitempty"`
+	// Excuse says why the failure does not affect the verdict: it matches a known issue, or is only a performance
+	// warning. It is "" if the run passed or its failure counts.
+	Excuse string `json:"known,omitempty"`
 	// Declaration is a known issue that would excuse the failure, in the user's syntax. It is empty if none can.
 	Declaration string `json:"declaration,omitempty"`
-	// WithoutRules is the same run with all message rules off. It shows what else the implementation does after it has
-	// broken a rule. Only such runs have it, and only if they are graded.
+	// WithoutRules is a second run of the seed with all protocol invariants ignored, which shows what else would have
+	// failed. It is nil unless this run violated an invariant while a lab was graded.
 	WithoutRules *Run `json:"without_rules,omitempty"`
 	// Signature is equal for failures that probably have the same cause.
 	Signature string `json:"signature,omitempty"`
@@ -56,17 +57,17 @@ type Run struct {
 	Faults int `json:"faults"`
 	// Guarantees says how often the probes of a random schedule have checked each guarantee, such as "restarts".
 	Guarantees map[string]int `json:"promises,omitempty"`
-	// MessagesSeen is the number of requests and replies between replicas. The message rules checked
-	// MessagesRead of them. Unread describes the kinds of the others.
+	// MessagesSeen is the number of requests and replies between replicas, of which MessagesRead could be decoded into
+	// the terms of the paper. Unreadable describes the kinds of messages that could not.
 	MessagesSeen int      `json:"messages_seen"`
 	MessagesRead int      `json:"messages_read"`
-	Unread       []string `json:"unread,omitempty"`
-	// RulesOff has the message rules that unread messages turned off, wholly or in part. Ignored has those that
-	// the user or earlier failures turned off.
-	RulesOff []rules.Property `json:"rules_off,omitempty"`
-	Ignored  []rules.Property `json:"ignored,omitempty"`
-	// RulesSaw says how many messages the rules in RulesOff have still checked.
-	RulesSaw map[rules.Property]int `json:"rules_saw,omitempty"`
+	Unreadable   []string `json:"unread,omitempty"`
+	// IncompleteRules lists the protocol invariants that checked only some messages, or none, because others could not
+	// be decoded. Ignored lists those that the user or the driver turned off on purpose.
+	IncompleteRules []rules.Property `json:"rules_off,omitempty"`
+	Ignored         []rules.Property `json:"ignored,omitempty"`
+	// CheckedCounts is the number of messages that each invariant in IncompleteRules did check.
+	CheckedCounts map[rules.Property]int `json:"rules_saw,omitempty"`
 	// Operations is the number of client operations that were checked for linearizability. They form Histories, one
 	// for each key. Porcupine decided ByPorcupine of these.
 	Operations  int `json:"operations"`
@@ -75,7 +76,7 @@ type Run struct {
 	// Kinds are the kinds of those operations that have a result, such as "get" and "delete".
 	Kinds []string `json:"kinds,omitempty"`
 
-	// Program is nil unless the run has tested a whole program.
+	// Program is nil unless the run has tested a program.
 	Program *rules.ProgramEvidence `json:"program,omitempty"`
 	// Store is nil unless the run has tested a store.
 	Store *rules.StoreEvidence `json:"store,omitempty"`
@@ -90,7 +91,7 @@ type Run struct {
 func (r Run) Name() string { return r.Suite + "/" + r.Scenario }
 
 // Failed reports whether the run failed and the failure counts.
-func (r Run) Failed() bool { return r.Failure != nil && r.Known == "" }
+func (r Run) Failed() bool { return r.Failure != nil && r.Excuse == "" }
 
 // String returns a line like those of the 6.824 lab's tests. It has virtual seconds, replicas,
 // messages, bytes and commits, then the seed, the number of checked operations if any, and the

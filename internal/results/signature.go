@@ -10,10 +10,11 @@ import (
 	"github.com/raftcheck/raftcheck/internal/rules"
 )
 
-// SignatureOf returns a text that is equal for failures that probably have the same cause: the statement or the bug
-// that is their likely cause, the place in which the implementation panicked or hung, or the property. Each scenario
-// has its own requirements for Progress and Claim, so these also get its name. The anomaly does not count: the
-// same bug shows as a stale read in one run, and as a lost write in the next.
+// SignatureOf returns the key by which failures are deduplicated, or "" if f is nil. It uses the most specific evidence
+// available: the blamed source line, a recognized bug, the implementation's own error text, the stack frames of a panic
+// or hang, or else only the property. Progress and Claim mean something different in each scenario, so their signatures
+// include its name. The anomaly is left out, because one bug can show as a stale read in one run and as a lost write in
+// the next.
 func SignatureOf(f *rules.Failure, scenario string) string {
 	switch {
 	case f == nil:
@@ -48,5 +49,5 @@ func SignatureOf(f *rules.Failure, scenario string) string {
 	return string(f.Property)
 }
 
-// variableNumbers matches what differs in lines with the same meaning, such as times and checksums.
+// variableNumbers matches the numbers that vary between instances of one error message, such as times and checksums.
 var variableNumbers = regexp.MustCompile(`\b(0x[[:xdigit:]]+|[[:xdigit:]]{6,})\b|\d[\d:/.]*\d|\d`)

@@ -9,7 +9,8 @@ import (
 	"github.com/raftcheck/raftcheck/internal/rules"
 )
 
-// storeSummary returns what the runs of stores have checked, and whether there are other runs.
+// storeSummary returns the summary lines for the storage suite: the number of power losses, and how well they covered
+// the source lines that change files. hasOthers reports whether any run tested something other than a store.
 func (r *Results) storeSummary() (lines []string, hasOthers bool) {
 	var runs, powerLosses int
 	uses := map[string]rules.LineUse{} // by the source line that changed a file

@@ -51,7 +51,7 @@ func (e Evidence) describeGuarantees() string {
 	return "promises that probes checked: " + strings.Join(counts, ", ")
 }
 
-// describeProgram returns the lines of the summary that are specific to whole programs.
+// describeProgram returns the lines of the summary that are specific to programs.
 func describeProgram(e rules.ProgramEvidence) []string {
 	copies := "no server's own copy was compared"
 	if e.Compared > 0 {

@@ -7,21 +7,23 @@ import (
 	"time"
 )
 
-// A Row summarizes the runs of one scenario. The figures are those of [Run].
+// A Row summarizes the runs of one scenario. Replicas is their maximum, and the fields from Virtual on are sums of the
+// fields of [Run].
 type Row struct {
 	Implementation string `json:"implementation"`
 	Suite          string `json:"suite"`
 	Scenario       string `json:"scenario"`
 	Replicas       int    `json:"replicas"`
 	Status         Status `json:"status"`
-	// Invariant: Seeds = Passed + Failed + Known + NotReached.
+	// Invariant: Seeds = Passed + Failed + Excused + NotReached.
 	Seeds      int `json:"seeds"`
 	Passed     int `json:"passed"`
 	Failed     int `json:"failed"`      // runs whose failure counts
-	Known      int `json:"known"`       // runs whose failure does not count
+	Excused    int `json:"known"`       // runs whose failure does not count
 	NotReached int `json:"not_reached"` // runs without a failure that did not reach the target state
-	// First is the first failure that counts, or else the first other failure, or else the first run.
-	First      *Run          `json:"first"`
+	// Example is the run that represents the scenario: the first whose failure counts, or else the first with an
+	// excused failure, or else the one with the lowest seed. It is never nil.
+	Example    *Run          `json:"first"`
 	Virtual    time.Duration `json:"virtual_ns"`
 	Wall       time.Duration `json:"wall_ns"`
 	Messages   int           `json:"messages"`
@@ -33,7 +35,7 @@ type Row struct {
 // A Status is the result of a scenario with all its seeds.
 type Status string
 
-// A scenario has the first status that one of its runs has.
+// The statuses are in order of precedence: a scenario has the earliest one that applies to any of its runs.
 const (
 	ScenarioFailed     Status = "failed"
 	ScenarioPassed     Status = "passed"
@@ -41,12 +43,12 @@ const (
 	ScenarioNotReached Status = "not reached"
 )
 
-// Rows returns a row for each scenario that ran.
+// Rows returns a row for each scenario that ran. It relies on r.Runs being sorted.
 func (r *Results) Rows() (rows []*Row) {
 	var row *Row
 	for _, run := range r.Runs {
-		if row == nil || row.Implementation != run.Implementation || row.First.Name() != run.Name() {
-			row = &Row{Implementation: run.Implementation, Suite: run.Suite, Scenario: run.Scenario, First: &run}
+		if row == nil || row.Implementation != run.Implementation || row.Example.Name() != run.Name() {
+			row = &Row{Implementation: run.Implementation, Suite: run.Suite, Scenario: run.Scenario, Example: &run}
 			rows = append(rows, row)
 		}
 		row.add(run)
@@ -69,12 +71,12 @@ func (w *Row) add(r Run) {
 	case r.Failed():
 		w.Failed++
 		if w.Failed == 1 {
-			w.First = &r
+			w.Example = &r
 		}
 	case r.Failure != nil:
-		w.Known++
-		if w.Known == 1 && w.Failed == 0 {
-			w.First = &r
+		w.Excused++
+		if w.Excused == 1 && w.Failed == 0 {
+			w.Example = &r
 		}
 	case r.NotReached != "":
 		w.NotReached++
@@ -87,7 +89,7 @@ func (w *Row) add(r Run) {
 		w.Status = ScenarioFailed
 	case r.IsEvidence() || w.Status == ScenarioPassed: // A performance warning does not prevent a pass.
 		w.Status = ScenarioPassed
-	case w.Known > 0:
+	case w.Excused > 0:
 		w.Status = ScenarioKnown
 	default:
 		w.Status = ScenarioNotReached
@@ -96,7 +98,7 @@ func (w *Row) add(r Run) {
 
 // result returns a short summary of the runs.
 func (w *Row) result() string {
-	first := w.First
+	first := w.Example
 	switch {
 	case w.Status == ScenarioFailed:
 		return fmt.Sprintf("FAILED %d of %d: %s, seed %d", w.Failed, w.Seeds, first.Failure.Property, first.Seed)
@@ -104,8 +106,8 @@ func (w *Row) result() string {
 		return fmt.Sprintf("failed, but does not count: %s", first.Failure.Property)
 	case w.Status == ScenarioNotReached:
 		return "not reached: " + first.NotReached
-	case w.Known > 0:
-		return fmt.Sprintf("passed; %d of %d failed as expected: %s", w.Known, w.Seeds, first.Failure.Property)
+	case w.Excused > 0:
+		return fmt.Sprintf("passed; %d of %d failed as expected: %s", w.Excused, w.Seeds, first.Failure.Property)
 	case w.NotReached > 0:
 		return fmt.Sprintf("passed; %d of %d did not reach the situation", w.NotReached, w.Seeds)
 	}

@@ -33,7 +33,8 @@ func (r *Results) Verdict() Verdict {
 	return Passed
 }
 
-// Gaps returns what was asked for but not checked.
+// Gaps returns the reasons why the results are incomplete: problems outside any run, omitted or unfinished seeds,
+// suites that cannot run, and inconclusive runs. If there are none of these, it reports too few clean runs.
 func (r *Results) Gaps() []Problem {
 	gaps := slices.Concat(r.Problems, r.omissions())
 	for _, b := range r.Unfinished {
@@ -135,8 +136,8 @@ func (r *Results) omissions() (gaps []Problem) {
 
 func hasSameName(a, b Run) bool { return a.Name() == b.Name() }
 
-// IsEvidence reports whether the run speaks for the implementation: it reached the target state of its scenario, and
-// found at most a performance warning.
+// IsEvidence reports whether the run counts toward a pass: it reached the target state of its scenario, and found at
+// most a performance warning.
 func (r Run) IsEvidence() bool {
 	return r.NotReached == "" && (r.Failure == nil || r.HasWarning())
 }
@@ -149,8 +150,8 @@ func (r Run) HasWarning() bool {
 // IsExcused reports whether the run ended in a violation that a known issue excuses.
 func (r Run) IsExcused() bool { return r.Failure != nil && !r.Failed() && !r.HasWarning() }
 
-// IsInconclusive reports whether the run failed, but says nothing about the implementation: a check could not decide,
-// or the machine ended the process.
+// IsInconclusive reports whether the run failed without showing a bug: a check could not decide, or something on the
+// host, such as the OOM killer, ended the process.
 func (r Run) IsInconclusive() bool {
 	return r.Failed() && (r.Failure.External || r.Failure.Property.Class() == rules.NoVerdict)
 }

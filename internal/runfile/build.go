@@ -66,8 +66,9 @@ func failureOf(f *rules.Failure) *Failure {
 	}
 }
 
-// momentOf returns the time to look at first, nil if it is not known. A history is checked after
-// the run. So its failure has the time of the end, but the contradiction is earlier.
+// momentOf returns when and how the property was violated, or nil if the run passed or the time is unknown. The client
+// history is checked only after the run, so for linearizability it uses the time of the contradiction instead of that
+// of the failure.
 func momentOf(r *rules.Result) *Moment {
 	f := r.Failure
 	if f == nil {
@@ -95,7 +96,7 @@ func momentOf(r *rules.Result) *Moment {
 	return m
 }
 
-// messagesOf returns the result of the message rules, nil if no message was sent.
+// messagesOf returns the result of the protocol invariants, nil if no message was sent.
 func messagesOf(c rules.Checker) *Messages {
 	if c.Sent == 0 {
 		return nil

@@ -24,7 +24,7 @@ const (
 	ShrunkDir = "shrunk"
 )
 
-// ServerFilesName returns the name of the archive with the files of a server of a whole program.
+// ServerFilesName returns the name of the archive with the files of a server of a program.
 func ServerFilesName(server int) string { return fmt.Sprintf("server%d.tar.gz", server) }
 
 var (
@@ -51,8 +51,8 @@ func WriteDir(dir string, files map[string][]byte) error {
 	return err
 }
 
-// Remove removes the files of a run, and then their directory if it is empty. It ignores errors: a file that stays
-// is in no results.
+// Remove removes the files of a run and of its shrunk run, and then their directories if they are empty. It ignores
+// errors, because no result refers to a leftover file.
 func Remove(dir string) {
 	for _, dir := range []string{filepath.Join(dir, ShrunkDir), dir} {
 		if info, err := os.Lstat(dir); err != nil || !info.IsDir() {

@@ -20,8 +20,8 @@ type Event struct {
 	Index   int    `json:"index,omitzero"`   // the log index that the text names
 	Term    int    `json:"term,omitzero"`    // the term that the text names
 	Leader  bool   `json:"leader,omitzero"`  // for the kind "state": the replica is the leader
-	Skip    string `json:"skip,omitzero"`    // the name by which a change skips the fault
-	Changed bool   `json:"changed,omitzero"` // the fault is a change of the user
+	Skip    string `json:"skip,omitzero"`    // the fault's name for skipping it with -raft.change
+	Changed bool   `json:"changed,omitzero"` // the user added the fault with -raft.change
 	// Needless marks a delay that does not explain the failure, as further runs have shown. Timelines hide it.
 	Needless bool `json:"needless,omitzero"`
 	// Needed marks the delay that the failure needs, and the faults that suffice for it. Since is when the delay began.
@@ -121,7 +121,7 @@ func raftMessageOf(e trace.Event) *RaftMessage {
 	case AppendEntries:
 		r.Entry = Entry(m.Prev)
 		r.Entries = len(m.Entries)
-		r.Commit = max(0, m.Commit)
+		r.Commit = max(0, m.Commit) // It is negative if the message has no commit index.
 	}
 	if e.Kind == trace.Sent {
 		for _, entry := range m.Entries {
@@ -131,7 +131,8 @@ func raftMessageOf(e trace.Event) *RaftMessage {
 	return r
 }
 
-// acknowledged returns the last index that a reply acknowledges, or 0.
+// acknowledged returns the last log index that a reply acknowledges, or 0. An RPC reply implies it through its request,
+// whereas a one-way reply has to state it.
 func acknowledged(m *trace.Message) int {
 	if m.Request == nil || m.Request.Raft == nil {
 		return m.Raft.Match

@@ -1,5 +1,5 @@
 // Package runfile reads and writes run.json, which has all events of a run for programs such as
-// the report page.
+// the HTML report.
 package runfile
 
 import (
@@ -39,7 +39,7 @@ type File struct {
 	// Dropped is the number of events before the first of Events: the trace of a long run
 	// has only the latest.
 	Dropped int `json:"dropped"`
-	// Status has the replicas at the time to look at first, or at the end of the scenario.
+	// Status is the state of each replica at [File.Focus], or else at the end of the scenario.
 	Status     []rules.Status `json:"status,omitempty"`
 	Events     []Event        `json:"events"`
 	Operations []Operation    `json:"operations"`
@@ -58,7 +58,7 @@ type Failure struct {
 	Class    rules.Class   `json:"class"`
 	Claim    string        `json:"claim"` // the property's
 	At       time.Duration `json:"at"`    // when it was found; 0: not known
-	// What and Context are those of [rules.Failure], and Causes are its Reasons.
+	// What has the observations, Causes the likely explanations ([rules.Failure.Reasons]), and Context the background.
 	What    []string `json:"what"`
 	Causes  []string `json:"causes"`
 	Context []string `json:"context"`
@@ -106,7 +106,7 @@ type Fact struct {
 	Text    string        `json:"text"`
 }
 
-// Numbers are the figures of a run.
+// Numbers are the statistics of a run. The fields are copied from results.Run, which documents them.
 type Numbers struct {
 	Virtual    time.Duration `json:"virtual_ns"`
 	Wall       time.Duration `json:"wall_ns"`
@@ -152,8 +152,8 @@ func (f *File) ReplicaName(replica int) string {
 	return fmt.Sprint(replica)
 }
 
-// Focus returns the time to look at first: that of the first invalid message, or of the
-// moment. It is not known for every run.
+// Focus returns the time on which reports center: when the first invalid message was sent, or else when the property
+// was violated. known is false if the run passed, or its failure has no time.
 func (f *File) Focus() (at time.Duration, known bool) {
 	switch s := f.FirstInvalid(); {
 	case s != nil:

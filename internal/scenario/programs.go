@@ -8,7 +8,7 @@ import (
 	"github.com/raftcheck/raftcheck/raftiface"
 )
 
-// Programs is a running cluster of a whole program, as a scenario sees it. Package programs implements and documents
+// Programs is a running cluster of a program, as a scenario sees it. Package programs implements and documents
 // the methods. The interface keeps the simulated machines out of the test binary of a Raft.
 type Programs interface {
 	ProgramServers

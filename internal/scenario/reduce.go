@@ -6,8 +6,8 @@ import "github.com/raftcheck/raftcheck/internal/rules"
 type Reduction struct {
 	// Failure is the failure of the whole scenario.
 	Failure rules.Failure
-	// Fails runs a scenario that has a Seed. It returns nil if the scenario does not
-	// fail in the same way.
+	// Fails runs a candidate, whose Seed must be set. It returns the result if the candidate fails like the original
+	// scenario, and nil otherwise.
 	Fails func(Scenario) *rules.Result
 	// IsOutOfTime reports whether the time for the search is over.
 	IsOutOfTime func() bool
@@ -15,9 +15,9 @@ type Reduction struct {
 
 // Reduced is the result of [Scenario.Reduce].
 type Reduced struct {
-	// Scenario is the smallest one, with a Seed.
+	// Scenario is the smallest candidate that still failed. Its Seed is set.
 	Scenario Scenario
-	// Content describes the scenario in a file. With this file, [Suite.Pinned] returns it under its name.
+	// Content is the scenario as a schedule file, from which [Suite.Pinned] can load it again.
 	Content []byte
 	// Summary says what became smaller.
 	Summary string

@@ -34,8 +34,8 @@ type Suite struct {
 	About string
 	// Scenarios run in order, each with a new cluster.
 	Scenarios []Scenario
-	// Pinned, if not nil, returns scenarios that run before the others. Among them is the schedule in a file, unless
-	// the path is "".
+	// Pinned, if not nil, returns the scenarios that replay saved schedules with fixed seeds. If schedule is not "", it
+	// is the path of a further schedule to include.
 	Pinned func(schedule string) ([]Scenario, error)
 }
 
@@ -48,8 +48,8 @@ func (s Suite) All(schedule string) ([]Scenario, error) {
 	return append(pinned, s.Scenarios...), err
 }
 
-// Missing returns the features that the first scenario needs, if each scenario needs more than the given ones.
-// Otherwise it returns nil.
+// MissingFeatures returns nil if the given features suffice for at least one scenario. Otherwise it returns the names
+// of those that the first scenario still needs.
 func (s Suite) MissingFeatures(has raftiface.Features) []string {
 	isPossible := func(sc Scenario) bool { return has.Missing(sc.Needs) == nil }
 	if len(s.Scenarios) == 0 || slices.ContainsFunc(s.Scenarios, isPossible) {
@@ -100,25 +100,26 @@ type Scenario struct {
 	// Run is the scenario itself. It calls methods of the cluster, on one goroutine. The
 	// first failure ends it.
 	Run func(c *cluster.Cluster)
-	// Service replaces Run in a scenario for whole services.
+	// Service replaces Run in a scenario for a key-value service.
 	Service func(c *services.Services)
-	// Program replaces Run in a scenario for whole programs. With StartsOld, the servers start with the version
+	// Program replaces Run in a scenario for programs. With StartsOld, the servers start with the version
 	// [programiface.Program.UpgradeFrom].
 	Program   func(s *sim.Sim, c Programs)
 	StartsOld bool
 	// RunsTwice checks that a Command is deterministic, by running the seed twice.
 	RunsTwice bool
-	// Missing, if not "", names what the description of the program lacks. The scenario is then skipped.
+	// Missing, if not "", names something that the scenario needs but the user's Program does not declare. The scenario
+	// is then skipped.
 	Missing string
 	// Store replaces Run in a scenario for a store, which has no cluster. It returns the result for a seed.
 	Store func(t *testing.T, seed uint64) *rules.Result
-	// MaxRaftState is [serviceiface.ServerEnv.MaxRaftState] for such a scenario. 0 means never.
+	// MaxRaftState is [serviceiface.ServerEnv.MaxRaftState] in a scenario for a service. 0 means no snapshots.
 	MaxRaftState int
 	// Groups is the number of groups that store shards. 0 means a service without shards.
 	Groups int
 
-	// Vary, if not nil, returns the scenario for a seed, with its own Run, size and
-	// snapshots. Replicas is then the largest size.
+	// Vary, if not nil, makes this a random scenario. It generates the concrete scenario for a seed, including its
+	// function, cluster size and snapshot interval. Replicas is then the maximum size.
 	Vary func(seed uint64, impl raftiface.Implementation) Scenario
 	// Seeds is the number of seeds if no flag selects seeds. 0 means 1.
 	Seeds int

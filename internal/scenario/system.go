@@ -12,20 +12,23 @@ import (
 	"github.com/raftcheck/raftcheck/raftiface/serviceiface"
 )
 
-// A System is the code under test: a Raft, a service, a whole program or a store. Drivers and workers know it only
+// A System is the code under test: a Raft, a service, a program or a store. Drivers and workers know it only
 // through this interface.
 type System interface {
-	// Describe returns its name and what it declares.
+	// Describe returns the system's name, features and options. Make may be nil in the result.
 	Describe() raftiface.Implementation
 	// Validate returns an error if the user's description is incomplete or contradicts itself.
 	Validate() error
-	// Play runs a scenario that does not vary. The system and the scenario replace their fields of the config.
+	// Play executes one run. If the scenario is random, sc must be the result of [Scenario.Vary]. Play fills in the
+	// fields of config that describe the implementation and the cluster.
 	Play(t *testing.T, sc Scenario, config sim.Config) *rules.Result
-	// CanOmit reports whether a search can afford further runs that leave out faults. See [sim.Omissions].
-	CanOmit() bool
+	// CanOmitFaults reports whether the worker may rerun a failed seed dozens of times, each without some of its
+	// faults, to find out which ones matter. See [sim.Omissions].
+	CanOmitFaults() bool
 }
 
-// Size returns the size that the system must support. For a whole program, a spare machine does not count.
+// Size returns the cluster size that the system must support. For a program that is the number of initial members,
+// without the spare machines that may join later.
 func (sc Scenario) Size() int {
 	if sc.Program != nil && sc.Members > 0 {
 		return sc.Members
@@ -33,7 +36,8 @@ func (sc Scenario) Size() int {
 	return sc.Replicas
 }
 
-// Configure returns a config with the cluster of a scenario.
+// Configure returns config with the scenario's cluster size and initial members. It forbids crashes if the scenario has
+// none, or if config.Implementation only elects leaders.
 func (sc Scenario) Configure(config sim.Config) sim.Config {
 	config.Replicas = sc.Replicas
 	config.Members = sc.Members
@@ -48,7 +52,7 @@ type raftSystem struct{ raftiface.Implementation }
 
 func (s raftSystem) Describe() raftiface.Implementation { return s.Implementation }
 
-func (raftSystem) CanOmit() bool { return true }
+func (raftSystem) CanOmitFaults() bool { return true }
 
 func (s raftSystem) Play(t *testing.T, sc Scenario, config sim.Config) *rules.Result {
 	config.Implementation = s.Implementation
@@ -62,7 +66,7 @@ type serviceSystem struct{ serviceiface.Service }
 
 func (s serviceSystem) Describe() raftiface.Implementation { return s.Implementation() }
 
-func (serviceSystem) CanOmit() bool { return true }
+func (serviceSystem) CanOmitFaults() bool { return true }
 
 func (s serviceSystem) Play(t *testing.T, sc Scenario, config sim.Config) *rules.Result {
 	setup := services.Setup{Service: s.Service, MaxRaftState: sc.MaxRaftState, Groups: sc.Groups}
@@ -81,7 +85,8 @@ func (s storeSystem) Describe() raftiface.Implementation {
 	return raftiface.Implementation{Name: s.name, Options: s.Options}
 }
 
-func (storeSystem) CanOmit() bool { return false }
+// CanOmitFaults returns false, because a store's faults do not come from the simulator.
+func (storeSystem) CanOmitFaults() bool { return false }
 
 func (storeSystem) Play(t *testing.T, sc Scenario, config sim.Config) *rules.Result {
 	if len(config.Changes) > 0 {

@@ -113,7 +113,8 @@ func (c *Services) LoseRequests(server int, lose bool) {
 		func(client int) *labrpc.Link { return c.Network().Link(client, server) })
 }
 
-// setLoss changes a link of each client. The text of the fault says what clients do without the loss.
+// setLoss makes one link of every client, including future clients, lose all messages or none. Controllers are exempt.
+// link maps a client's node to that link. text completes "clients" or "clients do not" in the trace.
 func (c *Services) setLoss(lose bool, kind string, server int, text string, link func(client int) *labrpc.Link) {
 	conditions := labrpc.Reliable
 	if lose {

@@ -15,7 +15,8 @@ const spareClients = 5
 // spareKeyNames are the keys that the spare clients use.
 var spareKeyNames = []string{"s0", "s1"}
 
-// spareWrites are the operations of the spare clients. Some are deletes, because a snapshot may soon undo one.
+// spareWrites is the mix of operations of the spare clients. Deletes get extra weight, because they expose a server
+// that merges a snapshot into its old state.
 var spareWrites = append(slices.Clone(clients.Writes), checker.Delete, checker.Delete)
 
 // Write lets up to n idle clients change a key and read it. It does not wait for them.
@@ -48,7 +49,7 @@ func (c *Services) Read() {
 // Guarantees are those that [Services.Probe] can check.
 var Guarantees = []sim.Guarantee{sim.Spare, sim.Late, sim.Speed}
 
-// Probe ends all faults, and checks that the service answers.
+// Probe heals all faults, and checks that the service answers a read and keeps the given guarantees.
 func (c *Services) Probe(guarantees []sim.Guarantee) {
 	suspect := c.Roles().Victim
 	isMinority := func(servers []int) bool { return 2*len(servers) < c.Size() }
@@ -56,7 +57,7 @@ func (c *Services) Probe(guarantees []sim.Guarantee) {
 		prober := c.pool.Prober()
 		for _, i := range c.Others() {
 			if isAbsent := slices.Contains(absent, i); isAbsent && c.IsUp(i) {
-				c.Crash(i) // A client need not leave a server that is running.
+				c.Crash(i) // A disconnect would not do: a client may wait for a running server indefinitely.
 			} else if !isAbsent && !c.IsUp(i) {
 				c.Restart(i)
 			}

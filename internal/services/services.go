@@ -21,7 +21,7 @@ import (
 // A Setup says how a service is deployed.
 type Setup struct {
 	serviceiface.Service
-	// MaxRaftState is [serviceiface.ServerEnv.MaxRaftState]. 0 means never.
+	// MaxRaftState is [serviceiface.ServerEnv.MaxRaftState]. 0 means no snapshots.
 	MaxRaftState int
 	// Groups is the number of groups that store shards, each with [sim.Config.Replicas] servers. 0 means a service
 	// without shards.
@@ -50,8 +50,8 @@ type Services struct {
 const (
 	// maxClients is how many clients a run may have.
 	maxClients = 24
-	// answerTimeout is how long a client waits for an answer after the last fault or repair. A scenario whose faults
-	// prevent answers for longer calls [sim.Sim.AllowOutage].
+	// answerTimeout is how long a client waits for an answer after a fault was last injected or healed. A scenario
+	// whose faults prevent answers for longer calls [sim.Sim.AllowOutage].
 	answerTimeout = time.Minute
 )
 
@@ -77,7 +77,7 @@ func Run(t *testing.T, config sim.Config, service Setup, scenario func(c *Servic
 	return c.Sim.Run(t, func() { scenario(c) })
 }
 
-// boot starts a server on a node.
+// boot implements [sim.Hooks.Boot]. It starts the user's server on a node.
 func (c *Services) boot(in *sim.Instance) (crashed, kill func()) {
 	group, me := c.groupOf(in.Node)
 	links := c.links(in.Net)
@@ -87,7 +87,7 @@ func (c *Services) boot(in *sim.Instance) (crashed, kill func()) {
 		Group:        group,
 		Me:           me,
 		Persister:    c.diskOf(in),
-		MaxRaftState: cmp.Or(c.service.MaxRaftState, -1),
+		MaxRaftState: cmp.Or(c.service.MaxRaftState, -1), // As in the labs, -1 means no snapshots.
 		Rand:         in.Rand(),
 		Logf:         in.Logf,
 	}
@@ -119,7 +119,7 @@ func (c *Services) observe(e trace.Event) {
 	case e.Kind == trace.Delivered && e.Message.Request == nil && e.Message.Raft == nil &&
 		c.areInOneGroup(e.From, e.To):
 		c.NoteInstall() // a message that cannot be read may be a snapshot
-		c.states.isUnread.Store(true)
+		c.states.hasUnreadable.Store(true)
 	}
 }
 

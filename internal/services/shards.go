@@ -49,7 +49,7 @@ func (c *Services) links(node *labrpc.Node) (links [][]raftiface.Peer) {
 	return links
 }
 
-// Group returns the nodes of a group that stores shards. Group 0 stores the configuration.
+// Group returns the nodes of a Raft group. Group 0 stores the shard configuration, and the others store shards.
 func (c *Services) Group(group int) []int { return c.groups[group] }
 
 // Groups returns the number of groups that store shards.

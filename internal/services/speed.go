@@ -10,16 +10,16 @@ import (
 	"github.com/raftcheck/raftcheck/internal/rules"
 )
 
-// CheckSpeed lets one client write a number of times, and checks the mean of their durations. No fault may be in
-// effect.
+// CheckSpeed checks the mean latency of sequential writes by one client. Exceeding Service.Latency fails the run.
+// Without that limit, more than half a heartbeat interval is a performance warning. No fault may be in effect.
 //
-// A client may read before it writes, and a read may be slow. So the duration of a write is the longer of two lower
-// bounds: that of its last call, and what it takes longer than a read.
+// A client's Put may read the key first, which must not count. So the latency of a write is the greater of two lower
+// bounds: the duration of its last RPC, and the duration of the Put minus that of a Get.
 func (c *Services) CheckSpeed(writes int) {
 	c.StopStalls()
 	client := c.NewClient()
 	cl := c.ports[client.ID].Load()
-	c.mustRead(client, "x") // it knows the leader now
+	c.mustRead(client, "x") // Let the client find the leader first.
 	var took []time.Duration
 	for i := range writes {
 		begin := c.Now()
@@ -54,13 +54,13 @@ func trimmedMean(durations []time.Duration) time.Duration {
 	return sum / time.Duration(len(kept))
 }
 
-// timeRead waits until a client gets an answer. No fault may be in effect.
+// timeRead retries a read until it succeeds, and checks that delay as a recovery time. No fault may be in effect.
 func (c *Services) timeRead(client *clients.Client) {
 	goal := fmt.Sprintf("client %d had an answer to a read", client.ID)
 	c.TimeRecovery(goal, nil, 0, func() { c.mustRead(client, "s0") })
 }
 
-// maxProbeClients limits the new clients of the probes, because the network has room for few.
+// maxProbeClients limits the clients that probes create during a run, because they count toward maxClients.
 const maxProbeClients = 4
 
 // probeSpeed checks [sim.Speed]. The operations that began during the faults must end first, and a new client must get

@@ -15,14 +15,14 @@ import (
 // Clients only see the state of the leader, and only a part of it. So servers may differ long before an answer is
 // wrong. Their snapshots show that at once, if the service has [serviceiface.Service.State].
 
-// equalStates counts the comparisons among the guarantees of a run.
+// equalStates is the name under which the summary counts successful comparisons of snapshots.
 const equalStates sim.Guarantee = "equal-states"
 
 // states has the first state that was saved for each group and index.
 type states struct {
-	mu       sync.Mutex
-	first    map[snapshotID]*savedState // guarded by mu
-	isUnread atomic.Bool                // A message cannot be read, so each snapshot may be a copy of the leader's.
+	mu            sync.Mutex
+	first         map[snapshotID]*savedState // guarded by mu
+	hasUnreadable atomic.Bool                // A message cannot be read, so each snapshot may be a copy of the leader's.
 }
 
 // A snapshotID is a position in the log of one group.
@@ -30,10 +30,10 @@ type snapshotID struct{ group, index int }
 
 // A savedState is the content of a snapshot, and the instance that saved it.
 type savedState struct {
-	text     string
-	server   int
-	start    int  // see [sim.Instance]
-	isShared bool // another instance has reached the same state by itself
+	text        string
+	server      int
+	start       int  // see [sim.Instance]
+	isConfirmed bool // another instance has reached the same state by itself
 }
 
 // A comparingDisk compares each new snapshot of an instance with those of the others.
@@ -46,7 +46,7 @@ type comparingDisk struct {
 	last []byte // the latest snapshot, guarded by mu
 }
 
-// diskOf returns the disk for the code of an instance.
+// diskOf returns the Persister for a server, which compares snapshots if the service can decode them.
 func (c *Services) diskOf(in *sim.Instance) raftiface.Persister {
 	if c.service.State == nil {
 		return in.Disk
@@ -81,7 +81,7 @@ func (c *Services) compareState(in *sim.Instance, snapshot []byte) {
 
 	group, _ := c.groupOf(in.Node)
 	own := &savedState{text: text, server: in.Node, start: in.Start}
-	isCopy := c.ReceivedSnapshot(in.Node) == index || c.states.isUnread.Load()
+	isCopy := c.ReceivedSnapshot(in.Node) == index || c.states.hasUnreadable.Load()
 	first, equalAt := c.states.add(snapshotID{group: group, index: index}, own, isCopy)
 	if first.text != own.text {
 		c.Report(c.unequalStates(first, own, index, equalAt))
@@ -122,11 +122,11 @@ func (s *states) add(id snapshotID, own *savedState, isCopy bool) (first *savedS
 		s.first[id] = own
 		return own, 0
 	case first.text == own.text:
-		first.isShared = first.isShared || !isCopy
+		first.isConfirmed = first.isConfirmed || !isCopy
 		return first, 0
 	}
 	for at, state := range s.first {
-		if at.group == id.group && at.index < id.index && state.isShared {
+		if at.group == id.group && at.index < id.index && state.isConfirmed {
 			equalAt = max(equalAt, at.index)
 		}
 	}

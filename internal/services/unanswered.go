@@ -20,7 +20,7 @@ import (
 // fails if no fault took effect, the server was leader during the whole call, the operation waited for the call, and
 // the handler has not returned after answerTimeout.
 
-// unanswered has the requests of clients that may never get an answer.
+// unanswered tracks the client requests that may never get an answer. mu guards the other fields.
 type unanswered struct {
 	mu       sync.Mutex
 	handling map[*trace.Message]trace.Event // the deliveries of requests whose handlers have not returned
@@ -44,7 +44,7 @@ func (c *Services) followRequest(e trace.Event) {
 	case e.Kind == trace.Delivered && e.Message.Request == nil:
 		u.handling[e.Message] = e
 	case e.Kind == trace.Sent:
-		delete(u.handling, e.Message.Request)
+		delete(u.handling, e.Message.Request) // Request is nil unless the message is a reply.
 	}
 }
 
@@ -64,9 +64,11 @@ func (c *Services) PendingHandlers(client *clients.Client, server int) (haveRetu
 	}
 }
 
-// watchCall is called before a call of a client. The caller calls the result if no reply comes.
+// watchCall notes the server's state before an RPC. If the RPC ends without a reply, the caller calls noReply, which
+// records it for checkAnswered.
 func (cl *port) watchCall(server int, method string) (noReply func()) {
 	c := cl.c
+	// A fault or a moving shard is a valid reason to hold a request.
 	if c.FaultsInEffect() > 0 || c.Groups() > 0 {
 		return func() {}
 	}
@@ -117,7 +119,8 @@ func (c *Services) firstUnanswered() (first failedCall, found bool) {
 	return first, found
 }
 
-// checkAnswered fails a run without faults in which a leader has never answered a request.
+// checkAnswered waits for the handlers of all failed calls to return, and fails the run if one exceeds its timeout. It
+// does nothing if any fault has taken effect.
 func (c *Services) checkAnswered() {
 	for c.FaultsInEffect() == 0 {
 		call, found := c.firstUnanswered()

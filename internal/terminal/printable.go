@@ -11,8 +11,8 @@ import (
 // commands in the output of a step.
 var workflowCommand = regexp.MustCompile(`(?m)^[\pZ\t]*::|##(vso)?\[`)
 
-// Printable returns text that a terminal or a CI system only shows. Text from an implementation or from results could
-// otherwise change colors, hide lines or forge annotations.
+// Printable sanitizes untrusted text for a terminal or a CI log. It replaces control characters with "·", and breaks up
+// workflow commands with one. The text could otherwise change colors, hide lines or forge annotations.
 func Printable(text string) string {
 	text = strings.Map(func(r rune) rune {
 		if unicode.IsControl(r) && r != '\n' && r != '\t' || unicode.Is(unicode.Bidi_Control, r) {

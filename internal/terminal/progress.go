@@ -8,7 +8,7 @@ import (
 	"time"
 )
 
-// clearLine deletes the line of a terminal.
+// clearLine moves the cursor to the first column, and erases the line (ANSI EL).
 const clearLine = "\r\x1b[K"
 
 // These are the times between two lines of progress.
@@ -21,7 +21,8 @@ const (
 // holds back what its tests print. Their progress then replaces the content of this file, and the command shows it.
 const RelayVar = "RAFTCHECK_PROGRESS"
 
-// relay is read before any test runs. Otherwise go test would never use a cached result.
+// relay is the value of RelayVar. It is read during initialization, because go test adds the variables that a running
+// test reads to its cache key, and this path differs every time.
 var relay = os.Getenv(RelayVar)
 
 // isShown means that the terminal has a line of progress.
@@ -38,9 +39,9 @@ func Println(w io.Writer, line string) {
 	fmt.Fprintln(w, Printable(line))
 }
 
-// ShowProgress shows what describe returns until stop is called. On the terminal of this process, each line replaces
-// the one before. Standard output would not do, because go test holds it back. Without a terminal, ShowProgress writes
-// a line to log now and then.
+// ShowProgress periodically shows the result of describe, which it calls on another goroutine, until stop is called. If
+// [RelayVar] is set, it writes to that file. Otherwise it rewrites one line on /dev/tty, because go test buffers
+// standard output. Without a terminal, it appends lines to log.
 func ShowProgress(log io.Writer, describe func() string) (stop func()) {
 	began := time.Now()
 	line := func() string {

@@ -11,7 +11,8 @@ import (
 	"github.com/raftcheck/raftcheck/raftiface"
 )
 
-// A Case is a scenario for an implementation. Its methods use the implementation only as a description.
+// A Case pairs a scenario with the description of an implementation. Its methods never call the user's code, so the
+// driver can use them too.
 type Case struct {
 	Implementation raftiface.Implementation
 	Suite          string
@@ -31,7 +32,7 @@ func (c Case) WallTimeout() time.Duration {
 	return cmp.Or(c.Implementation.WallTimeout, defaultWallTimeout)
 }
 
-// Result returns the result of a run without its figures.
+// Result returns a [results.Run] with only its identity and its failure, which may be nil.
 func (c Case) Result(seed uint64, replicas int, f *rules.Failure) results.Run {
 	return results.Run{
 		Implementation: c.SystemName(), Suite: c.Suite, Scenario: c.Scenario.Name, Seed: seed, Replicas: replicas,

@@ -47,6 +47,7 @@ func describeMessages(c rules.Checker, f *rules.Failure) string {
 		if len(c.First.Against) == 0 {
 			text = "  first invalid message:\n"
 		}
+		// Explain why the message is invalid, unless the failure already does.
 		if !slices.Contains(f.Facts(), c.First.Facts[0]) {
 			text = fmt.Sprintf("  first invalid message: %s\n    %s\n",
 				c.First.Breaks(), strings.Join(c.First.Facts, "\n    "))
@@ -82,7 +83,7 @@ func describeUnread(c rules.Checker) (text string) {
 	return text + fmt.Sprintf("    to check these rules, %s\n", rules.Advice)
 }
 
-// maxEvents is the number of lines that mainEvents returns: a screen.
+// maxEvents keeps the result of mainEvents to about one screen of lines.
 const maxEvents = 40
 
 // mainEvents lists faults, leaders, client operations and the failure, in the order of time. It leaves out the

@@ -16,7 +16,7 @@ import (
 // A Job asks for runs of a scenario with consecutive seeds.
 type Job struct {
 	// Scenario is the full name of the scenario, such as "election/ReElection". The process may run other scenarios
-	// with the same seeds before it, to repeat a failure that depends on them.
+	// with the same seeds before it, to reproduce a failure that depends on them.
 	Scenario string
 	// First is the first seed, and Seeds their number.
 	First, Seeds uint64
@@ -30,8 +30,8 @@ type Job struct {
 	KeepPassed bool `json:",omitempty"`
 	// IsReplay says that the last seed has failed before. Its answer has all details, with the contents of messages.
 	IsReplay bool `json:",omitempty"`
-	// ExpectedTrace is the trace that the repeated run had before. If the run has it again, the worker searches for
-	// what the failure needs, and then answers again. "" means no search.
+	// ExpectedTrace is the trace hash of the original failure. If the replay has the same hash, the worker searches for
+	// the faults and delays that cause the failure, and sends a second answer. "" means no search.
 	ExpectedTrace string `json:",omitempty"`
 	// Shrink adds the search for a smaller scenario that fails in the same way.
 	Shrink bool `json:",omitempty"`
@@ -48,7 +48,7 @@ type Answer struct {
 	Details *Details `json:",omitempty"`
 	// Shrunk is the result of the search for a smaller scenario.
 	Shrunk *Shrunk `json:",omitempty"`
-	// Abandoned says that the run did not end by itself. So it would take long again.
+	// Abandoned means that the run hung or crashed its process. The driver does not replay such a run.
 	Abandoned bool `json:",omitempty"`
 	// Last says that the worker runs no further seeds.
 	Last bool `json:",omitempty"`
@@ -84,7 +84,8 @@ type Shrunk struct {
 // A Quota limits the full reports of a scenario to the first one for each kind of failure.
 type Quota map[string]bool
 
-// Take reports whether a failure gets a full report. reason is why the failure does not count, or "".
+// Take reports whether a failure is the first with its signature and reason, and marks that pair as seen. reason is the
+// result of [Case.ReasonToIgnore].
 func (q Quota) Take(reason, signature string) bool {
 	isTaken := q[reason+signature]
 	q[reason+signature] = true

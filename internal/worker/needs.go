@@ -12,11 +12,12 @@ import (
 	"github.com/raftcheck/raftcheck/raftiface"
 )
 
-// A search finds what a failure needs. It runs the seed again, and leaves out faults or delays.
+// A search finds the faults and the goroutine delay that cause a failure, by rerunning its seed without some of them. A
+// delay is a pause that the simulator injects before a goroutine locks a mutex.
 //
-// If such a run still fails, that proves that the omitted things are not needed. If it passes, that proves little: each
-// omission moves all later events, so a failure that needs a coincidence disappears with almost any of them. Therefore
-// the facts only say which faults suffice, and a delay is blamed only after further checks.
+// If a rerun still fails, the omitted faults or delays are not needed. If it passes, that proves little: an omission
+// shifts all later events, which hides any failure that depends on timing. So the result only says which faults
+// suffice, and a delay is blamed only after further checks.
 type search struct {
 	worker  Worker
 	options Options
@@ -49,7 +50,7 @@ const (
 
 // needsOf returns what the failure of a run needs, or nil if the run does not reproduce in this process.
 func (w Worker) needsOf(o Options, e Execution) *rules.Needs {
-	if !w.system.CanOmit() || e.Run.Failure.Property.Class() == rules.NoVerdict {
+	if !w.system.CanOmitFaults() || e.Run.Failure.Property.Class() == rules.NoVerdict {
 		return nil
 	}
 	if e.Run.Events > delayEvents/2 { // The budget would not even cover two reruns.
@@ -59,7 +60,8 @@ func (w Worker) needsOf(o Options, e Execution) *rules.Needs {
 	needs := &rules.Needs{Total: len(e.Result.Injected)}
 	s.beginPhase(maxRuns, delayEvents)
 
-	// A search makes no padded runs, so even the same trace can end with another verdict.
+	// Check the baseline first. A search skips the confirmation with large snapshots (see [Worker.needsPadding]), so
+	// even the same trace can end with another verdict.
 	again, fails := s.rerun(sameSeed, sim.Omissions{})
 	if !fails || again.Run.Trace != e.Run.Trace {
 		return nil
@@ -109,10 +111,11 @@ func (s *search) fails(offset uint64, without sim.Omissions) bool {
 	return fails
 }
 
-// nearFailure also leaves out what comes long after the time of the failure. This saves time, and a later failure of
-// the same kind does not count.
+// nearFailure adds a cutoff shortly after the time of the original failure, with some slack because omissions shift
+// events. This saves time, and keeps a later failure of the same kind from counting.
 func (s *search) nearFailure(without sim.Omissions) sim.Omissions {
 	end := s.failed.Result.Virtual
+	// The history is checked only after the run, so the contradiction can be much earlier than the end.
 	if s.failed.Run.Failure.Property == rules.Linearizability {
 		end = s.failed.Result.FailureTime()
 	}

@@ -14,18 +14,18 @@ import (
 // Options are the choices of the user that change a run. Each is a flag of go test and of the subcommands lab and run.
 // They reach a worker in its [Job], and replay commands repeat them.
 type Options struct {
-	// Ignore has the message rules that do not fail a run, separated by commas.
+	// Ignore has the protocol invariants that do not fail a run, separated by commas.
 	Ignore string `json:",omitempty"`
-	// Change has changes to the run. See [sim.ParseChanges].
+	// Change lists the user's edits to a run, such as an extra crash. See [sim.ParseChanges].
 	Change string `json:",omitempty"`
-	// Schedule is the file with the scenario Schedule of the suites chaos and kv.
+	// Schedule is the path of a saved schedule, which runs as the scenario named Schedule.
 	Schedule string `json:",omitempty"`
-	// Date is the day on which a run of a whole program starts, such as "2027-01-31".
+	// Date is the day on which a run of a program starts, such as "2027-01-31".
 	Date string `json:",omitempty"`
 }
 
-// defaultDate is a constant because programs derive IDs and random numbers from the time, so that another day gives
-// other runs.
+// defaultDate is fixed instead of today's date, because programs derive IDs and random numbers from the clock. A seed
+// would otherwise give a different run each day.
 const defaultDate = "2027-01-01"
 
 // Define defines a flag for each option. Its name begins with prefix, and its default is the present value.

@@ -41,6 +41,8 @@ func Assigned() *Assignment { return assigned }
 // assigned is set before any test runs. So no program that a test starts gets the job or the pipe.
 var assigned = readAssignment()
 
+// readAssignment takes the job from the environment, and hides it and the pipe from child processes. It returns nil if
+// there is no job.
 func readAssignment() *Assignment {
 	text := os.Getenv(jobVar)
 	if text == "" {
@@ -71,6 +73,7 @@ func (a *Assignment) Do(w Worker) {
 	}
 }
 
+// send writes an answer to the driver. It exits the process if the driver is gone.
 func (a *Assignment) send(answer Answer) {
 	if err := json.NewEncoder(a.pipe).Encode(answer); err != nil {
 		os.Exit(1)

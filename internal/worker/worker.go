@@ -32,7 +32,7 @@ const (
 // A Worker runs a case. Its methods have value receivers, so a search can change the fields of its own copy.
 type Worker struct {
 	Case
-	// Observe, if not nil, gets the progress of each run of a whole program. Other runs are too short to need that.
+	// Observe, if not nil, gets the progress of each run of a program. Other runs are too short to need that.
 	Observe func(results.Activity)
 
 	name   string // of the case; it stays while a search runs smaller scenarios
@@ -40,9 +40,9 @@ type Worker struct {
 	t      *testing.T // for package testing/synctest; a run never fails it
 
 	watch      func(trace.Event) // see [Job.StreamEvents]
-	without    sim.Omissions
-	searchTime time.Duration // see [Job.SearchTime]
-	isRerun    bool          // see [Job.IsReplay]
+	without    sim.Omissions     // the faults and delays that a search leaves out
+	searchTime time.Duration     // see [Job.SearchTime]
+	isRerun    bool              // see [Job.IsReplay]
 
 	isSearching   bool // the runs vary a failure that is already confirmed
 	padsSnapshots bool // see [sim.Config.PadsSnapshots]
@@ -199,7 +199,7 @@ func (w Worker) summarize(result *rules.Result, o Options, seed uint64) results.
 	r.Operations = result.Check.Operations
 	r.Leaked = result.Leaked
 	r.Hints = result.Hints
-	r.Unread = result.Rules.Unread
+	r.Unreadable = result.Rules.Unread
 
 	r.NotReached = result.NotReached
 	r.Faults = result.FaultsInEffect
@@ -214,9 +214,9 @@ func (w Worker) summarize(result *rules.Result, o Options, seed uint64) results.
 
 	r.MessagesSeen = result.Rules.Sent
 	r.MessagesRead = result.Rules.Read
-	r.RulesOff = result.Rules.IncompleteRules()
+	r.IncompleteRules = result.Rules.IncompleteRules()
 	r.Ignored = o.Ignored()
-	r.RulesSaw = result.Rules.CheckedCounts()
+	r.CheckedCounts = result.Rules.CheckedCounts()
 	if result.Trace != nil {
 		r.Events = result.Trace.Len()
 		r.Trace = fmt.Sprintf("%016x", result.Trace.Hash())
@@ -224,7 +224,9 @@ func (w Worker) summarize(result *rules.Result, o Options, seed uint64) results.
 	return r
 }
 
-// needsPadding reports whether a failure, which may be nil, must be confirmed with snapshots that are really large.
+// needsPadding reports whether a failure, which may be nil, must be confirmed by a second run. The simulator normally
+// only pretends that snapshots are large, which can mislead a Raft that adapts to their size. The second run pads them
+// with real bytes.
 func (w Worker) needsPadding(f *rules.Failure, seed uint64) bool {
 	if f == nil || f.External || w.isSearching {
 		return false
@@ -232,7 +234,7 @@ func (w Worker) needsPadding(f *rules.Failure, seed uint64) bool {
 	return (f.IsLivelock || f.UnderBallast) && w.ReasonToIgnore(f, seed) == ""
 }
 
-// play runs a scenario that does not vary.
+// play executes one run of a scenario, which for a random one is the result of [scenario.Scenario.Vary].
 func (w Worker) play(sc scenario.Scenario, o Options, seed uint64, contents bool) *rules.Result {
 	changes, _ := sim.ParseChanges(o.Change) // the options are valid
 	date, _ := time.Parse(time.DateOnly, cmp.Or(o.Date, defaultDate))

@@ -71,5 +71,5 @@ func TestAsAUser(t *testing.T) {
 	report, err := os.ReadFile(r.Runs[0].Report)
 	require.NoError(t, err)
 	assert.Regexp(t, `\n    the write of \d+ bytes to data/log`, string(report))
-	assert.Contains(t, r.Runs[2].Known, "never mind")
+	assert.Contains(t, r.Runs[2].Excuse, "never mind")
 }

@@ -1,4 +1,4 @@
-// Package programbuild compiles a whole program for go test. It is separate from package gotest so that the test of a
+// Package programbuild compiles a program for go test. It is separate from package gotest so that the test of a
 // Raft does not compile the simulated machines.
 //
 // The program's clients are functions of the user's test, but they must run on a simulated machine. So the test binary

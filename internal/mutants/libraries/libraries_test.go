@@ -138,7 +138,7 @@ func testBugs(t *testing.T, adapter, module string, bugs []bug) {
 			for _, run := range found.Runs {
 				if run.Failure != nil {
 					t.Logf("seed %d: %s", run.Seed, run.Failure.Property)
-					assert.Empty(t, run.Known, "seed %d is excused: %v", run.Seed, run.Failure)
+					assert.Empty(t, run.Excuse, "seed %d is excused: %v", run.Seed, run.Failure)
 				}
 			}
 		})

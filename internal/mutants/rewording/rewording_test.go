@@ -142,7 +142,7 @@ func (b build) test(t *testing.T, bug, pattern string) (d decisions, output stri
 
 func decisionOf(t *testing.T, run results.Run) decision {
 	d := decision{
-		Name: run.Name(), IsKnown: run.Known != "",
+		Name: run.Name(), IsKnown: run.Excuse != "",
 		Virtual: run.Virtual, Faults: run.Faults, Events: run.Events, Messages: run.Messages,
 	}
 	if f := run.Failure; f != nil {

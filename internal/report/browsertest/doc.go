@@ -1,3 +1,3 @@
-// Package browsertest tests the report page in a browser. It is a module of its own because of the
+// Package browsertest tests the HTML report in a browser. It is a module of its own because of the
 // libraries that it requires.
 package browsertest

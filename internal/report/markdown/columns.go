@@ -130,10 +130,9 @@ func focusIndex(f *runfile.File) int {
 	return i
 }
 
-// hiddenEvents returns the positions of events without information: the sending of a message
-// that its link drops at the same time, the state of single links, needless delays, and the end
-// of the replicas after a failure. If clients found the failure and all messages are valid,
-// heartbeats and replies to them are hidden, too.
+// hiddenEvents returns the positions of the events that would only clutter the diagram: sending a message that is
+// dropped at the same instant, changes of single links, delays that the failure does not need, and the shutdown after
+// the failure. If clients found the failure and all messages are valid, routine messages are hidden too.
 func hiddenEvents(f *runfile.File) map[int]bool {
 	sent := map[string]int{} // the position at which each datagram was sent
 	hidden := map[int]bool{}

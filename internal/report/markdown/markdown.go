@@ -15,7 +15,7 @@ import (
 	"github.com/raftcheck/raftcheck/labrpc/trace"
 )
 
-// maxBlock is the largest size of a block of text, in bytes. So a report fits into an issue on
+// maxBlock is the maximum size of a block of text, in bytes. So a report fits into an issue on
 // GitHub, which takes 65,536 characters.
 const maxBlock = 8 << 10
 
@@ -26,7 +26,7 @@ const maxFaults = 12
 type Section struct{ Title, Text string }
 
 // Report describes a run in Markdown: what failed, the first invalid message, the state of
-// the replicas, the messages around the failure, and the command that repeats the run.
+// the replicas, the messages around the failure, and the command that reproduces the run.
 func Report(f *runfile.File, more ...Section) string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "# %s/%s, seed %d: ", f.Suite, f.Scenario, f.Seed)

@@ -80,7 +80,7 @@ func TestScore(t *testing.T) {
 		"snapshots without an effect": {func(run *results.Run, _ string) {
 			if run.Name() == "snapshot/Basic" {
 				fail(run, rules.Efficiency)
-				run.Known = "only a cost"
+				run.Excuse = "only a cost"
 			}
 		}, 80},
 		"a panic before the size of the state is checked": {func(run *results.Run, _ string) {

@@ -24,7 +24,7 @@ import (
 func TestInterrupted(t *testing.T) {
 	testenv.Slow(t, "needs the runtime of raftcheck exact")
 	t.Parallel()
-	life := processtest.NewLife(t)
+	life := processtest.NewLeakDetector(t)
 	temp := t.TempDir()
 	out := t.TempDir()
 	dir := checkoutOf(t, "2024", "	go r.applyLoop()\n", "	stopSecond()\n	go r.applyLoop()\n")

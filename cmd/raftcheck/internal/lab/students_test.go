@@ -80,8 +80,8 @@ func requireFlawless(t *testing.T, r *results.Results, stdout string) {
 	t.Helper()
 	require.Equal(t, results.Passed, r.Verdict(), stdout)
 	for _, run := range r.Runs {
-		require.Empty(t, run.Unread, run.Name())
-		require.Empty(t, run.RulesOff, run.Name())
+		require.Empty(t, run.Unreadable, run.Name())
+		require.Empty(t, run.IncompleteRules, run.Name())
 	}
 }
 

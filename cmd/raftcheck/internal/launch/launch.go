@@ -219,7 +219,7 @@ func (e *execution) workers() (w driver.Workers) {
 		return command, nil
 	}
 	if e.target.OwnDir {
-		w.Scratch = e.temp.Dir
+		w.TempDir = e.temp.Dir
 	}
 	if e.target.Verbose {
 		w.Output = e.reporter

@@ -36,9 +36,9 @@ func newReporter(target Target, stdout io.Writer) *reporter {
 
 // Report ignores the text, because the summary has the main facts.
 func (r *reporter) Report(line results.Line, _ string) {
-	if run := line.Run; run != nil && run.Known != "" && run.Failure.Property.Class() == rules.Performance {
+	if run := line.Run; run != nil && run.Excuse != "" && run.Failure.Property.Class() == rules.Performance {
 		withoutOption := *run // the subcommands do not have the option that the driver names
-		withoutOption.Known = "a correct Raft may have high costs"
+		withoutOption.Excuse = "a correct Raft may have high costs"
 		line.Run = &withoutOption
 	}
 	r.progress.Add(line)

@@ -16,7 +16,7 @@ import (
 // TestInterruptLeavesNothing interrupts the command while it waits for a node that ignores
 // all signals except SIGKILL.
 func TestInterruptLeavesNothing(t *testing.T) {
-	life := processtest.NewLife(t)
+	life := processtest.NewLeakDetector(t)
 	const node = `exec 3>"$LIFE"; trap "" INT TERM HUP
 		while read -r line; do case $line in *hello*) echo '` + hello + `';;
 		*) echo $$ >&3; while :; do sleep 1; done;; esac; done`

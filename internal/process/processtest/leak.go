@@ -17,16 +17,17 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// A Life is a named pipe that processes keep open until they end.
-type Life struct {
+// A LeakDetector detects leaked processes. It is a named pipe that each observed process holds open for writing, so the
+// reader sees EOF exactly when all of them have exited.
+type LeakDetector struct {
 	path string
 	read *os.File
 	held *os.File // keeps the pipe open until the first process opens it
 }
 
-// NewLife creates a pipe. It is removed at the end of the test.
-func NewLife(t *testing.T) *Life {
-	l := &Life{path: filepath.Join(t.TempDir(), "life")}
+// NewLeakDetector creates a pipe. It is removed at the end of the test.
+func NewLeakDetector(t *testing.T) *LeakDetector {
+	l := &LeakDetector{path: filepath.Join(t.TempDir(), "life")}
 	require.NoError(t, syscall.Mkfifo(l.path, 0o600))
 	var err error
 	l.held, err = os.OpenFile(l.path, os.O_RDWR, 0)
@@ -40,11 +41,12 @@ func NewLife(t *testing.T) *Life {
 
 // Path returns the path of the pipe. A process opens the pipe for writing and writes its process
 // ID on a line.
-func (l *Life) Path() string { return l.path }
+func (l *LeakDetector) Path() string { return l.path }
 
-// Source returns a Go file for a package. Every process with this package keeps the pipe open. The
-// second process that calls stopSecond stops there.
-func (l *Life) Source(pkg string) string {
+// Source returns a Go file to add to package pkg, which makes every process that links it hold the pipe open. The file
+// defines stopSecond. In every process but the first to call it, that function writes the PID to the pipe and freezes
+// the process with SIGSTOP.
+func (l *LeakDetector) Source(pkg string) string {
 	return fmt.Sprintf(`package %s
 
 import (
@@ -70,17 +72,17 @@ var stopSecond = sync.OnceFunc(func() {
 
 // These are the time limits for the start and the end of processes.
 const (
-	comeWithin = 3 * time.Minute
-	goneWithin = 20 * time.Second
+	startTimeout = 3 * time.Minute
+	exitTimeout  = 20 * time.Second
 )
 
 // Start starts a command and waits until a process writes its ID to the pipe. It kills both at
 // the end of the test.
-func (l *Life) Start(t *testing.T, command *exec.Cmd) {
-	HeedHangups(t)
+func (l *LeakDetector) Start(t *testing.T, command *exec.Cmd) {
+	ResetSIGHUP(t)
 	require.NoError(t, command.Start())
 	t.Cleanup(func() { command.Process.Kill() })
-	require.NoError(t, l.read.SetReadDeadline(time.Now().Add(comeWithin)))
+	require.NoError(t, l.read.SetReadDeadline(time.Now().Add(startTimeout)))
 	var pid int
 	_, err := fmt.Fscanln(l.read, &pid)
 	require.NoError(t, err, "no process has written its ID")
@@ -88,16 +90,16 @@ func (l *Life) Start(t *testing.T, command *exec.Cmd) {
 }
 
 // RequireEnd fails the test if a process still holds the pipe.
-func (l *Life) RequireEnd(t *testing.T) {
+func (l *LeakDetector) RequireEnd(t *testing.T) {
 	require.NoError(t, l.held.Close())
-	require.NoError(t, l.read.SetReadDeadline(time.Now().Add(goneWithin)))
+	require.NoError(t, l.read.SetReadDeadline(time.Now().Add(exitTimeout)))
 	_, err := io.ReadAll(l.read)
 	require.NoError(t, err, "a process is left")
 }
 
-// HeedHangups makes commands that the test starts react to the signal of a closed terminal.
-// Otherwise they would ignore it if the test runs under nohup.
-func HeedHangups(t *testing.T) {
+// ResetSIGHUP gives the commands that the test starts the default action for SIGHUP. Under nohup they would inherit
+// SIG_IGN, whereas exec resets a handled signal.
+func ResetSIGHUP(t *testing.T) {
 	handled := make(chan os.Signal, 1)
 	signal.Notify(handled, syscall.SIGHUP)
 	t.Cleanup(func() { signal.Stop(handled) })
