@@ -20,7 +20,12 @@ type silence struct {
 const silenceSlices = 5
 
 func (p *child) newSilence() *silence {
-	return &silence{cmd: p.cmd.Cmd, slice: p.command.Timeout / silenceSlices, slicesLeft: silenceSlices - 1, lastCPU: -1}
+	return &silence{
+		cmd:        p.cmd.Cmd,
+		slice:      p.command.Timeout / silenceSlices,
+		slicesLeft: silenceSlices - 1,
+		lastCPU:    -1,
+	}
 }
 
 // endSlice records that a slice has passed in silence, and reports whether the timeout is reached.

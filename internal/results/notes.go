@@ -11,7 +11,8 @@ import (
 
 // AllNotes returns everything that a reader should know beside the verdict and the failures that count.
 func (r *Results) AllNotes() []string {
-	return slices.Concat(r.unreadableNote(), r.Notes, r.runNotes(), r.ignoredNote(), r.notReachedNote(), r.fewSeedsNote())
+	return slices.Concat(r.unreadableNote(), r.Notes, r.runNotes(),
+		r.ignoredNote(), r.notReachedNote(), r.fewSeedsNote())
 }
 
 // runNotes returns the excused failures, performance warnings and hints, each once and with its number of runs.

@@ -22,7 +22,7 @@ const equalStates sim.Guarantee = "equal-states"
 type states struct {
 	mu            sync.Mutex
 	first         map[snapshotID]*savedState // guarded by mu
-	hasUnreadable atomic.Bool                // A message cannot be read, so each snapshot may be a copy of the leader's.
+	hasUnreadable atomic.Bool                // An unreadable message may have carried the leader's snapshot.
 }
 
 // A snapshotID is a position in the log of one group.
