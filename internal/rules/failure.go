@@ -36,7 +36,7 @@ type Failure struct {
 	Bug string `json:",omitempty"`
 	// SharedCause names a finding that failures of other properties can share: an obstacle to progress, or a message
 	// rule that was broken, too. Summaries put such failures into one group.
-	SharedCause string `json:",omitempty"`
+	SharedCause string `json:"Lead,omitempty"`
 	// Line is the statement that has caused the failure, such as "raft.go:12". The first cause says how. Summaries put
 	// failures with the same line into one group, unless they have a SharedCause.
 	Line string `json:",omitempty"`

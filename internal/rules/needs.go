@@ -44,7 +44,7 @@ type Needs struct {
 	// Delay is the last delay without which the run does not fail. It is nil unless further runs rule out chance.
 	Delay *Delay `json:",omitempty"`
 	// WithoutDelays means that the scenario also fails if no goroutine is delayed.
-	WithoutDelays bool `json:",omitempty"`
+	WithoutDelays bool `json:"Prompt,omitempty"`
 }
 
 // DescribeDelay returns the fact about the delay, if the failure needs one. n may be nil.
