@@ -63,6 +63,7 @@ func TestOnlyVoter(t *testing.T) {
 	config := configFor(raft.Full())
 	config.Members = 1
 	r := Run(t, config, 0, func(c *Cluster) {
+		c.StopStalls() // Under raftcheck exact, a delayed lock would postpone the commit.
 		c.Commit(1)
 		for n := range 200 {
 			p, _ := c.Start(0)

@@ -23,7 +23,14 @@ func TestSkippedFollower(t *testing.T) {
 		}
 		return start(env)
 	}
-	r := Run(t, configFor(impl), 0, func(c *Cluster) { c.Commit(3) })
+	r := Run(t, configFor(impl), 0, func(c *Cluster) {
+		// Replica 2 could replicate to everyone as leader, so it must fall behind before it can win an election.
+		c.Disconnect(2)
+		c.Commit(2)
+		c.Connect(2)
+		c.Commit(3)
+	})
+	require.NotNil(t, r.Failure)
 	require.Equal(t, rules.CatchUpLiveness, r.Failure.Property)
 	require.Regexp(t, "^replica [01], the leader, sends nothing to replica 2 anymore$", r.Failure.Facts()[1])
 }
